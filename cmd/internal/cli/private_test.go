@@ -23,7 +23,18 @@ func TestMain(m *testing.M) {
 	if len(os.Args) > 1 && (os.Args[1] == "agent" || os.Args[1] == "driver") {
 		os.Exit(lockstep())
 	}
+	// Some commands set this umask for the whole process. Setting it first keeps the tests
+	// independent of their order.
+	syscall.Umask(0o077)
 	os.Exit(m.Run())
+}
+
+// writeWithMode writes a file that has exactly this mode, whatever the umask is.
+func writeWithMode(path, text string, mode fs.FileMode) error {
+	if err := os.WriteFile(path, []byte(text), mode); err != nil {
+		return err
+	}
+	return os.Chmod(path, mode)
 }
 
 // lockstep runs the command line as package main does.

@@ -24,7 +24,7 @@ func TestTokensOfAFile(t *testing.T) {
 		}
 		text, ids = text+"- "+string(line)+"\n", append(ids, e.ID)
 	}
-	if err := os.WriteFile(path, []byte(text), 0o640); err != nil { //nolint:gosec // the mode must stay
+	if err := writeWithMode(path, text, 0o640); err != nil {
 		t.Fatal(err)
 	}
 	if code, out, errs := run(t, "h:1", "token", "list", path); code != cli.ExitDone || !strings.Contains(out, ids[0]+"  alice") || strings.Contains(out, "argon") {

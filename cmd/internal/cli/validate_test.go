@@ -27,7 +27,7 @@ func TestValidateReadsTheFilesToo(t *testing.T) {
 	}
 	for name, mode := range map[string]os.FileMode{"tokens.yaml": 0o600, "loose.yaml": 0o644} {
 		if err == nil {
-			err = os.WriteFile(filepath.Join(dir, name), []byte("tokens: []\n"), mode)
+			err = writeWithMode(filepath.Join(dir, name), "tokens: []\n", mode)
 		}
 	}
 	if err == nil {

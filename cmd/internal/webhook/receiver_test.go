@@ -97,6 +97,9 @@ func TestCheckNamesTheFile(t *testing.T) {
 		if err := os.WriteFile(path, []byte("hunter2\n"), mode); err != nil {
 			t.Fatal(err)
 		}
+		if err := os.Chmod(path, mode); err != nil { // the umask may have cleared bits
+			t.Fatal(err)
+		}
 	}
 	err := webhook.Check(map[string]config.Webhook{"a": {SecretFile: short}, "b": {SecretFile: open}, "c": {SecretFile: short + "er", CA: dir + "/ca"}})
 	for _, want := range []string{"webhooks.a.secret_file: " + short + " has 7 bytes", "webhooks.b.secret_file: other users", "webhooks.c.ca: ", "webhooks.c.secret_file: "} {
