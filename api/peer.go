@@ -49,7 +49,7 @@ func (s *Server) answerPeer(x *web.Exchange) error {
 	}
 	x.Prove(connlimit.Node)
 	x.MaxBody = maxPeerBody
-	x.ChargeBodyTo(s.asked)
+	x.ChargeBodyTo(s.asked) //mutant:bodies-of-users-hold-up-nodes
 	body, err := x.Read()
 	if err == nil {
 		var answer []byte

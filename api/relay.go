@@ -27,7 +27,7 @@ func (s *Server) relay(x *web.Exchange) (relayed bool, err error) {
 		return false, nil
 	}
 	s.node.View(func(state *fsm.State) { err = state.SpeaksForUsers(fsm.Proposer{Node: s.cfg.Peers.node}) })
-	if err == nil || s.node.Status().Leader == s.cfg.Peers.node { // a recovery can make such a node lead
+	if err == nil || s.node.Status().Leader == s.cfg.Peers.node { // a recovery can make such a node lead //mutant:demoted-leader-locks-users-out
 		return false, nil
 	}
 	if from := x.Request.Header.Get(headerRelayed); from != "" {

@@ -30,9 +30,9 @@ const (
 	defaultConnections    = 4096
 	readHeaderTimeout     = 10 * time.Second
 	idleTimeout           = 2 * time.Minute
-	maxHeaderBytes        = 20 << 10 // a Keystone token can take 16 KiB
+	maxHeaderBytes        = 20 << 10 // a Keystone token can take 16 KiB //mutant:headers-without-bound
 	shutdownGrace         = 10 * time.Second
-	restTimeout           = time.Second            // to discard the rest of a body that the handler did not read
+	restTimeout           = time.Second            // to discard the rest of a body that the handler did not read //mutant:unwanted-body-holds-its-connection
 	silentGrace           = 100 * time.Millisecond // for a new connection to send its first request during shutdown
 )
 
@@ -304,7 +304,7 @@ func (s *Server) Serve(ctx context.Context, l net.Listener) error {
 	}
 	grace, cancel := context.WithTimeout(base, shutdownGrace)
 	defer cancel()
-	defer time.AfterFunc(silentGrace, silent.close).Stop()
+	defer time.AfterFunc(silentGrace, silent.close).Stop() //mutant:silent-connections-hold-up-the-stop
 	err := srv.Shutdown(grace)
 	if err != nil {
 		err = errors.Join(fmt.Errorf("shut down %s: %w", l.Addr(), err), srv.Close())

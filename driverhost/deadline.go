@@ -62,7 +62,7 @@ func Allowed(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	if until, _ := d.Deadline(); until <= now {
+	if until, _ := d.Deadline(); until <= now { //mutant:deadline-not-asked
 		return ErrLeaseEnded
 	}
 	return nil

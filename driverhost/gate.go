@@ -48,7 +48,7 @@ func newGate(host string, state State, lease Lease) *gate {
 func (g *gate) setTold(epoch uint64) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	g.told = epoch
+	g.told = epoch //mutant:told-kept-over-a-restart
 	g.wake()
 }
 
@@ -71,10 +71,10 @@ func (g *gate) admits(call fsm.Call) error {
 func (g *gate) check(p purpose) (held context.Context, token Token, err error) {
 	held, _ = g.lease.Current()
 	if held == nil {
-		return nil, Token{}, errNoLease
+		return nil, Token{}, errNoLease //mutant:gate-ignores-the-lease
 	}
 	g.state.View(func(s *fsm.State) {
-		switch err = s.Admit(g.host, g.told, p.call); {
+		switch err = s.Admit(g.host, g.told, p.call); { //mutant:gate-ignores-the-state
 		case err != nil:
 		case p.owed != nil && !p.owed(s):
 			err = errSuperseded
@@ -121,7 +121,7 @@ func (g *gate) await(ctx context.Context, call fsm.Call, wanted func(*fsm.State)
 func (g *gate) enter(ctx context.Context, p purpose) (admitted context.Context, token Token, leave func(), err error) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	held, token, err := g.check(p)
+	held, token, err := g.check(p) //mutant:moved-call-begins
 	if err != nil {
 		return nil, Token{}, nil, err
 	}
@@ -157,12 +157,12 @@ func (g *gate) cancelUnwanted() {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	for a := range g.running {
-		_, token, err := g.check(a.purpose)
-		if err == nil && token != a.token { // the cluster switched sites, and the driver was told
+		_, token, err := g.check(a.purpose) //mutant:moved-call-goes-on
+		if err == nil && token != a.token { // the cluster switched sites, and the driver was told //mutant:call-outlives-its-epoch
 			err = errSuperseded
 		}
 		if err != nil {
-			a.cancel(err)
+			a.cancel(err) //mutant:running-calls-go-on
 		}
 	}
 }

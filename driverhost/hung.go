@@ -16,7 +16,7 @@ const hungAfter = 2 * time.Second
 
 // answerWithin is how long a driver may take to open, and to accept its site, before the
 // service reports an error. The call continues, and its success clears the error.
-const answerWithin = 10 * time.Second
+const answerWithin = 10 * time.Second //mutant:hung-start-shown-as-current
 
 // errNoAnswer means that a driver does not return from a call to its storage.
 var errNoAnswer = errors.New("the storage does not answer")
@@ -63,7 +63,7 @@ func (w *worker) openDriver(ctx context.Context, req OpenRequest) (Process, erro
 		select {
 		case <-time.After(hungAfter):
 			w.cancelledFor = failover
-			cancel(errNoAnswer)
+			cancel(errNoAnswer) //mutant:hung-open-has-the-whole-drain
 		case <-ctx.Done():
 		}
 	})
@@ -119,7 +119,7 @@ func (w *worker) forcedDrainIn(s *fsm.State) (f string, owed bool) {
 		return "", false
 	}
 	record, _ := s.Failover(task.Failover)
-	return record.ID, record.Mode == fsm.Forced
+	return record.ID, record.Mode == fsm.Forced //mutant:hung-call-has-the-whole-drain,planned-calls-killed
 }
 
 // busy reports whether a driver call is running that a drain must wait for.

@@ -147,7 +147,7 @@ func interrupted(failure, cancelled error) error {
 
 // endOperation reports what the driver did for an operation, or why it failed.
 func (w *worker) endOperation(ctx context.Context, op fsm.Operation, token Token, did ManagedVolume, failure error) error {
-	end := fsm.EndOperation{Operation: op.ID, Host: w.svc.Host, Epoch: token.Epoch, Update: updateOf(did.VolumeUpdate), Size: did.SizeGiB}
+	end := fsm.EndOperation{Operation: op.ID, Host: w.svc.Host, Epoch: token.Epoch, Update: updateOf(did.VolumeUpdate), Size: did.SizeGiB} //mutant:operation-ends-at-a-later-epoch
 	if failure != nil {
 		end.Error = text(failure.Error())
 		w.logger.Warn("volume operation failed", "operation", op.ID, "volume", op.VolumeID, "error", failure)
@@ -167,7 +167,7 @@ var errPoison = fmt.Errorf("the driver's process ended %d times during this call
 // adopted volume.
 func (w *worker) callVolume(ctx context.Context, driver Driver, op fsm.Operation, token Token) (did ManagedVolume, err error) {
 	s := w.cfg.State.Applied()
-	if site, lost := s.LostAt(op.VolumeID); lost { // the driver would change whatever the active site has in its place
+	if site, lost := s.LostAt(op.VolumeID); lost { // the driver would change whatever the active site has in its place //mutant:lost-volume-worked-on
 		return did, fmt.Errorf("volume %s is at site %q, which is out of reach", op.VolumeID, site)
 	}
 	v, _ := s.Volume(op.VolumeID)

@@ -29,7 +29,7 @@ func (w *worker) reportOutcome(ctx context.Context, a claimedAttempt, out outcom
 
 // refuses reports whether err is the driver's guarantee that nothing is promoted.
 func refuses(err error) bool {
-	return errors.Is(err, ErrInvalidReplicationTarget) || errors.Is(err, ErrUnableToFailOver)
+	return errors.Is(err, ErrInvalidReplicationTarget) || errors.Is(err, ErrUnableToFailOver) //mutant:unknown-reported-as-refusal
 }
 
 func (w *worker) reportRefusal(ctx context.Context, a claimedAttempt, out outcome) error {

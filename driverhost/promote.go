@@ -42,7 +42,7 @@ func (w *worker) promote(ctx context.Context, driver Driver, task fsm.Task) erro
 	leased, end := withLease(wanted, held, w.svc.Lease)
 	defer end(context.Canceled)
 	sites, err := w.verifySites(leased, driver)
-	if err != nil {
+	if err != nil { //mutant:promotes-an-unknown-storage
 		return err
 	}
 	a, err := w.claim(leased, task)
@@ -50,13 +50,13 @@ func (w *worker) promote(ctx context.Context, driver Driver, task fsm.Task) erro
 		return err
 	}
 	a.held = held
-	claimed, forget := w.whileClaimed(leased, a)
+	claimed, forget := w.whileClaimed(leased, a) //mutant:promotion-outlives-the-claim
 	defer forget()
 	if err := w.mayCall(claimed, a); err != nil {
 		return err
 	}
 	out := outcome{err: ErrTargetUnreachable}
-	if !w.unreachable(sites, task.Target) {
+	if !w.unreachable(sites, task.Target) { //mutant:hung-target-promoted
 		out = w.execute(claimed, driver, a)
 	}
 	return w.reportOutcome(ctx, a, out)
@@ -76,7 +76,7 @@ func (w *worker) unreachable(found []SiteReport, backendID string) bool {
 func (w *worker) claim(ctx context.Context, task fsm.Task) (claimedAttempt, error) {
 	a := claimedAttempt{task: task}
 	cmd := fsm.Claim{Failover: task.Failover, Attempt: task.Attempt, Host: w.svc.Host}
-	if _, err := w.cfg.Proposer.Propose(ctx, uuid.NewString(), cmd); err != nil {
+	if _, err := w.cfg.Proposer.Propose(ctx, uuid.NewString(), cmd); err != nil { //mutant:one-request-for-every-claim
 		if errors.Is(err, fsm.ErrStale) {
 			return a, nil
 		}
@@ -109,7 +109,7 @@ func (w *worker) whileClaimed(ctx context.Context, a claimedAttempt) (context.Co
 // the timer that ends a context may be late in a process that was stopped.
 func (w *worker) mayCall(claimed context.Context, a claimedAttempt) error {
 	err := context.Cause(claimed)
-	if now, _ := w.svc.Lease.Current(); err == nil && now != a.held {
+	if now, _ := w.svc.Lease.Current(); err == nil && now != a.held { //mutant:claim-outlives-its-lease
 		err = errNoLease
 	}
 	if err != nil {
@@ -199,9 +199,9 @@ func (w *worker) reopen(ctx context.Context, driver Driver, a claimedAttempt, re
 		back.Groups = append(back.Groups, GroupMove{ID: m.ID, From: m.Target, Target: m.From})
 	}
 	var result FailoverResult
-	err := w.mayCall(ctx, a)
+	err := w.mayCall(ctx, a) //mutant:reopened-without-the-claim
 	if err == nil {
-		result, err = driver.Failover(ctx, back)
+		result, err = driver.Failover(ctx, back) //mutant:failed-before-reopening
 	}
 	if err != nil {
 		// Drop the error's type: the driver no longer guarantees that nothing is promoted.

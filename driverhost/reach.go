@@ -37,7 +37,7 @@ func (h *Host) Reaches(ctx context.Context, cluster, from, to string) error {
 		return err
 	}
 	for _, r := range found {
-		if r.BackendID == from && r.Identity == "" {
+		if r.BackendID == from && r.Identity == "" { //mutant:closes-a-lost-site
 			return outOfReach(from, cmp.Or(r.Error, "it does not answer"))
 		}
 	}
@@ -52,9 +52,9 @@ func (w *worker) promotable(found []SiteReport, backendID string) error {
 		case r.BackendID != backendID:
 		case r.Identity == "":
 			return outOfReach(backendID, cmp.Or(r.Error, fmt.Sprintf("site %s is not set up", backendID)))
-		case bound != "" && bound != r.Identity:
+		case bound != "" && bound != r.Identity: //mutant:reached-by-another-storage
 			return outOfReach(backendID, fmt.Sprintf("%s: site %s is storage %s, but the cluster has storage %s there", errForeign, backendID, r.Identity, bound))
-		case r.Error != "":
+		case r.Error != "": //mutant:unwritable-target-reached
 			return outOfReach(backendID, r.Error)
 		default:
 			return nil

@@ -73,7 +73,7 @@ func (u unaided) CloseSite(ctx context.Context, req SiteRequest) error {
 	for _, r := range found {
 		switch {
 		case r.BackendID != req.BackendID || r.Identity == "" || req.Identity != "" && r.Identity != req.Identity:
-		case r.InUse:
+		case r.InUse: //mutant:open-site-counts-as-closed
 			return errCannotClose
 		default:
 			return nil
@@ -101,7 +101,7 @@ func (w *worker) noteOldSite(ctx context.Context, failing oldSiteErrors, task fs
 	last.text = err.Error()
 	last.tries++
 	failing[task.BackendID] = last
-	if task.State == fsm.OldSiteUnreachable || last.tries%oldSiteTries > 0 || errors.Is(err, errCannotClose) {
+	if task.State == fsm.OldSiteUnreachable || last.tries%oldSiteTries > 0 || errors.Is(err, errCannotClose) { //mutant:old-site-stays-out-of-reach
 		return
 	}
 	failed := fsm.SiteFailed{Host: w.svc.Host, BackendID: task.BackendID, Epoch: w.gate.lastTold(), Error: text(err.Error())}
@@ -130,10 +130,10 @@ func (w *worker) logOpenSites(now, before []fsm.SiteTask) {
 func (w *worker) tendOldSite(ctx context.Context, driver Driver, task fsm.SiteTask) error {
 	owed := func(s *fsm.State) bool {
 		tasks := s.OwedSites(w.svc.Host)
-		return slices.Contains(tasks, task) && (isOpen(task) || !slices.ContainsFunc(tasks, isOpen))
+		return slices.Contains(tasks, task) && (isOpen(task) || !slices.ContainsFunc(tasks, isOpen)) //mutant:open-site-waits-for-a-lost-one
 	}
 	w.gate.await(ctx, fsm.CallOldSite, owed)
-	admitted, token, leave, err := w.gate.enter(ctx, purpose{fsm.CallOldSite, owed})
+	admitted, token, leave, err := w.gate.enter(ctx, purpose{fsm.CallOldSite, owed}) //mutant:old-site-call-outlives-its-task
 	if err != nil {
 		return nil //nolint:nilerr // the call is not due any more, or must wait
 	}

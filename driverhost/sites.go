@@ -88,9 +88,9 @@ func (w *worker) clusterName(s *fsm.State) string {
 func (w *worker) foreign() error {
 	var problem string
 	w.cfg.State.View(func(s *fsm.State) {
-		problem = explain.Refusal(cmp.Or(s.Misplaced(w.svc.Host, w.svc.Cluster), s.Foreign(w.svc.Host)))
+		problem = explain.Refusal(cmp.Or(s.Misplaced(w.svc.Host, w.svc.Cluster), s.Foreign(w.svc.Host))) //mutant:misplaced-service-not-shown
 	})
-	if problem != "" {
+	if problem != "" { //mutant:lease-before-the-storage-is-known
 		w.noteProblem(problem)
 		return fmt.Errorf("%w: %s", errForeign, problem)
 	}

@@ -75,7 +75,7 @@ func (w *worker) measureOnce(ctx context.Context, driver Driver) error {
 // state already shows an error.
 func (w *worker) reportUnusable(ctx context.Context, problem error) error {
 	told := w.gate.lastTold()
-	cmd := fsm.MemberSwitched{Host: w.svc.Host, Epoch: told, Error: text(problem.Error()), Serving: true}
+	cmd := fsm.MemberSwitched{Host: w.svc.Host, Epoch: told, Error: text(problem.Error()), Serving: true} //mutant:serving-not-said
 	owed := false
 	w.cfg.State.View(func(s *fsm.State) {
 		svc, _ := s.Service(w.svc.Host)

@@ -14,7 +14,7 @@ func (w *worker) drain(ctx context.Context, task fsm.Task) error {
 	wanted, stop := w.whileDue(ctx, task)
 	defer stop()
 	w.gate.cancelUnwanted()
-	if err := w.gate.awaitIdle(wanted); err != nil {
+	if err := w.gate.awaitIdle(wanted); err != nil { //mutant:drain-does-not-wait
 		return fmt.Errorf("drain: %w", err)
 	}
 	return w.report(ctx, fsm.MemberDrained{Failover: task.Failover, Attempt: task.Attempt, Host: w.svc.Host})
@@ -48,7 +48,7 @@ func (w *worker) switchTo(ctx context.Context, driver Driver, task fsm.Task) err
 	}
 	if problem == nil {
 		w.gate.setTold(task.Epoch)
-		problem = w.measureTold(ctx, driver)
+		problem = w.measureTold(ctx, driver) //mutant:switch-waits-for-the-measurement
 	}
 	if problem == nil {
 		return w.report(ctx, report)
@@ -78,17 +78,17 @@ func (w *worker) tellSite(ctx context.Context, driver Driver, task fsm.Task, rep
 			w.logger.Debug("unresponsive storage not reported", "error", err)
 		}
 	})()
-	if _, err := w.verifySites(ctx, driver); err != nil {
+	if _, err := w.verifySites(ctx, driver); err != nil { //mutant:told-an-unknown-storage
 		return nil, err
 	}
 	if driver.Capabilities().ActiveActive {
 		w.ungated.Add(1)
 		defer w.ungated.Add(-1)
 		problem = driver.FailoverCompleted(ctx, FailoverCompletedRequest{
-			Token: Token{Epoch: task.Epoch, Claim: task.Claim}, ActiveBackendID: task.Target, Identity: w.identity(task.Target),
+			Token: Token{Epoch: task.Epoch, Claim: task.Claim}, ActiveBackendID: task.Target, Identity: w.identity(task.Target), //mutant:failback-without-a-name
 		})
 	}
-	return problem, context.Cause(ctx)
+	return problem, context.Cause(ctx) //mutant:told-although-cancelled
 }
 
 // reportProblem reports why the driver does not use the site that it was told, or only in

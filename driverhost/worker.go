@@ -90,8 +90,8 @@ func (w *worker) session(ctx context.Context) {
 		if time.Since(began) > time.Minute {
 			pause.reset()
 		}
-		if errors.Is(err, ErrNothingLeft) {
-			w.noteStuck(false) // clears a report that an earlier agent may have made
+		if errors.Is(err, ErrNothingLeft) { //mutant:drained-though-something-may-work
+			w.noteStuck(false) // clears a report that an earlier agent may have made //mutant:stuck-for-ever
 			w.waitWithoutDriver(ctx, pause.next())
 			continue
 		}
@@ -128,7 +128,7 @@ func (w *worker) open(ctx context.Context) error {
 	err = w.serve(ctx, driver)
 	w.gate.setTold(0)
 	if errors.Is(err, ErrDriverLost) {
-		err = errors.Join(err, w.drainLost(ctx))
+		err = errors.Join(err, w.drainLost(ctx)) //mutant:drain-waits-for-the-next-driver
 	}
 	return errors.Join(err, driver.Close())
 }
@@ -210,7 +210,7 @@ func (w *worker) doTasks(ctx context.Context, driver Driver) error {
 	pause := newBackoff(w.cfg.Retry)
 	var last fsm.Task
 	var logged lastLogged
-	for ctx.Err() == nil {
+	for ctx.Err() == nil { //mutant:worker-edge-triggered
 		task, due, changed := w.nextTask()
 		if err := w.foreign(); err != nil {
 			return err

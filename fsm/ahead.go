@@ -26,8 +26,8 @@ func (s *State) ahead(c *Cluster, r SiteReport) bool {
 		return false
 	}
 	for recovery := range values(&s.recoveries) {
-		claim := r.Claim - recovery.Incarnation // wraps around if the token is from before it
-		if r.Claim >= recovery.Incarnation && (claim == c.Claim || claim >= recovery.Index) && !c.ahead(r.Epoch, claim) {
+		claim := r.Claim - recovery.Incarnation                                                                           // wraps around if the token is from before it
+		if r.Claim >= recovery.Incarnation && (claim == c.Claim || claim >= recovery.Index) && !c.ahead(r.Epoch, claim) { //mutant:earlier-incarnation-is-foreign
 			return false
 		}
 	}
@@ -40,8 +40,8 @@ func (c *Cluster) ahead(epoch, claim uint64) bool {
 	switch {
 	case epoch < c.Epoch:
 		return false
-	case epoch == c.Epoch && (epoch == firstEpoch || c.adopted()):
-		return claim != c.Claim
+	case epoch == c.Epoch && (epoch == firstEpoch || c.adopted()): //mutant:unseen-site-taken-for-an-old-one
+		return claim != c.Claim //mutant:another-log-not-noticed
 	case epoch == c.Epoch:
 		return claim > c.Claim
 	case epoch > c.Epoch+1:
@@ -178,11 +178,11 @@ func (c AdoptCluster) apply(s *State, m Meta) error {
 		return refuseField(ErrConflict, StorageNotAhead, "cluster", c.Cluster)
 	}
 	active, _ := s.InUse(c.Cluster)
-	if most.Seen.Epoch != c.Epoch || most.Seen.Claim != c.Claim || active.BackendID != c.ActiveBackendID {
+	if most.Seen.Epoch != c.Epoch || most.Seen.Claim != c.Claim || active.BackendID != c.ActiveBackendID { //mutant:adopted-unseen
 		return refuse(ErrStale, StorageReportedAnew, c.Cluster, most.Seen.Epoch, most.Seen.Claim, active.BackendID)
 	}
 	cl := new(*old)
-	cl.Epoch, cl.Claim, cl.Claims = max(most.Seen.Epoch, cl.Epoch)+1, m.Index, ""
+	cl.Epoch, cl.Claim, cl.Claims = max(most.Seen.Epoch, cl.Epoch)+1, m.Index, "" //mutant:adopted-within-the-epoch
 	cl.Unadopted = false
 	cl.AdoptedBy, cl.AdoptedAt, cl.SwitchedAt = c.AdoptedBy, m.At, m.At
 	cl.Held, cl.HeldGroup = active.BackendID == "", ""

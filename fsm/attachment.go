@@ -172,7 +172,7 @@ func (c MoveAttaching) apply(s *State, m Meta) error {
 	return s.editVolumeWith(c.VolumeID, m, func(v, seen *Volume) error {
 		status := seen.Status
 		if c.Step == StepUnreserve || c.Step == StepRollDetaching {
-			status = v.Status // a failover may have put the volume out of reach since the first step
+			status = v.Status // a failover may have put the volume out of reach since the first step //mutant:step-back-ignored-out-of-reach
 		}
 		switch {
 		case status == from:
@@ -215,10 +215,10 @@ func (c CreateAttachment) apply(s *State, m Meta) error {
 		default:
 			return statusRefusal(seen.Status, StatusAvailable)
 		}
-		if len(s.Attachments(v.ID)) >= maxAttachments {
+		if len(s.Attachments(v.ID)) >= maxAttachments { //mutant:attachments-without-bound
 			return refuseField(ErrOverQuota, TooManyAttachments, "volume_uuid", v.ID, maxAttachments)
 		}
-		a.ProjectID, a.VolumeID = v.ProjectID, v.ID // also when an administrator attaches it
+		a.ProjectID, a.VolumeID = v.ProjectID, v.ID // also when an administrator attaches it //mutant:attachment-of-another-project
 		a.CreatedAt, a.UpdatedAt, a.Index, a.AttachedAt = m.At, m.At, m.Index, 0
 		v.Status = to
 		if a.Status == AttachAttached {
@@ -242,7 +242,7 @@ func (c CreateAttachment) apply(s *State, m Meta) error {
 func (c CreateAttachment) screen(s *State) error {
 	v, _ := s.Volume(c.Attachment.VolumeID)
 	_, repeated := s.attachments.Get(c.Attachment.ID)
-	if !repeated && !v.Multiattach && len(s.Attachments(v.ID)) > 1 {
+	if !repeated && !v.Multiattach && len(s.Attachments(v.ID)) > 1 { //mutant:third-attachment-of-a-migration
 		return statusRefusal(v.Status, StatusAvailable)
 	}
 	return nil
@@ -252,14 +252,14 @@ func (c CreateAttachment) screen(s *State) error {
 // volume. A live migration needs two until it ends.
 func (s *State) migrates(a *Attachment, seen *Volume) bool {
 	return a.Instance != "" && (seen.Status == StatusInUse || seen.Status == StatusReserved) &&
-		slices.ContainsFunc(s.Attachments(a.VolumeID), func(other Attachment) bool { return other.Instance == a.Instance })
+		slices.ContainsFunc(s.Attachments(a.VolumeID), func(other Attachment) bool { return other.Instance == a.Instance }) //mutant:migration-refused
 }
 
 // connectedTwice refuses a second connection of a volume to the same host, if only one
 // server may use the volume at a time.
 func (s *State) connectedTwice(v *Volume, id, host string) error {
 	for _, other := range s.Attachments(v.ID) {
-		if !v.Multiattach && other.ID != id && other.Connected && host != "" && other.HostName == host {
+		if !v.Multiattach && other.ID != id && other.Connected && host != "" && other.HostName == host { //mutant:connected-twice
 			return refuseField(ErrConflict, VolumeConnected, "connector", host, v.ID, other.ID)
 		}
 	}
@@ -295,7 +295,7 @@ func (c UpdateAttachment) apply(s *State, m Meta) error {
 		if v.busy() {
 			return busyRefusal(v.Status)
 		}
-		if _, lost := s.derive(v); lost {
+		if _, lost := s.derive(v); lost { //mutant:lost-volumes-connected
 			return refuseField(ErrConflict, VolumeLost, "volume_id", v.ID)
 		}
 		if !c.Complete && strings.Contains(string(v.Status), "error") {
@@ -328,7 +328,7 @@ func (c DeleteAttachments) apply(s *State, m Meta) error {
 	}
 	return s.editVolumeWith(c.VolumeID, m, func(v, _ *Volume) error {
 		all := s.Attachments(v.ID)
-		if c.ID == "" && len(all) > 1 {
+		if c.ID == "" && len(all) > 1 { //mutant:detached-from-all
 			return refuseField(ErrConflict, AttachmentNotNamed, "attachment_id", "")
 		}
 		for _, a := range all {
@@ -336,7 +336,7 @@ func (c DeleteAttachments) apply(s *State, m Meta) error {
 				s.dropAttachment(&a)
 			}
 		}
-		if !v.busy() {
+		if !v.busy() { //mutant:detaching-for-ever
 			s.followAttachments(v)
 		}
 		return nil
@@ -357,7 +357,7 @@ func (s *State) followAttachments(v *Volume) {
 		return slices.ContainsFunc(left, func(a Attachment) bool { return a.Status == status })
 	}
 	switch {
-	case has(AttachAttached):
+	case has(AttachAttached): //mutant:detach-frees-a-shared-volume
 		v.Status = StatusInUse
 	case has(AttachAttaching):
 		v.Status = StatusAttaching

@@ -60,7 +60,7 @@ func (a Autopilot) Check() (wrong []*Refusal) {
 		check(*d >= time.Second && *d <= 24*time.Hour, RuleReplaceVoterAfter, *d, "1s..24h")
 	}
 	if d := a.RemoveNodeAfter; d != nil {
-		check(*d == 0 || *d >= time.Hour && *d <= 365*24*time.Hour, RuleRemoveNodeAfter, *d, "0s", "1h..8760h")
+		check(*d == 0 || *d >= time.Hour && *d <= 365*24*time.Hour, RuleRemoveNodeAfter, *d, "0s", "1h..8760h") //mutant:node-removed-during-a-repair
 	}
 	return wrong
 }
@@ -107,5 +107,5 @@ func (c SetAutopilot) over(rules Autopilot) (Autopilot, error) {
 			return Autopilot{}, refuseField(ErrInvalid, RuleInvalid, "unset", rule).allowing(RuleVoters, RuleReplaceVoterAfter, RuleRemoveNodeAfter)
 		}
 	}
-	return c.Rules.Over(rules), nil
+	return c.Rules.Over(rules), nil //mutant:one-rule-unsets-the-others
 }

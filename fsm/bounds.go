@@ -98,7 +98,7 @@ func checkBounds(v reflect.Value, field, in string) error {
 	case isPlain(k):
 		return nil
 	case k == reflect.String:
-		if v.Len() <= defaultText {
+		if v.Len() <= defaultText { //mutant:bounds-not-checked-when-encoded
 			return nil
 		}
 		if field == "Connector" && v.Len() > MaxConnector { // a character can take four bytes
@@ -133,7 +133,7 @@ func checkFields(v reflect.Value, in string) error {
 }
 
 func checkItems(v reflect.Value, field string) error {
-	if most := maxItems(field); v.Len() > most {
+	if most := maxItems(field); v.Len() > most { //mutant:lists-without-bound
 		name := nameOf(field, "")
 		return refuseField(ErrInvalid, TooManyItems, name, v.Len(), most).allowing(fmt.Sprint("..", most))
 	}

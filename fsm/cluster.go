@@ -233,7 +233,7 @@ func (c SetFrozen) apply(s *State, m Meta) error {
 		return nil
 	}
 	owner := s.memberOr(c.Cluster, c.Owner)
-	if old.FreezeOwner != "" {
+	if old.FreezeOwner != "" { //mutant:thawed-while-another-freezes
 		owner = s.memberOr(c.Cluster, old.FreezeOwner) // this owner may be telling the driver the opposite now: only one member can keep the order
 	}
 	if owner == "" {
@@ -244,7 +244,7 @@ func (c SetFrozen) apply(s *State, m Meta) error {
 	s.putCluster(cl, m)
 	if c.Frozen {
 		s.setMembers(cl.Name, m, func(v *Service) {
-			if !v.Disabled {
+			if !v.Disabled { //mutant:freeze-forgets-members
 				v.Disabled, v.DisabledReason = true, ReasonFrozen
 			}
 		})

@@ -72,7 +72,7 @@ func (s *State) Apply(m Meta, cmd Command) error {
 	if m.Request == "" {
 		return s.change(m, cmd)
 	}
-	if seen, refusal := s.requests.repeated(m.Request); seen {
+	if seen, refusal := s.requests.repeated(m.Request); seen { //mutant:request-id-ignored
 		return refusal
 	}
 	err := s.change(m, cmd)
@@ -81,7 +81,7 @@ func (s *State) Apply(m Meta, cmd Command) error {
 }
 
 func (s *State) change(m Meta, cmd Command) error {
-	if s.format > 1 { // replicas that only know format 1 leave these rules to the leader
+	if s.format > 1 { // replicas that only know format 1 leave these rules to the leader //mutant:deleted-type-in-flight
 		if err := s.Screen(cmd); err != nil {
 			return err
 		}
@@ -180,7 +180,7 @@ var commands = [...]declaration{
 	67: grows(aUser[RestoreBackup]).inFormat2(),
 	68: bounded(theService[ReportTarget]).inFormat2(),
 	69: bounded(theLeader[ReportQuorum]).inFormat2(),
-	70: bounded(theLeader[AdvanceWebhook]).inFormat2(),
+	70: bounded(theLeader[AdvanceWebhook]).inFormat2(), //mutant:follower-moves-a-webhook
 	71: bounded(aUser[SetAutopilot]).inFormat2(),
 }
 
@@ -202,7 +202,7 @@ func grows[C Command](by func(*State, C, Proposer) error) declaration {
 		decode: func(body []byte, format uint8) (Command, error) {
 			var cmd C
 			err := cbor.Unmarshal(body, &cmd)
-			if format < newestFormat {
+			if format < newestFormat { //mutant:newer-field-of-an-older-entry
 				dropNewer(reflect.ValueOf(&cmd), format)
 			}
 			return cmd, err
@@ -243,7 +243,7 @@ func declared(k Kind) declaration {
 
 // Grows reports whether cmd may add something lasting to the state. When space runs out,
 // such commands are rejected first.
-func Grows(cmd Command) bool { return !declared(kindOf(cmd)).bounded }
+func Grows(cmd Command) bool { return !declared(kindOf(cmd)).bounded } //mutant:undeclared-command-uses-the-reserve
 
 // Proposer is the node that asks the leader to commit a command. The caller has verified
 // its identity and its membership.
@@ -259,7 +259,7 @@ type Proposer struct {
 // been finalized since. Its other answers hold for any state.
 func (s *State) MayPropose(p Proposer, cmd Command) error {
 	by := declared(kindOf(cmd)).by
-	if by == nil || p.Node == "" {
+	if by == nil || p.Node == "" { //mutant:undeclared-command-may-be-proposed
 		return p.refused(NoNodeMayPropose, cmd)
 	}
 	if err := by(s, cmd, p); err != nil {
@@ -287,7 +287,7 @@ func (p Proposer) refused(reason Reason, cmd Command, args ...any) error {
 
 // isNode returns an error unless the proposer is the node that the command speaks for.
 func (p Proposer) isNode(cmd Command, node string) error {
-	if p.Node != node {
+	if p.Node != node { //mutant:any-node-speaks-for-any
 		return p.refused(OnlyNodeMayPropose, cmd, node)
 	}
 	return nil
@@ -303,10 +303,10 @@ func (s *State) SpeaksForUsers(p Proposer) error {
 	if p.Leads {
 		return nil
 	}
-	if p.Behind {
+	if p.Behind { //mutant:new-leader-trusts-a-demoted-node
 		return ErrNotLeader // it may not know yet that an operator has taken the vote
 	}
-	if node, _ := s.Node(p.Node); node.Vote == VoteNever {
+	if node, _ := s.Node(p.Node); node.Vote == VoteNever { //mutant:demoted-node-speaks-for-users
 		return refuseField(ErrConflict, DemotedForwards, "node", p.Node)
 	}
 	return nil
@@ -314,7 +314,7 @@ func (s *State) SpeaksForUsers(p Proposer) error {
 
 // theLeader accepts only the leader, because the command is the leader's own decision.
 func theLeader[C Command](_ *State, cmd C, p Proposer) error {
-	if !p.Leads {
+	if !p.Leads { //mutant:followers-decide
 		return p.refused(OnlyLeaderMayPropose, cmd)
 	}
 	return nil

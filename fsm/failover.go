@@ -99,7 +99,7 @@ type Failover struct {
 
 	// Unclaimed counts the attempts that ended without a claim. They do not count
 	// towards [Limits.Attempts].
-	Unclaimed uint64 `cbor:"29,keyasint,omitempty" json:"unclaimed,omitempty"`
+	Unclaimed uint64 `cbor:"29,keyasint,omitempty" json:"unclaimed,omitempty"` //mutant:message-fields-share-a-key
 
 	// Unreplicated counts the volumes that the switch left at another site because their
 	// type is not replicated.
@@ -167,7 +167,7 @@ func (s *State) unfinished(cluster string) (*Failover, bool) {
 // abort only if [AbortFailover] would be accepted.
 func failingOver(f *Failover) error {
 	reason := FailoverUnfinished
-	if f.abortable() {
+	if f.abortable() { //mutant:refusal-advises-a-refused-abort,advises-an-abort-that-is-refused
 		reason = FailoverAbortable
 	}
 	return refuseField(ErrFailingOver, reason, "cluster", f.Cluster, f.ID, f.Target, f.Phase)
@@ -222,7 +222,7 @@ func (f *Failover) setMember(host string, state MemberState, problem *Refusal, m
 		members = slices.Insert(members, at, Member{})
 	}
 	member.Reports = members[at].Reports
-	if !f.Phase.Terminal() {
+	if !f.Phase.Terminal() { //mutant:history-changes-after-the-end
 		member.report()
 	}
 	members[at], f.Members = member, members

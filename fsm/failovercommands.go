@@ -36,13 +36,13 @@ func (c RequestFailover) apply(s *State, m Meta) error {
 		}
 		return refuseField(ErrConflict, FailoverDiffers, "id", c.ID)
 	}
-	if f, ok := s.unfinished(c.Cluster); ok && f.Phase != Switching {
+	if f, ok := s.unfinished(c.Cluster); ok && f.Phase != Switching { //mutant:second-failover-accepted
 		return failingOver(f)
 	}
-	if err := cmp.Or(s.refuseAhead(cl.Name), c.check(s, cl), c.checkGroup(s, cl)); err != nil {
+	if err := cmp.Or(s.refuseAhead(cl.Name), c.check(s, cl), c.checkGroup(s, cl)); err != nil { //mutant:ahead-fails-over
 		return err
 	}
-	f := &Failover{
+	f := &Failover{ //mutant:switching-failover-ended-by-a-refused-request
 		ID: c.ID, Cluster: cl.Name, Group: c.Group, From: c.from(s, cl), Target: c.target(s), Mode: c.Mode,
 		Reason: c.Reason, RequestedBy: c.RequestedBy, Phase: Draining,
 		RequestedAt: m.At, StepAt: m.At, RequestedIn: m.Index, PreviousStatus: cl.ReplicationStatus,
@@ -64,7 +64,7 @@ func (s *State) beginFailover(f *Failover, cl *Cluster, m Meta) {
 		}
 		return
 	}
-	s.endSwitched(cl, f.ID, m)
+	s.endSwitched(cl, f.ID, m) //mutant:switching-failover-left-unfinished
 	next := new(*cl)
 	next.Failover, next.ReplicationStatus = f.ID, ReplicationFailingOver
 	for svc := range s.Members(cl.Name) {
@@ -100,10 +100,10 @@ func (c RequestFailover) check(s *State, cl *Cluster) error {
 	if target == "" {
 		return refuseField(ErrInvalid, TargetNotNamed, "backend_id", c.Target, cl.Name, len(allowed)-1).allowing(allowed...)
 	}
-	if !slices.Contains(allowed, target) {
+	if !slices.Contains(allowed, target) { //mutant:unknown-target-accepted
 		return refuseField(ErrInvalid, TargetUnknown, "backend_id", target, cl.Name).allowing(allowed...)
 	}
-	if c.Mode == Planned && (target != c.from(s, cl) || cl.Held) && s.allReport(cl.Name, func(r *Report) bool { return r.ForcedOnly }) {
+	if c.Mode == Planned && (target != c.from(s, cl) || cl.Held) && s.allReport(cl.Name, func(r *Report) bool { return r.ForcedOnly }) { //mutant:held-gates-opened-as-planned
 		return refuseField(ErrInvalid, PlannedUnsupported, "mode", c.Mode, cl.Name).allowing(string(Forced))
 	}
 	return c.checkProtected(s, target)
@@ -185,7 +185,7 @@ func (c AbortFailover) apply(s *State, m Meta) error {
 
 // abortable reports whether f can be aborted: it is under way, and no attempt can have
 // promoted anything (G9).
-func (f *Failover) abortable() bool { return !f.Phase.Terminal() && !f.mayHavePromoted() }
+func (f *Failover) abortable() bool { return !f.Phase.Terminal() && !f.mayHavePromoted() } //mutant:abort-after-an-earlier-claim
 
 // FinishFailover ends a failover once every reachable member has reported or is late. The
 // other members stay listed, and switch when they return.

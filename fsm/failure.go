@@ -28,12 +28,12 @@ func (s *State) noteEnd(op *Operation, why *Refusal, m Meta) {
 	snapshot := op.SnapshotID
 	last, failed := s.failureOf(op.VolumeID, snapshot)
 	if why == nil {
-		if failed && last.Kind == op.Kind {
+		if failed && last.Kind == op.Kind { //mutant:reason-that-is-over
 			s.forgetFailure(op.VolumeID, snapshot)
 		}
 		return
 	}
-	if s.format < 2 {
+	if s.format < 2 { //mutant:reasons-in-the-old-format
 		return // a release that only knows format 1 keeps no failures
 	}
 	s.forgetFailure(op.VolumeID, snapshot)

@@ -39,7 +39,7 @@ func (s *State) Supports(cmd Command) error {
 	if _, raises := cmd.(FinalizeFormat); raises {
 		return nil
 	}
-	if format, field := needs(cmd); format > s.format {
+	if format, field := needs(cmd); format > s.format { //mutant:newer-field-proposed
 		what := cmp.Or(field, reflect.TypeOf(cmd).Name())
 		return refuseField(ErrNotFinalized, FormatNotFinalized, field, "", what, format, s.format)
 	}

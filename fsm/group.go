@@ -177,7 +177,7 @@ func (c CreateGroup) screen(s *State) error {
 		return nil
 	}
 	for _, id := range c.Group.VolumeTypes {
-		if _, ok := s.VolumeType(id); !ok {
+		if _, ok := s.VolumeType(id); !ok { //mutant:group-of-a-deleted-type
 			return refuseField(ErrNotFound, VolumeTypeNotFound, "volume_types", id)
 		}
 	}
@@ -340,7 +340,7 @@ func (c DeleteGroup) apply(s *State, m Meta) error {
 		}
 		v.PreviousStatus, v.Status, v.Nominal = v.Status, StatusDeleting, false
 		s.putVolume(v, m)
-		s.oweNth(&Operation{Kind: v.deletion(), VolumeID: id, Host: s.ownerFor(v, c.Host), Cluster: g.Cluster}, i, m)
+		s.oweNth(&Operation{Kind: v.deletion(), VolumeID: id, Host: s.ownerFor(v, c.Host), Cluster: g.Cluster}, i, m) //mutant:group-deletes-what-is-not-ours
 	}
 	g.Status = GroupDeleting
 	s.putGroup(g, m)
@@ -365,7 +365,7 @@ func (c DeleteGroup) check(s *State, g *Group, volumes []string) error {
 	}
 	for _, id := range volumes {
 		v, _ := s.Volume(id)
-		if err := s.refuseLost(&v); err != nil {
+		if err := s.refuseLost(&v); err != nil { //mutant:lost-group-deleted
 			return err
 		}
 		snapshots := false

@@ -254,7 +254,7 @@ func (s *State) switchTo(f *Failover, cl *Cluster, m Meta) {
 // is enough.
 func (c *Cluster) hold(f *Failover) {
 	switch {
-	case !f.Unknown:
+	case !f.Unknown: //mutant:refusal-after-unknown-opens
 	case !c.Held:
 		c.Held, c.HeldGroup = true, f.Group
 	case c.HeldGroup != f.Group:

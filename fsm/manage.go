@@ -72,7 +72,7 @@ func (c EndOperation) adoption(s *State, v *Volume) *Refusal {
 // refuseUnadopted rejects the use of a volume whose adoption never finished. An extension
 // would give it a size, and its deletion would then delete data that are not Lockstep's.
 func (v *Volume) refuseUnadopted() error {
-	if !v.unadopted() {
+	if !v.unadopted() { //mutant:unadopted-volumes-used
 		return nil
 	}
 	return refuseField(ErrConflict, VolumeNotAdopted, "volume_id", v.ID)
@@ -102,7 +102,7 @@ func (c UnmanageVolume) apply(s *State, m Meta) error {
 	if _, err := s.cascade(DeleteVolume{ID: c.ID}); err != nil {
 		return err
 	}
-	return s.begin(v, StatusUnmanaging, &Operation{Kind: OpUnmanageVolume, Host: s.ownerFor(v, c.Host)}, m)
+	return s.begin(v, StatusUnmanaging, &Operation{Kind: OpUnmanageVolume, Host: s.ownerFor(v, c.Host)}, m) //mutant:release-deletes
 }
 
 // RetypeVolume changes the type of a volume and leaves the volume where it is.
@@ -121,7 +121,7 @@ func (c RetypeVolume) apply(s *State, m Meta) error {
 	if !ok {
 		return refuseField(ErrNotFound, VolumeTypeNotFound, "new_type", c.Type)
 	}
-	if t.Multiattach() != v.Multiattach && seen.Status != StatusAvailable {
+	if t.Multiattach() != v.Multiattach && seen.Status != StatusAvailable { //mutant:multiattach-changed-in-use
 		return refuseField(ErrConflict, MultiattachFixed, "multiattach", seen.Status).allowing(string(StatusAvailable))
 	}
 	if seen.busy() || seen.Status != StatusAvailable && seen.Status != StatusInUse {
@@ -205,7 +205,7 @@ func (s *State) refuseManaged(reference string) error {
 	if !ok {
 		return nil
 	}
-	if _, managed := s.volumes.Get(id); !managed {
+	if _, managed := s.volumes.Get(id); !managed { //mutant:managed-volume-adopted
 		return nil
 	}
 	return refuseField(ErrConflict, VolumeManaged, "ref", reference)
@@ -227,7 +227,7 @@ func (s *State) noteAdoption(v *Volume) {
 	if !ok {
 		return
 	}
-	if v.unadopted() {
+	if v.unadopted() { //mutant:id-of-an-adoption-given-away
 		s.adopting.Set(under(id, v.ID), v.ID)
 	} else {
 		s.adopting.Delete(under(id, v.ID))

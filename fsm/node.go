@@ -83,7 +83,7 @@ func (c RegisterNode) apply(s *State, m Meta) error {
 	if len(n.Site) > maxSite {
 		return refuseField(ErrInvalid, NameLengthInvalid, "site", n.Site, len(n.Site))
 	}
-	if n.LeaseSpan < 0 || n.LeaseSpan > MaxLeaseSpan {
+	if n.LeaseSpan < 0 || n.LeaseSpan > MaxLeaseSpan { //mutant:span-without-bound
 		return refuseField(ErrInvalid, LeaseSpanInvalid, "lease_span", n.LeaseSpan, MaxLeaseSpan).allowing("0s.." + MaxLeaseSpan.String())
 	}
 	n.CreatedAt, n.UpdatedAt, n.Index, n.Vote, n.VoteReason = m.At, m.At, m.Index, VoteByRule, ""
@@ -153,7 +153,7 @@ func (c RemoveNode) Check(s *State) error {
 	switch {
 	case !ok:
 		return refuseField(ErrNotFound, NodeNotFound, "node", c.ID)
-	case node.Directory.ID != c.Directory:
+	case node.Directory.ID != c.Directory: //mutant:removal-of-any-directory
 		return refuseField(ErrConflict, NodeReturned, "node", c.ID, node.Directory.ID, c.Directory)
 	}
 	return nil

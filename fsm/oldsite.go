@@ -71,8 +71,8 @@ func (s *State) leaveSites(f *Failover, was *Cluster, state OldSiteState, m Meta
 	if f.Group != "" {
 		return // the cluster has not left any site
 	}
-	s.oldSites.Delete(under(f.Cluster, f.Target))
-	if f.Mode == Forced {
+	s.oldSites.Delete(under(f.Cluster, f.Target)) //mutant:active-site-closed
+	if f.Mode == Forced {                         //mutant:resync-outlives-its-source
 		s.endResyncs(f.Cluster, m)
 	}
 	if state == "" {
@@ -116,7 +116,7 @@ func (s *State) leaveUncertain(f *Failover, m Meta) {
 		case before.Cluster != f.Cluster || before.Group != "" || before.Phase == Aborted:
 		case before.Phase != Failed:
 			return // its switch was certain
-		case before.Unknown && before.Target != f.Target:
+		case before.Unknown && before.Target != f.Target: //mutant:old-site-not-left
 			s.leave(f, before.Target, OldSiteUnreachable, m)
 		}
 	}
@@ -131,7 +131,7 @@ func (s *State) leave(f *Failover, backendID string, state OldSiteState, m Meta)
 // one. Members report only what has changed.
 func (s *State) expectClosed(cluster, backendID string) {
 	key := under(cluster, backendID)
-	if site, ok := s.sites.Get(key); ok && site.Seen.InUse {
+	if site, ok := s.sites.Get(key); ok && site.Seen.InUse { //mutant:opened-again-unnoticed
 		next := new(*site)
 		next.Seen.InUse = false
 		s.sites.Set(key, next)
@@ -202,7 +202,7 @@ func (s *State) owedSite(host, backendID string, epoch uint64, due func(*OldSite
 		return nil, serviceNotFound(host)
 	}
 	cl, ok := s.clusters.Get(svc.ClusterName())
-	if !ok || cl.Epoch != epoch {
+	if !ok || cl.Epoch != epoch { //mutant:old-site-report-of-another-epoch
 		return nil, refuse(ErrStale, EpochNotCommitted, epoch)
 	}
 	old, ok := s.oldSite(cl.Name, backendID)
@@ -342,7 +342,7 @@ func (c ReprotectSite) apply(s *State, m Meta) error {
 	switch {
 	case old.State == OldSiteResyncing:
 		return nil
-	case old.State != OldSiteClosed:
+	case old.State != OldSiteClosed: //mutant:open-site-resynchronised
 		return old.unprotected()
 	}
 	next := new(*old)
@@ -393,7 +393,7 @@ func (o *OldSite) unprotected() *Refusal {
 // the active site may be lost. A group alone would open a site that must stay closed.
 func (c RequestFailover) checkProtected(s *State, target string) error {
 	old, ok := s.oldSite(c.Cluster, target)
-	if !ok || c.Mode == Forced && c.Group == "" {
+	if !ok || c.Mode == Forced && c.Group == "" { //mutant:planned-to-an-old-site
 		return nil
 	}
 	return old.unprotected()

@@ -52,7 +52,7 @@ func (s *State) oweNth(op *Operation, n int, m Meta) {
 func (s *State) putOperation(op *Operation) {
 	s.operations.Set(op.ID, op)
 	s.owed.Set(under(op.Host, indexKey(op.ID)), op.ID)
-	s.reserve(op, op.Reserved)
+	s.reserve(op, op.Reserved) //mutant:extension-not-reserved
 }
 
 // reserve counts the usage that an operation reserves for the project of its volume. A
@@ -62,7 +62,7 @@ func (s *State) reserve(op *Operation, d Usage) {
 	switch {
 	case !ok || d == Usage{}:
 	case op.Kind == OpRetypeVolume:
-		s.count(typeKey(r.project, op.VolumeType), d)
+		s.count(typeKey(r.project, op.VolumeType), d) //mutant:retype-not-reserved
 	default:
 		s.use(r.project, r.volumeType, d)
 	}
@@ -119,7 +119,7 @@ func (c EndOperation) apply(s *State, m Meta) error {
 		return refuse(ErrStale, OperationNotOwed, c.Host, c.Operation)
 	}
 	cl, ok := s.clusters.Get(op.Cluster)
-	if !ok || cl.Epoch != c.Epoch {
+	if !ok || cl.Epoch != c.Epoch { //mutant:operation-of-an-old-epoch
 		return refuse(ErrStale, OperationOutdated, c.Operation, c.Epoch)
 	}
 	if f, ok := s.unfinished(op.Cluster); ok && f.Phase == Promoting {
@@ -132,7 +132,7 @@ func (c EndOperation) apply(s *State, m Meta) error {
 
 // end commits the end of an operation that the member no longer owes.
 func (c EndOperation) end(s *State, op *Operation, cl *Cluster, m Meta) {
-	c = c.endLost(s, op)
+	c = c.endLost(s, op) //mutant:deleted-where-it-is-not
 	switch op.Kind {
 	case OpCreateVolume, OpDeleteVolume, OpExtendVolume, OpManageVolume, OpUnmanageVolume, OpRetypeVolume:
 		c.endVolume(s, op, cl, m)
@@ -158,7 +158,7 @@ func (c EndOperation) endVolume(s *State, op *Operation, cl *Cluster, m Meta) {
 		s.volumeStays(v, m)
 	case OpExtendVolume:
 		c.endExtend(op, v, before)
-		s.followAttachments(v) // the volume may have been detached meanwhile
+		s.followAttachments(v) // the volume may have been detached meanwhile //mutant:detached-during-an-operation
 	case OpRetypeVolume:
 		c.endRetype(s, op, v, before, cl)
 		s.followAttachments(v)
@@ -184,7 +184,7 @@ func (c EndOperation) why() *Refusal {
 func (c EndOperation) endCreate(v *Volume, cl *Cluster) {
 	v.Status = StatusAvailable
 	if c.Error != "" {
-		v.Status, v.Uncreated = StatusError, true
+		v.Status, v.Uncreated = StatusError, true //mutant:failed-creation-promoted
 	}
 	v.FailedEpoch = 0
 	if !v.Replicated {
@@ -276,7 +276,7 @@ func (c MoveOperations) apply(s *State, m Meta) error {
 	if !ok || to.CannotWork(cl) != nil {
 		return overtaken()
 	}
-	if from, ok := s.services.Get(c.From); ok && (from.Stuck || c.Unable && !from.givesUp(cl)) {
+	if from, ok := s.services.Get(c.From); ok && (from.Stuck || c.Unable && !from.givesUp(cl)) { //mutant:moved-although-healed
 		return overtaken() // From may still be at work
 	}
 	for _, op := range s.Owed(c.From, maxMoved) {
@@ -293,6 +293,6 @@ func (c MoveOperations) apply(s *State, m Meta) error {
 		next.FreezeOwner = to.Host
 		s.putCluster(next, m)
 	}
-	s.moveSites(c.From, to.Host, m)
+	s.moveSites(c.From, to.Host, m) //mutant:old-site-stays-with-a-lost-member
 	return nil
 }

@@ -73,7 +73,7 @@ func (s *State) planCluster(cl *Cluster, o Observation) Command {
 }
 
 func (s *State) planFailover(cl *Cluster, f *Failover, o Observation) Command {
-	if cmd, decided := s.planAhead(f, o); decided {
+	if cmd, decided := s.planAhead(f, o); decided { //mutant:ahead-waits
 		return cmd
 	}
 	if cmd, decided := s.planStuck(f, o); decided {
@@ -85,7 +85,7 @@ func (s *State) planFailover(cl *Cluster, f *Failover, o Observation) Command {
 			return s.planAssign(cl, f, o)
 		}
 	case Promoting:
-		if !f.promoting(o) || s.passesOn(cl, f, o) {
+		if !f.promoting(o) || s.passesOn(cl, f, o) { //mutant:unclaimed-attempt-waits
 			return s.planAssign(cl, f, o)
 		}
 	case Switching:
@@ -99,7 +99,7 @@ func (s *State) planFailover(cl *Cluster, f *Failover, o Observation) Command {
 // member that has lost its lease for certain.
 func (f *Failover) draining(o Observation) bool {
 	return slices.ContainsFunc(f.Members, func(v Member) bool {
-		return v.State == MemberStateWaiting && !o.Gone[v.Host]
+		return v.State == MemberStateWaiting && !o.Gone[v.Host] //mutant:silent-member-counts-as-drained
 	})
 }
 
@@ -114,7 +114,7 @@ func (f *Failover) promoting(o Observation) bool {
 		lasted := o.lasted(f)
 		return lasted >= 0 && lasted < o.Limits.backoff(f.Attempt)
 	}
-	return !o.Gone[f.Executor]
+	return !o.Gone[f.Executor] //mutant:silent-executor-replaced
 }
 
 // claimPatience is how long an executor has to claim its attempt. It doubles with each
@@ -152,7 +152,7 @@ func (s *State) planAssign(cl *Cluster, f *Failover, o Observation) Command {
 	}
 	giveUp := GiveUp{Failover: f.ID, Attempt: f.Attempt, ClaimIndex: f.ClaimIndex, Term: o.Term}
 	switch {
-	case f.Attempt-f.Unclaimed >= o.Limits.Attempts:
+	case f.Attempt-f.Unclaimed >= o.Limits.Attempts: //mutant:attempts-without-end
 		giveUp.Error = refuse(ErrConflict, AttemptsFailed, f.Attempt-f.Unclaimed).because(f.Error)
 		return giveUp
 	case f.Unclaimed >= o.Limits.Attempts:
@@ -162,7 +162,7 @@ func (s *State) planAssign(cl *Cluster, f *Failover, o Observation) Command {
 	able := s.able(cl, f, o)
 	if len(able) == 0 {
 		giveUp.Error = s.NoExecutor(cl.Name, f.Target)
-		if giveUp.Error == nil && o.lasted(f) < o.Limits.Drain+o.Limits.Switch {
+		if giveUp.Error == nil && o.lasted(f) < o.Limits.Drain+o.Limits.Switch { //mutant:foreign-members-are-awaited
 			return nil // a member may return
 		}
 		giveUp.Error = cmp.Or(giveUp.Error, s.whyNoExecutor(f, o))
@@ -218,7 +218,7 @@ func (v *Service) hasTarget(id string) bool {
 // target, has a working driver and sees the cluster's own storage.
 func (s *State) able(cl *Cluster, f *Failover, o Observation) (able []Service) {
 	for svc := range s.Members(cl.Name) {
-		if o.Live[svc.Host] && svc.Broken() == nil && s.Foreign(svc.Host) == nil && svc.hasTarget(f.Target) {
+		if o.Live[svc.Host] && svc.Broken() == nil && s.Foreign(svc.Host) == nil && svc.hasTarget(f.Target) { //mutant:executor-without-a-driver,foreign-executes
 			able = append(able, svc)
 		}
 	}
@@ -268,9 +268,9 @@ func (s *State) planMove(cl *Cluster, o Observation) Command {
 	for svc := range s.Members(cl.Name) {
 		lost := o.Gone[svc.Host] && !svc.Stuck
 		switch {
-		case o.Live[svc.Host] && svc.CannotWork(cl) == nil:
+		case o.Live[svc.Host] && svc.CannotWork(cl) == nil: //mutant:operations-move-to-the-broken
 			able = append(able, svc)
-		case move.From == "" && (lost || svc.givesUp(cl)) && (s.owesFreeze(cl, svc.Host) || s.owesAny(svc.Host) || len(s.OwedSites(svc.Host)) > 0):
+		case move.From == "" && (lost || svc.givesUp(cl)) && (s.owesFreeze(cl, svc.Host) || s.owesAny(svc.Host) || len(s.OwedSites(svc.Host)) > 0): //mutant:what-the-broken-owe-stays
 			move.From, move.Unable = svc.Host, !lost
 		}
 	}
@@ -309,7 +309,7 @@ func (s *State) Awaits(host string, o Observation) (phase Phase, left time.Durat
 	switch f.Phase {
 	case Draining:
 		waits = slices.ContainsFunc(f.Members, func(v Member) bool { return v.Host == host && v.State == MemberStateWaiting })
-		left = o.Limits.Drain - o.lasted(f)
+		left = o.Limits.Drain - o.lasted(f) //mutant:no-deadline-for-a-drain
 	case Promoting:
 		waits = f.Executor == host && !f.Ended
 		left = o.Limits.Promote - o.lasted(f)

@@ -26,7 +26,7 @@ func (c Assign) apply(s *State, m Meta) error {
 	if err != nil {
 		return err
 	}
-	if c.Term != m.Term || c.ClaimIndex != f.ClaimIndex {
+	if c.Term != m.Term || c.ClaimIndex != f.ClaimIndex { //mutant:assign-without-claim-index,plan-of-another-term
 		return overtaken()
 	}
 	if err := s.refuseStuck(f.Cluster); err != nil {
@@ -43,9 +43,9 @@ func (c Assign) apply(s *State, m Meta) error {
 	next.replaced(s.broken(f.Executor), m)
 	next.PromotingAt = cmp.Or(f.PromotingAt, m.At)
 	next.Phase, next.Attempt, next.Executor, next.StepAt = Promoting, f.Attempt+1, c.Executor, m.At
-	next.Unknown = f.mayHavePromoted()
+	next.Unknown = f.mayHavePromoted() //mutant:replaced-attempt-forgotten
 	if f.Phase == Promoting && f.ClaimIndex == 0 && !f.Ended {
-		next.Unclaimed++
+		next.Unclaimed++ //mutant:unclaimed-attempts-use-up-the-tries
 	}
 	next.ClaimIndex, next.Ended = 0, false
 	next.begin(m)
@@ -69,16 +69,16 @@ func (c Claim) apply(s *State, m Meta) error {
 	if err != nil {
 		return err
 	}
-	if f.Executor != c.Host || f.Ended {
+	if f.Executor != c.Host || f.Ended { //mutant:executor-not-compared
 		return refuse(ErrStale, ExecutorReplaced, c.Host, c.Failover)
 	}
 	if err := s.refuseStuck(f.Cluster); err != nil {
 		return err
 	}
-	if err := s.refuseAhead(f.Cluster); err != nil {
+	if err := s.refuseAhead(f.Cluster); err != nil { //mutant:ahead-claims
 		return err
 	}
-	if problem := s.Foreign(c.Host); problem != nil {
+	if problem := s.Foreign(c.Host); problem != nil { //mutant:foreign-claims
 		return problem
 	}
 	next := new(*f)
@@ -95,7 +95,7 @@ func (c Claim) apply(s *State, m Meta) error {
 	s.dropStaged(f.Cluster)
 	old, _ := s.clusters.Get(f.Cluster)
 	cl := new(*old)
-	cl.noteClaim(m.Index)
+	cl.noteClaim(m.Index) //mutant:claims-not-remembered
 	s.putCluster(cl, m)
 	s.putFailover(next, m)
 	return nil
@@ -105,7 +105,7 @@ func (c Claim) apply(s *State, m Meta) error {
 // replaced executor, or of a claim that a newer one superseded.
 func (s *State) claimed(id string, attempt, claim uint64) (*Failover, error) {
 	f, err := s.current(id, attempt, Promoting)
-	if err == nil && (f.ClaimIndex != claim || claim == 0 || f.Ended) {
+	if err == nil && (f.ClaimIndex != claim || claim == 0 || f.Ended) { //mutant:report-of-an-old-claim
 		return nil, refuse(ErrStale, ClaimSuperseded, claim, id)
 	}
 	return f, err
@@ -139,7 +139,7 @@ func (c FailoverCompleted) apply(s *State, m Meta) error {
 	if st, ok := s.staged.Get(f.Cluster); ok {
 		results, failed, named = uint64(st.results.Len()), st.Failed, st.Named
 	}
-	if results != c.Results {
+	if results != c.Results { //mutant:switch-without-results
 		return refuseField(ErrConflict, ResultsIncomplete, "results", c.Results, results)
 	}
 	next, cl := s.copies(f)
@@ -168,13 +168,13 @@ func (s *State) copies(f *Failover) (*Failover, *Cluster) {
 
 // nextEpoch moves cl to the next epoch, and records the claim of f that led to it.
 func (f *Failover) nextEpoch(cl *Cluster) {
-	cl.Epoch, cl.Claim, cl.Claims = cl.Epoch+1, f.ClaimIndex, ""
+	cl.Epoch, cl.Claim, cl.Claims = cl.Epoch+1, f.ClaimIndex, "" //mutant:epoch-stays
 	f.Epoch = cl.Epoch
 }
 
 // mayHavePromoted reports whether any attempt of f may have promoted something: its
 // outcome is unknown, or it is claimed and has not ended.
-func (f *Failover) mayHavePromoted() bool { return f.Unknown || f.ClaimIndex != 0 && !f.Ended }
+func (f *Failover) mayHavePromoted() bool { return f.Unknown || f.ClaimIndex != 0 && !f.Ended } //mutant:replaced-attempt-counts-as-not-begun
 
 // DriverRefusal is a driver's reason to refuse a failover. Each one promises that nothing
 // is promoted, or that the driver has undone all of it.
@@ -214,7 +214,7 @@ func (c FailoverRefused) apply(s *State, m Meta) error {
 		return refuseField(ErrInvalid, DriverRefusalInvalid, "refusal", c.Refusal).allowing(allowed...)
 	}
 	next, cl := s.copies(f)
-	if c.Reopened {
+	if c.Reopened { //mutant:reopened-under-the-same-epoch
 		next.nextEpoch(cl)
 	}
 	next.Error = driverError(c.Error)
@@ -272,7 +272,7 @@ func (c AttemptEnded) apply(s *State, m Meta) error {
 	if c.NotBegun {
 		next.end(AttemptNotBegun, next.Error, m)
 		next.NotBegun = append(slices.Clip(f.NotBegun), f.Executor)
-	} else {
+	} else { //mutant:nothing-begun-counts-as-unknown
 		next.Unknown = true
 	}
 	next.end(AttemptUnknown, next.Error, m) // unless it was not begun
@@ -301,7 +301,7 @@ func (c GiveUp) apply(s *State, m Meta) error {
 	next, cl := s.copies(f)
 	next.replaced(s.broken(f.Executor), m)
 	next.Unknown, next.Error = f.mayHavePromoted(), c.Error
-	if svc, ok := s.stuck(f.Cluster); ok { // maybe only since the leader looked
+	if svc, ok := s.stuck(f.Cluster); ok { // maybe only since the leader looked //mutant:giving-up-forgets-the-stuck
 		next.Error = svc.StuckReason()
 	}
 	refusal := NotBegun // unless an outcome is unknown, nothing was promoted

@@ -91,7 +91,7 @@ func (s *State) Incarnation() uint64 {
 // restored through the log has the same one, and follows the log.
 func (s *State) Lineage() uint64 {
 	last, _ := s.Recovered()
-	if last.Committed {
+	if last.Committed { //mutant:restore-leaves-nodes-behind
 		return last.Lineage
 	}
 	return last.Incarnation
@@ -100,4 +100,4 @@ func (s *State) Lineage() uint64 {
 // Fence returns the claim as fencing tokens carry it. Each recovery makes it greater. So
 // the storage refuses the calls of nodes that a recovery has left behind, even if they
 // still have a majority and share an epoch with the recovered deployment.
-func (s *State) Fence(claim uint64) uint64 { return claim + s.Incarnation() }
+func (s *State) Fence(claim uint64) uint64 { return claim + s.Incarnation() } //mutant:left-behind-keeps-the-storage

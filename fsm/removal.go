@@ -63,11 +63,11 @@ func (c DeleteService) unused(s *State, svc *Service) *Refusal {
 		return refuseField(ErrConflict, ServiceOwesOperations, "host", c.Host)
 	case c.Lost:
 		return nil
-	case c.Registered != svc.Registered:
+	case c.Registered != svc.Registered: //mutant:late-removal-of-a-service
 		return refuseField(ErrConflict, ServiceRegisteredAgain, "host", c.Host)
 	case svc.Stuck:
 		return svc.StuckReason()
-	case !other && s.keeps(svc.ClusterName()) != nil:
+	case !other && s.keeps(svc.ClusterName()) != nil: //mutant:last-service-of-volumes-removed
 		return refuseField(ErrConflict, ServiceIsLast, "host", c.Host).because(s.keeps(svc.ClusterName()))
 	}
 	return nil
@@ -87,14 +87,14 @@ func (c RemoveCluster) apply(s *State, _ Meta) error {
 	if f, ok := s.unfinished(c.Cluster); ok {
 		return failingOver(f)
 	}
-	if host := s.memberOr(c.Cluster, ""); host != "" {
+	if host := s.memberOr(c.Cluster, ""); host != "" { //mutant:cluster-removed-with-services
 		svc, _ := s.services.Get(host)
 		if err := s.removable(svc); err != nil {
 			return err
 		}
 		return refuseField(ErrConflict, ClusterHasService, "cluster", c.Cluster, host, svc.Node)
 	}
-	if kept := s.keeps(c.Cluster); kept != nil {
+	if kept := s.keeps(c.Cluster); kept != nil { //mutant:cluster-removed-with-volumes
 		return kept
 	}
 	s.forgetCluster(c.Cluster)
@@ -149,7 +149,7 @@ func (s *State) lostAt(v *Volume) (site string, lost bool) {
 func (s *State) refuseLost(v *Volume) error {
 	site, lost := s.lostAt(v)
 	cl, ok := s.clusters.Get(v.clusterName())
-	if !lost || !ok {
+	if !lost || !ok { //mutant:lost-volume-deleted
 		return nil
 	}
 	if err := s.serves(cl); err != nil {
@@ -180,7 +180,7 @@ func (c ForgetVolume) apply(s *State, _ Meta) error {
 	switch {
 	case !lost:
 		return refuseField(ErrConflict, VolumeWithinReach, "volume_id", v.ID)
-	case c.Site != site:
+	case c.Site != site: //mutant:forgotten-within-reach
 		return refuseField(ErrConflict, VolumeLeftElsewhere, "site", c.Site, v.ID, site).allowing(site)
 	case seen.busy() || busy:
 		return refuseField(ErrConflict, VolumeBusy, "volume_id", v.ID)

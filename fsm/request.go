@@ -18,10 +18,10 @@ import (
 // the number. That is the throughput of the log under the heaviest load. DESIGN.md has
 // the sizes in bytes.
 const (
-	rememberedFor = Time(11 * time.Minute / time.Microsecond) // ten minutes, and one more for leaders whose clocks differ
+	rememberedFor = Time(11 * time.Minute / time.Microsecond) // ten minutes, and one more for leaders whose clocks differ //mutant:requests-forgotten-early
 	generationFor = Time(2 * time.Minute / time.Microsecond)
 	longestStep   = Time(10 * time.Second / time.Microsecond) // by which one entry can advance the age of the log
-	maxRequests   = 12 << 20
+	maxRequests   = 12 << 20                                  //mutant:requests-remembered-by-count
 	maxGeneration = 2 << 20
 	maxRefusals   = 1 << 14 // refusals that are remembered with their message
 )
@@ -107,7 +107,7 @@ func (r *requests) repeated(request string) (seen bool, refusal error) {
 		switch {
 		case !ok:
 			continue
-		case a.asked() != asked:
+		case a.asked() != asked: //mutant:request-key-reused
 			return true, refuse(ErrReused, KeyReused)
 		case a == asked:
 			return true, nil
@@ -150,7 +150,7 @@ func (r *requests) tick(at Time) {
 		return // an entry without a time
 	}
 	if r.clock != 0 {
-		r.age += min(max(at-r.clock, 0), longestStep)
+		r.age += min(max(at-r.clock, 0), longestStep) //mutant:request-clock-of-one-leader
 	}
 	r.clock = at
 }
@@ -177,7 +177,7 @@ func (r *requests) forget() {
 	}
 	drop := 0
 	for _, g := range r.generations[:len(r.generations)-1] {
-		if r.age-g.ended <= rememberedFor && count <= r.most {
+		if r.age-g.ended <= rememberedFor && count <= r.most { //mutant:requests-without-bound
 			break
 		}
 		count -= g.ids.Len()

@@ -90,7 +90,7 @@ type RestoreBackup struct {
 
 func (c RestoreBackup) apply(s *State, m Meta) error {
 	for cl := range values(&s.clusters) {
-		if f, ok := s.unfinished(cl.Name); ok {
+		if f, ok := s.unfinished(cl.Name); ok { //mutant:restore-during-a-failover
 			return failingOver(f)
 		}
 	}
@@ -171,13 +171,13 @@ func (s *State) restoreClusters(from *State, m Meta) {
 			}
 		}
 		_, ahead := s.storageAhead(cl)
-		cl.Unadopted = SwitchedSince(from, s, cl.Name)
+		cl.Unadopted = SwitchedSince(from, s, cl.Name) //mutant:restore-of-an-outdated-backup-in-silence
 		switch {
 		case cl.Unadopted, cl.Held, ahead: // it serves nothing before an operator has decided
 		default:
 			// No driver was told this epoch. So every gate is closed until its driver was told
 			// the site again, and the storage refuses calls from before.
-			cl.Epoch, cl.Claim, cl.Claims = cl.Epoch+1, m.Index, ""
+			cl.Epoch, cl.Claim, cl.Claims = cl.Epoch+1, m.Index, "" //mutant:restore-keeps-the-token
 		}
 		s.putCluster(cl, m)
 	}
@@ -267,7 +267,7 @@ func (s *State) keepAttachments(now *btree.Map[string, *Attachment], m Meta) {
 			continue // the backup does not have the volume
 		}
 		s.putAttachment(&a)
-		if v.Status == StatusAvailable {
+		if v.Status == StatusAvailable { //mutant:restore-frees-volumes-in-use
 			v.Status = StatusInUse
 		}
 		s.followAttachments(v)
@@ -285,7 +285,7 @@ func (s *State) keepStorage(volumes *btree.Map[string, *record], snapshots *btre
 		was := v.FailedEpoch
 		is, exists := volumes.Get(id)
 		if !exists {
-			v.Status, v.Uncreated, v.Nominal = StatusError, true, false
+			v.Status, v.Uncreated, v.Nominal = StatusError, true, false //mutant:restored-volume-looks-whole
 			s.forgetFailure(id, "")
 		} else if v.FailedEpoch = 0; is.rare != nil {
 			v.FailedEpoch = is.rare.failedEpoch

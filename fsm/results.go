@@ -75,7 +75,7 @@ func cloneStages(from *btree.Map[string, *stage]) btree.Map[string, *stage] {
 
 // dropStaged drops the staged results of a cluster unless their switch is committed.
 func (s *State) dropStaged(cluster string) {
-	if st, ok := s.staged.Get(cluster); ok && st.Epoch == 0 {
+	if st, ok := s.staged.Get(cluster); ok && st.Epoch == 0 { //mutant:staged-results-kept
 		s.staged.Delete(cluster)
 	}
 }
@@ -110,9 +110,9 @@ func (c StageResults) apply(s *State, m Meta) error {
 	}
 	st.At = m.At
 	for _, r := range c.Results {
-		r.Failed = r.Failed && !s.isDeleted(r.VolumeID)
+		r.Failed = r.Failed && !s.isDeleted(r.VolumeID) //mutant:deleted-volume-must-follow
 		old, _ := st.results.Set(r.VolumeID, r)
-		if old.Failed {
+		if old.Failed { //mutant:failure-staged-twice-counts-twice
 			st.Failed--
 		}
 		if r.Failed {
@@ -192,7 +192,7 @@ func (c SettleResults) apply(s *State, m Meta) error {
 func (s *State) merged(v *Volume) Volume {
 	out := *v
 	st, ok := s.staged.Get(v.clusterName())
-	if !ok || st.Epoch == 0 || v.unmade() || st.Group != "" && st.Group != v.GroupID {
+	if !ok || st.Epoch == 0 || v.unmade() || st.Group != "" && st.Group != v.GroupID { //mutant:results-after-the-switch
 		return out
 	}
 	if r, ok := st.results.Get(v.ID); ok {

@@ -114,7 +114,7 @@ func (c RegisterService) apply(s *State, m Meta) error {
 		svc.Registered = m.Index
 	}
 	svc.Node = intern(c.Node)
-	svc.Targets = slices.Compact(slices.Sorted(slices.Values(c.Targets)))
+	svc.Targets = slices.Compact(slices.Sorted(slices.Values(c.Targets))) //mutant:registration-rewrites-the-cluster
 	s.putService(svc, m)
 	return nil
 }
@@ -125,7 +125,7 @@ func (c RegisterService) check(s *State) error {
 			return err
 		}
 	}
-	if node, backend, ok := strings.Cut(c.Host, "@"); !ok || node != c.Node || backend == "" {
+	if node, backend, ok := strings.Cut(c.Host, "@"); !ok || node != c.Node || backend == "" { //mutant:service-of-another-node
 		return refuseField(ErrInvalid, HostInvalid, "host", c.Host, c.Node)
 	}
 	if c.Cluster != "" {
@@ -276,7 +276,7 @@ func (v *Service) Broken() *Refusal { return cmp.Or(v.StuckReason(), driverError
 // new volumes once it is up.
 func (v *Service) CannotWork(cl *Cluster) *Refusal {
 	if v.Reported.Epoch == cl.Epoch {
-		return cmp.Or(v.Broken(), driverError(v.Reported.Error))
+		return cmp.Or(v.Broken(), driverError(v.Reported.Error)) //mutant:volumes-for-a-member-without-a-driver
 	}
 	return v.Broken()
 }
@@ -285,7 +285,7 @@ func (v *Service) CannotWork(cl *Cluster) *Refusal {
 // cannot work, and no driver call of it is running or can begin. A service that serves in
 // spite of its error keeps its work, and so does a stuck one.
 func (v *Service) givesUp(cl *Cluster) bool {
-	return !v.Stuck && v.CannotWork(cl) != nil && (v.Error != "" || !v.Reported.Serving)
+	return !v.Stuck && v.CannotWork(cl) != nil && (v.Error != "" || !v.Reported.Serving) //mutant:moved-while-served
 }
 
 // ReportStuck reports that a member cannot kill its driver's processes, or that they have

@@ -145,7 +145,7 @@ func (c ReportSites) checkEpochs(s *State, cluster string) error {
 		return nil
 	}
 	for _, r := range c.Sites {
-		if most := cl.Epoch + maxEpochLead; max(r.Epoch, r.SinceEpoch) > most {
+		if most := cl.Epoch + maxEpochLead; max(r.Epoch, r.SinceEpoch) > most { //mutant:epochs-reported-without-bound
 			return refuseField(ErrInvalid, SiteEpochInvalid, "epoch", max(r.Epoch, r.SinceEpoch), r.BackendID, cluster, cl.Epoch, maxEpochLead).allowing(fmt.Sprint("..", most))
 		}
 	}
@@ -161,17 +161,17 @@ func (s *State) bind(svc *Service, r SiteReport, m Meta) {
 		switch {
 		case old.Identity == r.Identity:
 			site = new(*old)
-		case !s.outvoted(old, r.Identity):
+		case !s.outvoted(old, r.Identity): //mutant:site-bound-by-one-word
 			return
 		}
 	}
-	if other, taken := s.identities.Get(r.Identity); taken && other != key {
+	if other, taken := s.identities.Get(r.Identity); taken && other != key { //mutant:one-storage-two-sites
 		return
 	}
 	s.unbind(key)
 	site.Seen, site.Reporter, site.SeenAt, site.Index = r, svc.Host, m.At, m.Index
 	s.restoreSite(site)
-	s.foundAgain(site.Cluster, site.BackendID, svc.Host, m)
+	s.foundAgain(site.Cluster, site.BackendID, svc.Host, m) //mutant:forgotten-site-follows
 	if r.InUse {
 		s.foundOpen(site.Cluster, site.BackendID, svc.Host, m)
 	}
@@ -194,7 +194,7 @@ func (s *State) outvoted(site *Site, identity string) bool {
 			votes--
 		}
 	}
-	return votes > 0
+	return votes > 0 //mutant:unbound-by-a-minority
 }
 
 // found returns the identity that a member found at a site. It is empty if the member did
@@ -271,7 +271,7 @@ func (s *State) foreignAt(svc *Service, found SiteIdentity) *Refusal {
 // reach the active site.
 func (s *State) admitStorage(svc *Service, cl *Cluster) error {
 	for _, id := range svc.Sites {
-		if bound, ok := s.sites.Get(under(cl.Name, id.BackendID)); !ok || bound.Identity != id.Identity {
+		if bound, ok := s.sites.Get(under(cl.Name, id.BackendID)); !ok || bound.Identity != id.Identity { //mutant:foreign-admitted
 			return ErrForeign
 		}
 	}
@@ -314,7 +314,7 @@ func (s *State) SitesCurrent(c ReportSites) bool {
 		if !bound || site.Identity != r.Identity {
 			continue
 		}
-		if r.Volumes = site.Seen.Volumes; site.Seen != r {
+		if r.Volumes = site.Seen.Volumes; site.Seen != r { //mutant:sites-shown-as-they-were
 			return false
 		}
 	}
@@ -349,7 +349,7 @@ func (c ForgetSite) apply(s *State, m Meta) error {
 	if f, ok := s.unfinished(c.Cluster); ok {
 		return failingOver(f)
 	}
-	if left && old.State == OldSiteOpen {
+	if left && old.State == OldSiteOpen { //mutant:open-site-forgotten
 		return old.unprotected() // its storage is still there, and nothing else would close it
 	}
 	if ok && c.BackendID == cl.ActiveBackendID {

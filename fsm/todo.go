@@ -45,15 +45,15 @@ func (s *State) Todo(host string, told uint64) (Task, bool) {
 	if !ok {
 		return Task{}, false
 	}
-	if f, ok := s.unfinished(cl.Name); ok && f.Phase != Switching {
+	if f, ok := s.unfinished(cl.Name); ok && f.Phase != Switching { //mutant:told-before-drain
 		return f.todo(cl, host)
 	}
-	t := Task{Host: host, Cluster: cl.Name, Target: cl.ActiveBackendID, Epoch: cl.Epoch, Claim: s.Fence(cl.Claim)}
+	t := Task{Host: host, Cluster: cl.Name, Target: cl.ActiveBackendID, Epoch: cl.Epoch, Claim: s.Fence(cl.Claim)} //mutant:told-without-the-recovery
 	_, ahead := s.Ahead(cl.Name)
 	switch {
-	case cl.Held, ahead: // the active site is not certain
+	case cl.Held, ahead: // the active site is not certain //mutant:ahead-told
 		return Task{}, false
-	case told != cl.Epoch || svc.Reported.Epoch != cl.Epoch || svc.Reported.Error != "":
+	case told != cl.Epoch || svc.Reported.Epoch != cl.Epoch || svc.Reported.Error != "": //mutant:not-told-after-restart
 		t.Kind = TaskSwitch
 	case s.owesFreeze(cl, host) && cl.Frozen:
 		t.Kind = TaskFreeze
@@ -108,16 +108,16 @@ func (s *State) Admit(host string, told uint64, call Call) error {
 	if !ok {
 		return ErrNotFound
 	}
-	if f, ok := s.unfinished(cl.Name); ok && f.Phase != Switching {
+	if f, ok := s.unfinished(cl.Name); ok && f.Phase != Switching { //mutant:gate-open-while-draining
 		return ErrFailingOver
 	}
-	if _, ahead := s.Ahead(cl.Name); ahead {
+	if _, ahead := s.Ahead(cl.Name); ahead { //mutant:ahead-admitted
 		return ErrAhead
 	}
 	switch {
 	case cl.Held:
 		return ErrHeld
-	case told != cl.Epoch:
+	case told != cl.Epoch: //mutant:epoch-not-compared
 		return ErrBehind
 	case cl.Frozen && call == CallVolume:
 		return ErrFrozen

@@ -42,7 +42,7 @@ func (s *State) screenType(v *Volume) error {
 	if _, repeated := s.volumes.Get(v.ID); repeated || v.VolumeType == "" {
 		return nil
 	}
-	if _, ok := s.typeNamed(v.VolumeType); !ok {
+	if _, ok := s.typeNamed(v.VolumeType); !ok { //mutant:volume-of-a-deleted-type
 		return refuseField(ErrNotFound, VolumeTypeNotFound, "volume_type", v.VolumeType)
 	}
 	return nil
@@ -112,7 +112,7 @@ func (s *State) ownerFor(v *Volume, asked string) string {
 	told, able, any := "", "", ""
 	consider := func(svc *Service) {
 		any = cmp.Or(any, svc.Host)
-		if svc.CannotWork(cl) == nil {
+		if svc.CannotWork(cl) == nil { //mutant:given-to-the-broken
 			able = cmp.Or(able, svc.Host)
 			if svc.Reported.Epoch == cl.Epoch {
 				told = cmp.Or(told, svc.Host)
@@ -130,7 +130,7 @@ func (s *State) ownerFor(v *Volume, asked string) string {
 		}
 		consider(&svc)
 	}
-	return cmp.Or(told, able, any)
+	return cmp.Or(told, able, any) //mutant:operations-for-the-untold
 }
 
 func noVolume(id string) error {

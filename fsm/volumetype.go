@@ -77,7 +77,7 @@ func (c DeleteVolumeType) apply(s *State, _ Meta) error {
 	if !ok {
 		return refuseField(ErrNotFound, VolumeTypeNotFound, "id", c.ID)
 	}
-	if s.TypeUsed(t.Name) || s.typeNamedByGroup(t) {
+	if s.TypeUsed(t.Name) || s.typeNamedByGroup(t) { //mutant:type-of-a-group-deleted
 		return refuseField(ErrConflict, VolumeTypeInUse, "volume_type_id", c.ID)
 	}
 	s.volumeTypes.Delete(c.ID)

@@ -92,7 +92,7 @@ func (lead *leadership) awaitMember(ctx context.Context, id string) error {
 		if err != nil {
 			return err
 		}
-		if server, _ := find(servers, id); server != nil {
+		if server, _ := find(servers, id); server != nil { //mutant:unfit-node-counts-as-added
 			return nil
 		}
 		if now, err := n.leading(); err != nil || now != lead {

@@ -23,11 +23,11 @@ type grant struct {
 func (lead *leadership) note(host string, now time.Duration) bool {
 	lead.mu.Lock()
 	defer lead.mu.Unlock()
-	if lead.blocked[host] > 0 || lead.withheld[host] {
+	if lead.blocked[host] > 0 || lead.withheld[host] { //mutant:leases-of-the-unable-go-on
 		return false
 	}
 	g := lead.grants[host]
-	g.expiry = max(g.expiry, now+lead.node.cfg.Lease.Grace)
+	g.expiry = max(g.expiry, now+lead.node.cfg.Lease.Grace) //mutant:grace-too-short
 	lead.grants[host] = g
 	return true
 }
@@ -132,7 +132,7 @@ func (lead *leadership) gone(host string, span, now time.Duration) bool {
 // than this one's, so the span of the lease counts, too.
 func (lead *leadership) wait(host string, span time.Duration) time.Duration {
 	lease := lead.node.cfg.Lease
-	earlier := lead.elected + max(lease.Grace, lease.LeastGrace(span))
+	earlier := lead.elected + max(lease.Grace, lease.LeastGrace(span)) //mutant:new-leader-does-not-wait,longer-leases-of-before
 	return max(earlier, lead.grants[host].expiry)
 }
 
@@ -171,7 +171,7 @@ func (lead *leadership) forget(registered map[string]bool, now time.Duration) {
 	defer lead.mu.Unlock()
 	maps.DeleteFunc(lead.grants, func(host string, g grant) bool {
 		_, ok := registered[host]
-		return !ok && now >= g.expiry
+		return !ok && now >= g.expiry //mutant:grants-remembered-for-ever
 	})
 }
 
@@ -200,7 +200,7 @@ func (n *Node) grant(ctx context.Context, q leaseQuestion) (uint64, error) {
 	if err := n.mayLease(q, lead); err != nil {
 		return 0, err
 	}
-	if index := lead.stalled(q); index > 0 {
+	if index := lead.stalled(q); index > 0 { //mutant:lease-while-replication-stands-still
 		return 0, &fsm.Refusal{
 			Code: fsm.ErrBehind, Field: "host", Value: q.Host,
 			Message: fmt.Sprintf("node %q has applied the log up to entry %d and needs entry %d: its replication stands still", q.Node, q.Applied, index),
@@ -238,7 +238,7 @@ func (n *Node) mayLease(q leaseQuestion, lead *leadership) error {
 	switch {
 	case !known:
 		return &fsm.Refusal{Code: fsm.ErrNotFound, Message: "the service is not registered", Field: "host", Value: q.Host}
-	case misplaced != nil:
+	case misplaced != nil: //mutant:lease-for-another-cluster
 		return misplaced
 	case overdue:
 		return refuseLease("host", q.Host, "the service has had its time in a failover")
@@ -251,7 +251,7 @@ func (n *Node) mayLease(q leaseQuestion, lead *leadership) error {
 // registered, whatever its own grace is.
 func (n *Node) canBound(q leaseQuestion, registered time.Duration) error {
 	least := n.cfg.Lease.LeastGrace(q.span())
-	if n.cfg.Lease.Grace < least {
+	if n.cfg.Lease.Grace < least { //mutant:leader-grace-not-compared
 		return refuseLease("lease.grace", n.cfg.Lease.Grace.String(), fmt.Sprintf(
 			"lease.grace of the leader, node %q, is %v: at least %v is needed for lease.duration %v, lease.kill %v and lease.clock_error %v of node %q",
 			n.cfg.ID, n.cfg.Lease.Grace, least, q.Duration, q.Kill, q.ClockError, q.Node), "at least "+least.String())

@@ -47,7 +47,7 @@ func (n *Node) leftBehind(servers []raft.Server) (later string) {
 	}
 	for _, p := range n.roster.Answering() {
 		isPeer := slices.ContainsFunc(servers, func(s raft.Server) bool { return string(s.ID) == p.ID })
-		if isPeer && p.Meta.Incarnation > own {
+		if isPeer && p.Meta.Incarnation > own { //mutant:left-behind-takes-part
 			later = p.ID
 		}
 	}

@@ -33,7 +33,7 @@ type committed struct {
 // saveCommitted saves how much this node knows to be committed. The index may be lost or too
 // low, so a failure only costs readers the newest changes.
 func (n *Node) saveCommitted(now time.Time) {
-	c, commit := &n.committed, n.raft.CommitIndex()
+	c, commit := &n.committed, n.raft.CommitIndex() //mutant:shown-before-committed
 	if commit <= max(c.saved, c.before) || now.Sub(c.savedAt) < committedEvery {
 		return
 	}

@@ -78,7 +78,7 @@ func (lead *leadership) awaitBarrier(ctx context.Context) bool {
 		elected := lead.node.cfg.Clock() // must come after the check of the state
 		if leads && lead.node.commitsIn(ctx, term) == nil && lead.found(ctx) == nil {
 			lead.mu.Lock()
-			lead.number, lead.elected, lead.since = term, elected, lead.node.cfg.Clock()
+			lead.number, lead.elected, lead.since = term, elected, lead.node.cfg.Clock() //mutant:wait-counts-from-an-earlier-term
 			lead.mu.Unlock()
 			close(lead.caught)
 			lead.logger.Info("leading", "term", term)
@@ -160,7 +160,7 @@ func (lead *leadership) step(ctx context.Context) (changed <-chan struct{}) {
 // the leader learns of it, and a process from an earlier run may still be working.
 func (lead *leadership) decide(ctx context.Context, cmd fsm.Command) error {
 	move, ok := cmd.(fsm.MoveOperations)
-	if !ok {
+	if !ok { //mutant:moved-from-a-member-that-has-come-back
 		return lead.node.propose(ctx, cmd)
 	}
 	var span time.Duration
@@ -180,7 +180,7 @@ func (lead *leadership) decide(ctx context.Context, cmd fsm.Command) error {
 func (lead *leadership) decideBlocked(ctx context.Context, request, host string, cmd fsm.Command) error {
 	_, err := runDetached(ctx, lead.node, func() (struct{}, error) {
 		err := lead.node.proposeFor(context.WithoutCancel(ctx), request, cmd)
-		if decided(err) {
+		if decided(err) { //mutant:readmitted-before-the-deletion-is-decided
 			lead.unblockLeases(host)
 		}
 		return struct{}{}, err
@@ -232,7 +232,7 @@ func (lead *leadership) pace(s *fsm.State, now time.Duration, clusters ...string
 			continue
 		}
 		is, known := lead.steps[f.ID]
-		if !known || is.phase != f.Phase || is.attempt != f.Attempt || is.at != f.StepAt {
+		if !known || is.phase != f.Phase || is.attempt != f.Attempt || is.at != f.StepAt { //mutant:claim-has-no-time-of-its-own
 			is = step{f.Phase, f.Attempt, f.StepAt, o.Now}
 			lead.steps[f.ID] = is
 		}

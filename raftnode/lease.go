@@ -98,7 +98,7 @@ func (l *Lease) Run(ctx context.Context) {
 	defer l.giveUp()
 	for ctx.Err() == nil {
 		leader, cancel := l.node.underLeader(ctx)
-		l.expire() // its own timer may be late: while the machine sleeps, timers stand still
+		l.expire() // its own timer may be late: while the machine sleeps, timers stand still //mutant:lease-outlives-a-sleep
 		asked := l.node.cfg.Clock()
 		next := asked + l.timing.Duration/3
 		err := l.renew(ctx, asked)
@@ -141,10 +141,10 @@ func (l *Lease) renew(ctx context.Context, asked time.Duration) error {
 	if err != nil {
 		return err
 	}
-	if err := l.node.Wait(ctx, grant.Index); err != nil {
+	if err := l.node.Wait(ctx, grant.Index); err != nil { //mutant:lease-before-applied
 		return err
 	}
-	l.extend(asked + l.timing.Duration)
+	l.extend(asked + l.timing.Duration) //mutant:lease-from-the-answer
 	return nil
 }
 
@@ -161,7 +161,7 @@ func (l *Lease) extend(until time.Duration) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	now := l.node.cfg.Clock()
-	l.lapse(now)
+	l.lapse(now) //mutant:lease-revived-after-a-sleep
 	if until <= now || until <= l.deadline {
 		return
 	}
@@ -186,7 +186,7 @@ func (l *Lease) expire() {
 
 // lapse ends the lease if its deadline has passed. The caller holds l.mu.
 func (l *Lease) lapse(now time.Duration) {
-	if l.held != nil && now >= l.deadline {
+	if l.held != nil && now >= l.deadline { //mutant:lease-does-not-lapse
 		l.logger.Warn("lease expired, service stopped")
 		l.release()
 	}
@@ -261,7 +261,7 @@ func (t LeaseTiming) validate() error {
 	if !(t.ClockError >= 0 && t.ClockError <= maxClockError) {
 		return fmt.Errorf("lease: clock_error %v must be between 0 and %v", t.ClockError, maxClockError)
 	}
-	if least := t.LeastGrace(t.Span()); t.Grace < least {
+	if least := t.LeastGrace(t.Span()); t.Grace < least { //mutant:inequality-not-checked
 		return fmt.Errorf("lease: grace %v is too short: a member may serve for %v (duration + kill, with clock_error and lateness)", t.Grace, least)
 	}
 	return nil

@@ -106,7 +106,7 @@ func (n *Node) others(servers []raft.Server) (peers, strangers []identity.Peer) 
 // own answer.
 func (n *Node) present() []identity.Peer {
 	self := n.introduce()
-	return append(n.roster.Answering(), identity.Peer{ID: self.Node, Meta: self.Meta, Alive: true})
+	return append(n.roster.Answering(), identity.Peer{ID: self.Node, Meta: self.Meta, Alive: true}) //mutant:gossip-changes-members
 }
 
 // founders returns the nodes that matter for the start of a deployment. It includes nodes
@@ -296,20 +296,20 @@ func (n *Node) judge(servers []raft.Server, now time.Time) (stop bool) {
 		e.since = now
 	}
 	if e.why == nil {
-		if n.refusedBy(servers, e.since.Add(roster.AskEvery)) == nil {
+		if n.refusedBy(servers, e.since.Add(roster.AskEvery)) == nil { //mutant:refusal-of-a-moment-ago-told
 			return false // the others may have accepted this node since
 		}
 		n.logger.Error("the other nodes refuse this one", "stops_in", expelledAfter-roster.AskEvery, "error", why)
 	}
 	e.why = why
-	return n.refusedBy(servers, e.since.Add(expelledAfter)) != nil
+	return n.refusedBy(servers, e.since.Add(expelledAfter)) != nil //mutant:expelled-at-once,expelled-by-what-was-heard-before
 }
 
 // mayLead reports whether a node can be the leader, as it says. If this node follows
 // another one, it is not: its answer is then old or false.
 func (n *Node) mayLead(id string) bool {
 	leader, known := n.leaderID()
-	return !known || leader == id
+	return !known || leader == id //mutant:one-liar-ends-all
 }
 
 // refusedBy returns why the leader, or a majority of the other voters, refuses this node,
@@ -342,7 +342,7 @@ func (n *Node) refusals(servers []raft.Server, then time.Time) error {
 			reasons[verdict.Refuses] = append(reasons[verdict.Refuses], id)
 		}
 	}
-	if !led && (refusing == 0 || 2*refusing <= voters) {
+	if !led && (refusing == 0 || 2*refusing <= voters) { //mutant:one-refusal-expels
 		return nil
 	}
 	return fmt.Errorf("%w: %s: if node %q is to take part, stop it, empty its data directory and start it again: the leader takes it in as a new one; otherwise leave it stopped",

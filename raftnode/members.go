@@ -63,7 +63,7 @@ func (n *Node) reconcileMembers(ctx context.Context, seen *sightings, logged map
 	}
 	action := membership.Step(in)
 	if id := string(action.Server.ID); action.Change.NeedsProof() && id != n.cfg.ID {
-		n.meetNow(ctx, id) // what was proved a while ago may be so no more
+		n.meetNow(ctx, id) // what was proved a while ago may be so no more //mutant:member-changed-on-an-old-answer
 		if action.Change == membership.Demote {
 			n.meetVoters(ctx, in.Servers, id) // they must be a majority without it
 		}
@@ -128,7 +128,7 @@ func (n *Node) observeMembers(ctx context.Context, seen *sightings) (membership.
 	itself := map[raft.ServerID]bool{}
 	n.View(func(s *fsm.State) {
 		in.Format = int(s.Format())
-		rules := s.Autopilot().Over(n.cfg.autopilot())
+		rules := s.Autopilot().Over(n.cfg.autopilot()) //mutant:autopilot-of-one-file
 		in.VoterLimit, in.ReplaceAfter, in.RemoveAfter = *rules.Voters, *rules.ReplaceVoterAfter, *rules.RemoveNodeAfter
 		for node := range s.Nodes() {
 			id := raft.ServerID(node.ID)
@@ -148,12 +148,12 @@ func (n *Node) observeMembers(ctx context.Context, seen *sightings) (membership.
 			continue
 		}
 		silent = append(silent, server.ID)
-		if !itself[server.ID] {
+		if !itself[server.ID] { //mutant:peer-forgotten
 			unheard = append(unheard, server.ID)
 		}
 	}
 	in.Peers, in.KeptUp = present, seen.kept.Observe(now, n.caughtUp(ctx, servers))
-	in.Unheard, in.Silent = seen.unheard.Observe(now, unheard), seen.silent.Observe(now, silent)
+	in.Unheard, in.Silent = seen.unheard.Observe(now, unheard), seen.silent.Observe(now, silent) //mutant:dead-voter-keeps-its-vote
 	return in, nil
 }
 
@@ -179,7 +179,7 @@ func (n *Node) caughtUp(ctx context.Context, servers []raft.Server) (current []r
 		}
 		wg.Go(func() {
 			a, err := ask[appliedAnswer](ctx, n, string(server.ID), methodApplied, struct{}{})
-			keepsUp[i] = err == nil && a.Leader == n.cfg.ID && membership.CaughtUp(a.Index, commit)
+			keepsUp[i] = err == nil && a.Leader == n.cfg.ID && membership.CaughtUp(a.Index, commit) //mutant:vote-for-a-node-without-entries
 		})
 	}
 	wg.Wait()
@@ -214,7 +214,7 @@ func (n *Node) changeMembers(ctx context.Context, action membership.Action) erro
 	case membership.Renew:
 		return n.renew(ctx, string(server.ID))
 	case membership.Add:
-		if err := n.renew(ctx, string(server.ID)); err != nil {
+		if err := n.renew(ctx, string(server.ID)); err != nil { //mutant:added-before-registered
 			return err
 		}
 	case membership.Keep, membership.Promote:

@@ -86,7 +86,7 @@ func New(cfg Config) (*Node, error) {
 			return nil, fmt.Errorf("read the log: %w", err)
 		}
 	}
-	n.prover = newRounds(func(ctx context.Context, term uint64) (struct{}, error) { return struct{}{}, n.confirmTerm(ctx, term) })
+	n.prover = newRounds(func(ctx context.Context, term uint64) (struct{}, error) { return struct{}{}, n.confirmTerm(ctx, term) }) //mutant:directories-known-too-early
 	n.forwarder = newForwarder(n)
 	n.readers, n.votes = newRounds(n.askReadIndex), raftshim.NewVotes(cfg.Clock)
 	n.transport = raftshim.NewTransport(cfg.Transport, cfg.Storage.Logs, cfg.Storage.Snapshots, n.votes, n.isPeer)
@@ -104,7 +104,7 @@ func New(cfg Config) (*Node, error) {
 	if err != nil {
 		return nil, err
 	}
-	if joining {
+	if joining { //mutant:old-configuration-elects
 		settings.HeartbeatTimeout, settings.ElectionTimeout = noElection, noElection
 	}
 	n.raft, err = raft.NewRaft(settings, n.replica,
@@ -213,7 +213,7 @@ func (n *Node) leading() (*leadership, error) {
 	n.mu.Lock()
 	lead := n.leadership
 	n.mu.Unlock()
-	if lead == nil || n.cfg.watch.Dead() || !lead.ready() || n.raft.State() != raft.Leader || n.raft.CurrentTerm() != lead.term() {
+	if lead == nil || n.cfg.watch.Dead() || !lead.ready() || n.raft.State() != raft.Leader || n.raft.CurrentTerm() != lead.term() { //mutant:grants-before-its-barrier,leadership-of-an-older-term
 		return nil, fsm.ErrNotLeader
 	}
 	return lead, nil

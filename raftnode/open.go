@@ -234,7 +234,7 @@ func (p *Process) takePart(ctx context.Context) error {
 	stop()
 	watch.Wait()
 	err = errors.Join(err, <-done)
-	stopProbes()
+	stopProbes()  //mutant:probe-outlives-the-lock
 	probes.Wait() // a late probe would write into a directory that another process may own
 	return errors.Join(err, p.stores.Close(), p.claim.Close())
 }

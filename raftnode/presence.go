@@ -51,7 +51,7 @@ func (n *Node) presence(ctx context.Context) (presenceAnswer, error) {
 	if err := lead.settled(ctx); err != nil {
 		return presenceAnswer{}, err
 	}
-	index, err := n.provenIndex(ctx, lead)
+	index, err := n.provenIndex(ctx, lead) //mutant:presence-unproven
 	if err != nil {
 		return presenceAnswer{}, err
 	}

@@ -116,7 +116,7 @@ func (n *Node) apply(ctx context.Context, from string, entry []byte) (applyAnswe
 	if err != nil {
 		return applyAnswer{}, err // keeps undecodable entries out of the log
 	}
-	if err := fsm.Check(meta, cmd); err != nil {
+	if err := fsm.Check(meta, cmd); err != nil { //mutant:bounds-not-checked-at-the-leader
 		return applyAnswer{}, err
 	}
 	if err := n.founded(cmd); err != nil {
@@ -125,7 +125,7 @@ func (n *Node) apply(ctx context.Context, from string, entry []byte) (applyAnswe
 	if err := n.authorizeProposal(ctx, from, cmd); err != nil {
 		return applyAnswer{}, err
 	}
-	if n.cfg.watch.Dead() || !n.takesPart() {
+	if n.cfg.watch.Dead() || !n.takesPart() { //mutant:only-voter-does-not-wait
 		return applyAnswer{}, fsm.ErrNotLeader
 	}
 	if err := n.roomFor(cmd); err != nil {
@@ -181,7 +181,7 @@ func (n *Node) propose(ctx context.Context, cmd fsm.Command) error {
 
 // proposeFor is like propose, for a client's request with an ID.
 func (n *Node) proposeFor(ctx context.Context, request string, cmd fsm.Command) error {
-	entry, err := fsm.Encode(fsm.Meta{Request: request, At: fsm.TimeOf(time.Now())}, cmd)
+	entry, err := fsm.Encode(fsm.Meta{Request: request, At: fsm.TimeOf(time.Now())}, cmd) //mutant:removal-forgets-its-request
 	if err != nil {
 		return err
 	}

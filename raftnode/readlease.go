@@ -76,7 +76,7 @@ func (l *readLease) close(term uint64) (asked time.Duration) {
 func (n *Node) endReadLease() {
 	asked := n.reads.close(n.raft.CurrentTerm())
 	span := n.cfg.Timing.ReadLease
-	<-time.After(n.cfg.left(asked + n.lengthened(span) + span/4)) // the question took some time to arrive
+	<-time.After(n.cfg.left(asked + n.lengthened(span) + span/4)) // the question took some time to arrive //mutant:hands-over-during-a-read-lease
 }
 
 // shortened returns how much of a span has passed for certain on every clock when it has
@@ -103,6 +103,6 @@ func (n *Node) ownTerm() uint64 {
 // before the term is read. A vote in between would otherwise be missed.
 func (n *Node) term(from string, q termQuestion) termAnswer {
 	_, leader := n.raft.LeaderWithID()
-	withheld := q.Withhold > 0 && leader == raft.ServerID(from) && q.Term == n.raft.CurrentTerm() && n.votes.Withhold(n.lengthened(q.Withhold))
+	withheld := q.Withhold > 0 && leader == raft.ServerID(from) && q.Term == n.raft.CurrentTerm() && n.votes.Withhold(n.lengthened(q.Withhold)) //mutant:promise-to-a-stranger
 	return termAnswer{Term: n.raft.CurrentTerm(), Directory: n.cfg.Directory, Withheld: withheld}
 }

@@ -83,7 +83,7 @@ func (n *Node) provenIndex(ctx context.Context, lead *leadership) (uint64, error
 	if err != nil {
 		return 0, err
 	}
-	_, err = n.prover.get(ctx, lead.term()) // each time
+	_, err = n.prover.get(ctx, lead.term()) // each time //mutant:no-proof-by-voters,service-leases-under-a-read-lease
 	return index, err
 }
 
@@ -139,7 +139,7 @@ func (n *Node) confirmTerm(ctx context.Context, term uint64) error {
 	late := time.AfterFunc(stragglers, cancel)
 	defer late.Stop()
 	wg.Wait()
-	if confirmed <= len(voters)/2 {
+	if confirmed <= len(voters)/2 { //mutant:majority-of-one
 		return fmt.Errorf("%d of %d voters confirm term %d: %w", confirmed, len(voters), term, fsm.ErrNotLeader)
 	}
 	return nil
@@ -156,7 +156,7 @@ func (n *Node) askTerms(ctx context.Context, wg *sync.WaitGroup, voters []string
 		}
 		wg.Go(func() {
 			a, err := ask[termAnswer](ctx, n, id, methodTerm, question)
-			if err != nil || n.cfg.known.Check(id, a.Directory) != nil {
+			if err != nil || n.cfg.known.Check(id, a.Directory) != nil { //mutant:older-copy-proves-a-term
 				a = termAnswer{}
 			}
 			answers <- a
@@ -189,7 +189,7 @@ func (n *Node) voters() ([]string, error) {
 	}
 	var ids []string
 	for _, server := range servers {
-		if server.Suffrage == raft.Voter {
+		if server.Suffrage == raft.Voter { //mutant:proof-counts-non-voters
 			ids = append(ids, string(server.ID))
 		}
 	}

@@ -96,7 +96,7 @@ func (n *Node) remove(ctx context.Context, lead *leadership, removal nodeRemoval
 // say that the node was not removed.
 func (n *Node) forgetRemoved(ctx context.Context, lead *leadership, removal nodeRemoval) error {
 	for request := removal.Request; ; {
-		unblock, err := n.deleteServices(ctx, lead, removal.ID)
+		unblock, err := n.deleteServices(ctx, lead, removal.ID) //mutant:half-a-removal
 		unblock()
 		if err == nil {
 			err = n.proposeFor(ctx, request, removal.RemoveNode)
@@ -105,7 +105,7 @@ func (n *Node) forgetRemoved(ctx context.Context, lead *leadership, removal node
 			}
 			request = "" // the log would answer the same request with the same refusal
 		}
-		if fsm.CodeOf(err) != fsm.ErrConflict {
+		if fsm.CodeOf(err) != fsm.ErrConflict { //mutant:removed-and-refused
 			return err
 		}
 		pause := time.NewTimer(n.cfg.Interval)
@@ -152,7 +152,7 @@ func (n *Node) leavesMajority(ctx context.Context, id string) error {
 	down, others := membership.Input{
 		Leader: raft.ServerID(n.cfg.ID), Servers: servers, Peers: n.present(), Registered: n.registeredDirectories(),
 	}.DownBut(raft.ServerID(id))
-	if others == 0 || 2*len(down) < others { // the only voter cannot hand over its leadership, which handOver reports
+	if others == 0 || 2*len(down) < others { // the only voter cannot hand over its leadership, which handOver reports //mutant:last-majority-removed,half-the-voters-suffice
 		return nil
 	}
 	names := strings.Join(down, ", ")
@@ -198,10 +198,10 @@ func (n *Node) deleteServices(ctx context.Context, lead *leadership, id string) 
 		if now := n.cfg.Clock(); !lead.blockLeases(host, span, now) {
 			return unblock, lead.mayServe(ctx, host, id, span, now)
 		}
-		blocked = append(blocked, host)
+		blocked = append(blocked, host) //mutant:lease-during-a-removal
 		// An earlier attempt may have removed the service. But "not found" as an answer to
 		// the removal of a node says that the node is gone.
-		if err := n.deleteLost(ctx, lead, host, id, span); err != nil && fsm.CodeOf(err) != fsm.ErrNotFound {
+		if err := n.deleteLost(ctx, lead, host, id, span); err != nil && fsm.CodeOf(err) != fsm.ErrNotFound { //mutant:removed-by-its-service
 			return unblock, err
 		}
 	}
@@ -214,7 +214,7 @@ func (n *Node) deleteLost(ctx context.Context, lead *leadership, host, node stri
 		return lead.mayServe(ctx, host, node, span, now)
 	}
 	if err := n.clearStuck(ctx, host); err != nil {
-		lead.unblockLeases(host)
+		lead.unblockLeases(host) //mutant:locked-out-though-not-deleted
 		return err
 	}
 	return lead.decideBlocked(ctx, "", host, fsm.DeleteService{Host: host, Term: lead.term(), Lost: true})
@@ -274,7 +274,7 @@ func (n *Node) removeService(ctx context.Context, q removalQuestion) error {
 	case svc.Host == "":
 		return &fsm.Refusal{Code: fsm.ErrNotFound, Field: "host", Value: q.Host, Message: fmt.Sprintf("service %q could not be found", q.Host)}
 	}
-	if now := n.cfg.Clock(); !lead.blockLeases(q.Host, span, now) {
+	if now := n.cfg.Clock(); !lead.blockLeases(q.Host, span, now) { //mutant:service-removed-under-a-lease
 		return lead.mayServe(ctx, q.Host, svc.Node, span, now)
 	}
 	return lead.decideBlocked(ctx, q.Request, q.Host, fsm.DeleteService{Host: q.Host, Term: lead.term(), Registered: q.Registered})

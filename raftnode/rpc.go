@@ -105,7 +105,7 @@ func (n *Node) Answer(ctx context.Context, from, method string, body []byte) ([]
 		// The node may be unable to save what its answer would promise.
 		return nil, fmt.Errorf("the disk of node %s does not answer: %w", n.cfg.ID, fsm.ErrNotLeader)
 	}
-	if method != methodWho && method != methodPeer && method != methodVoter { // a node that joins asks these
+	if method != methodWho && method != methodPeer && method != methodVoter { // a node that joins asks these //mutant:strangers-ask
 		if err := n.MayAsk(from); err != nil {
 			return nil, err
 		}
@@ -289,7 +289,7 @@ func (n *Node) untilAfter(ctx context.Context, before leaderTerm) (context.Conte
 		defer cancel()
 		for {
 			changed := n.leader.next()
-			if now := n.leaderTerm(); now.leader != "" && now != before {
+			if now := n.leaderTerm(); now.leader != "" && now != before { //mutant:stopped-leader-is-waited-for
 				return
 			}
 			select {

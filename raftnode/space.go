@@ -56,7 +56,7 @@ func (lead *leadership) room() error {
 	}
 	lead.space.mu.Lock()
 	defer lead.space.mu.Unlock()
-	if len(lead.space.short) == 0 || 2*(lead.space.roomy+1) > lead.space.of {
+	if len(lead.space.short) == 0 || 2*(lead.space.roomy+1) > lead.space.of { //mutant:half-the-voters-have-space,silent-voter-has-space
 		return nil
 	}
 	for id, a := range lead.space.short {
@@ -169,12 +169,12 @@ func (n *Node) snapshotByBytes(ctx context.Context) {
 		if n.cfg.watch != nil {
 			n.cfg.watch.Logged.Store(uint64(since.Bytes)) //nolint:gosec // a size is not negative
 		}
-		if since.Bytes < n.cfg.snapshotBytes && (since.Bytes < scarceBytes || !n.space().short()) {
+		if since.Bytes < n.cfg.snapshotBytes && (since.Bytes < scarceBytes || !n.space().short()) { //mutant:snapshots-by-entries-only
 			pause = retrySnapshot
 			continue
 		}
 		if err := n.snapshotKeeping(ctx, since.Entries); err != nil && ctx.Err() == nil {
-			pause = min(2*pause, retrySnapshotMost)
+			pause = min(2*pause, retrySnapshotMost) //mutant:failed-snapshots-retried-at-once
 			n.logger.Warn("snapshot failed", "log_bytes", since.Bytes, "next_attempt", pause, "error", err)
 		}
 	}
@@ -185,7 +185,7 @@ func (n *Node) snapshotByBytes(ctx context.Context) {
 func (n *Node) snapshotKeeping(ctx context.Context, entries uint64) error {
 	usual := n.raft.ReloadableConfig()
 	brief := usual
-	brief.TrailingLogs = min(usual.TrailingLogs, entries)
+	brief.TrailingLogs = min(usual.TrailingLogs, entries) //mutant:large-log-kept
 	if err := n.raft.ReloadConfig(brief); err != nil {
 		return err
 	}

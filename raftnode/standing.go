@@ -19,20 +19,20 @@ import (
 // authorizeProposal rejects a command from a node that is not a member, and one that this
 // node may not propose. See [fsm.State.MayPropose].
 func (n *Node) authorizeProposal(ctx context.Context, from string, cmd fsm.Command) error {
-	if err := n.isMember(from); err != nil {
+	if err := n.isMember(from); err != nil { //mutant:strangers-propose
 		return err
 	}
 	var err error
 	p := n.proposer(from)
 	n.View(func(s *fsm.State) { err = cmp.Or(s.MayPropose(p, cmd), s.Screen(cmd)) })
-	if err != nil {
+	if err != nil { //mutant:refused-before-the-leader-knows
 		// A leader that has not caught up may lack the records that the command refers to,
 		// or the entry that finalized its format.
 		if _, behind := n.leading(); behind != nil {
 			return behind
 		}
 		// So may one that has been replaced and does not know it yet.
-		if _, unproven := n.readIndex(ctx); unproven != nil {
+		if _, unproven := n.readIndex(ctx); unproven != nil { //mutant:replaced-leader-refuses
 			return unproven
 		}
 	}
@@ -139,7 +139,7 @@ func (n *Node) standing(ctx context.Context, node string) raftshim.Standing {
 	if err != nil {
 		return raftshim.Stranger
 	}
-	if len(servers) == 0 || n.joining() {
+	if len(servers) == 0 || n.joining() { //mutant:old-configuration-hears-no-leader
 		return raftshim.Unknown
 	}
 	is := raftshim.Stranger
@@ -277,7 +277,7 @@ func (n *Node) disowned(ctx context.Context, leader string) bool {
 		})
 	}
 	wg.Wait()
-	return deny.Load() > confirm.Load()
+	return deny.Load() > confirm.Load() //mutant:new-node-believes-its-first-leader
 }
 
 // committedPeer returns an error unless the node's membership is committed. It reads the
@@ -301,7 +301,7 @@ func (n *Node) committedPeer(ctx context.Context, q peerQuestion) error {
 	if n.startedWith(servers) {
 		return nil
 	}
-	return n.commitsIn(ctx, term)
+	return n.commitsIn(ctx, term) //mutant:configuration-of-an-earlier-term
 }
 
 // startedWith reports whether the servers are those with which the deployment started.

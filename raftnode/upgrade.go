@@ -73,7 +73,7 @@ func (n *Node) Upgrade() (Upgrade, error) {
 // command requires. A member could send a newer one, which other nodes may be unable to
 // read.
 func (n *Node) inFormat(entry []byte, meta fsm.Meta, cmd fsm.Command) ([]byte, error) {
-	if entry[0] <= n.finalized() {
+	if entry[0] <= n.finalized() { //mutant:newer-format-by-a-member
 		return entry, nil
 	}
 	return fsm.Encode(meta, cmd)
@@ -170,7 +170,7 @@ func (n *Node) finalize(ctx context.Context, format uint8) (indexAnswer, error) 
 			return fmt.Errorf("%w: %w", fsm.ErrNoLeader, context.Cause(ctx))
 		}
 		for _, s := range servers {
-			if err := n.prevents(string(s.ID), format); err != nil {
+			if err := n.prevents(string(s.ID), format); err != nil { //mutant:finalized-without-a-member
 				return err
 			}
 		}

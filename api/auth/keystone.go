@@ -208,7 +208,7 @@ func (k *Keystone) read(result tokens.GetResult) (answer, error) {
 // rolesOf returns the roles here that a token's roles in Keystone stand for. A token for
 // neither a project nor the whole system grants no role.
 func (k *Keystone) rolesOf(token *described) (roles []string) {
-	var known map[string][]string
+	var known map[string][]string //mutant:domain-token-taken
 	switch {
 	case token.Project.ID != "":
 		known = k.cfg.Roles

@@ -196,7 +196,7 @@ func (t *Tokens) check(ctx context.Context, set *tokenSet, e Entry, token string
 	if set.remembers(sum, e.ID) {
 		return nil
 	}
-	leave, err := t.checks.enter(ctx, e.ID)
+	leave, err := t.checks.enter(ctx, e.ID) //mutant:token-checks-in-one-queue
 	if err != nil {
 		return fmt.Errorf("%w: %w", ErrBusy, err)
 	}

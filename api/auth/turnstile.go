@@ -82,9 +82,9 @@ func (t *turnstile) join(key, address string) (*turns, error) {
 	switch {
 	case t.waiting >= t.most:
 		return nil, fmt.Errorf("%w: %d checks of tokens wait", ErrUnavailable, t.waiting)
-	case address != "" && t.from[address] >= t.most/4:
+	case address != "" && t.from[address] >= t.most/4: //mutant:token-checks-of-one-address
 		return nil, fmt.Errorf("%w: %d checks of tokens from %s wait", ErrUnavailable, t.from[address], address)
-	case ok && own.present >= t.each+t.queue:
+	case ok && own.present >= t.each+t.queue: //mutant:token-checks-without-bound
 		return nil, fmt.Errorf("%w: %d checks of this token wait", ErrUnavailable, t.queue)
 	case !ok:
 		own = &turns{slots: make(chan struct{}, t.each)}

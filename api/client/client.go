@@ -182,7 +182,7 @@ func (c *Client) do(ctx context.Context, r request, out any) error {
 			return last
 		case ok && refused.Temporary():
 			rest, last = max(refused.RetryAfter, minPause), err
-		case !ok && sent:
+		case !ok && sent: //mutant:lost-answer-is-the-end
 			rest = networkPause
 		}
 		if rest < 0 || !time.Now().Add(rest).Before(deadline) || pause(ctx, rest) != nil {

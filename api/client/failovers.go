@@ -275,7 +275,7 @@ func (c *Client) FollowFailover(ctx context.Context, id string) iter.Seq2[Failov
 				if !yield(f, nil) || f.Finished() {
 					return
 				}
-			case err != nil && (!Passing(err) || !c.answered.Load() || pause(ctx, networkPause) != nil):
+			case err != nil && (!Passing(err) || !c.answered.Load() || pause(ctx, networkPause) != nil): //mutant:following-ends-with-the-node
 				yield(seen, err)
 				return
 			}

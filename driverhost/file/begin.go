@@ -25,7 +25,7 @@ func (p *promotion) begin(ctx context.Context) error {
 		touched, err = p.raiseToken(st, old)
 		return p.end(p.entry(PhaseStart), err)
 	})
-	if err != nil && !touched {
+	if err != nil && !touched { //mutant:begun-reported-as-not-begun
 		return notBegun(err)
 	}
 	return err
@@ -34,7 +34,7 @@ func (p *promotion) begin(ctx context.Context) error {
 // raiseToken raises the token at the target, and reserves the target for this promotion. It
 // reports whether it may have changed the target. The caller holds the target's lock.
 func (p *promotion) raiseToken(st, old siteState) (touched bool, err error) {
-	if p.req.Token.Less(st.Token) {
+	if p.req.Token.Less(st.Token) { //mutant:token-not-compared-for-promotion
 		return false, p.fenced(st)
 	}
 	if touched, err = p.closeStale(&st, old); err != nil {

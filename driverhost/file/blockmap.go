@@ -57,13 +57,13 @@ func (r reading) valid(now stamp, at time.Time) bool {
 		return false
 	}
 	again := time.Unix(0, now.ModTime).Add(readAgain)
-	return at.Before(again) || !time.Unix(0, r.Read).Before(again)
+	return at.Before(again) || !time.Unix(0, r.Read).Before(again) //mutant:no-second-look
 }
 
 // validWhenClosed is valid for a planned switchover, which does not trust times. The source
 // must have been read since its site was closed.
 func (r reading) validWhenClosed(now stamp, closed string) bool {
-	return closed != "" && r.Closed == closed && now != (stamp{}) && r.stamp == now
+	return closed != "" && r.Closed == closed && now != (stamp{}) && r.stamp == now //mutant:whole-map-read-again
 }
 
 // stampOf returns the stamp of an open file at the site. The stamp is zero if the last

@@ -23,7 +23,7 @@ func (p *promotion) copyRest(ctx context.Context) error {
 func (p *promotion) salvage(ctx context.Context) error {
 	short, cancel := context.WithTimeout(ctx, p.d.cfg.LastSyncTimeout)
 	defer cancel()
-	p.awaitOld(short)
+	p.awaitOld(short) //mutant:slow-site-not-copied
 	err := p.fenceOthers(short)
 	if errors.Is(err, driverhost.ErrFenced) {
 		return err

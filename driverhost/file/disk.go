@@ -52,7 +52,7 @@ func (d disk) writeSynced(path string, data []byte) error {
 		return err
 	}
 	_, err = f.Write(data)
-	return d.closeSynced(f, err)
+	return d.closeSynced(f, err) //mutant:token-file-not-synced
 }
 
 // closeSynced closes f. If err is nil, it makes f durable first.
@@ -92,7 +92,7 @@ func (d disk) makeDir(dir string) error {
 	if err != nil {
 		return err
 	}
-	return d.syncDir(filepath.Dir(dir))
+	return d.syncDir(filepath.Dir(dir)) //mutant:new-directory-not-durable
 }
 
 // remove deletes files. A file that does not exist is not an error.

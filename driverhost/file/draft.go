@@ -75,11 +75,11 @@ func (s *site) dropLeftDrafts() error {
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil
 	}
-	for _, name := range names {
+	for _, name := range names { //mutant:left-copies-kept
 		path := s.file(copyingDir, name)
 		l, lockErr := tryLock(path)
 		if errors.Is(lockErr, errLocked) {
-			continue // another process is still copying
+			continue // another process is still copying //mutant:copy-under-way-removed
 		}
 		// EACCES means that the draft is read-only, so a process was about to publish it.
 		// That needs the site's lock, which the caller now holds.
@@ -101,7 +101,7 @@ func (s *site) publishDraft(f *draft, name string, mode fs.FileMode) error {
 	if f == nil {
 		return nil
 	}
-	if there, err := exists(s.place(name)); err != nil || there {
+	if there, err := exists(s.place(name)); err != nil || there { //mutant:slow-copy-replaces-a-volume
 		return err
 	}
 	err := f.Chmod(mode)

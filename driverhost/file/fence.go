@@ -32,10 +32,10 @@ func (d *Driver) fenceLocked(s *site, st siteState, e JournalEntry, token driver
 // token first. From then on, the site rejects every call with a lower token, even if
 // changing the files fails.
 func (s *site) demote(st siteState, token driverhost.Token) error {
-	if token.Less(st.Token) {
+	if token.Less(st.Token) { //mutant:token-not-compared-for-demotion
 		return fmt.Errorf("site %s has seen epoch %d claim %d: %w", s.id, st.Token.Epoch, st.Token.Claim, driverhost.ErrFenced)
 	}
-	st.Token, st.Reserved = token, false
+	st.Token, st.Reserved = token, false //mutant:read-only-before-the-token
 	if st.opened() {
 		st.Role, st.Closed = roleDemoted, rand.Text()
 	}
@@ -92,7 +92,7 @@ func (d *Driver) demote(ctx context.Context, p *promotion) error {
 		return fmt.Errorf("%w: %w", driverhost.ErrNotBegun, err)
 	}
 	to, unreachable := target.state()
-	if unreachable == nil {
+	if unreachable == nil { //mutant:demoted-for-an-unwritable-target
 		unreachable = target.writable()
 	}
 	e := d.entry(CallDemote, req.Token)
@@ -149,7 +149,7 @@ func (d *Driver) lastRound(ctx context.Context, from, target *site, token driver
 // continues where the last attempt ended.
 func (d *Driver) plannedRound(ctx context.Context, m *promotion) error {
 	p := d.pair(m.from, m.target, m.req.Token, newMemory())
-	p.last = true
+	p.last = true //mutant:planned-trusts-times
 	p.unread = make(map[string]struct{}, len(m.req.Volumes))
 	for _, v := range m.req.Volumes {
 		p.unread[volumePrefix+v.ID] = struct{}{}

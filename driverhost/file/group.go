@@ -78,7 +78,7 @@ func (d *Driver) siteToCreate(ctx context.Context, v driverhost.Volume, token dr
 		return nil, err
 	}
 	for _, id := range s.peers {
-		if st, err := sites[id].state(); err == nil && st.Role == roleSecondary {
+		if st, err := sites[id].state(); err == nil && st.Role == roleSecondary { //mutant:group-site-created-twice
 			return nil, s.notSetUp(fmt.Errorf("group %s has replicas at site %s, but no site at %s", v.Group, id, s.id))
 		}
 	}

@@ -106,7 +106,7 @@ func (s *site) makePrivate(dir string) error {
 	if owner := ownerOf(fi); owner != os.Geteuid() {
 		return fmt.Errorf("%s belongs to uid %d, not to this process's %d: remove it", dir, owner, os.Geteuid())
 	}
-	return chmod(dir, 0o700)
+	return chmod(dir, 0o700) //mutant:adopting-for-all
 }
 
 // ownerOf returns the uid of a file's owner. If the system does not tell, it returns the
@@ -201,7 +201,7 @@ func openFit(path string, flag int) (*os.File, fs.FileInfo, error) {
 	}
 	fi, err := f.Stat()
 	if err == nil {
-		err = unfit(f, fi)
+		err = unfit(f, fi) //mutant:import-checked-where-others-write
 	}
 	if err != nil {
 		return nil, nil, errors.Join(err, f.Close())
@@ -257,7 +257,7 @@ func (d *Driver) UnmanageVolume(ctx context.Context, req driverhost.VolumeReques
 		if err != nil {
 			return err
 		}
-		return s.note(releasedDir, name)
+		return s.note(releasedDir, name) //mutant:released-volume-deleted-elsewhere
 	})
 	if err != nil {
 		return fmt.Errorf("release volume %s: %w", req.Volume.ID, err)
@@ -274,7 +274,7 @@ func (s *site) release(ctx context.Context, name, as string) error {
 		return err
 	}
 	place, meta := s.place(name), s.file("meta", name)
-	for _, path := range []string{place, s.replica(name)} {
+	for _, path := range []string{place, s.replica(name)} { //mutant:released-replica-left-out
 		here, err := exists(path)
 		if err == nil && here {
 			err = errors.Join(chmod(path, modeVolume), s.moveToImport(path, as))

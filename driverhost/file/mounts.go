@@ -39,7 +39,7 @@ func unsafeOption(mounts, path string) string {
 	}
 	for option := range strings.SplitSeq(options, ",") {
 		switch option {
-		case "nolock", "nocto", "local_lock=all", "local_lock=flock":
+		case "nolock", "nocto", "local_lock=all", "local_lock=flock": //mutant:locks-of-one-node-only
 			return option
 		}
 	}

@@ -18,7 +18,7 @@ var errLink = errors.New("the path contains a symbolic link, which the file driv
 // make this process read, truncate or chmod a file that only this process may access. All
 // files of a site must be opened, renamed and removed through the functions in this file.
 func openFile(path string, flag int, mode fs.FileMode) (*os.File, error) {
-	how := unix.OpenHow{Flags: uint64(flag) | unix.O_CLOEXEC, Resolve: unix.RESOLVE_NO_SYMLINKS} //nolint:gosec // flags are not negative
+	how := unix.OpenHow{Flags: uint64(flag) | unix.O_CLOEXEC, Resolve: unix.RESOLVE_NO_SYMLINKS} //nolint:gosec // flags are not negative //mutant:links-followed,links-followed-but-the-last
 	if flag&os.O_CREATE != 0 {
 		how.Mode = uint64(mode.Perm())
 	}

@@ -57,7 +57,7 @@ func (p *pair) deleteNoted(ctx context.Context) error {
 // releaseNoted moves the replicas of released volumes to import/.
 func (p *pair) releaseNoted(ctx context.Context) error {
 	return p.repeatNoted(ctx, releasedDir, "release the replica of", func(name string) error {
-		return p.dst.release(ctx, name, "")
+		return p.dst.release(ctx, name, "") //mutant:released-copy-keeps-the-old-name
 	})
 }
 

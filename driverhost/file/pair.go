@@ -78,7 +78,7 @@ func (p *pair) round(ctx context.Context) error {
 	}
 	// Deletions come first, because on a full target they free the space for all that
 	// follows.
-	err := p.deleteNoted(ctx)
+	err := p.deleteNoted(ctx) //mutant:full-target-deletions-last
 	for _, step := range []func(context.Context) error{p.releaseNoted, p.redoAll, p.copyAll} {
 		if ends(ctx, err) {
 			break
@@ -86,7 +86,7 @@ func (p *pair) round(ctx context.Context) error {
 		err = errors.Join(err, step(ctx))
 	}
 	if err == nil {
-		err = p.checkUnread()
+		err = p.checkUnread() //mutant:old-replica-of-an-unlisted-volume
 	}
 	if err == nil {
 		err = p.sourceHolds()
@@ -135,7 +135,7 @@ func (p *pair) follow(src, st siteState) error {
 			return err
 		}
 	}
-	if err := errors.Join(p.dropUncommitted(), p.dst.dropLeftDrafts()); err != nil {
+	if err := errors.Join(p.dropUncommitted(), p.dst.dropLeftDrafts()); err != nil { //mutant:left-copies-kept-by-a-follower
 		return err
 	}
 	p.dst.refill()
@@ -181,7 +181,7 @@ func (p *pair) copyAll(ctx context.Context) error {
 		}
 		errs.add("replicate", name, err)
 	}
-	return errors.Join(damaged, errors.Join(errs...), p.checkListed(names))
+	return errors.Join(damaged, errors.Join(errs...), p.checkListed(names)) //mutant:unlisted-volume-counts-as-replicated
 }
 
 // presentFirst puts existing replicas before new ones. A first copy may need more space

@@ -29,7 +29,7 @@ func (p *promotion) open(ctx context.Context) (driverhost.FailoverResult, error)
 
 func (p *promotion) moveAll(ctx context.Context, st siteState, e *JournalEntry, res *driverhost.FailoverResult) error {
 	s := p.target
-	if st.Role != roleActive {
+	if st.Role != roleActive { //mutant:opening-not-written-before-the-moves
 		st.Role, st.Reserved, st.Follows, st.Opened, st.Closed = roleOpening, false, st.Token, st.Token, ""
 		if err := s.writeState(st); err != nil {
 			return err
@@ -88,7 +88,7 @@ func (s *site) promoteName(ctx context.Context, name string) (moved bool, err er
 	if err := s.complete(ctx, name); err != nil {
 		return false, err
 	}
-	err = s.vital(func() error { return rename(s.replica(name), s.place(name)) })
+	err = s.vital(func() error { return rename(s.replica(name), s.place(name)) }) //mutant:promoted-without-the-reserve
 	if errors.Is(err, fs.ErrNotExist) {
 		return false, fmt.Errorf("%s has no complete replica at %s", name, s.id)
 	}
@@ -140,8 +140,8 @@ func (p *promotion) moveSnapshots(ctx context.Context) error {
 // deltas must not come back after a power loss. It also removes unfinished copies, which
 // would take up space as long as the site is active.
 func (s *site) finishOpening(st siteState) error {
-	left, err := s.uncommitted()
-	if err := errors.Join(err, remove(left...)); err != nil {
+	left, err := s.uncommitted()                              //mutant:active-before-its-volumes-are-durable
+	if err := errors.Join(err, remove(left...)); err != nil { //mutant:unfinished-copies-kept
 		return err
 	}
 	if err := s.syncDir(s.file("staging"), s.file("replicas"), s.file("snapshots")); err != nil {

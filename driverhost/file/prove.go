@@ -48,11 +48,11 @@ func (s *site) prove(ctx context.Context, token driverhost.Token) error {
 		}
 		s.refill()
 		err := s.writeProbe()
-		if err == nil && st.Token.Less(token) {
+		if err == nil && st.Token.Less(token) { //mutant:told-without-fence
 			st.Token = token
 			err = s.writeState(st)
 		}
-		if err != nil {
+		if err != nil { //mutant:told-without-proof
 			return fmt.Errorf("site %s cannot be written to: %w", s.id, err)
 		}
 		return nil

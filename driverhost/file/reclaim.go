@@ -135,7 +135,7 @@ func (s *site) settle(name string) error {
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil
 	}
-	if err != nil || old.Replicated { // a superfluous note does no harm
+	if err != nil || old.Replicated { // a superfluous note does no harm //mutant:old-replica-kept-after-an-adoption
 		if err := s.noteDeleted(name); err != nil {
 			return err
 		}

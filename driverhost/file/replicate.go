@@ -145,7 +145,7 @@ func (st siteState) staleTo(other siteState) bool {
 // failover with the token leads. The cluster uses another site now, so the volumes here are
 // old, whether or not the site in use can be read.
 func (st siteState) leftOpen(token driverhost.Token) bool {
-	return st.opened() && st.Opened.Epoch < token.Epoch
+	return st.opened() && st.Opened.Epoch < token.Epoch //mutant:returned-site-taken-as-begun
 }
 
 // fenceStale takes the lock of a site, and fences the site if it is still stale.

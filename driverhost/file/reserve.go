@@ -32,7 +32,7 @@ const (
 func (s *site) vital(change func() error) error {
 	for {
 		err := change()
-		if !full(err) || !s.spend() {
+		if !full(err) || !s.spend() { //mutant:reserve-not-given-up
 			return err
 		}
 	}
@@ -58,7 +58,7 @@ func (s *site) reservedFile(i int) string { return fmt.Sprintf("%s.files/%d", s.
 // spend frees a part of the reserve, and reports whether there was any left. A file system
 // that is full does not say whether it lacks space or inodes, so spend frees some of both.
 func (s *site) spend() bool {
-	space, files := s.spendSpace(), s.spendFile()
+	space, files := s.spendSpace(), s.spendFile() //mutant:inodes-not-reserved
 	return space || files
 }
 

@@ -145,7 +145,7 @@ func (s *site) prepare(ctx context.Context, sites map[string]*site) error {
 	if errors.Is(err, fs.ErrNotExist) {
 		st, err = s.setUp(ctx, sites)
 	}
-	if err == nil && s.root == nil {
+	if err == nil && s.root == nil { //mutant:found-site-made-again
 		s.storage.bind(st.ID)
 	}
 	return err
@@ -197,7 +197,7 @@ func (s *site) create(r role) error {
 // may exist.
 func (s *site) alone(sites map[string]*site) (bool, error) {
 	for _, id := range s.peers {
-		if _, err := sites[id].state(); err == nil || errors.Is(err, errNoAnswer) {
+		if _, err := sites[id].state(); err == nil || errors.Is(err, errNoAnswer) { //mutant:hung-site-taken-for-none
 			return false, err
 		}
 	}
@@ -214,7 +214,7 @@ func (s *site) makeDirs() error {
 	if err := s.closeCreated(f, err); err != nil {
 		return err
 	}
-	return s.syncDir(s.dir)
+	return s.syncDir(s.dir) //mutant:token-before-the-directories-of-its-site
 }
 
 // setMode sets the file mode of all volumes in place, replicated or not.

@@ -62,7 +62,7 @@ func (s *storage) ask(read func() (siteState, error)) (st siteState, err error) 
 		<-s.reading
 		close(answered)
 	}()
-	timer.Reset(answerWithin)
+	timer.Reset(answerWithin) //mutant:hung-site-is-waited-for
 	select {
 	case <-answered:
 		return got, failure

@@ -66,7 +66,7 @@ func (st siteState) opened() bool { return st.Role == roleActive || st.Role == r
 // admit returns an error if a volume call with the token may not take effect here.
 func (st siteState) admit(site string, token driverhost.Token) error {
 	switch {
-	case token.Less(st.Token):
+	case token.Less(st.Token): //mutant:token-not-compared-for-volumes
 		return fmt.Errorf("site %s has seen epoch %d claim %d, the call has %d and %d: %w",
 			site, st.Token.Epoch, st.Token.Claim, token.Epoch, token.Claim, driverhost.ErrFenced)
 	case st.Role == roleActive:

@@ -16,7 +16,7 @@ import (
 func (p *pair) sync(ctx context.Context, name string) error {
 	// NFS fetches the size and the times of a file when the file is opened. Without that,
 	// they may be a minute old.
-	f, err := openRead(p.src.place(name))
+	f, err := openRead(p.src.place(name)) //mutant:trusts-cached-times
 	if errors.Is(err, fs.ErrNotExist) {
 		return p.missing(ctx, name)
 	}
@@ -30,7 +30,7 @@ func (p *pair) sync(ctx context.Context, name string) error {
 	delete(p.unread, name)
 	_, present := p.present[name]
 	if !present {
-		if present, err = p.displace(ctx, name); err != nil {
+		if present, err = p.displace(ctx, name); err != nil { //mutant:failback-opens-an-old-copy
 			return errors.Join(err, f.Close())
 		}
 	}
@@ -73,10 +73,10 @@ func (p *pair) upToDate(r reading, now stamp) bool {
 func (p *pair) missing(ctx context.Context, name string) error {
 	_, present := p.present[name]
 	left, err := exists(p.src.replica(name))
-	if left && strings.HasPrefix(name, volumePrefix) {
+	if left && strings.HasPrefix(name, volumePrefix) { //mutant:failed-volume-blocks-the-failback
 		return err // its promotion here failed: the volume is at the previous site
 	}
-	if err != nil || !present && !left {
+	if err != nil || !present && !left { //mutant:missing-source-skipped
 		return err
 	}
 	moved := false
@@ -85,7 +85,7 @@ func (p *pair) missing(ctx context.Context, name string) error {
 		switch {
 		case errors.Is(err, fs.ErrNotExist):
 			return nil // deleted meanwhile
-		case left && st.Role == roleActive:
+		case left && st.Role == roleActive: //mutant:snapshot-left-behind
 			if moved, err = p.src.promoteName(ctx, name); err != nil {
 				return err
 			}
@@ -132,7 +132,7 @@ func (c *comparison) begin() error {
 // staged returns a new name for a file that will be committed. No two rounds share a
 // name, so no round can commit a file that another round is still writing.
 func (c *comparison) staged(name string) string {
-	return c.dst.file("staging", name+"."+rand.Text()+tmpSuffix)
+	return c.dst.file("staging", name+"."+rand.Text()+tmpSuffix) //mutant:two-rounds-write-one-copy
 }
 
 // create makes a replica that does not exist yet. It writes the copy to another name and
@@ -143,7 +143,7 @@ func (c *comparison) create(ctx context.Context) error {
 	}
 	tmp := c.staged(c.name)
 	err := c.copyWhole(ctx, tmp)
-	if err == nil {
+	if err == nil { //mutant:part-of-a-copy-left
 		err = c.commit(ctx, func() error { return c.publishWhole(tmp) })
 	}
 	return errors.Join(err, remove(tmp)) // the file still exists only if it was not published
@@ -226,7 +226,7 @@ func (c *comparison) apply(ctx context.Context, tmp string, base blockMap) error
 		return c.confirm(ctx, base.Source)
 	}
 	return c.commit(ctx, func() error {
-		if err := c.allocate(w.fresh); err != nil {
+		if err := c.allocate(w.fresh); err != nil { //mutant:delta-committed-without-its-space
 			return err
 		}
 		if err := c.publish(tmp, c.dst.delta(c.name)); err != nil {

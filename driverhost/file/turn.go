@@ -44,7 +44,7 @@ func (t *turn) holds(dst *site) error {
 	if t.own != "" {
 		mine = t.own
 	}
-	if now != mine {
+	if now != mine { //mutant:overtaken-round-goes-on
 		return fmt.Errorf("site %s: %w", dst.id, errOvertaken)
 	}
 	return nil
@@ -96,7 +96,7 @@ func (p *pair) onTarget(ctx context.Context, fn func(st siteState) error) error 
 // change is onTarget for changes to replicas. It claims the target first.
 func (p *pair) change(ctx context.Context, fn func() error) error {
 	return p.onTarget(ctx, func(siteState) error {
-		if err := p.turn.claim(p.dst); err != nil {
+		if err := p.turn.claim(p.dst); err != nil { //mutant:target-not-claimed
 			return err
 		}
 		return fn()

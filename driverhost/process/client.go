@@ -126,7 +126,7 @@ func (c Config) open(ctx context.Context, req driverhost.OpenRequest) (driverhos
 		return nil, c.markIfNothingLeft(err)
 	}
 	// A driver that hangs at a lost site does not notice that its Open was cancelled.
-	stop := context.AfterFunc(ctx, func() { r.child.signal(unix.SIGKILL) })
+	stop := context.AfterFunc(ctx, func() { r.child.signal(unix.SIGKILL) }) //mutant:hung-open-goes-on
 	err = r.open(ctx, req)
 	stop()
 	if err == nil {
@@ -201,7 +201,7 @@ func (r *remote) start(ctx context.Context, lock *os.File, report func(stuck boo
 	r.plugin = plugin.NewClient(&plugin.ClientConfig{
 		HandshakeConfig: handshake(), Plugins: plugin.PluginSet{pluginName: &grpcPlugin{}},
 		AllowedProtocols: []plugin.Protocol{plugin.ProtocolGRPC}, StartTimeout: r.cfg.StartTimeout,
-		AutoMTLS: true, UnixSocketConfig: &plugin.UnixSocketConfig{TempDir: sockets},
+		AutoMTLS: true, UnixSocketConfig: &plugin.UnixSocketConfig{TempDir: sockets}, //mutant:driver-without-certificates
 		Logger: quiet{Logger: hclog.NewNullLogger(), driver: r.overhear()}, SkipHostEnv: true,
 		GRPCDialOptions: []grpc.DialOption{
 			grpc.WithDefaultCallOptions(grpc.MaxCallRecvMsgSize(maxMessage)), grpc.WithUnaryInterceptor(r.intercept),

@@ -39,7 +39,7 @@ func newKillTimer() (*killTimer, error) {
 // arm sets the time on CLOCK_BOOTTIME at which the process is killed, and replaces an
 // earlier setting.
 func (t *killTimer) arm(at time.Duration) error {
-	spec := unix.ItimerSpec{Value: unix.NsecToTimespec(int64(at))}
+	spec := unix.ItimerSpec{Value: unix.NsecToTimespec(int64(at))} //mutant:process-outlives-its-deadline
 	_, _, errno := unix.Syscall6(unix.SYS_TIMER_SETTIME, uintptr(t.id), unix.TIMER_ABSTIME,
 		uintptr(unsafe.Pointer(&spec)), 0, 0, 0)
 	if errno != 0 {
@@ -108,7 +108,7 @@ func killGroupAtEnd(pipe *os.File, group int) error {
 		return err
 	}
 	var set error
-	err = raw.Control(func(fd uintptr) { set = signalAtEnd(fd, -group) })
+	err = raw.Control(func(fd uintptr) { set = signalAtEnd(fd, -group) }) //mutant:what-a-driver-started-lives-on
 	return errors.Join(err, set)
 }
 

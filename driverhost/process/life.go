@@ -131,7 +131,7 @@ func (r *remote) closeDriver() error {
 func (r *remote) intercept(ctx context.Context, method string, req, response any, conn *grpc.ClientConn, invoke grpc.UnaryInvoker, opts ...grpc.CallOption) error {
 	ask := func(ctx context.Context) error {
 		err := r.censor.err(invoke(ctx, method, req, response, conn, opts...))
-		r.censor.response(response)
+		r.censor.response(response) //mutant:errors-with-passwords
 		return err
 	}
 	for {
@@ -271,7 +271,7 @@ func (o overheard) Log(level hclog.Level, said string, args ...any) {
 			clean[i] = known
 		}
 	}
-	o.Logger.Log(level, o.censor.Replace(said), clean...)
+	o.Logger.Log(level, o.censor.Replace(said), clean...) //mutant:driver-logs-passwords
 }
 
 // Trace implements [hclog.Logger].

@@ -33,7 +33,7 @@ func Secrets(options []byte, further []string) map[string]string {
 				collect(name, value)
 			}
 		default:
-			if text := secretText(v); text != "" && (named(name) || slices.Contains(further, name)) {
+			if text := secretText(v); text != "" && (named(name) || slices.Contains(further, name)) { //mutant:errors-with-secret-files
 				found[text] = name
 			}
 		}

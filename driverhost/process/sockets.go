@@ -43,7 +43,7 @@ func (c Config) makeSocketsIn(parent string) (dir string, err error) {
 		return "", fmt.Errorf("temporary directory %q: must be an absolute path of at most %d bytes", parent, maxSocketsParent)
 	}
 	dir = filepath.Join(parent, socketsPrefix+rand.Text()[:16])
-	if err := c.noteSockets(dir); err != nil && !isFull(err) {
+	if err := c.noteSockets(dir); err != nil && !isFull(err) { //mutant:full-disk-keeps-drivers-closed
 		return "", err
 	}
 	return dir, os.Mkdir(dir, 0o700)
@@ -86,8 +86,8 @@ func (c Config) removeLeftSockets() {
 	if err != nil {
 		return
 	}
-	if st, ok := info.Sys().(*syscall.Stat_t); !ok || !info.IsDir() || int(st.Uid) != os.Geteuid() {
+	if st, ok := info.Sys().(*syscall.Stat_t); !ok || !info.IsDir() || int(st.Uid) != os.Geteuid() { //mutant:sockets-of-others-removed
 		return
 	}
-	_ = os.RemoveAll(dir) // follows no link
+	_ = os.RemoveAll(dir) // follows no link //mutant:sockets-left
 }

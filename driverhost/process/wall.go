@@ -85,10 +85,10 @@ func (w *wall) extend(until time.Duration) (*grant, error) {
 	if held <= now {
 		w.renew(until - now)
 	}
-	if until > held {
+	if until > held { //mutant:older-renewal-shortens-the-lease
 		w.grant.move(until)
 		if w.after > 0 {
-			err = w.timer.arm(until + w.after)
+			err = w.timer.arm(until + w.after) //mutant:renewal-does-not-reach-the-kernel
 		}
 	}
 	return w.grant, err
@@ -131,5 +131,5 @@ func (w *wall) lapse(g *grant) {
 		return
 	}
 	w.logger.Warn("lease expired, cancelling calls")
-	g.cancel(driverhost.ErrLeaseEnded)
+	g.cancel(driverhost.ErrLeaseEnded) //mutant:calls-outlive-the-lease-in-the-process
 }

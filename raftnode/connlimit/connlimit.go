@@ -143,11 +143,11 @@ func (l *Listener) admit(raw net.Conn) (conn, displaced *Conn, refused Reason) {
 		room += l.cfg.Reserve
 	}
 	switch {
-	case !trusted && from.count >= l.cfg.PerAddress:
+	case !trusted && from.count >= l.cfg.PerAddress: //mutant:address-without-bound
 		if displaced = l.victim(from); displaced == nil {
 			return nil, nil, PerAddress
 		}
-	case l.total >= l.cfg.Total, l.unproven.Len()+l.spoken.Len() >= l.cfg.Unproven:
+	case l.total >= l.cfg.Total, l.unproven.Len()+l.spoken.Len() >= l.cfg.Unproven: //mutant:unproven-after-a-request
 		displaced = l.victim(nil)
 		if displaced == nil && l.total >= room {
 			return nil, nil, Total
@@ -169,7 +169,7 @@ func (l *Listener) victim(from *source) *Conn {
 	if from != nil {
 		return first(from.unproven)
 	}
-	if c := first(l.unproven); c != nil {
+	if c := first(l.unproven); c != nil { //mutant:no-room-for-the-proven
 		return c
 	}
 	if c := first(l.spoken); c != nil {
@@ -278,7 +278,7 @@ func (c *Conn) Idle(waits bool) {
 	defer c.listener.mu.Unlock()
 	from := c.listener.by[c.key]
 	switch {
-	case c.dropped || c.node || !waits && c.inAll != nil:
+	case c.dropped || c.node || !waits && c.inAll != nil: //mutant:node-displaced
 	case waits && c.proven:
 		c.unlist(from)
 		c.inIdle = c.listener.idle.PushBack(c)

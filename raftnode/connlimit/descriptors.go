@@ -28,7 +28,7 @@ func Share(descriptors uint64) (api, raft Limits) {
 	rest = max(rest-rest/8-192, 64)
 	r := min(rest/4, 256)
 	a := min(rest-r, 8192)
-	api = Limits{Total: a - a/8, Reserve: a / 8, PerAddress: max(a/4, 16), Unproven: min(a-a/8, maxUnproven)}
+	api = Limits{Total: a - a/8, Reserve: a / 8, PerAddress: max(a/4, 16), Unproven: min(a-a/8, maxUnproven)} //mutant:api-unproven-without-bound
 	raft = Limits{Total: r - r/8, Reserve: r / 8, PerAddress: max(r/8, 4), Unproven: max(r/4, 8)}
 	return api, raft
 }

@@ -95,7 +95,7 @@ func (c *compiler) parse(dir, path string, names []string) error {
 
 // check returns the first error in the package that a mutant changes.
 func (c *compiler) check(m mutant) error {
-	text, err := os.ReadFile(filepath.Join(c.root, m.File))
+	text, err := os.ReadFile(filepath.Join(c.root, m.at.file))
 	if err != nil {
 		return err
 	}
@@ -103,13 +103,13 @@ func (c *compiler) check(m mutant) error {
 	if err != nil {
 		return err
 	}
-	p := c.packages[filepath.Dir(m.File)]
-	if p.files[m.File] == nil {
-		return fmt.Errorf("%s: %s is in no package: correct mutants.yaml", m.Name, m.File)
+	p := c.packages[filepath.Dir(m.at.file)]
+	if p.files[m.at.file] == nil {
+		return fmt.Errorf("%s: %s is in no package: correct mutants.yaml", m.Name, m.at.file)
 	}
 	var files []*ast.File
 	for name, file := range p.files {
-		if name == m.File {
+		if name == m.at.file {
 			if file, err = parser.ParseFile(c.fset, name, changed, parser.SkipObjectResolution); err != nil {
 				return fmt.Errorf("%s does not compile: %w", m.Name, err)
 			}

@@ -82,7 +82,7 @@ func (o options) judge(ctx context.Context, out io.Writer) ([]result, error) {
 	if err != nil {
 		return nil, err
 	}
-	all, err := load()
+	all, err := load(o.root)
 	if err != nil {
 		return nil, err
 	}

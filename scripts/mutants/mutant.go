@@ -20,30 +20,26 @@ type mutant struct {
 	Name      string   `yaml:"name"`
 	Guarantee string   `yaml:"guarantee"` // a guarantee such as G3, or a flaw of Cinder that would return, such as D1
 	Rule      string   `yaml:"rule"`      // the broken rule
-	File      string   `yaml:"file"`
-	Old       string   `yaml:"old"` // text that occurs exactly once in File
-	New       string   `yaml:"new"`
-	Tests     []string `yaml:"tests"` // in the order of execution: a package, optionally with a regular expression for tests
-	Quick     bool     `yaml:"quick"` // the first of Tests kills the mutant within seconds
+	New       string   `yaml:"new"`       // replaces the marked line
+	Lines     int      `yaml:"lines"`     // how many lines New replaces; zero means one
+	Tests     []string `yaml:"tests"`     // in the order of execution: a package, optionally with a regular expression for tests
+	Quick     bool     `yaml:"quick"`     // the first of Tests kills the mutant within seconds
+
+	at place
 }
 
-// load reads the embedded list of mutants.
-func load() ([]mutant, error) {
+// load reads the embedded list of mutants, and finds their places in the source below root.
+func load(root string) ([]mutant, error) {
 	var all []mutant
 	if err := yaml.UnmarshalWithOptions(listed, &all, yaml.Strict()); err != nil {
 		return nil, fmt.Errorf("mutants.yaml: %w", err)
 	}
-	known := map[string]bool{}
 	for _, m := range all {
-		if m.Name == "" || m.Guarantee == "" || m.Rule == "" || m.File == "" || m.Old == m.New || len(m.Tests) == 0 {
-			return nil, fmt.Errorf("mutants.yaml: %q: name, guarantee, rule, file, tests and different old and new are required", m.Name)
+		if m.Name == "" || m.Guarantee == "" || m.Rule == "" || len(m.Tests) == 0 {
+			return nil, fmt.Errorf("mutants.yaml: %q: name, guarantee, rule and tests are required", m.Name)
 		}
-		if known[m.Name] {
-			return nil, fmt.Errorf("mutants.yaml: %q is listed twice", m.Name)
-		}
-		known[m.Name] = true
 	}
-	return all, nil
+	return all, locate(os.DirFS(root), all)
 }
 
 // choose returns the mutants whose name matches.
@@ -54,7 +50,7 @@ func choose(all []mutant, match *regexp.Regexp) []mutant {
 // shares is the number of parts into which the quick mutants are divided.
 const shares = 20
 
-// quickShare returns one part of the quick mutants, each with only the test that kills it.
+// quickShare returns one part of the quick mutants.
 func quickShare(all []mutant, share int) (chosen []mutant) {
 	quick := 0
 	for _, m := range all {
@@ -62,7 +58,6 @@ func quickShare(all []mutant, share int) (chosen []mutant) {
 			continue
 		}
 		if quick++; (quick+share)%shares == 0 {
-			m.Tests = m.Tests[:1]
 			chosen = append(chosen, m)
 		}
 	}
@@ -71,15 +66,17 @@ func quickShare(all []mutant, share int) (chosen []mutant) {
 
 // mutate returns the source of m's file with the rule broken.
 func (m mutant) mutate(source string) (string, error) {
-	if n := strings.Count(source, m.Old); n != 1 {
-		return "", fmt.Errorf("%s: the text to replace occurs in %s %d times, not once: correct mutants.yaml", m.Name, m.File, n)
+	lines := strings.Split(source, "\n")
+	end := m.at.line + max(m.Lines, 1)
+	if end > len(lines) {
+		return "", fmt.Errorf("%s: %s ends before %d lines from the marker: correct mutants.yaml", m.Name, m.at.file, m.Lines)
 	}
-	return strings.Replace(source, m.Old, m.New, 1), nil
+	return strings.Join(slices.Replace(lines, m.at.line, end, strings.TrimSpace(m.New)), "\n"), nil
 }
 
 // apply breaks the rule in a tree. The returned function restores the file.
 func (m mutant) apply(tree string) (mend func() error, err error) {
-	path := filepath.Join(tree, filepath.FromSlash(m.File))
+	path := filepath.Join(tree, filepath.FromSlash(m.at.file))
 	source, err := os.ReadFile(path)
 	if err != nil {
 		return nil, err

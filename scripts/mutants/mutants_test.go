@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"testing/fstest"
 	"time"
 )
 
@@ -15,7 +16,7 @@ const root = "../.."
 // Every mutant applies to the current source.
 func TestMutantsApply(t *testing.T) {
 	t.Parallel()
-	all, err := load()
+	all, err := load(root)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -23,7 +24,7 @@ func TestMutantsApply(t *testing.T) {
 		t.Errorf("got %d mutants, want at least 25", len(all))
 	}
 	for _, m := range all {
-		source, err := os.ReadFile(filepath.Join(root, m.File))
+		source, err := os.ReadFile(filepath.Join(root, m.at.file))
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -33,10 +34,10 @@ func TestMutantsApply(t *testing.T) {
 	}
 }
 
-// The table in docs/robustness.md lists every mutant with its rule.
+// The table in docs/results/mutants.md lists every mutant with its rule.
 func TestMutantsArePublished(t *testing.T) {
 	t.Parallel()
-	all, err := load()
+	all, err := load(root)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -51,15 +52,30 @@ func TestMutantsArePublished(t *testing.T) {
 	}
 }
 
-func TestMutate(t *testing.T) {
+func TestMutantReplacesTheMarkedLines(t *testing.T) {
 	t.Parallel()
-	m := mutant{Name: "m", File: "f.go", Old: "a < b", New: "a > b"}
-	if got, err := m.mutate("if a < b {"); err != nil || got != "if a > b {" {
-		t.Errorf("%q, %v", got, err)
-	}
-	for _, source := range []string{"", "a < b, a < b"} {
-		if _, err := m.mutate(source); err == nil || !strings.Contains(err.Error(), "f.go") {
-			t.Errorf("%q: %v, want an error that names the file", source, err)
+	for name, tc := range map[string]struct {
+		source string
+		lines  int
+		want   string // the changed source, or the error
+	}{
+		"one line":        {"a\nb //mutant:m\nc", 0, "a\nnew\nc"},
+		"two lines":       {"a // why //mutant:m\nb\nc", 2, "new\nc"},
+		"too many lines":  {"a //mutant:m", 2, "m: f.go ends before 2 lines from the marker: correct mutants.yaml"},
+		"no marker":       {"a", 0, "m has 0 markers: list it once, and end one line with //mutant:m"},
+		"two markers":     {"a //mutant:m\nb //mutant:m", 0, "m has 2 markers: list it once, and end one line with //mutant:m"},
+		"unlisted marker": {"a //mutant:m,n", 0, "f.go:1: n is not in mutants.yaml"},
+	} {
+		all := []mutant{{Name: "m", New: "new\n", Lines: tc.lines}}
+		got, err := "", locate(fstest.MapFS{"f.go": {Data: []byte(tc.source)}}, all)
+		if err == nil {
+			got, err = all[0].mutate(tc.source)
+		}
+		if err != nil {
+			got = err.Error()
+		}
+		if got != tc.want {
+			t.Errorf("%s: got %q, want %q", name, got, tc.want)
 		}
 	}
 }
@@ -82,16 +98,13 @@ func TestFirstFailure(t *testing.T) {
 // Every quick mutant runs on one day of the rotation.
 func TestChoose(t *testing.T) {
 	t.Parallel()
-	all, err := load()
+	all, err := load(root)
 	if err != nil {
 		t.Fatal(err)
 	}
 	var seen []string
 	for share := range shares {
 		for _, m := range quickShare(all, share) {
-			if len(m.Tests) != 1 {
-				t.Errorf("%s: %q, want the first of its tests", m.Name, m.Tests)
-			}
 			seen = append(seen, m.Name)
 		}
 	}
@@ -116,9 +129,10 @@ func TestChoose(t *testing.T) {
 func TestJudge(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
+	source := []string{"package m", "func Less(a, b int) bool { return a < b }", "func Add(a, b int) int { return a + b }"}
 	for name, text := range map[string]string{
 		"go.mod":    "module example.com/m\n\ngo 1.26\n",
-		"m.go":      "package m\n\nfunc Less(a, b int) bool { return a < b }\n\nfunc Add(a, b int) int { return a + b }\n",
+		"m.go":      strings.Join(source, "\n"),
 		"m_test.go": "package m\n\nimport \"testing\"\n\nfunc TestLess(t *testing.T) {\n\tif Less(1, 1) {\n\t\tt.Error()\n\t}\n}\n",
 	} {
 		if err := os.WriteFile(filepath.Join(dir, name), []byte(text), 0o600); err != nil {
@@ -127,7 +141,8 @@ func TestJudge(t *testing.T) {
 	}
 	s := suite{tree: dir, timeout: time.Minute, out: testWriter{t}}
 	changed := func(from, to string) mutant {
-		return mutant{Name: "m", File: "m.go", Old: from, New: to, Tests: []string{"."}}
+		line := slices.IndexFunc(source, func(line string) bool { return strings.Contains(line, from) })
+		return mutant{Name: "m", New: strings.Replace(source[line], from, to, 1), Tests: []string{"."}, at: place{"m.go", line}}
 	}
 	killed, err := s.judge(t.Context(), changed("a < b", "a <= b"))
 	if err != nil || killed.KilledBy != "TestLess" {

@@ -39,7 +39,8 @@ func (s suite) unbroken(ctx context.Context, mutants []mutant) error {
 	all := map[string]bool{}
 	for _, m := range mutants {
 		for _, tests := range m.Tests {
-			all[tests] = true
+			pkg, _, _ := strings.Cut(tests, " ")
+			all[pkg] = true
 		}
 	}
 	for _, tests := range slices.Sorted(maps.Keys(all)) {

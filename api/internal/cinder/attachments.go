@@ -105,7 +105,7 @@ func (h *Handlers) showAttachment(x *exchange) error {
 	if err != nil {
 		return err
 	}
-	if x.Allowed("volume:attachment_update") != nil {
+	if x.Allowed("volume:attachment_update") != nil { //mutant:readers-get-the-storages-password
 		// The driver's connection info gives access to the data, and asking for it changes
 		// the storage. A caller who only reads gets neither.
 		return x.JSON(http.StatusOK, map[string]any{"attachment": x.attachmentRow(&a)})

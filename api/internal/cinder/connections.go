@@ -126,7 +126,7 @@ func (h *Handlers) disconnect(x *exchange, v *fsm.Volume, ending ...fsm.Attachme
 
 // initializeConnection answers os-initialize_connection, for clients without attachments.
 func (h *Handlers) initializeConnection(x *exchange, _ string, v *fsm.Volume, args web.Object) error {
-	if site, lost := x.State.LostAt(v.ID); lost {
+	if site, lost := x.State.LostAt(v.ID); lost { //mutant:lost-volume-is-connected
 		return web.BadRequest("Invalid volume: Volume %s is at site %q, which is out of reach.", v.ID, site)
 	}
 	if v.ProviderLocation == "" && !x.connects(v) {

@@ -42,7 +42,7 @@ func during[V any](x *exchange, rows func(before uint64) iter.Seq[V]) func(befor
 			n, end := 0, func() {}
 			defer func() { end() }()
 			for v := range rows(before) {
-				if n++; n == shortScan {
+				if n++; n == shortScan { //mutant:long-lists-without-turns
 					end = x.turn()
 				}
 				if n%step == 0 && x.Context().Err() != nil || !yield(v) {
@@ -86,7 +86,7 @@ func matcher[V any](value func(V) any, want string, like bool) func(V) bool {
 		case func(string) bool:
 			return got(want)
 		case []fsm.KeyValue:
-			pairs, ok := wanted()
+			pairs, ok := wanted() //mutant:filter-parsed-for-each-record
 			return ok && hasAll(got, pairs)
 		case string:
 			return strings.EqualFold(got, want) || // as Cinder's database, which ignores case

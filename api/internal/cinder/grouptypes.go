@@ -54,7 +54,7 @@ func (x *exchange) wantedGroupType(idOrName string) (fsm.GroupType, error) {
 	switch {
 	case idOrName == reservedGroupTypeID || idOrName == reservedGroupTypeName:
 		return t, web.BadRequest("Group_type %s is reserved for migrating CGs to groups. Migrated group can only be operated by CG APIs.", reservedGroupTypeID)
-	case ok && (x.Admin || !t.Private):
+	case ok && (x.Admin || !t.Private): //mutant:private-group-type-named
 		return t, nil
 	case uuid.Validate(idOrName) == nil:
 		return fsm.GroupType{}, noGroupType(idOrName)

@@ -51,7 +51,7 @@ func (h *Handlers) manageableList(x *exchange, view func(manageable) map[string]
 	if err != nil {
 		return fmt.Errorf("list what could be adopted by %s: %w", svc.ClusterName(), err)
 	}
-	if len(found) >= mostFound && q.offset+q.limit > mostFound {
+	if len(found) >= mostFound && q.offset+q.limit > mostFound { //mutant:offset-beyond-what-was-found
 		return web.FieldFault("offset", strconv.Itoa(q.offset),
 			fmt.Sprintf("offset plus limit must be <= %d, because the storage has more volumes than that: sort by reference:asc, and use marker instead", mostFound))
 	}
@@ -86,7 +86,7 @@ func Unmanaged(state *fsm.State, found []Existing, most int) []Existing {
 	var unknown []Existing
 	for _, e := range found {
 		id, named := fsm.NamedBy(e.Reference)
-		if _, managed := state.Volume(id); (!named || !managed) && len(unknown) < most {
+		if _, managed := state.Volume(id); (!named || !managed) && len(unknown) < most { //mutant:known-volumes-manageable
 			unknown = append(unknown, e)
 		}
 	}
@@ -274,7 +274,7 @@ func memberUp(state *fsm.State, cluster, local string, up map[string]web.Presenc
 			continue // a standalone service
 		}
 		fit := 1
-		for i, good := range []bool{svc.Host == local, web.ProblemOf(state, &cl, &svc) == "", up[svc.Host].Up} {
+		for i, good := range []bool{svc.Host == local, web.ProblemOf(state, &cl, &svc) == "", up[svc.Host].Up} { //mutant:adopted-by-the-broken
 			if good {
 				fit += 1 << i
 			}

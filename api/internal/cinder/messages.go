@@ -136,7 +136,7 @@ func (h *Handlers) listMessages(x *exchange) error {
 			"event_id":      func(m message) any { id, _ := m.event(); return id },
 			"request_id":    func(message) any { return nil },
 			"message_level": func(message) any { return "ERROR" },
-			"project_id":    func(m message) any { return m.project },
+			"project_id":    func(m message) any { return m.project }, //mutant:messages-of-others
 		},
 		sorts: map[string]func(a, b message) int{
 			"id":            func(a, b message) int { return cmp.Compare(a.id(), b.id()) },

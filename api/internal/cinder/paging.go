@@ -172,7 +172,7 @@ func list[V any](x *exchange, p page, l lister[V]) error {
 	var from *V
 	if p.marked {
 		v, ok := l.get(p.marker)
-		if !ok || !l.visible(x, v) {
+		if !ok || !l.visible(x, v) { //mutant:marker-of-another-project
 			return l.missing(p.marker)
 		}
 		from = &v

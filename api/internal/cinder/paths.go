@@ -26,7 +26,7 @@ func Normalise(x *web.Exchange) {
 	if read != "/" && !Owns(read) {
 		return
 	}
-	if short := strings.TrimSuffix(read, ".json"); !strings.HasSuffix(short, "/") && !keyed(read) {
+	if short := strings.TrimSuffix(read, ".json"); !strings.HasSuffix(short, "/") && !keyed(read) { //mutant:key-taken-for-another
 		read = short
 	}
 	if Owns(read) {

@@ -165,7 +165,7 @@ func (x *exchange) clusterFor(body web.Object) (fsm.Cluster, error) {
 		found = web.ClustersOnHost(x.State, host)
 	}
 	switch {
-	case len(found) > 1: // a name without @backend can match several
+	case len(found) > 1: // a name without @backend can match several //mutant:bare-host-means-the-first-cluster
 		return fsm.Cluster{}, web.BadRequest("Services from different clusters found.")
 	case len(found) > 0:
 		return found[0], nil
@@ -254,7 +254,7 @@ func firstTarget(state *fsm.State, cluster, inUse string) string {
 	for _, target := range state.Targets(cluster) {
 		switch {
 		case target == inUse:
-		case !left[target]:
+		case !left[target]: //mutant:old-site-by-default
 			return target
 		case last == "":
 			last = target

@@ -51,7 +51,7 @@ func allTypes(state *fsm.State) []fsm.VolumeType {
 // administrators see private types.
 func (x *exchange) volumeType(idOrName string) (fsm.VolumeType, bool) {
 	t, ok := volumeType(x.State, idOrName)
-	if !ok || t.Private && !x.Admin {
+	if !ok || t.Private && !x.Admin { //mutant:private-type-named
 		return fsm.VolumeType{}, false
 	}
 	return t, true

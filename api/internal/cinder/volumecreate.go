@@ -176,7 +176,7 @@ func (x *exchange) inherit(v *fsm.Volume) (cluster string, err error) {
 	if v.GroupID == "" { // in a group, the request must name the type
 		v.VolumeType = cmp.Or(v.VolumeType, inherited.ID)
 	}
-	v.Bootable, v.Host = src.Bootable, src.Host
+	v.Bootable, v.Host = src.Bootable, src.Host //mutant:clone-is-not-bootable
 	return cmp.Or(src.Cluster, src.Host), nil
 }
 

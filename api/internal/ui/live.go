@@ -25,7 +25,7 @@ const (
 // follow answers with a stream of a page's content: at once, at each change, and at
 // intervals. It ends with the server, and when the caller loses access.
 func (h *Handlers) follow(x *web.Exchange, v view) error {
-	if err := x.Hold(h.live); err != nil {
+	if err := x.Hold(h.live); err != nil { //mutant:live-pages-without-bound
 		return err
 	}
 	end := time.NewTimer(lifetime)

@@ -78,7 +78,7 @@ func (h *Handlers) sendRequest(x *web.Exchange, form url.Values) error {
 	r := request{Key: form.Get("key"), Asked: client.FailoverRequest{
 		Cluster: name, BackendID: form.Get("target"), Mode: form.Get("mode"), Reason: form.Get("reason"),
 	}}
-	if r.Asked.Mode != client.Planned && strings.TrimSpace(form.Get("confirm")) != name {
+	if r.Asked.Mode != client.Planned && strings.TrimSpace(form.Get("confirm")) != name { //mutant:forced-without-confirmation
 		r.Problem = fmt.Sprintf("Not confirmed, so nothing was done: type %s below.", name)
 		return h.askRequest(x, r, http.StatusBadRequest)
 	}

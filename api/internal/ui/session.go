@@ -29,7 +29,7 @@ const (
 
 // TakeSession turns the session of a browser into the token that the API expects.
 func TakeSession(x *web.Exchange) {
-	if !Owns(x.Request.URL.Path) || x.Request.Header.Get(headerToken) != "" {
+	if !Owns(x.Request.URL.Path) || x.Request.Header.Get(headerToken) != "" { //mutant:session-opens-the-api
 		return
 	}
 	cookie, err := x.Request.Cookie(cookieName)
@@ -57,7 +57,7 @@ func setSession(x *web.Exchange, token string) {
 // if the node trusts every client and needs no cookie.
 func change(handle func(x *web.Exchange, form url.Values) error) web.Handler {
 	return func(x *web.Exchange) error {
-		if err := http.NewCrossOriginProtection().Check(x.Request); err != nil {
+		if err := http.NewCrossOriginProtection().Check(x.Request); err != nil { //mutant:form-of-another-site
 			return web.NewFault(http.StatusForbidden, "Another site has sent this form, so nothing was done.")
 		}
 		raw, err := x.Read()
@@ -111,7 +111,7 @@ func (h *Handlers) logIn(x *web.Exchange, form url.Values) error {
 
 // own returns a path if it leads to a page of this node, and else the first page.
 func own(path string) string {
-	if u, err := url.Parse(path); err != nil || u.Host != "" || u.Scheme != "" || !Owns(u.Path) || strings.Contains(path, `\`) {
+	if u, err := url.Parse(path); err != nil || u.Host != "" || u.Scheme != "" || !Owns(u.Path) || strings.Contains(path, `\`) { //mutant:login-leads-elsewhere
 		return root
 	}
 	return path

@@ -31,7 +31,7 @@ func sitesOf(state *fsm.State, cl *fsm.Cluster) []siteView {
 	all := []siteView{}
 	_, ahead := state.Ahead(cl.Name)
 	for s := range state.Sites(cl.Name) {
-		inUse := s.BackendID == cl.ActiveBackendID
+		inUse := s.BackendID == cl.ActiveBackendID //mutant:site-in-use-of-long-ago
 		if ahead {
 			inUse = s.Seen.InUse
 		}

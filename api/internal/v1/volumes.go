@@ -36,7 +36,7 @@ func (h *Handlers) showVolume(x *web.Exchange) error {
 // tell returns the sentence for a problem. What a driver said may name hosts, paths or
 // secrets, so only a caller who operates the deployment learns it.
 func tell(x *web.Exchange, why *fsm.Refusal) string {
-	if x.Admin || why == nil || why.Cause == nil || why.Cause.Reason != fsm.DriverError {
+	if x.Admin || why == nil || why.Cause == nil || why.Cause.Reason != fsm.DriverError { //mutant:driver-speaks-to-users
 		return explain.Refusal(why)
 	}
 	known := *why

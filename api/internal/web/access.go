@@ -100,7 +100,7 @@ func (x *Exchange) Authenticate() error {
 	if x.operates() {
 		return nil
 	}
-	err = x.hold(x.mw.running, 1)
+	err = x.hold(x.mw.running, 1) //mutant:requests-under-way-without-bound
 	x.known = err == nil
 	return err
 }
@@ -121,7 +121,7 @@ func (x *Exchange) TrustsClients() bool { return x.mw.Authenticator == nil }
 // all.
 func (x *Exchange) Ambiguous() bool {
 	for _, name := range []string{"X-Auth-Token", "X-Service-Token", "Authorization"} {
-		if len(x.Request.Header.Values(name)) > 1 {
+		if len(x.Request.Header.Values(name)) > 1 { //mutant:first-of-two-tokens
 			return true
 		}
 	}

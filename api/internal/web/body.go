@@ -47,7 +47,7 @@ func (x *Exchange) readShared(r io.Reader) (raw []byte, err error) {
 	for {
 		if len(raw) == cap(raw) {
 			step := max(bodyStep, cap(raw))
-			if err := x.hold(x.bodies, int64(step)); err != nil {
+			if err := x.hold(x.bodies, int64(step)); err != nil { //mutant:bodies-without-bound
 				return nil, err
 			}
 			raw = append(make([]byte, 0, cap(raw)+step), raw...)

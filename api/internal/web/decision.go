@@ -84,12 +84,12 @@ func (d *Decisions) Of(x *Exchange, now time.Time) (Decision, bool) {
 	if x.FromNode || x.passed || (x.reads() || x.looks) && (!refused || x.Status == http.StatusTooManyRequests) {
 		return Decision{}, false
 	}
-	if (refused || !x.known) && (!d.ofOne.Allow(x.address(), now) || !d.all.Allow("", now)) {
+	if (refused || !x.known) && (!d.ofOne.Allow(x.address(), now) || !d.all.Allow("", now)) { //mutant:guesses-fill-the-disk
 		d.suppressed.Add(1)
 		return Decision{}, false
 	}
 	asked := x.asked()
-	reason := cmp.Or(asked["disabled_reason"], asked["reason"])
+	reason := cmp.Or(asked["disabled_reason"], asked["reason"]) //mutant:reason-not-recorded
 	delete(asked, "reason")
 	delete(asked, "disabled_reason")
 	return Decision{
@@ -155,7 +155,7 @@ func (x *Exchange) asked() Asked {
 // askedBody returns the fields of the body. It returns none if users choose their names,
 // as those of metadata: such a field may hold anything.
 func (x *Exchange) askedBody() (body map[string]json.RawMessage) {
-	if strings.Contains(x.Route, "metadata") || strings.Contains(x.Route, "_specs") {
+	if strings.Contains(x.Route, "metadata") || strings.Contains(x.Route, "_specs") { //mutant:metadata-in-the-audit-log
 		return nil
 	}
 	if x.object == nil {

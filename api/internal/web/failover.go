@@ -25,12 +25,12 @@ func (x *Exchange) RequestFailover(on string, cmd fsm.RequestFailover) error {
 		return x.Commit(on, cmd)
 	}
 	why := explain.Refusal(x.Known().NoExecutor(f.Cluster, f.Target))
-	if why == "" && f.Mode == fsm.Planned {
+	if why == "" && f.Mode == fsm.Planned { //mutant:planned-without-preflight
 		if err := x.Reaches(f); err != nil {
 			why = err.Error()
 		}
 	}
-	if why != "" {
+	if why != "" { //mutant:forced-without-any-member
 		return &Fault{
 			Code: fsm.ErrConflict, Field: "backend_id", Value: f.Target,
 			Message: fmt.Sprintf("%s failover of %q refused, nothing was drained: %s", f.Mode, f.Cluster, why),

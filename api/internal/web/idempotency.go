@@ -43,8 +43,8 @@ func (x *Exchange) identify() error {
 	case len(key) > maxKey:
 		return FieldFault(headerIdempotency, Cut(key), fmt.Sprintf("%s must have at most %d bytes, not %d.", headerIdempotency, maxKey, len(key)))
 	}
-	scope := strings.Join([]string{"lockstep", x.User, x.Project, x.Request.Method, x.Request.URL.Path, key}, "\x00")
-	asked := sha256.Sum256([]byte(scope + "\x00" + x.Query.Encode() + "\x00" + string(x.sum[:])))
+	scope := strings.Join([]string{"lockstep", x.User, x.Project, x.Request.Method, x.Request.URL.Path, key}, "\x00") //mutant:request-of-any-user
+	asked := sha256.Sum256([]byte(scope + "\x00" + x.Query.Encode() + "\x00" + string(x.sum[:])))                     //mutant:request-of-any-body
 	x.ids = identities{key: key, scope: scope, asked: hex.EncodeToString(asked[:16])}
 	return nil
 }
@@ -103,7 +103,7 @@ func (x *Exchange) once(rt Route) error {
 		refused = tooMany(http.StatusTooManyRequests, "This project writes too often: at most %d times a second, and %d at once. Try again later.",
 			x.mw.WritesPerSecond, x.mw.WriteBurst)
 	}
-	if refused == nil || !keyed || !final(refused) || x.mw.Node.Linearize(x.Context()) != nil {
+	if refused == nil || !keyed || !final(refused) || x.mw.Node.Linearize(x.Context()) != nil { //mutant:repeat-refused-by-a-node-that-is-behind
 		return refused
 	}
 	return x.repeat(rt, refused)
@@ -113,7 +113,7 @@ func (x *Exchange) once(rt Route) error {
 // Otherwise the refusal stands.
 func (x *Exchange) repeat(rt Route, refused error) (err error) {
 	x.State, x.Step = x.Known(), ""
-	if x.Repeated, err = x.repeated(); err != nil || !x.Repeated {
+	if x.Repeated, err = x.repeated(); err != nil || !x.Repeated { //mutant:repeat-is-refused
 		return cmp.Or(err, refused)
 	}
 	err = rt.Handle(x)

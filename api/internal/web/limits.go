@@ -155,11 +155,11 @@ func (p *Pacer) Allow(project string, now time.Time) bool {
 		p.by[project] = of
 	}
 	of.last = now
-	return of.limiter.AllowN(now, 1)
+	return of.limiter.AllowN(now, 1) //mutant:writes-not-paced
 }
 
 func (p *Pacer) makeRoom() {
-	if len(p.by) < maxPaced {
+	if len(p.by) < maxPaced { //mutant:paces-without-bound
 		return
 	}
 	oldest := ""

@@ -92,10 +92,10 @@ func (x *Exchange) Serve(rt Route) error {
 		return x.whileAllowed(policies, func() error { return rt.Handle(x) })
 	}
 	return x.Within(x.mw.Timeout, func() error {
-		if rt.OfNodes {
+		if rt.OfNodes { //mutant:nodes-are-paced
 			return rt.Handle(x)
 		}
-		if rt.Public || x.reads() && !rt.Acts {
+		if rt.Public || x.reads() && !rt.Acts { //mutant:demoted-node-keeps-changes
 			return x.once(rt)
 		}
 		return x.change(rt)
@@ -108,7 +108,7 @@ func (x *Exchange) change(rt Route) error {
 		return err
 	}
 	refused := x.once(rt)
-	if !x.demoted(refused) {
+	if !x.demoted(refused) { //mutant:demotion-refuses-a-change
 		return refused
 	}
 	if relayed, err := x.mw.Relay(x); relayed || err != nil {

@@ -108,7 +108,7 @@ func (x *Exchange) Once(change func(request string) error) error {
 	if err := x.EnsureFresh(); err != nil {
 		return err
 	}
-	if done, err := x.repeated(); done || err != nil {
+	if done, err := x.repeated(); done || err != nil { //mutant:removal-repeated
 		return err
 	}
 	return change(x.ids.request(x.Step))

@@ -18,7 +18,7 @@ const recheck = 5 * time.Second
 // unavailable authenticator also ends the wait, since it would reject a new request as
 // well.
 func (x *Exchange) whileAllowed(policies []string, do func() error) error {
-	if err := x.hold(x.mw.waiting, 1); err != nil {
+	if err := x.hold(x.mw.waiting, 1); err != nil { //mutant:streams-without-bound
 		return err
 	}
 	if x.mw.Authenticator == nil {

@@ -79,7 +79,7 @@ func Run(ctx context.Context, cfg config.Config, release string, drivers Drivers
 	})
 	parts.add("leadership", func(ctx context.Context) error {
 		<-ctx.Done()
-		process.Leave(ctx)
+		process.Leave(ctx) //mutant:stopped-leader-leads-on
 		return nil
 	})
 	if err := parts.run(ctx); !errors.Is(err, errAbandoned) {
@@ -187,7 +187,7 @@ func (n *apiNode) Answer(ctx context.Context, from, method string, body []byte) 
 	if err := n.MayAsk(from); err != nil && slices.Contains([]string{methodManageable, methodConnect, methodReaches, methodLogLevel}, method) {
 		return nil, err
 	}
-	if method == methodConnect || method == methodLogLevel { // a user wants these changes
+	if method == methodConnect || method == methodLogLevel { // a user wants these changes //mutant:demoted-node-hides-from-logs
 		if err := n.SpeaksForUsers(from); err != nil {
 			return nil, err
 		}

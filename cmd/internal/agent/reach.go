@@ -105,7 +105,7 @@ func mayBegin(from, to string, answers []reachAnswer) error {
 		return fmt.Errorf("no member can close site %q first (%s): make it reachable and ask again or, if it is lost, ask for a forced failover", from, reasons(all))
 	case !able:
 		return fmt.Errorf("no member reaches site %q (%s): make it reachable and ask again", to, reasons(all))
-	case len(stranded) > 0:
+	case len(stranded) > 0: //mutant:planned-strands-a-member
 		nodes := nodesOf(stranded)
 		return fmt.Errorf("%s cannot reach site %q and would stop serving (%s): make it reachable there, or stop the agent of %[1]s, and ask again", nodes, to, reasons(stranded))
 	}

@@ -29,7 +29,7 @@ func Replace(path string, write func(*os.File) error) error {
 func RemoveLeft(dir, prefix string) error {
 	entries, err := os.ReadDir(dir)
 	for _, entry := range entries {
-		if strings.HasPrefix(entry.Name(), "."+prefix) {
+		if strings.HasPrefix(entry.Name(), "."+prefix) { //mutant:unfinished-snapshots-kept
 			err = errors.Join(err, os.Remove(filepath.Join(dir, entry.Name())))
 		}
 	}

@@ -119,7 +119,7 @@ func (v *verifier) problem(format string, args ...any) {
 
 // follows reports whether r is the record after l.
 func (r Record) follows(l link) bool {
-	return r.Number == l.number+1 && (l.hash == "" || r.Previous == l.hash) && (l.number > 0 || r.Previous == "")
+	return r.Number == l.number+1 && (l.hash == "" || r.Previous == l.hash) && (l.number > 0 || r.Previous == "") //mutant:forged-record-accepted
 }
 
 // misplaced says what is wrong with a record that follows none of the given ones.

@@ -28,7 +28,7 @@ func (a *app) agent() *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "agent --config FILE", Short: "Run a node until it is interrupted", Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			_ = unix.Umask(0o077) // the Raft library creates log and snapshots readable by everyone
+			_ = unix.Umask(0o077) // the Raft library creates log and snapshots readable by everyone //mutant:files-of-the-agent-for-all
 			cfg, err := config.Load(path)
 			if err != nil {
 				return err

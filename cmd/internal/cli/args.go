@@ -17,7 +17,7 @@ func arguments(names ...string) cobra.PositionalArgs {
 		for i, name := range names {
 			bare := strings.Trim(name, "[]")
 			switch {
-			case i < len(args) && args[i] == "":
+			case i < len(args) && args[i] == "": //mutant:empty-argument-left-out
 				return fmt.Errorf("%s \"\": must not be empty", bare)
 			case i >= len(args) && bare == name:
 				return fmt.Errorf("%s is missing: %s", name, cmd.UseLine())
@@ -48,7 +48,7 @@ func subcommand(cmd *cobra.Command, args []string) error {
 func checkFlags(cmd *cobra.Command) (err error) {
 	texts := map[string]bool{"name": true, "reason": true} // free text, which may be empty
 	cmd.Flags().Visit(func(f *pflag.Flag) {
-		if value := f.Value.String(); (value == "" || value == "[]") && !texts[f.Name] && err == nil {
+		if value := f.Value.String(); (value == "" || value == "[]") && !texts[f.Name] && err == nil { //mutant:empty-flag-left-out
 			err = fmt.Errorf("--%s \"\": must not be empty; leave it out for the default", f.Name)
 		}
 	})

@@ -49,7 +49,7 @@ func prove(dir, export string) (*proof, error) {
 	p := &proof{Failover: f.ID, SHA256: hex.EncodeToString(sum[:]), Summary: postmortem.New(f).Summary}
 	for _, r := range ends {
 		if r.Ended.Failover == f.ID && !p.Genuine {
-			p.Node, p.Number, p.Genuine = r.Node, r.Number, r.Ended.SHA256 == p.SHA256
+			p.Node, p.Number, p.Genuine = r.Node, r.Number, r.Ended.SHA256 == p.SHA256 //mutant:export-proved-by-its-name
 		}
 	}
 	return p, nil

@@ -40,7 +40,7 @@ func heard(s client.Status) string {
 // withoutLeader explains why a node with this status cannot reach a leader. asked is the
 // error of a request that needs one.
 func withoutLeader(s client.Status, asked error) *leaderless {
-	e := &leaderless{node: s.Node, refused: s.Expelled}
+	e := &leaderless{node: s.Node, refused: s.Expelled} //mutant:refused-node-told-to-wait
 	e.heard = heard(s)
 	refusal, said := errors.AsType[*client.Error](asked)
 	switch {
@@ -67,7 +67,7 @@ func (e *leaderless) withReadiness(notReady string) *leaderless {
 // diagnose replaces a timeout with its cause where it can. A node without a leader holds a
 // request for longer than many commands wait, so the timeout alone hides the reason.
 func (a *app) diagnose(ctx context.Context, err error) error {
-	if _, ok := errors.AsType[*exitError](err); ok || !late(err) && exitCode(err) != ExitNoLeader {
+	if _, ok := errors.AsType[*exitError](err); ok || !late(err) && exitCode(err) != ExitNoLeader { //mutant:silent-leader-taken-for-no-node
 		return err
 	}
 	c, newErr := client.New(a.addrs, a.options(-1))

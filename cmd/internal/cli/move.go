@@ -108,10 +108,10 @@ func (m *move) request(ctx context.Context, c *client.Client) {
 	switch {
 	case err != nil:
 		m.err = err
-	case now.Epoch != m.before.Epoch:
+	case now.Epoch != m.before.Epoch: //mutant:site-failover-of-a-cluster-that-left
 		m.err = &exitError{code: ExitRefused, err: fmt.Errorf("it has switched to %s in the meantime", now.ActiveBackendID)}
 	default:
-		m.begun, m.err = c.RequestFailover(ctx, m.asked(), m.key(now.Index))
+		m.begun, m.err = c.RequestFailover(ctx, m.asked(), m.key(now.Index)) //mutant:site-failover-repeated-as-new
 	}
 }
 

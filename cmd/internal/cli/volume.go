@@ -258,7 +258,7 @@ func awaitStatus(ctx context.Context, what, passing string, look func() (string,
 	for {
 		status, err := look()
 		switch {
-		case err != nil && ctx.Err() == nil && !client.Passing(err):
+		case err != nil && ctx.Err() == nil && !client.Passing(err): //mutant:waiting-ends-with-the-node
 			return err
 		case err == nil && status != passing:
 			return nil

@@ -131,7 +131,7 @@ func checkDir(path string) error {
 	if err := checkOwner(path, info); err != nil {
 		return err
 	}
-	if info.Mode().Perm()&0o022 != 0 && info.Mode()&fs.ModeSticky == 0 {
+	if info.Mode().Perm()&0o022 != 0 && info.Mode()&fs.ModeSticky == 0 { //mutant:loose-directory-of-a-secret
 		return fmt.Errorf("other users may replace files in the directory %s, which has mode %04o: run 'chmod go-w %s'", path, info.Mode().Perm(), path)
 	}
 	return nil
@@ -149,7 +149,7 @@ func checkFile(path string, info fs.FileInfo) error {
 	if owner(info) != os.Geteuid() { // root owns it, and this user reads it through the file's group
 		loose = 0o037
 	}
-	if info.Mode().Perm()&loose != 0 {
+	if info.Mode().Perm()&loose != 0 { //mutant:loose-secret-file
 		return fmt.Errorf("other users may read or change %s, which has mode %04o: %s", path, info.Mode().Perm(), tighten(path, owner(info), os.Geteuid()))
 	}
 	return nil

@@ -65,7 +65,7 @@ func newClient(transport http.RoundTripper) *http.Client {
 	return &http.Client{
 		Transport: transport, Timeout: answerTimeout,
 		// Another server must get neither the event nor its signature.
-		CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse },
+		CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }, //mutant:event-follows-a-redirect
 	}
 }
 

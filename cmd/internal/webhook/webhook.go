@@ -176,7 +176,7 @@ func (w *webhook) deliver(ctx context.Context) error {
 		if w.expires(&e) {
 			expired++
 		} else if err = w.send(ctx, &e); err != nil {
-			break
+			break //mutant:event-passed-undelivered
 		}
 		at = e.Number
 	}
@@ -212,7 +212,7 @@ func (w *webhook) next(s *fsm.State) (b batch) {
 	for e := range s.Events(b.after) {
 		if b.end == b.after {
 			b.begin = e.Number - 1
-			b.dropped = b.begin - b.after
+			b.dropped = b.begin - b.after //mutant:events-lost-in-silence
 		}
 		if b.end = e.Number; w.wants(&e) {
 			b.events = append(b.events, e)

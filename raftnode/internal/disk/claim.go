@@ -101,7 +101,7 @@ func lockDir(dir string) (*os.File, error) {
 // child process holds copies of all descriptors, and so the lock, until it executes its
 // program.
 func unlockDir(lock *os.File) error {
-	return errors.Join(unix.Flock(int(lock.Fd()), unix.LOCK_UN), lock.Close())
+	return errors.Join(unix.Flock(int(lock.Fd()), unix.LOCK_UN), lock.Close()) //mutant:directory-locked-by-a-process-that-starts
 }
 
 // claimDir compares identity.json with want, or creates it, and counts the start. The
@@ -135,10 +135,10 @@ func claimDir(dir string, want identityRecord) (identityRecord, error) {
 	}
 	content = append(content, '\n')
 	err = WriteDurably(path, content)
-	if errors.Is(err, unix.ENOSPC) {
+	if errors.Is(err, unix.ENOSPC) { //mutant:full-disk-keeps-nodes-stopped
 		// A full disk must not keep a node from starting, since a failover may need it.
 		err = errors.Join((heldSpace{filepath.Join(dir, spareSnapshot)}).lend(startSpace),
-			(heldFiles{filepath.Join(dir, spareFiles)}).release(), WriteDurably(path, content))
+			(heldFiles{filepath.Join(dir, spareFiles)}).release(), WriteDurably(path, content)) //mutant:start-without-held-inodes
 	}
 	return want, err
 }

@@ -50,7 +50,7 @@ func (g *guardedLog) GetLog(index uint64, entry *raft.Log) error {
 // DeleteRange implements [raft.LogStore].
 func (g *guardedLog) DeleteRange(first, last uint64) error {
 	end, err := g.LastIndex()
-	if err == nil && last >= end && first > 0 {
+	if err == nil && last >= end && first > 0 { //mutant:mark-lowered-after-the-truncation
 		err = g.mark.lower(first - 1) // before: a mark that is too low does no harm
 	}
 	if err == nil {

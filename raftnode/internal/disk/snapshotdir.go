@@ -25,8 +25,8 @@ type snapshotDir struct {
 
 // Create implements [raft.SnapshotStore].
 func (d snapshotDir) Create(version raft.SnapshotVersion, index, term uint64, configuration raft.Configuration, configurationIndex uint64, trans raft.Transport) (raft.SnapshotSink, error) {
-	before := d.unfinished(index, term) // another snapshot of this entry may be under way
-	if err := errors.Join(d.spare.release(), d.files.release()); err != nil {
+	before := d.unfinished(index, term)                                       // another snapshot of this entry may be under way
+	if err := errors.Join(d.spare.release(), d.files.release()); err != nil { //mutant:snapshot-without-held-inodes
 		return nil, err
 	}
 	sink, err := d.SnapshotStore.Create(version, index, term, configuration, configurationIndex, trans)
@@ -34,7 +34,7 @@ func (d snapshotDir) Create(version raft.SnapshotVersion, index, term uint64, co
 		return &spareSink{sink, d.freed}, nil
 	}
 	for _, name := range d.unfinished(index, term) {
-		if !slices.Contains(before, name) {
+		if !slices.Contains(before, name) { //mutant:failed-snapshot-left
 			err = errors.Join(err, os.RemoveAll(filepath.Join(d.path, name)))
 		}
 	}

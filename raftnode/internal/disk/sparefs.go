@@ -59,7 +59,7 @@ func (f *spareFS) Close() error {
 func withSpare[T any](f *spareFS, do func() (T, error)) (T, error) {
 	defer f.refill()
 	got, err := do()
-	if !errors.Is(err, syscall.EMFILE) && !errors.Is(err, syscall.ENFILE) {
+	if !errors.Is(err, syscall.EMFILE) && !errors.Is(err, syscall.ENFILE) { //mutant:log-without-spare-descriptors
 		return got, err
 	}
 	if err := f.Close(); err != nil {
@@ -120,7 +120,7 @@ func (f *spareFile) Sync() error {
 	next := f.WritableFile.Sync
 	_, err := withSpare(f.fs, func() (struct{}, error) {
 		err := next()
-		next = func() error { return syncDir(f.dir) }
+		next = func() error { return syncDir(f.dir) } //mutant:directory-not-synced-after-spare
 		return struct{}{}, err
 	})
 	return err

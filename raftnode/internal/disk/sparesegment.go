@@ -42,7 +42,7 @@ func (f *segmentFS) Create(dir, name string, size uint64) (types.WritableFile, e
 	if _, err := os.Lstat(path); !errors.Is(err, os.ErrNotExist) {
 		return nil, errors.Join(err, os.ErrExist)
 	}
-	if f.spare.size() < segmentSpace(size) || os.Rename(f.spare.path, path) != nil {
+	if f.spare.size() < segmentSpace(size) || os.Rename(f.spare.path, path) != nil { //mutant:rotation-takes-new-space
 		if err := f.spare.release(); err != nil {
 			return nil, err
 		}
@@ -60,7 +60,7 @@ func (f *segmentFS) Delete(dir, name string) error {
 	if err := f.VFS.Delete(dir, name); err != nil {
 		return err
 	}
-	f.freed()
+	f.freed() //mutant:freed-segment-given-away
 	return nil
 }
 

@@ -286,7 +286,7 @@ func (s *Stores) verify(cfg Config) error {
 		return err
 	}
 	s.mark.reached(last)
-	if last > 0 && last < reaches {
+	if last > 0 && last < reaches { //mutant:gap-after-a-stop
 		// The node stopped after it had saved a leader's snapshot, but before it had
 		// emptied the log. The next entry would leave a gap.
 		return s.Logs.DeleteRange(first, last)

@@ -60,7 +60,7 @@ func repairTail(dir string, state *types.PersistentState) (repaired bool, err er
 	}
 	s := state.Segments[last]
 	tail, err := wipeUncommitted(dir, s)
-	if err != nil || tail.index == 0 {
+	if err != nil || tail.index == 0 { //mutant:sealed-segment-stays-last
 		return false, err
 	}
 	s.SealTime, s.IndexStart = time.Now(), uint64(tail.index) //nolint:gosec // an offset is not negative
@@ -89,7 +89,7 @@ func wipeUncommitted(dir string, s types.SegmentInfo) (tail walTail, err error) 
 	if err := allocate(file, int64(segmentSpace(uint64(s.SizeLimit)))); err != nil {
 		return tail, fmt.Errorf("allocate %s: %w", file.Name(), err)
 	}
-	if tail, err = readTail(file); err != nil || tail.walked == tail.end {
+	if tail, err = readTail(file); err != nil || tail.walked == tail.end { //mutant:uncommitted-index-seals
 		return tail, err
 	}
 	for _, part := range [][2]int64{{tail.end + walFrame, tail.walked}, {tail.end, tail.end + walFrame}} {

@@ -102,7 +102,7 @@ func (w *Watch) Run(ctx context.Context) {
 		case <-tick.C:
 			now := time.Now()
 			// While this process was stopped, it did not wait for the disk.
-			w.look(now, min(now.Sub(looked), 2*watchEvery))
+			w.look(now, min(now.Sub(looked), 2*watchEvery)) //mutant:stopped-process-blames-its-disk
 			looked = now
 		case <-ctx.Done():
 			return

@@ -114,7 +114,7 @@ func checkType(message []byte, allowed ...byte) error {
 	if len(message) == 0 {
 		return errMalformed
 	}
-	if !slices.Contains(allowed, message[0]) {
+	if !slices.Contains(allowed, message[0]) { //mutant:gossip-compressed
 		return fmt.Errorf("gossip message of type %d: no node sends it here", message[0])
 	}
 	return nil

@@ -104,12 +104,12 @@ func (v *delegate) makeRoom(name string, now time.Time) error {
 	v.mu.Lock()
 	defer v.mu.Unlock()
 	for id, at := range v.left {
-		if now.Sub(at) > forgetName && !v.member(id) {
+		if now.Sub(at) > forgetName && !v.member(id) { //mutant:dead-names-remembered
 			delete(v.peers, id)
 			delete(v.left, id)
 		}
 	}
-	if _, ok := v.peers[name]; ok || len(v.peers) < MaxNames || v.member(name) {
+	if _, ok := v.peers[name]; ok || len(v.peers) < MaxNames || v.member(name) { //mutant:gossip-names-without-bound
 		return nil
 	}
 	return fmt.Errorf("node %q: %w", name, errFull)
@@ -157,7 +157,7 @@ func (v *delegate) NotifyJoin(node *memberlist.Node) {
 
 // log logs an event of a node, within the limit on such lines.
 func (v *delegate) log(event string, node *memberlist.Node) {
-	suppressed, ok := v.events.Allow(time.Now())
+	suppressed, ok := v.events.Allow(time.Now()) //mutant:gossip-events-without-bound
 	if suppressed > 0 {
 		v.logger.Warn("suppressed lines about nodes that come and go", "lines", suppressed)
 	}

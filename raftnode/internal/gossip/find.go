@@ -46,7 +46,7 @@ func (g *List) Find(ctx context.Context, address string) (node string, err error
 		case <-ctx.Done():
 		}
 	}
-	<-ctx.Done()
+	<-ctx.Done() //mutant:search-scans-ports
 	return "", fmt.Errorf("no node of this deployment answers at %s: check that it runs, that this is its gossip address, "+
 		"that TCP and UDP get through, and that it has the same gossip key", address)
 }

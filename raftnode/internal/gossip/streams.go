@@ -62,7 +62,7 @@ func newTransport(c *memberlist.Config, refused func(connlimit.Reason)) (*transp
 		streams: make(chan net.Conn), packets: make(chan *memberlist.Packet), closed: make(chan struct{}),
 	}
 	t.listener = connlimit.New(accepted{t}, connlimit.Config{
-		Limits:  connlimit.Limits{Total: maxStreams, Reserve: maxLocalStreams, PerAddress: maxStreamsOfOne},
+		Limits:  connlimit.Limits{Total: maxStreams, Reserve: maxLocalStreams, PerAddress: maxStreamsOfOne}, //mutant:gossip-streams-unbounded
 		Refused: refused,
 	})
 	t.shutdown = sync.OnceValue(t.end)
@@ -117,7 +117,7 @@ func (t *transport) passPackets() {
 	for {
 		select {
 		case packet := <-t.NetTransport.PacketCh():
-			if err := checkPacket(packet.Buf, t.keys); err != nil {
+			if err := checkPacket(packet.Buf, t.keys); err != nil { //mutant:gossip-packets-unchecked
 				t.logf("[WARN] memberlist: dropped a packet from %s: %v", packet.From, err)
 				continue
 			}

@@ -88,7 +88,7 @@ func (m *members) electorate() []candidate {
 		most--
 	}
 	for count := most; count >= 3; count -= 2 {
-		if chosen, ok := choose(all, count, count/2); ok {
+		if chosen, ok := choose(all, count, count/2); ok { //mutant:majority-at-one-site
 			return chosen
 		}
 	}
@@ -144,7 +144,7 @@ func (m *members) replaceable() []raft.Server {
 // surplus returns the live voters that should not vote. Only the wish of an operator
 // takes the vote of a live node while another voter is down.
 func (m *members) surplus() []raft.Server {
-	return m.demotable(func(r rank, down int) bool { return r == unfit || down == 0 })
+	return m.demotable(func(r rank, down int) bool { return r == unfit || down == 0 }) //mutant:vote-moved-while-a-voter-is-down
 }
 
 // demotable returns the voters outside the electorate for which may returns true. It
@@ -158,7 +158,7 @@ func (m *members) demotable(may func(r rank, down int) bool) (servers []raft.Ser
 		if server.Suffrage != raft.Voter || slices.ContainsFunc(votes, func(c candidate) bool { return c.ID == server.ID }) {
 			continue
 		}
-		if down, others := m.DownBut(server.ID); 2*len(down) < others && may(m.rankOf(server), len(down)) {
+		if down, others := m.DownBut(server.ID); 2*len(down) < others && may(m.rankOf(server), len(down)) { //mutant:demoted-without-a-majority
 			server.Suffrage = raft.Nonvoter
 			servers = append(servers, server)
 		}

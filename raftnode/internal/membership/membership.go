@@ -248,7 +248,7 @@ func (m *members) renewed() (renewed []raft.Server) {
 func (m *members) unheard() (unheard []raft.Server) {
 	for _, server := range m.Servers {
 		silent, ok := m.Unheard[server.ID]
-		if ok && server.Suffrage == raft.Nonvoter && silent >= unheardFor && !m.lives(server.ID) {
+		if ok && server.Suffrage == raft.Nonvoter && silent >= unheardFor && !m.lives(server.ID) { //mutant:answering-node-forgotten
 			unheard = append(unheard, server)
 		}
 	}
@@ -261,7 +261,7 @@ func (m *members) unheard() (unheard []raft.Server) {
 // somebody works on it.
 func (m *members) abandoned() (abandoned []raft.Server) {
 	for _, server := range m.Servers {
-		if m.RemoveAfter > 0 && server.Suffrage != raft.Voter && m.Silent[server.ID] >= m.RemoveAfter &&
+		if m.RemoveAfter > 0 && server.Suffrage != raft.Voter && m.Silent[server.ID] >= m.RemoveAfter && //mutant:clean-up-shrinks-the-quorum
 			!m.lives(server.ID) && !m.Stuck[server.ID] && m.Votes[server.ID] != fsm.VoteNever {
 			abandoned = append(abandoned, server)
 		}
@@ -281,10 +281,10 @@ func (m *members) nonvoters() (count int) {
 
 // joining returns the live nodes that the leader can add.
 func (m *members) joining() (joining []raft.Server) {
-	full := m.nonvoters() >= MaxNonvoters
+	full := m.nonvoters() >= MaxNonvoters //mutant:nonvoters-without-bound
 	for _, peer := range m.alive {
 		id := raft.ServerID(peer.ID)
-		if _, ok := m.servers[id]; ok || m.replaced(peer) || m.taken(peer) {
+		if _, ok := m.servers[id]; ok || m.replaced(peer) || m.taken(peer) { //mutant:address-corrected-while-replicating
 			continue
 		}
 		switch {
@@ -334,7 +334,7 @@ func find(peers []identity.Peer, id raft.ServerID) *identity.Peer {
 // A peer without any entry never does, however young the deployment is. It takes its first
 // ones only after the leader has committed something, see raftnode.Node.isPeer. If the
 // leader needed its vote for that, neither could continue.
-func CaughtUp(applied, commit uint64) bool { return applied > 0 && applied+promotionLag >= commit }
+func CaughtUp(applied, commit uint64) bool { return applied > 0 && applied+promotionLag >= commit } //mutant:vote-for-an-empty-log
 
 // Progress tracks how long each server has been in a certain condition. The zero value is
 // ready to use. Each term starts with a new one.

@@ -90,7 +90,7 @@ func (g *Guard) Asks(e Electorate) { g.nodes.Store(&e) }
 // Welcome rejects a connection from a node that is not a member of the deployment. The
 // certificate alone is not enough, because it stays valid after the node's removal.
 func (g *Guard) Welcome(ctx context.Context, node string) error {
-	if e := g.nodes.Load(); e != nil && (*e).Standing(ctx, node) == Stranger {
+	if e := g.nodes.Load(); e != nil && (*e).Standing(ctx, node) == Stranger { //mutant:strangers-get-a-connection
 		return fmt.Errorf("node %q is not a member of the deployment", node)
 	}
 	return nil
@@ -111,7 +111,7 @@ func (g *Guard) Admit(ctx context.Context, node string, command any) error {
 		return fmt.Errorf("this node is starting")
 	}
 	err := g.sender(ctx, *e, node, command)
-	if term := termOf(command); err == nil && jumps(term, (*e).CurrentTerm()) {
+	if term := termOf(command); err == nil && jumps(term, (*e).CurrentTerm()) { //mutant:any-term-is-taken
 		err = fmt.Errorf("term %d is over %d ahead of term %d", term, maxTermJump, (*e).CurrentTerm())
 	}
 	if err == nil {
@@ -142,7 +142,7 @@ func (g *Guard) MayVote(ctx context.Context, node string) bool {
 // does nothing else while it reads one.
 func receivable(m *raft.InstallSnapshotRequest, current uint64) error {
 	switch {
-	case m.Term < current:
+	case m.Term < current: //mutant:snapshot-read-for-nothing
 		return fmt.Errorf("snapshot of term %d, which is over: the term is %d", m.Term, current)
 	case m.Size < 0 || m.Size > maxSnapshot:
 		return fmt.Errorf("snapshot of %d bytes: at most %d are taken", m.Size, int64(maxSnapshot))
@@ -168,10 +168,10 @@ func readable(command any) (err error) {
 			case raft.LogConfiguration:
 				_ = raft.DecodeConfiguration(entry.Data)
 			case raft.LogCommand:
-				if _, _, err := fsm.Decode(entry.Data); err != nil {
+				if _, _, err := fsm.Decode(entry.Data); err != nil { //mutant:newer-entry-kept
 					return fmt.Errorf("entry %d: %w", entry.Index, err)
 				}
-			case raft.LogNoop, raft.LogBarrier:
+			case raft.LogNoop, raft.LogBarrier: //mutant:entries-of-any-type
 			case raft.LogAddPeerDeprecated, raft.LogRemovePeerDeprecated:
 				fallthrough
 			default: // Raft panics at other types, or does not start again with them
@@ -190,17 +190,17 @@ func (*Guard) sender(ctx context.Context, e Electorate, node string, command any
 	if !ok {
 		return fmt.Errorf("message %T names no sender", command)
 	}
-	if id := string(message.GetRPCHeader().ID); id != node {
+	if id := string(message.GetRPCHeader().ID); id != node { //mutant:sender-not-compared
 		return fmt.Errorf("message %T names node %q as its sender and comes from node %q", command, id, node)
 	}
 	switch e.Standing(ctx, node) {
 	case Unknown:
-		if !e.MayLead(ctx, node) { // a single high term would keep this node out for good
+		if !e.MayLead(ctx, node) { // a single high term would keep this node out for good //mutant:new-node-hears-strangers
 			return fmt.Errorf("message %T comes from node %q, which is not known as a voter", command, node)
 		}
 		fallthrough
 	case Voter:
-		if _, hands := command.(*raft.TimeoutNowRequest); hands && !e.Leads(node) {
+		if _, hands := command.(*raft.TimeoutNowRequest); hands && !e.Leads(node) { //mutant:leadership-handed-over-by-a-follower
 			return fmt.Errorf("node %q hands over a leadership that it has not", node)
 		}
 		return nil
@@ -209,7 +209,7 @@ func (*Guard) sender(ctx context.Context, e Electorate, node string, command any
 		case *raft.AppendEntriesRequest, *raft.InstallSnapshotRequest:
 			return nil
 		}
-	case Stranger, Nonvoter:
+	case Stranger, Nonvoter: //mutant:non-voters-send-raft
 	}
 	return fmt.Errorf("message %T comes from node %q, which is not a voter", command, node)
 }
@@ -225,9 +225,9 @@ func (g *Guard) Answered(ctx context.Context, node string, asked, term uint64) e
 	e := g.nodes.Load()
 	var err error
 	switch {
-	case jumps(term, asked):
+	case jumps(term, asked): //mutant:any-term-in-an-answer
 		err = fmt.Errorf("the answer has term %d, over %d ahead of term %d", term, maxTermJump, asked)
-	case e != nil && (*e).Standing(ctx, node) == Nonvoter && !g.yields(asked, time.Now()):
+	case e != nil && (*e).Standing(ctx, node) == Nonvoter && !g.yields(asked, time.Now()): //mutant:non-voters-depose
 		err = fmt.Errorf("the answer has term %d after term %d, and the node is not a voter", term, asked)
 	default:
 		return nil
@@ -244,7 +244,7 @@ func (g *Guard) yields(term uint64, now time.Time) bool {
 	if g.outrun.term != term {
 		g.outrun.term, g.outrun.since = term, now
 	}
-	return now.Sub(g.outrun.since) >= yieldAfter
+	return now.Sub(g.outrun.since) >= yieldAfter //mutant:non-voter-ends-every-term
 }
 
 // jumps reports whether a term is further ahead than elections can explain.

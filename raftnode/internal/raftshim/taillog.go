@@ -27,11 +27,11 @@ type tailLog struct {
 // IsMonotonic implements [raft.MonotonicLogStore]. If it returned false, Raft would keep
 // entries from before an installed snapshot, and the next entry would leave a gap. Some
 // stores reject gaps, and a node with a gap in its log does not start.
-func (*tailLog) IsMonotonic() bool { return true }
+func (*tailLog) IsMonotonic() bool { return true } //mutant:log-keeps-a-gap
 
 // DeleteRange implements [raft.LogStore].
 func (l *tailLog) DeleteRange(from, to uint64) error {
-	if end := l.installing.Load(); end != 0 && end < to {
+	if end := l.installing.Load(); end != 0 && end < to { //mutant:snapshot-empties-the-log
 		to = end
 	}
 	if from > to {

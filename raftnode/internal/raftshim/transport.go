@@ -118,7 +118,7 @@ func (p *Transport) pass(ctx context.Context, rpc raft.RPC, r *raft.Raft) {
 		}
 	}
 	install, ok := rpc.Command.(*raft.InstallSnapshotRequest)
-	if ok && install.LastLogIndex <= r.AppliedIndex() {
+	if ok && install.LastLogIndex <= r.AppliedIndex() { //mutant:snapshot-that-is-late
 		_, err := io.Copy(io.Discard, rpc.Reader)
 		rpc.Respond(&raft.InstallSnapshotResponse{
 			RPCHeader: install.RPCHeader, Term: r.CurrentTerm(), Success: install.Term >= r.CurrentTerm(),
@@ -126,9 +126,9 @@ func (p *Transport) pass(ctx context.Context, rpc raft.RPC, r *raft.Raft) {
 		return
 	}
 	if ok {
-		p.hand(ctx, raft.RPC{Command: heartbeatOf(install)})
+		p.hand(ctx, raft.RPC{Command: heartbeatOf(install)}) //mutant:candidate-keeps-a-silent-leader
 		p.tail.installing.Store(install.LastLogIndex)
-		defer p.tail.installing.Store(0)
+		defer p.tail.installing.Store(0) //mutant:installing-for-ever
 	}
 	passed := rpc
 	if entries, ok := rpc.Command.(*raft.AppendEntriesRequest); ok {
@@ -200,7 +200,7 @@ func (p *Transport) append(m *raft.AppendEntriesRequest, r *raft.Raft) *raft.App
 // this message with the leader's log.
 func commitOnlyCompared(m *raft.AppendEntriesRequest) {
 	compared := m.PrevLogEntry + uint64(len(m.Entries))
-	m.LeaderCommitIndex = min(m.LeaderCommitIndex, compared)
+	m.LeaderCommitIndex = min(m.LeaderCommitIndex, compared) //mutant:commit-not-compared
 }
 
 // firstIndex returns the index at which this node's log begins, or will begin if it is
@@ -208,7 +208,7 @@ func commitOnlyCompared(m *raft.AppendEntriesRequest) {
 func (p *Transport) firstIndex(r *raft.Raft) (uint64, error) {
 	first, err := p.Logs.FirstIndex()
 	if first == 0 {
-		first = r.AppliedIndex() + 1 // the log is empty: the whole state came from a snapshot
+		first = r.AppliedIndex() + 1 // the log is empty: the whole state came from a snapshot //mutant:entries-behind-a-snapshot
 	}
 	return first, err
 }

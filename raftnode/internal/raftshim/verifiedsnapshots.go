@@ -65,8 +65,8 @@ func (s *verifiedSink) Write(b []byte) (int, error) {
 
 // Close implements [io.Closer]. It discards an unreadable snapshot.
 func (s *verifiedSink) Close() error {
-	_ = s.to.Close() // never fails
-	if err := s.verdict(); err != nil {
+	_ = s.to.Close()                    // never fails
+	if err := s.verdict(); err != nil { //mutant:snapshot-kept-unread
 		return errors.Join(fmt.Errorf("the snapshot cannot be read: %w", err), s.SnapshotSink.Cancel())
 	}
 	return s.SnapshotSink.Close()

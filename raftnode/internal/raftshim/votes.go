@@ -59,7 +59,7 @@ func (v *Votes) left() time.Duration {
 func (v *Votes) decide(vote func()) (withheld bool) {
 	v.deciding <- struct{}{} // only a promise may hold it, for a moment
 	defer func() { <-v.deciding }()
-	if v.left() > 0 {
+	if v.left() > 0 { //mutant:votes-in-spite-of-a-promise
 		return true
 	}
 	vote()

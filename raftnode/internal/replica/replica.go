@@ -111,7 +111,7 @@ func (r *Replica) Restore(rc io.ReadCloser) error {
 
 // wake wakes all goroutines that wait for a change. The caller holds r.mu.
 func (r *Replica) wake() {
-	r.shared.Store(nil) // first, so that a goroutine that wakes reads the change
+	r.shared.Store(nil) // first, so that a goroutine that wakes reads the change //mutant:readers-keep-an-old-copy
 	close(r.changed)
 	r.changed = make(chan struct{})
 }

@@ -55,7 +55,7 @@ func (d *Directories) known(state *replica.Replica, id string) (known fsm.Direct
 		known, applied = node.Directory, s.Index()
 	})
 	for _, entry := range d.logged[id] {
-		if entry.index > applied {
+		if entry.index > applied { //mutant:log-hides-the-state,snapshot-hides-the-log
 			known = entry.after(known)
 		}
 	}
@@ -78,7 +78,7 @@ func (d *Directories) Check(id string, is fsm.Directory) error {
 		return fmt.Errorf("this node is starting, and does not know yet which data directory node %q has", id)
 	}
 	known := d.known(state, id)
-	if is.Follows(known) {
+	if is.Follows(known) { //mutant:emptied-disk-votes,older-copy-votes
 		return nil
 	}
 	return refusedDirectory(id, is, known)

@@ -76,7 +76,7 @@ func (i Introduction) check(node, deployment string) error {
 	if _, err := i.Meta.Encode(); err != nil {
 		return err
 	}
-	if i.Node != node || i.Meta.Deployment != deployment {
+	if i.Node != node || i.Meta.Deployment != deployment { //mutant:other-node-answers
 		return fmt.Errorf("it is node %q of deployment %q", i.Node, i.Meta.Deployment)
 	}
 	return nil
@@ -312,7 +312,7 @@ func Hear(known fsm.Directory, answers []Answer, errs []error) (m Meeting) {
 	}
 	switch {
 	case m.proof.Node != "":
-		m.claim = Introduction{}
+		m.claim = Introduction{} //mutant:impostor-beside-a-node-that-answers
 	case m.claim.Node == "":
 		m.failure = "no address of it is known"
 		if err := errors.Join(errs...); err != nil {
@@ -346,7 +346,7 @@ func (m *Meeting) add(answer Answer, known fsm.Directory) error {
 		if m.proof.Node == "" || answer.Start > m.proof.Start {
 			m.proof, m.verdict = answer.Introduction, answer
 		}
-	case is.ID == known.ID:
+	case is.ID == known.ID: //mutant:impostor-is-dialled
 		return fmt.Errorf("node %s works on an older copy of its data directory (start %d)", answer.Node, is.Start)
 	default:
 		m.claim = answer.Introduction

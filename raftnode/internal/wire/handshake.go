@@ -156,7 +156,7 @@ func (l *streamLayer) admit(conn net.Conn, peer hello, takenBack func(context.Co
 		if err != nil {
 			return nil, err
 		}
-		if err := l.known(peer.node, is); err != nil && !takenBack(l.ctx, peer.node, is) {
+		if err := l.known(peer.node, is); err != nil && !takenBack(l.ctx, peer.node, is) { //mutant:leader-with-a-new-directory-refused
 			return nil, err
 		}
 	}

@@ -144,7 +144,7 @@ func (l *streamLayer) receive(raw net.Conn) {
 		}
 		return
 	}
-	counted.Prove(connlimit.Node)
+	counted.Prove(connlimit.Node) //mutant:strangers-hold-handshakes
 	named := newNamedConn(conn, peer.node)
 	select {
 	case l.accepted <- named:

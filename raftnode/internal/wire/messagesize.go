@@ -48,7 +48,7 @@ func newNamedConn(conn net.Conn, node string) *namedConn {
 // Read implements [net.Conn]. It fails once a message is too long, because Raft decodes a
 // whole message before any check can reject it.
 func (c *namedConn) Read(p []byte) (int, error) {
-	if c.left.Load() <= 0 {
+	if c.left.Load() <= 0 { //mutant:message-without-end
 		return 0, fmt.Errorf("a message of node %q is longer than %d bytes", c.node, maxMessage)
 	}
 	n, err := c.Conn.Read(p)
@@ -84,7 +84,7 @@ func (c *namedConn) content(from io.Reader, size int64) io.Reader {
 // not the time that a slow local disk needs between two calls.
 func (s *steady) Read(p []byte) (int, error) {
 	began := time.Now()
-	if err := s.conn.SetReadDeadline(began.Add(snapshotPause - s.waited)); err != nil {
+	if err := s.conn.SetReadDeadline(began.Add(snapshotPause - s.waited)); err != nil { //mutant:snapshot-stands-still
 		return 0, err
 	}
 	n, err := s.from.Read(p)
@@ -103,7 +103,7 @@ func (s *steady) Read(p []byte) (int, error) {
 func fitting(entries []*raft.Log) []*raft.Log {
 	size := 0
 	for i, e := range entries {
-		if size += len(e.Data) + len(e.Extensions); size > maxMessage && i > 0 {
+		if size += len(e.Data) + len(e.Extensions); size > maxMessage && i > 0 { //mutant:message-not-divided
 			return entries[:i]
 		}
 	}

@@ -24,7 +24,7 @@ import (
 // next message waits forever. The follower then receives heartbeats but no entries until
 // the leader restarts (https://github.com/hashicorp/raft/issues/612). Pipelining was also
 // slower in our tests.
-const RPCsInFlight = 1
+const RPCsInFlight = 1 //mutant:replication-is-pipelined
 
 const (
 	idlePerPeer    = 3               // idle connections that the transport keeps
@@ -108,7 +108,7 @@ func (t *Transport) Dialled(node, configured string) (address, failure string) {
 // the peer's name, so the transport never reuses a connection for another node that has
 // taken over the address.
 func (t *Transport) addressOf(id raft.ServerID, configured raft.ServerAddress) raft.ServerAddress {
-	return raft.ServerAddress(id) + nodeSeparator + raft.ServerAddress(t.layer.dials.address(string(id), string(configured)))
+	return raft.ServerAddress(id) + nodeSeparator + raft.ServerAddress(t.layer.dials.address(string(id), string(configured))) //mutant:proven-address-not-dialled
 }
 
 var (
