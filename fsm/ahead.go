@@ -124,7 +124,7 @@ func (s *State) refuseAhead(cluster string) error {
 // attempt would be fenced. It waits for a call that is under way.
 func (s *State) planAhead(f *Failover, o Observation) (cmd Command, decided bool) {
 	reason := s.AheadReason(f.Cluster)
-	atWork := f.Phase == Promoting && f.ClaimIndex != 0 && !f.Ended && !o.Gone[f.Executor]
+	atWork := f.Phase == Promoting && f.ClaimIndex != 0 && !f.Ended && !o.LeaseExpired[f.Executor]
 	if reason == nil || atWork || f.Phase != Draining && f.Phase != Promoting {
 		return nil, false
 	}
@@ -188,7 +188,7 @@ func (c AdoptCluster) apply(s *State, m Meta) error {
 	cl.Held, cl.HeldGroup = active.BackendID == "", ""
 	if !cl.Held {
 		cl.ActiveBackendID, cl.SiteEpoch = active.BackendID, cl.Epoch
-		s.oldSites.Delete(under(cl.Name, active.BackendID))
+		s.oldSites.Delete(childKey(cl.Name, active.BackendID))
 	}
 	s.followSite(cl, m)
 	if cl.Held {

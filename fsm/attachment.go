@@ -47,7 +47,7 @@ func (s *State) Attachment(id string) (Attachment, bool) { return deref(s.attach
 // Attachments returns the attachments of a volume, by id.
 func (s *State) Attachments(volumeID string) []Attachment {
 	var all []Attachment
-	eachUnder(&s.attachmentsOf, volumeID, func(_, id string) bool {
+	eachChild(&s.attachmentsOf, volumeID, func(_, id string) bool {
 		if a, ok := s.attachments.Get(id); ok {
 			all = append(all, *a)
 		}
@@ -111,20 +111,20 @@ func (s *State) StorageOf(cluster string) (vendor, protocol string) {
 
 func (s *State) attached(volumeID string) bool {
 	found := false
-	eachUnder(&s.attachmentsOf, volumeID, func(string, string) bool { found = true; return false })
+	eachChild(&s.attachmentsOf, volumeID, func(string, string) bool { found = true; return false })
 	return found
 }
 
 func (s *State) putAttachment(a *Attachment) {
 	s.attachments.Set(a.ID, a)
 	s.attachmentOrder.Set(a.Index, a.ID)
-	s.attachmentsOf.Set(under(a.VolumeID, a.ID), a.ID)
+	s.attachmentsOf.Set(childKey(a.VolumeID, a.ID), a.ID)
 }
 
 func (s *State) dropAttachment(a *Attachment) {
 	s.attachments.Delete(a.ID)
 	s.attachmentOrder.Delete(a.Index)
-	s.attachmentsOf.Delete(under(a.VolumeID, a.ID))
+	s.attachmentsOf.Delete(childKey(a.VolumeID, a.ID))
 }
 
 // dropAttachments forgets all attachments of a volume.

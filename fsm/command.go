@@ -324,12 +324,12 @@ func theLeader[C Command](_ *State, cmd C, p Proposer) error {
 // only the leader.
 func theNode[C interface {
 	Command
-	speaker() string
+	node() string
 }](s *State, cmd C, p Proposer) error {
-	if cmd.speaker() == "" {
+	if cmd.node() == "" {
 		return theLeader(s, cmd, p)
 	}
-	return p.isNode(cmd, cmd.speaker())
+	return p.isNode(cmd, cmd.node())
 }
 
 // ofService is a command from the node of the service that it names.

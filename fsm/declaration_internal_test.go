@@ -31,7 +31,7 @@ func TestEveryCommandIsDeclared(t *testing.T) {
 			t.Errorf("MayPropose accepts %T from a node without a name: %v", cmd, err)
 		}
 		_, service := cmd.(interface{ service() string })
-		_, node := cmd.(interface{ speaker() string })
+		_, node := cmd.(interface{ node() string })
 		_, executor := cmd.(interface{ attempt() (string, uint64) })
 		if (service || node || executor) && NewState().MayPropose(Proposer{Node: "n1"}, cmd) == nil {
 			t.Errorf("%T reports on one node, but any node may propose it", cmd)

@@ -51,7 +51,7 @@ func ExampleState_Plan() {
 		fmt.Println(err)
 	}
 	fmt.Println(len(s.Plan(leader)))
-	leader.Gone = map[string]bool{"node1@files": true}
+	leader.LeaseExpired = map[string]bool{"node1@files": true}
 	fmt.Printf("%+v\n", s.Plan(leader)[0])
 	// Output:
 	// 0

@@ -43,19 +43,19 @@ func (s *State) noteEnd(op *Operation, why *Refusal, m Meta) {
 
 func (s *State) putFailure(f *Failure) {
 	s.failures.Set(f.Number, f)
-	s.failuresOf.Set(under(f.VolumeID, f.SnapshotID), f.Number)
+	s.failuresOf.Set(childKey(f.VolumeID, f.SnapshotID), f.Number)
 }
 
 // forgetFailure forgets the failure of a snapshot, or that of a volume if snapshot is
 // empty.
 func (s *State) forgetFailure(volume, snapshot string) {
-	if number, ok := s.failuresOf.Delete(under(volume, snapshot)); ok {
+	if number, ok := s.failuresOf.Delete(childKey(volume, snapshot)); ok {
 		s.failures.Delete(number)
 	}
 }
 
 func (s *State) failureOf(volume, snapshot string) (Failure, bool) {
-	number, _ := s.failuresOf.Get(under(volume, snapshot))
+	number, _ := s.failuresOf.Get(childKey(volume, snapshot))
 	return deref(s.failures.Get(number))
 }
 
@@ -121,7 +121,7 @@ func (s *State) SnapshotProblems(volume string) iter.Seq[SnapshotProblem] {
 		if _, lost := s.LostAt(volume); lost {
 			return
 		}
-		eachUnder(&s.snapshotsOf, volume, func(key string, _ struct{}) bool {
+		eachChild(&s.snapshotsOf, volume, func(key string, _ struct{}) bool {
 			sn, ok := s.Snapshot(key[len(volume)+1:])
 			if !ok || sn.busy() {
 				return true

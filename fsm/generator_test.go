@@ -90,12 +90,12 @@ func (g *generator) request(s *fsm.State) fsm.Command {
 // observe returns an observation that a leader may have.
 func (g *generator) observe(s *fsm.State) fsm.Observation {
 	o := fsm.Observation{
-		Term: g.off(g.term), Now: g.now, Node: "node1", Live: map[string]bool{}, Gone: map[string]bool{}, Limits: fsm.DefaultLimits(),
+		Term: g.off(g.term), Now: g.now, Node: "node1", Live: map[string]bool{}, LeaseExpired: map[string]bool{}, Limits: fsm.DefaultLimits(),
 	}
 	for svc := range s.Services() {
 		switch {
 		case g.odds(6):
-			o.Gone[svc.Host] = true
+			o.LeaseExpired[svc.Host] = true
 		case !g.odds(6):
 			o.Live[svc.Host] = true
 		}

@@ -70,7 +70,7 @@ func (s *State) Groups(before uint64) iter.Seq[Group] {
 // GroupVolumes returns the ids of the volumes of a group, in order.
 func (s *State) GroupVolumes(id string) []string {
 	var ids []string
-	eachUnder(&s.volumesOfGroup, id, func(key string, _ struct{}) bool {
+	eachChild(&s.volumesOfGroup, id, func(key string, _ struct{}) bool {
 		ids = append(ids, key[len(id)+1:])
 		return true
 	})
@@ -255,11 +255,11 @@ func (s *State) moveVolume(id, group string, m Meta) {
 		return
 	}
 	if v.GroupID != "" {
-		s.volumesOfGroup.Delete(under(v.GroupID, id))
+		s.volumesOfGroup.Delete(childKey(v.GroupID, id))
 	}
 	v.GroupID = intern(group)
 	if group != "" {
-		s.volumesOfGroup.Set(under(group, id), struct{}{})
+		s.volumesOfGroup.Set(childKey(group, id), struct{}{})
 	}
 	s.putVolume(v, m)
 }
@@ -369,7 +369,7 @@ func (c DeleteGroup) check(s *State, g *Group, volumes []string) error {
 			return err
 		}
 		snapshots := false
-		eachUnder(&s.snapshotsOf, id, func(string, struct{}) bool { snapshots = true; return false })
+		eachChild(&s.snapshotsOf, id, func(string, struct{}) bool { snapshots = true; return false })
 		switch {
 		case s.attached(id) || v.Status == StatusInUse:
 			return groupRefusal(g, GroupHasAttachedVolume)
@@ -388,7 +388,7 @@ func (s *State) volumeGone(v *Volume) {
 	if v.GroupID == "" {
 		return
 	}
-	s.volumesOfGroup.Delete(under(v.GroupID, v.ID))
+	s.volumesOfGroup.Delete(childKey(v.GroupID, v.ID))
 	g, ok := s.groups.Get(v.GroupID)
 	if ok && g.Status == GroupDeleting && len(s.GroupVolumes(g.ID)) == 0 {
 		s.dropGroup(g)

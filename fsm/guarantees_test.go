@@ -100,7 +100,7 @@ func TestG5_EveryFailoverEnds(t *testing.T) {
 				o := l.sees()
 				for _, host := range []string{n1, n2, n3} {
 					out := !slices.Contains(tc.live, host) || l.s.Overdue(host, o)
-					o.Live[host], o.Gone[host] = !out, out
+					o.Live[host], o.LeaseExpired[host] = !out, out
 				}
 				l.do(l.s.Plan(o)...)
 			}

@@ -314,7 +314,7 @@ func (l *log) settle() {
 // sees returns the observation of a leader on node1 while all members live.
 func (l *log) sees() fsm.Observation {
 	o := fsm.Observation{
-		Term: l.term, Now: l.now, Node: "node1", Live: map[string]bool{}, Gone: map[string]bool{}, Limits: fsm.DefaultLimits(),
+		Term: l.term, Now: l.now, Node: "node1", Live: map[string]bool{}, LeaseExpired: map[string]bool{}, Limits: fsm.DefaultLimits(),
 	}
 	for svc := range l.s.Services() {
 		o.Live[svc.Host] = true

@@ -68,7 +68,7 @@ type RegisterNode struct {
 
 // speaker returns the node itself. It returns no node if a leader adds the node or
 // accepts another directory for it.
-func (c RegisterNode) speaker() string {
+func (c RegisterNode) node() string {
 	if c.Replaces != "" || c.Adds {
 		return ""
 	}

@@ -41,12 +41,12 @@ const (
 // cluster's storage closes and resynchronises its sites by itself.
 func (s *State) OldSites(cluster string) iter.Seq[OldSite] {
 	return func(yield func(OldSite) bool) {
-		eachUnder(&s.oldSites, cluster, func(_ string, old *OldSite) bool { return yield(*old) })
+		eachChild(&s.oldSites, cluster, func(_ string, old *OldSite) bool { return yield(*old) })
 	}
 }
 
 func (s *State) oldSite(cluster, backendID string) (*OldSite, bool) {
-	return s.oldSites.Get(under(cluster, backendID))
+	return s.oldSites.Get(childKey(cluster, backendID))
 }
 
 // putOldSite stores a changed copy. The cluster counts as changed too, because its
@@ -56,7 +56,9 @@ func (s *State) putOldSite(old *OldSite, m Meta) {
 	s.touchCluster(old.Cluster, m)
 }
 
-func (s *State) restoreOldSite(old *OldSite) { s.oldSites.Set(under(old.Cluster, old.BackendID), old) }
+func (s *State) restoreOldSite(old *OldSite) {
+	s.oldSites.Set(childKey(old.Cluster, old.BackendID), old)
+}
 
 func (s *State) touchCluster(cluster string, m Meta) {
 	if cl, ok := s.clusters.Get(cluster); ok {
@@ -71,8 +73,8 @@ func (s *State) leaveSites(f *Failover, was *Cluster, state OldSiteState, m Meta
 	if f.Group != "" {
 		return // the cluster has not left any site
 	}
-	s.oldSites.Delete(under(f.Cluster, f.Target)) //mutant:active-site-closed
-	if f.Mode == Forced {                         //mutant:resync-outlives-its-source
+	s.oldSites.Delete(childKey(f.Cluster, f.Target)) //mutant:active-site-closed
+	if f.Mode == Forced {                            //mutant:resync-outlives-its-source
 		s.endResyncs(f.Cluster, m)
 	}
 	if state == "" {
@@ -130,7 +132,7 @@ func (s *State) leave(f *Failover, backendID string, state OldSiteState, m Meta)
 // expectClosed makes the next report that the site accepts writes differ from the last
 // one. Members report only what has changed.
 func (s *State) expectClosed(cluster, backendID string) {
-	key := under(cluster, backendID)
+	key := childKey(cluster, backendID)
 	if site, ok := s.sites.Get(key); ok && site.Seen.InUse { //mutant:opened-again-unnoticed
 		next := new(*site)
 		next.Seen.InUse = false
@@ -300,7 +302,7 @@ func (c SiteResynced) apply(s *State, m Meta) error {
 		return err
 	}
 	if c.Remaining == 0 {
-		s.oldSites.Delete(under(old.Cluster, old.BackendID))
+		s.oldSites.Delete(childKey(old.Cluster, old.BackendID))
 		s.touchCluster(old.Cluster, m)
 		return nil
 	}
@@ -402,6 +404,6 @@ func (c RequestFailover) checkProtected(s *State, target string) error {
 // forgetOldSites forgets the old sites of a cluster that is being removed.
 func (s *State) forgetOldSites(cluster string) {
 	for _, old := range slices.Collect(s.OldSites(cluster)) {
-		s.oldSites.Delete(under(cluster, old.BackendID))
+		s.oldSites.Delete(childKey(cluster, old.BackendID))
 	}
 }

@@ -181,7 +181,7 @@ func TestWorkAtAnOldSiteMoves(t *testing.T) {
 	l := newDeployment(t)
 	l.leavesSite(fsm.OldSiteUnreachable)
 	o := l.sees()
-	o.Live[n1], o.Gone[n1] = false, true
+	o.Live[n1], o.LeaseExpired[n1] = false, true
 	l.do(l.s.Plan(o)...)
 	equal(t, "work of the lost member", len(l.s.OwedSites(n1)), 0)
 	equal(t, "work of the next member", len(l.s.OwedSites(n2)), 1)

@@ -51,7 +51,7 @@ func (s *State) oweNth(op *Operation, n int, m Meta) {
 // putOperation stores a new operation, and counts the usage that it reserves.
 func (s *State) putOperation(op *Operation) {
 	s.operations.Set(op.ID, op)
-	s.owed.Set(under(op.Host, indexKey(op.ID)), op.ID)
+	s.owed.Set(childKey(op.Host, indexKey(op.ID)), op.ID)
 	s.reserve(op, op.Reserved) //mutant:extension-not-reserved
 }
 
@@ -71,13 +71,13 @@ func (s *State) reserve(op *Operation, d Usage) {
 func (s *State) dropOperation(op *Operation) {
 	s.reserve(op, op.Reserved.negative())
 	s.operations.Delete(op.ID)
-	s.owed.Delete(under(op.Host, indexKey(op.ID)))
+	s.owed.Delete(childKey(op.Host, indexKey(op.ID)))
 }
 
 // Owed returns the oldest operations that a member owes, up to limit.
 func (s *State) Owed(host string, limit int) []Operation {
 	var ops []Operation
-	eachUnder(&s.owed, host, func(_ string, id uint64) bool {
+	eachChild(&s.owed, host, func(_ string, id uint64) bool {
 		if op, ok := s.operations.Get(id); ok {
 			ops = append(ops, *op)
 		}
@@ -88,7 +88,7 @@ func (s *State) Owed(host string, limit int) []Operation {
 
 func (s *State) owesAny(host string) bool {
 	any := false
-	eachUnder(&s.owed, host, func(string, uint64) bool { any = true; return false })
+	eachChild(&s.owed, host, func(string, uint64) bool { any = true; return false })
 	return any
 }
 

@@ -28,19 +28,19 @@ func DefaultLimits() Limits {
 
 // Observation is what the leader knows and the log does not hold.
 type Observation struct {
-	Term   uint64          // term in which the leader looked
-	Now    Time            // the leader's clock; only paces steps
-	Seen   map[string]Time // when the leader first saw the current step of each unfinished failover; StepAt counts if an entry is missing
-	Node   string          // the leader's node
-	Live   map[string]bool // hosts that hold a lease, as far as the leader knows
-	Gone   map[string]bool // hosts that cannot hold a lease any more
-	Limits Limits
+	Term         uint64          // term in which the leader looked
+	Now          Time            // the leader's clock; only paces steps
+	FirstSeen    map[string]Time // when the leader first saw the current step of each unfinished failover; StepAt counts if an entry is missing
+	Node         string          // the leader's node
+	Live         map[string]bool // hosts that hold a lease, as far as the leader knows
+	LeaseExpired map[string]bool // hosts that cannot hold a lease any more
+	Limits       Limits
 }
 
 // lasted returns for how long the leader has seen the current step of f. It avoids
 // StepAt, which comes from the clock of an earlier leader and may be an hour ahead.
 func (o Observation) lasted(f *Failover) time.Duration {
-	if seen, ok := o.Seen[f.ID]; ok {
+	if seen, ok := o.FirstSeen[f.ID]; ok {
 		return o.Now.Sub(seen)
 	}
 	return o.Now.Sub(f.StepAt)
@@ -99,7 +99,7 @@ func (s *State) planFailover(cl *Cluster, f *Failover, o Observation) Command {
 // member that has lost its lease for certain.
 func (f *Failover) draining(o Observation) bool {
 	return slices.ContainsFunc(f.Members, func(v Member) bool {
-		return v.State == MemberStateWaiting && !o.Gone[v.Host] //mutant:silent-member-counts-as-drained
+		return v.State == MemberStateWaiting && !o.LeaseExpired[v.Host] //mutant:silent-member-counts-as-drained
 	})
 }
 
@@ -114,7 +114,7 @@ func (f *Failover) promoting(o Observation) bool {
 		lasted := o.lasted(f)
 		return lasted >= 0 && lasted < o.Limits.backoff(f.Attempt)
 	}
-	return !o.Gone[f.Executor] //mutant:silent-executor-replaced
+	return !o.LeaseExpired[f.Executor] //mutant:silent-executor-replaced
 }
 
 // claimPatience is how long an executor has to claim its attempt. It doubles with each
@@ -249,7 +249,7 @@ func (s *State) planFinish(cl *Cluster, f *Failover, o Observation) Command {
 	late := o.lasted(f) >= o.Limits.Switch
 	var silent []string
 	for svc := range s.Members(cl.Name) {
-		if svc.Reported.Epoch == cl.Epoch || o.Gone[svc.Host] {
+		if svc.Reported.Epoch == cl.Epoch || o.LeaseExpired[svc.Host] {
 			continue
 		}
 		if !late && svc.Broken() == nil {
@@ -266,7 +266,7 @@ func (s *State) planMove(cl *Cluster, o Observation) Command {
 	move := MoveOperations{Term: o.Term}
 	var able []Service
 	for svc := range s.Members(cl.Name) {
-		lost := o.Gone[svc.Host] && !svc.Stuck
+		lost := o.LeaseExpired[svc.Host] && !svc.Stuck
 		switch {
 		case o.Live[svc.Host] && svc.CannotWork(cl) == nil: //mutant:operations-move-to-the-broken
 			able = append(able, svc)

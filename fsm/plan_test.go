@@ -13,7 +13,7 @@ import (
 // gone marks members in an observation as unable to hold a lease any more.
 func gone(o fsm.Observation, hosts ...string) fsm.Observation {
 	for _, host := range hosts {
-		o.Live[host], o.Gone[host] = false, true
+		o.Live[host], o.LeaseExpired[host] = false, true
 	}
 	return o
 }

@@ -161,7 +161,7 @@ func (s *State) use(project, volumeType string, d Usage) {
 
 // typeKey returns the key that counts a project's usage of a volume type. No project can
 // have this name.
-func typeKey(project, volumeType string) string { return under(project, "\x00"+volumeType) }
+func typeKey(project, volumeType string) string { return childKey(project, "\x00"+volumeType) }
 
 func (s *State) count(key string, d Usage) {
 	u, _ := s.usage.Get(key)

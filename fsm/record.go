@@ -17,12 +17,12 @@ type record struct {
 	size                      int64
 	created, updated          Time
 	index                     uint64
-	rare                      *rare // nil if all its fields are empty
+	cold                      *coldFields // nil if all its fields are empty
 	replicated                bool
 }
 
-// rare holds the fields that most volumes leave empty.
-type rare struct {
+// coldFields holds the fields that most volumes leave empty.
+type coldFields struct {
 	description    string
 	previousStatus VolumeStatus
 	extendedStatus string
@@ -30,11 +30,11 @@ type rare struct {
 	providerID     string
 	metadata       []KeyValue
 	failedEpoch    uint64
-	rarer          *rarer
+	coldest        *coldestFields
 }
 
-// rarer holds the fields that most volumes with a rare part leave empty.
-type rarer struct {
+// coldestFields holds the fields that most volumes with a cold part leave empty.
+type coldestFields struct {
 	snapshotID, sourceVolumeID string
 	migrationStatus            string
 	group                      string // shared by few volumes
@@ -44,13 +44,13 @@ type rarer struct {
 	nominal, uncreated         bool
 }
 
-// packRarer returns the rarer part of v, or nil if all its fields are empty.
-func packRarer(v *Volume) *rarer {
+// packColdest returns the coldest part of v, or nil if all its fields are empty.
+func packColdest(v *Volume) *coldestFields {
 	if v.SnapshotID == "" && v.SourceVolumeID == "" && v.MigrationStatus == "" && v.GroupID == "" && len(v.AdminMetadata) == 0 && !v.Bootable && !v.Multiattach &&
 		v.Reference == "" && !v.Nominal && !v.Uncreated {
 		return nil
 	}
-	return &rarer{
+	return &coldestFields{
 		snapshotID: v.SnapshotID, sourceVolumeID: v.SourceVolumeID, migrationStatus: v.MigrationStatus, group: v.GroupID,
 		adminMetadata: v.AdminMetadata, bootable: v.Bootable, multiattach: v.Multiattach, reference: v.Reference, nominal: v.Nominal, uncreated: v.Uncreated,
 	}
@@ -65,13 +65,13 @@ func pack(v *Volume) *record {
 		status: v.Status, size: v.Size, replicated: v.Replicated,
 		created: v.CreatedAt, updated: v.UpdatedAt, index: v.Index,
 	}
-	more := packRarer(v)
+	more := packColdest(v)
 	if more != nil || v.Description != "" || v.PreviousStatus != "" || v.ReplicationExtendedStatus != "" ||
 		v.ReplicationDriverData != "" || v.ProviderID != "" || len(v.Metadata) > 0 || v.FailedEpoch != 0 {
-		r.rare = &rare{
+		r.cold = &coldFields{
 			description: v.Description, previousStatus: v.PreviousStatus, extendedStatus: v.ReplicationExtendedStatus,
 			driverData: v.ReplicationDriverData, providerID: v.ProviderID, metadata: v.Metadata, failedEpoch: v.FailedEpoch,
-			rarer: more,
+			coldest: more,
 		}
 	}
 	return r
@@ -86,13 +86,13 @@ func (r *record) unpack() Volume {
 		Status: r.status, Size: r.size, Replicated: r.replicated,
 		CreatedAt: r.created, UpdatedAt: r.updated, Index: r.index,
 	}
-	if r.rare == nil {
+	if r.cold == nil {
 		return v
 	}
-	v.Description, v.PreviousStatus, v.ReplicationExtendedStatus = r.rare.description, r.rare.previousStatus, r.rare.extendedStatus
-	v.ReplicationDriverData, v.ProviderID = r.rare.driverData, r.rare.providerID
-	v.Metadata, v.FailedEpoch = r.rare.metadata, r.rare.failedEpoch
-	if more := r.rare.rarer; more != nil {
+	v.Description, v.PreviousStatus, v.ReplicationExtendedStatus = r.cold.description, r.cold.previousStatus, r.cold.extendedStatus
+	v.ReplicationDriverData, v.ProviderID = r.cold.driverData, r.cold.providerID
+	v.Metadata, v.FailedEpoch = r.cold.metadata, r.cold.failedEpoch
+	if more := r.cold.coldest; more != nil {
 		v.SnapshotID, v.SourceVolumeID, v.MigrationStatus = more.snapshotID, more.sourceVolumeID, more.migrationStatus
 		v.GroupID = more.group
 		v.AdminMetadata, v.Bootable, v.Multiattach = more.adminMetadata, more.bootable, more.multiattach

@@ -42,7 +42,7 @@ func (c DeleteService) apply(s *State, m Meta) error {
 	}
 	s.abandon(c.Host, m)
 	s.services.Delete(c.Host)
-	s.members.Delete(under(cluster, c.Host))
+	s.members.Delete(childKey(cluster, c.Host))
 	if cl, ok := s.clusters.Get(cluster); ok && cl.Epoch == 1 && !cl.Held && s.keeps(cluster) == nil && s.memberOr(cluster, "") == "" {
 		s.forgetCluster(cluster)
 	}

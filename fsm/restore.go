@@ -287,8 +287,8 @@ func (s *State) keepStorage(volumes *btree.Map[string, *record], snapshots *btre
 		if !exists {
 			v.Status, v.Uncreated, v.Nominal = StatusError, true, false //mutant:restored-volume-looks-whole
 			s.forgetFailure(id, "")
-		} else if v.FailedEpoch = 0; is.rare != nil {
-			v.FailedEpoch = is.rare.failedEpoch
+		} else if v.FailedEpoch = 0; is.cold != nil {
+			v.FailedEpoch = is.cold.failedEpoch
 		}
 		if !exists || v.FailedEpoch != was {
 			changed = append(changed, v)

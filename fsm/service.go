@@ -65,7 +65,7 @@ func (s *State) Services() iter.Seq[Service] { return values(&s.services) }
 // clusters names a cluster with that one member.
 func (s *State) Members(cluster string) iter.Seq[Service] {
 	return func(yield func(Service) bool) {
-		eachUnder(&s.members, cluster, func(_, host string) bool {
+		eachChild(&s.members, cluster, func(_, host string) bool {
 			v, ok := s.services.Get(host)
 			return !ok || yield(*v)
 		})
@@ -89,7 +89,7 @@ type RegisterService struct {
 	Origin  uint32   `cbor:"5,keyasint,omitempty"`
 }
 
-func (c RegisterService) speaker() string { return c.Node }
+func (c RegisterService) node() string { return c.Node }
 
 func (c RegisterService) apply(s *State, m Meta) error {
 	if err := c.check(s); err != nil {
@@ -210,7 +210,7 @@ func (s *State) putService(v *Service, m Meta) {
 
 func (s *State) restoreService(v *Service) {
 	s.services.Set(v.Host, v)
-	s.members.Set(under(v.ClusterName(), v.Host), v.Host)
+	s.members.Set(childKey(v.ClusterName(), v.Host), v.Host)
 }
 
 // setMembers calls change with a copy of every member of a cluster, and stores the copies
@@ -349,7 +349,7 @@ func (v *Service) StuckReason() *Refusal {
 // take to drain. Then it gives up the failover (G5).
 func (s *State) planStuck(f *Failover, o Observation) (cmd Command, decided bool) {
 	svc, ok := s.stuck(f.Cluster)
-	atWork := f.Phase == Promoting && f.ClaimIndex != 0 && !f.Ended && !o.Gone[f.Executor]
+	atWork := f.Phase == Promoting && f.ClaimIndex != 0 && !f.Ended && !o.LeaseExpired[f.Executor]
 	if !ok || atWork || f.Phase == Switching {
 		return nil, false
 	}

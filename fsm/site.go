@@ -55,13 +55,13 @@ const (
 // Sites yields the sites of a cluster that are bound to a storage, by backend id.
 func (s *State) Sites(cluster string) iter.Seq[Site] {
 	return func(yield func(Site) bool) {
-		eachUnder(&s.sites, cluster, func(_ string, site *Site) bool { return yield(*site) })
+		eachChild(&s.sites, cluster, func(_ string, site *Site) bool { return yield(*site) })
 	}
 }
 
 // Site returns a site of a cluster, if it is bound to a storage.
 func (s *State) Site(cluster, backendID string) (Site, bool) {
-	return deref(s.sites.Get(under(cluster, backendID)))
+	return deref(s.sites.Get(childKey(cluster, backendID)))
 }
 
 // ReportSites reports the storage identity of every site that a member reaches. The first
@@ -155,7 +155,7 @@ func (c ReportSites) checkEpochs(s *State, cluster string) error {
 // bind binds a site to the storage that a member found there, or updates the storage's
 // last report.
 func (s *State) bind(svc *Service, r SiteReport, m Meta) {
-	key := under(svc.ClusterName(), r.BackendID)
+	key := childKey(svc.ClusterName(), r.BackendID)
 	site := &Site{Cluster: svc.ClusterName(), BackendID: intern(r.BackendID), Identity: intern(r.Identity), BoundBy: svc.Host, BoundAt: m.At}
 	if old, bound := s.sites.Get(key); bound {
 		switch {
@@ -209,7 +209,7 @@ func (v *Service) found(backendID string) string {
 }
 
 func (s *State) restoreSite(site *Site) {
-	key := under(site.Cluster, site.BackendID)
+	key := childKey(site.Cluster, site.BackendID)
 	s.sites.Set(key, site)
 	s.identities.Set(site.Identity, key)
 }
@@ -223,7 +223,7 @@ func (s *State) unbind(key string) {
 // unbindAll forgets the sites of a cluster that is being removed.
 func (s *State) unbindAll(cluster string) {
 	var keys []string
-	eachUnder(&s.sites, cluster, func(key string, _ *Site) bool {
+	eachChild(&s.sites, cluster, func(key string, _ *Site) bool {
 		keys = append(keys, key)
 		return true
 	})
@@ -249,7 +249,7 @@ func (s *State) Foreign(host string) *Refusal {
 }
 
 func (s *State) foreignAt(svc *Service, found SiteIdentity) *Refusal {
-	key := under(svc.ClusterName(), found.BackendID)
+	key := childKey(svc.ClusterName(), found.BackendID)
 	bound, ok := s.sites.Get(key)
 	if ok && bound.Identity == found.Identity {
 		return nil
@@ -271,11 +271,11 @@ func (s *State) foreignAt(svc *Service, found SiteIdentity) *Refusal {
 // reach the active site.
 func (s *State) admitStorage(svc *Service, cl *Cluster) error {
 	for _, id := range svc.Sites {
-		if bound, ok := s.sites.Get(under(cl.Name, id.BackendID)); !ok || bound.Identity != id.Identity { //mutant:foreign-admitted
+		if bound, ok := s.sites.Get(childKey(cl.Name, id.BackendID)); !ok || bound.Identity != id.Identity { //mutant:foreign-admitted
 			return ErrForeign
 		}
 	}
-	if _, bound := s.sites.Get(under(cl.Name, cl.ActiveBackendID)); bound && svc.found(cl.ActiveBackendID) == "" {
+	if _, bound := s.sites.Get(childKey(cl.Name, cl.ActiveBackendID)); bound && svc.found(cl.ActiveBackendID) == "" {
 		return ErrForeign
 	}
 	return nil
@@ -289,7 +289,7 @@ func (s *State) SitesShown(c ReportSites) bool {
 		return false
 	}
 	for _, r := range c.Sites {
-		site, bound := s.sites.Get(under(svc.ClusterName(), r.BackendID))
+		site, bound := s.sites.Get(childKey(svc.ClusterName(), r.BackendID))
 		if _, taken := s.identities.Get(r.Identity); !bound && !taken {
 			return false
 		}
@@ -310,7 +310,7 @@ func (s *State) SitesCurrent(c ReportSites) bool {
 	}
 	svc, _ := s.services.Get(c.Host)
 	for _, r := range c.Sites {
-		site, bound := s.sites.Get(under(svc.ClusterName(), r.BackendID))
+		site, bound := s.sites.Get(childKey(svc.ClusterName(), r.BackendID))
 		if !bound || site.Identity != r.Identity {
 			continue
 		}
@@ -336,7 +336,7 @@ func (c ForgetSite) apply(s *State, m Meta) error {
 	if !ok {
 		return clusterNotFound(c.Cluster)
 	}
-	key := under(c.Cluster, c.BackendID)
+	key := childKey(c.Cluster, c.BackendID)
 	site, ok := s.sites.Get(key)
 	old, left := s.oldSites.Get(key)
 	if !ok && !left {

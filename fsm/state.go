@@ -129,17 +129,17 @@ func intern(v string) string {
 	return unique.Make(v).Value()
 }
 
-// under returns the key of an entry that belongs to parent. These keys keep the entries
+// childKey returns the key of an entry that belongs to parent. These keys keep the entries
 // of one parent adjacent and in order.
-func under(parent, child string) string { return parent + "/" + child }
+func childKey(parent, child string) string { return parent + "/" + child }
 
 func indexKey(i uint64) string {
 	digits := strconv.FormatUint(i, 16)
 	return strings.Repeat("0", 16-len(digits)) + digits
 }
 
-// eachUnder calls fn for every entry of parent, in order, until fn returns false.
-func eachUnder[V any](m *btree.Map[string, V], parent string, fn func(key string, value V) bool) {
+// eachChild calls fn for every entry of parent, in order, until fn returns false.
+func eachChild[V any](m *btree.Map[string, V], parent string, fn func(key string, value V) bool) {
 	prefix := parent + "/"
 	m.Ascend(prefix, func(key string, value V) bool {
 		return strings.HasPrefix(key, prefix) && fn(key, value)

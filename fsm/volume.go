@@ -192,7 +192,7 @@ func (s *State) addVolume(v *Volume) {
 	s.volumes.Set(v.ID, r)
 	s.volumeOrder.Set(v.Index, v.ID)
 	if v.GroupID != "" {
-		s.volumesOfGroup.Set(under(v.GroupID, v.ID), struct{}{})
+		s.volumesOfGroup.Set(childKey(v.GroupID, v.ID), struct{}{})
 	}
 	add(&s.volumesIn, v.clusterName(), 1)
 	s.noteBound(v.ID, r)
@@ -230,7 +230,7 @@ func (s *State) dropVolume(v *Volume) {
 
 // bound returns the key of a volume among those that only one site stores.
 func (r *record) bound(id string) string {
-	return under(under(clusterNameOf(r.cluster, r.host), r.backend), id)
+	return childKey(childKey(clusterNameOf(r.cluster, r.host), r.backend), id)
 }
 
 // noteBound notes that only one site stores a volume, if that is so.
@@ -243,7 +243,7 @@ func (s *State) noteBound(id string, r *record) {
 // LeftBehind yields the unreplicated volumes that stay at other sites when the whole
 // cluster switches to a site.
 func (s *State) LeftBehind(cluster, site string) iter.Seq[FailedVolume] {
-	all, here := under(cluster, ""), under(under(cluster, site), "")
+	all, here := childKey(cluster, ""), childKey(childKey(cluster, site), "")
 	return func(yield func(FailedVolume) bool) {
 		more := true
 		each := func(key string, _ struct{}) bool {

@@ -197,7 +197,7 @@ func (s *State) cascade(c DeleteVolume) ([]string, error) {
 // snapshotsIn returns the ids of a volume's snapshots, and whether a member owes an
 // operation on one of them. It returns at most maxCascade+1 ids.
 func (s *State) snapshotsIn(volume string) (ids []string, busy bool) {
-	eachUnder(&s.snapshotsOf, volume, func(key string, _ struct{}) bool {
+	eachChild(&s.snapshotsOf, volume, func(key string, _ struct{}) bool {
 		id := key[len(volume)+1:]
 		sn, ok := s.snapshots.Get(id)
 		busy = busy || ok && sn.busy()

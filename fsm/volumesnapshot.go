@@ -142,7 +142,7 @@ func (c DeleteSnapshot) apply(s *State, m Meta) error {
 func (s *State) addSnapshot(sn *Snapshot) {
 	s.snapshots.Set(sn.ID, sn)
 	s.snapshotOrder.Set(sn.Index, sn.ID)
-	s.snapshotsOf.Set(under(sn.VolumeID, sn.ID), struct{}{})
+	s.snapshotsOf.Set(childKey(sn.VolumeID, sn.ID), struct{}{})
 	s.use(sn.ProjectID, s.typeOf(sn), Usage{Snapshots: 1, Gigabytes: sn.Size})
 }
 
@@ -156,5 +156,5 @@ func (s *State) dropSnapshot(sn *Snapshot) {
 	s.forgetFailure(sn.VolumeID, sn.ID)
 	s.snapshots.Delete(sn.ID)
 	s.snapshotOrder.Delete(sn.Index)
-	s.snapshotsOf.Delete(under(sn.VolumeID, sn.ID))
+	s.snapshotsOf.Delete(childKey(sn.VolumeID, sn.ID))
 }

@@ -142,7 +142,7 @@ func (lead *leadership) wait(host string, span time.Duration) time.Duration {
 func (lead *leadership) givenUpIn(s *fsm.State, svc *fsm.Service, o fsm.Observation, now time.Duration) time.Duration {
 	f, _ := s.Unfinished(svc.ClusterName())
 	phase, left := s.Awaits(svc.Host, o)
-	if _, seen := o.Seen[f.ID]; phase == "" || !seen {
+	if _, seen := o.FirstSeen[f.ID]; phase == "" || !seen {
 		return 0
 	}
 	lead.mu.Lock()

@@ -200,10 +200,10 @@ func decided(err error) bool {
 func (lead *leadership) observe(s *fsm.State) fsm.Observation {
 	now := lead.node.cfg.Clock()
 	o := lead.paceAll(s, now)
-	o.Term, o.Node, o.Live, o.Gone = lead.term(), lead.node.cfg.ID, map[string]bool{}, map[string]bool{}
+	o.Term, o.Node, o.Live, o.LeaseExpired = lead.term(), lead.node.cfg.ID, map[string]bool{}, map[string]bool{}
 	for svc := range s.Services() {
 		o.Live[svc.Host] = lead.live(svc.Host, now)
-		o.Gone[svc.Host] = lead.gone(svc.Host, spanOf(s, svc.Node), now)
+		o.LeaseExpired[svc.Host] = lead.gone(svc.Host, spanOf(s, svc.Node), now)
 	}
 	lead.forget(o.Live, now)
 	return o
@@ -225,7 +225,7 @@ type step struct {
 func (lead *leadership) pace(s *fsm.State, now time.Duration, clusters ...string) fsm.Observation {
 	lead.mu.Lock()
 	defer lead.mu.Unlock()
-	o := fsm.Observation{Now: fsm.Time(now.Microseconds()), Limits: lead.node.cfg.Limits, Seen: map[string]fsm.Time{}}
+	o := fsm.Observation{Now: fsm.Time(now.Microseconds()), Limits: lead.node.cfg.Limits, FirstSeen: map[string]fsm.Time{}}
 	for _, cluster := range clusters {
 		f, ok := s.Unfinished(cluster)
 		if !ok {
@@ -236,7 +236,7 @@ func (lead *leadership) pace(s *fsm.State, now time.Duration, clusters ...string
 			is = step{f.Phase, f.Attempt, f.StepAt, o.Now}
 			lead.steps[f.ID] = is
 		}
-		o.Seen[f.ID] = is.seen
+		o.FirstSeen[f.ID] = is.seen
 	}
 	return o
 }
@@ -246,9 +246,9 @@ func (lead *leadership) pace(s *fsm.State, now time.Duration, clusters ...string
 func (lead *leadership) paced(now time.Duration) fsm.Observation {
 	lead.mu.Lock()
 	defer lead.mu.Unlock()
-	o := fsm.Observation{Now: fsm.Time(now.Microseconds()), Limits: lead.node.cfg.Limits, Seen: map[string]fsm.Time{}}
+	o := fsm.Observation{Now: fsm.Time(now.Microseconds()), Limits: lead.node.cfg.Limits, FirstSeen: map[string]fsm.Time{}}
 	for id, is := range lead.steps {
-		o.Seen[id] = is.seen
+		o.FirstSeen[id] = is.seen
 	}
 	return o
 }
@@ -262,6 +262,6 @@ func (lead *leadership) paceAll(s *fsm.State, now time.Duration) fsm.Observation
 	o := lead.pace(s, now, clusters...)
 	lead.mu.Lock()
 	defer lead.mu.Unlock()
-	maps.DeleteFunc(lead.steps, func(id string, _ step) bool { _, unfinished := o.Seen[id]; return !unfinished })
+	maps.DeleteFunc(lead.steps, func(id string, _ step) bool { _, unfinished := o.FirstSeen[id]; return !unfinished })
 	return o
 }

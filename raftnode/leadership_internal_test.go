@@ -150,7 +150,7 @@ func TestPaceOfAnAttempt(t *testing.T) {
 			do(step())
 			begins := time.Duration(2*i+1) * time.Minute
 			for _, look := range []time.Duration{begins, begins + time.Minute} {
-				if seen := lead.pace(s, look, "c@aa").Seen["f"]; seen != fsm.Time(begins.Microseconds()) {
+				if seen := lead.pace(s, look, "c@aa").FirstSeen["f"]; seen != fsm.Time(begins.Microseconds()) {
 					t.Errorf("step %d: its time counts from %v, want %v", i, time.Duration(seen)*time.Microsecond, begins)
 				}
 			}

@@ -222,7 +222,7 @@ func TestLeaseBetweenNodesConfiguredDifferently(t *testing.T) {
 			t.Fatal(err)
 		}
 		gone := func() (gone bool) {
-			next.View(func(s *fsm.State) { gone = lead.observe(s).Gone[host] })
+			next.View(func(s *fsm.State) { gone = lead.observe(s).LeaseExpired[host] })
 			return gone
 		}
 		f.until("the member is gone", gone)

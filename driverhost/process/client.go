@@ -149,7 +149,7 @@ func (c *Config) readOptions() (err error) {
 // open opens the driver in the process.
 func (r *remote) open(ctx context.Context, req driverhost.OpenRequest) error {
 	out, err := r.driver.Open(ctx, &driverpb.OpenRequest{
-		Call: under(req.Token), Node: req.Node, Host: req.Host, Cluster: req.Cluster, ActiveBackendId: req.ActiveBackendID,
+		Call: callWith(req.Token), Node: req.Node, Host: req.Host, Cluster: req.Cluster, ActiveBackendId: req.ActiveBackendID,
 		Options: r.cfg.Options, KillAfter: int64(r.cfg.killAfter()), LogLevel: r.logger.GetLevel().String(), Identities: req.Identities,
 	})
 	r.about, r.capabilities = aboutOf(out.GetAbout()), capabilitiesOf(out.GetCapabilities())

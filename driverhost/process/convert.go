@@ -172,7 +172,7 @@ func snapshotOf(sn *driverpb.Snapshot) driverhost.Snapshot {
 }
 
 func copyToWire(req driverhost.CopyRequest) *driverpb.CopyRequest {
-	out := &driverpb.CopyRequest{Call: under(req.Token), Volume: volumeToWire(req.Volume)}
+	out := &driverpb.CopyRequest{Call: callWith(req.Token), Volume: volumeToWire(req.Volume)}
 	if req.Source != nil {
 		out.SourceVolume = volumeToWire(*req.Source)
 	}
@@ -195,7 +195,7 @@ func copyOf(req *driverpb.CopyRequest) driverhost.CopyRequest {
 
 func connectionToWire(req driverhost.ConnectionRequest) *driverpb.ConnectionRequest {
 	return &driverpb.ConnectionRequest{
-		Call: under(req.Token), Volume: volumeToWire(req.Volume), AttachmentId: req.AttachmentID, Connector: req.Connector, ReadOnly: req.ReadOnly,
+		Call: callWith(req.Token), Volume: volumeToWire(req.Volume), AttachmentId: req.AttachmentID, Connector: req.Connector, ReadOnly: req.ReadOnly,
 	}
 }
 
@@ -207,7 +207,7 @@ func connectionOf(req *driverpb.ConnectionRequest) driverhost.ConnectionRequest 
 
 func siteToWire(req driverhost.SiteRequest) *driverpb.SiteRequest {
 	return &driverpb.SiteRequest{
-		Call: under(req.Token), BackendId: req.BackendID, ActiveBackendId: req.ActiveBackendID, Identity: req.Identity, Volumes: each(req.Volumes, volumeToWire),
+		Call: callWith(req.Token), BackendId: req.BackendID, ActiveBackendId: req.ActiveBackendID, Identity: req.Identity, Volumes: each(req.Volumes, volumeToWire),
 	}
 }
 
@@ -236,7 +236,7 @@ func oldSiteToWire(state driverhost.OldSite) driverpb.OldSite {
 }
 
 func volumeRequestToWire(req driverhost.VolumeRequest) *driverpb.VolumeRequest {
-	return &driverpb.VolumeRequest{Call: under(req.Token), Volume: volumeToWire(req.Volume)}
+	return &driverpb.VolumeRequest{Call: callWith(req.Token), Volume: volumeToWire(req.Volume)}
 }
 
 func volumeRequestOf(req *driverpb.VolumeRequest) driverhost.VolumeRequest {
@@ -244,7 +244,7 @@ func volumeRequestOf(req *driverpb.VolumeRequest) driverhost.VolumeRequest {
 }
 
 func snapshotRequestToWire(req driverhost.SnapshotRequest) *driverpb.SnapshotRequest {
-	return &driverpb.SnapshotRequest{Call: under(req.Token), Snapshot: snapshotToWire(req.Snapshot)}
+	return &driverpb.SnapshotRequest{Call: callWith(req.Token), Snapshot: snapshotToWire(req.Snapshot)}
 }
 
 func snapshotRequestOf(req *driverpb.SnapshotRequest) driverhost.SnapshotRequest {

@@ -8,9 +8,11 @@ import (
 	"github.com/lockstep-storage/lockstep/driverhost/process/driverpb"
 )
 
-// under returns the part of a request that all calls have in common. The interceptor adds
+// callWith returns the part of a request that all calls have in common. The interceptor adds
 // its id and its deadline.
-func under(token driverhost.Token) *driverpb.Call { return &driverpb.Call{Token: tokenToWire(token)} }
+func callWith(token driverhost.Token) *driverpb.Call {
+	return &driverpb.Call{Token: tokenToWire(token)}
+}
 
 // Capabilities implements [driverhost.Driver].
 func (r *remote) Capabilities() driverhost.Capabilities { return r.capabilities }
@@ -25,7 +27,7 @@ func (r *remote) Sites(ctx context.Context) ([]driverhost.SiteReport, error) {
 
 // Stats implements [driverhost.Driver].
 func (r *remote) Stats(ctx context.Context) (driverhost.Stats, error) {
-	out, err := r.driver.Stats(ctx, &driverpb.BackendRequest{Call: under(driverhost.Token{})})
+	out, err := r.driver.Stats(ctx, &driverpb.BackendRequest{Call: callWith(driverhost.Token{})})
 	if err != nil {
 		return driverhost.Stats{}, err
 	}
@@ -34,13 +36,13 @@ func (r *remote) Stats(ctx context.Context) (driverhost.Stats, error) {
 
 // FreezeBackend implements [driverhost.Driver].
 func (r *remote) FreezeBackend(ctx context.Context, token driverhost.Token) error {
-	_, err := r.driver.FreezeBackend(ctx, &driverpb.BackendRequest{Call: under(token)})
+	_, err := r.driver.FreezeBackend(ctx, &driverpb.BackendRequest{Call: callWith(token)})
 	return err
 }
 
 // ThawBackend implements [driverhost.Driver].
 func (r *remote) ThawBackend(ctx context.Context, token driverhost.Token) error {
-	_, err := r.driver.ThawBackend(ctx, &driverpb.BackendRequest{Call: under(token)})
+	_, err := r.driver.ThawBackend(ctx, &driverpb.BackendRequest{Call: callWith(token)})
 	return err
 }
 
@@ -65,7 +67,7 @@ func (r *remote) DeleteVolume(ctx context.Context, req driverhost.VolumeRequest)
 // ExtendVolume implements [driverhost.Driver].
 func (r *remote) ExtendVolume(ctx context.Context, req driverhost.ExtendVolumeRequest) (driverhost.VolumeUpdate, error) {
 	out, err := r.driver.ExtendVolume(ctx, &driverpb.ExtendVolumeRequest{
-		Call: under(req.Token), Volume: volumeToWire(req.Volume), NewSizeGib: req.NewSizeGiB,
+		Call: callWith(req.Token), Volume: volumeToWire(req.Volume), NewSizeGib: req.NewSizeGiB,
 	})
 	return updateOf(out.GetUpdate()), err
 }
@@ -85,7 +87,7 @@ func (r *remote) DeleteSnapshot(ctx context.Context, req driverhost.SnapshotRequ
 // ManageVolume implements [driverhost.Driver].
 func (r *remote) ManageVolume(ctx context.Context, req driverhost.ManageVolumeRequest) (driverhost.ManagedVolume, error) {
 	out, err := r.driver.ManageVolume(ctx, &driverpb.ManageVolumeRequest{
-		Call: under(req.Token), Volume: volumeToWire(req.Volume), Reference: req.Reference,
+		Call: callWith(req.Token), Volume: volumeToWire(req.Volume), Reference: req.Reference,
 	})
 	return driverhost.ManagedVolume{VolumeUpdate: updateOf(out.GetUpdate()), SizeGiB: out.GetSizeGib()}, err
 }
@@ -99,7 +101,7 @@ func (r *remote) UnmanageVolume(ctx context.Context, req driverhost.VolumeReques
 // ManageableVolumes implements [driverhost.Driver].
 func (r *remote) ManageableVolumes(ctx context.Context, req driverhost.ManageableRequest) ([]driverhost.Manageable, error) {
 	out, err := r.driver.ManageableVolumes(ctx, &driverpb.ManageableVolumesRequest{
-		Call: under(driverhost.Token{}), After: req.After, Limit: int64(req.Limit), Known: each(req.Known, volumeToWire),
+		Call: callWith(driverhost.Token{}), After: req.After, Limit: int64(req.Limit), Known: each(req.Known, volumeToWire),
 	})
 	return each(out.GetVolumes(), manageableOf), err
 }
@@ -107,7 +109,7 @@ func (r *remote) ManageableVolumes(ctx context.Context, req driverhost.Manageabl
 // RetypeVolume implements [driverhost.Driver].
 func (r *remote) RetypeVolume(ctx context.Context, req driverhost.RetypeVolumeRequest) (driverhost.VolumeUpdate, error) {
 	out, err := r.driver.RetypeVolume(ctx, &driverpb.RetypeVolumeRequest{
-		Call: under(req.Token), Volume: volumeToWire(req.Volume), Replicated: req.Replicated, Type: typeToWire(req.Type),
+		Call: callWith(req.Token), Volume: volumeToWire(req.Volume), Replicated: req.Replicated, Type: typeToWire(req.Type),
 		Snapshots: each(req.Snapshots, snapshotToWire),
 	})
 	return updateOf(out.GetUpdate()), err
@@ -140,7 +142,7 @@ func (r *remote) ResyncSite(ctx context.Context, req driverhost.SiteRequest) (dr
 // Failover implements [driverhost.Driver].
 func (r *remote) Failover(ctx context.Context, req driverhost.FailoverRequest) (driverhost.FailoverResult, error) {
 	out, err := r.driver.Failover(ctx, &driverpb.FailoverRequest{
-		Call: under(req.Token), Id: req.ID, From: req.From, Target: req.Target, Planned: req.Planned, Volumes: each(req.Volumes, volumeToWire),
+		Call: callWith(req.Token), Id: req.ID, From: req.From, Target: req.Target, Planned: req.Planned, Volumes: each(req.Volumes, volumeToWire),
 		Group: req.Group, Groups: each(req.Groups, moveToWire), Identity: req.Identity,
 	})
 	return driverhost.FailoverResult{Volumes: each(out.GetVolumes(), resultOf), OldSite: oldSites()[out.GetOldSite()]}, err
@@ -149,7 +151,7 @@ func (r *remote) Failover(ctx context.Context, req driverhost.FailoverRequest) (
 // FailoverCompleted implements [driverhost.Driver].
 func (r *remote) FailoverCompleted(ctx context.Context, req driverhost.FailoverCompletedRequest) error {
 	_, err := r.driver.FailoverCompleted(ctx, &driverpb.FailoverCompletedRequest{
-		Call: under(req.Token), ActiveBackendId: req.ActiveBackendID, Identity: req.Identity,
+		Call: callWith(req.Token), ActiveBackendId: req.ActiveBackendID, Identity: req.Identity,
 	})
 	return err
 }
@@ -157,7 +159,7 @@ func (r *remote) FailoverCompleted(ctx context.Context, req driverhost.FailoverC
 // Demote implements [driverhost.Driver].
 func (r *remote) Demote(ctx context.Context, req driverhost.DemoteRequest) error {
 	_, err := r.driver.Demote(ctx, &driverpb.DemoteRequest{
-		Call: under(req.Token), Id: req.ID, From: req.From, Target: req.Target, Volumes: each(req.Volumes, volumeToWire),
+		Call: callWith(req.Token), Id: req.ID, From: req.From, Target: req.Target, Volumes: each(req.Volumes, volumeToWire),
 		Group: req.Group, Groups: each(req.Groups, moveToWire),
 	})
 	return err

@@ -25,8 +25,8 @@ const (
 	lastDataWithin = 8 * time.Second
 )
 
-// promotion is one call of Failover at its target.
-type promotion struct {
+// poolPromotion is one call of Failover at its target.
+type poolPromotion struct {
 	d   *Driver
 	p   *pool
 	req driverhost.FailoverRequest
@@ -60,7 +60,7 @@ func (d *Driver) Failover(ctx context.Context, req driverhost.FailoverRequest) (
 		if err != nil {
 			return err
 		}
-		one := &promotion{d: d, p: p, req: req}
+		one := &poolPromotion{d: d, p: p, req: req}
 		if again {
 			if err := one.takeOver(ctx); err != nil {
 				return err
@@ -78,7 +78,7 @@ func (d *Driver) Failover(ctx context.Context, req driverhost.FailoverRequest) (
 
 // takeOver cuts off the executor of an earlier attempt from the images that it has promoted.
 // The volumes have no other users yet.
-func (o *promotion) takeOver(ctx context.Context) error {
+func (o *poolPromotion) takeOver(ctx context.Context) error {
 	promoted, err := o.p.primary()
 	if err != nil {
 		return err
@@ -88,7 +88,7 @@ func (o *promotion) takeOver(ctx context.Context) error {
 }
 
 // planned promotes all images or none.
-func (o *promotion) planned(ctx context.Context) error {
+func (o *poolPromotion) planned(ctx context.Context) error {
 	images := imagesOf(o.req.Volumes)
 	errs := each(images, func(name string) error {
 		return o.p.view(name, func(i *rbd.Image) error { return arrived(i, o.req.ID) })
@@ -140,7 +140,7 @@ func (d *Driver) endWait(failover string) {
 }
 
 // forced promotes as many images as it can.
-func (o *promotion) forced(ctx context.Context) (res driverhost.FailoverResult, err error) {
+func (o *poolPromotion) forced(ctx context.Context) (res driverhost.FailoverResult, err error) {
 	images, err := o.existing()
 	if err != nil {
 		return res, err
@@ -187,7 +187,7 @@ func (o *promotion) forced(ctx context.Context) (res driverhost.FailoverResult, 
 
 // existing returns the images of the request that the target has, in order. To open an image
 // that does not exist takes as long as to promote one.
-func (o *promotion) existing() ([]string, error) {
+func (o *poolPromotion) existing() ([]string, error) {
 	there, err := o.p.volumes()
 	asked := imagesOf(o.req.Volumes)
 	slices.Sort(asked)
@@ -209,13 +209,13 @@ func results(volumes []driverhost.Volume, failed map[string]error) []driverhost.
 }
 
 // open notes that the target accepts writes from now on.
-func (o *promotion) open(ctx context.Context) error {
+func (o *poolPromotion) open(ctx context.Context) error {
 	return o.p.admit(ctx, o.req.Token, func(r *record) { r.open(o.req.Token) })
 }
 
 // closeOld tries to close the old site, and returns its state. It fails only if a newer
 // failover has used that site, so that this one is over.
-func (o *promotion) closeOld(ctx context.Context) (driverhost.OldSite, error) {
+func (o *poolPromotion) closeOld(ctx context.Context) (driverhost.OldSite, error) {
 	from, err := o.d.site(o.req.From)
 	if err != nil || o.req.From == o.req.Target {
 		return "", nil //nolint:nilerr // there is no old site to close
@@ -231,7 +231,7 @@ func (o *promotion) closeOld(ctx context.Context) (driverhost.OldSite, error) {
 
 // promote makes images primary, and proves that they accept writes: a promotion that has
 // succeeded can leave them read-only. It returns an error for each image.
-func (o *promotion) promote(ctx context.Context, images []string, within time.Duration, how func(*rbd.Image) error) []error {
+func (o *poolPromotion) promote(ctx context.Context, images []string, within time.Duration, how func(*rbd.Image) error) []error {
 	end := time.Now().Add(within)
 	return each(images, func(name string) error {
 		return retry(ctx, time.Until(end), func() (bool, error) {
@@ -244,7 +244,7 @@ func (o *promotion) promote(ctx context.Context, images []string, within time.Du
 	})
 }
 
-func (o *promotion) promoteOne(image *rbd.Image, how func(*rbd.Image) error) error {
+func (o *poolPromotion) promoteOne(image *rbd.Image, how func(*rbd.Image) error) error {
 	info, err := image.GetMirrorImageInfo()
 	if err != nil {
 		return fmt.Errorf("read the mirroring of %s: %w", image.GetName(), err)
@@ -260,7 +260,7 @@ func (o *promotion) promoteOne(image *rbd.Image, how func(*rbd.Image) error) err
 }
 
 // complete promotes an image that has all data.
-func (o *promotion) complete(image *rbd.Image) error {
+func (o *poolPromotion) complete(image *rbd.Image) error {
 	if err := arrived(image, o.req.ID); err != nil {
 		return err
 	}

@@ -1296,7 +1296,7 @@
 - name: foreign-admitted
   guarantee: G10
   rule: a driver of a member on other storage is not called
-  new: 'if bound, ok := s.sites.Get(under(cl.Name, id.BackendID)); !ok || bound.Identity == "" {'
+  new: 'if bound, ok := s.sites.Get(childKey(cl.Name, id.BackendID)); !ok || bound.Identity == "" {'
   tests: ['./fsm Site|Foreign|Storage']
   quick: true
 

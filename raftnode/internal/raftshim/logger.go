@@ -22,8 +22,8 @@ const (
 type Logger struct {
 	hclog.Logger
 
-	mu   sync.Mutex
-	said map[string]*repeats
+	mu         sync.Mutex
+	lastLogged map[string]*repeats
 }
 
 type repeats struct {
@@ -33,7 +33,7 @@ type repeats struct {
 
 // NewLogger returns a logger for Raft that writes to the given one.
 func NewLogger(logger hclog.Logger) *Logger {
-	return &Logger{Logger: logger, said: map[string]*repeats{}}
+	return &Logger{Logger: logger, lastLogged: map[string]*repeats{}}
 }
 
 // Warn implements [hclog.Logger].
@@ -59,11 +59,11 @@ func (l *Logger) says(msg string, args []any) ([]any, bool) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	key, now := msg+"\x00"+peer, time.Now()
-	r, known := l.said[key]
+	r, known := l.lastLogged[key]
 	switch {
 	case !known:
 		l.forget(now)
-		l.said[key] = &repeats{at: now}
+		l.lastLogged[key] = &repeats{at: now}
 		return args, true
 	case now.Sub(r.at) < repeatEvery:
 		r.more++
@@ -78,16 +78,16 @@ func (l *Logger) says(msg string, args []any) ([]any, bool) {
 
 // forget makes room to remember another line.
 func (l *Logger) forget(now time.Time) {
-	if len(l.said) < maxRepeats {
+	if len(l.lastLogged) < maxRepeats {
 		return
 	}
-	for key, r := range l.said {
+	for key, r := range l.lastLogged {
 		if now.Sub(r.at) >= repeatEvery {
-			delete(l.said, key)
+			delete(l.lastLogged, key)
 		}
 	}
-	if len(l.said) >= maxRepeats {
-		clear(l.said)
+	if len(l.lastLogged) >= maxRepeats {
+		clear(l.lastLogged)
 	}
 }
 

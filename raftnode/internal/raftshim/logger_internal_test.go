@@ -42,8 +42,8 @@ func TestRaftRepeatsItselfRarely(t *testing.T) {
 		for i := range 3 * maxRepeats {
 			l.Warn("failed to contact", "server-id", fmt.Sprint(i))
 		}
-		if len(l.said) > maxRepeats {
-			t.Errorf("%d lines are remembered", len(l.said))
+		if len(l.lastLogged) > maxRepeats {
+			t.Errorf("%d lines are remembered", len(l.lastLogged))
 		}
 	})
 }
