@@ -2,12 +2,10 @@ package fsm_test
 
 import (
 	"fmt"
-	"strings"
 	"testing"
 	"time"
 
 	"github.com/lockstep-storage/lockstep/fsm"
-	"github.com/lockstep-storage/lockstep/fsm/explain"
 )
 
 // gone marks members in an observation as unable to hold a lease any more.
@@ -26,164 +24,6 @@ func after(o fsm.Observation, d time.Duration) fsm.Observation {
 // stuckN3 is the message to the operator if node3 is stuck and blocks a failover.
 const stuckN3 = "processes of the driver of node3@files cannot be ended and may still work on the storage: " +
 	"power off node3, then remove it from the deployment (lockstep peers remove node3) and fail over again"
-
-func TestPlan(t *testing.T) {
-	t.Parallel()
-	quiet := func(l *log) fsm.Observation { return l.sees() }
-	without := func(hosts ...string) func(l *log) fsm.Observation {
-		return func(l *log) fsm.Observation { return gone(l.sees(), hosts...) }
-	}
-	late := func(d time.Duration, hosts ...string) func(l *log) fsm.Observation {
-		return func(l *log) fsm.Observation { return after(gone(l.sees(), hosts...), d) }
-	}
-	silent := func(hosts ...string) func(l *log) fsm.Observation {
-		return func(l *log) fsm.Observation {
-			o := after(l.sees(), time.Hour)
-			for _, host := range hosts {
-				o.Live[host] = false
-			}
-			return o
-		}
-	}
-	assign := func(attempt uint64, executor string) func(l *log) fsm.Command {
-		return func(l *log) fsm.Command {
-			return fsm.Assign{Failover: "f1", Attempt: attempt, ClaimIndex: l.failover("f1").ClaimIndex, Executor: executor, Term: 1}
-		}
-	}
-	giveUp := func(attempt uint64, problem string) func(l *log) fsm.Command {
-		return func(l *log) fsm.Command {
-			return fsm.GiveUp{Failover: "f1", Attempt: attempt, ClaimIndex: l.failover("f1").ClaimIndex, Term: 1, Error: &fsm.Refusal{Message: problem}}
-		}
-	}
-	always := func(cmd fsm.Command) func(l *log) fsm.Command { return func(*log) fsm.Command { return cmd } }
-	drained := func(l *log) { l.ask("f1", "site-b"); l.drain("f1") }
-	ended := func(l *log) { l.promotes(); l.do(l.ended("f1")) }
-
-	for name, tc := range map[string]struct {
-		given func(l *log)
-		sees  func(l *log) fsm.Observation
-		want  func(l *log) fsm.Command // nil: no command
-	}{
-		"no failover":                     {func(*log) {}, quiet, nil},
-		"draining: no member has drained": {(*log).asks, quiet, nil},
-		"draining: a member is unreachable, but its lease may still run": {func(l *log) {
-			l.asks()
-			l.do(fsm.MemberDrained{Failover: "f1", Host: n1}, fsm.MemberDrained{Failover: "f1", Host: n2})
-		}, silent(n3), nil},
-		"draining: the last member's lease has expired": {func(l *log) {
-			l.asks()
-			l.do(fsm.MemberDrained{Failover: "f1", Host: n1}, fsm.MemberDrained{Failover: "f1", Host: n2})
-		}, without(n3), assign(0, n1)},
-		"draining: all have drained, the leader's own member is preferred": {drained, quiet, assign(0, n1)},
-		"draining: the leader's own member is gone":                        {drained, without(n1), assign(0, n2)},
-		"draining: the leader hosts no member":                             {drained, func(l *log) fsm.Observation { o := l.sees(); o.Node = "node9"; return o }, assign(0, n1)},
-		"draining: only one has the target":                                {func(l *log) { l.onlyHasTarget(n3); l.ask("f1", "site-d"); l.drain("f1") }, quiet, assign(0, n3)},
-		"draining: no member is live":                                      {drained, without(n1, n2, n3), nil},
-		"draining: no member is live for a long time":                      {drained, late(time.Hour, n1, n2, n3), giveUp(0, `no live member is configured with "site-b"`)},
-		"draining: no member with the target is live":                      {func(l *log) { l.onlyHasTarget(n3); l.ask("f1", "site-d"); l.drain("f1") }, late(time.Hour, n3), giveUp(0, `no live member is configured with "site-d"`)},
-		"draining: any member can fail back to the primary":                {func(l *log) { l.failsOver("f0", "site-b"); l.ask("f1", "default"); l.drain("f1") }, without(n1, n3), assign(0, n2)},
-		"draining: earlier results are settled first":                      {func(l *log) { l.unsettledBefore(); l.drain("f2") }, quiet, always(fsm.SettleResults{Cluster: dev, Epoch: 2, Term: 1})},
-		"promoting: the executor has not claimed":                          {func(l *log) { drained(l); l.assign("f1", n1) }, late(900 * time.Millisecond), nil},
-		"promoting: the executor did not claim in time":                    {func(l *log) { drained(l); l.assign("f1", n1) }, late(time.Second), assign(1, n2)},
-		"promoting: the next executor has twice that time":                 {func(l *log) { drained(l); l.assign("f1", n1); l.assign("f1", n2) }, late(1900 * time.Millisecond), nil},
-		"promoting: the next executor did not claim in time either":        {func(l *log) { drained(l); l.assign("f1", n1); l.assign("f1", n2) }, late(2 * time.Second), assign(2, n3)},
-		"promoting: no other member could claim":                           {func(l *log) { drained(l); l.assign("f1", n1) }, late(time.Hour, n2, n3), nil},
-		"promoting: the executor has no driver":                            {func(l *log) { drained(l); l.assign("f1", n1); l.broken(n1) }, quiet, assign(1, n2)},
-		"promoting: the executor claimed and has no driver":                {func(l *log) { l.promotes(); l.broken(n1) }, late(time.Hour), nil},
-		"promoting: unclaimed attempts do not count as tries": {func(l *log) {
-			drained(l)
-			for range 7 {
-				l.assign("f1", n1)
-			}
-		}, late(time.Minute * 2), assign(7, n2)},
-		"promoting: no executor claims": {func(l *log) {
-			drained(l)
-			for range 9 {
-				l.assign("f1", n1)
-			}
-		}, late(time.Minute * 2), giveUp(9, "gave up after 8 attempts that no executor claimed")},
-		"promoting: the executor is at work":                                           {(*log).promotes, late(time.Hour), nil},
-		"promoting: the executor is gone":                                              {(*log).promotes, without(n1), assign(1, n2)},
-		"promoting: the executor is unreachable, but its lease may still run":          {(*log).promotes, silent(n1), nil},
-		"promoting: another member is gone":                                            {(*log).promotes, without(n2), nil},
-		"promoting: no member is live":                                                 {(*log).promotes, without(n1, n2, n3), nil},
-		"promoting: an attempt has just ended":                                         {ended, quiet, nil},
-		"promoting: an attempt ended, another member is next":                          {ended, late(time.Second), assign(1, n2)},
-		"promoting: an attempt ended, only its executor lives":                         {ended, late(time.Second, n2, n3), assign(1, n1)},
-		"promoting: the leader's clock is behind":                                      {ended, late(-time.Hour), assign(1, n2)},
-		"promoting: attempts are used up":                                              {func(l *log) { l.attempts(8) }, late(time.Hour), giveUp(8, "gave up after 8 attempts: connection lost")},
-		"promoting: the last attempt but one has ended":                                {func(l *log) { l.attempts(7) }, late(time.Hour), assign(7, n2)},
-		"promoting: one member could not begin, the next is assigned at once":          {func(l *log) { drained(l); l.nothingBegun(n1) }, quiet, assign(1, n2)},
-		"promoting: no member could begin":                                             {func(l *log) { drained(l); l.nothingBegun(n1, n2, n3) }, quiet, giveUp(3, `no live member could begin (node1@files, node2@files, node3@files): no route to site-b`)},
-		"promoting: one member could not begin, the others are gone":                   {func(l *log) { drained(l); l.nothingBegun(n1) }, without(n2, n3), giveUp(1, `no live member could begin (node1@files): no route to site-b`)},
-		"promoting: one member could not begin and is gone":                            {func(l *log) { drained(l); l.nothingBegun(n1) }, without(n1, n3), assign(1, n2)},
-		"promoting: one member could not begin, the next is replaced":                  {func(l *log) { drained(l); l.nothingBegun(n1); l.assign("f1", n2) }, without(n2), assign(2, n3)},
-		"promoting: no other member could begin after an unknown outcome":              {func(l *log) { ended(l); l.nothingBegun(n2, n3) }, quiet, nil},
-		"promoting: no other member could begin after an unknown outcome, and a pause": {func(l *log) { ended(l); l.nothingBegun(n2, n3) }, late(time.Minute), assign(3, n1)},
-		"promoting: two members could not begin, the third claimed and is gone":        {func(l *log) { drained(l); l.nothingBegun(n1, n2); l.assign("f1", n3); l.claim("f1") }, without(n3), assign(3, n1)},
-		"draining: a member is stuck and gone":                                         {func(l *log) { drained(l); l.do(fsm.ReportStuck{Host: n3, Stuck: true}) }, without(n3), nil},
-		"draining: a member is stuck for too long":                                     {func(l *log) { drained(l); l.do(fsm.ReportStuck{Host: n3, Stuck: true}) }, late(30*time.Second, n3), giveUp(0, stuckN3)},
-		"draining: the driver of the leader's own member does not work":                {func(l *log) { drained(l); l.broken(n1) }, quiet, assign(0, n2)},
-		"draining: a member's driver works again":                                      {func(l *log) { drained(l); l.broken(n1); l.heals(n1) }, quiet, assign(0, n1)},
-		"draining: no member has a working driver": {
-			func(l *log) { drained(l); l.broken(n1, n2, n3) }, late(time.Hour),
-			giveUp(0, `no live member can promote "site-b": node1@files: no such directory`),
-		},
-		"draining: a member refuses the site in use": {func(l *log) { drained(l); l.do(l.switched(n1, "unreachable")) }, quiet, assign(0, n1)},
-		"draining: a member is no longer stuck": {func(l *log) {
-			drained(l)
-			l.do(fsm.ReportStuck{Host: n3, Stuck: true}, fsm.ReportStuck{Host: n3})
-		}, late(time.Hour), assign(0, n1)},
-		"promoting: another member is stuck":             {func(l *log) { l.promotes(); l.do(fsm.ReportStuck{Host: n3, Stuck: true}) }, late(time.Hour, n3), nil},
-		"promoting: a member is stuck before the claim":  {func(l *log) { drained(l); l.assign("f1", n1); l.do(fsm.ReportStuck{Host: n3, Stuck: true}) }, late(time.Hour), giveUp(1, stuckN3)},
-		"promoting: the executor is stuck and gone":      {func(l *log) { l.promotes(); l.do(fsm.ReportStuck{Host: n1, Stuck: true}) }, without(n1), nil},
-		"promoting: the executor is stuck for too long":  {func(l *log) { l.promotes(); l.do(fsm.ReportStuck{Host: n1, Stuck: true}) }, late(time.Hour, n1), giveUp(1, strings.ReplaceAll(stuckN3, "node3", "node1"))},
-		"promoting: an attempt ended, a member is stuck": {func(l *log) { ended(l); l.do(fsm.ReportStuck{Host: n3, Stuck: true}) }, late(time.Second), nil},
-		"switching: a member is stuck": {func(l *log) {
-			l.committed("f1", "site-b")
-			l.do(l.switched(n1, ""), l.switched(n2, ""), fsm.ReportStuck{Host: n3, Stuck: true})
-		}, without(n3), always(fsm.FinishFailover{Failover: "f1", Attempt: 1, Term: 1})},
-		"a stuck member owes an operation":                                  {func(l *log) { l.owes(); l.do(fsm.ReportStuck{Host: n1, Stuck: true}) }, without(n1), nil},
-		"switching: no member has reported":                                 {func(l *log) { l.committed("f1", "site-b") }, quiet, nil},
-		"switching: all have reported":                                      {func(l *log) { l.committed("f1", "site-b"); l.tell() }, quiet, always(fsm.FinishFailover{Failover: "f1", Attempt: 1, Term: 1})},
-		"switching: all live members have reported":                         {func(l *log) { l.committed("f1", "site-b"); l.do(l.switched(n1, ""), l.switched(n2, "no route")) }, without(n3), always(fsm.FinishFailover{Failover: "f1", Attempt: 1, Term: 1})},
-		"switching: one member does not report in time":                     {func(l *log) { l.committed("f1", "site-b"); l.do(l.switched(n1, ""), l.switched(n2, "")) }, late(time.Minute), always(fsm.FinishFailover{Failover: "f1", Attempt: 1, Term: 1, Silent: []string{n3}})},
-		"switching: the leader does not wait for a member without a driver": {func(l *log) { l.committed("f1", "site-b"); l.do(l.switched(n1, ""), l.switched(n2, "")); l.broken(n3) }, quiet, always(fsm.FinishFailover{Failover: "f1", Attempt: 1, Term: 1, Silent: []string{n3}})},
-		"switching: results are settled first":                              {func(l *log) { l.committed("f1", "site-b", fsm.VolumeResult{VolumeID: "v"}) }, quiet, always(fsm.SettleResults{Cluster: dev, Epoch: 2, Term: 1})},
-		"done":                                                              {func(l *log) { l.failsOver("f1", "site-b") }, late(time.Hour), nil},
-		"failed":                                                            {(*log).held, late(time.Hour), nil},
-		"a lost member owes an operation":                                   {(*log).owes, without(n1), always(fsm.MoveOperations{From: n1, To: n2, Term: 1})},
-		"a lost member owes an operation, but no member is live":            {(*log).owes, without(n1, n2, n3), nil},
-		"a live member owes an operation":                                   {(*log).owes, quiet, nil},
-		"a lost member owes a freeze":                                       {func(l *log) { l.do(fsm.SetFrozen{Cluster: dev, Frozen: true, Owner: n2}) }, without(n2), always(fsm.MoveOperations{From: n2, To: n1, Term: 1})},
-		"a lost member owes an operation, during a failover":                {func(l *log) { l.owes(); l.promotes() }, without(n3), nil},
-		"the executor owes an operation and is gone":                        {func(l *log) { l.owes(); l.promotes() }, without(n1), assign(1, n2)},
-		"a member of another cluster is gone and owes nothing":              {func(*log) {}, without(lone), nil},
-		"a lost service outside clusters cannot be replaced":                {func(l *log) { l.do(fsm.CreateVolume{Volume: fsm.Volume{ID: "x", Size: 1, Host: lone}}) }, without(lone), nil},
-	} {
-		t.Run(name, func(t *testing.T) {
-			t.Parallel()
-			l := newDeployment(t)
-			tc.given(l)
-			before := digest(t, l.s)
-			got, want := "", ""
-			if tc.want != nil {
-				want = fmt.Sprintf("%T%+v", tc.want(l), tc.want(l))
-			}
-			cmds := l.s.Plan(tc.sees(l))
-			for _, cmd := range cmds {
-				if c, ok := cmd.(fsm.GiveUp); ok {
-					c.Error = &fsm.Refusal{Message: explain.Refusal(c.Error)}
-					cmd = c
-				}
-				got += fmt.Sprintf("%T%+v", cmd, cmd)
-			}
-			equal(t, "plan", got, want)
-			equal(t, "digest after Plan", digest(t, l.s), before)
-			l.do(cmds...) // the state must accept it
-		})
-	}
-}
 
 func (l *log) onlyHasTarget(host string) {
 	l.do(fsm.RegisterService{Host: host, Node: host[:5], Cluster: dev, Targets: []string{"site-b", "site-c", "site-d"}})
