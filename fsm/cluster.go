@@ -1,6 +1,7 @@
 package fsm
 
 import (
+	"cmp"
 	"iter"
 	"slices"
 )
@@ -295,4 +296,26 @@ func (s *State) memberOr(cluster, host string) string {
 		}
 	}
 	return first
+}
+
+func (s *State) touchCluster(cluster string, m Meta) {
+	if cl, ok := s.clusters.Get(cluster); ok {
+		s.putCluster(new(*cl), m)
+	}
+}
+
+// memberAfter returns the next member in turn that can work, or host if no other can.
+func (s *State) memberAfter(cluster, host string) string {
+	cl, _ := s.clusters.Get(cluster)
+	first := ""
+	for svc := range s.Members(cluster) {
+		switch {
+		case svc.Host == host || svc.CannotWork(cl) != nil:
+		case svc.Host > host:
+			return svc.Host
+		case first == "":
+			first = svc.Host
+		}
+	}
+	return cmp.Or(first, host)
 }

@@ -6,6 +6,11 @@ import (
 	"reflect"
 	"slices"
 	"strconv"
+	"strings"
+	"unicode"
+	"unicode/utf8"
+
+	"github.com/fxamacker/cbor/v2"
 )
 
 // newestFormat is the newest log format that this source knows. To add a command or a
@@ -127,4 +132,246 @@ func isExtended(t reflect.Type, in ...reflect.Type) bool {
 		}
 	}
 	return false
+}
+
+// MaxEntry is the maximum size of a log entry in bytes. A larger entry would hold up
+// replication, and the log could not read back one over 64 MiB.
+const MaxEntry = 1 << 20
+
+// header precedes the command in an entry.
+type header struct {
+	Request string `cbor:"1,keyasint,omitempty"`
+	At      Time   `cbor:"2,keyasint,omitempty"`
+}
+
+// Encode returns the log entry of cmd: format, kind, header and body. The format is the
+// oldest one that expresses cmd, so that earlier releases can read what they know. Header
+// and body are CBOR (RFC 8949). Of m, the entry holds only Request and At, because the log knows the
+// rest. Encode returns [ErrTooLarge] for an entry over [MaxEntry], and the error of
+// [Check] for a field over its bound.
+func Encode(m Meta, cmd Command) ([]byte, error) {
+	if err := Check(m, cmd); err != nil {
+		return nil, err
+	}
+	kind := kindOf(cmd)
+	if kind == 0 {
+		return nil, fmt.Errorf("%T is not declared: %w", cmd, ErrInternal)
+	}
+	format, _ := needs(cmd)
+	if format > Format {
+		return nil, &FormatError{Found: format, Reads: Format}
+	}
+	head, err := cbor.Marshal(header{Request: m.Request, At: m.At})
+	if err != nil {
+		return nil, fmt.Errorf("encode header: %w", err)
+	}
+	body, err := cbor.Marshal(cmd)
+	if err != nil {
+		return nil, fmt.Errorf("encode %T: %w", cmd, err)
+	}
+	entry := make([]byte, 0, 2+len(head)+len(body))
+	entry = append(entry, format, byte(kind))
+	entry = append(append(entry, head...), body...)
+	if len(entry) > MaxEntry {
+		return nil, refuse(ErrTooLarge, EntryTooLarge, len(entry), MaxEntry)
+	}
+	return entry, nil
+}
+
+// Decode is the inverse of [Encode]. It returns the command and the parts of its Meta
+// that the entry holds. It accepts any bytes, and returns [ErrInvalid] if it cannot read
+// them. For an entry of a newer format than [Format], that is a [*FormatError].
+func Decode(entry []byte) (Meta, Command, error) { return decode(entry, Format) }
+
+// decode decodes an entry like a release whose newest format is reads.
+func decode(entry []byte, reads uint8) (Meta, Command, error) {
+	if len(entry) < 2 || len(entry) > MaxEntry {
+		return Meta{}, nil, fmt.Errorf("entry of %d bytes: %w", len(entry), ErrInvalid)
+	}
+	format, d := entry[0], declared(Kind(entry[1]))
+	if format > reads {
+		return Meta{}, nil, &FormatError{Found: format, Reads: reads}
+	}
+	if d.decode == nil || d.since > format {
+		return Meta{}, nil, fmt.Errorf("entry of format %d, kind %d: %w", format, entry[1], ErrInvalid)
+	}
+	var head header
+	body, err := cbor.UnmarshalFirst(entry[2:], &head)
+	if err != nil {
+		return Meta{}, nil, fmt.Errorf("header of an entry of kind %d: %w: %w", entry[1], ErrInvalid, err)
+	}
+	cmd, err := d.decode(body, format)
+	if err != nil {
+		return Meta{}, nil, fmt.Errorf("body of an entry of kind %d: %w: %w", entry[1], ErrInvalid, err)
+	}
+	if needed, _ := needs(cmd); needed > format {
+		return Meta{}, nil, fmt.Errorf("entry of format %d with %T, which needs format %d: %w", format, cmd, needed, ErrInvalid)
+	}
+	return Meta{Request: head.Request, At: head.At}, cmd, nil
+}
+
+// These bounds apply to a field of a command unless maxText or maxItems names another
+// one. They also cover a field that somebody forgot to bound.
+const (
+	defaultText  = 255 // characters of a string: Cinder's bound of names and descriptions
+	defaultItems = 128 // elements of a list
+	driverText   = 4096
+)
+
+// maxText returns how many characters a string field with the given name may have. The
+// result is at least defaultText.
+func maxText(field string) int {
+	switch field {
+	case "Error", "Args", "Note", "ProviderLocation", "ReplicationDriverData", "ReplicationExtendedStatus":
+		return driverText
+	case "Connector":
+		return MaxConnector
+	case "Reference":
+		return maxReference
+	case "API":
+		return 2 * defaultText // a scheme, a host name and a port
+	}
+	return defaultText
+}
+
+// maxItems returns how many elements a list field with the given name may have. The
+// result is at least defaultItems.
+func maxItems(field string) int {
+	switch field {
+	case "Results":
+		return MaxStagedResults
+	case "Silent":
+		return maxSilent
+	case "Add", "Remove":
+		return maxGroupVolumes
+	case "Limits":
+		return maxLimits
+	case "Part":
+		return MaxBackupPart
+	}
+	return defaultItems
+}
+
+// maxSilent bounds the members that a failover lists as silent.
+const maxSilent = 1000
+
+// maxShown is how many characters of an overlong value an error repeats.
+const maxShown = 64
+
+// Check rejects a command or a request id with a field over its bound, because every node
+// keeps what enters the log. [Encode] checks what this node proposes. A leader checks
+// what other nodes ask it to commit.
+func Check(m Meta, cmd Command) error {
+	if err := CheckText("request", m.Request); err != nil {
+		return err
+	}
+	return checkBounds(reflect.ValueOf(cmd), "", "")
+}
+
+// CheckText rejects a text of more than 255 characters, with Cinder's message.
+func CheckText(field, value string) error { return checkText(field, value, defaultText) }
+
+func checkText(field, value string, most int) error {
+	if len(value) <= most {
+		return nil // every character takes at least one byte
+	}
+	n := utf8.RuneCountInString(value)
+	if n <= most {
+		return nil
+	}
+	return refuseField(ErrInvalid, TextTooLong, field, shown(value), n, most).allowing(fmt.Sprint("..", most))
+}
+
+func shown(value string) string {
+	n := 0
+	for i := range value {
+		if n == maxShown {
+			return value[:i] + "..."
+		}
+		n++
+	}
+	return value
+}
+
+// checkBounds checks v, the value of the given field. In names the list that holds v, and
+// is empty outside lists.
+func checkBounds(v reflect.Value, field, in string) error {
+	switch k := v.Kind(); {
+	case isPlain(k):
+		return nil
+	case k == reflect.String:
+		if v.Len() <= defaultText { //mutant:bounds-not-checked-when-encoded
+			return nil
+		}
+		if field == "Connector" && v.Len() > MaxConnector { // a character can take four bytes
+			return refuseField(ErrInvalid, TextTooLarge, nameOf(field, in), shown(v.String()), v.Len(), MaxConnector)
+		}
+		return checkText(nameOf(field, in), v.String(), maxText(field))
+	case k == reflect.Slice:
+		return checkItems(v, field)
+	case k == reflect.Pointer:
+		if v.IsNil() {
+			return nil
+		}
+		return checkBounds(v.Elem(), field, in)
+	case k == reflect.Struct:
+		return checkFields(v, in)
+	default:
+		return refuseField(ErrInvalid, FieldUnbounded, nameOf(field, in), k)
+	}
+}
+
+func checkFields(v reflect.Value, in string) error {
+	t := v.Type()
+	for i := range v.NumField() {
+		if isPlain(v.Field(i).Kind()) {
+			continue // skip early: the lookup of a field's name costs time
+		}
+		if err := checkBounds(v.Field(i), t.Field(i).Name, in); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func checkItems(v reflect.Value, field string) error {
+	if most := maxItems(field); v.Len() > most { //mutant:lists-without-bound
+		name := nameOf(field, "")
+		return refuseField(ErrInvalid, TooManyItems, name, v.Len(), most).allowing(fmt.Sprint("..", most))
+	}
+	if isPlain(v.Type().Elem().Kind()) {
+		return nil
+	}
+	for i := range v.Len() {
+		if err := checkBounds(v.Index(i), field, field); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// isPlain reports whether all values of a kind have the same size.
+func isPlain(k reflect.Kind) bool { return k >= reflect.Bool && k <= reflect.Float64 }
+
+// nameOf returns the name that a field has in the API.
+func nameOf(field, in string) string {
+	name := snake(field)
+	if in != "" && in != field {
+		return snake(in) + "." + name
+	}
+	return name
+}
+
+// snake turns VolumeID into volume_id.
+func snake(name string) string {
+	var b strings.Builder
+	lower := false
+	for _, r := range name {
+		if unicode.IsUpper(r) && lower {
+			b.WriteByte('_')
+		}
+		lower = unicode.IsLower(r)
+		b.WriteRune(unicode.ToLower(r))
+	}
+	return b.String()
 }

@@ -1,7 +1,6 @@
 package fsm
 
 import (
-	"cmp"
 	"iter"
 	"slices"
 )
@@ -58,12 +57,6 @@ func (s *State) putOldSite(old *OldSite, m Meta) {
 
 func (s *State) restoreOldSite(old *OldSite) {
 	s.oldSites.Set(childKey(old.Cluster, old.BackendID), old)
-}
-
-func (s *State) touchCluster(cluster string, m Meta) {
-	if cl, ok := s.clusters.Get(cluster); ok {
-		s.putCluster(new(*cl), m)
-	}
 }
 
 // leaveSites records which sites the switch of f has left, and in which state the
@@ -263,22 +256,6 @@ func (c SiteFailed) apply(s *State, m Meta) error {
 	old.Owner, old.Note = s.memberAfter(old.Cluster, c.Host), c.Error
 	s.putOldSite(old, m)
 	return nil
-}
-
-// memberAfter returns the next member in turn that can work, or host if no other can.
-func (s *State) memberAfter(cluster, host string) string {
-	cl, _ := s.clusters.Get(cluster)
-	first := ""
-	for svc := range s.Members(cluster) {
-		switch {
-		case svc.Host == host || svc.CannotWork(cl) != nil:
-		case svc.Host > host:
-			return svc.Host
-		case first == "":
-			first = svc.Host
-		}
-	}
-	return cmp.Or(first, host)
 }
 
 // SiteResynced reports how far an old site follows the active one. After a report without

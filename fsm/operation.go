@@ -296,3 +296,25 @@ func (c MoveOperations) apply(s *State, m Meta) error {
 	s.moveSites(c.From, to.Host, m) //mutant:old-site-stays-with-a-lost-member
 	return nil
 }
+
+// volumeGone removes a deleted volume from its group. If the group is being deleted, its
+// last volume takes the group with it.
+func (s *State) volumeGone(v *Volume) {
+	if v.GroupID == "" {
+		return
+	}
+	s.volumesOfGroup.Delete(childKey(v.GroupID, v.ID))
+	g, ok := s.groups.Get(v.GroupID)
+	if ok && g.Status == GroupDeleting && len(s.GroupVolumes(g.ID)) == 0 {
+		s.dropGroup(g)
+	}
+}
+
+// volumeStays ends the deletion of a group after the deletion of one of its volumes
+// failed.
+func (s *State) volumeStays(v *Volume, m Meta) {
+	if g, err := s.editGroup(v.GroupID); err == nil && g.Status == GroupDeleting {
+		g.Status = GroupErrorDeleting
+		s.putGroup(g, m)
+	}
+}

@@ -52,7 +52,7 @@ func TestRequestsWithTheSameNumberAreToldApart(t *testing.T) {
 // Every code has its own number, and the number leads back to the code.
 func TestCodesHaveNumbers(t *testing.T) {
 	t.Parallel()
-	source, err := os.ReadFile("errors.go")
+	source, err := os.ReadFile("refusal.go")
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -1,6 +1,22 @@
+// Package fsm is the replicated state machine of a Lockstep deployment. It holds the
+// records, the commands that change them, and the rules for both. It reads no clock, does
+// no I/O, starts no goroutine and never ranges over a map. Every replica therefore
+// reaches the same state, and plain values can test every rule about a failover.
+//
+// The [State] is the only memory of a failover. Three methods drive one, and each depends
+// only on the state and its arguments:
+//
+//	Apply  commits one [Command]       (every node, in log order)
+//	Plan   says what to commit next    (the leader)
+//	Todo   says which call is owed now (each node, for each of its services)
+//
+// [State.Admit] decides whether the state allows a driver call. [State.Owed] lists the
+// volume operations that a service owes.
 package fsm
 
 import (
+	"cmp"
+	"iter"
 	"strconv"
 	"strings"
 	"unique"
@@ -144,4 +160,141 @@ func eachChild[V any](m *btree.Map[string, V], parent string, fn func(key string
 	m.Ascend(prefix, func(key string, value V) bool {
 		return strings.HasPrefix(key, prefix) && fn(key, value)
 	})
+}
+
+// record is the stored form of a [Volume]. Rare fields are kept apart and derived fields
+// are left out. A million volumes take a third less memory that way.
+type record struct {
+	id, name, location        string
+	project, user, volumeType string // shared by many volumes, as are the following
+	host, cluster, backend    string
+	status                    VolumeStatus
+	size                      int64
+	created, updated          Time
+	index                     uint64
+	cold                      *coldFields // nil if all its fields are empty
+	replicated                bool
+}
+
+// coldFields holds the fields that most volumes leave empty.
+type coldFields struct {
+	description    string
+	previousStatus VolumeStatus
+	extendedStatus string
+	driverData     string
+	providerID     string
+	metadata       []KeyValue
+	failedEpoch    uint64
+	coldest        *coldestFields
+}
+
+// coldestFields holds the fields that most volumes with a cold part leave empty.
+type coldestFields struct {
+	snapshotID, sourceVolumeID string
+	migrationStatus            string
+	group                      string // shared by few volumes
+	adminMetadata              []KeyValue
+	reference                  string
+	bootable, multiattach      bool
+	nominal, uncreated         bool
+}
+
+// packColdest returns the coldest part of v, or nil if all its fields are empty.
+func packColdest(v *Volume) *coldestFields {
+	if v.SnapshotID == "" && v.SourceVolumeID == "" && v.MigrationStatus == "" && v.GroupID == "" && len(v.AdminMetadata) == 0 && !v.Bootable && !v.Multiattach &&
+		v.Reference == "" && !v.Nominal && !v.Uncreated {
+		return nil
+	}
+	return &coldestFields{
+		snapshotID: v.SnapshotID, sourceVolumeID: v.SourceVolumeID, migrationStatus: v.MigrationStatus, group: v.GroupID,
+		adminMetadata: v.AdminMetadata, bootable: v.Bootable, multiattach: v.Multiattach, reference: v.Reference, nominal: v.Nominal, uncreated: v.Uncreated,
+	}
+}
+
+// pack returns the record of v.
+func pack(v *Volume) *record {
+	r := &record{
+		id: v.ID, name: v.Name, location: v.ProviderLocation,
+		project: v.ProjectID, user: v.UserID, volumeType: v.VolumeType,
+		host: v.Host, cluster: v.Cluster, backend: v.BackendID,
+		status: v.Status, size: v.Size, replicated: v.Replicated,
+		created: v.CreatedAt, updated: v.UpdatedAt, index: v.Index,
+	}
+	more := packColdest(v)
+	if more != nil || v.Description != "" || v.PreviousStatus != "" || v.ReplicationExtendedStatus != "" ||
+		v.ReplicationDriverData != "" || v.ProviderID != "" || len(v.Metadata) > 0 || v.FailedEpoch != 0 {
+		r.cold = &coldFields{
+			description: v.Description, previousStatus: v.PreviousStatus, extendedStatus: v.ReplicationExtendedStatus,
+			driverData: v.ReplicationDriverData, providerID: v.ProviderID, metadata: v.Metadata, failedEpoch: v.FailedEpoch,
+			coldest: more,
+		}
+	}
+	return r
+}
+
+// unpack is the inverse of pack.
+func (r *record) unpack() Volume {
+	v := Volume{
+		ID: r.id, Name: r.name, ProviderLocation: r.location,
+		ProjectID: r.project, UserID: r.user, VolumeType: r.volumeType,
+		Host: r.host, Cluster: r.cluster, BackendID: r.backend,
+		Status: r.status, Size: r.size, Replicated: r.replicated,
+		CreatedAt: r.created, UpdatedAt: r.updated, Index: r.index,
+	}
+	if r.cold == nil {
+		return v
+	}
+	v.Description, v.PreviousStatus, v.ReplicationExtendedStatus = r.cold.description, r.cold.previousStatus, r.cold.extendedStatus
+	v.ReplicationDriverData, v.ProviderID = r.cold.driverData, r.cold.providerID
+	v.Metadata, v.FailedEpoch = r.cold.metadata, r.cold.failedEpoch
+	if more := r.cold.coldest; more != nil {
+		v.SnapshotID, v.SourceVolumeID, v.MigrationStatus = more.snapshotID, more.sourceVolumeID, more.migrationStatus
+		v.GroupID = more.group
+		v.AdminMetadata, v.Bootable, v.Multiattach = more.adminMetadata, more.bootable, more.multiattach
+		v.Reference, v.Nominal, v.Uncreated = more.reference, more.nominal, more.uncreated
+	}
+	return v
+}
+
+// stored returns the volume that is stored under an id, without the fields that its
+// cluster determines.
+func (s *State) stored(id string) (Volume, bool) {
+	r, ok := s.volumes.Get(id)
+	if !ok {
+		return Volume{}, false
+	}
+	return r.unpack(), true
+}
+
+// deref returns a copy of a record that a tree lookup returned, which the caller may
+// keep.
+func deref[V any](v *V, _ bool) (V, bool) {
+	if v == nil {
+		var zero V
+		return zero, false
+	}
+	return *v, true
+}
+
+// values yields the records of a tree in the order of their keys.
+func values[K cmp.Ordered, V any](m *btree.Map[K, *V]) iter.Seq[V] {
+	return func(yield func(V) bool) {
+		m.Scan(func(_ K, v *V) bool { return yield(*v) })
+	}
+}
+
+// newestFirst yields the records that order lists before a log index, newest first. A
+// before of zero starts with the newest.
+func newestFirst[V any](order *btree.Map[uint64, string], get func(string) (V, bool), before uint64) iter.Seq[V] {
+	return func(yield func(V) bool) {
+		visit := func(_ uint64, id string) bool {
+			v, ok := get(id)
+			return !ok || yield(v)
+		}
+		if before == 0 {
+			order.Reverse(visit)
+			return
+		}
+		order.Descend(before-1, visit)
+	}
 }

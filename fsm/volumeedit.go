@@ -107,32 +107,6 @@ func pyBool(v *bool) string {
 	return "False"
 }
 
-// EditSnapshot changes the description of a snapshot.
-type EditSnapshot struct {
-	ID   string `cbor:"1,keyasint"`
-	Edit Edit   `cbor:"2,keyasint"`
-}
-
-func (c EditSnapshot) apply(s *State, m Meta) error {
-	old, ok := s.snapshots.Get(c.ID)
-	if !ok {
-		return noSnapshot(c.ID)
-	}
-	sn := new(*old)
-	var err error
-	if sn.Metadata, err = c.Edit.metadata(sn.Metadata); err != nil {
-		return err
-	}
-	if c.Edit.Name != nil {
-		sn.Name = *c.Edit.Name
-	}
-	if c.Edit.Description != nil {
-		sn.Description = *c.Edit.Description
-	}
-	s.putSnapshot(sn, m)
-	return nil
-}
-
 // ResetVolume sets the status of a volume at an administrator's request, because the
 // recorded status is wrong. The state rejects it while a member owes an operation,
 // because the end of that operation would contradict it. If the new status announces an
@@ -179,26 +153,4 @@ func (c ResetVolume) apply(s *State, m Meta) error {
 // it. With log format 1, that is only known of statuses that announce an operation.
 func (s *State) nominal(status VolumeStatus) bool {
 	return status.busy() || s.format > 1 && status.failed()
-}
-
-// ResetSnapshot sets the status of a snapshot, under the same conditions as
-// [ResetVolume].
-type ResetSnapshot struct {
-	ID     string       `cbor:"1,keyasint"`
-	Status VolumeStatus `cbor:"2,keyasint"`
-}
-
-func (c ResetSnapshot) apply(s *State, m Meta) error {
-	old, ok := s.snapshots.Get(c.ID)
-	if !ok {
-		return noSnapshot(c.ID)
-	}
-	if seen, _ := s.Snapshot(c.ID); seen.busy() {
-		return busyRefusal(seen.Status)
-	}
-	sn := new(*old)
-	sn.Status, sn.Nominal = VolumeStatus(intern(string(c.Status))), s.nominal(c.Status)
-	s.forgetFailure(sn.VolumeID, sn.ID)
-	s.putSnapshot(sn, m)
-	return nil
 }

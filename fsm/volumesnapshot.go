@@ -158,3 +158,51 @@ func (s *State) dropSnapshot(sn *Snapshot) {
 	s.snapshotOrder.Delete(sn.Index)
 	s.snapshotsOf.Delete(childKey(sn.VolumeID, sn.ID))
 }
+
+// EditSnapshot changes the description of a snapshot.
+type EditSnapshot struct {
+	ID   string `cbor:"1,keyasint"`
+	Edit Edit   `cbor:"2,keyasint"`
+}
+
+func (c EditSnapshot) apply(s *State, m Meta) error {
+	old, ok := s.snapshots.Get(c.ID)
+	if !ok {
+		return noSnapshot(c.ID)
+	}
+	sn := new(*old)
+	var err error
+	if sn.Metadata, err = c.Edit.metadata(sn.Metadata); err != nil {
+		return err
+	}
+	if c.Edit.Name != nil {
+		sn.Name = *c.Edit.Name
+	}
+	if c.Edit.Description != nil {
+		sn.Description = *c.Edit.Description
+	}
+	s.putSnapshot(sn, m)
+	return nil
+}
+
+// ResetSnapshot sets the status of a snapshot, under the same conditions as
+// [ResetVolume].
+type ResetSnapshot struct {
+	ID     string       `cbor:"1,keyasint"`
+	Status VolumeStatus `cbor:"2,keyasint"`
+}
+
+func (c ResetSnapshot) apply(s *State, m Meta) error {
+	old, ok := s.snapshots.Get(c.ID)
+	if !ok {
+		return noSnapshot(c.ID)
+	}
+	if seen, _ := s.Snapshot(c.ID); seen.busy() {
+		return busyRefusal(seen.Status)
+	}
+	sn := new(*old)
+	sn.Status, sn.Nominal = VolumeStatus(intern(string(c.Status))), s.nominal(c.Status)
+	s.forgetFailure(sn.VolumeID, sn.ID)
+	s.putSnapshot(sn, m)
+	return nil
+}

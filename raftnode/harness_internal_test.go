@@ -99,30 +99,6 @@ func (f *fleet) config(n *fleetNode) Config {
 	}
 }
 
-// falseClock is the clock of a node. It follows the bubble's time at a rate of its own,
-// even while the node is down.
-type falseClock struct {
-	mu    sync.Mutex
-	since time.Time     // when the rate was set
-	shown time.Duration // what the clock showed at that time
-	rate  float64       // how much faster the clock runs, as a fraction
-}
-
-func (c *falseClock) now() time.Duration {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	passed := time.Since(c.since)
-	return c.shown + passed + time.Duration(float64(passed)*c.rate)
-}
-
-// run moves the clock by jump, and then continues at another rate.
-func (c *falseClock) run(jump time.Duration, rate float64) {
-	now := c.now()
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	c.since, c.shown, c.rate = time.Now(), now+jump, rate
-}
-
 func fleetLease() LeaseTiming {
 	return LeaseTiming{
 		Duration: 1500 * time.Millisecond, Kill: 500 * time.Millisecond, Grace: 2200 * time.Millisecond,

@@ -335,69 +335,6 @@ func (d *tested) Demote(_ context.Context, req driverhost.DemoteRequest) error {
 	return nil
 }
 
-// lease is a lease whose end the test controls.
-type lease struct {
-	span    time.Duration // initial duration
-	mu      sync.Mutex
-	until   time.Duration
-	renewed chan struct{}
-}
-
-func leased(d time.Duration) *lease {
-	l := &lease{span: d, renewed: make(chan struct{})}
-	l.renew(d)
-	return l
-}
-
-// keep renews the lease until the caller calls stop, which renews it one last time.
-func (l *lease) keep() (stop func()) {
-	done := make(chan struct{})
-	var wg sync.WaitGroup
-	wg.Go(func() {
-		tick := time.NewTicker(l.span / 5)
-		defer tick.Stop()
-		for {
-			select {
-			case <-tick.C:
-				l.renew(l.span)
-			case <-done:
-				l.renew(l.span)
-				return
-			}
-		}
-	})
-	return func() {
-		close(done)
-		wg.Wait()
-	}
-}
-
-// renew sets the end of the lease to d from now.
-func (l *lease) renew(d time.Duration) {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	now, _ := driverhost.BootTime()
-	l.until = now + d
-	close(l.renewed)
-	l.renewed = make(chan struct{})
-}
-
-func (l *lease) Deadline() (time.Duration, <-chan struct{}) {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	if now, _ := driverhost.BootTime(); l.until <= now {
-		return 0, l.renewed
-	}
-	return l.until, l.renewed
-}
-
-// end returns the end of the lease.
-func (l *lease) end() time.Duration {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	return l.until
-}
-
 // killAfter is K in the tests.
 const killAfter = 800 * time.Millisecond
 

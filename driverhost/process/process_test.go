@@ -367,58 +367,6 @@ func TestCancelledCallEndsWhenTheDriverHasAnswered(t *testing.T) {
 	}
 }
 
-func TestLeaseIsRenewedDuringACall(t *testing.T) {
-	t.Parallel()
-	l := leased(time.Second)
-	d, _ := opened(t, config(t.TempDir(), ""), l, nil)
-	defer l.keep()()
-	_, err := d.CreateVolume(t.Context(), driverhost.VolumeRequest{Volume: driverhost.Volume{ID: "long", SizeGiB: 2500}})
-	if err != nil {
-		t.Errorf("a call of 2.5 leases: %v", err)
-	}
-}
-
-func TestCallsEndWithTheLease(t *testing.T) {
-	t.Parallel()
-	dir := t.TempDir()
-	l := leased(time.Second)
-	d, _ := opened(t, config(dir, ""), l, nil)
-	work := make(chan error, 1)
-	go func() { work <- create(t.Context(), d, "work") }()
-	if err := create(t.Context(), d, "wait"); !errors.Is(err, driverhost.ErrLeaseEnded) && !errors.Is(err, driverhost.ErrDriverLost) {
-		t.Errorf("a call that outlasts its lease: %v", err)
-	}
-	if err := <-work; !errors.Is(err, driverhost.ErrLeaseEnded) && !errors.Is(err, driverhost.ErrDriverLost) {
-		t.Errorf("work that outlasts its lease: %v", err)
-	}
-	if err := create(t.Context(), d, "v"); !errors.Is(err, driverhost.ErrLeaseEnded) {
-		t.Errorf("a call without a lease: %v", err)
-	}
-	<-d.Lost()
-	endsInTime(t, journal(t, dir)[0].pid, l.end())
-	for _, line := range journal(t, dir) {
-		if line.text == "request" && line.at > l.end()+late/4 {
-			t.Errorf("the driver sent a request to the storage %v after the lease", line.at-l.end())
-		}
-	}
-}
-
-// A new lease does not revive calls from an expired one: they end.
-func TestCallDoesNotOutliveItsLease(t *testing.T) {
-	t.Parallel()
-	dir := t.TempDir()
-	l := leased(500 * time.Millisecond)
-	d, _ := opened(t, config(dir, ""), l, nil)
-	ended := make(chan error, 1)
-	go func() { ended <- create(t.Context(), d, "wait") }()
-	await(t, dir, "begin wait")
-	eventually(t, "the end of the lease", func() bool { until, _ := l.Deadline(); return until == 0 })
-	l.renew(time.Minute)
-	if err := <-ended; !errors.Is(err, driverhost.ErrLeaseEnded) {
-		t.Errorf("a call across two leases: %v", err)
-	}
-}
-
 // The agent keeps errors in the replicated state, where every operator reads them.
 func TestErrorsHaveNoSecretsOfTheOptions(t *testing.T) {
 	t.Parallel()

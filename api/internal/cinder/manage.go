@@ -12,7 +12,6 @@ import (
 
 	"github.com/lockstep-storage/lockstep/api/internal/web"
 	"github.com/lockstep-storage/lockstep/fsm"
-	"github.com/lockstep-storage/lockstep/fsm/explain"
 )
 
 // Existing is a volume on a cluster's storage that an operator could adopt.
@@ -374,27 +373,6 @@ func (h *Handlers) unmanageVolume(x *exchange, host string, v *fsm.Volume, _ web
 
 const msgRetype = "Invalid volume: Retype needs volume to be in available or in-use state, not be part of an active migration or a consistency group," +
 	" requested type has to be different that the one from the volume, and for in-use volumes front-end qos specs cannot change."
-
-// retypeVolume answers os-retype. It never migrates a volume: it rejects a type that the
-// volume's backend cannot serve, whatever migration policy the client requests.
-func (h *Handlers) retypeVolume(x *exchange, host string, v *fsm.Volume, args web.Object) error {
-	t, err := x.wantedType(args.Text("new_type"))
-	if err != nil {
-		return err
-	}
-	if mismatch := otherBackend(v.Host, &t); mismatch != "" {
-		return web.BadRequest("%sNo valid backend was found: %s %s.", prefixInvalid, cmp.Or(v.Cluster, v.Host), mismatch)
-	}
-	err = x.acted(v, fsm.RetypeVolume{ID: v.ID, Type: t.Name, Host: host})
-	r, ok := web.RefusedFor(err, fsm.ErrConflict)
-	switch {
-	case ok && r.Field == "multiattach":
-		return web.BadRequest("%s%s", prefixInvalid, explain.Refusal(r))
-	case ok && (r.Field == "status" || r.Reason == fsm.VolumeInGroup || r.Field == "new_type" && t.Name == v.VolumeType):
-		return web.BadRequest(msgRetype)
-	}
-	return err
-}
 
 // listManageableSnapshots answers GET manageable_snapshots and its detail. The list is
 // always empty because no driver adopts snapshots.

@@ -1,6 +1,7 @@
 package cinder
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"net/http"
@@ -269,4 +270,25 @@ func (h *Handlers) summarizeVolumes(x *exchange) error {
 		summary["metadata"] = seen
 	}
 	return x.JSON(http.StatusOK, map[string]any{"volume-summary": summary})
+}
+
+// retypeVolume answers os-retype. It never migrates a volume: it rejects a type that the
+// volume's backend cannot serve, whatever migration policy the client requests.
+func (h *Handlers) retypeVolume(x *exchange, host string, v *fsm.Volume, args web.Object) error {
+	t, err := x.wantedType(args.Text("new_type"))
+	if err != nil {
+		return err
+	}
+	if mismatch := otherBackend(v.Host, &t); mismatch != "" {
+		return web.BadRequest("%sNo valid backend was found: %s %s.", prefixInvalid, cmp.Or(v.Cluster, v.Host), mismatch)
+	}
+	err = x.acted(v, fsm.RetypeVolume{ID: v.ID, Type: t.Name, Host: host})
+	r, ok := web.RefusedFor(err, fsm.ErrConflict)
+	switch {
+	case ok && r.Field == "multiattach":
+		return web.BadRequest("%s%s", prefixInvalid, explain.Refusal(r))
+	case ok && (r.Field == "status" || r.Reason == fsm.VolumeInGroup || r.Field == "new_type" && t.Name == v.VolumeType):
+		return web.BadRequest(msgRetype)
+	}
+	return err
 }

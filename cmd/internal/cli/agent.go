@@ -1,20 +1,19 @@
 package cli
 
 import (
-	"encoding/json"
 	"fmt"
 	"io"
 	"os"
 	"runtime"
 	"runtime/debug"
 
-	"github.com/goccy/go-yaml"
 	"github.com/hashicorp/go-hclog"
 	"github.com/spf13/cobra"
 	"golang.org/x/sys/unix"
 
 	"github.com/lockstep-storage/lockstep/cmd/internal/agent"
 	"github.com/lockstep-storage/lockstep/cmd/internal/config"
+	"github.com/lockstep-storage/lockstep/cmd/internal/dev"
 )
 
 // spareHeap is the size in bytes of an array that a node never touches, so it takes no
@@ -50,78 +49,6 @@ func (a *app) agent() *cobra.Command {
 	return cmd
 }
 
-// mustHave makes flags required. It sets cobra's annotation itself, because
-// MarkFlagRequired returns an error that cannot occur here.
-func mustHave(cmd *cobra.Command, flags ...string) {
-	for _, name := range flags {
-		cmd.Flag(name).Annotations = map[string][]string{cobra.BashCompOneRequiredFlag: {"true"}}
-	}
-}
-
-func (a *app) config() *cobra.Command {
-	return parent("config", "Check and show configuration files",
-		&cobra.Command{
-			Use: "validate FILE", Short: "Check a configuration file and the files that it names", Args: arguments("FILE"),
-			Long: `Check a configuration file, and the certificates, keys, tokens, policies, passwords and
-drivers that it names, as the agent does when it starts. Run this as the agent's user, because
-the files must belong to that user or to root.`,
-			RunE: func(_ *cobra.Command, args []string) error {
-				cfg, err := config.Load(args[0])
-				if err != nil {
-					return err
-				}
-				if err := agent.CheckFiles(cfg); err != nil {
-					return fmt.Errorf("%s: %w", args[0], err)
-				}
-				v := validated{Valid: true, File: args[0], Node: cfg.Node, Deployment: cfg.Deployment, Backends: len(cfg.Backends)}
-				return a.show(v, func(w io.Writer) error {
-					_, err := fmt.Fprintf(w, "%s is valid: node %s of deployment %s, %s\n", v.File, v.Node, v.Deployment, count(v.Backends, "backend"))
-					return err
-				})
-			},
-		},
-		&cobra.Command{
-			Use: "example", Short: "Print a complete, commented configuration", Args: cobra.NoArgs,
-			RunE: func(*cobra.Command, []string) error {
-				if a.output == formatJSON {
-					example, err := yaml.YAMLToJSON([]byte(config.Example()))
-					if err != nil {
-						return fmt.Errorf("print: %w", err)
-					}
-					return a.show(json.RawMessage(example), nil)
-				}
-				_, err := io.WriteString(a.Out, config.Example())
-				return err
-			},
-		},
-		a.configImport(),
-		&cobra.Command{
-			Use: "schema", Short: "Print the JSON Schema of configuration files", Args: cobra.NoArgs,
-			Long: `Print the JSON Schema of configuration files, with which editors complete and check
-keys. 'lockstep config validate' also checks ranges and the files that are named.`,
-			RunE: func(*cobra.Command, []string) error {
-				schema, err := config.Schema()
-				if err != nil {
-					return err
-				}
-				if a.output == formatTable {
-					a.output = formatJSON // a schema has no table
-				}
-				return a.show(schema, nil)
-			},
-		},
-	)
-}
-
-// validated is the output of config validate for a file without a mistake.
-type validated struct {
-	Valid      bool   `json:"valid"`
-	File       string `json:"file"`
-	Node       string `json:"node"`
-	Deployment string `json:"deployment"`
-	Backends   int    `json:"backends"`
-}
-
 // build is the output of the version command.
 type build struct {
 	Version  string `json:"version"`
@@ -149,4 +76,49 @@ func (a *app) release() string {
 		return info.Main.Version
 	}
 	return a.Release
+}
+
+func (a *app) dev() *cobra.Command {
+	o := dev.Default()
+	cmd := &cobra.Command{
+		Use:   "dev --dir DIR",
+		Short: "Run a cluster of several nodes on this machine",
+		Long: `Run several agent processes on loopback addresses until the command is interrupted.
+The sites are directories under DIR/sites, and a later run can use the same DIR.
+
+A node that dies stays down. DIR/dev.json, written when the cluster is ready, has the
+command that restarts it.`,
+		Args: cobra.NoArgs,
+		RunE: func(cmd *cobra.Command, _ []string) error {
+			if err := o.Validate(); err != nil {
+				return usage("%w", err)
+			}
+			binary, err := os.Executable()
+			if err != nil {
+				return err
+			}
+			if o.Auth != "" {
+				if err := a.credentials(cmd.Context()); err != nil {
+					return err
+				}
+			}
+			o.Binary, o.Out, o.Token = binary, a.Out, a.apiToken
+			return dev.Run(cmd.Context(), o)
+		},
+	}
+	flags := cmd.Flags()
+	flags.StringVar(&o.Dir, "dir", "", "directory for all data, logs and configuration (required)")
+	flags.IntVar(&o.Nodes, "nodes", o.Nodes, "number of nodes")
+	flags.IntVar(&o.APIPort, "api-port", o.APIPort, "API port of the first node; the next two are for Raft and gossip, and each further node adds 10")
+	flags.StringVar(&o.NodePrefix, "node-prefix", o.NodePrefix, "prefix of the node names, before a number")
+	flags.StringVar(&o.Cluster, "cluster", o.Cluster, "name of the cluster, before the @")
+	flags.StringVar(&o.Backend, "backend", o.Backend, "name of the backend, after the @")
+	flags.StringSliceVar(&o.Targets, "targets", o.Targets, "comma-separated replication targets")
+	flags.DurationVar(&o.PromoteDelay, "promote-delay", 0, "artificial delay before each promotion, to rehearse failures")
+	flags.StringSliceVar(&o.Admins, "admins", nil, "comma-separated users who are administrators (default: every user)")
+	flags.StringVar(&o.Auth, "auth", "", "file with the nodes' auth section; your token must be an administrator's (default: noauth)")
+	flags.StringVar(&o.LogLevel, "log-level", o.LogLevel, "log level of the nodes, which log to DIR/NODE/log")
+	flags.BoolVar(&o.TLS, "tls", false, "encrypt all ports, with certificates in DIR/tls")
+	mustHave(cmd, "dir")
+	return cmd
 }

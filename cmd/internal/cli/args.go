@@ -1,12 +1,17 @@
 package cli
 
 import (
+	"bufio"
+	"context"
 	"errors"
 	"fmt"
+	"io"
 	"strings"
 
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
+
+	"github.com/lockstep-storage/lockstep/api/client"
 )
 
 // arguments checks positional arguments by name. A name in brackets is optional. An empty
@@ -70,4 +75,70 @@ func flagError(_ *cobra.Command, err error) error {
 		return err
 	}
 	return fmt.Errorf("--%s %q: must be %s", flag.Name, wrong.GetValue(), allowed)
+}
+
+// mustHave makes flags required. It sets cobra's annotation itself, because
+// MarkFlagRequired returns an error that cannot occur here.
+func mustHave(cmd *cobra.Command, flags ...string) {
+	for _, name := range flags {
+		cmd.Flag(name).Annotations = map[string][]string{cobra.BashCompOneRequiredFlag: {"true"}}
+	}
+}
+
+// removal returns a command that permanently removes one object after a confirmation.
+func (a *app) removal(use, short, action, warning string, remove func(*client.Client, context.Context, string) error) *cobra.Command {
+	var ok consent
+	_, subject, _ := strings.Cut(use, " ")
+	cmd := &cobra.Command{
+		Use: use, Short: short, Args: arguments(subject),
+		RunE: func(cmd *cobra.Command, args []string) error {
+			if err := a.confirm(ok, args[0], action, fmt.Sprintf(warning, args[0])); err != nil {
+				return err
+			}
+			return a.change(cmd, "removed "+args[0], func(c *client.Client) error { return remove(c, cmd.Context(), args[0]) })
+		},
+	}
+	ok.register(cmd)
+	return a.takesReason(cmd)
+}
+
+// consent holds the flags that replace a confirmation.
+type consent struct {
+	yes  bool
+	name string
+}
+
+func (c *consent) register(cmd *cobra.Command) {
+	cmd.Flags().BoolVarP(&c.yes, "yes", "y", false, "skip the confirmation")
+	cmd.Flags().StringVar(&c.name, "confirm", "", "skip the confirmation if this is the name that it asks for")
+}
+
+// confirm makes the user type the name of the object that an action affects, unless the flags
+// say that it is not needed.
+func (a *app) confirm(c consent, name, action, warning string) error {
+	switch {
+	case c.yes || c.name == name:
+		return nil
+	case c.name != "":
+		return usage("--confirm %q: the name is %q", c.name, name)
+	}
+	if _, ok := terminal(a.In); !ok {
+		return usage("%s needs --yes without a terminal", action)
+	}
+	return askName(a.In, a.Err, name, warning)
+}
+
+// errUnconfirmed is the error of a user who did not type the name.
+var errUnconfirmed = errors.New("not confirmed: nothing was done")
+
+func askName(in io.Reader, out io.Writer, name, warning string) error {
+	fmt.Fprintf(out, "%s Type %s to continue: ", warning, name)
+	answer, err := bufio.NewReader(in).ReadString('\n')
+	if err != nil && !errors.Is(err, io.EOF) {
+		return fmt.Errorf("read the confirmation: %w", err)
+	}
+	if strings.TrimSpace(answer) != name {
+		return &exitError{code: ExitUsage, err: errUnconfirmed}
+	}
+	return nil
 }

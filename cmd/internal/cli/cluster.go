@@ -205,3 +205,8 @@ func printReplication(w io.Writer, cl client.Cluster) error {
 }
 
 func site(epoch uint64, backendID string) string { return fmt.Sprintf("%d:%s", epoch, backendID) }
+
+func (a *app) clusterRemove() *cobra.Command {
+	return a.removal("remove CLUSTER", "Remove a cluster that has no services and no volumes", "removing a cluster",
+		"This forgets the cluster %s, its site in use and its epoch. The storage stays as it is.", (*client.Client).RemoveCluster)
+}

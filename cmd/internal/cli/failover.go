@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"io"
@@ -185,4 +186,79 @@ func clusterOrHost(name string, call func(cluster, host string) error) error {
 func missing(err error) bool {
 	refused, ok := errors.AsType[*client.Error](err)
 	return ok && (refused.Code == client.CodeNotFound || strings.Contains(refused.Message, "No service found"))
+}
+
+// warnUnreplicated tells the user that a new volume will not follow a failover, and how to
+// create one that does. Otherwise the user learns it when the site is lost. It says nothing
+// if the cluster has no other site, or if the user may not see the cluster.
+func (a *app) warnUnreplicated(ctx context.Context, c *client.Client, v client.Volume) {
+	var replicated []string // types whose volumes are replicated
+	for t, err := range c.VolumeTypes(ctx) {
+		switch {
+		case err != nil:
+			return
+		case t.ExtraSpecs[client.SpecReplicated] != client.SpecYes:
+		case t.Name == v.VolumeType:
+			return
+		default:
+			replicated = append(replicated, t.Name)
+		}
+	}
+	clusters, err := c.AllClusters(ctx, client.Stale)
+	if err != nil {
+		return
+	}
+	i := slices.IndexFunc(clusters, func(cl client.Cluster) bool { return len(cl.Targets) > 0 && mayHold(cl, v) })
+	if i < 0 {
+		return
+	}
+	say(a.Err, fmt.Sprintf("warning: the type %s does not replicate its volumes, so this one cannot be used after a failover of %s", v.VolumeType, clusters[i].Name))
+	if len(replicated) == 0 {
+		say(a.Err, "hint: an admin can create a type that does: lockstep type create replicated --replicated")
+		return
+	}
+	say(a.Err, "hint: for a volume that follows, pass --type "+replicated[0])
+}
+
+// mayHold reports whether a volume is in a cluster, as far as the user may know. The answer
+// names the place of a volume only to some users.
+func mayHold(cl client.Cluster, v client.Volume) bool {
+	host, _, _ := strings.Cut(v.Host, "#") // without the pool
+	return host == "" || slices.ContainsFunc(cl.Members, func(m client.ClusterMember) bool { return m.Host == host })
+}
+
+// verdict returns an error for a failover that ended anything but completely.
+func verdict(f client.Failover) error {
+	switch {
+	case f.Phase == client.PhaseAborted:
+		return fmt.Errorf("failover %s was aborted: %s stayed on %s", f.ID, f.Subject(), f.From)
+	case f.Phase == client.PhaseFailed:
+		return fmt.Errorf("failover %s failed: %s", f.ID, or(f.Error, "no reason was given"))
+	case f.Partial():
+		return &exitError{code: ExitPartly, err: fmt.Errorf("failover %s is done, but not everything followed: %s", f.ID, laggards(f))}
+	}
+	return nil
+}
+
+// laggards lists the volumes and members that did not follow a failover.
+func laggards(f client.Failover) string {
+	var parts []string
+	if f.Results.Failed > 0 {
+		parts = append(parts, count(f.Results.Failed, "volume")+firstFailed(f))
+	}
+	for _, m := range f.Members {
+		if m.Stayed() {
+			parts = append(parts, m.Host+" ("+or(m.Error, m.State)+")")
+		}
+	}
+	return strings.Join(parts, ", ")
+}
+
+// firstFailed names the first volume that did not follow.
+func firstFailed(f client.Failover) string {
+	if len(f.Results.Volumes) == 0 {
+		return ""
+	}
+	v := f.Results.Volumes[0]
+	return fmt.Sprintf(" (%s: %s; all: lockstep failovers show %s)", v.ID, or(v.Reason, "no reason was given"), f.ID)
 }

@@ -294,3 +294,8 @@ func remarks(cl client.Cluster) string {
 	}
 	return text
 }
+
+func (a *app) peerRemove() *cobra.Command {
+	return a.removal("remove NODE", "Remove a node for good from the deployment", "removing a node",
+		"This removes the node %s for good. It can rejoin only with an empty data directory.", (*client.Client).RemovePeer)
+}

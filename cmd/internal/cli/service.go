@@ -6,10 +6,12 @@ import (
 	"fmt"
 	"io"
 	"slices"
+	"strings"
 
 	"github.com/spf13/cobra"
 
 	"github.com/lockstep-storage/lockstep/api/client"
+	"github.com/lockstep-storage/lockstep/cmd/internal/config"
 )
 
 func (a *app) service() *cobra.Command {
@@ -122,4 +124,60 @@ func clusterOf(ctx context.Context, c *client.Client, name string) (client.Clust
 		}
 	}
 	return client.Cluster{}, false
+}
+
+func (a *app) serviceRemove() *cobra.Command {
+	return a.removal("remove HOST", "Remove a service that no node runs any more", "removing a service",
+		"This forgets the service %s. A node that still runs it registers it again.", (*client.Client).RemoveService)
+}
+
+func (a *app) logLevel() *cobra.Command {
+	var server string
+	list := &cobra.Command{
+		Use: "list", Short: "List the log levels of the nodes", Args: cobra.NoArgs,
+		RunE: func(cmd *cobra.Command, _ []string) error { return a.logLevelList(cmd, server) },
+	}
+	set := &cobra.Command{
+		Use: "set LEVEL", Short: "Set the log level of the nodes until they restart", Args: arguments("LEVEL"),
+		Long: "Set the log level of the nodes to one of " + strings.Join(config.LogLevels(), ", ") + `.
+All services and the API of a node share one level. The next start uses log_level of the
+configuration again.`,
+		RunE: func(cmd *cobra.Command, args []string) error {
+			level := config.LogLevel(args[0])
+			if !slices.Contains(config.LogLevels(), level) {
+				return usage("LEVEL %q: must be one of %s", args[0], strings.Join(config.LogLevels(), ", "))
+			}
+			return a.change(cmd, "set to "+level, func(c *client.Client) error {
+				return c.SetLogLevel(cmd.Context(), strings.ToUpper(level), server)
+			})
+		},
+	}
+	for _, cmd := range []*cobra.Command{list, set} {
+		cmd.Flags().StringVar(&server, "server", "", "limit to one service, cluster or node (default: all services)")
+	}
+	return parent("log-level", "List and set the log levels of the nodes", list, a.takesReason(set))
+}
+
+func (a *app) logLevelList(cmd *cobra.Command, server string) error {
+	c, ctx, cancel, err := a.reader(cmd)
+	if err != nil {
+		return err
+	}
+	defer cancel()
+	levels, err := c.LogLevels(ctx, server)
+	if err != nil {
+		return err
+	}
+	if server != "" && len(levels) == 0 {
+		return &exitError{code: ExitRefused, err: fmt.Errorf("no reachable node has the service, cluster or name %q: 'lockstep service list' shows them", server)}
+	}
+	return a.show(notNil(levels), func(w io.Writer) error {
+		t := table{header: []string{"HOST", "BINARY", "LEVEL"}}
+		for _, l := range levels {
+			for _, level := range l.Levels {
+				t.add(l.Host, l.Binary, strings.ToLower(level))
+			}
+		}
+		return t.print(w)
+	})
 }

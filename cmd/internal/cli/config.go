@@ -1,0 +1,134 @@
+package cli
+
+import (
+	"encoding/json"
+	"fmt"
+	"io"
+	"maps"
+	"os"
+	"slices"
+
+	"github.com/goccy/go-yaml"
+	"github.com/spf13/cobra"
+
+	"github.com/lockstep-storage/lockstep/cmd/internal/agent"
+	"github.com/lockstep-storage/lockstep/cmd/internal/cinderconf"
+	"github.com/lockstep-storage/lockstep/cmd/internal/config"
+	"github.com/lockstep-storage/lockstep/cmd/internal/secretfile"
+)
+
+func (a *app) config() *cobra.Command {
+	return parent("config", "Check and show configuration files",
+		&cobra.Command{
+			Use: "validate FILE", Short: "Check a configuration file and the files that it names", Args: arguments("FILE"),
+			Long: `Check a configuration file, and the certificates, keys, tokens, policies, passwords and
+drivers that it names, as the agent does when it starts. Run this as the agent's user, because
+the files must belong to that user or to root.`,
+			RunE: func(_ *cobra.Command, args []string) error {
+				cfg, err := config.Load(args[0])
+				if err != nil {
+					return err
+				}
+				if err := agent.CheckFiles(cfg); err != nil {
+					return fmt.Errorf("%s: %w", args[0], err)
+				}
+				v := validated{Valid: true, File: args[0], Node: cfg.Node, Deployment: cfg.Deployment, Backends: len(cfg.Backends)}
+				return a.show(v, func(w io.Writer) error {
+					_, err := fmt.Fprintf(w, "%s is valid: node %s of deployment %s, %s\n", v.File, v.Node, v.Deployment, count(v.Backends, "backend"))
+					return err
+				})
+			},
+		},
+		&cobra.Command{
+			Use: "example", Short: "Print a complete, commented configuration", Args: cobra.NoArgs,
+			RunE: func(*cobra.Command, []string) error {
+				if a.output == formatJSON {
+					example, err := yaml.YAMLToJSON([]byte(config.Example()))
+					if err != nil {
+						return fmt.Errorf("print: %w", err)
+					}
+					return a.show(json.RawMessage(example), nil)
+				}
+				_, err := io.WriteString(a.Out, config.Example())
+				return err
+			},
+		},
+		a.configImport(),
+		&cobra.Command{
+			Use: "schema", Short: "Print the JSON Schema of configuration files", Args: cobra.NoArgs,
+			Long: `Print the JSON Schema of configuration files, with which editors complete and check
+keys. 'lockstep config validate' also checks ranges and the files that are named.`,
+			RunE: func(*cobra.Command, []string) error {
+				schema, err := config.Schema()
+				if err != nil {
+					return err
+				}
+				if a.output == formatTable {
+					a.output = formatJSON // a schema has no table
+				}
+				return a.show(schema, nil)
+			},
+		},
+	)
+}
+
+// validated is the output of config validate for a file without a mistake.
+type validated struct {
+	Valid      bool   `json:"valid"`
+	File       string `json:"file"`
+	Node       string `json:"node"`
+	Deployment string `json:"deployment"`
+	Backends   int    `json:"backends"`
+}
+
+func (a *app) configImport() *cobra.Command {
+	var driver, secrets string
+	cmd := &cobra.Command{
+		Use: "import CINDER_CONF", Short: "Convert the backends of a cinder.conf", Args: arguments("CINDER_CONF"),
+		Long: `Convert the backends of a cinder.conf, and its access to Keystone.
+
+The output lacks what Cinder does not have: node, deployment, data_dir, and the other
+nodes. Each password goes into a file of its own in --secrets.
+
+identities names the storage of each site. It is taken from an address or a path: replace
+it by a serial number if other storage could ever have the same one.`,
+		RunE: func(_ *cobra.Command, args []string) error {
+			content, err := os.ReadFile(args[0])
+			if err != nil {
+				return err
+			}
+			converted, err := cinderconf.Convert(content, driver, secrets)
+			if err != nil {
+				return fmt.Errorf("%s: %w", args[0], err)
+			}
+			if err := writeSecrets(secrets, converted.Files); err != nil {
+				return err
+			}
+			out, err := yaml.MarshalWithOptions(converted, yaml.IndentSequence(true))
+			if err != nil {
+				return fmt.Errorf("print: %w", err)
+			}
+			_, err = a.Out.Write(out)
+			return err
+		},
+	}
+	cmd.Flags().StringVar(&driver, "driver", "/usr/libexec/lockstep/cinder/driver.py", "program that hosts Cinder's drivers")
+	cmd.Flags().StringVar(&secrets, "secrets", "/etc/lockstep/secrets", "absolute path of the directory for the passwords")
+	return cmd
+}
+
+// writeSecrets creates the files of secrets. It replaces none.
+func writeSecrets(dir string, files map[string]string) error {
+	if len(files) == 0 {
+		return nil
+	}
+	if err := os.MkdirAll(dir, 0o700); err != nil {
+		return err
+	}
+	for _, path := range slices.Sorted(maps.Keys(files)) {
+		if err := secretfile.Create(path, []byte(files[path]), 0o600); err != nil {
+			return err
+		}
+	}
+	return nil
+}
