@@ -3,10 +3,15 @@ SHELL         := /bin/bash
 .DEFAULT_GOAL := help
 MAKEFLAGS     += --no-print-directory
 
+# All targets build with the same flags, so that they share Go's cache. Each other
+# combination compiles every library again, which takes two minutes on two cores.
+export CGO_ENABLED := 0
+export GOFLAGS     := $(shell go env GOFLAGS) -trimpath -buildvcs=false
+
 # The version is stamped here and not by Go's own look at the repository, which
 # fails the build where git distrusts the owner of a mounted checkout.
 VERSION := $(shell git describe --tags --always --dirty 2>/dev/null || echo dev)
-GOBUILD := CGO_ENABLED=0 go build -trimpath -buildvcs=false -ldflags '-s -w -X main.version=$(VERSION)'
+GOBUILD := go build -ldflags '-s -w -X main.version=$(VERSION)'
 BIN     := bin
 LINT    := go tool -modfile=scripts/tools/go.mod golangci-lint
 
@@ -75,18 +80,18 @@ build: ## Build bin/lockstep
 # has it. Building the one package that needs all of that asks Go itself.
 .PHONY: test
 test: ## All tests, under the race detector where a C compiler is found
-	@if go build -race runtime/cgo 2>/dev/null; then $(MAKE) race; else \
+	@if CGO_ENABLED=1 go build -race runtime/cgo 2>/dev/null; then $(MAKE) race; else \
 		echo 'make test: no working C compiler for the race detector, testing without it'; \
-		CGO_ENABLED=0 go test $(TESTFLAGS) $(PKG); fi
+		go test $(TESTFLAGS) $(PKG); fi
 
 # The only program that needs cgo, for Ceph's own libraries.
 .PHONY: driver-rbd
 driver-rbd: ## Build bin/lockstep-driver-rbd, which needs librbd-dev and a C compiler
-	$(subst CGO_ENABLED=0,CGO_ENABLED=1,$(GOBUILD)) -tags=ceph -o bin/ ./cmd/lockstep-driver-rbd
+	CGO_ENABLED=1 $(GOBUILD) -tags=ceph -o bin/ ./cmd/lockstep-driver-rbd
 
 .PHONY: demo
 demo: build ## Three nodes, real files, kill -9, failover and failback, in a minute
-	CGO_ENABLED=0 go run ./scripts/demo -bin bin/lockstep
+	go run ./scripts/demo -bin bin/lockstep
 
 .PHONY: contract
 contract: build ## Replay what a running Cinder was asked, and compare the answers
@@ -185,7 +190,7 @@ ceph: ceph-packages build ## The driver for Ceph RBD and Cinder's against two re
 	CGO_ENABLED=1 go tool -modfile=scripts/tools/go.mod staticcheck -tags=ceph -checks=all ./driverhost/rbd ./cmd/lockstep-driver-rbd
 	CGO_ENABLED=1 go build -tags=ceph -o bin/ ./cmd/lockstep-driver-rbd
 	CGO_ENABLED=1 go test -c -tags=ceph -o bin/rbd.test ./driverhost/rbd
-	CGO_ENABLED=0 go run ./scripts/ceph bin/rbd.test -test.v -test.timeout=40m $(CEPH)
+	go run ./scripts/ceph bin/rbd.test -test.v -test.timeout=40m $(CEPH)
 
 .PHONY: ceph-chaos
 ceph-chaos: ## RUNS forced failovers between the two Ceph clusters, each with a fault in the middle
@@ -246,7 +251,7 @@ terminal: build ## Compare what an operator sees at a terminal with the truth, t
 
 .PHONY: chaos
 chaos: build ## Break real processes for DURATION while clients work, and check every promise
-	CGO_ENABLED=0 go build -o bin/chaos ./scripts/chaos
+	go build -o bin/chaos ./scripts/chaos
 	bin/chaos -duration $(DURATION) -scenario $(SCENARIO)
 
 .PHONY: attack
@@ -269,7 +274,7 @@ monitoring: build ## Test the alert rules and the dashboard, with a Prometheus t
 .PHONY: diskfaults
 diskfaults: ## Kill the file driver, or fail its system call, at each change of a file
 	scripts/debian-install strace=strace mkfs.xfs=xfsprogs
-	CGO_ENABLED=0 go test -count=1 -tags=diskfaults -timeout=0 ./scripts/diskfaults $(DISKFAULTS)
+	go test -count=1 -tags=diskfaults -timeout=0 ./scripts/diskfaults $(DISKFAULTS)
 
 .PHONY: model
 model: ## Search every state of the failover protocol for a broken guarantee
