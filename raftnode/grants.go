@@ -46,6 +46,26 @@ func (lead *leadership) granted(host string, until time.Duration, seen fsm.Time,
 	lead.leased = wake(lead.leased)
 }
 
+// succeed takes over the waits of this node's last leadership, if that had the previous
+// term. No other leader can have granted a lease in between, so the wait for unknown leases
+// need not start again.
+//
+// It must come after the barrier. A grant that the last leadership notes later is never
+// made, because a majority has left its term.
+func (lead *leadership) succeed(last *leadership) {
+	if last == nil || !last.ready() || last.term()+1 != lead.term() { //mutant:grants-kept-over-another-term
+		return
+	}
+	noted := last.noted()
+	lead.mu.Lock()
+	defer lead.mu.Unlock()
+	lead.elected = last.elected // constant since last was ready
+	for host, g := range noted {
+		// Members that could not renew during the election get the time to ask again.
+		lead.grants[host] = grant{expiry: max(g.expiry, lead.since+settle)} //mutant:own-grants-forgotten
+	}
+}
+
 // stalled returns the log index that the last lease required, if the member has still not
 // applied it, and otherwise zero. The member had the whole lease to do so.
 func (lead *leadership) stalled(q leaseQuestion) uint64 {

@@ -16,9 +16,10 @@ import (
 
 // leadership holds what this node knows as the leader of one term, above all which leases
 // it has granted. The node discards it when the term ends, so no stale knowledge reaches
-// the next term.
+// the next term. Only the end of each grant may be passed on, see succeed.
 type leadership struct {
 	node     *Node
+	last     *leadership   // the one before it in this process, until awaitBarrier takes it
 	caught   chan struct{} // closed once this node has applied everything that earlier leaders committed
 	logger   hclog.Logger
 	space    shortages
@@ -29,7 +30,7 @@ type leadership struct {
 	// fields with each other. It is never held while this node waits for anything.
 	mu      sync.Mutex
 	number  uint64           // the term; set before caught is closed, like elected and since
-	elected time.Duration    // a moment at which this node led in that term; on the node's clock, like all times here
+	elected time.Duration    // since when no other node has led; on the node's clock, like all times here
 	since   time.Duration    // when caught was closed
 	grants  map[string]grant // by service
 	leased  chan struct{}    // closed and replaced when a lease is granted
@@ -70,6 +71,8 @@ func (lead *leadership) run(ctx context.Context) {
 // led in the barrier's term. The moment after the barrier would be safe as well, but
 // would delay every failover by the time that the barrier takes.
 func (lead *leadership) awaitBarrier(ctx context.Context) bool {
+	last := lead.last
+	lead.last = nil // or each leadership would keep all earlier ones in memory
 	for ctx.Err() == nil {
 		term := lead.node.raft.CurrentTerm()
 		// A single voter needs no vote from others, and could lead before they have told it that
@@ -80,6 +83,7 @@ func (lead *leadership) awaitBarrier(ctx context.Context) bool {
 			lead.mu.Lock()
 			lead.number, lead.elected, lead.since = term, elected, lead.node.cfg.Clock() //mutant:wait-counts-from-an-earlier-term
 			lead.mu.Unlock()
+			lead.succeed(last)
 			close(lead.caught)
 			lead.logger.Info("leading", "term", term)
 			return true

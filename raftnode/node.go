@@ -173,6 +173,7 @@ func (n *Node) Leave(ctx context.Context) {
 // lead runs a leadership for every term in which this node leads.
 func (n *Node) lead(ctx context.Context) {
 	end := func() {}
+	var last *leadership
 	for {
 		select {
 		case leading := <-n.raft.LeaderCh():
@@ -181,7 +182,7 @@ func (n *Node) lead(ctx context.Context) {
 			end()
 			end = func() {}
 			if leading {
-				end = n.startLeading(ctx)
+				last, end = n.startLeading(ctx, last)
 			}
 		case <-ctx.Done():
 			end()
@@ -190,15 +191,17 @@ func (n *Node) lead(ctx context.Context) {
 	}
 }
 
-func (n *Node) startLeading(ctx context.Context) (end func()) {
+// startLeading starts the leadership after last, which is nil for the first of this process.
+func (n *Node) startLeading(ctx context.Context, last *leadership) (_ *leadership, end func()) {
 	term, cancel := context.WithCancel(ctx)
 	lead := newLeadership(n)
+	lead.last = last
 	n.mu.Lock()
 	n.leadership = lead
 	n.mu.Unlock()
 	var wg sync.WaitGroup
 	wg.Go(func() { lead.run(term) })
-	return func() {
+	return lead, func() {
 		n.mu.Lock()
 		n.leadership = nil
 		n.mu.Unlock()

@@ -117,7 +117,7 @@ func (p plan) command(c int) command {
 func (x *expander) elect(i int) {
 	s := x.from
 	free := s.leader == nobody
-	if s.nodes[i].activity != running || i == int(s.leader) || s.elections >= x.elections && !free {
+	if s.nodes[i].activity != running || i == int(s.leader) && !x.again || s.elections >= x.elections && !free {
 		return
 	}
 	if old := x.pending(); old == nobody {
@@ -170,7 +170,8 @@ func (x *expander) win(t *state, e event) {
 }
 
 // enthrone makes i the leader of t. The new leader considers no member gone until all
-// grants of earlier leaders have expired, including grants that it does not know.
+// grants of earlier leaders have expired, including grants that it does not know. A
+// leader that succeeds itself knows all of them, and keeps its own record.
 func (x *expander) enthrone(t *state, i int) {
 	if old := t.leader; old != nobody {
 		t.nodes[old].lag = x.lag
@@ -178,8 +179,13 @@ func (x *expander) enthrone(t *state, i int) {
 	}
 	t.elections = min(t.elections+1, max(x.elections, x.from.elections))
 	n := &t.nodes[i]
+	keeps := i == int(t.leader) || x.flaws.grantsOfAnyTerm && n.believes
 	n.believes, n.lag, n.ready = true, 0, x.flaws.noBarrier
-	n.plans, n.grants = [maxClusters]plan{}, [maxClusters][maxNodes]uint8{}
+	n.plans, t.leader = [maxClusters]plan{}, uint8(i)
+	if keeps {
+		return
+	}
+	n.grants = [maxClusters][maxNodes]uint8{}
 	for c := range x.clusters {
 		for j := range x.nodes {
 			if !x.flaws.noWait {
@@ -187,7 +193,6 @@ func (x *expander) enthrone(t *state, i int) {
 			}
 		}
 	}
-	t.leader = uint8(i)
 }
 
 // arrived marks the lease requests that a majority may have confirmed for old before it

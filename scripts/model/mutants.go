@@ -12,7 +12,7 @@ type flaws struct {
 	reopensSameEpoch, failsBeforeReopening, leasePerNode, timingUnchecked bool
 	switchesAll, emptiedDiskVotes, stuckCountsAsGone                      bool
 	silentNotDrained, unbegunForgives                                     bool
-	recoveryUnfenced, aheadIgnored                                        bool
+	recoveryUnfenced, aheadIgnored, grantsOfAnyTerm                       bool
 }
 
 // mutant breaks one rule, in the smallest model that shows the effect.
@@ -39,6 +39,7 @@ func protocolMutants() []mutant {
 		{"lease-from-answer", "a lease counts from before it was asked for", callInFlight, func(m *model) { m.flaws.leaseFromAnswer = true }},
 		{"lease-unapplied", "a lease counts once what the leader had committed is applied", callStarted, func(m *model) { m.flaws.leaseUnapplied = true }},
 		{"no-wait", "a new leader counts no member as gone before earlier grants have run out", callInFlight, func(m *model) { m.elections, m.flaws.noWait = 1, true }},
+		{"grants-of-any-term", "a leader keeps its grants only if no other has led in between", callInFlight, func(m *model) { m.elections, m.attempts, m.flaws.grantsOfAnyTerm = 2, 1, true }},
 		{"no-drain", "a member reports its drain when no call is in flight", callInFlight, func(m *model) { m.flaws.noDrain = true }},
 		{"grace-short", "G covers L and K", callInFlight, func(m *model) { m.grace = 1 }},
 		{"told-kept", "what a driver was told is forgotten when its process ends", wrongSite, func(m *model) { m.crashes, m.flaws.toldKept = 1, true }},

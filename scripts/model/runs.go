@@ -26,6 +26,10 @@ func protocolRuns() []run {
 			sets: func(m *model) { m.elections, m.attempts, m.volumes, m.live = 1, 1, false, true },
 		},
 		{
+			name: "re-election", shows: "two elections, which the leader may win itself; no volume calls",
+			sets: func(m *model) { m.elections, m.again, m.attempts, m.volumes = 2, true, 1, false },
+		},
+		{
 			name: "aborts", shows: "aborts and refusals, two attempts; all can converge",
 			sets: func(m *model) { m.aborts, m.refusals, m.live = true, true, true },
 		},

@@ -340,6 +340,18 @@
   new: 'earlier := lead.elected + min(0, lease.LeastGrace(span))'
   tests: ['./raftnode Lease|Grant|Leadership|NewLeader|G4_|G8_|G15|Prove|Proof', ./raftnode, ./scripts/sim]
 
+- name: grants-kept-over-another-term
+  guarantee: G3, G16
+  rule: a leader keeps its grants only if it also led in the previous term
+  new: 'if last == nil || !last.ready() {'
+  tests: [./raftnode KeepsItsGrants]
+
+- name: own-grants-forgotten
+  guarantee: G3, G16
+  rule: a leader that succeeds itself still waits for the leases that it has granted
+  new: 'lead.grants[host] = grant{expiry: min(g.expiry, lead.since+settle)}'
+  tests: [./raftnode KeepsItsGrants]
+
 - name: longer-leases-of-before
   guarantee: G3
   rule: a new leader waits for the longest lease that an earlier one may have granted
