@@ -31,7 +31,7 @@ func (s *story) do(m *Member, r history.Request, cmd fsm.Command, accepted func(
 		pending.End(answer)
 		if answer.Unknown {
 			s.mu.Lock()
-			s.unknown[request] = unanswered{pending, p.in}
+			s.unknown[request] = unanswered{pending, p.in, demoted(err)}
 			s.mu.Unlock()
 		}
 		s.note("%s %s at %s: %v", r.Kind, r.ID, m.ID, err)
@@ -57,7 +57,7 @@ func answerOf(err error) history.Answer {
 	switch {
 	case err == nil:
 		return history.Answer{}
-	case errors.As(err, &refusal) && fsm.CodeOf(err) != fsm.ErrNoLeader:
+	case errors.As(err, &refusal) && fsm.CodeOf(err) != fsm.ErrNoLeader && !demoted(err):
 		return history.Answer{Code: refusal.Code}
 	}
 	return history.Answer{Unknown: true}

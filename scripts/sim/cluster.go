@@ -63,6 +63,7 @@ type Options struct {
 	Liars     bool    // disks acknowledge writes before they sync, which real disks must not do
 	InFlight  int     // maximum number of unanswered replication messages; default as in the product
 	Earlier   bool    // the members at the start run a release that reads only the log format before this one
+	Sites     int     // number of sites over which the members are spread
 	Stats     *Coverage
 }
 
@@ -98,6 +99,7 @@ type Member struct {
 	c       *Cluster
 	in      *incarnation // whose data its disk has
 	disk    *disk
+	site    string
 	rate    float64      // rate of its clock
 	wall    atomic.Int64 // offset of its wall clock in nanoseconds
 	expect  int
@@ -171,6 +173,9 @@ func (c *Cluster) add(id string, expect int) *Member {
 	if c.opts.Earlier && expect > 0 {
 		m.format.Store(uint32(fsm.Format) - 1)
 	}
+	if c.opts.Sites > 0 {
+		m.site = fmt.Sprint("room", len(c.everyone())%c.opts.Sites)
+	}
 	m.disk.liar, m.disk.stats = c.opts.Liars, c.opts.Stats
 	m.disk.now = c.now
 	m.disk.fatal = func(p *process) { c.kill(m, p) }
@@ -220,7 +225,7 @@ func (c *Cluster) start(m *Member) {
 		Expect: m.expect, Interval: 100 * time.Millisecond, Meta: m.meta(),
 		Storage:   raftnode.Storage{Logs: files, Stable: files, Snapshots: files},
 		Transport: p.wire, Discovery: directory{c, p}, Asker: asker{c, p}, Logger: c.opts.Logger,
-		Clock: m.clock, Directory: p.directory,
+		Clock: m.clock, Directory: p.directory, Site: m.site,
 	})
 	if err != nil {
 		c.tb.Fatal(err)

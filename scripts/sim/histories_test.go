@@ -241,6 +241,7 @@ var needed = []string{
 	"member: to be removed without a stop", "member: removed among the last", "member: kept for the majority",
 	"server: attached", "server: attachment refused", "server: detached", "checked: attachments",
 	"server: volume retyped", "server: volume released", "server: volume adopted", "checked: data of volumes",
+	"autopilot: rules set", "autopilot: node promoted", "autopilot: node demoted", "autopilot: leader chosen",
 	"server: volume in a group created", "group: failover done",
 }
 

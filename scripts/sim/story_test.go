@@ -49,7 +49,8 @@ type story struct {
 // unanswered is a request without an answer, and the deployment that got it.
 type unanswered struct {
 	*history.Pending
-	in *incarnation
+	in   *incarnation
+	anew bool // the API would send it again under another id
 }
 
 // asked is a failover that a client requested.
@@ -69,6 +70,9 @@ func newStory(t testing.TB, seed int64, stats *Coverage, change func(*Options)) 
 		opts.Clusters = []string{ClusterName, "other@bb"}
 	}
 	opts.Earlier = rnd.IntN(4) == 0
+	if opts.Size == 5 && seed%2 == 0 {
+		opts.Sites = 2 + int(seed/2%3)
+	}
 	change(&opts)
 	s := &story{
 		t: t, seed: seed, rnd: rnd, stats: stats, broken: map[*Member]func(){}, left: make(chan departure, 1),
@@ -119,6 +123,7 @@ func (s *story) run() {
 		pause := time.Duration(s.rnd.Int64N(int64(500 * time.Millisecond)))
 		<-time.After(pause)
 		s.event(pause)
+		s.moveVotes(chance(^s.seed, n))
 		s.check()
 	}
 	s.rnd = chance(s.seed, *events)
@@ -127,6 +132,7 @@ func (s *story) run() {
 	s.admit()
 	s.withoutADriver()
 	s.finalize()
+	s.votesFollowTheRules()
 	s.lastMajority()
 	s.groupAlone()
 	s.settle()
@@ -148,6 +154,9 @@ func (s *story) learnUnknown() {
 		if !committed {
 			pending.Void()
 			continue
+		}
+		if pending.anew && e.refusal == nil {
+			s.t.Errorf("G7: request %s had an effect, and its demoted node was told to send it anew", request)
 		}
 		pending.Settle(answerOf(e.refusal), e.from, e.by)
 	}
