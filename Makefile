@@ -69,6 +69,9 @@ PREVIOUS ?= HEAD~1
 
 #: How often recovery measures each case, and ceph-chaos fails over
 RUNS ?= 20
+#: Lease settings that recovery compares with the default, such as LEASES='2s/1s/3500ms'
+LEASES ?=
+#: Turns of bench-peers
 ROUNDS ?= 5
 
 ##@ Everyday
@@ -224,7 +227,7 @@ openapi: openapi-packages build ## Lint the description of the API, and call a n
 sim: ## SEEDS random fault histories of whole deployments, or as many as fit into FOR
 	@mkdir -p bin/sim
 	go test -c -o bin/sim/sim.test ./scripts/sim
-	cd bin/sim && ./sim.test -test.timeout=0 -test.run=Histories -seeds=$(SEEDS) $(if $(FOR),-for=$(FOR)) -first=$(FIRST) -events=$(EVENTS) -evidence=.
+	cd bin/sim && ./sim.test -test.timeout=0 -test.run='Histories|LostMajority' -returns=$$(($(SEEDS) / 20)) -seeds=$(SEEDS) $(if $(FOR),-for=$(FOR)) -first=$(FIRST) -events=$(EVENTS) -evidence=.
 
 # A shallow clone may lack the previous commit.
 .PHONY: disaster-programs
@@ -295,9 +298,9 @@ bench-peers: build ## Compare Lockstep with etcd and bare Raft at the same work,
 	bin/peers -rounds $(ROUNDS)
 
 .PHONY: recovery
-recovery: ## How long it takes to go on after kill -9, RUNS times each; bin/recovery.json, and the nodes' logs in bin/_artifacts
+recovery: build ## How long it takes to go on after kill -9, RUNS times each; bin/recovery.json, and the nodes' logs in bin/_artifacts
 	@mkdir -p bin
-	go test -v -count=1 -timeout=2h ./scripts/bench -run '^TestRecovery$$' -recovery $(RUNS) -recovery-json $(CURDIR)/bin/recovery.json \
+	go test -v -count=1 -timeout=2h ./scripts/bench -run '^TestRecovery$$' -recovery $(RUNS) -recovery-leases '$(LEASES)' -recovery-json $(CURDIR)/bin/recovery.json \
 		-artifacts -outputdir $(CURDIR)/bin
 
 .PHONY: cover

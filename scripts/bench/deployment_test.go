@@ -58,7 +58,8 @@ raft: {listen: %[4]q}
 gossip: {listen: %[5]q, join: [%[6]q]}
 backends:
   - {name: instant, cluster: %[7]s, driver: %[8]s, targets: [site-b], options: {dir: %[2]s}}
-`, nodeName(i), d.dir, at(i, 0), at(i, 1), at(i, 2), at(0, 2), clusterName, driver)
+%[9]s
+`, nodeName(i), d.dir, at(i, 0), at(i, 1), at(i, 2), at(0, 2), clusterName, driver, d.settings)
 	if err := os.WriteFile(path, []byte(text), 0o600); err != nil {
 		tb.Fatal(err)
 	}
@@ -67,18 +68,19 @@ backends:
 
 // deployment is a deployment of three nodes.
 type deployment struct {
-	client *client.Client
-	dir    string
-	logs   string // directory for the nodes' logs; empty: discard them
-	ports  []string
-	nodes  []*exec.Cmd // by number; nil while a node is dead
+	client   *client.Client
+	dir      string
+	logs     string // directory for the nodes' logs; empty: discard them
+	settings string // further lines of each configuration
+	ports    []string
+	nodes    []*exec.Cmd // by number; nil while a node is dead
 }
 
 // start runs three nodes until the test ends, and keeps their logs if logs names a
 // directory.
-func start(tb testing.TB, logs string) *deployment {
+func start(tb testing.TB, logs, settings string) *deployment {
 	tb.Helper()
-	d := &deployment{dir: tb.TempDir(), logs: logs, nodes: make([]*exec.Cmd, 3)}
+	d := &deployment{dir: tb.TempDir(), logs: logs, settings: settings, nodes: make([]*exec.Cmd, 3)}
 	base, err := freeport.Find(tb.Context(), 9)
 	if err != nil {
 		tb.Fatal(err)

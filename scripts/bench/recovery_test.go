@@ -19,24 +19,46 @@ import (
 )
 
 var (
-	recoveryRuns = flag.Int("recovery", 0, "number of measurements of each recovery; 0 skips them")
-	recoveryJSON = flag.String("recovery-json", "", "file for the measured times")
+	recoveryRuns   = flag.Int("recovery", 0, "number of measurements of each recovery; 0 skips them")
+	recoveryLeases = flag.String("recovery-leases", "", "lease settings to compare with the default, each as DURATION/KILL/GRACE")
+	recoveryJSON   = flag.String("recovery-json", "", "file for the measured times")
 )
 
 // TestRecovery measures the time from kill -9 of a process until the deployment works
-// again, with the default configuration. See make recovery.
+// again, first with the default configuration. See make recovery.
 func TestRecovery(t *testing.T) {
 	if *recoveryRuns == 0 {
 		t.Skip("runs only with -recovery")
 	}
-	d := start(t, t.ArtifactDir())
+	lease := raftnode.DefaultLeaseTiming()
+	var all []recoveries
+	for setting := range strings.FieldsSeq(fmt.Sprintf("%v/%v/%v %s", lease.Duration, lease.Kill, lease.Grace, *recoveryLeases)) {
+		times := strings.Split(setting, "/")
+		if len(times) != 3 {
+			t.Fatalf("lease setting %q must be DURATION/KILL/GRACE", setting)
+		}
+		out := recoveries{Lease: times[0], Kill: times[1], Grace: times[2], Runs: *recoveryRuns}
+		t.Run(strings.Join(times, "-"), out.measure)
+		out.print()
+		all = append(all, out)
+	}
+	raw, err := json.MarshalIndent(all, "", "  ")
+	if err == nil && *recoveryJSON != "" {
+		err = os.WriteFile(*recoveryJSON, append(raw, '\n'), 0o600)
+	}
+	if err != nil {
+		t.Error(err)
+	}
+}
+
+// measure fills in the results for r's lease setting.
+func (r *recoveries) measure(t *testing.T) {
+	d := start(t, t.ArtifactDir(), fmt.Sprintf("lease: {duration: %s, kill: %s, grace: %s}", r.Lease, r.Kill, r.Grace))
 	disk := d.watchDisk(t)
 	if err := d.client.SetDefaultQuota(t.Context(), map[string]int64{"volumes": -1, "gigabytes": -1}); err != nil {
 		t.Fatal(err) // every run may create a volume
 	}
-	lease := raftnode.DefaultLeaseTiming()
-	out := recoveries{Lease: lease.Duration.String(), Grace: lease.Grace.String(), Runs: *recoveryRuns}
-	out.Baseline.FsyncMS, out.Baseline.RoundTripMS = ms(d.fsync(t)), ms(d.roundTrip(t))
+	r.Baseline.FsyncMS, r.Baseline.RoundTripMS = ms(d.fsync(t)), ms(d.roundTrip(t))
 	for _, of := range []struct {
 		name    string
 		measure func(*testing.T, int) time.Duration
@@ -58,17 +80,25 @@ func TestRecovery(t *testing.T) {
 			fmt.Fprintf(os.Stderr, "%s  %s: %d of %d: %.0f ms\n", began.Format(time.TimeOnly), of.name, i+1, *recoveryRuns, ms(took))
 			d.revive(t)
 		}
-		out.Recoveries = append(out.Recoveries, distributionOf(of.name, runs))
+		r.Recoveries = append(r.Recoveries, distributionOf(of.name, runs))
 	}
-	out.print(t)
+	for i := range d.nodes {
+		log, err := os.ReadFile(filepath.Join(d.logs, nodeName(i)+".log"))
+		if err != nil {
+			t.Fatal(err)
+		}
+		r.LostLeases += strings.Count(string(log), "lease expired, service stopped")
+	}
 }
 
 // recoveries is the result, printed as text and written as JSON.
 type recoveries struct {
-	Runs     int    `json:"runs"`
-	Lease    string `json:"lease_duration"`
-	Grace    string `json:"lease_grace"`
-	Baseline struct {
+	Runs       int    `json:"runs"`
+	Lease      string `json:"lease_duration"`
+	Grace      string `json:"lease_grace"`
+	Kill       string `json:"lease_kill"`
+	LostLeases int    `json:"lost_leases"` // of members that were not killed
+	Baseline   struct {
 		FsyncMS     float64 `json:"fsync_p50_ms"`
 		RoundTripMS float64 `json:"loopback_http_p50_ms"`
 	} `json:"baseline"`
@@ -109,8 +139,7 @@ func distributionOf(name string, runs []run) distribution {
 	return d
 }
 
-func (r recoveries) print(t *testing.T) {
-	t.Helper()
+func (r *recoveries) print() {
 	var text strings.Builder
 	w := tabwriter.NewWriter(&text, 0, 0, 2, ' ', tabwriter.AlignRight)
 	fmt.Fprintln(w, "ms, from the kill\tmin\tmedian\tp90\tmax\tslowest fsync\t")
@@ -118,18 +147,8 @@ func (r recoveries) print(t *testing.T) {
 		fmt.Fprintf(w, "%s\t%.0f\t%.0f\t%.0f\t%.0f\t%.1f\t\n", d.Name, d.Min, d.Median, d.P90, d.Max, d.Fsync)
 	}
 	_ = w.Flush() // tabwriter writes to memory
-	fmt.Printf("%d runs, lease %s, grace %s; fsync %.2f ms, round trip over HTTP %.2f ms (medians)\n%s",
-		r.Runs, r.Lease, r.Grace, r.Baseline.FsyncMS, r.Baseline.RoundTripMS, text.String())
-	if *recoveryJSON == "" {
-		return
-	}
-	raw, err := json.MarshalIndent(r, "", "  ")
-	if err == nil {
-		err = os.WriteFile(*recoveryJSON, append(raw, '\n'), 0o600)
-	}
-	if err != nil {
-		t.Error(err)
-	}
+	fmt.Printf("%d runs, lease %s, kill %s, grace %s; fsync %.2f ms, round trip over HTTP %.2f ms (medians)\n%sleases that healthy members lost: %d\n",
+		r.Runs, r.Lease, r.Kill, r.Grace, r.Baseline.FsyncMS, r.Baseline.RoundTripMS, text.String(), r.LostLeases)
 }
 
 // leader returns the number of the leader.
@@ -198,10 +217,10 @@ func (d *deployment) finish(held, phase string, then func(*testing.T, int)) func
 	}
 }
 
-// restart starts an agent again, after the time that systemd waits by default.
+// restart starts an agent again, after the time that the package's unit waits (RestartSec).
 func (d *deployment) restart(t *testing.T, node int) {
 	t.Helper()
-	<-time.After(100 * time.Millisecond)
+	<-time.After(time.Second)
 	d.run(t, node)
 }
 
