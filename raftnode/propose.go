@@ -123,13 +123,13 @@ func (n *Node) apply(ctx context.Context, from string, entry []byte) (applyAnswe
 		return applyAnswer{}, err
 	}
 	if err := n.authorizeProposal(ctx, from, cmd); err != nil {
-		return applyAnswer{}, err
+		return n.unlessRepeated(ctx, meta.Request, err) //mutant:repeat-of-a-demoted-node-refused
 	}
 	if n.cfg.watch.Dead() || !n.takesPart() { //mutant:only-voter-does-not-wait
 		return applyAnswer{}, fsm.ErrNotLeader
 	}
 	if err := n.roomFor(cmd); err != nil {
-		return applyAnswer{}, err
+		return n.unlessRepeated(ctx, meta.Request, err) //mutant:repeat-refused-for-space
 	}
 	if entry, err = n.inFormat(entry, meta, cmd); err != nil {
 		return applyAnswer{}, err
@@ -139,13 +139,39 @@ func (n *Node) apply(ctx context.Context, from string, entry []byte) (applyAnswe
 		return applyAnswer{}, err
 	}
 	n.announceCommit(future.Index())
-	done := applyAnswer{Index: future.Index()}
-	if refused, ok := future.Response().(error); ok && refused != nil {
-		if !errors.As(refused, &done.Refusal) {
-			done.Refusal = &fsm.Refusal{Code: fsm.CodeOf(refused), Message: refused.Error()}
-		}
+	refused, _ := future.Response().(error)
+	return appliedAt(future.Index(), refused), nil
+}
+
+// appliedAt returns the answer to a command that the state has accepted or refused.
+func appliedAt(index uint64, refused error) applyAnswer {
+	done := applyAnswer{Index: index}
+	if refused != nil && !errors.As(refused, &done.Refusal) {
+		done.Refusal = &fsm.Refusal{Code: fsm.CodeOf(refused), Message: refused.Error()}
 	}
-	return done, nil
+	return done
+}
+
+// unlessRepeated returns why the leader does not append a user's command, unless the log
+// holds an earlier attempt at the same request. Its answer may have been lost before the disk
+// filled up or its node was demoted. A refusal would then claim that nothing has changed.
+func (n *Node) unlessRepeated(ctx context.Context, request string, why error) (applyAnswer, error) {
+	refusal, ok := errors.AsType[*fsm.Refusal](why)
+	if request == "" || !ok || refusal.Code != fsm.ErrNoSpace && refusal.Reason != fsm.DemotedForwards {
+		return applyAnswer{}, why
+	}
+	last, err := n.lastCommand(n.raft.LastIndex()) // the attempt may not be committed yet
+	if err == nil {
+		err = n.Wait(ctx, last)
+	}
+	if err != nil {
+		return applyAnswer{}, err
+	}
+	state := n.Applied()
+	if seen, refused := state.Repeated(request); seen {
+		return appliedAt(state.Index(), refused), nil
+	}
+	return applyAnswer{}, why
 }
 
 // announceCommit tells the followers at once that the command at index is committed, if

@@ -325,3 +325,50 @@ func FuzzAnswer(f *testing.F) {
 		})
 	})
 }
+
+func TestG7_RepeatIsNotRefusedForWhatHappenedSince(t *testing.T) {
+	t.Parallel()
+	for name, meanwhile := range map[string]func(t *testing.T, leader, n *fleetNode){
+		"its node is demoted": func(t *testing.T, leader, n *fleetNode) {
+			if err := leader.SetVote(t.Context(), "", fsm.SetVote{Node: n.id, Vote: fsm.VoteNever}); err != nil {
+				t.Fatal(err)
+			}
+		},
+		"the disks fill up": func(t *testing.T, leader, n *fleetNode) {
+			lead, err := leader.leading()
+			if err != nil {
+				t.Fatal(err)
+			}
+			synctest.Wait() // the next measurement comes only when time passes
+			lead.space.mu.Lock()
+			defer lead.space.mu.Unlock()
+			lead.space.short, lead.space.roomy, lead.space.of = map[string]spaceAnswer{n.id: {}}, 0, 3
+		},
+	} {
+		story(t, name, 3, 3, func(t *testing.T, f *fleet) {
+			leader, n := f.leader(), f.follower()
+			f.registered(n, fleetLease().Span())
+			create := func(request string) error {
+				entry, err := fsm.Encode(fsm.Meta{Request: request}, fsm.CreateVolumeType{Type: fsm.VolumeType{ID: request, Name: request}})
+				if err != nil {
+					t.Fatal(err)
+				}
+				done, err := leader.apply(t.Context(), n.id, entry)
+				if done.Refusal != nil {
+					return done.Refusal
+				}
+				return err
+			}
+			if err := create("first"); err != nil {
+				t.Fatal(err)
+			}
+			meanwhile(t, leader, n)
+			if err := create("second"); err == nil {
+				t.Error("a new request is accepted")
+			}
+			if err := create("first"); err != nil {
+				t.Errorf("the repeat of a request that had its effect: %v", err)
+			}
+		})
+	}
+}

@@ -3114,3 +3114,15 @@
   new: 'if why != "" && f.Mode == fsm.Planned {'
   tests: [./api MembersOnOtherStorage]
   quick: true
+
+- name: repeat-of-a-demoted-node-refused
+  guarantee: G7
+  rule: a request that had its effect is not refused because its node was demoted since
+  new: 'return applyAnswer{}, err'
+  tests: [./raftnode TestG7_RepeatIsNotRefusedForWhatHappenedSince]
+
+- name: repeat-refused-for-space
+  guarantee: G7
+  rule: a request that had its effect is not refused because the disks filled up since
+  new: 'return applyAnswer{}, err'
+  tests: [./raftnode TestG7_RepeatIsNotRefusedForWhatHappenedSince]
