@@ -4,6 +4,7 @@ import (
 	"errors"
 	"flag"
 	"fmt"
+	"reflect"
 	"slices"
 	"testing"
 
@@ -66,6 +67,9 @@ func runHistory(t *testing.T, seed uint64) {
 			h.clone, h.resumed = h.s.Clone(), restored(t, h.s)
 			h.cloned = digest(t, h.clone)
 		}
+		if seed%4 == 0 && step == half/2 {
+			h.recover(g.now)
+		}
 		cmd := h.next(g)
 		h.m = fsm.Meta{Index: h.m.Index + 1 + uint64(g.rng.IntN(2)), Term: g.term, At: g.now}
 		if g.odds(4) {
@@ -101,6 +105,25 @@ func (h *history) next(g *generator) fsm.Command {
 		if h.earlier == nil || !errors.Is(err, fsm.ErrNotFinalized) {
 			h.Fatalf("format %d does not support %T%+v: %v", h.s.Format(), cmd, cmd, err)
 		}
+	}
+}
+
+// recover continues the history as a new incarnation on every replica. That must change no
+// cluster, and must raise every fencing token.
+func (h *history) recover(at fsm.Time) {
+	h.Helper()
+	h.m.Index++
+	before := h.s
+	for _, s := range []**fsm.State{&h.s, &h.wire, &h.earlier, &h.resumed} {
+		if *s != nil {
+			*s, _ = fsm.Recover(*s, fsm.Recovery{Node: "node1", Index: h.m.Index, At: at}, fsm.Directory{ID: "recovered"})
+		}
+	}
+	equal(h, "the incarnation grows", h.s.Incarnation() > before.Incarnation(), true)
+	for was := range before.Clusters() {
+		is, _ := h.s.Cluster(was.Name)
+		equal(h, "the cluster stays as it was", reflect.DeepEqual(is, was), true)
+		equal(h, "its token grows", h.s.Fence(is.Claim) > before.Fence(was.Claim), true)
 	}
 }
 
