@@ -13,7 +13,7 @@ linters:
     - contextcheck    # a context that was dropped on the way
     - copyloopvar
     - durationcheck
-    - errcheck        # an error nobody looked at
+    - errcheck        # an unchecked error
     - errorlint       # == and type assertions on wrapped errors
     - exhaustive      # a phase that a switch forgot
     - fatcontext
@@ -104,7 +104,7 @@ linters:
           files: ["**/raftnode/**", "!$test"]
           deny:
             - {pkg: github.com/lockstep-storage/lockstep/api, desc: "api is above raftnode"}
-            - {pkg: github.com/lockstep-storage/lockstep/driverhost, desc: "drivers are none of raftnode's business"}
+            - {pkg: github.com/lockstep-storage/lockstep/driverhost, desc: "raftnode knows no drivers"}
             - {pkg: net/http, desc: "only api speaks HTTP"}
             - {pkg: github.com/lockstep-storage/lockstep/raftnode/internal/testkit, desc: "it is for tests"}
         gossip:
@@ -194,7 +194,7 @@ linters:
       - path: ^(cmd|docs|scripts)/
         linters: [forbidigo]
         text: only commands print|only a command makes one
-      # Nobody is left to tell when standard output is gone.
+      # A failed write to standard output cannot be reported.
       - path: ^(cmd|docs|scripts)/
         linters: [errcheck]
         source: fmt\.Fprint

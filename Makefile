@@ -298,7 +298,7 @@ bench-peers: build ## Compare Lockstep with etcd and bare Raft at the same work,
 	bin/peers -rounds $(ROUNDS)
 
 .PHONY: recovery
-recovery: build ## How long it takes to go on after kill -9, RUNS times each; bin/recovery.json, and the nodes' logs in bin/_artifacts
+recovery: build ## How long it takes to continue after kill -9, RUNS times each; bin/recovery.json, and the nodes' logs in bin/_artifacts
 	@mkdir -p bin
 	go test -v -count=1 -timeout=2h ./scripts/bench -run '^TestRecovery$$' -recovery $(RUNS) -recovery-leases '$(LEASES)' -recovery-json $(CURDIR)/bin/recovery.json \
 		-artifacts -outputdir $(CURDIR)/bin

@@ -187,7 +187,7 @@ func (k *realKeystone) hearsOfRevocation() {
 		k.t.Errorf("an answer that is remembered: %v", err)
 	}
 	if caller, err := k.authenticator(k.url, ttl).Authenticate(k.t.Context(), token); !errors.Is(err, auth.ErrUnauthorized) {
-		k.t.Errorf("who has not asked before: %+v, %v", caller, err)
+		k.t.Errorf("a new caller: %+v, %v", caller, err)
 	}
 	await(k.t, ttl+time.Minute, func() bool {
 		_, err := known.Authenticate(k.t.Context(), token)

@@ -248,7 +248,7 @@ components:
         volumes: number
         unfinished_failovers: [uuid]
         recovered?:
-          description: The last time an operator continued the deployment from one copy of its state. Absent if nobody ever did.
+          description: The last time an operator continued the deployment from one copy of its state. Absent if that never happened.
           record: {incarnation: {is: number, description: Grows with each recovery.}, node: text, at: {type: string, format: date-time}, by: text, reason: text, backup: {is: boolean, description: The copy was a backup.}}
     member_state: {type: string, enum: [current, behind, error, down, stuck, unknown]}
     member:

@@ -16,7 +16,7 @@ components:
     message:
       description: >-
         Says that an operation on a volume or snapshot failed. The message is there until an operation of that kind succeeds, an administrator
-        sets the status, or the volume is deleted. Operations that failed under log format 1 have none.
+        sets the status, or the volume is deleted. Operations that failed under log format 1 have no message.
       record:
         id: uuid
         event_id: {is: text, description: "Cinder's number for the event. An event that Cinder lacks ends in `FAILED`."}

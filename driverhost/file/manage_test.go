@@ -91,7 +91,7 @@ func TestAdoptedVolumeFailsOver(t *testing.T) {
 
 // ManageVolume rejects a reference to a missing or forbidden file, and leaves that file
 // unchanged.
-// The disk has damaged the last changes of a replica. An operator who has lost the primary
+// The disk has damaged the last changes of a replica. An operator without the primary
 // must be able to get at the rest of the data.
 func TestReplicaWithDamagedChangesIsAdopted(t *testing.T) {
 	t.Parallel()

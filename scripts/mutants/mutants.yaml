@@ -850,7 +850,7 @@
   new: 'return problem, nil'
   tests: [./driverhost G10]
 
-# --- who asks, and what the caller may see
+# --- users and their rights
 
 - name: loose-secret-file
   guarantee: security
@@ -1046,7 +1046,7 @@
   new: 'return nil'
   tests: [./driverhost/file PowerLost]
 
-# --- nobody uses up what all need
+# --- limits on shared resources
 
 - name: bounds-not-checked-at-the-leader
   guarantee: limits
@@ -1402,7 +1402,7 @@
   tests: [./fsm AdviceIs]
   quick: true
 
-# --- files that are for nobody else
+# --- private files
 
 - name: files-of-the-agent-for-all
   guarantee: trust

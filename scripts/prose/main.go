@@ -1,5 +1,5 @@
-// Command prose checks what people read: Markdown pages, and comments and strings in Go
-// code.
+// Command prose checks what people read: Markdown pages, YAML, protocols, and comments and
+// strings in Go code.
 //
 // It rejects phrases that made earlier texts hard to follow, sentences of more than 40
 // words outside strings, and links that lead nowhere. It prints one line for each finding
@@ -87,6 +87,10 @@ func check(path string) ([]finding, error) {
 	case ".md":
 		paragraphs = markdown(string(content))
 		findings = brokenLinks(path, string(content))
+	case ".yaml", ".proto":
+		for i, line := range strings.Split(string(content), "\n") {
+			paragraphs = append(paragraphs, paragraph{line: i + 1, text: line, literal: true})
+		}
 	default:
 		return nil, nil
 	}

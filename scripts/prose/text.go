@@ -22,7 +22,8 @@ var stumbles = []struct {
 	{regexp.MustCompile(`(?i)\b(is|are|was|were|has|have) none\b`), "say what happens: rejects, ignores, returns"},
 	{regexp.MustCompile(`(?i)\bthere (is|are|was|were) (no|none) such\b`), "say what happens: not found, unknown"},
 	{regexp.MustCompile(`(?i)\bnobody\b`), "name who does not: no member, no node"},
-	{regexp.MustCompile(`(?i)\b(who|whoever) (has|is|asks|leads|knows|holds|may|can|reads)\b.{0,60}\b(is|has|may|can|gets|knows)\b`), "name the subject: the caller, a node that ..."},
+	{regexp.MustCompile(`(?i)\b(who|whoever) (is|asks|leads|knows|holds|may|can|reads)\b.{0,60}\b(is|has|may|can|gets|knows)\b`), "name the subject: the caller, a node that ..."},
+	{regexp.MustCompile(`(?i)\b(who|whoever)\shas\b`), "name the subject: the caller, a node that ..."},
 	{regexp.MustCompile(`(?i)\b(goes|go|went|going) on\b`), "continues, keeps running"},
 	{regexp.MustCompile(`(?i)\bwhat (is|was|has|were|are) [a-z ]{1,30} (is|are|was|has)\b`), "name the thing"},
 }

@@ -29,8 +29,8 @@ func (a *app) tlsCACreate() *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "create --deployment NAME", Short: "Create a deployment's CA: ca.pem and ca-key.pem", Args: cobra.NoArgs,
 		Long: `Create the certificate authority (CA) of a deployment. Give ca.pem to every node and
-every user. Keep ca-key.pem off the nodes: it signs their certificates, so anyone who
-has it can pose as any node. The command never overwrites a file.`,
+every user. Keep ca-key.pem off the nodes: it signs their certificates, so its holder
+can pose as any node. The command never overwrites a file.`,
 		RunE: func(*cobra.Command, []string) error {
 			made, err := tlsfiles.CreateAuthority(dir, deployment, days)
 			if err != nil {
