@@ -65,6 +65,7 @@ func Run(ctx context.Context, cfg config.Config, release string, drivers Drivers
 		return errors.Join(err, process.Close())
 	}
 	parts.add("systemd", newSystemd(node.ready, logger).run) // ends last: the watchdog also guards the stop
+	parts.add("heap", paceCollector)
 	parts.add("raft", process.Run)
 	kept.addTo(parts) // so they end after the API
 	parts.add("api", func(ctx context.Context) error {
@@ -73,10 +74,7 @@ func Run(ctx context.Context, cfg config.Config, release string, drivers Drivers
 	parts.add("files", secure.watchFiles(logger, append(secure.sources(process), known.sources...)))
 	parts.add("expiry", secure.warnOfExpiry)
 	parts.add("events", newObserver(node.adopts, kept.webhooks, logger).Run)
-	parts.add("drivers", func(ctx context.Context) error {
-		hosts.Run(ctx)
-		return nil
-	})
+	parts.add("drivers", func(ctx context.Context) error { hosts.Run(ctx); return nil })
 	parts.add("leadership", func(ctx context.Context) error {
 		<-ctx.Done()
 		process.Leave(ctx) //mutant:stopped-leader-leads-on

@@ -16,12 +16,6 @@ import (
 	"github.com/lockstep-storage/lockstep/cmd/internal/dev"
 )
 
-// spareHeap is the size in bytes of an array that a node never touches, so it takes no
-// memory. But the garbage collector waits until there is as much garbage as other data.
-// Without the array a node has little data, and the collector took a quarter of the
-// processor's time under load.
-const spareHeap = 32 << 20
-
 func (a *app) agent() *cobra.Command {
 	var path string
 	cmd := &cobra.Command{
@@ -39,8 +33,6 @@ func (a *app) agent() *cobra.Command {
 			if err != nil {
 				return fmt.Errorf("path of this program: %w", err)
 			}
-			unused := make([]byte, spareHeap)
-			defer runtime.KeepAlive(unused)
 			return agent.Run(cmd.Context(), cfg, a.release(), agent.Processes(program), logger)
 		},
 	}

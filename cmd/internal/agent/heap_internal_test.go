@@ -1,0 +1,22 @@
+package agent
+
+import "testing"
+
+func TestOnlyASmallBusyNodeKeepsMoreGarbage(t *testing.T) {
+	t.Parallel()
+	const mib = 1 << 20
+	for name, tc := range map[string]struct {
+		perSecond, live uint64
+		want            int
+	}{
+		"idle":                         {mib, 4 * mib, 100},
+		"busy":                         {32 * mib, 8 * mib, 400},
+		"very busy":                    {900 * mib, 8 * mib, 800},
+		"busy, and never collected":    {900 * mib, 0, 1600},
+		"busy, with a million volumes": {900 * mib, 500 * mib, 100},
+	} {
+		if got := garbagePercent(tc.perSecond, tc.live); got != tc.want {
+			t.Errorf("%s: GOGC %d, want %d", name, got, tc.want)
+		}
+	}
+}
