@@ -171,6 +171,8 @@ func (n *fakeNode) Propose(ctx context.Context, request string, cmd fsm.Command)
 	return n.index, err
 }
 
+func (n *fakeNode) LastContact() time.Time { return n.Status().LastContact }
+
 func (n *fakeNode) Status() api.Status {
 	n.mu.Lock()
 	defer n.mu.Unlock()

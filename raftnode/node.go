@@ -31,6 +31,8 @@ type Node struct {
 	logger    hclog.Logger
 	prover    *rounds[uint64, struct{}] // proves that this node leads in a term
 	readers   *rounds[struct{}, uint64] // asks the leader what reads must wait for
+	presences *rounds[struct{}, map[string]Presence]
+	quiet     *quietCommits
 	reads     readLease
 	forwarder *forwarder
 	votes     *raftshim.Votes
@@ -74,7 +76,7 @@ func New(cfg Config) (*Node, error) {
 	n := &Node{
 		replica: replica.New(cfg.Logger), cfg: cfg, asker: cfg.Asker, peers: cfg.Discovery,
 		logger: cfg.Logger.With("node", cfg.ID), began: cfg.Clock(), leader: newLeaderWatch(), roster: cfg.roster,
-		cleared: make(chan struct{}),
+		cleared: make(chan struct{}), quiet: &quietCommits{kick: make(chan struct{}, 1)},
 	}
 	n.heard = sync.OnceFunc(func() { close(n.cleared) })
 	if n.roster == nil {
@@ -87,7 +89,7 @@ func New(cfg Config) (*Node, error) {
 		}
 	}
 	n.prover = newRounds(func(ctx context.Context, term uint64) (struct{}, error) { return struct{}{}, n.confirmTerm(ctx, term) }) //mutant:directories-known-too-early
-	n.forwarder = newForwarder(n)
+	n.forwarder, n.presences = newForwarder(n), newRounds(n.askPresence)
 	n.readers, n.votes = newRounds(n.askReadIndex), raftshim.NewVotes(cfg.Clock)
 	n.transport = raftshim.NewTransport(cfg.Transport, cfg.Storage.Logs, cfg.Storage.Snapshots, n.votes, n.isPeer)
 	n.transport.BeforeHandOver = n.endReadLease
@@ -136,7 +138,8 @@ func (n *Node) Run(ctx context.Context) error {
 	defer cancel(nil)
 	var tasks sync.WaitGroup
 	for _, task := range []func(context.Context){
-		n.prover.run, n.readers.run, n.forwarder.run, n.bootstrap, n.awaitElectable, n.keepRegistered, n.announceState, n.follow, n.snapshotByBytes,
+		n.prover.run, n.readers.run, n.presences.run, n.forwarder.run, n.announceQuiet,
+		n.bootstrap, n.awaitElectable, n.keepRegistered, n.announceState, n.follow, n.snapshotByBytes,
 	} {
 		tasks.Go(func() { task(ctx) })
 	}

@@ -26,14 +26,22 @@ type presenceAnswer struct {
 }
 
 // Presence returns the presence of each service by host, as the leader sees it. It
-// retries through elections until ctx ends, and then returns [fsm.ErrNoLeader].
+// retries through elections until ctx ends, and then returns [fsm.ErrNoLeader]. Callers
+// share the map, and must not modify it.
 func (n *Node) Presence(ctx context.Context) (seen map[string]Presence, err error) {
 	err = n.retry(ctx, func() error {
-		answer, err := askLeader[presenceAnswer](ctx, n, methodPresence, struct{}{})
-		seen = answer.Seen
+		seen, err = n.presences.get(ctx, struct{}{})
 		return err
 	})
 	return seen, err
+}
+
+// askPresence asks the leader, which may be this node, for all callers that wait.
+func (n *Node) askPresence(ctx context.Context, _ struct{}) (map[string]Presence, error) {
+	ctx, cancel := context.WithTimeout(ctx, 2*proofTimeout)
+	defer cancel()
+	answer, err := askLeader[presenceAnswer](ctx, n, methodPresence, struct{}{})
+	return answer.Seen, err
 }
 
 // settle is how long a new leader waits for lease requests before it reports a service as
@@ -51,7 +59,7 @@ func (n *Node) presence(ctx context.Context) (presenceAnswer, error) {
 	if err := lead.settled(ctx); err != nil {
 		return presenceAnswer{}, err
 	}
-	index, err := n.provenIndex(ctx, lead) //mutant:presence-unproven
+	read, err := n.readIndex(ctx) //mutant:presence-unproven
 	if err != nil {
 		return presenceAnswer{}, err
 	}
@@ -65,7 +73,7 @@ func (n *Node) presence(ctx context.Context) (presenceAnswer, error) {
 			}
 		}
 	})
-	return presenceAnswer{Seen: seen, Index: index}, nil
+	return presenceAnswer{Seen: seen, Index: read.Index}, nil
 }
 
 // settled waits until this leader has granted every service a lease, but no longer than

@@ -138,7 +138,11 @@ func (n *Node) apply(ctx context.Context, from string, entry []byte) (applyAnswe
 	if err != nil {
 		return applyAnswer{}, err
 	}
-	n.announceCommit(future.Index())
+	if n.followerWaits(from, cmd) {
+		n.announceCommit(future.Index())
+	} else {
+		n.quiet.add(future.Index())
+	}
 	refused, _ := future.Response().(error)
 	return appliedAt(future.Index(), refused), nil
 }
@@ -172,20 +176,6 @@ func (n *Node) unlessRepeated(ctx context.Context, request string, why error) (a
 		return appliedAt(state.Index(), refused), nil
 	}
 	return applyAnswer{}, why
-}
-
-// announceCommit tells the followers at once that the command at index is committed, if
-// no other entry follows it. Raft would tell them only with the next entry or after
-// Timing.Commit. A failover consists of several commits, and each waits for the
-// followers' reaction to the one before.
-//
-// So the leader appends a barrier as the next entry, and does not wait for it. That costs
-// every node one more write per quiet commit. A short Timing.Commit would cost hundreds
-// of messages a second all the time.
-func (n *Node) announceCommit(index uint64) {
-	if n.raft.LastIndex() == index {
-		n.raft.Barrier(n.cfg.Timing.Commit) // after that time, Raft has told the followers itself
-	}
 }
 
 // roomFor rejects a command that grows the state while disk space is short.

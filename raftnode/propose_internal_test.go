@@ -65,9 +65,10 @@ func TestPropose(t *testing.T) {
 				f.propose(n, newcomer(id))
 			}()
 			<-time.After(10 * time.Second) // by then, the node has forgotten the leader and its retries are slow
-			another := n.leader.next()
+			another, cancel := n.underLeader(t.Context())
 			f.heal(n)
-			<-another
+			<-another.Done()
+			cancel()
 			known := time.Now()
 			f.until("the leader has it", func() bool { return knows(f.leader(), id) })
 			if took := time.Since(known); took > longestPause/4 {

@@ -33,13 +33,9 @@ type Status struct {
 // Status returns this node's current status.
 func (n *Node) Status() Status {
 	leader, _ := n.leaderID()
-	contact := n.raft.LastContact()
-	if n.raft.State() == raft.Leader {
-		contact = time.Now()
-	}
 	is := Status{
 		Node: n.cfg.ID, Deployment: n.cfg.Deployment, Leader: leader, Term: n.raft.CurrentTerm(),
-		AppliedIndex: n.replica.Index(), CommitIndex: n.raft.CommitIndex(), LastContact: contact, Disk: n.cfg.watch.Status(),
+		AppliedIndex: n.replica.Index(), CommitIndex: n.raft.CommitIndex(), LastContact: n.LastContact(), Disk: n.cfg.watch.Status(),
 		Tolerance: n.tolerance(),
 	}
 	if n.raft.LastIndex() == 0 {
@@ -51,6 +47,14 @@ func (n *Node) Status() Status {
 		is.Refused = n.cfg.wire.Guard.Peers()
 	}
 	return is
+}
+
+// LastContact returns when this node last heard from the leader, or zero if it never did.
+func (n *Node) LastContact() time.Time {
+	if n.raft.State() == raft.Leader {
+		return time.Now()
+	}
+	return n.raft.LastContact()
 }
 
 // PeerStatus describes a member of the deployment, as this node sees it.

@@ -263,7 +263,7 @@
 - name: request-of-any-body
   guarantee: G7
   rule: the same idempotency key with another body is another request
-  new: 'asked := sha256.Sum256([]byte(scope + "\x00" + x.Query.Encode()))'
+  new: 'asked := sha256.Sum256([]byte(scope + "\x00" + x.Query.Encode() + string(body[:0])))'
   tests: [./api TestAKey]
 
 - name: repeat-is-refused
@@ -1813,7 +1813,7 @@
 - name: presence-unproven
   guarantee: G15
   rule: a leader that no majority confirms does not report which services are up
-  new: 'index, err := n.replica.Index(), error(nil)'
+  new: 'read, err := indexAnswer{n.replica.Index()}, error(nil)'
   tests: [./raftnode ReachesNoLeader]
 
 - name: missing-source-skipped

@@ -2,7 +2,6 @@ package web
 
 import (
 	"bytes"
-	"crypto/sha256"
 	"encoding/json"
 	"errors"
 	"io"
@@ -37,7 +36,6 @@ func (x *Exchange) Read() ([]byte, error) {
 		_ = rc.SetReadDeadline(time.Time{})
 		x.content = raw
 	}
-	x.sum = sha256.Sum256(raw)
 	return raw, err
 }
 

@@ -177,7 +177,7 @@ func onlyObject(body map[string]json.RawMessage) (name string, inner map[string]
 
 // scalar returns a JSON text, number or boolean as text, and a list of texts with commas. It
 // returns "" for other values.
-func scalar(raw json.RawMessage) (text string) {
+func scalar(raw json.RawMessage) string {
 	if len(raw) == 0 {
 		return ""
 	}
@@ -191,8 +191,7 @@ func scalar(raw json.RawMessage) (text string) {
 		}
 		return strings.Join(list, ",")
 	case '"':
-		_ = json.Unmarshal(raw, &text) // the decoder of the body has checked it
-		return text
+		return textOf(raw)
 	}
 	return string(raw)
 }

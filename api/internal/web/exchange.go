@@ -2,7 +2,6 @@ package web
 
 import (
 	"context"
-	"crypto/sha256"
 	"encoding/json"
 	"fmt"
 	"net/http"
@@ -79,11 +78,10 @@ type Exchange struct {
 
 	mw *Middleware
 
-	ids     identities        // from the idempotency key
-	sum     [sha256.Size]byte // digest of the body, once read
-	content []byte            // the body, once read; nil before
-	raw     json.RawMessage   // the body, once it has parsed as JSON
-	object  Object            // its fields
+	ids     identities      // from the idempotency key
+	content []byte          // the body, once read; nil before
+	raw     json.RawMessage // the body, once it has parsed as JSON
+	object  Object          // its fields
 
 	known  bool           // the caller is authenticated
 	token  string         // the token that authenticated the caller

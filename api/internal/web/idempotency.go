@@ -43,8 +43,9 @@ func (x *Exchange) identify() error {
 	case len(key) > maxKey:
 		return FieldFault(headerIdempotency, Cut(key), fmt.Sprintf("%s must have at most %d bytes, not %d.", headerIdempotency, maxKey, len(key)))
 	}
+	body := sha256.Sum256(x.content)
 	scope := strings.Join([]string{"lockstep", x.User, x.Project, x.Request.Method, x.Request.URL.Path, key}, "\x00") //mutant:request-of-any-user
-	asked := sha256.Sum256([]byte(scope + "\x00" + x.Query.Encode() + "\x00" + string(x.sum[:])))                     //mutant:request-of-any-body
+	asked := sha256.Sum256([]byte(scope + "\x00" + x.Query.Encode() + "\x00" + string(body[:])))                      //mutant:request-of-any-body
 	x.ids = identities{key: key, scope: scope, asked: hex.EncodeToString(asked[:16])}
 	return nil
 }

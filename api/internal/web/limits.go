@@ -22,8 +22,8 @@ const (
 	maxBodiesOfOne  = 16 << 20
 	maxWaiting      = 1024 // event streams and blocking reads
 	maxWaitingOfOne = 128
-	bodyStep        = 4 << 10 // first allocation for a body in bytes; it doubles as data arrives
-	maxPaced        = 4096    // projects whose write rate the node remembers
+	bodyStep        = 512  // first allocation for a body in bytes; it doubles as data arrives
+	maxPaced        = 4096 // projects whose write rate the node remembers
 )
 
 // CodeTooMany is the refusal code for exceeding a limit on requests or writes.

@@ -35,6 +35,9 @@ type Node interface {
 	Presence(ctx context.Context) (map[string]Presence, error)
 
 	Status() Status
+
+	// LastContact returns that field of the status alone, which costs far less.
+	LastContact() time.Time
 }
 
 // Presence is the leader's knowledge of a service's lease.

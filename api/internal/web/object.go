@@ -1,11 +1,13 @@
 package web
 
 import (
+	"bytes"
 	"encoding/json"
 	"fmt"
 	"maps"
 	"slices"
 	"strings"
+	"unicode/utf8"
 )
 
 // Object holds the fields of a JSON object.
@@ -42,12 +44,19 @@ func (o Object) Has(name string) bool {
 }
 
 // Text returns a string field, or "" if the field is missing or not a string.
-func (o Object) Text(name string) string {
-	var v string
-	if value, ok := o[name]; !ok || json.Unmarshal(value, &v) != nil {
+func (o Object) Text(name string) string { return textOf(o[name]) }
+
+// textOf returns the text in a valid JSON value, or "" if the value is not a string.
+func textOf(value json.RawMessage) string {
+	if len(value) < 2 || value[0] != '"' {
 		return ""
 	}
-	return v
+	if bytes.IndexByte(value, '\\') < 0 && utf8.Valid(value) { // most texts need no decoder
+		return string(value[1 : len(value)-1])
+	}
+	var text string
+	_ = json.Unmarshal(value, &text) // the decoder of the body has checked it
+	return text
 }
 
 // Flag returns a boolean field in any form that [ParseBool] accepts, or def if the field

@@ -61,8 +61,8 @@ func (x *Exchange) Refresh() error {
 // SetAge sets headers that say how old the local state is.
 func (x *Exchange) SetAge() {
 	x.Header().Set("X-Lockstep-Applied-Index", strconv.FormatUint(x.Known().Index(), 10))
-	if st := x.mw.Node.Status(); !st.LastContact.IsZero() {
-		x.Header().Set("X-Lockstep-Last-Contact", max(time.Since(st.LastContact), 0).Round(time.Millisecond).String())
+	if heard := x.mw.Node.LastContact(); !heard.IsZero() {
+		x.Header().Set("X-Lockstep-Last-Contact", max(time.Since(heard), 0).Round(time.Millisecond).String())
 	}
 }
 
