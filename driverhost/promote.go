@@ -87,6 +87,9 @@ func (w *worker) claim(ctx context.Context, task fsm.Task) (claimedAttempt, erro
 		a.claim = f.ClaimIndex
 		a.token = Token{Epoch: task.Epoch, Claim: s.Fence(f.ClaimIndex)}
 	}
+	if task.Group == "" {
+		a.volumes = slices.Grow(a.volumes, int(s.VolumesIn(task.Cluster))) // growing by steps copies a large list five times
+	}
 	for v := range s.PromotedVolumes(task.Cluster, task.Group) {
 		a.volumes = append(a.volumes, volumeOf(v))
 	}

@@ -92,6 +92,10 @@ func runHistory(t *testing.T, seed uint64) {
 	equal(t, "digest after a snapshot at the end", digest(t, restored(t, h.s)), want)
 	equal(t, "digest of the clone", digest(t, h.clone), h.cloned)
 	h.equalsEarlier()
+	read := restored(t, h.s) // its indexes are built anew
+	for cl := range h.s.Clusters() {
+		equal(t, "volumes to promote", fmt.Sprint(slices.Collect(h.s.ReplicatedVolumes(cl.Name))), fmt.Sprint(slices.Collect(read.ReplicatedVolumes(cl.Name))))
+	}
 }
 
 // next returns the next command that a leader would commit.

@@ -248,7 +248,7 @@ func (s *State) restoreRecords(from *State) {
 	s.staged = btree.Map[string, *stage]{} // the results of failovers that the volumes of the backup know, or never had
 	s.volumeTypes = from.volumeTypes
 	s.volumes, s.volumeOrder, s.volumesIn = from.volumes, from.volumeOrder, from.volumesIn
-	s.boundVolumes, s.adopting = from.boundVolumes, from.adopting
+	s.byCluster, s.boundVolumes, s.adopting = from.byCluster, from.boundVolumes, from.adopting
 	s.snapshots, s.snapshotOrder, s.snapshotsOf = from.snapshots, from.snapshotOrder, from.snapshotsOf
 	s.groupTypes, s.groups, s.groupOrder, s.volumesOfGroup = from.groupTypes, from.groups, from.groupOrder, from.volumesOfGroup
 	s.attachments, s.attachmentOrder, s.attachmentsOf = from.attachments, from.attachmentOrder, from.attachmentsOf

@@ -176,7 +176,7 @@ func (c SettleResults) apply(s *State, m Meta) error {
 		}
 		// A driver may report volumes that are deleted, or belong to another cluster.
 		if v, ok := s.stored(id); ok && v.clusterName() == c.Cluster {
-			s.volumes.Set(id, pack(new(s.merged(&v))))
+			s.store(pack(new(s.merged(&v))))
 		}
 		st.results.Delete(id)
 	}

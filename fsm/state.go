@@ -49,6 +49,7 @@ type State struct {
 	volumeTypes     btree.Map[string, *VolumeType] // by id
 	volumes         btree.Map[string, *record]
 	volumeOrder     btree.Map[uint64, string]   // request index -> id, oldest first
+	byCluster       *btree.BTreeG[*record]      // the volumes again, by cluster and id
 	volumesIn       btree.Map[string, uint64]   // cluster -> number of volumes
 	boundVolumes    btree.Map[string, struct{}] // cluster/backend id/volume id of each volume that only one site stores
 	adopting        btree.Map[string, string]   // volume id/adopter's id -> adopter's id; the adopter is the volume that takes over its file
@@ -76,7 +77,9 @@ type State struct {
 }
 
 // NewState returns the empty state that a deployment starts with.
-func NewState() *State { return &State{format: 1, requests: newRequests()} }
+func NewState() *State {
+	return &State{format: 1, requests: newRequests(), byCluster: btree.NewBTreeGOptions((*record).before, btree.Options{NoLocks: true})}
+}
 
 // Clone returns a copy that shares no mutable memory with s. It takes microseconds. Like
 // a change, it must not run concurrently with any other use of s.
@@ -99,6 +102,7 @@ func (s *State) Clone() *State {
 		volumeTypes:     *s.volumeTypes.Copy(),
 		volumes:         *s.volumes.Copy(),
 		volumeOrder:     *s.volumeOrder.Copy(),
+		byCluster:       s.byCluster.Copy(),
 		volumesIn:       *s.volumesIn.Copy(),
 		boundVolumes:    *s.boundVolumes.Copy(),
 		adopting:        *s.adopting.Copy(),
@@ -254,6 +258,23 @@ func (r *record) unpack() Volume {
 		v.Reference, v.Nominal, v.Uncreated = more.reference, more.nominal, more.uncreated
 	}
 	return v
+}
+
+func (r *record) clusterName() string { return clusterNameOf(r.cluster, r.host) }
+
+// before orders records by cluster and id.
+func (r *record) before(other *record) bool {
+	if mine, theirs := r.clusterName(), other.clusterName(); mine != theirs {
+		return mine < theirs
+	}
+	return r.id < other.id
+}
+
+// store puts a record into both trees, and returns the one that it replaces. A volume never
+// changes its cluster.
+func (s *State) store(r *record) (old *record, replaced bool) {
+	s.byCluster.Set(r)
+	return s.volumes.Set(r.id, r)
 }
 
 // stored returns the volume that is stored under an id, without the fields that its

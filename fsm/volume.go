@@ -172,12 +172,12 @@ func (s *State) VolumeCount() int { return s.volumes.Len() }
 // id.
 func (s *State) ReplicatedVolumes(cluster string) iter.Seq[Volume] {
 	return func(yield func(Volume) bool) {
-		s.volumes.Scan(func(_ string, r *record) bool {
-			if !r.replicated {
-				return true
+		s.byCluster.Ascend(&record{cluster: cluster}, func(r *record) bool {
+			if r.clusterName() != cluster {
+				return false
 			}
 			v := r.unpack()
-			if v.unmade() || v.clusterName() != cluster {
+			if !v.Replicated || v.unmade() {
 				return true
 			}
 			out, _ := s.derive(&v)
@@ -189,7 +189,7 @@ func (s *State) ReplicatedVolumes(cluster string) iter.Seq[Volume] {
 // addVolume stores a record that is new to the state.
 func (s *State) addVolume(v *Volume) {
 	r := pack(v)
-	s.volumes.Set(v.ID, r)
+	s.store(r)
 	s.volumeOrder.Set(v.Index, v.ID)
 	if v.GroupID != "" {
 		s.volumesOfGroup.Set(childKey(v.GroupID, v.ID), struct{}{})
@@ -205,7 +205,7 @@ func (s *State) putVolume(v *Volume, m Meta) {
 	s.dropResult(v)
 	v.UpdatedAt = max(v.UpdatedAt, m.At)
 	r := pack(v)
-	if old, ok := s.volumes.Set(v.ID, r); ok {
+	if old, ok := s.store(r); ok {
 		if old.size != r.size {
 			s.use(v.ProjectID, v.VolumeType, Usage{Gigabytes: r.size - old.size})
 		}
@@ -222,6 +222,7 @@ func (s *State) dropVolume(v *Volume) {
 	s.volumeGone(v)
 	s.use(v.ProjectID, v.VolumeType, Usage{Volumes: -1, Gigabytes: -v.Size})
 	if old, ok := s.volumes.Delete(v.ID); ok {
+		s.byCluster.Delete(old)
 		s.boundVolumes.Delete(old.bound(v.ID))
 	}
 	s.volumeOrder.Delete(v.Index)
@@ -230,7 +231,7 @@ func (s *State) dropVolume(v *Volume) {
 
 // bound returns the key of a volume among those that only one site stores.
 func (r *record) bound(id string) string {
-	return childKey(childKey(clusterNameOf(r.cluster, r.host), r.backend), id)
+	return childKey(childKey(r.clusterName(), r.backend), id)
 }
 
 // noteBound notes that only one site stores a volume, if that is so.
