@@ -9,7 +9,9 @@ import (
 	"os/exec"
 	"os/signal"
 	"path/filepath"
+	"slices"
 	"strconv"
+	"strings"
 	"syscall"
 	"testing"
 	"time"
@@ -47,7 +49,7 @@ func (d *deployment) configure(tb testing.TB, i int) string {
 		tb.Fatal(err)
 	}
 	path := filepath.Join(d.dir, nodeName(i)+".yaml")
-	text := fmt.Sprintf(`
+	text := fmt.Appendf(nil, `
 node: %[1]s
 deployment: bench
 data_dir: %[2]s/%[1]s
@@ -56,31 +58,48 @@ bootstrap_expect: 3
 api: {listen: %[3]q}
 raft: {listen: %[4]q}
 gossip: {listen: %[5]q, join: [%[6]q]}
+%[7]s
 backends:
-  - {name: instant, cluster: %[7]s, driver: %[8]s, targets: [site-b], options: {dir: %[2]s}}
-%[9]s
-`, nodeName(i), d.dir, at(i, 0), at(i, 1), at(i, 2), at(0, 2), clusterName, driver, d.settings)
-	if err := os.WriteFile(path, []byte(text), 0o600); err != nil {
+`, nodeName(i), d.dir, at(i, 0), at(i, 1), at(i, 2), at(0, 2), d.settings)
+	for _, cluster := range d.clusterNames() {
+		_, backend, _ := strings.Cut(cluster, "@")
+		text = fmt.Appendf(text, "  - {name: %s, cluster: %s, driver: %s, targets: [site-b], options: {dir: %s}}\n", backend, cluster, driver, d.dir)
+	}
+	if err := os.WriteFile(path, text, 0o600); err != nil {
 		tb.Fatal(err)
 	}
 	return path
 }
 
-// deployment is a deployment of three nodes.
-type deployment struct {
-	client   *client.Client
-	dir      string
+// setup is what differs between the measured deployments.
+type setup struct {
 	logs     string // directory for the nodes' logs; empty: discard them
 	settings string // further lines of each configuration
-	ports    []string
-	nodes    []*exec.Cmd // by number; nil while a node is dead
+	clusters int    // each node serves all of them; zero means one
 }
 
-// start runs three nodes until the test ends, and keeps their logs if logs names a
-// directory.
-func start(tb testing.TB, logs, settings string) *deployment {
+func (s setup) clusterNames() []string {
+	names := []string{clusterName}
+	for i := 1; i < s.clusters; i++ {
+		names = append(names, fmt.Sprint(clusterName, i))
+	}
+	return names
+}
+
+// deployment is a deployment of three nodes.
+type deployment struct {
+	setup
+
+	client *client.Client
+	dir    string
+	ports  []string
+	nodes  []*exec.Cmd // by number; nil while a node is dead
+}
+
+// start runs three nodes until the test ends.
+func start(tb testing.TB, s setup) *deployment {
 	tb.Helper()
-	d := &deployment{dir: tb.TempDir(), logs: logs, settings: settings, nodes: make([]*exec.Cmd, 3)}
+	d := &deployment{dir: tb.TempDir(), setup: s, nodes: make([]*exec.Cmd, 3)}
 	base, err := freeport.Find(tb.Context(), 9)
 	if err != nil {
 		tb.Fatal(err)
@@ -144,16 +163,20 @@ func nodeName(i int) string { return fmt.Sprintf("node%d", i+1) }
 // await waits until all members serve.
 func (d *deployment) await(tb testing.TB) {
 	tb.Helper()
-	ctx, cancel := context.WithTimeout(tb.Context(), 30*time.Second)
+	ctx, cancel := context.WithTimeout(tb.Context(), 2*time.Minute)
 	defer cancel()
 	tick := time.NewTicker(50 * time.Millisecond)
 	defer tick.Stop()
+	waits := func(name string) bool {
+		cl, err := d.client.Cluster(ctx, name)
+		return err != nil || len(cl.Members) < 3 || !cl.Settled()
+	}
 	for ; ; <-tick.C {
-		if cl, err := d.client.Cluster(ctx, clusterName); err == nil && len(cl.Members) == 3 && cl.Settled() {
+		if !slices.ContainsFunc(d.clusterNames(), waits) {
 			return
 		}
 		if ctx.Err() != nil {
-			tb.Fatal("the deployment is not ready after 30 s")
+			tb.Fatal("the deployment is not ready after two minutes")
 		}
 	}
 }

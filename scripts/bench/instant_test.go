@@ -51,9 +51,13 @@ func (instant) Capabilities() driverhost.Capabilities {
 	return driverhost.Capabilities{Failover: true, ActiveActive: true}
 }
 
-func (i instant) Failover(ctx context.Context, _ driverhost.FailoverRequest) (driverhost.FailoverResult, error) {
+// Failover has a result for one volume in a thousand.
+func (i instant) Failover(ctx context.Context, req driverhost.FailoverRequest) (result driverhost.FailoverResult, _ error) {
 	i.hold(ctx, holdFailover)
-	return driverhost.FailoverResult{}, nil
+	for _, v := range req.Volumes[:len(req.Volumes)/1000] {
+		result.Volumes = append(result.Volumes, driverhost.VolumeResult{VolumeID: v.ID, VolumeUpdate: driverhost.VolumeUpdate{ProviderLocation: &req.Target}})
+	}
+	return result, nil
 }
 
 func (i instant) FailoverCompleted(ctx context.Context, _ driverhost.FailoverCompletedRequest) error {

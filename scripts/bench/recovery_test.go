@@ -53,7 +53,7 @@ func TestRecovery(t *testing.T) {
 
 // measure fills in the results for r's lease setting.
 func (r *recoveries) measure(t *testing.T) {
-	d := start(t, t.ArtifactDir(), fmt.Sprintf("lease: {duration: %s, kill: %s, grace: %s}", r.Lease, r.Kill, r.Grace))
+	d := start(t, setup{logs: t.ArtifactDir(), settings: fmt.Sprintf("lease: {duration: %s, kill: %s, grace: %s}", r.Lease, r.Kill, r.Grace)})
 	disk := d.watchDisk(t)
 	if err := d.client.SetDefaultQuota(t.Context(), map[string]int64{"volumes": -1, "gigabytes": -1}); err != nil {
 		t.Fatal(err) // every run may create a volume
@@ -152,7 +152,7 @@ func (r *recoveries) print() {
 }
 
 // leader returns the number of the leader.
-func (d *deployment) leader(t *testing.T) int {
+func (d *deployment) leader(t testing.TB) int {
 	t.Helper()
 	st, err := d.client.Status(t.Context())
 	i := slices.IndexFunc([]int{0, 1, 2}, func(i int) bool { return nodeName(i) == st.Leader })

@@ -1,0 +1,163 @@
+package bench_test
+
+import (
+	"bytes"
+	"context"
+	"flag"
+	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/google/uuid"
+
+	"github.com/lockstep-storage/lockstep/api/client"
+	"github.com/lockstep-storage/lockstep/fsm"
+)
+
+var scaleVolumes = flag.Int("volumes", 1_000_000, "number of volumes in BenchmarkSiteLoss")
+
+// BenchmarkSiteLoss measures a large deployment as a whole: the failover of all its clusters
+// at once, the slowest other commit in that time, the leader's memory, and a restart.
+func BenchmarkSiteLoss(b *testing.B) {
+	for _, clusters := range []int{1, 100} {
+		b.Run(fmt.Sprintf("clusters=%d", clusters), func(b *testing.B) {
+			d := start(b, setup{logs: b.ArtifactDir(), clusters: clusters})
+			d.restore(b, *scaleVolumes)
+			from, to, slowest := "default", "site-b", d.commitMeanwhile(b)
+			var took []time.Duration
+			for b.Loop() {
+				took = append(took, d.loseSite(b, from, to))
+				from, to = to, from
+			}
+			report(b, "ms-failover", median(took))
+			report(b, "ms-slowest-commit", slowest())
+			b.ReportMetric(d.residentMiB(b, d.leader(b)), "MiB-leader")
+			report(b, "ms-restart", d.restartFollower(b))
+			report(b, "ms-fsync-baseline", d.fsync(b))
+		})
+	}
+}
+
+// restore fills the deployment from a backup, which is far quicker than a request for each
+// volume.
+func (d *deployment) restore(b *testing.B, volumes int) {
+	b.Helper()
+	d.fill(b, 0)
+	var backup bytes.Buffer
+	must(b, d.client.SaveSnapshot(b.Context(), &backup))
+	about, state, err := fsm.ReadBackup(&backup)
+	must(b, err)
+	clusters := d.clusterNames()
+	for i := range volumes {
+		cl, _ := state.Cluster(clusters[i%len(clusters)])
+		v := fsm.Volume{
+			ID: uuid.NewString(), ProjectID: "admin", Name: fmt.Sprint("v", i), Size: 1, VolumeType: "replicated", Replicated: true,
+			Host: strings.Replace(cl.Name, "bench", nodeName(0), 1),
+		}
+		index := state.Index() + 1
+		must(b, state.Apply(fsm.Meta{Index: index}, fsm.CreateVolume{Volume: v}))
+		must(b, state.Apply(fsm.Meta{Index: index + 1}, fsm.EndOperation{Operation: index, Host: v.Host, Epoch: cl.Epoch}))
+	}
+	backup.Reset()
+	must(b, fsm.WriteBackup(&backup, about, state))
+	path := filepath.Join(d.dir, "backup")
+	must(b, os.WriteFile(path, backup.Bytes(), 0o600))
+	for i := range d.nodes {
+		d.kill(i)
+		must(b, os.RemoveAll(filepath.Join(d.dir, nodeName(i))))
+	}
+	lockstep(b, "snapshot", "restore", path, d.configure(b, 0), "--yes", "--reason", "benchmark")
+	for i := range d.nodes {
+		d.run(b, i)
+	}
+	d.await(b)
+	for i := range d.nodes {
+		d.awaitStatus(b, i, func(s client.Status) bool { return s.FailureTolerance > 0 }) // all three vote
+	}
+}
+
+// loseSite fails over all clusters as an operator does.
+func (d *deployment) loseSite(b *testing.B, from, to string) time.Duration {
+	b.Helper()
+	began := time.Now()
+	lockstep(b, "--addr", "127.0.0.1:"+d.ports[0], "failover", "--site", from, "--to", to, "--mode", "forced", "--yes", "--wait")
+	return time.Since(began)
+}
+
+func lockstep(b *testing.B, args ...string) {
+	b.Helper()
+	if out, err := exec.CommandContext(b.Context(), *binary, args...).CombinedOutput(); err != nil {
+		b.Fatalf("lockstep %s: %v\n%s", args, err, out)
+	}
+}
+
+// commitMeanwhile commits a change every 20 ms, until the caller asks for the slowest one.
+func (d *deployment) commitMeanwhile(b *testing.B) func() time.Duration {
+	b.Helper()
+	ctx, stop := context.WithCancel(b.Context())
+	var slowest time.Duration
+	var commits sync.WaitGroup
+	b.Cleanup(commits.Wait)
+	commits.Go(func() {
+		for tick := time.Tick(20 * time.Millisecond); ctx.Err() == nil; <-tick {
+			began := time.Now()
+			if err := d.client.SetDefaultQuota(ctx, map[string]int64{"volumes": -1}); err != nil && ctx.Err() == nil {
+				b.Error(err)
+			}
+			slowest = max(slowest, time.Since(began))
+		}
+	})
+	return func() time.Duration {
+		stop()
+		commits.Wait()
+		return slowest
+	}
+}
+
+// restartFollower kills a follower, and measures from its start until it is ready.
+func (d *deployment) restartFollower(b *testing.B) time.Duration {
+	b.Helper()
+	node := (d.leader(b) + 1) % len(d.nodes)
+	d.kill(node)
+	began := time.Now()
+	d.run(b, node)
+	d.awaitStatus(b, node, func(s client.Status) bool { return s.Ready })
+	return time.Since(began)
+}
+
+func (d *deployment) awaitStatus(b *testing.B, node int, wanted func(client.Status) bool) {
+	b.Helper()
+	c, err := client.New([]string{"127.0.0.1:" + d.ports[3*node]}, client.Options{})
+	must(b, err)
+	for end, tick := time.Now().Add(2*time.Minute), time.Tick(50*time.Millisecond); ; <-tick {
+		status, err := c.Status(b.Context())
+		if err == nil && wanted(status) {
+			return
+		}
+		if time.Now().After(end) {
+			b.Fatalf("%s after two minutes: %+v, %v", nodeName(node), status, err)
+		}
+	}
+}
+
+func (d *deployment) residentMiB(b *testing.B, node int) float64 {
+	b.Helper()
+	text, err := os.ReadFile(fmt.Sprintf("/proc/%d/statm", d.nodes[node].Process.Pid))
+	must(b, err)
+	var mapped, resident int
+	_, err = fmt.Sscan(string(text), &mapped, &resident)
+	must(b, err)
+	return float64(resident*os.Getpagesize()) / (1 << 20)
+}
+
+func must(b *testing.B, err error) {
+	if err != nil {
+		b.Helper()
+		b.Fatal(err)
+	}
+}
