@@ -40,6 +40,8 @@ CEPH ?=
 ATTACK ?=
 #: Flags for diskfaults, such as DISKFAULTS='-run Faults/xfs/clone.fsync'
 DISKFAULTS ?=
+#: Flags for disaster, such as DISASTER=-short
+DISASTER ?=
 #: Flags for ui, such as UI=-short
 UI ?=
 #: Flags for terminal, such as TERMINAL='-short -v'
@@ -245,7 +247,7 @@ disaster-programs: build
 .PHONY: disaster
 disaster: disaster-programs ## Lose disks, nodes and the whole deployment, and bring it back with the commands of docs/runbooks.md; upgrade and roll back
 	scripts/debian-install /usr/lib/python3/dist-packages/grpc=python3-grpcio /usr/lib/python3/dist-packages/google/protobuf=python3-protobuf openssl=openssl
-	go test -count=1 -tags=disaster -timeout=10m -v ./scripts/disaster -bin=$(CURDIR)/bin/lockstep -earlier=$(or $(EARLIER),$(CURDIR)/bin/lockstep-earlier) -previous=$(CURDIR)/bin/lockstep-previous
+	go test -count=1 -tags=disaster -timeout=10m -v ./scripts/disaster -bin=$(CURDIR)/bin/lockstep -earlier=$(or $(EARLIER),$(CURDIR)/bin/lockstep-earlier) -previous=$(CURDIR)/bin/lockstep-previous $(DISASTER)
 
 .PHONY: terminal
 terminal: build ## Compare what an operator sees at a terminal with the truth, through seven disasters

@@ -12,6 +12,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strings"
 	"sync"
 	"testing"
@@ -97,7 +98,11 @@ func (d *deployment) replace(program string, order [3]int, halfway func()) {
 func (d *deployment) roll(from, to string) {
 	d.Helper()
 	programs, sites := [2]string{to, from}, [2]string{"site-b", "default"}
-	for i, order := range [][3]int{{0, 1, 2}, {0, 2, 1}, {1, 0, 2}, {1, 2, 0}, {2, 0, 1}, {2, 1, 0}} {
+	orders := [][3]int{{0, 1, 2}, {0, 2, 1}, {1, 0, 2}, {1, 2, 0}, {2, 0, 1}, {2, 1, 0}}
+	if !testing.Short() {
+		orders = slices.Concat(orders, orders[1:], orders[:1]) // each again, in the other direction
+	}
+	for i, order := range orders {
 		d.replace(programs[i%2], order, func() {
 			code, out := d.lockstep(d.nodes[0], "failover", cluster, sites[i%2], "--yes", "--wait")
 			if code != 0 && code != 4 { // on a loaded machine, a driver may start too late and follow afterwards
