@@ -71,8 +71,7 @@ func Run(ctx context.Context, cfg config.Config, release string, drivers Drivers
 	parts.add("api", func(ctx context.Context) error {
 		return server.Serve(ctx, secure.listener(bounded.listener(listener, process)))
 	})
-	parts.add("files", secure.watchFiles(logger, append(secure.sources(process), known.sources...)))
-	parts.add("expiry", secure.warnOfExpiry)
+	secure.addTo(parts, append(secure.sources(process), known.sources...), logger)
 	parts.add("events", newObserver(node.adopts, kept.webhooks, logger).Run)
 	parts.add("drivers", func(ctx context.Context) error { hosts.Run(ctx); return nil })
 	parts.add("leadership", func(ctx context.Context) error {

@@ -117,6 +117,12 @@ func (s *security) sources(process *raftnode.Process) []reload.Source {
 	}
 }
 
+// addTo adds the parts that reload sources and warn of certificates that expire.
+func (s *security) addTo(parts *lifecycle, sources []reload.Source, logger hclog.Logger) {
+	parts.add("files", s.watchFiles(logger, sources))
+	parts.add("expiry", s.warnOfExpiry)
+}
+
 // watchFiles returns the part of the node that reloads sources when their files change or on
 // SIGHUP. It catches the signal at once: systemd may send it as soon as any part reports
 // that the node has started, and it would end the process.
