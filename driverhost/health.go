@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"time"
 
 	"github.com/lockstep-storage/lockstep/fsm"
@@ -23,6 +24,9 @@ type condition struct {
 	stuck   *bool   // whether processes of a driver survive SIGKILL
 	problem *string // why no driver works; empty if one is open
 	refused *string // why the log rejects the service's configuration; empty if it does not
+
+	locks map[uint64]string // names of the locks that the driver wants or holds, by ticket
+	alone bool              // no driver of an earlier agent is left
 }
 
 // trouble returns why the service cannot work: an empty string if it can, nil if that is
@@ -52,7 +56,7 @@ func (w *worker) noteOpened() {
 
 // noteStuck records whether processes of a driver survive SIGKILL.
 func (w *worker) noteStuck(stuck bool) {
-	w.note(func(c *condition) { c.stuck = &stuck })
+	w.note(func(c *condition) { c.stuck, c.alone = &stuck, c.alone || !stuck })
 }
 
 // noteProblem records why no driver of the service works; empty means that one does.
@@ -159,8 +163,8 @@ func (w *worker) owedWithoutDriver() (report fsm.Command, changed <-chan struct{
 	return report, changed
 }
 
-// reportCondition reports the condition of this service's driver whenever the state
-// differs from it. It needs no lease, and must not wait for the worker, which may itself
+// reportCondition reports the condition and the locks of this service's driver whenever the
+// state differs. It needs no lease, and must not wait for the worker, which may itself
 // wait for processes that never end. For a stuck driver, the pause between attempts does
 // not grow: the sooner a returning leader knows, the fewer promotions begin in vain.
 func (w *worker) reportCondition(ctx context.Context) {
@@ -191,6 +195,7 @@ func (w *worker) reportCondition(ctx context.Context) {
 func (w *worker) owedReport() (report fsm.Command, changed, noted <-chan struct{}) {
 	w.mu.Lock()
 	now, noted := w.condition, w.noted
+	now.locks = maps.Clone(now.locks)
 	w.mu.Unlock()
 	trouble := now.trouble()
 	changed = w.cfg.State.View(func(s *fsm.State) {
@@ -201,6 +206,8 @@ func (w *worker) owedReport() (report fsm.Command, changed, noted <-chan struct{
 			report = fsm.ReportStuck{Host: w.svc.Host, Stuck: *now.stuck}
 		case trouble != nil && svc.Error != *trouble:
 			report = fsm.ReportServiceError{Host: w.svc.Host, Error: *trouble}
+		default:
+			report = now.owedForLocks(s, &svc)
 		}
 	})
 	return report, changed, noted

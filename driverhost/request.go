@@ -1,6 +1,7 @@
 package driverhost
 
 import (
+	"context"
 	"encoding/json"
 	"slices"
 	"time"
@@ -133,6 +134,12 @@ type OpenRequest struct {
 	// OnStuck, if not nil, is called with true when processes of this service's driver
 	// survive SIGKILL, and with false when they are gone.
 	OnStuck func(stuck bool)
+
+	// Lock waits until this member holds a lock that excludes the others of its cluster, or
+	// until ctx ends. The opener may call it only once no process of an earlier driver is
+	// left. It calls unlock when the driver has released the lock, or has ended. Nil grants
+	// every lock at once, for a driver that is checked without a node.
+	Lock func(ctx context.Context, name string) (unlock func(), err error)
 
 	// OnCall, if not nil, is called after each call to the driver's process, from any
 	// goroutine.

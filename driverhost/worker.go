@@ -43,7 +43,7 @@ func newWorker(cfg Config, svc Service) *worker {
 	return &worker{
 		svc: svc, cfg: cfg, gate: newGate(svc.Host, cfg.State, svc.Lease),
 		logger: cfg.Logger.With("service", svc.Host), lost: map[uint64]int{}, past: map[string]*pastLag{}, suspect: make(chan struct{}, 1),
-		requests: make(chan request), noted: make(chan struct{}),
+		requests: make(chan request), noted: make(chan struct{}), condition: condition{locks: map[uint64]string{}},
 	}
 }
 
@@ -136,7 +136,7 @@ func (w *worker) open(ctx context.Context) error {
 func (w *worker) openRequest() OpenRequest {
 	req := OpenRequest{
 		Node: w.svc.Node, Host: w.svc.Host, Cluster: w.svc.Cluster, Logger: w.logger.Named("driver"), Lease: w.svc.Lease,
-		OnStuck: w.noteStuck, Identities: map[string]string{},
+		OnStuck: w.noteStuck, Lock: w.lock, Identities: map[string]string{},
 	}
 	if w.cfg.OnCall != nil {
 		req.OnCall = func(c Call) { w.cfg.OnCall(w.svc.Host, c) }

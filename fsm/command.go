@@ -182,6 +182,9 @@ var commands = [...]declaration{
 	69: bounded(theLeader[ReportQuorum]).inFormat2(),
 	70: bounded(theLeader[AdvanceWebhook]).inFormat2(), //mutant:follower-moves-a-webhook
 	71: bounded(aUser[SetAutopilot]).inFormat2(),
+	72: bounded(theService[TakeLock]).inFormat2(),
+	73: bounded(theService[ReleaseLock]).inFormat2(),
+	74: bounded(theLeader[FreeLocks]).inFormat2(),
 }
 
 // declaration defines the rules for one type of command. The zero value is the strictest:

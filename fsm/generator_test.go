@@ -127,7 +127,7 @@ func (g *generator) admin(s *fsm.State) fsm.Command {
 		case 0:
 			return g.upgrade()
 		case 1:
-			return g.told()
+			return g.told(s)
 		}
 		return fsm.RemoveNode{ID: fmt.Sprint("node", g.rng.IntN(4))}
 	case 2, 3:
@@ -186,9 +186,14 @@ func (g *generator) upgrade() fsm.Command {
 	}
 }
 
-// told returns a command about events, webhooks and the autopilot.
-func (g *generator) told() fsm.Command {
-	switch g.rng.IntN(4) {
+// told returns a command about events, webhooks, locks and the autopilot.
+func (g *generator) told(s *fsm.State) fsm.Command {
+	switch g.rng.IntN(8) {
+	case 4, 6:
+		return fsm.TakeLock{Host: g.host(), Name: pick(g, "a", "b"), Ticket: g.rng.Uint64N(2)}
+	case 5, 7:
+		host := g.host()
+		return fsm.ReleaseLock{Host: host, Ticket: append(s.LocksOf(host), fsm.Lock{})[0].Ticket}
 	case 3:
 		return fsm.SetAutopilot{Rules: fsm.Autopilot{Voters: new(g.rng.IntN(8)), RemoveNodeAfter: pick(g, nil, new(time.Hour))}, Unset: pick(g, nil, []string{fsm.RuleVoters, fsm.RuleRemoveNodeAfter})}
 	case 0:

@@ -93,7 +93,9 @@ func (l *log) everything(format uint8) {
 	if format > 1 {
 		l.do(fsm.ReportTarget{Host: n1, BackendID: "site-c", Reason: "no route"}, fsm.ReportQuorum{Quorum: fsm.Quorum{Leader: "node1", Voters: 3, Up: 2}},
 			fsm.AdvanceWebhook{Name: "pager", Delivered: 3},
-			fsm.SetAutopilot{Rules: fsm.Autopilot{Voters: new(3), RemoveNodeAfter: new(48 * time.Hour)}, Unset: []string{fsm.RuleReplaceVoterAfter}})
+			fsm.SetAutopilot{Rules: fsm.Autopilot{Voters: new(3), RemoveNodeAfter: new(48 * time.Hour)}, Unset: []string{fsm.RuleReplaceVoterAfter}},
+			fsm.TakeLock{Host: n1, Name: "a", Ticket: 1}, fsm.TakeLock{Host: n2, Name: "b", Ticket: 2}, fsm.TakeLock{Host: n3, Name: "c", Ticket: 3},
+			fsm.ReleaseLock{Host: n2, Ticket: 2}, fsm.FreeLocks{Host: n3, Term: l.term})
 	}
 }
 

@@ -59,6 +59,7 @@ const (
 	sectionEvents
 	sectionWebhooks
 	sectionFailures
+	sectionLocks
 )
 
 type sectionHead struct {
@@ -120,6 +121,7 @@ func (s *State) encode(enc *cbor.Encoder) error {
 		func() error { return encodeOptional(enc, sectionEvents, &s.events) },
 		func() error { return encodeOptional(enc, sectionWebhooks, &s.webhooks) },
 		func() error { return encodeOptional(enc, sectionFailures, &s.failures) },
+		func() error { return encodeOptional(enc, sectionLocks, &s.locks) },
 		func() error { return encodeSection(enc, sectionOperations, &s.operations) },
 		func() error { return s.requests.encode(enc) },
 		func() error { return enc.Encode(sectionHead{Section: sectionEnd}) },
@@ -276,16 +278,16 @@ func (s *State) decodeSection(dec *cbor.Decoder, head sectionHead) error {
 		return decodeSection(dec, head, s.restoreSite)
 	case sectionOldSites:
 		return decodeSection(dec, head, s.restoreOldSite)
-	case sectionRecoveries, sectionParts, sectionEvents, sectionWebhooks, sectionFailures:
-		return s.decodeHistory(dec, head)
+	case sectionRecoveries, sectionParts, sectionEvents, sectionWebhooks, sectionFailures, sectionLocks:
+		return s.decodeRare(dec, head)
 	case sectionEnd:
 	}
 	return ErrInvalid
 }
 
-// decodeHistory reads recoveries, the parts of a backup, events, how far each webhook has
-// got, and failures.
-func (s *State) decodeHistory(dec *cbor.Decoder, head sectionHead) error {
+// decodeRare reads recoveries, the parts of a backup, events, how far each webhook has
+// got, failures and locks.
+func (s *State) decodeRare(dec *cbor.Decoder, head sectionHead) error {
 	switch head.Section { //nolint:exhaustive // decodeSection has the others
 	case sectionRecoveries:
 		return decodeSection(dec, head, func(v *Recovery) { s.recoveries.Set(v.Incarnation, v) })
@@ -295,6 +297,8 @@ func (s *State) decodeHistory(dec *cbor.Decoder, head sectionHead) error {
 		return decodeSection(dec, head, func(v *Event) { s.events.Set(v.Number, v) })
 	case sectionFailures:
 		return decodeSection(dec, head, s.putFailure)
+	case sectionLocks:
+		return decodeSection(dec, head, s.putLock)
 	}
 	return decodeSection(dec, head, func(v *Webhook) { s.webhooks.Set(v.Name, v) })
 }

@@ -69,6 +69,9 @@ func (s *State) planCluster(cl *Cluster, o Observation) Command {
 	if st, ok := s.staged.Get(cl.Name); ok && st.Epoch != 0 {
 		return SettleResults{Cluster: cl.Name, Epoch: st.Epoch, Term: o.Term}
 	}
+	if cmd := s.planFree(cl, o); cmd != nil {
+		return cmd
+	}
 	return s.planMove(cl, o)
 }
 

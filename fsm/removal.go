@@ -41,6 +41,7 @@ func (c DeleteService) apply(s *State, m Meta) error {
 		return err
 	}
 	s.abandon(c.Host, m)
+	s.dropLocks(c.Host)
 	s.services.Delete(c.Host)
 	s.members.Delete(childKey(cluster, c.Host))
 	if cl, ok := s.clusters.Get(cluster); ok && cl.Epoch == 1 && !cl.Held && s.keeps(cluster) == nil && s.memberOr(cluster, "") == "" {

@@ -69,6 +69,7 @@ type State struct {
 	owed            btree.Map[string, uint64] // host/operation -> operation
 	failures        btree.Map[uint64, *Failure]
 	failuresOf      btree.Map[string, uint64] // volume id/snapshot id -> number of its failure; without a snapshot it is the volume's
+	locks           btree.Map[string, *Lock]  // cluster/name
 	requests        requests
 	recoveries      btree.Map[uint64, *Recovery]   // by incarnation
 	parts           btree.Map[uint64, *backupPart] // of a backup that is being restored, by offset
@@ -122,6 +123,7 @@ func (s *State) Clone() *State {
 		owed:            *s.owed.Copy(),
 		failures:        *s.failures.Copy(),
 		failuresOf:      *s.failuresOf.Copy(),
+		locks:           *s.locks.Copy(),
 		requests:        s.requests.clone(),
 		recoveries:      *s.recoveries.Copy(),
 		parts:           *s.parts.Copy(),

@@ -156,26 +156,32 @@ func (lead *leadership) step(ctx context.Context) (changed <-chan struct{}) {
 	return changed
 }
 
-// decide commits one command of the plan. It moves a member's operations to another
-// member only while the first one cannot get a lease. Otherwise both could make the same
-// calls, until the first one has applied the move.
+// decide commits one command of the plan. It takes a member's operations or locks away only
+// while the member cannot get a lease. Otherwise two members could make the same calls,
+// until the first one has applied the decision.
 //
 // This also holds for a member that reports that it cannot work. It may recover before
 // the leader learns of it, and a process from an earlier run may still be working.
 func (lead *leadership) decide(ctx context.Context, cmd fsm.Command) error {
-	move, ok := cmd.(fsm.MoveOperations)
-	if !ok { //mutant:moved-from-a-member-that-has-come-back
+	var from string
+	switch c := cmd.(type) {
+	case fsm.MoveOperations:
+		from = c.From //mutant:moved-from-a-member-that-has-come-back
+	case fsm.FreeLocks:
+		from = c.Host //mutant:locks-freed-of-a-member-that-has-come-back
+	}
+	if from == "" {
 		return lead.node.propose(ctx, cmd)
 	}
 	var span time.Duration
 	lead.node.View(func(s *fsm.State) {
-		svc, _ := s.Service(move.From)
+		svc, _ := s.Service(from)
 		span = spanOf(s, svc.Node)
 	})
-	if !lead.blockLeases(move.From, span, lead.node.cfg.Clock()) {
-		return refuseLease("host", move.From, "the service may hold a lease")
+	if !lead.blockLeases(from, span, lead.node.cfg.Clock()) {
+		return refuseLease("host", from, "the service may hold a lease")
 	}
-	return lead.decideBlocked(ctx, "", move.From, move)
+	return lead.decideBlocked(ctx, "", from, cmd)
 }
 
 // decideBlocked commits a decision that relies on a service having no lease. The caller

@@ -329,3 +329,25 @@ func TestNewLeaderWaitsForEveryone(t *testing.T) {
 		}
 	})
 }
+
+func TestLocksAreFreedOnlyWithoutALease(t *testing.T) {
+	t.Parallel()
+	story(t, "the member has renewed since the leader looked", 3, 3, func(t *testing.T, f *fleet) {
+		leader, n := f.leader(), f.follower()
+		lost := f.service(n)
+		<-time.After(2 * fleetLease().Grace)
+		if _, err := leader.grant(t.Context(), f.question(lost, n.id)); err != nil {
+			t.Fatal(err)
+		}
+		f.propose(n, fsm.TakeLock{Host: lost, Name: "array", Ticket: 1})
+		if err := leader.leadership.decide(t.Context(), fsm.FreeLocks{Host: lost, Term: leader.leadership.term()}); !errors.Is(err, fsm.ErrConflict) {
+			t.Errorf("decide = %v", err)
+		}
+		for _, held := range []int{1, 0} {
+			if locks := leader.Applied().LocksOf(lost); len(locks) != held {
+				t.Errorf("locks %v, want %d", locks, held)
+			}
+			<-time.After(2 * fleetLease().Grace)
+		}
+	})
+}

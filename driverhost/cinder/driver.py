@@ -49,7 +49,7 @@ class CinderDriver(Driver):
         self.backend, self.cluster, self.pool_name = request.host.split("@")[-1], request.cluster, options.get("pool")
         options = surroundings.with_secrets({key: value for key, value in options.items() if key not in ("identities", "pool")})
         configuration = surroundings.configure(self.backend, options)
-        surroundings.replace_services(self.cluster)
+        surroundings.replace_services()
         surroundings.guard()
         active = request.active_backend_id
         self.driver = importutils.import_object(

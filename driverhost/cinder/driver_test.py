@@ -2,12 +2,13 @@
 import http.client
 import subprocess
 import unittest
+from concurrent import futures
 from unittest import mock
 
 import driver  # finds the library
 from cinder import context, coordination, exception, objects
 from cinder.volume import qos_specs, volume_types
-from lockstep_driver import Failed, lease, pb
+from lockstep_driver import Failed, lease, locks, pb
 
 objects.register_all()
 
@@ -23,7 +24,7 @@ class Alone(testdriver.TestDriver):
 class Surroundings(unittest.TestCase):
     @classmethod
     def setUpClass(cls):
-        surroundings.replace_services(cluster="")
+        surroundings.replace_services()
         surroundings.guard()
 
     def setUp(self):
@@ -56,18 +57,21 @@ class Surroundings(unittest.TestCase):
         self.assertEqual(qos_specs.get_qos_specs(None, found["qos_specs_id"])["specs"], {"minIOPS": "100"})
         self.assertEqual(volume_types.get_volume_type_qos_specs(gold.id)["qos_specs"]["consumer"], "back-end")
 
-    def test_a_cluster_has_no_locks_across_nodes(self):
-        @coordination.synchronized("lock")
-        def change():
+    def test_a_synchronized_function_waits_for_the_agent(self):
+        @coordination.synchronized("lock-{name}")
+        def change(name):
             return "changed"
-        self.assertEqual(change(), "changed")
-        self.addCleanup(surroundings.replace_services, "")
-        surroundings.replace_services("prod@backend")
-        with self.assertRaisesRegex(Failed, "locks across nodes"):
-            change()
+        before = locks.wishes.wanted(pb.WantedLocksRequest(version=2**63), None).version
+        with lease.wall.call(1, lease.wall.extend(lease.boottime() + 60 * 10**9)), futures.ThreadPoolExecutor() as threads:
+            changed = threads.submit(change, "a")
+            wanted = locks.wishes.wanted(pb.WantedLocksRequest(version=before), None)
+            self.assertEqual(list(wanted.locks.values()), ["lock-a"])
+            self.assertFalse(changed.done())
+            locks.wishes.grant(pb.GrantLockRequest(id=next(iter(wanted.locks))), None)
+            self.assertEqual(changed.result(), "changed")
+        self.assertEqual(dict(locks.wishes.wanted(pb.WantedLocksRequest(version=wanted.version), None).locks), {})
 
     def test_a_driver_that_expects_to_be_alone_does_not_serve_a_cluster(self):
-        self.addCleanup(surroundings.replace_services, "")
         with self.assertRaisesRegex(Failed, "cannot serve a cluster"):
             driver.CinderDriver(pb.OpenRequest(host="node@backend", cluster="prod@backend"), {"volume_driver": "driver_test.Alone"})
 

@@ -3,12 +3,10 @@
 Lockstep has the first two. A driver that reaches for the others gets an error that names
 the call.
 """
-import collections
 import contextlib
 import http.client
 import subprocess
 import tempfile
-import threading
 import uuid
 
 from cinder import coordination, db, objects, rpc
@@ -19,7 +17,7 @@ from oslo_config import cfg
 from oslo_log import log
 
 import records
-from lockstep_driver import Failed, allowed, pb
+from lockstep_driver import Failed, allowed, lock, pb
 
 
 def configure(backend, options):
@@ -83,34 +81,22 @@ class Missing:
 
 
 class Lock:
-    """A lock of Cinder's coordination. It excludes the other calls of this process only.
-
-    That is enough outside clusters, where no other service works on the storage.
-    """
-
-    held = collections.defaultdict(threading.Lock)
+    """A lock of Cinder's coordination, which excludes the calls of all members of the cluster."""
 
     def __init__(self, name):
         self.name = name
 
-    @contextlib.contextmanager
     def __call__(self, blocking=True):
-        lock = self.held[self.name]
-        wait = {"blocking": blocking} if isinstance(blocking, bool) else {"timeout": blocking}
-        if not lock.acquire(**wait):
-            raise Failed(f"lock {self.name} is taken", pb.CODE_BUSY)
-        try:
-            yield
-        finally:
-            lock.release()
+        """Even a free lock takes a commit, so a driver that does not want to wait gets a second."""
+        return lock(self.name, None if blocking is True else max(blocking, 1))
 
 
-def replace_services(cluster):
+def replace_services():
     """Put Lockstep's side in the place of Cinder's services."""
     database.IMPL = Missing("database")
     db.dispose_engine = lambda: None  # some parts of Cinder drop its connections when they load
     rpc.get_client = rpc.get_notifier = Missing("message bus").connection
-    coordination.COORDINATOR.get_lock = Missing("locks across nodes").get_lock if cluster else Lock
+    coordination.COORDINATOR.get_lock = Lock
     coordination.COORDINATOR.remove_lock = lambda _: None
     volume_types.get_volume_type, volume_types.get_volume_type_qos_specs = records.given_type, records.given_type_qos
     qos_specs.get_qos_specs = records.given_qos

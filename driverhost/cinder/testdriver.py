@@ -7,7 +7,7 @@ import os
 import shutil
 import subprocess
 
-from cinder import exception, interface
+from cinder import coordination, exception, interface
 from cinder.volume import configuration, driver
 from oslo_config import cfg
 
@@ -43,6 +43,7 @@ class TestDriver(driver.VolumeDriver):
         self._stats = {"volume_backend_name": "test", "vendor_name": "Lockstep", "driver_version": self.VERSION, "storage_protocol": "file",
                        "total_capacity_gb": disk.total / GIB, "free_capacity_gb": disk.free / GIB, "replication_enabled": len(self.sites) > 1}
 
+    @coordination.synchronized("test-create")
     def create_volume(self, volume):
         with open(self.path(volume.name), "xb") as f:
             f.truncate(volume.size * GIB)

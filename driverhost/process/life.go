@@ -145,7 +145,9 @@ func (r *remote) intercept(ctx context.Context, method string, req, response any
 		if answer, ok := response.(interface{ GetFailure() *driverpb.Failure }); ok && err == nil {
 			err = errorOf(answer.GetFailure())
 		}
-		r.onCall(driverhost.Call{Method: path.Base(method), Took: time.Since(began), Err: err})
+		if _, waits := req.(*driverpb.WantedLocksRequest); !waits {
+			r.onCall(driverhost.Call{Method: path.Base(method), Took: time.Since(began), Err: err})
+		}
 		pause, again := driverhost.Pause(err)
 		if !again || !sleep(ctx, pause) {
 			return err

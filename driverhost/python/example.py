@@ -197,4 +197,5 @@ class Directories(Driver):
         return {"left": len(request.volumes) if problem else 0, "note": problem}
 
 
-serve(Directories)
+if __name__ == "__main__":
+    serve(Directories)

@@ -562,7 +562,7 @@
 - name: moved-from-a-member-that-has-come-back
   guarantee: G16
   rule: operations of a lost member are moved only while that member can get no lease
-  new: 'if !ok || move.From != move.To {'
+  new: 'from = c.From[:0]'
   tests: [./raftnode WhatIsMoved]
   quick: true
 
@@ -2578,6 +2578,61 @@
     at = e.Number
     break
   tests: [./cmd/internal/webhook TestExpiredEventsAreSaid, ./cmd/internal/webhook]
+  quick: true
+
+- name: lock-taken-twice
+  guarantee: locks
+  rule: a lock that is held goes to no other member
+  new: 'if len(s.LocksOf(c.Host)) >= MaxLocks {'
+  tests: [./fsm Lock]
+  quick: true
+
+- name: late-release-of-a-lock
+  guarantee: locks
+  rule: a late release does not end a lock that the member has taken again
+  new: 'if l.Host == c.Host {'
+  tests: [./fsm Lock]
+  quick: true
+
+- name: locks-of-a-stuck-driver-freed
+  guarantee: locks
+  rule: a member keeps its locks while processes of its driver are stuck
+  new: 'if _, ok := s.services.Get(c.Host); !ok || c.Term != m.Term {'
+  tests: [./fsm Lock]
+  quick: true
+
+- name: locks-freed-during-a-lease
+  guarantee: locks
+  rule: the leader plans to free locks only after their member's lease has ended for certain
+  new: 'if svc, ok := s.services.Get(l.Host); ok && !o.Live[l.Host] && !svc.Stuck {'
+  tests: [./fsm Lock]
+  quick: true
+
+- name: locks-freed-of-a-member-that-has-come-back
+  guarantee: locks
+  rule: locks of a lost member are freed only while that member can get no lease
+  new: 'from = c.Host[:0]'
+  tests: [./raftnode Locks]
+  quick: true
+
+- name: lock-of-another-call
+  guarantee: locks
+  rule: two calls of one member exclude each other, too
+  new: 'if held.Host == take.Host {'
+  tests: [./driverhost Lock]
+  quick: true
+
+- name: locks-of-a-running-predecessor-released
+  guarantee: locks
+  rule: a restarted agent releases old locks only once no earlier driver is left
+  new: 'if false {'
+  tests: [./driverhost Lock]
+  quick: true
+
+- name: lock-released-at-once
+  guarantee: locks
+  rule: the agent holds a lock until the driver has released it or has ended
+  tests: [./driverhost/process Lock]
   quick: true
 
 - name: follower-moves-a-webhook

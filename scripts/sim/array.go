@@ -71,6 +71,9 @@ type Array struct {
 	tokens     tokens
 	old        oldSites
 	contents   contents
+
+	usesLocks   bool
+	lockHolders map[*driver]bool
 }
 
 // callKind is the kind of a driver call.
@@ -104,7 +107,7 @@ func (c *call) active() bool { return !c.driver.agent.machineStopped() }
 func newArray(name string, l *leases, stats *Coverage) *Array {
 	return &Array{
 		name:   name,
-		leases: l, stats: stats, promoteTo: map[uint64]uint64{},
+		leases: l, stats: stats, promoteTo: map[uint64]uint64{}, lockHolders: map[*driver]bool{},
 		touch:    func(string) (time.Duration, bool) { return 0, true },
 		promoted: fsm.DefaultBackendID, slow: 300 * time.Millisecond, opTime: 20 * time.Millisecond, letGo: 200 * time.Millisecond,
 		groups: map[string]string{}, groupCalls: map[string]string{},

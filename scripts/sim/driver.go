@@ -62,6 +62,7 @@ func (a *Array) opener(agent *process) driverhost.Opener {
 			return nil, err
 		}
 		a.processes.Go(d.live)
+		a.processes.Go(func() { d.compete(req) })
 		return d, nil
 	}
 }

@@ -242,7 +242,7 @@ var needed = []string{
 	"server: attached", "server: attachment refused", "server: detached", "checked: attachments",
 	"server: volume retyped", "server: volume released", "server: volume adopted", "checked: data of volumes",
 	"autopilot: rules set", "autopilot: node promoted", "autopilot: node demoted", "autopilot: leader chosen",
-	"server: volume in a group created", "group: failover done",
+	"server: volume in a group created", "group: failover done", "driver: holds a lock", "committed: fsm.FreeLocks",
 }
 
 func nodeLog(t testing.TB) hclog.Logger {

@@ -90,6 +90,7 @@ func newStory(t testing.TB, seed int64, stats *Coverage, change func(*Options)) 
 	s.c.net.setWeather(weather)
 	letGo := time.Duration(rnd.Int64N(int64(lease().Kill)))
 	for i, name := range opts.Clusters {
+		s.c.Arrays[name].UseLocks(seed%5 == 1)
 		if rnd.IntN(4) > 0 {
 			s.c.Arrays[name].Moody(rand.New(rand.NewPCG(uint64(seed), 10+uint64(i))), letGo)
 		}
@@ -127,6 +128,9 @@ func (s *story) run() {
 		s.check()
 	}
 	s.rnd = chance(s.seed, *events)
+	for _, a := range s.c.Arrays {
+		a.UseLocks(false)
+	}
 	s.heal()
 	s.clients.Wait()
 	s.admit()
@@ -284,6 +288,9 @@ func (s *story) settle() {
 	}
 	for _, name := range s.c.opts.Clusters {
 		s.c.Protect(name)
+	}
+	for _, name := range s.c.opts.Clusters {
+		s.c.Eventually("the lock is free", func() bool { _, held := s.c.Leader().Node.Applied().Lock(name, lockName); return !held })
 	}
 	s.c.Eventually("all nodes quiet and in agreement", s.c.Quiet)
 	leader := s.c.Leader()

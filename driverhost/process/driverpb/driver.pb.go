@@ -1347,6 +1347,156 @@ func (*CloseRequest) Descriptor() ([]byte, []int) {
 	return file_driver_proto_rawDescGZIP(), []int{14}
 }
 
+type WantedLocksRequest struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Version       uint64                 `protobuf:"varint,1,opt,name=version,proto3" json:"version,omitempty"` // of the last answer; 0 at first, when the driver wants no lock
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *WantedLocksRequest) Reset() {
+	*x = WantedLocksRequest{}
+	mi := &file_driver_proto_msgTypes[15]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *WantedLocksRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*WantedLocksRequest) ProtoMessage() {}
+
+func (x *WantedLocksRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_driver_proto_msgTypes[15]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use WantedLocksRequest.ProtoReflect.Descriptor instead.
+func (*WantedLocksRequest) Descriptor() ([]byte, []int) {
+	return file_driver_proto_rawDescGZIP(), []int{15}
+}
+
+func (x *WantedLocksRequest) GetVersion() uint64 {
+	if x != nil {
+		return x.Version
+	}
+	return 0
+}
+
+type WantedLocksResponse struct {
+	state   protoimpl.MessageState `protogen:"open.v1"`
+	Version uint64                 `protobuf:"varint,1,opt,name=version,proto3" json:"version,omitempty"` // grows with each change of the locks
+	// Locks are the names of the locks that the driver holds or waits for, by an id that it
+	// never uses again. There are at most 64, and a name has at most 255 characters.
+	Locks         map[uint64]string `protobuf:"bytes,2,rep,name=locks,proto3" json:"locks,omitempty" protobuf_key:"varint,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *WantedLocksResponse) Reset() {
+	*x = WantedLocksResponse{}
+	mi := &file_driver_proto_msgTypes[16]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *WantedLocksResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*WantedLocksResponse) ProtoMessage() {}
+
+func (x *WantedLocksResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_driver_proto_msgTypes[16]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use WantedLocksResponse.ProtoReflect.Descriptor instead.
+func (*WantedLocksResponse) Descriptor() ([]byte, []int) {
+	return file_driver_proto_rawDescGZIP(), []int{16}
+}
+
+func (x *WantedLocksResponse) GetVersion() uint64 {
+	if x != nil {
+		return x.Version
+	}
+	return 0
+}
+
+func (x *WantedLocksResponse) GetLocks() map[uint64]string {
+	if x != nil {
+		return x.Locks
+	}
+	return nil
+}
+
+type GrantLockRequest struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Id            uint64                 `protobuf:"varint,1,opt,name=id,proto3" json:"id,omitempty"`          // as in WantedLocksResponse; an unknown one is not an error
+	Failure       *Failure               `protobuf:"bytes,2,opt,name=failure,proto3" json:"failure,omitempty"` // why the driver cannot get the lock; absent: it holds it
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *GrantLockRequest) Reset() {
+	*x = GrantLockRequest{}
+	mi := &file_driver_proto_msgTypes[17]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *GrantLockRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*GrantLockRequest) ProtoMessage() {}
+
+func (x *GrantLockRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_driver_proto_msgTypes[17]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use GrantLockRequest.ProtoReflect.Descriptor instead.
+func (*GrantLockRequest) Descriptor() ([]byte, []int) {
+	return file_driver_proto_rawDescGZIP(), []int{17}
+}
+
+func (x *GrantLockRequest) GetId() uint64 {
+	if x != nil {
+		return x.Id
+	}
+	return 0
+}
+
+func (x *GrantLockRequest) GetFailure() *Failure {
+	if x != nil {
+		return x.Failure
+	}
+	return nil
+}
+
 // Done is the response of a call that returns nothing else.
 type Done struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -1357,7 +1507,7 @@ type Done struct {
 
 func (x *Done) Reset() {
 	*x = Done{}
-	mi := &file_driver_proto_msgTypes[15]
+	mi := &file_driver_proto_msgTypes[18]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1369,7 +1519,7 @@ func (x *Done) String() string {
 func (*Done) ProtoMessage() {}
 
 func (x *Done) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[15]
+	mi := &file_driver_proto_msgTypes[18]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1382,7 +1532,7 @@ func (x *Done) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Done.ProtoReflect.Descriptor instead.
 func (*Done) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{15}
+	return file_driver_proto_rawDescGZIP(), []int{18}
 }
 
 func (x *Done) GetFailure() *Failure {
@@ -1402,7 +1552,7 @@ type BackendRequest struct {
 
 func (x *BackendRequest) Reset() {
 	*x = BackendRequest{}
-	mi := &file_driver_proto_msgTypes[16]
+	mi := &file_driver_proto_msgTypes[19]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1414,7 +1564,7 @@ func (x *BackendRequest) String() string {
 func (*BackendRequest) ProtoMessage() {}
 
 func (x *BackendRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[16]
+	mi := &file_driver_proto_msgTypes[19]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1427,7 +1577,7 @@ func (x *BackendRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BackendRequest.ProtoReflect.Descriptor instead.
 func (*BackendRequest) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{16}
+	return file_driver_proto_rawDescGZIP(), []int{19}
 }
 
 func (x *BackendRequest) GetCall() *Call {
@@ -1447,7 +1597,7 @@ type VolumeRequest struct {
 
 func (x *VolumeRequest) Reset() {
 	*x = VolumeRequest{}
-	mi := &file_driver_proto_msgTypes[17]
+	mi := &file_driver_proto_msgTypes[20]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1459,7 +1609,7 @@ func (x *VolumeRequest) String() string {
 func (*VolumeRequest) ProtoMessage() {}
 
 func (x *VolumeRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[17]
+	mi := &file_driver_proto_msgTypes[20]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1472,7 +1622,7 @@ func (x *VolumeRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use VolumeRequest.ProtoReflect.Descriptor instead.
 func (*VolumeRequest) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{17}
+	return file_driver_proto_rawDescGZIP(), []int{20}
 }
 
 func (x *VolumeRequest) GetCall() *Call {
@@ -1499,7 +1649,7 @@ type VolumeResponse struct {
 
 func (x *VolumeResponse) Reset() {
 	*x = VolumeResponse{}
-	mi := &file_driver_proto_msgTypes[18]
+	mi := &file_driver_proto_msgTypes[21]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1511,7 +1661,7 @@ func (x *VolumeResponse) String() string {
 func (*VolumeResponse) ProtoMessage() {}
 
 func (x *VolumeResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[18]
+	mi := &file_driver_proto_msgTypes[21]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1524,7 +1674,7 @@ func (x *VolumeResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use VolumeResponse.ProtoReflect.Descriptor instead.
 func (*VolumeResponse) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{18}
+	return file_driver_proto_rawDescGZIP(), []int{21}
 }
 
 func (x *VolumeResponse) GetFailure() *Failure {
@@ -1554,7 +1704,7 @@ type CopyRequest struct {
 
 func (x *CopyRequest) Reset() {
 	*x = CopyRequest{}
-	mi := &file_driver_proto_msgTypes[19]
+	mi := &file_driver_proto_msgTypes[22]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1566,7 +1716,7 @@ func (x *CopyRequest) String() string {
 func (*CopyRequest) ProtoMessage() {}
 
 func (x *CopyRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[19]
+	mi := &file_driver_proto_msgTypes[22]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1579,7 +1729,7 @@ func (x *CopyRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CopyRequest.ProtoReflect.Descriptor instead.
 func (*CopyRequest) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{19}
+	return file_driver_proto_rawDescGZIP(), []int{22}
 }
 
 func (x *CopyRequest) GetCall() *Call {
@@ -1621,7 +1771,7 @@ type ExtendVolumeRequest struct {
 
 func (x *ExtendVolumeRequest) Reset() {
 	*x = ExtendVolumeRequest{}
-	mi := &file_driver_proto_msgTypes[20]
+	mi := &file_driver_proto_msgTypes[23]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1633,7 +1783,7 @@ func (x *ExtendVolumeRequest) String() string {
 func (*ExtendVolumeRequest) ProtoMessage() {}
 
 func (x *ExtendVolumeRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[20]
+	mi := &file_driver_proto_msgTypes[23]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1646,7 +1796,7 @@ func (x *ExtendVolumeRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ExtendVolumeRequest.ProtoReflect.Descriptor instead.
 func (*ExtendVolumeRequest) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{20}
+	return file_driver_proto_rawDescGZIP(), []int{23}
 }
 
 func (x *ExtendVolumeRequest) GetCall() *Call {
@@ -1680,7 +1830,7 @@ type SnapshotRequest struct {
 
 func (x *SnapshotRequest) Reset() {
 	*x = SnapshotRequest{}
-	mi := &file_driver_proto_msgTypes[21]
+	mi := &file_driver_proto_msgTypes[24]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1692,7 +1842,7 @@ func (x *SnapshotRequest) String() string {
 func (*SnapshotRequest) ProtoMessage() {}
 
 func (x *SnapshotRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[21]
+	mi := &file_driver_proto_msgTypes[24]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1705,7 +1855,7 @@ func (x *SnapshotRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SnapshotRequest.ProtoReflect.Descriptor instead.
 func (*SnapshotRequest) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{21}
+	return file_driver_proto_rawDescGZIP(), []int{24}
 }
 
 func (x *SnapshotRequest) GetCall() *Call {
@@ -1732,7 +1882,7 @@ type SnapshotResponse struct {
 
 func (x *SnapshotResponse) Reset() {
 	*x = SnapshotResponse{}
-	mi := &file_driver_proto_msgTypes[22]
+	mi := &file_driver_proto_msgTypes[25]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1744,7 +1894,7 @@ func (x *SnapshotResponse) String() string {
 func (*SnapshotResponse) ProtoMessage() {}
 
 func (x *SnapshotResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[22]
+	mi := &file_driver_proto_msgTypes[25]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1757,7 +1907,7 @@ func (x *SnapshotResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SnapshotResponse.ProtoReflect.Descriptor instead.
 func (*SnapshotResponse) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{22}
+	return file_driver_proto_rawDescGZIP(), []int{25}
 }
 
 func (x *SnapshotResponse) GetFailure() *Failure {
@@ -1785,7 +1935,7 @@ type ManageVolumeRequest struct {
 
 func (x *ManageVolumeRequest) Reset() {
 	*x = ManageVolumeRequest{}
-	mi := &file_driver_proto_msgTypes[23]
+	mi := &file_driver_proto_msgTypes[26]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1797,7 +1947,7 @@ func (x *ManageVolumeRequest) String() string {
 func (*ManageVolumeRequest) ProtoMessage() {}
 
 func (x *ManageVolumeRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[23]
+	mi := &file_driver_proto_msgTypes[26]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1810,7 +1960,7 @@ func (x *ManageVolumeRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ManageVolumeRequest.ProtoReflect.Descriptor instead.
 func (*ManageVolumeRequest) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{23}
+	return file_driver_proto_rawDescGZIP(), []int{26}
 }
 
 func (x *ManageVolumeRequest) GetCall() *Call {
@@ -1845,7 +1995,7 @@ type ManageVolumeResponse struct {
 
 func (x *ManageVolumeResponse) Reset() {
 	*x = ManageVolumeResponse{}
-	mi := &file_driver_proto_msgTypes[24]
+	mi := &file_driver_proto_msgTypes[27]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1857,7 +2007,7 @@ func (x *ManageVolumeResponse) String() string {
 func (*ManageVolumeResponse) ProtoMessage() {}
 
 func (x *ManageVolumeResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[24]
+	mi := &file_driver_proto_msgTypes[27]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1870,7 +2020,7 @@ func (x *ManageVolumeResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ManageVolumeResponse.ProtoReflect.Descriptor instead.
 func (*ManageVolumeResponse) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{24}
+	return file_driver_proto_rawDescGZIP(), []int{27}
 }
 
 func (x *ManageVolumeResponse) GetFailure() *Failure {
@@ -1909,7 +2059,7 @@ type ManageableVolumesRequest struct {
 
 func (x *ManageableVolumesRequest) Reset() {
 	*x = ManageableVolumesRequest{}
-	mi := &file_driver_proto_msgTypes[25]
+	mi := &file_driver_proto_msgTypes[28]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1921,7 +2071,7 @@ func (x *ManageableVolumesRequest) String() string {
 func (*ManageableVolumesRequest) ProtoMessage() {}
 
 func (x *ManageableVolumesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[25]
+	mi := &file_driver_proto_msgTypes[28]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1934,7 +2084,7 @@ func (x *ManageableVolumesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ManageableVolumesRequest.ProtoReflect.Descriptor instead.
 func (*ManageableVolumesRequest) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{25}
+	return file_driver_proto_rawDescGZIP(), []int{28}
 }
 
 func (x *ManageableVolumesRequest) GetCall() *Call {
@@ -1975,7 +2125,7 @@ type ManageableVolumesResponse struct {
 
 func (x *ManageableVolumesResponse) Reset() {
 	*x = ManageableVolumesResponse{}
-	mi := &file_driver_proto_msgTypes[26]
+	mi := &file_driver_proto_msgTypes[29]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1987,7 +2137,7 @@ func (x *ManageableVolumesResponse) String() string {
 func (*ManageableVolumesResponse) ProtoMessage() {}
 
 func (x *ManageableVolumesResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[26]
+	mi := &file_driver_proto_msgTypes[29]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2000,7 +2150,7 @@ func (x *ManageableVolumesResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ManageableVolumesResponse.ProtoReflect.Descriptor instead.
 func (*ManageableVolumesResponse) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{26}
+	return file_driver_proto_rawDescGZIP(), []int{29}
 }
 
 func (x *ManageableVolumesResponse) GetFailure() *Failure {
@@ -2029,7 +2179,7 @@ type ManageableVolume struct {
 
 func (x *ManageableVolume) Reset() {
 	*x = ManageableVolume{}
-	mi := &file_driver_proto_msgTypes[27]
+	mi := &file_driver_proto_msgTypes[30]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2041,7 +2191,7 @@ func (x *ManageableVolume) String() string {
 func (*ManageableVolume) ProtoMessage() {}
 
 func (x *ManageableVolume) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[27]
+	mi := &file_driver_proto_msgTypes[30]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2054,7 +2204,7 @@ func (x *ManageableVolume) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ManageableVolume.ProtoReflect.Descriptor instead.
 func (*ManageableVolume) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{27}
+	return file_driver_proto_rawDescGZIP(), []int{30}
 }
 
 func (x *ManageableVolume) GetReference() string {
@@ -2091,7 +2241,7 @@ type RetypeVolumeRequest struct {
 
 func (x *RetypeVolumeRequest) Reset() {
 	*x = RetypeVolumeRequest{}
-	mi := &file_driver_proto_msgTypes[28]
+	mi := &file_driver_proto_msgTypes[31]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2103,7 +2253,7 @@ func (x *RetypeVolumeRequest) String() string {
 func (*RetypeVolumeRequest) ProtoMessage() {}
 
 func (x *RetypeVolumeRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[28]
+	mi := &file_driver_proto_msgTypes[31]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2116,7 +2266,7 @@ func (x *RetypeVolumeRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RetypeVolumeRequest.ProtoReflect.Descriptor instead.
 func (*RetypeVolumeRequest) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{28}
+	return file_driver_proto_rawDescGZIP(), []int{31}
 }
 
 func (x *RetypeVolumeRequest) GetCall() *Call {
@@ -2168,7 +2318,7 @@ type ConnectionRequest struct {
 
 func (x *ConnectionRequest) Reset() {
 	*x = ConnectionRequest{}
-	mi := &file_driver_proto_msgTypes[29]
+	mi := &file_driver_proto_msgTypes[32]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2180,7 +2330,7 @@ func (x *ConnectionRequest) String() string {
 func (*ConnectionRequest) ProtoMessage() {}
 
 func (x *ConnectionRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[29]
+	mi := &file_driver_proto_msgTypes[32]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2193,7 +2343,7 @@ func (x *ConnectionRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ConnectionRequest.ProtoReflect.Descriptor instead.
 func (*ConnectionRequest) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{29}
+	return file_driver_proto_rawDescGZIP(), []int{32}
 }
 
 func (x *ConnectionRequest) GetCall() *Call {
@@ -2243,7 +2393,7 @@ type ConnectionResponse struct {
 
 func (x *ConnectionResponse) Reset() {
 	*x = ConnectionResponse{}
-	mi := &file_driver_proto_msgTypes[30]
+	mi := &file_driver_proto_msgTypes[33]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2255,7 +2405,7 @@ func (x *ConnectionResponse) String() string {
 func (*ConnectionResponse) ProtoMessage() {}
 
 func (x *ConnectionResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[30]
+	mi := &file_driver_proto_msgTypes[33]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2268,7 +2418,7 @@ func (x *ConnectionResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ConnectionResponse.ProtoReflect.Descriptor instead.
 func (*ConnectionResponse) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{30}
+	return file_driver_proto_rawDescGZIP(), []int{33}
 }
 
 func (x *ConnectionResponse) GetFailure() *Failure {
@@ -2299,7 +2449,7 @@ type SiteRequest struct {
 
 func (x *SiteRequest) Reset() {
 	*x = SiteRequest{}
-	mi := &file_driver_proto_msgTypes[31]
+	mi := &file_driver_proto_msgTypes[34]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2311,7 +2461,7 @@ func (x *SiteRequest) String() string {
 func (*SiteRequest) ProtoMessage() {}
 
 func (x *SiteRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[31]
+	mi := &file_driver_proto_msgTypes[34]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2324,7 +2474,7 @@ func (x *SiteRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SiteRequest.ProtoReflect.Descriptor instead.
 func (*SiteRequest) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{31}
+	return file_driver_proto_rawDescGZIP(), []int{34}
 }
 
 func (x *SiteRequest) GetCall() *Call {
@@ -2373,7 +2523,7 @@ type ResyncResponse struct {
 
 func (x *ResyncResponse) Reset() {
 	*x = ResyncResponse{}
-	mi := &file_driver_proto_msgTypes[32]
+	mi := &file_driver_proto_msgTypes[35]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2385,7 +2535,7 @@ func (x *ResyncResponse) String() string {
 func (*ResyncResponse) ProtoMessage() {}
 
 func (x *ResyncResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[32]
+	mi := &file_driver_proto_msgTypes[35]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2398,7 +2548,7 @@ func (x *ResyncResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ResyncResponse.ProtoReflect.Descriptor instead.
 func (*ResyncResponse) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{32}
+	return file_driver_proto_rawDescGZIP(), []int{35}
 }
 
 func (x *ResyncResponse) GetFailure() *Failure {
@@ -2431,7 +2581,7 @@ type SitesRequest struct {
 
 func (x *SitesRequest) Reset() {
 	*x = SitesRequest{}
-	mi := &file_driver_proto_msgTypes[33]
+	mi := &file_driver_proto_msgTypes[36]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2443,7 +2593,7 @@ func (x *SitesRequest) String() string {
 func (*SitesRequest) ProtoMessage() {}
 
 func (x *SitesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[33]
+	mi := &file_driver_proto_msgTypes[36]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2456,7 +2606,7 @@ func (x *SitesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SitesRequest.ProtoReflect.Descriptor instead.
 func (*SitesRequest) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{33}
+	return file_driver_proto_rawDescGZIP(), []int{36}
 }
 
 func (x *SitesRequest) GetOptions() []byte {
@@ -2476,7 +2626,7 @@ type SitesResponse struct {
 
 func (x *SitesResponse) Reset() {
 	*x = SitesResponse{}
-	mi := &file_driver_proto_msgTypes[34]
+	mi := &file_driver_proto_msgTypes[37]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2488,7 +2638,7 @@ func (x *SitesResponse) String() string {
 func (*SitesResponse) ProtoMessage() {}
 
 func (x *SitesResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[34]
+	mi := &file_driver_proto_msgTypes[37]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2501,7 +2651,7 @@ func (x *SitesResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SitesResponse.ProtoReflect.Descriptor instead.
 func (*SitesResponse) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{34}
+	return file_driver_proto_rawDescGZIP(), []int{37}
 }
 
 func (x *SitesResponse) GetFailure() *Failure {
@@ -2538,7 +2688,7 @@ type Site struct {
 
 func (x *Site) Reset() {
 	*x = Site{}
-	mi := &file_driver_proto_msgTypes[35]
+	mi := &file_driver_proto_msgTypes[38]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2550,7 +2700,7 @@ func (x *Site) String() string {
 func (*Site) ProtoMessage() {}
 
 func (x *Site) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[35]
+	mi := &file_driver_proto_msgTypes[38]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2563,7 +2713,7 @@ func (x *Site) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Site.ProtoReflect.Descriptor instead.
 func (*Site) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{35}
+	return file_driver_proto_rawDescGZIP(), []int{38}
 }
 
 func (x *Site) GetBackendId() string {
@@ -2634,7 +2784,7 @@ type StatsResponse struct {
 
 func (x *StatsResponse) Reset() {
 	*x = StatsResponse{}
-	mi := &file_driver_proto_msgTypes[36]
+	mi := &file_driver_proto_msgTypes[39]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2646,7 +2796,7 @@ func (x *StatsResponse) String() string {
 func (*StatsResponse) ProtoMessage() {}
 
 func (x *StatsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[36]
+	mi := &file_driver_proto_msgTypes[39]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2659,7 +2809,7 @@ func (x *StatsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StatsResponse.ProtoReflect.Descriptor instead.
 func (*StatsResponse) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{36}
+	return file_driver_proto_rawDescGZIP(), []int{39}
 }
 
 func (x *StatsResponse) GetProblem() *Failure {
@@ -2728,7 +2878,7 @@ type TargetStats struct {
 
 func (x *TargetStats) Reset() {
 	*x = TargetStats{}
-	mi := &file_driver_proto_msgTypes[37]
+	mi := &file_driver_proto_msgTypes[40]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2740,7 +2890,7 @@ func (x *TargetStats) String() string {
 func (*TargetStats) ProtoMessage() {}
 
 func (x *TargetStats) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[37]
+	mi := &file_driver_proto_msgTypes[40]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2753,7 +2903,7 @@ func (x *TargetStats) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TargetStats.ProtoReflect.Descriptor instead.
 func (*TargetStats) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{37}
+	return file_driver_proto_rawDescGZIP(), []int{40}
 }
 
 func (x *TargetStats) GetBackendId() string {
@@ -2840,7 +2990,7 @@ type FailoverRequest struct {
 
 func (x *FailoverRequest) Reset() {
 	*x = FailoverRequest{}
-	mi := &file_driver_proto_msgTypes[38]
+	mi := &file_driver_proto_msgTypes[41]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2852,7 +3002,7 @@ func (x *FailoverRequest) String() string {
 func (*FailoverRequest) ProtoMessage() {}
 
 func (x *FailoverRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[38]
+	mi := &file_driver_proto_msgTypes[41]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2865,7 +3015,7 @@ func (x *FailoverRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FailoverRequest.ProtoReflect.Descriptor instead.
 func (*FailoverRequest) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{38}
+	return file_driver_proto_rawDescGZIP(), []int{41}
 }
 
 func (x *FailoverRequest) GetCall() *Call {
@@ -2943,7 +3093,7 @@ type GroupMove struct {
 
 func (x *GroupMove) Reset() {
 	*x = GroupMove{}
-	mi := &file_driver_proto_msgTypes[39]
+	mi := &file_driver_proto_msgTypes[42]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2955,7 +3105,7 @@ func (x *GroupMove) String() string {
 func (*GroupMove) ProtoMessage() {}
 
 func (x *GroupMove) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[39]
+	mi := &file_driver_proto_msgTypes[42]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2968,7 +3118,7 @@ func (x *GroupMove) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GroupMove.ProtoReflect.Descriptor instead.
 func (*GroupMove) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{39}
+	return file_driver_proto_rawDescGZIP(), []int{42}
 }
 
 func (x *GroupMove) GetId() string {
@@ -3003,7 +3153,7 @@ type FailoverResponse struct {
 
 func (x *FailoverResponse) Reset() {
 	*x = FailoverResponse{}
-	mi := &file_driver_proto_msgTypes[40]
+	mi := &file_driver_proto_msgTypes[43]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3015,7 +3165,7 @@ func (x *FailoverResponse) String() string {
 func (*FailoverResponse) ProtoMessage() {}
 
 func (x *FailoverResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[40]
+	mi := &file_driver_proto_msgTypes[43]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3028,7 +3178,7 @@ func (x *FailoverResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FailoverResponse.ProtoReflect.Descriptor instead.
 func (*FailoverResponse) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{40}
+	return file_driver_proto_rawDescGZIP(), []int{43}
 }
 
 func (x *FailoverResponse) GetFailure() *Failure {
@@ -3065,7 +3215,7 @@ type VolumeResult struct {
 
 func (x *VolumeResult) Reset() {
 	*x = VolumeResult{}
-	mi := &file_driver_proto_msgTypes[41]
+	mi := &file_driver_proto_msgTypes[44]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3077,7 +3227,7 @@ func (x *VolumeResult) String() string {
 func (*VolumeResult) ProtoMessage() {}
 
 func (x *VolumeResult) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[41]
+	mi := &file_driver_proto_msgTypes[44]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3090,7 +3240,7 @@ func (x *VolumeResult) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use VolumeResult.ProtoReflect.Descriptor instead.
 func (*VolumeResult) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{41}
+	return file_driver_proto_rawDescGZIP(), []int{44}
 }
 
 func (x *VolumeResult) GetVolumeId() string {
@@ -3132,7 +3282,7 @@ type FailoverCompletedRequest struct {
 
 func (x *FailoverCompletedRequest) Reset() {
 	*x = FailoverCompletedRequest{}
-	mi := &file_driver_proto_msgTypes[42]
+	mi := &file_driver_proto_msgTypes[45]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3144,7 +3294,7 @@ func (x *FailoverCompletedRequest) String() string {
 func (*FailoverCompletedRequest) ProtoMessage() {}
 
 func (x *FailoverCompletedRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[42]
+	mi := &file_driver_proto_msgTypes[45]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3157,7 +3307,7 @@ func (x *FailoverCompletedRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FailoverCompletedRequest.ProtoReflect.Descriptor instead.
 func (*FailoverCompletedRequest) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{42}
+	return file_driver_proto_rawDescGZIP(), []int{45}
 }
 
 func (x *FailoverCompletedRequest) GetCall() *Call {
@@ -3197,7 +3347,7 @@ type DemoteRequest struct {
 
 func (x *DemoteRequest) Reset() {
 	*x = DemoteRequest{}
-	mi := &file_driver_proto_msgTypes[43]
+	mi := &file_driver_proto_msgTypes[46]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3209,7 +3359,7 @@ func (x *DemoteRequest) String() string {
 func (*DemoteRequest) ProtoMessage() {}
 
 func (x *DemoteRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[43]
+	mi := &file_driver_proto_msgTypes[46]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3222,7 +3372,7 @@ func (x *DemoteRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DemoteRequest.ProtoReflect.Descriptor instead.
 func (*DemoteRequest) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{43}
+	return file_driver_proto_rawDescGZIP(), []int{46}
 }
 
 func (x *DemoteRequest) GetCall() *Call {
@@ -3389,7 +3539,19 @@ const file_driver_proto_rawDesc = "" +
 	"\tlog_level\x18\x02 \x01(\tR\blogLevel\"\x1f\n" +
 	"\rCancelRequest\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\x04R\x02id\"\x0e\n" +
-	"\fCloseRequest\"=\n" +
+	"\fCloseRequest\".\n" +
+	"\x12WantedLocksRequest\x12\x18\n" +
+	"\aversion\x18\x01 \x01(\x04R\aversion\"\xb3\x01\n" +
+	"\x13WantedLocksResponse\x12\x18\n" +
+	"\aversion\x18\x01 \x01(\x04R\aversion\x12H\n" +
+	"\x05locks\x18\x02 \x03(\v22.lockstep.driver.v1.WantedLocksResponse.LocksEntryR\x05locks\x1a8\n" +
+	"\n" +
+	"LocksEntry\x12\x10\n" +
+	"\x03key\x18\x01 \x01(\x04R\x03key\x12\x14\n" +
+	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"Y\n" +
+	"\x10GrantLockRequest\x12\x0e\n" +
+	"\x02id\x18\x01 \x01(\x04R\x02id\x125\n" +
+	"\afailure\x18\x02 \x01(\v2\x1b.lockstep.driver.v1.FailureR\afailure\"=\n" +
 	"\x04Done\x125\n" +
 	"\afailure\x18\x01 \x01(\v2\x1b.lockstep.driver.v1.FailureR\afailure\">\n" +
 	"\x0eBackendRequest\x12,\n" +
@@ -3552,13 +3714,15 @@ const file_driver_proto_rawDesc = "" +
 	"\x14OLD_SITE_UNSPECIFIED\x10\x00\x12\x13\n" +
 	"\x0fOLD_SITE_FENCED\x10\x01\x12\x18\n" +
 	"\x14OLD_SITE_UNREACHABLE\x10\x02\x12\x11\n" +
-	"\rOLD_SITE_OPEN\x10\x032\xbc\x10\n" +
+	"\rOLD_SITE_OPEN\x10\x032\xe9\x11\n" +
 	"\x06Driver\x12I\n" +
 	"\x04Open\x12\x1f.lockstep.driver.v1.OpenRequest\x1a .lockstep.driver.v1.OpenResponse\x12C\n" +
 	"\x05Renew\x12 .lockstep.driver.v1.RenewRequest\x1a\x18.lockstep.driver.v1.Done\x12E\n" +
 	"\x06Cancel\x12!.lockstep.driver.v1.CancelRequest\x1a\x18.lockstep.driver.v1.Done\x12C\n" +
 	"\x05Close\x12 .lockstep.driver.v1.CloseRequest\x1a\x18.lockstep.driver.v1.Done\x12L\n" +
-	"\x05Sites\x12 .lockstep.driver.v1.SitesRequest\x1a!.lockstep.driver.v1.SitesResponse\x12N\n" +
+	"\x05Sites\x12 .lockstep.driver.v1.SitesRequest\x1a!.lockstep.driver.v1.SitesResponse\x12^\n" +
+	"\vWantedLocks\x12&.lockstep.driver.v1.WantedLocksRequest\x1a'.lockstep.driver.v1.WantedLocksResponse\x12K\n" +
+	"\tGrantLock\x12$.lockstep.driver.v1.GrantLockRequest\x1a\x18.lockstep.driver.v1.Done\x12N\n" +
 	"\x05Stats\x12\".lockstep.driver.v1.BackendRequest\x1a!.lockstep.driver.v1.StatsResponse\x12M\n" +
 	"\rFreezeBackend\x12\".lockstep.driver.v1.BackendRequest\x1a\x18.lockstep.driver.v1.Done\x12K\n" +
 	"\vThawBackend\x12\".lockstep.driver.v1.BackendRequest\x1a\x18.lockstep.driver.v1.Done\x12U\n" +
@@ -3594,7 +3758,7 @@ func file_driver_proto_rawDescGZIP() []byte {
 }
 
 var file_driver_proto_enumTypes = make([]protoimpl.EnumInfo, 2)
-var file_driver_proto_msgTypes = make([]protoimpl.MessageInfo, 47)
+var file_driver_proto_msgTypes = make([]protoimpl.MessageInfo, 51)
 var file_driver_proto_goTypes = []any{
 	(Code)(0),                         // 0: lockstep.driver.v1.Code
 	(OldSite)(0),                      // 1: lockstep.driver.v1.OldSite
@@ -3613,157 +3777,167 @@ var file_driver_proto_goTypes = []any{
 	(*RenewRequest)(nil),              // 14: lockstep.driver.v1.RenewRequest
 	(*CancelRequest)(nil),             // 15: lockstep.driver.v1.CancelRequest
 	(*CloseRequest)(nil),              // 16: lockstep.driver.v1.CloseRequest
-	(*Done)(nil),                      // 17: lockstep.driver.v1.Done
-	(*BackendRequest)(nil),            // 18: lockstep.driver.v1.BackendRequest
-	(*VolumeRequest)(nil),             // 19: lockstep.driver.v1.VolumeRequest
-	(*VolumeResponse)(nil),            // 20: lockstep.driver.v1.VolumeResponse
-	(*CopyRequest)(nil),               // 21: lockstep.driver.v1.CopyRequest
-	(*ExtendVolumeRequest)(nil),       // 22: lockstep.driver.v1.ExtendVolumeRequest
-	(*SnapshotRequest)(nil),           // 23: lockstep.driver.v1.SnapshotRequest
-	(*SnapshotResponse)(nil),          // 24: lockstep.driver.v1.SnapshotResponse
-	(*ManageVolumeRequest)(nil),       // 25: lockstep.driver.v1.ManageVolumeRequest
-	(*ManageVolumeResponse)(nil),      // 26: lockstep.driver.v1.ManageVolumeResponse
-	(*ManageableVolumesRequest)(nil),  // 27: lockstep.driver.v1.ManageableVolumesRequest
-	(*ManageableVolumesResponse)(nil), // 28: lockstep.driver.v1.ManageableVolumesResponse
-	(*ManageableVolume)(nil),          // 29: lockstep.driver.v1.ManageableVolume
-	(*RetypeVolumeRequest)(nil),       // 30: lockstep.driver.v1.RetypeVolumeRequest
-	(*ConnectionRequest)(nil),         // 31: lockstep.driver.v1.ConnectionRequest
-	(*ConnectionResponse)(nil),        // 32: lockstep.driver.v1.ConnectionResponse
-	(*SiteRequest)(nil),               // 33: lockstep.driver.v1.SiteRequest
-	(*ResyncResponse)(nil),            // 34: lockstep.driver.v1.ResyncResponse
-	(*SitesRequest)(nil),              // 35: lockstep.driver.v1.SitesRequest
-	(*SitesResponse)(nil),             // 36: lockstep.driver.v1.SitesResponse
-	(*Site)(nil),                      // 37: lockstep.driver.v1.Site
-	(*StatsResponse)(nil),             // 38: lockstep.driver.v1.StatsResponse
-	(*TargetStats)(nil),               // 39: lockstep.driver.v1.TargetStats
-	(*FailoverRequest)(nil),           // 40: lockstep.driver.v1.FailoverRequest
-	(*GroupMove)(nil),                 // 41: lockstep.driver.v1.GroupMove
-	(*FailoverResponse)(nil),          // 42: lockstep.driver.v1.FailoverResponse
-	(*VolumeResult)(nil),              // 43: lockstep.driver.v1.VolumeResult
-	(*FailoverCompletedRequest)(nil),  // 44: lockstep.driver.v1.FailoverCompletedRequest
-	(*DemoteRequest)(nil),             // 45: lockstep.driver.v1.DemoteRequest
-	nil,                               // 46: lockstep.driver.v1.VolumeType.ExtraSpecsEntry
-	nil,                               // 47: lockstep.driver.v1.Volume.MetadataEntry
-	nil,                               // 48: lockstep.driver.v1.OpenRequest.IdentitiesEntry
+	(*WantedLocksRequest)(nil),        // 17: lockstep.driver.v1.WantedLocksRequest
+	(*WantedLocksResponse)(nil),       // 18: lockstep.driver.v1.WantedLocksResponse
+	(*GrantLockRequest)(nil),          // 19: lockstep.driver.v1.GrantLockRequest
+	(*Done)(nil),                      // 20: lockstep.driver.v1.Done
+	(*BackendRequest)(nil),            // 21: lockstep.driver.v1.BackendRequest
+	(*VolumeRequest)(nil),             // 22: lockstep.driver.v1.VolumeRequest
+	(*VolumeResponse)(nil),            // 23: lockstep.driver.v1.VolumeResponse
+	(*CopyRequest)(nil),               // 24: lockstep.driver.v1.CopyRequest
+	(*ExtendVolumeRequest)(nil),       // 25: lockstep.driver.v1.ExtendVolumeRequest
+	(*SnapshotRequest)(nil),           // 26: lockstep.driver.v1.SnapshotRequest
+	(*SnapshotResponse)(nil),          // 27: lockstep.driver.v1.SnapshotResponse
+	(*ManageVolumeRequest)(nil),       // 28: lockstep.driver.v1.ManageVolumeRequest
+	(*ManageVolumeResponse)(nil),      // 29: lockstep.driver.v1.ManageVolumeResponse
+	(*ManageableVolumesRequest)(nil),  // 30: lockstep.driver.v1.ManageableVolumesRequest
+	(*ManageableVolumesResponse)(nil), // 31: lockstep.driver.v1.ManageableVolumesResponse
+	(*ManageableVolume)(nil),          // 32: lockstep.driver.v1.ManageableVolume
+	(*RetypeVolumeRequest)(nil),       // 33: lockstep.driver.v1.RetypeVolumeRequest
+	(*ConnectionRequest)(nil),         // 34: lockstep.driver.v1.ConnectionRequest
+	(*ConnectionResponse)(nil),        // 35: lockstep.driver.v1.ConnectionResponse
+	(*SiteRequest)(nil),               // 36: lockstep.driver.v1.SiteRequest
+	(*ResyncResponse)(nil),            // 37: lockstep.driver.v1.ResyncResponse
+	(*SitesRequest)(nil),              // 38: lockstep.driver.v1.SitesRequest
+	(*SitesResponse)(nil),             // 39: lockstep.driver.v1.SitesResponse
+	(*Site)(nil),                      // 40: lockstep.driver.v1.Site
+	(*StatsResponse)(nil),             // 41: lockstep.driver.v1.StatsResponse
+	(*TargetStats)(nil),               // 42: lockstep.driver.v1.TargetStats
+	(*FailoverRequest)(nil),           // 43: lockstep.driver.v1.FailoverRequest
+	(*GroupMove)(nil),                 // 44: lockstep.driver.v1.GroupMove
+	(*FailoverResponse)(nil),          // 45: lockstep.driver.v1.FailoverResponse
+	(*VolumeResult)(nil),              // 46: lockstep.driver.v1.VolumeResult
+	(*FailoverCompletedRequest)(nil),  // 47: lockstep.driver.v1.FailoverCompletedRequest
+	(*DemoteRequest)(nil),             // 48: lockstep.driver.v1.DemoteRequest
+	nil,                               // 49: lockstep.driver.v1.VolumeType.ExtraSpecsEntry
+	nil,                               // 50: lockstep.driver.v1.Volume.MetadataEntry
+	nil,                               // 51: lockstep.driver.v1.OpenRequest.IdentitiesEntry
+	nil,                               // 52: lockstep.driver.v1.WantedLocksResponse.LocksEntry
 }
 var file_driver_proto_depIdxs = []int32{
 	3,  // 0: lockstep.driver.v1.Call.token:type_name -> lockstep.driver.v1.Token
 	0,  // 1: lockstep.driver.v1.Failure.codes:type_name -> lockstep.driver.v1.Code
-	46, // 2: lockstep.driver.v1.VolumeType.extra_specs:type_name -> lockstep.driver.v1.VolumeType.ExtraSpecsEntry
+	49, // 2: lockstep.driver.v1.VolumeType.extra_specs:type_name -> lockstep.driver.v1.VolumeType.ExtraSpecsEntry
 	6,  // 3: lockstep.driver.v1.Volume.type:type_name -> lockstep.driver.v1.VolumeType
-	47, // 4: lockstep.driver.v1.Volume.metadata:type_name -> lockstep.driver.v1.Volume.MetadataEntry
+	50, // 4: lockstep.driver.v1.Volume.metadata:type_name -> lockstep.driver.v1.Volume.MetadataEntry
 	7,  // 5: lockstep.driver.v1.Snapshot.volume:type_name -> lockstep.driver.v1.Volume
 	4,  // 6: lockstep.driver.v1.OpenRequest.call:type_name -> lockstep.driver.v1.Call
-	48, // 7: lockstep.driver.v1.OpenRequest.identities:type_name -> lockstep.driver.v1.OpenRequest.IdentitiesEntry
+	51, // 7: lockstep.driver.v1.OpenRequest.identities:type_name -> lockstep.driver.v1.OpenRequest.IdentitiesEntry
 	5,  // 8: lockstep.driver.v1.OpenResponse.failure:type_name -> lockstep.driver.v1.Failure
 	2,  // 9: lockstep.driver.v1.OpenResponse.capabilities:type_name -> lockstep.driver.v1.Capabilities
 	13, // 10: lockstep.driver.v1.OpenResponse.about:type_name -> lockstep.driver.v1.About
-	5,  // 11: lockstep.driver.v1.Done.failure:type_name -> lockstep.driver.v1.Failure
-	4,  // 12: lockstep.driver.v1.BackendRequest.call:type_name -> lockstep.driver.v1.Call
-	4,  // 13: lockstep.driver.v1.VolumeRequest.call:type_name -> lockstep.driver.v1.Call
-	7,  // 14: lockstep.driver.v1.VolumeRequest.volume:type_name -> lockstep.driver.v1.Volume
-	5,  // 15: lockstep.driver.v1.VolumeResponse.failure:type_name -> lockstep.driver.v1.Failure
-	8,  // 16: lockstep.driver.v1.VolumeResponse.update:type_name -> lockstep.driver.v1.VolumeUpdate
-	4,  // 17: lockstep.driver.v1.CopyRequest.call:type_name -> lockstep.driver.v1.Call
-	7,  // 18: lockstep.driver.v1.CopyRequest.volume:type_name -> lockstep.driver.v1.Volume
-	7,  // 19: lockstep.driver.v1.CopyRequest.source_volume:type_name -> lockstep.driver.v1.Volume
-	9,  // 20: lockstep.driver.v1.CopyRequest.source_snapshot:type_name -> lockstep.driver.v1.Snapshot
-	4,  // 21: lockstep.driver.v1.ExtendVolumeRequest.call:type_name -> lockstep.driver.v1.Call
-	7,  // 22: lockstep.driver.v1.ExtendVolumeRequest.volume:type_name -> lockstep.driver.v1.Volume
-	4,  // 23: lockstep.driver.v1.SnapshotRequest.call:type_name -> lockstep.driver.v1.Call
-	9,  // 24: lockstep.driver.v1.SnapshotRequest.snapshot:type_name -> lockstep.driver.v1.Snapshot
-	5,  // 25: lockstep.driver.v1.SnapshotResponse.failure:type_name -> lockstep.driver.v1.Failure
-	10, // 26: lockstep.driver.v1.SnapshotResponse.update:type_name -> lockstep.driver.v1.SnapshotUpdate
-	4,  // 27: lockstep.driver.v1.ManageVolumeRequest.call:type_name -> lockstep.driver.v1.Call
-	7,  // 28: lockstep.driver.v1.ManageVolumeRequest.volume:type_name -> lockstep.driver.v1.Volume
-	5,  // 29: lockstep.driver.v1.ManageVolumeResponse.failure:type_name -> lockstep.driver.v1.Failure
-	8,  // 30: lockstep.driver.v1.ManageVolumeResponse.update:type_name -> lockstep.driver.v1.VolumeUpdate
-	4,  // 31: lockstep.driver.v1.ManageableVolumesRequest.call:type_name -> lockstep.driver.v1.Call
-	7,  // 32: lockstep.driver.v1.ManageableVolumesRequest.known:type_name -> lockstep.driver.v1.Volume
-	5,  // 33: lockstep.driver.v1.ManageableVolumesResponse.failure:type_name -> lockstep.driver.v1.Failure
-	29, // 34: lockstep.driver.v1.ManageableVolumesResponse.volumes:type_name -> lockstep.driver.v1.ManageableVolume
-	4,  // 35: lockstep.driver.v1.RetypeVolumeRequest.call:type_name -> lockstep.driver.v1.Call
-	7,  // 36: lockstep.driver.v1.RetypeVolumeRequest.volume:type_name -> lockstep.driver.v1.Volume
-	6,  // 37: lockstep.driver.v1.RetypeVolumeRequest.type:type_name -> lockstep.driver.v1.VolumeType
-	9,  // 38: lockstep.driver.v1.RetypeVolumeRequest.snapshots:type_name -> lockstep.driver.v1.Snapshot
-	4,  // 39: lockstep.driver.v1.ConnectionRequest.call:type_name -> lockstep.driver.v1.Call
-	7,  // 40: lockstep.driver.v1.ConnectionRequest.volume:type_name -> lockstep.driver.v1.Volume
-	5,  // 41: lockstep.driver.v1.ConnectionResponse.failure:type_name -> lockstep.driver.v1.Failure
-	4,  // 42: lockstep.driver.v1.SiteRequest.call:type_name -> lockstep.driver.v1.Call
-	7,  // 43: lockstep.driver.v1.SiteRequest.volumes:type_name -> lockstep.driver.v1.Volume
-	5,  // 44: lockstep.driver.v1.ResyncResponse.failure:type_name -> lockstep.driver.v1.Failure
-	5,  // 45: lockstep.driver.v1.SitesResponse.failure:type_name -> lockstep.driver.v1.Failure
-	37, // 46: lockstep.driver.v1.SitesResponse.sites:type_name -> lockstep.driver.v1.Site
-	3,  // 47: lockstep.driver.v1.Site.token:type_name -> lockstep.driver.v1.Token
-	3,  // 48: lockstep.driver.v1.Site.since:type_name -> lockstep.driver.v1.Token
-	5,  // 49: lockstep.driver.v1.StatsResponse.problem:type_name -> lockstep.driver.v1.Failure
-	39, // 50: lockstep.driver.v1.StatsResponse.targets:type_name -> lockstep.driver.v1.TargetStats
-	4,  // 51: lockstep.driver.v1.FailoverRequest.call:type_name -> lockstep.driver.v1.Call
-	7,  // 52: lockstep.driver.v1.FailoverRequest.volumes:type_name -> lockstep.driver.v1.Volume
-	41, // 53: lockstep.driver.v1.FailoverRequest.groups:type_name -> lockstep.driver.v1.GroupMove
-	5,  // 54: lockstep.driver.v1.FailoverResponse.failure:type_name -> lockstep.driver.v1.Failure
-	43, // 55: lockstep.driver.v1.FailoverResponse.volumes:type_name -> lockstep.driver.v1.VolumeResult
-	1,  // 56: lockstep.driver.v1.FailoverResponse.old_site:type_name -> lockstep.driver.v1.OldSite
-	8,  // 57: lockstep.driver.v1.VolumeResult.update:type_name -> lockstep.driver.v1.VolumeUpdate
-	4,  // 58: lockstep.driver.v1.FailoverCompletedRequest.call:type_name -> lockstep.driver.v1.Call
-	4,  // 59: lockstep.driver.v1.DemoteRequest.call:type_name -> lockstep.driver.v1.Call
-	7,  // 60: lockstep.driver.v1.DemoteRequest.volumes:type_name -> lockstep.driver.v1.Volume
-	41, // 61: lockstep.driver.v1.DemoteRequest.groups:type_name -> lockstep.driver.v1.GroupMove
-	11, // 62: lockstep.driver.v1.Driver.Open:input_type -> lockstep.driver.v1.OpenRequest
-	14, // 63: lockstep.driver.v1.Driver.Renew:input_type -> lockstep.driver.v1.RenewRequest
-	15, // 64: lockstep.driver.v1.Driver.Cancel:input_type -> lockstep.driver.v1.CancelRequest
-	16, // 65: lockstep.driver.v1.Driver.Close:input_type -> lockstep.driver.v1.CloseRequest
-	35, // 66: lockstep.driver.v1.Driver.Sites:input_type -> lockstep.driver.v1.SitesRequest
-	18, // 67: lockstep.driver.v1.Driver.Stats:input_type -> lockstep.driver.v1.BackendRequest
-	18, // 68: lockstep.driver.v1.Driver.FreezeBackend:input_type -> lockstep.driver.v1.BackendRequest
-	18, // 69: lockstep.driver.v1.Driver.ThawBackend:input_type -> lockstep.driver.v1.BackendRequest
-	19, // 70: lockstep.driver.v1.Driver.CreateVolume:input_type -> lockstep.driver.v1.VolumeRequest
-	19, // 71: lockstep.driver.v1.Driver.DeleteVolume:input_type -> lockstep.driver.v1.VolumeRequest
-	22, // 72: lockstep.driver.v1.Driver.ExtendVolume:input_type -> lockstep.driver.v1.ExtendVolumeRequest
-	23, // 73: lockstep.driver.v1.Driver.CreateSnapshot:input_type -> lockstep.driver.v1.SnapshotRequest
-	23, // 74: lockstep.driver.v1.Driver.DeleteSnapshot:input_type -> lockstep.driver.v1.SnapshotRequest
-	40, // 75: lockstep.driver.v1.Driver.Failover:input_type -> lockstep.driver.v1.FailoverRequest
-	44, // 76: lockstep.driver.v1.Driver.FailoverCompleted:input_type -> lockstep.driver.v1.FailoverCompletedRequest
-	45, // 77: lockstep.driver.v1.Driver.Demote:input_type -> lockstep.driver.v1.DemoteRequest
-	21, // 78: lockstep.driver.v1.Driver.CreateVolumeFrom:input_type -> lockstep.driver.v1.CopyRequest
-	25, // 79: lockstep.driver.v1.Driver.ManageVolume:input_type -> lockstep.driver.v1.ManageVolumeRequest
-	19, // 80: lockstep.driver.v1.Driver.UnmanageVolume:input_type -> lockstep.driver.v1.VolumeRequest
-	27, // 81: lockstep.driver.v1.Driver.ManageableVolumes:input_type -> lockstep.driver.v1.ManageableVolumesRequest
-	30, // 82: lockstep.driver.v1.Driver.RetypeVolume:input_type -> lockstep.driver.v1.RetypeVolumeRequest
-	31, // 83: lockstep.driver.v1.Driver.InitializeConnection:input_type -> lockstep.driver.v1.ConnectionRequest
-	31, // 84: lockstep.driver.v1.Driver.TerminateConnection:input_type -> lockstep.driver.v1.ConnectionRequest
-	33, // 85: lockstep.driver.v1.Driver.CloseSite:input_type -> lockstep.driver.v1.SiteRequest
-	33, // 86: lockstep.driver.v1.Driver.ResyncSite:input_type -> lockstep.driver.v1.SiteRequest
-	12, // 87: lockstep.driver.v1.Driver.Open:output_type -> lockstep.driver.v1.OpenResponse
-	17, // 88: lockstep.driver.v1.Driver.Renew:output_type -> lockstep.driver.v1.Done
-	17, // 89: lockstep.driver.v1.Driver.Cancel:output_type -> lockstep.driver.v1.Done
-	17, // 90: lockstep.driver.v1.Driver.Close:output_type -> lockstep.driver.v1.Done
-	36, // 91: lockstep.driver.v1.Driver.Sites:output_type -> lockstep.driver.v1.SitesResponse
-	38, // 92: lockstep.driver.v1.Driver.Stats:output_type -> lockstep.driver.v1.StatsResponse
-	17, // 93: lockstep.driver.v1.Driver.FreezeBackend:output_type -> lockstep.driver.v1.Done
-	17, // 94: lockstep.driver.v1.Driver.ThawBackend:output_type -> lockstep.driver.v1.Done
-	20, // 95: lockstep.driver.v1.Driver.CreateVolume:output_type -> lockstep.driver.v1.VolumeResponse
-	17, // 96: lockstep.driver.v1.Driver.DeleteVolume:output_type -> lockstep.driver.v1.Done
-	20, // 97: lockstep.driver.v1.Driver.ExtendVolume:output_type -> lockstep.driver.v1.VolumeResponse
-	24, // 98: lockstep.driver.v1.Driver.CreateSnapshot:output_type -> lockstep.driver.v1.SnapshotResponse
-	17, // 99: lockstep.driver.v1.Driver.DeleteSnapshot:output_type -> lockstep.driver.v1.Done
-	42, // 100: lockstep.driver.v1.Driver.Failover:output_type -> lockstep.driver.v1.FailoverResponse
-	17, // 101: lockstep.driver.v1.Driver.FailoverCompleted:output_type -> lockstep.driver.v1.Done
-	17, // 102: lockstep.driver.v1.Driver.Demote:output_type -> lockstep.driver.v1.Done
-	20, // 103: lockstep.driver.v1.Driver.CreateVolumeFrom:output_type -> lockstep.driver.v1.VolumeResponse
-	26, // 104: lockstep.driver.v1.Driver.ManageVolume:output_type -> lockstep.driver.v1.ManageVolumeResponse
-	17, // 105: lockstep.driver.v1.Driver.UnmanageVolume:output_type -> lockstep.driver.v1.Done
-	28, // 106: lockstep.driver.v1.Driver.ManageableVolumes:output_type -> lockstep.driver.v1.ManageableVolumesResponse
-	20, // 107: lockstep.driver.v1.Driver.RetypeVolume:output_type -> lockstep.driver.v1.VolumeResponse
-	32, // 108: lockstep.driver.v1.Driver.InitializeConnection:output_type -> lockstep.driver.v1.ConnectionResponse
-	17, // 109: lockstep.driver.v1.Driver.TerminateConnection:output_type -> lockstep.driver.v1.Done
-	17, // 110: lockstep.driver.v1.Driver.CloseSite:output_type -> lockstep.driver.v1.Done
-	34, // 111: lockstep.driver.v1.Driver.ResyncSite:output_type -> lockstep.driver.v1.ResyncResponse
-	87, // [87:112] is the sub-list for method output_type
-	62, // [62:87] is the sub-list for method input_type
-	62, // [62:62] is the sub-list for extension type_name
-	62, // [62:62] is the sub-list for extension extendee
-	0,  // [0:62] is the sub-list for field type_name
+	52, // 11: lockstep.driver.v1.WantedLocksResponse.locks:type_name -> lockstep.driver.v1.WantedLocksResponse.LocksEntry
+	5,  // 12: lockstep.driver.v1.GrantLockRequest.failure:type_name -> lockstep.driver.v1.Failure
+	5,  // 13: lockstep.driver.v1.Done.failure:type_name -> lockstep.driver.v1.Failure
+	4,  // 14: lockstep.driver.v1.BackendRequest.call:type_name -> lockstep.driver.v1.Call
+	4,  // 15: lockstep.driver.v1.VolumeRequest.call:type_name -> lockstep.driver.v1.Call
+	7,  // 16: lockstep.driver.v1.VolumeRequest.volume:type_name -> lockstep.driver.v1.Volume
+	5,  // 17: lockstep.driver.v1.VolumeResponse.failure:type_name -> lockstep.driver.v1.Failure
+	8,  // 18: lockstep.driver.v1.VolumeResponse.update:type_name -> lockstep.driver.v1.VolumeUpdate
+	4,  // 19: lockstep.driver.v1.CopyRequest.call:type_name -> lockstep.driver.v1.Call
+	7,  // 20: lockstep.driver.v1.CopyRequest.volume:type_name -> lockstep.driver.v1.Volume
+	7,  // 21: lockstep.driver.v1.CopyRequest.source_volume:type_name -> lockstep.driver.v1.Volume
+	9,  // 22: lockstep.driver.v1.CopyRequest.source_snapshot:type_name -> lockstep.driver.v1.Snapshot
+	4,  // 23: lockstep.driver.v1.ExtendVolumeRequest.call:type_name -> lockstep.driver.v1.Call
+	7,  // 24: lockstep.driver.v1.ExtendVolumeRequest.volume:type_name -> lockstep.driver.v1.Volume
+	4,  // 25: lockstep.driver.v1.SnapshotRequest.call:type_name -> lockstep.driver.v1.Call
+	9,  // 26: lockstep.driver.v1.SnapshotRequest.snapshot:type_name -> lockstep.driver.v1.Snapshot
+	5,  // 27: lockstep.driver.v1.SnapshotResponse.failure:type_name -> lockstep.driver.v1.Failure
+	10, // 28: lockstep.driver.v1.SnapshotResponse.update:type_name -> lockstep.driver.v1.SnapshotUpdate
+	4,  // 29: lockstep.driver.v1.ManageVolumeRequest.call:type_name -> lockstep.driver.v1.Call
+	7,  // 30: lockstep.driver.v1.ManageVolumeRequest.volume:type_name -> lockstep.driver.v1.Volume
+	5,  // 31: lockstep.driver.v1.ManageVolumeResponse.failure:type_name -> lockstep.driver.v1.Failure
+	8,  // 32: lockstep.driver.v1.ManageVolumeResponse.update:type_name -> lockstep.driver.v1.VolumeUpdate
+	4,  // 33: lockstep.driver.v1.ManageableVolumesRequest.call:type_name -> lockstep.driver.v1.Call
+	7,  // 34: lockstep.driver.v1.ManageableVolumesRequest.known:type_name -> lockstep.driver.v1.Volume
+	5,  // 35: lockstep.driver.v1.ManageableVolumesResponse.failure:type_name -> lockstep.driver.v1.Failure
+	32, // 36: lockstep.driver.v1.ManageableVolumesResponse.volumes:type_name -> lockstep.driver.v1.ManageableVolume
+	4,  // 37: lockstep.driver.v1.RetypeVolumeRequest.call:type_name -> lockstep.driver.v1.Call
+	7,  // 38: lockstep.driver.v1.RetypeVolumeRequest.volume:type_name -> lockstep.driver.v1.Volume
+	6,  // 39: lockstep.driver.v1.RetypeVolumeRequest.type:type_name -> lockstep.driver.v1.VolumeType
+	9,  // 40: lockstep.driver.v1.RetypeVolumeRequest.snapshots:type_name -> lockstep.driver.v1.Snapshot
+	4,  // 41: lockstep.driver.v1.ConnectionRequest.call:type_name -> lockstep.driver.v1.Call
+	7,  // 42: lockstep.driver.v1.ConnectionRequest.volume:type_name -> lockstep.driver.v1.Volume
+	5,  // 43: lockstep.driver.v1.ConnectionResponse.failure:type_name -> lockstep.driver.v1.Failure
+	4,  // 44: lockstep.driver.v1.SiteRequest.call:type_name -> lockstep.driver.v1.Call
+	7,  // 45: lockstep.driver.v1.SiteRequest.volumes:type_name -> lockstep.driver.v1.Volume
+	5,  // 46: lockstep.driver.v1.ResyncResponse.failure:type_name -> lockstep.driver.v1.Failure
+	5,  // 47: lockstep.driver.v1.SitesResponse.failure:type_name -> lockstep.driver.v1.Failure
+	40, // 48: lockstep.driver.v1.SitesResponse.sites:type_name -> lockstep.driver.v1.Site
+	3,  // 49: lockstep.driver.v1.Site.token:type_name -> lockstep.driver.v1.Token
+	3,  // 50: lockstep.driver.v1.Site.since:type_name -> lockstep.driver.v1.Token
+	5,  // 51: lockstep.driver.v1.StatsResponse.problem:type_name -> lockstep.driver.v1.Failure
+	42, // 52: lockstep.driver.v1.StatsResponse.targets:type_name -> lockstep.driver.v1.TargetStats
+	4,  // 53: lockstep.driver.v1.FailoverRequest.call:type_name -> lockstep.driver.v1.Call
+	7,  // 54: lockstep.driver.v1.FailoverRequest.volumes:type_name -> lockstep.driver.v1.Volume
+	44, // 55: lockstep.driver.v1.FailoverRequest.groups:type_name -> lockstep.driver.v1.GroupMove
+	5,  // 56: lockstep.driver.v1.FailoverResponse.failure:type_name -> lockstep.driver.v1.Failure
+	46, // 57: lockstep.driver.v1.FailoverResponse.volumes:type_name -> lockstep.driver.v1.VolumeResult
+	1,  // 58: lockstep.driver.v1.FailoverResponse.old_site:type_name -> lockstep.driver.v1.OldSite
+	8,  // 59: lockstep.driver.v1.VolumeResult.update:type_name -> lockstep.driver.v1.VolumeUpdate
+	4,  // 60: lockstep.driver.v1.FailoverCompletedRequest.call:type_name -> lockstep.driver.v1.Call
+	4,  // 61: lockstep.driver.v1.DemoteRequest.call:type_name -> lockstep.driver.v1.Call
+	7,  // 62: lockstep.driver.v1.DemoteRequest.volumes:type_name -> lockstep.driver.v1.Volume
+	44, // 63: lockstep.driver.v1.DemoteRequest.groups:type_name -> lockstep.driver.v1.GroupMove
+	11, // 64: lockstep.driver.v1.Driver.Open:input_type -> lockstep.driver.v1.OpenRequest
+	14, // 65: lockstep.driver.v1.Driver.Renew:input_type -> lockstep.driver.v1.RenewRequest
+	15, // 66: lockstep.driver.v1.Driver.Cancel:input_type -> lockstep.driver.v1.CancelRequest
+	16, // 67: lockstep.driver.v1.Driver.Close:input_type -> lockstep.driver.v1.CloseRequest
+	38, // 68: lockstep.driver.v1.Driver.Sites:input_type -> lockstep.driver.v1.SitesRequest
+	17, // 69: lockstep.driver.v1.Driver.WantedLocks:input_type -> lockstep.driver.v1.WantedLocksRequest
+	19, // 70: lockstep.driver.v1.Driver.GrantLock:input_type -> lockstep.driver.v1.GrantLockRequest
+	21, // 71: lockstep.driver.v1.Driver.Stats:input_type -> lockstep.driver.v1.BackendRequest
+	21, // 72: lockstep.driver.v1.Driver.FreezeBackend:input_type -> lockstep.driver.v1.BackendRequest
+	21, // 73: lockstep.driver.v1.Driver.ThawBackend:input_type -> lockstep.driver.v1.BackendRequest
+	22, // 74: lockstep.driver.v1.Driver.CreateVolume:input_type -> lockstep.driver.v1.VolumeRequest
+	22, // 75: lockstep.driver.v1.Driver.DeleteVolume:input_type -> lockstep.driver.v1.VolumeRequest
+	25, // 76: lockstep.driver.v1.Driver.ExtendVolume:input_type -> lockstep.driver.v1.ExtendVolumeRequest
+	26, // 77: lockstep.driver.v1.Driver.CreateSnapshot:input_type -> lockstep.driver.v1.SnapshotRequest
+	26, // 78: lockstep.driver.v1.Driver.DeleteSnapshot:input_type -> lockstep.driver.v1.SnapshotRequest
+	43, // 79: lockstep.driver.v1.Driver.Failover:input_type -> lockstep.driver.v1.FailoverRequest
+	47, // 80: lockstep.driver.v1.Driver.FailoverCompleted:input_type -> lockstep.driver.v1.FailoverCompletedRequest
+	48, // 81: lockstep.driver.v1.Driver.Demote:input_type -> lockstep.driver.v1.DemoteRequest
+	24, // 82: lockstep.driver.v1.Driver.CreateVolumeFrom:input_type -> lockstep.driver.v1.CopyRequest
+	28, // 83: lockstep.driver.v1.Driver.ManageVolume:input_type -> lockstep.driver.v1.ManageVolumeRequest
+	22, // 84: lockstep.driver.v1.Driver.UnmanageVolume:input_type -> lockstep.driver.v1.VolumeRequest
+	30, // 85: lockstep.driver.v1.Driver.ManageableVolumes:input_type -> lockstep.driver.v1.ManageableVolumesRequest
+	33, // 86: lockstep.driver.v1.Driver.RetypeVolume:input_type -> lockstep.driver.v1.RetypeVolumeRequest
+	34, // 87: lockstep.driver.v1.Driver.InitializeConnection:input_type -> lockstep.driver.v1.ConnectionRequest
+	34, // 88: lockstep.driver.v1.Driver.TerminateConnection:input_type -> lockstep.driver.v1.ConnectionRequest
+	36, // 89: lockstep.driver.v1.Driver.CloseSite:input_type -> lockstep.driver.v1.SiteRequest
+	36, // 90: lockstep.driver.v1.Driver.ResyncSite:input_type -> lockstep.driver.v1.SiteRequest
+	12, // 91: lockstep.driver.v1.Driver.Open:output_type -> lockstep.driver.v1.OpenResponse
+	20, // 92: lockstep.driver.v1.Driver.Renew:output_type -> lockstep.driver.v1.Done
+	20, // 93: lockstep.driver.v1.Driver.Cancel:output_type -> lockstep.driver.v1.Done
+	20, // 94: lockstep.driver.v1.Driver.Close:output_type -> lockstep.driver.v1.Done
+	39, // 95: lockstep.driver.v1.Driver.Sites:output_type -> lockstep.driver.v1.SitesResponse
+	18, // 96: lockstep.driver.v1.Driver.WantedLocks:output_type -> lockstep.driver.v1.WantedLocksResponse
+	20, // 97: lockstep.driver.v1.Driver.GrantLock:output_type -> lockstep.driver.v1.Done
+	41, // 98: lockstep.driver.v1.Driver.Stats:output_type -> lockstep.driver.v1.StatsResponse
+	20, // 99: lockstep.driver.v1.Driver.FreezeBackend:output_type -> lockstep.driver.v1.Done
+	20, // 100: lockstep.driver.v1.Driver.ThawBackend:output_type -> lockstep.driver.v1.Done
+	23, // 101: lockstep.driver.v1.Driver.CreateVolume:output_type -> lockstep.driver.v1.VolumeResponse
+	20, // 102: lockstep.driver.v1.Driver.DeleteVolume:output_type -> lockstep.driver.v1.Done
+	23, // 103: lockstep.driver.v1.Driver.ExtendVolume:output_type -> lockstep.driver.v1.VolumeResponse
+	27, // 104: lockstep.driver.v1.Driver.CreateSnapshot:output_type -> lockstep.driver.v1.SnapshotResponse
+	20, // 105: lockstep.driver.v1.Driver.DeleteSnapshot:output_type -> lockstep.driver.v1.Done
+	45, // 106: lockstep.driver.v1.Driver.Failover:output_type -> lockstep.driver.v1.FailoverResponse
+	20, // 107: lockstep.driver.v1.Driver.FailoverCompleted:output_type -> lockstep.driver.v1.Done
+	20, // 108: lockstep.driver.v1.Driver.Demote:output_type -> lockstep.driver.v1.Done
+	23, // 109: lockstep.driver.v1.Driver.CreateVolumeFrom:output_type -> lockstep.driver.v1.VolumeResponse
+	29, // 110: lockstep.driver.v1.Driver.ManageVolume:output_type -> lockstep.driver.v1.ManageVolumeResponse
+	20, // 111: lockstep.driver.v1.Driver.UnmanageVolume:output_type -> lockstep.driver.v1.Done
+	31, // 112: lockstep.driver.v1.Driver.ManageableVolumes:output_type -> lockstep.driver.v1.ManageableVolumesResponse
+	23, // 113: lockstep.driver.v1.Driver.RetypeVolume:output_type -> lockstep.driver.v1.VolumeResponse
+	35, // 114: lockstep.driver.v1.Driver.InitializeConnection:output_type -> lockstep.driver.v1.ConnectionResponse
+	20, // 115: lockstep.driver.v1.Driver.TerminateConnection:output_type -> lockstep.driver.v1.Done
+	20, // 116: lockstep.driver.v1.Driver.CloseSite:output_type -> lockstep.driver.v1.Done
+	37, // 117: lockstep.driver.v1.Driver.ResyncSite:output_type -> lockstep.driver.v1.ResyncResponse
+	91, // [91:118] is the sub-list for method output_type
+	64, // [64:91] is the sub-list for method input_type
+	64, // [64:64] is the sub-list for extension type_name
+	64, // [64:64] is the sub-list for extension extendee
+	0,  // [0:64] is the sub-list for field type_name
 }
 
 func init() { file_driver_proto_init() }
@@ -3779,7 +3953,7 @@ func file_driver_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_driver_proto_rawDesc), len(file_driver_proto_rawDesc)),
 			NumEnums:      2,
-			NumMessages:   47,
+			NumMessages:   51,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

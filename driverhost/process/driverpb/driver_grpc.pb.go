@@ -104,6 +104,8 @@ const (
 	Driver_Cancel_FullMethodName               = "/lockstep.driver.v1.Driver/Cancel"
 	Driver_Close_FullMethodName                = "/lockstep.driver.v1.Driver/Close"
 	Driver_Sites_FullMethodName                = "/lockstep.driver.v1.Driver/Sites"
+	Driver_WantedLocks_FullMethodName          = "/lockstep.driver.v1.Driver/WantedLocks"
+	Driver_GrantLock_FullMethodName            = "/lockstep.driver.v1.Driver/GrantLock"
 	Driver_Stats_FullMethodName                = "/lockstep.driver.v1.Driver/Stats"
 	Driver_FreezeBackend_FullMethodName        = "/lockstep.driver.v1.Driver/FreezeBackend"
 	Driver_ThawBackend_FullMethodName          = "/lockstep.driver.v1.Driver/ThawBackend"
@@ -151,6 +153,16 @@ type DriverClient interface {
 	// within 2 seconds. A lost site must not hide the other sites, nor keep a service
 	// from starting during a disaster. The call ends when gRPC cancels it.
 	Sites(ctx context.Context, in *SitesRequest, opts ...grpc.CallOption) (*SitesResponse, error)
+	// WantedLocks and GrantLock give a driver locks that exclude the other members of its
+	// cluster. A driver that needs none answers WantedLocks with the gRPC status
+	// UNIMPLEMENTED. Both calls need no lease, and may come before Open has returned.
+	//
+	// WantedLocks answers as soon as the driver wants other locks than in the version that
+	// the agent knows. A lock that is missing in the answer is released. All locks are
+	// released when the driver's processes have ended, which is kill_after after the
+	// deadline at the latest.
+	WantedLocks(ctx context.Context, in *WantedLocksRequest, opts ...grpc.CallOption) (*WantedLocksResponse, error)
+	GrantLock(ctx context.Context, in *GrantLockRequest, opts ...grpc.CallOption) (*Done, error)
 	// Stats measures the backend from this service's point of view.
 	Stats(ctx context.Context, in *BackendRequest, opts ...grpc.CallOption) (*StatsResponse, error)
 	// FreezeBackend tells the storage that its management is frozen, and ThawBackend
@@ -273,6 +285,26 @@ func (c *driverClient) Sites(ctx context.Context, in *SitesRequest, opts ...grpc
 	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
 	out := new(SitesResponse)
 	err := c.cc.Invoke(ctx, Driver_Sites_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
+func (c *driverClient) WantedLocks(ctx context.Context, in *WantedLocksRequest, opts ...grpc.CallOption) (*WantedLocksResponse, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(WantedLocksResponse)
+	err := c.cc.Invoke(ctx, Driver_WantedLocks_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
+func (c *driverClient) GrantLock(ctx context.Context, in *GrantLockRequest, opts ...grpc.CallOption) (*Done, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(Done)
+	err := c.cc.Invoke(ctx, Driver_GrantLock_FullMethodName, in, out, cOpts...)
 	if err != nil {
 		return nil, err
 	}
@@ -504,6 +536,16 @@ type DriverServer interface {
 	// within 2 seconds. A lost site must not hide the other sites, nor keep a service
 	// from starting during a disaster. The call ends when gRPC cancels it.
 	Sites(context.Context, *SitesRequest) (*SitesResponse, error)
+	// WantedLocks and GrantLock give a driver locks that exclude the other members of its
+	// cluster. A driver that needs none answers WantedLocks with the gRPC status
+	// UNIMPLEMENTED. Both calls need no lease, and may come before Open has returned.
+	//
+	// WantedLocks answers as soon as the driver wants other locks than in the version that
+	// the agent knows. A lock that is missing in the answer is released. All locks are
+	// released when the driver's processes have ended, which is kill_after after the
+	// deadline at the latest.
+	WantedLocks(context.Context, *WantedLocksRequest) (*WantedLocksResponse, error)
+	GrantLock(context.Context, *GrantLockRequest) (*Done, error)
 	// Stats measures the backend from this service's point of view.
 	Stats(context.Context, *BackendRequest) (*StatsResponse, error)
 	// FreezeBackend tells the storage that its management is frozen, and ThawBackend
@@ -596,6 +638,12 @@ func (UnimplementedDriverServer) Close(context.Context, *CloseRequest) (*Done, e
 }
 func (UnimplementedDriverServer) Sites(context.Context, *SitesRequest) (*SitesResponse, error) {
 	return nil, status.Error(codes.Unimplemented, "method Sites not implemented")
+}
+func (UnimplementedDriverServer) WantedLocks(context.Context, *WantedLocksRequest) (*WantedLocksResponse, error) {
+	return nil, status.Error(codes.Unimplemented, "method WantedLocks not implemented")
+}
+func (UnimplementedDriverServer) GrantLock(context.Context, *GrantLockRequest) (*Done, error) {
+	return nil, status.Error(codes.Unimplemented, "method GrantLock not implemented")
 }
 func (UnimplementedDriverServer) Stats(context.Context, *BackendRequest) (*StatsResponse, error) {
 	return nil, status.Error(codes.Unimplemented, "method Stats not implemented")
@@ -764,6 +812,42 @@ func _Driver_Sites_Handler(srv interface{}, ctx context.Context, dec func(interf
 	}
 	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
 		return srv.(DriverServer).Sites(ctx, req.(*SitesRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
+func _Driver_WantedLocks_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(WantedLocksRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(DriverServer).WantedLocks(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: Driver_WantedLocks_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(DriverServer).WantedLocks(ctx, req.(*WantedLocksRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
+func _Driver_GrantLock_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(GrantLockRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(DriverServer).GrantLock(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: Driver_GrantLock_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(DriverServer).GrantLock(ctx, req.(*GrantLockRequest))
 	}
 	return interceptor(ctx, in, info, handler)
 }
@@ -1154,6 +1238,14 @@ var Driver_ServiceDesc = grpc.ServiceDesc{
 		{
 			MethodName: "Sites",
 			Handler:    _Driver_Sites_Handler,
+		},
+		{
+			MethodName: "WantedLocks",
+			Handler:    _Driver_WantedLocks_Handler,
+		},
+		{
+			MethodName: "GrantLock",
+			Handler:    _Driver_GrantLock_Handler,
 		},
 		{
 			MethodName: "Stats",

@@ -18,8 +18,9 @@ import sys
 
 from . import driver_pb2 as pb
 from .lease import Failed, allowed, pause, run, token
+from .locks import lock
 
-__all__ = ["Driver", "Failed", "allowed", "pause", "pb", "run", "serve", "token"]
+__all__ = ["Driver", "Failed", "allowed", "lock", "pause", "pb", "run", "serve", "token"]
 
 
 class Driver:

@@ -11,7 +11,7 @@ import time
 import grpc
 
 from . import driver_pb2 as pb
-from . import lease, logs
+from . import lease, locks, logs
 from .lease import Failed
 
 SITE_TIMEOUT = 1.5  # seconds; the agent wants an answer within 2, even if a site is lost
@@ -54,7 +54,8 @@ class Service(grpc.GenericRpcHandler):
         self._class, self._driver, self._opened = driver_class, None, threading.Lock()
         self._known = []  # backend ids of all sites
         self._turns = contextlib.nullcontext  # see Driver.concurrency
-        own = {"Open": self._open, "Renew": self._renew, "Cancel": self._cancel, "Close": self._close, "Sites": self._sites}
+        own = {"Open": self._open, "Renew": self._renew, "Cancel": self._cancel, "Close": self._close, "Sites": self._sites,
+               "WantedLocks": locks.wishes.wanted, "GrantLock": locks.wishes.grant}
         self._handlers = {"/grpc.health.v1.Health/Check": grpc.unary_unary_rpc_method_handler(lambda *_: b"\x08\x01")}  # SERVING
         service = pb.DESCRIPTOR.services_by_name["Driver"]
         for method in service.methods:
@@ -147,6 +148,7 @@ class Service(grpc.GenericRpcHandler):
             return pb.Done(failure=failure(error))
         finally:
             self.closed.set()
+            locks.wishes.close()
 
     def _sites(self, request, _):
         """Read all sites at the same time. A lost one must not hide the others."""

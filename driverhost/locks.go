@@ -1,0 +1,61 @@
+package driverhost
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"math/rand/v2"
+	"slices"
+
+	"github.com/lockstep-storage/lockstep/fsm"
+)
+
+// lock implements [OpenRequest.Lock]. It only records the wish: reportCondition makes the state
+// follow.
+func (w *worker) lock(ctx context.Context, name string) (unlock func(), err error) {
+	take := fsm.TakeLock{Host: w.svc.Host, Name: name, Ticket: rand.Uint64()}
+	if err = fsm.Check(fsm.Meta{}, take); err == nil {
+		w.cfg.State.View(func(s *fsm.State) { err = s.Supports(take) })
+	}
+	if err != nil {
+		return nil, fmt.Errorf("lock %q: %w", name, err)
+	}
+	w.note(func(c *condition) { c.alone, c.locks[take.Ticket] = true, name })
+	unlock = func() { w.note(func(c *condition) { delete(c.locks, take.Ticket) }) }
+	for {
+		var held fsm.Lock
+		changed := w.cfg.State.View(func(s *fsm.State) { held, _ = s.Lock(w.clusterName(s), name) })
+		if held.Host == take.Host && held.Ticket == take.Ticket { //mutant:lock-of-another-call
+			return unlock, nil
+		}
+		select {
+		case <-changed:
+		case <-ctx.Done():
+			unlock()
+			return nil, fmt.Errorf("wait for lock %q: %w", name, context.Cause(ctx))
+		}
+	}
+}
+
+// owedForLocks returns the next command that makes the member hold the locks that its driver
+// wants, and no others. The result is nil if it does, or has to wait for another member.
+//
+// A lock with an unknown ticket may be that of an earlier agent, whose driver may still
+// run. The member releases such a lock only once it knows that no such driver is left.
+func (c condition) owedForLocks(s *fsm.State, svc *fsm.Service) fsm.Command {
+	if !c.alone { //mutant:locks-of-a-running-predecessor-released
+		return nil
+	}
+	held := s.LocksOf(svc.Host)
+	for _, l := range held {
+		if _, wanted := c.locks[l.Ticket]; !wanted {
+			return fsm.ReleaseLock{Host: svc.Host, Ticket: l.Ticket}
+		}
+	}
+	for _, ticket := range slices.Sorted(maps.Keys(c.locks)) { // tickets are random, so no name is always last
+		if _, taken := s.Lock(svc.ClusterName(), c.locks[ticket]); !taken && len(held) < fsm.MaxLocks {
+			return fsm.TakeLock{Host: svc.Host, Name: c.locks[ticket], Ticket: ticket}
+		}
+	}
+	return nil
+}

@@ -1,0 +1,64 @@
+package process
+
+import (
+	"context"
+	"sync"
+
+	"github.com/lockstep-storage/lockstep/driverhost/process/driverpb"
+	"github.com/lockstep-storage/lockstep/fsm"
+)
+
+// locker is [driverhost.OpenRequest.Lock].
+type locker func(ctx context.Context, name string) (unlock func(), err error)
+
+// serveLocks holds the locks that the driver wants. It releases a lock when the driver no
+// longer names it, or when no process of the driver is left.
+func (r *remote) serveLocks(lock locker) {
+	if lock == nil {
+		lock = func(context.Context, string) (func(), error) { return func() {}, nil }
+	}
+	var holders sync.WaitGroup
+	defer holders.Wait()
+	release := map[uint64]context.CancelFunc{} // by the driver's id
+	var version uint64
+	for {
+		out, err := r.driver.WantedLocks(r.alive, &driverpb.WantedLocksRequest{Version: version})
+		if err != nil { // the driver takes no locks, or has ended
+			return
+		}
+		version = out.GetVersion()
+		wanted := out.GetLocks()
+		if len(wanted) > fsm.MaxLocks {
+			r.logger.Error("driver wants too many locks, killing it", "locks", len(wanted), "limit", fsm.MaxLocks)
+			r.Kill()
+			return
+		}
+		for id, cancel := range release {
+			if _, still := wanted[id]; !still {
+				cancel()
+				delete(release, id)
+			}
+		}
+		for id, name := range wanted {
+			if release[id] == nil {
+				var ctx context.Context
+				ctx, release[id] = context.WithCancel(r.alive)
+				holders.Go(func() { r.hold(ctx, lock, id, name) })
+			}
+		}
+	}
+}
+
+// hold takes a lock, tells the driver, and keeps the lock until ctx ends.
+func (r *remote) hold(ctx context.Context, lock locker, id uint64, name string) {
+	answer := &driverpb.GrantLockRequest{Id: id}
+	if unlock, err := lock(ctx, name); err != nil {
+		answer.Failure = failureOf(err)
+	} else {
+		defer unlock()
+	}
+	if _, err := r.driver.GrantLock(ctx, answer); err != nil {
+		r.logger.Debug("lock not passed on to the driver", "lock", name, "error", err)
+	}
+	<-ctx.Done() //mutant:lock-released-at-once
+}
