@@ -16,7 +16,7 @@ var errNoLease = errors.New("no lease")
 // cancels running calls as soon as either check fails.
 type gate struct {
 	host  string
-	state State
+	state view
 	lease Lease
 
 	mu      sync.Mutex
@@ -40,7 +40,7 @@ type purpose struct {
 }
 
 func newGate(host string, state State, lease Lease) *gate {
-	return &gate{host: host, state: state, lease: lease, running: map[*admission]struct{}{}, changed: make(chan struct{})}
+	return &gate{host: host, state: view{state, host}, lease: lease, running: map[*admission]struct{}{}, changed: make(chan struct{})}
 }
 
 // setTold records the epoch that the running driver was told. Zero means that the driver has

@@ -27,6 +27,8 @@ type gateWorld struct {
 	leased  chan struct{}
 }
 
+func (w *gateWorld) ViewFor(_ string, fn func(*fsm.State)) <-chan struct{} { return w.View(fn) }
+
 func (w *gateWorld) View(fn func(*fsm.State)) <-chan struct{} {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -372,7 +374,7 @@ func (j *jealous) Applied() *fsm.State {
 	return fsm.NewState()
 }
 
-func (j *jealous) View(func(*fsm.State)) <-chan struct{} {
+func (j *jealous) ViewFor(string, func(*fsm.State)) <-chan struct{} {
 	j.Applied()
 	return nil
 }

@@ -47,6 +47,8 @@ func (w *world) View(fn func(*fsm.State)) <-chan struct{} {
 	return w.changed
 }
 
+func (w *world) ViewFor(_ string, fn func(*fsm.State)) <-chan struct{} { return w.View(fn) }
+
 func (w *world) Applied() *fsm.State {
 	w.mu.Lock()
 	defer w.mu.Unlock()

@@ -103,7 +103,7 @@ func (w *worker) ready() error {
 	}
 	var ahead, refused string
 	var behind bool
-	w.cfg.State.View(func(s *fsm.State) {
+	w.state.View(func(s *fsm.State) {
 		svc, _ := s.Service(w.svc.Host)
 		cl, _ := s.Cluster(svc.ClusterName())
 		ahead = explain.Refusal(s.AheadReason(svc.ClusterName()))
@@ -150,7 +150,7 @@ func (w *worker) waitWithoutDriver(ctx context.Context, d time.Duration) {
 
 // owedWithoutDriver returns the report due from a member without a running driver, or nil.
 func (w *worker) owedWithoutDriver() (report fsm.Command, changed <-chan struct{}) {
-	changed = w.cfg.State.View(func(s *fsm.State) {
+	changed = w.state.View(func(s *fsm.State) {
 		task, _ := s.Todo(w.svc.Host, 0)
 		f, _ := s.Failover(task.Failover)
 		switch {
@@ -198,7 +198,7 @@ func (w *worker) owedReport() (report fsm.Command, changed, noted <-chan struct{
 	now.locks = maps.Clone(now.locks)
 	w.mu.Unlock()
 	trouble := now.trouble()
-	changed = w.cfg.State.View(func(s *fsm.State) {
+	changed = w.state.View(func(s *fsm.State) {
 		svc, ok := s.Service(w.svc.Host)
 		switch {
 		case !ok || svc.Node != w.svc.Node:

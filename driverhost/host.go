@@ -15,14 +15,23 @@ import (
 
 // State gives access to the replicated state and its changes.
 type State interface {
-	// View calls fn with the state. fn must neither keep nor change it. changed is closed
-	// at the first change after that state.
-	View(fn func(*fsm.State)) (changed <-chan struct{})
+	// ViewFor calls fn with the state. fn must neither keep nor change it. changed is closed
+	// at the first change after that state that [fsm.State.Concerns] the cluster of a service.
+	ViewFor(host string, fn func(*fsm.State)) (changed <-chan struct{})
 
 	// Applied returns the state for longer reads, which would otherwise delay commits. All
 	// readers share it, so they must not change it.
 	Applied() *fsm.State
 }
+
+// view is the state as one service sees it.
+type view struct {
+	state State
+	host  string
+}
+
+// View is [State.ViewFor] the service.
+func (v view) View(fn func(*fsm.State)) (changed <-chan struct{}) { return v.state.ViewFor(v.host, fn) }
 
 // Proposer commits commands through the leader, wherever it is.
 type Proposer interface {

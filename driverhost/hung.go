@@ -109,7 +109,7 @@ func (w *worker) drainsWithin(ctx context.Context, f string) bool {
 
 // forcedDrain returns the forced failover that waits for this service to drain.
 func (w *worker) forcedDrain() (f string, owed bool, changed <-chan struct{}) {
-	changed = w.cfg.State.View(func(s *fsm.State) { f, owed = w.forcedDrainIn(s) })
+	changed = w.state.View(func(s *fsm.State) { f, owed = w.forcedDrainIn(s) })
 	return f, owed, changed
 }
 

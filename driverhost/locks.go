@@ -15,7 +15,7 @@ import (
 func (w *worker) lock(ctx context.Context, name string) (unlock func(), err error) {
 	take := fsm.TakeLock{Host: w.svc.Host, Name: name, Ticket: rand.Uint64()}
 	if err = fsm.Check(fsm.Meta{}, take); err == nil {
-		w.cfg.State.View(func(s *fsm.State) { err = s.Supports(take) })
+		w.state.View(func(s *fsm.State) { err = s.Supports(take) })
 	}
 	if err != nil {
 		return nil, fmt.Errorf("lock %q: %w", name, err)
@@ -24,7 +24,7 @@ func (w *worker) lock(ctx context.Context, name string) (unlock func(), err erro
 	unlock = func() { w.note(func(c *condition) { delete(c.locks, take.Ticket) }) }
 	for {
 		var held fsm.Lock
-		changed := w.cfg.State.View(func(s *fsm.State) { held, _ = s.Lock(w.clusterName(s), name) })
+		changed := w.state.View(func(s *fsm.State) { held, _ = s.Lock(w.clusterName(s), name) })
 		if held.Host == take.Host && held.Ticket == take.Ticket { //mutant:lock-of-another-call
 			return unlock, nil
 		}

@@ -44,7 +44,7 @@ func (w *worker) operate(ctx context.Context, driver Driver) {
 }
 
 func (w *worker) owed(limit int) (ops []fsm.Operation, changed <-chan struct{}) {
-	changed = w.cfg.State.View(func(s *fsm.State) { ops = s.Owed(w.svc.Host, limit) })
+	changed = w.state.View(func(s *fsm.State) { ops = s.Owed(w.svc.Host, limit) })
 	return ops, changed
 }
 
@@ -60,7 +60,7 @@ func (w *worker) operation(ctx context.Context, driver Driver, op fsm.Operation)
 	for {
 		w.gate.await(ctx, fsm.CallVolume, w.owes(op))
 		still := false
-		w.cfg.State.View(func(s *fsm.State) { still = w.owes(op)(s) })
+		w.state.View(func(s *fsm.State) { still = w.owes(op)(s) })
 		if !still || ctx.Err() != nil {
 			return
 		}

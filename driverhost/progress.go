@@ -24,7 +24,7 @@ func (w *worker) logProgress(ctx context.Context) {
 	last, first := progress{}, true
 	for ctx.Err() == nil {
 		now := last
-		changed := w.cfg.State.View(func(s *fsm.State) { now = progressOf(s, w.clusterName(s)) })
+		changed := w.state.View(func(s *fsm.State) { now = progressOf(s, w.clusterName(s)) })
 		if old := first && now.phase.Terminal() && !now.held; now != last && !old { //mutant:course-not-told
 			w.logChange(last, now)
 		}

@@ -47,7 +47,7 @@ func (w *worker) register(ctx context.Context) {
 // registered reports whether the state matches the configuration of this service.
 func (w *worker) registered() (registered bool, changed <-chan struct{}) {
 	targets := slices.Compact(slices.Sorted(slices.Values(w.svc.Targets)))
-	changed = w.cfg.State.View(func(s *fsm.State) {
+	changed = w.state.View(func(s *fsm.State) {
 		svc, ok := s.Service(w.svc.Host)
 		registered = ok && svc.Node == w.svc.Node && svc.Cluster == w.svc.Cluster && slices.Equal(svc.Targets, targets)
 	})

@@ -111,7 +111,7 @@ func (w *worker) noteOldSite(ctx context.Context, failing oldSiteErrors, task fs
 }
 
 func (w *worker) owedSites() (tasks []fsm.SiteTask, changed <-chan struct{}) {
-	changed = w.cfg.State.View(func(s *fsm.State) { tasks = s.OwedSites(w.svc.Host) })
+	changed = w.state.View(func(s *fsm.State) { tasks = s.OwedSites(w.svc.Host) })
 	return tasks, changed
 }
 
@@ -170,7 +170,7 @@ func (w *worker) callForOldSite(ctx context.Context, driver Driver, task fsm.Sit
 	}
 	report := fsm.SiteResynced{Host: w.svc.Host, BackendID: task.BackendID, Epoch: token.Epoch, AskedIn: task.AskedIn, Remaining: is.Left, Note: text(is.Note)}
 	shown := false
-	w.cfg.State.View(func(s *fsm.State) { shown = s.ResyncShown(report) })
+	w.state.View(func(s *fsm.State) { shown = s.ResyncShown(report) })
 	if shown {
 		return nil, nil //nolint:nilnil // nothing to report
 	}

@@ -54,7 +54,7 @@ func (w *worker) reportSites(ctx context.Context, found []SiteReport, more bool,
 	}
 	slices.SortFunc(cmd.Sites, func(a, b fsm.SiteReport) int { return strings.Compare(a.BackendID, b.BackendID) })
 	var shown bool
-	w.cfg.State.View(func(s *fsm.State) { shown = known(s, cmd) })
+	w.state.View(func(s *fsm.State) { shown = known(s, cmd) })
 	if !shown {
 		if err := w.report(ctx, cmd); err != nil {
 			return fmt.Errorf("report the sites: %w", err)
@@ -68,7 +68,7 @@ func (w *worker) reportSites(ctx context.Context, found []SiteReport, more bool,
 // until an operator decides.
 func (w *worker) logAhead() {
 	var reason string
-	w.cfg.State.View(func(s *fsm.State) { reason = explain.Refusal(s.AheadReason(w.clusterName(s))) })
+	w.state.View(func(s *fsm.State) { reason = explain.Refusal(s.AheadReason(w.clusterName(s))) })
 	w.mu.Lock()
 	changed := w.ahead.changes(reason)
 	w.mu.Unlock()
@@ -87,7 +87,7 @@ func (w *worker) clusterName(s *fsm.State) string {
 // registered in another cluster, or the storage may belong to one.
 func (w *worker) foreign() error {
 	var problem string
-	w.cfg.State.View(func(s *fsm.State) {
+	w.state.View(func(s *fsm.State) {
 		problem = explain.Refusal(cmp.Or(s.Misplaced(w.svc.Host, w.svc.Cluster), s.Foreign(w.svc.Host))) //mutant:misplaced-service-not-shown
 	})
 	if problem != "" { //mutant:lease-before-the-storage-is-known
@@ -120,7 +120,7 @@ func (w *worker) awaitStorage(ctx context.Context) {
 // identity returns the identity of the storage that a site of this service's cluster is
 // bound to.
 func (w *worker) identity(backendID string) (identity string) {
-	w.cfg.State.View(func(s *fsm.State) {
+	w.state.View(func(s *fsm.State) {
 		svc, _ := s.Service(w.svc.Host)
 		site, _ := s.Site(svc.ClusterName(), backendID)
 		identity = site.Identity

@@ -77,7 +77,7 @@ func (w *worker) reportUnusable(ctx context.Context, problem error) error {
 	told := w.gate.lastTold()
 	cmd := fsm.MemberSwitched{Host: w.svc.Host, Epoch: told, Error: text(problem.Error()), Serving: true} //mutant:serving-not-said
 	owed := false
-	w.cfg.State.View(func(s *fsm.State) {
+	w.state.View(func(s *fsm.State) {
 		svc, _ := s.Service(w.svc.Host)
 		cl, _ := s.Cluster(svc.ClusterName())
 		cmd.ActiveBackendID = cl.ActiveBackendID

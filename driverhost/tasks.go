@@ -96,7 +96,7 @@ func (w *worker) tellSite(ctx context.Context, driver Driver, task fsm.Task, rep
 func (w *worker) reportProblem(ctx context.Context, report fsm.MemberSwitched, problem error) error {
 	report.Error, report.Serving = text(problem.Error()), w.gate.lastTold() == report.Epoch
 	var last fsm.Report
-	w.cfg.State.View(func(s *fsm.State) {
+	w.state.View(func(s *fsm.State) {
 		svc, _ := s.Service(w.svc.Host)
 		last = svc.Reported
 	})

@@ -19,6 +19,7 @@ import (
 type worker struct {
 	svc    Service
 	cfg    Config
+	state  view
 	gate   *gate
 	logger hclog.Logger
 
@@ -41,7 +42,7 @@ type worker struct {
 
 func newWorker(cfg Config, svc Service) *worker {
 	return &worker{
-		svc: svc, cfg: cfg, gate: newGate(svc.Host, cfg.State, svc.Lease),
+		svc: svc, cfg: cfg, state: view{cfg.State, svc.Host}, gate: newGate(svc.Host, cfg.State, svc.Lease),
 		logger: cfg.Logger.With("service", svc.Host), lost: map[uint64]int{}, past: map[string]*pastLag{}, suspect: make(chan struct{}, 1),
 		requests: make(chan request), noted: make(chan struct{}), condition: condition{locks: map[uint64]string{}},
 	}
@@ -141,7 +142,7 @@ func (w *worker) openRequest() OpenRequest {
 	if w.cfg.OnCall != nil {
 		req.OnCall = func(c Call) { w.cfg.OnCall(w.svc.Host, c) }
 	}
-	w.cfg.State.View(func(s *fsm.State) {
+	w.state.View(func(s *fsm.State) {
 		cl, _ := s.Cluster(w.clusterName(s))
 		req.ActiveBackendID, req.Token = cl.ActiveBackendID, tokenOf(s, w.svc.Host)
 		for site := range s.Sites(cl.Name) {
@@ -243,7 +244,7 @@ func (w *worker) doTasks(ctx context.Context, driver Driver) error {
 // nextTask returns the task that is due now.
 func (w *worker) nextTask() (task fsm.Task, due bool, changed <-chan struct{}) {
 	told := w.gate.lastTold()
-	changed = w.cfg.State.View(func(s *fsm.State) { task, due = s.Todo(w.svc.Host, told) })
+	changed = w.state.View(func(s *fsm.State) { task, due = s.Todo(w.svc.Host, told) })
 	return task, due, changed
 }
 
@@ -294,7 +295,7 @@ func (w *worker) while(ctx context.Context, holds func(*fsm.State) bool) (contex
 	wg.Go(func() {
 		for {
 			var still bool
-			changed := w.cfg.State.View(func(s *fsm.State) { still = holds(s) })
+			changed := w.state.View(func(s *fsm.State) { still = holds(s) })
 			if !still {
 				cancel(errSuperseded)
 				return

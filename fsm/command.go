@@ -352,12 +352,15 @@ func theServiceOrLeader[C ofService](s *State, cmd C, p Proposer) error {
 	return theService(s, cmd, p)
 }
 
-// theExecutor accepts the node that executes the failover attempt in the command. The
-// executor of an attempt never changes.
-func theExecutor[C interface {
+// ofAttempt is a command from the executor of the failover attempt that it names.
+type ofAttempt interface {
 	Command
 	attempt() (failover string, attempt uint64)
-}](s *State, cmd C, p Proposer) error {
+}
+
+// theExecutor accepts the node that executes the failover attempt in the command. The
+// executor of an attempt never changes.
+func theExecutor[C ofAttempt](s *State, cmd C, p Proposer) error {
 	id, attempt := cmd.attempt()
 	f, ok := s.failovers.Get(id)
 	if !ok || f.Attempt != attempt {

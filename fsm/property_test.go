@@ -146,9 +146,30 @@ func (h *history) apply(cmd fsm.Command) {
 	if _, ends := cmd.(fsm.FinalizeFormat); ends {
 		h.equalsEarlier()
 	}
+	cluster, only := h.s.Concerns(cmd)
+	others := h.duties(cluster, only)
 	err := h.s.Apply(h.m, cmd)
 	h.onReplicas(cmd, err)
 	h.check(cmd)
+	if now := h.duties(cluster, only); !reflect.DeepEqual(now, others) {
+		h.Errorf("a command that concerns only %s has changed the duties of other clusters:\n%+v\n%+v", cluster, others, now)
+	}
+}
+
+// duties returns all that the members outside a cluster wait for, if a command concerns only
+// that cluster.
+func (h *history) duties(except string, only bool) (all []any) {
+	for svc := range h.s.Services() {
+		cl, _ := h.s.Cluster(svc.ClusterName())
+		if !only || cl.Name == except {
+			continue
+		}
+		task, _ := h.s.Todo(svc.Host, cl.Epoch)
+		f, _ := h.s.Unfinished(cl.Name)
+		all = append(all, svc, cl, task, f, h.s.Admit(svc.Host, cl.Epoch, fsm.CallVolume), h.s.Foreign(svc.Host),
+			h.s.Owed(svc.Host, 100), h.s.OwedSites(svc.Host), h.s.LocksOf(svc.Host))
+	}
+	return all
 }
 
 // compare applies a command to a clone. A refusal must leave the clone unchanged, and no

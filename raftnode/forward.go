@@ -144,10 +144,7 @@ func (n *Node) applyAll(ctx context.Context, from string, entries [][]byte) ([]a
 	for i, entry := range entries {
 		applying.Go(func() {
 			done, err := n.apply(ctx, from, entry)
-			answers[i].Done = done
-			if err != nil && !errors.As(err, &answers[i].Failed) {
-				answers[i].Failed = &fsm.Refusal{Code: fsm.CodeOf(err), Message: err.Error()}
-			}
+			answers[i] = applyOutcome{done, asRefusal(err)}
 		})
 	}
 	applying.Wait()

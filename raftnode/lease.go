@@ -5,8 +5,8 @@ import (
 	"errors"
 	"fmt"
 	"math"
-	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/hashicorp/go-hclog"
@@ -25,6 +25,7 @@ type Lease struct {
 	cluster string // that the service is configured with; empty outside clusters
 	timing  LeaseTiming
 	logger  hclog.Logger
+	asking  atomic.Bool // a renewal waits for the node's next question
 
 	mu       sync.Mutex
 	deadline time.Duration   // on the node's clock
@@ -52,14 +53,18 @@ func (n *Node) NewLease(host, cluster string) *Lease {
 	return l
 }
 
+// allLeases returns the leases of this node's services. The caller must not modify the list.
+func (n *Node) allLeases() []*Lease {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	return n.leases
+}
+
 // LeaseRefused returns why the leader refuses leases to services of this node, or nil.
 // Each such reason needs an operator.
 func (n *Node) LeaseRefused() error {
-	n.mu.Lock()
-	leases := slices.Clone(n.leases)
-	n.mu.Unlock()
 	var all []error
-	for _, l := range leases {
+	for _, l := range n.allLeases() {
 		if err := l.whyRefused(); err != nil {
 			all = append(all, fmt.Errorf("lease of %s: %w", l.host, err))
 		}
@@ -100,7 +105,7 @@ func (l *Lease) Run(ctx context.Context) {
 		leader, cancel := l.node.underLeader(ctx)
 		l.expire() // its own timer may be late: while the machine sleeps, timers stand still //mutant:lease-outlives-a-sleep
 		asked := l.node.cfg.Clock()
-		next := asked + l.timing.Duration/3
+		next := l.node.nextRenewal(asked)
 		err := l.renew(ctx, asked)
 		if ctx.Err() == nil {
 			l.note(err)
@@ -137,11 +142,11 @@ func (l *Lease) note(err error) {
 func (l *Lease) renew(ctx context.Context, asked time.Duration) error {
 	ctx, cancel := context.WithTimeout(ctx, l.timing.Duration/3)
 	defer cancel()
-	grant, err := askLeader[indexAnswer](ctx, l.node, methodLease, l.question())
+	index, err := l.ask(ctx)
 	if err != nil {
 		return err
 	}
-	if err := l.node.Wait(ctx, grant.Index); err != nil { //mutant:lease-before-applied
+	if err := l.node.Wait(ctx, index); err != nil { //mutant:lease-before-applied
 		return err
 	}
 	l.extend(asked + l.timing.Duration) //mutant:lease-from-the-answer

@@ -103,6 +103,7 @@ func TestG4_Lease(t *testing.T) {
 	})
 	story(t, "it has lapsed when the machine slept over its end, and is not revived by an answer", 3, 3, func(t *testing.T, f *fleet) {
 		n, l := leased(t, f)
+		<-time.After(duration) // only the first renewal comes earlier than after a third of the lease
 		slept := sleepAtQuestion(f, n, duration*4/5, nil)
 		first, _ := l.Current()
 		<-slept

@@ -32,6 +32,7 @@ type Node struct {
 	prover    *rounds[uint64, struct{}] // proves that this node leads in a term
 	readers   *rounds[struct{}, uint64] // asks the leader what reads must wait for
 	presences *rounds[struct{}, map[string]Presence]
+	renewals  *rounds[struct{}, map[string]leaseOutcome]
 	quiet     *quietCommits
 	reads     readLease
 	forwarder *forwarder
@@ -90,6 +91,8 @@ func New(cfg Config) (*Node, error) {
 	}
 	n.prover = newRounds(func(ctx context.Context, term uint64) (struct{}, error) { return struct{}{}, n.confirmTerm(ctx, term) }) //mutant:directories-known-too-early
 	n.forwarder, n.presences = newForwarder(n), newRounds(n.askPresence)
+	n.renewals = newRounds(n.askLeases)
+	n.renewals.gather = gatherRenewals
 	n.readers, n.votes = newRounds(n.askReadIndex), raftshim.NewVotes(cfg.Clock)
 	n.transport = raftshim.NewTransport(cfg.Transport, cfg.Storage.Logs, cfg.Storage.Snapshots, n.votes, n.isPeer)
 	n.transport.BeforeHandOver = n.endReadLease
@@ -138,7 +141,7 @@ func (n *Node) Run(ctx context.Context) error {
 	defer cancel(nil)
 	var tasks sync.WaitGroup
 	for _, task := range []func(context.Context){
-		n.prover.run, n.readers.run, n.presences.run, n.forwarder.run, n.announceQuiet,
+		n.prover.run, n.readers.run, n.presences.run, n.renewals.run, n.forwarder.run, n.announceQuiet,
 		n.bootstrap, n.awaitElectable, n.keepRegistered, n.announceState, n.follow, n.snapshotByBytes,
 	} {
 		tasks.Go(func() { task(ctx) })

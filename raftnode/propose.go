@@ -144,16 +144,15 @@ func (n *Node) apply(ctx context.Context, from string, entry []byte) (applyAnswe
 		n.quiet.add(future.Index())
 	}
 	refused, _ := future.Response().(error)
-	return appliedAt(future.Index(), refused), nil
+	return applyAnswer{future.Index(), asRefusal(refused)}, nil
 }
 
-// appliedAt returns the answer to a command that the state has accepted or refused.
-func appliedAt(index uint64, refused error) applyAnswer {
-	done := applyAnswer{Index: index}
-	if refused != nil && !errors.As(refused, &done.Refusal) {
-		done.Refusal = &fsm.Refusal{Code: fsm.CodeOf(refused), Message: refused.Error()}
+// asRefusal returns an error in the form that crosses the network, or nil for nil.
+func asRefusal(err error) *fsm.Refusal {
+	if refusal, ok := errors.AsType[*fsm.Refusal](err); ok || err == nil {
+		return refusal
 	}
-	return done
+	return &fsm.Refusal{Code: fsm.CodeOf(err), Message: err.Error()}
 }
 
 // unlessRepeated returns why the leader does not append a user's command, unless the log
@@ -173,7 +172,7 @@ func (n *Node) unlessRepeated(ctx context.Context, request string, why error) (a
 	}
 	state := n.Applied()
 	if seen, refused := state.Repeated(request); seen {
-		return appliedAt(state.Index(), refused), nil
+		return applyAnswer{state.Index(), asRefusal(refused)}, nil
 	}
 	return applyAnswer{}, why
 }

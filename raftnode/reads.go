@@ -16,6 +16,12 @@ import (
 // returned channel is closed at the first change after that.
 func (n *Node) View(fn func(*fsm.State)) (changed <-chan struct{}) { return n.replica.View(fn) }
 
+// ViewFor is like View, but changes that concern only other clusters than that of a service
+// leave the channel open.
+func (n *Node) ViewFor(host string, fn func(*fsm.State)) (changed <-chan struct{}) {
+	return n.replica.ViewFor(host, fn)
+}
+
 // Applied returns the state that this node has applied. Readers share it. They may keep
 // it, but must not modify it.
 func (n *Node) Applied() *fsm.State { return n.replica.Applied() }

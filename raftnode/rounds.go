@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"sync"
+	"time"
 
 	"github.com/lockstep-storage/lockstep/fsm"
 )
@@ -12,8 +13,9 @@ import (
 // that was asked after its call, so the answer is as fresh as one of its own. Callers with
 // different keys need different questions.
 type rounds[K comparable, A any] struct {
-	ask  func(ctx context.Context, key K) (A, error)
-	kick chan struct{}
+	ask    func(ctx context.Context, key K) (A, error)
+	kick   chan struct{}
+	gather time.Duration // how long a round waits for more callers
 
 	mu      sync.Mutex
 	waiting []caller[K, A]
@@ -69,6 +71,9 @@ func (r *rounds[K, A]) run(ctx context.Context) {
 	for {
 		select {
 		case <-r.kick:
+			if r.gather > 0 {
+				<-time.After(r.gather)
+			}
 			r.round(ctx)
 		case <-ctx.Done():
 			return

@@ -17,6 +17,7 @@ const (
 	methodApply         = "apply"          // commit a command
 	methodApplyAll      = "apply-all"      // commit several commands
 	methodLease         = "lease"          // grant a service a lease
+	methodLeaseAll      = "lease-all"      // grant several services a lease
 	methodTerm          = "term"           // which Raft term is this node in?
 	methodRead          = "read"           // which index must a linearizable read wait for?
 	methodPresence      = "presence"       // which services hold leases?
@@ -114,13 +115,9 @@ func (n *Node) Answer(ctx context.Context, from, method string, body []byte) ([]
 	case methodApplyAll:
 		return answerTo(body, func(entries [][]byte) ([]applyOutcome, error) { return n.applyAll(ctx, from, entries) })
 	case methodLease:
-		return answerTo(body, func(q leaseQuestion) (indexAnswer, error) {
-			if err := requireSelf(from, q.Node); err != nil {
-				return indexAnswer{}, err
-			}
-			index, err := n.grant(ctx, q)
-			return indexAnswer{index}, err
-		})
+		return answerTo(body, func(q leaseQuestion) (indexAnswer, error) { return n.grantTo(ctx, from, q) })
+	case methodLeaseAll:
+		return answerTo(body, func(all []leaseQuestion) ([]leaseOutcome, error) { return n.grantAll(ctx, from, all) })
 	case methodTerm:
 		return answerTo(body, func(q termQuestion) (termAnswer, error) { return n.term(from, q), nil })
 	case methodRead:

@@ -689,8 +689,22 @@
 - name: lease-before-applied
   guarantee: G3, G10
   rule: a lease counts once what the leader had committed is applied
-  new: 'if err := l.node.Wait(ctx, min(grant.Index, 1)); err != nil {'
+  new: 'if err := l.node.Wait(ctx, min(index, 1)); err != nil {'
   tests: ['./raftnode Lease|Grant|Leadership|NewLeader|G4_|G8_|G15|Prove|Proof', ./raftnode, ./scripts/sim]
+
+- name: lease-without-an-answer
+  guarantee: G4
+  rule: of several leases, only those that the leader's answer names are renewed
+  new: 'case !answered && false:'
+  tests: [./raftnode Renewals]
+  quick: true
+
+- name: refused-among-several-leases
+  guarantee: G4
+  rule: a lease that the leader refuses is not renewed with the others
+  new: 'case false:'
+  tests: [./raftnode Renewals]
+  quick: true
 
 - name: lease-does-not-lapse
   guarantee: G4, G15
@@ -2235,6 +2249,24 @@
   new: '_ = r.shared.Load()'
   tests: [./raftnode/internal/replica ShareOneCopy]
   quick: true
+
+- name: members-sleep-through-a-change
+  guarantee: G3, G5
+  rule: a command wakes the members of all clusters, unless it is known to concern only one
+  tests: [./raftnode/internal/replica MembersWake]
+  quick: true
+
+- name: members-sleep-through-a-snapshot
+  guarantee: G3, G10
+  rule: a snapshot wakes the members of all clusters
+  tests: [./raftnode/internal/replica MembersWake]
+  quick: true
+
+- name: sites-concern-one-cluster
+  guarantee: G10
+  rule: a report of sites wakes the members of other clusters, whose storage it may take
+  new: 'case ForgetSite:'
+  tests: [./fsm AnyHistory]
 
 # --- sites that failovers have left
 

@@ -29,12 +29,14 @@ func (l *leases) heard(node, method string, body []byte, asked time.Duration) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	switch method {
-	case "lease":
-		var q struct {
+	case "lease", "lease-all":
+		all := make([]struct {
 			Host string `cbor:"1,keyasint"`
-		}
-		if cbor.Unmarshal(body, &q) == nil {
-			l.asked[q.Host] = max(l.asked[q.Host], asked)
+		}, 1)
+		if cbor.Unmarshal(body, &all[0]) == nil || cbor.Unmarshal(body, &all) == nil {
+			for _, q := range all {
+				l.asked[q.Host] = max(l.asked[q.Host], asked)
+			}
 		}
 	case "term":
 		l.proven[node] = max(l.proven[node], asked)

@@ -22,13 +22,17 @@ type Replica struct {
 	changed chan struct{}             // closed and replaced at every change
 	since   Amount                    // log since the last snapshot
 	logger  hclog.Logger
+
+	// Readers add to watched while they hold mu for reading, and so also need watching.
+	watching sync.Mutex
+	watched  map[string]chan struct{} // by cluster; closed and removed at a change that concerns it
 }
 
 var _ raft.BatchingFSM = (*Replica)(nil)
 
 // New returns a replica with an empty state.
 func New(logger hclog.Logger) *Replica {
-	return &Replica{state: fsm.NewState(), changed: make(chan struct{}), logger: logger}
+	return &Replica{state: fsm.NewState(), changed: make(chan struct{}), watched: map[string]chan struct{}{}, logger: logger}
 }
 
 // Apply implements [raft.FSM].
@@ -41,6 +45,7 @@ func (r *Replica) ApplyBatch(entries []*raft.Log) []any {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	defer r.wake()
+	r.shared.Store(nil) // first, so that a goroutine that wakes reads the change //mutant:readers-keep-an-old-copy
 	r.since.add(entries)
 	answers := make([]any, len(entries))
 	for i, entry := range entries {
@@ -64,6 +69,11 @@ func (r *Replica) apply(entry *raft.Log) error {
 		// Use the leader's clock, which also decides about deadlines, and not that of the
 		// node that received the request.
 		meta.At = fsm.TimeOf(entry.AppendedAt)
+	}
+	if cluster, only := r.state.Concerns(cmd); only {
+		r.wakeCluster(cluster)
+	} else {
+		r.wakeClusters() //mutant:members-sleep-through-a-change
 	}
 	return r.state.Apply(meta, cmd)
 }
@@ -105,15 +115,51 @@ func (r *Replica) Restore(rc io.ReadCloser) error {
 		return fmt.Errorf("a snapshot of index %d came too late: %d is applied", state.Index(), now)
 	}
 	r.state, r.since = state, Amount{}
+	r.shared.Store(nil)
 	r.wake()
+	r.wakeClusters() //mutant:members-sleep-through-a-snapshot
 	return nil
 }
 
-// wake wakes all goroutines that wait for a change. The caller holds r.mu.
+// wake wakes the goroutines that wait for any change. The caller holds r.mu.
 func (r *Replica) wake() {
-	r.shared.Store(nil) // first, so that a goroutine that wakes reads the change //mutant:readers-keep-an-old-copy
 	close(r.changed)
 	r.changed = make(chan struct{})
+}
+
+// wakeCluster wakes the goroutines that wait in [Replica.ViewFor] for a cluster. The caller
+// holds r.mu, so they see the change even if it comes after this call.
+func (r *Replica) wakeCluster(cluster string) {
+	if changed, ok := r.watched[cluster]; ok {
+		close(changed)
+		delete(r.watched, cluster)
+	}
+}
+
+func (r *Replica) wakeClusters() {
+	for cluster := range r.watched {
+		r.wakeCluster(cluster)
+	}
+}
+
+// ViewFor is like View, but changes that concern only other clusters than that of a service
+// leave the channel open. A node with hundreds of services would otherwise wake thousands of
+// goroutines at each commit.
+func (r *Replica) ViewFor(host string, fn func(*fsm.State)) <-chan struct{} {
+	r.mu.RLock()
+	defer r.mu.RUnlock()
+	fn(r.state)
+	svc, registered := r.state.Service(host)
+	if !registered {
+		return r.changed
+	}
+	r.watching.Lock()
+	defer r.watching.Unlock()
+	cluster := svc.ClusterName()
+	if r.watched[cluster] == nil {
+		r.watched[cluster] = make(chan struct{})
+	}
+	return r.watched[cluster]
 }
 
 // View calls fn with the current state. The function must neither keep nor modify it. The

@@ -1,0 +1,106 @@
+package raftnode
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/lockstep-storage/lockstep/fsm"
+)
+
+const (
+	// gatherRenewals is how long a node with several services waits for all of them to ask.
+	// Their timers fire together, see nextRenewal.
+	gatherRenewals = time.Millisecond
+	// maxRenewals limits the leases in one question.
+	maxRenewals = 512
+)
+
+// leaseOutcome is the leader's answer to one of several lease requests.
+type leaseOutcome struct {
+	Index   uint64       `cbor:"1,keyasint"` // that the node must apply before the lease takes effect
+	Refusal *fsm.Refusal `cbor:"2,keyasint,omitempty"`
+}
+
+// nextRenewal returns when to renew a lease that was requested at asked: at most a third of
+// its duration later, and at the same time as all other leases of this node.
+func (n *Node) nextRenewal(asked time.Duration) time.Duration {
+	every := n.cfg.Lease.Duration / 3
+	return asked + every - (asked-n.began)%every
+}
+
+// ask requests the lease, and returns the index that this node must apply before it takes
+// effect. The question leaves after the call, so the lease may count from before the call.
+func (l *Lease) ask(ctx context.Context) (uint64, error) {
+	if len(l.node.allLeases()) == 1 {
+		grant, err := askLeader[indexAnswer](ctx, l.node, methodLease, l.question())
+		return grant.Index, err
+	}
+	l.asking.Store(true)
+	defer l.asking.Store(false)
+	outcomes, err := l.node.renewals.get(ctx, struct{}{})
+	if err != nil {
+		return 0, err
+	}
+	outcome, answered := outcomes[l.host]
+	switch {
+	case !answered: //mutant:lease-without-an-answer
+		return 0, fmt.Errorf("the leader's answer lacks %s: %w", l.host, fsm.ErrInternal)
+	case outcome.Refusal != nil: //mutant:refused-among-several-leases
+		return 0, outcome.Refusal
+	}
+	return outcome.Index, nil
+}
+
+// askLeases requests the leases of all services that wait for one, and returns the answers by
+// host.
+func (n *Node) askLeases(ctx context.Context, _ struct{}) (outcomes map[string]leaseOutcome, err error) {
+	ctx, cancel := context.WithTimeout(ctx, n.cfg.Lease.Duration/3)
+	defer cancel()
+	var questions []leaseQuestion
+	for _, l := range n.allLeases() {
+		if l.asking.Load() {
+			questions = append(questions, l.question())
+		}
+	}
+	outcomes = map[string]leaseOutcome{}
+	for part := range slices.Chunk(questions, maxRenewals) {
+		answers, err := askLeader[[]leaseOutcome](ctx, n, methodLeaseAll, part)
+		if err != nil {
+			return nil, err
+		}
+		for i, answer := range answers[:min(len(answers), len(part))] {
+			outcomes[part[i].Host] = answer
+		}
+	}
+	return outcomes, nil
+}
+
+// grantAll answers methodLeaseAll. The requests are independent of each other, and share the
+// proof of the term.
+func (n *Node) grantAll(ctx context.Context, from string, questions []leaseQuestion) ([]leaseOutcome, error) {
+	if len(questions) > maxRenewals {
+		return nil, fmt.Errorf("%d leases in a question, at most %d: %w", len(questions), maxRenewals, fsm.ErrInvalid)
+	}
+	outcomes := make([]leaseOutcome, len(questions))
+	var granting sync.WaitGroup
+	for i, q := range questions {
+		granting.Go(func() {
+			grant, err := n.grantTo(ctx, from, q)
+			outcomes[i] = leaseOutcome{grant.Index, asRefusal(err)}
+		})
+	}
+	granting.Wait()
+	return outcomes, nil
+}
+
+// grantTo answers the lease request of a node, which may ask only for its own services.
+func (n *Node) grantTo(ctx context.Context, from string, q leaseQuestion) (indexAnswer, error) {
+	if err := requireSelf(from, q.Node); err != nil {
+		return indexAnswer{}, err
+	}
+	index, err := n.grant(ctx, q)
+	return indexAnswer{index}, err
+}
