@@ -147,21 +147,20 @@ func (h *history) apply(cmd fsm.Command) {
 		h.equalsEarlier()
 	}
 	cluster, only := h.s.Concerns(cmd)
-	others := h.duties(cluster, only)
+	others := h.duties(cluster)
 	err := h.s.Apply(h.m, cmd)
 	h.onReplicas(cmd, err)
 	h.check(cmd)
-	if now := h.duties(cluster, only); !reflect.DeepEqual(now, others) {
+	if now := h.duties(cluster); only && !reflect.DeepEqual(now, others) {
 		h.Errorf("a command that concerns only %s has changed the duties of other clusters:\n%+v\n%+v", cluster, others, now)
 	}
 }
 
-// duties returns all that the members outside a cluster wait for, if a command concerns only
-// that cluster.
-func (h *history) duties(except string, only bool) (all []any) {
+// duties returns all that the members outside a cluster wait for.
+func (h *history) duties(except string) (all []any) {
 	for svc := range h.s.Services() {
 		cl, _ := h.s.Cluster(svc.ClusterName())
-		if !only || cl.Name == except {
+		if cl.Name == except {
 			continue
 		}
 		task, _ := h.s.Todo(svc.Host, cl.Epoch)

@@ -89,11 +89,8 @@ func New(cfg Config) (*Node, error) {
 			return nil, fmt.Errorf("read the log: %w", err)
 		}
 	}
-	n.prover = newRounds(func(ctx context.Context, term uint64) (struct{}, error) { return struct{}{}, n.confirmTerm(ctx, term) }) //mutant:directories-known-too-early
-	n.forwarder, n.presences = newForwarder(n), newRounds(n.askPresence)
-	n.renewals = newRounds(n.askLeases)
-	n.renewals.gather = gatherRenewals
-	n.readers, n.votes = newRounds(n.askReadIndex), raftshim.NewVotes(cfg.Clock)
+	n.prepareQuestions()
+	n.votes = raftshim.NewVotes(cfg.Clock)
 	n.transport = raftshim.NewTransport(cfg.Transport, cfg.Storage.Logs, cfg.Storage.Snapshots, n.votes, n.isPeer)
 	n.transport.BeforeHandOver = n.endReadLease
 	hasState, err := cfg.Storage.hasState()
@@ -119,6 +116,14 @@ func New(cfg Config) (*Node, error) {
 	}
 	n.cfg.known.Reads(n.replica) // only now has Raft restored the last snapshot
 	return n, nil
+}
+
+// prepareQuestions sets up the questions to other nodes that many callers share.
+func (n *Node) prepareQuestions() {
+	n.prover = newRounds(func(ctx context.Context, term uint64) (struct{}, error) { return struct{}{}, n.confirmTerm(ctx, term) }) //mutant:directories-known-too-early
+	n.forwarder, n.presences, n.readers = newForwarder(n), newRounds(n.askPresence), newRounds(n.askReadIndex)
+	n.renewals = newRounds(n.askLeases)
+	n.renewals.gather = gatherRenewals
 }
 
 // Run takes part in the deployment until ctx ends or the other nodes expel this one, and

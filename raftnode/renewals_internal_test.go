@@ -13,43 +13,45 @@ import (
 	"github.com/lockstep-storage/lockstep/fsm"
 )
 
-// manyLeases runs the leases of ten services of a node, which start one after the other. The
-// last one names another cluster than it is registered in.
-func manyLeases(t *testing.T, f *fleet, n *fleetNode) (sound []*Lease, misplaced *Lease) {
+// runLease runs the lease of a new service, which is configured with a cluster that may not be
+// the registered one.
+func runLease(t *testing.T, f *fleet, n *fleetNode, backend, configured string) *Lease {
 	t.Helper()
+	host := n.id + "@" + backend
+	f.propose(n, fsm.RegisterService{Host: host, Node: n.id, Cluster: "c@" + backend})
+	l := n.NewLease(host, configured+"@"+backend)
 	var running sync.WaitGroup
 	ctx, cancel := contextOf(t)
+	running.Go(func() { l.Run(ctx) })
 	t.Cleanup(func() { cancel(); running.Wait() })
+	return l
+}
+
+// manyLeases runs the leases of ten services of a node, which start one after the other.
+func manyLeases(t *testing.T, f *fleet, n *fleetNode) (all []*Lease) {
+	t.Helper()
 	for i := range 10 {
-		host, cluster := fmt.Sprintf("%s@b%d", n.id, i), fmt.Sprint("c@b", i)
-		f.propose(n, fsm.RegisterService{Host: host, Node: n.id, Cluster: cluster})
-		if i == 9 {
-			cluster = "other@b9"
-		}
-		l := n.NewLease(host, cluster)
-		sound = append(sound, l)
-		running.Go(func() { l.Run(ctx) })
+		all = append(all, runLease(t, f, n, fmt.Sprint("b", i), "c"))
 		<-time.After(37 * time.Millisecond)
 	}
-	return sound[:9], sound[9]
+	return all
 }
 
 func TestRenewalsOfSeveralServices(t *testing.T) {
 	t.Parallel()
 	story(t, "they share a question", 3, 3, func(t *testing.T, f *fleet) {
 		n := f.follower()
-		sound, _ := manyLeases(t, f, n)
+		sound := manyLeases(t, f, n)
 		<-time.After(fleetLease().Duration)
-		var withGrants atomic.Int32
-		f.tamper(func(from, _, method string, answer []byte) ([]byte, error) {
-			var outcomes []leaseOutcome
-			if from == n.id && method == methodLeaseAll && cbor.Unmarshal(answer, &outcomes) == nil && outcomes[0].Refusal == nil {
-				withGrants.Add(1)
+		var questions atomic.Int32
+		f.losing(func(from, _, method string) error {
+			if from == n.id && (method == methodLease || method == methodLeaseAll) {
+				questions.Add(1)
 			}
-			return answer, nil
+			return nil
 		})
 		<-time.After(10 * fleetLease().Duration)
-		if got := withGrants.Load(); got != 30 {
+		if got := questions.Load(); got < 29 || got > 31 { // one may fall on either end
 			t.Errorf("%d questions in the time of 30 renewals", got)
 		}
 		for _, l := range sound {
@@ -59,14 +61,15 @@ func TestRenewalsOfSeveralServices(t *testing.T) {
 		}
 	})
 	story(t, "a refusal concerns one service", 3, 3, func(t *testing.T, f *fleet) {
-		sound, misplaced := manyLeases(t, f, f.follower())
+		n := f.follower()
+		sound, misplaced := manyLeases(t, f, n), runLease(t, f, n, "moved", "other")
 		<-time.After(fleetLease().Duration)
 		if err := misplaced.whyRefused(); holds(misplaced) || !errors.Is(err, fsm.ErrConflict) || !holds(sound[0]) {
 			t.Errorf("the misplaced service holds a lease: %v, refused: %v; the other one holds a lease: %v", holds(misplaced), err, holds(sound[0]))
 		}
 	})
 	story(t, "a short answer renews no other lease", 3, 3, func(t *testing.T, f *fleet) {
-		sound, _ := manyLeases(t, f, f.follower())
+		sound := manyLeases(t, f, f.follower())
 		f.tamper(func(_, _, method string, answer []byte) ([]byte, error) {
 			if method == methodLeaseAll {
 				return cbor.Marshal([]leaseOutcome{})

@@ -110,6 +110,9 @@ func (c Config) open(ctx context.Context, req driverhost.OpenRequest) (driverhos
 	if req.OnCall == nil {
 		req.OnCall = func(driverhost.Call) {}
 	}
+	if req.Lock == nil {
+		req.Lock = grantAtOnce
+	}
 	logger := req.Logger
 	if logger == nil {
 		logger = hclog.NewNullLogger()
@@ -125,7 +128,7 @@ func (c Config) open(ctx context.Context, req driverhost.OpenRequest) (driverhos
 	if err := r.start(ctx, lock, req.OnStuck); err != nil {
 		return nil, c.markIfNothingLeft(err)
 	}
-	r.wg.Go(func() { r.serveLocks(req.Lock) }) // a driver may need a lock to open
+	r.wg.Go(func() { r.serveLocks(req.Lock) }) //nolint:contextcheck // a driver may need locks from now until it has ended
 	// A driver that hangs at a lost site does not notice that its Open was cancelled.
 	stop := context.AfterFunc(ctx, func() { r.child.signal(unix.SIGKILL) }) //mutant:hung-open-goes-on
 	err = r.open(ctx, req)

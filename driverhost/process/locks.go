@@ -5,34 +5,23 @@ import (
 	"sync"
 
 	"github.com/lockstep-storage/lockstep/driverhost/process/driverpb"
-	"github.com/lockstep-storage/lockstep/fsm"
 )
+
+// maxLocks is how many locks a driver may want at a time, see driver.proto.
+const maxLocks = 64
 
 // locker is [driverhost.OpenRequest.Lock].
 type locker func(ctx context.Context, name string) (unlock func(), err error)
 
+func grantAtOnce(context.Context, string) (unlock func(), err error) { return func() {}, nil }
+
 // serveLocks holds the locks that the driver wants. It releases a lock when the driver no
 // longer names it, or when no process of the driver is left.
 func (r *remote) serveLocks(lock locker) {
-	if lock == nil {
-		lock = func(context.Context, string) (func(), error) { return func() {}, nil }
-	}
 	var holders sync.WaitGroup
 	defer holders.Wait()
 	release := map[uint64]context.CancelFunc{} // by the driver's id
-	var version uint64
-	for {
-		out, err := r.driver.WantedLocks(r.alive, &driverpb.WantedLocksRequest{Version: version})
-		if err != nil { // the driver takes no locks, or has ended
-			return
-		}
-		version = out.GetVersion()
-		wanted := out.GetLocks()
-		if len(wanted) > fsm.MaxLocks {
-			r.logger.Error("driver wants too many locks, killing it", "locks", len(wanted), "limit", fsm.MaxLocks)
-			r.Kill()
-			return
-		}
+	for wanted := range r.wantedLocks {
 		for id, cancel := range release {
 			if _, still := wanted[id]; !still {
 				cancel()
@@ -45,6 +34,23 @@ func (r *remote) serveLocks(lock locker) {
 				ctx, release[id] = context.WithCancel(r.alive)
 				holders.Go(func() { r.hold(ctx, lock, id, name) })
 			}
+		}
+	}
+}
+
+// wantedLocks yields the locks that the driver wants, whenever they change.
+func (r *remote) wantedLocks(yield func(map[uint64]string) bool) {
+	var last *driverpb.WantedLocksResponse
+	for {
+		var err error
+		last, err = r.driver.WantedLocks(r.alive, &driverpb.WantedLocksRequest{Version: last.GetVersion()})
+		if len(last.GetLocks()) > maxLocks {
+			r.logger.Error("driver wants too many locks, killing it", "locks", len(last.GetLocks()), "limit", maxLocks)
+			r.Kill()
+			return
+		}
+		if err != nil || !yield(last.GetLocks()) { // the driver takes no locks, or has ended
+			return
 		}
 	}
 }

@@ -62,7 +62,7 @@ func (a *Array) opener(agent *process) driverhost.Opener {
 			return nil, err
 		}
 		a.processes.Go(d.live)
-		a.processes.Go(func() { d.compete(req) })
+		a.processes.Go(func() { d.compete(req) }) //nolint:contextcheck // the process outlives ctx
 		return d, nil
 	}
 }

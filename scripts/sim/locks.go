@@ -35,9 +35,9 @@ func (d *driver) compete(req driverhost.OpenRequest) {
 		if err != nil {
 			continue
 		}
-		d.array.holdsLock(d, true)
+		release := d.array.holdLock(d)
 		pause(lease().Duration)
-		d.array.holdsLock(d, false)
+		release()
 		unlock()
 	}
 }
@@ -48,20 +48,27 @@ func (a *Array) wantsLocks() bool {
 	return a.usesLocks
 }
 
-// holdsLock records that a driver gets or releases the lock. No other holder of its
-// deployment may be able to work at that moment.
-func (a *Array) holdsLock(d *driver, holds bool) {
+// holdLock records that a driver has the lock, until it calls release.
+func (a *Array) holdLock(d *driver) (release func()) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
+	a.lockHolders[d] = true
+	a.stats.Add("driver: holds a lock", 1)
+	a.holdsAlone(d)
+	return func() {
+		a.mu.Lock()
+		defer a.mu.Unlock()
+		a.holdsAlone(d)
+		delete(a.lockHolders, d)
+	}
+}
+
+// holdsAlone checks that no two holders of one deployment can work. The caller holds a.mu.
+func (a *Array) holdsAlone(d *driver) {
 	for other := range a.lockHolders {
 		if other != d && other.agent.in == d.agent.in && d.mayWork() && other.mayWork() {
 			a.violate("%s and %s hold the same lock", d.host, other.host)
 		}
-	}
-	delete(a.lockHolders, d)
-	if holds {
-		a.lockHolders[d] = true
-		a.stats.Add("driver: holds a lock", 1)
 	}
 }
 

@@ -18,12 +18,13 @@ func TestMembersWakeAtChangesThatConcernTheirCluster(t *testing.T) {
 		change  fsm.Command // nil: a snapshot
 		wakes   bool
 	}{
-		"its own service":                {"n1@a", fsm.SetServiceDisabled{Host: "n1@a", Disabled: true}, true},
-		"another member of its cluster":  {"n1@a", fsm.ReportStuck{Host: "n2@a", Stuck: true}, true},
-		"a member of another cluster":    {"n1@a", fsm.ReportStuck{Host: "n1@b", Stuck: true}, false},
-		"a command of unknown reach":     {"n1@a", fsm.SetFrozen{Cluster: "c@b", Frozen: true}, true},
-		"a snapshot":                     {"n1@a", nil, true},
-		"anything, before it registered": {"n3@a", fsm.ReportStuck{Host: "n1@b", Stuck: true}, true},
+		"its own service":                    {"n1@a", fsm.SetServiceDisabled{Host: "n1@a", Disabled: true}, true},
+		"another member of its cluster":      {"n1@a", fsm.ReportStuck{Host: "n2@a", Stuck: true}, true},
+		"a member of another cluster":        {"n1@a", fsm.ReportStuck{Host: "n1@b", Stuck: true}, false},
+		"a command of unknown reach":         {"n1@a", fsm.SetFrozen{Cluster: "c@b", Frozen: true}, true},
+		"storage that another cluster finds": {"n1@a", fsm.ReportSites{Host: "n1@b"}, true},
+		"a snapshot":                         {"n1@a", nil, true},
+		"anything, before it registered":     {"n3@a", fsm.ReportStuck{Host: "n1@b", Stuck: true}, true},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
