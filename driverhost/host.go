@@ -99,7 +99,7 @@ func New(cfg Config) (*Host, error) {
 	if cfg.StatsEvery == 0 {
 		cfg.StatsEvery = 2 * time.Second
 	}
-	h := &Host{}
+	h, starts := &Host{}, newStarts()
 	for _, svc := range cfg.Services {
 		if svc.Host == "" || svc.Open == nil || svc.Sites == nil || svc.Lease == nil {
 			return nil, fmt.Errorf("service %q: host, open, sites and lease are required", svc.Host)
@@ -107,7 +107,7 @@ func New(cfg Config) (*Host, error) {
 		if slices.ContainsFunc(h.workers, func(w *worker) bool { return w.svc.Host == svc.Host }) {
 			return nil, fmt.Errorf("service %q is configured twice", svc.Host)
 		}
-		h.workers = append(h.workers, newWorker(cfg, svc))
+		h.workers = append(h.workers, newWorker(cfg, svc, starts))
 	}
 	return h, nil
 }

@@ -29,7 +29,7 @@ func (h *Host) Reaches(ctx context.Context, cluster, from, to string) error {
 	}
 	ctx, cancel := context.WithTimeout(ctx, reachTimeout)
 	defer cancel()
-	found, err := w.svc.Sites(ctx)
+	found, err := w.sitesNow(ctx)
 	if err != nil {
 		return err
 	}
@@ -42,6 +42,16 @@ func (h *Host) Reaches(ctx context.Context, cluster, from, to string) error {
 		}
 	}
 	return nil
+}
+
+// sitesNow reads the sites with the open driver, if there is one. The service's own reader
+// starts a process, which is too much for each of a hundred clusters in a disaster.
+func (w *worker) sitesNow(ctx context.Context) ([]SiteReport, error) {
+	if open := w.driverSites.Load(); open != nil {
+		return (*open)(ctx)
+	}
+	defer w.starts.turn(ctx)()
+	return w.svc.Sites(ctx)
 }
 
 // promotable returns why a site, as the driver has found it, could not be promoted.

@@ -61,16 +61,7 @@ func TestTargetOfAPlannedFailoverIsReached(t *testing.T) {
 	bubble(t, "unresponsive storage does not block the caller", func(t *testing.T) {
 		w, d := bound(t), newDriver()
 		d.has("A", "B")
-		n := start(w, d, func(_ *driverhost.Config, svc *driverhost.Service) {
-			read := svc.Sites
-			svc.Sites = func(ctx context.Context) ([]driverhost.SiteReport, error) {
-				if _, asked := ctx.Deadline(); asked && d.count("open") > 0 {
-					<-ctx.Done()
-					return nil, context.Cause(ctx)
-				}
-				return read(ctx)
-			}
-		})
+		n := start(w, d, func(_ *driverhost.Config, svc *driverhost.Service) { svc.Open = opener(d, silentSites{d}) })
 		n.lease.grant()
 		synctest.Wait()
 		began := time.Now()
@@ -78,6 +69,13 @@ func TestTargetOfAPlannedFailoverIsReached(t *testing.T) {
 			t.Errorf("after %v: %v", time.Since(began), err)
 		}
 	})
+}
+
+// silentSites is a driver whose sites stop answering once it is open.
+type silentSites struct{ *driver }
+
+func (silentSites) Sites(ctx context.Context) ([]driverhost.SiteReport, error) {
+	return nil, untilCancelled(ctx)
 }
 
 // The last measurement of a target says whether the driver reaches its storage.

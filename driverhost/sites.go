@@ -24,9 +24,11 @@ var errForeign = errors.New("foreign storage")
 // rejects the storage as foreign. The check needs no lease, because a member requests one
 // only after the check has succeeded.
 func (w *worker) checkStorage(ctx context.Context) error {
+	done := w.starts.turn(ctx)
 	attempt, cancel := context.WithTimeout(ctx, sitesTimeout)
 	defer cancel()
 	found, err := w.svc.Sites(attempt)
+	done()
 	if err == nil {
 		return w.reportSites(ctx, found, false, (*fsm.State).SitesShown)
 	}

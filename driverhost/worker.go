@@ -21,6 +21,7 @@ type worker struct {
 	cfg    Config
 	state  view
 	gate   *gate
+	starts starts
 	logger hclog.Logger
 
 	mu        sync.Mutex
@@ -33,16 +34,17 @@ type worker struct {
 	condition condition           // condition of the driver
 	noted     chan struct{}       // closed and replaced when condition changes
 
-	ungated atomic.Int32 // running driver calls that bypass the gate
+	ungated     atomic.Int32               // running driver calls that bypass the gate
+	driverSites atomic.Pointer[SiteReader] // of the open driver; nil without one
 
 	cancelledFor string        // the forced failover that cancelled an Open; it does not cancel the next one, which may wait for the first
 	requests     chan request  // from callers of the host, for the open driver
 	suspect      chan struct{} // capacity one: serialises operations that have ended a driver process
 }
 
-func newWorker(cfg Config, svc Service) *worker {
+func newWorker(cfg Config, svc Service, starts starts) *worker {
 	return &worker{
-		svc: svc, cfg: cfg, state: view{cfg.State, svc.Host}, gate: newGate(svc.Host, cfg.State, svc.Lease),
+		svc: svc, cfg: cfg, starts: starts, state: view{cfg.State, svc.Host}, gate: newGate(svc.Host, cfg.State, svc.Lease),
 		logger: cfg.Logger.With("service", svc.Host), lost: map[uint64]int{}, past: map[string]*pastLag{}, suspect: make(chan struct{}, 1),
 		requests: make(chan request), noted: make(chan struct{}), condition: condition{locks: map[uint64]string{}},
 	}
@@ -100,22 +102,10 @@ func (w *worker) session(ctx context.Context) {
 	}
 }
 
-// open opens the driver and serves it until it is lost. It first waits for a lease, which
-// proves that this node has caught up and so knows the committed site.
+// open opens the driver and serves it until it is lost.
 func (w *worker) open(ctx context.Context) error {
-	if _, err := w.awaitLease(ctx); err != nil {
-		return err
-	}
-	req := w.openRequest()
-	if err := w.foreign(); err != nil {
-		return err
-	}
-	driver, err := w.openDriver(ctx, req)
+	driver, err := w.start(ctx)
 	if err != nil {
-		err = fmt.Errorf("open driver: %w", err)
-		if ctx.Err() == nil {
-			w.noteProblem(err.Error())
-		}
 		return err
 	}
 	if err := errors.Join(w.checkCapabilities(driver.Capabilities()), w.checkTargets(driver.About().Targets)); err != nil {
@@ -132,6 +122,31 @@ func (w *worker) open(ctx context.Context) error {
 		err = errors.Join(err, w.drainLost(ctx)) //mutant:drain-waits-for-the-next-driver
 	}
 	return errors.Join(err, driver.Close())
+}
+
+// start starts a driver. It first waits for a lease, which proves that this node has caught
+// up and so knows the committed site.
+func (w *worker) start(ctx context.Context) (Process, error) {
+	if _, err := w.awaitLease(ctx); err != nil {
+		return nil, err
+	}
+	defer w.starts.turn(ctx)() //mutant:drivers-start-together
+	// The lease may have ended in the meantime.
+	if _, err := w.awaitLease(ctx); err != nil {
+		return nil, err
+	}
+	req := w.openRequest()
+	if err := w.foreign(); err != nil {
+		return nil, err
+	}
+	driver, err := w.openDriver(ctx, req)
+	if err != nil {
+		err = fmt.Errorf("open driver: %w", err)
+		if ctx.Err() == nil {
+			w.noteProblem(err.Error())
+		}
+	}
+	return driver, err
 }
 
 func (w *worker) openRequest() OpenRequest {
@@ -186,6 +201,8 @@ func (w *worker) serve(ctx context.Context, driver Process) error {
 	defer wg.Wait()
 	defer cancel(context.Canceled)
 	w.gate.setTold(0)
+	w.driverSites.Store(new(SiteReader(driver.Sites)))
+	defer w.driverSites.Store(nil)
 	wg.Go(func() { w.awaitLoss(ctx, driver, cancel) })
 	wg.Go(func() { w.killHung(ctx, driver) })
 	wg.Go(func() { w.operate(ctx, driver) })

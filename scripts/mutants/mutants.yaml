@@ -2266,7 +2266,8 @@
   guarantee: G10
   rule: a report of sites wakes the members of other clusters, whose storage it may take
   new: 'case ForgetSite:'
-  tests: [./fsm AnyHistory]
+  tests: [./raftnode/internal/replica MembersWake]
+  quick: true
 
 # --- sites that failovers have left
 
@@ -2665,6 +2666,12 @@
   guarantee: locks
   rule: the agent holds a lock until the driver has released it or has ended
   tests: [./driverhost/process Lock]
+  quick: true
+
+- name: drivers-start-together
+  guarantee: G5
+  rule: the services of a node start their drivers in turns, so that the node keeps its leases
+  tests: [./driverhost StartInTurns]
   quick: true
 
 - name: follower-moves-a-webhook
