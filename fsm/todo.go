@@ -126,12 +126,15 @@ func (s *State) Admit(host string, told uint64, call Call) error {
 }
 
 // Concerns returns the only cluster for whose members a command can change what they owe or
-// may do. Call it before the command is applied. If only is false, the command may concern
-// every cluster, which is the answer for each command that is not named here.
+// may do. It is empty if the command concerns no member. Call it before the command is applied. If
+// only is false, the command may concern every cluster, which is the answer for each command
+// that is not named here.
 func (s *State) Concerns(cmd Command) (cluster string, only bool) {
 	switch c := cmd.(type) {
 	case ReportSites: // a storage belongs to one cluster, so others may turn out to be foreign //mutant:sites-concern-one-cluster
 		return "", false
+	case SetQuota, AdvanceWebhook:
+		return "", true
 	case ofService:
 		return s.clusterOfService(c.service())
 	case SetServiceDisabled:

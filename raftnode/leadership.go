@@ -5,7 +5,9 @@ import (
 	"errors"
 	"fmt"
 	"maps"
+	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/hashicorp/go-hclog"
@@ -141,20 +143,30 @@ func (lead *leadership) step(ctx context.Context) (changed <-chan struct{}) {
 	var plan []fsm.Command
 	changed = lead.node.View(func(s *fsm.State) { plan = s.Plan(lead.observe(s)) })
 	lead.withhold(plan)
-	for _, cmd := range plan {
-		attempt, cancel := context.WithTimeout(ctx, 5*time.Second)
-		err := lead.decide(attempt, cmd)
-		cancel()
-		if err != nil {
-			lead.logger.Debug("step not committed", "step", fmt.Sprintf("%T", cmd), "error", err)
-			changed = nil
+	var failed atomic.Bool
+	for part := range slices.Chunk(plan, decisionsAtOnce) {
+		var deciding sync.WaitGroup
+		for _, cmd := range part {
+			deciding.Go(func() {
+				attempt, cancel := context.WithTimeout(ctx, 5*time.Second)
+				defer cancel()
+				if err := lead.decide(attempt, cmd); err != nil {
+					lead.logger.Debug("step not committed", "step", fmt.Sprintf("%T", cmd), "error", err)
+					failed.Store(true)
+				}
+			})
 		}
-		if errors.Is(err, fsm.ErrNotLeader) {
-			break
-		}
+		deciding.Wait()
+	}
+	if failed.Load() {
+		return nil
 	}
 	return changed
 }
+
+// decisionsAtOnce is how many clusters' decisions the leader commits together. After the loss
+// of a site, they share their writes to the disk.
+const decisionsAtOnce = 64
 
 // decide commits one command of the plan. It takes a member's operations or locks away only
 // while the member cannot get a lease. Otherwise two members could make the same calls,
