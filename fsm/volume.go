@@ -188,9 +188,14 @@ func (s *State) ReplicatedVolumes(cluster string) iter.Seq[Volume] {
 
 // addVolume stores a record that is new to the state.
 func (s *State) addVolume(v *Volume) {
+	s.volumeOrder.Set(v.Index, v.ID)
+	s.indexVolume(v)
+}
+
+// indexVolume stores a new volume in all trees but the one that orders volumes by age.
+func (s *State) indexVolume(v *Volume) {
 	r := pack(v)
 	s.store(r)
-	s.volumeOrder.Set(v.Index, v.ID)
 	if v.GroupID != "" {
 		s.volumesOfGroup.Set(childKey(v.GroupID, v.ID), struct{}{})
 	}

@@ -76,17 +76,17 @@ func (x *Exchange) Body() (Object, error) {
 	if x.object != nil {
 		return x.object, nil
 	}
-	if !utf8.Valid(raw) || !json.Valid(raw) {
+	if !utf8.Valid(raw) {
 		return nil, BadRequest(msgBody)
 	}
 	x.raw = bytes.TrimSpace(raw)
-	if x.raw[0] != '{' {
+	switch err := json.Unmarshal(raw, &x.object); {
+	case err == nil && x.object != nil:
+		return x.object, nil
+	case json.Valid(raw):
 		return nil, SchemaFault("", x.raw, PyRepr(x.raw)+" is not of type 'object'")
 	}
-	if err := json.Unmarshal(x.raw, &x.object); err != nil {
-		return nil, BadRequest(msgBody)
-	}
-	return x.object, nil
+	return nil, BadRequest(msgBody)
 }
 
 // typeVolume is OpenStack's alternative content type for JSON.
