@@ -294,10 +294,10 @@ bench: build ## The state machine's benchmarks and those of three processes over
 	go test -run='^$$' -bench='$(BENCH)' -benchmem -count=$(COUNT) -timeout=2h ./fsm ./api ./scripts/bench | tee bin/bench.txt
 
 .PHONY: bench-peers
-bench-peers: build ## Compare Lockstep with etcd and bare Raft at the same work, in ROUNDS turns; bin/peers.md and bin/peers.json
+bench-peers: build ## Compare Lockstep with etcd and bare Raft at the same work, in ROUNDS turns; fails a fifth below the published ratios; bin/peers.md and bin/peers.json
 	go build -C scripts/bench/peers -o $(CURDIR)/bin/etcd go.etcd.io/etcd/server/v3
 	go build -C scripts/bench/peers -o $(CURDIR)/bin/peers .
-	bin/peers -rounds $(ROUNDS)
+	bin/peers -rounds $(ROUNDS) -against docs/results/peers.json
 
 .PHONY: recovery
 recovery: build ## How long it takes to continue after kill -9, RUNS times each; bin/recovery.json, and the nodes' logs in bin/_artifacts

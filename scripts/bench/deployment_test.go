@@ -53,7 +53,6 @@ func (d *deployment) configure(tb testing.TB, i int) string {
 node: %[1]s
 deployment: bench
 data_dir: %[2]s/%[1]s
-log_level: debug
 bootstrap_expect: 3
 api: {listen: %[3]q}
 raft: {listen: %[4]q}
@@ -63,7 +62,11 @@ backends:
 `, nodeName(i), d.dir, at(i, 0), at(i, 1), at(i, 2), at(0, 2), d.settings)
 	for _, cluster := range d.clusterNames() {
 		_, backend, _ := strings.Cut(cluster, "@")
-		text = fmt.Appendf(text, "  - {name: %s, cluster: %s, driver: %s, targets: [site-b], options: {dir: %s}}\n", backend, cluster, driver, d.dir)
+		uses := fmt.Sprintf("driver: %s, targets: [site-b], options: {dir: %s}", driver, d.dir)
+		if d.files {
+			uses = fmt.Sprintf("driver: file, options: {sites: {default: %[1]s/default, site-b: %[1]s/site-b}}", d.dir)
+		}
+		text = fmt.Appendf(text, "  - {name: %s, cluster: %s, %s}\n", backend, cluster, uses)
 	}
 	if err := os.WriteFile(path, text, 0o600); err != nil {
 		tb.Fatal(err)
@@ -76,6 +79,7 @@ type setup struct {
 	logs     string // directory for the nodes' logs; empty: discard them
 	settings string // further lines of each configuration
 	clusters int    // each node serves all of them; zero means one
+	files    bool   // use the file driver, and not one that answers at once
 }
 
 func (s setup) clusterNames() []string {
@@ -100,6 +104,11 @@ type deployment struct {
 func start(tb testing.TB, s setup) *deployment {
 	tb.Helper()
 	d := &deployment{dir: tb.TempDir(), setup: s, nodes: make([]*exec.Cmd, 3)}
+	for _, site := range []string{"default", "site-b"} {
+		if err := os.Mkdir(filepath.Join(d.dir, site), 0o700); err != nil {
+			tb.Fatal(err)
+		}
+	}
 	base, err := freeport.Find(tb.Context(), 9)
 	if err != nil {
 		tb.Fatal(err)

@@ -53,7 +53,7 @@ func TestRecovery(t *testing.T) {
 
 // measure fills in the results for r's lease setting.
 func (r *recoveries) measure(t *testing.T) {
-	d := start(t, setup{logs: t.ArtifactDir(), settings: fmt.Sprintf("lease: {duration: %s, kill: %s, grace: %s}", r.Lease, r.Kill, r.Grace)})
+	d := start(t, setup{logs: t.ArtifactDir(), settings: fmt.Sprintf("log_level: debug\nlease: {duration: %s, kill: %s, grace: %s}", r.Lease, r.Kill, r.Grace)})
 	disk := d.watchDisk(t)
 	if err := d.client.SetDefaultQuota(t.Context(), map[string]int64{"volumes": -1, "gigabytes": -1}); err != nil {
 		t.Fatal(err) // every run may create a volume

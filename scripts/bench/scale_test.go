@@ -3,11 +3,15 @@ package bench_test
 import (
 	"bytes"
 	"context"
+	"errors"
 	"flag"
 	"fmt"
+	"io"
+	"net/http"
 	"os"
 	"os/exec"
 	"path/filepath"
+	"strconv"
 	"strings"
 	"sync"
 	"testing"
@@ -19,15 +23,17 @@ import (
 	"github.com/lockstep-storage/lockstep/fsm"
 )
 
-var scaleVolumes = flag.Int("volumes", 1_000_000, "number of volumes in BenchmarkSiteLoss")
+var scaleVolumes = flag.Int("volumes", 1_000_000, "number of volumes in BenchmarkSiteLoss; more than 1,000")
 
 // BenchmarkSiteLoss measures a large deployment as a whole: the failover of all its clusters
-// at once, the slowest other commit in that time, the leader's memory, and a restart.
+// at once, the slowest other commit in that time, the leader's memory, a restart, and both
+// ends of the list of volumes.
 func BenchmarkSiteLoss(b *testing.B) {
 	for _, clusters := range []int{1, 100} {
 		b.Run(fmt.Sprintf("clusters=%d", clusters), func(b *testing.B) {
 			d := start(b, setup{logs: b.ArtifactDir(), clusters: clusters})
-			d.restore(b, *scaleVolumes)
+			marker := d.restore(b, *scaleVolumes)
+			first, last := d.page(b, ""), d.page(b, "?marker="+marker)
 			from, to, slowest := "default", "site-b", d.commitMeanwhile(b)
 			var took []time.Duration
 			for b.Loop() {
@@ -36,7 +42,10 @@ func BenchmarkSiteLoss(b *testing.B) {
 			}
 			report(b, "ms-failover", median(took))
 			report(b, "ms-slowest-commit", slowest())
-			b.ReportMetric(d.residentMiB(b, d.leader(b)), "MiB-leader")
+			report(b, "ms-first-page", first)
+			report(b, "ms-last-page", last)
+			leader := strconv.Itoa(d.nodes[d.leader(b)].Process.Pid)
+			b.ReportMetric(float64(sum(b, []string{leader}, "smaps_rollup", `Rss: +(\d+)`))/1024, "MiB-leader")
 			report(b, "ms-restart", d.restartFollower(b))
 			report(b, "ms-fsync-baseline", d.fsync(b))
 		})
@@ -44,8 +53,8 @@ func BenchmarkSiteLoss(b *testing.B) {
 }
 
 // restore fills the deployment from a backup, which is far quicker than a request for each
-// volume.
-func (d *deployment) restore(b *testing.B, volumes int) {
+// volume. It returns the volume after which the oldest thousand are listed.
+func (d *deployment) restore(b *testing.B, volumes int) (marker string) {
 	b.Helper()
 	d.fill(b, 0)
 	var backup bytes.Buffer
@@ -58,6 +67,9 @@ func (d *deployment) restore(b *testing.B, volumes int) {
 		v := fsm.Volume{
 			ID: uuid.NewString(), ProjectID: "admin", Name: fmt.Sprint("v", i), Size: 1, VolumeType: "replicated", Replicated: true,
 			Host: strings.Replace(cl.Name, "bench", nodeName(0), 1),
+		}
+		if i == 1000 {
+			marker = v.ID
 		}
 		index := state.Index() + 1
 		must(b, state.Apply(fsm.Meta{Index: index}, fsm.CreateVolume{Volume: v}))
@@ -77,8 +89,9 @@ func (d *deployment) restore(b *testing.B, volumes int) {
 	}
 	d.await(b)
 	for i := range d.nodes {
-		d.awaitStatus(b, i, func(s client.Status) bool { return s.FailureTolerance > 0 }) // all three vote
+		d.awaitStatus(b, i, func(s client.Status) bool { return s.Ready && s.FailureTolerance > 0 }) // all three vote
 	}
+	return marker
 }
 
 // loseSite fails over all clusters as an operator does.
@@ -145,14 +158,25 @@ func (d *deployment) awaitStatus(b *testing.B, node int, wanted func(client.Stat
 	}
 }
 
-func (d *deployment) residentMiB(b *testing.B, node int) float64 {
+// page returns the median time for a page of 1,000 volumes in detail.
+func (d *deployment) page(b *testing.B, query string) time.Duration {
 	b.Helper()
-	text, err := os.ReadFile(fmt.Sprintf("/proc/%d/statm", d.nodes[node].Process.Pid))
-	must(b, err)
-	var mapped, resident int
-	_, err = fmt.Sscan(string(text), &mapped, &resident)
-	must(b, err)
-	return float64(resident*os.Getpagesize()) / (1 << 20)
+	var took []time.Duration
+	for range 9 {
+		req, err := http.NewRequestWithContext(b.Context(), http.MethodGet, "http://127.0.0.1:"+d.ports[0]+"/v3/admin/volumes/detail"+query, http.NoBody)
+		must(b, err)
+		req.Header.Set("X-Auth-Token", "admin:admin")
+		began := time.Now()
+		resp, err := http.DefaultClient.Do(req)
+		must(b, err)
+		body, err := io.ReadAll(resp.Body)
+		took = append(took, time.Since(began))
+		must(b, errors.Join(err, resp.Body.Close()))
+		if rows := bytes.Count(body, []byte(`"availability_zone"`)); rows != 1000 {
+			b.Fatalf("%s, with %d volumes", resp.Status, rows)
+		}
+	}
+	return median(took)
 }
 
 func must(b *testing.B, err error) {

@@ -42,9 +42,18 @@ func main() {
 	lockstep := flag.String("lockstep", "bin/lockstep", "program to measure")
 	etcd := flag.String("etcd", "bin/etcd", "program to compare with")
 	only := flag.String("only", "", "measure only the rows whose names contain this text")
+	published := flag.String("against", "", "fail if a ratio to etcd is a fifth below that in this peers.json")
 	flag.Parse()
 	table := slices.DeleteFunc(rows(), func(r row) bool { return !strings.Contains(r.String(), *only) })
-	exit(compare(ctx, *rounds, *each, *out, table, startEtcd(*etcd), startBare, startLockstep(*lockstep)))
+	var measured results
+	err := measured.compare(ctx, *rounds, *each, table, startEtcd(*etcd), startBare, startLockstep(*lockstep))
+	if err == nil {
+		err = measured.write(*out)
+	}
+	if err == nil && *published != "" {
+		err = measured.against(*published)
+	}
+	exit(err)
 }
 
 func exit(err error) {
@@ -55,8 +64,8 @@ func exit(err error) {
 	os.Exit(0)
 }
 
-// compare starts all systems, measures them in turns, and writes the results.
-func compare(ctx context.Context, rounds int, each time.Duration, out string, table []row, starters ...starter) (err error) {
+// compare starts all systems, and measures them in turns.
+func (all *results) compare(ctx context.Context, rounds int, each time.Duration, table []row, starters ...starter) (err error) {
 	dir, err := os.MkdirTemp("", "lockstep-peers-")
 	if err != nil {
 		return err
@@ -75,7 +84,6 @@ func compare(ctx context.Context, rounds int, each time.Duration, out string, ta
 		}
 		systems = append(systems, s)
 	}
-	var results results
 	for round := range rounds {
 		for _, r := range table {
 			for _, s := range systems {
@@ -87,10 +95,10 @@ func compare(ctx context.Context, rounds int, each time.Duration, out string, ta
 				if err != nil {
 					return fmt.Errorf("%s, %s: %w", s.name, r, err)
 				}
-				results.add(r, s.name, rate)
+				all.add(r, s.name, rate)
 				fmt.Printf("round %d of %d  %-45s %-10s %8.0f/s\n", round+1, rounds, r, s.name, rate)
 			}
 		}
 	}
-	return results.write(out)
+	return nil
 }

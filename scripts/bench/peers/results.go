@@ -85,19 +85,22 @@ func (all *results) write(dir string) error {
 	return os.WriteFile(filepath.Join(dir, "peers.md"), []byte(table.String()), 0o600)
 }
 
-// ratio compares Lockstep with etcd in each round, and returns the median. The speed of a
-// machine changes between the rounds.
-func (r result) ratio() string {
-	var ratios []float64
+// ratios compares Lockstep with etcd in each round, because the speed of a machine changes
+// between the rounds.
+func (r result) ratios() (ratios []float64) {
 	for i, other := range r.Rates["etcd"] {
 		if mine := r.Rates["lockstep"]; i < len(mine) {
 			ratios = append(ratios, mine[i]/other)
 		}
 	}
-	if ratios == nil {
-		return "-"
+	return ratios
+}
+
+func (r result) ratio() string {
+	if ratios := r.ratios(); ratios != nil {
+		return fmt.Sprintf("%.2f", median(ratios))
 	}
-	return fmt.Sprintf("%.2f", median(ratios))
+	return "-"
 }
 
 func shown(rates []float64) string {

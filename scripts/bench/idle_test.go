@@ -1,0 +1,71 @@
+package bench_test
+
+import (
+	"fmt"
+	"os"
+	"path/filepath"
+	"regexp"
+	"strconv"
+	"strings"
+	"testing"
+	"time"
+)
+
+// BenchmarkIdle measures what three nodes with the default settings and the file driver take
+// while nothing happens. Each iteration lasts for ten seconds.
+func BenchmarkIdle(b *testing.B) {
+	d := start(b, setup{files: true})
+	<-time.After(10 * time.Second) // the work of the start is over then
+	processes := d.processes(b)
+	before, began := sum(b, processes, "task/*/schedstat", `^(\d+)`), time.Now()
+	for b.Loop() {
+		<-time.After(10 * time.Second)
+	}
+	used := time.Duration(sum(b, processes, "task/*/schedstat", `^(\d+)`) - before)
+	b.ReportMetric(100*used.Seconds()/time.Since(began).Seconds(), "%-of-a-core")
+	b.ReportMetric(float64(sum(b, processes, "smaps_rollup", `Pss: +(\d+)`))/1024, "MiB-PSS")
+	b.ReportMetric(float64(sum(b, processes, "smaps_rollup", `Pss_Anon: +(\d+)`))/1024, "MiB-private")
+}
+
+// processes returns the ids of the agents and their drivers.
+func (d *deployment) processes(b *testing.B) (pids []string) {
+	b.Helper()
+	for _, node := range d.nodes {
+		pids = append(pids, strconv.Itoa(node.Process.Pid))
+		for _, children := range readProc(b, pids[len(pids)-1], "task/*/children") {
+			pids = append(pids, strings.Fields(children)...)
+		}
+	}
+	return pids
+}
+
+// sum adds up the first number that an expression finds in each of some files of processes.
+func sum(b *testing.B, pids []string, files, number string) (total int) {
+	b.Helper()
+	for _, pid := range pids {
+		for _, text := range readProc(b, pid, files) {
+			found := regexp.MustCompile(number).FindStringSubmatch(text)
+			if found == nil {
+				b.Fatalf("%s of process %s does not match %s", files, pid, number)
+			}
+			n, err := strconv.Atoi(found[1])
+			must(b, err)
+			total += n
+		}
+	}
+	return total
+}
+
+func readProc(b *testing.B, pid, files string) (texts []string) {
+	b.Helper()
+	paths, err := filepath.Glob(fmt.Sprintf("/proc/%s/%s", pid, files))
+	if len(paths) == 0 {
+		b.Fatalf("process %s has no %s: %v", pid, files, err)
+	}
+	for _, path := range paths {
+		text, err := os.ReadFile(path)
+		must(b, err)
+		texts = append(texts, string(text))
+	}
+	return texts
+}
