@@ -89,7 +89,7 @@ func newStory(t testing.TB, seed int64, stats *Coverage, change func(*Options)) 
 	}
 	s.c.net.setWeather(weather)
 	letGo := time.Duration(rnd.Int64N(int64(lease().Kill)))
-	for i, name := range opts.Clusters {
+	for i, name := range s.c.opts.Clusters {
 		s.c.Arrays[name].UseLocks(seed%5 == 1)
 		if rnd.IntN(4) > 0 {
 			s.c.Arrays[name].Moody(rand.New(rand.NewPCG(uint64(seed), 10+uint64(i))), letGo)
