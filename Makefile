@@ -197,6 +197,11 @@ ceph: ceph-packages build ## The driver for Ceph RBD and Cinder's against two re
 	CGO_ENABLED=1 go test -c -tags=ceph -o bin/rbd.test ./driverhost/rbd
 	go run ./scripts/ceph bin/rbd.test -test.v -test.timeout=40m $(CEPH)
 
+.PHONY: ceph-bench
+ceph-bench: ## Planned and forced failovers of 100 images: RBDDriver alone, hosted by Lockstep, and our driver
+	for driver in alone hosted ours; do \
+		$(MAKE) ceph CEPH="-test.run=none -test.bench=Failover/$$driver -test.benchtime=1x -volumes=100"; done
+
 .PHONY: ceph-chaos
 ceph-chaos: ## RUNS forced failovers between the two Ceph clusters, each with a fault in the middle
 	$(MAKE) ceph CEPH='-test.run=Chaos -runs=$(RUNS) -test.timeout=0'

@@ -20,45 +20,38 @@ import (
 	"github.com/lockstep-storage/lockstep/driverhost/process"
 )
 
-// BenchmarkFailover compares how long failovers take with each driver, from the call until
-// the driver has answered: first planned ones, then forced ones after the loss of the site.
-// Each driver has volumes of its own. The first one is RBDDriver as Cinder calls it, without
-// Lockstep.
+// BenchmarkFailover measures how long failovers take with a driver, from the call until the
+// driver has answered: first a planned one, then a forced one after the loss of the site. The
+// driver "alone" is RBDDriver as Cinder calls it, without Lockstep.
 //
-//	make ceph CEPH='-test.run=^$ -test.bench=Failover -test.benchtime=1x -volumes=100'
+// Each driver needs clusters of its own, because mirror daemons that still turn round the images
+// of another would delay it. So run it with make ceph-bench.
 func BenchmarkFailover(b *testing.B) {
-	l := newLab(b)
-	all := []*contender{{name: "RBDDriver alone", open: l.alone}, {name: hosted.name, open: l.with(hosted)}, {name: ours.name, open: l.with(ours)}}
-	d, token := l.primary()
-	for _, c := range all {
-		c.volumes = volumes(*count)
-		l.create(d, token, c.volumes)
-	}
-	from, to := l.client("a"), l.client("b")
-	for _, c := range all {
-		c.write(l, from, to)
-	}
-	l.control("mirror b") // see restartMirror in scripts/ceph
-	for _, c := range all {
-		c.failOver(l, c.open("default"), to, driverhost.FailoverRequest{From: "default", Target: target, Planned: true})
-		// The daemons turn round now. The next driver must not wait for that.
-		l.control("mirror a")
-		c.write(l, to, from)
-	}
-	for _, c := range all {
-		c.ready = c.open(target)
-	}
-	l.control("kill b")
-	for _, c := range all {
-		c.failOver(l, c.ready, from, driverhost.FailoverRequest{From: target, Target: "default"})
+	for name, opener := range map[string]func(*lab) func(string) failover{
+		"alone":  func(l *lab) func(string) failover { return l.alone },
+		"hosted": func(l *lab) func(string) failover { return l.with(hosted) },
+		"ours":   func(l *lab) func(string) failover { return l.with(ours) },
+	} {
+		b.Run(name, func(b *testing.B) {
+			l := newLab(b)
+			c, open := &contender{name: name, volumes: volumes(*count)}, opener(l)
+			d, token := l.primary()
+			l.create(d, token, c.volumes)
+			from, to := l.client("a"), l.client("b")
+			c.write(l, from, to)
+			c.failOver(l, open("default"), to, driverhost.FailoverRequest{From: "default", Target: target, Planned: true})
+			l.control("mirror a") // see restartMirror in scripts/ceph
+			c.write(l, to, from)
+			ready := open(target)
+			l.control("kill b")
+			c.failOver(l, ready, from, driverhost.FailoverRequest{From: target, Target: "default"})
+		})
 	}
 }
 
 // contender is a driver in the comparison.
 type contender struct {
 	name    string
-	open    func(active string) failover
-	ready   failover
 	volumes []driverhost.Volume
 	sums    string
 }

@@ -111,7 +111,7 @@ func arrived(image *rbd.Image, failover string) error {
 // if no promotion follows.
 func (d *Driver) demoteAll(ctx context.Context, p *pool, images []string, failover string) error {
 	return p.onPrimary(ctx, images, func(i *rbd.Image) error {
-		if failover != "" {
+		if was, _ := i.GetMetadata(markKey); failover != "" && was != failover {
 			if err := i.SetMetadata(markKey, failover); err != nil {
 				return err
 			}

@@ -12,7 +12,7 @@ import (
 )
 
 // parallel is the number of images that a call works on at once. More make it no faster.
-const parallel = 8
+const parallel = 16
 
 // each calls do for all images, several at once, and returns the results in order.
 func each[T any](images []string, do func(string) T) []T {
