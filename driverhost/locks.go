@@ -3,7 +3,6 @@ package driverhost
 import (
 	"context"
 	"fmt"
-	"maps"
 	"math/rand/v2"
 	"slices"
 
@@ -37,8 +36,8 @@ func (w *worker) lock(ctx context.Context, name string) (unlock func(), err erro
 	}
 }
 
-// owedForLocks returns the next command that makes the member hold the locks that its driver
-// wants, and no others. The result is nil if it does, or has to wait for another member.
+// owedForLocks returns the next command that puts the member into the queues of the locks that
+// its driver wants, and into no others. The result is nil if nothing is missing.
 //
 // A lock with an unknown ticket may be that of an earlier agent, whose driver may still
 // run. The member releases such a lock only once it knows that no such driver is left.
@@ -46,15 +45,15 @@ func (c condition) owedForLocks(s *fsm.State, svc *fsm.Service) fsm.Command {
 	if !c.alone { //mutant:locks-of-a-running-predecessor-released
 		return nil
 	}
-	held := s.LocksOf(svc.Host)
-	for _, l := range held {
+	queued := s.LocksOf(svc.Host)
+	for _, l := range queued {
 		if _, wanted := c.locks[l.Ticket]; !wanted {
 			return fsm.ReleaseLock{Host: svc.Host, Ticket: l.Ticket}
 		}
 	}
-	for _, ticket := range slices.Sorted(maps.Keys(c.locks)) { // tickets are random, so no name is always last
-		if _, taken := s.Lock(svc.ClusterName(), c.locks[ticket]); !taken && len(held) < fsm.MaxLocks {
-			return fsm.TakeLock{Host: svc.Host, Name: c.locks[ticket], Ticket: ticket}
+	for ticket, name := range c.locks {
+		if len(queued) < fsm.MaxLocks && !slices.ContainsFunc(queued, func(l fsm.Lock) bool { return l.Ticket == ticket }) {
+			return fsm.TakeLock{Host: svc.Host, Name: name, Ticket: ticket}
 		}
 	}
 	return nil

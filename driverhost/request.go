@@ -138,7 +138,8 @@ type OpenRequest struct {
 	// Lock waits until this member holds a lock that excludes the others of its cluster, or
 	// until ctx ends. The opener may call it only once no process of an earlier driver is
 	// left. It calls unlock when the driver has released the lock, or has ended. Nil grants
-	// every lock at once, for a driver that is checked without a node.
+	// every lock at once, for a driver that is checked without a node. Within a driver in Go,
+	// Lock returns [errors.ErrUnsupported].
 	Lock func(ctx context.Context, name string) (unlock func(), err error)
 
 	// OnCall, if not nil, is called after each call to the driver's process, from any

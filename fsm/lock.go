@@ -1,10 +1,12 @@
 package fsm
 
-// MaxLocks is how many locks one member can hold at a time.
+import "slices"
+
+// MaxLocks is how many locks one member can hold or wait for at a time.
 const MaxLocks = 64
 
-// Lock is a named lock that the driver of one member holds. It excludes all other calls of
-// the cluster's drivers that want the same name. Lockstep itself needs no such lock, but
+// Lock is a member's place in the queue for a named lock of its cluster. The first in the
+// queue holds the lock, so no member waits for ever. Lockstep itself needs no such lock, but
 // drivers that were written for Cinder's coordination do.
 type Lock struct {
 	Cluster string `cbor:"1,keyasint"`
@@ -14,14 +16,24 @@ type Lock struct {
 	// Ticket is a random number that the member chooses each time that it wants a lock. So
 	// a late command cannot release a lock that the member has taken again.
 	Ticket uint64 `cbor:"4,keyasint"`
+
+	Index uint64 `cbor:"5,keyasint"` // log index at which the member joined the queue
 }
 
-// Lock returns the lock of a cluster that has a name, if a member holds it.
-func (s *State) Lock(cluster, name string) (Lock, bool) {
-	return deref(s.locks.Get(childKey(cluster, name)))
+func (l *Lock) key() string { return childKey(l.Cluster, indexKey(l.Index)) }
+
+// Lock returns the holder of a lock, if it has one.
+func (s *State) Lock(cluster, name string) (first Lock, held bool) {
+	eachChild(&s.locks, cluster, func(_ string, l *Lock) bool {
+		if l.Name == name {
+			first, held = *l, true
+		}
+		return !held //mutant:lock-taken-twice
+	})
+	return first, held
 }
 
-// LocksOf returns the locks that a member holds, by name.
+// LocksOf returns the locks that a member holds or waits for, the oldest first.
 func (s *State) LocksOf(host string) (held []Lock) {
 	svc, ok := s.services.Get(host)
 	if !ok || s.locks.Len() == 0 {
@@ -36,16 +48,16 @@ func (s *State) LocksOf(host string) (held []Lock) {
 	return held
 }
 
-func (s *State) putLock(l *Lock) { s.locks.Set(childKey(l.Cluster, l.Name), l) }
+func (s *State) putLock(l *Lock) { s.locks.Set(l.key(), l) }
 
 func (s *State) dropLocks(host string) {
 	for _, l := range s.LocksOf(host) {
-		s.locks.Delete(childKey(l.Cluster, l.Name))
+		s.locks.Delete(l.key())
 	}
 }
 
-// TakeLock gives a member a lock. It is [ErrStale] if the lock is held, or if the member
-// holds [MaxLocks] others.
+// TakeLock adds a member to the queue for a lock. It is [ErrStale] if the ticket is in a queue
+// already, or if the member has [MaxLocks] others.
 type TakeLock struct {
 	Host   string `cbor:"1,keyasint"`
 	Name   string `cbor:"2,keyasint"`
@@ -54,20 +66,21 @@ type TakeLock struct {
 
 func (c TakeLock) service() string { return c.Host }
 
-func (c TakeLock) apply(s *State, _ Meta) error {
+func (c TakeLock) apply(s *State, m Meta) error {
 	svc, ok := s.services.Get(c.Host)
 	if !ok {
 		return serviceNotFound(c.Host)
 	}
-	if _, held := s.Lock(svc.ClusterName(), c.Name); held || len(s.LocksOf(c.Host)) >= MaxLocks { //mutant:lock-taken-twice
+	others := s.LocksOf(c.Host)
+	if len(others) >= MaxLocks || slices.ContainsFunc(others, func(l Lock) bool { return l.Ticket == c.Ticket }) {
 		return overtaken()
 	}
-	s.putLock(&Lock{Cluster: svc.ClusterName(), Name: c.Name, Host: c.Host, Ticket: c.Ticket})
+	s.putLock(&Lock{Cluster: svc.ClusterName(), Name: c.Name, Host: c.Host, Ticket: c.Ticket, Index: m.Index})
 	return nil
 }
 
-// ReleaseLock releases the lock that a member has taken with a ticket. It is [ErrStale] if
-// the member no longer holds that one.
+// ReleaseLock takes a ticket out of its queue, which may pass the lock on. It is [ErrStale] if
+// the ticket is in no queue.
 type ReleaseLock struct {
 	Host   string `cbor:"1,keyasint"`
 	Ticket uint64 `cbor:"2,keyasint"`
@@ -78,7 +91,7 @@ func (c ReleaseLock) service() string { return c.Host }
 func (c ReleaseLock) apply(s *State, _ Meta) error {
 	for _, l := range s.LocksOf(c.Host) {
 		if l.Ticket == c.Ticket { //mutant:late-release-of-a-lock
-			s.locks.Delete(childKey(l.Cluster, l.Name))
+			s.locks.Delete(l.key())
 			return nil
 		}
 	}

@@ -20,16 +20,20 @@ func (l *log) holder() string {
 	return held.Host
 }
 
-func TestALockHasOneHolder(t *testing.T) {
+func TestMembersGetALockInTheOrderOfTheLog(t *testing.T) {
 	t.Parallel()
 	l := locked(t)
-	l.refused(fsm.TakeLock{Host: n2, Name: "array", Ticket: 2}, fsm.ErrStale)
-	l.refused(fsm.TakeLock{Host: n1, Name: "array", Ticket: 2}, fsm.ErrStale)
+	l.refused(fsm.TakeLock{Host: n1, Name: "array", Ticket: 1}, fsm.ErrStale)
 	l.refused(fsm.ReleaseLock{Host: n2, Ticket: 1}, fsm.ErrStale)
-	l.do(fsm.TakeLock{Host: n2, Name: "pool", Ticket: 3}, fsm.TakeLock{Host: lone, Name: "array", Ticket: 4})
-	equal(t, "digest after a snapshot", digest(t, restored(t, l.s)), digest(t, l.s))
-	l.do(fsm.ReleaseLock{Host: n1, Ticket: 1}, fsm.TakeLock{Host: n2, Name: "array", Ticket: 2})
-	equal(t, "holder", l.holder(), n2)
+	l.do(fsm.TakeLock{Host: n3, Name: "array", Ticket: 3}, fsm.TakeLock{Host: n2, Name: "array", Ticket: 2})
+	l.do(fsm.TakeLock{Host: n2, Name: "pool", Ticket: 4}, fsm.TakeLock{Host: lone, Name: "array", Ticket: 5})
+	l.s = restored(t, l.s)
+	equal(t, "holder", l.holder(), n1)
+	l.do(fsm.ReleaseLock{Host: n1, Ticket: 1}, fsm.TakeLock{Host: n1, Name: "array", Ticket: 6})
+	for _, next := range []fsm.ReleaseLock{{Host: n3, Ticket: 3}, {Host: n2, Ticket: 2}, {Host: n1, Ticket: 6}} {
+		equal(t, "holder", l.holder(), next.Host)
+		l.do(next)
+	}
 }
 
 func TestALateReleaseLeavesTheNextLock(t *testing.T) {

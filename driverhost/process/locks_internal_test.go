@@ -18,18 +18,18 @@ import (
 type wishful struct {
 	driverpb.DriverClient
 
-	wishes chan map[uint64]string // closed when the connection breaks
+	wishes chan map[uint64]string // nil makes the call fail
 
 	mu     sync.Mutex
 	events []string
 }
 
-func (d *wishful) WantedLocks(context.Context, *driverpb.WantedLocksRequest, ...grpc.CallOption) (*driverpb.WantedLocksResponse, error) {
-	wanted, ok := <-d.wishes
-	if !ok {
+func (d *wishful) WantedLocks(_ context.Context, req *driverpb.WantedLocksRequest, _ ...grpc.CallOption) (*driverpb.WantedLocksResponse, error) {
+	wanted := <-d.wishes
+	if wanted == nil {
 		return nil, errors.New("connection lost")
 	}
-	return &driverpb.WantedLocksResponse{Locks: wanted}, nil
+	return &driverpb.WantedLocksResponse{Version: req.GetVersion() + 1, Locks: wanted}, nil
 }
 
 func (d *wishful) GrantLock(_ context.Context, req *driverpb.GrantLockRequest, _ ...grpc.CallOption) (*driverpb.Done, error) {
@@ -37,9 +37,13 @@ func (d *wishful) GrantLock(_ context.Context, req *driverpb.GrantLockRequest, _
 	return &driverpb.Done{}, nil
 }
 
-func (d *wishful) lock(_ context.Context, name string) (func(), error) {
-	if name == "bad" {
+func (d *wishful) lock(ctx context.Context, name string) (func(), error) {
+	switch name {
+	case "bad":
 		return nil, errors.New(": refused")
+	case "taken":
+		<-ctx.Done()
+		return nil, errors.New(": given up")
 	}
 	d.note("take " + name)
 	return func() { d.note("release " + name) }, nil
@@ -68,7 +72,8 @@ func TestALockLastsUntilItsDriverReleasesItOrEnds(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		alive, end := context.WithCancel(t.Context())
 		d := &wishful{wishes: make(chan map[uint64]string)}
-		go (&remote{driver: d, alive: alive, logger: hclog.NewNullLogger()}).serveLocks(d.lock)
+		exited := make(chan struct{})
+		go (&remote{driver: d, alive: alive, child: &child{exited: exited}, logger: hclog.NewNullLogger()}).serveLocks(d.lock)
 
 		d.wishes <- map[uint64]string{1: "a"}
 		d.saw(t, "take a", "told")
@@ -78,8 +83,12 @@ func TestALockLastsUntilItsDriverReleasesItOrEnds(t *testing.T) {
 		d.saw(t, "release a")
 		d.wishes <- map[uint64]string{2: "b", 3: "bad"}
 		d.saw(t, "told: refused")
+		d.wishes <- nil
+		d.wishes <- map[uint64]string{2: "b", 4: "taken"}
+		d.saw(t)
 		close(d.wishes)
-		d.saw(t) // the process may still work
+		close(exited)
+		d.saw(t, "told: given up") // other processes may still work under b
 		end()
 		d.saw(t, "release b")
 	})

@@ -127,7 +127,7 @@ func (s *server) Open(ctx context.Context, req *driverpb.OpenRequest) (*driverpb
 	ctx = driverhost.WithDeadline(ctx, s.wall)
 	driver, err := s.open(ctx, driverhost.OpenRequest{
 		Node: req.GetNode(), Host: req.GetHost(), Cluster: req.GetCluster(), ActiveBackendID: req.GetActiveBackendId(),
-		Token: tokenIn(req), Logger: s.logger, Lease: s.wall, Identities: req.GetIdentities(),
+		Token: tokenIn(req), Logger: s.logger, Lease: s.wall, Lock: noLocks, Identities: req.GetIdentities(),
 	}, req.GetOptions())
 	if err != nil {
 		return &driverpb.OpenResponse{Failure: failureOf(err)}, nil

@@ -2616,7 +2616,7 @@
 - name: lock-taken-twice
   guarantee: locks
   rule: a lock that is held goes to no other member
-  new: 'if len(s.LocksOf(c.Host)) >= MaxLocks {'
+  new: 'return true'
   tests: [./fsm Lock]
   quick: true
 

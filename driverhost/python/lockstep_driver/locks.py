@@ -18,8 +18,8 @@ def lock(name, timeout=None):
     It waits while the current call may run, and at most for timeout seconds. Taking and
     releasing a lock costs a commit each. A driver can want 64 at a time.
     """
-    if len(name) > LONGEST_NAME:
-        name = hashlib.sha256(name.encode()).hexdigest()
+    if len(name) > LONGEST_NAME or not name.isprintable():  # protobuf rejects what is not UTF-8
+        name = hashlib.sha256(name.encode(errors="backslashreplace")).hexdigest()
     id = wishes.add(name)
     try:
         wishes.wait(id, timeout)
