@@ -2,6 +2,7 @@ package raftnode
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"sync"
@@ -35,12 +36,14 @@ func (n *Node) nextRenewal(asked time.Duration) time.Duration {
 // effect. The question leaves after the call, so the lease may count from before the call.
 func (l *Lease) ask(ctx context.Context) (uint64, error) {
 	if len(l.node.allLeases()) == 1 {
-		grant, err := askLeader[indexAnswer](ctx, l.node, methodLease, l.question())
-		return grant.Index, err
+		return l.askAlone(ctx)
 	}
 	l.asking.Store(true)
 	defer l.asking.Store(false)
 	outcomes, err := l.node.renewals.get(ctx, struct{}{})
+	if errors.Is(err, fsm.ErrInvalid) { // the leader runs an earlier release
+		return l.askAlone(ctx)
+	}
 	if err != nil {
 		return 0, err
 	}
@@ -52,6 +55,11 @@ func (l *Lease) ask(ctx context.Context) (uint64, error) {
 		return 0, outcome.Refusal
 	}
 	return outcome.Index, nil
+}
+
+func (l *Lease) askAlone(ctx context.Context) (uint64, error) {
+	grant, err := askLeader[indexAnswer](ctx, l.node, methodLease, l.question())
+	return grant.Index, err
 }
 
 // askLeases requests the leases of all services that wait for one, and returns the answers by
