@@ -69,7 +69,11 @@ func (n *Node) meetDue(ctx context.Context) []raft.Server {
 	now := time.Now()
 	n.roster.OldestFirst(strangers)
 	notDue := func(p identity.Peer) bool { return !n.roster.Due(p, now) }
-	peers, strangers = slices.DeleteFunc(peers, notDue), slices.DeleteFunc(strangers, notDue)
+	_, led := n.leaderID()
+	peers, strangers = slices.DeleteFunc(peers, func(p identity.Peer) bool {
+		alive, _, _ := n.roster.Reached(p.ID)
+		return notDue(p) && (led || !alive) // without a leader, operators must see at once which voters are lost
+	}), slices.DeleteFunc(strangers, notDue)
 	var wg sync.WaitGroup
 	for _, p := range slices.Concat(peers, strangers[:min(len(strangers), strangersPerRound)]) {
 		wg.Go(func() { n.meetOne(ctx, p) })

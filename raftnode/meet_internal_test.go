@@ -315,3 +315,30 @@ func TestNodeThatNeverReplicatedIsForgotten(t *testing.T) {
 		}
 	})
 }
+
+// An operator who finds no leader needs to know which voters are lost, and cannot wait for the
+// next regular question.
+func TestNodeWithoutALeaderSoonKnowsWhoIsLost(t *testing.T) {
+	t.Parallel()
+	story(t, "gossip still reports them", 3, 3, func(t *testing.T, f *fleet) {
+		leader, left := f.leader(), f.follower()
+		lost := f.otherFollower(left)
+		told := f.Peers()
+		f.gossiping(func([]identity.Peer) []identity.Peer { return told })
+		asked := make(chan struct{})
+		var once sync.Once
+		f.tamper(func(from, to, method string, answer []byte) ([]byte, error) {
+			if from == left.id && to == lost.id && method == methodWho {
+				once.Do(func() { close(asked) })
+			}
+			return answer, nil
+		})
+		<-asked
+		f.isolate(leader)
+		f.isolate(lost)
+		<-time.After(roster.AskEvery * 3 / 4)
+		if alive, _, _ := left.roster.Reached(lost.id); alive {
+			t.Errorf("%s still counts as alive", lost.id)
+		}
+	})
+}

@@ -92,7 +92,7 @@ func lockDir(dir string) (*os.File, error) {
 		return lock, nil
 	}
 	if errors.Is(err, unix.EWOULDBLOCK) {
-		err = errors.New("another process uses it; stop that one or give each node a directory of its own")
+		err = errors.New("another process uses it; stop the agent that runs on it, and give each node a directory of its own")
 	}
 	return nil, errors.Join(fmt.Errorf("lock data directory %s: %w", dir, err), lock.Close())
 }
