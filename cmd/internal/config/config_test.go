@@ -148,6 +148,7 @@ func TestMistakes(t *testing.T) {
 		"odd block size":                      {minimal + backend + "      block_size: 1000\n", 11, []string{"block_size", "1000"}},
 		"webhook without TLS":                 {minimal + "webhooks:\n  pager:\n    url: http://a.example/token\n    secret_file: /s\n", 7, []string{"webhooks.pager.url", `"http://a.example"`, "insecure: true"}},
 		"webhook without a secret":            {minimal + "webhooks:\n  pager:\n    url: https://a.example/\n", 7, []string{"webhooks.pager.secret_file is missing"}},
+		"webhook with a program and a URL":    {minimal + "webhooks:\n  pager: {url: 'https://a/', exec: /bin/true}\n", 6, []string{"webhooks.pager.exec", "without url"}},
 		"webhook with another kind":           {minimal + "webhooks:\n  pager:\n    url: http://127.0.0.1/\n    secret_file: /s\n    events: [volume]\n", 9, []string{"events[0]", "volume", "failover"}},
 		"webhook that gives up at once":       {minimal + "webhooks:\n  pager: {url: 'https://a/', secret_file: /s, expiry: 1s}\n", 6, []string{"expiry", "1m0s"}},
 		"traces without TLS":                  {minimal + "traces:\n  url: http://a.example:4318/v1/traces\n", 6, []string{"traces.url", `"http://a.example:4318"`, "insecure: true"}},

@@ -174,3 +174,5 @@ backends:
 #     expiry: 24h           # age at which an event is given up; 1m to 720h
 #     ca: ""                # CA of the receiver's certificate; default: the system's CAs
 #     insecure: false       # true allows http to other machines
+#   reattach:
+#     exec: /usr/local/bin/reattach # instead of a URL: a program that gets each event on its standard input

@@ -15,6 +15,7 @@ import (
 // Webhook configures one receiver of events.
 type Webhook struct {
 	URL        string        `yaml:"url"`
+	Exec       string        `yaml:"exec"`        // program that gets each event on its standard input, instead of a URL
 	SecretFile string        `yaml:"secret_file"` // file of the key that signs each event
 	Events     []string      `yaml:"events"`      // kinds to send, see [fsm.EventKinds]; empty: all
 	Expiry     time.Duration `yaml:"expiry"`      // age at which an event is given up; 0: see [Webhook.ExpiresAfter]
@@ -38,8 +39,12 @@ func (v *validation) webhooks(webhooks map[string]Webhook) {
 	for _, name := range slices.Sorted(maps.Keys(webhooks)) {
 		w, field := webhooks[name], "webhooks."+name
 		v.name(field, name, "")
-		v.receiver(field+".url", w.URL, "https://alerts.example.org/lockstep", w.Insecure)
-		v.check(filepath.IsAbs(w.SecretFile), field+".secret_file", w.SecretFile, "the absolute path of a file with the key that signs each event")
+		if w.Exec == "" {
+			v.receiver(field+".url", w.URL, "https://alerts.example.org/lockstep", w.Insecure)
+			v.check(filepath.IsAbs(w.SecretFile), field+".secret_file", w.SecretFile, "the absolute path of a file with the key that signs each event")
+		} else {
+			v.check(filepath.IsAbs(w.Exec) && w.URL+w.SecretFile+w.CA == "", field+".exec", w.Exec, "the absolute path of a program, without url, secret_file and ca")
+		}
 		v.check(w.CA == "" || filepath.IsAbs(w.CA), field+".ca", w.CA, "the absolute path of a PEM file")
 		for i, kind := range w.Events {
 			v.check(slices.Contains(fsm.EventKinds(), kind), fmt.Sprintf("%s.events[%d]", field, i), kind, "one of "+strings.Join(fsm.EventKinds(), ", "))

@@ -91,6 +91,9 @@ func (e *refusedError) Error() string { return "the receiver answered " + e.stat
 
 // send returns nil if the receiver has accepted the event.
 func (r *receiver) send(ctx context.Context, body []byte) (err error) {
+	if r.Exec != "" {
+		return runProgram(ctx, r.Exec, body)
+	}
 	if r.client == nil {
 		if r.client, err = connect(r.CA); err != nil {
 			return err

@@ -6,6 +6,7 @@ import (
 	"net/http"
 	"net/http/httptest"
 	"os"
+	"os/exec"
 	"path/filepath"
 	"strings"
 	"testing"
@@ -57,25 +58,57 @@ func TestReceivers(t *testing.T) {
 					t.Fatal(err)
 				}
 			}
-			d := newDeployment(t, one(hook))
-			d.happens(1)
-			l := d.elect(nil)
-			tick, late := time.NewTicker(10*time.Millisecond), time.After(20*time.Second)
-			defer tick.Stop()
-			for l.value("delivered_total", "pager")+l.value("failing", "pager") == 0 {
-				select {
-				case <-tick.C:
-				case <-late:
-					t.Fatal("the webhook still waits")
-				}
+			accepted, said := sendOne(t, hook)
+			if accepted != tc.accepted || !strings.Contains(said, tc.says) || strings.Contains(said, "token") || strings.Contains(said, key) {
+				t.Errorf("accepted: %v, and the log says %q", accepted, said)
 			}
-			l.end()
-			if got := l.value("delivered_total", "pager") == 1; got != tc.accepted {
-				t.Errorf("accepted: %v", got)
+		})
+	}
+}
+
+// sendOne tries to send one event, and returns the result and the node's log.
+func sendOne(t *testing.T, hook config.Webhook) (accepted bool, said string) {
+	t.Helper()
+	d := newDeployment(t, one(hook))
+	d.happens(1)
+	l := d.elect(nil)
+	tick, late := time.NewTicker(10*time.Millisecond), time.After(20*time.Second)
+	defer tick.Stop()
+	for l.value("delivered_total", "pager")+l.value("failing", "pager") == 0 {
+		select {
+		case <-tick.C:
+		case <-late:
+			t.Fatal("the webhook still waits")
+		}
+	}
+	l.end()
+	return l.value("delivered_total", "pager") == 1, l.logs.String()
+}
+
+// A program accepts an event with exit code 0. What it prints stays out of the log.
+func TestPrograms(t *testing.T) {
+	t.Parallel()
+	for name, tc := range map[string]struct {
+		script   string
+		accepted bool
+		says     string
+	}{
+		"reads the event": {script: `grep -q '"event_type":"lockstep.target.not_ready"'`, accepted: true},
+		"fails":           {script: "echo hunter2; echo hunter2 >&2; exit 3", says: "exit status 3"},
+		"hangs":           {script: "sleep 600 & wait", says: "has not ended within"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			program := filepath.Join(t.TempDir(), "hook")
+			// While a file is open for writing, a fork in another test keeps it from being run.
+			write := exec.CommandContext(t.Context(), "install", "/dev/stdin", program)
+			write.Stdin = strings.NewReader("#!/bin/sh\n" + tc.script + "\n")
+			if err := write.Run(); err != nil {
+				t.Fatal(err)
 			}
-			said := l.logs.String()
-			if !strings.Contains(said, tc.says) || strings.Contains(said, "token") || strings.Contains(said, key) {
-				t.Errorf("the log says %q", said)
+			accepted, said := sendOne(t, config.Webhook{Exec: program})
+			if accepted != tc.accepted || !strings.Contains(said, tc.says) || strings.Contains(said, "hunter2") {
+				t.Errorf("accepted: %v, and the log says %q", accepted, said)
 			}
 		})
 	}
@@ -101,8 +134,8 @@ func TestCheckNamesTheFile(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	err := webhook.Check(map[string]config.Webhook{"a": {SecretFile: short}, "b": {SecretFile: open}, "c": {SecretFile: short + "er", CA: dir + "/ca"}})
-	for _, want := range []string{"webhooks.a.secret_file: " + short + " has 7 bytes", "webhooks.b.secret_file: other users", "webhooks.c.ca: ", "webhooks.c.secret_file: "} {
+	err := webhook.Check(map[string]config.Webhook{"a": {SecretFile: short}, "b": {SecretFile: open}, "c": {SecretFile: short + "er", CA: dir + "/ca"}, "d": {Exec: short}})
+	for _, want := range []string{"webhooks.a.secret_file: " + short + " has 7 bytes", "webhooks.b.secret_file: other users", "webhooks.c.ca: ", "webhooks.c.secret_file: ", "webhooks.d.exec: "} {
 		if err == nil || !strings.Contains(err.Error(), want) || strings.Contains(err.Error(), "hunter2") {
 			t.Errorf("%v does not say %q", err, want)
 		}

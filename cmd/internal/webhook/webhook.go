@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"maps"
 	"math/rand/v2"
+	"os/exec"
 	"slices"
 	"sync"
 	"time"
@@ -91,15 +92,25 @@ func New(cfg config.Config, log Log, logger hclog.Logger) *Webhooks {
 func Check(webhooks map[string]config.Webhook) error {
 	var errs []error
 	for _, name := range slices.Sorted(maps.Keys(webhooks)) {
-		_, errReceiver := connect(webhooks[name].CA)
-		_, errSecret := secret(webhooks[name].SecretFile)
-		for _, err := range []error{errReceiver, errSecret} {
+		for _, err := range check(webhooks[name]) {
 			if err != nil {
 				errs = append(errs, fmt.Errorf("webhooks.%s.%w", name, err))
 			}
 		}
 	}
 	return errors.Join(errs...)
+}
+
+func check(w config.Webhook) []error {
+	if w.Exec != "" {
+		if _, err := exec.LookPath(w.Exec); err != nil {
+			return []error{err} // it begins with "exec: "
+		}
+		return nil
+	}
+	_, errReceiver := connect(w.CA)
+	_, errSecret := secret(w.SecretFile)
+	return []error{errReceiver, errSecret}
 }
 
 // Metrics returns the metrics of the webhooks.

@@ -2,6 +2,7 @@ package webhook_test
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"encoding/json"
 	"io"
@@ -40,9 +41,8 @@ func newDeployment(t *testing.T, hooks map[string]config.Webhook) *deployment {
 		t.Fatal(err)
 	}
 	for name, hook := range hooks {
-		hook.SecretFile = secret
-		if hook.URL == "" {
-			hook.URL = "https://" + name + "/token"
+		if hook.Exec == "" {
+			hook.SecretFile, hook.URL = secret, cmp.Or(hook.URL, "https://"+name+"/token")
 		}
 		hooks[name] = hook
 	}
