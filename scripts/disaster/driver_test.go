@@ -1,0 +1,121 @@
+//go:build disaster
+
+package disaster_test
+
+import (
+	"encoding/json"
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"github.com/lockstep-storage/lockstep/api/client"
+)
+
+// A driver process is killed, stopped or loses its standard input at each point of a failover in
+// turn. The failover completes every time, with one open site that has the data.
+func TestDriverFailsAtEveryPoint(t *testing.T) {
+	t.Parallel()
+	driver, err := filepath.Abs("testdata/faulty.py")
+	if err != nil {
+		t.Fatal(err)
+	}
+	for i, kind := range []string{"kill", "stop", "stdin"} {
+		for _, mode := range []string{client.Planned, client.Forced} {
+			first, step := 1, 1
+			if testing.Short() {
+				first, step = 3+4*i, 100
+			}
+			if testing.Short() && mode == client.Forced {
+				continue
+			}
+			t.Run(kind+"/"+mode, func(t *testing.T) {
+				t.Parallel()
+				d := setup{driver: driver}.found(t)
+				d.volume(d.nodes[0], kept)
+				at := first
+				for s := (sweep{d, "default", "site-b"}); s.hits(kind, mode, at); at += step {
+					s.from, s.to = s.to, s.from
+				}
+				if at == first {
+					t.Errorf("no failover passed point %d", first)
+				}
+			})
+		}
+	}
+}
+
+// sweep is a deployment before one failover of many.
+type sweep struct {
+	*deployment
+
+	from, to string
+}
+
+// hits runs a failover with a fault at a point, and reports whether it has that many points.
+func (s sweep) hits(kind, mode string, at int) bool {
+	s.Helper()
+	data := fmt.Sprintf("before point %d", at)
+	s.write(s.file(s.from, "volumes"), data)
+	if mode == client.Forced { // it may lose what is not copied yet
+		s.await(func() string { return s.lacks(s.file(s.to, "copies"), data) })
+	}
+	s.write(filepath.Join(s.dir, "points"), "")
+	s.write(filepath.Join(s.dir, "fault"), fmt.Sprint(kind, " ", at))
+	code, out := s.lockstep(s.nodes[0], "failover", cluster, s.to, "--mode", mode, "--yes", "--wait")
+	s.allCurrent(s.nodes...)
+	s.write(filepath.Join(s.dir, "fault"), "kill 0")
+	text, _ := os.ReadFile(filepath.Join(s.dir, "points")) // it was written above
+	points := strings.Split(strings.TrimSpace(string(text)), "\n")
+	hit := at <= len(points)
+	if hit {
+		s.Logf("point %d, %s: exit code %d", at, points[at-1], code)
+	}
+
+	var f client.Failover
+	if err := json.Unmarshal([]byte(s.run(s.nodes[0], "failovers", "show", "latest", "-o", "json")), &f); err != nil {
+		s.Fatal(err)
+	}
+	if f.Phase != client.PhaseDone || f.Target != s.to || f.Results.NotFollowed() > 0 {
+		s.Fatalf("the failover is %s:\n%s", f.Phase, out)
+	}
+	if missing := s.lacks(s.file(s.to, "volumes"), data); missing != "" {
+		s.Fatal(missing)
+	}
+	if _, err := os.Stat(filepath.Join(s.dir, s.from, "site", "volumes")); err == nil {
+		s.Fatalf("site %s is still open", s.from)
+	}
+	if mode == client.Forced {
+		s.run(s.nodes[0], "reprotect", cluster, "--yes", "--wait")
+	}
+	return hit
+}
+
+// file returns the path of the only volume in a folder of a site.
+func (s sweep) file(site, folder string) string {
+	s.Helper()
+	var v client.Volume
+	if err := json.Unmarshal([]byte(s.run(s.nodes[0], "volume", "show", kept, "-o", "json")), &v); err != nil {
+		s.Fatal(err)
+	}
+	return filepath.Join(s.dir, site, "site", folder, v.ID)
+}
+
+// write replaces a file in one step, because drivers read it at any time.
+func (s sweep) write(path, text string) {
+	s.Helper()
+	next := filepath.Join(s.dir, "next")
+	if err := errors.Join(os.WriteFile(next, []byte(text), 0o600), os.Rename(next, path)); err != nil {
+		s.Fatal(err)
+	}
+}
+
+// lacks says how a file differs from a text, or returns an empty string.
+func (s sweep) lacks(path, want string) string {
+	if got, err := os.ReadFile(path); string(got) != want {
+		return fmt.Sprintf("%s has %.40q, not %q (%v)", path, got, want, err)
+	}
+	return ""
+}
