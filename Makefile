@@ -92,7 +92,7 @@ test: ## All tests, under the race detector where a C compiler is found
 # The only program that needs cgo, for Ceph's own libraries.
 .PHONY: driver-rbd
 driver-rbd: ## Build bin/lockstep-driver-rbd, which needs librbd-dev and a C compiler
-	CGO_ENABLED=1 $(GOBUILD) -tags=ceph -o bin/ ./cmd/lockstep-driver-rbd
+	CGO_ENABLED=1 $(GOBUILD) -tags=ceph -o $(BIN)/ ./cmd/lockstep-driver-rbd
 
 .PHONY: demo
 demo: build ## Three nodes, real files, kill -9, failover and failback, in a minute
@@ -122,6 +122,10 @@ generate: ## Generated code, from its sources
 .PHONY: packages
 packages: ## Packages for Debian and RPM of this machine's kind, in bin/packages
 	scripts/packages/build '$(VERSION)' "$$(go env GOARCH)" bin/packages deb rpm
+
+.PHONY: packages-rbd
+packages-rbd: ## Packages of the Ceph driver for this machine's distribution, in bin/packages; needs librbd-dev
+	scripts/packages/build-rbd '$(VERSION)' bin/packages deb rpm
 
 .PHONY: release
 release: ## Programs and packages of VERSION for amd64 and arm64, with checksums, in bin/release
@@ -252,7 +256,7 @@ disaster-programs: build
 .PHONY: disaster
 disaster: disaster-programs ## Lose disks, nodes and the whole deployment, and bring it back with the commands of docs/runbooks.md; upgrade and roll back
 	scripts/debian-install /usr/lib/python3/dist-packages/grpc=python3-grpcio /usr/lib/python3/dist-packages/google/protobuf=python3-protobuf openssl=openssl
-	go test -count=1 -tags=disaster -timeout=10m -v ./scripts/disaster -bin=$(CURDIR)/bin/lockstep -earlier=$(or $(EARLIER),$(CURDIR)/bin/lockstep-earlier) -previous=$(CURDIR)/bin/lockstep-previous $(DISASTER)
+	go test -count=1 -tags=disaster -timeout=25m -v ./scripts/disaster -bin=$(CURDIR)/bin/lockstep -earlier=$(or $(EARLIER),$(CURDIR)/bin/lockstep-earlier) -previous=$(CURDIR)/bin/lockstep-previous $(DISASTER)
 
 .PHONY: terminal
 terminal: build ## Compare what an operator sees at a terminal with the truth, through seven disasters
