@@ -101,24 +101,16 @@ func (c *snapshotCollector) Collect(out chan<- prometheus.Metric) {
 	gauge(out, "lockstep_disk_reserve_bytes", "With less free space than this, the node accepts nothing new.", float64(st.Disk.ReserveBytes))
 	gauge(out, "lockstep_ready", "1 if the node is ready to serve.", oneIf(c.server.whyNotReady() == nil))
 	gauge(out, "lockstep_event_streams", "Event streams that are open.", float64(c.server.v1.Streams()))
-	for site, survives := range survivable(c.peers) {
-		gauge(out, "lockstep_raft_survives_site", "1 if a majority of the voters stays up without the nodes of a site.", oneIf(survives), "site", site)
+	voters, up, at := v1.CountVotes(c.peers)
+	for site, lost := range at {
+		margin := up - lost - (voters/2 + 1)
+		gauge(out, "lockstep_raft_site_margin", "Voters that may still be lost after the nodes of a site; below 0 if no majority stays.", float64(margin), "site", site)
+		gauge(out, "lockstep_raft_survives_site", "1 if a majority of the voters stays up without the nodes of a site.", oneIf(margin >= 0), "site", site)
 	}
 	state := c.server.node.Known() // a view would delay commits, and the drivers' locks could block it
 	gauge(out, "lockstep_volumes", "Volumes in the deployment.", float64(state.VolumeCount()))
 	c.clusters(out, state)
 	c.failovers(out, state)
-}
-
-// survivable returns for each site of the nodes whether a majority of the voters would
-// stay up without it.
-func survivable(peers []Peer) map[string]bool {
-	voters, up, at := v1.CountVotes(peers)
-	survives := make(map[string]bool, len(at))
-	for site, lost := range at {
-		survives[site] = 2*(up-lost) > voters
-	}
-	return survives
 }
 
 func (c *snapshotCollector) clusters(out chan<- prometheus.Metric, state *fsm.State) {
@@ -161,6 +153,9 @@ func (c *snapshotCollector) targets(out chan<- prometheus.Metric, state *fsm.Sta
 		live[host] = p.Up
 	}
 	for _, r := range c.server.cfg.Replication(cl.Name) {
+		if !r.By(c.node) {
+			continue // its own node exports it
+		}
 		send := func(name, help string, value float64) {
 			gauge(out, "lockstep_replication_"+name, help, value, "cluster", cl.Name, "host", r.Host, "backend_id", r.BackendID)
 		}

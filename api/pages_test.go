@@ -79,6 +79,8 @@ func TestPagesShowWhatIsTrue(t *testing.T) {
 	b := newBrowser(t, s.Handler())
 	b.open("/ui", nil).wantText(t, "All 2 clusters work.", clusterAA, "0.9 s behind", " s ago by vol2@aa")
 	n.setUp("vol3@aa", false)
+	b.open("/ui/clusters/"+clusterAA, nil).wantText(t, "Empty the data directory of vol3") // it is no peer, as after a recovery
+	n.peers = []api.Peer{{ID: "vol1", Voter: true, Leader: true, Alive: true}, {ID: "vol2"}, {ID: "vol3"}}
 	b.open("/ui/clusters/"+clusterAA, nil).wantText(t, clusterAA+" works on default, with 2 of 3 members.", "Start the agent of vol3",
 		"at most 4 s behind in the last 3 minutes, and unknown in 1 of them", `<rect class="lag" x="95.00%" y="0.00%"`, `<rect class="unknown" x="96.67%"`)
 

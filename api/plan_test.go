@@ -56,6 +56,11 @@ func TestPlanOfAFailover(t *testing.T) {
 			target: follows, age: 6 * time.Hour,
 			says: map[string]string{"replication": "warning: unknown what would be lost"},
 		},
+		"to a site that is far behind": {
+			ask: obj{"backend_id": "site-b", "mode": "forced"}, possible: true,
+			target: api.Replication{BackendID: "site-b", Reachable: true, Healthy: true, Lag: time.Hour},
+			says:   map[string]string{"replication": "warning: a forced failover loses that"},
+		},
 		"to the site in use": {
 			ask: obj{"backend_id": "default", "mode": "forced"}, target: follows, possible: true,
 			says: map[string]string{"request": "ok: nothing would change"},
@@ -92,6 +97,9 @@ func TestPlanOfAFailover(t *testing.T) {
 				message, _ := got.at(t, "checks", i, "message").(string)
 				if result != "" && (got.at(t, "checks", i, "result") != result || !strings.Contains(message, part)) {
 					t.Errorf("%s: %s, want %s", check, got.body, tc.says[check])
+				}
+				if got.at(t, "checks", i, "value") == "" || got.at(t, "checks", i, "threshold") == "" {
+					t.Errorf("%s lacks its value or its threshold: %s", check, got.body)
 				}
 				delete(tc.says, check)
 			}
@@ -164,6 +172,43 @@ func TestOnlyThePlanThatWasSeenIsCarriedOut(t *testing.T) {
 	ask["plan_version"] = plan()
 	if got := c.do(http.MethodPost, "/v1/failovers", ask); got.status != http.StatusAccepted {
 		t.Errorf("with the present plan: %d %s", got.status, got.body)
+	}
+}
+
+// The operator has confirmed a loss. A plan with a greater one has another version.
+func TestPlanVersionCoversWhatIsLost(t *testing.T) {
+	t.Parallel()
+	n := newNode(t)
+	target := api.Replication{BackendID: "site-b", Reachable: true, Healthy: true}
+	c := newClient(t, newServer(t, n, func(cfg *api.Config) {
+		cfg.Replication = func(string) []api.Replication {
+			target.At = time.Now()
+			return []api.Replication{target}
+		}
+	}))
+	volume := func() {
+		createVolume(t, c, obj{"size": 1})
+		n.work(t)
+	}
+	var before any
+	for _, step := range []struct {
+		name    string
+		do      func()
+		changes bool
+	}{
+		{"a volume that stays", volume, true},
+		{"a second one", volume, true},
+		{"a member that is down", func() { n.setUp("vol2@aa", false) }, true},
+		{"a second one", func() { n.setUp("vol3@aa", false) }, true},
+		{"a second of lag", func() { target.Lag = time.Second }, false},
+		{"a target that no longer follows", func() { target.Healthy = false }, true},
+	} {
+		step.do()
+		version := c.do(http.MethodPost, "/v1/failovers?dry_run=true", obj{"cluster": clusterAA, "backend_id": "site-b"}).at(t, "version")
+		if changed := version != before; changed != step.changes {
+			t.Errorf("%s: the version has changed: %v", step.name, changed)
+		}
+		before = version
 	}
 }
 

@@ -94,8 +94,8 @@ type Config struct {
 	// alone. A nil function skips the check.
 	Reaches func(ctx context.Context, cluster, from, to string) error
 
-	// Replication returns what this node's service in a cluster last measured of its
-	// replication targets. Nil means nothing.
+	// Replication returns what a member of a cluster last measured of its replication
+	// targets, preferably the member on this node. Nil means nothing.
 	Replication func(cluster string) []Replication
 
 	// Space returns the size and the free space of the site in use in GiB, as this node's

@@ -236,6 +236,7 @@ func TestMetrics(t *testing.T) {
 		`lockstep_failovers{phase="draining"} 1`,
 		`lockstep_build_info{version="v1"} 1`,
 		`lockstep_raft_leading 1`, `lockstep_raft_survives_site{site="north"} 0`, `lockstep_raft_survives_site{site="south"} 1`,
+		`lockstep_raft_site_margin{site="north"} -1`, `lockstep_raft_site_margin{site="south"} 0`,
 		`lockstep_ready 1`,
 	} {
 		if !strings.Contains(string(got.body), want) {

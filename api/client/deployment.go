@@ -175,6 +175,12 @@ type Replication struct {
 	Past []string `json:"past,omitempty"`
 }
 
+// Outside reports whether the member's node is not one of the peers, as after a recovery. It
+// can return only with an emptied data directory.
+func (m ClusterMember) Outside(peers []Peer) bool {
+	return len(peers) > 0 && !slices.ContainsFunc(peers, func(p Peer) bool { return p.ID == m.Node })
+}
+
 // Settled reports whether every member follows the committed site and no failover is in
 // progress.
 func (c Cluster) Settled() bool {

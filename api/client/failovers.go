@@ -144,7 +144,18 @@ func (r FailoverResults) NotFollowed() uint64 { return r.Failed + r.Unreplicated
 // FailedVolume is a volume that did not follow a failover.
 type FailedVolume struct {
 	ID     string `json:"id"`
-	Reason string `json:"reason"` // the driver's message; may be empty
+	Reason string `json:"reason"`         // the driver's message; may be empty
+	Name   string `json:"name,omitempty"` // set by [Client.NameVolumes]
+}
+
+// NameVolumes adds the present names to volumes that did not follow. A record omits them, because
+// it never changes. A volume that was deleted, or that the caller may not see, keeps its ID alone.
+func (c *Client) NameVolumes(ctx context.Context, volumes []FailedVolume) {
+	for i, failed := range volumes {
+		if v, err := c.Volume(ctx, failed.ID); err == nil {
+			volumes[i].Name = v.Name
+		}
+	}
 }
 
 // FailoverMember is the progress of one cluster member in a failover.
@@ -212,9 +223,11 @@ type Plan struct {
 // Check is one thing that decides how a failover would go.
 type Check struct {
 	Name       string    `json:"name"`
-	Result     string    `json:"result"`      // ok, warning or failed
-	Message    string    `json:"message"`     // what was found, and what to do about it
-	MeasuredAt time.Time `json:"measured_at"` // zero if the replicated state says so
+	Result     string    `json:"result"`               // ok, warning or failed
+	Value      string    `json:"value"`                // what was found, in a few words
+	Threshold  string    `json:"threshold"`            // the values that pass
+	Message    string    `json:"message"`              // what was found, and what to do about it
+	MeasuredAt time.Time `json:"measured_at,omitzero"` // zero if the replicated state says so
 }
 
 // Strands reports whether the check has found volumes that stay at the old site.

@@ -38,7 +38,7 @@ components:
     mode: {type: string, enum: [forced, planned]}
     plan:
       record:
-        version: {is: text, description: "Changes with the request, the cluster's site, and the result of any check."}
+        version: {is: text, description: "Changes with the request, the cluster's site, the result of any check, and what stays behind."}
         cluster: text
         group: text
         from: text
@@ -52,6 +52,8 @@ components:
       record:
         name: {type: string, enum: [request, quorum, reach, replication, members, volumes, attachments]}
         result: {type: string, enum: [ok, warning, failed]}
+        value: {is: text, description: "What was found, in a few words, such as a number or a duration."}
+        threshold: {is: text, description: The values that pass.}
         message: {is: text, description: "What was found, and what to do about it."}
         measured_at: {is: nullable_time, description: "Null if the replicated state says so."}
     phase: {type: string, enum: [draining, promoting, switching, done, failed, aborted]}

@@ -3220,3 +3220,9 @@
   rule: a request that had its effect is not refused because the disks filled up since
   new: 'return applyAnswer{}, err'
   tests: [./raftnode TestG7_RepeatIsNotRefusedForWhatHappenedSince]
+
+- name: plan-outlives-its-results
+  guarantee: G5
+  rule: a plan's version changes with what the failover would leave behind
+  new: 'fmt.Fprintln(&facts, c.Name, c.Result)'
+  tests: [./api PlanVersionCovers]

@@ -59,7 +59,11 @@ func (r Report) members(page *strings.Builder) {
 		if m.State == client.MemberSwitched && stateOf(m) != m.State {
 			later = "followed at " + m.At.UTC().Format(time.DateTime+" UTC")
 		}
-		fmt.Fprintf(page, "| %s | %s | %s | %s |\n", plain(m.Host), stateOf(m), since, later)
+		state := stateOf(m)
+		if len(m.Reports) == 0 && r.Failover.Finished() {
+			state = "did not answer"
+		}
+		fmt.Fprintf(page, "| %s | %s | %s | %s |\n", plain(m.Host), state, since, later)
 	}
 }
 

@@ -29,7 +29,8 @@ type place struct {
 	Level   string
 	State   string
 	Details []string
-	Link    string // how the site follows the one in use
+	Ready   *sentence // whether the cluster could fail over to it; nil if that is not the question
+	Link    string    // how the site follows the one in use
 	Members []chip
 }
 
@@ -77,9 +78,8 @@ func sitesOf(cl client.Cluster) []string {
 	return all
 }
 
-// unmeasured is the state of a site that this node's member has not looked at, or that no
-// member on this node looks at.
-const unmeasured = "not measured here"
+// unmeasured is the state of a site of which this node knows no measurement.
+const unmeasured = "not measured"
 
 func placeOf(cl client.Cluster, name string) place {
 	p := place{Name: name, Level: "", State: unmeasured}
@@ -96,7 +96,7 @@ func placeOf(cl client.Cluster, name string) place {
 		if cl.Held {
 			p.Level, p.State = levelBad, "closed"
 		}
-		p.Details = append(p.Details, fmt.Sprintf("epoch %d", cl.Epoch), count(int(cl.Volumes), "volume")) //nolint:gosec // at most a few million
+		p.Details = append(p.Details, fmt.Sprintf("epoch %d", cl.Epoch), count(int(cl.Volumes-min(cl.OutOfReach, cl.Volumes)), "volume")) //nolint:gosec // at most a few million
 		return p
 	}
 	p.follows(cl)
@@ -108,10 +108,15 @@ func placeOf(cl client.Cluster, name string) place {
 			}
 		}
 	}
+	p.Ready = &sentence{Level: levelWarn, Text: "not ready"}
+	if p.Level == levelGood && !slices.Contains(cl.NotReady, name) {
+		p.Ready = &sentence{Level: levelGood, Text: "ready"}
+	}
+	p.Link = cmp.Or(p.Link, "lag unknown")
 	return p
 }
 
-// follows says how a site follows the one in use, as the member on this node has measured.
+// follows says how a site follows the one in use, as a member has measured.
 func (p *place) follows(cl client.Cluster) {
 	for _, r := range cl.Replication {
 		if r.BackendID != p.Name {
@@ -138,6 +143,7 @@ func (p *place) follows(cl client.Cluster) {
 // during shows the part that a site has in a running failover. Until the switch, no member
 // serves it, and measurements of the target say nothing.
 func (p *place) during(f client.Failover) {
+	p.Ready = nil
 	for i := range p.Members {
 		if m := &p.Members[i]; f.Phase != client.PhaseSwitching && m.State == client.StateCurrent {
 			m.State, m.Says = "paused", "serves nothing until the switch"
@@ -158,6 +164,7 @@ func (p *place) during(f client.Failover) {
 
 // inThePast shows that it is unknown whether a site is still as this node remembers it.
 func (p *place) inThePast() {
+	p.Ready = nil
 	if p.State != unmeasured {
 		p.Level, p.State = "", "was: "+p.State
 	}

@@ -58,6 +58,7 @@ func showFailover(x *web.Exchange, l *look) (sheet, error) {
 	if err != nil {
 		return sheet{}, faultOf(err)
 	}
+	l.api.NameVolumes(x.Context(), f.Results.Volumes)
 	t := told{story: tell(f, l.at)}
 	if cl, err := l.cluster(f.Cluster + f.Host); err == nil && !f.Finished() {
 		t.Card = new(l.card(cl))

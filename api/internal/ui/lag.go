@@ -26,7 +26,7 @@ const hour = 60
 // leastLag is the lag that fills at least a whole chart, so that short ones look short.
 const leastLag = 2 * time.Second
 
-// chartsOf returns a chart for each target of which a member on this node knows the past.
+// chartsOf returns a chart for each target whose past is known.
 func chartsOf(cl client.Cluster) (all []lagChart) {
 	for _, r := range cl.Replication {
 		if len(r.Past) > 0 {
@@ -47,7 +47,9 @@ func chartOf(name string, past []string) lagChart {
 		lags[i], most = lag, max(most, lag)
 	}
 	c := lagChart{Name: name, Says: fmt.Sprintf("at most %s behind in the last %s", rounded(most), count(len(past), "minute"))}
-	if unknown > 0 {
+	if unknown == len(past) {
+		c.Says = "lag unknown in the last " + count(len(past), "minute")
+	} else if unknown > 0 {
 		c.Says += fmt.Sprintf(", and unknown in %d of them", unknown)
 	}
 	for i, lag := range lags {

@@ -12,10 +12,13 @@ func (l *look) next(cards []card) (all []advice) {
 		return nil // the headline says what to do
 	}
 	if up, missing := l.voters(); 2*len(up) <= len(up)+len(missing) {
-		return []advice{{Level: levelBad, Text: startAgents(missing)}}
+		return []advice{
+			{Level: levelBad, Text: startAgents(missing)},
+			{Level: levelWarn, Command: "lockstep recover CONFIG", Text: "Only if their data are lost for good: stop the agent that has the newest data, and recover there. 'lockstep status' names it."},
+		}
 	}
 	for _, c := range cards {
-		all = append(all, adviceOn(c)...)
+		all = append(all, l.adviceOn(c)...)
 	}
 	return append(all, l.adviceOnAttachments()...)
 }
@@ -38,7 +41,7 @@ func lead(n int) string {
 }
 
 // adviceOn returns what a cluster needs from an operator.
-func adviceOn(c card) (all []advice) {
+func (l *look) adviceOn(c card) (all []advice) {
 	add := func(level, command, format string, args ...any) {
 		all = append(all, advice{Level: level, Command: command, Text: fmt.Sprintf(format, args...)})
 	}
@@ -55,14 +58,7 @@ func adviceOn(c card) (all []advice) {
 		add(levelWarn, "lockstep failovers list --cluster "+c.Name, "%s of %s stayed at another site, out of reach: see the last failover.", count(int(c.OutOfReach), "volume"), c.Name) //nolint:gosec // a number of volumes
 	}
 	for _, m := range c.Members {
-		switch m.State {
-		case client.StateStuck:
-			add(levelBad, "lockstep peers remove "+m.Node, "Power off %s: a driver's process there cannot be ended. Then remove it.", m.Node)
-		case client.StateError:
-			add(levelWarn, "", "%s cannot work: %s", m.Host, m.Error)
-		case client.StateDown:
-			add(levelWarn, "", "Start the agent of %s: %s is down.", m.Node, m.Host)
-		}
+		all = append(all, l.adviceOnMember(m)...)
 	}
 	for _, old := range c.OldSites {
 		level := levelWarn
@@ -78,6 +74,23 @@ func adviceOn(c card) (all []advice) {
 		add(levelWarn, "lockstep thaw "+c.Name, "%s is frozen: thaw it when the work is over.", c.Name)
 	}
 	return all
+}
+
+func (l *look) adviceOnMember(m client.ClusterMember) []advice {
+	a := advice{Level: levelWarn}
+	switch {
+	case m.State == client.StateStuck:
+		a = advice{Level: levelBad, Command: "lockstep peers remove " + m.Node, Text: fmt.Sprintf("Power off %s: a driver's process there cannot be ended. Then remove it.", m.Node)}
+	case m.State == client.StateError:
+		a.Text = fmt.Sprintf("%s cannot work: %s", m.Host, m.Error)
+	case m.State != client.StateDown:
+		return nil
+	case m.Outside(l.peers):
+		a.Text = fmt.Sprintf("Empty the data directory of %s, then start its agent: the deployment continued without it.", m.Node)
+	default:
+		a.Text = fmt.Sprintf("Start the agent of %s: %s is down.", m.Node, m.Host)
+	}
+	return []advice{a}
 }
 
 // because adds a reason that says more than what the page shows anyway.

@@ -58,7 +58,7 @@ type clusterView struct {
 	Unreached         []string              `json:"unreached"` // sites that no live member has found; empty unless the storage is ahead
 	Sites             []siteView            `json:"sites"`
 	OldSites          []oldSiteView         `json:"old_sites"`    // sites that failovers have left, and that do not follow the active one yet
-	Replication       []client.Replication  `json:"replication"`  // the last measurement by the member on this node; empty without one
+	Replication       []client.Replication  `json:"replication"`  // the last measurement, preferably by the member on this node; empty without one
 	Volumes           uint64                `json:"volumes"`      // volumes in the replicated state
 	OutOfReach        uint64                `json:"out_of_reach"` // those that the last switch left at other sites
 	Failover          string                `json:"failover"`     // ID of the unfinished failover

@@ -2,6 +2,7 @@ package v1
 
 import (
 	"cmp"
+	"errors"
 	"fmt"
 	"net/http"
 	"strconv"
@@ -70,7 +71,11 @@ func (h *Handlers) startFailover(x *web.Exchange, id string, asked failoverReque
 		return err
 	}
 	cmd.ID, cmd.RequestedBy = id, x.User
-	return x.RequestFailover(cmd.Cluster, cmd)
+	err = x.RequestFailover(cmd.Cluster, cmd)
+	if _, refused := errors.AsType[*fsm.Refusal](err); refused && cmd.Mode == fsm.Planned { // the answer to a forced one must not wait
+		return h.withOtherFailures(x, asked, err)
+	}
+	return err
 }
 
 // failoverRequest is the body of POST /v1/failovers.

@@ -67,8 +67,8 @@ type Config struct {
 	// Ready returns why the node is not ready.
 	Ready func() error
 
-	// Replication returns what this node's service in a cluster last measured of its
-	// replication targets.
+	// Replication returns what a member of a cluster last measured of its replication
+	// targets, preferably the member on this node.
 	Replication func(cluster string) []Replication
 }
 

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"net/http"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/lockstep-storage/lockstep/api/client"
@@ -74,6 +75,9 @@ type Replication struct {
 	Past []time.Duration
 }
 
+// By reports whether the member that has measured is on a node.
+func (r Replication) By(node string) bool { return strings.HasPrefix(r.Host, node+"@") }
+
 // Prevents returns why a cluster could not fail over to the target now, or an empty text if
 // it could. Live holds the services that are up.
 func (r Replication) Prevents(state *fsm.State, cluster string, live map[string]bool) string {
@@ -94,7 +98,7 @@ func (r Replication) Prevents(state *fsm.State, cluster string, live map[string]
 	return ""
 }
 
-// replicationOf returns what this node's member of a cluster knows about the targets.
+// replicationOf returns what a member of a cluster knows about the targets.
 func (t viewContext) replicationOf(cluster string) []client.Replication {
 	all := []client.Replication{}
 	for _, r := range t.replication(cluster) {

@@ -150,7 +150,7 @@ func newServer(cfg config.Config, release string, node *apiNode, secure *securit
 	registry := prometheus.NewRegistry()
 	registry.MustRegister(
 		collectors.NewGoCollector(), collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}),
-		&driverCollector{hosts: hosts}, secure, bounded.refused, kept.decisions.Dropped(), kept.snapshots.saved, kept.snapshots.interval, kept.calls,
+		&driverCollector{hosts: hosts}, secure, bounded.refused, kept.decisions.Dropped(), kept.decisions.Chained(), kept.snapshots.saved, kept.snapshots.interval, kept.calls,
 	)
 	registry.MustRegister(kept.webhooks.Metrics()...)
 	return api.New(api.Config{
@@ -181,7 +181,7 @@ func newAPINode(cfg config.Config, adopts *adoption, logger hclog.Logger) *apiNo
 
 // Answer implements [api.PeerPort].
 func (n *apiNode) Answer(ctx context.Context, from, method string, body []byte) ([]byte, error) {
-	if err := n.MayAsk(from); err != nil && slices.Contains([]string{methodManageable, methodConnect, methodReaches, methodLogLevel}, method) {
+	if err := n.MayAsk(from); err != nil && slices.Contains([]string{methodManageable, methodConnect, methodReaches, methodReplication, methodLogLevel}, method) {
 		return nil, err
 	}
 	if method == methodConnect || method == methodLogLevel { // a user wants these changes //mutant:demoted-node-hides-from-logs
@@ -196,6 +196,8 @@ func (n *apiNode) Answer(ctx context.Context, from, method string, body []byte) 
 		return answering(ctx, body, n.adopts.connectHere)
 	case methodReaches:
 		return n.adopts.answerReaches(ctx, body)
+	case methodReplication:
+		return n.adopts.answerReplication()
 	case methodLogLevel:
 		return n.logs.answer(body)
 	}

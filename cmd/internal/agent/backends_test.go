@@ -86,29 +86,19 @@ func (h *hanging) Stats(ctx context.Context) (driverhost.Stats, error) {
 type pair struct {
 	*client.Client
 
-	t   *testing.T
-	dir string // has the sites of each backend, as BACKEND/SITE
+	t    *testing.T
+	host string // address of all nodes
+	dir  string // has the sites of each backend, as BACKEND/SITE
 }
 
 // startPair starts the nodes. More is added to the configuration of the first backend, and
 // settings to that of each node.
 func startPair(t *testing.T, size int, more string, settings ...string) *pair {
 	t.Helper()
-	p := &pair{t: t, dir: t.TempDir()}
-	host := loopback.Host(t)
-	at := func(node, port int) string { return net.JoinHostPort(host, strconv.Itoa(7000+10*node+port)) }
+	p := &pair{t: t, dir: t.TempDir(), host: loopback.Host(t)}
 	var addrs []string
 	for i := range size {
-		text := fmt.Sprintf(`
-node: node%d
-deployment: pair
-data_dir: %q
-bootstrap_expect: %d
-api: {listen: %q}
-raft: {listen: %q, timing: {heartbeat: 1500ms, election: 1500ms, leader_lease: 1500ms}} # a busy machine elects no other leader
-gossip: {listen: %q, join: [%q]}
-backends:
-`, i, filepath.Join(p.dir, fmt.Sprint("node", i)), size, at(i, 0), at(i, 1), at(i, 2), at(0, 2))
+		text := p.node(i, size) + "backends:\n"
 		for _, backend := range []string{"one", "two"} {
 			text += fmt.Sprintf("- {name: %[1]s, cluster: prod@%[1]s, driver: /driver, targets: [site-b], options: {sites: {default: %[2]s/default, site-b: %[2]s/site-b}}%[3]s}\n",
 				backend, filepath.Join(p.dir, backend), more)
@@ -116,10 +106,34 @@ backends:
 		}
 		text += strings.Join(settings, "")
 		p.start(must[config.Config](t)(config.Parse("test.yaml", []byte(text))))
-		addrs = append(addrs, "http://"+at(i, 0))
+		addrs = append(addrs, "http://"+p.at(i, 0))
 	}
 	p.Client = must[*client.Client](t)(client.New(addrs, client.Options{Patience: time.Minute}))
 	return p
+}
+
+func (p *pair) at(node, port int) string {
+	return net.JoinHostPort(p.host, strconv.Itoa(7000+10*node+port))
+}
+
+// node returns the configuration of a node, without backends.
+func (p *pair) node(i, expect int) string {
+	return fmt.Sprintf(`
+node: node%d
+deployment: pair
+data_dir: %q
+bootstrap_expect: %d
+api: {listen: %q}
+raft: {listen: %q, timing: {heartbeat: 1500ms, election: 1500ms, leader_lease: 1500ms}} # a busy machine elects no other leader
+gossip: {listen: %q, join: [%q]}
+`, i, filepath.Join(p.dir, fmt.Sprint("node", i)), expect, p.at(i, 0), p.at(i, 1), p.at(i, 2), p.at(0, 2))
+}
+
+// addWitness starts a node without backends, and returns a client that asks only it.
+func (p *pair) addWitness() *client.Client {
+	const i = 9
+	p.start(must[config.Config](p.t)(config.Parse("test.yaml", []byte(p.node(i, 0)))))
+	return must[*client.Client](p.t)(client.New([]string{"http://" + p.at(i, 0)}, client.Options{}))
 }
 
 func (p *pair) start(cfg config.Config) {

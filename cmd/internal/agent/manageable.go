@@ -30,12 +30,14 @@ const (
 	mostDescribed  = 50_000
 )
 
-// adoption asks the members of a cluster about their storage: what they could adopt, and
-// which sites they reach.
+// adoption asks the members of a cluster about their storage: what they could adopt, which
+// sites they reach, and how those follow.
 type adoption struct {
 	process *raftnode.Process
 	hosts   *driverhost.Host
 	peers   *api.PeerClient
+
+	borrowed borrowed
 }
 
 // manageable returns what a cluster could adopt.

@@ -23,6 +23,7 @@ const observeEvery = 5 * time.Second
 type observer struct {
 	process  *raftnode.Process
 	targets  func(cluster string) []api.Replication
+	borrow   func(context.Context) // fetches what other nodes have measured
 	webhooks *webhook.Webhooks
 	logger   hclog.Logger
 	node     string
@@ -31,7 +32,7 @@ type observer struct {
 
 func newObserver(adopts *adoption, webhooks *webhook.Webhooks, logger hclog.Logger) *observer {
 	return &observer{
-		process: adopts.process, targets: adopts.replication, webhooks: webhooks,
+		process: adopts.process, targets: adopts.measured, borrow: adopts.borrow, webhooks: webhooks,
 		logger: logger.Named("observer"), node: adopts.process.Status().Node,
 	}
 }
@@ -50,6 +51,7 @@ func (o *observer) Run(ctx context.Context) error {
 			return nil
 		}
 		o.look(ctx)
+		o.borrow(ctx)
 	}
 }
 

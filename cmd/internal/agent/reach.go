@@ -9,7 +9,6 @@ import (
 	"sync"
 	"time"
 
-	"github.com/lockstep-storage/lockstep/api"
 	"github.com/lockstep-storage/lockstep/driverhost"
 	"github.com/lockstep-storage/lockstep/fsm"
 	"github.com/lockstep-storage/lockstep/fsm/explain"
@@ -155,21 +154,6 @@ func (a *adoption) answerReaches(ctx context.Context, body []byte) ([]byte, erro
 		return nil, &fsm.Refusal{Code: fsm.ErrConflict, Message: err.Error()}
 	}
 	return []byte("{}"), nil
-}
-
-// replication returns what this node's service in a cluster last measured of its targets.
-func (a *adoption) replication(cluster string) []api.Replication {
-	var all []api.Replication
-	for _, r := range a.hosts.Replication(cluster) {
-		observed := r.ObservedAt
-		if observed.IsZero() {
-			observed = r.At
-		}
-		all = append(all, api.Replication{
-			BackendID: r.BackendID, Host: r.Host, At: r.At, Reachable: r.Reachable, Healthy: r.Healthy, Lag: r.Lag, Error: r.Error, ObservedAt: observed, Past: r.Past,
-		})
-	}
-	return all
 }
 
 // space returns the size and the free space of the site in use, in GiB, as this node's

@@ -143,3 +143,15 @@ func TestObserverReportsTargetsAndTheQuorum(t *testing.T) {
 		t.Errorf("got %+v, want %+v", s.Quorum(), want)
 	}
 }
+
+// After the loss of a site, the operator may reach only the witness. It knows the lag, too.
+func TestWitnessKnowsWhatMembersHaveMeasured(t *testing.T) {
+	t.Parallel()
+	p := startPair(t, 1, "")
+	p.settled("one", "default")
+	witness := p.addWitness()
+	until(t, "the witness to know the lag", func() bool {
+		cl, err := witness.Cluster(t.Context(), "prod@one")
+		return err == nil && len(cl.Replication) == 1 && cl.Replication[0].Healthy
+	})
+}

@@ -43,17 +43,23 @@ type Log struct {
 	queue   chan api.Decision
 	dropped atomic.Uint64 // since the last record
 	total   prometheus.Counter
+	chained prometheus.Gauge
 }
 
 // New returns a log. It writes only while [Log.Run] runs.
 func New(cfg Config) *Log {
 	return &Log{cfg: cfg, queue: make(chan api.Decision, queued), total: prometheus.NewCounter(prometheus.CounterOpts{
 		Name: "lockstep_audit_dropped_total", Help: "Decisions that are missing in the audit files, because the disk did not take them.",
+	}), chained: prometheus.NewGauge(prometheus.GaugeOpts{
+		Name: "lockstep_audit_chain_records", Help: "Number of the last record in the audit files. It falls only if files were removed or replaced.",
 	})}
 }
 
 // Dropped returns the metric that counts the decisions that the files lack.
 func (l *Log) Dropped() prometheus.Collector { return l.total }
+
+// Chained returns the metric that shows how long the chain of records is.
+func (l *Log) Chained() prometheus.Collector { return l.chained }
 
 // Record queues a decision. It never blocks.
 func (l *Log) Record(d api.Decision) {
@@ -176,6 +182,7 @@ func (w *writer) check(err error) {
 		w.cfg.Logger.Info("audit files work again", "dir", w.dir, "missing", w.last.Dropped)
 	}
 	w.failing = err != nil
+	w.chained.Set(float64(w.last.Number))
 	if w.file != nil && w.named != w.file.Name() {
 		w.named = w.file.Name()
 		w.anchor("opened audit file")

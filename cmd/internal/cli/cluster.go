@@ -181,7 +181,7 @@ func printMembers(w io.Writer, cl client.Cluster) error {
 }
 
 // printReplication prints for each other site whether the cluster could fail over to it, and
-// how it follows. Every node knows the first, and the node of a live member the second.
+// how it follows.
 func printReplication(w io.Writer, cl client.Cluster) error {
 	if len(cl.Targets) == 0 {
 		return nil
@@ -195,7 +195,7 @@ func printReplication(w io.Writer, cl client.Cluster) error {
 		ready := !slices.Contains(cl.NotReady, place)
 		i := slices.IndexFunc(cl.Replication, func(r client.Replication) bool { return r.BackendID == place })
 		if i < 0 {
-			t.add(place, yesNo(ready), "?", "?", "", "not by the node that answers; ask the node of a live member with --addr")
+			t.add(place, yesNo(ready), "?", "?", "", "not yet, or no member answers this node")
 			continue
 		}
 		r := cl.Replication[i]

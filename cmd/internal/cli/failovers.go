@@ -120,6 +120,7 @@ func (a *app) failoverShow(cmd *cobra.Command, id string) error {
 	if err != nil {
 		return err
 	}
+	c.NameVolumes(ctx, f.Results.Volumes)
 	return a.show(f, func(w io.Writer) error { return printFailover(w, f) })
 }
 
@@ -164,7 +165,7 @@ func printFailed(w io.Writer, r client.FailoverResults) error {
 	fmt.Fprintln(w)
 	volumes := table{header: []string{"VOLUME THAT DID NOT FOLLOW", "REASON"}}
 	for _, v := range r.Volumes {
-		volumes.add(v.ID, v.Reason)
+		volumes.add(withReason(v.ID, v.Name), v.Reason)
 	}
 	if more := r.NotFollowed() - min(r.NotFollowed(), uint64(len(r.Volumes))); more > 0 {
 		volumes.add(fmt.Sprintf("and %d more", more), "")

@@ -174,6 +174,9 @@ func (m *move) settle() {
 	case !unneeded(f) && f.Target != "default": // the first site enables the cluster again
 		m.Next = "lockstep cluster enable " + m.Cluster
 	}
+	if n := f.Results.Unreplicated; n > 0 && m.Why == "" {
+		m.Why = fmt.Sprintf("%s without replication stayed: lockstep failovers show %s", count(n, "volume"), f.ID)
+	}
 }
 
 // settleWithout says why no failover has begun.

@@ -16,10 +16,10 @@ import (
 
 func (a *app) peers() *cobra.Command {
 	return parent("peers", "List, add and remove nodes, move votes and leadership",
-		&cobra.Command{
+		a.mayBeStale(&cobra.Command{
 			Use: "list", Short: "List the nodes", Args: cobra.NoArgs,
 			RunE: func(cmd *cobra.Command, _ []string) error { return a.peersList(cmd) },
-		},
+		}),
 		a.peerAdd(),
 		a.peerTransfer(),
 		a.peerPromote(),
@@ -214,7 +214,7 @@ func printHealth(w io.Writer, h health) error {
 		t.add("failovers", strconv.Itoa(len(h.Failovers))+" unfinished")
 	}
 	if r := h.Recovered; r.Incarnation > 0 {
-		t.add("recovered", withReason(strings.TrimSpace(fmt.Sprintf("%s on %s by %s", clock(r.At), r.Node, or(r.By, "an unknown user"))), r.Reason))
+		t.add(map[bool]string{false: "recovered", true: "restored"}[r.Backup], withReason(strings.TrimSpace(fmt.Sprintf("%s on %s by %s", clock(r.At), r.Node, or(r.By, "an unknown user"))), r.Reason))
 	}
 	if err := t.print(w); err != nil {
 		return err
@@ -232,12 +232,22 @@ func printHealth(w io.Writer, h health) error {
 		if err := printMembers(w, cl); err != nil {
 			return err
 		}
+		printOutside(w, cl, h.Peers)
 		if err := printReplication(w, cl); err != nil {
 			return err
 		}
 	}
 	printUnfinished(w, h)
 	return nil
+}
+
+// printOutside says how the members return whose nodes a recovery has left behind.
+func printOutside(w io.Writer, cl client.Cluster, peers []client.Peer) {
+	for _, m := range cl.Members {
+		if m.Outside(peers) {
+			say(w, fmt.Sprintf("next: empty the data directory of %s, then start its agent; the deployment continued without it", m.Node))
+		}
+	}
 }
 
 func printUnfinished(w io.Writer, h health) {

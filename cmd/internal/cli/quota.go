@@ -19,7 +19,7 @@ const unlimited = "unlimited"
 
 func (a *app) quota() *cobra.Command {
 	return parent("quota", "Show, set and reset the quotas of a project",
-		&cobra.Command{
+		a.mayBeStale(&cobra.Command{
 			Use: "show PROJECT", Short: "Show how much a project has, and may have", Args: arguments("PROJECT"),
 			Long: "Show how much a project has, and may have. The table omits volume types that the project does not\n" +
 				"use and that have no limit.",
@@ -31,7 +31,7 @@ func (a *app) quota() *cobra.Command {
 				defer cancel()
 				return a.showQuotas(ctx, c, args[0])
 			},
-		},
+		}),
 		a.takesReason(&cobra.Command{
 			Use: "set PROJECT RESOURCE=LIMIT...", Short: "Set limits of a project",
 			Long: `Set limits of a project. Other resources keep their limits. LIMIT is a whole number, or

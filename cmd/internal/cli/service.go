@@ -56,6 +56,9 @@ func (a *app) serviceList(cmd *cobra.Command) error {
 	return a.show(notNil(services), func(w io.Writer) error {
 		t := table{header: []string{"HOST", "CLUSTER", "SITE", "REPLICATION", "STATUS", "STATE", "FROZEN"}}
 		for _, s := range services {
+			if a.outdated != nil {
+				s.State = client.StateUnknown // only a leader knows, and Cinder's API has no word for that
+			}
 			t.add(s.Host, s.Cluster, or(s.ActiveBackendID, "default"), s.ReplicationStatus,
 				withReason(s.Status, s.DisabledReason), s.State, yesNo(s.Frozen))
 		}

@@ -15,10 +15,10 @@ import (
 
 func (a *app) site() *cobra.Command {
 	return parent("site", "List and forget the storage of each site",
-		&cobra.Command{
+		a.mayBeStale(&cobra.Command{
 			Use: "list", Short: "List the storage bound to each site", Args: cobra.NoArgs,
 			RunE: func(cmd *cobra.Command, _ []string) error { return a.siteList(cmd) },
-		},
+		}),
 		a.siteForget(),
 	)
 }
@@ -243,9 +243,7 @@ func (a *app) showSites(ctx context.Context, c *client.Client, f client.Failover
 	case err != nil:
 		fmt.Fprintf(a.Err, "the state of the sites is unknown (%s); to see it, type: lockstep cluster show %s\n", err, f.Subject())
 	case !failed:
-		if n := f.Results.Unreplicated; n > 0 {
-			fmt.Fprintf(a.Err, "%s without replication stayed on another site, and cannot be used until a failover back to it\n", count(n, "volume"))
-		}
+		a.showStayed(ctx, c, f)
 		printOldSites(a.Err, cl)
 		a.showStaleAttachments(ctx, c)
 		if cl.Disabled {
@@ -259,6 +257,22 @@ func (a *app) showSites(ctx context.Context, c *client.Client, f client.Failover
 	default:
 		fmt.Fprintf(a.Err, "%[1]s works at %[2]s as before\n"+
 			"to see what speaks against %[3]s now, type: lockstep failover %[1]s %[3]s --plan\n", f.Subject(), cl.ActiveBackendID, f.Target)
+	}
+}
+
+// showStayed names the first volumes that did not follow a failover.
+func (a *app) showStayed(ctx context.Context, c *client.Client, f client.Failover) {
+	const most = 5
+	if n := f.Results.Unreplicated; n > 0 {
+		fmt.Fprintf(a.Err, "%s without replication stayed on another site, and cannot be used until a failover back to it\n", count(n, "volume"))
+	}
+	first := slices.Clone(f.Results.Volumes[:min(len(f.Results.Volumes), most)])
+	c.NameVolumes(ctx, first)
+	for _, v := range first {
+		say(a.Err, fmt.Sprintf("  volume %s: %s", or(v.Name, v.ID), or(v.Reason, "no reason was given")))
+	}
+	if f.Results.NotFollowed() > most {
+		fmt.Fprintf(a.Err, "to see more of them, type: lockstep failovers show %s\n", f.ID)
 	}
 }
 

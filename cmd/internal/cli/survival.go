@@ -77,11 +77,12 @@ func (l clusterLoss) problem(cl client.Cluster) string {
 	return ""
 }
 
-// membersWithout returns the members of a cluster that are up and not on the nodes.
+// membersWithout returns the members of a cluster that are not on the nodes, and not known to be
+// down.
 func membersWithout(nodes []string, cl client.Cluster) []string {
 	members := []string{}
 	for _, m := range cl.Members {
-		if m.Up != nil && *m.Up && !slices.Contains(nodes, m.Node) {
+		if (m.Up == nil || *m.Up) && !slices.Contains(nodes, m.Node) {
 			members = append(members, m.Host)
 		}
 	}
@@ -141,10 +142,10 @@ node. Nothing is changed. If something would stop, the exit code is 9.`,
 	simulate.Flags().StringVar(&site, "lose", "", "site or node to lose (required)")
 	_ = simulate.MarkFlagRequired("lose") // the flag exists
 	return parent("quorum", "Show what the loss of each site would stop",
-		&cobra.Command{
+		a.mayBeStale(&cobra.Command{
 			Use: "show", Short: "Show what the loss of each site would stop", Args: cobra.NoArgs,
 			RunE: func(cmd *cobra.Command, _ []string) error { return a.quorumShow(cmd) },
-		},
+		}),
 		simulate,
 	)
 }

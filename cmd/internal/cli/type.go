@@ -14,10 +14,10 @@ import (
 
 func (a *app) volumeType() *cobra.Command {
 	return parent("type", "List and create volume types",
-		&cobra.Command{
+		a.mayBeStale(&cobra.Command{
 			Use: "list", Short: "List the volume types, newest first", Args: cobra.NoArgs,
 			RunE: func(cmd *cobra.Command, _ []string) error { return a.typeList(cmd) },
-		},
+		}),
 		a.typeCreate(),
 	)
 }

@@ -11,7 +11,7 @@ import (
 
 func (a *app) upgrade() *cobra.Command {
 	return parent("upgrade", "Show and finalize an upgrade of the nodes",
-		&cobra.Command{
+		a.mayBeStale(&cobra.Command{
 			Use: "status", Short: "Show what each node reads, and what can be finalized", Args: cobra.NoArgs,
 			RunE: func(cmd *cobra.Command, _ []string) error {
 				c, ctx, cancel, err := a.reader(cmd)
@@ -25,7 +25,7 @@ func (a *app) upgrade() *cobra.Command {
 				}
 				return a.show(u, func(w io.Writer) error { return printUpgrade(w, u) })
 			},
-		},
+		}),
 		a.upgradeFinalize(),
 	)
 }

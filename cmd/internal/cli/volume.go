@@ -19,14 +19,14 @@ import (
 func (a *app) volume() *cobra.Command {
 	return parent("volume", "Create, list, show, extend, snapshot, delete and forget volumes",
 		a.volumeCreate(),
-		&cobra.Command{
+		a.mayBeStale(&cobra.Command{
 			Use: "list", Short: "List the volumes, newest first", Args: cobra.NoArgs,
 			RunE: func(cmd *cobra.Command, _ []string) error { return a.volumeList(cmd) },
-		},
-		&cobra.Command{
+		}),
+		a.mayBeStale(&cobra.Command{
 			Use: "show VOLUME", Short: "Show a volume, and why it is in error", Args: arguments("VOLUME"),
 			RunE: func(cmd *cobra.Command, args []string) error { return onVolume(cmd, a.reader, args[0], a.volumeShow) },
-		},
+		}),
 		a.volumeDelete(),
 		a.volumeForget(),
 		a.volumeExtend(),
@@ -274,10 +274,10 @@ func awaitStatus(ctx context.Context, what, passing string, look func() (string,
 func (a *app) volumeSnapshot() *cobra.Command {
 	return parent("snapshot", "Create, list and delete snapshots of volumes",
 		a.snapshotCreate(),
-		&cobra.Command{
+		a.mayBeStale(&cobra.Command{
 			Use: "list", Short: "List the snapshots, newest first", Args: cobra.NoArgs,
 			RunE: func(cmd *cobra.Command, _ []string) error { return a.snapshotList(cmd) },
-		},
+		}),
 		a.takesReason(&cobra.Command{
 			Use: "delete ID", Short: "Delete a snapshot", Args: arguments("ID"),
 			RunE: func(cmd *cobra.Command, args []string) error {
