@@ -177,7 +177,7 @@ func (c *Cluster) add(id string, expect int) *Member {
 		m.site = fmt.Sprint("room", len(c.everyone())%c.opts.Sites)
 	}
 	m.disk.liar, m.disk.stats = c.opts.Liars, c.opts.Stats
-	m.disk.now = c.now
+	m.disk.now, m.disk.judge = c.now, c.leases
 	m.disk.fatal = func(p *process) { c.kill(m, p) }
 	m.disk.wall = func() time.Duration { return time.Duration(m.wall.Load()) }
 	c.mu.Lock()
@@ -195,10 +195,9 @@ func (c *Cluster) Join(id string) *Member {
 
 // end stops all nodes.
 func (c *Cluster) end() {
+	c.thaw()
 	for _, m := range c.everyone() {
-		m.process.resume()
 		m.process.wire.hangUp()
-		m.disk.stall(false)
 		c.Release(m)
 		m.stop()
 		m.process.kill()

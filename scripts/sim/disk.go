@@ -21,6 +21,7 @@ type disk struct {
 	name  string
 	rnd   *rand.Rand
 	stats *Coverage
+	judge *leases // is told each configuration that Raft appends
 
 	mu      sync.Mutex
 	made    int           // number of times that it was emptied

@@ -28,7 +28,6 @@ func (s *story) dismiss(m *Member) {
 				}
 			}
 		}
-		s.c.noteOnlyVoter()
 		s.left <- departure{member: m, back: back, dismissed: true, refused: err}
 	})
 }

@@ -103,3 +103,11 @@ func (c *Cluster) Stop(m *Member) {
 	defer c.mu.Unlock()
 	m.up = false
 }
+
+// thaw lets every process and every disk continue.
+func (c *Cluster) thaw() {
+	for _, m := range c.everyone() {
+		c.process(m).resume()
+		m.disk.stall(false)
+	}
+}

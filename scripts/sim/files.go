@@ -130,6 +130,11 @@ func (f files) StoreLogs(logs []*raft.Log) error {
 			log.AppendedAt = log.AppendedAt.Add(ahead) // Raft has used the real wall clock
 		}
 	}
+	for _, log := range logs {
+		if log.Type == raft.LogConfiguration {
+			f.judge.configured(f.name, raft.DecodeConfiguration(log.Data))
+		}
+	}
 	return f.do(len(logs), func(n int) {
 		for _, log := range logs[:n] {
 			e := new(*log)

@@ -37,7 +37,7 @@ func (a *Array) isShownAs(greatest fsm.SiteReport, active string) bool {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	for _, seen := range a.tokens.seen {
-		if (driverhost.Token{Epoch: greatest.Epoch, Claim: greatest.Claim}).Less(seen) {
+		if greatest.Epoch < seen.Epoch { // within that epoch, the log's own token may be the greater one
 			return false
 		}
 	}

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/lockstep-storage/lockstep/fsm"
+	"github.com/lockstep-storage/lockstep/raftnode"
 )
 
 // lastMajority has an operator try to remove every voter, live or dead, while hardly more
@@ -18,6 +19,7 @@ func (s *story) lastMajority() {
 		return
 	}
 	s.c.Eventually("all nodes quiet before an operator removes voters", s.c.Quiet)
+	s.c.Eventually("all nodes know who votes", s.votersAreKnown)
 	voters := s.votingMembers()
 	if len(voters) < 3 {
 		return // a recovered deployment gives votes only one by one
@@ -47,6 +49,18 @@ func (s *story) lastMajority() {
 	}
 }
 
+// votersAreKnown reports whether every node has the leader's voters in its log. Until then, a
+// majority of them may be unable to elect a leader, see the limits in raftnode/DESIGN.md.
+func (s *story) votersAreKnown() bool {
+	voters := s.votingMembers()
+	return !slices.ContainsFunc(s.c.Live(), func(at *Member) bool {
+		peers, err := at.Node.Peers()
+		return err != nil || slices.ContainsFunc(peers, func(p raftnode.PeerStatus) bool {
+			return p.Voter != slices.Contains(voters, s.c.member(p.ID))
+		})
+	})
+}
+
 // votingMembers returns the members that vote, as the leader sees it.
 func (s *story) votingMembers() (all []*Member) {
 	peers, err := s.c.Leader().Node.Peers()
@@ -72,7 +86,6 @@ func (s *story) removes(m *Member) {
 	switch refusal := (*fsm.Refusal)(nil); {
 	case err == nil:
 		s.stats.Add("member: removed among the last", 1)
-		s.c.noteOnlyVoter()
 		s.c.PowerOff(m)
 		s.c.forget(m)
 	case errors.As(err, &refusal) && refusal.Field == "node":

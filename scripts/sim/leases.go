@@ -1,10 +1,12 @@
 package sim
 
 import (
+	"slices"
 	"sync"
 	"time"
 
 	"github.com/fxamacker/cbor/v2"
+	"github.com/hashicorp/raft"
 )
 
 // leases computes the latest possible end of each service's lease. It uses only the
@@ -17,11 +19,11 @@ type leases struct {
 	mu     sync.Mutex
 	asked  map[string]time.Duration // by host: time of the request for the latest granted lease
 	proven map[string]time.Duration // by node: time of the request for the latest confirmation of its term
-	alone  map[string]bool          // nodes that are the only voter, and so confirm their term without a message
+	alone  map[string]time.Duration // by node: since when it is the only voter, and so confirms its term without a message
 }
 
 func newLeases(now func() time.Duration) *leases {
-	return &leases{now: now, asked: map[string]time.Duration{}, proven: map[string]time.Duration{}, alone: map[string]bool{}}
+	return &leases{now: now, asked: map[string]time.Duration{}, proven: map[string]time.Duration{}, alone: map[string]time.Duration{}}
 }
 
 // heard records that a node received the answer to a request that it sent at asked.
@@ -40,7 +42,9 @@ func (l *leases) heard(node, method string, body []byte, asked time.Duration) {
 		}
 	case "term":
 		l.proven[node] = max(l.proven[node], asked)
-		delete(l.alone, node)
+		if asked > l.alone[node] {
+			delete(l.alone, node)
+		}
 	}
 }
 
@@ -48,14 +52,23 @@ func (l *leases) heard(node, method string, body []byte, asked time.Duration) {
 func (l *leases) leadsAlone(node string) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	l.alone[node] = true
+	l.alone[node] = l.now()
+}
+
+// configured records that a node has appended a Raft configuration to its log.
+func (l *leases) configured(node string, cfg raft.Configuration) {
+	voters := slices.DeleteFunc(cfg.Servers, func(s raft.Server) bool { return s.Suffrage != raft.Voter })
+	if len(voters) == 1 && string(voters[0].ID) == node {
+		l.leadsAlone(node)
+	}
 }
 
 // isAlone reports whether a node is the only voter.
 func (l *leases) isAlone(node string) bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	return l.alone[node]
+	_, alone := l.alone[node]
+	return alone
 }
 
 // left returns how long a service's lease can still last, by the slowest clock that a node
@@ -64,7 +77,7 @@ func (l *leases) left(node, host string) time.Duration {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	from := max(l.asked[host], l.proven[node])
-	if l.alone[node] {
+	if _, alone := l.alone[node]; alone {
 		from = l.now()
 	}
 	longest := time.Duration(float64(lease().Duration) / (1 - lease().ClockError))

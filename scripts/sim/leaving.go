@@ -7,7 +7,6 @@ import (
 	"time"
 
 	"github.com/lockstep-storage/lockstep/fsm"
-	"github.com/lockstep-storage/lockstep/raftnode"
 )
 
 // Remove removes a stopped member from the deployment, as an operator does with lockstep
@@ -63,18 +62,6 @@ func (c *Cluster) canSpare(m *Member) bool {
 		}
 	}
 	return len(live) > 0
-}
-
-// noteOnlyVoter tells the judge of leases if a removal has left a single voter, which needs
-// no other node to confirm its term.
-func (c *Cluster) noteOnlyVoter() {
-	for _, at := range c.Live() {
-		peers, err := at.Node.Peers()
-		peers = slices.DeleteFunc(peers, func(p raftnode.PeerStatus) bool { return !p.Voter })
-		if err == nil && len(peers) == 1 && peers[0].ID == at.ID {
-			c.leases.leadsAlone(at.ID)
-		}
-	}
 }
 
 // forget drops a member that has left for good.

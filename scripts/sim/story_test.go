@@ -81,6 +81,7 @@ func newStory(t testing.TB, seed int64, stats *Coverage, change func(*Options)) 
 	s.c = Start(t, opts)
 	t.Cleanup(s.operator.Wait) // after a failure, the operator must end before the deployment
 	t.Cleanup(s.clients.Wait)
+	t.Cleanup(s.c.thaw) // they may wait for a process that stands still
 	weather := weathers[rnd.IntN(len(weathers))]
 	if opts.Liars && weather == nil {
 		// Raft resends without a pause to a log that has lost entries, so messages must

@@ -1,9 +1,11 @@
 package sim
 
 import (
+	"slices"
 	"time"
 
 	"github.com/lockstep-storage/lockstep/fsm"
+	"github.com/lockstep-storage/lockstep/raftnode"
 )
 
 // lateness says since when an agent should report that a driver process survived a kill.
@@ -124,7 +126,7 @@ func (c *Cluster) stuckIsReported() {
 	}
 }
 
-// majorityInTouch reports whether a majority of the nodes has had contact to all others
+// majorityInTouch reports whether a majority of the voters has had contact to all others
 // for reportTime, and the leader that they follow has, too. A leader whose disk hangs
 // commits nothing, and the simulation has no disk watchdog to depose it.
 func (c *Cluster) majorityInTouch() bool {
@@ -132,18 +134,22 @@ func (c *Cluster) majorityInTouch() bool {
 		since, is := c.inTouch(id)
 		return is && c.now()-since >= reportTime
 	}
-	all, in := c.members(), 0
-	for _, m := range all {
+	in := false
+	for _, m := range c.members() {
 		node, up := c.node(m.ID)
 		if !up || !long(m.ID) {
 			continue
 		}
-		if leader := node.Status().Leader; leader != "" && !long(leader) {
+		peers, err := node.Peers()
+		voters := slices.DeleteFunc(peers, func(p raftnode.PeerStatus) bool { return !p.Voter })
+		all := len(voters)
+		voters = slices.DeleteFunc(voters, func(p raftnode.PeerStatus) bool { return !long(p.ID) })
+		if leader := node.Status().Leader; err != nil || 2*len(voters) <= all || leader != "" && !long(leader) {
 			return false
 		}
-		in++
+		in = true
 	}
-	return 2*in > len(all)
+	return in
 }
 
 // showsStuck reports whether the committed state shows a host's driver as stuck.
