@@ -109,14 +109,20 @@ func printWithErrors[T any](w io.Writer, t table, records []T, errorOf func(T) (
 	if err := t.print(w); err != nil {
 		return err
 	}
+	var texts []string
+	names := map[string][]string{} // by text; after the loss of a site, all members say the same
 	for _, record := range records {
-		switch name, text := errorOf(record); {
-		case text == "":
-		case strings.Contains(text, name):
-			say(w, text)
-		default:
-			say(w, name+": "+text)
+		name, text := errorOf(record)
+		if text != "" && names[text] == nil {
+			texts = append(texts, text)
 		}
+		names[text] = append(names[text], name)
+	}
+	for _, text := range texts {
+		if all := strings.Join(names[text], ", "); !strings.Contains(text, all) {
+			text = all + ": " + text
+		}
+		say(w, text)
 	}
 	return nil
 }
