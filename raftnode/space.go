@@ -91,7 +91,7 @@ func (lead *leadership) watchSpace(ctx context.Context) {
 		tried = time.Now()
 		lead.logger.Warn("no space left, handing over leadership", "free", lead.node.space().Free, "to", roomy[0].ID)
 		_, err = await(ctx, lead.node, func(time.Duration) raft.Future {
-			return lead.node.raft.LeadershipTransferToServer(roomy[0].ID, roomy[0].Address)
+			return lead.node.transport.HandOver(lead.node.raft, &roomy[0])
 		})
 		if err != nil {
 			lead.logger.Warn("not handed over", "to", roomy[0].ID, "error", err)

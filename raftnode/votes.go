@@ -101,12 +101,7 @@ func (n *Node) yield(ctx context.Context, id string) error {
 // afterwards. It returns [fsm.ErrNotLeader] after a transfer, [fsm.ErrNoLeader] if ctx
 // ended first, and otherwise the reason for the failure.
 func (n *Node) handOver(ctx context.Context, to *raft.Server) error {
-	_, err := await(ctx, n, func(time.Duration) raft.Future {
-		if to != nil {
-			return n.raft.LeadershipTransferToServer(to.ID, to.Address)
-		}
-		return n.raft.LeadershipTransfer()
-	})
+	_, err := await(ctx, n, func(time.Duration) raft.Future { return n.transport.HandOver(n.raft, to) })
 	switch {
 	case err == nil:
 		return fsm.ErrNotLeader // even if ctx ended, as a caller takes nil for a made change

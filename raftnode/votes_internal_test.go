@@ -2,6 +2,7 @@ package raftnode
 
 import (
 	"context"
+	"errors"
 	"maps"
 	"slices"
 	"strings"
@@ -238,5 +239,26 @@ func TestDemotedNodeDoesNotTakeItsVoteBack(t *testing.T) {
 			t.Fatal(err)
 		}
 		f.until("its vote", func() bool { return suffrage(t, f)[spare.id] })
+	})
+}
+
+// The voter answers questions, but Raft's messages do not reach it.
+func TestTransfersToASilentVoterStopNoCommits(t *testing.T) {
+	t.Parallel()
+	story(t, "again and again", 3, 3, func(t *testing.T, f *fleet) {
+		leader, silent := f.leader(), f.follower()
+		f.unplug(silent)
+		f.service(leader)
+		<-time.After(time.Minute) // Raft now tries only every ten seconds
+		for range 6 {
+			if err := leader.yield(t.Context(), silent.id); fsm.CodeOf(err) != fsm.ErrConflict {
+				t.Fatalf("the transfer: %v", err)
+			}
+			if err := f.submit(leader, time.Second, "", fsm.SetVote{Node: leader.id, Vote: fsm.VotePreferred}); errors.Is(err, fsm.ErrNoLeader) || errors.Is(err, context.DeadlineExceeded) {
+				t.Fatalf("after a transfer that failed: %v", err)
+			}
+		}
+		f.connect(silent)
+		f.until("a transfer once it follows", func() bool { return leader.TransferLeadership(t.Context(), silent.id) == nil })
 	})
 }

@@ -3226,3 +3226,9 @@
   rule: a plan's version changes with what the failover would leave behind
   new: 'fmt.Fprintln(&facts, c.Name, c.Result)'
   tests: [./api PlanVersionCovers]
+
+- name: second-transfer-to-a-silent-voter
+  guarantee: G5
+  rule: transfers of leadership that fail do not stop the commits
+  new: 'if false {'
+  tests: [./raftnode TransfersToASilentVoter]

@@ -21,6 +21,7 @@ import (
 //   - Entries that follow an index inside a snapshot, see dropBefore.
 //   - The first entries of a new node: Transport rejects them until the node's
 //     membership is committed, see isPeer.
+//   - A second transfer of leadership to a silent voter, see handovers.
 type Transport struct {
 	raft.Transport
 	raft.WithPreVote
@@ -35,6 +36,8 @@ type Transport struct {
 	isPeer   func(ctx context.Context, leader string) error
 	votes    *Votes
 	serving  atomic.Bool
+
+	handovers handovers
 }
 
 // NewTransport wraps the transport and the stores of a Raft. The wrapper passes no

@@ -1,0 +1,110 @@
+package raftshim
+
+import (
+	"errors"
+	"sync"
+
+	"github.com/hashicorp/raft"
+)
+
+// settledRounds is how often a leader must have replicated to a voter since a transfer began,
+// before another transfer may choose that voter.
+const settledRounds = 4
+
+// handovers prevents a transfer of leadership that could end a node's ability to lead.
+//
+// A transfer leaves a request for the goroutine that replicates to the successor, in a channel
+// with room for one. While that goroutine waits for a silent voter, the request stays there,
+// and a second transfer blocks. Raft then accepts no entries. If the term ends meanwhile, it
+// accepts none in any later term of this process (hashicorp/raft 1.7.3, leadershipTransfer).
+type handovers struct {
+	mu     sync.Mutex
+	term   uint64                // in which the last transfer began
+	rounds map[raft.ServerID]int // of replication since then
+}
+
+func (h *handovers) replicated(id raft.ServerID, m *raft.AppendEntriesRequest) {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	if m.Term == h.term && m.PrevLogEntry > 0 { // heartbeats have a goroutine of their own
+		h.rounds[id]++
+	}
+}
+
+var errUnsettled = errors.New("no successor has followed the log since the last attempt; try again")
+
+// HandOver starts a transfer of leadership to a voter, or with nil to any that keeps up.
+func (p *Transport) HandOver(r *raft.Raft, to *raft.Server) raft.Future {
+	to, err := p.handovers.begin(r, to)
+	switch {
+	case err != nil:
+		return failed{err}
+	case to == nil:
+		return r.LeadershipTransfer()
+	}
+	return r.LeadershipTransferToServer(to.ID, to.Address)
+}
+
+// begin records a transfer, and returns the successor. With nil, Raft may choose one.
+func (h *handovers) begin(r *raft.Raft, to *raft.Server) (*raft.Server, error) {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	if r.CurrentTerm() == h.term { //mutant:second-transfer-to-a-silent-voter
+		if to = h.settled(r.GetConfiguration().Configuration(), to); to == nil {
+			return nil, errUnsettled
+		}
+	}
+	h.term, h.rounds = r.CurrentTerm(), map[raft.ServerID]int{}
+	return to, nil
+}
+
+// settled returns the voter with the most rounds, if it has enough. If wanted is set, no other
+// voter counts.
+func (h *handovers) settled(cfg raft.Configuration, wanted *raft.Server) (best *raft.Server) {
+	most := settledRounds - 1
+	for _, s := range cfg.Servers {
+		if s.Suffrage == raft.Voter && (wanted == nil || s.ID == wanted.ID) && h.rounds[s.ID] > most {
+			best, most = &s, h.rounds[s.ID]
+		}
+	}
+	return best
+}
+
+// failed is a future that has failed already.
+type failed struct{ err error }
+
+func (f failed) Error() error { return f.err }
+
+// AppendEntries implements [raft.Transport].
+func (p *Transport) AppendEntries(id raft.ServerID, target raft.ServerAddress, args *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse) error {
+	err := p.Transport.AppendEntries(id, target, args, resp)
+	if err == nil && resp.Success {
+		p.handovers.replicated(id, args)
+	}
+	return err
+}
+
+// AppendEntriesPipeline implements [raft.Transport].
+func (p *Transport) AppendEntriesPipeline(id raft.ServerID, target raft.ServerAddress) (raft.AppendPipeline, error) {
+	pipe, err := p.Transport.AppendEntriesPipeline(id, target)
+	if err != nil {
+		return nil, err
+	}
+	return pipeline{pipe, id, &p.handovers}, nil
+}
+
+// pipeline counts a round when it is sent, because Raft does not wait for its answer.
+type pipeline struct {
+	raft.AppendPipeline
+
+	to        raft.ServerID
+	handovers *handovers
+}
+
+func (p pipeline) AppendEntries(args *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse) (raft.AppendFuture, error) {
+	sent, err := p.AppendPipeline.AppendEntries(args, resp)
+	if err == nil {
+		p.handovers.replicated(p.to, args)
+	}
+	return sent, err
+}
