@@ -36,19 +36,24 @@ func (n *Node) settled(servers []raft.Server) bool {
 // But one faulty peer must not end a working deployment. So a node that has worked for a
 // while does not listen, nor does one that starts beside a leader that has.
 func (n *Node) leftBehind(servers []raft.Server) (later string) {
-	if n.running() >= onTrial {
+	if n.running() >= onTrial || n.metLeader {
 		return ""
 	}
 	own := n.incarnation()
 	for _, s := range servers {
 		if verdict := n.roster.Verdict(string(s.ID), time.Time{}); verdict.Leads && verdict.Proven && verdict.Meta.Incarnation == own {
+			n.metLeader = true // it still counts during the next election
 			return ""
 		}
 	}
-	for _, p := range n.roster.Answering() {
-		isPeer := slices.ContainsFunc(servers, func(s raft.Server) bool { return string(s.ID) == p.ID })
-		if isPeer && p.Meta.Incarnation > own { //mutant:left-behind-takes-part
-			later = p.ID
+	for _, s := range servers {
+		// The last answer counts even if the peer has fallen silent since. Otherwise one lost
+		// message would let the old majority elect a leader.
+		if _, answered, _ := n.roster.Reached(string(s.ID)); answered.IsZero() { //mutant:later-incarnation-forgotten
+			continue
+		}
+		if said, _ := n.roster.Said(string(s.ID)); said.Meta.Incarnation > own { //mutant:left-behind-takes-part
+			later = string(s.ID)
 		}
 	}
 	return later

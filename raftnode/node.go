@@ -47,6 +47,7 @@ type Node struct {
 	committed committed
 	heard     func()        // closes cleared
 	cleared   chan struct{} // closed once the peers say that this node is not left behind
+	metLeader bool          // a leader that has worked for a while has answered; only meet uses it
 
 	mu         sync.Mutex
 	leadership *leadership // nil unless this node leads

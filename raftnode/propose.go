@@ -39,11 +39,7 @@ func (n *Node) Propose(ctx context.Context, request string, cmd fsm.Command) (ui
 	if err := n.supports(ctx, cmd); err != nil {
 		return 0, err
 	}
-	var done applyAnswer
-	err = n.retry(ctx, func() (err error) {
-		done, err = n.submit(ctx, entry)
-		return err
-	})
+	done, err := n.insist(ctx, entry)
 	if err != nil {
 		return 0, err
 	}
@@ -54,6 +50,28 @@ func (n *Node) Propose(ctx context.Context, request string, cmd fsm.Command) (ui
 		return done.Index, done.Refusal
 	}
 	return done.Index, nil
+}
+
+// insist submits an entry until a leader answers. An attempt without an answer may still arrive
+// when the reason for a refusal has passed, so the outcome is then unknown.
+func (n *Node) insist(ctx context.Context, entry []byte) (done applyAnswer, err error) {
+	inTransit := false
+	err = n.retry(ctx, func() (err error) {
+		done, err = n.submit(ctx, entry)
+		_, answered := errors.AsType[fsm.Code](err)
+		inTransit = inTransit || err != nil && !answered
+		return err
+	})
+	if inTransit && passing(err) { //mutant:refused-while-an-attempt-is-in-transit
+		return done, fmt.Errorf("%w: an attempt got no answer, and may still commit; the next one got: %s", fsm.ErrNoLeader, err.Error())
+	}
+	return done, err
+}
+
+// passing reports whether the leader has kept a command out of the log for a reason that may pass.
+func passing(err error) bool {
+	refusal, ok := errors.AsType[*fsm.Refusal](err)
+	return ok && (refusal.Code == fsm.ErrNoSpace || refusal.Reason == fsm.DemotedForwards)
 }
 
 // submit returns the leader's answer to an entry.
@@ -159,8 +177,7 @@ func asRefusal(err error) *fsm.Refusal {
 // holds an earlier attempt at the same request. Its answer may have been lost before the disk
 // filled up or its node was demoted. A refusal would then claim that nothing has changed.
 func (n *Node) unlessRepeated(ctx context.Context, request string, why error) (applyAnswer, error) {
-	refusal, ok := errors.AsType[*fsm.Refusal](why)
-	if request == "" || !ok || refusal.Code != fsm.ErrNoSpace && refusal.Reason != fsm.DemotedForwards {
+	if request == "" || !passing(why) {
 		return applyAnswer{}, why
 	}
 	last, err := n.lastCommand(n.raft.LastIndex()) // the attempt may not be committed yet

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"strings"
 	"sync/atomic"
 	"testing"
 	"testing/synctest"
@@ -372,4 +373,29 @@ func TestG7_RepeatIsNotRefusedForWhatHappenedSince(t *testing.T) {
 			}
 		})
 	}
+}
+
+// A refusal says that nothing has changed, and the API may send the request anew. Neither is
+// right while an earlier attempt may still arrive.
+func TestG7_NoRefusalWhileAnAttemptIsInTransit(t *testing.T) {
+	t.Parallel()
+	story(t, "its node is demoted", 3, 3, func(t *testing.T, f *fleet) {
+		leader, n := f.leader(), f.follower()
+		f.registered(n, fleetLease().Span())
+		if err := leader.SetVote(t.Context(), "", fsm.SetVote{Node: n.id, Vote: fsm.VoteNever}); err != nil {
+			t.Fatal(err)
+		}
+		var lost atomic.Bool
+		f.losing(func(_, _, method string) error {
+			if strings.HasPrefix(method, methodApply) && !lost.Swap(true) {
+				return errUnreachable
+			}
+			return nil
+		})
+		for _, want := range []fsm.Code{fsm.ErrNoLeader, fsm.ErrConflict} {
+			if err := f.submit(n, time.Minute, "r", fsm.CreateVolumeType{Type: fsm.VolumeType{ID: "t", Name: "t"}}); fsm.CodeOf(err) != want {
+				t.Errorf("got %v, want %v", err, want)
+			}
+		}
+	})
 }

@@ -2384,7 +2384,7 @@
 - name: left-behind-takes-part
   guarantee: G13
   rule: a node that was left behind by a recovery neither votes nor replicates
-  new: 'if isPeer && p.Meta.Incarnation > own+1 {'
+  new: 'if said, _ := n.roster.Said(string(s.ID)); said.Meta.Incarnation > own+1 {'
   tests: [./scripts/sim LostMajorityReturns, ./raftnode]
 
 - name: left-behind-keeps-the-storage
@@ -3232,3 +3232,15 @@
   rule: transfers of leadership that fail do not stop the commits
   new: 'if false {'
   tests: [./raftnode TransfersToASilentVoter]
+
+- name: refused-while-an-attempt-is-in-transit
+  guarantee: G7
+  rule: a request counts as refused only if no attempt at it can still arrive
+  new: 'if inTransit && false {'
+  tests: [./raftnode TestG7_NoRefusalWhileAnAttemptIsInTransit]
+
+- name: later-incarnation-forgotten
+  guarantee: G13
+  rule: a node that has heard of a recovery stays out when that peer falls silent
+  new: 'if alive, _, _ := n.roster.Reached(string(s.ID)); !alive {'
+  tests: [./scripts/sim LostMajorityRemembers]

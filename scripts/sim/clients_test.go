@@ -31,7 +31,7 @@ func (s *story) do(m *Member, r history.Request, cmd fsm.Command, accepted func(
 		pending.End(answer)
 		if answer.Unknown {
 			s.mu.Lock()
-			s.unknown[request] = unanswered{pending, p.in, demoted(err)}
+			s.unknown[request] = unanswered{pending, p.in, demoted(err), s.c.now()}
 			s.mu.Unlock()
 		}
 		s.note("%s %s at %s: %v", r.Kind, r.ID, m.ID, err)

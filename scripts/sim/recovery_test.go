@@ -70,6 +70,34 @@ func lostMajorityReturns(t *testing.T, seed uint64) {
 	}
 }
 
+// The lost majority returns, hears of the recovery once, and then loses touch with the survivor.
+func TestLostMajorityRemembersTheRecovery(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		c := Start(t, Options{Size: 3, Logger: hclog.NewNullLogger()})
+		survivor, lost := c.Members[0], c.Members[1:]
+		for _, m := range c.Members {
+			c.PowerOff(m)
+		}
+		c.recovers(survivor)
+		c.Restart(survivor)
+		c.Eventually("the survivor leads", func() bool { return survivor.Node.Status().Leader == survivor.ID })
+		for _, m := range lost {
+			c.Restart(m)
+		}
+		<-time.After(time.Second)
+		c.net.separate(survivor.ID)
+		for range 300 {
+			<-time.After(100 * time.Millisecond)
+			for _, m := range lost {
+				if leader := m.Node.Status().Leader; m.alive() && leader != "" {
+					t.Fatalf("%s is back and follows %q", m.ID, leader)
+				}
+			}
+		}
+	})
+}
+
 // An operator recovers a node that was only cut off, and the others work on with the same
 // storage. As soon as the recovered node uses it, the storage must refuse the others.
 func TestStorageRefusesTheDeploymentLeftBehind(t *testing.T) {

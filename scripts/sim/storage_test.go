@@ -266,7 +266,7 @@ func (s *story) request(m *Member, cluster, id, target string, within time.Durat
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if answer.Unknown {
-		s.unknown[request] = unanswered{pending, p.in, demoted(err)}
+		s.unknown[request] = unanswered{pending, p.in, demoted(err), s.c.now()}
 	}
 	if answer.Code == "" && !answer.Unknown {
 		s.asked = append(s.asked, asked{id, cluster})

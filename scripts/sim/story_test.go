@@ -50,7 +50,8 @@ type story struct {
 type unanswered struct {
 	*history.Pending
 	in   *incarnation
-	anew bool // the API would send it again under another id
+	anew bool          // the API would send it again under another id
+	at   time.Duration // when it ended
 }
 
 // asked is a failover that a client requested.
@@ -160,7 +161,7 @@ func (s *story) learnUnknown() {
 			pending.Void()
 			continue
 		}
-		if pending.anew && e.refusal == nil {
+		if pending.anew && e.refusal == nil && e.from < pending.at { // unlike TCP, this network may deliver a copy later
 			s.t.Errorf("G7: request %s had an effect, and its demoted node was told to send it anew", request)
 		}
 		pending.Settle(answerOf(e.refusal), e.from, e.by)
