@@ -3,6 +3,7 @@ package verify_test
 import (
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"maps"
 	"os"
@@ -13,6 +14,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/lockstep-storage/lockstep/driverhost"
 	"github.com/lockstep-storage/lockstep/driverhost/file"
 	"github.com/lockstep-storage/lockstep/driverhost/process"
 	"github.com/lockstep-storage/lockstep/driverhost/verify"
@@ -84,6 +86,9 @@ func check(t *testing.T, fault string, expected int) (all, failed []verify.Resul
 			t.Fatal(err)
 		}
 	}
+	if fault == failedOver {
+		failOver(t, o)
+	}
 	raw, err := json.Marshal(o)
 	if err != nil {
 		t.Fatal(err)
@@ -125,6 +130,28 @@ func check(t *testing.T, fault string, expected int) (all, failed []verify.Resul
 		t.Error(err)
 	}
 	return all, failed
+}
+
+// failedOver is no fault: an earlier failover has left the storage on its target.
+const failedOver = "failed over"
+
+func failOver(t *testing.T, o options) {
+	t.Helper()
+	d, err := file.Open(t.Context(), o.config(), driverhost.OpenRequest{Node: "earlier", Host: "earlier@files", ActiveBackendID: "default"})
+	if err != nil {
+		t.Fatal(err)
+	}
+	_, err = d.Failover(t.Context(), driverhost.FailoverRequest{Token: driverhost.Token{Epoch: 1, Claim: 1}, From: "default", Target: "site-b"})
+	if err := errors.Join(err, d.Close()); err != nil {
+		t.Fatal(err)
+	}
+}
+
+func TestASoundDriverPassesOnItsTarget(t *testing.T) {
+	t.Parallel()
+	if _, failed := check(t, failedOver, 1); len(failed) > 0 {
+		t.Errorf("%+v", failed)
+	}
 }
 
 func TestASoundDriverPasses(t *testing.T) {

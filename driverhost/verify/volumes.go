@@ -227,8 +227,8 @@ func (r *run) measures(ctx context.Context) error {
 		return errors.New("the measurement has no time")
 	case stats.FreeCapacityGiB > stats.TotalCapacityGiB && stats.TotalCapacityGiB >= 0:
 		return fmt.Errorf("%.1f GiB of %.1f GiB are free", stats.FreeCapacityGiB, stats.TotalCapacityGiB)
-	case r.Target != "" && !slices.ContainsFunc(stats.Targets, func(t driverhost.TargetStats) bool { return t.BackendID == r.Target }):
-		return fmt.Errorf("target %q is missing", r.Target)
+	case r.Target != "" && !slices.ContainsFunc(stats.Targets, func(t driverhost.TargetStats) bool { return t.BackendID == r.other() }):
+		return fmt.Errorf("target %q is missing", r.other())
 	}
 	return nil
 }
