@@ -9,19 +9,15 @@ import (
 	"fmt"
 	"os"
 	"os/exec"
-	"path/filepath"
 	"slices"
 	"strconv"
-	"sync"
 	"syscall"
 	"testing"
 	"time"
 
 	"github.com/ceph/go-ceph/rados"
-	ceph "github.com/ceph/go-ceph/rbd"
 
 	"github.com/lockstep-storage/lockstep/api/client"
-	"github.com/lockstep-storage/lockstep/driverhost"
 )
 
 var runs = flag.Int("runs", 1, "number of forced failovers with a fault in the middle")
@@ -173,64 +169,6 @@ func TestChaos(t *testing.T) {
 		t.Logf("RUN %d: %d images had split", run, n.logged(copiedAgain)-before)
 		from, to = to, from
 	}
-}
-
-// server is a client that has an image open all the time, and keeps writing to it.
-type server struct {
-	mu     sync.Mutex
-	writes []time.Time // when each acknowledged write began
-	err    error       // of the last write
-}
-
-// server starts one. It writes behind what the other tests write and compare.
-func (l *lab) server(site string, v driverhost.Volume) *server {
-	l.Helper()
-	_, io, err := connect(filepath.Join(l.dir, site)) // open until the end: to close it could wait for a lost site
-	if err != nil {
-		l.Fatal(err)
-	}
-	image, err := ceph.OpenImage(io, "volume-"+v.ID, ceph.NoSnapshot)
-	if err != nil {
-		l.Fatal(err)
-	}
-	s := &server{}
-	go func() {
-		for err == nil {
-			time.Sleep(10 * time.Millisecond) // or it would keep a small machine from the failover
-			begin := time.Now()
-			if _, err = image.WriteAt([]byte(begin.String()), 2*written); err == nil {
-				err = image.Flush() // a cache may have acknowledged the write
-			}
-			s.mu.Lock()
-			if s.err = err; err == nil {
-				s.writes = append(s.writes, begin)
-			}
-			s.mu.Unlock()
-		}
-	}()
-	return s
-}
-
-// cutOff returns an error while the server can write.
-func (s *server) cutOff() error {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	if s.err == nil {
-		return fmt.Errorf("it has written %d times", len(s.writes))
-	}
-	return nil
-}
-
-// since counts the writes that began after a time and were acknowledged.
-func (s *server) since(t time.Time) (count int) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	for _, begin := range s.writes {
-		if begin.After(t) {
-			count++
-		}
-	}
-	return count
 }
 
 // copiedAgain is what the driver logs for an image that rbd-mirror refuses to continue,

@@ -38,6 +38,8 @@ func TestMain(m *testing.M) {
 	switch {
 	case os.Getenv(executorEnv) != "":
 		err = execute(context.Background())
+	case os.Getenv(serverEnv) != "":
+		err = keepWriting(os.Getenv(serverEnv), os.Args[1])
 	case asked:
 		err = serveKit(context.Background(), os.Getenv("LOCKSTEP_CEPH"), connection, os.Args[1:])
 	default:
