@@ -1,11 +1,11 @@
 // What users do with the web pages, step by step. Each step waits for what a user would
-// see, and fails if it does not come. main.go starts this program and the nodes.
+// see, and fails if it does not come. ui_test.go starts this program and the nodes.
 import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { createRequire } from "node:module";
 import { chromium } from "playwright-core";
 
-const { browser: program, short, cluster, nodes, tokens } = JSON.parse(readFileSync(0, "utf8"));
+const { story, browser: program, short, cluster, nodes, tokens } = JSON.parse(readFileSync(0, "utf8"));
 const axe = createRequire(import.meta.url).resolve("axe-core/axe.min.js");
 const began = Date.now();
 const patience = 40_000;
@@ -79,7 +79,28 @@ async function judge(page, name) {
   }
 }
 
-async function story() {
+// abort begins while two nodes start and the third is lost, so a failover waits for its lease.
+async function abort() {
+  const page = await open();
+  for (const node of nodes.slice(0, 2)) {
+    while (!(await page.request.get(`${node.api}/readyz`).then((answer) => answer.ok(), () => false))) {
+      assert.ok(Date.now() - began < patience, `${node.name} is not ready`);
+      await page.waitForTimeout(100);
+    }
+  }
+  await logIn(page, `${nodes[0].api}/ui/clusters/${cluster}/failover`, "operator");
+  await page.getByRole("radio", { name: "Forced" }).check();
+  await page.getByLabel("to confirm").fill(cluster);
+  await page.getByRole("button", { name: "Fail over" }).click();
+  await page.getByText(`It waits for ${nodes[2].name}@`).waitFor();
+  await page.getByRole("button", { name: "Abort" }).click();
+  await headline(page, `The failover was aborted: ${cluster} stayed on default`);
+  await judge(page, "aborted");
+  await page.screenshot({ path: "aborted.png", fullPage: true });
+  say(`The operator has aborted a failover that waited for ${nodes[2].name}.`);
+}
+
+async function failover() {
   const page = await open();
   await page.goto(nodes[0].api + "/ui/nodes");
   await judge(page, "login");
@@ -156,7 +177,7 @@ async function story() {
 }
 
 try {
-  await story();
+  await { failover, abort }[story]();
   assert.deepEqual(problems, [], problems.join("\n"));
 } catch (error) {
   for (const context of browser.contexts()) {

@@ -8,10 +8,13 @@ package ui_test
 import (
 	"bytes"
 	"encoding/json"
+	"errors"
 	"flag"
 	"os"
 	"os/exec"
 	"path/filepath"
+	"regexp"
+	"syscall"
 	"testing"
 	"time"
 
@@ -29,22 +32,77 @@ const promoteDelay = 4 * time.Second
 
 // TestPages tells the story. The short run looks at each page in two forms instead of four.
 func TestPages(t *testing.T) {
-	browser, err := exec.LookPath("chromium")
-	if err != nil {
-		t.Fatal(err)
+	cluster, tokens := start(t, "--tls", "--promote-delay", promoteDelay.String())
+	tell(t, "failover", cluster, tokens)
+}
+
+// TestAbort aborts a failover that waits for a lost member. The grace is long, so the browser
+// need not hurry.
+func TestAbort(t *testing.T) {
+	cluster, tokens := start(t, "--tls")
+	for _, n := range cluster.Nodes {
+		err := devcluster.Await(t.Context(), n.Name+" is killed", func() error {
+			if syscall.Kill(n.PID, syscall.SIGKILL) == nil {
+				return errors.New("its process exists")
+			}
+			return nil
+		})
+		if err != nil {
+			t.Fatal(err)
+		}
 	}
+	for _, n := range cluster.Nodes[:2] {
+		restart(t, n, "lease: {duration: 1m, kill: 1s, grace: 70s}")
+	}
+	tell(t, "abort", cluster, tokens)
+}
+
+// start returns a cluster, and the tokens of its users by role.
+func start(t *testing.T, args ...string) (*devcluster.Cluster, map[string]string) {
+	t.Helper()
 	var users []devcluster.User
 	for _, role := range []string{auth.RoleAdmin, auth.RoleOperator, auth.RoleReader} {
 		users = append(users, devcluster.User{Name: role, Project: "storage", Role: role})
 	}
 	state := devcluster.TestDir(t)
-	tokens, args, err := devcluster.MakeUsers(state, users...)
+	tokens, withUsers, err := devcluster.MakeUsers(state, users...)
 	if err != nil {
 		t.Fatal(err)
 	}
-	cluster := devcluster.StartTest(t, *binary, filepath.Join(state, "dev"), append(args, "--tls", "--promote-delay", promoteDelay.String())...)
+	return devcluster.StartTest(t, *binary, filepath.Join(state, "dev"), append(withUsers, args...)...), tokens
+}
+
+// restart starts a killed node with another lease.
+func restart(t *testing.T, n devcluster.Node, lease string) {
+	t.Helper()
+	path := n.Argv[len(n.Argv)-1]
+	config, err := os.ReadFile(path)
+	if err == nil {
+		err = os.WriteFile(path, regexp.MustCompile(`(?m)^lease: .*`).ReplaceAll(config, []byte(lease)), 0o600)
+	}
+	if err != nil {
+		t.Fatal(err)
+	}
+	p, err := devcluster.StartProcess(t.Context(), n.Argv, filepath.Join(n.Dir, "log"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() {
+		if err := p.End(); err != nil {
+			t.Error(err)
+		}
+	})
+}
+
+// tell lets the browser play a story of story.mjs.
+func tell(t *testing.T, story string, cluster *devcluster.Cluster, tokens map[string]string) {
+	t.Helper()
+	browser, err := exec.LookPath("chromium")
+	if err != nil {
+		t.Fatal(err)
+	}
 	input, err := json.Marshal(map[string]any{
-		"browser": browser, "short": testing.Short(), "cluster": cluster.Name, "nodes": cluster.Nodes, "tokens": tokens, // by role
+		"story": story, "browser": browser, "short": testing.Short(), "cluster": cluster.Name, "nodes": cluster.Nodes, "tokens": tokens,
 	})
 	if err != nil {
 		t.Fatal(err)
