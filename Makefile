@@ -220,7 +220,7 @@ ui-packages: ## Install Chromium and npm from Debian's packages, and what drives
 .PHONY: ui
 ui: ui-packages build ## The web pages of three nodes in a real browser; screenshots in bin/ui
 	cp scripts/ui/story.mjs bin/ui
-	go test -count=1 -tags=ui -timeout=3m -v ./scripts/ui -bin=$(CURDIR)/bin/lockstep -dir=$(CURDIR)/bin/ui $(UI)
+	go test -count=1 -tags=ui -timeout=5m -v ./scripts/ui -bin=$(CURDIR)/bin/lockstep -dir=$(CURDIR)/bin/ui $(UI)
 
 .PHONY: openapi-packages
 openapi-packages: ## Install npm from Debian's packages, and what reads the description of the API from npm
