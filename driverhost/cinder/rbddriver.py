@@ -219,6 +219,9 @@ class RBD(CinderDriver):
             copies, images = old.images(), active.images()
             in_use = {name for name, image in images.items() if image["primary"]}
             keep = in_use | set(self.names(request))
+            for name in active.earlier([name for name in images if name not in keep]):  # the failover has left it behind
+                log.warning("keeping %s, an image that the log does not know", name)
+                keep.add(name)
             for pool, found in (old, copies), (active, images):  # volumes may have been deleted meanwhile
                 pool.remove([name for name, image in found.items() if not image["primary"] and name not in keep])
             return {"left": old.follow(in_use & set(self.names(request)), self.resyncs), "note": "rbd-mirror copies the images"}

@@ -135,6 +135,16 @@ class Pool:
                 self.each([name], lambda image: image.mirror_image_resync())
         return len(left)
 
+    def earlier(self, names):
+        """Return the images that were there before the site got its token, and those whose age is unknown."""
+        limit, later = time.mktime(self.io.stat(siterecord.OBJECT)[1]), set()
+
+        def look(image):
+            if calendar.timegm(image.create_timestamp().utctimetuple()) > limit:
+                later.add(image.get_name())
+        self.each(names, look)
+        return set(names) - later
+
     def remove(self, names):
         """Remove images that do not accept writes."""
         def clear(image):

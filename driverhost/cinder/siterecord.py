@@ -3,6 +3,7 @@
 driverhost/rbd keeps the same record. So a pool refuses old tokens whichever driver sends them.
 """
 import json
+import time
 
 import rados
 
@@ -56,7 +57,7 @@ def replace(io, old, record):
             change.cmpext(old)
         change.write_full(json.dumps(record).encode())
         try:
-            io.operate_write_op(change, OBJECT)
+            io.operate_write_op(change, OBJECT, mtime=int(time.time()))  # Pool.earlier reads it; the default is 1970
         except rados.ObjectExists:
             return False
         except (rados.ExtendMismatch, rados.OSError) as error:

@@ -194,6 +194,7 @@ func deployment(t *testing.T, driver program) {
 	l.writeAll(a, all, "before the disaster")
 	want := l.sums(a, all)
 	l.replicated(b, all, want)
+	unknown, kept := l.unknown(a, b)
 
 	l.control("kill a")
 	n.failOverWith(target, crash())
@@ -219,6 +220,11 @@ func deployment(t *testing.T, driver program) {
 	if _, err := sizeOf(a, deleted); !errors.Is(err, ceph.ErrNotFound) {
 		t.Errorf("open an image that was deleted at the other site: got %v, want %v", err, ceph.ErrNotFound)
 	}
+	for _, pool := range []*rados.IOContext{a, b} {
+		if got := l.sums(pool, unknown); got != kept {
+			t.Errorf("an image that the log does not know has %s, want %s", got, kept)
+		}
+	}
 
 	n.failOver("default", client.Planned)
 	n.available(all)
@@ -226,6 +232,28 @@ func deployment(t *testing.T, driver program) {
 		t.Errorf("site a has\n%s\nwant\n%s", got, want)
 	}
 	l.writeAll(a, all, "after the failback")
+}
+
+// unknown makes a mirrored volume that the log does not know, as if an older backup had been
+// restored. It also returns the sum of its data.
+func (l *lab) unknown(primary, secondary *rados.IOContext) (one []driverhost.Volume, sum string) {
+	l.Helper()
+	one = volumes(1)
+	name := "volume-" + one[0].ID
+	if _, err := ceph.Create2(primary, name, 1<<30, ceph.FeatureExclusiveLock|ceph.FeatureJournaling, 22); err != nil {
+		l.Fatal(err)
+	}
+	image, err := ceph.OpenImage(primary, name, ceph.NoSnapshot)
+	if err == nil {
+		err = errors.Join(image.MirrorEnable(ceph.ImageMirrorModeJournal), image.Close())
+	}
+	if err != nil {
+		l.Fatal(err)
+	}
+	l.writeAll(primary, one, "unknown to the log")
+	sum = l.sums(primary, one)
+	l.replicated(secondary, one, sum)
+	return one, sum
 }
 
 // reprotectSite waits until the agent has closed a site that a failover has left, and

@@ -47,7 +47,11 @@ func (d *Driver) ResyncSite(ctx context.Context, req driverhost.SiteRequest) (le
 			return err
 		}
 		volumes := imagesOf(req.Volumes)
-		keep := slices.Concat(inUse, volumes)
+		unknown, err := d.unknown(ctx, active, volumes)
+		if err != nil {
+			return err
+		}
+		keep := slices.Concat(inUse, volumes, unknown)
 		if err := d.removeDeleted(ctx, p, all, keep); err != nil {
 			return err
 		}
@@ -67,6 +71,39 @@ func (s *site) primary(ctx context.Context) (names []string, err error) {
 	err = s.use(ctx, func(p *pool) error {
 		names, err = p.primary()
 		return err
+	})
+	return names, err
+}
+
+// unknown returns the images that the failover has left behind at the active site because the
+// log does not know them, as after an older backup was restored. They hold data that no user
+// has deleted. Unlike the copies that removeCopies removes, they were there before the site
+// got its token.
+func (d *Driver) unknown(ctx context.Context, active *site, volumes []string) (names []string, err error) {
+	err = active.use(ctx, func(p *pool) error {
+		all, err := p.mirrored()
+		if err != nil {
+			return err
+		}
+		token, err := p.io.Stat(recordObject)
+		if err != nil {
+			return fmt.Errorf("read the age of the site's record: %w", err)
+		}
+		for _, one := range all {
+			if one.primary || slices.Contains(volumes, one.name) {
+				continue
+			}
+			var created rbd.Timespec
+			err := p.view(one.name, func(i *rbd.Image) (err error) {
+				created, err = i.GetCreateTimestamp()
+				return err
+			})
+			if err != nil || created.Sec <= token.ModTime.Unix() { // in doubt, it stays
+				d.log.Warn("keeping an image that the log does not know", "image", one.name)
+				names = append(names, one.name)
+			}
+		}
+		return nil
 	})
 	return names, err
 }
