@@ -131,6 +131,11 @@ packages-rbd: ## Packages of the Ceph driver for this machine's distribution, in
 release: ## Programs and packages of VERSION for amd64 and arm64, with checksums, in bin/release
 	scripts/packages/release '$(VERSION)'
 
+.PHONY: release-test
+release-test: ## After make release: install and start the RPM, and run the agent in the container image
+	scripts/debian-install rpm=rpm buildah=buildah
+	scripts/packages/release-test
+
 .PHONY: install-test
 install-test: ## Install, start, upgrade, remove and purge the package with dpkg, in a root of its own
 	scripts/packages/test
