@@ -9,6 +9,7 @@ import (
 	"fmt"
 	"os"
 	"os/exec"
+	"path/filepath"
 	"slices"
 	"strconv"
 	"syscall"
@@ -33,10 +34,11 @@ type fault struct {
 }
 
 func faults() []fault {
-	stop := func(match func(site string) string) func(*nodes, client.Failover, string) func() {
+	stop := func(daemon string) func(*nodes, client.Failover, string) func() {
 		return func(n *nodes, _ client.Failover, site string) func() {
-			n.signal("STOP", match(site))
-			resume := func() { n.signal("CONT", match(site)) }
+			match := daemon + " .*" + filepath.Join(n.dir, site, "ceph.conf") // other clusters may run on this machine
+			n.signal("STOP", match)
+			resume := func() { n.signal("CONT", match) }
 			timer := time.AfterFunc(8*time.Second, resume)
 			return func() { timer.Stop(); resume() }
 		}
@@ -47,8 +49,8 @@ func faults() []fault {
 		{"executor stopped", func(n *nodes, f client.Failover, _ string) func() { return stopped(n.named(f.Executor)) }},
 		{"leader stopped", func(n *nodes, _ client.Failover, _ string) func() { return stopped(n.leader()) }},
 		{"executor cut off", func(n *nodes, f client.Failover, _ string) func() { return n.cutOff(n.named(f.Executor)) }},
-		{"mirror daemon of the target stopped", stop(func(site string) string { return "rbd-mirror .*/" + site + "/ceph.conf" })},
-		{"target hangs for 8 s", stop(func(site string) string { return "ceph-osd .*/" + site + "/ceph.conf" })},
+		{"mirror daemon of the target stopped", stop("rbd-mirror")},
+		{"target hangs for 8 s", stop("ceph-osd")},
 	}
 }
 
@@ -211,6 +213,8 @@ func (n *nodes) failOverWith(site string, broken fault) (f client.Failover) {
 		}
 		n.Logf("%s: %s after %.1f s %s", broken.name, f.Phase, time.Since(begin).Seconds(), f.Error)
 		if time.Since(begin) > longestFailover {
+			status, err := exec.CommandContext(n.Context(), "ceph", "--connect-timeout", "5", "--conf", filepath.Join(n.dir, poolsOf[site], "ceph.conf"), "status").CombinedOutput()
+			n.Logf("what Ceph says of the target: %v\n%s", err, status)
 			n.Fatalf("%s: got %+v, want a failover that is done within %v", broken.name, f, longestFailover)
 		}
 	}
