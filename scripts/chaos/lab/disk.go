@@ -142,7 +142,10 @@ func (d *Disk) Copy(ctx context.Context) error {
 	if err := os.RemoveAll(d.old()); err != nil {
 		return err
 	}
-	return run(ctx, "cp", "-a", "--sparse=always", d.Data(), d.old())
+	if err := run(ctx, "cp", "-a", "--sparse=always", d.Data(), d.old()); err != nil {
+		return err
+	}
+	return run(ctx, "sync", "--file-system", d.old()) // or a later loss of power would damage it
 }
 
 // Restore replaces the data directory with the copy. The node must not run.
