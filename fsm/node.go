@@ -178,8 +178,8 @@ func checkName(field, name string) error {
 // nodes must not take it for the node that they know, even under the same name.
 type Directory struct {
 	ID    string `cbor:"1,keyasint,omitempty"` // random, created with the directory
-	Start uint64 `cbor:"2,keyasint,omitempty"` // grows by one with every start
-	Nonce string `cbor:"3,keyasint,omitempty"` // random, new with every start
+	Start uint64 `cbor:"2,keyasint,omitempty"` // grows by one with a start, if the one before was registered
+	Nonce string `cbor:"3,keyasint,omitempty"` // random, new whenever Start grows
 }
 
 // Follows reports whether d can be a later state of known: the same directory, in the

@@ -48,6 +48,10 @@ type Config struct {
 	Meta      Meta          // what this node publishes through gossip
 	Directory fsm.Directory // identity of the data directory in this run; zero without a disk
 
+	// Registered tells the disk that the deployment knows Directory. It is repeated until it
+	// succeeds. Nil without a disk.
+	Registered func() error
+
 	// Clock returns the time since a fixed moment before New was called. Both the leader
 	// and the lease holder measure leases with it, so it must keep running while the
 	// machine sleeps. Default BootTime.

@@ -120,6 +120,15 @@ func TestRestoredDirectoryIsRefused(t *testing.T) {
 	waitFor(t, "the second start is known", func() bool { return registered(at["a"], "b") == b.claim.Directory })
 	stopB()
 
+	for range 3 { // restarts do not make it a later start
+		claim, err := disk.OpenClaim(copied, "east", "b")
+		if err == nil {
+			err = claim.Close()
+		}
+		if err != nil {
+			t.Fatal(err)
+		}
+	}
 	old, err := s.open(copied, "b", disk.LogStoreWAL, "east", 3, at["a"].gossip.Addr())
 	if err != nil {
 		t.Fatal(err)
@@ -132,7 +141,7 @@ func TestRestoredDirectoryIsRefused(t *testing.T) {
 	commit(t, at["a"], "without-b")
 	err = at["a"].known.Check("b", old.claim.Directory)
 	if err == nil || !strings.Contains(err.Error(), "older copy") {
-		t.Errorf("a copy of the directory is taken for it: %v", err)
+		t.Fatalf("a copy of the directory is taken for it: %v", err)
 	}
 	ctx, cancel := context.WithTimeout(t.Context(), 3*time.Second)
 	defer cancel()

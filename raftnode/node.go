@@ -330,7 +330,9 @@ func (n *Node) keepRegistered(ctx context.Context) {
 		ID: n.cfg.ID, Raft: string(n.cfg.Transport.LocalAddr()), API: identity.APIURL(n.cfg.Meta.API),
 		Release: n.cfg.Release, Format: fsm.Format, LeaseSpan: n.cfg.Lease.Span(), Directory: n.cfg.Directory, Site: n.cfg.Site,
 	}
-	logged := ""
+	logged, recorded := "", n.cfg.Registered == nil
+	record := func() { recorded = recorded || n.recordStart() }
+	defer record()
 	for ctx.Err() == nil {
 		if self, ok := n.peers.Peer(n.cfg.ID); ok {
 			want.Gossip = self.Addr
@@ -348,6 +350,7 @@ func (n *Node) keepRegistered(ctx context.Context) {
 			logged = n.register(ctx, want, logged)
 			changed = nil // retry after a pause: an immediate answer would otherwise cause a busy loop
 		}
+		record()
 		pause := time.NewTimer(10 * n.cfg.Interval)
 		select {
 		case <-changed:
@@ -356,6 +359,14 @@ func (n *Node) keepRegistered(ctx context.Context) {
 		}
 		pause.Stop()
 	}
+}
+
+// recordStart tells the disk if this start is registered, and reports whether it has. The
+// watch of the disk reports failed writes.
+func (n *Node) recordStart() bool {
+	var is fsm.Node
+	n.View(func(s *fsm.State) { is, _ = s.Node(n.cfg.ID) })
+	return is.Directory == n.cfg.Directory && n.cfg.Registered() == nil //mutant:start-never-counts
 }
 
 // register submits this node's registration. It returns the last warning that it logged,

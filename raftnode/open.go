@@ -89,7 +89,7 @@ func Open(ctx context.Context, place Place, cfg Config) (_ *Process, err error) 
 		return nil, unopened(place.Dir, err)
 	}
 	undo = append(undo, p.claim.Close)
-	cfg.Directory = p.claim.Directory
+	cfg.Directory, cfg.Registered = p.claim.Directory, p.claim.Registered
 	if err := p.openStores(place, &cfg); err != nil {
 		return nil, err
 	}

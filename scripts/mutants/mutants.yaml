@@ -3244,3 +3244,15 @@
   rule: a node that has heard of a recovery stays out when that peer falls silent
   new: 'if alive, _, _ := n.roster.Reached(string(s.ID)); !alive {'
   tests: [./scripts/sim LostMajorityRemembers]
+
+- name: older-copy-catches-up
+  guarantee: G13
+  rule: an older copy of a data directory stays refused however often it is restarted
+  new: 'if true {'
+  tests: [./raftnode TestRestoredDirectoryIsRefused]
+
+- name: start-never-counts
+  guarantee: G13
+  rule: a start that is registered makes earlier copies older ones
+  new: 'return is.Directory == n.cfg.Directory'
+  tests: [./raftnode TestRestoredDirectoryIsRefused]

@@ -225,6 +225,7 @@ func (c *Cluster) start(m *Member) {
 		Storage:   raftnode.Storage{Logs: files, Stable: files, Snapshots: files},
 		Transport: p.wire, Discovery: directory{c, p}, Asker: asker{c, p}, Logger: c.opts.Logger,
 		Clock: m.clock, Directory: p.directory, Site: m.site,
+		Registered: func() error { return m.disk.registered(p.directory) },
 	})
 	if err != nil {
 		c.tb.Fatal(err)

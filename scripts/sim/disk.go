@@ -26,6 +26,7 @@ type disk struct {
 	mu      sync.Mutex
 	made    int           // number of times that it was emptied
 	is      fsm.Directory // identity at the last start
+	repeat  bool          // that start is not registered, so the next one repeats it
 	content *content
 	pending map[*write]struct{}  // unacknowledged writes
 	latency time.Duration        // duration of each write
@@ -77,7 +78,7 @@ func (d *disk) wipe() {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	d.made++
-	d.is = fsm.Directory{ID: fmt.Sprintf("%s.%d", d.name, d.made)}
+	d.is, d.repeat = fsm.Directory{ID: fmt.Sprintf("%s.%d", d.name, d.made)}, false
 	d.content = &content{logs: map[uint64]*raft.Log{}, keys: map[string]string{}}
 	clear(d.archive)
 }
@@ -94,12 +95,22 @@ func (d *disk) directory() fsm.Directory {
 func (d *disk) open(p *process) files {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	d.is.Start++
-	d.is.Nonce = fmt.Sprint("start", d.is.Start)
+	if !d.repeat {
+		d.is.Start++
+		d.is.Nonce, d.repeat = fmt.Sprint("start", d.is.Start), true
+	}
 	if c := d.content; len(c.snapshots) > 0 && c.last < c.snapshots[0].meta.Index {
 		c.drop(c.first, c.last) // as the product does, because the next entry would leave a gap
 	}
 	return files{disk: d, process: p, content: d.content}
+}
+
+// registered notes that the deployment knows a start.
+func (d *disk) registered(start fsm.Directory) error {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	d.repeat = d.repeat && d.is != start
+	return nil
 }
 
 // used reports whether the disk holds any data.

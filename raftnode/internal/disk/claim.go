@@ -21,16 +21,24 @@ const identityFormat = 1
 // one deployment forever, and to one process at a time.
 type Claim struct {
 	lock      *os.File
+	path      string // of identity.json
+	record    identityRecord
 	Directory fsm.Directory // as registered in this run
 }
 
-// identityRecord is the content of the file identity.json in the data directory.
+// identityFile says whose the data directory is.
+const identityFile = "identity.json"
+
+// identityRecord is the content of identityFile.
 type identityRecord struct {
 	Format     int    `json:"format"`
 	Deployment string `json:"deployment"`
 	Node       string `json:"node"`
 	Directory  string `json:"directory"` // random id of this directory
-	Start      uint64 `json:"start"`     // how often a process has opened the directory
+	Start      uint64 `json:"start"`     // number of the last start
+
+	// Pending is the nonce of the last start until the deployment has registered that start.
+	Pending string `json:"pending,omitempty"`
 }
 
 // OpenClaim locks the data directory for this process. The first start records the
@@ -53,7 +61,30 @@ func OpenClaim(dir, deployment, node string) (*Claim, error) {
 	if err != nil {
 		return nil, errors.Join(err, unlockDir(lock))
 	}
-	return &Claim{lock: lock, Directory: fsm.Directory{ID: is.Directory, Start: is.Start, Nonce: identity.NewID()}}, nil
+	return &Claim{
+		lock: lock, path: filepath.Join(dir, identityFile), record: is,
+		Directory: fsm.Directory{ID: is.Directory, Start: is.Start, Nonce: is.Pending},
+	}, nil
+}
+
+// Registered records that the deployment knows this start. Only then does the next process
+// count another one.
+func (i *Claim) Registered() error {
+	record := i.record
+	record.Pending = ""
+	content, err := record.encode()
+	if err != nil {
+		return err
+	}
+	return WriteDurably(i.path, content)
+}
+
+func (r identityRecord) encode() ([]byte, error) {
+	content, err := json.Marshal(r)
+	if err != nil {
+		return nil, fmt.Errorf("encode identity: %w", err)
+	}
+	return append(content, '\n'), nil
 }
 
 // Close releases the directory for other processes. Call it last, after closing the
@@ -106,9 +137,10 @@ func unlockDir(lock *os.File) error {
 
 // claimDir compares identity.json with want, or creates it, and counts the start. The
 // count exposes a restored older copy: it repeats a start number that the others already
-// know.
+// know. A start that they have not registered is repeated, or the copy would catch up with
+// their count by being restarted.
 func claimDir(dir string, want identityRecord) (identityRecord, error) {
-	path := filepath.Join(dir, "identity.json")
+	path := filepath.Join(dir, identityFile)
 	content, err := os.ReadFile(path)
 	switch {
 	case err == nil:
@@ -116,7 +148,7 @@ func claimDir(dir string, want identityRecord) (identityRecord, error) {
 		if err != nil {
 			return identityRecord{}, err
 		}
-		want.Directory, want.Start = found.Directory, found.Start
+		want.Directory, want.Start, want.Pending = found.Directory, found.Start, found.Pending
 	case !errors.Is(err, fs.ErrNotExist):
 		return identityRecord{}, fmt.Errorf("identity: %w", err)
 	default:
@@ -128,12 +160,12 @@ func claimDir(dir string, want identityRecord) (identityRecord, error) {
 	if want.Directory == "" {
 		want.Directory = identity.NewID()
 	}
-	want.Start++
-	content, err = json.Marshal(want)
-	if err != nil {
-		return identityRecord{}, fmt.Errorf("encode identity: %w", err)
+	if want.Pending == "" { //mutant:older-copy-catches-up
+		want.Start, want.Pending = want.Start+1, identity.NewID()
 	}
-	content = append(content, '\n')
+	if content, err = want.encode(); err != nil {
+		return identityRecord{}, err
+	}
 	err = WriteDurably(path, content)
 	if errors.Is(err, unix.ENOSPC) { //mutant:full-disk-keeps-nodes-stopped
 		// A full disk must not keep a node from starting, since a failover may need it.
