@@ -47,12 +47,7 @@ func (n *Node) leftBehind(servers []raft.Server) (later string) {
 		}
 	}
 	for _, s := range servers {
-		// The last answer counts even if the peer has fallen silent since. Otherwise one lost
-		// message would let the old majority elect a leader.
-		if _, answered, _ := n.roster.Reached(string(s.ID)); answered.IsZero() { //mutant:later-incarnation-forgotten
-			continue
-		}
-		if said, _ := n.roster.Said(string(s.ID)); said.Meta.Incarnation > own { //mutant:left-behind-takes-part
+		if n.roster.Incarnation(string(s.ID)) > own { //mutant:left-behind-takes-part
 			later = string(s.ID)
 		}
 	}

@@ -361,8 +361,8 @@ func (n *Node) keepRegistered(ctx context.Context) {
 	}
 }
 
-// recordStart tells the disk if this start is registered, and reports whether it has. The
-// watch of the disk reports failed writes.
+// recordStart tells the disk if this start is registered, and reports whether it has. A failed
+// write is not logged: the checks of the disk and of its space report the cause.
 func (n *Node) recordStart() bool {
 	var is fsm.Node
 	n.View(func(s *fsm.State) { is, _ = s.Node(n.cfg.ID) })

@@ -30,6 +30,9 @@ func (w *world) emptyDisk(ctx context.Context, p planned) (undo, error) {
 func (w *world) oldDisk(ctx context.Context, p planned) (undo, error) {
 	for _, n := range p.nodes {
 		node := w.node(n)
+		if err := await(ctx, rejoinWithin, node.Disk.Registered); err != nil {
+			return nothing, err
+		}
 		node.Kill()
 		if err := node.AwaitEnd(ctx); err != nil {
 			return nothing, err
@@ -42,6 +45,11 @@ func (w *world) oldDisk(ctx context.Context, p planned) (undo, error) {
 		return nothing, err
 	}
 	wait(ctx, p.lasts)
+	for _, n := range p.nodes { // only then can the others tell the copy from the directory
+		if err := await(ctx, rejoinWithin, w.node(n).Disk.Registered); err != nil {
+			return nothing, err
+		}
+	}
 	return w.replaceDisks(ctx, p, func(_ context.Context, n int) error { return w.node(n).Disk.Exchange() })
 }
 

@@ -2384,8 +2384,8 @@
 - name: left-behind-takes-part
   guarantee: G13
   rule: a node that was left behind by a recovery neither votes nor replicates
-  new: 'if said, _ := n.roster.Said(string(s.ID)); said.Meta.Incarnation > own+1 {'
-  tests: [./scripts/sim LostMajorityReturns, ./raftnode]
+  new: 'if n.roster.Incarnation(string(s.ID)) > own+1 {'
+  tests: [./scripts/sim LostMajority, ./raftnode]
 
 - name: left-behind-keeps-the-storage
   guarantee: G3
@@ -3242,7 +3242,7 @@
 - name: later-incarnation-forgotten
   guarantee: G13
   rule: a node that has heard of a recovery stays out when that peer falls silent
-  new: 'if alive, _, _ := n.roster.Reached(string(s.ID)); !alive {'
+  new: 'if said := cmp.Or(m.proof, m.claim, m.older); true {'
   tests: [./scripts/sim LostMajorityRemembers]
 
 - name: older-copy-catches-up
@@ -3256,3 +3256,9 @@
   rule: a start that is registered makes earlier copies older ones
   new: 'return is.Directory == n.cfg.Directory'
   tests: [./raftnode TestRestoredDirectoryIsRefused]
+
+- name: recovered-copy-unheard
+  guarantee: G13
+  rule: a node hears of a recovery also from an older copy of a peer's data directory
+  new: 'if said := cmp.Or(m.proof, m.claim); said.Node != "" {'
+  tests: [./scripts/sim LostMajorityRemembers]

@@ -73,29 +73,42 @@ func lostMajorityReturns(t *testing.T, seed uint64) {
 // The lost majority returns, hears of the recovery once, and then loses touch with the survivor.
 func TestLostMajorityRemembersTheRecovery(t *testing.T) {
 	t.Parallel()
-	synctest.Test(t, func(t *testing.T) {
-		c := Start(t, Options{Size: 3, Logger: hclog.NewNullLogger()})
-		survivor, lost := c.Members[0], c.Members[1:]
-		for _, m := range c.Members {
-			c.PowerOff(m)
-		}
-		c.recovers(survivor)
-		c.Restart(survivor)
-		c.Eventually("the survivor leads", func() bool { return survivor.Node.Status().Leader == survivor.ID })
+	for name, prepare := range map[string]func(*disk){
+		"from the survivor's directory": func(*disk) {},
+		"from an older copy of it":      func(d *disk) { d.is.Nonce, d.repeat = "copy", true }, // it repeats a known start
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			synctest.Test(t, func(t *testing.T) { lostMajorityRemembers(t, prepare) })
+		})
+	}
+}
+
+func lostMajorityRemembers(t *testing.T, prepare func(*disk)) {
+	t.Helper()
+	c := Start(t, Options{Size: 3, Logger: hclog.NewNullLogger()})
+	survivor, lost := c.Members[0], c.Members[1:]
+	<-time.After(15 * time.Second) // all nodes know each other's directories
+	for _, m := range c.Members {
+		c.PowerOff(m)
+	}
+	prepare(survivor.disk)
+	c.recovers(survivor)
+	c.Restart(survivor)
+	c.Eventually("the survivor leads", func() bool { return survivor.Node.Status().Leader == survivor.ID })
+	for _, m := range lost {
+		c.Restart(m)
+	}
+	<-time.After(time.Second)
+	c.net.separate(survivor.ID)
+	for range 300 {
+		<-time.After(100 * time.Millisecond)
 		for _, m := range lost {
-			c.Restart(m)
-		}
-		<-time.After(time.Second)
-		c.net.separate(survivor.ID)
-		for range 300 {
-			<-time.After(100 * time.Millisecond)
-			for _, m := range lost {
-				if leader := m.Node.Status().Leader; m.alive() && leader != "" {
-					t.Fatalf("%s is back and follows %q", m.ID, leader)
-				}
+			if leader := m.Node.Status().Leader; m.alive() && leader != "" {
+				t.Fatalf("%s is back and follows %q", m.ID, leader)
 			}
 		}
-	})
+	}
 }
 
 // An operator recovers a node that was only cut off, and the others work on with the same

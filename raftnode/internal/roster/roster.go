@@ -1,6 +1,7 @@
 package roster
 
 import (
+	"cmp"
 	"crypto/x509"
 	"errors"
 	"fmt"
@@ -109,6 +110,8 @@ type acquaintance struct {
 	heard    fsm.Time      // last answer to an earlier process of this node
 	next     time.Time     // time of the next question, unless gossip reports a change
 	wait     time.Duration // pause after a failed attempt
+
+	incarnation uint64 // in its last answer to this process
 }
 
 // New returns an empty roster that is not saved.
@@ -181,6 +184,18 @@ func (r *Roster) Said(id string) (answer Introduction, ok bool) {
 		return a.said(), a.said().Node != ""
 	}
 	return Introduction{}, false
+}
+
+// Incarnation returns the incarnation of the deployment that a node last named to this process,
+// or 0. The node may be silent by now, and may work on any data directory: an operator can
+// recover from an older copy.
+func (r *Roster) Incarnation(id string) uint64 {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if a, ok := r.nodes[id]; ok {
+		return a.incarnation
+	}
+	return 0
 }
 
 // Answering returns the nodes that answered the last question, each with its own answer.
@@ -263,6 +278,9 @@ func (r *Roster) Note(hint identity.Peer, m Meeting, now time.Time) {
 	}
 	a.hint, a.asked = hint, now
 	a.alive, a.failure, a.absent = m.failure == "", m.failure, m.absent
+	if said := cmp.Or(m.proof, m.claim, m.older); said.Node != "" { //mutant:later-incarnation-forgotten,recovered-copy-unheard
+		a.incarnation = said.Meta.Incarnation
+	}
 	if !a.alive {
 		a.wait = min(max(2*a.wait, retryAfter), AskEvery)
 		a.next = now.Add(a.wait)
@@ -291,6 +309,8 @@ type Meeting struct {
 	claim   Introduction // an answer with another directory, if no address gave a proof
 	failure string       // why there is neither proof nor claim
 	absent  bool         // nothing listens at any address
+
+	older Introduction // an answer from an older copy of the known data directory
 
 	untrusted bool // an answer came with a certificate of another authority, or an invalid one
 }
@@ -347,6 +367,7 @@ func (m *Meeting) add(answer Answer, known fsm.Directory) error {
 			m.proof, m.verdict = answer.Introduction, answer
 		}
 	case is.ID == known.ID: //mutant:impostor-is-dialled
+		m.older = answer.Introduction
 		return fmt.Errorf("node %s works on an older copy of its data directory (start %d)", answer.Node, is.Start)
 	default:
 		m.claim = answer.Introduction

@@ -137,6 +137,15 @@ func freeze(dir string, request uint) (err error) {
 // Empty deletes all data on the disk. The node must not run.
 func (d *Disk) Empty() error { return os.RemoveAll(d.Data()) }
 
+// Registered returns an error until the deployment has registered the node's last start.
+func (d *Disk) Registered(context.Context) error {
+	identity, err := os.ReadFile(filepath.Join(d.Data(), "identity.json"))
+	if err == nil && strings.Contains(string(identity), `"pending"`) {
+		return errors.New("the node's start is not registered")
+	}
+	return err
+}
+
 // Copy makes a copy of the data directory. The node must not run.
 func (d *Disk) Copy(ctx context.Context) error {
 	if err := os.RemoveAll(d.old()); err != nil {
