@@ -42,6 +42,7 @@ class RBD(CinderDriver):
             return {"identity": pool.identity, "volumes": len(rbd.RBD().list(pool.io)), "token": record["token"], "in_use": record["open"], **since}
 
     def __init__(self, request, options):
+        self.closed = set()  # images that the active site has not promoted, which no target can follow
         self.options, self.identities, self.waits, self.resyncs = options, dict(request.identities), {}, {}
         super().__init__(request, options)
         self.driver._demote_volumes = lambda volumes: [False] * len(volumes)  # force has closed the old site, if it answers
@@ -67,7 +68,8 @@ class RBD(CinderDriver):
         return [host.strip("[]") for host, _ in addresses], [port for _, port in addresses]
 
     def stats(self, request):
-        with self.pool():  # RBDDriver would wait for a lost site for minutes
+        with self.pool() as pool:  # RBDDriver would wait for a lost site for minutes
+            self.closed = {name for name, image in pool.images().items() if not image["primary"]}
             return super().stats(request)
 
     def targets(self):
@@ -76,7 +78,7 @@ class RBD(CinderDriver):
     def target(self, site):
         try:
             with Pool(self.options, site, patience=2) as pool:
-                images = pool.images()
+                images = {name: state for name, state in pool.images().items() if name not in self.closed}
         except Failed as error:
             return {"backend_id": site, "lag": -1, "error": str(error)}
         behind = {name: state["description"] for name, state in images.items() if not follows(state)}
