@@ -86,6 +86,12 @@ func (d *deployment) replace(program string, order [3]int, halfway func()) {
 		d.stop(n)
 		n.program = program
 		d.start(n)
+		d.await(func() string { // the others may still show its last process as current
+			if err := d.client(n).Ready(d.Context()); err != nil {
+				return fmt.Sprintf("%s is not ready: %v", n.name, err)
+			}
+			return ""
+		})
 		d.allCurrent(d.nodes...)
 		if i == 0 {
 			halfway()
