@@ -25,6 +25,7 @@ const serverEnv = "LOCKSTEP_TEST_SERVER"
 // server is a client that has an image open all the time, and keeps writing to it. It is a
 // process of its own, so that it ends with its connection, and librbd can harm only it.
 type server struct {
+	cmd   *exec.Cmd
 	ended chan struct{}
 
 	mu     sync.Mutex
@@ -43,7 +44,7 @@ func (l *lab) server(site string, v driverhost.Volume) *server {
 	if err != nil {
 		l.Fatal(err)
 	}
-	s := &server{ended: make(chan struct{})}
+	s := &server{cmd: cmd, ended: make(chan struct{})}
 	go func() {
 		defer close(s.ended)
 		for lines := bufio.NewScanner(out); lines.Scan(); {
@@ -89,10 +90,13 @@ func keepWriting(site, name string) error {
 	}
 }
 
-// cutOff returns an error while the server can write.
+// cutOff returns an error until a write of the server has failed. A crash does not count.
 func (s *server) cutOff() error {
 	select {
 	case <-s.ended:
+		if s.cmd.ProcessState.ExitCode() != 1 {
+			return fmt.Errorf("it has ended with %v", s.cmd.ProcessState)
+		}
 		return nil
 	default:
 		return fmt.Errorf("it has written %d times", s.since(time.Time{}))
