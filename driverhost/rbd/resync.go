@@ -42,12 +42,8 @@ func (d *Driver) ResyncSite(ctx context.Context, req driverhost.SiteRequest) (le
 		if err != nil {
 			return err
 		}
-		inUse, err := active.primary(ctx)
-		if err != nil {
-			return err
-		}
 		volumes := imagesOf(req.Volumes)
-		unknown, err := d.unknown(ctx, active, volumes)
+		inUse, unknown, err := d.kept(ctx, active, volumes)
 		if err != nil {
 			return err
 		}
@@ -66,20 +62,11 @@ func (d *Driver) ResyncSite(ctx context.Context, req driverhost.SiteRequest) (le
 	return left, err
 }
 
-// primary returns the names of the images that accept writes at the site.
-func (s *site) primary(ctx context.Context) (names []string, err error) {
-	err = s.use(ctx, func(p *pool) error {
-		names, err = p.primary()
-		return err
-	})
-	return names, err
-}
-
-// unknown returns the images that the failover has left behind at the active site because the
-// log does not know them, as after an older backup was restored. They hold data that no user
-// has deleted. Unlike the copies that removeCopies removes, they were there before the site
-// got its token.
-func (d *Driver) unknown(ctx context.Context, active *site, volumes []string) (names []string, err error) {
+// kept returns the images that accept writes at the active site, and those that the failover
+// has left behind there because the log does not know them, as after an older backup was
+// restored. No user has deleted these. Unlike the copies that removeCopies removes, they were
+// there before the site got its token.
+func (d *Driver) kept(ctx context.Context, active *site, volumes []string) (inUse, unknown []string, err error) {
 	err = active.use(ctx, func(p *pool) error {
 		all, err := p.mirrored()
 		if err != nil {
@@ -90,22 +77,27 @@ func (d *Driver) unknown(ctx context.Context, active *site, volumes []string) (n
 			return fmt.Errorf("read the age of the site's record: %w", err)
 		}
 		for _, one := range all {
-			if one.primary || slices.Contains(volumes, one.name) {
-				continue
-			}
-			var created rbd.Timespec
-			err := p.view(one.name, func(i *rbd.Image) (err error) {
-				created, err = i.GetCreateTimestamp()
-				return err
-			})
-			if err != nil || created.Sec <= token.ModTime.Unix() { // in doubt, it stays
+			switch {
+			case one.primary:
+				inUse = append(inUse, one.name)
+			case !slices.Contains(volumes, one.name) && !p.createdAfter(one.name, token.ModTime):
 				d.log.Warn("keeping an image that the log does not know", "image", one.name)
-				names = append(names, one.name)
+				unknown = append(unknown, one.name)
 			}
 		}
 		return nil
 	})
-	return names, err
+	return inUse, unknown, err
+}
+
+// createdAfter reports whether an image is surely younger than t. In doubt, it is not.
+func (p *pool) createdAfter(name string, t time.Time) bool {
+	var created rbd.Timespec
+	err := p.view(name, func(i *rbd.Image) (err error) {
+		created, err = i.GetCreateTimestamp()
+		return err
+	})
+	return err == nil && created.Sec > t.Unix()
 }
 
 // follow starts what is needed to make images follow the active site, and returns what is left.
