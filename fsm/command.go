@@ -81,8 +81,8 @@ func (s *State) Apply(m Meta, cmd Command) error {
 }
 
 func (s *State) change(m Meta, cmd Command) error {
-	if s.format > 1 { // replicas that only know format 1 leave these rules to the leader //mutant:deleted-type-in-flight
-		if err := s.Screen(cmd); err != nil {
+	if c, ok := cmd.(screened); ok && s.format > 1 { // with format 1, see Screen //mutant:deleted-type-in-flight
+		if err := c.screen(s); err != nil {
 			return err
 		}
 	}
@@ -271,14 +271,18 @@ func (s *State) MayPropose(p Proposer, cmd Command) error {
 	return s.Supports(cmd)
 }
 
-// screened is a command with a rule that [State.Screen] checks.
+// screened is a command with a rule that format 2 added.
 type screened interface{ screen(*State) error }
 
-// Screen returns an error if the leader must not append a command. With format 1, only the
-// leader has such a rule: if [State.Apply] had it, replicas of an earlier release would
-// differ. It admits a repeated command, whose answer was lost.
+// Screen returns an error if the leader must not append a command. While format 1 is in use,
+// it checks the rules of format 2: if [State.Apply] did, replicas of an earlier release would
+// differ. Afterwards it leaves them to Apply, which remembers each refusal for a repeat.
 func (s *State) Screen(cmd Command) error {
-	if c, ok := cmd.(screened); ok {
+	if c, ok := cmd.(SetAutopilot); ok { // its mistakes do not depend on the state
+		_, err := c.over(s.autopilot)
+		return err
+	}
+	if c, ok := cmd.(screened); ok && s.format == 1 { //mutant:refusal-not-remembered
 		return c.screen(s)
 	}
 	return nil

@@ -271,12 +271,6 @@ func (c SetAutopilot) apply(s *State, _ Meta) error {
 	return nil
 }
 
-// screen keeps a mistake of a user out of the log.
-func (c SetAutopilot) screen(s *State) error {
-	_, err := c.over(s.autopilot)
-	return err
-}
-
 // over returns the rules after the change.
 func (c SetAutopilot) over(rules Autopilot) (Autopilot, error) {
 	if wrong := c.Rules.Check(); len(wrong) > 0 {

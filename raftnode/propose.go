@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"math/rand/v2"
+	"slices"
 	"sync"
 	"time"
 
@@ -71,7 +72,11 @@ func (n *Node) insist(ctx context.Context, entry []byte) (done applyAnswer, err 
 // passing reports whether the leader has kept a command out of the log for a reason that may pass.
 func passing(err error) bool {
 	refusal, ok := errors.AsType[*fsm.Refusal](err)
-	return ok && (refusal.Code == fsm.ErrNoSpace || refusal.Reason == fsm.DemotedForwards)
+	if !ok {
+		return false
+	}
+	screened := []fsm.Reason{fsm.VolumeTypeNotFound, fsm.VolumeStatusInvalid, fsm.GroupUnsupported} // see [fsm.State.Screen]
+	return refusal.Code == fsm.ErrNoSpace || refusal.Reason == fsm.DemotedForwards || slices.Contains(screened, refusal.Reason)
 }
 
 // submit returns the leader's answer to an entry.

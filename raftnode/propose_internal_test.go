@@ -399,3 +399,20 @@ func TestG7_NoRefusalWhileAnAttemptIsInTransit(t *testing.T) {
 		}
 	})
 }
+
+// The answer to a repeat does not depend on whether the volume type exists by now.
+func TestG7_RepeatIsAnsweredAlikeAfterItsTypeChanged(t *testing.T) {
+	t.Parallel()
+	story(t, "a refusal", 3, 3, func(t *testing.T, f *fleet) {
+		n := f.follower()
+		f.until("the newest format is final", func() bool { return f.leader().finalized() == fsm.Format })
+		create := fsm.CreateVolume{Volume: fsm.Volume{ID: "v", Size: 1, VolumeType: "t"}}
+		first := f.submit(n, time.Minute, "r", create)
+		f.propose(n, fsm.CreateVolumeType{Type: fsm.VolumeType{ID: "t", Name: "t"}})
+		for _, err := range []error{first, f.submit(n, time.Minute, "r", create)} {
+			if r, ok := errors.AsType[*fsm.Refusal](err); !ok || r.Reason != fsm.VolumeTypeNotFound {
+				t.Errorf("got %v, want %s", err, fsm.VolumeTypeNotFound)
+			}
+		}
+	})
+}

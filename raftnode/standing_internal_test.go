@@ -309,22 +309,15 @@ func TestANodeSpeaksForItselfOnly(t *testing.T) {
 	})
 	story(t, "and a leader that has not caught up says so", 3, 3, func(t *testing.T, f *fleet) {
 		leader := f.leader()
-		about := map[fsm.Code]fsm.Command{ // what each command is about does not exist
-			fsm.ErrStale:    fsm.AttemptEnded{Failover: "f1", Attempt: 1},
-			fsm.ErrNotFound: fsm.CreateVolume{Volume: fsm.Volume{ID: "v1", Size: 1, VolumeType: "fast"}},
-		}
-		for want, cmd := range about {
-			if err := leader.authorizeProposal(t.Context(), f.follower().id, cmd); !errors.Is(err, want) {
-				t.Errorf("%T: %v, want %v", cmd, err, want)
-			}
+		unknown := fsm.AttemptEnded{Failover: "f1", Attempt: 1}
+		if err := leader.authorizeProposal(t.Context(), f.follower().id, unknown); !errors.Is(err, fsm.ErrStale) {
+			t.Errorf("a failover that does not exist: %v, want %v", err, fsm.ErrStale)
 		}
 		leader.mu.Lock()
 		leader.leadership = nil
 		leader.mu.Unlock()
-		for _, cmd := range about {
-			if err := leader.authorizeProposal(t.Context(), f.follower().id, cmd); !errors.Is(err, fsm.ErrNotLeader) {
-				t.Errorf("%T before the leader has caught up: %v", cmd, err)
-			}
+		if err := leader.authorizeProposal(t.Context(), f.follower().id, unknown); !errors.Is(err, fsm.ErrNotLeader) {
+			t.Errorf("before the leader has caught up: %v", err)
 		}
 	})
 	story(t, "and a leader that no majority confirms refuses nothing for good", 3, 3, func(t *testing.T, f *fleet) {
@@ -335,9 +328,9 @@ func TestANodeSpeaksForItselfOnly(t *testing.T) {
 			return said, nil
 		})
 		<-time.After(time.Minute) // no earlier proof counts any more
-		unknown := fsm.CreateVolume{Volume: fsm.Volume{ID: "v1", Size: 1, VolumeType: "fast"}}
+		unknown := fsm.AttemptEnded{Failover: "f1", Attempt: 1}
 		if err := f.leader().authorizeProposal(t.Context(), f.follower().id, unknown); !errors.Is(err, fsm.ErrNotLeader) {
-			t.Errorf("a type that a newer leader may know: %v", err)
+			t.Errorf("a failover that a newer leader may know: %v", err)
 		}
 	})
 }

@@ -2920,7 +2920,7 @@
 - name: refused-before-the-leader-knows
   guarantee: G5
   rule: a leader that has not caught up refuses no command for good
-  new: 'if fsm.CodeOf(err) == fsm.ErrStale {'
+  new: 'if fsm.CodeOf(err) == fsm.ErrNotFinalized {'
   tests: [./raftnode Speaks]
 
 - name: detached-during-an-operation
@@ -2992,7 +2992,7 @@
 - name: deleted-type-in-flight
   guarantee: G14
   rule: no volume gets a type whose deletion was under way when it was requested
-  new: 'if s.format > 9 {'
+  new: 'if c, ok := cmd.(screened); ok && s.format > 9 {'
   tests: [./fsm NoVolumeWithADeletedVolumeType]
   quick: true
 
@@ -3262,3 +3262,9 @@
   rule: a node hears of a recovery also from an older copy of a peer's data directory
   new: 'if said := cmp.Or(m.proof, m.claim); said.Node != "" {'
   tests: [./scripts/sim LostMajorityRemembers]
+
+- name: refusal-not-remembered
+  guarantee: G7
+  rule: the log remembers a refusal that depends on the state, so a repeat gets the same one
+  new: 'if c, ok := cmd.(screened); ok {'
+  tests: [./raftnode TestG7_RepeatIsAnsweredAlikeAfterItsTypeChanged]
