@@ -4,7 +4,7 @@ import (
 	"context"
 	"errors"
 	"os"
-	"syscall"
+	"time"
 
 	"golang.org/x/sys/unix"
 )
@@ -23,9 +23,23 @@ func mount(ctx context.Context, at string) error {
 	return command(ctx, "mount", "-o", "loop", at+".img", at)
 }
 
+// unmount waits until a file system is free, and unmounts it. A process that another test is
+// starting holds a copy of each of our descriptors until its program runs.
+func unmount(ctx context.Context, at string) error {
+	ctx, cancel := context.WithTimeout(ctx, 10*time.Second)
+	defer cancel()
+	for {
+		err := unix.Unmount(at, 0)
+		if !errors.Is(err, unix.EBUSY) || ctx.Err() != nil {
+			return os.NewSyscallError("unmount "+at, err)
+		}
+		<-time.After(10 * time.Millisecond)
+	}
+}
+
 // remove unmounts a file system, and removes its image.
 func remove(ctx context.Context, at string) error {
-	return errors.Join(command(ctx, "umount", at), os.Remove(at), os.Remove(at+".img"))
+	return errors.Join(unmount(ctx, at), os.Remove(at), os.Remove(at+".img"))
 }
 
 // The request that shuts a file system down, and its argument that also drops the part of
@@ -42,14 +56,10 @@ func cutPower(ctx context.Context, at string) error {
 	if err := shutDown(at); err != nil {
 		return err
 	}
-	return errors.Join(command(ctx, "umount", at), mount(ctx, at))
+	return errors.Join(unmount(ctx, at), mount(ctx, at))
 }
 
-// shutDown starts no process while it has the directory open: that process would have it open,
-// too, and keep the file system from being unmounted.
 func shutDown(at string) error {
-	syscall.ForkLock.RLock()
-	defer syscall.ForkLock.RUnlock()
 	f, err := os.Open(at)
 	if err != nil {
 		return err
