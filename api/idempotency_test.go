@@ -2,6 +2,7 @@ package api_test
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"net/http"
 	"testing"
@@ -89,6 +90,14 @@ func TestARepeatIsAnsweredAsItWas(t *testing.T) {
 		},
 		"a node removed, then it is back": {
 			before: registered("spare", "/v1/peers/spare"), method: http.MethodDelete, want: 204,
+			meanwhile: func(t *testing.T, n *fakeNode, c *client) { t.Helper(); registered("spare", "")(t, n, c) },
+		},
+		"a node removed before it registered, then it is back": {
+			before: func(t *testing.T, n *fakeNode, _ *client) string {
+				t.Helper()
+				n.do(t, fsm.FinalizeFormat{Format: fsm.Format})
+				return "/v1/peers/spare"
+			}, method: http.MethodDelete, want: 204,
 			meanwhile: func(t *testing.T, n *fakeNode, c *client) { t.Helper(); registered("spare", "")(t, n, c) },
 		},
 		"a vote taken, then given back": {
@@ -284,6 +293,8 @@ func (b *behind) View(fn func(*fsm.State)) <-chan struct{} {
 	}
 	return b.fakeNode.View(fn)
 }
+
+func (b *behind) Known() *fsm.State { return cmp.Or(b.old, b.fakeNode.Known()) }
 
 func (b *behind) Linearize(ctx context.Context) error {
 	b.old = nil

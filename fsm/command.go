@@ -185,6 +185,7 @@ var commands = [...]declaration{
 	72: bounded(theService[TakeLock]).inFormat2(),
 	73: bounded(theService[ReleaseLock]).inFormat2(),
 	74: bounded(theLeader[FreeLocks]).inFormat2(),
+	75: bounded(aUser[RecordRequest]).inFormat2(),
 }
 
 // declaration defines the rules for one type of command. The zero value is the strictest:
@@ -286,6 +287,11 @@ func (s *State) Screen(cmd Command) error {
 		return c.screen(s)
 	}
 	return nil
+}
+
+// Screened reports whether [State.Screen] can give a refusal for its reason, which may pass.
+func (r *Refusal) Screened() bool {
+	return slices.Contains([]Reason{VolumeTypeNotFound, VolumeTypeChanged, VolumeTypeInUse, VolumeStatusInvalid, GroupUnsupported}, r.Reason) //mutant:screened-refusal-is-final
 }
 
 func (p Proposer) refused(reason Reason, cmd Command, args ...any) error {

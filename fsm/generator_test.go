@@ -188,12 +188,14 @@ func (g *generator) upgrade() fsm.Command {
 
 // told returns a command about events, webhooks, locks and the autopilot.
 func (g *generator) told(s *fsm.State) fsm.Command {
-	switch g.rng.IntN(8) {
+	switch g.rng.IntN(9) {
+	case 8:
+		return fsm.RecordRequest{}
 	case 4, 6:
 		return fsm.TakeLock{Host: g.host(), Name: pick(g, "a", "b"), Ticket: g.rng.Uint64N(2)}
 	case 5, 7:
-		host := g.host()
-		return fsm.ReleaseLock{Host: host, Ticket: append(s.LocksOf(host), fsm.Lock{})[0].Ticket}
+		held := slices.Concat(s.LocksOf(n1), s.LocksOf(n2), s.LocksOf(lone), []fsm.Lock{{Host: g.host()}})[0]
+		return fsm.ReleaseLock{Host: held.Host, Ticket: held.Ticket}
 	case 3:
 		return fsm.SetAutopilot{Rules: fsm.Autopilot{Voters: new(g.rng.IntN(8)), RemoveNodeAfter: pick(g, nil, new(time.Hour))}, Unset: pick(g, nil, []string{fsm.RuleVoters, fsm.RuleRemoveNodeAfter})}
 	case 0:

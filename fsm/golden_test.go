@@ -93,6 +93,7 @@ func (l *log) everything(format uint8) {
 	if format > 1 {
 		l.do(fsm.ReportTarget{Host: n1, BackendID: "site-c", Reason: "no route"}, fsm.ReportQuorum{Quorum: fsm.Quorum{Leader: "node1", Voters: 3, Up: 2}},
 			fsm.AdvanceWebhook{Name: "pager", Delivered: 3},
+			fsm.RecordRequest{},
 			fsm.SetAutopilot{Rules: fsm.Autopilot{Voters: new(3), RemoveNodeAfter: new(48 * time.Hour)}, Unset: []string{fsm.RuleReplaceVoterAfter}},
 			fsm.TakeLock{Host: n1, Name: "a", Ticket: 1}, fsm.TakeLock{Host: n2, Name: "b", Ticket: 2}, fsm.TakeLock{Host: n3, Name: "c", Ticket: 3},
 			fsm.ReleaseLock{Host: n2, Ticket: 2}, fsm.FreeLocks{Host: n3, Term: l.term})
@@ -143,7 +144,8 @@ func (l *log) describes() {
 		fsm.DeleteAttachments{VolumeID: "v4", ID: "a1"},
 		fsm.CreateAttachment{Attachment: fsm.Attachment{ID: "a2", VolumeID: "v4", Mode: "ro", Status: fsm.AttachAttached}},
 		fsm.SetQuota{ProjectID: "p", Limits: []fsm.Limit{{Resource: "volumes", Max: 20}, {Resource: "gigabytes", Max: -1}}},
-		fsm.SetExtraSpecs{ID: "t1", Set: []fsm.KeyValue{{Key: "k", Null: true}, {Key: "b", Value: "c"}}, Drop: "b"},
+		fsm.CreateVolumeType{Type: fsm.VolumeType{ID: "t3", Name: "unused"}},
+		fsm.SetExtraSpecs{ID: "t3", Set: []fsm.KeyValue{{Key: "k", Null: true}, {Key: "b", Value: "c"}}, Drop: "b"},
 		fsm.EditVolumeType{ID: "t1", Description: &name})
 }
 

@@ -161,14 +161,18 @@ func (c RetypeVolume) apply(s *State, m Meta) error {
 // typeNamed returns a volume type. It also knows the default type, which exists although
 // no user created it.
 func (s *State) typeNamed(idOrName string) (VolumeType, bool) {
-	if t, ok := s.VolumeType(idOrName); ok || idOrName != DefaultTypeName {
+	if t, ok := s.VolumeType(idOrName); ok || idOrName != DefaultTypeName && idOrName != DefaultTypeID {
 		return t, ok
 	}
-	return VolumeType{Name: DefaultTypeName}, true
+	return VolumeType{ID: DefaultTypeID, Name: DefaultTypeName}, true
 }
 
-// DefaultTypeName is the type of every volume that was created without one.
-const DefaultTypeName = "__DEFAULT__"
+// The default type is that of every volume that was created without one. It exists unless an
+// administrator creates a type with its name.
+const (
+	DefaultTypeName = "__DEFAULT__"
+	DefaultTypeID   = "d3fa0170-0000-4000-8000-10c557e90000"
+)
 
 // endRetype gives a volume its new type if the driver succeeded, and otherwise leaves the
 // volume unchanged.

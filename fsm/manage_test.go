@@ -1,6 +1,7 @@
 package fsm_test
 
 import (
+	"errors"
 	"fmt"
 	"testing"
 
@@ -269,7 +270,8 @@ func TestNoVolumeWithADeletedVolumeType(t *testing.T) {
 		for _, known := range []string{"", "fast", fsm.DefaultTypeName} {
 			equal(t, name+" of type "+known, l.s.Screen(create(fsm.Volume{ID: "v1", VolumeType: known})), nil)
 		}
-		if err := l.s.Screen(create(fsm.Volume{ID: "v1", VolumeType: "deleted"})); fsm.CodeOf(err) != fsm.ErrNotFound {
+		err := l.s.Screen(create(fsm.Volume{ID: "v1", VolumeType: "deleted"}))
+		if r, ok := errors.AsType[*fsm.Refusal](err); !ok || r.Code != fsm.ErrNotFound || !r.Screened() {
 			t.Errorf("%s of a deleted type: %v", name, err)
 		}
 		equal(t, name+" again", l.s.Screen(create(fsm.Volume{ID: "v0", VolumeType: "deleted"})), nil)

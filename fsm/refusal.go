@@ -300,6 +300,7 @@ const (
 	VolumeTypeNotFound    Reason = "volume_type_not_found"
 	VolumeTypeExists      Reason = "volume_type_exists"
 	VolumeTypeInUse       Reason = "volume_type_in_use"
+	VolumeTypeChanged     Reason = "volume_type_changed"
 	VolumeTypeNameInvalid Reason = "volume_type_name_invalid"
 	VolumeTypeNameFixed   Reason = "volume_type_name_fixed"
 	VolumeTypeUnchanged   Reason = "volume_type_unchanged"

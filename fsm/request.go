@@ -34,6 +34,12 @@ const askedMark = "#"
 // not contain a "#".
 func RequestID(key, asked string) string { return key + askedMark + asked }
 
+// RecordRequest changes nothing. It makes the state remember the id of a request that
+// succeeded without another command, so that a repeat has no effect.
+type RecordRequest struct{}
+
+func (RecordRequest) apply(*State, Meta) error { return nil }
+
 // requests remembers the requests that were applied. It keeps an id as a 64-bit number,
 // and the content and the outcome of the request as another one. Ids are kept in
 // generations, and a whole generation is dropped when its newest id is old enough.

@@ -84,8 +84,7 @@ func (c DeleteVolumeType) apply(s *State, _ Meta) error {
 	return nil
 }
 
-// SetExtraSpecs sets extra specs of a volume type, and drops one. Existing volumes stay
-// unchanged.
+// SetExtraSpecs sets extra specs of a volume type that no volume has, and drops one.
 type SetExtraSpecs struct {
 	ID   string     `cbor:"1,keyasint"`
 	Set  []KeyValue `cbor:"2,keyasint,omitempty"`
@@ -111,6 +110,15 @@ func (c SetExtraSpecs) apply(s *State, m Meta) error {
 	}
 	t.UpdatedAt = m.At
 	s.volumeTypes.Set(t.ID, t)
+	return nil
+}
+
+// screen rejects a change of a type that a volume has got since the request was checked. The
+// volume would lack what its type promises.
+func (c SetExtraSpecs) screen(s *State) error {
+	if t, ok := s.volumeTypes.Get(c.ID); ok && s.TypeUsed(t.Name) { //mutant:specs-of-a-used-type-changed
+		return refuseField(ErrConflict, VolumeTypeInUse, "volume_type_id", c.ID)
+	}
 	return nil
 }
 

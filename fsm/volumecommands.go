@@ -33,7 +33,7 @@ func (c CreateVolume) apply(s *State, m Meta) error {
 	return nil
 }
 
-// screen rejects a volume type that was deleted or renamed after the request was checked.
+// screen rejects a volume type that was deleted, renamed or changed after the request was checked.
 func (c CreateVolume) screen(s *State) error { return s.screenType(&c.Volume) }
 
 // screenType rejects a new volume of a type that does not exist. A later type of the same
@@ -42,8 +42,12 @@ func (s *State) screenType(v *Volume) error {
 	if _, repeated := s.volumes.Get(v.ID); repeated || v.VolumeType == "" {
 		return nil
 	}
-	if _, ok := s.typeNamed(v.VolumeType); !ok { //mutant:volume-of-a-deleted-type
+	t, ok := s.typeNamed(v.VolumeType)
+	if !ok { //mutant:volume-of-a-deleted-type
 		return refuseField(ErrNotFound, VolumeTypeNotFound, "volume_type", v.VolumeType)
+	}
+	if t.Replicated() && !v.Replicated { // a failover would leave it behind //mutant:unreplicated-volume-of-a-replicated-type
+		return refuseField(ErrConflict, VolumeTypeChanged, "volume_type", v.VolumeType)
 	}
 	return nil
 }

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"math/rand/v2"
-	"slices"
 	"sync"
 	"time"
 
@@ -72,11 +71,7 @@ func (n *Node) insist(ctx context.Context, entry []byte) (done applyAnswer, err 
 // passing reports whether the leader has kept a command out of the log for a reason that may pass.
 func passing(err error) bool {
 	refusal, ok := errors.AsType[*fsm.Refusal](err)
-	if !ok {
-		return false
-	}
-	screened := []fsm.Reason{fsm.VolumeTypeNotFound, fsm.VolumeStatusInvalid, fsm.GroupUnsupported} // see [fsm.State.Screen]
-	return refusal.Code == fsm.ErrNoSpace || refusal.Reason == fsm.DemotedForwards || slices.Contains(screened, refusal.Reason)
+	return ok && (refusal.Code == fsm.ErrNoSpace || refusal.Reason == fsm.DemotedForwards || refusal.Screened())
 }
 
 // submit returns the leader's answer to an entry.

@@ -164,6 +164,7 @@ var sentences = map[fsm.Reason]string{
 	fsm.VolumeTypeNotFound:    "Volume type {value} could not be found.",
 	fsm.VolumeTypeExists:      "Volume Type {value} already exists.",
 	fsm.VolumeTypeInUse:       "Target volume type is still in use.",
+	fsm.VolumeTypeChanged:     "The extra specs of the volume type changed during the request. Send it again.",
 	fsm.VolumeTypeNameInvalid: "a volume type needs an id and a name of 1 to 255 characters",
 	fsm.VolumeTypeNameFixed:   "the volume type {value} is in use and keeps its name",
 	fsm.VolumeTypeUnchanged:   "volume {1} already has the type {2}",

@@ -275,7 +275,7 @@
 - name: repeat-refused-by-a-node-that-is-behind
   guarantee: G7
   rule: a node catches up with the log before it refuses a request that may be a repeat
-  new: 'if refused == nil || !keyed || !final(refused) {'
+  new: 'if refused == nil || !keyed || !Final(refused) {'
   tests: [./api TestARepeat]
 
 - name: failure-staged-twice-counts-twice
@@ -2814,7 +2814,7 @@
 - name: group-of-a-deleted-type
   guarantee: trust
   rule: no group is created for a volume type that was deleted meanwhile
-  new: 'if _, ok := s.VolumeType(id); !ok && false {'
+  new: 'if _, ok := s.typeNamed(id); !ok && false {'
   tests: [./fsm NoGroupWithADeleted]
 
 - name: released-volume-deleted-elsewhere
@@ -2913,7 +2913,7 @@
 - name: volume-of-a-deleted-type
   guarantee: trust
   rule: no volume is created or adopted for a volume type that was deleted meanwhile
-  new: 'if _, ok := s.typeNamed(v.VolumeType); !ok && false {'
+  new: 'if !ok && false {'
   tests: [./fsm NoVolumeWithADeleted]
   quick: true
 
@@ -3268,3 +3268,39 @@
   rule: the log remembers a refusal that depends on the state, so a repeat gets the same one
   new: 'if c, ok := cmd.(screened); ok {'
   tests: [./raftnode TestG7_RepeatIsAnsweredAlikeAfterItsTypeChanged]
+
+- name: repeat-calls-the-driver
+  guarantee: G7
+  rule: a repeated request ends no connection that was made since
+  new: 'return seen && false'
+  tests: [./api TestARepeatLeavesLaterAttachmentsAlone]
+
+- name: success-not-recorded
+  guarantee: G7
+  rule: the log remembers a request that had nothing to do
+  new: 'if x.ids.key == "" || x.Known() != nil {'
+  tests: [./api TestARepeatLeavesLaterAttachmentsAlone]
+
+- name: refused-attachment-stays
+  guarantee: G14
+  rule: an attachment whose connector is refused reserves nothing
+  new: 'if refused != nil {'
+  tests: [./api TestARefusedAttachmentLeavesNoReservation]
+
+- name: unreplicated-volume-of-a-replicated-type
+  guarantee: G14
+  rule: a new volume is replicated if its type has become so meanwhile
+  new: 'if t.Replicated() && false {'
+  tests: [./api TestATypeBecomesReplicated]
+
+- name: specs-of-a-used-type-changed
+  guarantee: G14
+  rule: the extra specs of a type stay if a volume has got it meanwhile
+  new: 'if t, ok := s.volumeTypes.Get(c.ID); ok && s.TypeUsed(t.Name) && false {'
+  tests: [./api TestATypeBecomesReplicated]
+
+- name: screened-refusal-is-final
+  guarantee: G7
+  rule: a refusal by the rules of a newer format may pass, like a full disk
+  new: 'return r == nil'
+  tests: [./fsm NoVolumeWithADeleted]

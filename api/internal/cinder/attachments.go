@@ -177,10 +177,26 @@ func (h *Handlers) createAttachment(x *exchange) error {
 	if len(connector) > 0 {
 		x.Step = "connector"
 		if err := x.connect(&a, connector, ""); err != nil {
-			return err
+			return x.unreserve(a, err)
 		}
 	}
+	if _, ok := x.State.Attachment(a.ID); !ok && x.Repeated {
+		return x.JSON(http.StatusOK, map[string]any{"attachment": x.attachmentRow(&a)})
+	}
 	return h.answerAttachment(x, a.ID, asBefore(a))
+}
+
+// unreserve removes a new attachment whose connector was refused, and returns the refusal. The
+// client never learns its ID, and it would keep the volume from the next attachment.
+func (x *exchange) unreserve(a fsm.Attachment, refused error) error {
+	if !web.Final(refused) { //mutant:refused-attachment-stays
+		return refused
+	}
+	x.Step = "unreserve"
+	if err := x.Commit(a.ID, fsm.DeleteAttachments{VolumeID: a.VolumeID, ID: a.ID}); err != nil && !web.Final(err) {
+		return err
+	}
+	return refused
 }
 
 // reserve commits an attachment unless the volume's status is an error.
@@ -237,8 +253,7 @@ func (h *Handlers) completeAttachment(x *exchange) error {
 		return err
 	}
 	if a.Status == fsm.AttachAttached { // it is complete, and may be so twice
-		x.empty(http.StatusNoContent, web.TypeJSON)
-		return nil
+		return x.unchanged(http.StatusNoContent)
 	}
 	if err := x.Commit(a.ID, fsm.UpdateAttachment{ID: a.ID, Complete: true}); err != nil {
 		return fmt.Errorf("complete attachment %s: %w", a.ID, err)
@@ -258,13 +273,17 @@ func (h *Handlers) deleteAttachment(x *exchange) error {
 		return err
 	}
 	v, _ := x.State.Volume(a.VolumeID)
-	if err := h.disconnect(x, &v, a); err != nil {
+	ending := []fsm.Attachment{a}
+	if x.Answered() {
+		ending = nil
+	}
+	if err := h.disconnect(x, &v, ending...); err != nil {
 		return err
 	}
 	if err := x.Commit(a.ID, fsm.DeleteAttachments{VolumeID: a.VolumeID, ID: a.ID}); err != nil {
 		return fmt.Errorf("delete attachment %s: %w", a.ID, err)
 	}
-	h.disconnected(x, &v, a)
+	h.disconnected(x, &v, ending...)
 	rows := []any{}
 	for _, left := range x.State.Attachments(a.VolumeID) {
 		rows = append(rows, x.attachmentRow(&left))

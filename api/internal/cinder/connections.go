@@ -145,12 +145,11 @@ func (h *Handlers) initializeConnection(x *exchange, _ string, v *fsm.Volume, ar
 
 // terminateConnection answers os-terminate_connection.
 func (h *Handlers) terminateConnection(x *exchange, _ string, v *fsm.Volume, args web.Object) error {
-	if x.connects(v) {
+	if x.connects(v) && !x.Answered() {
 		c := Connection{VolumeID: v.ID, Connector: args["connector"], Ends: true}
 		if _, err := h.Connect(x.Context(), cmp.Or(v.Cluster, v.Host), c); err != nil {
 			return fmt.Errorf("end a connection of volume %s: %w", v.ID, err)
 		}
 	}
-	x.empty(http.StatusAccepted, web.TypeJSON)
-	return nil
+	return x.unchanged(http.StatusAccepted)
 }

@@ -345,7 +345,7 @@ func (x *exchange) volumeManaged(asked web.Object) (v fsm.Volume, err error) {
 	if err := x.EnsureFresh(); err != nil {
 		return v, err
 	}
-	wanted := cmp.Or(asked.Text("volume_type"), defaultTypeName)
+	wanted := cmp.Or(asked.Text("volume_type"), fsm.DefaultTypeName)
 	managed := false
 	if id, ok := fsm.NamedBy(v.Reference); ok {
 		_, managed = x.State.Volume(id)

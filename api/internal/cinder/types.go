@@ -16,14 +16,8 @@ import (
 	"github.com/lockstep-storage/lockstep/fsm/explain"
 )
 
-// The default volume type exists unless an administrator creates a type with its name.
-const (
-	defaultTypeName = "__DEFAULT__"
-	defaultTypeID   = "d3fa0170-0000-4000-8000-10c557e90000"
-)
-
 func defaultType() fsm.VolumeType {
-	return fsm.VolumeType{ID: defaultTypeID, Name: defaultTypeName, Description: "Default Volume Type"}
+	return fsm.VolumeType{ID: fsm.DefaultTypeID, Name: fsm.DefaultTypeName, Description: "Default Volume Type"}
 }
 
 // volumeType returns a volume type by ID or name.
@@ -31,7 +25,7 @@ func volumeType(state *fsm.State, idOrName string) (fsm.VolumeType, bool) {
 	if t, ok := state.VolumeType(idOrName); ok {
 		return t, true
 	}
-	if idOrName == defaultTypeID || idOrName == defaultTypeName {
+	if idOrName == fsm.DefaultTypeID || idOrName == fsm.DefaultTypeName {
 		return defaultType(), true
 	}
 	return fsm.VolumeType{}, false
@@ -40,7 +34,7 @@ func volumeType(state *fsm.State, idOrName string) (fsm.VolumeType, bool) {
 // allTypes returns all volume types, oldest first.
 func allTypes(state *fsm.State) []fsm.VolumeType {
 	all := slices.Collect(state.VolumeTypes())
-	if t, _ := volumeType(state, defaultTypeName); t.ID == defaultTypeID {
+	if t, _ := volumeType(state, fsm.DefaultTypeName); t.ID == fsm.DefaultTypeID {
 		all = append(all, t)
 	}
 	slices.SortStableFunc(all, func(a, b fsm.VolumeType) int { return cmp.Compare(a.CreatedAt, b.CreatedAt) })
@@ -202,7 +196,7 @@ func (x *exchange) typeByID() (fsm.VolumeType, error) {
 	}
 	id := x.Param("id")
 	if id == "default" {
-		t, ok := x.volumeType(defaultTypeName)
+		t, ok := x.volumeType(fsm.DefaultTypeName)
 		if !ok {
 			return t, noType(id)
 		}
@@ -264,7 +258,7 @@ func (h *Handlers) deleteType(x *exchange) error {
 	if err != nil {
 		return err
 	}
-	if t.Name == defaultTypeName {
+	if t.Name == fsm.DefaultTypeName {
 		return web.BadRequest("The volume type %s is a default volume type and cannot be deleted.", t.ID)
 	}
 	err = x.Commit(t.ID, fsm.DeleteVolumeType{ID: t.ID})

@@ -17,7 +17,7 @@ func (x *exchange) storedType() (fsm.VolumeType, error) {
 	if err != nil {
 		return t, err
 	}
-	if t.ID == defaultTypeID {
+	if t.ID == fsm.DefaultTypeID {
 		return t, web.BadRequest("The volume type %s is the default volume type and cannot be changed.", t.ID)
 	}
 	return t, nil

@@ -70,6 +70,15 @@ func (x *exchange) acted(v *fsm.Volume, cmd fsm.Command) error {
 	return nil
 }
 
+// unchanged answers a request that succeeds without a change of the state.
+func (x *exchange) unchanged(status int) error {
+	if err := x.Record(); err != nil {
+		return err
+	}
+	x.empty(status, web.TypeJSON)
+	return nil
+}
+
 func (h *Handlers) extendVolume(x *exchange, host string, v *fsm.Volume, args web.Object) error {
 	gib, err := gib(args, "new_size")
 	if err != nil {
@@ -184,8 +193,7 @@ func (h *Handlers) moveAttaching(step fsm.AttachStep) func(*exchange, string, *f
 // nothing.
 func (h *Handlers) attachVolume(x *exchange, _ string, v *fsm.Volume, args web.Object) error {
 	if v.Status == fsm.StatusInUse && !v.Multiattach {
-		x.empty(http.StatusAccepted, web.TypeJSON)
-		return nil
+		return x.unchanged(http.StatusAccepted)
 	}
 	a := fsm.Attachment{
 		ID: x.NewID("attachment"), VolumeID: v.ID, Status: fsm.AttachAttached, Instance: args.Text("instance_uuid"),
@@ -210,7 +218,7 @@ func (h *Handlers) attachVolume(x *exchange, _ string, v *fsm.Volume, args web.O
 func (h *Handlers) detachVolume(x *exchange, _ string, v *fsm.Volume, args web.Object) error {
 	id, all := args.Text("attachment_id"), x.State.Attachments(v.ID)
 	ending := slices.DeleteFunc(all, func(a fsm.Attachment) bool { return id != "" && a.ID != id })
-	if id == "" && len(ending) != 1 {
+	if id == "" && len(ending) != 1 || x.Answered() {
 		ending = nil // the state refuses, or has nothing to do
 	}
 	if err := h.disconnect(x, v, ending...); err != nil {

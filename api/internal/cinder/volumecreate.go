@@ -127,7 +127,7 @@ func sourceRefusal(err error) error {
 // typeFor returns the type of a new volume, which its group must support.
 func (x *exchange) typeFor(v *fsm.Volume) (fsm.VolumeType, error) {
 	if v.GroupID == "" {
-		return x.wantedType(cmp.Or(v.VolumeType, defaultTypeName))
+		return x.wantedType(cmp.Or(v.VolumeType, fsm.DefaultTypeName))
 	}
 	g, err := x.group(v.GroupID)
 	if err != nil {

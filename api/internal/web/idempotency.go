@@ -85,6 +85,13 @@ func (x *Exchange) repeated() (done bool, err error) {
 	return seen && refusal == nil, nil
 }
 
+// Answered reports whether State has an answer for the key of the request, which Commit will
+// return. A handler must then not call a driver: its call could undo a later request.
+func (x *Exchange) Answered() bool {
+	seen, _ := x.State.Repeated(x.ids.request(""))
+	return x.ids.key != "" && seen //mutant:repeat-calls-the-driver
+}
+
 // once calls the handler of a route, unless the project writes too often. If the handler
 // refuses a request that has a key, once checks in fresh state whether an earlier attempt
 // succeeded. If so, it calls the handler again to repeat the original answer. Otherwise a
@@ -104,7 +111,7 @@ func (x *Exchange) once(rt Route) error {
 		refused = tooMany(http.StatusTooManyRequests, "This project writes too often: at most %d times a second, and %d at once. Try again later.",
 			x.mw.WritesPerSecond, x.mw.WriteBurst)
 	}
-	if refused == nil || !keyed || !final(refused) || x.mw.Node.Linearize(x.Context()) != nil { //mutant:repeat-refused-by-a-node-that-is-behind
+	if refused == nil || !keyed || !Final(refused) || x.mw.Node.Linearize(x.Context()) != nil { //mutant:repeat-refused-by-a-node-that-is-behind
 		return refused
 	}
 	return x.repeat(rt, refused)
@@ -125,8 +132,8 @@ func (x *Exchange) repeat(rt Route, refused error) (err error) {
 	return err
 }
 
-// final reports whether an error is a definite refusal, rather than an unknown outcome.
-func final(err error) bool {
+// Final reports whether an error is a definite refusal, rather than an unknown outcome.
+func Final(err error) bool {
 	return !slices.Contains([]fsm.Code{fsm.ErrNoLeader, fsm.ErrNotLeader, fsm.ErrInternal}, FaultOf(err).Code)
 }
 

@@ -102,16 +102,36 @@ func (x *Exchange) Commit(subject string, cmd fsm.Command) error {
 	return nil
 }
 
+// Record makes the log remember the key of a request that has succeeded without a command.
+// A repeat could otherwise find something to do. Format 1 cannot record a key.
+func (x *Exchange) Record() error {
+	if x.ids.key == "" || x.Known().Format() == 1 { //mutant:success-not-recorded
+		return nil
+	}
+	return x.Commit("the key", fsm.RecordRequest{})
+}
+
 // Once calls change in fresh state, unless an earlier attempt at the request succeeded. Change
-// must commit a command with the given request ID.
+// should commit a command with the given request ID. If it succeeds otherwise, a second step
+// records that.
 func (x *Exchange) Once(change func(request string) error) error {
 	if err := x.EnsureFresh(); err != nil {
 		return err
 	}
-	if done, err := x.repeated(); done || err != nil { //mutant:removal-repeated
+	request := x.ids.request("")
+	for _, x.Step = range []string{"", "done"} {
+		if done, err := x.repeated(); done || err != nil { //mutant:removal-repeated
+			return err
+		}
+	}
+	if err := change(request); err != nil {
 		return err
 	}
-	return change(x.ids.request(x.Step))
+	if seen, refusal := x.Known().Repeated(request); !seen || refusal != nil {
+		// The change is made, so it must not be reported as failed.
+		_ = x.Record()
+	}
+	return nil
 }
 
 // Await returns when done reports true, when wait has passed, when the request ends or
