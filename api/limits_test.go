@@ -96,18 +96,50 @@ func TestNodesAreNotPaced(t *testing.T) {
 			}
 		}
 		var all sync.WaitGroup
-		for user := range 600 {
-			all.Go(func() {
-				r := httptest.NewRequestWithContext(t.Context(), http.MethodPost, "/v3/volumes", &slowBody{sent: 110_000, rest: rest})
-				r.Header.Set("Content-Type", "application/json")
-				r.Header.Set("X-Auth-Token", fmt.Sprintf("root:%d", user))
-				h.ServeHTTP(httptest.NewRecorder(), r)
-			})
-		}
-		synctest.Wait()
+		floodWithBodies(t, h, &all, rest)
 		for range 100 {
 			if got := ask("node2"); got != http.StatusOK {
 				t.Fatalf("a node got %d", got)
+			}
+		}
+		close(rest)
+		all.Wait()
+	})
+}
+
+// floodWithBodies uses up the budgets of strangers and of users with bodies that wait for rest.
+func floodWithBodies(t *testing.T, h http.Handler, all *sync.WaitGroup, rest <-chan struct{}) {
+	t.Helper()
+	for i := range 1500 {
+		all.Go(func() {
+			r := httptest.NewRequestWithContext(t.Context(), http.MethodPost, "/ui/login", &slowBody{sent: 16_000, rest: rest})
+			r.Header.Set("X-Auth-Token", fmt.Sprintf("unchecked:s%d", i)) // so that no limit for one caller applies
+			h.ServeHTTP(httptest.NewRecorder(), r)
+		})
+		all.Go(func() {
+			r := httptest.NewRequestWithContext(t.Context(), http.MethodPost, "/v3/volumes", &slowBody{sent: 110_000, rest: rest})
+			r.Header.Set("Content-Type", "application/json")
+			r.Header.Set("X-Auth-Token", fmt.Sprintf("alice:%d", i))
+			h.ServeHTTP(httptest.NewRecorder(), r)
+		})
+		synctest.Wait()
+	}
+}
+
+func TestBodiesOfOthersDoNotHoldUpAnOperator(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		h := newServer(t, newNode(t), paced).Handler()
+		rest := make(chan struct{})
+		var all sync.WaitGroup
+		floodWithBodies(t, h, &all, rest)
+		for token, want := range map[string]int{"alice:aaaa": http.StatusServiceUnavailable, "root:aaaa": http.StatusAccepted} {
+			r := httptest.NewRequestWithContext(t.Context(), http.MethodPost, "/v3/volumes", strings.NewReader(`{"volume": {"size": 1}}`))
+			r.Header.Set("Content-Type", "application/json")
+			r.Header.Set("X-Auth-Token", token)
+			w := httptest.NewRecorder()
+			if h.ServeHTTP(w, r); w.Code != want {
+				t.Errorf("%s got %d %s, want %d", token, w.Code, w.Body, want)
 			}
 		}
 		close(rest)

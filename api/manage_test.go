@@ -267,3 +267,19 @@ func TestAdoptionGoesToAMemberThatCanWork(t *testing.T) {
 		t.Errorf("%q adopts a volume", got)
 	}
 }
+
+// Any other order than that of the storage would show only the volumes that it lists first.
+func TestManageableListIsNeverCutInSilence(t *testing.T) {
+	t.Parallel()
+	c := newClient(t, newServer(t, newNode(t), func(cfg *api.Config) {
+		cfg.Manageable = func(_ context.Context, _, _ string, limit int) (found []api.Existing, _ error) {
+			for i := range limit {
+				found = append(found, api.Existing{Reference: fmt.Sprintf("image-%05d", i), SizeGiB: 1})
+			}
+			return found, nil
+		}
+	}))
+	for sort, want := range map[string]int{"": http.StatusBadRequest, "&sort=size:asc": http.StatusBadRequest, "&sort=reference:asc": http.StatusOK} {
+		wantStatus(t, c.do(http.MethodGet, "/v3/manageable_volumes?host=vol1@aa&limit=1"+sort, nil), want)
+	}
+}

@@ -363,3 +363,40 @@ func TestConnectionEndsWithItsAttachment(t *testing.T) {
 		t.Errorf("the driver was asked %+v", asked)
 	}
 }
+
+func TestAMemberInErrorGetsNoVolume(t *testing.T) {
+	t.Parallel()
+	n := newNode(t)
+	c := newClient(t, newServer(t, n))
+	source := createVolume(t, c, obj{"size": 1})
+	n.work(t)
+	for _, host := range []string{"vol1@aa", "vol2@aa", "vol3@aa"} {
+		n.switched(t, host, "cannot write")
+	}
+	for path, volume := range map[string]obj{
+		"/v3/volumes":            {"source_volid": source},
+		"/v3/manageable_volumes": {"host": "vol1@aa", "ref": obj{"source-name": "f"}},
+	} {
+		if got := c.do(http.MethodPost, path, obj{"volume": volume}); got.status != http.StatusBadRequest || !strings.Contains(got.message(t), "cannot write") {
+			t.Errorf("%s: got %d %s", path, got.status, got.body)
+		}
+	}
+}
+
+func TestAttachmentsThatOnlyRead(t *testing.T) {
+	t.Parallel()
+	n := newNode(t)
+	c := newClient(t, newServer(t, n))
+	for _, test := range []struct {
+		marked     bool
+		mode, want string
+	}{{false, "rw", "rw"}, {false, "ro", "ro"}, {true, "rw", "ro"}} {
+		id := createVolume(t, c, obj{"size": 1})
+		n.work(t)
+		wantStatus(t, c.do(http.MethodPost, "/v3/volumes/"+id+"/action", obj{"os-update_readonly_flag": obj{"readonly": test.marked}}), http.StatusAccepted)
+		got := c.do(http.MethodPost, "/v3/attachments", obj{"attachment": obj{"volume_uuid": id, "instance_uuid": id, "mode": test.mode, "connector": obj{"host": "h"}}})
+		if mode := got.at(t, "attachment", "connection_info", "access_mode"); mode != test.want {
+			t.Errorf("%+v: access_mode is %v", test, mode)
+		}
+	}
+}

@@ -289,7 +289,7 @@ func (s *State) Screen(cmd Command) error {
 	return nil
 }
 
-// Screened reports whether [State.Screen] can give a refusal for its reason, which may pass.
+// Screened reports whether [State.Screen] refuses requests of users for this reason, which may pass.
 func (r *Refusal) Screened() bool {
 	return slices.Contains([]Reason{VolumeTypeNotFound, VolumeTypeChanged, VolumeTypeInUse, VolumeStatusInvalid, GroupUnsupported}, r.Reason) //mutant:screened-refusal-is-final
 }

@@ -2,6 +2,7 @@ package fsm
 
 import (
 	"cmp"
+	"slices"
 )
 
 // DeleteService forgets a service. The state rejects it during a failover of the
@@ -123,7 +124,7 @@ func (s *State) forgetCluster(cluster string) {
 
 // LostAt returns the site where a volume was left, if its services cannot reach it since
 // the last switch. An unreplicated volume stays at the site that stores it. A volume
-// whose promotion failed stays at the previous site.
+// whose promotion failed stays at the last site where it was in use.
 func (s *State) LostAt(id string) (site string, lost bool) {
 	v, ok := s.stored(id)
 	if !ok {
@@ -137,10 +138,18 @@ func (s *State) lostAt(v *Volume) (site string, lost bool) {
 	if !lost || !seen.Replicated {
 		return seen.Site, lost
 	}
-	if f, ok := s.switchOf(v.clusterName(), seen.FailedEpoch); ok {
-		return f.From, true
+	f, ok := s.switchOf(v.clusterName(), seen.FailedEpoch)
+	if !ok {
+		return DefaultBackendID, true
 	}
-	return DefaultBackendID, true
+	for s.format > 1 { // it may have missed the switches before that one, too //mutant:left-at-the-last-site
+		before, ok := s.switchOf(f.Cluster, f.Epoch-1)
+		if !ok || before.From == seen.Site || !slices.ContainsFunc(before.NamedFailed, func(v FailedVolume) bool { return v.ID == seen.ID }) {
+			break
+		}
+		f = before
+	}
+	return f.From, true
 }
 
 // refuseLost refuses to delete a volume, or its snapshots, while the volume is out of

@@ -42,7 +42,7 @@ type SiteIdentity struct {
 
 // The bounds of a report of sites.
 const (
-	maxSites    = 64  // of one service
+	maxSites    = 64  // of one service, and of one cluster
 	maxIdentity = 128 // bytes
 
 	// maxEpochLead is how many epochs a storage may be ahead of the log. Each switch
@@ -67,7 +67,8 @@ func (s *State) Site(cluster, backendID string) (Site, bool) {
 // ReportSites reports the storage identity of every site that a member reaches. The first
 // report of a run replaces the member's earlier ones, and later reports add to it. The
 // first identity that is reported for a site binds the site. If a member finds another
-// identity there, [State.Foreign] explains why that member may not work on its storage.
+// identity there, [State.Foreign] explains why that member may not work on its storage, and
+// the member binds no other site.
 type ReportSites struct {
 	Host  string       `cbor:"1,keyasint"`
 	Sites []SiteReport `cbor:"2,keyasint,omitempty"` // sites that the member reaches, by backend id
@@ -93,8 +94,34 @@ func (c ReportSites) apply(s *State, m Meta) error {
 		return tooManySites(len(svc.Sites))
 	}
 	s.putService(svc, m)
+	var free []SiteReport
 	for _, r := range c.Sites {
+		if _, bound := s.Site(svc.ClusterName(), r.BackendID); bound || s.format == 1 {
+			s.bind(svc, r, m)
+		} else {
+			free = append(free, r)
+		}
+	}
+	if s.Foreign(svc.Host) != nil { // its other sites are not the cluster's either //mutant:foreign-member-binds
+		free = nil
+	}
+	for _, r := range free {
 		s.bind(svc, r, m)
+	}
+	return nil
+}
+
+// screen bounds the sites of a cluster, because they stay bound after a later report.
+func (c ReportSites) screen(s *State) error {
+	svc, _ := s.Service(c.Host)
+	count := len(slices.Collect(s.Sites(svc.ClusterName())))
+	for _, r := range c.Sites {
+		if _, bound := s.Site(svc.ClusterName(), r.BackendID); !bound {
+			count++
+		}
+	}
+	if count > maxSites { //mutant:sites-without-bound
+		return tooManySites(count)
 	}
 	return nil
 }
@@ -281,8 +308,8 @@ func (s *State) admitStorage(svc *Service, cl *Cluster) error {
 	return nil
 }
 
-// SitesShown reports whether the state already reflects a report: every free site in it
-// is bound, and every storage ahead of the log is known.
+// SitesShown reports whether the state already reflects a report: every free site that
+// the member may bind is bound, and every storage ahead of the log is known.
 func (s *State) SitesShown(c ReportSites) bool {
 	svc, ok := s.services.Get(c.Host)
 	if !ok || !slices.Equal(c.found(svc), svc.Sites) {
@@ -290,7 +317,7 @@ func (s *State) SitesShown(c ReportSites) bool {
 	}
 	for _, r := range c.Sites {
 		site, bound := s.sites.Get(childKey(svc.ClusterName(), r.BackendID))
-		if _, taken := s.identities.Get(r.Identity); !bound && !taken {
+		if _, taken := s.identities.Get(r.Identity); !bound && !taken && s.Foreign(c.Host) == nil {
 			return false
 		}
 		cl, ok := s.clusters.Get(svc.ClusterName())

@@ -2,6 +2,7 @@ package fsm_test
 
 import (
 	"errors"
+	"fmt"
 	"strings"
 	"testing"
 
@@ -218,3 +219,35 @@ func TestDeletedClusterReleasesItsStorage(t *testing.T) {
 
 // binds makes a member bind the sites of dev.
 func (l *log) binds() { l.finds(n2, "A", "B") }
+
+// The sound members would otherwise count as foreign once they reach that site.
+func TestForeignMemberBindsNoSite(t *testing.T) {
+	t.Parallel()
+	l := newDeployment(t)
+	l.do(fsm.FinalizeFormat{Format: fsm.Format})
+	l.finds(n1, "A", "")
+	l.uses()
+	foreign := fsm.ReportSites{Host: n3, Sites: []fsm.SiteReport{
+		{BackendID: "default", Identity: "X"}, {BackendID: "site-b", Identity: "Y"}, {BackendID: "site-c", Identity: "Z", Epoch: 7, InUse: true},
+	}}
+	l.do(foreign)
+	equal(t, "nothing is left to report", l.s.SitesShown(foreign), true)
+	equal(t, "ahead", l.s.AheadReason(dev), nil)
+	l.finds(n1, "A", "B")
+	l.works(n1)
+	l.foreign(n3, "A", "X")
+}
+
+func TestSitesOfAClusterAreBounded(t *testing.T) {
+	t.Parallel()
+	l := newDeployment(t)
+	l.do(fsm.FinalizeFormat{Format: fsm.Format})
+	report := func(i int) fsm.Command {
+		return fsm.ReportSites{Host: n1, Sites: []fsm.SiteReport{{BackendID: fmt.Sprint("s", i), Identity: fmt.Sprint("id", i)}}}
+	}
+	for i := range 64 {
+		l.do(report(i))
+	}
+	l.refused(report(64), fsm.ErrTooLarge)
+	l.do(report(0))
+}

@@ -164,6 +164,9 @@ func (k *Keystone) ask(ctx context.Context, token string) (answer, error) {
 	switch {
 	case gophercloud.ResponseCodeIs(result.Err, http.StatusNotFound):
 		return answer{err: ErrUnauthorized, until: time.Now().Add(k.cfg.TTL)}, nil
+	case gophercloud.ResponseCodeIs(result.Err, http.StatusBadRequest), gophercloud.ResponseCodeIs(result.Err, http.StatusRequestHeaderFieldsTooLarge):
+		// A proxy answers so if the token is too long. A stranger must not force a new login.
+		return answer{}, fmt.Errorf("validate a token: %w", unsaid(result.Err))
 	case result.Err != nil:
 		if _, unheard := errors.AsType[*url.Error](result.Err); !unheard {
 			k.logout(service) // the password or the server may have changed: log in again next time
@@ -294,7 +297,7 @@ func (k *Keystone) remembered(sum [sha256.Size]byte) (answer, bool) {
 }
 
 // remember caches an answer. If the cache is full, it first drops expired answers and
-// then arbitrary ones.
+// refusals, and then arbitrary ones. An invented token never displaces a valid one.
 func (k *Keystone) remember(sum [sha256.Size]byte, a answer) {
 	now := time.Now()
 	k.mu.Lock()
@@ -304,10 +307,13 @@ func (k *Keystone) remember(sum [sha256.Size]byte, a answer) {
 	}
 	if len(k.cache) >= k.cfg.Size {
 		for other, old := range k.cache {
-			if !now.Before(old.until) {
+			if !now.Before(old.until) || old.err != nil {
 				delete(k.cache, other)
 			}
 		}
+	}
+	if len(k.cache) >= k.cfg.Size && a.err != nil { //mutant:invented-tokens-evict
+		return
 	}
 	for other := range k.cache {
 		if len(k.cache) < k.cfg.Size {

@@ -280,3 +280,18 @@ func TestLogInWithAPassword(t *testing.T) {
 		}
 	}
 }
+
+func TestInventedTokensDisplaceNoValidOne(t *testing.T) {
+	t.Parallel()
+	for _, size := range []int{1, 3} {
+		k, fake := keystone(t, size)
+		_, first := k.Authenticate(t.Context(), "gAAAA1")
+		for i := range 100 {
+			_, _ = k.Authenticate(t.Context(), fmt.Sprint("invented", i))
+		}
+		fake.set(func() { fake.status = -1 })
+		if _, err := k.Authenticate(t.Context(), "gAAAA1"); first != nil || err != nil {
+			t.Errorf("a cache of %d: got %v, then %v while Keystone is down", size, first, err)
+		}
+	}
+}

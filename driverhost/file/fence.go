@@ -195,11 +195,17 @@ func (p *pair) unlisted() error {
 // mounted, or lacks the volume, the round does not copy the volume's last writes.
 func (p *pair) checkUnread() error {
 	var errs firstErrors
+	missed := 0
 	for _, name := range slices.Sorted(maps.Keys(p.unread)) {
 		if _, present := p.present[name]; !present {
 			continue
 		}
 		was, err := p.hadSource(name)
+		if err == nil && !was {
+			// A hidden volume leaves the same traces, if the target has followed only since.
+			missed++
+			was = missed > p.missed //mutant:hidden-volume-taken-for-a-missed-one
+		}
 		if err == nil && was {
 			err = p.unlisted()
 		}

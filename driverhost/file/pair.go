@@ -27,6 +27,7 @@ type pair struct {
 	unread  map[string]struct{} // volumes of that switchover whose source was not read yet
 	srcID   string              // id of the source's directory
 	closed  string              // id of the source's closing; empty if it is open
+	missed  int                 // volumes that the promotion of the source failed for
 	present map[string]struct{} // complete replicas at the target
 	torn    map[string]error    // replicas whose delta could not be applied, and why
 	copied  int64               // data copied, in bytes
@@ -101,7 +102,7 @@ func (p *pair) prepare(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	p.srcID, p.closed = src.ID, src.Closed
+	p.srcID, p.closed, p.missed = src.ID, src.Closed, src.Missed
 	return p.dst.exclusive(ctx, func(st siteState) error {
 		if err := st.admitReplica(p.dst.id, p.token); err != nil {
 			return err

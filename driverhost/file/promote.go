@@ -58,6 +58,7 @@ func (p *promotion) moveAll(ctx context.Context, st siteState, e *JournalEntry, 
 	if err := p.moveSnapshots(ctx); err != nil {
 		return err
 	}
+	st.Missed = e.Failed
 	return s.finishOpening(st)
 }
 

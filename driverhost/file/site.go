@@ -217,14 +217,15 @@ func (s *site) makeDirs() error {
 	return s.syncDir(s.dir) //mutant:token-before-the-directories-of-its-site
 }
 
-// setMode sets the file mode of all volumes in place, replicated or not.
+// setMode sets the file mode of all volumes in place, replicated or not. A link is not a
+// volume, and must not stop a failover.
 func (s *site) setMode(mode fs.FileMode) error {
 	names, err := listNames(s.file("volumes"), isName)
 	if err != nil {
 		return err
 	}
 	for _, name := range names {
-		if err := chmod(s.file("volumes", name), mode); err != nil && !errors.Is(err, fs.ErrNotExist) {
+		if err := chmod(s.file("volumes", name), mode); err != nil && !errors.Is(err, fs.ErrNotExist) && !errors.Is(err, errLink) { //mutant:link-stops-a-promotion
 			return err
 		}
 	}

@@ -42,6 +42,8 @@ type siteState struct {
 	// promotion is undone. Meanwhile, the site accepts replicas only from a source with
 	// the same token.
 	Reserved bool `json:"reserved,omitempty"`
+	// Missed is how many volumes the last promotion of this site failed for.
+	Missed int `json:"missed,omitempty"`
 }
 
 func decodeState(data []byte) (siteState, error) {

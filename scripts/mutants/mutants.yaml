@@ -3304,3 +3304,51 @@
   rule: a refusal by the rules of a newer format may pass, like a full disk
   new: 'return r == nil'
   tests: [./fsm NoVolumeWithADeleted]
+
+- name: foreign-member-binds
+  guarantee: G10
+  rule: a member on other storage binds no site of its cluster
+  new: 'if s.Foreign(svc.Host) != nil && false {'
+  tests: [./fsm TestForeignMemberBindsNoSite]
+
+- name: sites-without-bound
+  guarantee: D
+  rule: the reports of a member cannot grow the state without bound
+  new: 'if count < 0 {'
+  tests: [./fsm TestSitesOfAClusterAreBounded]
+
+- name: left-at-the-last-site
+  guarantee: trust
+  rule: a volume that missed two failovers is shown at the site that has its data
+  new: 'for s.format > 9 {'
+  tests: [./fsm TestVolumeThatMissedTwoFailovers]
+
+- name: bodies-of-users-hold-up-operators
+  guarantee: D
+  rule: the bodies of others never keep an operator from asking for a failover
+  new: 'case x.operates() && false:'
+  tests: [./api TestBodiesOfOthersDoNotHoldUpAnOperator]
+
+- name: copy-for-a-member-in-error
+  guarantee: trust
+  rule: a member in error gets no clone and no adopted volume
+  new: 'if why := cmp.Or(svc.CannotWork(&cl), x.State.Foreign(host)); why != nil && false {'
+  tests: [./api TestAMemberInErrorGetsNoVolume]
+
+- name: invented-tokens-evict
+  guarantee: D
+  rule: invented tokens never push valid ones out of the cache
+  new: 'if len(k.cache) >= k.cfg.Size && false {'
+  tests: [./api/auth TestInventedTokens]
+
+- name: hidden-volume-taken-for-a-missed-one
+  guarantee: data
+  rule: a planned failback promotes no old replica of a volume that the source hides
+  new: 'was = missed < 0'
+  tests: [./driverhost/file TestFailbackFromHiddenVolumes]
+
+- name: link-stops-a-promotion
+  guarantee: data
+  rule: a link among the volumes does not stop a failover
+  new: 'if err := chmod(s.file("volumes", name), mode); err != nil && !errors.Is(err, fs.ErrNotExist) {'
+  tests: [./driverhost/file TestALinkDoesNotStopAFailover]

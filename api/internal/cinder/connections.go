@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"maps"
 	"net/http"
+	"slices"
 
 	"github.com/lockstep-storage/lockstep/api/internal/web"
 	"github.com/lockstep-storage/lockstep/fsm"
@@ -20,6 +21,14 @@ type Connection struct {
 	Ends         bool            `json:"ends"` // the server no longer needs the connection
 }
 
+// mode returns Cinder's name for the access that the connection gives.
+func (c Connection) mode() string {
+	if c.ReadOnly {
+		return "ro"
+	}
+	return "rw"
+}
+
 // localProtocol is the connection type of volumes that are local files or devices.
 const localProtocol = "local"
 
@@ -29,10 +38,7 @@ func (x *exchange) connects(v *fsm.Volume) bool { return x.State.Connects(cmp.Or
 // connectionInfo returns how a server reaches a volume at the site in use. Without the help
 // of a driver, the location is enough.
 func (h *Handlers) connectionInfo(x *exchange, v *fsm.Volume, c Connection) (protocol string, data map[string]any, err error) {
-	mode := "rw"
-	if c.ReadOnly {
-		mode = "ro"
-	}
+	mode := c.mode()
 	if !x.connects(v) {
 		return localProtocol, localConnection(v, mode), nil
 	}
@@ -66,7 +72,7 @@ func (h *Handlers) addConnection(x *exchange, a *fsm.Attachment, row map[string]
 	if !ok || !a.Connected || !x.connects(&v) {
 		return nil
 	}
-	protocol, data, err := h.connectionInfo(x, &v, connectionOf(a))
+	protocol, data, err := h.connectionInfo(x, &v, connectionOf(&v, a))
 	if err != nil {
 		return err
 	}
@@ -102,8 +108,13 @@ func (h *Handlers) disconnected(x *exchange, v *fsm.Volume, ended ...fsm.Attachm
 	}
 }
 
-func connectionOf(a *fsm.Attachment) Connection {
-	return Connection{VolumeID: a.VolumeID, AttachmentID: a.ID, Connector: json.RawMessage(a.Connector), ReadOnly: a.Mode == "ro"}
+func connectionOf(v *fsm.Volume, a *fsm.Attachment) Connection {
+	return Connection{VolumeID: a.VolumeID, AttachmentID: a.ID, Connector: json.RawMessage(a.Connector), ReadOnly: a.Mode == "ro" || readOnly(v)}
+}
+
+// readOnly reports whether os-update_readonly_flag has marked a volume.
+func readOnly(v *fsm.Volume) bool {
+	return slices.Contains(v.AdminMetadata, fsm.KeyValue{Key: "readonly", Value: "True"})
 }
 
 // disconnect makes the driver end the connections of attachments that are about to go.
@@ -115,7 +126,7 @@ func (h *Handlers) disconnect(x *exchange, v *fsm.Volume, ending ...fsm.Attachme
 		if a.Connector == "" {
 			continue
 		}
-		c := connectionOf(&a)
+		c := connectionOf(v, &a)
 		c.Ends = true
 		if _, err := h.Connect(x.Context(), cmp.Or(v.Cluster, v.Host), c); err != nil {
 			return fmt.Errorf("end the connection of attachment %s: %w", a.ID, err)
@@ -132,10 +143,7 @@ func (h *Handlers) initializeConnection(x *exchange, _ string, v *fsm.Volume, ar
 	if v.ProviderLocation == "" && !x.connects(v) {
 		return web.BadRequest("Invalid volume: Volume %s is nowhere yet: its status is %s.", v.ID, v.Status)
 	}
-	c := Connection{VolumeID: v.ID, Connector: args["connector"]}
-	for _, kv := range v.AdminMetadata {
-		c.ReadOnly = c.ReadOnly || kv.Key == "readonly" && kv.Value == "True"
-	}
+	c := Connection{VolumeID: v.ID, Connector: args["connector"], ReadOnly: readOnly(v)}
 	protocol, data, err := h.connectionInfo(x, v, c)
 	if err != nil {
 		return err

@@ -54,6 +54,10 @@ func (h *Handlers) manageableList(x *exchange, view func(manageable) map[string]
 		return web.FieldFault("offset", strconv.Itoa(q.offset),
 			fmt.Sprintf("offset plus limit must be <= %d, because the storage has more volumes than that: sort by reference:asc, and use marker instead", mostFound))
 	}
+	if len(found) >= mostFound && !q.byReference() {
+		return web.FieldFault("sort", x.Query.Get("sort"),
+			fmt.Sprintf("sort must be reference:asc, because the storage has %d volumes or more. Read them in pages, with marker.", mostFound), "reference:asc")
+	}
 	x.State = nil // volumes may have been adopted meanwhile
 	if err := x.EnsureFresh(); err != nil {
 		return err
@@ -312,6 +316,9 @@ func (h *Handlers) manageVolume(x *exchange) error {
 		return web.BadRequest("Cluster '%s' not found", web.Cut(cluster))
 	}
 	if err != nil {
+		return err
+	}
+	if err := x.refuseBroken(svc.Host); err != nil {
 		return err
 	}
 	v.ID, v.Host, v.Status = x.NewID("volume"), svc.Host, fsm.StatusCreating

@@ -43,6 +43,9 @@ func (h *Handlers) createVolume(x *exchange) error {
 	} else if v.Host, err = h.place(x.State, up, &t); err != nil {
 		return err
 	}
+	if err := x.refuseBroken(v.Host); err != nil {
+		return err
+	}
 	if err := x.create(v.ID, fsm.CreateVolume{Volume: v}); err != nil {
 		return groupRefusal(sourceRefusal(fmt.Errorf("create volume: %w", err)))
 	}
@@ -223,6 +226,16 @@ func (h *Handlers) placeIn(state *fsm.State, cluster string, up map[string]web.P
 		return hosts[0]
 	}
 	return local
+}
+
+// refuseBroken rejects a new volume for a member that is in error. It would stay creating.
+func (x *exchange) refuseBroken(host string) error {
+	svc, _ := x.State.Service(host)
+	cl, _ := x.State.Cluster(svc.ClusterName())
+	if why := cmp.Or(svc.CannotWork(&cl), x.State.Foreign(host)); why != nil { //mutant:copy-for-a-member-in-error
+		return web.BadRequest("%sNo valid backend was found: %s cannot work: %s", prefixInvalid, host, web.Cut(explain.Refusal(why)))
+	}
+	return nil
 }
 
 // place chooses the service that creates a volume. It prefers this node's own service.

@@ -18,6 +18,7 @@ func (x *Exchange) Read() ([]byte, error) {
 	if x.content != nil {
 		return x.content, nil
 	}
+	x.chooseBudget()
 	rc := http.NewResponseController(x.ResponseWriter)
 	_ = rc.SetReadDeadline(time.Now().Add(x.mw.Timeout))
 	if x.Request.ContentLength > x.MaxBody {

@@ -98,7 +98,7 @@ type Exchange struct {
 
 // Exchange returns a new exchange. Its owner must call [Exchange.Release] at the end.
 func (m *Middleware) Exchange(w http.ResponseWriter, r *http.Request) *Exchange {
-	return &Exchange{ResponseWriter: w, Request: r, Path: r.URL.Path, Query: r.URL.Query(), ID: uuid.NewString(), MaxBody: maxBody, mw: m, bodies: m.bodies}
+	return &Exchange{ResponseWriter: w, Request: r, Path: r.URL.Path, Query: r.URL.Query(), ID: uuid.NewString(), MaxBody: maxBody, mw: m}
 }
 
 // Context returns the context of the request.

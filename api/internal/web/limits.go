@@ -18,12 +18,13 @@ import (
 
 // Limits on scarce resources, for all callers together and for each one.
 const (
-	maxBodies       = 64 << 20 // bytes of request bodies in progress
-	maxBodiesOfOne  = 16 << 20
-	maxWaiting      = 1024 // event streams and blocking reads
-	maxWaitingOfOne = 128
-	bodyStep        = 512  // first allocation for a body in bytes; it doubles as data arrives
-	maxPaced        = 4096 // projects whose write rate the node remembers
+	maxBodies         = 64 << 20 // bytes of request bodies in progress
+	maxBodiesOfOne    = 16 << 20
+	maxBodyOfStranger = 16 << 10 // enough to log in
+	maxWaiting        = 1024     // event streams and blocking reads
+	maxWaitingOfOne   = 128
+	bodyStep          = 512  // first allocation for a body in bytes; it doubles as data arrives
+	maxPaced          = 4096 // projects whose write rate the node remembers
 )
 
 // CodeTooMany is the refusal code for exceeding a limit on requests or writes.
@@ -102,6 +103,19 @@ func (x *Exchange) Waiting() context.Context { return auth.From(x.Context(), x.a
 
 // ChargeBodyTo makes the request's body count against another budget.
 func (x *Exchange) ChargeBodyTo(s *Shares) { x.bodies = s }
+
+// chooseBudget picks the budget for the body by the caller, unless the request has one.
+func (x *Exchange) chooseBudget() {
+	switch {
+	case x.bodies != nil:
+	case x.operates(): //mutant:bodies-of-users-hold-up-operators
+		x.bodies = x.mw.ofOperators
+	case x.known:
+		x.bodies = x.mw.ofUsers
+	default:
+		x.bodies, x.MaxBody = x.mw.ofStrangers, min(x.MaxBody, maxBodyOfStranger)
+	}
+}
 
 // hold reserves n of a budget until the request ends.
 func (x *Exchange) hold(of *Shares, n int64) error {

@@ -38,7 +38,10 @@ type Config struct {
 type Middleware struct {
 	Config
 
-	bodies  *Shares // bytes
+	// The bytes of bodies have three budgets, so that neither strangers nor users can keep an
+	// operator from asking for a failover.
+	ofStrangers, ofUsers, ofOperators *Shares
+
 	waiting *Shares // event streams and blocking reads
 	running *Shares // requests of users who are not operators
 	writes  *Pacer
@@ -47,11 +50,13 @@ type Middleware struct {
 // New returns the middleware of a server.
 func New(cfg Config) *Middleware {
 	return &Middleware{
-		Config:  cfg,
-		bodies:  BodyShares("request bodies"),
-		waiting: NewShares("event streams and blocking reads", maxWaiting, maxWaitingOfOne),
-		running: NewShares("requests", int64(cfg.Connections/2), int64(cfg.Connections/8)),
-		writes:  NewPacer(cfg.WritesPerSecond, cfg.WriteBurst),
+		Config:      cfg,
+		ofStrangers: NewShares("request bodies", maxBodiesOfOne, maxBodiesOfOne/16),
+		ofUsers:     BodyShares("request bodies"),
+		ofOperators: BodyShares("request bodies"),
+		waiting:     NewShares("event streams and blocking reads", maxWaiting, maxWaitingOfOne),
+		running:     NewShares("requests", int64(cfg.Connections/2), int64(cfg.Connections/8)),
+		writes:      NewPacer(cfg.WritesPerSecond, cfg.WriteBurst),
 	}
 }
 
