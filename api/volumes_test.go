@@ -383,6 +383,7 @@ func TestAMemberInErrorGetsNoVolume(t *testing.T) {
 	}
 }
 
+// As in Cinder, the flag of the volume decides the access mode of a local connection.
 func TestAttachmentsThatOnlyRead(t *testing.T) {
 	t.Parallel()
 	n := newNode(t)
@@ -390,7 +391,7 @@ func TestAttachmentsThatOnlyRead(t *testing.T) {
 	for _, test := range []struct {
 		marked     bool
 		mode, want string
-	}{{false, "rw", "rw"}, {false, "ro", "ro"}, {true, "rw", "ro"}} {
+	}{{false, "rw", "rw"}, {false, "ro", "rw"}, {true, "rw", "ro"}} {
 		id := createVolume(t, c, obj{"size": 1})
 		n.work(t)
 		wantStatus(t, c.do(http.MethodPost, "/v3/volumes/"+id+"/action", obj{"os-update_readonly_flag": obj{"readonly": test.marked}}), http.StatusAccepted)

@@ -15,7 +15,7 @@ import (
 func (x *exchange) attachmentRow(a *fsm.Attachment) map[string]any {
 	info := map[string]any{}
 	if v, ok := x.State.Volume(a.VolumeID); ok && a.Connected && !x.connects(&v) {
-		info = localConnection(&v, connectionOf(&v, a).mode())
+		info = localConnection(&v, Connection{ReadOnly: readOnly(&v)}.mode()) // Cinder shows the attachment's own mode only as attach_mode
 		info["driver_volume_type"], info["attachment_id"] = localProtocol, a.ID
 	}
 	attachedAt := stamp(a.AttachedAt)
