@@ -76,6 +76,9 @@ func TestPowerLostWhileASiteIsOpened(t *testing.T) {
 		if returned && (role != "active" || token != epoch(2)) {
 			t.Errorf("the promoted site is %s with token %v", role, token)
 		}
+		if moved, _ := filepath.Glob(left.path(secondary, "volumes", "*")); len(moved) != 0 && role != "opening" && role != "active" {
+			t.Errorf("the site is %s, so the next attempt would claim that nothing has begun, but it has %v", role, moved)
+		}
 		if role == "active" {
 			for _, v := range vs {
 				if _, err := os.Stat(left.volume(secondary, v.ID)); err != nil {
