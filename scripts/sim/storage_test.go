@@ -206,6 +206,11 @@ func (s *story) othersServe(cluster string) bool {
 	if _, unfinished := state.Unfinished(cluster); unfinished {
 		return false
 	}
+	for svc := range state.Members(cluster) {
+		if svc.Stuck { // a failover fails at once until the member has reported that this is over
+			return false
+		}
+	}
 	for _, m := range s.c.Live() {
 		if _, serves := m.Hosts.Serves(cluster); m != s.unopened && !serves && !cl.Held && !cl.Frozen {
 			return false
