@@ -96,7 +96,8 @@ func TestNodesAreNotPaced(t *testing.T) {
 			}
 		}
 		var all sync.WaitGroup
-		floodWithBodies(t, h, &all, rest)
+		floodWithBodies(t, h, &all, rest, "alice")
+		floodWithBodies(t, h, &all, rest, "root")
 		for range 100 {
 			if got := ask("node2"); got != http.StatusOK {
 				t.Fatalf("a node got %d", got)
@@ -107,8 +108,8 @@ func TestNodesAreNotPaced(t *testing.T) {
 	})
 }
 
-// floodWithBodies uses up the budgets of strangers and of users with bodies that wait for rest.
-func floodWithBodies(t *testing.T, h http.Handler, all *sync.WaitGroup, rest <-chan struct{}) {
+// floodWithBodies uses up the budget of strangers and that of a user's kind with bodies that wait for rest.
+func floodWithBodies(t *testing.T, h http.Handler, all *sync.WaitGroup, rest <-chan struct{}, user string) {
 	t.Helper()
 	for i := range 1500 {
 		all.Go(func() {
@@ -119,7 +120,7 @@ func floodWithBodies(t *testing.T, h http.Handler, all *sync.WaitGroup, rest <-c
 		all.Go(func() {
 			r := httptest.NewRequestWithContext(t.Context(), http.MethodPost, "/v3/volumes", &slowBody{sent: 110_000, rest: rest})
 			r.Header.Set("Content-Type", "application/json")
-			r.Header.Set("X-Auth-Token", fmt.Sprintf("alice:%d", i))
+			r.Header.Set("X-Auth-Token", fmt.Sprintf("%s:%d", user, i))
 			h.ServeHTTP(httptest.NewRecorder(), r)
 		})
 		synctest.Wait()
@@ -132,7 +133,7 @@ func TestBodiesOfOthersDoNotHoldUpAnOperator(t *testing.T) {
 		h := newServer(t, newNode(t), paced).Handler()
 		rest := make(chan struct{})
 		var all sync.WaitGroup
-		floodWithBodies(t, h, &all, rest)
+		floodWithBodies(t, h, &all, rest, "alice")
 		for token, want := range map[string]int{"alice:aaaa": http.StatusServiceUnavailable, "root:aaaa": http.StatusAccepted} {
 			r := httptest.NewRequestWithContext(t.Context(), http.MethodPost, "/v3/volumes", strings.NewReader(`{"volume": {"size": 1}}`))
 			r.Header.Set("Content-Type", "application/json")

@@ -177,7 +177,7 @@ func (c CreateGroup) screen(s *State) error {
 		return nil
 	}
 	for _, id := range c.Group.VolumeTypes {
-		if _, ok := s.typeNamed(id); !ok { //mutant:group-of-a-deleted-type
+		if _, ok := s.TypeNamed(id); !ok { //mutant:group-of-a-deleted-type
 			return refuseField(ErrNotFound, VolumeTypeNotFound, "volume_types", id)
 		}
 	}

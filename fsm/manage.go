@@ -117,7 +117,7 @@ func (c RetypeVolume) apply(s *State, m Meta) error {
 	if err != nil {
 		return err
 	}
-	t, ok := s.typeNamed(c.Type)
+	t, ok := s.TypeNamed(c.Type)
 	if !ok {
 		return refuseField(ErrNotFound, VolumeTypeNotFound, "new_type", c.Type)
 	}
@@ -158,9 +158,9 @@ func (c RetypeVolume) apply(s *State, m Meta) error {
 	}, m)
 }
 
-// typeNamed returns a volume type. It also knows the default type, which exists although
+// TypeNamed returns a volume type. It also knows the default type, which exists although
 // no user created it.
-func (s *State) typeNamed(idOrName string) (VolumeType, bool) {
+func (s *State) TypeNamed(idOrName string) (VolumeType, bool) {
 	if t, ok := s.VolumeType(idOrName); ok || idOrName != DefaultTypeName && idOrName != DefaultTypeID {
 		return t, ok
 	}

@@ -42,7 +42,7 @@ func (s *State) screenType(v *Volume) error {
 	if _, repeated := s.volumes.Get(v.ID); repeated || v.VolumeType == "" {
 		return nil
 	}
-	t, ok := s.typeNamed(v.VolumeType)
+	t, ok := s.TypeNamed(v.VolumeType)
 	if !ok { //mutant:volume-of-a-deleted-type
 		return refuseField(ErrNotFound, VolumeTypeNotFound, "volume_type", v.VolumeType)
 	}

@@ -164,11 +164,10 @@ func (k *Keystone) ask(ctx context.Context, token string) (answer, error) {
 	switch {
 	case gophercloud.ResponseCodeIs(result.Err, http.StatusNotFound):
 		return answer{err: ErrUnauthorized, until: time.Now().Add(k.cfg.TTL)}, nil
-	case gophercloud.ResponseCodeIs(result.Err, http.StatusBadRequest), gophercloud.ResponseCodeIs(result.Err, http.StatusRequestHeaderFieldsTooLarge):
-		// A proxy answers so if the token is too long. A stranger must not force a new login.
-		return answer{}, fmt.Errorf("validate a token: %w", unsaid(result.Err))
 	case result.Err != nil:
-		if _, unheard := errors.AsType[*url.Error](result.Err); !unheard {
+		// A proxy refuses a token that is too long. A stranger must not force a new login that way.
+		tooLong := gophercloud.ResponseCodeIs(result.Err, http.StatusBadRequest) || gophercloud.ResponseCodeIs(result.Err, http.StatusRequestHeaderFieldsTooLarge)
+		if _, unheard := errors.AsType[*url.Error](result.Err); !unheard && !tooLong {
 			k.logout(service) // the password or the server may have changed: log in again next time
 		}
 		return answer{}, fmt.Errorf("validate a token: %w", unsaid(result.Err))

@@ -2814,7 +2814,7 @@
 - name: group-of-a-deleted-type
   guarantee: trust
   rule: no group is created for a volume type that was deleted meanwhile
-  new: 'if _, ok := s.typeNamed(id); !ok && false {'
+  new: 'if _, ok := s.TypeNamed(id); !ok && false {'
   tests: [./fsm NoGroupWithADeleted]
 
 - name: released-volume-deleted-elsewhere

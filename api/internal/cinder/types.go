@@ -22,13 +22,11 @@ func defaultType() fsm.VolumeType {
 
 // volumeType returns a volume type by ID or name.
 func volumeType(state *fsm.State, idOrName string) (fsm.VolumeType, bool) {
-	if t, ok := state.VolumeType(idOrName); ok {
-		return t, true
-	}
-	if idOrName == fsm.DefaultTypeID || idOrName == fsm.DefaultTypeName {
+	t, ok := state.TypeNamed(idOrName)
+	if t.ID == fsm.DefaultTypeID {
 		return defaultType(), true
 	}
-	return fsm.VolumeType{}, false
+	return t, ok
 }
 
 // allTypes returns all volume types, oldest first.

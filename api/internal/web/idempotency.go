@@ -88,8 +88,11 @@ func (x *Exchange) repeated() (done bool, err error) {
 // Answered reports whether State has an answer for the key of the request, which Commit will
 // return. A handler must then not call a driver: its call could undo a later request.
 func (x *Exchange) Answered() bool {
+	if x.ids.key == "" {
+		return false
+	}
 	seen, _ := x.State.Repeated(x.ids.request(""))
-	return x.ids.key != "" && seen //mutant:repeat-calls-the-driver
+	return seen //mutant:repeat-calls-the-driver
 }
 
 // once calls the handler of a route, unless the project writes too often. If the handler
