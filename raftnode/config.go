@@ -167,10 +167,9 @@ type Timing struct {
 // DefaultTiming returns the timing for nodes with a few milliseconds of latency between
 // them.
 //
-// The other nodes replace a dead leader after about twice the heartbeat. Replacing a
-// healthy leader costs far more. The next leader must wait for all old leases to expire
-// (lease.grace) before it can continue without a silent member. So LeaderLease is as long
-// as Heartbeat. A value of 200ms was too short for a leader with one live follower on a
+// The other nodes replace a dead leader after about twice the heartbeat. No member
+// can renew its lease meanwhile, so a healthy leader should stay. LeaderLease is therefore as
+// long as Heartbeat. A value of 200ms was too short for a leader with one live follower on a
 // machine that stalled for a quarter of a second.
 //
 // Commit has Raft's default of 50ms. It matters only if the barrier after a quiet commit

@@ -20,14 +20,14 @@ type grant struct {
 
 // note records a possible grant before the leader makes it, and reports whether the
 // leader may make it. It never shortens an earlier wait.
-func (lead *leadership) note(host string, now time.Duration) bool {
+func (lead *leadership) note(host string, span, now time.Duration) bool {
 	lead.mu.Lock()
 	defer lead.mu.Unlock()
 	if lead.blocked[host] > 0 || lead.withheld[host] { //mutant:leases-of-the-unable-go-on
 		return false
 	}
 	g := lead.grants[host]
-	g.expiry = max(g.expiry, now+lead.node.cfg.Lease.Grace) //mutant:grace-too-short
+	g.expiry = max(g.expiry, now+lead.node.cfg.Lease.graceFor(span)) //mutant:grace-too-short,longer-lease-under-the-own-grace
 	lead.grants[host] = g
 	return true
 }
@@ -59,7 +59,7 @@ func (lead *leadership) succeed(last *leadership) {
 	noted := last.noted()
 	lead.mu.Lock()
 	defer lead.mu.Unlock()
-	lead.elected = last.elected // constant since last was ready
+	lead.inherited = last.inherited // constant since last was ready
 	for host, g := range noted {
 		// Members that could not renew during the election get the time to ask again.
 		lead.grants[host] = grant{expiry: max(g.expiry, lead.since+settle)} //mutant:own-grants-forgotten
@@ -147,12 +147,10 @@ func (lead *leadership) gone(host string, span, now time.Duration) bool {
 // wait returns when the last call under any lease of the service must have ended. The
 // caller holds lead.mu.
 //
-// An earlier leader may have granted a lease until this leader's election, even to a
-// service that this leader has never heard from. That leader's grace may have been longer
-// than this one's, so the span of the lease counts, too.
+// An earlier leader may have granted a lease even to a service that this leader has never
+// heard from.
 func (lead *leadership) wait(host string, span time.Duration) time.Duration {
-	lease := lead.node.cfg.Lease
-	earlier := lead.elected + max(lease.Grace, lease.LeastGrace(span)) //mutant:new-leader-does-not-wait,longer-leases-of-before
+	earlier := lead.inherited + lead.node.cfg.Lease.graceFor(span) //mutant:new-leader-does-not-wait,longer-leases-of-before
 	return max(earlier, lead.grants[host].expiry)
 }
 
@@ -228,8 +226,8 @@ func (n *Node) grant(ctx context.Context, q leaseQuestion) (uint64, error) {
 	}
 	// The order matters: the leader notes the grant before it reads the commit index. A
 	// plan that did not see the grant is therefore committed at or before that index.
-	if !lead.note(q.Host, now) {
-		return 0, refuseLease("host", q.Host, "the service was lost, and what follows from that is being committed: it is deleted, or what it owes goes to another member")
+	if !lead.note(q.Host, q.span(), now) {
+		return 0, refuseLease(q.Host, "the service was lost, and what follows from that is being committed: it is deleted, or what it owes goes to another member")
 	}
 	index, err := n.provenIndex(ctx, lead)
 	if err != nil {
@@ -240,7 +238,7 @@ func (n *Node) grant(ctx context.Context, q leaseQuestion) (uint64, error) {
 }
 
 // mayLease rejects a request from a service that must not serve. It also rejects a lease
-// whose end this leader or the next one could not bound.
+// that outlasts the span that its node has registered: the next leader waits no longer.
 func (n *Node) mayLease(q leaseQuestion, lead *leadership) error {
 	if err := q.check(); err != nil {
 		return err
@@ -261,22 +259,8 @@ func (n *Node) mayLease(q leaseQuestion, lead *leadership) error {
 	case misplaced != nil: //mutant:lease-for-another-cluster
 		return misplaced
 	case overdue:
-		return refuseLease("host", q.Host, "the service has had its time in a failover")
-	}
-	return n.canBound(q, registered)
-}
-
-// canBound rejects a lease that could outlast the time for which a leader waits. This
-// leader waits for its own grace. The next one also waits for the span that the node has
-// registered, whatever its own grace is.
-func (n *Node) canBound(q leaseQuestion, registered time.Duration) error {
-	least := n.cfg.Lease.LeastGrace(q.span())
-	if n.cfg.Lease.Grace < least { //mutant:leader-grace-not-compared
-		return refuseLease("lease.grace", n.cfg.Lease.Grace.String(), fmt.Sprintf(
-			"lease.grace of the leader, node %q, is %v: at least %v is needed for lease.duration %v, lease.kill %v and lease.clock_error %v of node %q",
-			n.cfg.ID, n.cfg.Lease.Grace, least, q.Duration, q.Kill, q.ClockError, q.Node), "at least "+least.String())
-	}
-	if registered < q.span() {
+		return refuseLease(q.Host, "the service has had its time in a failover")
+	case registered < q.span(): //mutant:lease-beyond-the-registered-span
 		return &fsm.Refusal{
 			Code: fsm.ErrNotFound, Field: "node", Value: q.Node,
 			Message: fmt.Sprintf("node %q is not registered yet with leases that span %v", q.Node, q.span()),
@@ -285,6 +269,6 @@ func (n *Node) canBound(q leaseQuestion, registered time.Duration) error {
 	return nil
 }
 
-func refuseLease(field, value, message string, allowed ...string) error {
-	return &fsm.Refusal{Code: fsm.ErrConflict, Field: field, Value: value, Message: message, Allowed: allowed}
+func refuseLease(host, message string) error {
+	return &fsm.Refusal{Code: fsm.ErrConflict, Field: "host", Value: host, Message: message}
 }

@@ -30,14 +30,14 @@ type leadership struct {
 
 	// One mutex guards all that follows, because the decisions about a lease compare these
 	// fields with each other. It is never held while this node waits for anything.
-	mu      sync.Mutex
-	number  uint64           // the term; set before caught is closed, like elected and since
-	elected time.Duration    // since when no other node has led; on the node's clock, like all times here
-	since   time.Duration    // when caught was closed
-	grants  map[string]grant // by service
-	leased  chan struct{}    // closed and replaced when a lease is granted
-	blocked map[string]int   // by service: number of pending decisions that rely on its having no lease
-	steps   map[string]step  // of unfinished failovers, by id
+	mu        sync.Mutex
+	number    uint64           // the term; set before caught is closed, like inherited and since
+	inherited time.Duration    // after this, no other leader has granted a lease; on the node's clock, like all times here
+	since     time.Duration    // when caught was closed
+	grants    map[string]grant // by service
+	leased    chan struct{}    // closed and replaced when a lease is granted
+	blocked   map[string]int   // by service: number of pending decisions that rely on its having no lease
+	steps     map[string]step  // of unfinished failovers, by id
 
 	withheld map[string]bool // services whose leases the leader lets expire, see withhold
 
@@ -69,9 +69,8 @@ func (lead *leadership) run(ctx context.Context) {
 //
 // The term may be newer than the one for which this leadership was created, because Raft
 // reports a term late that was lost and won again. Another leader may have granted leases
-// in between. So the wait for those leases must start at a moment when this node already
-// led in the barrier's term. The moment after the barrier would be safe as well, but
-// would delay every failover by the time that the barrier takes.
+// in between. So the election counts as a moment when this node already led in the
+// barrier's term.
 func (lead *leadership) awaitBarrier(ctx context.Context) bool {
 	last := lead.last
 	lead.last = nil // or each leadership would keep all earlier ones in memory
@@ -82,8 +81,9 @@ func (lead *leadership) awaitBarrier(ctx context.Context) bool {
 		leads := lead.node.takesPart() && lead.node.raft.State() == raft.Leader
 		elected := lead.node.cfg.Clock() // must come after the check of the state
 		if leads && lead.node.commitsIn(ctx, term) == nil && lead.found(ctx) == nil {
+			inherited := lead.node.inherited(ctx, term, elected)
 			lead.mu.Lock()
-			lead.number, lead.elected, lead.since = term, elected, lead.node.cfg.Clock() //mutant:wait-counts-from-an-earlier-term
+			lead.number, lead.inherited, lead.since = term, inherited, lead.node.cfg.Clock() //mutant:wait-counts-from-an-earlier-term
 			lead.mu.Unlock()
 			lead.succeed(last)
 			close(lead.caught)
@@ -191,7 +191,7 @@ func (lead *leadership) decide(ctx context.Context, cmd fsm.Command) error {
 		span = spanOf(s, svc.Node)
 	})
 	if !lead.blockLeases(from, span, lead.node.cfg.Clock()) {
-		return refuseLease("host", from, "the service may hold a lease")
+		return refuseLease(from, "the service may hold a lease")
 	}
 	return lead.decideBlocked(ctx, "", from, cmd)
 }

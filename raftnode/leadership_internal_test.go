@@ -88,7 +88,7 @@ func TestWhatIsMovedIsOwedByNobodyWithALease(t *testing.T) {
 		if err := lead.decide(t.Context(), move); !errors.Is(err, fsm.ErrNotLeader) {
 			t.Fatalf("decide = %v, want %v", err, fsm.ErrNotLeader)
 		}
-		if lead.note(lost, leader.clock.now()) {
+		if lead.note(lost, 0, leader.clock.now()) {
 			t.Error("a lease was granted, and the next leader may commit what rests on there being none")
 		}
 	})
@@ -227,21 +227,21 @@ func TestLeadership(t *testing.T) {
 		const began = time.Hour
 		node := &Node{cfg: Config{Lease: lease, Clock: func() time.Duration { return began }}, logger: hclog.NewNullLogger()}
 		lead := newLeadership(node)
-		lead.elected = began
+		lead.inherited = began
 		at := func(d time.Duration) time.Duration { return began + d }
 
 		if lead.gone("h", 0, at(lease.Grace-1)) || !lead.gone("h", 0, at(lease.Grace)) {
 			t.Error("somebody never heard of is gone before the new leader's wait, or not after it")
 		}
-		lead.note("h", at(time.Second))
+		lead.note("h", 0, at(time.Second))
 		if lead.gone("h", 0, at(lease.Grace+time.Second-1)) || !lead.gone("h", 0, at(lease.Grace+time.Second)) {
 			t.Error("a grant holds for the grace, from when it was made")
 		}
-		lead.note("h", at(-time.Hour)) // recorded late, after a faster request
+		lead.note("h", 0, at(-time.Hour)) // recorded late, after a faster request
 		if lead.gone("h", 0, at(lease.Grace+time.Second-1)) {
 			t.Error("a grant has shortened an earlier wait")
 		}
-		if lead.note("k", at(0)); lead.live("k", at(0)) {
+		if lead.note("k", 0, at(0)); lead.live("k", at(0)) {
 			t.Error("live before the lease was granted")
 		}
 		lead.granted("k", at(2), fsm.TimeOf(time.Now()), 0)
@@ -252,14 +252,14 @@ func TestLeadership(t *testing.T) {
 		if lead.blockLeases("h", 0, at(lease.Grace)) {
 			t.Error("blocked though it may hold a lease")
 		}
-		if !lead.blockLeases("h", 0, at(lease.Grace+time.Second)) || lead.note("h", at(lease.Grace+time.Second)) {
+		if !lead.blockLeases("h", 0, at(lease.Grace+time.Second)) || lead.note("h", 0, at(lease.Grace+time.Second)) {
 			t.Error("a service that is about to be deleted, or to owe nothing, is granted a lease")
 		}
 		lead.blockLeases("h", 0, at(lease.Grace+time.Second))
-		if lead.unblockLeases("h"); lead.note("h", at(lease.Grace+time.Second)) {
+		if lead.unblockLeases("h"); lead.note("h", 0, at(lease.Grace+time.Second)) {
 			t.Error("a service that is deleted twice is granted a lease before the second answer")
 		}
-		if lead.unblockLeases("h"); !lead.note("h", at(lease.Grace+2*time.Second)) {
+		if lead.unblockLeases("h"); !lead.note("h", 0, at(lease.Grace+2*time.Second)) {
 			t.Error("a service that was not deleted is refused for ever")
 		}
 
@@ -299,33 +299,18 @@ func TestWaitCountsFromTheTermThatIsLed(t *testing.T) {
 		late := newLeadership(n.Node)
 		other := f.follower()
 		f.leads(other)
+		host := f.service(other)
 		<-time.After(time.Minute)
-		between := n.cfg.Clock() // another node leads and grants leases
+		between := n.cfg.Clock()
+		if _, err := other.grant(t.Context(), f.question(host, other.id)); err != nil {
+			t.Fatal(err)
+		}
 		f.leads(n)
 		if !late.awaitBarrier(t.Context()) || late.term() != n.raft.CurrentTerm() {
 			t.Fatalf("it leads in term %d, and Raft is in term %d", late.term(), n.raft.CurrentTerm())
 		}
-		if late.gone("h", 0, between+fleetLease().Grace-1) {
+		if late.gone(host, 0, between+fleetLease().Grace-1) {
 			t.Error("a member is gone before the leases of the other leader have run out")
-		}
-	})
-}
-
-func TestNewLeaderWaitsForEveryone(t *testing.T) {
-	t.Parallel()
-	story(t, "heard of or not", 3, 3, func(t *testing.T, f *fleet) {
-		old := f.leader()
-		host := f.service(old)
-		f.kill(old)
-		lost := old.cfg.Clock()
-		f.until("a new leader", func() bool { return f.leader() != nil })
-		lead, err := f.leader().leading()
-		if err != nil {
-			t.Fatal(err)
-		}
-		f.until("the old leader is gone", func() bool { return lead.gone(host, 0, lead.node.cfg.Clock()) })
-		if waited := lead.node.cfg.Clock() - lead.elected; waited < fleetLease().Grace || lead.elected < lost {
-			t.Errorf("gone %v after the election", waited)
 		}
 	})
 }

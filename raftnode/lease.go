@@ -16,7 +16,7 @@ import (
 )
 
 // Lease is the permission of one service to serve, as seen by the service's node. The
-// node renews it every third of its duration. The duration counts from the moment before
+// node renews it every fifth of its duration. The duration counts from the moment before
 // the request, so a slow answer never extends the lease. A grant takes effect only after
 // this node has applied everything that the leader had committed.
 type Lease struct {
@@ -222,7 +222,7 @@ func wake(ch chan struct{}) chan struct{} {
 
 // LeaseTiming sets how long members may serve without hearing from the leader, and how
 // long the leader waits before it treats a member as gone. Nodes may have different
-// settings: a leader grants no lease that outlasts its own grace.
+// settings: a leader waits longer for a member whose leases outlast its own grace.
 type LeaseTiming struct {
 	Duration   time.Duration `yaml:"duration"`    // L: length of a lease, counted from before the request
 	Kill       time.Duration `yaml:"kill"`        // K: time from a lease's end until all its calls have ended
@@ -235,7 +235,7 @@ type LeaseTiming struct {
 // 0.001.
 func DefaultLeaseTiming() LeaseTiming {
 	return LeaseTiming{
-		Duration: 3 * time.Second, Kill: 2500 * time.Millisecond, Grace: 6 * time.Second,
+		Duration: 2200 * time.Millisecond, Kill: 500 * time.Millisecond, Grace: 2850 * time.Millisecond,
 		ClockError: 0.001, Lateness: 100 * time.Millisecond,
 	}
 }
@@ -257,6 +257,11 @@ func (t LeaseTiming) Span() time.Duration {
 // on which every lease relies: G(1-rho) >= (L+K)(1+rho)+q.
 func (t LeaseTiming) LeastGrace(span time.Duration) time.Duration {
 	return time.Duration(math.Ceil(float64(span)*(1+t.ClockError) + float64(t.Lateness)/(1-t.ClockError)))
+}
+
+// graceFor returns how long a leader waits for a member whose leases have a span.
+func (t LeaseTiming) graceFor(span time.Duration) time.Duration {
+	return max(t.Grace, t.LeastGrace(span))
 }
 
 func (t LeaseTiming) validate() error {

@@ -103,7 +103,7 @@ func TestG4_Lease(t *testing.T) {
 	})
 	story(t, "it has lapsed when the machine slept over its end, and is not revived by an answer", 3, 3, func(t *testing.T, f *fleet) {
 		n, l := leased(t, f)
-		<-time.After(duration) // only the first renewal comes earlier than after a third of the lease
+		<-time.After(duration) // only the first renewal comes earlier than after a fifth of the lease
 		slept := sleepAtQuestion(f, n, duration*4/5, nil)
 		first, _ := l.Current()
 		<-slept
@@ -221,8 +221,7 @@ func TestGrant(t *testing.T) {
 		host := f.service(leader)
 		var noted atomic.Bool
 		f.losing(func(_, _, method string) error {
-			if method == methodTerm {
-				lead, _ := leader.leading()
+			if lead, err := leader.leading(); err == nil && method == methodTerm {
 				_, known := lead.noted()[host]
 				noted.Store(known)
 				return errUnreachable

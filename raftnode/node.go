@@ -35,6 +35,7 @@ type Node struct {
 	renewals  *rounds[struct{}, map[string]leaseOutcome]
 	quiet     *quietCommits
 	reads     readLease
+	confirmed confirmations
 	forwarder *forwarder
 	votes     *raftshim.Votes
 	transport *raftshim.Transport
@@ -91,6 +92,7 @@ func New(cfg Config) (*Node, error) {
 		}
 	}
 	n.prepareQuestions()
+	n.recordConfirmations()
 	n.votes = raftshim.NewVotes(cfg.Clock)
 	n.transport = raftshim.NewTransport(cfg.Transport, cfg.Storage.Logs, cfg.Storage.Snapshots, n.votes, n.isPeer)
 	n.transport.BeforeHandOver = n.endReadLease

@@ -90,13 +90,15 @@ func (n *Node) lengthened(span time.Duration) time.Duration {
 	return time.Duration(math.Ceil(float64(span) * (1 + n.cfg.Lease.ClockError)))
 }
 
-// ownTerm returns this node's term, or 0 if its disk hangs: it may be unable to save a
-// later one.
-func (n *Node) ownTerm() uint64 {
+// ownTerm returns a leader's answer to its own question. The term is 0 if its disk hangs: it
+// may be unable to save a later one.
+func (n *Node) ownTerm() termAnswer {
 	if n.cfg.watch.Dead() {
-		return 0
+		return termAnswer{}
 	}
-	return n.raft.CurrentTerm()
+	a := n.confirm()
+	a.Withheld = true // its own vote needs no promise: with it, its term would change
+	return a
 }
 
 // term answers a leader that wants to know whether it still leads. The promise comes
@@ -104,5 +106,7 @@ func (n *Node) ownTerm() uint64 {
 func (n *Node) term(from string, q termQuestion) termAnswer {
 	_, leader := n.raft.LeaderWithID()
 	withheld := q.Withhold > 0 && leader == raft.ServerID(from) && q.Term == n.raft.CurrentTerm() && n.votes.Withhold(n.lengthened(q.Withhold)) //mutant:promise-to-a-stranger
-	return termAnswer{Term: n.raft.CurrentTerm(), Directory: n.cfg.Directory, Withheld: withheld}
+	a := n.confirm()
+	a.Directory, a.Withheld = n.cfg.Directory, withheld
+	return a
 }

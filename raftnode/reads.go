@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"math"
 	"sync"
 	"time"
 
@@ -131,24 +132,35 @@ const stragglers = 5 * time.Millisecond
 func (n *Node) confirmTerm(ctx context.Context, term uint64) error {
 	began := n.cfg.Clock()
 	question, round := n.reads.question(term, began, n.cfg.Timing.ReadLease) // must come before the look at the voters
-	voters, err := n.voters()
-	if err != nil {
-		return err
-	}
 	ctx, cancel := context.WithTimeout(ctx, proofTimeout)
 	defer cancel()
-	var wg sync.WaitGroup
-	confirmed, withheld := countTerms(n.askTerms(ctx, &wg, voters, question), term, len(voters))
-	if withheld > len(voters)/2 {
-		n.reads.extend(round, term, began+n.shortened(question.Withhold))
+	_, err := n.askVoters(ctx, question, func(votes tally) {
+		if votes.withheld > votes.voters/2 {
+			n.reads.extend(round, term, began+n.shortened(question.Withhold))
+		}
+	})
+	return err
+}
+
+// askVoters returns the answers of a majority that is in the term of the question. It calls
+// early with them before it waits for the stragglers.
+func (n *Node) askVoters(ctx context.Context, question termQuestion, early func(tally)) (tally, error) {
+	voters, err := n.voters()
+	if err != nil {
+		return tally{}, err
 	}
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	var wg sync.WaitGroup
+	votes := countTerms(n.askTerms(ctx, &wg, voters, question), question.Term, len(voters))
+	early(votes)
 	late := time.AfterFunc(stragglers, cancel)
 	defer late.Stop()
 	wg.Wait()
-	if confirmed <= len(voters)/2 { //mutant:majority-of-one
-		return fmt.Errorf("%d of %d voters confirm term %d: %w", confirmed, len(voters), term, fsm.ErrNotLeader)
+	if votes.confirmed <= len(voters)/2 { //mutant:majority-of-one
+		return votes, fmt.Errorf("%d of %d voters confirm term %d: %w", votes.confirmed, len(voters), question.Term, fsm.ErrNotLeader)
 	}
-	return nil
+	return votes, nil
 }
 
 // askTerms asks each voter for its term. An answer that does not count has the term zero.
@@ -156,8 +168,7 @@ func (n *Node) askTerms(ctx context.Context, wg *sync.WaitGroup, voters []string
 	answers := make(chan termAnswer, len(voters))
 	for _, id := range voters {
 		if id == n.cfg.ID {
-			// Its own vote needs no promise: with it, its term would change.
-			answers <- termAnswer{Term: n.ownTerm(), Withheld: true}
+			answers <- n.ownTerm()
 			continue
 		}
 		wg.Go(func() {
@@ -171,21 +182,29 @@ func (n *Node) askTerms(ctx context.Context, wg *sync.WaitGroup, voters []string
 	return answers
 }
 
-// countTerms counts the voters that confirm a term, and those of them that withhold their
-// votes. It returns as soon as a majority has confirmed the term, or no longer can.
-func countTerms(answers <-chan termAnswer, term uint64, voters int) (confirmed, withheld int) {
-	for denied := 0; confirmed <= voters/2 && denied < (voters+1)/2; {
+// tally sums up the answers of the voters that confirm a term.
+type tally struct {
+	voters, confirmed int
+	withheld          int           // of those that confirm it
+	quiet             time.Duration // for which none of them has confirmed an earlier term
+}
+
+// countTerms returns as soon as a majority has confirmed a term, or no longer can.
+func countTerms(answers <-chan termAnswer, term uint64, voters int) tally {
+	t := tally{voters: voters, quiet: math.MaxInt64}
+	for denied := 0; t.confirmed <= voters/2 && denied < (voters+1)/2; {
 		a := <-answers
 		if a.Term != term {
 			denied++
 			continue
 		}
-		confirmed++
+		t.confirmed++
+		t.quiet = min(t.quiet, max(a.Quiet, 0)) //mutant:longest-quiet-counts
 		if a.Withheld {
-			withheld++
+			t.withheld++
 		}
 	}
-	return confirmed, withheld
+	return t
 }
 
 func (n *Node) voters() ([]string, error) {

@@ -285,11 +285,11 @@ func (n *Node) removeService(ctx context.Context, q removalQuestion) error {
 // operator cannot stop it twice.
 func (lead *leadership) mayServe(ctx context.Context, host, node string, span, now time.Duration) error {
 	if lead.live(host, now) && lead.node.answers(ctx, node) == nil {
-		return refuseLease("host", host, fmt.Sprintf(
+		return refuseLease(host, fmt.Sprintf(
 			"service %q holds a lease: take its backend out of the configuration of node %q, or stop that node, and try again", host, node))
 	}
 	lead.mu.Lock()
 	left := lead.wait(host, span) - now
 	lead.mu.Unlock()
-	return refuseLease("host", host, fmt.Sprintf("service %q may still hold a lease: try again in %v", host, max(left, time.Second).Round(time.Second)))
+	return refuseLease(host, fmt.Sprintf("service %q may still hold a lease: try again in %v", host, max(left, time.Second).Round(time.Second)))
 }

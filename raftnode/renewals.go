@@ -25,10 +25,11 @@ type leaseOutcome struct {
 	Refusal *fsm.Refusal `cbor:"2,keyasint,omitempty"`
 }
 
-// nextRenewal returns when to renew a lease that was requested at asked: at most a third of
-// its duration later, and at the same time as all other leases of this node.
+// nextRenewal returns when to renew a lease that was requested at asked: at most a fifth of
+// its duration later, and at the same time as all other leases of this node. The rest of the
+// lease has to outlast an election.
 func (n *Node) nextRenewal(asked time.Duration) time.Duration {
-	every := n.cfg.Lease.Duration / 3
+	every := n.cfg.Lease.Duration / 5
 	return asked + every - (asked-n.began)%every
 }
 

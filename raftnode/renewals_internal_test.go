@@ -51,8 +51,8 @@ func TestRenewalsOfSeveralServices(t *testing.T) {
 			return nil
 		})
 		<-time.After(10 * fleetLease().Duration)
-		if got := questions.Load(); got < 29 || got > 31 { // one may fall on either end
-			t.Errorf("%d questions in the time of 30 renewals", got)
+		if got := questions.Load(); got < 49 || got > 51 { // one may fall on either end
+			t.Errorf("%d questions in the time of 50 renewals", got)
 		}
 		for _, l := range sound {
 			if !holds(l) {

@@ -93,6 +93,7 @@ type termAnswer struct {
 	Term      uint64        `cbor:"1,keyasint"`
 	Directory fsm.Directory `cbor:"2,keyasint"`
 	Withheld  bool          `cbor:"3,keyasint,omitempty"` // it withholds its vote for that time
+	Quiet     time.Duration `cbor:"4,keyasint,omitempty"` // it has confirmed no earlier term for at least this long
 }
 
 // Answer answers a question from another node. The name of that node, from, comes from

@@ -172,37 +172,18 @@ func TestLeastGraceForTwoClocks(t *testing.T) {
 
 func TestLeaseBetweenNodesConfiguredDifferently(t *testing.T) {
 	t.Parallel()
-	story(t, "a leader refuses a lease that outlasts its grace", 3, 3, func(t *testing.T, f *fleet) {
+	story(t, "a leader waits longer for a lease that outlasts its grace", 3, 3, func(t *testing.T, f *fleet) {
 		n := f.follower()
 		f.with(n, longLease())
-		leader := f.leader()
-		host := f.service(n)
+		leader, host := f.leader(), f.service(n)
 		f.registered(n, longLease().Span())
-		l := n.NewLease(host, "c@aa")
-		ctx, cancel := contextOf(t)
-		done := make(chan struct{})
-		go func() { defer close(done); l.Run(ctx) }()
-		defer func() { cancel(); <-done }()
-		f.until("it is refused", func() bool { return n.LeaseRefused() != nil })
-		refusal, ok := errors.AsType[*fsm.Refusal](n.LeaseRefused())
-		if !ok || refusal.Field != "lease.grace" || refusal.Value != leader.lease.Grace.String() {
-			t.Fatalf("refused with %#v", refusal)
+		<-time.After(2 * longLease().Grace)
+		granted := leader.clock.now()
+		if _, err := leader.grant(t.Context(), n.NewLease(host, "c@aa").question()); err != nil {
+			t.Fatal(err)
 		}
-		least := leader.lease.LeastGrace(longLease().Span())
-		for _, part := range []string{leader.lease.Grace.String(), least.String(), "6s", "2s", n.id, leader.id} {
-			if !strings.Contains(refusal.Message, part) {
-				t.Errorf("the refusal lacks %s: %s", part, refusal.Message)
-			}
-		}
-		<-time.After(10 * time.Second)
-		if holds(l) {
-			t.Error("granted a lease that outlasts the leader's grace")
-		}
-		f.with(leader, longLease())
-		f.leads(leader)
-		f.until("a leader with a longer grace grants it", func() bool { return holds(l) })
-		if err := n.LeaseRefused(); err != nil {
-			t.Errorf("refused, though granted: %v", err)
+		if lead := leader.leadership; lead.gone(host, longLease().Span(), granted+longLease().Span()) {
+			t.Error("the member is gone while its calls may run")
 		}
 	})
 	story(t, "a leader after one with a longer grace waits as long as that one would have", 3, 3, func(t *testing.T, f *fleet) {
@@ -212,6 +193,7 @@ func TestLeaseBetweenNodesConfiguredDifferently(t *testing.T) {
 		f.leads(old)
 		host := f.service(n)
 		f.registered(n, longLease().Span())
+		granted := next.clock.now()
 		if _, err := old.grant(t.Context(), n.NewLease(host, "c@aa").question()); err != nil {
 			t.Fatal(err)
 		}
@@ -226,8 +208,8 @@ func TestLeaseBetweenNodesConfiguredDifferently(t *testing.T) {
 			return gone
 		}
 		f.until("the member is gone", gone)
-		if waited := next.clock.now() - lead.elected; waited < longLease().Span() {
-			t.Errorf("a member whose leases span %v was gone %v after the election", longLease().Span(), waited)
+		if waited := next.clock.now() - granted; waited < longLease().Span() {
+			t.Errorf("a member whose leases span %v was gone %v after the grant", longLease().Span(), waited)
 		}
 	})
 	story(t, "none is granted before the span is registered", 3, 3, func(t *testing.T, f *fleet) {

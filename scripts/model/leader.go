@@ -188,8 +188,11 @@ func (x *expander) enthrone(t *state, i int) {
 	n.grants = [maxClusters][maxNodes]uint8{}
 	for c := range x.clusters {
 		for j := range x.nodes {
-			if !x.flaws.noWait {
-				n.grants[c][j] = x.grace + x.extraWait
+			switch {
+			case x.recall:
+				n.grants[c][j] = t.backed
+			case !x.flaws.noWait:
+				n.grants[c][j] = x.graceOf(j) + x.extraWait
 			}
 		}
 	}
@@ -202,6 +205,9 @@ func (x *expander) arrived(t *state, old uint8) {
 		for j := range x.nodes {
 			if q := &t.services[c][j].ask; q.stage == asked && q.to == old {
 				q.early = true
+				if !x.flaws.recallsAnswers {
+					x.back(t, j)
+				}
 			}
 		}
 	}

@@ -66,15 +66,15 @@ func (m *member) grant() {
 	if !q.believes || q.activity != running || !ready || !proven {
 		return
 	}
-	if m.uncovered(m.i) && !m.flaws.timingUnchecked {
-		return
-	}
 	t, v := m.branchOf()
 	g := &t.nodes[y].grants[m.c][m.i]
 	if m.flaws.grantShortens {
-		*g = m.grace
+		*g = m.graceOf(m.i)
 	} else {
-		*g = max(*g, m.grace)
+		*g = max(*g, m.graceOf(m.i))
+	}
+	if y == int(s.leader) {
+		m.back(t, m.i)
 	}
 	v.ask.stage, v.ask.index = answered, 0
 	switch {
@@ -92,10 +92,20 @@ func (m *member) grant() {
 	m.refuseLease(&m.view[y])
 }
 
-// uncovered reports whether the leader's grace is shorter than the time for which a member
-// may serve.
-func (m *model) uncovered(i int) bool {
-	return m.mixed && m.grace < m.leaseOf[i]+m.killOf[i]+m.drift
+// graceOf returns how long a leader waits for a member: its own grace, or the time for which
+// the member may serve.
+func (m *model) graceOf(i int) uint8 {
+	if !m.mixed || m.flaws.timingUnchecked {
+		return m.grace
+	}
+	return max(m.grace, m.leaseOf[i]+m.killOf[i]+m.drift)
+}
+
+// back records that a majority confirms a term for a lease of a member.
+func (m *model) back(s *state, i int) {
+	if m.recall {
+		s.backed = max(s.backed, m.graceOf(i))
+	}
 }
 
 // refuseLease ends a step that takes too long. The leader refuses the next lease to a

@@ -32,6 +32,7 @@ type model struct {
 	pauseMachine bool
 	pauseAgent   bool
 	again        bool // the leader may win the next election itself
+	recall       bool // the voters tell a new leader when they last confirmed an earlier term
 	orphans      bool // a driver process survives its agent
 	refusals     bool // a driver may refuse to promote
 	outcomes     bool // outcomes may be unknown, and every report names its claim
@@ -133,6 +134,7 @@ func (m *model) define(f *flag.FlagSet) {
 		"pause-machine": {&m.pauseMachine, "a pause stops the whole machine"},
 		"pause-agent":   {&m.pauseAgent, "a pause stops the agent, but not its driver"},
 		"again":         {&m.again, "the leader may win the next election itself"},
+		"recall":        {&m.recall, "a new leader waits from the last confirmation of an earlier term, not from its election"},
 		"orphans":       {&m.orphans, "driver processes outlive their agent"},
 		"refusals":      {&m.refusals, "drivers may refuse"},
 		"outcomes":      {&m.outcomes, "outcomes may be unknown"},

@@ -12,7 +12,7 @@ type flaws struct {
 	reopensSameEpoch, failsBeforeReopening, leasePerNode, timingUnchecked bool
 	switchesAll, emptiedDiskVotes, stuckCountsAsGone                      bool
 	silentNotDrained, unbegunForgives                                     bool
-	recoveryUnfenced, aheadIgnored, grantsOfAnyTerm                       bool
+	recoveryUnfenced, aheadIgnored, grantsOfAnyTerm, recallsAnswers       bool
 }
 
 // mutant breaks one rule, in the smallest model that shows the effect.
@@ -39,6 +39,9 @@ func protocolMutants() []mutant {
 		{"lease-from-answer", "a lease counts from before it was asked for", callInFlight, func(m *model) { m.flaws.leaseFromAnswer = true }},
 		{"lease-unapplied", "a lease counts once what the leader had committed is applied", callStarted, func(m *model) { m.flaws.leaseUnapplied = true }},
 		{"no-wait", "a new leader counts no member as gone before earlier grants have run out", callInFlight, func(m *model) { m.elections, m.flaws.noWait = 1, true }},
+		{"recalls-answers", "a new leader waits from the last confirmation, even if the old one has not answered yet", callInFlight, func(m *model) {
+			m.elections, m.recall, m.attempts, m.flaws.recallsAnswers = 1, true, 1, true
+		}},
 		{"grants-of-any-term", "a leader keeps its grants only if no other has led in between", callInFlight, func(m *model) { m.elections, m.attempts, m.flaws.grantsOfAnyTerm = 2, 1, true }},
 		{"no-drain", "a member reports its drain when no call is in flight", callInFlight, func(m *model) { m.flaws.noDrain = true }},
 		{"grace-short", "G covers L and K", callInFlight, func(m *model) { m.grace = 1 }},
@@ -97,7 +100,7 @@ func detailMutants() []mutant {
 		{"reopening-unclaimed", "opening the old site again is a call under the claim", replacedExecutor, func(m *model) { m.detailed(); m.planned, m.flaws.claimOutlives, m.flaws.noRecheck = true, true, true }},
 		{"lease-per-node", "each service has its own lease", independence, func(m *model) { m.volumes, m.clusters, m.deadlines, m.flaws.leasePerNode = false, 2, true, true }},
 		{"switches-all", "a switch changes one cluster only", independence, func(m *model) { m.detailed(); m.clusters, m.flaws.switchesAll = 2, true }},
-		{"timing-unchecked", "the leader's G covers the L and K of every member", callInFlight, func(m *model) { m.mixed, m.leaseOf[1], m.flaws.timingUnchecked = true, 2, true }},
+		{"timing-unchecked", "the leader waits for the L and K of every member", callInFlight, func(m *model) { m.mixed, m.leaseOf[1], m.flaws.timingUnchecked = true, 2, true }},
 		{"emptied-disk-votes", "a voter whose disk was emptied does not vote", callStarted, func(m *model) { m.crashes, m.flaws.emptiedDiskVotes = 1, true }},
 		{"stuck-counts-as-gone", "a member whose driver cannot be killed does not count as gone", callInFlight, func(m *model) { m.hangs, m.stuck, m.grace, m.flaws.stuckCountsAsGone = 1, true, 3, true }},
 		{"recovery-unfenced", "fencing tokens contain the number of the last recovery", usedBehind, func(m *model) { m.recoveries, m.attempts, m.flaws.recoveryUnfenced = 1, 1, true }},

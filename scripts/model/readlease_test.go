@@ -1,6 +1,9 @@
 package main
 
-import "testing"
+import (
+	"math/bits"
+	"testing"
+)
 
 // readers is a state of three voters, of which node 0 leads in term 1 and answers reads
 // under a lease (raftnode/readlease.go). Another node may become the leader of term 2.
@@ -27,15 +30,21 @@ const (
 // staleReadOf searches all states, and reports whether the old leader can answer a read
 // after the newer one was elected, and may have committed something.
 func staleReadOf(r rules) (found bool, states int) {
-	first := readers{}
-	seen, open := map[readers]bool{first: true}, []readers{first}
+	return reaches(readers{}, func(s readers) []readers { return s.steps(r) }, func(s readers) bool {
+		return !s.newer[0] && s.now < s.lease && bits.OnesCount8(s.votes) >= 2
+	})
+}
+
+// reaches searches all states that follow from the first, and reports whether one is bad.
+func reaches[S comparable](first S, steps func(S) []S, bad func(S) bool) (found bool, states int) {
+	seen, open := map[S]bool{first: true}, []S{first}
 	for len(open) > 0 {
 		s := open[len(open)-1]
 		open = open[:len(open)-1]
-		if !s.newer[0] && s.now < s.lease && bits(s.votes) >= 2 {
+		if bad(s) {
 			return true, len(seen)
 		}
-		for _, next := range s.steps(r) {
+		for _, next := range steps(s) {
 			if !seen[next] {
 				seen[next] = true
 				open = append(open, next)
@@ -44,8 +53,6 @@ func staleReadOf(r rules) (found bool, states int) {
 	}
 	return false, len(seen)
 }
-
-func bits(set uint8) int { return int(set&1 + set>>1&1 + set>>2&1) }
 
 // steps returns every state that can follow.
 func (s readers) steps(r rules) (all []readers) {
@@ -107,7 +114,7 @@ func (s *readers) restart(r rules, v uint8) {
 	if r.restartWaits {
 		s.withheld[v] = s.now + readSpan
 	}
-	if s.candidate == v && bits(s.votes) < 2 {
+	if s.candidate == v && bits.OnesCount8(s.votes) < 2 {
 		s.candidate, s.votes = 0, 0
 	}
 }

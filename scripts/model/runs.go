@@ -26,6 +26,14 @@ func protocolRuns() []run {
 			sets: func(m *model) { m.elections, m.attempts, m.volumes, m.live = 1, 1, false, true },
 		},
 		{
+			name: "recall", short: true, shows: "a new leader waits from the last confirmation of an earlier term; no volume calls",
+			sets: func(m *model) { m.elections, m.recall, m.attempts, m.volumes = 1, true, 1, false },
+		},
+		{
+			name: "recall-crash", shows: "the same after a crash, whose driver lives on; two attempts",
+			sets: func(m *model) { m.crashes, m.orphans, m.recall, m.volumes = 1, true, true, false },
+		},
+		{
 			name: "re-election", shows: "two elections, which the leader may win itself; no volume calls",
 			sets: func(m *model) { m.elections, m.again, m.attempts, m.volumes = 2, true, 1, false },
 		},
@@ -119,8 +127,8 @@ func detailRuns() []run {
 			sets: func(m *model) { m.mixed, m.leaseOf[1], m.grace, m.attempts = true, 2, 3, 1; m.volumes = false },
 		},
 		{
-			name: "mixed-uncovered", short: true, shows: "a node whose lease the leader's grace does not cover is granted none",
-			sets: func(m *model) { m.mixed, m.leaseOf[1], m.attempts = true, 2, 1 },
+			name: "mixed-uncovered", short: true, shows: "a node whose lease the leader's grace does not cover is waited for longer",
+			sets: func(m *model) { m.mixed, m.leaseOf[1], m.attempts = true, 2, 1; m.volumes = false },
 		},
 		{
 			name: "stuck", short: true, shows: "a driver that cannot be killed: the failover fails with nothing promoted",

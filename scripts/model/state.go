@@ -5,7 +5,7 @@ package main
 const (
 	maxNodes    = 3
 	maxClusters = 2
-	maxLog      = 27  // makes the size of a state a multiple of 8
+	maxLog      = 26  // makes the size of a state a multiple of 8
 	nobody      = 255 // as a node: no node
 	nothing     = 255 // as an index: the node has not even installed the snapshot
 )
@@ -201,6 +201,7 @@ type state struct {
 	log        [maxLog]entry       // later entries
 	length     uint8
 	leader     uint8
+	backed     uint8 // ticks until the last grant that a majority has confirmed is over; only if the voters recall
 	elections  uint8 // faults so far
 	crashes    uint8
 	pauses     uint8
@@ -224,13 +225,12 @@ func (m *model) initial() state {
 		for i := range m.nodes {
 			v := &s.services[c][i]
 			v.told, v.driver, v.slow = 1, 1, m.drift
-			if !m.uncovered(i) {
-				v.lease = m.leaseOf[i]
-			}
+			v.lease = m.leaseOf[i]
 			if m.gate != pure {
 				v.gate = 1
 			}
-			s.nodes[0].grants[c][i] = m.grace
+			s.nodes[0].grants[c][i] = m.graceOf(i)
+			m.back(&s, i)
 		}
 	}
 	s.nodes[0].believes, s.nodes[0].ready = true, true

@@ -7,6 +7,7 @@ func (x *expander) ticks() {
 			continue
 		}
 		t := x.branch()
+		t.backed -= min(1, t.backed)
 		for i := range x.nodes {
 			x.tick(t, i, has(slow, uint8(i)))
 		}

@@ -337,7 +337,7 @@
 - name: new-leader-does-not-wait
   guarantee: G3, G16
   rule: a new leader counts no member as gone before earlier grants have run out
-  new: 'earlier := lead.elected + min(0, lease.LeastGrace(span))'
+  new: 'earlier := lead.inherited + min(0, span)'
   tests: ['./raftnode Lease|Grant|Leadership|NewLeader|G4_|G8_|G15|Prove|Proof', ./raftnode, ./scripts/sim]
 
 - name: grants-kept-over-another-term
@@ -355,20 +355,74 @@
 - name: longer-leases-of-before
   guarantee: G3
   rule: a new leader waits for the longest lease that an earlier one may have granted
-  new: 'earlier := lead.elected + min(lease.Grace, lease.LeastGrace(span))'
+  new: 'earlier := lead.inherited + lead.node.cfg.Lease.graceFor(min(0, span))'
   tests: ['./raftnode Lease|Grant|Leadership|NewLeader|G4_|G8_|G15|Prove|Proof', ./raftnode, ./scripts/sim]
 
 - name: grace-too-short
   guarantee: G3, G16
   rule: a member counts as gone only when its lease and its calls must have ended
-  new: 'g.expiry = max(g.expiry, now+lead.node.cfg.Lease.Duration/3)'
+  new: 'g.expiry = max(g.expiry, now+span/3)'
   tests: ['./raftnode Lease|Grant|Leadership|NewLeader|G4_|G8_|G15|Prove|Proof', ./raftnode, ./scripts/sim]
 
-- name: leader-grace-not-compared
+- name: longer-lease-under-the-own-grace
   guarantee: G3
-  rule: a lease is granted only if the leader's grace covers it
-  new: 'if n.cfg.Lease.Grace < least-time.Hour {'
-  tests: ['./raftnode Lease|Grant|Leadership|NewLeader|G4_|G8_|G15|Prove|Proof', ./raftnode, ./scripts/sim]
+  rule: a leader waits for a lease that outlasts its own grace
+  new: 'g.expiry = max(g.expiry, now+lead.node.cfg.Lease.graceFor(min(0, span)))'
+  tests: [./raftnode ConfiguredDifferently]
+
+- name: lease-beyond-the-registered-span
+  guarantee: G3
+  rule: a lease is granted only if the next leader would wait for it
+  new: 'case registered < 0:'
+  tests: [./raftnode ConfiguredDifferently]
+
+- name: confirmation-not-recorded
+  guarantee: G3, G16
+  rule: a voter records when it has confirmed a term
+  new: '_ = now'
+  tests: [./raftnode NewLeader]
+
+- name: restart-forgets-confirmations
+  guarantee: G3, G16
+  rule: a voter that has restarted may have confirmed a term until then
+  new: 'n.confirmed.last, n.confirmed.earlier = n.began-time.Hour, n.began-time.Hour'
+  tests: [./raftnode NewLeader]
+
+- name: quiet-by-a-fast-clock
+  guarantee: G3, G16
+  rule: a voter allows for the error of its clock when it says how long ago that was
+  new: 'return termAnswer{Term: term, Quiet: now - c.earlier}'
+  tests: [./raftnode NewLeader]
+
+- name: longest-quiet-counts
+  guarantee: G3, G16
+  rule: the latest confirmation among a majority counts
+  new: 't.quiet = max(t.quiet%math.MaxInt64, a.Quiet)'
+  tests: [./raftnode NewLeader]
+
+- name: voters-not-asked-for-the-last-lease
+  guarantee: G3, G16
+  rule: a new leader waits from the last confirmation of an earlier term
+  new: 'n.cfg.Clock()-2*votes.quiet,'
+  tests: [./raftnode NewLeader]
+
+- name: earlier-voters-forgotten
+  guarantee: G3, G16
+  rule: a new leader waits from the last change of the voters
+  new: '0,'
+  tests: [./raftnode NewLeader]
+
+- name: snapshot-hides-a-change-of-voters
+  guarantee: G3, G16
+  rule: a snapshot counts as a change of the voters
+  new: '_ = r.Reconfigured'
+  tests: [./raftnode/internal/replica Reconfigured]
+
+- name: no-time-to-ask-a-new-leader
+  guarantee: G5
+  rule: members have time to ask a new leader before they count as gone
+  new: '0,'
+  tests: [./raftnode NewLeader]
 
 - name: inequality-not-checked
   guarantee: G3
@@ -397,7 +451,7 @@
 - name: majority-of-one
   guarantee: G4, G8
   rule: the proof needs more than half of the voters
-  new: 'if confirmed < 1 {'
+  new: 'if votes.confirmed < 1 {'
   tests: ['./raftnode Lease|Grant|Leadership|NewLeader|G4_|G8_|G15|Prove|Proof', ./raftnode, ./scripts/sim]
 
 - name: emptied-disk-votes
@@ -2187,7 +2241,7 @@
 - name: wait-counts-from-an-earlier-term
   guarantee: G3, G16
   rule: a new leader's wait counts from a moment at which it led in this term
-  new: 'lead.number, lead.elected, lead.since = term, elected-time.Minute, lead.node.cfg.Clock()'
+  new: 'lead.number, lead.inherited, lead.since = term, inherited-time.Minute, lead.node.cfg.Clock()'
   tests: [./raftnode TermThatIsLed]
   quick: true
 

@@ -240,6 +240,7 @@ func (b Backend) Host(node string) string { return node + "@" + b.Name }
 
 // Default returns the values of keys that a file omits.
 func Default() Config {
+	lease := raftnode.DefaultLeaseTiming()
 	limits := fsm.DefaultLimits()
 	return Config{
 		LogLevel:     "info",
@@ -253,11 +254,9 @@ func Default() Config {
 			Username: "lockstep", UserDomain: "Default", Project: "service", ProjectDomain: "Default",
 			CacheTTL: time.Minute, CacheSize: 4096, Roles: map[string][]string{}, SystemRoles: map[string][]string{},
 		}},
-		Raft:   Raft{Listen: "127.0.0.1:9777", LogStore: "wal", Timing: raftnode.DefaultTiming()},
-		Gossip: Gossip{Listen: "127.0.0.1:9778"},
-		Lease: Lease{
-			Duration: 3 * time.Second, Kill: 2500 * time.Millisecond, Grace: 6 * time.Second, ClockError: 0.001,
-		},
+		Raft:      Raft{Listen: "127.0.0.1:9777", LogStore: "wal", Timing: raftnode.DefaultTiming()},
+		Gossip:    Gossip{Listen: "127.0.0.1:9778"},
+		Lease:     Lease{Duration: lease.Duration, Kill: lease.Kill, Grace: lease.Grace, ClockError: lease.ClockError},
 		Limits:    Limits{WritesPerSecond: 50, WriteBurst: 200},
 		Audit:     Audit{FileSize: 64, Files: 10},
 		Snapshots: Snapshots{Every: time.Hour, Keep: 48},

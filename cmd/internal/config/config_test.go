@@ -128,7 +128,7 @@ func TestMistakes(t *testing.T) {
 		"gossip listens on a host name":       {minimal + "gossip:\n  listen: localhost:9778\n", 6, []string{"gossip.listen", "not names"}},
 		"Raft listens on all addresses":       {minimal + "insecure: true\nraft:\n  listen: 0.0.0.0:9777\n", 7, []string{"raft.advertise", "raft.listen"}},
 		"same address twice":                  {minimal + "raft:\n  listen: 127.0.0.1:9776\n", 6, []string{"raft.listen", "api.listen"}},
-		"grace too short":                     {minimal + "lease:\n  grace: 5s\n", 6, []string{"lease.grace", "5s", "5.61"}},
+		"grace too short":                     {minimal + "lease:\n  grace: 2s\n", 6, []string{"lease.grace", "2s", "2.8"}},
 		"clock error":                         {minimal + "lease:\n  clock_error: 2\n", 6, []string{"lease.clock_error", "0.1"}},
 		"heartbeat":                           {minimal + "raft:\n  timing:\n    heartbeat: 1ms\n", 7, []string{"raft.timing.heartbeat", "50ms"}},
 		"trailing logs":                       {minimal + "raft:\n  timing:\n    trailing_logs: 999\n", 7, []string{"raft.timing.trailing_logs", "1000"}},

@@ -91,9 +91,9 @@ gossip:
 # How long a service keeps serving without contact to the leader. Use the same values on
 # all nodes: a leader refuses a lease that may outlast its own grace.
 lease:
-  duration: 3s              # lifetime of a lease; the service stops when it expires; 100ms to 1m
-  kill: 2.5s                # maximum time to end the service's running calls; 10ms to 1m
-  grace: 6s                 # when the leader considers a silent service down; at least duration and kill, plus the clock error
+  duration: 2.2s            # lifetime of a lease; the service stops when it expires; 100ms to 1m
+  kill: 500ms               # maximum time to end the service's running calls; 10ms to 1m
+  grace: 2.85s              # when the leader considers a silent service down; at least duration and kill, plus the clock error
   clock_error: 0.001        # largest rate error of a clock; 0.001 is 1 ms per second; 0 to 0.1
 
 # Time limits of a failover.

@@ -16,6 +16,10 @@ import (
 // Replica connects the replicated state to Raft. It decodes and applies entries, guards
 // the state with a lock, and wakes the goroutines that wait for changes.
 type Replica struct {
+	// Reconfigured is called when the replica applies a change of Raft's configuration, or a
+	// snapshot, which may hold one. Set it before Raft starts.
+	Reconfigured func()
+
 	mu      sync.RWMutex
 	state   *fsm.State
 	shared  atomic.Pointer[fsm.State] // the copy that readers share; nil until one needs it after a change
@@ -32,7 +36,9 @@ var _ raft.BatchingFSM = (*Replica)(nil)
 
 // New returns a replica with an empty state.
 func New(logger hclog.Logger) *Replica {
-	return &Replica{state: fsm.NewState(), changed: make(chan struct{}), watched: map[string]chan struct{}{}, logger: logger}
+	return &Replica{
+		Reconfigured: func() {}, state: fsm.NewState(), changed: make(chan struct{}), watched: map[string]chan struct{}{}, logger: logger,
+	}
 }
 
 // Apply implements [raft.FSM].
@@ -51,6 +57,9 @@ func (r *Replica) ApplyBatch(entries []*raft.Log) []any {
 	for i, entry := range entries {
 		if entry.Type == raft.LogCommand {
 			answers[i] = r.apply(entry)
+		}
+		if entry.Type == raft.LogConfiguration {
+			r.Reconfigured()
 		}
 	}
 	return answers
@@ -115,6 +124,7 @@ func (r *Replica) Restore(rc io.ReadCloser) error {
 		return fmt.Errorf("a snapshot of index %d came too late: %d is applied", state.Index(), now)
 	}
 	r.state, r.since = state, Amount{}
+	r.Reconfigured() //mutant:snapshot-hides-a-change-of-voters
 	r.shared.Store(nil)
 	r.wake()
 	r.wakeClusters() //mutant:members-sleep-through-a-snapshot

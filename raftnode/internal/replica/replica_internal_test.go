@@ -231,3 +231,17 @@ func TestReplicaWait(t *testing.T) {
 		}
 	})
 }
+
+func TestReconfigured(t *testing.T) {
+	t.Parallel()
+	r, calls := New(hclog.NewNullLogger()), 0
+	r.Reconfigured = func() { calls++ }
+	r.ApplyBatch([]*raft.Log{{Type: raft.LogBarrier}, {Type: raft.LogConfiguration}})
+	saved := &bytes.Buffer{}
+	if _, err := r.Applied().WriteTo(saved); err != nil {
+		t.Fatal(err)
+	}
+	if err := r.Restore(io.NopCloser(saved)); err != nil || calls != 2 {
+		t.Errorf("%d calls after a change and a snapshot: %v", calls, err)
+	}
+}
