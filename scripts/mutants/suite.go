@@ -105,18 +105,20 @@ func (s suite) judge(ctx context.Context, m mutant) (r result, err error) {
 }
 
 // test runs tests and returns the first that failed. Trimmed paths let all copies of the
-// tree share the build cache.
+// tree share the build cache. Compiling takes most of the time, and half as long without
+// inlining and debug information, and with fewer garbage collections.
 func (s suite) test(ctx context.Context, tests string) (failed string, err error) {
 	ctx, cancel := context.WithTimeout(ctx, s.timeout+time.Minute)
 	defer cancel()
 	pkg, match, _ := strings.Cut(tests, " ")
-	args := []string{"test", "-trimpath", "-json", "-vet=off", "-count=1", "-failfast", "-timeout", s.timeout.String(), "-run", match, pkg}
+	args := []string{"test", "-trimpath", "-json", "-vet=off", "-count=1", "-failfast", "-timeout", s.timeout.String(), "-run", match}
+	args = append(args, "-gcflags=./...=-l -dwarf=false", "-ldflags=-s -w", pkg)
 	if strings.HasSuffix(pkg, "scripts/sim") {
 		args = append(args, "-seeds", strconv.Itoa(s.seeds))
 	}
 	cmd := exec.CommandContext(ctx, "go", args...)
 	cmd.Dir = s.tree
-	cmd.Env = append(os.Environ(), "GOFLAGS=-buildvcs=false")
+	cmd.Env = append(os.Environ(), "GOFLAGS=-buildvcs=false", "GOGC=400")
 	// The tests are a child of go. The signal must reach both when the first test fails.
 	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
 	cmd.Cancel = func() error { return syscall.Kill(-cmd.Process.Pid, syscall.SIGKILL) }
