@@ -11,12 +11,18 @@ import (
 	"unicode/utf8"
 
 	"github.com/fxamacker/cbor/v2"
+
+	"github.com/lockstep-storage/lockstep/fsm/internal/build"
 )
 
 // newestFormat is the newest log format that this source knows. To add a command or a
 // field after a release, raise it, and name the new format where the command or field is
 // declared: in the table of commands, or in the tag "since" of the field.
 const newestFormat uint8 = 2
+
+// Format is the newest log and snapshot format that this build reads. What it writes is in
+// the format that the deployment has finalized, see [State.Format].
+const Format = newestFormat - build.FormatsBehind
 
 // FormatError is the error for a log entry or a snapshot in a format that this build does
 // not read.

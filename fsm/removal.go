@@ -3,6 +3,7 @@ package fsm
 import (
 	"cmp"
 	"slices"
+	"strings"
 )
 
 // DeleteService forgets a service. The state rejects it during a failover of the
@@ -210,4 +211,64 @@ func (c EndOperation) endLost(s *State, op *Operation) EndOperation {
 		c.Error, c.Update = cmp.Or(c.Error, "out of reach"), VolumeUpdate{}
 	}
 	return c
+}
+
+// ForgetSite removes the binding of a site whose storage was replaced, so that the next
+// report binds the site again. Nothing is due any more at an old site, see [OldSite]. But if
+// a member finds storage there again, it closes it, because that storage does not follow the
+// active site. The state rejects the command for the active site while a member works on it,
+// and for an old site that accepts writes.
+type ForgetSite struct {
+	Cluster   string `cbor:"1,keyasint"`
+	BackendID string `cbor:"2,keyasint"`
+}
+
+func (c ForgetSite) apply(s *State, m Meta) error {
+	cl, ok := s.clusters.Get(c.Cluster)
+	if !ok {
+		return clusterNotFound(c.Cluster)
+	}
+	key := childKey(c.Cluster, c.BackendID)
+	site, ok := s.sites.Get(key)
+	old, left := s.oldSites.Get(key)
+	if !ok && !left {
+		var bound []string
+		for site := range s.Sites(c.Cluster) {
+			bound = append(bound, site.BackendID)
+		}
+		return refuseField(ErrNotFound, SiteNotBound, "backend_id", c.BackendID, c.Cluster).allowing(bound...)
+	}
+	if f, ok := s.unfinished(c.Cluster); ok {
+		return failingOver(f)
+	}
+	if left && old.State == OldSiteOpen { //mutant:open-site-forgotten
+		return old.unprotected() // its storage is still there, and nothing else would close it
+	}
+	if ok && c.BackendID == cl.ActiveBackendID {
+		if err := s.refuseUsers(site); err != nil {
+			return err
+		}
+	}
+	s.unbind(key)
+	if left {
+		s.putOldSite(&OldSite{Cluster: c.Cluster, BackendID: old.BackendID, State: OldSiteForgotten, LeftAt: old.LeftAt}, m)
+	}
+	return nil
+}
+
+// refuseUsers returns a refusal if members work on the storage of an active site.
+func (s *State) refuseUsers(site *Site) error {
+	var users []string
+	for svc := range s.Members(site.Cluster) {
+		if svc.found(site.BackendID) == site.Identity {
+			users = append(users, svc.Host)
+		}
+	}
+	if len(users) == 0 {
+		return nil
+	}
+	if err := s.refuseAhead(site.Cluster); err != nil {
+		return err // no failover is possible before an operator adopts the storage
+	}
+	return refuseField(ErrConflict, SiteInUse, "backend_id", site.BackendID, site.Cluster, strings.Join(slices.Sorted(slices.Values(users)), ", "))
 }

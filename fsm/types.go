@@ -333,3 +333,19 @@ func (c DeleteGroupType) apply(s *State, _ Meta) error {
 	s.groupTypes.Delete(c.ID)
 	return nil
 }
+
+// TypeNamed returns a volume type. It also knows the default type, which exists although
+// no user created it.
+func (s *State) TypeNamed(idOrName string) (VolumeType, bool) {
+	if t, ok := s.VolumeType(idOrName); ok || idOrName != DefaultTypeName && idOrName != DefaultTypeID {
+		return t, ok
+	}
+	return VolumeType{ID: DefaultTypeID, Name: DefaultTypeName}, true
+}
+
+// The default type is that of every volume that was created without one. It exists unless an
+// administrator creates a type with its name.
+const (
+	DefaultTypeName = "__DEFAULT__"
+	DefaultTypeID   = "d3fa0170-0000-4000-8000-10c557e90000"
+)
