@@ -143,22 +143,3 @@ func (x *exchange) empty(status int, contentType string) {
 	}
 	x.Bytes(status, contentType, nil)
 }
-
-// stamp formats a time as Cinder does, with nil for zero.
-func stamp(t fsm.Time) any {
-	if t == 0 {
-		return nil
-	}
-	return t.Time().Format("2006-01-02T15:04:05.000000")
-}
-
-// orNull returns nil, null in JSON, for an empty string.
-func orNull(text string) any {
-	switch text {
-	case "":
-		return nil
-	case blank:
-		return ""
-	}
-	return text
-}

@@ -12,7 +12,6 @@ import (
 	"strings"
 
 	"github.com/lockstep-storage/lockstep/api/internal/web"
-	"github.com/lockstep-storage/lockstep/fsm"
 )
 
 // page holds the parameters of a list request.
@@ -338,25 +337,4 @@ func (x *exchange) next(limit int, marker string) string {
 		path += "/" + url.PathEscape(x.Project)
 	}
 	return x.base() + path + x.Request.URL.Path[len("/v3"):] + "?" + strings.Join(parts, "&")
-}
-
-// links returns the links to one of the project's records.
-func (x *exchange) links(noun, id string) []any {
-	path := "/" + x.Project + "/" + noun + "/" + id
-	return []any{
-		map[string]string{"rel": "self", "href": x.base() + "/v3" + path},
-		map[string]string{"rel": "bookmark", "href": x.base() + path},
-	}
-}
-
-// metadata returns key-value pairs as a JSON object.
-func metadata(pairs []fsm.KeyValue) map[string]any {
-	m := make(map[string]any, len(pairs))
-	for _, kv := range pairs {
-		m[kv.Key] = kv.Value
-		if kv.Null {
-			m[kv.Key] = nil
-		}
-	}
-	return m
 }

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"net/http"
 	"slices"
+	"strings"
 
 	"github.com/lockstep-storage/lockstep/fsm"
 	"github.com/lockstep-storage/lockstep/fsm/explain"
@@ -127,4 +128,15 @@ func RefusedFor(err error, codes ...fsm.Code) (*fsm.Refusal, bool) {
 		return nil, false
 	}
 	return r, slices.Contains(codes, r.Code)
+}
+
+// maxShown is the maximum number of bytes of a value that an error message repeats.
+const maxShown = 2048
+
+// Cut shortens a text to what an error message repeats of a value.
+func Cut(text string) string {
+	if len(text) <= maxShown {
+		return text
+	}
+	return strings.ToValidUTF8(text[:maxShown], "") + "..."
 }

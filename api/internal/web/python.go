@@ -8,9 +8,6 @@ import (
 	"unicode"
 )
 
-// maxShown is the maximum number of bytes of a value that an error message repeats.
-const maxShown = 2048
-
 // PyStr formats a JSON value like Python's str.
 func PyStr(raw json.RawMessage) string {
 	var text string
@@ -27,14 +24,6 @@ func PyRepr(raw json.RawMessage) string {
 	p := &pyPrinter{dec: dec}
 	p.value()
 	return Cut(p.out.String())
-}
-
-// Cut shortens a text to what an error message repeats of a value.
-func Cut(text string) string {
-	if len(text) <= maxShown {
-		return text
-	}
-	return strings.ToValidUTF8(text[:maxShown], "") + "..."
 }
 
 // pyPrinter formats a JSON value token by token, which preserves the order of keys.
