@@ -46,6 +46,17 @@ func (lead *leadership) granted(host string, until time.Duration, seen fsm.Time,
 	lead.leased = wake(lead.leased)
 }
 
+// refused extends the wait for a member that has asked in vain. It is in touch, so it can report
+// a driver that survives the end of its lease, and the leader gives it time for that.
+func (lead *leadership) refused(host string) {
+	lead.mu.Lock()
+	defer lead.mu.Unlock()
+	if g := lead.grants[host]; g.current != 0 {
+		g.expiry = max(g.expiry, g.current+lead.node.cfg.Lease.Grace) //mutant:no-time-to-report-a-stuck-driver
+		lead.grants[host] = g
+	}
+}
+
 // succeed takes over the waits of this node's last leadership, if that had the previous
 // term. No other leader can have granted a lease in between, so the wait for unknown leases
 // need not start again.
@@ -61,8 +72,7 @@ func (lead *leadership) succeed(last *leadership) {
 	defer lead.mu.Unlock()
 	lead.inherited = last.inherited // constant since last was ready
 	for host, g := range noted {
-		// Members that could not renew during the election get the time to ask again.
-		lead.grants[host] = grant{expiry: max(g.expiry, lead.since+settle)} //mutant:own-grants-forgotten
+		lead.grants[host] = grant{expiry: g.expiry} //mutant:own-grants-forgotten
 	}
 }
 
@@ -148,10 +158,11 @@ func (lead *leadership) gone(host string, span, now time.Duration) bool {
 // caller holds lead.mu.
 //
 // An earlier leader may have granted a lease even to a service that this leader has never
-// heard from.
+// heard from. Those leases may be long over. Members still get time to ask this leader for a
+// new one, or to report that they are stuck.
 func (lead *leadership) wait(host string, span time.Duration) time.Duration {
-	earlier := lead.inherited + lead.node.cfg.Lease.graceFor(span) //mutant:new-leader-does-not-wait,longer-leases-of-before
-	return max(earlier, lead.grants[host].expiry)
+	earlier := lead.inherited + lead.node.cfg.Lease.graceFor(span)                        //mutant:new-leader-does-not-wait,longer-leases-of-before
+	return max(earlier, lead.grants[host].expiry, lead.since+lead.node.cfg.Lease.Grace/3) //mutant:no-time-to-ask-a-new-leader
 }
 
 // givenUpIn returns for how long at most a failover still waits for a service, or zero. A
@@ -170,7 +181,7 @@ func (lead *leadership) givenUpIn(s *fsm.State, svc *fsm.Service, o fsm.Observat
 	case phase == fsm.Switching:
 		return min(left, lease)
 	case live:
-		return left + lease
+		return left + lease + spanOf(s, svc.Node) // it will ask in vain, see refused
 	}
 	return lease
 }
@@ -215,19 +226,11 @@ func (n *Node) grant(ctx context.Context, q leaseQuestion) (uint64, error) {
 		return 0, err
 	}
 	now, seen := n.cfg.Clock(), fsm.TimeOf(time.Now())
-	if err := n.mayLease(q, lead); err != nil {
-		return 0, err
-	}
-	if index := lead.stalled(q); index > 0 { //mutant:lease-while-replication-stands-still
-		return 0, &fsm.Refusal{
-			Code: fsm.ErrBehind, Field: "host", Value: q.Host,
-			Message: fmt.Sprintf("node %q has applied the log up to entry %d and needs entry %d: its replication stands still", q.Node, q.Applied, index),
-		}
-	}
 	// The order matters: the leader notes the grant before it reads the commit index. A
 	// plan that did not see the grant is therefore committed at or before that index.
-	if !lead.note(q.Host, q.span(), now) {
-		return 0, refuseLease(q.Host, "the service was lost, and what follows from that is being committed: it is deleted, or what it owes goes to another member")
+	if err := n.admitLease(q, lead, now); err != nil {
+		lead.refused(q.Host)
+		return 0, err
 	}
 	index, err := n.provenIndex(ctx, lead)
 	if err != nil {
@@ -235,6 +238,23 @@ func (n *Node) grant(ctx context.Context, q leaseQuestion) (uint64, error) {
 	}
 	lead.granted(q.Host, now+q.Duration, seen, index)
 	return index, nil
+}
+
+// admitLease notes a grant, or returns why the service gets no lease now.
+func (n *Node) admitLease(q leaseQuestion, lead *leadership, now time.Duration) error {
+	if err := n.mayLease(q, lead); err != nil {
+		return err
+	}
+	if index := lead.stalled(q); index > 0 { //mutant:lease-while-replication-stands-still
+		return &fsm.Refusal{
+			Code: fsm.ErrBehind, Field: "host", Value: q.Host,
+			Message: fmt.Sprintf("node %q has applied the log up to entry %d and needs entry %d: its replication stands still", q.Node, q.Applied, index),
+		}
+	}
+	if !lead.note(q.Host, q.span(), now) {
+		return refuseLease(q.Host, "the service was lost, and what follows from that is being committed: it is deleted, or what it owes goes to another member")
+	}
+	return nil
 }
 
 // mayLease rejects a request from a service that must not serve. It also rejects a lease

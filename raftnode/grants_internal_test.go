@@ -1,8 +1,11 @@
 package raftnode
 
 import (
+	"errors"
 	"testing"
 	"time"
+
+	"github.com/lockstep-storage/lockstep/fsm"
 )
 
 func TestLeaderThatWinsTheNextTermKeepsItsGrants(t *testing.T) {
@@ -27,7 +30,7 @@ func TestLeaderThatWinsTheNextTermKeepsItsGrants(t *testing.T) {
 		if err != nil || lead.term() != term+1 {
 			t.Fatalf("leads in term %d after %d: %v", leader.raft.CurrentTerm(), term, err)
 		}
-		ends := max(granted+fleetLease().Grace, lead.leadingSince()+settle)
+		ends := max(granted+fleetLease().Grace, lead.leadingSince()+fleetLease().Grace/3)
 		if lead.gone(host, fleetLease().Span(), ends-1) {
 			t.Error("the member is gone before the grace of its last lease has passed")
 		}
@@ -52,6 +55,30 @@ func TestLeaderThatWinsTheNextTermKeepsItsGrants(t *testing.T) {
 		}
 		if lead.gone(host, fleetLease().Span(), granted+fleetLease().Span()) {
 			t.Error("the member is gone while it may hold the other leader's lease")
+		}
+	})
+}
+
+func TestMemberThatAsksInVainHasTimeToReport(t *testing.T) {
+	t.Parallel()
+	story(t, "a whole grace after its lease, however often it asks", 3, 3, func(t *testing.T, f *fleet) {
+		leader := f.leader()
+		host, lease := f.service(leader), fleetLease()
+		<-time.After(time.Minute)
+		q, granted := f.question(host, leader.id), leader.clock.now()
+		if _, err := leader.grant(t.Context(), q); err != nil {
+			t.Fatal(err)
+		}
+		q.Applied = 0
+		for range 3 {
+			<-time.After(lease.Duration / 3)
+			if _, err := leader.grant(t.Context(), q); !errors.Is(err, fsm.ErrBehind) {
+				t.Fatalf("grant = %v, want %v", err, fsm.ErrBehind)
+			}
+		}
+		ends := granted + lease.Duration + lease.Grace
+		if lead := leader.leadership; lead.gone(host, lease.Span(), ends-1) || !lead.gone(host, lease.Span(), ends) {
+			t.Errorf("it is not gone exactly %v after its last grant", ends-granted)
 		}
 	})
 }

@@ -49,9 +49,7 @@ func (n *Node) inherited(ctx context.Context, term uint64, elected time.Duration
 	if err != nil {
 		return elected
 	}
-	return min(elected, max(
-		n.cfg.Clock()-votes.quiet,                      //mutant:voters-not-asked-for-the-last-lease
-		time.Duration(n.confirmed.reconfigured.Load()), // other voters may have confirmed a term before that //mutant:earlier-voters-forgotten
-		elected-n.cfg.Lease.Grace*2/3,                  // members need time to ask this leader //mutant:no-time-to-ask-a-new-leader
-	))
+	confirmed := n.cfg.Clock() - votes.quiet //mutant:voters-not-asked-for-the-last-lease
+	// Until the voters changed, others may have confirmed a term.
+	return min(elected, max(confirmed, time.Duration(n.confirmed.reconfigured.Load()))) //mutant:earlier-voters-forgotten
 }

@@ -100,7 +100,7 @@ func TestNewLeaderWaitsFromTheLastLease(t *testing.T) {
 		})
 		<-time.After(grace)
 		lead := f.succeeds(old, others[0], others[1])
-		if lead.gone("h", span, lead.leadingSince()+grace/4) {
+		if lead.gone("h", span, lead.leadingSince()+grace/3-1) {
 			t.Error("a member is gone before it could ask")
 		}
 	})

@@ -226,7 +226,7 @@ func wake(ch chan struct{}) chan struct{} {
 type LeaseTiming struct {
 	Duration   time.Duration `yaml:"duration"`    // L: length of a lease, counted from before the request
 	Kill       time.Duration `yaml:"kill"`        // K: time from a lease's end until all its calls have ended
-	Grace      time.Duration `yaml:"grace"`       // G: time from a grant until the member counts as gone; also a new leader's wait
+	Grace      time.Duration `yaml:"grace"`       // G: time from a grant until the member counts as gone
 	ClockError float64       `yaml:"clock_error"` // rho: largest rate error of a clock, as a fraction
 	Lateness   time.Duration `yaml:"lateness"`    // q: how late a timer may fire
 }

@@ -211,12 +211,18 @@ func (c *child) oversee(patience time.Duration, report func(stuck bool)) {
 		return
 	case <-timer.C:
 	}
+	report(true) // at once: the leader must learn of it before it counts the member as gone
+	defer report(false)
+	timer.Reset(slowExit)
+	select {
+	case <-c.gone:
+		return
+	case <-timer.C:
+	}
 	c.logger.Error("driver processes cannot be killed, power the node off if they do not end",
 		"pid", c.cmd.Process.Pid, "pids", Holders(c.path))
-	report(true)
 	<-c.gone
 	c.logger.Info("driver processes ended", "pid", c.cmd.Process.Pid)
-	report(false)
 }
 
 // Start implements [runner.Runner]. The process is already running.

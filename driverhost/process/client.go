@@ -52,6 +52,10 @@ func (c Config) killAfter() time.Duration { return c.Kill / 2 } // SIGKILL, by t
 // it as stuck. The last quarter of K covers that report and late timers.
 func (c Config) reapWithin() time.Duration { return c.Kill / 4 }
 
+// slowExit is how long a healthy process may take to close its storage, or to exit. No guarantee
+// depends on it.
+const slowExit = time.Second
+
 // New returns an opener that runs each driver in its own process.
 func New(cfg Config) (driverhost.Opener, error) {
 	if err := cfg.check(); err != nil {
@@ -184,9 +188,9 @@ func (c Config) awaitPredecessor(ctx context.Context, logger hclog.Logger, repor
 	if lock != nil || patient.Err() == nil || ctx.Err() != nil {
 		return lock, err
 	}
+	report(true)
 	logger.Error("earlier driver processes do not end, power the node off if they cannot be killed",
 		"lock", c.Lock, "pids", Holders(c.Lock))
-	report(true)
 	if lock, err = waitLock(ctx, c.Lock); err != nil {
 		return nil, err
 	}

@@ -87,8 +87,8 @@ func (r *remote) Lost() <-chan struct{} { return r.child.exited }
 // Kill implements [driverhost.Process].
 func (r *remote) Kill() { r.child.signal(unix.SIGKILL) }
 
-// Close closes the driver and waits until no process is left, but at most for K. The lock
-// keeps the next driver from opening too early.
+// Close closes the driver and waits until no process is left, but at most for K or a second.
+// The lock keeps the next driver from opening too early.
 func (r *remote) Close() error {
 	var err error
 	if r.driver != nil {
@@ -96,7 +96,7 @@ func (r *remote) Close() error {
 	}
 	_ = r.child.lifeline.Close() // the second close only returns an error
 	r.child.signal(unix.SIGKILL)
-	timer := time.NewTimer(r.cfg.Kill)
+	timer := time.NewTimer(max(r.cfg.Kill, slowExit))
 	defer timer.Stop()
 	select {
 	case <-r.child.gone:
@@ -116,7 +116,7 @@ func (r *remote) closeDriver() error {
 	if err := r.child.running(); err != nil {
 		return err
 	}
-	ctx, cancel := context.WithTimeout(r.alive, r.cfg.killAfter())
+	ctx, cancel := context.WithTimeout(r.alive, max(r.cfg.killAfter(), slowExit))
 	defer cancel()
 	if _, err := r.driver.Close(ctx, &driverpb.CloseRequest{}); err != nil {
 		return fmt.Errorf("close the driver: %w", err)

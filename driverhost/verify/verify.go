@@ -173,7 +173,7 @@ func (r *run) attempt(ctx context.Context, c check) error {
 		return err
 	case <-ctx.Done():
 	}
-	grace := time.NewTimer(2 * r.Driver.Kill)
+	grace := time.NewTimer(max(2*r.Driver.Kill, 5*time.Second))
 	defer grace.Stop()
 	select {
 	case err := <-done:

@@ -349,7 +349,7 @@
 - name: own-grants-forgotten
   guarantee: G3, G16
   rule: a leader that succeeds itself still waits for the leases that it has granted
-  new: 'lead.grants[host] = grant{expiry: min(g.expiry, lead.since+settle)}'
+  new: 'lead.grants[host] = grant{expiry: min(g.expiry, 0)}'
   tests: [./raftnode KeepsItsGrants]
 
 - name: longer-leases-of-before
@@ -403,13 +403,13 @@
 - name: voters-not-asked-for-the-last-lease
   guarantee: G3, G16
   rule: a new leader waits from the last confirmation of an earlier term
-  new: 'n.cfg.Clock()-2*votes.quiet,'
+  new: 'confirmed := n.cfg.Clock() - 2*votes.quiet'
   tests: [./raftnode NewLeader]
 
 - name: earlier-voters-forgotten
   guarantee: G3, G16
   rule: a new leader waits from the last change of the voters
-  new: '0,'
+  new: 'return min(elected, confirmed)'
   tests: [./raftnode NewLeader]
 
 - name: snapshot-hides-a-change-of-voters
@@ -421,8 +421,14 @@
 - name: no-time-to-ask-a-new-leader
   guarantee: G5
   rule: members have time to ask a new leader before they count as gone
-  new: '0,'
+  new: 'return max(earlier, lead.grants[host].expiry)'
   tests: [./raftnode NewLeader]
+
+- name: no-time-to-report-a-stuck-driver
+  guarantee: G3
+  rule: a member that asks for a lease in vain has time to report a stuck driver
+  new: 'g.expiry = max(g.expiry, g.current)'
+  tests: [./raftnode AsksInVain]
 
 - name: inequality-not-checked
   guarantee: G3

@@ -169,10 +169,16 @@ type Lease struct {
 	ClockError float64       `yaml:"clock_error"` // largest rate error of a clock, as a fraction
 }
 
-// Timing returns the lease configuration in the form that the node uses.
+// Timing returns the lease configuration in the form that the node uses. The default grace grows
+// with the other fields, so that an operator can change one of them alone.
 func (l Lease) Timing() raftnode.LeaseTiming {
 	t := raftnode.DefaultLeaseTiming()
-	t.Duration, t.Kill, t.Grace, t.ClockError = l.Duration, l.Kill, l.Grace, l.ClockError
+	t.Duration, t.Kill, t.ClockError = l.Duration, l.Kill, l.ClockError
+	if l.Grace == t.Grace {
+		t.Grace = max(t.Grace, t.LeastGrace(t.Span()).Truncate(time.Millisecond)+time.Millisecond)
+	} else {
+		t.Grace = l.Grace
+	}
 	return t
 }
 

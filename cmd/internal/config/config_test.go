@@ -354,3 +354,13 @@ func undescribed(t *testing.T, at string, schema map[string]any) {
 		}
 	}
 }
+
+func TestDefaultGraceGrowsWithTheLease(t *testing.T) {
+	t.Parallel()
+	for _, field := range []string{"duration: 10s", "kill: 3s", "clock_error: 0.05"} {
+		cfg, err := config.Parse("node.yaml", []byte(minimal+"lease:\n  "+field+"\n"))
+		if timing := cfg.Lease.Timing(); err != nil || timing.Grace < timing.LeastGrace(timing.Span()) {
+			t.Errorf("%s: %+v, %v", field, timing, err)
+		}
+	}
+}

@@ -88,12 +88,12 @@ gossip:
     - 127.0.0.1:9788
     - 127.0.0.1:9798
 
-# How long a service keeps serving without contact to the leader. Use the same values on
-# all nodes: a leader refuses a lease that may outlast its own grace.
+# How long a service keeps serving without contact to the leader. A failover waits that
+# long for a lost node. If elections take over a second, raise the duration.
 lease:
   duration: 2.2s            # lifetime of a lease; the service stops when it expires; 100ms to 1m
   kill: 500ms               # maximum time to end the service's running calls; 10ms to 1m
-  grace: 2.85s              # when the leader considers a silent service down; at least duration and kill, plus the clock error
+  grace: 2.85s              # when the leader considers a silent service down; at least duration and kill, plus the clock error; the default grows with them
   clock_error: 0.001        # largest rate error of a clock; 0.001 is 1 ms per second; 0 to 0.1
 
 # Time limits of a failover.

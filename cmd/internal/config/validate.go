@@ -213,7 +213,7 @@ func (v *validation) lease(l Lease) {
 	}
 	t := l.Timing()
 	least := t.LeastGrace(t.Span()).Truncate(time.Millisecond) + time.Millisecond
-	v.check(l.Grace >= least, "lease.grace", l.Grace.String(),
+	v.check(t.Grace >= least, "lease.grace", l.Grace.String(),
 		fmt.Sprintf("at least %v, which is duration and kill with the clock error", least))
 }
 
