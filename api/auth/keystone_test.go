@@ -295,3 +295,17 @@ func TestInventedTokensDisplaceNoValidOne(t *testing.T) {
 		}
 	}
 }
+
+func TestTokenThatIsTooLongForcesNoLogin(t *testing.T) {
+	t.Parallel()
+	for status, logins := range map[int]int{http.StatusBadRequest: 1, http.StatusRequestHeaderFieldsTooLarge: 1, http.StatusForbidden: 2} {
+		k, fake := keystone(t, 10)
+		_, _ = k.Authenticate(t.Context(), "first")
+		fake.set(func() { fake.status = status })
+		_, _ = k.Authenticate(t.Context(), "refused")
+		fake.set(func() { fake.status = 0 })
+		if _, err := k.Authenticate(t.Context(), "gAAAA1"); err != nil || fake.service != logins {
+			t.Errorf("after status %d: %d logins, %v; want %d", status, fake.service, err, logins)
+		}
+	}
+}
