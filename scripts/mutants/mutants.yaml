@@ -3412,3 +3412,15 @@
   rule: a link among the volumes does not stop a failover
   new: 'if err := chmod(s.file("volumes", name), mode); err != nil && !errors.Is(err, fs.ErrNotExist) {'
   tests: [./driverhost/file TestALinkDoesNotStopAFailover]
+
+- name: emptied-directory-acknowledges
+  guarantee: G13
+  rule: a node ends when its data directory is emptied under it
+  new: 'if err := s.inPlace(); err != nil && s.mark == nil {'
+  tests: [./raftnode/internal/disk Emptied]
+
+- name: damaged-entry-panics
+  guarantee: G13
+  rule: a damaged entry keeps the node from starting with an error, and not with a panic
+  new: 'if fault := error(nil); fault != nil {'
+  tests: [./raftnode/internal/disk WithoutAPanic]

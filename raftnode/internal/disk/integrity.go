@@ -182,3 +182,22 @@ func newestReadable(store raft.SnapshotStore, logger hclog.Logger) (uint64, erro
 	}
 	return 0, nil
 }
+
+// errEmptied says that files have left the data directory under a running node.
+var errEmptied = errors.New("it was emptied or moved while the node ran")
+
+// watchFiles returns a check that the votes and the log are still where the next start looks
+// for them. Writes to an open file succeed after its removal, so nothing else would notice.
+func watchFiles(stablePath, logPath string) (inPlace func() error, err error) {
+	opened, err := os.Stat(stablePath)
+	return func() error {
+		found, err := os.Stat(stablePath)
+		if err == nil {
+			_, err = os.Stat(logPath)
+		}
+		if errors.Is(err, fs.ErrNotExist) || err == nil && !os.SameFile(opened, found) {
+			return errEmptied
+		}
+		return err
+	}, err
+}

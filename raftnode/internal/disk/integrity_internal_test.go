@@ -88,13 +88,14 @@ func TestDamagedLogIsNeverShortenedInSilence(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
+			content = content[:min(len(content), 1<<20)] // leaves out most of the space that raft-wal allocates
 			offsets := everywhere(content)
 			if logStore == LogStoreBoltDB {
 				offsets = keptNames(content)
 			}
 			refused := 0
 			for _, offset := range offsets {
-				if opensDamaged(t, whole, logStore, file, content, offset) != nil {
+				if opensDamaged(t, whole, logStore, file, slices.Concat(content[:offset], []byte{content[offset] ^ 0x40}, content[offset+1:])) != nil {
 					refused++
 				}
 				if t.Failed() {
@@ -106,6 +107,22 @@ func TestDamagedLogIsNeverShortenedInSilence(t *testing.T) {
 				t.Error("no damage was noticed")
 			}
 		})
+	}
+}
+
+// A run of set bits makes the numbers at the start of an entry too long for their decoder.
+func TestOverwrittenLogIsRefusedWithoutAPanic(t *testing.T) {
+	t.Parallel()
+	const file = walDir + "/00000000000000000001-0000000000000000.wal"
+	whole := t.TempDir()
+	written(t, whole, LogStoreWAL)
+	content, err := os.ReadFile(filepath.Join(whole, file))
+	if err != nil {
+		t.Fatal(err)
+	}
+	copy(content[walHeader+walFrame:], bytes.Repeat([]byte{0xff}, 12))
+	if err := opensDamaged(t, whole, LogStoreWAL, file, content[:1<<20]); err == nil || !strings.Contains(err.Error(), "damaged") {
+		t.Errorf("got %v, want a damaged entry", err)
 	}
 }
 
@@ -131,7 +148,7 @@ func keptNames(content []byte) (offsets []int) {
 	}
 }
 
-func opensDamaged(t *testing.T, whole, logStore, file string, content []byte, offset int) error {
+func opensDamaged(t *testing.T, whole, logStore, file string, damaged []byte) error {
 	t.Helper()
 	dir := t.TempDir()
 	for _, name := range []string{stableFile, probeFile, walDir + "/wal-meta.db"} {
@@ -147,11 +164,7 @@ func opensDamaged(t *testing.T, whole, logStore, file string, content []byte, of
 		if err := os.RemoveAll(filepath.Join(dir, walDir)); err != nil {
 			t.Fatal(err)
 		}
-	} else {
-		content = content[:min(len(content), 1<<20)] // leaves out most of the allocated space
 	}
-	damaged := slices.Clone(content)
-	damaged[offset] ^= 0x40
 	if err := os.WriteFile(filepath.Join(dir, file), damaged, 0o600); err != nil {
 		t.Fatal(err)
 	}
@@ -338,5 +351,33 @@ func TestDamagedSnapshots(t *testing.T) {
 				_ = s.Close()
 			}
 		})
+	}
+}
+
+func TestDirectoryEmptiedUnderARunningNodeEndsIt(t *testing.T) {
+	t.Parallel()
+	for name, harm := range map[string]func(dir string) error{
+		"removed":         os.RemoveAll,
+		"moved":           func(dir string) error { return os.Rename(dir, dir+".old") },
+		"without its log": func(dir string) error { return os.RemoveAll(filepath.Join(dir, "wal")) },
+		"with other votes": func(dir string) error {
+			return WriteDurably(filepath.Join(dir, stableFile), nil)
+		},
+	} {
+		cfg := storeConfig(t.TempDir(), LogStoreWAL)
+		s, err := OpenStores(cfg)
+		if err != nil {
+			t.Fatal(err)
+		}
+		if cfg.Watch.answered(s.probe()); cfg.Watch.Dead() {
+			t.Fatal(cfg.Watch.Failure())
+		}
+		if err := harm(cfg.Dir); err != nil {
+			t.Fatal(err)
+		}
+		if cfg.Watch.answered(s.probe()); !errors.Is(cfg.Watch.Failure(), errEmptied) {
+			t.Errorf("%s: %v, want %v", name, cfg.Watch.Failure(), errEmptied)
+		}
+		_ = s.Close() // its files are gone
 	}
 }

@@ -75,6 +75,9 @@ func (s *Stores) nextSnapshot() uint64 {
 // probe writes the mark of the log's end to disk. It returns the free space there, and
 // how much of it must stay free.
 func (s *Stores) probe() (free, keep uint64, err error) {
+	if err := s.inPlace(); err != nil { //mutant:emptied-directory-acknowledges
+		return 0, 0, err
+	}
 	if err = s.mark.write(); err == nil {
 		_ = s.hold() // if this fails, the reserve still includes the space
 		free, err = freeSpace(filepath.Dir(s.mark.path))

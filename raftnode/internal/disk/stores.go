@@ -64,6 +64,7 @@ type Stores struct {
 	Snapshots raft.SnapshotStore
 
 	mark     *tailMark
+	inPlace  func() error   // see watchFiles
 	segments *segmentFS     // nil with LogStoreBoltDB
 	snapshot heldSpace      // for the next snapshot
 	files    heldFiles      // for the next snapshot and the next start
@@ -111,6 +112,9 @@ func OpenStores(cfg Config) (_ *Stores, err error) {
 	}
 	if err := s.verify(cfg); err != nil {
 		return nil, WithCure(err)
+	}
+	if s.inPlace, err = watchFiles(stablePath, logPath); err != nil {
+		return nil, err
 	}
 	cfg.Watch.Probe = s.probe
 	return s, syncDir(cfg.Dir)
@@ -182,6 +186,17 @@ type walLog struct {
 
 // Close implements [io.Closer].
 func (l *walLog) Close() error { return errors.Join(l.WAL.Close(), l.meta.Close(), l.spare.Close()) }
+
+// GetLog implements [raft.LogStore]. The decoder of raft-wal v0.4.0 panics on a number that is too
+// long, and damage can make one.
+func (l *walLog) GetLog(index uint64, entry *raft.Log) (err error) {
+	defer func() {
+		if fault := recover(); fault != nil { //mutant:damaged-entry-panics
+			err = fmt.Errorf("entry %d is damaged: %v", index, fault)
+		}
+	}()
+	return l.WAL.GetLog(index, entry)
+}
 
 func openWAL(dir string, segments *segmentFS, size int, logger hclog.Logger) (log *walLog, err error) {
 	defer guardOpen(dir, &err)()

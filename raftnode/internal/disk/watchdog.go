@@ -40,6 +40,10 @@ type Error struct {
 
 // Error implements error.
 func (e *Error) Error() string {
+	if errors.Is(e.Err, errEmptied) {
+		return fmt.Sprintf("data directory %s: %v; start the node again, and it gets a new copy if a majority of the voters still has one",
+			e.Dir, errEmptied)
+	}
 	return fmt.Sprintf("data directory %s: %v: cannot persist writes; "+
 		"fix the disk and restart the node. No acknowledged write is lost", e.Dir, e.Err)
 }
