@@ -95,6 +95,11 @@ func (s *State) Incarnation() uint64 {
 	return last.Incarnation
 }
 
+// Origin returns a random number that tells this log from those of earlier deployments with the
+// same name. It is 0 until a service has registered. A deployment that is founded from a backup
+// keeps the backup's.
+func (s *State) Origin() uint32 { return s.origin }
+
 // Lineage returns the incarnation with which the last recovery left nodes behind. A node
 // with a lower one must not act as the deployment. A node that was down while a backup was
 // restored through the log has the same one, and follows the log.

@@ -307,3 +307,20 @@ func TestRestoreOfAnUnadoptedBackupNeedsAnAdoption(t *testing.T) {
 	l.do(l.upload(backup(t, l.s)))
 	equal(t, "it serves records from before its failover", l.s.AheadReason(dev) == nil, false)
 }
+
+// An operator compares the number of volumes before the adoption. At other times it is not worth
+// a commit.
+func TestAdoptionAfterARestoreShowsCurrentCounts(t *testing.T) {
+	t.Parallel()
+	l := settled(t)
+	report := fsm.ReportSites{Host: n1, Sites: []fsm.SiteReport{{BackendID: "site-b", Identity: "b", Volumes: 2}}}
+	l.do(report)
+	old := backup(t, l.s)
+	l.failsOver("f1", "site-b")
+	report.Sites[0].Volumes++
+	equal(t, "current before the restore", l.s.SitesCurrent(report), true)
+	l.do(l.upload(old))
+	equal(t, "current after it", l.s.SitesCurrent(report), false)
+	l.do(report)
+	equal(t, "current after the report", l.s.SitesCurrent(report), true)
+}

@@ -309,7 +309,7 @@ func (s *State) admitStorage(svc *Service, cl *Cluster) error {
 }
 
 // SitesShown reports whether the state already reflects a report: every free site that
-// the member may bind is bound, and every storage ahead of the log is known.
+// the member may bind is bound, and an adoption would show what the storage says now.
 func (s *State) SitesShown(c ReportSites) bool {
 	svc, ok := s.services.Get(c.Host)
 	if !ok || !slices.Equal(c.found(svc), svc.Sites) {
@@ -321,7 +321,7 @@ func (s *State) SitesShown(c ReportSites) bool {
 			return false
 		}
 		cl, ok := s.clusters.Get(svc.ClusterName())
-		if ok && bound && site.Identity == r.Identity && site.Seen != r && (s.ahead(cl, r) || s.ahead(cl, site.Seen)) {
+		if ok && bound && site.Identity == r.Identity && site.Seen != r && (s.ahead(cl, r) || s.ahead(cl, site.Seen) || cl.Unadopted) { //mutant:adoption-shows-old-counts
 			return false
 		}
 	}

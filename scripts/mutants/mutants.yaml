@@ -3419,6 +3419,24 @@
   new: 'if err := s.inPlace(); err != nil && s.mark == nil {'
   tests: [./raftnode/internal/disk Emptied]
 
+- name: empty-deployment-saves-the-last-snapshot
+  guarantee: survive
+  rule: a deployment that has formed anew on used storage saves no snapshot
+  new: 'if err := worthSaving(state); err != nil && state == nil {'
+  tests: [./cmd/internal/agent EarlierDeployment]
+
+- name: earlier-deployment-pruned
+  guarantee: survive
+  rule: the snapshots of an earlier deployment are never removed
+  new: 'suffix := fmt.Sprintf("@%08x.snapshot", 0)'
+  tests: [./cmd/internal/agent EarlierDeployment]
+
+- name: adoption-shows-old-counts
+  guarantee: survive
+  rule: an adoption after a restore shows the volumes that the storage has now
+  new: 'if ok && bound && site.Identity == r.Identity && site.Seen != r && (s.ahead(cl, r) || s.ahead(cl, site.Seen)) {'
+  tests: [./fsm CurrentCounts]
+
 - name: damaged-entry-panics
   guarantee: G13
   rule: a damaged entry keeps the node from starting with an error, and not with a panic

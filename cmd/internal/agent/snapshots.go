@@ -89,7 +89,12 @@ func (s *snapshots) keep(now time.Time) error {
 	if err := os.MkdirAll(s.Directory, 0o700); err != nil {
 		return err
 	}
-	all, err := s.files()
+	state := s.state()
+	if err := worthSaving(state); err != nil { //mutant:empty-deployment-saves-the-last-snapshot
+		return err
+	}
+	suffix := fmt.Sprintf("@%08x.snapshot", state.Origin()) //mutant:earlier-deployment-pruned
+	all, err := s.files(suffix)
 	if err != nil {
 		return err
 	}
@@ -105,10 +110,10 @@ func (s *snapshots) keep(now time.Time) error {
 	if err := atomicfile.RemoveLeft(s.Directory, s.prefix()); err != nil {
 		return fmt.Errorf("remove an unfinished snapshot: %w", err)
 	}
-	if state := s.state(); state.Index() != s.index {
+	if state.Index() != s.index {
 		about := s.about
 		about.At = fsm.TimeOf(now)
-		path := filepath.Join(s.Directory, s.prefix()+now.UTC().Format(snapshotTime)+snapshotSuffix)
+		path := filepath.Join(s.Directory, s.prefix()+now.UTC().Format(snapshotTime)+suffix)
 		if _, _, err := snapshotfile.Replace(path, func(w io.Writer) error { return fsm.WriteBackup(w, about, state) }); err != nil {
 			return err
 		}
@@ -119,11 +124,23 @@ func (s *snapshots) keep(now time.Time) error {
 	return s.remove(all, now)
 }
 
-// files returns the snapshots that this node has saved, the oldest first.
-func (s *snapshots) files() (all []string, err error) {
+// worthSaving refuses the state of a deployment that has formed anew after the loss of all data
+// directories. Its snapshot would pass for the last one.
+func worthSaving(state *fsm.State) error {
+	for cl := range state.Clusters() {
+		if _, ahead := state.Ahead(cl.Name); ahead && state.VolumeCount() == 0 {
+			return fmt.Errorf("the deployment has no volumes, and the storage of %s is ahead of its log: restore a snapshot, or adopt the storage", cl.Name)
+		}
+	}
+	return nil
+}
+
+// files returns the snapshots that this node has saved, the oldest first. The suffix holds the
+// origin of the log, so that the snapshots of an earlier deployment are never removed.
+func (s *snapshots) files(suffix string) (all []string, err error) {
 	entries, err := os.ReadDir(s.Directory) // sorted, and the names hold the time
 	for _, entry := range entries {
-		if strings.HasPrefix(entry.Name(), s.prefix()) && !s.savedAt(entry.Name()).IsZero() {
+		if strings.HasPrefix(entry.Name(), s.prefix()) && strings.HasSuffix(entry.Name(), suffix) && !s.savedAt(entry.Name()).IsZero() {
 			all = append(all, filepath.Join(s.Directory, entry.Name()))
 		}
 	}
@@ -144,17 +161,14 @@ func (s *snapshots) remove(all []string, now time.Time) error {
 	return nil
 }
 
-const (
-	snapshotSuffix = ".snapshot"
-	snapshotTime   = "20060102T150405Z"
-)
+const snapshotTime = "20060102T150405Z"
 
 // prefix is the start of the names of this node's snapshots. Nodes may share a directory.
 func (s *snapshots) prefix() string { return s.about.Deployment + "@" + s.about.Node + "@" }
 
 // savedAt returns the time in the name of a snapshot, or zero for another file.
 func (s *snapshots) savedAt(path string) time.Time {
-	name := strings.TrimSuffix(strings.TrimPrefix(filepath.Base(path), s.prefix()), snapshotSuffix)
+	name, _, _ := strings.Cut(strings.TrimPrefix(filepath.Base(path), s.prefix()), "@")
 	at, err := time.Parse(snapshotTime, name)
 	if err != nil {
 		return time.Time{}

@@ -108,3 +108,32 @@ func TestUnfinishedSnapshotsAreRemoved(t *testing.T) {
 		t.Errorf("left are %v, %v", left, err)
 	}
 }
+
+// After the loss of all data directories, the agents form a new deployment with the same name.
+func TestSnapshotsOfAnEarlierDeploymentStay(t *testing.T) {
+	t.Parallel()
+	cfg := config.Config{Deployment: "east", Node: "node1", Snapshots: config.Snapshots{Directory: t.TempDir(), Every: time.Hour, Keep: 1}}
+	now := time.Date(2026, 1, 1, 0, 0, 0, 0, time.UTC)
+	for i, step := range []struct {
+		origin uint32
+		epoch  uint64 // that the storage has seen
+		files  int
+	}{{1, 0, 1}, {2, 9, 1}, {2, 0, 2}, {2, 0, 2}} {
+		state := fsm.NewState()
+		for index, cmd := range []fsm.Command{
+			fsm.RegisterNode{Node: fsm.Node{ID: "node1"}},
+			fsm.RegisterService{Host: "node1@aa", Node: "node1", Cluster: "c@aa", Origin: step.origin},
+			fsm.ReportSites{Host: "node1@aa", Sites: []fsm.SiteReport{{BackendID: fsm.DefaultBackendID, Identity: "a", Epoch: step.epoch}}},
+		} {
+			if err := state.Apply(fsm.Meta{Index: uint64(index + 1)}, cmd); err != nil {
+				t.Fatal(err)
+			}
+		}
+		now = now.Add(2 * time.Hour)
+		err := newSnapshots(cfg, "v1", func() *fsm.State { return state }, hclog.NewNullLogger()).keep(now)
+		files, _ := filepath.Glob(filepath.Join(cfg.Snapshots.Directory, "*"))
+		if (err != nil) != (step.epoch > 0) || len(files) != step.files {
+			t.Errorf("step %d: %v, %v; want %d files", i, files, err, step.files)
+		}
+	}
+}

@@ -93,7 +93,11 @@ func (a *app) adopt(cmd *cobra.Command, name string, ok consent) error {
 	}
 	fmt.Fprintf(a.Err, "%s\n", cl.Error)
 	for _, s := range cl.Sites {
-		fmt.Fprintf(a.Err, "site %s: storage %s, epoch %d claim %d, in use: %s, volumes found: %d\n", s.BackendID, s.Identity, s.Epoch, s.Claim, yesNo(s.InUse), s.Volumes)
+		found := ""
+		if s.InUse || s.Volumes > 0 { // the copies at a site that follows do not count as volumes
+			found = fmt.Sprintf(", volumes found: %d", s.Volumes)
+		}
+		fmt.Fprintf(a.Err, "site %s: storage %s, epoch %d claim %d, in use: %s%s\n", s.BackendID, s.Identity, s.Epoch, s.Claim, yesNo(s.InUse), found)
 	}
 	fmt.Fprintf(a.Err, "volumes known to the log: %d\n", cl.Volumes)
 	for _, id := range cl.Unreached {
