@@ -101,7 +101,7 @@ func decode(path string, content []byte, into any) error {
 	for _, t := range lexer.Tokenize(string(content)) {
 		// The library panics on a tag in place of a list.
 		if t.Type == token.TagType {
-			return fmt.Errorf("%s:%d: the tag %q is not allowed: write the value alone", path, t.Position.Line, t.Value)
+			return fmt.Errorf("%s:%d: a tag is not allowed: write the value alone", path, t.Position.Line)
 		}
 	}
 	err := yaml.UnmarshalWithOptions(content, into, yaml.Strict())
@@ -111,6 +111,9 @@ func decode(path string, content []byte, into any) error {
 	line, message := 0, "is not valid YAML"
 	if located, ok := errors.AsType[yaml.Error](err); ok {
 		message = located.GetMessage()
+		if before, value, quotes := strings.Cut(message, `"`); quotes && strings.Contains(value, "lockstep_") {
+			message = before + "(a token)" // it may be in the wrong place
+		}
 		if at := located.GetToken(); at != nil && at.Position != nil {
 			line = at.Position.Line
 		}

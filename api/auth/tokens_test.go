@@ -209,3 +209,13 @@ func FuzzPolicyFile(f *testing.F) {
 		}
 	})
 }
+
+func TestTokenInTheWrongPlaceIsNotShown(t *testing.T) {
+	t.Parallel()
+	const token = "lockstep_0123456789abcdef_hunter2"
+	for _, content := range []string{token + ": root", "tokens: *" + token, "tokens: !" + token, "tokens: |" + token} {
+		if _, err := auth.ParseTokens("tokens.yaml", []byte(content+"\n")); err == nil || strings.Contains(err.Error(), "hunter2") {
+			t.Errorf("%s: %v", content, err)
+		}
+	}
+}

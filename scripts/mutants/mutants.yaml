@@ -3437,6 +3437,12 @@
   new: 'if ok && bound && site.Identity == r.Identity && site.Seen != r && (s.ahead(cl, r) || s.ahead(cl, site.Seen)) {'
   tests: [./fsm CurrentCounts]
 
+- name: yaml-error-quotes-a-value
+  guarantee: trust
+  rule: an error in a configuration repeats no value that may be a secret
+  new: 'return quoted.String() + message'
+  tests: [./cmd/internal/config]
+
 - name: damaged-entry-panics
   guarantee: G13
   rule: a damaged entry keeps the node from starting with an error, and not with a panic

@@ -8,6 +8,7 @@ import (
 	"os"
 	"path/filepath"
 	"reflect"
+	"regexp"
 	"strings"
 	"time"
 
@@ -64,7 +65,7 @@ func Parse(path string, content []byte) (Config, error) {
 	for _, t := range tokens {
 		// The library panics on a tag in the place of a list.
 		if t.Type == token.TagType {
-			return Config{}, newError(path, fmt.Sprintf("the tag %q is not allowed: write the value alone", t.Value), t)
+			return Config{}, newError(path, "a tag is not allowed: remove it, or put quotes around a value that begins with !", t)
 		}
 	}
 	tree, err := parser.Parse(tokens, 0)
@@ -118,9 +119,22 @@ func (e *yamlError) Error() string {
 		return mistyped(wrong)
 	}
 	if known, ok := errors.AsType[yaml.Error](e.cause); ok {
-		return known.GetMessage()
+		return unquoted(known)
 	}
 	return e.cause.Error()
+}
+
+// quoted matches what a message of the library repeats of the file.
+var quoted = regexp.MustCompile(`:? ".*"`)
+
+// unquoted returns a message of the library. Unless it is about a key, it lacks the text of the
+// mistake: a password that begins with * or | is one.
+func unquoted(err yaml.Error) string {
+	message := err.GetMessage()
+	if at := err.GetToken(); at == nil || at.NextType() == token.MappingValueType || !strings.Contains(message, `"`) {
+		return message
+	}
+	return quoted.ReplaceAllString(message, "") + "; put quotes around a value with special characters" //mutant:yaml-error-quotes-a-value
 }
 
 // Unwrap lets [located] find the position of the mistake.
@@ -156,7 +170,7 @@ func located(path string, root ast.Node, err error) error {
 		return newError(path, unknownKey(root, unknown), unknown.Token)
 	}
 	if known, ok := errors.AsType[yaml.Error](err); ok {
-		return newError(path, known.GetMessage(), known.GetToken())
+		return newError(path, unquoted(known), known.GetToken())
 	}
 	if field, ok := errors.AsType[*FieldError](err); ok {
 		return newError(path, field.Error(), at(root, field.Field))

@@ -1,6 +1,7 @@
 package config
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"net"
@@ -28,11 +29,15 @@ const nameRunes = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ012345678
 type FieldError struct {
 	Field   string // as in backends[0].cluster
 	Value   string // empty if the value is missing
+	Secret  bool   // the field has a value, which an error must not repeat
 	Allowed string // the allowed values
 }
 
 // Error returns the field, the value and the allowed values.
 func (e *FieldError) Error() string {
+	if e.Secret {
+		return fmt.Sprintf("%s: the value is not allowed: %s", e.Field, e.Allowed)
+	}
 	if e.Value == "" {
 		return fmt.Sprintf("%s is missing: %s", e.Field, e.Allowed)
 	}
@@ -116,6 +121,13 @@ func (v *validation) check(holds bool, field, value, allowed string) {
 	}
 }
 
+// checkSecret is like check for a field whose value may be a secret.
+func (v *validation) checkSecret(holds bool, field, allowed string) { //nolint:revive // it is the outcome of the check
+	if !holds {
+		v.found = append(v.found, &FieldError{Field: field, Secret: true, Allowed: allowed})
+	}
+}
+
 func (v *validation) name(field, value, what string) {
 	if value == "" {
 		v.check(false, field, "", what)
@@ -144,7 +156,8 @@ func (v *validation) address(field, value string) bool {
 	host, port, err := net.SplitHostPort(value)
 	n, errPort := strconv.ParseUint(port, 10, 16)
 	ok := err == nil && host != "" && errPort == nil && n > 0
-	v.check(ok, field, value, "host:port, as in 192.0.2.7:9776")
+	section, _, _ := strings.Cut(field, ".")
+	v.check(ok, field, value, "host:port, as in 192.0.2.7:"+cmp.Or(map[string]string{"raft": "9777", "gossip": "9778"}[section], "9776"))
 	return ok
 }
 
@@ -278,10 +291,10 @@ func (v *validation) program(field string, b Backend) {
 		v.check(slices.Index(b.Targets, target) == i, at, target, "a backend id that is not in the list yet")
 	}
 	for name, path := range b.Secrets {
-		v.check(filepath.IsAbs(path), field+".secrets."+name, path, "the absolute path of a file with the value")
+		v.checkSecret(filepath.IsAbs(path), field+".secrets."+name, "the absolute path of a file with the value")
 	}
 	if _, err := b.Options.JSON(b.Secrets); err != nil {
-		v.check(false, field+".options", "", "keys and values that can be written as JSON: "+err.Error())
+		v.checkSecret(false, field+".options", "keys and values that can be written as JSON: "+err.Error())
 	}
 }
 
@@ -294,7 +307,7 @@ func (v *validation) driver(field string, b Backend) {
 		v.program(field, b)
 		return
 	}
-	v.check(len(b.Secrets) == 0, field+".secrets", "", "empty: the file driver has no secrets")
+	v.checkSecret(len(b.Secrets) == 0, field+".secrets", "leave it out, since the file driver has no secrets")
 	v.check(len(b.Targets) == 0, field+".targets", strings.Join(b.Targets, ", "), "empty: the file driver's targets are its sites")
 	cfg, err := b.File()
 	if err == nil {

@@ -60,7 +60,7 @@ func (v *validation) webhooks(webhooks map[string]Webhook) {
 func (v *validation) receiver(field, value, example string, insecure bool) {
 	u, err := url.Parse(value)
 	if err != nil || u.Host == "" || u.User != nil || u.Scheme != "https" && u.Scheme != "http" {
-		v.check(false, field, "", "the URL of the receiver without a user, as in "+example)
+		v.found = append(v.found, &FieldError{Field: field, Secret: value != "", Allowed: "the URL of the receiver without a user, as in " + example})
 		return
 	}
 	v.check(u.Scheme == "https" || insecure || loopback(u.Hostname()+":0"), field, u.Scheme+"://"+u.Host,
