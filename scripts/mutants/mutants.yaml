@@ -3437,6 +3437,18 @@
   new: 'if ok && bound && site.Identity == r.Identity && site.Seen != r && (s.ahead(cl, r) || s.ahead(cl, site.Seen)) {'
   tests: [./fsm CurrentCounts]
 
+- name: first-of-two-flags-dropped
+  guarantee: G14
+  rule: a flag with two values is refused
+  new: 'if s.flag.Changed && text == "" {'
+  tests: [./cmd/internal/cli WrongCommandLines]
+
+- name: save-overwrites
+  guarantee: survive
+  rule: snapshot save replaces a file only on request
+  new: 'if info, err := os.Stat(args[0]); err == nil && info.Size() < 0 && !replace {'
+  tests: [./cmd/internal/cli WrongCommandLines]
+
 - name: yaml-error-quotes-a-value
   guarantee: trust
   rule: an error in a configuration repeats no value that may be a secret

@@ -182,6 +182,9 @@ func Tail(path string, most int) (last []Record, err error) {
 			break
 		}
 	}
+	if len(last) == 0 && !info.IsDir() && info.Size() > 0 {
+		return nil, fmt.Errorf("%s has no audit records: name audit.directory of the node, or the directory audit in its data_dir", path)
+	}
 	return last, nil
 }
 

@@ -60,6 +60,34 @@ func checkFlags(cmd *cobra.Command) (err error) {
 	return err
 }
 
+// refuseRepeats makes the commands below parent refuse two values for a flag that takes one.
+// pflag would drop the first in silence.
+func refuseRepeats(parent *cobra.Command) {
+	for _, cmd := range parent.Commands() {
+		cmd.LocalNonPersistentFlags().VisitAll(func(f *pflag.Flag) {
+			if f.Value.Type() == "string" {
+				f.Value = &single{Value: f.Value, flag: f}
+			}
+		})
+		refuseRepeats(cmd)
+	}
+}
+
+// single is the value of a flag that takes one text.
+type single struct {
+	pflag.Value
+
+	flag *pflag.Flag
+}
+
+// Set implements [pflag.Value].
+func (s *single) Set(text string) error {
+	if s.flag.Changed && text != s.String() { //mutant:first-of-two-flags-dropped
+		return fmt.Errorf("the flag takes one value, and has %q already", s.String())
+	}
+	return s.Value.Set(text)
+}
+
 // flagError rewrites pflag's error for an invalid value to name the flag, the value and
 // what is allowed.
 func flagError(_ *cobra.Command, err error) error {
@@ -72,7 +100,7 @@ func flagError(_ *cobra.Command, err error) error {
 		"int": "a whole number", "int64": "a whole number", "duration": "a duration such as 10s", "bool": "true or false", "stringToString": "key=value",
 	}[flag.Value.Type()]
 	if !known {
-		return err
+		return fmt.Errorf("--%s %q: %w", flag.Name, wrong.GetValue(), wrong.Unwrap())
 	}
 	return fmt.Errorf("--%s %q: must be %s", flag.Name, wrong.GetValue(), allowed)
 }

@@ -121,6 +121,9 @@ func TestAuditFilesAreReadWithoutANode(t *testing.T) {
 	if code, stdout, stderr = run(t, noNode, "audit", "verify", dir); code != cli.ExitDone || !strings.Contains(stdout, "3 records in 1 file: 1 to 3") {
 		t.Errorf("verify: exit code %d\n%s%s", code, stdout, stderr)
 	}
+	if code, _, stderr = run(t, noNode, "audit", "tail", "audit_test.go"); code != cli.ExitError || !strings.Contains(stderr, "has no audit records") {
+		t.Errorf("tail of another file: exit code %d\n%s", code, stderr)
+	}
 	files, err := audit.Files(dir)
 	if err != nil {
 		t.Fatal(err)

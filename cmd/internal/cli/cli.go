@@ -117,6 +117,7 @@ Commands try the nodes in --addr or ` + addressVariable + ` until one answers.`,
 	addTo(root, groupRun, a.agent(), a.recover(), a.config(), a.tls(), a.token(), a.policy(), a.driver(), a.dev(), a.version(), a.upgrade())
 	root.AddCommand(exitCodesTopic())
 	a.complete(root)
+	refuseRepeats(root)
 	return root
 }
 

@@ -118,9 +118,9 @@ func (l *lines) show(f client.Failover, elapsed time.Duration) {
 }
 
 func (l *lines) warn(reason []string, elapsed time.Duration) {
-	text := "there is a leader again"
+	text := "a leader answers again"
 	if len(reason) > 0 {
-		text = strings.Join(reason, "; ")
+		text = strings.ReplaceAll(strings.Join(reason, "; "), ".; ", "; ")
 	}
 	fmt.Fprintf(l.w, "%7.3fs  %s\n", elapsed.Seconds(), text)
 }

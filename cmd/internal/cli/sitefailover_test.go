@@ -170,7 +170,11 @@ func TestFailoverOfASite(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			b := mixed().only(tc.clusters)
-			code, stdout, stderr := run(t, b.serve(t), append([]string{"failover", "--site", "default"}, strings.Fields(tc.flags)...)...)
+			line := "failover " + tc.flags
+			if !strings.Contains(line, "--site") {
+				line += " --site default"
+			}
+			code, stdout, stderr := run(t, b.serve(t), strings.Fields(line)...)
 			requests, _ := b.take()
 			var asked []string
 			for _, r := range requests {

@@ -59,17 +59,21 @@ you have checked what it says: see 'lockstep cluster adopt'.`,
 }
 
 func (a *app) snapshotSave() *cobra.Command {
-	var stale bool
+	var stale, replace bool
 	cmd := &cobra.Command{
 		Use: "save FILE", Short: "Save the state of the deployment", Args: arguments("FILE"),
 		Long: `Save the state of the deployment in FILE: clusters, failovers, volumes and everything
-else that the nodes agree on, but no data of volumes. FILE is replaced only once the new
-snapshot is complete and checked.`,
+else that the nodes agree on, but no data of volumes. With --replace, an existing FILE is
+replaced once the new snapshot is complete and checked.`,
 		RunE: func(cmd *cobra.Command, args []string) error {
+			if info, err := os.Stat(args[0]); err == nil && info.Size() > 0 && !replace { //mutant:save-overwrites
+				return usage("%s exists: choose another name, or add --replace", args[0])
+			}
 			return a.save(cmd, args[0], stale)
 		},
 	}
 	cmd.Flags().BoolVar(&stale, "stale", false, "take what the node that answers has, without a leader")
+	cmd.Flags().BoolVar(&replace, "replace", false, "replace FILE if it exists")
 	return cmd
 }
 
@@ -283,7 +287,11 @@ func compareStates(w io.Writer, about fsm.Backup, then *fsm.State, current fsm.B
 		if !known {
 			was.ActiveBackendID = "-"
 		}
-		t.add("site of "+cl.Name, was.ActiveBackendID, cl.ActiveBackendID+", "+count(failoversSince(now, cl.Name, about.Index), "failover")+" since")
+		is := cl.ActiveBackendID
+		if then.Origin() == now.Origin() {
+			is += ", " + count(failoversSince(now, cl.Name, about.Index), "failover") + " since"
+		}
+		t.add("site of "+cl.Name, was.ActiveBackendID, is)
 		if fsm.SwitchedSince(then, now, cl.Name) {
 			outdated = append(outdated, cl.Name)
 		}
@@ -292,7 +300,9 @@ func compareStates(w io.Writer, about fsm.Backup, then *fsm.State, current fsm.B
 		return nil, err
 	}
 	var notes []string
-	if some := volumesOnlyIn(then, now); some != "" {
+	if then.Origin() != now.Origin() {
+		notes = append(notes, "The snapshot is of an earlier deployment with this name. Its volumes come back as it has them, even if their data is gone.")
+	} else if some := volumesOnlyIn(then, now); some != "" {
 		notes = append(notes, fmt.Sprintf("Deleted since: %s. A restore brings back their records, in error, and not their data.", some))
 	}
 	if some := volumesOnlyIn(now, then); some != "" {
