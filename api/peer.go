@@ -17,7 +17,6 @@ import (
 
 	"github.com/lockstep-storage/lockstep/api/internal/web"
 	"github.com/lockstep-storage/lockstep/fsm"
-	"github.com/lockstep-storage/lockstep/raftnode/connlimit"
 )
 
 const (
@@ -47,7 +46,7 @@ func (s *Server) answerPeer(x *web.Exchange) error {
 		})
 		return nil
 	}
-	x.Prove(connlimit.Node)
+	x.ProveNode(from)
 	x.MaxBody = maxPeerBody
 	x.ChargeBodyTo(s.asked) //mutant:bodies-of-users-hold-up-nodes
 	body, err := x.Read()

@@ -310,10 +310,10 @@ func (n *Node) judge(servers []raft.Server, now time.Time) (stop bool) {
 }
 
 // mayLead reports whether a node can be the leader, as it says. If this node follows
-// another one, it is not: its answer is then old or false.
-func (n *Node) mayLead(id string) bool {
+// another one, it is not: its answer is then old or false. Neither is a node without a vote.
+func (n *Node) mayLead(s raft.Server) bool {
 	leader, known := n.leaderID()
-	return !known || leader == id //mutant:one-liar-ends-all
+	return !known && s.Suffrage == raft.Voter || leader == string(s.ID) //mutant:one-liar-ends-all,spare-poses-as-the-leader
 }
 
 // refusedBy returns why the leader, or a majority of the other voters, refuses this node,
@@ -342,7 +342,7 @@ func (n *Node) refusals(servers []raft.Server, then time.Time) error {
 			}
 		}
 		if verdict.Refuses != "" {
-			led = led || verdict.Leads && n.mayLead(id)
+			led = led || verdict.Leads && n.mayLead(s)
 			reasons[verdict.Refuses] = append(reasons[verdict.Refuses], id)
 		}
 	}

@@ -180,6 +180,26 @@ func TestFalseLeaderEndsNobody(t *testing.T) {
 		f.start(other)
 		f.propose(other, newcomer("x"))
 	})
+	story(t, "it has no vote, and no node leads", 4, 3, func(t *testing.T, f *fleet) {
+		<-time.After(onTrial)
+		votes := suffrage(t, f)
+		liar := f.nodes[slices.IndexFunc(f.nodes, func(n *fleetNode) bool { return !votes[n.id] })]
+		f.tamper(func(_, to, method string, answer []byte) ([]byte, error) {
+			if method == methodWho && to == liar.id {
+				return lie(answer)
+			}
+			return answer, nil
+		})
+		for _, n := range f.nodes {
+			f.unplug(n)
+		}
+		<-time.After(3 * expelledAfter)
+		for _, n := range f.nodes {
+			if err := n.Expelled(); n != liar && err != nil {
+				t.Errorf("%s: %v", n.id, err)
+			}
+		}
+	})
 }
 
 // lie changes the answer to the question who a node is.

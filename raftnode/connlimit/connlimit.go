@@ -15,6 +15,7 @@ import (
 	"crypto/tls"
 	"net"
 	"net/netip"
+	"slices"
 	"sync"
 	"syscall"
 )
@@ -24,6 +25,7 @@ type Limits struct {
 	Total      int // for all addresses
 	Reserve    int // in addition to Total, for loopback and known addresses only
 	PerAddress int // per address or IPv6 /64; does not apply to loopback and known addresses
+	PerNode    int // connections of one node, see [Conn.ProveNode]; 0: no limit of its own
 	Unproven   int // unproven connections, including those that wait for another request; 0: Total
 }
 
@@ -55,9 +57,11 @@ type Listener struct {
 	mu       sync.Mutex
 	total    int
 	by       map[netip.Prefix]*source
-	unproven *list.List // of *Conn, the oldest first
-	spoken   *list.List // of unproven *Conn that wait for another request
-	idle     *list.List // of proven *Conn that wait for a request, the longest first
+	nodes    map[string][]*Conn // the oldest first
+	expected *list.List         // like unproven, for loopback and known addresses
+	unproven *list.List         // of *Conn, the oldest first
+	spoken   *list.List         // of unproven *Conn that wait for another request
+	idle     *list.List         // of proven *Conn that wait for a request, the longest first
 }
 
 // source holds the connections of one address.
@@ -77,7 +81,10 @@ func New(l net.Listener, cfg Config) *Listener {
 	if cfg.Refused == nil {
 		cfg.Refused = func(Reason) {}
 	}
-	return &Listener{Listener: l, cfg: cfg, by: map[netip.Prefix]*source{}, unproven: list.New(), spoken: list.New(), idle: list.New()}
+	return &Listener{
+		Listener: l, cfg: cfg, by: map[netip.Prefix]*source{}, nodes: map[string][]*Conn{},
+		expected: list.New(), unproven: list.New(), spoken: list.New(), idle: list.New(),
+	}
 }
 
 // Accept implements [net.Listener]. It returns a [*Conn].
@@ -118,7 +125,7 @@ func outOfDescriptors(err error) bool {
 // makeRoom closes one replaceable connection.
 func (l *Listener) makeRoom() {
 	l.mu.Lock()
-	victim := l.victim(nil)
+	victim := first(l.unproven, l.expected, l.spoken, l.idle)
 	l.mu.Unlock()
 	if victim != nil {
 		_ = victim.Close()
@@ -144,11 +151,14 @@ func (l *Listener) admit(raw net.Conn) (conn, displaced *Conn, refused Reason) {
 	}
 	switch {
 	case !trusted && from.count >= l.cfg.PerAddress: //mutant:address-without-bound
-		if displaced = l.victim(from); displaced == nil {
+		if displaced = first(from.unproven); displaced == nil {
 			return nil, nil, PerAddress
 		}
-	case l.total >= l.cfg.Total, l.unproven.Len()+l.spoken.Len() >= l.cfg.Unproven: //mutant:unproven-after-a-request
-		displaced = l.victim(nil)
+	case l.total >= l.cfg.Total, l.unproven.Len()+l.expected.Len()+l.spoken.Len() >= l.cfg.Unproven: //mutant:unproven-after-a-request
+		displaced = first(l.unproven, l.spoken, l.idle, l.expected) //mutant:no-room-for-the-proven,strangers-displace-nodes
+		if trusted {
+			displaced = first(l.unproven, l.expected, l.spoken, l.idle)
+		}
 		if displaced == nil && l.total >= room {
 			return nil, nil, Total
 		}
@@ -156,7 +166,10 @@ func (l *Listener) admit(raw net.Conn) (conn, displaced *Conn, refused Reason) {
 	if displaced != nil {
 		l.drop(displaced)
 	}
-	conn = &Conn{Conn: raw, listener: l, key: key}
+	conn = &Conn{Conn: raw, listener: l, key: key, waitsIn: l.unproven}
+	if trusted {
+		conn.waitsIn = l.expected
+	}
 	l.by[key] = from
 	l.total++
 	from.count++
@@ -164,24 +177,13 @@ func (l *Listener) admit(raw net.Conn) (conn, displaced *Conn, refused Reason) {
 	return conn, displaced, ""
 }
 
-// victim returns the connection to replace: from one source, or from all if from is nil.
-func (l *Listener) victim(from *source) *Conn {
-	if from != nil {
-		return first(from.unproven)
-	}
-	if c := first(l.unproven); c != nil { //mutant:no-room-for-the-proven
-		return c
-	}
-	if c := first(l.spoken); c != nil {
-		return c
-	}
-	return first(l.idle)
-}
-
-func first(conns *list.List) *Conn {
-	if e := conns.Front(); e != nil {
-		c, _ := e.Value.(*Conn)
-		return c
+// first returns the oldest connection of the first list that has one.
+func first(lists ...*list.List) *Conn {
+	for _, conns := range lists {
+		if e := conns.Front(); e != nil {
+			c, _ := e.Value.(*Conn)
+			return c
+		}
 	}
 	return nil
 }
@@ -198,6 +200,9 @@ func (l *Listener) drop(c *Conn) {
 		delete(l.by, c.key)
 	}
 	c.unlist(from)
+	if l.nodes[c.name] = slices.DeleteFunc(l.nodes[c.name], func(o *Conn) bool { return o == c }); len(l.nodes[c.name]) == 0 {
+		delete(l.nodes, c.name)
+	}
 }
 
 // Conn is a connection that counts toward the limits until it is closed.
@@ -205,11 +210,13 @@ type Conn struct {
 	net.Conn
 	listener *Listener
 	key      netip.Prefix
+	waitsIn  *list.List // Listener.unproven or Listener.expected
+	name     string     // of the node, once ProveNode has counted it
 
 	proven   bool
 	node     bool
 	dropped  bool
-	inAll    *list.Element // element of Listener.unproven
+	inAll    *list.Element // element of waitsIn
 	inSource *list.Element // element of source.unproven
 	inIdle   *list.Element
 	inSpoken *list.Element
@@ -218,7 +225,7 @@ type Conn struct {
 // unlist removes the connection from all lists of replaceable connections.
 func (c *Conn) unlist(from *source) {
 	if c.inAll != nil {
-		c.listener.unproven.Remove(c.inAll)
+		c.waitsIn.Remove(c.inAll)
 		from.unproven.Remove(c.inSource)
 		c.inAll, c.inSource = nil, nil
 	}
@@ -234,7 +241,7 @@ func (c *Conn) unlist(from *source) {
 
 // listUnproven adds the connection to the end of the lists of unproven ones.
 func (c *Conn) listUnproven(from *source) {
-	c.inAll, c.inSource = c.listener.unproven.PushBack(c), from.unproven.PushBack(c)
+	c.inAll, c.inSource = c.waitsIn.PushBack(c), from.unproven.PushBack(c)
 }
 
 // Close implements [net.Conn].
@@ -266,6 +273,34 @@ func (c *Conn) Prove(who Prover) {
 	}
 	c.unlist(c.listener.by[c.key])
 	c.proven, c.node = true, who == Node
+}
+
+// ProveNode records that the client is the named node. Nothing else replaces the connections of a
+// node. So if it has too many, this closes its oldest. It does nothing on a nil Conn.
+func (c *Conn) ProveNode(name string) {
+	if c == nil {
+		return
+	}
+	c.Prove(Node)
+	if oldest := c.listener.count(c, name); oldest != nil {
+		_ = oldest.Close() // its owner gets an error
+		c.listener.cfg.Refused(Displaced)
+	}
+}
+
+// count adds a connection to those of a node, and returns the one that is too many.
+func (l *Listener) count(c *Conn, name string) (oldest *Conn) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if c.dropped || c.name != "" || name == "" || l.cfg.PerNode == 0 {
+		return nil
+	}
+	c.name, l.nodes[name] = name, append(l.nodes[name], c)
+	if len(l.nodes[name]) > l.cfg.PerNode { //mutant:one-node-holds-every-connection
+		oldest = l.nodes[name][0]
+		l.drop(oldest)
+	}
+	return oldest
 }
 
 // Idle records that the connection waits for its next request, or that a request has

@@ -199,6 +199,34 @@ func TestNodesAndLoopbackAreTheLastToBeRefused(t *testing.T) {
 }
 
 // An idle connection must make room for a new one, but the connection of a node must not.
+func TestOneNodeCannotHoldEveryConnection(t *testing.T) {
+	t.Parallel()
+	p := open(t, connlimit.Limits{Total: 6, PerAddress: 6, PerNode: 2})
+	var all []*fakeConn
+	for _, name := range []string{"other", "greedy", "greedy", "greedy", "greedy", "greedy", "greedy", "greedy"} {
+		c, raw := p.dial(known)
+		c.ProveNode(name)
+		c.ProveNode(name) // with each request
+		all = append(all, raw)
+	}
+	if p.l.Count() != 3 || all[0].isClosed() || !all[5].isClosed() || all[6].isClosed() {
+		t.Errorf("%d connections; want that of the other node and the two newest", p.l.Count())
+	}
+}
+
+func TestStrangersDisplaceNoHandshakeOfANode(t *testing.T) {
+	t.Parallel()
+	p := open(t, connlimit.Limits{Total: 20, PerAddress: 5, Unproven: 4})
+	_, node := p.dial(known)
+	for i := range 50 {
+		c, _ := p.dial(fmt.Sprintf("192.0.2.%d", i+1))
+		c.Idle(i%2 == 0)
+	}
+	if node.isClosed() {
+		t.Error("the node's connection was closed before it could prove anything")
+	}
+}
+
 func TestIdleConnectionsMakeRoom(t *testing.T) {
 	t.Parallel()
 	p := open(t, connlimit.Limits{Total: 3, PerAddress: 3})

@@ -538,11 +538,7 @@
 - name: added-before-registered
   guarantee: G5
   rule: a node is registered with its data directory before it is added
-  new: |
-    if err := n.renew(ctx, n.cfg.ID); err == nil {
-      break
-    }
-    if err := n.renew(ctx, string(server.ID)); err != nil {
+  new: 'if err := ctx.Err(); err != nil {'
   tests: [./raftnode Registered]
 
 - name: log-hides-the-state
@@ -1200,7 +1196,7 @@
 - name: no-room-for-the-proven
   guarantee: limits
   rule: idle connections without credentials are closed to make room for new ones
-  new: 'if c := first(l.unproven); c != nil && l.total == 0 {'
+  new: 'displaced = first(l.spoken, l.idle, l.expected)'
   tests: [./raftnode/connlimit TestStrangersKeepNobodyOut, ./raftnode/connlimit]
 
 - name: address-without-bound
@@ -1517,7 +1513,7 @@
 - name: unproven-after-a-request
   guarantee: limits
   rule: a connection without credentials still counts as one after its first request
-  new: 'case l.total >= l.cfg.Total, l.unproven.Len() >= l.cfg.Unproven:'
+  new: 'case l.total >= l.cfg.Total, l.unproven.Len()+l.expected.Len() >= l.cfg.Unproven:'
   tests: [./raftnode/connlimit TestUnprovenConnectionsAreBoundedAfterARequest, ./raftnode/connlimit]
 
 - name: headers-without-bound
@@ -3422,7 +3418,7 @@
 - name: empty-deployment-saves-the-last-snapshot
   guarantee: survive
   rule: a deployment that has formed anew on used storage saves no snapshot
-  new: 'if err := worthSaving(state); err != nil && state == nil {'
+  new: 'if state == nil {'
   tests: [./cmd/internal/agent EarlierDeployment]
 
 - name: earlier-deployment-pruned
@@ -3460,3 +3456,45 @@
   rule: a damaged entry keeps the node from starting with an error, and not with a panic
   new: 'if fault := error(nil); fault != nil {'
   tests: [./raftnode/internal/disk WithoutAPanic]
+
+- name: length-believed
+  guarantee: trust
+  rule: a value reaches the decoder only when all its bytes have arrived
+  new: '} else if _, err := r.take(min(f.length, 8) + f.fixed); err != nil {'
+  tests: [./raftnode/internal/msgpack]
+
+- name: gossip-packet-with-a-false-length
+  guarantee: trust
+  rule: a gossip packet is as long as it claims
+  new: 'if err := msgpack.Check([]byte{0}); err != nil {'
+  tests: [./raftnode/internal/gossip Hostile]
+
+- name: raft-message-with-a-false-length
+  guarantee: trust
+  rule: the Raft message of a node without a vote is as long as it claims
+  new: 'var from io.Reader = c.raw'
+  tests: [./raftnode/internal/wire FalseLengths]
+
+- name: raft-answer-with-a-false-length
+  guarantee: trust
+  rule: an answer to a Raft message is as long as it claims
+  new: 'return conn, nil'
+  tests: [./raftnode/internal/wire FalseLengths]
+
+- name: strangers-displace-nodes
+  guarantee: trust
+  rule: strangers displace each other before the handshake of a node
+  new: 'displaced = first(l.expected, l.unproven, l.spoken, l.idle)'
+  tests: [./raftnode/connlimit]
+
+- name: one-node-holds-every-connection
+  guarantee: trust
+  rule: the connections of one node are bounded
+  new: 'if len(l.nodes[name]) > l.cfg.Total {'
+  tests: [./raftnode/connlimit]
+
+- name: spare-poses-as-the-leader
+  guarantee: G13
+  rule: a node without a vote ends no other by saying that it leads
+  new: 'return !known || leader == string(s.ID)'
+  tests: [./raftnode FalseLeader]

@@ -159,6 +159,12 @@ func (x *Exchange) Prove(who connlimit.Prover) {
 	c.Prove(who)
 }
 
+// ProveNode is like Prove for a node of the deployment.
+func (x *Exchange) ProveNode(name string) {
+	c, _ := x.Context().Value(connKey{}).(*connlimit.Conn)
+	c.ProveNode(name)
+}
+
 // reads reports whether the request's method changes nothing.
 func (x *Exchange) reads() bool {
 	switch x.Request.Method {

@@ -2,6 +2,7 @@ package agent
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"io"
 	"os"
@@ -90,8 +91,8 @@ func (s *snapshots) keep(now time.Time) error {
 		return err
 	}
 	state := s.state()
-	if err := worthSaving(state); err != nil { //mutant:empty-deployment-saves-the-last-snapshot
-		return err
+	if storageAhead(state) && state.VolumeCount() == 0 { // it would pass for the last one //mutant:empty-deployment-saves-the-last-snapshot
+		return errors.New("the deployment has no volumes, and its storage is ahead of its log: restore a snapshot, or adopt the storage")
 	}
 	suffix := fmt.Sprintf("@%08x.snapshot", state.Origin()) //mutant:earlier-deployment-pruned
 	all, err := s.files(suffix)
@@ -121,18 +122,21 @@ func (s *snapshots) keep(now time.Time) error {
 		all = append(all, path)
 	}
 	s.saved.Set(float64(now.Unix()))
+	if storageAhead(state) {
+		return nil
+	}
 	return s.remove(all, now)
 }
 
-// worthSaving refuses the state of a deployment that has formed anew after the loss of all data
-// directories. Its snapshot would pass for the last one.
-func worthSaving(state *fsm.State) error {
+// storageAhead reports whether the state is older than a storage. Its data directories were lost
+// or put back then, and the snapshots from before may be the way out.
+func storageAhead(state *fsm.State) bool {
 	for cl := range state.Clusters() {
-		if _, ahead := state.Ahead(cl.Name); ahead && state.VolumeCount() == 0 {
-			return fmt.Errorf("the deployment has no volumes, and the storage of %s is ahead of its log: restore a snapshot, or adopt the storage", cl.Name)
+		if _, ahead := state.Ahead(cl.Name); ahead {
+			return true
 		}
 	}
-	return nil
+	return false
 }
 
 // files returns the snapshots that this node has saved, the oldest first. The suffix holds the

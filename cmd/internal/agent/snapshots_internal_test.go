@@ -117,14 +117,19 @@ func TestSnapshotsOfAnEarlierDeploymentStay(t *testing.T) {
 	for i, step := range []struct {
 		origin uint32
 		epoch  uint64 // that the storage has seen
+		volume bool
 		files  int
-	}{{1, 0, 1}, {2, 9, 1}, {2, 0, 2}, {2, 0, 2}} {
+	}{{1, 0, true, 1}, {2, 9, false, 1}, {2, 0, false, 2}, {2, 0, true, 2}, {2, 9, true, 3}} {
 		state := fsm.NewState()
-		for index, cmd := range []fsm.Command{
+		log := []fsm.Command{
 			fsm.RegisterNode{Node: fsm.Node{ID: "node1"}},
 			fsm.RegisterService{Host: "node1@aa", Node: "node1", Cluster: "c@aa", Origin: step.origin},
-			fsm.ReportSites{Host: "node1@aa", Sites: []fsm.SiteReport{{BackendID: fsm.DefaultBackendID, Identity: "a", Epoch: step.epoch}}},
-		} {
+		}
+		if step.volume {
+			log = append(log, fsm.CreateVolume{Volume: fsm.Volume{ID: "v", Host: "node1@aa", Size: 1, Status: fsm.StatusCreating}})
+		}
+		log = append(log, fsm.ReportSites{Host: "node1@aa", Sites: []fsm.SiteReport{{BackendID: fsm.DefaultBackendID, Identity: "a", Epoch: step.epoch}}})
+		for index, cmd := range log {
 			if err := state.Apply(fsm.Meta{Index: uint64(index + 1)}, cmd); err != nil {
 				t.Fatal(err)
 			}
@@ -132,7 +137,7 @@ func TestSnapshotsOfAnEarlierDeploymentStay(t *testing.T) {
 		now = now.Add(2 * time.Hour)
 		err := newSnapshots(cfg, "v1", func() *fsm.State { return state }, hclog.NewNullLogger()).keep(now)
 		files, _ := filepath.Glob(filepath.Join(cfg.Snapshots.Directory, "*"))
-		if (err != nil) != (step.epoch > 0) || len(files) != step.files {
+		if (err != nil) != (step.epoch > 0 && !step.volume) || len(files) != step.files {
 			t.Errorf("step %d: %v, %v; want %d files", i, files, err, step.files)
 		}
 	}

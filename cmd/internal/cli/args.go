@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -65,7 +66,7 @@ func checkFlags(cmd *cobra.Command) (err error) {
 func refuseRepeats(parent *cobra.Command) {
 	for _, cmd := range parent.Commands() {
 		cmd.LocalNonPersistentFlags().VisitAll(func(f *pflag.Flag) {
-			if f.Value.Type() == "string" {
+			if slices.Contains([]string{"string", "int", "int64", "duration"}, f.Value.Type()) {
 				f.Value = &single{Value: f.Value, flag: f}
 			}
 		})
@@ -73,18 +74,22 @@ func refuseRepeats(parent *cobra.Command) {
 	}
 }
 
-// single is the value of a flag that takes one text.
+var errRepeated = errors.New("the flag takes one value")
+
+// single is the value of a flag that takes one.
 type single struct {
 	pflag.Value
 
-	flag *pflag.Flag
+	flag  *pflag.Flag
+	given string // completion parses the same line twice
 }
 
 // Set implements [pflag.Value].
 func (s *single) Set(text string) error {
-	if s.flag.Changed && text != s.String() { //mutant:first-of-two-flags-dropped
-		return fmt.Errorf("the flag takes one value, and has %q already", s.String())
+	if s.flag.Changed && text != s.given { //mutant:first-of-two-flags-dropped
+		return fmt.Errorf("%w, and has %q already", errRepeated, s.given)
 	}
+	s.given = text
 	return s.Value.Set(text)
 }
 
@@ -99,7 +104,7 @@ func flagError(_ *cobra.Command, err error) error {
 	allowed, known := map[string]string{
 		"int": "a whole number", "int64": "a whole number", "duration": "a duration such as 10s", "bool": "true or false", "stringToString": "key=value",
 	}[flag.Value.Type()]
-	if !known {
+	if !known || errors.Is(err, errRepeated) {
 		return fmt.Errorf("--%s %q: %w", flag.Name, wrong.GetValue(), wrong.Unwrap())
 	}
 	return fmt.Errorf("--%s %q: must be %s", flag.Name, wrong.GetValue(), allowed)

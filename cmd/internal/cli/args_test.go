@@ -47,6 +47,7 @@ func TestWrongCommandLines(t *testing.T) {
 		{[]string{"failback", "dev@files", "--forced", "--mode", "planned", "--yes"}, "must not be both"},
 		{[]string{"quorum", "simulate", "--lose", "default", "--lose", "berlin"}, `--lose "berlin": the flag takes one value, and has "default" already`},
 		{[]string{"failover", "--site", "default", "--site", "site-b", "--yes"}, "the flag takes one value"},
+		{[]string{"audit", "tail", dir, "-n", "1", "-n", "2"}, "the flag takes one value"},
 		{[]string{"snapshot", "save", cfg}, "lockstep.yaml exists: choose another name, or add --replace"},
 		{[]string{"cluster", "show"}, "CLUSTER is missing: lockstep cluster show CLUSTER"},
 		{[]string{"cluster", "show", ""}, `CLUSTER "": must not be empty`},

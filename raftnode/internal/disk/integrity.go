@@ -14,6 +14,7 @@ import (
 
 	"github.com/hashicorp/go-hclog"
 	"github.com/hashicorp/raft"
+	"github.com/hashicorp/raft-wal/metadb"
 
 	"github.com/lockstep-storage/lockstep/fsm"
 )
@@ -189,15 +190,24 @@ var errEmptied = errors.New("it was emptied or moved while the node ran")
 // watchFiles returns a check that the votes and the log are still where the next start looks
 // for them. Writes to an open file succeed after its removal, so nothing else would notice.
 func watchFiles(stablePath, logPath string) (inPlace func() error, err error) {
-	opened, err := os.Stat(stablePath)
+	if filepath.Base(logPath) == walDir {
+		logPath = filepath.Join(logPath, metadb.FileName) // segments come and go
+	}
+	opened := map[string]fs.FileInfo{}
+	for _, path := range []string{stablePath, logPath} {
+		if opened[path], err = os.Stat(path); err != nil {
+			return nil, err
+		}
+	}
 	return func() error {
-		found, err := os.Stat(stablePath)
-		if err == nil {
-			_, err = os.Stat(logPath)
+		for path, was := range opened {
+			switch is, err := os.Stat(path); {
+			case errors.Is(err, fs.ErrNotExist), err == nil && !os.SameFile(was, is):
+				return errEmptied
+			case err != nil:
+				return err
+			}
 		}
-		if errors.Is(err, fs.ErrNotExist) || err == nil && !os.SameFile(opened, found) {
-			return errEmptied
-		}
-		return err
-	}, err
+		return nil
+	}, nil
 }

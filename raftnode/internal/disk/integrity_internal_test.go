@@ -359,7 +359,7 @@ func TestDirectoryEmptiedUnderARunningNodeEndsIt(t *testing.T) {
 	for name, harm := range map[string]func(dir string) error{
 		"removed":         os.RemoveAll,
 		"moved":           func(dir string) error { return os.Rename(dir, dir+".old") },
-		"without its log": func(dir string) error { return os.RemoveAll(filepath.Join(dir, "wal")) },
+		"without its log": func(dir string) error { return os.Remove(filepath.Join(dir, walDir, "wal-meta.db")) },
 		"with other votes": func(dir string) error {
 			return WriteDurably(filepath.Join(dir, stableFile), nil)
 		},

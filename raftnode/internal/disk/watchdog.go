@@ -41,7 +41,7 @@ type Error struct {
 // Error implements error.
 func (e *Error) Error() string {
 	if errors.Is(e.Err, errEmptied) {
-		return fmt.Sprintf("data directory %s: %v; start the node again, and it gets a new copy if a majority of the voters still has one",
+		return fmt.Sprintf("data directory %s: %v; start the node with an empty directory, and it gets a new copy if a majority of the voters still has one",
 			e.Dir, errEmptied)
 	}
 	return fmt.Sprintf("data directory %s: %v: cannot persist writes; "+

@@ -13,6 +13,8 @@ import (
 
 	"github.com/hashicorp/go-msgpack/v2/codec"
 	"github.com/hashicorp/memberlist"
+
+	"github.com/lockstep-storage/lockstep/raftnode/internal/msgpack"
 )
 
 // Message types of memberlist, in the order of its net.go.
@@ -90,6 +92,9 @@ func checkPacket(packet []byte, keys *memberlist.Keyring) error {
 		if err := checkType(part, msgPing, msgIndirectPing, msgAck, msgSuspect, msgAlive, msgDead, msgNack); err != nil {
 			return err
 		}
+		if err := msgpack.Check(part[1:]); err != nil { //mutant:gossip-packet-with-a-false-length
+			return err
+		}
 	}
 	return nil
 }
@@ -134,7 +139,8 @@ func readMessage(stream io.Reader, keys *memberlist.Keyring) (io.Reader, error) 
 	if err == nil {
 		err = checkStream(plain)
 	}
-	if err != nil && limited.N == 0 {
+	var decoding interface{ Cause() error } // the errors of go-msgpack have no Unwrap
+	if err != nil && limited.N == 0 || errors.As(err, &decoding) && errors.Is(decoding.Cause(), msgpack.ErrTooLong) {
 		err = errLongStream
 	}
 	return &message, err
@@ -148,7 +154,7 @@ func checkStream(r io.Reader) error {
 	if err := checkType(kind[:], msgPing, msgAck, msgState, msgError); err != nil {
 		return err
 	}
-	decoder := codec.NewDecoder(r, &codec.MsgpackHandle{})
+	decoder := codec.NewDecoder(msgpack.NewReader(r, maxStreamBytes), &codec.MsgpackHandle{})
 	if kind[0] != msgState {
 		return decoder.Decode(&struct{}{})
 	}

@@ -98,6 +98,7 @@ func hostile(t *testing.T) map[string][]byte {
 		"state without its nodes":       encode(t, msgState, &stateHead{Nodes: 1 << 20}),
 		"node without versions":         encode(t, msgState, &stateHead{Nodes: 1, Join: true}, node(0)),
 		"node with few versions":        encode(t, msgState, &stateHead{Nodes: 2}, node(nodeVersions), node(2)),
+		"time of 4 GiB":                 {msgPing, 0x81, 0xa1, 'x', 0xc9, 0xff, 0xff, 0xff, 0xff, 0xff},
 		"nothing":                       {},
 	}
 }

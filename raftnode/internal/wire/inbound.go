@@ -68,9 +68,8 @@ func (t *Transport) receive() {
 
 // decode reads the messages of a connection and passes on those that the guard admits.
 func (t *Transport) decode(conn *namedConn) {
-	conn.expects(maxFirstMessage)
 	if t.Guard.MayVote(t.layer.ctx, conn.node) {
-		conn.expects(longest)
+		conn.trust()
 	}
 	from := &accepting{conn: conn, taken: make(chan struct{}, 1), ended: make(chan struct{}), addr: t.layer.advertise}
 	from.taken <- struct{}{}
@@ -84,7 +83,7 @@ func (t *Transport) decode(conn *namedConn) {
 			rpc.Respond(nil, err)
 			return
 		}
-		conn.expects(longest)
+		conn.trust()
 		if handle := t.heartbeat.Load(); handle != nil {
 			(*handle)(rpc)
 		} else {
@@ -112,7 +111,7 @@ func (t *Transport) take(conn *namedConn, rpc raft.RPC) (more bool) {
 		rpc.Respond(nil, err)
 		return rpc.Reader == nil // a rejected snapshot's content still fills the connection
 	}
-	conn.expects(longest)
+	conn.trust()
 	if snapshot, ok := rpc.Command.(*raft.InstallSnapshotRequest); ok {
 		rpc.Reader = conn.content(rpc.Reader, snapshot.Size)
 	}

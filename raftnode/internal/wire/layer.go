@@ -144,7 +144,7 @@ func (l *streamLayer) receive(raw net.Conn) {
 		}
 		return
 	}
-	counted.Prove(connlimit.Node) //mutant:strangers-hold-handshakes
+	counted.ProveNode(peer.node) //mutant:strangers-hold-handshakes
 	named := newNamedConn(conn, peer.node)
 	select {
 	case l.accepted <- named:
@@ -188,7 +188,7 @@ func (l *streamLayer) dial(node, address string, timeout time.Duration) (net.Con
 	if err != nil {
 		return nil, fmt.Errorf("raft peer %s at %s: %w", node, address, err)
 	}
-	return conn, nil
+	return newAnsweringConn(conn), nil //mutant:raft-answer-with-a-false-length
 }
 
 // Addr implements [net.Listener]. It returns the address that other nodes should dial.

@@ -1,6 +1,7 @@
 package wire
 
 import (
+	"bufio"
 	"fmt"
 	"io"
 	"net"
@@ -11,6 +12,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/lockstep-storage/lockstep/fsm"
+	"github.com/lockstep-storage/lockstep/raftnode/internal/msgpack"
 )
 
 const (
@@ -39,10 +41,17 @@ type namedConn struct {
 	once   sync.Once
 	closed chan struct{}
 	left   atomic.Int64 // bytes that may arrive before the next message is decoded
+
+	raw    *bufio.Reader
+	values *msgpack.Reader // of raw, until the node is known as a voter
+	voter  atomic.Bool
 }
 
 func newNamedConn(conn net.Conn, node string) *namedConn {
-	return &namedConn{Conn: conn, node: node, closed: make(chan struct{})}
+	raw := bufio.NewReader(conn)
+	c := &namedConn{Conn: conn, node: node, closed: make(chan struct{}), raw: raw, values: msgpack.NewReader(raw, maxFirstMessage)}
+	c.left.Store(maxFirstMessage)
+	return c
 }
 
 // Read implements [net.Conn]. It fails once a message is too long, because Raft decodes a
@@ -51,7 +60,11 @@ func (c *namedConn) Read(p []byte) (int, error) {
 	if c.left.Load() <= 0 { //mutant:message-without-end
 		return 0, fmt.Errorf("a message of node %q is longer than %d bytes", c.node, maxMessage)
 	}
-	n, err := c.Conn.Read(p)
+	var from io.Reader = c.values //mutant:raft-message-with-a-false-length
+	if c.voter.Load() {           // the content of its snapshots is not MessagePack
+		from = c.raw
+	}
+	n, err := from.Read(p)
 	c.left.Add(-int64(n))
 	return n, err
 }
@@ -62,8 +75,25 @@ func (c *namedConn) Close() error {
 	return c.Conn.Close()
 }
 
-// expects allows the next message to have up to most bytes.
-func (c *namedConn) expects(most int64) { c.left.Store(most) }
+// trust allows the next message to be as long as that of a leader. Call it between two messages.
+func (c *namedConn) trust() {
+	c.left.Store(longest)
+	c.voter.Store(true)
+}
+
+// answeringConn is a dialled connection. The node that answers on it may have no vote.
+type answeringConn struct {
+	net.Conn
+
+	values *msgpack.Reader
+}
+
+func newAnsweringConn(conn net.Conn) net.Conn {
+	return answeringConn{conn, msgpack.NewReader(bufio.NewReader(conn), maxFirstMessage)}
+}
+
+// Read implements [net.Conn].
+func (c answeringConn) Read(p []byte) (int, error) { return c.values.Read(p) }
 
 // steady reads the content of a snapshot from a connection, and fails if the sender
 // stalls.

@@ -3,6 +3,7 @@ package wire
 import (
 	"bytes"
 	"context"
+	"errors"
 	"io"
 	"math"
 	"net"
@@ -13,8 +14,11 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/hashicorp/go-hclog"
 	"github.com/hashicorp/raft"
 
+	"github.com/lockstep-storage/lockstep/raftnode/connlimit"
+	"github.com/lockstep-storage/lockstep/raftnode/internal/msgpack"
 	"github.com/lockstep-storage/lockstep/raftnode/internal/raftshim"
 	"github.com/lockstep-storage/lockstep/raftnode/internal/testkit"
 )
@@ -56,6 +60,35 @@ func TestMessagesWithoutAnEnd(t *testing.T) {
 				t.Errorf("%d bytes were taken: %v", sent, err)
 			}
 		})
+	}
+}
+
+// The decoder would allocate 4 GiB for this time, and wait for its bytes.
+func TestFalseLengthsEndTheConnection(t *testing.T) {
+	t.Parallel()
+	message := []byte{0x81, 0xa1, 'x', 0xc9, 0xff, 0xff, 0xff, 0xff, 0xff}
+	b := startTransport(t, func(c *Config) { c.Node = "node2" })
+	a, err := newStreamLayer(t.Context(), Config{
+		Bind: "127.0.0.1:0", Deployment: "east", Node: "node1", Logger: hclog.NewNullLogger(),
+		Limits: connlimit.Config{Limits: connlimit.Limits{Total: 1}},
+	})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer func() { _ = a.Close() }()
+	dialled, err := b.layer.Dial(raft.ServerAddress(a.own.node+nodeSeparator+a.Addr().String()), time.Minute)
+	if err != nil {
+		t.Fatal(err)
+	}
+	accepted := <-a.accepted
+	defer func() { _, _ = dialled.Close(), accepted.Close() }()
+	for name, ends := range map[string][2]net.Conn{"message": {dialled, accepted}, "answer": {accepted, dialled}} {
+		if _, err := ends[0].Write(message); err != nil {
+			t.Fatal(err)
+		}
+		if n, err := ends[1].Read(make([]byte, 64)); !errors.Is(err, msgpack.ErrTooLong) {
+			t.Errorf("%s: %d bytes reach the decoder, %v", name, n, err)
+		}
 	}
 }
 
@@ -111,7 +144,7 @@ func TestSnapshotThatStandsStill(t *testing.T) {
 					}
 				})
 				conn := newNamedConn(mine, "node2")
-				conn.expects(longest)
+				conn.trust()
 				from := conn.content(io.LimitReader(conn, size), size)
 				began := time.Now()
 				n, err := io.Copy(sleepy{&bytes.Buffer{}, tc.disk}, from)
