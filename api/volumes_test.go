@@ -7,6 +7,7 @@ import (
 	"sort"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/lockstep-storage/lockstep/api"
 	"github.com/lockstep-storage/lockstep/fsm"
@@ -140,6 +141,7 @@ func TestOffsetsAreExactOrRefused(t *testing.T) {
 		existing = append(existing, api.Existing{Reference: name, SizeGiB: 1})
 	}
 	c := newClient(t, newServer(t, n, func(cfg *api.Config) {
+		cfg.RequestTimeout = time.Hour // under the race detector, a busy machine sorts these for over ten seconds
 		cfg.Manageable = func(_ context.Context, _, after string, most int) ([]api.Existing, error) {
 			rest := existing[sort.Search(records, func(i int) bool { return existing[i].Reference > after }):]
 			return rest[:min(most, len(rest))], nil
