@@ -158,7 +158,8 @@ func (p *Process) openGossip(place Place, cfg *Config) error {
 	}
 	p.gossip, err = gossip.New(gossip.Config{
 		Bind: place.Gossip, Advertise: place.GossipAdv, Node: cfg.ID, Meta: cfg.Meta, Seeds: place.Seeds,
-		Known: p.knownGossip, Member: p.hasRegistered, Keys: place.GossipKeys, Refused: place.GossipRefused, Logger: cfg.Logger,
+		Known: p.knownGossip, Member: p.hasRegistered, OfNode: p.HasAddress,
+		Keys: place.GossipKeys, Refused: place.GossipRefused, Logger: cfg.Logger,
 	})
 	cfg.Discovery = p.gossip
 	return err

@@ -173,7 +173,7 @@ func TestGossipTransportDropsHostileMessages(t *testing.T) {
 	t.Parallel()
 	cfg := memberlist.DefaultLANConfig()
 	cfg.BindAddr, cfg.BindPort, cfg.LogOutput = "127.0.0.1", 0, io.Discard
-	transport, err := newTransport(cfg, nil)
+	transport, err := newTransport(cfg, nil, nil)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -9,6 +9,7 @@ import (
 	"io"
 	"math/rand/v2"
 	"net"
+	"net/netip"
 	"slices"
 	"strconv"
 	"strings"
@@ -63,6 +64,7 @@ type Config struct {
 	Known     func() []string        // returns further addresses, from the replicated state; optional
 	Member    func(node string) bool // reports whether a node is registered; default: no node is
 	Keys      [][]byte               // decrypt gossip; the first one also encrypts; none: plain text
+	OfNode    func(netip.Addr) bool  // reports whether a member has registered the address; optional
 	Refused   func(connlimit.Reason) // called for every stream that is rejected or displaced; optional
 	Logger    hclog.Logger
 }
@@ -110,7 +112,7 @@ func New(cfg Config) (*List, error) {
 	if err := g.SetKeys(cfg.Keys); err != nil {
 		return nil, err
 	}
-	transport, err := newTransport(listConfig, cfg.Refused)
+	transport, err := newTransport(listConfig, cfg.OfNode, cfg.Refused)
 	if err != nil {
 		return nil, fmt.Errorf("gossip address %q: %w", cfg.Bind, err)
 	}

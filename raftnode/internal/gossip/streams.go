@@ -3,6 +3,7 @@ package gossip
 import (
 	"io"
 	"net"
+	"net/netip"
 	"sync"
 	"time"
 
@@ -16,7 +17,7 @@ import (
 // milliseconds. But any machine that reaches the port can open streams, too.
 const (
 	maxStreams      = 16
-	maxLocalStreams = 8 // additional streams for this machine
+	maxLocalStreams = 8 // additional streams for this machine and for nodes
 	maxStreamsOfOne = 4 // per address
 )
 
@@ -40,8 +41,9 @@ var _ memberlist.NodeAwareTransport = (*transport)(nil)
 const portTries = 10
 
 // newTransport listens at the address in c, and sets the chosen port and the logger in c.
-// It calls refused for each stream that it rejects or closes to accept another.
-func newTransport(c *memberlist.Config, refused func(connlimit.Reason)) (*transport, error) {
+// It calls refused for each stream that it rejects or closes to accept another. Streams from the
+// address of a node are the last of these.
+func newTransport(c *memberlist.Config, ofNode func(netip.Addr) bool, refused func(connlimit.Reason)) (*transport, error) {
 	c.Logger = hclog.NewNullLogger().StandardLogger(nil) // memberlist requires a *log.Logger
 	c.Logger.SetOutput(c.LogOutput)
 	c.LogOutput = nil // memberlist accepts either Logger or LogOutput, not both
@@ -62,8 +64,8 @@ func newTransport(c *memberlist.Config, refused func(connlimit.Reason)) (*transp
 		streams: make(chan net.Conn), packets: make(chan *memberlist.Packet), closed: make(chan struct{}),
 	}
 	t.listener = connlimit.New(accepted{t}, connlimit.Config{
-		Limits:  connlimit.Limits{Total: maxStreams, Reserve: maxLocalStreams, PerAddress: maxStreamsOfOne}, //mutant:gossip-streams-unbounded
-		Refused: refused,
+		Limits: connlimit.Limits{Total: maxStreams, Reserve: maxLocalStreams, PerAddress: maxStreamsOfOne}, //mutant:gossip-streams-unbounded
+		Known:  ofNode, Refused: refused,
 	})
 	t.shutdown = sync.OnceValue(t.end)
 	t.pump.Go(t.passStreams)

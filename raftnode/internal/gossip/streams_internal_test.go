@@ -36,7 +36,7 @@ func TestGossipStreamsAreBounded(t *testing.T) {
 	var refused atomic.Int64
 	cfg := memberlist.DefaultLANConfig()
 	cfg.BindAddr, cfg.BindPort, cfg.LogOutput = "127.0.0.1", 0, io.Discard
-	transport, err := newTransport(cfg, func(connlimit.Reason) { refused.Add(1) })
+	transport, err := newTransport(cfg, nil, func(connlimit.Reason) { refused.Add(1) })
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -108,7 +108,7 @@ func TestGossipAnswersAreShort(t *testing.T) {
 	})
 	defer tasks.Wait()
 	defer l.Close()
-	transport, err := newTransport(&memberlist.Config{BindAddr: "127.0.0.1"}, nil)
+	transport, err := newTransport(&memberlist.Config{BindAddr: "127.0.0.1"}, nil, nil)
 	if err != nil {
 		t.Fatal(err)
 	}
