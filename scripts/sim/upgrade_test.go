@@ -2,6 +2,7 @@ package sim
 
 import (
 	"context"
+	"errors"
 	"time"
 
 	"github.com/lockstep-storage/lockstep/fsm"
@@ -67,7 +68,12 @@ func (s *story) finalize() {
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
 	defer cancel()
-	if err := leader.Node.FinalizeFormat(ctx, fsm.Format); err != nil {
+	err := leader.Node.FinalizeFormat(ctx, fsm.Format)
+	if refusal, ok := errors.AsType[*fsm.Refusal](err); ok && refusal.Reason == fsm.DemotedForwards {
+		// A demoted node can win an election before it loses its vote. It has handed over by now.
+		err = s.c.Leader().Node.FinalizeFormat(ctx, fsm.Format)
+	}
+	if err != nil {
 		s.t.Errorf("upgrade: all members run the new release, and its log format is not finalized: %v", err)
 	}
 }
