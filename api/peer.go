@@ -46,7 +46,7 @@ func (s *Server) answerPeer(x *web.Exchange) error {
 		})
 		return nil
 	}
-	x.ProveNode(from)
+	x.Conn().ProveNode(from)
 	x.MaxBody = maxPeerBody
 	x.ChargeBodyTo(s.asked) //mutant:bodies-of-users-hold-up-nodes
 	body, err := x.Read()

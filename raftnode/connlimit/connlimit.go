@@ -125,7 +125,7 @@ func outOfDescriptors(err error) bool {
 // makeRoom closes one replaceable connection.
 func (l *Listener) makeRoom() {
 	l.mu.Lock()
-	victim := first(l.unproven, l.expected, l.spoken, l.idle)
+	victim := l.victim()
 	l.mu.Unlock()
 	if victim != nil {
 		_ = victim.Close()
@@ -157,7 +157,7 @@ func (l *Listener) admit(raw net.Conn) (conn, displaced *Conn, refused Reason) {
 	case l.total >= l.cfg.Total, l.unproven.Len()+l.expected.Len()+l.spoken.Len() >= l.cfg.Unproven: //mutant:unproven-after-a-request
 		displaced = first(l.unproven, l.spoken, l.idle, l.expected) //mutant:no-room-for-the-proven,strangers-displace-nodes
 		if trusted {
-			displaced = first(l.unproven, l.expected, l.spoken, l.idle)
+			displaced = l.victim()
 		}
 		if displaced == nil && l.total >= room {
 			return nil, nil, Total
@@ -176,6 +176,9 @@ func (l *Listener) admit(raw net.Conn) (conn, displaced *Conn, refused Reason) {
 	conn.listUnproven(from)
 	return conn, displaced, ""
 }
+
+// victim returns the connection that makes room for loopback, a known address or a descriptor.
+func (l *Listener) victim() *Conn { return first(l.unproven, l.expected, l.spoken, l.idle) }
 
 // first returns the oldest connection of the first list that has one.
 func first(lists ...*list.List) *Conn {

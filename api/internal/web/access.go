@@ -139,7 +139,7 @@ func bearerOf(r *http.Request) (token string, ok bool) {
 
 // is records the caller's roles and the policies that apply.
 func (x *Exchange) is(roles ...string) {
-	x.Prove(connlimit.User)
+	x.Conn().Prove(connlimit.User)
 	x.known, x.roles, x.rules = true, roles, x.mw.Policies()
 	x.Admin = x.rules.Allows(auth.PolicyAllProjects, x.roles)
 }
@@ -150,7 +150,7 @@ func (x *Exchange) is(roles ...string) {
 func (x *Exchange) believe() {
 	switch {
 	case x.mw.Admin == nil:
-		x.Prove(connlimit.User)
+		x.Conn().Prove(connlimit.User)
 		x.known, x.Admin = true, true
 	case x.mw.Admin(x.User):
 		x.is(auth.RoleAdmin)

@@ -152,17 +152,11 @@ func WithConn(ctx context.Context, c net.Conn) context.Context {
 	return context.WithValue(ctx, connKey{}, connlimit.Of(c))
 }
 
-// Prove records what the client has proved to be, for the limits on connections. It does
-// nothing if the listener does not count connections.
-func (x *Exchange) Prove(who connlimit.Prover) {
+// Conn returns the connection of the request, on which to record who the client has proved to
+// be. It is nil, and records nothing, if the listener does not count connections.
+func (x *Exchange) Conn() *connlimit.Conn {
 	c, _ := x.Context().Value(connKey{}).(*connlimit.Conn)
-	c.Prove(who)
-}
-
-// ProveNode is like Prove for a node of the deployment.
-func (x *Exchange) ProveNode(name string) {
-	c, _ := x.Context().Value(connKey{}).(*connlimit.Conn)
-	c.ProveNode(name)
+	return c
 }
 
 // reads reports whether the request's method changes nothing.

@@ -91,7 +91,8 @@ func (s *snapshots) keep(now time.Time) error {
 		return err
 	}
 	state := s.state()
-	if storageAhead(state) && state.VolumeCount() == 0 { // it would pass for the last one //mutant:empty-deployment-saves-the-last-snapshot
+	ahead := storageAhead(state)
+	if ahead && state.VolumeCount() == 0 { // it would pass for the last one //mutant:empty-deployment-saves-the-last-snapshot
 		return errors.New("the deployment has no volumes, and its storage is ahead of its log: restore a snapshot, or adopt the storage")
 	}
 	suffix := fmt.Sprintf("@%08x.snapshot", state.Origin()) //mutant:earlier-deployment-pruned
@@ -122,7 +123,7 @@ func (s *snapshots) keep(now time.Time) error {
 		all = append(all, path)
 	}
 	s.saved.Set(float64(now.Unix()))
-	if storageAhead(state) {
+	if ahead {
 		return nil
 	}
 	return s.remove(all, now)

@@ -175,11 +175,16 @@ func (l Lease) Timing() raftnode.LeaseTiming {
 	t := raftnode.DefaultLeaseTiming()
 	t.Duration, t.Kill, t.ClockError = l.Duration, l.Kill, l.ClockError
 	if l.Grace == t.Grace {
-		t.Grace = max(t.Grace, t.LeastGrace(t.Span()).Truncate(time.Millisecond)+time.Millisecond)
+		t.Grace = max(t.Grace, leastGrace(t))
 	} else {
 		t.Grace = l.Grace
 	}
 	return t
+}
+
+// leastGrace returns the shortest grace, in whole milliseconds, that covers the other fields.
+func leastGrace(t raftnode.LeaseTiming) time.Duration {
+	return t.LeastGrace(t.Span()).Truncate(time.Millisecond) + time.Millisecond
 }
 
 // FailoverLimits bounds the steps of a failover.

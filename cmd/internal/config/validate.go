@@ -225,7 +225,7 @@ func (v *validation) lease(l Lease) {
 		return
 	}
 	t := l.Timing()
-	least := t.LeastGrace(t.Span()).Truncate(time.Millisecond) + time.Millisecond
+	least := leastGrace(t)
 	v.check(t.Grace >= least, "lease.grace", l.Grace.String(),
 		fmt.Sprintf("at least %v, which is duration and kill with the clock error", least))
 }
