@@ -77,7 +77,7 @@ func (x *exchange) attachmentList(row func(*fsm.Attachment) map[string]any) erro
 		noun: "attachments", alone: true, rows: x.State.EveryAttachment, get: x.State.Attachment, missing: noAttachment,
 		id:    func(a fsm.Attachment) string { return a.ID },
 		index: func(a fsm.Attachment) uint64 { return a.Index },
-		row:   func(a fsm.Attachment) map[string]any { return row(&a) },
+		row:   func(a *fsm.Attachment) any { return row(a) },
 		open:  []string{"volume_id", "status", "instance_id", "attach_status"},
 		filters: map[string]func(fsm.Attachment) any{
 			"id":            text(func(a *fsm.Attachment) string { return a.ID }),

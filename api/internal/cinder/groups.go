@@ -75,7 +75,7 @@ func (x *exchange) groupList(row func(*fsm.Group) map[string]any) error {
 	return list(x, p, lister[fsm.Group]{
 		noun: "groups", links: "group_links", rows: x.State.Groups, get: x.State.Group, missing: noGroup,
 		id: func(g fsm.Group) string { return g.ID }, index: func(g fsm.Group) uint64 { return g.Index },
-		row:  func(g fsm.Group) map[string]any { return row(&g) },
+		row:  func(g *fsm.Group) any { return row(g) },
 		open: []string{"name"}, filters: groupFilters(),
 		sorts: map[string]func(a, b fsm.Group) int{
 			"id":                func(a, b fsm.Group) int { return cmp.Compare(a.ID, b.ID) },

@@ -98,7 +98,7 @@ func (h *Handlers) listGroupTypes(x *exchange) error {
 		get:   x.groupType,
 		id:    func(t fsm.GroupType) string { return t.ID },
 		index: func(t fsm.GroupType) uint64 { return t.Index },
-		row:   func(t fsm.GroupType) map[string]any { return x.groupTypeRow(&t) },
+		row:   func(t *fsm.GroupType) any { return x.groupTypeRow(t) },
 		sorts: map[string]func(a, b fsm.GroupType) int{
 			"id":         func(a, b fsm.GroupType) int { return cmp.Compare(a.ID, b.ID) },
 			"name":       func(a, b fsm.GroupType) int { return compareText(a.Name, b.Name) },

@@ -121,7 +121,7 @@ func (h *Handlers) listMessages(x *exchange) error {
 		return err
 	}
 	return list(x, p, lister[message]{
-		noun: "messages", missing: noMessage, row: x.messageRow, id: message.id,
+		noun: "messages", missing: noMessage, row: func(m *message) any { return x.messageRow(*m) }, id: message.id,
 		rows: func(before uint64) iter.Seq[message] {
 			return func(yield func(message) bool) {
 				x.State.Failures(before)(func(f fsm.Failure) bool { return yield(messageOf(x.State, f)) })

@@ -159,7 +159,7 @@ type lister[V any] struct {
 	filters map[string]func(V) any
 	open    []string // filters that every user may use; the others are for administrators
 	sorts   map[string]func(a, b V) int
-	row     func(V) map[string]any
+	row     func(*V) any
 	wanted  func(V) bool // set by list
 }
 
@@ -179,12 +179,12 @@ func list[V any](x *exchange, p page, l lister[V]) error {
 	l.rows, l.wanted = during(x, l.rows), l.matching(p.filters)
 	found := l.page(p, from)
 	rows := make([]any, 0, len(found))
-	for _, v := range found {
-		rows = append(rows, l.row(v))
+	for i := range found {
+		rows = append(rows, l.row(&found[i]))
 	}
 	answer := map[string]any{l.noun: rows}
 	if p.limit > 0 && len(rows) == p.limit && !l.alone {
-		answer[cmp.Or(l.links, l.noun+"_links")] = []any{map[string]string{"rel": "next", "href": x.next(p.limit, l.id(found[len(found)-1]))}}
+		answer[cmp.Or(l.links, l.noun+"_links")] = []link{{x.next(p.limit, l.id(found[len(found)-1])), "next"}}
 	}
 	if p.count {
 		answer["count"] = l.total()

@@ -2,7 +2,6 @@ package cinder
 
 import (
 	"maps"
-	"strconv"
 	"strings"
 
 	"github.com/google/uuid"
@@ -10,71 +9,106 @@ import (
 	"github.com/lockstep-storage/lockstep/fsm"
 )
 
-// volumeRow returns a volume in Cinder's format. The answer to a create request uses it
-// too, before any service has the volume.
-func (x *exchange) volumeRow(v *fsm.Volume) map[string]any {
-	row := x.legacyVolumeRow(v)
-	if x.version >= withGroups {
-		row["group_id"] = orNull(v.GroupID)
+// volumeRow is a volume in Cinder's format. A field of type any may be null. A field of type
+// *any is also absent for some microversions or callers. The fields are sorted by name, like
+// those of every other row.
+type volumeRow struct {
+	Attachments       []any            `json:"attachments"`
+	Zone              string           `json:"availability_zone"`
+	Bootable          bool             `json:"bootable,string"`
+	Cluster           *any             `json:"cluster_name,omitempty"`
+	ConsistencyGroup  any              `json:"consistencygroup_id"`
+	ConsumesQuota     *any             `json:"consumes_quota,omitempty"`
+	CreatedAt         any              `json:"created_at"`
+	Description       any              `json:"description"`
+	Encrypted         bool             `json:"encrypted"`
+	GroupID           *any             `json:"group_id,omitempty"`
+	ID                string           `json:"id"`
+	Links             []link           `json:"links"`
+	Metadata          map[string]any   `json:"metadata"`
+	MigrationStatus   *any             `json:"migration_status,omitempty"`
+	Multiattach       bool             `json:"multiattach"`
+	Name              any              `json:"name"`
+	Host              *any             `json:"os-vol-host-attr:host,omitempty"`
+	Migstat           *any             `json:"os-vol-mig-status-attr:migstat,omitempty"`
+	NameID            *any             `json:"os-vol-mig-status-attr:name_id,omitempty"`
+	Tenant            *any             `json:"os-vol-tenant-attr:tenant_id,omitempty"`
+	ProviderID        *any             `json:"provider_id,omitempty"`
+	ReplicationStatus any              `json:"replication_status"`
+	ServiceUUID       *any             `json:"service_uuid,omitempty"`
+	SharedTargets     *any             `json:"shared_targets,omitempty"`
+	Size              int64            `json:"size"`
+	SnapshotID        any              `json:"snapshot_id"`
+	SourceID          any              `json:"source_volid"`
+	Status            fsm.VolumeStatus `json:"status"`
+	UpdatedAt         any              `json:"updated_at"`
+	UserID            string           `json:"user_id"`
+	Type              any              `json:"volume_type"`
+	TypeID            *any             `json:"volume_type_id,omitempty"`
+}
+
+// present returns the value of a field that is not always in a row.
+func present(value any) *any { return &value }
+
+// legacyVolumeRow returns a volume in Cinder's format from before microversions.
+func (x *exchange) legacyVolumeRow(v *fsm.Volume) *volumeRow {
+	row := &volumeRow{
+		ID: v.ID, Status: shownStatus(v.Status), Size: v.Size, Zone: zone, CreatedAt: stamp(v.CreatedAt), UpdatedAt: stamp(v.UpdatedAt),
+		Name: orNull(v.Name), Description: orNull(v.Description), Type: orNull(v.VolumeType),
+		SnapshotID: orNull(v.SnapshotID), SourceID: orNull(v.SourceVolumeID), Metadata: metadata(v.Metadata), Links: x.links("volumes", v.ID),
+		UserID: v.UserID, Bootable: v.Bootable, ReplicationStatus: orNull(string(v.ReplicationStatus)),
+		Multiattach: v.Multiattach, Attachments: x.volumeAttachments(v),
 	}
-	if x.version >= withServiceUUID {
-		row["shared_targets"], row["service_uuid"] = v.Reference != "", serviceUUID(v)
+	if x.Admin {
+		maps.Copy(row.Metadata, metadata(v.AdminMetadata))
+		row.MigrationStatus = present(orNull(v.MigrationStatus))
 	}
-	if x.version >= withVolumeTypeID {
-		row["volume_type_id"] = nil
-		if t, ok := volumeType(x.State, v.VolumeType); ok {
-			row["volume_type_id"] = t.ID
-		}
-	}
-	if x.version >= withConsumesQuota {
-		row["consumes_quota"] = true
-	}
-	x.adminFields(row, v)
 	return row
 }
 
-// legacyVolumeRow returns a volume in Cinder's format from before microversions.
-func (x *exchange) legacyVolumeRow(v *fsm.Volume) map[string]any {
-	pairs := metadata(v.Metadata)
-	if x.Admin {
-		maps.Copy(pairs, metadata(v.AdminMetadata))
+// volumeRow returns a volume with the fields of the caller's microversion. The answer to a
+// create request uses it too, before any service has the volume.
+func (x *exchange) volumeRow(v *fsm.Volume) *volumeRow {
+	row := x.legacyVolumeRow(v)
+	if x.version >= withGroups {
+		row.GroupID = present(orNull(v.GroupID))
 	}
-	row := map[string]any{
-		"id": v.ID, "status": shownStatus(v.Status), "size": v.Size, "availability_zone": zone,
-		"created_at": stamp(v.CreatedAt), "updated_at": stamp(v.UpdatedAt),
-		"name": orNull(v.Name), "description": orNull(v.Description), "volume_type": orNull(v.VolumeType),
-		"snapshot_id": orNull(v.SnapshotID), "source_volid": orNull(v.SourceVolumeID), "metadata": pairs, "links": x.links("volumes", v.ID),
-		"user_id": v.UserID, "bootable": strconv.FormatBool(v.Bootable), "encrypted": false, "replication_status": orNull(string(v.ReplicationStatus)),
-		"consistencygroup_id": nil, "multiattach": v.Multiattach, "attachments": x.volumeAttachments(v),
+	if x.version >= withProviderID && x.Admin {
+		row.ProviderID = present(orNull(v.ProviderID))
 	}
-	if x.Admin {
-		row["migration_status"] = orNull(v.MigrationStatus)
+	if x.version >= withServiceUUID {
+		row.SharedTargets, row.ServiceUUID = present(v.Reference != ""), present(serviceUUID(v))
+	}
+	if x.version >= withClusterName && x.Admin {
+		row.Cluster = present(orNull(withPool(v.Cluster)))
+	}
+	if x.version >= withVolumeTypeID {
+		t, _ := volumeType(x.State, v.VolumeType)
+		row.TypeID = present(orNull(t.ID))
+	}
+	if x.version >= withConsumesQuota {
+		row.ConsumesQuota = present(true)
 	}
 	return row
 }
 
 // volumeDetail returns a volume in Cinder's full format.
-func (x *exchange) volumeDetail(v *fsm.Volume) map[string]any {
+func (x *exchange) volumeDetail(v *fsm.Volume) any {
 	row := x.volumeRow(v)
-	row["os-vol-tenant-attr:tenant_id"] = v.ProjectID
+	row.Tenant = present(v.ProjectID)
 	if x.Admin {
-		row["os-vol-mig-status-attr:migstat"], row["os-vol-mig-status-attr:name_id"] = orNull(v.MigrationStatus), nil
-		row["os-vol-host-attr:host"] = orNull(withPool(v.Host))
+		row.Migstat, row.NameID, row.Host = row.MigrationStatus, present(nil), present(orNull(withPool(v.Host)))
 	}
 	return row
 }
 
-// adminFields adds the fields that only administrators see in every answer.
-func (x *exchange) adminFields(row map[string]any, v *fsm.Volume) {
-	if !x.Admin {
-		return
-	}
-	if x.version >= withProviderID {
-		row["provider_id"] = orNull(v.ProviderID)
-	}
-	if x.version >= withClusterName {
-		row["cluster_name"] = orNull(withPool(v.Cluster))
-	}
+// volumeSummary returns a volume as a list without details shows it.
+func (x *exchange) volumeSummary(v *fsm.Volume) any {
+	return struct {
+		ID    string `json:"id"`
+		Links []link `json:"links"`
+		Name  any    `json:"name"`
+	}{v.ID, x.links("volumes", v.ID), orNull(v.Name)}
 }
 
 // volumeAttachments returns the volume's completed attachments. Only administrators see the
@@ -129,13 +163,16 @@ func withoutPool(name string) string {
 	return name
 }
 
+// link leads to a record, or to the next page of a list.
+type link struct {
+	Href string `json:"href"`
+	Rel  string `json:"rel"`
+}
+
 // links returns the links to one of the project's records.
-func (x *exchange) links(noun, id string) []any {
-	path := "/" + x.Project + "/" + noun + "/" + id
-	return []any{
-		map[string]string{"rel": "self", "href": x.base() + "/v3" + path},
-		map[string]string{"rel": "bookmark", "href": x.base() + path},
-	}
+func (x *exchange) links(noun, id string) []link {
+	base, path := x.base(), "/"+x.Project+"/"+noun+"/"+id
+	return []link{{base + "/v3" + path, "self"}, {base + path, "bookmark"}}
 }
 
 // metadata returns key-value pairs as a JSON object.

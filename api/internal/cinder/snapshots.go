@@ -77,7 +77,7 @@ func (x *exchange) snapshotList(row func(*fsm.Snapshot) map[string]any) error {
 		noun: "snapshots", rows: x.State.Snapshots, get: x.State.Snapshot, missing: noSnapshot,
 		id:    func(sn fsm.Snapshot) string { return sn.ID },
 		index: func(sn fsm.Snapshot) uint64 { return sn.Index },
-		row:   func(sn fsm.Snapshot) map[string]any { return row(&sn) },
+		row:   func(sn *fsm.Snapshot) any { return row(sn) },
 		open:  []string{"name", "status", "volume_id", "metadata", "availability_zone", "consumes_quota"},
 		sorts: map[string]func(a, b fsm.Snapshot) int{
 			"id":          func(a, b fsm.Snapshot) int { return cmp.Compare(a.ID, b.ID) },

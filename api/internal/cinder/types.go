@@ -167,7 +167,7 @@ func (h *Handlers) listTypes(x *exchange) error {
 		rows:  func(before uint64) iter.Seq[listedType] { return all.before(before, wanted) },
 		id:    func(t listedType) string { return t.ID },
 		index: func(t listedType) uint64 { return t.at },
-		row:   func(t listedType) map[string]any { return x.typeDetail(&t.VolumeType) },
+		row:   func(t *listedType) any { return x.typeDetail(&t.VolumeType) },
 		filters: map[string]func(listedType) any{
 			"id":          func(t listedType) any { return t.ID },
 			"name":        func(t listedType) any { return t.Name },

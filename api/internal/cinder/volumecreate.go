@@ -67,10 +67,10 @@ func (x *exchange) answerCreated(v fsm.Volume) error {
 	}
 	row := x.volumeRow(&v)
 	if x.version >= withServiceUUID {
-		row["shared_targets"] = true
+		row.SharedTargets = present(true)
 	}
 	if x.version >= withClusterName && x.Admin {
-		row["cluster_name"] = nil // Cinder's scheduler has not chosen a cluster yet
+		row.Cluster = present(nil) // Cinder's scheduler has not chosen a cluster yet
 	}
 	return x.JSON(http.StatusAccepted, map[string]any{"volume": row})
 }

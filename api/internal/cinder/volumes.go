@@ -112,12 +112,10 @@ func volumeSorts() map[string]func(a, b fsm.Volume) int {
 
 // listVolumes answers GET volumes.
 func (h *Handlers) listVolumes(x *exchange) error {
-	return x.volumeList(func(v *fsm.Volume) map[string]any {
-		return map[string]any{"id": v.ID, "name": orNull(v.Name), "links": x.links("volumes", v.ID)}
-	})
+	return x.volumeList(x.volumeSummary)
 }
 
-func (x *exchange) volumeList(row func(*fsm.Volume) map[string]any) error {
+func (x *exchange) volumeList(row func(*fsm.Volume) any) error {
 	p, err := x.page()
 	if err != nil {
 		return err
@@ -150,7 +148,7 @@ func (x *exchange) volumeList(row func(*fsm.Volume) map[string]any) error {
 		get: x.State.Volume, missing: noVolume,
 		id:    func(v fsm.Volume) string { return v.ID },
 		index: func(v fsm.Volume) uint64 { return v.Index },
-		row:   func(v fsm.Volume) map[string]any { return row(&v) },
+		row:   row,
 	})
 }
 

@@ -147,12 +147,26 @@ func (x *Exchange) JSON(status int, body any) error { return x.Encode(status, Ty
 
 // Encode answers with body encoded as JSON, under a content type of its own.
 func (x *Exchange) Encode(status int, contentType string, body any) error {
-	text, err := appendJSON(make([]byte, 0, 1024), body)
-	if err != nil {
+	enc := json.NewEncoder(&answer{x, status, contentType})
+	enc.SetEscapeHTML(false)
+	if err := enc.Encode(body); err != nil {
 		return fmt.Errorf("encode answer: %w", err)
 	}
-	x.Bytes(status, contentType, append(text, '\n'))
 	return nil
+}
+
+// answer sends a JSON text straight from the encoder's buffer, which requests reuse. The
+// encoder writes once, and only after it has succeeded.
+type answer struct {
+	x           *Exchange
+	status      int
+	contentType string
+}
+
+// Write implements [io.Writer].
+func (a *answer) Write(text []byte) (int, error) {
+	a.x.Bytes(a.status, a.contentType, text)
+	return len(text), nil
 }
 
 // Bytes answers with body. It ignores write errors because the client has gone.
