@@ -237,3 +237,37 @@ func TestPoolsShowTheSpaceThatTheNodeHasMeasured(t *testing.T) {
 		}
 	}
 }
+
+// A node asks the leader before it disables a service only if it has to resolve the name.
+// The answers are the same either way.
+func TestDisablingAKnownServiceNeedsNoRead(t *testing.T) {
+	t.Parallel()
+	for name, tt := range map[string]struct {
+		host    string
+		removed bool // after the node has looked
+		reads   int64
+		status  int
+	}{
+		"known":             {host: "vol3@aa", status: http.StatusOK},
+		"without a backend": {host: "vol3", reads: 1, status: http.StatusOK},
+		"unknown":           {host: "vol4@aa", reads: 1, status: http.StatusNotFound},
+		"just removed":      {host: "vol3@aa", removed: true, status: http.StatusNotFound},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			n := newNode(t)
+			if tt.removed {
+				svc, _ := n.Known().Service(tt.host)
+				n.beforePropose = func() { n.do(t, fsm.DeleteService{Host: tt.host, Term: 1, Registered: svc.Registered}) }
+			}
+			got := newClient(t, newServer(t, n)).do(http.MethodPut, "/v3/os-services/disable", obj{"host": tt.host, "binary": fsm.Binary})
+			wantStatus(t, got, tt.status)
+			if want := "Service cinder-volume could not be found on host " + tt.host + "."; tt.status == http.StatusNotFound && got.message(t) != want {
+				t.Errorf("got %q, want %q", got.message(t), want)
+			}
+			if reads := n.linearized.Load(); reads != tt.reads {
+				t.Errorf("%d linearizable reads, want %d", reads, tt.reads)
+			}
+		})
+	}
+}

@@ -6,6 +6,7 @@ import (
 	"maps"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -27,6 +28,7 @@ type fakeNode struct {
 	changed    chan struct{}
 	index      uint64
 	proposed   int
+	linearized atomic.Int64
 	up         map[string]api.Presence
 	previous   bool       // vol2 still runs the previous release
 	peers      []api.Peer // nil for one voter and one other node
@@ -144,7 +146,10 @@ func (n *fakeNode) led(ctx context.Context) error {
 	return fmt.Errorf("%w: %w", fsm.ErrNoLeader, ctx.Err())
 }
 
-func (n *fakeNode) Linearize(ctx context.Context) error { return n.led(ctx) }
+func (n *fakeNode) Linearize(ctx context.Context) error {
+	n.linearized.Add(1)
+	return n.led(ctx)
+}
 
 func (n *fakeNode) Propose(ctx context.Context, request string, cmd fsm.Command) (uint64, error) {
 	if err := fsm.Check(fsm.Meta{Request: request}, cmd); err != nil {

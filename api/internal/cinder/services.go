@@ -113,31 +113,50 @@ func (h *Handlers) setService(x *exchange, body web.Object, cmd fsm.SetServiceDi
 	if !body.Has("host") {
 		return web.BadRequest(prefixInvalid + msgNoHost)
 	}
-	if err := x.EnsureFresh(); err != nil {
-		return err
-	}
 	answer := map[string]any{"service": body.Text("service"), "binary": body.Text("binary"), "host": body.Text("host")}
-	cmd.Host = body.Text("host")
-	known := false
-	for svc := range x.State.Services() { // a host without @backend means its first service
-		if known = web.MatchesHost(svc.Host, cmd.Host); known {
-			cmd.Host = svc.Host
-			break
-		}
-	}
 	binary := cmp.Or(body.Text("binary"), body.Text("service"))
-	if !known || binary != fsm.Binary {
-		return web.NewFault(http.StatusNotFound, "Service %s could not be found on host %s.", binary, cmd.Host)
+	var err error
+	if cmd.Host, err = x.serviceOn(binary, body.Text("host")); err != nil {
+		return err
 	}
 	if x.Param("action") == "disable-log-reason" {
 		cmd.Reason = body.Text("disabled_reason")
 		answer["disabled_reason"] = orNull(cmd.Reason)
 	}
-	if err := x.Commit(cmd.Host, cmd); err != nil {
+	err = x.Commit(cmd.Host, cmd)
+	if _, removed := web.RefusedFor(err, fsm.ErrNotFound); removed {
+		return noService(binary, cmd.Host)
+	}
+	if err != nil {
 		return err
 	}
 	answer["disabled"], answer["status"] = cmd.Disabled, statusWord(cmd.Disabled)
 	return x.JSON(http.StatusOK, answer)
+}
+
+// serviceOn returns the full name of a service. A host without @backend means its first
+// service. A full name that this node knows needs no fresh state, because the log checks it.
+func (x *exchange) serviceOn(binary, host string) (string, error) {
+	_, known := x.Known().Service(host)
+	if !known {
+		if err := x.EnsureFresh(); err != nil {
+			return "", err
+		}
+		for svc := range x.State.Services() {
+			if known = web.MatchesHost(svc.Host, host); known {
+				host = svc.Host
+				break
+			}
+		}
+	}
+	if !known || binary != fsm.Binary {
+		return "", noService(binary, host)
+	}
+	return host, nil
+}
+
+func noService(binary, host string) error {
+	return web.NewFault(http.StatusNotFound, "Service %s could not be found on host %s.", binary, host)
 }
 
 // clusterFor returns the cluster that the body names by host or by cluster. Versions
