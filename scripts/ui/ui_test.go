@@ -13,7 +13,6 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
-	"regexp"
 	"syscall"
 	"testing"
 	"time"
@@ -78,7 +77,7 @@ func restart(t *testing.T, n devcluster.Node, lease string) {
 	path := n.Argv[len(n.Argv)-1]
 	config, err := os.ReadFile(path)
 	if err == nil {
-		err = os.WriteFile(path, regexp.MustCompile(`(?m)^lease: .*`).ReplaceAll(config, []byte(lease)), 0o600)
+		err = os.WriteFile(path, append(config, lease+"\n"...), 0o600)
 	}
 	if err != nil {
 		t.Fatal(err)

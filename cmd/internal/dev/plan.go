@@ -229,8 +229,6 @@ gossip:
   key_file: {{.TLS.GossipKey}}
 {{- end}}
   join: [{{range $i, $a := .Join}}{{if $i}}, {{end}}"{{$a}}"{{end}}]
-# Shorter than for machines of their own: here no network lies between.
-lease: {duration: 1500ms, kill: 500ms, grace: 2500ms}
 backends:
   - name: {{.Backend}}
     cluster: {{.Cluster}}
