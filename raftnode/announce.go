@@ -24,11 +24,14 @@ func (n *Node) announceCommit(index uint64) {
 }
 
 // followerWaits reports whether another node cannot continue before it has applied a
-// command: it has proposed the command, or the next step of a failover is its own.
+// command: it has proposed the command, or the next step of a failover is its own. After a
+// member's report the next step is the leader's, and a barrier would only delay it.
 func (n *Node) followerWaits(from string, cmd fsm.Command) bool {
 	switch c := cmd.(type) {
 	case fsm.RequestFailover, fsm.FailoverCompleted, fsm.FinishFailover:
 		return true
+	case fsm.MemberDrained, fsm.MemberSwitched:
+		return false
 	case fsm.Assign:
 		return !strings.HasPrefix(c.Executor, n.cfg.ID+"@")
 	}
