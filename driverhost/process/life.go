@@ -265,6 +265,9 @@ func (overheard) GetLevel() hclog.Level { return hclog.Trace }
 
 // Log implements [hclog.Logger], as the next methods do.
 func (o overheard) Log(level hclog.Level, said string, args ...any) {
+	if last := len(args) - 2; last >= 0 && args[last] == "timestamp" { // go-plugin adds it, and the agent's line has one
+		args = args[:last]
+	}
 	clean := make([]any, len(args))
 	for i, arg := range args {
 		clean[i] = arg
