@@ -9,16 +9,16 @@ import (
 	"github.com/lockstep-storage/lockstep/fsm"
 )
 
-// volumeRow is a volume in Cinder's format. A field of type any may be null. A field of type
-// *any is also absent for some microversions or callers. The fields are sorted by name, like
-// those of every other row.
+// volumeRow is a volume in Cinder's format. A field of type any may be null. A pointer is
+// absent for some microversions or callers. The fields are sorted by name, like those of every
+// other row.
 type volumeRow struct {
 	Attachments       []any            `json:"attachments"`
 	Zone              string           `json:"availability_zone"`
 	Bootable          bool             `json:"bootable,string"`
 	Cluster           *any             `json:"cluster_name,omitempty"`
 	ConsistencyGroup  any              `json:"consistencygroup_id"`
-	ConsumesQuota     *any             `json:"consumes_quota,omitempty"`
+	ConsumesQuota     *bool            `json:"consumes_quota,omitempty"`
 	CreatedAt         any              `json:"created_at"`
 	Description       any              `json:"description"`
 	Encrypted         bool             `json:"encrypted"`
@@ -32,11 +32,11 @@ type volumeRow struct {
 	Host              *any             `json:"os-vol-host-attr:host,omitempty"`
 	Migstat           *any             `json:"os-vol-mig-status-attr:migstat,omitempty"`
 	NameID            *any             `json:"os-vol-mig-status-attr:name_id,omitempty"`
-	Tenant            *any             `json:"os-vol-tenant-attr:tenant_id,omitempty"`
+	Tenant            *string          `json:"os-vol-tenant-attr:tenant_id,omitempty"`
 	ProviderID        *any             `json:"provider_id,omitempty"`
 	ReplicationStatus any              `json:"replication_status"`
 	ServiceUUID       *any             `json:"service_uuid,omitempty"`
-	SharedTargets     *any             `json:"shared_targets,omitempty"`
+	SharedTargets     *bool            `json:"shared_targets,omitempty"`
 	Size              int64            `json:"size"`
 	SnapshotID        any              `json:"snapshot_id"`
 	SourceID          any              `json:"source_volid"`
@@ -46,9 +46,6 @@ type volumeRow struct {
 	Type              any              `json:"volume_type"`
 	TypeID            *any             `json:"volume_type_id,omitempty"`
 }
-
-// present returns the value of a field that is not always in a row.
-func present(value any) *any { return &value }
 
 // legacyVolumeRow returns a volume in Cinder's format from before microversions.
 func (x *exchange) legacyVolumeRow(v *fsm.Volume) *volumeRow {
@@ -61,7 +58,7 @@ func (x *exchange) legacyVolumeRow(v *fsm.Volume) *volumeRow {
 	}
 	if x.Admin {
 		maps.Copy(row.Metadata, metadata(v.AdminMetadata))
-		row.MigrationStatus = present(orNull(v.MigrationStatus))
+		row.MigrationStatus = new(orNull(v.MigrationStatus))
 	}
 	return row
 }
@@ -71,23 +68,23 @@ func (x *exchange) legacyVolumeRow(v *fsm.Volume) *volumeRow {
 func (x *exchange) volumeRow(v *fsm.Volume) *volumeRow {
 	row := x.legacyVolumeRow(v)
 	if x.version >= withGroups {
-		row.GroupID = present(orNull(v.GroupID))
+		row.GroupID = new(orNull(v.GroupID))
 	}
 	if x.version >= withProviderID && x.Admin {
-		row.ProviderID = present(orNull(v.ProviderID))
+		row.ProviderID = new(orNull(v.ProviderID))
 	}
 	if x.version >= withServiceUUID {
-		row.SharedTargets, row.ServiceUUID = present(v.Reference != ""), present(serviceUUID(v))
+		row.SharedTargets, row.ServiceUUID = new(v.Reference != ""), new(serviceUUID(v))
 	}
 	if x.version >= withClusterName && x.Admin {
-		row.Cluster = present(orNull(withPool(v.Cluster)))
+		row.Cluster = new(orNull(withPool(v.Cluster)))
 	}
 	if x.version >= withVolumeTypeID {
 		t, _ := volumeType(x.State, v.VolumeType)
-		row.TypeID = present(orNull(t.ID))
+		row.TypeID = new(orNull(t.ID))
 	}
 	if x.version >= withConsumesQuota {
-		row.ConsumesQuota = present(true)
+		row.ConsumesQuota = new(true)
 	}
 	return row
 }
@@ -95,9 +92,9 @@ func (x *exchange) volumeRow(v *fsm.Volume) *volumeRow {
 // volumeDetail returns a volume in Cinder's full format.
 func (x *exchange) volumeDetail(v *fsm.Volume) any {
 	row := x.volumeRow(v)
-	row.Tenant = present(v.ProjectID)
+	row.Tenant = new(v.ProjectID)
 	if x.Admin {
-		row.Migstat, row.NameID, row.Host = row.MigrationStatus, present(nil), present(orNull(withPool(v.Host)))
+		row.Migstat, row.NameID, row.Host = row.MigrationStatus, new(any), new(orNull(withPool(v.Host)))
 	}
 	return row
 }

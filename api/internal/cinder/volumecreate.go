@@ -67,10 +67,10 @@ func (x *exchange) answerCreated(v fsm.Volume) error {
 	}
 	row := x.volumeRow(&v)
 	if x.version >= withServiceUUID {
-		row.SharedTargets = present(true)
+		row.SharedTargets = new(true)
 	}
 	if x.version >= withClusterName && x.Admin {
-		row.Cluster = present(nil) // Cinder's scheduler has not chosen a cluster yet
+		row.Cluster = new(any) // Cinder's scheduler has not chosen a cluster yet
 	}
 	return x.JSON(http.StatusAccepted, map[string]any{"volume": row})
 }
