@@ -194,7 +194,7 @@ func (d *driver) ResyncSite(ctx context.Context, req driverhost.SiteRequest) (is
 		is.Left, d.left = d.left[0], d.left[1:]
 	}
 	d.mu.Unlock()
-	return is, d.call(ctx, "resync", fmt.Sprintf("%s from %s with %d volumes", req.BackendID, req.ActiveBackendID, len(req.Volumes)))
+	return is, d.call(ctx, "resync", fmt.Sprintf("%s from %s with %d volumes and %d others", req.BackendID, req.ActiveBackendID, len(req.Volumes), len(req.Others)))
 }
 
 // Lost returns nil: this driver never ends by itself.

@@ -185,6 +185,9 @@ func (w *worker) siteRequest(task fsm.SiteTask, token Token) SiteRequest {
 	for v := range s.ReplicatedVolumes(task.Cluster) {
 		req.Volumes = append(req.Volumes, volumeOf(v))
 	}
+	for v := range s.UnreplicatedVolumes(task.Cluster) {
+		req.Others = append(req.Others, volumeOf(v))
+	}
 	return req
 }
 

@@ -26,6 +26,7 @@ func left(tb testing.TB) *node {
 	tb.Helper()
 	n := member(tb)
 	n.must(fsm.CreateVolume{Volume: fsm.Volume{ID: "v", Size: 1, Host: hostName, Replicated: true}})
+	n.must(fsm.CreateVolume{Volume: fsm.Volume{ID: "stays", Size: 1, Host: hostName}})
 	synctest.Wait()
 	n.on("close-site", answers(errBroken))
 	n.promote(fsm.Forced)
@@ -55,7 +56,7 @@ func TestReturnedSiteIsClosedAndNotResynchronisedUnasked(t *testing.T) {
 			t.Errorf("after the request, the site is %+v", got)
 		}
 		time.Sleep(time.Hour)
-		if got := n.count("resync default from site-b with 1 volumes"); got != 4 || n.oldSite().State != "" {
+		if got := n.count("resync default from site-b with 1 volumes and 1 others"); got != 4 || n.oldSite().State != "" {
 			t.Errorf("%d calls to resync, and then %+v", got, n.oldSite())
 		}
 		if got := n.proposed("SiteResynced"); got != 2 || n.count("close-site") != closed {

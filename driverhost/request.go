@@ -241,6 +241,10 @@ type SiteRequest struct {
 	ActiveBackendID string
 	Identity        string   // identity of the storage that the site is bound to; the driver rejects any other. Empty if the site is not bound
 	Volumes         []Volume // replicated volumes of the backend
+
+	// Others are the other volumes of the backend. A resync must keep their data. The site may
+	// have been lost while one of them became replicated.
+	Others []Volume
 }
 
 // Resync is the progress of a closed site that follows the active one again.

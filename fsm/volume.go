@@ -171,13 +171,22 @@ func (s *State) VolumeCount() int { return s.volumes.Len() }
 // ReplicatedVolumes yields the volumes of a cluster that a failover promotes, by
 // id.
 func (s *State) ReplicatedVolumes(cluster string) iter.Seq[Volume] {
+	return s.volumesOf(cluster, func(v *Volume) bool { return v.Replicated && !v.unmade() })
+}
+
+// UnreplicatedVolumes yields the volumes of a cluster that [State.ReplicatedVolumes] leaves out.
+func (s *State) UnreplicatedVolumes(cluster string) iter.Seq[Volume] {
+	return s.volumesOf(cluster, func(v *Volume) bool { return !v.Replicated || v.unmade() })
+}
+
+func (s *State) volumesOf(cluster string, wanted func(*Volume) bool) iter.Seq[Volume] {
 	return func(yield func(Volume) bool) {
+		var v Volume // allocated once
 		s.byCluster.Ascend(&record{cluster: cluster}, func(r *record) bool {
 			if r.clusterName() != cluster {
 				return false
 			}
-			v := r.unpack()
-			if !v.Replicated || v.unmade() {
+			if v = r.unpack(); !wanted(&v) {
 				return true
 			}
 			out, _ := s.derive(&v)

@@ -207,13 +207,15 @@ func connectionOf(req *driverpb.ConnectionRequest) driverhost.ConnectionRequest 
 
 func siteToWire(req driverhost.SiteRequest) *driverpb.SiteRequest {
 	return &driverpb.SiteRequest{
-		Call: callWith(req.Token), BackendId: req.BackendID, ActiveBackendId: req.ActiveBackendID, Identity: req.Identity, Volumes: each(req.Volumes, volumeToWire),
+		Call: callWith(req.Token), BackendId: req.BackendID, ActiveBackendId: req.ActiveBackendID, Identity: req.Identity,
+		Volumes: each(req.Volumes, volumeToWire), Others: each(req.Others, volumeToWire),
 	}
 }
 
 func siteOf(req *driverpb.SiteRequest) driverhost.SiteRequest {
 	return driverhost.SiteRequest{
-		Token: tokenIn(req), BackendID: req.GetBackendId(), ActiveBackendID: req.GetActiveBackendId(), Identity: req.GetIdentity(), Volumes: each(req.GetVolumes(), volumeOf),
+		Token: tokenIn(req), BackendID: req.GetBackendId(), ActiveBackendID: req.GetActiveBackendId(), Identity: req.GetIdentity(),
+		Volumes: each(req.GetVolumes(), volumeOf), Others: each(req.GetOthers(), volumeOf),
 	}
 }
 

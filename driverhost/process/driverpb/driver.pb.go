@@ -20,7 +20,7 @@
 // The process also serves the standard grpc.health.v1.Health, with the service "plugin"
 // SERVING. The agent logs what the process writes to standard error. If a line is a JSON
 // object with "@level", "@message" and "@timestamp", the agent uses that level. It logs
-// other lines unchanged.
+// other lines at the level debug.
 //
 // The driver gets its options in Open, because they may hold secrets. The command line and
 // the environment contain none of them. So that a crash writes none of them to the disk, the
@@ -2443,8 +2443,11 @@ type SiteRequest struct {
 	ActiveBackendId string                 `protobuf:"bytes,3,opt,name=active_backend_id,json=activeBackendId,proto3" json:"active_backend_id,omitempty"`
 	Identity        string                 `protobuf:"bytes,4,opt,name=identity,proto3" json:"identity,omitempty"` // identity of the storage that the site is bound to; the driver rejects any other; empty if the site is not bound
 	Volumes         []*Volume              `protobuf:"bytes,5,rep,name=volumes,proto3" json:"volumes,omitempty"`   // the replicated volumes of the backend
-	unknownFields   protoimpl.UnknownFields
-	sizeCache       protoimpl.SizeCache
+	// The other volumes of the backend. A resync must keep their data. The site may have been
+	// lost while one of them became replicated.
+	Others        []*Volume `protobuf:"bytes,6,rep,name=others,proto3" json:"others,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
 }
 
 func (x *SiteRequest) Reset() {
@@ -2508,6 +2511,13 @@ func (x *SiteRequest) GetIdentity() string {
 func (x *SiteRequest) GetVolumes() []*Volume {
 	if x != nil {
 		return x.Volumes
+	}
+	return nil
+}
+
+func (x *SiteRequest) GetOthers() []*Volume {
+	if x != nil {
+		return x.Others
 	}
 	return nil
 }
@@ -3614,14 +3624,15 @@ const file_driver_proto_rawDesc = "" +
 	"\tread_only\x18\x05 \x01(\bR\breadOnly\"_\n" +
 	"\x12ConnectionResponse\x125\n" +
 	"\afailure\x18\x01 \x01(\v2\x1b.lockstep.driver.v1.FailureR\afailure\x12\x12\n" +
-	"\x04info\x18\x02 \x01(\fR\x04info\"\xd8\x01\n" +
+	"\x04info\x18\x02 \x01(\fR\x04info\"\x8c\x02\n" +
 	"\vSiteRequest\x12,\n" +
 	"\x04call\x18\x01 \x01(\v2\x18.lockstep.driver.v1.CallR\x04call\x12\x1d\n" +
 	"\n" +
 	"backend_id\x18\x02 \x01(\tR\tbackendId\x12*\n" +
 	"\x11active_backend_id\x18\x03 \x01(\tR\x0factiveBackendId\x12\x1a\n" +
 	"\bidentity\x18\x04 \x01(\tR\bidentity\x124\n" +
-	"\avolumes\x18\x05 \x03(\v2\x1a.lockstep.driver.v1.VolumeR\avolumes\"o\n" +
+	"\avolumes\x18\x05 \x03(\v2\x1a.lockstep.driver.v1.VolumeR\avolumes\x122\n" +
+	"\x06others\x18\x06 \x03(\v2\x1a.lockstep.driver.v1.VolumeR\x06others\"o\n" +
 	"\x0eResyncResponse\x125\n" +
 	"\afailure\x18\x01 \x01(\v2\x1b.lockstep.driver.v1.FailureR\afailure\x12\x12\n" +
 	"\x04left\x18\x02 \x01(\x04R\x04left\x12\x12\n" +
@@ -3861,83 +3872,84 @@ var file_driver_proto_depIdxs = []int32{
 	5,  // 43: lockstep.driver.v1.ConnectionResponse.failure:type_name -> lockstep.driver.v1.Failure
 	4,  // 44: lockstep.driver.v1.SiteRequest.call:type_name -> lockstep.driver.v1.Call
 	7,  // 45: lockstep.driver.v1.SiteRequest.volumes:type_name -> lockstep.driver.v1.Volume
-	5,  // 46: lockstep.driver.v1.ResyncResponse.failure:type_name -> lockstep.driver.v1.Failure
-	5,  // 47: lockstep.driver.v1.SitesResponse.failure:type_name -> lockstep.driver.v1.Failure
-	40, // 48: lockstep.driver.v1.SitesResponse.sites:type_name -> lockstep.driver.v1.Site
-	3,  // 49: lockstep.driver.v1.Site.token:type_name -> lockstep.driver.v1.Token
-	3,  // 50: lockstep.driver.v1.Site.since:type_name -> lockstep.driver.v1.Token
-	5,  // 51: lockstep.driver.v1.StatsResponse.problem:type_name -> lockstep.driver.v1.Failure
-	42, // 52: lockstep.driver.v1.StatsResponse.targets:type_name -> lockstep.driver.v1.TargetStats
-	4,  // 53: lockstep.driver.v1.FailoverRequest.call:type_name -> lockstep.driver.v1.Call
-	7,  // 54: lockstep.driver.v1.FailoverRequest.volumes:type_name -> lockstep.driver.v1.Volume
-	44, // 55: lockstep.driver.v1.FailoverRequest.groups:type_name -> lockstep.driver.v1.GroupMove
-	5,  // 56: lockstep.driver.v1.FailoverResponse.failure:type_name -> lockstep.driver.v1.Failure
-	46, // 57: lockstep.driver.v1.FailoverResponse.volumes:type_name -> lockstep.driver.v1.VolumeResult
-	1,  // 58: lockstep.driver.v1.FailoverResponse.old_site:type_name -> lockstep.driver.v1.OldSite
-	8,  // 59: lockstep.driver.v1.VolumeResult.update:type_name -> lockstep.driver.v1.VolumeUpdate
-	4,  // 60: lockstep.driver.v1.FailoverCompletedRequest.call:type_name -> lockstep.driver.v1.Call
-	4,  // 61: lockstep.driver.v1.DemoteRequest.call:type_name -> lockstep.driver.v1.Call
-	7,  // 62: lockstep.driver.v1.DemoteRequest.volumes:type_name -> lockstep.driver.v1.Volume
-	44, // 63: lockstep.driver.v1.DemoteRequest.groups:type_name -> lockstep.driver.v1.GroupMove
-	11, // 64: lockstep.driver.v1.Driver.Open:input_type -> lockstep.driver.v1.OpenRequest
-	14, // 65: lockstep.driver.v1.Driver.Renew:input_type -> lockstep.driver.v1.RenewRequest
-	15, // 66: lockstep.driver.v1.Driver.Cancel:input_type -> lockstep.driver.v1.CancelRequest
-	16, // 67: lockstep.driver.v1.Driver.Close:input_type -> lockstep.driver.v1.CloseRequest
-	38, // 68: lockstep.driver.v1.Driver.Sites:input_type -> lockstep.driver.v1.SitesRequest
-	17, // 69: lockstep.driver.v1.Driver.WantedLocks:input_type -> lockstep.driver.v1.WantedLocksRequest
-	19, // 70: lockstep.driver.v1.Driver.GrantLock:input_type -> lockstep.driver.v1.GrantLockRequest
-	21, // 71: lockstep.driver.v1.Driver.Stats:input_type -> lockstep.driver.v1.BackendRequest
-	21, // 72: lockstep.driver.v1.Driver.FreezeBackend:input_type -> lockstep.driver.v1.BackendRequest
-	21, // 73: lockstep.driver.v1.Driver.ThawBackend:input_type -> lockstep.driver.v1.BackendRequest
-	22, // 74: lockstep.driver.v1.Driver.CreateVolume:input_type -> lockstep.driver.v1.VolumeRequest
-	22, // 75: lockstep.driver.v1.Driver.DeleteVolume:input_type -> lockstep.driver.v1.VolumeRequest
-	25, // 76: lockstep.driver.v1.Driver.ExtendVolume:input_type -> lockstep.driver.v1.ExtendVolumeRequest
-	26, // 77: lockstep.driver.v1.Driver.CreateSnapshot:input_type -> lockstep.driver.v1.SnapshotRequest
-	26, // 78: lockstep.driver.v1.Driver.DeleteSnapshot:input_type -> lockstep.driver.v1.SnapshotRequest
-	43, // 79: lockstep.driver.v1.Driver.Failover:input_type -> lockstep.driver.v1.FailoverRequest
-	47, // 80: lockstep.driver.v1.Driver.FailoverCompleted:input_type -> lockstep.driver.v1.FailoverCompletedRequest
-	48, // 81: lockstep.driver.v1.Driver.Demote:input_type -> lockstep.driver.v1.DemoteRequest
-	24, // 82: lockstep.driver.v1.Driver.CreateVolumeFrom:input_type -> lockstep.driver.v1.CopyRequest
-	28, // 83: lockstep.driver.v1.Driver.ManageVolume:input_type -> lockstep.driver.v1.ManageVolumeRequest
-	22, // 84: lockstep.driver.v1.Driver.UnmanageVolume:input_type -> lockstep.driver.v1.VolumeRequest
-	30, // 85: lockstep.driver.v1.Driver.ManageableVolumes:input_type -> lockstep.driver.v1.ManageableVolumesRequest
-	33, // 86: lockstep.driver.v1.Driver.RetypeVolume:input_type -> lockstep.driver.v1.RetypeVolumeRequest
-	34, // 87: lockstep.driver.v1.Driver.InitializeConnection:input_type -> lockstep.driver.v1.ConnectionRequest
-	34, // 88: lockstep.driver.v1.Driver.TerminateConnection:input_type -> lockstep.driver.v1.ConnectionRequest
-	36, // 89: lockstep.driver.v1.Driver.CloseSite:input_type -> lockstep.driver.v1.SiteRequest
-	36, // 90: lockstep.driver.v1.Driver.ResyncSite:input_type -> lockstep.driver.v1.SiteRequest
-	12, // 91: lockstep.driver.v1.Driver.Open:output_type -> lockstep.driver.v1.OpenResponse
-	20, // 92: lockstep.driver.v1.Driver.Renew:output_type -> lockstep.driver.v1.Done
-	20, // 93: lockstep.driver.v1.Driver.Cancel:output_type -> lockstep.driver.v1.Done
-	20, // 94: lockstep.driver.v1.Driver.Close:output_type -> lockstep.driver.v1.Done
-	39, // 95: lockstep.driver.v1.Driver.Sites:output_type -> lockstep.driver.v1.SitesResponse
-	18, // 96: lockstep.driver.v1.Driver.WantedLocks:output_type -> lockstep.driver.v1.WantedLocksResponse
-	20, // 97: lockstep.driver.v1.Driver.GrantLock:output_type -> lockstep.driver.v1.Done
-	41, // 98: lockstep.driver.v1.Driver.Stats:output_type -> lockstep.driver.v1.StatsResponse
-	20, // 99: lockstep.driver.v1.Driver.FreezeBackend:output_type -> lockstep.driver.v1.Done
-	20, // 100: lockstep.driver.v1.Driver.ThawBackend:output_type -> lockstep.driver.v1.Done
-	23, // 101: lockstep.driver.v1.Driver.CreateVolume:output_type -> lockstep.driver.v1.VolumeResponse
-	20, // 102: lockstep.driver.v1.Driver.DeleteVolume:output_type -> lockstep.driver.v1.Done
-	23, // 103: lockstep.driver.v1.Driver.ExtendVolume:output_type -> lockstep.driver.v1.VolumeResponse
-	27, // 104: lockstep.driver.v1.Driver.CreateSnapshot:output_type -> lockstep.driver.v1.SnapshotResponse
-	20, // 105: lockstep.driver.v1.Driver.DeleteSnapshot:output_type -> lockstep.driver.v1.Done
-	45, // 106: lockstep.driver.v1.Driver.Failover:output_type -> lockstep.driver.v1.FailoverResponse
-	20, // 107: lockstep.driver.v1.Driver.FailoverCompleted:output_type -> lockstep.driver.v1.Done
-	20, // 108: lockstep.driver.v1.Driver.Demote:output_type -> lockstep.driver.v1.Done
-	23, // 109: lockstep.driver.v1.Driver.CreateVolumeFrom:output_type -> lockstep.driver.v1.VolumeResponse
-	29, // 110: lockstep.driver.v1.Driver.ManageVolume:output_type -> lockstep.driver.v1.ManageVolumeResponse
-	20, // 111: lockstep.driver.v1.Driver.UnmanageVolume:output_type -> lockstep.driver.v1.Done
-	31, // 112: lockstep.driver.v1.Driver.ManageableVolumes:output_type -> lockstep.driver.v1.ManageableVolumesResponse
-	23, // 113: lockstep.driver.v1.Driver.RetypeVolume:output_type -> lockstep.driver.v1.VolumeResponse
-	35, // 114: lockstep.driver.v1.Driver.InitializeConnection:output_type -> lockstep.driver.v1.ConnectionResponse
-	20, // 115: lockstep.driver.v1.Driver.TerminateConnection:output_type -> lockstep.driver.v1.Done
-	20, // 116: lockstep.driver.v1.Driver.CloseSite:output_type -> lockstep.driver.v1.Done
-	37, // 117: lockstep.driver.v1.Driver.ResyncSite:output_type -> lockstep.driver.v1.ResyncResponse
-	91, // [91:118] is the sub-list for method output_type
-	64, // [64:91] is the sub-list for method input_type
-	64, // [64:64] is the sub-list for extension type_name
-	64, // [64:64] is the sub-list for extension extendee
-	0,  // [0:64] is the sub-list for field type_name
+	7,  // 46: lockstep.driver.v1.SiteRequest.others:type_name -> lockstep.driver.v1.Volume
+	5,  // 47: lockstep.driver.v1.ResyncResponse.failure:type_name -> lockstep.driver.v1.Failure
+	5,  // 48: lockstep.driver.v1.SitesResponse.failure:type_name -> lockstep.driver.v1.Failure
+	40, // 49: lockstep.driver.v1.SitesResponse.sites:type_name -> lockstep.driver.v1.Site
+	3,  // 50: lockstep.driver.v1.Site.token:type_name -> lockstep.driver.v1.Token
+	3,  // 51: lockstep.driver.v1.Site.since:type_name -> lockstep.driver.v1.Token
+	5,  // 52: lockstep.driver.v1.StatsResponse.problem:type_name -> lockstep.driver.v1.Failure
+	42, // 53: lockstep.driver.v1.StatsResponse.targets:type_name -> lockstep.driver.v1.TargetStats
+	4,  // 54: lockstep.driver.v1.FailoverRequest.call:type_name -> lockstep.driver.v1.Call
+	7,  // 55: lockstep.driver.v1.FailoverRequest.volumes:type_name -> lockstep.driver.v1.Volume
+	44, // 56: lockstep.driver.v1.FailoverRequest.groups:type_name -> lockstep.driver.v1.GroupMove
+	5,  // 57: lockstep.driver.v1.FailoverResponse.failure:type_name -> lockstep.driver.v1.Failure
+	46, // 58: lockstep.driver.v1.FailoverResponse.volumes:type_name -> lockstep.driver.v1.VolumeResult
+	1,  // 59: lockstep.driver.v1.FailoverResponse.old_site:type_name -> lockstep.driver.v1.OldSite
+	8,  // 60: lockstep.driver.v1.VolumeResult.update:type_name -> lockstep.driver.v1.VolumeUpdate
+	4,  // 61: lockstep.driver.v1.FailoverCompletedRequest.call:type_name -> lockstep.driver.v1.Call
+	4,  // 62: lockstep.driver.v1.DemoteRequest.call:type_name -> lockstep.driver.v1.Call
+	7,  // 63: lockstep.driver.v1.DemoteRequest.volumes:type_name -> lockstep.driver.v1.Volume
+	44, // 64: lockstep.driver.v1.DemoteRequest.groups:type_name -> lockstep.driver.v1.GroupMove
+	11, // 65: lockstep.driver.v1.Driver.Open:input_type -> lockstep.driver.v1.OpenRequest
+	14, // 66: lockstep.driver.v1.Driver.Renew:input_type -> lockstep.driver.v1.RenewRequest
+	15, // 67: lockstep.driver.v1.Driver.Cancel:input_type -> lockstep.driver.v1.CancelRequest
+	16, // 68: lockstep.driver.v1.Driver.Close:input_type -> lockstep.driver.v1.CloseRequest
+	38, // 69: lockstep.driver.v1.Driver.Sites:input_type -> lockstep.driver.v1.SitesRequest
+	17, // 70: lockstep.driver.v1.Driver.WantedLocks:input_type -> lockstep.driver.v1.WantedLocksRequest
+	19, // 71: lockstep.driver.v1.Driver.GrantLock:input_type -> lockstep.driver.v1.GrantLockRequest
+	21, // 72: lockstep.driver.v1.Driver.Stats:input_type -> lockstep.driver.v1.BackendRequest
+	21, // 73: lockstep.driver.v1.Driver.FreezeBackend:input_type -> lockstep.driver.v1.BackendRequest
+	21, // 74: lockstep.driver.v1.Driver.ThawBackend:input_type -> lockstep.driver.v1.BackendRequest
+	22, // 75: lockstep.driver.v1.Driver.CreateVolume:input_type -> lockstep.driver.v1.VolumeRequest
+	22, // 76: lockstep.driver.v1.Driver.DeleteVolume:input_type -> lockstep.driver.v1.VolumeRequest
+	25, // 77: lockstep.driver.v1.Driver.ExtendVolume:input_type -> lockstep.driver.v1.ExtendVolumeRequest
+	26, // 78: lockstep.driver.v1.Driver.CreateSnapshot:input_type -> lockstep.driver.v1.SnapshotRequest
+	26, // 79: lockstep.driver.v1.Driver.DeleteSnapshot:input_type -> lockstep.driver.v1.SnapshotRequest
+	43, // 80: lockstep.driver.v1.Driver.Failover:input_type -> lockstep.driver.v1.FailoverRequest
+	47, // 81: lockstep.driver.v1.Driver.FailoverCompleted:input_type -> lockstep.driver.v1.FailoverCompletedRequest
+	48, // 82: lockstep.driver.v1.Driver.Demote:input_type -> lockstep.driver.v1.DemoteRequest
+	24, // 83: lockstep.driver.v1.Driver.CreateVolumeFrom:input_type -> lockstep.driver.v1.CopyRequest
+	28, // 84: lockstep.driver.v1.Driver.ManageVolume:input_type -> lockstep.driver.v1.ManageVolumeRequest
+	22, // 85: lockstep.driver.v1.Driver.UnmanageVolume:input_type -> lockstep.driver.v1.VolumeRequest
+	30, // 86: lockstep.driver.v1.Driver.ManageableVolumes:input_type -> lockstep.driver.v1.ManageableVolumesRequest
+	33, // 87: lockstep.driver.v1.Driver.RetypeVolume:input_type -> lockstep.driver.v1.RetypeVolumeRequest
+	34, // 88: lockstep.driver.v1.Driver.InitializeConnection:input_type -> lockstep.driver.v1.ConnectionRequest
+	34, // 89: lockstep.driver.v1.Driver.TerminateConnection:input_type -> lockstep.driver.v1.ConnectionRequest
+	36, // 90: lockstep.driver.v1.Driver.CloseSite:input_type -> lockstep.driver.v1.SiteRequest
+	36, // 91: lockstep.driver.v1.Driver.ResyncSite:input_type -> lockstep.driver.v1.SiteRequest
+	12, // 92: lockstep.driver.v1.Driver.Open:output_type -> lockstep.driver.v1.OpenResponse
+	20, // 93: lockstep.driver.v1.Driver.Renew:output_type -> lockstep.driver.v1.Done
+	20, // 94: lockstep.driver.v1.Driver.Cancel:output_type -> lockstep.driver.v1.Done
+	20, // 95: lockstep.driver.v1.Driver.Close:output_type -> lockstep.driver.v1.Done
+	39, // 96: lockstep.driver.v1.Driver.Sites:output_type -> lockstep.driver.v1.SitesResponse
+	18, // 97: lockstep.driver.v1.Driver.WantedLocks:output_type -> lockstep.driver.v1.WantedLocksResponse
+	20, // 98: lockstep.driver.v1.Driver.GrantLock:output_type -> lockstep.driver.v1.Done
+	41, // 99: lockstep.driver.v1.Driver.Stats:output_type -> lockstep.driver.v1.StatsResponse
+	20, // 100: lockstep.driver.v1.Driver.FreezeBackend:output_type -> lockstep.driver.v1.Done
+	20, // 101: lockstep.driver.v1.Driver.ThawBackend:output_type -> lockstep.driver.v1.Done
+	23, // 102: lockstep.driver.v1.Driver.CreateVolume:output_type -> lockstep.driver.v1.VolumeResponse
+	20, // 103: lockstep.driver.v1.Driver.DeleteVolume:output_type -> lockstep.driver.v1.Done
+	23, // 104: lockstep.driver.v1.Driver.ExtendVolume:output_type -> lockstep.driver.v1.VolumeResponse
+	27, // 105: lockstep.driver.v1.Driver.CreateSnapshot:output_type -> lockstep.driver.v1.SnapshotResponse
+	20, // 106: lockstep.driver.v1.Driver.DeleteSnapshot:output_type -> lockstep.driver.v1.Done
+	45, // 107: lockstep.driver.v1.Driver.Failover:output_type -> lockstep.driver.v1.FailoverResponse
+	20, // 108: lockstep.driver.v1.Driver.FailoverCompleted:output_type -> lockstep.driver.v1.Done
+	20, // 109: lockstep.driver.v1.Driver.Demote:output_type -> lockstep.driver.v1.Done
+	23, // 110: lockstep.driver.v1.Driver.CreateVolumeFrom:output_type -> lockstep.driver.v1.VolumeResponse
+	29, // 111: lockstep.driver.v1.Driver.ManageVolume:output_type -> lockstep.driver.v1.ManageVolumeResponse
+	20, // 112: lockstep.driver.v1.Driver.UnmanageVolume:output_type -> lockstep.driver.v1.Done
+	31, // 113: lockstep.driver.v1.Driver.ManageableVolumes:output_type -> lockstep.driver.v1.ManageableVolumesResponse
+	23, // 114: lockstep.driver.v1.Driver.RetypeVolume:output_type -> lockstep.driver.v1.VolumeResponse
+	35, // 115: lockstep.driver.v1.Driver.InitializeConnection:output_type -> lockstep.driver.v1.ConnectionResponse
+	20, // 116: lockstep.driver.v1.Driver.TerminateConnection:output_type -> lockstep.driver.v1.Done
+	20, // 117: lockstep.driver.v1.Driver.CloseSite:output_type -> lockstep.driver.v1.Done
+	37, // 118: lockstep.driver.v1.Driver.ResyncSite:output_type -> lockstep.driver.v1.ResyncResponse
+	92, // [92:119] is the sub-list for method output_type
+	65, // [65:92] is the sub-list for method input_type
+	65, // [65:65] is the sub-list for extension type_name
+	65, // [65:65] is the sub-list for extension extendee
+	0,  // [0:65] is the sub-list for field type_name
 }
 
 func init() { file_driver_proto_init() }

@@ -20,7 +20,7 @@
 // The process also serves the standard grpc.health.v1.Health, with the service "plugin"
 // SERVING. The agent logs what the process writes to standard error. If a line is a JSON
 // object with "@level", "@message" and "@timestamp", the agent uses that level. It logs
-// other lines unchanged.
+// other lines at the level debug.
 //
 // The driver gets its options in Open, because they may hold secrets. The command line and
 // the environment contain none of them. So that a crash writes none of them to the disk, the
