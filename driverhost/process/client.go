@@ -99,6 +99,8 @@ type remote struct {
 	about        driverhost.About        // as reported at Open
 	capabilities driverhost.Capabilities // as reported at Open
 
+	lastLine atomic.Pointer[string] // of the driver's log
+
 	alive context.Context //nolint:containedctx // ends when no driver process is left
 	wg    sync.WaitGroup
 }
@@ -243,10 +245,20 @@ func (r *remote) start(ctx context.Context, lock *os.File, report func(stuck boo
 		r.driver, _ = raw.(driverpb.DriverClient)
 	}
 	if err != nil {
-		//nolint:contextcheck // the cleanup must run even if ctx has ended
-		return errors.Join(fmt.Errorf("start %s: %w", r.cfg.Command[0], r.child.cause(err)), r.Close())
+		return r.notStarted(err) //nolint:contextcheck // the cleanup must run even if ctx has ended
 	}
 	r.wg.Go(r.guard)
 	r.wg.Go(r.renewals)
 	return nil
+}
+
+// notStarted ends a process that has failed to start, and returns why it failed. Its last line
+// usually says so, as that of a Python program with a missing module does.
+func (r *remote) notStarted(err error) error {
+	err = fmt.Errorf("start %s: %w", r.cfg.Command[0], r.child.cause(err))
+	closed := r.Close()
+	if line := r.lastLine.Load(); line != nil {
+		err = fmt.Errorf("%w: %.500s", err, r.censor.Replace(*line))
+	}
+	return errors.Join(err, closed)
 }

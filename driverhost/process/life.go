@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"os"
 	"path"
+	"sync/atomic"
 	"time"
 
 	"github.com/hashicorp/go-hclog"
@@ -247,9 +248,9 @@ func (q quiet) Named(name string) hclog.Logger {
 // overhear returns the logger of what the driver says.
 func (r *remote) overhear() overheard {
 	if r.cfg.KeepLog {
-		return overheard{r.logger, newCensor(nil, nil)}
+		return overheard{r.logger, newCensor(nil, nil), &r.lastLine}
 	}
-	return overheard{r.logger, r.censor}
+	return overheard{r.logger, r.censor, &r.lastLine}
 }
 
 // overheard logs what a driver says, without the secrets of its options.
@@ -257,6 +258,7 @@ type overheard struct {
 	hclog.Logger
 
 	censor censor
+	last   *atomic.Pointer[string] // the latest line, still with its secrets
 }
 
 // GetLevel returns Trace, so that the logger below decides. go-plugin asks for the level only
@@ -265,8 +267,9 @@ func (overheard) GetLevel() hclog.Level { return hclog.Trace }
 
 // Log implements [hclog.Logger], as the next methods do.
 func (o overheard) Log(level hclog.Level, said string, args ...any) {
-	if last := len(args) - 2; last >= 0 && args[last] == "timestamp" { // go-plugin adds it, and the agent's line has one
-		args = args[:last]
+	o.last.Store(&said)
+	if end := len(args) - 2; end >= 0 && args[end] == "timestamp" { // go-plugin adds it, and the agent's line has one
+		args = args[:end]
 	}
 	clean := make([]any, len(args))
 	for i, arg := range args {

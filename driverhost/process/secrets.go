@@ -15,10 +15,10 @@ import (
 )
 
 // secretName matches the names of options that hold secrets.
-var secretName = regexp.MustCompile(`(?i)pass|secret|token|private|credential|(^|_)key$`)
+var secretName = regexp.MustCompile(`(?i)pass|pwd|secret|token|private|credential|(^|_)key$`)
 
-// Secrets returns the secrets in the options of a driver, with the names of their options. An
-// option is secret if its name says so, or if further has the name.
+// Secrets returns the secrets in the options of a driver, in each of their spellings, with the
+// names of their options. An option is secret if its name says so, or if further has the name.
 func Secrets(options []byte, further []string) map[string]string {
 	found := map[string]string{}
 	var collect func(name string, v any)
@@ -33,8 +33,8 @@ func Secrets(options []byte, further []string) map[string]string {
 				collect(name, value)
 			}
 		default:
-			if text := secretText(v); text != "" && (named(name) || slices.Contains(further, name)) { //mutant:errors-with-secret-files
-				found[text] = name
+			if text := secretText(v); text != "" && (IsSecret(name) || slices.Contains(further, name)) { //mutant:errors-with-secret-files
+				maps.Copy(found, spellings(text, name))
 			}
 		}
 	}
@@ -47,9 +47,19 @@ func Secrets(options []byte, further []string) map[string]string {
 	return found
 }
 
-// named reports whether the name of an option says that it is secret. A UUID only tells which
+// spellings returns a secret as it is, and as programs escape it: in a URL, in double quotes,
+// in Python's single quotes, and for a shell. Each maps to the name of its option.
+func spellings(secret, option string) map[string]string {
+	inURL, quoted, doubled := url.QueryEscape(secret), strconv.Quote(secret), strings.ReplaceAll(secret, `\`, `\\`)
+	return map[string]string{
+		secret: option, inURL: option, strings.ReplaceAll(inURL, "+", "%20"): option, quoted[1 : len(quoted)-1]: option,
+		doubled: option, strings.ReplaceAll(doubled, "'", `\'`): option, strings.ReplaceAll(secret, "'", `'"'"'`): option,
+	}
+}
+
+// IsSecret reports whether the name of an option says that it is secret. A UUID only tells which
 // secret it is.
-func named(option string) bool {
+func IsSecret(option string) bool {
 	return secretName.MatchString(option) && !strings.HasSuffix(option, "uuid")
 }
 
@@ -73,16 +83,12 @@ func secretText(v any) string {
 // state, where every operator can read them.
 type censor struct{ *strings.Replacer }
 
-// newCensor returns a censor for the secrets in the options. They may be escaped, as in a URL
-// or in quotes.
+// newCensor returns a censor for the secrets in the options.
 func newCensor(options []byte, further []string) censor {
 	longestFirst := func(a, b string) int { return cmp.Or(len(b)-len(a), strings.Compare(a, b)) }
 	var pairs []string
 	for _, secret := range slices.SortedFunc(maps.Keys(Secrets(options, further)), longestFirst) { // one may contain another
-		inURL, quoted := url.QueryEscape(secret), strconv.Quote(secret)
-		for _, form := range []string{secret, inURL, strings.ReplaceAll(inURL, "+", "%20"), quoted[1 : len(quoted)-1]} {
-			pairs = append(pairs, form, "***")
-		}
+		pairs = append(pairs, secret, "***")
 	}
 	return censor{strings.NewReplacer(pairs...)}
 }

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"io/fs"
 	"strings"
+	"sync/atomic"
 	"testing"
 
 	"github.com/hashicorp/go-hclog"
@@ -12,11 +13,11 @@ import (
 	"github.com/lockstep-storage/lockstep/driverhost/process/driverpb"
 )
 
-// options hold seven secrets. Short values are not hidden, because they occur in other texts.
+// options hold eight secrets. Short values are not hidden, because they occur in other texts.
 const options = `{
 	"san_login": "lockstep", "san_password": "hunter 2+2", "short_password": "no", "secret_uuid": "0b1c2d3e",
 	"targets": [{"api_token": "t0ken"}, {"api_token": "t0ken-of-b"}], "community": "inner circle",
-	"pin_password": 20480815, "token_port": 5000, "chap_password": "say \"ah\""
+	"pin_password": 20480815, "token_port": 5000, "chap_password": "say \"ah\"", "nas_pwd": "it's \"a\\b"
 }`
 
 func TestSecretsInErrors(t *testing.T) {
@@ -30,6 +31,7 @@ func TestSecretsInErrors(t *testing.T) {
 		"no answer at port 5000":                       "no answer at port 5000",
 		"wrong PIN 20480815":                           "wrong PIN ***",
 		`sent {"chap": "say \"ah\""}`:                  `sent {"chap": "***"}`,
+		`Command ['login', 'it\'s "a\\b']`:             "Command ['login', '***']",
 		"snmp: inner circle":                           "snmp: ***",
 		"no secret 0b1c2d3e":                           "no secret 0b1c2d3e",
 	} {
@@ -50,7 +52,7 @@ func TestSecretsInErrors(t *testing.T) {
 func TestSecretsInADriversLog(t *testing.T) {
 	t.Parallel()
 	var log strings.Builder
-	l := quiet{driver: overheard{hclog.New(&hclog.LoggerOptions{Level: hclog.Trace, Output: &log}), newCensor([]byte(options), nil)}}.Named("driver")
+	l := quiet{driver: overheard{hclog.New(&hclog.LoggerOptions{Level: hclog.Trace, Output: &log}), newCensor([]byte(options), nil), new(atomic.Pointer[string])}}.Named("driver")
 	for _, say := range []func(string, ...any){l.Trace, l.Debug, l.Info, l.Warn, l.Error} {
 		say("log in with t0ken", "sent", []any{"hunter 2+2"}, "tries", 3)
 	}
