@@ -207,9 +207,10 @@ ceph: ceph-packages build ## The driver for Ceph RBD and Cinder's against two re
 	go run ./scripts/ceph bin/rbd.test -test.v -test.timeout=40m $(CEPH)
 
 .PHONY: ceph-bench
-ceph-bench: ## Planned and forced failovers of 100 images: RBDDriver alone, hosted by Lockstep, and our driver
-	for driver in alone hosted ours; do \
-		$(MAKE) ceph CEPH="-test.run=none -test.bench=Failover/$$driver -test.benchtime=1x -volumes=100"; done
+ceph-bench: ## Planned and forced failovers of 100 images: RBDDriver alone, hosted by Lockstep, our driver, and Ceph's own part
+	set -e; for bench in Failover/alone Failover/hosted Failover/ours Failover/floor SnapshotMode; do \
+		$(MAKE) ceph CEPH="-test.run=none -test.bench=$$bench -test.benchtime=1x -volumes=100"; done
+	$(MAKE) ceph CEPH='-test.run=Disaster -volumes=100'
 
 .PHONY: ceph-chaos
 ceph-chaos: ## RUNS forced failovers between the two Ceph clusters, each with a fault in the middle

@@ -50,6 +50,10 @@ func faults() []fault {
 		{"leader stopped", func(n *nodes, _ client.Failover, _ string) func() { return stopped(n.leader()) }},
 		{"executor cut off", func(n *nodes, f client.Failover, _ string) func() { return n.cutOff(n.named(f.Executor)) }},
 		{"mirror daemon of the target stopped", stop("rbd-mirror")},
+		{"mirror daemon of the target killed", func(n *nodes, _ client.Failover, site string) func() {
+			n.signal("KILL", "rbd-mirror .*"+filepath.Join(n.dir, site, "ceph.conf"))
+			return func() { n.control("mirror " + site) }
+		}},
 		{"target hangs for 8 s", stop("ceph-osd")},
 	}
 }

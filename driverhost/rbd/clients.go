@@ -26,13 +26,13 @@ const (
 	atOldSite = 365 * 24 * time.Hour
 )
 
-// cutClients blocklists every other client that uses the images, and returns their addresses.
+// cutClients blocklists every other client that uses the images.
 //
 // The mirror daemon of the site locks the images that it replays. If it cannot reach the
 // other site, it keeps the locks, and the images stay read-only although their promotion
 // has succeeded. The daemon starts again by itself. An executor that was killed also seems
 // to use its images for another 30 s, and each change of them waits 10 s for its answer.
-func (d *Driver) cutClients(ctx context.Context, p *pool, images []string, blocked time.Duration) ([]string, error) {
+func (d *Driver) cutClients(ctx context.Context, p *pool, images []string, blocked time.Duration) error {
 	var mu sync.Mutex
 	clients := map[string]bool{}
 	err := errors.Join(each(images, func(name string) error {
@@ -48,15 +48,9 @@ func (d *Driver) cutClients(ctx context.Context, p *pool, images []string, block
 		return err
 	})...)
 	if err != nil {
-		return nil, err
+		return err
 	}
-	addresses := slices.Sorted(maps.Keys(clients))
-	return addresses, d.blocklist(ctx, p, addresses, blocked)
-}
-
-// blocklist has the cluster reject all requests from the addresses.
-func (d *Driver) blocklist(ctx context.Context, p *pool, addresses []string, blocked time.Duration) error {
-	for _, address := range addresses {
+	for _, address := range slices.Sorted(maps.Keys(clients)) {
 		if err := driverhost.Allowed(ctx); err != nil {
 			return err
 		}

@@ -5,14 +5,17 @@ package rbd_test
 import (
 	"bufio"
 	"context"
+	"errors"
 	"fmt"
 	"os"
 	"os/exec"
 	"path/filepath"
+	"sync"
 	"testing"
 	"time"
 
 	"github.com/ceph/go-ceph/rados"
+	ceph "github.com/ceph/go-ceph/rbd"
 	"github.com/google/uuid"
 	"github.com/hashicorp/go-hclog"
 
@@ -22,13 +25,15 @@ import (
 
 // BenchmarkFailover measures how long failovers take with a driver, from the call until the
 // driver has answered: first a planned one, then a forced one after the loss of the site. The
-// driver "alone" is RBDDriver as Cinder calls it, without Lockstep.
+// driver "alone" is RBDDriver as Cinder calls it, without Lockstep. "floor" is no driver: it
+// makes only the calls without which Ceph cannot fail over, and proves nothing.
 //
 // Each driver needs clusters of its own, because mirror daemons that still turn round the images
 // of another would delay it. So run it with make ceph-bench.
 func BenchmarkFailover(b *testing.B) {
 	for name, opener := range map[string]func(*lab) func(string) failover{
 		"alone":  func(l *lab) func(string) failover { return l.alone },
+		"floor":  func(l *lab) func(string) failover { return l.floor },
 		"hosted": func(l *lab) func(string) failover { return l.with(hosted) },
 		"ours":   func(l *lab) func(string) failover { return l.with(ours) },
 	} {
@@ -47,6 +52,28 @@ func BenchmarkFailover(b *testing.B) {
 			c.failOver(l, ready, from, driverhost.FailoverRequest{From: target, Target: "default"})
 		})
 	}
+}
+
+// BenchmarkSnapshotMode measures a forced failover with mirroring by snapshots.
+func BenchmarkSnapshotMode(b *testing.B) {
+	const option = `, "mirroring": "snapshot"`
+	l := newLab(b)
+	c, from, to := &contender{name: "ours with snapshots", volumes: volumes(*count)}, l.client("a"), l.client("b")
+	d, token := l.driverWith("default", option), l.token()
+	if err := d.FailoverCompleted(b.Context(), driverhost.FailoverCompletedRequest{Token: token, ActiveBackendID: "default"}); err != nil {
+		b.Fatal(err)
+	}
+	l.create(d, token, c.volumes)
+	l.writeAll(from, c.volumes, uuid.NewString())
+	snapshot := func(i *ceph.Image) error { _, err := i.CreateMirrorSnapshot(); return err }
+	if err := onAll(from, c.volumes, snapshot); err != nil {
+		b.Fatal(err)
+	}
+	c.sums = l.sums(from, c.volumes)
+	l.replicated(to, c.volumes, c.sums)
+	ready := l.with(program{path: ours.path, options: func(dir string) []byte { return options(dir, option) }})("default")
+	l.control("kill a")
+	c.failOver(l, ready, to, driverhost.FailoverRequest{From: "default", Target: target})
 }
 
 // contender is a driver in the comparison.
@@ -84,29 +111,37 @@ func (c *contender) failOver(l *lab, do failover, to *rados.IOContext, req drive
 // failover fails volumes over with a driver that is open.
 type failover func(driverhost.FailoverRequest) error
 
-// with returns a function that opens a driver program as an agent does.
+// with returns a function that opens a driver program for failovers.
 func (l *lab) with(p program) func(string) failover {
 	return func(active string) failover {
-		open, err := process.New(process.Config{
-			Command: []string{l.path(p.path)}, Options: p.options(l.dir),
-			Lock: filepath.Join(l.TempDir(), "lock"), Kill: 2 * time.Second,
-		})
-		if err != nil {
-			l.Fatal(err)
-		}
-		ctx := driverhost.WithDeadline(l.Context(), hour{})
-		d, err := open(ctx, driverhost.OpenRequest{
-			Node: "node1", Host: "node1@ceph", Cluster: clusterName, ActiveBackendID: active, Lease: hour{}, Logger: hclog.NewNullLogger(),
-		})
-		if err != nil {
-			l.Fatal(err)
-		}
-		l.Cleanup(func() { _ = d.Close() })
-		if err := d.FailoverCompleted(ctx, driverhost.FailoverCompletedRequest{Token: l.token(), ActiveBackendID: active}); err != nil {
-			l.Fatal(err)
-		}
+		d, ctx := l.open(p, active), driverhost.WithDeadline(l.Context(), hour{})
 		return func(req driverhost.FailoverRequest) error { return failOverWith(ctx, d, req) }
 	}
+}
+
+// open starts a driver program as an agent does, and tells it the active site.
+func (l *lab) open(p program, active string) driverhost.Driver {
+	l.Helper()
+	open, err := process.New(process.Config{
+		Command: []string{l.path(p.path)}, Options: p.options(l.dir),
+		Lock: filepath.Join(l.TempDir(), "lock"), Kill: 2 * time.Second,
+	})
+	if err != nil {
+		l.Fatal(err)
+	}
+	ctx, begin := driverhost.WithDeadline(l.Context(), hour{}), time.Now()
+	d, err := open(ctx, driverhost.OpenRequest{
+		Node: "node1", Host: "node1@ceph", Cluster: clusterName, ActiveBackendID: active, Lease: hour{}, Logger: hclog.NewNullLogger(),
+	})
+	if err != nil {
+		l.Fatal(err)
+	}
+	l.Cleanup(func() { _ = d.Close() })
+	if err := d.FailoverCompleted(ctx, driverhost.FailoverCompletedRequest{Token: l.token(), ActiveBackendID: active}); err != nil {
+		l.Fatal(err)
+	}
+	l.Logf("%s is ready after %.1f s", p.name, time.Since(begin).Seconds())
+	return d
 }
 
 // hour is a lease that covers any failover.
@@ -135,6 +170,43 @@ func failOverWith(ctx context.Context, d driverhost.Driver, req driverhost.Failo
 		}
 		return err
 	})
+}
+
+// floor demotes and promotes through librbd.
+func (l *lab) floor(string) failover {
+	pools := map[string]*rados.IOContext{"default": l.client("a"), target: l.client("b")}
+	return func(req driverhost.FailoverRequest) error {
+		if req.Planned {
+			if err := onAll(pools[req.From], req.Volumes, (*ceph.Image).MirrorDemote); err != nil {
+				return err
+			}
+		}
+		return onAll(pools[req.Target], req.Volumes, func(i *ceph.Image) error {
+			for end := time.Now().Add(time.Minute); ; time.Sleep(100 * time.Millisecond) {
+				if err := i.MirrorPromote(!req.Planned); err == nil || time.Now().After(end) {
+					return err
+				}
+			}
+		})
+	}
+}
+
+// onAll calls do for the images of volumes, sixteen at once.
+func onAll(pool *rados.IOContext, all []driverhost.Volume, do func(*ceph.Image) error) error {
+	errs, slots := make([]error, len(all)), make(chan struct{}, 16)
+	var wg sync.WaitGroup
+	for i, v := range all {
+		slots <- struct{}{}
+		wg.Go(func() {
+			defer func() { <-slots }()
+			image, err := ceph.OpenImage(pool, "volume-"+v.ID, ceph.NoSnapshot)
+			if errs[i] = err; err == nil {
+				errs[i] = errors.Join(do(image), image.Close())
+			}
+		})
+	}
+	wg.Wait()
+	return errors.Join(errs...)
 }
 
 // alone opens RBDDriver in a process that makes one call for all volumes.

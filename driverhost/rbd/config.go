@@ -21,7 +21,7 @@ type Config struct {
 	Sites map[string]SiteConfig `json:"sites"`
 
 	// Mirroring is how replicated volumes are mirrored: "journal", the default, or
-	// "snapshot".
+	// "snapshot". The extra spec rbd:mirroring of a volume type overrides it.
 	Mirroring Mirroring `json:"mirroring"`
 }
 

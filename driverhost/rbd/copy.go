@@ -4,7 +4,9 @@ package rbd
 
 import (
 	"context"
+	"errors"
 	"fmt"
+	"time"
 
 	"github.com/ceph/go-ceph/rbd"
 
@@ -13,6 +15,13 @@ import (
 
 // copyPrefix begins the name of a snapshot that exists only while its volume is copied.
 const copyPrefix = "copy-"
+
+// clonedKey is the key in a copy's metadata for its volume's id. It is set once the copy has
+// its parent. librbd creates the image first, so one without the key may be empty.
+const clonedKey = "lockstep.cloned"
+
+// forgetWithin is how long Ceph may believe that a killed driver still uses an image.
+const forgetWithin = 45 * time.Second
 
 // cloneFormat is the format of clones whose parent needs no protected snapshot.
 const cloneFormat = 2
@@ -30,28 +39,38 @@ func (d *Driver) CreateVolumeFrom(ctx context.Context, req driverhost.CopyReques
 		if err != nil && code(err) != codeNotFound { // the copy may be complete, and the source deleted
 			return err
 		}
-		if err := d.copy(ctx, p, source, snap, req.Volume); err != nil {
-			return err
+		copied := d.copy(ctx, p, source, snap, req.Volume)
+		if err := driverhost.Allowed(ctx); err != nil { // the call will be repeated
+			return errors.Join(copied, err)
 		}
-		err = p.with(source, func(i *rbd.Image) error { return removeSnapshot(i, snap) })
-		if code(err) == codeNotFound {
-			return nil
+		// Also after a failure, or the snapshot would keep the source from being deleted.
+		if err := p.with(source, func(i *rbd.Image) error { return removeSnapshot(i, snap) }); code(err) != codeNotFound {
+			return errors.Join(copied, err)
 		}
-		return err
+		return copied
 	})
 	return driverhost.VolumeUpdate{ProviderID: &name}, err
 }
 
 // copy makes a volume from a snapshot, or completes what an earlier attempt has begun.
 func (d *Driver) copy(ctx context.Context, p *pool, source, snapshot string, v driverhost.Volume) error {
-	err := p.view(imageOf(v), func(*rbd.Image) error { return nil })
-	if code(err) == codeNotFound {
+	var cloned string
+	err := p.view(imageOf(v), func(i *rbd.Image) (err error) {
+		cloned, err = i.GetMetadata(clonedKey)
+		return err
+	})
+	if code(err) == codeNotFound || err == nil && cloned != v.ID { // a clone inherits the key of its source
 		err = clone(ctx, p, source, snapshot, imageOf(v))
 	}
 	if err != nil {
 		return err
 	}
 	return p.with(imageOf(v), func(i *rbd.Image) error {
+		if cloned != v.ID {
+			if err := i.SetMetadata(clonedKey, v.ID); err != nil {
+				return fmt.Errorf("mark %s as cloned: %w", i.GetName(), err)
+			}
+		}
 		if err := flatten(ctx, i); err != nil {
 			return err
 		}
@@ -62,6 +81,7 @@ func (d *Driver) copy(ctx context.Context, p *pool, source, snapshot string, v d
 	})
 }
 
+// clone makes an image from a snapshot. It replaces what an interrupted clone has left.
 func clone(ctx context.Context, p *pool, source, snapshot, name string) error {
 	options, err := newOptions()
 	if err != nil {
@@ -71,11 +91,14 @@ func clone(ctx context.Context, p *pool, source, snapshot, name string) error {
 	if err := options.SetUint64(rbd.ImageOptionCloneFormat, cloneFormat); err != nil {
 		return err
 	}
-	if err := driverhost.Allowed(ctx); err != nil {
-		return err
+	err = retry(ctx, forgetWithin, func() (bool, error) {
+		err := rbd.RemoveImage(p.io, name)
+		return code(err) == codeBusy, err
+	})
+	if err != nil && code(err) != codeNotFound {
+		return fmt.Errorf("remove the incomplete clone %s: %w", name, err)
 	}
-	err = rbd.CloneImage(p.io, source, snapshot, p.io, name, options)
-	if err != nil && code(err) != codeExists {
+	if err := rbd.CloneImage(p.io, source, snapshot, p.io, name, options); err != nil {
 		return fmt.Errorf("clone %s of %s: %w", snapshot, source, err)
 	}
 	return nil

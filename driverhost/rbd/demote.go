@@ -52,14 +52,18 @@ func (d *Driver) Demote(ctx context.Context, req driverhost.DemoteRequest) error
 // follows with all images.
 func (d *Driver) awaitFollower(ctx context.Context, from, target *site, images []string, failover string) error {
 	err := from.use(ctx, func(p *pool) error {
-		return p.onPrimary(ctx, images, func(i *rbd.Image) error { return d.mark(i, failover) })
+		return p.onPrimary(ctx, images, func(i *rbd.Image) error { return note(i, markKey, failover) })
 	})
 	if err != nil {
 		return fmt.Errorf("%w: %w", driverhost.ErrNotBegun, err)
 	}
+	end := time.Now().Add(callWithin) // a repeated call would open every image at both sites again
 	err = target.use(ctx, func(p *pool) error {
 		return errors.Join(each(images, func(name string) error {
-			return p.view(name, func(i *rbd.Image) error { return arrived(i, failover) })
+			return retry(ctx, time.Until(end), func() (bool, error) {
+				err := p.view(name, func(i *rbd.Image) error { return arrived(i, failover) })
+				return code(err) != codeBlocklisted, err
+			})
 		})...)
 	})
 	if err == nil {
@@ -74,20 +78,8 @@ func (d *Driver) awaitFollower(ctx context.Context, from, target *site, images [
 }
 
 // markKey is the key in an image's metadata for the last failover that has closed the image,
-// or is about to. The mirror daemon copies metadata in order with data.
+// or is about to.
 const markKey = "lockstep.failover"
-
-// mark notes a failover in an image that accepts writes.
-func (d *Driver) mark(image *rbd.Image, failover string) error {
-	if was, err := image.GetMetadata(markKey); err == nil && was == failover {
-		return nil
-	}
-	err := image.SetMetadata(markKey, failover)
-	if err == nil && d.cfg.Mirroring == Snapshot {
-		_, err = image.CreateMirrorSnapshot() // or the mark waits for the next one on the schedule
-	}
-	return err
-}
 
 // arrived returns an error unless an image has followed the old site since a failover has
 // begun, or is promoted already.

@@ -83,8 +83,7 @@ func (o *poolPromotion) takeOver(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	_, err = o.d.cutClients(ctx, o.p, promoted, atTarget)
-	return err
+	return o.d.cutClients(ctx, o.p, promoted, atTarget)
 }
 
 // planned promotes all images or none.
@@ -157,16 +156,11 @@ func (o *poolPromotion) forced(ctx context.Context) (res driverhost.FailoverResu
 	if images, err = o.existing(); err != nil { // the mirror daemon may have created more
 		return res, err
 	}
-	left := images
-	if res.OldSite == driverhost.OldSiteFenced {
-		left = nil
-		for i, err := range o.promote(ctx, images, lastDataWithin, o.complete) {
-			if err != nil {
-				left = append(left, images[i])
-			}
-		}
+	left, err := o.withoutForce(ctx, images, res.OldSite)
+	if err != nil {
+		return res, err
 	}
-	if _, err := o.d.cutClients(ctx, o.p, left, atTarget); err != nil {
+	if err := o.d.cutClients(ctx, o.p, left, atTarget); err != nil {
 		return res, err
 	}
 	failed := map[string]error{}
@@ -183,6 +177,24 @@ func (o *poolPromotion) forced(ctx context.Context) (res driverhost.FailoverResu
 	}
 	res.Volumes = results(o.req.Volumes, failed)
 	return res, driverhost.Allowed(ctx)
+}
+
+// withoutForce makes images writable that need no force, and returns the others. These are
+// the images whose last data arrive from a closed site, and those that are primary already.
+// When a site is reopened, its servers may still use the latter, and must not be cut off.
+func (o *poolPromotion) withoutForce(ctx context.Context, images []string, old driverhost.OldSite) (left []string, err error) {
+	tried, within := images, lastDataWithin
+	if old != driverhost.OldSiteFenced {
+		if tried, err = o.p.primary(); err != nil {
+			return nil, err
+		}
+		tried, within = slices.DeleteFunc(tried, func(name string) bool { _, asked := slices.BinarySearch(images, name); return !asked }), 0
+	}
+	writable := map[string]bool{}
+	for i, err := range o.promote(ctx, tried, within, o.complete) {
+		writable[tried[i]] = err == nil
+	}
+	return slices.DeleteFunc(slices.Clone(images), func(name string) bool { return writable[name] }), nil
 }
 
 // existing returns the images of the request that the target has, in order. To open an image
@@ -222,7 +234,12 @@ func (o *poolPromotion) closeOld(ctx context.Context) (driverhost.OldSite, error
 	}
 	begin := time.Now()
 	state, err := o.d.fenceSoon(ctx, from, o.req)
-	o.d.log.Info("closing the old site", "site", from.id, "result", state, "after", time.Since(begin), "error", err)
+	log := o.d.log.With("site", from.id, "took", time.Since(begin).Round(time.Millisecond).String())
+	if err != nil {
+		log.Warn("old site not closed", "state", state, "error", err)
+	} else {
+		log.Info("old site closed before the promotion")
+	}
 	if errors.Is(err, driverhost.ErrFenced) {
 		return state, err
 	}
@@ -239,7 +256,7 @@ func (o *poolPromotion) promote(ctx context.Context, images []string, within tim
 			if err == nil {
 				err = o.p.with(name, prove)
 			}
-			return code(err) != codeNotFound && code(err) != codeBlocklisted, err
+			return code(err) != codeNotFound && !replaced(err) && !errors.Is(err, errIncomplete), err
 		})
 	})
 }
@@ -267,8 +284,20 @@ func (o *poolPromotion) complete(image *rbd.Image) error {
 	return image.MirrorPromote(false)
 }
 
-// force promotes an image with the data that it has.
-func force(image *rbd.Image) error { return image.MirrorPromote(true) }
+var errIncomplete = errors.New("its first copy is incomplete: it lacks the metadata " + wholeKey)
+
+// force promotes an image with the data that it has, unless its first copy is incomplete.
+// Ceph would promote that too, and a resync would then overwrite the only whole one.
+func force(image *rbd.Image) error {
+	_, err := image.GetMetadata(wholeKey)
+	if code(err) == codeNotFound {
+		return errIncomplete
+	}
+	if err != nil {
+		return err
+	}
+	return image.MirrorPromote(true)
+}
 
 // prove takes the exclusive lock of an image, which only a writable one gives.
 func prove(image *rbd.Image) error {

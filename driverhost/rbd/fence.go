@@ -53,16 +53,16 @@ func (d *Driver) fence(ctx context.Context, s *site, token driverhost.Token, fai
 		if err != nil {
 			return err
 		}
-		clients, err := d.cutClients(ctx, p, open, atOldSite)
-		if err != nil {
+		if err := d.cutClients(ctx, p, open, atOldSite); err != nil {
 			return err
 		}
-		if err := d.demoteAll(ctx, p, open, failover); err != nil {
-			return err
+		// A demotion would blocklist the owner of a lock again, for only an hour. With another
+		// rbd_blocklist_expire_seconds, Ceph 16 breaks no lock at all.
+		const again = "rbd_blocklist_on_break_lock"
+		if err := p.conn.SetConfigOption(again, "false"); err != nil {
+			return fmt.Errorf("set %s: %w", again, err)
 		}
-		// Where a client held a lock, the demotion has replaced its entry with one that ends
-		// after an hour.
-		return d.blocklist(ctx, p, clients, atOldSite)
+		return errors.Join(d.demoteAll(ctx, p, open, failover), p.conn.SetConfigOption(again, "true"))
 	})
 }
 

@@ -248,6 +248,9 @@ func (l *lab) sums(io *rados.IOContext, all []driverhost.Volume) string {
 	return strings.Join(sums, "\n")
 }
 
+// wholeKey is the metadata that arrives at the end of an image's first copy.
+const wholeKey = "lockstep.whole"
+
 // replicated waits until a site has the data.
 func (l *lab) replicated(io *rados.IOContext, all []driverhost.Volume, want string) {
 	l.Helper()
@@ -255,7 +258,7 @@ func (l *lab) replicated(io *rados.IOContext, all []driverhost.Volume, want stri
 		if got := l.sums(io, all); got != want {
 			return fmt.Errorf("got\n%s\nwant\n%s", got, want)
 		}
-		return nil
+		return onAll(io, all, func(i *ceph.Image) error { _, err := i.GetMetadata(wholeKey); return err })
 	})
 }
 

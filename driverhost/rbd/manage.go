@@ -165,7 +165,7 @@ func (p *pool) manageable(name string) driverhost.Manageable {
 // RetypeVolume implements [driverhost.Driver].
 func (d *Driver) RetypeVolume(ctx context.Context, req driverhost.RetypeVolumeRequest) (driverhost.VolumeUpdate, error) {
 	v := req.Volume
-	v.Replicated = req.Replicated
+	v.Replicated, v.Type = req.Replicated, req.Type
 	return driverhost.VolumeUpdate{}, d.change(ctx, req.Token, func(p *pool) error {
 		return p.with(imageOf(v), func(i *rbd.Image) error { return d.mirror(ctx, i, v) })
 	})

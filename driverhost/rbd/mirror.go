@@ -3,15 +3,24 @@
 package rbd
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
+	"io/fs"
 	"strings"
 
 	"github.com/ceph/go-ceph/rbd"
 
 	"github.com/lockstep-storage/lockstep/driverhost"
 )
+
+// modeSpec is the extra spec with which a volume type overrides [Config.Mirroring].
+const modeSpec = "rbd:mirroring"
+
+// wholeKey is in the metadata of every replicated volume. The mirror daemon copies metadata
+// after the data, so a copy that lacks the key is incomplete.
+const wholeKey = "lockstep.whole"
 
 // mirror starts or stops the mirroring of a volume's image, as its type wants. It fails if
 // the image is a copy that no failover has promoted. A creation can find one that is repeated
@@ -24,16 +33,22 @@ func (d *Driver) mirror(ctx context.Context, image *rbd.Image, v driverhost.Volu
 	if info.State == rbd.MirrorImageEnabled && !info.Primary {
 		return fmt.Errorf("image %s is a copy from the other site, and no failover has promoted it", image.GetName())
 	}
-	if v.Replicated == (info.State == rbd.MirrorImageEnabled) {
-		return nil
+	wanted, err := d.modeFor(v)
+	if err == nil {
+		err = driverhost.Allowed(ctx)
 	}
-	if err := driverhost.Allowed(ctx); err != nil {
+	if err != nil {
 		return err
 	}
-	if v.Replicated {
-		err = d.startMirroring(image)
-	} else {
+	has, err := modeOf(image)
+	if err == nil && has != "" && has != wanted {
 		err = stopMirroring(image)
+	}
+	if err == nil && wanted != "" {
+		err = note(image, wholeKey, "true")
+	}
+	if err == nil && wanted != "" && has != wanted {
+		err = startMirroring(image, wanted)
 	}
 	if err != nil {
 		return fmt.Errorf("change the mirroring of %s: %w", image.GetName(), err)
@@ -41,8 +56,49 @@ func (d *Driver) mirror(ctx context.Context, image *rbd.Image, v driverhost.Volu
 	return nil
 }
 
-func (d *Driver) startMirroring(image *rbd.Image) error {
-	if d.cfg.Mirroring == Snapshot {
+// modeFor returns how a volume must be mirrored, or "" if it is not replicated.
+func (d *Driver) modeFor(v driverhost.Volume) (Mirroring, error) {
+	mode := cmp.Or(Mirroring(v.Type.ExtraSpecs[modeSpec]), d.cfg.Mirroring)
+	switch {
+	case !v.Replicated:
+		return "", nil
+	case mode != Journal && mode != Snapshot:
+		return "", fmt.Errorf("extra spec %s: %q is neither %q nor %q: %w", modeSpec, mode, Journal, Snapshot, fs.ErrInvalid)
+	}
+	return mode, nil
+}
+
+// modeOf returns how an image is mirrored, or "" if it is not.
+func modeOf(image *rbd.Image) (Mirroring, error) {
+	info, err := image.GetMirrorImageInfo()
+	if err != nil || info.State != rbd.MirrorImageEnabled {
+		return "", err
+	}
+	mode, err := image.GetImageMirrorMode()
+	if mode == rbd.ImageMirrorModeSnapshot {
+		return Snapshot, err
+	}
+	return Journal, err
+}
+
+// note sets metadata of an image that accepts writes. The mirror daemon copies metadata in
+// order with data.
+func note(image *rbd.Image, key, value string) error {
+	if was, err := image.GetMetadata(key); err == nil && was == value {
+		return nil
+	}
+	mode, err := modeOf(image)
+	if err == nil {
+		err = image.SetMetadata(key, value)
+	}
+	if err == nil && mode == Snapshot {
+		_, err = image.CreateMirrorSnapshot() // or the note waits for the next one on the schedule
+	}
+	return err
+}
+
+func startMirroring(image *rbd.Image, mode Mirroring) error {
+	if mode == Snapshot {
 		return image.MirrorEnable(rbd.ImageMirrorModeSnapshot)
 	}
 	has, err := image.GetFeatures()

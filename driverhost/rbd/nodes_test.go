@@ -245,7 +245,7 @@ func (l *lab) unknown(primary, secondary *rados.IOContext) (one []driverhost.Vol
 	}
 	image, err := ceph.OpenImage(primary, name, ceph.NoSnapshot)
 	if err == nil {
-		err = errors.Join(image.MirrorEnable(ceph.ImageMirrorModeJournal), image.Close())
+		err = errors.Join(image.SetMetadata(wholeKey, "true"), image.MirrorEnable(ceph.ImageMirrorModeJournal), image.Close())
 	}
 	if err != nil {
 		l.Fatal(err)

@@ -47,7 +47,7 @@ func (d *Driver) ResyncSite(ctx context.Context, req driverhost.SiteRequest) (le
 		if err != nil {
 			return err
 		}
-		keep := slices.Concat(inUse, volumes, unknown)
+		keep := slices.Concat(inUse, volumes, imagesOf(req.Others), unknown)
 		if err := d.removeDeleted(ctx, p, all, keep); err != nil {
 			return err
 		}

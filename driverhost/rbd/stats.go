@@ -49,6 +49,7 @@ type progress struct {
 	unknown         bool      // the site in use does not tell
 	problem         error     // why an image is not mirrored any more, or why that is unknown
 	reported        time.Time // the oldest report about an image
+	synced          time.Time // the other site has all writes before this time, unless it is behind
 }
 
 // targets describes the replication target.
@@ -57,7 +58,7 @@ func (d *Driver) targets(active *site, has progress) (all []driverhost.TargetSta
 	defer d.mu.Unlock()
 	now := time.Now()
 	if !has.behind && has.problem == nil {
-		d.synced = cmp.Or(has.reported, now)
+		d.synced = cmp.Or(has.synced, now)
 	}
 	for _, id := range slices.Sorted(maps.Keys(d.sites)) {
 		if id == active.id {
@@ -90,11 +91,9 @@ func (p *pool) progress() (has progress) {
 			continue
 		}
 		has.volumes++
-		behind, reported, err := progressOf(one.sites)
-		has.behind = has.behind || behind
-		if has.reported.IsZero() || !reported.IsZero() && reported.Before(has.reported) {
-			has.reported = reported
-		}
+		synced, reported, err := progressOf(one.sites)
+		has.behind = has.behind || synced.IsZero()
+		has.synced, has.reported = earlier(has.synced, synced), earlier(has.reported, reported)
 		if err != nil {
 			has.broken++
 			first = cmp.Or(first, fmt.Errorf("%s: %w", one.name, err))
@@ -106,28 +105,43 @@ func (p *pool) progress() (has progress) {
 	return has
 }
 
-// progressOf returns what the other site reports about an image, and when it did.
-func progressOf(sites []rbd.SiteMirrorImageStatus) (behind bool, reported time.Time, err error) {
-	for _, s := range sites {
-		if s.MirrorUUID == "" { // this site
-			continue
-		}
-		reported = time.Unix(s.LastUpdate, 0)
-		switch {
-		case !s.Up:
-			return true, reported, errors.New("the mirror daemon of the other site is down")
-		case s.State == rbd.MirrorImageStatusStateSyncing, s.State == rbd.MirrorImageStatusStateStartingReplay:
-			return true, reported, nil
-		case s.State != rbd.MirrorImageStatusStateReplaying:
-			return true, reported, errors.New(s.Description)
-		}
-		var journal struct {
-			Entries int64 `json:"entries_behind_primary"`
-		}
-		_ = s.UnmarshalDescriptionJSON(&journal) // a mirror snapshot is complete, and has no such number
-		return journal.Entries > 0, reported, nil
+// earlier returns the earlier of two times, and ignores a zero one.
+func earlier(a, b time.Time) time.Time {
+	if a.IsZero() || !b.IsZero() && b.Before(a) {
+		return b
 	}
-	return true, time.Time{}, nil // a new image
+	return a
+}
+
+// progressOf returns when the other site reported on an image, and up to when it had all
+// writes then. Either time is zero if it is unknown.
+func progressOf(sites []rbd.SiteMirrorImageStatus) (synced, reported time.Time, err error) {
+	i := slices.IndexFunc(sites, func(s rbd.SiteMirrorImageStatus) bool { return s.MirrorUUID != "" })
+	if i < 0 {
+		return synced, reported, nil // a new image
+	}
+	s := sites[i]
+	reported = time.Unix(s.LastUpdate, 0)
+	switch {
+	case !s.Up:
+		return synced, reported, errors.New("the mirror daemon of the other site is down")
+	case s.State == rbd.MirrorImageStatusStateSyncing, s.State == rbd.MirrorImageStatusStateStartingReplay:
+		return synced, reported, nil
+	case s.State != rbd.MirrorImageStatusStateReplaying:
+		return synced, reported, errors.New(s.Description)
+	}
+	var replay struct {
+		Behind   *int64 `json:"entries_behind_primary"`   // of the journal
+		Snapshot int64  `json:"local_snapshot_timestamp"` // of the last mirror snapshot that has arrived
+	}
+	_ = s.UnmarshalDescriptionJSON(&replay) // the first reports have no figures
+	switch {
+	case replay.Snapshot > 0:
+		synced = time.Unix(replay.Snapshot, 0)
+	case replay.Behind != nil && *replay.Behind == 0:
+		synced = reported
+	}
+	return synced, reported, nil
 }
 
 // sized is the size of an image at some time.

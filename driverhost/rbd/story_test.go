@@ -85,10 +85,7 @@ func TestRehearsal(t *testing.T) {
 	all := volumes(3)
 	l.create(d, token, all)
 	l.writeAll(a, all, "first")
-	l.eventually(2*time.Minute, "replicated", func() error {
-		_, err := sum(b, all[2])
-		return err
-	})
+	l.replicated(b, all, l.sums(a, all))
 	user, err := ceph.OpenImage(a, "volume-"+all[0].ID, ceph.NoSnapshot)
 	if err != nil {
 		t.Fatal(err)

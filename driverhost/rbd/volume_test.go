@@ -83,10 +83,15 @@ func TestVolumes(t *testing.T) {
 		t.Errorf("the copy has %d GiB, %v; want 3", size, err)
 	}
 	fromVolume := driverhost.Volume{ID: uuid.NewString(), SizeGiB: 2}
+	l.create(d, token, []driverhost.Volume{fromVolume}) // empty, as after a driver was killed in the middle of a clone
 	l.twice("copy a volume", func() error {
 		_, err := d.CreateVolumeFrom(ctx, driverhost.CopyRequest{Token: token, Volume: fromVolume, Source: &v})
 		return err
 	})
+	failed := driverhost.Volume{ID: uuid.NewString(), SizeGiB: 2, Replicated: true, Type: typeWith("unknown")}
+	if _, err := d.CreateVolumeFrom(ctx, driverhost.CopyRequest{Token: token, Volume: failed, Source: &v}); !errors.Is(err, fs.ErrInvalid) {
+		t.Errorf("copy to a type with an unknown mode: got %v, want %v", err, fs.ErrInvalid) // the source must be deleted below
+	}
 	if want, _ = sum(io, v); want == "" {
 		t.Fatal("the source cannot be read")
 	}
@@ -106,10 +111,52 @@ func TestVolumes(t *testing.T) {
 	if got, err := sum(io, fromVolume); got != want {
 		t.Errorf("without its source, the copy has %s, %v; want %s", got, err, want)
 	}
-	for _, v := range []driverhost.Volume{fromSnapshot, fromVolume} {
+	for _, v := range []driverhost.Volume{fromSnapshot, fromVolume, failed} {
 		if err := d.DeleteVolume(ctx, driverhost.VolumeRequest{Token: token, Volume: v}); err != nil {
 			t.Error(err)
 		}
+	}
+}
+
+// typeWith returns a volume type that asks for a mode of mirroring.
+func typeWith(mode rbd.Mirroring) driverhost.VolumeType {
+	return driverhost.VolumeType{Name: string(mode), ExtraSpecs: map[string]string{"rbd:mirroring": string(mode)}}
+}
+
+// The type decides how a volume is mirrored. With snapshots, the lag is the age of the last one
+// that has arrived, however young the report is.
+func TestMirroringByType(t *testing.T) {
+	l := newLab(t)
+	d, token := l.primary()
+	io, all := l.client("a"), volumes(1)
+	l.create(d, token, all)
+	l.twice("retype", func() error {
+		_, err := d.RetypeVolume(t.Context(), driverhost.RetypeVolumeRequest{Token: token, Volume: all[0], Type: typeWith(rbd.Snapshot), Replicated: true})
+		return err
+	})
+	retyped := time.Now()
+	err := onAll(io, all, func(i *ceph.Image) error {
+		mode, err := i.GetImageMirrorMode()
+		if mode != ceph.ImageMirrorModeSnapshot {
+			t.Errorf("the mode is %v", mode)
+		}
+		return err
+	})
+	if err != nil {
+		t.Fatal(err)
+	}
+	l.eventually(2*time.Minute, "reported long after the snapshot", func() error {
+		stats, err := d.Stats(t.Context())
+		if err != nil || stats.Targets[0].LastSync.IsZero() || stats.Targets[0].ObservedAt.Before(retyped.Add(5*time.Second)) {
+			return fmt.Errorf("got %+v, %w", stats, err)
+		}
+		if synced := stats.Targets[0].LastSync; synced.After(retyped) {
+			t.Errorf("the target has all writes up to %v, but the last snapshot is from before %v", synced, retyped)
+		}
+		return nil
+	})
+	if err := d.DeleteVolume(t.Context(), driverhost.VolumeRequest{Token: token, Volume: all[0]}); err != nil {
+		t.Error(err)
 	}
 }
 
