@@ -1,13 +1,16 @@
 """What 'lockstep driver verify' cannot see from outside."""
 import http.client
 import subprocess
+import tempfile
 import unittest
 from concurrent import futures
 from unittest import mock
 
 import driver  # finds the library
+import paramiko
 from cinder import context, coordination, exception, objects
 from cinder.volume import qos_specs, volume_types
+from oslo_config import cfg, types
 from lockstep_driver import Failed, lease, locks, pb
 
 objects.register_all()
@@ -32,12 +35,22 @@ class Surroundings(unittest.TestCase):
 
     def test_nothing_leaves_without_a_lease(self):
         connection = http.client.HTTPConnection("192.0.2.1")
-        for name, change in (("program", lambda: subprocess.run(["true"])), ("request", lambda: connection.request("POST", "/"))):
+        for name, change in (("program", lambda: subprocess.run(["true"])), ("request", lambda: connection.request("POST", "/")),
+                             ("ssh", lambda: paramiko.Channel(1).exec_command("true"))):
             with self.subTest(name), self.assertRaises(Failed) as caught:
                 change()
             self.assertEqual(caught.exception.codes, (pb.CODE_LEASE_ENDED,))
         lease.wall.extend(lease.boottime() + 60 * 10**9)
         subprocess.run(["true"], check=True)
+
+    def test_a_secret_may_contain_a_dollar(self):
+        options = {"san_password": "a$b$$c", "replication_device": [{"backend_id": "b", "api_token": "d$e"}], "path": "$san_login/x", "san_login": "me"}
+        conf = cfg.ConfigOpts()
+        conf.register_opts([*map(cfg.StrOpt, ("san_password", "path", "san_login")), cfg.MultiOpt("replication_device", types.Dict())])
+        with tempfile.NamedTemporaryFile("w") as f:
+            print("[DEFAULT]", *surroundings.lines(options), sep="\n", file=f, flush=True)
+            conf([], default_config_files=[f.name])
+        self.assertEqual((conf.san_password, conf.replication_device[0]["api_token"], conf.path), ("a$b$$c", "d$e", "me/x"))
 
     def test_a_driver_that_needs_the_database_is_told_so(self):
         with self.assertRaisesRegex(Failed, "volume_get_all of Cinder's database"):

@@ -15,7 +15,7 @@ import rbd
 from driver import CinderDriver, log  # first, because it finds lockstep_driver
 import siterecord
 from lockstep_driver import Failed, allowed, pause, pb, serve
-from rbdpool import Pool, arrived, flatten, follows, image_of, mark, prove
+from rbdpool import Pool, arrived, flatten, follows, image_of, mark, prove, whole
 
 
 def admitted(name):
@@ -30,9 +30,8 @@ def admitted(name):
 class RBD(CinderDriver):
     concurrency = 0  # RBDDriver opens a connection for each call
 
-    create_volume, extend_volume, delete_volume = map(admitted, ("create_volume", "extend_volume", "delete_volume"))
+    extend_volume, delete_volume, unmanage_volume = map(admitted, ("extend_volume", "delete_volume", "unmanage_volume"))
     create_snapshot, delete_snapshot = map(admitted, ("create_snapshot", "delete_snapshot"))
-    manage_volume, unmanage_volume = map(admitted, ("manage_volume", "unmanage_volume"))
 
     @classmethod
     def read_site(cls, options, backend_id):
@@ -84,6 +83,30 @@ class RBD(CinderDriver):
         behind = {name: state["description"] for name, state in images.items() if not follows(state)}
         return {"backend_id": site, "lag": -1, "healthy": not behind, "volumes": len(images), "unhealthy": len(behind), "error": first(behind) if behind else ""}
 
+    def create_volume(self, request):
+        with self.pool() as pool:
+            pool.admit(request)
+            answer = super().create_volume(request)
+            if request.volume.replicated:
+                pool.seal(request.volume)
+        return answer
+
+    def manage_volume(self, request):
+        """Replicate the image if its type says so. RBDDriver only renames it."""
+        with self.pool() as pool:
+            pool.admit(request)
+            answer = super().manage_volume(request)
+            if request.volume.replicated:
+                answer.setdefault("update", {}).update(self.replicate(pool, request.volume))
+        return answer
+
+    def replicate(self, pool, volume):
+        """Start the replication of a volume unless it runs, and return the update."""
+        pool.seal(volume)
+        if image_of(volume) in pool.images():
+            return {}
+        return super().retype_volume(pb.RetypeVolumeRequest(volume=unreplicated(volume), type=volume.type, replicated=True))["update"]
+
     def create_volume_from(self, request):
         """Give a copy data of its own, and replicate it only then.
 
@@ -91,8 +114,7 @@ class RBD(CinderDriver):
         """
         copy, wanted = type(request)(), request.volume
         copy.CopyFrom(request)
-        copy.volume.replicated = False
-        copy.volume.type.extra_specs["replication_enabled"] = "<is> False"
+        copy.volume.CopyFrom(unreplicated(wanted))
         with self.pool() as pool:
             pool.admit(request)
             temporary = f"{image_of(wanted)}.clone_snap"  # RBDDriver takes it to copy a volume
@@ -102,15 +124,16 @@ class RBD(CinderDriver):
                 with rbd.Image(pool.io, image_of(wanted)) as image:
                     flatten(image)
                 pool.drop(request.source_volume, temporary)
-        if answer and wanted.replicated:
-            started = super().retype_volume(pb.RetypeVolumeRequest(volume=copy.volume, type=wanted.type, replicated=True))
-            answer["update"].update(started["update"])
+                if wanted.replicated:
+                    answer["update"].update(self.replicate(pool, wanted))
         return answer
 
     def retype_volume(self, request):
         """Stop a replication even if RBDDriver fails, because Ceph has dropped the journal before."""
         with self.pool() as pool:
             pool.admit(request)
+            if request.replicated:
+                pool.seal(request.volume)
             try:
                 return super().retype_volume(request)
             except Exception:
@@ -179,6 +202,10 @@ class RBD(CinderDriver):
         while left and old == pb.OLD_SITE_FENCED and time.monotonic() < end:
             left = target.complete(left, request.id)
             pause(0.2 if left else 0)
+        primary = [name for name, image in target.images().items() if image["primary"] and name in left]
+        left = set(left) - (set(primary) - set(target.each(primary, prove)))  # the servers of a reopened site keep their volumes
+        incomplete = target.each(left, whole)
+        left = {name: None for name in left if name not in incomplete}
         for _ in range(3):
             if left:
                 target.cut(left)
@@ -186,7 +213,7 @@ class RBD(CinderDriver):
                 with futures.ThreadPoolExecutor(8) as threads:  # RBDDriver promotes one after the other
                     list(threads.map(lambda part: self.driver.failover(self.context, volumes[part::8], secondary_id=request.target), range(8)))
                 left = target.each(left, prove)
-        return old, left
+        return old, {**incomplete, **left}
 
     def leave(self, request):
         """Try to close the old site, and return its state."""
@@ -194,7 +221,7 @@ class RBD(CinderDriver):
         if site == request.target:
             return pb.OLD_SITE_UNSPECIFIED
         try:
-            with Pool(self.options, site, patience=2) as old:
+            with Pool(self.options, site, patience=2, within=10) as old:
                 old.shut(request, request.id)
             return pb.OLD_SITE_FENCED
         except (Failed, rados.Error, rbd.Error) as error:
@@ -220,13 +247,22 @@ class RBD(CinderDriver):
             old.admit(request)
             copies, images = old.images(), active.images()
             in_use = {name for name, image in images.items() if image["primary"]}
-            keep = in_use | set(self.names(request))
+            keep = in_use | set(self.names(request)) | set(map(image_of, request.others))
             for name in active.earlier([name for name in images if name not in keep]):  # the failover has left it behind
                 log.warning("keeping %s, an image that the log does not know", name)
                 keep.add(name)
             for pool, found in (old, copies), (active, images):  # volumes may have been deleted meanwhile
                 pool.remove([name for name, image in found.items() if not image["primary"] and name not in keep])
             return {"left": old.follow(in_use & set(self.names(request)), self.resyncs), "note": "rbd-mirror copies the images"}
+
+
+def unreplicated(volume):
+    """Return a volume as it is before its replication starts."""
+    before = pb.Volume()
+    before.CopyFrom(volume)
+    before.replicated = False
+    before.type.extra_specs["replication_enabled"] = "<is> False"
+    return before
 
 
 def first(problems):

@@ -1,6 +1,7 @@
 """The volumes of one site, for rbddriver.py."""
 import calendar
 import contextlib
+import math
 import time
 from concurrent import futures
 
@@ -12,6 +13,7 @@ from lockstep_driver import Failed, allowed, pb, token
 
 AT_TARGET, AT_OLD_SITE = 300, 365 * 24 * 3600  # seconds for which a client is blocklisted, see driverhost/rbd/clients.go
 MARK = "lockstep.failover"  # key in an image's metadata: the last failover that has closed the image, or is about to
+WHOLE = "lockstep.whole"  # key in the metadata of every replicated volume, see driverhost/rbd/mirror.go
 
 
 def image_of(volume):
@@ -22,7 +24,9 @@ def image_of(volume):
 class Pool:
     """A connection to the volumes of one site."""
 
-    def __init__(self, options, backend_id, identity="", patience=5):
+    def __init__(self, options, backend_id, identity="", patience=5, within=math.inf):
+        """Connect within the seconds of patience. Work on images fails once the seconds of within have passed."""
+        self.end = time.monotonic() + within
         devices = {device["backend_id"]: device for device in options.get("replication_device", [])}
         default = {"conf": options.get("rbd_ceph_conf", ""), "user": options.get("rbd_user")}
         site = {"conf": f"/etc/ceph/{backend_id}.conf", "user": default["user"] or "cinder", **devices[backend_id]} if backend_id in devices else default
@@ -66,6 +70,8 @@ class Pool:
     def each(self, names, work):
         """Work on several images at once. Return the errors by name."""
         def one(name):
+            if time.monotonic() > self.end:
+                return TimeoutError("the site is too slow")
             try:
                 with rbd.Image(self.io, name) as image:
                     work(image)
@@ -75,23 +81,17 @@ class Pool:
             return {name: error for name, error in zip(names, threads.map(one, names)) if error}
 
     def cut(self, names, seconds=AT_TARGET):
-        """Blocklist the other clients of images. The site's own mirror daemon is one: it may keep them read-only.
-
-        Return their addresses.
-        """
+        """Blocklist the other clients of images. The site's own mirror daemon is one: it may keep them read-only."""
         clients, own = set(), self.cluster.get_instance_id()
 
         def look(image):
             lockers = image.list_lockers() or {"lockers": []}
             clients.update(address for client, _, address in lockers["lockers"] if client != f"client.{own}")
             clients.update(watcher["addr"] for watcher in image.watchers_list() if watcher["id"] != own)
-        self.each(names, look)
-        self.block(clients, seconds)
-        return clients
-
-    def block(self, addresses, seconds):
-        """Make the cluster reject all requests from clients."""
-        for address in addresses:
+        for name, error in self.each(names, look).items():
+            if not isinstance(error, rbd.ImageNotFound):
+                raise Failed(f"list the clients of {name}: {error}")
+        for address in clients:
             allowed()
             self.cluster.blocklist_add(address, seconds)
         self.cluster.wait_for_latest_osdmap()
@@ -110,9 +110,9 @@ class Pool:
         """Make the whole site reject lower tokens and writes, also those of clients that do not answer."""
         self.admit(request, opens=False)
         names = [name for name, image in self.images().items() if image["primary"]]
-        clients = self.cut(names, AT_OLD_SITE)
+        self.cut(names, AT_OLD_SITE)
+        self.cluster.conf_set("rbd_blocklist_on_break_lock", "false")  # or a demotion replaces an entry with one that ends after an hour
         self.close(names, failover)
-        self.block(clients, AT_OLD_SITE)  # closing replaces the entries of clients that held locks with shorter ones
 
     def complete(self, names, failover):
         """Promote images that have all data. Return why others do not accept writes."""
@@ -159,6 +159,11 @@ class Pool:
         for name in names:
             if name not in failed:
                 rbd.RBD().remove(self.io, name)
+
+    def seal(self, volume):
+        """Set the metadata by which the other site knows that its first copy is complete."""
+        with rbd.Image(self.io, image_of(volume)) as image:
+            image.metadata_set(WHOLE, "true")
 
     def drop(self, volume, snapshot):
         """Remove a snapshot that no copy needs any more."""
@@ -213,6 +218,12 @@ def arrived(image, failover):
     """Raise an error unless an image has followed the old site since a failover has begun."""
     if not is_primary(image) and image.metadata_get(MARK) != failover:
         raise LookupError("the last data have not arrived")
+
+
+def whole(image):
+    """Raise an error if the first copy of an image is incomplete."""
+    if not is_primary(image) and WHOLE not in dict(image.metadata_list()):
+        raise LookupError(f"its first copy is incomplete: it lacks the metadata {WHOLE}")
 
 
 def prove(image):

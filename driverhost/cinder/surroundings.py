@@ -5,6 +5,7 @@ the call.
 """
 import contextlib
 import http.client
+import re
 import subprocess
 import tempfile
 import uuid
@@ -59,13 +60,20 @@ def lines(options):
     for key, value in options.items():
         several = isinstance(value, list) and value and isinstance(value[0], dict)
         for one in value if several else [value]:
-            yield f"{key} = {text(one)}"
+            yield f"{key} = {text(key, one)}"
 
 
-def text(value):
+# The names of options that hold secrets, as in driverhost/process/secrets.go.
+SECRET = re.compile(r"(?i)pass|pwd|secret|token|private|credential|(^|_)key$")
+
+
+def text(name, value):
+    """Return the value of an option. In a secret, $ does not refer to another option."""
     if isinstance(value, dict):
-        return ",".join(f"{key}:{text(one)}" for key, one in value.items())
-    return ",".join(map(text, value)) if isinstance(value, list) else str(value)
+        return ",".join(f"{key}:{text(key, one)}" for key, one in value.items())
+    if isinstance(value, list):
+        return ",".join(text(name, one) for one in value)
+    return str(value).replace("$", "$$") if SECRET.search(name) else str(value)
 
 
 class Missing:
@@ -109,20 +117,28 @@ def replace_services():
 
 def guard():
     """Ask for the lease before whatever leaves this process, since Cinder's drivers do not."""
-    request, program = http.client.HTTPConnection.putrequest, subprocess.Popen.__init__
+    request = http.client.HTTPConnection.putrequest
 
     def putrequest(self, method, *args, **kwargs):
         if method not in ("GET", "HEAD", "OPTIONS"):
             allowed()
         return request(self, method, *args, **kwargs)
-
-    def start(self, *args, **kwargs):
-        allowed()
-        return program(self, *args, **kwargs)
-    http.client.HTTPConnection.putrequest, subprocess.Popen.__init__ = putrequest, start
+    http.client.HTTPConnection.putrequest, subprocess.Popen.__init__ = putrequest, leased(subprocess.Popen.__init__)
+    with contextlib.suppress(ImportError):
+        import paramiko
+        for name in "exec_command", "invoke_shell", "send":
+            setattr(paramiko.Channel, name, leased(getattr(paramiko.Channel, name)))
     with contextlib.suppress(ImportError):
         import rbd
         rbd.RBD, rbd.Image = guarded(rbd.RBD), guarded(rbd.Image)
+
+
+def leased(real):
+    """Return a function that asks for the lease before it calls the real one."""
+    def call(*args, **kwargs):
+        allowed()
+        return real(*args, **kwargs)
+    return call
 
 
 # Beginnings of names that change nothing. Every other method counts as a change.
@@ -132,10 +148,5 @@ READS = ("__", "close", "require_", "get_", "list", "is_", "stat", "size", "feat
 
 def guarded(real):
     """Return a class of librbd whose changing methods ask for the lease."""
-    def method(name):
-        def call(self, *args, **kwargs):
-            allowed()
-            return getattr(real, name)(self, *args, **kwargs)
-        return call
     changing = [name for name in dir(real) if callable(getattr(real, name)) and not name.startswith(READS)]
-    return type(real.__name__, (real,), {name: method(name) for name in changing})
+    return type(real.__name__, (real,), {name: leased(getattr(real, name)) for name in changing})
