@@ -54,6 +54,9 @@ func (w *worker) measureOnce(ctx context.Context, driver Driver) error {
 		}
 	})
 	stats, err := driver.Stats(attempt)
+	if stats.At.IsZero() { // a driver whose active site is lost may measure only the targets
+		stats.At = time.Now()
+	}
 	if err == nil || len(stats.Targets) > 0 {
 		w.mu.Lock()
 		w.stats = &stats

@@ -4,9 +4,11 @@ import errno
 import functools
 import json
 import logging
+import os
 import re
 import threading
 import time
+import traceback
 
 import grpc
 
@@ -28,8 +30,14 @@ def failure(error):
         codes = [pb.CODE_UNSUPPORTED]
     elif isinstance(error, OSError) and error.errno in ERRNO:
         codes = [ERRNO[error.errno]]
-    text = str(error) if isinstance(error, (Failed, OSError)) else f"{type(error).__name__}: {error}"
+    text = str(error) if isinstance(error, (Failed, OSError)) else f"{type(error).__name__}: {error}{place(error)}"
     return pb.Failure(codes=codes, message=utf8(text), retry_after=int(retry_after * 1e9))
+
+
+def place(error):
+    """Return where an unexpected error was raised."""
+    frames = [frame for frame in traceback.extract_tb(error.__traceback__) if frame.filename != __file__]
+    return f" ({os.path.basename(frames[-1].filename)}:{frames[-1].lineno})" if frames else ""
 
 
 ERRNO = {
@@ -73,7 +81,7 @@ class Service(grpc.GenericRpcHandler):
         def handle(request, context):
             if not self._driver:
                 context.abort(grpc.StatusCode.FAILED_PRECONDITION, "the driver is not open")
-            method = getattr(self._driver, name, unsupported)
+            method = getattr(self._driver, name, functools.partial(unsupported, name))
             if call == "Stats":
                 method = self._measure
             elif call == "ManageableVolumes":
@@ -97,7 +105,7 @@ class Service(grpc.GenericRpcHandler):
             except Exception as error:  # whatever it is, the agent must know
                 if not isinstance(error, (Failed, OSError)):
                     log.exception("%s failed", name)
-                return response(failure=failure(error))
+                return response(**{"problem" if name == "stats" else "failure": failure(error)})
 
     def _measure(self, request):
         """Measure the targets even if the active site is lost. The operator needs them then."""
@@ -179,5 +187,5 @@ def paged(method, request):
     return {"volumes": found[:request.limit]}
 
 
-def unsupported(_):
-    raise NotImplementedError("the driver does not have this call")
+def unsupported(name, _):
+    raise Failed(f"the driver has no method {name}", pb.CODE_UNSUPPORTED)
