@@ -8,6 +8,7 @@ import (
 	"io/fs"
 	"os"
 	"os/exec"
+	"slices"
 	"strings"
 	"sync"
 	"syscall"
@@ -105,6 +106,10 @@ func sitesOfBroken(ctx context.Context, raw []byte) ([]driverhost.SiteReport, er
 		for i := range reports {
 			reports[i].Identity += fmt.Sprint(os.Getpid())
 		}
+	case "has one identity":
+		for i := range reports {
+			reports[i].Identity = "array"
+		}
 	case "needs a lease to read its sites":
 		return nil, driverhost.ErrLeaseEnded
 	}
@@ -198,6 +203,11 @@ func (d *broken) DeleteSnapshot(ctx context.Context, req driverhost.SnapshotRequ
 	if d.has("logs its password when it deletes") {
 		d.log.Info("logging in", "with", d.Password)
 	}
+	if d.has("passes its password to a program") {
+		if err := exec.CommandContext(ctx, "sh", "-c", "sleep 2; :", d.Password).Run(); err != nil {
+			return err
+		}
+	}
 	return errors.Join(d.once("deletes snapshots only once", "delete "+req.Snapshot.ID), d.Driver.DeleteSnapshot(ctx, req))
 }
 
@@ -262,11 +272,24 @@ func (d *broken) Failover(ctx context.Context, req driverhost.FailoverRequest) (
 	return res, err
 }
 
-func (d *broken) CloseSite(context.Context, driverhost.SiteRequest) error {
+func (d *broken) Demote(ctx context.Context, req driverhost.DemoteRequest) error {
+	if d.has("demotes nothing") {
+		return nil
+	}
+	return d.Driver.Demote(ctx, req)
+}
+
+// CloseSite waits for the file driver, which closes an old site by itself.
+func (d *broken) CloseSite(ctx context.Context, req driverhost.SiteRequest) error {
 	if d.has("does not close the old site") {
 		return errors.ErrUnsupported
 	}
-	return nil
+	for tick := time.Tick(50 * time.Millisecond); ; <-tick {
+		reports, err := d.Sites(ctx)
+		if !slices.ContainsFunc(reports, func(s driverhost.SiteReport) bool { return s.BackendID == req.BackendID && s.InUse }) {
+			return err
+		}
+	}
 }
 
 func (d *broken) ResyncSite(context.Context, driverhost.SiteRequest) (driverhost.Resync, error) {

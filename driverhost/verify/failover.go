@@ -173,10 +173,22 @@ func (r *run) plans(ctx context.Context) error {
 	}); err != nil {
 		return fmt.Errorf("demote: %w", err)
 	}
+	if err := r.closed(ctx, req.From); err != nil {
+		return fmt.Errorf("demote: %w", err)
+	}
 	if err := twice(func() error { return r.promote(ctx, req) }); err != nil {
 		return err
 	}
 	return r.arrive(ctx, req, last)
+}
+
+// closed returns an error if the driver still reports a site as in use.
+func (r *run) closed(ctx context.Context, site string) error {
+	reports, err := r.driver.Sites(ctx)
+	if slices.ContainsFunc(reports, func(s driverhost.SiteReport) bool { return s.BackendID == site && s.InUse }) {
+		return fmt.Errorf("the call has succeeded, but the driver still reports site %q as in use", site)
+	}
+	return err
 }
 
 // followed waits until all replication targets follow the active site.
@@ -269,6 +281,9 @@ func (r *run) reprotects(ctx context.Context) error {
 	}
 	if err := twice(func() error { return r.driver.CloseSite(ctx, req) }); err != nil {
 		return fmt.Errorf("close site %q: %w", req.BackendID, err)
+	}
+	if err := r.closed(ctx, req.BackendID); err != nil {
+		return fmt.Errorf("close: %w", err)
 	}
 	ticker := time.NewTicker(time.Second)
 	defer ticker.Stop()

@@ -13,7 +13,6 @@ import (
 	"regexp"
 	"slices"
 	"strconv"
-	"strings"
 	"time"
 
 	"golang.org/x/sys/unix"
@@ -34,7 +33,7 @@ func (r *run) start() []check {
 // opened are the checks of a driver that has just been opened.
 func (r *run) opened() []check {
 	return []check{
-		{"each site keeps its identity", r.keepsIdentity},
+		{"each site has an identity of its own, and keeps it", r.keepsIdentity},
 		{"the driver names the replication targets of its options", r.namesTargets},
 		{"no secret is on a command line or in the log", r.hidesSecrets},
 		{"no process writes a core dump", r.dumpsNoCore},
@@ -52,6 +51,8 @@ func (r *run) byHand(ctx context.Context) error {
 		return errors.New("it still runs after 10 s")
 	case err == nil:
 		return errors.New("its exit status is 0")
+	case cmd.ProcessState == nil: // it could not be started
+		return err
 	case len(bytes.TrimSpace(out)) == 0:
 		return errors.New("it prints nothing")
 	}
@@ -95,6 +96,9 @@ func (r *run) keepsIdentity(ctx context.Context) error {
 		return err
 	}
 	for _, s := range reports {
+		if s.BackendID != r.active && s.Identity == before[r.active] {
+			return fmt.Errorf("sites %q and %q have the same identity, %q", r.active, s.BackendID, s.Identity)
+		}
 		if s.Identity != before[s.BackendID] {
 			return fmt.Errorf("site %q is %q for the open driver and %q without one", s.BackendID, s.Identity, before[s.BackendID])
 		}
@@ -116,15 +120,8 @@ func (r *run) namesTargets(context.Context) error {
 }
 
 func (r *run) hidesSecrets(context.Context) error {
-	var lines strings.Builder
-	for _, pid := range process.Holders(r.Driver.Lock) {
-		line, err := os.ReadFile("/proc/" + strconv.Itoa(pid) + "/cmdline")
-		if err != nil && !errors.Is(err, os.ErrNotExist) {
-			return err
-		}
-		lines.Write(line)
-	}
-	return r.spy.found("a command line", lines.String())
+	r.spy.readCommands(r.Driver.Lock)
+	return r.spy.found()
 }
 
 // coreLimit finds the limit for core dumps, in bytes, in what the kernel says about a process.
@@ -150,7 +147,7 @@ func (r *run) dumpsNoCore(context.Context) error {
 // endings are the checks of how a driver's process ends.
 func (r *run) endings() []check {
 	return []check{
-		{"the log has no secret of the options", func(context.Context) error { return r.spy.found("", "") }},
+		{"no call has put a secret on a command line or into the log", r.hidesSecrets},
 		{"the driver closes", func(context.Context) error { return r.close() }},
 		{"the process ends when its agent is killed", func(ctx context.Context) error {
 			return r.endsAfter(ctx, time.Minute, func(agent int, _ []int) error { return unix.Kill(agent, unix.SIGKILL) })

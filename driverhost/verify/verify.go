@@ -121,6 +121,7 @@ func Run(ctx context.Context, cfg Config) ([]Result, error) {
 		return nil, err
 	}
 	defer r.end()
+	defer r.spy.watch(ctx, cfg.Driver.Lock)()
 	r.group(ctx, "process", r.start())
 	if r.driver == nil {
 		return r.all, nil // every other check would fail for the same reason
@@ -236,7 +237,7 @@ func (r *run) identities(ctx context.Context) (map[string]string, error) {
 	}
 	reports, err := r.sites(ctx)
 	if err != nil {
-		return nil, fmt.Errorf("read the sites: %w", err)
+		return nil, err
 	}
 	identities := map[string]string{}
 	for _, s := range reports {

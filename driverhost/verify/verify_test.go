@@ -175,7 +175,10 @@ func faults() map[string][]string {
 		"says nothing when started by hand": {"started by hand, the program says so and fails"},
 		"needs a lease to read its sites":   {"the sites can be read without a lease"},
 		"does not open":                     {"the driver opens"},
-		"changes its identity":              {"each site keeps its identity"},
+		"changes its identity":              {"each site has an identity of its own, and keeps it"},
+		"has one identity":                  {"each site has an identity of its own, and keeps it"},
+		"passes its password to a program":  {"no call has put a secret on a command line or into the log"},
+		"demotes nothing":                   {"a planned failover loses nothing"},
 		"logs its password":                 {"no secret is on a command line or in the log"},
 		"has other targets; " +
 			"dumps core; " +
@@ -225,7 +228,7 @@ func faults() map[string][]string {
 			"a snapshot is deleted, and again",
 			"volumes are deleted, and again",
 			"no volume is left",
-			"the log has no secret of the options",
+			"no call has put a secret on a command line or into the log",
 			"the driver closes",
 			"the process ends when its agent is killed",
 		},

@@ -8,8 +8,10 @@ import (
 	"io"
 	"maps"
 	"os"
+	"os/exec"
 	"path/filepath"
 	"slices"
+	"strings"
 
 	"github.com/spf13/cobra"
 
@@ -85,7 +87,8 @@ func (a *app) driverVerify() *cobra.Command {
 		Long: `Check the driver program of a backend against the driver contract. No node is needed.
 
 The checks create and delete volumes, kill and stop the driver, and with --target fail
-the backend over and back. Use storage that holds nothing else.
+the backend over and back. Use storage that holds nothing else. The command asks first
+only if the storage has volumes, or an agent uses it.
 
 --lab names a program that reads and writes volumes that are no local files or devices,
 and that interrupts a site. docs/drivers.md describes it.`,
@@ -177,6 +180,9 @@ func (v verification) checks(cfg config.Config, backend config.Backend, dir stri
 	if err != nil {
 		return verify.Config{}, err
 	}
+	if _, err := exec.LookPath(v.lab); v.lab != "" && err != nil {
+		return verify.Config{}, usage("--lab %q: must be a program: %v", v.lab, errors.Unwrap(err))
+	}
 	options, err := agent.Options(backend)
 	if err != nil {
 		return verify.Config{}, err
@@ -194,7 +200,9 @@ func (a *app) printCheck(r verify.Result) {
 	word := map[verify.Outcome]string{verify.Passed: "ok", verify.Failed: "FAILED", verify.Skipped: "skipped"}[r.Outcome]
 	fmt.Fprintf(a.Out, "%-8s %-9s %s (%.1f s)\n", word, r.Group, r.Rule, r.Seconds)
 	if r.Reason != "" {
-		fmt.Fprintf(a.Out, "         %s\n", r.Reason)
+		for _, line := range slices.Compact(strings.Split(r.Reason, "\n")) { // many calls often fail alike
+			fmt.Fprintf(a.Out, "         %s\n", line)
+		}
 	}
 }
 
