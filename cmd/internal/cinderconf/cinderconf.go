@@ -11,6 +11,8 @@ import (
 	"strings"
 
 	"gopkg.in/ini.v1"
+
+	"github.com/lockstep-storage/lockstep/driverhost/process"
 )
 
 // Result is the part of a node's configuration that a cinder.conf decides.
@@ -20,6 +22,9 @@ type Result struct {
 
 	// Files are the secrets of the options, by the path of the file that must hold each.
 	Files map[string]string `yaml:"-"`
+
+	// Warnings say what the operator must add.
+	Warnings []string `yaml:"-"`
 }
 
 // Auth authenticates users at the Keystone that Cinder uses.
@@ -50,10 +55,10 @@ type Backend struct {
 func Convert(content []byte, driver, secrets string) (Result, error) {
 	file, err := ini.LoadSources(ini.LoadOptions{
 		AllowShadows: true, AllowDuplicateShadowValues: true, AllowPythonMultilineValues: true, IgnoreInlineComment: true,
-		KeyValueDelimiters: "=", UnescapeValueDoubleQuotes: true,
+		KeyValueDelimiters: "=:", UnescapeValueDoubleQuotes: true,
 	}, content)
 	if err != nil {
-		return Result{}, err
+		return Result{}, unreadable(content, err)
 	}
 	r := Result{Files: map[string]string{}}
 	common := file.Section(ini.DefaultSection)
@@ -73,6 +78,9 @@ func Convert(content []byte, driver, secrets string) (Result, error) {
 		if err != nil {
 			return r, fmt.Errorf("[%s]: %w", name, err)
 		}
+		if more := referenced(section, common); len(more) > 0 {
+			b.Options["sections"] = map[string]any{ini.DefaultSection: more}
+		}
 		if cluster := common.Key("cluster").String(); cluster != "" {
 			b.Cluster = cluster + "@" + name
 		}
@@ -81,6 +89,45 @@ func Convert(content []byte, driver, secrets string) (Result, error) {
 	r.keystone(file.Section("keystone_authtoken"), secrets)
 	return r, nil
 }
+
+// unreadable returns a syntax error with the number of its line. The parser's error quotes the
+// line, which may hold a password.
+func unreadable(content []byte, err error) error {
+	for i, line := range strings.Split(string(content), "\n") {
+		if line = strings.TrimSpace(line); line != "" && strings.HasSuffix(strings.TrimSpace(err.Error()), ": "+line) {
+			return fmt.Errorf("line %d is neither [section] nor option = value", i+1)
+		}
+	}
+	return errors.New("it is not a valid INI file")
+}
+
+// reference finds the names of other options in a value, such as $my_ip.
+var reference = regexp.MustCompile(`\$\{?(\w+)`)
+
+// referenced returns the options of [DEFAULT] that a backend needs: my_ip, which many drivers
+// read, and those that values refer to. It leaves out secrets.
+func referenced(section, common *ini.Section) map[string]string {
+	found, texts := map[string]string{}, []string{"$my_ip"}
+	for _, key := range section.Keys() {
+		texts = append(texts, key.ValueWithShadows()...)
+	}
+	for i := 0; i < len(texts); i++ {
+		for _, match := range reference.FindAllStringSubmatch(texts[i], -1) {
+			name := match[1]
+			if _, known := found[name]; !known && common.HasKey(name) && !secret(name, common.Key(name).String()) {
+				found[name] = common.Key(name).String()
+				texts = append(texts, found[name])
+			}
+		}
+	}
+	return found
+}
+
+// embedded finds a password inside a URL or a list of mount options.
+var embedded = regexp.MustCompile(`://[^/\s]*:[^/\s]*@|(?i)pass(word)?=`)
+
+// secret reports whether an option must go into a file.
+func secret(name, value string) bool { return process.IsSecret(name) || embedded.MatchString(value) }
 
 // inherit adds the options that a section leaves to those for all backends.
 func inherit(section, defaults *ini.Section) error {
@@ -97,8 +144,8 @@ func inherit(section, defaults *ini.Section) error {
 	return nil
 }
 
-// secret matches the names of options that hold secrets.
-var secret = regexp.MustCompile(`password|passwd|secret$|api_token|_token$`)
+// defaultDriver is Cinder's default for volume_driver.
+const defaultDriver = "cinder.volume.drivers.lvm.LVMVolumeDriver"
 
 // rbdDriver is the driver that has a host program of its own, beside the one for all drivers.
 const rbdDriver = "cinder.volume.drivers.rbd.RBDDriver"
@@ -109,30 +156,35 @@ func (r *Result) backend(section *ini.Section, driver, secrets string) (Backend,
 		name, value := key.Name(), key.String()
 		switch {
 		case name == "replication_device":
-		case secret.MatchString(name):
+		case secret(name, value):
 			r.hide(&b, name, value, secrets)
 		default:
 			b.Options[name] = value
 		}
 	}
 	if b.Options["volume_driver"] == nil {
-		return b, errors.New("volume_driver is missing")
+		b.Options["volume_driver"] = defaultDriver
 	}
-	identities := map[string]string{"default": identity(b.Options, b.Name)}
+	identities := map[string]string{"default": identity(b.Options)}
 	if section.HasKey("replication_device") {
 		devices, err := r.devices(&b, section.Key("replication_device").ValueWithShadows(), secrets)
 		if err != nil {
 			return b, fmt.Errorf("replication_device: %w", err)
 		}
 		for i, id := range b.Targets {
-			identities[id] = identity(devices[i], id)
+			identities[id] = identity(devices[i])
 		}
 		b.Options["replication_device"] = devices
 	}
 	if b.Options["volume_driver"] == rbdDriver {
 		b.Driver = filepath.Join(filepath.Dir(driver), "rbddriver.py") // it reads the identities from Ceph
-	} else {
-		b.Options["identities"] = identities
+		return b, nil
+	}
+	b.Options["identities"] = identities
+	for _, id := range append([]string{"default"}, b.Targets...) {
+		if identities[id] == "" {
+			r.Warnings = append(r.Warnings, fmt.Sprintf("backend %s: set identities.%s, for example to the serial number of that storage", b.Name, id))
+		}
 	}
 	return b, nil
 }
@@ -150,7 +202,7 @@ func (r *Result) devices(b *Backend, texts []string, secrets string) (all []map[
 			return nil, fmt.Errorf("backend_id %q occurs twice", id)
 		}
 		for name, value := range device {
-			if secret.MatchString(name) {
+			if secret(name, fmt.Sprint(value)) {
 				r.hide(b, id+"."+name, fmt.Sprint(value), secrets) // the host of Cinder's drivers adds it to the device
 				delete(device, name)
 			}
@@ -163,17 +215,23 @@ func (r *Result) devices(b *Backend, texts []string, secrets string) (all []map[
 // hide puts the value of an option into a file in the directory secrets.
 func (r *Result) hide(b *Backend, name, value, secrets string) {
 	path := filepath.Join(secrets, b.Name+"-"+name)
+	if process.IsSecret(name) { // the host of Cinder's drivers takes it as it is
+		value = unescape(value)
+	}
 	b.Secrets[name], r.Files[path] = path, value
 }
+
+// unescape returns a value as Cinder reads it: there, $ alone would refer to another option.
+func unescape(value string) string { return strings.NewReplacer("$$", "$", `\$`, "$").Replace(value) }
 
 // parseDevice reads the value of a replication_device: key:value,key:value. A value may
 // contain colons.
 func parseDevice(text string) (map[string]any, error) {
 	device := map[string]any{}
-	for pair := range strings.SplitSeq(text, ",") {
+	for i, pair := range strings.Split(text, ",") {
 		key, value, ok := strings.Cut(strings.TrimSpace(pair), ":")
 		if !ok {
-			return nil, fmt.Errorf("%q is not of the form key:value", pair)
+			return nil, fmt.Errorf("part %d is not of the form key:value", i+1) // it may be the end of a password
 		}
 		device[key] = value
 	}
@@ -183,14 +241,14 @@ func parseDevice(text string) (map[string]any, error) {
 	return device, nil
 }
 
-// identity returns what distinguishes the storage of a site in its options.
-func identity(options map[string]any, otherwise string) string {
-	for _, name := range []string{"san_ip", "rbd_ceph_conf", "conf", "nfs_shares_config"} {
-		if value, ok := options[name].(string); ok && value != "" {
+// identity returns what distinguishes the storage of a site in its options, or "".
+func identity(options map[string]any) string {
+	for _, name := range []string{"san_ip", "mvip", "nas_host", "rbd_ceph_conf", "conf"} {
+		if value, ok := options[name].(string); ok && value != "" && !strings.Contains(value, "$") {
 			return value
 		}
 	}
-	return otherwise
+	return ""
 }
 
 func (r *Result) keystone(section *ini.Section, secrets string) {
@@ -199,7 +257,7 @@ func (r *Result) keystone(section *ini.Section, secrets string) {
 		return
 	}
 	path := filepath.Join(secrets, "keystone-password")
-	r.Files[path] = section.Key("password").String()
+	r.Files[path] = unescape(section.Key("password").String())
 	a := &Auth{Mode: "keystone"}
 	a.Keystone.AuthURL, a.Keystone.Username, a.Keystone.PasswordFile = url, section.Key("username").String(), path
 	a.Keystone.UserDomain, a.Keystone.ProjectDomain = section.Key("user_domain_name").String(), section.Key("project_domain_name").String()

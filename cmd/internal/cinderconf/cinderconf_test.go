@@ -1,6 +1,7 @@
 package cinderconf_test
 
 import (
+	"fmt"
 	"maps"
 	"strings"
 	"testing"
@@ -27,6 +28,7 @@ replication_device = backend_id:site-c,conf:/etc/ceph/c.conf
 [array]
 san_ip = 192.0.2.10
 san_password = "pa ss; word"
+zadara_access_key = k$$ey
 replication_device = backend_id:site-b,san_ip:192.0.2.20,api_token:t0ken
 [backend_defaults]
 volume_driver = cinder.volume.drivers.pure.PureISCSIDriver
@@ -40,7 +42,10 @@ func TestConvert(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	files := map[string]string{"/etc/secrets/keystone-password": "s3cr3t#1", "/etc/secrets/array-san_password": "pa ss; word", "/etc/secrets/array-site-b.api_token": "t0ken"}
+	files := map[string]string{
+		"/etc/secrets/keystone-password": "s3cr3t#1", "/etc/secrets/array-san_password": "pa ss; word", "/etc/secrets/array-site-b.api_token": "t0ken",
+		"/etc/secrets/array-zadara_access_key": "k$ey",
+	}
 	if !maps.Equal(got.Files, files) {
 		t.Errorf("files %q, want %q", got.Files, files)
 	}
@@ -74,13 +79,41 @@ func TestConvert(t *testing.T) {
 	}
 }
 
+// Cinder reads colons, defaults and references, and passwords hide in other values.
+func TestConvertUnusualOptions(t *testing.T) {
+	t.Parallel()
+	got, err := cinderconf.Convert([]byte(`[DEFAULT]
+enabled_backends: lvm
+my_ip = 192.0.2.7
+base = $top/cinder
+top = /srv
+debug = true
+[lvm]
+volumes_dir = ${base}/volumes
+url = https://admin:s3cr3t@array/api
+`), "/d", "/s")
+	if err != nil {
+		t.Fatal(err)
+	}
+	options := got.Backends[0].Options
+	if sections := fmt.Sprint(options["sections"]); sections != "map[DEFAULT:map[base:$top/cinder my_ip:192.0.2.7 top:/srv]]" {
+		t.Errorf("sections: %s", sections)
+	}
+	if text := fmt.Sprint(options); !strings.Contains(text, "LVMVolumeDriver") || strings.Contains(text, "s3cr3t") || got.Files["/s/lvm-url"] == "" {
+		t.Errorf("options %s, files %q", text, got.Files)
+	}
+	if len(got.Warnings) != 1 || !strings.Contains(got.Warnings[0], "set identities.default") {
+		t.Errorf("warnings %q", got.Warnings)
+	}
+}
+
 func TestConvertRefuses(t *testing.T) {
 	t.Parallel()
 	for conf, want := range map[string]string{
-		"":                                     "enabled_backends: names no backend",
-		"[DEFAULT]\nenabled_backends = a\n":    `"a" has no section`,
-		"[DEFAULT]\nenabled_backends=a\n[a]\n": "[a]: volume_driver is missing",
-		"[DEFAULT]\nenabled_backends=a\n[a]\nvolume_driver=d\nreplication_device=x\n":                                             `"x" is not of the form key:value`,
+		"":                                  "enabled_backends: names no backend",
+		"[DEFAULT]\nenabled_backends = a\n": `"a" has no section`,
+		"[a]\npassword s3cr3t\n":            "line 2 is neither",
+		"[DEFAULT]\nenabled_backends=a\n[a]\nvolume_driver=d\nreplication_device=password:a,s3cr3t\n":                             "part 2 is not of the form key:value",
 		"[DEFAULT]\nenabled_backends=a\n[a]\nvolume_driver=d\nreplication_device=x:y\n":                                           "backend_id is missing",
 		"[DEFAULT]\nenabled_backends=a\n[a]\nvolume_driver=d\nreplication_device=backend_id:b\nreplication_device=backend_id:b\n": "occurs twice",
 	} {

@@ -108,6 +108,9 @@ it by a serial number if other storage could ever have the same one.`,
 			if err != nil {
 				return fmt.Errorf("print: %w", err)
 			}
+			for _, warning := range converted.Warnings {
+				fmt.Fprintln(a.Err, "warning:", warning)
+			}
 			_, err = a.Out.Write(out)
 			return err
 		},
