@@ -191,11 +191,11 @@ linters:
       - path: _test\.go
         linters: [errcheck]
         source: defer .*\.Close\(\)$
-      - path: ^(cmd|docs|scripts)/
+      - path: ^(cmd|scripts)/
         linters: [forbidigo]
         text: only commands print|only a command makes one
       # A failed write to standard output cannot be reported.
-      - path: ^(cmd|docs|scripts)/
+      - path: ^(cmd|scripts)/
         linters: [errcheck]
         source: fmt\.Fprint
       - path: ^(raftnode/internal/replica|scripts/sim)/

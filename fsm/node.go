@@ -67,7 +67,7 @@ type RegisterNode struct {
 	Adds     bool          `cbor:"4,keyasint,omitempty"` // a leader registers a node that it is about to add
 }
 
-// speaker returns the node itself. It returns no node if a leader adds the node or
+// node returns the registering node. It returns no node if a leader adds the node or
 // accepts another directory for it.
 func (c RegisterNode) node() string {
 	if c.Replaces != "" || c.Adds {
@@ -207,7 +207,7 @@ const (
 	RuleRemoveNodeAfter   = "remove_node_after"
 )
 
-// Over returns the rules of a, and those of below that a does not set.
+// Over merges two sets of rules. Those of a take precedence, and below fills the gaps.
 func (a Autopilot) Over(below Autopilot) Autopilot {
 	return Autopilot{
 		Voters:            cmp.Or(a.Voters, below.Voters),

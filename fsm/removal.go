@@ -208,7 +208,7 @@ func (c ForgetVolume) apply(s *State, _ Meta) error {
 // of reach meanwhile. The driver worked at the active site, where the volume is not.
 func (c EndOperation) endLost(s *State, op *Operation) EndOperation {
 	if _, lost := s.LostAt(op.VolumeID); lost {
-		c.Error, c.Update = cmp.Or(c.Error, "out of reach"), VolumeUpdate{}
+		c.Error, c.Update = cmp.Or(c.Error, "out of reach"), VolumeUpdate{} // the text is part of the log's format
 	}
 	return c
 }

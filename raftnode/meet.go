@@ -42,7 +42,7 @@ func (n *Node) meet(ctx context.Context, expelled func()) {
 		if later == "" && (n.settled(servers) || n.running() >= hearFor) {
 			n.heard()
 		}
-		// Until then, an old leader that speaks against the later peer may be elected again.
+		// Until then, an old leader that contradicts the later peer may be elected again.
 		decided := n.takesPart() || n.running() >= expelledAfter
 		if n.judge(servers, time.Now()) || later != "" && decided {
 			n.blame(later)

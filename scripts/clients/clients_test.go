@@ -1,6 +1,9 @@
 // Package clients_test runs OpenStack's own clients against a real cluster of three nodes:
 // the commands cinder and openstack, and the library gophercloud. It compares their output
 // and exit codes with what Cinder's users expect.
+//
+// The stories are Go and not scripts for testscript, because they kill nodes, call
+// gophercloud and read the clients' tables. Each of these would need a command of our own.
 package clients_test
 
 import (

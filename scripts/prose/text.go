@@ -25,6 +25,7 @@ var stumbles = []struct {
 	{regexp.MustCompile(`(?i)\b(who|whoever) (is|asks|leads|knows|holds|may|can|reads)\b.{0,60}\b(is|has|may|can|gets|knows)\b`), "name the subject: the caller, a node that ..."},
 	{regexp.MustCompile(`(?i)\b(who|whoever)\shas\b`), "name the subject: the caller, a node that ..."},
 	{regexp.MustCompile(`(?i)\b(goes|go|went|going) on\b`), "continues, keeps running"},
+	{regexp.MustCompile(`(?i)\bspeaks? against\b`), "name the failed check or the problem"},
 	{regexp.MustCompile(`(?i)\bwhat (is|was|has|were|are) [a-z ]{1,30} (is|are|was|has)\b`), "name the thing"},
 }
 

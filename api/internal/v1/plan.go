@@ -142,7 +142,7 @@ func (h *Handlers) samePlan(x *web.Exchange, asked failoverRequest) error {
 }
 
 // withOtherFailures adds the other checks that fail to the log's refusal of a planned failover.
-// The operator would otherwise mend one thing, only to be refused for the next.
+// The operator would otherwise fix one thing, only to be refused for the next.
 func (h *Handlers) withOtherFailures(x *web.Exchange, asked failoverRequest, refused error) error {
 	p, err := h.planned(x, asked)
 	if err != nil {

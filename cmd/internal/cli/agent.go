@@ -74,7 +74,7 @@ func (a *app) dev() *cobra.Command {
 	o := dev.Default()
 	cmd := &cobra.Command{
 		Use:   "dev --dir DIR",
-		Short: "Run a cluster of several nodes on this machine",
+		Short: "Run several nodes on this machine",
 		Long: `Run several agent processes on loopback addresses until the command is interrupted.
 The sites are directories under DIR/sites, and a later run can use the same DIR.
 

@@ -143,7 +143,7 @@ type consent struct {
 
 func (c *consent) register(cmd *cobra.Command) {
 	cmd.Flags().BoolVarP(&c.yes, "yes", "y", false, "skip the confirmation")
-	cmd.Flags().StringVar(&c.name, "confirm", "", "skip the confirmation if this is the name that it asks for")
+	cmd.Flags().StringVar(&c.name, "confirm", "", "answer the confirmation prompt with this name")
 }
 
 // confirm makes the user type the name of the object that an action affects, unless the flags

@@ -48,7 +48,11 @@ func (a *app) attachmentList(cmd *cobra.Command, stale bool) error {
 	return a.show(list, func(w io.Writer) error {
 		t := table{header: []string{"ATTACHMENT", "VOLUME", "SERVER", "HOST", "CONNECTED TO", "VOLUME IS AT"}}
 		for _, at := range list {
-			t.add(at.ID, at.VolumeID, at.Server, at.Host, at.Site, at.VolumeSite)
+			connected := at.Site
+			if at.Stale && at.Site == at.VolumeSite {
+				connected += ", before a failover"
+			}
+			t.add(at.ID, at.VolumeID, at.Server, at.Host, connected, at.VolumeSite)
 		}
 		return t.print(w)
 	})

@@ -154,7 +154,7 @@ func printNext(w io.Writer, cl client.Cluster) {
 	case cl.Down():
 		fmt.Fprintf(w, "%s is down: none of its %s works at %s\n", cl.Name, count(len(cl.Members), "member"), cl.ActiveBackendID)
 		if way := cl.Way(); way != "" {
-			fmt.Fprintf(w, "next: mend what the members report or, if %s is lost: lockstep failover %s %s\n", cl.ActiveBackendID, cl.Name, way)
+			fmt.Fprintf(w, "next: fix what the members report or, if %s is lost: lockstep failover %s %s\n", cl.ActiveBackendID, cl.Name, way)
 		}
 	case cl.Disabled && (cl.DisabledReason == "failed-over" || cl.DisabledReason == "failover-error") && cl.Failover == "":
 		fmt.Fprintf(w, "next: lockstep cluster enable %s, to let it take new volumes at %s\n", cl.Name, cl.ActiveBackendID)

@@ -105,7 +105,7 @@ func (a *app) ownHealth(cmd *cobra.Command, cfg config.Config) (*health, error) 
 // diagnosis says what the agent of a node knows about itself and the deployment.
 func diagnosis(node string, h *health, refused error) []doctor.Finding {
 	if refused != nil {
-		return []doctor.Finding{{Check: "agent", Result: doctor.Warning, Message: "it answers, but not this user: " + refused.Error()}}
+		return []doctor.Finding{{Check: "agent", Result: doctor.Warning, Message: "it is up, but refuses this user: " + refused.Error()}}
 	}
 	var notReady error
 	if !h.Ready {

@@ -75,7 +75,7 @@ site of the cluster, or to the one in --to. The site is a name in the column SIT
 "lockstep cluster list", and not where a node stands. If clusters have their primary
 site "default" at different places, leave out those that still work with --except.
 
-The command shows what speaks against each failover, and asks once. If one is refused,
+The command shows the failed preflight checks, and asks once. If one is refused,
 the others continue. You can repeat the command at any time: it follows the failovers
 that are under way, and starts none twice. The worst outcome decides the exit code.`,
 		Example: `  lockstep failover prod@files site-b --wait

@@ -49,7 +49,7 @@ type move struct {
 	code   int             // exit code
 }
 
-// look finds out where the cluster can go, and what speaks against that. If a failover
+// look finds out where the cluster can go, and runs the preflight checks. If a failover
 // from the site is under way, look adopts it.
 func (m *move) look(ctx context.Context, c *client.Client, to string) {
 	if m.before.Failover != "" {
@@ -201,7 +201,7 @@ func (m *move) alone() string {
 	return command
 }
 
-// findings says what speaks against the failover, and what a forced one would lose.
+// findings lists the failed preflight checks, and what a forced one would lose.
 func (m *move) findings() (all []string) {
 	switch {
 	case m.begun.ID != "":
@@ -231,7 +231,7 @@ func (m *move) findings() (all []string) {
 	return all
 }
 
-// sharedFindings returns what speaks against each of several planned failovers.
+// sharedFindings returns the failed preflight checks of several planned failovers.
 func sharedFindings(moves []*move) []string {
 	planned := slices.DeleteFunc(slices.Clone(moves), func(m *move) bool { return m.Plan == nil })
 	if len(planned) < 2 {
@@ -246,7 +246,7 @@ func sharedFindings(moves []*move) []string {
 // plans share follow the table.
 func printMoves(w io.Writer, moves []*move) error {
 	shared := sharedFindings(moves)
-	t := table{header: []string{"CLUSTER", "FROM", "TO", "MODE", "WHAT SPEAKS AGAINST IT"}}
+	t := table{header: []string{"CLUSTER", "FROM", "TO", "MODE", "PROBLEMS"}}
 	for _, m := range moves {
 		own := slices.DeleteFunc(m.findings(), func(text string) bool { return slices.Contains(shared, text) })
 		t.add(m.Cluster, m.From, m.To, m.Mode, strings.Join(own[:min(len(own), 1)], ""))

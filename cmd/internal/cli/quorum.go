@@ -279,5 +279,5 @@ func slow(node string, err error) error {
 	if !late(err) {
 		return err
 	}
-	return fmt.Errorf("node %s answers, but not this request in time: give it more with --timeout", node)
+	return fmt.Errorf("node %s is up, but the request timed out: retry with a longer --timeout", node)
 }

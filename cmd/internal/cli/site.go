@@ -117,8 +117,8 @@ func (a *app) reprotect() *cobra.Command {
 	var ok consent
 	cmd := &cobra.Command{
 		Use:   "reprotect CLUSTER [SITE]",
-		Short: "Make a site that a failover has left follow again",
-		Long: `Make a site that a failover has left follow the active site again. You can omit SITE
+		Short: "Resume replication to a site that a failover has left",
+		Long: `Resume replication to a site that a failover has left. You can omit SITE
 if the cluster has left only one.
 
 This discards what only that site has: the writes that were not replicated before the
@@ -260,7 +260,7 @@ func (a *app) showSites(ctx context.Context, c *client.Client, f client.Failover
 			"to use %[3]s again, type: lockstep failover %[1]s %[3]s\n", f.Subject(), f.Target, f.From)
 	default:
 		fmt.Fprintf(a.Err, "%[1]s works at %[2]s as before\n"+
-			"to see what speaks against %[3]s now, type: lockstep failover %[1]s %[3]s --plan\n", f.Subject(), cl.ActiveBackendID, f.Target)
+			"to check %[3]s again, type: lockstep failover %[1]s %[3]s --plan\n", f.Subject(), cl.ActiveBackendID, f.Target)
 	}
 }
 

@@ -149,7 +149,7 @@ func TestASlowAnswer(t *testing.T) {
 	s := httptest.NewServer(mux)
 	t.Cleanup(s.Close)
 	code, _, stderr := run(t, s.URL, "volume", "list", "--timeout", "600ms")
-	if code != cli.ExitError || !strings.Contains(stderr, "node node3 answers, but not this request in time") || !strings.Contains(stderr, "--timeout") {
+	if code != cli.ExitError || !strings.Contains(stderr, "node node3 is up, but the request timed out") || !strings.Contains(stderr, "--timeout") {
 		t.Errorf("exit code %d: %s", code, stderr)
 	}
 }

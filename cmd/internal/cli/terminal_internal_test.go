@@ -148,11 +148,11 @@ func TestPrintNext(t *testing.T) {
 		want string
 	}{
 		"works":                   {client.Cluster{Members: members(client.StateCurrent)}, ""},
-		"down":                    {client.Cluster{Members: members(client.StateError)}, "c is down: none of its 2 members works at default\nnext: mend what the members report or, if default is lost: lockstep failover c site-b\n"},
+		"down":                    {client.Cluster{Members: members(client.StateError)}, "c is down: none of its 2 members works at default\nnext: fix what the members report or, if default is lost: lockstep failover c site-b\n"},
 		"down, without a way out": {client.Cluster{Members: members(client.StateError), NotReady: []string{"site-b"}}, "c is down: none of its 2 members works at default\n"},
 		"down, the target is left behind": {
 			client.Cluster{Members: members(client.StateError), NotReady: []string{"site-b"}, Replication: []client.Replication{{BackendID: "site-b", Reachable: true}}},
-			"c is down: none of its 2 members works at default\nnext: mend what the members report or, if default is lost: lockstep failover c site-b\n",
+			"c is down: none of its 2 members works at default\nnext: fix what the members report or, if default is lost: lockstep failover c site-b\n",
 		},
 		"disabled by a failed failover": {
 			client.Cluster{Members: members(client.StateCurrent), Disabled: true, DisabledReason: "failover-error"},

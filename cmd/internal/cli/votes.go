@@ -17,7 +17,7 @@ import (
 
 func (a *app) peerPromote() *cobra.Command {
 	return a.takesReason(&cobra.Command{
-		Use: "promote NODE", Short: "Let a node vote, before others", Args: arguments("NODE"),
+		Use: "promote NODE", Short: "Make a node a preferred voter", Args: arguments("NODE"),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			c, ctx, cancel, err := a.client(cmd)
 			if err != nil {

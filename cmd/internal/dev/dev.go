@@ -77,7 +77,7 @@ func (o Options) Validate() error {
 	last := o.APIPort + portStep*(o.Nodes-1) + 2
 	switch {
 	case o.Auth != "" && len(o.Admins) > 0:
-		return errors.New("--admins: not with --auth, whose file may have them")
+		return errors.New("--admins cannot be combined with --auth: list administrators in its file")
 	case o.Dir == "":
 		return errors.New("--dir: a directory is required")
 	case o.Nodes < 1 || o.Nodes > MaxNodes:
