@@ -44,13 +44,13 @@ class Surroundings(unittest.TestCase):
         subprocess.run(["true"], check=True)
 
     def test_a_secret_may_contain_a_dollar(self):
-        options = {"san_password": "a$b$$c", "replication_device": [{"backend_id": "b", "api_token": "d$e"}], "path": "$san_login/x", "san_login": "me"}
+        options = {"san_password": r"a$b$$c\$d", "replication_device": [{"backend_id": "b", "api_token": "d$e"}], "san_private_key": "$san_login/x", "san_login": "me"}
         conf = cfg.ConfigOpts()
-        conf.register_opts([*map(cfg.StrOpt, ("san_password", "path", "san_login")), cfg.MultiOpt("replication_device", types.Dict())])
+        conf.register_opts([*map(cfg.StrOpt, ("san_password", "san_private_key", "san_login")), cfg.MultiOpt("replication_device", types.Dict())])
         with tempfile.NamedTemporaryFile("w") as f:
             print("[DEFAULT]", *surroundings.lines(options), sep="\n", file=f, flush=True)
             conf([], default_config_files=[f.name])
-        self.assertEqual((conf.san_password, conf.replication_device[0]["api_token"], conf.path), ("a$b$$c", "d$e", "me/x"))
+        self.assertEqual((conf.san_password, conf.replication_device[0]["api_token"], conf.san_private_key), (r"a$b$$c\$d", "d$e", "me/x"))
 
     def test_a_driver_that_needs_the_database_is_told_so(self):
         with self.assertRaisesRegex(Failed, "volume_get_all of Cinder's database"):

@@ -247,7 +247,8 @@ class RBD(CinderDriver):
             old.admit(request)
             copies, images = old.images(), active.images()
             in_use = {name for name, image in images.items() if image["primary"]}
-            keep = in_use | set(self.names(request)) | set(map(image_of, request.others))
+            unmirrored = set(rbd.RBD().list(active.io)) - set(images)  # their copies at the old site are outdated
+            keep = in_use | set(self.names(request)) | set(map(image_of, request.others)) - unmirrored
             for name in active.earlier([name for name in images if name not in keep]):  # the failover has left it behind
                 log.warning("keeping %s, an image that the log does not know", name)
                 keep.add(name)

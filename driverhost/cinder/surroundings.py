@@ -73,7 +73,8 @@ def text(name, value):
         return ",".join(f"{key}:{text(key, one)}" for key, one in value.items())
     if isinstance(value, list):
         return ",".join(text(name, one) for one in value)
-    return str(value).replace("$", "$$") if SECRET.search(name) else str(value)
+    literal = SECRET.search(name) and not name.endswith(("private_key", "cert_key"))  # those are paths
+    return str(value).replace("$", r"\$") if literal else str(value)
 
 
 class Missing:

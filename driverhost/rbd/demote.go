@@ -52,7 +52,7 @@ func (d *Driver) Demote(ctx context.Context, req driverhost.DemoteRequest) error
 // follows with all images.
 func (d *Driver) awaitFollower(ctx context.Context, from, target *site, images []string, failover string) error {
 	err := from.use(ctx, func(p *pool) error {
-		return p.onPrimary(ctx, images, func(i *rbd.Image) error { return note(i, markKey, failover) })
+		return p.onPrimary(ctx, images, func(i *rbd.Image) error { return mark(i, failover) })
 	})
 	if err != nil {
 		return fmt.Errorf("%w: %w", driverhost.ErrNotBegun, err)
@@ -78,8 +78,23 @@ func (d *Driver) awaitFollower(ctx context.Context, from, target *site, images [
 }
 
 // markKey is the key in an image's metadata for the last failover that has closed the image,
-// or is about to.
+// or is about to. The mirror daemon copies metadata in order with data.
 const markKey = "lockstep.failover"
+
+// mark notes a failover in an image that accepts writes.
+func mark(image *rbd.Image, failover string) error {
+	if was, err := image.GetMetadata(markKey); err == nil && was == failover {
+		return nil
+	}
+	mode, err := modeOf(image)
+	if err == nil {
+		err = image.SetMetadata(markKey, failover)
+	}
+	if err == nil && mode == Snapshot {
+		_, err = image.CreateMirrorSnapshot() // or the mark waits for the next one on the schedule
+	}
+	return err
+}
 
 // arrived returns an error unless an image has followed the old site since a failover has
 // begun, or is promoted already.

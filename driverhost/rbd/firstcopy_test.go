@@ -4,6 +4,7 @@ package rbd_test
 
 import (
 	"bytes"
+	"errors"
 	"slices"
 	"strings"
 	"testing"
@@ -24,7 +25,7 @@ func lostDuringAFirstCopy(t *testing.T, driver program) {
 	l := newLab(t)
 	a, b := l.client("a"), l.client("b")
 	d, token := l.primary()
-	whole, late := volumes(1), volumes(1)
+	whole, late := volumes(2), volumes(1)
 	late[0].Replicated = false
 	l.create(d, token, slices.Concat(whole, late))
 	l.writeAll(a, whole, "replicated in time")
@@ -47,9 +48,13 @@ func lostDuringAFirstCopy(t *testing.T, driver program) {
 		t.Errorf("got %+v, %v; want that only the incomplete volume fails", failed, err)
 	}
 	l.reopens(hosting, whole)
+	retyped := whole[1] // it stops being replicated, so its old copy must go
+	if _, err := l.driver(target).RetypeVolume(t.Context(), driverhost.RetypeVolumeRequest{Token: l.token(), Volume: retyped}); err != nil {
+		t.Fatal(err)
+	}
 
 	l.control("start a")
-	old := driverhost.SiteRequest{Token: l.token(), BackendID: "default", ActiveBackendID: target, Volumes: whole, Others: late}
+	old := driverhost.SiteRequest{Token: l.token(), BackendID: "default", ActiveBackendID: target, Volumes: whole[:1], Others: append(late, retyped)}
 	if err := hosting.CloseSite(ctx, old); err != nil {
 		t.Fatal(err)
 	}
@@ -58,6 +63,9 @@ func lostDuringAFirstCopy(t *testing.T, driver program) {
 	}
 	if got := l.sums(l.client("a"), late); got != want {
 		t.Errorf("after the resync has begun, the old site has %s, want %s", got, want)
+	}
+	if _, err := sizeOf(l.client("a"), retyped); !errors.Is(err, ceph.ErrNotFound) {
+		t.Errorf("open the outdated copy: got %v, want %v", err, ceph.ErrNotFound)
 	}
 }
 

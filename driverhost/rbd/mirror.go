@@ -33,22 +33,15 @@ func (d *Driver) mirror(ctx context.Context, image *rbd.Image, v driverhost.Volu
 	if info.State == rbd.MirrorImageEnabled && !info.Primary {
 		return fmt.Errorf("image %s is a copy from the other site, and no failover has promoted it", image.GetName())
 	}
-	wanted, err := d.modeFor(v)
+	has, err := modeOf(image)
 	if err == nil {
 		err = driverhost.Allowed(ctx)
 	}
-	if err != nil {
-		return err
-	}
-	has, err := modeOf(image)
-	if err == nil && has != "" && has != wanted {
+	switch {
+	case err == nil && v.Replicated:
+		err = d.replicate(image, has, Mirroring(v.Type.ExtraSpecs[modeSpec]))
+	case err == nil && has != "":
 		err = stopMirroring(image)
-	}
-	if err == nil && wanted != "" {
-		err = note(image, wholeKey, "true")
-	}
-	if err == nil && wanted != "" && has != wanted {
-		err = startMirroring(image, wanted)
 	}
 	if err != nil {
 		return fmt.Errorf("change the mirroring of %s: %w", image.GetName(), err)
@@ -56,16 +49,24 @@ func (d *Driver) mirror(ctx context.Context, image *rbd.Image, v driverhost.Volu
 	return nil
 }
 
-// modeFor returns how a volume must be mirrored, or "" if it is not replicated.
-func (d *Driver) modeFor(v driverhost.Volume) (Mirroring, error) {
-	mode := cmp.Or(Mirroring(v.Type.ExtraSpecs[modeSpec]), d.cfg.Mirroring)
+// replicate starts the mirroring of an image unless it runs. Asked is the mode that the volume's
+// type names, if any. A mirrored image keeps its mode, because a change would drop its copy.
+func (d *Driver) replicate(image *rbd.Image, has, asked Mirroring) error {
+	wanted := cmp.Or(asked, has, d.cfg.Mirroring)
 	switch {
-	case !v.Replicated:
-		return "", nil
-	case mode != Journal && mode != Snapshot:
-		return "", fmt.Errorf("extra spec %s: %q is neither %q nor %q: %w", modeSpec, mode, Journal, Snapshot, fs.ErrInvalid)
+	case wanted != Journal && wanted != Snapshot:
+		return fmt.Errorf("extra spec %s: %q is neither %q nor %q: %w", modeSpec, wanted, Journal, Snapshot, fs.ErrInvalid)
+	case has != "" && has != wanted:
+		return fmt.Errorf("its mode is %s, and its type asks for %s: change to an unreplicated type first: %w", has, wanted, errors.ErrUnsupported)
 	}
-	return mode, nil
+	err := image.SetMetadata(wholeKey, "true")
+	switch {
+	case err == nil && has == "":
+		err = startMirroring(image, wanted)
+	case err == nil && has == Snapshot:
+		_, err = image.CreateMirrorSnapshot() // or the key waits for the next one on the schedule
+	}
+	return err
 }
 
 // modeOf returns how an image is mirrored, or "" if it is not.
@@ -79,22 +80,6 @@ func modeOf(image *rbd.Image) (Mirroring, error) {
 		return Snapshot, err
 	}
 	return Journal, err
-}
-
-// note sets metadata of an image that accepts writes. The mirror daemon copies metadata in
-// order with data.
-func note(image *rbd.Image, key, value string) error {
-	if was, err := image.GetMetadata(key); err == nil && was == value {
-		return nil
-	}
-	mode, err := modeOf(image)
-	if err == nil {
-		err = image.SetMetadata(key, value)
-	}
-	if err == nil && mode == Snapshot {
-		_, err = image.CreateMirrorSnapshot() // or the note waits for the next one on the schedule
-	}
-	return err
 }
 
 func startMirroring(image *rbd.Image, mode Mirroring) error {

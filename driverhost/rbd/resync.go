@@ -47,7 +47,11 @@ func (d *Driver) ResyncSite(ctx context.Context, req driverhost.SiteRequest) (le
 		if err != nil {
 			return err
 		}
-		keep := slices.Concat(inUse, volumes, imagesOf(req.Others), unknown)
+		others, err := stranded(ctx, active, imagesOf(req.Others))
+		if err != nil {
+			return err
+		}
+		keep := slices.Concat(inUse, volumes, others, unknown)
 		if err := d.removeDeleted(ctx, p, all, keep); err != nil {
 			return err
 		}
@@ -88,6 +92,25 @@ func (d *Driver) kept(ctx context.Context, active *site, volumes []string) (inUs
 		return nil
 	})
 	return inUse, unknown, err
+}
+
+// stranded returns the images of unreplicated volumes that only the old site may have whole.
+// It leaves out those whose replication was stopped at the active site: their old copies are
+// outdated.
+func stranded(ctx context.Context, active *site, others []string) (found []string, err error) {
+	err = active.use(ctx, func(p *pool) error {
+		there, err := p.volumes()
+		if err != nil {
+			return err
+		}
+		copies, err := p.mirrored()
+		there = slices.DeleteFunc(there, func(name string) bool {
+			return slices.ContainsFunc(copies, func(m mirrored) bool { return m.name == name })
+		})
+		found = slices.DeleteFunc(others, func(name string) bool { _, lives := slices.BinarySearch(there, name); return lives })
+		return err
+	})
+	return found, err
 }
 
 // createdAfter reports whether an image is surely younger than t. In doubt, it is not.

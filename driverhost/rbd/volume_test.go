@@ -129,11 +129,14 @@ func TestMirroringByType(t *testing.T) {
 	l := newLab(t)
 	d, token := l.primary()
 	io, all := l.client("a"), volumes(1)
+	all[0].Type = typeWith(rbd.Snapshot)
 	l.create(d, token, all)
-	l.twice("retype", func() error {
-		_, err := d.RetypeVolume(t.Context(), driverhost.RetypeVolumeRequest{Token: token, Volume: all[0], Type: typeWith(rbd.Snapshot), Replicated: true})
-		return err
-	})
+	for mode, want := range map[rbd.Mirroring]error{"": nil, rbd.Journal: errors.ErrUnsupported} { // neither may drop the copy
+		_, err := d.RetypeVolume(t.Context(), driverhost.RetypeVolumeRequest{Token: token, Volume: all[0], Type: typeWith(mode), Replicated: true})
+		if !errors.Is(err, want) {
+			t.Errorf("retype to mode %q: got %v, want %v", mode, err, want)
+		}
+	}
 	retyped := time.Now()
 	err := onAll(io, all, func(i *ceph.Image) error {
 		mode, err := i.GetImageMirrorMode()
