@@ -127,7 +127,15 @@ func referenced(section, common *ini.Section) map[string]string {
 var embedded = regexp.MustCompile(`://[^/\s]*:[^/\s]*@|(?i)pass(word)?=`)
 
 // secret reports whether an option must go into a file.
-func secret(name, value string) bool { return process.IsSecret(name) || embedded.MatchString(value) }
+func secret(name, value string) bool {
+	return value != "" && (password(name) || embedded.MatchString(value))
+}
+
+// password reports whether the host of Cinder's drivers takes an option's value as it is. The
+// options for private keys hold paths.
+func password(name string) bool {
+	return process.IsSecret(name) && !strings.HasSuffix(name, "private_key") && !strings.HasSuffix(name, "cert_key")
+}
 
 // inherit adds the options that a section leaves to those for all backends.
 func inherit(section, defaults *ini.Section) error {
@@ -215,7 +223,7 @@ func (r *Result) devices(b *Backend, texts []string, secrets string) (all []map[
 // hide puts the value of an option into a file in the directory secrets.
 func (r *Result) hide(b *Backend, name, value, secrets string) {
 	path := filepath.Join(secrets, b.Name+"-"+name)
-	if process.IsSecret(name) { // the host of Cinder's drivers takes it as it is
+	if password(name[strings.LastIndex(name, ".")+1:]) { // without the site
 		value = unescape(value)
 	}
 	b.Secrets[name], r.Files[path] = path, value

@@ -90,6 +90,8 @@ top = /srv
 debug = true
 [lvm]
 volumes_dir = ${base}/volumes
+san_private_key = /etc/id_rsa
+san_password =
 url = https://admin:s3cr3t@array/api
 `), "/d", "/s")
 	if err != nil {
@@ -99,7 +101,7 @@ url = https://admin:s3cr3t@array/api
 	if sections := fmt.Sprint(options["sections"]); sections != "map[DEFAULT:map[base:$top/cinder my_ip:192.0.2.7 top:/srv]]" {
 		t.Errorf("sections: %s", sections)
 	}
-	if text := fmt.Sprint(options); !strings.Contains(text, "LVMVolumeDriver") || strings.Contains(text, "s3cr3t") || got.Files["/s/lvm-url"] == "" {
+	if text := fmt.Sprint(options); !strings.Contains(text, "LVMVolumeDriver") || strings.Contains(text, "s3cr3t") || got.Files["/s/lvm-url"] == "" || len(got.Files) != 1 {
 		t.Errorf("options %s, files %q", text, got.Files)
 	}
 	if len(got.Warnings) != 1 || !strings.Contains(got.Warnings[0], "set identities.default") {
