@@ -16,6 +16,7 @@ import (
 // that no member can close. All of these would drain the cluster and then fail. A planned
 // failover to a site that some live member cannot reach would strand that member. If the
 // state would reject or ignore the command, there is nothing to check, and the log answers.
+// State must be set.
 //
 // The refusal advises a forced failover only if the old site is the reason. Otherwise it
 // would fail as well, or strand the same members.
@@ -24,7 +25,7 @@ func (x *Exchange) RequestFailover(on string, cmd fsm.RequestFailover) error {
 	if err != nil || f.Phase.Terminal() {
 		return x.Commit(on, cmd)
 	}
-	why := explain.Refusal(x.Known().NoExecutor(f.Cluster, f.Target))
+	why := explain.Refusal(x.State.NoExecutor(f.Cluster, f.Target))
 	if why == "" && f.Mode == fsm.Planned { //mutant:planned-without-preflight
 		if err := x.Reaches(f); err != nil {
 			why = err.Error()
