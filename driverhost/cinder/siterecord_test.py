@@ -35,14 +35,16 @@ class Record(unittest.TestCase):
 
 class Fence(unittest.TestCase):
     def test_a_paused_server_stays_cut_off(self):
-        """Closing an image replaces the entry of a client that held its lock with a short one. So the long one comes last."""
+        """By default, closing an image replaces the entry of a client that held its lock with a short one."""
         lease.begin()
         lease.wall.extend(lease.boottime() + 60 * 10**9)
         image, pool = mock.Mock(), object.__new__(rbdpool.Pool)
         image.list_lockers.return_value, image.watchers_list.return_value = {"lockers": [("client.7", "cookie", "192.0.2.1:0/9")]}, []
         pool.cluster, pool.admit, pool.images = mock.Mock(), mock.Mock(), lambda: {"volume-1": {"primary": True}}
         pool.each = lambda names, work: {name: error for name in names if (error := work(image))}
-        pool.close = lambda *_: pool.cluster.blocklist_add("192.0.2.1:0/9", 3600)
+        options = {"rbd_blocklist_on_break_lock": "true"}
+        pool.cluster.conf_set = options.__setitem__
+        pool.close = lambda *_: options["rbd_blocklist_on_break_lock"] == "true" and pool.cluster.blocklist_add("192.0.2.1:0/9", 3600)
         pool.shut(pb.SiteRequest())
         self.assertEqual(pool.cluster.blocklist_add.call_args, mock.call("192.0.2.1:0/9", rbdpool.AT_OLD_SITE))
 
