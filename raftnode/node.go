@@ -39,7 +39,8 @@ type Node struct {
 	forwarder *forwarder
 	votes     *raftshim.Votes
 	transport *raftshim.Transport
-	asked     pending       // calls that Raft has not answered yet
+	asked     pending // calls that Raft has not answered yet
+	appends   appendQueue
 	began     time.Duration // on cfg.Clock
 	leader    *leaderWatch
 	roster    *roster.Roster

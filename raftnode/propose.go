@@ -152,7 +152,7 @@ func (n *Node) apply(ctx context.Context, from string, entry []byte) (applyAnswe
 	if entry, err = n.inFormat(entry, meta, cmd); err != nil {
 		return applyAnswer{}, err
 	}
-	future, err := await(ctx, n, func(timeout time.Duration) raft.ApplyFuture { return n.raft.Apply(entry, timeout) })
+	future, err := n.appendEntry(ctx, entry)
 	if err != nil {
 		return applyAnswer{}, err
 	}

@@ -3295,6 +3295,12 @@
   new: 'if inTransit && false {'
   tests: [./raftnode TestG7_NoRefusalWhileAnAttemptIsInTransit]
 
+- name: entry-waits-without-its-caller
+  guarantee: G7
+  rule: an entry waits for an appender only as long as its caller does
+  new: 'if false {'
+  tests: [./raftnode TestEntriesWaitForAnAppender]
+
 - name: later-incarnation-forgotten
   guarantee: G13
   rule: a node that has heard of a recovery stays out when that peer falls silent

@@ -1,0 +1,102 @@
+package raftnode
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/hashicorp/raft"
+
+	"github.com/lockstep-storage/lockstep/fsm"
+)
+
+// appenders is how many groups of entries can be on their way through Raft. While all of them
+// are, further entries wait, and then form the next group. Raft alone would start a write and a
+// message for every few entries. With two, an entry does not wait for a single other one.
+const appenders = 2
+
+// appendQueue holds the entries that wait for an appender. Each has a caller that waits, which
+// bounds their number.
+type appendQueue struct {
+	mu      sync.Mutex
+	waiting []*appending
+	running int // appenders
+}
+
+// appending is an entry on its way into the log.
+type appending struct {
+	entry  []byte
+	latest time.Time                       // for Raft to accept it
+	done   chan answered[raft.ApplyFuture] // capacity one
+}
+
+// appendEntry returns Raft's answer to an entry, or gives up when ctx ends. An entry that Raft
+// has got by then may still commit.
+func (n *Node) appendEntry(ctx context.Context, entry []byte) (raft.ApplyFuture, error) {
+	if !n.asked.begin() {
+		return nil, asNotLeader(raft.ErrRaftShutdown)
+	}
+	a := &appending{entry, time.Now().Add(timeLeft(ctx)), make(chan answered[raft.ApplyFuture], 1)}
+	if n.appends.add(a) {
+		go n.appendWaiting() // the node waits for its entries before it shuts Raft down
+	}
+	select {
+	case done := <-a.done:
+		return done.is, done.err
+	case <-ctx.Done():
+		if n.appends.withdraw(a) { //mutant:entry-waits-without-its-caller
+			n.asked.asked.Done()
+		}
+		return nil, fmt.Errorf("%w: raft has not answered: %w", fsm.ErrNoLeader, context.Cause(ctx))
+	}
+}
+
+// appendWaiting gives Raft one group after the other, until no entry waits.
+func (n *Node) appendWaiting() {
+	for group := n.appends.take(); group != nil; group = n.appends.take() {
+		futures := make([]raft.ApplyFuture, len(group))
+		for i, a := range group {
+			futures[i] = n.raft.Apply(a.entry, max(time.Until(a.latest), time.Millisecond))
+		}
+		for i, a := range group {
+			a.done <- answered[raft.ApplyFuture]{futures[i], asNotLeader(futures[i].Error())}
+			n.asked.asked.Done()
+		}
+	}
+}
+
+// add queues an entry, and reports whether the caller must start an appender.
+func (q *appendQueue) add(a *appending) (start bool) {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	q.waiting = append(q.waiting, a)
+	if start = q.running < appenders; start {
+		q.running++
+	}
+	return start
+}
+
+// take returns the next group. If it returns nil, the appender must end.
+func (q *appendQueue) take() (group []*appending) {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	if len(q.waiting) == 0 {
+		q.running--
+		return nil
+	}
+	group, q.waiting = q.waiting, nil
+	return group
+}
+
+// withdraw removes an entry, and reports whether it was still waiting.
+func (q *appendQueue) withdraw(a *appending) bool {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	i := slices.Index(q.waiting, a)
+	if i >= 0 {
+		q.waiting = slices.Delete(q.waiting, i, i+1)
+	}
+	return i >= 0
+}
