@@ -57,13 +57,9 @@ func (d *Driver) awaitFollower(ctx context.Context, from, target *site, images [
 	if err != nil {
 		return fmt.Errorf("%w: %w", driverhost.ErrNotBegun, err)
 	}
-	end := time.Now().Add(callWithin) // a repeated call would open every image at both sites again
 	err = target.use(ctx, func(p *pool) error {
 		return errors.Join(each(images, func(name string) error {
-			return retry(ctx, time.Until(end), func() (bool, error) {
-				err := p.view(name, func(i *rbd.Image) error { return arrived(i, failover) })
-				return code(err) != codeBlocklisted, err
-			})
+			return p.view(name, func(i *rbd.Image) error { return arrived(i, failover) })
 		})...)
 	})
 	if err == nil {
