@@ -20,25 +20,33 @@ const appenders = 2
 // appendQueue holds the entries that wait for an appender. Each has a caller that waits, which
 // bounds their number.
 type appendQueue struct {
-	mu      sync.Mutex
-	waiting []*appending
-	running int // appenders
+	turn chan struct{} // capacity one: a lock that keeps the groups in order
+
+	mu       sync.Mutex
+	waiting  []*appending
+	running  int            // appenders
+	requests map[string]int // number of entries that Raft has not answered yet, by request
+}
+
+func newAppendQueue() *appendQueue {
+	return &appendQueue{turn: make(chan struct{}, 1), requests: map[string]int{}}
 }
 
 // appending is an entry on its way into the log.
 type appending struct {
-	entry  []byte
-	latest time.Time                       // for Raft to accept it
-	done   chan answered[raft.ApplyFuture] // capacity one
+	request string
+	entry   []byte
+	latest  time.Time                       // for Raft to accept it
+	done    chan answered[raft.ApplyFuture] // capacity one
 }
 
 // appendEntry returns Raft's answer to an entry, or gives up when ctx ends. An entry that Raft
 // has got by then may still commit.
-func (n *Node) appendEntry(ctx context.Context, entry []byte) (raft.ApplyFuture, error) {
+func (n *Node) appendEntry(ctx context.Context, request string, entry []byte) (raft.ApplyFuture, error) {
 	if !n.asked.begin() {
 		return nil, asNotLeader(raft.ErrRaftShutdown)
 	}
-	a := &appending{entry, time.Now().Add(timeLeft(ctx)), make(chan answered[raft.ApplyFuture], 1)}
+	a := &appending{request, entry, time.Now().Add(timeLeft(ctx)), make(chan answered[raft.ApplyFuture], 1)}
 	if n.appends.add(a) {
 		go n.appendWaiting() // the node waits for its entries before it shuts Raft down
 	}
@@ -47,7 +55,7 @@ func (n *Node) appendEntry(ctx context.Context, entry []byte) (raft.ApplyFuture,
 		return done.is, done.err
 	case <-ctx.Done():
 		if n.appends.withdraw(a) { //mutant:entry-waits-without-its-caller
-			n.asked.asked.Done()
+			n.appended(a)
 		}
 		return nil, fmt.Errorf("%w: raft has not answered: %w", fsm.ErrNoLeader, context.Cause(ctx))
 	}
@@ -55,16 +63,41 @@ func (n *Node) appendEntry(ctx context.Context, entry []byte) (raft.ApplyFuture,
 
 // appendWaiting gives Raft one group after the other, until no entry waits.
 func (n *Node) appendWaiting() {
-	for group := n.appends.take(); group != nil; group = n.appends.take() {
+	for {
+		n.appends.turn <- struct{}{}
+		group := n.appends.take()
 		futures := make([]raft.ApplyFuture, len(group))
 		for i, a := range group {
 			futures[i] = n.raft.Apply(a.entry, max(time.Until(a.latest), time.Millisecond))
 		}
+		<-n.appends.turn
+		if group == nil {
+			return
+		}
 		for i, a := range group {
-			a.done <- answered[raft.ApplyFuture]{futures[i], asNotLeader(futures[i].Error())}
-			n.asked.asked.Done()
+			err := asNotLeader(futures[i].Error())
+			n.appended(a)
+			a.done <- answered[raft.ApplyFuture]{futures[i], err}
 		}
 	}
+}
+
+// appended forgets an entry that Raft has answered, or will never get.
+func (n *Node) appended(a *appending) {
+	defer n.asked.asked.Done()
+	q := n.appends
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	if q.requests[a.request]--; q.requests[a.request] == 0 {
+		delete(q.requests, a.request)
+	}
+}
+
+// has reports whether an entry of a request is on its way into the log.
+func (q *appendQueue) has(request string) bool {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	return q.requests[request] > 0
 }
 
 // add queues an entry, and reports whether the caller must start an appender.
@@ -72,6 +105,7 @@ func (q *appendQueue) add(a *appending) (start bool) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	q.waiting = append(q.waiting, a)
+	q.requests[a.request]++
 	if start = q.running < appenders; start {
 		q.running++
 	}

@@ -26,7 +26,8 @@ func (l slowLog) StoreLogs(entries []*raft.Log) error {
 	return l.LogStore.StoreLogs(entries)
 }
 
-// Entries that wait for an appender all commit, except one whose caller has given up.
+// Entries that wait for an appender all commit, except one whose caller has given up. A
+// repeat is not refused meanwhile, because the refusal would claim that nothing changes.
 func TestEntriesWaitForAnAppender(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
@@ -37,11 +38,14 @@ func TestEntriesWaitForAnAppender(t *testing.T) {
 		var callers sync.WaitGroup
 		for i := range 100 {
 			callers.Go(func() {
-				if _, err := n.Propose(t.Context(), "", newcomer(fmt.Sprint(i))); err != nil || !knows(n, fmt.Sprint(i)) {
+				if _, err := n.Propose(t.Context(), fmt.Sprint("request-", i), newcomer(fmt.Sprint(i))); err != nil || !knows(n, fmt.Sprint(i)) {
 					t.Errorf("entry %d: %v", i, err)
 				}
 			})
 			synctest.Wait()
+		}
+		if _, err := n.unlessRepeated(t.Context(), "request-99", &fsm.Refusal{Code: fsm.ErrNoSpace}); !errors.Is(err, fsm.ErrNoLeader) {
+			t.Errorf("a repeat of a queued request: got %v, want no final answer", err)
 		}
 		ctx, cancel := context.WithTimeout(t.Context(), time.Millisecond)
 		defer cancel()

@@ -40,7 +40,7 @@ type Node struct {
 	votes     *raftshim.Votes
 	transport *raftshim.Transport
 	asked     pending // calls that Raft has not answered yet
-	appends   appendQueue
+	appends   *appendQueue
 	began     time.Duration // on cfg.Clock
 	leader    *leaderWatch
 	roster    *roster.Roster
@@ -80,7 +80,7 @@ func New(cfg Config) (*Node, error) {
 	n := &Node{
 		replica: replica.New(cfg.Logger), cfg: cfg, asker: cfg.Asker, peers: cfg.Discovery,
 		logger: cfg.Logger.With("node", cfg.ID), began: cfg.Clock(), leader: newLeaderWatch(), roster: cfg.roster,
-		cleared: make(chan struct{}), quiet: &quietCommits{kick: make(chan struct{}, 1)},
+		cleared: make(chan struct{}), quiet: &quietCommits{kick: make(chan struct{}, 1)}, appends: newAppendQueue(),
 	}
 	n.heard = sync.OnceFunc(func() { close(n.cleared) })
 	if n.roster == nil {

@@ -152,7 +152,7 @@ func (n *Node) apply(ctx context.Context, from string, entry []byte) (applyAnswe
 	if entry, err = n.inFormat(entry, meta, cmd); err != nil {
 		return applyAnswer{}, err
 	}
-	future, err := n.appendEntry(ctx, entry)
+	future, err := n.appendEntry(ctx, meta.Request, entry)
 	if err != nil {
 		return applyAnswer{}, err
 	}
@@ -179,6 +179,9 @@ func asRefusal(err error) *fsm.Refusal {
 func (n *Node) unlessRepeated(ctx context.Context, request string, why error) (applyAnswer, error) {
 	if request == "" || !passing(why) {
 		return applyAnswer{}, why
+	}
+	if n.appends.has(request) { //mutant:repeat-refused-while-it-is-queued
+		return applyAnswer{}, fmt.Errorf("%w: an earlier attempt has no answer yet", fsm.ErrNoLeader)
 	}
 	last, err := n.lastCommand(n.raft.LastIndex()) // the attempt may not be committed yet
 	if err == nil {

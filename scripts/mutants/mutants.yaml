@@ -3301,6 +3301,12 @@
   new: 'if false {'
   tests: [./raftnode TestEntriesWaitForAnAppender]
 
+- name: repeat-refused-while-it-is-queued
+  guarantee: G7
+  rule: a repeat is not refused while an earlier attempt waits for an appender
+  new: 'if false {'
+  tests: [./raftnode TestEntriesWaitForAnAppender]
+
 - name: later-incarnation-forgotten
   guarantee: G13
   rule: a node that has heard of a recovery stays out when that peer falls silent
