@@ -302,7 +302,7 @@ func TestOptionsAreChecked(t *testing.T) {
 		"--targets":       func(o *dev.Options) { o.Targets = []string{"default"} },
 		"--targets \"b\"": func(o *dev.Options) { o.Targets = []string{"b", "b"} },
 		"--promote-delay": func(o *dev.Options) { o.PromoteDelay = -1 },
-		"--admins: not":   func(o *dev.Options) { o.Auth, o.Admins = "auth.yaml", []string{"a"} },
+		"--admins cannot": func(o *dev.Options) { o.Auth, o.Admins = "auth.yaml", []string{"a"} },
 		"--auth: open":    func(o *dev.Options) { o.Auth = "/nowhere/auth.yaml" },
 		"--log-level":     func(o *dev.Options) { o.LogLevel = "loud" },
 	} {
