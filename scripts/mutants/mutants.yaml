@@ -3177,7 +3177,7 @@
 - name: errors-with-secret-files
   guarantee: security
   rule: a secret from a file is hidden, whatever the name of its option
-  new: 'if text := secretText(v); text != "" && named(name) {'
+  new: 'if text := secretText(v); text != "" && IsSecret(name) {'
   tests: [./driverhost/process SecretsInErrors]
   quick: true
 
