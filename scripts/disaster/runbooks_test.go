@@ -5,16 +5,19 @@ package disaster_test
 import (
 	"bytes"
 	"encoding/json"
+	"fmt"
 	"io"
 	"net/http"
 	"os"
 	"path/filepath"
+	"slices"
 	"strconv"
 	"strings"
 	"syscall"
 	"testing"
 
 	"github.com/lockstep-storage/lockstep/api/client"
+	"github.com/lockstep-storage/lockstep/driverhost/file"
 )
 
 // scenario is the disaster that a runbook is for.
@@ -52,7 +55,7 @@ func scenarios() map[string]scenario {
 			ends: (*deployment).worksAsBefore,
 		},
 		"A cluster is held": {
-			setup:   setup{options: ", promote_delay: 1s", settings: "failover: {attempts: 1}\n"},
+			setup:   setup{options: ", promote_delay: 3s", settings: "failover: {attempts: 1}\n"},
 			happens: []func(*deployment){(*deployment).breakThePromotion},
 			ends:    (*deployment).worksAsBefore,
 		},
@@ -229,9 +232,10 @@ func (d *deployment) post(path, body string) (answer []byte) {
 func (d *deployment) breakThePromotion() {
 	d.Helper()
 	d.run(d.nodes[0], "failover", cluster, "site-b", "--yes")
-	d.await(func() string {
-		if out := d.run(d.nodes[0], "failovers", "list"); !strings.Contains(out, "promoting") {
-			return "without a promotion: " + out
+	d.await(func() string { // the phase promoting begins before the driver is called
+		calls, err := file.ReadJournal(filepath.Join(d.dir, "site-b", "journal"))
+		if !slices.ContainsFunc(calls, func(e file.JournalEntry) bool { return e.Call == file.CallPromote }) {
+			return fmt.Sprintf("without a promotion: %+v, %v", calls, err)
 		}
 		return ""
 	})
@@ -292,11 +296,11 @@ func (d *deployment) reboot(n *node) {
 // forgetTheFailover restores a backup from before a failover.
 func (d *deployment) forgetTheFailover() {
 	d.Helper()
-	one, file := d.nodes[0], filepath.Join(d.dir, "old.snapshot")
-	d.run(one, "snapshot", "save", file)
+	one, backup := d.nodes[0], filepath.Join(d.dir, "old.snapshot")
+	d.run(one, "snapshot", "save", backup)
 	d.run(one, "failover", cluster, "site-b", "--yes", "--wait")
 	d.lose(d.nodes...)
-	d.run(one, "snapshot", "restore", file, one.config, "--yes")
+	d.run(one, "snapshot", "restore", backup, one.config, "--yes")
 	d.start(d.nodes...)
 }
 
