@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"time"
 
 	"github.com/lockstep-storage/lockstep/fsm"
 	"github.com/lockstep-storage/lockstep/fsm/explain"
@@ -47,7 +48,14 @@ func (w *worker) reportRefusal(ctx context.Context, a claimedAttempt, out outcom
 	})
 }
 
+// endAttempt reports an attempt without a result. The loss of the driver also ends ctx, and
+// must not cancel the report: this member would try again, and no other would get its turn.
 func (w *worker) endAttempt(ctx context.Context, a claimedAttempt, failure error) error {
+	if cause := context.Cause(ctx); errors.Is(failure, ErrDriverLost) && (cause == nil || errors.Is(cause, ErrDriverLost)) {
+		var cancel context.CancelFunc
+		ctx, cancel = context.WithTimeout(context.WithoutCancel(ctx), 2*time.Second) // short, because the agent may be stopping
+		defer cancel()
+	}
 	return w.report(ctx, fsm.AttemptEnded{
 		Failover: a.task.Failover, Attempt: a.task.Attempt, ClaimIndex: a.claim,
 		NotBegun: errors.Is(failure, ErrNotBegun), Error: text(failure.Error()),
