@@ -91,11 +91,7 @@ func clone(ctx context.Context, p *pool, source, snapshot, name string) error {
 	if err := options.SetUint64(rbd.ImageOptionCloneFormat, cloneFormat); err != nil {
 		return err
 	}
-	err = retry(ctx, forgetWithin, func() (bool, error) {
-		err := rbd.RemoveImage(p.io, name)
-		return code(err) == codeBusy, err
-	})
-	if err != nil && code(err) != codeNotFound {
+	if err := p.remove(ctx, name, forgetWithin); err != nil && code(err) != codeNotFound {
 		return fmt.Errorf("remove the incomplete clone %s: %w", name, err)
 	}
 	if err := rbd.CloneImage(p.io, source, snapshot, p.io, name, options); err != nil {

@@ -100,10 +100,7 @@ const removeWithin = 10 * time.Second
 func (d *Driver) DeleteVolume(ctx context.Context, req driverhost.VolumeRequest) error {
 	name := imageOf(req.Volume)
 	return d.change(ctx, req.Token, func(p *pool) error {
-		err := retry(ctx, removeWithin, func() (bool, error) {
-			err := rbd.RemoveImage(p.io, name)
-			return code(err) == codeBusy, err
-		})
+		err := p.remove(ctx, name, removeWithin)
 		if code(err) == codeNotEmpty {
 			if err = d.endFirstCopy(ctx, p, req.Volume); err == nil {
 				err = rbd.RemoveImage(p.io, name)
@@ -119,6 +116,14 @@ func (d *Driver) DeleteVolume(ctx context.Context, req driverhost.VolumeRequest)
 			return fmt.Errorf("delete %s: %w", name, err)
 		}
 		return nil
+	})
+}
+
+// remove removes an image. It tries again while a client uses the image, until the time is up.
+func (p *pool) remove(ctx context.Context, name string, within time.Duration) error {
+	return retry(ctx, within, func() (bool, error) {
+		err := rbd.RemoveImage(p.io, name)
+		return code(err) == codeBusy, err
 	})
 }
 
