@@ -7,7 +7,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"slices"
 
 	"github.com/fxamacker/cbor/v2"
 	"github.com/tidwall/btree"
@@ -329,37 +328,6 @@ func (s *State) decodeStages(dec *cbor.Decoder, head sectionHead) error {
 			st.results.Set(v.Result.VolumeID, v.Result)
 		}
 	})
-}
-
-// decodeVolumes reads the volumes, which come in the order of their ids. It sorts them by age
-// at the end, because a million insertions at random places take five times as long.
-func (s *State) decodeVolumes(dec *cbor.Decoder, head sectionHead) error {
-	type aged struct {
-		index uint64
-		id    string
-	}
-	var order []aged
-	var v Volume
-	for range head.Count {
-		v = Volume{}
-		if err := dec.Decode(&v); err != nil {
-			return err
-		}
-		v.intern()
-		s.indexVolume(&v)
-		order = append(order, aged{v.Index, v.ID})
-	}
-	slices.SortFunc(order, func(a, b aged) int { return cmp.Compare(a.index, b.index) })
-	for _, v := range order {
-		s.volumeOrder.Load(v.index, v.id)
-	}
-	return nil
-}
-
-func (v *Volume) intern() {
-	v.ProjectID, v.UserID, v.VolumeType = intern(v.ProjectID), intern(v.UserID), intern(v.VolumeType)
-	v.Host, v.Cluster, v.BackendID, v.GroupID = intern(v.Host), intern(v.Cluster), intern(v.BackendID), intern(v.GroupID)
-	v.Status, v.PreviousStatus = VolumeStatus(intern(string(v.Status))), VolumeStatus(intern(string(v.PreviousStatus)))
 }
 
 func (s *State) restoreSnapshot(v *Snapshot) {

@@ -198,20 +198,20 @@ func (s *State) volumesOf(cluster string, wanted func(*Volume) bool) iter.Seq[Vo
 // addVolume stores a record that is new to the state.
 func (s *State) addVolume(v *Volume) {
 	s.volumeOrder.Set(v.Index, v.ID)
-	s.indexVolume(v)
-}
-
-// indexVolume stores a new volume in all trees but the one that orders volumes by age.
-func (s *State) indexVolume(v *Volume) {
 	r := pack(v)
 	s.store(r)
+	s.indexVolume(v, r)
+	s.use(v.ProjectID, v.VolumeType, Usage{Volumes: 1, Gigabytes: v.Size})
+}
+
+// indexVolume notes a new volume with its group and its cluster.
+func (s *State) indexVolume(v *Volume, r *record) {
 	if v.GroupID != "" {
 		s.volumesOfGroup.Set(childKey(v.GroupID, v.ID), struct{}{})
 	}
 	add(&s.volumesIn, v.clusterName(), 1)
 	s.noteBound(v.ID, r)
 	s.noteAdoption(v)
-	s.use(v.ProjectID, v.VolumeType, Usage{Volumes: 1, Gigabytes: v.Size})
 }
 
 // putVolume stores a changed record.

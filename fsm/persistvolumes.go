@@ -1,0 +1,82 @@
+package fsm
+
+import (
+	"cmp"
+	"slices"
+
+	"github.com/fxamacker/cbor/v2"
+)
+
+// decodeVolumes reads the volumes, which come in the order of their ids. It fills the other
+// trees at the end and in order, because a million insertions at random places take five times
+// as long.
+func (s *State) decodeVolumes(dec *cbor.Decoder, head sectionHead) error {
+	type aged struct {
+		index uint64
+		id    string
+	}
+	var order []aged
+	var clusters buckets[string, []*record]
+	var usage buckets[[2]string, Usage] // by project and type
+	shared := map[string]string{}
+	share := func(text string) string {
+		kept, ok := shared[text]
+		if !ok {
+			kept = intern(text) // takes five times as long as the map
+			shared[text] = kept
+		}
+		return kept
+	}
+	var v Volume
+	for range head.Count {
+		v = Volume{}
+		if err := dec.Decode(&v); err != nil {
+			return err
+		}
+		v.share(share)
+		r := pack(&v)
+		s.volumes.Load(r.id, r)
+		s.indexVolume(&v, r)
+		order = append(order, aged{v.Index, v.ID})
+		records, used := clusters.of(r.clusterName()), usage.of([2]string{v.ProjectID, v.VolumeType})
+		*records, *used = append(*records, r), used.plus(Usage{Volumes: 1, Gigabytes: v.Size})
+	}
+	slices.SortFunc(order, func(a, b aged) int { return cmp.Compare(a.index, b.index) })
+	for _, v := range order {
+		s.volumeOrder.Load(v.index, v.id)
+	}
+	for _, name := range slices.Sorted(slices.Values(clusters.keys)) {
+		for _, r := range *clusters.of(name) {
+			s.byCluster.Load(r)
+		}
+	}
+	for _, key := range usage.keys {
+		s.use(key[0], key[1], *usage.of(key))
+	}
+	return nil
+}
+
+// buckets is a map whose keys have an order: that of their first use.
+type buckets[K comparable, V any] struct {
+	keys   []K
+	values map[K]*V
+}
+
+func (b *buckets[K, V]) of(key K) *V {
+	v, ok := b.values[key]
+	if !ok {
+		if b.values == nil {
+			b.values = map[K]*V{}
+		}
+		v = new(V)
+		b.keys, b.values[key] = append(b.keys, key), v
+	}
+	return v
+}
+
+// share replaces each text that many volumes hold by its shared copy.
+func (v *Volume) share(shared func(string) string) {
+	v.ProjectID, v.UserID, v.VolumeType = shared(v.ProjectID), shared(v.UserID), shared(v.VolumeType)
+	v.Host, v.Cluster, v.BackendID, v.GroupID = shared(v.Host), shared(v.Cluster), shared(v.BackendID), shared(v.GroupID)
+	v.Status, v.PreviousStatus = VolumeStatus(shared(string(v.Status))), VolumeStatus(shared(string(v.PreviousStatus)))
+}
