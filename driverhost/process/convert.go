@@ -107,7 +107,12 @@ func errorOf(f *driverpb.Failure) error {
 
 // utf8Of replaces invalid UTF-8, which protobuf rejects. File names, for example, may
 // contain it.
-func utf8Of(text string) string { return strings.ToValidUTF8(text, string(utf8.RuneError)) }
+func utf8Of(text string) string {
+	if utf8.ValidString(text) { // much faster than the repair
+		return text
+	}
+	return strings.ToValidUTF8(text, string(utf8.RuneError))
+}
 
 func tokenToWire(t driverhost.Token) *driverpb.Token {
 	return &driverpb.Token{Epoch: t.Epoch, Claim: t.Claim}
@@ -121,7 +126,13 @@ func tokenOf(t *driverpb.Token) driverhost.Token {
 func tokenIn(req request) driverhost.Token { return tokenOf(req.GetCall().GetToken()) }
 
 func volumeToWire(v driverhost.Volume) *driverpb.Volume {
-	return &driverpb.Volume{
+	wire := new(driverpb.Volume)
+	fillVolume(wire, v)
+	return wire
+}
+
+func fillVolume(wire *driverpb.Volume, v driverhost.Volume) {
+	*wire = driverpb.Volume{
 		Id: utf8Of(v.ID), Name: utf8Of(v.Name), SizeGib: v.SizeGiB, Replicated: v.Replicated, ProviderId: utf8Of(v.ProviderID),
 		ProviderLocation: utf8Of(v.ProviderLocation), ReplicationDriverData: utf8Of(v.ReplicationDriverData),
 		Group: utf8Of(v.Group), Site: utf8Of(v.Site),

@@ -3,6 +3,10 @@ package process
 import (
 	"context"
 	"encoding/json"
+	"fmt"
+
+	"google.golang.org/protobuf/encoding/protowire"
+	"google.golang.org/protobuf/proto"
 
 	"github.com/lockstep-storage/lockstep/driverhost"
 	"github.com/lockstep-storage/lockstep/driverhost/process/driverpb"
@@ -141,10 +145,14 @@ func (r *remote) ResyncSite(ctx context.Context, req driverhost.SiteRequest) (dr
 
 // Failover implements [driverhost.Driver].
 func (r *remote) Failover(ctx context.Context, req driverhost.FailoverRequest) (driverhost.FailoverResult, error) {
-	out, err := r.driver.Failover(ctx, &driverpb.FailoverRequest{
-		Call: callWith(req.Token), Id: req.ID, From: req.From, Target: req.Target, Planned: req.Planned, Volumes: each(req.Volumes, volumeToWire),
+	wire := &driverpb.FailoverRequest{
+		Call: callWith(req.Token), Id: req.ID, From: req.From, Target: req.Target, Planned: req.Planned,
 		Group: req.Group, Groups: each(req.Groups, moveToWire), Identity: req.Identity,
-	})
+	}
+	if err := setVolumes(wire, req.Volumes); err != nil {
+		return driverhost.FailoverResult{}, err
+	}
+	out, err := r.driver.Failover(ctx, wire)
 	return driverhost.FailoverResult{Volumes: each(out.GetVolumes(), resultOf), OldSite: oldSites()[out.GetOldSite()]}, err
 }
 
@@ -158,9 +166,32 @@ func (r *remote) FailoverCompleted(ctx context.Context, req driverhost.FailoverC
 
 // Demote implements [driverhost.Driver].
 func (r *remote) Demote(ctx context.Context, req driverhost.DemoteRequest) error {
-	_, err := r.driver.Demote(ctx, &driverpb.DemoteRequest{
-		Call: callWith(req.Token), Id: req.ID, From: req.From, Target: req.Target, Volumes: each(req.Volumes, volumeToWire),
-		Group: req.Group, Groups: each(req.Groups, moveToWire),
-	})
+	wire := &driverpb.DemoteRequest{
+		Call: callWith(req.Token), Id: req.ID, From: req.From, Target: req.Target, Group: req.Group, Groups: each(req.Groups, moveToWire),
+	}
+	if err := setVolumes(wire, req.Volumes); err != nil {
+		return err
+	}
+	_, err := r.driver.Demote(ctx, wire)
 	return err
+}
+
+// setVolumes sets the field "volumes" of a request in its encoded form, which gRPC sends as it
+// is. A message for each volume would take three times the memory of that form.
+func setVolumes(req proto.Message, volumes []driverhost.Volume) error {
+	const usualSize = 96 // in bytes
+	field := req.ProtoReflect().Descriptor().Fields().ByName("volumes").Number()
+	list := make([]byte, 0, usualSize*len(volumes))
+	var wire driverpb.Volume
+	var one []byte
+	for _, v := range volumes {
+		fillVolume(&wire, v)
+		var err error
+		if one, err = (proto.MarshalOptions{}).MarshalAppend(one[:0], &wire); err != nil {
+			return fmt.Errorf("encode volume %s: %w", v.ID, err)
+		}
+		list = protowire.AppendBytes(protowire.AppendTag(list, field, protowire.BytesType), one)
+	}
+	req.ProtoReflect().SetUnknown(list)
+	return nil
 }
