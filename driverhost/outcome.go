@@ -1,10 +1,12 @@
 package driverhost
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"slices"
+	"sync"
 	"time"
 
 	"github.com/lockstep-storage/lockstep/fsm"
@@ -14,6 +16,8 @@ import (
 // reportOutcome reports how an attempt ended: the target is promoted, the driver guarantees
 // that nothing is promoted, or the outcome is unknown.
 func (w *worker) reportOutcome(ctx context.Context, a claimedAttempt, out outcome) error {
+	ctx, stop := outliveDriver(ctx, out.err) //mutant:lost-driver-cancels-the-report
+	defer stop()
 	switch {
 	case out.err == nil:
 		return w.complete(ctx, a, out)
@@ -26,6 +30,34 @@ func (w *worker) reportOutcome(ctx context.Context, a claimedAttempt, out outcom
 	}
 	w.logger.Warn(event, "failover", a.task.Failover, "attempt", a.task.Attempt, "error", out.err)
 	return w.endAttempt(ctx, a, out.err)
+}
+
+// outliveDriver returns a context that ends with ctx, but two seconds later if the driver is
+// lost. Without its report, this member would repeat the attempt, and no other would
+// get its turn. The time is short, because the agent may be stopping.
+func outliveDriver(ctx context.Context, failure error) (_ context.Context, stop func()) {
+	if cause := context.Cause(ctx); cause != nil && !errors.Is(cause, ErrDriverLost) {
+		return ctx, func() {}
+	}
+	longer, cancel := context.WithCancel(context.WithoutCancel(ctx))
+	var wg sync.WaitGroup
+	wg.Go(func() {
+		defer cancel()
+		select {
+		case <-ctx.Done():
+		case <-longer.Done():
+		}
+		if errors.Is(failure, ErrDriverLost) || errors.Is(context.Cause(ctx), ErrDriverLost) {
+			select {
+			case <-time.After(2 * time.Second):
+			case <-longer.Done():
+			}
+		}
+	})
+	return longer, func() {
+		cancel()
+		wg.Wait()
+	}
 }
 
 // refuses reports whether err is the driver's guarantee that nothing is promoted.
@@ -48,14 +80,8 @@ func (w *worker) reportRefusal(ctx context.Context, a claimedAttempt, out outcom
 	})
 }
 
-// endAttempt reports an attempt without a result. The loss of the driver also ends ctx, and
-// must not cancel the report: this member would try again, and no other would get its turn.
+// endAttempt reports an attempt without a result.
 func (w *worker) endAttempt(ctx context.Context, a claimedAttempt, failure error) error {
-	if cause := context.Cause(ctx); errors.Is(failure, ErrDriverLost) && (cause == nil || errors.Is(cause, ErrDriverLost)) {
-		var cancel context.CancelFunc
-		ctx, cancel = context.WithTimeout(context.WithoutCancel(ctx), 2*time.Second) // short, because the agent may be stopping
-		defer cancel()
-	}
 	return w.report(ctx, fsm.AttemptEnded{
 		Failover: a.task.Failover, Attempt: a.task.Attempt, ClaimIndex: a.claim,
 		NotBegun: errors.Is(failure, ErrNotBegun), Error: text(failure.Error()),
@@ -66,12 +92,16 @@ func (w *worker) endAttempt(ctx context.Context, a claimedAttempt, failure error
 // a log entry.
 const stageChunk = 1000
 
+// stagedAtOnce is how many of these commands share a round through the log. More would delay
+// the commands of others.
+const stagedAtOnce = 3
+
 // complete stages the results, then commits the switch. If the state rejects the results,
 // complete ends the attempt, because the same call would return them again.
 func (w *worker) complete(ctx context.Context, a claimedAttempt, out outcome) error {
 	results := resultsOf(out.result)
-	for chunk := range slices.Chunk(results, stageChunk) {
-		if err := w.stage(ctx, a, chunk); err != nil {
+	for round := range slices.Chunk(results, stagedAtOnce*stageChunk) {
+		if err := w.stageAll(ctx, a, round); err != nil {
 			w.logger.Error("promotion results not staged", "failover", a.task.Failover, "error", err)
 			if code := fsm.CodeOf(err); code == fsm.ErrTooLarge || code == fsm.ErrInvalid {
 				return w.endAttempt(ctx, a, err)
@@ -82,6 +112,18 @@ func (w *worker) complete(ctx context.Context, a claimedAttempt, out outcome) er
 	return w.report(ctx, fsm.FailoverCompleted{
 		Failover: a.task.Failover, Attempt: a.task.Attempt, ClaimIndex: a.claim, Results: uint64(len(results)), OldSite: out.oldSite,
 	})
+}
+
+// stageAll commits the chunks of results at the same time, and returns the first error.
+func (w *worker) stageAll(ctx context.Context, a claimedAttempt, results []fsm.VolumeResult) error {
+	chunks := slices.Collect(slices.Chunk(results, stageChunk))
+	errs := make([]error, len(chunks))
+	var staging sync.WaitGroup
+	for i, chunk := range chunks {
+		staging.Go(func() { errs[i] = w.stage(ctx, a, chunk) })
+	}
+	staging.Wait()
+	return cmp.Or(errs...)
 }
 
 // stage commits results. If they are too large for one log entry, it splits them.
