@@ -24,7 +24,9 @@ func (s *Server) serve(w http.ResponseWriter, r *http.Request) {
 			s.panicked(x, p)
 		}
 		s.metrics.observe(x, time.Since(start))
-		s.log.Debug("answered", "method", r.Method, "path", r.URL.Path, "status", x.Status, "request", x.ID, "took", time.Since(start))
+		if s.log.IsDebug() {
+			s.log.Debug("answered", "method", r.Method, "path", r.URL.Path, "status", x.Status, "request", x.ID, "took", time.Since(start))
+		}
 		s.record(x)
 	}()
 	if r.ContentLength != 0 {

@@ -1,7 +1,6 @@
 package cinder
 
 import (
-	"fmt"
 	"net/http"
 	"strconv"
 	"strings"
@@ -104,7 +103,7 @@ func (x *exchange) negotiate() error {
 
 func (x *exchange) setVersion(v microversion) {
 	x.version = v
-	x.Header().Set(headerVersion, fmt.Sprintf("volume 3.%d", v))
+	x.Header().Set(headerVersion, "volume 3."+strconv.Itoa(int(v)))
 	x.Header().Set("Vary", headerVersion)
 }
 

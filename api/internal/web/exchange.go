@@ -172,7 +172,7 @@ func (a *answer) Write(text []byte) (int, error) {
 // Bytes answers with body. It ignores write errors because the client has gone.
 func (x *Exchange) Bytes(status int, contentType string, body []byte) {
 	x.Header().Set("Content-Type", contentType)
-	if x.Request.Method == http.MethodHead && len(body) > 0 {
+	if len(body) > 0 { // net/http would send a long one in chunks, with one more write
 		x.Header().Set("Content-Length", strconv.Itoa(len(body)))
 	}
 	x.LimitWrite()
