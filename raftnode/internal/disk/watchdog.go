@@ -77,9 +77,11 @@ type Watch struct {
 	dir    string
 	logger hclog.Logger
 	failed chan struct{} // closed by fail
+	tick   *time.Ticker  // runs only during a probe
 
 	mu     sync.Mutex
 	began  time.Time     // start of the current probe; zero between probes
+	looked time.Time     // last look at the current probe
 	waited time.Duration // how long the current probe has taken, without times when this process was stopped
 	since  time.Time     // start of the overdue probe; zero without one
 	free   uint64
@@ -92,22 +94,16 @@ type Watch struct {
 func NewWatch(dir string, logger hclog.Logger) *Watch {
 	return &Watch{
 		Probe: func() (free, keep uint64, err error) { return 0, 0, nil }, Mute: func() {}, Unmute: func() {},
-		dir: dir, logger: logger.Named("disk").With("dir", dir), failed: make(chan struct{}),
+		dir: dir, logger: logger.Named("disk").With("dir", dir), failed: make(chan struct{}), tick: time.NewTicker(watchEvery),
 	}
 }
 
 // Run checks the progress of the probes until ctx ends.
 func (w *Watch) Run(ctx context.Context) {
-	tick := time.NewTicker(watchEvery)
-	defer tick.Stop()
-	looked := time.Now()
 	for {
 		select {
-		case <-tick.C:
-			now := time.Now()
-			// While this process was stopped, it did not wait for the disk.
-			w.look(now, min(now.Sub(looked), 2*watchEvery)) //mutant:stopped-process-blames-its-disk
-			looked = now
+		case <-w.tick.C:
+			w.look(time.Now())
 		case <-ctx.Done():
 			return
 		}
@@ -138,18 +134,21 @@ func (w *Watch) RunProbes(ctx context.Context) {
 func (w *Watch) begin() {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	w.began, w.waited = time.Now(), 0
+	w.began, w.looked, w.waited = time.Now(), time.Now(), 0
+	w.tick.Reset(watchEvery)
 }
 
 // look adds the time since the last look to the current probe, and reacts if the probe
 // takes too long.
-func (w *Watch) look(now time.Time, while time.Duration) {
+func (w *Watch) look(now time.Time) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	if w.began.IsZero() {
 		return
 	}
-	w.waited += while
+	// While this process was stopped, it did not wait for the disk.
+	w.waited += min(now.Sub(w.looked), 2*watchEvery) //mutant:stopped-process-blames-its-disk
+	w.looked = now
 	if w.waited >= silentAfter && w.since.IsZero() {
 		w.since = w.began
 		w.logger.Error("disk not responding, node silenced",
@@ -167,6 +166,7 @@ func (w *Watch) answered(free, keep uint64, err error) {
 	defer w.mu.Unlock()
 	took := time.Since(w.began)
 	w.began = time.Time{}
+	w.tick.Stop()
 	switch {
 	case errors.Is(err, unix.ENOSPC), errors.Is(err, unix.EDQUOT):
 		free = 0

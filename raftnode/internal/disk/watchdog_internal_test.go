@@ -143,7 +143,7 @@ func TestStoppedProcessDoesNotBlameTheDisk(t *testing.T) {
 	t.Parallel()
 	w := newWatched()
 	w.began = time.Now()
-	w.look(time.Now().Add(time.Minute), min(time.Minute, 2*watchEvery))
+	w.look(time.Now().Add(time.Minute))
 	if w.Dead() {
 		t.Error("the disk is held for stalled")
 	}

@@ -152,7 +152,7 @@ func memberlistConfig(cfg Config, view *delegate) (*memberlist.Config, error) {
 	c.ProbeInterval = 300 * time.Millisecond
 	c.ProbeTimeout = 150 * time.Millisecond
 	c.SuspicionMult = 3
-	c.GossipInterval = 100 * time.Millisecond
+	c.GossipInterval = 200 * time.Millisecond // probes carry news, too
 	// The full exchange repairs what lost messages have missed, such as a node's new
 	// address.
 	c.PushPullInterval = 10 * time.Second
