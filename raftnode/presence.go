@@ -30,7 +30,12 @@ type presenceAnswer struct {
 // share the map, and must not modify it.
 func (n *Node) Presence(ctx context.Context) (seen map[string]Presence, err error) {
 	err = n.retry(ctx, func() error {
-		seen, err = n.presences.get(ctx, struct{}{})
+		if _, alone := n.leasedIndex(); !alone {
+			seen, err = n.presences.get(ctx, struct{}{})
+			return err
+		}
+		answer, err := n.presence(ctx)
+		seen = answer.Seen
 		return err
 	})
 	return seen, err
@@ -79,7 +84,11 @@ func (n *Node) presence(ctx context.Context) (presenceAnswer, error) {
 // settled waits until this leader has granted every service a lease, but no longer than
 // settle after it began to lead.
 func (lead *leadership) settled(ctx context.Context) error {
-	late := time.NewTimer(lead.node.cfg.left(lead.leadingSince() + settle))
+	left := lead.node.cfg.left(lead.leadingSince() + settle)
+	if left == 0 {
+		return nil
+	}
+	late := time.NewTimer(left)
 	defer late.Stop()
 	for {
 		granted := lead.nextGrant()
