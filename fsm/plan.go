@@ -60,6 +60,32 @@ func (s *State) Plan(o Observation) []Command {
 	return cmds
 }
 
+// PlanAfter is like Plan, but it also ends the phases that wait only for some reports of members.
+// The log must get these before the decisions. All other decisions ignore the reports.
+// PlanAfter changes s, which must be a copy.
+func (s *State) PlanAfter(reports []Command, o Observation) []Command {
+	var cmds []Command
+	var waiting []*Cluster
+	s.clusters.Scan(func(_ string, cl *Cluster) bool {
+		if cmd := s.planCluster(cl, o); cmd != nil {
+			cmds = append(cmds, cmd)
+		} else if f, ok := s.unfinished(cl.Name); ok && f.Phase != Promoting {
+			waiting = append(waiting, cl)
+		}
+		return true
+	})
+	for _, report := range reports {
+		_ = report.apply(s, Meta{Index: s.index, Term: o.Term}) // the log will reject the same ones
+	}
+	for _, cl := range waiting {
+		switch cmd := s.planCluster(cl, o); cmd.(type) {
+		case Assign, FinishFailover: //mutant:any-decision-before-its-reports
+			cmds = append(cmds, cmd)
+		}
+	}
+	return cmds
+}
+
 func (s *State) planCluster(cl *Cluster, o Observation) Command {
 	if f, ok := s.unfinished(cl.Name); ok {
 		if cmd := s.planFailover(cl, f, o); cmd != nil {

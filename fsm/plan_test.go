@@ -242,3 +242,47 @@ func TestAwaits(t *testing.T) {
 		equal(t, name+": time left", left, tc.left)
 	}
 }
+
+func TestPlanAfterReportsThatAreNotCommitted(t *testing.T) {
+	t.Parallel()
+	drained := func(id string, hosts ...string) (all []fsm.Command) {
+		for _, host := range hosts {
+			all = append(all, fsm.MemberDrained{Failover: id, Host: host})
+		}
+		return all
+	}
+	for name, test := range map[string]struct {
+		reports func(*log) []fsm.Command
+		want    string
+	}{
+		"all have drained":     {func(l *log) []fsm.Command { l.ask("f1", "site-b"); return drained("f1", n1, n2, n3) }, "fsm.Assign"},
+		"one has not":          {func(l *log) []fsm.Command { l.ask("f1", "site-b"); return drained("f1", n1, n2, n2) }, ""},
+		"for another failover": {func(l *log) []fsm.Command { l.ask("f1", "site-b"); return drained("f0", n1, n2, n3) }, ""},
+		"due without them":     {func(l *log) []fsm.Command { l.ask("f1", "site-b"); l.drain("f1"); return drained("f1", n1) }, "fsm.Assign"},
+		"all have switched": {func(l *log) []fsm.Command {
+			l.committed("f1", "site-b")
+			return []fsm.Command{l.switched(n1, ""), l.switched(n2, ""), l.switched(n3, "")}
+		}, "fsm.FinishFailover"},
+		"an error moves nothing yet": {func(l *log) []fsm.Command {
+			l.do(fsm.CreateVolume{Volume: fsm.Volume{ID: "v", ProjectID: "p", Size: 1, Host: n1}})
+			l.committed("f1", "site-b")
+			return []fsm.Command{l.switched(n1, "broken")}
+		}, ""},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			l := newDeployment(t)
+			reports, got := test.reports(l), ""
+			plan := l.s.Clone().PlanAfter(reports, l.sees())
+			for _, cmd := range plan {
+				got += fmt.Sprintf("%T", cmd)
+			}
+			if got != test.want {
+				t.Errorf("planned %q, want %q", got, test.want)
+			}
+			for _, cmd := range plan {
+				l.do(cmd) // even if the reports are lost
+			}
+		})
+	}
+}

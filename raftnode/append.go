@@ -17,38 +17,59 @@ import (
 // message for every few entries. With two, an entry does not wait for a single other one.
 const appenders = 2
 
+// gatherReports is how long a member's report of its drain or its switch waits for another
+// entry. The failover continues only with the last member's report. So the leader appends all
+// of them together with its next decision, which saves several writes in a row.
+const gatherReports = 10 * time.Millisecond
+
 // appendQueue holds the entries that wait for an appender. Each has a caller that waits, which
 // bounds their number.
 type appendQueue struct {
-	turn chan struct{} // capacity one: a lock that keeps the groups in order
+	turn     chan struct{} // capacity one: a lock that keeps the groups in order
+	reported chan struct{} // capacity one: a report has begun to wait
 
 	mu       sync.Mutex
 	waiting  []*appending
+	due      bool           // one of them must not wait for further entries
 	running  int            // appenders
 	requests map[string]int // number of entries that Raft has not answered yet, by request
 }
 
 func newAppendQueue() *appendQueue {
-	return &appendQueue{turn: make(chan struct{}, 1), requests: map[string]int{}}
+	return &appendQueue{turn: make(chan struct{}, 1), reported: make(chan struct{}, 1), requests: map[string]int{}}
 }
 
 // appending is an entry on its way into the log.
 type appending struct {
+	from    string // the node that submitted it
 	request string
 	entry   []byte
+	cmd     fsm.Command                     // in entry
 	latest  time.Time                       // for Raft to accept it
 	done    chan answered[raft.ApplyFuture] // capacity one
 }
 
+// isReport reports whether the entry is a member's report of its drain or its switch.
+func (a *appending) isReport() bool {
+	switch a.cmd.(type) {
+	case fsm.MemberDrained, fsm.MemberSwitched:
+		return true
+	}
+	return false
+}
+
 // appendEntry returns Raft's answer to an entry, or gives up when ctx ends. An entry that Raft
 // has got by then may still commit.
-func (n *Node) appendEntry(ctx context.Context, request string, entry []byte) (raft.ApplyFuture, error) {
+func (n *Node) appendEntry(ctx context.Context, a *appending) (raft.ApplyFuture, error) {
 	if !n.asked.begin() {
 		return nil, asNotLeader(raft.ErrRaftShutdown)
 	}
-	a := &appending{request, entry, time.Now().Add(timeLeft(ctx)), make(chan answered[raft.ApplyFuture], 1)}
+	a.latest, a.done = time.Now().Add(timeLeft(ctx)), make(chan answered[raft.ApplyFuture], 1)
 	if n.appends.add(a) {
-		go n.appendWaiting() // the node waits for its entries before it shuts Raft down
+		notify(n.appends.reported)
+		defer time.AfterFunc(gatherReports, func() { n.hurry(a) }).Stop() //mutant:report-waits-for-ever
+	} else {
+		n.hurry(a)
 	}
 	select {
 	case done := <-a.done:
@@ -61,7 +82,14 @@ func (n *Node) appendEntry(ctx context.Context, request string, entry []byte) (r
 	}
 }
 
-// appendWaiting gives Raft one group after the other, until no entry waits.
+// hurry makes an entry part of the next group, with all that wait.
+func (n *Node) hurry(a *appending) {
+	if n.appends.makeDue(a) {
+		go n.appendWaiting() // the node waits for its entries before it shuts Raft down
+	}
+}
+
+// appendWaiting gives Raft one group after the other, until no entry is due.
 func (n *Node) appendWaiting() {
 	for {
 		n.appends.turn <- struct{}{}
@@ -100,27 +128,53 @@ func (q *appendQueue) has(request string) bool {
 	return q.requests[request] > 0
 }
 
-// add queues an entry, and reports whether the caller must start an appender.
-func (q *appendQueue) add(a *appending) (start bool) {
+// add queues an entry, and reports whether it should wait for others. Only one report of each node
+// does, because more could occupy all messages that the node may forward.
+func (q *appendQueue) add(a *appending) (waits bool) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
+	waits = a.isReport() && !slices.ContainsFunc(q.waiting, func(b *appending) bool { return b.from == a.from })
 	q.waiting = append(q.waiting, a)
 	q.requests[a.request]++
+	return waits
+}
+
+// makeDue ends the wait for further entries, unless a has left already. It reports whether the
+// caller must start an appender.
+func (q *appendQueue) makeDue(a *appending) (start bool) {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	if !slices.Contains(q.waiting, a) {
+		return false
+	}
+	q.due = true
 	if start = q.running < appenders; start {
 		q.running++
 	}
 	return start
 }
 
+// reports returns the members' reports that wait, in the order in which they will be appended.
+func (q *appendQueue) reports() (all []fsm.Command) {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	for _, a := range q.waiting {
+		if a.isReport() {
+			all = append(all, a.cmd)
+		}
+	}
+	return all
+}
+
 // take returns the next group. If it returns nil, the appender must end.
 func (q *appendQueue) take() (group []*appending) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
-	if len(q.waiting) == 0 {
+	if !q.due || len(q.waiting) == 0 {
 		q.running--
 		return nil
 	}
-	group, q.waiting = q.waiting, nil
+	group, q.waiting, q.due = q.waiting, nil, false
 	return group
 }
 
@@ -133,4 +187,12 @@ func (q *appendQueue) withdraw(a *appending) bool {
 		q.waiting = slices.Delete(q.waiting, i, i+1)
 	}
 	return i >= 0
+}
+
+// notify wakes the goroutine that waits on a channel of capacity one, now or when it next looks.
+func notify(ch chan<- struct{}) {
+	select {
+	case ch <- struct{}{}:
+	default:
+	}
 }

@@ -59,3 +59,50 @@ func TestEntriesWaitForAnAppender(t *testing.T) {
 		}
 	})
 }
+
+// A member's report waits for those of the others, and the leader's decision follows the last
+// one at once. A report that no other follows is committed, too.
+func TestReportsShareTheirRoundWithTheDecision(t *testing.T) {
+	t.Parallel()
+	for name, test := range map[string]struct {
+		reports []int // the reporting nodes
+		took    time.Duration
+		phase   fsm.Phase
+	}{
+		"of all members":  {[]int{0, 1, 2}, 0, fsm.Promoting},
+		"of two members":  {[]int{0, 1}, gatherReports, fsm.Draining},
+		"two of one node": {[]int{1, 1}, 0, fsm.Draining},
+	} {
+		story(t, name, 3, 3, func(t *testing.T, f *fleet) {
+			leader := f.leader()
+			for _, n := range f.nodes {
+				if _, err := leader.grant(t.Context(), f.question(f.service(n), n.id)); err != nil {
+					t.Fatal(err)
+				}
+			}
+			f.propose(leader, fsm.RequestFailover{ID: "f", Cluster: "c@aa", Target: "site-b", Mode: fsm.Forced})
+			before, began := leader.raft.LastIndex(), time.Now()
+			var members sync.WaitGroup
+			for _, i := range test.reports {
+				n := f.nodes[i]
+				synctest.Wait()
+				if leader.raft.LastIndex() != before {
+					t.Error("a report has not waited for the next one")
+				}
+				members.Go(func() {
+					entry, _ := fsm.Encode(fsm.Meta{}, fsm.MemberDrained{Failover: "f", Host: n.id + "@aa"})
+					ctx, cancel := context.WithTimeout(t.Context(), time.Second)
+					defer cancel()
+					if _, err := leader.apply(ctx, n.id, entry); err != nil {
+						t.Errorf("the report of %s: %v", n.id, err)
+					}
+				})
+			}
+			members.Wait()
+			synctest.Wait()
+			if is, _ := leader.Applied().Failover("f"); is.Phase != test.phase || time.Since(began) != test.took {
+				t.Errorf("%s after %v, want %s after %v", is.Phase, time.Since(began), test.phase, test.took)
+			}
+		})
+	}
+}

@@ -172,8 +172,9 @@ type Timing struct {
 // long as Heartbeat. A value of 200ms was too short for a leader with one live follower on a
 // machine that stalled for a quarter of a second.
 //
-// Commit has Raft's default of 50ms. It matters only if the barrier after a quiet commit
-// fails (announceCommit).
+// Commit has Raft's default of 50ms. The leader announces each commit itself, so it matters
+// only after a lost message. With 250ms an idle node works a fifth less, but such a loss then
+// stalls a failover for up to half a second.
 //
 // MaxAppendEntries counts entries, and one entry can have 1 MiB.
 func DefaultTiming() Timing {

@@ -94,9 +94,16 @@ func (f *fleet) config(n *fleetNode) Config {
 		ID: n.id, Deployment: "test", Timing: timing, Lease: n.lease, Limits: fsm.DefaultLimits(),
 		Expect: f.meta(n.id).Expect, Interval: 50 * time.Millisecond, Meta: f.meta(n.id),
 		Storage:   Storage{Logs: n.store, Stable: n.store, Snapshots: n.snaps},
-		Transport: n.trans, Discovery: f, Asker: fleetAsker{f, n.id}, Logger: hclog.NewNullLogger(),
+		Transport: unpipelined{n.trans}, Discovery: f, Asker: fleetAsker{f, n.id}, Logger: hclog.NewNullLogger(),
 		Clock: n.clock.now, Directory: fsm.Directory{ID: n.directory},
 	}
+}
+
+// unpipelined sends one message at a time, like the real transport.
+type unpipelined struct{ *raft.InmemTransport }
+
+func (unpipelined) AppendEntriesPipeline(raft.ServerID, raft.ServerAddress) (raft.AppendPipeline, error) {
+	return nil, raft.ErrPipelineReplicationNotSupported
 }
 
 func fleetLease() LeaseTiming {

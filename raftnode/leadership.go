@@ -60,6 +60,7 @@ func (lead *leadership) run(ctx context.Context) {
 	var wg sync.WaitGroup
 	wg.Go(func() { lead.watchMembers(ctx) })
 	wg.Go(func() { lead.watchSpace(ctx) })
+	wg.Go(func() { lead.node.announceQuiet(ctx) })
 	lead.coordinate(ctx)
 	wg.Wait()
 }
@@ -130,6 +131,7 @@ func (lead *leadership) coordinate(ctx context.Context) {
 	for ctx.Err() == nil {
 		select {
 		case <-lead.step(ctx):
+		case <-lead.node.appends.reported:
 		case <-tick.C:
 		case <-ctx.Done():
 		}
@@ -140,8 +142,7 @@ func (lead *leadership) coordinate(ctx context.Context) {
 // next state change, or nil after a failure, which delays the retry until the next tick.
 // A command that fails for one cluster does not hold up the others.
 func (lead *leadership) step(ctx context.Context) (changed <-chan struct{}) {
-	var plan []fsm.Command
-	changed = lead.node.View(func(s *fsm.State) { plan = s.Plan(lead.observe(s)) })
+	plan, changed := lead.plan()
 	lead.withhold(plan)
 	var failed atomic.Bool
 	for part := range slices.Chunk(plan, decisionsAtOnce) {
@@ -162,6 +163,21 @@ func (lead *leadership) step(ctx context.Context) (changed <-chan struct{}) {
 		return nil
 	}
 	return changed
+}
+
+// plan returns the decisions that are due, and a channel that is closed at the next change.
+//
+// A failover's next step need not wait for reports that are about to be appended. It follows
+// them in the log. Even if one of them is lost, what it said about its member stays true.
+func (lead *leadership) plan() (plan []fsm.Command, changed <-chan struct{}) {
+	reports := lead.node.appends.reports()
+	if reports == nil {
+		changed = lead.node.View(func(s *fsm.State) { plan = s.Plan(lead.observe(s)) })
+		return plan, changed
+	}
+	changed = lead.node.View(func(*fsm.State) {})
+	s := lead.node.Clone()
+	return s.PlanAfter(reports, lead.observe(s)), changed
 }
 
 // decisionsAtOnce is how many clusters' decisions the leader commits together. After the loss

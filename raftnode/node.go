@@ -33,7 +33,6 @@ type Node struct {
 	readers   *rounds[struct{}, uint64] // asks the leader what reads must wait for
 	presences *rounds[struct{}, map[string]Presence]
 	renewals  *rounds[struct{}, map[string]leaseOutcome]
-	quiet     *quietCommits
 	reads     readLease
 	confirmed confirmations
 	forwarder *forwarder
@@ -80,7 +79,7 @@ func New(cfg Config) (*Node, error) {
 	n := &Node{
 		replica: replica.New(cfg.Logger), cfg: cfg, asker: cfg.Asker, peers: cfg.Discovery,
 		logger: cfg.Logger.With("node", cfg.ID), began: cfg.Clock(), leader: newLeaderWatch(), roster: cfg.roster,
-		cleared: make(chan struct{}), quiet: &quietCommits{kick: make(chan struct{}, 1)}, appends: newAppendQueue(),
+		cleared: make(chan struct{}), appends: newAppendQueue(),
 	}
 	n.heard = sync.OnceFunc(func() { close(n.cleared) })
 	if n.roster == nil {
@@ -150,7 +149,7 @@ func (n *Node) Run(ctx context.Context) error {
 	defer cancel(nil)
 	var tasks sync.WaitGroup
 	for _, task := range []func(context.Context){
-		n.prover.run, n.readers.run, n.presences.run, n.renewals.run, n.forwarder.run, n.announceQuiet,
+		n.prover.run, n.readers.run, n.presences.run, n.renewals.run, n.forwarder.run,
 		n.bootstrap, n.awaitElectable, n.keepRegistered, n.announceState, n.follow, n.snapshotByBytes,
 	} {
 		tasks.Go(func() { task(ctx) })

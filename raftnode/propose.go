@@ -152,14 +152,12 @@ func (n *Node) apply(ctx context.Context, from string, entry []byte) (applyAnswe
 	if entry, err = n.inFormat(entry, meta, cmd); err != nil {
 		return applyAnswer{}, err
 	}
-	future, err := n.appendEntry(ctx, meta.Request, entry)
+	future, err := n.appendEntry(ctx, &appending{from: from, request: meta.Request, entry: entry, cmd: cmd})
 	if err != nil {
 		return applyAnswer{}, err
 	}
 	if n.followerWaits(from, cmd) {
-		n.announceCommit(future.Index())
-	} else {
-		n.quiet.add(future.Index())
+		n.transport.Announce(future.Index())
 	}
 	refused, _ := future.Response().(error)
 	return applyAnswer{future.Index(), asRefusal(refused)}, nil
@@ -306,6 +304,7 @@ func (n *Node) commitsIn(ctx context.Context, term uint64) error {
 	if err == nil && n.raft.CurrentTerm() != term {
 		err = fsm.ErrNotLeader
 	}
+	n.transport.Announce(n.raft.CommitIndex()) // a barrier changes no state, so announceQuiet misses it
 	return err
 }
 

@@ -42,10 +42,7 @@ func (r *rounds[K, A]) get(ctx context.Context, key K) (answer A, err error) {
 	if !r.enqueue(c) {
 		return answer, errStops()
 	}
-	select {
-	case r.kick <- struct{}{}:
-	default: // the next round includes this caller
-	}
+	notify(r.kick)
 	select {
 	case a := <-c.answer:
 		return a.is, a.err

@@ -2,6 +2,7 @@ package bench_test
 
 import (
 	"fmt"
+	"math"
 	"os"
 	"path/filepath"
 	"slices"
@@ -28,6 +29,7 @@ func BenchmarkFailover(b *testing.B) {
 			b.StopTimer()
 			report(b, "ms-median", median(took))
 			report(b, "ms-max", slices.Max(took))
+			report(b, "ms-commit-baseline", d.commit(b))
 			report(b, "ms-fsync-baseline", d.fsync(b))
 		})
 	}
@@ -41,7 +43,7 @@ func (d *deployment) failover(b *testing.B, target string) time.Duration {
 		Cluster: clusterName, BackendID: target, Mode: client.Forced,
 	}, "")
 	for err == nil && !f.Finished() {
-		f, err = d.client.WaitFailover(b.Context(), f.ID, f.Index, 30*time.Second)
+		f, err = d.client.WaitFailover(b.Context(), f.ID, math.MaxUint64, 30*time.Second) // until its end
 	}
 	took := time.Since(began)
 	if err != nil || f.Phase != client.PhaseDone || f.Partial() {
@@ -112,6 +114,18 @@ func BenchmarkCommit(b *testing.B) {
 			report(b, "ms-fsync-baseline", d.fsync(b))
 		})
 	}
+}
+
+// commit measures another baseline: one small change by a single client.
+func (d *deployment) commit(b *testing.B) time.Duration {
+	b.Helper()
+	var took []time.Duration
+	for range 200 {
+		began := time.Now()
+		must(b, d.client.SetDefaultQuota(b.Context(), map[string]int64{"volumes": -1}))
+		took = append(took, time.Since(began))
+	}
+	return median(took)
 }
 
 // fsync measures the baseline: one append of 4 KiB with a sync, on the deployment's disk.

@@ -27,10 +27,18 @@ func (x *expander) lead(i int) {
 // gone reports whether a leader knows that a member can hold no lease.
 func (x *expander) gone(n *node, c int, member uint8) bool { return n.grants[c][member] == 0 }
 
+// gathered reports whether a member's report is in transit, and would be accepted in the state
+// that the leader sees. It may still be lost, or be committed after the leader's decision.
+func (x *expander) gathered(c int, r *record, member uint8, k kind) bool {
+	m := x.from.services[c][member].report
+	return x.gathers && m.kind == k &&
+		(x.flaws.gathersAny || x.accepts(r, command{kind: k, cluster: c, member: member, failover: m.failover, epoch: m.epoch}))
+}
+
 // allDrained reports whether every member has drained or is gone.
 func (x *expander) allDrained(n *node, c int, r *record) bool {
 	for j := range uint8(x.nodes) {
-		if !has(r.drained, j) && !x.gone(n, c, j) {
+		if !has(r.drained, j) && !x.gathered(c, r, j, memberDrained) && !x.gone(n, c, j) {
 			return false
 		}
 	}
@@ -50,7 +58,7 @@ func (x *expander) anyStuck(c int) bool {
 // allSwitched reports whether every member that is not gone has switched.
 func (x *expander) allSwitched(n *node, c int, r *record) bool {
 	for j := range uint8(x.nodes) {
-		if !has(r.switched, j) && !x.gone(n, c, j) {
+		if !has(r.switched, j) && !x.gathered(c, r, j, memberSwitched) && !x.gone(n, c, j) {
 			return false
 		}
 	}

@@ -33,6 +33,7 @@ type model struct {
 	pauseAgent   bool
 	again        bool // the leader may win the next election itself
 	recall       bool // the voters tell a new leader when they last confirmed an earlier term
+	gathers      bool // the leader counts reports of drains and switches that are still in transit
 	orphans      bool // a driver process survives its agent
 	refusals     bool // a driver may refuse to promote
 	outcomes     bool // outcomes may be unknown, and every report names its claim
@@ -135,6 +136,7 @@ func (m *model) define(f *flag.FlagSet) {
 		"pause-agent":   {&m.pauseAgent, "a pause stops the agent, but not its driver"},
 		"again":         {&m.again, "the leader may win the next election itself"},
 		"recall":        {&m.recall, "a new leader waits from the last confirmation of an earlier term, not from its election"},
+		"gathers":       {&m.gathers, "the leader counts reports that are not committed yet"},
 		"orphans":       {&m.orphans, "driver processes outlive their agent"},
 		"refusals":      {&m.refusals, "drivers may refuse"},
 		"outcomes":      {&m.outcomes, "outcomes may be unknown"},

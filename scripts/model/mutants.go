@@ -11,7 +11,7 @@ type flaws struct {
 	claimIgnored, stagedKept, chunksOfAnyClaim, resultsUncounted          bool
 	reopensSameEpoch, failsBeforeReopening, leasePerNode, timingUnchecked bool
 	switchesAll, emptiedDiskVotes, stuckCountsAsGone                      bool
-	silentNotDrained, unbegunForgives                                     bool
+	silentNotDrained, unbegunForgives, gathersAny                         bool
 	recoveryUnfenced, aheadIgnored, grantsOfAnyTerm, recallsAnswers       bool
 }
 
@@ -48,6 +48,9 @@ func protocolMutants() []mutant {
 		{"told-kept", "what a driver was told is forgotten when its process ends", wrongSite, func(m *model) { m.crashes, m.flaws.toldKept = 1, true }},
 		{"silent-not-drained", "members that have not reported the switch before drain for the next failover", callInFlight, func(m *model) { m.failovers, m.attempts, m.flaws.silentNotDrained = 2, 1, true }},
 		{"no-failover-id", "reports name their failover", callInFlight, func(m *model) { m.failovers, m.aborts, m.flaws.failoverIgnored = 2, true, true }},
+		{"gathers-any", "a report that is not committed counts only if the log would accept it", callInFlight, func(m *model) {
+			m.gathers, m.failovers, m.aborts, m.flaws.gathersAny = true, 2, true, true
+		}},
 		{"no-attempt", "reports and claims name their attempt", replacedExecutor, func(m *model) { m.refusals, m.flaws.attemptIgnored = true, true }},
 		{"told-first", "while a failover drains or promotes, a driver is told nothing", callInFlight, func(m *model) { m.crashes, m.flaws.toldFirst = 1, true }},
 		{"gate-remembered", "the gate has no memory", callInFlight, func(m *model) { m.gate = remembered }},

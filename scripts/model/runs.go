@@ -12,7 +12,7 @@ type run struct {
 
 // runs returns the configurations that the full suite searches completely.
 func runs() []run {
-	return slices.Concat(protocolRuns(), detailRuns(), recoveryRuns())
+	return slices.Concat(protocolRuns(), detailRuns(), gatherRuns(), recoveryRuns())
 }
 
 func protocolRuns() []run {
@@ -133,6 +133,27 @@ func detailRuns() []run {
 		{
 			name: "stuck", short: true, shows: "a driver that cannot be killed: the failover fails with nothing promoted",
 			sets: func(m *model) { m.hangs, m.stuck, m.grace, m.attempts, m.live = 1, true, 3, 1, true },
+		},
+	}
+}
+
+func gatherRuns() []run {
+	return []run{
+		{
+			name: "gathered", short: true, shows: "the leader decides on reports that are not committed yet; all can converge",
+			sets: func(m *model) { m.gathers, m.attempts, m.live = true, 1, true },
+		},
+		{
+			name: "gathered-election", shows: "the same with a change of leader",
+			sets: func(m *model) { m.gathers, m.elections, m.attempts = true, 1, 1 },
+		},
+		{
+			name: "gathered-crash", shows: "the same with a crash of any node, whose driver lives on",
+			sets: func(m *model) { m.gathers, m.crashes, m.attempts, m.orphans = true, 1, 1, true },
+		},
+		{
+			name: "gathered-twice", shows: "the same with two failovers and aborts",
+			sets: func(m *model) { m.gathers, m.failovers, m.attempts, m.aborts = true, 2, 1, true },
 		},
 	}
 }

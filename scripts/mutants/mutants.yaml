@@ -725,7 +725,7 @@
 - name: stopped-process-blames-its-disk
   guarantee: G5
   rule: the time in which a process was stopped does not count as waiting for its disk
-  new: 'w.look(now, now.Sub(looked))'
+  new: 'w.waited += now.Sub(w.looked)'
   tests: [./raftnode/internal/disk StoppedProcess]
 
 - name: directory-locked-by-a-process-that-starts
@@ -3510,3 +3510,33 @@
   rule: a node without a vote ends no other by saying that it leads
   new: 'return !known || leader == string(s.ID)'
   tests: [./raftnode FalseLeader]
+
+- name: commit-of-a-later-term-announced
+  guarantee: G13
+  rule: a leader announces a commit only in the term in which the follower accepted its entries
+  new: 'if a.raft.State() != raft.Leader {'
+  tests: [./raftnode/internal/raftshim TestG13_Announcements]
+
+- name: quiet-commit-not-announced
+  guarantee: G5
+  rule: followers learn at once of a commit that no other follows
+  new: '_ = index'
+  tests: [./raftnode TestFollowersLearnAtOnce]
+
+- name: report-waits-for-ever
+  guarantee: G5
+  rule: a member's report is committed even if no other entry follows it
+  new: '_ = gatherReports'
+  tests: [./raftnode TestReportsShare]
+
+- name: any-decision-before-its-reports
+  guarantee: G7
+  rule: only the next phase of a failover is decided on reports that are not committed
+  new: 'case Assign, FinishFailover, MoveOperations:'
+  tests: [./fsm TestPlanAfter]
+
+- name: lost-driver-cancels-the-report
+  guarantee: G5
+  rule: the outcome of a promotion is reported even if its driver ends meanwhile
+  new: 'stop := func() {}'
+  tests: [./driverhost TestOutcomeOutlivesTheDriver]

@@ -8,6 +8,7 @@
 //     snapshot. A new node accepts a log before it is a member.
 //   - tailLog: Raft deletes the entries after a snapshot that it installs.
 //   - verifiedSnapshots: Raft keeps a snapshot before it has read it.
+//   - announcer: Raft tells followers of a commit only with the next entry, or after a pause.
 //   - handovers: a second transfer of leadership can block Raft for good.
 //   - [Logger]: Raft logs every failed attempt to reach a peer.
 //

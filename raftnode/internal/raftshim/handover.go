@@ -80,6 +80,7 @@ func (p *Transport) AppendEntries(id raft.ServerID, target raft.ServerAddress, a
 	err := p.Transport.AppendEntries(id, target, args, resp)
 	if err == nil && resp.Success {
 		p.handovers.replicated(id, args)
+		p.announcer.accepted(id, target, args)
 	}
 	return err
 }

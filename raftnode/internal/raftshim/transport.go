@@ -38,6 +38,7 @@ type Transport struct {
 	serving  atomic.Bool
 
 	handovers handovers
+	announcer announcer
 }
 
 // NewTransport wraps the transport and the stores of a Raft. The wrapper passes no
@@ -48,6 +49,7 @@ func NewTransport(t raft.Transport, logs raft.LogStore, snapshots raft.SnapshotS
 	p := &Transport{
 		Transport: t, Logs: tail, Snapshots: &verifiedSnapshots{snapshots, &tail.installing},
 		tail: tail, consumer: make(chan raft.RPC), isPeer: isPeer, votes: votes, BeforeHandOver: func() {},
+		announcer: announcer{transport: t},
 	}
 	p.WithPreVote, _ = t.(raft.WithPreVote)
 	return p
@@ -95,6 +97,7 @@ func (p *Transport) TimeoutNow(id raft.ServerID, target raft.ServerAddress, args
 // examines one message, only earlier messages can change what r has applied.
 func (p *Transport) Serve(ctx context.Context, r *raft.Raft) {
 	p.serving.Store(true)
+	defer p.announcer.serve(r)()
 	for {
 		select {
 		case rpc := <-p.Transport.Consumer():

@@ -1,0 +1,110 @@
+package raftshim
+
+import (
+	"sync"
+
+	"github.com/hashicorp/raft"
+)
+
+// announcer tells followers how far the log is committed. Raft tells them only with the next
+// entry, or after its CommitTimeout. An announcement is the message without entries that Raft
+// would send then, so it costs no write to a disk.
+type announcer struct {
+	transport raft.Transport
+	sending   sync.WaitGroup
+
+	mu        sync.Mutex
+	raft      progress // nil unless the transport serves
+	wanted    uint64   // the followers should know that this entry is committed
+	term      uint64
+	followers map[raft.ServerID]*listener // that have accepted entries in term
+}
+
+// progress is what the announcer asks of Raft.
+type progress interface {
+	CommitIndex() uint64
+	State() raft.RaftState
+	CurrentTerm() uint64
+}
+
+// listener is what the leader knows of one follower. It has at most one announcement on its way.
+type listener struct {
+	address raft.ServerAddress
+	last    raft.AppendEntriesRequest // names the last entry that it has, and the commit index that it was told
+	sending bool
+}
+
+// Announce tells each follower that the entry at index is committed, as soon as it has the
+// entry. It does not wait, and does not repeat a message that is lost.
+func (p *Transport) Announce(index uint64) {
+	a := &p.announcer
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	a.wanted = max(a.wanted, index)
+	for id, f := range a.followers {
+		a.tell(id, f)
+	}
+}
+
+// accepted notes that a follower has accepted a message of Raft.
+func (a *announcer) accepted(id raft.ServerID, address raft.ServerAddress, m *raft.AppendEntriesRequest) {
+	if m.PrevLogEntry == 0 && len(m.Entries) == 0 {
+		return // a heartbeat says nothing about the log
+	}
+	last := *m
+	if n := len(m.Entries); n > 0 {
+		last.Entries, last.PrevLogEntry, last.PrevLogTerm = nil, m.Entries[n-1].Index, m.Entries[n-1].Term
+	}
+	commitOnlyCompared(&last)
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	if m.Term < a.term {
+		return
+	}
+	if m.Term > a.term {
+		a.term, a.followers = m.Term, map[raft.ServerID]*listener{}
+	}
+	f := a.followers[id]
+	if f == nil {
+		f = new(listener)
+		a.followers[id] = f
+	}
+	last.LeaderCommitIndex = max(last.LeaderCommitIndex, min(f.last.LeaderCommitIndex, last.PrevLogEntry))
+	f.address, f.last = address, last
+	a.tell(id, f)
+}
+
+// tell sends an announcement if one is due. The caller holds a.mu.
+func (a *announcer) tell(id raft.ServerID, f *listener) {
+	if a.raft == nil || f.sending || f.last.PrevLogEntry < a.wanted || f.last.LeaderCommitIndex >= a.wanted {
+		return
+	}
+	// The commit index of a later term says nothing about the entries of this one. So the
+	// look at the term comes second.
+	m, address := f.last, f.address
+	m.LeaderCommitIndex = min(a.raft.CommitIndex(), m.PrevLogEntry)
+	if a.raft.State() != raft.Leader || a.raft.CurrentTerm() != m.Term { //mutant:commit-of-a-later-term-announced
+		return
+	}
+	f.last.LeaderCommitIndex, f.sending = max(m.LeaderCommitIndex, a.wanted), true
+	a.sending.Go(func() {
+		_ = a.transport.AppendEntries(id, address, &m, new(raft.AppendEntriesResponse)) // Raft's own messages find every fault
+		a.mu.Lock()
+		defer a.mu.Unlock()
+		f.sending = false
+		a.tell(id, f)
+	})
+}
+
+// serve allows announcements until the caller stops them.
+func (a *announcer) serve(r progress) (stop func()) {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	a.raft = r
+	return func() {
+		a.mu.Lock()
+		a.raft = nil
+		a.mu.Unlock()
+		a.sending.Wait()
+	}
+}
