@@ -107,5 +107,6 @@ func etcdOps(ctx context.Context, leader, follower string, all []string) (system
 		read:         get(leader),
 		followerRead: get(follower),
 		staleRead:    get(leader, clientv3.WithSerializable()),
+		staleVolume:  get(leader, clientv3.WithSerializable()),
 	}}, nil
 }

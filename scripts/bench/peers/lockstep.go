@@ -82,6 +82,7 @@ func lockstepOps(ctx context.Context, leader, follower string, all []string) (sy
 		read:         send(http.MethodGet, leader+volume, nil),
 		followerRead: send(http.MethodGet, follower+volume, nil),
 		staleRead:    send(http.MethodGet, leader+"/v1/clusters/dev@files?consistency=stale", nil),
+		staleVolume:  send(http.MethodGet, leader+volume+"?consistency=stale", nil),
 		alive:        send(http.MethodGet, leader+"/livez", nil),
 	}}, nil
 }

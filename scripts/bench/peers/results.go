@@ -19,6 +19,7 @@ const (
 	read         work = "linearizable reads at the leader"
 	followerRead work = "linearizable reads at a follower"
 	staleRead    work = "stale reads"
+	staleVolume  work = "stale reads of one small record"
 	alive        work = "GET /livez, the ceiling of its HTTP server"
 )
 
@@ -45,6 +46,7 @@ func rows() []row {
 		{read, 64},
 		{followerRead, 64},
 		{staleRead, 64},
+		{staleVolume, 64},
 		{alive, 64},
 	}
 }
