@@ -218,7 +218,7 @@ func connectionOf(req *driverpb.ConnectionRequest) driverhost.ConnectionRequest 
 
 func siteToWire(req driverhost.SiteRequest) *driverpb.SiteRequest {
 	return &driverpb.SiteRequest{
-		Call: callWith(req.Token), BackendId: req.BackendID, ActiveBackendId: req.ActiveBackendID, Identity: req.Identity,
+		Call: longCallWith(req.Token), BackendId: req.BackendID, ActiveBackendId: req.ActiveBackendID, Identity: req.Identity,
 		Volumes: each(req.Volumes, volumeToWire), Others: each(req.Others, volumeToWire),
 	}
 }

@@ -123,3 +123,26 @@ func TestCallDoesNotOutliveItsLease(t *testing.T) {
 		t.Errorf("a call across two leases: %v", err)
 	}
 }
+
+// passed is a deadline that has passed by the time the driver reads it.
+type passed time.Duration
+
+func (p passed) Deadline() (time.Duration, <-chan struct{}) { return time.Duration(p), nil }
+
+// A list of a million volumes can take longer to arrive than a lease lasts without renewals.
+func TestG4_LongListMayArriveLateWithinItsLease(t *testing.T) {
+	t.Parallel()
+	before, _ := driverhost.BootTime()
+	d, _ := opened(t, config(t.TempDir(), ""), leased(time.Hour), nil)
+	since, _ := driverhost.BootTime()
+	req := driverhost.DemoteRequest{ID: "f", Volumes: []driverhost.Volume{{ID: "v"}}}
+	if err := d.Demote(driverhost.WithDeadline(t.Context(), passed(since)), req); err != nil {
+		t.Errorf("a list whose lease was renewed meanwhile: %v", err)
+	}
+	if err := d.Demote(driverhost.WithDeadline(t.Context(), passed(before)), req); !errors.Is(err, driverhost.ErrLeaseEnded) {
+		t.Errorf("a list from an earlier lease: %v", err)
+	}
+	if err := create(driverhost.WithDeadline(t.Context(), passed(since)), d, "v"); !errors.Is(err, driverhost.ErrLeaseEnded) {
+		t.Errorf("another late call: %v", err)
+	}
+}

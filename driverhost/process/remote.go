@@ -18,6 +18,11 @@ func callWith(token driverhost.Token) *driverpb.Call {
 	return &driverpb.Call{Token: tokenToWire(token)}
 }
 
+// longCallWith is like callWith, for a request that lists volumes.
+func longCallWith(token driverhost.Token) *driverpb.Call {
+	return &driverpb.Call{Token: tokenToWire(token), Long: true}
+}
+
 // Capabilities implements [driverhost.Driver].
 func (r *remote) Capabilities() driverhost.Capabilities { return r.capabilities }
 
@@ -105,7 +110,7 @@ func (r *remote) UnmanageVolume(ctx context.Context, req driverhost.VolumeReques
 // ManageableVolumes implements [driverhost.Driver].
 func (r *remote) ManageableVolumes(ctx context.Context, req driverhost.ManageableRequest) ([]driverhost.Manageable, error) {
 	out, err := r.driver.ManageableVolumes(ctx, &driverpb.ManageableVolumesRequest{
-		Call: callWith(driverhost.Token{}), After: req.After, Limit: int64(req.Limit), Known: each(req.Known, volumeToWire),
+		Call: longCallWith(driverhost.Token{}), After: req.After, Limit: int64(req.Limit), Known: each(req.Known, volumeToWire),
 	})
 	return each(out.GetVolumes(), manageableOf), err
 }
@@ -146,7 +151,7 @@ func (r *remote) ResyncSite(ctx context.Context, req driverhost.SiteRequest) (dr
 // Failover implements [driverhost.Driver].
 func (r *remote) Failover(ctx context.Context, req driverhost.FailoverRequest) (driverhost.FailoverResult, error) {
 	wire := &driverpb.FailoverRequest{
-		Call: callWith(req.Token), Id: req.ID, From: req.From, Target: req.Target, Planned: req.Planned,
+		Call: longCallWith(req.Token), Id: req.ID, From: req.From, Target: req.Target, Planned: req.Planned,
 		Group: req.Group, Groups: each(req.Groups, moveToWire), Identity: req.Identity,
 	}
 	if err := setVolumes(wire, req.Volumes); err != nil {
@@ -167,7 +172,7 @@ func (r *remote) FailoverCompleted(ctx context.Context, req driverhost.FailoverC
 // Demote implements [driverhost.Driver].
 func (r *remote) Demote(ctx context.Context, req driverhost.DemoteRequest) error {
 	wire := &driverpb.DemoteRequest{
-		Call: callWith(req.Token), Id: req.ID, From: req.From, Target: req.Target, Group: req.Group, Groups: each(req.Groups, moveToWire),
+		Call: longCallWith(req.Token), Id: req.ID, From: req.From, Target: req.Target, Group: req.Group, Groups: each(req.Groups, moveToWire),
 	}
 	if err := setVolumes(wire, req.Volumes); err != nil {
 		return err

@@ -60,6 +60,9 @@ func (s *server) intercept(ctx context.Context, req any, _ *grpc.UnaryServerInfo
 		return nil, status.Error(codes.InvalidArgument, "call: id and deadline must be greater than 0")
 	}
 	lease, err := s.wall.extend(time.Duration(call.GetDeadline()))
+	if errors.Is(err, driverhost.ErrLeaseEnded) && call.GetLong() { //mutant:long-list-never-arrives
+		lease, err = s.wall.since(time.Duration(call.GetDeadline()))
+	}
 	if err != nil {
 		return nil, status.Error(codes.DeadlineExceeded, err.Error())
 	}

@@ -36,6 +36,7 @@ type grant struct {
 	ctx    context.Context //nolint:containedctx // its lifetime is the lease
 	cancel context.CancelCauseFunc
 	expire *time.Timer
+	began  time.Duration
 
 	mu    sync.Mutex
 	until time.Duration
@@ -83,7 +84,7 @@ func (w *wall) extend(until time.Duration) (*grant, error) {
 	}
 	held := w.deadline()
 	if held <= now {
-		w.renew(until - now)
+		w.renew(now, until)
 	}
 	if until > held { //mutant:older-renewal-shortens-the-lease
 		w.grant.move(until)
@@ -92,6 +93,17 @@ func (w *wall) extend(until time.Duration) (*grant, error) {
 		}
 	}
 	return w.grant, err
+}
+
+// since returns the latest lease if it began before a deadline. A call with that deadline would
+// still run under it, had it arrived in time. The lease may have expired.
+func (w *wall) since(deadline time.Duration) (*grant, error) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	if w.grant == nil || w.grant.began >= deadline { //mutant:long-call-under-a-later-lease
+		return nil, driverhost.ErrLeaseEnded
+	}
+	return w.grant, nil
 }
 
 // deadline returns the end of the current lease, or zero. The caller holds w.mu.
@@ -104,13 +116,13 @@ func (w *wall) deadline() time.Duration {
 }
 
 // renew begins a new lease. The caller holds w.mu.
-func (w *wall) renew(left time.Duration) {
+func (w *wall) renew(now, until time.Duration) {
 	if w.grant != nil {
 		w.grant.cancel(driverhost.ErrLeaseEnded)
 	}
-	g := &grant{}
+	g := &grant{began: now}
 	g.ctx, g.cancel = context.WithCancelCause(context.Background()) //nolint:forbidigo // ends with the lease
-	g.expire = time.AfterFunc(left, func() { w.lapse(g) })
+	g.expire = time.AfterFunc(until-now, func() { w.lapse(g) })
 	w.grant = g
 }
 

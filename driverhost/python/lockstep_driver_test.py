@@ -45,6 +45,16 @@ class Leases(unittest.TestCase):
             wait_until(until)
             allowed()
 
+    def test_a_long_call_may_be_late_only_within_its_lease(self):
+        wall, until = lease.Wall(), lease.boottime() + SECOND // 2
+        held = wall.extend(until)
+        self.assertIs(wall.since(until), held)
+        wait_until(until)
+        self.assertIsNone(wall.since(until))
+        later = wall.extend(lease.boottime() + 60 * SECOND)
+        self.assertIsNone(wall.since(until))
+        self.assertIs(wall.since(lease.boottime() + 1), later)
+
     def test_the_end_of_a_call_ends_its_programs(self):
         for name, until, end in (("cancelled", 60 * SECOND, lambda: lease.wall.cancel(1)), ("lease ended", SECOND // 5, lambda: None)):
             with self.subTest(name), lease.wall.call(1, lease.wall.extend(lease.boottime() + until)):

@@ -3540,3 +3540,15 @@
   rule: the outcome of a promotion is reported even if its driver ends meanwhile
   new: 'stop := func() {}'
   tests: [./driverhost TestOutcomeOutlivesTheDriver]
+
+- name: long-call-under-a-later-lease
+  guarantee: G4
+  rule: a list of volumes that arrives late counts only under the lease in which it was sent
+  new: 'if w.grant == nil {'
+  tests: [./driverhost/process TestG4_LongList]
+
+- name: long-list-never-arrives
+  guarantee: G5
+  rule: a promotion starts even if its list of volumes takes longer than a lease to arrive
+  new: 'if false {'
+  tests: [./driverhost/process TestG4_LongList]

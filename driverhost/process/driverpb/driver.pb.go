@@ -62,8 +62,8 @@
 // therefore succeed if its result already exists. The driver reports an error as a Failure.
 //
 // If a call arrives at or after its deadline, the process does nothing and answers with the
-// gRPC status DEADLINE_EXCEEDED. Any other status than OK does not say what was done, and
-// makes the agent end the process.
+// gRPC status DEADLINE_EXCEEDED, but see Call.long. Any other status than OK does not say what
+// was done, and makes the agent end the process.
 //
 // A failure with a retry_after asks for the same call again, after that time. The agent
 // repeats the call for as long as it is still wanted. Use this for anything that the storage
@@ -427,10 +427,14 @@ func (x *Token) GetClaim() uint64 {
 
 // Call is part of every request that may take long or change something.
 type Call struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	Id            uint64                 `protobuf:"varint,1,opt,name=id,proto3" json:"id,omitempty"`             // unique among the calls of this process; 1 or more
-	Deadline      int64                  `protobuf:"varint,2,opt,name=deadline,proto3" json:"deadline,omitempty"` // end of the lease: CLOCK_BOOTTIME in nanoseconds; greater than 0
-	Token         *Token                 `protobuf:"bytes,3,opt,name=token,proto3" json:"token,omitempty"`        // zero in calls that change nothing
+	state    protoimpl.MessageState `protogen:"open.v1"`
+	Id       uint64                 `protobuf:"varint,1,opt,name=id,proto3" json:"id,omitempty"`             // unique among the calls of this process; 1 or more
+	Deadline int64                  `protobuf:"varint,2,opt,name=deadline,proto3" json:"deadline,omitempty"` // end of the lease: CLOCK_BOOTTIME in nanoseconds; greater than 0
+	Token    *Token                 `protobuf:"bytes,3,opt,name=token,proto3" json:"token,omitempty"`        // zero in calls that change nothing
+	// The request lists volumes. With a million, it can take longer than a lease to arrive and
+	// to be decoded. The process may start such a call after the deadline above, if it has had a
+	// lease without a gap since before that deadline.
+	Long          bool `protobuf:"varint,4,opt,name=long,proto3" json:"long,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -484,6 +488,13 @@ func (x *Call) GetToken() *Token {
 		return x.Token
 	}
 	return nil
+}
+
+func (x *Call) GetLong() bool {
+	if x != nil {
+		return x.Long
+	}
+	return false
 }
 
 // Failure says that a call did not succeed, and why.
@@ -3453,11 +3464,12 @@ const file_driver_proto_rawDesc = "" +
 	" \x01(\bR\x05known\"3\n" +
 	"\x05Token\x12\x14\n" +
 	"\x05epoch\x18\x01 \x01(\x04R\x05epoch\x12\x14\n" +
-	"\x05claim\x18\x02 \x01(\x04R\x05claim\"c\n" +
+	"\x05claim\x18\x02 \x01(\x04R\x05claim\"w\n" +
 	"\x04Call\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\x04R\x02id\x12\x1a\n" +
 	"\bdeadline\x18\x02 \x01(\x03R\bdeadline\x12/\n" +
-	"\x05token\x18\x03 \x01(\v2\x19.lockstep.driver.v1.TokenR\x05token\"t\n" +
+	"\x05token\x18\x03 \x01(\v2\x19.lockstep.driver.v1.TokenR\x05token\x12\x12\n" +
+	"\x04long\x18\x04 \x01(\bR\x04long\"t\n" +
 	"\aFailure\x12.\n" +
 	"\x05codes\x18\x01 \x03(\x0e2\x18.lockstep.driver.v1.CodeR\x05codes\x12\x18\n" +
 	"\amessage\x18\x02 \x01(\tR\amessage\x12\x1f\n" +

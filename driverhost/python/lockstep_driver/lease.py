@@ -85,7 +85,7 @@ class Lease:
     """A lease without a gap. Once it has expired, no renewal revives it."""
 
     def __init__(self, until):
-        self.until = until
+        self.began, self.until = boottime(), until
 
 
 class Call:
@@ -166,6 +166,11 @@ class Wall:
                 self._timer.arm(self.lease.until + self._kill_after)
             self._changed.notify()
             return self.lease
+
+    def since(self, deadline):
+        """Return the lease if it has lasted without a gap since before a deadline, or None."""
+        with self._changed:
+            return self.lease if self.lease.began < deadline and boottime() < self.lease.until else None
 
     @contextlib.contextmanager
     def call(self, id, lease):

@@ -94,6 +94,8 @@ class Service(grpc.GenericRpcHandler):
         if request.call.id == 0 or request.call.deadline <= 0:
             context.abort(grpc.StatusCode.INVALID_ARGUMENT, "call: id and deadline must be greater than 0")
         held = lease.wall.extend(request.call.deadline)
+        if not held and request.call.long:
+            held = lease.wall.since(request.call.deadline)
         if not held:
             context.abort(grpc.StatusCode.DEADLINE_EXCEEDED, "the lease has ended")
         with lease.wall.call(request.call.id, held):
