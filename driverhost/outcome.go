@@ -34,7 +34,8 @@ func (w *worker) reportOutcome(ctx context.Context, a claimedAttempt, out outcom
 
 // outliveDriver returns a context that ends with ctx, but two seconds later if the driver is
 // lost. Without its report, this member would repeat the attempt, and no other would
-// get its turn. The time is short, because the agent may be stopping.
+// get its turn. The time is short, because the agent may be stopping. It may not be enough for
+// the results of very many volumes.
 func outliveDriver(ctx context.Context, failure error) (_ context.Context, stop func()) {
 	if cause := context.Cause(ctx); cause != nil && !errors.Is(cause, ErrDriverLost) {
 		return ctx, func() {}

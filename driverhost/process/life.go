@@ -185,10 +185,13 @@ func (r *remote) call(ctx context.Context, call *driverpb.Call, invoke func(cont
 		return err
 	}
 	call.Id, call.Deadline = r.calls.Add(1), int64(until)
-	ended := make(chan struct{})
+	ended, every := make(chan struct{}), time.Second
 	defer close(ended)
+	if call.GetLong() { // it may start seconds after its cancellation
+		every = 50 * time.Millisecond
+	}
 	// These do not use ctx: the call and its cancellation continue after ctx has ended.
-	stop := context.AfterFunc(ctx, func() { r.cancel(call.GetId(), ended) }) //nolint:contextcheck // see above
+	stop := context.AfterFunc(ctx, func() { r.cancel(call.GetId(), every, ended) }) //nolint:contextcheck // see above
 	defer stop()
 	err := invoke(r.alive) //nolint:contextcheck // see above
 	code := status.Code(err)
@@ -209,11 +212,10 @@ func (r *remote) call(ctx context.Context, call *driverpb.Call, invoke func(cont
 }
 
 // cancel tells the driver to cancel a call. It repeats that until the call ends, because
-// the message may arrive before the call does.
-func (r *remote) cancel(id uint64, ended <-chan struct{}) {
-	const longest = time.Second
+// the message may arrive before the call does. The pauses grow up to longest.
+func (r *remote) cancel(id uint64, longest time.Duration, ended <-chan struct{}) {
 	for pause := 10 * time.Millisecond; ; pause = min(2*pause, longest) {
-		ctx, stop := context.WithTimeout(r.alive, longest)
+		ctx, stop := context.WithTimeout(r.alive, time.Second)
 		_, err := r.driver.Cancel(ctx, &driverpb.CancelRequest{Id: id})
 		stop()
 		if err != nil {

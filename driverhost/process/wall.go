@@ -2,6 +2,7 @@ package process
 
 import (
 	"context"
+	"errors"
 	"sync"
 	"time"
 
@@ -95,12 +96,15 @@ func (w *wall) extend(until time.Duration) (*grant, error) {
 	return w.grant, err
 }
 
-// since returns the latest lease if it began before a deadline. A call with that deadline would
-// still run under it, had it arrived in time. The lease may have expired.
+// since returns the current lease if it began before a deadline. A call with that deadline would
+// still run under it, had it arrived in time.
 func (w *wall) since(deadline time.Duration) (*grant, error) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	if w.grant == nil || w.grant.began >= deadline { //mutant:long-call-under-a-later-lease
+	if now, err := driverhost.BootTime(); err != nil || w.deadline() <= now {
+		return nil, errors.Join(driverhost.ErrLeaseEnded, err)
+	}
+	if w.grant.began >= deadline { //mutant:long-call-under-a-later-lease
 		return nil, driverhost.ErrLeaseEnded
 	}
 	return w.grant, nil

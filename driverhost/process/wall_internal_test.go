@@ -70,6 +70,18 @@ func TestG4_KernelsDeadlineFollowsTheLease(t *testing.T) {
 	lasts(5*time.Hour, first)
 }
 
+func TestG4_NoLateCallAfterTheLease(t *testing.T) {
+	t.Parallel()
+	w := &wall{logger: hclog.NewNullLogger()}
+	if _, err := w.since(time.Hour); !errors.Is(err, driverhost.ErrLeaseEnded) {
+		t.Errorf("before any lease: %v", err)
+	}
+	w.grant = &grant{ctx: t.Context(), began: 1, until: 3} // the timer that ends its context is late
+	if _, err := w.since(2); !errors.Is(err, driverhost.ErrLeaseEnded) {
+		t.Errorf("after the lease: %v", err)
+	}
+}
+
 func must(t *testing.T, err error) {
 	t.Helper()
 	if err != nil {

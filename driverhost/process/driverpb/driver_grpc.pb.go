@@ -47,7 +47,7 @@
 //     and a child that executes no program closes it. Before a child leaves the group
 //     (setsid, setpgid), it sets PR_SET_PDEATHSIG to SIGKILL.
 //
-// A later deadline does not revive one that has passed: calls from before stay cancelled.
+// A later deadline does not revive a lease that has ended: calls from before stay cancelled.
 //
 // # The lock
 //
@@ -62,8 +62,8 @@
 // therefore succeed if its result already exists. The driver reports an error as a Failure.
 //
 // If a call arrives at or after its deadline, the process does nothing and answers with the
-// gRPC status DEADLINE_EXCEEDED, but see Call.long. Any other status than OK does not say what
-// was done, and makes the agent end the process.
+// gRPC status DEADLINE_EXCEEDED. Call.long is the only exception. Any other status than OK does
+// not say what was done, and makes the agent end the process.
 //
 // A failure with a retry_after asks for the same call again, after that time. The agent
 // repeats the call for as long as it is still wanted. Use this for anything that the storage
