@@ -140,7 +140,7 @@ func detailRuns() []run {
 func gatherRuns() []run {
 	return []run{
 		{
-			name: "gathered", short: true, shows: "the leader decides on reports that are not committed yet; all can converge",
+			name: "gathered", short: true, shows: "the leader counts reports that are not committed yet; all can converge",
 			sets: func(m *model) { m.gathers, m.attempts, m.live = true, 1, true },
 		},
 		{

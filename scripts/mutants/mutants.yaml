@@ -3544,7 +3544,7 @@
 - name: long-call-under-a-later-lease
   guarantee: G4
   rule: a list of volumes that arrives late counts only under the lease in which it was sent
-  new: 'if w.grant == nil {'
+  new: 'if false {'
   tests: [./driverhost/process TestG4_LongList]
 
 - name: long-list-never-arrives

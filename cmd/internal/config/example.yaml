@@ -74,7 +74,7 @@ raft:
     heartbeat: 400ms        # a follower without contact to the leader becomes a candidate after once to twice this time; 50ms to 1m
     election: 400ms         # how long a candidate waits for votes; heartbeat to 1m
     leader_lease: 400ms     # a leader without a majority steps down after this time; 10ms to heartbeat
-    commit: 50ms            # longest time until followers learn of the last commit; 1ms to 1s
+    commit: 50ms            # the leader repeats a lost message after once to twice this; 1ms to 1s
     snapshot_interval: 30s  # how often a node checks whether to take a snapshot; 1s to 24h
     snapshot_threshold: 16384 # log entries after which it takes one, or 64 MiB of log; 1 to 4294967296
     trailing_logs: 16384    # log entries to keep after a snapshot, for nodes that were down; 1000 to 4294967296
