@@ -40,6 +40,8 @@ CEPH ?=
 ATTACK ?=
 #: Flags for diskfaults, such as DISKFAULTS='-run Faults/xfs/clone.fsync'
 DISKFAULTS ?=
+#: Flags for compat, such as COMPAT='-v -run Commands'
+COMPAT ?=
 #: Flags for disaster, such as DISASTER=-short
 DISASTER ?=
 #: Flags for ui, such as UI=-short
@@ -153,6 +155,11 @@ check: ## All that CI runs, with the time of each step
 .PHONY: race
 race: ## All tests under the race detector, or an error
 	scripts/race-test '$(TESTFLAGS)' $(PKG)
+
+.PHONY: compat
+compat: build ## Hold this tree to the releases in scripts/compat/releases.txt: stored data, commands, APIs and drivers
+	scripts/debian-install /usr/lib/python3/dist-packages/grpc=python3-grpcio /usr/lib/python3/dist-packages/google/protobuf=python3-protobuf openssl=openssl
+	go test -count=1 -tags=compat -parallel=4 -timeout=10m ./scripts/compat -bin=$(CURDIR)/bin/lockstep -dir=$(CURDIR)/bin/compat $(COMPAT)
 
 .PHONY: fuzz
 fuzz: ## Every fuzz target, FUZZ long each
