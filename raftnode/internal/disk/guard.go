@@ -10,7 +10,7 @@ import (
 
 // guardedLog reports every failed write of the log, which ends the process.
 //
-// After a failed write, raft-wal accepts no further entry. After a failed truncation, its
+// After a failed write, raft-wal may accept no further entry. After a failed truncation, its
 // memory may differ from its files. After a failed fsync, the content of the disk is
 // unknown. Only reopening the log shows what the disk really holds. The node never
 // acknowledges an entry that it could not write.

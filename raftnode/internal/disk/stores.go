@@ -176,18 +176,16 @@ func (s *Stores) openLog(cfg Config, path string) error {
 	return err
 }
 
-// walLog is a raft-wal log that also closes its metadata store and so releases the lock
-// on it. raft-wal's own Close does not.
+// walLog is a raft-wal log together with the descriptors that are reserved for it.
 type walLog struct {
 	*wal.WAL
-	meta  *metadb.BoltMetaDB
 	spare *spareFS
 }
 
 // Close implements [io.Closer].
-func (l *walLog) Close() error { return errors.Join(l.WAL.Close(), l.meta.Close(), l.spare.Close()) }
+func (l *walLog) Close() error { return errors.Join(l.WAL.Close(), l.spare.Close()) }
 
-// GetLog implements [raft.LogStore]. The decoder of raft-wal v0.4.0 panics on a number that is too
+// GetLog implements [raft.LogStore]. The decoder of raft-wal v0.4.2 panics on a number that is too
 // long, and damage can make one.
 func (l *walLog) GetLog(index uint64, entry *raft.Log) (err error) {
 	defer func() {
@@ -206,13 +204,13 @@ func openWAL(dir string, segments *segmentFS, size int, logger hclog.Logger) (lo
 	if err := repairWAL(dir); err != nil {
 		return nil, err
 	}
-	meta := new(metadb.BoltMetaDB)
+	meta := new(metadb.BoltMetaDB) // a failed Open does not close it
 	spare := newSpareFS(segments)
 	opened, err := wal.Open(dir, wal.WithLogger(logger), wal.WithMetaStore(meta), wal.WithSegmentSize(size), wal.WithSegmentFiler(segment.NewFiler(dir, spare)))
 	if err != nil {
 		return nil, errors.Join(err, meta.Close(), spare.Close())
 	}
-	return &walLog{WAL: opened, meta: meta, spare: spare}, nil
+	return &walLog{WAL: opened, spare: spare}, nil
 }
 
 // openBolt opens a bbolt store that does not write its list of free pages with every

@@ -17,7 +17,7 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// The segment format of raft-wal v0.4.0: a header, followed by frames. A frame has eight
+// The segment format of raft-wal: a header, followed by frames. A frame has eight
 // bytes and a payload that is padded to a multiple of eight. A commit frame ends each
 // batch. It has no payload, and contains the checksum of everything since the previous
 // commit.
@@ -40,7 +40,7 @@ type walTail struct {
 
 // repairTail repairs the last segment if the process stopped while it was being sealed.
 // The batch that seals a segment contains the segment's index. The recovery of raft-wal
-// v0.4.0 handles that batch wrongly in two cases:
+// v0.4.2 handles that batch wrongly in two cases:
 //
 //   - After a crash or on a full disk, the batch may not be committed. The recovery
 //     still uses its index.
@@ -201,14 +201,12 @@ func sumMatches(file *os.File, from, to int64, want uint32) (bool, error) {
 	return h.Sum32() == want, nil
 }
 
-// repairWAL repairs a log that raft-wal v0.4.0 leaves damaged after it has truncated the
-// end. Raft truncates the end when a deposed leader has entries that no other node has.
-// raft-wal then records the last segment as sealed, but does not seal it. The running
-// process is not affected, but the next one cannot read the segment, and Raft panics.
-// raft-wal's repository has a fix that is not in a release yet.
+// repairWAL repairs the last segment, and every segment that is recorded as sealed but has
+// no index. Raft would panic on such a segment.
 //
-// So repairWAL seals each such segment before the log is opened. After a crash in
-// between, it writes the same data again.
+// The releases df4a9ef and 94e01b46 leave one whenever they truncate the end of the log,
+// because they use raft-wal v0.4.0. Raft truncates the end when a deposed leader has
+// entries that no other node has. A repair that a crash interrupts can be repeated.
 func repairWAL(dir string) (err error) {
 	var meta metadb.BoltMetaDB
 	state, err := meta.Load(dir)
@@ -235,31 +233,17 @@ func repairWAL(dir string) (err error) {
 	return meta.CommitState(state)
 }
 
-// sealSegment writes the index of a segment and returns its position. raft-wal writes the
-// index together with the entry that exceeds the size limit. So sealSegment adds an empty
-// entry behind the segment's MaxIndex, where no reader looks for one.
+// sealSegment writes the index of a segment and returns its position.
 func sealSegment(dir string, s types.SegmentInfo) (index uint64, err error) {
 	if _, err := wipeUncommitted(dir, s); err != nil {
 		return 0, err
 	}
-	s.SizeLimit = 0
 	w, err := segment.NewFiler(dir, fs.New()).RecoverTail(s)
 	if err != nil {
 		return 0, err
 	}
 	defer func() { err = errors.Join(err, w.Close()) }()
-	sealed, index, err := w.Sealed()
-	if err != nil || sealed {
-		return index, err
-	}
-	next := max(w.LastIndex()+1, s.BaseIndex)
-	if err := w.Append([]types.LogEntry{{Index: next}}); err != nil {
-		return 0, err
-	}
-	if sealed, index, err = w.Sealed(); err == nil && !sealed {
-		err = errors.New("it did not get an index")
-	}
-	return index, err
+	return w.ForceSeal()
 }
 
 func segmentPath(dir string, s types.SegmentInfo) string {

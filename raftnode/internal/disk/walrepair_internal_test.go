@@ -1,6 +1,7 @@
 package disk
 
 import (
+	"errors"
 	"fmt"
 	"maps"
 	"os"
@@ -11,9 +12,10 @@ import (
 
 	"github.com/hashicorp/go-hclog"
 	"github.com/hashicorp/raft"
+	wal "github.com/hashicorp/raft-wal"
 	"github.com/hashicorp/raft-wal/fs"
-
-	"github.com/lockstep-storage/lockstep/raftnode/internal/testkit"
+	"github.com/hashicorp/raft-wal/segment"
+	"github.com/hashicorp/raft-wal/types"
 )
 
 const smallSegment = 4 << 10
@@ -78,7 +80,6 @@ func sealed(t *testing.T) seal {
 	if err := log.DeleteRange(s.all+1, s.all+1); err != nil { // waits for the rotation
 		t.Fatal(err)
 	}
-	testkit.Eventually(t, func() bool { return len(segments()) == 2 })
 	s.next = filepath.Base(segments()[1])
 	if err := log.Close(); err != nil {
 		t.Fatal(err)
@@ -107,13 +108,13 @@ func readSegment(path string) (walTail, int64, error) {
 // on writes the files of a log as a crash has left them. It checks that the log opens
 // with all acknowledged entries, accepts more, and does so again after the next start.
 // The interrupted batch must be there as a whole or not at all.
-func (s seal) on(t *testing.T, what string, meta, segment []byte, more map[string][]byte) {
+func (s seal) on(t *testing.T, what string, meta, tail []byte, more map[string][]byte) {
 	t.Helper()
 	dir := filepath.Join(t.TempDir(), "wal")
 	if err := os.Mkdir(dir, 0o750); err != nil {
 		t.Fatal(err)
 	}
-	files := map[string][]byte{"wal-meta.db": meta, s.name: segment}
+	files := map[string][]byte{"wal-meta.db": meta, s.name: tail}
 	maps.Copy(files, more)
 	for name, content := range files {
 		if err := os.WriteFile(filepath.Join(dir, name), content, 0o600); err != nil {
@@ -174,8 +175,8 @@ func TestAWALOpensWithAnyPrefixOfASeal(t *testing.T) {
 	s := sealed(t)
 	from, to := s.batch()
 	for cut := from; cut <= to; cut += 5 {
-		segment := append(slices.Clone(s.after[:cut]), s.before[cut:]...)
-		s.on(t, fmt.Sprintf("%d of %d bytes", cut-from, to-from), s.meta, segment, nil)
+		torn := append(slices.Clone(s.after[:cut]), s.before[cut:]...)
+		s.on(t, fmt.Sprintf("%d of %d bytes", cut-from, to-from), s.meta, torn, nil)
 		if cut > smallSegment { // a full disk ends the file there
 			s.on(t, fmt.Sprintf("%d of %d bytes, cut off", cut-from, to-from), s.meta, s.after[:cut], nil)
 		}
@@ -190,13 +191,13 @@ func TestAWALOpensWithAnySectorsOfASeal(t *testing.T) {
 	from, to := s.batch()
 	for missing := from / sector; missing*sector < to; missing++ {
 		for _, also := range []int{0, 1, 2} {
-			segment := slices.Clone(s.after)
+			torn := slices.Clone(s.after)
 			for _, m := range []int{missing, missing + also} {
-				for i := max(from, m*sector); i < min(len(segment), (m+1)*sector); i++ {
-					segment[i] = s.before[i]
+				for i := max(from, m*sector); i < min(len(torn), (m+1)*sector); i++ {
+					torn[i] = s.before[i]
 				}
 			}
-			s.on(t, fmt.Sprintf("without sectors %d and %d", missing, missing+also), s.meta, segment, nil)
+			s.on(t, fmt.Sprintf("without sectors %d and %d", missing, missing+also), s.meta, torn, nil)
 		}
 	}
 }
@@ -247,9 +248,55 @@ func TestAWALWhoseEndWasCutOffOpensAgain(t *testing.T) {
 	if err := s.Stable.SetUint64([]byte("CurrentTerm"), term); err != nil {
 		t.Fatal(err)
 	}
-	for range 2 { // the second time opens the repaired log
+	for range 2 { // the second time opens what the first one has cut off
 		dir = copyOf(t, dir)
 		checkLog(t, dir, written)
+	}
+}
+
+// unsealing makes segments that truncate like those of raft-wal v0.4.0: without an index.
+type unsealing struct{ types.SegmentFiler }
+
+func (f unsealing) Create(info types.SegmentInfo) (types.SegmentWriter, error) {
+	w, err := f.SegmentFiler.Create(info)
+	return unsealed{w}, err
+}
+
+type unsealed struct{ types.SegmentWriter }
+
+func (unsealed) ForceSeal() (uint64, error) { return 0, nil }
+
+// The releases with raft-wal v0.4.0 leave a segment without an index when they truncate.
+func TestAWALThatAnEarlierReleaseCutOffOpens(t *testing.T) {
+	t.Parallel()
+	dir := t.TempDir()
+	earlier, err := wal.Open(dir, wal.WithSegmentSize(smallSegment), wal.WithSegmentFiler(unsealing{segment.NewFiler(dir, fs.New())}))
+	if err != nil {
+		t.Fatal(err)
+	}
+	err = errors.Join(
+		earlier.StoreLogs([]*raft.Log{entryAt(1), entryAt(2), {Index: 3, Term: 1}}),
+		earlier.DeleteRange(3, 3),
+		earlier.StoreLog(entryAt(3)),
+		earlier.Close(),
+	)
+	if err != nil {
+		t.Fatal(err)
+	}
+	for start := range 2 {
+		log, err := smallWAL(t, dir)
+		if err != nil {
+			t.Fatal(err)
+		}
+		for i := uint64(1); i <= 3; i++ {
+			var got raft.Log
+			if err := log.GetLog(i, &got); err != nil || string(got.Data) != string(entryAt(i).Data) {
+				t.Errorf("start %d: entry %d: got %q, %v, want %q", start, i, got.Data, err, entryAt(i).Data)
+			}
+		}
+		if err := log.Close(); err != nil {
+			t.Fatal(err)
+		}
 	}
 }
 

@@ -7,7 +7,7 @@ tool go.etcd.io/etcd/server/v3
 require (
 	github.com/hashicorp/go-hclog v1.6.3
 	github.com/hashicorp/raft v1.7.3
-	github.com/hashicorp/raft-wal v0.4.0
+	github.com/hashicorp/raft-wal v0.4.2
 	github.com/lockstep-storage/lockstep v0.0.0
 	go.etcd.io/etcd/client/v3 v3.7.4
 )
