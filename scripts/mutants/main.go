@@ -27,7 +27,8 @@ func main() { os.Exit(run(os.Args[1:], os.Stdout)) }
 type options struct {
 	root    string
 	match   string
-	short   bool
+	compile bool
+	since   string
 	seeds   int
 	timeout time.Duration
 	format  string
@@ -61,7 +62,8 @@ func parse(args []string) (options, error) {
 	f := flag.NewFlagSet("mutants", flag.ContinueOnError)
 	f.StringVar(&o.root, "root", ".", "source tree to copy and break")
 	f.StringVar(&o.match, "run", "", "only the mutants whose name matches this regular expression")
-	f.BoolVar(&o.short, "short", false, "compile all mutants, and try one in twenty of those that a quick test kills, by the day of the commit")
+	f.BoolVar(&o.compile, "compile", false, "only check that every mutant applies and compiles")
+	f.StringVar(&o.since, "since", "", "only the few mutants that are nearest to the changes since this commit; make test must have passed")
 	f.IntVar(&o.seeds, "seeds", 200, "number of random histories that a mutant must survive")
 	f.DurationVar(&o.timeout, "timeout", 10*time.Minute, "time limit for the tests of one package")
 	f.StringVar(&o.format, "o", "table", "output: table or json")
@@ -87,30 +89,38 @@ func (o options) judge(ctx context.Context, out io.Writer) ([]result, error) {
 		return nil, err
 	}
 	chosen := choose(all, match)
-	if o.short {
-		if err := compile(ctx, o.root, all); err != nil {
-			return nil, err
-		}
-		day, err := dayOfCommit(ctx, o.root)
-		if err != nil {
-			return nil, err
-		}
-		chosen = quickShare(chosen, day)
-	}
 	if len(chosen) == 0 {
 		return nil, fmt.Errorf("no mutant matches %q", o.match)
-	}
-	tree, err := copyTree(ctx, o.root)
-	if err != nil {
-		return nil, err
 	}
 	progress := out
 	if o.format == "json" {
 		progress = os.Stderr
 	}
+	if o.compile {
+		fmt.Fprintf(progress, "compiling %d mutants\n", len(chosen))
+		return nil, compile(ctx, o.root, chosen)
+	}
+	if o.since != "" {
+		c, err := changesSince(ctx, o.root, o.since)
+		if err != nil {
+			return nil, err
+		}
+		touched := c.touched(chosen)
+		chosen = touched[:min(len(touched), nearest)]
+		fmt.Fprintf(progress, "the changes touch %d mutants; judging %d\n", len(touched), len(chosen))
+	}
+	return o.judgeCopy(ctx, chosen, progress)
+}
+
+// judgeCopy judges mutants in a copy of the source tree.
+func (o options) judgeCopy(ctx context.Context, chosen []mutant, progress io.Writer) ([]result, error) {
+	tree, err := copyTree(ctx, o.root)
+	if err != nil {
+		return nil, err
+	}
 	s := suite{tree: tree, seeds: o.seeds, timeout: o.timeout, out: progress}
 	var results []result
-	if !o.short { // CI has just run all tests
+	if o.since == "" {
 		err = s.unbroken(ctx, chosen)
 	}
 	if err == nil {

@@ -47,23 +47,6 @@ func choose(all []mutant, match *regexp.Regexp) []mutant {
 	return slices.DeleteFunc(slices.Clone(all), func(m mutant) bool { return !match.MatchString(m.Name) })
 }
 
-// shares is the number of parts into which the quick mutants are divided.
-const shares = 20
-
-// quickShare returns one part of the quick mutants.
-func quickShare(all []mutant, share int) (chosen []mutant) {
-	quick := 0
-	for _, m := range all {
-		if !m.Quick {
-			continue
-		}
-		if quick++; (quick+share)%shares == 0 {
-			chosen = append(chosen, m)
-		}
-	}
-	return chosen
-}
-
 // mutate returns the source of m's file with the rule broken.
 func (m mutant) mutate(source string) (string, error) {
 	lines := strings.Split(source, "\n")

@@ -95,29 +95,11 @@ func TestFirstFailure(t *testing.T) {
 	}
 }
 
-// Every quick mutant runs on one day of the rotation.
 func TestChoose(t *testing.T) {
 	t.Parallel()
 	all, err := load(root)
 	if err != nil {
 		t.Fatal(err)
-	}
-	var seen []string
-	for share := range shares {
-		for _, m := range quickShare(all, share) {
-			seen = append(seen, m.Name)
-		}
-	}
-	slices.Sort(seen)
-	var quick []string
-	for _, m := range all {
-		if m.Quick {
-			quick = append(quick, m.Name)
-		}
-	}
-	slices.Sort(quick)
-	if !slices.Equal(seen, quick) {
-		t.Errorf("in %d shares %q are chosen, want %q", shares, seen, quick)
 	}
 	if got := choose(all, regexp.MustCompile("^request-id")); len(got) != 1 {
 		t.Errorf("%d mutants match, want 1", len(got))

@@ -7,9 +7,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
-	"strconv"
 	"strings"
-	"time"
 )
 
 // copyTree copies the files that git tracks, or would track, to a new directory, including
@@ -32,18 +30,6 @@ func copyTree(ctx context.Context, root string) (dir string, err error) {
 		}
 	}
 	return dir, nil
-}
-
-// dayOfCommit returns the day of the checked out commit. It is the same on every machine.
-func dayOfCommit(ctx context.Context, root string) (int, error) {
-	show := exec.CommandContext(ctx, "git", "log", "-1", "--format=%ct")
-	show.Dir = root
-	out, err := show.Output()
-	if err != nil {
-		return 0, fmt.Errorf("read the date of the commit in %s: %w", root, err)
-	}
-	seconds, err := strconv.Atoi(strings.TrimSpace(string(out)))
-	return seconds / int((24 * time.Hour).Seconds()), err
 }
 
 func copyFile(from, to string) error {
