@@ -2,7 +2,7 @@ version: "2"
 
 run:
   timeout: 10m
-  build-tags: [attack, clients, contract, disaster, diskfaults, openapi, terminal, ui] # the others need packages that not every machine has
+  build-tags: [attack, clients, compat, contract, disaster, diskfaults, keystone, monitoring, openapi, terminal, ui] # make lint-tags has the others
   allow-parallel-runners: true # several checkouts of one machine
 
 linters:

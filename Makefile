@@ -15,15 +15,40 @@ GOBUILD := go build -ldflags '-s -w -X main.version=$(VERSION)'
 BIN     := bin
 LINT    := go tool -modfile=scripts/tools/go.mod golangci-lint
 
+# The Debian packages of each step of .ci/run, as scripts/debian-install takes them.
+INSTALL          := scripts/debian-install
+PYTHON_LIBRARIES := /usr/lib/python3/dist-packages
+PYTHON_DRIVER    := $(PYTHON_LIBRARIES)/grpc=python3-grpcio $(PYTHON_LIBRARIES)/google/protobuf=python3-protobuf openssl=openssl
+NEEDS_tags       := /usr/include/rbd/librbd.h=librbd-dev /usr/include/rados/librados.h=librados-dev
+NEEDS_scripts    := /usr/bin/flake8=flake8 /usr/bin/mypy=mypy shellcheck=shellcheck
+NEEDS_compat     := $(PYTHON_DRIVER)
+NEEDS_disaster   := $(PYTHON_DRIVER)
+NEEDS_drivers    := $(PYTHON_DRIVER)
+NEEDS_cinder     := $(PYTHON_DRIVER) $(PYTHON_LIBRARIES)/cinder=python3-cinder
+NEEDS_clients    := cinder=python3-cinderclient openstack=python3-openstackclient
+NEEDS_keystone   := $(NEEDS_clients) keystone-manage=python3-keystone curl=curl
+NEEDS_openapi    := npm=npm
+NEEDS_ui         := chromium=chromium npm=npm
+NEEDS_terminal   := tmux=tmux
+NEEDS_monitoring := $(PYTHON_DRIVER) promtool=prometheus
+NEEDS_diskfaults := strace=strace mkfs.xfs=xfsprogs
+NEEDS_ceph       := $(NEEDS_tags) $(NEEDS_cinder) ceph-mon=ceph-mon ceph-mgr=ceph-mgr ceph-osd=ceph-osd rbd-mirror=rbd-mirror rbd=ceph-common iptables=iptables
+NEEDS_systemd    := systemd-nspawn=systemd-container dbus-daemon=dbus /usr/share/doc/systemd-sysv=systemd-sysv
+NEEDS_release    := rpm=rpm buildah=buildah
+
 #: Packages to test, lint, fuzz and measure
 PKG ?= ./...
 #: Longest time for the tests of one package
 TIMEOUT ?= 20m
-TESTFLAGS = -shuffle=on -timeout=$(TIMEOUT)
+#: Seed of the order of the tests; "on" takes a new one each time
+SHUFFLE ?= 1
+TESTFLAGS = -shuffle=$(SHUFFLE) -timeout=$(TIMEOUT)
 #: Time for each fuzz target
 FUZZ ?= 10s
-#: Above 1, fuzz tries the targets of one package in FUZZSHARE, another one each day
-FUZZSHARE ?= 1
+#: A commit: fuzz tries only the packages that have changed since
+CHANGED ?=
+#: Seed for fuzz and chaos; without one, each run is new
+SEED ?=
 #: Benchmarks to run, a regular expression
 BENCH ?= .
 #: Runs of each benchmark; benchstat wants 6 or more
@@ -68,8 +93,9 @@ EVENTS ?= 60
 #: Previous lockstep from which disaster upgrades; empty: this source, with one log format less
 EARLIER ?=
 
-#: Commit that disaster upgrades to this source and back
-PREVIOUS ?= HEAD~1
+#: Commit that disaster upgrades to this source and back; empty: the newest release
+PREVIOUS ?=
+RELEASE := $(shell awk '!/^\#/ && NF { last = $$1 } END { print last }' scripts/compat/releases.txt)
 
 #: How often recovery measures each case, and ceph-chaos fails over
 RUNS ?= 20
@@ -83,11 +109,9 @@ ROUNDS ?= 5
 build: ## Build bin/lockstep
 	$(GOBUILD) -o $(BIN)/ ./cmd/lockstep
 
-# The race detector needs a C compiler with its headers, and not every platform
-# has it. Building the one package that needs all of that asks Go itself.
 .PHONY: test
-test: ## All tests, under the race detector where a C compiler is found
-	@if CGO_ENABLED=1 go build -race runtime/cgo 2>/dev/null; then $(MAKE) race; else \
+test: ## The tests of all Go packages, under the race detector where a C compiler is found
+	@if $(MAKE) race-check >/dev/null 2>&1; then $(MAKE) race; else \
 		echo 'make test: no working C compiler for the race detector, testing without it'; \
 		go test $(TESTFLAGS) $(PKG); fi
 
@@ -105,7 +129,7 @@ contract: build ## Replay what a running Cinder was asked, and compare the answe
 	go test -count=1 -tags=contract -timeout=5m ./scripts/contract -bin=$(CURDIR)/bin/lockstep $(CONTRACT)
 
 .PHONY: lint
-lint: ## All static checks, of code and of prose
+lint: ## Static checks of Go and of prose
 	go run ./scripts/prose
 	$(LINT) run $(PKG)
 
@@ -135,7 +159,7 @@ release: ## Programs and packages of VERSION for amd64 and arm64, with checksums
 
 .PHONY: release-test
 release-test: ## After make release: install and start the RPM, and run the agent in the container image
-	scripts/debian-install rpm=rpm buildah=buildah
+	$(INSTALL) $(NEEDS_release)
 	scripts/packages/release-test
 
 .PHONY: install-test
@@ -144,13 +168,40 @@ install-test: ## Install, start, upgrade, remove and purge the package with dpkg
 
 .PHONY: systemd-test
 systemd-test: ## Boot a container with systemd, installed from Debian's packages, and run the package's unit there
-	scripts/debian-install systemd-nspawn=systemd-container dbus-daemon=dbus
+	$(INSTALL) $(NEEDS_systemd)
 	scripts/packages/systemd-test
 
 ##@ Before a merge
 .PHONY: check
-check: ## All that CI runs, with the time of each step
+check: ## What CI runs: the quick suites, and the slow ones that the changes since .ci/base concern
 	.ci/run
+
+.PHONY: check-all
+check-all: ## Every suite once; resumes where it stopped, and then advances .ci/base
+	.ci/run -all
+
+.PHONY: needs
+needs: ## Install Debian's packages for some steps of check, as in make needs OF='ui ceph'
+	$(INSTALL) $(sort $(foreach step,$(OF),$(NEEDS_$(step))))
+
+# The race detector needs a C compiler with its headers, and not every platform
+# has it. Building the one package that needs all of that asks Go itself.
+.PHONY: race-check
+race-check: ## Fail if the race detector does not work here
+	CGO_ENABLED=1 go build -race runtime/cgo
+
+# The Ceph driver needs cgo. The race detector's build has compiled its libraries already.
+.PHONY: lint-tags
+lint-tags: ## Static checks of the Go files that lint does not see: the Ceph driver, and the earlier log format
+	$(INSTALL) $(NEEDS_tags)
+	go vet -tags=earlierformat ./fsm/...
+	lint=$$($(subst tool ,tool -n ,$(LINT))); CGO_ENABLED=1 GOFLAGS='$(GOFLAGS) -race' $$lint run --build-tags=ceph ./driverhost/rbd ./cmd/lockstep-driver-rbd
+
+.PHONY: lint-scripts
+lint-scripts: ## Lint new Python and shell files, and check the types of new Python source
+	$(INSTALL) $(NEEDS_scripts)
+	scripts/lint/test
+	scripts/lint/run
 
 .PHONY: race
 race: ## All tests under the race detector, or an error
@@ -158,12 +209,12 @@ race: ## All tests under the race detector, or an error
 
 .PHONY: compat
 compat: build ## Hold this tree to the releases in scripts/compat/releases.txt: stored data, commands, APIs and drivers
-	scripts/debian-install /usr/lib/python3/dist-packages/grpc=python3-grpcio /usr/lib/python3/dist-packages/google/protobuf=python3-protobuf openssl=openssl
+	$(INSTALL) $(NEEDS_compat)
 	go test -count=1 -tags=compat -parallel=4 -timeout=10m ./scripts/compat -bin=$(CURDIR)/bin/lockstep -dir=$(CURDIR)/bin/compat $(COMPAT)
 
 .PHONY: fuzz
 fuzz: ## Every fuzz target, FUZZ long each
-	scripts/fuzz $(FUZZ) $(FUZZSHARE) $(PKG)
+	scripts/fuzz $(FUZZ) '$(CHANGED)' '$(SEED)' $(PKG)
 
 .PHONY: fmt-check
 fmt-check: ## Fail if a file is not formatted
@@ -183,32 +234,28 @@ TESTCLIENTS := go test -count=1 -tags=clients -parallel=3 -timeout=15m ./scripts
 
 .PHONY: keystone
 keystone: build ## Tokens of a real Keystone and the clients of its users, all installed from Debian's packages first
-	scripts/debian-install keystone-manage=python3-keystone cinder=python3-cinderclient openstack=python3-openstackclient
+	$(INSTALL) $(NEEDS_keystone)
 	scripts/keystone/run go test -count=1 -tags=keystone -run=RealKeystone -v ./api/auth
 	scripts/keystone/run $(TESTCLIENTS) -keystone -short $(CLIENTS)
 
 .PHONY: cinder
 cinder: build ## Load Cinder's active/active drivers, and check their host against the driver contract with a strict driver
-	scripts/debian-install /usr/lib/python3/dist-packages/grpc=python3-grpcio /usr/lib/python3/dist-packages/cinder=python3-cinder
+	$(INSTALL) $(NEEDS_cinder)
 	/usr/bin/python3 driverhost/cinder/driver_test.py
 	/usr/bin/python3 -W ignore driverhost/cinder/drivers_test.py
 	scripts/drivers bin/lockstep cinder
 
 .PHONY: clients
 clients: build ## OpenStack's own cinder and openstack, installed from Debian's packages, against three nodes
-	scripts/debian-install cinder=python3-cinderclient openstack=python3-openstackclient
+	$(INSTALL) $(NEEDS_clients)
 	$(TESTCLIENTS) $(CLIENTS)
 
 .PHONY: ceph-packages
 ceph-packages: ## Install Ceph, the headers of its libraries, and Cinder's drivers from Debian's packages
-	scripts/debian-install ceph-mon=ceph-mon ceph-mgr=ceph-mgr ceph-osd=ceph-osd rbd-mirror=rbd-mirror rbd=ceph-common \
-		iptables=iptables /usr/include/rbd/librbd.h=librbd-dev /usr/include/rados/librados.h=librados-dev \
-		/usr/lib/python3/dist-packages/grpc=python3-grpcio /usr/lib/python3/dist-packages/cinder=python3-cinder
+	$(INSTALL) $(NEEDS_ceph)
 
 .PHONY: ceph
 ceph: ceph-packages build ## The driver for Ceph RBD and Cinder's against two real clusters, and three nodes with each
-	CGO_ENABLED=1 go vet -tags=ceph ./driverhost/rbd ./cmd/lockstep-driver-rbd
-	CGO_ENABLED=1 go tool -modfile=scripts/tools/go.mod staticcheck -tags=ceph -checks=all ./driverhost/rbd ./cmd/lockstep-driver-rbd
 	CGO_ENABLED=1 go build -tags=ceph -o bin/ ./cmd/lockstep-driver-rbd
 	CGO_ENABLED=1 go test -c -tags=ceph -o bin/rbd.test ./driverhost/rbd
 	go run ./scripts/ceph bin/rbd.test -test.v -test.timeout=40m $(CEPH)
@@ -225,7 +272,7 @@ ceph-chaos: ## RUNS forced failovers between the two Ceph clusters, each with a 
 
 .PHONY: ui-packages
 ui-packages: ## Install Chromium and npm from Debian's packages, and what drives the browser from npm
-	scripts/debian-install chromium=chromium npm=npm
+	$(INSTALL) $(NEEDS_ui)
 	@mkdir -p bin/ui
 	cp scripts/ui/package.json scripts/ui/package-lock.json bin/ui
 	npm ci --prefix bin/ui --ignore-scripts --no-audit --no-fund --silent
@@ -237,7 +284,7 @@ ui: ui-packages build ## The web pages of three nodes in a real browser; screens
 
 .PHONY: openapi-packages
 openapi-packages: ## Install npm from Debian's packages, and what reads the description of the API from npm
-	scripts/debian-install npm=npm
+	$(INSTALL) $(NEEDS_openapi)
 	@mkdir -p bin/openapi
 	cp -r scripts/openapi/. bin/openapi
 	rm bin/openapi/openapi_test.go # or it would be a package of this module
@@ -253,33 +300,27 @@ sim: ## SEEDS random fault histories of whole deployments, or as many as fit int
 	go test -c -o bin/sim/sim.test ./scripts/sim
 	cd bin/sim && ./sim.test -test.timeout=0 -test.run='Histories|LostMajority' -returns=$$(($(SEEDS) / 20)) -seeds=$(SEEDS) $(if $(FOR),-for=$(FOR)) -first=$(FIRST) -events=$(EVENTS) -evidence=.
 
-# A shallow clone may lack the previous commit.
 .PHONY: disaster-programs
 disaster-programs: build
 	$(subst version=,version=earlier-,$(GOBUILD)) -tags=earlierformat -o bin/lockstep-earlier ./cmd/lockstep
-	@if git cat-file -e '$(PREVIOUS)^{commit}'; then set -e; \
-		source=$$(mktemp -d); trap 'rm -rf "$$source"' EXIT; \
-		git archive '$(PREVIOUS)' | tar -x -C "$$source"; \
-		cd "$$source"; $(subst version=,version=previous-,$(GOBUILD)) -o $(CURDIR)/bin/lockstep-previous ./cmd/lockstep; \
-	else \
-		echo 'make disaster: no commit $(PREVIOUS) here, upgrading from this source with one log format less'; \
-		cp bin/lockstep-earlier bin/lockstep-previous; \
-	fi
+	source=$$(mktemp -d); trap 'rm -rf "$$source"' EXIT; \
+		git archive '$(or $(PREVIOUS),$(RELEASE))' | tar -x -C "$$source"; \
+		cd "$$source"; $(subst version=,version=previous-,$(GOBUILD)) -o $(CURDIR)/bin/lockstep-previous ./cmd/lockstep
 
 .PHONY: disaster
 disaster: disaster-programs ## Lose disks, nodes and the whole deployment, and bring it back with the commands of docs/runbooks.md; upgrade and roll back
-	scripts/debian-install /usr/lib/python3/dist-packages/grpc=python3-grpcio /usr/lib/python3/dist-packages/google/protobuf=python3-protobuf openssl=openssl
+	$(INSTALL) $(NEEDS_disaster)
 	go test -count=1 -tags=disaster -timeout=25m -v ./scripts/disaster -bin=$(CURDIR)/bin/lockstep -earlier=$(or $(EARLIER),$(CURDIR)/bin/lockstep-earlier) -previous=$(CURDIR)/bin/lockstep-previous $(DISASTER)
 
 .PHONY: terminal
 terminal: build ## Compare what an operator sees at a terminal with the truth, through seven disasters
-	scripts/debian-install tmux=tmux
+	$(INSTALL) $(NEEDS_terminal)
 	go test -count=1 -tags=terminal -timeout=10m ./scripts/terminal -bin=$(CURDIR)/bin/lockstep $(TERMINAL)
 
 .PHONY: chaos
 chaos: build ## Break real processes for DURATION while clients work, and check every promise
 	go build -o bin/chaos ./scripts/chaos
-	bin/chaos -duration $(DURATION) -scenario $(SCENARIO)
+	bin/chaos -duration $(DURATION) -scenario $(SCENARIO) $(if $(SEED),-seed $(SEED))
 
 .PHONY: attack
 attack: build ## Play a stranger, a holder of the gossip key, a member and a flood against real nodes
@@ -288,19 +329,19 @@ attack: build ## Play a stranger, a holder of the gossip key, a member and a flo
 # The file driver checks the kit, too: it is known to be sound.
 .PHONY: drivers
 drivers: build ## Check the file driver and the example in Python against the driver contract
-	scripts/debian-install /usr/lib/python3/dist-packages/grpc=python3-grpcio /usr/lib/python3/dist-packages/google/protobuf=python3-protobuf openssl=openssl
+	$(INSTALL) $(NEEDS_drivers)
 	/usr/bin/python3 driverhost/python/lockstep_driver_test.py
 	scripts/drivers bin/lockstep file example
 
 .PHONY: monitoring
 monitoring: build ## Test the alert rules and the dashboard, with a Prometheus that watches three nodes
-	scripts/debian-install promtool=prometheus /usr/lib/python3/dist-packages/grpc=python3-grpcio /usr/lib/python3/dist-packages/google/protobuf=python3-protobuf openssl=openssl
+	$(INSTALL) $(NEEDS_monitoring)
 	promtool test rules scripts/monitoring/rules_test.yaml
 	go test -count=1 -tags=monitoring -timeout=5m ./scripts/monitoring -bin=$(CURDIR)/bin/lockstep $(MONITORING)
 
 .PHONY: diskfaults
 diskfaults: ## Kill the file driver, or fail its system call, at each change of a file
-	scripts/debian-install strace=strace mkfs.xfs=xfsprogs
+	$(INSTALL) $(NEEDS_diskfaults)
 	go test -count=1 -tags=diskfaults -timeout=0 ./scripts/diskfaults $(DISKFAULTS)
 
 .PHONY: model
@@ -314,6 +355,11 @@ mutants: ## Break one safety rule after the other in a copy of the source: the t
 .PHONY: bench
 bench: build ## The state machine's benchmarks and those of three processes over HTTP
 	go test -run='^$$' -bench='$(BENCH)' -benchmem -count=$(COUNT) -timeout=2h ./fsm ./api ./scripts/bench | tee bin/bench.txt
+
+.PHONY: bench-check
+bench-check: ## Run the state machine's benchmarks once, on a small state, and compile the comparison with etcd
+	go test -run='^$$' -bench='/volumes=1000$$' -benchtime=1x ./fsm
+	go vet -C scripts/bench/peers .
 
 .PHONY: bench-peers
 bench-peers: build ## Compare Lockstep with etcd and bare Raft at the same work, in ROUNDS turns; fails a fifth below the published ratios; bin/peers.md and bin/peers.json

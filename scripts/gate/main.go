@@ -1,0 +1,110 @@
+// Command gate runs the checks that a change must pass. Start it as .ci/run, make check or
+// make check-all.
+//
+// The steps depend on the commit alone. Some always run. A slow suite runs if a path that it
+// covers has changed since the commit in .ci/base, at which all suites last passed. With -all,
+// every suite runs, and .ci/base then advances.
+//
+// It stops at the first step that fails, and exits with 1.
+package main
+
+import (
+	"context"
+	"errors"
+	"flag"
+	"fmt"
+	"io"
+	"os"
+	"os/signal"
+	"syscall"
+	"time"
+)
+
+// stepLimit ends a step that hangs.
+const stepLimit = 30 * time.Minute
+
+func main() {
+	all := flag.Bool("all", false, "run every suite, resume a run that stopped, and advance .ci/base")
+	show := flag.Bool("plan", false, "show the steps and why each is due, and run none")
+	flag.Parse()
+	if flag.NArg() > 0 {
+		fmt.Fprintf(os.Stderr, "ci: unexpected argument %q: see .ci/run -h\n", flag.Arg(0))
+		os.Exit(2)
+	}
+	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM, syscall.SIGHUP)
+	g := gate{repo: ".", steps: steps(), table: table(), limit: stepLimit, out: os.Stdout}
+	err := g.check(ctx, options{all: *all, show: *show})
+	stop()
+	if err != nil {
+		fmt.Fprintln(os.Stderr, "\nci: FAILED:", err)
+		os.Exit(1)
+	}
+}
+
+// gate is the checks of one repository.
+type gate struct {
+	repo  repo
+	steps []step
+	table []rule
+	limit time.Duration // for one step
+	out   io.Writer
+}
+
+// options are the values of the flags.
+type options struct{ all, show bool }
+
+// check plans the steps and runs them.
+func (g gate) check(ctx context.Context, o options) error {
+	base, err := g.repo.base(ctx)
+	if err != nil {
+		return err
+	}
+	if o.all {
+		return g.checkAll(ctx, base, o)
+	}
+	jobs, err := g.plan(ctx, base)
+	if err != nil {
+		return err
+	}
+	g.show(jobs)
+	if o.show {
+		return nil
+	}
+	return g.run(ctx, jobs, func(job) error { return nil })
+}
+
+// checkAll runs what a run of all suites still owes, and advances the base.
+func (g gate) checkAll(ctx context.Context, base string, o options) error {
+	head, err := g.repo.cleanHead(ctx)
+	if err != nil {
+		return err
+	}
+	passed, err := readProgress(g.repo)
+	if err != nil {
+		return err
+	}
+	jobs, err := g.planAll(ctx, base, passed)
+	if err != nil {
+		return err
+	}
+	g.show(jobs)
+	if o.show {
+		return nil
+	}
+	// A pass counts for a commit only if the step saw that commit from start to end.
+	record := func(j job) error {
+		if now, err := g.repo.cleanHead(ctx); err != nil || now != head {
+			return errors.Join(fmt.Errorf("the tree changed during step %s", j.name), err)
+		}
+		passed[j.name] = head
+		return passed.write(g.repo)
+	}
+	if err := g.run(ctx, jobs, record); err != nil {
+		return fmt.Errorf("%w\nResume with: make check-all", err)
+	}
+	if err := errors.Join(g.repo.setBase(head), forgetProgress(g.repo)); err != nil {
+		return err
+	}
+	fmt.Fprintf(g.out, "All suites pass. %s now names %.8s: commit it.\n", baseFile, head)
+	return nil
+}

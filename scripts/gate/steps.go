@@ -1,0 +1,70 @@
+package main
+
+// kind says when a step is due.
+type kind int
+
+const (
+	static kind = iota // always, and while Debian's packages are still being installed
+	always             // always, once the packages are there
+	slow               // if the table maps a changed path to it
+)
+
+// step is one call of make. The Makefile's NEEDS_name lists the packages that it needs.
+type step struct {
+	name string
+	kind kind
+	// args are the arguments of make, as a shell reads them. $SINCE is the commit from
+	// which changes count.
+	args string
+	// whole replaces args in a run of all suites, if the suite has a longer form that takes
+	// minutes. A step without args runs only there.
+	whole string
+}
+
+// steps returns all steps in the order of execution: what fails soonest comes first.
+func steps() []step {
+	return []step{
+		// Without a C compiler make test does without the race detector. Here that would hide races.
+		{name: "toolchain", kind: static, args: "race-check"},
+		{name: "tidy", kind: static, args: "tidy-check"},
+		{name: "build", kind: static, args: "build"},
+		{name: "generated", kind: static, args: "generate-check"},
+		{name: "markers", kind: static, args: "mutants MUTANTS=-compile"},
+		{name: "format", kind: static, args: "fmt-check"},
+		{name: "lint", kind: static, args: "lint"},
+
+		{name: "tags", kind: always, args: "lint-tags"},
+		{name: "scripts", kind: always, args: "lint-scripts"},
+		{name: "test", kind: always, args: "test"},
+		{name: "compat", kind: always, args: "compat"},
+		{name: "sim", kind: always, args: "sim SEEDS=1000"},
+		{name: "contract", kind: always, args: "contract"},
+		{name: "demo", kind: always, args: "demo"},
+		{name: "disaster", kind: always, args: "disaster DISASTER=-short", whole: "disaster"},
+		{
+			name: "chaos", kind: always,
+			args:  "chaos DURATION=30s SEED=1 SCENARIO=sigstop-member-through-failover,sigstop-executor-in-promotion",
+			whole: "chaos DURATION=30s SEED=1",
+		},
+		{name: "mutants", kind: always, args: `mutants MUTANTS="-since $SINCE"`},
+		{name: "fuzz", kind: always, args: "fuzz FUZZ=5s SEED=1 CHANGED=$SINCE", whole: "fuzz FUZZ=5s SEED=1"},
+
+		{name: "model", kind: slow, args: "model MODEL='-suite short -quiet -memory 2000'"},
+		{name: "bench", kind: slow, args: "bench-check"},
+		{name: "drivers", kind: slow, args: "drivers"},
+		{name: "cinder", kind: slow, args: "cinder"},
+		{name: "clients", kind: slow, args: "clients CLIENTS=-short"},
+		{name: "keystone", kind: slow, args: "keystone"},
+		{name: "openapi", kind: slow, args: "openapi"},
+		{name: "ui", kind: slow, args: "ui UI=-short", whole: "ui"},
+		{name: "terminal", kind: slow, args: "terminal TERMINAL=-short", whole: "terminal"},
+		{name: "monitoring", kind: slow, args: "monitoring"},
+		{name: "attack", kind: slow, args: "attack ATTACK=-short"},
+		{name: "diskfaults", kind: slow, args: "diskfaults DISKFAULTS=-short"},
+		// Three nodes with Cinder's driver, and ours without nodes.
+		{name: "ceph", kind: slow, args: `ceph CEPH='-test.run="Deployment/Cinder|Rehearsal|Volumes"'`},
+		{name: "install", kind: slow, args: "install-test"},
+		{name: "systemd", kind: slow, args: "systemd-test"},
+		{name: "release", kind: slow, whole: "release release-test VERSION=v0.0.0"},
+	}
+}

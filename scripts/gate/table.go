@@ -1,0 +1,79 @@
+package main
+
+import (
+	"slices"
+	"strings"
+)
+
+// rule names the slow suites that a change of some paths makes due.
+type rule struct {
+	// paths are separated by spaces. Each matches a file, or with a final slash all below a
+	// folder. One star in it matches any text.
+	paths  string
+	suites string // separated by spaces
+}
+
+// table returns the rules. The first that matches a path counts. A path without a rule makes
+// all suites due: so do go.mod, the Makefile and the gate itself.
+func table() []rule {
+	return []rule{
+		{"docs/metrics.md docs/operating.md docs/runbooks.md", "monitoring"},
+		{"docs/drivers.md", "cinder"},
+		{"scripts/model/", "model"},
+		{"*.md docs/ LICENSE .ci/base .editorconfig .gitignore .golangci.yml", ""},
+
+		{"driverhost/rbd/ cmd/lockstep-driver-rbd/ scripts/ceph/", "ceph"},
+		{"api/auth/keystone*", "keystone"},
+		{"fsm/*_test.go scripts/bench/", "bench"},
+		{"api/*_test.go cmd/*_test.go driverhost/*_test.go raftnode/*_test.go", ""},
+		{"api/testdata/ cmd/internal/cli/testdata/ fsm/testdata/", ""},
+
+		{"fsm/", "model bench clients terminal attack"},
+		{"raftnode/", "model terminal monitoring attack"},
+		{"driverhost/file/", "drivers diskfaults"},
+		{"driverhost/cinder/", "cinder ceph"},
+		{"driverhost/python/", "drivers cinder monitoring"},
+		{"driverhost/process/ driverhost/verify/", "drivers cinder ceph"},
+		{"driverhost/", "model drivers cinder terminal monitoring ceph"},
+		{"api/internal/ui/", "ui"},
+		{"api/internal/cinder/", "clients openapi"},
+		{"api/openapi/", "openapi"},
+		{"api/auth/", "keystone ui attack"},
+		{"api/client/", "ui terminal"},
+		{"api/", "clients keystone openapi ui terminal monitoring attack"},
+		{"cmd/internal/cli/", "drivers terminal install"},
+		{"cmd/internal/cinderconf/", "cinder"},
+		{"cmd/", "drivers ui terminal monitoring attack install systemd"},
+
+		{"scripts/attack/", "attack"},
+		{"scripts/clients/ scripts/keystone/", "clients keystone"},
+		{"scripts/diskfaults/", "diskfaults"},
+		{"scripts/drivers", "drivers cinder"},
+		{"scripts/monitoring/", "monitoring"},
+		{"scripts/openapi/", "openapi"},
+		{"scripts/packages/", "install systemd release"},
+		{"scripts/terminal/", "terminal"},
+		{"scripts/ui/", "ui"},
+		// Steps that always run cover these.
+		{"scripts/chaos/ scripts/compat/ scripts/contract/ scripts/demo/ scripts/disaster/ scripts/sim/", ""},
+		{"scripts/fuzz scripts/lint/ scripts/mutants/ scripts/prose/ scripts/protogen/ scripts/race-test", ""},
+	}
+}
+
+// covers reports whether a change of path makes the slow suite due.
+func covers(rules []rule, suite, path string) bool {
+	for _, r := range rules {
+		if slices.ContainsFunc(strings.Fields(r.paths), func(pattern string) bool { return matches(pattern, path) }) {
+			return slices.Contains(strings.Fields(r.suites), suite)
+		}
+	}
+	return true
+}
+
+func matches(pattern, path string) bool {
+	if before, after, ok := strings.Cut(pattern, "*"); ok {
+		rest, ok := strings.CutPrefix(path, before)
+		return ok && strings.HasSuffix(rest, after)
+	}
+	return path == pattern || strings.HasSuffix(pattern, "/") && strings.HasPrefix(path, pattern)
+}
