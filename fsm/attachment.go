@@ -171,7 +171,7 @@ func (c MoveAttaching) apply(s *State, m Meta) error {
 	}
 	return s.editVolumeWith(c.VolumeID, m, func(v, seen *Volume) error {
 		status := seen.Status
-		if c.Step == StepUnreserve || c.Step == StepRollDetaching {
+		if (c.Step == StepUnreserve || c.Step == StepRollDetaching) && !s.oldRules() {
 			status = v.Status // a failover may have put the volume out of reach since the first step //mutant:step-back-ignored-out-of-reach
 		}
 		switch {
@@ -210,7 +210,7 @@ func (c CreateAttachment) apply(s *State, m Meta) error {
 		switch {
 		case a.Status == AttachAttached && seen.Status == StatusAttaching:
 		case seen.Status == StatusAvailable, seen.Status == StatusInUse && v.Multiattach:
-		case s.migrates(&a, seen): // the server migrates to another host
+		case s.migrates(&a, seen) && !s.oldRules(): // the server migrates to another host
 			to = seen.Status
 		default:
 			return statusRefusal(seen.Status, StatusAvailable)
@@ -219,6 +219,9 @@ func (c CreateAttachment) apply(s *State, m Meta) error {
 			return refuseField(ErrOverQuota, TooManyAttachments, "volume_uuid", v.ID, maxAttachments)
 		}
 		a.ProjectID, a.VolumeID = v.ProjectID, v.ID // also when an administrator attaches it //mutant:attachment-of-another-project
+		if s.oldRules() {
+			a.ProjectID = c.Attachment.ProjectID
+		}
 		a.CreatedAt, a.UpdatedAt, a.Index, a.AttachedAt = m.At, m.At, m.Index, 0
 		v.Status = to
 		if a.Status == AttachAttached {
@@ -346,6 +349,9 @@ func (c DeleteAttachments) apply(s *State, m Meta) error {
 // followAttachments sets the status of a volume after one of its attachments has ended.
 // The most advanced remaining attachment decides, as in Cinder's attachment_delete.
 func (s *State) followAttachments(v *Volume) {
+	if s.oldRules() {
+		return
+	}
 	if !slices.Contains([]VolumeStatus{StatusInUse, StatusReserved, StatusAttaching, StatusDetaching}, v.Status) {
 		if !s.attached(v.ID) {
 			v.forgetMode()

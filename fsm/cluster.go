@@ -237,6 +237,9 @@ func (c SetFrozen) apply(s *State, m Meta) error {
 	if old.FreezeOwner != "" { //mutant:thawed-while-another-freezes
 		owner = s.memberOr(c.Cluster, old.FreezeOwner) // this owner may be telling the driver the opposite now: only one member can keep the order
 	}
+	if s.oldRules() {
+		owner = s.memberOr(c.Cluster, c.Owner)
+	}
 	if owner == "" {
 		return refuseField(ErrConflict, NoServiceLeft, "cluster", c.Cluster, c.Cluster)
 	}

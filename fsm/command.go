@@ -5,8 +5,6 @@ import (
 	"slices"
 	"strings"
 	"time"
-
-	"github.com/fxamacker/cbor/v2"
 )
 
 // Time is a wall-clock time in microseconds since the Unix epoch. It comes from the node
@@ -76,11 +74,21 @@ func (s *State) Apply(m Meta, cmd Command) error {
 		return refusal
 	}
 	err := s.change(m, cmd)
+	if s.oldRules() {
+		m.At = 0 // as in a snapshot of df4a9ef
+	}
 	s.requests.remember(m, err)
 	return err
 }
 
 func (s *State) change(m Meta, cmd Command) error {
+	if s.oldRules() {
+		err := s.applyOld(m, cmd)
+		if s.metLaterRelease() {
+			s.leaveOldRules(m)
+		}
+		return err
+	}
 	if c, ok := cmd.(screened); ok && s.format > 1 { // with format 1, see Screen //mutant:deleted-type-in-flight
 		if err := c.screen(s); err != nil {
 			return err
@@ -204,8 +212,7 @@ func grows[C Command](by func(*State, C, Proposer) error) declaration {
 	return declaration{
 		command: reflect.TypeFor[C](), since: 1, extended: isExtended(reflect.TypeFor[C]()),
 		decode: func(body []byte, format uint8) (Command, error) {
-			var cmd C
-			err := cbor.Unmarshal(body, &cmd)
+			cmd, err := decodeBody[C](body, format)
 			if format < newestFormat { //mutant:newer-field-of-an-older-entry
 				dropNewer(reflect.ValueOf(&cmd), format)
 			}

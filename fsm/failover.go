@@ -174,6 +174,9 @@ func failingOver(f *Failover) error {
 }
 
 func (s *State) putFailover(f *Failover, m Meta) {
+	if s.oldRules() {
+		f.asOld()
+	}
 	f.Index = m.Index
 	s.recordPhase(f, m)
 	s.failovers.Set(f.ID, f)

@@ -39,6 +39,9 @@ func (c RequestFailover) apply(s *State, m Meta) error {
 	if f, ok := s.unfinished(c.Cluster); ok && f.Phase != Switching { //mutant:second-failover-accepted
 		return failingOver(f)
 	}
+	if f, ok := s.unfinished(c.Cluster); ok && s.oldRules() {
+		return failingOver(f)
+	}
 	if err := cmp.Or(s.refuseAhead(cl.Name), c.check(s, cl), c.checkGroup(s, cl)); err != nil { //mutant:ahead-fails-over
 		return err
 	}
@@ -215,7 +218,11 @@ func (s *State) finish(f *Failover, hosts []string, problem *Refusal, m Meta) {
 	next := new(*f)
 	for _, host := range hosts {
 		if svc, ok := s.services.Get(host); ok && svc.ClusterName() == f.Cluster && svc.Reported.Epoch != f.Epoch {
-			next.setMember(host, MemberStateError, cmp.Or(svc.Broken(), problem), m)
+			why := problem
+			if !s.oldRules() {
+				why = cmp.Or(svc.Broken(), problem)
+			}
+			next.setMember(host, MemberStateError, why, m)
 		}
 	}
 	next.Phase, next.FinishedAt = Done, m.At

@@ -23,7 +23,7 @@ func (c ManageVolume) apply(s *State, m Meta) error {
 	if v.Reference == "" || len(v.Reference) > maxReference || !utf8.ValidString(v.Reference) {
 		return refuseField(ErrInvalid, ReferenceInvalid, "ref", v.Reference, maxReference)
 	}
-	if err := s.refuseManaged(v.Reference); err != nil {
+	if err := s.newRule(s.refuseManaged(v.Reference)); err != nil {
 		return err
 	}
 	v.Size, v.SnapshotID, v.SourceVolumeID, v.GroupID = 0, "", "", ""
@@ -121,7 +121,7 @@ func (c RetypeVolume) apply(s *State, m Meta) error {
 	if !ok {
 		return refuseField(ErrNotFound, VolumeTypeNotFound, "new_type", c.Type)
 	}
-	if t.Multiattach() != v.Multiattach && seen.Status != StatusAvailable { //mutant:multiattach-changed-in-use
+	if t.Multiattach() != v.Multiattach && seen.Status != StatusAvailable && !s.oldRules() { //mutant:multiattach-changed-in-use
 		return refuseField(ErrConflict, MultiattachFixed, "multiattach", seen.Status).allowing(string(StatusAvailable))
 	}
 	if seen.busy() || seen.Status != StatusAvailable && seen.Status != StatusInUse {
@@ -135,7 +135,7 @@ func (c RetypeVolume) apply(s *State, m Meta) error {
 	}
 	snapshots, busy := s.snapshotsIn(v.ID)
 	switch {
-	case v.unadopted():
+	case v.unadopted() && !s.oldRules():
 		return v.refuseUnadopted()
 	case v.GroupID != "":
 		return inGroup(v)

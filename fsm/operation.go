@@ -50,6 +50,9 @@ func (s *State) oweNth(op *Operation, n int, m Meta) {
 
 // putOperation stores a new operation, and counts the usage that it reserves.
 func (s *State) putOperation(op *Operation) {
+	if s.oldRules() {
+		op.asOld(s)
+	}
 	s.operations.Set(op.ID, op)
 	s.owed.Set(childKey(op.Host, indexKey(op.ID)), op.ID)
 	s.reserve(op, op.Reserved) //mutant:extension-not-reserved
@@ -166,6 +169,7 @@ func (c EndOperation) endVolume(s *State, op *Operation, cl *Cluster, m Meta) {
 		why = c.endManage(s, v, cl)
 	case OpCreateVolume, OpCreateSnapshot, OpDeleteSnapshot: // snapshots do not come here
 		c.endCreate(v, cl)
+		v.Uncreated = v.Uncreated && !s.oldRules()
 	}
 	v.update(c.Update)
 	s.putVolume(v, m)
@@ -273,7 +277,7 @@ func (c MoveOperations) apply(s *State, m Meta) error {
 		return overtaken()
 	}
 	cl, ok := s.clusters.Get(to.ClusterName())
-	if !ok || to.CannotWork(cl) != nil {
+	if !ok || to.CannotWork(cl) != nil && !s.oldRules() {
 		return overtaken()
 	}
 	if from, ok := s.services.Get(c.From); ok && (from.Stuck || c.Unable && !from.givesUp(cl)) { //mutant:moved-although-healed

@@ -243,6 +243,9 @@ func (s *State) whole() error {
 }
 
 func (s *State) decodeSection(dec *cbor.Decoder, head sectionHead) error {
+	if s.format == 1 && (head.Section == sectionFailovers || head.Section == sectionRequests) {
+		return s.decodeFormat1(dec, head)
+	}
 	switch head.Section {
 	case sectionNodes:
 		return decodeSection(dec, head, func(v *Node) { s.nodes.Set(v.ID, v) })

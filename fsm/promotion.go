@@ -96,7 +96,9 @@ func (c Claim) apply(s *State, m Meta) error {
 	old, _ := s.clusters.Get(f.Cluster)
 	cl := new(*old)
 	cl.noteClaim(m.Index) //mutant:claims-not-remembered
-	s.putCluster(cl, m)
+	if !s.oldRules() {
+		s.putCluster(cl, m)
+	}
 	s.putFailover(next, m)
 	return nil
 }
@@ -304,6 +306,9 @@ func (c GiveUp) apply(s *State, m Meta) error {
 	if svc, ok := s.stuck(f.Cluster); ok { // maybe only since the leader looked //mutant:giving-up-forgets-the-stuck
 		next.Error = svc.StuckReason()
 	}
+	if s.oldRules() {
+		next.Error = c.Error
+	}
 	refusal := NotBegun // unless an outcome is unknown, nothing was promoted
 	if len(f.NotBegun) == 0 && s.format == 1 {
 		refusal = UnableToFailOver
@@ -386,7 +391,11 @@ func (c MemberSwitched) apply(s *State, m Meta) error {
 		state = MemberStateError
 	}
 	next := new(*f)
+	if s.oldRules() {
+		next.Phase = Switching // df4a9ef also listed a member that joined after the end
+	}
 	next.setMember(c.Host, state, driverError(c.Error), m)
+	next.Phase = f.Phase
 	s.putFailover(next, m)
 	return nil
 }

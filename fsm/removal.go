@@ -66,7 +66,7 @@ func (c DeleteService) unused(s *State, svc *Service) *Refusal {
 		return refuseField(ErrConflict, ServiceOwesOperations, "host", c.Host)
 	case c.Lost:
 		return nil
-	case c.Registered != svc.Registered: //mutant:late-removal-of-a-service
+	case c.Registered != svc.Registered && svc.Registered != 0: //mutant:late-removal-of-a-service
 		return refuseField(ErrConflict, ServiceRegisteredAgain, "host", c.Host)
 	case svc.Stuck:
 		return svc.StuckReason()
@@ -135,6 +135,9 @@ func (s *State) LostAt(id string) (site string, lost bool) {
 }
 
 func (s *State) lostAt(v *Volume) (site string, lost bool) {
+	if s.oldRules() {
+		return "", false // df4a9ef worked on such a volume like on any other
+	}
 	seen, lost := s.derive(v)
 	if !lost || !seen.Replicated {
 		return seen.Site, lost

@@ -130,7 +130,7 @@ func (c StageResults) apply(s *State, m Meta) error {
 // at the new site.
 func (s *State) isDeleted(id string) bool {
 	v, ok := s.stored(id)
-	return ok && v.Status == StatusDeleting && !v.Nominal
+	return ok && v.Status == StatusDeleting && !v.Nominal && !s.oldRules()
 }
 
 // FailedVolume is a volume that did not follow a failover.

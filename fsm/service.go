@@ -26,7 +26,7 @@ type Service struct {
 	Sites          []SiteIdentity `cbor:"12,keyasint,omitempty"` // the storage that the service found at each site, by backend id
 	Stuck          bool           `cbor:"11,keyasint,omitempty"` // its driver has processes that cannot be killed, see ReportStuck
 	Error          string         `cbor:"13,keyasint,omitempty"` // why its driver does not work, see ReportServiceError
-	Registered     uint64         `cbor:"14,keyasint,omitempty"` // log index of the registration that created it
+	Registered     uint64         `cbor:"14,keyasint,omitempty"` // log index of the registration that created it; 0 if df4a9ef did
 }
 
 // Report records which site a member's driver was last told, and its error.

@@ -77,7 +77,7 @@ func (c DeleteVolumeType) apply(s *State, _ Meta) error {
 	if !ok {
 		return refuseField(ErrNotFound, VolumeTypeNotFound, "id", c.ID)
 	}
-	if s.TypeUsed(t.Name) || s.typeNamedByGroup(t) { //mutant:type-of-a-group-deleted
+	if (s.TypeUsed(t.Name) || s.typeNamedByGroup(t)) && !s.oldRules() { //mutant:type-of-a-group-deleted
 		return refuseField(ErrConflict, VolumeTypeInUse, "volume_type_id", c.ID)
 	}
 	s.volumeTypes.Delete(c.ID)
@@ -169,7 +169,7 @@ func (s *State) TypeUsed(name string) bool {
 		return !used
 	})
 	s.operations.Scan(func(_ uint64, op *Operation) bool {
-		used = used || op.Kind == OpRetypeVolume && op.VolumeType == name
+		used = used || op.Kind == OpRetypeVolume && op.VolumeType == name && !s.oldRules()
 		return !used
 	})
 	return used

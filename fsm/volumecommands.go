@@ -58,7 +58,7 @@ func (s *State) admitVolume(v *Volume, m Meta) error {
 	if _, ok := s.volumes.Get(v.ID); ok {
 		return refuseField(ErrExists, VolumeExists, "id", v.ID)
 	}
-	if err := s.refuseAdopting(v.ID); err != nil {
+	if err := s.newRule(s.refuseAdopting(v.ID)); err != nil {
 		return err
 	}
 	svc, ok := s.services.Get(v.Host)
@@ -109,6 +109,9 @@ func (s *State) serves(cl *Cluster) error {
 // the one that created the volume, else any. It skips a member that cannot work if
 // another one can, and one that was not told the active site yet if another one was.
 func (s *State) ownerFor(v *Volume, asked string) string {
+	if s.oldRules() {
+		return s.oldOwnerFor(v, asked)
+	}
 	cl, ok := s.clusters.Get(v.clusterName())
 	if !ok {
 		return ""
@@ -227,7 +230,7 @@ func (c ExtendVolume) apply(s *State, m Meta) error {
 	if seen.Status != StatusAvailable && (seen.Status != StatusInUse || !c.InUse) {
 		return statusRefusal(seen.Status, StatusAvailable)
 	}
-	if err := v.refuseUnadopted(); err != nil {
+	if err := s.newRule(v.refuseUnadopted()); err != nil {
 		return err
 	}
 	if c.Size <= v.Size {
@@ -301,6 +304,9 @@ func (s *State) checkSource(v *Volume) error {
 		return refuseField(ErrConflict, VolumeOfAnotherCluster, "source_volid", from, v.clusterName())
 	}
 	if v.SnapshotID == "" {
+		if s.oldRules() {
+			source.Reference = "" // df4a9ef also cloned a volume whose adoption had failed
+		}
 		if err := cmp.Or(source.CheckSource(), v.checkSourceSize(&source)); err != nil {
 			return err
 		}

@@ -123,7 +123,7 @@ func (c ResetVolume) apply(s *State, m Meta) error {
 		if v.busy() {
 			return busyRefusal(v.Status)
 		}
-		if c.Status == StatusInUse && !s.attached(v.ID) {
+		if c.Status == StatusInUse && !s.attached(v.ID) && !s.oldRules() {
 			return refuseField(ErrConflict, VolumeNotAttached, "status", c.Status)
 		}
 		if c.Status != "" {

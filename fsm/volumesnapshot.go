@@ -91,7 +91,7 @@ func (c CreateSnapshot) apply(s *State, m Meta) error {
 	if !ok || host == "" {
 		return refuseField(ErrConflict, NoServiceLeft, "volume_id", v.ID, v.clusterName())
 	}
-	if err := cmp.Or(v.refuseUnadopted(), s.serves(cl), cl.enabled()); err != nil {
+	if err := cmp.Or(s.newRule(v.refuseUnadopted()), s.serves(cl), cl.enabled()); err != nil {
 		return err
 	}
 	sn.Status, sn.Size, sn.Index, sn.CreatedAt, sn.UpdatedAt = StatusCreating, v.Size, m.Index, m.At, 0
