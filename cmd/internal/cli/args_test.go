@@ -56,7 +56,7 @@ func TestWrongCommandLines(t *testing.T) {
 		{[]string{"status", "--timeout", "5"}, `lockstep: --timeout "5": must be a duration such as 10s`},
 		{[]string{"failovers", "list", "--limit", "0"}, "--limit 0: must be at least 1"},
 		{[]string{"failovers", "list", "--cluster", ""}, `--cluster "": must not be empty`},
-		{[]string{"peers", "remove", "node1"}, "--yes"},
+		{[]string{"peers", "remove", "node1", "--confirm", "node2"}, `the name is "node1"`},
 		{[]string{"log-level", "set", "loud"}, "debug, info, warning, error"},
 		{[]string{"status", "--token-file", "/nope"}, "--token-file"},
 		{[]string{"status", "--cacert", "/nope"}, "--cacert"},

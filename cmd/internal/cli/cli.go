@@ -88,7 +88,7 @@ func (a *app) root() *cobra.Command {
 as one event: every live volume service moves to the new site, or none does.
 
 Commands try the nodes in --addr or ` + addressVariable + ` until one answers.`,
-		Version:       a.Release,
+		Version:       a.release(),
 		SilenceErrors: true,
 		SilenceUsage:  true,
 		Args:          subcommand,

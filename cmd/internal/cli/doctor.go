@@ -57,7 +57,7 @@ func (a *app) examine(cmd *cobra.Command, file, bundle string) error {
 		}
 	}
 	if bundle != "" {
-		if err := writeBundle(bundle, file, a.Release, findings, seen); err != nil {
+		if err := writeBundle(bundle, file, a.release(), findings, seen); err != nil {
 			return err
 		}
 	}

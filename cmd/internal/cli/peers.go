@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -306,6 +307,52 @@ func remarks(cl client.Cluster) string {
 }
 
 func (a *app) peerRemove() *cobra.Command {
-	return a.removal("remove NODE", "Remove a node for good from the deployment", "removing a node",
-		"This removes the node %s for good. It can rejoin only with an empty data directory.", (*client.Client).RemovePeer)
+	var ok consent
+	cmd := &cobra.Command{
+		Use: "remove NODE", Short: "Remove a node for good from the deployment", Args: arguments("NODE"),
+		Long: `Remove a node for good from the deployment. On a terminal, the command asks first. Without
+one, it needs --yes only if the node still answers.`,
+		RunE: func(cmd *cobra.Command, args []string) error {
+			if err := a.confirmPeerRemoval(cmd, ok, args[0]); err != nil {
+				return err
+			}
+			return a.change(cmd, "removed "+args[0], func(c *client.Client) error { return c.RemovePeer(cmd.Context(), args[0]) })
+		},
+	}
+	ok.register(cmd)
+	return a.takesReason(cmd)
+}
+
+// confirmPeerRemoval lets a script remove a node that is down without --yes, as the release
+// df4a9ef does.
+func (a *app) confirmPeerRemoval(cmd *cobra.Command, ok consent, id string) error {
+	if _, asks := terminal(a.In); !asks && ok == (consent{}) {
+		if up, err := a.staysUp(cmd, id); err != nil || !up {
+			return err
+		}
+	}
+	warning := fmt.Sprintf("This removes the node %s for good. It can rejoin only with an empty data directory.", id)
+	return a.confirm(ok, id, "removing a node that is up", warning)
+}
+
+// staysUp reports whether a node is a member that keeps answering. It waits a little, because
+// the others need a moment to miss a node that a script has just stopped.
+func (a *app) staysUp(cmd *cobra.Command, id string) (bool, error) {
+	c, ctx, cancel, err := a.client(cmd)
+	if err != nil {
+		return false, err
+	}
+	defer cancel()
+	patience := time.After(a.timeoutOr(callTimeout) / 2)
+	for {
+		peers, err := c.Peers(ctx)
+		if err != nil || !slices.ContainsFunc(peers, func(p client.Peer) bool { return p.ID == id && p.Alive }) {
+			return false, err
+		}
+		select {
+		case <-time.After(lookEvery): // the next request notices if ctx has ended
+		case <-patience:
+			return true, nil
+		}
+	}
 }

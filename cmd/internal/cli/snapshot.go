@@ -47,7 +47,7 @@ you have checked what it says: see 'lockstep cluster adopt'.`,
 		},
 	}
 	f.register(restore)
-	return parent("snapshot", "Save, inspect and restore the state of the deployment",
+	all := parent("snapshot", "Save, inspect and restore the state of the deployment",
 		a.snapshotSave(),
 		&cobra.Command{
 			Use: "inspect FILE", Short: "Check a snapshot and show what it holds", Args: arguments("FILE"),
@@ -56,6 +56,11 @@ you have checked what it says: see 'lockstep cluster adopt'.`,
 		},
 		restore,
 	)
+	for _, earlier := range a.volumeSnapshots() { // the release df4a9ef has them here
+		earlier.Hidden = true
+		all.AddCommand(earlier)
+	}
+	return all
 }
 
 func (a *app) snapshotSave() *cobra.Command {

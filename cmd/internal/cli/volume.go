@@ -30,7 +30,7 @@ func (a *app) volume() *cobra.Command {
 		a.volumeDelete(),
 		a.volumeForget(),
 		a.volumeExtend(),
-		a.volumeSnapshot(),
+		parent("snapshot", "Create, list and delete snapshots of volumes", a.volumeSnapshots()...),
 	)
 }
 
@@ -271,8 +271,9 @@ func awaitStatus(ctx context.Context, what, passing string, look func() (string,
 	}
 }
 
-func (a *app) volumeSnapshot() *cobra.Command {
-	return parent("snapshot", "Create, list and delete snapshots of volumes",
+// volumeSnapshots returns the commands for snapshots of volumes.
+func (a *app) volumeSnapshots() []*cobra.Command {
+	return []*cobra.Command{
 		a.snapshotCreate(),
 		a.mayBeStale(&cobra.Command{
 			Use: "list", Short: "List the snapshots, newest first", Args: cobra.NoArgs,
@@ -286,7 +287,7 @@ func (a *app) volumeSnapshot() *cobra.Command {
 				})
 			},
 		}),
-	)
+	}
 }
 
 func (a *app) snapshotCreate() *cobra.Command {
