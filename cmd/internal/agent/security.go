@@ -182,7 +182,9 @@ var _ prometheus.Collector = (*security)(nil)
 
 // Describe implements [prometheus.Collector].
 func (s *security) Describe(ch chan<- *prometheus.Desc) {
-	ch <- expiryDesc()
+	for _, desc := range expiryDescs() {
+		ch <- desc
+	}
 	s.failed.Describe(ch)
 }
 
@@ -193,11 +195,16 @@ func (s *security) Collect(ch chan<- prometheus.Metric) {
 		return
 	}
 	for _, e := range s.certificates.Expiries() {
-		ch <- prometheus.MustNewConstMetric(expiryDesc(), prometheus.GaugeValue, float64(e.Until.Unix()), e.Use)
+		for _, desc := range expiryDescs() {
+			ch <- prometheus.MustNewConstMetric(desc, prometheus.GaugeValue, float64(e.Until.Unix()), e.Use)
+		}
 	}
 }
 
-func expiryDesc() *prometheus.Desc {
-	return prometheus.NewDesc("lockstep_tls_not_after_timestamp_seconds",
-		"Unix time at which the certificate in use expires: ca, node or api.", []string{"use"}, nil)
+func expiryDescs() []*prometheus.Desc {
+	const name = "lockstep_tls_not_after_timestamp_seconds"
+	return []*prometheus.Desc{
+		prometheus.NewDesc(name, "Unix time at which the certificate in use expires: ca, node or api.", []string{"use"}, nil),
+		prometheus.NewDesc("lockstep_tls_not_after_seconds", "Earlier name of "+name+".", []string{"use"}, nil),
+	}
 }
