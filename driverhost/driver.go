@@ -293,4 +293,8 @@ var (
 	// earlier driver works on the storage. Only an [Opener] returns it. Without it, the
 	// member does not report that it has drained.
 	ErrNothingLeft = errors.New("no driver process is left")
+
+	// ErrProtocol marks the error of a [SiteReader] whose program does not speak this
+	// release's protocol. The host does not start that program again.
+	ErrProtocol = errors.New("the driver program does not speak the protocol of this release")
 )

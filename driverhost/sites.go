@@ -111,6 +111,11 @@ func (w *worker) awaitStorage(ctx context.Context) {
 		if err == nil {
 			return
 		}
+		if errors.Is(err, ErrProtocol) {
+			w.logger.Error("rejected driver program", "error", err)
+			<-ctx.Done()
+			return
+		}
 		if ctx.Err() == nil && logged.changes(err.Error()) {
 			w.noteProblem(explain.Error(err))
 			w.logger.Error("rejected storage", "error", err)

@@ -255,3 +255,21 @@ func TestStorageAheadOfTheLog(t *testing.T) {
 		}
 	})
 }
+
+func TestAProgramOfAnotherProtocolIsRefusedOnce(t *testing.T) {
+	bubble(t, "at the start", func(t *testing.T) {
+		reads, lines := 0, &strings.Builder{}
+		n := start(bound(t), newDriver(), func(cfg *driverhost.Config, svc *driverhost.Service) {
+			cfg.Logger = hclog.New(&hclog.LoggerOptions{Output: lines, Level: hclog.Error})
+			svc.Sites = func(context.Context) ([]driverhost.SiteReport, error) {
+				reads++
+				return nil, driverhost.ErrProtocol
+			}
+		})
+		time.Sleep(time.Hour)
+		synctest.Wait()
+		if reads != 1 || strings.Count(lines.String(), "\n") != 1 || n.lease.wanted() {
+			t.Errorf("%d starts of the program, want 1 and no lease; the log: %s", reads, lines)
+		}
+	})
+}

@@ -43,6 +43,8 @@ func TestMain(m *testing.M) {
 	case "old":
 		fmt.Println("1|999|unix|/nowhere|grpc")
 		time.Sleep(time.Hour)
+	case "df4a9ef":
+		serveWithoutSites()
 	case "exit":
 		os.Exit(3)
 	case "die":

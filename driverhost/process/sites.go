@@ -7,6 +7,8 @@ import (
 	"time"
 
 	"github.com/hashicorp/go-hclog"
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/status"
 
 	"github.com/lockstep-storage/lockstep/driverhost"
 	"github.com/lockstep-storage/lockstep/driverhost/process/driverpb"
@@ -64,6 +66,12 @@ func (b brief) Deadline() (until time.Duration, renewed <-chan struct{}) {
 
 func readSites(ctx context.Context, driver driverpb.DriverClient, options []byte) ([]driverhost.SiteReport, error) {
 	out, err := driver.Sites(ctx, &driverpb.SitesRequest{Options: options})
+	if status.Code(err) == codes.Unimplemented {
+		// The handshake is the same in both protocols. Sites is the first call to a program, and
+		// the only safe one: the other messages of df4a9ef have fields with other meanings.
+		return nil, fmt.Errorf("%w: it lacks the call Sites, like a program for the release df4a9ef: "+
+			"change it as docs/upgrade.md says, and restart the agent", driverhost.ErrProtocol)
+	}
 	if err != nil {
 		return nil, fmt.Errorf("read the sites: %w", err)
 	}

@@ -1,9 +1,14 @@
 package process_test
 
 import (
+	"context"
+	"errors"
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/hashicorp/go-plugin"
+	"google.golang.org/grpc"
 
 	"github.com/lockstep-storage/lockstep/driverhost"
 	"github.com/lockstep-storage/lockstep/driverhost/process"
@@ -55,5 +60,34 @@ func TestSitesThatCannotBeRead(t *testing.T) {
 	cfg.Kill = 0
 	if _, err := process.NewReader(cfg); err == nil {
 		t.Error("no error for an incomplete configuration")
+	}
+}
+
+// withoutSites is a plugin that lacks the call Sites, like those of the release df4a9ef.
+type withoutSites struct{ plugin.NetRPCUnsupportedPlugin }
+
+func (withoutSites) GRPCServer(*plugin.GRPCBroker, *grpc.Server) error { return nil }
+
+func (withoutSites) GRPCClient(context.Context, *plugin.GRPCBroker, *grpc.ClientConn) (any, error) {
+	return nil, errors.ErrUnsupported
+}
+
+func serveWithoutSites() {
+	plugin.Serve(&plugin.ServeConfig{
+		HandshakeConfig: plugin.HandshakeConfig{ProtocolVersion: 1, MagicCookieKey: "LOCKSTEP_DRIVER", MagicCookieValue: "serve"},
+		Plugins:         plugin.PluginSet{"driver": withoutSites{}}, GRPCServer: plugin.DefaultGRPCServer,
+	})
+}
+
+func TestAProgramOfTheFirstProtocolIsRecognised(t *testing.T) {
+	t.Parallel()
+	cfg := config(t.TempDir(), "")
+	cfg.Command[1] = "df4a9ef"
+	read, err := process.NewReader(cfg)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if _, err := read(t.Context()); !errors.Is(err, driverhost.ErrProtocol) || !strings.Contains(err.Error(), "docs/upgrade.md") {
+		t.Errorf("got %v, want a refusal that names docs/upgrade.md", err)
 	}
 }
