@@ -36,6 +36,10 @@ func (n *Node) meet(ctx context.Context, expelled func()) {
 	defer tick.Stop()
 	for {
 		servers := n.meetDue(ctx)
+		if n.outnumbered(servers) {
+			expelled()
+			return
+		}
 		n.roster.Save()
 		n.saveCommitted(time.Now())
 		later := n.leftBehind(servers)
@@ -135,8 +139,13 @@ func (n *Node) meetNow(ctx context.Context, id string) {
 // meetOne asks a node for its identity and records the result.
 func (n *Node) meetOne(ctx context.Context, hint identity.Peer) {
 	m := n.introducedBy(ctx, hint)
-	if ctx.Err() == nil {
-		n.roster.Note(hint, m, time.Now())
+	if ctx.Err() != nil {
+		return
+	}
+	knew := n.roster.FirstRelease(hint.ID)
+	n.roster.Note(hint, m, time.Now())
+	if !knew && n.roster.FirstRelease(hint.ID) {
+		n.logger.Error("refused a peer", "peer", hint.ID, "error", identity.ErrFirstRelease)
 	}
 }
 
@@ -157,7 +166,7 @@ func (n *Node) introducedBy(ctx context.Context, hint identity.Peer) roster.Meet
 	var wg sync.WaitGroup
 	for i, address := range addresses {
 		wg.Go(func() {
-			raw, err := n.asker.Ask(ctx, hint.ID, address, methodWho, question)
+			raw, err := askWho(ctx, n.asker, hint.ID, address, question)
 			if err == nil {
 				answers[i], err = roster.Read(raw, hint.ID, n.cfg.Deployment)
 			}
@@ -187,6 +196,9 @@ func (n *Node) apiAddresses(hint identity.Peer) (addresses []string) {
 
 // registeredAPI returns the host:port that a node has registered for its API.
 func (n *Node) registeredAPI(id string) (address string) {
+	if n.mayRunFirst(id) { // gossip has no address of such a node, and the log may not be applied yet
+		return identity.APIAddress(n.cfg.known.Registration(id).API)
+	}
 	n.View(func(s *fsm.State) {
 		node, _ := s.Node(id)
 		address = identity.APIAddress(node.API)

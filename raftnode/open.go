@@ -7,6 +7,7 @@ import (
 	"net/netip"
 	"slices"
 	"sync"
+	"sync/atomic"
 
 	"github.com/hashicorp/raft"
 	"golang.org/x/sys/unix"
@@ -67,6 +68,8 @@ type Process struct {
 	wire   *wire.Transport
 	watch  *disk.Watch
 	known  roster.Directories
+
+	started atomic.Pointer[Node] // Node, for connections that come while Open runs
 }
 
 // Open locks the data directory, opens the stores, starts to listen, and starts a node.
@@ -83,6 +86,15 @@ func Open(ctx context.Context, place Place, cfg Config) (_ *Process, err error) 
 			err = errors.Join(err, closeIt())
 		}
 	}()
+
+	// Only a node that has never met a later release looks for the first one. So a node that is
+	// started with it by mistake cannot keep an upgraded one from starting.
+	wary := !roster.Saved(place.Dir)
+	if wary {
+		if err := firstAtSeeds(ctx, place, cfg); err != nil {
+			return nil, &DataError{Dir: place.Dir, Err: err}
+		}
+	}
 
 	// The lock comes first, because only its owner may read or write the directory.
 	if p.claim, err = disk.OpenClaim(place.Dir, cfg.Deployment, cfg.ID); err != nil {
@@ -103,7 +115,7 @@ func Open(ctx context.Context, place Place, cfg Config) (_ *Process, err error) 
 	undo = append(undo, p.wire.Close)
 
 	// Gossip comes last, because it tells the others where the transport listens.
-	if err := p.openGossip(place, &cfg); err != nil {
+	if err := p.openGossip(place, &cfg, wary); err != nil {
 		return nil, err
 	}
 	undo = append(undo, p.gossip.Close)
@@ -111,8 +123,22 @@ func Open(ctx context.Context, place Place, cfg Config) (_ *Process, err error) 
 	if p.Node, err = New(cfg); err != nil {
 		return nil, err
 	}
+	if wary {
+		if err := p.firstInLog(ctx); err != nil {
+			return nil, errors.Join(&DataError{Dir: place.Dir, Err: err}, p.raft.Shutdown().Error())
+		}
+	}
+	p.started.Store(p.Node)
 	p.wire.Guard.Asks(electorate{p.Node})
 	return p, nil
+}
+
+// vetPeer has the last word on a Raft connection.
+func (p *Process) vetPeer(ctx context.Context, id string) error {
+	if n := p.started.Load(); n != nil {
+		return n.vet(ctx, id)
+	}
+	return errors.New("this node is starting")
 }
 
 // openStores opens the stores and reads the whole log.
@@ -136,7 +162,7 @@ func (p *Process) listen(ctx context.Context, place Place, cfg *Config) (err err
 	place.Limits.Known = p.known.HasAddress
 	p.wire, err = wire.Listen(ctx, wire.Config{
 		Bind: place.Raft, Advertise: place.RaftAddr, Deployment: cfg.Deployment, Node: cfg.ID, Directory: cfg.Directory, Known: p.known.Check,
-		Proven: cfg.roster.RaftAddress, Peers: place.Certificates, Limits: place.Limits, Logger: cfg.Logger,
+		Vet: p.vetPeer, Proven: cfg.roster.RaftAddress, Peers: place.Certificates, Limits: place.Limits, Logger: cfg.Logger,
 	})
 	if err != nil {
 		return err
@@ -147,7 +173,7 @@ func (p *Process) listen(ctx context.Context, place Place, cfg *Config) (err err
 }
 
 // openGossip starts gossip, and tells the others about this node.
-func (p *Process) openGossip(place Place, cfg *Config) error {
+func (p *Process) openGossip(place Place, cfg *Config, wary bool) error {
 	hasState, err := cfg.Storage.hasState()
 	if err != nil {
 		return err
@@ -159,7 +185,7 @@ func (p *Process) openGossip(place Place, cfg *Config) error {
 	p.gossip, err = gossip.New(gossip.Config{
 		Bind: place.Gossip, Advertise: place.GossipAdv, Node: cfg.ID, Meta: cfg.Meta, Seeds: place.Seeds,
 		Known: p.knownGossip, Member: p.hasRegistered, OfNode: p.HasAddress,
-		Keys: place.GossipKeys, Refused: place.GossipRefused, Logger: cfg.Logger,
+		Keys: place.GossipKeys, Refused: place.GossipRefused, Wary: wary, Logger: cfg.Logger,
 	})
 	cfg.Discovery = p.gossip
 	return err
@@ -250,7 +276,7 @@ type DiskError = disk.Error
 
 // DataError is the reason why a process does not start: its data directory is damaged, in
 // use, belongs to another node, or is newer than this release. It is also the reason to
-// stop if the other nodes refuse this one for good.
+// stop if the other nodes refuse this one for good, or run the release df4a9ef.
 type DataError struct {
 	Dir string // the data directory
 	Err error  // names the file, the problem and the remedy

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"fmt"
 	"os"
 	"path/filepath"
 	"slices"
@@ -32,6 +33,8 @@ type site struct {
 	mu   sync.Mutex
 	api  map[string]*Process
 	raft map[string]string // address by node, if they keep it
+
+	first sync.Map // its keys are the API addresses that answer like the release df4a9ef
 }
 
 // siteAsker sends the questions of one process to the others.
@@ -41,6 +44,9 @@ type siteAsker struct {
 }
 
 func (s siteAsker) Ask(ctx context.Context, _, address, method string, body []byte) ([]byte, error) {
+	if _, ok := s.first.Load(address); ok {
+		return nil, &fsm.Refusal{Code: fsm.ErrInvalid, Message: fmt.Sprintf("method %q is not known to this release: invalid", method)}
+	}
 	s.mu.Lock()
 	p, ok := s.api[address]
 	s.mu.Unlock()

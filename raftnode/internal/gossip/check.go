@@ -28,12 +28,15 @@ const (
 	msgState
 	msgCompound
 	_ // user message
-	_ // compressed message
+	msgCompressed
 	msgSealed
 	msgNack
 	msgSum
 	msgError
 )
+
+// sealVersion is the version of memberlist's encryption that nodes use.
+const sealVersion = 1
 
 // maxStreamBytes limits the size of a message in a stream. The list of all nodes fits,
 // even with MaxNames nodes and the longest metadata.
@@ -203,7 +206,6 @@ func openFrame(r io.Reader, keys *memberlist.Keyring) (io.Reader, error) {
 // message consists of a version, a nonce and the AES-GCM ciphertext. It rejects version
 // 0, because memberlist panics on wrong padding there.
 func decrypt(sealed, extra []byte, keys *memberlist.Keyring) ([]byte, error) {
-	const version = 1
 	for _, key := range keys.GetKeys() {
 		block, err := aes.NewCipher(key)
 		if err != nil {
@@ -214,7 +216,7 @@ func decrypt(sealed, extra []byte, keys *memberlist.Keyring) ([]byte, error) {
 			return nil, err
 		}
 		nonce := 1 + aead.NonceSize()
-		if len(sealed) < nonce || sealed[0] != version {
+		if len(sealed) < nonce || sealed[0] != sealVersion {
 			return nil, errMalformed
 		}
 		if plain, err := aead.Open(nil, sealed[1:nonce], sealed[nonce:], extra); err == nil {

@@ -66,6 +66,7 @@ type Config struct {
 	Keys      [][]byte               // decrypt gossip; the first one also encrypts; none: plain text
 	OfNode    func(netip.Addr) bool  // reports whether a member has registered the address; optional
 	Refused   func(connlimit.Reason) // called for every stream that is rejected or displaced; optional
+	Wary      bool                   // make sure that a node does not run the release df4a9ef before joining it
 	Logger    hclog.Logger
 }
 
@@ -77,6 +78,7 @@ type List struct {
 	addr     string // ip:port that the others use
 	seeds    []string
 	known    func() []string
+	wary     bool
 	logger   hclog.Logger
 	keys     *memberlist.Keyring // nil: gossip is unencrypted
 
@@ -97,6 +99,7 @@ func New(cfg Config) (*List, error) {
 	g := &List{
 		seeds:  slices.Clone(cfg.Seeds),
 		known:  cfg.Known,
+		wary:   cfg.Wary,
 		logger: cfg.Logger.Named("gossip"),
 	}
 	g.problem.Store(new(string))
@@ -180,7 +183,7 @@ func splitIPPort(field, addr string) (host string, port int, err error) {
 // Run joins the other nodes, and retries whenever one is missing, until ctx ends. It then
 // announces that this node leaves, and closes gossip.
 func (g *List) Run(ctx context.Context) error {
-	failed := 0
+	failed, metFirst := 0, false
 	wait := joinAlone
 	for ctx.Err() == nil {
 		err := g.join(ctx)
@@ -188,9 +191,13 @@ func (g *List) Run(ctx context.Context) error {
 		if err == nil {
 			failed = 0
 		}
-		if failed == joinPatience {
+		first := errors.Is(err, identity.ErrFirstRelease)
+		if first && !metFirst {
+			g.logger.Error("refused to join", "error", err)
+		} else if !first && failed == joinPatience {
 			g.logger.Warn("some seeds unreachable, retrying", "error", err)
 		}
+		metFirst = metFirst || first
 		problem := ""
 		if failed >= joinPatience && g.alone() {
 			problem = explain(err)
@@ -218,6 +225,9 @@ func (g *List) Problem() string { return *g.problem.Load() }
 // explain returns an error of [List.join] for users. A node closes a stream that none of
 // its keys decrypts, without an answer.
 func explain(err error) string {
+	if errors.Is(err, identity.ErrFirstRelease) {
+		return "a node answers, but " + identity.ErrFirstRelease.Error()
+	}
 	text := identity.ShortText(err.Error())
 	if errors.Is(err, io.EOF) || strings.HasSuffix(text, io.EOF.Error()) {
 		text += ": if a node runs there, give this one the same gossip.key_file"
@@ -248,11 +258,25 @@ func (g *List) join(ctx context.Context) error {
 		if ctx.Err() != nil {
 			break
 		}
-		if _, err := g.list.Join([]string{addr}); err != nil {
-			errs = append(errs, cmp.Or(errors.Unwrap(err), err)) // without memberlist's wrapper around a single error
-		}
+		errs = append(errs, g.joinOne(ctx, addr))
 	}
 	return errors.Join(errs...)
+}
+
+// joinOne exchanges the lists with one node. A node of the release df4a9ef would understand this
+// one's list, and its leader would add this node, which never understands the answers.
+func (g *List) joinOne(ctx context.Context, addr string) error {
+	if g.wary {
+		first, err := firstRelease(ctx, addr, g.delegate.deployment, g.keys)
+		if len(first) > 0 {
+			err = identity.ErrFirstRelease
+		}
+		if err != nil {
+			return fmt.Errorf("join %s: %w", addr, err)
+		}
+	}
+	_, err := g.list.Join([]string{addr})
+	return cmp.Or(errors.Unwrap(err), err) // without memberlist's wrapper around a single error
 }
 
 // missing returns the addresses of seeds, registered nodes and dead peers at which it

@@ -92,3 +92,7 @@ func DecodeMeta(raw []byte) (Meta, error) {
 	}
 	return m, nil
 }
+
+// ErrFirstRelease says that another node runs the release df4a9ef. That release shares the
+// handshake of Raft with the later ones, but neither their gossip nor their questions.
+var ErrFirstRelease = errors.New("it runs the release df4a9ef, and all nodes must stop for this upgrade: see docs/upgrade.md")

@@ -71,6 +71,24 @@ func (d *Directories) Of(id string) fsm.Directory {
 	return fsm.Directory{}
 }
 
+// Registration returns what a node has last registered, or has asked to in an entry that is not
+// applied yet. It is a hint, and zero for an unknown node.
+func (d *Directories) Registration(id string) (node fsm.Node) {
+	var applied uint64
+	if state := d.state.Load(); state != nil {
+		state.View(func(s *fsm.State) {
+			node, _ = s.Node(id)
+			applied = s.Index()
+		})
+	}
+	for _, entry := range d.logged[id] {
+		if c, ok := entry.cmd.(fsm.RegisterNode); ok && entry.index > applied {
+			node = c.Node
+		}
+	}
+	return node
+}
+
 // Check rejects a node whose directory does not follow from the known one.
 func (d *Directories) Check(id string, is fsm.Directory) error {
 	state := d.state.Load()

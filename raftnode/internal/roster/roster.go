@@ -105,6 +105,7 @@ type acquaintance struct {
 	alive    bool          // whether the node answered the last question
 	failure  string        // why it did not
 	absent   bool          // nothing listens at any of its addresses
+	first    bool          // it has answered like the release df4a9ef
 	asked    time.Time
 	answered time.Time
 	heard    fsm.Time      // last answer to an earlier process of this node
@@ -174,6 +175,14 @@ func (r *Roster) Settled(id string) bool {
 	defer r.mu.Unlock()
 	a, ok := r.nodes[id]
 	return ok && (a.alive || a.absent)
+}
+
+// FirstRelease reports whether a node has answered the last question like the release df4a9ef.
+func (r *Roster) FirstRelease(id string) bool {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	a, ok := r.nodes[id]
+	return ok && a.first
 }
 
 // Said returns the last answer of a node, with whatever data directory.
@@ -277,7 +286,7 @@ func (r *Roster) Note(hint identity.Peer, m Meeting, now time.Time) {
 		r.nodes[hint.ID] = a
 	}
 	a.hint, a.asked = hint, now
-	a.alive, a.failure, a.absent = m.failure == "", m.failure, m.absent
+	a.alive, a.failure, a.absent, a.first = m.failure == "", m.failure, m.absent, m.first
 	if said := cmp.Or(m.proof, m.claim, m.older); said.Node != "" { //mutant:later-incarnation-forgotten,recovered-copy-unheard
 		a.incarnation = said.Meta.Incarnation
 	}
@@ -309,6 +318,7 @@ type Meeting struct {
 	claim   Introduction // an answer with another directory, if no address gave a proof
 	failure string       // why there is neither proof nor claim
 	absent  bool         // nothing listens at any address
+	first   bool         // the failure is [identity.ErrFirstRelease]
 
 	older Introduction // an answer from an older copy of the known data directory
 
@@ -339,6 +349,9 @@ func Hear(known fsm.Directory, answers []Answer, errs []error) (m Meeting) {
 			m.absent = !slices.ContainsFunc(errs, func(err error) bool { return !absent(err) })
 			if m.untrusted = slices.ContainsFunc(errs, untrusted); m.untrusted {
 				err = fmt.Errorf("the certificates of the two nodes are not from one authority, or one has expired: %w", err)
+			}
+			if m.first = errors.Is(err, identity.ErrFirstRelease); m.first {
+				err = identity.ErrFirstRelease
 			}
 			m.failure = identity.ShortText(err.Error())
 		}

@@ -162,9 +162,12 @@ func (l *streamLayer) admit(conn net.Conn, peer hello, takenBack func(context.Co
 	}
 	secured, ok := conn.(*tls.Conn)
 	if !ok {
-		return conn, nil
+		return conn, l.vet(l.ctx, peer.node)
 	}
 	if err := l.shows(secured, peer.node); err != nil {
+		return nil, err
+	}
+	if err := l.vet(l.ctx, peer.node); err != nil {
 		return nil, err
 	}
 	c := &peerConn{Conn: secured}

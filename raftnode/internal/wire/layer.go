@@ -34,6 +34,7 @@ const (
 type streamLayer struct {
 	own       hello
 	known     func(node string, is fsm.Directory) error
+	vet       func(ctx context.Context, node string) error
 	peers     Certificates
 	dials     *dials
 	listener  *connlimit.Listener
@@ -62,10 +63,14 @@ func newStreamLayer(ctx context.Context, cfg Config) (*streamLayer, error) {
 	if err != nil {
 		return nil, errors.Join(err, listener.Close())
 	}
+	if cfg.Vet == nil {
+		cfg.Vet = func(context.Context, string) error { return nil }
+	}
 	ctx, cancel := context.WithCancel(context.WithoutCancel(ctx))
 	l := &streamLayer{
 		own:       hello{deployment: cfg.Deployment, node: cfg.Node, directory: identity.DirectoryText(cfg.Directory)},
 		known:     cfg.Known,
+		vet:       cfg.Vet,
 		peers:     cfg.Peers,
 		dials:     newDials(cfg.Proven),
 		listener:  connlimit.New(listener, cfg.Limits),

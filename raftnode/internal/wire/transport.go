@@ -39,6 +39,7 @@ type Config struct {
 	Deployment string                                    // both sides check it on every connection
 	Directory  fsm.Directory                             // of this node
 	Known      func(node string, is fsm.Directory) error // checks a peer's data directory; nil: no check
+	Vet        func(context.Context, string) error       // has the last word on a node that has identified itself; nil: no check
 	Proven     func(node string) (string, bool)          // returns the address that a peer has proved; nil: none
 	Node       string                                    // the name of this node
 	Peers      Certificates                              // TLS certificates of the nodes; nil: plain TCP

@@ -1,0 +1,139 @@
+package raftnode
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"sync"
+
+	"github.com/hashicorp/raft"
+
+	"github.com/lockstep-storage/lockstep/fsm"
+	"github.com/lockstep-storage/lockstep/raftnode/internal/gossip"
+	"github.com/lockstep-storage/lockstep/raftnode/internal/identity"
+)
+
+// Nodes of the first release, df4a9ef, accept Raft messages of this one, but cannot work with
+// it. This file keeps the two apart. It takes a node for one of that release only if the node's
+// API does not know the question for its identity. Over TLS, only that node can say so.
+
+// firstReleaseError names nodes that run the first release, as the reason why this one stops.
+type firstReleaseError struct{ nodes []string }
+
+// Error implements error.
+func (e *firstReleaseError) Error() string {
+	return fmt.Sprintf("the release df4a9ef runs on %s, and all nodes must stop for this upgrade: "+
+		"stop every agent, and then start each with this release; see docs/upgrade.md", strings.Join(e.nodes, ", "))
+}
+
+// Is makes the node stop as if the others had refused it.
+func (*firstReleaseError) Is(target error) bool { return target == errExpelled }
+
+// askWho asks a node for its identity. The error is [identity.ErrFirstRelease] if the node does
+// not know the question.
+func askWho(ctx context.Context, asker Asker, node, address string, question []byte) ([]byte, error) {
+	answer, err := asker.Ask(ctx, node, address, methodWho, question)
+	if errors.Is(err, fsm.ErrInvalid) && strings.Contains(err.Error(), `method "who" is not known to this release`) {
+		return nil, identity.ErrFirstRelease
+	}
+	return answer, err
+}
+
+// firstAtSeeds returns an error if the seeds lead to a running node of the first release. It
+// needs no data directory, and leaves no trace at the other nodes.
+func firstAtSeeds(ctx context.Context, place Place, cfg Config) error {
+	var mu sync.Mutex
+	var first []string
+	var wg sync.WaitGroup
+	ask := func(p identity.Peer) {
+		ctx, cancel := context.WithTimeout(ctx, 2*meetTimeout)
+		defer cancel()
+		if _, err := askWho(ctx, cfg.Asker, p.ID, p.Meta.API, nil); errors.Is(err, identity.ErrFirstRelease) {
+			mu.Lock()
+			defer mu.Unlock()
+			first = append(first, p.ID)
+		}
+	}
+	for _, seed := range place.Seeds {
+		wg.Go(func() {
+			listed, _ := gossip.FirstRelease(ctx, seed, cfg.Deployment, place.GossipKeys) // gossip reports a seed that is down
+			for _, p := range listed {
+				if p.ID != cfg.ID {
+					wg.Go(func() { ask(p) })
+				}
+			}
+		})
+	}
+	wg.Wait()
+	if len(first) == 0 {
+		return nil
+	}
+	slices.Sort(first)
+	return &firstReleaseError{slices.Compact(first)}
+}
+
+// mayRunFirst reports whether the first release has registered a peer, and no later one has
+// answered in its name since.
+func (n *Node) mayRunFirst(id string) bool {
+	_, proven := n.roster.Proven(id)
+	return !proven && n.cfg.known.Registration(id).Format == 1
+}
+
+// firstInLog returns an error if a peer runs the first release. It finds peers that no seed
+// leads to.
+func (n *Node) firstInLog(ctx context.Context) error {
+	servers, err := n.servers()
+	if err != nil {
+		return err
+	}
+	var wg sync.WaitGroup
+	for _, s := range servers {
+		if id := string(s.ID); id != n.cfg.ID && n.mayRunFirst(id) {
+			wg.Go(func() { n.meetNow(ctx, id) })
+		}
+	}
+	wg.Wait()
+	if first := n.firstAmong(servers); len(first) > 0 {
+		return &firstReleaseError{first}
+	}
+	return nil
+}
+
+// firstAmong returns the peers that run the first release, and were never upgraded.
+func (n *Node) firstAmong(servers []raft.Server) (first []string) {
+	for _, s := range servers {
+		if id := string(s.ID); n.roster.FirstRelease(id) && n.mayRunFirst(id) {
+			first = append(first, id)
+		}
+	}
+	return first
+}
+
+// outnumbered reports whether this node must stop, because most of the other voters have
+// started with the first release after it. One that an operator has forgotten stops no other.
+func (n *Node) outnumbered(servers []raft.Server) (stop bool) {
+	others := slices.DeleteFunc(slices.Clone(servers), func(s raft.Server) bool { return s.Suffrage != raft.Voter || string(s.ID) == n.cfg.ID })
+	first := n.firstAmong(others)
+	if 2*len(first) <= len(others) {
+		return false
+	}
+	n.expelled.mu.Lock()
+	defer n.expelled.mu.Unlock()
+	n.expelled.why = &firstReleaseError{first}
+	return true
+}
+
+// vet rejects a Raft connection with a peer that may run the first release, unless the peer
+// shows now that it does not.
+func (n *Node) vet(ctx context.Context, id string) error {
+	if !n.mayRunFirst(id) && !n.roster.FirstRelease(id) {
+		return nil
+	}
+	n.meetNow(ctx, id)
+	if alive, _, failure := n.roster.Reached(id); !alive {
+		return fmt.Errorf("node %q: %s", id, failure)
+	}
+	return nil
+}
