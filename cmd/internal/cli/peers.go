@@ -207,7 +207,9 @@ func printHealth(w io.Writer, h health) error {
 	if h.NotReady != "" {
 		t.add("not ready", h.NotReady)
 	}
-	if h.without == nil { // otherwise the node's answer is a guess, and printQuorum says more
+	if answersAsFirst(h.Node, h.Peers) {
+		t.add("upgrade", "all nodes must stop to leave the release "+firstRelease+": see docs/upgrade.md")
+	} else if h.without == nil { // otherwise the node's answer is a guess, and printQuorum says more
 		t.add("voters", tolerance(h.FailureTolerance))
 	}
 	if h.AppliedIndex > 0 { // otherwise the node has just started, and does not know yet

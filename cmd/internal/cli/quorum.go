@@ -21,21 +21,38 @@ type voters struct {
 	silent []string // those that do not answer, and may still have their data
 	why    []string // why each of the others cannot vote
 	newest client.Peer
+	first  bool // a voter runs the release df4a9ef, so it is unknown which has the newest data
+}
+
+// firstRelease is the name of the release whose nodes do not work with later ones.
+const firstRelease = "df4a9ef"
+
+// answersAsFirst reports whether the node that has listed the peers runs the first release. That
+// one says neither where logs end nor where nodes are dialled, nor how many voters may be lost.
+func answersAsFirst(node string, peers []client.Peer) bool {
+	return slices.ContainsFunc(peers, func(p client.Peer) bool {
+		return p.ID == node && p.Format == 1 && p.LastIndex == 0 && p.Dialled == ""
+	})
 }
 
 // votersOf judges the peers that a node knows. A voter with an empty log has lost its data
 // directory, and the others do not count its vote.
 func votersOf(node string, peers []client.Peer) (v voters) {
+	logsKnown := !answersAsFirst(node, peers)
+	v.first = !logsKnown
 	for _, p := range peers {
 		if p.Suffrage != voter {
 			continue
 		}
 		v.all++
 		switch {
+		case strings.Contains(p.Error, "release "+firstRelease):
+			v.first = true
+			v.why = append(v.why, fmt.Sprintf("%s runs the release %s, and all nodes must stop for this upgrade", p.ID, firstRelease))
 		case !p.Alive:
 			v.silent = append(v.silent, p.ID)
 			v.why = append(v.why, fmt.Sprintf("%s has not answered %s %s", p.ID, node, silentFor(p, node)))
-		case p.LastIndex == 0:
+		case p.LastIndex == 0 && logsKnown:
 			v.why = append(v.why, p.ID+" answers, but its data directory was emptied, so it has lost its vote")
 		default:
 			v.up++
@@ -83,7 +100,7 @@ func printQuorum(w io.Writer, s client.Status, peers []client.Peer) {
 	if missing := v.needed() - v.up; missing <= len(v.silent) {
 		fmt.Fprintln(w, "next: "+startOf(v.silent, missing))
 	}
-	if v.newest.ID == "" {
+	if v.newest.ID == "" || v.first {
 		return
 	}
 	among, warning := "", ""

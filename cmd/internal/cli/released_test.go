@@ -52,3 +52,26 @@ func TestAScriptRemovesOnlyANodeThatIsDownWithoutYes(t *testing.T) {
 		t.Errorf("removed %d nodes, want 2", got)
 	}
 }
+
+// Neither release can tell how much of the log a node of df4a9ef has.
+func TestStatusAdvisesNoRecoveryAmongNodesOfTheFirstRelease(t *testing.T) {
+	t.Parallel()
+	for name, peers := range map[string][]client.Peer{
+		"asked at one": {{ID: "a", Alive: true, Format: 1}, {ID: "b"}, {ID: "c"}},
+		"asked beside one": {
+			{ID: "a", Alive: true, Format: 2, LastIndex: 7}, {ID: "b", Error: "it runs the release df4a9ef, and so on"}, {ID: "c"},
+		},
+	} {
+		for i := range peers {
+			peers[i].Suffrage = "voter"
+		}
+		s := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+			_ = json.NewEncoder(w).Encode(map[string]any{"node": "a", "term": 2, "peers": peers})
+		}))
+		_, stdout, stderr := run(t, s.URL, "status")
+		s.Close()
+		if !strings.Contains(stdout, "all nodes must stop") || !strings.Contains(stdout, "1 of 3 voters") || strings.Contains(stdout, "recover") {
+			t.Errorf("%s: %s%s", name, stdout, stderr)
+		}
+	}
+}
