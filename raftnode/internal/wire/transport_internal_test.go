@@ -2,6 +2,7 @@ package wire
 
 import (
 	"context"
+	"fmt"
 	"io"
 	"net"
 	"strings"
@@ -295,5 +296,19 @@ func TestMutedNodeTalksToNobody(t *testing.T) {
 	_, _ = both()
 	if to, from := both(); to != nil || from != nil {
 		t.Errorf("the node is no longer muted: %v, %v", to, from)
+	}
+}
+
+func TestVetEndsConnectionsInBothDirections(t *testing.T) {
+	t.Parallel()
+	a := startTransport(t, func(c *Config) {
+		c.Vet = func(_ context.Context, node string) error { return fmt.Errorf("%s is too old", node) }
+	})
+	b := startTransport(t, func(c *Config) { c.Node = "node2" })
+	grantVotes(t, a)
+	grantVotes(t, b)
+	testkit.WantError(t, askForVote(a, b.name(), b.LocalAddr()), "node2 is too old")
+	if err := askForVote(b, a.name(), a.LocalAddr()); err == nil {
+		t.Error("the refused node got a vote")
 	}
 }
