@@ -110,6 +110,11 @@ func Volumes(ctx context.Context, cfg Config) (uint64, error) {
 // Run makes all checks and returns their results. An error means that the checks could not
 // begin.
 func Run(ctx context.Context, cfg Config) ([]Result, error) {
+	return runChosen(ctx, cfg, func(all []check) []check { return all })
+}
+
+// runChosen makes the checks that choose returns for each group.
+func runChosen(ctx context.Context, cfg Config, choose func([]check) []check) ([]Result, error) {
 	r := &run{Config: cfg, lease: newLease(term), token: driverhost.Token{Epoch: 1, Claim: 1}, active: primary}
 	r.spy = &spy{secrets: process.Secrets(cfg.Driver.Options, cfg.Driver.Secret)}
 	cfg.Driver.KeepLog = true // the spy is its only reader
@@ -126,12 +131,12 @@ func Run(ctx context.Context, cfg Config) ([]Result, error) {
 	if r.driver == nil {
 		return r.all, nil // every other check would fail for the same reason
 	}
-	r.group(ctx, "process", r.opened())
-	r.group(ctx, "volumes", r.volumeChecks())
-	r.group(ctx, "volumes", r.optionalChecks())
-	r.group(ctx, "failover", r.reopening(r.failoverChecks()))
-	r.group(ctx, "volumes", r.reopening(r.deletions()))
-	r.group(ctx, "process", r.endings())
+	r.group(ctx, "process", choose(r.opened()))
+	r.group(ctx, "volumes", choose(r.volumeChecks()))
+	r.group(ctx, "volumes", choose(r.optionalChecks()))
+	r.group(ctx, "failover", choose(r.reopening(r.failoverChecks())))
+	r.group(ctx, "volumes", choose(r.reopening(r.deletions())))
+	r.group(ctx, "process", choose(r.endings()))
 	return r.all, nil
 }
 

@@ -48,7 +48,7 @@ func TestMain(m *testing.M) {
 type options struct {
 	Dir      string `json:"dir"`
 	Fault    string `json:"fault"` // or several, with semicolons
-	Password string `json:"password"`
+	Password string `json:"password,omitempty"`
 }
 
 func (o options) has(fault string) bool {
@@ -77,10 +77,14 @@ func lab(t *testing.T, dir string) verify.Lab {
 	return verify.Lab(path)
 }
 
-// check runs the kit on a driver with a fault, until as many checks as expected have failed.
-func check(t *testing.T, fault string, expected int) (all, failed []verify.Result) {
+// check runs the kit on a driver with a fault. With rules, it runs only their groups of
+// checks, and ends when as many checks have failed.
+func check(t *testing.T, fault string, rules ...string) (all, failed []verify.Result) {
 	t.Helper()
-	o := options{Dir: t.TempDir(), Fault: fault, Password: "correct horse"}
+	o := options{Dir: t.TempDir(), Fault: fault}
+	if fault == "" || strings.Contains(fault, "password") { // the search for it reads all of /proc, again and again
+		o.Password = "correct horse"
+	}
 	for _, site := range []string{"default", "site-b"} {
 		if err := os.Mkdir(filepath.Join(o.Dir, site), 0o700); err != nil {
 			t.Fatal(err)
@@ -113,19 +117,24 @@ func check(t *testing.T, fault string, expected int) (all, failed []verify.Resul
 		}
 		_ = os.RemoveAll(locks)
 	}()
-	all, err = verify.Run(ctx, verify.Config{
+	cfg := verify.Config{
 		Driver: process.Config{Command: []string{os.Args[0], program}, Options: raw, Kill: 2 * time.Second, Lock: lock},
 		Target: "site-b", Lab: lab(t, o.Dir), Agent: []string{os.Args[0], "agent"},
 		Report: func(r verify.Result) {
 			t.Logf("%s: %s: %s (%.1f s) %s", r.Group, r.Rule, r.Outcome, r.Seconds, r.Reason)
 			if r.Outcome == verify.Failed {
 				failed = append(failed, r)
-				if len(failed) == expected && fault != "needs the primary to open" && fault != "does not open" { // the kit must get over a driver that does not open
+				if len(failed) == len(rules) {
 					cancel()
 				}
 			}
 		},
-	})
+	}
+	if len(rules) == 0 {
+		all, err = verify.Run(ctx, cfg)
+	} else {
+		all, err = verify.RunGroupsOf(ctx, cfg, rules)
+	}
 	if err != nil {
 		t.Error(err)
 	}
@@ -149,7 +158,7 @@ func failOver(t *testing.T, o options) {
 
 func TestASoundDriverPassesOnItsTarget(t *testing.T) {
 	t.Parallel()
-	if _, failed := check(t, failedOver, 1); len(failed) > 0 {
+	if _, failed := check(t, failedOver); len(failed) > 0 {
 		t.Errorf("%+v", failed)
 	}
 }
@@ -157,7 +166,7 @@ func TestASoundDriverPassesOnItsTarget(t *testing.T) {
 func TestASoundDriverPasses(t *testing.T) {
 	t.Parallel()
 	rules := slices.Concat(slices.Collect(maps.Values(faults()))...)
-	all, failed := check(t, "", 1)
+	all, failed := check(t, "")
 	if len(failed) > 0 {
 		t.Errorf("%+v", failed)
 	}
@@ -243,7 +252,12 @@ func TestEachFaultIsFound(t *testing.T) {
 	for fault, rules := range faults() {
 		t.Run(fault, func(t *testing.T) {
 			t.Parallel()
-			_, failed := check(t, fault, len(rules))
+			only := rules
+			switch fault {
+			case "does not open", "needs the primary to open", "has a timer of its own":
+				only = nil // the kit must get over a driver that does not open, and one without optional calls
+			}
+			_, failed := check(t, fault, only...)
 			if !slices.EqualFunc(failed, rules, func(r verify.Result, rule string) bool { return r.Rule == rule }) {
 				t.Errorf("got %+v, want failures of %q", failed, rules)
 			}
