@@ -11,6 +11,7 @@ import (
 	"io/fs"
 	"net/http"
 	"strings"
+	"sync"
 	"unicode/utf8"
 
 	"github.com/google/uuid"
@@ -55,9 +56,14 @@ type Handlers struct {
 	schemas *web.Schemas
 }
 
+// compiledSchemas compiles the schemas once for all servers of a process.
+//
+//nolint:gochecknoglobals // a table of constants, which Go cannot have
+var compiledSchemas = sync.OnceValues(func() (*web.Schemas, error) { return web.CompileSchemas(Schemas(), formats()) })
+
 // New returns the handlers. An error means a bug in the schemas of request bodies.
 func New(cfg Config) (*Handlers, error) {
-	schemas, err := web.CompileSchemas(Schemas(), formats())
+	schemas, err := compiledSchemas()
 	if err != nil {
 		return nil, fmt.Errorf("schemas of Cinder's API: %w", err)
 	}

@@ -9,6 +9,7 @@ import (
 	"fmt"
 	"io/fs"
 	"net/http"
+	"sync"
 	"sync/atomic"
 	"time"
 
@@ -80,9 +81,14 @@ type Handlers struct {
 	streams atomic.Int64
 }
 
+// compiledSchemas compiles the schemas once for all servers of a process.
+//
+//nolint:gochecknoglobals // a table of constants, which Go cannot have
+var compiledSchemas = sync.OnceValues(func() (*web.Schemas, error) { return web.CompileSchemas(Schemas(), nil) })
+
 // New returns the handlers. An error means a bug in the schemas of request bodies.
 func New(cfg Config) (*Handlers, error) {
-	schemas, err := web.CompileSchemas(Schemas(), nil)
+	schemas, err := compiledSchemas()
 	if err != nil {
 		return nil, fmt.Errorf("schemas of /v1: %w", err)
 	}
