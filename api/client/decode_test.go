@@ -25,15 +25,18 @@ type parrot struct {
 
 func (p *parrot) RoundTrip(r *http.Request) (*http.Response, error) {
 	p.asked++
-	body := io.NopCloser(&trickle{bytes.NewReader(p.body)})
+	body := io.NopCloser(&trickle{bytes.NewReader(p.body), rand.New(rand.NewPCG(uint64(p.asked), 0))}) //nolint:gosec // reproducible on purpose
 	return &http.Response{StatusCode: p.status, Header: p.header, Body: body, Request: r}, nil
 }
 
 // trickle returns less data per read than requested.
-type trickle struct{ r io.Reader }
+type trickle struct {
+	r     io.Reader
+	sizes *rand.Rand
+}
 
 func (t *trickle) Read(p []byte) (int, error) {
-	return t.r.Read(p[:min(len(p), 1+rand.N(1<<rand.N(20)))])
+	return t.r.Read(p[:min(len(p), 1+t.sizes.IntN(1<<t.sizes.IntN(20)))])
 }
 
 func (p *parrot) client(t *testing.T) *client.Client {
