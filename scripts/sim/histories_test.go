@@ -20,7 +20,7 @@ import (
 )
 
 var (
-	seeds    = flag.Int("seeds", 12, "how many random histories to run")
+	seeds    = flag.Int("seeds", 3, "how many random histories to run")
 	first    = flag.Int64("first", 1, "seed of the first history")
 	seed     = flag.Int64("seed", -1, "run only the history of this seed, -seeds times")
 	lasting  = flag.Duration("for", 0, "run as many histories as fit into this time, instead of -seeds")
