@@ -30,7 +30,8 @@ func TestMain(m *testing.M) {
 		os.Exit(1)
 	}
 	if err := obeyModes(); err != nil {
-		fmt.Fprintln(os.Stderr, "skipping tests that need file modes:", err)
+		fmt.Fprintln(os.Stderr, "give up root's right to ignore file modes:", err)
+		os.Exit(1)
 	}
 	os.Exit(m.Run())
 }
@@ -135,4 +136,16 @@ func killWhenReplicating(t *testing.T, dir string, round int) int {
 		t.Fatalf("the process ended on its own in round %d: %v", last, err)
 	}
 	return last
+}
+
+// A round was killed while it copied. Its partial copies must not take up space at a site
+// that becomes active.
+func TestPromotionDropsUnfinishedCopies(t *testing.T) {
+	t.Parallel()
+	b, d, vs := replicatedBackend(t)
+	b.away(primary)
+	must(t, os.WriteFile(b.staged(".delta.X.tmp"), pattern(1), 0o600))
+	res, err := failover(t.Context(), d, epoch(2), secondary, vs...)
+	noneFailed(t, res, err)
+	missing(t, b.staged(".delta.X.tmp"))
 }

@@ -1,7 +1,10 @@
+//go:build root
+
 package file_test
 
 import (
 	"bytes"
+	"context"
 	"errors"
 	"fmt"
 	"os"
@@ -17,15 +20,11 @@ import (
 	"github.com/lockstep-storage/lockstep/driverhost/file"
 )
 
-const mib = 1 << 20
-
 // small puts the second site on its own file system of 16 MiB and 300 inodes.
 func (b *backend) small() {
 	b.t.Helper()
 	must(b.t, os.MkdirAll(b.path(secondary), 0o700))
-	if err := unix.Mount("tmpfs", b.path(secondary), "tmpfs", 0, "size=16m,nr_inodes=300"); err != nil {
-		b.t.Skip("a file system can be mounted by root only")
-	}
+	must(b.t, unix.Mount("tmpfs", b.path(secondary), "tmpfs", 0, "size=16m,nr_inodes=300"))
 	b.t.Cleanup(func() { must(b.t, unix.Unmount(b.path(secondary), unix.MNT_DETACH)) })
 }
 
@@ -61,12 +60,6 @@ func (b *backend) free() int64 {
 	var stat unix.Statfs_t
 	must(b.t, unix.Statfs(b.path(secondary), &stat))
 	return int64(float64(stat.Bavail) * float64(stat.Bsize))
-}
-
-// writeMiB writes n MiB to a volume at the primary site.
-func (b *backend) writeMiB(id string, from, n int64, seed byte) {
-	b.t.Helper()
-	write(b.t, b.volume(primary, id), from*mib, bytes.Repeat(pattern(seed), int(n*mib/block)))
 }
 
 // fullBackend returns a backend with three volumes, and with their replicas on a target
@@ -261,20 +254,48 @@ func (b *backend) smallBlocks() {
 	must(b.t, os.WriteFile(image, make([]byte, 16*mib), 0o600))
 	for _, args := range [][]string{{"mkfs.ext4", "-q", "-b", "1024", "-m", "0", image}, {"mount", "-o", "loop", image, b.path(secondary)}} {
 		if out, err := exec.CommandContext(b.t.Context(), args[0], args[1:]...).CombinedOutput(); err != nil {
-			b.t.Skipf("an image can be mounted by root only: %v: %s", err, out)
+			b.t.Fatalf("%s: %v: %s", args[0], err, out)
 		}
 	}
 	b.t.Cleanup(func() { must(b.t, unix.Unmount(b.path(secondary), unix.MNT_DETACH)) })
 }
 
-// A round was killed while it copied. Its partial copies must not take up space at a site
-// that becomes active.
-func TestPromotionDropsUnfinishedCopies(t *testing.T) {
+// On a full disk, the driver serves existing volumes, and Stats reports the problem. On a
+// read-only disk, the driver serves no volume.
+func TestFullAndReadOnlyFileSystems(t *testing.T) {
 	t.Parallel()
-	b, d, vs := replicatedBackend(t)
-	b.away(primary)
-	must(t, os.WriteFile(b.staged(".delta.X.tmp"), pattern(1), 0o600))
-	res, err := failover(t.Context(), d, epoch(2), secondary, vs...)
-	noneFailed(t, res, err)
-	missing(t, b.staged(".delta.X.tmp"))
+	b := newBackend(t)
+	must(t, os.MkdirAll(b.path(primary), 0o700))
+	must(t, unix.Mount("tmpfs", b.path(primary), "tmpfs", 0, "size=256k"))
+	t.Cleanup(func() { must(t, unix.Unmount(b.path(primary), unix.MNT_DETACH)) })
+	d := b.open("n1", primary)
+	create(t, d, epoch(1), driverhost.Volume{ID: "v1", SizeGiB: 1})
+	tell := func() error {
+		return d.FailoverCompleted(t.Context(), driverhost.FailoverCompletedRequest{Token: epoch(1), ActiveBackendID: primary})
+	}
+	says := func(part string) {
+		t.Helper()
+		if _, err := d.Stats(context.WithoutCancel(t.Context())); err == nil || !strings.Contains(err.Error(), part) {
+			t.Errorf("Stats: %v", err)
+		}
+	}
+	fill, err := os.Create(b.path(primary, "filler"))
+	must(t, err)
+	for err == nil {
+		_, err = fill.Write(make([]byte, 4<<10))
+	}
+	must(t, fill.Close())
+	must(t, tell())
+	says("no space is left")
+	must(t, os.Remove(fill.Name()))
+	if _, err := d.Stats(t.Context()); err != nil {
+		t.Error(err)
+	}
+	must(t, unix.Mount("", b.path(primary), "", unix.MS_REMOUNT|unix.MS_RDONLY, "size=256k"))
+	if err := tell(); err == nil || !strings.Contains(err.Error(), "read-only") {
+		t.Errorf("FailoverCompleted: %v", err)
+	}
+	says("read-only")
+	must(t, unix.Mount("", b.path(primary), "", unix.MS_REMOUNT, "size=256k"))
+	must(t, tell())
 }

@@ -1,14 +1,11 @@
 package file_test
 
 import (
-	"context"
 	"errors"
 	"os"
 	"path/filepath"
 	"strings"
 	"testing"
-
-	"golang.org/x/sys/unix"
 
 	"github.com/lockstep-storage/lockstep/driverhost"
 	"github.com/lockstep-storage/lockstep/driverhost/file"
@@ -109,46 +106,4 @@ func TestToldSiteFencesOlderTokens(t *testing.T) {
 	if err := told(ours, epoch(1)); !errors.Is(err, driverhost.ErrFenced) {
 		t.Errorf("FailoverCompleted under the old token: %v", err)
 	}
-}
-
-// On a full disk, the driver serves existing volumes, and Stats reports the problem. On a
-// read-only disk, the driver serves no volume.
-func TestFullAndReadOnlyFileSystems(t *testing.T) {
-	t.Parallel()
-	b := newBackend(t)
-	must(t, os.MkdirAll(b.path(primary), 0o700))
-	if err := unix.Mount("tmpfs", b.path(primary), "tmpfs", 0, "size=256k"); err != nil {
-		t.Skip("a file system can be mounted by root only")
-	}
-	t.Cleanup(func() { must(t, unix.Unmount(b.path(primary), unix.MNT_DETACH)) })
-	d := b.open("n1", primary)
-	create(t, d, epoch(1), driverhost.Volume{ID: "v1", SizeGiB: 1})
-	tell := func() error {
-		return d.FailoverCompleted(t.Context(), driverhost.FailoverCompletedRequest{Token: epoch(1), ActiveBackendID: primary})
-	}
-	says := func(part string) {
-		t.Helper()
-		if _, err := d.Stats(context.WithoutCancel(t.Context())); err == nil || !strings.Contains(err.Error(), part) {
-			t.Errorf("Stats: %v", err)
-		}
-	}
-	fill, err := os.Create(b.path(primary, "filler"))
-	must(t, err)
-	for err == nil {
-		_, err = fill.Write(make([]byte, 4<<10))
-	}
-	must(t, fill.Close())
-	must(t, tell())
-	says("no space is left")
-	must(t, os.Remove(fill.Name()))
-	if _, err := d.Stats(t.Context()); err != nil {
-		t.Error(err)
-	}
-	must(t, unix.Mount("", b.path(primary), "", unix.MS_REMOUNT|unix.MS_RDONLY, "size=256k"))
-	if err := tell(); err == nil || !strings.Contains(err.Error(), "read-only") {
-		t.Errorf("FailoverCompleted: %v", err)
-	}
-	says("read-only")
-	must(t, unix.Mount("", b.path(primary), "", unix.MS_REMOUNT, "size=256k"))
-	must(t, tell())
 }

@@ -165,3 +165,11 @@ func TestG4_NothingIsDoneAfterTheLease(t *testing.T) {
 	missing(t, b.volume(primary, "v2"))
 	must(t, failure(d.ExtendVolume(t.Context(), driverhost.ExtendVolumeRequest{Token: epoch(1), Volume: v, NewSizeGiB: 2}))) // this works, because no token was raised
 }
+
+const mib = 1 << 20
+
+// writeMiB writes n MiB to a volume at the primary site.
+func (b *backend) writeMiB(id string, from, n int64, seed byte) {
+	b.t.Helper()
+	write(b.t, b.volume(primary, id), from*mib, bytes.Repeat(pattern(seed), int(n*mib/block)))
+}

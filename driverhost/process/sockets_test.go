@@ -12,8 +12,6 @@ import (
 	"testing"
 	"time"
 
-	"golang.org/x/sys/unix"
-
 	"github.com/lockstep-storage/lockstep/driverhost/process"
 )
 
@@ -125,28 +123,11 @@ func TestDriverOpensOnAFullDisk(t *testing.T) {
 	opened(t, config(dir, ""), leased(time.Minute), nil)
 }
 
-// The temporary directory may be unusable: TMPDIR is wrong, or its disk is full or
-// read-only. The directory that an earlier driver left there cannot be removed either.
+// A driver opens although TMPDIR is wrong.
 func TestDriverOpensWithoutATemporaryDirectory(t *testing.T) {
-	mounted := func(options string, flags uintptr) func(*testing.T) string {
-		return func(t *testing.T) string {
-			dir := t.TempDir()
-			if err := unix.Mount("tmpfs", dir, "tmpfs", flags, options); err != nil {
-				t.Skip("a file system can be mounted by root only")
-			}
-			t.Cleanup(func() {
-				if err := unix.Unmount(dir, unix.MNT_DETACH); err != nil {
-					t.Error(err)
-				}
-			})
-			return dir
-		}
-	}
 	for name, temp := range map[string]func(*testing.T) string{
-		"full":      mounted("nr_inodes=1", 0),
-		"read-only": mounted("", unix.MS_RDONLY),
-		"missing":   func(t *testing.T) string { return filepath.Join(t.TempDir(), "x") },
-		"relative":  func(*testing.T) string { return "." },
+		"missing":  func(t *testing.T) string { return filepath.Join(t.TempDir(), "x") },
+		"relative": func(*testing.T) string { return "." },
 		"a file": func(t *testing.T) string {
 			file := filepath.Join(t.TempDir(), "x")
 			if err := os.WriteFile(file, nil, 0o600); err != nil {
@@ -162,17 +143,22 @@ func TestDriverOpensWithoutATemporaryDirectory(t *testing.T) {
 			return dir
 		},
 	} {
-		t.Run(name, func(t *testing.T) {
-			dir, unusable := t.TempDir(), temp(t)
-			t.Setenv("TMPDIR", unusable)
-			left := filepath.Join(unusable, "lockstep-driver-LEFT")
-			if err := errors.Join(os.Mkdir(filepath.Join(dir, "drivers"), 0o700),
-				os.WriteFile(filepath.Join(dir, "drivers", "lock.sockets"), []byte(left), 0o600)); err != nil {
-				t.Fatal(err)
-			}
-			opened(t, config(dir, ""), leased(time.Minute), nil)
-		})
+		t.Run(name, func(t *testing.T) { opensWithout(t, temp(t)) })
 	}
+}
+
+// opensWithout opens a driver whose temporary directory is unusable. The directory that an
+// earlier driver left there cannot be removed either.
+func opensWithout(t *testing.T, unusable string) {
+	t.Helper()
+	dir := t.TempDir()
+	t.Setenv("TMPDIR", unusable)
+	left := filepath.Join(unusable, "lockstep-driver-LEFT")
+	if err := errors.Join(os.Mkdir(filepath.Join(dir, "drivers"), 0o700),
+		os.WriteFile(filepath.Join(dir, "drivers", "lock.sockets"), []byte(left), 0o600)); err != nil {
+		t.Fatal(err)
+	}
+	opened(t, config(dir, ""), leased(time.Minute), nil)
 }
 
 // A driver answers only its own agent. The socket uses TLS, with a certificate that each
