@@ -11,9 +11,23 @@ import (
 
 // Node is everything that the API needs from its node.
 type Node interface {
+	State
+	Proposer
 	web.Node
 	v1.Node
 	PeerPort
+}
+
+// State is the part of a [Node] that reads the replicated state.
+type State interface {
+	View(fn func(*fsm.State)) (changed <-chan struct{})
+	Clone() *fsm.State
+	Linearize(ctx context.Context) error
+}
+
+// Proposer is the part of a [Node] that commits commands.
+type Proposer interface {
+	Propose(ctx context.Context, request string, cmd fsm.Command) (index uint64, err error)
 }
 
 // PeerPort answers requests from other nodes, which use a [PeerClient]. From is the

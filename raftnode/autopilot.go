@@ -9,10 +9,13 @@ import (
 	"github.com/lockstep-storage/lockstep/raftnode/internal/membership"
 )
 
+// DefaultVoterLimit is the default of [Config.VoterLimit].
+const DefaultVoterLimit = membership.DefaultVoterLimit
+
 // autopilot returns the rules in the node's own configuration. It sets all of them.
 func (c Config) autopilot() fsm.Autopilot {
 	return fsm.Autopilot{
-		Voters:            new(cmp.Or(c.VoterLimit, membership.DefaultVoterLimit)),
+		Voters:            new(cmp.Or(c.VoterLimit, DefaultVoterLimit)),
 		ReplaceVoterAfter: new(cmp.Or(c.ReplaceAfter, membership.DefaultReplaceAfter)),
 		RemoveNodeAfter:   new(c.RemoveAfter),
 	}

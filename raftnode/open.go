@@ -27,10 +27,16 @@ type Certificates = wire.Certificates
 // it waits for an answer.
 const RPCsInFlight = wire.RPCsInFlight
 
+// The values of [Place.LogStore].
+const (
+	LogStoreWAL    = disk.LogStoreWAL    // raft-wal, the default
+	LogStoreBoltDB = disk.LogStoreBoltDB // raft-boltdb, which is slower
+)
+
 // Place says where a node keeps its data and at which addresses others reach it.
 type Place struct {
 	Dir       string // for this node alone: log, votes, snapshots
-	LogStore  string // disk.LogStoreWAL or disk.LogStoreBoltDB
+	LogStore  string // LogStoreWAL or LogStoreBoltDB
 	Raft      string // host:port to listen on
 	RaftAddr  string // host:port that others dial; default: the listening address
 	Gossip    string // host:port to listen on, TCP and UDP

@@ -15,6 +15,9 @@ import (
 	"github.com/lockstep-storage/lockstep/raftnode/internal/raftshim"
 )
 
+// DiskStatus is the condition of the disk that holds the data directory.
+type DiskStatus = disk.Status
+
 // Status describes a node's view of the deployment and its disk.
 type Status struct {
 	Node         string
@@ -24,7 +27,7 @@ type Status struct {
 	AppliedIndex uint64
 	CommitIndex  uint64
 	LastContact  time.Time // when this node last heard from the leader; zero if never
-	Disk         disk.Status
+	Disk         DiskStatus
 	Tolerance    int                    // how many more voters may be lost; -1: too many are lost already
 	NotStarted   string                 // why the deployment has not started; empty if this node has a log or joins a deployment
 	Refused      []raftshim.RefusedPeer // nodes whose Raft messages this node has rejected since it started
