@@ -54,9 +54,20 @@ func StartProcess(ctx context.Context, argv []string, log string) (p *Process, e
 	p = &Process{cmd: cmd, ended: make(chan struct{})}
 	go func() {
 		defer close(p.ended)
-		_ = cmd.Wait() // callers only need to know that it has exited
+		_ = cmd.Wait() // Exited tells how it ended
 	}()
 	return p, nil
+}
+
+// Exited reports whether the process has exited, and with which code. That is -1 after a
+// signal has killed it.
+func (p *Process) Exited() (code int, ok bool) {
+	select {
+	case <-p.ended:
+		return p.cmd.ProcessState.ExitCode(), true
+	default:
+		return 0, false
+	}
 }
 
 // endsWithin is how long a process may take to exit after SIGTERM.
