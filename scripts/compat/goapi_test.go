@@ -1,0 +1,134 @@
+//go:build compat
+
+package compat_test
+
+import (
+	"go/importer"
+	"go/token"
+	"go/types"
+	"io"
+	"os"
+	"slices"
+	"strings"
+	"testing"
+
+	"golang.org/x/exp/apidiff"
+)
+
+func TestExportedGoNamesStay(t *testing.T) {
+	t.Parallel()
+	exceptions, err := entries("exceptions.txt")
+	must(t, err)
+	unused := slices.Clone(exceptions)
+	now := publicPackages(t, tree)
+	for _, r := range releases {
+		var breaks []string
+		for _, change := range incompatible(publicPackages(t, r), now) {
+			found := r.name + " " + change
+			covers := func(exception string) bool { return strings.HasPrefix(found, exception) }
+			unused = slices.DeleteFunc(unused, covers)
+			if !slices.ContainsFunc(exceptions, covers) {
+				breaks = append(breaks, found)
+			}
+		}
+		if slices.Sort(breaks); len(breaks) > 0 {
+			t.Errorf("this tree must keep the Go API of %s:\n\t%s", r.name, strings.Join(breaks, "\n\t"))
+		}
+	}
+	for _, exception := range unused {
+		t.Errorf("exceptions.txt: %q no longer applies: remove it", exception)
+	}
+}
+
+// incompatible returns the changes that may keep a program from compiling.
+func incompatible(before, now *apidiff.Module) (changes []string) {
+	for _, change := range apidiff.ModuleChanges(before, now).Changes {
+		if !change.Compatible {
+			changes = append(changes, strings.ReplaceAll(change.Message, module+"/", ""))
+		}
+	}
+	// Apidiff does not look into a public name for an internal type.
+	old := exportedTypes(before)
+	for name, t := range exportedTypes(now) {
+		if was, ok := old[name]; ok && internal(t) {
+			had, has := offer{}, offer{}
+			addMembers(had, name, was, nil)
+			addMembers(has, name, t, nil)
+			for _, member := range had.lackedBy(has) {
+				changes = append(changes, member+": removed or changed")
+			}
+		}
+	}
+	return changes
+}
+
+// exportedTypes returns the types of a module by the names that apidiff uses, as in ./api.Status.
+func exportedTypes(m *apidiff.Module) map[string]types.Type {
+	found := map[string]types.Type{}
+	for _, p := range m.Packages {
+		for _, name := range p.Scope().Names() {
+			if t, ok := p.Scope().Lookup(name).(*types.TypeName); ok && t.Exported() {
+				found["."+strings.TrimPrefix(p.Path(), module)+"."+name] = types.Unalias(t.Type())
+			}
+		}
+	}
+	return found
+}
+
+func internal(t types.Type) bool {
+	named, ok := t.(*types.Named)
+	return ok && named.Obj().Pkg() != nil && strings.Contains(named.Obj().Pkg().Path()+"/", "/internal/")
+}
+
+// addMembers adds the exported methods and fields of a type, and those of its fields' types.
+// It skips the types in within, which lead back up.
+func addMembers(o offer, path string, t types.Type, within []types.Type) {
+	if slices.Contains(within, t) {
+		return
+	}
+	for _, receiver := range []types.Type{t, types.NewPointer(t)} {
+		for method := range types.NewMethodSet(receiver).Methods() {
+			if method.Obj().Exported() {
+				o.add("%s.%s()", path, method.Obj().Name())
+			}
+		}
+	}
+	switch shape := t.Underlying().(type) {
+	case *types.Basic:
+		o.add("%s %s", path, shape)
+	case interface{ Elem() types.Type }:
+		addMembers(o, path, shape.Elem(), append(within, t))
+	case *types.Struct:
+		for field := range shape.Fields() {
+			if field.Exported() {
+				o.add("%s.%s", path, field.Name())
+				addMembers(o, path+"."+field.Name(), field.Type(), append(within, t))
+			}
+		}
+	}
+}
+
+// publicPackages loads the packages that another module can import, from the compiler's cache.
+func publicPackages(t *testing.T, v version) *apidiff.Module {
+	t.Helper()
+	paths := strings.Fields(run(t, v.source, "go", "list", "-f", `{{if and .GoFiles (ne .Name "main")}}{{.ImportPath}}{{end}}`, "./..."))
+	paths = slices.DeleteFunc(paths, func(path string) bool {
+		return strings.Contains(path+"/", "/internal/") || strings.HasPrefix(path, module+"/scripts/")
+	})
+	if len(paths) == 0 {
+		t.Fatalf("%s has no public package: mend this check", v.name)
+	}
+	compiled := map[string]string{}
+	for line := range strings.Lines(run(t, v.source, append([]string{"go", "list", "-export", "-f", "{{.ImportPath}} {{.Export}}"}, paths...)...)) {
+		path, file, _ := strings.Cut(strings.TrimSpace(line), " ")
+		compiled[path] = file
+	}
+	packages := importer.ForCompiler(token.NewFileSet(), "gc", func(path string) (io.ReadCloser, error) { return os.Open(compiled[path]) })
+	m := &apidiff.Module{Path: module}
+	for _, path := range paths {
+		p, err := packages.Import(path)
+		must(t, err)
+		m.Packages = append(m.Packages, p)
+	}
+	return m
+}

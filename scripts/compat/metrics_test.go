@@ -1,0 +1,65 @@
+//go:build compat
+
+package compat_test
+
+import (
+	"errors"
+	"io/fs"
+	"net/http"
+	"os"
+	"path/filepath"
+	"regexp"
+	"strings"
+	"testing"
+)
+
+var (
+	metricType  = regexp.MustCompile(`^# TYPE (lockstep_\w+) (\w+)`)
+	metricLabel = regexp.MustCompile(`[{,](\w+)="`)
+	metricRow   = regexp.MustCompile("(?m)^\\| `(lockstep_\\w+)` \\| (\\w+) \\|([^|]*)\\|")
+)
+
+// metrics returns the metrics of all nodes, with their types and labels.
+func (d *deployment) metrics() (offer, error) {
+	o := offer{}
+	for _, n := range d.running() {
+		page, err := d.send(n, request{method: http.MethodGet, path: "/metrics"})
+		if err != nil {
+			return nil, err
+		}
+		var name string
+		for line := range strings.Lines(string(page)) {
+			if match := metricType.FindStringSubmatch(line); match != nil {
+				name = match[1]
+				o.add("%s, %s", name, match[2])
+			} else if strings.HasPrefix(line, "lockstep_") {
+				for _, label := range metricLabel.FindAllStringSubmatch(line, -1) {
+					o.add("%s, label %s", name, label[1])
+				}
+			}
+		}
+	}
+	return o, nil
+}
+
+// documentedMetrics returns the metrics that a release lists, if it has such a page. Some of them
+// exist only in states that a filled deployment is not in.
+func documentedMetrics(t *testing.T, r version) offer {
+	t.Helper()
+	o := offer{}
+	page, err := os.ReadFile(filepath.Join(r.source, "docs/metrics.md"))
+	if errors.Is(err, fs.ErrNotExist) {
+		return o
+	}
+	must(t, err)
+	for _, row := range metricRow.FindAllStringSubmatch(string(page), -1) {
+		o.add("%s, %s", row[1], row[2])
+		for _, label := range regexp.MustCompile(`\w+`).FindAllString(row[3], -1) {
+			o.add("%s, label %s", row[1], label)
+		}
+	}
+	if len(o) == 0 {
+		t.Fatal("found no metric in docs/metrics.md: mend this check")
+	}
+	return o
+}

@@ -1,0 +1,55 @@
+//go:build compat
+
+package compat_test
+
+import (
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"testing"
+)
+
+// offer is a set of things that a program may rely on, each in a few words, as in
+// "lockstep status: flag --stale, bool". A later version may only add to it.
+type offer map[string]bool
+
+func (o offer) add(format string, args ...any) { o[fmt.Sprintf(format, args...)] = true }
+
+// offerOf makes an offer of the lines of a text.
+func offerOf(text string) offer {
+	o := offer{}
+	for line := range strings.Lines(text) {
+		o[strings.TrimSpace(line)] = true
+	}
+	return o
+}
+
+func (o offer) lackedBy(later offer) []string {
+	return slices.DeleteFunc(slices.Sorted(maps.Keys(o)), func(thing string) bool { return later[thing] })
+}
+
+// keptBy returns an error that lists what a later offer lacks. An empty offer is an error,
+// too, because the check could not fail.
+func (o offer) keptBy(later offer) error {
+	if len(o) == 0 {
+		return errors.New("found nothing that the release offers: mend this check")
+	}
+	if gone := o.lackedBy(later); len(gone) > 0 {
+		return fmt.Errorf("this tree must keep what the release offered:\n\t%s", strings.Join(gone, "\n\t"))
+	}
+	return nil
+}
+
+// compare holds what this tree offers to the releases that upgrade in one of the given ways.
+func compare(t *testing.T, find func(*testing.T, version) offer, ways ...string) {
+	t.Helper()
+	t.Parallel()
+	now := find(t, tree)
+	for _, r := range releases {
+		if slices.Contains(ways, r.upgrade) {
+			t.Run(r.name, func(t *testing.T) { must(t, find(t, r).keptBy(now)) })
+		}
+	}
+}

@@ -1,0 +1,61 @@
+// Command surface prints the commands, flags and configuration keys of the version that it is
+// compiled into, hidden ones included.
+package main
+
+import (
+	"fmt"
+	"reflect"
+	"strings"
+
+	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
+
+	"github.com/lockstep-storage/lockstep/cmd/internal/cli"
+	"github.com/lockstep-storage/lockstep/cmd/internal/config"
+	"github.com/lockstep-storage/lockstep/driverhost/file"
+)
+
+func main() {
+	root := cli.RootForSurface()
+	root.InitDefaultVersionFlag()
+	command(root.Name(), root)
+	keys("configuration key ", reflect.TypeFor[config.Config]())
+	keys("option of the file driver ", reflect.TypeFor[file.Config]())
+}
+
+func command(path string, cmd *cobra.Command) {
+	fmt.Println("command", path)
+	flag := func(f *pflag.Flag) {
+		fmt.Printf("%s: flag --%s, %s\n", path, f.Name, f.Value.Type())
+		if f.Shorthand != "" {
+			fmt.Printf("%s: flag -%s for --%s\n", path, f.Shorthand, f.Name)
+		}
+		if f.Annotations[cobra.BashCompOneRequiredFlag] == nil {
+			fmt.Printf("%s: flag --%s is optional\n", path, f.Name)
+		}
+	}
+	cmd.LocalFlags().VisitAll(flag)
+	cmd.InheritedFlags().VisitAll(flag)
+	for _, child := range cmd.Commands() {
+		for _, name := range append([]string{child.Name()}, child.Aliases...) {
+			command(path+" "+name, child)
+		}
+	}
+}
+
+func keys(prefix string, t reflect.Type) {
+	switch t.Kind() {
+	case reflect.Pointer, reflect.Slice, reflect.Map:
+		keys(prefix, t.Elem())
+	case reflect.Struct:
+		for field := range t.Fields() {
+			name, option, _ := strings.Cut(field.Tag.Get("yaml"), ",")
+			if option == "inline" {
+				keys(prefix, field.Type)
+			} else if name != "" && name != "-" {
+				fmt.Println(prefix + name)
+				keys(prefix+name+".", field.Type)
+			}
+		}
+	}
+}

@@ -1,0 +1,186 @@
+//go:build compat
+
+package compat_test
+
+import (
+	"context"
+	"crypto/sha256"
+	"fmt"
+	"io/fs"
+	"maps"
+	"os"
+	"regexp"
+	"slices"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/lockstep-storage/lockstep/scripts/internal/devcluster"
+)
+
+// All nodes of the release stop, and this tree goes on with their data.
+func TestUpgradeWithAStop(t *testing.T) {
+	eachRelease(t, func(t *testing.T, r version) {
+		d := fill(t, r)
+		before := d.look()
+		last := d.nodes[2]
+		d.refusesToRunAlone(last)
+		d.stop(d.nodes...)
+		d.start(tree, d.nodes...)
+		d.showsTheSame(before)
+		d.goesOn(before)
+
+		d.stop(last)
+		d.succeed(tree, "peers remove "+last.name) // that release needed no --yes
+	}, withStop)
+}
+
+// refusesToRunAlone upgrades one node while the release runs on the others. The node must end with
+// advice and leave its files as they are, so that the release can go on with them.
+func (d *filled) refusesToRunAlone(n *node) {
+	d.Helper()
+	d.stop(n)
+	before := d.files(n)
+	ctx, cancel := context.WithTimeout(d.Context(), devcluster.Patience)
+	defer cancel()
+	_, err := output(ctx, d.dir, tree.program, "agent", "--config", d.configure(n))
+	if exitCode(err) != 8 || !strings.Contains(err.Error(), "all nodes must stop") {
+		d.Fatalf("a node of this tree among those of the release: got %v, want exit code 8 and that all nodes must stop", err)
+	}
+	after := d.files(n)
+	if changed := slices.Concat(before.lackedBy(after), after.lackedBy(before)); len(changed) > 0 {
+		d.Errorf("the node has changed its files: %q", changed)
+	}
+	d.start(d.release, n)
+}
+
+// files returns the names and hashes of the files in a node's data directory.
+func (d *deployment) files(n *node) offer {
+	d.Helper()
+	found, dir := offer{}, os.DirFS(d.path(n.name))
+	must(d.T, fs.WalkDir(dir, ".", func(name string, entry fs.DirEntry, err error) error {
+		if err != nil || !entry.Type().IsRegular() {
+			return err
+		}
+		data, err := fs.ReadFile(dir, name)
+		found.add("%s %.8x", name, sha256.Sum256(data))
+		return err
+	}))
+	return found
+}
+
+// The nodes go to this tree one by one, back, and forward again, while clients work. Each
+// version reads a snapshot of the other. make disaster tries the other orders, and fails over
+// between two of the restarts.
+func TestUpgradeNodeByNode(t *testing.T) {
+	eachRelease(t, func(t *testing.T, r version) {
+		d := fill(t, r)
+		d.succeed(r, "snapshot save east.snapshot")
+		d.save("postmortem.md", d.succeed(r, "failovers export "+d.failover))
+		backedUp := d.note("records", d.volumeRecords)
+		before := d.look()
+		counts := regexp.MustCompile(`\.in_use = |^/v1/clusters/\S+ \.volumes = `) // the load changes them
+		maps.DeleteFunc(before.records, func(field string, _ bool) bool { return counts.MatchString(field) })
+
+		d.snapshotEvery = often
+		for _, v := range []version{tree, r, tree} {
+			for _, n := range d.nodes {
+				d.underLoad(func() {
+					d.stop(n)
+					d.start(v, n)
+				})
+			}
+			d.keeps("records under "+v.name, before.records, d.allRecords)
+			d.intact()
+			d.awaitSnapshots()
+		}
+		d.succeed(tree, "upgrade finalize --yes")
+		d.showsTheSame(before)
+		if answer, err := d.retry(d.late); err != nil || text(answer, "volume", "id") != d.lateID {
+			t.Errorf("a request that is repeated with its key gets %v, %v, want volume %s", answer, err, d.lateID)
+		}
+		d.goesOn(before)
+
+		d.stop(d.nodes...)
+		for _, n := range d.nodes {
+			run(t, d.dir, tree.program, "audit", "verify", d.path(n.name, "audit"), "--export", "postmortem.md")
+			must(t, os.RemoveAll(d.path(n.name)))
+		}
+		run(t, d.dir, tree.program, "snapshot", "restore", "east.snapshot", d.configure(d.nodes[0]), "--yes")
+		d.launch(tree, d.nodes[0])
+		d.keeps("records of the backup", backedUp, d.volumeRecords)
+	}, rolling)
+}
+
+// sight is what the nodes of a release showed.
+type sight struct{ records, printed, routes, metrics offer }
+
+func (d *filled) volumeRecords() (offer, error) { return d.records(d.stored...) }
+
+func (d *filled) allRecords() (offer, error) {
+	return d.records(append([]string{"/v1/clusters/" + cluster}, d.stored...)...)
+}
+
+func (d *filled) look() sight {
+	d.Helper()
+	s := sight{
+		records: d.note("records", d.allRecords),
+		printed: d.note("output", func() (offer, error) { return d.printed(d.release, script(d.release)) }),
+		routes:  d.note("routes", d.routes),
+		metrics: d.note("metrics", d.metrics),
+	}
+	maps.Copy(s.metrics, documentedMetrics(d.T, d.release))
+	return s
+}
+
+// showsTheSame checks that the nodes of this tree answer as those of the release did, to the
+// commands of both.
+func (d *filled) showsTheSame(before sight) {
+	d.Helper()
+	d.keeps("records", before.records, d.allRecords)
+	for _, v := range []version{tree, d.release} {
+		d.keeps("fields that "+v.name+" prints", before.printed, func() (offer, error) { return d.printed(v, script(d.release)) })
+	}
+	if err := before.routes.keptBy(d.note("routes", d.routes)); err != nil {
+		d.Error(err)
+	}
+}
+
+// goesOn checks that the nodes of this tree fail over and back, and have every byte.
+func (d *filled) goesOn(before sight) {
+	d.Helper()
+	d.thereAndBack()
+	copied := d.create("volume", object{"size": 2, "snapshot_id": d.snapshot})
+	d.holds(d.active, copied, d.frozenBytes)
+
+	d.failOver(primary, "forced") // some metrics exist only while an old site waits
+	d.holds(primary, d.plain, d.plainBytes)
+	d.keeps("metrics", before.metrics, d.metrics)
+}
+
+// underLoad runs step while clients create volumes and write to them. No request may fail for
+// good. The number of volumes has a bound, so that a slow machine gets no more of them.
+func (d *deployment) underLoad(step func()) {
+	const clients, each, pace = 2, 3, 400 * time.Millisecond
+	var working sync.WaitGroup
+	defer working.Wait()
+	for client := range clients {
+		working.Go(func() {
+			tick := time.NewTicker(pace)
+			defer tick.Stop()
+			for i := range each {
+				volume, err := d.tryCreate("volume", replicated(fmt.Sprintf("load-%d-%d", client, i)))
+				if err == nil {
+					err = d.write(volume)
+				}
+				if err != nil {
+					d.Error(err)
+					return
+				}
+				<-tick.C
+			}
+		})
+	}
+	step()
+}
