@@ -25,6 +25,7 @@
 //	reserve.files/   empty files that hold inodes for the same purpose
 //	round            the round of replication that changed the replicas last
 //	synced           when the last complete round of replication started
+//	hold-promotions  only in tests and rehearsals: see [HoldFile]
 //
 // Replication also copies the snapshots of replicated volumes. A snapshot shares no
 // blocks with its volume, neither on disk nor in transfer.

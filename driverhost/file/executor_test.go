@@ -60,7 +60,7 @@ func TestFailoverOfALostExecutorIsTakenOver(t *testing.T) {
 	t.Parallel()
 	b := newBackend(t, secondary)
 	quick := b.open("node2", primary)
-	b.cfg.PromoteDelay = time.Hour
+	release := b.hold(secondary)
 	slow := b.open("node1", primary)
 	v := replicated("v1")
 	create(t, slow, epoch(1), v)
@@ -81,6 +81,7 @@ func TestFailoverOfALostExecutorIsTakenOver(t *testing.T) {
 	kill()
 	wantErr(t, <-ended, context.Canceled)
 	missing(t, b.volume(secondary, "v1"))
+	release()
 	res, err := failover(t.Context(), quick, driverhost.Token{Epoch: 2, Claim: 101}, secondary, v)
 	noneFailed(t, res, err)
 }

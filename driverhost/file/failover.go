@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"time"
 
 	"github.com/lockstep-storage/lockstep/driverhost"
 )
@@ -32,7 +31,7 @@ func (d *Driver) Failover(ctx context.Context, req driverhost.FailoverRequest) (
 	}
 	parts, err := d.parts(req)
 	if err == nil {
-		err = parts.promote(ctx, d.cfg.PromoteDelay, &res)
+		err = parts.promote(ctx, func() error { return d.pause(ctx, req.Target, req.ID) }, &res)
 	}
 	if err != nil {
 		return driverhost.FailoverResult{}, fmt.Errorf("fail over to %s: %w", req.Target, err)
@@ -111,13 +110,14 @@ func (p *promotion) known() bool {
 	return false
 }
 
-func (all promotions) promote(ctx context.Context, delay time.Duration, res *driverhost.FailoverResult) error {
+// promote takes all parts through the three steps. It calls pause after the first.
+func (all promotions) promote(ctx context.Context, pause func() error, res *driverhost.FailoverResult) error {
 	for i, p := range all {
 		if err := p.begin(ctx); err != nil {
 			return all[:i].giveUp(ctx, p, err)
 		}
 	}
-	if err := sleep(ctx, delay); err != nil {
+	if err := pause(); err != nil {
 		return err
 	}
 	for _, p := range all {
