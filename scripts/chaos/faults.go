@@ -17,18 +17,32 @@ import (
 	"github.com/lockstep-storage/lockstep/scripts/chaos/lab"
 )
 
-// perform injects the scheduled faults, and returns when all of them are repaired. If ctx
-// ends, it repairs them at once.
-func (w *world) perform(ctx context.Context, faults []planned) {
+// perform injects the scheduled faults with breakIt, and returns when all of them are
+// repaired. If ctx ends, it repairs them at once.
+//
+// An injection or a repair may take longer than planned. The rest of the schedule then moves,
+// so that faults overlap only as planned. Otherwise one fault could start an agent on a disk
+// that another is replacing.
+func perform(ctx context.Context, faults []planned, breakIt func(planned) (mend func())) {
 	var wg sync.WaitGroup
 	defer wg.Wait()
+	repaired := make([]chan struct{}, len(faults))
 	began := time.Now()
-	for _, p := range faults {
-		if !wait(ctx, p.at-time.Since(began)) {
+	for i, p := range faults {
+		wait(ctx, p.at-time.Since(began))
+		for j, earlier := range faults[:i] {
+			if !earlier.overlaps(p) {
+				<-repaired[j]
+			}
+		}
+		if ctx.Err() != nil {
 			return
 		}
+		began = time.Now().Add(-p.at)
+		repaired[i] = make(chan struct{})
 		wg.Go(func() {
-			mend := w.breakIt(ctx, p, "")
+			defer close(repaired[i])
+			mend := breakIt(p)
 			wait(ctx, p.lasts)
 			mend()
 		})
@@ -40,6 +54,7 @@ func (w *world) perform(ctx context.Context, faults []planned) {
 func (w *world) breakIt(ctx context.Context, p planned, scenario string) (mend func()) {
 	f := evidence.Fault{
 		Kind: string(p.kind), Nodes: p.nodes, Begin: evidence.Now(), Planned: p.at, Duration: p.lasts, Scenario: scenario,
+		Demand: p.kind.demand(),
 	}
 	w.mu.Lock()
 	w.active++

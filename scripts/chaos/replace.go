@@ -2,31 +2,38 @@ package main
 
 import (
 	"context"
+	"errors"
 	"fmt"
+	"slices"
 	"syscall"
 	"time"
 
+	"github.com/lockstep-storage/lockstep/scripts/chaos/evidence"
 	"github.com/lockstep-storage/lockstep/scripts/chaos/lab"
 )
 
-// rejoinWithin is how long a node may take to become ready on a replaced disk.
-const rejoinWithin = 20 * time.Second
+// rejoinWithin is how long a node on a replaced disk may take to become ready, or to end.
+const rejoinWithin = time.Minute
 
-// emptyDisk restarts a node with an empty disk. A node that refuses to run like that gets
-// its own disk back, as its error message asks. No other fault happens at the same time,
+// emptyDisk restarts a node with an empty disk. A node that does not become ready like that
+// gets its own disk back. No other fault happens at the same time,
 // because a voter that has lost its log does not count for the quorum.
 func (w *world) emptyDisk(ctx context.Context, p planned) (undo, error) {
-	return w.replaceDisks(ctx, p, func(ctx context.Context, n int) error {
-		node := w.node(n)
+	err := w.replaceDisks(ctx, p, func(ctx context.Context, node *lab.Node) error {
 		if err := node.Disk.Copy(ctx); err != nil {
 			return err
 		}
 		return node.Disk.Empty()
 	})
+	if err != nil {
+		return nothing, err
+	}
+	return func(ctx context.Context) error { return w.rejoined(ctx, p.nodes) }, nil
 }
 
 // oldDisk restarts a node with an old copy of its disk, like a machine restored from a
-// snapshot.
+// snapshot. The others must refuse the node, and its agent must end. It then gets its own disk
+// back.
 func (w *world) oldDisk(ctx context.Context, p planned) (undo, error) {
 	for _, n := range p.nodes {
 		node := w.node(n)
@@ -50,47 +57,67 @@ func (w *world) oldDisk(ctx context.Context, p planned) (undo, error) {
 			return nothing, err
 		}
 	}
-	return w.replaceDisks(ctx, p, func(_ context.Context, n int) error { return w.node(n).Disk.Exchange() })
+	since := evidence.Now()
+	if err := w.replaceDisks(ctx, p, func(_ context.Context, node *lab.Node) error { return node.Disk.Exchange() }); err != nil {
+		return nothing, err
+	}
+	return func(ctx context.Context) error { return w.refused(ctx, p.nodes, since) }, nil
 }
 
 // replaceDisks kills nodes, changes their disks and restarts them.
-func (w *world) replaceDisks(ctx context.Context, p planned, with func(context.Context, int) error) (undo, error) {
+func (w *world) replaceDisks(ctx context.Context, p planned, with func(context.Context, *lab.Node) error) error {
 	ctx = context.WithoutCancel(ctx)
 	for _, n := range p.nodes {
-		w.node(n).Kill()
-		if err := w.node(n).AwaitEnd(ctx); err != nil {
-			return nothing, err
-		}
-		if err := with(ctx, n); err != nil {
-			return nothing, err
+		if err := restartWith(ctx, w.node(n), with); err != nil {
+			return err
 		}
 	}
-	if err := w.start(ctx, p.nodes); err != nil {
-		return nothing, err
-	}
-	return func(ctx context.Context) error { return w.rejoined(ctx, p.nodes) }, nil
+	return nil
 }
+
+// restartWith kills a node, changes its disk and restarts it.
+func restartWith(ctx context.Context, node *lab.Node, change func(context.Context, *lab.Node) error) error {
+	node.Kill()
+	if err := node.AwaitEnd(ctx); err != nil {
+		return err
+	}
+	if err := change(ctx, node); err != nil {
+		return err
+	}
+	return node.Start(ctx)
+}
+
+func ownDisk(_ context.Context, node *lab.Node) error { return node.Disk.Restore() }
 
 // rejoined waits until nodes are ready. A node that does not become ready gets its own
 // disk back.
 func (w *world) rejoined(ctx context.Context, nodes []int) error {
 	for _, n := range nodes {
-		err := await(ctx, rejoinWithin, w.nodes[n-1].Ready)
-		if err == nil {
-			continue
+		if err := await(ctx, rejoinWithin, w.nodes[n-1].Ready); err != nil {
+			err = fmt.Errorf("%s was not ready on the empty disk and gets its own again: %w", w.node(n).Name, err)
+			return errors.Join(err, restartWith(ctx, w.node(n), ownDisk))
 		}
+	}
+	return nil
+}
+
+// refused waits until the agents of nodes have ended after a time, and gives them their own
+// disks back. The evidence decides whether they have ended as the fault demands.
+func (w *world) refused(ctx context.Context, nodes []int, since int64) error {
+	for _, n := range nodes {
 		node := w.node(n)
-		node.Kill()
-		if err := node.AwaitEnd(ctx); err != nil {
+		err := await(ctx, rejoinWithin, func(context.Context) error {
+			if !slices.ContainsFunc(node.Exits(), func(x evidence.Exit) bool { return x.At > since }) {
+				return fmt.Errorf("%s still runs on an old copy of its disk after %v", node.Name, rejoinWithin)
+			}
+			return nil
+		})
+		if err != nil {
+			w.assert("old disk", "nodes/"+node.Name+"/log", "%v", err)
+		}
+		if err := restartWith(ctx, node, ownDisk); err != nil {
 			return err
 		}
-		if err := node.Disk.Restore(); err != nil {
-			return err
-		}
-		if err := w.start(ctx, nodes); err != nil {
-			return err
-		}
-		return fmt.Errorf("%s was not ready on the replacement disk and has its own disk again: %w", node.Name, err)
 	}
 	return nil
 }

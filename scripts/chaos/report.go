@@ -15,7 +15,6 @@ import (
 
 	"github.com/lockstep-storage/lockstep/fsm"
 	"github.com/lockstep-storage/lockstep/scripts/chaos/evidence"
-	"github.com/lockstep-storage/lockstep/scripts/chaos/lab"
 	"github.com/lockstep-storage/lockstep/scripts/internal/history"
 )
 
@@ -28,8 +27,8 @@ type Report struct {
 	Data       map[string]int            `json:"data"`       // reads and writes of hosts, by outcome
 	Failovers  map[string]Times          `json:"failovers"`  // by mode and phase
 	Scenarios  []ScenarioResult          `json:"scenarios,omitempty"`
-	Journal    map[string]int            `json:"journal"` // driver calls, by outcome
-	Restarts   []lab.Exit                `json:"restarts,omitempty"`
+	Journal    map[string]int            `json:"journal"`         // driver calls, by outcome
+	Exits      []evidence.Exit           `json:"exits,omitempty"` // of agents that ended on their own
 	Converged  time.Duration             `json:"converged"`
 	Broken     string                    `json:"broken,omitempty"` // why the run ended early
 	Violations []evidence.Violation      `json:"violations"`
@@ -59,6 +58,9 @@ func (w *world) report(broken error) (*Report, error) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	e := &w.seen
+	for _, n := range w.lab.Nodes {
+		e.Exits = append(e.Exits, n.Exits()...)
+	}
 	if err := e.LoadJournals(w.options.Dir); err != nil {
 		return nil, err
 	}
@@ -71,9 +73,6 @@ func (w *world) report(broken error) (*Report, error) {
 	r := judge(e, broken == nil)
 	r.Scenarios = w.scenariosDone
 	r.Broken = errorText(broken)
-	for _, n := range w.lab.Nodes {
-		r.Restarts = append(r.Restarts, n.Exits()...)
-	}
 	return r, r.save(w.options.Dir)
 }
 
@@ -96,7 +95,7 @@ func Recheck(dir string) (*Report, error) {
 	r := judge(e, e.Run.Ended)
 	var before Report
 	if content, err := os.ReadFile(filepath.Join(dir, reportName)); err == nil && json.Unmarshal(content, &before) == nil {
-		r.Scenarios, r.Restarts, r.Broken = before.Scenarios, before.Restarts, before.Broken
+		r.Scenarios, r.Broken = before.Scenarios, before.Broken
 	}
 	page, err := e.Draw(dir)
 	if err != nil {
@@ -113,7 +112,7 @@ func Recheck(dir string) (*Report, error) {
 func judge(e *evidence.Evidence, whole bool) *Report { //nolint:revive // the flag says whether the run was complete
 	r := &Report{
 		Run: e.Run, Faults: map[string]int{}, Impossible: map[string]string{}, Operations: map[string]map[string]int{},
-		Data: map[string]int{}, Journal: map[string]int{}, Failovers: failovers(e), Converged: e.Final.Took,
+		Data: map[string]int{}, Journal: map[string]int{}, Failovers: failovers(e), Converged: e.Final.Took, Exits: e.Exits,
 	}
 	for _, f := range e.Faults {
 		r.Faults[f.Kind]++
@@ -140,7 +139,7 @@ func judge(e *evidence.Evidence, whole bool) *Report { //nolint:revive // the fl
 		v := e.Check()
 		r.Violations, r.Undecided = v.Violations, v.Undecided
 	} else {
-		r.Violations = e.Asserted
+		r.Violations = slices.Concat(e.CheckExits(), e.Asserted)
 	}
 	return r
 }
@@ -219,7 +218,7 @@ func (r *Report) Print(out io.Writer) {
 		f := r.Failovers[key]
 		fmt.Fprintf(t, "failovers %s\t%d, median %v, most %v\n", key, f.Count, f.Median.Round(time.Millisecond), f.Most.Round(time.Millisecond))
 	}
-	fmt.Fprintf(t, "agents that ended on their own\t%d\n", len(r.Restarts))
+	fmt.Fprintf(t, "agents that ended on their own\t%d, each a violation unless a fault demands it\n", len(r.Exits))
 	fmt.Fprintf(t, "converged after\t%v\n", r.Converged.Round(time.Millisecond))
 	held := len(r.Scenarios)
 	for _, s := range r.Scenarios {

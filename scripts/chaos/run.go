@@ -46,7 +46,8 @@ func lease() raftnode.LeaseTiming {
 	}
 }
 
-// promoteDelay delays every promotion, so that faults can hit it.
+// promoteDelay delays every promotion, so that random faults hit some. No check depends on it:
+// a scenario holds the promotion that it breaks.
 const promoteDelay = 300 * time.Millisecond
 
 // Run breaks a deployment and judges the evidence. It returns a report even if it found
@@ -214,7 +215,7 @@ func (w *world) random(ctx context.Context) {
 	defer stop()
 	var wg sync.WaitGroup
 	wg.Go(func() { w.newOperator().run(ctx) })
-	w.perform(ctx, faults)
+	perform(ctx, faults, func(p planned) func() { return w.breakIt(ctx, p, "") })
 	wait(ctx, w.options.Duration)
 	wg.Wait()
 }

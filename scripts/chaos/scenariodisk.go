@@ -75,10 +75,6 @@ func replaceDisk(kind Kind) func(context.Context, *world) error {
 // losePowerOfAll cuts the power of all nodes at once, during the promotion of a failover.
 // The failover must still end, without the loss of an acknowledged write (G5, G13).
 func losePowerOfAll(ctx context.Context, w *world) error {
-	site, err := w.target(ctx)
-	if err != nil {
-		return err
-	}
 	var nodes []int
 	for _, n := range w.lab.Nodes {
 		if !n.Disk.Breakable() {
@@ -86,20 +82,10 @@ func losePowerOfAll(ctx context.Context, w *world) error {
 		}
 		nodes = append(nodes, n.ID)
 	}
-	f, err := w.requestFailover(ctx, client.FailoverRequest{
-		Cluster: lab.Cluster, BackendID: site, Mode: client.Forced, Reason: "chaos power loss",
-	})
+	f, mend, err := w.breakPromotion(ctx, PowerLoss, func(int) []int { return nodes })
 	if err != nil {
 		return err
 	}
-	err = await(ctx, doneWithin, func(context.Context) error {
-		_, err := w.promoting(site, f.ID)
-		return err
-	})
-	if err != nil {
-		return err
-	}
-	mend := w.breakIt(ctx, planned{kind: PowerLoss, nodes: nodes}, string(PowerLoss))
 	mend()
 	f, err = w.awaitFailover(ctx, f.ID, doneWithin)
 	if err != nil {

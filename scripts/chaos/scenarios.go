@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"path/filepath"
 	"slices"
 	"strings"
 	"time"
@@ -13,6 +12,7 @@ import (
 	"github.com/lockstep-storage/lockstep/driverhost/file"
 	"github.com/lockstep-storage/lockstep/scripts/chaos/evidence"
 	"github.com/lockstep-storage/lockstep/scripts/chaos/lab"
+	"github.com/lockstep-storage/lockstep/scripts/internal/devcluster"
 )
 
 // Scenario injects a fault at the worst moment, and checks the outcome.
@@ -180,30 +180,14 @@ func (w *world) ownWork(ctx context.Context, node int) {
 // within returns a scenario that breaks the executor of a failover during its promotion.
 func within(kind Kind) func(context.Context, *world) error {
 	return func(ctx context.Context, w *world) error {
-		site, err := w.target(ctx)
+		f, mend, err := w.breakPromotion(ctx, kind, func(executor int) []int { return []int{executor} })
 		if err != nil {
 			return err
 		}
-		f, err := w.requestFailover(ctx, client.FailoverRequest{
-			Cluster: lab.Cluster, BackendID: site, Mode: client.Forced, Reason: fmt.Sprintf("chaos %s %d", kind, evidence.Now()),
-		})
-		if err != nil {
-			return err
+		victim, err := w.number(f.Executor)
+		if err == nil {
+			f, err = w.awaitFailover(ctx, f.ID, doneWithin)
 		}
-		var executor string
-		err = await(ctx, doneWithin, func(context.Context) (err error) {
-			executor, err = w.promoting(site, f.ID)
-			return err
-		})
-		if err != nil {
-			return err
-		}
-		victim, err := w.number(executor)
-		if err != nil {
-			return err
-		}
-		mend := w.breakIt(ctx, planned{kind: kind, nodes: []int{victim}}, string(kind))
-		f, err = w.awaitFailover(ctx, f.ID, doneWithin)
 		mend()
 		if err != nil {
 			return err
@@ -212,18 +196,39 @@ func within(kind Kind) func(context.Context, *world) error {
 	}
 }
 
-// promoting returns the host that has begun a promotion, according to the journal.
-func (w *world) promoting(site, failover string) (host string, err error) {
-	entries, err := file.ReadJournal(filepath.Join(w.lab.SiteDir(site), "journal"))
+// breakPromotion requests a forced failover, and injects a fault while it holds the promotion.
+// The function victims chooses the nodes, given the executor. The failover that it returns names
+// that executor. Unless it fails, the caller must call mend.
+func (w *world) breakPromotion(ctx context.Context, kind Kind, victims func(executor int) []int) (f client.Failover, mend func(), err error) {
+	site, err := w.target(ctx)
 	if err != nil {
-		return "", err
+		return f, nil, err
 	}
-	for _, e := range entries {
-		if e.Call == file.CallPromote && e.Phase == file.PhaseStart && e.Failover == failover && e.Outcome == file.OutcomeOK {
-			return e.Host, nil
+	hold, err := devcluster.HoldPromotions(w.lab.SiteDir(site))
+	if err != nil {
+		return f, nil, err
+	}
+	defer func() {
+		if err := hold.Release(); err != nil {
+			w.assert("lab", hold.File(), "%v", err)
 		}
+	}()
+	f, err = w.requestFailover(ctx, client.FailoverRequest{
+		Cluster: lab.Cluster, BackendID: site, Mode: client.Forced, Reason: fmt.Sprintf("chaos %s %d", kind, evidence.Now()),
+	})
+	if err != nil {
+		return f, nil, err
 	}
-	return "", fmt.Errorf("no promotion to %s in the journal", site)
+	start, err := hold.Reached(ctx)
+	if err != nil {
+		return f, nil, err
+	}
+	f.Executor = start.Host
+	executor, err := w.number(f.Executor)
+	if err != nil {
+		return f, nil, err
+	}
+	return f, w.breakIt(ctx, planned{kind: kind, nodes: victims(executor)}, string(kind)), nil
 }
 
 // switched returns nil if a failover is done, the deployment has settled, and the journals

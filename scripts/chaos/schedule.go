@@ -7,6 +7,8 @@ import (
 	"slices"
 	"strings"
 	"time"
+
+	"github.com/lockstep-storage/lockstep/scripts/chaos/evidence"
 )
 
 // Kind is a kind of fault.
@@ -70,6 +72,16 @@ func (k Kind) takesAway() bool {
 // replacesDisk reports whether the fault replaces a node's disk. No other node may then be
 // unavailable.
 func (k Kind) replacesDisk() bool { return k == EmptyDisk || k == OldDisk }
+
+// demand returns how the fault must end the agents that it hits, or nil if they must keep
+// running. A node survives even a full disk, and no stall lasts until its watchdog ends it.
+func (k Kind) demand() *evidence.Demand {
+	if k != OldDisk {
+		return nil
+	}
+	const exitData = 8 // see lockstep help exit-codes
+	return &evidence.Demand{Code: exitData, Says: "the other nodes refuse this one"}
+}
 
 // planned is a scheduled fault.
 type planned struct {

@@ -32,7 +32,7 @@ func (e *Evidence) Check() Verdict {
 	} {
 		check(&v)
 	}
-	v.Violations = append(v.Violations, e.Asserted...)
+	v.Violations = slices.Concat(v.Violations, e.CheckExits(), e.Asserted)
 	switch result := history.Check(e.Operations, linearizeWithin); result.Verdict {
 	case history.Violated:
 		v.add("linearizability", "operations.json: "+result.Object+" (-recheck draws it)", "the answers about %s are not linearizable", result.Object)

@@ -23,6 +23,7 @@ import (
 type Evidence struct {
 	Run        Run
 	Faults     []Fault
+	Exits      []Exit
 	Operations []history.Operation // times since Run.Start
 	Stale      []StaleRead
 	Data       []Access
@@ -57,6 +58,7 @@ type Fault struct {
 	Duration time.Duration `json:"duration"`
 	Scenario string        `json:"scenario,omitempty"`
 	Note     string        `json:"note,omitempty"`
+	Demand   *Demand       `json:"demand,omitempty"` // nil if the agents must keep running
 }
 
 // StaleRead is a node's answer to a read of its own, possibly stale, state.
@@ -151,6 +153,7 @@ func (e *Evidence) parts() map[string]any {
 	return map[string]any{
 		"run.json": &e.Run, "faults.json": &e.Faults, "operations.json": &e.Operations, "stale.json": &e.Stale,
 		"data.json": &e.Data, "rounds.json": &e.Rounds, "asserted.json": &e.Asserted, "final.json": &e.Final,
+		"exits.json": &e.Exits,
 	}
 }
 

@@ -31,7 +31,7 @@ type Options struct {
 	Binary       string               // absolute path of lockstep
 	Nodes        int                  // at least 1
 	Lease        raftnode.LeaseTiming // lease settings of every node
-	PromoteDelay time.Duration        // delay of every promotion, so that a fault can hit it
+	PromoteDelay time.Duration        // delay of every promotion, so that random faults hit some
 }
 
 // Lab is a deployment with means to break it.

@@ -7,11 +7,14 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strconv"
 	"strings"
 	"sync"
 	"syscall"
 	"time"
+
+	"github.com/lockstep-storage/lockstep/scripts/chaos/evidence"
 )
 
 // Node is one agent with its disk and its place in the network.
@@ -27,7 +30,7 @@ type Node struct {
 	mu      sync.Mutex
 	process *process // nil before the first start
 	wanted  bool     // the supervisor keeps it running
-	exits   []Exit
+	exits   []evidence.Exit
 	started int
 }
 
@@ -36,13 +39,7 @@ type process struct {
 	cmd    *exec.Cmd
 	ended  chan struct{} // closed when the process has exited
 	killed bool          // the lab killed it
-}
-
-// Exit is an unexpected exit of an agent.
-type Exit struct {
-	Node string    `json:"node"`
-	At   time.Time `json:"at"`
-	Says string    `json:"says"` // exit status
+	logged int64         // size of the log before its start
 }
 
 // Config returns the path of the node's configuration.
@@ -82,6 +79,10 @@ func (n *Node) launch(ctx context.Context) (err error) {
 		return err
 	}
 	defer func() { err = errors.Join(err, log.Close()) }() // the process has its own descriptor
+	before, err := log.Stat()
+	if err != nil {
+		return err
+	}
 	cmd := exec.CommandContext(ctx, n.argv[0], n.argv[1:]...)
 	cmd.Stdout, cmd.Stderr = log, log
 	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
@@ -90,7 +91,7 @@ func (n *Node) launch(ctx context.Context) (err error) {
 	if err := n.network.Start(n.ID, cmd); err != nil {
 		return err
 	}
-	p := &process{cmd: cmd, ended: make(chan struct{})}
+	p := &process{cmd: cmd, ended: make(chan struct{}), logged: before.Size()}
 	n.process = p
 	n.started++
 	go n.watch(ctx, p)
@@ -111,15 +112,14 @@ const restartPause = 500 * time.Millisecond
 
 // watch waits for a process to exit, and restarts the agent if the exit was unexpected.
 func (n *Node) watch(ctx context.Context, p *process) {
-	err := p.cmd.Wait()
+	_ = p.cmd.Wait() // ProcessState says how it has ended
 	n.mu.Lock()
 	unasked := !p.killed
 	if unasked {
-		says := "exit status 0"
-		if err != nil {
-			says = err.Error()
-		}
-		n.exits = append(n.exits, Exit{Node: n.Name, At: time.Now(), Says: says})
+		state := p.cmd.ProcessState
+		n.exits = append(n.exits, evidence.Exit{
+			Node: n.ID, At: evidence.Now(), Code: state.ExitCode(), Status: state.String(), Log: n.lastLines(p),
+		})
 	}
 	n.mu.Unlock()
 	close(p.ended)
@@ -128,6 +128,18 @@ func (n *Node) watch(ctx context.Context, p *process) {
 	}
 	<-time.After(restartPause)
 	_ = n.launch(ctx) // after an error, the node visibly stays down
+}
+
+// lastLines returns the end of what a process has logged.
+func (n *Node) lastLines(p *process) []string {
+	const most = 10
+	text, err := os.ReadFile(n.Log())
+	if err != nil {
+		return []string{err.Error()}
+	}
+	text = text[min(p.logged, int64(len(text))):]
+	lines := strings.Split(strings.TrimSpace(string(text)), "\n")
+	return slices.Clone(lines[max(0, len(lines)-most):])
 }
 
 // Kill ends the agent with SIGKILL and does not restart it. A process that uses a stalled
@@ -183,10 +195,10 @@ func (n *Node) Starts() int {
 }
 
 // Exits returns the unexpected exits of the agent.
-func (n *Node) Exits() []Exit {
+func (n *Node) Exits() []evidence.Exit {
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	return append([]Exit{}, n.exits...)
+	return slices.Clone(n.exits)
 }
 
 // Part is a part of a node that can get its own signal.
