@@ -124,8 +124,8 @@ func writeStorm(ctx context.Context, d *deployment) (out outcome, err error) {
 	if err != nil {
 		return out, err
 	}
-	duration := lasts(10*time.Second, 4*time.Second)
-	storm, stop := context.WithTimeout(ctx, duration)
+	began := time.Now()
+	storm, stop := context.WithTimeout(ctx, lasts(10*time.Second, 4*time.Second))
 	defer stop()
 	const clients = 4
 	accepted := 0
@@ -141,6 +141,7 @@ func writeStorm(ctx context.Context, d *deployment) (out outcome, err error) {
 			out.refused = r.refused
 		}
 	}
+	duration := time.Since(began) // on a busy machine, the storm ends late
 	// On a slow disk, four clients may stay below the limit.
 	allowed := burstOfWrites + writesASecond*(int(duration.Seconds())+1)
 	if accepted > allowed {

@@ -128,6 +128,7 @@ func TestStoryIsComplete(t *testing.T) {
 			}
 		}
 	}
+	delete(used, meanwhile)
 	if len(used) != 4 || short < 25 {
 		t.Errorf("clients %v, %d steps in the short story", used, short)
 	}

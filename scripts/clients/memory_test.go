@@ -3,10 +3,15 @@ package clients_test
 import (
 	"strings"
 	"sync"
+
+	"github.com/lockstep-storage/lockstep/scripts/internal/devcluster"
 )
 
 // memory holds values that earlier steps have saved. Later steps refer to them as {name}.
 type memory struct {
+	sites map[string]string // directories by backend id
+	hold  *devcluster.Hold  // set by a step that has a stage to itself
+
 	mu    sync.Mutex
 	known map[string]string
 }

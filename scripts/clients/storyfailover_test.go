@@ -1,5 +1,13 @@
 package clients_test
 
+import (
+	"context"
+
+	"github.com/gophercloud/gophercloud/v2"
+
+	"github.com/lockstep-storage/lockstep/scripts/internal/devcluster"
+)
+
 func whileFrozen() []step {
 	frozen := enabledMember().with(row{"Status": "disabled", "Frozen": "True", "Disabled Reason": "frozen"})
 	return []step{
@@ -39,6 +47,20 @@ func refuseFailovers() []step {
 		openstack("3.26", "volume host failover --volume-backend site-b vol1@aa").ends(2).says("is not an openstack command").more(),
 		clusterShows(row{"replication_status": "enabled", "active_backend_id": "None", "status": "enabled"}),
 	}
+}
+
+// holdPromotions keeps a failover to a site running until releasePromotions.
+func holdPromotions(site string) step {
+	return step{client: meanwhile, command: "hold " + site, do: func(_ context.Context, _ *gophercloud.ServiceClient, known *memory) (_ any, err error) {
+		known.hold, err = devcluster.HoldPromotions(known.sites[site])
+		return nil, err
+	}}
+}
+
+func releasePromotions() step {
+	return step{client: meanwhile, command: "release", do: func(_ context.Context, _ *gophercloud.ServiceClient, known *memory) (any, error) {
+		return nil, known.hold.Release()
+	}}
 }
 
 // findFailover saves the id of the running failover.

@@ -24,10 +24,6 @@ var (
 	withKeystone = flag.Bool("keystone", false, "log in to the Keystone that scripts/keystone/run has started")
 )
 
-// promoteDelay delays each promotion, to leave time for another request meanwhile. Python
-// clients take seconds to start on a busy machine.
-const promoteDelay = 10 * time.Second
-
 // commandTimeout bounds one command of a client.
 const commandTimeout = 2 * time.Minute
 
@@ -43,7 +39,7 @@ type teller struct {
 // stages need the objects of earlier ones.
 func TestClients(t *testing.T) {
 	dir := devcluster.TestDir(t)
-	args := []string{"--node-prefix", "vol", "--cluster", "mycluster", "--backend", "aa", "--promote-delay", promoteDelay.String()}
+	args := []string{"--node-prefix", "vol", "--cluster", "mycluster", "--backend", "aa"}
 	te, stages := &teller{access: noauth{}, known: newMemory()}, story()
 	var k *keystone
 	if *withKeystone {
@@ -55,6 +51,7 @@ func TestClients(t *testing.T) {
 		te.access, stages, args = k, k.story(), append(args, k.arguments()...)
 	}
 	te.cluster = devcluster.StartTest(t, *binary, dir, args...)
+	te.known.sites = te.cluster.Sites
 	if k != nil {
 		if err := k.publish(t.Context(), te.cluster.Nodes); err != nil {
 			t.Fatal(err)

@@ -31,14 +31,14 @@ type deployment struct {
 
 // startDeployment starts a cluster in its own directory. The primary site holds images
 // that can be adopted.
-func startDeployment(ctx context.Context, dir string, extra ...string) (*deployment, error) {
+func startDeployment(ctx context.Context, dir string) (*deployment, error) {
 	if err := layImages(filepath.Join(dir, "sites", "default", "import")); err != nil {
 		return nil, err
 	}
-	cluster, err := devcluster.Start(ctx, *binary, dir, append([]string{
+	cluster, err := devcluster.Start(ctx, *binary, dir,
 		"--node-prefix", "vol", "--cluster", "mycluster", "--backend", "aa",
 		"--admins", "admin,lockstep", // Cinder had a second API for the other users
-	}, extra...)...)
+	)
 	if err != nil {
 		return nil, err
 	}

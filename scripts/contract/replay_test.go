@@ -9,7 +9,6 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/lockstep-storage/lockstep/scripts/internal/devcluster"
 )
@@ -67,7 +66,7 @@ func (r *replayer) step(ctx context.Context, st step) error {
 	case st.SettleVolumes:
 		return devcluster.Await(ctx, "no volume changes", func() error { return r.volumesSettled(ctx) })
 	case st.WaitSeconds > 0:
-		return wait(ctx, time.Duration(st.WaitSeconds*float64(time.Second)))
+		return nil // Cinder answers before it acts, and Lockstep after it has committed
 	case st.ForceState != nil:
 		return r.reach(ctx, st.ForceState)
 	case st.Call != nil:
@@ -108,7 +107,7 @@ func (r *replayer) reset(ctx context.Context) error {
 	return nil
 }
 
-func (r *replayer) start(ctx context.Context, extra ...string) error {
+func (r *replayer) start(ctx context.Context) error {
 	if err := r.d.end(); err != nil {
 		return err
 	}
@@ -116,7 +115,7 @@ func (r *replayer) start(ctx context.Context, extra ...string) error {
 	r.fresh = true
 	dir := filepath.Join(r.dir, fmt.Sprintf("%02d", r.parts))
 	var err error
-	r.d, err = startDeployment(ctx, dir, extra...)
+	r.d, err = startDeployment(ctx, dir)
 	return err
 }
 
@@ -125,16 +124,29 @@ func (r *replayer) start(ctx context.Context, extra ...string) error {
 func (r *replayer) reach(ctx context.Context, state map[string]string) error {
 	r.unmet = ""
 	if state["clusters"] == "failing-over" && state["services"] == "failing-over" {
-		if err := r.start(ctx, "--promote-delay", "1m"); err != nil {
-			return err
-		}
-		return r.call(ctx, &call{
-			Method: "PUT", Path: "/v3/{project}/os-services/failover", Microversion: "3.26",
-			Body: []byte(`{"cluster": "mycluster@aa", "backend_id": "site-c"}`),
-		})
+		return r.beginFailover(ctx)
 	}
 	r.unmet = fmt.Sprintf("no request leads to clusters %q and services %q", state["clusters"], state["services"])
 	return nil
+}
+
+// beginFailover gives a pristine deployment a failover that never ends.
+func (r *replayer) beginFailover(ctx context.Context) error {
+	if err := r.reset(ctx); err != nil {
+		return err
+	}
+	hold, err := devcluster.HoldPromotions(r.d.Sites["site-c"])
+	if err != nil {
+		return err
+	}
+	err = r.call(ctx, &call{
+		Method: "PUT", Path: "/v3/{project}/os-services/failover", Microversion: "3.26",
+		Body: []byte(`{"cluster": "mycluster@aa", "backend_id": "site-c"}`),
+	})
+	if err == nil {
+		_, err = hold.Reached(ctx)
+	}
+	return err
 }
 
 func (r *replayer) call(ctx context.Context, c *call) error {
@@ -256,15 +268,4 @@ func created(body string) string {
 		return record.ID
 	}
 	return ""
-}
-
-func wait(ctx context.Context, d time.Duration) error {
-	timer := time.NewTimer(d)
-	defer timer.Stop()
-	select {
-	case <-timer.C:
-		return nil
-	case <-ctx.Done():
-		return ctx.Err()
-	}
 }

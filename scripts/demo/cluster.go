@@ -8,19 +8,15 @@ import (
 	"path/filepath"
 	"strings"
 	"syscall"
-	"time"
 
 	"github.com/lockstep-storage/lockstep/api/client"
 	"github.com/lockstep-storage/lockstep/driverhost/file"
 	"github.com/lockstep-storage/lockstep/scripts/internal/devcluster"
 )
 
-// promoteDelay delays each promotion, so that the leader can be killed during one.
-const promoteDelay = time.Second
-
 // launch starts lockstep dev.
 func (d *demo) launch(ctx context.Context, binary string) (err error) {
-	d.cluster, err = devcluster.Launch(ctx, binary, d.dir, "--promote-delay", promoteDelay.String())
+	d.cluster, err = devcluster.Launch(ctx, binary, d.dir)
 	return err
 }
 
@@ -51,22 +47,6 @@ func (d *demo) journal(siteDir string) ([]file.JournalEntry, error) {
 		return nil, nil
 	}
 	return entries, err
-}
-
-// promotionBegan returns nil once the journal of a site shows that a promotion began
-// there.
-func (d *demo) promotionBegan(site, failover string) error {
-	entries, err := d.journal(d.cluster.Sites[site])
-	if err != nil {
-		return err
-	}
-	for _, e := range entries {
-		if e.Call == file.CallPromote && e.Phase == file.PhaseStart && e.Failover == failover {
-			return nil
-		}
-	}
-	f := fmt.Sprintf("no promotion in the journal of %s, which has %d lines", site, len(entries))
-	return errors.New(f)
 }
 
 // readJournals checks that no call from an older epoch had an effect at any site after a

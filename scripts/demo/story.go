@@ -28,7 +28,8 @@ type demo struct {
 	cluster  *devcluster.Cluster
 	returned *devcluster.Process // the killed node after its restart
 	api      *client.Client
-	victim   devcluster.Node // the node to kill
+	victim   devcluster.Node  // the node to kill
+	hold     *devcluster.Hold // keeps the promotion from ending before the kill
 	failover client.Failover
 	volumes  []*volume
 }
@@ -106,16 +107,16 @@ func (d *demo) askFailover(ctx context.Context) (string, error) {
 	if d.victim, err = d.cluster.Node(status.Leader); err != nil {
 		return "", err
 	}
+	if d.hold, err = devcluster.HoldPromotions(d.cluster.Sites[second]); err != nil {
+		return "", err
+	}
 	d.failover, err = d.api.RequestFailover(ctx, client.FailoverRequest{
 		Cluster: d.cluster.Name, BackendID: second, Mode: client.Forced, Reason: "demo",
 	}, "")
 	if err != nil {
 		return "", err
 	}
-	err = devcluster.Await(ctx, "the storage is asked to promote "+second, func() error {
-		return d.promotionBegan(second, d.failover.ID)
-	})
-	if err != nil {
+	if _, err := d.hold.Reached(ctx); err != nil {
 		return "", err
 	}
 	f, err := d.api.Failover(ctx, d.failover.ID)
@@ -150,6 +151,9 @@ func (d *demo) takePrimaryAway(context.Context) (string, error) {
 
 func (d *demo) finishFailover(ctx context.Context) (string, error) {
 	begin := time.Now()
+	if err := d.hold.Release(); err != nil {
+		return "", err
+	}
 	f, err := d.finish(ctx, d.failover.ID)
 	if err != nil {
 		return "", err

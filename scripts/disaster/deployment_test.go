@@ -43,7 +43,6 @@ type setup struct {
 	sites    []string // the sites of the nodes; default: three nodes without one
 	founders int      // how many nodes start the deployment together, while the others join it; default: all
 	driver   string   // a driver program whose sites are directories, instead of the file driver
-	options  string   // further options of the driver
 	settings string   // further lines of the configuration
 	program  string   // the lockstep whose agents the nodes run; default: binary
 }
@@ -152,7 +151,7 @@ func (d *deployment) backend() string {
     cluster: %s
     driver: %s
     options: {sites: {default: %s, site-b: %s}%s}
-`, cluster, driver, filepath.Join(d.dir, "default", site), filepath.Join(d.dir, "site-b", site), options+d.setup.options)
+`, cluster, driver, filepath.Join(d.dir, "default", site), filepath.Join(d.dir, "site-b", site), options)
 }
 
 // start starts the agents of nodes.

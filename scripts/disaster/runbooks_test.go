@@ -5,19 +5,17 @@ package disaster_test
 import (
 	"bytes"
 	"encoding/json"
-	"fmt"
 	"io"
 	"net/http"
 	"os"
 	"path/filepath"
-	"slices"
 	"strconv"
 	"strings"
 	"syscall"
 	"testing"
 
 	"github.com/lockstep-storage/lockstep/api/client"
-	"github.com/lockstep-storage/lockstep/driverhost/file"
+	"github.com/lockstep-storage/lockstep/scripts/internal/devcluster"
 )
 
 // scenario is the disaster that a runbook is for.
@@ -55,7 +53,7 @@ func scenarios() map[string]scenario {
 			ends: (*deployment).worksAsBefore,
 		},
 		"A cluster is held": {
-			setup:   setup{options: ", promote_delay: 3s", settings: "failover: {attempts: 1}\n"},
+			setup:   setup{settings: "failover: {attempts: 1}\n"},
 			happens: []func(*deployment){(*deployment).breakThePromotion},
 			ends:    (*deployment).worksAsBefore,
 		},
@@ -231,14 +229,14 @@ func (d *deployment) post(path, body string) (answer []byte) {
 // attempt has then ended with an unknown outcome.
 func (d *deployment) breakThePromotion() {
 	d.Helper()
+	hold, err := devcluster.HoldPromotions(filepath.Join(d.dir, "site-b"))
+	if err != nil {
+		d.Fatal(err)
+	}
 	d.run(d.nodes[0], "failover", cluster, "site-b", "--yes")
-	d.await(func() string { // the phase promoting begins before the driver is called
-		calls, err := file.ReadJournal(filepath.Join(d.dir, "site-b", "journal"))
-		if !slices.ContainsFunc(calls, func(e file.JournalEntry) bool { return e.Call == file.CallPromote }) {
-			return fmt.Sprintf("without a promotion: %+v, %v", calls, err)
-		}
-		return ""
-	})
+	if _, err := hold.Reached(d.Context()); err != nil {
+		d.Fatal(err)
+	}
 	for _, n := range d.nodes {
 		agent := strconv.Itoa(n.cmd.Process.Pid)
 		for _, task := range d.glob("/proc/" + agent + "/task/*/children") {
@@ -252,6 +250,9 @@ func (d *deployment) breakThePromotion() {
 				}
 			}
 		}
+	}
+	if err := hold.Release(); err != nil {
+		d.Fatal(err)
 	}
 }
 

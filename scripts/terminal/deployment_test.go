@@ -22,14 +22,11 @@ import (
 var binary = flag.String("bin", "", "absolute path of lockstep")
 
 const (
-	// promoteDelay is long enough to break something during a promotion.
-	promoteDelay = 6 * time.Second
-
-	// patience bounds every wait for the deployment.
+	// patience bounds every wait for the deployment or the screen.
 	patience = 90 * time.Second
 
-	// lag is how long the screen may show something that is no longer true.
-	lag = 10 * time.Second
+	// attempt bounds the wait for one answer of a node.
+	attempt = 10 * time.Second
 
 	// look is the interval at which the test reads the screen and asks the nodes.
 	look = 100 * time.Millisecond
@@ -48,7 +45,7 @@ type deployment struct {
 func found(t *testing.T) *deployment {
 	t.Helper()
 	d := &deployment{T: t, all: t, pids: map[string]int{}}
-	d.Cluster = devcluster.StartTest(t, *binary, devcluster.TestDir(t), "--promote-delay", promoteDelay.String(), "--targets", "site-b")
+	d.Cluster = devcluster.StartTest(t, *binary, devcluster.TestDir(t), "--targets", "site-b")
 	for _, n := range d.Nodes {
 		d.pids[n.Name] = n.PID
 	}
@@ -144,7 +141,7 @@ func (d *deployment) truth() (truth, error) {
 		if d.pids[n.Name] == 0 {
 			continue
 		}
-		c, err := client.New([]string{n.API}, client.Options{Patience: -1, Attempt: lag})
+		c, err := client.New([]string{n.API}, client.Options{Patience: -1, Attempt: attempt})
 		if err != nil {
 			return now, err
 		}

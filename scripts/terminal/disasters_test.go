@@ -12,6 +12,7 @@ import (
 	"testing"
 
 	"github.com/lockstep-storage/lockstep/api/client"
+	"github.com/lockstep-storage/lockstep/scripts/internal/devcluster"
 )
 
 // TestDisasters tells the stories one after the other, with the same nodes. The short run
@@ -46,11 +47,29 @@ func TestDisasters(t *testing.T) {
 	}
 }
 
-// begin requests a failover with --wait, and waits until a member promotes the target.
-func (d *deployment) begin(to string) truth {
+// begin requests a failover with --wait, and waits until a member promotes the target. The
+// promotion lasts until the caller calls release.
+func (d *deployment) begin(to string) (now truth, release func()) {
 	d.Helper()
-	d.screen.enter("lockstep failover " + d.Name + " " + to + " --yes --wait")
-	return d.see(moment{name: "A member promotes " + to + ".", when: isPromoting, shows: promoting})
+	return d.promote(to, func() { d.screen.enter("lockstep failover " + d.Name + " " + to + " --yes --wait") })
+}
+
+// promote is like begin, for an operator who starts the failover with request.
+func (d *deployment) promote(to string, request func()) (now truth, release func()) {
+	d.Helper()
+	hold, err := devcluster.HoldPromotions(d.Sites[to])
+	if err != nil {
+		d.Fatal(err)
+	}
+	request()
+	if _, err := hold.Reached(d.Context()); err != nil {
+		d.Fatalf("%v\n%s", err, d.screen.text())
+	}
+	return d.see(moment{name: "A member promotes " + to + ".", when: isPromoting, shows: promoting}), func() {
+		if err := hold.Release(); err != nil {
+			d.Fatal(err)
+		}
+	}
 }
 
 func (d *deployment) loseANode(_, to string) {
@@ -63,8 +82,7 @@ func (d *deployment) loseANode(_, to string) {
 			return []string{"3 of 3 voters are up, 2 are needed", "Type " + d.Name + " to continue:"}
 		},
 	})
-	d.screen.answer(d.Name)
-	now := d.see(moment{name: "A member promotes " + to + ".", when: isPromoting, shows: promoting})
+	now, release := d.promote(to, func() { d.screen.answer(d.Name) })
 	victim := d.bystander(now)
 	d.kill(victim)
 	d.see(moment{
@@ -73,6 +91,7 @@ func (d *deployment) loseANode(_, to string) {
 			return isPromoting(now) && slices.ContainsFunc(now.failover.Members, func(m client.FailoverMember) bool { return m.Up != nil && !*m.Up })
 		},
 	})
+	release()
 	d.see(moment{name: "The others have switched.", when: isDone, shows: switched})
 	d.start(victim)
 }
@@ -90,7 +109,7 @@ func (d *deployment) bystander(now truth) string {
 }
 
 func (d *deployment) loseTheLeader(_, to string) {
-	first := d.begin(to)
+	first, release := d.begin(to)
 	d.kill(first.leader)
 	d.see(moment{
 		name: first.leader + ", the leader, is lost, and another member promotes.",
@@ -99,12 +118,13 @@ func (d *deployment) loseTheLeader(_, to string) {
 			return append(promoting(now), "before: "+first.failover.Executor+" was lost in attempt 1\n")
 		},
 	})
+	release()
 	d.see(moment{name: "The others have switched.", when: isDone, shows: switched})
 	d.start(first.leader)
 }
 
 func (d *deployment) loseTheQuorum(_, to string) {
-	now := d.begin(to)
+	now, release := d.begin(to)
 	left := d.bystander(now)
 	lost := slices.DeleteFunc([]string{"node1", "node2", "node3"}, func(name string) bool { return name == left })
 	d.kill(lost...)
@@ -125,6 +145,7 @@ func (d *deployment) loseTheQuorum(_, to string) {
 		},
 	})
 	d.screen = waiting
+	release()
 	d.start(lost[0])
 	d.see(moment{name: "There is a leader again, and it finishes the failover.", when: isDone, shows: switched})
 	d.start(lost[1])
@@ -161,7 +182,7 @@ func (d *deployment) loseTheTarget(from, to string) {
 }
 
 func (d *deployment) hangADriver(_, to string) {
-	now := d.begin(to)
+	now, release := d.begin(to)
 	executor, _, _ := strings.Cut(now.failover.Executor, "@")
 	for _, pid := range d.drivers(executor) {
 		if err := syscall.Kill(pid, syscall.SIGSTOP); err != nil {
@@ -173,6 +194,7 @@ func (d *deployment) hangADriver(_, to string) {
 		when:  func(now truth) bool { return isPromoting(now) && now.failover.Attempt == 2 },
 		shows: func(now truth) []string { return append(promoting(now), "before: "+now.failover.Error) },
 	})
+	release()
 	d.see(moment{name: "All have switched.", when: isDone, shows: switched})
 }
 
@@ -191,7 +213,7 @@ func (d *deployment) holdTheCluster(from, to string) {
 	}
 	d.start("node1", "node2", "node3")
 	d.whole()
-	d.begin(to)
+	_, release := d.begin(to)
 	for name := range d.pids {
 		for _, pid := range d.drivers(name) {
 			_ = syscall.Kill(pid, syscall.SIGKILL) // it may have ended
@@ -204,6 +226,7 @@ func (d *deployment) holdTheCluster(from, to string) {
 			return []string{d.Name + " is held: site " + to + " may have been promoted, so no member serves\n", "failed: " + now.failover.Error, prompt}
 		},
 	})
+	release()
 	advice := d.screen.advised("to use " + from + " again, type:")
 	d.see(moment{
 		name: "The status says so, too.", command: "lockstep status", when: isHeld,

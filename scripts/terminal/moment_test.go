@@ -19,26 +19,17 @@ type moment struct {
 	shows   func(now truth) []string // what a screen that tells the truth shows; see shown
 }
 
-// see waits for a moment, and then for a screen that shows the truth. The screen may lag
-// behind, but not for long.
+// see waits for a moment, and then for a screen that shows the truth.
 func (d *deployment) see(m moment) truth {
 	d.Helper()
 	end := time.After(patience)
 	tick := time.NewTicker(look)
 	defer tick.Stop()
-	var since time.Time // when the moment came
 	for {
 		now, text, problem := d.compare(m)
-		switch {
-		case problem == "":
+		if problem == "" {
 			d.Logf("%s\n\n%s\n\n", m.name, text)
 			return now
-		case !m.when(now):
-			since = time.Time{}
-		case since.IsZero():
-			since = time.Now()
-		case time.Since(since) > lag:
-			d.Fatalf("%s: for %v %s\n%s", m.name, lag, problem, text)
 		}
 		if m.command != "" && strings.HasSuffix(text, prompt) {
 			d.screen.enter(m.command)

@@ -1,11 +1,11 @@
 // What users do with the web pages, step by step. Each step waits for what a user would
 // see, and fails if it does not come. ui_test.go starts this program and the nodes.
 import assert from "node:assert/strict";
-import { readFileSync } from "node:fs";
+import { readFileSync, rmSync } from "node:fs";
 import { createRequire } from "node:module";
 import { chromium } from "playwright-core";
 
-const { story, browser: program, short, cluster, nodes, tokens } = JSON.parse(readFileSync(0, "utf8"));
+const { story, browser: program, short, cluster, nodes, tokens, holdFile } = JSON.parse(readFileSync(0, "utf8"));
 const axe = createRequire(import.meta.url).resolve("axe-core/axe.min.js");
 const began = Date.now();
 const patience = 40_000;
@@ -152,6 +152,7 @@ async function failover() {
   process.kill(leader.pid, "SIGKILL");
   await headline(page, "attempt 2");
   await look(state, page.url(), "3-running");
+  rmSync(holdFile);
   await headline(page, named(`${cluster} switched to site-b in`));
   await page.getByText(`Start the agent of ${leader.name}`).waitFor();
   assert.ok(await page.evaluate(() => globalThis.same), "the page was loaded again instead of updated");

@@ -15,7 +15,6 @@ import (
 	"path/filepath"
 	"syscall"
 	"testing"
-	"time"
 
 	"github.com/lockstep-storage/lockstep/api/auth"
 	"github.com/lockstep-storage/lockstep/scripts/internal/devcluster"
@@ -26,19 +25,20 @@ var (
 	dir    = flag.String("dir", "", "absolute path of the directory with story.mjs and its packages; screenshots are written there")
 )
 
-// promoteDelay delays each promotion, so that the leader can be killed during one.
-const promoteDelay = 4 * time.Second
-
 // TestPages tells the story. The short run looks at each page in two forms instead of four.
 func TestPages(t *testing.T) {
-	cluster, tokens := start(t, "--tls", "--promote-delay", promoteDelay.String())
-	tell(t, "failover", cluster, tokens)
+	cluster, tokens := start(t)
+	hold, err := devcluster.HoldPromotions(cluster.Sites["site-b"])
+	if err != nil {
+		t.Fatal(err)
+	}
+	tell(t, "failover", cluster, tokens, hold.File())
 }
 
 // TestAbort aborts a failover that waits for a lost member. The grace is long, so the browser
 // need not hurry.
 func TestAbort(t *testing.T) {
-	cluster, tokens := start(t, "--tls")
+	cluster, tokens := start(t)
 	for _, n := range cluster.Nodes {
 		err := devcluster.Await(t.Context(), n.Name+" is killed", func() error {
 			if syscall.Kill(n.PID, syscall.SIGKILL) == nil {
@@ -53,11 +53,11 @@ func TestAbort(t *testing.T) {
 	for _, n := range cluster.Nodes[:2] {
 		restart(t, n, "lease: {duration: 1m, kill: 1s, grace: 70s}")
 	}
-	tell(t, "abort", cluster, tokens)
+	tell(t, "abort", cluster, tokens, "")
 }
 
-// start returns a cluster, and the tokens of its users by role.
-func start(t *testing.T, args ...string) (*devcluster.Cluster, map[string]string) {
+// start returns a cluster with TLS, and the tokens of its users by role.
+func start(t *testing.T) (*devcluster.Cluster, map[string]string) {
 	t.Helper()
 	var users []devcluster.User
 	for _, role := range []string{auth.RoleAdmin, auth.RoleOperator, auth.RoleReader} {
@@ -68,7 +68,7 @@ func start(t *testing.T, args ...string) (*devcluster.Cluster, map[string]string
 	if err != nil {
 		t.Fatal(err)
 	}
-	return devcluster.StartTest(t, *binary, filepath.Join(state, "dev"), append(withUsers, args...)...), tokens
+	return devcluster.StartTest(t, *binary, filepath.Join(state, "dev"), append(withUsers, "--tls")...), tokens
 }
 
 // restart starts a killed node with another lease.
@@ -93,8 +93,9 @@ func restart(t *testing.T, n devcluster.Node, lease string) {
 	})
 }
 
-// tell lets the browser play a story of story.mjs.
-func tell(t *testing.T, story string, cluster *devcluster.Cluster, tokens map[string]string) {
+// tell lets the browser play a story of story.mjs. The story removes holdFile to release a
+// promotion.
+func tell(t *testing.T, story string, cluster *devcluster.Cluster, tokens map[string]string, holdFile string) {
 	t.Helper()
 	browser, err := exec.LookPath("chromium")
 	if err != nil {
@@ -102,6 +103,7 @@ func tell(t *testing.T, story string, cluster *devcluster.Cluster, tokens map[st
 	}
 	input, err := json.Marshal(map[string]any{
 		"story": story, "browser": browser, "short": testing.Short(), "cluster": cluster.Name, "nodes": cluster.Nodes, "tokens": tokens,
+		"holdFile": holdFile,
 	})
 	if err != nil {
 		t.Fatal(err)
