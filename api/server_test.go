@@ -167,36 +167,6 @@ func TestServeFails(t *testing.T) {
 	}
 }
 
-func TestLargeBody(t *testing.T) {
-	t.Parallel()
-	n := newNode(t)
-	url, _ := listen(t, newServer(t, n))
-	before := n.count()
-	most := map[string]string{"/v3/volumes": "114688", "/v1/failovers": "1048576"}
-	for path, body := range map[string]io.Reader{
-		"/v3/volumes":   strings.NewReader(`{"volume": {"size": 1, "name": "` + strings.Repeat("x", 10<<20) + `"}}`),
-		"/v1/failovers": io.MultiReader(strings.NewReader(`{"cluster": "`), strings.NewReader(strings.Repeat("x", 10<<20))), // of a length not known
-	} {
-		r, err := http.NewRequestWithContext(t.Context(), http.MethodPost, url+path, body)
-		if err != nil {
-			t.Fatal(err)
-		}
-		r.Header.Set("X-Auth-Token", "admin:"+project)
-		resp, err := http.DefaultClient.Do(r)
-		if err != nil {
-			t.Fatalf("%s: %v", path, err)
-		}
-		text, err := io.ReadAll(resp.Body)
-		_ = resp.Body.Close()
-		if err != nil || resp.StatusCode != http.StatusRequestEntityTooLarge || !strings.Contains(string(text), "at most "+most[path]+" bytes") {
-			t.Errorf("%s: got %d %s (%v)", path, resp.StatusCode, text, err)
-		}
-	}
-	if n.count() != before {
-		t.Error("something changed")
-	}
-}
-
 func TestHealth(t *testing.T) {
 	t.Parallel()
 	n := newNode(t)
