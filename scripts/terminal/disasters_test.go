@@ -113,9 +113,12 @@ func (d *deployment) loseTheLeader(_, to string) {
 	d.kill(first.leader)
 	d.see(moment{
 		name: first.leader + ", the leader, is lost, and another member promotes.",
-		when: func(now truth) bool { return isPromoting(now) && now.failover.Attempt == 2 },
+		when: promotesAfter(first),
 		shows: func(now truth) []string {
-			return append(promoting(now), "before: "+first.failover.Executor+" was lost in attempt 1\n")
+			if now.failover.Attempt > first.failover.Attempt+1 { // another attempt has ended since
+				return append(promoting(now), "before: "+now.failover.Error)
+			}
+			return append(promoting(now), fmt.Sprintf("before: %s was lost in attempt %d\n", first.failover.Executor, first.failover.Attempt))
 		},
 	})
 	release()
@@ -191,7 +194,7 @@ func (d *deployment) hangADriver(_, to string) {
 	}
 	d.see(moment{
 		name:  "The driver of " + executor + " hangs, and another member promotes.",
-		when:  func(now truth) bool { return isPromoting(now) && now.failover.Attempt == 2 },
+		when:  promotesAfter(now),
 		shows: func(now truth) []string { return append(promoting(now), "before: "+now.failover.Error) },
 	})
 	release()

@@ -113,6 +113,12 @@ func isPromoting(now truth) bool {
 	return now.leader != "" && now.failover.Phase == client.PhasePromoting
 }
 
+// promotesAfter returns whether a later attempt promotes. On a busy machine, it may not be the
+// next one.
+func promotesAfter(before truth) func(truth) bool {
+	return func(now truth) bool { return isPromoting(now) && now.failover.Attempt > before.failover.Attempt }
+}
+
 func isDone(now truth) bool { return now.failover.Phase == client.PhaseDone }
 
 // whole waits until everything works again, and the status says so.

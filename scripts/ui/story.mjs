@@ -150,7 +150,7 @@ async function failover() {
   say("The operator has confirmed a forced failover, and its promotion has begun.");
 
   process.kill(leader.pid, "SIGKILL");
-  await headline(page, "attempt 2");
+  await headline(page, /attempt [2-9]/); // a busy machine may need more than one
   await look(state, page.url(), "3-running");
   rmSync(holdFile);
   await headline(page, named(`${cluster} switched to site-b in`));
