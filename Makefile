@@ -31,6 +31,7 @@ NEEDS_openapi    := npm=npm
 NEEDS_ui         := chromium=chromium npm=npm
 NEEDS_terminal   := tmux=tmux
 NEEDS_monitoring := $(PYTHON_DRIVER) promtool=prometheus
+NEEDS_root       := mkfs.ext4=e2fsprogs
 NEEDS_diskfaults := strace=strace mkfs.xfs=xfsprogs
 NEEDS_ceph       := $(NEEDS_tags) $(NEEDS_cinder) ceph-mon=ceph-mon ceph-mgr=ceph-mgr ceph-osd=ceph-osd rbd-mirror=rbd-mirror rbd=ceph-common iptables=iptables
 NEEDS_systemd    := systemd-nspawn=systemd-container dbus-daemon=dbus /usr/share/doc/systemd-sysv=systemd-sysv
@@ -190,12 +191,12 @@ needs: ## Install Debian's packages for some steps of check, as in make needs OF
 race-check: ## Fail if the race detector does not work here
 	CGO_ENABLED=1 go build -race runtime/cgo
 
-# The Ceph driver needs cgo. The race detector's build has compiled its libraries already.
+# Only the Ceph driver needs cgo, so the linter must be built without it.
 .PHONY: lint-tags
 lint-tags: ## Static checks of the Go files that lint does not see: the Ceph driver, and the earlier log format
 	$(INSTALL) $(NEEDS_tags)
 	go vet -tags=earlierformat ./fsm/...
-	lint=$$($(subst tool ,tool -n ,$(LINT))); CGO_ENABLED=1 GOFLAGS='$(GOFLAGS) -race' $$lint run --build-tags=ceph ./driverhost/rbd ./cmd/lockstep-driver-rbd
+	lint=$$($(subst tool ,tool -n ,$(LINT))); CGO_ENABLED=1 $$lint run --build-tags=ceph ./driverhost/rbd ./cmd/lockstep-driver-rbd
 
 .PHONY: lint-scripts
 lint-scripts: ## Lint new Python and shell files, and check the types of new Python source
@@ -206,6 +207,11 @@ lint-scripts: ## Lint new Python and shell files, and check the types of new Pyt
 .PHONY: race
 race: ## All tests under the race detector, or an error
 	scripts/race-test '$(TESTFLAGS)' $(PKG)
+
+.PHONY: root-test
+root-test: ## The tests that mount file systems or change owners; needs root
+	$(INSTALL) $(NEEDS_root)
+	scripts/root-test
 
 .PHONY: compat
 compat: build ## Hold this tree to the releases in scripts/compat/releases.txt: stored data, commands, APIs and drivers
@@ -299,6 +305,10 @@ sim: ## SEEDS random fault histories of whole deployments, or as many as fit int
 	@mkdir -p bin/sim
 	go test -c -o bin/sim/sim.test ./scripts/sim
 	cd bin/sim && ./sim.test -test.timeout=0 -test.run='Histories|LostMajority' -returns=$$(($(SEEDS) / 20)) -seeds=$(SEEDS) $(if $(FOR),-for=$(FOR)) -first=$(FIRST) -events=$(EVENTS) -evidence=.
+
+.PHONY: sim-race
+sim-race: ## All tests of the simulation and 12 random histories, under the race detector
+	CGO_ENABLED=1 go test -race -vet=off -count=1 -cpu=1 -timeout=$(TIMEOUT) ./scripts/sim -seeds=12
 
 .PHONY: disaster-programs
 disaster-programs: build

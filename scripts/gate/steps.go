@@ -49,6 +49,8 @@ func steps() []step {
 		{name: "mutants", kind: always, args: `mutants MUTANTS="-since $SINCE"`},
 		{name: "fuzz", kind: always, args: "fuzz FUZZ=5s SEED=1 CHANGED=$SINCE", whole: "fuzz FUZZ=5s SEED=1"},
 
+		{name: "root", kind: slow, args: "root-test"},
+		{name: "sim-race", kind: slow, args: "sim-race"},
 		{name: "model", kind: slow, args: "model MODEL='-suite short -quiet -memory 2000'"},
 		{name: "bench", kind: slow, args: "bench-check"},
 		{name: "drivers", kind: slow, args: "drivers"},

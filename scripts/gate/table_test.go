@@ -57,10 +57,10 @@ func TestTableMapsPathsToSuites(t *testing.T) {
 		"scripts/drivers-next/main.go":  all,
 		".ci/base":                      "",
 		"README.md":                     "",
-		"raftnode/node_test.go":         "",
+		"api/server_test.go":            "",
 		"docs/metrics.md":               "monitoring",
 		"driverhost/rbd/driver_test.go": "ceph",
-		"driverhost/file/sync.go":       "drivers diskfaults",
+		"driverhost/file/sync.go":       "root drivers diskfaults",
 	} {
 		if got := strings.Join(dueSuites(path), " "); got != want || all == "" {
 			t.Errorf("%s makes %q due, want %q", path, got, want)

@@ -118,6 +118,9 @@ func (o options) judgeCopy(ctx context.Context, chosen []mutant, progress io.Wri
 	if err != nil {
 		return nil, err
 	}
+	if os.Geteuid() != 0 {
+		fmt.Fprintln(progress, "not root: the tests of make root-test do not run, so the mutants that need them survive")
+	}
 	s := suite{tree: tree, seeds: o.seeds, timeout: o.timeout, out: progress}
 	var results []result
 	if o.since == "" {

@@ -113,6 +113,9 @@ func (s suite) test(ctx context.Context, tests string) (failed string, err error
 	pkg, match, _ := strings.Cut(tests, " ")
 	args := []string{"test", "-trimpath", "-json", "-vet=off", "-count=1", "-failfast", "-timeout", s.timeout.String(), "-run", match}
 	args = append(args, "-gcflags=./...=-l -dwarf=false", "-ldflags=-s -w", pkg)
+	if os.Geteuid() == 0 { // without root these tests fail, which would count as a kill
+		args = append(args, "-tags=root")
+	}
 	if strings.HasSuffix(pkg, "scripts/sim") {
 		args = append(args, "-seeds", strconv.Itoa(s.seeds))
 	}
