@@ -2,7 +2,9 @@ package fsm_test
 
 import (
 	"bytes"
+	"crypto/sha256"
 	"errors"
+	"fmt"
 	"strings"
 	"testing"
 	"testing/iotest"
@@ -75,4 +77,38 @@ func FuzzReadBackup(f *testing.F) {
 			t.Error("neither a state nor an error")
 		}
 	})
+}
+
+const releasedBackup = "testdata/94e01b46/backup-1.snapshot"
+
+func TestBackupOfVersion1Opens(t *testing.T) {
+	t.Parallel()
+	file := oldFile(t, releasedBackup)
+	about, s, err := fsm.ReadBackup(bytes.NewReader(file))
+	if err != nil {
+		t.Fatal(err)
+	}
+	equal(t, "deployment", about.Deployment, "east")
+	cl, _ := s.Cluster("prod@files")
+	equal(t, "site", cl.ActiveBackendID, "site-b")
+	f, _ := s.Failover(cl.Failover)
+	equal(t, "reason", f.Reason, "power maintenance")
+	v, _ := s.Volume("83c57c23-f80b-5ddd-8f31-90cdd0a2507e")
+	equal(t, "volume", v.Name, "db")
+	var again bytes.Buffer
+	if err := fsm.WriteBackup(&again, about, s); err != nil || !bytes.Equal(again.Bytes(), file) {
+		t.Errorf("this release writes the same backup with other bytes: %v", err)
+	}
+}
+
+func TestBackupOfANewerVersionIsRefused(t *testing.T) {
+	t.Parallel()
+	file := oldFile(t, releasedBackup)
+	for version, want := range map[byte]string{1: "<nil>", 2: "has version 2"} {
+		marked := append([]byte{file[0] + 1, 8, version}, file[1:len(file)-sha256.Size]...) // one more field in the head
+		sum := sha256.Sum256(marked)
+		if _, _, err := fsm.ReadBackup(bytes.NewReader(append(marked, sum[:]...))); !strings.Contains(fmt.Sprint(err), want) {
+			t.Errorf("version %d: got %v, want %s", version, err, want)
+		}
+	}
 }

@@ -68,6 +68,12 @@ func (s *State) applyOld(m Meta, cmd Command) error {
 	return cmd.apply(s, m)
 }
 
+// Removes reports whether the command is meant for the node as it is registered. A removal
+// by df4a9ef names no directory.
+func (c RemoveNode) Removes(node Node) bool {
+	return c.Directory == node.Directory.ID || c.Directory == "" && node.Format == 1
+}
+
 func (c UpdateAttachment) applyOld(s *State, m Meta) error {
 	a, ok := s.Attachment(c.ID)
 	if !ok {

@@ -14,8 +14,8 @@ import (
 	"github.com/lockstep-storage/lockstep/fsm/explain"
 )
 
-// The code of df4a9ef wrote the files in this folder. Beside its golden files are random
-// histories. A line of a history is an entry with its term and its outcome, or a snapshot.
+// The code of df4a9ef wrote the files in this folder. Beside its golden files are histories, which
+// together need each old rule. A line of one is an entry with its term and its outcome, or a snapshot.
 const oldFiles = "testdata/df4a9ef/"
 
 func oldFile(t *testing.T, path string) []byte {
@@ -176,4 +176,11 @@ func TestServiceOfDf4a9efCanBeRemoved(t *testing.T) {
 	t.Parallel()
 	l := upgraded(t, replayOld(t, oldFiles+"log-1.txt", nil))
 	l.do(fsm.DeleteService{Host: lone, Term: l.term})
+}
+
+func TestRemovalByDf4a9efNamesNoDirectory(t *testing.T) {
+	t.Parallel()
+	for format, want := range map[uint8]bool{1: true, 2: false} {
+		equal(t, fmt.Sprint("removal of a node of format ", format), fsm.RemoveNode{}.Removes(fsm.Node{Format: format, Directory: fsm.Directory{ID: "d"}}), want)
+	}
 }

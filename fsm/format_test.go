@@ -51,22 +51,24 @@ func TestEveryFieldSaysWhichFormatAddsIt(t *testing.T) {
 		now = append(now, fieldsOf(reflect.TypeOf(cmd), name, since)...)
 	}
 	content, err := os.ReadFile(fieldList)
-	if err != nil && !*update {
+	if err != nil {
 		t.Fatal(err)
 	}
 	before := strings.Split(strings.TrimSpace(string(content)), "\n")
-	settled := func(line string) bool { return !*update || !strings.HasPrefix(line, fmt.Sprint(fsm.Format)+" ") }
-	for _, line := range now {
-		if err == nil && !slices.Contains(before, line) && settled(line) {
-			t.Errorf("%q is new: if format %d has been released, raise newestFormat; name the format that adds it, in the table of commands or with the tag "+
-				"since; then run this test with -update", line, fsm.Format)
+	compare := func(lines, others []string, change string) {
+		for _, line := range lines {
+			var format int
+			switch _, err := fmt.Sscan(line, &format); {
+			case slices.Contains(others, line):
+			case err != nil || format <= closedFormat:
+				t.Errorf("%q is %s, but %s", line, change, openNext)
+			case !*update:
+				t.Errorf("%q is %s: run this test with -update", line, change)
+			}
 		}
 	}
-	for _, line := range before {
-		if err == nil && !slices.Contains(now, line) && settled(line) {
-			t.Errorf("%q is gone: a release could not read the log of an earlier one", line)
-		}
-	}
+	compare(now, before, "new")
+	compare(before, now, "gone")
 	if *update && !t.Failed() {
 		if err := os.WriteFile(fieldList, []byte(strings.Join(now, "\n")+"\n"), 0o600); err != nil {
 			t.Fatal(err)

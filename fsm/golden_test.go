@@ -3,10 +3,8 @@ package fsm_test
 import (
 	"bytes"
 	"encoding/hex"
-	"errors"
 	"flag"
 	"fmt"
-	"io/fs"
 	"os"
 	"strings"
 	"testing"
@@ -15,12 +13,18 @@ import (
 	"github.com/lockstep-storage/lockstep/fsm"
 )
 
-var update = flag.Bool("update", false, "rewrite the golden files")
+var update = flag.Bool("update", false, "rewrite the golden files, except those of closed formats")
+
+// closedFormat is the newest format that a release has written. Raise it with the release
+// that first writes a newer one.
+const closedFormat = 2
+
+// openNext says what to do about a change that a closed format cannot take.
+var openNext = fmt.Sprintf("formats up to %d are closed: open format %d, see DESIGN.md", closedFormat, closedFormat+1)
 
 // The golden files of a format hold what a deployment with that format has written: every
 // kind of command in hex, with the term of its entry before it, and the digest of the
-// resulting state. Only those of the newest format are ever rewritten. To replace those of
-// an earlier one, which no release may have written, delete them first.
+// resulting state. The flag -update never writes those of a closed format.
 func goldenLog(format uint8) string      { return fmt.Sprintf("testdata/log-%d.txt", format) }
 func goldenSnapshot(format uint8) string { return fmt.Sprintf("testdata/snapshot-%d.cbor", format) }
 
@@ -187,8 +191,7 @@ func TestGolden(t *testing.T) {
 	for format := uint8(1); format <= fsm.Format; format++ {
 		t.Run(fmt.Sprint("format ", format), func(t *testing.T) {
 			t.Parallel()
-			_, err := os.Stat(goldenLog(format))
-			if *update && (format == fsm.Format || errors.Is(err, fs.ErrNotExist)) {
+			if *update && format > closedFormat {
 				writeGolden(t, format)
 			}
 			readGolden(t, format)
@@ -234,9 +237,15 @@ func readGolden(t *testing.T, format uint8) {
 		}
 	}
 	equal(t, "format", l.s.Format(), format)
-	equal(t, "digest of the log", digest(t, l.s), want)
+	cure := "run with -update"
+	if format <= closedFormat {
+		cure = openNext
+	}
+	if got := digest(t, l.s); got != want {
+		t.Errorf("the golden log leads to the digest %s, not %s: %s", got, want, cure)
+	}
 	if len(missing) > 0 {
-		t.Errorf("the golden log lacks %v: run with -update", missing)
+		t.Errorf("the golden log lacks %v: %s", missing, cure)
 	}
 	equal(t, "digest of the snapshot", digest(t, read(t, goldenState(t, format))), want)
 }

@@ -120,6 +120,10 @@ func (s *State) Fence(claim uint64) uint64 { return claim + s.Incarnation() } //
 
 const backupMagic = "lockstep backup"
 
+// backupVersion is the newest version of a backup that this release reads. The snapshot in it
+// has a format of its own.
+const backupVersion = 1
+
 // Backup says where a backup comes from.
 type Backup struct {
 	Magic       string `cbor:"1,keyasint" json:"-"`
@@ -154,9 +158,9 @@ func WriteBackup(w io.Writer, about Backup, s *State) error {
 func ReadBackup(r io.Reader) (Backup, *State, error) {
 	body := &summed{r: bufio.NewReaderSize(r, bufferSize), sum: sha256.New()}
 	head := cbor.NewDecoder(body)
-	var about Backup
-	if err := head.Decode(&about); err != nil || about.Magic != backupMagic {
-		return about, nil, fmt.Errorf("this is not a backup of a deployment: %w", ErrInvalid)
+	about, err := readBackupHead(head)
+	if err != nil {
+		return about, nil, err
 	}
 	s, err := ReadState(io.MultiReader(head.Buffered(), body))
 	if _, newer := errors.AsType[*FormatError](err); newer {
@@ -173,6 +177,23 @@ func ReadBackup(r io.Reader) (Backup, *State, error) {
 		return about, nil, fmt.Errorf("the backup is damaged: %w", err)
 	}
 	return about, s, nil
+}
+
+// readBackupHead reads the first record of a backup. A head without a version has version 1.
+func readBackupHead(dec *cbor.Decoder) (Backup, error) {
+	var head struct {
+		Backup
+
+		Version uint64 `cbor:"8,keyasint"`
+	}
+	err := dec.Decode(&head) // fills the other fields even if one has another type
+	switch {
+	case head.Magic == backupMagic && head.Version > backupVersion:
+		return head.Backup, fmt.Errorf("the backup has version %d, and this release reads up to %d: %w", head.Version, backupVersion, ErrInvalid)
+	case err != nil || head.Magic != backupMagic:
+		return head.Backup, fmt.Errorf("this is not a backup of a deployment: %w", ErrInvalid)
+	}
+	return head.Backup, nil
 }
 
 // summed reads all but the last bytes of a stream, which are the checksum of the others.
