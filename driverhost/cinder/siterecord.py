@@ -10,6 +10,7 @@ import rados
 from lockstep_driver import Failed, allowed, pb
 
 OBJECT = "lockstep"  # in the pool
+VERSION = 1  # the newest that this release reads; a record without the field has version 1
 LONGEST = 1024  # bytes; more than a record can have
 DIFFERS = 4095  # errno of a comparison that differs in the first byte; each equal byte adds 1
 
@@ -20,7 +21,11 @@ def read(io):
         raw = io.read(OBJECT, LONGEST)
     except rados.ObjectNotFound:
         return {"token": fields((0, 0)), "open": False, "since": fields((0, 0))}, None
-    return json.loads(raw), raw
+    record = json.loads(raw)
+    if record.get("version", 1) > VERSION:
+        raise Failed(f"the record of the site has version {record['version']}, and this release reads up to {VERSION}: "
+                     "a newer release wrote it: upgrade this node")
+    return record, raw
 
 
 def admit(io, token, opens=None):

@@ -32,6 +32,13 @@ class Record(unittest.TestCase):
             self.assertEqual(caught.exception.codes, (pb.CODE_FENCED,))
             self.assertEqual(siterecord.read(self.io)[0]["token"], siterecord.fields((epoch + 1, 0)))
 
+    def test_a_newer_record_is_refused_and_kept(self):
+        newer = b'{"version": 2, "token": {"epoch": 1, "claim": 0}, "open": true}'
+        self.io.write_full(siterecord.OBJECT, newer)
+        with self.assertRaisesRegex(Failed, "version 2"):
+            siterecord.admit(self.io, (2, 0))
+        self.assertEqual(self.io.read(siterecord.OBJECT), newer)
+
 
 class Fence(unittest.TestCase):
     def test_a_paused_server_stays_cut_off(self):

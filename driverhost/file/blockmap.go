@@ -7,6 +7,7 @@ import (
 	"encoding/binary"
 	"encoding/json"
 	"errors"
+	"fmt"
 	"maps"
 	"os"
 	"slices"
@@ -121,18 +122,19 @@ func (m blockMap) encode() ([]byte, error) {
 }
 
 func decodeMap(data []byte) (blockMap, error) {
-	if len(data) < sha256.Size {
+	line, _, _ := bytes.Cut(data, []byte{'\n'})
+	h, err := decodeMapHeader(line) // first, because a newer version may have another checksum
+	if err != nil {
+		return blockMap{}, err
+	}
+	if len(data) < len(line)+1+sha256.Size {
 		return blockMap{}, errMap
 	}
 	body, tail := data[:len(data)-sha256.Size], data[len(data)-sha256.Size:]
 	if h := sha256.Sum256(body); !bytes.Equal(h[:], tail) {
 		return blockMap{}, errMap
 	}
-	line, records, _ := bytes.Cut(body, []byte{'\n'})
-	h, err := decodeMapHeader(line)
-	if err != nil {
-		return blockMap{}, err
-	}
+	records := body[len(line)+1:]
 	if len(records)%mapRecordSize != 0 || h.Blocks != int64(len(records)/mapRecordSize) {
 		return blockMap{}, errMap
 	}
@@ -150,6 +152,9 @@ func decodeMap(data []byte) (blockMap, error) {
 }
 
 func decodeMapHeader(line []byte) (h mapHeader, err error) {
+	if err := checkVersion(line); err != nil {
+		return mapHeader{}, fmt.Errorf("block map: %w", err)
+	}
 	if json.Unmarshal(line, &h) != nil || h.Version != mapVersion || !validGeometry(h.BlockSize, h.Size) {
 		return mapHeader{}, errMap
 	}

@@ -132,6 +132,9 @@ func readDelta(r io.ReadSeeker, length int64, start func(deltaHeader) error, vis
 
 func decodeRecords(r *bufio.Reader, start func(deltaHeader) error, visit func(index int64, data []byte) error) error {
 	line, err := r.ReadSlice('\n')
+	if err := checkVersion(line); err != nil {
+		return err
+	}
 	var h deltaHeader
 	if err != nil || json.Unmarshal(line, &h) != nil || !h.valid() {
 		return errDelta
@@ -200,13 +203,15 @@ func (s *site) applyDelta(ctx context.Context, f *os.File, name string) error {
 	if err != nil {
 		return err
 	}
+	sums, unmapped := s.readMap(name)
+	if errors.Is(unmapped, errNewer) {
+		return unmapped
+	}
 	dst, err := openReplica(s.replica(name))
 	if err != nil {
 		return err
 	}
-	a := applier{name: name, dst: dst}
-	a.sums, err = s.readMap(name)
-	a.mapped = err == nil
+	a := applier{name: name, dst: dst, sums: sums, mapped: unmapped == nil}
 	err = readDelta(f, fi.Size(), a.start, func(index int64, data []byte) error {
 		if err := driverhost.Allowed(ctx); err != nil {
 			return err

@@ -126,6 +126,11 @@ func ReadJournal(path string) ([]JournalEntry, error) {
 	if err != nil {
 		return nil, err
 	}
+	for line := range bytes.Lines(data) {
+		if err := checkVersion(line); err != nil {
+			return nil, fmt.Errorf("%s: %w", path, err)
+		}
+	}
 	return decodeJournal(data), nil
 }
 

@@ -19,6 +19,9 @@ type sidecar struct {
 }
 
 func decodeSidecar(data []byte) (sidecar, error) {
+	if err := checkVersion(data); err != nil {
+		return sidecar{}, fmt.Errorf("sidecar: %w", err)
+	}
 	var m sidecar
 	if err := json.Unmarshal(data, &m); err != nil {
 		return sidecar{}, fmt.Errorf("damaged sidecar: %w", err)
@@ -47,8 +50,8 @@ func (s *site) writeSidecar(m sidecar) error {
 	if err := s.withdrawNotes(m.Name); err != nil {
 		return err
 	}
-	if old, err := s.readSidecar(m.Name); err == nil && old == m {
-		return nil
+	if old, err := s.readSidecar(m.Name); err == nil && old == m || errors.Is(err, errNewer) {
+		return err
 	}
 	data, err := json.Marshal(m)
 	if err != nil {
@@ -62,6 +65,9 @@ func (s *site) writeSidecar(m sidecar) error {
 // a note deletes a replica. A missing source does not.
 func (s *site) discard(m sidecar) error {
 	stored, err := s.readSidecar(m.Name)
+	if errors.Is(err, errNewer) {
+		return err
+	}
 	unknown := err != nil && !errors.Is(err, fs.ErrNotExist) // a superfluous note does no harm
 	if m.Replicated || stored.Replicated || unknown {
 		if err := s.noteDeleted(m.Name); err != nil {

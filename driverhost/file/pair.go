@@ -51,6 +51,9 @@ type syncRecord struct {
 }
 
 func decodeSyncRecord(data []byte) (syncRecord, error) {
+	if err := checkVersion(data); err != nil {
+		return syncRecord{}, err
+	}
 	var r syncRecord
 	if err := json.Unmarshal(data, &r); err != nil {
 		return syncRecord{}, fmt.Errorf("damaged: %w", err)
@@ -107,7 +110,10 @@ func (p *pair) prepare(ctx context.Context) error {
 		if err := st.admitReplica(p.dst.id, p.token); err != nil {
 			return err
 		}
-		last, _ := p.dst.lastSync() // without the record, this round claims the target at once
+		last, err := p.dst.lastSync() // without the record, this round claims the target at once
+		if errors.Is(err, errNewer) {
+			return fmt.Errorf("%s: %w", p.dst.file("synced"), err)
+		}
 		if err := p.turn.read(p.dst, last.Round); err != nil {
 			return err
 		}
@@ -206,8 +212,8 @@ func (p *pair) presentFirst(names []string) []string {
 func (p *pair) finish(ctx context.Context, started time.Time, failed error) error {
 	return p.onTarget(ctx, func(siteState) error {
 		r, err := p.dst.lastSync()
-		if err != nil {
-			r = syncRecord{}
+		if errors.Is(err, errNewer) { // a damaged record is empty, and is replaced
+			return err
 		}
 		if p.turn.own != "" {
 			r.Round = p.turn.own

@@ -113,7 +113,7 @@ func prepareSites(ctx context.Context, sites map[string]*site, ids []string) err
 			return true
 		}
 		_, err := sites[id].state()
-		return err == nil
+		return err == nil || errors.Is(err, errNewer)
 	})
 	if !known {
 		for _, id := range ids {
@@ -197,7 +197,7 @@ func (s *site) create(r role) error {
 // may exist.
 func (s *site) alone(sites map[string]*site) (bool, error) {
 	for _, id := range s.peers {
-		if _, err := sites[id].state(); err == nil || errors.Is(err, errNoAnswer) { //mutant:hung-site-taken-for-none
+		if _, err := sites[id].state(); err == nil || errors.Is(err, errNoAnswer) || errors.Is(err, errNewer) { //mutant:hung-site-taken-for-none
 			return false, err
 		}
 	}

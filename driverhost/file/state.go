@@ -47,6 +47,9 @@ type siteState struct {
 }
 
 func decodeState(data []byte) (siteState, error) {
+	if err := checkVersion(data); err != nil {
+		return siteState{}, err
+	}
 	var st siteState
 	if err := json.Unmarshal(data, &st); err != nil {
 		return siteState{}, fmt.Errorf("damaged: %w", err)

@@ -254,6 +254,9 @@ func (c *comparison) base(ctx context.Context) (blockMap, error) {
 	if err == nil && m.BlockSize == c.blockSize {
 		return m, nil
 	}
+	if errors.Is(err, errNewer) {
+		return blockMap{}, err
+	}
 	if m, err = c.readReplica(ctx); err != nil {
 		return blockMap{}, err
 	}

@@ -19,13 +19,6 @@ const recordObject = "lockstep"
 // maxRecord is more than a record can have, in bytes.
 const maxRecord = 1024
 
-// record is what a site remembers about the calls that it has seen.
-type record struct {
-	Token driverhost.Token `json:"token"` // the greatest one
-	Open  bool             `json:"open"`  // the volumes accept writes at this site
-	Since driverhost.Token `json:"since"` // token with which the site was last opened
-}
-
 // errChanged means that somebody else has changed the record meanwhile.
 var errChanged = errors.New("the record of the site has changed")
 
@@ -38,7 +31,7 @@ func (p *pool) record() (r record, raw []byte, err error) {
 	}
 	if err == nil {
 		raw = raw[:n]
-		err = json.Unmarshal(raw, &r)
+		r, err = decodeRecord(raw)
 	}
 	if err != nil {
 		return record{}, nil, fmt.Errorf("read the record of the site: %w", err)
