@@ -103,19 +103,17 @@ func New(cfg Config) (*Node, error) {
 	n.cfg.Meta.HasState = hasState
 	settings := raftConfig(cfg.ID, cfg.Timing, cfg.Logger)
 	if n.committed.before, err = cfg.Storage.saved(keyCommitted); err != nil {
-		return nil, fmt.Errorf("read how much was committed: %w", err)
+		return nil, unreadable(fmt.Errorf("read how much was committed: %w", err))
 	}
 	joining, err := cfg.Storage.joining()
 	if err != nil {
-		return nil, err
+		return nil, unreadable(err)
 	}
 	if joining { //mutant:old-configuration-elects
 		settings.HeartbeatTimeout, settings.ElectionTimeout = noElection, noElection
 	}
-	n.raft, err = raft.NewRaft(settings, n.replica,
-		n.transport.Logs, cfg.Storage.Stable, n.transport.Snapshots, n.transport)
-	if err != nil {
-		return nil, fmt.Errorf("start raft: %w", err)
+	if err := n.startRaft(settings); err != nil {
+		return nil, err
 	}
 	n.cfg.known.Reads(n.replica) // only now has Raft restored the last snapshot
 	return n, nil

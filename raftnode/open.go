@@ -126,7 +126,9 @@ func Open(ctx context.Context, place Place, cfg Config) (_ *Process, err error) 
 	}
 	undo = append(undo, p.gossip.Close)
 
-	if p.Node, err = New(cfg); err != nil {
+	if p.Node, err = New(cfg); errors.Is(err, errUnreadable) {
+		return nil, unopened(place.Dir, err)
+	} else if err != nil {
 		return nil, err
 	}
 	if wary {

@@ -55,7 +55,7 @@ func OpenCopy(place Place, cfg Config) (_ *Copy, err error) {
 	cfg.Directory, cfg.Meta.Raft = claim.Directory, cmp.Or(place.RaftAddr, place.Raft)
 	c, err := ReadCopy(cfg)
 	if err != nil {
-		return nil, errors.Join(unopened(place.Dir, err), stores.Close(), claim.Close())
+		return nil, errors.Join(unopened(place.Dir, unreadable(err)), stores.Close(), claim.Close())
 	}
 	c.close = func() error { return errors.Join(stores.Close(), claim.Close()) }
 	c.heard = roster.Open(place.Dir, cfg.Deployment, cfg.Logger).Heard

@@ -148,6 +148,8 @@ func checkSnapshots(dir string, store raft.SnapshotStore, firstLog uint64, logge
 		return err
 	}
 	switch {
+	case good == newest && firstLog > good+1:
+		return fmt.Errorf("the log begins with entry %d and the snapshots go up to %d: a snapshot is missing in %s", firstLog, good, filepath.Join(dir, "snapshots"))
 	case good == newest:
 		return nil
 	case firstLog == 0 || firstLog > good+1:

@@ -30,17 +30,17 @@ type loggedDirectory struct {
 // Reads makes the directories include those in a node's state.
 func (d *Directories) Reads(state *replica.Replica) { d.state.Store(state) }
 
-// after returns the node's directory after this entry, given the one before it. An entry
+// after returns the node's registration after this entry, given the one before it. An entry
 // never replaces a later start of the same directory with an earlier one.
-func (l loggedDirectory) after(known fsm.Directory) fsm.Directory {
+func (l loggedDirectory) after(known fsm.Node) fsm.Node {
 	switch c := l.cmd.(type) {
 	case fsm.RegisterNode:
-		if c.Admitted(known) {
-			return c.Node.Directory
+		if c.Admitted(known.Directory) {
+			return c.Node
 		}
 	case fsm.RemoveNode:
-		if c.Directory == known.ID {
-			return fsm.Directory{} // the node may return with any directory
+		if c.Removes(known) {
+			return fsm.Node{} // the node may return with any directory
 		}
 	}
 	return known
@@ -48,18 +48,19 @@ func (l loggedDirectory) after(known fsm.Directory) fsm.Directory {
 
 // known returns the directory that a node has. It starts from the state, which may come
 // from a snapshot, and adds only log entries that the state does not contain yet.
-func (d *Directories) known(state *replica.Replica, id string) (known fsm.Directory) {
+func (d *Directories) known(state *replica.Replica, id string) fsm.Directory {
+	var known fsm.Node
 	var applied uint64
 	state.View(func(s *fsm.State) {
-		node, _ := s.Node(id)
-		known, applied = node.Directory, s.Index()
+		known, _ = s.Node(id)
+		applied = s.Index()
 	})
 	for _, entry := range d.logged[id] {
 		if entry.index > applied { //mutant:log-hides-the-state,snapshot-hides-the-log
 			known = entry.after(known)
 		}
 	}
-	return known
+	return known.Directory
 }
 
 // Of returns the directory that a node has, or zero if the node has registered none.

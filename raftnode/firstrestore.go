@@ -1,0 +1,52 @@
+package raftnode
+
+import (
+	"errors"
+	"fmt"
+	"io"
+	"sync/atomic"
+
+	"github.com/hashicorp/raft"
+
+	"github.com/lockstep-storage/lockstep/raftnode/internal/disk"
+	"github.com/lockstep-storage/lockstep/raftnode/internal/replica"
+)
+
+// errUnreadable marks an error of [New] that lies in what the node has stored.
+var errUnreadable = errors.New("its data cannot be read")
+
+func unreadable(err error) error { return fmt.Errorf("%w: %w", errUnreadable, disk.WithCure(err)) }
+
+// firstRestore keeps why the snapshot of a starting node cannot be read. Raft would only log
+// that, and try an older snapshot, to which the log may not reach back.
+type firstRestore struct {
+	*replica.Replica
+
+	started atomic.Bool
+	err     error // written only while Raft starts
+}
+
+// Restore implements [raft.FSM].
+func (f *firstRestore) Restore(snapshot io.ReadCloser) error {
+	if f.started.Load() {
+		return f.Replica.Restore(snapshot)
+	}
+	if f.err == nil {
+		f.err = f.Replica.Restore(snapshot)
+	}
+	return f.err
+}
+
+// startRaft starts Raft from the newest intact snapshot.
+func (n *Node) startRaft(settings *raft.Config) (err error) {
+	state := &firstRestore{Replica: n.replica}
+	defer state.started.Store(true)
+	n.raft, err = raft.NewRaft(settings, state, n.transport.Logs, n.cfg.Storage.Stable, n.transport.Snapshots, n.transport)
+	switch {
+	case err == nil:
+		return nil
+	case state.err != nil:
+		return unreadable(fmt.Errorf("the newest snapshot: %w", state.err))
+	}
+	return unreadable(fmt.Errorf("start raft: %w", err))
+}
