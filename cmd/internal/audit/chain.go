@@ -169,13 +169,16 @@ func repair(path string) (last Record, err error) {
 		return last, err
 	}
 	whole := tail[:bytes.LastIndexByte(tail, '\n')+1]
-	if len(whole) < len(tail) {
-		err = file.Truncate(start + int64(len(whole)))
-	}
 	for line := range bytes.Lines(whole) {
+		if err := checkVersion(line); err != nil {
+			return Record{}, fmt.Errorf("%s: %w, or move the audit files away", path, err)
+		}
 		if r, err := parse(bytes.TrimSuffix(line, []byte("\n"))); err == nil {
 			last = r
 		}
+	}
+	if len(whole) < len(tail) {
+		err = file.Truncate(start + int64(len(whole)))
 	}
 	return last, err
 }

@@ -59,6 +59,27 @@ func hashOf(text []byte) string {
 
 var errChanged = errors.New("its hash does not match its content")
 
+// version is the newest version of a record that this release reads. A record without the
+// field "version" has version 1.
+const version = 1
+
+// ErrNewer says that a record has a newer version than this release reads.
+var ErrNewer = errors.New("use the release that wrote it")
+
+// checkVersion returns an error that wraps [ErrNewer] for the line of a newer record.
+func checkVersion(line []byte) error {
+	if !bytes.Contains(line, []byte(`"version"`)) {
+		return nil // parsing every line twice would take long
+	}
+	var marked struct {
+		Version int `json:"version"`
+	}
+	if json.Unmarshal(line, &marked) == nil && marked.Version > version {
+		return fmt.Errorf("a record has version %d, and this release reads up to %d: %w", marked.Version, version, ErrNewer)
+	}
+	return nil
+}
+
 // parse returns the record of a line without its line feed. It returns an error if the
 // line is not as it was written.
 func parse(line []byte) (Record, error) {

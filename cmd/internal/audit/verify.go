@@ -156,6 +156,9 @@ func read(path string, do func(line []byte)) error {
 		if err != nil {
 			return fmt.Errorf("audit log: %w", err)
 		}
+		if err := checkVersion(line); err != nil {
+			return fmt.Errorf("audit log: %s: %w", path, err)
+		}
 		do(bytes.TrimSuffix(line, []byte("\n")))
 	}
 }

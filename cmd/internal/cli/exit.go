@@ -12,6 +12,8 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/lockstep-storage/lockstep/api/client"
+	"github.com/lockstep-storage/lockstep/cmd/internal/audit"
+	"github.com/lockstep-storage/lockstep/cmd/internal/snapshotfile"
 	"github.com/lockstep-storage/lockstep/raftnode"
 )
 
@@ -25,7 +27,7 @@ const (
 	ExitRunning  = 5 // the operation was still running at the timeout, or when the nodes stopped answering
 	ExitNoLeader = 6 // the deployment has no leader, or the node that answered cannot reach it
 	ExitDisk     = 7 // agent: the disk under the data directory hangs, fails or is full
-	ExitData     = 8 // agent: the data directory is unusable as it is, or the other nodes reject this node
+	ExitData     = 8 // a data directory or a snapshot is unusable as it is, or the other nodes reject this node
 	ExitFragile  = 9 // the deployment would not survive the simulated loss
 )
 
@@ -37,7 +39,7 @@ const exitCodes = `  0  done, or accepted when --wait is not given
   5  still running when the time was up or the nodes stopped answering; it continues without this command
   6  no leader: fewer than a majority of the voters are up, or the node that answers does not reach them
   7  agent: the disk under the data directory hangs, fails or is full; fix the disk, then start the agent again
-  8  agent: the data directory cannot be used as it is, or the other nodes refuse it; the message says what to do
+  8  a data directory or a saved snapshot cannot be used as it is, or the other nodes refuse the agent; the message says what to do
   9  quorum simulate: the loss would stop the deployment or a cluster
 `
 
@@ -73,7 +75,7 @@ func exitCode(err error) int {
 	switch {
 	case disk:
 		return ExitDisk
-	case data:
+	case data, errors.Is(err, snapshotfile.ErrUnreadable), errors.Is(err, audit.ErrNewer):
 		return ExitData
 	case !ok:
 		return ExitError

@@ -53,3 +53,17 @@ func configured(t *testing.T, dataDir string) (path string) {
 	}
 	return path
 }
+
+func TestUnreadableSnapshotFileHasTheExitCodeOfData(t *testing.T) {
+	t.Parallel()
+	path := filepath.Join(t.TempDir(), "east.snapshot")
+	if err := os.WriteFile(path, []byte("torn"), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	for _, args := range [][]string{{"inspect", path}, {"restore", path, "--yes"}, {"restore", path, configured(t, t.TempDir()), "--yes"}} {
+		code, _, stderr := run(t, "127.0.0.1:1", append([]string{"snapshot"}, args...)...)
+		if code != cli.ExitData || !strings.Contains(stderr, "not a backup") || !strings.Contains(stderr, "use another snapshot") {
+			t.Errorf("%v: exit code %d\n%s", args, code, stderr)
+		}
+	}
+}

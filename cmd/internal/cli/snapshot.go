@@ -240,9 +240,9 @@ func (a *app) restoreRunning(cmd *cobra.Command, path string, f recoverFlags) er
 	if err != nil {
 		return fmt.Errorf("read the snapshot: %w", err)
 	}
-	about, then, err := fsm.ReadBackup(bytes.NewReader(file))
+	about, then, err := snapshotfile.Decode(path, bytes.NewReader(file))
 	if err != nil {
-		return fmt.Errorf("%s: %w", path, err)
+		return err
 	}
 	c, ctx, cancel, err := a.clientFor(cmd, waitTimeout)
 	if err != nil {
