@@ -36,6 +36,11 @@ func TestReleasedDriversWork(t *testing.T) {
 				must(t, d.write(volume))
 				d.create("snapshot", object{"volume_id": volume})
 				d.thereAndBack()
+				if name != "file" { // the example's old site waits for an operator
+					d.failOver(secondary, "forced")
+					_, metrics := documentedMetrics(t, r)
+					d.keeps("metrics of old sites", metrics, d.metrics)
+				}
 			})
 		}
 	}, rolling)

@@ -24,13 +24,12 @@ func TestReleasedGoldenFilesStay(t *testing.T) {
 			for _, name := range names {
 				want, err := fs.ReadFile(released, name)
 				must(t, err)
-				same := func(name string) bool {
-					got, err := fs.ReadFile(now, name)
-					return err == nil && bytes.Equal(got, want)
+				kept := name
+				if r.upgrade == withStop { // the next release has other files of the same names
+					kept = path.Join(path.Dir(name), r.name, path.Base(name))
 				}
-				// Where two releases have different files of one name, the earlier has a folder.
-				if aside := path.Join(path.Dir(name), r.name, path.Base(name)); !same(name) && !same(aside) {
-					t.Errorf("neither %s nor %s is the released file: restore it with 'git show %s:%[1]s'", name, aside, r.name)
+				if got, err := fs.ReadFile(now, kept); err != nil || !bytes.Equal(got, want) {
+					t.Errorf("%s is not the released file: restore it with 'git show %s:%s'", kept, r.name, name)
 				}
 			}
 		}

@@ -42,24 +42,28 @@ func (d *deployment) metrics() (offer, error) {
 	return o, nil
 }
 
-// documentedMetrics returns the metrics that a release lists, if it has such a page. Some of them
-// exist only in states that a filled deployment is not in.
-func documentedMetrics(t *testing.T, r version) offer {
+// documentedMetrics returns the metrics that a release lists, if it has such a page. That of old
+// sites stands apart, because the file driver never leaves a site waiting.
+func documentedMetrics(t *testing.T, r version) (usual, ofOldSites offer) {
 	t.Helper()
-	o := offer{}
+	usual, ofOldSites = offer{}, offer{}
 	page, err := os.ReadFile(filepath.Join(r.source, "docs/metrics.md"))
 	if errors.Is(err, fs.ErrNotExist) {
-		return o
+		return usual, ofOldSites
 	}
 	must(t, err)
 	for _, row := range metricRow.FindAllStringSubmatch(string(page), -1) {
+		o := usual
+		if row[1] == "lockstep_cluster_old_site" {
+			o = ofOldSites
+		}
 		o.add("%s, %s", row[1], row[2])
 		for _, label := range regexp.MustCompile(`\w+`).FindAllString(row[3], -1) {
 			o.add("%s, label %s", row[1], label)
 		}
 	}
-	if len(o) == 0 {
+	if len(usual) == 0 {
 		t.Fatal("found no metric in docs/metrics.md: mend this check")
 	}
-	return o
+	return usual, ofOldSites
 }

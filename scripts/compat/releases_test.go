@@ -16,6 +16,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"github.com/lockstep-storage/lockstep/scripts/internal/devcluster"
 )
 
 var (
@@ -147,6 +149,7 @@ func output(ctx context.Context, dir string, argv ...string) (string, error) {
 	var messages bytes.Buffer
 	cmd := exec.CommandContext(ctx, argv[0], argv[1:]...)
 	cmd.Dir, cmd.Stderr = dir, &messages
+	cmd.WaitDelay = devcluster.Patience // for children that outlive it
 	out, err := cmd.Output()
 	if err != nil {
 		err = fmt.Errorf("%s: %w: %s", strings.Join(argv, " "), err, bytes.TrimSpace(messages.Bytes()))

@@ -130,7 +130,8 @@ func (d *filled) look() sight {
 		routes:  d.note("routes", d.routes),
 		metrics: d.note("metrics", d.metrics),
 	}
-	maps.Copy(s.metrics, documentedMetrics(d.T, d.release))
+	usual, _ := documentedMetrics(d.T, d.release)
+	maps.Copy(s.metrics, usual)
 	return s
 }
 
@@ -153,8 +154,6 @@ func (d *filled) goesOn(before sight) {
 	d.thereAndBack()
 	copied := d.create("volume", object{"size": 2, "snapshot_id": d.snapshot})
 	d.holds(d.active, copied, d.frozenBytes)
-
-	d.failOver(primary, "forced") // some metrics exist only while an old site waits
 	d.holds(primary, d.plain, d.plainBytes)
 	d.keeps("metrics", before.metrics, d.metrics)
 }

@@ -10,6 +10,7 @@ import (
 	"io"
 	"maps"
 	"math/rand/v2"
+	"net/http"
 	"os"
 	"path/filepath"
 	"slices"
@@ -114,7 +115,7 @@ func (d *deployment) holds(site, volume string, want content) {
 func (d *deployment) intact() {
 	d.Helper()
 	status := map[string]string{}
-	for _, v := range list(d.do("GET", "/v3/volumes/detail", nil), "volumes") {
+	for _, v := range list(d.do(http.MethodGet, "/v3/volumes/detail", nil), "volumes") {
 		status[text(v, "id")] = text(v, "status")
 	}
 	for volume, want := range d.written {
