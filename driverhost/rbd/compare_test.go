@@ -230,11 +230,13 @@ func (l *lab) alone(active string) failover {
 		l.Fatal("RBDDriver did not open")
 	}
 	return func(req driverhost.FailoverRequest) error {
-		fmt.Fprint(in, req.Target)
+		words := []any{req.Target}
 		for _, v := range req.Volumes {
-			fmt.Fprint(in, " ", v.ID)
+			words = append(words, v.ID)
 		}
-		fmt.Fprintln(in)
+		if _, err := fmt.Fprintln(in, words...); err != nil {
+			return err
+		}
 		lines.Scan()
 		if failed := lines.Text(); failed != "0" {
 			err = fmt.Errorf("%s volumes failed", failed)

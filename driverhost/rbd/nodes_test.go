@@ -105,7 +105,8 @@ func (o *node) start(l *lab) {
 	if err != nil {
 		l.Fatal(err)
 	}
-	defer log.Close() // the node has its own descriptor
+	// The node has its own descriptor.
+	defer log.Close()
 	o.cmd = exec.CommandContext(context.WithoutCancel(l.Context()), o.program, "agent", "--config", o.path+".yaml")
 	o.cmd.Stdout, o.cmd.Stderr = log, log
 	o.cmd.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL, Credential: &syscall.Credential{Uid: uint32(os.Getuid()), Gid: uint32(o.group), NoSetGroups: true}}

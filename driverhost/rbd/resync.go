@@ -52,10 +52,7 @@ func (d *Driver) ResyncSite(ctx context.Context, req driverhost.SiteRequest) (le
 			return err
 		}
 		keep := slices.Concat(inUse, volumes, others, unknown)
-		if err := d.removeDeleted(ctx, p, all, keep); err != nil {
-			return err
-		}
-		if err := d.removeCopies(ctx, active, keep); err != nil {
+		if err := d.removeOthers(ctx, p, active, all, keep); err != nil {
 			return err
 		}
 		// A volume that did not follow the failover has nothing to follow here.
@@ -146,7 +143,15 @@ func (d *Driver) follow(ctx context.Context, p *pool, all []mirrored, images []s
 	return left, d.startAgain(ctx, p, split)
 }
 
-// removeCopies removes the same images from the active site. rbd-mirror may have copied them
+// removeOthers removes the images that are not in keep from the old site, and then from the active one.
+func (d *Driver) removeOthers(ctx context.Context, old *pool, active *site, all []mirrored, keep []string) error {
+	if err := d.removeDeleted(ctx, old, all, keep); err != nil {
+		return err
+	}
+	return d.removeCopies(ctx, active, keep)
+}
+
+// removeCopies removes the images of deleted volumes from the active site. rbd-mirror may have copied them
 // back there, because they were still primary at the closed site.
 func (d *Driver) removeCopies(ctx context.Context, active *site, keep []string) error {
 	return active.use(ctx, func(p *pool) error {
