@@ -130,7 +130,7 @@ func (d *deployment) note(what string, find func() (offer, error)) (o offer) {
 	return o
 }
 
-// keeps waits until find sees all that it saw before. The test goes on after a failure.
+// keeps waits until find sees all that it saw before. The test continues after a failure.
 func (d *deployment) keeps(what string, before offer, find func() (offer, error)) {
 	d.Helper()
 	err := d.eventually("the "+what+" are as before", func() error {

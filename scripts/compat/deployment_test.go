@@ -37,9 +37,9 @@ type deployment struct {
 	nodes  []*node
 	token  string
 	https  *http.Client
-	driver object // keys of the backend that differ from the file driver's
-	extra  object // further keys of the configuration
-	active string // the site in use
+	driver object       // keys of the backend that differ from the file driver's
+	extra  object       // further keys of the configuration
+	active string       // the site in use
 	asked  atomic.Int64 // counts requests, so that the nodes take turns
 
 	// snapshotEvery is the number of log entries after which a node takes a snapshot. It
@@ -252,7 +252,7 @@ func (d *deployment) succeed(v version, line string) (out string) {
 	return out
 }
 
-// exitCode returns the exit code for an error of output, or -1 if the program has none.
+// exitCode returns the exit code for an error of output, or -1 if the program did not exit by itself.
 func exitCode(err error) int {
 	if exit, ok := errors.AsType[*exec.ExitError](err); ok {
 		return exit.ExitCode()

@@ -27,8 +27,8 @@ type filled struct {
 	plain, snapshot         string // ids of a volume without a replica, and of a snapshot
 	plainBytes, frozenBytes content
 
-	late     request // created the last volume
-	lateID   string
+	late   request // created the last volume
+	lateID string
 }
 
 // fill starts three nodes of a release and fills them. They end at the secondary site. Each has a

@@ -19,7 +19,7 @@ import (
 	"github.com/lockstep-storage/lockstep/scripts/internal/devcluster"
 )
 
-// All nodes of the release stop, and this tree goes on with their data.
+// All nodes of the release stop, and this tree continues with their data.
 func TestUpgradeWithAStop(t *testing.T) {
 	eachRelease(t, func(t *testing.T, r version) {
 		d := fill(t, r)
@@ -29,7 +29,7 @@ func TestUpgradeWithAStop(t *testing.T) {
 		d.stop(d.nodes...)
 		d.start(tree, d.nodes...)
 		d.showsTheSame(before)
-		d.goesOn(before)
+		d.keepsWorking(before)
 
 		d.stop(last)
 		d.succeed(tree, "peers remove "+last.name) // that release needed no --yes
@@ -37,7 +37,7 @@ func TestUpgradeWithAStop(t *testing.T) {
 }
 
 // refusesToRunAlone upgrades one node while the release runs on the others. The node must end with
-// advice and leave its files as they are, so that the release can go on with them.
+// advice and leave its files as they are, so that the release can continue with them.
 func (d *filled) refusesToRunAlone(n *node) {
 	d.Helper()
 	d.stop(n)
@@ -100,7 +100,7 @@ func TestUpgradeNodeByNode(t *testing.T) {
 		if answer, err := d.retry(d.late); err != nil || text(answer, "volume", "id") != d.lateID {
 			t.Errorf("a request that is repeated with its key gets %v, %v, want volume %s", answer, err, d.lateID)
 		}
-		d.goesOn(before)
+		d.keepsWorking(before)
 
 		d.stop(d.nodes...)
 		for _, n := range d.nodes {
@@ -148,8 +148,8 @@ func (d *filled) showsTheSame(before sight) {
 	}
 }
 
-// goesOn checks that the nodes of this tree fail over and back, and have every byte.
-func (d *filled) goesOn(before sight) {
+// keepsWorking checks that the nodes of this tree fail over and back, and have every byte.
+func (d *filled) keepsWorking(before sight) {
 	d.Helper()
 	d.thereAndBack()
 	copied := d.create("volume", object{"size": 2, "snapshot_id": d.snapshot})
