@@ -117,9 +117,9 @@ func (p *prometheus) awaitAlerts(want ...string) {
 	})
 }
 
-func get(t *testing.T, client *http.Client, url, token string) (body []byte, status int, err error) {
+func get(t *testing.T, client *http.Client, address, token string) (body []byte, status int, err error) {
 	t.Helper()
-	req, err := http.NewRequestWithContext(t.Context(), http.MethodGet, url, nil)
+	req, err := http.NewRequestWithContext(t.Context(), http.MethodGet, address, nil)
 	if err != nil {
 		return nil, 0, err
 	}

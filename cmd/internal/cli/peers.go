@@ -191,15 +191,8 @@ func (a *app) upToDate(ctx context.Context, c *client.Client, h *health) error {
 	return err
 }
 
-func printHealth(w io.Writer, h health) error {
-	left := 0
-	for _, cl := range h.Membership {
-		printOldSites(w, cl)
-		left += len(cl.OldSites)
-	}
-	if left > 0 {
-		fmt.Fprintln(w)
-	}
+// printSummary prints the facts about the deployment and about the node that has answered.
+func printSummary(w io.Writer, h health) error {
 	var t table
 	t.add("deployment", h.Deployment)
 	t.add("leader", fmt.Sprintf("%s (term %d)", or(h.Leader, "none"), h.Term))
@@ -219,7 +212,19 @@ func printHealth(w io.Writer, h health) error {
 	if r := h.Recovered; r.Incarnation > 0 {
 		t.add(map[bool]string{false: "recovered", true: "restored"}[r.Backup], withReason(strings.TrimSpace(fmt.Sprintf("%s on %s by %s", clock(r.At), r.Node, or(r.By, "an unknown user"))), r.Reason))
 	}
-	if err := t.print(w); err != nil {
+	return t.print(w)
+}
+
+func printHealth(w io.Writer, h health) error {
+	left := 0
+	for _, cl := range h.Membership {
+		printOldSites(w, cl)
+		left += len(cl.OldSites)
+	}
+	if left > 0 {
+		fmt.Fprintln(w)
+	}
+	if err := printSummary(w, h); err != nil {
 		return err
 	}
 	fmt.Fprintln(w)

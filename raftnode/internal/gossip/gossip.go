@@ -183,7 +183,8 @@ func splitIPPort(field, addr string) (host string, port int, err error) {
 // Run joins the other nodes, and retries whenever one is missing, until ctx ends. It then
 // announces that this node leaves, and closes gossip.
 func (g *List) Run(ctx context.Context) error {
-	failed, metFirst := 0, false
+	failed := 0
+	var refusal sync.Once
 	wait := joinAlone
 	for ctx.Err() == nil {
 		err := g.join(ctx)
@@ -191,13 +192,12 @@ func (g *List) Run(ctx context.Context) error {
 		if err == nil {
 			failed = 0
 		}
-		first := errors.Is(err, identity.ErrFirstRelease)
-		if first && !metFirst {
-			g.logger.Error("refused to join", "error", err)
-		} else if !first && failed == joinPatience {
+		switch {
+		case errors.Is(err, identity.ErrFirstRelease):
+			refusal.Do(func() { g.logger.Error("refused to join", "error", err) })
+		case failed == joinPatience:
 			g.logger.Warn("some seeds unreachable, retrying", "error", err)
 		}
-		metFirst = metFirst || first
 		problem := ""
 		if failed >= joinPatience && g.alone() {
 			problem = explain(err)
