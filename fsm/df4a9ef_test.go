@@ -144,7 +144,7 @@ aborted aborted ""`)
 		if seen, refusal := s.Repeated("request-1"); !seen || refusal != nil {
 			t.Errorf("a request that succeeded: %v, %v", seen, refusal)
 		}
-		if seen, refusal := s.Repeated("request-2"); !seen || fsm.CodeOf(refusal) != fsm.ErrNotFound || !strings.Contains(explain.Error(refusal), "nobody") {
+		if seen, refusal := s.Repeated("request-2"); !seen || fsm.CodeOf(refusal) != fsm.ErrNotFound || !strings.Contains(explain.Error(refusal), "could not be found") {
 			t.Errorf("a request that was refused: %v, %v", seen, refusal)
 		}
 	}
