@@ -218,10 +218,7 @@ func (c CreateAttachment) apply(s *State, m Meta) error {
 		if len(s.Attachments(v.ID)) >= maxAttachments { //mutant:attachments-without-bound
 			return refuseField(ErrOverQuota, TooManyAttachments, "volume_uuid", v.ID, maxAttachments)
 		}
-		a.ProjectID, a.VolumeID = v.ProjectID, v.ID // also when an administrator attaches it //mutant:attachment-of-another-project
-		if s.oldRules() {
-			a.ProjectID = c.Attachment.ProjectID
-		}
+		a.ProjectID, a.VolumeID = s.projectOf(&a, v), v.ID // also when an administrator attaches it //mutant:attachment-of-another-project
 		a.CreatedAt, a.UpdatedAt, a.Index, a.AttachedAt = m.At, m.At, m.Index, 0
 		v.Status = to
 		if a.Status == AttachAttached {

@@ -124,6 +124,22 @@ func (s *State) oldOwnerFor(v *Volume, asked string) string {
 	return s.memberOr(v.clusterName(), v.Host)
 }
 
+// projectOf returns the project of a new attachment. For df4a9ef it was that of the request.
+func (s *State) projectOf(a *Attachment, v *Volume) string {
+	if s.oldRules() {
+		return a.ProjectID
+	}
+	return v.ProjectID
+}
+
+// checkClone is [Volume.CheckSource]. df4a9ef also cloned a volume whose adoption had failed.
+func (s *State) checkClone(source Volume) error {
+	if s.oldRules() {
+		source.Reference = ""
+	}
+	return source.CheckSource()
+}
+
 // asOld drops the history that df4a9ef did not keep. A node that replays its log then has the
 // same record as one that reads its snapshot. F must not be in the state yet.
 func (f *Failover) asOld() {
@@ -160,9 +176,13 @@ func (s *State) leaveOldRules(m Meta) {
 		}
 		s.putAttachment(&a)
 	}
+	s.acceptOldClaims(m)
+}
+
+// acceptOldClaims makes clusters own the claims before m. A site may hold the token of any attempt
+// since the last switch, and df4a9ef kept only the last one. A full list accepts all older claims.
+func (s *State) acceptOldClaims(m Meta) {
 	for f := range values(&s.failovers) {
-		// A site may hold the token of any attempt since the last switch, and only the last claim
-		// is known. A cluster whose list of claims is full accepts all older ones as its own.
 		if cl, ok := deref(s.clusters.Get(f.Cluster)); ok && f.RequestedIn > cl.Claim && (f.Unknown || f.ClaimIndex != 0) {
 			for range maxClaims {
 				cl.noteClaim(m.Index)
@@ -252,11 +272,16 @@ func (old *oldRequest) remember(r *requests) {
 	r.remember(Meta{Request: old.ID, Index: old.Outcome.Index}, err)
 }
 
-// decodeFormat1 reads the failovers or the requests of a snapshot, in either layout.
-func (s *State) decodeFormat1(dec *cbor.Decoder, head sectionHead) error {
-	restore := s.restoreEitherRequests
-	if head.Section == sectionFailovers {
+// decodeEitherSection reads a section of a snapshot in either layout.
+func (s *State) decodeEitherSection(dec *cbor.Decoder, head sectionHead) error {
+	var restore func([]byte) error
+	switch {
+	case s.format == 1 && head.Section == sectionFailovers:
 		restore = s.restoreEitherFailover
+	case s.format == 1 && head.Section == sectionRequests:
+		restore = s.restoreEitherRequests
+	default:
+		return s.decodeSection(dec, head)
 	}
 	for range head.Count {
 		var data cbor.RawMessage

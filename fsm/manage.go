@@ -135,7 +135,7 @@ func (c RetypeVolume) apply(s *State, m Meta) error {
 	}
 	snapshots, busy := s.snapshotsIn(v.ID)
 	switch {
-	case v.unadopted() && !s.oldRules():
+	case s.newRule(v.refuseUnadopted()) != nil:
 		return v.refuseUnadopted()
 	case v.GroupID != "":
 		return inGroup(v)

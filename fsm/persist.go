@@ -209,7 +209,7 @@ func ReadState(r io.Reader) (*State, error) {
 			}
 			return s, nil
 		}
-		if err := s.decodeSection(dec, head); err != nil {
+		if err := s.decodeEitherSection(dec, head); err != nil {
 			return nil, fmt.Errorf("read section %d of the snapshot: %w", head.Section, noEOF(err))
 		}
 	}
@@ -243,9 +243,6 @@ func (s *State) whole() error {
 }
 
 func (s *State) decodeSection(dec *cbor.Decoder, head sectionHead) error {
-	if s.format == 1 && (head.Section == sectionFailovers || head.Section == sectionRequests) {
-		return s.decodeFormat1(dec, head)
-	}
 	switch head.Section {
 	case sectionNodes:
 		return decodeSection(dec, head, func(v *Node) { s.nodes.Set(v.ID, v) })

@@ -304,10 +304,7 @@ func (s *State) checkSource(v *Volume) error {
 		return refuseField(ErrConflict, VolumeOfAnotherCluster, "source_volid", from, v.clusterName())
 	}
 	if v.SnapshotID == "" {
-		if s.oldRules() {
-			source.Reference = "" // df4a9ef also cloned a volume whose adoption had failed
-		}
-		if err := cmp.Or(source.CheckSource(), v.checkSourceSize(&source)); err != nil {
+		if err := cmp.Or(s.checkClone(source), v.checkSourceSize(&source)); err != nil {
 			return err
 		}
 	}

@@ -126,9 +126,7 @@ func Open(ctx context.Context, place Place, cfg Config) (_ *Process, err error) 
 	}
 	undo = append(undo, p.gossip.Close)
 
-	if p.Node, err = New(cfg); errors.Is(err, errUnreadable) {
-		return nil, unopened(place.Dir, err)
-	} else if err != nil {
+	if err := p.start(place, cfg); err != nil {
 		return nil, err
 	}
 	if wary {
@@ -147,6 +145,14 @@ func (p *Process) vetPeer(ctx context.Context, id string) error {
 		return n.vet(ctx, id)
 	}
 	return errors.New("this node is starting")
+}
+
+// start starts the node on what the stores hold.
+func (p *Process) start(place Place, cfg Config) (err error) {
+	if p.Node, err = New(cfg); errors.Is(err, errUnreadable) {
+		return unopened(place.Dir, err)
+	}
+	return err
 }
 
 // openStores opens the stores and reads the whole log.
