@@ -130,13 +130,7 @@ func TestGoldenFilesOfDf4a9efOpenWhole(t *testing.T) {
 				}
 			}
 		}
-		equal(t, "failovers", strings.Join(failovers, "\n"), `promoting promoting ""
-group done ""
-done done ""
-node2@files "no route"
-given-up failed "nobody is left"
-failed failed "array says no"
-aborted aborted ""`)
+		equal(t, "failovers", strings.Join(failovers, "\n")+"\n", string(oldFile(t, "testdata/failovers-of-df4a9ef.txt")))
 		v, _ := s.Volume("v3")
 		equal(t, "volume", fmt.Sprintln(v.Name, v.Size, v.VolumeType, v.Metadata), "café 7 gold [{k v false}]\n")
 		equal(t, "volumes", len(slices.Collect(s.Volumes(0))), 8)
