@@ -35,7 +35,6 @@ NEEDS_root       := mkfs.ext4=e2fsprogs
 NEEDS_diskfaults := strace=strace mkfs.xfs=xfsprogs
 NEEDS_ceph       := $(NEEDS_tags) $(NEEDS_cinder) ceph-mon=ceph-mon ceph-mgr=ceph-mgr ceph-osd=ceph-osd rbd-mirror=rbd-mirror rbd=ceph-common iptables=iptables
 NEEDS_systemd    := systemd-nspawn=systemd-container dbus-daemon=dbus /usr/share/doc/systemd-sysv=systemd-sysv
-NEEDS_release    := rpm=rpm buildah=buildah
 
 #: Packages to test, lint, fuzz and measure
 PKG ?= ./...
@@ -160,7 +159,7 @@ release: ## Programs and packages of VERSION for amd64 and arm64, with checksums
 
 .PHONY: release-test
 release-test: ## After make release: install and start the RPM, and run the agent in the container image
-	$(INSTALL) $(NEEDS_release)
+	$(INSTALL) rpm=rpm buildah=buildah
 	scripts/packages/release-test
 
 .PHONY: install-test

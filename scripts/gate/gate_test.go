@@ -20,7 +20,7 @@ seeds:
 edit:
 	@echo more >>a/file
 .PHONY: a b
-lint test a b extra:
+lint test a b:
 	@mkdir -p bin; echo $@ $(FORM) >>bin/ran; test ! -e bin/fail-$@
 `
 
@@ -40,9 +40,8 @@ func newCheckout(t *testing.T) *checkout {
 			{name: "test", kind: always, args: "test", whole: "test FORM=whole"},
 			{name: "a", kind: slow, args: "a"},
 			{name: "b", kind: slow, args: "b"},
-			{name: "extra", kind: slow, whole: "extra"},
 		},
-		table: []rule{{"*.md .ci/base", ""}, {"a/", "a"}, {"b/", "b extra"}},
+		table: []rule{{"*.md .ci/base", ""}, {"a/", "a"}, {"b/", "b"}},
 	}}
 	c.git("init", "--quiet")
 	c.write(".gitignore", "/bin/\n")
@@ -189,14 +188,14 @@ func TestCheckAllResumesAndThenAdvancesTheBase(t *testing.T) {
 	c.write("b/fix", "")
 	c.want(all, "", "b/fix is not committed")
 	c.commit()
-	c.want(all, "b extra lint test", "")
+	c.want(all, "b lint test", "")
 	if got, want := c.read(baseFile), c.git("rev-parse", "HEAD"); got != want {
 		t.Errorf("the base is %s, want %s", got, want)
 	}
 
 	c.commit()
 	c.want(options{}, "lint test", "")
-	c.want(all, "lint test whole a b extra", "")
+	c.want(all, "lint test whole a b", "")
 }
 
 func TestCheckAllRepeatsASuiteThatAFixConcerns(t *testing.T) {
@@ -207,7 +206,7 @@ func TestCheckAllRepeatsASuiteThatAFixConcerns(t *testing.T) {
 	c.remove("bin/fail-b")
 	c.write("a/file", "fixed")
 	c.commit()
-	c.want(all, "b extra lint test a", "")
+	c.want(all, "b lint test a", "")
 }
 
 func TestCheckAllCountsNoPassOfAnotherTree(t *testing.T) {

@@ -29,8 +29,6 @@ func (g gate) plan(ctx context.Context, base string) ([]job, error) {
 		switch path := g.cause(s, changed); {
 		case s.kind != slow:
 			j.command, j.why = s.args, "always"
-		case s.args == "":
-			j.why = "not due: only in make check-all"
 		case path != "":
 			j.command, j.why = s.args, "changed: "+path
 		}
@@ -56,7 +54,7 @@ func (g gate) planAll(ctx context.Context, base string, passed progress) ([]job,
 		}
 		j := job{step: s, since: at, why: fmt.Sprintf("not due: passed at %.8s", at)}
 		if path := g.cause(s, changed); path != "" {
-			j.command, j.why = cmp.Or(s.args, s.whole), "changed since it passed: "+path
+			j.command, j.why = s.args, "changed since it passed: "+path
 		}
 		repeats = append(repeats, j)
 	}

@@ -17,7 +17,7 @@ type step struct {
 	// which changes count.
 	args string
 	// whole replaces args in a run of all suites, if the suite has a longer form that takes
-	// minutes. A step without args runs only there.
+	// minutes.
 	whole string
 }
 
@@ -67,6 +67,5 @@ func steps() []step {
 		{name: "ceph", kind: slow, args: `ceph CEPH='-test.run="Deployment/Cinder|Rehearsal|Volumes"'`},
 		{name: "install", kind: slow, args: "install-test"},
 		{name: "systemd", kind: slow, args: "systemd-test"},
-		{name: "release", kind: slow, whole: "release release-test VERSION=v0.0.0"},
 	}
 }

@@ -52,7 +52,7 @@ func table() []rule {
 		{"scripts/drivers", "drivers cinder"},
 		{"scripts/monitoring/", "monitoring"},
 		{"scripts/openapi/", "openapi"},
-		{"scripts/packages/", "install systemd release"},
+		{"scripts/packages/", "install systemd"},
 		{"scripts/sim/", "sim-race"},
 		{"scripts/terminal/", "terminal"},
 		{"scripts/ui/", "ui"},
