@@ -63,14 +63,16 @@ func (s *systemd) run(ctx context.Context) error {
 	}
 }
 
+// send makes one report. Its deadline does not shrink with the watchdog's interval, because a
+// late report is better than a dropped one.
 func (s *systemd) send(ctx context.Context, state string) error {
-	dialer := net.Dialer{Timeout: s.every}
+	dialer := net.Dialer{Timeout: reportEvery}
 	conn, err := dialer.DialContext(ctx, "unixgram", s.socket)
 	if err != nil {
 		return fmt.Errorf("connect: %w", err)
 	}
 	defer func() { _ = conn.Close() }()
-	if err := conn.SetWriteDeadline(time.Now().Add(s.every)); err != nil {
+	if err := conn.SetWriteDeadline(time.Now().Add(reportEvery)); err != nil {
 		return fmt.Errorf("send: %w", err)
 	}
 	if _, err := conn.Write([]byte(state)); err != nil {

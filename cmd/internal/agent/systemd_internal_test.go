@@ -2,12 +2,9 @@ package agent
 
 import (
 	"context"
-	"errors"
 	"net"
-	"os"
 	"path/filepath"
 	"testing"
-	"time"
 
 	"github.com/hashicorp/go-hclog"
 )
@@ -36,18 +33,15 @@ func TestWatchdogHearsNothingFromANodeThatHangs(t *testing.T) {
 	ended := make(chan error, 1)
 	go func() { ended <- node.run(ctx) }()
 	<-hangs
-	buf := make([]byte, 4096)
-	for reports := 0; ; reports++ {
-		if err := socket.SetReadDeadline(time.Now().Add(50 * time.Millisecond)); err != nil {
-			t.Fatal(err)
-		}
-		if _, err := socket.Read(buf); errors.Is(err, os.ErrDeadlineExceeded) {
-			if reports != 1 {
-				t.Errorf("got %d reports, want 1", reports)
-			}
+	if _, err := socket.WriteTo([]byte("end"), socket.LocalAddr()); err != nil { // follows all reports so far
+		t.Fatal(err)
+	}
+	for _, want := range []string{"READY=1\nWATCHDOG=1\nSTATUS=ready", "end"} {
+		buf := make([]byte, 4096)
+		n, err := socket.Read(buf)
+		if got := string(buf[:n]); err != nil || got != want {
+			t.Errorf("got %q (%v), want %q", got, err, want)
 			break
-		} else if err != nil {
-			t.Fatal(err)
 		}
 	}
 	cancel()
