@@ -110,10 +110,6 @@ func use(t *testing.T, h http.Handler, u api.Use, token string) *httptest.Respon
 	}
 	ctx, cancel := context.WithTimeout(t.Context(), 5*time.Second)
 	defer cancel()
-	if u.Path == "/v1/events" || strings.HasPrefix(u.Path, "/ui/live") {
-		ctx, cancel = context.WithTimeout(ctx, 20*time.Millisecond) // a stream that never ends
-		defer cancel()
-	}
 	r := httptest.NewRequestWithContext(ctx, u.Method, path, strings.NewReader(body))
 	r.Header.Set("Openstack-Api-Version", "volume 3.70")
 	r.Header.Set("Content-Type", "application/json")
@@ -123,8 +119,20 @@ func use(t *testing.T, h http.Handler, u api.Use, token string) *httptest.Respon
 		r.Header.Set("X-Auth-Token", token)
 	}
 	w := httptest.NewRecorder()
-	h.ServeHTTP(w, r)
+	h.ServeHTTP(leaving{w, cancel}, r)
 	return w
+}
+
+// leaving is a client that leaves a stream, which never ends by itself, once it has the first events.
+type leaving struct {
+	*httptest.ResponseRecorder
+
+	leave context.CancelFunc
+}
+
+func (l leaving) Flush() {
+	l.ResponseRecorder.Flush()
+	l.leave()
 }
 
 func (u useName) String() string {

@@ -12,7 +12,6 @@ import (
 	"slices"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/lockstep-storage/lockstep/fsm"
 )
@@ -241,10 +240,6 @@ func (n *fakeNode) visit(t *testing.T, h http.Handler, st stop, within string, i
 	}
 	ctx, cancel := context.WithCancel(t.Context())
 	defer cancel()
-	if strings.HasPrefix(path, "/v1/events") {
-		ctx, cancel = context.WithTimeout(ctx, 50*time.Millisecond) // a stream that never ends
-		defer cancel()
-	}
 	r := httptest.NewRequestWithContext(ctx, method, path, strings.NewReader(strings.NewReplacer(pairs...).Replace(st.body)))
 	for name, value := range map[string]string{
 		"X-Auth-Token": "admin:" + project, "Openstack-Api-Version": "volume " + cmp.Or(st.version, "3.70"), "X-Lockstep-Deployment": deployment, "X-Lockstep-Node": "vol2", "Accept": st.accept,
@@ -255,7 +250,7 @@ func (n *fakeNode) visit(t *testing.T, h http.Handler, st stop, within string, i
 		}
 	}
 	w := httptest.NewRecorder()
-	h.ServeHTTP(w, r)
+	h.ServeHTTP(leaving{w, cancel}, r)
 	got := seen{method: method, url: r.URL, status: w.Code, header: w.Header(), answer: w.Body.Bytes()}
 	if st.makes != "" {
 		ids[st.makes] = idIn(t, got.answer)
