@@ -17,6 +17,9 @@ hang:
 	@mkdir -p bin; sleep 600
 seeds:
 	@mkdir -p bin; echo $(SEEDS) $$LOCKSTEP_ADDR >>bin/ran
+# These two end only if they run at the same time.
+ping pong:
+	@mkdir -p bin; touch bin/$@; until test -e bin/ping -a -e bin/pong; do sleep 0.01; done
 edit:
 	@echo more >>a/file
 .PHONY: a b
@@ -152,6 +155,24 @@ func TestFailedInstallationEndsTheRunningStep(t *testing.T) {
 	c.limit, c.steps[0].args = time.Hour, "hang"
 	c.write("bin/fail-needs", "")
 	c.want(options{}, "", "install the packages")
+}
+
+func TestStepAsideRunsBesideTheLaterOnes(t *testing.T) {
+	t.Parallel()
+	c := newCheckout(t)
+	c.steps = []step{{name: "ping", kind: always, aside: true, args: "ping"}, {name: "pong", kind: always, args: "pong"}}
+	c.want(options{}, "", "")
+
+	c.write("bin/fail-a", "")
+	c.limit, c.steps[0].args, c.steps[1].args = time.Hour, "a", "hang"
+	c.want(options{}, "a", "step ping")
+}
+
+func TestCheckAllRunsTheUsualStepsLast(t *testing.T) {
+	t.Parallel()
+	c := newCheckout(t)
+	c.steps[1].whole = ""
+	c.want(options{all: true}, "lint a b test", "")
 }
 
 func TestStepThatHangsIsEnded(t *testing.T) {

@@ -47,7 +47,7 @@ type gate struct {
 	steps []step
 	table []rule
 	limit time.Duration // for one step
-	out   io.Writer
+	out   io.Writer     // must allow concurrent writes, like a file
 }
 
 // options are the values of the flags.

@@ -38,14 +38,21 @@ func (g gate) plan(ctx context.Context, base string) ([]job, error) {
 }
 
 // planAll returns the jobs of a run of all suites. A step that has passed in this run is
-// repeated if the commits since then make it due, in the form that CI would run. Repeats
-// come last, so that a run resumes with the step that failed.
+// repeated if the commits since then make it due, in the form that CI would run.
+//
+// Repeats come last, so that a run resumes with the step that failed. Before them come the steps
+// that every CI run has: they are the least likely to fail, and any fix would repeat them.
 func (g gate) planAll(ctx context.Context, base string, passed progress) ([]job, error) {
-	var owed, repeats []job
+	var owed, usual, repeats []job
 	for _, s := range g.steps {
 		at, ok := passed[s.name]
 		if !ok || !g.repo.has(ctx, at) {
-			owed = append(owed, job{step: s, command: cmp.Or(s.whole, s.args), since: base, why: "all suites"})
+			j := job{step: s, command: cmp.Or(s.whole, s.args), since: base, why: "all suites"}
+			if s.kind == always && s.whole == "" && !s.aside {
+				usual = append(usual, j)
+			} else {
+				owed = append(owed, j)
+			}
 			continue
 		}
 		changed, err := g.repo.changed(ctx, at)
@@ -58,7 +65,7 @@ func (g gate) planAll(ctx context.Context, base string, passed progress) ([]job,
 		}
 		repeats = append(repeats, j)
 	}
-	return slices.Concat(owed, repeats), nil
+	return slices.Concat(owed, usual, repeats), nil
 }
 
 // cause returns the first of the changed paths that concerns a step, or the empty string.

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"bytes"
 	"cmp"
 	"context"
 	"fmt"
@@ -9,6 +10,7 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+	"sync"
 	"syscall"
 	"time"
 )
@@ -24,39 +26,82 @@ func (g gate) run(ctx context.Context, jobs []job, passed func(job) error) error
 		return err
 	}
 	began := time.Now()
-	// A failed installation ends the running step. A failed step lets the installation
-	// finish, because dpkg needs a repair after an interruption.
 	stepCtx, fail := context.WithCancelCause(ctx)
 	defer fail(nil)
+	var workers sync.WaitGroup
+
+	// A failed installation ends the running step. A failed step lets the installation
+	// finish, because dpkg needs a repair after an interruption.
 	installed := make(chan struct{})
-	go func() {
+	workers.Go(func() {
 		defer close(installed)
 		if err := g.install(ctx, jobs, env); err != nil {
 			fail(err)
 		}
-	}()
+	})
+
+	var mu sync.Mutex // for times and passed
 	var times strings.Builder
-	for _, j := range jobs {
-		start := time.Now()
+	do := func(j job) {
 		if j.kind != static {
 			<-installed
 		}
-		err = g.runJob(stepCtx, j, env)
-		fmt.Fprintf(&times, "%-12s %7.0f\n", j.name, time.Since(start).Seconds())
+		if stepCtx.Err() != nil {
+			return
+		}
+		start := time.Now()
+		err := g.runJob(stepCtx, j, env)
+		mu.Lock()
+		defer mu.Unlock()
+		fmt.Fprintf(&times, "%-12s %7.0f%s\n", j.name, time.Since(start).Seconds(), j.remark(err))
 		if err == nil {
 			err = passed(j)
 		}
 		if err != nil {
-			break
+			fail(err)
 		}
 	}
-	<-installed
+	inTwoLanes(jobs, do)
+	workers.Wait()
+
 	fmt.Fprintf(g.out, "\n%-12s %7s\n%s", "STEP", "SECONDS", &times)
-	if err := cmp.Or(context.Cause(stepCtx), err); err != nil {
+	if err := context.Cause(stepCtx); err != nil {
 		return err
 	}
 	fmt.Fprintf(g.out, "\nci: OK in %.0f s\n", time.Since(began).Seconds())
 	return nil
+}
+
+// inTwoLanes does the jobs in order. Those that run aside follow each other in a second lane,
+// and the first lane does not wait for them.
+func inTwoLanes(jobs []job, do func(job)) {
+	aside := make(chan job, len(jobs))
+	var lane sync.WaitGroup
+	lane.Go(func() {
+		for j := range aside {
+			do(j)
+		}
+	})
+	for _, j := range jobs {
+		if j.aside {
+			aside <- j
+		} else {
+			do(j)
+		}
+	}
+	close(aside)
+	lane.Wait()
+}
+
+// remark follows the time of a job.
+func (j job) remark(err error) string {
+	switch {
+	case err != nil:
+		return "  did not pass"
+	case j.aside:
+		return "  beside the others"
+	}
+	return ""
 }
 
 // install installs the packages of all jobs with one call of the package manager. It keeps the
@@ -79,12 +124,18 @@ func (g gate) install(ctx context.Context, jobs []job, env []string) error {
 // runJob calls make. It ends make, and all that make has started, when the time limit is reached.
 func (g gate) runJob(ctx context.Context, j job, env []string) error {
 	command := "make " + strings.ReplaceAll(j.command, "$SINCE", j.since)
-	fmt.Fprintf(g.out, "\n=== %s: %s\n", j.name, command)
+	out, shell := g.out, "exec "+command
+	if j.aside {
+		held := new(bytes.Buffer) // so that the two lanes do not mix their lines
+		defer func() { _, _ = held.WriteTo(g.out) }()
+		out, shell = held, "exec nice -n 7 "+command
+	}
+	fmt.Fprintf(out, "\n=== %s: %s\n", j.name, command)
 	ctx, cancel := context.WithTimeoutCause(ctx, g.limit, fmt.Errorf("no end after %s", g.limit))
 	defer cancel()
-	cmd := exec.CommandContext(ctx, "sh", "-c", "exec "+command)
-	cmd.Dir, cmd.Env, cmd.Stdout, cmd.Stderr, cmd.WaitDelay = string(g.repo), env, g.out, g.out, grace
-	cmd.SysProcAttr = &syscall.SysProcAttr{Setsid: true}
+	cmd := exec.CommandContext(ctx, "sh", "-c", shell)
+	cmd.Dir, cmd.Env, cmd.Stdout, cmd.Stderr, cmd.WaitDelay = string(g.repo), env, out, out, grace
+	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
 	cmd.Cancel = func() error { return syscall.Kill(-cmd.Process.Pid, syscall.SIGTERM) }
 	err := cmd.Run()
 	if cmd.Process != nil {

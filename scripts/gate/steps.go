@@ -13,6 +13,9 @@ const (
 type step struct {
 	name string
 	kind kind
+	// aside is set if the step only computes. It then runs beside the later steps, which mostly
+	// wait for real processes, with a lower priority.
+	aside bool
 	// args are the arguments of make, as a shell reads them. $SINCE is the commit from
 	// which changes count.
 	args string
@@ -36,8 +39,15 @@ func steps() []step {
 		{name: "tags", kind: always, args: "lint-tags"},
 		{name: "scripts", kind: always, args: "lint-scripts"},
 		{name: "test", kind: always, args: "test"},
+
+		{name: "sim", kind: always, aside: true, args: "sim SEEDS=1000"},
+		{name: "mutants", kind: always, aside: true, args: `mutants MUTANTS="-since $SINCE"`},
+		{name: "fuzz", kind: always, aside: true, args: "fuzz FUZZ=5s SEED=1 CHANGED=$SINCE", whole: "fuzz FUZZ=5s SEED=1"},
+		{name: "sim-race", kind: slow, aside: true, args: "sim-race"},
+		{name: "model", kind: slow, aside: true, args: "model MODEL='-suite short -quiet -memory 2000'"},
+		{name: "bench", kind: slow, aside: true, args: "bench-check"},
+
 		{name: "compat", kind: always, args: "compat"},
-		{name: "sim", kind: always, args: "sim SEEDS=1000"},
 		{name: "contract", kind: always, args: "contract"},
 		{name: "demo", kind: always, args: "demo"},
 		{name: "disaster", kind: always, args: "disaster DISASTER=-short", whole: "disaster"},
@@ -46,13 +56,8 @@ func steps() []step {
 			args:  "chaos DURATION=30s SEED=1 SCENARIO=sigstop-member-through-failover,sigstop-executor-in-promotion",
 			whole: "chaos DURATION=30s SEED=1",
 		},
-		{name: "mutants", kind: always, args: `mutants MUTANTS="-since $SINCE"`},
-		{name: "fuzz", kind: always, args: "fuzz FUZZ=5s SEED=1 CHANGED=$SINCE", whole: "fuzz FUZZ=5s SEED=1"},
 
 		{name: "root", kind: slow, args: "root-test"},
-		{name: "sim-race", kind: slow, args: "sim-race"},
-		{name: "model", kind: slow, args: "model MODEL='-suite short -quiet -memory 2000'"},
-		{name: "bench", kind: slow, args: "bench-check"},
 		{name: "drivers", kind: slow, args: "drivers"},
 		{name: "cinder", kind: slow, args: "cinder"},
 		{name: "clients", kind: slow, args: "clients CLIENTS=-short"},
