@@ -122,6 +122,9 @@ func TestPeersOfTheFirstReleaseThatStartLaterAreRefused(t *testing.T) {
 	if servers, err := p.servers(); err != nil || p.outnumbered(servers) {
 		t.Errorf("one of two peers ends the node: %v", err)
 	}
+	if err := p.prevents("b", fsm.Format); err == nil || !strings.Contains(err.Error(), "install the new release") {
+		t.Errorf("got %v, want the advice to upgrade b", err)
+	}
 	s.first.Store("c:80", nil)
 	wantAllToStop(t, p.Run(ctx), "b, c")
 }

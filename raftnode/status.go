@@ -110,7 +110,9 @@ func (n *Node) describe(p *PeerStatus) {
 	if n.cfg.wire != nil {
 		var failure string
 		p.Dialled, failure = n.cfg.wire.Dialled(p.ID, p.Raft)
-		p.Failure = cmp.Or(failure, p.Failure)
+		if !n.roster.FirstRelease(p.ID) { // such a peer is refused, so its last dial may be long ago
+			p.Failure = cmp.Or(failure, p.Failure)
+		}
 	}
 	if p.ID == n.cfg.ID {
 		said, p.Alive, p.Dialled = n.introduce(), true, n.cfg.Meta.Raft

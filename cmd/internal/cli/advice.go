@@ -135,6 +135,9 @@ func stateIn(message string) (code, cluster string) {
 
 // adviceOnMissing names the command that lists the kind of object that was not found.
 func adviceOnMissing(message, command string) string {
+	if strings.HasPrefix(message, "There is no route /v1/") {
+		return "the node runs an earlier release, which lacks this command: see docs/upgrade.md"
+	}
 	for noun, list := range map[string]string{
 		"failover ": "lockstep failovers list", "Volume type ": "lockstep type list", "Volume ": "lockstep volume list",
 		"Snapshot ": "lockstep volume snapshot list", "node ": "lockstep peers list", "Group ": "openstack volume group list",

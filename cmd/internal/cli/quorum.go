@@ -97,10 +97,14 @@ func printQuorum(w io.Writer, s client.Status, peers []client.Peer) {
 	for _, why := range v.why {
 		fmt.Fprintln(w, "  "+why)
 	}
+	if v.first {
+		fmt.Fprintln(w, "next: start every agent with the same release: see docs/upgrade.md")
+		return
+	}
 	if missing := v.needed() - v.up; missing <= len(v.silent) {
 		fmt.Fprintln(w, "next: "+startOf(v.silent, missing))
 	}
-	if v.newest.ID == "" || v.first {
+	if v.newest.ID == "" {
 		return
 	}
 	among, warning := "", ""

@@ -2,6 +2,7 @@ package cli_test
 
 import (
 	"encoding/json"
+	"fmt"
 	"net/http"
 	"net/http/httptest"
 	"strings"
@@ -70,8 +71,22 @@ func TestStatusAdvisesNoRecoveryAmongNodesOfTheFirstRelease(t *testing.T) {
 		}))
 		_, stdout, stderr := run(t, s.URL, "status")
 		s.Close()
-		if !strings.Contains(stdout, "all nodes must stop") || !strings.Contains(stdout, "1 of 3 voters") || strings.Contains(stdout, "recover") {
+		if !strings.Contains(stdout, "all nodes must stop") || !strings.Contains(stdout, "1 of 3 voters") || strings.Contains(stdout, "recover") ||
+			!strings.Contains(stdout, "next: start every agent with the same release") {
 			t.Errorf("%s: %s%s", name, stdout, stderr)
 		}
+	}
+}
+
+func TestCommandThatANodeLacksLeadsToTheUpgrade(t *testing.T) {
+	t.Parallel()
+	s := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		w.Header().Set("Content-Type", "application/problem+json")
+		w.WriteHeader(http.StatusNotFound)
+		fmt.Fprintf(w, `{"status": 404, "code": "not_found", "detail": "There is no route %s."}`, r.URL.Path)
+	}))
+	defer s.Close()
+	if _, _, stderr := run(t, s.URL, "upgrade", "status"); !strings.Contains(stderr, "docs/upgrade.md") {
+		t.Errorf("got %s", stderr)
 	}
 }
