@@ -159,10 +159,7 @@ func (b *slowBody) Read(p []byte) (int, error) {
 		<-b.rest
 		return 0, io.EOF
 	}
-	n := min(len(p), b.sent)
-	for i := range n {
-		p[i] = ' '
-	}
+	n := copy(p, strings.Repeat(" ", min(len(p), b.sent))) // the race detector would look at each byte of a loop
 	b.sent -= n
 	return n, nil
 }
