@@ -11,6 +11,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/lockstep-storage/lockstep/fsm"
+	"github.com/lockstep-storage/lockstep/raftnode/internal/testkit"
 )
 
 // TestStop checks that a stopping node answers every pending caller. A caller without an
@@ -51,6 +52,55 @@ func TestStop(t *testing.T) {
 			cancel()
 			askers.Wait()
 		})
+	}
+}
+
+// Raft never answers an entry that is in its queue when it shuts down, or arrives later. That
+// depends on the order of goroutines, so each story is told several times.
+func TestStopWhileNothingCommits(t *testing.T) {
+	t.Parallel()
+	for name, leaderHangs := range map[string]bool{"the leader cannot write": true, "its followers cannot write": false} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			for range 8 {
+				synctest.Test(t, func(t *testing.T) { stopWhileDisksHang(t, leaderHangs) })
+			}
+		})
+	}
+}
+
+func stopWhileDisksHang(t *testing.T, leaderHangs bool) {
+	t.Helper()
+	disks := map[*fleetNode]*testkit.Gate{}
+	f := startAdapted(t, 3, 3, func(_ *fleet, n *fleetNode, cfg *Config) {
+		disks[n] = new(testkit.Gate)
+		cfg.Storage.Logs = &stallingStore{InmemStore: n.store, gate: disks[n]}
+	})
+	leader, hangs := f.leader(), 30*time.Second
+	if leaderHangs {
+		hangs = 1700 * time.Millisecond // longer than the node waits for its handover and its answers
+	}
+	for n, gate := range disks {
+		if (n == leader) == leaderHangs {
+			time.AfterFunc(hangs, gate.Close())
+		}
+	}
+	entry, err := fsm.Encode(fsm.Meta{}, newcomer("x"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	answered := make(chan error, appenders+1) // one more than Raft gets at once
+	for range cap(answered) {
+		go func() { _, err := leader.Answer(t.Context(), leader.id, methodApply, entry); answered <- err }()
+		synctest.Wait()
+	}
+	leader.stop()
+	<-time.After(time.Minute)
+	if len(answered) != cap(answered) {
+		t.Errorf("%d of %d entries got an answer", len(answered), cap(answered))
+	}
+	if leader.appends.has("") {
+		t.Error("an entry still waits for Raft")
 	}
 }
 

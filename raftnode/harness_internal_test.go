@@ -145,7 +145,7 @@ func (f *fleet) start(n *fleetNode) {
 		if err := <-ended; err != nil {
 			f.tb.Error(err)
 		}
-		if took := time.Since(began); took > 2*time.Second {
+		if took := time.Since(began); took > 6*cfg.Timing.Election { // two each to hand over, to get answers and to step down
 			f.tb.Errorf("%s took %v to stop", n.id, took)
 		}
 	})

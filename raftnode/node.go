@@ -158,7 +158,7 @@ func (n *Node) Run(ctx context.Context) error {
 
 	n.Leave(ctx)
 	tasks.Wait()
-	n.asked.close(2 * n.cfg.Timing.Election) // Raft may leave calls unanswered once it shuts down
+	n.awaitAnswers()
 	if err := n.raft.Shutdown().Error(); err != nil {
 		return fmt.Errorf("stop raft: %w", err)
 	}
@@ -166,6 +166,19 @@ func (n *Node) Run(ctx context.Context) error {
 		return why
 	}
 	return nil
+}
+
+// diskPatience is how long a node that stops waits for Raft while its disk hangs.
+const diskPatience = 10 * time.Minute
+
+// awaitAnswers rejects new calls of Raft and waits for the running ones. Raft never answers an
+// entry that is in its queue when it shuts down. A leader that commits nothing answers its
+// entries only by stepping down, which it does once no follower hears from it.
+func (n *Node) awaitAnswers() {
+	if !n.asked.close(2 * n.cfg.Timing.Election) {
+		n.transport.Resign()
+		n.asked.close(diskPatience)
+	}
 }
 
 // Leave hands leadership to another node before this one stops, which saves the

@@ -242,10 +242,8 @@ func (p *pending) begin() bool {
 	return !p.closed
 }
 
-// close rejects new calls and waits for the running ones, but at most for the time
-// within. A leader whose followers answer heartbeats but cannot write to disk would
-// otherwise wait forever. Raft's shutdown answers the remaining calls.
-func (p *pending) close(within time.Duration) {
+// close rejects new calls, and reports whether the running ones have ended in time.
+func (p *pending) close(within time.Duration) bool {
 	p.mu.Lock()
 	p.closed = true
 	p.mu.Unlock()
@@ -258,7 +256,9 @@ func (p *pending) close(within time.Duration) {
 	defer late.Stop()
 	select {
 	case <-answered:
+		return true
 	case <-late.C:
+		return false
 	}
 }
 

@@ -75,8 +75,14 @@ type failed struct{ err error }
 
 func (f failed) Error() error { return f.err }
 
+// Resign ends this node's heartbeats for good, so that it steps down if it leads.
+func (p *Transport) Resign() { p.resigned.Store(true) }
+
 // AppendEntries implements [raft.Transport].
 func (p *Transport) AppendEntries(id raft.ServerID, target raft.ServerAddress, args *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse) error {
+	if p.resigned.Load() {
+		return raft.ErrTransportShutdown
+	}
 	err := p.Transport.AppendEntries(id, target, args, resp)
 	if err == nil && resp.Success {
 		p.handovers.replicated(id, args)

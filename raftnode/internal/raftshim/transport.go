@@ -36,6 +36,7 @@ type Transport struct {
 	isPeer   func(ctx context.Context, leader string) error
 	votes    *Votes
 	serving  atomic.Bool
+	resigned atomic.Bool
 
 	handovers handovers
 	announcer announcer
