@@ -300,3 +300,27 @@ func (b *behind) Linearize(ctx context.Context) error {
 	b.old = nil
 	return b.fakeNode.Linearize(ctx)
 }
+
+// The driver may end its call before the node answers. A repeat meets that state for certain.
+func TestCreationIsAnsweredAsItBegan(t *testing.T) {
+	t.Parallel()
+	for path, body := range map[string]func(volume string) obj{
+		"volumes":            func(string) obj { return obj{"volume": obj{"size": 1}} },
+		"snapshots":          func(volume string) obj { return obj{"snapshot": obj{"volume_id": volume}} },
+		"manageable_volumes": func(string) obj { return obj{"volume": obj{"host": "vol1@aa", "ref": obj{"source-name": "a"}}} },
+	} {
+		t.Run(path, func(t *testing.T) {
+			t.Parallel()
+			n := newNode(t)
+			c := newClient(t, newServer(t, n, finds, onlyAdmin))
+			volume := made("volumes", "volume", obj{"volume": obj{"size": 1}}, "")(t, n, c)[len("/v3/volumes/"):]
+			c = c.with("Idempotency-Key", "k").with("OpenStack-API-Version", "volume latest")
+			first := c.do(http.MethodPost, "/v3/"+path, body(volume))
+			wantStatus(t, first, http.StatusAccepted)
+			n.work(t)
+			if late := c.do(http.MethodPost, "/v3/"+path, body(volume)); string(late.body) != string(first.body) {
+				t.Errorf("after the driver's call: %s\nbefore it: %s", late.body, first.body)
+			}
+		})
+	}
+}

@@ -283,20 +283,3 @@ func TestManageableListIsNeverCutInSilence(t *testing.T) {
 		wantStatus(t, c.do(http.MethodGet, "/v3/manageable_volumes?host=vol1@aa&limit=1"+sort, nil), want)
 	}
 }
-
-// The driver may end the adoption before the node answers. A repeat meets that state for certain.
-func TestAdoptionIsAnsweredAsItBegan(t *testing.T) {
-	t.Parallel()
-	n := newNode(t)
-	c := newClient(t, newServer(t, n, finds, onlyAdmin)).with("Idempotency-Key", "k")
-	body := obj{"volume": obj{"host": "vol1@aa", "ref": obj{"source-name": "a"}}}
-	first := c.do(http.MethodPost, "/v3/manageable_volumes", body)
-	wantStatus(t, first, http.StatusAccepted)
-	n.work(t)
-	late := c.do(http.MethodPost, "/v3/manageable_volumes", body)
-	for _, field := range []string{"status", "size", "updated_at"} {
-		if got, want := late.at(t, "volume", field), first.at(t, "volume", field); got != want {
-			t.Errorf("%s is %v, want %v", field, got, want)
-		}
-	}
-}

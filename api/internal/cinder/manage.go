@@ -330,10 +330,7 @@ func (h *Handlers) manageVolume(x *exchange) error {
 
 // answerManaged answers with a volume whose adoption has begun.
 func (x *exchange) answerManaged(v fsm.Volume) error {
-	if created, ok := x.State.Volume(v.ID); ok {
-		v = created
-		v.Status, v.Size, v.UpdatedAt = fsm.StatusCreating, 0, 0 // the driver may have ended its call already
-	}
+	v = x.asBegun(v)
 	return x.JSON(http.StatusAccepted, map[string]any{"volume": x.legacyVolumeRow(&v)})
 }
 

@@ -199,6 +199,7 @@ func snapshotRefused(volume string, err error) error {
 func (x *exchange) answerSnapshot(sn fsm.Snapshot) error {
 	if created, ok := x.State.Snapshot(sn.ID); ok {
 		sn = created
+		sn.Status, sn.UpdatedAt = fsm.StatusCreating, 0 // see asBegun
 	}
 	return x.JSON(http.StatusAccepted, map[string]any{"snapshot": x.snapshotCreated(&sn)})
 }

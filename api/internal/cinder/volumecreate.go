@@ -60,11 +60,23 @@ func (h *Handlers) beginVolume(x *exchange, v *fsm.Volume) error {
 	return nil
 }
 
+// asBegun returns a new volume without the results of its driver's call. That call may end
+// before the node answers, and Cinder always answers first.
+func (x *exchange) asBegun(asked fsm.Volume) fsm.Volume {
+	v, ok := x.State.Volume(asked.ID)
+	if !ok {
+		return asked
+	}
+	v.Status, v.Nominal, v.UpdatedAt, v.ReplicationStatus, v.ProviderID = fsm.StatusCreating, false, 0, "", ""
+	if v.Reference != "" {
+		v.Size = 0
+	}
+	return v
+}
+
 // answerCreated answers with a volume whose creation has begun.
 func (x *exchange) answerCreated(v fsm.Volume) error {
-	if created, ok := x.State.Volume(v.ID); ok {
-		v = created
-	}
+	v = x.asBegun(v)
 	row := x.volumeRow(&v)
 	if x.version >= withServiceUUID {
 		row.SharedTargets = new(true)
