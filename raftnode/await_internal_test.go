@@ -59,31 +59,33 @@ func TestStop(t *testing.T) {
 // depends on the order of goroutines, so each story is told several times.
 func TestStopWhileNothingCommits(t *testing.T) {
 	t.Parallel()
-	for name, leaderHangs := range map[string]bool{"the leader cannot write": true, "its followers cannot write": false} {
+	for name, disks := range map[string]struct{ leader, followers time.Duration }{
+		"the leader cannot write":    {leader: 1700 * time.Millisecond}, // longer than its waits for a handover and for answers
+		"its followers cannot write": {followers: 30 * time.Second},
+	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			for range 8 {
-				synctest.Test(t, func(t *testing.T) { stopWhileDisksHang(t, leaderHangs) })
+				synctest.Test(t, func(t *testing.T) { stopWhileDisksHang(t, disks.leader, disks.followers) })
 			}
 		})
 	}
 }
 
-func stopWhileDisksHang(t *testing.T, leaderHangs bool) {
+func stopWhileDisksHang(t *testing.T, ofLeader, ofFollowers time.Duration) {
 	t.Helper()
 	disks := map[*fleetNode]*testkit.Gate{}
 	f := startAdapted(t, 3, 3, func(_ *fleet, n *fleetNode, cfg *Config) {
 		disks[n] = new(testkit.Gate)
 		cfg.Storage.Logs = &stallingStore{InmemStore: n.store, gate: disks[n]}
 	})
-	leader, hangs := f.leader(), 30*time.Second
-	if leaderHangs {
-		hangs = 1700 * time.Millisecond // longer than the node waits for its handover and its answers
-	}
+	leader := f.leader()
 	for n, gate := range disks {
-		if (n == leader) == leaderHangs {
-			time.AfterFunc(hangs, gate.Close())
+		hangs := ofFollowers
+		if n == leader {
+			hangs = ofLeader
 		}
+		time.AfterFunc(hangs, gate.Close())
 	}
 	entry, err := fsm.Encode(fsm.Meta{}, newcomer("x"))
 	if err != nil {
