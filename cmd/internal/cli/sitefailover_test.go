@@ -209,26 +209,24 @@ func TestGoldenFailoverOfASite(t *testing.T) {
 // request has the same key. After a failover has failed, it has a new one.
 func TestRepeatedFailoverOfASiteBeginsNothingTwice(t *testing.T) {
 	t.Parallel()
-	b := mixed().only("good")
-	b.accept = func() { panic(http.ErrAbortHandler) }
-	addr := b.serve(t)
-	repeat := func() (key string) {
-		code, stdout, stderr := run(t, addr, "failover", "--site", "default", "-y", "--timeout", "2s")
+	// Each run has its own server: a request can arrive after its command has given up.
+	repeat := func(index uint64) (key string) {
+		b := mixed().only("good")
+		b.clusters[0].Index, b.accept = index, func() { panic(http.ErrAbortHandler) }
+		code, stdout, stderr := run(t, b.serve(t), "failover", "--site", "default", "-y", "--timeout", "2s")
 		_, keys := b.take()
 		if code != cli.ExitError || len(keys) == 0 || !strings.Contains(stdout, "unknown") {
 			t.Fatalf("exit code %d, keys %q\n%s%s", code, keys, stdout, stderr)
 		}
 		return keys[0]
 	}
-	first, second := repeat(), repeat()
-	b.clusters[0].Index++
-	if third := repeat(); first != second || second == third {
+	if first, second, third := repeat(7), repeat(7), repeat(8); first != second || second == third {
 		t.Errorf("keys %s, %s, and after a change %s", first, second, third)
 	}
-	b.clusters[0].Failover = "good"
 	for _, active := range []string{"default", "site-b"} { // before and after the switch is committed
-		b.clusters[0].ActiveBackendID = active
-		code, stdout, stderr := run(t, addr, "failover", "--site", "default", "--wait")
+		b := mixed().only("good")
+		b.clusters[0].Failover, b.clusters[0].ActiveBackendID = "good", active
+		code, stdout, stderr := run(t, b.serve(t), "failover", "--site", "default", "--wait")
 		if asked, _ := b.take(); code != cli.ExitDone || len(asked) > 0 || !strings.Contains(stdout, "enable good") {
 			t.Errorf("at %s: exit code %d, requested %v\n%s%s", active, code, asked, stdout, stderr)
 		}
