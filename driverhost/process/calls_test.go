@@ -4,7 +4,6 @@ import (
 	"slices"
 	"sync"
 	"testing"
-	"time"
 
 	"github.com/lockstep-storage/lockstep/driverhost"
 	"github.com/lockstep-storage/lockstep/driverhost/process"
@@ -19,7 +18,7 @@ func TestCallsAreReported(t *testing.T) {
 	}
 	var mu sync.Mutex
 	var got []string
-	req := request(leased(time.Minute), nil, (&log{}).logger())
+	req := request(leased(ample), nil, (&log{}).logger())
 	req.OnCall = func(c driverhost.Call) {
 		result := "ok"
 		if _, again := driverhost.Pause(c.Err); again {

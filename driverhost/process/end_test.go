@@ -115,7 +115,7 @@ func TestDriverDiesWithItsAgent(t *testing.T) {
 			if at := now(t) - killed; at > late {
 				t.Errorf("the process ended %v after its agent", at)
 			}
-			d, _ := opened(t, config(dir, ""), leased(time.Minute), nil)
+			d, _ := opened(t, config(dir, ""), leased(ample), nil)
 			if err := create(t.Context(), d, "v"); err != nil {
 				t.Error(err)
 			}
@@ -146,7 +146,7 @@ func TestProcessThatEndsIsNoticed(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			dir := t.TempDir()
-			d, _ := opened(t, config(dir, ""), leased(time.Minute), nil)
+			d, _ := opened(t, config(dir, ""), leased(ample), nil)
 			ended := make(chan error, 1)
 			volume := "crash"
 			if kill != nil {
@@ -179,7 +179,7 @@ func TestStuck(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
 	stuck := make(chan bool, 10)
-	d, _ := opened(t, config(dir, ""), leased(time.Minute), func(s bool) { stuck <- s })
+	d, _ := opened(t, config(dir, ""), leased(ample), func(s bool) { stuck <- s })
 	got, err := d.CreateVolume(t.Context(), driverhost.VolumeRequest{Volume: driverhost.Volume{ID: "leave"}})
 	if err != nil {
 		t.Fatal(err)
@@ -212,7 +212,7 @@ func TestStuck(t *testing.T) {
 	lines, theirs := &log{}, make(chan bool, 10)
 	next := make(chan error, 1)
 	go func() {
-		d, err := open(t.Context(), request(leased(time.Minute), func(s bool) { theirs <- s }, lines.logger()))
+		d, err := open(t.Context(), request(leased(ample), func(s bool) { theirs <- s }, lines.logger()))
 		if err == nil {
 			err = d.Close()
 		}
@@ -261,7 +261,7 @@ func TestDriversThatCannotBeOpened(t *testing.T) {
 			}
 			first := ""
 			for range 3 {
-				_, err := open(t.Context(), request(leased(time.Minute), nil, hclog.NewNullLogger()))
+				_, err := open(t.Context(), request(leased(ample), nil, hclog.NewNullLogger()))
 				if err == nil || !strings.Contains(err.Error(), test.says) {
 					t.Fatalf("error is %v, want one with %q", err, test.says)
 				}
@@ -314,7 +314,7 @@ func TestOpenThatIsNoLongerWantedEndsItsProcess(t *testing.T) {
 	defer cancel()
 	ended := make(chan error, 1)
 	go func() {
-		_, err := open(ctx, request(leased(time.Minute), nil, hclog.NewNullLogger()))
+		_, err := open(ctx, request(leased(ample), nil, hclog.NewNullLogger()))
 		ended <- err
 	}()
 	driver := await(t, dir, "open")
@@ -340,9 +340,9 @@ func TestOptionsThatCannotBeRead(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if _, err := open(t.Context(), request(leased(time.Minute), nil, hclog.NewNullLogger())); !errors.Is(err, fs.ErrNotExist) || !errors.Is(err, driverhost.ErrNothingLeft) {
+	if _, err := open(t.Context(), request(leased(ample), nil, hclog.NewNullLogger())); !errors.Is(err, fs.ErrNotExist) || !errors.Is(err, driverhost.ErrNothingLeft) {
 		t.Errorf("without options: got %v, want %v and %v", err, fs.ErrNotExist, driverhost.ErrNothingLeft)
 	}
 	readable = true
-	_, _ = opened(t, cfg, leased(time.Minute), nil)
+	_, _ = opened(t, cfg, leased(ample), nil)
 }

@@ -17,6 +17,9 @@ type lease struct {
 	renewed chan struct{}
 }
 
+// ample is a lease that outlasts every test, however busy the machine is.
+const ample = time.Hour
+
 func leased(d time.Duration) *lease {
 	l := &lease{span: d, renewed: make(chan struct{})}
 	l.renew(d)
@@ -118,7 +121,7 @@ func TestCallDoesNotOutliveItsLease(t *testing.T) {
 	go func() { ended <- create(t.Context(), d, "wait") }()
 	await(t, dir, "begin wait")
 	eventually(t, "the end of the lease", func() bool { until, _ := l.Deadline(); return until == 0 })
-	l.renew(time.Minute)
+	l.renew(ample)
 	if err := <-ended; !errors.Is(err, driverhost.ErrLeaseEnded) {
 		t.Errorf("a call across two leases: %v", err)
 	}
@@ -133,7 +136,7 @@ func (p passed) Deadline() (time.Duration, <-chan struct{}) { return time.Durati
 func TestG4_LongListMayArriveLateWithinItsLease(t *testing.T) {
 	t.Parallel()
 	before, _ := driverhost.BootTime()
-	d, _ := opened(t, config(t.TempDir(), ""), leased(time.Hour), nil)
+	d, _ := opened(t, config(t.TempDir(), ""), leased(ample), nil)
 	since, _ := driverhost.BootTime()
 	req := driverhost.DemoteRequest{ID: "f", Volumes: []driverhost.Volume{{ID: "v"}}}
 	if err := d.Demote(driverhost.WithDeadline(t.Context(), passed(since)), req); err != nil {

@@ -3,7 +3,6 @@ package process_test
 import (
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/hashicorp/go-hclog"
 
@@ -17,7 +16,7 @@ func TestDriverFollowsTheLogLevel(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	l, lines := leased(time.Minute), &log{}
+	l, lines := leased(ample), &log{}
 	logger := hclog.New(&hclog.LoggerOptions{Name: "agent", Level: hclog.Info, Output: lines})
 	d, err := open(t.Context(), request(l, nil, logger))
 	if err != nil {
@@ -29,7 +28,7 @@ func TestDriverFollowsTheLogLevel(t *testing.T) {
 		t.Error(err)
 	}
 	logger.SetLevel(hclog.Debug)
-	l.renew(time.Minute)
+	l.renew(ample)
 	eventually(t, "the driver's log at level debug", func() bool {
 		return create(t.Context(), d, "loud") == nil && says("loud")
 	})
@@ -37,7 +36,7 @@ func TestDriverFollowsTheLogLevel(t *testing.T) {
 		t.Error("the driver logged at level debug before the change")
 	}
 	logger.SetLevel(hclog.Warn)
-	l.renew(time.Minute)
+	l.renew(ample)
 	before := 0
 	eventually(t, "silence", func() bool {
 		was := before

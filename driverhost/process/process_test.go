@@ -169,7 +169,7 @@ func endsInTime(t *testing.T, pid int, end time.Duration) {
 func TestCallsReachTheDriver(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
-	d, lines := opened(t, config(dir, ""), leased(time.Minute), nil)
+	d, lines := opened(t, config(dir, ""), leased(ample), nil)
 	got, err := d.CreateVolume(t.Context(), driverhost.VolumeRequest{
 		Token: driverhost.Token{Epoch: 3, Claim: 9}, Volume: driverhost.Volume{ID: "v", SizeGiB: 1},
 	})
@@ -216,7 +216,7 @@ func TestCallsReachTheDriver(t *testing.T) {
 func TestAdoptionReachesTheDriver(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
-	d, _ := opened(t, config(dir, ""), leased(time.Minute), nil)
+	d, _ := opened(t, config(dir, ""), leased(ample), nil)
 	token, v := driverhost.Token{Epoch: 3, Claim: 9}, driverhost.Volume{ID: "v", Replicated: true}
 	manage := driverhost.ManageVolumeRequest{Token: token, Volume: v, Reference: "lun"}
 	if did, err := d.ManageVolume(t.Context(), manage); err != nil || did.SizeGiB != 3 || *did.ProviderID != "p" {
@@ -240,7 +240,7 @@ func TestAdoptionReachesTheDriver(t *testing.T) {
 func TestConnectionsAndSitesReachTheDriver(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
-	d, _ := opened(t, config(dir, ""), leased(time.Minute), nil)
+	d, _ := opened(t, config(dir, ""), leased(ample), nil)
 	want := driverhost.About{Name: "tested", Version: "1", Vendor: "us", Protocol: "iSCSI", Targets: []string{"site-b"}, Concurrency: 3}
 	if got := d.About(); !reflect.DeepEqual(got, want) {
 		t.Errorf("about: %+v, want %+v", got, want)
@@ -267,7 +267,7 @@ func TestConnectionsAndSitesReachTheDriver(t *testing.T) {
 func TestCallIsRepeatedWhenTheDriverAsks(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
-	d, _ := opened(t, config(dir, ""), leased(time.Minute), nil)
+	d, _ := opened(t, config(dir, ""), leased(ample), nil)
 	if err := create(t.Context(), d, "again"); err != nil {
 		t.Error(err)
 	}
@@ -279,7 +279,7 @@ func TestCallIsRepeatedWhenTheDriverAsks(t *testing.T) {
 
 func TestErrorsKeepTheirMeaning(t *testing.T) {
 	t.Parallel()
-	d, _ := opened(t, config(t.TempDir(), ""), leased(time.Minute), nil)
+	d, _ := opened(t, config(t.TempDir(), ""), leased(ample), nil)
 	err := create(t.Context(), d, "failing")
 	if !errors.Is(err, driverhost.ErrFenced) || !errors.Is(err, driverhost.ErrBusy) || errors.Is(err, driverhost.ErrUnableToFailOver) {
 		t.Errorf("create: %v", err)
@@ -313,7 +313,7 @@ func TestCapabilitiesAreThoseOfTheDriver(t *testing.T) {
 		"":                {Failover: true, Demote: true, Copy: true},
 		`, "lacks": true`: {},
 	} {
-		if d, _ := opened(t, config(t.TempDir(), options), leased(time.Minute), nil); d.Capabilities() != want {
+		if d, _ := opened(t, config(t.TempDir(), options), leased(ample), nil); d.Capabilities() != want {
 			t.Errorf("with options %q: got %+v, want %+v", options, d.Capabilities(), want)
 		}
 	}
@@ -321,7 +321,7 @@ func TestCapabilitiesAreThoseOfTheDriver(t *testing.T) {
 
 func TestManyVolumes(t *testing.T) {
 	t.Parallel()
-	d, _ := opened(t, config(t.TempDir(), ""), leased(time.Minute), nil)
+	d, _ := opened(t, config(t.TempDir(), ""), leased(ample), nil)
 	req := driverhost.FailoverRequest{ID: "f", From: "default", Target: "site-b"}
 	for i := range 100_000 {
 		v := driverhost.Volume{ID: strconv.Itoa(i), Name: "fails", SizeGiB: 1, Replicated: true}
@@ -351,7 +351,7 @@ func TestManyVolumes(t *testing.T) {
 func TestCancelledCallEndsWhenTheDriverHasAnswered(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
-	d, _ := opened(t, config(dir, ""), leased(time.Minute), nil)
+	d, _ := opened(t, config(dir, ""), leased(ample), nil)
 	ctx, cancel := context.WithCancel(t.Context())
 	ended := make(chan error, 1)
 	go func() { ended <- create(ctx, d, "late") }()
@@ -372,7 +372,7 @@ func TestErrorsHaveNoSecretsOfTheOptions(t *testing.T) {
 	t.Parallel()
 	const secret = "correct horse"
 	cfg := config(t.TempDir(), fmt.Sprintf(`, "password": %q`, secret))
-	d, _ := opened(t, cfg, leased(time.Minute), nil)
+	d, _ := opened(t, cfg, leased(ample), nil)
 	if err := create(t.Context(), d, "says login with "+secret+" failed"); err == nil || err.Error() != "login with *** failed" {
 		t.Errorf("create: %v", err)
 	}
@@ -386,7 +386,7 @@ func TestErrorsHaveNoSecretsOfTheOptions(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if _, err = open(t.Context(), request(leased(time.Minute), nil, hclog.NewNullLogger())); err == nil || strings.Contains(err.Error(), secret) {
+	if _, err = open(t.Context(), request(leased(ample), nil, hclog.NewNullLogger())); err == nil || strings.Contains(err.Error(), secret) {
 		t.Errorf("open: %v", err)
 	}
 }

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/hashicorp/go-plugin"
 	"google.golang.org/grpc"
@@ -34,7 +33,7 @@ func TestSitesAreReadWithoutALease(t *testing.T) {
 		}
 	}
 	check(read(t.Context()))
-	l := leased(time.Minute)
+	l := leased(ample)
 	d, _ := opened(t, cfg, l, nil)
 	check(read(t.Context()))
 	check(d.Sites(t.Context()))

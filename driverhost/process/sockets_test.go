@@ -58,7 +58,7 @@ func TestSocketsOfAKilledAgentAreRemoved(t *testing.T) {
 	if !isThere(t, left) {
 		t.Fatal("no directory was left: this test proves nothing")
 	}
-	d, _ := opened(t, config(dir, ""), leased(time.Minute), nil)
+	d, _ := opened(t, config(dir, ""), leased(ample), nil)
 	next := sockets(t, dir)
 	if isThere(t, left) || !isThere(t, next) || !isThere(t, beside) {
 		t.Errorf("sockets of the killed driver %v, of the next %v, of another %v", isThere(t, left), isThere(t, next), isThere(t, beside))
@@ -104,7 +104,7 @@ func TestSocketsOfOthersStay(t *testing.T) {
 				os.WriteFile(filepath.Join(dir, "drivers", "lock.sockets"), []byte(other), 0o600)); err != nil {
 				t.Fatal(err)
 			}
-			opened(t, config(dir, ""), leased(time.Minute), nil)
+			opened(t, config(dir, ""), leased(ample), nil)
 			if !isThere(t, other) {
 				t.Errorf("the driver removed %s", other)
 			}
@@ -120,7 +120,7 @@ func TestDriverOpensOnAFullDisk(t *testing.T) {
 	if err := errors.Join(os.Mkdir(filepath.Join(dir, "drivers"), 0o700), os.Symlink("/dev/full", note)); err != nil {
 		t.Fatal(err)
 	}
-	opened(t, config(dir, ""), leased(time.Minute), nil)
+	opened(t, config(dir, ""), leased(ample), nil)
 }
 
 // A driver opens although TMPDIR is wrong.
@@ -158,7 +158,7 @@ func opensWithout(t *testing.T, unusable string) {
 		os.WriteFile(filepath.Join(dir, "drivers", "lock.sockets"), []byte(left), 0o600)); err != nil {
 		t.Fatal(err)
 	}
-	opened(t, config(dir, ""), leased(time.Minute), nil)
+	opened(t, config(dir, ""), leased(ample), nil)
 }
 
 // A driver answers only its own agent. The socket uses TLS, with a certificate that each
@@ -166,7 +166,7 @@ func opensWithout(t *testing.T, unusable string) {
 func TestSocketAnswersOnlyItsAgent(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
-	opened(t, config(dir, ""), leased(time.Minute), nil)
+	opened(t, config(dir, ""), leased(ample), nil)
 	found, err := filepath.Glob(filepath.Join(sockets(t, dir), "*", "plugin*"))
 	if err != nil || len(found) != 1 {
 		t.Fatalf("%v, %v", found, err)
@@ -200,7 +200,7 @@ func TestDriverWithoutItsCertificateIsRefused(t *testing.T) {
 		t.Fatal(err)
 	}
 	lines := &log{}
-	if d, err := open(t.Context(), request(leased(time.Minute), nil, lines.logger())); err == nil {
+	if d, err := open(t.Context(), request(leased(ample), nil, lines.logger())); err == nil {
 		t.Error("Open accepted a driver without TLS", d.Close())
 	}
 }
