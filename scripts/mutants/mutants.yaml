@@ -574,7 +574,7 @@
 - name: snapshot-without-held-inodes
   guarantee: G5
   rule: a node saves snapshots on a disk without inodes, with those that it has held
-  new: 'if err := d.spare.release(); err != nil {'
+  new: 'if err := r.space.release(); err != nil {'
   tests: [./raftnode WithoutInodes]
 
 - name: freed-segment-given-away

@@ -5,6 +5,7 @@ import (
 	"os"
 	"path/filepath"
 	"strconv"
+	"sync"
 
 	"golang.org/x/sys/unix"
 )
@@ -28,35 +29,31 @@ func (s *Stores) reserve() uint64 {
 	if s.segments != nil {
 		next -= min(next, s.segments.held())
 	}
-	return spaceMargin + next + snapshot - min(snapshot, s.snapshot.size())
+	return spaceMargin + next + snapshot - min(snapshot, s.room.space.size())
 }
 
 // hold allocates the space of the next log segment and the next snapshot, if the margin
 // stays free.
 func (s *Stores) hold() error {
-	if err := s.files.hold(); err != nil {
-		return err
-	}
 	if s.segments != nil {
 		if err := s.segments.hold(spaceMargin); err != nil {
 			return err
 		}
 	}
-	return s.snapshot.hold(s.nextSnapshot(), spaceMargin)
+	return s.room.hold(s.nextSnapshot(), spaceMargin)
 }
 
 // holdFreed holds the space that a deleted segment or snapshot has freed. On a full disk,
 // another program would take it at once. The next segment comes first, because it needs
 // all of its space. The next snapshot gets the rest, and usually needs less than that.
 func (s *Stores) holdFreed() {
-	_ = s.files.hold() // if a step fails, the next probe of the disk tries again
-	_ = s.snapshot.release()
+	_ = s.room.space.release() // if a step fails, the next probe of the disk tries again
 	if s.segments != nil {
 		_ = s.segments.hold(0)
 	}
-	if free, err := freeSpace(filepath.Dir(s.snapshot.path)); err == nil {
+	if free, err := freeSpace(filepath.Dir(s.room.space.path)); err == nil {
 		const forItself = 64 << 10 // what the file system adds to a file
-		_ = s.snapshot.hold(min(s.nextSnapshot(), free-min(free, forItself)), 0)
+		_ = s.room.hold(min(s.nextSnapshot(), free-min(free, forItself)), 0)
 	}
 }
 
@@ -83,6 +80,47 @@ func (s *Stores) probe() (free, keep uint64, err error) {
 		free, err = freeSpace(filepath.Dir(s.mark.path))
 	}
 	return free, s.reserve(), err
+}
+
+// snapshotRoom is the space and the inodes that are held for the next snapshot. It holds
+// nothing while a snapshot is written, or it would take them from that snapshot.
+type snapshotRoom struct {
+	space heldSpace
+	files heldFiles
+
+	mu      sync.Mutex
+	writers int
+}
+
+func newSnapshotRoom(dir string) *snapshotRoom {
+	return &snapshotRoom{space: heldSpace{filepath.Join(dir, spareSnapshot)}, files: heldFiles{filepath.Join(dir, spareFiles)}}
+}
+
+// hold takes the inodes, and size bytes if at least keep bytes stay free.
+func (r *snapshotRoom) hold(size, keep uint64) error {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if r.writers > 0 {
+		return nil
+	}
+	return errors.Join(r.files.hold(), r.space.hold(size, keep))
+}
+
+// enter frees the room for a snapshot. Unless it fails, the caller must leave once.
+func (r *snapshotRoom) enter() error {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if err := errors.Join(r.space.release(), r.files.release()); err != nil { //mutant:snapshot-without-held-inodes
+		return err
+	}
+	r.writers++
+	return nil
+}
+
+func (r *snapshotRoom) leave() {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.writers--
 }
 
 // heldSpace is a file without content that holds disk space for a later file. Removing it

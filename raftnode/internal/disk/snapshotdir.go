@@ -7,6 +7,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"sync"
 
 	"github.com/hashicorp/raft"
 )
@@ -18,27 +19,30 @@ import (
 type snapshotDir struct {
 	raft.SnapshotStore
 	path  string // where the store keeps its snapshots
-	spare heldSpace
-	files heldFiles
+	room  *snapshotRoom
 	freed func() // called after a snapshot has ended
 }
 
 // Create implements [raft.SnapshotStore].
 func (d snapshotDir) Create(version raft.SnapshotVersion, index, term uint64, configuration raft.Configuration, configurationIndex uint64, trans raft.Transport) (raft.SnapshotSink, error) {
-	before := d.unfinished(index, term)                                       // another snapshot of this entry may be under way
-	if err := errors.Join(d.spare.release(), d.files.release()); err != nil { //mutant:snapshot-without-held-inodes
+	before := d.unfinished(index, term) // another snapshot of this entry may be under way
+	if err := d.room.enter(); err != nil {
 		return nil, err
 	}
+	ended := sync.OnceFunc(func() { // Raft closes a snapshot twice
+		d.room.leave()
+		d.freed()
+	})
 	sink, err := d.SnapshotStore.Create(version, index, term, configuration, configurationIndex, trans)
 	if err == nil {
-		return &spareSink{sink, d.freed}, nil
+		return &spareSink{sink, ended}, nil
 	}
 	for _, name := range d.unfinished(index, term) {
 		if !slices.Contains(before, name) { //mutant:failed-snapshot-left
 			err = errors.Join(err, os.RemoveAll(filepath.Join(d.path, name)))
 		}
 	}
-	d.freed()
+	ended()
 	return nil, err
 }
 
@@ -58,17 +62,17 @@ func (d snapshotDir) unfinished(index, term uint64) (names []string) {
 // the oldest snapshot or this one.
 type spareSink struct {
 	raft.SnapshotSink
-	freed func()
+	ended func()
 }
 
 // Close implements [io.Closer].
 func (s *spareSink) Close() error {
-	defer s.freed()
+	defer s.ended()
 	return s.SnapshotSink.Close()
 }
 
 // Cancel implements [raft.SnapshotSink].
 func (s *spareSink) Cancel() error {
-	defer s.freed()
+	defer s.ended()
 	return s.SnapshotSink.Cancel()
 }

@@ -31,11 +31,50 @@ func TestFailedSnapshotLeavesNothing(t *testing.T) {
 		}
 	}
 	left := filepath.Join(dir, "2-9-7.tmp")
-	store := snapshotDir{&littering{path: left}, dir, heldSpace{filepath.Join(dir, spareSnapshot)}, heldFiles{filepath.Join(dir, spareFiles)}, func() {}}
+	store := snapshotDir{&littering{path: left}, dir, newSnapshotRoom(dir), func() {}}
 	if _, err := store.Create(1, 9, 2, raft.Configuration{}, 1, nil); !errors.Is(err, errFull) {
 		t.Errorf("got %v", err)
 	}
 	if exists(left) || !exists(running) || !exists(other) {
 		t.Errorf("left: %v; still there: %v, %v", exists(left), exists(running), exists(other))
 	}
+}
+
+// The disk may be probed, and a segment deleted, at any time.
+// Neither may take back the space and the inodes that a snapshot is about to use.
+func TestReserveStaysFreeWhileASnapshotIsWritten(t *testing.T) {
+	t.Parallel()
+	dir := t.TempDir()
+	s, err := OpenStores(storeConfig(dir, LogStoreBoltDB))
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer closeStores(t, s)
+	expect := func(when string, want bool) {
+		t.Helper()
+		s.holdFreed()
+		if _, _, err := s.probe(); err != nil {
+			t.Fatal(err)
+		}
+		space, files := exists(filepath.Join(dir, spareSnapshot)), exists(filepath.Join(dir, spareFiles))
+		if space != want || files != want {
+			t.Errorf("%s: space held: %v, inodes held: %v", when, space, files)
+		}
+	}
+	_, transport := raft.NewInmemTransport("")
+	var sinks [2]raft.SnapshotSink
+	for i := range sinks {
+		if sinks[i], err = s.Snapshots.Create(1, uint64(9+i), 2, raft.Configuration{}, 1, transport); err != nil {
+			t.Fatal(err)
+		}
+	}
+	expect("two snapshots", false)
+	if err := errors.Join(sinks[0].Close(), sinks[0].Close()); err != nil { // as Raft does
+		t.Fatal(err)
+	}
+	expect("one snapshot", false)
+	if err := sinks[1].Cancel(); err != nil {
+		t.Fatal(err)
+	}
+	expect("no snapshot", true)
 }

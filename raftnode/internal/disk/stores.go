@@ -64,10 +64,9 @@ type Stores struct {
 	Snapshots raft.SnapshotStore
 
 	mark     *tailMark
-	inPlace  func() error   // see watchFiles
-	segments *segmentFS     // nil with LogStoreBoltDB
-	snapshot heldSpace      // for the next snapshot
-	files    heldFiles      // for the next snapshot and the next start
+	inPlace  func() error // see watchFiles
+	segments *segmentFS   // nil with LogStoreBoltDB
+	room     *snapshotRoom
 	logged   func() uint64  // bytes of log since the last snapshot
 	logFound bool           // whether the log existed before this start
 	closers  []func() error // in the order of opening
@@ -101,9 +100,8 @@ func OpenStores(cfg Config) (_ *Stores, err error) {
 	if err != nil {
 		return nil, fmt.Errorf("snapshots in %s: %w", cfg.Dir, err)
 	}
-	s.snapshot = heldSpace{filepath.Join(cfg.Dir, spareSnapshot)}
-	s.files = heldFiles{filepath.Join(cfg.Dir, spareFiles)}
-	s.Snapshots = snapshotDir{snapshots, filepath.Join(cfg.Dir, "snapshots"), s.snapshot, s.files, s.holdFreed}
+	s.room = newSnapshotRoom(cfg.Dir)
+	s.Snapshots = snapshotDir{snapshots, filepath.Join(cfg.Dir, "snapshots"), s.room, s.holdFreed}
 	if err := s.openLog(cfg, logPath); err != nil {
 		return nil, err
 	}
