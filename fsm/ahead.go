@@ -182,21 +182,33 @@ func (c AdoptCluster) apply(s *State, m Meta) error {
 		return refuse(ErrStale, StorageReportedAnew, c.Cluster, most.Seen.Epoch, most.Seen.Claim, active.BackendID)
 	}
 	cl := new(*old)
-	cl.Epoch, cl.Claim, cl.Claims = max(most.Seen.Epoch, cl.Epoch)+1, m.Index, "" //mutant:adopted-within-the-epoch
-	cl.Unadopted = false
-	cl.AdoptedBy, cl.AdoptedAt, cl.SwitchedAt = c.AdoptedBy, m.At, m.At
-	cl.Held, cl.HeldGroup = active.BackendID == "", ""
+	cl.Unadopted, cl.AdoptedBy, cl.AdoptedAt = false, c.AdoptedBy, m.At
+	_, says := s.storageAhead(old)
+	if says || !cl.Held || !s.recordsSites() { // else the log knows that no site is certain (G9) //mutant:adoption-opens-a-held-cluster
+		s.adopt(cl, active.BackendID, most.Seen.Epoch, m)
+	}
+	if says && s.recordsSites() {
+		s.endResyncs(cl.Name, m)                      //mutant:resync-outlives-an-adoption
+		s.askSurvey(cl, old.ActiveBackendID, m.Index) //mutant:adoption-without-a-survey
+	}
+	s.putCluster(cl, m)
+	return nil
+}
+
+// adopt gives a cluster the site that its storage has open, if any, and an epoch above the one
+// that the storage has seen. The cluster must be a copy.
+func (s *State) adopt(cl *Cluster, active string, seen uint64, m Meta) {
+	cl.Epoch, cl.Claim, cl.Claims = max(seen, cl.Epoch)+1, m.Index, "" //mutant:adopted-within-the-epoch
+	cl.Held, cl.HeldGroup, cl.SwitchedAt = active == "", "", m.At
 	if !cl.Held {
-		cl.ActiveBackendID, cl.SiteEpoch = active.BackendID, cl.Epoch
-		s.oldSites.Delete(childKey(cl.Name, active.BackendID))
+		cl.ActiveBackendID, cl.SiteEpoch, cl.Uncertain = active, cl.Epoch, ""
+		s.oldSites.Delete(childKey(cl.Name, active))
 	}
 	s.followSite(cl, m)
 	if cl.Held {
 		cl.ReplicationStatus = ReplicationFailoverError
 		s.disable(cl, ReasonFailoverError, m)
 	}
-	s.putCluster(cl, m)
-	return nil
 }
 
 // VolumesIn returns the number of volumes of a cluster that the log knows.

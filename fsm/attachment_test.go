@@ -160,7 +160,7 @@ func TestLostVolumeIsNotConnected(t *testing.T) {
 // adoption never succeeded.
 func TestGroupDeletesOnlyWhatWasAdopted(t *testing.T) {
 	t.Parallel()
-	l := newDeployment(t)
+	l := deploymentIn(t, 1)
 	l.do(fsm.CreateGroupType{Type: fsm.GroupType{ID: "gt", Name: "gt"}})
 	l.do(fsm.CreateGroup{Group: fsm.Group{ID: "g", GroupType: "gt", VolumeTypes: []string{"t"}, Cluster: dev}})
 	l.do(fsm.ManageVolume{Volume: fsm.Volume{ID: "v1", Host: n1, Reference: "precious"}})
@@ -192,7 +192,7 @@ func TestServerMigratesWithItsVolume(t *testing.T) {
 	attach := func(id, server string) fsm.CreateAttachment {
 		return fsm.CreateAttachment{Attachment: fsm.Attachment{ID: id, VolumeID: "v1", Instance: server}}
 	}
-	l := newDeployment(t)
+	l := deploymentIn(t, 1)
 	l.volume("v1", true)
 	l.do(attach("a", "server"), fsm.UpdateAttachment{ID: "a", HostName: "h1"}, fsm.UpdateAttachment{ID: "a", Complete: true})
 	l.refused(attach("b", "another"), fsm.ErrConflict)

@@ -14,7 +14,7 @@ import (
 
 func TestBackupReturnsWhatWasSaved(t *testing.T) {
 	t.Parallel()
-	l := newDeployment(t)
+	l := deploymentIn(t, 1)
 	l.everything(fsm.Format)
 	var file bytes.Buffer
 	if err := fsm.WriteBackup(&file, fsm.Backup{Deployment: "east", Node: "node1"}, l.s); err != nil {

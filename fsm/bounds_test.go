@@ -63,7 +63,8 @@ func bounds() map[string]int {
 	return map[string]int{
 		"Error": 4096, "Note": 4096, "Args[]": 4096, "ProviderLocation": 4096, "ReplicationDriverData": 4096, "ReplicationExtendedStatus": 4096,
 		"Reference": 1024, "API": 510, "Connector": fsm.MaxConnector,
-		"Results": fsm.MaxStagedResults, "Silent": 1000, "Add": 1000, "Remove": 1000, "Limits": 1000, "Part": fsm.MaxBackupPart,
+		"Results": fsm.MaxStagedResults, "Groups": fsm.MaxStagedResults, "Volumes": fsm.MaxStagedResults, "Snapshots": fsm.MaxStagedResults,
+		"Silent": 1000, "Add": 1000, "Remove": 1000, "Limits": 1000, "Part": fsm.MaxBackupPart,
 	}
 }
 

@@ -70,9 +70,11 @@ type Cluster struct {
 	Claims            string            `cbor:"19,keyasint,omitempty"` // see noteClaim
 	AdoptedBy         string            `cbor:"20,keyasint,omitempty"` // the last user who committed the site that the storage reports
 	AdoptedAt         Time              `cbor:"21,keyasint,omitempty"`
-	Unadopted         bool              `cbor:"22,keyasint,omitempty"` // a backup from before the last switch was restored, see [State.Ahead]
-	HeldGroup         string            `cbor:"18,keyasint,omitempty"` // the only group that may be promoted elsewhere; empty if anything may be
-	NotReady          string            `cbor:"23,keyasint,omitempty"` // targets to which it could not fail over, one a line, see [ReportTarget]
+	Unadopted         bool              `cbor:"22,keyasint,omitempty"`           // a backup from before the last switch was restored, see [State.Ahead]
+	HeldGroup         string            `cbor:"18,keyasint,omitempty"`           // the only group that may be promoted elsewhere; empty if anything may be
+	NotReady          string            `cbor:"23,keyasint,omitempty"`           // targets to which it could not fail over, one a line, see [ReportTarget]
+	Uncertain         string            `cbor:"24,keyasint,omitempty" since:"3"` // while it is held: sites that may be promoted, one a line
+	Survey            Survey            `cbor:"25,keyasint,omitzero" since:"3"`
 }
 
 // Cluster returns the cluster, or the service outside clusters, with the given name. If

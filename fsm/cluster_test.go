@@ -274,7 +274,7 @@ func TestPlannedFailoverNeedsADriverThatDemotes(t *testing.T) {
 // A request that no driver can fulfil must not stop the volumes of the whole cluster.
 func TestGroupFailoverNeedsADriverThatCan(t *testing.T) {
 	t.Parallel()
-	l := newDeployment(t)
+	l := deploymentIn(t, 1)
 	l.replicationGroup("g1", "v1")
 	for wholeOnly, want := range map[bool]fsm.Reason{true: fsm.GroupUnsupported, false: ""} {
 		for _, host := range []string{n1, n2, n3} {

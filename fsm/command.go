@@ -194,6 +194,8 @@ var commands = [...]declaration{
 	73: bounded(theService[ReleaseLock]).inFormat2(),
 	74: bounded(theLeader[FreeLocks]).inFormat2(),
 	75: bounded(aUser[RecordRequest]).inFormat2(),
+	76: bounded(theService[ReportFound]).inFormat3(),
+	77: bounded(aUser[DiscardAside]).inFormat3(),
 }
 
 // declaration defines the rules for one type of command. The zero value is the strictest:
@@ -234,6 +236,12 @@ func bounded[C Command](by func(*State, C, Proposer) error) declaration {
 // inFormat2 says that log format 2 added the command.
 func (d declaration) inFormat2() declaration {
 	d.since = 2
+	return d
+}
+
+// inFormat3 says that log format 3 added the command.
+func (d declaration) inFormat3() declaration {
+	d.since = 3
 	return d
 }
 

@@ -29,7 +29,7 @@ func (l *log) wantTold(after uint64, want ...string) {
 // attempt is not.
 func TestFailoverIsToldPhaseByPhase(t *testing.T) {
 	t.Parallel()
-	l := newDeployment(t)
+	l := deploymentIn(t, 1)
 	l.ask("before", "site-b")
 	l.do(fsm.AbortFailover{ID: "before"})
 	l.wantTold(0) // the first log format has no events
@@ -63,7 +63,7 @@ func TestFailoverIsToldPhaseByPhase(t *testing.T) {
 
 func TestTargetsAndQuorumAreToldWhenTheyChange(t *testing.T) {
 	t.Parallel()
-	l := newDeployment(t)
+	l := deploymentIn(t, 1)
 	l.do(fsm.FinalizeFormat{Format: 2})
 	before := l.cluster(dev).Index
 	l.do(fsm.ReportTarget{Host: n1, BackendID: "site-b", Ready: true})
@@ -92,7 +92,7 @@ func TestTargetsAndQuorumAreToldWhenTheyChange(t *testing.T) {
 // webhooks. Both survive a snapshot.
 func TestEventsAndWebhooksAreBounded(t *testing.T) {
 	t.Parallel()
-	l := newDeployment(t)
+	l := deploymentIn(t, 1)
 	l.do(fsm.FinalizeFormat{Format: 2})
 	const kept, more = 4096, 10
 	for i := range kept + more {
@@ -129,7 +129,7 @@ func TestEventsAndWebhooksAreBounded(t *testing.T) {
 // A node that does not lead must not say that a receiver has got an event.
 func TestOnlyTheLeaderMovesAWebhook(t *testing.T) {
 	t.Parallel()
-	l := newDeployment(t)
+	l := deploymentIn(t, 1)
 	leader, other := fsm.Proposer{Node: "node1", Leads: true}, fsm.Proposer{Node: "node2"}
 	advance := fsm.AdvanceWebhook{Name: "pager", Delivered: 1}
 	if err := l.s.MayPropose(leader, advance); !errors.Is(err, fsm.ErrNotFinalized) {

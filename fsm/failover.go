@@ -107,6 +107,17 @@ type Failover struct {
 
 	PromotingAt Time      `cbor:"31,keyasint,omitempty" json:"promoting_at,omitempty"` // time of the first attempt
 	Attempts    []Attempt `cbor:"32,keyasint,omitempty" json:"attempts,omitempty"`     // the last ones
+
+	Contact Contact `cbor:"33,keyasint,omitzero" json:"contact,omitzero" since:"3"`
+}
+
+// Contact is the last measurement before a failover in which the old site still worked. It tells
+// what a forced failover has lost.
+type Contact struct {
+	At       Time  `cbor:"1,keyasint,omitempty" json:"at,omitempty"`        // zero if no member knew one
+	LagKnown bool  `cbor:"2,keyasint,omitempty" json:"lag_known,omitempty"` //
+	LagMS    int64 `cbor:"3,keyasint,omitempty" json:"lag_ms,omitempty"`    // how far the target was behind then
+	Down     bool  `cbor:"4,keyasint,omitempty" json:"down,omitempty"`      // the cluster has not worked since
 }
 
 // Frozen returns the part of a failover that never changes again. It reports false until

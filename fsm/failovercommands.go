@@ -11,9 +11,10 @@ import (
 // new request ends the previous failover in the same entry. A member that does not answer
 // therefore cannot delay the response to a second site loss.
 //
-// A request for the site that is already active is done at once, unless the gates are
-// held. It at most clears the error of an earlier failover. If Group is set, only that
-// group switches, but the phases are the same and all members of the cluster follow.
+// A request for the site that is already active is done at once, unless the gates are held, or
+// it is forced and a volume there could not be opened. It at most clears the error of an earlier
+// failover. If Group is set, only that group switches, but the phases are the same and all
+// members of the cluster follow.
 type RequestFailover struct {
 	ID          string `cbor:"1,keyasint"`
 	Cluster     string `cbor:"2,keyasint"`
@@ -23,6 +24,8 @@ type RequestFailover struct {
 	RequestedBy string `cbor:"6,keyasint,omitempty"`
 	Group       string `cbor:"7,keyasint,omitempty"` // switch only this group of the cluster
 	Attached    bool   `cbor:"8,keyasint,omitempty"` // switch the group even if its volumes are in use
+
+	Contact Contact `cbor:"9,keyasint,omitzero" since:"3"` // as the node that was asked knows it
 }
 
 func (c RequestFailover) apply(s *State, m Meta) error {
@@ -47,7 +50,7 @@ func (c RequestFailover) apply(s *State, m Meta) error {
 	}
 	f := &Failover{ //mutant:switching-failover-ended-by-a-refused-request
 		ID: c.ID, Cluster: cl.Name, Group: c.Group, From: c.from(s, cl), Target: c.target(s), Mode: c.Mode,
-		Reason: c.Reason, RequestedBy: c.RequestedBy, Phase: Draining,
+		Reason: c.Reason, RequestedBy: c.RequestedBy, Phase: Draining, Contact: c.Contact,
 		RequestedAt: m.At, StepAt: m.At, RequestedIn: m.Index, PreviousStatus: cl.ReplicationStatus,
 	}
 	s.beginFailover(f, cl, m)
@@ -60,7 +63,7 @@ func (c RequestFailover) apply(s *State, m Meta) error {
 // beginFailover closes the gates of a cluster for a new failover. If the target is
 // already active and the gates are not held, it ends f at once instead.
 func (s *State) beginFailover(f *Failover, cl *Cluster, m Meta) {
-	if f.Target == f.From && !cl.Held {
+	if f.Target == f.From && !cl.Held && !s.reopensMissed(f) {
 		f.Phase, f.Epoch, f.FinishedAt = Done, cl.Epoch, m.At
 		if f.Group == "" {
 			s.forgetFailoverError(cl, m)

@@ -2,6 +2,7 @@ package fsm
 
 import (
 	"iter"
+	"slices"
 	"strings"
 )
 
@@ -89,6 +90,9 @@ func (s *State) VolumeProblem(id string) *Refusal {
 	case seen.busy():
 		return nil
 	}
+	if _, failed := s.failureOf(id, ""); !failed && v.Uncreated && !v.Nominal && s.surveyedSince(&v) {
+		return refuse(ErrConflict, DataNotRestored)
+	}
 	return s.problem(id, "", seen.Status, v.Nominal, v.Index)
 }
 
@@ -96,7 +100,12 @@ func (s *State) VolumeProblem(id string) *Refusal {
 func (s *State) notPromoted(v *Volume, epoch uint64) *Refusal {
 	site, _ := s.lostAt(v)
 	f, ok := s.switchOf(v.clusterName(), epoch)
-	if !ok {
+	switch cl, known := s.clusters.Get(v.clusterName()); {
+	case s.recordsSites() && known && site == cl.siteOf(s.replicaGroup(v)).backend:
+		return refuseField(ErrConflict, VolumeNotOpened, "site", site, cl.Name)
+	case s.recordsSites() && !ok:
+		return refuseField(ErrConflict, VolumeElsewhere, "site", site)
+	case !ok:
 		return refuseField(ErrConflict, VolumeLost, "volume_id", v.ID)
 	}
 	why := refuseField(ErrConflict, VolumeNotPromoted, "site", site, f.ID)
@@ -118,7 +127,8 @@ type SnapshotProblem struct {
 // the volume is out of reach, because that explains them all.
 func (s *State) SnapshotProblems(volume string) iter.Seq[SnapshotProblem] {
 	return func(yield func(SnapshotProblem) bool) {
-		if _, lost := s.LostAt(volume); lost {
+		site, lost := s.LostAt(volume)
+		if lost {
 			return
 		}
 		eachChild(&s.snapshotsOf, volume, func(key string, _ struct{}) bool {
@@ -127,6 +137,9 @@ func (s *State) SnapshotProblems(volume string) iter.Seq[SnapshotProblem] {
 				return true
 			}
 			why := s.problem(volume, sn.ID, sn.Status, sn.Nominal, sn.Index)
+			if slices.Contains(sn.AbsentAt, site) {
+				why = refuseField(ErrConflict, SnapshotAbsent, "site", site)
+			}
 			return why == nil || yield(SnapshotProblem{sn, why})
 		})
 	}
@@ -147,6 +160,13 @@ func (s *State) problem(volume, snapshot string, status VolumeStatus, nominal bo
 		return refuse(ErrConflict, DataNotRestored)
 	}
 	return refuse(ErrConflict, FailureUnknown)
+}
+
+// surveyedSince reports whether a recovery or an adoption may have had a volume looked for.
+func (s *State) surveyedSince(v *Volume) bool {
+	last, _ := s.Recovered()
+	cl, _ := s.Cluster(v.clusterName())
+	return s.recordsSites() && (last.Index > v.Index || cl.AdoptedAt > v.CreatedAt)
 }
 
 // restoredSince reports whether a backup with records from before a log index was restored

@@ -157,7 +157,7 @@ func TestFailuresAreListedNewestFirst(t *testing.T) {
 // differ.
 func TestFailuresWaitForTheirFormat(t *testing.T) {
 	t.Parallel()
-	l := newDeployment(t)
+	l := deploymentIn(t, 1)
 	l.do(fsm.CreateVolume{Volume: fsm.Volume{ID: "v", Size: 1, Host: n1}})
 	before := len(snapshotOf(t, l.s))
 	l.fail(strings.Repeat("no space", 100))

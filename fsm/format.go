@@ -18,7 +18,7 @@ import (
 // newestFormat is the newest log format that this source knows. To add a command or a
 // field after a release, raise it, and name the new format where the command or field is
 // declared: in the table of commands, or in the tag "since" of the field.
-const newestFormat uint8 = 2
+const newestFormat uint8 = 3
 
 // Format is the newest log and snapshot format that this build reads. What it writes is in
 // the format that the deployment has finalized, see [State.Format].
@@ -63,11 +63,17 @@ type FinalizeFormat struct {
 	Format uint8 `cbor:"1,keyasint"`
 }
 
-func (c FinalizeFormat) apply(s *State, _ Meta) error {
+func (c FinalizeFormat) apply(s *State, m Meta) error {
 	if c.Format <= s.format {
 		return refuseField(ErrStale, FormatFinalized, "format", c.Format, s.format)
 	}
+	if c.Format < 3 || s.recordsSites() {
+		s.format = c.Format
+		return nil
+	}
+	s.recordSites(m)
 	s.format = c.Format
+	s.placeStaged()
 	return nil
 }
 
@@ -244,7 +250,7 @@ func maxText(field string) int {
 // result is at least defaultItems.
 func maxItems(field string) int {
 	switch field {
-	case "Results":
+	case "Results", "Groups", "Volumes", "Snapshots":
 		return MaxStagedResults
 	case "Silent":
 		return maxSilent

@@ -123,7 +123,9 @@ func (g *generator) admin(s *fsm.State) fsm.Command {
 	case 0:
 		return fsm.RegisterNode{Node: fsm.Node{ID: fmt.Sprint("node", g.rng.IntN(4))}}
 	case 1:
-		switch g.rng.IntN(4) {
+		switch g.rng.IntN(5) {
+		case 4:
+			return g.found(s)
 		case 0:
 			return g.upgrade()
 		case 1:
@@ -173,6 +175,29 @@ func (g *generator) restore(s *fsm.State) fsm.Command {
 	g.made++
 	g.staged = g.made
 	return fsm.BackupPart{Restore: fmt.Sprint("b", g.staged), Part: g.saved}
+}
+
+// found returns a report on the volumes of a cluster, or on what one of its sites has set aside.
+func (g *generator) found(s *fsm.State) fsm.Command {
+	svc, _ := s.Service(g.host())
+	cl, _ := s.Cluster(svc.ClusterName())
+	site := pick(g, "default", "site-b", "site-c")
+	if is, ok := s.Site(cl.Name, site); ok && is.Seen.Aside.Copies > 0 {
+		return fsm.DiscardAside{Cluster: cl.Name, BackendID: site, Mark: is.Seen.Aside.Mark}
+	} else if ok && cl.Survey.AskedIn == 0 && s.Format() > 2 {
+		is.Seen.Aside = fsm.Aside{Copies: 1, Mark: "m"}
+		return fsm.ReportSites{Host: svc.Host, More: true, Sites: []fsm.SiteReport{is.Seen}}
+	}
+	c := fsm.ReportFound{Host: svc.Host, Epoch: cl.Epoch, Survey: cl.Survey.AskedIn, Done: cl.Survey.AskedIn != 0, Unreached: pick(g, nil, []string{site})}
+	for v := range s.Volumes(0) {
+		if c.Done {
+			c.Volumes = append(c.Volumes, fsm.VolumeFound{ID: v.ID, Site: pick(g, "", site, v.Site), Size: v.Size + 1, Replicated: pick(g, nil, new(true))})
+		}
+	}
+	for sn := range s.Snapshots(0) {
+		c.Snapshots = append(c.Snapshots, fsm.SnapshotFound{ID: sn.ID, Site: site, Absent: g.odds(2)})
+	}
+	return c
 }
 
 // upgrade returns a wish about a vote, which the newest format can explain, or finalizes

@@ -90,6 +90,9 @@ func (l *log) everything(format uint8) {
 	if format > 1 {
 		l.fails()
 	}
+	if format > 2 {
+		l.surveys()
+	}
 	l.claimed("promoting", "site-c")
 	l.stage("promoting", fsm.VolumeResult{VolumeID: "v0", Failed: true})
 	l.do(fsm.ReportStuck{Host: n1, Stuck: true}, fsm.ReportStuck{Host: n3, Stuck: true}, fsm.ReportStuck{Host: n3},
@@ -184,6 +187,20 @@ func (l *log) groups() {
 	l.tell()
 	l.do(fsm.FinishFailover{Failover: "group", Attempt: 1, Term: l.term})
 	l.settle()
+}
+
+// surveys ends the survey of an adopted storage, and discards what a site has set aside.
+func (l *log) surveys() {
+	const host = "node1@found"
+	aside := fsm.Aside{Copies: 1, Mark: "m", Note: "in aside/"}
+	l.do(fsm.RegisterService{Host: host, Node: "node1", Targets: []string{"site-b"}},
+		fsm.CreateVolume{Volume: fsm.Volume{ID: "surveyed", Size: 1, Host: host, Replicated: true}})
+	l.finishOps(host)
+	l.do(fsm.ReportSites{Host: host, Sites: []fsm.SiteReport{
+		{BackendID: "default", Identity: "FA", Epoch: 4, Claim: 5, InUse: true}, {BackendID: "site-b", Identity: "FB", Aside: aside},
+	}}, fsm.DiscardAside{Cluster: host, BackendID: "site-b", Mark: aside.Mark}, fsm.AdoptCluster{Cluster: host, ActiveBackendID: "default", Epoch: 4, Claim: 5})
+	cl := l.cluster(host)
+	l.do(fsm.ReportFound{Host: host, Epoch: cl.Epoch, Survey: cl.Survey.AskedIn, Done: true, Volumes: []fsm.VolumeFound{{ID: "surveyed", Site: "site-b", Size: 2}}})
 }
 
 func TestGolden(t *testing.T) {

@@ -14,7 +14,7 @@ import (
 // and b, and with the volume v outside it.
 func groupDeployment(t *testing.T) *log {
 	t.Helper()
-	l := newDeployment(t)
+	l := deploymentIn(t, 1)
 	l.replicationGroup("g1", "a", "b")
 	l.volume("v", true)
 	return l
@@ -321,14 +321,14 @@ func TestVolumeTypeInUseIsNotDeleted(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			l := newDeployment(t)
+			l := deploymentIn(t, 1)
 			l.do(fsm.CreateVolumeType{Type: fsm.VolumeType{ID: "mirrored", Name: "mirrored", ExtraSpecs: []fsm.KeyValue{{Key: "replication_enabled", Value: "<is> True"}}}})
 			use(l)
 			r := l.refusal(fsm.DeleteVolumeType{ID: "mirrored"}, fsm.ErrConflict)
 			equal(t, "message", explain.Refusal(r), "Target volume type is still in use.")
 		})
 	}
-	l := newDeployment(t)
+	l := deploymentIn(t, 1)
 	l.do(fsm.CreateVolumeType{Type: fsm.VolumeType{ID: "t", Name: "t"}}, fsm.CreateVolume{Volume: fsm.Volume{ID: "v", Size: 1, Host: n1, VolumeType: "t"}})
 	l.finishOps(n1)
 	l.do(fsm.DeleteVolume{ID: "v", Host: n1})
@@ -339,7 +339,7 @@ func TestVolumeTypeInUseIsNotDeleted(t *testing.T) {
 // A volume type can be deleted between the check of a request and its commit.
 func TestNoGroupWithADeletedVolumeType(t *testing.T) {
 	t.Parallel()
-	l := newDeployment(t)
+	l := deploymentIn(t, 1)
 	l.replicationGroup("g0")
 	known, _ := l.s.Group("g0")
 	create := func(id string, types ...string) error {

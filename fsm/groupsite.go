@@ -10,7 +10,8 @@ type GroupSwitch struct {
 	BackendID   string `cbor:"1,keyasint,omitempty"` // the site that the group was moved to
 	Epoch       uint64 `cbor:"2,keyasint,omitempty"` // epoch of the cluster that the failover led to; 0 before the first one
 	At          Time   `cbor:"3,keyasint,omitempty"`
-	FailedEpoch uint64 `cbor:"4,keyasint,omitempty"` // the site's epoch when a failover of the group failed; counts until the next switch
+	FailedEpoch uint64 `cbor:"4,keyasint,omitempty"`           // the site's epoch when a failover of the group failed; counts until the next switch
+	Own         bool   `cbor:"5,keyasint,omitempty" since:"3"` // the group is at BackendID until its cluster switches
 }
 
 // groupSite is the site of a group's replicated volumes, and since when they are there.
@@ -20,11 +21,10 @@ type groupSite struct {
 	at      Time
 }
 
-// siteOf returns the site of a group's replicated volumes. It is the group's own site if
-// the group failed over after its cluster, and otherwise the cluster's. A switch of the
-// cluster therefore writes nothing to its groups.
+// siteOf returns the site of a group's replicated volumes: its own, or else the cluster's. Up to
+// format 2, only the epochs say that the group has failed over after its cluster.
 func (c *Cluster) siteOf(g *Group) groupSite {
-	if g != nil && g.Replicated && g.Switch.Epoch > c.SiteEpoch {
+	if g != nil && g.Replicated && (g.Switch.Own || g.Switch.Epoch > c.SiteEpoch) {
 		return groupSite{g.Switch.BackendID, g.Switch.Epoch, g.Switch.At}
 	}
 	return groupSite{c.ActiveBackendID, c.SiteEpoch, c.SwitchedAt}
@@ -234,18 +234,33 @@ func (c RequestFailover) from(s *State, cl *Cluster) string {
 // the new epoch.
 func (s *State) switchTo(f *Failover, cl *Cluster, m Meta) {
 	wasHeld := cl.Held
-	cl.Held, cl.HeldGroup = false, ""
+	cl.Held, cl.HeldGroup, cl.Uncertain = false, "", ""
 	g, err := s.editGroup(f.Group)
 	if f.Group == "" || err != nil {
 		cl.ActiveBackendID, cl.SiteEpoch, cl.SwitchedAt = f.Target, cl.Epoch, m.At
 		s.followSite(cl, m)
+		s.gatherGroups(cl.Name)
 		return
 	}
-	g.Switch = GroupSwitch{BackendID: intern(f.Target), Epoch: cl.Epoch, At: m.At}
+	g.Switch = GroupSwitch{BackendID: intern(f.Target), Epoch: cl.Epoch, At: m.At, Own: s.recordsSites()}
 	s.putGroup(g, m)
 	cl.ReplicationStatus = f.PreviousStatus
 	if wasHeld {
 		s.followSite(cl, m)
+	}
+}
+
+// gatherGroups makes all groups follow their cluster, whose failover has taken them along.
+func (s *State) gatherGroups(cluster string) {
+	var away []Group
+	for g := range values(&s.groups) {
+		if g.Cluster == cluster && g.Switch.Own {
+			away = append(away, g)
+		}
+	}
+	for _, g := range away {
+		g.Switch = GroupSwitch{} //mutant:group-stays-behind-its-cluster
+		s.groups.Set(g.ID, &g)
 	}
 }
 

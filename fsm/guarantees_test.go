@@ -293,7 +293,7 @@ func TestG9_NothingPromotedLeavesMembersServingElseGatesStayClosed(t *testing.T)
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			l := newDeployment(t)
+			l := deploymentIn(t, 1)
 			l.ask("f1", "site-b")
 			tc.end(l)
 			cl := l.cluster(dev)

@@ -10,7 +10,7 @@ import (
 // locked returns a deployment in which node1 holds the lock "array" with ticket 1.
 func locked(t *testing.T) *log {
 	t.Helper()
-	l := newDeployment(t)
+	l := deploymentIn(t, 1)
 	l.do(fsm.FinalizeFormat{Format: 2}, fsm.TakeLock{Host: n1, Name: "array", Ticket: 1})
 	return l
 }

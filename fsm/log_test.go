@@ -41,11 +41,20 @@ func newLog(tb testing.TB) *log {
 // replicate to site-b and site-c, and with the service lone.
 func newDeployment(tb testing.TB) *log {
 	tb.Helper()
+	return deploymentIn(tb, fsm.Format)
+}
+
+// deploymentIn is like newDeployment, with the rules of a log format.
+func deploymentIn(tb testing.TB, format uint8) *log {
+	tb.Helper()
 	l := newLog(tb)
 	for _, host := range []string{n1, n2, n3} {
 		l.do(fsm.RegisterService{Host: host, Node: host[:5], Cluster: dev, Targets: []string{"site-c", "site-b"}})
 	}
 	l.do(fsm.RegisterService{Host: lone, Node: "node1", Targets: []string{"site-b"}})
+	if format > 1 {
+		l.do(fsm.FinalizeFormat{Format: format})
+	}
 	return l
 }
 

@@ -155,7 +155,7 @@ func TestForgettingIsRefused(t *testing.T) {
 // The wrong site in a refusal could make an operator forget a volume that is intact.
 func TestVolumeThatMissedTwoFailovers(t *testing.T) {
 	t.Parallel()
-	l := newDeployment(t)
+	l := deploymentIn(t, 1)
 	l.do(fsm.FinalizeFormat{Format: fsm.Format})
 	l.volume("twice", true)
 	l.volume("once", true)

@@ -127,7 +127,7 @@ func (c RetypeVolume) apply(s *State, m Meta) error {
 	if seen.busy() || seen.Status != StatusAvailable && seen.Status != StatusInUse {
 		return statusRefusal(seen.Status, StatusAvailable, StatusInUse)
 	}
-	if t.Name == v.VolumeType {
+	if t.Name == v.VolumeType && (t.Replicated() == v.Replicated || !s.recordsSites()) { // a survey may have found that they differ
 		return refuseField(ErrConflict, VolumeTypeUnchanged, "new_type", c.Type, v.ID, t.Name)
 	}
 	if t.Replicated() && len(s.Targets(v.clusterName())) == 0 {
@@ -165,15 +165,21 @@ func (c EndOperation) endRetype(s *State, op *Operation, v *Volume, before Volum
 	if c.Error != "" {
 		return
 	}
-	s.eachUse(v, func(project string, u Usage) {
-		s.count(typeKey(project, v.VolumeType), u.negative())
-		s.count(typeKey(project, op.VolumeType), u)
-	})
-	v.VolumeType, v.Replicated, v.Multiattach = intern(op.VolumeType), op.Replicated, op.Multiattach
+	s.retype(v, op.VolumeType)
+	v.Replicated, v.Multiattach = op.Replicated, op.Multiattach
 	v.BackendID, v.FailedEpoch = "", 0
 	if !v.Replicated {
 		v.BackendID = intern(cl.ActiveBackendID)
 	}
+}
+
+// retype gives a volume another type, and moves its usage there. The caller stores the volume.
+func (s *State) retype(v *Volume, name string) {
+	s.eachUse(v, func(project string, u Usage) {
+		s.count(typeKey(project, v.VolumeType), u.negative())
+		s.count(typeKey(project, name), u)
+	})
+	v.VolumeType = intern(name)
 }
 
 // volumePrefix begins the name of a volume on its storage, and the volume's id follows.

@@ -40,7 +40,7 @@ func TestManageVolume(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			l := newDeployment(t)
+			l := deploymentIn(t, 1)
 			l.do(fsm.SetQuota{ProjectID: "p", Limits: []fsm.Limit{{Resource: fsm.ResourceGigabytes, Max: tc.limit}}})
 			l.manages("m", tc.replicated, tc.size, tc.problem)
 			v := l.vol("m")
@@ -75,7 +75,7 @@ func TestDeletingAFailedAdoptionReleasesItsData(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			l := newDeployment(t)
+			l := deploymentIn(t, 1)
 			l.manages("m", true, 3, tc.problem)
 			l.do(tc.command)
 			ops := l.s.Owed(n1, 10)
@@ -260,7 +260,7 @@ func TestStatusSetByHandBlocksNoCommand(t *testing.T) {
 // A new volume never gets a type that was deleted after the request was checked.
 func TestNoVolumeWithADeletedVolumeType(t *testing.T) {
 	t.Parallel()
-	l := newDeployment(t)
+	l := deploymentIn(t, 1)
 	l.do(fsm.CreateVolumeType{Type: fsm.VolumeType{ID: "t", Name: "fast"}})
 	l.volume("v0", true)
 	for name, create := range map[string]func(fsm.Volume) fsm.Command{

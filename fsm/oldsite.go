@@ -3,6 +3,7 @@ package fsm
 import (
 	"iter"
 	"slices"
+	"strings"
 )
 
 // OldSite is a site that a failover has left, and that does not follow the active site
@@ -74,7 +75,7 @@ func (s *State) leaveSites(f *Failover, was *Cluster, state OldSiteState, m Meta
 		return
 	}
 	if was.Held {
-		s.leaveUncertain(f, m)
+		s.leaveUncertain(f, was, m)
 	}
 	if f.From != f.Target {
 		s.leaveSite(f, f.From, state, m)
@@ -92,7 +93,7 @@ func (s *State) leaveSite(f *Failover, backendID string, state OldSiteState, m M
 	s.leave(f, backendID, state, m)
 }
 
-// endResyncs ends the requests to resynchronise old sites after a forced failover. The
+// endResyncs ends the requests to resynchronise old sites after a forced failover or an adoption. The
 // operators accepted what is lost compared with the previous site. An old site may now
 // have data of that site which the new one lacks.
 func (s *State) endResyncs(cluster string, m Meta) {
@@ -105,16 +106,33 @@ func (s *State) endResyncs(cluster string, m Meta) {
 
 // leaveUncertain records the sites that earlier failovers may have promoted. The gates
 // were closed since then, and f has decided for another site.
-func (s *State) leaveUncertain(f *Failover, m Meta) {
-	for before := range s.Failovers(f.RequestedIn) {
-		switch {
-		case before.Cluster != f.Cluster || before.Group != "" || before.Phase == Aborted:
-		case before.Phase != Failed:
-			return // its switch was certain
-		case before.Unknown && before.Target != f.Target: //mutant:old-site-not-left
-			s.leave(f, before.Target, OldSiteUnreachable, m)
+func (s *State) leaveUncertain(f *Failover, was *Cluster, m Meta) {
+	sites := was.uncertain()
+	if !s.recordsSites() {
+		sites = s.uncertainInHistory(f.Cluster)
+	}
+	for _, site := range sites {
+		if site != f.Target { //mutant:old-site-not-left
+			s.leave(f, site, OldSiteUnreachable, m)
 		}
 	}
+}
+
+// doubtTarget records that f may have promoted its target. The cluster must be a copy.
+func (s *State) doubtTarget(cl *Cluster, f *Failover) {
+	if s.recordsSites() && f.Group == "" {
+		cl.doubt(f.Target) //mutant:uncertain-site-forgotten
+	}
+}
+
+func (c *Cluster) doubt(site string) {
+	if !slices.Contains(c.uncertain(), site) {
+		c.Uncertain = strings.Join(append(c.uncertain(), site), "\n")
+	}
+}
+
+func (c *Cluster) uncertain() []string {
+	return strings.FieldsFunc(c.Uncertain, func(r rune) bool { return r == '\n' })
 }
 
 func (s *State) leave(f *Failover, backendID string, state OldSiteState, m Meta) {

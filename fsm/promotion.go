@@ -136,27 +136,20 @@ func (c FailoverCompleted) apply(s *State, m Meta) error {
 	if err != nil {
 		return err
 	}
-	var results, failed uint64
-	var named []FailedVolume
-	if st, ok := s.staged.Get(f.Cluster); ok {
-		results, failed, named = uint64(st.results.Len()), st.Failed, st.Named
+	if err := s.checkStaged(f.Cluster, c.Results); err != nil {
+		return err
 	}
-	if results != c.Results { //mutant:switch-without-results
-		return refuseField(ErrConflict, ResultsIncomplete, "results", c.Results, results)
-	}
+	s.stageMissed(f, m)
 	next, cl := s.copies(f)
-	next.Results, next.FailedCount, next.NamedFailed = results, failed, named
 	next.Phase, next.StepAt, next.SwitchedAt, next.Error = Switching, m.At, m.At, nil
 	next.nextEpoch(cl)
+	s.commitStaged(next)
 	next.end(AttemptSwitched, nil, m)
 	if f.Group == "" {
 		next.leave(s)
 	}
 	s.leaveSites(next, cl, c.OldSite, m)
 	s.switchTo(next, cl, m)
-	if st, ok := s.staged.Get(f.Cluster); ok {
-		st.Epoch = cl.Epoch
-	}
 	s.putCluster(cl, m)
 	s.putFailover(next, m)
 	return nil
@@ -203,6 +196,9 @@ type FailoverRefused struct {
 	Error      string        `cbor:"5,keyasint,omitempty"`
 	Reopened   bool          `cbor:"6,keyasint,omitempty"`
 	OldSite    OldSiteState  `cbor:"7,keyasint,omitempty"` // with Reopened: state of the target; empty as in FailoverCompleted
+
+	// Results is the number of staged results: the volumes that the driver could not open again.
+	Results uint64 `cbor:"8,keyasint,omitempty" since:"3"`
 }
 
 func (c FailoverRefused) attempt() (failover string, attempt uint64) { return c.Failover, c.Attempt }
@@ -215,9 +211,16 @@ func (c FailoverRefused) apply(s *State, m Meta) error {
 	if allowed := []string{string(InvalidReplicationTarget), string(UnableToFailOver), string(NotBegun)}; !slices.Contains(allowed, string(c.Refusal)) {
 		return refuseField(ErrInvalid, DriverRefusalInvalid, "refusal", c.Refusal).allowing(allowed...)
 	}
+	unopened := c.Reopened && c.Results > 0
+	if err := s.checkStaged(f.Cluster, c.Results); unopened && err != nil {
+		return err
+	}
 	next, cl := s.copies(f)
 	if c.Reopened { //mutant:reopened-under-the-same-epoch
 		next.nextEpoch(cl)
+	}
+	if unopened { //mutant:unopened-volume-looks-whole
+		s.commitStaged(next)
 	}
 	next.Error = driverError(c.Error)
 	next.end(AttemptRefused, next.Error, m)
@@ -235,6 +238,9 @@ func (c FailoverRefused) apply(s *State, m Meta) error {
 func (s *State) fail(f *Failover, cl *Cluster, refusal DriverRefusal, m Meta) {
 	f.Phase, f.FinishedAt = Failed, m.At
 	cl.hold(f)
+	if f.Unknown {
+		s.doubtTarget(cl, f)
+	}
 	cl.ReplicationStatus = f.PreviousStatus
 	alone := f.Group != "" && !cl.Held // the failure concerns only the group
 	switch {

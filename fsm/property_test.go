@@ -55,7 +55,7 @@ type history struct {
 func runHistory(t *testing.T, seed uint64) {
 	t.Helper()
 	g := newGenerator(seed)
-	l := newDeployment(t)
+	l := deploymentIn(t, 1)
 	l.replicationGroup("g0", "v0", "v1")
 	h := &history{
 		T: t, s: l.s, wire: l.s.Clone(), earlier: l.s.Clone(), m: fsm.Meta{Index: l.index},
@@ -126,6 +126,7 @@ func (h *history) recover(at fsm.Time) {
 	equal(h, "the incarnation grows", h.s.Incarnation() > before.Incarnation(), true)
 	for was := range before.Clusters() {
 		is, _ := h.s.Cluster(was.Name)
+		is.Survey = was.Survey // it becomes due
 		equal(h, "the cluster stays as it was", reflect.DeepEqual(is, was), true)
 		equal(h, "its token grows", h.s.Fence(is.Claim) > before.Fence(was.Claim), true)
 	}
@@ -279,7 +280,7 @@ func TestHistoriesReachEverything(t *testing.T) {
 		return slices.DeleteFunc(slices.Clone(wanted), func(want string) bool { return reached[want] })
 	}
 	for seed := uint64(0); seed < 600 && len(unreached()) > 0; seed++ {
-		g, l := newGenerator(seed+1000), newDeployment(t)
+		g, l := newGenerator(seed+1000), deploymentIn(t, 1)
 		l.replicationGroup("g0", "v0", "v1")
 		for range historyLength {
 			cmd := g.next(l.s)

@@ -84,7 +84,7 @@ func TestQuotas(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			l := newDeployment(t)
+			l := deploymentIn(t, 1)
 			l.do(tc.given...)
 			l.do(fsm.CreateVolume{Volume: fsm.Volume{ID: "base", Size: 1, Host: n1, ProjectID: "p", VolumeType: "tin"}})
 			l.finishOps(n1)
@@ -105,7 +105,7 @@ func TestQuotas(t *testing.T) {
 // The growth of a volume counts from the request until the driver has answered.
 func TestExtensionsReserveTheirQuota(t *testing.T) {
 	t.Parallel()
-	l := newDeployment(t)
+	l := deploymentIn(t, 1)
 	l.do(fsm.SetQuota{ProjectID: "p", Limits: []fsm.Limit{{Resource: "gigabytes", Max: 10}}})
 	for _, id := range []string{"v", "w"} {
 		l.do(fsm.CreateVolume{Volume: fsm.Volume{ID: id, ProjectID: "p", VolumeType: "t", Size: 4, Host: n1}})
@@ -130,7 +130,7 @@ func TestExtensionsReserveTheirQuota(t *testing.T) {
 // A volume also counts for its next type from the request on.
 func TestRetypesReserveTheirQuota(t *testing.T) {
 	t.Parallel()
-	l := newDeployment(t)
+	l := deploymentIn(t, 1)
 	l.do(fsm.CreateVolumeType{Type: fsm.VolumeType{ID: "t", Name: "gold"}},
 		fsm.SetQuota{ProjectID: "p", Limits: []fsm.Limit{{Resource: "volumes_gold", Max: 1}}})
 	for _, id := range []string{"v", "w"} {

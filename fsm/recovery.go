@@ -48,7 +48,7 @@ func (d Directory) Left() bool { return d.Start == startLeft }
 // directory has. All other directories are left behind, so their nodes can return only as
 // new ones.
 //
-// It changes neither clusters nor epochs. If the storage is ahead of the copy, its sites
+// It changes no site and no epoch, and makes a [Survey] of each cluster due. If the storage is ahead of the copy, its sites
 // report that, and nothing works on them before an operator adopts the storage. Otherwise
 // the storage refuses the deployment that was left behind, should it still run: see
 // [State.Fence].
@@ -62,6 +62,10 @@ func Recover(from *State, r Recovery, has Directory) (*State, Recovery) {
 		}
 		next.UpdatedAt, next.Index = r.At, r.Index
 		s.nodes.Set(next.ID, &next)
+	}
+	for _, cl := range slices.Collect(values(&s.clusters)) {
+		s.askSurvey(&cl, "", r.Index) //mutant:recovery-without-a-survey
+		s.clusters.Set(cl.Name, &cl)
 	}
 	s.addRecovery(&r)
 	s.index = r.Index

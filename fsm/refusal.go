@@ -201,6 +201,7 @@ const (
 	SiteOfAnotherStorage Reason = "site_of_another_storage"
 	SiteNotBound         Reason = "site_not_bound"
 	SiteInUse            Reason = "site_in_use"
+	AsideDiffers         Reason = "aside_differs"
 	SiteIdentityInvalid  Reason = "site_identity_invalid"
 	SiteEpochInvalid     Reason = "site_epoch_invalid"
 	SitesNotSorted       Reason = "sites_not_sorted"
@@ -361,6 +362,9 @@ const (
 	VolumeNotPromoted  Reason = "volume_not_promoted"
 	StatusSet          Reason = "status_set"
 	DataNotRestored    Reason = "data_not_restored"
+	VolumeElsewhere    Reason = "volume_elsewhere"
+	VolumeNotOpened    Reason = "volume_not_opened"
+	SnapshotAbsent     Reason = "snapshot_absent"
 	FailureUnknown     Reason = "failure_unknown"
 
 	// Quotas.

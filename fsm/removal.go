@@ -139,21 +139,10 @@ func (s *State) lostAt(v *Volume) (site string, lost bool) {
 		return "", false // df4a9ef worked on such a volume like on any other
 	}
 	seen, lost := s.derive(v)
-	if !lost || !seen.Replicated {
-		return seen.Site, lost
+	if lost && seen.Replicated && seen.BackendID == "" {
+		return s.leftInHistory(&seen), true
 	}
-	f, ok := s.switchOf(v.clusterName(), seen.FailedEpoch)
-	if !ok {
-		return DefaultBackendID, true
-	}
-	for s.format > 1 { // it may have missed the switches before that one, too //mutant:left-at-the-last-site
-		before, ok := s.switchOf(f.Cluster, f.Epoch-1)
-		if !ok || before.From == seen.Site || !slices.ContainsFunc(before.NamedFailed, func(v FailedVolume) bool { return v.ID == seen.ID }) {
-			break
-		}
-		f = before
-	}
-	return f.From, true
+	return seen.Site, lost
 }
 
 // refuseLost refuses to delete a volume, or its snapshots, while the volume is out of

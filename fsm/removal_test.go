@@ -69,7 +69,7 @@ func TestLateRemovalSparesTheServiceThatHasComeBack(t *testing.T) {
 // service, volume, group or failover. The refusal names what is left.
 func TestClusterIsRemovedOnceNothingDependsOnIt(t *testing.T) {
 	t.Parallel()
-	l := newDeployment(t)
+	l := deploymentIn(t, 1)
 	l.binds()
 	l.volume("v", true)
 	l.failsOver("f1", "site-b")

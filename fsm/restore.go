@@ -2,8 +2,8 @@ package fsm
 
 import (
 	"bytes"
+	"cmp"
 	"io"
-	"slices"
 	"time"
 
 	"github.com/tidwall/btree"
@@ -15,7 +15,7 @@ import (
 //
 // Only the records that users have made come from the backup. What the nodes know about
 // each other and about the storage stays, because that is still true: nodes, services,
-// the site of every cluster, failovers, and the ids of requests.
+// the site of every cluster, failovers, the ids of requests, and what restorefacts.go names.
 
 const (
 	// MaxBackupPart is the maximum size of a [BackupPart] in bytes.
@@ -89,10 +89,8 @@ type RestoreBackup struct {
 }
 
 func (c RestoreBackup) apply(s *State, m Meta) error {
-	for cl := range values(&s.clusters) {
-		if f, ok := s.unfinished(cl.Name); ok { //mutant:restore-during-a-failover
-			return failingOver(f)
-		}
+	if err := s.refuseFailovers(); err != nil {
+		return err
 	}
 	from, err := c.read(s, m)
 	if err != nil {
@@ -100,14 +98,15 @@ func (c RestoreBackup) apply(s *State, m Meta) error {
 	}
 	from.settleAll(m)
 	s.settleAll(m)
+	if s.recordsSites() && !from.recordsSites() {
+		from.recordSites(m)
+	}
 	s.restoreClusters(from, m)
 	s.restoreServices(from, m)
-	connected, owed, volumes, snapshots := s.attachments, s.operations, s.volumes, s.snapshots
-	s.restoreRecords(from)
-	s.keepAttachments(&connected, m)
-	s.restoreOperations(&owed, m)
-	if from.origin == s.origin { // else a missing record says nothing about the data
-		s.keepStorage(&volumes, &snapshots, m)
+	if s.recordsSites() {
+		s.restoreUsers(from, m)
+	} else {
+		s.restoreAsSaved(from, m)
 	}
 	s.parts = btree.Map[uint64, *backupPart]{}
 	s.addRecovery(&Recovery{
@@ -129,14 +128,38 @@ func (c RestoreBackup) read(s *State, m Meta) (*State, error) {
 	}
 	about, from, err := ReadBackup(io.MultiReader(parts...))
 	switch {
-	case err != nil || from.format > s.format:
+	case err != nil:
 		return nil, refuse(ErrInvalid, BackupUnreadable)
-	case about.Deployment != c.Deployment:
+	case about.Deployment != c.Deployment && from.format <= s.format:
 		return nil, refuseField(ErrConflict, BackupOfAnother, "deployment", about.Deployment, c.Deployment)
-	case from.index >= m.Index: // its records would be newer than those that follow
-		return nil, refuse(ErrConflict, BackupAhead, from.index, m.Index)
 	}
-	return from, nil
+	return from, s.takes(from, m.Index)
+}
+
+// CheckRestore returns why the present state would refuse to restore a backup of its deployment.
+func CheckRestore(backup, now *State) error {
+	return cmp.Or(now.Supports(RestoreBackup{}), now.refuseFailovers(), now.takes(backup, now.index+1))
+}
+
+// takes rejects a backup that the entry at a log index cannot restore.
+func (s *State) takes(from *State, index uint64) error {
+	switch {
+	case from.format > s.format:
+		return refuse(ErrInvalid, BackupUnreadable)
+	case from.index >= index: // its records would be newer than those that follow
+		return refuse(ErrConflict, BackupAhead, from.index, index)
+	}
+	return nil
+}
+
+// refuseFailovers returns an error while any failover is under way.
+func (s *State) refuseFailovers() error {
+	for cl := range values(&s.clusters) {
+		if f, ok := s.unfinished(cl.Name); ok { //mutant:restore-during-a-failover
+			return failingOver(f)
+		}
+	}
+	return nil
 }
 
 // settleAll moves the committed results of failovers into the records of the volumes.
@@ -216,6 +239,7 @@ func (s *State) restoreCluster(from *State, cl *Cluster, m Meta) {
 		cl.ReplicationStatus = cl.settledStatus()
 		if f.ClaimIndex != 0 { // its end is unknown
 			cl.Held, cl.HeldGroup, cl.ReplicationStatus = true, "", ReplicationFailoverError
+			s.doubtTarget(cl, f)
 		}
 	}
 	cl.Failover = ""
@@ -248,7 +272,7 @@ func (s *State) restoreRecords(from *State) {
 	s.staged = btree.Map[string, *stage]{} // the results of failovers that the volumes of the backup know, or never had
 	s.volumeTypes = from.volumeTypes
 	s.volumes, s.volumeOrder, s.volumesIn = from.volumes, from.volumeOrder, from.volumesIn
-	s.byCluster, s.boundVolumes, s.adopting = from.byCluster, from.boundVolumes, from.adopting
+	s.byCluster, s.boundVolumes, s.missed, s.adopting = from.byCluster, from.boundVolumes, from.missed, from.adopting
 	s.snapshots, s.snapshotOrder, s.snapshotsOf = from.snapshots, from.snapshotOrder, from.snapshotsOf
 	s.groupTypes, s.groups, s.groupOrder, s.volumesOfGroup = from.groupTypes, from.groups, from.groupOrder, from.volumesOfGroup
 	s.attachments, s.attachmentOrder, s.attachmentsOf = from.attachments, from.attachmentOrder, from.attachmentsOf
@@ -272,51 +296,5 @@ func (s *State) keepAttachments(now *btree.Map[string, *Attachment], m Meta) {
 		}
 		s.followAttachments(v)
 		s.putVolume(v, m)
-	}
-}
-
-// keepStorage corrects what the backup says about the storage, which is not restored. Volumes
-// that were deleted since have no data any more, and those that missed the last switch are out
-// of reach.
-func (s *State) keepStorage(volumes *btree.Map[string, *record], snapshots *btree.Map[string, *Snapshot], m Meta) {
-	var changed []Volume
-	s.volumes.Scan(func(id string, r *record) bool {
-		v := r.unpack()
-		was := v.FailedEpoch
-		is, exists := volumes.Get(id)
-		if !exists {
-			v.Status, v.Uncreated, v.Nominal = StatusError, true, false //mutant:restored-volume-looks-whole
-			s.forgetFailure(id, "")
-		} else if v.FailedEpoch = 0; is.cold != nil {
-			v.FailedEpoch = is.cold.failedEpoch
-		}
-		if !exists || v.FailedEpoch != was {
-			changed = append(changed, v)
-		}
-		return true
-	})
-	for i := range changed {
-		s.putVolume(&changed[i], m)
-	}
-	for _, snap := range slices.Collect(values(&s.snapshots)) {
-		if _, exists := snapshots.Get(snap.ID); !exists {
-			snap.Status, snap.Nominal = StatusError, false
-			s.forgetFailure(snap.VolumeID, snap.ID)
-			s.putSnapshot(&snap, m)
-		}
-	}
-}
-
-// restoreOperations continues the operations of the backup that are still owed. The others
-// have ended since: if a driver made such a call again, it could delete what a user has
-// written in between.
-func (s *State) restoreOperations(owed *btree.Map[uint64, *Operation], m Meta) {
-	for _, op := range slices.Collect(values(&s.operations)) {
-		s.dropOperation(&op)
-		if is, ok := owed.Get(op.ID); ok {
-			s.putOperation(is)
-		} else if cl, ok := s.clusters.Get(op.Cluster); ok {
-			EndOperation{Error: "abandoned"}.end(s, &op, cl, m)
-		}
 	}
 }

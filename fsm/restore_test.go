@@ -34,7 +34,7 @@ func (l *log) upload(file []byte) fsm.RestoreBackup {
 // settled returns a log of the newest format whose members all work at the first site.
 func settled(tb testing.TB) *log {
 	tb.Helper()
-	l := newDeployment(tb)
+	l := deploymentIn(tb, 1)
 	l.do(fsm.FinalizeFormat{Format: fsm.Format})
 	l.do(fsm.ReportSites{Host: n1, Sites: []fsm.SiteReport{{BackendID: "default", Identity: "A", Epoch: 1, InUse: true}, {BackendID: "site-b", Identity: "B"}}})
 	l.tell()
@@ -174,6 +174,7 @@ func TestRestoreOfAnOutdatedBackupNeedsAnAdoption(t *testing.T) {
 			equal(t, "site", now.ActiveBackendID, was.ActiveBackendID)
 			equal(t, "epoch", now.Epoch, was.Epoch+1)
 			equal(t, "reason", l.s.AheadReason(dev), nil)
+			l.survey(fsm.ReportFound{})
 			l.tell()
 			equal(t, "gate", l.s.Admit(n1, now.Epoch, fsm.CallLook), nil)
 		})
@@ -235,7 +236,7 @@ func TestRestoreIsRefused(t *testing.T) {
 	l.refused(l.upload(damaged), fsm.ErrInvalid)
 	l.refused(fsm.BackupPart{Restore: "x", Offset: 1, Part: []byte("late")}, fsm.ErrStale)
 
-	young := newDeployment(t)
+	young := deploymentIn(t, 1)
 	equal(t, "reason", young.refusal(young.upload(file), fsm.ErrInvalid).Reason, fsm.BackupUnreadable)
 	young = newLog(t)
 	young.do(fsm.FinalizeFormat{Format: fsm.Format})
@@ -291,7 +292,7 @@ func TestRestoreRepeatsNoFinishedOperation(t *testing.T) {
 	l.do(l.upload(file))
 	equal(t, "owed by the member that has finished", len(l.s.Owed(n3, 9)), 0)
 	v, _ := l.s.Volume("v2")
-	equal(t, "volume that was created since", v.Status, fsm.StatusError)
+	equal(t, "volume that was created since", v.Status, fsm.StatusAvailable)
 	l.finishOps(n1)
 	v, _ = l.s.Volume("v1")
 	equal(t, "volume that is still being created", v.Status, fsm.StatusAvailable)
@@ -323,4 +324,13 @@ func TestAdoptionAfterARestoreShowsCurrentCounts(t *testing.T) {
 	equal(t, "current after it", l.s.SitesCurrent(report), false)
 	l.do(report)
 	equal(t, "current after the report", l.s.SitesCurrent(report), true)
+}
+
+// survey ends the survey that is due, with the given findings.
+func (l *log) survey(found fsm.ReportFound) {
+	l.tb.Helper()
+	cl := l.cluster(dev)
+	if found.Host, found.Epoch, found.Survey, found.Done = n1, cl.Epoch, cl.Survey.AskedIn, true; found.Survey != 0 {
+		l.do(found)
+	}
 }

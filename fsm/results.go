@@ -10,7 +10,8 @@ import (
 // the rest have one.
 type VolumeResult struct {
 	VolumeID string `cbor:"1,keyasint"`
-	Failed   bool   `cbor:"2,keyasint,omitempty"` // the driver's update said error or failover-error
+	Failed   bool   `cbor:"2,keyasint,omitempty"`           // the driver's update said error or failover-error
+	LeftAt   string `cbor:"3,keyasint,omitempty" since:"3"` // with Failed: where its newest data stay; the state sets it
 	VolumeUpdate
 }
 
@@ -103,26 +104,58 @@ func (c StageResults) apply(s *State, m Meta) error {
 	if len(c.Results) > MaxStagedResults {
 		return refuseField(ErrTooLarge, TooManyItems, "results", len(c.Results), MaxStagedResults)
 	}
+	st := s.stageOf(f, m)
+	for _, r := range c.Results {
+		r.Failed = r.Failed && !s.isDeleted(r.VolumeID) //mutant:deleted-volume-must-follow
+		st.add(s.placed(f, r))
+	}
+	return nil
+}
+
+// stageOf returns the stage of a failover, for the caller to add results.
+func (s *State) stageOf(f *Failover, m Meta) *stage {
 	st, ok := s.staged.Get(f.Cluster)
 	if !ok {
 		st = &stage{Failover: f.ID, Cluster: f.Cluster, Group: f.Group}
 		s.staged.Set(f.Cluster, st)
 	}
 	st.At = m.At
-	for _, r := range c.Results {
-		r.Failed = r.Failed && !s.isDeleted(r.VolumeID) //mutant:deleted-volume-must-follow
-		old, _ := st.results.Set(r.VolumeID, r)
-		if old.Failed { //mutant:failure-staged-twice-counts-twice
-			st.Failed--
-		}
-		if r.Failed {
-			st.Failed++
-		}
-		if old.Failed || r.Failed {
-			st.name(r)
-		}
+	return st
+}
+
+// add stages a result, in place of an earlier one for its volume.
+func (st *stage) add(r VolumeResult) {
+	old, _ := st.results.Set(r.VolumeID, r)
+	if old.Failed { //mutant:failure-staged-twice-counts-twice
+		st.Failed--
+	}
+	if r.Failed {
+		st.Failed++
+	}
+	if old.Failed || r.Failed {
+		st.name(r)
+	}
+}
+
+// checkStaged rejects the end of a promotion unless all its results are staged.
+func (s *State) checkStaged(cluster string, want uint64) error {
+	var results uint64
+	if st, ok := s.staged.Get(cluster); ok {
+		results = uint64(st.results.Len())
+	}
+	if results != want { //mutant:switch-without-results
+		return refuseField(ErrConflict, ResultsIncomplete, "results", want, results)
 	}
 	return nil
+}
+
+// commitStaged makes the staged results visible, in the epoch that f has led to. It edits f,
+// which must be a copy.
+func (s *State) commitStaged(f *Failover) {
+	if st, ok := s.staged.Get(f.Cluster); ok {
+		f.Results, f.FailedCount, f.NamedFailed = uint64(st.results.Len()), st.Failed, st.Named
+		st.Epoch = f.Epoch
+	}
 }
 
 // isDeleted reports whether a member is deleting a volume. The storage may have deleted
@@ -197,6 +230,9 @@ func (s *State) merged(v *Volume) Volume {
 	}
 	if r, ok := st.results.Get(v.ID); ok {
 		out.update(r.VolumeUpdate)
+		if s.recordsSites() && out.Replicated {
+			out.BackendID, out.FailedEpoch = intern(r.LeftAt), 0
+		}
 		if r.Failed {
 			out.FailedEpoch = st.Epoch
 		}

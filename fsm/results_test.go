@@ -10,7 +10,7 @@ import (
 // they came to their site.
 func TestFailoverNamesVolumesThatAreNotReplicated(t *testing.T) {
 	t.Parallel()
-	l := newDeployment(t)
+	l := deploymentIn(t, 1)
 	l.do(fsm.FinalizeFormat{Format: fsm.Format})
 	l.volume("follows", true)
 	l.volume("stays", false)

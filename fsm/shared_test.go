@@ -14,7 +14,7 @@ import (
 // does, even if it only fills a cache.
 func TestReadersOfACopyNeedNoLock(t *testing.T) {
 	t.Parallel()
-	l := newDeployment(t)
+	l := deploymentIn(t, 1)
 	l.everything(fsm.Format)
 	shared := l.s.Clone()
 	before := digest(t, shared)

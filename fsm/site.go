@@ -19,7 +19,8 @@ type Site struct {
 	BoundAt   Time       `cbor:"6,keyasint,omitempty"`
 	Reporter  string     `cbor:"7,keyasint,omitempty"` // the member that reported Seen
 	SeenAt    Time       `cbor:"8,keyasint,omitempty"`
-	Index     uint64     `cbor:"9,keyasint,omitempty"` // log index of its last change
+	Index     uint64     `cbor:"9,keyasint,omitempty"`            // log index of its last change
+	Discard   bool       `cbor:"10,keyasint,omitempty" since:"3"` // an operator has given up what Seen says is set aside
 }
 
 // SiteReport is a driver's report on one site that it reaches.
@@ -32,6 +33,7 @@ type SiteReport struct {
 	SinceEpoch uint64 `cbor:"6,keyasint,omitempty"` // with SinceClaim: the token under which it was last opened for writes
 	SinceClaim uint64 `cbor:"7,keyasint,omitempty"`
 	Volumes    uint64 `cbor:"8,keyasint,omitempty"` // volumes at the site
+	Aside      Aside  `cbor:"9,keyasint,omitzero" since:"3"`
 }
 
 // SiteIdentity is the identity that a member found at a site.
@@ -196,6 +198,7 @@ func (s *State) bind(svc *Service, r SiteReport, m Meta) {
 		return
 	}
 	s.unbind(key)
+	site.Discard = site.Discard && site.Seen.Aside.Mark == r.Aside.Mark //mutant:consent-covers-later-data
 	site.Seen, site.Reporter, site.SeenAt, site.Index = r, svc.Host, m.At, m.Index
 	s.restoreSite(site)
 	s.foundAgain(site.Cluster, site.BackendID, svc.Host, m) //mutant:forgotten-site-follows

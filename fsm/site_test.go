@@ -223,7 +223,7 @@ func (l *log) binds() { l.finds(n2, "A", "B") }
 // The sound members would otherwise count as foreign once they reach that site.
 func TestForeignMemberBindsNoSite(t *testing.T) {
 	t.Parallel()
-	l := newDeployment(t)
+	l := deploymentIn(t, 1)
 	l.do(fsm.FinalizeFormat{Format: fsm.Format})
 	l.finds(n1, "A", "")
 	l.uses()
@@ -240,7 +240,7 @@ func TestForeignMemberBindsNoSite(t *testing.T) {
 
 func TestSitesOfAClusterAreBounded(t *testing.T) {
 	t.Parallel()
-	l := newDeployment(t)
+	l := deploymentIn(t, 1)
 	l.do(fsm.FinalizeFormat{Format: fsm.Format})
 	report := func(i int) fsm.Command {
 		return fsm.ReportSites{Host: n1, Sites: []fsm.SiteReport{{BackendID: fmt.Sprint("s", i), Identity: fmt.Sprint("id", i)}}}

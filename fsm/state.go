@@ -52,6 +52,7 @@ type State struct {
 	byCluster       *btree.BTreeG[*record]      // the volumes again, by cluster and id
 	volumesIn       btree.Map[string, uint64]   // cluster -> number of volumes
 	boundVolumes    btree.Map[string, struct{}] // cluster/backend id/volume id of each volume that only one site stores
+	missed          btree.Map[string, string]   // cluster/volume id -> site, for each replicated volume that has missed a failover
 	adopting        btree.Map[string, string]   // volume id/adopter's id -> adopter's id; the adopter is the volume that takes over its file
 	snapshots       btree.Map[string, *Snapshot]
 	snapshotOrder   btree.Map[uint64, string]
@@ -106,6 +107,7 @@ func (s *State) Clone() *State {
 		byCluster:       s.byCluster.Copy(),
 		volumesIn:       *s.volumesIn.Copy(),
 		boundVolumes:    *s.boundVolumes.Copy(),
+		missed:          *s.missed.Copy(),
 		adopting:        *s.adopting.Copy(),
 		snapshots:       *s.snapshots.Copy(),
 		snapshotOrder:   *s.snapshotOrder.Copy(),
@@ -276,6 +278,7 @@ func (r *record) before(other *record) bool {
 // changes its cluster.
 func (s *State) store(r *record) (old *record, replaced bool) {
 	s.byCluster.Set(r)
+	s.noteMissed(r)
 	return s.volumes.Set(r.id, r)
 }
 

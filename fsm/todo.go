@@ -55,6 +55,8 @@ func (s *State) Todo(host string, told uint64) (Task, bool) {
 		return Task{}, false
 	case told != cl.Epoch || svc.Reported.Epoch != cl.Epoch || svc.Reported.Error != "": //mutant:not-told-after-restart
 		t.Kind = TaskSwitch
+	case cl.Survey.AskedIn != 0: // it is part of this task
+		t.Kind = TaskSwitch
 	case s.owesFreeze(cl, host) && cl.Frozen:
 		t.Kind = TaskFreeze
 	case s.owesFreeze(cl, host):
@@ -118,6 +120,8 @@ func (s *State) Admit(host string, told uint64, call Call) error {
 	case cl.Held:
 		return ErrHeld
 	case told != cl.Epoch: //mutant:epoch-not-compared
+		return ErrBehind
+	case cl.Survey.AskedIn != 0:
 		return ErrBehind
 	case cl.Frozen && call == CallVolume:
 		return ErrFrozen

@@ -60,7 +60,7 @@ type Volume struct {
 	Host                      string            `cbor:"16,keyasint,omitempty"`
 	Cluster                   string            `cbor:"17,keyasint,omitempty"` // Cinder's cluster_name
 	Metadata                  []KeyValue        `cbor:"18,keyasint,omitempty"`
-	BackendID                 string            `cbor:"19,keyasint,omitempty"` // the site that stores an unreplicated volume
+	BackendID                 string            `cbor:"19,keyasint,omitempty"` // the only site with its newest data, if it is unreplicated or has missed a failover
 	FailedEpoch               uint64            `cbor:"20,keyasint,omitempty"` // epoch whose switch failed for this volume
 	CreatedAt                 Time              `cbor:"21,keyasint,omitempty"`
 	UpdatedAt                 Time              `cbor:"22,keyasint,omitempty"`
@@ -142,8 +142,8 @@ func (s *State) derive(v *Volume) (out Volume, lost bool) {
 		out.ReplicationStatus = ReplicationNotCapable
 		out.Site = cmp.Or(out.BackendID, out.Site)
 		lost = out.Site != at.backend
-	case out.FailedEpoch == at.epoch && out.FailedEpoch != 0:
-		out.ReplicationStatus = ReplicationFailoverError
+	case out.BackendID != "" || out.FailedEpoch == at.epoch && out.FailedEpoch != 0:
+		out.ReplicationStatus, out.Site = ReplicationFailoverError, cmp.Or(out.BackendID, out.Site)
 		lost = true
 	case g != nil:
 		out.ReplicationStatus = g.volumeReplication(at)
@@ -211,6 +211,7 @@ func (s *State) indexVolume(v *Volume, r *record) {
 	}
 	add(&s.volumesIn, v.clusterName(), 1)
 	s.noteBound(v.ID, r)
+	s.noteMissed(r)
 	s.noteAdoption(v)
 }
 
@@ -237,6 +238,7 @@ func (s *State) dropVolume(v *Volume) {
 	s.use(v.ProjectID, v.VolumeType, Usage{Volumes: -1, Gigabytes: -v.Size})
 	if old, ok := s.volumes.Delete(v.ID); ok {
 		s.byCluster.Delete(old)
+		s.missed.Delete(childKey(v.clusterName(), v.ID))
 		s.boundVolumes.Delete(old.bound(v.ID))
 	}
 	s.volumeOrder.Delete(v.Index)
@@ -276,8 +278,8 @@ func (s *State) LeftBehind(cluster, site string) iter.Seq[FailedVolume] {
 	}
 }
 
-// OutOfReach returns how many volumes of a cluster the last switch of the whole cluster left
-// at other sites, because it failed for them or their type is not replicated.
+// OutOfReach returns how many volumes of a cluster were left at other sites, because a failover
+// failed for them or their type is not replicated.
 func (s *State) OutOfReach(cluster string) (volumes uint64) {
 	cl, ok := s.clusters.Get(cluster)
 	if !ok {
@@ -286,17 +288,10 @@ func (s *State) OutOfReach(cluster string) (volumes uint64) {
 	for range s.LeftBehind(cluster, cl.ActiveBackendID) {
 		volumes++
 	}
-	f, ok := s.switchOf(cluster, cl.SiteEpoch)
-	if !ok {
-		return volumes
+	if s.recordsSites() {
+		return volumes + s.countMissed(cluster)
 	}
-	volumes += f.FailedCount
-	for _, named := range f.NamedFailed[:min(f.FailedCount, uint64(len(f.NamedFailed)))] {
-		if v, _ := s.stored(named.ID); s.merged(&v).FailedEpoch != f.Epoch { // since deleted or forgotten
-			volumes--
-		}
-	}
-	return volumes
+	return volumes + s.missedInHistory(cl)
 }
 
 // add changes a count, and drops it when it is zero.

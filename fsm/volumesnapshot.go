@@ -3,6 +3,7 @@ package fsm
 import (
 	"cmp"
 	"iter"
+	"slices"
 )
 
 // Snapshot is a snapshot of a volume. While a failover has put the volume out of reach,
@@ -26,6 +27,9 @@ type Snapshot struct {
 	// What the driver reported when it took the snapshot.
 	ProviderID       string `cbor:"15,keyasint,omitempty"`
 	ProviderLocation string `cbor:"16,keyasint,omitempty"`
+
+	// AbsentAt are the sites that were found to lack it. It is in error while its volume is at one.
+	AbsentAt []string `cbor:"17,keyasint,omitempty" since:"3"`
 }
 
 // busy reports whether a member owes an operation on the snapshot.
@@ -44,7 +48,7 @@ func (s *State) Snapshot(id string) (Snapshot, bool) {
 	if !ok || sn.busy() {
 		return out, true
 	}
-	if _, lost := s.derive(&v); lost {
+	if seen, lost := s.derive(&v); lost || slices.Contains(sn.AbsentAt, seen.Site) { //mutant:absent-snapshot-looks-whole
 		out.Status, out.Nominal = StatusError, false
 	}
 	if v.Status == StatusDeleting && v.busy() { // all its snapshots are deleted with it
@@ -61,6 +65,16 @@ func noSnapshot(id string) error {
 // zero starts with the newest.
 func (s *State) Snapshots(before uint64) iter.Seq[Snapshot] {
 	return newestFirst(&s.snapshotOrder, s.Snapshot, before)
+}
+
+// SnapshotsIn yields the snapshots of a cluster that are on its storage or should be, by id.
+func (s *State) SnapshotsIn(cluster string) iter.Seq[Snapshot] {
+	return func(yield func(Snapshot) bool) {
+		s.snapshots.Scan(func(_ string, sn *Snapshot) bool {
+			of, _ := s.clusterOfVolume(sn.VolumeID)
+			return of != cluster || sn.busy() || yield(*sn)
+		})
+	}
 }
 
 // CreateSnapshot requests a snapshot of a volume.
@@ -95,7 +109,7 @@ func (c CreateSnapshot) apply(s *State, m Meta) error {
 		return err
 	}
 	sn.Status, sn.Size, sn.Index, sn.CreatedAt, sn.UpdatedAt = StatusCreating, v.Size, m.Index, m.At, 0
-	sn.ProjectID, sn.UserID, sn.VolumeID, sn.Nominal = intern(sn.ProjectID), intern(sn.UserID), v.ID, false
+	sn.ProjectID, sn.UserID, sn.VolumeID, sn.Nominal, sn.AbsentAt = intern(sn.ProjectID), intern(sn.UserID), v.ID, false, nil
 	if err := s.checkQuota(&Volume{ProjectID: sn.ProjectID, VolumeType: v.VolumeType}, Usage{Snapshots: 1, Gigabytes: sn.Size}); err != nil {
 		return err
 	}

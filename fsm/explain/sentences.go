@@ -65,6 +65,7 @@ var sentences = map[fsm.Reason]string{
 	fsm.SiteOfAnotherStorage: `{value} found storage {1} at site "{2}", but cluster "{3}" has storage {4} there: correct the sites in the configuration of {5} and restart it, or, if the storage was replaced for all members, when no failover is under way, type: lockstep site forget {3} {2}`,
 	fsm.SiteNotBound:         `cluster "{1}" has no bound site "{value}": it has {allowed}`,
 	fsm.SiteInUse:            `site "{value}" of "{1}" is in use by {2}: fail over to another site first, or give every member the new storage and restart it; then forget the site`,
+	fsm.AsideDiffers:         `site "{1}" of "{2}" has set other data aside than you were shown, or none; to look again, type: lockstep cluster show {2}`,
 	fsm.SiteIdentityInvalid:  `the identity of site "{1}" must have 1 to {2} bytes of printable characters`,
 	fsm.SiteEpochInvalid:     `site "{1}" of "{2}" reports epoch {value}, and the log has committed epoch {3}: a storage can be at most {4} epochs ahead`,
 	fsm.SitesNotSorted:       "sites must be sorted by backend_id and named once",
@@ -225,6 +226,9 @@ var sentences = map[fsm.Reason]string{
 	fsm.VolumeNotPromoted:  `failover {1} did not promote it, so it stays at site "{value}", which is out of reach until a failback`,
 	fsm.StatusSet:          "an administrator set this status",
 	fsm.DataNotRestored:    "the storage does not have its data: it was deleted after the backup that was restored, or its creation had failed",
+	fsm.VolumeElsewhere:    `its newest data are at site "{value}", which is out of reach until a failover to it`,
+	fsm.VolumeNotOpened:    `the driver could not open it at site "{value}"; to try again, type: lockstep failover {1} {value} --mode forced`,
+	fsm.SnapshotAbsent:     `site "{value}" does not have it: it had not been replicated before a failover, or was deleted after the backup that was restored`,
 	fsm.FailureUnknown:     "an operation failed before log format 2 was finalized, which keeps the reason: search the logs of all nodes for its id",
 
 	// Quotas.
@@ -248,7 +252,7 @@ var sentences = map[fsm.Reason]string{
 	fsm.BackupTooLarge:   "the snapshot has more than {1} bytes",
 	fsm.BackupUnreadable: "the snapshot is damaged, or has a newer log format than the deployment uses",
 	fsm.BackupOfAnother:  `the snapshot is of deployment "{value}", not of "{1}": two deployments must not work on the same storage`,
-	fsm.BackupAhead:      "the snapshot reaches to entry {1}, and the log of this deployment only to entry {2}: it is of an earlier deployment, which you can found again; to learn how, type: lockstep snapshot restore --help",
+	fsm.BackupAhead:      "the snapshot reaches to entry {1}, and the log of this deployment only to entry {2}: it is of an earlier deployment, which you can found again: stop all agents, empty their data directories, and type: lockstep snapshot restore FILE CONFIG",
 	fsm.BackupOutdated:   `the storage of "{value}" is ahead of the snapshot that was restored: since then the cluster has switched sites, and site "{1}" is in use; check that the volumes are there, then type: lockstep cluster adopt {value}`,
 
 	// Autopilot.

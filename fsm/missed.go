@@ -1,0 +1,95 @@
+package fsm
+
+import (
+	"cmp"
+	"iter"
+)
+
+// A replicated volume that misses a failover has its newest data at one site only, like an
+// unreplicated one. Its record names that site in BackendID, until a failover to that site has
+// promoted it. A copy at any other site is older, so no other failover may promote it (G17).
+
+// Missed reports whether a replicated volume is out of reach because it has missed a failover.
+// [State.LostAt] says where it is.
+func (v *Volume) Missed() bool { return v.ReplicationStatus == ReplicationFailoverError }
+
+// noteMissed keeps the index of the volumes that have missed a failover.
+func (s *State) noteMissed(r *record) {
+	switch {
+	case r.replicated && r.backend != "":
+		s.missed.Set(childKey(r.clusterName(), r.id), r.backend)
+	case s.missed.Len() > 0:
+		s.missed.Delete(childKey(r.clusterName(), r.id))
+	}
+}
+
+// missedBy yields the id and the site of each volume that f would promote if it had not missed
+// an earlier failover.
+func (s *State) missedBy(f *Failover) iter.Seq2[string, string] {
+	return func(yield func(id, site string) bool) {
+		eachChild(&s.missed, f.Cluster, func(key, site string) bool {
+			v, _ := s.stored(key[len(f.Cluster)+1:])
+			return v.unmade() || f.Group != "" && f.Group != v.GroupID || yield(v.ID, site)
+		})
+	}
+}
+
+// reopensMissed reports whether a failover to the site in use has work to do there: a volume
+// that an earlier one could not open.
+func (s *State) reopensMissed(f *Failover) bool {
+	for _, site := range s.missedBy(f) {
+		if site == f.Target && f.Mode == Forced {
+			return true
+		}
+	}
+	return false
+}
+
+// placed returns a result with the site at which it leaves its volume. Whatever a driver says, a
+// volume has failed if its newest data are at another site than the target.
+func (s *State) placed(f *Failover, r VolumeResult) VolumeResult {
+	r.LeftAt = ""
+	v, ok := s.stored(r.VolumeID)
+	cl, known := s.clusters.Get(f.Cluster)
+	if !s.recordsSites() || !ok || !known || !v.Replicated {
+		return r
+	}
+	if v.BackendID != "" && v.BackendID != f.Target && !r.Failed { //mutant:older-copy-promoted
+		r = VolumeResult{VolumeID: v.ID, Failed: true}
+	}
+	if r.Failed {
+		r.LeftAt = cmp.Or(v.BackendID, cl.siteOf(s.replicaGroup(&v)).backend) //mutant:left-where-it-was-not
+	}
+	return r
+}
+
+// stageMissed gives each volume a result that had missed a failover and has none. A driver may
+// omit the volumes that it has promoted, and is not asked for the others.
+func (s *State) stageMissed(f *Failover, m Meta) {
+	for id := range s.missedBy(f) {
+		st := s.stageOf(f, m)
+		if _, reported := st.results.Get(id); !reported {
+			st.add(s.placed(f, VolumeResult{VolumeID: id}))
+		}
+	}
+}
+
+// countMissed returns how many volumes of a cluster have missed a failover.
+func (s *State) countMissed(cluster string) (n uint64) {
+	missed := func(id string) bool { v, ok := s.Volume(id); return ok && v.Missed() }
+	eachChild(&s.missed, cluster, func(key, _ string) bool {
+		if missed(key[len(cluster)+1:]) {
+			n++
+		}
+		return true
+	})
+	if st, ok := s.staged.Get(cluster); ok && st.Epoch != 0 && st.Failed > 0 { // not settled yet
+		st.results.Scan(func(id string, r VolumeResult) bool {
+			if _, counted := s.missed.Get(childKey(cluster, id)); r.Failed && !counted && missed(id) {
+				n++
+			}
+			return true
+		})
+	}
+	return n
+}
