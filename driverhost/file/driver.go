@@ -26,8 +26,9 @@ type Driver struct {
 	sites map[string]*site
 
 	mu     sync.Mutex
-	inUse  string                      // backend id of the site that this driver was told to use
-	groups map[string]map[string]*site // the sites of replication groups, by group and backend id
+	inUse  string                               // backend id of the site that this driver was told to use
+	told   *driverhost.FailoverCompletedRequest // the committed sites; nil until the driver is told
+	groups map[string]map[string]*site          // the sites of replication groups, by group and backend id
 
 	faults *faults
 	reader *siteReader
@@ -76,7 +77,7 @@ func (d *Driver) About() driverhost.About {
 
 // Capabilities implements [driverhost.Driver].
 func (d *Driver) Capabilities() driverhost.Capabilities {
-	return driverhost.Capabilities{Failover: true, ActiveActive: true, Demote: true, Groups: true, Copy: true, Manage: true, Retype: true}
+	return driverhost.Capabilities{Failover: true, ActiveActive: true, Demote: true, Groups: true, Copy: true, Manage: true, Retype: true, Find: true, Discard: true}
 }
 
 // Close ends replication and waits for it.

@@ -75,10 +75,7 @@ type promotions []*promotion
 // parts splits a request into the backend and its groups. It skips a group without
 // volumes that was never in use at either site.
 func (d *Driver) parts(req driverhost.FailoverRequest) (promotions, error) {
-	volumes := map[string][]driverhost.Volume{}
-	for _, v := range req.Volumes {
-		volumes[v.Group] = append(volumes[v.Group], v)
-	}
+	volumes, others := byGroup(req.Volumes), byGroup(req.Others)
 	moves := req.Groups
 	if req.Group == "" {
 		moves = append([]driverhost.GroupMove{{From: req.From, Target: req.Target}}, moves...)
@@ -86,7 +83,7 @@ func (d *Driver) parts(req driverhost.FailoverRequest) (promotions, error) {
 	var all promotions
 	for _, m := range moves {
 		part := req
-		part.From, part.Target, part.Volumes = m.From, m.Target, volumes[m.ID]
+		part.From, part.Target, part.Volumes, part.Others = m.From, m.Target, volumes[m.ID], others[m.ID]
 		p := &promotion{d: d, req: part, group: m.ID}
 		if err := p.resolve(); err != nil {
 			return nil, err
@@ -96,6 +93,14 @@ func (d *Driver) parts(req driverhost.FailoverRequest) (promotions, error) {
 		}
 	}
 	return all, nil
+}
+
+func byGroup(volumes []driverhost.Volume) map[string][]driverhost.Volume {
+	groups := map[string][]driverhost.Volume{}
+	for _, v := range volumes {
+		groups[v.Group] = append(groups[v.Group], v)
+	}
+	return groups
 }
 
 // known reports whether the group has a site at the old site or at the target.

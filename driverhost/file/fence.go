@@ -152,7 +152,9 @@ func (d *Driver) plannedRound(ctx context.Context, m *promotion) error {
 	p.last = true //mutant:planned-trusts-times
 	p.unread = make(map[string]struct{}, len(m.req.Volumes))
 	for _, v := range m.req.Volumes {
-		p.unread[volumePrefix+v.ID] = struct{}{}
+		if !v.Missed {
+			p.unread[volumePrefix+v.ID] = struct{}{}
+		}
 	}
 	return d.roundOf(ctx, p)
 }
@@ -197,7 +199,7 @@ func (p *pair) checkUnread() error {
 	var errs firstErrors
 	missed := 0
 	for _, name := range slices.Sorted(maps.Keys(p.unread)) {
-		if _, present := p.present[name]; !present {
+		if !p.holds(name) {
 			continue
 		}
 		was, err := p.hadSource(name)

@@ -123,8 +123,8 @@ func (d *Driver) knownGroups() []string {
 	return slices.Sorted(maps.Keys(known))
 }
 
-// replicateGroups updates the sites that groups have at dst. The source is the group's
-// active site: of its open sites, the one that was opened last.
+// replicateGroups updates the sites that groups have at dst. The source is the group's committed
+// site. The storage cannot tell which that is: a failover that has failed may have opened another.
 func (d *Driver) replicateGroups(ctx context.Context, dst *site, memories map[string]*memory) error {
 	var errs []error
 	for _, group := range d.knownGroups() {
@@ -148,17 +148,19 @@ func (d *Driver) replicateGroup(ctx context.Context, group, target string, m *me
 	if err != nil {
 		return err
 	}
-	var src *site
-	var from siteState
-	for _, id := range d.cfg.siteIDs() {
-		st, err := sites[id].state()
-		if err == nil && st.Role == roleActive && (src == nil || from.Token.Less(st.Token)) {
-			src, from = sites[id], st
-		}
+	told := d.lastTold()
+	if told == nil {
+		return nil
 	}
-	dst := sites[target]
+	src, dst := sites[told.SiteOf(group)], sites[target] //mutant:group-follows-an-uncommitted-site
 	if src == nil || src == dst {
 		return nil
+	}
+	if _, err := d.sites[src.id].state(); err != nil {
+		return err
+	}
+	if _, err := src.state(); errors.Is(err, fs.ErrNotExist) {
+		return nil // no failover has taken the group there, because the log had forgotten it
 	}
 	if _, err := dst.state(); errors.Is(err, fs.ErrNotExist) {
 		parent, err := d.sites[target].state()

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"io"
 	"io/fs"
+	"maps"
 	"os"
 	"path/filepath"
 	"slices"
@@ -41,6 +42,9 @@ func (d *Driver) ManageVolume(ctx context.Context, req driverhost.ManageVolumeRe
 	e := d.entry(CallManageVolume, req.Token)
 	e.Volume = req.Volume.ID
 	err = d.call(ctx, req.Token, e, func(s *site) (err error) {
+		if err := d.ungroup(ctx, s, req.Reference); err != nil {
+			return err
+		}
 		did.SizeGiB, err = s.manage(ctx, req)
 		did.VolumeUpdate = s.update(req.Volume)
 		return err
@@ -326,6 +330,11 @@ func (d *Driver) ManageableVolumes(ctx context.Context, req driverhost.Manageabl
 	if err != nil {
 		return nil, fmt.Errorf("site %s: %w", s.id, err)
 	}
+	grouped, err := d.groupedAt(s)
+	if err != nil {
+		return nil, fmt.Errorf("site %s: %w", s.id, err)
+	}
+	own = slices.AppendSeq(own, maps.Keys(grouped))
 	slices.Sort(imports)
 	slices.Sort(own)
 	var all []driverhost.Manageable
@@ -336,6 +345,8 @@ func (d *Driver) ManageableVolumes(ctx context.Context, req driverhost.Manageabl
 		_, imported := slices.BinarySearch(imports, name)
 		_, known := slices.BinarySearch(own, name)
 		switch {
+		case !imported && grouped[name] != "":
+			all = append(all, d.groupedVolume(s, grouped[name], name))
 		case !imported:
 			all = append(all, s.ownVolume(name))
 		case known:

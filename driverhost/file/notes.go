@@ -10,11 +10,14 @@ import (
 // A site keeps notes for each other site, one file per volume or snapshot. The next round
 // of replication to that site repeats there what the note says, and removes the note.
 const (
-	deletedDir  = "deleted"  // the volume or snapshot was deleted, or is not replicated any more
+	deletedDir  = "deleted"  // the volume or snapshot was deleted
+	replacedDir = "replaced" // it is not replicated any more, or has another name now
 	releasedDir = "released" // the volume was released
 )
 
 func (s *site) noteDeleted(name string) error { return s.note(deletedDir, name) }
+
+func (s *site) noteReplaced(name string) error { return s.note(replacedDir, name) }
 
 // note leaves a note about a name for each other site.
 func (s *site) note(kind, name string) error {
@@ -42,7 +45,7 @@ func (s *site) note(kind, name string) error {
 
 func (s *site) withdrawNotes(name string) error {
 	for _, peer := range s.peers {
-		if err := remove(s.file(deletedDir, peer, name), s.file(releasedDir, peer, name)); err != nil {
+		if err := remove(s.file(deletedDir, peer, name), s.file(replacedDir, peer, name), s.file(releasedDir, peer, name)); err != nil {
 			return err
 		}
 	}

@@ -29,6 +29,7 @@ type pair struct {
 	closed  string              // id of the source's closing; empty if it is open
 	missed  int                 // volumes that the promotion of the source failed for
 	present map[string]struct{} // complete replicas at the target
+	placed  map[string]struct{} // volumes and snapshots that the target has in place
 	torn    map[string]error    // replicas whose delta could not be applied, and why
 	copied  int64               // data copied, in bytes
 	turn    turn
@@ -83,7 +84,7 @@ func (p *pair) round(ctx context.Context) error {
 	// Deletions come first, because on a full target they free the space for all that
 	// follows.
 	err := p.deleteNoted(ctx) //mutant:full-target-deletions-last
-	for _, step := range []func(context.Context) error{p.releaseNoted, p.redoAll, p.copyAll} {
+	for _, step := range []func(context.Context) error{p.replaceNoted, p.releaseNoted, p.redoAll, p.copyAll} {
 		if ends(ctx, err) {
 			break
 		}
@@ -129,9 +130,6 @@ func (p *pair) follow(src, st siteState) error {
 	}
 	was := st
 	if st.Role == roleDemoted {
-		if err := p.dst.volumesToReplicas(); err != nil {
-			return err
-		}
 		st.Role = roleSecondary
 	}
 	if st.Follows.Less(p.token) {
@@ -171,6 +169,9 @@ func (p *pair) copyAll(ctx context.Context) error {
 	names, damaged := p.src.replicated(p.known)
 	present, err := listNames(p.dst.file("replicas"), isName)
 	if err != nil {
+		return err
+	}
+	if p.placed, err = p.dst.listPlaced(); err != nil {
 		return err
 	}
 	p.present = make(map[string]struct{}, len(present))
@@ -273,41 +274,11 @@ func (s *site) replicated(known map[string]bool) (list []string, damaged error) 
 	return list, damaged
 }
 
-// volumesToReplicas turns the volumes of a demoted site into replicas.
-func (s *site) volumesToReplicas() error {
-	names, err := s.replicated(make(map[string]bool))
-	if err != nil {
-		return err
-	}
-	return s.toReplicas(names...)
-}
-
-// toReplicas turns the named volumes and snapshots into replicas, if they are in place. Their
-// maps and deltas are outdated, and must be gone first, also after a power loss.
-func (s *site) toReplicas(names ...string) error {
-	var placed []string
-	for _, name := range names {
-		here, err := exists(s.place(name))
-		if err != nil {
-			return err
-		}
-		if !here {
-			continue
-		}
-		if err := remove(s.blockMap(name), s.delta(name)); err != nil {
-			return err
-		}
-		placed = append(placed, name)
-	}
-	if err := s.syncDir(s.file("maps"), s.file("staging")); err != nil {
-		return err
-	}
-	for _, name := range placed {
-		if err := rename(s.place(name), s.replica(name)); err != nil {
-			return err
-		}
-	}
-	return s.syncDir(s.file("volumes"), s.file("snapshots"), s.file("replicas"))
+// holds reports whether the target has a copy that a promotion would open.
+func (p *pair) holds(name string) bool {
+	_, present := p.present[name]
+	_, placed := p.placed[name]
+	return present || placed
 }
 
 // dropUncommitted removes copies that were not committed. A round that is still writing

@@ -35,6 +35,9 @@ func (p *promotion) moveAll(ctx context.Context, st siteState, e *JournalEntry, 
 			return err
 		}
 	}
+	if err := p.dropOlder(); err != nil {
+		return err
+	}
 	for _, v := range p.req.Volumes {
 		if err := driverhost.Allowed(ctx); err != nil {
 			return err

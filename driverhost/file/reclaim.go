@@ -106,7 +106,7 @@ func unfitOwn(fi fs.FileInfo) error {
 // renameOwn renames a volume in place to the name under which it is adopted.
 func (s *site) renameOwn(m sidecar) error {
 	if _, err := s.readSidecar(m.Reference); err != nil { // without the sidecar, settle does not know of replicas
-		if err := s.noteDeleted(m.Reference); err != nil {
+		if err := s.noteReplaced(m.Reference); err != nil {
 			return err
 		}
 	}
@@ -136,7 +136,7 @@ func (s *site) settle(name string) error {
 		return nil
 	}
 	if err != nil || old.Replicated { // a superfluous note does no harm //mutant:old-replica-kept-after-an-adoption
-		if err := s.noteDeleted(name); err != nil {
+		if err := s.noteReplaced(name); err != nil {
 			return err
 		}
 	}
@@ -163,7 +163,7 @@ func (s *site) keepSnapshots(volume string) error {
 			continue
 		}
 		m.Replicated = false
-		if err := errors.Join(s.writeSidecar(m), s.noteDeleted(name)); err != nil {
+		if err := errors.Join(s.writeSidecar(m), s.noteReplaced(name)); err != nil {
 			return err
 		}
 	}

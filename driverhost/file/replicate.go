@@ -88,7 +88,7 @@ func (d *Driver) replicateFrom(ctx context.Context, src, dst *site, m *memory, s
 	if err != nil {
 		return err
 	}
-	if from.Role != roleActive || dst.justSynced(src, from, d.cfg.ReplicationInterval) {
+	if from.Role != roleActive || !d.committed(from) || dst.justSynced(src, from, d.cfg.ReplicationInterval) {
 		return nil
 	}
 	l, err := tryLock(dst.file("replication"))
@@ -103,6 +103,18 @@ func (d *Driver) replicateFrom(ctx context.Context, src, dst *site, m *memory, s
 		err = d.pair(src, dst, from.Token, m).round(ctx)
 	}
 	return errors.Join(err, l.unlock())
+}
+
+// committed reports whether the opening of a site is committed, as far as this driver was told.
+func (d *Driver) committed(st siteState) bool {
+	told := d.lastTold()
+	return told == nil || st.Opened.Epoch <= told.Token.Epoch //mutant:replicated-before-the-commit
+}
+
+func (d *Driver) lastTold() *driverhost.FailoverCompletedRequest {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	return d.told
 }
 
 // compareSites reads the state of both sites, and prepares a new target. If one of them is still

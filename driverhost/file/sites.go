@@ -180,13 +180,17 @@ func (s *site) report() driverhost.SiteReport {
 	if err == nil {
 		r.Token, r.Volumes, err = s.most(st)
 	}
+	var aside []string
+	if err == nil {
+		aside, err = s.aside()
+	}
 	if errors.Is(err, fs.ErrNotExist) {
 		err = s.notSetUp(err)
 	}
 	if err != nil {
 		return driverhost.SiteReport{BackendID: s.id, Error: err.Error()}
 	}
-	r.Identity, r.InUse = st.ID, st.opened()
+	r.Identity, r.InUse, r.Aside = st.ID, st.opened(), s.describeAside(aside)
 	if r.InUse {
 		r.Since = st.Opened
 	}

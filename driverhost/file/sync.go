@@ -29,19 +29,18 @@ func (p *pair) sync(ctx context.Context, name string) error {
 	}
 	delete(p.unread, name)
 	_, present := p.present[name]
-	if !present {
-		if present, err = p.displace(ctx, name); err != nil { //mutant:failback-opens-an-old-copy
-			return errors.Join(err, f.Close())
-		}
-	}
+	_, placed := p.placed[name]
 	now := stampOf(p.srcID, fi, time.Now())
-	if present && p.upToDate(p.seen[name], now) {
+	if present && !placed && p.upToDate(p.seen[name], now) {
 		return f.Close()
 	}
 	c := comparison{pair: p, name: name, source: f}
-	if present {
+	switch {
+	case placed: //mutant:failback-opens-an-old-copy
+		err = c.displace(ctx, now)
+	case present:
 		err = c.update(ctx, now)
-	} else {
+	default:
 		err = c.create(ctx)
 	}
 	if err := errors.Join(err, f.Close()); err != nil {
@@ -71,7 +70,7 @@ func (p *pair) upToDate(r reading, now stamp) bool {
 // A failover may have failed to move a snapshot, for example after an I/O error. missing
 // moves that snapshot now.
 func (p *pair) missing(ctx context.Context, name string) error {
-	_, present := p.present[name]
+	present := p.holds(name)
 	left, err := exists(p.src.replica(name))
 	if left && strings.HasPrefix(name, volumePrefix) { //mutant:failed-volume-blocks-the-failback
 		return err // its promotion here failed: the volume is at the previous site
@@ -187,6 +186,9 @@ func (c *comparison) publishWhole(tmp string) error {
 	if err := remove(c.dst.blockMap(c.name), c.dst.delta(c.name)); err != nil {
 		return err
 	}
+	if err := c.dst.setAside(c.name); err != nil { // see replace
+		return err
+	}
 	if err := c.publish(tmp, c.dst.replica(c.name)); err != nil {
 		return err
 	}
@@ -257,19 +259,19 @@ func (c *comparison) base(ctx context.Context) (blockMap, error) {
 	if errors.Is(err, errNewer) {
 		return blockMap{}, err
 	}
-	if m, err = c.readReplica(ctx); err != nil {
+	if m, err = c.readBlocks(ctx, c.dst.replica(c.name)); err != nil {
 		return blockMap{}, err
 	}
 	return m, c.commit(ctx, func() error { return c.dst.writeMap(c.name, m) })
 }
 
-// readReplica reads a replica without a map, and returns its map.
-func (c *comparison) readReplica(ctx context.Context) (blockMap, error) {
-	f, err := openRead(c.dst.replica(c.name))
+// readBlocks reads a file without a map, and returns its map.
+func (p *pair) readBlocks(ctx context.Context, path string) (blockMap, error) {
+	f, err := openRead(path)
 	if err != nil {
 		return blockMap{}, err
 	}
-	m := blockMap{BlockSize: c.blockSize, Sums: make(map[int64]sum)}
+	m := blockMap{BlockSize: p.blockSize, Sums: make(map[int64]sum)}
 	fi, err := f.Stat()
 	if err == nil {
 		m.Size = fi.Size()
@@ -357,28 +359,4 @@ func (c *comparison) commit(ctx context.Context, effect func() error) error {
 		}
 		return effect()
 	})
-}
-
-// displace turns an old volume that is still in place at the target into a replica. The
-// target's own files may not list it as replicated, for example because meta/ was not
-// mounted when the site returned. A failback would otherwise open the old volume.
-func (p *pair) displace(ctx context.Context, name string) (moved bool, err error) {
-	here, err := exists(p.dst.place(name))
-	if err != nil || !here {
-		return false, err
-	}
-	err = p.change(ctx, func() error {
-		m, err := p.src.readSidecar(name)
-		if err != nil {
-			return err
-		}
-		if err := p.dst.writeSidecar(m); err != nil {
-			return err
-		}
-		return p.dst.toReplicas(name)
-	})
-	if err == nil {
-		p.present[name] = struct{}{}
-	}
-	return err == nil, err
 }

@@ -244,7 +244,7 @@ func (d *Driver) RetypeVolume(ctx context.Context, req driverhost.RetypeVolumeRe
 		for _, name := range names {
 			err := s.retype(name, func(m *sidecar) { m.Replicated = req.Replicated })
 			if err == nil && !req.Replicated {
-				err = s.noteDeleted(name)
+				err = s.noteReplaced(name)
 			}
 			if err != nil {
 				return err

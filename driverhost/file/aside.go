@@ -1,0 +1,141 @@
+package file
+
+import (
+	"context"
+	"crypto/sha256"
+	"encoding/hex"
+	"errors"
+	"fmt"
+	"io/fs"
+	"maps"
+	"path/filepath"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/lockstep-storage/lockstep/driverhost"
+)
+
+// asideDir holds the files that a site had in place, with data that no other site has, when
+// replication was about to replace them. Only Discard deletes them.
+const asideDir = "aside"
+
+// setAside moves a file that is in place to aside/, if there is one. The caller holds the lock.
+func (s *site) setAside(name string) error {
+	if here, err := exists(s.place(name)); err != nil || !here {
+		return err
+	}
+	var to string
+	for n, taken := 1, true; taken; n++ {
+		to = s.file(asideDir, fmt.Sprintf("%s.%s.%d", name, time.Now().UTC().Format("20060102T150405Z"), n))
+		var err error
+		if taken, err = exists(to); err != nil {
+			return err
+		}
+	}
+	err := s.vital(func() error {
+		if err := s.makeDir(s.file(asideDir)); err != nil {
+			return err
+		}
+		return rename(s.place(name), to)
+	})
+	if err != nil {
+		return err
+	}
+	return s.syncDir(s.file(asideDir), filepath.Dir(s.place(name)))
+}
+
+// ownData reads a file that the target has in place, and reports whether it holds data that the
+// source never had. It does not if it equals the source as it is, or as it was promoted: the map
+// of a replica outlives its promotion.
+func (p *pair) ownData(ctx context.Context, name string) (content blockMap, own bool, err error) {
+	if content, err = p.readBlocks(ctx, p.dst.place(name)); err != nil || len(content.Sums) == 0 {
+		return content, false, err
+	}
+	same := func(m blockMap, err error) bool {
+		return err == nil && m.BlockSize == content.BlockSize && maps.Equal(m.Sums, content.Sums)
+	}
+	if same(p.src.readMap(name)) {
+		return content, false, nil
+	}
+	return content, !same(p.readBlocks(ctx, p.src.place(name))), ctx.Err() //mutant:own-data-overwritten
+}
+
+// dropOlder sets aside what the target of a promotion has in place of volumes whose newest data
+// are elsewhere. Replication would carry these files there. The caller holds the target's lock.
+func (p *promotion) dropOlder() error {
+	for _, v := range p.req.Others {
+		name := volumePrefix + v.ID
+		if v.Site == p.target.id || !validID(v.ID) {
+			continue
+		}
+		if err := p.target.setAside(name); err != nil { //mutant:older-copy-replicated
+			return err
+		}
+	}
+	return nil
+}
+
+// aside returns the files that a site and its groups have set aside, in order.
+func (s *site) aside() (paths []string, err error) {
+	groups, err := listNames(s.file(groupsDir), validID)
+	if err != nil && !errors.Is(err, fs.ErrNotExist) {
+		return nil, err
+	}
+	dirs := []string{s.file(asideDir)}
+	for _, id := range groups {
+		dirs = append(dirs, s.file(groupsDir, id, asideDir))
+	}
+	for _, dir := range dirs {
+		names, err := listNames(dir, func(file string) bool { name, _, _ := strings.Cut(file, "."); return isName(name) })
+		if err != nil && !errors.Is(err, fs.ErrNotExist) {
+			return nil, err
+		}
+		for _, name := range names {
+			paths = append(paths, filepath.Join(dir, name))
+		}
+	}
+	slices.Sort(paths)
+	return paths, nil
+}
+
+// describeAside describes files that are set aside. The mark is the same for members that mount
+// the site elsewhere.
+func (s *site) describeAside(paths []string) driverhost.Aside {
+	if len(paths) == 0 {
+		return driverhost.Aside{}
+	}
+	mark := sha256.New()
+	var dirs []string
+	for _, path := range paths {
+		inSite := strings.TrimPrefix(path, s.file()+"/")
+		fmt.Fprintln(mark, inSite)
+		dirs = append(dirs, filepath.Dir(inSite)+"/")
+	}
+	dirs = slices.Compact(dirs)
+	if len(dirs) > 2 {
+		dirs = []string{asideDir + "/", groupsDir + "/*/" + asideDir + "/"}
+	}
+	return driverhost.Aside{
+		Copies: uint64(len(paths)), Mark: hex.EncodeToString(mark.Sum(nil)[:8]), Where: "in " + strings.Join(dirs, " and ") + " of the site's directory",
+	}
+}
+
+// Discard implements [driverhost.Discarder].
+func (d *Driver) Discard(ctx context.Context, req driverhost.DiscardRequest) error {
+	if err := d.checkSite(req.BackendID); err != nil {
+		return err
+	}
+	s := d.sites[req.BackendID]
+	if _, err := s.state(); err != nil {
+		return err
+	}
+	return s.exclusive(ctx, func(siteState) error {
+		paths, err := s.aside()
+		if err != nil || s.describeAside(paths).Mark != req.Mark { //mutant:later-data-discarded
+			return err
+		}
+		d.log.Warn("discarding data that was set aside", "site", s.id, "files", len(paths))
+		return remove(paths...)
+	})
+}
