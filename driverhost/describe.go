@@ -2,6 +2,7 @@ package driverhost
 
 import (
 	"cmp"
+	"slices"
 	"strings"
 	"unicode/utf8"
 
@@ -15,6 +16,51 @@ func volumeOf(v fsm.Volume) Volume {
 		ProviderLocation: v.ProviderLocation, ReplicationDriverData: v.ReplicationDriverData,
 		Group: v.ReplicaGroup, Site: v.Site,
 	}
+}
+
+// listed describes one of many volumes, which may have missed a failover.
+func listed(s *fsm.State, v fsm.Volume) Volume {
+	out := volumeOf(v)
+	if out.Missed = v.Missed(); out.Missed {
+		out.Site, _ = s.LostAt(v.ID)
+	}
+	return out
+}
+
+// divide returns the volumes of a cluster or group that can be opened at a site, and the others.
+// A volume that has missed a failover can be opened only where its newest data are (G17).
+func divide(s *fsm.State, cluster, group, site string) (volumes, others []Volume) {
+	if group == "" {
+		volumes = make([]Volume, 0, s.VolumesIn(cluster)) // growing by steps copies a large list five times
+		for v := range s.UnreplicatedVolumes(cluster) {
+			if v.ReplicationStatus != "" { // it is on the storage
+				others = append(others, volumeOf(v))
+			}
+		}
+	}
+	for v := range s.PromotedVolumes(cluster, group) {
+		if one := listed(s, v); one.Missed && one.Site != site { //mutant:missed-volume-promoted-elsewhere
+			others = append(others, one)
+		} else {
+			volumes = append(volumes, one)
+		}
+	}
+	return volumes, others
+}
+
+// following returns the volumes that are at the active site, and those that have missed it.
+func following(volumes []Volume) (active, missed []Volume) {
+	if !slices.ContainsFunc(volumes, func(v Volume) bool { return v.Missed }) {
+		return volumes, nil
+	}
+	for _, v := range volumes {
+		if v.Missed {
+			missed = append(missed, v)
+		} else {
+			active = append(active, v)
+		}
+	}
+	return active, missed
 }
 
 // wholeVolume describes a volume with everything that a call for one volume carries.

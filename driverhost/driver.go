@@ -129,6 +129,9 @@ type Driver interface {
 	// ResyncSite makes a closed site follow the active one again. Data that only the
 	// closed site has is lost, so the agent calls it only after an operator has asked for
 	// that. Each call starts or continues the work, and returns what is left.
+	//
+	// The operator has not given up the volumes in req.Others. The closed site must keep
+	// those whose site it is, as they are, until a failover leads back to it.
 	ResyncSite(ctx context.Context, req SiteRequest) (Resync, error)
 }
 
@@ -147,6 +150,8 @@ type Capabilities struct {
 	Connect      bool // InitializeConnection and TerminateConnection; without them, consumers reach a volume at its ProviderLocation
 	Reprotect    bool // CloseSite and ResyncSite; without them, the storage does both by itself
 	Known        bool // ManageableVolumes needs the volumes that the log knows, because references do not name them
+	Find         bool // [Finder]; without it, a restore cannot be checked against the storage
+	Discard      bool // [Discarder]: the driver sets data aside before replication overwrites them
 }
 
 // Defaults implements the calls that a driver may leave out. It has no capabilities, and

@@ -75,9 +75,18 @@ func (w *worker) reportRefusal(ctx context.Context, a claimedAttempt, out outcom
 		refusal = fsm.NotBegun
 	}
 	w.logger.Warn("driver refused the failover", "failover", a.task.Failover, "error", out.err)
+	var unopened []fsm.VolumeResult
+	if out.reopened && w.supports(fsm.FailoverRefused{Results: 1}) {
+		unopened = resultsOf(out.result)
+	}
+	for chunk := range slices.Chunk(unopened, stageChunk) {
+		if err := w.stage(ctx, a, chunk); err != nil {
+			return err
+		}
+	}
 	return w.report(ctx, fsm.FailoverRefused{
 		Failover: a.task.Failover, Attempt: a.task.Attempt, ClaimIndex: a.claim,
-		Refusal: refusal, Error: text(out.err.Error()), Reopened: out.reopened, OldSite: out.oldSite,
+		Refusal: refusal, Error: text(out.err.Error()), Reopened: out.reopened, OldSite: out.oldSite, Results: uint64(len(unopened)),
 	})
 }
 
@@ -127,17 +136,11 @@ func (w *worker) stageAll(ctx context.Context, a claimedAttempt, results []fsm.V
 	return cmp.Or(errs...)
 }
 
-// stage commits results. If they are too large for one log entry, it splits them.
+// stage commits results.
 func (w *worker) stage(ctx context.Context, a claimedAttempt, results []fsm.VolumeResult) error {
-	err := w.report(ctx, fsm.StageResults{
-		Failover: a.task.Failover, Attempt: a.task.Attempt, ClaimIndex: a.claim, Results: results,
+	err := reportList(ctx, w, results, func(part []fsm.VolumeResult) fsm.Command {
+		return fsm.StageResults{Failover: a.task.Failover, Attempt: a.task.Attempt, ClaimIndex: a.claim, Results: part}
 	})
-	if half := len(results) / 2; half > 0 && errors.Is(err, fsm.ErrTooLarge) {
-		if err = w.stage(ctx, a, results[:half]); err == nil {
-			err = w.stage(ctx, a, results[half:])
-		}
-		return err
-	}
 	if err != nil {
 		return fmt.Errorf("stage results: %w", err)
 	}

@@ -18,6 +18,7 @@ type claimedAttempt struct {
 	token   Token
 	held    context.Context //nolint:containedctx // the lease under which the attempt was claimed
 	volumes []Volume
+	others  []Volume
 	groups  []GroupMove
 }
 
@@ -87,12 +88,7 @@ func (w *worker) claim(ctx context.Context, task fsm.Task) (claimedAttempt, erro
 		a.claim = f.ClaimIndex
 		a.token = Token{Epoch: task.Epoch, Claim: s.Fence(f.ClaimIndex)}
 	}
-	if task.Group == "" {
-		a.volumes = slices.Grow(a.volumes, int(s.VolumesIn(task.Cluster))) // growing by steps copies a large list five times
-	}
-	for v := range s.PromotedVolumes(task.Cluster, task.Group) {
-		a.volumes = append(a.volumes, volumeOf(v))
-	}
+	a.volumes, a.others = divide(s, task.Cluster, task.Group, task.Target)
 	for m := range s.Moves(task.Cluster, task.Group) {
 		a.groups = append(a.groups, GroupMove{ID: m.ID, From: m.From, Target: task.Target})
 	}
@@ -131,6 +127,8 @@ func (w *worker) execute(ctx context.Context, driver Driver, a claimedAttempt) o
 		out.oldSite = oldSite(has, fsm.Forced, out.result.OldSite)
 	case out.err == nil:
 		out.oldSite = oldSite(has, a.task.Mode, out.result.OldSite)
+		out.result.Volumes = append(out.result.Volumes, stayed(a.others)...)
+		w.findSnapshots(ctx, driver, a, out.result)
 	}
 	if lost := w.mayCall(ctx, a); lost != nil && errors.Is(out.err, ErrNotBegun) && !out.reopened {
 		// Drop the error's type: the lost lease stopped the call, not the target. The same
@@ -138,6 +136,16 @@ func (w *worker) execute(ctx context.Context, driver Driver, a claimedAttempt) o
 		out.err = errors.New(errors.Join(lost, out.err).Error())
 	}
 	return out
+}
+
+// stayed returns the results of the volumes that miss this failover too.
+func stayed(others []Volume) (results []VolumeResult) {
+	for _, v := range others {
+		if v.Missed {
+			results = append(results, VolumeResult{VolumeID: v.ID, Failed: true, Error: "it has missed an earlier failover, and its newest data are at " + v.Site})
+		}
+	}
+	return results
 }
 
 // failOver makes one call for a forced failover, and several for a planned one.
@@ -153,7 +161,7 @@ func (w *worker) failOver(ctx context.Context, driver Driver, a claimedAttempt) 
 	}
 	req := FailoverRequest{
 		Token: a.token, ID: a.task.Failover, From: a.task.From, Target: a.task.Target,
-		Planned: a.task.Mode == fsm.Planned, Volumes: a.volumes, Group: a.task.Group, Groups: a.groups,
+		Planned: a.task.Mode == fsm.Planned, Volumes: a.volumes, Others: a.others, Group: a.task.Group, Groups: a.groups,
 		Identity: w.identity(a.task.Target),
 	}
 	if req.Planned {
@@ -184,7 +192,8 @@ func (w *worker) switchOver(ctx context.Context, driver Driver, a claimedAttempt
 // promotes nothing. The failover can then fail as soon as the site is open again, unless
 // another member could still succeed.
 func (w *worker) demote(ctx context.Context, driver Driver, a claimedAttempt, req FailoverRequest) error {
-	err := driver.Demote(ctx, DemoteRequest{Token: req.Token, ID: req.ID, From: req.From, Target: req.Target, Volumes: req.Volumes, Group: req.Group, Groups: req.Groups})
+	active, _ := following(req.Volumes)
+	err := driver.Demote(ctx, DemoteRequest{Token: req.Token, ID: req.ID, From: req.From, Target: req.Target, Volumes: active, Group: req.Group, Groups: req.Groups})
 	if lost := w.mayCall(ctx, a); lost != nil {
 		return errors.Join(lost, err)
 	}
@@ -198,6 +207,8 @@ func (w *worker) demote(ctx context.Context, driver Driver, a claimedAttempt, re
 func (w *worker) reopen(ctx context.Context, driver Driver, a claimedAttempt, req FailoverRequest, cause error) outcome {
 	back := req
 	back.From, back.Target, back.Planned, back.Groups, back.Identity = req.Target, req.From, false, nil, w.identity(req.From)
+	active, missed := following(req.Volumes) //mutant:older-copy-reopened
+	back.Volumes, back.Others = active, slices.Concat(req.Others, missed)
 	for _, m := range req.Groups {
 		back.Groups = append(back.Groups, GroupMove{ID: m.ID, From: m.Target, Target: m.From})
 	}
@@ -210,5 +221,6 @@ func (w *worker) reopen(ctx context.Context, driver Driver, a claimedAttempt, re
 		// Drop the error's type: the driver no longer guarantees that nothing is promoted.
 		return outcome{err: fmt.Errorf("outcome unknown: reopen site %q: %s", req.From, errors.Join(cause, err).Error())}
 	}
-	return outcome{err: cause, reopened: true, result: FailoverResult{OldSite: result.OldSite}}
+	result.Volumes = slices.DeleteFunc(result.Volumes, func(r VolumeResult) bool { return !r.Failed })
+	return outcome{err: cause, reopened: true, result: result}
 }

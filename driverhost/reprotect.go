@@ -183,8 +183,9 @@ func (w *worker) siteRequest(task fsm.SiteTask, token Token) SiteRequest {
 	cl, _ := s.Cluster(task.Cluster)
 	req := SiteRequest{Token: token, BackendID: task.BackendID, ActiveBackendID: cl.ActiveBackendID, Identity: w.identity(task.BackendID)}
 	for v := range s.ReplicatedVolumes(task.Cluster) {
-		req.Volumes = append(req.Volumes, volumeOf(v))
+		req.Volumes = append(req.Volumes, listed(s, v))
 	}
+	req.Volumes, req.Others = following(req.Volumes) //mutant:missed-volume-resynchronised
 	for v := range s.UnreplicatedVolumes(task.Cluster) {
 		req.Others = append(req.Others, volumeOf(v))
 	}

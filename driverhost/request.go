@@ -1,6 +1,7 @@
 package driverhost
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"slices"
@@ -36,9 +37,12 @@ type Volume struct {
 	// Group is the replication group of the volume, which fails over as a unit. It is
 	// empty for a volume that follows the backend, and never changes.
 	Group string
-	// Site is the active site of a volume in a group. FailoverCompleted does not report
-	// this site to the driver.
+	// Site is where its newest data are: the active site of the backend or of its group, unless
+	// a failover has left it behind.
 	Site string
+	// Missed says that it is replicated and has missed a failover. Every copy but that at its
+	// Site is older.
+	Missed bool
 
 	// Requests about many volumes omit the following fields.
 
@@ -112,6 +116,7 @@ type SiteReport struct {
 	Since   Token  // token with which the site was last opened for writes
 	Volumes uint64 // number of volumes at the site
 	Error   string // why the site cannot be reached or, if Identity is set, cannot be written; empty if neither
+	Aside   Aside
 }
 
 // OpenRequest are the parameters for opening a driver.
@@ -240,10 +245,11 @@ type SiteRequest struct {
 	BackendID       string
 	ActiveBackendID string
 	Identity        string   // identity of the storage that the site is bound to; the driver rejects any other. Empty if the site is not bound
-	Volumes         []Volume // replicated volumes of the backend
+	Volumes         []Volume // replicated volumes that follow the active site
 
-	// Others are the other volumes of the backend. A resync must keep their data. The site may
-	// have been lost while one of them became replicated.
+	// Others are the other volumes of the backend: those without replication, and those that have
+	// missed a failover. A resync must keep their data. The site may have been lost while one of
+	// them became replicated.
 	Others []Volume
 }
 
@@ -266,7 +272,12 @@ type FailoverRequest struct {
 	From    string   // active site before the failover
 	Target  string   // the site to promote; "default" is the primary
 	Planned bool     // no data may be lost: refuse the failover if it would lose any
-	Volumes []Volume // replicated volumes of the backend, or of Group
+	Volumes []Volume // replicated volumes of the backend, or of Group; one that has missed a failover is at Target already
+
+	// Others are the other volumes of the backend, or of Group: those without replication, and
+	// those that have missed a failover and are not at Target. The site of each must keep its
+	// data. A copy at another site is older: it must not be promoted, nor replicated to that site.
+	Others []Volume
 
 	// Group is the replication group that fails over alone: no other site may change. If
 	// Group is empty, the whole backend fails over.
@@ -318,6 +329,22 @@ type FailoverCompletedRequest struct {
 	Token           Token
 	ActiveBackendID string // never empty: "default" after a failback
 	Identity        string // identity of the storage that the site is bound to; the driver rejects any other. Empty if the site is not bound
+
+	// Groups is nil if all replication groups are at the backend's site. See
+	// [FailoverCompletedRequest.SiteOf].
+	Groups *GroupSites
+}
+
+// GroupSites maps the ids of replication groups to their sites.
+type GroupSites map[string]string
+
+// SiteOf returns the committed site of a replication group. Replication must flow only from
+// there, because another site may be open after a failover that has failed.
+func (r FailoverCompletedRequest) SiteOf(group string) string {
+	if r.Groups == nil {
+		return r.ActiveBackendID
+	}
+	return cmp.Or((*r.Groups)[group], r.ActiveBackendID)
 }
 
 // DemoteRequest are the parameters for closing the active site for writes.

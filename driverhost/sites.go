@@ -51,7 +51,7 @@ func (w *worker) reportSites(ctx context.Context, found []SiteReport, more bool,
 		}
 		cmd.Sites = append(cmd.Sites, fsm.SiteReport{
 			BackendID: r.BackendID, Identity: r.Identity, Epoch: r.Token.Epoch, Claim: r.Token.Claim,
-			InUse: r.InUse, SinceEpoch: r.Since.Epoch, SinceClaim: r.Since.Claim, Volumes: r.Volumes,
+			InUse: r.InUse, SinceEpoch: r.Since.Epoch, SinceClaim: r.Since.Claim, Volumes: r.Volumes, Aside: w.asideOf(r),
 		})
 	}
 	slices.SortFunc(cmd.Sites, func(a, b fsm.SiteReport) int { return strings.Compare(a.BackendID, b.BackendID) })

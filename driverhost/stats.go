@@ -27,6 +27,7 @@ func (w *worker) measure(ctx context.Context, driver Driver) {
 			var found []SiteReport
 			found, err = w.readSites(ctx, driver, (*fsm.State).SitesCurrent)
 			w.noteSites(found)
+			w.discard(ctx, driver)
 		}
 		if err != nil {
 			w.logger.Debug("storage measurement failed", "error", err)
@@ -60,6 +61,9 @@ func (w *worker) measureOnce(ctx context.Context, driver Driver) error {
 	if err == nil || len(stats.Targets) > 0 {
 		w.mu.Lock()
 		w.stats = &stats
+		if w.down = err != nil; !w.down {
+			w.contact = &stats
+		}
 		for _, target := range stats.Targets {
 			if w.past[target.BackendID] == nil {
 				w.past[target.BackendID] = &pastLag{}
@@ -116,6 +120,8 @@ type Replication struct {
 	At        time.Time // of the measurement
 	Reachable bool      // the driver reaches the target's storage
 
+	Contact fsm.Contact // the last measurement in which the active site worked
+
 	// Past is the longest lag in each of the last minutes, up to an hour, the newest last. It
 	// is negative for a minute in which the lag was unknown.
 	Past []time.Duration
@@ -136,10 +142,24 @@ func (h *Host) Replication(cluster string) []Replication {
 	all := make([]Replication, len(w.stats.Targets))
 	for i, target := range w.stats.Targets {
 		lost := slices.ContainsFunc(w.sites, func(r SiteReport) bool { return r.BackendID == target.BackendID && r.Identity == "" })
-		all[i] = Replication{TargetStats: target, Host: w.svc.Host, At: w.stats.At, Reachable: !lost}
+		all[i] = Replication{TargetStats: target, Host: w.svc.Host, At: w.stats.At, Reachable: !lost, Contact: w.contactOf(target.BackendID)}
 		if past := w.past[target.BackendID]; past != nil {
 			all[i].Past = slices.Clone(past.most)
 		}
 	}
 	return all
+}
+
+// contactOf returns how far a target was behind when the active site last worked. The caller
+// holds w.mu.
+func (w *worker) contactOf(backendID string) fsm.Contact {
+	if w.contact == nil {
+		return fsm.Contact{}
+	}
+	i := slices.IndexFunc(w.contact.Targets, func(t TargetStats) bool { return t.BackendID == backendID })
+	if i < 0 { // it was the active site then
+		return fsm.Contact{}
+	}
+	lag := w.contact.Targets[i].Lag
+	return fsm.Contact{At: fsm.TimeOf(w.contact.At), LagKnown: lag >= 0, LagMS: max(lag, 0).Milliseconds(), Down: w.down}
 }

@@ -42,9 +42,15 @@ func (w *worker) switchTo(ctx context.Context, driver Driver, task fsm.Task) err
 		Vendor: label(about.Vendor), Protocol: label(about.Protocol),
 		WholeOnly: !can.Groups && w.cfg.State.Applied().Format() >= 2, // older releases do not read it
 	}
-	problem, err := w.tellSite(leased, driver, task, report)
+	s := w.cfg.State.Applied()
+	problem, err := w.tellSite(leased, driver, s, task, report)
 	if err != nil {
 		return err
+	}
+	if cl, _ := s.Cluster(task.Cluster); problem == nil && cl.Survey.AskedIn != 0 {
+		if problem = w.survey(leased, driver, task); problem == nil || leased.Err() != nil {
+			return problem // the task stays due, because the survey may have moved groups
+		}
 	}
 	if problem == nil {
 		w.gate.setTold(task.Epoch)
@@ -72,7 +78,7 @@ func (w *worker) measureTold(ctx context.Context, driver Driver) error {
 // tellSite tells the driver the site of a task. The problem is the driver's own answer. An
 // error means that the driver was not asked, or may not have acted on the call. A driver
 // that takes long is reported meanwhile, because it may never return from a lost site.
-func (w *worker) tellSite(ctx context.Context, driver Driver, task fsm.Task, report fsm.MemberSwitched) (problem, err error) {
+func (w *worker) tellSite(ctx context.Context, driver Driver, s *fsm.State, task fsm.Task, report fsm.MemberSwitched) (problem, err error) {
 	defer after(answerWithin, func() {
 		if err := w.reportProblem(ctx, report, errNoAnswer); err != nil {
 			w.logger.Debug("unresponsive storage not reported", "error", err)
@@ -86,9 +92,24 @@ func (w *worker) tellSite(ctx context.Context, driver Driver, task fsm.Task, rep
 		defer w.ungated.Add(-1)
 		problem = driver.FailoverCompleted(ctx, FailoverCompletedRequest{
 			Token: Token{Epoch: task.Epoch, Claim: task.Claim}, ActiveBackendID: task.Target, Identity: w.identity(task.Target), //mutant:failback-without-a-name
+			Groups: groupsElsewhere(s, task),
 		})
 	}
 	return problem, context.Cause(ctx) //mutant:told-although-cancelled
+}
+
+// groupsElsewhere returns the groups that are not at the site of a task, or nil if there are none.
+func groupsElsewhere(s *fsm.State, task fsm.Task) *GroupSites {
+	sites := GroupSites{}
+	for g := range s.Moves(task.Cluster, "") {
+		if g.From != task.Target {
+			sites[g.ID] = g.From
+		}
+	}
+	if len(sites) == 0 {
+		return nil
+	}
+	return &sites
 }
 
 // reportProblem reports why the driver does not use the site that it was told, or only in
@@ -145,4 +166,21 @@ func (w *worker) report(ctx context.Context, cmd fsm.Command) error {
 		return nil
 	}
 	return err
+}
+
+// reportList commits a report with a list. If that is too large for one log entry, it splits it.
+func reportList[T any](ctx context.Context, w *worker, list []T, report func([]T) fsm.Command) error {
+	err := w.report(ctx, report(list))
+	if half := len(list) / 2; half > 0 && errors.Is(err, fsm.ErrTooLarge) {
+		if err = reportList(ctx, w, list[:half], report); err == nil {
+			err = reportList(ctx, w, list[half:], report)
+		}
+	}
+	return err
+}
+
+// supports reports whether the finalized log format has a command, with the fields that are set.
+func (w *worker) supports(cmd fsm.Command) (ok bool) {
+	w.state.View(func(s *fsm.State) { ok = s.Supports(cmd) == nil })
+	return ok
 }

@@ -26,6 +26,8 @@ type worker struct {
 
 	mu        sync.Mutex
 	stats     *Stats
+	contact   *Stats              // the last ones without an error
+	down      bool                // stats came with an error
 	past      map[string]*pastLag // by target
 	sites     []SiteReport        // the sites as last read, together with stats
 	ahead     lastLogged          // why the storage is ahead of the log

@@ -180,10 +180,12 @@ class RBD(CinderDriver):
                 old, failed = self.force(request, target, {name: names[name] for name in there})
                 failed.update({name: "the site lacks the volume" for name in names if name not in there})
                 return {"old_site": old, "volumes": [{"volume_id": names[name].id, "failed": True, "error": str(failed[name])} for name in failed]}
-            behind = target.each(names, lambda image: arrived(image, request.id))
+            missed = [name for name in names if names[name].missed]
+            moved = [name for name in names if not names[name].missed]
+            behind = target.each(moved, lambda image: arrived(image, request.id))
             if not behind:
                 target.admit(request, opens=True)
-                behind = target.complete(names, request.id)
+                behind = {**target.complete(moved, request.id), **target.complete(missed, None)}
             if not behind:
                 return {"old_site": pb.OLD_SITE_FENCED}
             if self.may_wait(request.id):

@@ -115,9 +115,13 @@ class Pool:
         self.close(names, failover)
 
     def complete(self, names, failover):
-        """Promote images that have all data. Return why others do not accept writes."""
+        """Promote images that have all data. Return why others do not accept writes.
+
+        The failover is None for images whose data have never left this site.
+        """
         def promote(image):
-            arrived(image, failover)
+            if failover is not None:
+                arrived(image, failover)
             if not is_primary(image):
                 image.mirror_image_promote(False)
         behind = self.each(names, promote)

@@ -93,7 +93,7 @@ type remote struct {
 	child   *child
 	plugin  *plugin.Client
 	sockets string // directory of the driver's socket
-	driver  driverpb.DriverClient
+	driver  services
 	calls   atomic.Uint64
 
 	about        driverhost.About        // as reported at Open
@@ -242,7 +242,7 @@ func (r *remote) start(ctx context.Context, lock *os.File, report func(stuck boo
 	if err == nil {
 		var raw any
 		raw, err = client.Dispense(pluginName)
-		r.driver, _ = raw.(driverpb.DriverClient)
+		r.driver, _ = raw.(services)
 	}
 	if err != nil {
 		return r.notStarted(err) //nolint:contextcheck // the cleanup must run even if ctx has ended

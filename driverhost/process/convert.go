@@ -135,7 +135,7 @@ func fillVolume(wire *driverpb.Volume, v driverhost.Volume) {
 	*wire = driverpb.Volume{
 		Id: utf8Of(v.ID), Name: utf8Of(v.Name), SizeGib: v.SizeGiB, Replicated: v.Replicated, ProviderId: utf8Of(v.ProviderID),
 		ProviderLocation: utf8Of(v.ProviderLocation), ReplicationDriverData: utf8Of(v.ReplicationDriverData),
-		Group: utf8Of(v.Group), Site: utf8Of(v.Site),
+		Group: utf8Of(v.Group), Site: utf8Of(v.Site), Missed: v.Missed,
 		Type: typeToWire(v.Type), Metadata: v.Metadata, Multiattach: v.Multiattach, Status: v.Status,
 	}
 }
@@ -163,7 +163,7 @@ func volumeOf(v *driverpb.Volume) driverhost.Volume {
 	return driverhost.Volume{
 		ID: v.GetId(), Name: v.GetName(), SizeGiB: v.GetSizeGib(), Replicated: v.GetReplicated(), ProviderID: v.GetProviderId(),
 		ProviderLocation: v.GetProviderLocation(), ReplicationDriverData: v.GetReplicationDriverData(),
-		Group: v.GetGroup(), Site: v.GetSite(),
+		Group: v.GetGroup(), Site: v.GetSite(), Missed: v.GetMissed(),
 		Type: typeOf(v.GetType()), Metadata: v.GetMetadata(), Multiattach: v.GetMultiattach(), Status: v.GetStatus(),
 	}
 }
@@ -323,7 +323,7 @@ func manageableOf(m *driverpb.ManageableVolume) driverhost.Manageable {
 func capabilitiesToWire(c driverhost.Capabilities) *driverpb.Capabilities {
 	return &driverpb.Capabilities{
 		Failover: c.Failover, ActiveActive: c.ActiveActive, Demote: c.Demote, Groups: c.Groups, Copy: c.Copy, Manage: c.Manage, Retype: c.Retype,
-		Connect: c.Connect, Reprotect: c.Reprotect, Known: c.Known,
+		Connect: c.Connect, Reprotect: c.Reprotect, Known: c.Known, Find: c.Find, Discard: c.Discard,
 	}
 }
 
@@ -331,6 +331,7 @@ func capabilitiesOf(c *driverpb.Capabilities) driverhost.Capabilities {
 	return driverhost.Capabilities{
 		Failover: c.GetFailover(), ActiveActive: c.GetActiveActive(), Demote: c.GetDemote(), Groups: c.GetGroups(),
 		Copy: c.GetCopy(), Manage: c.GetManage(), Retype: c.GetRetype(), Connect: c.GetConnect(), Reprotect: c.GetReprotect(), Known: c.GetKnown(),
+		Find: c.GetFind(), Discard: c.GetDiscard(),
 	}
 }
 

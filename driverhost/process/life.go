@@ -92,7 +92,7 @@ func (r *remote) Kill() { r.child.signal(unix.SIGKILL) }
 // The lock keeps the next driver from opening too early.
 func (r *remote) Close() error {
 	var err error
-	if r.driver != nil {
+	if r.driver.DriverClient != nil {
 		err = r.closeDriver()
 	}
 	_ = r.child.lifeline.Close() // the second close only returns an error

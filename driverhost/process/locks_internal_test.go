@@ -73,7 +73,7 @@ func TestALockLastsUntilItsDriverReleasesItOrEnds(t *testing.T) {
 		alive, end := context.WithCancel(t.Context())
 		d := &wishful{wishes: make(chan map[uint64]string)}
 		exited := make(chan struct{})
-		go (&remote{driver: d, alive: alive, child: &child{exited: exited}, logger: hclog.NewNullLogger()}).serveLocks(d.lock)
+		go (&remote{driver: services{DriverClient: d}, alive: alive, child: &child{exited: exited}, logger: hclog.NewNullLogger()}).serveLocks(d.lock)
 
 		d.wishes <- map[uint64]string{1: "a"}
 		d.saw(t, "take a", "told")

@@ -152,7 +152,7 @@ func (r *remote) ResyncSite(ctx context.Context, req driverhost.SiteRequest) (dr
 func (r *remote) Failover(ctx context.Context, req driverhost.FailoverRequest) (driverhost.FailoverResult, error) {
 	wire := &driverpb.FailoverRequest{
 		Call: longCallWith(req.Token), Id: req.ID, From: req.From, Target: req.Target, Planned: req.Planned,
-		Group: req.Group, Groups: each(req.Groups, moveToWire), Identity: req.Identity,
+		Group: req.Group, Groups: each(req.Groups, moveToWire), Identity: req.Identity, Others: each(req.Others, volumeToWire),
 	}
 	if err := setVolumes(wire, req.Volumes); err != nil {
 		return driverhost.FailoverResult{}, err
@@ -163,9 +163,11 @@ func (r *remote) Failover(ctx context.Context, req driverhost.FailoverRequest) (
 
 // FailoverCompleted implements [driverhost.Driver].
 func (r *remote) FailoverCompleted(ctx context.Context, req driverhost.FailoverCompletedRequest) error {
-	_, err := r.driver.FailoverCompleted(ctx, &driverpb.FailoverCompletedRequest{
-		Call: callWith(req.Token), ActiveBackendId: req.ActiveBackendID, Identity: req.Identity,
-	})
+	wire := &driverpb.FailoverCompletedRequest{Call: callWith(req.Token), ActiveBackendId: req.ActiveBackendID, Identity: req.Identity}
+	if req.Groups != nil {
+		wire.Groups = groupsToWire(*req.Groups)
+	}
+	_, err := r.driver.FailoverCompleted(ctx, wire)
 	return err
 }
 

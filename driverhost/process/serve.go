@@ -109,10 +109,11 @@ var _ plugin.GRPCPlugin = (*grpcPlugin)(nil)
 // GRPCServer implements [plugin.GRPCPlugin].
 func (p *grpcPlugin) GRPCServer(_ *plugin.GRPCBroker, s *grpc.Server) error {
 	driverpb.RegisterDriverServer(s, p.server)
+	driverpb.RegisterInventoryServer(s, p.server)
 	return nil
 }
 
 // GRPCClient implements [plugin.GRPCPlugin].
 func (p *grpcPlugin) GRPCClient(_ context.Context, _ *plugin.GRPCBroker, conn *grpc.ClientConn) (any, error) {
-	return driverpb.NewDriverClient(conn), nil
+	return services{driverpb.NewDriverClient(conn), driverpb.NewInventoryClient(conn)}, nil
 }

@@ -18,6 +18,7 @@ import (
 // server serves the agent's calls with a driver.
 type server struct {
 	driverpb.UnimplementedDriverServer
+	driverpb.UnimplementedInventoryServer
 
 	open   Open
 	sites  Sites

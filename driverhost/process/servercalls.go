@@ -117,15 +117,18 @@ func (s *server) Failover(ctx context.Context, req *driverpb.FailoverRequest) (*
 	result, err := s.driver.Failover(ctx, driverhost.FailoverRequest{
 		Token: tokenIn(req), ID: req.GetId(), From: req.GetFrom(), Target: req.GetTarget(), Planned: req.GetPlanned(),
 		Volumes: each(req.GetVolumes(), volumeOf), Group: req.GetGroup(), Groups: each(req.GetGroups(), moveOf), Identity: req.GetIdentity(),
+		Others: each(req.GetOthers(), volumeOf),
 	})
 	return &driverpb.FailoverResponse{Failure: failureOf(err), Volumes: each(result.Volumes, resultToWire), OldSite: oldSiteToWire(result.OldSite)}, nil
 }
 
 // FailoverCompleted implements [driverpb.DriverServer].
 func (s *server) FailoverCompleted(ctx context.Context, req *driverpb.FailoverCompletedRequest) (*driverpb.Done, error) {
-	return done(s.driver.FailoverCompleted(ctx, driverhost.FailoverCompletedRequest{
-		Token: tokenIn(req), ActiveBackendID: req.GetActiveBackendId(), Identity: req.GetIdentity(),
-	}))
+	told := driverhost.FailoverCompletedRequest{Token: tokenIn(req), ActiveBackendID: req.GetActiveBackendId(), Identity: req.GetIdentity()}
+	if groups := groupsOf(req.GetGroups()); groups != nil {
+		told.Groups = &groups
+	}
+	return done(s.driver.FailoverCompleted(ctx, told))
 }
 
 // Demote implements [driverpb.DriverServer].

@@ -21,11 +21,14 @@ GIB = 1 << 30
 
 
 class Site:
-    """A directory. The name of its only folder says what the site is for:
+    """A directory. The name of one folder says what the site is for:
 
     volumes  it is active
     copies   it receives copies from the active site
     closed   it was active, and may have data that no other site has
+
+    Replication never touches two more folders: "kept" has the volumes that stayed at this site,
+    and "older" has outdated copies of those that stayed at another.
     """
 
     def __init__(self, path):
@@ -65,6 +68,20 @@ class Site:
             if self.role() == before:
                 os.rename(f"{self.path}/{before}", f"{self.path}/{after}")
 
+    def shift(self, token, volumes, before, after):
+        """Move the files of volumes, with their snapshots, to another folder. None stands for all."""
+        with self.change(token), contextlib.suppress(FileNotFoundError):
+            for name in os.listdir(f"{self.path}/{before}"):
+                if volumes is None or name.partition(".")[0] in volumes:
+                    os.makedirs(f"{self.path}/{after}", exist_ok=True)
+                    os.replace(f"{self.path}/{before}/{name}", f"{self.path}/{after}/{name}")
+
+    def follow(self, token, name, others, identity=""):
+        """Make a closed site receive copies. It keeps the volumes that stayed there."""
+        self.move(token, "closed", "closed", identity)
+        self.shift(token, {volume.id for volume in others if volume.site == name}, "closed", "kept")
+        self.move(token, "closed", "copies")
+
     def copy(self, token, source, target):
         """Copy a file into this site. It appears only when it is complete."""
         written = os.stat(source).st_mtime_ns
@@ -89,7 +106,8 @@ class Site:
 
 
 class Directories(Driver):
-    name, version, protocol = "directories", "1", "file"
+    name, version, protocol = "directories", "2", "file"
+    inventory = ["find"]
 
     @classmethod
     def read_site(cls, options, backend_id):
@@ -141,8 +159,12 @@ class Directories(Driver):
 
     extend_volume = create_volume
 
+    def snapshot_path(self, snapshot, site):
+        earlier = f"{self.all[site].path}/volumes/snapshot-{snapshot.id}"  # version 1 left out the volume
+        return earlier if os.path.exists(earlier) else f"{self.all[site].path}/volumes/{snapshot.volume.id}.snapshot-{snapshot.id}"
+
     def create_snapshot(self, request):
-        path = self.path("snapshot-" + request.snapshot.id)
+        path = self.snapshot_path(request.snapshot, self.active)
         if not os.path.exists(path):
             self.all[self.active].copy(token(request), self.path(request.snapshot.volume.id), path)
 
@@ -152,7 +174,7 @@ class Directories(Driver):
 
     def delete_snapshot(self, request):
         with self.all[self.active].change(token(request)), contextlib.suppress(FileNotFoundError):
-            os.unlink(self.path("snapshot-" + request.snapshot.id))
+            os.unlink(self.snapshot_path(request.snapshot, self.active))
 
     def demote(self, request):
         old, new = self.all[getattr(request, "from")], self.all[request.target]
@@ -175,9 +197,15 @@ class Directories(Driver):
         if old_site == pb.OLD_SITE_FENCED:
             old.move(token(request), "volumes", "closed")
         new.move(token(request), new.role(), "volumes")
+        new.shift(token(request), {volume.id for volume in request.others if volume.site != request.target}, "volumes", "older")
+        new.shift(token(request), None, "kept", "volumes")
         if request.planned and old_site == pb.OLD_SITE_FENCED:
-            old.move(token(request), "closed", "copies")  # it has nothing that the new site lacks
+            old.follow(token(request), getattr(request, "from"), request.others)  # the new site has all else
         paths = {volume.id: f"{new.path}/volumes/{volume.id}" for volume in request.volumes}
+        for volume in request.volumes:  # its last extension may not have arrived
+            with contextlib.suppress(FileNotFoundError):
+                if os.path.getsize(paths[volume.id]) < volume.size_gib * GIB:
+                    os.truncate(paths[volume.id], volume.size_gib * GIB)
         return {"old_site": old_site, "volumes": [
             {"volume_id": volume, "update": {"provider_location": path}} if os.access(path, os.W_OK) else
             {"volume_id": volume, "failed": True, "error": f"{path} cannot be written"} for volume, path in paths.items()]}
@@ -192,9 +220,24 @@ class Directories(Driver):
         self.all[request.backend_id].move(token(request), "volumes", "closed", request.identity)
 
     def resync_site(self, request):
-        self.all[request.backend_id].move(token(request), "closed", "copies", request.identity)
+        self.all[request.backend_id].follow(token(request), request.backend_id, request.others, request.identity)
         problem = self.copies[request.backend_id]["error"]
         return {"left": len(request.volumes) if problem else 0, "note": problem}
+
+    def find(self, request):
+        unreached = [name for name, site in self.all.items() if site.role() == "missing"]
+        places = [(request.active_backend_id, "volumes")] + [(name, folder) for folder in ("kept", "closed", "volumes") for name in self.all]
+        return {"unreached": unreached, "volumes": [self.find_volume(volume, places) for volume in request.volumes], "snapshots": [
+            {"id": snapshot.id, "absent": not os.path.exists(self.snapshot_path(snapshot, snapshot.volume.site))}
+            for snapshot in request.snapshots if snapshot.volume.site not in unreached]}
+
+    def find_volume(self, volume, places):
+        for name, folder in places:
+            with contextlib.suppress(FileNotFoundError):
+                size = os.path.getsize(f"{self.all[name].path}/{folder}/{volume.id}")
+                return {"id": volume.id, "site": name, "closed": folder != "volumes", "size_gib": size // GIB,
+                        "update": {"provider_location": f"{self.all[name].path}/volumes/{volume.id}"}}
+        return {"id": volume.id}
 
 
 if __name__ == "__main__":

@@ -75,7 +75,7 @@ func (d *Driver) About() driverhost.About {
 // Capabilities implements [driverhost.Driver].
 func (*Driver) Capabilities() driverhost.Capabilities {
 	return driverhost.Capabilities{
-		Failover: true, ActiveActive: true, Demote: true, Copy: true, Manage: true, Retype: true, Connect: true, Reprotect: true,
+		Failover: true, ActiveActive: true, Demote: true, Copy: true, Manage: true, Retype: true, Connect: true, Reprotect: true, Find: true,
 	}
 }
 

@@ -30,6 +30,8 @@ type poolPromotion struct {
 	d   *Driver
 	p   *pool
 	req driverhost.FailoverRequest
+
+	missed map[string]bool // images of the request that never left the target
 }
 
 // Failover makes req.Target the site in use.
@@ -60,7 +62,12 @@ func (d *Driver) Failover(ctx context.Context, req driverhost.FailoverRequest) (
 		if err != nil {
 			return err
 		}
-		one := &poolPromotion{d: d, p: p, req: req}
+		one := &poolPromotion{d: d, p: p, req: req, missed: map[string]bool{}}
+		for _, v := range req.Volumes {
+			if v.Missed {
+				one.missed[imageOf(v)] = true
+			}
+		}
 		if again {
 			if err := one.takeOver(ctx); err != nil {
 				return err
@@ -90,7 +97,7 @@ func (o *poolPromotion) takeOver(ctx context.Context) error {
 func (o *poolPromotion) planned(ctx context.Context) error {
 	images := imagesOf(o.req.Volumes)
 	errs := each(images, func(name string) error {
-		return o.p.view(name, func(i *rbd.Image) error { return arrived(i, o.req.ID) })
+		return o.p.view(name, o.arrived)
 	})
 	if errors.Join(errs...) == nil {
 		if err := o.open(ctx); err != nil {
@@ -278,10 +285,19 @@ func (o *poolPromotion) promoteOne(image *rbd.Image, how func(*rbd.Image) error)
 
 // complete promotes an image that has all data.
 func (o *poolPromotion) complete(image *rbd.Image) error {
-	if err := arrived(image, o.req.ID); err != nil {
+	if err := o.arrived(image); err != nil {
 		return err
 	}
 	return image.MirrorPromote(false)
+}
+
+// arrived returns an error unless the target has the last data of an image. A volume that has
+// missed the failover away from here has none elsewhere.
+func (o *poolPromotion) arrived(image *rbd.Image) error {
+	if o.missed[image.GetName()] {
+		return nil
+	}
+	return arrived(image, o.req.ID)
 }
 
 var errIncomplete = errors.New("its first copy is incomplete: it lacks the metadata " + wholeKey)

@@ -43,7 +43,7 @@ func (d *Driver) ResyncSite(ctx context.Context, req driverhost.SiteRequest) (le
 			return err
 		}
 		volumes := imagesOf(req.Volumes)
-		inUse, unknown, err := d.kept(ctx, active, volumes)
+		inUse, unknown, err := d.kept(ctx, active, slices.Concat(volumes, imagesOf(req.Others)))
 		if err != nil {
 			return err
 		}
@@ -91,7 +91,8 @@ func (d *Driver) kept(ctx context.Context, active *site, volumes []string) (inUs
 	return inUse, unknown, err
 }
 
-// stranded returns the images of unreplicated volumes that only the old site may have whole.
+// stranded returns the images that only the old site may have whole: those of unreplicated
+// volumes, and of volumes that have missed the failover.
 // It leaves out those whose replication was stopped at the active site: their old copies are
 // outdated.
 func stranded(ctx context.Context, active *site, others []string) (found []string, err error) {

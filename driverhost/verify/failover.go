@@ -35,6 +35,8 @@ func (r *run) failoverChecks() []check {
 		follows("an outage"),
 		{"10,000 volumes that the storage lacks do not end a failover", fails(r.lacksVolumes)},
 		follows("a failover with missing volumes"),
+		{"a volume that misses a failover survives the resync, and returns with a failback", fails(r.keepsMissed)},
+		{"volumes are found where they are", r.needs(can.Find, "find", r.finds)},
 	}
 }
 
@@ -271,13 +273,16 @@ func (r *run) killed(ctx context.Context) error {
 }
 
 // reprotects closes the site that is not active, and copies the active one to it.
-func (r *run) reprotects(ctx context.Context) error {
+func (r *run) reprotects(ctx context.Context) error { return r.reprotectsBeside(ctx, nil) }
+
+// reprotectsBeside is like reprotects. The other volumes must stay as they are.
+func (r *run) reprotectsBeside(ctx context.Context, others []driverhost.Volume) error {
 	identities, err := r.identities(ctx)
 	if err != nil {
 		return err
 	}
 	req := driverhost.SiteRequest{
-		Token: r.token, BackendID: r.other(), ActiveBackendID: r.active, Identity: identities[r.other()], Volumes: r.volumes,
+		Token: r.token, BackendID: r.other(), ActiveBackendID: r.active, Identity: identities[r.other()], Volumes: r.volumes, Others: others,
 	}
 	if err := twice(func() error { return r.driver.CloseSite(ctx, req) }); err != nil {
 		return fmt.Errorf("close site %q: %w", req.BackendID, err)

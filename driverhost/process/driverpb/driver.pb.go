@@ -266,6 +266,8 @@ type Capabilities struct {
 	Connect       bool `protobuf:"varint,8,opt,name=connect,proto3" json:"connect,omitempty"`     // InitializeConnection and TerminateConnection; without them, a volume is reached at its provider_location
 	Reprotect     bool `protobuf:"varint,9,opt,name=reprotect,proto3" json:"reprotect,omitempty"` // CloseSite and ResyncSite; without them, the storage does both by itself
 	Known         bool `protobuf:"varint,10,opt,name=known,proto3" json:"known,omitempty"`        // ManageableVolumes needs the known volumes
+	Find          bool `protobuf:"varint,11,opt,name=find,proto3" json:"find,omitempty"`          // Find; without it, a restore cannot be checked against the storage
+	Discard       bool `protobuf:"varint,12,opt,name=discard,proto3" json:"discard,omitempty"`    // Discard: the driver sets data aside before replication overwrites them
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -366,6 +368,20 @@ func (x *Capabilities) GetReprotect() bool {
 func (x *Capabilities) GetKnown() bool {
 	if x != nil {
 		return x.Known
+	}
+	return false
+}
+
+func (x *Capabilities) GetFind() bool {
+	if x != nil {
+		return x.Find
+	}
+	return false
+}
+
+func (x *Capabilities) GetDiscard() bool {
+	if x != nil {
+		return x.Discard
 	}
 	return false
 }
@@ -630,8 +646,9 @@ type Volume struct {
 	ProviderId            string                 `protobuf:"bytes,5,opt,name=provider_id,json=providerId,proto3" json:"provider_id,omitempty"` // last value that the driver reported, like the next two
 	ProviderLocation      string                 `protobuf:"bytes,6,opt,name=provider_location,json=providerLocation,proto3" json:"provider_location,omitempty"`
 	ReplicationDriverData string                 `protobuf:"bytes,7,opt,name=replication_driver_data,json=replicationDriverData,proto3" json:"replication_driver_data,omitempty"`
-	Group                 string                 `protobuf:"bytes,8,opt,name=group,proto3" json:"group,omitempty"` // replication group with which it fails over; empty if it follows the backend
-	Site                  string                 `protobuf:"bytes,9,opt,name=site,proto3" json:"site,omitempty"`   // active site of a volume in a group
+	Group                 string                 `protobuf:"bytes,8,opt,name=group,proto3" json:"group,omitempty"`     // replication group with which it fails over; empty if it follows the backend
+	Site                  string                 `protobuf:"bytes,9,opt,name=site,proto3" json:"site,omitempty"`       // where its newest data are: the active site of the backend or its group, unless it was left behind
+	Missed                bool                   `protobuf:"varint,14,opt,name=missed,proto3" json:"missed,omitempty"` // it is replicated and has missed a failover: every copy but that at its site is older
 	// Lists of volumes omit the following fields.
 	Type          *VolumeType       `protobuf:"bytes,10,opt,name=type,proto3" json:"type,omitempty"`
 	Metadata      map[string]string `protobuf:"bytes,11,rep,name=metadata,proto3" json:"metadata,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"` // set by users
@@ -732,6 +749,13 @@ func (x *Volume) GetSite() string {
 		return x.Site
 	}
 	return ""
+}
+
+func (x *Volume) GetMissed() bool {
+	if x != nil {
+		return x.Missed
+	}
+	return false
 }
 
 func (x *Volume) GetType() *VolumeType {
@@ -2454,9 +2478,10 @@ type SiteRequest struct {
 	BackendId       string                 `protobuf:"bytes,2,opt,name=backend_id,json=backendId,proto3" json:"backend_id,omitempty"`
 	ActiveBackendId string                 `protobuf:"bytes,3,opt,name=active_backend_id,json=activeBackendId,proto3" json:"active_backend_id,omitempty"`
 	Identity        string                 `protobuf:"bytes,4,opt,name=identity,proto3" json:"identity,omitempty"` // identity of the storage that the site is bound to; the driver rejects any other; empty if the site is not bound
-	Volumes         []*Volume              `protobuf:"bytes,5,rep,name=volumes,proto3" json:"volumes,omitempty"`   // the replicated volumes of the backend
-	// The other volumes of the backend. A resync must keep their data. The site may have been
-	// lost while one of them became replicated.
+	Volumes         []*Volume              `protobuf:"bytes,5,rep,name=volumes,proto3" json:"volumes,omitempty"`   // the replicated volumes that follow the active site
+	// The other volumes of the backend: those without replication, and those that have missed
+	// a failover. A resync must keep their data. The site may have been lost while one of them
+	// became replicated.
 	Others        []*Volume `protobuf:"bytes,6,rep,name=others,proto3" json:"others,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -2704,6 +2729,7 @@ type Site struct {
 	Since         *Token `protobuf:"bytes,5,opt,name=since,proto3" json:"since,omitempty"`               // token with which the site was last opened for writes
 	Volumes       uint64 `protobuf:"varint,6,opt,name=volumes,proto3" json:"volumes,omitempty"`          // number of volumes at the site
 	Error         string `protobuf:"bytes,7,opt,name=error,proto3" json:"error,omitempty"`               // why the site cannot be reached or, if identity is set, cannot be written, for people; empty if neither
+	Aside         *Aside `protobuf:"bytes,8,opt,name=aside,proto3" json:"aside,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2787,6 +2813,476 @@ func (x *Site) GetError() string {
 	return ""
 }
 
+func (x *Site) GetAside() *Aside {
+	if x != nil {
+		return x.Aside
+	}
+	return nil
+}
+
+// Aside describes data that only one site had when replication was about to overwrite them.
+type Aside struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Copies        uint64                 `protobuf:"varint,1,opt,name=copies,proto3" json:"copies,omitempty"` // of volumes and snapshots; 0: nothing is set aside
+	Mark          string                 `protobuf:"bytes,2,opt,name=mark,proto3" json:"mark,omitempty"`      // changes whenever the copies do; at most 255 characters
+	Where         string                 `protobuf:"bytes,3,opt,name=where,proto3" json:"where,omitempty"`    // how an operator gets at them, for people
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Aside) Reset() {
+	*x = Aside{}
+	mi := &file_driver_proto_msgTypes[39]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Aside) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Aside) ProtoMessage() {}
+
+func (x *Aside) ProtoReflect() protoreflect.Message {
+	mi := &file_driver_proto_msgTypes[39]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Aside.ProtoReflect.Descriptor instead.
+func (*Aside) Descriptor() ([]byte, []int) {
+	return file_driver_proto_rawDescGZIP(), []int{39}
+}
+
+func (x *Aside) GetCopies() uint64 {
+	if x != nil {
+		return x.Copies
+	}
+	return 0
+}
+
+func (x *Aside) GetMark() string {
+	if x != nil {
+		return x.Mark
+	}
+	return ""
+}
+
+func (x *Aside) GetWhere() string {
+	if x != nil {
+		return x.Where
+	}
+	return ""
+}
+
+type DiscardRequest struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Call          *Call                  `protobuf:"bytes,1,opt,name=call,proto3" json:"call,omitempty"`
+	BackendId     string                 `protobuf:"bytes,2,opt,name=backend_id,json=backendId,proto3" json:"backend_id,omitempty"`
+	Mark          string                 `protobuf:"bytes,3,opt,name=mark,proto3" json:"mark,omitempty"` // of the Aside that the operator has given up
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *DiscardRequest) Reset() {
+	*x = DiscardRequest{}
+	mi := &file_driver_proto_msgTypes[40]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *DiscardRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*DiscardRequest) ProtoMessage() {}
+
+func (x *DiscardRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_driver_proto_msgTypes[40]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use DiscardRequest.ProtoReflect.Descriptor instead.
+func (*DiscardRequest) Descriptor() ([]byte, []int) {
+	return file_driver_proto_rawDescGZIP(), []int{40}
+}
+
+func (x *DiscardRequest) GetCall() *Call {
+	if x != nil {
+		return x.Call
+	}
+	return nil
+}
+
+func (x *DiscardRequest) GetBackendId() string {
+	if x != nil {
+		return x.BackendId
+	}
+	return ""
+}
+
+func (x *DiscardRequest) GetMark() string {
+	if x != nil {
+		return x.Mark
+	}
+	return ""
+}
+
+// FindRequest has what the agent's records say. Any of it may be out of date.
+type FindRequest struct {
+	state           protoimpl.MessageState `protogen:"open.v1"`
+	Call            *Call                  `protobuf:"bytes,1,opt,name=call,proto3" json:"call,omitempty"`
+	ActiveBackendId string                 `protobuf:"bytes,2,opt,name=active_backend_id,json=activeBackendId,proto3" json:"active_backend_id,omitempty"` // this is certain
+	Volumes         []*Volume              `protobuf:"bytes,3,rep,name=volumes,proto3" json:"volumes,omitempty"`
+	Snapshots       []*Snapshot            `protobuf:"bytes,4,rep,name=snapshots,proto3" json:"snapshots,omitempty"` // look for each at the site of its volume
+	Groups          []*GroupSite           `protobuf:"bytes,5,rep,name=groups,proto3" json:"groups,omitempty"`
+	unknownFields   protoimpl.UnknownFields
+	sizeCache       protoimpl.SizeCache
+}
+
+func (x *FindRequest) Reset() {
+	*x = FindRequest{}
+	mi := &file_driver_proto_msgTypes[41]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *FindRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*FindRequest) ProtoMessage() {}
+
+func (x *FindRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_driver_proto_msgTypes[41]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use FindRequest.ProtoReflect.Descriptor instead.
+func (*FindRequest) Descriptor() ([]byte, []int) {
+	return file_driver_proto_rawDescGZIP(), []int{41}
+}
+
+func (x *FindRequest) GetCall() *Call {
+	if x != nil {
+		return x.Call
+	}
+	return nil
+}
+
+func (x *FindRequest) GetActiveBackendId() string {
+	if x != nil {
+		return x.ActiveBackendId
+	}
+	return ""
+}
+
+func (x *FindRequest) GetVolumes() []*Volume {
+	if x != nil {
+		return x.Volumes
+	}
+	return nil
+}
+
+func (x *FindRequest) GetSnapshots() []*Snapshot {
+	if x != nil {
+		return x.Snapshots
+	}
+	return nil
+}
+
+func (x *FindRequest) GetGroups() []*GroupSite {
+	if x != nil {
+		return x.Groups
+	}
+	return nil
+}
+
+// FindResponse may omit what the driver cannot judge. Its record then stays as it is.
+type FindResponse struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Failure       *Failure               `protobuf:"bytes,1,opt,name=failure,proto3" json:"failure,omitempty"`     // absent: done
+	Unreached     []string               `protobuf:"bytes,2,rep,name=unreached,proto3" json:"unreached,omitempty"` // sites that did not answer
+	Volumes       []*FoundVolume         `protobuf:"bytes,3,rep,name=volumes,proto3" json:"volumes,omitempty"`
+	Snapshots     []*FoundSnapshot       `protobuf:"bytes,4,rep,name=snapshots,proto3" json:"snapshots,omitempty"`
+	Groups        []*GroupSite           `protobuf:"bytes,5,rep,name=groups,proto3" json:"groups,omitempty"` // where each is open; the site is empty if none of those that answer
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *FindResponse) Reset() {
+	*x = FindResponse{}
+	mi := &file_driver_proto_msgTypes[42]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *FindResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*FindResponse) ProtoMessage() {}
+
+func (x *FindResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_driver_proto_msgTypes[42]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use FindResponse.ProtoReflect.Descriptor instead.
+func (*FindResponse) Descriptor() ([]byte, []int) {
+	return file_driver_proto_rawDescGZIP(), []int{42}
+}
+
+func (x *FindResponse) GetFailure() *Failure {
+	if x != nil {
+		return x.Failure
+	}
+	return nil
+}
+
+func (x *FindResponse) GetUnreached() []string {
+	if x != nil {
+		return x.Unreached
+	}
+	return nil
+}
+
+func (x *FindResponse) GetVolumes() []*FoundVolume {
+	if x != nil {
+		return x.Volumes
+	}
+	return nil
+}
+
+func (x *FindResponse) GetSnapshots() []*FoundSnapshot {
+	if x != nil {
+		return x.Snapshots
+	}
+	return nil
+}
+
+func (x *FindResponse) GetGroups() []*GroupSite {
+	if x != nil {
+		return x.Groups
+	}
+	return nil
+}
+
+type GroupSite struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Id            string                 `protobuf:"bytes,1,opt,name=id,proto3" json:"id,omitempty"`
+	Site          string                 `protobuf:"bytes,2,opt,name=site,proto3" json:"site,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *GroupSite) Reset() {
+	*x = GroupSite{}
+	mi := &file_driver_proto_msgTypes[43]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *GroupSite) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*GroupSite) ProtoMessage() {}
+
+func (x *GroupSite) ProtoReflect() protoreflect.Message {
+	mi := &file_driver_proto_msgTypes[43]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use GroupSite.ProtoReflect.Descriptor instead.
+func (*GroupSite) Descriptor() ([]byte, []int) {
+	return file_driver_proto_rawDescGZIP(), []int{43}
+}
+
+func (x *GroupSite) GetId() string {
+	if x != nil {
+		return x.Id
+	}
+	return ""
+}
+
+func (x *GroupSite) GetSite() string {
+	if x != nil {
+		return x.Site
+	}
+	return ""
+}
+
+type FoundVolume struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Id            string                 `protobuf:"bytes,1,opt,name=id,proto3" json:"id,omitempty"`
+	Site          string                 `protobuf:"bytes,2,opt,name=site,proto3" json:"site,omitempty"`                       // where its newest data are; empty if at none of the sites that answer
+	Closed        bool                   `protobuf:"varint,3,opt,name=closed,proto3" json:"closed,omitempty"`                  // only a failover to that site makes it writable
+	SizeGib       int64                  `protobuf:"varint,4,opt,name=size_gib,json=sizeGib,proto3" json:"size_gib,omitempty"` // 0: unknown
+	Replicated    *bool                  `protobuf:"varint,5,opt,name=replicated,proto3,oneof" json:"replicated,omitempty"`    // absent: unknown
+	Update        *VolumeUpdate          `protobuf:"bytes,6,opt,name=update,proto3" json:"update,omitempty"`                   // as for a volume at that site
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *FoundVolume) Reset() {
+	*x = FoundVolume{}
+	mi := &file_driver_proto_msgTypes[44]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *FoundVolume) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*FoundVolume) ProtoMessage() {}
+
+func (x *FoundVolume) ProtoReflect() protoreflect.Message {
+	mi := &file_driver_proto_msgTypes[44]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use FoundVolume.ProtoReflect.Descriptor instead.
+func (*FoundVolume) Descriptor() ([]byte, []int) {
+	return file_driver_proto_rawDescGZIP(), []int{44}
+}
+
+func (x *FoundVolume) GetId() string {
+	if x != nil {
+		return x.Id
+	}
+	return ""
+}
+
+func (x *FoundVolume) GetSite() string {
+	if x != nil {
+		return x.Site
+	}
+	return ""
+}
+
+func (x *FoundVolume) GetClosed() bool {
+	if x != nil {
+		return x.Closed
+	}
+	return false
+}
+
+func (x *FoundVolume) GetSizeGib() int64 {
+	if x != nil {
+		return x.SizeGib
+	}
+	return 0
+}
+
+func (x *FoundVolume) GetReplicated() bool {
+	if x != nil && x.Replicated != nil {
+		return *x.Replicated
+	}
+	return false
+}
+
+func (x *FoundVolume) GetUpdate() *VolumeUpdate {
+	if x != nil {
+		return x.Update
+	}
+	return nil
+}
+
+type FoundSnapshot struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Id            string                 `protobuf:"bytes,1,opt,name=id,proto3" json:"id,omitempty"`
+	Absent        bool                   `protobuf:"varint,2,opt,name=absent,proto3" json:"absent,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *FoundSnapshot) Reset() {
+	*x = FoundSnapshot{}
+	mi := &file_driver_proto_msgTypes[45]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *FoundSnapshot) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*FoundSnapshot) ProtoMessage() {}
+
+func (x *FoundSnapshot) ProtoReflect() protoreflect.Message {
+	mi := &file_driver_proto_msgTypes[45]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use FoundSnapshot.ProtoReflect.Descriptor instead.
+func (*FoundSnapshot) Descriptor() ([]byte, []int) {
+	return file_driver_proto_rawDescGZIP(), []int{45}
+}
+
+func (x *FoundSnapshot) GetId() string {
+	if x != nil {
+		return x.Id
+	}
+	return ""
+}
+
+func (x *FoundSnapshot) GetAbsent() bool {
+	if x != nil {
+		return x.Absent
+	}
+	return false
+}
+
 // StatsResponse is a measurement. Even if the active site has a problem, it has the targets
 // that the driver could measure.
 type StatsResponse struct {
@@ -2806,7 +3302,7 @@ type StatsResponse struct {
 
 func (x *StatsResponse) Reset() {
 	*x = StatsResponse{}
-	mi := &file_driver_proto_msgTypes[39]
+	mi := &file_driver_proto_msgTypes[46]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2818,7 +3314,7 @@ func (x *StatsResponse) String() string {
 func (*StatsResponse) ProtoMessage() {}
 
 func (x *StatsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[39]
+	mi := &file_driver_proto_msgTypes[46]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2831,7 +3327,7 @@ func (x *StatsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StatsResponse.ProtoReflect.Descriptor instead.
 func (*StatsResponse) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{39}
+	return file_driver_proto_rawDescGZIP(), []int{46}
 }
 
 func (x *StatsResponse) GetProblem() *Failure {
@@ -2900,7 +3396,7 @@ type TargetStats struct {
 
 func (x *TargetStats) Reset() {
 	*x = TargetStats{}
-	mi := &file_driver_proto_msgTypes[40]
+	mi := &file_driver_proto_msgTypes[47]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2912,7 +3408,7 @@ func (x *TargetStats) String() string {
 func (*TargetStats) ProtoMessage() {}
 
 func (x *TargetStats) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[40]
+	mi := &file_driver_proto_msgTypes[47]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2925,7 +3421,7 @@ func (x *TargetStats) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TargetStats.ProtoReflect.Descriptor instead.
 func (*TargetStats) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{40}
+	return file_driver_proto_rawDescGZIP(), []int{47}
 }
 
 func (x *TargetStats) GetBackendId() string {
@@ -2999,20 +3495,24 @@ type FailoverRequest struct {
 	From    string                 `protobuf:"bytes,3,opt,name=from,proto3" json:"from,omitempty"`        // active site before the failover
 	Target  string                 `protobuf:"bytes,4,opt,name=target,proto3" json:"target,omitempty"`    // the site to promote; "default" is the primary
 	Planned bool                   `protobuf:"varint,5,opt,name=planned,proto3" json:"planned,omitempty"` // no data may be lost: refuse the failover if it would lose any
-	Volumes []*Volume              `protobuf:"bytes,6,rep,name=volumes,proto3" json:"volumes,omitempty"`  // the replicated volumes of the backend, or of the group
+	Volumes []*Volume              `protobuf:"bytes,6,rep,name=volumes,proto3" json:"volumes,omitempty"`  // the replicated volumes of the backend, or of the group; one that has missed a failover is at the target already
 	Group   string                 `protobuf:"bytes,7,opt,name=group,proto3" json:"group,omitempty"`      // the replication group that fails over alone: no other site may change; empty: the whole backend fails over
 	Groups  []*GroupMove           `protobuf:"bytes,8,rep,name=groups,proto3" json:"groups,omitempty"`    // the replication groups to move: only group, or all groups of the backend
 	// Identity identifies the storage that the target is bound to. It is empty if the
 	// target is not bound. If the target has another identity, the driver returns
 	// INVALID_REPLICATION_TARGET before it changes anything there.
-	Identity      string `protobuf:"bytes,9,opt,name=identity,proto3" json:"identity,omitempty"`
+	Identity string `protobuf:"bytes,9,opt,name=identity,proto3" json:"identity,omitempty"`
+	// The other volumes of the backend, or of the group: those without replication, and those
+	// that have missed a failover and are not at the target. The site of each must keep its
+	// data. A copy at another site is older: it must not be promoted, nor replicated to that site.
+	Others        []*Volume `protobuf:"bytes,10,rep,name=others,proto3" json:"others,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *FailoverRequest) Reset() {
 	*x = FailoverRequest{}
-	mi := &file_driver_proto_msgTypes[41]
+	mi := &file_driver_proto_msgTypes[48]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3024,7 +3524,7 @@ func (x *FailoverRequest) String() string {
 func (*FailoverRequest) ProtoMessage() {}
 
 func (x *FailoverRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[41]
+	mi := &file_driver_proto_msgTypes[48]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3037,7 +3537,7 @@ func (x *FailoverRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FailoverRequest.ProtoReflect.Descriptor instead.
 func (*FailoverRequest) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{41}
+	return file_driver_proto_rawDescGZIP(), []int{48}
 }
 
 func (x *FailoverRequest) GetCall() *Call {
@@ -3103,6 +3603,13 @@ func (x *FailoverRequest) GetIdentity() string {
 	return ""
 }
 
+func (x *FailoverRequest) GetOthers() []*Volume {
+	if x != nil {
+		return x.Others
+	}
+	return nil
+}
+
 // GroupMove is the move of one replication group in a failover.
 type GroupMove struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -3115,7 +3622,7 @@ type GroupMove struct {
 
 func (x *GroupMove) Reset() {
 	*x = GroupMove{}
-	mi := &file_driver_proto_msgTypes[42]
+	mi := &file_driver_proto_msgTypes[49]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3127,7 +3634,7 @@ func (x *GroupMove) String() string {
 func (*GroupMove) ProtoMessage() {}
 
 func (x *GroupMove) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[42]
+	mi := &file_driver_proto_msgTypes[49]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3140,7 +3647,7 @@ func (x *GroupMove) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GroupMove.ProtoReflect.Descriptor instead.
 func (*GroupMove) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{42}
+	return file_driver_proto_rawDescGZIP(), []int{49}
 }
 
 func (x *GroupMove) GetId() string {
@@ -3175,7 +3682,7 @@ type FailoverResponse struct {
 
 func (x *FailoverResponse) Reset() {
 	*x = FailoverResponse{}
-	mi := &file_driver_proto_msgTypes[43]
+	mi := &file_driver_proto_msgTypes[50]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3187,7 +3694,7 @@ func (x *FailoverResponse) String() string {
 func (*FailoverResponse) ProtoMessage() {}
 
 func (x *FailoverResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[43]
+	mi := &file_driver_proto_msgTypes[50]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3200,7 +3707,7 @@ func (x *FailoverResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FailoverResponse.ProtoReflect.Descriptor instead.
 func (*FailoverResponse) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{43}
+	return file_driver_proto_rawDescGZIP(), []int{50}
 }
 
 func (x *FailoverResponse) GetFailure() *Failure {
@@ -3237,7 +3744,7 @@ type VolumeResult struct {
 
 func (x *VolumeResult) Reset() {
 	*x = VolumeResult{}
-	mi := &file_driver_proto_msgTypes[44]
+	mi := &file_driver_proto_msgTypes[51]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3249,7 +3756,7 @@ func (x *VolumeResult) String() string {
 func (*VolumeResult) ProtoMessage() {}
 
 func (x *VolumeResult) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[44]
+	mi := &file_driver_proto_msgTypes[51]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3262,7 +3769,7 @@ func (x *VolumeResult) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use VolumeResult.ProtoReflect.Descriptor instead.
 func (*VolumeResult) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{44}
+	return file_driver_proto_rawDescGZIP(), []int{51}
 }
 
 func (x *VolumeResult) GetVolumeId() string {
@@ -3298,13 +3805,16 @@ type FailoverCompletedRequest struct {
 	Call            *Call                  `protobuf:"bytes,1,opt,name=call,proto3" json:"call,omitempty"`
 	ActiveBackendId string                 `protobuf:"bytes,2,opt,name=active_backend_id,json=activeBackendId,proto3" json:"active_backend_id,omitempty"` // never empty: "default" after a failback
 	Identity        string                 `protobuf:"bytes,3,opt,name=identity,proto3" json:"identity,omitempty"`                                        // identity of the storage that the site is bound to; the driver rejects any other; empty if the site is not bound
-	unknownFields   protoimpl.UnknownFields
-	sizeCache       protoimpl.SizeCache
+	// The replication groups whose committed site is not the backend's. Replication must flow only
+	// from a committed site, because another one may be open after a failover that has failed.
+	Groups        []*GroupSite `protobuf:"bytes,4,rep,name=groups,proto3" json:"groups,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
 }
 
 func (x *FailoverCompletedRequest) Reset() {
 	*x = FailoverCompletedRequest{}
-	mi := &file_driver_proto_msgTypes[45]
+	mi := &file_driver_proto_msgTypes[52]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3316,7 +3826,7 @@ func (x *FailoverCompletedRequest) String() string {
 func (*FailoverCompletedRequest) ProtoMessage() {}
 
 func (x *FailoverCompletedRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[45]
+	mi := &file_driver_proto_msgTypes[52]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3329,7 +3839,7 @@ func (x *FailoverCompletedRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FailoverCompletedRequest.ProtoReflect.Descriptor instead.
 func (*FailoverCompletedRequest) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{45}
+	return file_driver_proto_rawDescGZIP(), []int{52}
 }
 
 func (x *FailoverCompletedRequest) GetCall() *Call {
@@ -3353,6 +3863,13 @@ func (x *FailoverCompletedRequest) GetIdentity() string {
 	return ""
 }
 
+func (x *FailoverCompletedRequest) GetGroups() []*GroupSite {
+	if x != nil {
+		return x.Groups
+	}
+	return nil
+}
+
 // DemoteRequest requests that the active site be closed for writes.
 type DemoteRequest struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -3369,7 +3886,7 @@ type DemoteRequest struct {
 
 func (x *DemoteRequest) Reset() {
 	*x = DemoteRequest{}
-	mi := &file_driver_proto_msgTypes[46]
+	mi := &file_driver_proto_msgTypes[53]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3381,7 +3898,7 @@ func (x *DemoteRequest) String() string {
 func (*DemoteRequest) ProtoMessage() {}
 
 func (x *DemoteRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[46]
+	mi := &file_driver_proto_msgTypes[53]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3394,7 +3911,7 @@ func (x *DemoteRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DemoteRequest.ProtoReflect.Descriptor instead.
 func (*DemoteRequest) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{46}
+	return file_driver_proto_rawDescGZIP(), []int{53}
 }
 
 func (x *DemoteRequest) GetCall() *Call {
@@ -3450,7 +3967,7 @@ var File_driver_proto protoreflect.FileDescriptor
 
 const file_driver_proto_rawDesc = "" +
 	"\n" +
-	"\fdriver.proto\x12\x12lockstep.driver.v1\"\x91\x02\n" +
+	"\fdriver.proto\x12\x12lockstep.driver.v1\"\xbf\x02\n" +
 	"\fCapabilities\x12\x1a\n" +
 	"\bfailover\x18\x01 \x01(\bR\bfailover\x12#\n" +
 	"\ractive_active\x18\x02 \x01(\bR\factiveActive\x12\x16\n" +
@@ -3462,7 +3979,9 @@ const file_driver_proto_rawDesc = "" +
 	"\aconnect\x18\b \x01(\bR\aconnect\x12\x1c\n" +
 	"\treprotect\x18\t \x01(\bR\treprotect\x12\x14\n" +
 	"\x05known\x18\n" +
-	" \x01(\bR\x05known\"3\n" +
+	" \x01(\bR\x05known\x12\x12\n" +
+	"\x04find\x18\v \x01(\bR\x04find\x12\x18\n" +
+	"\adiscard\x18\f \x01(\bR\adiscard\"3\n" +
 	"\x05Token\x12\x14\n" +
 	"\x05epoch\x18\x01 \x01(\x04R\x05epoch\x12\x14\n" +
 	"\x05claim\x18\x02 \x01(\x04R\x05claim\"w\n" +
@@ -3484,7 +4003,7 @@ const file_driver_proto_rawDesc = "" +
 	"extraSpecs\x1a=\n" +
 	"\x0fExtraSpecsEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
-	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\x88\x04\n" +
+	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\xa0\x04\n" +
 	"\x06Volume\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x12\n" +
 	"\x04name\x18\x02 \x01(\tR\x04name\x12\x19\n" +
@@ -3497,7 +4016,8 @@ const file_driver_proto_rawDesc = "" +
 	"\x11provider_location\x18\x06 \x01(\tR\x10providerLocation\x126\n" +
 	"\x17replication_driver_data\x18\a \x01(\tR\x15replicationDriverData\x12\x14\n" +
 	"\x05group\x18\b \x01(\tR\x05group\x12\x12\n" +
-	"\x04site\x18\t \x01(\tR\x04site\x122\n" +
+	"\x04site\x18\t \x01(\tR\x04site\x12\x16\n" +
+	"\x06missed\x18\x0e \x01(\bR\x06missed\x122\n" +
 	"\x04type\x18\n" +
 	" \x01(\v2\x1e.lockstep.driver.v1.VolumeTypeR\x04type\x12D\n" +
 	"\bmetadata\x18\v \x03(\v2(.lockstep.driver.v1.Volume.MetadataEntryR\bmetadata\x12 \n" +
@@ -3654,7 +4174,7 @@ const file_driver_proto_rawDesc = "" +
 	"\aoptions\x18\x01 \x01(\fR\aoptions\"v\n" +
 	"\rSitesResponse\x125\n" +
 	"\afailure\x18\x01 \x01(\v2\x1b.lockstep.driver.v1.FailureR\afailure\x12.\n" +
-	"\x05sites\x18\x02 \x03(\v2\x18.lockstep.driver.v1.SiteR\x05sites\"\xea\x01\n" +
+	"\x05sites\x18\x02 \x03(\v2\x18.lockstep.driver.v1.SiteR\x05sites\"\x9b\x02\n" +
 	"\x04Site\x12\x1d\n" +
 	"\n" +
 	"backend_id\x18\x01 \x01(\tR\tbackendId\x12\x1a\n" +
@@ -3663,7 +4183,45 @@ const file_driver_proto_rawDesc = "" +
 	"\x06in_use\x18\x04 \x01(\bR\x05inUse\x12/\n" +
 	"\x05since\x18\x05 \x01(\v2\x19.lockstep.driver.v1.TokenR\x05since\x12\x18\n" +
 	"\avolumes\x18\x06 \x01(\x04R\avolumes\x12\x14\n" +
-	"\x05error\x18\a \x01(\tR\x05error\"\xb9\x02\n" +
+	"\x05error\x18\a \x01(\tR\x05error\x12/\n" +
+	"\x05aside\x18\b \x01(\v2\x19.lockstep.driver.v1.AsideR\x05aside\"I\n" +
+	"\x05Aside\x12\x16\n" +
+	"\x06copies\x18\x01 \x01(\x04R\x06copies\x12\x12\n" +
+	"\x04mark\x18\x02 \x01(\tR\x04mark\x12\x14\n" +
+	"\x05where\x18\x03 \x01(\tR\x05where\"q\n" +
+	"\x0eDiscardRequest\x12,\n" +
+	"\x04call\x18\x01 \x01(\v2\x18.lockstep.driver.v1.CallR\x04call\x12\x1d\n" +
+	"\n" +
+	"backend_id\x18\x02 \x01(\tR\tbackendId\x12\x12\n" +
+	"\x04mark\x18\x03 \x01(\tR\x04mark\"\x90\x02\n" +
+	"\vFindRequest\x12,\n" +
+	"\x04call\x18\x01 \x01(\v2\x18.lockstep.driver.v1.CallR\x04call\x12*\n" +
+	"\x11active_backend_id\x18\x02 \x01(\tR\x0factiveBackendId\x124\n" +
+	"\avolumes\x18\x03 \x03(\v2\x1a.lockstep.driver.v1.VolumeR\avolumes\x12:\n" +
+	"\tsnapshots\x18\x04 \x03(\v2\x1c.lockstep.driver.v1.SnapshotR\tsnapshots\x125\n" +
+	"\x06groups\x18\x05 \x03(\v2\x1d.lockstep.driver.v1.GroupSiteR\x06groups\"\x96\x02\n" +
+	"\fFindResponse\x125\n" +
+	"\afailure\x18\x01 \x01(\v2\x1b.lockstep.driver.v1.FailureR\afailure\x12\x1c\n" +
+	"\tunreached\x18\x02 \x03(\tR\tunreached\x129\n" +
+	"\avolumes\x18\x03 \x03(\v2\x1f.lockstep.driver.v1.FoundVolumeR\avolumes\x12?\n" +
+	"\tsnapshots\x18\x04 \x03(\v2!.lockstep.driver.v1.FoundSnapshotR\tsnapshots\x125\n" +
+	"\x06groups\x18\x05 \x03(\v2\x1d.lockstep.driver.v1.GroupSiteR\x06groups\"/\n" +
+	"\tGroupSite\x12\x0e\n" +
+	"\x02id\x18\x01 \x01(\tR\x02id\x12\x12\n" +
+	"\x04site\x18\x02 \x01(\tR\x04site\"\xd2\x01\n" +
+	"\vFoundVolume\x12\x0e\n" +
+	"\x02id\x18\x01 \x01(\tR\x02id\x12\x12\n" +
+	"\x04site\x18\x02 \x01(\tR\x04site\x12\x16\n" +
+	"\x06closed\x18\x03 \x01(\bR\x06closed\x12\x19\n" +
+	"\bsize_gib\x18\x04 \x01(\x03R\asizeGib\x12#\n" +
+	"\n" +
+	"replicated\x18\x05 \x01(\bH\x00R\n" +
+	"replicated\x88\x01\x01\x128\n" +
+	"\x06update\x18\x06 \x01(\v2 .lockstep.driver.v1.VolumeUpdateR\x06updateB\r\n" +
+	"\v_replicated\"7\n" +
+	"\rFoundSnapshot\x12\x0e\n" +
+	"\x02id\x18\x01 \x01(\tR\x02id\x12\x16\n" +
+	"\x06absent\x18\x02 \x01(\bR\x06absent\"\xb9\x02\n" +
 	"\rStatsResponse\x125\n" +
 	"\aproblem\x18\x01 \x01(\v2\x1b.lockstep.driver.v1.FailureR\aproblem\x12\x0e\n" +
 	"\x02at\x18\x02 \x01(\x03R\x02at\x12,\n" +
@@ -3683,7 +4241,7 @@ const file_driver_proto_rawDesc = "" +
 	"\vobserved_at\x18\a \x01(\x03R\n" +
 	"observedAt\x12\x18\n" +
 	"\avolumes\x18\b \x01(\x04R\avolumes\x12\x1c\n" +
-	"\tunhealthy\x18\t \x01(\x04R\tunhealthy\"\xb4\x02\n" +
+	"\tunhealthy\x18\t \x01(\x04R\tunhealthy\"\xe8\x02\n" +
 	"\x0fFailoverRequest\x12,\n" +
 	"\x04call\x18\x01 \x01(\v2\x18.lockstep.driver.v1.CallR\x04call\x12\x0e\n" +
 	"\x02id\x18\x02 \x01(\tR\x02id\x12\x12\n" +
@@ -3693,7 +4251,9 @@ const file_driver_proto_rawDesc = "" +
 	"\avolumes\x18\x06 \x03(\v2\x1a.lockstep.driver.v1.VolumeR\avolumes\x12\x14\n" +
 	"\x05group\x18\a \x01(\tR\x05group\x125\n" +
 	"\x06groups\x18\b \x03(\v2\x1d.lockstep.driver.v1.GroupMoveR\x06groups\x12\x1a\n" +
-	"\bidentity\x18\t \x01(\tR\bidentity\"G\n" +
+	"\bidentity\x18\t \x01(\tR\bidentity\x122\n" +
+	"\x06others\x18\n" +
+	" \x03(\v2\x1a.lockstep.driver.v1.VolumeR\x06others\"G\n" +
 	"\tGroupMove\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x12\n" +
 	"\x04from\x18\x02 \x01(\tR\x04from\x12\x16\n" +
@@ -3706,11 +4266,12 @@ const file_driver_proto_rawDesc = "" +
 	"\tvolume_id\x18\x01 \x01(\tR\bvolumeId\x12\x16\n" +
 	"\x06failed\x18\x02 \x01(\bR\x06failed\x12\x14\n" +
 	"\x05error\x18\x03 \x01(\tR\x05error\x128\n" +
-	"\x06update\x18\x04 \x01(\v2 .lockstep.driver.v1.VolumeUpdateR\x06update\"\x90\x01\n" +
+	"\x06update\x18\x04 \x01(\v2 .lockstep.driver.v1.VolumeUpdateR\x06update\"\xc7\x01\n" +
 	"\x18FailoverCompletedRequest\x12,\n" +
 	"\x04call\x18\x01 \x01(\v2\x18.lockstep.driver.v1.CallR\x04call\x12*\n" +
 	"\x11active_backend_id\x18\x02 \x01(\tR\x0factiveBackendId\x12\x1a\n" +
-	"\bidentity\x18\x03 \x01(\tR\bidentity\"\xfc\x01\n" +
+	"\bidentity\x18\x03 \x01(\tR\bidentity\x125\n" +
+	"\x06groups\x18\x04 \x03(\v2\x1d.lockstep.driver.v1.GroupSiteR\x06groups\"\xfc\x01\n" +
 	"\rDemoteRequest\x12,\n" +
 	"\x04call\x18\x01 \x01(\v2\x18.lockstep.driver.v1.CallR\x04call\x12\x0e\n" +
 	"\x02id\x18\x02 \x01(\tR\x02id\x12\x12\n" +
@@ -3767,7 +4328,10 @@ const file_driver_proto_rawDesc = "" +
 	"\x13TerminateConnection\x12%.lockstep.driver.v1.ConnectionRequest\x1a\x18.lockstep.driver.v1.Done\x12F\n" +
 	"\tCloseSite\x12\x1f.lockstep.driver.v1.SiteRequest\x1a\x18.lockstep.driver.v1.Done\x12Q\n" +
 	"\n" +
-	"ResyncSite\x12\x1f.lockstep.driver.v1.SiteRequest\x1a\".lockstep.driver.v1.ResyncResponseBBZ@github.com/lockstep-storage/lockstep/driverhost/process/driverpbb\x06proto3"
+	"ResyncSite\x12\x1f.lockstep.driver.v1.SiteRequest\x1a\".lockstep.driver.v1.ResyncResponse2\x9f\x01\n" +
+	"\tInventory\x12I\n" +
+	"\x04Find\x12\x1f.lockstep.driver.v1.FindRequest\x1a .lockstep.driver.v1.FindResponse\x12G\n" +
+	"\aDiscard\x12\".lockstep.driver.v1.DiscardRequest\x1a\x18.lockstep.driver.v1.DoneBBZ@github.com/lockstep-storage/lockstep/driverhost/process/driverpbb\x06proto3"
 
 var (
 	file_driver_proto_rawDescOnce sync.Once
@@ -3782,7 +4346,7 @@ func file_driver_proto_rawDescGZIP() []byte {
 }
 
 var file_driver_proto_enumTypes = make([]protoimpl.EnumInfo, 2)
-var file_driver_proto_msgTypes = make([]protoimpl.MessageInfo, 51)
+var file_driver_proto_msgTypes = make([]protoimpl.MessageInfo, 58)
 var file_driver_proto_goTypes = []any{
 	(Code)(0),                         // 0: lockstep.driver.v1.Code
 	(OldSite)(0),                      // 1: lockstep.driver.v1.OldSite
@@ -3825,144 +4389,168 @@ var file_driver_proto_goTypes = []any{
 	(*SitesRequest)(nil),              // 38: lockstep.driver.v1.SitesRequest
 	(*SitesResponse)(nil),             // 39: lockstep.driver.v1.SitesResponse
 	(*Site)(nil),                      // 40: lockstep.driver.v1.Site
-	(*StatsResponse)(nil),             // 41: lockstep.driver.v1.StatsResponse
-	(*TargetStats)(nil),               // 42: lockstep.driver.v1.TargetStats
-	(*FailoverRequest)(nil),           // 43: lockstep.driver.v1.FailoverRequest
-	(*GroupMove)(nil),                 // 44: lockstep.driver.v1.GroupMove
-	(*FailoverResponse)(nil),          // 45: lockstep.driver.v1.FailoverResponse
-	(*VolumeResult)(nil),              // 46: lockstep.driver.v1.VolumeResult
-	(*FailoverCompletedRequest)(nil),  // 47: lockstep.driver.v1.FailoverCompletedRequest
-	(*DemoteRequest)(nil),             // 48: lockstep.driver.v1.DemoteRequest
-	nil,                               // 49: lockstep.driver.v1.VolumeType.ExtraSpecsEntry
-	nil,                               // 50: lockstep.driver.v1.Volume.MetadataEntry
-	nil,                               // 51: lockstep.driver.v1.OpenRequest.IdentitiesEntry
-	nil,                               // 52: lockstep.driver.v1.WantedLocksResponse.LocksEntry
+	(*Aside)(nil),                     // 41: lockstep.driver.v1.Aside
+	(*DiscardRequest)(nil),            // 42: lockstep.driver.v1.DiscardRequest
+	(*FindRequest)(nil),               // 43: lockstep.driver.v1.FindRequest
+	(*FindResponse)(nil),              // 44: lockstep.driver.v1.FindResponse
+	(*GroupSite)(nil),                 // 45: lockstep.driver.v1.GroupSite
+	(*FoundVolume)(nil),               // 46: lockstep.driver.v1.FoundVolume
+	(*FoundSnapshot)(nil),             // 47: lockstep.driver.v1.FoundSnapshot
+	(*StatsResponse)(nil),             // 48: lockstep.driver.v1.StatsResponse
+	(*TargetStats)(nil),               // 49: lockstep.driver.v1.TargetStats
+	(*FailoverRequest)(nil),           // 50: lockstep.driver.v1.FailoverRequest
+	(*GroupMove)(nil),                 // 51: lockstep.driver.v1.GroupMove
+	(*FailoverResponse)(nil),          // 52: lockstep.driver.v1.FailoverResponse
+	(*VolumeResult)(nil),              // 53: lockstep.driver.v1.VolumeResult
+	(*FailoverCompletedRequest)(nil),  // 54: lockstep.driver.v1.FailoverCompletedRequest
+	(*DemoteRequest)(nil),             // 55: lockstep.driver.v1.DemoteRequest
+	nil,                               // 56: lockstep.driver.v1.VolumeType.ExtraSpecsEntry
+	nil,                               // 57: lockstep.driver.v1.Volume.MetadataEntry
+	nil,                               // 58: lockstep.driver.v1.OpenRequest.IdentitiesEntry
+	nil,                               // 59: lockstep.driver.v1.WantedLocksResponse.LocksEntry
 }
 var file_driver_proto_depIdxs = []int32{
-	3,  // 0: lockstep.driver.v1.Call.token:type_name -> lockstep.driver.v1.Token
-	0,  // 1: lockstep.driver.v1.Failure.codes:type_name -> lockstep.driver.v1.Code
-	49, // 2: lockstep.driver.v1.VolumeType.extra_specs:type_name -> lockstep.driver.v1.VolumeType.ExtraSpecsEntry
-	6,  // 3: lockstep.driver.v1.Volume.type:type_name -> lockstep.driver.v1.VolumeType
-	50, // 4: lockstep.driver.v1.Volume.metadata:type_name -> lockstep.driver.v1.Volume.MetadataEntry
-	7,  // 5: lockstep.driver.v1.Snapshot.volume:type_name -> lockstep.driver.v1.Volume
-	4,  // 6: lockstep.driver.v1.OpenRequest.call:type_name -> lockstep.driver.v1.Call
-	51, // 7: lockstep.driver.v1.OpenRequest.identities:type_name -> lockstep.driver.v1.OpenRequest.IdentitiesEntry
-	5,  // 8: lockstep.driver.v1.OpenResponse.failure:type_name -> lockstep.driver.v1.Failure
-	2,  // 9: lockstep.driver.v1.OpenResponse.capabilities:type_name -> lockstep.driver.v1.Capabilities
-	13, // 10: lockstep.driver.v1.OpenResponse.about:type_name -> lockstep.driver.v1.About
-	52, // 11: lockstep.driver.v1.WantedLocksResponse.locks:type_name -> lockstep.driver.v1.WantedLocksResponse.LocksEntry
-	5,  // 12: lockstep.driver.v1.GrantLockRequest.failure:type_name -> lockstep.driver.v1.Failure
-	5,  // 13: lockstep.driver.v1.Done.failure:type_name -> lockstep.driver.v1.Failure
-	4,  // 14: lockstep.driver.v1.BackendRequest.call:type_name -> lockstep.driver.v1.Call
-	4,  // 15: lockstep.driver.v1.VolumeRequest.call:type_name -> lockstep.driver.v1.Call
-	7,  // 16: lockstep.driver.v1.VolumeRequest.volume:type_name -> lockstep.driver.v1.Volume
-	5,  // 17: lockstep.driver.v1.VolumeResponse.failure:type_name -> lockstep.driver.v1.Failure
-	8,  // 18: lockstep.driver.v1.VolumeResponse.update:type_name -> lockstep.driver.v1.VolumeUpdate
-	4,  // 19: lockstep.driver.v1.CopyRequest.call:type_name -> lockstep.driver.v1.Call
-	7,  // 20: lockstep.driver.v1.CopyRequest.volume:type_name -> lockstep.driver.v1.Volume
-	7,  // 21: lockstep.driver.v1.CopyRequest.source_volume:type_name -> lockstep.driver.v1.Volume
-	9,  // 22: lockstep.driver.v1.CopyRequest.source_snapshot:type_name -> lockstep.driver.v1.Snapshot
-	4,  // 23: lockstep.driver.v1.ExtendVolumeRequest.call:type_name -> lockstep.driver.v1.Call
-	7,  // 24: lockstep.driver.v1.ExtendVolumeRequest.volume:type_name -> lockstep.driver.v1.Volume
-	4,  // 25: lockstep.driver.v1.SnapshotRequest.call:type_name -> lockstep.driver.v1.Call
-	9,  // 26: lockstep.driver.v1.SnapshotRequest.snapshot:type_name -> lockstep.driver.v1.Snapshot
-	5,  // 27: lockstep.driver.v1.SnapshotResponse.failure:type_name -> lockstep.driver.v1.Failure
-	10, // 28: lockstep.driver.v1.SnapshotResponse.update:type_name -> lockstep.driver.v1.SnapshotUpdate
-	4,  // 29: lockstep.driver.v1.ManageVolumeRequest.call:type_name -> lockstep.driver.v1.Call
-	7,  // 30: lockstep.driver.v1.ManageVolumeRequest.volume:type_name -> lockstep.driver.v1.Volume
-	5,  // 31: lockstep.driver.v1.ManageVolumeResponse.failure:type_name -> lockstep.driver.v1.Failure
-	8,  // 32: lockstep.driver.v1.ManageVolumeResponse.update:type_name -> lockstep.driver.v1.VolumeUpdate
-	4,  // 33: lockstep.driver.v1.ManageableVolumesRequest.call:type_name -> lockstep.driver.v1.Call
-	7,  // 34: lockstep.driver.v1.ManageableVolumesRequest.known:type_name -> lockstep.driver.v1.Volume
-	5,  // 35: lockstep.driver.v1.ManageableVolumesResponse.failure:type_name -> lockstep.driver.v1.Failure
-	32, // 36: lockstep.driver.v1.ManageableVolumesResponse.volumes:type_name -> lockstep.driver.v1.ManageableVolume
-	4,  // 37: lockstep.driver.v1.RetypeVolumeRequest.call:type_name -> lockstep.driver.v1.Call
-	7,  // 38: lockstep.driver.v1.RetypeVolumeRequest.volume:type_name -> lockstep.driver.v1.Volume
-	6,  // 39: lockstep.driver.v1.RetypeVolumeRequest.type:type_name -> lockstep.driver.v1.VolumeType
-	9,  // 40: lockstep.driver.v1.RetypeVolumeRequest.snapshots:type_name -> lockstep.driver.v1.Snapshot
-	4,  // 41: lockstep.driver.v1.ConnectionRequest.call:type_name -> lockstep.driver.v1.Call
-	7,  // 42: lockstep.driver.v1.ConnectionRequest.volume:type_name -> lockstep.driver.v1.Volume
-	5,  // 43: lockstep.driver.v1.ConnectionResponse.failure:type_name -> lockstep.driver.v1.Failure
-	4,  // 44: lockstep.driver.v1.SiteRequest.call:type_name -> lockstep.driver.v1.Call
-	7,  // 45: lockstep.driver.v1.SiteRequest.volumes:type_name -> lockstep.driver.v1.Volume
-	7,  // 46: lockstep.driver.v1.SiteRequest.others:type_name -> lockstep.driver.v1.Volume
-	5,  // 47: lockstep.driver.v1.ResyncResponse.failure:type_name -> lockstep.driver.v1.Failure
-	5,  // 48: lockstep.driver.v1.SitesResponse.failure:type_name -> lockstep.driver.v1.Failure
-	40, // 49: lockstep.driver.v1.SitesResponse.sites:type_name -> lockstep.driver.v1.Site
-	3,  // 50: lockstep.driver.v1.Site.token:type_name -> lockstep.driver.v1.Token
-	3,  // 51: lockstep.driver.v1.Site.since:type_name -> lockstep.driver.v1.Token
-	5,  // 52: lockstep.driver.v1.StatsResponse.problem:type_name -> lockstep.driver.v1.Failure
-	42, // 53: lockstep.driver.v1.StatsResponse.targets:type_name -> lockstep.driver.v1.TargetStats
-	4,  // 54: lockstep.driver.v1.FailoverRequest.call:type_name -> lockstep.driver.v1.Call
-	7,  // 55: lockstep.driver.v1.FailoverRequest.volumes:type_name -> lockstep.driver.v1.Volume
-	44, // 56: lockstep.driver.v1.FailoverRequest.groups:type_name -> lockstep.driver.v1.GroupMove
-	5,  // 57: lockstep.driver.v1.FailoverResponse.failure:type_name -> lockstep.driver.v1.Failure
-	46, // 58: lockstep.driver.v1.FailoverResponse.volumes:type_name -> lockstep.driver.v1.VolumeResult
-	1,  // 59: lockstep.driver.v1.FailoverResponse.old_site:type_name -> lockstep.driver.v1.OldSite
-	8,  // 60: lockstep.driver.v1.VolumeResult.update:type_name -> lockstep.driver.v1.VolumeUpdate
-	4,  // 61: lockstep.driver.v1.FailoverCompletedRequest.call:type_name -> lockstep.driver.v1.Call
-	4,  // 62: lockstep.driver.v1.DemoteRequest.call:type_name -> lockstep.driver.v1.Call
-	7,  // 63: lockstep.driver.v1.DemoteRequest.volumes:type_name -> lockstep.driver.v1.Volume
-	44, // 64: lockstep.driver.v1.DemoteRequest.groups:type_name -> lockstep.driver.v1.GroupMove
-	11, // 65: lockstep.driver.v1.Driver.Open:input_type -> lockstep.driver.v1.OpenRequest
-	14, // 66: lockstep.driver.v1.Driver.Renew:input_type -> lockstep.driver.v1.RenewRequest
-	15, // 67: lockstep.driver.v1.Driver.Cancel:input_type -> lockstep.driver.v1.CancelRequest
-	16, // 68: lockstep.driver.v1.Driver.Close:input_type -> lockstep.driver.v1.CloseRequest
-	38, // 69: lockstep.driver.v1.Driver.Sites:input_type -> lockstep.driver.v1.SitesRequest
-	17, // 70: lockstep.driver.v1.Driver.WantedLocks:input_type -> lockstep.driver.v1.WantedLocksRequest
-	19, // 71: lockstep.driver.v1.Driver.GrantLock:input_type -> lockstep.driver.v1.GrantLockRequest
-	21, // 72: lockstep.driver.v1.Driver.Stats:input_type -> lockstep.driver.v1.BackendRequest
-	21, // 73: lockstep.driver.v1.Driver.FreezeBackend:input_type -> lockstep.driver.v1.BackendRequest
-	21, // 74: lockstep.driver.v1.Driver.ThawBackend:input_type -> lockstep.driver.v1.BackendRequest
-	22, // 75: lockstep.driver.v1.Driver.CreateVolume:input_type -> lockstep.driver.v1.VolumeRequest
-	22, // 76: lockstep.driver.v1.Driver.DeleteVolume:input_type -> lockstep.driver.v1.VolumeRequest
-	25, // 77: lockstep.driver.v1.Driver.ExtendVolume:input_type -> lockstep.driver.v1.ExtendVolumeRequest
-	26, // 78: lockstep.driver.v1.Driver.CreateSnapshot:input_type -> lockstep.driver.v1.SnapshotRequest
-	26, // 79: lockstep.driver.v1.Driver.DeleteSnapshot:input_type -> lockstep.driver.v1.SnapshotRequest
-	43, // 80: lockstep.driver.v1.Driver.Failover:input_type -> lockstep.driver.v1.FailoverRequest
-	47, // 81: lockstep.driver.v1.Driver.FailoverCompleted:input_type -> lockstep.driver.v1.FailoverCompletedRequest
-	48, // 82: lockstep.driver.v1.Driver.Demote:input_type -> lockstep.driver.v1.DemoteRequest
-	24, // 83: lockstep.driver.v1.Driver.CreateVolumeFrom:input_type -> lockstep.driver.v1.CopyRequest
-	28, // 84: lockstep.driver.v1.Driver.ManageVolume:input_type -> lockstep.driver.v1.ManageVolumeRequest
-	22, // 85: lockstep.driver.v1.Driver.UnmanageVolume:input_type -> lockstep.driver.v1.VolumeRequest
-	30, // 86: lockstep.driver.v1.Driver.ManageableVolumes:input_type -> lockstep.driver.v1.ManageableVolumesRequest
-	33, // 87: lockstep.driver.v1.Driver.RetypeVolume:input_type -> lockstep.driver.v1.RetypeVolumeRequest
-	34, // 88: lockstep.driver.v1.Driver.InitializeConnection:input_type -> lockstep.driver.v1.ConnectionRequest
-	34, // 89: lockstep.driver.v1.Driver.TerminateConnection:input_type -> lockstep.driver.v1.ConnectionRequest
-	36, // 90: lockstep.driver.v1.Driver.CloseSite:input_type -> lockstep.driver.v1.SiteRequest
-	36, // 91: lockstep.driver.v1.Driver.ResyncSite:input_type -> lockstep.driver.v1.SiteRequest
-	12, // 92: lockstep.driver.v1.Driver.Open:output_type -> lockstep.driver.v1.OpenResponse
-	20, // 93: lockstep.driver.v1.Driver.Renew:output_type -> lockstep.driver.v1.Done
-	20, // 94: lockstep.driver.v1.Driver.Cancel:output_type -> lockstep.driver.v1.Done
-	20, // 95: lockstep.driver.v1.Driver.Close:output_type -> lockstep.driver.v1.Done
-	39, // 96: lockstep.driver.v1.Driver.Sites:output_type -> lockstep.driver.v1.SitesResponse
-	18, // 97: lockstep.driver.v1.Driver.WantedLocks:output_type -> lockstep.driver.v1.WantedLocksResponse
-	20, // 98: lockstep.driver.v1.Driver.GrantLock:output_type -> lockstep.driver.v1.Done
-	41, // 99: lockstep.driver.v1.Driver.Stats:output_type -> lockstep.driver.v1.StatsResponse
-	20, // 100: lockstep.driver.v1.Driver.FreezeBackend:output_type -> lockstep.driver.v1.Done
-	20, // 101: lockstep.driver.v1.Driver.ThawBackend:output_type -> lockstep.driver.v1.Done
-	23, // 102: lockstep.driver.v1.Driver.CreateVolume:output_type -> lockstep.driver.v1.VolumeResponse
-	20, // 103: lockstep.driver.v1.Driver.DeleteVolume:output_type -> lockstep.driver.v1.Done
-	23, // 104: lockstep.driver.v1.Driver.ExtendVolume:output_type -> lockstep.driver.v1.VolumeResponse
-	27, // 105: lockstep.driver.v1.Driver.CreateSnapshot:output_type -> lockstep.driver.v1.SnapshotResponse
-	20, // 106: lockstep.driver.v1.Driver.DeleteSnapshot:output_type -> lockstep.driver.v1.Done
-	45, // 107: lockstep.driver.v1.Driver.Failover:output_type -> lockstep.driver.v1.FailoverResponse
-	20, // 108: lockstep.driver.v1.Driver.FailoverCompleted:output_type -> lockstep.driver.v1.Done
-	20, // 109: lockstep.driver.v1.Driver.Demote:output_type -> lockstep.driver.v1.Done
-	23, // 110: lockstep.driver.v1.Driver.CreateVolumeFrom:output_type -> lockstep.driver.v1.VolumeResponse
-	29, // 111: lockstep.driver.v1.Driver.ManageVolume:output_type -> lockstep.driver.v1.ManageVolumeResponse
-	20, // 112: lockstep.driver.v1.Driver.UnmanageVolume:output_type -> lockstep.driver.v1.Done
-	31, // 113: lockstep.driver.v1.Driver.ManageableVolumes:output_type -> lockstep.driver.v1.ManageableVolumesResponse
-	23, // 114: lockstep.driver.v1.Driver.RetypeVolume:output_type -> lockstep.driver.v1.VolumeResponse
-	35, // 115: lockstep.driver.v1.Driver.InitializeConnection:output_type -> lockstep.driver.v1.ConnectionResponse
-	20, // 116: lockstep.driver.v1.Driver.TerminateConnection:output_type -> lockstep.driver.v1.Done
-	20, // 117: lockstep.driver.v1.Driver.CloseSite:output_type -> lockstep.driver.v1.Done
-	37, // 118: lockstep.driver.v1.Driver.ResyncSite:output_type -> lockstep.driver.v1.ResyncResponse
-	92, // [92:119] is the sub-list for method output_type
-	65, // [65:92] is the sub-list for method input_type
-	65, // [65:65] is the sub-list for extension type_name
-	65, // [65:65] is the sub-list for extension extendee
-	0,  // [0:65] is the sub-list for field type_name
+	3,   // 0: lockstep.driver.v1.Call.token:type_name -> lockstep.driver.v1.Token
+	0,   // 1: lockstep.driver.v1.Failure.codes:type_name -> lockstep.driver.v1.Code
+	56,  // 2: lockstep.driver.v1.VolumeType.extra_specs:type_name -> lockstep.driver.v1.VolumeType.ExtraSpecsEntry
+	6,   // 3: lockstep.driver.v1.Volume.type:type_name -> lockstep.driver.v1.VolumeType
+	57,  // 4: lockstep.driver.v1.Volume.metadata:type_name -> lockstep.driver.v1.Volume.MetadataEntry
+	7,   // 5: lockstep.driver.v1.Snapshot.volume:type_name -> lockstep.driver.v1.Volume
+	4,   // 6: lockstep.driver.v1.OpenRequest.call:type_name -> lockstep.driver.v1.Call
+	58,  // 7: lockstep.driver.v1.OpenRequest.identities:type_name -> lockstep.driver.v1.OpenRequest.IdentitiesEntry
+	5,   // 8: lockstep.driver.v1.OpenResponse.failure:type_name -> lockstep.driver.v1.Failure
+	2,   // 9: lockstep.driver.v1.OpenResponse.capabilities:type_name -> lockstep.driver.v1.Capabilities
+	13,  // 10: lockstep.driver.v1.OpenResponse.about:type_name -> lockstep.driver.v1.About
+	59,  // 11: lockstep.driver.v1.WantedLocksResponse.locks:type_name -> lockstep.driver.v1.WantedLocksResponse.LocksEntry
+	5,   // 12: lockstep.driver.v1.GrantLockRequest.failure:type_name -> lockstep.driver.v1.Failure
+	5,   // 13: lockstep.driver.v1.Done.failure:type_name -> lockstep.driver.v1.Failure
+	4,   // 14: lockstep.driver.v1.BackendRequest.call:type_name -> lockstep.driver.v1.Call
+	4,   // 15: lockstep.driver.v1.VolumeRequest.call:type_name -> lockstep.driver.v1.Call
+	7,   // 16: lockstep.driver.v1.VolumeRequest.volume:type_name -> lockstep.driver.v1.Volume
+	5,   // 17: lockstep.driver.v1.VolumeResponse.failure:type_name -> lockstep.driver.v1.Failure
+	8,   // 18: lockstep.driver.v1.VolumeResponse.update:type_name -> lockstep.driver.v1.VolumeUpdate
+	4,   // 19: lockstep.driver.v1.CopyRequest.call:type_name -> lockstep.driver.v1.Call
+	7,   // 20: lockstep.driver.v1.CopyRequest.volume:type_name -> lockstep.driver.v1.Volume
+	7,   // 21: lockstep.driver.v1.CopyRequest.source_volume:type_name -> lockstep.driver.v1.Volume
+	9,   // 22: lockstep.driver.v1.CopyRequest.source_snapshot:type_name -> lockstep.driver.v1.Snapshot
+	4,   // 23: lockstep.driver.v1.ExtendVolumeRequest.call:type_name -> lockstep.driver.v1.Call
+	7,   // 24: lockstep.driver.v1.ExtendVolumeRequest.volume:type_name -> lockstep.driver.v1.Volume
+	4,   // 25: lockstep.driver.v1.SnapshotRequest.call:type_name -> lockstep.driver.v1.Call
+	9,   // 26: lockstep.driver.v1.SnapshotRequest.snapshot:type_name -> lockstep.driver.v1.Snapshot
+	5,   // 27: lockstep.driver.v1.SnapshotResponse.failure:type_name -> lockstep.driver.v1.Failure
+	10,  // 28: lockstep.driver.v1.SnapshotResponse.update:type_name -> lockstep.driver.v1.SnapshotUpdate
+	4,   // 29: lockstep.driver.v1.ManageVolumeRequest.call:type_name -> lockstep.driver.v1.Call
+	7,   // 30: lockstep.driver.v1.ManageVolumeRequest.volume:type_name -> lockstep.driver.v1.Volume
+	5,   // 31: lockstep.driver.v1.ManageVolumeResponse.failure:type_name -> lockstep.driver.v1.Failure
+	8,   // 32: lockstep.driver.v1.ManageVolumeResponse.update:type_name -> lockstep.driver.v1.VolumeUpdate
+	4,   // 33: lockstep.driver.v1.ManageableVolumesRequest.call:type_name -> lockstep.driver.v1.Call
+	7,   // 34: lockstep.driver.v1.ManageableVolumesRequest.known:type_name -> lockstep.driver.v1.Volume
+	5,   // 35: lockstep.driver.v1.ManageableVolumesResponse.failure:type_name -> lockstep.driver.v1.Failure
+	32,  // 36: lockstep.driver.v1.ManageableVolumesResponse.volumes:type_name -> lockstep.driver.v1.ManageableVolume
+	4,   // 37: lockstep.driver.v1.RetypeVolumeRequest.call:type_name -> lockstep.driver.v1.Call
+	7,   // 38: lockstep.driver.v1.RetypeVolumeRequest.volume:type_name -> lockstep.driver.v1.Volume
+	6,   // 39: lockstep.driver.v1.RetypeVolumeRequest.type:type_name -> lockstep.driver.v1.VolumeType
+	9,   // 40: lockstep.driver.v1.RetypeVolumeRequest.snapshots:type_name -> lockstep.driver.v1.Snapshot
+	4,   // 41: lockstep.driver.v1.ConnectionRequest.call:type_name -> lockstep.driver.v1.Call
+	7,   // 42: lockstep.driver.v1.ConnectionRequest.volume:type_name -> lockstep.driver.v1.Volume
+	5,   // 43: lockstep.driver.v1.ConnectionResponse.failure:type_name -> lockstep.driver.v1.Failure
+	4,   // 44: lockstep.driver.v1.SiteRequest.call:type_name -> lockstep.driver.v1.Call
+	7,   // 45: lockstep.driver.v1.SiteRequest.volumes:type_name -> lockstep.driver.v1.Volume
+	7,   // 46: lockstep.driver.v1.SiteRequest.others:type_name -> lockstep.driver.v1.Volume
+	5,   // 47: lockstep.driver.v1.ResyncResponse.failure:type_name -> lockstep.driver.v1.Failure
+	5,   // 48: lockstep.driver.v1.SitesResponse.failure:type_name -> lockstep.driver.v1.Failure
+	40,  // 49: lockstep.driver.v1.SitesResponse.sites:type_name -> lockstep.driver.v1.Site
+	3,   // 50: lockstep.driver.v1.Site.token:type_name -> lockstep.driver.v1.Token
+	3,   // 51: lockstep.driver.v1.Site.since:type_name -> lockstep.driver.v1.Token
+	41,  // 52: lockstep.driver.v1.Site.aside:type_name -> lockstep.driver.v1.Aside
+	4,   // 53: lockstep.driver.v1.DiscardRequest.call:type_name -> lockstep.driver.v1.Call
+	4,   // 54: lockstep.driver.v1.FindRequest.call:type_name -> lockstep.driver.v1.Call
+	7,   // 55: lockstep.driver.v1.FindRequest.volumes:type_name -> lockstep.driver.v1.Volume
+	9,   // 56: lockstep.driver.v1.FindRequest.snapshots:type_name -> lockstep.driver.v1.Snapshot
+	45,  // 57: lockstep.driver.v1.FindRequest.groups:type_name -> lockstep.driver.v1.GroupSite
+	5,   // 58: lockstep.driver.v1.FindResponse.failure:type_name -> lockstep.driver.v1.Failure
+	46,  // 59: lockstep.driver.v1.FindResponse.volumes:type_name -> lockstep.driver.v1.FoundVolume
+	47,  // 60: lockstep.driver.v1.FindResponse.snapshots:type_name -> lockstep.driver.v1.FoundSnapshot
+	45,  // 61: lockstep.driver.v1.FindResponse.groups:type_name -> lockstep.driver.v1.GroupSite
+	8,   // 62: lockstep.driver.v1.FoundVolume.update:type_name -> lockstep.driver.v1.VolumeUpdate
+	5,   // 63: lockstep.driver.v1.StatsResponse.problem:type_name -> lockstep.driver.v1.Failure
+	49,  // 64: lockstep.driver.v1.StatsResponse.targets:type_name -> lockstep.driver.v1.TargetStats
+	4,   // 65: lockstep.driver.v1.FailoverRequest.call:type_name -> lockstep.driver.v1.Call
+	7,   // 66: lockstep.driver.v1.FailoverRequest.volumes:type_name -> lockstep.driver.v1.Volume
+	51,  // 67: lockstep.driver.v1.FailoverRequest.groups:type_name -> lockstep.driver.v1.GroupMove
+	7,   // 68: lockstep.driver.v1.FailoverRequest.others:type_name -> lockstep.driver.v1.Volume
+	5,   // 69: lockstep.driver.v1.FailoverResponse.failure:type_name -> lockstep.driver.v1.Failure
+	53,  // 70: lockstep.driver.v1.FailoverResponse.volumes:type_name -> lockstep.driver.v1.VolumeResult
+	1,   // 71: lockstep.driver.v1.FailoverResponse.old_site:type_name -> lockstep.driver.v1.OldSite
+	8,   // 72: lockstep.driver.v1.VolumeResult.update:type_name -> lockstep.driver.v1.VolumeUpdate
+	4,   // 73: lockstep.driver.v1.FailoverCompletedRequest.call:type_name -> lockstep.driver.v1.Call
+	45,  // 74: lockstep.driver.v1.FailoverCompletedRequest.groups:type_name -> lockstep.driver.v1.GroupSite
+	4,   // 75: lockstep.driver.v1.DemoteRequest.call:type_name -> lockstep.driver.v1.Call
+	7,   // 76: lockstep.driver.v1.DemoteRequest.volumes:type_name -> lockstep.driver.v1.Volume
+	51,  // 77: lockstep.driver.v1.DemoteRequest.groups:type_name -> lockstep.driver.v1.GroupMove
+	11,  // 78: lockstep.driver.v1.Driver.Open:input_type -> lockstep.driver.v1.OpenRequest
+	14,  // 79: lockstep.driver.v1.Driver.Renew:input_type -> lockstep.driver.v1.RenewRequest
+	15,  // 80: lockstep.driver.v1.Driver.Cancel:input_type -> lockstep.driver.v1.CancelRequest
+	16,  // 81: lockstep.driver.v1.Driver.Close:input_type -> lockstep.driver.v1.CloseRequest
+	38,  // 82: lockstep.driver.v1.Driver.Sites:input_type -> lockstep.driver.v1.SitesRequest
+	17,  // 83: lockstep.driver.v1.Driver.WantedLocks:input_type -> lockstep.driver.v1.WantedLocksRequest
+	19,  // 84: lockstep.driver.v1.Driver.GrantLock:input_type -> lockstep.driver.v1.GrantLockRequest
+	21,  // 85: lockstep.driver.v1.Driver.Stats:input_type -> lockstep.driver.v1.BackendRequest
+	21,  // 86: lockstep.driver.v1.Driver.FreezeBackend:input_type -> lockstep.driver.v1.BackendRequest
+	21,  // 87: lockstep.driver.v1.Driver.ThawBackend:input_type -> lockstep.driver.v1.BackendRequest
+	22,  // 88: lockstep.driver.v1.Driver.CreateVolume:input_type -> lockstep.driver.v1.VolumeRequest
+	22,  // 89: lockstep.driver.v1.Driver.DeleteVolume:input_type -> lockstep.driver.v1.VolumeRequest
+	25,  // 90: lockstep.driver.v1.Driver.ExtendVolume:input_type -> lockstep.driver.v1.ExtendVolumeRequest
+	26,  // 91: lockstep.driver.v1.Driver.CreateSnapshot:input_type -> lockstep.driver.v1.SnapshotRequest
+	26,  // 92: lockstep.driver.v1.Driver.DeleteSnapshot:input_type -> lockstep.driver.v1.SnapshotRequest
+	50,  // 93: lockstep.driver.v1.Driver.Failover:input_type -> lockstep.driver.v1.FailoverRequest
+	54,  // 94: lockstep.driver.v1.Driver.FailoverCompleted:input_type -> lockstep.driver.v1.FailoverCompletedRequest
+	55,  // 95: lockstep.driver.v1.Driver.Demote:input_type -> lockstep.driver.v1.DemoteRequest
+	24,  // 96: lockstep.driver.v1.Driver.CreateVolumeFrom:input_type -> lockstep.driver.v1.CopyRequest
+	28,  // 97: lockstep.driver.v1.Driver.ManageVolume:input_type -> lockstep.driver.v1.ManageVolumeRequest
+	22,  // 98: lockstep.driver.v1.Driver.UnmanageVolume:input_type -> lockstep.driver.v1.VolumeRequest
+	30,  // 99: lockstep.driver.v1.Driver.ManageableVolumes:input_type -> lockstep.driver.v1.ManageableVolumesRequest
+	33,  // 100: lockstep.driver.v1.Driver.RetypeVolume:input_type -> lockstep.driver.v1.RetypeVolumeRequest
+	34,  // 101: lockstep.driver.v1.Driver.InitializeConnection:input_type -> lockstep.driver.v1.ConnectionRequest
+	34,  // 102: lockstep.driver.v1.Driver.TerminateConnection:input_type -> lockstep.driver.v1.ConnectionRequest
+	36,  // 103: lockstep.driver.v1.Driver.CloseSite:input_type -> lockstep.driver.v1.SiteRequest
+	36,  // 104: lockstep.driver.v1.Driver.ResyncSite:input_type -> lockstep.driver.v1.SiteRequest
+	43,  // 105: lockstep.driver.v1.Inventory.Find:input_type -> lockstep.driver.v1.FindRequest
+	42,  // 106: lockstep.driver.v1.Inventory.Discard:input_type -> lockstep.driver.v1.DiscardRequest
+	12,  // 107: lockstep.driver.v1.Driver.Open:output_type -> lockstep.driver.v1.OpenResponse
+	20,  // 108: lockstep.driver.v1.Driver.Renew:output_type -> lockstep.driver.v1.Done
+	20,  // 109: lockstep.driver.v1.Driver.Cancel:output_type -> lockstep.driver.v1.Done
+	20,  // 110: lockstep.driver.v1.Driver.Close:output_type -> lockstep.driver.v1.Done
+	39,  // 111: lockstep.driver.v1.Driver.Sites:output_type -> lockstep.driver.v1.SitesResponse
+	18,  // 112: lockstep.driver.v1.Driver.WantedLocks:output_type -> lockstep.driver.v1.WantedLocksResponse
+	20,  // 113: lockstep.driver.v1.Driver.GrantLock:output_type -> lockstep.driver.v1.Done
+	48,  // 114: lockstep.driver.v1.Driver.Stats:output_type -> lockstep.driver.v1.StatsResponse
+	20,  // 115: lockstep.driver.v1.Driver.FreezeBackend:output_type -> lockstep.driver.v1.Done
+	20,  // 116: lockstep.driver.v1.Driver.ThawBackend:output_type -> lockstep.driver.v1.Done
+	23,  // 117: lockstep.driver.v1.Driver.CreateVolume:output_type -> lockstep.driver.v1.VolumeResponse
+	20,  // 118: lockstep.driver.v1.Driver.DeleteVolume:output_type -> lockstep.driver.v1.Done
+	23,  // 119: lockstep.driver.v1.Driver.ExtendVolume:output_type -> lockstep.driver.v1.VolumeResponse
+	27,  // 120: lockstep.driver.v1.Driver.CreateSnapshot:output_type -> lockstep.driver.v1.SnapshotResponse
+	20,  // 121: lockstep.driver.v1.Driver.DeleteSnapshot:output_type -> lockstep.driver.v1.Done
+	52,  // 122: lockstep.driver.v1.Driver.Failover:output_type -> lockstep.driver.v1.FailoverResponse
+	20,  // 123: lockstep.driver.v1.Driver.FailoverCompleted:output_type -> lockstep.driver.v1.Done
+	20,  // 124: lockstep.driver.v1.Driver.Demote:output_type -> lockstep.driver.v1.Done
+	23,  // 125: lockstep.driver.v1.Driver.CreateVolumeFrom:output_type -> lockstep.driver.v1.VolumeResponse
+	29,  // 126: lockstep.driver.v1.Driver.ManageVolume:output_type -> lockstep.driver.v1.ManageVolumeResponse
+	20,  // 127: lockstep.driver.v1.Driver.UnmanageVolume:output_type -> lockstep.driver.v1.Done
+	31,  // 128: lockstep.driver.v1.Driver.ManageableVolumes:output_type -> lockstep.driver.v1.ManageableVolumesResponse
+	23,  // 129: lockstep.driver.v1.Driver.RetypeVolume:output_type -> lockstep.driver.v1.VolumeResponse
+	35,  // 130: lockstep.driver.v1.Driver.InitializeConnection:output_type -> lockstep.driver.v1.ConnectionResponse
+	20,  // 131: lockstep.driver.v1.Driver.TerminateConnection:output_type -> lockstep.driver.v1.Done
+	20,  // 132: lockstep.driver.v1.Driver.CloseSite:output_type -> lockstep.driver.v1.Done
+	37,  // 133: lockstep.driver.v1.Driver.ResyncSite:output_type -> lockstep.driver.v1.ResyncResponse
+	44,  // 134: lockstep.driver.v1.Inventory.Find:output_type -> lockstep.driver.v1.FindResponse
+	20,  // 135: lockstep.driver.v1.Inventory.Discard:output_type -> lockstep.driver.v1.Done
+	107, // [107:136] is the sub-list for method output_type
+	78,  // [78:107] is the sub-list for method input_type
+	78,  // [78:78] is the sub-list for extension type_name
+	78,  // [78:78] is the sub-list for extension extendee
+	0,   // [0:78] is the sub-list for field type_name
 }
 
 func init() { file_driver_proto_init() }
@@ -3972,15 +4560,16 @@ func file_driver_proto_init() {
 	}
 	file_driver_proto_msgTypes[6].OneofWrappers = []any{}
 	file_driver_proto_msgTypes[8].OneofWrappers = []any{}
+	file_driver_proto_msgTypes[44].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_driver_proto_rawDesc), len(file_driver_proto_rawDesc)),
 			NumEnums:      2,
-			NumMessages:   51,
+			NumMessages:   58,
 			NumExtensions: 0,
-			NumServices:   1,
+			NumServices:   2,
 		},
 		GoTypes:           file_driver_proto_goTypes,
 		DependencyIndexes: file_driver_proto_depIdxs,

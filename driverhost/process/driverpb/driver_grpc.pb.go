@@ -230,6 +230,9 @@ type DriverClient interface {
 	// ResyncSite makes a closed site follow the active one again. Data that only the
 	// closed site has is lost, so the agent makes this call only after an operator has
 	// asked for it. Each call starts or continues the work, and reports what is left.
+	//
+	// The operator has not given up the volumes in SiteRequest.others. The closed site
+	// must keep those whose site it is, as they are, until a failover leads back to it.
 	ResyncSite(ctx context.Context, in *SiteRequest, opts ...grpc.CallOption) (*ResyncResponse, error)
 }
 
@@ -613,6 +616,9 @@ type DriverServer interface {
 	// ResyncSite makes a closed site follow the active one again. Data that only the
 	// closed site has is lost, so the agent makes this call only after an operator has
 	// asked for it. Each call starts or continues the work, and reports what is left.
+	//
+	// The operator has not given up the volumes in SiteRequest.others. The closed site
+	// must keep those whose site it is, as they are, until a failover leads back to it.
 	ResyncSite(context.Context, *SiteRequest) (*ResyncResponse, error)
 	mustEmbedUnimplementedDriverServer()
 }
@@ -1326,6 +1332,162 @@ var Driver_ServiceDesc = grpc.ServiceDesc{
 		{
 			MethodName: "ResyncSite",
 			Handler:    _Driver_ResyncSite_Handler,
+		},
+	},
+	Streams:  []grpc.StreamDesc{},
+	Metadata: "driver.proto",
+}
+
+const (
+	Inventory_Find_FullMethodName    = "/lockstep.driver.v1.Inventory/Find"
+	Inventory_Discard_FullMethodName = "/lockstep.driver.v1.Inventory/Discard"
+)
+
+// InventoryClient is the client API for Inventory service.
+//
+// For semantics around ctx use and closing/ending streaming RPCs, please refer to https://pkg.go.dev/google.golang.org/grpc/?tab=doc#ClientConn.NewStream.
+//
+// Inventory has the calls about what the sites hold. The process serves it beside Driver. The
+// agent makes a call only if OpenResponse.capabilities has it.
+type InventoryClient interface {
+	// Find says where the storage has volumes, snapshots and groups. It changes nothing. The
+	// agent asks after a restore or an adoption, when its records may be older than the
+	// storage. After a failover it asks for the snapshots alone.
+	Find(ctx context.Context, in *FindRequest, opts ...grpc.CallOption) (*FindResponse, error)
+	// Discard deletes what the driver has set aside at a site, because an operator has given
+	// it up. It succeeds and deletes nothing if the mark is not the present one.
+	Discard(ctx context.Context, in *DiscardRequest, opts ...grpc.CallOption) (*Done, error)
+}
+
+type inventoryClient struct {
+	cc grpc.ClientConnInterface
+}
+
+func NewInventoryClient(cc grpc.ClientConnInterface) InventoryClient {
+	return &inventoryClient{cc}
+}
+
+func (c *inventoryClient) Find(ctx context.Context, in *FindRequest, opts ...grpc.CallOption) (*FindResponse, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(FindResponse)
+	err := c.cc.Invoke(ctx, Inventory_Find_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
+func (c *inventoryClient) Discard(ctx context.Context, in *DiscardRequest, opts ...grpc.CallOption) (*Done, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(Done)
+	err := c.cc.Invoke(ctx, Inventory_Discard_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
+// InventoryServer is the server API for Inventory service.
+// All implementations must embed UnimplementedInventoryServer
+// for forward compatibility.
+//
+// Inventory has the calls about what the sites hold. The process serves it beside Driver. The
+// agent makes a call only if OpenResponse.capabilities has it.
+type InventoryServer interface {
+	// Find says where the storage has volumes, snapshots and groups. It changes nothing. The
+	// agent asks after a restore or an adoption, when its records may be older than the
+	// storage. After a failover it asks for the snapshots alone.
+	Find(context.Context, *FindRequest) (*FindResponse, error)
+	// Discard deletes what the driver has set aside at a site, because an operator has given
+	// it up. It succeeds and deletes nothing if the mark is not the present one.
+	Discard(context.Context, *DiscardRequest) (*Done, error)
+	mustEmbedUnimplementedInventoryServer()
+}
+
+// UnimplementedInventoryServer must be embedded to have
+// forward compatible implementations.
+//
+// NOTE: this should be embedded by value instead of pointer to avoid a nil
+// pointer dereference when methods are called.
+type UnimplementedInventoryServer struct{}
+
+func (UnimplementedInventoryServer) Find(context.Context, *FindRequest) (*FindResponse, error) {
+	return nil, status.Error(codes.Unimplemented, "method Find not implemented")
+}
+func (UnimplementedInventoryServer) Discard(context.Context, *DiscardRequest) (*Done, error) {
+	return nil, status.Error(codes.Unimplemented, "method Discard not implemented")
+}
+func (UnimplementedInventoryServer) mustEmbedUnimplementedInventoryServer() {}
+func (UnimplementedInventoryServer) testEmbeddedByValue()                   {}
+
+// UnsafeInventoryServer may be embedded to opt out of forward compatibility for this service.
+// Use of this interface is not recommended, as added methods to InventoryServer will
+// result in compilation errors.
+type UnsafeInventoryServer interface {
+	mustEmbedUnimplementedInventoryServer()
+}
+
+func RegisterInventoryServer(s grpc.ServiceRegistrar, srv InventoryServer) {
+	// If the following call panics, it indicates UnimplementedInventoryServer was
+	// embedded by pointer and is nil.  This will cause panics if an
+	// unimplemented method is ever invoked, so we test this at initialization
+	// time to prevent it from happening at runtime later due to I/O.
+	if t, ok := srv.(interface{ testEmbeddedByValue() }); ok {
+		t.testEmbeddedByValue()
+	}
+	s.RegisterService(&Inventory_ServiceDesc, srv)
+}
+
+func _Inventory_Find_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(FindRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(InventoryServer).Find(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: Inventory_Find_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(InventoryServer).Find(ctx, req.(*FindRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
+func _Inventory_Discard_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(DiscardRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(InventoryServer).Discard(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: Inventory_Discard_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(InventoryServer).Discard(ctx, req.(*DiscardRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
+// Inventory_ServiceDesc is the grpc.ServiceDesc for Inventory service.
+// It's only intended for direct use with grpc.RegisterService,
+// and not to be introspected or modified (even as a copy)
+var Inventory_ServiceDesc = grpc.ServiceDesc{
+	ServiceName: "lockstep.driver.v1.Inventory",
+	HandlerType: (*InventoryServer)(nil),
+	Methods: []grpc.MethodDesc{
+		{
+			MethodName: "Find",
+			Handler:    _Inventory_Find_Handler,
+		},
+		{
+			MethodName: "Discard",
+			Handler:    _Inventory_Discard_Handler,
 		},
 	},
 	Streams:  []grpc.StreamDesc{},

@@ -35,6 +35,7 @@ class Driver:
 
     name = version = vendor = protocol = ""  # see About in driver.proto
     concurrency = 0  # how many calls may run at a time; 0: any number
+    inventory = ()  # which of the methods find and discard are calls of the service Inventory
     groups = False  # whether failover and demote honour replication groups
 
     def __init__(self, request, options):
@@ -66,6 +67,7 @@ class Driver:
     def capabilities(self):
         """Return the names of the driver's capabilities."""
         has = [name for name, calls in CAPABILITIES.items() if all(hasattr(self, call) for call in calls)]
+        has += self.inventory
         return has + ["groups"] if self.groups else has
 
 

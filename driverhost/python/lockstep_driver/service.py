@@ -65,8 +65,7 @@ class Service(grpc.GenericRpcHandler):
         own = {"Open": self._open, "Renew": self._renew, "Cancel": self._cancel, "Close": self._close, "Sites": self._sites,
                "WantedLocks": locks.wishes.wanted, "GrantLock": locks.wishes.grant}
         self._handlers = {"/grpc.health.v1.Health/Check": grpc.unary_unary_rpc_method_handler(lambda *_: b"\x08\x01")}  # SERVING
-        service = pb.DESCRIPTOR.services_by_name["Driver"]
-        for method in service.methods:
+        for service, method in ((s, m) for s in pb.DESCRIPTOR.services_by_name.values() for m in s.methods):
             request, response = getattr(pb, method.input_type.name), getattr(pb, method.output_type.name)
             self._handlers[f"/{service.full_name}/{method.name}"] = grpc.unary_unary_rpc_method_handler(
                 own.get(method.name) or self._forward(method.name, response), request.FromString, response.SerializeToString)

@@ -1,0 +1,43 @@
+package driverhost
+
+import (
+	"context"
+	"slices"
+
+	"github.com/lockstep-storage/lockstep/fsm"
+)
+
+// asideOf returns what a site has set aside, if the log's format can hold that.
+func (w *worker) asideOf(r SiteReport) fsm.Aside {
+	if r.Aside.Copies == 0 || !w.supports(fsm.DiscardAside{}) {
+		return fsm.Aside{}
+	}
+	return fsm.Aside{Copies: r.Aside.Copies, Mark: label(r.Aside.Mark), Note: text(r.Aside.Where)}
+}
+
+// discard deletes what operators have given up. Every member tries, and the next report of the
+// sites ends the request.
+func (w *worker) discard(ctx context.Context, driver Driver) {
+	discarder, ok := driver.(Discarder)
+	if !ok || !driver.Capabilities().Discard {
+		return
+	}
+	var sites []fsm.Site
+	w.state.View(func(s *fsm.State) { sites = slices.Collect(s.Sites(w.clusterName(s))) })
+	for _, site := range sites {
+		if !site.Discard { //mutant:discarded-without-consent
+			continue
+		}
+		admitted, _, leave, err := w.gate.enter(ctx, purpose{fsm.CallOldSite, func(*fsm.State) bool { return true }})
+		if err != nil {
+			return // the next measurement tries again
+		}
+		bounded, cancel := context.WithTimeout(admitted, sitesTimeout)
+		err = discarder.Discard(bounded, DiscardRequest{BackendID: site.BackendID, Mark: site.Seen.Aside.Mark})
+		cancel()
+		leave()
+		if err != nil {
+			w.logger.Warn("data set aside not discarded, retrying", "site", site.BackendID, "error", err)
+		}
+	}
+}

@@ -1,0 +1,172 @@
+//go:build ceph
+
+package rbd
+
+import (
+	"context"
+	"errors"
+	"slices"
+	"sync"
+
+	"github.com/ceph/go-ceph/rbd"
+
+	"github.com/lockstep-storage/lockstep/driverhost"
+)
+
+// holding is the image of a volume at one site.
+type holding struct {
+	site     string
+	mirrored bool
+	writable bool // it is primary, or not mirrored
+}
+
+// Find implements [driverhost.Finder].
+func (d *Driver) Find(ctx context.Context, req driverhost.FindRequest) (res driverhost.FindResult, err error) {
+	if len(req.Volumes) > 0 {
+		if res, err = d.findVolumes(ctx, req); err != nil {
+			return res, err
+		}
+	}
+	if len(req.Snapshots) > 0 {
+		res.Snapshots, err = d.findSnapshots(ctx, req)
+	}
+	return res, err
+}
+
+// findVolumes takes an image that accepts writes for the volume, at the active site first. Of
+// copies, it takes one at another site: a failover has demoted it there and not promoted it here.
+func (d *Driver) findVolumes(ctx context.Context, req driverhost.FindRequest) (res driverhost.FindResult, err error) {
+	held, unreached, err := d.holdings(ctx, req.ActiveBackendID)
+	if err != nil {
+		return res, err
+	}
+	res.Unreached = unreached
+	sizes := map[string][]string{} // the images whose size counts, by site
+	for _, v := range req.Volumes {
+		found, all := driverhost.FoundVolume{ID: v.ID}, held[imageOf(v)]
+		i := slices.IndexFunc(all, func(h holding) bool { return h.writable })
+		if i < 0 && len(unreached) == 0 {
+			i = len(all) - 1
+		}
+		if i >= 0 {
+			found.Site, found.Closed, found.Replicated = all[i].site, !all[i].writable, &all[i].mirrored
+			sizes[found.Site] = append(sizes[found.Site], imageOf(v))
+		}
+		res.Volumes = append(res.Volumes, found)
+	}
+	known, err := d.measure(ctx, sizes)
+	for i, v := range req.Volumes {
+		res.Volumes[i].SizeGiB = known[imageOf(v)]
+	}
+	return res, err
+}
+
+// holdings returns the images of all sites that answer by name, that of the active site first.
+func (d *Driver) holdings(ctx context.Context, active string) (held map[string][]holding, unreached []string, err error) {
+	reports, err := d.Sites(ctx)
+	if err != nil {
+		return nil, nil, err
+	}
+	order := []string{active}
+	for _, r := range reports {
+		if r.Identity == "" && r.BackendID != active {
+			unreached = append(unreached, r.BackendID)
+		} else if r.BackendID != active {
+			order = append(order, r.BackendID)
+		}
+	}
+	held = map[string][]holding{}
+	for _, id := range order {
+		s, err := d.site(id)
+		if err == nil {
+			err = s.use(ctx, func(p *pool) error { return p.hold(id, held) })
+		}
+		if err != nil {
+			return nil, nil, err
+		}
+	}
+	return held, unreached, nil
+}
+
+// hold adds the images of a site to held.
+func (p *pool) hold(site string, held map[string][]holding) error {
+	names, err := p.volumes()
+	if err != nil {
+		return err
+	}
+	all, err := p.mirrored()
+	primary := make(map[string]bool, len(all))
+	for _, one := range all {
+		primary[one.name] = one.primary
+	}
+	for _, name := range names {
+		accepts, mirrored := primary[name]
+		held[name] = append(held[name], holding{site: site, mirrored: mirrored, writable: accepts || !mirrored})
+	}
+	return err
+}
+
+// measure returns the sizes in GiB of images, which are given by site.
+func (d *Driver) measure(ctx context.Context, images map[string][]string) (map[string]int64, error) {
+	sizes := map[string]int64{}
+	for site, names := range images {
+		err := d.viewEach(ctx, site, names, func(i *rbd.Image) (keep func(), err error) {
+			size, err := i.GetSize()
+			return func() { sizes[i.GetName()] = wholeGiB(size) }, err
+		})
+		if err != nil {
+			return nil, err
+		}
+	}
+	return sizes, nil
+}
+
+// findSnapshots looks at the active site, where the volumes of all groups are too.
+func (d *Driver) findSnapshots(ctx context.Context, req driverhost.FindRequest) (found []driverhost.FoundSnapshot, err error) {
+	var images []string
+	for _, sn := range req.Snapshots {
+		images = append(images, imageOf(sn.Volume))
+	}
+	slices.Sort(images)
+	there := map[string]bool{}
+	err = d.viewEach(ctx, req.ActiveBackendID, slices.Compact(images), func(i *rbd.Image) (keep func(), err error) {
+		snapshots, err := i.GetSnapshotNames()
+		return func() {
+			for _, s := range snapshots {
+				there[s.Name] = true
+			}
+		}, err
+	})
+	for _, sn := range req.Snapshots {
+		found = append(found, driverhost.FoundSnapshot{ID: sn.ID, Absent: !there[snapshotPrefix+sn.ID]})
+	}
+	return found, err
+}
+
+// viewEach reads those of the images that a site has, several at once. It calls the functions that
+// read returns one at a time.
+func (d *Driver) viewEach(ctx context.Context, site string, images []string, read func(*rbd.Image) (keep func(), err error)) error {
+	s, err := d.site(site)
+	if err != nil {
+		return err
+	}
+	var keeping sync.Mutex
+	return s.use(ctx, func(p *pool) error {
+		return errors.Join(each(images, func(name string) error {
+			if err := ctx.Err(); err != nil {
+				return err
+			}
+			err := p.view(name, func(i *rbd.Image) error {
+				keep, err := read(i)
+				keeping.Lock()
+				defer keeping.Unlock()
+				keep()
+				return err
+			})
+			if code(err) == codeNotFound {
+				return nil
+			}
+			return err
+		})...)
+	})
+}

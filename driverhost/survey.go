@@ -1,0 +1,201 @@
+package driverhost
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/lockstep-storage/lockstep/fsm"
+)
+
+// surveyLock is the lock of a cluster that lets one member at a time make a survey.
+const surveyLock = "lockstep survey"
+
+// snapshotsWithin bounds how long a failover looks for snapshots before it switches.
+const snapshotsWithin = 10 * time.Second
+
+// survey asks the driver where the volumes are, and commits what differs from the records. The
+// driver must have been told its site, so that the storage refuses the calls of earlier epochs.
+func (w *worker) survey(ctx context.Context, driver Driver, task fsm.Task) error {
+	unlock, err := w.lock(ctx, surveyLock)
+	if err != nil {
+		return err
+	}
+	defer unlock()
+	cl, _ := w.cfg.State.Applied().Cluster(task.Cluster)
+	if cl.Survey.AskedIn == 0 {
+		return nil // another member has made it
+	}
+	w.ungated.Add(1)
+	defer w.ungated.Add(-1)
+	report := fsm.ReportFound{Host: w.svc.Host, Epoch: task.Epoch, Survey: cl.Survey.AskedIn}
+	if finder, ok := finderOf(driver); ok {
+		err = w.findAll(ctx, finder, task, report)
+	} else if cl.Survey.Moved && driver.Capabilities().Failover {
+		err = w.promoteAgain(ctx, driver, task, report)
+	}
+	if err != nil {
+		return fmt.Errorf("compare the records with the storage: %w", err)
+	}
+	w.logger.Info("records compared with the storage", "epoch", task.Epoch)
+	report.Done = true
+	return w.report(ctx, report)
+}
+
+func finderOf(driver Driver) (Finder, bool) {
+	finder, ok := driver.(Finder)
+	return finder, ok && driver.Capabilities().Find
+}
+
+// findAll asks for the groups, then for the volumes, then for the snapshots. Each request says
+// what the answers before it have corrected.
+func (w *worker) findAll(ctx context.Context, finder Finder, task fsm.Task, report fsm.ReportFound) error {
+	for _, ask := range []func(*fsm.State, *FindRequest){
+		func(s *fsm.State, req *FindRequest) {
+			req.Groups = GroupSites{}
+			for g := range s.Moves(task.Cluster, "") {
+				req.Groups[g.ID] = g.From
+			}
+		},
+		func(s *fsm.State, req *FindRequest) {
+			for v := range s.ReplicatedVolumes(task.Cluster) {
+				req.Volumes = append(req.Volumes, listed(s, v))
+			}
+			for v := range s.UnreplicatedVolumes(task.Cluster) {
+				req.Volumes = append(req.Volumes, volumeOf(v))
+			}
+		},
+		func(s *fsm.State, req *FindRequest) {
+			for sn := range s.SnapshotsIn(task.Cluster) {
+				if _, lost := s.LostAt(sn.VolumeID); !lost {
+					req.Snapshots = append(req.Snapshots, snapshotOf(s, sn.ID))
+				}
+			}
+		},
+	} {
+		req := FindRequest{ActiveBackendID: task.Target}
+		ask(w.cfg.State.Applied(), &req)
+		if err := w.find(ctx, finder, req, report); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// find makes one call, unless there is nothing to ask for, and commits its result.
+func (w *worker) find(ctx context.Context, finder Finder, req FindRequest, report fsm.ReportFound) error {
+	if len(req.Groups)+len(req.Volumes)+len(req.Snapshots) == 0 {
+		return nil
+	}
+	found, err := finder.Find(ctx, req)
+	if err != nil {
+		return err
+	}
+	return w.reportFound(ctx, req, found, report)
+}
+
+// promoteAgain surveys a storage that has failed over, with a driver that cannot find volumes.
+// A failover to the site in use changes nothing, and its result says where the volumes are.
+func (w *worker) promoteAgain(ctx context.Context, driver Driver, task fsm.Task, report fsm.ReportFound) error {
+	s := w.cfg.State.Applied()
+	req := FailoverRequest{
+		Token: Token{Epoch: task.Epoch, Claim: task.Claim}, ID: fmt.Sprint("survey-", report.Survey),
+		From: task.Target, Target: task.Target, Identity: w.identity(task.Target),
+	}
+	req.Volumes, req.Others = divide(s, task.Cluster, "", task.Target)
+	for g := range s.Moves(task.Cluster, "") {
+		req.Groups = append(req.Groups, GroupMove{ID: g.ID, From: g.From, Target: g.From})
+	}
+	result, err := driver.Failover(ctx, req)
+	if refuses(err) {
+		w.logger.Warn("driver does not say where the volumes are, keeping the records", "error", err)
+		return nil
+	}
+	if err != nil {
+		return err
+	}
+	found := FindResult{Unreached: slices.DeleteFunc(append(s.Targets(task.Cluster), fsm.DefaultBackendID), func(site string) bool { return site == task.Target })}
+	for _, r := range result.Volumes {
+		one := FoundVolume{ID: r.VolumeID}
+		if v, _ := s.Volume(r.VolumeID); !r.Failed {
+			one.Site, one.VolumeUpdate = listed(s, v).Site, r.VolumeUpdate
+		}
+		found.Volumes = append(found.Volumes, one)
+	}
+	return w.reportFound(ctx, FindRequest{}, found, report)
+}
+
+// findSnapshots commits which snapshots the target of a promotion has. A forced one may lack
+// the newest, and any may bring back one that the old site lacked. No failure stops the switch.
+func (w *worker) findSnapshots(ctx context.Context, driver Driver, a claimedAttempt, result FailoverResult) {
+	finder, ok := finderOf(driver)
+	if !ok || !w.supports(fsm.ReportFound{}) {
+		return
+	}
+	failed := map[string]bool{}
+	for _, r := range result.Volumes {
+		if r.Failed {
+			failed[r.VolumeID] = true
+		}
+	}
+	s, req := w.cfg.State.Applied(), FindRequest{ActiveBackendID: a.task.Target}
+	for sn := range s.SnapshotsIn(a.task.Cluster) {
+		if v, _ := s.Volume(sn.VolumeID); a.promotes(&v) && !failed[v.ID] {
+			one := snapshotOf(s, sn.ID)
+			one.Volume.Site = a.task.Target
+			req.Snapshots = append(req.Snapshots, one)
+		}
+	}
+	ctx, cancel := context.WithTimeout(ctx, snapshotsWithin)
+	defer cancel()
+	if err := w.find(ctx, finder, req, fsm.ReportFound{Host: w.svc.Host, Epoch: a.task.Epoch - 1}); err != nil {
+		w.logger.Warn("snapshots not checked at the target", "failover", a.task.Failover, "error", err)
+	}
+}
+
+// promotes reports whether the attempt concerns a volume.
+func (a claimedAttempt) promotes(v *fsm.Volume) bool {
+	return v.Replicated && (a.task.Group == "" || a.task.Group == v.ReplicaGroup)
+}
+
+// reportFound commits the findings that differ from the records.
+func (w *worker) reportFound(ctx context.Context, req FindRequest, found FindResult, report fsm.ReportFound) error {
+	report.Unreached = found.Unreached
+	all := report
+	for _, id := range slices.Sorted(maps.Keys(found.Groups)) {
+		all.Groups = append(all.Groups, fsm.GroupFound{ID: id, Site: found.Groups[id]})
+	}
+	for _, v := range found.Volumes {
+		all.Volumes = append(all.Volumes, fsm.VolumeFound{
+			ID: v.ID, Site: v.Site, Closed: v.Closed, Size: v.SizeGiB, Replicated: v.Replicated, VolumeUpdate: updateOf(v.VolumeUpdate),
+		})
+	}
+	sites := make(map[string]string, len(req.Snapshots))
+	for _, sn := range req.Snapshots {
+		sites[sn.ID] = sn.Volume.Site
+	}
+	for _, sn := range found.Snapshots {
+		if site, asked := sites[sn.ID]; asked {
+			all.Snapshots = append(all.Snapshots, fsm.SnapshotFound{ID: sn.ID, Site: site, Absent: sn.Absent})
+		}
+	}
+	news := w.cfg.State.Applied().News(all)
+	return errors.Join(
+		reportChunks(ctx, w, news.Groups, func(part []fsm.GroupFound) fsm.Command { c := report; c.Groups = part; return c }),
+		reportChunks(ctx, w, news.Volumes, func(part []fsm.VolumeFound) fsm.Command { c := report; c.Volumes = part; return c }),
+		reportChunks(ctx, w, news.Snapshots, func(part []fsm.SnapshotFound) fsm.Command { c := report; c.Snapshots = part; return c }),
+	)
+}
+
+// reportChunks commits a list of any length, in reports that each take a part.
+func reportChunks[T any](ctx context.Context, w *worker, list []T, report func([]T) fsm.Command) error {
+	for chunk := range slices.Chunk(list, stageChunk) {
+		if err := reportList(ctx, w, chunk, report); err != nil {
+			return err
+		}
+	}
+	return nil
+}
