@@ -21,6 +21,7 @@ import (
 	"github.com/lockstep-storage/lockstep/api/internal/ui"
 	v1 "github.com/lockstep-storage/lockstep/api/internal/v1"
 	"github.com/lockstep-storage/lockstep/api/internal/web"
+	"github.com/lockstep-storage/lockstep/fsm"
 	"github.com/lockstep-storage/lockstep/raftnode/connlimit"
 )
 
@@ -168,12 +169,20 @@ func New(cfg Config) (*Server, error) {
 	return s, nil
 }
 
+func (s *Server) contact(cluster, target string) fsm.Contact {
+	if s.cfg.Replication == nil {
+		return fsm.Contact{}
+	}
+	return v1.ContactOf(s.cfg.Replication(cluster), target)
+}
+
 // addSurfaces creates the handlers of every surface and collects their routes.
 func (s *Server) addSurfaces() error {
 	s.web = web.New(web.Config{
 		Node: s.node, Log: s.log, Timeout: s.cfg.RequestTimeout,
 		Authenticator: s.cfg.Authenticator, Admin: s.cfg.Admin, Policies: s.cfg.Policies, Reaches: s.cfg.Reaches, Relay: s.relay,
 		WritesPerSecond: s.cfg.WritesPerSecond, WriteBurst: s.cfg.WriteBurst, Connections: s.cfg.Connections,
+		Contact: s.contact,
 	})
 	var err error
 	if s.cinder, err = cinder.New(cinder.Config{

@@ -136,8 +136,11 @@ type Cluster struct {
 	OldSites []OldSite     `json:"old_sites"` // sites that failovers have left, and that do not follow the active one yet
 	Volumes  uint64        `json:"volumes"`   // volumes in the replicated state
 
-	// OutOfReach is how many volumes the last switch left at other sites.
+	// OutOfReach is how many volumes failovers have left at other sites.
 	OutOfReach uint64 `json:"out_of_reach"`
+
+	// Groups are the replication groups that work at another site.
+	Groups []GroupSite `json:"groups"`
 
 	Name              string          `json:"name"`
 	Binary            string          `json:"binary"`
@@ -179,6 +182,19 @@ type Replication struct {
 // can return only with an emptied data directory.
 func (m ClusterMember) Outside(peers []Peer) bool {
 	return len(peers) > 0 && !slices.ContainsFunc(peers, func(p Peer) bool { return p.ID == m.Node })
+}
+
+// Stranded returns the groups that work at a site which the cluster's members do not reach.
+func (c Cluster) Stranded() []GroupSite {
+	return slices.DeleteFunc(slices.Clone(c.Groups), func(g GroupSite) bool {
+		return !slices.ContainsFunc(c.Replication, func(r Replication) bool { return r.BackendID == g.Site && !r.Reachable })
+	})
+}
+
+// Unrecorded reports whether the storage has volumes, and a log that is behind it has none. A
+// backup must then bring their records back before an operator adopts the storage.
+func (c Cluster) Unrecorded() bool {
+	return c.Shown != "" && c.Volumes == 0 && slices.ContainsFunc(c.Sites, func(s StorageSite) bool { return s.Volumes > 0 })
 }
 
 // Settled reports whether every member follows the committed site and no failover is in

@@ -43,12 +43,22 @@ type Failover struct {
 	// failed so, no member serves until another one succeeds.
 	Unknown bool `json:"unknown"`
 
+	// Contact is zero if no member knew one.
+	Contact Contact `json:"last_contact,omitzero"`
+
 	// Record holds the facts of a failover that has ended, as JSON. The audit files of the
 	// nodes hold the SHA-256 of these bytes. Lists leave it out.
 	Record json.RawMessage `json:"record,omitempty"`
 
 	// Now is how an unfinished failover stood when the node answered. Lists leave it out.
 	Now Moment `json:"now,omitzero"`
+}
+
+// Contact is the last measurement before a failover in which the old site still worked.
+type Contact struct {
+	At   time.Time `json:"at"`
+	Lag  string    `json:"lag"`  // how far the target was behind then; empty if unknown
+	Down bool      `json:"down"` // the cluster has not worked since
 }
 
 // Moment is how an unfinished failover stands.

@@ -17,6 +17,25 @@ type StorageSite struct {
 	SeenAt    time.Time `json:"seen_at,omitzero"` // time of the last report by a member
 	SeenBy    string    `json:"seen_by"`          // member that sent the last report
 	BoundBy   string    `json:"bound_by"`
+
+	Aside Aside `json:"set_aside,omitzero"`
+}
+
+// Aside describes data that only one site had when it began to follow another one again. They
+// stay until [Client.DiscardAside].
+type Aside struct {
+	Copies     uint64 `json:"copies"`     // of volumes and snapshots
+	Mark       string `json:"mark"`       // changes whenever the copies do
+	Where      string `json:"where"`      // how to get at them
+	Discarding bool   `json:"discarding"` // an operator has given them up
+	Message    string `json:"message"`    // what that means, and what to do
+}
+
+// GroupSite is a replication group that works at another site than its cluster.
+type GroupSite struct {
+	ID   string `json:"id"`
+	Name string `json:"name"`
+	Site string `json:"site"`
 }
 
 // OldSite is a site that a failover has left, and that does not follow the active one yet.
@@ -43,6 +62,14 @@ func (c *Client) Reprotect(ctx context.Context, cluster, site, key string) (Clus
 	return ask[Cluster](ctx, c, request{
 		method: http.MethodPost, path: "/v1/clusters/" + segment(cluster) + "/reprotect", body: map[string]string{"backend_id": site}, key: key,
 	})
+}
+
+// DiscardAside has a driver delete what a site has set aside. It fails unless mark is still that
+// of the site's [Aside].
+func (c *Client) DiscardAside(ctx context.Context, cluster, site, mark string) error {
+	return c.do(ctx, request{
+		method: http.MethodPost, path: "/v1/clusters/" + segment(cluster) + "/reprotect", body: map[string]string{"backend_id": site, "set_aside": mark},
+	}, nil)
 }
 
 // ForgetSite allows a site of a cluster to bind to a new storage.

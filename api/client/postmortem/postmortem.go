@@ -107,6 +107,9 @@ func (r record) lost() []string {
 		return []string{"No data: no switch was committed."}
 	case r.Mode == client.Planned:
 		lost = append(lost, fmt.Sprintf("No data: the storage copied the last writes before it closed %s.", r.From))
+	case r.Contact.Lag != "":
+		lost = append(lost, fmt.Sprintf("The writes that %s had not replicated to %s: at the last contact, at %s UTC, those of at most %s.",
+			r.From, r.Target, r.Contact.At.UTC().Format(time.DateTime), r.Contact.Lag))
 	default:
 		lost = append(lost, fmt.Sprintf("The writes that %s had not replicated to %s. This record does not know how many: "+
 			"the metric lockstep_replication_lag_seconds before the request shows how old they can be.", r.From, r.Target))
@@ -116,6 +119,10 @@ func (r record) lost() []string {
 	}
 	if r.Results.Unreplicated > 0 {
 		lost = append(lost, fmt.Sprintf("%s without replication stayed at another site.", count(r.Results.Unreplicated, "volume")))
+	}
+	if r.Contact.Down {
+		lost = append(lost, fmt.Sprintf("Time: the cluster had been down since %s UTC, for %s before the request.",
+			r.Contact.At.UTC().Format(time.DateTime), max(-r.offset(r.Contact.At), 0).Round(time.Second)))
 	}
 	if first := r.serving(); !first.IsZero() {
 		lost = append(lost, fmt.Sprintf("Time: no member took management calls for %s.", r.after(first)))

@@ -1,6 +1,7 @@
 package ui
 
 import (
+	"cmp"
 	"fmt"
 
 	"github.com/lockstep-storage/lockstep/api/client"
@@ -40,10 +41,36 @@ func lead(n int) string {
 	return count(n, "connection") + verb(n, " leads", " lead")
 }
 
+// adviceOnSites returns what is due at the sites of a cluster.
+func adviceOnSites(c card) (all []advice) {
+	for _, old := range c.OldSites {
+		level := levelWarn
+		if old.State == client.OldSiteOpen {
+			level = levelBad
+		}
+		all = append(all, advice{Level: level, Text: fmt.Sprintf("%s: %s.", c.Name, old.Message)})
+	}
+	for _, s := range c.Sites {
+		if s.Aside.Copies > 0 {
+			all = append(all, advice{Level: levelWarn, Text: fmt.Sprintf("%s: %s.", c.Name, s.Aside.Message)})
+		}
+	}
+	for _, g := range c.Stranded() {
+		all = append(all, advice{
+			Level: levelBad, Command: "lockstep failover --site " + g.Site,
+			Text: fmt.Sprintf("Group %s of %s works at %s, which does not answer: if it is lost, fail the group over.", cmp.Or(g.Name, g.ID), c.Name, g.Site),
+		})
+	}
+	return all
+}
+
 // adviceOn returns what a cluster needs from an operator.
 func (l *look) adviceOn(c card) (all []advice) {
 	add := func(level, command, format string, args ...any) {
 		all = append(all, advice{Level: level, Command: command, Text: fmt.Sprintf(format, args...)})
+	}
+	if c.Unrecorded() {
+		add(levelBad, "lockstep snapshot restore --help", "The log knows none of the volumes of %s: restore a snapshot of the deployment first.", c.Name)
 	}
 	if c.Error != "" {
 		add(levelBad, "lockstep cluster adopt "+c.Name, "Compare the storage of %s with the log, then adopt what is right.", c.Name)
@@ -60,13 +87,7 @@ func (l *look) adviceOn(c card) (all []advice) {
 	for _, m := range c.Members {
 		all = append(all, l.adviceOnMember(m)...)
 	}
-	for _, old := range c.OldSites {
-		level := levelWarn
-		if old.State == client.OldSiteOpen {
-			level = levelBad
-		}
-		add(level, "", "%s: %s.", c.Name, old.Message)
-	}
+	all = append(all, adviceOnSites(c)...)
 	if c.Disabled && c.Failover == nil {
 		add(levelWarn, "lockstep cluster enable "+c.Name, "Enable %s to take new volumes%s.", c.Name, because(c.DisabledReason))
 	}

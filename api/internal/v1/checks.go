@@ -119,11 +119,8 @@ func (t viewContext) checkReplication(p planView) check {
 			continue
 		}
 		c.MeasuredAt = &r.At
-		lag := "an unknown time"
-		if r.Lag >= 0 {
-			lag = lagText(r.Lag)
-			c.Value = lag
-		}
+		lag := lagText(r.Lag)
+		c.Value = cmp.Or(lag, c.Value)
 		age := t.now.Sub(r.At)
 		switch {
 		case age > StaleAfter:
@@ -134,6 +131,8 @@ func (t viewContext) checkReplication(p planView) check {
 				c.Message += ", and is " + lag + " behind"
 			}
 			c.Message += ": " + cmp.Or(r.Error, "it does not answer")
+		case r.Lag < 0:
+			c.Message = "the target follows, but the driver does not know how far it is behind: a forced failover loses that, and a planned one waits for it"
 		case r.Lag >= longLag:
 			c.Message = fmt.Sprintf("the target follows, but is %s behind: a forced failover loses that, and a planned one waits for it", lag)
 		case p.Mode == fsm.Forced:
@@ -169,8 +168,12 @@ func (t viewContext) checkMembers(cluster, target string) check {
 // checkVolumes returns the checks of the volumes that stay, and of the servers that must
 // connect again.
 func (t viewContext) checkVolumes(cmd fsm.RequestFailover, target string) (volumes, attachments check) {
-	move, connected, stay, cut := 0, 0, 0, 0
+	move, connected, stay, cut, missed := 0, 0, 0, 0, 0
 	for v := range t.PromotedVolumes(cmd.Cluster, cmd.Group) {
+		if v.Missed() && t.elsewhere(v.ID, target) {
+			missed++
+			continue
+		}
 		move++
 		connected += t.connections(v.ID)
 	}
@@ -180,11 +183,21 @@ func (t viewContext) checkVolumes(cmd fsm.RequestFailover, target string) (volum
 			cut += t.connections(v.ID)
 		}
 	}
-	volumes = found("volumes", stay, "0 stay", fmt.Sprintf("%d follow", move))
-	if volumes.stake = volumes.Value; stay > 0 {
-		volumes.Result, volumes.Message = warning, fmt.Sprintf("%d follow, %d stay because their type is not replicated", move, stay)
+	volumes = found("volumes", stay+missed, "0 stay", fmt.Sprintf("%d follow", move))
+	volumes.stake = volumes.Value
+	if stay > 0 {
+		volumes.Result, volumes.Message = warning, fmt.Sprintf("%s, %d stay because their type is not replicated", volumes.Message, stay)
+	}
+	if missed > 0 {
+		volumes.Result, volumes.Message = warning, fmt.Sprintf("%s, %d stay where an earlier failover has left them", volumes.Message, missed)
 	}
 	return volumes, checkAttachments(connected, cut)
+}
+
+// elsewhere reports whether a volume was left behind at another site than the target.
+func (t viewContext) elsewhere(volume, target string) bool {
+	site, lost := t.LostAt(volume)
+	return lost && site != target
 }
 
 // checkAttachments returns the check of the servers that must connect again, and of those

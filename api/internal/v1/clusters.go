@@ -61,6 +61,7 @@ type clusterView struct {
 	Replication       []client.Replication  `json:"replication"`  // the last measurement, preferably by the member on this node; empty without one
 	Volumes           uint64                `json:"volumes"`      // volumes in the replicated state
 	OutOfReach        uint64                `json:"out_of_reach"` // those that the last switch left at other sites
+	Groups            []client.GroupSite    `json:"groups"`       // replication groups that work at another site
 	Failover          string                `json:"failover"`     // ID of the unfinished failover
 	Members           []memberView          `json:"members"`
 	Index             uint64                `json:"index"`
@@ -108,6 +109,17 @@ func (t viewContext) notReady(cl *fsm.Cluster) []string {
 	})
 }
 
+// groupsElsewhere returns the replication groups that do not work at the site of their cluster.
+func (t viewContext) groupsElsewhere(cl *fsm.Cluster) []client.GroupSite {
+	all := []client.GroupSite{}
+	for at := range t.Moves(cl.Name, "") {
+		if g, _ := t.Group(at.ID); at.From != cl.ActiveBackendID {
+			all = append(all, client.GroupSite{ID: g.ID, Name: g.Name, Site: at.From})
+		}
+	}
+	return all
+}
+
 func (t viewContext) cluster(cl *fsm.Cluster) clusterView {
 	v := clusterView{
 		Name: cl.Name, Binary: fsm.Binary, Single: cl.Single, Epoch: cl.Epoch, ActiveBackendID: cl.ActiveBackendID,
@@ -115,6 +127,7 @@ func (t viewContext) cluster(cl *fsm.Cluster) clusterView {
 		Targets: append([]string{}, t.Targets(cl.Name)...), Unreached: []string{}, NotReady: t.notReady(cl), Held: cl.Held, Error: explain.Refusal(t.AheadReason(cl.Name)),
 		Sites: sitesOf(t.State, cl), OldSites: oldSitesOf(t.State, cl.Name), Replication: t.replicationOf(cl.Name), Volumes: t.VolumesIn(cl.Name), OutOfReach: t.OutOfReach(cl.Name), Members: []memberView{}, Index: cl.Index,
 	}
+	v.Groups = t.groupsElsewhere(cl)
 	if most, ahead := t.Ahead(cl.Name); ahead {
 		active, _ := t.InUse(cl.Name)
 		v.Shown = fmt.Sprintf("%s %d %d", active.BackendID, most.Seen.Epoch, most.Seen.Claim)

@@ -59,10 +59,12 @@ func noteOf(old fsm.OldSite) string {
 	return " (" + old.Note + ")"
 }
 
-// reprotect answers POST /v1/clusters/{name}/reprotect.
+// reprotect answers POST /v1/clusters/{name}/reprotect. A site that follows by itself has set
+// its own data aside, and the request then names their mark.
 func (h *Handlers) reprotect(x *web.Exchange) error {
 	var asked struct {
 		BackendID string `json:"backend_id"`
+		SetAside  string `json:"set_aside"`
 	}
 	if err := x.Decode(h.schemas, "cluster_reprotect", &asked); err != nil {
 		return err
@@ -74,10 +76,14 @@ func (h *Handlers) reprotect(x *web.Exchange) error {
 	if _, ok := x.State.Cluster(name); !ok {
 		return noCluster(x.State, "name", name)
 	}
-	if err := x.Commit(name, fsm.ReprotectSite{Cluster: name, BackendID: asked.BackendID, AskedBy: x.User}); err != nil {
+	var cmd fsm.Command = fsm.ReprotectSite{Cluster: name, BackendID: asked.BackendID, AskedBy: x.User}
+	if asked.SetAside != "" {
+		cmd = fsm.DiscardAside{Cluster: name, BackendID: asked.BackendID, Mark: asked.SetAside}
+	}
+	if err := x.Commit(name, cmd); err != nil {
 		return err
 	}
-	h.Log.Warn("resync of an old site requested", "cluster", name, "site", asked.BackendID, "user", x.User)
+	h.Log.Warn("resync of an old site requested", "cluster", name, "site", asked.BackendID, "set_aside", asked.SetAside, "user", x.User)
 	t := h.applied(x)
 	cl, _ := t.Cluster(name)
 	return x.JSON(http.StatusAccepted, t.cluster(&cl))

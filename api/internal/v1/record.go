@@ -68,6 +68,8 @@ type failoverView struct {
 	Attempts []failoverAttempt `json:"attempts"` // the last ones
 	Unknown  bool              `json:"unknown"`  // some attempt may have promoted the target
 
+	Contact client.Contact `json:"last_contact,omitzero"` // absent if no member knew one
+
 	// Record is the frozen part of a failover that has ended, see [Record]. Lists and events
 	// leave it out.
 	Record json.RawMessage `json:"record,omitempty"`
@@ -99,6 +101,10 @@ func (t viewContext) failover(f *fsm.Failover) failoverView {
 		RequestedAt: timeOf(f.RequestedAt), PromotingAt: timeOf(f.PromotingAt), SwitchedAt: timeOf(f.SwitchedAt), FinishedAt: timeOf(f.FinishedAt), Epoch: f.Epoch,
 		Results: failoverResults{Staged: f.Results, Failed: f.FailedCount, Volumes: []failedVolume{}, Unreplicated: f.Unreplicated}, Members: []failoverMember{}, Index: f.Index,
 		Attempts: []failoverAttempt{}, Unknown: f.Unknown,
+		Contact: client.Contact{At: f.Contact.At.Time(), Down: f.Contact.Down},
+	}
+	if f.Contact.LagKnown {
+		v.Contact.Lag = lagText(time.Duration(f.Contact.LagMS) * time.Millisecond)
 	}
 	if cl, ok := t.Cluster(f.Cluster); ok && cl.Single {
 		v.Cluster, v.Host = "", f.Cluster

@@ -2,6 +2,7 @@ package v1
 
 import (
 	"cmp"
+	"fmt"
 	"net/http"
 	"slices"
 	"strings"
@@ -23,6 +24,24 @@ type siteView struct {
 	SeenAt    *time.Time `json:"seen_at"` // time of the last report by a member
 	SeenBy    string     `json:"seen_by"`
 	BoundBy   string     `json:"bound_by"`
+
+	Aside client.Aside `json:"set_aside,omitzero"` // data that only this site had when it began to follow again
+}
+
+// asideOf returns what a site has set aside, and what to do about it.
+func asideOf(s fsm.Site) client.Aside {
+	is := s.Seen.Aside
+	if is.Copies == 0 {
+		return client.Aside{}
+	}
+	next := fmt.Sprintf("save what you need, then type: lockstep reprotect %s %s", s.Cluster, s.BackendID)
+	if s.Discard {
+		next = "they are being discarded"
+	}
+	return client.Aside{
+		Copies: is.Copies, Mark: is.Mark, Where: is.Note, Discarding: s.Discard,
+		Message: fmt.Sprintf("site %s has set aside data that no other site has (copies: %d, %s): %s", s.BackendID, is.Copies, is.Note, next),
+	}
 }
 
 // sitesOf returns the sites of a cluster. Members report a site when they open a driver,
@@ -38,7 +57,7 @@ func sitesOf(state *fsm.State, cl *fsm.Cluster) []siteView {
 		}
 		all = append(all, siteView{
 			BackendID: s.BackendID, Identity: s.Identity, Epoch: s.Seen.Epoch, Claim: s.Seen.Claim,
-			InUse: inUse, Volumes: s.Seen.Volumes, SeenAt: timeOf(s.SeenAt), SeenBy: s.Reporter, BoundBy: s.BoundBy,
+			InUse: inUse, Volumes: s.Seen.Volumes, SeenAt: timeOf(s.SeenAt), SeenBy: s.Reporter, BoundBy: s.BoundBy, Aside: asideOf(s),
 		})
 	}
 	return all
@@ -71,6 +90,9 @@ type Replication struct {
 	// ObservedAt is when the storage reported what was measured, which may be earlier.
 	ObservedAt time.Time
 
+	// Contact is the last measurement in which the site in use worked.
+	Contact fsm.Contact
+
 	// Past is the longest lag in each of the last minutes, the newest last; negative if unknown.
 	Past []time.Duration
 }
@@ -96,6 +118,18 @@ func (r Replication) Prevents(state *fsm.State, cluster string, live map[string]
 		return "no live member could execute the failover"
 	}
 	return ""
+}
+
+// ContactOf returns what the measurements of a cluster say about its last contact with a target.
+// A cluster whose members have measured nothing for a while is down, too.
+func ContactOf(measured []Replication, target string) fsm.Contact {
+	for _, r := range measured {
+		if r.BackendID == target && r.Contact.At != 0 {
+			r.Contact.Down = r.Contact.Down || time.Since(r.At) >= StaleAfter
+			return r.Contact
+		}
+	}
+	return fsm.Contact{}
 }
 
 // replicationOf returns what a member of a cluster knows about the targets.

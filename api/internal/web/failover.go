@@ -37,6 +37,10 @@ func (x *Exchange) RequestFailover(on string, cmd fsm.RequestFailover) error {
 			Message: fmt.Sprintf("%s failover of %q refused, nothing was drained: %s", f.Mode, f.Cluster, why),
 		}
 	}
+	measured := cmd
+	if measured.Contact = x.mw.Contact(f.Cluster, f.Target); f.Group == "" && x.State.Supports(measured) == nil { // members measure only the cluster's site
+		cmd = measured
+	}
 	return x.Commit(on, cmd)
 }
 

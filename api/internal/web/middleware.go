@@ -27,6 +27,9 @@ type Config struct {
 	// Reaches returns nil if a planned failover of the cluster between the sites can succeed.
 	Reaches func(ctx context.Context, cluster, from, to string) error
 
+	// Contact returns the last measurement of a target in which the cluster's site worked.
+	Contact func(cluster, target string) fsm.Contact
+
 	// Relay passes a change on to the leader, which answers it, and reports whether it did.
 	Relay func(x *Exchange) (relayed bool, err error)
 
