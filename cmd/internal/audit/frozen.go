@@ -62,19 +62,25 @@ func (w *writer) findFrozen() {
 // Ends returns the records of failovers that have ended, the oldest first. It leaves out
 // records that were changed.
 func Ends(dir string) (ends []Record, err error) {
+	return withField(dir, "ended", func(r *Record) bool { return r.Ended != nil })
+}
+
+// withField returns the unchanged records that have an object in a field, the oldest first.
+func withField(dir, field string, has func(*Record) bool) (found []Record, err error) {
+	key := []byte(`"` + field + `":{`)
 	files, err := Files(dir)
 	if err != nil {
 		return nil, err
 	}
 	for _, path := range files {
 		err = errors.Join(err, read(path, func(line []byte) {
-			if !bytes.Contains(line, []byte(`"ended":{`)) {
+			if !bytes.Contains(line, key) {
 				return // parsing every line would take long
 			}
-			if r, err := parse(line); err == nil && r.Ended != nil {
-				ends = append(ends, r)
+			if r, err := parse(line); err == nil && has(&r) {
+				found = append(found, r)
 			}
 		}))
 	}
-	return ends, err
+	return found, err
 }

@@ -118,7 +118,7 @@ func (l *Log) write(ctx context.Context) {
 	for len(l.queue) > 0 { // the API has ended, so nothing is added
 		w.decided(<-l.queue)
 	}
-	w.check(w.freeze())
+	w.check(cmp.Or(w.recovered(), w.freeze()))
 	w.check(w.close())
 	w.anchor("closed audit files")
 }
@@ -133,6 +133,8 @@ type writer struct {
 	failing bool
 	named   string // file that anchor has logged
 	frozen  map[ended]bool
+
+	incarnation uint64 // of the last recovery that the files are known to hold
 }
 
 func (w *writer) decided(d api.Decision) {
@@ -170,7 +172,7 @@ func (w *writer) tend() error {
 	if w.file == nil {
 		return cmp.Or(w.room(), w.open())
 	}
-	return cmp.Or(w.freeze(), w.sync(), w.room())
+	return cmp.Or(w.recovered(), w.freeze(), w.sync(), w.room())
 }
 
 // check logs when the files begin to fail, and when they work again.

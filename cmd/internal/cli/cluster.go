@@ -113,7 +113,7 @@ func (a *app) clusterShow(cmd *cobra.Command, name string) error {
 }
 
 func printCluster(w io.Writer, cl client.Cluster) error {
-	if printOldSites(w, cl); len(cl.OldSites) > 0 {
+	if printOldSites(w, cl); len(dueSites(cl)) > 0 {
 		fmt.Fprintln(w)
 	}
 	status := "enabled"
@@ -123,6 +123,9 @@ func printCluster(w io.Writer, cl client.Cluster) error {
 	var t table
 	t.add("cluster", cl.Name)
 	t.add("site", fmt.Sprintf("%s (epoch %d)", cl.ActiveBackendID, cl.Epoch))
+	for _, g := range cl.Groups {
+		t.add("group", printable(or(g.Name, g.ID))+" at "+g.Site)
+	}
 	t.add("targets", strings.Join(cl.Targets, ", "))
 	t.add("replication", cl.ReplicationStatus)
 	t.add("status", status)
@@ -140,12 +143,20 @@ func printCluster(w io.Writer, cl client.Cluster) error {
 	return printReplication(w, cl)
 }
 
+// unrecorded warns of an adoption that would give a deployment without volumes.
+const unrecorded = "the log knows none of the volumes on the storage, and an adoption brings none back: if you have a snapshot of the deployment, restore it first"
+
 // printNext says what a cluster waits for after a failover, and the command for it.
 func printNext(w io.Writer, cl client.Cluster) {
 	if n := cl.OutOfReach; n > 0 {
 		fmt.Fprintf(w, "%s stayed at another site, out of reach; to see why, type: lockstep failovers show ID, with an ID of: lockstep failovers list --cluster %s\n", count(n, "volume"), cl.Name)
 	}
+	for _, g := range cl.Stranded() {
+		say(w, fmt.Sprintf("group %s of %s works at %s, which does not answer; if it is lost, type: lockstep failover --site %[3]s", printable(or(g.Name, g.ID)), cl.Name, g.Site))
+	}
 	switch {
+	case cl.Unrecorded():
+		fmt.Fprintf(w, "%s\n%s\nnext: lockstep snapshot restore --help\n", cl.Error, unrecorded)
 	case cl.Shown != "": // the storage is ahead of the log, and every failover is refused until it is adopted
 		fmt.Fprintf(w, "%s\nnext: lockstep cluster adopt %s\n", cl.Error, cl.Name)
 	case cl.Held:

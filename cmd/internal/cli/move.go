@@ -32,6 +32,7 @@ const (
 // move is the failover of one cluster away from a site.
 type move struct {
 	Cluster  string `json:"cluster"`
+	Group    string `json:"group,omitempty"` // set if only this group is at the site
 	From     string `json:"from"`
 	To       string `json:"to"` // empty if the cluster cannot move
 	Mode     string `json:"mode"`
@@ -43,6 +44,7 @@ type move struct {
 	Plan *client.Plan `json:"plan,omitempty"` // only with --plan, and if a node has made one in time
 
 	reason string
+	after  *move           // of the same cluster; it must end first
 	before client.Cluster  // when the user decided
 	begun  client.Failover // without an ID if none has begun
 	err    error           // why none has begun, or why its end is unknown
@@ -66,6 +68,11 @@ func (m *move) look(ctx context.Context, c *client.Client, to string) {
 	if m.To, m.err = targetOf(m.before, to); m.err != nil {
 		return
 	}
+	m.plan(ctx, c)
+}
+
+// plan runs the preflight checks.
+func (m *move) plan(ctx context.Context, c *client.Client) {
 	if p, err := c.PlanFailover(ctx, m.asked()); err == nil {
 		m.Plan = &p
 	}
@@ -90,9 +97,19 @@ func targetOf(cl client.Cluster, to string) (string, error) {
 	return "", &exitError{code: ExitRefused, err: errors.New(problem)}
 }
 
+// subject names what moves.
+func (m *move) subject() string {
+	for _, g := range m.before.Groups {
+		if g.ID == m.Group {
+			return m.Cluster + ", group " + printable(or(g.Name, g.ID))
+		}
+	}
+	return m.Cluster
+}
+
 // asked returns the request for the failover.
 func (m *move) asked() client.FailoverRequest {
-	return client.FailoverRequest{Cluster: m.Cluster, BackendID: m.To, Mode: m.Mode, Reason: m.reason}
+	return client.FailoverRequest{Cluster: m.Cluster, BackendID: m.To, Mode: m.Mode, Reason: m.reason, Group: m.Group, AllowAttached: m.Group != ""}
 }
 
 // due reports whether the failover must still be requested.
@@ -108,7 +125,9 @@ func (m *move) request(ctx context.Context, c *client.Client) {
 	switch {
 	case err != nil:
 		m.err = err
-	case now.Epoch != m.before.Epoch: //mutant:site-failover-of-a-cluster-that-left
+	case m.Group != "" && !slices.ContainsFunc(now.Groups, func(g client.GroupSite) bool { return g.ID == m.Group && g.Site == m.From }):
+		m.err = &exitError{code: ExitRefused, err: fmt.Errorf("it has left %s in the meantime", m.From)}
+	case m.Group == "" && now.Epoch != m.before.Epoch: //mutant:site-failover-of-a-cluster-that-left
 		m.err = &exitError{code: ExitRefused, err: fmt.Errorf("it has switched to %s in the meantime", now.ActiveBackendID)}
 	default:
 		m.begun, m.err = c.RequestFailover(ctx, m.asked(), m.key(now.Index)) //mutant:site-failover-repeated-as-new
@@ -120,7 +139,7 @@ func (m *move) request(ctx context.Context, c *client.Client) {
 // when the user repeats the command has no second effect, but a failover that has failed
 // can be repeated.
 func (m *move) key(index uint64) string {
-	return uuid.NewSHA1(uuid.NameSpaceURL, fmt.Appendf(nil, "lockstep site failover %q %d", []string{m.Cluster, m.To, m.Mode, m.reason}, index)).String()
+	return uuid.NewSHA1(uuid.NameSpaceURL, fmt.Appendf(nil, "lockstep site failover %q %d", []string{m.Cluster + m.Group, m.To, m.Mode, m.reason}, index)).String()
 }
 
 // watch follows the failover to its end.
@@ -171,7 +190,7 @@ func (m *move) settle() {
 		m.Result, m.Why, m.Next = resultPartly, laggards(f), "lockstep failovers show "+f.ID
 	case f.Phase != client.PhaseDone:
 		m.Why, m.Next = f.Error, m.alone()+" --wait"
-	case !unneeded(f) && f.Target != "default": // the first site enables the cluster again
+	case !unneeded(f) && f.Target != "default" && m.Group == "": // the first site enables the cluster again
 		m.Next = "lockstep cluster enable " + m.Cluster
 	}
 	if n := f.Results.Unreplicated; n > 0 && m.Why == "" {
@@ -195,6 +214,9 @@ func (m *move) settleWithout() {
 // alone returns the command that fails over only this cluster.
 func (m *move) alone() string {
 	command := "lockstep failover " + m.Cluster + " " + m.To
+	if m.Group != "" {
+		command += " --group " + m.Group + " --allow-attached"
+	}
 	if m.Mode != client.Forced {
 		command += " --mode " + m.Mode
 	}
@@ -217,7 +239,7 @@ func (m *move) findings() (all []string) {
 			working++
 		}
 	}
-	if working > 0 && m.Mode == client.Forced {
+	if working > 0 && m.Mode == client.Forced && m.Group == "" {
 		all = append(all, fmt.Sprintf("site %s works, by the last report of %s", m.From, count(working, "member")))
 	}
 	for _, c := range m.Plan.Checks {
@@ -249,7 +271,7 @@ func printMoves(w io.Writer, moves []*move) error {
 	t := table{header: []string{"CLUSTER", "FROM", "TO", "MODE", "PROBLEMS"}}
 	for _, m := range moves {
 		own := slices.DeleteFunc(m.findings(), func(text string) bool { return slices.Contains(shared, text) })
-		t.add(m.Cluster, m.From, m.To, m.Mode, strings.Join(own[:min(len(own), 1)], ""))
+		t.add(m.subject(), m.From, m.To, m.Mode, strings.Join(own[:min(len(own), 1)], ""))
 		for _, text := range own[min(len(own), 1):] {
 			t.add(" ", " ", " ", " ", text)
 		}
@@ -265,7 +287,7 @@ func printMoves(w io.Writer, moves []*move) error {
 func printResults(w io.Writer, moves []*move) error {
 	t := table{header: []string{"CLUSTER", "TO", "RESULT", "NEXT COMMAND", "WHY"}}
 	for _, m := range moves {
-		t.add(m.Cluster, m.To, m.Result, m.Next, m.Why)
+		t.add(m.subject(), m.To, m.Result, m.Next, m.Why)
 	}
 	return t.print(w)
 }

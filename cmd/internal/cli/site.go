@@ -5,8 +5,6 @@ import (
 	"fmt"
 	"io"
 	"slices"
-	"strings"
-	"time"
 
 	"github.com/spf13/cobra"
 
@@ -100,6 +98,9 @@ func (a *app) adopt(cmd *cobra.Command, name string, ok consent) error {
 		fmt.Fprintf(a.Err, "site %s: storage %s, epoch %d claim %d, in use: %s%s\n", s.BackendID, s.Identity, s.Epoch, s.Claim, yesNo(s.InUse), found)
 	}
 	fmt.Fprintf(a.Err, "volumes known to the log: %d\n", cl.Volumes)
+	if cl.Unrecorded() {
+		fmt.Fprintln(a.Err, "warning: "+unrecorded)
+	}
 	for _, id := range cl.Unreached {
 		fmt.Fprintf(a.Err, "warning: no live member has found site %s, which may be the site in use: unless it is lost, make it reachable and start again\n", id)
 	}
@@ -110,129 +111,6 @@ func (a *app) adopt(cmd *cobra.Command, name string, ok consent) error {
 		return err
 	}
 	return a.done("adopted %s", name)
-}
-
-func (a *app) reprotect() *cobra.Command {
-	var wait bool
-	var ok consent
-	cmd := &cobra.Command{
-		Use:   "reprotect CLUSTER [SITE]",
-		Short: "Resume replication to a site that a failover has left",
-		Long: `Resume replication to a site that a failover has left. You can omit SITE
-if the cluster has left only one.
-
-This discards what only that site has: the writes that were not replicated before the
-failover. The cluster closes the site first, without a request.`,
-		Example: "  lockstep reprotect prod@files default --wait",
-		Args:    arguments("CLUSTER", "[SITE]"),
-		RunE: func(cmd *cobra.Command, args []string) error {
-			site, err := a.oldSiteOf(cmd, args)
-			if err != nil {
-				return err
-			}
-			warning := fmt.Sprintf("This makes site %s of %s follow the active site again, and discards what only %s has.", site, args[0], site)
-			if err := a.confirm(ok, args[0], "discarding what only the old site has", warning); err != nil {
-				return err
-			}
-			return a.requestResync(cmd, args[0], site, wait)
-		},
-	}
-	cmd.Flags().BoolVar(&wait, "wait", false, "wait until the site follows completely, and show the progress")
-	ok.register(cmd)
-	return a.takesReason(cmd)
-}
-
-// oldSiteOf returns the site in the arguments or, without one, the only old site of the
-// cluster. The user must confirm a name, so the node does not choose the site.
-func (a *app) oldSiteOf(cmd *cobra.Command, args []string) (string, error) {
-	if len(args) == 2 {
-		return args[1], nil
-	}
-	c, ctx, cancel, err := a.client(cmd)
-	if err != nil {
-		return "", err
-	}
-	defer cancel()
-	cl, err := c.Cluster(ctx, args[0])
-	if err != nil {
-		return "", err
-	}
-	var sites []string
-	for _, old := range cl.OldSites {
-		sites = append(sites, old.BackendID)
-	}
-	switch len(sites) {
-	case 0:
-		return "", &exitError{code: ExitRefused, err: fmt.Errorf("no failover has left a site of %s that must be resynchronised", args[0])}
-	case 1:
-		return sites[0], nil
-	}
-	return "", usage("%s has left %d sites: name one of %s", args[0], len(sites), strings.Join(sites, ", "))
-}
-
-// requestResync requests the resync of an old site and, with wait, follows it to its end.
-//
-//nolint:revive // wait is the flag
-func (a *app) requestResync(cmd *cobra.Command, cluster, site string, wait bool) error {
-	c, ctx, cancel, err := a.clientToWait(cmd, wait)
-	if err != nil {
-		return err
-	}
-	defer cancel()
-	if _, err := c.Reprotect(ctx, cluster, site, ""); err != nil {
-		return err
-	}
-	if !wait {
-		return a.done("site %s of %s is resyncing; to see its progress, type: lockstep cluster show %s", site, cluster, cluster)
-	}
-	active, err := a.awaitResync(ctx, c, cluster, site)
-	if err != nil {
-		return err
-	}
-	return a.done("site %s of %s follows %s again", site, cluster, active)
-}
-
-// awaitResync prints the progress of a resync until its end, and returns the site that the
-// old one follows.
-func (a *app) awaitResync(ctx context.Context, c *client.Client, cluster, site string) (active string, err error) {
-	begin := time.Now()
-	var old client.OldSite
-	err = awaitStatus(ctx, "site "+site+" of "+cluster, client.OldSiteResyncing, func() (string, error) {
-		cl, err := c.Cluster(ctx, cluster)
-		if err != nil {
-			return "", err
-		}
-		last := old.Message
-		old, active = client.OldSite{}, cl.ActiveBackendID
-		if i := slices.IndexFunc(cl.OldSites, func(o client.OldSite) bool { return o.BackendID == site }); i >= 0 {
-			old = cl.OldSites[i]
-		}
-		if old.Message != "" && old.Message != last {
-			fmt.Fprintf(a.Err, "%7.3fs  %s  %s\n", time.Since(begin).Seconds(), cluster, old.Message)
-		}
-		return old.State, nil
-	})
-	switch {
-	case err != nil:
-		return "", err
-	case old.State != "":
-		return "", fmt.Errorf("the resync ended early: site %s of %s is %s", site, cluster, old.State)
-	case active == site:
-		return "", fmt.Errorf("the resync ended early: a failover has made %s the active site of %s", site, cluster)
-	}
-	return active, nil
-}
-
-// printOldSites says what is due at each site that failovers have left. A site that is
-// still writable is an alarm: somebody may write to it now.
-func printOldSites(w io.Writer, cl client.Cluster) {
-	for _, old := range cl.OldSites {
-		alarm := ""
-		if old.State == client.OldSiteOpen {
-			alarm = "ALARM: "
-		}
-		say(w, fmt.Sprintf("%s%s: %s", alarm, cl.Name, old.Message))
-	}
 }
 
 // showSites ends the output of a failover with the state of each old site. If the failover

@@ -29,7 +29,7 @@ type siteFlags struct {
 }
 
 func (s *siteFlags) register(cmd *cobra.Command) {
-	cmd.Flags().StringVar(&s.site, "site", "", "instead of CLUSTER: fail over every cluster that works at this site")
+	cmd.Flags().StringVar(&s.site, "site", "", "instead of CLUSTER: fail over every cluster and group that works at this site")
 	cmd.Flags().StringSliceVar(&s.priority, "priority", nil, "with --site: clusters to fail over first, comma-separated")
 	cmd.Flags().StringSliceVar(&s.except, "except", nil, "with --site: clusters to leave where they are, comma-separated")
 }
@@ -125,8 +125,26 @@ func (a *app) movesFrom(cmd *cobra.Command, s siteFlags, f failoverFlags) ([]*mo
 	}
 	inParallel(looksAtOnce, moves, func(m *move) { m.look(ctx, c, f.target) })
 	moves = slices.DeleteFunc(moves, func(m *move) bool { return m.begun.ID == "" && m.before.ActiveBackendID != s.site })
+	moves = append(moves, groupMoves(ctx, c, clusters, moves, s, f)...)
 	slices.SortStableFunc(moves, func(x, y *move) int { return rank(s.priority, x.Cluster) - rank(s.priority, y.Cluster) })
 	return moves, nil
+}
+
+// groupMoves returns the failovers of the groups that work at a site without their cluster. They
+// join the cluster, unless the user names a target.
+func groupMoves(ctx context.Context, c *client.Client, clusters []client.Cluster, whole []*move, s siteFlags, f failoverFlags) (moves []*move) {
+	for _, cl := range clusters {
+		if slices.Contains(s.except, cl.Name) || slices.ContainsFunc(whole, func(m *move) bool { return m.Cluster == cl.Name }) {
+			continue
+		}
+		for _, g := range cl.Groups {
+			if g.Site == s.site { //mutant:site-failover-overlooks-groups
+				moves = append(moves, &move{Cluster: cl.Name, Group: g.ID, From: s.site, To: or(f.target, cl.ActiveBackendID), Mode: f.mode, reason: f.reason, before: cl})
+			}
+		}
+	}
+	inParallel(looksAtOnce, moves, func(m *move) { m.plan(ctx, c) })
+	return moves
 }
 
 // validate rejects names that the deployment does not have.
@@ -169,14 +187,20 @@ func (a *app) confirmMoves(site string, moves []*move, f failoverFlags) error {
 }
 
 // carryOut requests the failovers and, with --wait, follows them to their end. All are
-// requested before it follows any, so that they end without this command.
+// requested before it follows any, so that they end without this command. Only the groups of
+// one cluster must wait for each other.
 func (a *app) carryOut(cmd *cobra.Command, moves []*move, f failoverFlags) error {
-	c, ctx, cancel, err := a.clientToWait(cmd, f.wait)
+	c, ctx, cancel, err := a.clientToWait(cmd, f.wait || slices.ContainsFunc(moves, func(m *move) bool { return m.Group != "" }))
 	if err != nil {
 		return err
 	}
 	defer cancel()
-	inParallel(requestsAtOnce, moves, func(m *move) { m.request(ctx, c) })
+	first, later := turns(moves)
+	inParallel(requestsAtOnce, first, func(m *move) { m.request(ctx, c) })
+	for _, m := range later {
+		m.after.watch(ctx, c, &phases{lines{w: a.Err}, time.Now()})
+		m.request(ctx, c)
+	}
 	if f.wait {
 		begin, out := time.Now(), &sharedWriter{w: a.Err}
 		all := &phases{lines{w: out}, begin}
@@ -192,6 +216,19 @@ func (a *app) carryOut(cmd *cobra.Command, moves []*move, f failoverFlags) error
 		}
 	}
 	return nil
+}
+
+// turns returns the first move of each cluster, and the others, which each come after another.
+func turns(moves []*move) (first, later []*move) {
+	last := map[string]*move{}
+	for _, m := range moves {
+		if m.after, last[m.Cluster] = last[m.Cluster], m; m.after == nil {
+			first = append(first, m)
+		} else {
+			later = append(later, m)
+		}
+	}
+	return first, later
 }
 
 // showAlarms names the clusters whose old site is still writable.

@@ -5,6 +5,7 @@ import (
 	"cmp"
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"io"
 	"iter"
@@ -19,6 +20,7 @@ import (
 
 	"github.com/lockstep-storage/lockstep/cmd/internal/snapshotfile"
 	"github.com/lockstep-storage/lockstep/fsm"
+	"github.com/lockstep-storage/lockstep/fsm/explain"
 	"github.com/lockstep-storage/lockstep/raftnode"
 )
 
@@ -261,6 +263,9 @@ func (a *app) restoreRunning(cmd *cobra.Command, path string, f recoverFlags) er
 		return &exitError{code: ExitRefused, err: fmt.Errorf("the snapshot is of deployment %q, and this is %q: "+
 			"two deployments must not work on the same storage", about.Deployment, current.Deployment)}
 	}
+	if err := fsm.CheckRestore(then, now); err != nil {
+		return &exitError{code: ExitRefused, err: errors.New(explain.Error(err))}
+	}
 	outdated, err := compareStates(a.Err, about, then, current, now)
 	if err != nil {
 		return err
@@ -306,9 +311,9 @@ func compareStates(w io.Writer, about fsm.Backup, then *fsm.State, current fsm.B
 	}
 	var notes []string
 	if then.Origin() != now.Origin() {
-		notes = append(notes, "The snapshot is of an earlier deployment with this name. Its volumes come back as it has them, even if their data is gone.")
+		notes = append(notes, "The snapshot is of an earlier deployment with this name. Its volumes come back, and are in error if the driver does not find their data.")
 	} else if some := volumesOnlyIn(then, now); some != "" {
-		notes = append(notes, fmt.Sprintf("Deleted since: %s. A restore brings back their records, in error, and not their data.", some))
+		notes = append(notes, fmt.Sprintf("Deleted or forgotten since: %s. A restore brings back their records, and not their data: those whose data is gone will be in error.", some))
 	}
 	if some := volumesOnlyIn(now, then); some != "" {
 		notes = append(notes, fmt.Sprintf("Created since: %s. A restore forgets them, and their data stays on the storage.", some))
