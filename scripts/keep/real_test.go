@@ -1,0 +1,243 @@
+//go:build keep
+
+package keep
+
+import (
+	"bytes"
+	"context"
+	"encoding/json"
+	"errors"
+	"flag"
+	"fmt"
+	"io"
+	"net/http"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"slices"
+	"testing"
+	"time"
+
+	"github.com/lockstep-storage/lockstep/api/client"
+	"github.com/lockstep-storage/lockstep/fsm"
+	"github.com/lockstep-storage/lockstep/scripts/internal/freeport"
+)
+
+var bin = flag.String("bin", "", "the program lockstep") //nolint:gochecknoglobals // a flag
+
+// patience bounds every wait for the agent.
+const patience = 2 * time.Minute
+
+// TestReal gives two histories of three to the file driver.
+func TestReal(t *testing.T) {
+	t.Parallel()
+	example, err := filepath.Abs("../../driverhost/python/example.py")
+	if err != nil {
+		t.Fatal(err)
+	}
+	for seed := *first; seed < *first+*histories; seed++ {
+		t.Run(fmt.Sprint(seed), func(t *testing.T) {
+			t.Parallel()
+			sites := storageOf(t)
+			a := &agent{t: t, sites: sites, driver: "file", options: "replication_interval: 300ms, ", round: 700 * time.Millisecond}
+			if seed%3 == 0 {
+				a.driver, a.options, a.round = example, "", 2500*time.Millisecond
+			}
+			a.found()
+			defer a.kill()
+			h := newHistory(t, seed, a, sites)
+			h.full = a.driver == "file"
+			h.run()
+		})
+	}
+}
+
+// agent is a deployment of one real node.
+type agent struct {
+	t               *testing.T
+	sites           *storage
+	driver, options string
+	round           time.Duration
+
+	api       string
+	client    *client.Client
+	process   *exec.Cmd
+	groupType string
+}
+
+func (a *agent) must(err error) {
+	a.t.Helper()
+	if err != nil {
+		log, _ := os.ReadFile(a.file("log"))
+		a.t.Fatalf("%v\n%s", err, log[max(0, len(log)-4000):])
+	}
+}
+
+func (a *agent) file(name string) string { return filepath.Join(a.sites.dir, name) }
+
+func (a *agent) found() {
+	port, err := freeport.Find(a.t.Context(), 3)
+	a.must(err)
+	paths, err := json.Marshal(a.sites.paths())
+	a.must(err)
+	a.api = fmt.Sprint("127.0.0.1:", port)
+	a.must(os.WriteFile(a.file("config"), fmt.Appendf(nil, `node: node1
+deployment: %s
+data_dir: %s
+bootstrap_expect: 1
+api: {listen: %q}
+raft: {listen: "127.0.0.1:%d"}
+gossip: {listen: "127.0.0.1:%d"}
+backends: [{name: files, cluster: %s, driver: %s, targets: [site-b, site-c], options: {%ssites: %s}}]
+`, name, a.file("data"), a.api, port+1, port+2, cluster, a.driver, a.options, paths), 0o600))
+	a.client, err = client.New([]string{a.api}, client.Options{User: "admin", Project: "p", Patience: patience})
+	a.must(err)
+	a.start()
+	a.await(func(s *fsm.State) bool { _, ok := s.Cluster(cluster); return ok && s.Format() > 1 })
+	a.must(a.client.EnsureVolumeType(a.t.Context(), "replicated", map[string]string{"replication_enabled": "<is> True"}))
+	a.must(a.client.EnsureVolumeType(a.t.Context(), "plain", nil))
+	a.groupType, err = a.post("group_types", `{"group_type": {"name": "g", "group_specs": {"group_replication_enabled": "<is> True"}}}`)
+	a.must(err)
+}
+
+// start starts the agent, and waits until it has reported the sites that it finds.
+func (a *agent) start() {
+	log, err := os.OpenFile(a.file("log"), os.O_WRONLY|os.O_CREATE|os.O_APPEND, 0o600)
+	a.must(err)
+	a.process = exec.CommandContext(a.t.Context(), *bin, "agent", "--config", a.file("config"))
+	a.process.Stdout, a.process.Stderr = log, log
+	a.must(errors.Join(a.process.Start(), log.Close()))
+}
+
+func (a *agent) kill() {
+	_ = a.process.Process.Kill() // it may have ended
+	_ = a.process.Wait()         // it reports the signal
+}
+
+func (a *agent) state() *fsm.State {
+	var backup bytes.Buffer
+	a.must(a.client.SaveSnapshot(a.t.Context(), &backup))
+	_, s, err := fsm.ReadBackup(&backup)
+	a.must(err)
+	return s
+}
+
+func (a *agent) await(holds func(*fsm.State) bool) bool {
+	return poll(patience, 100*time.Millisecond, func() bool { return holds(a.state()) })
+}
+
+func poll(within, every time.Duration, holds func() bool) bool {
+	tick := time.NewTicker(every)
+	defer tick.Stop()
+	for end := time.Now().Add(within); !holds(); <-tick.C {
+		if time.Now().After(end) {
+			return false
+		}
+	}
+	return true
+}
+
+// replicate lets the time of a round pass. No check depends on how far replication has got.
+func (a *agent) replicate() { <-time.After(a.round) }
+
+// send makes a request of Cinder's API, and returns the id in the answer, if any.
+func (a *agent) send(method, path, body string) (id string, err error) {
+	ctx, cancel := context.WithTimeout(a.t.Context(), patience)
+	defer cancel()
+	req, err := http.NewRequestWithContext(ctx, method, "http://"+a.api+"/v3/"+path, bytes.NewBufferString(body))
+	a.must(err)
+	req.Header = http.Header{"X-Auth-Token": {"admin:p"}, "Content-Type": {"application/json"}, "Openstack-Api-Version": {"volume 3.70"}}
+	res, err := http.DefaultClient.Do(req)
+	a.must(err)
+	text, err := io.ReadAll(res.Body)
+	a.must(errors.Join(err, res.Body.Close()))
+	if res.StatusCode >= http.StatusBadRequest {
+		return "", fmt.Errorf("%s: %s", res.Status, text)
+	}
+	var answer map[string]struct{ ID string }
+	_ = json.Unmarshal(text, &answer) // most answers are empty
+	for _, made := range answer {
+		id = made.ID
+	}
+	return id, nil
+}
+
+func (a *agent) post(path, format string, args ...any) (id string, err error) {
+	return a.send(http.MethodPost, path, fmt.Sprintf(format, args...))
+}
+
+func (a *agent) do(cmd fsm.Command) (id string, err error) {
+	ctx := a.t.Context()
+	switch c := cmd.(type) {
+	case fsm.CreateVolume:
+		group := ""
+		if c.Volume.GroupID != "" {
+			group = fmt.Sprintf(`, "group_id": %q`, c.Volume.GroupID)
+		}
+		return a.post("volumes", `{"volume": {"size": 1, "volume_type": %q%s}}`, c.Volume.VolumeType, group)
+	case fsm.CreateGroup:
+		return a.post("groups", `{"group": {"group_type": %q, "volume_types": ["replicated"]}}`, a.groupType)
+	case fsm.SetGroupReplication:
+		return a.post("groups/"+c.ID+"/action", `{"enable_replication": {}}`)
+	case fsm.CreateSnapshot:
+		return a.post("snapshots", `{"snapshot": {"volume_id": %q}}`, c.Snapshot.VolumeID)
+	case fsm.RetypeVolume:
+		return a.post("volumes/"+c.ID+"/action", `{"os-retype": {"new_type": %q}}`, c.Type)
+	case fsm.ExtendVolume:
+		return "", a.client.ExtendVolume(ctx, c.ID, c.Size)
+	case fsm.DeleteVolume:
+		return a.send(http.MethodDelete, "volumes/"+c.ID+"?cascade=true", "")
+	case fsm.SetClusterDisabled:
+		return "", a.client.EnableCluster(ctx, cluster)
+	case fsm.AdoptCluster:
+		return "", a.client.AdoptCluster(ctx, cluster, cluster, fmt.Sprintf("%s %d %d", c.ActiveBackendID, c.Epoch, c.Claim))
+	case fsm.ReprotectSite:
+		_, err = a.client.Reprotect(ctx, cluster, c.BackendID, "")
+		return "", err
+	case fsm.DiscardAside:
+		return "", a.client.DiscardAside(ctx, cluster, c.BackendID, c.Mark)
+	}
+	return "", fmt.Errorf("no request makes %T", cmd)
+}
+
+// failOver kills the agent as soon as it has claimed the promotion, and starts it again.
+func (a *agent) failOver(cmd fsm.RequestFailover, crash func()) (string, error) {
+	ctx := a.t.Context()
+	f, err := a.client.RequestFailover(ctx, client.FailoverRequest{Cluster: cluster, Group: cmd.Group, BackendID: cmd.Target, Mode: string(cmd.Mode)}, "")
+	for err == nil && crash != nil && !f.Finished() {
+		if slices.ContainsFunc(f.Attempts, func(one client.Attempt) bool { return one.ClaimIndex != 0 }) {
+			a.kill()
+			crash()
+			a.restart()
+			break
+		}
+		f, err = a.client.WaitFailover(ctx, f.ID, f.Index, time.Second)
+	}
+	return f.ID, err
+}
+
+// restart starts the agent, and waits until the state no longer shows the reports of the last one.
+func (a *agent) restart() {
+	began := fsm.TimeOf(time.Now())
+	a.start()
+	a.await(func(s *fsm.State) bool {
+		cl, _ := s.Cluster(cluster)
+		_, ahead := s.Ahead(cluster)
+		_, moving := s.Unfinished(cluster)
+		svc, _ := s.Service("node1@files")
+		return ahead || moving || cl.Held || a.sites.lost[cl.ActiveBackendID] || svc.Reported.At > began
+	})
+}
+
+func (a *agent) restore(backup []byte) error {
+	return a.client.RestoreSnapshot(a.t.Context(), bytes.NewReader(backup), name, "")
+}
+
+func (a *agent) refound(backup []byte) {
+	a.kill()
+	a.must(errors.Join(os.RemoveAll(a.file("data")), os.Mkdir(a.file("data"), 0o700), os.WriteFile(a.file("backup"), backup, 0o600)))
+	if out, err := exec.CommandContext(a.t.Context(), *bin, "snapshot", "restore", a.file("backup"), a.file("config"), "--yes").CombinedOutput(); err != nil {
+		a.must(fmt.Errorf("%w: %s", err, out))
+	}
+	a.restart()
+}
