@@ -2344,7 +2344,7 @@
 - name: old-site-not-left
   guarantee: G3
   rule: a site that a failed failover may have promoted is closed after the next one
-  new: 'case before.Unknown && before.Target != f.Target && false:'
+  new: 'if site != f.Target && false {'
   tests: [./fsm SiteThatMayHaveBeenPromoted]
   quick: true
 
@@ -2939,7 +2939,7 @@
 - name: failback-opens-an-old-copy
   guarantee: D9
   rule: an old copy in place at a site that follows becomes a replica
-  new: 'if false {'
+  new: 'case placed && false:'
   tests: [./driverhost/file FailbackOpensNoOldCopy]
   quick: true
 
