@@ -2,6 +2,7 @@ package fsm_test
 
 import (
 	"errors"
+	"slices"
 
 	"github.com/lockstep-storage/lockstep/fsm"
 )
@@ -103,11 +104,15 @@ func (h *history) checkGroups(cmd fsm.Command) {
 		if _, ok := cmd.(fsm.RestoreBackup); ok {
 			continue // it is the volume of the backup
 		}
+		if c, ok := cmd.(fsm.ReportFound); ok && slices.ContainsFunc(c.Volumes, func(f fsm.VolumeFound) bool { return f.ID == v.ID }) {
+			continue // the storage says where it is
+		}
 		about := f.Cluster == cluster && (f.Group == "" || f.Group == v.GroupID)
 		switch {
 		case !known || old.Index != v.Index:
 		case v.Site != old.Site && (!v.Replicated && !v.Uncreated && v.BackendID == old.BackendID && old.BackendID != "" || !about && v.Replicated):
 			h.Errorf("site of %s changed from %q to %q", v.ID, old.Site, v.Site)
+		case old.Missed() && v.Site == old.Site && v.BackendID == old.BackendID && old.BackendID != f.Target: // its newest data stay
 		case f.Epoch == h.epoch(f.Cluster) && f.Epoch > h.before[f.Cluster].Epoch && about && v.Replicated && v.Site != f.Target:
 			h.Errorf("%s is at %q after the switch to %q", v.ID, v.Site, f.Target)
 		case !about && v.Replicated && f.ID != "" && v.Status != old.Status:

@@ -19,13 +19,7 @@ func (s *State) recordSites(m Meta) {
 	s.settleAll(m)
 	s.volumes.Copy().Scan(func(_ string, r *record) bool {
 		if r.replicated && r.cold != nil && r.cold.failedEpoch != 0 {
-			v := r.unpack()
-			if site, lost := s.lostAt(&v); lost {
-				v.BackendID = intern(site) //mutant:upgrade-forgets-missed-volumes
-			} else {
-				v.FailedEpoch = 0
-			}
-			s.store(pack(&v))
+			s.recordMissed(new(r.unpack()))
 		}
 		return true
 	})
@@ -43,6 +37,16 @@ func (s *State) recordSites(m Meta) {
 			s.clusters.Set(cl.Name, &cl)
 		}
 	}
+}
+
+// recordMissed writes its site into the record of a volume for which a failover has failed.
+func (s *State) recordMissed(v *Volume) {
+	if site, lost := s.lostAt(v); lost {
+		v.BackendID = intern(site) //mutant:upgrade-forgets-missed-volumes
+	} else {
+		v.FailedEpoch = 0
+	}
+	s.store(pack(v))
 }
 
 // placeStaged gives their sites to the results of promotions that are under way.

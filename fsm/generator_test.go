@@ -69,6 +69,8 @@ func (g *generator) next(s *fsm.State) fsm.Command {
 		if cmd := g.member(s); cmd != nil {
 			return cmd
 		}
+	case n < 84 && s.Format() > 2:
+		return g.found(s)
 	}
 	return g.step(s)
 }
@@ -123,9 +125,7 @@ func (g *generator) admin(s *fsm.State) fsm.Command {
 	case 0:
 		return fsm.RegisterNode{Node: fsm.Node{ID: fmt.Sprint("node", g.rng.IntN(4))}}
 	case 1:
-		switch g.rng.IntN(5) {
-		case 4:
-			return g.found(s)
+		switch g.rng.IntN(4) {
 		case 0:
 			return g.upgrade()
 		case 1:
@@ -184,7 +184,7 @@ func (g *generator) found(s *fsm.State) fsm.Command {
 	site := pick(g, "default", "site-b", "site-c")
 	if is, ok := s.Site(cl.Name, site); ok && is.Seen.Aside.Copies > 0 {
 		return fsm.DiscardAside{Cluster: cl.Name, BackendID: site, Mark: is.Seen.Aside.Mark}
-	} else if ok && cl.Survey.AskedIn == 0 && s.Format() > 2 {
+	} else if ok && cl.Survey.AskedIn == 0 {
 		is.Seen.Aside = fsm.Aside{Copies: 1, Mark: "m"}
 		return fsm.ReportSites{Host: svc.Host, More: true, Sites: []fsm.SiteReport{is.Seen}}
 	}

@@ -127,7 +127,7 @@ func (c RetypeVolume) apply(s *State, m Meta) error {
 	if seen.busy() || seen.Status != StatusAvailable && seen.Status != StatusInUse {
 		return statusRefusal(seen.Status, StatusAvailable, StatusInUse)
 	}
-	if t.Name == v.VolumeType && (t.Replicated() == v.Replicated || !s.recordsSites()) { // a survey may have found that they differ
+	if s.hasType(v, &t) {
 		return refuseField(ErrConflict, VolumeTypeUnchanged, "new_type", c.Type, v.ID, t.Name)
 	}
 	if t.Replicated() && len(s.Targets(v.clusterName())) == 0 {
@@ -171,6 +171,12 @@ func (c EndOperation) endRetype(s *State, op *Operation, v *Volume, before Volum
 	if !v.Replicated {
 		v.BackendID = intern(cl.ActiveBackendID)
 	}
+}
+
+// hasType reports whether a volume has a type already. A survey may have found that the storage
+// does not replicate it as the type says.
+func (s *State) hasType(v *Volume, t *VolumeType) bool {
+	return t.Name == v.VolumeType && (t.Replicated() == v.Replicated || !s.recordsSites())
 }
 
 // retype gives a volume another type, and moves its usage there. The caller stores the volume.

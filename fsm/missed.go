@@ -63,7 +63,7 @@ func (s *State) placed(f *Failover, r VolumeResult) VolumeResult {
 	return r
 }
 
-// stageMissed gives each volume a result that had missed a failover and has none. A driver may
+// stageMissed adds the missing results of volumes that had missed a failover. A driver may
 // omit the volumes that it has promoted, and is not asked for the others.
 func (s *State) stageMissed(f *Failover, m Meta) {
 	for id := range s.missedBy(f) {

@@ -60,6 +60,21 @@ func TestG17_SurveyCorrectsTheRecords(t *testing.T) {
 	}
 }
 
+func TestG17_SurveyTellsAnOlderCopyFromTheLastOne(t *testing.T) {
+	t.Parallel()
+	for want, found := range map[string]fsm.VolumeFound{
+		"error at default": {ID: "v", Site: "site-b"},
+		"error at site-c":  {ID: "v", Site: "site-c", Closed: true},
+	} {
+		l := newDeployment(t)
+		l.volume("v", false)
+		l.failsOver("f1", "site-b")
+		l.do(l.upload(backup(t, l.s)))
+		l.survey(fsm.ReportFound{Volumes: []fsm.VolumeFound{found}})
+		equal(t, "volume", l.at("v"), want)
+	}
+}
+
 func TestG17_RestoreKeepsTheSizeOfAVolume(t *testing.T) {
 	t.Parallel()
 	l := newDeployment(t)
@@ -93,4 +108,135 @@ func TestG17_ConsentCoversOnlyWhatWasShown(t *testing.T) {
 	l.do(fsm.DiscardAside{Cluster: dev, BackendID: "site-b", Mark: "shown"})
 	equal(t, "the same copies are discarded", setsAside("shown"), true)
 	equal(t, "later ones are discarded", setsAside("later"), false)
+}
+
+func TestG17_AdoptionLeavesAHeldClusterHeld(t *testing.T) {
+	t.Parallel()
+	l := settled(t)
+	saved := backup(t, l.s)
+	l.failsOver("f1", "site-b")
+	l.do(fsm.ReportSites{Host: n1, Sites: []fsm.SiteReport{{BackendID: "default", Identity: "A"}, {BackendID: "site-b", Identity: "B", Epoch: 2, InUse: true}}})
+	l.claimed("f2", "site-c")
+	l.do(l.ended("f2"), l.giveUp("f2"))
+	l.do(l.upload(saved))
+	l.adoptsWhatIsShown()
+	equal(t, "held", l.cluster(dev).Held, true)
+}
+
+// adoptsWhatIsShown adopts the storage of dev.
+func (l *log) adoptsWhatIsShown() {
+	l.tb.Helper()
+	most, _ := l.s.Ahead(dev)
+	active, _ := l.s.InUse(dev)
+	l.do(fsm.AdoptCluster{Cluster: dev, ActiveBackendID: active.BackendID, Epoch: most.Seen.Epoch, Claim: most.Seen.Claim})
+}
+
+func TestG17_AdoptionAsksTheStorage(t *testing.T) {
+	t.Parallel()
+	l := newDeployment(t)
+	l.replicationGroup("g1", "grouped")
+	l.volume("moved", true)
+	l.volume("missed", true)
+	l.do(fsm.ReportSites{Host: n1, Sites: []fsm.SiteReport{{BackendID: "site-b", Identity: "B", Epoch: 9, Claim: 9, InUse: true}}})
+	l.adoptsWhatIsShown()
+	cl := l.cluster(dev)
+	l.refused(fsm.ReportFound{Host: n1, Epoch: cl.Epoch - 1, Survey: cl.Survey.AskedIn, Done: true}, fsm.ErrStale)
+	l.survey(fsm.ReportFound{
+		Unreached: []string{"default"}, Groups: []fsm.GroupFound{{ID: "g1", Site: "site-c"}},
+		Volumes: []fsm.VolumeFound{{ID: "moved", Site: "site-b", VolumeUpdate: fsm.VolumeUpdate{ProviderLocation: "b/moved"}}, {ID: "missed"}},
+	})
+	equal(t, "where servers are sent", l.vol("moved").ProviderLocation, "b/moved")
+	equal(t, "volume that only the lost site has", l.at("missed"), "error at default")
+	equal(t, "volume of the group", l.at("grouped"), "available at site-c")
+}
+
+func TestG17_UnseenSiteIsAskedWhenItReturns(t *testing.T) {
+	t.Parallel()
+	l := newDeployment(t)
+	l.volume("v", true)
+	l.do(l.upload(backup(t, l.s)))
+	l.survey(fsm.ReportFound{Unreached: []string{"site-b"}})
+	for _, site := range []string{"site-c", "site-b"} {
+		l.do(fsm.ReportFound{Host: n1, Epoch: l.cluster(dev).Epoch, Returned: site})
+		equal(t, "a survey is due after the return of "+site, l.cluster(dev).Survey.AskedIn != 0, site == "site-b")
+	}
+}
+
+func TestG17_RecoveryAsksTheStorage(t *testing.T) {
+	t.Parallel()
+	l := newDeployment(t)
+	before := l.s.Clone()
+	l.volume("v", true)
+	present := backup(t, l.s)
+	recovery := fsm.Recovery{Node: "node1", Index: l.index + 1, At: l.now}
+	l.s, _ = fsm.Recover(l.s, recovery, fsm.Directory{})
+	equal(t, "gate before the survey", l.s.Admit(n1, l.cluster(dev).Epoch, fsm.CallLook), error(fsm.ErrBehind))
+
+	l.s, _ = fsm.Recover(before, recovery, fsm.Directory{})
+	l.index++
+	l.do(l.upload(present))
+	equal(t, "volume that the recovery had forgotten", l.at("v"), "available at default")
+}
+
+func TestG17_RestoreKeepsTheSiteOfAGroup(t *testing.T) {
+	t.Parallel()
+	l := newDeployment(t)
+	l.replicationGroup("g1", "v")
+	saved := backup(t, l.s)
+	l.groupFailsOver("f1", "site-b")
+	l.do(l.upload(saved))
+	equal(t, "volume", l.at("v"), "available at site-b")
+}
+
+func TestG17_ClusterTakesItsGroupsAlong(t *testing.T) {
+	t.Parallel()
+	l := newDeployment(t)
+	l.replicationGroup("g1", "v")
+	l.groupFailsOver("f1", "site-b")
+	l.failsOver("f2", "site-c")
+	equal(t, "volume", l.at("v"), "available at site-c")
+}
+
+// All clusters share the history of failovers, which is bounded.
+func TestG17_UncertainSiteIsClosedAfterAnyNumberOfFailovers(t *testing.T) {
+	t.Parallel()
+	l := newDeployment(t)
+	l.claimed("f1", "site-b")
+	l.do(l.ended("f1"), l.giveUp("f1"))
+	for i := range 1000 {
+		l.do(fsm.RequestFailover{ID: fmt.Sprint("other", i), Cluster: lone, Target: "default", Mode: fsm.Forced})
+	}
+	l.claimed("f2", "default")
+	done := l.completed("f2", 0)
+	done.OldSite = fsm.OldSiteUnreachable
+	l.do(done)
+	old := slices.Collect(l.s.OldSites(dev))
+	equal(t, "site-b is to be closed", len(old) == 1 && old[0].BackendID == "site-b", true)
+}
+
+func TestG17_SnapshotIsAvailableOnlyWhereItIs(t *testing.T) {
+	t.Parallel()
+	l := newDeployment(t)
+	l.snapshots()
+	l.do(fsm.ReportFound{Host: n1, Epoch: 1, Snapshots: []fsm.SnapshotFound{{ID: "s", Site: "site-b", Absent: true}}})
+	l.failsOver("f1", "site-b")
+	equal(t, "at the site that lacks it", l.snap("s").Status, fsm.StatusError)
+	l.failsOver("f2", "default")
+	equal(t, "after the failback", l.snap("s").Status, fsm.StatusAvailable)
+}
+
+func TestG17_VolumeThatIsNotOpenedAgainIsInError(t *testing.T) {
+	t.Parallel()
+	l := newDeployment(t)
+	l.volume("v", true)
+	l.claimed("f1", "site-b")
+	l.stage("f1", fsm.VolumeResult{VolumeID: "v", Failed: true})
+	refusal := l.driverRefuses("f1", fsm.UnableToFailOver)
+	refusal.Reopened, refusal.Results = true, 1
+	l.do(refusal)
+	equal(t, "volume", l.at("v"), "error at default")
+	l.settle()
+	l.tell()
+	l.failsOver("f2", "default")
+	equal(t, "after a forced failover to the site in use", l.at("v"), "available at default")
 }

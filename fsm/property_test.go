@@ -52,14 +52,20 @@ type history struct {
 	ended            map[string]string // what the record of each ended failover must keep
 }
 
+// firstFormat returns the log format in which a history begins.
+func firstFormat(seed uint64) uint8 { return []uint8{1, fsm.Format}[seed%2] }
+
 func runHistory(t *testing.T, seed uint64) {
 	t.Helper()
 	g := newGenerator(seed)
-	l := deploymentIn(t, 1)
+	l := deploymentIn(t, firstFormat(seed))
 	l.replicationGroup("g0", "v0", "v1")
 	h := &history{
-		T: t, s: l.s, wire: l.s.Clone(), earlier: l.s.Clone(), m: fsm.Meta{Index: l.index},
+		T: t, s: l.s, wire: l.s.Clone(), m: fsm.Meta{Index: l.index},
 		before: map[string]fsm.Cluster{}, claims: map[string]uint64{}, ended: map[string]string{},
+	}
+	if l.s.Format() != fsm.Format {
+		h.earlier = l.s.Clone()
 	}
 	half := g.rng.IntN(historyLength)
 	for step := range historyLength {
@@ -280,7 +286,7 @@ func TestHistoriesReachEverything(t *testing.T) {
 		return slices.DeleteFunc(slices.Clone(wanted), func(want string) bool { return reached[want] })
 	}
 	for seed := uint64(0); seed < 600 && len(unreached()) > 0; seed++ {
-		g, l := newGenerator(seed+1000), deploymentIn(t, 1)
+		g, l := newGenerator(seed+1000), deploymentIn(t, firstFormat(seed))
 		l.replicationGroup("g0", "v0", "v1")
 		for range historyLength {
 			cmd := g.next(l.s)

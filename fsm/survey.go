@@ -3,6 +3,7 @@ package fsm
 import (
 	"cmp"
 	"slices"
+	"strings"
 )
 
 // Survey is the duty to ask the storage of a cluster where its volumes are. It follows every
@@ -12,6 +13,15 @@ type Survey struct {
 	AskedIn uint64 `cbor:"1,keyasint,omitempty"` // log index; 0 if no survey is due
 	Moved   bool   `cbor:"2,keyasint,omitempty"` // the storage has seen failovers that the records do not know
 	From    string `cbor:"3,keyasint,omitempty"` // with Moved: the site that the records take for the active one
+
+	// Unseen are the sites that did not answer in the last survey, one a line. Another
+	// survey is due when one of them returns.
+	Unseen string `cbor:"4,keyasint,omitempty"`
+}
+
+// Awaits reports whether the return of a site makes another survey due.
+func (sv Survey) Awaits(site string) bool {
+	return slices.Contains(strings.Split(sv.Unseen, "\n"), site)
 }
 
 // askSurvey makes a survey due. From is empty unless the storage has moved from that site. The
@@ -58,6 +68,7 @@ type ReportFound struct {
 	Volumes   []VolumeFound   `cbor:"6,keyasint,omitempty"`
 	Snapshots []SnapshotFound `cbor:"7,keyasint,omitempty"`
 	Done      bool            `cbor:"8,keyasint,omitempty"` // the survey ends
+	Returned  string          `cbor:"9,keyasint,omitempty"` // a site that answers again, see [Survey.Awaits]
 }
 
 func (c ReportFound) service() string { return c.Host }
@@ -82,12 +93,22 @@ func (c ReportFound) apply(s *State, m Meta) error {
 			s.putSnapshot(sn, m)
 		}
 	}
-	if c.Done {
-		next := new(*cl)
-		next.Survey = Survey{}
-		s.putCluster(next, m)
-	}
+	c.advance(s, new(*cl), m)
 	return nil
+}
+
+// advance ends the survey of a cluster, or makes the next one due. The cluster must be a copy.
+func (c ReportFound) advance(s *State, cl *Cluster, m Meta) {
+	switch {
+	case c.Done:
+		cl.Survey = Survey{Unseen: strings.Join(c.Unreached, "\n")}
+	case c.Returned != "" && cl.Survey.Awaits(c.Returned):
+		cl.Survey = Survey{}
+		s.askSurvey(cl, "", m.Index) //mutant:returned-site-not-surveyed
+	default:
+		return
+	}
+	s.putCluster(cl, m)
 }
 
 // cluster returns the cluster of the report, unless the storage may have changed since.
@@ -166,7 +187,7 @@ func (c ReportFound) volume(s *State, cl *Cluster, found VolumeFound) (_ *Volume
 	elsewhere := c.unseen(v.BackendID, cl.Survey.From)
 	switch {
 	case slices.Contains(c.Unreached, active), v.Uncreated && (found.Site == "" || s.refusedByDriver(v.ID, "")):
-	case v.BackendID != "" && found.Site != "" && found.Site != v.BackendID && !cl.Survey.Moved: // an older copy
+	case !cl.Survey.Moved && c.older(v, found, active):
 	case found.Site != "":
 		v.takeFound(found, active)
 	case elsewhere != "": //mutant:unseen-volume-declared-empty
@@ -175,6 +196,16 @@ func (c ReportFound) volume(s *State, cl *Cluster, found VolumeFound) (_ *Volume
 		v.loseData()
 	}
 	return v, v.facts() != was
+}
+
+// older reports whether the driver found an older copy of a volume that only one site has. If
+// that site had an unreplicated volume, the driver would prefer it to a closed copy, and to any
+// copy if the site is active.
+func (c ReportFound) older(v *Volume, found VolumeFound, active string) bool {
+	if v.BackendID == "" || found.Site == "" || found.Site == v.BackendID {
+		return false
+	}
+	return v.Replicated || slices.Contains(c.Unreached, v.BackendID) || !found.Closed && v.BackendID != active
 }
 
 // takeFound gives a volume what the storage says about it. Active is the site that it follows.
