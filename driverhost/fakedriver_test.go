@@ -28,6 +28,7 @@ type driver struct {
 	flying  int
 	sites   []driverhost.SiteReport
 	left    []uint64           // volumes left after each further call to resync
+	lists   []string           // the volumes in each promotion and resync
 	tokens  []driverhost.Token // tokens of the promotions
 }
 
@@ -150,7 +151,7 @@ func (d *driver) Capabilities() driverhost.Capabilities { return d.can }
 
 func (d *driver) Failover(ctx context.Context, req driverhost.FailoverRequest) (driverhost.FailoverResult, error) {
 	d.mu.Lock()
-	d.tokens = append(d.tokens, req.Token)
+	d.tokens, d.lists = append(d.tokens, req.Token), append(d.lists, lists(req.Volumes, req.Others))
 	d.mu.Unlock()
 	if err := d.call(ctx, "failover", fmt.Sprintf("%s to %s@%d", req.From, req.Target, req.Token.Epoch)); err != nil {
 		return driverhost.FailoverResult{}, err
@@ -190,6 +191,7 @@ func (d *driver) CloseSite(ctx context.Context, req driverhost.SiteRequest) erro
 
 func (d *driver) ResyncSite(ctx context.Context, req driverhost.SiteRequest) (is driverhost.Resync, err error) {
 	d.mu.Lock()
+	d.lists = append(d.lists, lists(req.Volumes, req.Others))
 	if len(d.left) > 0 {
 		is.Left, d.left = d.left[0], d.left[1:]
 	}

@@ -20,7 +20,7 @@ type FindRequest struct {
 
 // FindResult may omit what the driver cannot judge. Its record then stays as it is.
 type FindResult struct {
-	Unreached []string // sites that did not answer
+	Unreached []string // sites that did not answer; the agent asks again when Sites reports one
 	Volumes   []FoundVolume
 	Snapshots []FoundSnapshot
 	Groups    GroupSites // where each is open; empty if at none of the sites that answer
@@ -61,5 +61,5 @@ type DiscardRequest struct {
 type Aside struct {
 	Copies uint64 // of volumes and snapshots; 0 if nothing is set aside
 	Mark   string // changes whenever the copies do; at most 255 bytes
-	Where  string // how an operator gets at them, for people
+	Where  string // which they are, and how an operator gets at them, for people
 }

@@ -330,7 +330,7 @@ type FailoverCompletedRequest struct {
 	ActiveBackendID string // never empty: "default" after a failback
 	Identity        string // identity of the storage that the site is bound to; the driver rejects any other. Empty if the site is not bound
 
-	// Groups is nil if all replication groups are at the backend's site. See
+	// Groups has the replication groups that are at other sites. The agent always sets it. See
 	// [FailoverCompletedRequest.SiteOf].
 	Groups *GroupSites
 }

@@ -28,6 +28,7 @@ func (w *worker) measure(ctx context.Context, driver Driver) {
 			found, err = w.readSites(ctx, driver, (*fsm.State).SitesCurrent)
 			w.noteSites(found)
 			w.discard(ctx, driver)
+			err = errors.Join(err, w.reportReturned(ctx, found))
 		}
 		if err != nil {
 			w.logger.Debug("storage measurement failed", "error", err)
@@ -59,23 +60,28 @@ func (w *worker) measureOnce(ctx context.Context, driver Driver) error {
 		stats.At = time.Now()
 	}
 	if err == nil || len(stats.Targets) > 0 {
-		w.mu.Lock()
-		w.stats = &stats
-		if w.down = err != nil; !w.down {
-			w.contact = &stats
-		}
-		for _, target := range stats.Targets {
-			if w.past[target.BackendID] == nil {
-				w.past[target.BackendID] = &pastLag{}
-			}
-			w.past[target.BackendID].note(time.Now(), target.Lag)
-		}
-		w.mu.Unlock()
+		w.noteStats(&stats, err)
 	}
 	if err != nil {
 		return fmt.Errorf("the active site is unusable: %w", err)
 	}
 	return nil
+}
+
+// noteStats keeps a measurement. The problem is that of the active site.
+func (w *worker) noteStats(stats *Stats, problem error) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	w.stats = stats
+	if w.down = problem != nil; !w.down {
+		w.contact = stats
+	}
+	for _, target := range stats.Targets {
+		if w.past[target.BackendID] == nil {
+			w.past[target.BackendID] = &pastLag{}
+		}
+		w.past[target.BackendID].note(time.Now(), target.Lag)
+	}
 }
 
 // reportUnusable reports why the site that the driver was told is unusable, unless the
@@ -142,7 +148,7 @@ func (h *Host) Replication(cluster string) []Replication {
 	all := make([]Replication, len(w.stats.Targets))
 	for i, target := range w.stats.Targets {
 		lost := slices.ContainsFunc(w.sites, func(r SiteReport) bool { return r.BackendID == target.BackendID && r.Identity == "" })
-		all[i] = Replication{TargetStats: target, Host: w.svc.Host, At: w.stats.At, Reachable: !lost, Contact: w.contactOf(target.BackendID)}
+		all[i] = Replication{TargetStats: target, Host: w.svc.Host, At: w.stats.At, Reachable: !lost, Contact: w.contactOf(target)}
 		if past := w.past[target.BackendID]; past != nil {
 			all[i].Past = slices.Clone(past.most)
 		}
@@ -152,14 +158,17 @@ func (h *Host) Replication(cluster string) []Replication {
 
 // contactOf returns how far a target was behind when the active site last worked. The caller
 // holds w.mu.
-func (w *worker) contactOf(backendID string) fsm.Contact {
+func (w *worker) contactOf(target TargetStats) fsm.Contact {
 	if w.contact == nil {
 		return fsm.Contact{}
 	}
-	i := slices.IndexFunc(w.contact.Targets, func(t TargetStats) bool { return t.BackendID == backendID })
+	i := slices.IndexFunc(w.contact.Targets, func(t TargetStats) bool { return t.BackendID == target.BackendID })
 	if i < 0 { // it was the active site then
 		return fsm.Contact{}
 	}
 	lag := w.contact.Targets[i].Lag
+	if lag < 0 { // the target was away then, and the lag has only grown since
+		lag = target.Lag
+	}
 	return fsm.Contact{At: fsm.TimeOf(w.contact.At), LagKnown: lag >= 0, LagMS: max(lag, 0).Milliseconds(), Down: w.down}
 }

@@ -33,7 +33,7 @@ func (w *worker) survey(ctx context.Context, driver Driver, task fsm.Task) error
 	defer w.ungated.Add(-1)
 	report := fsm.ReportFound{Host: w.svc.Host, Epoch: task.Epoch, Survey: cl.Survey.AskedIn}
 	if finder, ok := finderOf(driver); ok {
-		err = w.findAll(ctx, finder, task, report)
+		report.Unreached, err = w.findAll(ctx, finder, task, report)
 	} else if cl.Survey.Moved && driver.Capabilities().Failover {
 		err = w.promoteAgain(ctx, driver, task, report)
 	}
@@ -51,8 +51,8 @@ func finderOf(driver Driver) (Finder, bool) {
 }
 
 // findAll asks for the groups, then for the volumes, then for the snapshots. Each request says
-// what the answers before it have corrected.
-func (w *worker) findAll(ctx context.Context, finder Finder, task fsm.Task, report fsm.ReportFound) error {
+// what the answers before it have corrected. It returns the sites that did not answer.
+func (w *worker) findAll(ctx context.Context, finder Finder, task fsm.Task, report fsm.ReportFound) (unreached []string, err error) {
 	for _, ask := range []func(*fsm.State, *FindRequest){
 		func(s *fsm.State, req *FindRequest) {
 			req.Groups = GroupSites{}
@@ -78,23 +78,38 @@ func (w *worker) findAll(ctx context.Context, finder Finder, task fsm.Task, repo
 	} {
 		req := FindRequest{ActiveBackendID: task.Target}
 		ask(w.cfg.State.Applied(), &req)
-		if err := w.find(ctx, finder, req, report); err != nil {
-			return err
+		silent, err := w.find(ctx, finder, req, report)
+		if err != nil {
+			return nil, err
 		}
+		unreached = append(unreached, silent...)
 	}
-	return nil
+	slices.Sort(unreached)
+	return slices.Compact(unreached), nil
 }
 
 // find makes one call, unless there is nothing to ask for, and commits its result.
-func (w *worker) find(ctx context.Context, finder Finder, req FindRequest, report fsm.ReportFound) error {
+func (w *worker) find(ctx context.Context, finder Finder, req FindRequest, report fsm.ReportFound) (unreached []string, err error) {
 	if len(req.Groups)+len(req.Volumes)+len(req.Snapshots) == 0 {
-		return nil
+		return nil, nil
 	}
 	found, err := finder.Find(ctx, req)
 	if err != nil {
-		return err
+		return nil, err
 	}
-	return w.reportFound(ctx, req, found, report)
+	return found.Unreached, w.reportFound(ctx, req, found, report)
+}
+
+// reportReturned makes another survey due if a site answers that the last one has missed.
+func (w *worker) reportReturned(ctx context.Context, sites []SiteReport) error {
+	var cl fsm.Cluster
+	w.state.View(func(s *fsm.State) { cl, _ = s.Cluster(w.clusterName(s)) })
+	for _, site := range sites {
+		if site.Identity != "" && cl.Survey.Awaits(site.BackendID) {
+			return w.report(ctx, fsm.ReportFound{Host: w.svc.Host, Epoch: cl.Epoch, Returned: site.BackendID})
+		}
+	}
+	return nil
 }
 
 // promoteAgain surveys a storage that has failed over, with a driver that cannot find volumes.
@@ -151,7 +166,7 @@ func (w *worker) findSnapshots(ctx context.Context, driver Driver, a claimedAtte
 	}
 	ctx, cancel := context.WithTimeout(ctx, snapshotsWithin)
 	defer cancel()
-	if err := w.find(ctx, finder, req, fsm.ReportFound{Host: w.svc.Host, Epoch: a.task.Epoch - 1}); err != nil {
+	if _, err := w.find(ctx, finder, req, fsm.ReportFound{Host: w.svc.Host, Epoch: a.task.Epoch - 1}); err != nil {
 		w.logger.Warn("snapshots not checked at the target", "failover", a.task.Failover, "error", err)
 	}
 }

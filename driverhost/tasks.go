@@ -98,16 +98,13 @@ func (w *worker) tellSite(ctx context.Context, driver Driver, s *fsm.State, task
 	return problem, context.Cause(ctx) //mutant:told-although-cancelled
 }
 
-// groupsElsewhere returns the groups that are not at the site of a task, or nil if there are none.
+// groupsElsewhere returns the groups that are not at the site of a task.
 func groupsElsewhere(s *fsm.State, task fsm.Task) *GroupSites {
 	sites := GroupSites{}
 	for g := range s.Moves(task.Cluster, "") {
 		if g.From != task.Target {
 			sites[g.ID] = g.From
 		}
-	}
-	if len(sites) == 0 {
-		return nil
 	}
 	return &sites
 }

@@ -72,8 +72,23 @@ func (p *promotion) dropOlder() error {
 		if err := p.target.setAside(name); err != nil { //mutant:older-copy-replicated
 			return err
 		}
+		if err := p.target.dropSidecar(name); err != nil {
+			return err
+		}
 	}
 	return nil
+}
+
+// dropSidecar removes a sidecar that has no file. A round would take that file for one that is
+// not mounted, and fail.
+func (s *site) dropSidecar(name string) error {
+	if listed, err := exists(s.file("meta", name)); err != nil || !listed {
+		return err
+	}
+	if has, err := s.has(name); err != nil || has {
+		return err
+	}
+	return s.drop(name)
 }
 
 // aside returns the files that a site and its groups have set aside, in order.
@@ -105,20 +120,35 @@ func (s *site) describeAside(paths []string) driverhost.Aside {
 	if len(paths) == 0 {
 		return driverhost.Aside{}
 	}
-	mark := sha256.New()
-	var dirs []string
+	var names, dirs []string
 	for _, path := range paths {
 		inSite := strings.TrimPrefix(path, s.file()+"/")
-		fmt.Fprintln(mark, inSite)
-		dirs = append(dirs, filepath.Dir(inSite)+"/")
+		names, dirs = append(names, inSite), append(dirs, filepath.Dir(inSite)+"/")
 	}
+	mark := sha256.Sum256([]byte(strings.Join(names, "\n")))
 	dirs = slices.Compact(dirs)
 	if len(dirs) > 2 {
 		dirs = []string{asideDir + "/", groupsDir + "/*/" + asideDir + "/"}
 	}
 	return driverhost.Aside{
-		Copies: uint64(len(paths)), Mark: hex.EncodeToString(mark.Sum(nil)[:8]), Where: "in " + strings.Join(dirs, " and ") + " of the site's directory",
+		Copies: uint64(len(paths)), Mark: hex.EncodeToString(mark[:8]),
+		Where: originals(paths) + ", in " + strings.Join(dirs, " and ") + " of the site's directory",
 	}
+}
+
+// originals names the volumes and snapshots of which files are set aside.
+func originals(paths []string) string {
+	const named = 10 // with the rest of the sentence, they must fit into a log entry
+	var names []string
+	for _, path := range paths {
+		name, _, _ := strings.Cut(filepath.Base(path), ".")
+		names = append(names, name)
+	}
+	slices.Sort(names)
+	if names = slices.Compact(names); len(names) > named {
+		return fmt.Sprintf("of %s and %d more", strings.Join(names[:named], ", "), len(names)-named)
+	}
+	return "of " + strings.Join(names, ", ")
 }
 
 // Discard implements [driverhost.Discarder].

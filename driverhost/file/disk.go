@@ -77,11 +77,12 @@ func (d disk) syncDir(dirs ...string) error {
 	return nil
 }
 
-// makeDir creates a directory and its missing parents, and makes the new names durable.
-func (d disk) makeDir(dir string) error {
+// makeDirBelow creates a directory and its missing parents below top, and makes the new names
+// durable. Top may be empty.
+func (d disk) makeDirBelow(top, dir string) error {
 	err := mkdir(dir)
-	if errors.Is(err, fs.ErrNotExist) {
-		if err := d.makeDir(filepath.Dir(dir)); err != nil {
+	if errors.Is(err, fs.ErrNotExist) && filepath.Dir(dir) != top {
+		if err := d.makeDirBelow(top, filepath.Dir(dir)); err != nil {
 			return err
 		}
 		err = mkdir(dir)

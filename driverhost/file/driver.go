@@ -26,9 +26,8 @@ type Driver struct {
 	sites map[string]*site
 
 	mu     sync.Mutex
-	inUse  string                               // backend id of the site that this driver was told to use
-	told   *driverhost.FailoverCompletedRequest // the committed sites; nil until the driver is told
-	groups map[string]map[string]*site          // the sites of replication groups, by group and backend id
+	told   driverhost.FailoverCompletedRequest // the committed sites
+	groups map[string]map[string]*site         // the sites of replication groups, by group and backend id
 
 	faults *faults
 	reader *siteReader
@@ -45,7 +44,8 @@ func Open(ctx context.Context, cfg Config, req driverhost.OpenRequest) (*Driver,
 	}
 	d := &Driver{
 		cfg: cfg, node: req.Node, host: req.Host, log: req.Logger,
-		sites: newSites(cfg), groups: map[string]map[string]*site{}, inUse: req.ActiveBackendID, faults: newFaults(), reader: newSiteReader(),
+		sites: newSites(cfg), groups: map[string]map[string]*site{}, faults: newFaults(), reader: newSiteReader(),
+		told: driverhost.FailoverCompletedRequest{Token: req.Token, ActiveBackendID: req.ActiveBackendID},
 	}
 	for id, s := range d.sites {
 		s.storage.bind(req.Identities[id])
@@ -54,7 +54,7 @@ func Open(ctx context.Context, cfg Config, req driverhost.OpenRequest) (*Driver,
 		d.log = hclog.NewNullLogger()
 	}
 	mounts, err := os.ReadFile("/proc/self/mountinfo")
-	err = errors.Join(err, d.checkSite(d.inUse), checkMounts(cfg, string(mounts)))
+	err = errors.Join(err, d.checkSite(req.ActiveBackendID), checkMounts(cfg, string(mounts)))
 	if err == nil {
 		err = prepareSites(ctx, d.sites, cfg.siteIDs())
 	}
@@ -98,7 +98,7 @@ func (d *Driver) checkSite(id string) error {
 func (d *Driver) current() *site {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	return d.sites[d.inUse]
+	return d.sites[d.told.ActiveBackendID]
 }
 
 // entry returns the journal entry for a call of this driver.

@@ -13,6 +13,14 @@ func (d *Driver) Round(ctx context.Context, from, to string, token driverhost.To
 	return d.lastRound(ctx, d.sites[from], d.sites[to], token)
 }
 
+// ReplicateGroups makes one round of replication of all groups to a site.
+func (d *Driver) ReplicateGroups(ctx context.Context, to string) error {
+	return d.replicateGroups(ctx, d.sites[to], map[string]*memory{})
+}
+
+// MakeDir creates a directory in a site.
+func (d *Driver) MakeDir(site, dir string) error { return d.sites[site].makeDir(dir) }
+
 // LookAt does the first step of a replication round: it reads both sites, and prepares a
 // new target.
 func (d *Driver) LookAt(ctx context.Context, from, to string) error {

@@ -29,7 +29,7 @@ type siteSeen struct {
 func (d *Driver) Find(ctx context.Context, req driverhost.FindRequest) (driverhost.FindResult, error) {
 	s := search{d: d, sites: map[string][]siteSeen{}}
 	if len(req.Groups)+len(req.Volumes) > 0 { // a failover asks for snapshots, and must not wait for the lost site
-		s.unreached = slices.DeleteFunc(d.cfg.siteIDs(), func(id string) bool { _, err := d.sites[id].state(); return err == nil })
+		s.unreached = d.unreached()
 	}
 	res := driverhost.FindResult{Unreached: s.unreached, Groups: driverhost.GroupSites{}}
 	for group := range req.Groups {
@@ -51,6 +51,11 @@ func (d *Driver) Find(ctx context.Context, req driverhost.FindRequest) (driverho
 	var err error
 	res.Snapshots, err = d.findSnapshots(ctx, req.Snapshots)
 	return res, err
+}
+
+// unreached returns the sites that do not answer.
+func (d *Driver) unreached() []string {
+	return slices.DeleteFunc(d.cfg.siteIDs(), func(id string) bool { _, err := d.sites[id].state(); return err == nil })
 }
 
 // of returns the sites of a group or of the backend that answer, the one that was opened last first.

@@ -143,16 +143,32 @@ func (d *Driver) replicateGroups(ctx context.Context, dst *site, memories map[st
 	return errors.Join(errs...)
 }
 
+// siteOfGroup returns the committed site of a group. If the driver was not told that, it takes the
+// site that is open and was opened last. That is certain only if all sites answer.
+func (d *Driver) siteOfGroup(group string) (string, error) {
+	if told := d.lastTold(); told.Groups != nil {
+		return told.SiteOf(group), nil //mutant:group-follows-an-uncommitted-site
+	}
+	if len(d.unreached()) > 0 {
+		return "", nil
+	}
+	sites, err := (&search{d: d, sites: map[string][]siteSeen{}}).of(group)
+	if err != nil || len(sites) == 0 {
+		return "", err
+	}
+	return openOf(sites), nil
+}
+
 func (d *Driver) replicateGroup(ctx context.Context, group, target string, m *memory) error {
 	sites, err := d.sitesOf(group)
 	if err != nil {
 		return err
 	}
-	told := d.lastTold()
-	if told == nil {
-		return nil
+	source, err := d.siteOfGroup(group)
+	if err != nil {
+		return err
 	}
-	src, dst := sites[told.SiteOf(group)], sites[target] //mutant:group-follows-an-uncommitted-site
+	src, dst := sites[source], sites[target]
 	if src == nil || src == dst {
 		return nil
 	}

@@ -30,7 +30,7 @@ func (d *Driver) FailoverCompleted(ctx context.Context, req driverhost.FailoverC
 	}
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	d.inUse, d.told = req.ActiveBackendID, &req
+	d.told = req
 	return nil
 }
 

@@ -107,11 +107,11 @@ func (d *Driver) replicateFrom(ctx context.Context, src, dst *site, m *memory, s
 
 // committed reports whether the opening of a site is committed, as far as this driver was told.
 func (d *Driver) committed(st siteState) bool {
-	told := d.lastTold()
-	return told == nil || st.Opened.Epoch <= told.Token.Epoch //mutant:replicated-before-the-commit
+	epoch := d.lastTold().Token.Epoch
+	return epoch == 0 || st.Opened.Epoch <= epoch //mutant:replicated-before-the-commit
 }
 
-func (d *Driver) lastTold() *driverhost.FailoverCompletedRequest {
+func (d *Driver) lastTold() driverhost.FailoverCompletedRequest {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	return d.told

@@ -1,6 +1,7 @@
 package file
 
 import (
+	"cmp"
 	"context"
 	"crypto/rand"
 	"errors"
@@ -36,6 +37,9 @@ func newSites(cfg Config) map[string]*site {
 	}
 	return sites
 }
+
+// makeDir creates a directory in the site. It fails if the site has just been unmounted.
+func (s *site) makeDir(dir string) error { return s.makeDirBelow(cmp.Or(s.root, s).file(), dir) }
 
 // sitesIn returns the sites in the directory sub of each of the backend's sites.
 func sitesIn(backend map[string]*site, sub string) map[string]*site {
@@ -117,7 +121,7 @@ func prepareSites(ctx context.Context, sites map[string]*site, ids []string) err
 	})
 	if !known {
 		for _, id := range ids {
-			if err := sites[id].makeDir(sites[id].dir); err != nil {
+			if err := sites[id].makeDirBelow("", sites[id].dir); err != nil {
 				return fmt.Errorf("new backend: site %s: %w", id, err)
 			}
 		}

@@ -80,10 +80,12 @@ func (p *pair) missing(ctx context.Context, name string) error {
 	}
 	moved := false
 	err = p.src.exclusive(ctx, func(st siteState) error {
-		_, err := p.src.readSidecar(name)
+		m, err := p.src.readSidecar(name)
 		switch {
 		case errors.Is(err, fs.ErrNotExist):
 			return nil // deleted meanwhile
+		case left && err == nil && p.src.lacks(volumePrefix+m.Volume):
+			return nil // it stays at the previous site with its volume
 		case left && st.Role == roleActive: //mutant:snapshot-left-behind
 			if moved, err = p.src.promoteName(ctx, name); err != nil {
 				return err
@@ -96,6 +98,12 @@ func (p *pair) missing(ctx context.Context, name string) error {
 		return err
 	}
 	return p.sync(ctx, name)
+}
+
+// lacks reports whether a site is known not to have a file in place.
+func (s *site) lacks(name string) bool {
+	here, err := exists(s.place(name))
+	return err == nil && !here
 }
 
 // comparison is the work on one replica in one round.

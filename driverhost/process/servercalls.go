@@ -124,11 +124,9 @@ func (s *server) Failover(ctx context.Context, req *driverpb.FailoverRequest) (*
 
 // FailoverCompleted implements [driverpb.DriverServer].
 func (s *server) FailoverCompleted(ctx context.Context, req *driverpb.FailoverCompletedRequest) (*driverpb.Done, error) {
-	told := driverhost.FailoverCompletedRequest{Token: tokenIn(req), ActiveBackendID: req.GetActiveBackendId(), Identity: req.GetIdentity()}
-	if groups := groupsOf(req.GetGroups()); groups != nil {
-		told.Groups = &groups
-	}
-	return done(s.driver.FailoverCompleted(ctx, told))
+	return done(s.driver.FailoverCompleted(ctx, driverhost.FailoverCompletedRequest{
+		Token: tokenIn(req), ActiveBackendID: req.GetActiveBackendId(), Identity: req.GetIdentity(), Groups: new(groupsOf(req.GetGroups())),
+	}))
 }
 
 // Demote implements [driverpb.DriverServer].

@@ -292,7 +292,7 @@ func (o *poolPromotion) complete(image *rbd.Image) error {
 }
 
 // arrived returns an error unless the target has the last data of an image. A volume that has
-// missed the failover away from here has none elsewhere.
+// missed the failover away from here has only older data elsewhere.
 func (o *poolPromotion) arrived(image *rbd.Image) error {
 	if o.missed[image.GetName()] {
 		return nil

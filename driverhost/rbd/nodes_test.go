@@ -165,6 +165,15 @@ func (n *nodes) available(all []driverhost.Volume) {
 // failOver requests a failover, and waits until every member has followed it.
 func (n *nodes) failOver(site, mode string) {
 	n.Helper()
+	if f := n.requestFailover(site, mode); f.Phase != client.PhaseDone || f.Partial() {
+		n.Fatalf("got %+v, want a complete failover", f)
+	}
+	n.settled(site)
+}
+
+// requestFailover requests a failover, and returns it when it has ended.
+func (n *nodes) requestFailover(site, mode string) client.Failover {
+	n.Helper()
 	begin := time.Now()
 	f, err := n.api.RequestFailover(n.Context(), client.FailoverRequest{Cluster: clusterName, BackendID: site, Mode: mode, Reason: "test"}, "")
 	if err != nil {
@@ -176,10 +185,7 @@ func (n *nodes) failOver(site, mode string) {
 		}
 		n.Logf("%.1f s: %s, attempt %d by %s %s", time.Since(begin).Seconds(), f.Phase, f.Attempt, f.Executor, f.Error)
 	}
-	if f.Phase != client.PhaseDone || f.Partial() {
-		n.Fatalf("got %+v, want a complete failover", f)
-	}
-	n.settled(site)
+	return f
 }
 
 // TestDeployment loses the primary site of three nodes that run the driver program, and

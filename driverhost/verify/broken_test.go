@@ -292,8 +292,18 @@ func (d *broken) CloseSite(ctx context.Context, req driverhost.SiteRequest) erro
 	}
 }
 
-func (d *broken) ResyncSite(context.Context, driverhost.SiteRequest) (driverhost.Resync, error) {
+func (d *broken) ResyncSite(_ context.Context, req driverhost.SiteRequest) (driverhost.Resync, error) {
+	if d.has("deletes a volume that stayed") && len(req.Others) > 0 {
+		return driverhost.Resync{}, os.Remove(req.Others[0].ProviderLocation)
+	}
 	return driverhost.Resync{}, nil // the file driver does it by itself
+}
+
+func (d *broken) Find(ctx context.Context, req driverhost.FindRequest) (driverhost.FindResult, error) {
+	if d.has("finds nothing") {
+		return driverhost.FindResult{}, nil
+	}
+	return d.Driver.Find(ctx, req)
 }
 
 func (d *broken) Stats(ctx context.Context) (driverhost.Stats, error) {

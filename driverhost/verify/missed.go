@@ -41,6 +41,7 @@ func (r *run) keepsMissed(ctx context.Context) error {
 	v.Missed, v.Site = false, ""
 	r.volumes = slices.Insert(r.volumes, 0, v)
 	if err := r.promote(ctx, req); err != nil {
+		r.volumes = r.volumes[1:]
 		return errors.Join(fmt.Errorf("the resync or the failback has lost the volume: %w", err), r.arrive(ctx, req, ""))
 	}
 	return r.arrive(ctx, req, onlyHere)
@@ -57,6 +58,7 @@ func (r *run) miss(ctx context.Context, v *driverhost.Volume) error {
 		return err
 	}
 	if err = r.create(ctx, v); err == nil {
+		r.volumes = r.volumes[:len(r.volumes)-1] // it cannot follow
 		err = r.writes(ctx, v, onlyHere)
 	}
 	if err != nil {
@@ -93,7 +95,7 @@ func (r *run) finds(ctx context.Context) error {
 		found[one.ID] = one
 	}
 	is := found[v.ID]
-	r.keep(&old, is.VolumeUpdate)
+	set(&old.ProviderLocation, is.ProviderLocation)
 	switch {
 	case found[absent.ID].Site != "":
 		return fmt.Errorf("a volume that was never created is found at site %q", found[absent.ID].Site)

@@ -229,6 +229,10 @@ func faults() map[string][]string {
 		"needs the primary to open":             {"the driver opens and fails over while the active site is down"},
 		"does not notice a lost site":           {"the driver opens and fails over while the active site is down"},
 		"fails over at most a thousand volumes": {"10,000 volumes that the storage lacks do not end a failover"},
+		"deletes a volume that stayed; finds nothing": {
+			"a volume that misses a failover survives the resync, and returns with a failback",
+			"volumes are found where they are",
+		},
 		"deletes snapshots only once; " +
 			"deletes volumes only once; " +
 			"logs its password when it deletes; " +

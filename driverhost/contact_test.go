@@ -1,0 +1,51 @@
+package driverhost_test
+
+import (
+	"context"
+	"errors"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/lockstep-storage/lockstep/driverhost"
+)
+
+// measuring is a driver whose measurement a test sets.
+type measuring struct {
+	*driver
+
+	next atomic.Pointer[measurement]
+}
+
+type measurement struct {
+	lag     time.Duration
+	problem error // of the active site
+}
+
+func (d *measuring) Stats(context.Context) (driverhost.Stats, error) {
+	m := d.next.Load()
+	return driverhost.Stats{Targets: []driverhost.TargetStats{{BackendID: "site-b", Lag: m.lag}}}, m.problem
+}
+
+func TestLagAtTheLastContact(t *testing.T) {
+	for name, c := range map[string]struct{ before, want time.Duration }{
+		"as it was measured":                     {time.Second, time.Second},
+		"as it is now, if the target was absent": {-1, time.Minute},
+	} {
+		bubble(t, name, func(t *testing.T) {
+			d := &measuring{driver: newDriver()}
+			d.next.Store(&measurement{lag: c.before})
+			n := start(newWorld(t), d.driver, func(cfg *driverhost.Config, svc *driverhost.Service) {
+				cfg.StatsEvery, svc.Open = 2*time.Second, opener(d.driver, d)
+			})
+			n.lease.grant()
+			time.Sleep(5 * time.Second)
+			d.next.Store(&measurement{lag: time.Minute, problem: errors.New("the site is lost")})
+			time.Sleep(5 * time.Second)
+			got := n.host.Replication(clusterName)[0].Contact
+			if !got.Down || !got.LagKnown || got.LagMS != c.want.Milliseconds() {
+				t.Errorf("got %+v, want a cluster that is down and a lag of %s", got, c.want)
+			}
+		})
+	}
+}
