@@ -37,6 +37,11 @@ func TestPlanOfAFailover(t *testing.T) {
 			ask: obj{"backend_id": "site-b", "mode": "forced"}, target: follows, possible: true,
 			says: map[string]string{"replication": "ok: the writes of the last 1.2s may be lost"},
 		},
+		"with an unknown lag": {
+			ask: obj{"backend_id": "site-b", "mode": "forced"}, possible: true,
+			target: api.Replication{BackendID: "site-b", Reachable: true, Healthy: true, Lag: -1},
+			says:   map[string]string{"replication": "warning: does not know how far"},
+		},
 		"planned, to a site out of reach that does not follow": {
 			ask: obj{"backend_id": "site-b", "mode": "planned"}, unreachable: errors.New("far: no route"),
 			target: api.Replication{BackendID: "site-b", Lag: -1, Error: "link down"},

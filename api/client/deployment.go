@@ -191,7 +191,7 @@ func (c Cluster) Stranded() []GroupSite {
 	})
 }
 
-// Unrecorded reports whether the storage has volumes, and a log that is behind it has none. A
+// Unrecorded reports whether the storage has volumes, and a log that is behind it is empty. A
 // backup must then bring their records back before an operator adopts the storage.
 func (c Cluster) Unrecorded() bool {
 	return c.Shown != "" && c.Volumes == 0 && slices.ContainsFunc(c.Sites, func(s StorageSite) bool { return s.Volumes > 0 })

@@ -31,8 +31,9 @@ paths:
       summary: Resynchronise a site that a failover has left
       description: >-
         Discards what only that site has. The request fails until the cluster has closed the site. Without `backend_id`, it selects the only
-        site that was left. The record of the cluster shows the progress.
-      body: {record: {backend_id?: short_text}}
+        site that was left. The record of the cluster shows the progress. With `set_aside`, it discards what the site has set aside, if
+        that still has this mark.
+      body: {record: {backend_id?: short_text, set_aside?: short_text}}
       answers: {202: cluster_truth}
   /v1/clusters/{name}/sites/{site}:
     delete:
@@ -265,7 +266,16 @@ components:
         age: {is: duration, description: Age of the report.}
     names: {record: {clusters: {is: [text], description: "Names of clusters, and hosts of services outside clusters."}, services: {is: [text], description: Hosts.}}}
     member_event: {extends: member, record: {cluster: {is: text, description: Empty outside clusters.}, index: number}}
-    storage_site: {record: {backend_id: text, identity: text, in_use: {is: boolean, description: "The cluster works at this site. If the storage is ahead of the log, the storage decides."}, epoch: {is: number, description: Together with `claim` the greatest fencing token that the site had seen at `seen_at`.}, claim: number, volumes: {is: number, description: Number of volumes at `seen_at`.}, seen_at: {type: [string, "null"], format: date-time, description: When a member last reported the site.}, seen_by: {is: text, description: The member.}, bound_by: text}}
+    storage_site: {record: {backend_id: text, identity: text, in_use: {is: boolean, description: "The cluster works at this site. If the storage is ahead of the log, the storage decides."}, epoch: {is: number, description: Together with `claim` the greatest fencing token that the site had seen at `seen_at`.}, claim: number, volumes: {is: number, description: Number of volumes at `seen_at`.}, seen_at: {type: [string, "null"], format: date-time, description: When a member last reported the site.}, seen_by: {is: text, description: The member.}, bound_by: text, set_aside?: set_aside}}
+    set_aside:
+      description: Data that only this site had when it began to follow again. They stay until an operator discards them.
+      record:
+        copies: {is: number, description: Of volumes and snapshots.}
+        mark: {is: text, description: Changes whenever the copies do.}
+        where: {is: text, description: How to get at them.}
+        discarding: {is: boolean, description: An operator has given them up.}
+        message: {is: text, description: "What that means, and what to do."}
+    group_site: {record: {id: text, name: text, site: text}}
     old_site:
       record:
         backend_id: text
@@ -298,7 +308,8 @@ components:
         old_sites: {is: [old_site], description: "Sites that failovers have left, and that do not follow the active one yet."}
         replication: {is: [replication], description: Last measurement by the member on this node; empty without one.}
         volumes: {is: number, description: Number of volumes in the log.}
-        out_of_reach: {is: number, description: Number of volumes that the last failover left at other sites.}
+        out_of_reach: {is: number, description: Number of volumes that failovers have left at other sites.}
+        groups: {is: [group_site], description: Replication groups that work at another site.}
         failover: {is: text, description: "ID of the unfinished failover, or empty."}
         members: [member]
         index: number

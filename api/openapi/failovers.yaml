@@ -83,6 +83,12 @@ components:
         index: number
         attempts: [failover_attempt]
         unknown: {type: boolean, description: "Some attempt may have promoted the target. If such a failover fails, no member serves until another one succeeds."}
+        last_contact?:
+          description: The last measurement before the request in which the old site worked. Absent if no member knew one.
+          record:
+            at: {type: string, format: date-time}
+            lag: {is: text, description: How far the target was behind then; empty if unknown.}
+            down: {is: boolean, description: The cluster has not worked since.}
         record?: {type: object, description: "The facts of a failover that has ended. The audit files of the nodes hold the SHA-256 of this text. Lists leave it out."}
         now?:
           description: How an unfinished failover stands. Lists leave it out.

@@ -77,6 +77,9 @@ func TestTheReportKnowsEveryEnd(t *testing.T) {
 		"planned": {func(f *client.Failover) { f.Mode, f.Results = client.Planned, client.FailoverResults{} }, []string{
 			"promoted site-b in attempt 2", "so did every replicated volume", "No data: the storage copied the last writes before it closed default", "management calls for 7.31s",
 		}},
+		"with the last contact": {func(f *client.Failover) { f.Contact = client.Contact{At: at(-90_000), Lag: "1.2s", Down: true} }, []string{
+			"at 2026-11-22 02:58:30 UTC, those of at most 1.2s", "down since 2026-11-22 02:58:30 UTC, for 1m30s before the request",
+		}},
 		"refused": {func(f *client.Failover) {
 			f.Phase, f.Error, f.SwitchedAt, f.Attempts[1].End, f.Attempts[1].Error = client.PhaseFailed, "array says no", time.Time{}, client.AttemptRefused, "array says no"
 		}, []string{"It failed after 7.5s: array says no.", "prod@files stayed at default", "promoted nothing: array says no", "No data"}},

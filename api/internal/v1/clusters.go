@@ -60,7 +60,7 @@ type clusterView struct {
 	OldSites          []oldSiteView         `json:"old_sites"`    // sites that failovers have left, and that do not follow the active one yet
 	Replication       []client.Replication  `json:"replication"`  // the last measurement, preferably by the member on this node; empty without one
 	Volumes           uint64                `json:"volumes"`      // volumes in the replicated state
-	OutOfReach        uint64                `json:"out_of_reach"` // those that the last switch left at other sites
+	OutOfReach        uint64                `json:"out_of_reach"` // those that failovers have left at other sites
 	Groups            []client.GroupSite    `json:"groups"`       // replication groups that work at another site
 	Failover          string                `json:"failover"`     // ID of the unfinished failover
 	Members           []memberView          `json:"members"`
