@@ -62,22 +62,21 @@ func (w *writer) findFrozen() {
 // Ends returns the records of failovers that have ended, the oldest first. It leaves out
 // records that were changed.
 func Ends(dir string) (ends []Record, err error) {
-	return withField(dir, "ended", func(r *Record) bool { return r.Ended != nil })
+	return containing(dir, `"ended":{`, func(r *Record) bool { return r.Ended != nil })
 }
 
-// withField returns the unchanged records that have an object in a field, the oldest first.
-func withField(dir, field string, has func(*Record) bool) (found []Record, err error) {
-	key := []byte(`"` + field + `":{`)
+// containing returns the unchanged records that match, the oldest first. Their lines contain a text.
+func containing(dir, text string, matches func(*Record) bool) (found []Record, err error) {
 	files, err := Files(dir)
 	if err != nil {
 		return nil, err
 	}
 	for _, path := range files {
 		err = errors.Join(err, read(path, func(line []byte) {
-			if !bytes.Contains(line, key) {
+			if !bytes.Contains(line, []byte(text)) {
 				return // parsing every line would take long
 			}
-			if r, err := parse(line); err == nil && has(&r) {
+			if r, err := parse(line); err == nil && matches(&r) {
 				found = append(found, r)
 			}
 		}))

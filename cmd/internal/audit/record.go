@@ -21,9 +21,6 @@ type Record struct {
 	// Ended is set in the record of a failover's end. No request causes that record.
 	Ended *End `json:"ended,omitempty"`
 
-	// Recovered is set in the record of a recovery, which an operator makes while the node is stopped.
-	Recovered *Recovery `json:"recovered,omitempty"`
-
 	// Dropped counts the decisions before this record that are not in the files, because
 	// the disk did not take them. The node's log has them.
 	Dropped uint64 `json:"dropped,omitempty"`

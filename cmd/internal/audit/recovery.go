@@ -1,28 +1,15 @@
 package audit
 
 import (
-	"slices"
+	"net/http"
+	"strconv"
 
 	"github.com/lockstep-storage/lockstep/api"
 )
 
-// Recovery names a recovery that began an incarnation of the deployment without a request.
-type Recovery struct {
-	Incarnation uint64 `json:"incarnation"`
-	Node        string `json:"node"`   // that had the copy
-	Backup      bool   `json:"backup"` // the copy was a backup, and not the node's own log
-}
-
-// String returns the command that has made the recovery.
-func (r *Recovery) String() string {
-	if r.Backup {
-		return "snapshot restore on " + r.Node
-	}
-	return "recover on " + r.Node
-}
-
-// recovered records the last recovery, unless the files have it. A restore through the log has
-// the record of its request.
+// recovered records the last recovery, unless the files have it. An operator has made it while the
+// node was stopped, so the command stands in place of a request's method. A restore through the
+// log has the record of its request.
 func (w *writer) recovered() error {
 	if w.cfg.State == nil {
 		return nil
@@ -31,16 +18,19 @@ func (w *writer) recovered() error {
 	if !ok || last.Committed || last.Incarnation == w.incarnation {
 		return nil
 	}
-	known, err := withField(w.dir, "recovered", func(r *Record) bool { return r.Recovered != nil })
+	d := api.Decision{
+		At: last.At.Time(), User: last.By, Reason: last.Reason, Method: "recover", Path: last.Node, Status: http.StatusOK,
+		Asked: map[string]string{"incarnation": strconv.FormatUint(last.Incarnation, 10)},
+	}
+	if last.Backup {
+		d.Method = "snapshot restore"
+	}
+	known, err := containing(w.dir, `"incarnation":`, func(r *Record) bool { return r.Method == d.Method && r.Asked.String() == d.Asked.String() })
 	if err != nil { // then it may record the recovery twice
 		w.cfg.Logger.Warn("audit files not read completely", "dir", w.dir, "error", err)
 	}
-	if !slices.ContainsFunc(known, func(r Record) bool { return r.Recovered.Incarnation == last.Incarnation }) {
-		err := w.put(Record{
-			Decision:  api.Decision{At: last.At.Time(), User: last.By, Reason: last.Reason},
-			Recovered: &Recovery{Incarnation: last.Incarnation, Node: last.Node, Backup: last.Backup},
-		})
-		if err != nil {
+	if len(known) == 0 {
+		if err := w.put(Record{Decision: d}); err != nil {
 			return err
 		}
 	}

@@ -66,9 +66,6 @@ func (a *app) auditTail(path string, lines int) error {
 			if r.Ended != nil {
 				asked, answer = "end of failover "+r.Ended.Failover, string(r.Ended.Phase)
 			}
-			if r.Recovered != nil {
-				asked, answer = r.Recovered.String(), "done"
-			}
 			t.add(clock(r.At), printable(r.User), strings.Join(r.Roles, ","), r.From, printable(asked), printable(r.Reason), printable(answer))
 		}
 		return t.print(w)
