@@ -202,6 +202,8 @@ func (m *move) settle() {
 func (m *move) settleWithout() {
 	m.Result, m.Why, m.code = resultRefused, m.err.Error(), exitCode(m.err)
 	switch {
+	case m.To == "" && len(places(m.before)) > 2:
+		m.Next = "lockstep failover --site " + m.From + " --to SITE"
 	case m.To == "":
 		m.Next = "lockstep cluster show " + m.Cluster
 	case m.code == ExitRefused:

@@ -156,7 +156,7 @@ func TestFailoverOfASite(t *testing.T) {
 		"refused":         {"ahead good half", "-y --wait", cli.ExitRefused, "ahead good half", []string{"the storage is ahead", "lockstep failover ahead site-b --plan"}},
 		"failed":          {"ahead broken good", "-y --wait", cli.ExitError, "ahead broken good", []string{"the array is on fire", "lockstep failover broken site-b --wait", "1 failed, 1 refused"}},
 		"no other site":   {"good lonely", "-y --wait", cli.ExitRefused, "good", []string{"it has no other site", "lockstep cluster show lonely"}},
-		"several targets": {"good wide", "-y --wait", cli.ExitRefused, "good", []string{"name one with --to: site-b, site-c"}},
+		"several targets": {"good wide", "-y --wait", cli.ExitRefused, "good", []string{"name one with --to: site-b, site-c", "lockstep failover --site default --to SITE"}},
 		"chosen target":   {"good wide", "-y --wait --to site-c", cli.ExitRefused, "wide", []string{"it has no site site-c, only site-b"}},
 		"left out":        {"good half", "-y --wait --except half", cli.ExitDone, "good", []string{"done"}},
 		"plan":            {"ahead good", "--plan", cli.ExitRefused, "", []string{"it would be refused: the storage is ahead"}},
