@@ -23,6 +23,7 @@ NEEDS_tags       := /usr/include/rbd/librbd.h=librbd-dev /usr/include/rados/libr
 NEEDS_scripts    := /usr/bin/flake8=flake8 /usr/bin/mypy=mypy shellcheck=shellcheck
 NEEDS_compat     := $(PYTHON_DRIVER)
 NEEDS_disaster   := $(PYTHON_DRIVER)
+NEEDS_keep       := $(PYTHON_DRIVER)
 NEEDS_drivers    := $(PYTHON_DRIVER)
 NEEDS_cinder     := $(PYTHON_DRIVER) $(PYTHON_LIBRARIES)/cinder=python3-cinder
 NEEDS_clients    := cinder=python3-cinderclient openstack=python3-openstackclient
@@ -69,6 +70,8 @@ DISKFAULTS ?=
 COMPAT ?=
 #: Flags for disaster, such as DISASTER=-short
 DISASTER ?=
+#: Flags for keep, such as KEEP='-run Simulated -histories=20000'
+KEEP ?= -histories=12
 #: Flags for ui, such as UI=-short
 UI ?=
 #: Flags for terminal, such as TERMINAL='-short -v'
@@ -320,6 +323,11 @@ disaster-programs: build
 disaster: disaster-programs ## Lose disks, nodes and the whole deployment, and bring it back with the commands of docs/runbooks.md; upgrade and roll back
 	$(INSTALL) $(NEEDS_disaster)
 	go test -count=1 -tags=disaster -timeout=25m -v ./scripts/disaster -bin=$(CURDIR)/bin/lockstep -earlier=$(or $(EARLIER),$(CURDIR)/bin/lockstep-earlier) -previous=$(CURDIR)/bin/lockstep-previous $(DISASTER)
+
+.PHONY: keep
+keep: build ## Random histories of writes, lost sites and restores, simulated and on an agent: the newest bytes must survive
+	$(INSTALL) $(NEEDS_keep)
+	go test -count=1 -tags=keep -parallel=6 -timeout=0 ./scripts/keep -bin=$(CURDIR)/bin/lockstep $(KEEP)
 
 .PHONY: terminal
 terminal: build ## Compare what an operator sees at a terminal with the truth, through seven disasters

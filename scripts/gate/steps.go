@@ -58,6 +58,7 @@ func steps() []step {
 		},
 
 		{name: "root", kind: slow, args: "root-test"},
+		{name: "keep", kind: slow, args: "keep"},
 		{name: "drivers", kind: slow, args: "drivers"},
 		{name: "cinder", kind: slow, args: "cinder"},
 		{name: "clients", kind: slow, args: "clients CLIENTS=-short"},
@@ -68,8 +69,8 @@ func steps() []step {
 		{name: "monitoring", kind: slow, args: "monitoring"},
 		{name: "attack", kind: slow, args: "attack ATTACK=-short"},
 		{name: "diskfaults", kind: slow, args: "diskfaults DISKFAULTS=-short"},
-		// Three nodes with Cinder's driver, and ours without nodes.
-		{name: "ceph", kind: slow, args: `ceph CEPH='-test.run="Deployment/Cinder|Rehearsal|Volumes"'`},
+		// Each story takes minutes, so each runs with only one of the two drivers.
+		{name: "ceph", kind: slow, args: `ceph CEPH='-test.run="Deployment/Cinder|Missed/lockstep|Rehearsal|Volumes"'`},
 		{name: "install", kind: slow, args: "install-test"},
 		{name: "systemd", kind: slow, args: "systemd-test"},
 	}

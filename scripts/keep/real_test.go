@@ -1,6 +1,6 @@
 //go:build keep
 
-package keep
+package keep_test
 
 import (
 	"bytes"
@@ -23,10 +23,10 @@ import (
 	"github.com/lockstep-storage/lockstep/scripts/internal/freeport"
 )
 
-var bin = flag.String("bin", "", "the program lockstep") //nolint:gochecknoglobals // a flag
+var bin = flag.String("bin", "", "the program lockstep")
 
 // patience bounds every wait for the agent.
-const patience = 2 * time.Minute
+const patience = time.Minute
 
 // TestReal gives two histories of three to the file driver.
 func TestReal(t *testing.T) {
@@ -39,9 +39,9 @@ func TestReal(t *testing.T) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			t.Parallel()
 			sites := storageOf(t)
-			a := &agent{t: t, sites: sites, driver: "file", options: "replication_interval: 300ms, ", round: 700 * time.Millisecond}
+			a := &agent{t: t, sites: sites, driver: "file", options: "options: {replication_interval: 300ms, ", round: 700 * time.Millisecond}
 			if seed%3 == 0 {
-				a.driver, a.options, a.round = example, "", 2500*time.Millisecond
+				a.driver, a.options, a.round = example, "targets: [site-b, site-c], options: {", 2500*time.Millisecond
 			}
 			a.found()
 			defer a.kill()
@@ -54,10 +54,11 @@ func TestReal(t *testing.T) {
 
 // agent is a deployment of one real node.
 type agent struct {
-	t               *testing.T
-	sites           *storage
-	driver, options string
-	round           time.Duration
+	t       *testing.T
+	sites   *storage
+	driver  string
+	options string // of the backend, up to the sites
+	round   time.Duration
 
 	api       string
 	client    *client.Client
@@ -85,10 +86,11 @@ func (a *agent) found() {
 deployment: %s
 data_dir: %s
 bootstrap_expect: 1
+failover: {attempts: 3, backoff: 100ms}
 api: {listen: %q}
 raft: {listen: "127.0.0.1:%d"}
 gossip: {listen: "127.0.0.1:%d"}
-backends: [{name: files, cluster: %s, driver: %s, targets: [site-b, site-c], options: {%ssites: %s}}]
+backends: [{name: files, cluster: %s, driver: %s, %ssites: %s}}]
 `, name, a.file("data"), a.api, port+1, port+2, cluster, a.driver, a.options, paths), 0o600))
 	a.client, err = client.New([]string{a.api}, client.Options{User: "admin", Project: "p", Patience: patience})
 	a.must(err)
@@ -100,13 +102,15 @@ backends: [{name: files, cluster: %s, driver: %s, targets: [site-b, site-c], opt
 	a.must(err)
 }
 
-// start starts the agent, and waits until it has reported the sites that it finds.
+// start starts the agent, and waits until it answers.
 func (a *agent) start() {
 	log, err := os.OpenFile(a.file("log"), os.O_WRONLY|os.O_CREATE|os.O_APPEND, 0o600)
 	a.must(err)
 	a.process = exec.CommandContext(a.t.Context(), *bin, "agent", "--config", a.file("config"))
 	a.process.Stdout, a.process.Stderr = log, log
 	a.must(errors.Join(a.process.Start(), log.Close()))
+	poll(patience, 50*time.Millisecond, func() bool { err = a.client.SaveSnapshot(a.t.Context(), io.Discard); return err == nil })
+	a.must(err)
 }
 
 func (a *agent) kill() {

@@ -1,4 +1,4 @@
-package keep
+package keep_test
 
 import (
 	"errors"
@@ -69,7 +69,7 @@ func writeNumber(path string, n int) error {
 	return errors.Join(err, f.Close())
 }
 
-// readNumber returns the number of the last write to a file, or 0 if there was none.
+// readNumber returns the number of the last write to a file, or 0 before the first write.
 func readNumber(path string) (int, error) {
 	f, err := os.Open(path)
 	if err != nil {

@@ -3552,3 +3552,211 @@
   rule: a promotion starts even if its list of volumes takes longer than a lease to arrive
   new: 'if false {'
   tests: [./driverhost/process TestG4_LongList]
+
+# --- the newest data of a volume
+
+- name: older-copy-promoted
+  guarantee: G17
+  rule: a volume is promoted only at the site that has its newest data
+  new: 'if false {'
+  tests: [./fsm TestG17_MissedVolume]
+  quick: true
+
+- name: left-where-it-was-not
+  guarantee: G17
+  rule: a volume that misses a second failover stays where the first has left it
+  new: 'r.LeftAt = cmp.Or(cl.siteOf(s.replicaGroup(&v)).backend)'
+  tests: [./fsm TestG17_MissedVolume]
+  quick: true
+
+- name: upgrade-forgets-missed-volumes
+  guarantee: G17
+  rule: log format 3 records the site of a volume that had missed a failover before
+  new: '_ = site'
+  tests: [./fsm TestG17_MissedVolume]
+  quick: true
+
+- name: group-stays-behind-its-cluster
+  guarantee: G17
+  rule: a failover of a cluster takes its groups along
+  tests: [./fsm TestG17_ClusterTakes]
+  quick: true
+
+- name: uncertain-site-forgotten
+  guarantee: G17
+  rule: a site that may be promoted is closed after any number of other failovers
+  tests: [./fsm TestG17_UncertainSite]
+  quick: true
+
+- name: unopened-volume-looks-whole
+  guarantee: G17
+  rule: a volume that the driver could not open again is in error
+  new: 'if false {'
+  tests: [./fsm TestG17_VolumeThatIsNotOpened]
+  quick: true
+
+- name: absent-snapshot-looks-whole
+  guarantee: G17
+  rule: a snapshot is available only at a site that has it
+  new: 'if seen, lost := s.derive(&v); lost || slices.Contains(sn.AbsentAt, seen.ID) {'
+  tests: [./fsm TestG17_Snapshot]
+  quick: true
+
+- name: adoption-opens-a-held-cluster
+  guarantee: G17
+  rule: an adoption opens a held cluster only if the storage knows more than the log
+  new: 'if true {'
+  tests: [./fsm TestG17_AdoptionLeaves]
+  quick: true
+
+- name: resync-outlives-an-adoption
+  guarantee: G17
+  rule: an adoption ends the consent to a resync
+  tests: [./fsm TestG17_AdoptionEnds]
+  quick: true
+
+- name: adoption-without-a-survey
+  guarantee: G17
+  rule: the storage is asked after an adoption
+  tests: [./fsm TestG17_AdoptionAsks]
+  quick: true
+
+- name: returned-site-not-surveyed
+  guarantee: G17
+  rule: a site that a survey has missed is asked when it returns
+  tests: [./fsm TestG17_UnseenSite]
+  quick: true
+
+- name: recovery-without-a-survey
+  guarantee: G17
+  rule: the storage is asked after a recovery
+  tests: [./fsm TestG17_RecoveryAsks]
+  quick: true
+
+- name: restore-without-a-survey
+  guarantee: G17
+  rule: the storage is asked after a restore
+  new: '_ = moved'
+  tests: [./fsm TestG17_UndoneRestore]
+  quick: true
+
+- name: forgotten-volume-declared-empty
+  guarantee: G17
+  rule: a volume that a restore or a recovery has forgotten is not taken for deleted
+  new: 'return r.sameLog || last.Index < created'
+  tests: [./fsm TestG17_UndoneRestore]
+  quick: true
+
+- name: restore-moves-a-group
+  guarantee: G17
+  rule: a restore keeps the site of a group
+  tests: [./fsm TestG17_RestoreKeepsTheSite]
+  quick: true
+
+- name: restore-believes-the-backup
+  guarantee: G17
+  rule: a restore keeps the facts about the storage
+  tests: [./fsm TestG17_RestoreKeepsTheSize]
+  quick: true
+
+- name: finding-of-another-epoch
+  guarantee: G17
+  rule: what a driver has found counts only in the epoch in which it was asked
+  new: 'if !ok {'
+  tests: [./fsm TestG17_AdoptionAsks]
+  quick: true
+
+- name: unseen-volume-declared-empty
+  guarantee: G17
+  rule: a volume that is not found has no data only if all sites have answered
+  new: 'case false:'
+  tests: [./fsm TestG17_Survey]
+  quick: true
+
+- name: volume-without-data-looks-whole
+  guarantee: G17
+  rule: a volume that no site has is in error
+  tests: [./fsm TestG17_Survey]
+  quick: true
+
+- name: unseen-data-discarded
+  guarantee: G17
+  rule: an operator discards only what was shown
+  new: 'if c.Mark == "" {'
+  tests: [./fsm TestG17_Consent]
+  quick: true
+
+- name: consent-covers-later-data
+  guarantee: G17
+  rule: the consent to discard ends when more is set aside
+  tests: [./fsm TestG17_Consent]
+  quick: true
+
+- name: discarded-without-consent
+  guarantee: G17
+  rule: a driver discards only at the request of an operator
+  new: 'if site.Seen.Aside.Copies == 0 {'
+  tests: [./driverhost TestG17_DataSetAside]
+  quick: true
+
+- name: missed-volume-promoted-elsewhere
+  guarantee: G17
+  rule: a driver is not asked to promote an older copy
+  new: 'if one := listed(s, v); false {'
+  tests: [./driverhost TestG17_DriverIsTold]
+  quick: true
+
+- name: missed-volume-resynchronised
+  guarantee: G17
+  rule: a resync is told to keep a volume that has missed a failover
+  tests: [./driverhost TestG17_DriverIsTold]
+  quick: true
+
+- name: older-copy-reopened
+  guarantee: G17
+  rule: a failover that is undone opens no older copy
+  new: 'active, missed := req.Volumes, []Volume(nil)'
+  tests: [./driverhost TestG17_DriverIsTold]
+  quick: true
+
+- name: own-data-overwritten
+  guarantee: G17
+  rule: a site that returns sets aside what only it has
+  new: 'return content, false, ctx.Err()'
+  tests: [./driverhost/file TestG17_ReturnedSite]
+  quick: true
+
+- name: later-data-discarded
+  guarantee: G17
+  rule: the file driver discards only the files that the mark stands for
+  new: 'if err != nil {'
+  tests: [./driverhost/file TestG17_ReturnedSite]
+  quick: true
+
+- name: older-copy-replicated
+  guarantee: G17
+  rule: a promotion opens no older copy of a volume that stays at another site
+  new: 'if err := error(nil); err != nil || name == "" {'
+  tests: [./driverhost/file TestG17_ForcedFailback]
+  quick: true
+
+- name: replicated-before-the-commit
+  guarantee: G17
+  rule: replication does not flow from a site whose opening is not committed
+  new: 'return epoch == 0 || st.Opened.Epoch <= epoch+1'
+  tests: [./driverhost/file TestG17_OnlyACommitted]
+  quick: true
+
+- name: group-follows-an-uncommitted-site
+  guarantee: G17
+  rule: a group is replicated from the site that the driver was told
+  new: '_ = told'
+  tests: [./driverhost/file TestG17_OnlyACommitted]
+  quick: true
+
+- name: site-failover-overlooks-groups
+  guarantee: G17
+  rule: the failover of a site moves the groups that work there
+  new: 'if g.Site == "" {'
+  tests: [./cmd/internal/cli MovesAGroup]
+  quick: true
