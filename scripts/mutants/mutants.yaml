@@ -162,7 +162,7 @@
 - name: switch-without-results
   guarantee: G6, D6
   rule: the switch is refused while results are missing
-  new: 'if results > c.Results {'
+  new: 'if results > want {'
   tests: [./fsm TestG6_ReadersSeeNoneOfTheSwitchOrAllOfIt, ./fsm, ./driverhost, ./scripts/sim]
   quick: true
 
@@ -1441,7 +1441,7 @@
 - name: adopted-within-the-epoch
   guarantee: G2
   rule: a cluster is adopted with an epoch above every token of its storage
-  new: 'cl.Epoch, cl.Claim, cl.Claims = max(most.Seen.Epoch, cl.Epoch), m.Index, ""'
+  new: 'cl.Epoch, cl.Claim, cl.Claims = max(seen, cl.Epoch), m.Index, ""'
   tests: ['./fsm StorageIsAhead|StorageAhead']
   quick: true
 
