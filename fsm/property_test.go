@@ -132,7 +132,7 @@ func (h *history) recover(at fsm.Time) {
 	equal(h, "the incarnation grows", h.s.Incarnation() > before.Incarnation(), true)
 	for was := range before.Clusters() {
 		is, _ := h.s.Cluster(was.Name)
-		is.Survey = was.Survey // it becomes due
+		is.Survey, is.Index = was.Survey, was.Index // a survey becomes due
 		equal(h, "the cluster stays as it was", reflect.DeepEqual(is, was), true)
 		equal(h, "its token grows", h.s.Fence(is.Claim) > before.Fence(was.Claim), true)
 	}

@@ -65,7 +65,10 @@ func Recover(from *State, r Recovery, has Directory) (*State, Recovery) {
 	}
 	for _, cl := range slices.Collect(values(&s.clusters)) {
 		s.askSurvey(&cl, "", r.Index) //mutant:recovery-without-a-survey
-		s.clusters.Set(cl.Name, &cl)
+		if cl.Survey.AskedIn == r.Index {
+			cl.Index = r.Index // readers that wait for a change must see this one
+			s.clusters.Set(cl.Name, &cl)
+		}
 	}
 	s.addRecovery(&r)
 	s.index = r.Index

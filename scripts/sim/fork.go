@@ -102,6 +102,11 @@ func (o *oracle) replay(e *raft.Log) {
 // begin adds the recovery itself, which takes the place of an entry.
 func (o *oracle) begin(r fsm.Recovery, has fsm.Directory) {
 	o.state, _ = fsm.Recover(o.state, r, has)
+	for cl := range o.state.Clusters() {
+		if cl.Index == r.Index {
+			o.was[cl.Name] = append(o.was[cl.Name], cl)
+		}
+	}
 	o.origin = o.state.Clone()
 	for uint64(len(o.log)) < r.Index {
 		o.log = append(o.log, &raft.Log{Index: uint64(len(o.log)) + 1, Type: raft.LogNoop})
