@@ -30,7 +30,7 @@ func TestRestoreIntoTheRunningDeployment(t *testing.T) {
 	d.refused(one, 3, "no volume has", "volume", "show", "gone")
 
 	restore := []string{"snapshot", "restore", file, "--yes", "--reason", "a script deleted all"}
-	if out := d.run(one, restore...); !strings.Contains(out, "Deleted since: 1 volume (") || !strings.Contains(out, "restored east") {
+	if out := d.run(one, restore...); !strings.Contains(out, "Deleted or forgotten since: 1 volume (") || !strings.Contains(out, "restored east") {
 		t.Errorf("the command does not say what it does:\n%s", out)
 	}
 	d.start(last) // it follows the log, and is not taken for a node of the past
