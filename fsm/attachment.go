@@ -17,8 +17,7 @@ const (
 	AttachAttached  AttachStatus = "attached"
 )
 
-// Attachment records which server uses a volume, or is about to. It keeps no connection
-// info: that may hold secrets, and the driver can return it again at any time.
+// Attachment records which server uses a volume, or is about to.
 type Attachment struct {
 	ID         string       `cbor:"1,keyasint"`
 	VolumeID   string       `cbor:"2,keyasint"`
@@ -32,10 +31,11 @@ type Attachment struct {
 	AttachedAt Time         `cbor:"10,keyasint,omitempty"`
 	CreatedAt  Time         `cbor:"11,keyasint,omitempty"`
 	UpdatedAt  Time         `cbor:"12,keyasint,omitempty"`
-	Index      uint64       `cbor:"13,keyasint,omitempty"` // log index of its creation
-	Connector  string       `cbor:"14,keyasint,omitempty"` // what the server says about itself, as JSON; only if the storage needs it
-	Site       string       `cbor:"15,keyasint,omitempty"` // where the server's connection leads
-	SiteEpoch  uint64       `cbor:"16,keyasint,omitempty"` // epoch that had led to Site when the server connected
+	Index      uint64       `cbor:"13,keyasint,omitempty"`                   // log index of its creation
+	Connector  string       `cbor:"14,keyasint,omitempty"`                   // what the server says about itself, as JSON; only if the storage needs it
+	Site       string       `cbor:"15,keyasint,omitempty"`                   // where the server's connection leads
+	SiteEpoch  uint64       `cbor:"16,keyasint,omitempty"`                   // epoch that had led to Site when the server connected
+	Export     Export       `cbor:"17,keyasint,omitzero" json:"-" since:"3"` // only if the driver cannot tell it again without a change
 }
 
 // MaxConnector is the greatest length of a connector in bytes.
@@ -219,7 +219,7 @@ func (c CreateAttachment) apply(s *State, m Meta) error {
 			return refuseField(ErrOverQuota, TooManyAttachments, "volume_uuid", v.ID, maxAttachments)
 		}
 		a.ProjectID, a.VolumeID = s.projectOf(&a, v), v.ID // also when an administrator attaches it //mutant:attachment-of-another-project
-		a.CreatedAt, a.UpdatedAt, a.Index, a.AttachedAt = m.At, m.At, m.Index, 0
+		a.CreatedAt, a.UpdatedAt, a.Index, a.AttachedAt, a.Export = m.At, m.At, m.Index, 0, Export{}
 		v.Status = to
 		if a.Status == AttachAttached {
 			a.AttachedAt = m.At
@@ -288,8 +288,7 @@ func (c UpdateAttachment) apply(s *State, m Meta) error {
 	if c.Complete {
 		a.Status = AttachAttached
 	} else {
-		a.Status, a.Connected, a.AttachedAt = AttachAttaching, true, m.At
-		a.HostName, a.Mountpoint, a.Mode, a.Connector = c.HostName, c.Mountpoint, c.Mode, c.Connector
+		c.giveConnector(a, m)
 	}
 	return s.editVolumeWith(a.VolumeID, m, func(v, _ *Volume) error {
 		if v.busy() {
@@ -313,6 +312,14 @@ func (c UpdateAttachment) apply(s *State, m Meta) error {
 		s.followAttachments(v) // another attachment may keep the volume in use
 		return nil
 	})
+}
+
+func (c UpdateAttachment) giveConnector(a *Attachment, m Meta) {
+	if a.Connector != c.Connector || a.Mode != c.Mode {
+		a.Export = Export{}
+	}
+	a.Status, a.Connected, a.AttachedAt = AttachAttaching, true, m.At
+	a.HostName, a.Mountpoint, a.Mode, a.Connector = c.HostName, c.Mountpoint, c.Mode, c.Connector
 }
 
 // DeleteAttachments ends an attachment of a volume. Without an ID, it ends the volume's

@@ -196,6 +196,7 @@ var commands = [...]declaration{
 	75: bounded(aUser[RecordRequest]).inFormat2(),
 	76: bounded(theService[ReportFound]).inFormat3(),
 	77: bounded(aUser[DiscardAside]).inFormat3(),
+	78: grows(theService[KeepExport]).inFormat3(),
 }
 
 // declaration defines the rules for one type of command. The zero value is the strictest:

@@ -234,8 +234,10 @@ const (
 // result is at least defaultText.
 func maxText(field string) int {
 	switch field {
-	case "Error", "Args", "Note", "ProviderLocation", "ReplicationDriverData", "ReplicationExtendedStatus":
+	case "Error", "Args", "Note", "ProviderLocation", "ReplicationDriverData", "ReplicationExtendedStatus", "ProviderAuth", "ProviderData", "InitiatorData":
 		return driverText
+	case "Info":
+		return MaxSealed
 	case "Connector":
 		return MaxConnector
 	case "Reference":

@@ -71,6 +71,8 @@ func (g *generator) next(s *fsm.State) fsm.Command {
 		}
 	case n < 84 && s.Format() > 2:
 		return g.found(s)
+	case n < 86 && s.Format() > 2:
+		return g.export(s)
 	}
 	return g.step(s)
 }
@@ -175,6 +177,17 @@ func (g *generator) restore(s *fsm.State) fsm.Command {
 	g.made++
 	g.staged = g.made
 	return fsm.BackupPart{Restore: fmt.Sprint("b", g.staged), Part: g.saved}
+}
+
+// export returns what a driver has answered for some attachment.
+func (g *generator) export(s *fsm.State) fsm.Command {
+	svc, _ := s.Service(g.host())
+	cl, _ := s.Cluster(svc.ClusterName())
+	c := fsm.KeepExport{Host: svc.Host, Epoch: g.off(cl.Epoch), VolumeID: "v0", Update: fsm.VolumeUpdate{ProviderAuth: "k.a"}, Initiator: "iqn", InitiatorData: "k.i"}
+	for a := range s.EveryAttachment(0) {
+		c.VolumeID, c.AttachmentID, c.Connector, c.Info = a.VolumeID, a.ID, a.Connector, "k.info"
+	}
+	return c
 }
 
 // found returns a report on the volumes of a cluster, or on what one of its sites has set aside.

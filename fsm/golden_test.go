@@ -201,6 +201,9 @@ func (l *log) surveys() {
 	}}, fsm.DiscardAside{Cluster: host, BackendID: "site-b", Mark: aside.Mark}, fsm.AdoptCluster{Cluster: host, ActiveBackendID: "default", Epoch: 4, Claim: 5})
 	cl := l.cluster(host)
 	l.do(fsm.ReportFound{Host: host, Epoch: cl.Epoch, Survey: cl.Survey.AskedIn, Done: true, Volumes: []fsm.VolumeFound{{ID: "surveyed", Site: "site-b", Size: 2}}})
+	l.do(fsm.KeepExport{
+		Host: host, Epoch: cl.Epoch, VolumeID: "surveyed", Update: fsm.VolumeUpdate{ProviderAuth: "k.auth", ProviderData: "{}"}, Initiator: "iqn", InitiatorData: "k.chap",
+	})
 }
 
 func TestGolden(t *testing.T) {

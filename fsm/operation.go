@@ -31,7 +31,8 @@ type Operation struct {
 	Replicated bool          `cbor:"10,keyasint,omitempty"` // whether volumes of that type are replicated
 	Reserved   Usage         `cbor:"11,keyasint,omitzero"`  // usage that counts for the volume's project until the operation ends
 
-	Multiattach bool `cbor:"12,keyasint,omitempty"` // whether several servers can use a volume of that type
+	Multiattach bool `cbor:"12,keyasint,omitempty"`                             // whether several servers can use a volume of that type
+	Moved       bool `cbor:"13,keyasint,omitempty" json:",omitempty" since:"3"` // another member has owed it, and may have made the call
 }
 
 // owe records a new operation.
@@ -41,6 +42,12 @@ func (s *State) owe(op *Operation, m Meta) { s.oweNth(op, 0, m) }
 // second, it would take half a year to need more. The bits above number the operations of
 // one entry.
 const maxIndexBits = 44
+
+// Untried reports whether only the member that owes an operation can have made its call, and
+// only after it had applied the log up to an index.
+func (s *State) Untried(op Operation, index uint64) bool {
+	return s.recordsSites() && !op.Moved && op.ID&(1<<maxIndexBits-1) > index //mutant:repeated-call-looks-new
+}
 
 // oweNth records the nth operation that one entry requests, with an id of its own.
 func (s *State) oweNth(op *Operation, n int, m Meta) {
@@ -289,7 +296,7 @@ func (c MoveOperations) apply(s *State, m Meta) error {
 		}
 		s.dropOperation(&op)
 		moved := op
-		moved.Host = to.Host
+		moved.Host, moved.Moved = to.Host, s.recordsSites()
 		s.putOperation(&moved)
 	}
 	if s.owesFreeze(cl, c.From) {

@@ -60,6 +60,7 @@ const (
 	sectionWebhooks
 	sectionFailures
 	sectionLocks
+	sectionInitiators
 )
 
 type sectionHead struct {
@@ -122,6 +123,7 @@ func (s *State) encode(enc *cbor.Encoder) error {
 		func() error { return encodeOptional(enc, sectionWebhooks, &s.webhooks) },
 		func() error { return encodeOptional(enc, sectionFailures, &s.failures) },
 		func() error { return encodeOptional(enc, sectionLocks, &s.locks) },
+		func() error { return encodeOptional(enc, sectionInitiators, &s.initiators) },
 		func() error { return encodeSection(enc, sectionOperations, &s.operations) },
 		func() error { return s.requests.encode(enc) },
 		func() error { return enc.Encode(sectionHead{Section: sectionEnd}) },
@@ -278,7 +280,7 @@ func (s *State) decodeSection(dec *cbor.Decoder, head sectionHead) error {
 		return decodeSection(dec, head, s.restoreSite)
 	case sectionOldSites:
 		return decodeSection(dec, head, s.restoreOldSite)
-	case sectionRecoveries, sectionParts, sectionEvents, sectionWebhooks, sectionFailures, sectionLocks:
+	case sectionRecoveries, sectionParts, sectionEvents, sectionWebhooks, sectionFailures, sectionLocks, sectionInitiators:
 		return s.decodeRare(dec, head)
 	case sectionEnd:
 	}
@@ -286,7 +288,7 @@ func (s *State) decodeSection(dec *cbor.Decoder, head sectionHead) error {
 }
 
 // decodeRare reads recoveries, the parts of a backup, events, how far each webhook has
-// got, failures and locks.
+// got, failures, locks and initiators.
 func (s *State) decodeRare(dec *cbor.Decoder, head sectionHead) error {
 	switch head.Section { //nolint:exhaustive // decodeSection has the others
 	case sectionRecoveries:
@@ -299,6 +301,8 @@ func (s *State) decodeRare(dec *cbor.Decoder, head sectionHead) error {
 		return decodeSection(dec, head, s.putFailure)
 	case sectionLocks:
 		return decodeSection(dec, head, s.putLock)
+	case sectionInitiators:
+		return decodeSection(dec, head, s.putInitiator)
 	}
 	return decodeSection(dec, head, func(v *Webhook) { s.webhooks.Set(v.Name, v) })
 }

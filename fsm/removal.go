@@ -121,6 +121,7 @@ func (s *State) forgetCluster(cluster string) {
 	s.clusters.Delete(cluster)
 	s.unbindAll(cluster)
 	s.forgetOldSites(cluster)
+	s.forgetInitiators(cluster)
 }
 
 // LostAt returns the site where a volume was left, if its services cannot reach it since

@@ -15,12 +15,13 @@ type storageFacts struct {
 	backend                              string
 	failedEpoch                          uint64
 	providerID, location, data, extended string
+	auth, providerData                   string
 }
 
 func (v *Volume) facts() storageFacts {
 	return storageFacts{
 		v.Size, v.Status, v.PreviousStatus, v.Replicated, v.Uncreated, v.Nominal, v.BackendID, v.FailedEpoch,
-		v.ProviderID, v.ProviderLocation, v.ReplicationDriverData, v.ReplicationExtendedStatus,
+		v.ProviderID, v.ProviderLocation, v.ReplicationDriverData, v.ReplicationExtendedStatus, v.ProviderAuth, v.ProviderData,
 	}
 }
 
@@ -28,6 +29,7 @@ func (v *Volume) setFacts(f storageFacts) {
 	v.Size, v.Status, v.PreviousStatus, v.Replicated, v.Uncreated, v.Nominal = f.size, f.status, f.previous, f.replicated, f.uncreated, f.nominal
 	v.BackendID, v.FailedEpoch = f.backend, f.failedEpoch
 	v.ProviderID, v.ProviderLocation, v.ReplicationDriverData, v.ReplicationExtendedStatus = f.providerID, f.location, f.data, f.extended
+	v.ProviderAuth, v.ProviderData = f.auth, f.providerData
 }
 
 // healthy reports whether a status says nothing but how far a volume is attached.
@@ -62,6 +64,7 @@ func (s *State) restoreUsers(from *State, m Meta) {
 		r.keepSnapshot(&sn)
 	}
 	r.keepOperations()
+	s.restoreInitiators(from)
 	s.keepAttachments(&r.now.attachments, m)
 	for _, cl := range slices.Collect(values(&s.clusters)) {
 		r.survey(&cl, from)

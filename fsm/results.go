@@ -23,6 +23,8 @@ type VolumeUpdate struct {
 	ReplicationExtendedStatus string `cbor:"13,keyasint,omitempty"`
 	ReplicationDriverData     string `cbor:"14,keyasint,omitempty"`
 	Clear                     Fields `cbor:"15,keyasint,omitempty"`
+	ProviderAuth              string `cbor:"16,keyasint,omitempty" json:"-" since:"3"` // sealed
+	ProviderData              string `cbor:"17,keyasint,omitempty" json:",omitempty" since:"3"`
 }
 
 // Fields is a set of the fields that a driver reports.
@@ -34,6 +36,8 @@ const (
 	FieldProviderLocation
 	FieldReplicationExtendedStatus
 	FieldReplicationDriverData
+	FieldProviderAuth
+	FieldProviderData
 )
 
 // set changes one field of a record, if the update says so.

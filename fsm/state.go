@@ -69,8 +69,9 @@ type State struct {
 	operations      btree.Map[uint64, *Operation]
 	owed            btree.Map[string, uint64] // host/operation -> operation
 	failures        btree.Map[uint64, *Failure]
-	failuresOf      btree.Map[string, uint64] // volume id/snapshot id -> number of its failure; without a snapshot it is the volume's
-	locks           btree.Map[string, *Lock]  // cluster/name
+	failuresOf      btree.Map[string, uint64]     // volume id/snapshot id -> number of its failure; without a snapshot it is the volume's
+	locks           btree.Map[string, *Lock]      // cluster/name
+	initiators      btree.Map[string, *Initiator] // cluster/name
 	requests        requests
 	recoveries      btree.Map[uint64, *Recovery]   // by incarnation
 	parts           btree.Map[uint64, *backupPart] // of a backup that is being restored, by offset
@@ -126,6 +127,7 @@ func (s *State) Clone() *State {
 		failures:        *s.failures.Copy(),
 		failuresOf:      *s.failuresOf.Copy(),
 		locks:           *s.locks.Copy(),
+		initiators:      *s.initiators.Copy(),
 		requests:        s.requests.clone(),
 		recoveries:      *s.recoveries.Copy(),
 		parts:           *s.parts.Copy(),
@@ -203,6 +205,7 @@ type coldestFields struct {
 	group                      string // shared by few volumes
 	adminMetadata              []KeyValue
 	reference                  string
+	providerAuth, providerData string
 	bootable, multiattach      bool
 	nominal, uncreated         bool
 }
@@ -210,12 +213,13 @@ type coldestFields struct {
 // packColdest returns the coldest part of v, or nil if all its fields are empty.
 func packColdest(v *Volume) *coldestFields {
 	if v.SnapshotID == "" && v.SourceVolumeID == "" && v.MigrationStatus == "" && v.GroupID == "" && len(v.AdminMetadata) == 0 && !v.Bootable && !v.Multiattach &&
-		v.Reference == "" && !v.Nominal && !v.Uncreated {
+		v.Reference == "" && !v.Nominal && !v.Uncreated && v.ProviderAuth == "" && v.ProviderData == "" {
 		return nil
 	}
 	return &coldestFields{
 		snapshotID: v.SnapshotID, sourceVolumeID: v.SourceVolumeID, migrationStatus: v.MigrationStatus, group: v.GroupID,
 		adminMetadata: v.AdminMetadata, bootable: v.Bootable, multiattach: v.Multiattach, reference: v.Reference, nominal: v.Nominal, uncreated: v.Uncreated,
+		providerAuth: v.ProviderAuth, providerData: v.ProviderData,
 	}
 }
 
@@ -260,6 +264,7 @@ func (r *record) unpack() Volume {
 		v.GroupID = more.group
 		v.AdminMetadata, v.Bootable, v.Multiattach = more.adminMetadata, more.bootable, more.multiattach
 		v.Reference, v.Nominal, v.Uncreated = more.reference, more.nominal, more.uncreated
+		v.ProviderAuth, v.ProviderData = more.providerAuth, more.providerData
 	}
 	return v
 }

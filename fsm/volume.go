@@ -77,6 +77,9 @@ type Volume struct {
 	Reference                 string            `cbor:"31,keyasint,omitempty"` // its name before it was adopted; empty if Lockstep created it
 	Nominal                   bool              `cbor:"32,keyasint,omitempty"` // an administrator set its status: no operation is behind it
 	Uncreated                 bool              `cbor:"33,keyasint,omitempty"` // its creation failed: no failover may promote it
+
+	ProviderAuth string `cbor:"34,keyasint,omitempty" json:"-" since:"3"`          // sealed: the credentials of its export
+	ProviderData string `cbor:"35,keyasint,omitempty" json:",omitempty" since:"3"` // whatever else its driver keeps
 }
 
 // busy reports whether a member owes an operation on the volume.
@@ -106,6 +109,8 @@ func (v *Volume) update(u VolumeUpdate) {
 	u.set(&v.ProviderLocation, u.ProviderLocation, FieldProviderLocation)
 	u.set(&v.ReplicationExtendedStatus, u.ReplicationExtendedStatus, FieldReplicationExtendedStatus)
 	u.set(&v.ReplicationDriverData, u.ReplicationDriverData, FieldReplicationDriverData)
+	u.set(&v.ProviderAuth, u.ProviderAuth, FieldProviderAuth)
+	u.set(&v.ProviderData, u.ProviderData, FieldProviderData)
 }
 
 // Volume returns a volume as the last committed switch leaves it. The volume is in error

@@ -1,0 +1,138 @@
+package fsm
+
+import "iter"
+
+// Some storage makes up credentials when it connects a server, and cannot tell them again. The
+// state keeps them for the driver. Members encrypt them first, so the log holds only sealed texts.
+
+// MaxSealed is the greatest length of sealed connection info in bytes.
+const MaxSealed = 96 << 10
+
+// Export is what a driver has answered for an attachment.
+type Export struct {
+	Info      string `cbor:"1,keyasint,omitempty"` // sealed connection info
+	Site      string `cbor:"2,keyasint,omitempty"` // where it leads
+	SiteEpoch uint64 `cbor:"3,keyasint,omitempty"` // as in [Attachment]
+}
+
+// Exported returns the sealed connection info of an attachment, unless a switch has moved its
+// volume since the driver gave it.
+func (s *State) Exported(a *Attachment) (info string, ok bool) {
+	v, known := s.stored(a.VolumeID)
+	if !known || a.Export.Info == "" {
+		return "", false
+	}
+	site, epoch := s.reach(&v)
+	return a.Export.Info, site == a.Export.Site && epoch == a.Export.SiteEpoch //mutant:export-outlives-a-switch
+}
+
+// Initiator is what the driver of a cluster keeps about one host that uses its volumes.
+type Initiator struct {
+	Cluster string `cbor:"1,keyasint"`
+	Name    string `cbor:"2,keyasint"` // as in the host's connector
+	Data    string `cbor:"3,keyasint"` // sealed
+}
+
+// maxInitiators bounds the initiators of a deployment, because users name them.
+const maxInitiators = 100_000
+
+// InitiatorData returns the sealed data that a cluster keeps about an initiator, if any.
+func (s *State) InitiatorData(cluster, name string) string {
+	kept, _ := deref(s.initiators.Get(childKey(cluster, name)))
+	return kept.Data
+}
+
+func (s *State) putInitiator(i *Initiator) { s.initiators.Set(childKey(i.Cluster, i.Name), i) }
+
+func (s *State) forgetInitiators(cluster string) {
+	all := s.initiators.Copy()
+	eachChild(all, cluster, func(key string, _ *Initiator) bool {
+		s.initiators.Delete(key)
+		return true
+	})
+}
+
+// restoreInitiators adds those that only a backup has. The storage knows the present ones.
+func (s *State) restoreInitiators(from *State) {
+	for i := range values(&from.initiators) {
+		if s.InitiatorData(i.Cluster, i.Name) == "" { //mutant:restore-brings-back-old-credentials
+			s.putInitiator(&i)
+		}
+	}
+}
+
+// Sealed yields the sealed texts that no driver can tell again.
+func (s *State) Sealed() iter.Seq[string] {
+	return func(yield func(string) bool) {
+		more := true
+		s.volumes.Scan(func(_ string, r *record) bool {
+			if r.cold != nil && r.cold.coldest != nil && r.cold.coldest.providerAuth != "" {
+				more = yield(r.cold.coldest.providerAuth)
+			}
+			return more
+		})
+		for i := range values(&s.initiators) {
+			if more = more && yield(i.Data); !more {
+				return
+			}
+		}
+	}
+}
+
+// KeepExport records what a driver has reported when it connected a server. The facts about the
+// volume and the initiator count even if the attachment has ended or changed meanwhile.
+type KeepExport struct {
+	Host     string       `cbor:"1,keyasint"`
+	Epoch    uint64       `cbor:"2,keyasint"` // under which the driver was asked
+	VolumeID string       `cbor:"3,keyasint"`
+	Update   VolumeUpdate `cbor:"4,keyasint,omitzero"`
+
+	AttachmentID string `cbor:"5,keyasint,omitempty"`
+	Connector    string `cbor:"6,keyasint,omitempty"` // for which the driver was asked
+	Info         string `cbor:"7,keyasint,omitempty"` // sealed; empty if the call failed
+
+	Initiator     string `cbor:"8,keyasint,omitempty"`
+	InitiatorData string `cbor:"9,keyasint,omitempty"` // sealed; empty if it is unchanged
+}
+
+func (c KeepExport) service() string { return c.Host }
+
+func (c KeepExport) apply(s *State, m Meta) error {
+	svc, ok := s.services.Get(c.Host)
+	if !ok {
+		return serviceNotFound(c.Host)
+	}
+	cl, ok := s.clusters.Get(svc.ClusterName())
+	if !ok || cl.Epoch != c.Epoch { //mutant:export-of-an-old-epoch
+		return refuse(ErrStale, EpochNotCommitted, c.Epoch)
+	}
+	v, _, err := s.editVolume(c.VolumeID)
+	if err != nil {
+		return err
+	}
+	if v.clusterName() != cl.Name {
+		return overtaken()
+	}
+	if c.InitiatorData != "" {
+		if s.InitiatorData(cl.Name, c.Initiator) == "" && s.initiators.Len() >= maxInitiators {
+			return refuseField(ErrTooLarge, TooManyItems, "initiators", maxInitiators+1, maxInitiators)
+		}
+		s.putInitiator(&Initiator{Cluster: cl.Name, Name: c.Initiator, Data: c.InitiatorData})
+	}
+	if c.Update != (VolumeUpdate{}) {
+		v.update(c.Update)
+		s.putVolume(v, m)
+	}
+	c.keepInfo(s, v)
+	return nil
+}
+
+func (c KeepExport) keepInfo(s *State, v *Volume) {
+	a, ok := s.Attachment(c.AttachmentID)
+	if !ok || a.VolumeID != v.ID || a.Connector != c.Connector || c.Info == "" { //mutant:export-of-another-connector
+		return
+	}
+	a.Export.Info = c.Info
+	a.Export.Site, a.Export.SiteEpoch = s.reach(v)
+	s.putAttachment(&a)
+}
