@@ -2,8 +2,6 @@ package driverhost
 
 import (
 	"context"
-	"encoding/json"
-	"errors"
 	"fmt"
 	"sync"
 
@@ -90,6 +88,7 @@ func (h *Host) Manageable(ctx context.Context, cluster, after string, limit int)
 		req := ManageableRequest{After: after, Limit: limit}
 		if driver.Capabilities().Known {
 			req.Known = w.knownVolumes(cluster)
+			w.describer(ctx, driver).complete(req.Known)
 		}
 		found, err = driver.ManageableVolumes(ctx, req)
 		if err == nil && (len(found) > limit || len(found) > 0 && found[0].Reference <= after) {
@@ -109,66 +108,4 @@ func (w *worker) knownVolumes(cluster string) (known []Volume) {
 		}
 	}
 	return known
-}
-
-// Connection names a server that uses a volume, or wants to.
-type Connection struct {
-	VolumeID     string          `json:"volume_id"`
-	AttachmentID string          `json:"attachment_id"` // empty for clients that have no attachment yet
-	Connector    json.RawMessage `json:"connector"`     // what the server says about itself: an object in Cinder's form
-	ReadOnly     bool            `json:"read_only"`
-	Ends         bool            `json:"ends"` // the server no longer needs the connection
-}
-
-// Connect makes the driver give a server access to a volume, and returns how to reach it. If
-// the connection ends, Connect takes the access away and returns nothing.
-func (h *Host) Connect(ctx context.Context, cluster string, c Connection) (info json.RawMessage, err error) {
-	w, err := h.workerIn(cluster)
-	if err != nil {
-		return nil, err
-	}
-	err = w.ask(ctx, func(ctx context.Context, driver Driver, token Token) (err error) {
-		info, err = w.connect(ctx, driver, token, c)
-		return err
-	})
-	return info, err
-}
-
-func (w *worker) connect(ctx context.Context, driver Driver, token Token, c Connection) (json.RawMessage, error) {
-	s := w.cfg.State.Applied()
-	v, ok := s.Volume(c.VolumeID)
-	site, lost := s.LostAt(c.VolumeID)
-	switch {
-	case c.Ends && (!ok || lost): // the active site has no such connection
-		return nil, nil
-	case !ok:
-		return nil, fmt.Errorf("volume %s: %w", c.VolumeID, fsm.ErrNotFound)
-	case lost:
-		return nil, fmt.Errorf("volume %s is at site %q, which is out of reach: %w", c.VolumeID, site, fsm.ErrConflict)
-	}
-	req := ConnectionRequest{Token: token, Volume: wholeVolume(s, v), AttachmentID: c.AttachmentID, Connector: c.Connector, ReadOnly: c.ReadOnly}
-	if c.Ends {
-		return nil, driver.TerminateConnection(ctx, req)
-	}
-	info, err := driver.InitializeConnection(ctx, req)
-	if err == nil {
-		err = CheckConnection(info)
-	}
-	return info, err
-}
-
-// CheckConnection returns an error unless a driver's answer is connection info, as
-// [Driver].InitializeConnection describes it.
-func CheckConnection(info json.RawMessage) error {
-	var content struct {
-		Type string         `json:"driver_volume_type"`
-		Data map[string]any `json:"data"`
-	}
-	if len(info) > MaxConnection {
-		return fmt.Errorf("the driver returned connection info of %d bytes, more than %d", len(info), MaxConnection)
-	}
-	if err := json.Unmarshal(info, &content); err != nil || content.Type == "" || content.Data == nil {
-		return errors.New("the driver returned connection info without driver_volume_type or data") // the info itself may hold secrets
-	}
-	return nil
 }

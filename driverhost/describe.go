@@ -2,9 +2,9 @@ package driverhost
 
 import (
 	"cmp"
+	"context"
 	"slices"
 	"strings"
-	"unicode/utf8"
 
 	"github.com/lockstep-storage/lockstep/fsm"
 )
@@ -63,12 +63,45 @@ func following(volumes []Volume) (active, missed []Volume) {
 	return active, missed
 }
 
-// wholeVolume describes a volume with everything that a call for one volume carries.
-func wholeVolume(s *fsm.State, v fsm.Volume) Volume {
+// describer describes the records of a state to one driver.
+type describer struct {
+	*fsm.State
+
+	whole  bool                       // the driver wants details
+	reveal func(sealed string) string // only with whole
+}
+
+// describer returns a describer of the present state. It leaves out a secret whose key is
+// missing, because no failover may wait for a key.
+func (w *worker) describer(ctx context.Context, driver Driver) describer {
+	return describer{w.cfg.State.Applied(), driver.Capabilities().Whole, func(sealed string) string {
+		secret, _ := w.unseal(ctx, sealed) // the sealer logs a missing key
+		return secret
+	}}
+}
+
+// volume describes a volume with everything that a call for one volume carries.
+func (d describer) volume(v fsm.Volume) Volume {
 	out := volumeOf(v)
-	out.Type, out.Metadata, out.Multiattach = typeOf(s, v.VolumeType), mapOf(v.Metadata), v.Multiattach
-	out.Status = string(cmp.Or(v.PreviousStatus, v.Status)) // as before the operation
+	d.fill(&out, &v)
 	return out
+}
+
+func (d describer) fill(out *Volume, v *fsm.Volume) {
+	out.Type, out.Metadata, out.Multiattach = typeOf(d.State, v.VolumeType), mapOf(v.Metadata), v.Multiattach
+	out.Status = string(cmp.Or(v.PreviousStatus, v.Status)) // as before the operation
+	if d.whole {
+		out.Details = d.details(v)
+	}
+}
+
+// complete adds what lists omit, if the driver wants it.
+func (d describer) complete(list []Volume) {
+	for i := 0; d.whole && i < len(list); i++ { //mutant:failover-without-types
+		if v, ok := d.Volume(list[i].ID); ok {
+			d.fill(&list[i], &v)
+		}
+	}
 }
 
 func typeOf(s *fsm.State, name string) VolumeType {
@@ -90,19 +123,21 @@ func mapOf(pairs []fsm.KeyValue) map[string]string {
 	return out
 }
 
-// snapshotOf describes a snapshot. One that was deleted meanwhile has only its id.
-func snapshotOf(s *fsm.State, id string) Snapshot {
-	sn, _ := s.Snapshot(id)
-	v, _ := s.Volume(sn.VolumeID)
-	return Snapshot{
-		ID: id, Name: sn.Name, SizeGiB: sn.Size, ProviderID: sn.ProviderID, ProviderLocation: sn.ProviderLocation, Volume: wholeVolume(s, v),
+// snapshot describes a snapshot. One that was deleted meanwhile has only its id.
+func (d describer) snapshot(id string) Snapshot {
+	sn, _ := d.Snapshot(id)
+	v, _ := d.Volume(sn.VolumeID)
+	out := Snapshot{ID: id, Name: sn.Name, SizeGiB: sn.Size, ProviderID: sn.ProviderID, ProviderLocation: sn.ProviderLocation, Volume: d.volume(v)}
+	if d.whole {
+		out.Details = snapshotDetails(&sn)
 	}
+	return out
 }
 
-func snapshotsOf(s *fsm.State, ids []string) []Snapshot {
+func (d describer) snapshots(ids []string) []Snapshot {
 	var out []Snapshot
 	for _, id := range ids {
-		out = append(out, snapshotOf(s, id))
+		out = append(out, d.snapshot(id))
 	}
 	return out
 }
@@ -111,23 +146,4 @@ func snapshotsOf(s *fsm.State, ids []string) []Snapshot {
 func label(text string) string {
 	const longest = 255 // bytes, so certainly no more characters
 	return strings.ToValidUTF8(text[:min(len(text), longest)], "")
-}
-
-// updateOf converts a driver's update for the log, which takes only UTF-8.
-func updateOf(u VolumeUpdate) fsm.VolumeUpdate {
-	var out fsm.VolumeUpdate
-	set := func(field, value *string, name fsm.Fields) {
-		switch {
-		case value == nil:
-		case *value == "":
-			out.Clear |= name
-		default:
-			*field = strings.ToValidUTF8(*value, string(utf8.RuneError))
-		}
-	}
-	set(&out.ProviderID, u.ProviderID, fsm.FieldProviderID)
-	set(&out.ProviderLocation, u.ProviderLocation, fsm.FieldProviderLocation)
-	set(&out.ReplicationExtendedStatus, u.ReplicationExtendedStatus, fsm.FieldReplicationExtendedStatus)
-	set(&out.ReplicationDriverData, u.ReplicationDriverData, fsm.FieldReplicationDriverData)
-	return out
 }

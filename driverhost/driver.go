@@ -152,6 +152,9 @@ type Capabilities struct {
 	Known        bool // ManageableVolumes needs the volumes that the log knows, because references do not name them
 	Find         bool // [Finder]; without it, a restore cannot be checked against the storage
 	Discard      bool // [Discarder]: the driver sets data aside before replication overwrites them
+	Whole        bool // volumes and snapshots come with [Details], also in the lists of Failover, Demote and ManageableVolumes
+	Export       bool // [Exporter], in place of InitializeConnection
+	Tend         bool // [Tender]
 }
 
 // Defaults implements the calls that a driver may leave out. It has no capabilities, and

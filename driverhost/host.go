@@ -74,6 +74,7 @@ type Config struct {
 	Retry       time.Duration // first pause after a failure, doubled up to 32 times its length; default 100ms
 	StatsEvery  time.Duration // interval between measurements of a backend; default 2s
 	Logger      hclog.Logger
+	Sealer      Sealer // without one, the secrets that drivers report are not kept
 
 	// OnCall, if not nil, is called after each call to a driver's process, from any
 	// goroutine.

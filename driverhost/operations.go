@@ -18,15 +18,17 @@ func (w *worker) operate(ctx context.Context, driver Driver) {
 	defer wg.Wait()
 	ended := make(chan uint64, w.cfg.Concurrency) // one slot for each running operation, so that a send never blocks
 	running := map[uint64]bool{}
+	tried, opened := map[uint64]bool{}, w.cfg.State.Applied().Index() // an earlier driver may have tried what is older
 	for {
 		ops, changed := w.owed(w.cfg.Concurrency + len(running))
 		for _, op := range ops {
 			if running[op.ID] || len(running) == w.cfg.Concurrency {
 				continue
 			}
-			running[op.ID] = true
+			first := !tried[op.ID] && w.untried(op, opened) //mutant:second-try-looks-new
+			running[op.ID], tried[op.ID] = true, true
 			wg.Go(func() {
-				w.operation(ctx, driver, op)
+				w.operation(ctx, driver, op, first)
 				ended <- op.ID
 			})
 		}
@@ -37,10 +39,22 @@ func (w *worker) operate(ctx context.Context, driver Driver) {
 		case <-changed:
 		case id := <-ended:
 			delete(running, id)
+			w.forgetEnded(tried)
 		case <-ctx.Done():
 			return
 		}
 	}
+}
+
+func (w *worker) untried(op fsm.Operation, opened uint64) (untried bool) {
+	w.state.View(func(s *fsm.State) { untried = s.Untried(op, opened) })
+	return untried
+}
+
+func (w *worker) forgetEnded(operations map[uint64]bool) {
+	w.state.View(func(s *fsm.State) {
+		maps.DeleteFunc(operations, func(id uint64, _ bool) bool { return !s.Owes(w.svc.Host, id) })
+	})
 }
 
 func (w *worker) owed(limit int) (ops []fsm.Operation, changed <-chan struct{}) {
@@ -55,16 +69,16 @@ func (w *worker) owes(op fsm.Operation) func(*fsm.State) bool {
 
 // operation makes one driver call and reports its result. A call that was rejected at the
 // gate, cancelled or lost with its driver is repeated when the state allows it.
-func (w *worker) operation(ctx context.Context, driver Driver, op fsm.Operation) {
+func (w *worker) operation(ctx context.Context, driver Driver, op fsm.Operation, first bool) {
 	pause := newBackoff(w.cfg.Retry)
-	for {
+	for ; ; first = false {
 		w.gate.await(ctx, fsm.CallVolume, w.owes(op))
 		still := false
 		w.state.View(func(s *fsm.State) { still = w.owes(op)(s) })
 		if !still || ctx.Err() != nil {
 			return
 		}
-		err := w.tryAlone(ctx, driver, op)
+		err := w.tryAlone(WithFirstTry(ctx, first), driver, op)
 		if err == nil {
 			return
 		}
@@ -147,12 +161,16 @@ func interrupted(failure, cancelled error) error {
 
 // endOperation reports what the driver did for an operation, or why it failed.
 func (w *worker) endOperation(ctx context.Context, op fsm.Operation, token Token, did ManagedVolume, failure error) error {
-	end := fsm.EndOperation{Operation: op.ID, Host: w.svc.Host, Epoch: token.Epoch, Update: updateOf(did.VolumeUpdate), Size: did.SizeGiB} //mutant:operation-ends-at-a-later-epoch
+	update, err := w.updateOf(ctx, did.VolumeUpdate)
+	if err != nil {
+		return err
+	}
+	end := fsm.EndOperation{Operation: op.ID, Host: w.svc.Host, Epoch: token.Epoch, Update: update, Size: did.SizeGiB} //mutant:operation-ends-at-a-later-epoch
 	if failure != nil {
 		end.Error = text(failure.Error())
 		w.logger.Warn("volume operation failed", "operation", op.ID, "volume", op.VolumeID, "error", failure)
 	}
-	err := w.report(ctx, end)
+	err = w.report(ctx, end)
 	if errors.Is(err, fsm.ErrInvalid) { // repeating the call would return the same result
 		end.Error, end.Update = text("cannot store the driver's data for the volume: "+explain.Error(err)), fsm.VolumeUpdate{}
 		err = w.report(ctx, end)
@@ -166,27 +184,27 @@ var errPoison = fmt.Errorf("the driver's process ended %d times during this call
 // callVolume makes the driver call for an operation. The result has a size only for an
 // adopted volume.
 func (w *worker) callVolume(ctx context.Context, driver Driver, op fsm.Operation, token Token) (did ManagedVolume, err error) {
-	s := w.cfg.State.Applied()
+	s := w.describer(ctx, driver)
 	if site, lost := s.LostAt(op.VolumeID); lost { // the driver would change whatever the active site has in its place //mutant:lost-volume-worked-on
 		return did, fmt.Errorf("volume %s is at site %q, which is out of reach", op.VolumeID, site)
 	}
 	v, _ := s.Volume(op.VolumeID)
-	volume := VolumeRequest{Token: token, Volume: wholeVolume(s, v)}
+	volume := VolumeRequest{Token: token, Volume: s.volume(v)}
 	switch op.Kind {
 	case fsm.OpCreateVolume:
 		did.VolumeUpdate, err = createVolume(ctx, driver, s, &v, volume)
 		return did, err
 	case fsm.OpDeleteVolume:
-		return did, deleteVolume(ctx, driver, snapshotsOf(s, op.Snapshots), volume)
+		return did, deleteVolume(ctx, driver, s.snapshots(op.Snapshots), volume)
 	case fsm.OpExtendVolume:
 		did.VolumeUpdate, err = driver.ExtendVolume(ctx, ExtendVolumeRequest{Token: token, Volume: volume.Volume, NewSizeGiB: op.Size})
 		return did, err
 	case fsm.OpCreateSnapshot:
-		update, err := driver.CreateSnapshot(ctx, SnapshotRequest{Token: token, Snapshot: snapshotOf(s, op.SnapshotID)})
+		update, err := driver.CreateSnapshot(ctx, SnapshotRequest{Token: token, Snapshot: s.snapshot(op.SnapshotID)})
 		did.ProviderID, did.ProviderLocation = update.ProviderID, update.ProviderLocation
 		return did, err
 	case fsm.OpDeleteSnapshot:
-		return did, driver.DeleteSnapshot(ctx, SnapshotRequest{Token: token, Snapshot: snapshotOf(s, op.SnapshotID)})
+		return did, driver.DeleteSnapshot(ctx, SnapshotRequest{Token: token, Snapshot: s.snapshot(op.SnapshotID)})
 	case fsm.OpManageVolume, fsm.OpUnmanageVolume:
 		return adopt(ctx, driver, op.Kind, &v, volume)
 	case fsm.OpRetypeVolume:
@@ -197,14 +215,14 @@ func (w *worker) callVolume(ctx context.Context, driver Driver, op fsm.Operation
 }
 
 // createVolume creates an empty volume or a copy.
-func createVolume(ctx context.Context, driver Driver, s *fsm.State, v *fsm.Volume, req VolumeRequest) (VolumeUpdate, error) {
+func createVolume(ctx context.Context, driver Driver, s describer, v *fsm.Volume, req VolumeRequest) (VolumeUpdate, error) {
 	from := CopyRequest{Token: req.Token, Volume: req.Volume}
 	switch {
 	case v.SnapshotID != "":
-		from.Snapshot = new(snapshotOf(s, v.SnapshotID))
+		from.Snapshot = new(s.snapshot(v.SnapshotID))
 	case v.SourceVolumeID != "":
 		source, _ := s.Volume(v.SourceVolumeID)
-		from.Source = new(wholeVolume(s, source))
+		from.Source = new(s.volume(source))
 	default:
 		return driver.CreateVolume(ctx, req)
 	}
@@ -232,7 +250,7 @@ func adopt(ctx context.Context, driver Driver, kind fsm.OperationKind, v *fsm.Vo
 
 // retypeVolume tells the driver about a new type. A driver that cannot change volumes does
 // not need to know, unless the type changes whether the volume is replicated.
-func retypeVolume(ctx context.Context, driver Driver, s *fsm.State, op fsm.Operation, req VolumeRequest) (VolumeUpdate, error) {
+func retypeVolume(ctx context.Context, driver Driver, s describer, op fsm.Operation, req VolumeRequest) (VolumeUpdate, error) {
 	if !driver.Capabilities().Retype {
 		if op.Replicated == req.Volume.Replicated {
 			return VolumeUpdate{}, nil
@@ -240,7 +258,7 @@ func retypeVolume(ctx context.Context, driver Driver, s *fsm.State, op fsm.Opera
 		return VolumeUpdate{}, errors.New("the driver cannot start or stop the replication of a volume")
 	}
 	return driver.RetypeVolume(ctx, RetypeVolumeRequest{
-		Token: req.Token, Volume: req.Volume, Replicated: op.Replicated, Type: typeOf(s, op.VolumeType), Snapshots: snapshotsOf(s, op.Snapshots),
+		Token: req.Token, Volume: req.Volume, Replicated: op.Replicated, Type: typeOf(s.State, op.VolumeType), Snapshots: s.snapshots(op.Snapshots),
 	})
 }
 

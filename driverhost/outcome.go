@@ -77,7 +77,10 @@ func (w *worker) reportRefusal(ctx context.Context, a claimedAttempt, out outcom
 	w.logger.Warn("driver refused the failover", "failover", a.task.Failover, "error", out.err)
 	var unopened []fsm.VolumeResult
 	if out.reopened && w.supports(fsm.FailoverRefused{Results: 1}) {
-		unopened = resultsOf(out.result)
+		var err error
+		if unopened, err = w.resultsOf(ctx, out.result); err != nil {
+			return err
+		}
 	}
 	for chunk := range slices.Chunk(unopened, stageChunk) {
 		if err := w.stage(ctx, a, chunk); err != nil {
@@ -109,7 +112,10 @@ const stagedAtOnce = 3
 // complete stages the results, then commits the switch. If the state rejects the results,
 // complete ends the attempt, because the same call would return them again.
 func (w *worker) complete(ctx context.Context, a claimedAttempt, out outcome) error {
-	results := resultsOf(out.result)
+	results, err := w.resultsOf(ctx, out.result)
+	if err != nil {
+		return err
+	}
 	for round := range slices.Chunk(results, stagedAtOnce*stageChunk) {
 		if err := w.stageAll(ctx, a, round); err != nil {
 			w.logger.Error("promotion results not staged", "failover", a.task.Failover, "error", err)
@@ -149,11 +155,14 @@ func (w *worker) stage(ctx context.Context, a claimedAttempt, results []fsm.Volu
 
 // resultsOf returns one result for each volume. If the driver reports a volume twice, the
 // last result counts.
-func resultsOf(result FailoverResult) []fsm.VolumeResult {
+func (w *worker) resultsOf(ctx context.Context, result FailoverResult) ([]fsm.VolumeResult, error) {
 	at := make(map[string]int, len(result.Volumes))
 	var results []fsm.VolumeResult
 	for _, r := range result.Volumes {
-		update := updateOf(r.VolumeUpdate)
+		update, err := w.updateOf(ctx, r.VolumeUpdate)
+		if err != nil {
+			return nil, err
+		}
 		if r.Error != "" && update.ReplicationExtendedStatus == "" {
 			update.ReplicationExtendedStatus = text(r.Error)
 		}
@@ -165,7 +174,7 @@ func resultsOf(result FailoverResult) []fsm.VolumeResult {
 		at[r.VolumeID] = len(results)
 		results = append(results, next)
 	}
-	return results
+	return results, nil
 }
 
 // kept returns r in a form that the log accepts. If the driver's data for a volume are

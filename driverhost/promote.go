@@ -46,7 +46,7 @@ func (w *worker) promote(ctx context.Context, driver Driver, task fsm.Task) erro
 	if err != nil { //mutant:promotes-an-unknown-storage
 		return err
 	}
-	a, err := w.claim(leased, task)
+	a, err := w.claim(leased, driver, task)
 	if err != nil || a.claim == 0 {
 		return err
 	}
@@ -74,7 +74,7 @@ func (w *worker) unreachable(found []SiteReport, backendID string) bool {
 
 // claim commits the executor's claim. Only the log can tell whether this executor was
 // replaced while it had no contact. The claim is 0 if it was.
-func (w *worker) claim(ctx context.Context, task fsm.Task) (claimedAttempt, error) {
+func (w *worker) claim(ctx context.Context, driver Driver, task fsm.Task) (claimedAttempt, error) {
 	a := claimedAttempt{task: task}
 	cmd := fsm.Claim{Failover: task.Failover, Attempt: task.Attempt, Host: w.svc.Host}
 	if _, err := w.cfg.Proposer.Propose(ctx, uuid.NewString(), cmd); err != nil { //mutant:one-request-for-every-claim
@@ -83,12 +83,13 @@ func (w *worker) claim(ctx context.Context, task fsm.Task) (claimedAttempt, erro
 		}
 		return a, fmt.Errorf("claim: %w", err)
 	}
-	s := w.cfg.State.Applied()
+	s := w.describer(ctx, driver)
 	if f, ok := s.Failover(task.Failover); ok && f.Attempt == task.Attempt && f.Executor == w.svc.Host && f.Phase == fsm.Promoting {
 		a.claim = f.ClaimIndex
 		a.token = Token{Epoch: task.Epoch, Claim: s.Fence(f.ClaimIndex)}
 	}
-	a.volumes, a.others = divide(s, task.Cluster, task.Group, task.Target)
+	a.volumes, a.others = divide(s.State, task.Cluster, task.Group, task.Target)
+	s.complete(a.volumes)
 	for m := range s.Moves(task.Cluster, task.Group) {
 		a.groups = append(a.groups, GroupMove{ID: m.ID, From: m.From, Target: task.Target})
 	}

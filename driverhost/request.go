@@ -50,6 +50,7 @@ type Volume struct {
 	Metadata    map[string]string // set by users
 	Multiattach bool              // several servers may use the volume at a time
 	Status      string            // Cinder's status, such as "available" or "in-use"
+	Details     *Details          // only with the capability Whole
 }
 
 // VolumeType describes the type of a volume to a driver.
@@ -66,6 +67,8 @@ type VolumeUpdate struct {
 	ProviderLocation          *string
 	ReplicationExtendedStatus *string
 	ReplicationDriverData     *string
+	ProviderAuth              *string // credentials of at most 2048 bytes, which the agent encrypts
+	ProviderData              *string // whatever else the driver keeps with the volume
 }
 
 // Snapshot describes a snapshot to a driver.
@@ -76,6 +79,7 @@ type Snapshot struct {
 	ProviderID       string // last value that the driver reported
 	ProviderLocation string // last value that the driver reported
 	Volume           Volume
+	Details          *Details // only with the capability Whole
 }
 
 // SnapshotUpdate is what a driver reports about a snapshot, like [VolumeUpdate].
@@ -126,6 +130,7 @@ type OpenRequest struct {
 	Cluster         string // cluster of the service; empty outside clusters
 	ActiveBackendID string // the committed site; "default" is the primary
 	Token           Token  // token of the committed epoch
+	Used            bool   // the backend has volumes
 	Logger          hclog.Logger
 
 	// Identities maps each backend id to the identity of the storage that the cluster's
@@ -237,6 +242,9 @@ type ConnectionRequest struct {
 	AttachmentID string          // UUID
 	Connector    json.RawMessage // what the consumer says about itself: an object in Cinder's form
 	ReadOnly     bool
+
+	// InitiatorData is what an [Exporter] last reported for the connector's "initiator".
+	InitiatorData string
 }
 
 // SiteRequest names a site that is not the active one.

@@ -71,7 +71,7 @@ func (w *worker) findAll(ctx context.Context, finder Finder, task fsm.Task, repo
 		func(s *fsm.State, req *FindRequest) {
 			for sn := range s.SnapshotsIn(task.Cluster) {
 				if _, lost := s.LostAt(sn.VolumeID); !lost {
-					req.Snapshots = append(req.Snapshots, snapshotOf(s, sn.ID))
+					req.Snapshots = append(req.Snapshots, describer{State: s}.snapshot(sn.ID))
 				}
 			}
 		},
@@ -159,7 +159,7 @@ func (w *worker) findSnapshots(ctx context.Context, driver Driver, a claimedAtte
 	s, req := w.cfg.State.Applied(), FindRequest{ActiveBackendID: a.task.Target}
 	for sn := range s.SnapshotsIn(a.task.Cluster) {
 		if v, _ := s.Volume(sn.VolumeID); a.promotes(&v) && !failed[v.ID] {
-			one := snapshotOf(s, sn.ID)
+			one := describer{State: s}.snapshot(sn.ID)
 			one.Volume.Site = a.task.Target
 			req.Snapshots = append(req.Snapshots, one)
 		}
@@ -184,8 +184,12 @@ func (w *worker) reportFound(ctx context.Context, req FindRequest, found FindRes
 		all.Groups = append(all.Groups, fsm.GroupFound{ID: id, Site: found.Groups[id]})
 	}
 	for _, v := range found.Volumes {
+		update, err := w.updateOf(ctx, v.VolumeUpdate)
+		if err != nil {
+			return err
+		}
 		all.Volumes = append(all.Volumes, fsm.VolumeFound{
-			ID: v.ID, Site: v.Site, Closed: v.Closed, Size: v.SizeGiB, Replicated: v.Replicated, VolumeUpdate: updateOf(v.VolumeUpdate),
+			ID: v.ID, Site: v.Site, Closed: v.Closed, Size: v.SizeGiB, Replicated: v.Replicated, VolumeUpdate: update,
 		})
 	}
 	sites := make(map[string]string, len(req.Snapshots))

@@ -161,7 +161,7 @@ func (w *worker) openRequest() OpenRequest {
 	}
 	w.state.View(func(s *fsm.State) {
 		cl, _ := s.Cluster(w.clusterName(s))
-		req.ActiveBackendID, req.Token = cl.ActiveBackendID, tokenOf(s, w.svc.Host)
+		req.ActiveBackendID, req.Token, req.Used = cl.ActiveBackendID, tokenOf(s, w.svc.Host), s.VolumesIn(cl.Name) > 0
 		for site := range s.Sites(cl.Name) {
 			req.Identities[site.BackendID] = site.Identity
 		}
@@ -210,6 +210,7 @@ func (w *worker) serve(ctx context.Context, driver Process) error {
 	wg.Go(func() { w.operate(ctx, driver) })
 	wg.Go(func() { w.reprotect(ctx, driver) })
 	wg.Go(func() { w.measure(ctx, driver) })
+	wg.Go(func() { w.tend(ctx, driver) })
 	wg.Go(func() { w.answerRequests(ctx, driver) })
 	return w.doTasks(ctx, driver)
 }

@@ -99,7 +99,7 @@ type remote struct {
 	about        driverhost.About        // as reported at Open
 	capabilities driverhost.Capabilities // as reported at Open
 
-	lastLine atomic.Pointer[string] // of the driver's log
+	said lastLines // of the driver's log
 
 	alive context.Context //nolint:containedctx // ends when no driver process is left
 	wg    sync.WaitGroup
@@ -142,11 +142,11 @@ func (c Config) open(ctx context.Context, req driverhost.OpenRequest) (driverhos
 	if err == nil {
 		return r, nil
 	}
-	closed := r.Close()                            //nolint:contextcheck // the cleanup must run even if ctx has ended
-	if !errors.Is(err, driverhost.ErrDriverLost) { // otherwise both say how the process ended
-		err = errors.Join(err, closed)
+	closed := r.Close()                           //nolint:contextcheck // the cleanup must run even if ctx has ended
+	if errors.Is(err, driverhost.ErrDriverLost) { // both say how the process ended
+		return nil, c.markIfNothingLeft(r.said.explain(err, r.censor))
 	}
-	return nil, c.markIfNothingLeft(err)
+	return nil, c.markIfNothingLeft(errors.Join(err, closed))
 }
 
 func (c *Config) readOptions() (err error) {
@@ -160,7 +160,8 @@ func (c *Config) readOptions() (err error) {
 func (r *remote) open(ctx context.Context, req driverhost.OpenRequest) error {
 	out, err := r.driver.Open(ctx, &driverpb.OpenRequest{
 		Call: callWith(req.Token), Node: req.Node, Host: req.Host, Cluster: req.Cluster, ActiveBackendId: req.ActiveBackendID,
-		Options: r.cfg.Options, KillAfter: int64(r.cfg.killAfter()), LogLevel: r.logger.GetLevel().String(), Identities: req.Identities,
+		Options: r.cfg.Options, KillAfter: int64(r.cfg.killAfter()), LogLevel: r.logger.GetLevel().String(), Identities: req.Identities, Used: req.Used,
+		Directory: utf8Of(r.cfg.Lock + ".files"),
 	})
 	r.about, r.capabilities = aboutOf(out.GetAbout()), capabilitiesOf(out.GetCapabilities())
 	return err
@@ -252,13 +253,10 @@ func (r *remote) start(ctx context.Context, lock *os.File, report func(stuck boo
 	return nil
 }
 
-// notStarted ends a process that has failed to start, and returns why it failed. Its last line
-// usually says so, as that of a Python program with a missing module does.
+// notStarted ends a process that has failed to start, and returns why it failed. Its last lines
+// usually say so, as those of a Python program with a missing module do.
 func (r *remote) notStarted(err error) error {
 	err = fmt.Errorf("start %s: %w", r.cfg.Command[0], r.child.cause(err))
 	closed := r.Close()
-	if line := r.lastLine.Load(); line != nil {
-		err = fmt.Errorf("%w: %.500s", err, r.censor.Replace(*line))
-	}
-	return errors.Join(err, closed)
+	return errors.Join(r.said.explain(err, r.censor), closed)
 }

@@ -136,7 +136,7 @@ func fillVolume(wire *driverpb.Volume, v driverhost.Volume) {
 		Id: utf8Of(v.ID), Name: utf8Of(v.Name), SizeGib: v.SizeGiB, Replicated: v.Replicated, ProviderId: utf8Of(v.ProviderID),
 		ProviderLocation: utf8Of(v.ProviderLocation), ReplicationDriverData: utf8Of(v.ReplicationDriverData),
 		Group: utf8Of(v.Group), Site: utf8Of(v.Site), Missed: v.Missed,
-		Type: typeToWire(v.Type), Metadata: v.Metadata, Multiattach: v.Multiattach, Status: v.Status,
+		Type: typeToWire(v.Type), Metadata: v.Metadata, Multiattach: v.Multiattach, Status: v.Status, Details: detailsToWire(v.Details),
 	}
 }
 
@@ -164,21 +164,21 @@ func volumeOf(v *driverpb.Volume) driverhost.Volume {
 		ID: v.GetId(), Name: v.GetName(), SizeGiB: v.GetSizeGib(), Replicated: v.GetReplicated(), ProviderID: v.GetProviderId(),
 		ProviderLocation: v.GetProviderLocation(), ReplicationDriverData: v.GetReplicationDriverData(),
 		Group: v.GetGroup(), Site: v.GetSite(), Missed: v.GetMissed(),
-		Type: typeOf(v.GetType()), Metadata: v.GetMetadata(), Multiattach: v.GetMultiattach(), Status: v.GetStatus(),
+		Type: typeOf(v.GetType()), Metadata: v.GetMetadata(), Multiattach: v.GetMultiattach(), Status: v.GetStatus(), Details: detailsOf(v.GetDetails()),
 	}
 }
 
 func snapshotToWire(sn driverhost.Snapshot) *driverpb.Snapshot {
 	return &driverpb.Snapshot{
 		Id: sn.ID, Name: utf8Of(sn.Name), SizeGib: sn.SizeGiB, ProviderId: utf8Of(sn.ProviderID),
-		ProviderLocation: utf8Of(sn.ProviderLocation), Volume: volumeToWire(sn.Volume),
+		ProviderLocation: utf8Of(sn.ProviderLocation), Volume: volumeToWire(sn.Volume), Details: detailsToWire(sn.Details),
 	}
 }
 
 func snapshotOf(sn *driverpb.Snapshot) driverhost.Snapshot {
 	return driverhost.Snapshot{
 		ID: sn.GetId(), Name: sn.GetName(), SizeGiB: sn.GetSizeGib(), ProviderID: sn.GetProviderId(),
-		ProviderLocation: sn.GetProviderLocation(), Volume: volumeOf(sn.GetVolume()),
+		ProviderLocation: sn.GetProviderLocation(), Volume: volumeOf(sn.GetVolume()), Details: detailsOf(sn.GetDetails()),
 	}
 }
 
@@ -207,12 +207,14 @@ func copyOf(req *driverpb.CopyRequest) driverhost.CopyRequest {
 func connectionToWire(req driverhost.ConnectionRequest) *driverpb.ConnectionRequest {
 	return &driverpb.ConnectionRequest{
 		Call: callWith(req.Token), Volume: volumeToWire(req.Volume), AttachmentId: req.AttachmentID, Connector: req.Connector, ReadOnly: req.ReadOnly,
+		InitiatorData: utf8Of(req.InitiatorData),
 	}
 }
 
 func connectionOf(req *driverpb.ConnectionRequest) driverhost.ConnectionRequest {
 	return driverhost.ConnectionRequest{
 		Token: tokenIn(req), Volume: volumeOf(req.GetVolume()), AttachmentID: req.GetAttachmentId(), Connector: req.GetConnector(), ReadOnly: req.GetReadOnly(),
+		InitiatorData: req.GetInitiatorData(),
 	}
 }
 
@@ -276,6 +278,7 @@ func updateToWire(u driverhost.VolumeUpdate) *driverpb.VolumeUpdate {
 	return &driverpb.VolumeUpdate{
 		ProviderId: textToWire(u.ProviderID), ProviderLocation: textToWire(u.ProviderLocation),
 		ReplicationExtendedStatus: textToWire(u.ReplicationExtendedStatus), ReplicationDriverData: textToWire(u.ReplicationDriverData),
+		ProviderAuth: textToWire(u.ProviderAuth), ProviderData: textToWire(u.ProviderData),
 	}
 }
 
@@ -286,6 +289,7 @@ func updateOf(u *driverpb.VolumeUpdate) driverhost.VolumeUpdate {
 	return driverhost.VolumeUpdate{
 		ProviderID: u.ProviderId, ProviderLocation: u.ProviderLocation,
 		ReplicationExtendedStatus: u.ReplicationExtendedStatus, ReplicationDriverData: u.ReplicationDriverData,
+		ProviderAuth: u.ProviderAuth, ProviderData: u.ProviderData,
 	}
 }
 
@@ -323,7 +327,7 @@ func manageableOf(m *driverpb.ManageableVolume) driverhost.Manageable {
 func capabilitiesToWire(c driverhost.Capabilities) *driverpb.Capabilities {
 	return &driverpb.Capabilities{
 		Failover: c.Failover, ActiveActive: c.ActiveActive, Demote: c.Demote, Groups: c.Groups, Copy: c.Copy, Manage: c.Manage, Retype: c.Retype,
-		Connect: c.Connect, Reprotect: c.Reprotect, Known: c.Known, Find: c.Find, Discard: c.Discard,
+		Connect: c.Connect, Reprotect: c.Reprotect, Known: c.Known, Find: c.Find, Discard: c.Discard, Whole: c.Whole, Export: c.Export, Tend: c.Tend,
 	}
 }
 
@@ -331,7 +335,7 @@ func capabilitiesOf(c *driverpb.Capabilities) driverhost.Capabilities {
 	return driverhost.Capabilities{
 		Failover: c.GetFailover(), ActiveActive: c.GetActiveActive(), Demote: c.GetDemote(), Groups: c.GetGroups(),
 		Copy: c.GetCopy(), Manage: c.GetManage(), Retype: c.GetRetype(), Connect: c.GetConnect(), Reprotect: c.GetReprotect(), Known: c.GetKnown(),
-		Find: c.GetFind(), Discard: c.GetDiscard(),
+		Find: c.GetFind(), Discard: c.GetDiscard(), Whole: c.GetWhole(), Export: c.GetExport(), Tend: c.GetTend(),
 	}
 }
 

@@ -249,7 +249,7 @@ func TestDriversThatCannotBeOpened(t *testing.T) {
 		"is killed at once":     {"die", "", "signal: killed"},
 		"does not listen":       {"unreachable", "", "connect"},
 		"refuses":               {"driver", `, "refuse": "the storage is not configured"`, "the storage is not configured"},
-		"crashes as it opens":   {"driver", `, "crash": true`, "exit status 7"},
+		"crashes as it opens":   {"driver", `, "crash": true`, `exit status 7, after the driver said: File "array.py", line 3 | SystemError`},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()

@@ -6,6 +6,8 @@ import (
 	"maps"
 	"slices"
 
+	"google.golang.org/grpc"
+
 	"github.com/lockstep-storage/lockstep/driverhost"
 	"github.com/lockstep-storage/lockstep/driverhost/process/driverpb"
 )
@@ -14,6 +16,9 @@ import (
 type services struct {
 	driverpb.DriverClient
 	driverpb.InventoryClient
+	driverpb.UpkeepClient
+
+	conn *grpc.ClientConn
 }
 
 // Find implements [driverhost.Finder].

@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"os"
 	"path"
-	"sync/atomic"
 	"time"
 
 	"github.com/hashicorp/go-hclog"
@@ -135,10 +134,11 @@ func (r *remote) intercept(ctx context.Context, method string, req, response any
 		r.censor.response(response) //mutant:errors-with-passwords
 		return err
 	}
-	for {
+	for first := driverhost.FirstTry(ctx); ; first = false {
 		began := time.Now()
 		var err error
 		if leased, ok := req.(request); ok {
+			leased.GetCall().First = first
 			err = r.call(ctx, leased.GetCall(), ask)
 		} else {
 			err = ask(ctx)
@@ -250,9 +250,9 @@ func (q quiet) Named(name string) hclog.Logger {
 // overhear returns the logger of what the driver says.
 func (r *remote) overhear() overheard {
 	if r.cfg.KeepLog {
-		return overheard{r.logger, newCensor(nil, nil), &r.lastLine}
+		return overheard{r.logger, newCensor(nil, nil), &r.said}
 	}
-	return overheard{r.logger, r.censor, &r.lastLine}
+	return overheard{r.logger, r.censor, &r.said}
 }
 
 // overheard logs what a driver says, without the secrets of its options.
@@ -260,7 +260,7 @@ type overheard struct {
 	hclog.Logger
 
 	censor censor
-	last   *atomic.Pointer[string] // the latest line, still with its secrets
+	last   *lastLines
 }
 
 // GetLevel returns Trace, so that the logger below decides. go-plugin asks for the level only
@@ -269,7 +269,7 @@ func (overheard) GetLevel() hclog.Level { return hclog.Trace }
 
 // Log implements [hclog.Logger], as the next methods do.
 func (o overheard) Log(level hclog.Level, said string, args ...any) {
-	o.last.Store(&said)
+	o.last.add(said)
 	if end := len(args) - 2; end >= 0 && args[end] == "timestamp" { // go-plugin adds it, and the agent's line has one
 		args = args[:end]
 	}

@@ -85,6 +85,7 @@ func openTested(_ context.Context, req driverhost.OpenRequest, options []byte) (
 		return nil, errors.New(d.opts.Refuse)
 	}
 	if d.opts.Crash {
+		fmt.Fprintln(os.Stderr, "File \"array.py\", line 3\nSystemError")
 		os.Exit(7)
 	}
 	if d.opts.Hang {
@@ -155,6 +156,7 @@ func (d *tested) CreateVolume(ctx context.Context, req driverhost.VolumeRequest)
 			time.Sleep(time.Millisecond)
 		}
 	case "crash":
+		fmt.Fprintln(os.Stderr, "File \"array.py\", line 3\nSystemError")
 		os.Exit(7)
 	case "start": // starts a process, then ignores everything
 		cmd := exec.CommandContext(context.WithoutCancel(ctx), "sleep", "3600")

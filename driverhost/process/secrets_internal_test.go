@@ -5,7 +5,6 @@ import (
 	"errors"
 	"io/fs"
 	"strings"
-	"sync/atomic"
 	"testing"
 
 	"github.com/hashicorp/go-hclog"
@@ -52,7 +51,7 @@ func TestSecretsInErrors(t *testing.T) {
 func TestSecretsInADriversLog(t *testing.T) {
 	t.Parallel()
 	var log strings.Builder
-	l := quiet{driver: overheard{hclog.New(&hclog.LoggerOptions{Level: hclog.Trace, Output: &log}), newCensor([]byte(options), nil), new(atomic.Pointer[string])}}.Named("driver")
+	l := quiet{driver: overheard{hclog.New(&hclog.LoggerOptions{Level: hclog.Trace, Output: &log}), newCensor([]byte(options), nil), new(lastLines)}}.Named("driver")
 	for _, say := range []func(string, ...any){l.Trace, l.Debug, l.Info, l.Warn, l.Error} {
 		say("log in with t0ken", "sent", []any{"hunter 2+2"}, "tries", 3)
 	}

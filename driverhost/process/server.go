@@ -19,6 +19,7 @@ import (
 type server struct {
 	driverpb.UnimplementedDriverServer
 	driverpb.UnimplementedInventoryServer
+	driverpb.UnimplementedUpkeepServer
 
 	open   Open
 	sites  Sites
@@ -78,7 +79,7 @@ func (s *server) intercept(ctx context.Context, req any, _ *grpc.UnaryServerInfo
 	if err := driverhost.Allowed(ctx); err != nil {
 		return nil, status.Error(codes.DeadlineExceeded, err.Error())
 	}
-	return handle(ctx, req)
+	return handle(driverhost.WithFirstTry(ctx, call.GetFirst()), req)
 }
 
 func (s *server) isOpen() bool {
@@ -131,7 +132,7 @@ func (s *server) Open(ctx context.Context, req *driverpb.OpenRequest) (*driverpb
 	ctx = driverhost.WithDeadline(ctx, s.wall)
 	driver, err := s.open(ctx, driverhost.OpenRequest{
 		Node: req.GetNode(), Host: req.GetHost(), Cluster: req.GetCluster(), ActiveBackendID: req.GetActiveBackendId(),
-		Token: tokenIn(req), Logger: s.logger, Lease: s.wall, Lock: noLocks, Identities: req.GetIdentities(),
+		Token: tokenIn(req), Logger: s.logger, Lease: s.wall, Lock: noLocks, Identities: req.GetIdentities(), Used: req.GetUsed(),
 	}, req.GetOptions())
 	if err != nil {
 		return &driverpb.OpenResponse{Failure: failureOf(err)}, nil

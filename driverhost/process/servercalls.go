@@ -90,12 +90,6 @@ func (s *server) RetypeVolume(ctx context.Context, req *driverpb.RetypeVolumeReq
 	}))
 }
 
-// InitializeConnection implements [driverpb.DriverServer].
-func (s *server) InitializeConnection(ctx context.Context, req *driverpb.ConnectionRequest) (*driverpb.ConnectionResponse, error) {
-	info, err := s.driver.InitializeConnection(ctx, connectionOf(req))
-	return &driverpb.ConnectionResponse{Failure: failureOf(err), Info: info}, nil
-}
-
 // TerminateConnection implements [driverpb.DriverServer].
 func (s *server) TerminateConnection(ctx context.Context, req *driverpb.ConnectionRequest) (*driverpb.Done, error) {
 	return done(s.driver.TerminateConnection(ctx, connectionOf(req)))

@@ -1,5 +1,7 @@
 """What 'lockstep driver verify' cannot see from outside."""
 import errno
+import functools
+import logging
 import multiprocessing
 import os
 import subprocess
@@ -8,7 +10,7 @@ import threading
 import time
 import unittest
 
-from lockstep_driver import Driver, Failed, allowed, lease, pb, process, run, service
+from lockstep_driver import Driver, Failed, allowed, lease, opening, pb, process, run, service
 
 SECOND = 10**9
 
@@ -117,6 +119,27 @@ class Failures(unittest.TestCase):
         self.assertEqual(service.failure(Failed("volume-\udcff")).message, "volume-?")
 
 
+class Opening(unittest.TestCase):
+    def test_a_failure_has_the_end_of_its_traceback(self):
+        def log_in():
+            return {}["password"]
+        with self.assertLogs() as logs, self.assertRaisesRegex(Failed, r"KeyError: 'password'.*in log_in: return \{\}"):
+            with opening.explained(logging.getLogger()):
+                log_in()
+        self.assertIn("Traceback", logs.output[0])
+
+    def test_a_driver_that_hangs_says_where(self):
+        def wait_for_the_array(logs):
+            while not logs.output:
+                time.sleep(0.01)
+
+        def below(frames, logs):
+            return below(frames - 1, logs) if frames else wait_for_the_array(logs)
+        with self.assertLogs() as logs, opening.explained(logging.getLogger(), every=0.05):
+            below(10, logs)
+        self.assertIn("in wait_for_the_array", logs.output[0])
+
+
 class Descriptors(unittest.TestCase):
     """Every child holds the lock, and none the tether."""
 
@@ -140,6 +163,12 @@ class Descriptors(unittest.TestCase):
                 listed = subprocess.run(["ls", "-l", "/proc/self/fd"], stdout=subprocess.PIPE, text=True, check=True, close_fds=close).stdout
                 self.assertIn(self.folder.name + "/lock", listed)
                 self.assertNotIn(self.folder.name + "/tether", listed)
+
+    def test_programs_of_oslo_concurrency_start_without_a_fork(self):
+        def _subprocess_setup(then):
+            os._exit(3)
+        self.assertEqual(subprocess.run(["true"], preexec_fn=functools.partial(_subprocess_setup, None)).returncode, 0)
+        self.assertEqual(subprocess.run(["true"], preexec_fn=functools.partial(_subprocess_setup, print)).returncode, 3)
 
     def test_python_processes(self):
         for method in ("fork", "spawn"):

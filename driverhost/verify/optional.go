@@ -1,6 +1,7 @@
 package verify
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -177,7 +178,7 @@ func (r *run) connects(ctx context.Context) error {
 	}
 	req := r.connection(v)
 	err = twice(func() error {
-		info, err := r.driver.InitializeConnection(ctx, req)
+		info, err := r.initialize(ctx, &req)
 		if err != nil {
 			return err
 		}
@@ -195,6 +196,19 @@ func (r *run) connection(v *driverhost.Volume) driverhost.ConnectionRequest {
 // connector describes a server, as os-brick does.
 const connector = `{"host": "verify", "ip": "127.0.0.1", "initiator": "iqn.2024-01.example:verify", "platform": "x86_64", "os_type": "linux", "multipath": false}`
 
+// initialize makes a connection, and notes in its request what an exporter reports.
+func (r *run) initialize(ctx context.Context, req *driverhost.ConnectionRequest) (json.RawMessage, error) {
+	exporter, ok := r.driver.(driverhost.Exporter)
+	if !ok || !r.driver.Capabilities().Export {
+		return r.driver.InitializeConnection(ctx, *req)
+	}
+	req.InitiatorData = r.initiatorData
+	made, err := exporter.Export(ctx, *req)
+	note(&req.Volume, made.VolumeUpdate)
+	r.initiatorData = cmp.Or(made.InitiatorData, r.initiatorData)
+	return made.Info, err
+}
+
 // connected makes a volume reachable for as long as use runs.
 func (r *run) connected(ctx context.Context, v *driverhost.Volume, use func(info json.RawMessage) error) error {
 	if !r.driver.Capabilities().Connect {
@@ -205,7 +219,7 @@ func (r *run) connected(ctx context.Context, v *driverhost.Volume, use func(info
 		return use(info)
 	}
 	req := r.connection(v)
-	info, err := r.driver.InitializeConnection(ctx, req)
+	info, err := r.initialize(ctx, &req)
 	if err != nil {
 		return err
 	}

@@ -83,6 +83,8 @@ type run struct {
 	token  driverhost.Token
 	active string // the active site
 
+	initiatorData string // what an exporter has reported for the kit's connector
+
 	identified map[string]string // identities of all sites; nil until each has one
 
 	volumes  []driverhost.Volume // existing volumes

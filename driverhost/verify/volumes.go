@@ -39,10 +39,14 @@ func (r *run) volumeChecks() []check {
 // newVolume returns the description of a volume that does not exist yet. Its name has
 // characters that are awkward in a shell, in JSON and in a database.
 func (r *run) newVolume(size int64) driverhost.Volume {
-	return driverhost.Volume{
+	v := driverhost.Volume{
 		ID: uuid.NewString(), Name: `Prüfung "1"; $(true) ' \ 検査`, SizeGiB: size, Replicated: r.Target != "",
 		Metadata: map[string]string{"purpose": `"driver verify"`}, Status: "creating",
 	}
+	if r.driver.Capabilities().Whole {
+		v.Details = &driverhost.Details{ProjectID: "verify", UserID: "verify", CreatedAt: time.Now()}
+	}
+	return v
 }
 
 // create creates a volume and remembers it. A repeated call returns the same volume.
@@ -55,11 +59,21 @@ func (r *run) create(ctx context.Context, v *driverhost.Volume) error {
 	return nil
 }
 
-// keep records what the driver reported about a volume, as the log would.
-func (r *run) keep(v *driverhost.Volume, update driverhost.VolumeUpdate) {
+// note changes a volume as an update says. Copies of the volume keep their details.
+func note(v *driverhost.Volume, update driverhost.VolumeUpdate) {
 	set(&v.ProviderID, update.ProviderID)
 	set(&v.ProviderLocation, update.ProviderLocation)
 	set(&v.ReplicationDriverData, update.ReplicationDriverData)
+	if v.Details != nil {
+		v.Details = new(*v.Details)
+		set(&v.Details.ProviderAuth, update.ProviderAuth)
+		set(&v.Details.ProviderData, update.ProviderData)
+	}
+}
+
+// keep records what the driver reported about a volume, as the log would.
+func (r *run) keep(v *driverhost.Volume, update driverhost.VolumeUpdate) {
+	note(v, update)
 	v.Status = "available"
 	if i := slices.IndexFunc(r.volumes, func(o driverhost.Volume) bool { return o.ID == v.ID }); i >= 0 {
 		r.volumes[i] = *v

@@ -250,6 +250,60 @@ func (OldSite) EnumDescriptor() ([]byte, []int) {
 	return file_driver_proto_rawDescGZIP(), []int{1}
 }
 
+type TendRequest struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	Call  *Call                  `protobuf:"bytes,1,opt,name=call,proto3" json:"call,omitempty"`
+	// The first calls to a process name the volumes that servers use, some at a time. The driver
+	// restores their exports, if a restart of the node can lose them.
+	InUse         []*Volume `protobuf:"bytes,2,rep,name=in_use,json=inUse,proto3" json:"in_use,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *TendRequest) Reset() {
+	*x = TendRequest{}
+	mi := &file_driver_proto_msgTypes[0]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *TendRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*TendRequest) ProtoMessage() {}
+
+func (x *TendRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_driver_proto_msgTypes[0]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use TendRequest.ProtoReflect.Descriptor instead.
+func (*TendRequest) Descriptor() ([]byte, []int) {
+	return file_driver_proto_rawDescGZIP(), []int{0}
+}
+
+func (x *TendRequest) GetCall() *Call {
+	if x != nil {
+		return x.Call
+	}
+	return nil
+}
+
+func (x *TendRequest) GetInUse() []*Volume {
+	if x != nil {
+		return x.InUse
+	}
+	return nil
+}
+
 // Capabilities are the optional calls that a driver supports.
 type Capabilities struct {
 	state        protoimpl.MessageState `protogen:"open.v1"`
@@ -268,13 +322,16 @@ type Capabilities struct {
 	Known         bool `protobuf:"varint,10,opt,name=known,proto3" json:"known,omitempty"`        // ManageableVolumes needs the known volumes
 	Find          bool `protobuf:"varint,11,opt,name=find,proto3" json:"find,omitempty"`          // Find; without it, a restore cannot be checked against the storage
 	Discard       bool `protobuf:"varint,12,opt,name=discard,proto3" json:"discard,omitempty"`    // Discard: the driver sets data aside before replication overwrites them
+	Whole         bool `protobuf:"varint,13,opt,name=whole,proto3" json:"whole,omitempty"`        // volumes and snapshots come with details, also in the lists of Failover, Demote and ManageableVolumes
+	Export        bool `protobuf:"varint,14,opt,name=export,proto3" json:"export,omitempty"`      // InitializeConnection changes the storage each time: the agent keeps its answer until a switch
+	Tend          bool `protobuf:"varint,15,opt,name=tend,proto3" json:"tend,omitempty"`          // Tend
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *Capabilities) Reset() {
 	*x = Capabilities{}
-	mi := &file_driver_proto_msgTypes[0]
+	mi := &file_driver_proto_msgTypes[1]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -286,7 +343,7 @@ func (x *Capabilities) String() string {
 func (*Capabilities) ProtoMessage() {}
 
 func (x *Capabilities) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[0]
+	mi := &file_driver_proto_msgTypes[1]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -299,7 +356,7 @@ func (x *Capabilities) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Capabilities.ProtoReflect.Descriptor instead.
 func (*Capabilities) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{0}
+	return file_driver_proto_rawDescGZIP(), []int{1}
 }
 
 func (x *Capabilities) GetFailover() bool {
@@ -386,6 +443,27 @@ func (x *Capabilities) GetDiscard() bool {
 	return false
 }
 
+func (x *Capabilities) GetWhole() bool {
+	if x != nil {
+		return x.Whole
+	}
+	return false
+}
+
+func (x *Capabilities) GetExport() bool {
+	if x != nil {
+		return x.Export
+	}
+	return false
+}
+
+func (x *Capabilities) GetTend() bool {
+	if x != nil {
+		return x.Tend
+	}
+	return false
+}
+
 // Token is the fencing token of a call. Tokens are ordered by epoch, then by claim.
 // Storage that can remember a token rejects calls with a lower token than it has seen,
 // with the code FENCED.
@@ -399,7 +477,7 @@ type Token struct {
 
 func (x *Token) Reset() {
 	*x = Token{}
-	mi := &file_driver_proto_msgTypes[1]
+	mi := &file_driver_proto_msgTypes[2]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -411,7 +489,7 @@ func (x *Token) String() string {
 func (*Token) ProtoMessage() {}
 
 func (x *Token) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[1]
+	mi := &file_driver_proto_msgTypes[2]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -424,7 +502,7 @@ func (x *Token) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Token.ProtoReflect.Descriptor instead.
 func (*Token) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{1}
+	return file_driver_proto_rawDescGZIP(), []int{2}
 }
 
 func (x *Token) GetEpoch() uint64 {
@@ -451,14 +529,17 @@ type Call struct {
 	// to be decoded. The process may start such a call after the deadline above, if it has had a
 	// lease without a gap since before that deadline. The call then runs until the current lease
 	// ends. A process that ignores this field cannot fail over so many volumes.
-	Long          bool `protobuf:"varint,4,opt,name=long,proto3" json:"long,omitempty"`
+	Long bool `protobuf:"varint,4,opt,name=long,proto3" json:"long,omitempty"`
+	// No member has made this call for a volume or a snapshot before. The driver need not look
+	// for what a lost call has left.
+	First         bool `protobuf:"varint,5,opt,name=first,proto3" json:"first,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *Call) Reset() {
 	*x = Call{}
-	mi := &file_driver_proto_msgTypes[2]
+	mi := &file_driver_proto_msgTypes[3]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -470,7 +551,7 @@ func (x *Call) String() string {
 func (*Call) ProtoMessage() {}
 
 func (x *Call) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[2]
+	mi := &file_driver_proto_msgTypes[3]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -483,7 +564,7 @@ func (x *Call) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Call.ProtoReflect.Descriptor instead.
 func (*Call) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{2}
+	return file_driver_proto_rawDescGZIP(), []int{3}
 }
 
 func (x *Call) GetId() uint64 {
@@ -514,6 +595,13 @@ func (x *Call) GetLong() bool {
 	return false
 }
 
+func (x *Call) GetFirst() bool {
+	if x != nil {
+		return x.First
+	}
+	return false
+}
+
 // Failure says that a call did not succeed, and why.
 type Failure struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -526,7 +614,7 @@ type Failure struct {
 
 func (x *Failure) Reset() {
 	*x = Failure{}
-	mi := &file_driver_proto_msgTypes[3]
+	mi := &file_driver_proto_msgTypes[4]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -538,7 +626,7 @@ func (x *Failure) String() string {
 func (*Failure) ProtoMessage() {}
 
 func (x *Failure) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[3]
+	mi := &file_driver_proto_msgTypes[4]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -551,7 +639,7 @@ func (x *Failure) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Failure.ProtoReflect.Descriptor instead.
 func (*Failure) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{3}
+	return file_driver_proto_rawDescGZIP(), []int{4}
 }
 
 func (x *Failure) GetCodes() []Code {
@@ -587,7 +675,7 @@ type VolumeType struct {
 
 func (x *VolumeType) Reset() {
 	*x = VolumeType{}
-	mi := &file_driver_proto_msgTypes[4]
+	mi := &file_driver_proto_msgTypes[5]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -599,7 +687,7 @@ func (x *VolumeType) String() string {
 func (*VolumeType) ProtoMessage() {}
 
 func (x *VolumeType) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[4]
+	mi := &file_driver_proto_msgTypes[5]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -612,7 +700,7 @@ func (x *VolumeType) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use VolumeType.ProtoReflect.Descriptor instead.
 func (*VolumeType) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{4}
+	return file_driver_proto_rawDescGZIP(), []int{5}
 }
 
 func (x *VolumeType) GetId() string {
@@ -654,13 +742,14 @@ type Volume struct {
 	Metadata      map[string]string `protobuf:"bytes,11,rep,name=metadata,proto3" json:"metadata,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"` // set by users
 	Multiattach   bool              `protobuf:"varint,12,opt,name=multiattach,proto3" json:"multiattach,omitempty"`                                                                    // several servers may use the volume at a time
 	Status        string            `protobuf:"bytes,13,opt,name=status,proto3" json:"status,omitempty"`                                                                               // Cinder's status, such as "available" or "in-use"
+	Details       *Details          `protobuf:"bytes,15,opt,name=details,proto3" json:"details,omitempty"`                                                                             // only with the capability whole
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *Volume) Reset() {
 	*x = Volume{}
-	mi := &file_driver_proto_msgTypes[5]
+	mi := &file_driver_proto_msgTypes[6]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -672,7 +761,7 @@ func (x *Volume) String() string {
 func (*Volume) ProtoMessage() {}
 
 func (x *Volume) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[5]
+	mi := &file_driver_proto_msgTypes[6]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -685,7 +774,7 @@ func (x *Volume) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Volume.ProtoReflect.Descriptor instead.
 func (*Volume) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{5}
+	return file_driver_proto_rawDescGZIP(), []int{6}
 }
 
 func (x *Volume) GetId() string {
@@ -786,6 +875,303 @@ func (x *Volume) GetStatus() string {
 	return ""
 }
 
+func (x *Volume) GetDetails() *Details {
+	if x != nil {
+		return x.Details
+	}
+	return nil
+}
+
+// Details are the rest of the record of a volume. A snapshot has the first seven fields.
+type Details struct {
+	state                     protoimpl.MessageState `protogen:"open.v1"`
+	ProjectId                 string                 `protobuf:"bytes,1,opt,name=project_id,json=projectId,proto3" json:"project_id,omitempty"`
+	UserId                    string                 `protobuf:"bytes,2,opt,name=user_id,json=userId,proto3" json:"user_id,omitempty"`
+	Description               string                 `protobuf:"bytes,3,opt,name=description,proto3" json:"description,omitempty"`
+	CreatedAt                 int64                  `protobuf:"varint,4,opt,name=created_at,json=createdAt,proto3" json:"created_at,omitempty"`                                                       // nanoseconds since 1970, UTC
+	UpdatedAt                 int64                  `protobuf:"varint,5,opt,name=updated_at,json=updatedAt,proto3" json:"updated_at,omitempty"`                                                       // 0 if never
+	Status                    string                 `protobuf:"bytes,6,opt,name=status,proto3" json:"status,omitempty"`                                                                               // as users see it during the call, such as "extending"
+	Metadata                  map[string]string      `protobuf:"bytes,7,rep,name=metadata,proto3" json:"metadata,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"` // only of a snapshot
+	ReplicationStatus         string                 `protobuf:"bytes,8,opt,name=replication_status,json=replicationStatus,proto3" json:"replication_status,omitempty"`                                // such as "enabled" or "failed-over"; empty until it is created
+	ReplicationExtendedStatus string                 `protobuf:"bytes,9,opt,name=replication_extended_status,json=replicationExtendedStatus,proto3" json:"replication_extended_status,omitempty"`      // last value that the driver reported, like the next two
+	ProviderAuth              string                 `protobuf:"bytes,10,opt,name=provider_auth,json=providerAuth,proto3" json:"provider_auth,omitempty"`
+	ProviderData              string                 `protobuf:"bytes,11,opt,name=provider_data,json=providerData,proto3" json:"provider_data,omitempty"`
+	AdminMetadata             map[string]string      `protobuf:"bytes,12,rep,name=admin_metadata,json=adminMetadata,proto3" json:"admin_metadata,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"`
+	Bootable                  bool                   `protobuf:"varint,13,opt,name=bootable,proto3" json:"bootable,omitempty"`
+	SnapshotId                string                 `protobuf:"bytes,14,opt,name=snapshot_id,json=snapshotId,proto3" json:"snapshot_id,omitempty"`               // of which it is a copy
+	SourceVolumeId            string                 `protobuf:"bytes,15,opt,name=source_volume_id,json=sourceVolumeId,proto3" json:"source_volume_id,omitempty"` // of which it is a copy
+	Attachments               []*Attachment          `protobuf:"bytes,16,rep,name=attachments,proto3" json:"attachments,omitempty"`                               // TerminateConnection includes the one that ends
+	unknownFields             protoimpl.UnknownFields
+	sizeCache                 protoimpl.SizeCache
+}
+
+func (x *Details) Reset() {
+	*x = Details{}
+	mi := &file_driver_proto_msgTypes[7]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Details) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Details) ProtoMessage() {}
+
+func (x *Details) ProtoReflect() protoreflect.Message {
+	mi := &file_driver_proto_msgTypes[7]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Details.ProtoReflect.Descriptor instead.
+func (*Details) Descriptor() ([]byte, []int) {
+	return file_driver_proto_rawDescGZIP(), []int{7}
+}
+
+func (x *Details) GetProjectId() string {
+	if x != nil {
+		return x.ProjectId
+	}
+	return ""
+}
+
+func (x *Details) GetUserId() string {
+	if x != nil {
+		return x.UserId
+	}
+	return ""
+}
+
+func (x *Details) GetDescription() string {
+	if x != nil {
+		return x.Description
+	}
+	return ""
+}
+
+func (x *Details) GetCreatedAt() int64 {
+	if x != nil {
+		return x.CreatedAt
+	}
+	return 0
+}
+
+func (x *Details) GetUpdatedAt() int64 {
+	if x != nil {
+		return x.UpdatedAt
+	}
+	return 0
+}
+
+func (x *Details) GetStatus() string {
+	if x != nil {
+		return x.Status
+	}
+	return ""
+}
+
+func (x *Details) GetMetadata() map[string]string {
+	if x != nil {
+		return x.Metadata
+	}
+	return nil
+}
+
+func (x *Details) GetReplicationStatus() string {
+	if x != nil {
+		return x.ReplicationStatus
+	}
+	return ""
+}
+
+func (x *Details) GetReplicationExtendedStatus() string {
+	if x != nil {
+		return x.ReplicationExtendedStatus
+	}
+	return ""
+}
+
+func (x *Details) GetProviderAuth() string {
+	if x != nil {
+		return x.ProviderAuth
+	}
+	return ""
+}
+
+func (x *Details) GetProviderData() string {
+	if x != nil {
+		return x.ProviderData
+	}
+	return ""
+}
+
+func (x *Details) GetAdminMetadata() map[string]string {
+	if x != nil {
+		return x.AdminMetadata
+	}
+	return nil
+}
+
+func (x *Details) GetBootable() bool {
+	if x != nil {
+		return x.Bootable
+	}
+	return false
+}
+
+func (x *Details) GetSnapshotId() string {
+	if x != nil {
+		return x.SnapshotId
+	}
+	return ""
+}
+
+func (x *Details) GetSourceVolumeId() string {
+	if x != nil {
+		return x.SourceVolumeId
+	}
+	return ""
+}
+
+func (x *Details) GetAttachments() []*Attachment {
+	if x != nil {
+		return x.Attachments
+	}
+	return nil
+}
+
+// Attachment is the use of a volume by one server.
+type Attachment struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Id            string                 `protobuf:"bytes,1,opt,name=id,proto3" json:"id,omitempty"`
+	Instance      string                 `protobuf:"bytes,2,opt,name=instance,proto3" json:"instance,omitempty"` // UUID of the server
+	Host          string                 `protobuf:"bytes,3,opt,name=host,proto3" json:"host,omitempty"`         // on which the server runs
+	Status        string                 `protobuf:"bytes,4,opt,name=status,proto3" json:"status,omitempty"`     // reserved, attaching or attached
+	Mode          string                 `protobuf:"bytes,5,opt,name=mode,proto3" json:"mode,omitempty"`         // rw or ro; empty if the client named none
+	Mountpoint    string                 `protobuf:"bytes,6,opt,name=mountpoint,proto3" json:"mountpoint,omitempty"`
+	Connector     []byte                 `protobuf:"bytes,7,opt,name=connector,proto3" json:"connector,omitempty"`                   // as in ConnectionRequest; empty until the client has given one
+	Info          []byte                 `protobuf:"bytes,8,opt,name=info,proto3" json:"info,omitempty"`                             // as in ConnectionResponse, if the agent keeps it
+	CreatedAt     int64                  `protobuf:"varint,9,opt,name=created_at,json=createdAt,proto3" json:"created_at,omitempty"` // as in Details, like the next two
+	UpdatedAt     int64                  `protobuf:"varint,10,opt,name=updated_at,json=updatedAt,proto3" json:"updated_at,omitempty"`
+	AttachedAt    int64                  `protobuf:"varint,11,opt,name=attached_at,json=attachedAt,proto3" json:"attached_at,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Attachment) Reset() {
+	*x = Attachment{}
+	mi := &file_driver_proto_msgTypes[8]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Attachment) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Attachment) ProtoMessage() {}
+
+func (x *Attachment) ProtoReflect() protoreflect.Message {
+	mi := &file_driver_proto_msgTypes[8]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Attachment.ProtoReflect.Descriptor instead.
+func (*Attachment) Descriptor() ([]byte, []int) {
+	return file_driver_proto_rawDescGZIP(), []int{8}
+}
+
+func (x *Attachment) GetId() string {
+	if x != nil {
+		return x.Id
+	}
+	return ""
+}
+
+func (x *Attachment) GetInstance() string {
+	if x != nil {
+		return x.Instance
+	}
+	return ""
+}
+
+func (x *Attachment) GetHost() string {
+	if x != nil {
+		return x.Host
+	}
+	return ""
+}
+
+func (x *Attachment) GetStatus() string {
+	if x != nil {
+		return x.Status
+	}
+	return ""
+}
+
+func (x *Attachment) GetMode() string {
+	if x != nil {
+		return x.Mode
+	}
+	return ""
+}
+
+func (x *Attachment) GetMountpoint() string {
+	if x != nil {
+		return x.Mountpoint
+	}
+	return ""
+}
+
+func (x *Attachment) GetConnector() []byte {
+	if x != nil {
+		return x.Connector
+	}
+	return nil
+}
+
+func (x *Attachment) GetInfo() []byte {
+	if x != nil {
+		return x.Info
+	}
+	return nil
+}
+
+func (x *Attachment) GetCreatedAt() int64 {
+	if x != nil {
+		return x.CreatedAt
+	}
+	return 0
+}
+
+func (x *Attachment) GetUpdatedAt() int64 {
+	if x != nil {
+		return x.UpdatedAt
+	}
+	return 0
+}
+
+func (x *Attachment) GetAttachedAt() int64 {
+	if x != nil {
+		return x.AttachedAt
+	}
+	return 0
+}
+
 // VolumeUpdate is what a driver reports about a volume. An absent field keeps the recorded
 // value, and an empty string clears it. If a field is too long, the operation fails. In the
 // result of a failover, only that volume counts as failed.
@@ -795,13 +1181,15 @@ type VolumeUpdate struct {
 	ProviderLocation          *string                `protobuf:"bytes,2,opt,name=provider_location,json=providerLocation,proto3,oneof" json:"provider_location,omitempty"`
 	ReplicationExtendedStatus *string                `protobuf:"bytes,3,opt,name=replication_extended_status,json=replicationExtendedStatus,proto3,oneof" json:"replication_extended_status,omitempty"`
 	ReplicationDriverData     *string                `protobuf:"bytes,4,opt,name=replication_driver_data,json=replicationDriverData,proto3,oneof" json:"replication_driver_data,omitempty"`
+	ProviderAuth              *string                `protobuf:"bytes,5,opt,name=provider_auth,json=providerAuth,proto3,oneof" json:"provider_auth,omitempty"` // credentials of at most 2048 bytes, which the agent encrypts
+	ProviderData              *string                `protobuf:"bytes,6,opt,name=provider_data,json=providerData,proto3,oneof" json:"provider_data,omitempty"` // whatever else the driver keeps with the volume
 	unknownFields             protoimpl.UnknownFields
 	sizeCache                 protoimpl.SizeCache
 }
 
 func (x *VolumeUpdate) Reset() {
 	*x = VolumeUpdate{}
-	mi := &file_driver_proto_msgTypes[6]
+	mi := &file_driver_proto_msgTypes[9]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -813,7 +1201,7 @@ func (x *VolumeUpdate) String() string {
 func (*VolumeUpdate) ProtoMessage() {}
 
 func (x *VolumeUpdate) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[6]
+	mi := &file_driver_proto_msgTypes[9]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -826,7 +1214,7 @@ func (x *VolumeUpdate) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use VolumeUpdate.ProtoReflect.Descriptor instead.
 func (*VolumeUpdate) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{6}
+	return file_driver_proto_rawDescGZIP(), []int{9}
 }
 
 func (x *VolumeUpdate) GetProviderId() string {
@@ -857,6 +1245,20 @@ func (x *VolumeUpdate) GetReplicationDriverData() string {
 	return ""
 }
 
+func (x *VolumeUpdate) GetProviderAuth() string {
+	if x != nil && x.ProviderAuth != nil {
+		return *x.ProviderAuth
+	}
+	return ""
+}
+
+func (x *VolumeUpdate) GetProviderData() string {
+	if x != nil && x.ProviderData != nil {
+		return *x.ProviderData
+	}
+	return ""
+}
+
 // Snapshot describes a snapshot to a driver.
 type Snapshot struct {
 	state            protoimpl.MessageState `protogen:"open.v1"`
@@ -866,13 +1268,14 @@ type Snapshot struct {
 	ProviderId       string                 `protobuf:"bytes,4,opt,name=provider_id,json=providerId,proto3" json:"provider_id,omitempty"` // last value that the driver reported, like the next one
 	ProviderLocation string                 `protobuf:"bytes,5,opt,name=provider_location,json=providerLocation,proto3" json:"provider_location,omitempty"`
 	Volume           *Volume                `protobuf:"bytes,6,opt,name=volume,proto3" json:"volume,omitempty"`
+	Details          *Details               `protobuf:"bytes,7,opt,name=details,proto3" json:"details,omitempty"` // only with the capability whole
 	unknownFields    protoimpl.UnknownFields
 	sizeCache        protoimpl.SizeCache
 }
 
 func (x *Snapshot) Reset() {
 	*x = Snapshot{}
-	mi := &file_driver_proto_msgTypes[7]
+	mi := &file_driver_proto_msgTypes[10]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -884,7 +1287,7 @@ func (x *Snapshot) String() string {
 func (*Snapshot) ProtoMessage() {}
 
 func (x *Snapshot) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[7]
+	mi := &file_driver_proto_msgTypes[10]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -897,7 +1300,7 @@ func (x *Snapshot) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Snapshot.ProtoReflect.Descriptor instead.
 func (*Snapshot) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{7}
+	return file_driver_proto_rawDescGZIP(), []int{10}
 }
 
 func (x *Snapshot) GetId() string {
@@ -942,6 +1345,13 @@ func (x *Snapshot) GetVolume() *Volume {
 	return nil
 }
 
+func (x *Snapshot) GetDetails() *Details {
+	if x != nil {
+		return x.Details
+	}
+	return nil
+}
+
 // SnapshotUpdate is what a driver reports about a snapshot, like VolumeUpdate.
 type SnapshotUpdate struct {
 	state            protoimpl.MessageState `protogen:"open.v1"`
@@ -953,7 +1363,7 @@ type SnapshotUpdate struct {
 
 func (x *SnapshotUpdate) Reset() {
 	*x = SnapshotUpdate{}
-	mi := &file_driver_proto_msgTypes[8]
+	mi := &file_driver_proto_msgTypes[11]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -965,7 +1375,7 @@ func (x *SnapshotUpdate) String() string {
 func (*SnapshotUpdate) ProtoMessage() {}
 
 func (x *SnapshotUpdate) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[8]
+	mi := &file_driver_proto_msgTypes[11]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -978,7 +1388,7 @@ func (x *SnapshotUpdate) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SnapshotUpdate.ProtoReflect.Descriptor instead.
 func (*SnapshotUpdate) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{8}
+	return file_driver_proto_rawDescGZIP(), []int{11}
 }
 
 func (x *SnapshotUpdate) GetProviderId() string {
@@ -1009,13 +1419,15 @@ type OpenRequest struct {
 	// cluster's site is bound to. The driver must not use other storage at such a
 	// site, and must never initialise the site again.
 	Identities    map[string]string `protobuf:"bytes,9,rep,name=identities,proto3" json:"identities,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"`
+	Used          bool              `protobuf:"varint,10,opt,name=used,proto3" json:"used,omitempty"`          // the backend has volumes
+	Directory     string            `protobuf:"bytes,11,opt,name=directory,proto3" json:"directory,omitempty"` // for small files of the driver's own, which last as long as the node's data; the driver creates it
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *OpenRequest) Reset() {
 	*x = OpenRequest{}
-	mi := &file_driver_proto_msgTypes[9]
+	mi := &file_driver_proto_msgTypes[12]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1027,7 +1439,7 @@ func (x *OpenRequest) String() string {
 func (*OpenRequest) ProtoMessage() {}
 
 func (x *OpenRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[9]
+	mi := &file_driver_proto_msgTypes[12]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1040,7 +1452,7 @@ func (x *OpenRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use OpenRequest.ProtoReflect.Descriptor instead.
 func (*OpenRequest) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{9}
+	return file_driver_proto_rawDescGZIP(), []int{12}
 }
 
 func (x *OpenRequest) GetCall() *Call {
@@ -1106,6 +1518,20 @@ func (x *OpenRequest) GetIdentities() map[string]string {
 	return nil
 }
 
+func (x *OpenRequest) GetUsed() bool {
+	if x != nil {
+		return x.Used
+	}
+	return false
+}
+
+func (x *OpenRequest) GetDirectory() string {
+	if x != nil {
+		return x.Directory
+	}
+	return ""
+}
+
 type OpenResponse struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Failure       *Failure               `protobuf:"bytes,1,opt,name=failure,proto3" json:"failure,omitempty"` // absent: the driver is open
@@ -1117,7 +1543,7 @@ type OpenResponse struct {
 
 func (x *OpenResponse) Reset() {
 	*x = OpenResponse{}
-	mi := &file_driver_proto_msgTypes[10]
+	mi := &file_driver_proto_msgTypes[13]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1129,7 +1555,7 @@ func (x *OpenResponse) String() string {
 func (*OpenResponse) ProtoMessage() {}
 
 func (x *OpenResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[10]
+	mi := &file_driver_proto_msgTypes[13]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1142,7 +1568,7 @@ func (x *OpenResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use OpenResponse.ProtoReflect.Descriptor instead.
 func (*OpenResponse) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{10}
+	return file_driver_proto_rawDescGZIP(), []int{13}
 }
 
 func (x *OpenResponse) GetFailure() *Failure {
@@ -1181,7 +1607,7 @@ type About struct {
 
 func (x *About) Reset() {
 	*x = About{}
-	mi := &file_driver_proto_msgTypes[11]
+	mi := &file_driver_proto_msgTypes[14]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1193,7 +1619,7 @@ func (x *About) String() string {
 func (*About) ProtoMessage() {}
 
 func (x *About) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[11]
+	mi := &file_driver_proto_msgTypes[14]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1206,7 +1632,7 @@ func (x *About) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use About.ProtoReflect.Descriptor instead.
 func (*About) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{11}
+	return file_driver_proto_rawDescGZIP(), []int{14}
 }
 
 func (x *About) GetName() string {
@@ -1261,7 +1687,7 @@ type RenewRequest struct {
 
 func (x *RenewRequest) Reset() {
 	*x = RenewRequest{}
-	mi := &file_driver_proto_msgTypes[12]
+	mi := &file_driver_proto_msgTypes[15]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1273,7 +1699,7 @@ func (x *RenewRequest) String() string {
 func (*RenewRequest) ProtoMessage() {}
 
 func (x *RenewRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[12]
+	mi := &file_driver_proto_msgTypes[15]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1286,7 +1712,7 @@ func (x *RenewRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RenewRequest.ProtoReflect.Descriptor instead.
 func (*RenewRequest) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{12}
+	return file_driver_proto_rawDescGZIP(), []int{15}
 }
 
 func (x *RenewRequest) GetDeadline() int64 {
@@ -1312,7 +1738,7 @@ type CancelRequest struct {
 
 func (x *CancelRequest) Reset() {
 	*x = CancelRequest{}
-	mi := &file_driver_proto_msgTypes[13]
+	mi := &file_driver_proto_msgTypes[16]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1324,7 +1750,7 @@ func (x *CancelRequest) String() string {
 func (*CancelRequest) ProtoMessage() {}
 
 func (x *CancelRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[13]
+	mi := &file_driver_proto_msgTypes[16]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1337,7 +1763,7 @@ func (x *CancelRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CancelRequest.ProtoReflect.Descriptor instead.
 func (*CancelRequest) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{13}
+	return file_driver_proto_rawDescGZIP(), []int{16}
 }
 
 func (x *CancelRequest) GetId() uint64 {
@@ -1355,7 +1781,7 @@ type CloseRequest struct {
 
 func (x *CloseRequest) Reset() {
 	*x = CloseRequest{}
-	mi := &file_driver_proto_msgTypes[14]
+	mi := &file_driver_proto_msgTypes[17]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1367,7 +1793,7 @@ func (x *CloseRequest) String() string {
 func (*CloseRequest) ProtoMessage() {}
 
 func (x *CloseRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[14]
+	mi := &file_driver_proto_msgTypes[17]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1380,7 +1806,7 @@ func (x *CloseRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CloseRequest.ProtoReflect.Descriptor instead.
 func (*CloseRequest) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{14}
+	return file_driver_proto_rawDescGZIP(), []int{17}
 }
 
 type WantedLocksRequest struct {
@@ -1392,7 +1818,7 @@ type WantedLocksRequest struct {
 
 func (x *WantedLocksRequest) Reset() {
 	*x = WantedLocksRequest{}
-	mi := &file_driver_proto_msgTypes[15]
+	mi := &file_driver_proto_msgTypes[18]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1404,7 +1830,7 @@ func (x *WantedLocksRequest) String() string {
 func (*WantedLocksRequest) ProtoMessage() {}
 
 func (x *WantedLocksRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[15]
+	mi := &file_driver_proto_msgTypes[18]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1417,7 +1843,7 @@ func (x *WantedLocksRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WantedLocksRequest.ProtoReflect.Descriptor instead.
 func (*WantedLocksRequest) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{15}
+	return file_driver_proto_rawDescGZIP(), []int{18}
 }
 
 func (x *WantedLocksRequest) GetVersion() uint64 {
@@ -1439,7 +1865,7 @@ type WantedLocksResponse struct {
 
 func (x *WantedLocksResponse) Reset() {
 	*x = WantedLocksResponse{}
-	mi := &file_driver_proto_msgTypes[16]
+	mi := &file_driver_proto_msgTypes[19]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1451,7 +1877,7 @@ func (x *WantedLocksResponse) String() string {
 func (*WantedLocksResponse) ProtoMessage() {}
 
 func (x *WantedLocksResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[16]
+	mi := &file_driver_proto_msgTypes[19]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1464,7 +1890,7 @@ func (x *WantedLocksResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WantedLocksResponse.ProtoReflect.Descriptor instead.
 func (*WantedLocksResponse) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{16}
+	return file_driver_proto_rawDescGZIP(), []int{19}
 }
 
 func (x *WantedLocksResponse) GetVersion() uint64 {
@@ -1491,7 +1917,7 @@ type GrantLockRequest struct {
 
 func (x *GrantLockRequest) Reset() {
 	*x = GrantLockRequest{}
-	mi := &file_driver_proto_msgTypes[17]
+	mi := &file_driver_proto_msgTypes[20]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1503,7 +1929,7 @@ func (x *GrantLockRequest) String() string {
 func (*GrantLockRequest) ProtoMessage() {}
 
 func (x *GrantLockRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[17]
+	mi := &file_driver_proto_msgTypes[20]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1516,7 +1942,7 @@ func (x *GrantLockRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GrantLockRequest.ProtoReflect.Descriptor instead.
 func (*GrantLockRequest) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{17}
+	return file_driver_proto_rawDescGZIP(), []int{20}
 }
 
 func (x *GrantLockRequest) GetId() uint64 {
@@ -1543,7 +1969,7 @@ type Done struct {
 
 func (x *Done) Reset() {
 	*x = Done{}
-	mi := &file_driver_proto_msgTypes[18]
+	mi := &file_driver_proto_msgTypes[21]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1555,7 +1981,7 @@ func (x *Done) String() string {
 func (*Done) ProtoMessage() {}
 
 func (x *Done) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[18]
+	mi := &file_driver_proto_msgTypes[21]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1568,7 +1994,7 @@ func (x *Done) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Done.ProtoReflect.Descriptor instead.
 func (*Done) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{18}
+	return file_driver_proto_rawDescGZIP(), []int{21}
 }
 
 func (x *Done) GetFailure() *Failure {
@@ -1588,7 +2014,7 @@ type BackendRequest struct {
 
 func (x *BackendRequest) Reset() {
 	*x = BackendRequest{}
-	mi := &file_driver_proto_msgTypes[19]
+	mi := &file_driver_proto_msgTypes[22]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1600,7 +2026,7 @@ func (x *BackendRequest) String() string {
 func (*BackendRequest) ProtoMessage() {}
 
 func (x *BackendRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[19]
+	mi := &file_driver_proto_msgTypes[22]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1613,7 +2039,7 @@ func (x *BackendRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BackendRequest.ProtoReflect.Descriptor instead.
 func (*BackendRequest) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{19}
+	return file_driver_proto_rawDescGZIP(), []int{22}
 }
 
 func (x *BackendRequest) GetCall() *Call {
@@ -1633,7 +2059,7 @@ type VolumeRequest struct {
 
 func (x *VolumeRequest) Reset() {
 	*x = VolumeRequest{}
-	mi := &file_driver_proto_msgTypes[20]
+	mi := &file_driver_proto_msgTypes[23]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1645,7 +2071,7 @@ func (x *VolumeRequest) String() string {
 func (*VolumeRequest) ProtoMessage() {}
 
 func (x *VolumeRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[20]
+	mi := &file_driver_proto_msgTypes[23]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1658,7 +2084,7 @@ func (x *VolumeRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use VolumeRequest.ProtoReflect.Descriptor instead.
 func (*VolumeRequest) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{20}
+	return file_driver_proto_rawDescGZIP(), []int{23}
 }
 
 func (x *VolumeRequest) GetCall() *Call {
@@ -1685,7 +2111,7 @@ type VolumeResponse struct {
 
 func (x *VolumeResponse) Reset() {
 	*x = VolumeResponse{}
-	mi := &file_driver_proto_msgTypes[21]
+	mi := &file_driver_proto_msgTypes[24]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1697,7 +2123,7 @@ func (x *VolumeResponse) String() string {
 func (*VolumeResponse) ProtoMessage() {}
 
 func (x *VolumeResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[21]
+	mi := &file_driver_proto_msgTypes[24]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1710,7 +2136,7 @@ func (x *VolumeResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use VolumeResponse.ProtoReflect.Descriptor instead.
 func (*VolumeResponse) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{21}
+	return file_driver_proto_rawDescGZIP(), []int{24}
 }
 
 func (x *VolumeResponse) GetFailure() *Failure {
@@ -1740,7 +2166,7 @@ type CopyRequest struct {
 
 func (x *CopyRequest) Reset() {
 	*x = CopyRequest{}
-	mi := &file_driver_proto_msgTypes[22]
+	mi := &file_driver_proto_msgTypes[25]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1752,7 +2178,7 @@ func (x *CopyRequest) String() string {
 func (*CopyRequest) ProtoMessage() {}
 
 func (x *CopyRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[22]
+	mi := &file_driver_proto_msgTypes[25]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1765,7 +2191,7 @@ func (x *CopyRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CopyRequest.ProtoReflect.Descriptor instead.
 func (*CopyRequest) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{22}
+	return file_driver_proto_rawDescGZIP(), []int{25}
 }
 
 func (x *CopyRequest) GetCall() *Call {
@@ -1807,7 +2233,7 @@ type ExtendVolumeRequest struct {
 
 func (x *ExtendVolumeRequest) Reset() {
 	*x = ExtendVolumeRequest{}
-	mi := &file_driver_proto_msgTypes[23]
+	mi := &file_driver_proto_msgTypes[26]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1819,7 +2245,7 @@ func (x *ExtendVolumeRequest) String() string {
 func (*ExtendVolumeRequest) ProtoMessage() {}
 
 func (x *ExtendVolumeRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[23]
+	mi := &file_driver_proto_msgTypes[26]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1832,7 +2258,7 @@ func (x *ExtendVolumeRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ExtendVolumeRequest.ProtoReflect.Descriptor instead.
 func (*ExtendVolumeRequest) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{23}
+	return file_driver_proto_rawDescGZIP(), []int{26}
 }
 
 func (x *ExtendVolumeRequest) GetCall() *Call {
@@ -1866,7 +2292,7 @@ type SnapshotRequest struct {
 
 func (x *SnapshotRequest) Reset() {
 	*x = SnapshotRequest{}
-	mi := &file_driver_proto_msgTypes[24]
+	mi := &file_driver_proto_msgTypes[27]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1878,7 +2304,7 @@ func (x *SnapshotRequest) String() string {
 func (*SnapshotRequest) ProtoMessage() {}
 
 func (x *SnapshotRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[24]
+	mi := &file_driver_proto_msgTypes[27]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1891,7 +2317,7 @@ func (x *SnapshotRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SnapshotRequest.ProtoReflect.Descriptor instead.
 func (*SnapshotRequest) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{24}
+	return file_driver_proto_rawDescGZIP(), []int{27}
 }
 
 func (x *SnapshotRequest) GetCall() *Call {
@@ -1918,7 +2344,7 @@ type SnapshotResponse struct {
 
 func (x *SnapshotResponse) Reset() {
 	*x = SnapshotResponse{}
-	mi := &file_driver_proto_msgTypes[25]
+	mi := &file_driver_proto_msgTypes[28]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1930,7 +2356,7 @@ func (x *SnapshotResponse) String() string {
 func (*SnapshotResponse) ProtoMessage() {}
 
 func (x *SnapshotResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[25]
+	mi := &file_driver_proto_msgTypes[28]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1943,7 +2369,7 @@ func (x *SnapshotResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SnapshotResponse.ProtoReflect.Descriptor instead.
 func (*SnapshotResponse) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{25}
+	return file_driver_proto_rawDescGZIP(), []int{28}
 }
 
 func (x *SnapshotResponse) GetFailure() *Failure {
@@ -1971,7 +2397,7 @@ type ManageVolumeRequest struct {
 
 func (x *ManageVolumeRequest) Reset() {
 	*x = ManageVolumeRequest{}
-	mi := &file_driver_proto_msgTypes[26]
+	mi := &file_driver_proto_msgTypes[29]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1983,7 +2409,7 @@ func (x *ManageVolumeRequest) String() string {
 func (*ManageVolumeRequest) ProtoMessage() {}
 
 func (x *ManageVolumeRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[26]
+	mi := &file_driver_proto_msgTypes[29]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1996,7 +2422,7 @@ func (x *ManageVolumeRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ManageVolumeRequest.ProtoReflect.Descriptor instead.
 func (*ManageVolumeRequest) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{26}
+	return file_driver_proto_rawDescGZIP(), []int{29}
 }
 
 func (x *ManageVolumeRequest) GetCall() *Call {
@@ -2031,7 +2457,7 @@ type ManageVolumeResponse struct {
 
 func (x *ManageVolumeResponse) Reset() {
 	*x = ManageVolumeResponse{}
-	mi := &file_driver_proto_msgTypes[27]
+	mi := &file_driver_proto_msgTypes[30]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2043,7 +2469,7 @@ func (x *ManageVolumeResponse) String() string {
 func (*ManageVolumeResponse) ProtoMessage() {}
 
 func (x *ManageVolumeResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[27]
+	mi := &file_driver_proto_msgTypes[30]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2056,7 +2482,7 @@ func (x *ManageVolumeResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ManageVolumeResponse.ProtoReflect.Descriptor instead.
 func (*ManageVolumeResponse) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{27}
+	return file_driver_proto_rawDescGZIP(), []int{30}
 }
 
 func (x *ManageVolumeResponse) GetFailure() *Failure {
@@ -2095,7 +2521,7 @@ type ManageableVolumesRequest struct {
 
 func (x *ManageableVolumesRequest) Reset() {
 	*x = ManageableVolumesRequest{}
-	mi := &file_driver_proto_msgTypes[28]
+	mi := &file_driver_proto_msgTypes[31]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2107,7 +2533,7 @@ func (x *ManageableVolumesRequest) String() string {
 func (*ManageableVolumesRequest) ProtoMessage() {}
 
 func (x *ManageableVolumesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[28]
+	mi := &file_driver_proto_msgTypes[31]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2120,7 +2546,7 @@ func (x *ManageableVolumesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ManageableVolumesRequest.ProtoReflect.Descriptor instead.
 func (*ManageableVolumesRequest) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{28}
+	return file_driver_proto_rawDescGZIP(), []int{31}
 }
 
 func (x *ManageableVolumesRequest) GetCall() *Call {
@@ -2161,7 +2587,7 @@ type ManageableVolumesResponse struct {
 
 func (x *ManageableVolumesResponse) Reset() {
 	*x = ManageableVolumesResponse{}
-	mi := &file_driver_proto_msgTypes[29]
+	mi := &file_driver_proto_msgTypes[32]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2173,7 +2599,7 @@ func (x *ManageableVolumesResponse) String() string {
 func (*ManageableVolumesResponse) ProtoMessage() {}
 
 func (x *ManageableVolumesResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[29]
+	mi := &file_driver_proto_msgTypes[32]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2186,7 +2612,7 @@ func (x *ManageableVolumesResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ManageableVolumesResponse.ProtoReflect.Descriptor instead.
 func (*ManageableVolumesResponse) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{29}
+	return file_driver_proto_rawDescGZIP(), []int{32}
 }
 
 func (x *ManageableVolumesResponse) GetFailure() *Failure {
@@ -2215,7 +2641,7 @@ type ManageableVolume struct {
 
 func (x *ManageableVolume) Reset() {
 	*x = ManageableVolume{}
-	mi := &file_driver_proto_msgTypes[30]
+	mi := &file_driver_proto_msgTypes[33]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2227,7 +2653,7 @@ func (x *ManageableVolume) String() string {
 func (*ManageableVolume) ProtoMessage() {}
 
 func (x *ManageableVolume) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[30]
+	mi := &file_driver_proto_msgTypes[33]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2240,7 +2666,7 @@ func (x *ManageableVolume) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ManageableVolume.ProtoReflect.Descriptor instead.
 func (*ManageableVolume) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{30}
+	return file_driver_proto_rawDescGZIP(), []int{33}
 }
 
 func (x *ManageableVolume) GetReference() string {
@@ -2277,7 +2703,7 @@ type RetypeVolumeRequest struct {
 
 func (x *RetypeVolumeRequest) Reset() {
 	*x = RetypeVolumeRequest{}
-	mi := &file_driver_proto_msgTypes[31]
+	mi := &file_driver_proto_msgTypes[34]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2289,7 +2715,7 @@ func (x *RetypeVolumeRequest) String() string {
 func (*RetypeVolumeRequest) ProtoMessage() {}
 
 func (x *RetypeVolumeRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[31]
+	mi := &file_driver_proto_msgTypes[34]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2302,7 +2728,7 @@ func (x *RetypeVolumeRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RetypeVolumeRequest.ProtoReflect.Descriptor instead.
 func (*RetypeVolumeRequest) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{31}
+	return file_driver_proto_rawDescGZIP(), []int{34}
 }
 
 func (x *RetypeVolumeRequest) GetCall() *Call {
@@ -2348,13 +2774,14 @@ type ConnectionRequest struct {
 	AttachmentId  string                 `protobuf:"bytes,3,opt,name=attachment_id,json=attachmentId,proto3" json:"attachment_id,omitempty"` // UUID
 	Connector     []byte                 `protobuf:"bytes,4,opt,name=connector,proto3" json:"connector,omitempty"`                           // what the consumer says about itself, as a JSON object in Cinder's form
 	ReadOnly      bool                   `protobuf:"varint,5,opt,name=read_only,json=readOnly,proto3" json:"read_only,omitempty"`
+	InitiatorData string                 `protobuf:"bytes,6,opt,name=initiator_data,json=initiatorData,proto3" json:"initiator_data,omitempty"` // with the capability export: what the driver last reported for the connector's "initiator"
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *ConnectionRequest) Reset() {
 	*x = ConnectionRequest{}
-	mi := &file_driver_proto_msgTypes[32]
+	mi := &file_driver_proto_msgTypes[35]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2366,7 +2793,7 @@ func (x *ConnectionRequest) String() string {
 func (*ConnectionRequest) ProtoMessage() {}
 
 func (x *ConnectionRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[32]
+	mi := &file_driver_proto_msgTypes[35]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2379,7 +2806,7 @@ func (x *ConnectionRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ConnectionRequest.ProtoReflect.Descriptor instead.
 func (*ConnectionRequest) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{32}
+	return file_driver_proto_rawDescGZIP(), []int{35}
 }
 
 func (x *ConnectionRequest) GetCall() *Call {
@@ -2417,19 +2844,29 @@ func (x *ConnectionRequest) GetReadOnly() bool {
 	return false
 }
 
+func (x *ConnectionRequest) GetInitiatorData() string {
+	if x != nil {
+		return x.InitiatorData
+	}
+	return ""
+}
+
 type ConnectionResponse struct {
 	state   protoimpl.MessageState `protogen:"open.v1"`
 	Failure *Failure               `protobuf:"bytes,1,opt,name=failure,proto3" json:"failure,omitempty"` // absent: done
 	// Info is how the consumer reaches the volume: a JSON object in Cinder's form, with
 	// "driver_volume_type" and "data", of at most 64 KiB. It may hold secrets.
-	Info          []byte `protobuf:"bytes,2,opt,name=info,proto3" json:"info,omitempty"`
+	Info []byte `protobuf:"bytes,2,opt,name=info,proto3" json:"info,omitempty"`
+	// With the capability export, the agent keeps these even if the call has failed.
+	Update        *VolumeUpdate `protobuf:"bytes,3,opt,name=update,proto3" json:"update,omitempty"`
+	InitiatorData string        `protobuf:"bytes,4,opt,name=initiator_data,json=initiatorData,proto3" json:"initiator_data,omitempty"` // at most 2048 bytes, which the agent encrypts; empty: unchanged
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *ConnectionResponse) Reset() {
 	*x = ConnectionResponse{}
-	mi := &file_driver_proto_msgTypes[33]
+	mi := &file_driver_proto_msgTypes[36]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2441,7 +2878,7 @@ func (x *ConnectionResponse) String() string {
 func (*ConnectionResponse) ProtoMessage() {}
 
 func (x *ConnectionResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[33]
+	mi := &file_driver_proto_msgTypes[36]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2454,7 +2891,7 @@ func (x *ConnectionResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ConnectionResponse.ProtoReflect.Descriptor instead.
 func (*ConnectionResponse) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{33}
+	return file_driver_proto_rawDescGZIP(), []int{36}
 }
 
 func (x *ConnectionResponse) GetFailure() *Failure {
@@ -2469,6 +2906,20 @@ func (x *ConnectionResponse) GetInfo() []byte {
 		return x.Info
 	}
 	return nil
+}
+
+func (x *ConnectionResponse) GetUpdate() *VolumeUpdate {
+	if x != nil {
+		return x.Update
+	}
+	return nil
+}
+
+func (x *ConnectionResponse) GetInitiatorData() string {
+	if x != nil {
+		return x.InitiatorData
+	}
+	return ""
 }
 
 // SiteRequest names a site that is not the active one.
@@ -2489,7 +2940,7 @@ type SiteRequest struct {
 
 func (x *SiteRequest) Reset() {
 	*x = SiteRequest{}
-	mi := &file_driver_proto_msgTypes[34]
+	mi := &file_driver_proto_msgTypes[37]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2501,7 +2952,7 @@ func (x *SiteRequest) String() string {
 func (*SiteRequest) ProtoMessage() {}
 
 func (x *SiteRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[34]
+	mi := &file_driver_proto_msgTypes[37]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2514,7 +2965,7 @@ func (x *SiteRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SiteRequest.ProtoReflect.Descriptor instead.
 func (*SiteRequest) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{34}
+	return file_driver_proto_rawDescGZIP(), []int{37}
 }
 
 func (x *SiteRequest) GetCall() *Call {
@@ -2570,7 +3021,7 @@ type ResyncResponse struct {
 
 func (x *ResyncResponse) Reset() {
 	*x = ResyncResponse{}
-	mi := &file_driver_proto_msgTypes[35]
+	mi := &file_driver_proto_msgTypes[38]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2582,7 +3033,7 @@ func (x *ResyncResponse) String() string {
 func (*ResyncResponse) ProtoMessage() {}
 
 func (x *ResyncResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[35]
+	mi := &file_driver_proto_msgTypes[38]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2595,7 +3046,7 @@ func (x *ResyncResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ResyncResponse.ProtoReflect.Descriptor instead.
 func (*ResyncResponse) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{35}
+	return file_driver_proto_rawDescGZIP(), []int{38}
 }
 
 func (x *ResyncResponse) GetFailure() *Failure {
@@ -2628,7 +3079,7 @@ type SitesRequest struct {
 
 func (x *SitesRequest) Reset() {
 	*x = SitesRequest{}
-	mi := &file_driver_proto_msgTypes[36]
+	mi := &file_driver_proto_msgTypes[39]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2640,7 +3091,7 @@ func (x *SitesRequest) String() string {
 func (*SitesRequest) ProtoMessage() {}
 
 func (x *SitesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[36]
+	mi := &file_driver_proto_msgTypes[39]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2653,7 +3104,7 @@ func (x *SitesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SitesRequest.ProtoReflect.Descriptor instead.
 func (*SitesRequest) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{36}
+	return file_driver_proto_rawDescGZIP(), []int{39}
 }
 
 func (x *SitesRequest) GetOptions() []byte {
@@ -2673,7 +3124,7 @@ type SitesResponse struct {
 
 func (x *SitesResponse) Reset() {
 	*x = SitesResponse{}
-	mi := &file_driver_proto_msgTypes[37]
+	mi := &file_driver_proto_msgTypes[40]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2685,7 +3136,7 @@ func (x *SitesResponse) String() string {
 func (*SitesResponse) ProtoMessage() {}
 
 func (x *SitesResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[37]
+	mi := &file_driver_proto_msgTypes[40]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2698,7 +3149,7 @@ func (x *SitesResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SitesResponse.ProtoReflect.Descriptor instead.
 func (*SitesResponse) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{37}
+	return file_driver_proto_rawDescGZIP(), []int{40}
 }
 
 func (x *SitesResponse) GetFailure() *Failure {
@@ -2736,7 +3187,7 @@ type Site struct {
 
 func (x *Site) Reset() {
 	*x = Site{}
-	mi := &file_driver_proto_msgTypes[38]
+	mi := &file_driver_proto_msgTypes[41]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2748,7 +3199,7 @@ func (x *Site) String() string {
 func (*Site) ProtoMessage() {}
 
 func (x *Site) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[38]
+	mi := &file_driver_proto_msgTypes[41]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2761,7 +3212,7 @@ func (x *Site) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Site.ProtoReflect.Descriptor instead.
 func (*Site) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{38}
+	return file_driver_proto_rawDescGZIP(), []int{41}
 }
 
 func (x *Site) GetBackendId() string {
@@ -2832,7 +3283,7 @@ type Aside struct {
 
 func (x *Aside) Reset() {
 	*x = Aside{}
-	mi := &file_driver_proto_msgTypes[39]
+	mi := &file_driver_proto_msgTypes[42]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2844,7 +3295,7 @@ func (x *Aside) String() string {
 func (*Aside) ProtoMessage() {}
 
 func (x *Aside) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[39]
+	mi := &file_driver_proto_msgTypes[42]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2857,7 +3308,7 @@ func (x *Aside) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Aside.ProtoReflect.Descriptor instead.
 func (*Aside) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{39}
+	return file_driver_proto_rawDescGZIP(), []int{42}
 }
 
 func (x *Aside) GetCopies() uint64 {
@@ -2892,7 +3343,7 @@ type DiscardRequest struct {
 
 func (x *DiscardRequest) Reset() {
 	*x = DiscardRequest{}
-	mi := &file_driver_proto_msgTypes[40]
+	mi := &file_driver_proto_msgTypes[43]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2904,7 +3355,7 @@ func (x *DiscardRequest) String() string {
 func (*DiscardRequest) ProtoMessage() {}
 
 func (x *DiscardRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[40]
+	mi := &file_driver_proto_msgTypes[43]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2917,7 +3368,7 @@ func (x *DiscardRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DiscardRequest.ProtoReflect.Descriptor instead.
 func (*DiscardRequest) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{40}
+	return file_driver_proto_rawDescGZIP(), []int{43}
 }
 
 func (x *DiscardRequest) GetCall() *Call {
@@ -2955,7 +3406,7 @@ type FindRequest struct {
 
 func (x *FindRequest) Reset() {
 	*x = FindRequest{}
-	mi := &file_driver_proto_msgTypes[41]
+	mi := &file_driver_proto_msgTypes[44]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2967,7 +3418,7 @@ func (x *FindRequest) String() string {
 func (*FindRequest) ProtoMessage() {}
 
 func (x *FindRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[41]
+	mi := &file_driver_proto_msgTypes[44]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2980,7 +3431,7 @@ func (x *FindRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FindRequest.ProtoReflect.Descriptor instead.
 func (*FindRequest) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{41}
+	return file_driver_proto_rawDescGZIP(), []int{44}
 }
 
 func (x *FindRequest) GetCall() *Call {
@@ -3032,7 +3483,7 @@ type FindResponse struct {
 
 func (x *FindResponse) Reset() {
 	*x = FindResponse{}
-	mi := &file_driver_proto_msgTypes[42]
+	mi := &file_driver_proto_msgTypes[45]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3044,7 +3495,7 @@ func (x *FindResponse) String() string {
 func (*FindResponse) ProtoMessage() {}
 
 func (x *FindResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[42]
+	mi := &file_driver_proto_msgTypes[45]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3057,7 +3508,7 @@ func (x *FindResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FindResponse.ProtoReflect.Descriptor instead.
 func (*FindResponse) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{42}
+	return file_driver_proto_rawDescGZIP(), []int{45}
 }
 
 func (x *FindResponse) GetFailure() *Failure {
@@ -3105,7 +3556,7 @@ type GroupSite struct {
 
 func (x *GroupSite) Reset() {
 	*x = GroupSite{}
-	mi := &file_driver_proto_msgTypes[43]
+	mi := &file_driver_proto_msgTypes[46]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3117,7 +3568,7 @@ func (x *GroupSite) String() string {
 func (*GroupSite) ProtoMessage() {}
 
 func (x *GroupSite) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[43]
+	mi := &file_driver_proto_msgTypes[46]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3130,7 +3581,7 @@ func (x *GroupSite) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GroupSite.ProtoReflect.Descriptor instead.
 func (*GroupSite) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{43}
+	return file_driver_proto_rawDescGZIP(), []int{46}
 }
 
 func (x *GroupSite) GetId() string {
@@ -3161,7 +3612,7 @@ type FoundVolume struct {
 
 func (x *FoundVolume) Reset() {
 	*x = FoundVolume{}
-	mi := &file_driver_proto_msgTypes[44]
+	mi := &file_driver_proto_msgTypes[47]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3173,7 +3624,7 @@ func (x *FoundVolume) String() string {
 func (*FoundVolume) ProtoMessage() {}
 
 func (x *FoundVolume) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[44]
+	mi := &file_driver_proto_msgTypes[47]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3186,7 +3637,7 @@ func (x *FoundVolume) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FoundVolume.ProtoReflect.Descriptor instead.
 func (*FoundVolume) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{44}
+	return file_driver_proto_rawDescGZIP(), []int{47}
 }
 
 func (x *FoundVolume) GetId() string {
@@ -3241,7 +3692,7 @@ type FoundSnapshot struct {
 
 func (x *FoundSnapshot) Reset() {
 	*x = FoundSnapshot{}
-	mi := &file_driver_proto_msgTypes[45]
+	mi := &file_driver_proto_msgTypes[48]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3253,7 +3704,7 @@ func (x *FoundSnapshot) String() string {
 func (*FoundSnapshot) ProtoMessage() {}
 
 func (x *FoundSnapshot) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[45]
+	mi := &file_driver_proto_msgTypes[48]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3266,7 +3717,7 @@ func (x *FoundSnapshot) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FoundSnapshot.ProtoReflect.Descriptor instead.
 func (*FoundSnapshot) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{45}
+	return file_driver_proto_rawDescGZIP(), []int{48}
 }
 
 func (x *FoundSnapshot) GetId() string {
@@ -3302,7 +3753,7 @@ type StatsResponse struct {
 
 func (x *StatsResponse) Reset() {
 	*x = StatsResponse{}
-	mi := &file_driver_proto_msgTypes[46]
+	mi := &file_driver_proto_msgTypes[49]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3314,7 +3765,7 @@ func (x *StatsResponse) String() string {
 func (*StatsResponse) ProtoMessage() {}
 
 func (x *StatsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[46]
+	mi := &file_driver_proto_msgTypes[49]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3327,7 +3778,7 @@ func (x *StatsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StatsResponse.ProtoReflect.Descriptor instead.
 func (*StatsResponse) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{46}
+	return file_driver_proto_rawDescGZIP(), []int{49}
 }
 
 func (x *StatsResponse) GetProblem() *Failure {
@@ -3396,7 +3847,7 @@ type TargetStats struct {
 
 func (x *TargetStats) Reset() {
 	*x = TargetStats{}
-	mi := &file_driver_proto_msgTypes[47]
+	mi := &file_driver_proto_msgTypes[50]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3408,7 +3859,7 @@ func (x *TargetStats) String() string {
 func (*TargetStats) ProtoMessage() {}
 
 func (x *TargetStats) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[47]
+	mi := &file_driver_proto_msgTypes[50]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3421,7 +3872,7 @@ func (x *TargetStats) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TargetStats.ProtoReflect.Descriptor instead.
 func (*TargetStats) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{47}
+	return file_driver_proto_rawDescGZIP(), []int{50}
 }
 
 func (x *TargetStats) GetBackendId() string {
@@ -3512,7 +3963,7 @@ type FailoverRequest struct {
 
 func (x *FailoverRequest) Reset() {
 	*x = FailoverRequest{}
-	mi := &file_driver_proto_msgTypes[48]
+	mi := &file_driver_proto_msgTypes[51]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3524,7 +3975,7 @@ func (x *FailoverRequest) String() string {
 func (*FailoverRequest) ProtoMessage() {}
 
 func (x *FailoverRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[48]
+	mi := &file_driver_proto_msgTypes[51]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3537,7 +3988,7 @@ func (x *FailoverRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FailoverRequest.ProtoReflect.Descriptor instead.
 func (*FailoverRequest) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{48}
+	return file_driver_proto_rawDescGZIP(), []int{51}
 }
 
 func (x *FailoverRequest) GetCall() *Call {
@@ -3622,7 +4073,7 @@ type GroupMove struct {
 
 func (x *GroupMove) Reset() {
 	*x = GroupMove{}
-	mi := &file_driver_proto_msgTypes[49]
+	mi := &file_driver_proto_msgTypes[52]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3634,7 +4085,7 @@ func (x *GroupMove) String() string {
 func (*GroupMove) ProtoMessage() {}
 
 func (x *GroupMove) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[49]
+	mi := &file_driver_proto_msgTypes[52]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3647,7 +4098,7 @@ func (x *GroupMove) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GroupMove.ProtoReflect.Descriptor instead.
 func (*GroupMove) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{49}
+	return file_driver_proto_rawDescGZIP(), []int{52}
 }
 
 func (x *GroupMove) GetId() string {
@@ -3682,7 +4133,7 @@ type FailoverResponse struct {
 
 func (x *FailoverResponse) Reset() {
 	*x = FailoverResponse{}
-	mi := &file_driver_proto_msgTypes[50]
+	mi := &file_driver_proto_msgTypes[53]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3694,7 +4145,7 @@ func (x *FailoverResponse) String() string {
 func (*FailoverResponse) ProtoMessage() {}
 
 func (x *FailoverResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[50]
+	mi := &file_driver_proto_msgTypes[53]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3707,7 +4158,7 @@ func (x *FailoverResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FailoverResponse.ProtoReflect.Descriptor instead.
 func (*FailoverResponse) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{50}
+	return file_driver_proto_rawDescGZIP(), []int{53}
 }
 
 func (x *FailoverResponse) GetFailure() *Failure {
@@ -3744,7 +4195,7 @@ type VolumeResult struct {
 
 func (x *VolumeResult) Reset() {
 	*x = VolumeResult{}
-	mi := &file_driver_proto_msgTypes[51]
+	mi := &file_driver_proto_msgTypes[54]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3756,7 +4207,7 @@ func (x *VolumeResult) String() string {
 func (*VolumeResult) ProtoMessage() {}
 
 func (x *VolumeResult) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[51]
+	mi := &file_driver_proto_msgTypes[54]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3769,7 +4220,7 @@ func (x *VolumeResult) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use VolumeResult.ProtoReflect.Descriptor instead.
 func (*VolumeResult) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{51}
+	return file_driver_proto_rawDescGZIP(), []int{54}
 }
 
 func (x *VolumeResult) GetVolumeId() string {
@@ -3814,7 +4265,7 @@ type FailoverCompletedRequest struct {
 
 func (x *FailoverCompletedRequest) Reset() {
 	*x = FailoverCompletedRequest{}
-	mi := &file_driver_proto_msgTypes[52]
+	mi := &file_driver_proto_msgTypes[55]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3826,7 +4277,7 @@ func (x *FailoverCompletedRequest) String() string {
 func (*FailoverCompletedRequest) ProtoMessage() {}
 
 func (x *FailoverCompletedRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[52]
+	mi := &file_driver_proto_msgTypes[55]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3839,7 +4290,7 @@ func (x *FailoverCompletedRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FailoverCompletedRequest.ProtoReflect.Descriptor instead.
 func (*FailoverCompletedRequest) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{52}
+	return file_driver_proto_rawDescGZIP(), []int{55}
 }
 
 func (x *FailoverCompletedRequest) GetCall() *Call {
@@ -3886,7 +4337,7 @@ type DemoteRequest struct {
 
 func (x *DemoteRequest) Reset() {
 	*x = DemoteRequest{}
-	mi := &file_driver_proto_msgTypes[53]
+	mi := &file_driver_proto_msgTypes[56]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3898,7 +4349,7 @@ func (x *DemoteRequest) String() string {
 func (*DemoteRequest) ProtoMessage() {}
 
 func (x *DemoteRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[53]
+	mi := &file_driver_proto_msgTypes[56]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3911,7 +4362,7 @@ func (x *DemoteRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DemoteRequest.ProtoReflect.Descriptor instead.
 func (*DemoteRequest) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{53}
+	return file_driver_proto_rawDescGZIP(), []int{56}
 }
 
 func (x *DemoteRequest) GetCall() *Call {
@@ -3967,7 +4418,10 @@ var File_driver_proto protoreflect.FileDescriptor
 
 const file_driver_proto_rawDesc = "" +
 	"\n" +
-	"\fdriver.proto\x12\x12lockstep.driver.v1\"\xbf\x02\n" +
+	"\fdriver.proto\x12\x12lockstep.driver.v1\"n\n" +
+	"\vTendRequest\x12,\n" +
+	"\x04call\x18\x01 \x01(\v2\x18.lockstep.driver.v1.CallR\x04call\x121\n" +
+	"\x06in_use\x18\x02 \x03(\v2\x1a.lockstep.driver.v1.VolumeR\x05inUse\"\x81\x03\n" +
 	"\fCapabilities\x12\x1a\n" +
 	"\bfailover\x18\x01 \x01(\bR\bfailover\x12#\n" +
 	"\ractive_active\x18\x02 \x01(\bR\factiveActive\x12\x16\n" +
@@ -3981,15 +4435,19 @@ const file_driver_proto_rawDesc = "" +
 	"\x05known\x18\n" +
 	" \x01(\bR\x05known\x12\x12\n" +
 	"\x04find\x18\v \x01(\bR\x04find\x12\x18\n" +
-	"\adiscard\x18\f \x01(\bR\adiscard\"3\n" +
+	"\adiscard\x18\f \x01(\bR\adiscard\x12\x14\n" +
+	"\x05whole\x18\r \x01(\bR\x05whole\x12\x16\n" +
+	"\x06export\x18\x0e \x01(\bR\x06export\x12\x12\n" +
+	"\x04tend\x18\x0f \x01(\bR\x04tend\"3\n" +
 	"\x05Token\x12\x14\n" +
 	"\x05epoch\x18\x01 \x01(\x04R\x05epoch\x12\x14\n" +
-	"\x05claim\x18\x02 \x01(\x04R\x05claim\"w\n" +
+	"\x05claim\x18\x02 \x01(\x04R\x05claim\"\x8d\x01\n" +
 	"\x04Call\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\x04R\x02id\x12\x1a\n" +
 	"\bdeadline\x18\x02 \x01(\x03R\bdeadline\x12/\n" +
 	"\x05token\x18\x03 \x01(\v2\x19.lockstep.driver.v1.TokenR\x05token\x12\x12\n" +
-	"\x04long\x18\x04 \x01(\bR\x04long\"t\n" +
+	"\x04long\x18\x04 \x01(\bR\x04long\x12\x14\n" +
+	"\x05first\x18\x05 \x01(\bR\x05first\"t\n" +
 	"\aFailure\x12.\n" +
 	"\x05codes\x18\x01 \x03(\x0e2\x18.lockstep.driver.v1.CodeR\x05codes\x12\x18\n" +
 	"\amessage\x18\x02 \x01(\tR\amessage\x12\x1f\n" +
@@ -4003,7 +4461,7 @@ const file_driver_proto_rawDesc = "" +
 	"extraSpecs\x1a=\n" +
 	"\x0fExtraSpecsEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
-	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\xa0\x04\n" +
+	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\xd7\x04\n" +
 	"\x06Volume\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x12\n" +
 	"\x04name\x18\x02 \x01(\tR\x04name\x12\x19\n" +
@@ -4022,20 +4480,72 @@ const file_driver_proto_rawDesc = "" +
 	" \x01(\v2\x1e.lockstep.driver.v1.VolumeTypeR\x04type\x12D\n" +
 	"\bmetadata\x18\v \x03(\v2(.lockstep.driver.v1.Volume.MetadataEntryR\bmetadata\x12 \n" +
 	"\vmultiattach\x18\f \x01(\bR\vmultiattach\x12\x16\n" +
-	"\x06status\x18\r \x01(\tR\x06status\x1a;\n" +
+	"\x06status\x18\r \x01(\tR\x06status\x125\n" +
+	"\adetails\x18\x0f \x01(\v2\x1b.lockstep.driver.v1.DetailsR\adetails\x1a;\n" +
 	"\rMetadataEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
-	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\xca\x02\n" +
+	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\xb8\x06\n" +
+	"\aDetails\x12\x1d\n" +
+	"\n" +
+	"project_id\x18\x01 \x01(\tR\tprojectId\x12\x17\n" +
+	"\auser_id\x18\x02 \x01(\tR\x06userId\x12 \n" +
+	"\vdescription\x18\x03 \x01(\tR\vdescription\x12\x1d\n" +
+	"\n" +
+	"created_at\x18\x04 \x01(\x03R\tcreatedAt\x12\x1d\n" +
+	"\n" +
+	"updated_at\x18\x05 \x01(\x03R\tupdatedAt\x12\x16\n" +
+	"\x06status\x18\x06 \x01(\tR\x06status\x12E\n" +
+	"\bmetadata\x18\a \x03(\v2).lockstep.driver.v1.Details.MetadataEntryR\bmetadata\x12-\n" +
+	"\x12replication_status\x18\b \x01(\tR\x11replicationStatus\x12>\n" +
+	"\x1breplication_extended_status\x18\t \x01(\tR\x19replicationExtendedStatus\x12#\n" +
+	"\rprovider_auth\x18\n" +
+	" \x01(\tR\fproviderAuth\x12#\n" +
+	"\rprovider_data\x18\v \x01(\tR\fproviderData\x12U\n" +
+	"\x0eadmin_metadata\x18\f \x03(\v2..lockstep.driver.v1.Details.AdminMetadataEntryR\radminMetadata\x12\x1a\n" +
+	"\bbootable\x18\r \x01(\bR\bbootable\x12\x1f\n" +
+	"\vsnapshot_id\x18\x0e \x01(\tR\n" +
+	"snapshotId\x12(\n" +
+	"\x10source_volume_id\x18\x0f \x01(\tR\x0esourceVolumeId\x12@\n" +
+	"\vattachments\x18\x10 \x03(\v2\x1e.lockstep.driver.v1.AttachmentR\vattachments\x1a;\n" +
+	"\rMetadataEntry\x12\x10\n" +
+	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
+	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\x1a@\n" +
+	"\x12AdminMetadataEntry\x12\x10\n" +
+	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
+	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\xa9\x02\n" +
+	"\n" +
+	"Attachment\x12\x0e\n" +
+	"\x02id\x18\x01 \x01(\tR\x02id\x12\x1a\n" +
+	"\binstance\x18\x02 \x01(\tR\binstance\x12\x12\n" +
+	"\x04host\x18\x03 \x01(\tR\x04host\x12\x16\n" +
+	"\x06status\x18\x04 \x01(\tR\x06status\x12\x12\n" +
+	"\x04mode\x18\x05 \x01(\tR\x04mode\x12\x1e\n" +
+	"\n" +
+	"mountpoint\x18\x06 \x01(\tR\n" +
+	"mountpoint\x12\x1c\n" +
+	"\tconnector\x18\a \x01(\fR\tconnector\x12\x12\n" +
+	"\x04info\x18\b \x01(\fR\x04info\x12\x1d\n" +
+	"\n" +
+	"created_at\x18\t \x01(\x03R\tcreatedAt\x12\x1d\n" +
+	"\n" +
+	"updated_at\x18\n" +
+	" \x01(\x03R\tupdatedAt\x12\x1f\n" +
+	"\vattached_at\x18\v \x01(\x03R\n" +
+	"attachedAt\"\xc2\x03\n" +
 	"\fVolumeUpdate\x12$\n" +
 	"\vprovider_id\x18\x01 \x01(\tH\x00R\n" +
 	"providerId\x88\x01\x01\x120\n" +
 	"\x11provider_location\x18\x02 \x01(\tH\x01R\x10providerLocation\x88\x01\x01\x12C\n" +
 	"\x1breplication_extended_status\x18\x03 \x01(\tH\x02R\x19replicationExtendedStatus\x88\x01\x01\x12;\n" +
-	"\x17replication_driver_data\x18\x04 \x01(\tH\x03R\x15replicationDriverData\x88\x01\x01B\x0e\n" +
+	"\x17replication_driver_data\x18\x04 \x01(\tH\x03R\x15replicationDriverData\x88\x01\x01\x12(\n" +
+	"\rprovider_auth\x18\x05 \x01(\tH\x04R\fproviderAuth\x88\x01\x01\x12(\n" +
+	"\rprovider_data\x18\x06 \x01(\tH\x05R\fproviderData\x88\x01\x01B\x0e\n" +
 	"\f_provider_idB\x14\n" +
 	"\x12_provider_locationB\x1e\n" +
 	"\x1c_replication_extended_statusB\x1a\n" +
-	"\x18_replication_driver_data\"\xcb\x01\n" +
+	"\x18_replication_driver_dataB\x10\n" +
+	"\x0e_provider_authB\x10\n" +
+	"\x0e_provider_data\"\x82\x02\n" +
 	"\bSnapshot\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x12\n" +
 	"\x04name\x18\x02 \x01(\tR\x04name\x12\x19\n" +
@@ -4043,13 +4553,14 @@ const file_driver_proto_rawDesc = "" +
 	"\vprovider_id\x18\x04 \x01(\tR\n" +
 	"providerId\x12+\n" +
 	"\x11provider_location\x18\x05 \x01(\tR\x10providerLocation\x122\n" +
-	"\x06volume\x18\x06 \x01(\v2\x1a.lockstep.driver.v1.VolumeR\x06volume\"\x8e\x01\n" +
+	"\x06volume\x18\x06 \x01(\v2\x1a.lockstep.driver.v1.VolumeR\x06volume\x125\n" +
+	"\adetails\x18\a \x01(\v2\x1b.lockstep.driver.v1.DetailsR\adetails\"\x8e\x01\n" +
 	"\x0eSnapshotUpdate\x12$\n" +
 	"\vprovider_id\x18\x01 \x01(\tH\x00R\n" +
 	"providerId\x88\x01\x01\x120\n" +
 	"\x11provider_location\x18\x02 \x01(\tH\x01R\x10providerLocation\x88\x01\x01B\x0e\n" +
 	"\f_provider_idB\x14\n" +
-	"\x12_provider_location\"\x8f\x03\n" +
+	"\x12_provider_location\"\xc1\x03\n" +
 	"\vOpenRequest\x12,\n" +
 	"\x04call\x18\x01 \x01(\v2\x18.lockstep.driver.v1.CallR\x04call\x12\x12\n" +
 	"\x04node\x18\x02 \x01(\tR\x04node\x12\x12\n" +
@@ -4062,7 +4573,10 @@ const file_driver_proto_rawDesc = "" +
 	"\tlog_level\x18\b \x01(\tR\blogLevel\x12O\n" +
 	"\n" +
 	"identities\x18\t \x03(\v2/.lockstep.driver.v1.OpenRequest.IdentitiesEntryR\n" +
-	"identities\x1a=\n" +
+	"identities\x12\x12\n" +
+	"\x04used\x18\n" +
+	" \x01(\bR\x04used\x12\x1c\n" +
+	"\tdirectory\x18\v \x01(\tR\tdirectory\x1a=\n" +
 	"\x0fIdentitiesEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
 	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\xbc\x01\n" +
@@ -4148,16 +4662,19 @@ const file_driver_proto_rawDesc = "" +
 	"replicated\x18\x03 \x01(\bR\n" +
 	"replicated\x122\n" +
 	"\x04type\x18\x04 \x01(\v2\x1e.lockstep.driver.v1.VolumeTypeR\x04type\x12:\n" +
-	"\tsnapshots\x18\x05 \x03(\v2\x1c.lockstep.driver.v1.SnapshotR\tsnapshots\"\xd5\x01\n" +
+	"\tsnapshots\x18\x05 \x03(\v2\x1c.lockstep.driver.v1.SnapshotR\tsnapshots\"\xfc\x01\n" +
 	"\x11ConnectionRequest\x12,\n" +
 	"\x04call\x18\x01 \x01(\v2\x18.lockstep.driver.v1.CallR\x04call\x122\n" +
 	"\x06volume\x18\x02 \x01(\v2\x1a.lockstep.driver.v1.VolumeR\x06volume\x12#\n" +
 	"\rattachment_id\x18\x03 \x01(\tR\fattachmentId\x12\x1c\n" +
 	"\tconnector\x18\x04 \x01(\fR\tconnector\x12\x1b\n" +
-	"\tread_only\x18\x05 \x01(\bR\breadOnly\"_\n" +
+	"\tread_only\x18\x05 \x01(\bR\breadOnly\x12%\n" +
+	"\x0einitiator_data\x18\x06 \x01(\tR\rinitiatorData\"\xc0\x01\n" +
 	"\x12ConnectionResponse\x125\n" +
 	"\afailure\x18\x01 \x01(\v2\x1b.lockstep.driver.v1.FailureR\afailure\x12\x12\n" +
-	"\x04info\x18\x02 \x01(\fR\x04info\"\x8c\x02\n" +
+	"\x04info\x18\x02 \x01(\fR\x04info\x128\n" +
+	"\x06update\x18\x03 \x01(\v2 .lockstep.driver.v1.VolumeUpdateR\x06update\x12%\n" +
+	"\x0einitiator_data\x18\x04 \x01(\tR\rinitiatorData\"\x8c\x02\n" +
 	"\vSiteRequest\x12,\n" +
 	"\x04call\x18\x01 \x01(\v2\x18.lockstep.driver.v1.CallR\x04call\x12\x1d\n" +
 	"\n" +
@@ -4331,7 +4848,9 @@ const file_driver_proto_rawDesc = "" +
 	"ResyncSite\x12\x1f.lockstep.driver.v1.SiteRequest\x1a\".lockstep.driver.v1.ResyncResponse2\x9f\x01\n" +
 	"\tInventory\x12I\n" +
 	"\x04Find\x12\x1f.lockstep.driver.v1.FindRequest\x1a .lockstep.driver.v1.FindResponse\x12G\n" +
-	"\aDiscard\x12\".lockstep.driver.v1.DiscardRequest\x1a\x18.lockstep.driver.v1.DoneBBZ@github.com/lockstep-storage/lockstep/driverhost/process/driverpbb\x06proto3"
+	"\aDiscard\x12\".lockstep.driver.v1.DiscardRequest\x1a\x18.lockstep.driver.v1.Done2K\n" +
+	"\x06Upkeep\x12A\n" +
+	"\x04Tend\x12\x1f.lockstep.driver.v1.TendRequest\x1a\x18.lockstep.driver.v1.DoneBBZ@github.com/lockstep-storage/lockstep/driverhost/process/driverpbb\x06proto3"
 
 var (
 	file_driver_proto_rawDescOnce sync.Once
@@ -4346,211 +4865,226 @@ func file_driver_proto_rawDescGZIP() []byte {
 }
 
 var file_driver_proto_enumTypes = make([]protoimpl.EnumInfo, 2)
-var file_driver_proto_msgTypes = make([]protoimpl.MessageInfo, 58)
+var file_driver_proto_msgTypes = make([]protoimpl.MessageInfo, 63)
 var file_driver_proto_goTypes = []any{
 	(Code)(0),                         // 0: lockstep.driver.v1.Code
 	(OldSite)(0),                      // 1: lockstep.driver.v1.OldSite
-	(*Capabilities)(nil),              // 2: lockstep.driver.v1.Capabilities
-	(*Token)(nil),                     // 3: lockstep.driver.v1.Token
-	(*Call)(nil),                      // 4: lockstep.driver.v1.Call
-	(*Failure)(nil),                   // 5: lockstep.driver.v1.Failure
-	(*VolumeType)(nil),                // 6: lockstep.driver.v1.VolumeType
-	(*Volume)(nil),                    // 7: lockstep.driver.v1.Volume
-	(*VolumeUpdate)(nil),              // 8: lockstep.driver.v1.VolumeUpdate
-	(*Snapshot)(nil),                  // 9: lockstep.driver.v1.Snapshot
-	(*SnapshotUpdate)(nil),            // 10: lockstep.driver.v1.SnapshotUpdate
-	(*OpenRequest)(nil),               // 11: lockstep.driver.v1.OpenRequest
-	(*OpenResponse)(nil),              // 12: lockstep.driver.v1.OpenResponse
-	(*About)(nil),                     // 13: lockstep.driver.v1.About
-	(*RenewRequest)(nil),              // 14: lockstep.driver.v1.RenewRequest
-	(*CancelRequest)(nil),             // 15: lockstep.driver.v1.CancelRequest
-	(*CloseRequest)(nil),              // 16: lockstep.driver.v1.CloseRequest
-	(*WantedLocksRequest)(nil),        // 17: lockstep.driver.v1.WantedLocksRequest
-	(*WantedLocksResponse)(nil),       // 18: lockstep.driver.v1.WantedLocksResponse
-	(*GrantLockRequest)(nil),          // 19: lockstep.driver.v1.GrantLockRequest
-	(*Done)(nil),                      // 20: lockstep.driver.v1.Done
-	(*BackendRequest)(nil),            // 21: lockstep.driver.v1.BackendRequest
-	(*VolumeRequest)(nil),             // 22: lockstep.driver.v1.VolumeRequest
-	(*VolumeResponse)(nil),            // 23: lockstep.driver.v1.VolumeResponse
-	(*CopyRequest)(nil),               // 24: lockstep.driver.v1.CopyRequest
-	(*ExtendVolumeRequest)(nil),       // 25: lockstep.driver.v1.ExtendVolumeRequest
-	(*SnapshotRequest)(nil),           // 26: lockstep.driver.v1.SnapshotRequest
-	(*SnapshotResponse)(nil),          // 27: lockstep.driver.v1.SnapshotResponse
-	(*ManageVolumeRequest)(nil),       // 28: lockstep.driver.v1.ManageVolumeRequest
-	(*ManageVolumeResponse)(nil),      // 29: lockstep.driver.v1.ManageVolumeResponse
-	(*ManageableVolumesRequest)(nil),  // 30: lockstep.driver.v1.ManageableVolumesRequest
-	(*ManageableVolumesResponse)(nil), // 31: lockstep.driver.v1.ManageableVolumesResponse
-	(*ManageableVolume)(nil),          // 32: lockstep.driver.v1.ManageableVolume
-	(*RetypeVolumeRequest)(nil),       // 33: lockstep.driver.v1.RetypeVolumeRequest
-	(*ConnectionRequest)(nil),         // 34: lockstep.driver.v1.ConnectionRequest
-	(*ConnectionResponse)(nil),        // 35: lockstep.driver.v1.ConnectionResponse
-	(*SiteRequest)(nil),               // 36: lockstep.driver.v1.SiteRequest
-	(*ResyncResponse)(nil),            // 37: lockstep.driver.v1.ResyncResponse
-	(*SitesRequest)(nil),              // 38: lockstep.driver.v1.SitesRequest
-	(*SitesResponse)(nil),             // 39: lockstep.driver.v1.SitesResponse
-	(*Site)(nil),                      // 40: lockstep.driver.v1.Site
-	(*Aside)(nil),                     // 41: lockstep.driver.v1.Aside
-	(*DiscardRequest)(nil),            // 42: lockstep.driver.v1.DiscardRequest
-	(*FindRequest)(nil),               // 43: lockstep.driver.v1.FindRequest
-	(*FindResponse)(nil),              // 44: lockstep.driver.v1.FindResponse
-	(*GroupSite)(nil),                 // 45: lockstep.driver.v1.GroupSite
-	(*FoundVolume)(nil),               // 46: lockstep.driver.v1.FoundVolume
-	(*FoundSnapshot)(nil),             // 47: lockstep.driver.v1.FoundSnapshot
-	(*StatsResponse)(nil),             // 48: lockstep.driver.v1.StatsResponse
-	(*TargetStats)(nil),               // 49: lockstep.driver.v1.TargetStats
-	(*FailoverRequest)(nil),           // 50: lockstep.driver.v1.FailoverRequest
-	(*GroupMove)(nil),                 // 51: lockstep.driver.v1.GroupMove
-	(*FailoverResponse)(nil),          // 52: lockstep.driver.v1.FailoverResponse
-	(*VolumeResult)(nil),              // 53: lockstep.driver.v1.VolumeResult
-	(*FailoverCompletedRequest)(nil),  // 54: lockstep.driver.v1.FailoverCompletedRequest
-	(*DemoteRequest)(nil),             // 55: lockstep.driver.v1.DemoteRequest
-	nil,                               // 56: lockstep.driver.v1.VolumeType.ExtraSpecsEntry
-	nil,                               // 57: lockstep.driver.v1.Volume.MetadataEntry
-	nil,                               // 58: lockstep.driver.v1.OpenRequest.IdentitiesEntry
-	nil,                               // 59: lockstep.driver.v1.WantedLocksResponse.LocksEntry
+	(*TendRequest)(nil),               // 2: lockstep.driver.v1.TendRequest
+	(*Capabilities)(nil),              // 3: lockstep.driver.v1.Capabilities
+	(*Token)(nil),                     // 4: lockstep.driver.v1.Token
+	(*Call)(nil),                      // 5: lockstep.driver.v1.Call
+	(*Failure)(nil),                   // 6: lockstep.driver.v1.Failure
+	(*VolumeType)(nil),                // 7: lockstep.driver.v1.VolumeType
+	(*Volume)(nil),                    // 8: lockstep.driver.v1.Volume
+	(*Details)(nil),                   // 9: lockstep.driver.v1.Details
+	(*Attachment)(nil),                // 10: lockstep.driver.v1.Attachment
+	(*VolumeUpdate)(nil),              // 11: lockstep.driver.v1.VolumeUpdate
+	(*Snapshot)(nil),                  // 12: lockstep.driver.v1.Snapshot
+	(*SnapshotUpdate)(nil),            // 13: lockstep.driver.v1.SnapshotUpdate
+	(*OpenRequest)(nil),               // 14: lockstep.driver.v1.OpenRequest
+	(*OpenResponse)(nil),              // 15: lockstep.driver.v1.OpenResponse
+	(*About)(nil),                     // 16: lockstep.driver.v1.About
+	(*RenewRequest)(nil),              // 17: lockstep.driver.v1.RenewRequest
+	(*CancelRequest)(nil),             // 18: lockstep.driver.v1.CancelRequest
+	(*CloseRequest)(nil),              // 19: lockstep.driver.v1.CloseRequest
+	(*WantedLocksRequest)(nil),        // 20: lockstep.driver.v1.WantedLocksRequest
+	(*WantedLocksResponse)(nil),       // 21: lockstep.driver.v1.WantedLocksResponse
+	(*GrantLockRequest)(nil),          // 22: lockstep.driver.v1.GrantLockRequest
+	(*Done)(nil),                      // 23: lockstep.driver.v1.Done
+	(*BackendRequest)(nil),            // 24: lockstep.driver.v1.BackendRequest
+	(*VolumeRequest)(nil),             // 25: lockstep.driver.v1.VolumeRequest
+	(*VolumeResponse)(nil),            // 26: lockstep.driver.v1.VolumeResponse
+	(*CopyRequest)(nil),               // 27: lockstep.driver.v1.CopyRequest
+	(*ExtendVolumeRequest)(nil),       // 28: lockstep.driver.v1.ExtendVolumeRequest
+	(*SnapshotRequest)(nil),           // 29: lockstep.driver.v1.SnapshotRequest
+	(*SnapshotResponse)(nil),          // 30: lockstep.driver.v1.SnapshotResponse
+	(*ManageVolumeRequest)(nil),       // 31: lockstep.driver.v1.ManageVolumeRequest
+	(*ManageVolumeResponse)(nil),      // 32: lockstep.driver.v1.ManageVolumeResponse
+	(*ManageableVolumesRequest)(nil),  // 33: lockstep.driver.v1.ManageableVolumesRequest
+	(*ManageableVolumesResponse)(nil), // 34: lockstep.driver.v1.ManageableVolumesResponse
+	(*ManageableVolume)(nil),          // 35: lockstep.driver.v1.ManageableVolume
+	(*RetypeVolumeRequest)(nil),       // 36: lockstep.driver.v1.RetypeVolumeRequest
+	(*ConnectionRequest)(nil),         // 37: lockstep.driver.v1.ConnectionRequest
+	(*ConnectionResponse)(nil),        // 38: lockstep.driver.v1.ConnectionResponse
+	(*SiteRequest)(nil),               // 39: lockstep.driver.v1.SiteRequest
+	(*ResyncResponse)(nil),            // 40: lockstep.driver.v1.ResyncResponse
+	(*SitesRequest)(nil),              // 41: lockstep.driver.v1.SitesRequest
+	(*SitesResponse)(nil),             // 42: lockstep.driver.v1.SitesResponse
+	(*Site)(nil),                      // 43: lockstep.driver.v1.Site
+	(*Aside)(nil),                     // 44: lockstep.driver.v1.Aside
+	(*DiscardRequest)(nil),            // 45: lockstep.driver.v1.DiscardRequest
+	(*FindRequest)(nil),               // 46: lockstep.driver.v1.FindRequest
+	(*FindResponse)(nil),              // 47: lockstep.driver.v1.FindResponse
+	(*GroupSite)(nil),                 // 48: lockstep.driver.v1.GroupSite
+	(*FoundVolume)(nil),               // 49: lockstep.driver.v1.FoundVolume
+	(*FoundSnapshot)(nil),             // 50: lockstep.driver.v1.FoundSnapshot
+	(*StatsResponse)(nil),             // 51: lockstep.driver.v1.StatsResponse
+	(*TargetStats)(nil),               // 52: lockstep.driver.v1.TargetStats
+	(*FailoverRequest)(nil),           // 53: lockstep.driver.v1.FailoverRequest
+	(*GroupMove)(nil),                 // 54: lockstep.driver.v1.GroupMove
+	(*FailoverResponse)(nil),          // 55: lockstep.driver.v1.FailoverResponse
+	(*VolumeResult)(nil),              // 56: lockstep.driver.v1.VolumeResult
+	(*FailoverCompletedRequest)(nil),  // 57: lockstep.driver.v1.FailoverCompletedRequest
+	(*DemoteRequest)(nil),             // 58: lockstep.driver.v1.DemoteRequest
+	nil,                               // 59: lockstep.driver.v1.VolumeType.ExtraSpecsEntry
+	nil,                               // 60: lockstep.driver.v1.Volume.MetadataEntry
+	nil,                               // 61: lockstep.driver.v1.Details.MetadataEntry
+	nil,                               // 62: lockstep.driver.v1.Details.AdminMetadataEntry
+	nil,                               // 63: lockstep.driver.v1.OpenRequest.IdentitiesEntry
+	nil,                               // 64: lockstep.driver.v1.WantedLocksResponse.LocksEntry
 }
 var file_driver_proto_depIdxs = []int32{
-	3,   // 0: lockstep.driver.v1.Call.token:type_name -> lockstep.driver.v1.Token
-	0,   // 1: lockstep.driver.v1.Failure.codes:type_name -> lockstep.driver.v1.Code
-	56,  // 2: lockstep.driver.v1.VolumeType.extra_specs:type_name -> lockstep.driver.v1.VolumeType.ExtraSpecsEntry
-	6,   // 3: lockstep.driver.v1.Volume.type:type_name -> lockstep.driver.v1.VolumeType
-	57,  // 4: lockstep.driver.v1.Volume.metadata:type_name -> lockstep.driver.v1.Volume.MetadataEntry
-	7,   // 5: lockstep.driver.v1.Snapshot.volume:type_name -> lockstep.driver.v1.Volume
-	4,   // 6: lockstep.driver.v1.OpenRequest.call:type_name -> lockstep.driver.v1.Call
-	58,  // 7: lockstep.driver.v1.OpenRequest.identities:type_name -> lockstep.driver.v1.OpenRequest.IdentitiesEntry
-	5,   // 8: lockstep.driver.v1.OpenResponse.failure:type_name -> lockstep.driver.v1.Failure
-	2,   // 9: lockstep.driver.v1.OpenResponse.capabilities:type_name -> lockstep.driver.v1.Capabilities
-	13,  // 10: lockstep.driver.v1.OpenResponse.about:type_name -> lockstep.driver.v1.About
-	59,  // 11: lockstep.driver.v1.WantedLocksResponse.locks:type_name -> lockstep.driver.v1.WantedLocksResponse.LocksEntry
-	5,   // 12: lockstep.driver.v1.GrantLockRequest.failure:type_name -> lockstep.driver.v1.Failure
-	5,   // 13: lockstep.driver.v1.Done.failure:type_name -> lockstep.driver.v1.Failure
-	4,   // 14: lockstep.driver.v1.BackendRequest.call:type_name -> lockstep.driver.v1.Call
-	4,   // 15: lockstep.driver.v1.VolumeRequest.call:type_name -> lockstep.driver.v1.Call
-	7,   // 16: lockstep.driver.v1.VolumeRequest.volume:type_name -> lockstep.driver.v1.Volume
-	5,   // 17: lockstep.driver.v1.VolumeResponse.failure:type_name -> lockstep.driver.v1.Failure
-	8,   // 18: lockstep.driver.v1.VolumeResponse.update:type_name -> lockstep.driver.v1.VolumeUpdate
-	4,   // 19: lockstep.driver.v1.CopyRequest.call:type_name -> lockstep.driver.v1.Call
-	7,   // 20: lockstep.driver.v1.CopyRequest.volume:type_name -> lockstep.driver.v1.Volume
-	7,   // 21: lockstep.driver.v1.CopyRequest.source_volume:type_name -> lockstep.driver.v1.Volume
-	9,   // 22: lockstep.driver.v1.CopyRequest.source_snapshot:type_name -> lockstep.driver.v1.Snapshot
-	4,   // 23: lockstep.driver.v1.ExtendVolumeRequest.call:type_name -> lockstep.driver.v1.Call
-	7,   // 24: lockstep.driver.v1.ExtendVolumeRequest.volume:type_name -> lockstep.driver.v1.Volume
-	4,   // 25: lockstep.driver.v1.SnapshotRequest.call:type_name -> lockstep.driver.v1.Call
-	9,   // 26: lockstep.driver.v1.SnapshotRequest.snapshot:type_name -> lockstep.driver.v1.Snapshot
-	5,   // 27: lockstep.driver.v1.SnapshotResponse.failure:type_name -> lockstep.driver.v1.Failure
-	10,  // 28: lockstep.driver.v1.SnapshotResponse.update:type_name -> lockstep.driver.v1.SnapshotUpdate
-	4,   // 29: lockstep.driver.v1.ManageVolumeRequest.call:type_name -> lockstep.driver.v1.Call
-	7,   // 30: lockstep.driver.v1.ManageVolumeRequest.volume:type_name -> lockstep.driver.v1.Volume
-	5,   // 31: lockstep.driver.v1.ManageVolumeResponse.failure:type_name -> lockstep.driver.v1.Failure
-	8,   // 32: lockstep.driver.v1.ManageVolumeResponse.update:type_name -> lockstep.driver.v1.VolumeUpdate
-	4,   // 33: lockstep.driver.v1.ManageableVolumesRequest.call:type_name -> lockstep.driver.v1.Call
-	7,   // 34: lockstep.driver.v1.ManageableVolumesRequest.known:type_name -> lockstep.driver.v1.Volume
-	5,   // 35: lockstep.driver.v1.ManageableVolumesResponse.failure:type_name -> lockstep.driver.v1.Failure
-	32,  // 36: lockstep.driver.v1.ManageableVolumesResponse.volumes:type_name -> lockstep.driver.v1.ManageableVolume
-	4,   // 37: lockstep.driver.v1.RetypeVolumeRequest.call:type_name -> lockstep.driver.v1.Call
-	7,   // 38: lockstep.driver.v1.RetypeVolumeRequest.volume:type_name -> lockstep.driver.v1.Volume
-	6,   // 39: lockstep.driver.v1.RetypeVolumeRequest.type:type_name -> lockstep.driver.v1.VolumeType
-	9,   // 40: lockstep.driver.v1.RetypeVolumeRequest.snapshots:type_name -> lockstep.driver.v1.Snapshot
-	4,   // 41: lockstep.driver.v1.ConnectionRequest.call:type_name -> lockstep.driver.v1.Call
-	7,   // 42: lockstep.driver.v1.ConnectionRequest.volume:type_name -> lockstep.driver.v1.Volume
-	5,   // 43: lockstep.driver.v1.ConnectionResponse.failure:type_name -> lockstep.driver.v1.Failure
-	4,   // 44: lockstep.driver.v1.SiteRequest.call:type_name -> lockstep.driver.v1.Call
-	7,   // 45: lockstep.driver.v1.SiteRequest.volumes:type_name -> lockstep.driver.v1.Volume
-	7,   // 46: lockstep.driver.v1.SiteRequest.others:type_name -> lockstep.driver.v1.Volume
-	5,   // 47: lockstep.driver.v1.ResyncResponse.failure:type_name -> lockstep.driver.v1.Failure
-	5,   // 48: lockstep.driver.v1.SitesResponse.failure:type_name -> lockstep.driver.v1.Failure
-	40,  // 49: lockstep.driver.v1.SitesResponse.sites:type_name -> lockstep.driver.v1.Site
-	3,   // 50: lockstep.driver.v1.Site.token:type_name -> lockstep.driver.v1.Token
-	3,   // 51: lockstep.driver.v1.Site.since:type_name -> lockstep.driver.v1.Token
-	41,  // 52: lockstep.driver.v1.Site.aside:type_name -> lockstep.driver.v1.Aside
-	4,   // 53: lockstep.driver.v1.DiscardRequest.call:type_name -> lockstep.driver.v1.Call
-	4,   // 54: lockstep.driver.v1.FindRequest.call:type_name -> lockstep.driver.v1.Call
-	7,   // 55: lockstep.driver.v1.FindRequest.volumes:type_name -> lockstep.driver.v1.Volume
-	9,   // 56: lockstep.driver.v1.FindRequest.snapshots:type_name -> lockstep.driver.v1.Snapshot
-	45,  // 57: lockstep.driver.v1.FindRequest.groups:type_name -> lockstep.driver.v1.GroupSite
-	5,   // 58: lockstep.driver.v1.FindResponse.failure:type_name -> lockstep.driver.v1.Failure
-	46,  // 59: lockstep.driver.v1.FindResponse.volumes:type_name -> lockstep.driver.v1.FoundVolume
-	47,  // 60: lockstep.driver.v1.FindResponse.snapshots:type_name -> lockstep.driver.v1.FoundSnapshot
-	45,  // 61: lockstep.driver.v1.FindResponse.groups:type_name -> lockstep.driver.v1.GroupSite
-	8,   // 62: lockstep.driver.v1.FoundVolume.update:type_name -> lockstep.driver.v1.VolumeUpdate
-	5,   // 63: lockstep.driver.v1.StatsResponse.problem:type_name -> lockstep.driver.v1.Failure
-	49,  // 64: lockstep.driver.v1.StatsResponse.targets:type_name -> lockstep.driver.v1.TargetStats
-	4,   // 65: lockstep.driver.v1.FailoverRequest.call:type_name -> lockstep.driver.v1.Call
-	7,   // 66: lockstep.driver.v1.FailoverRequest.volumes:type_name -> lockstep.driver.v1.Volume
-	51,  // 67: lockstep.driver.v1.FailoverRequest.groups:type_name -> lockstep.driver.v1.GroupMove
-	7,   // 68: lockstep.driver.v1.FailoverRequest.others:type_name -> lockstep.driver.v1.Volume
-	5,   // 69: lockstep.driver.v1.FailoverResponse.failure:type_name -> lockstep.driver.v1.Failure
-	53,  // 70: lockstep.driver.v1.FailoverResponse.volumes:type_name -> lockstep.driver.v1.VolumeResult
-	1,   // 71: lockstep.driver.v1.FailoverResponse.old_site:type_name -> lockstep.driver.v1.OldSite
-	8,   // 72: lockstep.driver.v1.VolumeResult.update:type_name -> lockstep.driver.v1.VolumeUpdate
-	4,   // 73: lockstep.driver.v1.FailoverCompletedRequest.call:type_name -> lockstep.driver.v1.Call
-	45,  // 74: lockstep.driver.v1.FailoverCompletedRequest.groups:type_name -> lockstep.driver.v1.GroupSite
-	4,   // 75: lockstep.driver.v1.DemoteRequest.call:type_name -> lockstep.driver.v1.Call
-	7,   // 76: lockstep.driver.v1.DemoteRequest.volumes:type_name -> lockstep.driver.v1.Volume
-	51,  // 77: lockstep.driver.v1.DemoteRequest.groups:type_name -> lockstep.driver.v1.GroupMove
-	11,  // 78: lockstep.driver.v1.Driver.Open:input_type -> lockstep.driver.v1.OpenRequest
-	14,  // 79: lockstep.driver.v1.Driver.Renew:input_type -> lockstep.driver.v1.RenewRequest
-	15,  // 80: lockstep.driver.v1.Driver.Cancel:input_type -> lockstep.driver.v1.CancelRequest
-	16,  // 81: lockstep.driver.v1.Driver.Close:input_type -> lockstep.driver.v1.CloseRequest
-	38,  // 82: lockstep.driver.v1.Driver.Sites:input_type -> lockstep.driver.v1.SitesRequest
-	17,  // 83: lockstep.driver.v1.Driver.WantedLocks:input_type -> lockstep.driver.v1.WantedLocksRequest
-	19,  // 84: lockstep.driver.v1.Driver.GrantLock:input_type -> lockstep.driver.v1.GrantLockRequest
-	21,  // 85: lockstep.driver.v1.Driver.Stats:input_type -> lockstep.driver.v1.BackendRequest
-	21,  // 86: lockstep.driver.v1.Driver.FreezeBackend:input_type -> lockstep.driver.v1.BackendRequest
-	21,  // 87: lockstep.driver.v1.Driver.ThawBackend:input_type -> lockstep.driver.v1.BackendRequest
-	22,  // 88: lockstep.driver.v1.Driver.CreateVolume:input_type -> lockstep.driver.v1.VolumeRequest
-	22,  // 89: lockstep.driver.v1.Driver.DeleteVolume:input_type -> lockstep.driver.v1.VolumeRequest
-	25,  // 90: lockstep.driver.v1.Driver.ExtendVolume:input_type -> lockstep.driver.v1.ExtendVolumeRequest
-	26,  // 91: lockstep.driver.v1.Driver.CreateSnapshot:input_type -> lockstep.driver.v1.SnapshotRequest
-	26,  // 92: lockstep.driver.v1.Driver.DeleteSnapshot:input_type -> lockstep.driver.v1.SnapshotRequest
-	50,  // 93: lockstep.driver.v1.Driver.Failover:input_type -> lockstep.driver.v1.FailoverRequest
-	54,  // 94: lockstep.driver.v1.Driver.FailoverCompleted:input_type -> lockstep.driver.v1.FailoverCompletedRequest
-	55,  // 95: lockstep.driver.v1.Driver.Demote:input_type -> lockstep.driver.v1.DemoteRequest
-	24,  // 96: lockstep.driver.v1.Driver.CreateVolumeFrom:input_type -> lockstep.driver.v1.CopyRequest
-	28,  // 97: lockstep.driver.v1.Driver.ManageVolume:input_type -> lockstep.driver.v1.ManageVolumeRequest
-	22,  // 98: lockstep.driver.v1.Driver.UnmanageVolume:input_type -> lockstep.driver.v1.VolumeRequest
-	30,  // 99: lockstep.driver.v1.Driver.ManageableVolumes:input_type -> lockstep.driver.v1.ManageableVolumesRequest
-	33,  // 100: lockstep.driver.v1.Driver.RetypeVolume:input_type -> lockstep.driver.v1.RetypeVolumeRequest
-	34,  // 101: lockstep.driver.v1.Driver.InitializeConnection:input_type -> lockstep.driver.v1.ConnectionRequest
-	34,  // 102: lockstep.driver.v1.Driver.TerminateConnection:input_type -> lockstep.driver.v1.ConnectionRequest
-	36,  // 103: lockstep.driver.v1.Driver.CloseSite:input_type -> lockstep.driver.v1.SiteRequest
-	36,  // 104: lockstep.driver.v1.Driver.ResyncSite:input_type -> lockstep.driver.v1.SiteRequest
-	43,  // 105: lockstep.driver.v1.Inventory.Find:input_type -> lockstep.driver.v1.FindRequest
-	42,  // 106: lockstep.driver.v1.Inventory.Discard:input_type -> lockstep.driver.v1.DiscardRequest
-	12,  // 107: lockstep.driver.v1.Driver.Open:output_type -> lockstep.driver.v1.OpenResponse
-	20,  // 108: lockstep.driver.v1.Driver.Renew:output_type -> lockstep.driver.v1.Done
-	20,  // 109: lockstep.driver.v1.Driver.Cancel:output_type -> lockstep.driver.v1.Done
-	20,  // 110: lockstep.driver.v1.Driver.Close:output_type -> lockstep.driver.v1.Done
-	39,  // 111: lockstep.driver.v1.Driver.Sites:output_type -> lockstep.driver.v1.SitesResponse
-	18,  // 112: lockstep.driver.v1.Driver.WantedLocks:output_type -> lockstep.driver.v1.WantedLocksResponse
-	20,  // 113: lockstep.driver.v1.Driver.GrantLock:output_type -> lockstep.driver.v1.Done
-	48,  // 114: lockstep.driver.v1.Driver.Stats:output_type -> lockstep.driver.v1.StatsResponse
-	20,  // 115: lockstep.driver.v1.Driver.FreezeBackend:output_type -> lockstep.driver.v1.Done
-	20,  // 116: lockstep.driver.v1.Driver.ThawBackend:output_type -> lockstep.driver.v1.Done
-	23,  // 117: lockstep.driver.v1.Driver.CreateVolume:output_type -> lockstep.driver.v1.VolumeResponse
-	20,  // 118: lockstep.driver.v1.Driver.DeleteVolume:output_type -> lockstep.driver.v1.Done
-	23,  // 119: lockstep.driver.v1.Driver.ExtendVolume:output_type -> lockstep.driver.v1.VolumeResponse
-	27,  // 120: lockstep.driver.v1.Driver.CreateSnapshot:output_type -> lockstep.driver.v1.SnapshotResponse
-	20,  // 121: lockstep.driver.v1.Driver.DeleteSnapshot:output_type -> lockstep.driver.v1.Done
-	52,  // 122: lockstep.driver.v1.Driver.Failover:output_type -> lockstep.driver.v1.FailoverResponse
-	20,  // 123: lockstep.driver.v1.Driver.FailoverCompleted:output_type -> lockstep.driver.v1.Done
-	20,  // 124: lockstep.driver.v1.Driver.Demote:output_type -> lockstep.driver.v1.Done
-	23,  // 125: lockstep.driver.v1.Driver.CreateVolumeFrom:output_type -> lockstep.driver.v1.VolumeResponse
-	29,  // 126: lockstep.driver.v1.Driver.ManageVolume:output_type -> lockstep.driver.v1.ManageVolumeResponse
-	20,  // 127: lockstep.driver.v1.Driver.UnmanageVolume:output_type -> lockstep.driver.v1.Done
-	31,  // 128: lockstep.driver.v1.Driver.ManageableVolumes:output_type -> lockstep.driver.v1.ManageableVolumesResponse
-	23,  // 129: lockstep.driver.v1.Driver.RetypeVolume:output_type -> lockstep.driver.v1.VolumeResponse
-	35,  // 130: lockstep.driver.v1.Driver.InitializeConnection:output_type -> lockstep.driver.v1.ConnectionResponse
-	20,  // 131: lockstep.driver.v1.Driver.TerminateConnection:output_type -> lockstep.driver.v1.Done
-	20,  // 132: lockstep.driver.v1.Driver.CloseSite:output_type -> lockstep.driver.v1.Done
-	37,  // 133: lockstep.driver.v1.Driver.ResyncSite:output_type -> lockstep.driver.v1.ResyncResponse
-	44,  // 134: lockstep.driver.v1.Inventory.Find:output_type -> lockstep.driver.v1.FindResponse
-	20,  // 135: lockstep.driver.v1.Inventory.Discard:output_type -> lockstep.driver.v1.Done
-	107, // [107:136] is the sub-list for method output_type
-	78,  // [78:107] is the sub-list for method input_type
-	78,  // [78:78] is the sub-list for extension type_name
-	78,  // [78:78] is the sub-list for extension extendee
-	0,   // [0:78] is the sub-list for field type_name
+	5,   // 0: lockstep.driver.v1.TendRequest.call:type_name -> lockstep.driver.v1.Call
+	8,   // 1: lockstep.driver.v1.TendRequest.in_use:type_name -> lockstep.driver.v1.Volume
+	4,   // 2: lockstep.driver.v1.Call.token:type_name -> lockstep.driver.v1.Token
+	0,   // 3: lockstep.driver.v1.Failure.codes:type_name -> lockstep.driver.v1.Code
+	59,  // 4: lockstep.driver.v1.VolumeType.extra_specs:type_name -> lockstep.driver.v1.VolumeType.ExtraSpecsEntry
+	7,   // 5: lockstep.driver.v1.Volume.type:type_name -> lockstep.driver.v1.VolumeType
+	60,  // 6: lockstep.driver.v1.Volume.metadata:type_name -> lockstep.driver.v1.Volume.MetadataEntry
+	9,   // 7: lockstep.driver.v1.Volume.details:type_name -> lockstep.driver.v1.Details
+	61,  // 8: lockstep.driver.v1.Details.metadata:type_name -> lockstep.driver.v1.Details.MetadataEntry
+	62,  // 9: lockstep.driver.v1.Details.admin_metadata:type_name -> lockstep.driver.v1.Details.AdminMetadataEntry
+	10,  // 10: lockstep.driver.v1.Details.attachments:type_name -> lockstep.driver.v1.Attachment
+	8,   // 11: lockstep.driver.v1.Snapshot.volume:type_name -> lockstep.driver.v1.Volume
+	9,   // 12: lockstep.driver.v1.Snapshot.details:type_name -> lockstep.driver.v1.Details
+	5,   // 13: lockstep.driver.v1.OpenRequest.call:type_name -> lockstep.driver.v1.Call
+	63,  // 14: lockstep.driver.v1.OpenRequest.identities:type_name -> lockstep.driver.v1.OpenRequest.IdentitiesEntry
+	6,   // 15: lockstep.driver.v1.OpenResponse.failure:type_name -> lockstep.driver.v1.Failure
+	3,   // 16: lockstep.driver.v1.OpenResponse.capabilities:type_name -> lockstep.driver.v1.Capabilities
+	16,  // 17: lockstep.driver.v1.OpenResponse.about:type_name -> lockstep.driver.v1.About
+	64,  // 18: lockstep.driver.v1.WantedLocksResponse.locks:type_name -> lockstep.driver.v1.WantedLocksResponse.LocksEntry
+	6,   // 19: lockstep.driver.v1.GrantLockRequest.failure:type_name -> lockstep.driver.v1.Failure
+	6,   // 20: lockstep.driver.v1.Done.failure:type_name -> lockstep.driver.v1.Failure
+	5,   // 21: lockstep.driver.v1.BackendRequest.call:type_name -> lockstep.driver.v1.Call
+	5,   // 22: lockstep.driver.v1.VolumeRequest.call:type_name -> lockstep.driver.v1.Call
+	8,   // 23: lockstep.driver.v1.VolumeRequest.volume:type_name -> lockstep.driver.v1.Volume
+	6,   // 24: lockstep.driver.v1.VolumeResponse.failure:type_name -> lockstep.driver.v1.Failure
+	11,  // 25: lockstep.driver.v1.VolumeResponse.update:type_name -> lockstep.driver.v1.VolumeUpdate
+	5,   // 26: lockstep.driver.v1.CopyRequest.call:type_name -> lockstep.driver.v1.Call
+	8,   // 27: lockstep.driver.v1.CopyRequest.volume:type_name -> lockstep.driver.v1.Volume
+	8,   // 28: lockstep.driver.v1.CopyRequest.source_volume:type_name -> lockstep.driver.v1.Volume
+	12,  // 29: lockstep.driver.v1.CopyRequest.source_snapshot:type_name -> lockstep.driver.v1.Snapshot
+	5,   // 30: lockstep.driver.v1.ExtendVolumeRequest.call:type_name -> lockstep.driver.v1.Call
+	8,   // 31: lockstep.driver.v1.ExtendVolumeRequest.volume:type_name -> lockstep.driver.v1.Volume
+	5,   // 32: lockstep.driver.v1.SnapshotRequest.call:type_name -> lockstep.driver.v1.Call
+	12,  // 33: lockstep.driver.v1.SnapshotRequest.snapshot:type_name -> lockstep.driver.v1.Snapshot
+	6,   // 34: lockstep.driver.v1.SnapshotResponse.failure:type_name -> lockstep.driver.v1.Failure
+	13,  // 35: lockstep.driver.v1.SnapshotResponse.update:type_name -> lockstep.driver.v1.SnapshotUpdate
+	5,   // 36: lockstep.driver.v1.ManageVolumeRequest.call:type_name -> lockstep.driver.v1.Call
+	8,   // 37: lockstep.driver.v1.ManageVolumeRequest.volume:type_name -> lockstep.driver.v1.Volume
+	6,   // 38: lockstep.driver.v1.ManageVolumeResponse.failure:type_name -> lockstep.driver.v1.Failure
+	11,  // 39: lockstep.driver.v1.ManageVolumeResponse.update:type_name -> lockstep.driver.v1.VolumeUpdate
+	5,   // 40: lockstep.driver.v1.ManageableVolumesRequest.call:type_name -> lockstep.driver.v1.Call
+	8,   // 41: lockstep.driver.v1.ManageableVolumesRequest.known:type_name -> lockstep.driver.v1.Volume
+	6,   // 42: lockstep.driver.v1.ManageableVolumesResponse.failure:type_name -> lockstep.driver.v1.Failure
+	35,  // 43: lockstep.driver.v1.ManageableVolumesResponse.volumes:type_name -> lockstep.driver.v1.ManageableVolume
+	5,   // 44: lockstep.driver.v1.RetypeVolumeRequest.call:type_name -> lockstep.driver.v1.Call
+	8,   // 45: lockstep.driver.v1.RetypeVolumeRequest.volume:type_name -> lockstep.driver.v1.Volume
+	7,   // 46: lockstep.driver.v1.RetypeVolumeRequest.type:type_name -> lockstep.driver.v1.VolumeType
+	12,  // 47: lockstep.driver.v1.RetypeVolumeRequest.snapshots:type_name -> lockstep.driver.v1.Snapshot
+	5,   // 48: lockstep.driver.v1.ConnectionRequest.call:type_name -> lockstep.driver.v1.Call
+	8,   // 49: lockstep.driver.v1.ConnectionRequest.volume:type_name -> lockstep.driver.v1.Volume
+	6,   // 50: lockstep.driver.v1.ConnectionResponse.failure:type_name -> lockstep.driver.v1.Failure
+	11,  // 51: lockstep.driver.v1.ConnectionResponse.update:type_name -> lockstep.driver.v1.VolumeUpdate
+	5,   // 52: lockstep.driver.v1.SiteRequest.call:type_name -> lockstep.driver.v1.Call
+	8,   // 53: lockstep.driver.v1.SiteRequest.volumes:type_name -> lockstep.driver.v1.Volume
+	8,   // 54: lockstep.driver.v1.SiteRequest.others:type_name -> lockstep.driver.v1.Volume
+	6,   // 55: lockstep.driver.v1.ResyncResponse.failure:type_name -> lockstep.driver.v1.Failure
+	6,   // 56: lockstep.driver.v1.SitesResponse.failure:type_name -> lockstep.driver.v1.Failure
+	43,  // 57: lockstep.driver.v1.SitesResponse.sites:type_name -> lockstep.driver.v1.Site
+	4,   // 58: lockstep.driver.v1.Site.token:type_name -> lockstep.driver.v1.Token
+	4,   // 59: lockstep.driver.v1.Site.since:type_name -> lockstep.driver.v1.Token
+	44,  // 60: lockstep.driver.v1.Site.aside:type_name -> lockstep.driver.v1.Aside
+	5,   // 61: lockstep.driver.v1.DiscardRequest.call:type_name -> lockstep.driver.v1.Call
+	5,   // 62: lockstep.driver.v1.FindRequest.call:type_name -> lockstep.driver.v1.Call
+	8,   // 63: lockstep.driver.v1.FindRequest.volumes:type_name -> lockstep.driver.v1.Volume
+	12,  // 64: lockstep.driver.v1.FindRequest.snapshots:type_name -> lockstep.driver.v1.Snapshot
+	48,  // 65: lockstep.driver.v1.FindRequest.groups:type_name -> lockstep.driver.v1.GroupSite
+	6,   // 66: lockstep.driver.v1.FindResponse.failure:type_name -> lockstep.driver.v1.Failure
+	49,  // 67: lockstep.driver.v1.FindResponse.volumes:type_name -> lockstep.driver.v1.FoundVolume
+	50,  // 68: lockstep.driver.v1.FindResponse.snapshots:type_name -> lockstep.driver.v1.FoundSnapshot
+	48,  // 69: lockstep.driver.v1.FindResponse.groups:type_name -> lockstep.driver.v1.GroupSite
+	11,  // 70: lockstep.driver.v1.FoundVolume.update:type_name -> lockstep.driver.v1.VolumeUpdate
+	6,   // 71: lockstep.driver.v1.StatsResponse.problem:type_name -> lockstep.driver.v1.Failure
+	52,  // 72: lockstep.driver.v1.StatsResponse.targets:type_name -> lockstep.driver.v1.TargetStats
+	5,   // 73: lockstep.driver.v1.FailoverRequest.call:type_name -> lockstep.driver.v1.Call
+	8,   // 74: lockstep.driver.v1.FailoverRequest.volumes:type_name -> lockstep.driver.v1.Volume
+	54,  // 75: lockstep.driver.v1.FailoverRequest.groups:type_name -> lockstep.driver.v1.GroupMove
+	8,   // 76: lockstep.driver.v1.FailoverRequest.others:type_name -> lockstep.driver.v1.Volume
+	6,   // 77: lockstep.driver.v1.FailoverResponse.failure:type_name -> lockstep.driver.v1.Failure
+	56,  // 78: lockstep.driver.v1.FailoverResponse.volumes:type_name -> lockstep.driver.v1.VolumeResult
+	1,   // 79: lockstep.driver.v1.FailoverResponse.old_site:type_name -> lockstep.driver.v1.OldSite
+	11,  // 80: lockstep.driver.v1.VolumeResult.update:type_name -> lockstep.driver.v1.VolumeUpdate
+	5,   // 81: lockstep.driver.v1.FailoverCompletedRequest.call:type_name -> lockstep.driver.v1.Call
+	48,  // 82: lockstep.driver.v1.FailoverCompletedRequest.groups:type_name -> lockstep.driver.v1.GroupSite
+	5,   // 83: lockstep.driver.v1.DemoteRequest.call:type_name -> lockstep.driver.v1.Call
+	8,   // 84: lockstep.driver.v1.DemoteRequest.volumes:type_name -> lockstep.driver.v1.Volume
+	54,  // 85: lockstep.driver.v1.DemoteRequest.groups:type_name -> lockstep.driver.v1.GroupMove
+	14,  // 86: lockstep.driver.v1.Driver.Open:input_type -> lockstep.driver.v1.OpenRequest
+	17,  // 87: lockstep.driver.v1.Driver.Renew:input_type -> lockstep.driver.v1.RenewRequest
+	18,  // 88: lockstep.driver.v1.Driver.Cancel:input_type -> lockstep.driver.v1.CancelRequest
+	19,  // 89: lockstep.driver.v1.Driver.Close:input_type -> lockstep.driver.v1.CloseRequest
+	41,  // 90: lockstep.driver.v1.Driver.Sites:input_type -> lockstep.driver.v1.SitesRequest
+	20,  // 91: lockstep.driver.v1.Driver.WantedLocks:input_type -> lockstep.driver.v1.WantedLocksRequest
+	22,  // 92: lockstep.driver.v1.Driver.GrantLock:input_type -> lockstep.driver.v1.GrantLockRequest
+	24,  // 93: lockstep.driver.v1.Driver.Stats:input_type -> lockstep.driver.v1.BackendRequest
+	24,  // 94: lockstep.driver.v1.Driver.FreezeBackend:input_type -> lockstep.driver.v1.BackendRequest
+	24,  // 95: lockstep.driver.v1.Driver.ThawBackend:input_type -> lockstep.driver.v1.BackendRequest
+	25,  // 96: lockstep.driver.v1.Driver.CreateVolume:input_type -> lockstep.driver.v1.VolumeRequest
+	25,  // 97: lockstep.driver.v1.Driver.DeleteVolume:input_type -> lockstep.driver.v1.VolumeRequest
+	28,  // 98: lockstep.driver.v1.Driver.ExtendVolume:input_type -> lockstep.driver.v1.ExtendVolumeRequest
+	29,  // 99: lockstep.driver.v1.Driver.CreateSnapshot:input_type -> lockstep.driver.v1.SnapshotRequest
+	29,  // 100: lockstep.driver.v1.Driver.DeleteSnapshot:input_type -> lockstep.driver.v1.SnapshotRequest
+	53,  // 101: lockstep.driver.v1.Driver.Failover:input_type -> lockstep.driver.v1.FailoverRequest
+	57,  // 102: lockstep.driver.v1.Driver.FailoverCompleted:input_type -> lockstep.driver.v1.FailoverCompletedRequest
+	58,  // 103: lockstep.driver.v1.Driver.Demote:input_type -> lockstep.driver.v1.DemoteRequest
+	27,  // 104: lockstep.driver.v1.Driver.CreateVolumeFrom:input_type -> lockstep.driver.v1.CopyRequest
+	31,  // 105: lockstep.driver.v1.Driver.ManageVolume:input_type -> lockstep.driver.v1.ManageVolumeRequest
+	25,  // 106: lockstep.driver.v1.Driver.UnmanageVolume:input_type -> lockstep.driver.v1.VolumeRequest
+	33,  // 107: lockstep.driver.v1.Driver.ManageableVolumes:input_type -> lockstep.driver.v1.ManageableVolumesRequest
+	36,  // 108: lockstep.driver.v1.Driver.RetypeVolume:input_type -> lockstep.driver.v1.RetypeVolumeRequest
+	37,  // 109: lockstep.driver.v1.Driver.InitializeConnection:input_type -> lockstep.driver.v1.ConnectionRequest
+	37,  // 110: lockstep.driver.v1.Driver.TerminateConnection:input_type -> lockstep.driver.v1.ConnectionRequest
+	39,  // 111: lockstep.driver.v1.Driver.CloseSite:input_type -> lockstep.driver.v1.SiteRequest
+	39,  // 112: lockstep.driver.v1.Driver.ResyncSite:input_type -> lockstep.driver.v1.SiteRequest
+	46,  // 113: lockstep.driver.v1.Inventory.Find:input_type -> lockstep.driver.v1.FindRequest
+	45,  // 114: lockstep.driver.v1.Inventory.Discard:input_type -> lockstep.driver.v1.DiscardRequest
+	2,   // 115: lockstep.driver.v1.Upkeep.Tend:input_type -> lockstep.driver.v1.TendRequest
+	15,  // 116: lockstep.driver.v1.Driver.Open:output_type -> lockstep.driver.v1.OpenResponse
+	23,  // 117: lockstep.driver.v1.Driver.Renew:output_type -> lockstep.driver.v1.Done
+	23,  // 118: lockstep.driver.v1.Driver.Cancel:output_type -> lockstep.driver.v1.Done
+	23,  // 119: lockstep.driver.v1.Driver.Close:output_type -> lockstep.driver.v1.Done
+	42,  // 120: lockstep.driver.v1.Driver.Sites:output_type -> lockstep.driver.v1.SitesResponse
+	21,  // 121: lockstep.driver.v1.Driver.WantedLocks:output_type -> lockstep.driver.v1.WantedLocksResponse
+	23,  // 122: lockstep.driver.v1.Driver.GrantLock:output_type -> lockstep.driver.v1.Done
+	51,  // 123: lockstep.driver.v1.Driver.Stats:output_type -> lockstep.driver.v1.StatsResponse
+	23,  // 124: lockstep.driver.v1.Driver.FreezeBackend:output_type -> lockstep.driver.v1.Done
+	23,  // 125: lockstep.driver.v1.Driver.ThawBackend:output_type -> lockstep.driver.v1.Done
+	26,  // 126: lockstep.driver.v1.Driver.CreateVolume:output_type -> lockstep.driver.v1.VolumeResponse
+	23,  // 127: lockstep.driver.v1.Driver.DeleteVolume:output_type -> lockstep.driver.v1.Done
+	26,  // 128: lockstep.driver.v1.Driver.ExtendVolume:output_type -> lockstep.driver.v1.VolumeResponse
+	30,  // 129: lockstep.driver.v1.Driver.CreateSnapshot:output_type -> lockstep.driver.v1.SnapshotResponse
+	23,  // 130: lockstep.driver.v1.Driver.DeleteSnapshot:output_type -> lockstep.driver.v1.Done
+	55,  // 131: lockstep.driver.v1.Driver.Failover:output_type -> lockstep.driver.v1.FailoverResponse
+	23,  // 132: lockstep.driver.v1.Driver.FailoverCompleted:output_type -> lockstep.driver.v1.Done
+	23,  // 133: lockstep.driver.v1.Driver.Demote:output_type -> lockstep.driver.v1.Done
+	26,  // 134: lockstep.driver.v1.Driver.CreateVolumeFrom:output_type -> lockstep.driver.v1.VolumeResponse
+	32,  // 135: lockstep.driver.v1.Driver.ManageVolume:output_type -> lockstep.driver.v1.ManageVolumeResponse
+	23,  // 136: lockstep.driver.v1.Driver.UnmanageVolume:output_type -> lockstep.driver.v1.Done
+	34,  // 137: lockstep.driver.v1.Driver.ManageableVolumes:output_type -> lockstep.driver.v1.ManageableVolumesResponse
+	26,  // 138: lockstep.driver.v1.Driver.RetypeVolume:output_type -> lockstep.driver.v1.VolumeResponse
+	38,  // 139: lockstep.driver.v1.Driver.InitializeConnection:output_type -> lockstep.driver.v1.ConnectionResponse
+	23,  // 140: lockstep.driver.v1.Driver.TerminateConnection:output_type -> lockstep.driver.v1.Done
+	23,  // 141: lockstep.driver.v1.Driver.CloseSite:output_type -> lockstep.driver.v1.Done
+	40,  // 142: lockstep.driver.v1.Driver.ResyncSite:output_type -> lockstep.driver.v1.ResyncResponse
+	47,  // 143: lockstep.driver.v1.Inventory.Find:output_type -> lockstep.driver.v1.FindResponse
+	23,  // 144: lockstep.driver.v1.Inventory.Discard:output_type -> lockstep.driver.v1.Done
+	23,  // 145: lockstep.driver.v1.Upkeep.Tend:output_type -> lockstep.driver.v1.Done
+	116, // [116:146] is the sub-list for method output_type
+	86,  // [86:116] is the sub-list for method input_type
+	86,  // [86:86] is the sub-list for extension type_name
+	86,  // [86:86] is the sub-list for extension extendee
+	0,   // [0:86] is the sub-list for field type_name
 }
 
 func init() { file_driver_proto_init() }
@@ -4558,18 +5092,18 @@ func file_driver_proto_init() {
 	if File_driver_proto != nil {
 		return
 	}
-	file_driver_proto_msgTypes[6].OneofWrappers = []any{}
-	file_driver_proto_msgTypes[8].OneofWrappers = []any{}
-	file_driver_proto_msgTypes[44].OneofWrappers = []any{}
+	file_driver_proto_msgTypes[9].OneofWrappers = []any{}
+	file_driver_proto_msgTypes[11].OneofWrappers = []any{}
+	file_driver_proto_msgTypes[47].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_driver_proto_rawDesc), len(file_driver_proto_rawDesc)),
 			NumEnums:      2,
-			NumMessages:   58,
+			NumMessages:   63,
 			NumExtensions: 0,
-			NumServices:   2,
+			NumServices:   3,
 		},
 		GoTypes:           file_driver_proto_goTypes,
 		DependencyIndexes: file_driver_proto_depIdxs,

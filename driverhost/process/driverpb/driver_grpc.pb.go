@@ -1493,3 +1493,113 @@ var Inventory_ServiceDesc = grpc.ServiceDesc{
 	Streams:  []grpc.StreamDesc{},
 	Metadata: "driver.proto",
 }
+
+const (
+	Upkeep_Tend_FullMethodName = "/lockstep.driver.v1.Upkeep/Tend"
+)
+
+// UpkeepClient is the client API for Upkeep service.
+//
+// For semantics around ctx use and closing/ending streaming RPCs, please refer to https://pkg.go.dev/google.golang.org/grpc/?tab=doc#ClientConn.NewStream.
+//
+// Upkeep is served beside Driver, too.
+type UpkeepClient interface {
+	// Tend lets a driver do what it does periodically. The agent makes the call every few
+	// seconds while the member may work at the active site. A failover waits for its end.
+	Tend(ctx context.Context, in *TendRequest, opts ...grpc.CallOption) (*Done, error)
+}
+
+type upkeepClient struct {
+	cc grpc.ClientConnInterface
+}
+
+func NewUpkeepClient(cc grpc.ClientConnInterface) UpkeepClient {
+	return &upkeepClient{cc}
+}
+
+func (c *upkeepClient) Tend(ctx context.Context, in *TendRequest, opts ...grpc.CallOption) (*Done, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(Done)
+	err := c.cc.Invoke(ctx, Upkeep_Tend_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
+// UpkeepServer is the server API for Upkeep service.
+// All implementations must embed UnimplementedUpkeepServer
+// for forward compatibility.
+//
+// Upkeep is served beside Driver, too.
+type UpkeepServer interface {
+	// Tend lets a driver do what it does periodically. The agent makes the call every few
+	// seconds while the member may work at the active site. A failover waits for its end.
+	Tend(context.Context, *TendRequest) (*Done, error)
+	mustEmbedUnimplementedUpkeepServer()
+}
+
+// UnimplementedUpkeepServer must be embedded to have
+// forward compatible implementations.
+//
+// NOTE: this should be embedded by value instead of pointer to avoid a nil
+// pointer dereference when methods are called.
+type UnimplementedUpkeepServer struct{}
+
+func (UnimplementedUpkeepServer) Tend(context.Context, *TendRequest) (*Done, error) {
+	return nil, status.Error(codes.Unimplemented, "method Tend not implemented")
+}
+func (UnimplementedUpkeepServer) mustEmbedUnimplementedUpkeepServer() {}
+func (UnimplementedUpkeepServer) testEmbeddedByValue()                {}
+
+// UnsafeUpkeepServer may be embedded to opt out of forward compatibility for this service.
+// Use of this interface is not recommended, as added methods to UpkeepServer will
+// result in compilation errors.
+type UnsafeUpkeepServer interface {
+	mustEmbedUnimplementedUpkeepServer()
+}
+
+func RegisterUpkeepServer(s grpc.ServiceRegistrar, srv UpkeepServer) {
+	// If the following call panics, it indicates UnimplementedUpkeepServer was
+	// embedded by pointer and is nil.  This will cause panics if an
+	// unimplemented method is ever invoked, so we test this at initialization
+	// time to prevent it from happening at runtime later due to I/O.
+	if t, ok := srv.(interface{ testEmbeddedByValue() }); ok {
+		t.testEmbeddedByValue()
+	}
+	s.RegisterService(&Upkeep_ServiceDesc, srv)
+}
+
+func _Upkeep_Tend_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(TendRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(UpkeepServer).Tend(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: Upkeep_Tend_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(UpkeepServer).Tend(ctx, req.(*TendRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
+// Upkeep_ServiceDesc is the grpc.ServiceDesc for Upkeep service.
+// It's only intended for direct use with grpc.RegisterService,
+// and not to be introspected or modified (even as a copy)
+var Upkeep_ServiceDesc = grpc.ServiceDesc{
+	ServiceName: "lockstep.driver.v1.Upkeep",
+	HandlerType: (*UpkeepServer)(nil),
+	Methods: []grpc.MethodDesc{
+		{
+			MethodName: "Tend",
+			Handler:    _Upkeep_Tend_Handler,
+		},
+	},
+	Streams:  []grpc.StreamDesc{},
+	Metadata: "driver.proto",
+}

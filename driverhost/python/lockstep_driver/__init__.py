@@ -17,10 +17,10 @@ import os
 import sys
 
 from . import driver_pb2 as pb
-from .lease import Failed, allowed, pause, run, token
+from .lease import Failed, allowed, carried, pause, run, token
 from .locks import lock
 
-__all__ = ["Driver", "Failed", "allowed", "lock", "pause", "pb", "run", "serve", "token"]
+__all__ = ["Driver", "Failed", "allowed", "carried", "lock", "pause", "pb", "run", "serve", "token"]
 
 
 class Driver:

@@ -46,6 +46,19 @@ def turn(semaphore):
         semaphore.release()
 
 
+def carried(work):
+    """Return a function that another thread can run as a part of this thread's call."""
+    call = getattr(_thread, "call", None)
+
+    def part(*args, **kwargs):
+        before, _thread.call = getattr(_thread, "call", None), call
+        try:
+            return work(*args, **kwargs)
+        finally:
+            _thread.call = before
+    return part
+
+
 def pause(seconds):
     """Wait, but not longer than the current call may run."""
     call = getattr(_thread, "call", None)

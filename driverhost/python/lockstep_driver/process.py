@@ -1,5 +1,6 @@
 """A driver's process: how it starts, and how it ends with its agent."""
 import base64
+import faulthandler
 import fcntl
 import multiprocessing.util
 import os
@@ -28,6 +29,7 @@ def serve(driver_class):
     handshake = os.fdopen(os.dup(1), "w")
     os.dup2(2, 1)  # what the driver prints belongs in the log
     logs.begin()
+    faulthandler.enable(all_threads=False)
     lease.begin()
     service = Service(driver_class)
     server = grpc.server(ThreadPerCall(), handlers=[service], options=[("grpc.max_receive_message_length", MAX_MESSAGE)])
@@ -80,11 +82,19 @@ def keep_descriptors():
     def with_lock(self, *args, pass_fds=(), start_new_session=False, process_group=None, **kwargs):
         if start_new_session or process_group is not None:
             raise ValueError("a process outside the driver's group could outlive the lease")
+        if only_restores_sigpipe(kwargs.get("preexec_fn")):
+            del kwargs["preexec_fn"]  # it forces a fork(), which hangs beside a server of Debian 13's gRPC
         if kwargs.get("close_fds", True):
             pass_fds = {*pass_fds, LOCK}
         start(self, *args, pass_fds=pass_fds, **kwargs)
     subprocess.Popen.__init__ = with_lock
     multiprocessing.util.spawnv_passfds = lambda path, args, fds: spawn(path, args, {*fds, LOCK})
+
+
+def only_restores_sigpipe(before):
+    """Recognise what oslo.concurrency runs before every program. Popen does the same by itself."""
+    setup = getattr(before, "func", before)
+    return getattr(setup, "__name__", "") == "_subprocess_setup" and not any(getattr(before, "args", ()))
 
 
 def credentials():

@@ -13,7 +13,7 @@ import traceback
 import grpc
 
 from . import driver_pb2 as pb
-from . import lease, locks, logs
+from . import lease, locks, logs, opening
 from .lease import Failed
 
 SITE_TIMEOUT = 1.5  # seconds; the agent wants an answer within 2, even if a site is lost
@@ -128,7 +128,8 @@ class Service(grpc.GenericRpcHandler):
         def start(request):
             lease.wall.open(request.kill_after)
             options = json.loads(request.options or b"{}")
-            driver = self._class(request, options)
+            with opening.explained(log):
+                driver = self._class(request, options)
             about = {name: getattr(driver, name) for name in ("name", "version", "vendor", "protocol", "concurrency")}
             self._known = self._class.sites(options)
             about["targets"] = [site for site in self._known if site != "default"]

@@ -1,0 +1,99 @@
+package driverhost
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+
+	"github.com/lockstep-storage/lockstep/fsm"
+)
+
+// Connection names a server that uses a volume, or wants to.
+type Connection struct {
+	VolumeID     string          `json:"volume_id"`
+	AttachmentID string          `json:"attachment_id"` // empty for clients that have no attachment yet
+	Connector    json.RawMessage `json:"connector"`     // what the server says about itself: an object in Cinder's form
+	ReadOnly     bool            `json:"read_only"`
+	Ends         bool            `json:"ends"` // the server no longer needs the connection
+}
+
+// Connect makes the driver give a server access to a volume, and returns how to reach it. If
+// the connection ends, Connect takes the access away and returns nothing.
+func (h *Host) Connect(ctx context.Context, cluster string, c Connection) (info json.RawMessage, err error) {
+	w, err := h.workerIn(cluster)
+	if err != nil {
+		return nil, err
+	}
+	err = w.ask(ctx, func(ctx context.Context, driver Driver, token Token) (err error) {
+		info, err = w.connect(ctx, driver, token, c)
+		return err
+	})
+	return info, err
+}
+
+func (w *worker) connect(ctx context.Context, driver Driver, token Token, c Connection) (json.RawMessage, error) {
+	if exporter, ok := driver.(Exporter); ok && driver.Capabilities().Export && w.keepsSecrets() {
+		return w.export(ctx, driver, exporter, token, c)
+	}
+	req, due, err := w.describer(ctx, driver).connection(token, c)
+	switch {
+	case !due:
+		return nil, err
+	case c.Ends:
+		return nil, driver.TerminateConnection(ctx, req)
+	}
+	info, err := driver.InitializeConnection(ctx, req)
+	if err == nil {
+		err = CheckConnection(info)
+	}
+	return info, err
+}
+
+// connection returns the request for a connection, and whether a driver must get it.
+func (d describer) connection(token Token, c Connection) (req ConnectionRequest, due bool, err error) {
+	v, ok := d.Volume(c.VolumeID)
+	site, lost := d.LostAt(c.VolumeID)
+	switch {
+	case c.Ends && (!ok || lost): // the active site has no such connection
+		return req, false, nil
+	case !ok:
+		return req, false, fmt.Errorf("volume %s: %w", c.VolumeID, fsm.ErrNotFound)
+	case lost:
+		return req, false, fmt.Errorf("volume %s is at site %q, which is out of reach: %w", c.VolumeID, site, fsm.ErrConflict)
+	}
+	req = ConnectionRequest{Token: token, Volume: d.volume(v), AttachmentID: c.AttachmentID, Connector: c.Connector, ReadOnly: c.ReadOnly}
+	if _, recorded := d.Attachment(c.AttachmentID); c.Ends && c.AttachmentID != "" && !recorded && d.whole {
+		// Drivers take a host's mapping away if the list has only one attachment on that host.
+		ended := Attachment{ID: c.AttachmentID, Host: connectorOf(c).Host, Status: string(fsm.AttachAttached), Connector: c.Connector}
+		req.Volume.Details.Attachments = append(req.Volume.Details.Attachments, ended) //mutant:repeated-detach-cuts-off-another-server
+	}
+	return req, true, nil
+}
+
+// connector is what the agent reads of a connector.
+type connector struct {
+	Host      string `json:"host"`
+	Initiator string `json:"initiator"`
+}
+
+func connectorOf(c Connection) (about connector) {
+	_ = json.Unmarshal(c.Connector, &about) // a field of another type is the driver's to refuse
+	return about
+}
+
+// CheckConnection returns an error unless a driver's answer is connection info, as
+// [Driver].InitializeConnection describes it.
+func CheckConnection(info json.RawMessage) error {
+	var content struct {
+		Type string         `json:"driver_volume_type"`
+		Data map[string]any `json:"data"`
+	}
+	if len(info) > MaxConnection {
+		return fmt.Errorf("the driver returned connection info of %d bytes, more than %d", len(info), MaxConnection)
+	}
+	if err := json.Unmarshal(info, &content); err != nil || content.Type == "" || content.Data == nil {
+		return errors.New("the driver returned connection info without driver_volume_type or data") // the info itself may hold secrets
+	}
+	return nil
+}

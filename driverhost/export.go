@@ -1,0 +1,124 @@
+package driverhost
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+
+	"github.com/google/uuid"
+
+	"github.com/lockstep-storage/lockstep/fsm"
+)
+
+// Exporter is a driver with the capability Export: its storage changes with each connection, for
+// example by a new password. The agent keeps its answer, and asks again only after a switch.
+type Exporter interface {
+	// Export is [Driver].InitializeConnection with more results. Even if it fails, the agent
+	// keeps the update and the initiator's data.
+	Export(ctx context.Context, req ConnectionRequest) (Export, error)
+}
+
+// Export is what a driver reports about a new connection.
+type Export struct {
+	VolumeUpdate
+
+	Info          json.RawMessage // as of InitializeConnection
+	InitiatorData string          // at most 2048 bytes, which the agent encrypts; empty if unchanged
+}
+
+// export makes or ends a connection whose results are kept.
+func (w *worker) export(ctx context.Context, driver Driver, exporter Exporter, token Token, c Connection) (json.RawMessage, error) {
+	if info, ok := w.exported(ctx, c); ok {
+		return info, nil
+	}
+	unlock, err := w.lockConnection(ctx, c)
+	if err != nil {
+		return nil, err
+	}
+	defer unlock()
+	if info, ok := w.exported(ctx, c); ok {
+		return info, nil
+	}
+	d := w.describer(ctx, driver)
+	req, due, err := d.connection(token, c)
+	if !due {
+		return nil, err
+	}
+	req.InitiatorData, err = w.credentials(ctx, d.State, c)
+	switch {
+	case c.Ends: // access must end even without the key
+		return nil, driver.TerminateConnection(ctx, req)
+	case err != nil:
+		return nil, err
+	}
+	made, err := exporter.Export(ctx, req)
+	if err = cmp.Or(err, CheckConnection(made.Info)); err != nil {
+		made.Info = nil
+	}
+	return made.Info, errors.Join(err, w.keepExport(ctx, token, c, made))
+}
+
+// exported returns the info that is kept for a connection. Info whose key is missing counts as
+// absent, because the driver can make new one.
+func (w *worker) exported(ctx context.Context, c Connection) (json.RawMessage, bool) {
+	s := w.cfg.State.Applied()
+	a, _ := s.Attachment(c.AttachmentID)
+	sealed, ok := s.Exported(&a)
+	if _, lost := s.LostAt(c.VolumeID); c.Ends || lost || !ok || a.Connector != string(c.Connector) {
+		return nil, false
+	}
+	info, err := w.unseal(ctx, sealed)
+	return json.RawMessage(info), err == nil //mutant:read-exports-again
+}
+
+// lockConnection keeps two members from making up different passwords for one volume or one
+// initiator. Taking a lock is a commit, so the state then has every attachment.
+func (w *worker) lockConnection(ctx context.Context, c Connection) (unlock func(), err error) {
+	ofVolume, err := w.lock(ctx, "lockstep volume "+c.VolumeID)
+	initiator := connectorOf(c).Initiator
+	if err != nil || initiator == "" {
+		return ofVolume, err
+	}
+	ofInitiator, err := w.lock(ctx, label("lockstep initiator "+initiator))
+	if err != nil {
+		ofVolume()
+		return nil, err
+	}
+	return func() { ofInitiator(); ofVolume() }, nil
+}
+
+// credentials returns the data of a connection's initiator. It fails if they or the volume's
+// credentials cannot be read: the driver would replace them, and lock other servers out.
+func (w *worker) credentials(ctx context.Context, s *fsm.State, c Connection) (string, error) {
+	v, _ := s.Volume(c.VolumeID)
+	_, unread := w.unseal(ctx, v.ProviderAuth)
+	data, err := w.unseal(ctx, s.InitiatorData(w.clusterName(s), connectorOf(c).Initiator))
+	if err = cmp.Or(unread, err); err != nil { //mutant:connected-without-the-key
+		return "", fmt.Errorf("credentials of volume %s: %w", c.VolumeID, err)
+	}
+	return data, nil
+}
+
+// keepExport commits what the driver has reported.
+func (w *worker) keepExport(ctx context.Context, token Token, c Connection, made Export) error {
+	keep := fsm.KeepExport{Host: w.svc.Host, Epoch: token.Epoch, VolumeID: c.VolumeID}
+	var errs [3]error
+	keep.Update, errs[0] = w.updateOf(ctx, made.VolumeUpdate)
+	if c.AttachmentID != "" {
+		keep.AttachmentID, keep.Connector = c.AttachmentID, string(c.Connector)
+		keep.Info, errs[1] = w.seal(ctx, string(made.Info))
+	}
+	if keep.Initiator = connectorOf(c).Initiator; keep.Initiator != "" {
+		keep.InitiatorData, errs[2] = w.seal(ctx, made.InitiatorData)
+	}
+	err := cmp.Or(errs[:]...)
+	if err == nil && (keep.Update != fsm.VolumeUpdate{} || keep.Info != "" || keep.InitiatorData != "") {
+		_, err = w.cfg.Proposer.Propose(ctx, uuid.NewString(), keep)
+	}
+	if err != nil {
+		return fmt.Errorf("keep the connection of volume %s: %w", c.VolumeID, err)
+	}
+	return nil
+}

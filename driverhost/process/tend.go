@@ -1,0 +1,24 @@
+package process
+
+import (
+	"context"
+	"errors"
+
+	"github.com/lockstep-storage/lockstep/driverhost"
+	"github.com/lockstep-storage/lockstep/driverhost/process/driverpb"
+)
+
+// Tend implements [driverhost.Tender].
+func (r *remote) Tend(ctx context.Context, req driverhost.TendRequest) error {
+	_, err := r.driver.Tend(ctx, &driverpb.TendRequest{Call: callWith(req.Token), InUse: each(req.InUse, volumeToWire)})
+	return err
+}
+
+// Tend implements [driverpb.UpkeepServer].
+func (s *server) Tend(ctx context.Context, req *driverpb.TendRequest) (*driverpb.Done, error) {
+	tender, ok := s.driver.(driverhost.Tender)
+	if !ok {
+		return done(errors.ErrUnsupported)
+	}
+	return done(tender.Tend(ctx, driverhost.TendRequest{Token: tokenIn(req), InUse: each(req.GetInUse(), volumeOf)}))
+}

@@ -1,0 +1,87 @@
+package driverhost
+
+import (
+	"cmp"
+	"context"
+	"slices"
+	"time"
+
+	"github.com/lockstep-storage/lockstep/fsm"
+)
+
+// Tender is a driver with the capability Tend.
+type Tender interface {
+	// Tend lets the driver do what it does periodically. The agent calls it every few seconds
+	// while the member may work at the active site. A failover waits for its end.
+	Tend(ctx context.Context, req TendRequest) error
+}
+
+// TendRequest are the parameters of a driver's turn for periodic work.
+type TendRequest struct {
+	Token Token
+
+	// InUse has the volumes that servers use, some at a time, in the first calls to a driver.
+	// It restores their exports, if a restart of the node can lose them.
+	InUse []Volume
+}
+
+const (
+	tendTimeout = 10 * time.Minute
+	tendAtOnce  = 50 // volumes; other calls get their turn in between
+)
+
+// tend gives a driver turns for its periodic work until ctx ends.
+func (w *worker) tend(ctx context.Context, driver Driver) {
+	tender, ok := driver.(Tender)
+	if !ok || !driver.Capabilities().Tend {
+		return
+	}
+	tick := time.NewTicker(w.cfg.StatsEvery)
+	defer tick.Stop()
+	var logged lastLogged
+	for used := w.usedVolumes(); ; {
+		select {
+		case <-tick.C:
+		case <-ctx.Done():
+			return
+		}
+		admitted, token, leave, err := w.gate.enter(ctx, purpose{call: fsm.CallLook}) // so that none reaches the old site during a failover
+		if err != nil {
+			continue
+		}
+		some := used[:min(len(used), tendAtOnce)]
+		bounded, cancel := context.WithTimeout(admitted, tendTimeout)
+		err = tender.Tend(bounded, TendRequest{Token: token, InUse: w.describer(bounded, driver).inUse(some)})
+		if admitted.Err() == nil {
+			used = used[len(some):]
+			if err != nil && logged.changes(err.Error()) {
+				w.logger.Warn("periodic work of the driver failed", "error", err)
+			}
+		}
+		cancel()
+		leave()
+	}
+}
+
+// usedVolumes returns the ids of the cluster's volumes that have attachments.
+func (w *worker) usedVolumes() (ids []string) {
+	s := w.cfg.State.Applied()
+	cluster := w.clusterName(s)
+	for a := range s.EveryAttachment(0) {
+		if v, _ := s.Volume(a.VolumeID); cmp.Or(v.Cluster, v.Host) == cluster {
+			ids = append(ids, v.ID)
+		}
+	}
+	slices.Sort(ids)
+	return slices.Compact(ids)
+}
+
+// inUse describes those of some volumes that are still in use at the active site.
+func (d describer) inUse(ids []string) (volumes []Volume) {
+	for _, id := range ids {
+		if v, _ := d.Volume(id); v.Status == fsm.StatusInUse {
+			volumes = append(volumes, d.volume(v))
+		}
+	}
+	return volumes
+}

@@ -1,0 +1,69 @@
+package driverhost
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"strings"
+	"unicode/utf8"
+
+	"github.com/lockstep-storage/lockstep/fsm"
+)
+
+// Sealer encrypts the secrets that drivers report, before they enter the log.
+type Sealer interface {
+	// Seal returns a text that every node can unseal. It waits until enough nodes have its key.
+	Seal(ctx context.Context, secret string) (string, error)
+
+	// Unseal returns the secret in a sealed text. Its error names a missing key.
+	Unseal(ctx context.Context, sealed string) (string, error)
+}
+
+// keepsSecrets reports whether this node can seal, and the log's format can hold the result.
+func (w *worker) keepsSecrets() bool { return w.cfg.Sealer != nil && w.supports(fsm.KeepExport{}) }
+
+// seal leaves an empty text empty, as does unseal. So a backend without secrets needs no key.
+func (w *worker) seal(ctx context.Context, secret string) (string, error) {
+	if secret == "" {
+		return "", nil
+	}
+	sealed, err := w.cfg.Sealer.Seal(ctx, secret)
+	if err != nil {
+		return "", fmt.Errorf("encrypt the driver's secret: %w", err)
+	}
+	return sealed, nil
+}
+
+func (w *worker) unseal(ctx context.Context, sealed string) (string, error) {
+	switch {
+	case sealed == "":
+		return "", nil
+	case w.cfg.Sealer == nil:
+		return "", errors.New("this host has no keys for the secrets of drivers")
+	}
+	return w.cfg.Sealer.Unseal(ctx, sealed)
+}
+
+// updateOf converts a driver's update for the log, which takes only UTF-8.
+func (w *worker) updateOf(ctx context.Context, u VolumeUpdate) (out fsm.VolumeUpdate, err error) {
+	set := func(field, value *string, name fsm.Fields) {
+		switch {
+		case value == nil:
+		case *value == "":
+			out.Clear |= name
+		default:
+			*field = strings.ToValidUTF8(*value, string(utf8.RuneError))
+		}
+	}
+	set(&out.ProviderID, u.ProviderID, fsm.FieldProviderID)
+	set(&out.ProviderLocation, u.ProviderLocation, fsm.FieldProviderLocation)
+	set(&out.ReplicationExtendedStatus, u.ReplicationExtendedStatus, fsm.FieldReplicationExtendedStatus)
+	set(&out.ReplicationDriverData, u.ReplicationDriverData, fsm.FieldReplicationDriverData)
+	if u.ProviderAuth == nil && u.ProviderData == nil || !w.keepsSecrets() {
+		return out, nil
+	}
+	set(&out.ProviderData, u.ProviderData, fsm.FieldProviderData)
+	set(&out.ProviderAuth, u.ProviderAuth, fsm.FieldProviderAuth)
+	out.ProviderAuth, err = w.seal(ctx, out.ProviderAuth) //mutant:credentials-in-the-log
+	return out, err
+}
