@@ -99,6 +99,9 @@ type Config struct {
 	// targets, preferably the member on this node. Nil means nothing.
 	Replication func(cluster string) []Replication
 
+	// Keys returns the ids of the node's keys for the secrets of drivers. Nil means none.
+	Keys func() []string
+
 	// Space returns the size and the free space of the site in use in GiB, as this node's
 	// service in a cluster last measured them. A value below zero is unknown. Nil means
 	// that all are.
@@ -192,7 +195,7 @@ func (s *Server) addSurfaces() error {
 	}
 	if s.v1, err = v1.New(v1.Config{
 		Node: s.node, Log: s.log, Deployment: s.cfg.Deployment, Version: s.cfg.Version, Timeout: s.cfg.RequestTimeout,
-		Ready: s.whyNotReady, Replication: s.cfg.Replication,
+		Ready: s.whyNotReady, Replication: s.cfg.Replication, Keys: s.cfg.Keys,
 	}); err != nil {
 		return err
 	}
@@ -215,6 +218,9 @@ func (cfg *Config) setDefaults() {
 	}
 	if cfg.Manageable == nil {
 		cfg.Manageable = func(context.Context, string, string, int) ([]Existing, error) { return nil, nil }
+	}
+	if cfg.Keys == nil {
+		cfg.Keys = func() []string { return nil }
 	}
 	if cfg.Connect == nil {
 		cfg.Connect = func(context.Context, string, Connection) (json.RawMessage, error) { return nil, errors.ErrUnsupported }

@@ -29,6 +29,7 @@ type Status struct {
 	UnfinishedFailovers []string `json:"unfinished_failovers"`
 	FailureTolerance    int      `json:"failure_tolerance"` // how many more voters may be lost; -1: too many are lost already
 	Disk                Disk     `json:"disk,omitzero"`
+	Keys                []string `json:"keys,omitempty"` // ids of the node's keys for the secrets of drivers
 
 	Recovered Recovery `json:"recovered,omitzero"` // zero if the deployment was never recovered
 }

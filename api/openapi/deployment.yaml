@@ -248,6 +248,7 @@ components:
         services: number
         volumes: number
         unfinished_failovers: [uuid]
+        keys?: {is: [text], description: The ids of the keys that this node has for the secrets of drivers. Absent without a key.}
         recovered?:
           description: The last time an operator continued the deployment from one copy of its state. Absent if that never happened.
           record: {incarnation: {is: number, description: Grows with each recovery.}, node: text, at: {type: string, format: date-time}, by: text, reason: text, backup: {is: boolean, description: The copy was a backup.}}

@@ -101,8 +101,12 @@ func (h *Handlers) stillAttached(x *exchange, v *fsm.Volume, a *fsm.Attachment) 
 
 // disconnected repeats disconnect after the attachments are gone. It ends connections that
 // another request has made since the first call, and whose attachment that request still
-// found.
+// found. No request connects again while the driver's answer is kept.
 func (h *Handlers) disconnected(x *exchange, v *fsm.Volume, ended ...fsm.Attachment) {
+	ended = slices.DeleteFunc(slices.Clone(ended), func(a fsm.Attachment) bool {
+		_, kept := x.State.Exported(&a)
+		return kept
+	})
 	if err := h.disconnect(x, v, ended...); err != nil {
 		h.Log.Warn("connection may be left", "volume", v.ID, "error", err)
 	}

@@ -68,6 +68,9 @@ type Config struct {
 	// Ready returns why the node is not ready.
 	Ready func() error
 
+	// Keys returns the ids of the node's keys for the secrets of drivers.
+	Keys func() []string
+
 	// Replication returns what a member of a cluster last measured of its replication
 	// targets, preferably the member on this node.
 	Replication func(cluster string) []Replication

@@ -39,6 +39,9 @@ func (h *Handlers) showStatus(x *web.Exchange) error {
 	if !st.LastContact.IsZero() {
 		answer["last_contact"] = max(time.Since(st.LastContact), 0).Round(time.Millisecond).String()
 	}
+	if keys := h.Keys(); len(keys) > 0 {
+		answer["keys"] = keys
+	}
 	if r, ok := state.Recovered(); ok {
 		answer["recovered"] = map[string]any{
 			"incarnation": r.Incarnation, "node": r.Node, "at": r.At.Time(), "by": r.By, "reason": r.Reason, "backup": r.Backup,

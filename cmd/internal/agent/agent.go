@@ -17,6 +17,7 @@ import (
 	"github.com/lockstep-storage/lockstep/api"
 	"github.com/lockstep-storage/lockstep/cmd/internal/audit"
 	"github.com/lockstep-storage/lockstep/cmd/internal/config"
+	"github.com/lockstep-storage/lockstep/cmd/internal/seal"
 	"github.com/lockstep-storage/lockstep/cmd/internal/tracing"
 	"github.com/lockstep-storage/lockstep/cmd/internal/webhook"
 	"github.com/lockstep-storage/lockstep/driverhost"
@@ -54,12 +55,12 @@ func Run(ctx context.Context, cfg config.Config, release string, drivers Drivers
 		return err
 	}
 	parts := &lifecycle{logger: logger, abandon: process.Failed()}
-	kept := newRecords(cfg, release, process, logger)
+	kept := newRecords(cfg, release, process, peers, logger)
 	hosts, err := newHosts(cfg, process, drivers, kept, logger)
 	if err != nil {
 		return errors.Join(err, process.Close())
 	}
-	node := newAPINode(cfg, &adoption{process: process, hosts: hosts, peers: peers}, logger)
+	node := newAPINode(cfg, &adoption{process: process, hosts: hosts, peers: peers}, kept.keys, logger)
 	server, err := newServer(cfg, release, node, secure, known, bounded, kept, logger) //nolint:contextcheck // requests bring their own contexts
 	if err != nil {
 		return errors.Join(err, process.Close())
@@ -120,7 +121,7 @@ func newHosts(cfg config.Config, process *raftnode.Process, drivers Drivers, kep
 			Open: driver.Open, Sites: driver.Sites, Lease: process.NewLease(host, backend.Cluster),
 		})
 	}
-	return driverhost.New(driverhost.Config{State: process, Proposer: process, Services: services, Logger: logger.Named("driverhost"), OnCall: kept.noteCall})
+	return driverhost.New(driverhost.Config{State: process, Proposer: process, Services: services, Logger: logger.Named("driverhost"), OnCall: kept.noteCall, Sealer: kept.keys})
 }
 
 // records is what the node keeps and tells about itself beside its log.
@@ -130,18 +131,20 @@ type records struct {
 	calls     *prometheus.HistogramVec // to drivers
 	webhooks  *webhook.Webhooks
 	traces    *tracing.Tracing
+	keys      *seal.Ring
 }
 
 func (r records) addTo(parts *lifecycle) {
 	parts.add("audit", r.decisions.Run)
 	parts.add("snapshots", r.snapshots.Run)
 	parts.add("traces", r.traces.Run)
+	parts.add("keys", r.keys.Run)
 }
 
-func newRecords(cfg config.Config, release string, process *raftnode.Process, logger hclog.Logger) records {
+func newRecords(cfg config.Config, release string, process *raftnode.Process, peers *api.PeerClient, logger hclog.Logger) records {
 	return records{
 		newAudit(cfg, process, logger), newSnapshots(cfg, release, process.Applied, logger), newDriverCalls(),
-		webhook.New(cfg, process, logger), tracing.New(cfg, release, process, logger),
+		webhook.New(cfg, process, logger), tracing.New(cfg, release, process, logger), newKeys(cfg, process, peers, logger),
 	}
 }
 
@@ -160,7 +163,7 @@ func newServer(cfg config.Config, release string, node *apiNode, secure *securit
 			return host
 		},
 		Manageable: adopts.manageable, Connect: adopts.connect, Reaches: adopts.reaches, Replication: adopts.replication, Space: adopts.space, LogLevel: node.logs.of, Audit: kept.decisions.Record,
-		Ready: node.ready, Metrics: registry, RequestTimeout: requestTimeout, Certificates: secure.forAPI(), Peers: adopts.peers,
+		Keys: node.keys.IDs, Ready: node.ready, Metrics: registry, RequestTimeout: requestTimeout, Certificates: secure.forAPI(), Peers: adopts.peers,
 		WritesPerSecond: cfg.Limits.WritesPerSecond, WriteBurst: cfg.Limits.WriteBurst, Connections: bounded.api.Total,
 		Authenticator: known.authenticator, Admin: known.admin, Policies: known.policies.Load,
 	})
@@ -172,16 +175,17 @@ type apiNode struct {
 	hosts  *driverhost.Host
 	adopts *adoption
 	logs   *logLevels
+	keys   *seal.Ring
 }
 
-func newAPINode(cfg config.Config, adopts *adoption, logger hclog.Logger) *apiNode {
+func newAPINode(cfg config.Config, adopts *adoption, keys *seal.Ring, logger hclog.Logger) *apiNode {
 	logs := &logLevels{node: cfg.Node, logger: logger, nodes: adopts.process, peers: adopts.peers}
-	return &apiNode{Process: adopts.process, hosts: adopts.hosts, adopts: adopts, logs: logs}
+	return &apiNode{Process: adopts.process, hosts: adopts.hosts, adopts: adopts, logs: logs, keys: keys}
 }
 
 // Answer implements [api.PeerPort].
 func (n *apiNode) Answer(ctx context.Context, from, method string, body []byte) ([]byte, error) {
-	if err := n.MayAsk(from); err != nil && slices.Contains([]string{methodManageable, methodConnect, methodReaches, methodReplication, methodLogLevel}, method) {
+	if err := n.MayAsk(from); err != nil && slices.Contains([]string{methodManageable, methodConnect, methodReaches, methodReplication, methodLogLevel, methodKeys}, method) {
 		return nil, err
 	}
 	if method == methodConnect || method == methodLogLevel { // a user wants these changes //mutant:demoted-node-hides-from-logs
@@ -200,6 +204,8 @@ func (n *apiNode) Answer(ctx context.Context, from, method string, body []byte) 
 		return n.adopts.answerReplication()
 	case methodLogLevel:
 		return n.logs.answer(body)
+	case methodKeys:
+		return n.keys.Answer(body)
 	}
 	return n.Process.Answer(ctx, from, method, body)
 }

@@ -18,6 +18,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/lockstep-storage/lockstep/cmd/internal/seal"
 	"github.com/lockstep-storage/lockstep/cmd/internal/snapshotfile"
 	"github.com/lockstep-storage/lockstep/fsm"
 	"github.com/lockstep-storage/lockstep/fsm/explain"
@@ -106,6 +107,9 @@ func printSnapshot(w io.Writer, about fsm.Backup, s *fsm.State) error {
 	t.add("saved", fmt.Sprintf("%s by %s", clock(about.At.Time()), about.Node))
 	t.add("up to entry", fmt.Sprint(about.Index))
 	t.add("holds", contents(s))
+	if needed := keyFiles(s, nil); needed != "" {
+		t.add("needs", needed+" from keys/ in a node's data directory, which it does not contain")
+	}
 	return t.print(w)
 }
 
@@ -207,6 +211,8 @@ func (a *app) snapshotRestore(ctx context.Context, path, config string, f recove
 	if err := printSnapshot(a.Err, about, s); err != nil {
 		return err
 	}
+	stored, _ := seal.Stored(cfg.DataDir) // a key that cannot be read is missing
+	warnOfKeys(a.Err, s, stored, seal.Dir(cfg.DataDir))
 	warning := "\nThis founds the deployment again. Changes since then are lost. Nodes that still have data of it can return only with\nempty data directories."
 	if err := a.confirm(f.consent, cfg.Deployment, "restoring a snapshot", warning); err != nil {
 		return err
@@ -267,7 +273,7 @@ func (a *app) restoreRunning(cmd *cobra.Command, path string, f recoverFlags) er
 		return &exitError{code: ExitRefused, err: errors.New(explain.Error(err))}
 	}
 	outdated, err := compareStates(a.Err, about, then, current, now)
-	if err != nil {
+	if err = cmp.Or(err, warnOfKeysAt(ctx, a.Err, c, then)); err != nil {
 		return err
 	}
 	warning := "\nThis replaces the present state on all nodes. Save it first, if you may need it: lockstep snapshot save FILE."
