@@ -15,9 +15,15 @@ import time
 # The library may also be installed beside this file, which comes first.
 sys.path.insert(1, str(pathlib.Path(__file__).resolve().parent.parent / "python"))
 
-from lockstep_driver import Driver, Failed, pb, serve
+from lockstep_driver import Driver, Failed, allowed, pb, serve
+
+import home
 
 log = logging.getLogger("driver")
+
+CALLS = """create_volume create_volume_from delete_volume extend_volume create_snapshot delete_snapshot retype_volume manage_volume
+    unmanage_volume manageable_volumes initialize_connection terminate_connection stats freeze_backend thaw_backend failover
+    failover_completed demote close_site resync_site""".split()
 
 
 class CinderDriver(Driver):
@@ -37,46 +43,69 @@ class CinderDriver(Driver):
         return {"identity": identity, "in_use": len(cls.sites(options)) == 1}
 
     def __init__(self, request, options):
+        thread = home.Home()
+        thread.hosting(self.load)(request, options)
+        for name in filter(lambda name: hasattr(self, name), CALLS):
+            call = hiding.in_errors(getattr(self, name))
+            setattr(self, name, thread.hosting(call) if self.concurrency == 1 else call)
+        self.tend = thread.hosting(hiding.in_errors(self.tend))
+
+    def load(self, request, options):
         # Cinder takes seconds to load. An answer about the sites must not wait for it.
-        global context, exception, records
+        global context, exception, hiding, initiators, records
         os.environ.setdefault("EVENTLET_THREADPOOL_SIZE", "0")  # before it loads: its threads cannot serve several threads of ours
         from cinder import context, exception, objects
         from oslo_utils import importutils
         objects.register_all()  # the other modules of Cinder need it when they load
+        import hiding
+        import initiators
+        import pools
         import records
         import surroundings
 
-        self.backend, self.cluster, self.pool_name = request.host.split("@")[-1], request.cluster, options.get("pool")
+        self.service, self.backend, self.cluster = request.host, request.host.split("@")[-1], request.cluster
+        self.pools = pools.Pools(options.get("volume_backend_name") or self.backend, options.get("pool"))
         options = surroundings.with_secrets({key: value for key, value in options.items() if key not in ("identities", "pool")})
-        configuration = surroundings.configure(self.backend, options)
+        configuration = surroundings.configure(self.backend, options, request.directory)
         surroundings.replace_services()
         surroundings.guard()
-        active = request.active_backend_id
+        hiding.in_logs()
+        self.site = request.active_backend_id or "default"  # where the driver works; None while a failover has left that open
         self.driver = importutils.import_object(
-            options["volume_driver"], configuration=configuration, db=surroundings.Missing("database"), host=request.host,
-            cluster_name=self.cluster or None, is_vol_db_empty=True, active_backend_id=None if active == "default" else active)
+            options["volume_driver"], configuration=configuration, db=surroundings.Database(), host=request.host,
+            cluster_name=self.cluster or None, is_vol_db_empty=not request.used, active_backend_id=None if self.site == "default" else self.site)
         self.context = context.get_admin_context()
         if self.cluster and not self.driver.SUPPORTS_ACTIVE_ACTIVE:
             raise Failed("this driver cannot serve a cluster, because it expects no other service at its storage", pb.CODE_UNSUPPORTED)
         self.driver.do_setup(self.context)
         self.name, self.version = type(self.driver).__name__, self.driver.get_version()
-        self.service, self.host = request.host, f"{request.host}#{self.backend}"
         self.check()
         self.driver.set_initialized()
+
+    def tend(self, request):
+        """Restore exports after the start, and run the periodic tasks that are due."""
+        records.forget()
+        for message in request.in_use:
+            try:
+                self.driver.ensure_export(self.context, self.volume(message))
+            except Exception as error:
+                allowed()
+                log.error("export of volume %s not restored: %s", message.id, error)
+        home.run_due_tasks()
 
     def check(self):
         """Check that the driver can work, and find out what its storage is."""
         self.driver.check_for_setup_error()
         try:
             self.driver.init_capabilities()
-            stats, _ = self.measure()
+            stats = self.measure()
             self.vendor, self.protocol = stats.get("vendor_name", ""), first(stats.get("storage_protocol", ""))
         except Exception as error:  # the driver must open even if the active site is lost
             log.warning("storage not measured: %s", error)
 
     def capabilities(self):
         """Leave out what the driver inherits from Cinder's base class, which only raises errors."""
-        has = {"copy", "connect", "retype"}
+        has = {"copy", "connect", "retype", "whole", "export", "tend"}
         if self.overrides("manage_existing") and self.overrides("get_manageable_volumes"):
             has |= {"manage", "known"}
         if self.driver.SUPPORTS_ACTIVE_ACTIVE and self.overrides("failover_completed"):
@@ -88,70 +117,71 @@ class CinderDriver(Driver):
     def overrides(self, method):
         return not getattr(type(self.driver), method, self.capabilities).__module__ in ("cinder.volume.driver", __name__)
 
-    def volume(self, message, **changes):
-        return records.volume(message, self.host, self.cluster, **changes)
+    def volume(self, message, pool=None, **changes):
+        pool = pool or self.pool_of(message)
+        return records.volume(message, f"{self.service}#{pool}", self.cluster and f"{self.cluster}#{pool}", **changes)
 
-    # Volumes. A Cinder driver need not succeed when its work is done already, so each call looks first.
+    def pool_of(self, message):
+        return records.kept(message).get("pool") or self.pools.unrecorded()
+
+    def placed(self, reported, pool):
+        """Return the update of a new volume with its pool, if the driver has several."""
+        return {**(reported or {}), "pool": pool} if self.pools.several else reported
+
+    # Volumes. A Cinder driver need not succeed when its work is done already, so a repeated call looks first.
 
     def size(self, volume):
         """Return the size of a volume on the storage in GiB, or None if it has none or the driver cannot say."""
-        try:
-            return self.driver.manage_existing_get_size(volume, {"source-name": volume.name})
-        except (exception.ManageExistingInvalidReference, NotImplementedError, AttributeError):
-            return None
+        return looked_up(lambda: self.driver.manage_existing_get_size(volume, {"source-name": volume.name}))
 
     def snapshot_exists(self, snapshot):
-        try:
-            return self.driver.manage_existing_snapshot_get_size(snapshot, {"source-name": snapshot.name}) is not None
-        except (exception.ManageExistingInvalidReference, NotImplementedError, AttributeError):
-            return False
+        return looked_up(lambda: self.driver.manage_existing_snapshot_get_size(snapshot, {"source-name": snapshot.name})) is not None
 
-    def create(self, message, size, make):
-        """Create a volume of a given size, and extend it if it should be larger.
-
-        A volume that is left from a lost call may be incomplete, and begins again.
-        """
-        volume = self.volume(message, size=size)
-        if self.size(volume) is not None:
+    def create(self, request, pool, make):
+        """Create a volume. One that is left from a lost call may be incomplete, and begins again."""
+        message = request.volume
+        volume = self.volume(message, pool)
+        if not request.call.first and self.size(volume) is not None:
             if message.status != "creating":
                 return None
             self.driver.delete_volume(volume)
-        update = records.update(make(volume), volume)
-        if size < message.size_gib:
-            self.driver.extend_volume(self.volume(message, size=size, **update), message.size_gib)
-        return {"update": update}
+        return {"update": records.update(self.placed(make(volume), pool), volume, message)}
 
     def create_volume(self, request):
-        return self.create(request.volume, request.volume.size_gib, self.driver.create_volume)
+        message = request.volume
+        return self.create(request, self.pools.choose(message.id, message.size_gib, message.type.extra_specs), self.driver.create_volume)
 
     def create_volume_from(self, request):
-        """Create a copy as large as its source, because some drivers ignore another size."""
+        """Create a copy in the pool of its source."""
         if request.HasField("source_volume"):
             source = self.volume(request.source_volume)
-            return self.create(request.volume, source.size, lambda volume: self.driver.create_cloned_volume(volume, source))
+            return self.create(request, self.pool_of(request.source_volume), lambda volume: self.driver.create_cloned_volume(volume, source))
         source = self.snapshot(request.source_snapshot)
-        return self.create(request.volume, source.volume_size, lambda volume: self.driver.create_volume_from_snapshot(volume, source))
+        return self.create(request, self.pool_of(request.source_snapshot.volume), lambda volume: self.driver.create_volume_from_snapshot(volume, source))
 
     def delete_volume(self, request):
-        volume = self.volume(request.volume)
-        self.driver.remove_export(self.context, volume)
-        self.driver.delete_volume(volume)
+        message = request.volume
+        never_placed = len(self.pools.names()) > 1 and "pool" not in records.kept(message) and not message.details.replication_status
+        for pool in self.pools.names() if never_placed else [None]:  # a failed creation may have left something in any
+            volume = self.volume(message, pool)
+            self.driver.remove_export(self.context, volume)
+            self.driver.delete_volume(volume)
 
     def extend_volume(self, request):
         volume = self.volume(request.volume)
-        size = self.size(volume)
+        size = None if request.call.first else self.size(volume)
         if size is None or size < request.new_size_gib:  # some drivers would shrink it
             self.driver.extend_volume(volume, request.new_size_gib)
-        return {"update": records.update(None, volume)}
+        return {"update": records.update(None, volume, request.volume)}
 
     def snapshot(self, message):
         return records.snapshot(message, self.volume(message.volume))
 
     def create_snapshot(self, request):
         snapshot = self.snapshot(request.snapshot)
-        if self.snapshot_exists(snapshot):
+        if not request.call.first and self.snapshot_exists(snapshot):
             return None
-        return {"update": snapshot_update(self.driver.create_snapshot(snapshot))}
+        return {"update": snapshot_update(self.driver.create_snapshot(snapshot), snapshot)}
 
     def delete_snapshot(self, request):
         self.driver.delete_snapshot(self.snapshot(request.snapshot))
@@ -160,63 +190,90 @@ class CinderDriver(Driver):
         old = self.volume(request.volume)
         new = records.volume_type(request.type, request.replicated)
         specs = {key: (old.volume_type.extra_specs.get(key), new.extra_specs.get(key)) for key in {**old.volume_type.extra_specs, **new.extra_specs}}
-        done = self.driver.retype(self.context, old, new, {"extra_specs": specs, "qos_specs": {}, "encryption": {}}, {"host": self.host, "capabilities": {}})
+        limits = {key[len(records.LIMIT):]: values for key, values in specs.items() if key.startswith(records.LIMIT)}
+        host = {"host": old.host, "cluster_name": old.cluster_name, "capabilities": self.pools.stats(self.pool_of(request.volume))}
+        done = self.driver.retype(self.context, old, new, {"extra_specs": specs, "qos_specs": limits, "encryption": {}}, host)
         done, update = done if isinstance(done, tuple) else (done, None)
         if not done:
             raise Failed("the storage cannot change this type in place", pb.CODE_UNSUPPORTED)
-        return {"update": records.update(update, old)}
+        return {"update": records.update(update, old, request.volume)}
 
     def manage_volume(self, request):
-        volume = self.volume(request.volume)
-        size = self.size(volume)
-        if size is not None:
-            return {"size_gib": size}  # an earlier call has adopted it
+        volumes = {pool: self.volume(request.volume, pool, status="managing") for pool in self.pools.names()}
+        for pool, volume in {} if request.call.first else volumes.items():
+            if (size := self.size(volume)) is not None:  # an earlier call has adopted it
+                return {"size_gib": size, "update": records.update(self.placed(None, pool), volume, request.volume)}
         reference = json.loads(request.reference) if request.reference.startswith("{") else {"source-name": request.reference}
         if reference.get("source-name", request.reference) != request.reference:  # Lockstep could not tell whose data it is
             raise Failed("give the name of the data without JSON", pb.CODE_INVALID)
-        volume.size = size = self.driver.manage_existing_get_size(volume, reference)
-        return {"size_gib": size, "update": records.update(self.driver.manage_existing(volume, reference), volume)}
+        *others, last = volumes
+        pool = next((pool for pool in others if looked_up(lambda: self.driver.manage_existing_get_size(volumes[pool], reference))), last)
+        volume = volumes[pool]
+        size = self.driver.manage_existing_get_size(volume, reference)
+        return {"size_gib": size, "update": records.update(self.placed(self.driver.manage_existing(volume, reference), pool), volume, request.volume)}
 
     def unmanage_volume(self, request):
-        self.driver.unmanage(self.volume(request.volume))
+        if request.volume.size_gib or not self.pools.several:  # else it was never adopted, and has no pool
+            volume = self.volume(request.volume)
+            self.driver.remove_export(self.context, volume)
+            self.driver.unmanage(volume)
 
     def manageable_volumes(self, request):
-        known = [self.volume(volume) for volume in request.known]
+        known = [self.volume(volume, records.kept(volume).get("pool") or self.pools.names()[0]) for volume in request.known]
         found = self.driver.get_manageable_volumes(known, None, 10**6, 0, ["reference"], ["asc"])
         return {"volumes": [{"reference": one["reference"].get("source-name") or json.dumps(one["reference"]), "size_gib": max(1, one["size"]),
                              "unsafe": "" if one["safe_to_manage"] else one["reason_not_safe"] or "the driver gives no reason"}
                             for one in found if not one.get("cinder_id")]}
 
     def initialize_connection(self, request):
-        volume, connector = self.volume(request.volume), json.loads(request.connector)
+        """Report what the driver has made up even if it fails, because the storage may have it."""
+        volume, connector = self.volume(records.before_connection(request)), json.loads(request.connector)
         self.driver.validate_connector(connector)
-        for key, value in (self.driver.create_export(self.context, volume, connector) or {}).items():
-            setattr(volume, key, value)
+        with initiators.known(connector.get("initiator"), request.initiator_data) as rows:
+            exported = self.driver.create_export(self.context, volume, connector) or {}
+            hiding.note(exported.get("provider_auth"))
+            volume.update(exported)
+            try:
+                answer = {"info": self.connect(volume, connector, "ro" if request.read_only else "rw")}
+            except Exception as error:
+                log.exception("initialize_connection failed")
+                answer = {"failure": {"codes": getattr(error, "codes", ()), "message": hiding.hide(f"{type(error).__name__}: {error}")}}
+                self.end_export(volume)
+        data = json.dumps(rows, sort_keys=True) if rows else ""
+        return {**answer, "update": records.update(None, volume, request.volume), "initiator_data": "" if data == request.initiator_data else data}
+
+    def connect(self, volume, connector, mode):
         info = self.driver.initialize_connection(volume, connector)
-        info["data"].setdefault("access_mode", "ro" if request.read_only else "rw")
-        return {"info": json.dumps(info).encode()}
+        info["data"]["access_mode"] = mode
+        if info["data"].get("discard") is None and self.driver.configuration.safe_get("report_discard_supported"):
+            info["data"]["discard"] = True
+        return json.dumps(info).encode()
 
     def terminate_connection(self, request):
-        self.driver.terminate_connection(self.volume(request.volume), json.loads(request.connector))
+        volume, connector = self.volume(request.volume), json.loads(request.connector)
+        with initiators.known(connector.get("initiator"), request.initiator_data):
+            shared = self.driver.terminate_connection(volume, connector, force=False)
+        if shared is not True and (request.attachment_id or len(volume.volume_attachment) < 2):
+            self.end_export(volume)
+
+    def end_export(self, volume):
+        """Like Cinder, go on if the export stays. The deletion of the volume removes it."""
+        try:
+            self.driver.remove_export(self.context, volume)
+        except Exception as error:
+            log.warning("export of volume %s not removed: %s", volume.id, error)
 
     # The backend
 
     def measure(self):
-        """Return the driver's statistics, and those of its pool."""
         stats = self.driver.get_volume_stats(refresh=True)
-        pools = {pool["pool_name"]: pool for pool in stats.get("pools") or [{"pool_name": self.backend, **stats}]}
-        name = self.pool_name or next(iter(pools))
-        if name not in pools or len(pools) > 1 and not self.pool_name:
-            raise Failed(f"the option pool must name one of the driver's pools: {', '.join(pools)}", pb.CODE_INVALID)
-        self.host = f"{self.service}#{name}"
-        return stats, pools[name]
+        self.pools.note(stats)
+        return stats
 
     def stats(self, request):
-        stats, pool = self.measure()
-        if stats.get("backend_state", "up") != "up":
+        if self.measure().get("backend_state", "up") != "up":
             raise Failed("the driver reports that the backend is down")
-        return {"at": time.time_ns(), "total_capacity_gib": number(pool.get("total_capacity_gb")), "free_capacity_gib": number(pool.get("free_capacity_gb")),
-                "provisioned_capacity_gib": max(0, number(pool.get("provisioned_capacity_gb"))), "thin": bool(pool.get("thin_provisioning_support"))}
+        return {"at": time.time_ns(), **self.pools.capacity()}
 
     def targets(self):
         """Cinder's drivers do not say whether a target follows."""
@@ -233,33 +290,45 @@ class CinderDriver(Driver):
         if request.planned and not hasattr(self, "demote"):
             raise Failed("Cinder's drivers cannot rule out that a failover loses data", pb.CODE_UNABLE_TO_FAIL_OVER)
         call = self.driver.failover if self.driver.SUPPORTS_ACTIVE_ACTIVE else self.driver.failover_host
+        volumes, self.site = [self.volume(volume) for volume in request.volumes], None
         try:
-            _, volumes, _ = call(self.context, [self.volume(volume) for volume in request.volumes], secondary_id=request.target, groups=[])
+            _, reported, _ = call(self.context, list(volumes), secondary_id=request.target, groups=[])
         except exception.InvalidReplicationTarget as error:
             raise Failed(str(error), pb.CODE_INVALID_REPLICATION_TARGET) from error
         log.warning("site %s may still accept writes: Cinder's drivers do not say", getattr(request, "from"))
         # After Cinder's UnableToFailOver, some volumes may be promoted. So the outcome is unknown.
-        return {"volumes": [records.result(volume) for volume in volumes]}
+        updates = {one["volume_id"]: one.get("updates", {}) for one in reported if one}  # some drivers answer with empty entries
+        return {"volumes": [records.result(updates.get(volume.id, {}), volume, message) for volume, message in zip(volumes, request.volumes)]}
 
     def failover_completed(self, request):
-        if self.driver.SUPPORTS_ACTIVE_ACTIVE:
-            self.driver.failover_completed(self.context, request.active_backend_id)
+        """Tell the driver only of a failover, and name the primary as Cinder does. Some drivers take any call for a switch."""
+        site = request.active_backend_id
+        if self.driver.SUPPORTS_ACTIVE_ACTIVE and site != self.site:
+            try:
+                self.driver.failover_completed(self.context, "" if site == "default" else site)
+            except Exception:
+                allowed()
+                log.exception("the driver cannot switch to site %s, so it ends and is opened there", site)
+                os._exit(1)
+        self.site = site
 
 
-def snapshot_update(reported):
-    return {key: value for key, value in records.update(reported).items() if key in ("provider_id", "provider_location")}
+def looked_up(look):
+    """Return what a look at the storage finds, or None. Drivers say in many ways that there is nothing."""
+    try:
+        return look()
+    except Exception as error:
+        allowed()
+        log.debug("nothing found: %s", error)
+        return None
+
+
+def snapshot_update(reported, snapshot):
+    return {key: value for key, value in records.update(reported, snapshot).items() if key in ("provider_id", "provider_location")}
 
 
 def first(value):
     return value[0] if isinstance(value, list) else value
-
-
-def number(value):
-    """Return a capacity. Cinder's drivers may say "infinite" or "unknown"."""
-    try:
-        return float(value)
-    except (TypeError, ValueError):
-        return -1
 
 
 if __name__ == "__main__":

@@ -1,5 +1,6 @@
 """What 'lockstep driver verify' cannot see from outside."""
 import http.client
+import logging
 import subprocess
 import tempfile
 import unittest
@@ -11,10 +12,14 @@ import paramiko
 from cinder import context, coordination, exception, objects
 from cinder.volume import qos_specs, volume_types
 from oslo_config import cfg, types
+from oslo_service import loopingcall
 from lockstep_driver import Failed, lease, locks, pb
 
 objects.register_all()
 
+import hiding
+import home
+import pools
 import records
 import surroundings
 import testdriver
@@ -100,15 +105,50 @@ class Surroundings(unittest.TestCase):
 
 
 class Pools(unittest.TestCase):
-    def test_a_backend_has_one_of_several_pools(self):
-        host = object.__new__(driver.CinderDriver)
-        host.service, host.backend, host.driver = "node@backend", "backend", mock.Mock()
-        host.driver.get_volume_stats.return_value = {"pools": [{"pool_name": "a", "free_capacity_gb": 1}, {"pool_name": "b", "free_capacity_gb": 2}]}
-        host.pool_name = "b"
-        self.assertEqual((host.measure()[1]["free_capacity_gb"], host.host), (2, "node@backend#b"))
-        for host.pool_name in None, "c":
+    STATS = {"pools": [{"pool_name": "a", "free_capacity_gb": 5, "total_capacity_gb": 5, "disks": "ssd"},
+                       {"pool_name": "b", "free_capacity_gb": 2, "total_capacity_gb": "unknown", "disks": "hdd"}]}
+
+    def of(self, only):
+        found = pools.Pools("backend", only)
+        found.note(self.STATS)
+        return found
+
+    def test_volumes_go_where_they_fit(self):
+        both = self.of(None)
+        for size, specs, want in (1, {}, {"a", "b"}), (3, {}, {"a"}), (1, {"capabilities:disks": "hdd", "vendor:x": "y"}, {"b"}):
+            self.assertEqual({both.choose(str(id), size, specs) for id in range(20)}, want)
+        with self.assertRaisesRegex(Failed, "none of the pools a, b"):
+            both.choose("1", 3, {"disks": "hdd"})
+        self.assertEqual((both.capacity()["free_capacity_gib"], both.capacity()["total_capacity_gib"]), (7, -1))
+
+    def test_a_pool_is_never_guessed(self):
+        self.assertEqual(self.of("b").unrecorded(), "b")
+        for call in lambda: self.of("c"), self.of(None).unrecorded:
             with self.assertRaisesRegex(Failed, "a, b"):
-                host.measure()
+                call()
+
+
+class Secrets(unittest.TestCase):
+    def test_errors_and_logs_hide_the_password_of_a_volume(self):
+        volume = records.volume(pb.Volume(id=records.NIL, size_gib=1, details={"provider_auth": "CHAP user0123 correct-horse"}), "node@backend#pool", "")
+
+        def fail():
+            raise ValueError(f"the array refuses {volume.provider_auth}")
+        with self.assertRaisesRegex(Failed, r"refuses CHAP user0123 \*\*\*$"):
+            hiding.in_errors(fail)()
+        with self.assertLogs() as logs:
+            hiding.in_logs()
+            logging.getLogger().error("sent %s", {"auth": volume.provider_auth, "targetSecret": "not-reported-yet"})
+        self.assertNotRegex(logs.output[0], "horse|reported")
+
+
+class Periodic(unittest.TestCase):
+    def test_a_task_runs_only_in_its_turns(self):
+        thread, runs = home.Home(), []
+        thread.hosting(lambda: loopingcall.FixedIntervalLoopingCall(lambda: runs.append(1)).start(0.001))()
+        self.assertEqual(runs, [])
+        thread.hosting(home.run_due_tasks)()
+        self.assertTrue(runs)
 
 
 class Adoption(unittest.TestCase):
@@ -116,7 +156,7 @@ class Adoption(unittest.TestCase):
 
     def setUp(self):
         self.host = object.__new__(driver.CinderDriver)
-        self.host.host, self.host.cluster, self.host.driver = "node@backend#pool", "", mock.Mock()
+        self.host.service, self.host.pools, self.host.cluster, self.host.driver = "node@backend", pools.Pools("pool", None), "", mock.Mock()
         driver.exception, driver.records = exception, records
 
     def test_names_are_references(self):
@@ -139,7 +179,7 @@ class Adoption(unittest.TestCase):
     def test_a_name_has_no_second_form(self):
         self.host.driver.manage_existing_get_size.side_effect = exception.ManageExistingInvalidReference(existing_ref="", reason="")
         with self.assertRaisesRegex(Failed, "without JSON"):
-            self.host.manage_volume(pb.ManageVolumeRequest(volume=pb.Volume(id="1"), reference='{"source-name": "volume-2"}'))
+            self.host.manage_volume(pb.ManageVolumeRequest(call=pb.Call(first=True), volume=pb.Volume(id="1"), reference='{"source-name": "volume-2"}'))
         self.host.driver.manage_existing.assert_not_called()
 
 

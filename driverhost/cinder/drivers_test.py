@@ -1,5 +1,6 @@
 """Loads every active/active driver of Cinder, and compares what happens with the table in docs/drivers.md."""
 import contextlib
+import importlib.metadata
 import os
 import pathlib
 import re
@@ -16,6 +17,9 @@ objects.register_all()
 from cinder.interface import util
 
 PAGE = pathlib.Path(__file__).resolve().parent.parent.parent / "docs/drivers.md"
+NEEDED = {"powermax_array": "000197800123", "powermax_srp": "SRP_1", "powermax_port_groups": "[a]", "lightos_api_address": "127.0.0.1", "lightos_jwt": "x",
+          "netapp_login": "login", "netapp_password": "password", "netapp_server_hostname": "127.0.0.1", "netapp_vserver": "v",
+          "pool_name": "p", "host_group": "g", "export_ports": "p00"}  # without them, drivers stop before they ask their arrays
 
 
 class Reached(BaseException):
@@ -33,7 +37,7 @@ def load(name):
         socket.socket.connect = ask
         try:
             driver.CinderDriver(pb.OpenRequest(host="node@backend", cluster="prod@backend"), {
-                "volume_driver": name, "san_ip": "127.0.0.1", "san_login": "login", "san_password": "password"})
+                "volume_driver": name, "san_ip": "127.0.0.1", "san_login": "login", "san_password": "password", **NEEDED})
         except BaseException as error:
             os.write(writer, str(error).encode())
         os._exit(0)
@@ -53,13 +57,18 @@ class Table(unittest.TestCase):
         for names, result in re.findall(r"^\| (`\w.*Driver`.*?) \| (.*) \|$", PAGE.read_text(), re.M):
             if "not active/active" not in names:
                 rows.update(dict.fromkeys(re.findall(r"(\w+Driver)`", names), result))
-        self.assertEqual(sorted(rows), sorted(name.split(".")[-1] for name in kinds))
+        names = {name.split(".")[-1] for name in kinds}
+        self.assertLessEqual(names, set(rows))
+        if importlib.metadata.version("cinder").startswith("28."):  # the table is that of this version
+            self.assertEqual(names, set(rows))
         for name in kinds:
             with self.subTest(name):
                 said, result = load(name), rows[name.split(".")[-1]]
-                missing = re.search(r"Missing '(\w+)' python module", said)
+                missing = re.search(r"Missing '([\w-]+)' python module", said)
                 self.assertEqual(bool(missing), result.startswith("refused"), said)
                 self.assertIn(f"`{missing[1]}`" if missing else "", result)
+                if "array" in result:
+                    self.assertEqual(said, "needs the array")
                 self.assertNotRegex(said, "database|message bus|locks across nodes")
 
 

@@ -50,6 +50,7 @@ class RBD(CinderDriver):
     def check(self):
         """Do not look at the active site, because it may be lost. failover_completed does that."""
         self.vendor, self.protocol = "Open Source", self.driver.STORAGE_PROTOCOL
+        self.driver._start_periodic_tasks()
 
     @property
     def active(self):
@@ -142,7 +143,7 @@ class RBD(CinderDriver):
             return {"update": {"replication_driver_data": ""}}
 
     def capabilities(self):
-        return super().capabilities() - {"known"}  # images have the names that the log expects
+        return super().capabilities() - {"known", "export"}  # images have the names that the log expects, and a connection changes nothing
 
     def manageable_volumes(self, request):
         """Return one page. RBDDriver describes all images for that, and starts a program for each."""
@@ -263,7 +264,7 @@ def unreplicated(volume):
     """Return a volume as it is before its replication starts."""
     before = pb.Volume()
     before.CopyFrom(volume)
-    before.replicated = False
+    before.replicated, before.details.replication_status = False, ""
     before.type.extra_specs["replication_enabled"] = "<is> False"
     return before
 

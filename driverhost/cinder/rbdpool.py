@@ -31,7 +31,8 @@ class Pool:
         default = {"conf": options.get("rbd_ceph_conf", ""), "user": options.get("rbd_user")}
         site = {"conf": f"/etc/ceph/{backend_id}.conf", "user": default["user"] or "cinder", **devices[backend_id]} if backend_id in devices else default
         limits = {"client_mount_timeout": str(patience), "rados_mon_op_timeout": "10", "rados_osd_op_timeout": "10"}
-        self.cluster = rados.Rados(rados_id=site["user"], conffile=site["conf"], conf=limits)
+        name = backend_id if backend_id in devices else options.get("rbd_cluster_name", "ceph")  # Ceph finds the keyring by it
+        self.cluster = rados.Rados(rados_id=site["user"], clustername=name, conffile=site["conf"], conf=limits)
         try:
             self.cluster.connect()
             self.io = self.cluster.open_ioctx(options.get("rbd_pool", "rbd"))

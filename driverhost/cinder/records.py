@@ -1,42 +1,108 @@
 """Translates between the messages of driver.proto and Cinder's records."""
+import datetime
+import json
 import threading
 
 from cinder import context, objects
 
+import hiding
 from lockstep_driver import Failed, pb
 
 NIL = "00000000-0000-0000-0000-000000000000"
 LIMIT = "qos:"  # begins the extra specs that limit a volume, such as qos:total_iops_sec
-REPORTED = ("provider_id", "provider_location", "replication_extended_status", "replication_driver_data")
+REPORTED = ("provider_id", "provider_location", "replication_extended_status", "replication_driver_data", "provider_auth")
+KEPT = ("provider_geometry", "_name_id", "metadata", "admin_metadata", "pool")  # in provider_data, as JSON
 
 
 def volume_type(message, replicated):
-    """Return a type. Lists of volumes leave it out, and only say whether a volume is replicated."""
+    """Return a type. The kit may leave it out, and only say whether a volume is replicated."""
     specs = {"replication_enabled": "<is> True"} if replicated else {}
-    id, specs = message.id or NIL, {**message.extra_specs, **specs}
+    id, specs = message.id or NIL, {**specs, **message.extra_specs}
     limits = id if any(key.startswith(LIMIT) for key in specs) else None
-    found = {"id": id, "name": message.name or "default", "description": None, "is_public": True, "extra_specs": specs, "qos_specs_id": limits, "deleted": False}
+    found = {"id": id, "name": message.name or "__DEFAULT__", "description": None, "is_public": True, "extra_specs": specs, "qos_specs_id": limits,
+             "deleted": False, "created_at": None, "updated_at": None, "deleted_at": None}
     setattr(_given, id, found)
     return objects.VolumeType(context.get_admin_context(), **found)
 
 
+def kept(message):
+    """Return what the host keeps with a volume, beside the fields that the protocol has."""
+    return json.loads(message.details.provider_data or "{}")
+
+
 def volume(message, host, cluster, **changes):
     """Return a record that is complete, so that nothing is looked up in a database."""
-    attached = message.status in ("in-use", "detaching")
+    more, own = message.details, kept(message)
+    status = more.status or message.status or "available"
+    attached = message.status in ("in-use", "detaching") or any(one.status == "attached" for one in more.attachments)
+    made = moment(more.created_at)
+    hiding.note(more.provider_auth)
     values = {
-        "id": message.id, "size": message.size_gib, "display_name": message.name, "status": message.status or "available",
+        **shared(message), "size": message.size_gib, "status": status, "previous_status": message.status if status in ("extending", "retyping") else None,
         "host": host, "cluster_name": cluster or None, "multiattach": message.multiattach, "volume_type_id": message.type.id or NIL,
-        "attach_status": "attached" if attached else "detached", "replication_status": "enabled" if message.replicated else "disabled",
-        "provider_id": message.provider_id or None, "provider_location": message.provider_location or None,
-        "replication_driver_data": message.replication_driver_data or None, "project_id": "lockstep", "user_id": "lockstep", "use_quota": True,
-        "metadata": dict(message.metadata), "admin_metadata": {}, "glance_metadata": {}, "bootable": False, "deleted": False, **changes,
+        "attach_status": "attached" if attached else "detached", "availability_zone": "nova", "bootable": more.bootable, "shared_targets": True,
+        "scheduled_at": made, "launched_at": None if status == "creating" else made, "terminated_at": now() if status in ("deleting", "unmanaging") else None,
+        "replication_status": more.replication_status or (None if status == "creating" else "enabled" if message.replicated else "disabled"),
+        "replication_extended_status": more.replication_extended_status or None, "replication_driver_data": message.replication_driver_data or None,
+        "provider_auth": more.provider_auth or None, "provider_geometry": own.get("provider_geometry"), "_name_id": own.get("_name_id"),
+        "snapshot_id": more.snapshot_id or None, "source_volid": more.source_volume_id or None,
+        "metadata": {**own.get("metadata", {}), **message.metadata}, "admin_metadata": {**own.get("admin_metadata", {}), **more.admin_metadata},
+        "glance_metadata": {}, **changes,
     }
     record = filled(objects.Volume, values)
-    record.volume_type = volume_type(message.type, message.replicated)
-    record.volume_attachment, record.snapshots = objects.VolumeAttachmentList(objects=[]), objects.SnapshotList(objects=[])
+    record.volume_type, record.group = volume_type(message.type, message.replicated), None
+    record.volume_attachment = objects.VolumeAttachmentList(objects=[attachment(one, record) for one in more.attachments])
+    record.snapshots = objects.SnapshotList(objects=[])
     record.obj_reset_changes()
     setattr(_given, record.id, record)
     return record
+
+
+def shared(message):
+    """Return the fields that volumes and snapshots have in common."""
+    more = message.details
+    return {"id": message.id, "display_name": message.name or None, "display_description": more.description or None,
+            "provider_id": message.provider_id or None, "provider_location": message.provider_location or None,
+            "project_id": more.project_id or "lockstep", "user_id": more.user_id or "lockstep", "use_quota": True, "deleted": False,
+            "created_at": moment(more.created_at) or now(), "updated_at": moment(more.updated_at or more.created_at)}
+
+
+def now():
+    return datetime.datetime.now(datetime.timezone.utc)
+
+
+def moment(nanoseconds):
+    return datetime.datetime.fromtimestamp(nanoseconds / 1e9, datetime.timezone.utc) if nanoseconds else None
+
+
+def attachment(message, of):
+    return filled(objects.VolumeAttachment, {
+        "id": message.id, "volume_id": of.id, "instance_uuid": message.instance or None, "attached_host": message.host or None,
+        "mountpoint": message.mountpoint or None, "attach_status": message.status, "attach_mode": message.mode or "null",
+        "connector": json.loads(message.connector or "null"), "connection_info": connection_info(message), "deleted": False,
+        "created_at": moment(message.created_at), "updated_at": moment(message.updated_at), "attach_time": moment(message.attached_at)})
+
+
+def connection_info(attachment):
+    """Return a driver's answer in the flat form that Cinder stores."""
+    info = json.loads(attachment.info or "null")
+    return {} if not info else {"qos_specs": None, "encrypted": False, "cacheable": False, **info.pop("data"), **info, "attachment_id": attachment.id}
+
+
+def before_connection(request):
+    """Return the volume of a request as it was before the connector came. Cinder records that only after the driver's call."""
+    before = pb.Volume()
+    before.CopyFrom(request.volume)
+    for one in before.details.attachments:
+        if one.id == request.attachment_id and one.status == "attaching":
+            one.CopyFrom(pb.Attachment(id=one.id, instance=one.instance, status="reserved", created_at=one.created_at, updated_at=one.updated_at))
+            before.details.status = "reserved"
+    return before
+
+
+def forget():
+    """Forget the records of this thread's last call."""
+    vars(_given).clear()
 
 
 def given(_, id, *args, **kwargs):
@@ -50,7 +116,6 @@ def given_type(_, id, *args, **kwargs):
     """Return the type of a volume of the current call, like given."""
     if not hasattr(_given, id):
         raise Failed(f"the driver asks Cinder's database for volume type {id}, which is not part of the call", pb.CODE_UNSUPPORTED)
-    found = getattr(_given, id)
     return getattr(_given, id)
 
 
@@ -64,7 +129,7 @@ def given_type_qos(id):
     return {"qos_specs": given_qos(None, id) if given_type(None, id)["qos_specs_id"] else None}
 
 
-_given = threading.local()  # each call has its own thread
+_given = threading.local()  # calls that run at the same time have their own threads
 
 
 def filled(kind, values):
@@ -76,9 +141,8 @@ def filled(kind, values):
 def snapshot(message, of):
     """Return a snapshot of a volume's record."""
     values = {
-        "id": message.id, "volume_id": of.id, "volume_size": message.size_gib, "display_name": message.name, "status": "available",
-        "provider_id": message.provider_id or None, "provider_location": message.provider_location or None, "project_id": "lockstep",
-        "user_id": "lockstep", "metadata": {}, "volume_type_id": of.volume_type_id, "deleted": False,
+        **shared(message), "volume_id": of.id, "volume_size": message.size_gib, "status": message.details.status or "available",
+        "progress": "0%" if message.details.status == "creating" else "100%", "metadata": dict(message.details.metadata), "volume_type_id": of.volume_type_id,
     }
     record = filled(objects.Snapshot, values)
     record.volume = of
@@ -86,14 +150,26 @@ def snapshot(message, of):
     return record
 
 
-def update(reported, record=None):
-    """Return the fields of a VolumeUpdate or SnapshotUpdate: what a driver reports, and what it has changed in the record."""
-    changed = record.obj_get_changes() if record else {}
-    return {key: str(value or "") for key, value in {**changed, **(reported or {})}.items() if key in REPORTED}
+def update(reported, record=None, message=None):
+    """Return the fields of a VolumeUpdate or SnapshotUpdate: what a driver reports, and what it has changed in the record.
+
+    The message is that of the volume before the call.
+    """
+    changes = {**(record.obj_get_changes() if record is not None else {}), **(reported or {})}
+    hiding.note(changes.get("provider_auth"))
+    found = {key: str(value or "") for key, value in changes.items() if key in REPORTED}
+    own = {key: changes[key] for key in KEPT if key in changes}
+    if own and message is not None:
+        for key, given in ("metadata", message.metadata), ("admin_metadata", message.details.admin_metadata):
+            if key in own:  # users keep theirs, and may change them
+                own[key] = {name: str(value) for name, value in (own[key] or {}).items() if name not in given}
+        own = {key: value for key, value in {**kept(message), **own}.items() if value}
+        found["provider_data"] = json.dumps(own, sort_keys=True) if own else ""
+    return found
 
 
-def result(reported):
+def result(updates, record, message):
     """Return the fields of a VolumeResult."""
-    updates = reported["updates"]
-    failed = "error" in (updates.get("status"), updates.get("replication_status")) or updates.get("replication_status") == "failover-error"
-    return {"volume_id": reported["volume_id"], "failed": failed, "error": f"the driver reports {updates}" if failed else "", "update": update(updates)}
+    states = {key: updates[key] for key in ("status", "replication_status") if key in updates}
+    failed = "error" in states.values() or states.get("replication_status") == "failover-error"
+    return {"volume_id": record.id, "failed": failed, "error": f"the driver reports {states}" if failed else "", "update": update(updates, record, message)}

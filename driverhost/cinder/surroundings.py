@@ -5,6 +5,7 @@ the call.
 """
 import contextlib
 import http.client
+import os
 import re
 import subprocess
 import tempfile
@@ -15,20 +16,26 @@ from cinder.common import config as global_options  # noqa: F401 - it registers 
 from cinder.db import api as database
 from cinder.volume import configuration, manager, qos_specs, volume_types
 from oslo_config import cfg
+from oslo_db.sqlalchemy import engines
 from oslo_log import log
 
+import initiators
 import records
 from lockstep_driver import Failed, allowed, lock, pb
 
 
-def configure(backend, options):
+def configure(backend, options, directory=None):
     """Return the configuration of a backend, as if its options were in cinder.conf.
 
     The option "sections" has options of other sections, such as DEFAULT.
     """
     log.register_options(cfg.CONF)
     own = {key: value for key, value in options.items() if key != "sections"}
-    sections = {"DEFAULT": {"enabled_backends": backend}, "oslo_concurrency": {"lock_path": "$state_path/tmp"}, backend: own}
+    if directory:  # the agent's unit allows no writes where Cinder has its files
+        os.makedirs(directory, exist_ok=True)
+        open(f"{directory}/ssh_known_hosts", "a").close()
+    files = (directory or tempfile.gettempdir()).replace("$", r"\$")
+    sections = {"DEFAULT": {"enabled_backends": backend, "ssh_hosts_key_file": f"{files}/ssh_known_hosts"}, "oslo_concurrency": {"lock_path": files}, backend: own}
     for name, more in options.get("sections", {}).items():
         sections.setdefault(name, {}).update(more)
     with tempfile.NamedTemporaryFile("w", suffix=".conf") as f:  # readable by this user only
@@ -89,20 +96,48 @@ class Missing:
         return refuse
 
 
+class Database(Missing):
+    """Has the few calls of Cinder's database that the current call can answer."""
+
+    driver_initiator_data_get, driver_initiator_data_insert_by_key = staticmethod(initiators.get), staticmethod(initiators.insert)
+    volume_get = staticmethod(records.given)
+
+    def __init__(self):
+        super().__init__("database")
+
+    def volume_update(self, _, id, values):
+        records.given(None, id).update(values)
+
+
 class Lock:
     """A lock of Cinder's coordination, which excludes the calls of all members of the cluster."""
 
     def __init__(self, name):
-        self.name = name
+        self.name, self.held = name, contextlib.ExitStack()
 
     def __call__(self, blocking=True):
         """Even a free lock takes a commit, so a driver that does not want to wait gets a second."""
         return lock(self.name, None if blocking is True else max(blocking, 1))
 
+    def acquire(self, blocking=True):
+        """Fail if the lock stays taken. Cinder ignores the result, and would go on without it."""
+        self.held.enter_context(self(blocking))
+        return True
+
+    def release(self):
+        self.held.close()
+        return True
+
+    __enter__ = acquire
+
+    def __exit__(self, *_):
+        self.release()
+
 
 def replace_services():
     """Put Lockstep's side in the place of Cinder's services."""
-    database.IMPL = Missing("database")
+    database.IMPL = Database()
+    engines.create_engine = Missing("database").tables  # for a Cinder without IMPL
     db.dispose_engine = lambda: None  # some parts of Cinder drop its connections when they load
     rpc.get_client = rpc.get_notifier = Missing("message bus").connection
     coordination.COORDINATOR.get_lock = Lock
@@ -112,6 +147,7 @@ def replace_services():
     # A driver may look up and save the records of its call, and make a temporary snapshot.
     # Lockstep keeps what the driver reports, and nothing else.
     objects.Volume.get_by_id = records.given
+    objects.VolumeAttachmentList.get_all_by_volume_id = lambda _, id: records.given(None, id).volume_attachment
     objects.Volume.save = objects.Snapshot.save = objects.Snapshot.destroy = lambda _: None
     objects.Snapshot.create = lambda snapshot: setattr(snapshot, "id", str(uuid.uuid4()))
 

@@ -54,6 +54,7 @@ class TestDriver(driver.VolumeDriver):
         if os.path.exists(self.path(volume.name)):
             raise exception.VolumeBackendAPIException(f"{volume.name} exists")
         subprocess.run(["cp", self.path(source.name), self.path(volume.name)], check=True)
+        os.truncate(self.path(volume.name), getattr(volume, "size", 0) * GIB or os.path.getsize(self.path(source.name)))
         self.share(volume.name)
 
     def create_cloned_volume(self, volume, src_vref):

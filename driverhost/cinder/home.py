@@ -1,0 +1,35 @@
+"""The one thread in which a Cinder driver lives.
+
+Its periodic tasks are green threads. They belong to the thread that has started them, and run
+only while that thread sleeps in eventlet.
+"""
+import functools
+import threading
+from collections.abc import Callable
+from concurrent import futures
+from typing import Any
+
+from lockstep_driver import carried
+
+
+class Home:
+    """Runs functions in a thread that lasts as long as the process."""
+
+    def __init__(self) -> None:
+        self._thread = futures.ThreadPoolExecutor(1, "cinder")
+        self._id = self._thread.submit(threading.get_ident).result()
+
+    def hosting(self, work: Callable[..., Any]) -> Callable[..., Any]:
+        """Return a function that does the work at home, as part of its caller's call."""
+        @functools.wraps(work)
+        def visit(*args: Any) -> Any:
+            if threading.get_ident() == self._id:
+                return work(*args)
+            return self._thread.submit(carried(work), *args).result()
+        return visit
+
+
+def run_due_tasks() -> None:
+    """Let the green threads of this thread run, each until it waits."""
+    import eventlet  # it takes long to load
+    eventlet.sleep(0.01)

@@ -1,0 +1,83 @@
+"""The pools of a backend. Lockstep schedules to the backend, and the host chooses among its pools."""
+import hashlib
+from collections.abc import Mapping
+from typing import Any
+
+from cinder.scheduler.filters import extra_specs_ops
+
+from lockstep_driver import Failed, pb
+
+Stats = dict[str, Any]
+
+
+class Pools:
+    """The pools as the driver has last reported them."""
+
+    def __init__(self, backend: str, only: str | None) -> None:
+        """With only, the backend uses no other pool."""
+        self._backend, self._only = backend, only
+        self._usable: dict[str, Stats] = {}
+        self.several = False
+
+    def note(self, stats: Stats) -> None:
+        """Take the answer of get_volume_stats. What it says about the backend holds for each pool."""
+        shared = {key: value for key, value in stats.items() if key != "pools"}
+        reported = stats.get("pools") or [{"pool_name": stats.get("volume_backend_name") or self._backend}]
+        found = {pool["pool_name"]: {**shared, **pool} for pool in reported}
+        if self._only and self._only not in found and stats.get("pools"):
+            raise Failed(f"the option pool must name one of the driver's pools: {', '.join(found)}", pb.CODE_INVALID)
+        self.several = len(found) > 1
+        self._usable = {name: pool for name, pool in found.items() if name == self._only} or found
+
+    def names(self) -> list[str]:
+        return list(self._usable) or [self._only or self._backend]
+
+    def stats(self, name: str) -> Stats:
+        return self._usable.get(name, {})
+
+    def unrecorded(self) -> str:
+        """Return the pool of a volume whose record names none."""
+        name, *others = self.names()
+        if others:
+            raise Failed(f"a volume has no recorded pool: set the option pool to the one that has it, one of {', '.join(self.names())}", pb.CODE_INVALID)
+        return name
+
+    def choose(self, volume_id: str, size: int, specs: Mapping[str, str]) -> str:
+        """Return the pool of a new volume. Its id decides, so that a repeated call finds what a lost one has left."""
+        if len(self._usable) < 2:
+            return self.unrecorded()
+        fitting = [name for name, pool in self._usable.items() if satisfies(pool, specs) and has_room(pool, size)]
+        if not fitting:
+            raise Failed(f"none of the pools {', '.join(self._usable)} has {size} GiB and what the volume type asks for", pb.CODE_NO_SPACE)
+        return max(fitting, key=lambda name: hashlib.sha256(f"{volume_id} {name}".encode()).digest())
+
+    def capacity(self) -> Stats:
+        """Return the fields of StatsResponse for all pools together."""
+        def total(key: str) -> float:
+            each = [number(pool.get(key)) for pool in self._usable.values()]
+            return sum(each) if min(each) >= 0 else -1
+        return {"total_capacity_gib": total("total_capacity_gb"), "free_capacity_gib": total("free_capacity_gb"),
+                "provisioned_capacity_gib": max(0, total("provisioned_capacity_gb")),
+                "thin": all(pool.get("thin_provisioning_support") for pool in self._usable.values())}
+
+
+def satisfies(pool: Stats, specs: Mapping[str, str]) -> bool:
+    """Compare the extra specs that name a capability of the pool, with the operators of Cinder's scheduler."""
+    for key, wanted in specs.items():
+        has = pool.get(key.removeprefix("capabilities:"))
+        if has is not None and not any(extra_specs_ops.match(one, wanted) for one in (has if isinstance(has, list) else [has])):
+            return False
+    return True
+
+
+def has_room(pool: Stats, size: int) -> bool:
+    free = number(pool.get("free_capacity_gb"))
+    return free < 0 or free >= size or free > 0 and bool(pool.get("thin_provisioning_support"))
+
+
+def number(value: Any) -> float:
+    """Return a capacity, or -1. Cinder's drivers may say "infinite" or "unknown"."""
+    try:
+        return float(value)
+    except (TypeError, ValueError):
+        return -1
