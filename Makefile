@@ -247,11 +247,9 @@ keystone: build ## Tokens of a real Keystone and the clients of its users, all i
 	scripts/keystone/run $(TESTCLIENTS) -keystone -short $(CLIENTS)
 
 .PHONY: cinder
-cinder: build ## Load Cinder's active/active drivers, and check their host against the driver contract with a strict driver
+cinder: build ## Hold the host of Cinder's drivers to the driver contract, a real Cinder and models of arrays; also in SUITES='trixie forky'
 	$(INSTALL) $(NEEDS_cinder)
-	/usr/bin/python3 driverhost/cinder/driver_test.py
-	/usr/bin/python3 -W ignore driverhost/cinder/drivers_test.py
-	scripts/drivers bin/lockstep cinder
+	scripts/hosted/run $(SUITES)
 
 .PHONY: clients
 clients: build ## OpenStack's own cinder and openstack, installed from Debian's packages, against three nodes

@@ -60,7 +60,7 @@ func steps() []step {
 		{name: "root", kind: slow, args: "root-test"},
 		{name: "keep", kind: slow, args: "keep"},
 		{name: "drivers", kind: slow, args: "drivers"},
-		{name: "cinder", kind: slow, args: "cinder"},
+		{name: "cinder", kind: slow, args: "cinder", whole: "cinder SUITES='trixie forky'"},
 		{name: "clients", kind: slow, args: "clients CLIENTS=-short"},
 		{name: "keystone", kind: slow, args: "keystone"},
 		{name: "openapi", kind: slow, args: "openapi"},

@@ -50,6 +50,7 @@ func table() []rule {
 		{"scripts/clients/ scripts/keystone/", "clients keystone"},
 		{"scripts/diskfaults/", "diskfaults"},
 		{"scripts/drivers", "drivers cinder"},
+		{"scripts/hosted/", "cinder"},
 		{"scripts/keep/", "keep"},
 		{"scripts/monitoring/", "monitoring"},
 		{"scripts/openapi/", "openapi"},

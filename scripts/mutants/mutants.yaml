@@ -3760,3 +3760,94 @@
   new: 'if g.Site == "" {'
   tests: [./cmd/internal/cli MovesAGroup]
   quick: true
+
+- name: export-outlives-a-switch
+  guarantee: G3
+  rule: kept connection info is not given out after a switch
+  new: 'return a.Export.Info, site != "" || epoch != 0'
+  tests: [./fsm TestExportHolds]
+  quick: true
+
+- name: export-of-an-old-epoch
+  guarantee: G3
+  rule: the log refuses what a driver has exported in an earlier epoch
+  new: 'if !ok {'
+  tests: [./fsm TestLateExport]
+  quick: true
+
+- name: export-of-another-connector
+  guarantee: trust
+  rule: connection info is kept only for the connector that the driver was given
+  new: 'if !ok || c.Info == "" {'
+  tests: [./fsm TestLateExport]
+  quick: true
+
+- name: restore-brings-back-old-credentials
+  guarantee: G17
+  rule: a restore keeps the present passwords of initiators
+  new: 'if i.Data != "" {'
+  tests: [./fsm TestRestoreKeepsCredentials]
+  quick: true
+
+- name: repeated-call-looks-new
+  guarantee: G7
+  rule: a call is a first one only if no earlier driver can have made it
+  new: 'return index+op.ID > 0'
+  tests: [./fsm TestUntriedOperation]
+  quick: true
+
+- name: second-try-looks-new
+  guarantee: G7
+  rule: a member that makes a call again does not call it the first
+  new: 'first := w.untried(op, opened)'
+  tests: [./driverhost TestOnlyTheFirstTry]
+  quick: true
+
+- name: failover-without-types
+  guarantee: trust
+  rule: a driver that wants whole volumes gets them in a failover
+  new: 'for i := 0; i < 0; i++ {'
+  tests: [./driverhost TestExport]
+  quick: true
+
+- name: repeated-detach-cuts-off-another-server
+  guarantee: trust
+  rule: a driver sees the attachment that ends, even if the log has lost it
+  new: '_ = ended'
+  tests: [./driverhost TestEndedAttachment]
+  quick: true
+
+- name: read-exports-again
+  guarantee: trust
+  rule: reading an attachment changes nothing at the storage
+  new: 'return json.RawMessage(info), err != nil'
+  tests: [./driverhost TestExport]
+  quick: true
+
+- name: credentials-in-the-log
+  guarantee: trust
+  rule: the credentials of a volume enter the log encrypted
+  new: '_ = ctx'
+  tests: [./driverhost TestExport]
+  quick: true
+
+- name: connected-without-the-key
+  guarantee: trust
+  rule: no driver replaces credentials that cannot be read
+  new: 'if err = cmp.Or(unread, err); false {'
+  tests: [./driverhost TestExport]
+  quick: true
+
+- name: key-of-a-minority
+  guarantee: trust
+  rule: a key is used only once a majority of the voters has it
+  new: 'if r.exchange(ctx, everybody); false {'
+  tests: [./cmd/internal/seal TestMinority]
+  quick: true
+
+- name: restore-without-its-key-in-silence
+  guarantee: trust
+  rule: a restore names a key that is missing
+  new: 'if missing := keyFiles(s, atHand); missing == "none" {'
+  tests: [./cmd/internal/cli TestRestoreNamesAMissingKey]
+  quick: true

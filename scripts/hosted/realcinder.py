@@ -1,0 +1,51 @@
+#!/usr/bin/python3
+"""realcinder.py CONF PORT serves Cinder's API, its scheduler and one volume service in one process.
+
+Every request is one of an administrator. The configuration must name the message bus in memory.
+"""
+import sys
+from collections.abc import Callable
+from typing import Any
+
+import eventlet
+
+BACKEND = "array"
+
+
+def as_administrator(app: Callable[..., Any]) -> Callable[..., Any]:
+    """Stand in for Keystone. The role of a service keeps Cinder from asking Nova before a detach."""
+    from cinder import context
+
+    def answer(environ: dict[str, Any], start: Any) -> Any:
+        environ["cinder.context"] = context.RequestContext("admin", "admin", roles=["admin", "member", "reader"], service_roles=["service"])
+        return app(environ, start)
+    return answer
+
+
+def serve(conf: str, port: int) -> None:
+    from cinder import objects
+    objects.register_all()  # the other modules need it when they load
+    import paste.urlmap
+    from cinder import coordination, rpc, service
+    from cinder.api.middleware import fault
+    from cinder.api.v3 import router
+    from cinder.common import config
+    from cinder.db import migration
+    from eventlet import wsgi
+    from oslo_log import log
+
+    config.CONF([], project="cinder", default_config_files=[conf], default_config_dirs=[])
+    log.setup(config.CONF, "cinder")
+    migration.db_sync()
+    rpc.init(config.CONF)
+    coordination.COORDINATOR.start()
+    service.Service.create(binary="cinder-scheduler").start()
+    service.Service.create(binary="cinder-volume", host=f"{config.CONF.host}@{BACKEND}", service_name=BACKEND, cluster=f"prod@{BACKEND}").start()
+    paths = paste.urlmap.URLMap()
+    paths["/v3"] = as_administrator(fault.FaultWrapper(router.APIRouter.factory({})))
+    wsgi.server(eventlet.listen(("127.0.0.1", port)), paths, log_output=False)
+
+
+if __name__ == "__main__":
+    eventlet.monkey_patch()  # before Cinder loads
+    serve(sys.argv[1], int(sys.argv[2]))
