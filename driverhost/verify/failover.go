@@ -193,13 +193,15 @@ func (r *run) closed(ctx context.Context, site string) error {
 	return err
 }
 
-// followed waits until all replication targets follow the active site.
+// followed waits until all replication targets follow the active site. A driver that leaves
+// replication to the storage may never know that.
 func (r *run) followed(ctx context.Context) error {
 	ticker := time.NewTicker(time.Second)
 	defer ticker.Stop()
+	knows := r.driver.Capabilities().Reprotect
 	for {
 		stats, err := r.driver.Stats(ctx)
-		behind := slices.IndexFunc(stats.Targets, func(t driverhost.TargetStats) bool { return !t.Healthy })
+		behind := slices.IndexFunc(stats.Targets, func(t driverhost.TargetStats) bool { return !t.Healthy && (knows || !t.Unknown) })
 		if err == nil && behind < 0 {
 			return nil
 		}
