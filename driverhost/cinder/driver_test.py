@@ -71,7 +71,7 @@ class Surroundings(unittest.TestCase):
         gold = pb.VolumeType(id="6a7d9c52-8f0a-4c2e-9a55-0e1f3b1e7f10", name="gold", extra_specs={"qos:minIOPS": "100", "thin": "yes"})
         volume = records.volume(pb.Volume(id="0354192b-e1ce-4a1e-8113-c5c4db11e207", size_gib=1, type=gold), "node@backend#pool", "")
         found = volume_types.get_volume_type(None, volume.volume_type_id)
-        self.assertEqual((found["name"], volume_types.get_volume_type_extra_specs(gold.id, "thin")), ("gold", "yes"))
+        self.assertEqual((found["name"], volume_types.get_volume_type_extra_specs(gold.id)["thin"]), ("gold", "yes"))
         self.assertEqual(qos_specs.get_qos_specs(None, found["qos_specs_id"])["specs"], {"minIOPS": "100"})
         self.assertEqual(volume_types.get_volume_type_qos_specs(gold.id)["qos_specs"]["consumer"], "back-end")
 
