@@ -19,7 +19,6 @@ package main
 
 import (
 	"context"
-	"errors"
 	"flag"
 	"fmt"
 	"os"
@@ -47,9 +46,9 @@ func run() int {
 	if *dir == "" {
 		_ = os.RemoveAll(place)
 	}
-	var failed *exec.ExitError
+	failed, ran := err.(*exec.ExitError) //nolint:errorlint // one of Ceph's own commands fails with a wrapped error, which must be shown
 	switch {
-	case errors.As(err, &failed) && failed.ExitCode() > 0:
+	case ran && failed.ExitCode() > 0:
 		return failed.ExitCode()
 	case err != nil:
 		fmt.Fprintln(os.Stderr, "ceph:", err)
