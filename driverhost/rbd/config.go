@@ -36,7 +36,7 @@ type SiteConfig struct {
 	// Servers that use volumes are told the following.
 
 	AuthUsername string `json:"auth_username"` // their Ceph user, without "client."; the default is User
-	SecretUUID   string `json:"secret_uuid"`   // libvirt's secret with the key of that user; may be empty
+	SecretUUID   string `json:"secret_uuid"`   // libvirt's secret with the key of that user; the cluster's fsid if empty
 	ClusterName  string `json:"cluster_name"`  // their name for the cluster; the default is "ceph"
 }
 

@@ -31,7 +31,7 @@ type connectionData struct {
 	AuthEnabled  bool     `json:"auth_enabled"`
 	AuthUsername string   `json:"auth_username"`
 	SecretType   string   `json:"secret_type"`
-	SecretUUID   *string  `json:"secret_uuid"`
+	SecretUUID   string   `json:"secret_uuid"`
 	VolumeID     string   `json:"volume_id"`
 	Discard      bool     `json:"discard"`
 }
@@ -50,9 +50,11 @@ func (d *Driver) InitializeConnection(ctx context.Context, req driverhost.Connec
 				AuthEnabled: true, AuthUsername: cmp.Or(s.cfg.AuthUsername, s.cfg.User), SecretType: "ceph",
 				VolumeID: req.Volume.ID, Discard: true,
 			}
-			if s.cfg.SecretUUID != "" {
-				data.SecretUUID = &s.cfg.SecretUUID
+			fsid, err := p.conn.GetFSID()
+			if err != nil {
+				return fmt.Errorf("read the id of the cluster: %w", err)
 			}
+			data.SecretUUID = cmp.Or(s.cfg.SecretUUID, fsid)
 			if data.Hosts, data.Ports, err = p.monitors(); err != nil {
 				return err
 			}

@@ -37,6 +37,7 @@ func TestConnect(t *testing.T) {
 			Hosts, Ports []string
 			Discard      bool
 			AuthUsername string `json:"auth_username"`
+			SecretUUID   string `json:"secret_uuid"`
 		}
 	}
 	if err := json.Unmarshal(raw, &info); err != nil {
@@ -48,7 +49,7 @@ func TestConnect(t *testing.T) {
 	}
 	monitor := strings.Join(info.Data.Hosts, ",") + ":" + strings.Join(info.Data.Ports, ",")
 	if info.Type != "rbd" || info.Data.Name != "volumes/volume-"+v.ID || info.Data.AuthUsername != "lockstep" || !info.Data.Discard ||
-		!strings.Contains(string(conf), "mon_host = v2:"+monitor+"\n") {
+		!strings.Contains(string(conf), "mon_host = v2:"+monitor+"\n") || !strings.Contains(string(conf), "fsid = "+info.Data.SecretUUID+"\n") {
 		t.Errorf("got %s", raw)
 	}
 	if strings.Contains(string(raw), "key") {

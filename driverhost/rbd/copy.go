@@ -29,6 +29,9 @@ const cloneFormat = 2
 // CreateVolumeFrom implements [driverhost.Driver]. The new volume shares no data with its
 // source in the end, so that each of them can be deleted, or replicated, without the other.
 func (d *Driver) CreateVolumeFrom(ctx context.Context, req driverhost.CopyRequest) (driverhost.VolumeUpdate, error) {
+	if err := feasible(req.Volume); err != nil {
+		return driverhost.VolumeUpdate{}, err
+	}
 	name := imageOf(req.Volume)
 	err := d.change(ctx, req.Token, func(p *pool) error {
 		if req.Snapshot != nil {
@@ -77,7 +80,7 @@ func (d *Driver) copy(ctx context.Context, p *pool, source, snapshot string, v d
 		if err := grow(ctx, i, v.SizeGiB); err != nil {
 			return err
 		}
-		return d.mirror(ctx, i, v)
+		return d.conform(ctx, i, v)
 	})
 }
 

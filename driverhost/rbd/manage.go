@@ -26,6 +26,9 @@ const unmanagedPrefix = "unmanaged-"
 // pool. The log rejects the name of a volume that it knows, so an image with such a name is
 // one that only an earlier log knew.
 func (d *Driver) ManageVolume(ctx context.Context, req driverhost.ManageVolumeRequest) (driverhost.ManagedVolume, error) {
+	if err := feasible(req.Volume); err != nil {
+		return driverhost.ManagedVolume{}, err
+	}
 	name := imageOf(req.Volume)
 	managed := driverhost.ManagedVolume{VolumeUpdate: driverhost.VolumeUpdate{ProviderID: &name}}
 	err := d.change(ctx, req.Token, func(p *pool) error {
@@ -41,7 +44,7 @@ func (d *Driver) ManageVolume(ctx context.Context, req driverhost.ManageVolumeRe
 			if err := grow(ctx, i, managed.SizeGiB); err != nil {
 				return err
 			}
-			return d.mirror(ctx, i, req.Volume)
+			return d.conform(ctx, i, req.Volume)
 		})
 	})
 	return managed, err
@@ -165,8 +168,11 @@ func (p *pool) manageable(name string) driverhost.Manageable {
 // RetypeVolume implements [driverhost.Driver].
 func (d *Driver) RetypeVolume(ctx context.Context, req driverhost.RetypeVolumeRequest) (driverhost.VolumeUpdate, error) {
 	v := req.Volume
-	v.Replicated, v.Type = req.Replicated, req.Type
+	v.Replicated, v.Type, v.Multiattach = req.Replicated, req.Type, multiattach(req.Type)
+	if err := feasible(v); err != nil && feasible(req.Volume) == nil { // an earlier release has made such volumes
+		return driverhost.VolumeUpdate{}, err
+	}
 	return driverhost.VolumeUpdate{}, d.change(ctx, req.Token, func(p *pool) error {
-		return p.with(imageOf(v), func(i *rbd.Image) error { return d.mirror(ctx, i, v) })
+		return p.with(imageOf(v), func(i *rbd.Image) error { return d.conform(ctx, i, v) })
 	})
 }

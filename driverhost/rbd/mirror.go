@@ -39,7 +39,7 @@ func (d *Driver) mirror(ctx context.Context, image *rbd.Image, v driverhost.Volu
 	}
 	switch {
 	case err == nil && v.Replicated:
-		err = d.replicate(image, has, Mirroring(v.Type.ExtraSpecs[modeSpec]))
+		err = d.replicate(ctx, image, has, Mirroring(v.Type.ExtraSpecs[modeSpec]))
 	case err == nil && has != "":
 		err = stopMirroring(image)
 	}
@@ -51,7 +51,7 @@ func (d *Driver) mirror(ctx context.Context, image *rbd.Image, v driverhost.Volu
 
 // replicate starts the mirroring of an image unless it runs. Asked is the mode that the volume's
 // type names, if any. A mirrored image keeps its mode, because a change would drop its copy.
-func (d *Driver) replicate(image *rbd.Image, has, asked Mirroring) error {
+func (d *Driver) replicate(ctx context.Context, image *rbd.Image, has, asked Mirroring) error {
 	wanted := cmp.Or(asked, has, d.cfg.Mirroring)
 	switch {
 	case wanted != Journal && wanted != Snapshot:
@@ -62,7 +62,7 @@ func (d *Driver) replicate(image *rbd.Image, has, asked Mirroring) error {
 	err := image.SetMetadata(wholeKey, "true")
 	switch {
 	case err == nil && has == "":
-		err = startMirroring(image, wanted)
+		err = startMirroring(ctx, image, wanted)
 	case err == nil && has == Snapshot:
 		_, err = image.CreateMirrorSnapshot() // or the key waits for the next one on the schedule
 	}
@@ -82,20 +82,25 @@ func modeOf(image *rbd.Image) (Mirroring, error) {
 	return Journal, err
 }
 
-func startMirroring(image *rbd.Image, mode Mirroring) error {
+// startMirroring first gives an image what Cinder's may lack. Ceph mirrors no clone of a parent
+// that is not mirrored, such as an image of Glance. And a failover proves by the exclusive lock that
+// an image accepts writes.
+func startMirroring(ctx context.Context, image *rbd.Image, mode Mirroring) error {
+	if err := flatten(ctx, image); err != nil {
+		return err
+	}
+	needs, way := rbd.FeatureExclusiveLock|rbd.FeatureJournaling, rbd.ImageMirrorModeJournal
 	if mode == Snapshot {
-		return image.MirrorEnable(rbd.ImageMirrorModeSnapshot)
+		needs, way = rbd.FeatureExclusiveLock, rbd.ImageMirrorModeSnapshot
 	}
 	has, err := image.GetFeatures()
+	if missing := needs &^ has; err == nil && missing != 0 {
+		err = image.UpdateFeatures(missing, true)
+	}
 	if err != nil {
 		return err
 	}
-	if missing := (rbd.FeatureExclusiveLock | rbd.FeatureJournaling) &^ has; missing != 0 {
-		if err := image.UpdateFeatures(missing, true); err != nil {
-			return err
-		}
-	}
-	return image.MirrorEnable(rbd.ImageMirrorModeJournal)
+	return image.MirrorEnable(way)
 }
 
 // syncPointPrefix begins the name of a snapshot that the mirror daemon takes for the first

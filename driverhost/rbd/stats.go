@@ -189,9 +189,9 @@ func (d *Driver) provisioned(p *pool) (sum float64, err error) {
 	return sum, nil
 }
 
-// capacity reads the capacity of a pool, as its users see it: without the copies.
+// capacity reads the capacity of a pool, as its users see it: without the copies, and within its quota.
 func (p *pool) capacity(name string, stats *driverhost.Stats) error {
-	out, _, err := p.conn.MonCommand([]byte(`{"prefix": "df", "format": "json"}`))
+	out, _, err := p.conn.MonCommand([]byte(`{"prefix": "df", "detail": "detail", "format": "json"}`))
 	if err != nil {
 		return fmt.Errorf("read the capacity: %w", err)
 	}
@@ -199,8 +199,9 @@ func (p *pool) capacity(name string, stats *driverhost.Stats) error {
 		Pools []struct {
 			Name  string `json:"name"`
 			Stats struct {
-				Free float64 `json:"max_avail"`
-				Used float64 `json:"stored"`
+				Free  float64 `json:"max_avail"`
+				Used  float64 `json:"stored"`
+				Quota float64 `json:"quota_bytes"` // 0 if none
 			} `json:"stats"`
 		} `json:"pools"`
 	}
@@ -209,8 +210,9 @@ func (p *pool) capacity(name string, stats *driverhost.Stats) error {
 	}
 	for _, one := range df.Pools {
 		if one.Name == name {
-			stats.FreeCapacityGiB = one.Stats.Free / gib
-			stats.TotalCapacityGiB = (one.Stats.Free + one.Stats.Used) / gib
+			total := one.Stats.Free + one.Stats.Used
+			total = min(total, cmp.Or(one.Stats.Quota, total))
+			stats.TotalCapacityGiB, stats.FreeCapacityGiB = total/gib, max(total-one.Stats.Used, 0)/gib
 			return nil
 		}
 	}

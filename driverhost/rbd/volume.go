@@ -66,6 +66,9 @@ func (p *pool) view(name string, do func(*rbd.Image) error) error {
 
 // CreateVolume implements [driverhost.Driver].
 func (d *Driver) CreateVolume(ctx context.Context, req driverhost.VolumeRequest) (driverhost.VolumeUpdate, error) {
+	if err := feasible(req.Volume); err != nil {
+		return driverhost.VolumeUpdate{}, err
+	}
 	name := imageOf(req.Volume)
 	err := d.change(ctx, req.Token, func(p *pool) error {
 		options, err := newOptions()
@@ -77,7 +80,7 @@ func (d *Driver) CreateVolume(ctx context.Context, req driverhost.VolumeRequest)
 		if err != nil && code(err) != codeExists {
 			return fmt.Errorf("create %s: %w", name, err)
 		}
-		return p.with(name, func(i *rbd.Image) error { return d.mirror(ctx, i, req.Volume) })
+		return p.with(name, func(i *rbd.Image) error { return d.conform(ctx, i, req.Volume) })
 	})
 	return driverhost.VolumeUpdate{ProviderID: &name}, err
 }

@@ -1,0 +1,43 @@
+//go:build ceph
+
+package rbd
+
+import (
+	"context"
+	"errors"
+	"fmt"
+
+	"github.com/ceph/go-ceph/rbd"
+
+	"github.com/lockstep-storage/lockstep/driverhost"
+	"github.com/lockstep-storage/lockstep/fsm"
+)
+
+func multiattach(t driverhost.VolumeType) bool {
+	spec := fsm.KeyValue{Key: "multiattach", Value: t.ExtraSpecs["multiattach"]}
+	return (&fsm.VolumeType{ExtraSpecs: []fsm.KeyValue{spec}}).Multiattach()
+}
+
+// feasible rejects a volume that Ceph cannot provide, before anything has changed.
+func feasible(v driverhost.Volume) error {
+	if v.Multiattach && v.Replicated {
+		return fmt.Errorf("a volume on Ceph cannot be both multiattach and replicated: choose a type with one of them: %w", errors.ErrUnsupported)
+	}
+	return nil
+}
+
+// conform gives an image the mirroring and the features that its volume's type wants. Several
+// writers would pass an exclusive lock back and forth, so a multiattach volume has none.
+func (d *Driver) conform(ctx context.Context, image *rbd.Image, v driverhost.Volume) error {
+	if err := d.mirror(ctx, image, v); err != nil || !v.Multiattach || v.Replicated {
+		return err
+	}
+	has, err := image.GetFeatures()
+	if locking := has & (rbd.FeatureExclusiveLock | rbd.FeatureObjectMap | rbd.FeatureFastDiff | rbd.FeatureJournaling); err == nil && locking != 0 {
+		err = image.UpdateFeatures(locking, false)
+	}
+	if err != nil {
+		return fmt.Errorf("let several servers write to %s: %w", image.GetName(), err)
+	}
+	return nil
+}
