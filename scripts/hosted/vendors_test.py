@@ -4,6 +4,7 @@
 It needs bin/lockstep, or the program that LOCKSTEP names. For a newer Cinder, run it through scripts/hosted/root.
 """
 import contextlib
+import functools
 import importlib.metadata
 import pathlib
 import subprocess
@@ -30,10 +31,23 @@ elif not getattr(importlib.import_module(module), name).SUPPORTS_ACTIVE_ACTIVE:
 """
 
 
+def explained(test):
+    """Fail a test if the model had a fault, and add the logs to each failure."""
+    @functools.wraps(test, assigned=["__name__"])
+    def run(self):
+        try:
+            test(self)
+            self.assertEqual(self.model.faults, [])
+        except Exception as error:
+            error.add_note("\n".join([self.deployment.logs(), *self.model.faults[:3]]))
+            raise
+    return run
+
+
 class Story:
-    """Two members and a third voter. The primary array stays reachable, so that it notices each call that it should not get."""
+    """Two members and a third voter."""
     MODEL = None
-    SINCE = None  # the oldest of the tested Cinders in which the driver is active/active; a skip with that one would hide a fault
+    SINCE = None  # the oldest of the tested Cinders in which the driver is active/active
 
     def setUp(self):
         version, name = importlib.metadata.version("cinder"), self.MODEL.DRIVER.split(".")[-1]
@@ -49,31 +63,18 @@ class Story:
         self.deployment = self.enterContext(Deployment(directory, backends))
         self.n1, self.n2, _ = self.deployment.nodes.values()
 
+    @explained
     def test_members_work_on_the_active_site_only(self):
-        try:
-            self.story()
-            self.assertEqual(self.model.faults, [])
-        except Exception as error:
-            error.add_note("\n".join([self.deployment.logs(), *self.model.faults[:3]]))
-            raise
-
-    def story(self):
+        """The primary stays reachable, so that it notices each call that it should not get."""
         model, n1, n2 = self.model, self.n1, self.n2
-
         with self.active(PRIMARY, "before the failover", model.AT_START | model.SET_UP, since=0):
-            self.deployment.await_serving()
-            replicated = n1.create_type("replicated", {"replication_enabled": "<is> True", **model.SPECS})
-            self.plain = n1.create_type("plain", {})
-            self.await_measurements(PRIMARY)
-            volumes = served, spare = n1.create_volume(replicated), n2.create_volume(replicated)
+            volumes = served, spare = self.begin()
             attachment = self.attach(n1, served, PRIMARY)
             self.work(PRIMARY, spare)
-            wait("the secondary follows", lambda: all(map(model.protected, volumes)))
 
         n2.kill()
         self.fail_over(SECONDARY, volumes)
         with self.active(SECONDARY, "after the failover", frozenset()):
-            n1.call("PUT", "/v3/clusters/enable", {"name": CLUSTER})  # a failover disables it, as in Cinder
             self.await_measurements(SECONDARY)
             self.work(SECONDARY, spare)
         with self.active(SECONDARY, "while a member starts again", model.AT_START):
@@ -95,6 +96,31 @@ class Story:
                 self.assertIsNone(model.copy(PRIMARY, volume))
                 if model.TEAR_DOWN:  # otherwise the array removes the copy with its next transfer
                     self.assertIsNone(model.copy(SECONDARY, volume))
+
+    @explained
+    def test_a_failover_does_without_the_primary(self):
+        volumes = self.begin()
+        self.model.lose(PRIMARY)
+        self.n2.kill()
+        self.fail_over(SECONDARY, volumes)
+        if not self.model.AT_START:  # otherwise the driver needs both arrays to open
+            self.n2.start()
+            self.deployment.await_serving()
+        self.await_measurements(SECONDARY)
+        self.work(SECONDARY, volumes[0])
+
+    def begin(self):
+        """Return a replicated volume from each member, once the secondary follows."""
+        self.deployment.await_serving()
+        replicated = self.n1.create_type("replicated", {"replication_enabled": "<is> True", **self.model.SPECS})
+        self.plain = self.n1.create_type("plain", {})
+        self.await_measurements(PRIMARY)
+        volumes = []
+        for node in self.deployment.members():
+            with self.alone(node):
+                volumes.append(node.create_volume(replicated))
+        wait("the secondary follows", lambda: all(map(self.model.protected, volumes)))
+        return volumes
 
     @contextlib.contextmanager
     def active(self, site, when, allowed, since=None):
@@ -161,6 +187,8 @@ class Story:
         failover = self.n1.fail_over(target)
         self.assertEqual((failover["phase"], failover["results"]["failed"]), ("done", 0), failover)
         self.deployment.await_serving()
+        if target == SECONDARY:  # that failover disables the cluster, as in Cinder
+            self.n1.call("PUT", "/v3/clusters/enable", {"name": CLUSTER})
         for volume in volumes:
             self.assertTrue(self.model.copy(target, volume).writable)
             status = "enabled" if target == PRIMARY else "failed-over"
@@ -169,6 +197,10 @@ class Story:
 
 class SolidFireTest(Story, unittest.TestCase):
     MODEL, SINCE = SolidFire, 21
+
+    @unittest.skip("SolidFireDriver.failover raises a TypeError while the primary is lost, because it logs the primary's volume")
+    def test_a_failover_does_without_the_primary(self):
+        pass
 
 
 class PowerStoreTest(Story, unittest.TestCase):

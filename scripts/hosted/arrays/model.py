@@ -76,6 +76,7 @@ class Model(abc.ABC):
     def __init__(self) -> None:
         self.calls: list[Call] = []
         self.faults: list[str] = []  # requests that the model does not understand; a driver may swallow the error, a test must not
+        self.lost: set[str] = set()  # sites that hang up on each request
         self.lock = threading.RLock()
         network = f"127.{random.randrange(1, 255)}.{random.randrange(255)}"  # so that two runs can share a fixed port
         self.address = {PRIMARY: f"{network}.1", SECONDARY: f"{network}.2"}
@@ -104,6 +105,11 @@ class Model(abc.ABC):
     def protected(self, volume_id: str) -> bool:
         with self.lock:
             return self.replicates(volume_id)
+
+    def lose(self, site: str) -> None:
+        """Take a site away, just after it has replicated all that it has."""
+        with self.lock:
+            self.lost.add(site)
 
     def note(self, request: Request, method: str) -> None:
         self.calls.append(Call(request.site, request.member, method))
@@ -146,7 +152,7 @@ class Handler(http.server.BaseHTTPRequestHandler):
     def respond(self) -> None:
         length = int(self.headers.get("Content-Length", 0))
         body = self.rfile.read(length)
-        if len(body) < length:
+        if len(body) < length or self.server.site in self.server.model.lost:
             return
         status, answer = self.decide(body)
         self.send_response(status)

@@ -47,6 +47,7 @@ def matches(value: Any, query: Any) -> bool:
 class Machine:
     """Its methods that begin with api_ take the elements of a request. So an unknown or missing element is a fault."""
     peer: "Machine"
+    lost = False
 
     def __init__(self, site: str, address: str) -> None:
         self.site, self.address, self.name, self.aggregate = site, address, f"svm-{site}", f"aggr-{site}"
@@ -69,7 +70,7 @@ class Machine:
     def records(self, kind: str) -> tuple[str, list[Record]]:
         """Return the name and the content of the records that KIND-get-iter searches."""
         rights = [{"object-name": name, "operation-list": {"operation-info": {"name": "show", "api-name": api}}} for name, api in RIGHTS.items()]
-        return {
+        kinds: dict[str, tuple[str, list[Record]]] = {
             "volume": ("volume-attributes", [self.flexvol(name) for name in self.flexvols]),
             "lun": ("lun-info", [{**lun, "vserver": self.name} for lun in self.luns.values()]),
             "lun-map": ("lun-map-info", [{"path": path, "initiator-group": igroup, "lun-id": id} for (path, igroup), id in self.maps.items()]),
@@ -81,7 +82,8 @@ class Machine:
             "system-user-capability": ("capability-info", rights),
             "iscsi-service": ("iscsi-service-info", [{"node-name": f"iqn.1992-08.com.netapp:{self.name}"}]),
             "iscsi-interface": ("iscsi-interface-list-entry-info", [{"ip-address": self.address, "ip-port": 3260, "is-interface-enabled": "true"}]),
-        }[kind]
+        }
+        return kinds[kind]
 
     def call(self, method: str, arguments: Record) -> Record | None:
         if method in OF_THE_CLUSTER:
@@ -163,6 +165,8 @@ class Machine:
 
     def transfer(self, mirror: Record) -> None:
         """Replace what the destination has. There is only one FlexVol."""
+        if self.peer.lost:
+            raise Refused(ERROR, f"{self.peer.name} does not answer")
         self.luns = copy.deepcopy(self.peer.luns)
         self.flexvols[mirror["destination-volume"]] = "dp"
         mirror.update({"mirror-state": "snapmirrored", "relationship-status": "idle"})
@@ -237,6 +241,15 @@ class Ontap(Model):
         except Refused as error:
             results.attrib.update(status="failed", errno=error.code, reason=str(error))
         return 200, ElementTree.tostring(answer)
+
+    def lose(self, site: str) -> None:
+        """Stand in for the hourly transfer, too."""
+        with self.lock:
+            survivor = self.machines[other(site)]
+            for mirror in survivor.mirrors.values():
+                survivor.transfer(mirror)
+            self.machines[site].lost = True
+            super().lose(site)
 
     def find(self, site: str, volume_id: str) -> Copy | None:
         machine, path = self.machines[site], f"/vol/{POOL}/volume-{volume_id}"
