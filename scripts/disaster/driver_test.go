@@ -6,6 +6,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"io"
 	"os"
 	"path/filepath"
 	"strings"
@@ -112,9 +113,15 @@ func (s sweep) write(path, text string) {
 	}
 }
 
-// lacks says how a file differs from a text, or returns an empty string.
+// lacks says how the start of a file differs from a text, or returns an empty string. A failover
+// fills the file up to the size of its volume.
 func (s sweep) lacks(path, want string) string {
-	if got, err := os.ReadFile(path); string(got) != want {
+	f, err := os.Open(path)
+	if err != nil {
+		return err.Error()
+	}
+	defer f.Close()
+	if got, err := io.ReadAll(io.LimitReader(f, 64)); strings.TrimRight(string(got), "\x00") != want {
 		return fmt.Sprintf("%s has %.40q, not %q (%v)", path, got, want, err)
 	}
 	return ""

@@ -178,8 +178,12 @@ func TestUpgradeAndRollback(t *testing.T) {
 		d.refused(one, 3, "install the new release", finalize...)
 	})
 
-	demote := []string{"peers", "demote", three.name, "--reason", "disk swap"}
-	d.refused(one, 3, "lockstep upgrade finalize", demote...)
+	refusedFor := func(why string) { // a request that only the newest format has
+		if err := d.client(one).DiscardAside(d.Context(), cluster, "site-b", "mark"); err == nil || !strings.Contains(err.Error(), why) {
+			t.Errorf("got %v, want a refusal with %q", err, why)
+		}
+	}
+	refusedFor("lockstep upgrade finalize")
 	d.await(func() string { // the leader may not have heard yet that the last node is back
 		if out := d.run(one, "upgrade", "status"); !strings.Contains(out, "can be finalized") {
 			return "not ready to be finalized:\n" + out
@@ -187,7 +191,7 @@ func TestUpgradeAndRollback(t *testing.T) {
 		return ""
 	})
 	d.run(one, finalize...)
-	d.run(one, demote...)
+	refusedFor("has set other data aside")
 	writes.end()
 	d.agree(writes.types)
 
