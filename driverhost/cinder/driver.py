@@ -305,12 +305,16 @@ class CinderDriver(Driver):
         site = request.active_backend_id
         if self.driver.SUPPORTS_ACTIVE_ACTIVE and site != self.site:
             try:
-                self.driver.failover_completed(self.context, "" if site == "default" else site)
+                self.driver.failover_completed(self.context, self.primary() if site == "default" else site)
             except Exception:
                 allowed()
                 log.exception("the driver cannot switch to site %s, so it ends and is opened there", site)
                 os._exit(1)
         self.site = site
+
+    def primary(self):
+        """RBDDriver would take Cinder's empty name for leave to choose another target."""
+        return "default" if "RBDDriver" in (kind.__name__ for kind in type(self.driver).__mro__) else ""
 
 
 def looked_up(look):

@@ -17,6 +17,8 @@ from lockstep_driver import Failed, lease, locks, pb
 
 objects.register_all()
 
+from cinder.volume.drivers import rbd
+
 import hiding
 import home
 import pools
@@ -126,6 +128,16 @@ class Pools(unittest.TestCase):
         for call in lambda: self.of("c"), self.of(None).unrecorded:
             with self.assertRaisesRegex(Failed, "a, b"):
                 call()
+
+
+class Failback(unittest.TestCase):
+    def test_rbddriver_returns_to_the_primary(self):
+        ceph = object.__new__(rbd.RBDDriver)
+        ceph._target_names, ceph._active_backend_id, ceph._get_target_config, ceph._set_default_secret_uuid = ["default", "b", "c"], "b", str, mock.Mock()
+        host = object.__new__(driver.CinderDriver)
+        host.driver, host.site, host.context = ceph, "b", None
+        host.failover_completed(pb.FailoverCompletedRequest(active_backend_id="default"))
+        self.assertEqual(ceph._active_backend_id, "default")
 
 
 class Secrets(unittest.TestCase):
