@@ -6,6 +6,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"time"
 
 	"github.com/google/uuid"
 
@@ -101,8 +102,17 @@ func (w *worker) credentials(ctx context.Context, s *fsm.State, c Connection) (s
 	return data, nil
 }
 
-// keepExport commits what the driver has reported.
+// keepWithin is how long a member tries to commit a late answer, which delays a drain.
+const keepWithin = 2 * time.Second
+
+// keepExport commits what the driver has reported. The storage has the new passwords even if the
+// client has given up.
 func (w *worker) keepExport(ctx context.Context, token Token, c Connection, made Export) error {
+	if ctx.Err() != nil {
+		var cancel context.CancelFunc
+		ctx, cancel = context.WithTimeout(context.WithoutCancel(ctx), keepWithin)
+		defer cancel()
+	}
 	keep := fsm.KeepExport{Host: w.svc.Host, Epoch: token.Epoch, VolumeID: c.VolumeID}
 	var errs [3]error
 	keep.Update, errs[0] = w.updateOf(ctx, made.VolumeUpdate)

@@ -123,8 +123,10 @@ func TestExport(t *testing.T) {
 	})
 	bubble(t, "gives the driver its secrets back, and the log none", func(t *testing.T) {
 		n, _ := hosting(t)
-		n.on("export", answers(errors.New("the array is busy")))
-		if _, err := n.connect("a"); err == nil {
+		n.on("export", untilCancelled)
+		impatient, cancel := context.WithTimeout(t.Context(), time.Second)
+		defer cancel()
+		if _, err := n.host.Connect(impatient, clusterName, driverhost.Connection{VolumeID: "v", AttachmentID: "a", Connector: []byte(connector)}); err == nil {
 			t.Error("a failed call has connected")
 		}
 		n.on("export", nil)
