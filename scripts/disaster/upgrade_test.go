@@ -42,7 +42,7 @@ func (d *deployment) write(name string) *load {
 	l, c := &load{stop: stop}, d.client(d.nodes...)
 	d.Cleanup(l.end)
 	l.ended.Go(func() {
-		tick := time.NewTicker(20 * time.Millisecond)
+		tick := time.NewTicker(100 * time.Millisecond) // a new type is compared with all others, also in each replay of the log
 		defer tick.Stop()
 		for ctx.Err() == nil {
 			next := fmt.Sprint(name, len(l.types))
