@@ -18,7 +18,7 @@ from typing import Any, TypeVar
 CHECKOUT = pathlib.Path(__file__).resolve().parents[2]
 BINARY = pathlib.Path(os.environ.get("LOCKSTEP", CHECKOUT / "bin/lockstep"))
 BACKEND, CLUSTER = "array", "prod@array"
-PATIENCE = 180.0  # seconds; on a busy machine, Cinder alone takes half a minute to load
+PATIENCE = 300.0  # seconds; on a busy machine, Cinder alone takes over a minute to load
 
 Record = dict[str, Any]
 T = TypeVar("T")
