@@ -33,6 +33,7 @@ func (s *State) recordSites(m Meta) {
 		if cl.Held {
 			for _, site := range s.uncertainInHistory(cl.Name) {
 				cl.doubt(site)
+				cl.Index = m.Index
 			}
 			s.clusters.Set(cl.Name, &cl)
 		}
