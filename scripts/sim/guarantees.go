@@ -67,6 +67,9 @@ func (o *oracle) g6OneCommit(s *step, old, cl fsm.Cluster) {
 	for v := range s.after.ReplicatedVolumes(cl.Name) {
 		failed := v.ReplicationStatus == fsm.ReplicationFailoverError
 		_, reported := slices.BinarySearch(want, v.ID)
+		if site, lost := s.before.LostAt(v.ID); lost && site != cl.ActiveBackendID && failed {
+			continue // it has missed an earlier switch, and the target has an older copy (G17)
+		}
 		reported = reported && v.Status != fsm.StatusDeleting // such a volume need not follow
 		if reported != failed {
 			o.violate("G6: entry %d switches %s, and volume %s is %s although the array reported failed=%v", s.index, cl.Name, v.ID, v.ReplicationStatus, reported)
