@@ -31,10 +31,10 @@ def configure(backend, options, directory=None):
     """
     log.register_options(cfg.CONF)
     own = {key: value for key, value in options.items() if key != "sections"}
-    if directory:  # the agent's unit allows no writes where Cinder has its files
-        os.makedirs(directory, exist_ok=True)
-        open(f"{directory}/ssh_known_hosts", "a").close()
-    files = (directory or tempfile.gettempdir()).replace("$", r"\$")
+    directory = directory or tempfile.mkdtemp()  # the agent's unit allows no writes where Cinder has its files
+    os.makedirs(directory, exist_ok=True)
+    open(f"{directory}/ssh_known_hosts", "a").close()
+    files = directory.replace("$", r"\$")
     sections = {"DEFAULT": {"enabled_backends": backend, "ssh_hosts_key_file": f"{files}/ssh_known_hosts"}, "oslo_concurrency": {"lock_path": files}, backend: own}
     for name, more in options.get("sections", {}).items():
         sections.setdefault(name, {}).update(more)
