@@ -70,9 +70,9 @@ class Site:
 
     def shift(self, token, volumes, before, after):
         """Move the files of volumes, with their snapshots, to another folder. None stands for all."""
-        with self.change(token), contextlib.suppress(FileNotFoundError):
-            for name in os.listdir(f"{self.path}/{before}"):
-                if volumes is None or name.partition(".")[0] in volumes:
+        with contextlib.suppress(FileNotFoundError):
+            for name in [name for name in os.listdir(f"{self.path}/{before}") if volumes is None or name.partition(".")[0] in volumes]:
+                with self.change(token):
                     os.makedirs(f"{self.path}/{after}", exist_ok=True)
                     os.replace(f"{self.path}/{before}/{name}", f"{self.path}/{after}/{name}")
 
