@@ -180,8 +180,8 @@ check: ## What CI runs: the quick suites, and the slow ones that the changes sin
 	.ci/run
 
 .PHONY: check-all
-check-all: ## Every suite once; resumes where it stopped, and then advances .ci/base
-	.ci/run -all
+check-all: ## Every suite once; resumes where it stopped, and then advances .ci/base; ALL=-k goes on after a failure
+	.ci/run -all $(ALL)
 
 .PHONY: needs
 needs: ## Install Debian's packages for some steps of check, as in make needs OF='ui ceph'

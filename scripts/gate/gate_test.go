@@ -236,3 +236,11 @@ func TestCheckAllCountsNoPassOfAnotherTree(t *testing.T) {
 	c.steps[1].whole = "edit"
 	c.want(options{all: true}, "lint", "the tree changed during step test")
 }
+
+func TestRunMayGoOnAfterAFailure(t *testing.T) {
+	t.Parallel()
+	c := newCheckout(t)
+	c.keepGoing, c.steps = true, []step{{name: "a", kind: always, args: "a"}, {name: "lint", kind: always, args: "lint"}}
+	c.write("bin/fail-a", "")
+	c.want(options{}, "a lint", "Repeat it with: make a")
+}

@@ -26,13 +26,14 @@ const stepLimit = 30 * time.Minute
 func main() {
 	all := flag.Bool("all", false, "run every suite, resume a run that stopped, and advance .ci/base")
 	show := flag.Bool("plan", false, "show the steps and why each is due, and run none")
+	keepGoing := flag.Bool("k", false, "go on after a step has failed, and name all that have at the end")
 	flag.Parse()
 	if flag.NArg() > 0 {
 		fmt.Fprintf(os.Stderr, "ci: unexpected argument %q: see .ci/run -h\n", flag.Arg(0))
 		os.Exit(2)
 	}
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM, syscall.SIGHUP)
-	g := gate{repo: ".", steps: steps(), table: table(), limit: stepLimit, out: os.Stdout}
+	g := gate{repo: ".", steps: steps(), table: table(), limit: stepLimit, out: os.Stdout, keepGoing: *keepGoing}
 	err := g.check(ctx, options{all: *all, show: *show})
 	stop()
 	if err != nil {
@@ -48,6 +49,8 @@ type gate struct {
 	table []rule
 	limit time.Duration // for one step
 	out   io.Writer     // must allow concurrent writes, like a file
+
+	keepGoing bool // a step that fails ends no other
 }
 
 // options are the values of the flags.

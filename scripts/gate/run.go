@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"os"
 	"os/exec"
@@ -40,7 +41,8 @@ func (g gate) run(ctx context.Context, jobs []job, passed func(job) error) error
 		}
 	})
 
-	var mu sync.Mutex // for times and passed
+	var mu sync.Mutex // for times, failed and passed
+	var failed []error
 	var times strings.Builder
 	do := func(j job) {
 		if j.kind != static {
@@ -57,7 +59,7 @@ func (g gate) run(ctx context.Context, jobs []job, passed func(job) error) error
 		if err == nil {
 			err = passed(j)
 		}
-		if err != nil {
+		if failed = append(failed, err); err != nil && !g.keepGoing {
 			fail(err)
 		}
 	}
@@ -65,7 +67,7 @@ func (g gate) run(ctx context.Context, jobs []job, passed func(job) error) error
 	workers.Wait()
 
 	fmt.Fprintf(g.out, "\n%-12s %7s\n%s", "STEP", "SECONDS", &times)
-	if err := context.Cause(stepCtx); err != nil {
+	if err := cmp.Or(context.Cause(stepCtx), errors.Join(failed...)); err != nil {
 		return err
 	}
 	fmt.Fprintf(g.out, "\nci: OK in %.0f s\n", time.Since(began).Seconds())

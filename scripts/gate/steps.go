@@ -50,7 +50,7 @@ func steps() []step {
 		{name: "compat", kind: always, args: "compat"},
 		{name: "contract", kind: always, args: "contract"},
 		{name: "demo", kind: always, args: "demo"},
-		{name: "disaster", kind: always, args: "disaster DISASTER=-short", whole: "disaster"},
+		{name: "disaster", kind: always, args: "disaster DISASTER=-short", whole: "disaster DISASTER=-parallel=4"},
 		{
 			name: "chaos", kind: always,
 			args:  "chaos DURATION=30s SEED=1 SCENARIO=sigstop-member-through-failover,sigstop-executor-in-promotion",
@@ -60,7 +60,7 @@ func steps() []step {
 		{name: "root", kind: slow, args: "root-test"},
 		{name: "keep", kind: slow, args: "keep"},
 		{name: "drivers", kind: slow, args: "drivers"},
-		{name: "cinder", kind: slow, args: "cinder", whole: "cinder SUITES='trixie forky'"},
+		{name: "cinder", kind: slow, args: "cinder"},
 		{name: "clients", kind: slow, args: "clients CLIENTS=-short"},
 		{name: "keystone", kind: slow, args: "keystone"},
 		{name: "openapi", kind: slow, args: "openapi"},
