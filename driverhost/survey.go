@@ -17,6 +17,13 @@ const surveyLock = "lockstep survey"
 // snapshotsWithin bounds how long a failover looks for snapshots before it switches.
 const snapshotsWithin = 10 * time.Second
 
+// surveyWithin bounds a member's first survey, so that a call that hangs does not keep the lock.
+// After each one that ran out of time the member gets twice as long, for a large backend.
+const (
+	surveyWithin  = time.Minute
+	mostDoublings = 8
+)
+
 // survey asks the driver where the volumes are, and commits what differs from the records. The
 // driver must have been told its site, so that the storage refuses the calls of earlier epochs.
 func (w *worker) survey(ctx context.Context, driver Driver, task fsm.Task) error {
@@ -29,6 +36,8 @@ func (w *worker) survey(ctx context.Context, driver Driver, task fsm.Task) error
 	if cl.Survey.AskedIn == 0 {
 		return nil // another member has made it
 	}
+	ctx, cancel := context.WithTimeout(ctx, surveyWithin<<w.slowSurveys)
+	defer cancel()
 	w.ungated.Add(1)
 	defer w.ungated.Add(-1)
 	report := fsm.ReportFound{Host: w.svc.Host, Epoch: task.Epoch, Survey: cl.Survey.AskedIn}
@@ -36,6 +45,9 @@ func (w *worker) survey(ctx context.Context, driver Driver, task fsm.Task) error
 		report.Unreached, err = w.findAll(ctx, finder, task, report)
 	} else if cl.Survey.Moved && driver.Capabilities().Failover {
 		err = w.promoteAgain(ctx, driver, task, report)
+	}
+	if errors.Is(ctx.Err(), context.DeadlineExceeded) {
+		w.slowSurveys = min(w.slowSurveys+1, mostDoublings)
 	}
 	if err != nil {
 		return fmt.Errorf("compare the records with the storage: %w", err)

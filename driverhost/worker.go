@@ -39,6 +39,7 @@ type worker struct {
 	ungated     atomic.Int32               // running driver calls that bypass the gate
 	driverSites atomic.Pointer[SiteReader] // of the open driver; nil without one
 
+	slowSurveys  int           // surveys that ran out of time; only the loop of the tasks uses it
 	cancelledFor string        // the forced failover that cancelled an Open; it does not cancel the next one, which may wait for the first
 	requests     chan request  // from callers of the host, for the open driver
 	suspect      chan struct{} // capacity one: serialises operations that have ended a driver process
