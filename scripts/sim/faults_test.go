@@ -289,6 +289,7 @@ func (s *story) heal() {
 	s.operator.Wait()
 	s.comeBack()
 	s.turnAway()
+	s.freeSurveys()
 	s.adoptAll()
 	s.withoutTheStuck()
 	s.note("all faults are repaired")

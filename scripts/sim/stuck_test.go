@@ -29,6 +29,19 @@ func (s *story) unstick(m *Member) {
 	s.stuck = nil
 }
 
+// freeSurveys ends a stick that may have hit a survey. Its call can still reach the storage, so the
+// other members wait for it, as they do in a failover.
+func (s *story) freeSurveys() {
+	if s.stuck == nil {
+		return
+	}
+	for cl := range s.c.Leader().Node.Applied().Clusters() {
+		if cl.Survey.AskedIn != 0 {
+			s.unstick(s.stuck)
+		}
+	}
+}
+
 // withoutTheStuck requests a failover while one member's drivers are stuck and everything
 // else works. The failover must end (G5). Then the kernel releases the drivers, or an
 // operator power-cycles the machine.
