@@ -155,16 +155,17 @@ func TestForgettingIsRefused(t *testing.T) {
 // The wrong site in a refusal could make an operator forget a volume that is intact.
 func TestVolumeThatMissedTwoFailovers(t *testing.T) {
 	t.Parallel()
-	l := deploymentIn(t, 1)
-	l.do(fsm.FinalizeFormat{Format: fsm.Format})
-	l.volume("twice", true)
-	l.volume("once", true)
-	l.finishOps(n1)
-	twice := fsm.VolumeResult{VolumeID: "twice", Failed: true}
-	l.failsOver("f1", "site-b", twice)
-	l.failsOver("f2", "site-c", twice, fsm.VolumeResult{VolumeID: "once", Failed: true})
-	for id, want := range map[string]string{"twice": "default", "once": "site-b"} {
-		site, _ := l.s.LostAt(id)
-		equal(t, id, site, want)
+	for _, format := range []uint8{2, fsm.Format} {
+		l := deploymentIn(t, format)
+		l.volume("twice", true)
+		l.volume("once", true)
+		l.finishOps(n1)
+		twice := fsm.VolumeResult{VolumeID: "twice", Failed: true}
+		l.failsOver("f1", "site-b", twice)
+		l.failsOver("f2", "site-c", twice, fsm.VolumeResult{VolumeID: "once", Failed: true})
+		for id, want := range map[string]string{"twice": "default", "once": "site-b"} {
+			site, _ := l.s.LostAt(id)
+			equal(t, id, site, want)
+		}
 	}
 }

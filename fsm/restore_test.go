@@ -41,6 +41,17 @@ func settled(tb testing.TB) *log {
 	return l
 }
 
+func TestRestoreInFormat2KnowsADeletedVolume(t *testing.T) {
+	t.Parallel()
+	l := deploymentIn(t, 2)
+	l.volume("v", true)
+	file := backup(t, l.s)
+	l.do(fsm.DeleteVolume{ID: "v"})
+	l.finishOps(n1)
+	l.do(l.upload(file))
+	equal(t, "its status, without data", l.vol("v").Status, fsm.StatusError)
+}
+
 // Everything that users had made is back. What they have made since is gone, and what the
 // nodes know about each other stays.
 func TestRestoreBringsBackWhatUsersHadMade(t *testing.T) {

@@ -911,7 +911,7 @@
 - name: operation-ends-at-a-later-epoch
   guarantee: G3
   rule: an operation is reported at the epoch under which its call was made
-  new: 'end := fsm.EndOperation{Operation: op.ID, Host: w.svc.Host, Epoch: w.gate.lastTold(), Update: updateOf(did.VolumeUpdate), Size: did.SizeGiB}'
+  new: 'end := fsm.EndOperation{Operation: op.ID, Host: w.svc.Host, Epoch: w.gate.lastTold(), Update: update, Size: did.SizeGiB}'
   tests: [./driverhost OperationIsRepeated]
 
 - name: told-although-cancelled
@@ -2940,7 +2940,7 @@
   guarantee: D9
   rule: an old copy in place at a site that follows becomes a replica
   new: 'case placed && false:'
-  tests: [./driverhost/file FailbackOpensNoOldCopy]
+  tests: [./driverhost/file ReturnedSiteSetsItsOwnDataAside]
   quick: true
 
 - name: group-site-created-twice
@@ -3056,7 +3056,7 @@
   guarantee: G6
   rule: a restored volume whose data was deleted since is in error, and no failover counts it
   new: 'v.Nominal = false'
-  tests: [./fsm RestoreBringsBack]
+  tests: [./fsm RestoreInFormat2]
 
 - name: step-back-ignored-out-of-reach
   guarantee: trust
