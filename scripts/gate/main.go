@@ -26,7 +26,7 @@ const stepLimit = 30 * time.Minute
 func main() {
 	all := flag.Bool("all", false, "run every suite, resume a run that stopped, and advance .ci/base")
 	show := flag.Bool("plan", false, "show the steps and why each is due, and run none")
-	keepGoing := flag.Bool("k", false, "go on after a step has failed, and name all that have at the end")
+	keepGoing := flag.Bool("k", false, "continue after a step has failed, and name all failed steps at the end")
 	flag.Parse()
 	if flag.NArg() > 0 {
 		fmt.Fprintf(os.Stderr, "ci: unexpected argument %q: see .ci/run -h\n", flag.Arg(0))
