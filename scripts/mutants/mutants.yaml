@@ -2940,7 +2940,7 @@
   guarantee: D9
   rule: an old copy in place at a site that follows becomes a replica
   new: 'case placed && false:'
-  tests: [./driverhost/file ReturnedSiteSetsItsOwnDataAside]
+  tests: [./driverhost/file ReturnedSiteWithoutOwnData]
   quick: true
 
 - name: group-site-created-twice
