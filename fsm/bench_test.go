@@ -70,6 +70,7 @@ func build(tb testing.TB, volumes int) (*log, []string) {
 	tb.Helper()
 	l, g := newDeployment(tb), newIDs()
 	l.do(fsm.SetQuota{ProjectID: fsm.DefaultQuota, Limits: []fsm.Limit{{Resource: "volumes", Max: -1}, {Resource: "gigabytes", Max: -1}}})
+	l.do(fsm.CreateVolumeType{Type: fsm.VolumeType{ID: "gold", Name: "replicated-gold"}})
 	names := make([]string, volumes)
 	for i := range names {
 		names[i] = g.next()
