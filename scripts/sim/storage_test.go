@@ -234,7 +234,9 @@ func (s *story) succeed(m *Member, cluster string) {
 		_ = s.request(m, cluster, first, sites()[targets[0]], patience) // the history records the answer
 		for end := s.c.now() + patience; s.c.now() < end; <-time.After(5 * time.Millisecond) {
 			var f fsm.Failover
-			m.Node.View(func(st *fsm.State) { f, _ = st.Failover(first) })
+			if node, up := s.c.node(m.ID); up { // the story may restart it meanwhile
+				node.View(func(st *fsm.State) { f, _ = st.Failover(first) })
+			}
 			if f.Phase == phase || f.Phase.Terminal() {
 				break
 			}
