@@ -62,12 +62,7 @@ func (d *Driver) Failover(ctx context.Context, req driverhost.FailoverRequest) (
 		if err != nil {
 			return err
 		}
-		one := &poolPromotion{d: d, p: p, req: req, missed: map[string]bool{}}
-		for _, v := range req.Volumes {
-			if v.Missed {
-				one.missed[imageOf(v)] = true
-			}
-		}
+		one := &poolPromotion{d: d, p: p, req: req, missed: missedImages(req.Volumes)}
 		if again {
 			if err := one.takeOver(ctx); err != nil {
 				return err
@@ -81,6 +76,16 @@ func (d *Driver) Failover(ctx context.Context, req driverhost.FailoverRequest) (
 		return err
 	})
 	return res, err
+}
+
+func missedImages(volumes []driverhost.Volume) map[string]bool {
+	missed := map[string]bool{}
+	for _, v := range volumes {
+		if v.Missed {
+			missed[imageOf(v)] = true
+		}
+	}
+	return missed
 }
 
 // takeOver cuts off the executor of an earlier attempt from the images that it has promoted.

@@ -6,16 +6,15 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"strings"
 
 	"github.com/ceph/go-ceph/rbd"
 
 	"github.com/lockstep-storage/lockstep/driverhost"
-	"github.com/lockstep-storage/lockstep/fsm"
 )
 
 func multiattach(t driverhost.VolumeType) bool {
-	spec := fsm.KeyValue{Key: "multiattach", Value: t.ExtraSpecs["multiattach"]}
-	return (&fsm.VolumeType{ExtraSpecs: []fsm.KeyValue{spec}}).Multiattach()
+	return strings.EqualFold(strings.TrimSpace(t.ExtraSpecs["multiattach"]), "<is> true")
 }
 
 // feasible rejects a volume that Ceph cannot provide, before anything has changed.
