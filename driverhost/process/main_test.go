@@ -85,7 +85,7 @@ func openTested(_ context.Context, req driverhost.OpenRequest, options []byte) (
 		return nil, errors.New(d.opts.Refuse)
 	}
 	if d.opts.Crash {
-		fmt.Fprintln(os.NewFile(2, "stderr"), "File \"array.py\", line 3\nSystemError") // go-plugin has replaced os.Stderr
+		_, _ = fmt.Fprintln(os.NewFile(2, "stderr"), "File \"array.py\", line 3\nSystemError") // go-plugin has replaced os.Stderr
 		os.Exit(7)
 	}
 	if d.opts.Hang {
@@ -156,7 +156,6 @@ func (d *tested) CreateVolume(ctx context.Context, req driverhost.VolumeRequest)
 			time.Sleep(time.Millisecond)
 		}
 	case "crash":
-		fmt.Fprintln(os.NewFile(2, "stderr"), "File \"array.py\", line 3\nSystemError") // go-plugin has replaced os.Stderr
 		os.Exit(7)
 	case "start": // starts a process, then ignores everything
 		cmd := exec.CommandContext(context.WithoutCancel(ctx), "sleep", "3600")
