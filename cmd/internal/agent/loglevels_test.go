@@ -74,7 +74,7 @@ deployment: east
 data_dir: %q
 bootstrap_expect: 3
 api: {listen: %q}
-raft: {listen: %q}
+raft: {listen: %q, timing: {election: 3s}} # a transfer of the leadership gets one such timeout
 gossip: {listen: %q, join: [%q]}
 backends: [{name: aa, cluster: mycluster@aa, driver: /bin/false}]
 `, name, filepath.Join(dir, name), addr(3*i), addr(3*i+1), addr(3*i+2), addr(2))))
