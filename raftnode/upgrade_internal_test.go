@@ -78,28 +78,28 @@ func TestFormatIsFinalizedOnceAllMembersReadIt(t *testing.T) {
 			if err := n.SetVote(t.Context(), "", wish); !errors.Is(err, fsm.ErrNotFinalized) {
 				t.Errorf("a field that the release of c does not read, through %s: %v", n.id, err)
 			}
-			if err := n.FinalizeFormat(t.Context(), 2); fsm.CodeOf(err) != fsm.ErrConflict || !strings.Contains(err.Error(), `node "c" runs release old`) {
+			if err := n.FinalizeFormat(t.Context(), fsm.Format); fsm.CodeOf(err) != fsm.ErrConflict || !strings.Contains(err.Error(), `node "c" runs release old`) {
 				t.Errorf("through %s: %v", n.id, err)
 			}
 		}
 		f.until("it says why not", func() bool {
 			u, err := a.Upgrade()
-			return err == nil && u.Finalized == 1 && u.Next == 2 && u.Nodes[0].Problem == "" && strings.Contains(u.Nodes[2].Problem, "install the new release")
+			return err == nil && u.Finalized == 1 && u.Next == fsm.Format && u.Nodes[0].Problem == "" && strings.Contains(u.Nodes[2].Problem, "install the new release")
 		})
 		f.kill(c)
 		f.until("a leader", func() bool { return f.leader() != nil })
-		if err := a.FinalizeFormat(t.Context(), 2); fsm.CodeOf(err) != fsm.ErrConflict || !strings.Contains(err.Error(), "lockstep peers remove c") {
+		if err := a.FinalizeFormat(t.Context(), fsm.Format); fsm.CodeOf(err) != fsm.ErrConflict || !strings.Contains(err.Error(), "lockstep peers remove c") {
 			t.Errorf("without an answer of c: %v", err)
 		}
 		delete(old, "c")
 		f.restart(c)
 		<-time.After(5 * time.Minute)
 		f.use(1)
-		if err := f.follower().FinalizeFormat(t.Context(), 2); err != nil {
+		if err := f.follower().FinalizeFormat(t.Context(), fsm.Format); err != nil {
 			t.Fatal(err)
 		}
-		f.use(2)
-		if err := c.FinalizeFormat(t.Context(), 2); err != nil {
+		f.use(fsm.Format)
+		if err := c.FinalizeFormat(t.Context(), fsm.Format); err != nil {
 			t.Errorf("once more: %v", err)
 		}
 		if err := f.follower().SetVote(t.Context(), "", wish); err != nil {
@@ -127,7 +127,7 @@ func TestFormatIsFinalizedOnceAllMembersReadIt(t *testing.T) {
 			t.Errorf("format %d was finalized although %s does not answer", got, silent.id)
 		}
 		f.start(silent)
-		f.use(2)
+		f.use(fsm.Format)
 	})
 }
 
