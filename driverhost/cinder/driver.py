@@ -52,7 +52,7 @@ class CinderDriver(Driver):
 
     def load(self, request, options):
         # Cinder takes seconds to load. An answer about the sites must not wait for it.
-        global context, exception, hiding, initiators, records
+        global context, exception, hiding, initiators, records, surroundings
         os.environ.setdefault("EVENTLET_THREADPOOL_SIZE", "0")  # before it loads: its threads cannot serve several threads of ours
         from cinder import context, exception, objects
         from oslo_utils import importutils
@@ -247,6 +247,7 @@ class CinderDriver(Driver):
         info["data"]["access_mode"] = mode
         if info["data"].get("discard") is None and self.driver.configuration.safe_get("report_discard_supported"):
             info["data"]["discard"] = True
+        info["data"].update(surroundings.connection_hints(info["data"], connector, self.driver.configuration))
         return json.dumps(info).encode()
 
     def terminate_connection(self, request):

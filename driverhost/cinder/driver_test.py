@@ -100,6 +100,13 @@ class Surroundings(unittest.TestCase):
         self.assertEqual(list(surroundings.lines(options)), [
             "replication_device = backend_id:b,conf:/b", "replication_device = backend_id:c", "ports = 1,2", "thin = True"])
 
+    def test_a_connection_has_the_hints_of_the_installed_cinder(self):
+        options = mock.Mock(safe_get={"disk_geometry": "4k"}.get)
+        for version, data, want in (("21.3.1", {}, {"physical_block_size": "4096", "logical_block_size": "4096"}),
+                                    ("26.0.0", {"logical_block_size": "512"}, {"enforce_multipath": True})):
+            with self.subTest(version), mock.patch("importlib.metadata.version", return_value=version):
+                self.assertEqual(surroundings.connection_hints(data, {"enforce_multipath": True}, options), want)
+
     def test_secrets_of_a_target_join_its_options(self):
         options = {"replication_device": [{"backend_id": "b", "san_ip": "x"}], "b.api_token": "s", "san_password": "p"}
         self.assertEqual(surroundings.with_secrets(options), {

@@ -5,6 +5,7 @@ the call.
 """
 import contextlib
 import http.client
+import importlib.metadata
 import os
 import re
 import subprocess
@@ -82,6 +83,21 @@ def text(name, value):
         return ",".join(text(name, one) for one in value)
     literal = SECRET.search(name) and not name.endswith(("private_key", "cert_key"))  # those are paths
     return str(value).replace("$", r"\$") if literal else str(value)
+
+
+# The physical and the logical block size for each value of the option disk_geometry. Nova expects text.
+BLOCK_SIZES = {"512": ("512", "512"), "512e": ("4096", "512"), "4k": ("4096", "4096")}
+
+
+def connection_hints(data: dict, connector: dict, options: configuration.Configuration) -> dict:
+    """Return what the installed Cinder would add to the data of a connection, and Cinder 21 does not."""
+    hints = {}
+    if int(importlib.metadata.version("cinder").split(".")[0]) >= 26:
+        hints["enforce_multipath"] = connector.get("enforce_multipath", False)
+    names, sizes = ("physical_block_size", "logical_block_size"), BLOCK_SIZES.get(options.safe_get("disk_geometry"), ())
+    if data.keys().isdisjoint(names):  # a driver that names a size knows better
+        hints.update(zip(names, sizes))
+    return hints
 
 
 class Missing:

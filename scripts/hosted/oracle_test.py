@@ -1,5 +1,6 @@
 """Cinder is the oracle: a driver must see the same story through Lockstep as through a real Cinder."""
 import fnmatch
+import importlib.metadata
 import json
 import os
 import pathlib
@@ -14,7 +15,7 @@ from deployment import BACKEND, CHECKOUT, CLUSTER, Deployment, Node, free_ports,
 from story import Story
 
 HERE = pathlib.Path(__file__).resolve().parent
-OPTIONS = {"volume_driver": "recorder.Recorder", "volume_backend_name": BACKEND}
+OPTIONS = {"volume_driver": "recorder.Recorder", "volume_backend_name": BACKEND, "disk_geometry": "512e"}
 
 
 class Cinder(Node):
@@ -37,7 +38,8 @@ class Cinder(Node):
             self.process = subprocess.Popen([sys.executable, HERE / "realcinder.py", self.config, str(self.port)], stdout=log, stderr=log)
 
     def fail_over(self, target):
-        self.call("PUT", "/v3/os-services/failover", {"cluster": CLUSTER, "backend_id": target})
+        action = "failover_host" if int(importlib.metadata.version("cinder").split(".")[0]) >= 28 else "failover"  # Cinder 28 has lost that route
+        self.call("PUT", f"/v3/os-services/{action}", {"cluster": CLUSTER, "backend_id": target})
 
 
 def tell(node, record, ready=lambda: None):
