@@ -123,8 +123,9 @@ func (h *history) checkGroups(cmd fsm.Command) {
 		if got := len(h.s.GroupVolumes(g.ID)); got != members[g.ID] {
 			h.Errorf("group %s lists %d volumes, but %d name it", g.ID, got, members[g.ID])
 		}
-		if g.Status == fsm.GroupDeleting && members[g.ID] == 0 {
-			h.Errorf("group %s is deleting without volumes", g.ID)
+		waits := g.Status == fsm.GroupCreating || g.Status == fsm.GroupUpdating || g.Status == fsm.GroupDeleting && members[g.ID] == 0
+		if owed := owedForGroup(h.s, g.ID); owed > 1 || waits != (owed == 1) {
+			h.Errorf("group %s is %s with %d volumes and %d operations", g.ID, g.Status, members[g.ID], owed)
 		}
 		delete(members, g.ID)
 	}
@@ -201,7 +202,7 @@ func (h *history) checkOperations() {
 			}
 			if op.SnapshotID != "" {
 				owed["snapshot "+op.SnapshotID]++
-			} else {
+			} else if _, ofGroup := h.s.Group(op.GroupID); !ofGroup {
 				owed["volume "+op.VolumeID]++
 			}
 		}

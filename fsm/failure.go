@@ -196,6 +196,7 @@ func (f *Failure) Refusal() *Refusal {
 		reason = ReleaseFailed
 	case OpRetypeVolume:
 		reason = RetypeFailed
+	case OpCreateGroup, OpUpdateGroup, OpReplicateGroup, OpDeleteGroup: // only their status shows a failure
 	}
 	return refuse(ErrConflict, reason).because(f.Why)
 }

@@ -301,7 +301,10 @@ func (g *generator) member(s *fsm.State) fsm.Command {
 	case fsm.TaskPromote:
 		return fsm.Claim{Failover: task.Failover, Attempt: g.off(task.Attempt), Host: host}
 	case fsm.TaskSwitch:
-		return fsm.MemberSwitched{Host: host, Epoch: g.off(task.Epoch), ActiveBackendID: task.Target, Error: pick(g, "", "", "no route")}
+		return fsm.MemberSwitched{
+			Host: host, Epoch: g.off(task.Epoch), ActiveBackendID: task.Target, Error: pick(g, "", "", "no route"),
+			KeepsGroups: s.Format() >= 3 && task.Epoch%2 == 1,
+		}
 	case fsm.TaskFreeze, fsm.TaskThaw:
 		return fsm.FreezeReported{Cluster: task.Cluster, Host: host, Frozen: task.Kind == fsm.TaskFreeze}
 	}

@@ -15,6 +15,8 @@ const (
 	GroupErrorDeleting GroupStatus = "error_deleting"
 	GroupInUse         GroupStatus = "in-use"
 	GroupDeleting      GroupStatus = "deleting" // until the last of its volumes is gone
+	GroupCreating      GroupStatus = "creating" // only a stored group, like the next
+	GroupUpdating      GroupStatus = "updating"
 )
 
 // Group is a set of volumes of one cluster. A group of a replicated type can fail over
@@ -43,6 +45,9 @@ type Group struct {
 	// and empty before the first request. Readers see a status that is derived from it,
 	// from the site and from the last failover.
 	ReplicationStatus ReplicationStatus `cbor:"15,keyasint,omitempty"`
+
+	Stored       bool   `cbor:"16,keyasint,omitempty" json:",omitempty" since:"3"` // the storage has a record of it
+	ProviderData string `cbor:"17,keyasint,omitempty" json:",omitempty" since:"3"` // whatever its driver keeps
 }
 
 // maxGroupVolumes is how many volumes a group may have. One command deletes all of them,
@@ -122,8 +127,8 @@ func (s *State) editGroup(id string) (*Group, error) {
 	return new(*g), nil
 }
 
-// CreateGroup adds a group to a cluster. The storage learns of the group only with its
-// first volume.
+// CreateGroup adds a group to a cluster. Unless the driver keeps groups, the storage learns
+// of the group only with its first volume.
 type CreateGroup struct {
 	Group Group `cbor:"1,keyasint"`
 }
@@ -166,6 +171,8 @@ func (c CreateGroup) apply(s *State, m Meta) error {
 	g.ProjectID, g.UserID, g.Cluster = intern(g.ProjectID), intern(g.UserID), intern(g.Cluster)
 	g.Status, g.Replicated, g.ReplicationStatus, g.Switch = GroupAvailable, t.Replicated(), "", GroupSwitch{}
 	g.CreatedAt, g.UpdatedAt, g.Index = m.At, 0, m.Index
+	g.ProviderData = ""
+	g.Stored = s.allReport(g.Cluster, func(r *Report) bool { return r.KeepsGroups }) && s.oweGroup(&g, GroupCreating, &Operation{Kind: OpCreateGroup})
 	s.addGroup(&g)
 	return nil
 }
@@ -210,6 +217,11 @@ func (c EditGroup) apply(s *State, m Meta) error {
 	}
 	if err := c.checkMoves(s, g); err != nil {
 		return err
+	}
+	if len(c.Add)+len(c.Remove) > 0 {
+		if err := s.changeStored(g, &Operation{Kind: OpUpdateGroup, Added: c.Add, Removed: c.Remove}); err != nil {
+			return err
+		}
 	}
 	for _, id := range c.Add {
 		s.moveVolume(id, g.ID, m)
@@ -273,7 +285,7 @@ func (s *State) joinGroup(v *Volume) error {
 	switch {
 	case !ok:
 		return noGroup(v.GroupID)
-	case g.Status == GroupDeleting || g.Status == GroupErrorDeleting:
+	case g.Status == GroupDeleting || g.Status == GroupErrorDeleting || g.Status.changing():
 		return groupRefusal(g, GroupTakesNoVolumes, g.Status)
 	case g.Cluster != v.clusterName():
 		return refuseField(ErrConflict, GroupOfAnotherCluster, "group_id", g.ID, g.Cluster, v.clusterName())
@@ -307,6 +319,9 @@ func (c ResetGroup) apply(s *State, m Meta) error {
 	if g.Status == GroupDeleting {
 		return groupRefusal(g, GroupBeingDeleted)
 	}
+	if g.Status.changing() {
+		return groupRefusal(g, GroupNotAvailable)
+	}
 	g.Status = c.Status
 	s.putGroup(g, m)
 	return nil
@@ -330,7 +345,7 @@ func (c DeleteGroup) apply(s *State, m Meta) error {
 		return err
 	}
 	if len(volumes) == 0 {
-		s.dropGroup(g)
+		s.deleteEmpty(g)
 		return nil
 	}
 	for i, id := range volumes {
@@ -358,7 +373,7 @@ func (c DeleteGroup) check(s *State, g *Group, volumes []string) error {
 	switch {
 	case g.Status == GroupDeleting:
 		return groupRefusal(g, GroupBeingDeleted)
-	case !c.Volumes && g.Status != GroupAvailable && g.Status != GroupError:
+	case g.Status.changing(), !c.Volumes && g.Status != GroupAvailable && g.Status != GroupError:
 		return groupRefusal(g, GroupNotDeletable, g.Status)
 	case !c.Volumes && len(volumes) > 0:
 		return groupRefusal(g, GroupHasVolumes)

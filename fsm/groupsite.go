@@ -145,7 +145,11 @@ func (c SetGroupReplication) apply(s *State, m Meta) error {
 	if err := s.checkReplicated(g, verb, statuses, replication); err != nil {
 		return err
 	}
-	g.ReplicationStatus, g.Switch.FailedEpoch = next, 0
+	if !g.Stored || !c.Enabled {
+		g.ReplicationStatus, g.Switch.FailedEpoch = next, 0
+	} else if err := s.changeStored(g, &Operation{Kind: OpReplicateGroup}); err != nil {
+		return err
+	}
 	s.putGroup(g, m)
 	return nil
 }

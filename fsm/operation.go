@@ -13,9 +13,13 @@ const (
 	OpManageVolume
 	OpUnmanageVolume
 	OpRetypeVolume
+	OpCreateGroup
+	OpUpdateGroup
+	OpReplicateGroup
+	OpDeleteGroup
 )
 
-// Operation is one driver call on a volume or snapshot that a member owes. It stays in
+// Operation is one driver call on a volume, snapshot or group that a member owes. It stays in
 // the state until a report commits its end, so it survives any crash. If the outcome of
 // the call is unknown, the member repeats it: driver calls are idempotent.
 type Operation struct {
@@ -33,6 +37,10 @@ type Operation struct {
 
 	Multiattach bool `cbor:"12,keyasint,omitempty"`                             // whether several servers can use a volume of that type
 	Moved       bool `cbor:"13,keyasint,omitempty" json:",omitempty" since:"3"` // another member has owed it, and may have made the call
+
+	GroupID string   `cbor:"14,keyasint,omitempty" json:",omitempty" since:"3"` // in place of VolumeID
+	Added   []string `cbor:"15,keyasint,omitempty" json:",omitempty" since:"3"` // volumes that join the group
+	Removed []string `cbor:"16,keyasint,omitempty" json:",omitempty" since:"3"`
 }
 
 // owe records a new operation.
@@ -119,6 +127,8 @@ type EndOperation struct {
 	Error     string       `cbor:"4,keyasint,omitempty"`
 	Update    VolumeUpdate `cbor:"5,keyasint,omitempty"`
 	Size      int64        `cbor:"6,keyasint,omitempty"` // size of an adopted volume in GiB
+
+	Replicating bool `cbor:"7,keyasint,omitempty" json:",omitempty" since:"3"` // the storage has enabled the replication of a group
 }
 
 func (c EndOperation) service() string { return c.Host }
@@ -148,6 +158,8 @@ func (c EndOperation) end(s *State, op *Operation, cl *Cluster, m Meta) {
 		c.endVolume(s, op, cl, m)
 	case OpCreateSnapshot, OpDeleteSnapshot:
 		c.endSnapshot(s, op, m)
+	case OpCreateGroup, OpUpdateGroup, OpReplicateGroup, OpDeleteGroup:
+		c.endGroup(s, op, m)
 	}
 }
 
@@ -174,7 +186,7 @@ func (c EndOperation) endVolume(s *State, op *Operation, cl *Cluster, m Meta) {
 		s.followAttachments(v)
 	case OpManageVolume:
 		why = c.endManage(s, v, cl)
-	case OpCreateVolume, OpCreateSnapshot, OpDeleteSnapshot: // snapshots do not come here
+	case OpCreateVolume, OpCreateSnapshot, OpDeleteSnapshot, OpCreateGroup, OpUpdateGroup, OpReplicateGroup, OpDeleteGroup: // only the first comes here
 		c.endCreate(v, cl)
 		v.Uncreated = v.Uncreated && !s.oldRules()
 	}
@@ -317,7 +329,7 @@ func (s *State) volumeGone(v *Volume) {
 	s.volumesOfGroup.Delete(childKey(v.GroupID, v.ID))
 	g, ok := s.groups.Get(v.GroupID)
 	if ok && g.Status == GroupDeleting && len(s.GroupVolumes(g.ID)) == 0 {
-		s.dropGroup(g)
+		s.deleteEmpty(new(*g))
 	}
 }
 

@@ -360,6 +360,7 @@ type MemberSwitched struct {
 	Vendor          string `cbor:"8,keyasint,omitempty"`
 	Protocol        string `cbor:"9,keyasint,omitempty"`
 	WholeOnly       bool   `cbor:"10,keyasint,omitempty" since:"2"`
+	KeepsGroups     bool   `cbor:"11,keyasint,omitempty" json:",omitempty" since:"3"`
 }
 
 func (c MemberSwitched) service() string { return c.Host }
@@ -374,7 +375,9 @@ func (c MemberSwitched) apply(s *State, m Meta) error {
 		return refuse(ErrStale, EpochNotCommitted, c.Epoch)
 	}
 	svc := new(*old)
-	report := Report{Connects: c.Connects, ForcedOnly: c.ForcedOnly, WholeOnly: c.WholeOnly, Vendor: intern(c.Vendor), Protocol: intern(c.Protocol)}
+	report := Report{
+		Connects: c.Connects, ForcedOnly: c.ForcedOnly, WholeOnly: c.WholeOnly, KeepsGroups: c.KeepsGroups, Vendor: intern(c.Vendor), Protocol: intern(c.Protocol),
+	}
 	if c.Error != "" {
 		report = old.Reported // what its driver can do does not change
 	}

@@ -57,7 +57,9 @@ func (s *State) restoreUsers(from *State, m Meta) {
 	}
 	r.keepGroups()
 	s.volumes.Copy().Scan(func(_ string, saved *record) bool {
-		r.keepVolume(new(saved.unpack()))
+		v := saved.unpack()
+		r.keepVolume(&v)
+		r.keepMember(v.ID)
 		return true
 	})
 	for _, sn := range slices.Collect(values(&s.snapshots)) {
@@ -94,6 +96,9 @@ func (r *restoration) keepGroups() {
 		if is, ok := r.now.groups.Get(g.ID); ok && is.Switch != g.Switch {
 			g.Switch = is.Switch //mutant:restore-moves-a-group
 			r.putGroup(&g, r.m)
+		}
+		if is, ok := r.now.groups.Get(g.ID); g.Stored || ok && is.Stored {
+			r.keepStored(&g)
 		}
 	}
 }
@@ -197,6 +202,9 @@ func (r *restoration) keepOperations() {
 		if op.SnapshotID != "" {
 			sn, ok := r.snapshots.Get(op.SnapshotID)
 			owed = ok && sn.busy()
+		}
+		if op.GroupID != "" {
+			_, owed = r.groups.Get(op.GroupID) // it has its present status
 		}
 		if owed {
 			op.VolumeType = r.keepType(op.VolumeType)

@@ -42,6 +42,8 @@ type Report struct {
 	Protocol        string `cbor:"9,keyasint,omitempty"` // by which servers reach volumes, such as "ceph"
 
 	WholeOnly bool `cbor:"10,keyasint,omitempty" since:"2"` // the driver cannot fail over a replication group alone
+
+	KeepsGroups bool `cbor:"11,keyasint,omitempty" json:",omitempty" since:"3"` // the storage has a record of each group
 }
 
 // ClusterName returns the name of the cluster whose state the service follows. Outside

@@ -3647,6 +3647,11 @@
   tests: [./fsm TestG17_UndoneRestore]
   quick: true
 
+- name: restore-believes-the-group
+  guarantee: G17
+  rule: a restore keeps what the storage knows of a group
+  tests: [./fsm TestG17_RestoreKeepsWhatTheStorageKnowsOfAGroup]
+  quick: true
 - name: restore-moves-a-group
   guarantee: G17
   rule: a restore keeps the site of a group

@@ -112,8 +112,8 @@ func (x *exchange) group(id string) (fsm.Group, error) {
 	return find(x, id, (*fsm.State).Group, func(g fsm.Group) string { return g.ProjectID }, noGroup)
 }
 
-// createGroup answers POST groups. The group is available at once because the storage
-// needs no change for an empty one.
+// createGroup answers POST groups. The group is available at once, unless the driver
+// keeps groups.
 func (h *Handlers) createGroup(x *exchange) error {
 	body, err := x.valid("group_create")
 	if err != nil {

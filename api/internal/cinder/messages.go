@@ -42,6 +42,7 @@ func (m message) event() (id, text string) {
 		return "VOLUME_VOLUME_MANAGE_FAILED", "manage volume:The existing volume could not be adopted."
 	case fsm.OpRetypeVolume:
 		return "VOLUME_VOLUME_RETYPE_FAILED", "retype volume:Driver failed to change the type of the volume."
+	case fsm.OpCreateGroup, fsm.OpUpdateGroup, fsm.OpReplicateGroup, fsm.OpDeleteGroup: // they leave no message
 	}
 	return "VOLUME_VOLUME_UNKNOWN", "unknown action:An unknown error occurred."
 }
