@@ -29,6 +29,7 @@ type Details struct {
 	SnapshotID                string       // of which it is a copy
 	SourceVolumeID            string       // of which it is a copy
 	Attachments               []Attachment // TerminateConnection includes the one that ends
+	Group                     *Group       // nil unless it is in a group that the storage keeps
 }
 
 // Attachment is the use of a volume by one server.
@@ -51,7 +52,7 @@ func (d describer) details(v *fsm.Volume) *Details {
 		ProjectID: v.ProjectID, UserID: v.UserID, Description: v.Description, CreatedAt: v.CreatedAt.Time(), UpdatedAt: v.UpdatedAt.Time(),
 		Status: string(v.Status), ReplicationStatus: string(v.ReplicationStatus), ReplicationExtendedStatus: v.ReplicationExtendedStatus,
 		ProviderAuth: d.reveal(v.ProviderAuth), ProviderData: v.ProviderData, AdminMetadata: mapOf(v.AdminMetadata), Bootable: v.Bootable,
-		SnapshotID: v.SnapshotID, SourceVolumeID: v.SourceVolumeID,
+		SnapshotID: v.SnapshotID, SourceVolumeID: v.SourceVolumeID, Group: d.group(v.GroupID),
 	}
 	for _, a := range d.Attachments(v.ID) {
 		out.Attachments = append(out.Attachments, Attachment{

@@ -155,6 +155,7 @@ type Capabilities struct {
 	Whole        bool // volumes and snapshots come with [Details], also in the lists of Failover, Demote and ManageableVolumes
 	Export       bool // [Exporter], in place of InitializeConnection
 	Tend         bool // [Tender]
+	KeepsGroups  bool // [GroupKeeper]: the storage has a record of each group
 }
 
 // Defaults implements the calls that a driver may leave out. It has no capabilities, and

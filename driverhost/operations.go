@@ -39,7 +39,7 @@ func (w *worker) operate(ctx context.Context, driver Driver) {
 		case <-changed:
 		case id := <-ended:
 			delete(running, id)
-			w.forgetEnded(tried)
+			w.state.View(func(s *fsm.State) { forgetEnded(s, w.svc.Host, tried) })
 		case <-ctx.Done():
 			return
 		}
@@ -51,10 +51,9 @@ func (w *worker) untried(op fsm.Operation, opened uint64) (untried bool) {
 	return untried
 }
 
-func (w *worker) forgetEnded(operations map[uint64]bool) {
-	w.state.View(func(s *fsm.State) {
-		maps.DeleteFunc(operations, func(id uint64, _ bool) bool { return !s.Owes(w.svc.Host, id) })
-	})
+// forgetEnded removes the operations that a member no longer owes.
+func forgetEnded[T any](s *fsm.State, host string, operations map[uint64]T) {
+	maps.DeleteFunc(operations, func(id uint64, _ T) bool { return !s.Owes(host, id) })
 }
 
 func (w *worker) owed(limit int) (ops []fsm.Operation, changed <-chan struct{}) {
@@ -119,7 +118,7 @@ func (w *worker) noteLoss(operation uint64) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	w.lost[operation]++
-	maps.DeleteFunc(w.lost, func(id uint64, _ int) bool { return !s.Owes(w.svc.Host, id) })
+	forgetEnded(s, w.svc.Host, w.lost)
 }
 
 // tryOperation makes the driver call for an operation, and reports its result. After an
@@ -129,10 +128,10 @@ func (w *worker) tryOperation(ctx context.Context, driver Driver, op fsm.Operati
 	if err != nil {
 		return err
 	}
-	var did ManagedVolume
+	var did done
 	failure := errPoison
 	if w.losses(op.ID) < maxLosses {
-		did, failure = w.callVolume(admitted, driver, op, token)
+		did, failure = w.callFor(admitted, driver, op, token)
 	}
 	cancelled := context.Cause(admitted)
 	leave()
@@ -160,15 +159,16 @@ func interrupted(failure, cancelled error) error {
 }
 
 // endOperation reports what the driver did for an operation, or why it failed.
-func (w *worker) endOperation(ctx context.Context, op fsm.Operation, token Token, did ManagedVolume, failure error) error {
+func (w *worker) endOperation(ctx context.Context, op fsm.Operation, token Token, did done, failure error) error {
 	update, err := w.updateOf(ctx, did.VolumeUpdate)
 	if err != nil {
 		return err
 	}
 	end := fsm.EndOperation{Operation: op.ID, Host: w.svc.Host, Epoch: token.Epoch, Update: update, Size: did.SizeGiB} //mutant:operation-ends-at-a-later-epoch
+	end.Replicating = did.replicating
 	if failure != nil {
 		end.Error = text(failure.Error())
-		w.logger.Warn("volume operation failed", "operation", op.ID, "volume", op.VolumeID, "error", failure)
+		w.logger.Warn("volume operation failed", "operation", op.ID, "volume", op.VolumeID, "group", op.GroupID, "error", failure)
 	}
 	err = w.report(ctx, end)
 	if errors.Is(err, fsm.ErrInvalid) { // repeating the call would return the same result
@@ -181,10 +181,28 @@ func (w *worker) endOperation(ctx context.Context, op fsm.Operation, token Token
 // errPoison fails an operation that no driver process survives.
 var errPoison = fmt.Errorf("the driver's process ended %d times during this call", maxLosses)
 
-// callVolume makes the driver call for an operation. The result has a size only for an
-// adopted volume.
-func (w *worker) callVolume(ctx context.Context, driver Driver, op fsm.Operation, token Token) (did ManagedVolume, err error) {
+// done is what a driver reports about a volume, a snapshot or a group.
+type done struct {
+	ManagedVolume
+
+	replicating bool
+}
+
+// callFor makes the driver call for an operation.
+func (w *worker) callFor(ctx context.Context, driver Driver, op fsm.Operation, token Token) (did done, err error) {
 	s := w.describer(ctx, driver)
+	if op.GroupID == "" {
+		did.ManagedVolume, err = callVolume(ctx, driver, s, op, token)
+		return did, err
+	}
+	changed, err := changeGroup(ctx, driver, s, op, token)
+	did.ProviderData, did.replicating = changed.ProviderData, changed.Replicating
+	return did, err
+}
+
+// callVolume makes the driver call for an operation on a volume or snapshot. The result has a size only for an
+// adopted volume.
+func callVolume(ctx context.Context, driver Driver, s describer, op fsm.Operation, token Token) (did ManagedVolume, err error) {
 	if site, lost := s.LostAt(op.VolumeID); lost { // the driver would change whatever the active site has in its place //mutant:lost-volume-worked-on
 		return did, fmt.Errorf("volume %s is at site %q, which is out of reach", op.VolumeID, site)
 	}
@@ -210,6 +228,7 @@ func (w *worker) callVolume(ctx context.Context, driver Driver, op fsm.Operation
 	case fsm.OpRetypeVolume:
 		did.VolumeUpdate, err = retypeVolume(ctx, driver, s, op, volume)
 		return did, err
+	case fsm.OpCreateGroup, fsm.OpUpdateGroup, fsm.OpReplicateGroup, fsm.OpDeleteGroup: // not of a volume
 	}
 	return did, fmt.Errorf("operation of kind %d: %w", op.Kind, fsm.ErrInvalid)
 }

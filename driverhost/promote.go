@@ -91,7 +91,7 @@ func (w *worker) claim(ctx context.Context, driver Driver, task fsm.Task) (claim
 	a.volumes, a.others = divide(s.State, task.Cluster, task.Group, task.Target)
 	s.complete(a.volumes)
 	for m := range s.Moves(task.Cluster, task.Group) {
-		a.groups = append(a.groups, GroupMove{ID: m.ID, From: m.From, Target: task.Target})
+		a.groups = append(a.groups, GroupMove{ID: m.ID, From: m.From, Target: task.Target, Group: s.group(m.ID)})
 	}
 	return a, nil
 }
@@ -211,7 +211,7 @@ func (w *worker) reopen(ctx context.Context, driver Driver, a claimedAttempt, re
 	active, missed := following(req.Volumes) //mutant:older-copy-reopened
 	back.Volumes, back.Others = active, slices.Concat(req.Others, missed)
 	for _, m := range req.Groups {
-		back.Groups = append(back.Groups, GroupMove{ID: m.ID, From: m.Target, Target: m.From})
+		back.Groups = append(back.Groups, GroupMove{ID: m.ID, From: m.Target, Target: m.From, Group: m.Group})
 	}
 	var result FailoverResult
 	err := w.mayCall(ctx, a) //mutant:reopened-without-the-claim

@@ -306,6 +306,7 @@ type GroupMove struct {
 	ID     string
 	From   string // active site of the group
 	Target string // may equal From
+	Group  *Group // nil unless the storage keeps it
 }
 
 // FailoverResult is the outcome of a failover.

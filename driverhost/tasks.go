@@ -40,7 +40,8 @@ func (w *worker) switchTo(ctx context.Context, driver Driver, task fsm.Task) err
 	report := fsm.MemberSwitched{
 		Host: w.svc.Host, Epoch: task.Epoch, ActiveBackendID: task.Target, Connects: can.Connect, ForcedOnly: !can.Demote,
 		Vendor: label(about.Vendor), Protocol: label(about.Protocol),
-		WholeOnly: !can.Groups && w.cfg.State.Applied().Format() >= 2, // older releases do not read it
+		WholeOnly:   !can.Groups && w.cfg.State.Applied().Format() >= 2, // older releases do not read it
+		KeepsGroups: w.reportsGroups(w.cfg.State.Applied()),
 	}
 	s := w.cfg.State.Applied()
 	problem, err := w.tellSite(leased, driver, s, task, report)

@@ -38,6 +38,7 @@ type worker struct {
 
 	ungated     atomic.Int32               // running driver calls that bypass the gate
 	driverSites atomic.Pointer[SiteReader] // of the open driver; nil without one
+	keepsGroups atomic.Bool                // a capability of the last driver that was opened
 
 	slowSurveys  int           // surveys that ran out of time; only the loop of the tasks uses it
 	cancelledFor string        // the forced failover that cancelled an Open; it does not cancel the next one, which may wait for the first
@@ -204,6 +205,7 @@ func (w *worker) serve(ctx context.Context, driver Process) error {
 	defer wg.Wait()
 	defer cancel(context.Canceled)
 	w.gate.setTold(0)
+	w.keepsGroups.Store(driver.Capabilities().KeepsGroups)
 	w.driverSites.Store(new(SiteReader(driver.Sites)))
 	defer w.driverSites.Store(nil)
 	wg.Go(func() { w.awaitLoss(ctx, driver, cancel) })
@@ -265,7 +267,12 @@ func (w *worker) doTasks(ctx context.Context, driver Driver) error {
 // nextTask returns the task that is due now.
 func (w *worker) nextTask() (task fsm.Task, due bool, changed <-chan struct{}) {
 	told := w.gate.lastTold()
-	changed = w.state.View(func(s *fsm.State) { task, due = s.Todo(w.svc.Host, told) })
+	changed = w.state.View(func(s *fsm.State) {
+		if svc, _ := s.Service(w.svc.Host); w.reportsGroups(s) && !svc.Reported.KeepsGroups {
+			told = 0 // it has reported before the upgrade was finalized
+		}
+		task, due = s.Todo(w.svc.Host, told)
+	})
 	return task, due, changed
 }
 

@@ -152,11 +152,11 @@ func typeOf(t *driverpb.VolumeType) driverhost.VolumeType {
 }
 
 func moveToWire(m driverhost.GroupMove) *driverpb.GroupMove {
-	return &driverpb.GroupMove{Id: utf8Of(m.ID), From: utf8Of(m.From), Target: utf8Of(m.Target)}
+	return &driverpb.GroupMove{Id: utf8Of(m.ID), From: utf8Of(m.From), Target: utf8Of(m.Target), Group: groupToWire(m.Group)}
 }
 
 func moveOf(m *driverpb.GroupMove) driverhost.GroupMove {
-	return driverhost.GroupMove{ID: m.GetId(), From: m.GetFrom(), Target: m.GetTarget()}
+	return driverhost.GroupMove{ID: m.GetId(), From: m.GetFrom(), Target: m.GetTarget(), Group: groupOf(m.GetGroup())}
 }
 
 func volumeOf(v *driverpb.Volume) driverhost.Volume {
@@ -328,6 +328,7 @@ func capabilitiesToWire(c driverhost.Capabilities) *driverpb.Capabilities {
 	return &driverpb.Capabilities{
 		Failover: c.Failover, ActiveActive: c.ActiveActive, Demote: c.Demote, Groups: c.Groups, Copy: c.Copy, Manage: c.Manage, Retype: c.Retype,
 		Connect: c.Connect, Reprotect: c.Reprotect, Known: c.Known, Find: c.Find, Discard: c.Discard, Whole: c.Whole, Export: c.Export, Tend: c.Tend,
+		KeepsGroups: c.KeepsGroups,
 	}
 }
 
@@ -335,7 +336,7 @@ func capabilitiesOf(c *driverpb.Capabilities) driverhost.Capabilities {
 	return driverhost.Capabilities{
 		Failover: c.GetFailover(), ActiveActive: c.GetActiveActive(), Demote: c.GetDemote(), Groups: c.GetGroups(),
 		Copy: c.GetCopy(), Manage: c.GetManage(), Retype: c.GetRetype(), Connect: c.GetConnect(), Reprotect: c.GetReprotect(), Known: c.GetKnown(),
-		Find: c.GetFind(), Discard: c.GetDiscard(), Whole: c.GetWhole(), Export: c.GetExport(), Tend: c.GetTend(),
+		Find: c.GetFind(), Discard: c.GetDiscard(), Whole: c.GetWhole(), Export: c.GetExport(), Tend: c.GetTend(), KeepsGroups: c.GetKeepsGroups(),
 	}
 }
 

@@ -13,7 +13,7 @@ func detailsToWire(d *driverhost.Details) *driverpb.Details {
 		ProjectId: d.ProjectID, UserId: d.UserID, Description: d.Description, CreatedAt: nanos(d.CreatedAt), UpdatedAt: nanos(d.UpdatedAt),
 		Status: d.Status, Metadata: d.Metadata, ReplicationStatus: d.ReplicationStatus, ReplicationExtendedStatus: d.ReplicationExtendedStatus,
 		ProviderAuth: d.ProviderAuth, ProviderData: d.ProviderData, AdminMetadata: d.AdminMetadata, Bootable: d.Bootable,
-		SnapshotId: d.SnapshotID, SourceVolumeId: d.SourceVolumeID,
+		SnapshotId: d.SnapshotID, SourceVolumeId: d.SourceVolumeID, Group: groupToWire(d.Group),
 		Attachments: each(d.Attachments, func(a driverhost.Attachment) *driverpb.Attachment {
 			return &driverpb.Attachment{
 				Id: a.ID, Instance: a.Instance, Host: a.Host, Status: a.Status, Mode: a.Mode, Mountpoint: a.Mountpoint, Connector: a.Connector,
@@ -32,7 +32,7 @@ func detailsOf(d *driverpb.Details) *driverhost.Details {
 		CreatedAt: timeOf(d.GetCreatedAt()), UpdatedAt: timeOf(d.GetUpdatedAt()), Status: d.GetStatus(), Metadata: d.GetMetadata(),
 		ReplicationStatus: d.GetReplicationStatus(), ReplicationExtendedStatus: d.GetReplicationExtendedStatus(),
 		ProviderAuth: d.GetProviderAuth(), ProviderData: d.GetProviderData(), AdminMetadata: d.GetAdminMetadata(), Bootable: d.GetBootable(),
-		SnapshotID: d.GetSnapshotId(), SourceVolumeID: d.GetSourceVolumeId(),
+		SnapshotID: d.GetSnapshotId(), SourceVolumeID: d.GetSourceVolumeId(), Group: groupOf(d.GetGroup()),
 		Attachments: each(d.GetAttachments(), func(a *driverpb.Attachment) driverhost.Attachment {
 			return driverhost.Attachment{
 				ID: a.GetId(), Instance: a.GetInstance(), Host: a.GetHost(), Status: a.GetStatus(), Mode: a.GetMode(),

@@ -17,6 +17,7 @@ type services struct {
 	driverpb.DriverClient
 	driverpb.InventoryClient
 	driverpb.UpkeepClient
+	driverpb.GroupsClient
 
 	conn *grpc.ClientConn
 }

@@ -111,10 +111,11 @@ func (p *grpcPlugin) GRPCServer(_ *plugin.GRPCBroker, s *grpc.Server) error {
 	driverpb.RegisterDriverServer(s, p.server)
 	driverpb.RegisterInventoryServer(s, p.server)
 	driverpb.RegisterUpkeepServer(s, p.server)
+	driverpb.RegisterGroupsServer(s, p.server)
 	return nil
 }
 
 // GRPCClient implements [plugin.GRPCPlugin].
 func (p *grpcPlugin) GRPCClient(_ context.Context, _ *plugin.GRPCBroker, conn *grpc.ClientConn) (any, error) {
-	return services{driverpb.NewDriverClient(conn), driverpb.NewInventoryClient(conn), driverpb.NewUpkeepClient(conn), conn}, nil
+	return services{driverpb.NewDriverClient(conn), driverpb.NewInventoryClient(conn), driverpb.NewUpkeepClient(conn), driverpb.NewGroupsClient(conn), conn}, nil
 }

@@ -20,6 +20,7 @@ type server struct {
 	driverpb.UnimplementedDriverServer
 	driverpb.UnimplementedInventoryServer
 	driverpb.UnimplementedUpkeepServer
+	driverpb.UnimplementedGroupsServer
 
 	open   Open
 	sites  Sites

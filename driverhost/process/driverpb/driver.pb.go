@@ -304,6 +304,277 @@ func (x *TendRequest) GetInUse() []*Volume {
 	return nil
 }
 
+// Group describes a group that the storage keeps.
+type Group struct {
+	state             protoimpl.MessageState `protogen:"open.v1"`
+	Id                string                 `protobuf:"bytes,1,opt,name=id,proto3" json:"id,omitempty"` // UUID
+	Name              string                 `protobuf:"bytes,2,opt,name=name,proto3" json:"name,omitempty"`
+	Description       string                 `protobuf:"bytes,3,opt,name=description,proto3" json:"description,omitempty"`
+	ProjectId         string                 `protobuf:"bytes,4,opt,name=project_id,json=projectId,proto3" json:"project_id,omitempty"`
+	UserId            string                 `protobuf:"bytes,5,opt,name=user_id,json=userId,proto3" json:"user_id,omitempty"`
+	CreatedAt         int64                  `protobuf:"varint,6,opt,name=created_at,json=createdAt,proto3" json:"created_at,omitempty"`                        // nanoseconds since 1970, UTC
+	Status            string                 `protobuf:"bytes,7,opt,name=status,proto3" json:"status,omitempty"`                                                // Cinder's status, such as "creating"
+	ReplicationStatus string                 `protobuf:"bytes,8,opt,name=replication_status,json=replicationStatus,proto3" json:"replication_status,omitempty"` // such as "enabled" or "failed-over"
+	Type              *VolumeType            `protobuf:"bytes,9,opt,name=type,proto3" json:"type,omitempty"`                                                    // the group type, with its specs
+	VolumeTypes       []*VolumeType          `protobuf:"bytes,10,rep,name=volume_types,json=volumeTypes,proto3" json:"volume_types,omitempty"`
+	ProviderData      string                 `protobuf:"bytes,11,opt,name=provider_data,json=providerData,proto3" json:"provider_data,omitempty"` // last value that the driver reported
+	unknownFields     protoimpl.UnknownFields
+	sizeCache         protoimpl.SizeCache
+}
+
+func (x *Group) Reset() {
+	*x = Group{}
+	mi := &file_driver_proto_msgTypes[1]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Group) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Group) ProtoMessage() {}
+
+func (x *Group) ProtoReflect() protoreflect.Message {
+	mi := &file_driver_proto_msgTypes[1]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Group.ProtoReflect.Descriptor instead.
+func (*Group) Descriptor() ([]byte, []int) {
+	return file_driver_proto_rawDescGZIP(), []int{1}
+}
+
+func (x *Group) GetId() string {
+	if x != nil {
+		return x.Id
+	}
+	return ""
+}
+
+func (x *Group) GetName() string {
+	if x != nil {
+		return x.Name
+	}
+	return ""
+}
+
+func (x *Group) GetDescription() string {
+	if x != nil {
+		return x.Description
+	}
+	return ""
+}
+
+func (x *Group) GetProjectId() string {
+	if x != nil {
+		return x.ProjectId
+	}
+	return ""
+}
+
+func (x *Group) GetUserId() string {
+	if x != nil {
+		return x.UserId
+	}
+	return ""
+}
+
+func (x *Group) GetCreatedAt() int64 {
+	if x != nil {
+		return x.CreatedAt
+	}
+	return 0
+}
+
+func (x *Group) GetStatus() string {
+	if x != nil {
+		return x.Status
+	}
+	return ""
+}
+
+func (x *Group) GetReplicationStatus() string {
+	if x != nil {
+		return x.ReplicationStatus
+	}
+	return ""
+}
+
+func (x *Group) GetType() *VolumeType {
+	if x != nil {
+		return x.Type
+	}
+	return nil
+}
+
+func (x *Group) GetVolumeTypes() []*VolumeType {
+	if x != nil {
+		return x.VolumeTypes
+	}
+	return nil
+}
+
+func (x *Group) GetProviderData() string {
+	if x != nil {
+		return x.ProviderData
+	}
+	return ""
+}
+
+type ChangeGroupRequest struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	Call  *Call                  `protobuf:"bytes,1,opt,name=call,proto3" json:"call,omitempty"`
+	// "create"; "update" if volumes join or leave; "replicate" if a user has enabled its
+	// replication; "delete" once its volumes are deleted.
+	Change        string    `protobuf:"bytes,2,opt,name=change,proto3" json:"change,omitempty"`
+	Group         *Group    `protobuf:"bytes,3,opt,name=group,proto3" json:"group,omitempty"`
+	Volumes       []*Volume `protobuf:"bytes,4,rep,name=volumes,proto3" json:"volumes,omitempty"` // its volumes after the change
+	Added         []string  `protobuf:"bytes,5,rep,name=added,proto3" json:"added,omitempty"`     // ids of those that join
+	Removed       []*Volume `protobuf:"bytes,6,rep,name=removed,proto3" json:"removed,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ChangeGroupRequest) Reset() {
+	*x = ChangeGroupRequest{}
+	mi := &file_driver_proto_msgTypes[2]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ChangeGroupRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ChangeGroupRequest) ProtoMessage() {}
+
+func (x *ChangeGroupRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_driver_proto_msgTypes[2]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ChangeGroupRequest.ProtoReflect.Descriptor instead.
+func (*ChangeGroupRequest) Descriptor() ([]byte, []int) {
+	return file_driver_proto_rawDescGZIP(), []int{2}
+}
+
+func (x *ChangeGroupRequest) GetCall() *Call {
+	if x != nil {
+		return x.Call
+	}
+	return nil
+}
+
+func (x *ChangeGroupRequest) GetChange() string {
+	if x != nil {
+		return x.Change
+	}
+	return ""
+}
+
+func (x *ChangeGroupRequest) GetGroup() *Group {
+	if x != nil {
+		return x.Group
+	}
+	return nil
+}
+
+func (x *ChangeGroupRequest) GetVolumes() []*Volume {
+	if x != nil {
+		return x.Volumes
+	}
+	return nil
+}
+
+func (x *ChangeGroupRequest) GetAdded() []string {
+	if x != nil {
+		return x.Added
+	}
+	return nil
+}
+
+func (x *ChangeGroupRequest) GetRemoved() []*Volume {
+	if x != nil {
+		return x.Removed
+	}
+	return nil
+}
+
+type GroupResponse struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Failure       *Failure               `protobuf:"bytes,1,opt,name=failure,proto3" json:"failure,omitempty"`
+	ProviderData  *string                `protobuf:"bytes,2,opt,name=provider_data,json=providerData,proto3,oneof" json:"provider_data,omitempty"` // whatever the driver keeps with the group; if absent, the recorded value stays
+	Replicating   bool                   `protobuf:"varint,3,opt,name=replicating,proto3" json:"replicating,omitempty"`                            // the storage has enabled the group's replication
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *GroupResponse) Reset() {
+	*x = GroupResponse{}
+	mi := &file_driver_proto_msgTypes[3]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *GroupResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*GroupResponse) ProtoMessage() {}
+
+func (x *GroupResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_driver_proto_msgTypes[3]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use GroupResponse.ProtoReflect.Descriptor instead.
+func (*GroupResponse) Descriptor() ([]byte, []int) {
+	return file_driver_proto_rawDescGZIP(), []int{3}
+}
+
+func (x *GroupResponse) GetFailure() *Failure {
+	if x != nil {
+		return x.Failure
+	}
+	return nil
+}
+
+func (x *GroupResponse) GetProviderData() string {
+	if x != nil && x.ProviderData != nil {
+		return *x.ProviderData
+	}
+	return ""
+}
+
+func (x *GroupResponse) GetReplicating() bool {
+	if x != nil {
+		return x.Replicating
+	}
+	return false
+}
+
 // Capabilities are the optional calls that a driver supports.
 type Capabilities struct {
 	state        protoimpl.MessageState `protogen:"open.v1"`
@@ -314,24 +585,25 @@ type Capabilities struct {
 	// closes what the group leaves, also when a lost site returns. CloseSite is not called,
 	// because the other volumes stay at that site.
 	Groups        bool `protobuf:"varint,4,opt,name=groups,proto3" json:"groups,omitempty"`
-	Copy          bool `protobuf:"varint,5,opt,name=copy,proto3" json:"copy,omitempty"`           // CreateVolumeFrom
-	Manage        bool `protobuf:"varint,6,opt,name=manage,proto3" json:"manage,omitempty"`       // ManageVolume, UnmanageVolume and ManageableVolumes
-	Retype        bool `protobuf:"varint,7,opt,name=retype,proto3" json:"retype,omitempty"`       // RetypeVolume
-	Connect       bool `protobuf:"varint,8,opt,name=connect,proto3" json:"connect,omitempty"`     // InitializeConnection and TerminateConnection; without them, a volume is reached at its provider_location
-	Reprotect     bool `protobuf:"varint,9,opt,name=reprotect,proto3" json:"reprotect,omitempty"` // CloseSite and ResyncSite; without them, the storage does both by itself
-	Known         bool `protobuf:"varint,10,opt,name=known,proto3" json:"known,omitempty"`        // ManageableVolumes needs the known volumes
-	Find          bool `protobuf:"varint,11,opt,name=find,proto3" json:"find,omitempty"`          // Find; without it, a restore cannot be checked against the storage
-	Discard       bool `protobuf:"varint,12,opt,name=discard,proto3" json:"discard,omitempty"`    // Discard: the driver sets data aside before replication overwrites them
-	Whole         bool `protobuf:"varint,13,opt,name=whole,proto3" json:"whole,omitempty"`        // volumes and snapshots come with details, also in the lists of Failover, Demote and ManageableVolumes
-	Export        bool `protobuf:"varint,14,opt,name=export,proto3" json:"export,omitempty"`      // InitializeConnection changes the storage each time: the agent keeps its answer until a switch
-	Tend          bool `protobuf:"varint,15,opt,name=tend,proto3" json:"tend,omitempty"`          // Tend
+	Copy          bool `protobuf:"varint,5,opt,name=copy,proto3" json:"copy,omitempty"`                                   // CreateVolumeFrom
+	Manage        bool `protobuf:"varint,6,opt,name=manage,proto3" json:"manage,omitempty"`                               // ManageVolume, UnmanageVolume and ManageableVolumes
+	Retype        bool `protobuf:"varint,7,opt,name=retype,proto3" json:"retype,omitempty"`                               // RetypeVolume
+	Connect       bool `protobuf:"varint,8,opt,name=connect,proto3" json:"connect,omitempty"`                             // InitializeConnection and TerminateConnection; without them, a volume is reached at its provider_location
+	Reprotect     bool `protobuf:"varint,9,opt,name=reprotect,proto3" json:"reprotect,omitempty"`                         // CloseSite and ResyncSite; without them, the storage does both by itself
+	Known         bool `protobuf:"varint,10,opt,name=known,proto3" json:"known,omitempty"`                                // ManageableVolumes needs the known volumes
+	Find          bool `protobuf:"varint,11,opt,name=find,proto3" json:"find,omitempty"`                                  // Find; without it, a restore cannot be checked against the storage
+	Discard       bool `protobuf:"varint,12,opt,name=discard,proto3" json:"discard,omitempty"`                            // Discard: the driver sets data aside before replication overwrites them
+	Whole         bool `protobuf:"varint,13,opt,name=whole,proto3" json:"whole,omitempty"`                                // volumes and snapshots come with details, also in the lists of Failover, Demote and ManageableVolumes
+	Export        bool `protobuf:"varint,14,opt,name=export,proto3" json:"export,omitempty"`                              // InitializeConnection changes the storage each time: the agent keeps its answer until a switch
+	Tend          bool `protobuf:"varint,15,opt,name=tend,proto3" json:"tend,omitempty"`                                  // Tend
+	KeepsGroups   bool `protobuf:"varint,16,opt,name=keeps_groups,json=keepsGroups,proto3" json:"keeps_groups,omitempty"` // ChangeGroup: the storage has a record of each group
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *Capabilities) Reset() {
 	*x = Capabilities{}
-	mi := &file_driver_proto_msgTypes[1]
+	mi := &file_driver_proto_msgTypes[4]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -343,7 +615,7 @@ func (x *Capabilities) String() string {
 func (*Capabilities) ProtoMessage() {}
 
 func (x *Capabilities) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[1]
+	mi := &file_driver_proto_msgTypes[4]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -356,7 +628,7 @@ func (x *Capabilities) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Capabilities.ProtoReflect.Descriptor instead.
 func (*Capabilities) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{1}
+	return file_driver_proto_rawDescGZIP(), []int{4}
 }
 
 func (x *Capabilities) GetFailover() bool {
@@ -464,6 +736,13 @@ func (x *Capabilities) GetTend() bool {
 	return false
 }
 
+func (x *Capabilities) GetKeepsGroups() bool {
+	if x != nil {
+		return x.KeepsGroups
+	}
+	return false
+}
+
 // Token is the fencing token of a call. Tokens are ordered by epoch, then by claim.
 // Storage that can remember a token rejects calls with a lower token than it has seen,
 // with the code FENCED.
@@ -477,7 +756,7 @@ type Token struct {
 
 func (x *Token) Reset() {
 	*x = Token{}
-	mi := &file_driver_proto_msgTypes[2]
+	mi := &file_driver_proto_msgTypes[5]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -489,7 +768,7 @@ func (x *Token) String() string {
 func (*Token) ProtoMessage() {}
 
 func (x *Token) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[2]
+	mi := &file_driver_proto_msgTypes[5]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -502,7 +781,7 @@ func (x *Token) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Token.ProtoReflect.Descriptor instead.
 func (*Token) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{2}
+	return file_driver_proto_rawDescGZIP(), []int{5}
 }
 
 func (x *Token) GetEpoch() uint64 {
@@ -539,7 +818,7 @@ type Call struct {
 
 func (x *Call) Reset() {
 	*x = Call{}
-	mi := &file_driver_proto_msgTypes[3]
+	mi := &file_driver_proto_msgTypes[6]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -551,7 +830,7 @@ func (x *Call) String() string {
 func (*Call) ProtoMessage() {}
 
 func (x *Call) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[3]
+	mi := &file_driver_proto_msgTypes[6]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -564,7 +843,7 @@ func (x *Call) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Call.ProtoReflect.Descriptor instead.
 func (*Call) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{3}
+	return file_driver_proto_rawDescGZIP(), []int{6}
 }
 
 func (x *Call) GetId() uint64 {
@@ -614,7 +893,7 @@ type Failure struct {
 
 func (x *Failure) Reset() {
 	*x = Failure{}
-	mi := &file_driver_proto_msgTypes[4]
+	mi := &file_driver_proto_msgTypes[7]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -626,7 +905,7 @@ func (x *Failure) String() string {
 func (*Failure) ProtoMessage() {}
 
 func (x *Failure) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[4]
+	mi := &file_driver_proto_msgTypes[7]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -639,7 +918,7 @@ func (x *Failure) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Failure.ProtoReflect.Descriptor instead.
 func (*Failure) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{4}
+	return file_driver_proto_rawDescGZIP(), []int{7}
 }
 
 func (x *Failure) GetCodes() []Code {
@@ -675,7 +954,7 @@ type VolumeType struct {
 
 func (x *VolumeType) Reset() {
 	*x = VolumeType{}
-	mi := &file_driver_proto_msgTypes[5]
+	mi := &file_driver_proto_msgTypes[8]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -687,7 +966,7 @@ func (x *VolumeType) String() string {
 func (*VolumeType) ProtoMessage() {}
 
 func (x *VolumeType) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[5]
+	mi := &file_driver_proto_msgTypes[8]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -700,7 +979,7 @@ func (x *VolumeType) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use VolumeType.ProtoReflect.Descriptor instead.
 func (*VolumeType) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{5}
+	return file_driver_proto_rawDescGZIP(), []int{8}
 }
 
 func (x *VolumeType) GetId() string {
@@ -749,7 +1028,7 @@ type Volume struct {
 
 func (x *Volume) Reset() {
 	*x = Volume{}
-	mi := &file_driver_proto_msgTypes[6]
+	mi := &file_driver_proto_msgTypes[9]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -761,7 +1040,7 @@ func (x *Volume) String() string {
 func (*Volume) ProtoMessage() {}
 
 func (x *Volume) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[6]
+	mi := &file_driver_proto_msgTypes[9]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -774,7 +1053,7 @@ func (x *Volume) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Volume.ProtoReflect.Descriptor instead.
 func (*Volume) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{6}
+	return file_driver_proto_rawDescGZIP(), []int{9}
 }
 
 func (x *Volume) GetId() string {
@@ -901,13 +1180,14 @@ type Details struct {
 	SnapshotId                string                 `protobuf:"bytes,14,opt,name=snapshot_id,json=snapshotId,proto3" json:"snapshot_id,omitempty"`               // of which it is a copy
 	SourceVolumeId            string                 `protobuf:"bytes,15,opt,name=source_volume_id,json=sourceVolumeId,proto3" json:"source_volume_id,omitempty"` // of which it is a copy
 	Attachments               []*Attachment          `protobuf:"bytes,16,rep,name=attachments,proto3" json:"attachments,omitempty"`                               // TerminateConnection includes the one that ends
+	Group                     *Group                 `protobuf:"bytes,17,opt,name=group,proto3" json:"group,omitempty"`                                           // absent unless it is in a group that the storage keeps
 	unknownFields             protoimpl.UnknownFields
 	sizeCache                 protoimpl.SizeCache
 }
 
 func (x *Details) Reset() {
 	*x = Details{}
-	mi := &file_driver_proto_msgTypes[7]
+	mi := &file_driver_proto_msgTypes[10]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -919,7 +1199,7 @@ func (x *Details) String() string {
 func (*Details) ProtoMessage() {}
 
 func (x *Details) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[7]
+	mi := &file_driver_proto_msgTypes[10]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -932,7 +1212,7 @@ func (x *Details) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Details.ProtoReflect.Descriptor instead.
 func (*Details) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{7}
+	return file_driver_proto_rawDescGZIP(), []int{10}
 }
 
 func (x *Details) GetProjectId() string {
@@ -1047,6 +1327,13 @@ func (x *Details) GetAttachments() []*Attachment {
 	return nil
 }
 
+func (x *Details) GetGroup() *Group {
+	if x != nil {
+		return x.Group
+	}
+	return nil
+}
+
 // Attachment is the use of a volume by one server.
 type Attachment struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -1067,7 +1354,7 @@ type Attachment struct {
 
 func (x *Attachment) Reset() {
 	*x = Attachment{}
-	mi := &file_driver_proto_msgTypes[8]
+	mi := &file_driver_proto_msgTypes[11]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1079,7 +1366,7 @@ func (x *Attachment) String() string {
 func (*Attachment) ProtoMessage() {}
 
 func (x *Attachment) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[8]
+	mi := &file_driver_proto_msgTypes[11]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1092,7 +1379,7 @@ func (x *Attachment) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Attachment.ProtoReflect.Descriptor instead.
 func (*Attachment) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{8}
+	return file_driver_proto_rawDescGZIP(), []int{11}
 }
 
 func (x *Attachment) GetId() string {
@@ -1189,7 +1476,7 @@ type VolumeUpdate struct {
 
 func (x *VolumeUpdate) Reset() {
 	*x = VolumeUpdate{}
-	mi := &file_driver_proto_msgTypes[9]
+	mi := &file_driver_proto_msgTypes[12]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1201,7 +1488,7 @@ func (x *VolumeUpdate) String() string {
 func (*VolumeUpdate) ProtoMessage() {}
 
 func (x *VolumeUpdate) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[9]
+	mi := &file_driver_proto_msgTypes[12]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1214,7 +1501,7 @@ func (x *VolumeUpdate) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use VolumeUpdate.ProtoReflect.Descriptor instead.
 func (*VolumeUpdate) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{9}
+	return file_driver_proto_rawDescGZIP(), []int{12}
 }
 
 func (x *VolumeUpdate) GetProviderId() string {
@@ -1275,7 +1562,7 @@ type Snapshot struct {
 
 func (x *Snapshot) Reset() {
 	*x = Snapshot{}
-	mi := &file_driver_proto_msgTypes[10]
+	mi := &file_driver_proto_msgTypes[13]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1287,7 +1574,7 @@ func (x *Snapshot) String() string {
 func (*Snapshot) ProtoMessage() {}
 
 func (x *Snapshot) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[10]
+	mi := &file_driver_proto_msgTypes[13]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1300,7 +1587,7 @@ func (x *Snapshot) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Snapshot.ProtoReflect.Descriptor instead.
 func (*Snapshot) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{10}
+	return file_driver_proto_rawDescGZIP(), []int{13}
 }
 
 func (x *Snapshot) GetId() string {
@@ -1363,7 +1650,7 @@ type SnapshotUpdate struct {
 
 func (x *SnapshotUpdate) Reset() {
 	*x = SnapshotUpdate{}
-	mi := &file_driver_proto_msgTypes[11]
+	mi := &file_driver_proto_msgTypes[14]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1375,7 +1662,7 @@ func (x *SnapshotUpdate) String() string {
 func (*SnapshotUpdate) ProtoMessage() {}
 
 func (x *SnapshotUpdate) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[11]
+	mi := &file_driver_proto_msgTypes[14]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1388,7 +1675,7 @@ func (x *SnapshotUpdate) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SnapshotUpdate.ProtoReflect.Descriptor instead.
 func (*SnapshotUpdate) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{11}
+	return file_driver_proto_rawDescGZIP(), []int{14}
 }
 
 func (x *SnapshotUpdate) GetProviderId() string {
@@ -1427,7 +1714,7 @@ type OpenRequest struct {
 
 func (x *OpenRequest) Reset() {
 	*x = OpenRequest{}
-	mi := &file_driver_proto_msgTypes[12]
+	mi := &file_driver_proto_msgTypes[15]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1439,7 +1726,7 @@ func (x *OpenRequest) String() string {
 func (*OpenRequest) ProtoMessage() {}
 
 func (x *OpenRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[12]
+	mi := &file_driver_proto_msgTypes[15]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1452,7 +1739,7 @@ func (x *OpenRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use OpenRequest.ProtoReflect.Descriptor instead.
 func (*OpenRequest) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{12}
+	return file_driver_proto_rawDescGZIP(), []int{15}
 }
 
 func (x *OpenRequest) GetCall() *Call {
@@ -1543,7 +1830,7 @@ type OpenResponse struct {
 
 func (x *OpenResponse) Reset() {
 	*x = OpenResponse{}
-	mi := &file_driver_proto_msgTypes[13]
+	mi := &file_driver_proto_msgTypes[16]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1555,7 +1842,7 @@ func (x *OpenResponse) String() string {
 func (*OpenResponse) ProtoMessage() {}
 
 func (x *OpenResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[13]
+	mi := &file_driver_proto_msgTypes[16]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1568,7 +1855,7 @@ func (x *OpenResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use OpenResponse.ProtoReflect.Descriptor instead.
 func (*OpenResponse) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{13}
+	return file_driver_proto_rawDescGZIP(), []int{16}
 }
 
 func (x *OpenResponse) GetFailure() *Failure {
@@ -1607,7 +1894,7 @@ type About struct {
 
 func (x *About) Reset() {
 	*x = About{}
-	mi := &file_driver_proto_msgTypes[14]
+	mi := &file_driver_proto_msgTypes[17]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1619,7 +1906,7 @@ func (x *About) String() string {
 func (*About) ProtoMessage() {}
 
 func (x *About) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[14]
+	mi := &file_driver_proto_msgTypes[17]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1632,7 +1919,7 @@ func (x *About) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use About.ProtoReflect.Descriptor instead.
 func (*About) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{14}
+	return file_driver_proto_rawDescGZIP(), []int{17}
 }
 
 func (x *About) GetName() string {
@@ -1687,7 +1974,7 @@ type RenewRequest struct {
 
 func (x *RenewRequest) Reset() {
 	*x = RenewRequest{}
-	mi := &file_driver_proto_msgTypes[15]
+	mi := &file_driver_proto_msgTypes[18]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1699,7 +1986,7 @@ func (x *RenewRequest) String() string {
 func (*RenewRequest) ProtoMessage() {}
 
 func (x *RenewRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[15]
+	mi := &file_driver_proto_msgTypes[18]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1712,7 +1999,7 @@ func (x *RenewRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RenewRequest.ProtoReflect.Descriptor instead.
 func (*RenewRequest) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{15}
+	return file_driver_proto_rawDescGZIP(), []int{18}
 }
 
 func (x *RenewRequest) GetDeadline() int64 {
@@ -1738,7 +2025,7 @@ type CancelRequest struct {
 
 func (x *CancelRequest) Reset() {
 	*x = CancelRequest{}
-	mi := &file_driver_proto_msgTypes[16]
+	mi := &file_driver_proto_msgTypes[19]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1750,7 +2037,7 @@ func (x *CancelRequest) String() string {
 func (*CancelRequest) ProtoMessage() {}
 
 func (x *CancelRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[16]
+	mi := &file_driver_proto_msgTypes[19]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1763,7 +2050,7 @@ func (x *CancelRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CancelRequest.ProtoReflect.Descriptor instead.
 func (*CancelRequest) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{16}
+	return file_driver_proto_rawDescGZIP(), []int{19}
 }
 
 func (x *CancelRequest) GetId() uint64 {
@@ -1781,7 +2068,7 @@ type CloseRequest struct {
 
 func (x *CloseRequest) Reset() {
 	*x = CloseRequest{}
-	mi := &file_driver_proto_msgTypes[17]
+	mi := &file_driver_proto_msgTypes[20]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1793,7 +2080,7 @@ func (x *CloseRequest) String() string {
 func (*CloseRequest) ProtoMessage() {}
 
 func (x *CloseRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[17]
+	mi := &file_driver_proto_msgTypes[20]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1806,7 +2093,7 @@ func (x *CloseRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CloseRequest.ProtoReflect.Descriptor instead.
 func (*CloseRequest) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{17}
+	return file_driver_proto_rawDescGZIP(), []int{20}
 }
 
 type WantedLocksRequest struct {
@@ -1818,7 +2105,7 @@ type WantedLocksRequest struct {
 
 func (x *WantedLocksRequest) Reset() {
 	*x = WantedLocksRequest{}
-	mi := &file_driver_proto_msgTypes[18]
+	mi := &file_driver_proto_msgTypes[21]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1830,7 +2117,7 @@ func (x *WantedLocksRequest) String() string {
 func (*WantedLocksRequest) ProtoMessage() {}
 
 func (x *WantedLocksRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[18]
+	mi := &file_driver_proto_msgTypes[21]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1843,7 +2130,7 @@ func (x *WantedLocksRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WantedLocksRequest.ProtoReflect.Descriptor instead.
 func (*WantedLocksRequest) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{18}
+	return file_driver_proto_rawDescGZIP(), []int{21}
 }
 
 func (x *WantedLocksRequest) GetVersion() uint64 {
@@ -1865,7 +2152,7 @@ type WantedLocksResponse struct {
 
 func (x *WantedLocksResponse) Reset() {
 	*x = WantedLocksResponse{}
-	mi := &file_driver_proto_msgTypes[19]
+	mi := &file_driver_proto_msgTypes[22]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1877,7 +2164,7 @@ func (x *WantedLocksResponse) String() string {
 func (*WantedLocksResponse) ProtoMessage() {}
 
 func (x *WantedLocksResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[19]
+	mi := &file_driver_proto_msgTypes[22]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1890,7 +2177,7 @@ func (x *WantedLocksResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WantedLocksResponse.ProtoReflect.Descriptor instead.
 func (*WantedLocksResponse) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{19}
+	return file_driver_proto_rawDescGZIP(), []int{22}
 }
 
 func (x *WantedLocksResponse) GetVersion() uint64 {
@@ -1917,7 +2204,7 @@ type GrantLockRequest struct {
 
 func (x *GrantLockRequest) Reset() {
 	*x = GrantLockRequest{}
-	mi := &file_driver_proto_msgTypes[20]
+	mi := &file_driver_proto_msgTypes[23]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1929,7 +2216,7 @@ func (x *GrantLockRequest) String() string {
 func (*GrantLockRequest) ProtoMessage() {}
 
 func (x *GrantLockRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[20]
+	mi := &file_driver_proto_msgTypes[23]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1942,7 +2229,7 @@ func (x *GrantLockRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GrantLockRequest.ProtoReflect.Descriptor instead.
 func (*GrantLockRequest) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{20}
+	return file_driver_proto_rawDescGZIP(), []int{23}
 }
 
 func (x *GrantLockRequest) GetId() uint64 {
@@ -1969,7 +2256,7 @@ type Done struct {
 
 func (x *Done) Reset() {
 	*x = Done{}
-	mi := &file_driver_proto_msgTypes[21]
+	mi := &file_driver_proto_msgTypes[24]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1981,7 +2268,7 @@ func (x *Done) String() string {
 func (*Done) ProtoMessage() {}
 
 func (x *Done) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[21]
+	mi := &file_driver_proto_msgTypes[24]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1994,7 +2281,7 @@ func (x *Done) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Done.ProtoReflect.Descriptor instead.
 func (*Done) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{21}
+	return file_driver_proto_rawDescGZIP(), []int{24}
 }
 
 func (x *Done) GetFailure() *Failure {
@@ -2014,7 +2301,7 @@ type BackendRequest struct {
 
 func (x *BackendRequest) Reset() {
 	*x = BackendRequest{}
-	mi := &file_driver_proto_msgTypes[22]
+	mi := &file_driver_proto_msgTypes[25]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2026,7 +2313,7 @@ func (x *BackendRequest) String() string {
 func (*BackendRequest) ProtoMessage() {}
 
 func (x *BackendRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[22]
+	mi := &file_driver_proto_msgTypes[25]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2039,7 +2326,7 @@ func (x *BackendRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BackendRequest.ProtoReflect.Descriptor instead.
 func (*BackendRequest) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{22}
+	return file_driver_proto_rawDescGZIP(), []int{25}
 }
 
 func (x *BackendRequest) GetCall() *Call {
@@ -2059,7 +2346,7 @@ type VolumeRequest struct {
 
 func (x *VolumeRequest) Reset() {
 	*x = VolumeRequest{}
-	mi := &file_driver_proto_msgTypes[23]
+	mi := &file_driver_proto_msgTypes[26]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2071,7 +2358,7 @@ func (x *VolumeRequest) String() string {
 func (*VolumeRequest) ProtoMessage() {}
 
 func (x *VolumeRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[23]
+	mi := &file_driver_proto_msgTypes[26]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2084,7 +2371,7 @@ func (x *VolumeRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use VolumeRequest.ProtoReflect.Descriptor instead.
 func (*VolumeRequest) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{23}
+	return file_driver_proto_rawDescGZIP(), []int{26}
 }
 
 func (x *VolumeRequest) GetCall() *Call {
@@ -2111,7 +2398,7 @@ type VolumeResponse struct {
 
 func (x *VolumeResponse) Reset() {
 	*x = VolumeResponse{}
-	mi := &file_driver_proto_msgTypes[24]
+	mi := &file_driver_proto_msgTypes[27]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2123,7 +2410,7 @@ func (x *VolumeResponse) String() string {
 func (*VolumeResponse) ProtoMessage() {}
 
 func (x *VolumeResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[24]
+	mi := &file_driver_proto_msgTypes[27]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2136,7 +2423,7 @@ func (x *VolumeResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use VolumeResponse.ProtoReflect.Descriptor instead.
 func (*VolumeResponse) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{24}
+	return file_driver_proto_rawDescGZIP(), []int{27}
 }
 
 func (x *VolumeResponse) GetFailure() *Failure {
@@ -2166,7 +2453,7 @@ type CopyRequest struct {
 
 func (x *CopyRequest) Reset() {
 	*x = CopyRequest{}
-	mi := &file_driver_proto_msgTypes[25]
+	mi := &file_driver_proto_msgTypes[28]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2178,7 +2465,7 @@ func (x *CopyRequest) String() string {
 func (*CopyRequest) ProtoMessage() {}
 
 func (x *CopyRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[25]
+	mi := &file_driver_proto_msgTypes[28]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2191,7 +2478,7 @@ func (x *CopyRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CopyRequest.ProtoReflect.Descriptor instead.
 func (*CopyRequest) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{25}
+	return file_driver_proto_rawDescGZIP(), []int{28}
 }
 
 func (x *CopyRequest) GetCall() *Call {
@@ -2233,7 +2520,7 @@ type ExtendVolumeRequest struct {
 
 func (x *ExtendVolumeRequest) Reset() {
 	*x = ExtendVolumeRequest{}
-	mi := &file_driver_proto_msgTypes[26]
+	mi := &file_driver_proto_msgTypes[29]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2245,7 +2532,7 @@ func (x *ExtendVolumeRequest) String() string {
 func (*ExtendVolumeRequest) ProtoMessage() {}
 
 func (x *ExtendVolumeRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[26]
+	mi := &file_driver_proto_msgTypes[29]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2258,7 +2545,7 @@ func (x *ExtendVolumeRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ExtendVolumeRequest.ProtoReflect.Descriptor instead.
 func (*ExtendVolumeRequest) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{26}
+	return file_driver_proto_rawDescGZIP(), []int{29}
 }
 
 func (x *ExtendVolumeRequest) GetCall() *Call {
@@ -2292,7 +2579,7 @@ type SnapshotRequest struct {
 
 func (x *SnapshotRequest) Reset() {
 	*x = SnapshotRequest{}
-	mi := &file_driver_proto_msgTypes[27]
+	mi := &file_driver_proto_msgTypes[30]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2304,7 +2591,7 @@ func (x *SnapshotRequest) String() string {
 func (*SnapshotRequest) ProtoMessage() {}
 
 func (x *SnapshotRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[27]
+	mi := &file_driver_proto_msgTypes[30]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2317,7 +2604,7 @@ func (x *SnapshotRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SnapshotRequest.ProtoReflect.Descriptor instead.
 func (*SnapshotRequest) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{27}
+	return file_driver_proto_rawDescGZIP(), []int{30}
 }
 
 func (x *SnapshotRequest) GetCall() *Call {
@@ -2344,7 +2631,7 @@ type SnapshotResponse struct {
 
 func (x *SnapshotResponse) Reset() {
 	*x = SnapshotResponse{}
-	mi := &file_driver_proto_msgTypes[28]
+	mi := &file_driver_proto_msgTypes[31]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2356,7 +2643,7 @@ func (x *SnapshotResponse) String() string {
 func (*SnapshotResponse) ProtoMessage() {}
 
 func (x *SnapshotResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[28]
+	mi := &file_driver_proto_msgTypes[31]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2369,7 +2656,7 @@ func (x *SnapshotResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SnapshotResponse.ProtoReflect.Descriptor instead.
 func (*SnapshotResponse) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{28}
+	return file_driver_proto_rawDescGZIP(), []int{31}
 }
 
 func (x *SnapshotResponse) GetFailure() *Failure {
@@ -2397,7 +2684,7 @@ type ManageVolumeRequest struct {
 
 func (x *ManageVolumeRequest) Reset() {
 	*x = ManageVolumeRequest{}
-	mi := &file_driver_proto_msgTypes[29]
+	mi := &file_driver_proto_msgTypes[32]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2409,7 +2696,7 @@ func (x *ManageVolumeRequest) String() string {
 func (*ManageVolumeRequest) ProtoMessage() {}
 
 func (x *ManageVolumeRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[29]
+	mi := &file_driver_proto_msgTypes[32]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2422,7 +2709,7 @@ func (x *ManageVolumeRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ManageVolumeRequest.ProtoReflect.Descriptor instead.
 func (*ManageVolumeRequest) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{29}
+	return file_driver_proto_rawDescGZIP(), []int{32}
 }
 
 func (x *ManageVolumeRequest) GetCall() *Call {
@@ -2457,7 +2744,7 @@ type ManageVolumeResponse struct {
 
 func (x *ManageVolumeResponse) Reset() {
 	*x = ManageVolumeResponse{}
-	mi := &file_driver_proto_msgTypes[30]
+	mi := &file_driver_proto_msgTypes[33]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2469,7 +2756,7 @@ func (x *ManageVolumeResponse) String() string {
 func (*ManageVolumeResponse) ProtoMessage() {}
 
 func (x *ManageVolumeResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[30]
+	mi := &file_driver_proto_msgTypes[33]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2482,7 +2769,7 @@ func (x *ManageVolumeResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ManageVolumeResponse.ProtoReflect.Descriptor instead.
 func (*ManageVolumeResponse) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{30}
+	return file_driver_proto_rawDescGZIP(), []int{33}
 }
 
 func (x *ManageVolumeResponse) GetFailure() *Failure {
@@ -2521,7 +2808,7 @@ type ManageableVolumesRequest struct {
 
 func (x *ManageableVolumesRequest) Reset() {
 	*x = ManageableVolumesRequest{}
-	mi := &file_driver_proto_msgTypes[31]
+	mi := &file_driver_proto_msgTypes[34]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2533,7 +2820,7 @@ func (x *ManageableVolumesRequest) String() string {
 func (*ManageableVolumesRequest) ProtoMessage() {}
 
 func (x *ManageableVolumesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[31]
+	mi := &file_driver_proto_msgTypes[34]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2546,7 +2833,7 @@ func (x *ManageableVolumesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ManageableVolumesRequest.ProtoReflect.Descriptor instead.
 func (*ManageableVolumesRequest) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{31}
+	return file_driver_proto_rawDescGZIP(), []int{34}
 }
 
 func (x *ManageableVolumesRequest) GetCall() *Call {
@@ -2587,7 +2874,7 @@ type ManageableVolumesResponse struct {
 
 func (x *ManageableVolumesResponse) Reset() {
 	*x = ManageableVolumesResponse{}
-	mi := &file_driver_proto_msgTypes[32]
+	mi := &file_driver_proto_msgTypes[35]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2599,7 +2886,7 @@ func (x *ManageableVolumesResponse) String() string {
 func (*ManageableVolumesResponse) ProtoMessage() {}
 
 func (x *ManageableVolumesResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[32]
+	mi := &file_driver_proto_msgTypes[35]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2612,7 +2899,7 @@ func (x *ManageableVolumesResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ManageableVolumesResponse.ProtoReflect.Descriptor instead.
 func (*ManageableVolumesResponse) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{32}
+	return file_driver_proto_rawDescGZIP(), []int{35}
 }
 
 func (x *ManageableVolumesResponse) GetFailure() *Failure {
@@ -2641,7 +2928,7 @@ type ManageableVolume struct {
 
 func (x *ManageableVolume) Reset() {
 	*x = ManageableVolume{}
-	mi := &file_driver_proto_msgTypes[33]
+	mi := &file_driver_proto_msgTypes[36]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2653,7 +2940,7 @@ func (x *ManageableVolume) String() string {
 func (*ManageableVolume) ProtoMessage() {}
 
 func (x *ManageableVolume) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[33]
+	mi := &file_driver_proto_msgTypes[36]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2666,7 +2953,7 @@ func (x *ManageableVolume) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ManageableVolume.ProtoReflect.Descriptor instead.
 func (*ManageableVolume) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{33}
+	return file_driver_proto_rawDescGZIP(), []int{36}
 }
 
 func (x *ManageableVolume) GetReference() string {
@@ -2703,7 +2990,7 @@ type RetypeVolumeRequest struct {
 
 func (x *RetypeVolumeRequest) Reset() {
 	*x = RetypeVolumeRequest{}
-	mi := &file_driver_proto_msgTypes[34]
+	mi := &file_driver_proto_msgTypes[37]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2715,7 +3002,7 @@ func (x *RetypeVolumeRequest) String() string {
 func (*RetypeVolumeRequest) ProtoMessage() {}
 
 func (x *RetypeVolumeRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[34]
+	mi := &file_driver_proto_msgTypes[37]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2728,7 +3015,7 @@ func (x *RetypeVolumeRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RetypeVolumeRequest.ProtoReflect.Descriptor instead.
 func (*RetypeVolumeRequest) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{34}
+	return file_driver_proto_rawDescGZIP(), []int{37}
 }
 
 func (x *RetypeVolumeRequest) GetCall() *Call {
@@ -2781,7 +3068,7 @@ type ConnectionRequest struct {
 
 func (x *ConnectionRequest) Reset() {
 	*x = ConnectionRequest{}
-	mi := &file_driver_proto_msgTypes[35]
+	mi := &file_driver_proto_msgTypes[38]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2793,7 +3080,7 @@ func (x *ConnectionRequest) String() string {
 func (*ConnectionRequest) ProtoMessage() {}
 
 func (x *ConnectionRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[35]
+	mi := &file_driver_proto_msgTypes[38]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2806,7 +3093,7 @@ func (x *ConnectionRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ConnectionRequest.ProtoReflect.Descriptor instead.
 func (*ConnectionRequest) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{35}
+	return file_driver_proto_rawDescGZIP(), []int{38}
 }
 
 func (x *ConnectionRequest) GetCall() *Call {
@@ -2866,7 +3153,7 @@ type ConnectionResponse struct {
 
 func (x *ConnectionResponse) Reset() {
 	*x = ConnectionResponse{}
-	mi := &file_driver_proto_msgTypes[36]
+	mi := &file_driver_proto_msgTypes[39]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2878,7 +3165,7 @@ func (x *ConnectionResponse) String() string {
 func (*ConnectionResponse) ProtoMessage() {}
 
 func (x *ConnectionResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[36]
+	mi := &file_driver_proto_msgTypes[39]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2891,7 +3178,7 @@ func (x *ConnectionResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ConnectionResponse.ProtoReflect.Descriptor instead.
 func (*ConnectionResponse) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{36}
+	return file_driver_proto_rawDescGZIP(), []int{39}
 }
 
 func (x *ConnectionResponse) GetFailure() *Failure {
@@ -2940,7 +3227,7 @@ type SiteRequest struct {
 
 func (x *SiteRequest) Reset() {
 	*x = SiteRequest{}
-	mi := &file_driver_proto_msgTypes[37]
+	mi := &file_driver_proto_msgTypes[40]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2952,7 +3239,7 @@ func (x *SiteRequest) String() string {
 func (*SiteRequest) ProtoMessage() {}
 
 func (x *SiteRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[37]
+	mi := &file_driver_proto_msgTypes[40]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2965,7 +3252,7 @@ func (x *SiteRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SiteRequest.ProtoReflect.Descriptor instead.
 func (*SiteRequest) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{37}
+	return file_driver_proto_rawDescGZIP(), []int{40}
 }
 
 func (x *SiteRequest) GetCall() *Call {
@@ -3021,7 +3308,7 @@ type ResyncResponse struct {
 
 func (x *ResyncResponse) Reset() {
 	*x = ResyncResponse{}
-	mi := &file_driver_proto_msgTypes[38]
+	mi := &file_driver_proto_msgTypes[41]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3033,7 +3320,7 @@ func (x *ResyncResponse) String() string {
 func (*ResyncResponse) ProtoMessage() {}
 
 func (x *ResyncResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[38]
+	mi := &file_driver_proto_msgTypes[41]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3046,7 +3333,7 @@ func (x *ResyncResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ResyncResponse.ProtoReflect.Descriptor instead.
 func (*ResyncResponse) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{38}
+	return file_driver_proto_rawDescGZIP(), []int{41}
 }
 
 func (x *ResyncResponse) GetFailure() *Failure {
@@ -3079,7 +3366,7 @@ type SitesRequest struct {
 
 func (x *SitesRequest) Reset() {
 	*x = SitesRequest{}
-	mi := &file_driver_proto_msgTypes[39]
+	mi := &file_driver_proto_msgTypes[42]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3091,7 +3378,7 @@ func (x *SitesRequest) String() string {
 func (*SitesRequest) ProtoMessage() {}
 
 func (x *SitesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[39]
+	mi := &file_driver_proto_msgTypes[42]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3104,7 +3391,7 @@ func (x *SitesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SitesRequest.ProtoReflect.Descriptor instead.
 func (*SitesRequest) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{39}
+	return file_driver_proto_rawDescGZIP(), []int{42}
 }
 
 func (x *SitesRequest) GetOptions() []byte {
@@ -3124,7 +3411,7 @@ type SitesResponse struct {
 
 func (x *SitesResponse) Reset() {
 	*x = SitesResponse{}
-	mi := &file_driver_proto_msgTypes[40]
+	mi := &file_driver_proto_msgTypes[43]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3136,7 +3423,7 @@ func (x *SitesResponse) String() string {
 func (*SitesResponse) ProtoMessage() {}
 
 func (x *SitesResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[40]
+	mi := &file_driver_proto_msgTypes[43]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3149,7 +3436,7 @@ func (x *SitesResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SitesResponse.ProtoReflect.Descriptor instead.
 func (*SitesResponse) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{40}
+	return file_driver_proto_rawDescGZIP(), []int{43}
 }
 
 func (x *SitesResponse) GetFailure() *Failure {
@@ -3187,7 +3474,7 @@ type Site struct {
 
 func (x *Site) Reset() {
 	*x = Site{}
-	mi := &file_driver_proto_msgTypes[41]
+	mi := &file_driver_proto_msgTypes[44]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3199,7 +3486,7 @@ func (x *Site) String() string {
 func (*Site) ProtoMessage() {}
 
 func (x *Site) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[41]
+	mi := &file_driver_proto_msgTypes[44]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3212,7 +3499,7 @@ func (x *Site) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Site.ProtoReflect.Descriptor instead.
 func (*Site) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{41}
+	return file_driver_proto_rawDescGZIP(), []int{44}
 }
 
 func (x *Site) GetBackendId() string {
@@ -3283,7 +3570,7 @@ type Aside struct {
 
 func (x *Aside) Reset() {
 	*x = Aside{}
-	mi := &file_driver_proto_msgTypes[42]
+	mi := &file_driver_proto_msgTypes[45]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3295,7 +3582,7 @@ func (x *Aside) String() string {
 func (*Aside) ProtoMessage() {}
 
 func (x *Aside) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[42]
+	mi := &file_driver_proto_msgTypes[45]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3308,7 +3595,7 @@ func (x *Aside) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Aside.ProtoReflect.Descriptor instead.
 func (*Aside) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{42}
+	return file_driver_proto_rawDescGZIP(), []int{45}
 }
 
 func (x *Aside) GetCopies() uint64 {
@@ -3343,7 +3630,7 @@ type DiscardRequest struct {
 
 func (x *DiscardRequest) Reset() {
 	*x = DiscardRequest{}
-	mi := &file_driver_proto_msgTypes[43]
+	mi := &file_driver_proto_msgTypes[46]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3355,7 +3642,7 @@ func (x *DiscardRequest) String() string {
 func (*DiscardRequest) ProtoMessage() {}
 
 func (x *DiscardRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[43]
+	mi := &file_driver_proto_msgTypes[46]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3368,7 +3655,7 @@ func (x *DiscardRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DiscardRequest.ProtoReflect.Descriptor instead.
 func (*DiscardRequest) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{43}
+	return file_driver_proto_rawDescGZIP(), []int{46}
 }
 
 func (x *DiscardRequest) GetCall() *Call {
@@ -3406,7 +3693,7 @@ type FindRequest struct {
 
 func (x *FindRequest) Reset() {
 	*x = FindRequest{}
-	mi := &file_driver_proto_msgTypes[44]
+	mi := &file_driver_proto_msgTypes[47]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3418,7 +3705,7 @@ func (x *FindRequest) String() string {
 func (*FindRequest) ProtoMessage() {}
 
 func (x *FindRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[44]
+	mi := &file_driver_proto_msgTypes[47]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3431,7 +3718,7 @@ func (x *FindRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FindRequest.ProtoReflect.Descriptor instead.
 func (*FindRequest) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{44}
+	return file_driver_proto_rawDescGZIP(), []int{47}
 }
 
 func (x *FindRequest) GetCall() *Call {
@@ -3483,7 +3770,7 @@ type FindResponse struct {
 
 func (x *FindResponse) Reset() {
 	*x = FindResponse{}
-	mi := &file_driver_proto_msgTypes[45]
+	mi := &file_driver_proto_msgTypes[48]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3495,7 +3782,7 @@ func (x *FindResponse) String() string {
 func (*FindResponse) ProtoMessage() {}
 
 func (x *FindResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[45]
+	mi := &file_driver_proto_msgTypes[48]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3508,7 +3795,7 @@ func (x *FindResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FindResponse.ProtoReflect.Descriptor instead.
 func (*FindResponse) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{45}
+	return file_driver_proto_rawDescGZIP(), []int{48}
 }
 
 func (x *FindResponse) GetFailure() *Failure {
@@ -3556,7 +3843,7 @@ type GroupSite struct {
 
 func (x *GroupSite) Reset() {
 	*x = GroupSite{}
-	mi := &file_driver_proto_msgTypes[46]
+	mi := &file_driver_proto_msgTypes[49]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3568,7 +3855,7 @@ func (x *GroupSite) String() string {
 func (*GroupSite) ProtoMessage() {}
 
 func (x *GroupSite) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[46]
+	mi := &file_driver_proto_msgTypes[49]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3581,7 +3868,7 @@ func (x *GroupSite) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GroupSite.ProtoReflect.Descriptor instead.
 func (*GroupSite) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{46}
+	return file_driver_proto_rawDescGZIP(), []int{49}
 }
 
 func (x *GroupSite) GetId() string {
@@ -3612,7 +3899,7 @@ type FoundVolume struct {
 
 func (x *FoundVolume) Reset() {
 	*x = FoundVolume{}
-	mi := &file_driver_proto_msgTypes[47]
+	mi := &file_driver_proto_msgTypes[50]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3624,7 +3911,7 @@ func (x *FoundVolume) String() string {
 func (*FoundVolume) ProtoMessage() {}
 
 func (x *FoundVolume) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[47]
+	mi := &file_driver_proto_msgTypes[50]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3637,7 +3924,7 @@ func (x *FoundVolume) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FoundVolume.ProtoReflect.Descriptor instead.
 func (*FoundVolume) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{47}
+	return file_driver_proto_rawDescGZIP(), []int{50}
 }
 
 func (x *FoundVolume) GetId() string {
@@ -3692,7 +3979,7 @@ type FoundSnapshot struct {
 
 func (x *FoundSnapshot) Reset() {
 	*x = FoundSnapshot{}
-	mi := &file_driver_proto_msgTypes[48]
+	mi := &file_driver_proto_msgTypes[51]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3704,7 +3991,7 @@ func (x *FoundSnapshot) String() string {
 func (*FoundSnapshot) ProtoMessage() {}
 
 func (x *FoundSnapshot) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[48]
+	mi := &file_driver_proto_msgTypes[51]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3717,7 +4004,7 @@ func (x *FoundSnapshot) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FoundSnapshot.ProtoReflect.Descriptor instead.
 func (*FoundSnapshot) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{48}
+	return file_driver_proto_rawDescGZIP(), []int{51}
 }
 
 func (x *FoundSnapshot) GetId() string {
@@ -3753,7 +4040,7 @@ type StatsResponse struct {
 
 func (x *StatsResponse) Reset() {
 	*x = StatsResponse{}
-	mi := &file_driver_proto_msgTypes[49]
+	mi := &file_driver_proto_msgTypes[52]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3765,7 +4052,7 @@ func (x *StatsResponse) String() string {
 func (*StatsResponse) ProtoMessage() {}
 
 func (x *StatsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[49]
+	mi := &file_driver_proto_msgTypes[52]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3778,7 +4065,7 @@ func (x *StatsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StatsResponse.ProtoReflect.Descriptor instead.
 func (*StatsResponse) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{49}
+	return file_driver_proto_rawDescGZIP(), []int{52}
 }
 
 func (x *StatsResponse) GetProblem() *Failure {
@@ -3847,7 +4134,7 @@ type TargetStats struct {
 
 func (x *TargetStats) Reset() {
 	*x = TargetStats{}
-	mi := &file_driver_proto_msgTypes[50]
+	mi := &file_driver_proto_msgTypes[53]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3859,7 +4146,7 @@ func (x *TargetStats) String() string {
 func (*TargetStats) ProtoMessage() {}
 
 func (x *TargetStats) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[50]
+	mi := &file_driver_proto_msgTypes[53]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3872,7 +4159,7 @@ func (x *TargetStats) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TargetStats.ProtoReflect.Descriptor instead.
 func (*TargetStats) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{50}
+	return file_driver_proto_rawDescGZIP(), []int{53}
 }
 
 func (x *TargetStats) GetBackendId() string {
@@ -3963,7 +4250,7 @@ type FailoverRequest struct {
 
 func (x *FailoverRequest) Reset() {
 	*x = FailoverRequest{}
-	mi := &file_driver_proto_msgTypes[51]
+	mi := &file_driver_proto_msgTypes[54]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3975,7 +4262,7 @@ func (x *FailoverRequest) String() string {
 func (*FailoverRequest) ProtoMessage() {}
 
 func (x *FailoverRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[51]
+	mi := &file_driver_proto_msgTypes[54]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3988,7 +4275,7 @@ func (x *FailoverRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FailoverRequest.ProtoReflect.Descriptor instead.
 func (*FailoverRequest) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{51}
+	return file_driver_proto_rawDescGZIP(), []int{54}
 }
 
 func (x *FailoverRequest) GetCall() *Call {
@@ -4067,13 +4354,14 @@ type GroupMove struct {
 	Id            string                 `protobuf:"bytes,1,opt,name=id,proto3" json:"id,omitempty"`
 	From          string                 `protobuf:"bytes,2,opt,name=from,proto3" json:"from,omitempty"`     // active site of the group
 	Target        string                 `protobuf:"bytes,3,opt,name=target,proto3" json:"target,omitempty"` // may equal from
+	Group         *Group                 `protobuf:"bytes,4,opt,name=group,proto3" json:"group,omitempty"`   // absent unless the storage keeps it
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *GroupMove) Reset() {
 	*x = GroupMove{}
-	mi := &file_driver_proto_msgTypes[52]
+	mi := &file_driver_proto_msgTypes[55]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4085,7 +4373,7 @@ func (x *GroupMove) String() string {
 func (*GroupMove) ProtoMessage() {}
 
 func (x *GroupMove) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[52]
+	mi := &file_driver_proto_msgTypes[55]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4098,7 +4386,7 @@ func (x *GroupMove) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GroupMove.ProtoReflect.Descriptor instead.
 func (*GroupMove) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{52}
+	return file_driver_proto_rawDescGZIP(), []int{55}
 }
 
 func (x *GroupMove) GetId() string {
@@ -4122,6 +4410,13 @@ func (x *GroupMove) GetTarget() string {
 	return ""
 }
 
+func (x *GroupMove) GetGroup() *Group {
+	if x != nil {
+		return x.Group
+	}
+	return nil
+}
+
 type FailoverResponse struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Failure       *Failure               `protobuf:"bytes,1,opt,name=failure,proto3" json:"failure,omitempty"` // absent: done
@@ -4133,7 +4428,7 @@ type FailoverResponse struct {
 
 func (x *FailoverResponse) Reset() {
 	*x = FailoverResponse{}
-	mi := &file_driver_proto_msgTypes[53]
+	mi := &file_driver_proto_msgTypes[56]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4145,7 +4440,7 @@ func (x *FailoverResponse) String() string {
 func (*FailoverResponse) ProtoMessage() {}
 
 func (x *FailoverResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[53]
+	mi := &file_driver_proto_msgTypes[56]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4158,7 +4453,7 @@ func (x *FailoverResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FailoverResponse.ProtoReflect.Descriptor instead.
 func (*FailoverResponse) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{53}
+	return file_driver_proto_rawDescGZIP(), []int{56}
 }
 
 func (x *FailoverResponse) GetFailure() *Failure {
@@ -4195,7 +4490,7 @@ type VolumeResult struct {
 
 func (x *VolumeResult) Reset() {
 	*x = VolumeResult{}
-	mi := &file_driver_proto_msgTypes[54]
+	mi := &file_driver_proto_msgTypes[57]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4207,7 +4502,7 @@ func (x *VolumeResult) String() string {
 func (*VolumeResult) ProtoMessage() {}
 
 func (x *VolumeResult) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[54]
+	mi := &file_driver_proto_msgTypes[57]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4220,7 +4515,7 @@ func (x *VolumeResult) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use VolumeResult.ProtoReflect.Descriptor instead.
 func (*VolumeResult) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{54}
+	return file_driver_proto_rawDescGZIP(), []int{57}
 }
 
 func (x *VolumeResult) GetVolumeId() string {
@@ -4265,7 +4560,7 @@ type FailoverCompletedRequest struct {
 
 func (x *FailoverCompletedRequest) Reset() {
 	*x = FailoverCompletedRequest{}
-	mi := &file_driver_proto_msgTypes[55]
+	mi := &file_driver_proto_msgTypes[58]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4277,7 +4572,7 @@ func (x *FailoverCompletedRequest) String() string {
 func (*FailoverCompletedRequest) ProtoMessage() {}
 
 func (x *FailoverCompletedRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[55]
+	mi := &file_driver_proto_msgTypes[58]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4290,7 +4585,7 @@ func (x *FailoverCompletedRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FailoverCompletedRequest.ProtoReflect.Descriptor instead.
 func (*FailoverCompletedRequest) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{55}
+	return file_driver_proto_rawDescGZIP(), []int{58}
 }
 
 func (x *FailoverCompletedRequest) GetCall() *Call {
@@ -4337,7 +4632,7 @@ type DemoteRequest struct {
 
 func (x *DemoteRequest) Reset() {
 	*x = DemoteRequest{}
-	mi := &file_driver_proto_msgTypes[56]
+	mi := &file_driver_proto_msgTypes[59]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4349,7 +4644,7 @@ func (x *DemoteRequest) String() string {
 func (*DemoteRequest) ProtoMessage() {}
 
 func (x *DemoteRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[56]
+	mi := &file_driver_proto_msgTypes[59]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4362,7 +4657,7 @@ func (x *DemoteRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DemoteRequest.ProtoReflect.Descriptor instead.
 func (*DemoteRequest) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{56}
+	return file_driver_proto_rawDescGZIP(), []int{59}
 }
 
 func (x *DemoteRequest) GetCall() *Call {
@@ -4421,7 +4716,34 @@ const file_driver_proto_rawDesc = "" +
 	"\fdriver.proto\x12\x12lockstep.driver.v1\"n\n" +
 	"\vTendRequest\x12,\n" +
 	"\x04call\x18\x01 \x01(\v2\x18.lockstep.driver.v1.CallR\x04call\x121\n" +
-	"\x06in_use\x18\x02 \x03(\v2\x1a.lockstep.driver.v1.VolumeR\x05inUse\"\x81\x03\n" +
+	"\x06in_use\x18\x02 \x03(\v2\x1a.lockstep.driver.v1.VolumeR\x05inUse\"\x87\x03\n" +
+	"\x05Group\x12\x0e\n" +
+	"\x02id\x18\x01 \x01(\tR\x02id\x12\x12\n" +
+	"\x04name\x18\x02 \x01(\tR\x04name\x12 \n" +
+	"\vdescription\x18\x03 \x01(\tR\vdescription\x12\x1d\n" +
+	"\n" +
+	"project_id\x18\x04 \x01(\tR\tprojectId\x12\x17\n" +
+	"\auser_id\x18\x05 \x01(\tR\x06userId\x12\x1d\n" +
+	"\n" +
+	"created_at\x18\x06 \x01(\x03R\tcreatedAt\x12\x16\n" +
+	"\x06status\x18\a \x01(\tR\x06status\x12-\n" +
+	"\x12replication_status\x18\b \x01(\tR\x11replicationStatus\x122\n" +
+	"\x04type\x18\t \x01(\v2\x1e.lockstep.driver.v1.VolumeTypeR\x04type\x12A\n" +
+	"\fvolume_types\x18\n" +
+	" \x03(\v2\x1e.lockstep.driver.v1.VolumeTypeR\vvolumeTypes\x12#\n" +
+	"\rprovider_data\x18\v \x01(\tR\fproviderData\"\x8d\x02\n" +
+	"\x12ChangeGroupRequest\x12,\n" +
+	"\x04call\x18\x01 \x01(\v2\x18.lockstep.driver.v1.CallR\x04call\x12\x16\n" +
+	"\x06change\x18\x02 \x01(\tR\x06change\x12/\n" +
+	"\x05group\x18\x03 \x01(\v2\x19.lockstep.driver.v1.GroupR\x05group\x124\n" +
+	"\avolumes\x18\x04 \x03(\v2\x1a.lockstep.driver.v1.VolumeR\avolumes\x12\x14\n" +
+	"\x05added\x18\x05 \x03(\tR\x05added\x124\n" +
+	"\aremoved\x18\x06 \x03(\v2\x1a.lockstep.driver.v1.VolumeR\aremoved\"\xa4\x01\n" +
+	"\rGroupResponse\x125\n" +
+	"\afailure\x18\x01 \x01(\v2\x1b.lockstep.driver.v1.FailureR\afailure\x12(\n" +
+	"\rprovider_data\x18\x02 \x01(\tH\x00R\fproviderData\x88\x01\x01\x12 \n" +
+	"\vreplicating\x18\x03 \x01(\bR\vreplicatingB\x10\n" +
+	"\x0e_provider_data\"\xa4\x03\n" +
 	"\fCapabilities\x12\x1a\n" +
 	"\bfailover\x18\x01 \x01(\bR\bfailover\x12#\n" +
 	"\ractive_active\x18\x02 \x01(\bR\factiveActive\x12\x16\n" +
@@ -4438,7 +4760,8 @@ const file_driver_proto_rawDesc = "" +
 	"\adiscard\x18\f \x01(\bR\adiscard\x12\x14\n" +
 	"\x05whole\x18\r \x01(\bR\x05whole\x12\x16\n" +
 	"\x06export\x18\x0e \x01(\bR\x06export\x12\x12\n" +
-	"\x04tend\x18\x0f \x01(\bR\x04tend\"3\n" +
+	"\x04tend\x18\x0f \x01(\bR\x04tend\x12!\n" +
+	"\fkeeps_groups\x18\x10 \x01(\bR\vkeepsGroups\"3\n" +
 	"\x05Token\x12\x14\n" +
 	"\x05epoch\x18\x01 \x01(\x04R\x05epoch\x12\x14\n" +
 	"\x05claim\x18\x02 \x01(\x04R\x05claim\"\x8d\x01\n" +
@@ -4484,7 +4807,7 @@ const file_driver_proto_rawDesc = "" +
 	"\adetails\x18\x0f \x01(\v2\x1b.lockstep.driver.v1.DetailsR\adetails\x1a;\n" +
 	"\rMetadataEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
-	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\xb8\x06\n" +
+	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\xe9\x06\n" +
 	"\aDetails\x12\x1d\n" +
 	"\n" +
 	"project_id\x18\x01 \x01(\tR\tprojectId\x12\x17\n" +
@@ -4506,7 +4829,8 @@ const file_driver_proto_rawDesc = "" +
 	"\vsnapshot_id\x18\x0e \x01(\tR\n" +
 	"snapshotId\x12(\n" +
 	"\x10source_volume_id\x18\x0f \x01(\tR\x0esourceVolumeId\x12@\n" +
-	"\vattachments\x18\x10 \x03(\v2\x1e.lockstep.driver.v1.AttachmentR\vattachments\x1a;\n" +
+	"\vattachments\x18\x10 \x03(\v2\x1e.lockstep.driver.v1.AttachmentR\vattachments\x12/\n" +
+	"\x05group\x18\x11 \x01(\v2\x19.lockstep.driver.v1.GroupR\x05group\x1a;\n" +
 	"\rMetadataEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
 	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\x1a@\n" +
@@ -4770,11 +5094,12 @@ const file_driver_proto_rawDesc = "" +
 	"\x06groups\x18\b \x03(\v2\x1d.lockstep.driver.v1.GroupMoveR\x06groups\x12\x1a\n" +
 	"\bidentity\x18\t \x01(\tR\bidentity\x122\n" +
 	"\x06others\x18\n" +
-	" \x03(\v2\x1a.lockstep.driver.v1.VolumeR\x06others\"G\n" +
+	" \x03(\v2\x1a.lockstep.driver.v1.VolumeR\x06others\"x\n" +
 	"\tGroupMove\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x12\n" +
 	"\x04from\x18\x02 \x01(\tR\x04from\x12\x16\n" +
-	"\x06target\x18\x03 \x01(\tR\x06target\"\xbd\x01\n" +
+	"\x06target\x18\x03 \x01(\tR\x06target\x12/\n" +
+	"\x05group\x18\x04 \x01(\v2\x19.lockstep.driver.v1.GroupR\x05group\"\xbd\x01\n" +
 	"\x10FailoverResponse\x125\n" +
 	"\afailure\x18\x01 \x01(\v2\x1b.lockstep.driver.v1.FailureR\afailure\x12:\n" +
 	"\avolumes\x18\x02 \x03(\v2 .lockstep.driver.v1.VolumeResultR\avolumes\x126\n" +
@@ -4850,7 +5175,9 @@ const file_driver_proto_rawDesc = "" +
 	"\x04Find\x12\x1f.lockstep.driver.v1.FindRequest\x1a .lockstep.driver.v1.FindResponse\x12G\n" +
 	"\aDiscard\x12\".lockstep.driver.v1.DiscardRequest\x1a\x18.lockstep.driver.v1.Done2K\n" +
 	"\x06Upkeep\x12A\n" +
-	"\x04Tend\x12\x1f.lockstep.driver.v1.TendRequest\x1a\x18.lockstep.driver.v1.DoneBBZ@github.com/lockstep-storage/lockstep/driverhost/process/driverpbb\x06proto3"
+	"\x04Tend\x12\x1f.lockstep.driver.v1.TendRequest\x1a\x18.lockstep.driver.v1.Done2b\n" +
+	"\x06Groups\x12X\n" +
+	"\vChangeGroup\x12&.lockstep.driver.v1.ChangeGroupRequest\x1a!.lockstep.driver.v1.GroupResponseBBZ@github.com/lockstep-storage/lockstep/driverhost/process/driverpbb\x06proto3"
 
 var (
 	file_driver_proto_rawDescOnce sync.Once
@@ -4865,226 +5192,240 @@ func file_driver_proto_rawDescGZIP() []byte {
 }
 
 var file_driver_proto_enumTypes = make([]protoimpl.EnumInfo, 2)
-var file_driver_proto_msgTypes = make([]protoimpl.MessageInfo, 63)
+var file_driver_proto_msgTypes = make([]protoimpl.MessageInfo, 66)
 var file_driver_proto_goTypes = []any{
 	(Code)(0),                         // 0: lockstep.driver.v1.Code
 	(OldSite)(0),                      // 1: lockstep.driver.v1.OldSite
 	(*TendRequest)(nil),               // 2: lockstep.driver.v1.TendRequest
-	(*Capabilities)(nil),              // 3: lockstep.driver.v1.Capabilities
-	(*Token)(nil),                     // 4: lockstep.driver.v1.Token
-	(*Call)(nil),                      // 5: lockstep.driver.v1.Call
-	(*Failure)(nil),                   // 6: lockstep.driver.v1.Failure
-	(*VolumeType)(nil),                // 7: lockstep.driver.v1.VolumeType
-	(*Volume)(nil),                    // 8: lockstep.driver.v1.Volume
-	(*Details)(nil),                   // 9: lockstep.driver.v1.Details
-	(*Attachment)(nil),                // 10: lockstep.driver.v1.Attachment
-	(*VolumeUpdate)(nil),              // 11: lockstep.driver.v1.VolumeUpdate
-	(*Snapshot)(nil),                  // 12: lockstep.driver.v1.Snapshot
-	(*SnapshotUpdate)(nil),            // 13: lockstep.driver.v1.SnapshotUpdate
-	(*OpenRequest)(nil),               // 14: lockstep.driver.v1.OpenRequest
-	(*OpenResponse)(nil),              // 15: lockstep.driver.v1.OpenResponse
-	(*About)(nil),                     // 16: lockstep.driver.v1.About
-	(*RenewRequest)(nil),              // 17: lockstep.driver.v1.RenewRequest
-	(*CancelRequest)(nil),             // 18: lockstep.driver.v1.CancelRequest
-	(*CloseRequest)(nil),              // 19: lockstep.driver.v1.CloseRequest
-	(*WantedLocksRequest)(nil),        // 20: lockstep.driver.v1.WantedLocksRequest
-	(*WantedLocksResponse)(nil),       // 21: lockstep.driver.v1.WantedLocksResponse
-	(*GrantLockRequest)(nil),          // 22: lockstep.driver.v1.GrantLockRequest
-	(*Done)(nil),                      // 23: lockstep.driver.v1.Done
-	(*BackendRequest)(nil),            // 24: lockstep.driver.v1.BackendRequest
-	(*VolumeRequest)(nil),             // 25: lockstep.driver.v1.VolumeRequest
-	(*VolumeResponse)(nil),            // 26: lockstep.driver.v1.VolumeResponse
-	(*CopyRequest)(nil),               // 27: lockstep.driver.v1.CopyRequest
-	(*ExtendVolumeRequest)(nil),       // 28: lockstep.driver.v1.ExtendVolumeRequest
-	(*SnapshotRequest)(nil),           // 29: lockstep.driver.v1.SnapshotRequest
-	(*SnapshotResponse)(nil),          // 30: lockstep.driver.v1.SnapshotResponse
-	(*ManageVolumeRequest)(nil),       // 31: lockstep.driver.v1.ManageVolumeRequest
-	(*ManageVolumeResponse)(nil),      // 32: lockstep.driver.v1.ManageVolumeResponse
-	(*ManageableVolumesRequest)(nil),  // 33: lockstep.driver.v1.ManageableVolumesRequest
-	(*ManageableVolumesResponse)(nil), // 34: lockstep.driver.v1.ManageableVolumesResponse
-	(*ManageableVolume)(nil),          // 35: lockstep.driver.v1.ManageableVolume
-	(*RetypeVolumeRequest)(nil),       // 36: lockstep.driver.v1.RetypeVolumeRequest
-	(*ConnectionRequest)(nil),         // 37: lockstep.driver.v1.ConnectionRequest
-	(*ConnectionResponse)(nil),        // 38: lockstep.driver.v1.ConnectionResponse
-	(*SiteRequest)(nil),               // 39: lockstep.driver.v1.SiteRequest
-	(*ResyncResponse)(nil),            // 40: lockstep.driver.v1.ResyncResponse
-	(*SitesRequest)(nil),              // 41: lockstep.driver.v1.SitesRequest
-	(*SitesResponse)(nil),             // 42: lockstep.driver.v1.SitesResponse
-	(*Site)(nil),                      // 43: lockstep.driver.v1.Site
-	(*Aside)(nil),                     // 44: lockstep.driver.v1.Aside
-	(*DiscardRequest)(nil),            // 45: lockstep.driver.v1.DiscardRequest
-	(*FindRequest)(nil),               // 46: lockstep.driver.v1.FindRequest
-	(*FindResponse)(nil),              // 47: lockstep.driver.v1.FindResponse
-	(*GroupSite)(nil),                 // 48: lockstep.driver.v1.GroupSite
-	(*FoundVolume)(nil),               // 49: lockstep.driver.v1.FoundVolume
-	(*FoundSnapshot)(nil),             // 50: lockstep.driver.v1.FoundSnapshot
-	(*StatsResponse)(nil),             // 51: lockstep.driver.v1.StatsResponse
-	(*TargetStats)(nil),               // 52: lockstep.driver.v1.TargetStats
-	(*FailoverRequest)(nil),           // 53: lockstep.driver.v1.FailoverRequest
-	(*GroupMove)(nil),                 // 54: lockstep.driver.v1.GroupMove
-	(*FailoverResponse)(nil),          // 55: lockstep.driver.v1.FailoverResponse
-	(*VolumeResult)(nil),              // 56: lockstep.driver.v1.VolumeResult
-	(*FailoverCompletedRequest)(nil),  // 57: lockstep.driver.v1.FailoverCompletedRequest
-	(*DemoteRequest)(nil),             // 58: lockstep.driver.v1.DemoteRequest
-	nil,                               // 59: lockstep.driver.v1.VolumeType.ExtraSpecsEntry
-	nil,                               // 60: lockstep.driver.v1.Volume.MetadataEntry
-	nil,                               // 61: lockstep.driver.v1.Details.MetadataEntry
-	nil,                               // 62: lockstep.driver.v1.Details.AdminMetadataEntry
-	nil,                               // 63: lockstep.driver.v1.OpenRequest.IdentitiesEntry
-	nil,                               // 64: lockstep.driver.v1.WantedLocksResponse.LocksEntry
+	(*Group)(nil),                     // 3: lockstep.driver.v1.Group
+	(*ChangeGroupRequest)(nil),        // 4: lockstep.driver.v1.ChangeGroupRequest
+	(*GroupResponse)(nil),             // 5: lockstep.driver.v1.GroupResponse
+	(*Capabilities)(nil),              // 6: lockstep.driver.v1.Capabilities
+	(*Token)(nil),                     // 7: lockstep.driver.v1.Token
+	(*Call)(nil),                      // 8: lockstep.driver.v1.Call
+	(*Failure)(nil),                   // 9: lockstep.driver.v1.Failure
+	(*VolumeType)(nil),                // 10: lockstep.driver.v1.VolumeType
+	(*Volume)(nil),                    // 11: lockstep.driver.v1.Volume
+	(*Details)(nil),                   // 12: lockstep.driver.v1.Details
+	(*Attachment)(nil),                // 13: lockstep.driver.v1.Attachment
+	(*VolumeUpdate)(nil),              // 14: lockstep.driver.v1.VolumeUpdate
+	(*Snapshot)(nil),                  // 15: lockstep.driver.v1.Snapshot
+	(*SnapshotUpdate)(nil),            // 16: lockstep.driver.v1.SnapshotUpdate
+	(*OpenRequest)(nil),               // 17: lockstep.driver.v1.OpenRequest
+	(*OpenResponse)(nil),              // 18: lockstep.driver.v1.OpenResponse
+	(*About)(nil),                     // 19: lockstep.driver.v1.About
+	(*RenewRequest)(nil),              // 20: lockstep.driver.v1.RenewRequest
+	(*CancelRequest)(nil),             // 21: lockstep.driver.v1.CancelRequest
+	(*CloseRequest)(nil),              // 22: lockstep.driver.v1.CloseRequest
+	(*WantedLocksRequest)(nil),        // 23: lockstep.driver.v1.WantedLocksRequest
+	(*WantedLocksResponse)(nil),       // 24: lockstep.driver.v1.WantedLocksResponse
+	(*GrantLockRequest)(nil),          // 25: lockstep.driver.v1.GrantLockRequest
+	(*Done)(nil),                      // 26: lockstep.driver.v1.Done
+	(*BackendRequest)(nil),            // 27: lockstep.driver.v1.BackendRequest
+	(*VolumeRequest)(nil),             // 28: lockstep.driver.v1.VolumeRequest
+	(*VolumeResponse)(nil),            // 29: lockstep.driver.v1.VolumeResponse
+	(*CopyRequest)(nil),               // 30: lockstep.driver.v1.CopyRequest
+	(*ExtendVolumeRequest)(nil),       // 31: lockstep.driver.v1.ExtendVolumeRequest
+	(*SnapshotRequest)(nil),           // 32: lockstep.driver.v1.SnapshotRequest
+	(*SnapshotResponse)(nil),          // 33: lockstep.driver.v1.SnapshotResponse
+	(*ManageVolumeRequest)(nil),       // 34: lockstep.driver.v1.ManageVolumeRequest
+	(*ManageVolumeResponse)(nil),      // 35: lockstep.driver.v1.ManageVolumeResponse
+	(*ManageableVolumesRequest)(nil),  // 36: lockstep.driver.v1.ManageableVolumesRequest
+	(*ManageableVolumesResponse)(nil), // 37: lockstep.driver.v1.ManageableVolumesResponse
+	(*ManageableVolume)(nil),          // 38: lockstep.driver.v1.ManageableVolume
+	(*RetypeVolumeRequest)(nil),       // 39: lockstep.driver.v1.RetypeVolumeRequest
+	(*ConnectionRequest)(nil),         // 40: lockstep.driver.v1.ConnectionRequest
+	(*ConnectionResponse)(nil),        // 41: lockstep.driver.v1.ConnectionResponse
+	(*SiteRequest)(nil),               // 42: lockstep.driver.v1.SiteRequest
+	(*ResyncResponse)(nil),            // 43: lockstep.driver.v1.ResyncResponse
+	(*SitesRequest)(nil),              // 44: lockstep.driver.v1.SitesRequest
+	(*SitesResponse)(nil),             // 45: lockstep.driver.v1.SitesResponse
+	(*Site)(nil),                      // 46: lockstep.driver.v1.Site
+	(*Aside)(nil),                     // 47: lockstep.driver.v1.Aside
+	(*DiscardRequest)(nil),            // 48: lockstep.driver.v1.DiscardRequest
+	(*FindRequest)(nil),               // 49: lockstep.driver.v1.FindRequest
+	(*FindResponse)(nil),              // 50: lockstep.driver.v1.FindResponse
+	(*GroupSite)(nil),                 // 51: lockstep.driver.v1.GroupSite
+	(*FoundVolume)(nil),               // 52: lockstep.driver.v1.FoundVolume
+	(*FoundSnapshot)(nil),             // 53: lockstep.driver.v1.FoundSnapshot
+	(*StatsResponse)(nil),             // 54: lockstep.driver.v1.StatsResponse
+	(*TargetStats)(nil),               // 55: lockstep.driver.v1.TargetStats
+	(*FailoverRequest)(nil),           // 56: lockstep.driver.v1.FailoverRequest
+	(*GroupMove)(nil),                 // 57: lockstep.driver.v1.GroupMove
+	(*FailoverResponse)(nil),          // 58: lockstep.driver.v1.FailoverResponse
+	(*VolumeResult)(nil),              // 59: lockstep.driver.v1.VolumeResult
+	(*FailoverCompletedRequest)(nil),  // 60: lockstep.driver.v1.FailoverCompletedRequest
+	(*DemoteRequest)(nil),             // 61: lockstep.driver.v1.DemoteRequest
+	nil,                               // 62: lockstep.driver.v1.VolumeType.ExtraSpecsEntry
+	nil,                               // 63: lockstep.driver.v1.Volume.MetadataEntry
+	nil,                               // 64: lockstep.driver.v1.Details.MetadataEntry
+	nil,                               // 65: lockstep.driver.v1.Details.AdminMetadataEntry
+	nil,                               // 66: lockstep.driver.v1.OpenRequest.IdentitiesEntry
+	nil,                               // 67: lockstep.driver.v1.WantedLocksResponse.LocksEntry
 }
 var file_driver_proto_depIdxs = []int32{
-	5,   // 0: lockstep.driver.v1.TendRequest.call:type_name -> lockstep.driver.v1.Call
-	8,   // 1: lockstep.driver.v1.TendRequest.in_use:type_name -> lockstep.driver.v1.Volume
-	4,   // 2: lockstep.driver.v1.Call.token:type_name -> lockstep.driver.v1.Token
-	0,   // 3: lockstep.driver.v1.Failure.codes:type_name -> lockstep.driver.v1.Code
-	59,  // 4: lockstep.driver.v1.VolumeType.extra_specs:type_name -> lockstep.driver.v1.VolumeType.ExtraSpecsEntry
-	7,   // 5: lockstep.driver.v1.Volume.type:type_name -> lockstep.driver.v1.VolumeType
-	60,  // 6: lockstep.driver.v1.Volume.metadata:type_name -> lockstep.driver.v1.Volume.MetadataEntry
-	9,   // 7: lockstep.driver.v1.Volume.details:type_name -> lockstep.driver.v1.Details
-	61,  // 8: lockstep.driver.v1.Details.metadata:type_name -> lockstep.driver.v1.Details.MetadataEntry
-	62,  // 9: lockstep.driver.v1.Details.admin_metadata:type_name -> lockstep.driver.v1.Details.AdminMetadataEntry
-	10,  // 10: lockstep.driver.v1.Details.attachments:type_name -> lockstep.driver.v1.Attachment
-	8,   // 11: lockstep.driver.v1.Snapshot.volume:type_name -> lockstep.driver.v1.Volume
-	9,   // 12: lockstep.driver.v1.Snapshot.details:type_name -> lockstep.driver.v1.Details
-	5,   // 13: lockstep.driver.v1.OpenRequest.call:type_name -> lockstep.driver.v1.Call
-	63,  // 14: lockstep.driver.v1.OpenRequest.identities:type_name -> lockstep.driver.v1.OpenRequest.IdentitiesEntry
-	6,   // 15: lockstep.driver.v1.OpenResponse.failure:type_name -> lockstep.driver.v1.Failure
-	3,   // 16: lockstep.driver.v1.OpenResponse.capabilities:type_name -> lockstep.driver.v1.Capabilities
-	16,  // 17: lockstep.driver.v1.OpenResponse.about:type_name -> lockstep.driver.v1.About
-	64,  // 18: lockstep.driver.v1.WantedLocksResponse.locks:type_name -> lockstep.driver.v1.WantedLocksResponse.LocksEntry
-	6,   // 19: lockstep.driver.v1.GrantLockRequest.failure:type_name -> lockstep.driver.v1.Failure
-	6,   // 20: lockstep.driver.v1.Done.failure:type_name -> lockstep.driver.v1.Failure
-	5,   // 21: lockstep.driver.v1.BackendRequest.call:type_name -> lockstep.driver.v1.Call
-	5,   // 22: lockstep.driver.v1.VolumeRequest.call:type_name -> lockstep.driver.v1.Call
-	8,   // 23: lockstep.driver.v1.VolumeRequest.volume:type_name -> lockstep.driver.v1.Volume
-	6,   // 24: lockstep.driver.v1.VolumeResponse.failure:type_name -> lockstep.driver.v1.Failure
-	11,  // 25: lockstep.driver.v1.VolumeResponse.update:type_name -> lockstep.driver.v1.VolumeUpdate
-	5,   // 26: lockstep.driver.v1.CopyRequest.call:type_name -> lockstep.driver.v1.Call
-	8,   // 27: lockstep.driver.v1.CopyRequest.volume:type_name -> lockstep.driver.v1.Volume
-	8,   // 28: lockstep.driver.v1.CopyRequest.source_volume:type_name -> lockstep.driver.v1.Volume
-	12,  // 29: lockstep.driver.v1.CopyRequest.source_snapshot:type_name -> lockstep.driver.v1.Snapshot
-	5,   // 30: lockstep.driver.v1.ExtendVolumeRequest.call:type_name -> lockstep.driver.v1.Call
-	8,   // 31: lockstep.driver.v1.ExtendVolumeRequest.volume:type_name -> lockstep.driver.v1.Volume
-	5,   // 32: lockstep.driver.v1.SnapshotRequest.call:type_name -> lockstep.driver.v1.Call
-	12,  // 33: lockstep.driver.v1.SnapshotRequest.snapshot:type_name -> lockstep.driver.v1.Snapshot
-	6,   // 34: lockstep.driver.v1.SnapshotResponse.failure:type_name -> lockstep.driver.v1.Failure
-	13,  // 35: lockstep.driver.v1.SnapshotResponse.update:type_name -> lockstep.driver.v1.SnapshotUpdate
-	5,   // 36: lockstep.driver.v1.ManageVolumeRequest.call:type_name -> lockstep.driver.v1.Call
-	8,   // 37: lockstep.driver.v1.ManageVolumeRequest.volume:type_name -> lockstep.driver.v1.Volume
-	6,   // 38: lockstep.driver.v1.ManageVolumeResponse.failure:type_name -> lockstep.driver.v1.Failure
-	11,  // 39: lockstep.driver.v1.ManageVolumeResponse.update:type_name -> lockstep.driver.v1.VolumeUpdate
-	5,   // 40: lockstep.driver.v1.ManageableVolumesRequest.call:type_name -> lockstep.driver.v1.Call
-	8,   // 41: lockstep.driver.v1.ManageableVolumesRequest.known:type_name -> lockstep.driver.v1.Volume
-	6,   // 42: lockstep.driver.v1.ManageableVolumesResponse.failure:type_name -> lockstep.driver.v1.Failure
-	35,  // 43: lockstep.driver.v1.ManageableVolumesResponse.volumes:type_name -> lockstep.driver.v1.ManageableVolume
-	5,   // 44: lockstep.driver.v1.RetypeVolumeRequest.call:type_name -> lockstep.driver.v1.Call
-	8,   // 45: lockstep.driver.v1.RetypeVolumeRequest.volume:type_name -> lockstep.driver.v1.Volume
-	7,   // 46: lockstep.driver.v1.RetypeVolumeRequest.type:type_name -> lockstep.driver.v1.VolumeType
-	12,  // 47: lockstep.driver.v1.RetypeVolumeRequest.snapshots:type_name -> lockstep.driver.v1.Snapshot
-	5,   // 48: lockstep.driver.v1.ConnectionRequest.call:type_name -> lockstep.driver.v1.Call
-	8,   // 49: lockstep.driver.v1.ConnectionRequest.volume:type_name -> lockstep.driver.v1.Volume
-	6,   // 50: lockstep.driver.v1.ConnectionResponse.failure:type_name -> lockstep.driver.v1.Failure
-	11,  // 51: lockstep.driver.v1.ConnectionResponse.update:type_name -> lockstep.driver.v1.VolumeUpdate
-	5,   // 52: lockstep.driver.v1.SiteRequest.call:type_name -> lockstep.driver.v1.Call
-	8,   // 53: lockstep.driver.v1.SiteRequest.volumes:type_name -> lockstep.driver.v1.Volume
-	8,   // 54: lockstep.driver.v1.SiteRequest.others:type_name -> lockstep.driver.v1.Volume
-	6,   // 55: lockstep.driver.v1.ResyncResponse.failure:type_name -> lockstep.driver.v1.Failure
-	6,   // 56: lockstep.driver.v1.SitesResponse.failure:type_name -> lockstep.driver.v1.Failure
-	43,  // 57: lockstep.driver.v1.SitesResponse.sites:type_name -> lockstep.driver.v1.Site
-	4,   // 58: lockstep.driver.v1.Site.token:type_name -> lockstep.driver.v1.Token
-	4,   // 59: lockstep.driver.v1.Site.since:type_name -> lockstep.driver.v1.Token
-	44,  // 60: lockstep.driver.v1.Site.aside:type_name -> lockstep.driver.v1.Aside
-	5,   // 61: lockstep.driver.v1.DiscardRequest.call:type_name -> lockstep.driver.v1.Call
-	5,   // 62: lockstep.driver.v1.FindRequest.call:type_name -> lockstep.driver.v1.Call
-	8,   // 63: lockstep.driver.v1.FindRequest.volumes:type_name -> lockstep.driver.v1.Volume
-	12,  // 64: lockstep.driver.v1.FindRequest.snapshots:type_name -> lockstep.driver.v1.Snapshot
-	48,  // 65: lockstep.driver.v1.FindRequest.groups:type_name -> lockstep.driver.v1.GroupSite
-	6,   // 66: lockstep.driver.v1.FindResponse.failure:type_name -> lockstep.driver.v1.Failure
-	49,  // 67: lockstep.driver.v1.FindResponse.volumes:type_name -> lockstep.driver.v1.FoundVolume
-	50,  // 68: lockstep.driver.v1.FindResponse.snapshots:type_name -> lockstep.driver.v1.FoundSnapshot
-	48,  // 69: lockstep.driver.v1.FindResponse.groups:type_name -> lockstep.driver.v1.GroupSite
-	11,  // 70: lockstep.driver.v1.FoundVolume.update:type_name -> lockstep.driver.v1.VolumeUpdate
-	6,   // 71: lockstep.driver.v1.StatsResponse.problem:type_name -> lockstep.driver.v1.Failure
-	52,  // 72: lockstep.driver.v1.StatsResponse.targets:type_name -> lockstep.driver.v1.TargetStats
-	5,   // 73: lockstep.driver.v1.FailoverRequest.call:type_name -> lockstep.driver.v1.Call
-	8,   // 74: lockstep.driver.v1.FailoverRequest.volumes:type_name -> lockstep.driver.v1.Volume
-	54,  // 75: lockstep.driver.v1.FailoverRequest.groups:type_name -> lockstep.driver.v1.GroupMove
-	8,   // 76: lockstep.driver.v1.FailoverRequest.others:type_name -> lockstep.driver.v1.Volume
-	6,   // 77: lockstep.driver.v1.FailoverResponse.failure:type_name -> lockstep.driver.v1.Failure
-	56,  // 78: lockstep.driver.v1.FailoverResponse.volumes:type_name -> lockstep.driver.v1.VolumeResult
-	1,   // 79: lockstep.driver.v1.FailoverResponse.old_site:type_name -> lockstep.driver.v1.OldSite
-	11,  // 80: lockstep.driver.v1.VolumeResult.update:type_name -> lockstep.driver.v1.VolumeUpdate
-	5,   // 81: lockstep.driver.v1.FailoverCompletedRequest.call:type_name -> lockstep.driver.v1.Call
-	48,  // 82: lockstep.driver.v1.FailoverCompletedRequest.groups:type_name -> lockstep.driver.v1.GroupSite
-	5,   // 83: lockstep.driver.v1.DemoteRequest.call:type_name -> lockstep.driver.v1.Call
-	8,   // 84: lockstep.driver.v1.DemoteRequest.volumes:type_name -> lockstep.driver.v1.Volume
-	54,  // 85: lockstep.driver.v1.DemoteRequest.groups:type_name -> lockstep.driver.v1.GroupMove
-	14,  // 86: lockstep.driver.v1.Driver.Open:input_type -> lockstep.driver.v1.OpenRequest
-	17,  // 87: lockstep.driver.v1.Driver.Renew:input_type -> lockstep.driver.v1.RenewRequest
-	18,  // 88: lockstep.driver.v1.Driver.Cancel:input_type -> lockstep.driver.v1.CancelRequest
-	19,  // 89: lockstep.driver.v1.Driver.Close:input_type -> lockstep.driver.v1.CloseRequest
-	41,  // 90: lockstep.driver.v1.Driver.Sites:input_type -> lockstep.driver.v1.SitesRequest
-	20,  // 91: lockstep.driver.v1.Driver.WantedLocks:input_type -> lockstep.driver.v1.WantedLocksRequest
-	22,  // 92: lockstep.driver.v1.Driver.GrantLock:input_type -> lockstep.driver.v1.GrantLockRequest
-	24,  // 93: lockstep.driver.v1.Driver.Stats:input_type -> lockstep.driver.v1.BackendRequest
-	24,  // 94: lockstep.driver.v1.Driver.FreezeBackend:input_type -> lockstep.driver.v1.BackendRequest
-	24,  // 95: lockstep.driver.v1.Driver.ThawBackend:input_type -> lockstep.driver.v1.BackendRequest
-	25,  // 96: lockstep.driver.v1.Driver.CreateVolume:input_type -> lockstep.driver.v1.VolumeRequest
-	25,  // 97: lockstep.driver.v1.Driver.DeleteVolume:input_type -> lockstep.driver.v1.VolumeRequest
-	28,  // 98: lockstep.driver.v1.Driver.ExtendVolume:input_type -> lockstep.driver.v1.ExtendVolumeRequest
-	29,  // 99: lockstep.driver.v1.Driver.CreateSnapshot:input_type -> lockstep.driver.v1.SnapshotRequest
-	29,  // 100: lockstep.driver.v1.Driver.DeleteSnapshot:input_type -> lockstep.driver.v1.SnapshotRequest
-	53,  // 101: lockstep.driver.v1.Driver.Failover:input_type -> lockstep.driver.v1.FailoverRequest
-	57,  // 102: lockstep.driver.v1.Driver.FailoverCompleted:input_type -> lockstep.driver.v1.FailoverCompletedRequest
-	58,  // 103: lockstep.driver.v1.Driver.Demote:input_type -> lockstep.driver.v1.DemoteRequest
-	27,  // 104: lockstep.driver.v1.Driver.CreateVolumeFrom:input_type -> lockstep.driver.v1.CopyRequest
-	31,  // 105: lockstep.driver.v1.Driver.ManageVolume:input_type -> lockstep.driver.v1.ManageVolumeRequest
-	25,  // 106: lockstep.driver.v1.Driver.UnmanageVolume:input_type -> lockstep.driver.v1.VolumeRequest
-	33,  // 107: lockstep.driver.v1.Driver.ManageableVolumes:input_type -> lockstep.driver.v1.ManageableVolumesRequest
-	36,  // 108: lockstep.driver.v1.Driver.RetypeVolume:input_type -> lockstep.driver.v1.RetypeVolumeRequest
-	37,  // 109: lockstep.driver.v1.Driver.InitializeConnection:input_type -> lockstep.driver.v1.ConnectionRequest
-	37,  // 110: lockstep.driver.v1.Driver.TerminateConnection:input_type -> lockstep.driver.v1.ConnectionRequest
-	39,  // 111: lockstep.driver.v1.Driver.CloseSite:input_type -> lockstep.driver.v1.SiteRequest
-	39,  // 112: lockstep.driver.v1.Driver.ResyncSite:input_type -> lockstep.driver.v1.SiteRequest
-	46,  // 113: lockstep.driver.v1.Inventory.Find:input_type -> lockstep.driver.v1.FindRequest
-	45,  // 114: lockstep.driver.v1.Inventory.Discard:input_type -> lockstep.driver.v1.DiscardRequest
-	2,   // 115: lockstep.driver.v1.Upkeep.Tend:input_type -> lockstep.driver.v1.TendRequest
-	15,  // 116: lockstep.driver.v1.Driver.Open:output_type -> lockstep.driver.v1.OpenResponse
-	23,  // 117: lockstep.driver.v1.Driver.Renew:output_type -> lockstep.driver.v1.Done
-	23,  // 118: lockstep.driver.v1.Driver.Cancel:output_type -> lockstep.driver.v1.Done
-	23,  // 119: lockstep.driver.v1.Driver.Close:output_type -> lockstep.driver.v1.Done
-	42,  // 120: lockstep.driver.v1.Driver.Sites:output_type -> lockstep.driver.v1.SitesResponse
-	21,  // 121: lockstep.driver.v1.Driver.WantedLocks:output_type -> lockstep.driver.v1.WantedLocksResponse
-	23,  // 122: lockstep.driver.v1.Driver.GrantLock:output_type -> lockstep.driver.v1.Done
-	51,  // 123: lockstep.driver.v1.Driver.Stats:output_type -> lockstep.driver.v1.StatsResponse
-	23,  // 124: lockstep.driver.v1.Driver.FreezeBackend:output_type -> lockstep.driver.v1.Done
-	23,  // 125: lockstep.driver.v1.Driver.ThawBackend:output_type -> lockstep.driver.v1.Done
-	26,  // 126: lockstep.driver.v1.Driver.CreateVolume:output_type -> lockstep.driver.v1.VolumeResponse
-	23,  // 127: lockstep.driver.v1.Driver.DeleteVolume:output_type -> lockstep.driver.v1.Done
-	26,  // 128: lockstep.driver.v1.Driver.ExtendVolume:output_type -> lockstep.driver.v1.VolumeResponse
-	30,  // 129: lockstep.driver.v1.Driver.CreateSnapshot:output_type -> lockstep.driver.v1.SnapshotResponse
-	23,  // 130: lockstep.driver.v1.Driver.DeleteSnapshot:output_type -> lockstep.driver.v1.Done
-	55,  // 131: lockstep.driver.v1.Driver.Failover:output_type -> lockstep.driver.v1.FailoverResponse
-	23,  // 132: lockstep.driver.v1.Driver.FailoverCompleted:output_type -> lockstep.driver.v1.Done
-	23,  // 133: lockstep.driver.v1.Driver.Demote:output_type -> lockstep.driver.v1.Done
-	26,  // 134: lockstep.driver.v1.Driver.CreateVolumeFrom:output_type -> lockstep.driver.v1.VolumeResponse
-	32,  // 135: lockstep.driver.v1.Driver.ManageVolume:output_type -> lockstep.driver.v1.ManageVolumeResponse
-	23,  // 136: lockstep.driver.v1.Driver.UnmanageVolume:output_type -> lockstep.driver.v1.Done
-	34,  // 137: lockstep.driver.v1.Driver.ManageableVolumes:output_type -> lockstep.driver.v1.ManageableVolumesResponse
-	26,  // 138: lockstep.driver.v1.Driver.RetypeVolume:output_type -> lockstep.driver.v1.VolumeResponse
-	38,  // 139: lockstep.driver.v1.Driver.InitializeConnection:output_type -> lockstep.driver.v1.ConnectionResponse
-	23,  // 140: lockstep.driver.v1.Driver.TerminateConnection:output_type -> lockstep.driver.v1.Done
-	23,  // 141: lockstep.driver.v1.Driver.CloseSite:output_type -> lockstep.driver.v1.Done
-	40,  // 142: lockstep.driver.v1.Driver.ResyncSite:output_type -> lockstep.driver.v1.ResyncResponse
-	47,  // 143: lockstep.driver.v1.Inventory.Find:output_type -> lockstep.driver.v1.FindResponse
-	23,  // 144: lockstep.driver.v1.Inventory.Discard:output_type -> lockstep.driver.v1.Done
-	23,  // 145: lockstep.driver.v1.Upkeep.Tend:output_type -> lockstep.driver.v1.Done
-	116, // [116:146] is the sub-list for method output_type
-	86,  // [86:116] is the sub-list for method input_type
-	86,  // [86:86] is the sub-list for extension type_name
-	86,  // [86:86] is the sub-list for extension extendee
-	0,   // [0:86] is the sub-list for field type_name
+	8,   // 0: lockstep.driver.v1.TendRequest.call:type_name -> lockstep.driver.v1.Call
+	11,  // 1: lockstep.driver.v1.TendRequest.in_use:type_name -> lockstep.driver.v1.Volume
+	10,  // 2: lockstep.driver.v1.Group.type:type_name -> lockstep.driver.v1.VolumeType
+	10,  // 3: lockstep.driver.v1.Group.volume_types:type_name -> lockstep.driver.v1.VolumeType
+	8,   // 4: lockstep.driver.v1.ChangeGroupRequest.call:type_name -> lockstep.driver.v1.Call
+	3,   // 5: lockstep.driver.v1.ChangeGroupRequest.group:type_name -> lockstep.driver.v1.Group
+	11,  // 6: lockstep.driver.v1.ChangeGroupRequest.volumes:type_name -> lockstep.driver.v1.Volume
+	11,  // 7: lockstep.driver.v1.ChangeGroupRequest.removed:type_name -> lockstep.driver.v1.Volume
+	9,   // 8: lockstep.driver.v1.GroupResponse.failure:type_name -> lockstep.driver.v1.Failure
+	7,   // 9: lockstep.driver.v1.Call.token:type_name -> lockstep.driver.v1.Token
+	0,   // 10: lockstep.driver.v1.Failure.codes:type_name -> lockstep.driver.v1.Code
+	62,  // 11: lockstep.driver.v1.VolumeType.extra_specs:type_name -> lockstep.driver.v1.VolumeType.ExtraSpecsEntry
+	10,  // 12: lockstep.driver.v1.Volume.type:type_name -> lockstep.driver.v1.VolumeType
+	63,  // 13: lockstep.driver.v1.Volume.metadata:type_name -> lockstep.driver.v1.Volume.MetadataEntry
+	12,  // 14: lockstep.driver.v1.Volume.details:type_name -> lockstep.driver.v1.Details
+	64,  // 15: lockstep.driver.v1.Details.metadata:type_name -> lockstep.driver.v1.Details.MetadataEntry
+	65,  // 16: lockstep.driver.v1.Details.admin_metadata:type_name -> lockstep.driver.v1.Details.AdminMetadataEntry
+	13,  // 17: lockstep.driver.v1.Details.attachments:type_name -> lockstep.driver.v1.Attachment
+	3,   // 18: lockstep.driver.v1.Details.group:type_name -> lockstep.driver.v1.Group
+	11,  // 19: lockstep.driver.v1.Snapshot.volume:type_name -> lockstep.driver.v1.Volume
+	12,  // 20: lockstep.driver.v1.Snapshot.details:type_name -> lockstep.driver.v1.Details
+	8,   // 21: lockstep.driver.v1.OpenRequest.call:type_name -> lockstep.driver.v1.Call
+	66,  // 22: lockstep.driver.v1.OpenRequest.identities:type_name -> lockstep.driver.v1.OpenRequest.IdentitiesEntry
+	9,   // 23: lockstep.driver.v1.OpenResponse.failure:type_name -> lockstep.driver.v1.Failure
+	6,   // 24: lockstep.driver.v1.OpenResponse.capabilities:type_name -> lockstep.driver.v1.Capabilities
+	19,  // 25: lockstep.driver.v1.OpenResponse.about:type_name -> lockstep.driver.v1.About
+	67,  // 26: lockstep.driver.v1.WantedLocksResponse.locks:type_name -> lockstep.driver.v1.WantedLocksResponse.LocksEntry
+	9,   // 27: lockstep.driver.v1.GrantLockRequest.failure:type_name -> lockstep.driver.v1.Failure
+	9,   // 28: lockstep.driver.v1.Done.failure:type_name -> lockstep.driver.v1.Failure
+	8,   // 29: lockstep.driver.v1.BackendRequest.call:type_name -> lockstep.driver.v1.Call
+	8,   // 30: lockstep.driver.v1.VolumeRequest.call:type_name -> lockstep.driver.v1.Call
+	11,  // 31: lockstep.driver.v1.VolumeRequest.volume:type_name -> lockstep.driver.v1.Volume
+	9,   // 32: lockstep.driver.v1.VolumeResponse.failure:type_name -> lockstep.driver.v1.Failure
+	14,  // 33: lockstep.driver.v1.VolumeResponse.update:type_name -> lockstep.driver.v1.VolumeUpdate
+	8,   // 34: lockstep.driver.v1.CopyRequest.call:type_name -> lockstep.driver.v1.Call
+	11,  // 35: lockstep.driver.v1.CopyRequest.volume:type_name -> lockstep.driver.v1.Volume
+	11,  // 36: lockstep.driver.v1.CopyRequest.source_volume:type_name -> lockstep.driver.v1.Volume
+	15,  // 37: lockstep.driver.v1.CopyRequest.source_snapshot:type_name -> lockstep.driver.v1.Snapshot
+	8,   // 38: lockstep.driver.v1.ExtendVolumeRequest.call:type_name -> lockstep.driver.v1.Call
+	11,  // 39: lockstep.driver.v1.ExtendVolumeRequest.volume:type_name -> lockstep.driver.v1.Volume
+	8,   // 40: lockstep.driver.v1.SnapshotRequest.call:type_name -> lockstep.driver.v1.Call
+	15,  // 41: lockstep.driver.v1.SnapshotRequest.snapshot:type_name -> lockstep.driver.v1.Snapshot
+	9,   // 42: lockstep.driver.v1.SnapshotResponse.failure:type_name -> lockstep.driver.v1.Failure
+	16,  // 43: lockstep.driver.v1.SnapshotResponse.update:type_name -> lockstep.driver.v1.SnapshotUpdate
+	8,   // 44: lockstep.driver.v1.ManageVolumeRequest.call:type_name -> lockstep.driver.v1.Call
+	11,  // 45: lockstep.driver.v1.ManageVolumeRequest.volume:type_name -> lockstep.driver.v1.Volume
+	9,   // 46: lockstep.driver.v1.ManageVolumeResponse.failure:type_name -> lockstep.driver.v1.Failure
+	14,  // 47: lockstep.driver.v1.ManageVolumeResponse.update:type_name -> lockstep.driver.v1.VolumeUpdate
+	8,   // 48: lockstep.driver.v1.ManageableVolumesRequest.call:type_name -> lockstep.driver.v1.Call
+	11,  // 49: lockstep.driver.v1.ManageableVolumesRequest.known:type_name -> lockstep.driver.v1.Volume
+	9,   // 50: lockstep.driver.v1.ManageableVolumesResponse.failure:type_name -> lockstep.driver.v1.Failure
+	38,  // 51: lockstep.driver.v1.ManageableVolumesResponse.volumes:type_name -> lockstep.driver.v1.ManageableVolume
+	8,   // 52: lockstep.driver.v1.RetypeVolumeRequest.call:type_name -> lockstep.driver.v1.Call
+	11,  // 53: lockstep.driver.v1.RetypeVolumeRequest.volume:type_name -> lockstep.driver.v1.Volume
+	10,  // 54: lockstep.driver.v1.RetypeVolumeRequest.type:type_name -> lockstep.driver.v1.VolumeType
+	15,  // 55: lockstep.driver.v1.RetypeVolumeRequest.snapshots:type_name -> lockstep.driver.v1.Snapshot
+	8,   // 56: lockstep.driver.v1.ConnectionRequest.call:type_name -> lockstep.driver.v1.Call
+	11,  // 57: lockstep.driver.v1.ConnectionRequest.volume:type_name -> lockstep.driver.v1.Volume
+	9,   // 58: lockstep.driver.v1.ConnectionResponse.failure:type_name -> lockstep.driver.v1.Failure
+	14,  // 59: lockstep.driver.v1.ConnectionResponse.update:type_name -> lockstep.driver.v1.VolumeUpdate
+	8,   // 60: lockstep.driver.v1.SiteRequest.call:type_name -> lockstep.driver.v1.Call
+	11,  // 61: lockstep.driver.v1.SiteRequest.volumes:type_name -> lockstep.driver.v1.Volume
+	11,  // 62: lockstep.driver.v1.SiteRequest.others:type_name -> lockstep.driver.v1.Volume
+	9,   // 63: lockstep.driver.v1.ResyncResponse.failure:type_name -> lockstep.driver.v1.Failure
+	9,   // 64: lockstep.driver.v1.SitesResponse.failure:type_name -> lockstep.driver.v1.Failure
+	46,  // 65: lockstep.driver.v1.SitesResponse.sites:type_name -> lockstep.driver.v1.Site
+	7,   // 66: lockstep.driver.v1.Site.token:type_name -> lockstep.driver.v1.Token
+	7,   // 67: lockstep.driver.v1.Site.since:type_name -> lockstep.driver.v1.Token
+	47,  // 68: lockstep.driver.v1.Site.aside:type_name -> lockstep.driver.v1.Aside
+	8,   // 69: lockstep.driver.v1.DiscardRequest.call:type_name -> lockstep.driver.v1.Call
+	8,   // 70: lockstep.driver.v1.FindRequest.call:type_name -> lockstep.driver.v1.Call
+	11,  // 71: lockstep.driver.v1.FindRequest.volumes:type_name -> lockstep.driver.v1.Volume
+	15,  // 72: lockstep.driver.v1.FindRequest.snapshots:type_name -> lockstep.driver.v1.Snapshot
+	51,  // 73: lockstep.driver.v1.FindRequest.groups:type_name -> lockstep.driver.v1.GroupSite
+	9,   // 74: lockstep.driver.v1.FindResponse.failure:type_name -> lockstep.driver.v1.Failure
+	52,  // 75: lockstep.driver.v1.FindResponse.volumes:type_name -> lockstep.driver.v1.FoundVolume
+	53,  // 76: lockstep.driver.v1.FindResponse.snapshots:type_name -> lockstep.driver.v1.FoundSnapshot
+	51,  // 77: lockstep.driver.v1.FindResponse.groups:type_name -> lockstep.driver.v1.GroupSite
+	14,  // 78: lockstep.driver.v1.FoundVolume.update:type_name -> lockstep.driver.v1.VolumeUpdate
+	9,   // 79: lockstep.driver.v1.StatsResponse.problem:type_name -> lockstep.driver.v1.Failure
+	55,  // 80: lockstep.driver.v1.StatsResponse.targets:type_name -> lockstep.driver.v1.TargetStats
+	8,   // 81: lockstep.driver.v1.FailoverRequest.call:type_name -> lockstep.driver.v1.Call
+	11,  // 82: lockstep.driver.v1.FailoverRequest.volumes:type_name -> lockstep.driver.v1.Volume
+	57,  // 83: lockstep.driver.v1.FailoverRequest.groups:type_name -> lockstep.driver.v1.GroupMove
+	11,  // 84: lockstep.driver.v1.FailoverRequest.others:type_name -> lockstep.driver.v1.Volume
+	3,   // 85: lockstep.driver.v1.GroupMove.group:type_name -> lockstep.driver.v1.Group
+	9,   // 86: lockstep.driver.v1.FailoverResponse.failure:type_name -> lockstep.driver.v1.Failure
+	59,  // 87: lockstep.driver.v1.FailoverResponse.volumes:type_name -> lockstep.driver.v1.VolumeResult
+	1,   // 88: lockstep.driver.v1.FailoverResponse.old_site:type_name -> lockstep.driver.v1.OldSite
+	14,  // 89: lockstep.driver.v1.VolumeResult.update:type_name -> lockstep.driver.v1.VolumeUpdate
+	8,   // 90: lockstep.driver.v1.FailoverCompletedRequest.call:type_name -> lockstep.driver.v1.Call
+	51,  // 91: lockstep.driver.v1.FailoverCompletedRequest.groups:type_name -> lockstep.driver.v1.GroupSite
+	8,   // 92: lockstep.driver.v1.DemoteRequest.call:type_name -> lockstep.driver.v1.Call
+	11,  // 93: lockstep.driver.v1.DemoteRequest.volumes:type_name -> lockstep.driver.v1.Volume
+	57,  // 94: lockstep.driver.v1.DemoteRequest.groups:type_name -> lockstep.driver.v1.GroupMove
+	17,  // 95: lockstep.driver.v1.Driver.Open:input_type -> lockstep.driver.v1.OpenRequest
+	20,  // 96: lockstep.driver.v1.Driver.Renew:input_type -> lockstep.driver.v1.RenewRequest
+	21,  // 97: lockstep.driver.v1.Driver.Cancel:input_type -> lockstep.driver.v1.CancelRequest
+	22,  // 98: lockstep.driver.v1.Driver.Close:input_type -> lockstep.driver.v1.CloseRequest
+	44,  // 99: lockstep.driver.v1.Driver.Sites:input_type -> lockstep.driver.v1.SitesRequest
+	23,  // 100: lockstep.driver.v1.Driver.WantedLocks:input_type -> lockstep.driver.v1.WantedLocksRequest
+	25,  // 101: lockstep.driver.v1.Driver.GrantLock:input_type -> lockstep.driver.v1.GrantLockRequest
+	27,  // 102: lockstep.driver.v1.Driver.Stats:input_type -> lockstep.driver.v1.BackendRequest
+	27,  // 103: lockstep.driver.v1.Driver.FreezeBackend:input_type -> lockstep.driver.v1.BackendRequest
+	27,  // 104: lockstep.driver.v1.Driver.ThawBackend:input_type -> lockstep.driver.v1.BackendRequest
+	28,  // 105: lockstep.driver.v1.Driver.CreateVolume:input_type -> lockstep.driver.v1.VolumeRequest
+	28,  // 106: lockstep.driver.v1.Driver.DeleteVolume:input_type -> lockstep.driver.v1.VolumeRequest
+	31,  // 107: lockstep.driver.v1.Driver.ExtendVolume:input_type -> lockstep.driver.v1.ExtendVolumeRequest
+	32,  // 108: lockstep.driver.v1.Driver.CreateSnapshot:input_type -> lockstep.driver.v1.SnapshotRequest
+	32,  // 109: lockstep.driver.v1.Driver.DeleteSnapshot:input_type -> lockstep.driver.v1.SnapshotRequest
+	56,  // 110: lockstep.driver.v1.Driver.Failover:input_type -> lockstep.driver.v1.FailoverRequest
+	60,  // 111: lockstep.driver.v1.Driver.FailoverCompleted:input_type -> lockstep.driver.v1.FailoverCompletedRequest
+	61,  // 112: lockstep.driver.v1.Driver.Demote:input_type -> lockstep.driver.v1.DemoteRequest
+	30,  // 113: lockstep.driver.v1.Driver.CreateVolumeFrom:input_type -> lockstep.driver.v1.CopyRequest
+	34,  // 114: lockstep.driver.v1.Driver.ManageVolume:input_type -> lockstep.driver.v1.ManageVolumeRequest
+	28,  // 115: lockstep.driver.v1.Driver.UnmanageVolume:input_type -> lockstep.driver.v1.VolumeRequest
+	36,  // 116: lockstep.driver.v1.Driver.ManageableVolumes:input_type -> lockstep.driver.v1.ManageableVolumesRequest
+	39,  // 117: lockstep.driver.v1.Driver.RetypeVolume:input_type -> lockstep.driver.v1.RetypeVolumeRequest
+	40,  // 118: lockstep.driver.v1.Driver.InitializeConnection:input_type -> lockstep.driver.v1.ConnectionRequest
+	40,  // 119: lockstep.driver.v1.Driver.TerminateConnection:input_type -> lockstep.driver.v1.ConnectionRequest
+	42,  // 120: lockstep.driver.v1.Driver.CloseSite:input_type -> lockstep.driver.v1.SiteRequest
+	42,  // 121: lockstep.driver.v1.Driver.ResyncSite:input_type -> lockstep.driver.v1.SiteRequest
+	49,  // 122: lockstep.driver.v1.Inventory.Find:input_type -> lockstep.driver.v1.FindRequest
+	48,  // 123: lockstep.driver.v1.Inventory.Discard:input_type -> lockstep.driver.v1.DiscardRequest
+	2,   // 124: lockstep.driver.v1.Upkeep.Tend:input_type -> lockstep.driver.v1.TendRequest
+	4,   // 125: lockstep.driver.v1.Groups.ChangeGroup:input_type -> lockstep.driver.v1.ChangeGroupRequest
+	18,  // 126: lockstep.driver.v1.Driver.Open:output_type -> lockstep.driver.v1.OpenResponse
+	26,  // 127: lockstep.driver.v1.Driver.Renew:output_type -> lockstep.driver.v1.Done
+	26,  // 128: lockstep.driver.v1.Driver.Cancel:output_type -> lockstep.driver.v1.Done
+	26,  // 129: lockstep.driver.v1.Driver.Close:output_type -> lockstep.driver.v1.Done
+	45,  // 130: lockstep.driver.v1.Driver.Sites:output_type -> lockstep.driver.v1.SitesResponse
+	24,  // 131: lockstep.driver.v1.Driver.WantedLocks:output_type -> lockstep.driver.v1.WantedLocksResponse
+	26,  // 132: lockstep.driver.v1.Driver.GrantLock:output_type -> lockstep.driver.v1.Done
+	54,  // 133: lockstep.driver.v1.Driver.Stats:output_type -> lockstep.driver.v1.StatsResponse
+	26,  // 134: lockstep.driver.v1.Driver.FreezeBackend:output_type -> lockstep.driver.v1.Done
+	26,  // 135: lockstep.driver.v1.Driver.ThawBackend:output_type -> lockstep.driver.v1.Done
+	29,  // 136: lockstep.driver.v1.Driver.CreateVolume:output_type -> lockstep.driver.v1.VolumeResponse
+	26,  // 137: lockstep.driver.v1.Driver.DeleteVolume:output_type -> lockstep.driver.v1.Done
+	29,  // 138: lockstep.driver.v1.Driver.ExtendVolume:output_type -> lockstep.driver.v1.VolumeResponse
+	33,  // 139: lockstep.driver.v1.Driver.CreateSnapshot:output_type -> lockstep.driver.v1.SnapshotResponse
+	26,  // 140: lockstep.driver.v1.Driver.DeleteSnapshot:output_type -> lockstep.driver.v1.Done
+	58,  // 141: lockstep.driver.v1.Driver.Failover:output_type -> lockstep.driver.v1.FailoverResponse
+	26,  // 142: lockstep.driver.v1.Driver.FailoverCompleted:output_type -> lockstep.driver.v1.Done
+	26,  // 143: lockstep.driver.v1.Driver.Demote:output_type -> lockstep.driver.v1.Done
+	29,  // 144: lockstep.driver.v1.Driver.CreateVolumeFrom:output_type -> lockstep.driver.v1.VolumeResponse
+	35,  // 145: lockstep.driver.v1.Driver.ManageVolume:output_type -> lockstep.driver.v1.ManageVolumeResponse
+	26,  // 146: lockstep.driver.v1.Driver.UnmanageVolume:output_type -> lockstep.driver.v1.Done
+	37,  // 147: lockstep.driver.v1.Driver.ManageableVolumes:output_type -> lockstep.driver.v1.ManageableVolumesResponse
+	29,  // 148: lockstep.driver.v1.Driver.RetypeVolume:output_type -> lockstep.driver.v1.VolumeResponse
+	41,  // 149: lockstep.driver.v1.Driver.InitializeConnection:output_type -> lockstep.driver.v1.ConnectionResponse
+	26,  // 150: lockstep.driver.v1.Driver.TerminateConnection:output_type -> lockstep.driver.v1.Done
+	26,  // 151: lockstep.driver.v1.Driver.CloseSite:output_type -> lockstep.driver.v1.Done
+	43,  // 152: lockstep.driver.v1.Driver.ResyncSite:output_type -> lockstep.driver.v1.ResyncResponse
+	50,  // 153: lockstep.driver.v1.Inventory.Find:output_type -> lockstep.driver.v1.FindResponse
+	26,  // 154: lockstep.driver.v1.Inventory.Discard:output_type -> lockstep.driver.v1.Done
+	26,  // 155: lockstep.driver.v1.Upkeep.Tend:output_type -> lockstep.driver.v1.Done
+	5,   // 156: lockstep.driver.v1.Groups.ChangeGroup:output_type -> lockstep.driver.v1.GroupResponse
+	126, // [126:157] is the sub-list for method output_type
+	95,  // [95:126] is the sub-list for method input_type
+	95,  // [95:95] is the sub-list for extension type_name
+	95,  // [95:95] is the sub-list for extension extendee
+	0,   // [0:95] is the sub-list for field type_name
 }
 
 func init() { file_driver_proto_init() }
@@ -5092,18 +5433,19 @@ func file_driver_proto_init() {
 	if File_driver_proto != nil {
 		return
 	}
-	file_driver_proto_msgTypes[9].OneofWrappers = []any{}
-	file_driver_proto_msgTypes[11].OneofWrappers = []any{}
-	file_driver_proto_msgTypes[47].OneofWrappers = []any{}
+	file_driver_proto_msgTypes[3].OneofWrappers = []any{}
+	file_driver_proto_msgTypes[12].OneofWrappers = []any{}
+	file_driver_proto_msgTypes[14].OneofWrappers = []any{}
+	file_driver_proto_msgTypes[50].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_driver_proto_rawDesc), len(file_driver_proto_rawDesc)),
 			NumEnums:      2,
-			NumMessages:   63,
+			NumMessages:   66,
 			NumExtensions: 0,
-			NumServices:   3,
+			NumServices:   4,
 		},
 		GoTypes:           file_driver_proto_goTypes,
 		DependencyIndexes: file_driver_proto_depIdxs,
