@@ -18,12 +18,13 @@ sys.path.insert(1, str(pathlib.Path(__file__).resolve().parent.parent / "python"
 from lockstep_driver import Driver, Failed, allowed, pb, serve
 
 import home
+from pools import Pools, number  # subclasses import number from here
 
 log = logging.getLogger("driver")
 
 CALLS = """create_volume create_volume_from delete_volume extend_volume create_snapshot delete_snapshot retype_volume manage_volume
     unmanage_volume manageable_volumes initialize_connection terminate_connection stats freeze_backend thaw_backend failover
-    failover_completed demote close_site resync_site""".split()
+    failover_completed demote close_site resync_site change_group""".split()
 
 
 class CinderDriver(Driver):
@@ -44,37 +45,39 @@ class CinderDriver(Driver):
 
     def __init__(self, request, options):
         thread = home.Home()
-        thread.hosting(self.load)(request, options)
+        thread.hosting(self._load)(request, options)
         for name in filter(lambda name: hasattr(self, name), CALLS):
             call = hiding.in_errors(getattr(self, name))
             setattr(self, name, thread.hosting(call) if self.concurrency == 1 else call)
         self.tend = thread.hosting(hiding.in_errors(self.tend))
 
-    def load(self, request, options):
+    def _load(self, request, options):
         # Cinder takes seconds to load. An answer about the sites must not wait for it.
-        global context, exception, hiding, initiators, records, surroundings
+        global context, exception, groups, hiding, initiators, records, surroundings
         os.environ.setdefault("EVENTLET_THREADPOOL_SIZE", "0")  # before it loads: its threads cannot serve several threads of ours
         from cinder import context, exception, objects
         from oslo_utils import importutils
         objects.register_all()  # the other modules of Cinder need it when they load
+        import groups
         import hiding
         import initiators
-        import pools
         import records
         import surroundings
 
         self.service, self.backend, self.cluster = request.host, request.host.split("@")[-1], request.cluster
-        self.pools = pools.Pools(options.get("volume_backend_name") or self.backend, options.get("pool"))
+        self.pool_name, self.host = options.get("pool"), f"{request.host}#{self.backend}"
+        self._pools = Pools(options.get("volume_backend_name") or self.backend, self.pool_name)
         options = surroundings.with_secrets({key: value for key, value in options.items() if key not in ("identities", "pool")})
         configuration = surroundings.configure(self.backend, options, request.directory)
         surroundings.replace_services()
         surroundings.guard()
         hiding.in_logs()
-        self.site = request.active_backend_id or "default"  # where the driver works; None while a failover has left that open
+        self._site = request.active_backend_id or "default"  # where the driver works; None while a failover has left that open
         self.driver = importutils.import_object(
             options["volume_driver"], configuration=configuration, db=surroundings.Database(), host=request.host,
-            cluster_name=self.cluster or None, is_vol_db_empty=not request.used, active_backend_id=None if self.site == "default" else self.site)
+            cluster_name=self.cluster or None, is_vol_db_empty=not request.used, active_backend_id=None if self._site == "default" else self._site)
         self.context = context.get_admin_context()
+        self._groups = groups.Groups(self.driver, self.context, self.volume)
         if self.cluster and not self.driver.SUPPORTS_ACTIVE_ACTIVE:
             raise Failed("this driver cannot serve a cluster, because it expects no other service at its storage", pb.CODE_UNSUPPORTED)
         self.driver.do_setup(self.context)
@@ -98,7 +101,7 @@ class CinderDriver(Driver):
         self.driver.check_for_setup_error()
         try:
             self.driver.init_capabilities()
-            stats = self.measure()
+            stats, _ = self.measure()
             self.vendor, self.protocol = stats.get("vendor_name", ""), first(stats.get("storage_protocol", ""))
         except Exception as error:  # the driver must open even if the active site is lost
             log.warning("storage not measured: %s", error)
@@ -108,6 +111,8 @@ class CinderDriver(Driver):
         has = {"copy", "connect", "retype", "whole", "export", "tend"}
         if self.overrides("manage_existing") and self.overrides("get_manageable_volumes"):
             has |= {"manage", "known"}
+        if self.overrides("create_group"):
+            has |= {"keeps_groups", "groups"} if self.overrides("failover_replication") else {"keeps_groups"}
         if self.driver.SUPPORTS_ACTIVE_ACTIVE and self.overrides("failover_completed"):
             has |= {"failover", "active_active"}
         elif self.overrides("failover_host"):
@@ -118,15 +123,22 @@ class CinderDriver(Driver):
         return not getattr(type(self.driver), method, self.capabilities).__module__ in ("cinder.volume.driver", __name__)
 
     def volume(self, message, pool=None, **changes):
-        pool = pool or self.pool_of(message)
-        return records.volume(message, f"{self.service}#{pool}", self.cluster and f"{self.cluster}#{pool}", **changes)
+        pool = pool or self._pool_of(message)
+        return records.volume(message, *self._place(pool), **changes)
 
-    def pool_of(self, message):
-        return records.kept(message).get("pool") or self.pools.unrecorded()
+    def _place(self, pool):
+        return f"{self.service}#{pool}", self.cluster and f"{self.cluster}#{pool}"
 
-    def placed(self, reported, pool):
+    def _some_pool(self, message):
+        """Return the pool of a volume in a list, where one without a record must not fail the others."""
+        return records.kept(message).get("pool") or self._pools.names()[0]
+
+    def _pool_of(self, message):
+        return records.kept(message).get("pool") or self._pools.unrecorded()
+
+    def _placed(self, reported, pool):
         """Return the update of a new volume with its pool, if the driver has several."""
-        return {**(reported or {}), "pool": pool} if self.pools.several else reported
+        return {**(reported or {}), "pool": pool} if self._pools.several else reported
 
     # Volumes. A Cinder driver need not succeed when its work is done already, so a repeated call looks first.
 
@@ -137,33 +149,53 @@ class CinderDriver(Driver):
     def snapshot_exists(self, snapshot):
         return looked_up(lambda: self.driver.manage_existing_snapshot_get_size(snapshot, {"source-name": snapshot.name})) is not None
 
-    def create(self, request, pool, make):
-        """Create a volume. One that is left from a lost call may be incomplete, and begins again."""
-        message = request.volume
-        volume = self.volume(message, pool)
-        if not request.call.first and self.size(volume) is not None:
+    def create(self, message, size, make, pool=None, first=False):
+        """Create a volume of a given size, and extend it if it should be larger.
+
+        A volume that is left from a lost call may be incomplete, and begins again.
+        """
+        pool = pool or self._pool_of(message)
+        volume = self.volume(message, pool, size=size)
+        if not first and self.size(volume) is not None:
             if message.status != "creating":
                 return None
             self.driver.delete_volume(volume)
-        return {"update": records.update(self.placed(make(volume), pool), volume, message)}
+        update = records.update(self._placed(make(volume), pool), volume, message)
+        if size < message.size_gib:
+            self.driver.extend_volume(self.volume(message, pool, size=size, **update), message.size_gib)
+        return {"update": update}
 
     def create_volume(self, request):
         message = request.volume
-        return self.create(request, self.pools.choose(message.id, message.size_gib, message.type.extra_specs), self.driver.create_volume)
+        return self.create(message, message.size_gib, self.driver.create_volume, self._pool_for(request), request.call.first)
+
+    def _pool_for(self, request):
+        """Return the pool of a new volume: that of its group, or that in which a lost call has left it."""
+        message, names = request.volume, self._pools.names()
+        if message.details.HasField("group"):
+            return records.pool_of_group(message.details.group) or names[0]
+        searched = [] if request.call.first or len(names) < 2 else names
+        left = [pool for pool in searched if self.size(self.volume(message, pool)) is not None]
+        if len(left) == 1:  # some drivers find it whatever the pool
+            return left[0]
+        return self._pools.choose(message.id, message.size_gib, message.type.extra_specs)
 
     def create_volume_from(self, request):
         """Create a copy in the pool of its source."""
+        message, first_try = request.volume, request.call.first
         if request.HasField("source_volume"):
-            source = self.volume(request.source_volume)
-            return self.create(request, self.pool_of(request.source_volume), lambda volume: self.driver.create_cloned_volume(volume, source))
-        source = self.snapshot(request.source_snapshot)
-        return self.create(request, self.pool_of(request.source_snapshot.volume), lambda volume: self.driver.create_volume_from_snapshot(volume, source))
+            source, pool = self.volume(request.source_volume), self._pool_of(request.source_volume)
+            return self.create(message, message.size_gib, lambda volume: self.driver.create_cloned_volume(volume, source), pool, first_try)
+        source, pool = self.snapshot(request.source_snapshot), self._pool_of(request.source_snapshot.volume)
+        return self.create(message, message.size_gib, lambda volume: self.driver.create_volume_from_snapshot(volume, source), pool, first_try)
 
     def delete_volume(self, request):
         message = request.volume
-        never_placed = len(self.pools.names()) > 1 and "pool" not in records.kept(message) and not message.details.replication_status
-        for pool in self.pools.names() if never_placed else [None]:  # a failed creation may have left something in any
+        never_placed = len(self._pools.names()) > 1 and "pool" not in records.kept(message) and not message.details.replication_status
+        for pool in self._pools.names() if never_placed else [None]:  # a failed creation may have left something in any
             volume = self.volume(message, pool)
+            if volume.group:
+                self._groups.release(volume)
             self.driver.remove_export(self.context, volume)
             self.driver.delete_volume(volume)
 
@@ -191,7 +223,7 @@ class CinderDriver(Driver):
         new = records.volume_type(request.type, request.replicated)
         specs = {key: (old.volume_type.extra_specs.get(key), new.extra_specs.get(key)) for key in {**old.volume_type.extra_specs, **new.extra_specs}}
         limits = {key[len(records.LIMIT):]: values for key, values in specs.items() if key.startswith(records.LIMIT)}
-        host = {"host": old.host, "cluster_name": old.cluster_name, "capabilities": self.pools.stats(self.pool_of(request.volume))}
+        host = {"host": old.host, "cluster_name": old.cluster_name, "capabilities": self._pools.stats(self._pool_of(request.volume))}
         done = self.driver.retype(self.context, old, new, {"extra_specs": specs, "qos_specs": limits, "encryption": {}}, host)
         done, update = done if isinstance(done, tuple) else (done, None)
         if not done:
@@ -199,10 +231,10 @@ class CinderDriver(Driver):
         return {"update": records.update(update, old, request.volume)}
 
     def manage_volume(self, request):
-        volumes = {pool: self.volume(request.volume, pool, status="managing") for pool in self.pools.names()}
+        volumes = {pool: self.volume(request.volume, pool, status="managing") for pool in self._pools.names()}
         for pool, volume in {} if request.call.first else volumes.items():
             if (size := self.size(volume)) is not None:  # an earlier call has adopted it
-                return {"size_gib": size, "update": records.update(self.placed(None, pool), volume, request.volume)}
+                return {"size_gib": size, "update": records.update(self._placed(None, pool), volume, request.volume)}
         reference = json.loads(request.reference) if request.reference.startswith("{") else {"source-name": request.reference}
         if reference.get("source-name", request.reference) != request.reference:  # Lockstep could not tell whose data it is
             raise Failed("give the name of the data without JSON", pb.CODE_INVALID)
@@ -210,16 +242,16 @@ class CinderDriver(Driver):
         pool = next((pool for pool in others if looked_up(lambda: self.driver.manage_existing_get_size(volumes[pool], reference))), last)
         volume = volumes[pool]
         size = self.driver.manage_existing_get_size(volume, reference)
-        return {"size_gib": size, "update": records.update(self.placed(self.driver.manage_existing(volume, reference), pool), volume, request.volume)}
+        return {"size_gib": size, "update": records.update(self._placed(self.driver.manage_existing(volume, reference), pool), volume, request.volume)}
 
     def unmanage_volume(self, request):
-        if request.volume.size_gib or not self.pools.several:  # else it was never adopted, and has no pool
+        if request.volume.size_gib or not self._pools.several:  # else it was never adopted, and has no pool
             volume = self.volume(request.volume)
             self.driver.remove_export(self.context, volume)
             self.driver.unmanage(volume)
 
     def manageable_volumes(self, request):
-        known = [self.volume(volume, records.kept(volume).get("pool") or self.pools.names()[0]) for volume in request.known]
+        known = [self.volume(volume, self._some_pool(volume)) for volume in request.known]
         found = self.driver.get_manageable_volumes(known, None, 10**6, 0, ["reference"], ["asc"])
         return {"volumes": [{"reference": one["reference"].get("source-name") or json.dumps(one["reference"]), "size_gib": max(1, one["size"]),
                              "unsafe": "" if one["safe_to_manage"] else one["reason_not_safe"] or "the driver gives no reason"}
@@ -234,15 +266,15 @@ class CinderDriver(Driver):
             hiding.note(exported.get("provider_auth"))
             volume.update(exported)
             try:
-                answer = {"info": self.connect(volume, connector, "ro" if request.read_only else "rw")}
+                answer = {"info": self._connect(volume, connector, "ro" if request.read_only else "rw")}
             except Exception as error:
                 log.exception("initialize_connection failed")
                 answer = {"failure": {"codes": getattr(error, "codes", ()), "message": hiding.hide(f"{type(error).__name__}: {error}")}}
-                self.end_export(volume)
+                self._end_export(volume)
         data = json.dumps(rows, sort_keys=True) if rows else ""
         return {**answer, "update": records.update(None, volume, request.volume), "initiator_data": "" if data == request.initiator_data else data}
 
-    def connect(self, volume, connector, mode):
+    def _connect(self, volume, connector, mode):
         info = self.driver.initialize_connection(volume, connector)
         info["data"]["access_mode"] = mode
         if info["data"].get("discard") is None and self.driver.configuration.safe_get("report_discard_supported"):
@@ -255,26 +287,38 @@ class CinderDriver(Driver):
         with initiators.known(connector.get("initiator"), request.initiator_data):
             shared = self.driver.terminate_connection(volume, connector, force=False)
         if shared is not True and (request.attachment_id or len(volume.volume_attachment) < 2):
-            self.end_export(volume)
+            self._end_export(volume)
 
-    def end_export(self, volume):
+    def _end_export(self, volume):
         """Like Cinder, go on if the export stays. The deletion of the volume removes it."""
         try:
             self.driver.remove_export(self.context, volume)
         except Exception as error:
             log.warning("export of volume %s not removed: %s", volume.id, error)
 
+    def change_group(self, request):
+        message = request.group
+        specs = {key: value for kind in message.volume_types for key, value in kind.extra_specs.items()}
+        pool = self._pools.choose(message.id, 0, specs) if request.change == "create" else None
+        return self._groups.change(request, self._group(message, pool), pool)
+
+    def _group(self, message, pool=None):
+        return records.group(message, *self._place(pool or records.pool_of_group(message) or self._pools.names()[0]))
+
     # The backend
 
     def measure(self):
+        """Return the driver's statistics, and those of its first pool."""
         stats = self.driver.get_volume_stats(refresh=True)
-        self.pools.note(stats)
-        return stats
+        self._pools.note(stats)
+        name = self._pools.names()[0]
+        self.host = f"{self.service}#{name}"
+        return stats, self._pools.stats(name)
 
     def stats(self, request):
-        if self.measure().get("backend_state", "up") != "up":
+        if self.measure()[0].get("backend_state", "up") != "up":
             raise Failed("the driver reports that the backend is down")
-        return {"at": time.time_ns(), **self.pools.capacity()}
+        return {"at": time.time_ns(), **self._pools.capacity()}
 
     def targets(self):
         """Cinder's drivers do not say whether a target follows."""
@@ -290,30 +334,42 @@ class CinderDriver(Driver):
     def failover(self, request):
         if request.planned and not hasattr(self, "demote"):
             raise Failed("Cinder's drivers cannot rule out that a failover loses data", pb.CODE_UNABLE_TO_FAIL_OVER)
-        call = self.driver.failover if self.driver.SUPPORTS_ACTIVE_ACTIVE else self.driver.failover_host
-        volumes, self.site = [self.volume(volume) for volume in request.volumes], None
+        volumes = [self.volume(volume, self._some_pool(volume)) for volume in request.volumes]
+        kept = [self._group(move.group) for move in request.groups if move.HasField("group")]
+        if request.group and not kept:
+            raise Failed("the storage has no record of this group, so it fails over only with its backend", pb.CODE_UNABLE_TO_FAIL_OVER)
         try:
-            _, reported, _ = call(self.context, list(volumes), secondary_id=request.target, groups=[])
+            updates = self._groups.fail_over(kept[0], volumes, request.target) if request.group else self._fail_over(volumes, kept, request.target)
         except exception.InvalidReplicationTarget as error:
             raise Failed(str(error), pb.CODE_INVALID_REPLICATION_TARGET) from error
         log.warning("site %s may still accept writes: Cinder's drivers do not say", getattr(request, "from"))
         # After Cinder's UnableToFailOver, some volumes may be promoted. So the outcome is unknown.
+        results = [records.result({"volume_id": volume.id, "updates": updates.get(volume.id, {})}, volume, message) for volume, message in zip(volumes, request.volumes)]
+        return {"volumes": [one for one in results if one["failed"] or one["update"]]}
+
+    def _fail_over(self, volumes, kept, target):
+        """Fail over the backend, and return the updates of its volumes by id."""
+        call, self._site = self.driver.failover if self.driver.SUPPORTS_ACTIVE_ACTIVE else self.driver.failover_host, None
+        for group in kept:
+            group.volumes = records.listed([volume for volume in volumes if volume.group_id == group.id])
+        _, reported, of_groups = call(self.context, list(volumes), secondary_id=target, groups=kept)
         updates = {one["volume_id"]: one.get("updates", {}) for one in reported if one}  # some drivers answer with empty entries
-        return {"volumes": [records.result(updates.get(volume.id, {}), volume, message) for volume, message in zip(volumes, request.volumes)]}
+        stayed = {one["group_id"] for one in of_groups or [] if groups.failed(one.get("updates"))}
+        return {**updates, **{volume.id: {"replication_status": "error"} for volume in volumes if volume.group_id in stayed}}
 
     def failover_completed(self, request):
         """Tell the driver only of a failover, and name the primary as Cinder does. Some drivers take any call for a switch."""
         site = request.active_backend_id
-        if self.driver.SUPPORTS_ACTIVE_ACTIVE and site != self.site:
+        if self.driver.SUPPORTS_ACTIVE_ACTIVE and site != self._site:
             try:
-                self.driver.failover_completed(self.context, self.primary() if site == "default" else site)
+                self.driver.failover_completed(self.context, self._primary() if site == "default" else site)
             except Exception:
                 allowed()
                 log.exception("the driver cannot switch to site %s, so it ends and is opened there", site)
                 os._exit(1)
-        self.site = site
+        self._site = site
 
-    def primary(self):
+    def _primary(self):
         """RBDDriver would take Cinder's empty name for leave to choose another target."""
         return "default" if "RBDDriver" in (kind.__name__ for kind in type(self.driver).__mro__) else ""
 
@@ -328,7 +384,7 @@ def looked_up(look):
         return None
 
 
-def snapshot_update(reported, snapshot):
+def snapshot_update(reported, snapshot=None):
     return {key: value for key, value in records.update(reported, snapshot).items() if key in ("provider_id", "provider_location")}
 
 

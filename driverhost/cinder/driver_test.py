@@ -19,6 +19,7 @@ objects.register_all()
 
 from cinder.volume.drivers import rbd
 
+import groups
 import hiding
 import home
 import pools
@@ -137,12 +138,41 @@ class Pools(unittest.TestCase):
                 call()
 
 
+class Groups(unittest.TestCase):
+    GROUP = pb.Group(id="9c1d3a52-8f0a-4c2e-9a55-0e1f3b1e7f10", status="available", replication_status="enabled", type={"id": "kind", "name": "pairs"})
+
+    def setUp(self):
+        lease.begin()
+        lease.wall.extend(lease.boottime() + 60 * 10**9)
+        driver.exception, driver.records, driver.groups = exception, records, groups
+        host = self.host = object.__new__(driver.CinderDriver)
+        host.service, host._pools, host.cluster, host.driver, host.context = "node@backend", pools.Pools("pool", None), "", mock.Mock(), None
+        host._groups = groups.Groups(host.driver, None, host.volume)
+        self.volume = pb.Volume(id=records.NIL, size_gib=1, details={"group": self.GROUP})
+
+    def test_a_volume_leaves_its_group_before_it_is_deleted(self):
+        self.host.driver.update_group.side_effect = ValueError("it has left already")
+        self.host.delete_volume(pb.VolumeRequest(volume=self.volume))
+        self.assertEqual([call[0] for call in self.host.driver.method_calls], ["update_group", "remove_export", "delete_volume"])
+        self.assertIsNone(self.host.driver.delete_volume.call_args.args[0].group_id)
+
+    def test_an_error_in_an_update_fails_the_call(self):
+        self.host.driver.update_group.return_value = None, [{"id": records.NIL, "status": "error"}], None
+        with self.assertRaisesRegex(Failed, "update_group"):
+            self.host.change_group(pb.ChangeGroupRequest(change="update", group=self.GROUP, volumes=[self.volume], added=[records.NIL]))
+
+    def test_the_volumes_of_a_group_that_stays_behind_have_failed(self):
+        self.host.driver.failover.return_value = "b", [], [{"group_id": self.GROUP.id, "updates": {"replication_status": "error"}}]
+        answer = self.host.failover(pb.FailoverRequest(target="b", volumes=[self.volume], groups=[{"id": self.GROUP.id, "group": self.GROUP}]))
+        self.assertEqual([one["failed"] for one in answer["volumes"]], [True])
+
+
 class Failback(unittest.TestCase):
     def test_rbddriver_returns_to_the_primary(self):
         ceph = object.__new__(rbd.RBDDriver)
         ceph._target_names, ceph._active_backend_id, ceph._get_target_config, ceph._set_default_secret_uuid = ["default", "b", "c"], "b", str, mock.Mock()
         host = object.__new__(driver.CinderDriver)
-        host.driver, host.site, host.context = ceph, "b", None
+        host.driver, host._site, host.context = ceph, "b", None
         host.failover_completed(pb.FailoverCompletedRequest(active_backend_id="default"))
         self.assertEqual(ceph._active_backend_id, "default")
 
@@ -175,7 +205,7 @@ class Adoption(unittest.TestCase):
 
     def setUp(self):
         self.host = object.__new__(driver.CinderDriver)
-        self.host.service, self.host.pools, self.host.cluster, self.host.driver = "node@backend", pools.Pools("pool", None), "", mock.Mock()
+        self.host.service, self.host._pools, self.host.cluster, self.host.driver = "node@backend", pools.Pools("pool", None), "", mock.Mock()
         driver.exception, driver.records = exception, records
 
     def test_names_are_references(self):

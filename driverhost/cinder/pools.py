@@ -3,8 +3,6 @@ import hashlib
 from collections.abc import Mapping
 from typing import Any
 
-from cinder.scheduler.filters import extra_specs_ops
-
 from lockstep_driver import Failed, pb
 
 Stats = dict[str, Any]
@@ -43,7 +41,7 @@ class Pools:
         return name
 
     def choose(self, volume_id: str, size: int, specs: Mapping[str, str]) -> str:
-        """Return the pool of a new volume. Its id decides, so that a repeated call finds what a lost one has left."""
+        """Return the pool of a new volume. Its id decides among those that fit."""
         if len(self._usable) < 2:
             return self.unrecorded()
         fitting = [name for name, pool in self._usable.items() if satisfies(pool, specs) and has_room(pool, size)]
@@ -63,6 +61,7 @@ class Pools:
 
 def satisfies(pool: Stats, specs: Mapping[str, str]) -> bool:
     """Compare the extra specs that name a capability of the pool, with the operators of Cinder's scheduler."""
+    from cinder.scheduler.filters import extra_specs_ops  # it takes long to load
     for key, wanted in specs.items():
         has = pool.get(key.removeprefix("capabilities:"))
         if has is not None and not any(extra_specs_ops.match(one, wanted) for one in (has if isinstance(has, list) else [has])):

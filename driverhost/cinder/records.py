@@ -49,13 +49,38 @@ def volume(message, host, cluster, **changes):
         "metadata": {**own.get("metadata", {}), **message.metadata}, "admin_metadata": {**own.get("admin_metadata", {}), **more.admin_metadata},
         "glance_metadata": {}, **changes,
     }
-    record = filled(objects.Volume, values)
-    record.volume_type, record.group = volume_type(message.type, message.replicated), None
+    record = filled(objects.Volume, {"group_id": more.group.id or None, "consistencygroup_id": status == "creating" and more.group.id or None, **values})
+    if "group" not in changes:
+        record.group = group(more.group, host, cluster) if more.HasField("group") else None
+    record.volume_type = volume_type(message.type, message.replicated)
     record.volume_attachment = objects.VolumeAttachmentList(objects=[attachment(one, record) for one in more.attachments])
     record.snapshots = objects.SnapshotList(objects=[])
     record.obj_reset_changes()
     setattr(_given, record.id, record)
     return record
+
+
+def listed(volumes):
+    return objects.VolumeList(objects=volumes)
+
+
+def group(message, host, cluster):
+    """Return the record of a group. Only a call for the group knows its volumes, and adds them."""
+    types = [volume_type(kind, False) for kind in message.volume_types]
+    record = filled(objects.Group, {
+        "id": message.id, "name": message.name or None, "description": message.description or None, "project_id": message.project_id or "lockstep",
+        "user_id": message.user_id or "lockstep", "host": host, "cluster_name": cluster or None, "availability_zone": "nova", "status": message.status,
+        "replication_status": message.replication_status, "group_type_id": message.type.id, "volume_type_ids": [kind.id for kind in types],
+        "created_at": moment(message.created_at), "updated_at": moment(message.created_at), "deleted": False})
+    record.volume_types, record.group_snapshots = objects.VolumeTypeList(objects=types), objects.GroupSnapshotList(objects=[])
+    record.obj_reset_changes()
+    setattr(_given, message.type.id, {"id": message.type.id, "name": message.type.name, "group_specs": dict(message.type.extra_specs)})
+    setattr(_given, record.id, record)
+    return record
+
+
+def pool_of_group(message):
+    return json.loads(message.provider_data or "{}").get("pool")
 
 
 def shared(message):
@@ -106,9 +131,9 @@ def forget():
 
 
 def given(_, id, *args, **kwargs):
-    """Return a volume of the current call, for a driver that looks it up in the database."""
+    """Return a volume or group of the current call, for a driver that looks it up in the database."""
     if not hasattr(_given, id):
-        raise Failed(f"the driver asks Cinder's database for volume {id}, which is not part of the call", pb.CODE_UNSUPPORTED)
+        raise Failed(f"the driver asks Cinder's database for volume or group {id}, which is not part of the call", pb.CODE_UNSUPPORTED)
     return getattr(_given, id)
 
 
@@ -168,8 +193,9 @@ def update(reported, record=None, message=None):
     return found
 
 
-def result(updates, record, message):
+def result(reported, record=None, message=None):
     """Return the fields of a VolumeResult."""
+    updates = reported["updates"]
     states = {key: updates[key] for key in ("status", "replication_status") if key in updates}
     failed = "error" in states.values() or states.get("replication_status") == "failover-error"
-    return {"volume_id": record.id, "failed": failed, "error": f"the driver reports {states}" if failed else "", "update": update(updates, record, message)}
+    return {"volume_id": reported["volume_id"], "failed": failed, "error": f"the driver reports {states}" if failed else "", "update": update(updates, record, message)}

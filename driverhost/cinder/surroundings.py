@@ -15,7 +15,7 @@ import uuid
 from cinder import coordination, db, objects, rpc
 from cinder.common import config as global_options  # noqa: F401 - it registers them
 from cinder.db import api as database
-from cinder.volume import configuration, manager, qos_specs, volume_types
+from cinder.volume import configuration, group_types, manager, qos_specs, volume_types
 from oslo_config import cfg
 from oslo_db.sqlalchemy import engines
 from oslo_log import log
@@ -159,12 +159,12 @@ def replace_services():
     coordination.COORDINATOR.get_lock = Lock
     coordination.COORDINATOR.remove_lock = lambda _: None
     volume_types.get_volume_type, volume_types.get_volume_type_qos_specs = records.given_type, records.given_type_qos
-    qos_specs.get_qos_specs = records.given_qos
+    qos_specs.get_qos_specs, group_types.get_group_type = records.given_qos, records.given_type
     # A driver may look up and save the records of its call, and make a temporary snapshot.
     # Lockstep keeps what the driver reports, and nothing else.
-    objects.Volume.get_by_id = records.given
+    objects.Volume.get_by_id = objects.Group.get_by_id = records.given
     objects.VolumeAttachmentList.get_all_by_volume_id = lambda _, id: records.given(None, id).volume_attachment
-    objects.Volume.save = objects.Snapshot.save = objects.Snapshot.destroy = lambda _: None
+    objects.Volume.save = objects.Group.save = objects.Snapshot.save = objects.Snapshot.destroy = lambda _: None
     objects.Snapshot.create = lambda snapshot: setattr(snapshot, "id", str(uuid.uuid4()))
 
 

@@ -50,6 +50,14 @@ func typeOf(field protoreflect.FieldDescriptor) string {
 
 func TestThePythonLibraryKeepsItsNames(t *testing.T) {
 	compare(t, func(t *testing.T, v version) offer {
-		return offerOf(run(t, "", "/usr/bin/python3", "-B", "testdata/names.py", filepath.Join(v.source, "driverhost/python")))
+		return offerOf(run(t, "", "/usr/bin/python3", "-B", "testdata/names.py", filepath.Join(v.source, "driverhost/python"), "lockstep_driver"))
+	}, rolling)
+}
+
+// Vendors write subclasses of it.
+func TestTheCinderHostKeepsItsNames(t *testing.T) {
+	compare(t, func(t *testing.T, v version) offer {
+		host := filepath.Join(v.source, "driverhost/cinder")
+		return offerOf(run(t, "", "/usr/bin/python3", "-B", "testdata/names.py", host, "driver", "CinderDriver", "first", "number", "snapshot_update"))
 	}, rolling)
 }

@@ -14,7 +14,7 @@ OPTIONS = [cfg.StrOpt("record_path", help="File that gets a line for each call."
 cfg.CONF.register_opts(OPTIONS, group=configuration.SHARED_CONF_GROUP)
 
 # Records that lead back to the one that names them.
-BACKWARD = {"Volume": {"snapshots", "cluster"}, "VolumeAttachment": {"volume"}, "VolumeType": {"projects"}}
+BACKWARD = {"Volume": {"snapshots", "cluster"}, "VolumeAttachment": {"volume"}, "VolumeType": {"projects"}, "Group": {"volumes"}}
 
 Update = dict[str, Any]
 
@@ -55,9 +55,14 @@ class Recorder(driver.VolumeDriver):
     def check_for_setup_error(self) -> None:
         self.note("check_for_setup_error")
 
+    def update_provider_info(self, volumes: Any, snapshots: Any) -> tuple[None, None]:
+        self.note("update_provider_info")
+        return None, None
+
     def get_volume_stats(self, refresh: bool = False) -> Update:
         """Leave no note, because both sides call it by the clock."""
-        pool = {"total_capacity_gb": 1000, "free_capacity_gb": 1000, "reserved_percentage": 0, "multiattach": True, "replication_enabled": True}
+        pool = {"total_capacity_gb": 1000, "free_capacity_gb": 1000, "reserved_percentage": 0, "multiattach": True, "replication_enabled": True,
+                "group_replication_enabled": True}
         return {"volume_backend_name": "array", "vendor_name": "Lockstep", "driver_version": self.VERSION, "storage_protocol": "iSCSI",
                 "replication_enabled": True, "replication_targets": ["site-b"],
                 "pools": [{"pool_name": name, "speed": name, **pool} for name in ("fast", "slow")]}
@@ -136,6 +141,29 @@ class Recorder(driver.VolumeDriver):
     def terminate_connection(self, volume: Any, connector: Any, **kwargs: Any) -> bool:
         self.note("terminate_connection", volume=volume, connector=connector, **kwargs)
         return len(volume.volume_attachment) > 1
+
+    def note_group(self, call: str, group: Any, **arguments: Any) -> None:
+        self.note(call, group=group, replicated=group.is_replicated, members=sorted(one.display_name for one in group.volumes), **arguments)
+
+    def create_group(self, context: Any, group: Any) -> Update:
+        self.note_group("create_group", group)
+        return {"status": "available"}
+
+    def update_group(self, context: Any, group: Any, add_volumes: Any, remove_volumes: Any) -> tuple[None, None, None]:
+        self.note_group("update_group", group, add_volumes=add_volumes, remove_volumes=remove_volumes)
+        return None, None, None
+
+    def delete_group(self, context: Any, group: Any, volumes: Any) -> tuple[None, None]:
+        self.note_group("delete_group", group, volumes=volumes)
+        return None, None
+
+    def enable_replication(self, context: Any, group: Any, volumes: Any) -> tuple[None, None]:
+        self.note_group("enable_replication", group, volumes=volumes)
+        return None, None
+
+    def failover_replication(self, context: Any, group: Any, volumes: Any, secondary_backend_id: str) -> tuple[Update, list[Update]]:
+        self.note_group("failover_replication", group, volumes=volumes, secondary_backend_id=secondary_backend_id)
+        return {}, [{"id": volume.id, "provider_location": f"with its group at {secondary_backend_id}"} for volume in volumes]
 
     def failover(self, context: Any, volumes: Any, secondary_id: str, groups: Any) -> tuple[str, list[Update], list[Update]]:
         self.note("failover", volumes=sorted(volumes, key=lambda volume: volume.display_name), secondary_id=secondary_id, groups=groups)

@@ -33,6 +33,8 @@ class Story:
         one, other = self.attach("one", first), self.attach("other", first)
         node.call("GET", f"/v3/attachments/{one['id']}")
         node.detach(one)
+        self.change_plain_group(gold, copy)
+        pair, paired = self.replication_group(gold)
         self.fail_over("site-b", "failed-over")
         self.restart()
         self.await_scheduling()
@@ -46,6 +48,42 @@ class Story:
         wait("the snapshot is gone", lambda: not node.call("GET", "/v3/snapshots")["snapshots"])
         node.delete_volume(clone)
         node.delete_volume(first)
+        self.act_on_group(pair, {"failover_replication": {"secondary_backend_id": "site-b"}}, replication_status="failed-over")
+        self.act(paired, "available", {"os-extend": {"new_size": 2}})
+
+    def create_group(self, name: str, volume_type: str, specs: Record) -> str:
+        kind = self.node.call("POST", "/v3/group_types", {"group_type": {"name": name, "group_specs": specs}})["group_type"]["id"]
+        asked = {"name": name, "group_type": self.named(f"type of {name}", kind), "volume_types": [volume_type]}
+        id = self.named(name, self.node.call("POST", "/v3/groups", {"group": asked})["group"]["id"])
+        self.await_group(id)
+        return id
+
+    def await_group(self, id: str, **fields: str) -> None:
+        wanted = {"status": "available", **fields}
+
+        def reached() -> bool:
+            group = self.node.call("GET", f"/v3/groups/{id}")["group"]
+            assert "error" not in (group["status"], group["replication_status"]), group
+            return bool(wanted.items() <= group.items())
+        wait(f"the group has {wanted}", reached)
+
+    def act_on_group(self, id: str, action: Record, **fields: str) -> None:
+        self.node.call("POST", f"/v3/groups/{id}/action", action)
+        self.await_group(id, **fields)
+
+    def change_plain_group(self, volume_type: str, volume: str) -> None:
+        id = self.create_group("plain", volume_type, {})
+        for change in "add_volumes", "remove_volumes":
+            self.node.call("PUT", f"/v3/groups/{id}", {"group": {change: volume}})
+            self.await_group(id)
+        self.node.call("POST", f"/v3/groups/{id}/action", {"delete": {}})
+        wait("the group is gone", lambda: not self.node.call("GET", "/v3/groups")["groups"])
+
+    def replication_group(self, volume_type: str) -> tuple[str, str]:
+        id = self.create_group("pair", volume_type, {"group_replication_enabled": "<is> True"})
+        volume = self.named("paired", self.node.create_volume(volume_type, name="paired", group_id=id))
+        self.act_on_group(id, {"enable_replication": {}}, replication_status="enabled")
+        return id, volume
 
     def await_scheduling(self) -> None:
         wait("the backend has reported its pools", lambda: self.node.call("GET", "/v3/scheduler-stats/get_pools")["pools"])

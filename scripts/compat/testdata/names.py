@@ -1,4 +1,7 @@
-"""Prints the public names of the lockstep_driver in the given directory, with their parameters."""
+"""Prints the public names of a module in the given directory, with their parameters.
+
+Further arguments name them, if the module has no __all__.
+"""
 import importlib
 import inspect
 import sys
@@ -21,6 +24,6 @@ def describe(name: str, value: object) -> None:
 
 
 sys.path.insert(0, sys.argv[1])
-library = importlib.import_module("lockstep_driver")
-for public in library.__all__:
-    describe(f"lockstep_driver.{public}", getattr(library, public))
+library = importlib.import_module(sys.argv[2])
+for public in sys.argv[3:] or library.__all__:
+    describe(f"{library.__name__}.{public}", getattr(library, public))
