@@ -48,7 +48,8 @@ class Groups:
         except Exception as error:  # it may never have joined, or an earlier call has taken it out
             allowed()
             log.warning("volume %s not taken out of its group: %s", volume.id, error)
-        volume.group = volume.group_id = None
+        if volume.group.replication_status != "failed-over":  # else a driver may need the group to choose the site
+            volume.group = volume.group_id = None
 
     def fail_over(self, group: Any, volumes: list[Any], target: str) -> dict[str, Any]:
         """Fail over a group alone, and return the updates of its volumes by id."""
