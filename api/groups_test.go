@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/lockstep-storage/lockstep/api"
+	"github.com/lockstep-storage/lockstep/fsm"
 )
 
 // groupClient asks a node that has a group type of each kind and a volume type that is
@@ -233,4 +234,30 @@ func TestFailoverOfAGroupThroughV1(t *testing.T) {
 	if a.at(t, "group") != id || a.at(t, "cluster") != "mycluster@aa" || a.at(t, "target") != "site-b" || a.at(t, "phase") != "draining" {
 		t.Errorf("got %s", a.body)
 	}
+}
+
+func TestG17_APlanNamesTheGroupsThatLeaveTheirSite(t *testing.T) {
+	t.Parallel()
+	c := newGroupClient(t)
+	id := c.group(c.replicating)
+	ask := func(query, site, group string) answer {
+		return c.do(http.MethodPost, "/v1/failovers"+query, obj{"cluster": clusterAA, "group": group, "backend_id": site, "mode": "forced"})
+	}
+	wantStatus(t, c.act(id, "enable_replication", obj{}), http.StatusAccepted)
+	wantStatus(t, ask("", "site-b", id), http.StatusAccepted)
+	c.n.finish(t, fsm.OldSiteClosed)
+	const leaves = "group g leaves site-b"
+	for site, want := range map[string]bool{"site-c": true, "site-b": false, "default": false} {
+		if plan := ask("?dry_run=true", site, ""); strings.Contains(string(plan.body), leaves) != want {
+			t.Errorf("to %s: %s", site, plan.body)
+		}
+	}
+	wantStatus(t, ask("", "site-c", id), http.StatusAccepted)
+	c.n.claim(t)
+	f, _ := c.n.failover()
+	c.n.do(t, fsm.GiveUp{Failover: f.ID, Attempt: f.Attempt, ClaimIndex: f.ClaimIndex, Term: 1})
+	answers(t, []answered{
+		{"the held cluster", c.do(http.MethodGet, "/v1/clusters/"+clusterAA, nil), 200, `"held_group":{"id":"` + id + `","name":"g","site":"site-b"}`},
+		{"the plan that ends the hold for all", ask("?dry_run=true", "default", ""), 200, leaves},
+	})
 }

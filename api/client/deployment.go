@@ -143,6 +143,9 @@ type Cluster struct {
 	// Groups are the replication groups that work at another site.
 	Groups []GroupSite `json:"groups"`
 
+	// HeldGroup is set if the cluster is held only because the failover of this group has failed.
+	HeldGroup GroupSite `json:"held_group,omitzero"`
+
 	Name              string          `json:"name"`
 	Binary            string          `json:"binary"`
 	Epoch             uint64          `json:"epoch"`
@@ -173,6 +176,8 @@ type Replication struct {
 	Error     string `json:"error"`   // why the target is not healthy
 	SeenBy    string `json:"seen_by"` // the member
 	Age       string `json:"age"`     // time since the measurement
+
+	Untold bool `json:"health_unknown,omitempty"` // the driver cannot tell whether the target follows
 
 	// Past is the longest lag in each of the last minutes, up to an hour, the newest last. It
 	// is empty for a minute in which the lag was unknown. Lists leave it out.

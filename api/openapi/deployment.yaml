@@ -287,7 +287,7 @@ components:
         asked_by: {is: text, description: The user who requested the resync.}
         remaining: {is: number, description: Volumes that do not follow yet.}
         note: {is: text, description: What the driver is waiting for.}
-    replication: {record: {backend_id: text, reachable: boolean, healthy: {is: boolean, description: The target follows the site in use.}, lag: {is: text, description: Age of the oldest write that the target may lack; empty if unknown.}, error: {is: text, description: Why the target is not healthy.}, seen_by: {is: text, description: The member.}, age: {is: duration, description: Of the measurement.}, past?: {is: [duration], description: "Longest lag in each of the last minutes, up to an hour, the newest last; empty if unknown. Lists leave it out."}}}
+    replication: {record: {backend_id: text, reachable: boolean, healthy: {is: boolean, description: The target follows the site in use.}, health_unknown?: {const: true, description: The driver cannot tell whether it follows.}, lag: {is: text, description: Age of the oldest write that the target may lack; empty if unknown.}, error: {is: text, description: Why the target is not healthy.}, seen_by: {is: text, description: The member.}, age: {is: duration, description: Of the measurement.}, past?: {is: [duration], description: "Longest lag in each of the last minutes, up to an hour, the newest last; empty if unknown. Lists leave it out."}}}
     cluster_truth:
       record:
         name: text
@@ -303,6 +303,7 @@ components:
         not_ready: {is: sites, description: Targets to which it could not fail over when a member last looked.}
         unreached: {is: sites, description: "If the storage is ahead of the log: sites that no live member has found. One of them may be the site in use."}
         held: {is: boolean, description: "A failed failover may have promoted volumes. The cluster stays closed until another failover succeeds."}
+        held_group?: {is: group_site, description: "The group whose failed failover holds the cluster. A failover of that group alone ends the hold."}
         error: {is: text, description: "Why the storage is unusable until an operator decides; empty if it is usable."}
         shown: {is: text, description: "Site in use, epoch and claim of a storage that is ahead of the log. A request to adopt it must repeat this text. Otherwise empty."}
         sites: [storage_site]

@@ -125,6 +125,8 @@ func (p *place) follows(cl client.Cluster) {
 		switch {
 		case !r.Reachable:
 			p.Level, p.State = levelBad, "unreachable"
+		case r.Untold:
+			p.Level, p.State = levelWarn, "may follow"
 		case !r.Healthy:
 			p.Level, p.State = levelWarn, "does not follow"
 		default:

@@ -75,7 +75,9 @@ func (l *look) adviceOn(c card) (all []advice) {
 	if c.Error != "" {
 		add(levelBad, "lockstep cluster adopt "+c.Name, "Compare the storage of %s with the log, then adopt what is right.", c.Name)
 	}
-	if c.Held && c.Failover == nil {
+	if g := c.HeldGroup; g.ID != "" && c.Failover == nil {
+		add(levelBad, fmt.Sprintf("lockstep failover %s %s --group %s", c.Name, g.Site, g.ID), "Fail the group over to the site that has its data: that lets %s serve again.", c.Name)
+	} else if c.Held && c.Failover == nil {
 		add(levelBad, "", "Fail %s over to the site that has the data: that lets it serve again.", c.Name)
 	}
 	if way := c.Way(); c.Down() && way != "" {

@@ -125,6 +125,8 @@ func (t viewContext) checkReplication(p planView) check {
 		switch {
 		case age > StaleAfter:
 			c.Message = fmt.Sprintf("the last measurement is %s old, so it is unknown what would be lost", age.Round(time.Second))
+		case r.Untold:
+			c.Message = "the driver cannot tell whether the target follows: look at the storage to see what would be lost"
 		case !r.Reachable || !r.Healthy:
 			c.Message = "the target does not follow"
 			if r.Lag >= 0 {
@@ -191,7 +193,29 @@ func (t viewContext) checkVolumes(cmd fsm.RequestFailover, target string) (volum
 	if missed > 0 {
 		volumes.Result, volumes.Message = warning, fmt.Sprintf("%s, %d stay where an earlier failover has left them", volumes.Message, missed)
 	}
+	if along := t.takenAlong(cmd, target); along != "" {
+		volumes.Result, volumes.Message, volumes.stake = warning, volumes.Message+"; "+along, volumes.stake+along
+	}
 	return volumes, checkAttachments(connected, cut)
+}
+
+// takenAlong names the groups with a site of their own that a failover of their cluster moves.
+func (t viewContext) takenAlong(cmd fsm.RequestFailover, target string) string {
+	cl, _ := t.Cluster(cmd.Cluster)
+	if cmd.Group != "" || target == cl.ActiveBackendID && !cl.Held {
+		return ""
+	}
+	var moved []string
+	for _, g := range t.groupsElsewhere(&cl) {
+		if g.Site != target {
+			moved = append(moved, fmt.Sprintf("group %s leaves %s, where it has its newest data", cmp.Or(g.Name, g.ID), g.Site))
+		}
+	}
+	const most = 5
+	if len(moved) > most {
+		moved = append(moved[:most], fmt.Sprintf("so do %d more", len(moved)-most))
+	}
+	return strings.Join(moved, "; ")
 }
 
 // elsewhere reports whether a volume was left behind at another site than the target.

@@ -53,6 +53,7 @@ type clusterView struct {
 	Targets           []string              `json:"targets"`
 	NotReady          []string              `json:"not_ready"` // targets to which it could not fail over when a member last looked
 	Held              bool                  `json:"held"`
+	HeldGroup         client.GroupSite      `json:"held_group,omitzero"`
 	Error             string                `json:"error"`     // why the storage is unusable until an operator decides
 	Shown             string                `json:"shown"`     // what an adoption must repeat: site in use, epoch and claim of the storage; empty unless the storage is ahead
 	Unreached         []string              `json:"unreached"` // sites that no live member has found; empty unless the storage is ahead
@@ -128,6 +129,11 @@ func (t viewContext) cluster(cl *fsm.Cluster) clusterView {
 		Sites: sitesOf(t.State, cl), OldSites: oldSitesOf(t.State, cl.Name), Replication: t.replicationOf(cl.Name), Volumes: t.VolumesIn(cl.Name), OutOfReach: t.OutOfReach(cl.Name), Members: []memberView{}, Index: cl.Index,
 	}
 	v.Groups = t.groupsElsewhere(cl)
+	if g, ok := t.Group(cl.HeldGroup); ok {
+		for at := range t.Moves(cl.Name, g.ID) {
+			v.HeldGroup = client.GroupSite{ID: g.ID, Name: g.Name, Site: at.From}
+		}
+	}
 	if most, ahead := t.Ahead(cl.Name); ahead {
 		active, _ := t.InUse(cl.Name)
 		v.Shown = fmt.Sprintf("%s %d %d", active.BackendID, most.Seen.Epoch, most.Seen.Claim)

@@ -84,6 +84,7 @@ type Replication struct {
 	At        time.Time
 	Reachable bool
 	Healthy   bool          // the target follows the site in use
+	Untold    bool          // the driver reaches the target, and cannot tell whether it follows
 	Lag       time.Duration // age of the oldest write that the target may lack; negative if unknown
 	Error     string        // why the target is not healthy
 
@@ -108,7 +109,7 @@ func (r Replication) Prevents(state *fsm.State, cluster string, live map[string]
 	switch {
 	case time.Since(r.At) >= StaleAfter:
 		return "its last measurement is too old"
-	case !r.Reachable || !r.Healthy:
+	case !r.Untold && (!r.Reachable || !r.Healthy):
 		return "it does not follow: " + cmp.Or(r.Error, "it does not answer")
 	case ahead:
 		return "the storage of the cluster is ahead of the log"
@@ -137,7 +138,7 @@ func (t viewContext) replicationOf(cluster string) []client.Replication {
 	all := []client.Replication{}
 	for _, r := range t.replication(cluster) {
 		all = append(all, client.Replication{
-			BackendID: r.BackendID, Reachable: r.Reachable, Healthy: r.Healthy, Error: r.Error, SeenBy: r.Host,
+			BackendID: r.BackendID, Reachable: r.Reachable, Healthy: r.Healthy, Untold: r.Untold, Error: r.Error, SeenBy: r.Host,
 			Age: max(t.now.Sub(r.At), 0).Round(time.Second).String(), Lag: lagText(r.Lag),
 		})
 	}

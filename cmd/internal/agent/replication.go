@@ -49,7 +49,7 @@ func (a *adoption) measured(cluster string) []api.Replication {
 		}
 		all = append(all, api.Replication{
 			BackendID: r.BackendID, Host: r.Host, At: r.At, Reachable: r.Reachable, Healthy: r.Healthy, Lag: r.Lag, Error: r.Error, ObservedAt: observed, Past: r.Past,
-			Contact: r.Contact,
+			Contact: r.Contact, Untold: r.Unknown && r.Reachable && r.Error == "",
 		})
 	}
 	return all

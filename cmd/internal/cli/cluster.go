@@ -159,6 +159,9 @@ func printNext(w io.Writer, cl client.Cluster) {
 		fmt.Fprintf(w, "%s\n%s\nnext: lockstep snapshot restore --help\n", cl.Error, unrecorded)
 	case cl.Shown != "": // the storage is ahead of the log, and every failover is refused until it is adopted
 		fmt.Fprintf(w, "%s\nnext: lockstep cluster adopt %s\n", cl.Error, cl.Name)
+	case cl.HeldGroup.ID != "":
+		fmt.Fprintf(w, "held: a failed failover of a group may have promoted another site, so no member serves\n"+
+			"next: lockstep failover %s SITE --group %s, with the site whose data you want to keep, such as %s\n", cl.Name, cl.HeldGroup.ID, cl.HeldGroup.Site)
 	case cl.Held:
 		fmt.Fprintf(w, "held: a failed failover may have promoted another site, so no member serves\n"+
 			"next: lockstep failover %s SITE, with the site whose data you want to keep, such as %s\n", cl.Name, cl.ActiveBackendID)
@@ -210,7 +213,11 @@ func printReplication(w io.Writer, cl client.Cluster) error {
 			continue
 		}
 		r := cl.Replication[i]
-		t.add(place, yesNo(ready && r.Reachable && r.Healthy), yesNo(r.Reachable), yesNo(r.Healthy), r.Lag, r.Age+" ago by "+r.SeenBy)
+		healthy := yesNo(r.Healthy)
+		if r.Untold {
+			healthy = "?"
+		}
+		t.add(place, yesNo(ready && r.Reachable && (r.Healthy || r.Untold)), yesNo(r.Reachable), healthy, r.Lag, r.Age+" ago by "+r.SeenBy)
 	}
 	return printWithErrors(w, t, cl.Replication, func(r client.Replication) (string, string) { return r.BackendID, r.Error })
 }

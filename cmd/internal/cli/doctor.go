@@ -143,6 +143,9 @@ func servicesOn(node string, clusters []client.Cluster) []doctor.Finding {
 			default:
 				f.Result, f.Message = doctor.Broken, f.Message+": "+or(m.Error, "see its driver's log")
 			}
+			if cl.Held {
+				f.Result, f.Message = doctor.Broken, fmt.Sprintf("%s does not serve, because %s is held: 'lockstep status' says what to do", m.Host, cl.Name)
+			}
 			all = append(all, f)
 		}
 	}

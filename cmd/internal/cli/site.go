@@ -120,10 +120,11 @@ func (a *app) showSites(ctx context.Context, c *client.Client, f client.Failover
 	if !failed && (f.Phase != client.PhaseDone || f.Group != "") {
 		return
 	}
-	cl, err := c.Cluster(ctx, f.Subject())
+	name := or(f.Cluster, f.Host)
+	cl, err := c.Cluster(ctx, name)
 	switch {
 	case err != nil:
-		fmt.Fprintf(a.Err, "the state of the sites is unknown (%s); to see it, type: lockstep cluster show %s\n", err, f.Subject())
+		fmt.Fprintf(a.Err, "the state of the sites is unknown (%s); to see it, type: lockstep cluster show %s\n", err, name)
 	case !failed:
 		a.showStayed(ctx, c, f)
 		printOldSites(a.Err, cl)
@@ -133,13 +134,23 @@ func (a *app) showSites(ctx context.Context, c *client.Client, f client.Failover
 		}
 	case cl.Shown != "", cl.Down():
 		printNext(a.Err, cl)
-	case cl.Held:
-		fmt.Fprintf(a.Err, "%[1]s is held: site %[2]s may have been promoted, so no member serves\n"+
-			"to use %[3]s again, type: lockstep failover %[1]s %[3]s\n", f.Subject(), f.Target, f.From)
 	default:
-		fmt.Fprintf(a.Err, "%[1]s works at %[2]s as before\n"+
-			"to check %[3]s again, type: lockstep failover %[1]s %[3]s --plan\n", f.Subject(), cl.ActiveBackendID, f.Target)
+		printWhereLeft(a.Err, cl, f)
 	}
+}
+
+// printWhereLeft says where a failed failover has left its cluster or group.
+func printWhereLeft(w io.Writer, cl client.Cluster, f client.Failover) {
+	site, only := cl.ActiveBackendID, ""
+	if f.Group != "" && (!cl.Held || cl.HeldGroup.ID == f.Group) {
+		site, only = f.From, " --group "+f.Group
+	}
+	if cl.Held {
+		fmt.Fprintf(w, "%[1]s is held: site %[2]s may have been promoted, so no member serves\n"+
+			"to use %[3]s again, type: lockstep failover %[1]s %[3]s%[4]s\n", cl.Name, f.Target, site, only)
+		return
+	}
+	fmt.Fprintf(w, "%s works at %s as before\nto check %s again, type: lockstep failover %s %[3]s%[5]s --plan\n", f.Subject(), site, f.Target, cl.Name, only)
 }
 
 // showStayed names the first volumes that did not follow a failover.

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/lockstep-storage/lockstep/api/client"
+	"github.com/lockstep-storage/lockstep/cmd/internal/doctor"
 )
 
 func TestAskName(t *testing.T) {
@@ -158,6 +159,11 @@ func TestPrintNext(t *testing.T) {
 			client.Cluster{Members: members(client.StateCurrent), Disabled: true, DisabledReason: "failover-error"},
 			"next: lockstep cluster enable c, to let it take new volumes at default\n",
 		},
+		"held by a group": {
+			client.Cluster{Members: members(client.StateCurrent), Held: true, HeldGroup: client.GroupSite{ID: "g", Site: "site-b"}},
+			"held: a failed failover of a group may have promoted another site, so no member serves\n" +
+				"next: lockstep failover c SITE --group g, with the site whose data you want to keep, such as site-b\n",
+		},
 		"switching":              {client.Cluster{Members: members(client.StateError), Failover: "f1"}, ""},
 		"no leader has answered": {client.Cluster{Members: []client.ClusterMember{{Host: "n1@files", State: client.StateUnknown}}}, ""},
 		"volumes elsewhere":      {client.Cluster{Members: members(client.StateCurrent), OutOfReach: 2}, "2 volumes stayed at another site, out of reach; to see why, type: lockstep failovers show ID, with an ID of: lockstep failovers list --cluster c\n"},
@@ -167,5 +173,30 @@ func TestPrintNext(t *testing.T) {
 		if printNext(&out, tt.is); out.String() != tt.want {
 			t.Errorf("%s: got %q, want %q", name, out.String(), tt.want)
 		}
+	}
+}
+
+// A failover of the whole cluster would also move the groups that are at other sites.
+func TestAFailedGroupIsToldToMoveAlone(t *testing.T) {
+	t.Parallel()
+	f := client.Failover{Cluster: "c", Group: "g", From: "site-b", Target: "site-c"}
+	for want, cl := range map[string]client.Cluster{
+		"lockstep failover c site-b --group g\n":        {Held: true, HeldGroup: client.GroupSite{ID: "g"}},
+		"lockstep failover c default\n":                 {Held: true},
+		"lockstep failover c site-c --group g --plan\n": {},
+	} {
+		cl.Name, cl.ActiveBackendID = "c", "default"
+		var out bytes.Buffer
+		if printWhereLeft(&out, cl, f); !bytes.HasSuffix(out.Bytes(), []byte(want)) {
+			t.Errorf("got %q, want the end %q", out.String(), want)
+		}
+	}
+}
+
+func TestDoctorFindsAHeldCluster(t *testing.T) {
+	t.Parallel()
+	held := client.Cluster{Name: "c", Held: true, Members: []client.ClusterMember{{Host: "n1@files", Node: "n1", State: client.StateCurrent}}}
+	if found := servicesOn("n1", []client.Cluster{held}); doctor.Failed(found) == "" {
+		t.Errorf("it finds %v", found)
 	}
 }
