@@ -39,7 +39,11 @@ type connectionData struct {
 // InitializeConnection implements [driverhost.Driver]. It changes nothing: Ceph gives access
 // to users and pools, not to single consumers.
 func (d *Driver) InitializeConnection(ctx context.Context, req driverhost.ConnectionRequest) (json.RawMessage, error) {
-	s, name := d.current(), imageOf(req.Volume)
+	s, err := d.siteOf(req.Volume)
+	if err != nil {
+		return nil, err
+	}
+	name := imageOf(req.Volume)
 	return ask(ctx, func() (info json.RawMessage, err error) {
 		err = s.use(ctx, func(p *pool) error {
 			if err := p.view(name, func(*rbd.Image) error { return nil }); err != nil {

@@ -29,11 +29,11 @@ const cloneFormat = 2
 // CreateVolumeFrom implements [driverhost.Driver]. The new volume shares no data with its
 // source in the end, so that each of them can be deleted, or replicated, without the other.
 func (d *Driver) CreateVolumeFrom(ctx context.Context, req driverhost.CopyRequest) (driverhost.VolumeUpdate, error) {
-	if err := feasible(req.Volume); err != nil {
+	if err := errors.Join(feasible(req.Volume), d.together(req)); err != nil {
 		return driverhost.VolumeUpdate{}, err
 	}
 	name := imageOf(req.Volume)
-	err := d.change(ctx, req.Token, func(p *pool) error {
+	err := d.change(ctx, req.Token, req.Volume, func(p *pool) error {
 		if req.Snapshot != nil {
 			return d.copy(ctx, p, imageOf(req.Snapshot.Volume), snapshotPrefix+req.Snapshot.ID, req.Volume)
 		}

@@ -18,8 +18,9 @@ import (
 // 40 s to turn round.
 const followWithin = time.Minute
 
-// Demote closes the site in use, for a planned failover. It asks the users of the volumes
-// to finish their writes. The data then arrive at the target while Failover waits for them.
+// Demote closes the site in use, or the images of one group, for a planned failover. It asks the
+// users of the volumes to finish their writes. The data then arrive at the target while Failover
+// waits for them.
 //
 // The target must follow before: its mirror daemon does not begin to copy an image that is
 // already closed. What the daemon reports may be 30 s old, so Demote marks each image, and
@@ -36,12 +37,13 @@ func (d *Driver) Demote(ctx context.Context, req driverhost.DemoteRequest) error
 	if _, err := target.connect(ctx); err != nil {
 		return fmt.Errorf("%w: %w", driverhost.ErrTargetUnreachable, err)
 	}
-	images := imagesOf(req.Volumes)
-	if err := d.awaitFollower(ctx, from, target, images, req.ID); err != nil {
+	elsewhere := grouped(req.Volumes, req.Groups, func(m driverhost.GroupMove) bool { return m.From != req.From })
+	images := allBut(elsewhere).of(imagesOf(req.Volumes))
+	if err := d.awaitFollower(ctx, from, target, images, req); err != nil {
 		return err
 	}
 	return from.use(ctx, func(p *pool) error {
-		if err := p.admit(ctx, req.Token, func(r *record) { r.Open = false }); err != nil {
+		if err := p.admit(ctx, req.Token, func(r *record) { r.Open = r.Open && req.Group != "" }); err != nil {
 			return err
 		}
 		return d.demoteAll(ctx, p, images, req.ID)
@@ -50,7 +52,8 @@ func (d *Driver) Demote(ctx context.Context, req driverhost.DemoteRequest) error
 
 // awaitFollower returns an error, and has changed nothing of importance, unless the target
 // follows with all images.
-func (d *Driver) awaitFollower(ctx context.Context, from, target *site, images []string, failover string) error {
+func (d *Driver) awaitFollower(ctx context.Context, from, target *site, images []string, req driverhost.DemoteRequest) error {
+	failover := req.ID
 	err := from.use(ctx, func(p *pool) error {
 		return p.onPrimary(ctx, images, func(i *rbd.Image) error { return mark(i, failover) })
 	})
@@ -62,6 +65,9 @@ func (d *Driver) awaitFollower(ctx context.Context, from, target *site, images [
 			return p.view(name, func(i *rbd.Image) error { return arrived(i, failover) })
 		})...)
 	})
+	if err == nil && from != target {
+		err = openTwice(ctx, from, target, grouped(req.Volumes, req.Groups, func(m driverhost.GroupMove) bool { return m.From == req.From }))
+	}
 	if err == nil {
 		d.endWait(failover)
 		return nil
@@ -71,6 +77,26 @@ func (d *Driver) awaitFollower(ctx context.Context, from, target *site, images [
 		return driverhost.RetryAfter(time.Second, err)
 	}
 	return err
+}
+
+// openTwice returns an error if an image of a group accepts writes at both sites. The target has
+// then returned with older data, and Tend has not closed it yet. Failover would take the image for
+// promoted. The log cannot refuse that, because a group leaves no old site in it.
+func openTwice(ctx context.Context, from, target *site, images []string) error {
+	for _, s := range []*site{target, from} {
+		if len(images) == 0 {
+			return nil
+		}
+		all, err := s.images(ctx)
+		if err != nil {
+			return err
+		}
+		images = scope(func(name string) bool { return all[name].primary }).of(images)
+	}
+	if len(images) > 0 {
+		return fmt.Errorf("%s is still open there, with older data", images[0])
+	}
+	return nil
 }
 
 // markKey is the key in an image's metadata for the last failover that has closed the image,

@@ -25,11 +25,12 @@ type Driver struct {
 	sites map[string]*site
 
 	mu      sync.Mutex
-	active  string               // backend id of the site in use
-	synced  time.Time            // last time at which Stats found no image behind
-	sizes   map[string]sized     // last known sizes of the images at the site in use
-	waits   map[string]time.Time // when planned failovers began to wait for their data, by id
-	resyncs map[string]time.Time // when images were last asked to start again, by name
+	active  string                              // backend id of the site in use
+	told    driverhost.FailoverCompletedRequest // the last one, which has the sites of the groups
+	synced  time.Time                           // last time at which Stats found no image behind
+	sizes   map[string]sized                    // last known sizes of the images at the site in use
+	waits   map[string]time.Time                // when planned failovers began to wait for their data, by id
+	resyncs map[string]time.Time                // when images were last asked to start again, by name
 }
 
 var _ driverhost.Driver = (*Driver)(nil)
@@ -76,6 +77,7 @@ func (d *Driver) About() driverhost.About {
 func (*Driver) Capabilities() driverhost.Capabilities {
 	return driverhost.Capabilities{
 		Failover: true, ActiveActive: true, Demote: true, Copy: true, Manage: true, Retype: true, Connect: true, Reprotect: true, Find: true,
+		Groups: true, Tend: true, Discard: true,
 	}
 }
 
@@ -102,9 +104,12 @@ func (d *Driver) current() *site {
 	return d.sites[d.active]
 }
 
-// change calls do with the site in use, after the site has admitted the token.
-func (d *Driver) change(ctx context.Context, token driverhost.Token, do func(*pool) error) error {
-	s := d.current()
+// change calls do with the site of a volume, after the site has admitted the token.
+func (d *Driver) change(ctx context.Context, token driverhost.Token, v driverhost.Volume, do func(*pool) error) error {
+	s, err := d.siteOf(v)
+	if err != nil {
+		return err
+	}
 	return s.use(ctx, func(p *pool) error {
 		if err := p.is(s.bound()); err != nil {
 			return err
@@ -134,7 +139,7 @@ func (d *Driver) FailoverCompleted(ctx context.Context, req driverhost.FailoverC
 	}
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	d.active = s.id
+	d.active, d.told = s.id, req
 	return nil
 }
 

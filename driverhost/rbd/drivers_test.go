@@ -104,7 +104,7 @@ func (n *nodes) ask(method, path string, body, answer any) {
 		n.Fatal(err)
 	}
 	defer res.Body.Close()
-	if res.StatusCode != http.StatusOK {
+	if res.StatusCode != http.StatusOK && res.StatusCode != http.StatusAccepted {
 		n.Fatalf("%s %s: %s", method, path, res.Status)
 	}
 	if answer != nil {

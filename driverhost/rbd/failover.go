@@ -29,12 +29,15 @@ const (
 type poolPromotion struct {
 	d   *Driver
 	p   *pool
-	req driverhost.FailoverRequest
+	req driverhost.FailoverRequest // without the volumes that stay away
 
-	missed map[string]bool // images of the request that never left the target
+	all      []driverhost.Volume // with them
+	missed   map[string]bool     // images of the request that never left the target
+	resident []string            // images of the groups that work at the target already
+	away     []string            // images of the groups that stay at the other site, while the backend's is reopened
 }
 
-// Failover makes req.Target the site in use.
+// Failover makes req.Target the site in use, or that of one group.
 //
 // A planned failover never forces a promotion. An image can be promoted without force once
 // the demotion of the other side has arrived, and with it all data. If an image cannot, the
@@ -51,31 +54,64 @@ func (d *Driver) Failover(ctx context.Context, req driverhost.FailoverRequest) (
 	if _, err := target.connect(ctx); err != nil {
 		return res, fmt.Errorf("%w: %w", driverhost.ErrTargetUnreachable, err)
 	}
+	o := newPromotion(d, req)
 	err = target.use(ctx, func(p *pool) error {
-		if err := p.is(req.Identity); err != nil {
-			return fmt.Errorf("%w: %w", driverhost.ErrInvalidReplicationTarget, err)
-		}
-		again := false // another executor has begun
-		err := p.admit(ctx, req.Token, func(r *record) {
-			again = r.Open && r.Since.Epoch == req.Token.Epoch && r.Token != req.Token
-		})
-		if err != nil {
+		o.p = p
+		if err := o.begin(ctx); err != nil {
 			return err
-		}
-		one := &poolPromotion{d: d, p: p, req: req, missed: missedImages(req.Volumes)}
-		if again {
-			if err := one.takeOver(ctx); err != nil {
-				return err
-			}
 		}
 		if req.Planned {
 			res.OldSite = driverhost.OldSiteFenced // by Demote, or no image can be promoted
-			return one.planned(ctx)
+			err = o.planned(ctx)
+		} else {
+			res, err = o.forced(ctx)
 		}
-		res, err = one.forced(ctx)
-		return err
+		if err != nil {
+			return err
+		}
+		return o.notePlaces(ctx, res.Volumes)
 	})
 	return res, err
+}
+
+// begin raises the token at the target. A forced failover is refused before that, because the
+// log then stays in its epoch, and the target must still admit the calls for what works there.
+func (o *poolPromotion) begin(ctx context.Context) error {
+	if err := o.p.is(o.req.Identity); err != nil {
+		return fmt.Errorf("%w: %w", driverhost.ErrInvalidReplicationTarget, err)
+	}
+	token := o.req.Token
+	was, _, err := o.p.record()
+	if err == nil && !o.req.Planned && !token.Less(was.Token) {
+		err = o.refusal(ctx, was.Token.Epoch == token.Epoch)
+	}
+	if err != nil {
+		return err
+	}
+	again := false // another executor has begun
+	err = o.p.admit(ctx, token, func(r *record) {
+		begun := r.Open && r.Since.Epoch == token.Epoch
+		if o.req.Group != "" { // it does not open the site
+			begun = r.Token.Epoch == token.Epoch
+		}
+		again = begun && r.Token != token
+	})
+	if err != nil || !again {
+		return err
+	}
+	return o.takeOver(ctx)
+}
+
+// refusal returns why a forced failover must not begin. If it has begun, images may be promoted.
+func (o *poolPromotion) refusal(ctx context.Context, begun bool) error {
+	images, err := o.existing()
+	switch {
+	case err == nil && len(o.req.Volumes) > 0 && len(images) == 0:
+		return fmt.Errorf("%w: site %s lacks all volumes", driverhost.ErrUnableToFailOver, o.req.Target)
+	case err != nil || begun:
+		return err
+	}
+	return o.refuseOutdated(ctx)
 }
 
 func missedImages(volumes []driverhost.Volume) map[string]bool {
@@ -89,13 +125,16 @@ func missedImages(volumes []driverhost.Volume) map[string]bool {
 }
 
 // takeOver cuts off the executor of an earlier attempt from the images that it has promoted.
-// The volumes have no other users yet.
+// The volumes have no other users yet, unlike those that worked at the target before.
 func (o *poolPromotion) takeOver(ctx context.Context) error {
 	promoted, err := o.p.primary()
 	if err != nil {
 		return err
 	}
-	return o.d.cutClients(ctx, o.p, promoted, atTarget)
+	if o.req.Group != "" {
+		promoted = only(imagesOf(o.req.Volumes)).of(promoted)
+	}
+	return o.d.cutClients(ctx, o.p, allBut(o.resident).of(promoted), atTarget)
 }
 
 // planned promotes all images or none.
@@ -121,9 +160,9 @@ func (o *poolPromotion) planned(ctx context.Context) error {
 	if err == nil {
 		return nil
 	}
-	undo := o.p.admit(ctx, o.req.Token, func(r *record) { r.Open = false })
+	undo := o.p.admit(ctx, o.req.Token, func(r *record) { r.Open = r.Open && o.req.Group != "" })
 	if undo == nil {
-		undo = o.d.demoteAll(ctx, o.p, images, o.req.ID)
+		undo = o.d.demoteAll(ctx, o.p, allBut(o.resident).of(images), o.req.ID)
 	}
 	if undo != nil {
 		return fmt.Errorf("outcome unknown: %w", errors.Join(err, undo))
@@ -152,23 +191,21 @@ func (d *Driver) endWait(failover string) {
 
 // forced promotes as many images as it can.
 func (o *poolPromotion) forced(ctx context.Context) (res driverhost.FailoverResult, err error) {
-	images, err := o.existing()
+	old, err := o.closeOld(ctx)
+	if o.req.From != o.req.Target {
+		res.OldSite = old
+	}
 	if err != nil {
-		return res, err
-	}
-	if len(o.req.Volumes) > 0 && len(images) == 0 {
-		return res, fmt.Errorf("%w: site %s lacks all volumes", driverhost.ErrUnableToFailOver, o.req.Target)
-	}
-	if res.OldSite, err = o.closeOld(ctx); err != nil {
 		return res, err
 	}
 	if err := o.open(ctx); err != nil {
 		return res, err
 	}
-	if images, err = o.existing(); err != nil { // the mirror daemon may have created more
+	images, err := o.existing()
+	if err != nil {
 		return res, err
 	}
-	left, err := o.withoutForce(ctx, images, res.OldSite)
+	left, err := o.withoutForce(ctx, images, old)
 	if err != nil {
 		return res, err
 	}
@@ -232,20 +269,23 @@ func results(volumes []driverhost.Volume, failed map[string]error) []driverhost.
 	return all
 }
 
-// open notes that the target accepts writes from now on.
+// open notes that the target accepts writes from now on. A group alone does not open a site.
 func (o *poolPromotion) open(ctx context.Context) error {
+	if o.req.Group != "" {
+		return o.p.admit(ctx, o.req.Token, nil)
+	}
 	return o.p.admit(ctx, o.req.Token, func(r *record) { r.open(o.req.Token) })
 }
 
 // closeOld tries to close the old site, and returns its state. It fails only if a newer
 // failover has used that site, so that this one is over.
 func (o *poolPromotion) closeOld(ctx context.Context) (driverhost.OldSite, error) {
-	from, err := o.d.site(o.req.From)
-	if err != nil || o.req.From == o.req.Target {
-		return "", nil //nolint:nilerr // there is no old site to close
+	from, what := o.closes()
+	if from == nil {
+		return "", nil
 	}
 	begin := time.Now()
-	state, err := o.d.fenceSoon(ctx, from, o.req)
+	state, err := o.d.fenceSoon(ctx, from, what)
 	log := o.d.log.With("site", from.id, "took", time.Since(begin).Round(time.Millisecond).String())
 	if err != nil {
 		log.Warn("old site not closed", "state", state, "error", err)

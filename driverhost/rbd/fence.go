@@ -17,13 +17,14 @@ import (
 const fenceWithin = 10 * time.Second
 
 // CloseSite implements [driverhost.Driver]. The images of a site that returns after a forced
-// failover are still primary, and Ceph does not close them.
+// failover are still primary, and Ceph does not close them. A group that works at the site stays
+// open: a failover of the backend that was refused leaves it there.
 func (d *Driver) CloseSite(ctx context.Context, req driverhost.SiteRequest) error {
 	s, err := d.inactive(req)
 	if err != nil {
 		return err
 	}
-	return d.fence(ctx, s, req.Token, "")
+	return d.fence(ctx, s, closing{token: req.Token, backend: true, images: allBut(groupsAt(s.id, req.Volumes))})
 }
 
 // inactive returns the site of a request, which must not be the active one.
@@ -38,21 +39,30 @@ func (d *Driver) inactive(req driverhost.SiteRequest) (*site, error) {
 	return s, err
 }
 
+// closing says what to close at a site.
+type closing struct {
+	token    driverhost.Token
+	failover string // empty if no promotion follows
+	backend  bool   // the backend leaves the site, and not only groups
+	images   scope
+}
+
 // fence closes a site: its record refuses lower tokens, its clients are cut off, and its
 // images are demoted. Clients are cut off first, because a demotion waits 30 s for a client
-// that is stopped. The failover is empty if no promotion follows.
-func (d *Driver) fence(ctx context.Context, s *site, token driverhost.Token, failover string) error {
+// that is stopped.
+func (d *Driver) fence(ctx context.Context, s *site, c closing) error {
 	return s.use(ctx, func(p *pool) error {
 		if err := p.is(s.bound()); err != nil {
 			return err
 		}
-		if err := p.admit(ctx, token, func(r *record) { r.Open = false }); err != nil {
+		if err := p.admit(ctx, c.token, func(r *record) { r.Open = r.Open && !c.backend }); err != nil {
 			return err
 		}
 		open, err := p.primary()
 		if err != nil {
 			return err
 		}
+		open = c.images.of(open)
 		if err := d.cutClients(ctx, p, open, atOldSite); err != nil {
 			return err
 		}
@@ -62,19 +72,19 @@ func (d *Driver) fence(ctx context.Context, s *site, token driverhost.Token, fai
 		if err := p.conn.SetConfigOption(again, "false"); err != nil {
 			return fmt.Errorf("set %s: %w", again, err)
 		}
-		return errors.Join(d.demoteAll(ctx, p, open, failover), p.conn.SetConfigOption(again, "true"))
+		return errors.Join(d.demoteAll(ctx, p, open, c.failover), p.conn.SetConfigOption(again, "true"))
 	})
 }
 
 // fenceSoon is fence for a site that may be lost. It returns after [fenceWithin] even if the
 // site hangs. A request that is still on its way can only close the site.
-func (d *Driver) fenceSoon(ctx context.Context, s *site, req driverhost.FailoverRequest) (driverhost.OldSite, error) {
-	if r := reports(ctx, map[string]*site{s.id: s})[0]; r.Error != "" {
-		return driverhost.OldSiteUnreachable, errors.New(r.Error)
+func (d *Driver) fenceSoon(ctx context.Context, s *site, c closing) (driverhost.OldSite, error) {
+	if err := answers(ctx, s); err != nil {
+		return driverhost.OldSiteUnreachable, err
 	}
 	ctx, cancel := context.WithTimeoutCause(ctx, fenceWithin, errNoAnswer)
 	defer cancel()
-	_, err := ask(ctx, func() (struct{}, error) { return struct{}{}, d.fence(ctx, s, req.Token, req.ID) })
+	_, err := ask(ctx, func() (struct{}, error) { return struct{}{}, d.fence(ctx, s, c) })
 	if err != nil {
 		return driverhost.OldSiteOpen, err
 	}

@@ -27,14 +27,49 @@ func (d *Driver) Find(ctx context.Context, req driverhost.FindRequest) (res driv
 			return res, err
 		}
 	}
+	if len(req.Groups) > 0 {
+		if res.Groups, res.Unreached, err = d.findGroups(ctx, req); err != nil {
+			return res, err
+		}
+	}
 	if len(req.Snapshots) > 0 {
 		res.Snapshots, err = d.findSnapshots(ctx, req)
 	}
 	return res, err
 }
 
+// findGroups takes the latest place of each group. A group follows the backend without a place, or if
+// a driver that writes no places has opened the active site since.
+func (d *Driver) findGroups(ctx context.Context, req driverhost.FindRequest) (found driverhost.GroupSites, unreached []string, err error) {
+	var known places
+	var opened driverhost.Token
+	for _, r := range reports(ctx, d.sites) {
+		if r.Identity == "" {
+			unreached = append(unreached, r.BackendID)
+			continue
+		}
+		if r.BackendID == req.ActiveBackendID {
+			opened = r.Since
+		}
+		here, err := d.sites[r.BackendID].places(ctx)
+		if err != nil {
+			return nil, nil, err
+		}
+		known = newest(known, here)
+	}
+	found = driverhost.GroupSites{}
+	for group := range req.Groups {
+		found[group] = req.ActiveBackendID
+		if one, ok := known[group]; ok && !one.Token.Less(opened) {
+			found[group] = one.Site
+		}
+	}
+	return found, unreached, nil
+}
+
 // findVolumes takes an image that accepts writes for the volume, at the active site first. Of
 // copies, it takes one at another site: a failover has demoted it there and not promoted it here.
+// For a volume of a group, the group's site is the active one.
 func (d *Driver) findVolumes(ctx context.Context, req driverhost.FindRequest) (res driverhost.FindResult, err error) {
 	held, unreached, err := d.holdings(ctx, req.ActiveBackendID)
 	if err != nil {
@@ -44,6 +79,9 @@ func (d *Driver) findVolumes(ctx context.Context, req driverhost.FindRequest) (r
 	sizes := map[string][]string{} // the images whose size counts, by site
 	for _, v := range req.Volumes {
 		found, all := driverhost.FoundVolume{ID: v.ID}, held[imageOf(v)]
+		if v.Group != "" && (v.Site != req.ActiveBackendID) != v.Missed { // one that has missed a failover is not at its group's site
+			slices.Reverse(all)
+		}
 		i := slices.IndexFunc(all, func(h holding) bool { return h.writable })
 		if i < 0 && len(unreached) == 0 {
 			i = len(all) - 1
@@ -121,22 +159,29 @@ func (d *Driver) measure(ctx context.Context, images map[string][]string) (map[s
 	return sizes, nil
 }
 
-// findSnapshots looks at the active site, where the volumes of all groups are too.
+// findSnapshots looks at the active site, or at that of the volume's group.
 func (d *Driver) findSnapshots(ctx context.Context, req driverhost.FindRequest) (found []driverhost.FoundSnapshot, err error) {
-	var images []string
+	images := map[string][]string{} // by site
 	for _, sn := range req.Snapshots {
-		images = append(images, imageOf(sn.Volume))
+		site := req.ActiveBackendID
+		if sn.Volume.Group != "" {
+			site = sn.Volume.Site
+		}
+		images[site] = append(images[site], imageOf(sn.Volume))
 	}
-	slices.Sort(images)
 	there := map[string]bool{}
-	err = d.viewEach(ctx, req.ActiveBackendID, slices.Compact(images), func(i *rbd.Image) (keep func(), err error) {
+	read := func(i *rbd.Image) (keep func(), err error) {
 		snapshots, err := i.GetSnapshotNames()
 		return func() {
 			for _, s := range snapshots {
 				there[s.Name] = true
 			}
 		}, err
-	})
+	}
+	for site, names := range images {
+		slices.Sort(names)
+		err = errors.Join(err, d.viewEach(ctx, site, slices.Compact(names), read))
+	}
 	for _, sn := range req.Snapshots {
 		found = append(found, driverhost.FoundSnapshot{ID: sn.ID, Absent: !there[snapshotPrefix+sn.ID]})
 	}

@@ -31,7 +31,7 @@ func (d *Driver) ManageVolume(ctx context.Context, req driverhost.ManageVolumeRe
 	}
 	name := imageOf(req.Volume)
 	managed := driverhost.ManagedVolume{VolumeUpdate: driverhost.VolumeUpdate{ProviderID: &name}}
-	err := d.change(ctx, req.Token, func(p *pool) error {
+	err := d.change(ctx, req.Token, req.Volume, func(p *pool) error {
 		if err := p.adopt(ctx, req.Reference, name); err != nil {
 			return err
 		}
@@ -85,7 +85,7 @@ func (p *pool) adopt(ctx context.Context, reference, name string) error {
 // that is a volume's, and is not mirrored any more.
 func (d *Driver) UnmanageVolume(ctx context.Context, req driverhost.VolumeRequest) error {
 	name := imageOf(req.Volume)
-	return d.change(ctx, req.Token, func(p *pool) error {
+	return d.change(ctx, req.Token, req.Volume, func(p *pool) error {
 		released := req.Volume
 		released.Replicated = false
 		free := unmanagedPrefix + req.Volume.ID
@@ -172,7 +172,7 @@ func (d *Driver) RetypeVolume(ctx context.Context, req driverhost.RetypeVolumeRe
 	if err := feasible(v); err != nil && feasible(req.Volume) == nil { // an earlier release has made such volumes
 		return driverhost.VolumeUpdate{}, err
 	}
-	return driverhost.VolumeUpdate{}, d.change(ctx, req.Token, func(p *pool) error {
+	return driverhost.VolumeUpdate{}, d.change(ctx, req.Token, req.Volume, func(p *pool) error {
 		return p.with(imageOf(v), func(i *rbd.Image) error { return d.conform(ctx, i, v) })
 	})
 }

@@ -50,8 +50,11 @@ func (l *lab) startNodes(driver program) *nodes {
 	l.Helper()
 	for _, site := range poolsOf {
 		// The tokens of other tests are from the future of a new deployment.
-		if err := l.client(site).Delete("lockstep"); err != nil && !errors.Is(err, rados.ErrNotFound) {
-			l.Fatal(err)
+		pool := l.client(site)
+		for _, record := range []string{"lockstep", "lockstep.groups"} {
+			if err := pool.Delete(record); err != nil && !errors.Is(err, rados.ErrNotFound) {
+				l.Fatal(err)
+			}
 		}
 	}
 	data, err := os.MkdirTemp(l.dir, "nodes-")
@@ -174,8 +177,13 @@ func (n *nodes) failOver(site, mode string) {
 // requestFailover requests a failover, and returns it when it has ended.
 func (n *nodes) requestFailover(site, mode string) client.Failover {
 	n.Helper()
+	return n.follow(client.FailoverRequest{Cluster: clusterName, BackendID: site, Mode: mode, Reason: "test"})
+}
+
+func (n *nodes) follow(req client.FailoverRequest) client.Failover {
+	n.Helper()
 	begin := time.Now()
-	f, err := n.api.RequestFailover(n.Context(), client.FailoverRequest{Cluster: clusterName, BackendID: site, Mode: mode, Reason: "test"}, "")
+	f, err := n.api.RequestFailover(n.Context(), req, "")
 	if err != nil {
 		n.Fatal(err)
 	}

@@ -44,6 +44,14 @@ func reports(ctx context.Context, sites map[string]*site) []driverhost.SiteRepor
 	return all
 }
 
+// answers returns an error unless a site reports itself in time.
+func answers(ctx context.Context, s *site) error {
+	if r := reports(ctx, map[string]*site{s.id: s})[0]; r.Error != "" {
+		return errors.New(r.Error)
+	}
+	return nil
+}
+
 // report returns what the site says about itself. While an earlier question is overdue, it
 // returns an error at once. That saves a failover the wait for a lost site, and keeps
 // questions from piling up.
@@ -77,6 +85,13 @@ func (s *site) report(ctx context.Context) (driverhost.SiteReport, error) {
 // the lock.
 func (s *site) overdue() bool { return !s.asked.IsZero() && time.Since(s.asked) > answerWithin }
 
+// silent is overdue for a caller without the lock.
+func (s *site) silent() bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.overdue()
+}
+
 func (s *site) read(ctx context.Context) (r driverhost.SiteReport, err error) {
 	err = s.use(ctx, func(p *pool) error {
 		rec, _, err := p.record()
@@ -87,7 +102,11 @@ func (s *site) read(ctx context.Context) (r driverhost.SiteReport, err error) {
 		if err != nil {
 			return err
 		}
-		r.Volumes = uint64(len(names))
+		groups, err := p.places()
+		if err != nil {
+			return err
+		}
+		r.Volumes, r.Aside = uint64(len(names)), groups.aside()
 		r.Identity, r.Token, r.InUse = p.identity, rec.Token, rec.Open
 		if rec.Open {
 			r.Since = rec.Since

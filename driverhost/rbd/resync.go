@@ -57,6 +57,7 @@ func (d *Driver) ResyncSite(ctx context.Context, req driverhost.SiteRequest) (le
 		}
 		// A volume that did not follow the failover has nothing to follow here.
 		volumes = slices.DeleteFunc(volumes, func(name string) bool { return !slices.Contains(inUse, name) })
+		volumes = allBut(groupsAt(s.id, req.Volumes)).of(volumes) // nor has a group that works here
 		left, err = d.follow(ctx, p, all, volumes)
 		return err
 	})
@@ -219,10 +220,15 @@ func (p *pool) removeWhole(name string) error {
 func (d *Driver) refused(image mirrored) bool {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	status, ok := image.here()
+	return image.refusedAfter(d.resyncs[image.name])
+}
+
+// refusedAfter is refused for an image whose last resync was at that time.
+func (m mirrored) refusedAfter(resync time.Time) bool {
+	status, ok := m.here()
 	return ok && status.State == rbd.MirrorImageStatusStateError &&
 		(strings.Contains(status.Description, "split-brain") || strings.Contains(status.Description, "disconnected")) &&
-		time.Unix(status.LastUpdate, 0).After(d.resyncs[image.name].Add(reportedWithin))
+		time.Unix(status.LastUpdate, 0).After(resync.Add(reportedWithin))
 }
 
 // startAgain has the mirror daemon replace images by copies of those at the active site.

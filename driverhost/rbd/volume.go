@@ -70,7 +70,7 @@ func (d *Driver) CreateVolume(ctx context.Context, req driverhost.VolumeRequest)
 		return driverhost.VolumeUpdate{}, err
 	}
 	name := imageOf(req.Volume)
-	err := d.change(ctx, req.Token, func(p *pool) error {
+	err := d.change(ctx, req.Token, req.Volume, func(p *pool) error {
 		options, err := newOptions()
 		if err != nil {
 			return err
@@ -102,7 +102,7 @@ const removeWithin = 10 * time.Second
 // DeleteVolume implements [driverhost.Driver].
 func (d *Driver) DeleteVolume(ctx context.Context, req driverhost.VolumeRequest) error {
 	name := imageOf(req.Volume)
-	return d.change(ctx, req.Token, func(p *pool) error {
+	return d.change(ctx, req.Token, req.Volume, func(p *pool) error {
 		err := p.remove(ctx, name, removeWithin)
 		if code(err) == codeNotEmpty {
 			if err = d.endFirstCopy(ctx, p, req.Volume); err == nil {
@@ -150,7 +150,7 @@ func (d *Driver) endFirstCopy(ctx context.Context, p *pool, v driverhost.Volume)
 // ExtendVolume implements [driverhost.Driver].
 func (d *Driver) ExtendVolume(ctx context.Context, req driverhost.ExtendVolumeRequest) (driverhost.VolumeUpdate, error) {
 	name := imageOf(req.Volume)
-	return driverhost.VolumeUpdate{}, d.change(ctx, req.Token, func(p *pool) error {
+	return driverhost.VolumeUpdate{}, d.change(ctx, req.Token, req.Volume, func(p *pool) error {
 		return p.with(name, func(i *rbd.Image) error { return grow(ctx, i, req.NewSizeGiB) })
 	})
 }
@@ -173,7 +173,7 @@ func grow(ctx context.Context, image *rbd.Image, sizeGiB int64) error {
 // CreateSnapshot implements [driverhost.Driver].
 func (d *Driver) CreateSnapshot(ctx context.Context, req driverhost.SnapshotRequest) (driverhost.SnapshotUpdate, error) {
 	name := snapshotPrefix + req.Snapshot.ID
-	return driverhost.SnapshotUpdate{ProviderID: &name}, d.change(ctx, req.Token, func(p *pool) error {
+	return driverhost.SnapshotUpdate{ProviderID: &name}, d.change(ctx, req.Token, req.Snapshot.Volume, func(p *pool) error {
 		return p.with(imageOf(req.Snapshot.Volume), func(i *rbd.Image) error { return snapshot(i, name) })
 	})
 }
@@ -188,7 +188,7 @@ func snapshot(image *rbd.Image, name string) error {
 
 // DeleteSnapshot implements [driverhost.Driver].
 func (d *Driver) DeleteSnapshot(ctx context.Context, req driverhost.SnapshotRequest) error {
-	err := d.change(ctx, req.Token, func(p *pool) error {
+	err := d.change(ctx, req.Token, req.Snapshot.Volume, func(p *pool) error {
 		return p.with(imageOf(req.Snapshot.Volume), func(i *rbd.Image) error {
 			return removeSnapshot(i, snapshotPrefix+req.Snapshot.ID)
 		})

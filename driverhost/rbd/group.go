@@ -1,0 +1,161 @@
+//go:build ceph
+
+package rbd
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+
+	"github.com/lockstep-storage/lockstep/driverhost"
+)
+
+// siteOf returns the site for calls about a volume: that of its group, or the one in use.
+func (d *Driver) siteOf(v driverhost.Volume) (*site, error) {
+	if v.Group == "" {
+		return d.current(), nil
+	}
+	if s, ok := d.sites[v.Site]; ok {
+		return s, nil
+	}
+	return nil, fmt.Errorf("volume %s of group %s is at site %q, which the options lack", v.ID, v.Group, v.Site)
+}
+
+// together rejects a copy whose source is at another site. The source's image at the site of
+// the copy may lack the newest data.
+func (d *Driver) together(req driverhost.CopyRequest) error {
+	source := req.Source
+	if req.Snapshot != nil {
+		source = &req.Snapshot.Volume
+	}
+	from, err := d.siteOf(*source)
+	if err != nil {
+		return err
+	}
+	to, err := d.siteOf(req.Volume)
+	if err == nil && from != to {
+		err = fmt.Errorf("volume %s is at site %s, and its copy would be at site %s: create the copy in the same group, or fail the group back first: %w",
+			source.ID, from.id, to.id, errors.ErrUnsupported)
+	}
+	return err
+}
+
+// scope selects images by their names.
+type scope func(name string) bool
+
+func only(images []string) scope {
+	sorted := slices.Sorted(slices.Values(images))
+	return func(name string) bool { _, found := slices.BinarySearch(sorted, name); return found }
+}
+
+func allBut(images []string) scope {
+	excluded := only(images)
+	return func(name string) bool { return !excluded(name) }
+}
+
+func (in scope) of(images []string) []string {
+	return slices.DeleteFunc(slices.Clone(images), func(name string) bool { return !in(name) })
+}
+
+// grouped returns the images of the groups whose move is chosen.
+func grouped(volumes []driverhost.Volume, moves []driverhost.GroupMove, chosen func(driverhost.GroupMove) bool) (images []string) {
+	groups := map[string]bool{}
+	for _, m := range moves {
+		groups[m.ID] = chosen(m)
+	}
+	for _, v := range volumes {
+		if groups[v.Group] {
+			images = append(images, imageOf(v))
+		}
+	}
+	return images
+}
+
+// groupsAt returns the images of the groups that work at a site.
+func groupsAt(site string, volumes []driverhost.Volume) (images []string) {
+	for _, v := range volumes {
+		if v.Group != "" && v.Site == site && !v.Missed {
+			images = append(images, imageOf(v))
+		}
+	}
+	return images
+}
+
+// newPromotion divides the volumes of a request. The promotion has no pool yet.
+func newPromotion(d *Driver, req driverhost.FailoverRequest) *poolPromotion {
+	o := &poolPromotion{d: d, req: req, all: req.Volumes, missed: missedImages(req.Volumes)}
+	o.away = grouped(req.Volumes, req.Groups, func(m driverhost.GroupMove) bool { return m.Target != req.Target })
+	o.resident = grouped(req.Volumes, req.Groups, func(m driverhost.GroupMove) bool { return m.From == req.Target })
+	away := only(o.away)
+	o.req.Volumes = slices.DeleteFunc(slices.Clone(req.Volumes), func(v driverhost.Volume) bool { return away(imageOf(v)) })
+	return o
+}
+
+// closes returns what a forced failover closes before it promotes, or a nil site. If the backend
+// stays where it is, that is only the images of groups: they are at the other site, or a failover
+// with an unknown outcome may have opened them there.
+func (o *poolPromotion) closes() (*site, closing) {
+	c := closing{token: o.req.Token, failover: o.req.ID}
+	if o.req.Group == "" && o.req.From != o.req.Target {
+		c.backend, c.images = true, allBut(o.away)
+		return o.d.sites[o.req.From], c
+	}
+	images := grouped(o.req.Volumes, o.req.Groups, func(driverhost.GroupMove) bool { return true })
+	if len(images) == 0 {
+		return nil, c
+	}
+	c.images = only(images)
+	return o.d.otherThan(o.req.Target), c
+}
+
+// otherThan returns the other of the two sites, or nil if the backend has only one.
+func (d *Driver) otherThan(id string) *site {
+	for _, s := range d.sites {
+		if s.id != id {
+			return s
+		}
+	}
+	return nil
+}
+
+// refuseOutdated refuses to force a group to images that are set aside, while the site with its
+// newest data answers.
+func (o *poolPromotion) refuseOutdated(ctx context.Context) error {
+	from := o.d.sites[o.req.From]
+	if o.req.Group == "" || from == nil || o.req.From == o.req.Target {
+		return nil
+	}
+	here, err := o.p.places()
+	if err != nil || len(here[o.req.Group].Aside) == 0 || answers(ctx, from) != nil {
+		return err
+	}
+	return fmt.Errorf("%w: site %s has older data of group %s, and does not follow site %s: run lockstep reprotect first",
+		driverhost.ErrUnableToFailOver, o.req.Target, o.req.Group, from.id)
+}
+
+// notePlaces records at the target where the failover has left the groups. It is the last step,
+// so that it names only volumes that were proved to accept writes.
+func (o *poolPromotion) notePlaces(ctx context.Context, results []driverhost.VolumeResult) error {
+	failed := map[string]bool{}
+	for _, r := range results {
+		failed[r.VolumeID] = r.Failed
+	}
+	images := map[string][]string{}
+	for _, v := range o.all {
+		if !failed[v.ID] {
+			images[v.Group] = append(images[v.Group], imageOf(v))
+		}
+	}
+	now := places{}
+	for _, m := range o.req.Groups {
+		now[m.ID] = place{Site: m.Target, Token: o.req.Token, Images: images[m.ID]}
+	}
+	if len(now) == 0 {
+		return nil
+	}
+	if err := o.p.admit(ctx, o.req.Token, nil); err != nil {
+		return err
+	}
+	return o.p.note(now)
+}

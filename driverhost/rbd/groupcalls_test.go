@@ -1,0 +1,109 @@
+//go:build ceph
+
+package rbd_test
+
+import (
+	"errors"
+	"testing"
+	"time"
+
+	"github.com/google/uuid"
+
+	"github.com/lockstep-storage/lockstep/driverhost"
+	"github.com/lockstep-storage/lockstep/driverhost/rbd"
+)
+
+// TestG17_GroupCallsKeepTheNewestData makes the calls that the agent makes only after faults. The
+// group leaves a lost site, and its first executor is killed.
+func TestG17_GroupCallsKeepTheNewestData(t *testing.T) {
+	l := newLab(t)
+	a, b := l.client("a"), l.client("b")
+	d, token := l.primary()
+	group, all := uuid.NewString(), volumes(4)
+	others, members := all[:1], all[1:]
+	for i := range members {
+		members[i].Group, members[i].Site = group, "default"
+	}
+	l.create(d, token, all)
+	l.writeAll(a, all, "before the disaster")
+	want := l.sums(a, members)
+	l.replicated(b, all, l.sums(a, all))
+
+	l.control("kill a")
+	req := driverhost.FailoverRequest{
+		Token: l.token(), ID: "f1", From: "default", Target: target, Volumes: members,
+		Group: group, Groups: []driverhost.GroupMove{{ID: group, From: "default", Target: target}},
+	}
+	l.killExecutor(req)
+	req.Token.Claim++
+	d = l.driver("default")
+	l.failOver(d, req, driverhost.OldSiteUnreachable)
+	l.failOver(d, req, driverhost.OldSiteUnreachable)
+	l.has(b, members, want)
+	l.closed("b", others)
+	l.writeAll(b, members, "after the disaster")
+	want = l.sums(b, members)
+	for i := range members {
+		members[i].Site = target
+	}
+	user := l.server("b", members[0])
+
+	l.control("start a")
+	d = l.driver("default")
+	l.eventually(time.Minute, "told", func() error {
+		return d.FailoverCompleted(t.Context(), driverhost.FailoverCompletedRequest{Token: req.Token, ActiveBackendID: "default", Groups: &driverhost.GroupSites{group: target}})
+	})
+	l.finds(d, members)
+	err := d.Demote(t.Context(), driverhost.DemoteRequest{
+		Token: l.token(), ID: "f2", From: target, Target: "default", Volumes: members,
+		Group: group, Groups: []driverhost.GroupMove{{ID: group, From: target, Target: "default"}},
+	})
+	if !errors.Is(err, driverhost.ErrNotBegun) {
+		t.Fatalf("a planned failback to images that are still open: got %v, want %v", err, driverhost.ErrNotBegun)
+	}
+	_, err = d.CreateVolumeFrom(t.Context(), driverhost.CopyRequest{Token: req.Token, Volume: volumes(1)[0], Source: &members[1]})
+	if !errors.Is(err, errors.ErrUnsupported) {
+		t.Errorf("a copy at the site that the group has left: got %v, want %v", err, errors.ErrUnsupported)
+	}
+	l.twice("tend", func() error { return d.Tend(t.Context(), driverhost.TendRequest{Token: req.Token}) })
+	l.closed("a", members)
+
+	l.reopensBeside(d, group, all)
+	l.finds(d, members)
+	l.writes(user)
+	l.has(b, members, want)
+	l.closed("a", members)
+	l.writeAll(l.client("a"), others, "it has never moved")
+}
+
+// reopensBeside makes the calls after a refused failover of the backend to the site of a group.
+func (l *lab) reopensBeside(d *rbd.Driver, group string, all []driverhost.Volume) {
+	l.Helper()
+	token := l.token()
+	l.failOver(d, driverhost.FailoverRequest{
+		Token: token, ID: "f3", From: target, Target: "default", Volumes: all,
+		Groups: []driverhost.GroupMove{{ID: group, From: target, Target: target}},
+	}, driverhost.OldSiteFenced)
+	old := driverhost.SiteRequest{Token: token, BackendID: target, ActiveBackendID: "default", Volumes: all}
+	if err := d.CloseSite(l.Context(), old); err != nil {
+		l.Fatal(err)
+	}
+	if _, err := d.ResyncSite(l.Context(), old); err != nil {
+		l.Fatal(err)
+	}
+}
+
+// finds checks that a survey finds a group and its volumes at the target, whatever the log says.
+func (l *lab) finds(d *rbd.Driver, members []driverhost.Volume) {
+	l.Helper()
+	group := members[0].Group
+	found, err := d.Find(l.Context(), driverhost.FindRequest{ActiveBackendID: "default", Groups: driverhost.GroupSites{group: "default"}, Volumes: members})
+	if err != nil || found.Groups[group] != target || len(found.Volumes) != len(members) {
+		l.Fatalf("found %+v, %v, want the group at %s", found, err, target)
+	}
+	for _, v := range found.Volumes {
+		if v.Site != target || v.Closed {
+			l.Errorf("found %+v, want it open at %s", v, target)
+		}
+	}
+}

@@ -1,0 +1,104 @@
+//go:build ceph
+
+package rbd
+
+import (
+	"encoding/json"
+	"errors"
+	"fmt"
+	"maps"
+	"time"
+
+	"github.com/lockstep-storage/lockstep/driverhost"
+)
+
+// placesObject is the object in a pool whose map has the place of each group. It is apart from
+// the site's record, which stays as released programs read it.
+const placesObject = "lockstep.groups"
+
+// placeVersion is the newest version of a place that this release reads. A place without the
+// field "version" has version 1.
+const placeVersion = 1
+
+// place is where the last failover that a site knows of has left a group.
+type place struct {
+	Version int              `json:"version,omitempty"`
+	Site    string           `json:"site"`
+	Token   driverhost.Token `json:"token"`            // of that failover
+	Images  []string         `json:"images,omitempty"` // whose newest data were at Site then
+
+	// Only the site that the group has left has the following.
+
+	Aside     []string  `json:"aside,omitempty"`    // images with data of their own, which do not follow Site
+	Discarded time.Time `json:"discarded,omitzero"` // when such images were last asked to start again
+}
+
+// places has the places of groups by their ids.
+type places map[string]place
+
+func (p *pool) places() (places, error) {
+	const atOnce = 100
+	raw, err := p.io.GetAllOmapValues(placesObject, "", "", atOnce)
+	if err != nil && code(err) != codeNotFound {
+		return nil, fmt.Errorf("read the places of the groups: %w", err)
+	}
+	all := make(places, len(raw))
+	for group, value := range raw {
+		var one place
+		err := json.Unmarshal(value, &one)
+		if one.Version > placeVersion {
+			err = fmt.Errorf("version %d, and this release reads up to %d: a newer release wrote it: upgrade this node", one.Version, placeVersion)
+		}
+		if err != nil {
+			return nil, fmt.Errorf("read the place of group %s: %w", group, err)
+		}
+		all[group] = one
+	}
+	return all, nil
+}
+
+// note replaces the places of some groups in one step.
+func (p *pool) note(some places) (err error) {
+	raw := make(map[string][]byte, len(some))
+	for group, one := range some {
+		if raw[group], err = json.Marshal(one); err != nil {
+			return err
+		}
+	}
+	if err := p.io.SetOmap(placesObject, raw); err != nil {
+		return fmt.Errorf("write the places of the groups: %w", err)
+	}
+	return nil
+}
+
+// newest returns the later place of each group.
+func newest(a, b places) places {
+	all := places{}
+	maps.Copy(all, a)
+	for group, one := range b {
+		if was, ok := all[group]; !ok || was.Token.Less(one.Token) {
+			all[group] = one
+		}
+	}
+	return all
+}
+
+// aloneFor is how long a member that has crashed keeps the others from the places of a site.
+const aloneFor = time.Minute
+
+var errOtherMember = errors.New("another member works on the groups of the site")
+
+// alone calls do unless another member does so at this site. Two members that close the same
+// images would take each other for their clients, and cut each other off.
+func (p *pool) alone(do func() error) error {
+	const name = "tend"
+	refused, err := p.io.LockExclusive(placesObject, name, name, "", aloneFor, nil)
+	if err != nil {
+		return fmt.Errorf("lock the places of the groups: %w", err)
+	}
+	if refused != 0 {
+		return errOtherMember
+	}
+	defer func() { _, _ = p.io.Unlock(placesObject, name, name) }() // or it expires
+	return do()
+}
