@@ -107,3 +107,47 @@ func (l *lab) finds(d *rbd.Driver, members []driverhost.Volume) {
 		}
 	}
 }
+
+// TestGroupIsGathered forces a failover to the backend's own site, as after an unknown outcome. It
+// must fetch a group from the other site with its last data, and cut off no other server.
+func TestGroupIsGathered(t *testing.T) {
+	l := newLab(t)
+	a, b := l.client("a"), l.client("b")
+	d, token := l.primary()
+	group, all := uuid.NewString(), volumes(2)
+	members := all[1:]
+	members[0].Group, members[0].Site = group, "default"
+	l.create(d, token, all)
+	l.writeAll(a, all, "first")
+	l.replicated(b, all, l.sums(a, all))
+	user := l.server("a", all[0])
+	req := driverhost.FailoverRequest{
+		Token: l.token(), ID: "f1", From: "default", Target: target, Volumes: members,
+		Group: group, Groups: []driverhost.GroupMove{{ID: group, From: "default", Target: target}},
+	}
+	l.failOver(d, req, driverhost.OldSiteFenced)
+	members[0].Site = target
+	sn := driverhost.Snapshot{ID: uuid.NewString(), Volume: members[0]}
+	if _, err := d.CreateSnapshot(t.Context(), driverhost.SnapshotRequest{Token: req.Token, Snapshot: sn}); err != nil {
+		t.Fatal(err)
+	}
+	found, err := d.Find(t.Context(), driverhost.FindRequest{ActiveBackendID: "default", Snapshots: []driverhost.Snapshot{sn}})
+	if err != nil || len(found.Snapshots) != 1 || found.Snapshots[0].Absent {
+		t.Errorf("found %+v, %v, want the snapshot", found, err)
+	}
+	if sites, err := d.Sites(t.Context()); err != nil || !sites[0].InUse || sites[1].Since == req.Token {
+		t.Errorf("got %+v, %v, want that the backend stays at its site", sites, err)
+	}
+	l.writeAll(b, members, "at its own site")
+	want := l.sums(b, members)
+	l.replicated(a, members, want)
+
+	l.failOver(d, driverhost.FailoverRequest{
+		Token: l.token(), ID: "f2", From: "default", Target: "default", Volumes: all,
+		Groups: []driverhost.GroupMove{{ID: group, From: target, Target: "default"}},
+	}, "")
+	l.has(a, members, want)
+	l.closed("b", members)
+	l.writeAll(a, members, "together again")
+	l.writes(user)
+}
