@@ -1,11 +1,15 @@
 package main
 
 import (
+	"context"
+	"errors"
 	"fmt"
 	"os"
 	"os/exec"
 	"runtime"
 	"slices"
+	"strings"
+	"sync"
 	"syscall"
 	"time"
 )
@@ -51,9 +55,10 @@ func (s *site) start(kind string) error {
 	if err != nil {
 		return err
 	}
-	defer func() { _ = log.Close() }()                                                     // the daemon has its own
-	cmd := exec.Command(args[0], append(args[1:], "-f", "--conf", s.path("ceph.conf"))...) //nolint:noctx // a daemon ends when its site is killed
-	cmd.Env = append(os.Environ(), "CEPH_CONF="+s.path("ceph.conf"))                       // the mirror daemon opens clients that know no option
+	defer func() { _ = log.Close() }() // the daemon has its own
+	args = append(args, "-f", "--conf", s.path("ceph.conf"), "--log-file", s.path("log/"+kind+".log"))
+	cmd := exec.Command(args[0], args[1:]...)                        //nolint:noctx // a daemon ends when its site is killed
+	cmd.Env = append(os.Environ(), "CEPH_CONF="+s.path("ceph.conf")) // the mirror daemon opens clients that know no option
 	cmd.Stdout, cmd.Stderr = log, log
 	if err := s.host.start(cmd); err != nil {
 		return fmt.Errorf("site %s: %w", s.name, err)
@@ -65,6 +70,55 @@ func (s *site) start(kind string) error {
 	}()
 	s.daemons = append(s.daemons, d)
 	return nil
+}
+
+// watch calls do, and cancels it when a running daemon ends: Ceph's commands would wait for
+// that daemon for minutes. The error then has the daemon's last words.
+func (s *site) watch(ctx context.Context, do func(context.Context) error) error {
+	ctx, cancel := context.WithCancel(ctx)
+	var wg sync.WaitGroup
+	defer wg.Wait()
+	defer cancel()
+	for _, d := range s.daemons {
+		wg.Go(func() {
+			select {
+			case <-d.ended:
+				cancel()
+			case <-ctx.Done():
+			}
+		})
+	}
+	if err := do(ctx); err != nil {
+		return errors.Join(err, s.deaths())
+	}
+	return nil
+}
+
+// deaths describes the daemons that have ended by themselves. It returns nil if all run.
+func (s *site) deaths() error {
+	var errs []error
+	for _, d := range s.daemons {
+		select {
+		case <-d.ended:
+			log := s.path("log/" + d.kind)
+			errs = append(errs, fmt.Errorf("site %s: %s has ended: %v%s%s",
+				s.name, d.cmd.Args[0], d.cmd.ProcessState, tail(log+".out"), tail(log+".log")))
+		default:
+		}
+	}
+	return errors.Join(errs...)
+}
+
+// tail returns the last lines of a file below a heading. An empty file gives no heading.
+func tail(path string) string {
+	const most = 20
+	content, _ := os.ReadFile(path) // a daemon may end before it has a log
+	text := strings.TrimSpace(string(content))
+	if text == "" {
+		return ""
+	}
+	lines := strings.Split(text, "\n")
+	return fmt.Sprintf("\nthe end of %s:\n\t%s", path, strings.Join(lines[max(0, len(lines)-most):], "\n\t"))
 }
 
 // patience is how long a mirror daemon may take to end. One that hangs never does.

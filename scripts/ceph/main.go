@@ -14,7 +14,8 @@
 //	                      rbd-mirror; the answer is "ok" or an error
 //
 // It replaces a mirror daemon that hangs. Without a command, the clusters run until an
-// interrupt.
+// interrupt. If they do not start, it shows the Ceph command that failed, its output, and the
+// end of the log of each daemon that has ended.
 package main
 
 import (
@@ -62,10 +63,14 @@ func serve(ctx context.Context, dir string, command []string) error {
 	begin := time.Now()
 	pair, err := startPair(ctx, dir)
 	if err != nil {
-		return err
+		return fmt.Errorf("the clusters do not start (-dir keeps their logs):\n%w", err)
 	}
 	defer pair.kill()
-	fmt.Printf("two Ceph clusters mirror each other in %s after %.1f s\n", dir, time.Since(begin).Seconds())
+	version, err := pair.a.run(ctx, "ceph-mon", "--version")
+	if err != nil {
+		return err
+	}
+	fmt.Printf("%stwo Ceph clusters mirror each other in %s after %.1f s\n", version, dir, time.Since(begin).Seconds())
 	listener, err := pair.control(ctx, filepath.Join(dir, "control"))
 	if err != nil {
 		return err
@@ -87,5 +92,9 @@ func serve(ctx context.Context, dir string, command []string) error {
 	cmd.Stdin, cmd.Stdout, cmd.Stderr = os.Stdin, os.Stdout, os.Stderr
 	cmd.Cancel = func() error { return cmd.Process.Signal(syscall.SIGTERM) }
 	cmd.WaitDelay = 10 * time.Second
-	return cmd.Run()
+	err = cmd.Run()
+	if deaths := pair.deaths(); deaths != nil {
+		fmt.Fprintln(os.Stderr, "ceph:", deaths)
+	}
+	return err
 }

@@ -42,7 +42,7 @@ func startPair(ctx context.Context, dir string) (*pair, error) {
 	}
 	err = p.both(func(s *site) error { return s.create(ctx) })
 	if err == nil {
-		err = p.introduce(ctx)
+		err = p.a.watch(ctx, func(ctx context.Context) error { return p.b.watch(ctx, p.introduce) })
 	}
 	if err == nil {
 		err = p.both(func(s *site) error { return s.mirror(ctx) })
@@ -71,6 +71,13 @@ func (p *pair) kill() {
 	_ = p.both(func(s *site) error { s.kill(); return nil })
 }
 
+// deaths describes the daemons of both sites that have ended by themselves.
+func (p *pair) deaths() error {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return p.both((*site).deaths)
+}
+
 // introduce makes each site a peer of the other.
 func (p *pair) introduce(ctx context.Context) error {
 	token, err := p.a.run(ctx, "rbd", "mirror", "pool", "peer", "bootstrap", "create", "--site-name", "a", pool)
@@ -90,6 +97,10 @@ func (s *site) mirror(ctx context.Context) error {
 	if err := s.start("mirror"); err != nil {
 		return err
 	}
+	return s.watch(ctx, s.awaitMirror)
+}
+
+func (s *site) awaitMirror(ctx context.Context) error {
 	for {
 		health, err := s.mirrorHealth(ctx)
 		if err != nil || health == healthy {

@@ -7,11 +7,11 @@ import (
 	_ "embed"
 	"encoding/base64"
 	"encoding/binary"
-	"errors"
 	"fmt"
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"text/template"
 
 	"github.com/google/uuid"
@@ -46,7 +46,7 @@ func newSite(h *host, dir, name string, port int) (*site, error) {
 		return nil, err
 	}
 	var conf bytes.Buffer
-	if err := t.Execute(&conf, map[string]any{"FSID": s.fsid, "Port": s.port, "Dir": s.dir}); err != nil {
+	if err := t.Execute(&conf, map[string]any{"FSID": s.fsid, "Port": s.port, "Dir": s.dir, "Classes": classes()}); err != nil {
 		return nil, err
 	}
 	if err := os.WriteFile(s.path("ceph.conf"), conf.Bytes(), 0o600); err != nil {
@@ -100,8 +100,8 @@ func newKey() string {
 func (s *site) create(ctx context.Context) error {
 	monitors := fmt.Sprintf("[v2:127.0.0.1:%d]", s.port)
 	osd := uuid.NewString()
-	return errors.Join(s.each(ctx,
-		[]string{"monmaptool", "--create", "--fsid", s.fsid, "--addv", "m", monitors, s.path("monmap")},
+	return s.each(ctx,
+		slices.Concat([]string{"monmaptool", "--create", "--fsid", s.fsid, "--addv", "m", monitors}, ciphers(ctx), []string{s.path("monmap")}),
 		[]string{"ceph-mon", "-i", "m", "--mkfs", "--monmap", s.path("monmap"), "--keyring", s.path("keyring")},
 		[]string{"start", "mon"},
 		[]string{"ceph", "osd", "new", osd},
@@ -111,7 +111,28 @@ func (s *site) create(ctx context.Context) error {
 		[]string{"ceph", "osd", "pool", "create", pool, "8", "8"},
 		[]string{"rbd", "pool", "init", pool},
 		[]string{"rbd", "mirror", "pool", "enable", pool, "image", "--site-name", s.name},
-	))
+	)
+}
+
+// ciphers returns the options of monmaptool that let a cluster accept the keys of [newKey].
+// A Ceph that has the option allows only aes256k without it, which older ones cannot read.
+func ciphers(ctx context.Context) []string {
+	const option = "--auth-allowed-ciphers"
+	usage, _ := exec.CommandContext(ctx, "monmaptool", "--help").CombinedOutput() // its next call tells what is wrong
+	if !bytes.Contains(usage, []byte(option)) {
+		return nil
+	}
+	return []string{option, "aes,aes256k"}
+}
+
+// classes returns the folder of the OSD's object classes, or nothing if it is not where Debian
+// puts it.
+func classes() string {
+	found, _ := filepath.Glob("/usr/lib/*/rados-classes") // the pattern is valid
+	if len(found) == 0 {
+		return ""
+	}
+	return found[0]
 }
 
 // each runs one step after the other, until one fails. "start" starts a daemon.
@@ -121,7 +142,10 @@ func (s *site) each(ctx context.Context, steps ...[]string) error {
 		if step[0] == "start" {
 			err = s.start(step[1])
 		} else {
-			_, err = s.run(ctx, step[0], step[1:]...)
+			err = s.watch(ctx, func(ctx context.Context) error {
+				_, err := s.run(ctx, step[0], step[1:]...)
+				return err
+			})
 		}
 		if err != nil {
 			return err
@@ -140,7 +164,7 @@ func (s *site) run(ctx context.Context, command string, args ...string) ([]byte,
 	cmd.Stderr = &problems
 	out, err := cmd.Output()
 	if err != nil {
-		return nil, fmt.Errorf("site %s: %s %q: %w\n%s", s.name, command, args, err, problems.Bytes())
+		return nil, fmt.Errorf("site %s: %s %q: %w\n%s", s.name, command, args, err, bytes.TrimSpace(append(out, problems.Bytes()...)))
 	}
 	return out, nil
 }
