@@ -62,6 +62,12 @@ CONTRACT ?=
 CLIENTS ?=
 #: Flags for ceph, such as CEPH='-test.run=Disaster -volumes=100'
 CEPH ?=
+#: Newer Debians in whose roots cinder and ceph run again, such as SUITES='trixie forky'
+SUITES ?=
+#: Flags for ceph in trixie, which has Ceph 18
+CEPH_trixie ?= $(CEPH)
+#: Flags for ceph in forky, which has Ceph 20
+CEPH_forky ?= $(CEPH)
 #: Flags for attack, such as ATTACK='-short -run Attacks/raft'
 ATTACK ?=
 #: Flags for diskfaults, such as DISKFAULTS='-run Faults/xfs/clone.fsync'
@@ -260,11 +266,19 @@ clients: build ## OpenStack's own cinder and openstack, installed from Debian's 
 ceph-packages: ## Install Ceph, the headers of its libraries, and Cinder's drivers from Debian's packages
 	$(INSTALL) $(NEEDS_ceph)
 
-.PHONY: ceph
-ceph: ceph-packages build ## The driver for Ceph RBD and Cinder's against two real clusters, and three nodes with each
+# Programs that are built with this machine's librbd also load with the newer one of a root.
+.PHONY: ceph-programs
+ceph-programs: ceph-packages build
 	CGO_ENABLED=1 go build -tags=ceph -o bin/ ./cmd/lockstep-driver-rbd
 	CGO_ENABLED=1 go test -c -tags=ceph -o bin/rbd.test ./driverhost/rbd
-	go run ./scripts/ceph bin/rbd.test -test.v -test.timeout=40m $(CEPH)
+	go build -o bin/ceph-lab ./scripts/ceph
+
+TESTCEPH := bin/ceph-lab bin/rbd.test -test.v -test.timeout=40m
+
+.PHONY: ceph
+ceph: ceph-programs ## The driver for Ceph RBD and Cinder's against two real clusters, and three nodes with each; also in SUITES='trixie forky'
+	$(TESTCEPH) $(CEPH)
+	$(foreach suite,$(SUITES),scripts/hosted/root $(suite)-ceph $(TESTCEPH) $(CEPH_$(suite));)
 
 .PHONY: ceph-bench
 ceph-bench: ## Planned and forced failovers of 100 images: RBDDriver alone, hosted by Lockstep, our driver, and Ceph's own part
@@ -408,5 +422,5 @@ help: ## Say what there is
 		/^##@ / { printf "\n%s\n", substr($$0, 5) } \
 		/^[a-z-]+:.*## / { printf "  %-14s %s\n", $$1, $$2 } \
 		/^#: / { says = substr($$0, 4) } \
-		/^[A-Z]+ \?= / && says { split($$0, a, / \?= /); vars = vars sprintf("  %-14s %s (now %s)\n", a[1], says, ENVIRON[a[1]] == "" ? a[2] : ENVIRON[a[1]]); says = "" } \
+		/^[A-Za-z_]+ \?= / && says { split($$0, a, / \?= /); vars = vars sprintf("  %-14s %s (now %s)\n", a[1], says, ENVIRON[a[1]] == "" ? a[2] : ENVIRON[a[1]]); says = "" } \
 		END { printf "\nVariables, as in make fuzz FUZZ=1m\n%s", vars }' $(MAKEFILE_LIST)
