@@ -26,6 +26,8 @@ type step struct {
 
 // steps returns all steps in the order of execution: what fails soonest comes first.
 func steps() []step {
+	// Each story takes minutes, so each runs with only one of the two drivers.
+	const ceph = `ceph CEPH='-test.run="Deployment/Cinder|Missed/lockstep|Rehearsal|Volumes"'`
 	return []step{
 		// Without a C compiler make test does without the race detector. Here that would hide races.
 		{name: "toolchain", kind: static, args: "race-check"},
@@ -60,7 +62,7 @@ func steps() []step {
 		{name: "root", kind: slow, args: "root-test"},
 		{name: "keep", kind: slow, args: "keep"},
 		{name: "drivers", kind: slow, args: "drivers"},
-		{name: "cinder", kind: slow, args: "cinder"},
+		{name: "cinder", kind: slow, args: "cinder", whole: "cinder SUITES='trixie forky'"},
 		{name: "clients", kind: slow, args: "clients CLIENTS=-short"},
 		{name: "keystone", kind: slow, args: "keystone"},
 		{name: "openapi", kind: slow, args: "openapi"},
@@ -69,8 +71,10 @@ func steps() []step {
 		{name: "monitoring", kind: slow, args: "monitoring"},
 		{name: "attack", kind: slow, args: "attack ATTACK=-short"},
 		{name: "diskfaults", kind: slow, args: "diskfaults DISKFAULTS=-short"},
-		// Each story takes minutes, so each runs with only one of the two drivers.
-		{name: "ceph", kind: slow, args: `ceph CEPH='-test.run="Deployment/Cinder|Missed/lockstep|Rehearsal|Volumes"'`},
+		{
+			name: "ceph", kind: slow, args: ceph,
+			whole: ceph + " SUITES='trixie forky' CEPH_trixie=-test.run=Deployment/lockstep CEPH_forky=-test.run=Deployment/Cinder",
+		},
 		{name: "install", kind: slow, args: "install-test"},
 		{name: "systemd", kind: slow, args: "systemd-test"},
 	}
