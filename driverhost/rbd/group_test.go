@@ -105,11 +105,11 @@ func TestGroupMovesWithItsBackend(t *testing.T) {
 	all, want := []driverhost.Volume{members[0], others[0]}, l.sums(b, members)+"\n"+l.sums(a, others)
 	user := l.server("b", members[0])
 
-	n.failOver(target, client.Planned)
+	n.switchOver(target)
 	l.has(b, all, want)
 	l.writes(user)
 	_ = user.cmd.Process.Kill()
-	n.failOver("default", client.Planned)
+	n.switchOver("default")
 	l.has(a, all, want)
 	n.leadsTo("default", members[0])
 	l.writeAll(a, all, "together again")

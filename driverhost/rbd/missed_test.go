@@ -36,7 +36,7 @@ func missed(t *testing.T, driver program) {
 
 	l.control("start a")
 	n.reprotectSite("default", follows)
-	n.failOver("default", client.Planned)
+	n.switchOver("default")
 	n.available(stays)
 	if got := l.sums(a, stays); got != want {
 		t.Errorf("site a has\n%s\nwant\n%s", got, want)

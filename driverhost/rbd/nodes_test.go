@@ -165,10 +165,10 @@ func (n *nodes) available(all []driverhost.Volume) {
 	})
 }
 
-// failOver requests a failover, and waits until every member has followed it.
-func (n *nodes) failOver(site, mode string) {
+// switchOver requests a planned failover, and waits until every member has followed it.
+func (n *nodes) switchOver(site string) {
 	n.Helper()
-	if f := n.requestFailover(site, mode); f.Phase != client.PhaseDone || f.Partial() {
+	if f := n.requestFailover(site, client.Planned); f.Phase != client.PhaseDone || f.Partial() {
 		n.Fatalf("got %+v, want a complete failover", f)
 	}
 	n.settled(site)
@@ -241,7 +241,7 @@ func deployment(t *testing.T, driver program) {
 		}
 	}
 
-	n.failOver("default", client.Planned)
+	n.switchOver("default")
 	n.available(all)
 	if got := l.sums(a, all); got != want {
 		t.Errorf("site a has\n%s\nwant\n%s", got, want)
