@@ -6,6 +6,9 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
+	"os/exec"
+	"path/filepath"
+	"strings"
 	"testing"
 	"time"
 
@@ -60,6 +63,7 @@ func TestG17_GroupLeavesALostSite(t *testing.T) {
 	members := n.createIn(group, 1)
 	l.writeAll(a, members, "first")
 	want := l.sums(a, members)
+	l.mayTurnRound(members)
 	n.moveGroup(group, target, client.Planned)
 	l.has(b, members, want)
 	l.writeAll(b, members, "at both sites")
@@ -99,6 +103,7 @@ func TestGroupMovesWithItsBackend(t *testing.T) {
 	others := n.create(1)
 	group := n.group()
 	members := n.createIn(group, 1)
+	l.mayTurnRound(members)
 	n.moveGroup(group, target, client.Planned)
 	l.writeAll(b, members, "at its own site")
 	l.writeAll(a, others, "at the backend's site")
@@ -187,4 +192,20 @@ func (n *nodes) asideAt(site string, copies uint64) (aside client.Aside) {
 		return fmt.Errorf("got %+v, %w", cl.Sites, err)
 	})
 	return aside
+}
+
+// mayTurnRound waits until the mirror daemon of site a has registered with the journals of the
+// copies at site b. Without that, Ceph takes a planned failover to b for a split brain.
+func (l *lab) mayTurnRound(all []driverhost.Volume) {
+	l.Helper()
+	for _, v := range all {
+		l.eventually(2*time.Minute, "known to both daemons", func() error {
+			conf := filepath.Join(l.dir, "b", "ceph.conf")
+			out, err := exec.CommandContext(l.Context(), "rbd", "--conf", conf, "journal", "status", "--pool=volumes", "--image=volume-"+v.ID, "--format=json").CombinedOutput()
+			if err != nil || strings.Count(string(out), `"state":"connected"`) < 2 { // the first client is the image itself
+				return errors.Join(err, fmt.Errorf("the journal has %s", out))
+			}
+			return nil
+		})
+	}
 }
