@@ -101,7 +101,7 @@ components:
     group:
       extends: group_short
       record:
-        status: {type: string, enum: [available, error, error_deleting, in-use, deleting]}
+        status: {type: string, enum: [available, error, error_deleting, in-use, deleting, creating, updating]}
         availability_zone: text
         created_at: stamp
         description: nullable_text
