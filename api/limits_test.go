@@ -184,8 +184,8 @@ func TestBodiesUnderWayAreBounded(t *testing.T) {
 				defer mu.Unlock()
 				statuses[w.Code]++
 			})
+			synctest.Wait() // bodies that arrive together take each other's room before they are refused
 		}
-		synctest.Wait()
 		mu.Lock()
 		refused := statuses[http.StatusTooManyRequests]
 		mu.Unlock()
