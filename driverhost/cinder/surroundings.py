@@ -31,6 +31,7 @@ def configure(backend, options, directory=None):
     The option "sections" has options of other sections, such as DEFAULT.
     """
     log.register_options(cfg.CONF)
+    cfg.CONF.register_opt(NOTHING)
     own = {key: value for key, value in options.items() if key != "sections"}
     directory = directory or tempfile.mkdtemp()  # the agent's unit allows no writes where Cinder has its files
     os.makedirs(directory, exist_ok=True)
@@ -50,25 +51,56 @@ def with_secrets(options):
     """Return the options, with the secrets of each target among the target's own.
 
     The configuration names them SITE.OPTION, because it takes secrets from files only as options of the backend.
+    Those of another section are sections.NAME.OPTION, and the lines of an option in SEVERAL are OPTION.1, OPTION.2.
     """
-    devices = options.get("replication_device", [])
-    theirs = {f"{device['backend_id']}.": device["backend_id"] for device in devices}
-    own, more = {}, {}
+    devices = [dict(device) for device in options.get("replication_device", [])]
+    sections = {name: dict(values) for name, values in options.get("sections", {}).items()}
+    own: dict = {}
+    places = {"": own, **{f"{device['backend_id']}.": device for device in devices}, **{f"sections.{name}.": values for name, values in sections.items()}}
     for key, value in options.items():
-        site = next((site for prefix, site in theirs.items() if key.startswith(prefix)), None)
-        if site is None:
-            own[key] = value
-        else:
-            more.setdefault(site, {})[key[len(site) + 1:]] = value
-    return {**own, "replication_device": [{**device, **more.get(device["backend_id"], {})} for device in devices]} if devices else own
+        prefix = max((prefix for prefix in places if key.startswith(prefix)), key=len)
+        places[prefix][key[len(prefix):]] = value
+    for values in own, *sections.values():
+        gather(values)
+    return {**own, **{key: value for key, value in (("replication_device", devices), ("sections", sections)) if value}}
+
+
+# The options of which every line counts, as in cmd/internal/cinderconf/options.go.
+SEVERAL = ("replication_device", "netapp_replication_aggregate_map", "excluded_domain_ip", "vmware_cluster_name", "vmware_storage_profile",
+           "u4p_failover_target")
+
+
+def gather(options: dict) -> None:
+    """Replace the numbered lines of each option in SEVERAL by their list."""
+    for name in SEVERAL:
+        found: list = []
+        while f"{name}.{len(found) + 1}" in options:
+            found.append(options.pop(f"{name}.{len(found) + 1}"))
+        if found:
+            options[name] = found
 
 
 def lines(options):
     """Return the lines of a section. An option with a list of objects has a line for each."""
     for key, value in options.items():
-        several = isinstance(value, list) and value and isinstance(value[0], dict)
+        several = isinstance(value, list) and (key in SEVERAL or value and isinstance(value[0], dict))
         for one in value if several else [value]:
-            yield f"{key} = {text(key, one)}"
+            yield f"{key} = {folded(key, text(key, one))}"
+
+
+# A reference to this option keeps an empty line, or the space at an end of a line, from the parser.
+NOTHING = cfg.StrOpt("lockstep_nothing", default="")
+
+
+def folded(name: str, value: str) -> str:
+    """Return a value in the form from which oslo.config reads it back, except for line ends at its end."""
+    first, *rest = value.rstrip("\r\n").replace("\r\n", "\n").split("\n")
+    if any("\r" in line for line in (first, *rest)):
+        raise Failed(f"the option {name} has a carriage return inside a line, which Cinder cannot read")
+    if first != first.strip() or first.startswith(("'", '"')):
+        first = f'"{first}"'
+    edge = f"${{{NOTHING.name}}}"
+    return "\n ".join([first, *(("" if line[:1].strip() else edge) + line + (edge if line[-1:].isspace() else "") for line in rest)])
 
 
 # The names of options that hold secrets, as in driverhost/process/secrets.go.
@@ -78,6 +110,9 @@ SECRET = re.compile(r"(?i)pass|pwd|secret|token|private|credential|(^|_)key$")
 def text(name, value):
     """Return the value of an option. In a secret, $ does not refer to another option."""
     if isinstance(value, dict):
+        for key, one in value.items():
+            if SECRET.search(key) and isinstance(one, str) and "," in one:
+                raise Failed(f"{key} in the option {name} has a comma, at which Cinder would cut it")
         return ",".join(f"{key}:{text(key, one)}" for key, one in value.items())
     if isinstance(value, list):
         return ",".join(text(name, one) for one in value)

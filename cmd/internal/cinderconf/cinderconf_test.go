@@ -6,8 +6,6 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/goccy/go-yaml"
-
 	"github.com/lockstep-storage/lockstep/cmd/internal/cinderconf"
 	"github.com/lockstep-storage/lockstep/cmd/internal/config"
 )
@@ -38,18 +36,18 @@ san_ip = 192.0.2.99
 
 func TestConvert(t *testing.T) {
 	t.Parallel()
-	got, err := cinderconf.Convert([]byte(conf), "/usr/libexec/driver.py", "/etc/secrets")
+	got, err := cinderconf.Convert(files(conf), "/usr/libexec/driver.py", "/etc/secrets")
 	if err != nil {
 		t.Fatal(err)
 	}
-	files := map[string]string{
+	secrets := map[string]string{
 		"/etc/secrets/keystone-password": "s3cr3t#1", "/etc/secrets/array-san_password": "pa ss; word", "/etc/secrets/array-site-b.api_token": "t0ken",
 		"/etc/secrets/array-zadara_access_key": "k$ey",
 	}
-	if !maps.Equal(got.Files, files) {
-		t.Errorf("files %q, want %q", got.Files, files)
+	if !maps.Equal(got.Files, secrets) {
+		t.Errorf("files %q, want %q", got.Files, secrets)
 	}
-	out, err := yaml.Marshal(got)
+	out, err := got.YAML()
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -82,7 +80,7 @@ func TestConvert(t *testing.T) {
 // Cinder reads colons, defaults and references, and passwords hide in other values.
 func TestConvertUnusualOptions(t *testing.T) {
 	t.Parallel()
-	got, err := cinderconf.Convert([]byte(`[DEFAULT]
+	got, err := cinderconf.Convert(files(`[DEFAULT]
 enabled_backends: lvm
 my_ip = 192.0.2.7
 base = $top/cinder
@@ -98,13 +96,13 @@ url = https://admin:s3cr3t@array/api
 		t.Fatal(err)
 	}
 	options := got.Backends[0].Options
-	if sections := fmt.Sprint(options["sections"]); sections != "map[DEFAULT:map[base:$top/cinder my_ip:192.0.2.7 top:/srv]]" {
-		t.Errorf("sections: %s", sections)
+	if sections := fmt.Sprint(options["sections"]); sections != "map[DEFAULT:map[my_ip:192.0.2.7]]" || options["volumes_dir"] != "/srv/cinder/volumes" {
+		t.Errorf("sections %s, volumes_dir %s", sections, options["volumes_dir"])
 	}
 	if text := fmt.Sprint(options); !strings.Contains(text, "LVMVolumeDriver") || strings.Contains(text, "s3cr3t") || got.Files["/s/lvm-url"] == "" || len(got.Files) != 1 {
 		t.Errorf("options %s, files %q", text, got.Files)
 	}
-	if len(got.Warnings) != 1 || !strings.Contains(got.Warnings[0], "set identities.default") {
+	if !strings.Contains(strings.Join(got.Warnings, "\n"), "set identities.default") {
 		t.Errorf("warnings %q", got.Warnings)
 	}
 }
@@ -112,16 +110,41 @@ url = https://admin:s3cr3t@array/api
 func TestConvertRefuses(t *testing.T) {
 	t.Parallel()
 	for conf, want := range map[string]string{
-		"":                                  "enabled_backends: names no backend",
-		"[DEFAULT]\nenabled_backends = a\n": `"a" has no section`,
-		"[a]\npassword s3cr3t\n":            "line 2 is neither",
-		"[DEFAULT]\nenabled_backends=a\n[a]\nvolume_driver=d\nreplication_device=password:a,s3cr3t\n":                             "part 2 is not of the form key:value",
-		"[DEFAULT]\nenabled_backends=a\n[a]\nvolume_driver=d\nreplication_device=x:y\n":                                           "backend_id is missing",
+		"":                                         "enabled_backends: names no backend",
+		"[DEFAULT]\nenabled_backends = a\n":        `"a" has no section`,
+		"password = s3cr3t\n":                      "line 1 sets an option before the first [section]",
+		"[a]\n\n  password = s3cr3t\n":             "line 3 is indented",
+		"[a] # s3cr3t\n":                           "line 1 is not of the form [section]",
+		"[a]\npassword = s3cr3t\xfc\n":             "line 2 is not in UTF-8",
+		"[\x00a\x00]\x00":                          "UTF-16 without a byte order mark",
+		"\xff\xfe[\x00a":                           "begins as UTF-16",
+		"[default]\nenabled_backends = a\n":        "line 2 has it in [default]",
+		"[DEFAULT]\nEnabled_Backends = a\n":        "letter case",
+		"[DEFAULT]\nenabled_backends = a\n[ a ]\n": "line 3 has spaces in the brackets",
+		"[DEFAULT]\nenabled_backends = a\n password = s3cr3t\n":                                       "holds a credential",
+		head + "x = $y\ny = $x\n":                                                                     "form a circle",
+		head + doubling():                                                                             "more than 8 MiB",
+		head + "replication_device = backend_id:default\n":                                            "backend_id is not allowed",
+		head + "replication_device = backend_id:../b\n":                                               "backend_id is not allowed",
+		head + "replication_device = backend_id:b,x:1,x:2\n":                                          "part 3 repeats a key",
+		head + "password = a,s3cr3t:b\nreplication_device = backend_id:b,password:$password\n":        "a credential with a comma",
+		"[a]\npassword s3cr3t\n":                                                                      "line 2 is neither",
+		"[DEFAULT]\nenabled_backends=a\n[a]\nvolume_driver=d\nreplication_device=password:a,s3cr3t\n": "part 2 is not of the form key:value",
+		"[DEFAULT]\nenabled_backends=a\n[a]\nvolume_driver=d\nreplication_device=x:y\n":               "backend_id is missing",
 		"[DEFAULT]\nenabled_backends=a\n[a]\nvolume_driver=d\nreplication_device=backend_id:b\nreplication_device=backend_id:b\n": "occurs twice",
 	} {
-		_, err := cinderconf.Convert([]byte(conf), "/d", "/s")
+		_, err := cinderconf.Convert(files(conf), "/d", "/s")
 		if err == nil || !strings.Contains(err.Error(), want) || strings.Contains(err.Error(), "s3cr3t") {
 			t.Errorf("%q: got %v, want %s", conf, err, want)
 		}
 	}
+}
+
+// doubling returns options each of which is twice as long as the one before.
+func doubling() string {
+	lines := []string{"a0 = x"}
+	for i := range 30 {
+		lines = append(lines, fmt.Sprintf("a%d = $a%d$a%[2]d", i+1, i))
+	}
+	return strings.Join(lines, "\n")
 }

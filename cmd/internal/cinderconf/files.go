@@ -1,0 +1,114 @@
+package cinderconf
+
+import (
+	"fmt"
+	"io"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+)
+
+// MaxSize bounds all files of one import together, in bytes. Cinder's sample with every
+// comment has less than a tenth of it.
+const MaxSize = 4 << 20
+
+// File is one file of Cinder's configuration.
+type File struct {
+	Path    string // for messages
+	Content []byte
+}
+
+// Read returns the files at paths, in the order in which Cinder reads them. A directory stands
+// for its files *.conf. If paths has no directory, each FILE.d that exists follows the files. The
+// notes name what Read has added or passed over. It fails beyond [MaxSize].
+func Read(paths []string) (files []File, notes []string, err error) {
+	if !slices.ContainsFunc(paths, isDir) {
+		paths, notes = withDirectories(paths)
+	}
+	names, err := expand(paths)
+	if err != nil {
+		return nil, nil, err
+	}
+	room := MaxSize
+	for _, name := range names {
+		content, err := readUpTo(name, room)
+		if err != nil {
+			return nil, nil, err
+		}
+		files, room = append(files, File{Path: name, Content: content}), room-len(content)
+	}
+	return files, append(notes, passedOver(paths)...), nil
+}
+
+func isDir(path string) bool {
+	info, err := os.Stat(path)
+	return err == nil && info.IsDir()
+}
+
+// withDirectories adds the directories that Cinder reads unless it is given one.
+func withDirectories(paths []string) (all, notes []string) {
+	all = slices.Clone(paths)
+	for _, path := range paths {
+		if dir := filepath.Clean(path) + ".d"; isDir(dir) && !slices.Contains(all, dir) {
+			all = append(all, dir)
+			notes = append(notes, "the files *.conf in "+dir+" are read too, and their options win, as in Cinder")
+		}
+	}
+	return all, notes
+}
+
+// passedOver names the files beside the given ones that Cinder reads or not, depending on its
+// command line.
+func passedOver(paths []string) (notes []string) {
+	known := map[string]bool{}
+	for _, path := range paths {
+		known[filepath.Clean(path)] = true
+	}
+	for _, path := range paths {
+		for _, name := range []string{"cinder.conf.d", "cinder-volume.conf", "cinder-volume.conf.d"} {
+			other := filepath.Join(filepath.Dir(filepath.Clean(path)), name)
+			if _, err := os.Stat(other); err == nil && !known[other] {
+				known[other] = true
+				notes = append(notes, other+" is not read: add it to the arguments if cinder-volume reads it")
+			}
+		}
+	}
+	return notes
+}
+
+// expand replaces each directory by its files, sorted by name.
+func expand(paths []string) (names []string, err error) {
+	for _, path := range paths {
+		if !isDir(path) {
+			names = append(names, path)
+			continue
+		}
+		entries, err := os.ReadDir(path)
+		if err != nil {
+			return nil, err
+		}
+		for _, entry := range entries {
+			if name := entry.Name(); strings.HasSuffix(name, ".conf") && !strings.HasPrefix(name, ".") {
+				names = append(names, filepath.Join(path, name))
+			}
+		}
+	}
+	if len(names) == 0 {
+		return nil, fmt.Errorf("%s: has no file *.conf", strings.Join(paths, ", "))
+	}
+	return names, nil
+}
+
+func readUpTo(path string, room int) ([]byte, error) {
+	f, err := os.Open(path)
+	if err != nil {
+		return nil, err
+	}
+	defer func() { _ = f.Close() }() // reading leaves nothing to flush
+	content, err := io.ReadAll(io.LimitReader(f, int64(room)+1))
+	if err == nil && len(content) > room {
+		return nil, fmt.Errorf("%s: too large for a cinder.conf: all files together may have %d MiB", path, MaxSize>>20)
+	}
+	return content, err
+}

@@ -1,0 +1,77 @@
+package cinderconf
+
+import (
+	"net/url"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+
+	"github.com/lockstep-storage/lockstep/driverhost/process"
+)
+
+var (
+	// moreSecrets matches the names of credentials that [process.IsSecret] does not know.
+	moreSecrets = regexp.MustCompile(`(?i)jwt|(api|auth|access)-?key|chapinfo|(^|_)pw$|^synology_device_id$`)
+	// embedded finds a credential by its form: the user of a URL, a private key, a JWT.
+	embedded = regexp.MustCompile(`://\S*@|PRIVATE KEY|\beyJ[\w-]+\.`)
+	// innerName finds the names in a value that has parts, such as mount options or a query.
+	innerName = regexp.MustCompile(`([\w-]+)["']?\s*[=:]`)
+)
+
+// keyPath reports whether an option holds the path of a key, and not the key.
+func keyPath(name string) bool {
+	return strings.HasSuffix(name, "private_key") || strings.HasSuffix(name, "cert_key")
+}
+
+// literal reports whether the host of Cinder's drivers takes $ in an option as a character.
+// Unlike [process.IsSecret], the host makes no exception for a UUID.
+func literal(name string) bool {
+	return (process.IsSecret(name) || process.IsSecret(strings.TrimSuffix(name, "uuid"))) && !keyPath(name)
+}
+
+func credential(name string) bool {
+	return process.IsSecret(name) && !keyPath(name) || moreSecrets.MatchString(name)
+}
+
+// secret reports whether an option must go into a file.
+func secret(name, text string) bool {
+	if strings.Trim(text, "\n") == "" { // the agent refuses an empty file
+		return false
+	}
+	return credential(name) || embedded.MatchString(text) ||
+		slices.ContainsFunc(innerName.FindAllStringSubmatch(text, -1), func(match []string) bool { return credential(match[1]) })
+}
+
+// secretIn reports whether the value of an option is a credential, or has one in it.
+func (v value) secretIn(name string) bool {
+	return secret(name, v.plain) || slices.ContainsFunc(v.secrets, func(s string) bool { return strings.Contains(v.plain, strip(s)) })
+}
+
+// forHost returns the text from which the host of Cinder's drivers gets the value back.
+func (v value) forHost(name string) string {
+	if literal(name) {
+		return v.plain
+	}
+	return v.template
+}
+
+// hide puts a credential into a file of its own, and returns the path.
+func (c *converter) hide(name, text string) string {
+	path := filepath.Join(c.secrets, url.PathEscape(name))
+	for c.Files[path] != "" { // backend a with option b-c, and backend a-b with option c
+		path += "+"
+	}
+	c.Files[path] = text
+	return path
+}
+
+// put adds an option to into. A credential goes to the backend's secrets, with prefix before
+// its name, by which the host finds its place.
+func (c *converter) put(b *Backend, into map[string]any, prefix, name string, v value) {
+	if v.secretIn(name) {
+		b.Secrets[prefix+name] = c.hide(b.Name+"-"+prefix+name, v.forHost(name))
+		return
+	}
+	into[name] = v.forHost(name)
+}

@@ -1,0 +1,105 @@
+package cinderconf_test
+
+import (
+	"maps"
+	"slices"
+	"strings"
+	"testing"
+)
+
+// keystone begins a file whose further lines describe the login to Keystone.
+const keystone = head + "[keystone_authtoken]\nauth_url = https://k:5000\n"
+
+func TestWhatCinderUsesIsKept(t *testing.T) {
+	t.Parallel()
+	for text, want := range map[string]string{
+		"[DEFAULT]\nenabled_backends = PureFC,,PureFC\n[purefc]\nsan_ip = x":                    "name: PureFC",
+		"[DEFAULT]\nenabled_backends = a\n[backend_defaults]\nvolume_driver = d":                "volume_driver: d",
+		head + "[DEFAULT]\nvolume_name_template = east-%s":                                      "volume_name_template: east-%s",
+		head + "san_ip = $my_ip\n[DEFAULT]\nmy_ip = 192.0.2.7":                                  "default: 192.0.2.7",
+		head + "dir = $state_path/a$$":                                                          `dir: "$state_path/a\\$"`,
+		head + "replication_device = backend_id: far,\n  san_ip: x":                             "far: x",
+		head + "replication_device = backend_id:far\n[far]\nnetapp_vserver = svm":               "far: netapp_vserver: svm",
+		head + "replication_device = backend_id:far\n[far]\nnetapp_password = p":                "sections.far.netapp_password: /s/a-sections.far.netapp_password",
+		head + "vmware_cluster_name = a\nvmware_cluster_name = b":                               "vmware_cluster_name: - a - b",
+		head + "zoning_mode = fabric\n[fc-zone-manager]\nfc_fabric_names = A\n[A]\nfc_user = u": "A: fc_user: u",
+		keystone + "cafile = /ca.pem":                                                           "ca: /ca.pem",
+		keystone + "www_authenticate_uri = https://public":                                      "public_url: https://public",
+		keystone + "user_domain_id = default":                                                   "user_domain: Default",
+		keystone + "default_domain_name = d":                                                    "user_domain: d project_domain: d",
+		keystone + "auth_type = v3applicationcredential":                                        "mode: keystone",
+		head + "[keystone_authtoken]\nauth_section = s\n[s]\nauth_url = http://k\nusername = u": "auth_url: http://k username: u",
+		head + "[keystone_authtoken]\nauth_host = k\nadmin_user = u":                            "auth_url: https://k:35357 username: u",
+	} {
+		if out := printed(t, convert(t, text)); !strings.Contains(strings.Join(strings.Fields(out), " "), want) {
+			t.Errorf("%q: want %s in\n%s", text, want, out)
+		}
+	}
+}
+
+func TestWhatIsNotConvertedIsNamed(t *testing.T) {
+	t.Parallel()
+	const ceph = head + "volume_driver = cinder.volume.drivers.rbd.RBDDriver\n"
+	for text, want := range map[string]string{
+		head:                                               "no section auth",
+		head + "[DEFAULT]\ndebug = true":                   "options of [DEFAULT] that are not converted: debug",
+		head + "[database]\nconnection = c":                "sections that are not converted: [database]",
+		head + "backend_availability_zone = az1":           `refuses a request for "az1"`,
+		head + "[DEFAULT]\nstorage_availability_zone = z":  `refuses a request for "z"`,
+		head + "backend_host = h":                          "backend_host has no effect",
+		head + "sections = s":                              "sections is left out",
+		head + "x = 1\nx = 2":                              "line 5: x is set more than once",
+		head + "x = 1\n  y = 2":                            "the indented lines below it",
+		head + "SAN_IP = x":                                "this is not san_ip",
+		head + "password = pa$word":                        "password refers to an option that no file sets",
+		head + "x = $y\n[backend_defaults]\ny = 1":         "Cinder puts in nothing",
+		head + "replication_device = backend_id:b,c,d:e":   "part 3 is left out",
+		ceph + "[DEFAULT]\nvolume_name_template = east-%s": "volume_name_template is not converted for backend a",
+		"[DEFAULT]\nenabled_backends = a:b\n[a:b]":         `"a:b" is now called a-b`,
+		keystone + "auth_type = v3applicationcredential":   `"v3applicationcredential" is not converted`,
+		keystone + "project_domain_id = 5e0a":              "set auth.keystone.project_domain",
+		keystone + "user_id = 5e0a":                        "set auth.keystone.username",
+		keystone + "insecure = true":                       "not converted: insecure",
+	} {
+		got := convert(t, text)
+		printed(t, got)
+		if !strings.Contains(strings.Join(got.Warnings, "\n"), want) {
+			t.Errorf("%q: warnings %q, want %s", text, got.Warnings, want)
+		}
+	}
+}
+
+func TestNoCredentialIsPrinted(t *testing.T) {
+	t.Parallel()
+	for _, text := range []string{
+		head + "lightos_jwt = s3cr3t",
+		head + "SAN_PASSWORD = s3cr3t",
+		head + "password = pa$s3cr3t",
+		head + "x = a$pwd\npwd = s3cr3t",
+		head + "san_ip = x\n  san_password = s3cr3t",
+		head + "url = https://a:b/s3cr3t@c",
+		head + "url = https://c?api_token=s3cr3t",
+		head + "san_private_key = -----BEGIN PRIVATE KEY-----\n s3cr3t\nab+s3cr3t=",
+		head + "hypermetro_device = san_user:a,san_password:s3cr3t",
+		head + "u4p_failover_target = san_ip:a\nu4p_failover_target = san_ip:b,san_password:s3cr3t",
+		head + "replication_device = backend_id:b,x:$pwd\npwd = s3cr3t",
+		head + "replication_device = backend_id:b,password:a,s3cr3t,login:c",
+		head + "replication_device = backend_id:b,iscsi_info:{CHAPinfo:u;s3cr3t}",
+		head + "[DEFAULT]\ntransport_url = rabbit://a:s3cr3t@b",
+		head + "[keystone_authtoken]\nauth_url = https://a:s3cr3t@k",
+		keystone + "application_credential_secret = s3cr3t",
+	} {
+		got := convert(t, text)
+		if said := printed(t, got) + strings.Join(got.Warnings, "\n"); strings.Contains(said, "s3cr3t") {
+			t.Errorf("%q:\n%s", text, said)
+		}
+	}
+}
+
+func TestEachSecretHasAFileOfItsOwn(t *testing.T) {
+	t.Parallel()
+	got := convert(t, keystone+"password = 1\n[DEFAULT]\nenabled_backends = keystone\n[keystone]\npassword = 2")
+	if texts := slices.Sorted(maps.Values(got.Files)); !slices.Equal(texts, []string{"1", "2"}) || got.Files[got.Backends[0].Secrets["password"]] != "2" {
+		t.Errorf("files %q", got.Files)
+	}
+}

@@ -1,0 +1,85 @@
+package cli
+
+import (
+	"fmt"
+	"maps"
+	"os"
+	"path/filepath"
+	"slices"
+
+	"github.com/spf13/cobra"
+
+	"github.com/lockstep-storage/lockstep/cmd/internal/cinderconf"
+	"github.com/lockstep-storage/lockstep/cmd/internal/secretfile"
+)
+
+func (a *app) configImport() *cobra.Command {
+	var driver, secrets string
+	cmd := &cobra.Command{
+		Use: "import CINDER_CONF [FILE_OR_DIRECTORY...]", Short: "Convert the backends of a cinder.conf",
+		Args: func(cmd *cobra.Command, args []string) error {
+			return arguments(slices.Repeat([]string{"CINDER_CONF"}, max(len(args), 1))...)(cmd, args)
+		},
+		Long: `Convert the backends of a cinder.conf, and its access to Keystone.
+
+Name the files and directories that cinder-volume gets, in the same order: a later value
+wins. Without a directory, CINDER_CONF.d is read too. All files together may have 4 MiB.
+
+The output lacks what Cinder does not have: node, deployment, data_dir, and the other
+nodes. Each password goes into a file of its own in --secrets. Warnings name all that is
+not converted.
+
+identities names the storage of each site. It is taken from an address or a path: replace
+it by a serial number if other storage could ever have the same one.`,
+		RunE: func(_ *cobra.Command, args []string) error { return a.importCinder(args, driver, secrets) },
+	}
+	cmd.Flags().StringVar(&driver, "driver", "/usr/libexec/lockstep/cinder/driver.py", "program that hosts Cinder's drivers")
+	cmd.Flags().StringVar(&secrets, "secrets", "/etc/lockstep/secrets", "absolute path of the directory for the passwords")
+	return cmd
+}
+
+// importCinder converts Cinder's files. It writes nothing unless all of them convert.
+func (a *app) importCinder(paths []string, driver, secrets string) error {
+	files, notes, err := cinderconf.Read(paths)
+	if err != nil {
+		return err
+	}
+	if driver, err = filepath.Abs(driver); err != nil { // a node takes no relative paths
+		return fmt.Errorf("--driver: %w", err)
+	}
+	if secrets, err = filepath.Abs(secrets); err != nil {
+		return fmt.Errorf("--secrets: %w", err)
+	}
+	converted, err := cinderconf.Convert(files, driver, secrets)
+	if err != nil {
+		return err
+	}
+	out, err := converted.YAML()
+	if err != nil {
+		return err
+	}
+	if err := writeSecrets(secrets, converted.Files); err != nil {
+		return err
+	}
+	for _, warning := range append(notes, converted.Warnings...) {
+		fmt.Fprintln(a.Err, "warning:", warning)
+	}
+	_, err = a.Out.Write(out)
+	return err
+}
+
+// writeSecrets creates the files of secrets. It replaces none.
+func writeSecrets(dir string, files map[string]string) error {
+	if len(files) == 0 {
+		return nil
+	}
+	if err := os.MkdirAll(dir, 0o700); err != nil {
+		return err
+	}
+	for _, path := range slices.Sorted(maps.Keys(files)) {
+		if err := secretfile.Create(path, []byte(files[path]), 0o600); err != nil {
+			return err
+		}
+	}
+	return nil
+}
