@@ -47,14 +47,16 @@ type chain struct {
 	limit int64 // size of a file in bytes, after which a new one begins
 	keep  int   // number of files
 
-	file  *os.File // nil before the first record and after an error
-	size  int64
-	dirty bool   // the file has records that may not be on disk yet
-	last  Record // its number and its hash continue the chain
+	file   *os.File // nil before the first record and after an error
+	opened os.FileInfo
+	size   int64
+	dirty  bool   // the file has records that may not be on disk yet
+	last   Record // its number and its hash continue the chain
 }
 
 // open continues after the last record in the directory. It removes a line that a crash
-// has cut off.
+// has cut off. If the directory has lost the last record of this process, a new file
+// continues after that record, so that the chain shows the loss and no number is used twice.
 func (c *chain) open() error {
 	if err := os.MkdirAll(c.dir, 0o700); err != nil {
 		return err
@@ -63,19 +65,51 @@ func (c *chain) open() error {
 	if err != nil {
 		return err
 	}
-	c.last = Record{}
+	found, err := lastIn(files)
+	if err != nil {
+		return err
+	}
+	if len(files) == 0 || found.Number < c.last.Number || found.Number == c.last.Number && found.Hash != c.last.Hash {
+		return c.create()
+	}
+	c.last = found
+	newest := files[len(files)-1]
+	if err := c.use(newest); err != nil {
+		return err
+	}
+	if first := firstOf(newest); c.size == 0 && first > found.Number+1 {
+		c.last = Record{Number: first - 1} // an earlier process began this file after such a loss
+	}
+	return nil
+}
+
+// lastIn repairs the end of the files, and returns their last record. It is zero if they
+// have none.
+func lastIn(files []string) (last Record, err error) {
 	for _, path := range slices.Backward(files) {
-		if c.last, err = repair(path); err != nil {
-			return err
-		}
-		if c.last.Number > 0 {
+		if last, err = repair(path); err != nil || last.Number > 0 {
 			break
 		}
 	}
-	if len(files) == 0 {
-		return c.create()
+	return last, err
+}
+
+// firstOf returns the number in the name of a file, or 0.
+func firstOf(path string) (first uint64) {
+	if _, err := fmt.Sscanf(filepath.Base(path), nameFrom, &first); err != nil {
+		return 0
 	}
-	return c.use(files[len(files)-1])
+	return first
+}
+
+// displaced reports whether another program has moved, removed, replaced or shortened the
+// open file.
+func (c *chain) displaced() bool {
+	if c.file == nil {
+		return false
+	}
+	now, err := os.Stat(c.file.Name())
+	return err != nil || !os.SameFile(now, c.opened) || now.Size() < c.size
 }
 
 func (c *chain) use(path string) error {
@@ -87,7 +121,7 @@ func (c *chain) use(path string) error {
 	if err != nil {
 		return errors.Join(err, file.Close())
 	}
-	c.file, c.size = file, info.Size()
+	c.file, c.opened, c.size = file, info, info.Size()
 	return nil
 }
 

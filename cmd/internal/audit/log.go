@@ -150,12 +150,25 @@ func (w *writer) put(r Record) error {
 	if err := w.room(); err != nil {
 		return err
 	}
+	w.letGo()
 	r.Node, r.Dropped = w.cfg.Node, w.dropped.Swap(0)
 	err := w.add(r)
 	if err != nil {
 		w.dropped.Add(r.Dropped)
 	}
 	return err
+}
+
+// letGo closes the file if it is no longer in its place, as after logrotate. The next
+// record or the next tick opens the directory again.
+func (w *writer) letGo() {
+	if !w.displaced() {
+		return
+	}
+	w.cfg.Logger.Warn("audit file was moved, removed or shortened", "path", w.file.Name(), "records", w.last.Number, "hash", w.last.Hash)
+	if err := w.close(); err != nil {
+		w.check(err)
+	}
 }
 
 // room returns why the disk has no space for records, or nil. What it says may be a second
@@ -169,6 +182,7 @@ func (w *writer) room() error {
 
 // tend puts the last records on disk, or looks whether the disk works again.
 func (w *writer) tend() error {
+	w.letGo()
 	if w.file == nil {
 		return cmp.Or(w.room(), w.open())
 	}

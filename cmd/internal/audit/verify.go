@@ -84,8 +84,7 @@ func (v *verifier) begin(path string) {
 	if v.after != nil {
 		return
 	}
-	var first uint64
-	if _, err := fmt.Sscanf(v.file, nameFrom, &first); err == nil && first > 0 {
+	if first := firstOf(path); first > 0 {
 		v.after = []link{{number: first - 1}}
 	}
 }
