@@ -47,10 +47,13 @@ type receiver struct {
 	client *http.Client // nil until the CA has been read
 }
 
-// connect returns a client that trusts the receiver's CA. A missing file concerns only its
-// webhook, and only until it appears.
+// connect returns a client that trusts the receiver's CA and obeys the proxy variables. A
+// missing file concerns only its webhook, and only until it appears.
 func connect(ca string) (*http.Client, error) {
-	transport := &http.Transport{MaxResponseHeaderBytes: maxHeader, IdleConnTimeout: time.Minute, TLSClientConfig: &tls.Config{MinVersion: tls.VersionTLS12}}
+	transport := &http.Transport{
+		Proxy: http.ProxyFromEnvironment, MaxResponseHeaderBytes: maxHeader, IdleConnTimeout: time.Minute,
+		TLSClientConfig: &tls.Config{MinVersion: tls.VersionTLS12},
+	}
 	if ca != "" {
 		pool, err := tlsfiles.Pool(ca)
 		if err != nil {
