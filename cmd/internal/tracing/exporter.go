@@ -3,8 +3,9 @@ package tracing
 import (
 	"context"
 	"crypto/tls"
+	"errors"
 	"fmt"
-	"strings"
+	"net/url"
 
 	"github.com/hashicorp/go-hclog"
 	"go.opentelemetry.io/otel/exporters/otlp/otlptrace/otlptracehttp"
@@ -36,8 +37,7 @@ func (e *exporter) ExportSpans(ctx context.Context, spans []sdk.ReadOnlySpan) er
 	case e.running.Err() != nil: // the node stops
 	case err != nil && !e.failing:
 		e.failing = true
-		// The URL may contain a token.
-		e.logger.Warn("spans dropped, the collector does not accept them", "error", strings.ReplaceAll(err.Error(), e.URL, "the collector"))
+		e.logger.Warn("spans dropped, the collector does not accept them", "error", withoutURL(err.Error(), e.URL))
 	case err == nil && e.failing:
 		e.failing = false
 		e.logger.Info("collector accepts spans again")
@@ -55,13 +55,26 @@ func (e *exporter) send(ctx context.Context, spans []sdk.ReadOnlySpan) (err erro
 }
 
 func (e *exporter) connect(ctx context.Context) (sdk.SpanExporter, error) {
+	to, err := url.Parse(e.URL)
+	if err != nil {
+		return nil, errors.New("the URL is not valid")
+	}
 	options := []otlptracehttp.Option{otlptracehttp.WithEndpointURL(e.URL)}
+	var secure *tls.Config
 	if e.CA != "" {
 		pool, err := tlsfiles.Pool(e.CA)
 		if err != nil {
 			return nil, fmt.Errorf("ca: %w", err)
 		}
-		options = append(options, otlptracehttp.WithTLSClientConfig(&tls.Config{MinVersion: tls.VersionTLS12, RootCAs: pool}))
+		secure = &tls.Config{MinVersion: tls.VersionTLS12, RootCAs: pool}
+		options = append(options, otlptracehttp.WithTLSClientConfig(secure))
+	}
+	if to.RawQuery != "" || to.RawPath != "" {
+		client, err := exactClient(to, secure)
+		if err != nil {
+			return nil, err
+		}
+		options = append(options, otlptracehttp.WithHTTPClient(client))
 	}
 	return otlptracehttp.New(ctx, options...)
 }
