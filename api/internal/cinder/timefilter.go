@@ -66,16 +66,6 @@ func parseTimeFilter(asked string) (timeFilter, error) {
 	return f, nil
 }
 
-// parseTime parses an ISO 8601 time. Without a zone it is UTC.
-func parseTime(text string) (at time.Time, ok bool) {
-	for _, layout := range []string{"2006-01-02T15:04:05Z07:00", "2006-01-02T15:04:05", "2006-01-02T15:04Z07:00", "2006-01-02T15:04", "2006-01-02"} {
-		if at, err := time.Parse(layout, strings.Replace(text, " ", "T", 1)); err == nil {
-			return at, true
-		}
-	}
-	return time.Time{}, false
-}
-
 // of returns a list filter that reports whether t satisfies all bounds. A zero time
 // satisfies none.
 func (f timeFilter) of(t fsm.Time) func(string) bool {
