@@ -14,7 +14,6 @@ import (
 	"github.com/lockstep-storage/lockstep/api"
 	"github.com/lockstep-storage/lockstep/api/client"
 	"github.com/lockstep-storage/lockstep/api/client/postmortem"
-	"github.com/lockstep-storage/lockstep/cmd/internal/snapshotfile"
 )
 
 func (a *app) failovers() *cobra.Command {
@@ -288,7 +287,7 @@ func (a *app) recorded(cmd *cobra.Command, id, snapshot string) (f client.Failov
 		defer cancel()
 		return named(ctx, c, id)
 	}
-	_, state, err := snapshotfile.Read(snapshot)
+	_, state, err := a.readSnapshot(snapshot)
 	if err != nil {
 		return f, err
 	}

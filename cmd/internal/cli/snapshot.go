@@ -10,7 +10,6 @@ import (
 	"io"
 	"iter"
 	"math"
-	"os"
 	"regexp"
 	"slices"
 	"strings"
@@ -39,7 +38,9 @@ nodes join with empty data directories. The command refuses if one of them runs 
 has data.
 
 If the storage has seen newer failovers than the snapshot, no member works on it before
-you have checked what it says: see 'lockstep cluster adopt'.`,
+you have checked what it says: see 'lockstep cluster adopt'.
+
+The FILE - is standard input. The command then needs --yes or --confirm.`,
 		Example: `  lockstep snapshot restore east.snapshot --reason 'a script deleted all volumes'
   lockstep snapshot restore east.snapshot /etc/lockstep/lockstep.yaml`,
 		RunE: func(cmd *cobra.Command, args []string) error {
@@ -54,7 +55,7 @@ you have checked what it says: see 'lockstep cluster adopt'.`,
 		a.snapshotSave(),
 		&cobra.Command{
 			Use: "inspect FILE", Short: "Check a snapshot and show what it holds", Args: arguments("FILE"),
-			Long: "Check a snapshot and show what it holds, without a node. With -o json, show every record.",
+			Long: "Check a snapshot and show what it holds, without a node. With -o json, show every record.\nThe FILE - is standard input.",
 			RunE: func(_ *cobra.Command, args []string) error { return a.snapshotInspect(args[0]) },
 		},
 		restore,
@@ -64,41 +65,6 @@ you have checked what it says: see 'lockstep cluster adopt'.`,
 		all.AddCommand(earlier)
 	}
 	return all
-}
-
-func (a *app) snapshotSave() *cobra.Command {
-	var stale, replace bool
-	cmd := &cobra.Command{
-		Use: "save FILE", Short: "Save the state of the deployment", Args: arguments("FILE"),
-		Long: `Save the state of the deployment in FILE: clusters, failovers, volumes and everything
-else that the nodes agree on, but no data of volumes. With --replace, an existing FILE is
-replaced once the new snapshot is complete and checked.`,
-		RunE: func(cmd *cobra.Command, args []string) error {
-			if info, err := os.Stat(args[0]); err == nil && info.Size() > 0 && !replace { //mutant:save-overwrites
-				return usage("%s exists: choose another name, or add --replace", args[0])
-			}
-			return a.save(cmd, args[0], stale)
-		},
-	}
-	cmd.Flags().BoolVar(&stale, "stale", false, "take what the node that answers has, without a leader")
-	cmd.Flags().BoolVar(&replace, "replace", false, "replace FILE if it exists")
-	return cmd
-}
-
-func (a *app) save(cmd *cobra.Command, path string, stale bool) error { //nolint:revive // it is the flag of the command
-	c, ctx, cancel, err := a.clientFor(cmd, waitTimeout)
-	if err != nil {
-		return err
-	}
-	defer cancel()
-	if stale {
-		c = c.Stale()
-	}
-	about, state, err := snapshotfile.Replace(path, func(w io.Writer) error { return c.SaveSnapshot(ctx, w) })
-	if err != nil {
-		return err
-	}
-	return a.show(about, func(w io.Writer) error { return printSnapshot(w, about, state) })
 }
 
 func printSnapshot(w io.Writer, about fsm.Backup, s *fsm.State) error {
@@ -126,7 +92,7 @@ func contents(s *fsm.State) string {
 }
 
 func (a *app) snapshotInspect(path string) error {
-	about, s, err := snapshotfile.Read(path)
+	about, s, err := a.readSnapshot(path)
 	if err != nil {
 		return err
 	}
@@ -188,7 +154,7 @@ func (r record[V]) MarshalJSON() ([]byte, error) {
 }
 
 func (a *app) snapshotRestore(ctx context.Context, path, config string, f recoverFlags) error {
-	about, s, err := snapshotfile.Read(path)
+	about, s, err := a.readSnapshot(path)
 	if err != nil {
 		return err
 	}
@@ -244,11 +210,11 @@ func restorable(others []raftnode.Survivor) error {
 
 // restoreRunning restores a snapshot into the running deployment.
 func (a *app) restoreRunning(cmd *cobra.Command, path string, f recoverFlags) error {
-	file, err := os.ReadFile(path) // once, so that the nodes get what the operator has seen
+	file, err := a.snapshotBytes(path) // once, so that the nodes get what the operator has seen
 	if err != nil {
 		return fmt.Errorf("read the snapshot: %w", err)
 	}
-	about, then, err := snapshotfile.Decode(path, bytes.NewReader(file))
+	about, then, err := snapshotfile.Decode(snapshotName(path), bytes.NewReader(file))
 	if err != nil {
 		return err
 	}

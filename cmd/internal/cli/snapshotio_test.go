@@ -1,0 +1,53 @@
+package cli_test
+
+import (
+	"bytes"
+	"net/http"
+	"net/http/httptest"
+	"os"
+	"strings"
+	"syscall"
+	"testing"
+
+	"github.com/lockstep-storage/lockstep/cmd/internal/cli"
+	"github.com/lockstep-storage/lockstep/fsm"
+)
+
+func TestADashIsStandardOutputAndInput(t *testing.T) {
+	t.Chdir(t.TempDir())
+	var backup bytes.Buffer
+	if err := fsm.WriteBackup(&backup, fsm.Backup{Deployment: "east"}, fsm.NewState()); err != nil {
+		t.Fatal(err)
+	}
+	serving := func(content []byte) string {
+		server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { _, _ = w.Write(content) }))
+		t.Cleanup(server.Close)
+		return server.URL
+	}
+	whole := serving(backup.Bytes())
+	for _, format := range []string{"table", "json"} {
+		code, stdout, stderr := run(t, whole, "snapshot", "save", "-", "-o", format)
+		if code != cli.ExitDone || stdout != backup.String() || !strings.Contains(stderr, "east") {
+			t.Errorf("%s: exit code %d, %d of %d bytes\n%s", format, code, len(stdout), backup.Len(), stderr)
+		}
+	}
+	if code, stdout, _ := run(t, serving(backup.Bytes()[:backup.Len()-1]), "snapshot", "save", "-"); code == cli.ExitDone || stdout != "" {
+		t.Errorf("torn: exit code %d, %d bytes", code, len(stdout))
+	}
+	if files, err := os.ReadDir("."); err != nil || len(files) > 0 {
+		t.Errorf("got the files %v, %v", files, err)
+	}
+	for command, want := range map[string]string{"inspect": "east", "restore": "needs --yes"} {
+		var out bytes.Buffer
+		cli.Main(t.Context(), cli.Process{Args: []string{"snapshot", command, "-", "--addr", whole}, In: bytes.NewReader(backup.Bytes()), Out: &out, Err: &out})
+		if !strings.Contains(out.String(), want) {
+			t.Errorf("%s: got\n%s", command, &out)
+		}
+	}
+	if err := syscall.Mkfifo("pipe", 0o600); err != nil {
+		t.Fatal(err)
+	}
+	if code, _, stderr := run(t, whole, "snapshot", "save", "pipe"); code != cli.ExitUsage || !strings.Contains(stderr, "not a regular file") {
+		t.Errorf("a named pipe: exit code %d\n%s", code, stderr)
+	}
+}
