@@ -102,7 +102,7 @@ Commands try the nodes in --addr or ` + addressVariable + ` until one answers.`,
 	flags.StringSliceVar(&a.addrs, "addr", nil,
 		"nodes to ask, as comma-separated host:port (default $"+addressVariable+" or "+client.DefaultAddress+")")
 	flags.StringVar(&a.tokenFile, "token-file", "",
-		"file with the API token (default $"+tokenVariable+", or a login at $OS_AUTH_URL)")
+		"file with the API token (default $"+tokenVariable+", or a login at $OS_CLOUD or $OS_AUTH_URL)")
 	flags.StringVar(&a.caCert, "cacert", "",
 		"PEM file of the CA that signed the nodes' certificates (default $"+caVariable+" or the system's CAs)")
 	flags.StringVarP(&a.output, "output", "o", formatTable, "output format: table, json or yaml")

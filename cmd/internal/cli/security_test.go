@@ -122,6 +122,7 @@ func TestTokensAreSent(t *testing.T) {
 	}
 	t.Setenv("LOCKSTEP_ADDR", server.URL)
 	t.Setenv("OS_AUTH_URL", "")
+	t.Setenv("OS_CLOUD", "")
 	for _, tc := range []struct {
 		args       []string
 		sent, hint string

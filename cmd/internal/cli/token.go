@@ -14,8 +14,6 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/gophercloud/gophercloud/v2"
-	"github.com/gophercloud/gophercloud/v2/openstack"
 	"github.com/spf13/cobra"
 
 	"github.com/lockstep-storage/lockstep/api/auth"
@@ -27,12 +25,9 @@ import (
 // the token itself, because every user of a machine can read command lines.
 const tokenVariable = "LOCKSTEP_TOKEN"
 
-// keystoneTimeout bounds a login at Keystone.
-const keystoneTimeout = 10 * time.Second
-
 // findToken returns the caller's token. It looks at --token-file, then at LOCKSTEP_TOKEN,
-// then logs in to the Keystone of the OS_* variables. It returns "" if none of them is
-// set.
+// then logs in to the Keystone of OS_CLOUD or OS_AUTH_URL. It returns "" if none of them
+// is set.
 func (a *app) findToken(ctx context.Context) (string, error) {
 	if a.tokenFile != "" {
 		content, err := secretfile.Read(a.tokenFile)
@@ -44,61 +39,7 @@ func (a *app) findToken(ctx context.Context) (string, error) {
 	if token := os.Getenv(tokenVariable); token != "" {
 		return checkToken(tokenVariable, token)
 	}
-	if os.Getenv("OS_AUTH_URL") == "" || strings.Contains(os.Getenv("OS_AUTH_TYPE"), "noauth") {
-		return "", nil
-	}
-	ctx, cancel := context.WithTimeout(ctx, keystoneTimeout)
-	defer cancel()
-	options, err := keystoneOptions()
-	if err != nil {
-		return "", fmt.Errorf("log in to Keystone with the OS_* variables: %w", err)
-	}
-	provider, err := openstack.AuthenticatedClient(ctx, options)
-	if err != nil {
-		return "", fmt.Errorf("log in to Keystone at OS_AUTH_URL: %w", err)
-	}
-	return provider.TokenID, nil
-}
-
-// keystoneOptions reads the OS_* variables that OpenStack's own commands use. Gophercloud
-// reads only one domain, OS_DOMAIN_*. Current openrc files set one for the user and one
-// for the project.
-func keystoneOptions() (gophercloud.AuthOptions, error) {
-	first := func(names ...string) string {
-		for _, name := range names {
-			if value := os.Getenv(name); value != "" {
-				return value
-			}
-		}
-		return ""
-	}
-	if first("OS_USER_DOMAIN_ID", "OS_USER_DOMAIN_NAME", "OS_PROJECT_DOMAIN_ID", "OS_PROJECT_DOMAIN_NAME") == "" {
-		return openstack.AuthOptionsFromEnv()
-	}
-	o := gophercloud.AuthOptions{
-		IdentityEndpoint: first("OS_AUTH_URL"), UserID: first("OS_USER_ID", "OS_USERID"), Password: first("OS_PASSWORD"),
-		Scope: &gophercloud.AuthScope{ProjectID: first("OS_PROJECT_ID", "OS_TENANT_ID")},
-	}
-	if o.UserID == "" {
-		o.Username = first("OS_USERNAME")
-		if o.DomainID = first("OS_USER_DOMAIN_ID", "OS_DOMAIN_ID"); o.DomainID == "" {
-			o.DomainName = first("OS_USER_DOMAIN_NAME", "OS_DOMAIN_NAME")
-		}
-	}
-	if o.Scope.ProjectID == "" {
-		o.Scope.ProjectName = first("OS_PROJECT_NAME", "OS_TENANT_NAME")
-		if o.Scope.DomainID = first("OS_PROJECT_DOMAIN_ID", "OS_DOMAIN_ID"); o.Scope.DomainID == "" {
-			o.Scope.DomainName = first("OS_PROJECT_DOMAIN_NAME", "OS_DOMAIN_NAME")
-		}
-	}
-	for _, needed := range [][2]string{
-		{"OS_USERNAME", o.Username + o.UserID}, {"OS_PASSWORD", o.Password}, {"OS_PROJECT_NAME", o.Scope.ProjectName + o.Scope.ProjectID},
-	} {
-		if needed[1] == "" {
-			return o, fmt.Errorf("%s is missing", needed[0])
-		}
-	}
-	return o, nil
+	return a.logIn(ctx)
 }
 
 // checkToken rejects an empty or malformed token. Its error never contains the token.

@@ -1,0 +1,73 @@
+package openrc
+
+import (
+	"context"
+	"crypto/x509"
+	"errors"
+	"fmt"
+	"net/http"
+	"strings"
+
+	"github.com/gophercloud/gophercloud/v2"
+	"github.com/gophercloud/gophercloud/v2/openstack"
+	"github.com/gophercloud/gophercloud/v2/openstack/identity/v3/tokens"
+)
+
+// LogIn returns the user's token. It is empty if the type of login needs none.
+func (s *Settings) LogIn(ctx context.Context) (token string, err error) {
+	switch kind := s.authType(); {
+	case kind == "none" || strings.Contains(kind, "noauth"):
+		return "", nil
+	case kind == "admin_token" || kind == "token_endpoint":
+		return s.token(), s.need("token", s.token())
+	}
+	options, err := s.options()
+	if err != nil {
+		return "", err
+	}
+	if options.IdentityEndpoint, err = s.address(); err != nil {
+		return "", err
+	}
+	secure, err := s.keystoneTLS()
+	if err != nil {
+		return "", err
+	}
+	provider, err := openstack.NewClient(options.IdentityEndpoint)
+	if err != nil {
+		return "", s.explain(err)
+	}
+	provider.HTTPClient.Transport = &http.Transport{Proxy: http.ProxyFromEnvironment, TLSClientConfig: secure, DisableKeepAlives: true}
+	if err := openstack.Authenticate(ctx, provider, options); err != nil {
+		return "", s.explain(err)
+	}
+	if options.Scope != nil && *options.Scope == (gophercloud.AuthScope{}) && !hasProject(provider) {
+		return "", fmt.Errorf("%w, and the user has no default project", s.missing("project_name"))
+	}
+	return provider.Token(), nil
+}
+
+// hasProject is false if Keystone has made a token that is for no project.
+func hasProject(provider *gophercloud.ProviderClient) bool {
+	created, ok := provider.GetAuthResult().(tokens.CreateResult)
+	if !ok {
+		return true
+	}
+	project, err := created.ExtractProject()
+	return err == nil && project != nil
+}
+
+// explain says why a login failed. It leaves out the body of Keystone's answer, which may
+// repeat the request.
+func (s *Settings) explain(err error) error {
+	answer, answered := errors.AsType[gophercloud.ErrUnexpectedResponseCode](err)
+	_, untrusted := errors.AsType[x509.UnknownAuthorityError](err)
+	switch {
+	case answered && answer.Actual == http.StatusUnauthorized:
+		return fmt.Errorf("the server at %s answered 401: it refuses this login of type %s, or its scope", s.name("auth_url"), s.authType())
+	case answered:
+		return fmt.Errorf("the server at %s answered %d %s", s.name("auth_url"), answer.Actual, http.StatusText(answer.Actual))
+	case untrusted:
+		return fmt.Errorf("%w: name its authority in %s", err, s.name("cacert"))
+	}
+	return fmt.Errorf("%s: %w", s.name("auth_url"), err)
+}
