@@ -84,6 +84,7 @@ func (c *converter) enabled() (names []string) {
 		return nil
 	}
 	c.surprises(o)
+	var taken []string
 	for _, name := range listed {
 		switch {
 		case slices.Contains(names, name):
@@ -91,6 +92,8 @@ func (c *converter) enabled() (names []string) {
 		case len(names) == maxBackends:
 			c.fail("%s: names more than %d backends", o, maxBackends)
 			return nil
+		case slices.Contains(taken, validName(name)):
+			c.fail("%s: two backends would be called %s: rename one", o, validName(name))
 		case name == commonSection:
 			c.fail("%s: DEFAULT is not allowed: a backend needs a section of its own", o)
 		case c.all.has(name):
@@ -102,7 +105,7 @@ func (c *converter) enabled() (names []string) {
 		if c.err != nil {
 			return nil
 		}
-		names = append(names, name)
+		names, taken = append(names, name), append(taken, validName(name))
 	}
 	return names
 }

@@ -122,6 +122,7 @@ func TestConvertRefuses(t *testing.T) {
 		"[DEFAULT]\nEnabled_Backends = a\n":        "letter case",
 		"[DEFAULT]\nenabled_backends = a\n[ a ]\n": "line 3 has spaces in the brackets",
 		"[DEFAULT]\nenabled_backends = a\n password = s3cr3t\n":                                       "holds a credential",
+		"[DEFAULT]\nenabled_backends = a:b,a-b\n[a:b]\n[a-b]\n":                                       "two backends would be called a-b",
 		head + "x = $y\ny = $x\n":                                                                     "form a circle",
 		head + doubling():                                                                             "more than 8 MiB",
 		head + "replication_device = backend_id:default\n":                                            "backend_id is not allowed",

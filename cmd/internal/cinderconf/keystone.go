@@ -60,25 +60,31 @@ func (c *converter) keystone() *Auth {
 // address returns the first URL of Keystone that a node can use, or "".
 func (c *converter) address(s *section, names ...string) string {
 	for _, name := range names {
-		text := c.setting(s, name)
-		if text == "" {
-			continue
+		if text := c.usable(s.options[name], c.setting(s, name)); text != "" {
+			return text
 		}
-		u, err := url.Parse(text)
-		if err != nil || u.Host == "" || u.Scheme != "http" && u.Scheme != "https" || strings.ContainsAny(u.Host+u.Path, "$@ ") {
-			c.warn("%s is not converted: it is no URL of the form https://keystone.example.org:5000/v3", s.options[name])
-			continue
-		}
-		base := url.URL{Scheme: u.Scheme, Host: u.Host, Path: u.Path}
-		if before, old := strings.CutSuffix(strings.TrimRight(u.Path, "/"), "/v2.0"); old {
-			base.Path = before + "/v3"
-		}
-		if base.String() != text {
-			c.warn("%s becomes %s: a node uses version 3, and takes no user or query in the URL", s.options[name], &base)
-		}
-		return base.String()
 	}
 	return ""
+}
+
+// usable returns the URL from an option in the form that a node takes, or "".
+func (c *converter) usable(o *option, text string) string {
+	if text == "" {
+		return ""
+	}
+	u, err := url.Parse(text)
+	if err != nil || u.Host == "" || u.Scheme != "http" && u.Scheme != "https" || strings.ContainsAny(u.Host+u.Path, "$@ ") {
+		c.warn("%s is not converted: it gives no URL of the form https://keystone.example.org:5000/v3", o)
+		return ""
+	}
+	base := url.URL{Scheme: u.Scheme, Host: u.Host, Path: u.Path}
+	if before, old := strings.CutSuffix(strings.TrimRight(u.Path, "/"), "/v2.0"); old {
+		base.Path = before + "/v3"
+	}
+	if base.String() != text {
+		c.warn("%s becomes %s: a node uses version 3, and takes no user or query in the URL", o, &base)
+	}
+	return base.String()
 }
 
 // addressInParts returns the URL from the options that came before identity_uri, or "".
@@ -88,7 +94,7 @@ func (c *converter) addressInParts(s *section) string {
 	}
 	host := net.JoinHostPort(strings.Trim(c.setting(s, "auth_host"), "[]"), cmp.Or(c.setting(s, "auth_port"), "35357"))
 	u := url.URL{Scheme: cmp.Or(c.setting(s, "auth_protocol"), "https"), Host: host, Path: c.setting(s, "auth_admin_prefix")}
-	return u.String()
+	return c.usable(s.options["auth_host"], u.String())
 }
 
 // account converts the login of the service.

@@ -2,10 +2,11 @@ package cinderconf
 
 import (
 	"fmt"
+	"reflect"
 	"regexp"
+	"slices"
 	"strconv"
-
-	"github.com/goccy/go-yaml"
+	"strings"
 
 	"github.com/lockstep-storage/lockstep/cmd/internal/config"
 )
@@ -24,10 +25,8 @@ var (
 
 // YAML returns the result as a part of a node's configuration. It fails if a node would refuse it.
 func (r Result) YAML() ([]byte, error) {
-	out, err := yaml.MarshalWithOptions(r, yaml.IndentSequence(true), yaml.CustomMarshaler(scalar))
-	if err != nil {
-		return nil, fmt.Errorf("print: %w", err)
-	}
+	lines, _ := block(reflect.ValueOf(r))
+	out := []byte(strings.Join(lines, "\n") + "\n")
 	if len(ownKeys)+len(out) > maxOutput {
 		return nil, fmt.Errorf("the result is larger than the %d MiB that a node reads: enable fewer backends", maxOutput>>20)
 	}
@@ -37,11 +36,66 @@ func (r Result) YAML() ([]byte, error) {
 	return out, nil
 }
 
-// scalar writes text so that it is read back unchanged. The library's own choice of quotes loses
-// spaces and line ends.
-func scalar(text string) ([]byte, error) {
-	if bare.MatchString(text) && !keyword.MatchString(text) {
-		return []byte(text), nil
+// block returns the lines of a text, list, map or struct, and whether they need lines of their
+// own. The YAML library does not write them, since it cannot be told which texts to quote.
+func block(v reflect.Value) (lines []string, nested bool) {
+	switch v.Kind() { //nolint:exhaustive // a result has no other kinds
+	case reflect.Pointer, reflect.Interface:
+		return block(v.Elem())
+	case reflect.Struct:
+		return fields(v), true
+	case reflect.Slice:
+		for i := range v.Len() {
+			entry, _ := block(v.Index(i))
+			lines = append(append(lines, "- "+entry[0]), indented(entry[1:])...)
+		}
+	case reflect.Map:
+		keys := v.MapKeys()
+		slices.SortFunc(keys, func(a, b reflect.Value) int { return strings.Compare(a.String(), b.String()) })
+		for _, key := range keys {
+			lines = append(lines, pair(key.String(), v.MapIndex(key))...)
+		}
+	default:
+		return []string{scalar(v.String())}, false
 	}
-	return []byte(strconv.Quote(text)), nil
+	if len(lines) == 0 { // a section without options; no list is empty
+		return []string{"{}"}, false
+	}
+	return lines, true
+}
+
+// fields returns the lines of a struct, by its tags.
+func fields(v reflect.Value) (lines []string) {
+	for i := range v.NumField() {
+		field := v.Field(i)
+		key, optional := strings.CutSuffix(v.Type().Field(i).Tag.Get("yaml"), ",omitempty")
+		empty := field.IsZero() || field.Kind() == reflect.Map && field.Len() == 0
+		if key != "-" && (!optional || !empty) {
+			lines = append(lines, pair(key, field)...)
+		}
+	}
+	return lines
+}
+
+func pair(key string, v reflect.Value) []string {
+	lines, nested := block(v)
+	if !nested {
+		return []string{scalar(key) + ": " + lines[0]}
+	}
+	return append([]string{scalar(key) + ":"}, indented(lines)...)
+}
+
+func indented(lines []string) []string {
+	for i, line := range lines {
+		lines[i] = "  " + line
+	}
+	return lines
+}
+
+// scalar writes text so that it is read back unchanged. YAML knows all of Go's escapes.
+func scalar(text string) string {
+	if bare.MatchString(text) && !keyword.MatchString(text) {
+		return text
+	}
+	return strconv.Quote(text)
 }

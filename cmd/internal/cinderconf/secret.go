@@ -45,7 +45,8 @@ func secret(name, text string) bool {
 
 // secretIn reports whether the value of an option is a credential, or has one in it.
 func (v value) secretIn(name string) bool {
-	return secret(name, v.plain) || slices.ContainsFunc(v.secrets, func(s string) bool { return strings.Contains(v.plain, strip(s)) })
+	return secret(name, v.plain) ||
+		slices.ContainsFunc(v.secrets, func(s string) bool { return strip(s) != "" && strings.Contains(v.plain, strip(s)) })
 }
 
 // forHost returns the text from which the host of Cinder's drivers gets the value back.
