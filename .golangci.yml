@@ -135,6 +135,13 @@ linters:
             - {pkg: github.com/lockstep-storage/lockstep/api/internal/v1, desc: "surfaces share only web"}
             - {pkg: github.com/lockstep-storage/lockstep/api/internal/cinder, desc: "surfaces share only web"}
             - {pkg: github.com/lockstep-storage/lockstep/api/internal/ui, desc: "surfaces share only web"}
+        files:
+          list-mode: strict
+          files: ["**/internal/userfile/**", "**/internal/yamlfile/**", "!$test"]
+          allow:
+            - $gostd
+            - github.com/goccy/go-yaml
+            - github.com/lockstep-storage/lockstep/internal/userfile
         product:
           files: ["**/api/**", "**/cmd/**", "**/driverhost/**", "**/fsm/**", "**/raftnode/**"]
           deny:

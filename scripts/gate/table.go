@@ -26,7 +26,7 @@ func table() []rule {
 		{"api/auth/keystone*", "keystone"},
 		{"fsm/*_test.go scripts/bench/", "bench"},
 		{"raftnode/*_test.go driverhost/file/*_test.go driverhost/process/*_test.go cmd/internal/secretfile/ scripts/root-test", "root"},
-		{"api/*_test.go cmd/*_test.go driverhost/*_test.go", ""},
+		{"api/*_test.go cmd/*_test.go driverhost/*_test.go internal/*_test.go", ""},
 		{"api/testdata/ cmd/internal/cli/testdata/ fsm/testdata/", ""},
 
 		{"fsm/", "model bench keep clients terminal attack"},
@@ -44,7 +44,7 @@ func table() []rule {
 		{"api/", "clients keystone openapi ui terminal monitoring attack"},
 		{"cmd/internal/cli/", "drivers terminal install"},
 		{"cmd/internal/cinderconf/", "cinder"},
-		{"cmd/", "drivers ui terminal monitoring attack install systemd"},
+		{"cmd/ internal/", "drivers ui terminal monitoring attack install systemd"},
 
 		{"scripts/attack/", "attack"},
 		{"scripts/clients/ scripts/keystone/", "clients keystone"},
