@@ -20,9 +20,9 @@ import (
 const (
 	// MaxBackupPart is the maximum size of a [BackupPart] in bytes.
 	MaxBackupPart = 512 << 10
-	// maxBackup is the maximum size of a backup that the log takes, in bytes. Every node
+	// MaxBackup is the maximum size of a backup that the log takes, in bytes. Every node
 	// keeps it in memory until it is restored.
-	maxBackup = 1 << 30
+	MaxBackup = 1 << 30
 	// partsKeptFor is how long the state keeps the parts of an abandoned restore.
 	partsKeptFor = Time(time.Hour / time.Microsecond)
 )
@@ -49,8 +49,8 @@ func (c BackupPart) apply(s *State, m Meta) error {
 	if c.Offset != s.partsEnd(c.Restore) {
 		return refuse(ErrStale, BackupIncomplete)
 	}
-	if size := c.Offset + uint64(len(c.Part)); size > maxBackup {
-		return refuse(ErrTooLarge, BackupTooLarge, maxBackup)
+	if size := c.Offset + uint64(len(c.Part)); size > MaxBackup {
+		return refuse(ErrTooLarge, BackupTooLarge, MaxBackup)
 	}
 	if len(c.Part) > 0 {
 		s.parts.Set(c.Offset, &backupPart{BackupPart: c, At: m.At})

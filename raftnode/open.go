@@ -65,6 +65,10 @@ type Place struct {
 // not look.
 func InUse(dir string) bool { return disk.InUse(dir) }
 
+// Owner returns the names that a data directory belongs to. They are empty if no node has
+// used it, or if this user may not look.
+func Owner(dir string) (deployment, node string) { return disk.Owner(dir) }
+
 // Process is a [Node] together with the files, sockets and gossip that it uses.
 type Process struct {
 	*Node

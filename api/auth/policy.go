@@ -3,14 +3,13 @@ package auth
 import (
 	"errors"
 	"fmt"
-	"io"
 	"maps"
 	"slices"
 	"strings"
 
 	"github.com/goccy/go-yaml"
-	"github.com/goccy/go-yaml/lexer"
-	"github.com/goccy/go-yaml/token"
+
+	"github.com/lockstep-storage/lockstep/internal/yamlfile"
 )
 
 // Policies that do not belong to a single route.
@@ -20,6 +19,9 @@ const (
 	// PolicyAny allows every caller that has a role.
 	PolicyAny = "lockstep:authenticated"
 )
+
+// maxMistakes bounds the mistakes that one error lists. Each may name all policies.
+const maxMistakes = 10
 
 // Policies map each policy to the roles that satisfy it. The names are those of Cinder's
 // oslo.policy, plus lockstep:* for Lockstep's own features.
@@ -72,6 +74,9 @@ func ReadPolicies(path string, read ReadFile) (*Policies, error) {
 func ParsePolicies(path string, content []byte) (*Policies, error) {
 	var overrides map[string][]string
 	if err := decode(path, content, &overrides); err != nil {
+		if _, named := errors.AsType[*yamlfile.Error](err); named {
+			return nil, err
+		}
 		return nil, fmt.Errorf("%w: must be names of policies with lists of roles", err)
 	}
 	p := DefaultPolicies()
@@ -90,7 +95,7 @@ func ParsePolicies(path string, content []byte) (*Policies, error) {
 	}
 	if len(errs) > 0 {
 		slices.SortFunc(errs, func(a, b error) int { return strings.Compare(a.Error(), b.Error()) })
-		return nil, errors.Join(errs...)
+		return nil, errors.Join(errs[:min(len(errs), maxMistakes)]...)
 	}
 	return p, nil
 }
@@ -98,15 +103,15 @@ func ParsePolicies(path string, content []byte) (*Policies, error) {
 // decode parses YAML strictly. The content may be empty. Errors give the line number but
 // not the text, because lines near a mistake may contain hashes.
 func decode(path string, content []byte, into any) error {
-	for _, t := range lexer.Tokenize(string(content)) {
-		// The library panics on a tag in place of a list.
-		if t.Type == token.TagType {
-			return fmt.Errorf("%s:%d: a tag is not allowed: write the value alone", path, t.Position.Line)
-		}
+	root, err := yamlfile.Parse(content)
+	if err == nil {
+		err = yamlfile.Decode(root, into)
 	}
-	err := yaml.UnmarshalWithOptions(content, into, yaml.Strict())
-	if err == nil || errors.Is(err, io.EOF) {
+	if err == nil {
 		return nil
+	}
+	if mistake, ok := errors.AsType[*yamlfile.Error](err); ok {
+		return fmt.Errorf("%s:%d: %w", path, max(mistake.Line, 1), mistake)
 	}
 	line, message := 0, "is not valid YAML"
 	if located, ok := errors.AsType[yaml.Error](err); ok {

@@ -1,6 +1,7 @@
 package auth
 
 import (
+	"bytes"
 	"context"
 	"crypto/rand"
 	"crypto/sha256"
@@ -12,6 +13,8 @@ import (
 	"sync"
 	"sync/atomic"
 	"time"
+
+	"github.com/lockstep-storage/lockstep/internal/yamlfile"
 )
 
 const (
@@ -104,7 +107,7 @@ func ParseTokens(path string, content []byte) ([]Entry, error) {
 		Tokens []Entry `yaml:"tokens"`
 	}
 	if err := decode(path, content, &file); err != nil {
-		if strings.Contains("\n"+string(content), "\ntokens:") {
+		if _, named := errors.AsType[*yamlfile.Error](err); named || bytes.Contains(content, []byte("tokens:")) {
 			return nil, err
 		}
 		return nil, fmt.Errorf("%w: must begin with the line \"tokens:\", with the lines of 'lockstep token create' below it", err)
@@ -114,6 +117,8 @@ func ParseTokens(path string, content []byte) ([]Entry, error) {
 	}
 	seen := make(map[string]bool)
 	for i, e := range file.Tokens {
+		e.ID = strings.ToLower(e.ID) // as in the token
+		file.Tokens[i] = e
 		err := e.validate()
 		if seen[e.ID] {
 			err = errors.Join(err, fmt.Errorf("id %q: is there twice", e.ID))

@@ -6,8 +6,6 @@ import (
 	"net/url"
 	"path/filepath"
 	"slices"
-	"strings"
-	"unicode/utf8"
 
 	"github.com/lockstep-storage/lockstep/cmd/internal/config"
 	"github.com/lockstep-storage/lockstep/cmd/internal/secretfile"
@@ -40,12 +38,11 @@ func Command(lockstep string, backend config.Backend) []string {
 func Options(backend config.Backend) ([]byte, error) {
 	secrets := map[string]string{}
 	for name, path := range backend.Secrets {
-		content, err := secretfile.Read(path)
+		value, err := secretfile.ReadText(path)
 		if err != nil {
 			return nil, fmt.Errorf("secrets.%s: %w", name, err)
 		}
-		value := strings.TrimRight(string(content), "\r\n")
-		if value == "" || !utf8.ValidString(value) { // JSON would change other bytes
+		if value == "" {
 			return nil, fmt.Errorf("secrets.%s: %s must hold text in UTF-8, and not be empty", name, path)
 		}
 		secrets[name] = value

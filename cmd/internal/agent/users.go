@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"net/http"
 	"slices"
-	"strings"
 	"sync/atomic"
 
 	"github.com/lockstep-storage/lockstep/api/auth"
@@ -71,10 +70,7 @@ func (u *users) loadPolicies(path string) error {
 }
 
 func openKeystone(cfg config.Keystone) (*auth.Keystone, error) {
-	password := func() (string, error) {
-		content, err := secretfile.Read(cfg.PasswordFile)
-		return strings.TrimRight(string(content), "\r\n"), err
-	}
+	password := func() (string, error) { return secretfile.ReadText(cfg.PasswordFile) }
 	if _, err := password(); err != nil {
 		return nil, fmt.Errorf("password_file: %w", err)
 	}

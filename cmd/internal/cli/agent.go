@@ -29,6 +29,9 @@ func (a *app) agent() *cobra.Command {
 			logger := hclog.New(&hclog.LoggerOptions{
 				Name: "lockstep", Level: cfg.Level(), Output: a.Err, TimeFormat: "2006-01-02T15:04:05.000Z0700", JSONFormat: cfg.LogFormat == config.LogJSON,
 			})
+			for _, warning := range cfg.Warnings() {
+				logger.Warn("ambiguous name in the configuration", "reason", warning)
+			}
 			program, err := os.Executable()
 			if err != nil {
 				return fmt.Errorf("path of this program: %w", err)

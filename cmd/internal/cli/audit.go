@@ -6,7 +6,6 @@ import (
 	"encoding/json"
 	"fmt"
 	"io"
-	"os"
 	"strings"
 	"unicode"
 
@@ -16,6 +15,7 @@ import (
 	"github.com/lockstep-storage/lockstep/api/client"
 	"github.com/lockstep-storage/lockstep/api/client/postmortem"
 	"github.com/lockstep-storage/lockstep/cmd/internal/audit"
+	"github.com/lockstep-storage/lockstep/internal/userfile"
 )
 
 func (a *app) audit() *cobra.Command {
@@ -141,9 +141,13 @@ type proof struct {
 	Summary  []string `json:"summary"` // made from the record, and not from the text around it
 }
 
+// maxExport bounds the export of a failover, in bytes. It is twice the largest answer that
+// the client takes.
+const maxExport = 128 << 20
+
 // prove compares the record in an export with the audit files in dir.
 func prove(dir, export string) (*proof, error) {
-	text, err := os.ReadFile(export)
+	text, err := userfile.Read(export, maxExport)
 	if err != nil {
 		return nil, err
 	}

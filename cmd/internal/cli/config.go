@@ -27,6 +27,9 @@ the files must belong to that user or to root.`,
 				if err := agent.CheckFiles(cfg); err != nil {
 					return fmt.Errorf("%s: %w", args[0], err)
 				}
+				for _, warning := range cfg.Warnings() {
+					fmt.Fprintln(a.Err, "warning:", warning)
+				}
 				v := validated{Valid: true, File: args[0], Node: cfg.Node, Deployment: cfg.Deployment, Backends: len(cfg.Backends)}
 				return a.show(v, func(w io.Writer) error {
 					_, err := fmt.Fprintf(w, "%s is valid: node %s of deployment %s, %s\n", v.File, v.Node, v.Deployment, count(v.Backends, "backend"))

@@ -20,6 +20,7 @@ import (
 	"github.com/lockstep-storage/lockstep/cmd/internal/config"
 	"github.com/lockstep-storage/lockstep/cmd/internal/doctor"
 	"github.com/lockstep-storage/lockstep/cmd/internal/tlsfiles"
+	"github.com/lockstep-storage/lockstep/internal/userfile"
 )
 
 func (a *app) doctor() *cobra.Command {
@@ -171,7 +172,7 @@ func writeBundle(name, file, release string, findings []doctor.Finding, seen *he
 		return err
 	}
 	if findings[0].Result == doctor.Sound { // an invalid file may hold a secret anywhere
-		text, err := os.ReadFile(file)
+		text, err := userfile.Read(file, userfile.MaxText)
 		if err == nil {
 			text, err = doctor.Redacted(text)
 		}

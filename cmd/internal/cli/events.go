@@ -7,7 +7,6 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
-	"os"
 	"os/exec"
 	"strconv"
 	"strings"
@@ -17,6 +16,7 @@ import (
 
 	"github.com/lockstep-storage/lockstep/api/client"
 	"github.com/lockstep-storage/lockstep/cmd/internal/atomicfile"
+	"github.com/lockstep-storage/lockstep/internal/userfile"
 )
 
 // eventFlags are the flags of events.
@@ -150,16 +150,22 @@ func (e changed) String() string {
 	return e.Type + " " + string(e.Record)
 }
 
+// maxPosition bounds the file of --position, which holds one number, in bytes.
+const maxPosition = 1 << 10
+
 func readPosition(path string) (uint64, error) {
 	if path == "" {
 		return 0, nil
 	}
-	text, err := os.ReadFile(path)
+	text, err := userfile.Read(path, maxPosition)
 	if errors.Is(err, fs.ErrNotExist) {
 		return 0, nil
 	}
-	at, wrong := strconv.ParseUint(strings.TrimSpace(string(text)), 10, 64)
-	if err = errors.Join(err, wrong); err != nil {
+	if err != nil {
+		return 0, fmt.Errorf("--position: %w", err)
+	}
+	at, err := strconv.ParseUint(strings.TrimSpace(string(text)), 10, 64)
+	if err != nil {
 		return 0, fmt.Errorf("--position: %w", err)
 	}
 	return at, nil

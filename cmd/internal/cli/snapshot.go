@@ -21,6 +21,7 @@ import (
 	"github.com/lockstep-storage/lockstep/cmd/internal/snapshotfile"
 	"github.com/lockstep-storage/lockstep/fsm"
 	"github.com/lockstep-storage/lockstep/fsm/explain"
+	"github.com/lockstep-storage/lockstep/internal/userfile"
 	"github.com/lockstep-storage/lockstep/raftnode"
 )
 

@@ -19,6 +19,7 @@ import (
 	"github.com/lockstep-storage/lockstep/api/auth"
 	"github.com/lockstep-storage/lockstep/cmd/internal/atomicfile"
 	"github.com/lockstep-storage/lockstep/cmd/internal/secretfile"
+	"github.com/lockstep-storage/lockstep/internal/userfile"
 )
 
 // tokenVariable is the environment variable that holds the caller's token. No flag takes
@@ -30,11 +31,11 @@ const tokenVariable = "LOCKSTEP_TOKEN"
 // is set.
 func (a *app) findToken(ctx context.Context) (string, error) {
 	if a.tokenFile != "" {
-		content, err := secretfile.Read(a.tokenFile)
+		content, err := secretfile.ReadText(a.tokenFile)
 		if err != nil {
 			return "", usage("--token-file: %w", err)
 		}
-		return checkToken("--token-file", strings.TrimSpace(string(content)))
+		return checkToken("--token-file", strings.TrimSpace(content))
 	}
 	if token := os.Getenv(tokenVariable); token != "" {
 		return checkToken(tokenVariable, token)
@@ -182,8 +183,11 @@ five seconds, and then rejects the token. 'lockstep token list FILE' shows the I
 }
 
 func readTokens(path string) (content []byte, entries []auth.Entry, err error) {
-	if content, err = os.ReadFile(path); err != nil {
+	if content, err = userfile.Read(path, userfile.MaxText); err != nil {
 		return nil, nil, err
+	}
+	if content, err = userfile.UTF8(content); err != nil {
+		return nil, nil, fmt.Errorf("%s: %w", path, err)
 	}
 	entries, err = auth.ParseTokens(path, content)
 	return content, entries, err
@@ -195,13 +199,14 @@ func revoke(path, id string) error {
 	if err != nil {
 		return err
 	}
+	id = strings.ToLower(id)
 	has := func(e auth.Entry) bool { return e.ID == id }
 	if !slices.ContainsFunc(entries, has) {
 		return &exitError{code: ExitRefused, err: fmt.Errorf("%s has no token with the id %q: 'lockstep token list %s' shows them", path, id, path)}
 	}
 	var kept strings.Builder
 	for line := range strings.Lines(string(content)) {
-		if !strings.HasPrefix(strings.TrimSpace(line), "- {") || !strings.Contains(line, id) {
+		if !strings.HasPrefix(strings.TrimSpace(line), "- {") || !strings.Contains(strings.ToLower(line), id) {
 			kept.WriteString(line)
 		}
 	}

@@ -42,6 +42,8 @@ type Config struct {
 	// Webhooks maps the names of webhooks to their configuration.
 	Webhooks map[string]Webhook `yaml:"webhooks"`
 	Traces   Traces             `yaml:"traces"`
+
+	warnings []string
 }
 
 // Traces configures where a node sends traces of failovers.

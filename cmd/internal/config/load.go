@@ -4,25 +4,22 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"io"
-	"os"
 	"path/filepath"
 	"reflect"
 	"regexp"
 	"strings"
-	"time"
 
 	"github.com/goccy/go-yaml"
 	"github.com/goccy/go-yaml/ast"
-	"github.com/goccy/go-yaml/lexer"
-	"github.com/goccy/go-yaml/parser"
 	"github.com/goccy/go-yaml/token"
 
 	"github.com/lockstep-storage/lockstep/driverhost/file"
+	"github.com/lockstep-storage/lockstep/internal/userfile"
+	"github.com/lockstep-storage/lockstep/internal/yamlfile"
 )
 
-// maxSize bounds a configuration file, in bytes.
-const maxSize = 1 << 20
+// maxMessage bounds the message of an [Error], in characters. It may repeat a value.
+const maxMessage = 1000
 
 // Error is a mistake in a file. It names the line but never quotes it, because a driver's
 // options may hold secrets.
@@ -43,17 +40,9 @@ func (e *Error) Error() string {
 // Load reads and validates a configuration file. For invalid content it returns one or
 // more joined [*Error] values.
 func Load(path string) (Config, error) {
-	f, err := os.Open(path)
+	content, err := userfile.Read(path, userfile.MaxText)
 	if err != nil {
 		return Config{}, fmt.Errorf("configuration: %w", err)
-	}
-	defer func() { _ = f.Close() }() // reading leaves nothing to flush
-	content, err := io.ReadAll(io.LimitReader(f, maxSize+1))
-	if err != nil {
-		return Config{}, fmt.Errorf("configuration: %w", err)
-	}
-	if len(content) > maxSize {
-		return Config{}, &Error{Path: path, Message: fmt.Sprintf("larger than %d bytes: not a configuration", maxSize)}
 	}
 	return Parse(path, content)
 }
@@ -61,38 +50,25 @@ func Load(path string) (Config, error) {
 // Parse is [Load] for content that the caller has read from path. Relative directories
 // start at the directory of path.
 func Parse(path string, content []byte) (Config, error) {
-	tokens := joinAddresses(lexer.Tokenize(string(content)))
-	for _, t := range tokens {
-		// The library panics on a tag in the place of a list.
-		if t.Type == token.TagType {
-			return Config{}, newError(path, "a tag is not allowed: remove it, or put quotes around a value that begins with !", t)
-		}
-	}
-	tree, err := parser.Parse(tokens, 0)
+	root, err := yamlfile.Parse(content)
 	if err != nil {
 		return Config{}, located(path, nil, err)
 	}
-	if len(tree.Docs) != 1 || tree.Docs[0].Body == nil {
+	if root.Type() == ast.NullType {
 		return Config{}, &Error{Path: path, Message: "no configuration: see 'lockstep config example'"}
 	}
-	root := tree.Docs[0].Body
 	cfg := Default()
 	if err := decode(root, &cfg); err != nil {
 		return Config{}, located(path, root, err)
 	}
 	cfg.LogLevel = LogLevel(cfg.LogLevel)
 	for _, dir := range []*string{&cfg.DataDir, &cfg.Audit.Directory, &cfg.Snapshots.Directory} {
-		if *dir == "" || filepath.IsAbs(*dir) {
-			continue
+		if *dir, err = beside(path, *dir); err != nil {
+			return Config{}, err
 		}
-		// Relative to the working directory, a node started elsewhere would find an empty
-		// directory.
-		base, err := filepath.Abs(filepath.Dir(path))
-		if err != nil {
-			return Config{}, fmt.Errorf("%s: %w", *dir, err)
-		}
-		*dir = filepath.Join(base, *dir)
 	}
+	cfg.keepIdentity(path, root)
+	cfg.warnOfNames(path, root)
 	var all []error
 	for _, problem := range cfg.problems() {
 		all = append(all, located(path, root, problem))
@@ -100,10 +76,22 @@ func Parse(path string, content []byte) (Config, error) {
 	return cfg, errors.Join(all...)
 }
 
+// beside returns a directory that the file at path names, as an absolute path. Relative to
+// the working directory, a node started elsewhere would find an empty directory.
+func beside(path, dir string) (string, error) {
+	if dir == "" || filepath.IsAbs(dir) {
+		return dir, nil
+	}
+	base, err := filepath.Abs(filepath.Dir(path))
+	if err != nil {
+		return "", fmt.Errorf("%s: %w", dir, err)
+	}
+	return filepath.Join(base, dir), nil
+}
+
 // decode decodes a YAML node strictly: an unknown key is an error.
 func decode(node ast.Node, into any) error {
-	err := yaml.NodeToValue(node, into, yaml.Strict(), yaml.CustomUnmarshaler(unmarshalDuration))
-	if err != nil {
+	if err := yamlfile.Decode(node, into); err != nil {
 		return &yamlError{err}
 	}
 	return nil
@@ -140,28 +128,10 @@ func unquoted(err yaml.Error) string {
 // Unwrap lets [located] find the position of the mistake.
 func (e *yamlError) Unwrap() error { return e.cause }
 
-// durationError is an invalid duration. It keeps the text, because the library reports no
-// position for it.
-type durationError struct{ text string }
-
-func (e durationError) Error() string {
-	return fmt.Sprintf("%s is not a duration: use a number and a unit, as in 300ms, 3s or 10m", e.text)
-}
-
-func unmarshalDuration(d *time.Duration, text []byte) error {
-	value := strings.Trim(strings.TrimSpace(string(text)), `"'`)
-	parsed, err := time.ParseDuration(value)
-	if err != nil {
-		return durationError{text: value}
-	}
-	*d = parsed
-	return nil
-}
-
 // located adds the position in the file to an error.
 func located(path string, root ast.Node, err error) error {
-	if bad, ok := errors.AsType[durationError](err); ok {
-		return newError(path, bad.Error(), find(root, bad.text))
+	if bad, ok := errors.AsType[*yamlfile.Error](err); ok {
+		return &Error{Path: path, Line: bad.Line, Message: bad.Message}
 	}
 	if wrong, ok := errors.AsType[*yaml.TypeError](err); ok {
 		return newError(path, mistyped(wrong), wrong.Token)
@@ -209,7 +179,7 @@ func mistyped(wrong *yaml.TypeError) string {
 }
 
 func newError(path, message string, where *token.Token) *Error {
-	e := &Error{Path: path, Message: message}
+	e := &Error{Path: path, Message: fmt.Sprintf("%.*s", maxMessage, message)}
 	if where != nil && where.Position != nil {
 		e.Line = where.Position.Line
 	}
@@ -220,12 +190,20 @@ func newError(path, message string, where *token.Token) *Error {
 // field, it returns the position of the innermost part around it.
 func at(root ast.Node, field string) *token.Token {
 	for field != "" {
-		if path, err := yaml.PathString("$." + field); err == nil {
-			if node, err := path.FilterNode(root); err == nil && node != nil {
-				return start(node)
-			}
+		if node := nodeAt(root, field); node != nil {
+			return start(node)
 		}
 		field = field[:max(strings.LastIndexAny(field, ".["), 0)]
+	}
+	return nil
+}
+
+// nodeAt returns the value of a field, or nil if the file lacks it.
+func nodeAt(root ast.Node, field string) ast.Node {
+	if path, err := yaml.PathString("$." + field); err == nil {
+		if node, err := path.FilterNode(root); err == nil {
+			return node
+		}
 	}
 	return nil
 }
@@ -240,18 +218,6 @@ func start(node ast.Node) *token.Token {
 		return m.Key.GetToken()
 	}
 	return node.GetToken()
-}
-
-// find returns the position of the first scalar with the given text.
-func find(root ast.Node, text string) *token.Token {
-	var found *token.Token
-	ast.Walk(visitor(func(node ast.Node) bool {
-		if _, scalar := node.(ast.ScalarNode); scalar && found == nil && node.GetToken().Value == text {
-			found = node.GetToken()
-		}
-		return found == nil
-	}), root)
-	return found
 }
 
 type visitor func(ast.Node) bool
@@ -278,7 +244,7 @@ func (o *Options) UnmarshalYAML(node ast.Node) error {
 
 // Decode decodes the options strictly into a driver's configuration.
 func (o Options) Decode(into any) error {
-	if o.node == nil || o.node.Type() == ast.NullType {
+	if o.node == nil {
 		return nil
 	}
 	return decode(o.node, into)
@@ -288,8 +254,11 @@ func (o Options) Decode(into any) error {
 // process. No option may occur in both.
 func (o Options) JSON(further map[string]string) ([]byte, error) {
 	values := map[string]any{}
-	if err := o.Decode(&values); err != nil {
-		return nil, err
+	if o.node != nil && o.node.Type() != ast.NullType {
+		var ok bool
+		if values, ok = yamlfile.Value(o.node).(map[string]any); !ok {
+			return nil, errors.New("a list or a single value is not allowed")
+		}
 	}
 	for name, value := range further {
 		if _, taken := values[name]; taken {
@@ -303,14 +272,14 @@ func (o Options) JSON(further map[string]string) ([]byte, error) {
 // DecodeOptions decodes options from [Options.JSON], as [Options.Decode] does for the
 // file.
 func DecodeOptions(options []byte, into any) error {
-	tree, err := parser.ParseBytes(options, 0) // JSON is YAML
+	root, err := yamlfile.Parse(options) // JSON is YAML
 	if err != nil {
 		return fmt.Errorf("options: %w", &yamlError{err})
 	}
-	if len(tree.Docs) != 1 || tree.Docs[0].Body == nil {
+	if root.Type() == ast.NullType {
 		return errors.New("options: not one JSON object")
 	}
-	return decode(tree.Docs[0].Body, into)
+	return decode(root, into)
 }
 
 // File returns the configuration of a backend that uses the file driver.

@@ -54,8 +54,9 @@ func schemaOf(v reflect.Value, path string, comments yaml.CommentMap) map[string
 	case reflect.Struct:
 		keys := map[string]any{}
 		for field, value := range v.Fields() {
-			key := field.Tag.Get("yaml")
-			keys[key] = schemaOf(value, strings.TrimPrefix(path+"."+key, "."), comments)
+			if key := field.Tag.Get("yaml"); key != "" {
+				keys[key] = schemaOf(value, strings.TrimPrefix(path+"."+key, "."), comments)
+			}
 		}
 		s["type"], s["properties"], s["additionalProperties"] = "object", keys, false
 	case reflect.Slice:

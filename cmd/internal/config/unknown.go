@@ -29,6 +29,7 @@ func unknownKey(root ast.Node, err *yaml.UnknownFieldError) string {
 	if len(allowed) == 0 {
 		return err.Message
 	}
+	is = strings.ToLower(is)
 	near := slices.MinFunc(allowed, func(x, y string) int { return edits(is, x) - edits(is, y) })
 	if edits(is, near) <= 1+len(is)/5 {
 		return fmt.Sprintf("%s: did you mean %q?", err.Message, near)

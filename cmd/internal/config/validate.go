@@ -14,6 +14,7 @@ import (
 	"github.com/goccy/go-yaml"
 
 	"github.com/lockstep-storage/lockstep/fsm"
+	"github.com/lockstep-storage/lockstep/internal/yamlfile"
 )
 
 // DriverFile is the name of the built-in driver.
@@ -320,7 +321,7 @@ func (v *validation) driver(field string, b Backend) {
 		v.found = append(v.found, err)
 		return
 	}
-	if _, placed := errors.AsType[durationError](err); placed {
+	if _, placed := errors.AsType[*yamlfile.Error](err); placed {
 		v.found = append(v.found, err)
 		return
 	}

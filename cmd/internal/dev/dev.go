@@ -17,6 +17,7 @@ import (
 
 	"github.com/lockstep-storage/lockstep/api/client"
 	"github.com/lockstep-storage/lockstep/cmd/internal/config"
+	"github.com/lockstep-storage/lockstep/internal/userfile"
 )
 
 // Options configures the deployment.
@@ -101,7 +102,10 @@ func (o Options) auth() (string, error) {
 		}
 		return "  mode: noauth\n  admins: [" + strings.Join(users, ", ") + "]", nil
 	}
-	content, err := os.ReadFile(o.Auth)
+	content, err := userfile.Read(o.Auth, userfile.MaxText)
+	if err == nil {
+		content, err = userfile.Text(content)
+	}
 	if err != nil {
 		return "", fmt.Errorf("--auth: %w", err)
 	}

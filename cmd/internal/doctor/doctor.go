@@ -4,6 +4,7 @@ package doctor
 
 import (
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"maps"
@@ -20,6 +21,7 @@ import (
 	"github.com/lockstep-storage/lockstep/cmd/internal/agent"
 	"github.com/lockstep-storage/lockstep/cmd/internal/config"
 	"github.com/lockstep-storage/lockstep/cmd/internal/tlsfiles"
+	"github.com/lockstep-storage/lockstep/internal/yamlfile"
 )
 
 // Result says how bad a finding is.
@@ -158,10 +160,11 @@ func Ways(ctx context.Context, cfg config.Config) []Finding {
 // Redacted returns the text of a configuration without the values of driver options and the
 // URLs of webhooks and of the collector of traces, since some of them may hold secrets.
 func Redacted(text []byte) ([]byte, error) {
-	var all map[string]any
-	if err := yaml.Unmarshal(text, &all); err != nil {
-		return nil, fmt.Errorf("configuration: %w", err)
+	root, err := yamlfile.Parse(text)
+	if err != nil { // the error may quote the file
+		return nil, errors.New("the configuration is not valid: see 'lockstep config validate'")
 	}
+	all, _ := yamlfile.Value(root).(map[string]any)
 	backends, _ := all["backends"].([]any)
 	for _, backend := range backends {
 		if fields, ok := backend.(map[string]any); ok && fields["options"] != nil {
@@ -177,7 +180,7 @@ func Redacted(text []byte) ([]byte, error) {
 			fields["url"] = "removed"
 		}
 	}
-	out, err := yaml.Marshal(all)
+	out, err := yaml.MarshalWithOptions(all, yaml.CustomMarshaler(func(n json.Number) ([]byte, error) { return []byte(n), nil }))
 	if err != nil {
 		return nil, fmt.Errorf("configuration: %w", err)
 	}

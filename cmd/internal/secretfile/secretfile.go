@@ -6,20 +6,18 @@ package secretfile
 import (
 	"errors"
 	"fmt"
-	"io"
 	"io/fs"
 	"os"
 	"path/filepath"
 	"strings"
 	"syscall"
+	"unicode/utf8"
+
+	"github.com/lockstep-storage/lockstep/internal/userfile"
 )
 
-const (
-	// maxFile bounds the size of a file, in bytes.
-	maxFile = 1 << 20
-	// maxLinks bounds the symbolic links on the way to a file, as Linux does.
-	maxLinks = 40
-)
+// maxLinks bounds the symbolic links on the way to a file, as Linux does.
+const maxLinks = 40
 
 // Read returns the content of a file. The file must belong to this process's user, with no
 // access for others, or to root, whose group may also read it. Read checks every directory
@@ -43,11 +41,23 @@ func Read(path string) ([]byte, error) {
 	if err := checkFile(resolved, info); err != nil {
 		return nil, err
 	}
-	content, err := io.ReadAll(io.LimitReader(f, maxFile+1))
-	if err == nil && len(content) > maxFile {
-		err = fmt.Errorf("%s: larger than %d bytes", path, maxFile)
+	return userfile.ReadOpen(f, userfile.MaxText)
+}
+
+// ReadText is [Read] for a file that holds one password or token. It returns the text in
+// UTF-8, without a byte order mark and without final line ends.
+func ReadText(path string) (string, error) {
+	content, err := Read(path)
+	if err != nil {
+		return "", err
 	}
-	return content, err
+	if content, err = userfile.UTF8(content); err != nil {
+		return "", fmt.Errorf("%s: %w", path, err)
+	}
+	if !utf8.Valid(content) { // JSON would change such bytes
+		return "", fmt.Errorf("%s must hold text in UTF-8", path)
+	}
+	return strings.TrimRight(string(content), "\r\n"), nil
 }
 
 // Create writes a new file, and fails if the file exists.

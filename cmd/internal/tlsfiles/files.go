@@ -1,23 +1,15 @@
 package tlsfiles
 
 import (
-	"bytes"
 	"crypto/tls"
 	"crypto/x509"
 	"encoding/pem"
 	"fmt"
-	"io"
-	"os"
 	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
-
-	"github.com/lockstep-storage/lockstep/cmd/internal/secretfile"
 )
-
-// maxFile bounds a file of certificates or keys, in bytes.
-const maxFile = 1 << 20
 
 // maxVerified bounds the cache of verified certificates.
 const maxVerified = 1024
@@ -204,7 +196,7 @@ func readPair(section, certPath, keyPath string) (tls.Certificate, error) {
 	if err != nil {
 		return tls.Certificate{}, fmt.Errorf("%scert: %w", section, err)
 	}
-	key, err := secretfile.Read(keyPath)
+	key, err := readKey(keyPath)
 	if err != nil {
 		return tls.Certificate{}, fmt.Errorf("%skey: %w", section, err)
 	}
@@ -254,21 +246,4 @@ func Pool(path string) (*x509.CertPool, error) {
 		pool.AddCert(cert)
 	}
 	return pool, nil
-}
-
-// read reads a file of at most maxFile bytes.
-func read(path string) ([]byte, error) {
-	f, err := os.Open(path)
-	if err != nil {
-		return nil, err
-	}
-	defer func() { _ = f.Close() }() // reading leaves nothing to flush
-	content, err := io.ReadAll(io.LimitReader(f, maxFile+1))
-	if err != nil {
-		return nil, err
-	}
-	if len(content) > maxFile {
-		return nil, fmt.Errorf("%s: larger than %d bytes", path, maxFile)
-	}
-	return bytes.TrimSpace(content), nil
 }

@@ -7,6 +7,7 @@ import (
 	"fmt"
 
 	"github.com/lockstep-storage/lockstep/cmd/internal/secretfile"
+	"github.com/lockstep-storage/lockstep/internal/userfile"
 )
 
 // gossipKeySize selects AES-256.
@@ -18,6 +19,9 @@ func ReadGossipKeys(path string) ([][]byte, error) {
 	content, err := secretfile.Read(path)
 	if err != nil {
 		return nil, err
+	}
+	if content, err = userfile.Text(content); err != nil {
+		return nil, fmt.Errorf("%s: %w", path, err)
 	}
 	keys, err := parseGossipKeys(content)
 	if err != nil {

@@ -111,6 +111,17 @@ func InUse(dir string) bool {
 	return owned
 }
 
+// Owner returns the names that a data directory belongs to. They are empty if no node has
+// used it, or if this user may not look.
+func Owner(dir string) (deployment, node string) {
+	var found identityRecord
+	content, err := os.ReadFile(filepath.Join(dir, identityFile))
+	if err != nil || json.Unmarshal(content, &found) != nil {
+		return "", ""
+	}
+	return found.Deployment, found.Node
+}
+
 // lockDir takes an exclusive lock. The kernel releases it when the process ends, even
 // after a crash.
 func lockDir(dir string) (*os.File, error) {

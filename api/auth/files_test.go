@@ -1,0 +1,35 @@
+package auth_test
+
+import (
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/lockstep-storage/lockstep/api/auth"
+)
+
+func TestASecondDocumentIsRefused(t *testing.T) {
+	t.Parallel()
+	_, line, _ := newToken(t, "alice", time.Time{})
+	_, tokens := auth.ParseTokens("f", []byte("tokens:\n"+line+"---\ntokens: []\n"))
+	_, policies := auth.ParsePolicies("f", []byte("---\nvolume:create: [admin]\n---\nvolume:failover_host: [admin]\n"))
+	for _, err := range []error{tokens, policies} {
+		if err == nil || !strings.HasPrefix(err.Error(), "f:3: a second document") {
+			t.Errorf("got %v", err)
+		}
+	}
+}
+
+func TestATokenFileKeepsWhatWasTyped(t *testing.T) {
+	t.Parallel()
+	_, _, e := newToken(t, "alice", time.Time{})
+	got, err := auth.ParseTokens("f", []byte("\uFEFFtokens:\r\n"+
+		"- &a {id: 0123456701234567, user: 007, project: 1.10, roles: [admin], hash: '"+e.Hash+"'}\r\n"+
+		"- {<<: *a, id: ABCDEF0123456789}\r\n---\r\n"))
+	if err != nil || len(got) != 2 {
+		t.Fatalf("got %v, %v", got, err)
+	}
+	if got[0].ID != "0123456701234567" || got[1].ID != "abcdef0123456789" || got[1].User != "007" || got[1].Project != "1.10" {
+		t.Errorf("got %+v", got)
+	}
+}
