@@ -1,6 +1,7 @@
 """What 'lockstep driver verify' cannot see from outside."""
 import errno
 import functools
+import json
 import logging
 import multiprocessing
 import os
@@ -180,6 +181,12 @@ class Descriptors(unittest.TestCase):
     def test_a_process_cannot_leave_the_group(self):
         with self.assertRaises(ValueError):
             subprocess.Popen(["true"], start_new_session=True)
+
+
+class Options(unittest.TestCase):
+    def test_a_number_keeps_its_digits(self):
+        version = json.loads("2.10", parse_float=service._Typed)
+        self.assertEqual((version, str(version), f"{version}"), (2.1, "2.10", "2.10"))
 
 
 if __name__ == "__main__":

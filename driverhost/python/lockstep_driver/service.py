@@ -21,6 +21,16 @@ SITE_TIMEOUT = 1.5  # seconds; the agent wants an answer within 2, even if a sit
 log = logging.getLogger("driver")
 
 
+class _Typed(float):
+    """A number whose str() is what the operator typed: the version 2.10 is not 2.1."""
+
+    def __init__(self, text):
+        self._text = str(text)
+
+    def __str__(self):
+        return self._text
+
+
 def failure(error):
     """Return an exception as a Failure."""
     codes, retry_after = [], 0
@@ -127,7 +137,7 @@ class Service(grpc.GenericRpcHandler):
 
         def start(request):
             lease.wall.open(request.kill_after)
-            options = json.loads(request.options or b"{}")
+            options = json.loads(request.options or b"{}", parse_float=_Typed)
             with opening.explained(log):
                 driver = self._class(request, options)
             about = {name: getattr(driver, name) for name in ("name", "version", "vendor", "protocol", "concurrency")}
@@ -162,7 +172,7 @@ class Service(grpc.GenericRpcHandler):
 
     def _sites(self, request, _):
         """Read all sites at the same time. A lost one must not hide the others."""
-        options, answers = json.loads(request.options or b"{}"), {}
+        options, answers = json.loads(request.options or b"{}", parse_float=_Typed), {}
 
         def read(site):
             try:
