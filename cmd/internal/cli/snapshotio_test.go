@@ -15,8 +15,12 @@ import (
 
 func TestADashIsStandardOutputAndInput(t *testing.T) {
 	t.Chdir(t.TempDir())
+	state := fsm.NewState()
+	if err := state.Apply(fsm.Meta{Index: 1}, fsm.FinalizeFormat{Format: fsm.Format}); err != nil {
+		t.Fatal(err)
+	}
 	var backup bytes.Buffer
-	if err := fsm.WriteBackup(&backup, fsm.Backup{Deployment: "east"}, fsm.NewState()); err != nil {
+	if err := fsm.WriteBackup(&backup, fsm.Backup{Deployment: "east"}, state); err != nil {
 		t.Fatal(err)
 	}
 	serving := func(content []byte) string {

@@ -124,7 +124,7 @@ func TestKeystoneGetsTheLoginThatOpenstackSends(t *testing.T) {
 			want: "{identity:{methods:[password],password:{user:{id:u1,password:pw}}},scope:{project:{id:p1}}}",
 		},
 		"credential after a password": {
-			user: user{env: "OS_AUTH_URL=URL OS_USERNAME=boss OS_PASSWORD=pw OS_AUTH_TYPE=v3applicationcredential " +
+			user: user{env: "OS_AUTH_URL=URL OS_USERNAME=boss OS_PASSWORD=pw OS_USER_DOMAIN_NAME=corp OS_AUTH_TYPE=v3applicationcredential " +
 				"OS_APPLICATION_CREDENTIAL_ID=c1 OS_APPLICATION_CREDENTIAL_SECRET=s"},
 			want: byID,
 		},
@@ -163,7 +163,7 @@ func TestKeystoneGetsTheLoginThatOpenstackSends(t *testing.T) {
 			user: withClouds("OS_CLOUD=east OS_PASSWORD=new OS_PROJECT_NAME=other", east), want: strings.Replace(asAnn, "pw", "new", 1) + inShop,
 		},
 		"cloud with a credential": {
-			user: withClouds("OS_CLOUD=east OS_USERNAME=boss OS_PASSWORD=pw",
+			user: withClouds("OS_CLOUD=east OS_USERNAME=boss OS_PASSWORD=pw OS_USER_DOMAIN_NAME=corp",
 				"clouds: {east: {auth_type: v3applicationcredential, auth: {auth_url: URL, application_credential_id: c1, application_credential_secret: s}}}"),
 			want: byID,
 		},
@@ -195,7 +195,7 @@ func TestKeystoneGetsTheLoginThatOpenstackSends(t *testing.T) {
 				return
 			}
 			theirs := exec.CommandContext(t.Context(), *compare, "token", "issue")
-			theirs.Env = env
+			theirs.Env = append([]string{"OS_IDENTITY_API_VERSION=3"}, env...) // without it, openstack has no default domain
 			if out, err := theirs.CombinedOutput(); len(logins) == 0 {
 				t.Fatalf("openstack: %v: %s", err, out)
 			}
