@@ -3457,6 +3457,18 @@
   new: 'if info, err := os.Stat(args[0]); err == nil && info.Size() < 0 && !replace {'
   tests: [./cmd/internal/cli WrongCommandLines]
 
+- name: leftover-password-wins
+  guarantee: trust
+  rule: the type of a login decides which secret the command sends
+  new: 'case named != "" && s.value("password") == "":'
+  tests: [./cmd/internal/openrc OpenstackSends]
+
+- name: audit-follows-a-removed-file
+  guarantee: trust
+  rule: a node begins a new audit file when the open one is moved or removed
+  new: 'if true {'
+  tests: [./cmd/internal/audit AfterARotation]
+
 - name: yaml-error-quotes-a-value
   guarantee: trust
   rule: an error in a configuration repeats no value that may be a secret

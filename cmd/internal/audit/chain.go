@@ -83,8 +83,8 @@ func (c *chain) open() error {
 	return nil
 }
 
-// lastIn repairs the end of the files, and returns their last record. It is zero if they
-// have none.
+// lastIn repairs the end of the files, and returns their last record. It returns zero
+// for files without a whole record.
 func lastIn(files []string) (last Record, err error) {
 	for _, path := range slices.Backward(files) {
 		if last, err = repair(path); err != nil || last.Number > 0 {

@@ -162,7 +162,7 @@ func (w *writer) put(r Record) error {
 // letGo closes the file if it is no longer in its place, as after logrotate. The next
 // record or the next tick opens the directory again.
 func (w *writer) letGo() {
-	if !w.displaced() {
+	if !w.displaced() { //mutant:audit-follows-a-removed-file
 		return
 	}
 	w.cfg.Logger.Warn("audit file was moved, removed or shortened", "path", w.file.Name(), "records", w.last.Number, "hash", w.last.Hash)

@@ -26,7 +26,7 @@ type document struct {
 	Clouds   map[string]yaml.Node `yaml:"clouds"`
 	Profiles map[string]yaml.Node `yaml:"public-clouds"`
 
-	path string // empty if there is no such file
+	path string // empty if no file was found
 }
 
 // directories returns where openstack looks for its files, in order.

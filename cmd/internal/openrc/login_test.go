@@ -175,7 +175,7 @@ func TestKeystoneGetsTheLoginThatOpenstackSends(t *testing.T) {
 			user: user{"OS_CLOUD=east OS_CLIENT_CONFIG_FILE=HOME/mine.json", map[string]string{
 				"mine.json":                           `{"clouds": {"east": {"profile": "p", "auth": {"username": "ann", "password": "old"}}}}`,
 				secureFile:                            "clouds: {east: {auth: {password: pw}}}",
-				".config/openstack/clouds-public.yml": "public-clouds: {p: {auth: {auth_url: URL, username: nobody, project_name: shop}}}",
+				".config/openstack/clouds-public.yml": "public-clouds: {p: {auth: {auth_url: URL, username: guest, project_name: shop}}}",
 			}},
 			want: asAnn + inShop,
 		},

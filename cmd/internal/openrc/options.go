@@ -16,7 +16,7 @@ const byCredential = "v3applicationcredential"
 // decides, a password first.
 func (s *Settings) authType() string {
 	switch named := s.value("auth_type", "auth_plugin"); {
-	case named != "":
+	case named != "": //mutant:leftover-password-wins
 		return strings.ToLower(named)
 	case s.value("password", "passcode") != "":
 		return "password"
