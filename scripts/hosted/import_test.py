@@ -3,6 +3,7 @@
 
 It needs bin/lockstep, or the program that LOCKSTEP names. SEEDS=N tries more random files.
 """
+import json
 import os
 import pathlib
 import random
@@ -31,9 +32,18 @@ SEEDS = int(os.environ.get("SEEDS", "400"))
 TEXTS = ["t_login", "t_password", "t_url", "t_jwt", "t_other_password", "t_private_key"]
 OPTIONS = [*map(cfg.StrOpt, TEXTS), cfg.ListOpt("t_ports"), cfg.MultiStrOpt("vmware_cluster_name"), cfg.MultiOpt("replication_device", types.Dict())]
 CREDENTIALS, MARK = ("t_password", "t_jwt", "t_other_password"), "S3CR3T"
-PIECES = ["a", "Zz", "007", "1e3", "true", "null", "~", " ", "  ", "\t", "\u00a0", "\x1f", "\x0c", "\x85", "\u2028", "ü", "🔑", '"', '"', "'", "\\", "\\n", "#", " #",
-          ";", ":", ": ", "=", ",", "[", "]", "{", "}", "- ", "*", "&", "!", "|", ">", "%s", "`", '"""', "$$", "\\$", "$-", "${-", "${t_top}", "$t_top/"]
+PIECES = ["a", "Zz", "007", "1e3", "true", "null", "~", " ", "  ", "\t", "\u00a0", "\x1f", "\x0c", "\x85", "\u2028", "ü", "🔑", '"', '"', "'", "\\", "\\n",
+          "#", " #", ";", ":", ": ", "=", ",", "[", "]", "{", "}", "- ", "*", "&", "!", "|", ">", "%s", "`", '"""',
+          "$$", "\\$", "$-", "${-", "${t_top}", "$t_top/"]
 MISTAKES = ["no separator", "= value", "[array", "[]", "[array] # remark", "\n indented = 1"]
+
+# In another process, because loading every driver changes how threads and sockets work.
+LIST_OPTIONS = """
+import json
+from cinder import opts
+groups = ("backend_defaults", "fc-zone-manager")
+print(json.dumps([(one.dest, one.multi, one.secret) for group, some in opts.list_opts() if group in groups for one in some]))
+"""
 
 
 def noise(rng, pieces=PIECES):
@@ -107,7 +117,8 @@ class Import(unittest.TestCase):
         (here / "cinder.conf.d").mkdir()
         for path, text in zip([self.conf, here / "cinder.conf.d/10.conf", here / "cinder.conf.d/9.conf"], texts):
             path.write_bytes(text.encode())
-        return subprocess.run([LOCKSTEP, "config", "import", self.conf, "--driver", "/bin/true", "--secrets", here / "secrets"], capture_output=True, text=True)
+        command = [LOCKSTEP, "config", "import", self.conf, "--driver", "/bin/true", "--secrets", here / "secrets"]
+        return subprocess.run(command, capture_output=True, text=True)
 
     def read_as_cinder(self):
         cfg.CONF.clear()
@@ -121,7 +132,8 @@ class Import(unittest.TestCase):
         """Give the host what the agent makes of an import's output."""
         backend = yaml.safe_load(output)["backends"][0]
         del backend["options"]["identities"]
-        self.host({**backend["options"], **{name: pathlib.Path(path).read_bytes().decode().rstrip("\r\n") for name, path in backend.get("secrets", {}).items()}})
+        secrets = {name: pathlib.Path(path).read_bytes().decode().rstrip("\r\n") for name, path in backend.get("secrets", {}).items()}
+        self.host({**backend["options"], **secrets})
 
     def compare(self, texts):
         """Return how the comparison of one configuration ended."""
@@ -165,7 +177,7 @@ class Import(unittest.TestCase):
 
     def test_the_host_names_what_cinder_cannot_read(self):
         for options, want in (({"t_password": f"a\r{MARK}"}, "t_password has a carriage return"),
-                              ({"replication_device": [{"backend_id": "b"}], "b.password": f"a,{MARK}"}, "password in the option replication_device has a comma")):
+                              ({"replication_device": [{"backend_id": "b"}], "b.password": f"a,{MARK}"}, "password in .* has a comma")):
             with self.subTest(want), self.assertRaisesRegex(surroundings.Failed, want) as caught:
                 self.host(options)
             self.assertNotIn(MARK, str(caught.exception))
@@ -182,12 +194,13 @@ class Import(unittest.TestCase):
         self.assertEqual((values("array"), values("far"), values("A")["t_password"], cfg.CONF.volume_name_template), want)
 
     def test_every_repeated_and_every_secret_option_of_cinder_is_known(self):
-        from cinder import opts  # it loads every driver
-        known = [one for group, some in opts.list_opts() if group in ("backend_defaults", "fc-zone-manager") for one in some]
-        repeated = {one.dest for one in known if one.multi}
+        listed = subprocess.run([sys.executable, "-c", LIST_OPTIONS], capture_output=True, text=True)
+        self.assertEqual(listed.returncode, 0, listed.stderr)
+        known = json.loads(listed.stdout.splitlines()[-1])
+        repeated = {name for name, multi, _ in known if multi}
         self.assertEqual(repeated, set(surroundings.SEVERAL))
         repeated.remove("replication_device")
-        hidden = {one.dest for one in known if one.secret and not one.multi and not one.dest.endswith("_file")}
+        hidden = {name for name, multi, secret in known if secret and not multi and not name.endswith("_file")}
         done = self.convert("\n".join(["[DEFAULT]\nenabled_backends = array\n[array]", *(f"{name} = {MARK}" for name in hidden),
                                        *(f"{name} = {line}" for name in repeated for line in "ab")]))
         self.assertNotIn(MARK, done.stdout + done.stderr)

@@ -26,8 +26,8 @@ type Keystone struct {
 	ProjectDomain string `yaml:"project_domain,omitempty"`
 }
 
-// noPassword fills the file of a password that the operator must supply. The node then lets
-// nobody in, whereas without a section auth it would let everybody in.
+// noPassword fills the file of a password that the operator must supply. The node then refuses
+// every user, whereas without a section auth it would let everybody in.
 const noPassword = "replace this line by the password of the account at Keystone"
 
 // keystone converts [keystone_authtoken]. It returns nil if that has no usable address.
@@ -106,13 +106,13 @@ func (c *converter) account(k *Keystone, s *section) {
 	if !slices.Contains([]string{"", "password", "v2password", "v3password"}, method) {
 		k.PasswordFile = c.hide("keystone-password", noPassword)
 		c.warn("the login to Keystone by %.40q is not converted, since a node logs in with a password: "+
-			"set auth.keystone.username and project, and put the password into %s. Until then the node lets nobody in", method, k.PasswordFile)
+			"set auth.keystone.username and project, and put the password into %s. Until then the node refuses every user", method, k.PasswordFile)
 		return
 	}
 	password := strings.TrimRight(c.setting(s, "password", "admin_password"), "\n")
 	k.PasswordFile = c.hide("keystone-password", cmp.Or(password, noPassword))
 	if password == "" {
-		c.warn("the account at Keystone has no password: put it into %s. Until then the node lets nobody in", k.PasswordFile)
+		c.warn("the account at Keystone has no password: put it into %s. Until then the node refuses every user", k.PasswordFile)
 	}
 	if k.Username = c.setting(s, "username", "user_name", "user-name", "admin_user"); k.Username == "" {
 		c.warn("the account at Keystone has no username, and a node cannot log in by user_id: set auth.keystone.username")
