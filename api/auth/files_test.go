@@ -33,3 +33,19 @@ func TestATokenFileKeepsWhatWasTyped(t *testing.T) {
 		t.Errorf("got %+v", got)
 	}
 }
+
+func TestAnExpiryMayBeSpelledInSeveralWays(t *testing.T) {
+	t.Parallel()
+	token, line, _ := newToken(t, "alice", time.Time{})
+	for _, typed := range []string{"2127-01-31 00:00:00Z", "2127-01-31t00:00:00z", "2127-01-31T02:00:00+0200"} {
+		known, err := auth.OpenTokens("f", func(string) ([]byte, error) {
+			return []byte("tokens:\n" + strings.Replace(line, "}", ", expires: "+typed+"}", 1)), nil
+		})
+		if err != nil {
+			t.Fatalf("%s: %v", typed, err)
+		}
+		if got, err := known.Authenticate(t.Context(), token); err != nil || !got.Until.Equal(time.Date(2127, 1, 31, 0, 0, 0, 0, time.UTC)) {
+			t.Errorf("%s: got %v, %v", typed, got.Until, err)
+		}
+	}
+}

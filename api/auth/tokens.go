@@ -81,7 +81,7 @@ func (e Entry) validate() error {
 		errs = append(errs, fmt.Errorf("hash: %w", err))
 	}
 	_, err = e.until()
-	check(err == nil, "expires %q: must be a time as in 2027-01-31T00:00:00Z", shown(e.Expires))
+	check(err == nil, "expires %q: must be a time with its zone, as in 2027-01-31T00:00:00Z", shown(e.Expires))
 	return errors.Join(errs...)
 }
 
@@ -98,7 +98,12 @@ func (e Entry) until() (time.Time, error) {
 	if e.Expires == "" {
 		return time.Time{}, nil
 	}
-	return time.Parse(time.RFC3339, e.Expires)
+	// YAML allows a space for the T, and date +%z prints no colon.
+	typed := strings.Replace(strings.ToUpper(e.Expires), " ", "T", 1)
+	if at, err := time.Parse("2006-01-02T15:04:05Z0700", typed); err == nil {
+		return at, nil
+	}
+	return time.Parse(time.RFC3339, typed)
 }
 
 // ParseTokens parses a file of tokens. Errors mention path but never contain a hash.
