@@ -54,7 +54,7 @@ func TestAFractionIsNoWholeNumber(t *testing.T) {
 func TestANodeKeepsTheNamesThatAnEarlierReleaseGaveIt(t *testing.T) {
 	t.Parallel()
 	for name, tc := range map[string]struct {
-		dir, stored string // of the data; empty: the node has none
+		dir, stored string // of the data; empty for a new node
 		want        string
 		warnings    []string
 	}{
