@@ -65,3 +65,14 @@ func FuzzText(f *testing.F) {
 		}
 	})
 }
+
+func TestAStreamIsReadUpToTheLimit(t *testing.T) {
+	t.Parallel()
+	if got, err := userfile.ReadStream("input", strings.NewReader("1234"), 4); err != nil || string(got) != "1234" {
+		t.Errorf("got %q, %v", got, err)
+	}
+	long := strings.NewReader("123456789")
+	if _, err := userfile.ReadStream("input", long, 4); err == nil || !strings.Contains(err.Error(), "input: larger than 4 bytes") || long.Len() != 4 {
+		t.Errorf("got %v with %d bytes left", err, long.Len())
+	}
+}

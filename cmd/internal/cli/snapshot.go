@@ -21,7 +21,6 @@ import (
 	"github.com/lockstep-storage/lockstep/cmd/internal/snapshotfile"
 	"github.com/lockstep-storage/lockstep/fsm"
 	"github.com/lockstep-storage/lockstep/fsm/explain"
-	"github.com/lockstep-storage/lockstep/internal/userfile"
 	"github.com/lockstep-storage/lockstep/raftnode"
 )
 

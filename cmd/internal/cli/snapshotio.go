@@ -10,6 +10,7 @@ import (
 
 	"github.com/lockstep-storage/lockstep/cmd/internal/snapshotfile"
 	"github.com/lockstep-storage/lockstep/fsm"
+	"github.com/lockstep-storage/lockstep/internal/userfile"
 )
 
 // standardStream is the name of a snapshot that means standard input or output.
@@ -96,12 +97,12 @@ func (a *app) readSnapshot(path string) (fsm.Backup, *fsm.State, error) {
 	return snapshotfile.Read(path)
 }
 
-// snapshotBytes reads a file or standard input.
+// snapshotBytes reads a file or standard input, up to the size that the log takes.
 func (a *app) snapshotBytes(path string) ([]byte, error) {
 	if path == standardStream {
-		return io.ReadAll(a.In)
+		return userfile.ReadStream(snapshotName(path), a.In, fsm.MaxBackup)
 	}
-	return os.ReadFile(path)
+	return userfile.Read(path, fsm.MaxBackup)
 }
 
 // snapshotName returns what an error calls a snapshot.

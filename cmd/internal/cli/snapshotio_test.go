@@ -5,6 +5,7 @@ import (
 	"net/http"
 	"net/http/httptest"
 	"os"
+	"path/filepath"
 	"strings"
 	"syscall"
 	"testing"
@@ -53,5 +54,26 @@ func TestADashIsStandardOutputAndInput(t *testing.T) {
 	}
 	if code, _, stderr := run(t, whole, "snapshot", "save", "pipe"); code != cli.ExitUsage || !strings.Contains(stderr, "not a regular file") {
 		t.Errorf("a named pipe: exit code %d\n%s", code, stderr)
+	}
+}
+
+func TestASnapshotBeyondTheLimitIsNotRead(t *testing.T) {
+	t.Parallel()
+	file, err := os.Create(filepath.Join(t.TempDir(), "large"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { _ = file.Close() })
+	if err := file.Truncate(fsm.MaxBackup + 1); err != nil {
+		t.Fatal(err)
+	}
+	server := httptest.NewServer(http.NotFoundHandler())
+	t.Cleanup(server.Close)
+	for path, name := range map[string]string{file.Name(): file.Name(), "-": "standard input"} {
+		var out bytes.Buffer
+		cli.Main(t.Context(), cli.Process{Args: []string{"snapshot", "restore", path, "--yes", "--addr", server.URL}, In: file, Out: &out, Err: &out})
+		if !strings.Contains(out.String(), name+": larger than") {
+			t.Errorf("%s: got\n%s", path, &out)
+		}
 	}
 }
