@@ -2,13 +2,12 @@ package openrc
 
 import (
 	"cmp"
-	"errors"
 	"fmt"
 	"maps"
 	"slices"
 	"strings"
 
-	"go.yaml.in/yaml/v3"
+	"github.com/goccy/go-yaml/ast"
 )
 
 // cloud is an entry of clouds.yaml, with what other files add to it.
@@ -27,7 +26,7 @@ type region struct {
 // entry is the part of a file that describes one cloud.
 type entry struct {
 	file string
-	node yaml.Node
+	node ast.Node // nil if the file has no such entry
 }
 
 // findCloud reads the entry of a cloud. secure.yaml wins over clouds.yaml, and that wins over
@@ -43,12 +42,12 @@ func findCloud(getenv func(string) string, name string) (cloud, error) {
 		return cloud{}, err
 	}
 	c := cloud{name: name, file: cmp.Or(plain.path, secure.path), top: map[string]string{}, auth: map[string]string{}}
-	own := []entry{{plain.path, plain.Clouds[name]}, {secure.path, secure.Clouds[name]}}
+	own := []entry{{plain.path, plain.clouds[name]}, {secure.path, secure.clouds[name]}}
 	switch {
 	case c.file == "":
 		return c, fmt.Errorf("no clouds.yaml can be read in %s", strings.Join(dirs, ", "))
-	case own[0].node.IsZero() && own[1].node.IsZero():
-		return c, fmt.Errorf("%s has no such cloud, only %q", c.file, slices.Sorted(maps.Keys(plain.Clouds)))
+	case own[0].node == nil && own[1].node == nil:
+		return c, fmt.Errorf("%s has no such cloud, only %q", c.file, slices.Sorted(maps.Keys(plain.clouds)))
 	}
 	if err := c.add(own...); err != nil {
 		return c, err
@@ -70,7 +69,7 @@ func (c *cloud) addProfile(dirs []string, own []entry) error {
 	if err != nil {
 		return err
 	}
-	node, ok := public.Profiles[profile]
+	node, ok := public.profiles[profile]
 	if !ok && cmp.Or(c.auth["auth_url"], c.top["auth_url"]) == "" {
 		return fmt.Errorf("profile %q is in no clouds-public.yaml: add auth_url to the cloud in %s", profile, c.file)
 	}
@@ -107,41 +106,39 @@ func (c *cloud) add(entries ...entry) error {
 	return nil
 }
 
-func (c *cloud) setRegions(file string, list yaml.Node) error {
-	var items []yaml.Node
-	if err := list.Decode(&items); err != nil || len(items) == 0 {
-		return err
+func (c *cloud) setRegions(file string, node ast.Node) error {
+	if absent(node) {
+		return nil
 	}
-	c.regions = nil
-	for _, item := range items {
-		var long struct {
-			Name   string    `yaml:"name"`
-			Values yaml.Node `yaml:"values"`
-		}
-		if short := item.Decode(&long.Name); short != nil {
-			if err := item.Decode(&long); err != nil {
-				return errors.Join(err, short)
+	list, ok := node.(*ast.SequenceNode)
+	if !ok {
+		return wrongKind(node)
+	}
+	if len(list.Values) > 0 {
+		c.regions = nil
+	}
+	for _, item := range list.Values {
+		r := region{values: entry{file: file}}
+		if r.name, ok = typed(item); !ok {
+			keys, err := keysOf(item)
+			if err != nil {
+				return err
 			}
+			r.name, _ = typed(keys["name"])
+			r.values.node = keys["values"]
 		}
-		c.regions = append(c.regions, region{long.Name, entry{file, long.Values}})
+		c.regions = append(c.regions, r)
 	}
 	return nil
 }
 
-// addValues copies the plain values of a mapping as they were typed, so that the password
-// 0123 stays one. It returns all keys of the mapping.
-func addValues(to map[string]string, mapping yaml.Node) (keys map[string]yaml.Node, err error) {
-	if err := mapping.Decode(&keys); err != nil {
-		return nil, err
-	}
+// addValues copies the plain values of a mapping. It returns all keys of the mapping.
+func addValues(to map[string]string, mapping ast.Node) (map[string]ast.Node, error) {
+	keys, err := keysOf(mapping)
 	for _, key := range slices.Sorted(maps.Keys(keys)) {
-		node := keys[key]
-		if node.Alias != nil {
-			node = *node.Alias
-		}
-		if node.Kind == yaml.ScalarNode && node.ShortTag() != "!!null" {
-			to[strings.ReplaceAll(key, "-", "_")] = node.Value
+		if text, ok := typed(keys[key]); ok {
+			to[strings.ReplaceAll(key, "-", "_")] = text
 		}
 	}
-	return keys, nil
+	return keys, err
 }

@@ -1,30 +1,25 @@
 package openrc
 
 import (
-	"bytes"
 	"cmp"
 	"errors"
 	"fmt"
-	"io"
 	"io/fs"
-	"os"
 	"path/filepath"
-	"regexp"
 	"slices"
 	"strings"
 	"syscall"
 
-	"go.yaml.in/yaml/v3"
-)
+	"github.com/goccy/go-yaml"
+	"github.com/goccy/go-yaml/ast"
 
-// maxFile is the largest file that is read, in bytes. The parser allows 10,000 levels of
-// nesting.
-const maxFile = 1 << 20
+	"github.com/lockstep-storage/lockstep/internal/userfile"
+	"github.com/lockstep-storage/lockstep/internal/yamlfile"
+)
 
 // document is a clouds.yaml, a secure.yaml or a clouds-public.yaml.
 type document struct {
-	Clouds   map[string]yaml.Node `yaml:"clouds"`
-	Profiles map[string]yaml.Node `yaml:"public-clouds"`
+	clouds, profiles map[string]ast.Node
 
 	path string // empty if no file was found
 }
@@ -54,7 +49,7 @@ func firstFile(dirs []string, stem, named string) (document, error) {
 		}
 	}
 	for _, path := range paths {
-		content, err := read(path)
+		content, err := userfile.Read(path, userfile.MaxText)
 		switch {
 		case err == nil:
 			return parse(path, content)
@@ -65,51 +60,67 @@ func firstFile(dirs []string, stem, named string) (document, error) {
 	return document{}, nil
 }
 
-func read(path string) ([]byte, error) {
-	file, err := os.Open(path)
-	if err != nil {
-		return nil, err
-	}
-	defer func() { _ = file.Close() }() // it was only read
-	content, err := io.ReadAll(io.LimitReader(file, maxFile+1))
-	if len(content) > maxFile {
-		return nil, fmt.Errorf("%s: larger than %d bytes", path, maxFile)
-	}
-	return content, err
-}
-
 func parse(path string, content []byte) (document, error) {
-	d := document{path: path}
-	documents := yaml.NewDecoder(bytes.NewReader(content))
-	err := documents.Decode(&d)
-	for err == nil {
-		var next yaml.Node
-		if err = documents.Decode(&next); err == nil && next.Content[0].ShortTag() != "!!null" {
-			return d, fmt.Errorf("%s:%d: a second document begins; only one is allowed", path, next.Line)
-		}
+	root, err := yamlfile.Parse(content)
+	if err != nil {
+		return document{}, invalid(path, err)
 	}
-	if !errors.Is(err, io.EOF) {
-		return d, invalid(path, err)
+	keys, errRoot := keysOf(root)
+	clouds, errClouds := keysOf(keys["clouds"])
+	profiles, errProfiles := keysOf(keys["public-clouds"])
+	if err := cmp.Or(errRoot, errClouds, errProfiles); err != nil {
+		return document{}, invalid(path, err)
 	}
-	return d, nil
+	return document{clouds: clouds, profiles: profiles, path: path}, nil
 }
 
-// invalid keeps only the line and the kind of a parser's error, whose text may quote a
-// password.
-func invalid(path string, err error) error {
-	if line := regexp.MustCompile(`^yaml: (?:unmarshal errors:\s+)?line (\d+):`).FindStringSubmatch(err.Error()); line != nil {
-		path += ":" + line[1]
+func absent(node ast.Node) bool { return node == nil || node.Type() == ast.NullType }
+
+// keysOf returns the values of a mapping by their keys. An absent mapping has none.
+func keysOf(node ast.Node) (map[string]ast.Node, error) {
+	keys := map[string]ast.Node{}
+	if absent(node) {
+		return keys, nil
 	}
-	for _, known := range [][2]string{
-		{"already defined", "a key occurs twice"},
-		{"cannot unmarshal", "a value is of the wrong kind: clouds, each cloud and auth hold keys, and regions is a list"},
-		{"unknown anchor", "a value begins with * and names no anchor: put it in quotes"},
-		{"max depth", "it is nested too deeply"},
-		{"UTF-", "it is not in UTF-8"},
-	} {
-		if strings.Contains(err.Error(), known[0]) {
-			return fmt.Errorf("%s: %s", path, known[1])
+	mapping, ok := node.(*ast.MappingNode)
+	if !ok {
+		return nil, wrongKind(node)
+	}
+	for _, pair := range mapping.Values {
+		keys[pair.Key.GetToken().Value] = pair.Value
+	}
+	return keys, nil
+}
+
+// typed returns a plain value as it was typed, so that the password 0123 stays one.
+func typed(node ast.Node) (text string, ok bool) {
+	if _, plain := node.(ast.ScalarNode); !plain || absent(node) {
+		return "", false
+	}
+	return node.GetToken().Value, true
+}
+
+func wrongKind(node ast.Node) error {
+	return &yamlfile.Error{
+		Line:    node.GetToken().Position.Line,
+		Message: "a value is of the wrong kind: clouds, each cloud and auth hold keys, and regions is a list",
+	}
+}
+
+// invalid adds the place to an error. Of the library's errors it keeps only the line and the
+// kind, since their text may quote a password.
+func invalid(path string, err error) error {
+	if mistake, ok := errors.AsType[*yamlfile.Error](err); ok {
+		return fmt.Errorf("%s:%d: %w", path, max(mistake.Line, 1), mistake)
+	}
+	message := "not valid YAML: indent with spaces, and put values with special characters in quotes"
+	if located, ok := errors.AsType[yaml.Error](err); ok {
+		if at := located.GetToken(); at != nil && at.Position != nil {
+			path = fmt.Sprintf("%s:%d", path, at.Position.Line)
+		}
+		if strings.Contains(located.GetMessage(), "already defined") {
+			message = "a key occurs twice"
 		}
 	}
-	return fmt.Errorf("%s: not valid YAML: indent with spaces, and put values with special characters in quotes", path)
+	return fmt.Errorf("%s: %s", path, message)
 }

@@ -155,6 +155,19 @@ func TestKeystoneGetsTheLoginThatOpenstackSends(t *testing.T) {
 			user: withClouds("OS_CLOUD=east", strings.Replace(east, "pw", "0123", 1)+"---\n"),
 			want: strings.Replace(asAnn, "pw", "0123", 1) + inShop, ours: true,
 		},
+		"cloud in JSON with tabs": {
+			user: user{"OS_CLOUD=east", map[string]string{
+				".config/openstack/clouds.json": "{\n\t\"clouds\": {\n\t\t\"east\":{\"auth\":{\n\t\t\t\"auth_url\": URL,\n\t\t\t\"username\":\"ann\",\"password\":\t\"pw\"\n\t\t}}\n\t}\n}\n",
+			}},
+			want: asAnn + "}", ours: true,
+		},
+		"cloud with a password that looks like a boolean": {
+			user: withClouds("OS_CLOUD=east", strings.Replace(east, "pw", "True", 1)),
+			want: strings.Replace(asAnn, "pw", "True", 1) + inShop, ours: true,
+		},
+		"cloud with a password in a block": {
+			user: withClouds("OS_CLOUD=east", strings.Replace(east, "pw", ">-\n        pw", 1)), want: asAnn + inShop,
+		},
 		"cloud with a merge": {
 			user: withClouds("OS_CLOUD=east", "x: &x {auth_url: URL, username: boss, password: pw}\nclouds: {east: {auth: {username: ann, <<: *x, project-name: shop}}}"),
 			want: asAnn + inShop,
@@ -222,17 +235,23 @@ func TestAFailedLoginNamesTheCauseAndNoSecret(t *testing.T) {
 		"carriage return":                             {env: ann + " OS_AUTH_URL=URL\r"},
 		"OS_CACERT: open":                             {env: ann + " OS_CACERT=HOME/none.pem"},
 		"OS_CERT and its key":                         {env: ann + " OS_CERT=HOME/none.pem"},
+		"encrypted with a passphrase": {ann + " OS_CERT=HOME/key.pem", map[string]string{
+			"key.pem": string(pem.EncodeToMemory(&pem.Block{Type: "ENCRYPTED PRIVATE KEY", Bytes: []byte("x")})),
+		}},
+		"a tag is not allowed":                        password("!hunter2"),
+		"not valid YAML: indent":                      password(`"hunter2`),
+		"put values with special":                     password("hunter2: x"),
 		"answered 401":                                password("hunter2"),
 		`no such cloud, only ["east"]`:                withClouds("OS_CLOUD=west", east),
 		`username of cloud "east" in`:                 withClouds("OS_CLOUD=east", "clouds: {east: }"),
 		`profile "p"`:                                 withClouds("OS_CLOUD=east", "clouds: {east: {profile: p}}"),
 		`OS_REGION_NAME "two"`:                        withClouds("OS_CLOUD=east OS_REGION_NAME=two", east+"    regions: [one]\n"),
 		"clouds.yaml:1: a value is of the wrong kind": withClouds("OS_CLOUD=east", "clouds: {east: {auth: hunter2}}"),
-		"names no anchor":                             password("*hunter2"),
+		"no complete anchor":                          password("*hunter2"),
 		"clouds.yaml:6: not valid YAML":               password("@hunter2"),
 		"a key occurs twice":                          password("hunter2\n      password: hunter2"),
 		"a second document":                           withClouds("OS_CLOUD=east", east+"---\n"+east),
-		"nested too deeply":                           password(strings.Repeat("[", 200_000)),
+		"nested deeper than":                          password(strings.Repeat("[", 200_000)),
 		"larger than":                                 password(strings.Repeat("x", 1<<20)),
 	} {
 		t.Run(want, func(t *testing.T) {

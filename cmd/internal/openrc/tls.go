@@ -20,7 +20,7 @@ func (s *Settings) keystoneTLS() (conf *tls.Config, err error) {
 		}
 	}
 	if cert := s.path("cert"); cert != "" {
-		pair, err := tls.LoadX509KeyPair(cert, cmp.Or(s.path("key"), cert))
+		pair, err := tlsfiles.ClientPair(cert, cmp.Or(s.path("key"), cert))
 		if err != nil {
 			return nil, fmt.Errorf("%s and its key: %w", s.name("cert"), err)
 		}
@@ -44,15 +44,11 @@ func (s *Settings) insecure() bool {
 // Authorities returns those of the system together with those of the setting cacert, for
 // the other services of the cloud. It returns nil if that setting adds none.
 func (s *Settings) Authorities() *x509.CertPool {
-	content, err := read(s.path("cacert"))
-	if err != nil {
-		return nil
-	}
 	pool, err := x509.SystemCertPool()
 	if err != nil {
 		pool = x509.NewCertPool()
 	}
-	if !pool.AppendCertsFromPEM([]byte(strings.ReplaceAll(string(content), "\ufeff", ""))) {
+	if tlsfiles.AddAuthorities(pool, s.path("cacert")) != nil {
 		return nil
 	}
 	return pool

@@ -237,13 +237,35 @@ func readCertificates(path string) ([]*x509.Certificate, error) {
 
 // Pool reads the authorities that a client of the API trusts.
 func Pool(path string) (*x509.CertPool, error) {
-	all, err := readCertificates(path)
-	if err != nil {
+	pool := x509.NewCertPool()
+	if err := AddAuthorities(pool, path); err != nil {
 		return nil, err
 	}
-	pool := x509.NewCertPool()
+	return pool, nil
+}
+
+// AddAuthorities adds the certificates in a file to pool, or none if it returns an error.
+func AddAuthorities(pool *x509.CertPool, path string) error {
+	all, err := readCertificates(path)
 	for _, cert := range all {
 		pool.AddCert(cert)
 	}
-	return pool, nil
+	return err
+}
+
+// ClientPair reads a user's certificate and its key, which may be in one file. Unlike the
+// key of a node, the file may have any owner and mode.
+func ClientPair(certPath, keyPath string) (tls.Certificate, error) {
+	cert, err := read(certPath)
+	if err != nil {
+		return tls.Certificate{}, err
+	}
+	key, err := read(keyPath)
+	if err == nil {
+		err = refuseEncrypted(keyPath, key)
+	}
+	if err != nil {
+		return tls.Certificate{}, err
+	}
+	return tls.X509KeyPair(cert, key)
 }

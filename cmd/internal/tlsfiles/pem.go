@@ -35,21 +35,24 @@ func readKey(path string) ([]byte, error) {
 	if content, err = cleanPEM(content); err != nil {
 		return nil, fmt.Errorf("%s: %w", path, err)
 	}
-	encrypted := false
+	if err := refuseEncrypted(path, content); err != nil {
+		return nil, err
+	}
+	return content, nil
+}
+
+// refuseEncrypted returns an error if the first key in content needs a passphrase.
+func refuseEncrypted(path string, content []byte) error {
 	for block, rest := pem.Decode(content); block != nil; block, rest = pem.Decode(rest) {
 		if block.Type == "ENCRYPTED PRIVATE KEY" || strings.Contains(block.Headers["Proc-Type"], "ENCRYPTED") {
-			encrypted = true
-			break
+			return fmt.Errorf("%[1]s: the key is encrypted with a passphrase, which Lockstep cannot ask for: "+
+				"decrypt it with 'openssl pkey -in %[1]s -out FILE'", path)
 		}
 		if strings.HasSuffix(block.Type, "PRIVATE KEY") {
 			break // TLS uses the first key
 		}
 	}
-	if encrypted {
-		return nil, fmt.Errorf("%[1]s: the key is encrypted with a passphrase, which Lockstep cannot ask for: "+
-			"decrypt it with 'openssl pkey -in %[1]s -out FILE'", path)
-	}
-	return content, nil
+	return nil
 }
 
 // cleanPEM returns content in the form in which package pem finds every block. That package
