@@ -84,6 +84,9 @@ func checkVersion(line []byte) error {
 // line is not as it was written.
 func parse(line []byte) (Record, error) {
 	var r Record
+	if len(line) >= maxLine {
+		return r, fmt.Errorf("it is no record: the line is longer than %d bytes, which is the limit", maxLine)
+	}
 	if err := json.Unmarshal(line, &r); err != nil {
 		return r, fmt.Errorf("it is no record: %w", err)
 	}

@@ -139,7 +139,7 @@ func misplaced(r Record, after []link) string {
 }
 
 // read calls do with each line of a file. It ignores a last line without an end: the node
-// is writing it, or has crashed.
+// is writing it, or has crashed. The line is valid only during the call.
 func read(path string, do func(line []byte)) error {
 	file, err := os.Open(path)
 	if err != nil {
@@ -148,7 +148,7 @@ func read(path string, do func(line []byte)) error {
 	defer func() { _ = file.Close() }() // it was only read
 	lines := bufio.NewReaderSize(file, maxLine)
 	for {
-		line, err := lines.ReadBytes('\n')
+		line, err := nextLine(lines, file)
 		if errors.Is(err, io.EOF) {
 			return nil
 		}
@@ -160,6 +160,23 @@ func read(path string, do func(line []byte)) error {
 		}
 		do(bytes.TrimSuffix(line, []byte("\n")))
 	}
+}
+
+// nextLine returns a line with its end. Of a longer line than maxLine it returns that many
+// bytes, which [parse] refuses, so that the records after a damaged place are still checked.
+func nextLine(lines *bufio.Reader, file *os.File) ([]byte, error) {
+	line, err := lines.ReadSlice('\n')
+	if !errors.Is(err, bufio.ErrBufferFull) {
+		return line, err
+	}
+	if info, err := file.Stat(); err != nil || !info.Mode().IsRegular() { // the line of a device may have no end
+		return nil, fmt.Errorf("%s: a line is longer than %d bytes, which is the limit", file.Name(), maxLine)
+	}
+	line = bytes.Clone(line)
+	for errors.Is(err, bufio.ErrBufferFull) {
+		_, err = lines.ReadSlice('\n')
+	}
+	return line, err
 }
 
 // Tail returns the last records of a file or of all files in a directory, the oldest
