@@ -1,12 +1,14 @@
 package cinderconf
 
 import (
+	"errors"
 	"fmt"
-	"io"
 	"os"
 	"path/filepath"
 	"slices"
 	"strings"
+
+	"github.com/lockstep-storage/lockstep/internal/userfile"
 )
 
 // MaxSize bounds all files of one import together, in bytes. Cinder's sample with every
@@ -101,13 +103,8 @@ func expand(paths []string) (names []string, err error) {
 }
 
 func readUpTo(path string, room int) ([]byte, error) {
-	f, err := os.Open(path)
-	if err != nil {
-		return nil, err
-	}
-	defer func() { _ = f.Close() }() // reading leaves nothing to flush
-	content, err := io.ReadAll(io.LimitReader(f, int64(room)+1))
-	if err == nil && len(content) > room {
+	content, err := userfile.Read(path, int64(room))
+	if _, large := errors.AsType[*userfile.SizeError](err); large {
 		return nil, fmt.Errorf("%s: too large for a cinder.conf: all files together may have %d MiB", path, MaxSize>>20)
 	}
 	return content, err

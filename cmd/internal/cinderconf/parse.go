@@ -4,7 +4,10 @@ import (
 	"errors"
 	"fmt"
 	"strings"
+	"unicode"
 	"unicode/utf8"
+
+	"github.com/lockstep-storage/lockstep/internal/userfile"
 )
 
 // The sections that Cinder gives a meaning of their own.
@@ -72,15 +75,14 @@ func (s sections) has(name string) bool { return s[sectionKey(name)] != nil }
 func parse(files []File) (sections, error) {
 	all := sections{}
 	for _, file := range files {
-		lines, err := splitLines(file.Content)
+		text, err := userfile.Text(file.Content)
 		if err != nil {
 			return nil, fmt.Errorf("%s: %w", file.Path, err)
 		}
 		p := parser{all: all}
-		for i, line := range lines {
+		for i, line := range strings.Split(string(text), "\n") {
 			p.at = place{path: file.Path, line: i + 1}
-			// Files that were joined have a byte order mark at the start of each part.
-			if err := p.read(strings.TrimRightFunc(strings.TrimPrefix(line, "\ufeff"), isSpace)); err != nil {
+			if err := p.read(strings.TrimRightFunc(line, isSpace)); err != nil {
 				return nil, fmt.Errorf("%s %w", p.at, err)
 			}
 		}
@@ -165,3 +167,8 @@ func splitList(text string) (entries []string) {
 	}
 	return entries
 }
+
+// isSpace reports whether Python strips a character. It counts four more than Go does.
+func isSpace(r rune) bool { return unicode.IsSpace(r) || r >= 0x1c && r <= 0x1f }
+
+func strip(text string) string { return strings.TrimFunc(text, isSpace) }

@@ -9,10 +9,8 @@ import (
 	"strings"
 
 	"github.com/lockstep-storage/lockstep/cmd/internal/config"
+	"github.com/lockstep-storage/lockstep/internal/userfile"
 )
-
-// maxOutput is the size of the largest configuration that a node reads, in bytes.
-const maxOutput = 1 << 20
 
 // ownKeys stands for what the operator adds to the output.
 const ownKeys = "node: n\ndeployment: d\ndata_dir: /d\nbootstrap_expect: 1\n"
@@ -27,8 +25,8 @@ var (
 func (r Result) YAML() ([]byte, error) {
 	lines, _ := block(reflect.ValueOf(r))
 	out := []byte(strings.Join(lines, "\n") + "\n")
-	if len(ownKeys)+len(out) > maxOutput {
-		return nil, fmt.Errorf("the result is larger than the %d MiB that a node reads: enable fewer backends", maxOutput>>20)
+	if len(ownKeys)+len(out) > userfile.MaxText {
+		return nil, fmt.Errorf("the result is larger than the %d MiB that a node reads: enable fewer backends", userfile.MaxText>>20)
 	}
 	if _, err := config.Parse("result", append([]byte(ownKeys), out...)); err != nil {
 		return nil, fmt.Errorf("a node would refuse the result: %w", err)
