@@ -103,7 +103,8 @@ def folded(name: str, value: str) -> str:
     return "\n ".join([first, *(("" if line[:1].strip() else edge) + line + (edge if line[-1:].isspace() else "") for line in rest)])
 
 
-# The names of options that hold secrets, as in driverhost/process/secrets.go.
+# The names of options in which $ is a character, as in cmd/internal/cinderconf/secret.go.
+# Another name here would change what a released configuration means.
 SECRET = re.compile(r"(?i)pass|pwd|secret|token|private|credential|(^|_)key$")
 
 

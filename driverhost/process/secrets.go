@@ -15,7 +15,7 @@ import (
 )
 
 // secretName matches the names of options that hold secrets.
-var secretName = regexp.MustCompile(`(?i)pass|pwd|secret|token|private|credential|(^|_)key$`)
+var secretName = regexp.MustCompile(`(?i)pass|pwd|secret|token|private|credential|jwt|chapinfo|(api|auth|access)-?key|(^|_)(key|pw)$|^synology_device_id$`)
 
 // Secrets returns the secrets in the options of a driver, in each of their spellings, with the
 // names of their options. An option is secret if its name says so, or if further has the name.

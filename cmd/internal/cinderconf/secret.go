@@ -11,8 +11,10 @@ import (
 )
 
 var (
-	// moreSecrets matches the names of credentials that [process.IsSecret] does not know.
-	moreSecrets = regexp.MustCompile(`(?i)jwt|(api|auth|access)-?key|chapinfo|(^|_)pw$|^synology_device_id$`)
+	// hostLiteral is SECRET in driverhost/cinder/surroundings.py. It decides how a value is
+	// spelled, not whether it is hidden, and cannot grow with [process.IsSecret]: $$ in a
+	// released configuration would change its meaning.
+	hostLiteral = regexp.MustCompile(`(?i)pass|pwd|secret|token|private|credential|(^|_)key$`)
 	// embedded finds a credential by its form: the user of a URL, a private key, a JWT.
 	embedded = regexp.MustCompile(`://\S*@|PRIVATE KEY|\beyJ[\w-]+\.`)
 	// innerName finds the names in a value that has parts, such as mount options or a query.
@@ -25,14 +27,9 @@ func keyPath(name string) bool {
 }
 
 // literal reports whether the host of Cinder's drivers takes $ in an option as a character.
-// Unlike [process.IsSecret], the host makes no exception for a UUID.
-func literal(name string) bool {
-	return (process.IsSecret(name) || process.IsSecret(strings.TrimSuffix(name, "uuid"))) && !keyPath(name)
-}
+func literal(name string) bool { return hostLiteral.MatchString(name) && !keyPath(name) }
 
-func credential(name string) bool {
-	return process.IsSecret(name) && !keyPath(name) || moreSecrets.MatchString(name)
-}
+func credential(name string) bool { return process.IsSecret(name) && !keyPath(name) }
 
 // secret reports whether an option must go into a file.
 func secret(name, text string) bool {
