@@ -1,6 +1,7 @@
 package auth
 
 import (
+	"cmp"
 	"context"
 	"crypto/sha256"
 	"errors"
@@ -44,6 +45,13 @@ type KeystoneConfig struct {
 	ProjectDomain string                 // name of the project's domain
 	Password      func() (string, error) // called at each login, so that the password can change
 
+	// Each id replaces the name above. With the id of a user or a project, its domain is not needed.
+	UserID, UserDomainID, ProjectID, ProjectDomainID string
+
+	// CredentialID or CredentialName selects an application credential, whose secret Password
+	// then returns. It needs no project, and the user only if it has no id.
+	CredentialID, CredentialName string
+
 	Roles map[string][]string // Keystone's roles and the roles they grant here; default KeystoneRoles
 
 	// SystemRoles maps roles on Keystone's system scope to roles here. If it is empty,
@@ -66,9 +74,14 @@ func KeystoneRoles() map[string][]string {
 
 func (c *KeystoneConfig) complete() error {
 	var errs []error
-	for field, value := range map[string]string{
-		"auth_url": c.AuthURL, "username": c.Username, "user_domain": c.UserDomain, "project": c.Project, "project_domain": c.ProjectDomain,
-	} {
+	required := map[string]string{"auth_url": c.AuthURL}
+	if c.CredentialID == "" && c.UserID == "" {
+		required["username"], required["user_domain"] = c.Username, cmp.Or(c.UserDomainID, c.UserDomain)
+	}
+	if c.CredentialID == "" && c.CredentialName == "" && c.ProjectID == "" {
+		required["project"], required["project_domain"] = c.Project, cmp.Or(c.ProjectDomainID, c.ProjectDomain)
+	}
+	for field, value := range required {
 		if value == "" {
 			errs = append(errs, fmt.Errorf("keystone: %s is missing", field))
 		}
@@ -89,6 +102,41 @@ func (c *KeystoneConfig) complete() error {
 		c.HTTP = &http.Client{}
 	}
 	return errors.Join(errs...)
+}
+
+// login returns the request for the service account's token. gophercloud refuses an id
+// together with a name.
+func (c *KeystoneConfig) login(secret string) gophercloud.AuthOptions {
+	o := gophercloud.AuthOptions{IdentityEndpoint: c.AuthURL, AllowReauth: true}
+	switch {
+	case c.CredentialID != "":
+		o.ApplicationCredentialID, o.ApplicationCredentialSecret = c.CredentialID, secret
+		return o
+	case c.UserID != "":
+		o.UserID = c.UserID
+	case c.UserDomainID != "":
+		o.Username, o.DomainID = c.Username, c.UserDomainID
+	default:
+		o.Username, o.DomainName = c.Username, c.UserDomain
+	}
+	switch {
+	case c.CredentialName != "":
+		o.ApplicationCredentialName, o.ApplicationCredentialSecret = c.CredentialName, secret
+		return o
+	case c.ProjectID != "":
+		o.Scope = &gophercloud.AuthScope{ProjectID: c.ProjectID}
+	case c.ProjectDomainID != "":
+		o.Scope = &gophercloud.AuthScope{ProjectName: c.Project, DomainID: c.ProjectDomainID}
+	default:
+		o.Scope = &gophercloud.AuthScope{ProjectName: c.Project, DomainName: c.ProjectDomain}
+	}
+	o.Password = secret
+	return o
+}
+
+// account returns what an error calls the service account.
+func (c *KeystoneConfig) account() string {
+	return cmp.Or(c.CredentialID, c.CredentialName, c.UserID, c.Username)
 }
 
 // Keystone authenticates callers by asking a Keystone server (API v3).
@@ -238,19 +286,16 @@ func (k *Keystone) login(ctx context.Context) (*gophercloud.ServiceClient, error
 	}
 	password, err := k.cfg.Password()
 	if err != nil {
-		return nil, fmt.Errorf("log in as %q: %w", k.cfg.Username, err)
+		return nil, fmt.Errorf("log in as %q: %w", k.cfg.account(), err)
 	}
 	provider, err := openstack.NewClient(k.cfg.AuthURL)
 	if err != nil {
 		return nil, fmt.Errorf("keystone at %s: %w", k.cfg.AuthURL, err)
 	}
 	provider.HTTPClient = *k.cfg.HTTP
-	err = openstack.Authenticate(ctx, provider, gophercloud.AuthOptions{
-		IdentityEndpoint: k.cfg.AuthURL, Username: k.cfg.Username, Password: password, DomainName: k.cfg.UserDomain,
-		Scope: &gophercloud.AuthScope{ProjectName: k.cfg.Project, DomainName: k.cfg.ProjectDomain}, AllowReauth: true,
-	})
+	err = openstack.Authenticate(ctx, provider, k.cfg.login(password))
 	if err != nil {
-		return nil, fmt.Errorf("log in as %q: %w", k.cfg.Username, unsaid(err))
+		return nil, fmt.Errorf("log in as %q: %w", k.cfg.account(), unsaid(err))
 	}
 	service, err = openstack.NewIdentityV3(provider, gophercloud.EndpointOpts{})
 	if err != nil {

@@ -70,9 +70,13 @@ func (u *users) loadPolicies(path string) error {
 }
 
 func openKeystone(cfg config.Keystone) (*auth.Keystone, error) {
-	password := func() (string, error) { return secretfile.ReadText(cfg.PasswordFile) }
+	key, path := "password_file", cfg.PasswordFile
+	if cfg.CredentialSecretFile != "" {
+		key, path = "application_credential_secret_file", cfg.CredentialSecretFile
+	}
+	password := func() (string, error) { return secretfile.ReadText(path) }
 	if _, err := password(); err != nil {
-		return nil, fmt.Errorf("password_file: %w", err)
+		return nil, fmt.Errorf("%s: %w", key, err)
 	}
 	transport := &http.Transport{MaxIdleConnsPerHost: 16}
 	if cfg.CA != "" {
@@ -89,6 +93,8 @@ func openKeystone(cfg config.Keystone) (*auth.Keystone, error) {
 	return auth.NewKeystone(auth.KeystoneConfig{
 		AuthURL: cfg.AuthURL, PublicURL: cfg.PublicURL, Username: cfg.Username, UserDomain: cfg.UserDomain,
 		Project: cfg.Project, ProjectDomain: cfg.ProjectDomain, Password: password,
+		UserID: cfg.UserID, UserDomainID: cfg.UserDomainID, ProjectID: cfg.ProjectID, ProjectDomainID: cfg.ProjectDomainID,
+		CredentialID: cfg.CredentialID, CredentialName: cfg.CredentialName,
 		Roles: roles, SystemRoles: cfg.SystemRoles, TTL: cfg.CacheTTL, Size: cfg.CacheSize, HTTP: &http.Client{Transport: transport},
 	})
 }

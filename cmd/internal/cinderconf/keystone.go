@@ -2,9 +2,9 @@ package cinderconf
 
 import (
 	"cmp"
+	"fmt"
 	"net"
 	"net/url"
-	"slices"
 	"strings"
 )
 
@@ -16,19 +16,27 @@ type Auth struct {
 
 // Keystone is the address of Keystone, and the account with which a node validates tokens.
 type Keystone struct {
-	AuthURL       string `yaml:"auth_url"`
-	PublicURL     string `yaml:"public_url,omitempty"`
-	CA            string `yaml:"ca,omitempty"`
-	Username      string `yaml:"username,omitempty"`
-	PasswordFile  string `yaml:"password_file"`
-	UserDomain    string `yaml:"user_domain,omitempty"`
-	Project       string `yaml:"project,omitempty"`
-	ProjectDomain string `yaml:"project_domain,omitempty"`
+	AuthURL         string `yaml:"auth_url"`
+	PublicURL       string `yaml:"public_url,omitempty"`
+	CA              string `yaml:"ca,omitempty"`
+	Username        string `yaml:"username,omitempty"`
+	UserID          string `yaml:"user_id,omitempty"`
+	PasswordFile    string `yaml:"password_file,omitempty"`
+	UserDomain      string `yaml:"user_domain,omitempty"`
+	UserDomainID    string `yaml:"user_domain_id,omitempty"`
+	Project         string `yaml:"project,omitempty"`
+	ProjectID       string `yaml:"project_id,omitempty"`
+	ProjectDomain   string `yaml:"project_domain,omitempty"`
+	ProjectDomainID string `yaml:"project_domain_id,omitempty"`
+
+	CredentialID         string `yaml:"application_credential_id,omitempty"`
+	CredentialName       string `yaml:"application_credential_name,omitempty"`
+	CredentialSecretFile string `yaml:"application_credential_secret_file,omitempty"`
 }
 
 // noPassword fills the file of a password that the operator must supply. The node then refuses
 // every user, whereas without a section auth it would let everybody in.
-const noPassword = "replace this line by the password of the account at Keystone"
+const noPassword = "replace this line by the password or secret of the account at Keystone"
 
 // keystone converts [keystone_authtoken]. It returns nil if that has no usable address.
 func (c *converter) keystone() *Auth {
@@ -103,40 +111,68 @@ func (c *converter) account(k *Keystone, s *section) {
 	if method == "" && s.options["application_credential_secret"] != nil && s.options["password"] == nil {
 		method = "v3applicationcredential"
 	}
-	if !slices.Contains([]string{"", "password", "v2password", "v3password"}, method) {
-		k.PasswordFile = c.hide("keystone-password", noPassword)
-		c.warn("the login to Keystone by %.40q is not converted, since a node logs in with a password: "+
-			"set auth.keystone.username and project, and put the password into %s. Until then the node refuses every user", method, k.PasswordFile)
-		return
+	switch method {
+	case "", "password", "v2password", "v3password":
+		k.PasswordFile = c.accountSecret(s, "keystone-password", "password", "admin_password")
+		c.user(k, s)
+		c.project(k, s)
+	case "v3applicationcredential":
+		c.applicationCredential(k, s)
+	default:
+		c.noAccount(k, fmt.Sprintf("the login to Keystone by %.40q is not converted, since a node logs in with a password or an application credential", method))
 	}
-	password := strings.TrimRight(c.setting(s, "password", "admin_password"), "\n")
-	k.PasswordFile = c.hide("keystone-password", cmp.Or(password, noPassword))
-	if password == "" {
-		c.warn("the account at Keystone has no password: put it into %s. Until then the node refuses every user", k.PasswordFile)
-	}
-	if k.Username = c.setting(s, "username", "user_name", "user-name", "admin_user"); k.Username == "" {
-		c.warn("the account at Keystone has no username, and a node cannot log in by user_id: set auth.keystone.username")
-	}
-	if k.Project = c.setting(s, "project_name", "tenant_name", "tenant-name", "admin_tenant_name"); k.Project == "" {
-		c.warn("the account at Keystone has no project_name, and a node cannot log in by project_id or with another scope: set auth.keystone.project")
-	}
-	k.UserDomain, k.ProjectDomain = c.domain(s, "user_domain"), c.domain(s, "project_domain")
 }
 
-// domain returns the name of the domain for a key of auth.keystone, or "" for its default.
-func (c *converter) domain(s *section, key string) string {
-	for _, prefix := range []string{key, "default_domain"} {
-		if name := c.setting(s, prefix+"_name"); name != "" {
-			return name
-		}
-		switch c.setting(s, prefix+"_id") {
-		case "":
-		case "default": // Keystone makes this domain itself
-			return "Default"
-		default:
-			c.warn("%s is not converted, since a node knows domains by name: set auth.keystone.%s", s.options[prefix+"_id"], key)
-			return ""
-		}
+// noAccount leaves the account to the operator, and says why.
+func (c *converter) noAccount(k *Keystone, why string) {
+	k.PasswordFile = c.hide("keystone-password", noPassword)
+	c.warn("%s: set auth.keystone.username and project, and put the password into %s. Until then the node refuses every user", why, k.PasswordFile)
+}
+
+// accountSecret puts the first of the options into a file, and returns its path.
+func (c *converter) accountSecret(s *section, file string, options ...string) string {
+	text := strings.TrimRight(c.setting(s, options...), "\n")
+	path := c.hide(file, cmp.Or(text, noPassword))
+	if text == "" {
+		c.warn("the account at Keystone has no %s: put it into %s. Until then the node refuses every user", options[0], path)
 	}
-	return ""
+	return path
+}
+
+// applicationCredential converts such a login. The credential has its own project.
+func (c *converter) applicationCredential(k *Keystone, s *section) {
+	k.CredentialID, k.CredentialName = c.setting(s, "application_credential_id"), c.setting(s, "application_credential_name")
+	if k.CredentialID == "" && k.CredentialName == "" {
+		c.noAccount(k, "the login to Keystone is not converted, since it has no application_credential_id or application_credential_name")
+		return
+	}
+	k.CredentialSecretFile = c.accountSecret(s, "keystone-application-credential", "application_credential_secret")
+	if k.CredentialID == "" { // a name is unique only for its user
+		c.user(k, s)
+	}
+}
+
+func (c *converter) user(k *Keystone, s *section) {
+	k.Username, k.UserID = c.setting(s, "username", "user_name", "user-name", "admin_user"), c.setting(s, "user_id")
+	if k.Username == "" && k.UserID == "" {
+		c.warn("the account at Keystone has no username or user_id: set auth.keystone.username")
+	}
+	k.UserDomain, k.UserDomainID = c.domain(s, "user_domain")
+}
+
+func (c *converter) project(k *Keystone, s *section) {
+	k.Project = c.setting(s, "project_name", "tenant_name", "tenant-name", "admin_tenant_name")
+	k.ProjectID = c.setting(s, "project_id", "tenant_id", "tenant-id")
+	if k.Project == "" && k.ProjectID == "" {
+		c.warn("the account at Keystone has no project_name or project_id, and a node cannot log in with another scope: set auth.keystone.project")
+	}
+	k.ProjectDomain, k.ProjectDomainID = c.domain(s, "project_domain")
+}
+
+// domain returns the domain for a key of auth.keystone. Both results are "" for its default.
+func (c *converter) domain(s *section, key string) (name, id string) {
+	if name, id = c.setting(s, key+"_name"), c.setting(s, key+"_id"); name != "" || id != "" {
+		return name, id
+	}
+	return c.setting(s, "default_domain_name"), c.setting(s, "default_domain_id")
 }

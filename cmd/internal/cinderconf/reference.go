@@ -137,7 +137,8 @@ func (c *converter) setting(s *section, names ...string) string {
 			continue
 		}
 		v := c.resolve(o, o.last())
-		if !literal(name) && (len(v.secrets) > 0 || len(o.last().lines) > 1 && secret(name, v.plain)) {
+		shown := !literal(name) || name == "application_credential_id" || name == "application_credential_name"
+		if shown && (len(v.secrets) > 0 || len(o.last().lines) > 1 && secret(name, v.plain)) {
 			c.fail("%s holds a credential, through a reference or an indented line: write its value on one line", o)
 			return ""
 		}

@@ -13,23 +13,26 @@ const keystone = head + "[keystone_authtoken]\nauth_url = https://k:5000\n"
 func TestWhatCinderUsesIsKept(t *testing.T) {
 	t.Parallel()
 	for text, want := range map[string]string{
-		"[DEFAULT]\nenabled_backends = PureFC,,PureFC\n[purefc]\nsan_ip = x":                    "name: PureFC",
-		"[DEFAULT]\nenabled_backends = a\n[backend_defaults]\nvolume_driver = d":                "volume_driver: d",
-		head + "[DEFAULT]\nvolume_name_template = east-%s":                                      "volume_name_template: east-%s",
-		head + "san_ip = $my_ip\n[DEFAULT]\nmy_ip = 192.0.2.7":                                  "default: 192.0.2.7",
-		head + "dir = $state_path/a$$":                                                          `dir: "$state_path/a\\$"`,
-		head + "replication_device = backend_id: far,\n  san_ip: x":                             "far: x",
-		head + "replication_device = backend_id:far\n[far]\nnetapp_vserver = svm":               "far: netapp_vserver: svm",
-		head + "replication_device = backend_id:far\n[far]\nnetapp_password = p":                "sections.far.netapp_password: /s/a-sections.far.netapp_password",
-		head + "vmware_cluster_name = a\nvmware_cluster_name = b":                               "vmware_cluster_name: - a - b",
-		head + "zoning_mode = fabric\n[fc-zone-manager]\nfc_fabric_names = A\n[A]\nfc_user = u": "A: fc_user: u",
-		keystone + "cafile = /ca.pem":                                                           "ca: /ca.pem",
-		keystone + "www_authenticate_uri = https://public":                                      "public_url: https://public",
-		keystone + "user_domain_id = default":                                                   "user_domain: Default",
-		keystone + "default_domain_name = d":                                                    "user_domain: d project_domain: d",
-		keystone + "auth_type = v3applicationcredential":                                        "mode: keystone",
-		head + "[keystone_authtoken]\nauth_section = s\n[s]\nauth_url = http://k\nusername = u": "auth_url: http://k username: u",
-		head + "[keystone_authtoken]\nauth_host = k\nadmin_user = u":                            "auth_url: https://k:35357 username: u",
+		"[DEFAULT]\nenabled_backends = PureFC,,PureFC\n[purefc]\nsan_ip = x":                           "name: PureFC",
+		"[DEFAULT]\nenabled_backends = a\n[backend_defaults]\nvolume_driver = d":                       "volume_driver: d",
+		head + "[DEFAULT]\nvolume_name_template = east-%s":                                             "volume_name_template: east-%s",
+		head + "san_ip = $my_ip\n[DEFAULT]\nmy_ip = 192.0.2.7":                                         "default: 192.0.2.7",
+		head + "dir = $state_path/a$$":                                                                 `dir: "$state_path/a\\$"`,
+		head + "replication_device = backend_id: far,\n  san_ip: x":                                    "far: x",
+		head + "replication_device = backend_id:far\n[far]\nnetapp_vserver = svm":                      "far: netapp_vserver: svm",
+		head + "replication_device = backend_id:far\n[far]\nnetapp_password = p":                       "sections.far.netapp_password: /s/a-sections.far.netapp_password",
+		head + "vmware_cluster_name = a\nvmware_cluster_name = b":                                      "vmware_cluster_name: - a - b",
+		head + "zoning_mode = fabric\n[fc-zone-manager]\nfc_fabric_names = A\n[A]\nfc_user = u":        "A: fc_user: u",
+		keystone + "cafile = /ca.pem":                                                                  "ca: /ca.pem",
+		keystone + "www_authenticate_uri = https://public":                                             "public_url: https://public",
+		keystone + "user_domain_id = default":                                                          "user_domain_id: default",
+		keystone + "user_id = 007\nproject_id = p\nproject_domain_id = d":                              `user_id: "007" password_file: /s/keystone-password project_id: p project_domain_id: d`,
+		keystone + "application_credential_id = c\napplication_credential_secret = s":                  "application_credential_id: c application_credential_secret_file: /s/keystone-application-credential",
+		keystone + "auth_type = v3applicationcredential\napplication_credential_name = c\nuser_id = u": "user_id: u application_credential_name: c",
+		keystone + "default_domain_name = d":                                                           "user_domain: d project_domain: d",
+		keystone + "auth_type = v3applicationcredential":                                               "mode: keystone",
+		head + "[keystone_authtoken]\nauth_section = s\n[s]\nauth_url = http://k\nusername = u":        "auth_url: http://k username: u",
+		head + "[keystone_authtoken]\nauth_host = k\nadmin_user = u":                                   "auth_url: https://k:35357 username: u",
 	} {
 		if out := printed(t, convert(t, text)); !strings.Contains(strings.Join(strings.Fields(out), " "), want) {
 			t.Errorf("%q: want %s in\n%s", text, want, out)
@@ -56,10 +59,12 @@ func TestWhatIsNotConvertedIsNamed(t *testing.T) {
 		head + "replication_device = backend_id:b,c,d:e":   "part 3 is left out",
 		ceph + "[DEFAULT]\nvolume_name_template = east-%s": "volume_name_template is not converted for backend a",
 		"[DEFAULT]\nenabled_backends = a:b\n[a:b]":         `"a:b" is now called a-b`,
-		keystone + "auth_type = v3applicationcredential":   `"v3applicationcredential" is not converted`,
-		keystone + "project_domain_id = 5e0a":              "set auth.keystone.project_domain",
-		keystone + "user_id = 5e0a":                        "set auth.keystone.username",
-		keystone + "insecure = true":                       "not converted: insecure",
+		keystone + "auth_type = v3applicationcredential":   "has no application_credential_id",
+		keystone + "auth_type = v3oidcpassword":            `"v3oidcpassword" is not converted`,
+		keystone + "auth_type = v3applicationcredential\napplication_credential_id = c": "has no application_credential_secret",
+		keystone + "system_scope = all": "set auth.keystone.project",
+		keystone + "password = p":       "set auth.keystone.username",
+		keystone + "insecure = true":    "not converted: insecure",
 	} {
 		got := convert(t, text)
 		printed(t, got)
@@ -88,6 +93,7 @@ func TestNoCredentialIsPrinted(t *testing.T) {
 		head + "[DEFAULT]\ntransport_url = rabbit://a:s3cr3t@b",
 		head + "[keystone_authtoken]\nauth_url = https://a:s3cr3t@k",
 		keystone + "application_credential_secret = s3cr3t",
+		keystone + "application_credential_id = c\napplication_credential_secret = s3cr3t",
 	} {
 		got := convert(t, text)
 		if said := printed(t, got) + strings.Join(got.Warnings, "\n"); strings.Contains(said, "s3cr3t") {

@@ -128,6 +128,16 @@ type Keystone struct {
 	CacheSize     int                 `yaml:"cache_size"`     // maximum number of cached answers
 	Roles         map[string][]string `yaml:"roles"`          // Lockstep roles for each Keystone role; empty: see auth.KeystoneRoles
 	SystemRoles   map[string][]string `yaml:"system_roles"`   // the same for system-scoped tokens; empty: reject them
+
+	UserID          string `yaml:"user_id"`           // wins over Username and its domain
+	UserDomainID    string `yaml:"user_domain_id"`    // wins over UserDomain
+	ProjectID       string `yaml:"project_id"`        // wins over Project and its domain
+	ProjectDomainID string `yaml:"project_domain_id"` // wins over ProjectDomain
+
+	// An application credential replaces the password and the project.
+	CredentialID         string `yaml:"application_credential_id"`   // wins over CredentialName
+	CredentialName       string `yaml:"application_credential_name"` // among those of the user
+	CredentialSecretFile string `yaml:"application_credential_secret_file"`
 }
 
 // API configures the HTTP server.

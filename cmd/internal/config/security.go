@@ -1,6 +1,7 @@
 package config
 
 import (
+	"cmp"
 	"net/url"
 	"slices"
 	"strconv"
@@ -61,20 +62,35 @@ func (v *validation) auth(a Auth) {
 	}
 	v.check(err == nil && u.Host != "" && u.User == nil && (u.Scheme == "http" || u.Scheme == "https"), section+"auth_url", shown,
 		"the base URL of Keystone without a user, as in https://keystone.example.org:5000/v3: username and password_file say who asks")
-	for _, s := range []setting{
-		{"username", k.Username},
-		{"password_file", k.PasswordFile},
-		{"user_domain", k.UserDomain},
-		{"project", k.Project},
-		{"project_domain", k.ProjectDomain},
-	} {
-		v.check(s.value != "", section+s.field, s.value, "must be set, since auth.mode is keystone")
-	}
+	v.account(section, k)
 	v.duration(section+"cache_ttl", k.CacheTTL, 0, time.Hour)
 	v.between(section+"cache_size", k.CacheSize, 1, 1_000_000)
 	v.roles(section+"roles.", k.Roles, auth.Roles()...)
 	// A member sees the volumes of one project, and a system-scoped token has no project.
 	v.roles(section+"system_roles.", k.SystemRoles, auth.RoleAdmin, auth.RoleOperator, auth.RoleReader)
+}
+
+// account validates how a node logs in to Keystone.
+func (v *validation) account(section string, k Keystone) {
+	need := func(field string, values ...string) {
+		v.check(cmp.Or(values...) != "", section+field, "", "must be set, since auth.mode is keystone")
+	}
+	if k.CredentialID == "" {
+		need("username", k.Username, k.UserID)
+		need("user_domain", k.UserDomain, k.UserDomainID, k.UserID)
+	}
+	if k.CredentialID == "" && k.CredentialName == "" && k.CredentialSecretFile == "" {
+		need("password_file", k.PasswordFile)
+		need("project", k.Project, k.ProjectID)
+		need("project_domain", k.ProjectDomain, k.ProjectDomainID, k.ProjectID)
+		return
+	}
+	v.check(k.CredentialID != "" || k.CredentialName != "", section+"application_credential_id", "",
+		"the id of the credential whose secret is set; or set application_credential_name")
+	v.check(k.CredentialSecretFile != "", section+"application_credential_secret_file", "", "a file with the secret of the application credential")
+	for _, s := range []setting{{"password_file", k.PasswordFile}, {"project_id", k.ProjectID}, {"project_domain_id", k.ProjectDomainID}} {
+		v.check(s.value == "", section+s.field, s.value, "empty, since an application credential replaces the password and the project")
+	}
 }
 
 // roles validates the mapping from Keystone roles to Lockstep roles.
