@@ -54,14 +54,13 @@ auth:
     user_domain: Default    # name of the service account's domain
     project: service        # name of the service account's project
     project_domain: Default # name of that project's domain
-    user_id: ""             # each of these four ids wins over the name above
-    user_domain_id: ""
-    project_id: ""
-    project_domain_id: ""
-    # An application credential replaces password_file and the project.
-    application_credential_id: ""
+    user_id: ""             # wins over username and its domain
+    user_domain_id: ""      # wins over user_domain
+    project_id: ""          # wins over project and its domain
+    project_domain_id: ""   # wins over project_domain
+    application_credential_id: ""          # log in with this credential, without password_file and project
     application_credential_name: ""        # instead of the id; needs the user
-    application_credential_secret_file: "" # chmod 600
+    application_credential_secret_file: "" # secret of that credential; chmod 600
     cache_ttl: 1m           # how long a revoked token may still work; 0s to 1h
     cache_size: 4096        # maximum number of cached answers, 1 to 1000000
     roles: {}               # Lockstep roles for each Keystone role; {}: admin: [admin], member: [member],

@@ -76,7 +76,7 @@ func parse(path string, content []byte) (document, error) {
 
 func absent(node ast.Node) bool { return node == nil || node.Type() == ast.NullType }
 
-// keysOf returns the values of a mapping by their keys. An absent mapping has none.
+// keysOf returns the values of a mapping by their keys. It takes an absent mapping as empty.
 func keysOf(node ast.Node) (map[string]ast.Node, error) {
 	keys := map[string]ast.Node{}
 	if absent(node) {
