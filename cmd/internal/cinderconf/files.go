@@ -60,16 +60,15 @@ func withDirectories(paths []string) (all, notes []string) {
 	return all, notes
 }
 
-// passedOver names the files beside the given ones that Cinder reads or not, depending on its
-// command line.
+// passedOver names the files beside or in the given paths that Cinder reads or not, depending
+// on its command line.
 func passedOver(paths []string) (notes []string) {
 	known := map[string]bool{}
 	for _, path := range paths {
 		known[filepath.Clean(path)] = true
 	}
 	for _, path := range paths {
-		for _, name := range []string{"cinder.conf.d", "cinder-volume.conf", "cinder-volume.conf.d"} {
-			other := filepath.Join(filepath.Dir(filepath.Clean(path)), name)
+		for _, other := range neighbours(path) {
 			if _, err := os.Stat(other); err == nil && !known[other] {
 				known[other] = true
 				notes = append(notes, other+" is not read: add it to the arguments if cinder-volume reads it")
@@ -77,6 +76,17 @@ func passedOver(paths []string) (notes []string) {
 		}
 	}
 	return notes
+}
+
+// neighbours returns where Cinder may have more files than path stands for.
+func neighbours(path string) (others []string) {
+	if isDir(path) {
+		others = []string{filepath.Join(path, "cinder.conf.d"), filepath.Join(path, "cinder-volume.conf.d")}
+	}
+	for _, name := range []string{"cinder.conf.d", "cinder-volume.conf", "cinder-volume.conf.d"} {
+		others = append(others, filepath.Join(filepath.Dir(filepath.Clean(path)), name))
+	}
+	return others
 }
 
 // expand replaces each directory by its files, sorted by name.

@@ -155,6 +155,8 @@ func TestFilesAreReadInCindersOrder(t *testing.T) {
 	for _, c := range []struct{ names, want, note string }{
 		{"cinder.conf", "123", "cinder-volume.conf is not read"},
 		{"cinder.conf cinder-volume.conf", "1423", "cinder.conf.d are read too"},
+		{".", "41", "cinder.conf.d is not read: add it to the arguments"},
+		{". cinder.conf.d", "4123", ""},
 		{"other cinder.conf", "51", "cinder.conf.d is not read"},
 	} {
 		var paths []string
