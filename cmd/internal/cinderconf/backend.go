@@ -135,7 +135,9 @@ func (c *converter) referred(b Backend, own string) map[string]map[string]*optio
 	found[zoningSection] = c.zoning(zoningSection)
 	if o := found[zoningSection]["fc_fabric_names"]; o != nil {
 		for _, fabric := range splitList(c.setting(o.section, o.name)) {
-			if c.all.has(fabric) && c.work <= maxWork {
+			if !c.all.has(fabric) {
+				c.warn("%s: the fabric %.128q has no section%s: add it, or name the file that has it", o, fabric, c.padded(fabric))
+			} else if c.work <= maxWork {
 				found[fabric] = c.zoning(fabric)
 			}
 		}

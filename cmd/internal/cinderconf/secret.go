@@ -15,8 +15,9 @@ var (
 	// spelled, not whether it is hidden, and cannot grow with [process.IsSecret]: $$ in a
 	// released configuration would change its meaning.
 	hostLiteral = regexp.MustCompile(`(?i)pass|pwd|secret|token|private|credential|(^|_)key$`)
-	// embedded finds a credential by its form: the user of a URL, a private key, a JWT.
-	embedded = regexp.MustCompile(`://\S*@|PRIVATE KEY|\beyJ[\w-]+\.`)
+	// embedded finds a credential by its form: the user of a URL, a private key, a JWT, and
+	// Samba's user=NAME%PASSWORD.
+	embedded = regexp.MustCompile(`://\S*@|PRIVATE KEY|\beyJ[\w-]+\.|(?i:user(name)?)\s*=[^,]*%`)
 	// innerName finds the names in a value that has parts, such as mount options or a query.
 	innerName = regexp.MustCompile(`([\w-]+)["']?\s*[=:]`)
 )

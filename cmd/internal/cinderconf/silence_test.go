@@ -62,9 +62,10 @@ func TestWhatIsNotConvertedIsNamed(t *testing.T) {
 		keystone + "auth_type = v3applicationcredential":   "has no application_credential_id",
 		keystone + "auth_type = v3oidcpassword":            `"v3oidcpassword" is not converted`,
 		keystone + "auth_type = v3applicationcredential\napplication_credential_id = c": "has no application_credential_secret",
-		keystone + "system_scope = all": "set auth.keystone.project",
-		keystone + "password = p":       "set auth.keystone.username",
-		keystone + "insecure = true":    "not converted: insecure",
+		head + "zoning_mode = fabric\n[fc-zone-manager]\nfc_fabric_names = fa":          `the fabric "fa" has no section`,
+		keystone + "system_scope = all":                                                 "set auth.keystone.project",
+		keystone + "password = p":                                                       "set auth.keystone.username",
+		keystone + "insecure = true":                                                    "not converted: insecure",
 	} {
 		got := convert(t, text)
 		printed(t, got)
@@ -78,6 +79,8 @@ func TestNoCredentialIsPrinted(t *testing.T) {
 	t.Parallel()
 	for _, text := range []string{
 		head + "lightos_jwt = s3cr3t",
+		head + "smbfs_mount_options = -o user=a%s3cr3t",
+		head + "smbfs_mount_options = vers=3.0,USERNAME=dom/a b%s3cr3t,rw",
 		head + "SAN_PASSWORD = s3cr3t",
 		head + "password = pa$s3cr3t",
 		head + "x = a$pwd\npwd = s3cr3t",
