@@ -72,7 +72,11 @@ func checkTarget(parts map[string]value) error {
 		return errors.New("backend_id is missing")
 	}
 	if id.plain == "default" || id.plain == "" || id.plain != validName(id.plain) {
-		return fmt.Errorf("backend_id is not allowed: 1 to %d letters, digits, '.', '-' and '_', and not default", maxName)
+		shown := fmt.Sprintf("%.128q", id.plain)
+		if id.secretIn("backend_id") || strings.ContainsAny(id.plain, ":=\n") { // without a comma, the next part is in it
+			shown = "(not shown, since it may hold a credential)"
+		}
+		return fmt.Errorf("backend_id %s is not allowed: use 1 to %d letters, digits, '.', '-' and '_', and not default", shown, maxName)
 	}
 	id.secrets = nil // a short password may occur in it by chance
 	parts["backend_id"] = id
