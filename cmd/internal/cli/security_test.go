@@ -139,6 +139,10 @@ func TestTokensAreSent(t *testing.T) {
 	if _, _, stderr := runs(t, "peers", "list"); !strings.Contains(stderr, "token from-environment") {
 		t.Error(stderr)
 	}
+	t.Setenv("LOCKSTEP_TOKEN", "from-windows\r")
+	if _, _, stderr := runs(t, "peers", "list"); !strings.Contains(stderr, "token from-windows") {
+		t.Error(stderr)
+	}
 	t.Setenv("LOCKSTEP_TOKEN", "two words")
 	if _, _, stderr := runs(t, "peers", "list"); !strings.Contains(stderr, "LOCKSTEP_TOKEN: must be one token") || strings.Contains(stderr, "two words") {
 		t.Error(stderr)

@@ -31,14 +31,14 @@ const tokenVariable = "LOCKSTEP_TOKEN"
 // is set.
 func (a *app) findToken(ctx context.Context) (string, error) {
 	if a.tokenFile != "" {
-		content, err := secretfile.ReadText(a.tokenFile)
+		content, err := secretfile.ReadTextOnce(a.tokenFile)
 		if err != nil {
 			return "", usage("--token-file: %w", err)
 		}
 		return checkToken("--token-file", strings.TrimSpace(content))
 	}
 	if token := os.Getenv(tokenVariable); token != "" {
-		return checkToken(tokenVariable, token)
+		return checkToken(tokenVariable, strings.TrimSpace(token))
 	}
 	return a.logIn(ctx)
 }
@@ -113,7 +113,7 @@ auth.policies. Such a file maps policies to lists of roles:
 			policies := auth.DefaultPolicies()
 			if path != "" {
 				var err error
-				if policies, err = auth.ReadPolicies(path, secretfile.Read); err != nil {
+				if policies, err = auth.ReadPolicies(path, secretfile.ReadOnce); err != nil {
 					return err
 				}
 			}

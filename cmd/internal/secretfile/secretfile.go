@@ -24,6 +24,12 @@ const maxLinks = 40
 // and symbolic link on the way, so that no other user can replace the file.
 func Read(path string) ([]byte, error) {
 	resolved, err := resolve(path)
+	if errors.Is(err, fs.ErrNotExist) {
+		// The link of a descriptor in /proc leads to a pipe or a socket, but not by a path.
+		if info, missing := os.Stat(path); missing == nil && !info.Mode().IsRegular() {
+			return nil, notRegular(path)
+		}
+	}
 	if err != nil {
 		return nil, err
 	}
@@ -51,7 +57,12 @@ func ReadText(path string) (string, error) {
 	if err != nil {
 		return "", err
 	}
-	if content, err = userfile.UTF8(content); err != nil {
+	return text(path, content)
+}
+
+func text(path string, content []byte) (string, error) {
+	content, err := userfile.UTF8(content)
+	if err != nil {
 		return "", fmt.Errorf("%s: %w", path, err)
 	}
 	if !utf8.Valid(content) { // JSON would change such bytes
@@ -60,7 +71,8 @@ func ReadText(path string) (string, error) {
 	return strings.TrimRight(string(content), "\r\n"), nil
 }
 
-// Create writes a new file, and fails if the file exists.
+// Create writes a new file, and fails if the file exists. It removes a file that it
+// cannot complete.
 func Create(path string, content []byte, mode fs.FileMode) error {
 	f, err := os.OpenFile(path, os.O_WRONLY|os.O_CREATE|os.O_EXCL, mode)
 	if errors.Is(err, fs.ErrExist) {
@@ -73,7 +85,10 @@ func Create(path string, content []byte, mode fs.FileMode) error {
 	if err == nil {
 		err = f.Sync()
 	}
-	return errors.Join(err, f.Close())
+	if err = errors.Join(err, f.Close()); err != nil {
+		return errors.Join(err, os.Remove(path))
+	}
+	return nil
 }
 
 // resolve follows path one step at a time and returns it without symbolic links.
@@ -150,8 +165,16 @@ func checkDir(path string) error {
 // checkFile rejects a file that another user may read or change.
 func checkFile(path string, info fs.FileInfo) error {
 	if !info.Mode().IsRegular() {
-		return fmt.Errorf("%s is not a regular file", path)
+		return notRegular(path)
 	}
+	return checkAccess(path, info)
+}
+
+func notRegular(path string) error {
+	return fmt.Errorf("%s is not a regular file: name a file with mode 600 that has the content", path)
+}
+
+func checkAccess(path string, info fs.FileInfo) error {
 	if err := checkOwner(path, info); err != nil {
 		return err
 	}
