@@ -33,7 +33,7 @@ func Run(ctx context.Context, cfg config.Config, release string, drivers Drivers
 	if err != nil {
 		return err
 	}
-	known, err := openUsers(cfg.Auth)
+	known, err := openUsers(cfg.Auth, logger.Named("files"))
 	if err != nil {
 		return err
 	}

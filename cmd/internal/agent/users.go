@@ -1,12 +1,15 @@
 package agent
 
 import (
+	"bytes"
 	"crypto/tls"
 	"errors"
 	"fmt"
 	"net/http"
 	"slices"
 	"sync/atomic"
+
+	"github.com/hashicorp/go-hclog"
 
 	"github.com/lockstep-storage/lockstep/api/auth"
 	"github.com/lockstep-storage/lockstep/cmd/internal/config"
@@ -24,12 +27,12 @@ type users struct {
 }
 
 // openUsers reads the files that cfg names. It does not contact Keystone yet.
-func openUsers(cfg config.Auth) (*users, error) {
+func openUsers(cfg config.Auth, logger hclog.Logger) (*users, error) {
 	u := &users{}
 	u.policies.Store(auth.DefaultPolicies())
 	var errPolicies error
 	if cfg.Policies != "" {
-		load := func() error { return u.loadPolicies(cfg.Policies) }
+		load := func() error { return u.loadPolicies(cfg.Policies, logger) }
 		if err := load(); err != nil {
 			errPolicies = fmt.Errorf("auth.policies: %w", err)
 		}
@@ -60,10 +63,33 @@ func (u *users) openAuthenticator(cfg config.Auth) error {
 	return nil
 }
 
-func (u *users) loadPolicies(path string) error {
-	policies, err := auth.ReadPolicies(path, secretfile.Read)
+// emptyPolicies warns of what a failed copy leaves. It is no error, because releases take such a file.
+const emptyPolicies = "the file of auth.policies is empty, so the default policies apply: restore it, or write {} into it if you want them"
+
+func blank(content []byte) bool { return len(bytes.TrimSpace(content)) == 0 }
+
+// FileWarnings returns what the agent would warn of in the files that [CheckFiles] accepts.
+func FileWarnings(cfg config.Config) []string {
+	if cfg.Auth.Policies == "" {
+		return nil
+	}
+	if content, err := secretfile.Read(cfg.Auth.Policies); err == nil && blank(content) {
+		return []string{cfg.Auth.Policies + ": " + emptyPolicies}
+	}
+	return nil
+}
+
+func (u *users) loadPolicies(path string, logger hclog.Logger) error {
+	content, err := secretfile.Read(path)
 	if err != nil {
 		return err
+	}
+	policies, err := auth.ParsePolicies(path, content)
+	if err != nil {
+		return err
+	}
+	if blank(content) {
+		logger.Warn(emptyPolicies, "path", path)
 	}
 	u.policies.Store(policies)
 	return nil

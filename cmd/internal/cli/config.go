@@ -27,7 +27,7 @@ the files must belong to that user or to root.`,
 				if err := agent.CheckFiles(cfg); err != nil {
 					return fmt.Errorf("%s: %w", args[0], err)
 				}
-				for _, warning := range cfg.Warnings() {
+				for _, warning := range append(cfg.Warnings(), agent.FileWarnings(cfg)...) {
 					fmt.Fprintln(a.Err, "warning:", warning)
 				}
 				v := validated{Valid: true, File: args[0], Node: cfg.Node, Deployment: cfg.Deployment, Backends: len(cfg.Backends)}

@@ -81,3 +81,20 @@ auth: {mode: tokens, tokens: %[1]s/tokens.yaml}
 		})
 	}
 }
+
+func TestValidateWarnsOfAnEmptyPolicyFile(t *testing.T) {
+	t.Parallel()
+	for policies, warns := range map[string]bool{"": true, "\n": true, "{}\n": false, "volume:failover_host: [admin]\n": false} {
+		dir := t.TempDir()
+		node := fmt.Sprintf("node: a\ndeployment: b\ndata_dir: data\nbootstrap_expect: 1\nauth: {policies: %s/policies.yaml}\n", dir)
+		for name, text := range map[string]string{"node.yaml": node, "policies.yaml": policies} {
+			if err := writeWithMode(filepath.Join(dir, name), text, 0o600); err != nil {
+				t.Fatal(err)
+			}
+		}
+		code, _, stderr := run(t, "h:1", "config", "validate", filepath.Join(dir, "node.yaml"))
+		if code != cli.ExitDone || strings.Contains(stderr, "auth.policies is empty") != warns {
+			t.Errorf("%q: exit code %d: %s", policies, code, stderr)
+		}
+	}
+}
