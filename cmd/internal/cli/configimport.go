@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"errors"
 	"fmt"
 	"maps"
 	"os"
@@ -23,7 +24,9 @@ func (a *app) configImport() *cobra.Command {
 		Long: `Convert the backends of a cinder.conf, and its access to Keystone.
 
 Name the files and directories that cinder-volume gets, in the same order: a later value
-wins. Without a directory, CINDER_CONF.d is read too. All files together may have 4 MiB.
+wins. If you name only files, CINDER_CONF.d is read too. A directory stands for its own
+files *.conf, without those in cinder.conf.d below it: name that as well. All files
+together may have 4 MiB.
 
 The output lacks what Cinder does not have: node, deployment, data_dir, and the other
 nodes. Each password goes into a file of its own in --secrets. Warnings name all that is
@@ -38,7 +41,7 @@ it by a serial number if other storage could ever have the same one.`,
 	return cmd
 }
 
-// importCinder converts Cinder's files. It writes nothing unless all of them convert.
+// importCinder converts Cinder's files. If it fails, it leaves no file of a secret.
 func (a *app) importCinder(paths []string, driver, secrets string) error {
 	files, notes, err := cinderconf.Read(paths)
 	if err != nil {
@@ -58,28 +61,44 @@ func (a *app) importCinder(paths []string, driver, secrets string) error {
 	if err != nil {
 		return err
 	}
-	if err := writeSecrets(secrets, converted.Files); err != nil {
-		return err
+	created, err := writeSecrets(secrets, converted.Files)
+	if err != nil {
+		return errors.Join(removeFiles(created), err)
 	}
 	for _, warning := range append(notes, converted.Warnings...) {
 		fmt.Fprintln(a.Err, "warning:", warning)
 	}
-	_, err = a.Out.Write(out)
-	return err
+	if _, err := a.Out.Write(out); err != nil {
+		return errors.Join(removeFiles(created), fmt.Errorf("print: %w: send the output elsewhere, and import again", err))
+	}
+	return nil
 }
 
-// writeSecrets creates the files of secrets. It replaces none.
-func writeSecrets(dir string, files map[string]string) error {
+// writeSecrets creates the files of secrets. It replaces none. It returns those that it has
+// created, also with an error.
+func writeSecrets(dir string, files map[string]string) (created []string, err error) {
+	const elsewhere = "name another directory with --secrets"
 	if len(files) == 0 {
-		return nil
+		return nil, nil
 	}
 	if err := os.MkdirAll(dir, 0o700); err != nil {
-		return err
+		return nil, fmt.Errorf("%w: %s", err, elsewhere)
 	}
 	for _, path := range slices.Sorted(maps.Keys(files)) {
 		if err := secretfile.Create(path, []byte(files[path]), 0o600); err != nil {
-			return err
+			if _, missing := os.Lstat(path); missing == nil {
+				return created, fmt.Errorf("%w: remove it if no node uses it, or %s", err, elsewhere)
+			}
+			return created, fmt.Errorf("%w: %s", err, elsewhere)
 		}
+		created = append(created, path)
 	}
-	return nil
+	return created, nil
+}
+
+func removeFiles(paths []string) (err error) {
+	for _, path := range paths {
+		err = errors.Join(err, os.Remove(path))
+	}
+	return err
 }
