@@ -4,11 +4,14 @@
 package yamlfile
 
 import (
+	"errors"
 	"fmt"
+	"regexp"
 	"strings"
 	"unicode"
 	"unicode/utf8"
 
+	"github.com/goccy/go-yaml"
 	"github.com/goccy/go-yaml/ast"
 	"github.com/goccy/go-yaml/parser"
 	"github.com/goccy/go-yaml/scanner"
@@ -55,12 +58,29 @@ func Parse(content []byte) (ast.Node, error) {
 	}
 	tree, err := parser.Parse(tokens, 0)
 	if err != nil {
-		return nil, err
+		return nil, explain(err)
 	}
 	if len(tree.Docs) == 0 || tree.Docs[0].Body == nil {
 		return ast.Null(token.New("null", "null", &token.Position{})), nil
 	}
 	return (&resolver{anchors: map[string]ast.Node{}}).resolve(tree.Docs[0].Body, 0)
+}
+
+var (
+	// misplaced matches what the library says of a text where it expects a key.
+	misplaced = regexp.MustCompile(`^(non-map value|unexpected key name)`)
+	// glued matches a key whose value follows the colon at once.
+	glued = regexp.MustCompile(`^[\w.-]+:\S`)
+)
+
+// explain replaces an error of the parser whose cause is a line such as voters:3.
+func explain(err error) error {
+	if known, ok := errors.AsType[yaml.Error](err); ok && misplaced.MatchString(known.GetMessage()) {
+		if at := known.GetToken(); at != nil && glued.MatchString(at.Value) {
+			return mistake(at, "a space is missing after the colon: write key: value")
+		}
+	}
+	return err
 }
 
 // scan returns the tokens of a text, without its comments.

@@ -1,6 +1,7 @@
 package config
 
 import (
+	"cmp"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -52,14 +53,14 @@ func Load(path string) (Config, error) {
 func Parse(path string, content []byte) (Config, error) {
 	root, err := yamlfile.Parse(content)
 	if err != nil {
-		return Config{}, located(path, nil, err)
+		return Config{}, cmp.Or(ofCinder(path, content), located(path, nil, err))
 	}
 	if root.Type() == ast.NullType {
 		return Config{}, &Error{Path: path, Message: "no configuration: see 'lockstep config example'"}
 	}
 	cfg := Default()
 	if err := decode(root, &cfg); err != nil {
-		return Config{}, located(path, root, err)
+		return Config{}, cmp.Or(ofCinder(path, content), located(path, root, err))
 	}
 	cfg.LogLevel = LogLevel(cfg.LogLevel)
 	for _, dir := range []*string{&cfg.DataDir, &cfg.Audit.Directory, &cfg.Snapshots.Directory} {
@@ -74,6 +75,17 @@ func Parse(path string, content []byte) (Config, error) {
 		all = append(all, located(path, root, problem))
 	}
 	return cfg, errors.Join(all...)
+}
+
+// cinderLine matches a line that a cinder.conf has, and no file in YAML.
+var cinderLine = regexp.MustCompile(`(?m)^(\[(DEFAULT|backend_defaults|keystone_authtoken)\]|(enabled_backends|volume_driver)\s*=)`)
+
+// ofCinder returns an error if content looks like Cinder's configuration.
+func ofCinder(path string, content []byte) error {
+	if text, err := userfile.Text(content); err == nil && cinderLine.Match(text) {
+		return &Error{Path: path, Message: "this looks like a cinder.conf, and a node's configuration is YAML: convert it with 'lockstep config import'"}
+	}
+	return nil
 }
 
 // beside returns a directory that the file at path names, as an absolute path. Relative to
