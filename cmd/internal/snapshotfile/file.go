@@ -2,11 +2,13 @@
 package snapshotfile
 
 import (
+	"bufio"
 	"errors"
 	"fmt"
 	"io"
 	"math"
 	"os"
+	"strings"
 
 	"github.com/lockstep-storage/lockstep/cmd/internal/atomicfile"
 	"github.com/lockstep-storage/lockstep/fsm"
@@ -43,7 +45,11 @@ var ErrUnreadable = errors.New("use another snapshot, or the release that saved 
 
 // Decode reads and checks the content of the snapshot at path. Its errors wrap [ErrUnreadable].
 func Decode(path string, content io.Reader) (fsm.Backup, *fsm.State, error) {
-	about, state, err := fsm.ReadBackup(content)
+	buffered := bufio.NewReader(content)
+	if err := checkStart(path, buffered); err != nil {
+		return fsm.Backup{}, nil, err
+	}
+	about, state, err := fsm.ReadBackup(buffered)
 	if newer, ok := errors.AsType[*fsm.FormatError](err); ok { // its own advice is for a node
 		return about, nil, fmt.Errorf("%s has log format %d, and this release reads up to %d: %w", path, newer.Found, newer.Reads, ErrUnreadable)
 	}
@@ -51,4 +57,27 @@ func Decode(path string, content io.Reader) (fsm.Backup, *fsm.State, error) {
 		return about, nil, fmt.Errorf("%s: %w: %w", path, err, ErrUnreadable)
 	}
 	return about, state, nil
+}
+
+// startError is [ErrUnreadable] with a next step of its own.
+type startError string
+
+// Error returns the cause and the next step.
+func (e startError) Error() string { return string(e) }
+
+// Unwrap returns [ErrUnreadable].
+func (startError) Unwrap() error { return ErrUnreadable }
+
+// checkStart refuses content that is empty or compressed. It consumes none of it.
+func checkStart(path string, content *bufio.Reader) error {
+	start, err := content.Peek(4)
+	if len(start) == 0 && errors.Is(err, io.EOF) {
+		return startError(path + " is empty: check the command that wrote it, or use another snapshot")
+	}
+	for magic, program := range map[string]string{"\x1f\x8b": "gzip", "BZh": "bzip2", "\xfd7zX": "xz", "\x28\xb5\x2f\xfd": "zstd"} {
+		if strings.HasPrefix(string(start), magic) {
+			return startError(fmt.Sprintf("%s is compressed: unpack it with '%s -d' first", path, program))
+		}
+	}
+	return nil
 }
