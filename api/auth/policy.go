@@ -77,6 +77,9 @@ func ParsePolicies(path string, content []byte) (*Policies, error) {
 		if _, named := errors.AsType[*yamlfile.Error](err); named {
 			return nil, err
 		}
+		if hasOsloRule(content) {
+			return nil, fmt.Errorf("%w: the rules of oslo.policy are not read: give each policy a list of roles, such as [admin]", err)
+		}
 		return nil, fmt.Errorf("%w: must be names of policies with lists of roles", err)
 	}
 	p := DefaultPolicies()
@@ -98,6 +101,19 @@ func ParsePolicies(path string, content []byte) (*Policies, error) {
 		return nil, errors.Join(errs[:min(len(errs), maxMistakes)]...)
 	}
 	return p, nil
+}
+
+// hasOsloRule reports whether a policy has a value such as "rule:admin_api".
+func hasOsloRule(content []byte) bool {
+	root, err := yamlfile.Parse(content)
+	if err != nil {
+		return false
+	}
+	values, _ := yamlfile.Value(root).(map[string]any)
+	return slices.ContainsFunc(slices.Collect(maps.Values(values)), func(value any) bool {
+		rule, _ := value.(string)
+		return rule == "@" || rule == "!" || strings.Contains(rule, ":")
+	})
 }
 
 // decode parses YAML strictly. The content may be empty. Errors give the line number but
