@@ -38,7 +38,7 @@ func (s *section) unused() (names []string) {
 // label names a section for a message.
 func (s *section) label() string {
 	if s.name != validName(s.name) {
-		return "the section at " + s.place.String()
+		return "the section at " + s.String()
 	}
 	return "[" + s.name + "]"
 }

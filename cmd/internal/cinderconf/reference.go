@@ -152,7 +152,7 @@ func (c *converter) setting(s *section, names ...string) string {
 // String names an option and its last line for a message.
 func (o *option) String() string {
 	if !optionName.MatchString(o.name) {
-		return o.last().place.String()
+		return o.last().String()
 	}
 	return fmt.Sprintf("%s: %s", o.last().place, o.name)
 }
