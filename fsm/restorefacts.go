@@ -59,7 +59,6 @@ func (s *State) restoreUsers(from *State, m Meta) {
 	s.volumes.Copy().Scan(func(_ string, saved *record) bool {
 		v := saved.unpack()
 		r.keepVolume(&v)
-		r.keepMember(v.ID)
 		return true
 	})
 	for _, sn := range slices.Collect(values(&s.snapshots)) {
@@ -121,6 +120,9 @@ func (r *restoration) keepVolume(v *Volume) {
 	}
 	if v.facts() != was {
 		r.putVolume(v, r.m)
+	}
+	if exists && v.GroupID != is.GroupID {
+		r.keepMember(v.ID, v.GroupID, is.GroupID)
 	}
 }
 

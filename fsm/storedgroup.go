@@ -88,16 +88,12 @@ func (r *restoration) keepStored(g *Group) {
 	r.putGroup(g, r.m)
 }
 
-// keepMember leaves a volume in or outside a stored group, as the storage has it.
-func (r *restoration) keepMember(id string) {
-	was, _ := r.stored(id)
-	is, exists := r.now.stored(id)
-	if !exists || was.GroupID == is.GroupID {
-		return
-	}
-	if g, ok := r.groups.Get(is.GroupID); ok && g.Stored {
+// keepMember leaves a volume in or outside a stored group, as the storage has it. The
+// backup has it in the group was, and the present state in the group is.
+func (r *restoration) keepMember(id, was, is string) {
+	if g, ok := r.groups.Get(is); ok && g.Stored {
 		r.moveVolume(id, g.ID, r.m)
-	} else if g, ok := r.groups.Get(was.GroupID); ok && g.Stored {
+	} else if g, ok := r.groups.Get(was); ok && g.Stored {
 		r.moveVolume(id, "", r.m)
 	}
 }
