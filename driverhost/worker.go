@@ -268,7 +268,7 @@ func (w *worker) doTasks(ctx context.Context, driver Driver) error {
 func (w *worker) nextTask() (task fsm.Task, due bool, changed <-chan struct{}) {
 	told := w.gate.lastTold()
 	changed = w.state.View(func(s *fsm.State) {
-		if svc, _ := s.Service(w.svc.Host); w.reportsGroups(s) && !svc.Reported.KeepsGroups {
+		if svc, _ := s.Service(w.svc.Host); !svc.Reported.KeepsGroups && w.reportsGroups(s) {
 			told = 0 // it has reported before the upgrade was finalized
 		}
 		task, due = s.Todo(w.svc.Host, told)
