@@ -92,7 +92,8 @@ type pair struct {
 }
 
 // startPair starts the nodes. More is added to the configuration of the first backend, and
-// settings to that of each node.
+// settings to that of each node. Under the race detector three nodes keep a core busy, so
+// their tests do not run in parallel.
 func startPair(t *testing.T, size int, more string, settings ...string) *pair {
 	t.Helper()
 	p := &pair{t: t, dir: t.TempDir(), host: loopback.Host(t)}
@@ -124,7 +125,8 @@ deployment: pair
 data_dir: %q
 bootstrap_expect: %d
 api: {listen: %q}
-raft: {listen: %q, timing: {heartbeat: 1500ms, election: 1500ms, leader_lease: 1500ms}} # a busy machine elects no other leader
+raft: {listen: %q, timing: {heartbeat: 5s, election: 5s, leader_lease: 5s}} # a busy machine elects no other leader
+lease: {duration: 30s, kill: 5s} # and ends no driver
 gossip: {listen: %q, join: [%q]}
 `, i, filepath.Join(p.dir, fmt.Sprint("node", i)), expect, p.at(i, 0), p.at(i, 1), p.at(i, 2), p.at(0, 2))
 }
@@ -188,13 +190,12 @@ func (p *pair) flees(backend string) {
 // hung returns the file that makes the drivers of a backend hang.
 func (p *pair) hung(backend string) string { return filepath.Join(p.dir, backend+".hung") }
 
-// soon is shorter than any time for which an agent waits for a driver.
-const soon = 5 * time.Second
+// soon is shorter than an agent waits for the start of a driver, or for a call.
+const soon = 9 * time.Second
 
 // TestHungBackendDelaysNoOther has the drivers of one backend hang on every node. That delays
 // neither the operations and the failover of the other backend, nor Raft.
 func TestHungBackendDelaysNoOther(t *testing.T) {
-	t.Parallel()
 	p := startPair(t, 3, "")
 	for _, backend := range []string{"one", "two"} {
 		p.settled(backend, "default")
