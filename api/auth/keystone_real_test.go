@@ -14,6 +14,7 @@ import (
 
 	"github.com/gophercloud/gophercloud/v2"
 	"github.com/gophercloud/gophercloud/v2/openstack"
+	"github.com/gophercloud/gophercloud/v2/openstack/identity/v3/applicationcredentials"
 	"github.com/gophercloud/gophercloud/v2/openstack/identity/v3/projects"
 	"github.com/gophercloud/gophercloud/v2/openstack/identity/v3/roles"
 	"github.com/gophercloud/gophercloud/v2/openstack/identity/v3/tokens"
@@ -106,7 +107,7 @@ func TestARealKeystone(t *testing.T) {
 	k := &realKeystone{t: t, url: os.Getenv("KEYSTONE_URL")}
 	k.admin = k.login("admin", os.Getenv("KEYSTONE_PASSWORD"), "admin")
 	services, mine := k.project("services"), k.project("mine")
-	k.user("lockstep", services, "service")
+	account := k.user("lockstep", services, "service")
 	ids := map[string]string{}
 	for user, with := range map[string][]string{
 		"alice": {"admin", "member"}, "bob": {"member"}, "carol": {"lockstep_operator"}, "dave": {"lockstep_reader"}, "erin": {"reader"},
@@ -116,6 +117,7 @@ func TestARealKeystone(t *testing.T) {
 	for name, story := range map[string]func(*realKeystone){
 		"knows its users by their roles": func(k *realKeystone) { k.knowsUsers(ids, mine) },
 		"logs its users in":              (*realKeystone).logsIn,
+		"takes each kind of account":     func(k *realKeystone) { k.takesAccounts(account, services) },
 		"rejects invented tokens":        (*realKeystone).takesNoNoise,
 		"hears of a revoked token":       (*realKeystone).hearsOfRevocation,
 		"can be down":                    (*realKeystone).canBeDown,
@@ -160,6 +162,29 @@ func (k *realKeystone) logsIn() {
 		change(&login)
 		if token, err := known.LogIn(k.t.Context(), login); !errors.Is(err, auth.ErrUnauthorized) || token != "" {
 			k.t.Errorf("%s: %v", name, err)
+		}
+	}
+}
+
+// takesAccounts logs the node in by ids and with an application credential.
+func (k *realKeystone) takesAccounts(user, project string) {
+	made := must[*applicationcredentials.ApplicationCredential](k.t)(applicationcredentials.Create(k.t.Context(),
+		k.login("lockstep", "lockstep", "services"), user, applicationcredentials.CreateOpts{Name: "node"}).Extract())
+	token := k.login("dave", "dave", "mine").TokenID
+	for name, cfg := range map[string]auth.KeystoneConfig{
+		"ids":                  {UserID: user, ProjectID: project},
+		"ids of domains":       {Username: "lockstep", UserDomainID: "default", Project: "services", ProjectDomainID: "default"},
+		"a credential by id":   {CredentialID: made.ID},
+		"a credential by name": {CredentialName: "node", Username: "lockstep", UserDomain: "Default"},
+	} {
+		secret := "lockstep"
+		if cfg.CredentialID+cfg.CredentialName != "" {
+			secret = made.Secret
+		}
+		cfg.AuthURL, cfg.Password = k.url, func() (string, error) { return secret, nil }
+		caller, err := must[*auth.Keystone](k.t)(auth.NewKeystone(cfg)).Authenticate(k.t.Context(), token)
+		if err != nil || !slices.Equal(caller.Roles, []string{auth.RoleReader}) {
+			k.t.Errorf("with %s: dave is %+v, %v", name, caller, err)
 		}
 	}
 }
