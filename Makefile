@@ -216,6 +216,10 @@ lint-scripts: ## Lint new Python and shell files, and check the types of new Pyt
 race: ## All tests under the race detector, or an error
 	scripts/race-test '$(TESTFLAGS)' $(PKG)
 
+.PHONY: race-sweeps
+race-sweeps: ## The long tests that make test runs without the race detector, with it
+	scripts/race-test -sweeps '$(TESTFLAGS)' $(PKG)
+
 .PHONY: root-test
 root-test: ## The tests that mount file systems or change owners; needs root
 	$(INSTALL) $(NEEDS_root)

@@ -59,6 +59,7 @@ func steps() []step {
 			whole: "chaos DURATION=30s SEED=1",
 		},
 
+		{name: "sweeps", kind: slow, args: "race-sweeps"},
 		{name: "root", kind: slow, args: "root-test"},
 		{name: "keep", kind: slow, args: "keep"},
 		{name: "drivers", kind: slow, args: "drivers"},
