@@ -39,6 +39,7 @@ func (s *story) groupAlone() {
 		if !ok || before.Held || before.Frozen {
 			continue
 		}
+		behind := leftBehind(state, g.ID)
 		id, target, dies := s.name("f"), sites()[s.rnd.IntN(3)], s.someone(s.rnd.IntN(1000), false)
 		err := s.c.Ask(s.c.Leader(), 20*time.Second, fsm.RequestFailover{ID: id, Cluster: name, Group: g.ID, Target: target, Mode: fsm.Forced, Attached: true})
 		s.note("failover %s of %s alone to %s, %s may die: %v", id, g.ID, target, dies.ID, err)
@@ -55,20 +56,35 @@ func (s *story) groupAlone() {
 		if spare {
 			s.c.Restart(dies)
 		}
-		s.movedAlone(before, g.ID, id)
+		s.movedAlone(before, g.ID, id, behind)
 	}
 }
 
-// movedAlone checks where a group and its cluster are after a failover of the group.
-func (s *story) movedAlone(before fsm.Cluster, group, failover string) {
+// leftBehind returns the site of each volume of a group that has missed a failover.
+func leftBehind(state *fsm.State, group string) map[string]string {
+	at := map[string]string{}
+	for _, id := range state.GroupVolumes(group) {
+		if v, _ := state.Volume(id); v.ReplicationStatus == fsm.ReplicationFailoverError {
+			at[id] = v.Site
+		}
+	}
+	return at
+}
+
+// movedAlone checks where a group and its cluster are after a failover of the group. A volume
+// that was behind before it may stay at its site, as long as its status says so.
+func (s *story) movedAlone(before fsm.Cluster, group, failover string, behind map[string]string) {
 	state := s.c.Leader().Node.Applied()
 	f, _ := state.Failover(failover)
 	s.stats.Add("group: failover "+string(f.Phase), 1)
 	if cl, _ := state.Cluster(before.Name); cl.ActiveBackendID != before.ActiveBackendID {
 		s.t.Errorf("group: failover %s of %s moves its cluster from %q to %q", failover, group, before.ActiveBackendID, cl.ActiveBackendID)
 	}
-	at := map[string]bool{}
+	at, still := map[string]bool{}, leftBehind(state, group)
 	for _, id := range state.GroupVolumes(group) {
+		if site, ok := still[id]; ok && site == behind[id] {
+			continue
+		}
 		v, _ := state.Volume(id)
 		at[v.Site] = true
 	}
