@@ -1,0 +1,34 @@
+// Package visible keeps users' text from steering the screen that shows it.
+package visible
+
+import (
+	"strconv"
+	"strings"
+	"unicode"
+	"unicode/utf8"
+)
+
+// Text returns s on one line, with an escape such as \n, \x1b or \u202e for each control
+// character, line break, change of direction and invalid byte. It leaves backslashes alone,
+// so a second call changes nothing.
+func Text(s string) string {
+	if utf8.ValidString(s) && !strings.ContainsFunc(s, steers) {
+		return s
+	}
+	var shown strings.Builder
+	for s != "" {
+		r, size := utf8.DecodeRuneInString(s)
+		char := s[:size]
+		if steers(r) || !utf8.ValidString(char) {
+			char = strings.Trim(strconv.QuoteToASCII(char), `"`)
+		}
+		shown.WriteString(char)
+		s = s[size:]
+	}
+	return shown.String()
+}
+
+// steers spares the joiners, which Persian words and emoji need.
+func steers(r rune) bool {
+	return unicode.IsControl(r) || r > unicode.MaxLatin1 && unicode.In(r, unicode.Bidi_Control, unicode.Zl, unicode.Zp)
+}

@@ -1,0 +1,23 @@
+package visible_test
+
+import (
+	"testing"
+
+	"github.com/lockstep-storage/lockstep/internal/visible"
+)
+
+func TestOnlyWhatSteersAScreenIsEscaped(t *testing.T) {
+	t.Parallel()
+	for text, want := range map[string]string{
+		`Zürich "東京" C:\new`:    `Zürich "東京" C:\new`,
+		"a\u200db\ufffd\n":      "a\u200db\ufffd" + `\n`,
+		"\x1b[2J\r\t\x00\x7f":   `\x1b[2J\r\t\x00\x7f`,
+		"\u009b2J\u0085\u2028":  `\u009b2J\u0085\u2028`,
+		"\u202egnp\u2066\u200f": `\u202egnp\u2066\u200f`,
+		"\x9b\xff":              `\x9b\xff`,
+	} {
+		if got := visible.Text(text); got != want || visible.Text(got) != want {
+			t.Errorf("%q: got %q and then %q, want %q", text, got, visible.Text(got), want)
+		}
+	}
+}
