@@ -24,7 +24,7 @@ var (
 // changes is what a diff has touched.
 type changes struct {
 	lines map[string][]span   // by file, in its new text
-	tests map[string][]string // names, by package as mutants.yaml writes it
+	tests map[string][]string // names, by package as a rule writes it
 }
 
 // span is a range of lines, counted from zero, with both ends.

@@ -105,7 +105,7 @@ func (c *compiler) check(m mutant) error {
 	}
 	p := c.packages[filepath.Dir(m.at.file)]
 	if p.files[m.at.file] == nil {
-		return fmt.Errorf("%s: %s is in no package: correct mutants.yaml", m.Name, m.at.file)
+		return fmt.Errorf("%s: %s is in no package: move its marker", m.Name, m.at.file)
 	}
 	var files []*ast.File
 	for name, file := range p.files {

@@ -37,7 +37,7 @@ func locate(tree fs.FS, all []mutant) error {
 	}
 	for _, name := range slices.Sorted(maps.Keys(marked)) {
 		at := marked[name][0]
-		errs = append(errs, fmt.Errorf("%s:%d: %s is not in mutants.yaml", at.file, at.line+1, name))
+		errs = append(errs, fmt.Errorf("%s:%d: %s is not in scripts/mutants/rules", at.file, at.line+1, name))
 	}
 	return errors.Join(errs...)
 }

@@ -34,22 +34,45 @@ func TestMutantsApply(t *testing.T) {
 	}
 }
 
-// The table in docs/results/mutants.md lists every mutant with its rule.
-func TestMutantsArePublished(t *testing.T) {
+// A test that is moved or renamed would otherwise leave its mutant alive until the next soak.
+func TestMutantsNameTestsThatExist(t *testing.T) {
 	t.Parallel()
 	all, err := load(root)
 	if err != nil {
 		t.Fatal(err)
 	}
-	text, err := os.ReadFile(filepath.Join(root, "docs", "results", "mutants.md"))
+	known := map[string][]string{}
+	for _, m := range all {
+		for _, test := range m.Tests {
+			pkg, pattern, _ := strings.Cut(test, " ")
+			pattern, _, _ = strings.Cut(pattern, "/")
+			if known[pkg] == nil {
+				known[pkg] = testsOf(t, pkg)
+			}
+			if !slices.ContainsFunc(known[pkg], regexp.MustCompile(pattern).MatchString) {
+				t.Errorf("%s: no test matches %q", m.Name, test)
+			}
+		}
+	}
+}
+
+func testsOf(t *testing.T, pkg string) (names []string) {
+	t.Helper()
+	files, err := filepath.Glob(filepath.Join(root, pkg, "*_test.go"))
 	if err != nil {
 		t.Fatal(err)
 	}
-	for _, m := range all {
-		if row := "| " + m.Name + " | " + m.Guarantee + " | " + m.Rule + " | "; !strings.Contains(string(text), row) {
-			t.Errorf("docs/results/mutants.md has no row %q: run make mutants", row)
+	declared := regexp.MustCompile(`\nfunc ((?:Test|Fuzz)\w+)\(`)
+	for _, file := range files {
+		source, err := os.ReadFile(file)
+		if err != nil {
+			t.Fatal(err)
+		}
+		for _, found := range declared.FindAllSubmatch(source, -1) {
+			names = append(names, string(found[1]))
 		}
 	}
+	return names
 }
 
 func TestMutantReplacesTheMarkedLines(t *testing.T) {
@@ -61,10 +84,10 @@ func TestMutantReplacesTheMarkedLines(t *testing.T) {
 	}{
 		"one line":        {"a\nb //mutant:m\nc", 0, "a\nnew\nc"},
 		"two lines":       {"a // why //mutant:m\nb\nc", 2, "new\nc"},
-		"too many lines":  {"a //mutant:m", 2, "m: f.go ends before 2 lines from the marker: correct mutants.yaml"},
+		"too many lines":  {"a //mutant:m", 2, "m: f.go ends before 2 lines from the marker: correct its rule"},
 		"no marker":       {"a", 0, "m has 0 markers: list it once, and end one line with //mutant:m"},
 		"two markers":     {"a //mutant:m\nb //mutant:m", 0, "m has 2 markers: list it once, and end one line with //mutant:m"},
-		"unlisted marker": {"a //mutant:m,n", 0, "f.go:1: n is not in mutants.yaml"},
+		"unlisted marker": {"a //mutant:m,n", 0, "f.go:1: n is not in scripts/mutants/rules"},
 	} {
 		all := []mutant{{Name: "m", New: "new\n", Lines: tc.lines}}
 		got, err := "", locate(fstest.MapFS{"f.go": {Data: []byte(tc.source)}}, all)

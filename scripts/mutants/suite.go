@@ -174,7 +174,7 @@ func firstFailure(events io.Reader) (failed, output string) {
 	}
 }
 
-// table writes the results as a Markdown table for docs/results/mutants.md.
+// table writes the results as a Markdown table.
 func table(w io.Writer, results []result) error {
 	var text strings.Builder
 	killed := 0

@@ -1,0 +1,111 @@
+- name: bare-host-means-the-first-cluster
+  guarantee: G14
+  rule: a name that means several clusters is refused
+  new: 'case len(found) > 1 && host == "":'
+  tests: [./api HostOfSeveral]
+
+- name: marker-of-another-project
+  guarantee: security
+  rule: a marker that the caller may not see is not found
+  new: 'if !ok {'
+  tests: [./api TestAnotherProjectsIds]
+
+- name: private-type-named
+  guarantee: security
+  rule: a caller who cannot see a private volume type cannot use it
+  new: 'if !ok {'
+  tests: [./api TestPrivateTypes]
+
+- name: private-group-type-named
+  guarantee: security
+  rule: a caller who cannot see a private group type cannot use it
+  new: 'case ok:'
+  tests: [./api TestPrivateTypes]
+
+- name: key-taken-for-another
+  guarantee: G14
+  rule: a metadata key that ends in .json is not taken for the key without it
+  new: 'if short := strings.TrimSuffix(read, ".json"); !strings.HasSuffix(short, "/") {'
+  tests: [./api TestPaths]
+
+- name: known-volumes-manageable
+  guarantee: Cinder
+  rule: only volumes that the log does not know are listed as manageable
+  new: 'if _, managed := state.Volume(id); (!named || !managed || len(found) > 0) && len(unknown) < most {'
+  tests: ['./api Manageable|Unmanaged']
+  quick: true
+
+- name: readers-get-the-storages-password
+  guarantee: trust
+  rule: a reader gets no connection to a volume
+  new: 'if x.Allowed("volume:get") != nil {'
+  tests: [./api ReadersGetNoConnection]
+  quick: true
+
+- name: lost-volume-is-connected
+  guarantee: D9
+  rule: a volume that a failover left behind gets no connection
+  new: 'if site, lost := x.State.LostAt(v.ID); lost && false {'
+  tests: [./api VolumesFollow]
+  quick: true
+
+- name: clone-is-not-bootable
+  guarantee: trust
+  rule: a copy of a bootable volume is bootable
+  new: 'v.Bootable, v.Host = false, src.Host'
+  tests: [./api CopyOfABootable]
+  quick: true
+
+- name: offset-beyond-what-was-found
+  guarantee: trust
+  rule: an offset in the list of what can be adopted is exact or refused
+  new: 'if false {'
+  tests: [./api OffsetsAreExact]
+  quick: true
+
+- name: adopted-by-the-broken
+  guarantee: G5
+  rule: a member that cannot work adopts no volume while another one can
+  new: 'for i, good := range []bool{svc.Host == local, cl.Name != "", up[svc.Host].Up} {'
+  tests: [./api AdoptionGoes]
+
+- name: filter-parsed-for-each-record
+  guarantee: limits
+  rule: a list parses the filter of a user once, and not for each record
+  new: |
+    _, _ = wanted()
+    pairs, ok := pyDict(want)
+  tests: [./api LongFilter]
+  quick: true
+
+- name: old-site-by-default
+  guarantee: D9
+  rule: a failover without a target goes to no site that the cluster has left, if another one follows
+  new: 'case !left[target] || true:'
+  tests: [./api WithoutATargetAvoids]
+  quick: true
+
+- name: long-lists-without-turns
+  guarantee: Cinder
+  rule: users leave half of the processors to others, however long their lists are
+  new: 'if n++; n == 0 {'
+  tests: [./api/internal/cinder LongScans]
+  quick: true
+
+- name: messages-of-others
+  guarantee: security
+  rule: a user sees only messages about volumes of its project
+  tests: [./api MessagesAbout]
+  quick: true
+
+- name: refused-attachment-stays
+  guarantee: G14
+  rule: an attachment whose connector is refused reserves nothing
+  new: 'if refused != nil {'
+  tests: [./api TestARefusedAttachmentLeavesNoReservation]
+
+- name: copy-for-a-member-in-error
+  guarantee: trust
+  rule: a member in error gets no clone and no adopted volume
+  new: 'if why := cmp.Or(svc.CannotWork(&cl), x.State.Foreign(host)); why != nil && false {'
+  tests: [./api TestAMemberInErrorGetsNoVolume]

@@ -1,0 +1,80 @@
+- name: files-of-the-agent-for-all
+  guarantee: trust
+  rule: the files of an agent are readable only by its user, whatever the umask was
+  new: '_ = unix.Umask(0o022)'
+  tests: [./cmd/internal/cli FilesAreFor]
+
+- name: waiting-ends-with-the-node
+  guarantee: CLI
+  rule: a command that waits for a volume or a snapshot continues when its node restarts
+  new: 'case err != nil && ctx.Err() == nil:'
+  tests: [./cmd/internal/cli TestWaiting]
+
+- name: empty-argument-left-out
+  guarantee: CLI
+  rule: an argument that is given but empty differs from a missing one
+  new: 'case i < len(args) && args[i] == " ":'
+  tests: [./cmd/internal/cli TestWrongCommandLines]
+
+- name: empty-flag-left-out
+  guarantee: CLI
+  rule: a flag that is given without a value differs from a missing one
+  new: 'if value := f.Value.String(); (value == " " || value == "[]") && !texts[f.Name] && err == nil {'
+  tests: [./cmd/internal/cli TestWrongCommandLines]
+
+- name: silent-leader-taken-for-no-node
+  guarantee: CLI
+  rule: every command says so when its node is up but reaches no leader
+  new: 'if _, ok := errors.AsType[*exitError](err); ok || exitCode(err) != ExitNoLeader {'
+  tests: [./cmd/internal/cli EveryCommand]
+
+- name: refused-node-told-to-wait
+  guarantee: CLI
+  rule: a user of a node that the others refuse is told to ask another node
+  new: 'e := &leaderless{node: s.Node}'
+  tests: [./cmd/internal/cli TestStatusOfANode]
+
+- name: site-failover-repeated-as-new
+  guarantee: CLI
+  rule: a repeated failover of a site begins nothing twice
+  new: 'm.begun, m.err = c.RequestFailover(ctx, m.asked(), "")'
+  tests: [./cmd/internal/cli BeginsNothingTwice]
+
+- name: site-failover-of-a-cluster-that-left
+  guarantee: CLI
+  rule: a failover of a site spares a cluster that has switched since the user decided
+  new: 'case now.Epoch < m.before.Epoch:'
+  tests: [./cmd/internal/cli SparesAClusterThatHasLeft]
+
+- name: export-proved-by-its-name
+  guarantee: trust
+  rule: an exported failover is proved only by the hash that a node recorded at its end
+  new: 'p.Node, p.Number, p.Genuine = r.Node, r.Number, true'
+  tests: [./cmd/internal/cli AnExportIsChecked]
+  quick: true
+
+- name: first-of-two-flags-dropped
+  guarantee: G14
+  rule: a flag with two values is refused
+  new: 'if s.flag.Changed && text == "" {'
+  tests: [./cmd/internal/cli WrongCommandLines]
+
+- name: save-overwrites
+  guarantee: survive
+  rule: snapshot save replaces a file only on request
+  new: 'if info, err := os.Stat(args[0]); err == nil && info.Size() < 0 && !replace {'
+  tests: [./cmd/internal/cli WrongCommandLines]
+
+- name: site-failover-overlooks-groups
+  guarantee: G17
+  rule: the failover of a site moves the groups that work there
+  new: 'if g.Site == "" {'
+  tests: [./cmd/internal/cli MovesAGroup]
+  quick: true
+
+- name: restore-without-its-key-in-silence
+  guarantee: trust
+  rule: a restore names a key that is missing
+  new: 'if missing := keyFiles(s, atHand); missing == "none" {'
+  tests: [./cmd/internal/cli TestRestoreNamesAMissingKey]
+  quick: true

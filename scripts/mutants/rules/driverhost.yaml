@@ -1,0 +1,373 @@
+- name: drained-though-something-may-work
+  guarantee: G3
+  rule: a member without a driver reports its drain only if no process of a driver is left at work
+  new: 'if err != nil {'
+  tests: [./driverhost MemberWhoseDriver]
+
+- name: moved-call-goes-on
+  guarantee: G16
+  rule: a call ends when its service no longer owes it
+  new: '_, token, err := g.check(purpose{call: a.call})'
+  tests: [./driverhost Moved]
+  quick: true
+
+- name: moved-call-begins
+  guarantee: G16
+  rule: a call that its service no longer owes is not begun
+  new: 'held, token, err := g.check(purpose{call: p.call})'
+  tests: [./driverhost Gate]
+  quick: true
+
+- name: gate-ignores-the-state
+  guarantee: G3, G10
+  rule: the gate asks the applied state for every call
+  new: |
+    err = s.Admit(g.host, g.told, p.call)
+    if g.told != 0 {
+      err = nil
+    }
+    switch {
+  tests: [./driverhost TestFreezeAndThawReachTheDriver, ./driverhost, ./scripts/sim]
+
+- name: gate-ignores-the-lease
+  guarantee: G4, G15
+  rule: without a lease the gate admits nothing
+  new: 'held = context.Background()'
+  tests: [./driverhost TestG4_LeaseLost, ./driverhost, ./scripts/sim]
+
+- name: running-calls-go-on
+  guarantee: G3
+  rule: a call in flight is cancelled when the state no longer admits it
+  new: '_ = a'
+  tests: [./driverhost TestG3_DrainWaitsForTheCallsInFlight, ./driverhost, ./scripts/sim]
+
+- name: told-kept-over-a-restart
+  guarantee: G10
+  rule: what a driver was told is forgotten when its process ends
+  new: 'g.told = max(g.told, epoch)'
+  tests: [./driverhost TestG10_RestartedDriverIsToldTheSiteAgain, ./driverhost, ./scripts/sim]
+
+- name: drain-does-not-wait
+  guarantee: G3
+  rule: a member reports its drain only when no call is in flight
+  new: 'if err := context.Cause(wanted); err != nil {'
+  tests: [./driverhost TestG3_DrainWaitsForTheCallsInFlight, ./driverhost, ./scripts/sim]
+
+- name: hung-call-has-the-whole-drain
+  guarantee: G5
+  rule: in a forced failover, a call that hangs is ended with its process
+  new: 'return record.ID, false'
+  tests: [./driverhost HoldUp]
+
+- name: planned-calls-killed
+  guarantee: G5
+  rule: in a planned failover, a call has the whole time of a drain
+  new: 'return record.ID, true'
+  tests: [./driverhost HoldUp]
+
+- name: drain-waits-for-the-next-driver
+  guarantee: G5
+  rule: a service whose driver has ended reports its drain before the next driver is opened
+  tests: [./driverhost HoldUp]
+
+- name: hung-open-has-the-whole-drain
+  guarantee: G5
+  rule: in a forced failover a driver that hangs while it opens is ended
+  tests: [./driverhost OpenThatHangs]
+
+- name: hung-start-shown-as-current
+  guarantee: G10
+  rule: a member whose driver does not open, or does not take its site, is an error after 10 seconds
+  new: 'const answerWithin = 1000 * time.Hour'
+  tests: [./driverhost HungSite]
+
+- name: hung-target-promoted
+  guarantee: G9
+  rule: a driver is not asked to promote a site that did not answer
+  new: 'if !w.unreachable(sites, "") {'
+  tests: [./driverhost NotPromoted]
+
+- name: worker-edge-triggered
+  guarantee: G5, G10
+  rule: a worker does what it owes, whether it saw the change or not
+  lines: 2
+  new: |
+    first, _, _ := w.nextTask()
+    for ctx.Err() == nil {
+      task, due, changed := w.nextTask()
+      due = due && task != first
+  tests: [./driverhost TestG9_DriverErrorDecidesTheReport, ./driverhost, ./scripts/sim]
+
+- name: failback-without-a-name
+  guarantee: G3, D1
+  rule: a driver is told the site by name, default included
+  new: 'Token: Token{Epoch: task.Epoch, Claim: task.Claim}, ActiveBackendID: map[bool]string{false: task.Target}[task.Target == fsm.DefaultBackendID], Identity: w.identity(task.Target),'
+  tests: [./driverhost TestG10_RestartedDriverIsToldTheSiteAgain, ./driverhost, ./scripts/sim]
+
+- name: claim-outlives-its-lease
+  guarantee: G16
+  rule: the claim and the call belong to one unbroken lease
+  new: 'if now, _ := w.svc.Lease.Current(); err == nil && now == nil {'
+  tests: [./driverhost TestG16_ClaimAndCallBelongToOneLease, ./driverhost, ./scripts/sim]
+
+- name: promotion-outlives-the-claim
+  guarantee: G16
+  rule: the call of a promotion ends with its lease and its claim
+  new: 'claimed, forget := w.whileClaimed(context.WithoutCancel(leased), a)'
+  tests: [./driverhost TestG16_ClaimAndCallBelongToOneLease, ./driverhost, ./scripts/sim]
+
+- name: unknown-reported-as-refusal
+  guarantee: G9
+  rule: only the driver's own word says that nothing is promoted
+  new: 'return errors.Is(err, ErrInvalidReplicationTarget) || errors.Is(err, ErrUnableToFailOver) || err != nil'
+  tests: [./driverhost TestProcessOfADriver, ./driverhost, ./scripts/sim]
+
+- name: failed-before-reopening
+  guarantee: G9
+  rule: a planned failover fails only after the old site is open again
+  new: 'err = context.Cause(ctx)'
+  tests: [./driverhost TestPlannedSwitchover, ./driverhost, ./scripts/sim]
+
+- name: one-request-for-every-claim
+  guarantee: G16
+  rule: no two calls of a promotion have the same token, however often its executor claims
+  new: 'if _, err := w.cfg.Proposer.Propose(ctx, uuid.NewSHA1(uuid.Nil, []byte(task.Failover)).String(), cmd); err != nil {'
+  tests: [./driverhost G16]
+
+- name: reopened-without-the-claim
+  guarantee: G16
+  rule: the old site is opened again under the claim, or not at all
+  new: 'var err error'
+  tests: [./driverhost G16]
+
+- name: operation-ends-at-a-later-epoch
+  guarantee: G3
+  rule: an operation is reported at the epoch under which its call was made
+  new: 'end := fsm.EndOperation{Operation: op.ID, Host: w.svc.Host, Epoch: w.gate.lastTold(), Update: update, Size: did.SizeGiB}'
+  tests: [./driverhost OperationIsRepeated]
+
+- name: told-although-cancelled
+  guarantee: G10
+  rule: a driver that a cancelled call has told a site is told again before it serves
+  new: 'return problem, nil'
+  tests: [./driverhost G10]
+
+- name: deadline-not-asked
+  guarantee: G3, G4
+  rule: a driver checks its lease right before each request to the storage
+  new: 'if until, _ := d.Deadline(); until < 0 && until <= now {'
+  tests: [./driverhost Allowed, ./driverhost, ./driverhost/file, ./driverhost/process]
+
+- name: misplaced-service-not-shown
+  guarantee: G11
+  rule: a node whose service is registered in another cluster says so, also without a leader
+  new: 'problem = explain.Refusal(cmp.Or(s.Foreign(w.svc.Host)))'
+  tests: [./driverhost AnotherCluster]
+  quick: true
+
+- name: lease-before-the-storage-is-known
+  guarantee: G4, G10
+  rule: a member on other storage asks for no lease and opens no driver
+  new: 'if problem == w.svc.Host {'
+  tests: [./driverhost ForeignStorage]
+  quick: true
+
+- name: promotes-an-unknown-storage
+  guarantee: G10
+  rule: a site that was unreachable is checked before it is promoted
+  new: 'if err != nil && ctx.Err() != nil {'
+  tests: [./driverhost SiteThatWasAway]
+  quick: true
+
+- name: told-an-unknown-storage
+  guarantee: G10
+  rule: a site that was unreachable is checked before the driver is told about it
+  new: 'if _, err := w.verifySites(ctx, driver); err != nil && ctx.Err() != nil {'
+  tests: [./driverhost SiteThatWasAway]
+  quick: true
+
+- name: serving-not-said
+  guarantee: G5
+  rule: a member whose gate is open in spite of its error reports that
+  new: 'cmd := fsm.MemberSwitched{Host: w.svc.Host, Epoch: told, Error: text(problem.Error())}'
+  tests: [./driverhost SiteThatBecomesUnusable]
+  quick: true
+
+- name: lost-volume-worked-on
+  guarantee: G6
+  rule: the driver gets no calls about an unreachable volume
+  new: 'if site, lost := s.LostAt(op.VolumeID); lost && site == "" {'
+  tests: [./driverhost OutOfReach]
+  quick: true
+
+- name: reached-by-another-storage
+  guarantee: trust
+  rule: a member whose target is other storage does not count as reaching the cluster's target
+  new: 'case bound != "" && r.Identity == backendID:'
+  tests: [./driverhost TargetOfAPlanned]
+  quick: true
+
+- name: stuck-for-ever
+  guarantee: G5
+  rule: a member is no longer stuck when no process of its driver is left
+  new: 'w.noteStuck(true)'
+  tests: [./driverhost CannotBeOpened]
+  quick: true
+
+- name: unwritable-target-reached
+  guarantee: trust
+  rule: a member that cannot write to a target does not count as reaching it
+  new: 'case r.Error == backendID:'
+  tests: [./driverhost TargetOfAPlanned]
+  quick: true
+
+- name: course-not-told
+  guarantee: CLI
+  rule: the log of a node tells each step of a failover
+  new: 'if old := first && now.phase.Terminal() && !now.held; now.epoch != last.epoch && !old {'
+  tests: [./driverhost EachStep]
+  quick: true
+
+- name: call-outlives-its-epoch
+  guarantee: G3
+  rule: a call ends when its driver's site changes, however quickly that happens
+  new: 'if err == nil && token == (Token{}) {'
+  tests: [./driverhost EndsWithItsEpoch]
+  quick: true
+
+- name: old-site-stays-out-of-reach
+  guarantee: G3
+  rule: if a member keeps failing at an old site, another one tries
+  new: 'if task.State == fsm.OldSiteUnreachable || last.tries > 0 || errors.Is(err, errCannotClose) {'
+  tests: [./driverhost HandsItOver]
+  quick: true
+
+- name: old-site-call-outlives-its-task
+  guarantee: data
+  rule: the resync of a site that turns out to be writable ends
+  new: 'admitted, token, leave, err := w.gate.enter(ctx, purpose{fsm.CallOldSite, func(*fsm.State) bool { return true }})'
+  tests: [./driverhost ResyncOfASite]
+  quick: true
+
+- name: switch-waits-for-the-measurement
+  guarantee: G5
+  rule: a member reports the switch although a lost site holds up its measurement
+  new: 'problem = w.measureOnce(ctx, driver)'
+  tests: [./driverhost MeasurementThatHangs]
+  quick: true
+
+- name: open-site-waits-for-a-lost-one
+  guarantee: G3
+  rule: a call for a lost site ends when another old site accepts writes and must be closed
+  new: 'return slices.Contains(tasks, task) && (isOpen(task) || !slices.ContainsFunc(tasks, isOpen) || true)'
+  tests: [./driverhost OpenSiteIsClosedWhile]
+  quick: true
+
+- name: lock-of-another-call
+  guarantee: locks
+  rule: two calls of one member exclude each other, too
+  new: 'if held.Host == take.Host {'
+  tests: [./driverhost Lock]
+  quick: true
+
+- name: locks-of-a-running-predecessor-released
+  guarantee: locks
+  rule: a restarted agent releases old locks only once no earlier driver is left
+  new: 'if false {'
+  tests: [./driverhost Lock]
+  quick: true
+
+- name: drivers-start-together
+  guarantee: G5
+  rule: the services of a node start their drivers in turns, so that the node keeps its leases
+  tests: [./driverhost StartInTurns]
+  quick: true
+
+- name: open-site-counts-as-closed
+  guarantee: G3
+  rule: the alarm for an open site that the driver cannot close lasts until the site rejects writes
+  new: 'case false:'
+  tests: [./driverhost DriverCannotClose]
+  quick: true
+
+- name: closes-a-lost-site
+  guarantee: G5
+  rule: a planned failover is refused before it drains if no member can close the active site
+  new: 'if r.BackendID == from && r.Identity == "" && to == "" {'
+  tests: [./driverhost PlannedFailoverIsReached]
+  quick: true
+
+- name: lost-driver-cancels-the-report
+  guarantee: G5
+  rule: the outcome of a promotion is reported even if its driver ends meanwhile
+  new: 'stop := func() {}'
+  tests: [./driverhost TestOutcomeOutlivesTheDriver]
+
+- name: discarded-without-consent
+  guarantee: G17
+  rule: a driver discards only at the request of an operator
+  new: 'if site.Seen.Aside.Copies == 0 {'
+  tests: [./driverhost TestG17_DataSetAside]
+  quick: true
+
+- name: missed-volume-promoted-elsewhere
+  guarantee: G17
+  rule: a driver is not asked to promote an older copy
+  new: 'if one := listed(s, v); false {'
+  tests: [./driverhost TestG17_DriverIsTold]
+  quick: true
+
+- name: missed-volume-resynchronised
+  guarantee: G17
+  rule: a resync is told to keep a volume that has missed a failover
+  tests: [./driverhost TestG17_DriverIsTold]
+  quick: true
+
+- name: older-copy-reopened
+  guarantee: G17
+  rule: a failover that is undone opens no older copy
+  new: 'active, missed := req.Volumes, []Volume(nil)'
+  tests: [./driverhost TestG17_DriverIsTold]
+  quick: true
+
+- name: second-try-looks-new
+  guarantee: G7
+  rule: a member that makes a call again does not call it the first
+  new: 'first := w.untried(op, opened)'
+  tests: [./driverhost TestOnlyTheFirstTry]
+  quick: true
+
+- name: failover-without-types
+  guarantee: trust
+  rule: a driver that wants whole volumes gets them in a failover
+  new: 'for i := 0; i < 0; i++ {'
+  tests: [./driverhost TestExport]
+  quick: true
+
+- name: repeated-detach-cuts-off-another-server
+  guarantee: trust
+  rule: a driver sees the attachment that ends, even if the log has lost it
+  new: '_ = ended'
+  tests: [./driverhost TestEndedAttachment]
+  quick: true
+
+- name: read-exports-again
+  guarantee: trust
+  rule: reading an attachment changes nothing at the storage
+  new: 'return json.RawMessage(info), err != nil'
+  tests: [./driverhost TestExport]
+  quick: true
+
+- name: credentials-in-the-log
+  guarantee: trust
+  rule: the credentials of a volume enter the log encrypted
+  new: '_ = ctx'
+  tests: [./driverhost TestExport]
+  quick: true
+
+- name: connected-without-the-key
+  guarantee: trust
+  rule: no driver replaces credentials that cannot be read
+  new: 'if err = cmp.Or(unread, err); false {'
+  tests: [./driverhost TestExport]
+  quick: true
