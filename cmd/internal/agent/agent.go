@@ -7,7 +7,6 @@ import (
 	"errors"
 	"fmt"
 	"net"
-	"slices"
 	"time"
 
 	"github.com/hashicorp/go-hclog"
@@ -17,12 +16,11 @@ import (
 	"github.com/lockstep-storage/lockstep/api"
 	"github.com/lockstep-storage/lockstep/cmd/internal/audit"
 	"github.com/lockstep-storage/lockstep/cmd/internal/config"
+	"github.com/lockstep-storage/lockstep/cmd/internal/members"
 	"github.com/lockstep-storage/lockstep/cmd/internal/seal"
 	"github.com/lockstep-storage/lockstep/cmd/internal/tracing"
 	"github.com/lockstep-storage/lockstep/cmd/internal/webhook"
 	"github.com/lockstep-storage/lockstep/driverhost"
-	"github.com/lockstep-storage/lockstep/fsm"
-	"github.com/lockstep-storage/lockstep/fsm/explain"
 	"github.com/lockstep-storage/lockstep/raftnode"
 )
 
@@ -60,7 +58,7 @@ func Run(ctx context.Context, cfg config.Config, release string, drivers Drivers
 	if err != nil {
 		return errors.Join(err, process.Close())
 	}
-	node := newAPINode(cfg, &adoption{process: process, hosts: hosts, peers: peers}, kept.keys, logger)
+	node := &apiNode{Process: process, hosts: hosts, peers: peers, members: members.New(process, hosts, peers, kept.keys, logger)}
 	server, err := newServer(cfg, release, node, secure, known, bounded, kept, logger) //nolint:contextcheck // requests bring their own contexts
 	if err != nil {
 		return errors.Join(err, process.Close())
@@ -73,7 +71,7 @@ func Run(ctx context.Context, cfg config.Config, release string, drivers Drivers
 		return server.Serve(ctx, secure.listener(bounded.listener(listener, process)))
 	})
 	secure.addTo(parts, append(secure.sources(process), known.sources...), logger)
-	parts.add("events", newObserver(node.adopts, kept.webhooks, logger).Run)
+	parts.add("events", newObserver(process, node.members, kept.webhooks, logger).Run)
 	parts.add("drivers", func(ctx context.Context) error { hosts.Run(ctx); return nil })
 	parts.add("leadership", func(ctx context.Context) error {
 		<-ctx.Done()
@@ -144,12 +142,13 @@ func (r records) addTo(parts *lifecycle) {
 func newRecords(cfg config.Config, release string, process *raftnode.Process, peers *api.PeerClient, logger hclog.Logger) records {
 	return records{
 		newAudit(cfg, process, logger), newSnapshots(cfg, release, process.Applied, logger), newDriverCalls(),
-		webhook.New(cfg, process, logger), tracing.New(cfg, release, process, logger), newKeys(cfg, process, peers, logger),
+		webhook.New(cfg, process, logger), tracing.New(cfg, release, process, logger),
+		seal.New(cfg.DataDir, members.KeyHolders(process, peers), logger.Named("keys")),
 	}
 }
 
 func newServer(cfg config.Config, release string, node *apiNode, secure *security, known *users, bounded *connections, kept records, logger hclog.Logger) (*api.Server, error) {
-	hosts, adopts := node.hosts, node.adopts
+	hosts, ask := node.hosts, node.members
 	registry := prometheus.NewRegistry()
 	registry.MustRegister(
 		collectors.NewGoCollector(), collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}),
@@ -162,128 +161,9 @@ func newServer(cfg config.Config, release string, node *apiNode, secure *securit
 			host, _ := hosts.Serves(cluster)
 			return host
 		},
-		Manageable: adopts.manageable, Connect: adopts.connect, Reaches: adopts.reaches, Replication: adopts.replication, Space: adopts.space, LogLevel: node.logs.of, Audit: kept.decisions.Record,
-		Keys: node.keys.IDs, Ready: node.ready, Metrics: registry, RequestTimeout: requestTimeout, Certificates: secure.forAPI(), Peers: adopts.peers,
+		Manageable: ask.Manageable, Connect: ask.Connect, Reaches: ask.Reaches, Replication: ask.Replication, Space: ask.Space, LogLevel: ask.LogLevel, Audit: kept.decisions.Record,
+		Keys: kept.keys.IDs, Ready: node.ready, Metrics: registry, RequestTimeout: requestTimeout, Certificates: secure.forAPI(), Peers: node.peers,
 		WritesPerSecond: cfg.Limits.WritesPerSecond, WriteBurst: cfg.Limits.WriteBurst, Connections: bounded.api.Total,
 		Authenticator: known.authenticator, Admin: known.admin, Policies: known.policies.Load,
 	})
-}
-
-// apiNode adapts a node to the interfaces of package api.
-type apiNode struct {
-	*raftnode.Process
-	hosts  *driverhost.Host
-	adopts *adoption
-	logs   *logLevels
-	keys   *seal.Ring
-}
-
-func newAPINode(cfg config.Config, adopts *adoption, keys *seal.Ring, logger hclog.Logger) *apiNode {
-	logs := &logLevels{node: cfg.Node, logger: logger, nodes: adopts.process, peers: adopts.peers}
-	return &apiNode{Process: adopts.process, hosts: adopts.hosts, adopts: adopts, logs: logs, keys: keys}
-}
-
-// Answer implements [api.PeerPort].
-func (n *apiNode) Answer(ctx context.Context, from, method string, body []byte) ([]byte, error) {
-	if err := n.MayAsk(from); err != nil && slices.Contains([]string{methodManageable, methodConnect, methodReaches, methodReplication, methodLogLevel, methodKeys}, method) {
-		return nil, err
-	}
-	if method == methodConnect || method == methodLogLevel { // a user wants these changes //mutant:demoted-node-hides-from-logs
-		if err := n.SpeaksForUsers(from); err != nil {
-			return nil, err
-		}
-	}
-	switch method {
-	case methodManageable:
-		return answering(ctx, body, n.adopts.here)
-	case methodConnect:
-		return answering(ctx, body, n.adopts.connectHere)
-	case methodReaches:
-		return n.adopts.answerReaches(ctx, body)
-	case methodReplication:
-		return n.adopts.answerReplication()
-	case methodLogLevel:
-		return n.logs.answer(body)
-	case methodKeys:
-		return n.keys.Answer(body)
-	}
-	return n.Process.Answer(ctx, from, method, body)
-}
-
-var _ api.Node = (*apiNode)(nil)
-
-// ready returns why this node should get no requests, or nil. For example, it knows no
-// leader, its disk hangs, or its drivers are not ready.
-func (n *apiNode) ready() error {
-	if disk := n.Process.Status().Disk; !disk.StalledSince.IsZero() {
-		return fmt.Errorf("the disk under %s has not answered for %v", disk.Dir, time.Since(disk.StalledSince).Round(time.Millisecond))
-	}
-	if err := n.Expelled(); err != nil {
-		return err
-	}
-	if n.Process.Status().Leader == "" {
-		return fsm.ErrNoLeader
-	}
-	if err := n.Lags(); err != nil {
-		return err
-	}
-	err := n.hosts.Ready()
-	if refused := n.LeaseRefused(); err != nil && refused != nil {
-		return fmt.Errorf("%w: %s", err, explain.Error(refused))
-	}
-	return err
-}
-
-// Status implements [api.Node].
-func (n *apiNode) Status() api.Status {
-	s := n.Process.Status()
-	refused := make([]api.RefusedPeer, len(s.Refused))
-	for i, p := range s.Refused {
-		refused[i] = api.RefusedPeer(p)
-	}
-	return api.Status{
-		Node: s.Node, Deployment: s.Deployment, Leader: s.Leader, Term: s.Term,
-		AppliedIndex: s.AppliedIndex, CommitIndex: s.CommitIndex, Ready: n.ready() == nil, LastContact: s.LastContact,
-		Disk:    api.Disk{Dir: s.Disk.Dir, StalledSince: s.Disk.StalledSince, FreeBytes: s.Disk.Free, ReserveBytes: s.Disk.Reserve},
-		Refused: refused, Expelled: n.Expelled() != nil, Tolerance: s.Tolerance, NotStarted: s.NotStarted,
-	}
-}
-
-// Peers implements [api.Node].
-func (n *apiNode) Peers(context.Context) ([]api.Peer, error) {
-	seen, err := n.Process.Peers()
-	if err != nil {
-		return nil, err
-	}
-	peers := make([]api.Peer, len(seen))
-	for i, p := range seen {
-		peers[i] = api.Peer{
-			ID: p.ID, Raft: p.Raft, Dialled: p.Dialled, Failure: p.Failure, LastContact: p.LastContact, API: p.API, Gossip: p.Gossip, Site: p.Site, Voter: p.Voter, NoVote: p.NoVote, Leader: p.Leader, Alive: p.Alive,
-			LastTerm: p.End.Term, LastIndex: p.End.Index, Release: p.Release, Format: uint8(p.Format), //nolint:gosec // formats are small
-		}
-	}
-	return peers, nil
-}
-
-// Upgrade implements [api.Node].
-func (n *apiNode) Upgrade(context.Context) (api.Upgrade, error) {
-	u, err := n.Process.Upgrade()
-	nodes := make([]api.NodeFormat, len(u.Nodes))
-	for i, node := range u.Nodes {
-		nodes[i] = api.NodeFormat(node)
-	}
-	return api.Upgrade{Finalized: u.Finalized, Next: u.Next, Due: u.Due, Nodes: nodes}, err
-}
-
-// Presence implements [api.Node].
-func (n *apiNode) Presence(ctx context.Context) (map[string]api.Presence, error) {
-	seen, err := n.Process.Presence(ctx)
-	if err != nil {
-		return nil, err
-	}
-	all := make(map[string]api.Presence, len(seen))
-	for host, p := range seen {
-		all[host] = api.Presence(p)
-	}
-	return all, nil
 }

@@ -9,6 +9,7 @@ import (
 	"github.com/hashicorp/go-hclog"
 
 	"github.com/lockstep-storage/lockstep/api"
+	"github.com/lockstep-storage/lockstep/cmd/internal/members"
 	"github.com/lockstep-storage/lockstep/cmd/internal/webhook"
 	"github.com/lockstep-storage/lockstep/fsm"
 	"github.com/lockstep-storage/lockstep/raftnode"
@@ -30,10 +31,10 @@ type observer struct {
 	before   map[string]string // what the last look found
 }
 
-func newObserver(adopts *adoption, webhooks *webhook.Webhooks, logger hclog.Logger) *observer {
+func newObserver(process *raftnode.Process, ask *members.Members, webhooks *webhook.Webhooks, logger hclog.Logger) *observer {
 	return &observer{
-		process: adopts.process, targets: adopts.measured, borrow: adopts.borrow, webhooks: webhooks,
-		logger: logger.Named("observer"), node: adopts.process.Status().Node,
+		process: process, targets: ask.Measured, borrow: ask.Borrow, webhooks: webhooks,
+		logger: logger.Named("observer"), node: process.Status().Node,
 	}
 }
 

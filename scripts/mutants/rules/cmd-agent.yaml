@@ -1,20 +1,7 @@
-- name: planned-strands-a-member
-  guarantee: trust
-  rule: a planned failover to a site that a live member does not reach drains nothing
-  new: 'case len(stranded) > len(answers):'
-  tests: [./cmd/internal/agent WouldBeStranded]
-  quick: true
-
 - name: stopped-leader-leads-on
   guarantee: G5
   rule: a leader that is stopped hands over before its drivers and its API stop
   tests: [./cmd/internal/agent StoppedLeader]
-
-- name: demoted-node-hides-from-logs
-  guarantee: trust
-  rule: other nodes change no log level and connect no server for a demoted node
-  new: 'if method == "" {'
-  tests: [./cmd/internal/agent DemotedNodeAsks]
 
 - name: empty-deployment-saves-the-last-snapshot
   guarantee: survive

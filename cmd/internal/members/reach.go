@@ -1,8 +1,7 @@
-package agent
+package members
 
 import (
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"strings"
@@ -13,10 +12,6 @@ import (
 	"github.com/lockstep-storage/lockstep/fsm"
 	"github.com/lockstep-storage/lockstep/fsm/explain"
 )
-
-// methodReaches asks a node whether its service in a cluster reaches the sites of a failover.
-// The node does not forward the question.
-const methodReaches = "reaches"
 
 const (
 	// reachTimeout is how long all members together may take to answer.
@@ -41,17 +36,13 @@ type reachAnswer struct {
 	err  error
 }
 
-// reaches returns why a planned failover from one site to another should not begin: no
+// Reaches returns why a planned failover from one site to another should not begin: no
 // member of the cluster could execute it, or it would strand a member that does not reach
 // the target. Without a site to leave, it looks at the target alone.
-func (a *adoption) reaches(ctx context.Context, cluster, from, to string) error {
+func (m *Members) Reaches(ctx context.Context, cluster, from, to string) error {
 	ctx, cancel := context.WithTimeout(ctx, reachTimeout)
 	defer cancel()
-	question, err := json.Marshal(reachQuestion{cluster, to, from})
-	if err != nil {
-		return fmt.Errorf("ask for site %q: %w", to, err)
-	}
-	peers, err := a.others(cluster)
+	peers, err := m.others(cluster)
 	if err != nil {
 		return err
 	}
@@ -65,10 +56,10 @@ func (a *adoption) reaches(ctx context.Context, cluster, from, to string) error 
 			}
 		})
 	}
-	ask(0, a.process.Status().Node, func() error { return a.hosts.Reaches(ctx, cluster, from, to) })
+	ask(0, m.node, func() error { return m.hosts.Reaches(ctx, cluster, from, to) })
 	for i, p := range peers {
 		ask(i+1, p.ID, func() error {
-			_, err := a.peers.Ask(ctx, p.ID, p.API, methodReaches, question)
+			_, err := m.reaches.ask(ctx, p, reachQuestion{cluster, to, from})
 			return err
 		})
 	}
@@ -139,29 +130,12 @@ func reasons(answers []reachAnswer) string {
 	return strings.Join(order[:min(len(order), maxReasons)], "; ")
 }
 
-// answerReaches answers the question of another node. It returns a refusal, so that the
-// user sees the driver's message.
-func (a *adoption) answerReaches(ctx context.Context, body []byte) ([]byte, error) {
-	var q reachQuestion
-	if err := json.Unmarshal(body, &q); err != nil {
-		return nil, fmt.Errorf("question: %w: %w", fsm.ErrInvalid, err)
+// reachesHere answers another node. It returns a refusal, so that the user sees the driver's
+// message.
+func (m *Members) reachesHere(ctx context.Context, q reachQuestion) (struct{}, error) {
+	err := m.hosts.Reaches(ctx, q.Cluster, q.From, q.Site)
+	if err != nil && !driverhost.OutOfReach(err, q.Site) && !driverhost.OutOfReach(err, q.From) {
+		err = &fsm.Refusal{Code: fsm.ErrConflict, Message: err.Error()}
 	}
-	err := a.hosts.Reaches(ctx, q.Cluster, q.From, q.Site)
-	if driverhost.OutOfReach(err, q.Site) || driverhost.OutOfReach(err, q.From) {
-		return nil, err
-	}
-	if err != nil {
-		return nil, &fsm.Refusal{Code: fsm.ErrConflict, Message: err.Error()}
-	}
-	return []byte("{}"), nil
-}
-
-// space returns the size and the free space of the site in use, in GiB, as this node's
-// service in a cluster last measured them. A value below zero is unknown.
-func (a *adoption) space(cluster string) (total, free float64) {
-	host, _ := a.hosts.Serves(cluster)
-	if s, ok := a.hosts.Stats()[host]; ok {
-		return s.TotalCapacityGiB, s.FreeCapacityGiB
-	}
-	return -1, -1
+	return struct{}{}, err
 }

@@ -1,8 +1,7 @@
-package agent
+package members
 
 import (
 	"context"
-	"encoding/json"
 	"slices"
 	"sync"
 	"time"
@@ -11,11 +10,7 @@ import (
 	"github.com/lockstep-storage/lockstep/raftnode"
 )
 
-// methodReplication asks a node what its services last measured of their targets. The node
-// does not forward the question.
-const methodReplication = "replication"
-
-// measurements answers that question.
+// measurements is what the services of a node last measured of their targets.
 type measurements struct {
 	Now       time.Time                    `json:"now"` // on the clock that dates them
 	ByCluster map[string][]api.Replication `json:"by_cluster"`
@@ -28,21 +23,21 @@ type borrowed struct {
 	byCluster map[string][]api.Replication
 }
 
-// replication returns the last measurements of a cluster's targets: those of this node's
+// Replication returns the last measurements of a cluster's targets: those of this node's
 // service, or else those of another member.
-func (a *adoption) replication(cluster string) []api.Replication {
-	if own := a.measured(cluster); own != nil {
+func (m *Members) Replication(cluster string) []api.Replication {
+	if own := m.Measured(cluster); own != nil {
 		return own
 	}
-	a.borrowed.mu.Lock()
-	defer a.borrowed.mu.Unlock()
-	return a.borrowed.byCluster[cluster]
+	m.borrowed.mu.Lock()
+	defer m.borrowed.mu.Unlock()
+	return m.borrowed.byCluster[cluster]
 }
 
-// measured returns what this node's service in a cluster last measured of its targets.
-func (a *adoption) measured(cluster string) []api.Replication {
+// Measured returns what this node's service in a cluster last measured of its targets.
+func (m *Members) Measured(cluster string) []api.Replication {
 	var all []api.Replication
-	for _, r := range a.hosts.Replication(cluster) {
+	for _, r := range m.hosts.Replication(cluster) {
 		observed := r.ObservedAt
 		if observed.IsZero() {
 			observed = r.At
@@ -55,30 +50,30 @@ func (a *adoption) measured(cluster string) []api.Replication {
 	return all
 }
 
-func (a *adoption) answerReplication() ([]byte, error) {
+func (m *Members) replicationHere(context.Context, struct{}) (measurements, error) {
 	answer := measurements{Now: time.Now(), ByCluster: map[string][]api.Replication{}}
-	for cl := range a.process.Applied().Clusters() {
-		if own := a.measured(cl.Name); own != nil {
+	for cl := range m.process.Applied().Clusters() {
+		if own := m.Measured(cl.Name); own != nil {
 			answer.ByCluster[cl.Name] = own
 		}
 	}
-	return json.Marshal(answer)
+	return answer, nil
 }
 
-// borrow asks other members for the measurements that this node lacks, each node at most
+// Borrow asks other members for the measurements that this node lacks, each node at most
 // once. If no member of a cluster answers, its last measurements stay, and grow old.
-func (a *adoption) borrow(ctx context.Context) {
-	state, answers := a.process.Applied(), map[string]measurements{}
+func (m *Members) Borrow(ctx context.Context) {
+	state, answers := m.process.Applied(), map[string]measurements{}
 	next := map[string][]api.Replication{}
 	for cl := range state.Clusters() {
-		if a.measured(cl.Name) != nil || len(state.Targets(cl.Name)) == 0 {
+		if m.Measured(cl.Name) != nil || len(state.Targets(cl.Name)) == 0 {
 			continue
 		}
-		next[cl.Name] = a.replication(cl.Name)
-		others, _ := a.others(cl.Name) // without them, there is no node to ask
+		next[cl.Name] = m.Replication(cl.Name)
+		others, _ := m.others(cl.Name) // without them, there is no node to ask
 		for _, p := range others {
 			if _, asked := answers[p.ID]; !asked {
-				answers[p.ID] = a.measurementsOf(ctx, p)
+				answers[p.ID] = m.measurementsOf(ctx, p)
 			}
 			if found := answers[p.ID].of(cl.Name, p.ID); found != nil {
 				next[cl.Name] = found
@@ -86,18 +81,16 @@ func (a *adoption) borrow(ctx context.Context) {
 			}
 		}
 	}
-	a.borrowed.mu.Lock()
-	defer a.borrowed.mu.Unlock()
-	a.borrowed.byCluster = next
+	m.borrowed.mu.Lock()
+	defer m.borrowed.mu.Unlock()
+	m.borrowed.byCluster = next
 }
 
 // measurementsOf returns the measurements of a node, or none if it does not answer.
-func (a *adoption) measurementsOf(ctx context.Context, p raftnode.PeerStatus) (answer measurements) {
+func (m *Members) measurementsOf(ctx context.Context, p raftnode.PeerStatus) measurements {
 	ctx, cancel := context.WithTimeout(ctx, time.Second)
 	defer cancel()
-	if text, err := a.peers.Ask(ctx, p.ID, p.API, methodReplication, nil); err != nil || json.Unmarshal(text, &answer) != nil {
-		return measurements{}
-	}
+	answer, _ := m.replication.ask(ctx, p, struct{}{})
 	return answer
 }
 

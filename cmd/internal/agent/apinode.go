@@ -1,0 +1,105 @@
+package agent
+
+import (
+	"context"
+	"fmt"
+	"time"
+
+	"github.com/lockstep-storage/lockstep/api"
+	"github.com/lockstep-storage/lockstep/cmd/internal/members"
+	"github.com/lockstep-storage/lockstep/driverhost"
+	"github.com/lockstep-storage/lockstep/fsm"
+	"github.com/lockstep-storage/lockstep/fsm/explain"
+	"github.com/lockstep-storage/lockstep/raftnode"
+)
+
+// apiNode adapts a node to the interfaces of package api.
+type apiNode struct {
+	*raftnode.Process
+	hosts   *driverhost.Host
+	peers   *api.PeerClient
+	members *members.Members
+}
+
+// Answer implements [api.PeerPort].
+func (n *apiNode) Answer(ctx context.Context, from, method string, body []byte) ([]byte, error) {
+	return n.members.Answer(ctx, from, method, body)
+}
+
+var _ api.Node = (*apiNode)(nil)
+
+// ready returns why this node should get no requests, or nil. For example, it knows no
+// leader, its disk hangs, or its drivers are not ready.
+func (n *apiNode) ready() error {
+	if disk := n.Process.Status().Disk; !disk.StalledSince.IsZero() {
+		return fmt.Errorf("the disk under %s has not answered for %v", disk.Dir, time.Since(disk.StalledSince).Round(time.Millisecond))
+	}
+	if err := n.Expelled(); err != nil {
+		return err
+	}
+	if n.Process.Status().Leader == "" {
+		return fsm.ErrNoLeader
+	}
+	if err := n.Lags(); err != nil {
+		return err
+	}
+	err := n.hosts.Ready()
+	if refused := n.LeaseRefused(); err != nil && refused != nil {
+		return fmt.Errorf("%w: %s", err, explain.Error(refused))
+	}
+	return err
+}
+
+// Status implements [api.Node].
+func (n *apiNode) Status() api.Status {
+	s := n.Process.Status()
+	refused := make([]api.RefusedPeer, len(s.Refused))
+	for i, p := range s.Refused {
+		refused[i] = api.RefusedPeer(p)
+	}
+	return api.Status{
+		Node: s.Node, Deployment: s.Deployment, Leader: s.Leader, Term: s.Term,
+		AppliedIndex: s.AppliedIndex, CommitIndex: s.CommitIndex, Ready: n.ready() == nil, LastContact: s.LastContact,
+		Disk:    api.Disk{Dir: s.Disk.Dir, StalledSince: s.Disk.StalledSince, FreeBytes: s.Disk.Free, ReserveBytes: s.Disk.Reserve},
+		Refused: refused, Expelled: n.Expelled() != nil, Tolerance: s.Tolerance, NotStarted: s.NotStarted,
+	}
+}
+
+// Peers implements [api.Node].
+func (n *apiNode) Peers(context.Context) ([]api.Peer, error) {
+	seen, err := n.Process.Peers()
+	if err != nil {
+		return nil, err
+	}
+	peers := make([]api.Peer, len(seen))
+	for i, p := range seen {
+		peers[i] = api.Peer{
+			ID: p.ID, Raft: p.Raft, Dialled: p.Dialled, Failure: p.Failure, LastContact: p.LastContact, API: p.API, Gossip: p.Gossip, Site: p.Site, Voter: p.Voter, NoVote: p.NoVote, Leader: p.Leader, Alive: p.Alive,
+			LastTerm: p.End.Term, LastIndex: p.End.Index, Release: p.Release, Format: uint8(p.Format), //nolint:gosec // formats are small
+		}
+	}
+	return peers, nil
+}
+
+// Upgrade implements [api.Node].
+func (n *apiNode) Upgrade(context.Context) (api.Upgrade, error) {
+	u, err := n.Process.Upgrade()
+	nodes := make([]api.NodeFormat, len(u.Nodes))
+	for i, node := range u.Nodes {
+		nodes[i] = api.NodeFormat(node)
+	}
+	return api.Upgrade{Finalized: u.Finalized, Next: u.Next, Due: u.Due, Nodes: nodes}, err
+}
+
+// Presence implements [api.Node].
+func (n *apiNode) Presence(ctx context.Context) (map[string]api.Presence, error) {
+	seen, err := n.Process.Presence(ctx)
+	if err != nil {
+		return nil, err
+	}
+	all := make(map[string]api.Presence, len(seen))
+	for host, p := range seen {
+		all[host] = api.Presence(p)
+	}
+	return all, nil
+}

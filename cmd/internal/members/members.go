@@ -1,0 +1,92 @@
+// Package members asks other nodes for what only they know, and answers their questions. Most
+// questions go to the members of a cluster, because only their drivers reach its storage. A
+// question needs no leader, and no node forwards one.
+package members
+
+import (
+	"context"
+	"encoding/json"
+	"slices"
+
+	"github.com/hashicorp/go-hclog"
+
+	"github.com/lockstep-storage/lockstep/api"
+	"github.com/lockstep-storage/lockstep/cmd/internal/seal"
+	"github.com/lockstep-storage/lockstep/driverhost"
+	"github.com/lockstep-storage/lockstep/fsm"
+	"github.com/lockstep-storage/lockstep/raftnode"
+)
+
+// Members is one node's end of the questions.
+type Members struct {
+	node    string
+	process *raftnode.Process
+	hosts   *driverhost.Host
+	peers   raftnode.Asker
+	logger  hclog.Logger
+
+	manageable  question[manageableQuestion, []api.Existing]
+	connect     question[connectQuestion, json.RawMessage]
+	reaches     question[reachQuestion, struct{}]
+	replication question[struct{}, measurements]
+	logLevel    question[string, string]
+	handlers    map[string]handler // by method
+
+	borrowed borrowed
+}
+
+// New declares the questions. Nodes of different releases ask each other, so a method and its
+// JSON must not change. The logger is the one whose level [Members.LogLevel] sets.
+func New(process *raftnode.Process, hosts *driverhost.Host, peers raftnode.Asker, keys *seal.Ring, logger hclog.Logger) *Members {
+	m := &Members{node: process.Status().Node, process: process, hosts: hosts, peers: peers, logger: logger, handlers: map[string]handler{}}
+	m.manageable = declare(m, "manageable", anyNode, m.manageableHere)
+	m.connect = declare(m, "connect", forUsers, m.connectHere)
+	m.reaches = declare(m, "reaches", anyNode, m.reachesHere)
+	m.replication = declare(m, "replication", anyNode, m.replicationHere)
+	m.logLevel = declare(m, "log_level", forUsers, m.logLevelHere)
+	m.handlers[methodKeys] = handler{anyNode, func(_ context.Context, body []byte) ([]byte, error) { return keys.Answer(body) }}
+	return m
+}
+
+// Answer implements [api.PeerPort]. It leaves the methods that it does not know to raftnode.
+func (m *Members) Answer(ctx context.Context, from, method string, body []byte) ([]byte, error) {
+	h, ok := m.handlers[method]
+	if !ok {
+		return m.process.Answer(ctx, from, method, body)
+	}
+	if err := m.process.MayAsk(from); err != nil {
+		return nil, err
+	}
+	if h.askers == forUsers { //mutant:demoted-node-hides-from-logs
+		if err := m.process.SpeaksForUsers(from); err != nil {
+			return nil, err
+		}
+	}
+	return h.answer(ctx, body)
+}
+
+// others returns the other live nodes that have a service in the cluster.
+func (m *Members) others(cluster string) ([]raftnode.PeerStatus, error) {
+	peers, err := m.process.Peers()
+	return slices.DeleteFunc(peers, func(p raftnode.PeerStatus) bool { return p.ID == m.node || !p.Alive || !m.serves(p.ID, cluster) }), err
+}
+
+// serves reports whether a node has a service in the cluster.
+func (m *Members) serves(node, cluster string) (serves bool) {
+	m.process.View(func(s *fsm.State) {
+		for svc := range s.Members(cluster) {
+			serves = serves || svc.Node == node
+		}
+	})
+	return serves
+}
+
+// Space returns the size and the free space of the site in use, in GiB, as this node's
+// service in a cluster last measured them. A value below zero is unknown.
+func (m *Members) Space(cluster string) (total, free float64) {
+	host, _ := m.hosts.Serves(cluster)
+	if s, ok := m.hosts.Stats()[host]; ok {
+		return s.TotalCapacityGiB, s.FreeCapacityGiB
+	}
+	return -1, -1
+}

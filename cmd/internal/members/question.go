@@ -1,0 +1,95 @@
+package members
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+
+	"github.com/lockstep-storage/lockstep/fsm"
+	"github.com/lockstep-storage/lockstep/raftnode"
+)
+
+// askers says which nodes of the deployment may ask a question.
+type askers uint8
+
+const (
+	forUsers askers = iota // a user wants a change, so a demoted node may not ask
+	anyNode
+)
+
+// handler answers a question in the form that it has on the wire.
+type handler struct {
+	askers askers
+	answer func(context.Context, []byte) ([]byte, error)
+}
+
+// question asks for an A with a Q. Both travel as JSON.
+type question[Q, A any] struct {
+	members *Members
+	method  string
+	here    func(context.Context, Q) (A, error) // this node's answer
+}
+
+// declare makes m answer a question, and returns the means to ask it.
+func declare[Q, A any](m *Members, method string, from askers, here func(context.Context, Q) (A, error)) question[Q, A] {
+	q := question[Q, A]{m, method, here}
+	m.handlers[method] = handler{from, q.answer}
+	return q
+}
+
+func (q question[Q, A]) answer(ctx context.Context, body []byte) ([]byte, error) {
+	var about Q
+	if _, bare := any(about).(struct{}); !bare { // 94e01b46 sends such a question without a body
+		if err := json.Unmarshal(body, &about); err != nil {
+			return nil, fmt.Errorf("question: %w: %w", fsm.ErrInvalid, err)
+		}
+	}
+	answer, err := q.here(ctx, about)
+	if err != nil {
+		return nil, err
+	}
+	return json.Marshal(answer)
+}
+
+// ask asks another node.
+func (q question[Q, A]) ask(ctx context.Context, p raftnode.PeerStatus, about Q) (A, error) {
+	var answer, none A
+	body, err := json.Marshal(about)
+	if err != nil {
+		return none, fmt.Errorf("question %q: %w", q.method, err)
+	}
+	if body, err = q.members.peers.Ask(ctx, p.ID, p.API, q.method, body); err != nil {
+		return none, err
+	}
+	if err := json.Unmarshal(body, &answer); err != nil {
+		return none, fmt.Errorf("answer of node %q: %w", p.ID, err)
+	}
+	return answer, nil
+}
+
+// askAny asks this node's service in a cluster, and then the other members one by one until one
+// answers. It returns the error of the last.
+func (q question[Q, A]) askAny(ctx context.Context, cluster string, about Q) (A, error) {
+	answer, err := q.here(ctx, about)
+	if err == nil {
+		return answer, nil
+	}
+	others, unknown := q.members.others(cluster)
+	if unknown != nil {
+		return answer, unknown
+	}
+	for _, p := range others {
+		if answer, err = q.ask(ctx, p, about); err == nil {
+			break
+		}
+	}
+	return answer, err
+}
+
+// asRefusal turns an internal error into a refusal, so that the user sees the driver's message.
+func asRefusal(err error) error {
+	if fsm.CodeOf(err) == fsm.ErrInternal {
+		return &fsm.Refusal{Code: fsm.ErrConflict, Message: err.Error()}
+	}
+	return err
+}
