@@ -3,7 +3,7 @@ package yamlfile
 import "github.com/goccy/go-yaml/token"
 
 // The library's parser needs time or memory by the square of each of these numbers, so they
-// are checked before it runs. docs/configuration.md states them.
+// are checked before it runs. docs/reference/configuration.md states them.
 const (
 	maxTokens = 250_000 // words and signs; 1 MiB of tokens has about half as many
 	maxDepth  = 32      // levels of lists and mappings

@@ -47,7 +47,10 @@ func (d *deployment) metrics() (offer, error) {
 func documentedMetrics(t *testing.T, r version) (usual, ofOldSites offer) {
 	t.Helper()
 	usual, ofOldSites = offer{}, offer{}
-	page, err := os.ReadFile(filepath.Join(r.source, "docs/metrics.md"))
+	page, err := os.ReadFile(filepath.Join(r.source, "docs/reference/metrics.md"))
+	if errors.Is(err, fs.ErrNotExist) {
+		page, err = os.ReadFile(filepath.Join(r.source, "docs/metrics.md")) // its place in 94e01b46
+	}
 	if errors.Is(err, fs.ErrNotExist) {
 		return usual, ofOldSites
 	}
@@ -63,7 +66,7 @@ func documentedMetrics(t *testing.T, r version) (usual, ofOldSites offer) {
 		}
 	}
 	if len(usual) == 0 {
-		t.Fatal("found no metric in docs/metrics.md: mend this check")
+		t.Fatal("found no metric in metrics.md: mend this check")
 	}
 	return usual, ofOldSites
 }

@@ -42,8 +42,9 @@ func readRunbooks(t *testing.T) (all []*runbook) {
 	if err != nil {
 		t.Fatal(err)
 	}
+	books, _, _ := strings.Cut(string(page), "\n## States and messages\n") // only tables follow
 	inside := false
-	for line := range strings.Lines(string(page)) {
+	for line := range strings.Lines(books) {
 		line = strings.TrimRight(line, "\n")
 		title, heading := strings.CutPrefix(line, "## ")
 		switch {

@@ -17,7 +17,7 @@ type rule struct {
 // all suites due: so do go.mod, the Makefile and the gate itself.
 func table() []rule {
 	return []rule{
-		{"docs/metrics.md docs/operating.md docs/runbooks.md", "monitoring"},
+		{"docs/reference/metrics.md docs/failover.md docs/operating.md docs/runbooks.md", "monitoring"},
 		{"docs/drivers.md", "cinder"},
 		{"scripts/model/", "model"},
 		{"*.md docs/ LICENSE .ci/base .editorconfig .gitignore .golangci.yml", ""},

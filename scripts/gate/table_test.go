@@ -58,7 +58,7 @@ func TestTableMapsPathsToSuites(t *testing.T) {
 		".ci/base":                      "",
 		"README.md":                     "",
 		"api/server_test.go":            "",
-		"docs/metrics.md":               "monitoring",
+		"docs/reference/metrics.md":     "monitoring",
 		"driverhost/rbd/driver_test.go": "ceph",
 		"driverhost/file/sync.go":       "sweeps root keep drivers diskfaults",
 	} {

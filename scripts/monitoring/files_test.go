@@ -17,7 +17,7 @@ import (
 
 const (
 	docs        = "../../docs/"
-	metricsPage = docs + "metrics.md"
+	metricsPage = docs + "reference/metrics.md"
 )
 
 // alert is a rule of rules.yaml.
@@ -88,12 +88,29 @@ func TestAlertsLeadToARunbook(t *testing.T) {
 		}
 		path, ok := strings.CutPrefix(a.Annotations["runbook_url"], "https://github.com/lockstep-storage/lockstep/blob/main/docs/")
 		page, anchor, _ := strings.Cut(path, "#")
-		if !ok || page != "runbooks.md" && page != "operating.md" {
-			t.Errorf("%s: runbook_url %q must be in runbooks.md or operating.md", a.Alert, a.Annotations["runbook_url"])
+		if !ok || !slices.Contains([]string{"runbooks.md", "failover.md", "operating.md"}, page) {
+			t.Errorf("%s: runbook_url %q must be in runbooks.md, failover.md or operating.md", a.Alert, a.Annotations["runbook_url"])
 			continue
 		}
 		if !slices.Contains(anchors(read(t, filepath.Join(docs, page))), anchor) {
 			t.Errorf("%s: %s has no section %q", a.Alert, page, anchor)
+		}
+	}
+}
+
+// Operators keep the rules of 94e01b46, whose links lead to the newest pages.
+func TestLinksOfReleasedAlertsStillWork(t *testing.T) {
+	t.Parallel()
+	for name, released := range map[string]string{
+		"runbooks.md": "a-cluster-is-held a-driver-is-stuck one-node-is-gone the-storage-is-ahead there-is-no-leader",
+		"operating.md": `after-a-forced-failover back-up before-a-site-is-lost certificates-tokens-and-policies fail-over logs
+			phases-of-a-failover states-of-a-member webhooks when-an-agent-does-not-start-or-ends-by-itself who-did-what`,
+	} {
+		page := read(t, docs+name)
+		for anchor := range strings.FieldsSeq(released) {
+			if !slices.Contains(anchors(page), anchor) && !strings.Contains(page, `<a id="`+anchor+`">`) {
+				t.Errorf("%s has lost the anchor %q", name, anchor)
+			}
 		}
 	}
 }

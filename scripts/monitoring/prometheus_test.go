@@ -21,7 +21,7 @@ import (
 	"github.com/lockstep-storage/lockstep/scripts/internal/freeport"
 )
 
-var update = flag.Bool("update", false, "write the table of docs/metrics.md")
+var update = flag.Bool("update", false, "write the table of docs/reference/metrics.md")
 
 // prometheus is a real server that watches a deployment as docs/operating.md says.
 type prometheus struct {
@@ -146,7 +146,7 @@ func (d *deployment) metrics(client *http.Client) string {
 }
 
 // A healthy deployment causes no alert. After a failover, every panel of the dashboard has
-// data, and the nodes export the metrics of docs/metrics.md and no others. What breaks then
+// data, and the nodes export the metrics of docs/reference/metrics.md and no others. What breaks then
 // is noticed, even if no leader is left.
 func TestRealDeployment(t *testing.T) {
 	d := found(t)
@@ -188,7 +188,7 @@ var (
 	tableInDoc = regexp.MustCompile(`(?s)\| metric \|.*\|\n`)
 )
 
-// comparePage compares the table of docs/metrics.md with what a node exported, at one time
+// comparePage compares the table of docs/reference/metrics.md with what a node exported, at one time
 // or another.
 func comparePage(t *testing.T, exported string) {
 	t.Helper()

@@ -40,20 +40,20 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "Node {{ $labels.instance }} is not ready to serve. lockstep status says why."
-          runbook_url: https://github.com/lockstep-storage/lockstep/blob/main/docs/operating.md#states-of-a-member
+          runbook_url: https://github.com/lockstep-storage/lockstep/blob/main/docs/runbooks.md#states-of-a-member
       - alert: LockstepDiskHangs
         expr: lockstep_disk_stalled == 1
         labels: {severity: critical}
         annotations:
           summary: "The disk of node {{ $labels.instance }} does not answer."
-          runbook_url: https://github.com/lockstep-storage/lockstep/blob/main/docs/operating.md#when-an-agent-does-not-start-or-ends-by-itself
+          runbook_url: https://github.com/lockstep-storage/lockstep/blob/main/docs/runbooks.md#when-an-agent-does-not-start-or-ends-by-itself
       - alert: LockstepDiskFills
         expr: lockstep_disk_free_bytes < 4 * lockstep_disk_reserve_bytes
         for: 5m
         labels: {severity: warning}
         annotations:
           summary: "Node {{ $labels.instance }} has {{ $value | humanize1024 }}B left on disk. It will soon refuse new volumes."
-          runbook_url: https://github.com/lockstep-storage/lockstep/blob/main/docs/operating.md#when-an-agent-does-not-start-or-ends-by-itself
+          runbook_url: https://github.com/lockstep-storage/lockstep/blob/main/docs/runbooks.md#when-an-agent-does-not-start-or-ends-by-itself
       - alert: LockstepErrors
         expr: |
           sum by (job) (rate(lockstep_http_request_duration_seconds_count{code=~"5..", route!~"/readyz|/healthcheck|/internal/.*"}[5m]))
@@ -92,21 +92,21 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "Cluster {{ $labels.cluster }} has members in state {{ $labels.state }}: {{ $value }}."
-          runbook_url: https://github.com/lockstep-storage/lockstep/blob/main/docs/operating.md#states-of-a-member
+          runbook_url: https://github.com/lockstep-storage/lockstep/blob/main/docs/runbooks.md#states-of-a-member
       - alert: LockstepClusterDisabled
         expr: max by (job, cluster) (lockstep_cluster_disabled) == 1
         for: 1h
         labels: {severity: info}
         annotations:
           summary: "Cluster {{ $labels.cluster }} takes no new volumes. After a failover, lockstep cluster enable allows them."
-          runbook_url: https://github.com/lockstep-storage/lockstep/blob/main/docs/operating.md#fail-over
+          runbook_url: https://github.com/lockstep-storage/lockstep/blob/main/docs/failover.md#fail-over
       - alert: LockstepFailoverSlow
         expr: 'max by (job, phase) (lockstep_failovers{phase=~"draining|promoting|switching"}) > 0'
         for: 10m
         labels: {severity: critical}
         annotations:
           summary: "A failover has been {{ $labels.phase }} for ten minutes."
-          runbook_url: https://github.com/lockstep-storage/lockstep/blob/main/docs/operating.md#phases-of-a-failover
+          runbook_url: https://github.com/lockstep-storage/lockstep/blob/main/docs/failover.md#phases-of-a-failover
       - alert: LockstepFailoverFailed
         expr: |
           max by (job) (lockstep_failovers{phase="failed"})
@@ -115,21 +115,21 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "A failover has failed. lockstep failovers list names it."
-          runbook_url: https://github.com/lockstep-storage/lockstep/blob/main/docs/operating.md#phases-of-a-failover
+          runbook_url: https://github.com/lockstep-storage/lockstep/blob/main/docs/failover.md#phases-of-a-failover
       - alert: LockstepOldSiteOpen
         expr: 'max by (job, cluster, backend_id) (lockstep_cluster_old_site{state="open"}) == 1'
         for: 1m
         labels: {severity: critical}
         annotations:
           summary: "Site {{ $labels.backend_id }}, which cluster {{ $labels.cluster }} has left, is back and still writable."
-          runbook_url: https://github.com/lockstep-storage/lockstep/blob/main/docs/operating.md#after-a-forced-failover
+          runbook_url: https://github.com/lockstep-storage/lockstep/blob/main/docs/failover.md#after-a-forced-failover
       - alert: LockstepOldSiteWaits
         expr: 'max by (job, cluster, backend_id) (lockstep_cluster_old_site{state="closed"}) == 1'
         for: 1h
         labels: {severity: warning}
         annotations:
           summary: "Site {{ $labels.backend_id }} does not follow cluster {{ $labels.cluster }} until you type lockstep reprotect."
-          runbook_url: https://github.com/lockstep-storage/lockstep/blob/main/docs/operating.md#after-a-forced-failover
+          runbook_url: https://github.com/lockstep-storage/lockstep/blob/main/docs/failover.md#after-a-forced-failover
   - name: lockstep-replication
     rules:
       - alert: LockstepTargetNotReady
@@ -138,7 +138,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "Cluster {{ $labels.cluster }} could not fail over to {{ $labels.backend_id }} now. An operator sees why with lockstep failover --plan."
-          runbook_url: https://github.com/lockstep-storage/lockstep/blob/main/docs/operating.md#fail-over
+          runbook_url: https://github.com/lockstep-storage/lockstep/blob/main/docs/failover.md#fail-over
       - alert: LockstepLagHigh
         expr: min by (job, cluster, backend_id) (lockstep_replication_lag_seconds) > 300
         for: 5m

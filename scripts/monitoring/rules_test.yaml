@@ -69,7 +69,7 @@ tests:
           - exp_labels: {severity: warning, job: lockstep, instance: "node1:9776"}
             exp_annotations:
               summary: "Node node1:9776 is not ready to serve. lockstep status says why."
-              runbook_url: https://github.com/lockstep-storage/lockstep/blob/main/docs/operating.md#states-of-a-member
+              runbook_url: https://github.com/lockstep-storage/lockstep/blob/main/docs/runbooks.md#states-of-a-member
   - name: LockstepDiskHangs
     interval: 1m
     input_series:
@@ -82,7 +82,7 @@ tests:
           - exp_labels: {severity: critical, job: lockstep, instance: "node1:9776"}
             exp_annotations:
               summary: "The disk of node node1:9776 does not answer."
-              runbook_url: https://github.com/lockstep-storage/lockstep/blob/main/docs/operating.md#when-an-agent-does-not-start-or-ends-by-itself
+              runbook_url: https://github.com/lockstep-storage/lockstep/blob/main/docs/runbooks.md#when-an-agent-does-not-start-or-ends-by-itself
   - name: LockstepDiskFills
     interval: 1m
     input_series:
@@ -96,7 +96,7 @@ tests:
           - exp_labels: {severity: warning, job: lockstep, instance: "node1:9776"}
             exp_annotations:
               summary: "Node node1:9776 has 96MiB left on disk. It will soon refuse new volumes."
-              runbook_url: https://github.com/lockstep-storage/lockstep/blob/main/docs/operating.md#when-an-agent-does-not-start-or-ends-by-itself
+              runbook_url: https://github.com/lockstep-storage/lockstep/blob/main/docs/runbooks.md#when-an-agent-does-not-start-or-ends-by-itself
   - name: LockstepErrors
     interval: 1m
     input_series:
@@ -164,7 +164,7 @@ tests:
           - exp_labels: {severity: warning, job: lockstep, cluster: "prod@files", state: error}
             exp_annotations:
               summary: "Cluster prod@files has members in state error: 2."
-              runbook_url: https://github.com/lockstep-storage/lockstep/blob/main/docs/operating.md#states-of-a-member
+              runbook_url: https://github.com/lockstep-storage/lockstep/blob/main/docs/runbooks.md#states-of-a-member
   - name: LockstepClusterDisabled
     interval: 1m
     input_series:
@@ -177,7 +177,7 @@ tests:
           - exp_labels: {severity: info, job: lockstep, cluster: "prod@files"}
             exp_annotations:
               summary: "Cluster prod@files takes no new volumes. After a failover, lockstep cluster enable allows them."
-              runbook_url: https://github.com/lockstep-storage/lockstep/blob/main/docs/operating.md#fail-over
+              runbook_url: https://github.com/lockstep-storage/lockstep/blob/main/docs/failover.md#fail-over
   - name: LockstepFailoverSlow
     interval: 1m
     input_series:
@@ -191,7 +191,7 @@ tests:
           - exp_labels: {severity: critical, job: lockstep, phase: promoting}
             exp_annotations:
               summary: "A failover has been promoting for ten minutes."
-              runbook_url: https://github.com/lockstep-storage/lockstep/blob/main/docs/operating.md#phases-of-a-failover
+              runbook_url: https://github.com/lockstep-storage/lockstep/blob/main/docs/failover.md#phases-of-a-failover
   - name: LockstepFailoverFailed
     interval: 1m
     input_series:
@@ -204,7 +204,7 @@ tests:
           - exp_labels: {severity: critical, job: lockstep}
             exp_annotations:
               summary: "A failover has failed. lockstep failovers list names it."
-              runbook_url: https://github.com/lockstep-storage/lockstep/blob/main/docs/operating.md#phases-of-a-failover
+              runbook_url: https://github.com/lockstep-storage/lockstep/blob/main/docs/failover.md#phases-of-a-failover
   - name: LockstepOldSiteOpen
     interval: 1m
     input_series:
@@ -218,7 +218,7 @@ tests:
           - exp_labels: {severity: critical, job: lockstep, cluster: "prod@files", backend_id: default}
             exp_annotations:
               summary: "Site default, which cluster prod@files has left, is back and still writable."
-              runbook_url: https://github.com/lockstep-storage/lockstep/blob/main/docs/operating.md#after-a-forced-failover
+              runbook_url: https://github.com/lockstep-storage/lockstep/blob/main/docs/failover.md#after-a-forced-failover
   - name: LockstepOldSiteWaits
     interval: 1m
     input_series:
@@ -232,7 +232,7 @@ tests:
           - exp_labels: {severity: warning, job: lockstep, cluster: "prod@files", backend_id: default}
             exp_annotations:
               summary: "Site default does not follow cluster prod@files until you type lockstep reprotect."
-              runbook_url: https://github.com/lockstep-storage/lockstep/blob/main/docs/operating.md#after-a-forced-failover
+              runbook_url: https://github.com/lockstep-storage/lockstep/blob/main/docs/failover.md#after-a-forced-failover
   - name: LockstepTargetNotReady
     interval: 1m
     input_series:
@@ -246,7 +246,7 @@ tests:
           - exp_labels: {severity: warning, job: lockstep, cluster: "prod@files", backend_id: site-b}
             exp_annotations:
               summary: "Cluster prod@files could not fail over to site-b now. An operator sees why with lockstep failover --plan."
-              runbook_url: https://github.com/lockstep-storage/lockstep/blob/main/docs/operating.md#fail-over
+              runbook_url: https://github.com/lockstep-storage/lockstep/blob/main/docs/failover.md#fail-over
   - name: LockstepLagHigh
     interval: 1m
     input_series:

@@ -31,7 +31,7 @@ var (
 
 // TestHistories injects random faults while clients request failovers and volumes. It then
 // repairs everything and checks that every guarantee held throughout. A seed identifies a
-// history; docs/robustness.md says what it does not determine.
+// history; docs/testing.md says what it does not determine.
 func TestHistories(t *testing.T) {
 	t.Parallel()
 	r := &runner{t: t, stats: NewCoverage(), began: time.Now()}

@@ -20,6 +20,11 @@ func TestTheCommandsOfThePagesExist(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+	reference, err := filepath.Glob("../../../docs/reference/*.md")
+	if err != nil {
+		t.Fatal(err)
+	}
+	pages = append(pages, reference...)
 	typed := regexp.MustCompile("(?m)(?:^ {4,}|^\\w*[$] (?:sudo -u lockstep )?|&& |; do |`)lockstep ([a-z][^\n#;&|`]*)")
 	found := 0
 	for _, path := range append(pages, "../../../README.md") {

@@ -106,14 +106,14 @@ func TestNoNodeAnswers(t *testing.T) {
 func TestExitCodesAreDocumented(t *testing.T) {
 	t.Parallel()
 	_, stdout, _ := run(t, "h:1", "help", "exit-codes")
-	page, err := os.ReadFile("../../../docs/operating.md")
+	page, err := os.ReadFile("../../../docs/reference/exit-codes.md")
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		t.Fatal(err)
 	}
 	for _, line := range strings.Split(strings.TrimSpace(stdout), "\n")[2:] {
 		code, meaning, _ := strings.Cut(strings.TrimSpace(line), "  ")
 		if len(code) != 1 || !strings.Contains(string(page), "| "+code+" | "+meaning+" |") {
-			t.Errorf("docs/operating.md does not explain exit code %q as %q", code, meaning)
+			t.Errorf("docs/reference/exit-codes.md does not explain exit code %q as %q", code, meaning)
 		}
 	}
 }

@@ -258,12 +258,12 @@ func FuzzParse(f *testing.F) {
 
 func TestDocsShowTheExample(t *testing.T) {
 	t.Parallel()
-	page, err := os.ReadFile("../../../docs/configuration.md")
+	page, err := os.ReadFile("../../../docs/reference/configuration.md")
 	if err != nil {
 		t.Fatal(err)
 	}
 	if !strings.Contains(string(page), "```yaml\n"+config.Example()+"```\n") {
-		t.Error("docs/configuration.md differs from 'lockstep config example'")
+		t.Error("docs/reference/configuration.md differs from 'lockstep config example'")
 	}
 }
 
