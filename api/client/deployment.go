@@ -32,6 +32,14 @@ type Status struct {
 	Keys                []string `json:"keys,omitempty"` // ids of the node's keys for the secrets of drivers
 
 	Recovered Recovery `json:"recovered,omitzero"` // zero if the deployment was never recovered
+	Quorum    Quorum   `json:"quorum,omitzero"`    // zero if the node's release does not report it
+}
+
+// Quorum counts the voters, as one node sees them. It needs no leader.
+type Quorum struct {
+	Voters int `json:"voters"`
+	Able   int `json:"able"`   // voters that can vote
+	Needed int `json:"needed"` // votes that elect a leader
 }
 
 // Recovery is an operator's decision to continue the deployment from one copy of its
@@ -76,6 +84,10 @@ type Peer struct {
 	LastIndex   uint64 `json:"last_index"`   // index of that entry, which may be uncommitted
 	Version     string `json:"version"`
 	Format      uint8  `json:"format"` // newest log format that the node can read
+
+	// Vote says whether a voter can vote: able, silent, emptied or incompatible. It is empty for
+	// a non-voter, and if the answering node's release does not report it.
+	Vote string `json:"vote,omitempty"`
 }
 
 // Peers returns the nodes of the deployment.
@@ -165,6 +177,10 @@ type Cluster struct {
 	// Replication is what the answering node's member last measured. It is empty if that
 	// node has no member in the cluster.
 	Replication []Replication `json:"replication"`
+
+	// Outlook has an entry for each site, the primary first. It is empty in events, and if the
+	// answering node's release does not report it.
+	Outlook []Outlook `json:"outlook,omitempty"`
 }
 
 // Replication is a member's last measurement of one replication target.

@@ -1,0 +1,43 @@
+package client
+
+import "time"
+
+// Outlook is the condition of one site of a cluster, and what a failover to it would do. It
+// rests on the last measurements. [Client.PlanFailover] asks the members again.
+type Outlook struct {
+	BackendID string   `json:"backend_id"`
+	InUse     bool     `json:"in_use"`
+	State     string   `json:"state"`   // one of the Site constants
+	Message   string   `json:"message"` // the state in a sentence
+	Error     string   `json:"error"`   // the driver's own words; empty if it reports no problem
+	Planned   Prospect `json:"planned"`
+	Forced    Prospect `json:"forced"`
+	Loss      Loss     `json:"loss,omitzero"` // zero unless a forced failover can work
+}
+
+// States of a site in an [Outlook].
+const (
+	SiteWorking   = "working"   // in use, and a member works with it
+	SiteFailing   = "failing"   // in use and answers, but no member can work with it, as when it is full
+	SiteLost      = "lost"      // in use, and no member reaches it
+	SiteFollowing = "following" // it follows the site in use
+	SiteStandby   = "standby"   // it answers, and the site that it would follow is lost
+	SiteBehind    = "behind"    // it answers, but does not follow the site in use
+	SiteAway      = "away"      // not in use, and does not answer
+	SiteUnknown   = "unknown"   // no member can tell
+)
+
+// Prospect says whether a failover in one mode can work now.
+type Prospect struct {
+	Possible bool   `json:"possible"`
+	WhyNot   string `json:"why_not"` // empty if it can
+}
+
+// Loss is what a forced failover would lose.
+type Loss struct {
+	Lag      string    `json:"lag"`         // how far the site was behind when the site in use last worked; empty if unknown
+	At       time.Time `json:"at,omitzero"` // time of that measurement
+	Stay     int       `json:"stay"`        // volumes that stay behind, because their type is not replicated
+	Uncopied int       `json:"uncopied"`    // volumes that are newer than the last sync, and may have no replica
+	Message  string    `json:"message"`     // all of that as the object of "loses"
+}
