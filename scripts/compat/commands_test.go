@@ -14,10 +14,11 @@ import (
 func TestCommandsFlagsAndKeysStay(t *testing.T) {
 	compare(t, func(t *testing.T, v version) offer {
 		added := filepath.Join(tree.source, "scripts/compat/testdata/surface")
-		overlay, err := json.Marshal(object{"Replace": object{
-			"cmd/internal/cli/rootforsurface.go": filepath.Join(added, "root.go.txt"),
-			"cmd/internal/surface/main.go":       filepath.Join(added, "main.go"),
-		}})
+		files := object{"cmd/internal/surface/main.go": filepath.Join(added, "main.go")}
+		if v.name == "df4a9ef" {
+			files["cmd/internal/cli/commands.go"] = filepath.Join(added, "root.go.txt")
+		}
+		overlay, err := json.Marshal(object{"Replace": files})
 		must(t, err)
 		path := filepath.Join(t.TempDir(), "overlay.json")
 		must(t, os.WriteFile(path, overlay, 0o600))

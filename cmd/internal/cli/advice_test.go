@@ -7,7 +7,7 @@ import (
 	"testing"
 
 	"github.com/lockstep-storage/lockstep/api/client"
-	"github.com/lockstep-storage/lockstep/cmd/internal/cli"
+	"github.com/lockstep-storage/lockstep/cmd/internal/cli/term"
 	"github.com/lockstep-storage/lockstep/fsm"
 )
 
@@ -17,7 +17,7 @@ func TestFailoverOfASiteMovesAGroupThatIsThere(t *testing.T) {
 	b.clusters[0].ActiveBackendID, b.clusters[0].Groups = "site-b", []client.GroupSite{{ID: "g1", Name: "db", Site: "default"}}
 	code, stdout, stderr := run(t, b.serve(t), "failover", "--site", "default", "--yes", "--wait")
 	asked, _ := b.take()
-	if code != cli.ExitDone || len(asked) != 1 || asked[0].Group != "g1" || asked[0].BackendID != "site-b" || !strings.Contains(stdout, "good, group db") {
+	if code != term.ExitDone || len(asked) != 1 || asked[0].Group != "g1" || asked[0].BackendID != "site-b" || !strings.Contains(stdout, "good, group db") {
 		t.Errorf("exit code %d, requested %+v\n%s%s", code, asked, stdout, stderr)
 	}
 }
@@ -50,11 +50,11 @@ func TestRestoreIsRefusedBeforeItAsks(t *testing.T) {
 		return server.URL
 	}
 	file := t.TempDir() + "/east.snapshot"
-	if code, _, stderr := run(t, serving(earlier), "snapshot", "save", file); code != cli.ExitDone {
+	if code, _, stderr := run(t, serving(earlier), "snapshot", "save", file); code != term.ExitDone {
 		t.Fatal(stderr)
 	}
 	code, _, stderr := run(t, serving(now), "snapshot", "restore", file)
-	if code != cli.ExitRefused || !strings.Contains(stderr, "lockstep snapshot restore FILE CONFIG") || strings.Contains(stderr, "come back") {
+	if code != term.ExitRefused || !strings.Contains(stderr, "lockstep snapshot restore FILE CONFIG") || strings.Contains(stderr, "come back") {
 		t.Errorf("exit code %d\n%s", code, stderr)
 	}
 }

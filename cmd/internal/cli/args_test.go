@@ -13,7 +13,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/lockstep-storage/lockstep/api/client"
-	"github.com/lockstep-storage/lockstep/cmd/internal/cli"
+	"github.com/lockstep-storage/lockstep/cmd/internal/cli/term"
 )
 
 // An invalid command line sends no request. An unset variable in a script leaves an empty
@@ -71,8 +71,8 @@ func TestWrongCommandLines(t *testing.T) {
 		t.Run(strings.ReplaceAll(strings.Join(tc.line, " "), dir, "DIR"), func(t *testing.T) {
 			t.Parallel()
 			code, stdout, stderr := run(t, s.URL, tc.line...)
-			if code != cli.ExitUsage || !strings.Contains(stderr, tc.says) {
-				t.Errorf("exit code %d, want %d and %q: %s%s", code, cli.ExitUsage, tc.says, stdout, stderr)
+			if code != term.ExitUsage || !strings.Contains(stderr, tc.says) {
+				t.Errorf("exit code %d, want %d and %q: %s%s", code, term.ExitUsage, tc.says, stdout, stderr)
 			}
 			if !strings.Contains(stderr, "hint: '") || strings.Contains(stderr, "strconv") {
 				t.Errorf("the error has no next step, or quotes Go: %s", stderr)
@@ -84,7 +84,7 @@ func TestWrongCommandLines(t *testing.T) {
 // Free text may be empty.
 func TestAnEmptyReasonIsAReason(t *testing.T) {
 	t.Parallel()
-	if code, _, stderr := run(t, node(t), "failover", "done@b", "site-b", "--reason", "", "--yes"); code != cli.ExitDone {
+	if code, _, stderr := run(t, node(t), "failover", "done@b", "site-b", "--reason", "", "--yes"); code != term.ExitDone {
 		t.Errorf("exit code %d: %s", code, stderr)
 	}
 }
@@ -92,14 +92,14 @@ func TestAnEmptyReasonIsAReason(t *testing.T) {
 func TestWrongHostOfACertificate(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
-	if code, _, stderr := run(t, "h:1", "tls", "ca", "create", "--dir", dir, "--deployment", "a"); code != cli.ExitDone {
+	if code, _, stderr := run(t, "h:1", "tls", "ca", "create", "--dir", dir, "--deployment", "a"); code != term.ExitDone {
 		t.Fatal(stderr)
 	}
 	code, _, stderr := run(t, "h:1", "tls", "cert", "create", "n1", "--dir", dir, "--host", "b d")
-	if code != cli.ExitUsage || !strings.Contains(stderr, "--host") {
+	if code != term.ExitUsage || !strings.Contains(stderr, "--host") {
 		t.Errorf("exit code %d: %s", code, stderr)
 	}
-	if code, _, stderr := run(t, "h:1", "tls", "ca", "create", "--dir", dir, "--deployment", "a"); code != cli.ExitError {
+	if code, _, stderr := run(t, "h:1", "tls", "ca", "create", "--dir", dir, "--deployment", "a"); code != term.ExitError {
 		t.Errorf("with an existing file: exit code %d: %s", code, stderr)
 	}
 }
@@ -120,7 +120,7 @@ func TestUnknownNameGetsAHint(t *testing.T) {
 		t.Run(line, func(t *testing.T) {
 			t.Parallel()
 			code, _, stderr := run(t, addr, strings.Fields(line)...)
-			if code != cli.ExitRefused || !strings.Contains(stderr, says) {
+			if code != term.ExitRefused || !strings.Contains(stderr, says) {
 				t.Errorf("exit code %d, want a hint with %q: %s", code, says, stderr)
 			}
 		})
@@ -162,7 +162,7 @@ func TestTrustingANode(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			code, _, stderr := run(t, tc.addr, "status", "--timeout", "30s")
-			if code != cli.ExitError || strings.Contains(stderr, tc.not) {
+			if code != term.ExitError || strings.Contains(stderr, tc.not) {
 				t.Errorf("exit code %d: %s", code, stderr)
 			}
 			for _, part := range tc.says {
@@ -195,7 +195,7 @@ func TestVerifyAsksBeforeItUsesTheStorageOfAnAgent(t *testing.T) {
 			}
 		}
 		code, _, stderr := run(t, "h:1", "driver", "verify", cfg)
-		if asks := strings.Contains(stderr, "a running agent uses needs --yes"); asks != running || running && code != cli.ExitUsage {
+		if asks := strings.Contains(stderr, "a running agent uses needs --yes"); asks != running || running && code != term.ExitUsage {
 			t.Errorf("with an agent: %v: exit code %d, %s", running, code, stderr)
 		}
 	}

@@ -7,7 +7,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/lockstep-storage/lockstep/cmd/internal/cli"
+	"github.com/lockstep-storage/lockstep/cmd/internal/cli/term"
 )
 
 // A script connects the servers again that the command lists. A volume that is lost must not
@@ -29,7 +29,7 @@ func TestOneLostConnectionHidesNoOther(t *testing.T) {
 	}))
 	t.Cleanup(s.Close)
 	code, out, errs := run(t, s.URL, "attachment", "list", "--stale", "-o", "json")
-	if code != cli.ExitDone || !strings.Contains(out, `"rbd"`) || !strings.Contains(out, "out of reach") {
+	if code != term.ExitDone || !strings.Contains(out, `"rbd"`) || !strings.Contains(out, "out of reach") {
 		t.Errorf("exit code %d, %s%s", code, out, errs)
 	}
 }

@@ -18,6 +18,7 @@ import (
 	"github.com/lockstep-storage/lockstep/api"
 	"github.com/lockstep-storage/lockstep/cmd/internal/audit"
 	"github.com/lockstep-storage/lockstep/cmd/internal/cli"
+	"github.com/lockstep-storage/lockstep/cmd/internal/cli/term"
 	"github.com/lockstep-storage/lockstep/fsm"
 )
 
@@ -47,9 +48,9 @@ func TestAnExportIsCheckedAgainstTheAuditFiles(t *testing.T) {
 			dir, old, new, says string
 			code                int
 		}{
-			{dir, "", "", "Failover f1 is as node1 recorded it at its end, in record 1:\nalice requested", cli.ExitDone},
-			{dir, `"forced"`, `"planned"`, "was changed: node1 recorded another end", cli.ExitError},
-			{audited(fsm.NewState()), "", "", "try the audit files of the other nodes", cli.ExitError},
+			{dir, "", "", "Failover f1 is as node1 recorded it at its end, in record 1:\nalice requested", term.ExitDone},
+			{dir, `"forced"`, `"planned"`, "was changed: node1 recorded another end", term.ExitError},
+			{audited(fsm.NewState()), "", "", "try the audit files of the other nodes", term.ExitError},
 		} {
 			if err := os.WriteFile(export, []byte(strings.ReplaceAll(text, try.old, try.new)), 0o600); err != nil {
 				t.Fatal(err)
@@ -59,7 +60,7 @@ func TestAnExportIsCheckedAgainstTheAuditFiles(t *testing.T) {
 			}
 		}
 	}
-	if code, stdout, _ := run(t, noNode, "audit", "tail", dir); code != cli.ExitDone || !strings.Contains(stdout, "end of failover f1") || !strings.Contains(stdout, "aborted") {
+	if code, stdout, _ := run(t, noNode, "audit", "tail", dir); code != term.ExitDone || !strings.Contains(stdout, "end of failover f1") || !strings.Contains(stdout, "aborted") {
 		t.Errorf("tail: exit code %d\n%s", code, stdout)
 	}
 }
@@ -95,7 +96,7 @@ func TestEveryChangeTakesAReason(t *testing.T) {
 		_, _ = w.Write([]byte("{}"))
 	}))
 	t.Cleanup(s.Close)
-	if code, _, stderr := run(t, s.URL, "peers", "remove", "n", "-y", "--reason", "its disk is broken"); code != cli.ExitDone || asked != "its disk is broken" {
+	if code, _, stderr := run(t, s.URL, "peers", "remove", "n", "-y", "--reason", "its disk is broken"); code != term.ExitDone || asked != "its disk is broken" {
 		t.Errorf("exit code %d, reason %q: %s", code, asked, stderr)
 	}
 }
@@ -115,13 +116,13 @@ func TestAuditFilesAreReadWithoutANode(t *testing.T) {
 	}
 	const noNode = "127.0.0.1:1"
 	code, stdout, stderr := run(t, noNode, "audit", "tail", dir, "-n", "2")
-	if code != cli.ExitDone || strings.Contains(stdout, "alice") || !strings.Contains(stdout, "POST /v1/failovers backend_id=site-b  fire") || strings.Contains(stdout, "\x1b") {
+	if code != term.ExitDone || strings.Contains(stdout, "alice") || !strings.Contains(stdout, "POST /v1/failovers backend_id=site-b  fire") || strings.Contains(stdout, "\x1b") {
 		t.Errorf("tail: exit code %d\n%q%s", code, stdout, stderr)
 	}
-	if code, stdout, stderr = run(t, noNode, "audit", "verify", dir); code != cli.ExitDone || !strings.Contains(stdout, "3 records in 1 file: 1 to 3") {
+	if code, stdout, stderr = run(t, noNode, "audit", "verify", dir); code != term.ExitDone || !strings.Contains(stdout, "3 records in 1 file: 1 to 3") {
 		t.Errorf("verify: exit code %d\n%s%s", code, stdout, stderr)
 	}
-	if code, _, stderr = run(t, noNode, "audit", "tail", "audit_test.go"); code != cli.ExitError || !strings.Contains(stderr, "has no audit records") {
+	if code, _, stderr = run(t, noNode, "audit", "tail", "audit_test.go"); code != term.ExitError || !strings.Contains(stderr, "has no audit records") {
 		t.Errorf("tail of another file: exit code %d\n%s", code, stderr)
 	}
 	files, err := audit.Files(dir)
@@ -135,7 +136,7 @@ func TestAuditFilesAreReadWithoutANode(t *testing.T) {
 	if err := os.WriteFile(files[0], bytes.Replace(text, []byte("bob"), []byte("eve"), 1), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	if code, stdout, stderr = run(t, noNode, "audit", "verify", dir); code != cli.ExitError || !strings.Contains(stdout, "audit-000000000001.jsonl:2: record 2 was changed") {
+	if code, stdout, stderr = run(t, noNode, "audit", "verify", dir); code != term.ExitError || !strings.Contains(stdout, "audit-000000000001.jsonl:2: record 2 was changed") {
 		t.Errorf("verify after an edit: exit code %d\n%s%s", code, stdout, stderr)
 	}
 }

@@ -16,6 +16,7 @@ import (
 
 	"github.com/lockstep-storage/lockstep/api/client"
 	"github.com/lockstep-storage/lockstep/cmd/internal/cli"
+	"github.com/lockstep-storage/lockstep/cmd/internal/cli/term"
 )
 
 var update = flag.Bool("update", false, "rewrite the golden files")
@@ -246,7 +247,7 @@ func TestGolden(t *testing.T) {
 		t.Run(line, func(t *testing.T) {
 			t.Parallel()
 			code, stdout, stderr := run(t, addr, strings.Fields(line)...)
-			if code != cli.ExitDone {
+			if code != term.ExitDone {
 				t.Fatalf("exit code %d: %s", code, stderr)
 			}
 			golden(t, line, stdout+progressOnly(stderr))
@@ -269,7 +270,7 @@ func TestChangesAreDocuments(t *testing.T) {
 			for _, format := range []string{"json", "yaml"} {
 				code, stdout, stderr := run(t, addr, append(strings.Fields(line), "-o", format)...)
 				var document map[string]any
-				if err := yaml.Unmarshal([]byte(stdout), &document); code != cli.ExitDone || err != nil || len(document) == 0 {
+				if err := yaml.Unmarshal([]byte(stdout), &document); code != term.ExitDone || err != nil || len(document) == 0 {
 					t.Errorf("%s: exit code %d, %v: %s%s", format, code, err, stdout, stderr)
 				}
 				if format == "json" && !json.Valid([]byte(stdout)) {

@@ -13,6 +13,10 @@ import (
 	"github.com/spf13/pflag"
 
 	"github.com/lockstep-storage/lockstep/api/client"
+	"github.com/lockstep-storage/lockstep/cmd/internal/cli/failover"
+	"github.com/lockstep-storage/lockstep/cmd/internal/cli/health"
+	"github.com/lockstep-storage/lockstep/cmd/internal/cli/nodes"
+	"github.com/lockstep-storage/lockstep/cmd/internal/cli/term"
 	"github.com/lockstep-storage/lockstep/cmd/internal/config"
 )
 
@@ -30,18 +34,20 @@ type names struct {
 
 // complete lets the shell complete the arguments and flags of a command and its subcommands.
 // It recognises an argument by its name in the usage line.
-func (a *app) complete(cmd *cobra.Command) {
+func complete(a *term.App, cmd *cobra.Command) {
 	for _, child := range cmd.Commands() {
-		a.complete(child)
+		complete(a, child)
 	}
-	cmd.ValidArgsFunction = a.completeArgument
-	if cmd.GroupID != groupRun { // the names in its flags are new
-		cmd.LocalFlags().VisitAll(func(f *pflag.Flag) { a.completeFlag(cmd, f.Name) })
+	cmd.ValidArgsFunction = func(cmd *cobra.Command, args []string, begun string) ([]string, cobra.ShellCompDirective) {
+		return completeArgument(a, cmd, args, begun)
+	}
+	if cmd.GroupID != term.GroupRun { // the names in its flags are new
+		cmd.LocalFlags().VisitAll(func(f *pflag.Flag) { completeFlag(a, cmd, f.Name) })
 	}
 }
 
-// completeArgument is the [cobra.CompletionFunc] for the arguments of all commands.
-func (a *app) completeArgument(cmd *cobra.Command, args []string, begun string) ([]string, cobra.ShellCompDirective) {
+// completeArgument completes the arguments of all commands.
+func completeArgument(a *term.App, cmd *cobra.Command, args []string, begun string) ([]string, cobra.ShellCompDirective) {
 	places := strings.Fields(cmd.Use)[1:]
 	if len(args) >= len(places) {
 		return nil, cobra.ShellCompDirectiveNoFileComp
@@ -55,27 +61,27 @@ func (a *app) completeArgument(cmd *cobra.Command, args []string, begun string) 
 	if place == "ID" {
 		place = cmd.Name() + " ID"
 	}
-	return a.known(cmd, argumentNames()[place], args, begun)
+	return completions(a, cmd, argumentNames()[place], args, begun)
 }
 
-func (a *app) completeFlag(cmd *cobra.Command, flag string) {
+func completeFlag(a *term.App, cmd *cobra.Command, flag string) {
 	find, ok := flagNames()[flag]
 	if !ok {
 		return
 	}
 	err := cmd.RegisterFlagCompletionFunc(flag, func(cmd *cobra.Command, args []string, begun string) ([]string, cobra.ShellCompDirective) {
-		return a.known(cmd, find, args, begun)
+		return completions(a, cmd, find, args, begun)
 	})
 	if err != nil {
 		panic(err) // the flag has been registered before
 	}
 }
 
-// known returns the names that continue what the user has begun.
-func (a *app) known(cmd *cobra.Command, n names, args []string, begun string) (found []string, _ cobra.ShellCompDirective) {
+// completions returns the names that continue what the user has begun.
+func completions(a *term.App, cmd *cobra.Command, n names, args []string, begun string) (found []string, _ cobra.ShellCompDirective) {
 	all := n.words
 	if n.ask != nil {
-		all = a.askFor(cmd, n, args)
+		all = askFor(a, cmd, n, args)
 	}
 	list := begun[:strings.LastIndexByte(begun, ',')+1] // what a list of names has already
 	for _, name := range all {
@@ -88,14 +94,14 @@ func (a *app) known(cmd *cobra.Command, n names, args []string, begun string) (f
 
 // askFor returns the names that a node knows, with or without a leader. It cannot report an
 // error, because the shell shows only names.
-func (a *app) askFor(cmd *cobra.Command, n names, args []string) []string {
+func askFor(a *term.App, cmd *cobra.Command, n names, args []string) []string {
 	ctx, stop := context.WithTimeout(cmd.Context(), completionTimeout)
 	defer stop()
 	cmd.SetContext(ctx) // a login at Keystone may take longer, too
-	if a.locate() != nil {
+	if a.Locate() != nil {
 		return nil
 	}
-	c, ctx, cancel, err := a.client(cmd)
+	c, ctx, cancel, err := a.Client(cmd)
 	if err != nil {
 		return nil
 	}
@@ -118,8 +124,8 @@ func flagNames() map[string]names {
 	return map[string]names{
 		"cluster": {ask: clusterNames}, "except": {ask: clusterNames}, "priority": {ask: clusterNames}, "server": {ask: serviceNames},
 		"site": {ask: storageNames}, "to": {ask: storageNames}, "lose": {ask: nodeSites}, "type": {ask: typeNames},
-		"voters": {words: []string{"1", "3", "5", "7", byDefault}}, "replace-voter-after": {words: []string{byDefault}}, "remove-node-after": {words: []string{"0s", byDefault}},
-		"mode": {words: []string{client.Forced, client.Planned}}, "output": {words: formats()},
+		"voters": {words: []string{"1", "3", "5", "7", nodes.ByDefault}}, "replace-voter-after": {words: []string{nodes.ByDefault}}, "remove-node-after": {words: []string{"0s", nodes.ByDefault}},
+		"mode": {words: []string{client.Forced, client.Planned}}, "output": {words: term.Formats()},
 	}
 }
 
@@ -147,7 +153,7 @@ func nodeNames(ctx context.Context, c *client.Client, _ []string) []string {
 
 func nodeSites(ctx context.Context, c *client.Client, _ []string) []string {
 	peers, err := c.Peers(ctx)
-	all := each(peers, err, siteOf)
+	all := each(peers, err, health.SiteOf)
 	slices.Sort(all)
 	return slices.Compact(all)
 }
@@ -160,7 +166,7 @@ func storageNames(ctx context.Context, c *client.Client, args []string) (all []s
 	}
 	for _, cl := range clusters {
 		if len(args) == 0 || args[0] == cl.Name || !strings.Contains(args[0], "@") {
-			all = append(all, places(cl)...)
+			all = append(all, health.Places(cl)...)
 		}
 	}
 	slices.Sort(all)
@@ -178,13 +184,13 @@ func typeNames(ctx context.Context, c *client.Client, _ []string) []string {
 }
 
 func snapshotNames(ctx context.Context, c *client.Client, _ []string) []string {
-	return eachOf(c.Snapshots(ctx), func(s client.Snapshot) string { return s.ID + "\t" + or(s.Name, "of "+s.VolumeID) })
+	return eachOf(c.Snapshots(ctx), func(s client.Snapshot) string { return s.ID + "\t" + cmp.Or(s.Name, "of "+s.VolumeID) })
 }
 
 func failoverNames(ctx context.Context, c *client.Client, _ []string) []string {
 	all := eachOf(c.Failovers(ctx, ""), failoverName)
 	if len(all) > 0 {
-		all = append(all, latest)
+		all = append(all, failover.Latest)
 	}
 	return all
 }
@@ -204,7 +210,7 @@ func openFailovers(ctx context.Context, c *client.Client, _ []string) (all []str
 }
 
 func failoverName(f client.Failover) string {
-	return fmt.Sprintf("%s\t%s to %s, %s %s", f.ID, f.Subject(), f.Target, f.Phase, clock(f.RequestedAt))
+	return fmt.Sprintf("%s\t%s to %s, %s %s", f.ID, f.Subject(), f.Target, f.Phase, term.Clock(f.RequestedAt))
 }
 
 func each[T any](items []T, err error, name func(T) string) (all []string) {

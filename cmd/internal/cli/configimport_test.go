@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/lockstep-storage/lockstep/cmd/internal/cli"
+	"github.com/lockstep-storage/lockstep/cmd/internal/cli/term"
 )
 
 func TestAFailedImportRemovesOnlyItsOwnSecrets(t *testing.T) {
@@ -21,7 +21,7 @@ func TestAFailedImportRemovesOnlyItsOwnSecrets(t *testing.T) {
 		}
 	}
 	code, _, stderr := run(t, "h:1", "config", "import", conf, "--secrets", secrets)
-	if code != cli.ExitError || !strings.Contains(stderr, "remove it if no node uses it, or name another directory with --secrets") {
+	if code != term.ExitError || !strings.Contains(stderr, "remove it if no node uses it, or name another directory with --secrets") {
 		t.Errorf("exit code %d: %s", code, stderr)
 	}
 	if left, err := os.ReadDir(secrets); err != nil || len(left) != 1 || left[0].Name() != "a-san_password" {

@@ -9,6 +9,7 @@ import (
 
 	"github.com/lockstep-storage/lockstep/api/client"
 	"github.com/lockstep-storage/lockstep/cmd/internal/cli"
+	"github.com/lockstep-storage/lockstep/cmd/internal/cli/term"
 )
 
 // A script confirms every command in the same way. Without a terminal or --yes, the command
@@ -37,16 +38,16 @@ func TestEveryConfirmationIsSkippedWithYes(t *testing.T) {
 	})
 	s := httptest.NewServer(mux)
 	t.Cleanup(s.Close)
-	if code, _, stderr := run(t, s.URL, "cluster", "adopt", "dev@files"); code != cli.ExitUsage || !strings.Contains(stderr, "needs --yes without a terminal") {
+	if code, _, stderr := run(t, s.URL, "cluster", "adopt", "dev@files"); code != term.ExitUsage || !strings.Contains(stderr, "needs --yes without a terminal") {
 		t.Errorf("exit code %d: %s", code, stderr)
 	}
-	if code, _, stderr := run(t, s.URL, "cluster", "adopt", "dev@files", "--confirm", "prod@files"); code != cli.ExitUsage || !strings.Contains(stderr, `the name is "dev@files"`) {
+	if code, _, stderr := run(t, s.URL, "cluster", "adopt", "dev@files", "--confirm", "prod@files"); code != term.ExitUsage || !strings.Contains(stderr, `the name is "dev@files"`) {
 		t.Errorf("with the name of another cluster: exit code %d: %s", code, stderr)
 	}
-	if code, stdout, stderr := run(t, s.URL, "cluster", "adopt", "dev@files", "--confirm", "dev@files"); code != cli.ExitDone || !strings.Contains(stdout, "adopted dev@files") {
+	if code, stdout, stderr := run(t, s.URL, "cluster", "adopt", "dev@files", "--confirm", "dev@files"); code != term.ExitDone || !strings.Contains(stdout, "adopted dev@files") {
 		t.Errorf("with its name: exit code %d: %s%s", code, stdout, stderr)
 	}
-	if code, stdout, stderr := run(t, s.URL, "cluster", "adopt", "dev@files", "--yes"); code != cli.ExitDone || !strings.Contains(stdout, "adopted dev@files") {
+	if code, stdout, stderr := run(t, s.URL, "cluster", "adopt", "dev@files", "--yes"); code != term.ExitDone || !strings.Contains(stdout, "adopted dev@files") {
 		t.Errorf("exit code %d: %s%s", code, stdout, stderr)
 	}
 }

@@ -9,7 +9,7 @@ import (
 	"testing"
 
 	"github.com/lockstep-storage/lockstep/api/client"
-	"github.com/lockstep-storage/lockstep/cmd/internal/cli"
+	"github.com/lockstep-storage/lockstep/cmd/internal/cli/term"
 )
 
 // Cinder's API refuses to freeze a frozen cluster. The command says that nothing had to
@@ -37,14 +37,14 @@ func TestFreezeAndThawAgain(t *testing.T) {
 		code int
 		says string
 	}{
-		{"thaw dev@files", cli.ExitDone, "dev@files is thawed already: nothing had to change"},
-		{"freeze dev@files", cli.ExitDone, "frozen dev@files"},
-		{"freeze dev@files", cli.ExitDone, "dev@files is frozen already"},
-		{"freeze node1@files", cli.ExitDone, "dev@files (the cluster of node1@files) is frozen already"},
-		{"freeze node1@files -o json", cli.ExitDone, `"changed": false`},
-		{"thaw dev@files -o json", cli.ExitDone, `"changed": true`},
+		{"thaw dev@files", term.ExitDone, "dev@files is thawed already: nothing had to change"},
+		{"freeze dev@files", term.ExitDone, "frozen dev@files"},
+		{"freeze dev@files", term.ExitDone, "dev@files is frozen already"},
+		{"freeze node1@files", term.ExitDone, "dev@files (the cluster of node1@files) is frozen already"},
+		{"freeze node1@files -o json", term.ExitDone, `"changed": false`},
+		{"thaw dev@files -o json", term.ExitDone, `"changed": true`},
 		{"busy", 0, ""},
-		{"freeze dev@files", cli.ExitRefused, "Invalid input"},
+		{"freeze dev@files", term.ExitRefused, "Invalid input"},
 	} {
 		if step.line == "busy" {
 			busy.Store(true)

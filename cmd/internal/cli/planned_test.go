@@ -12,6 +12,7 @@ import (
 	"testing"
 
 	"github.com/lockstep-storage/lockstep/cmd/internal/cli"
+	"github.com/lockstep-storage/lockstep/cmd/internal/cli/term"
 )
 
 // A planned failover to a site whose directory is missing is rejected at once, and the
@@ -75,7 +76,7 @@ func tellsOfChanges(t *testing.T, addr string) {
 	defer func() {
 		cancel()
 		_ = out.Close() // the last command may still be writing
-		if code := <-ended; code != cli.ExitDone {
+		if code := <-ended; code != term.ExitDone {
 			t.Errorf("interrupted, it ended with exit code %d", code)
 		}
 	}()

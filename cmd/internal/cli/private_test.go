@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"github.com/lockstep-storage/lockstep/cmd/internal/cli"
+	"github.com/lockstep-storage/lockstep/cmd/internal/cli/term"
 	"github.com/lockstep-storage/lockstep/cmd/internal/loopback"
 )
 
@@ -112,7 +113,7 @@ func TestFilesAreForTheAgentsUserOnly(t *testing.T) {
 	}
 	untilReady(t, addr)
 	for _, command := range []string{"volume create --size 1 --name v", "volume list"} {
-		if code, _, stderr := run(t, addr, strings.Fields(command)...); code != cli.ExitDone {
+		if code, _, stderr := run(t, addr, strings.Fields(command)...); code != term.ExitDone {
 			t.Fatalf("%s: exit code %d, %s", command, code, stderr)
 		}
 	}

@@ -8,7 +8,7 @@ import (
 	"testing"
 
 	"github.com/lockstep-storage/lockstep/api/client"
-	"github.com/lockstep-storage/lockstep/cmd/internal/cli"
+	"github.com/lockstep-storage/lockstep/cmd/internal/cli/term"
 )
 
 // brokenNode serves a volume and a snapshot in error. With nil, it is of an earlier release
@@ -47,13 +47,13 @@ func TestVolumeInErrorSaysWhy(t *testing.T) {
 		code          int
 		says, earlier string
 	}{
-		"volume show db":                   {cli.ExitDone, "reason       its creation failed: no space\n", "status       error\n"},
-		"volume show db -o yaml":           {cli.ExitDone, "reason: \"its creation failed: no space\"\n", "reason: \"\"\n"},
-		"volume show db -o json":           {cli.ExitDone, `"reason": "its creation failed: busy"`, `"snapshots_in_error": []`},
-		"volume list":                      {cli.ExitDone, hint, hint},
-		"volume create --size 1 --wait":    {cli.ExitError, "ended in status error: its creation failed: no space", hint},
-		"volume snapshot create db --wait": {cli.ExitError, "snapshot s1 ended in status error: its creation failed: busy", hint},
-		"volume show db --output table":    {cli.ExitDone, "snapshot s1 is in status error: its creation failed: busy\n", "status       error\n"},
+		"volume show db":                   {term.ExitDone, "reason       its creation failed: no space\n", "status       error\n"},
+		"volume show db -o yaml":           {term.ExitDone, "reason: \"its creation failed: no space\"\n", "reason: \"\"\n"},
+		"volume show db -o json":           {term.ExitDone, `"reason": "its creation failed: busy"`, `"snapshots_in_error": []`},
+		"volume list":                      {term.ExitDone, hint, hint},
+		"volume create --size 1 --wait":    {term.ExitError, "ended in status error: its creation failed: no space", hint},
+		"volume snapshot create db --wait": {term.ExitError, "snapshot s1 ended in status error: its creation failed: busy", hint},
+		"volume show db --output table":    {term.ExitDone, "snapshot s1 is in status error: its creation failed: busy\n", "status       error\n"},
 	} {
 		t.Run(line, func(t *testing.T) {
 			t.Parallel()

@@ -7,7 +7,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/lockstep-storage/lockstep/cmd/internal/cli"
+	"github.com/lockstep-storage/lockstep/cmd/internal/cli/term"
 )
 
 // An operator often is root, and the agent is not. If root recovered a deployment, the
@@ -22,7 +22,7 @@ func TestRecoveringTheDirectoryOfAnotherUserIsRefused(t *testing.T) {
 		}
 	}
 	code, _, stderr := run(t, "127.0.0.1:1", "recover", configured(t, dir), "--yes")
-	if code != cli.ExitRefused || !strings.Contains(stderr, "belongs to user "+owner+": run this command as that user") {
+	if code != term.ExitRefused || !strings.Contains(stderr, "belongs to user "+owner+": run this command as that user") {
 		t.Errorf("exit code %d\n%s", code, stderr)
 	}
 	if left, err := os.ReadDir(dir); os.Geteuid() == 0 && (err != nil || len(left) > 0) {
@@ -35,7 +35,7 @@ func TestRecoveringWithoutDataCreatesNothing(t *testing.T) {
 	t.Parallel()
 	dir := filepath.Join(t.TempDir(), "typo")
 	code, _, stderr := run(t, "127.0.0.1:1", "recover", configured(t, dir), "--yes")
-	if code != cli.ExitError || !strings.Contains(stderr, "holds no deployment") {
+	if code != term.ExitError || !strings.Contains(stderr, "holds no deployment") {
 		t.Errorf("exit code %d\n%s", code, stderr)
 	}
 	if _, err := os.Stat(dir); err == nil {
@@ -62,7 +62,7 @@ func TestUnreadableSnapshotFileHasTheExitCodeOfData(t *testing.T) {
 	}
 	for _, args := range [][]string{{"inspect", path}, {"restore", path, "--yes"}, {"restore", path, configured(t, t.TempDir()), "--yes"}} {
 		code, _, stderr := run(t, "127.0.0.1:1", append([]string{"snapshot"}, args...)...)
-		if code != cli.ExitData || !strings.Contains(stderr, "not a backup") || !strings.Contains(stderr, "use another snapshot") {
+		if code != term.ExitData || !strings.Contains(stderr, "not a backup") || !strings.Contains(stderr, "use another snapshot") {
 			t.Errorf("%v: exit code %d\n%s", args, code, stderr)
 		}
 	}

@@ -7,7 +7,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/lockstep-storage/lockstep/cmd/internal/cli"
+	"github.com/lockstep-storage/lockstep/cmd/internal/cli/term"
 	"github.com/lockstep-storage/lockstep/fsm"
 	"github.com/lockstep-storage/lockstep/fsm/explain"
 )
@@ -41,7 +41,7 @@ func TestARefusalNamesTheCommandThatHelps(t *testing.T) {
 		}))
 		code, _, stderr := run(t, s.URL, "volume", "create", "--size", "1")
 		s.Close()
-		if code != cli.ExitRefused || !strings.Contains(stderr, want) {
+		if code != term.ExitRefused || !strings.Contains(stderr, want) {
 			t.Errorf("exit code %d, no hint %s: %s", code, want, stderr)
 		}
 	}

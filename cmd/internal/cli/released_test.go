@@ -10,7 +10,7 @@ import (
 	"testing"
 
 	"github.com/lockstep-storage/lockstep/api/client"
-	"github.com/lockstep-storage/lockstep/cmd/internal/cli"
+	"github.com/lockstep-storage/lockstep/cmd/internal/cli/term"
 )
 
 func TestSnapshotsOfVolumesKeepTheirFirstCommands(t *testing.T) {
@@ -18,7 +18,7 @@ func TestSnapshotsOfVolumesKeepTheirFirstCommands(t *testing.T) {
 	addr := node(t)
 	for _, line := range []string{"snapshot create db --name s", "snapshot list -o json", "snapshot delete s1"} {
 		_, want, _ := run(t, addr, strings.Fields("volume "+line)...)
-		if code, got, stderr := run(t, addr, strings.Fields(line)...); code != cli.ExitDone || got != want || got == "" {
+		if code, got, stderr := run(t, addr, strings.Fields(line)...); code != term.ExitDone || got != want || got == "" {
 			t.Errorf("%s: exit code %d: got %q, want %q: %s", line, code, got, want, stderr)
 		}
 	}
@@ -42,11 +42,11 @@ func TestAScriptRemovesOnlyANodeThatIsDownWithoutYes(t *testing.T) {
 	s := httptest.NewServer(mux)
 	t.Cleanup(s.Close)
 	for _, id := range []string{"stopped", "down"} {
-		if code, stdout, stderr := run(t, s.URL, "peers", "remove", id); code != cli.ExitDone || stdout != "removed "+id+"\n" {
+		if code, stdout, stderr := run(t, s.URL, "peers", "remove", id); code != term.ExitDone || stdout != "removed "+id+"\n" {
 			t.Errorf("%s: exit code %d: %s%s", id, code, stdout, stderr)
 		}
 	}
-	if code, _, stderr := run(t, s.URL, "peers", "remove", "up", "--timeout", "4s"); code != cli.ExitUsage || !strings.Contains(stderr, "needs --yes") {
+	if code, _, stderr := run(t, s.URL, "peers", "remove", "up", "--timeout", "4s"); code != term.ExitUsage || !strings.Contains(stderr, "needs --yes") {
 		t.Errorf("up: exit code %d: %s", code, stderr)
 	}
 	if got := removals.Load(); got != 2 {

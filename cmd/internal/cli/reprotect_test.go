@@ -8,7 +8,7 @@ import (
 	"testing"
 
 	"github.com/lockstep-storage/lockstep/api/client"
-	"github.com/lockstep-storage/lockstep/cmd/internal/cli"
+	"github.com/lockstep-storage/lockstep/cmd/internal/cli/term"
 )
 
 // resyncing serves a cluster whose old sites change with each look. It records which site
@@ -53,18 +53,18 @@ func TestReprotectFollowsTheResync(t *testing.T) {
 		"to the end": {
 			"reprotect dev@files -y --wait", "site-b",
 			[][]client.OldSite{closed, half, half, old("resyncing", "volumes left: 1"), nil},
-			cli.ExitDone,
+			term.ExitDone,
 			[]string{"volumes left: 7", "volumes left: 1", "site default of dev@files follows site-b again"},
 		},
-		"without waiting": {"reprotect dev@files default -y", "site-b", [][]client.OldSite{half}, cli.ExitDone, []string{"lockstep cluster show dev@files"}},
+		"without waiting": {"reprotect dev@files default -y", "site-b", [][]client.OldSite{half}, term.ExitDone, []string{"lockstep cluster show dev@files"}},
 		"opened again": {
-			"reprotect dev@files default -y --wait", "site-b", [][]client.OldSite{half, old("open", "it is back")}, cli.ExitError, []string{"ended early", "is open"},
+			"reprotect dev@files default -y --wait", "site-b", [][]client.OldSite{half, old("open", "it is back")}, term.ExitError, []string{"ended early", "is open"},
 		},
 		"after a failback": {
-			"reprotect dev@files default -y --wait", "default", [][]client.OldSite{half, nil}, cli.ExitError, []string{"ended early", "made default the active site"},
+			"reprotect dev@files default -y --wait", "default", [][]client.OldSite{half, nil}, term.ExitError, []string{"ended early", "made default the active site"},
 		},
 		"too long": {
-			"reprotect dev@files default -y --wait --timeout 1s", "site-b", [][]client.OldSite{half}, cli.ExitRunning, []string{"the operation continues"},
+			"reprotect dev@files default -y --wait --timeout 1s", "site-b", [][]client.OldSite{half}, term.ExitRunning, []string{"the operation continues"},
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -91,7 +91,7 @@ func TestReprotectDoesNotChooseASite(t *testing.T) {
 		"no failover has left a site": nil,
 	} {
 		addr, asked := resyncing(t, "site-b", sites)
-		if code, _, stderr := run(t, addr, "reprotect", "dev@files", "-y"); code == cli.ExitDone || *asked != "" || !strings.Contains(stderr, says) {
+		if code, _, stderr := run(t, addr, "reprotect", "dev@files", "-y"); code == term.ExitDone || *asked != "" || !strings.Contains(stderr, says) {
 			t.Errorf("exit code %d, requested site %q: %s", code, *asked, stderr)
 		}
 	}

@@ -16,6 +16,7 @@ import (
 
 	"github.com/lockstep-storage/lockstep/api/auth"
 	"github.com/lockstep-storage/lockstep/cmd/internal/cli"
+	"github.com/lockstep-storage/lockstep/cmd/internal/cli/term"
 	"github.com/lockstep-storage/lockstep/cmd/internal/secretfile"
 	"github.com/lockstep-storage/lockstep/cmd/internal/tlsfiles"
 )
@@ -45,7 +46,7 @@ func TestDocumentedCommandsSecureADeployment(t *testing.T) {
 		}
 		commands++
 		code, stdout, stderr := runs(t, strings.Fields("t"+command)...)
-		if code != cli.ExitDone {
+		if code != term.ExitDone {
 			t.Fatalf("%s: exit code %d, %s", strings.TrimSpace(line), code, stderr)
 		}
 		if strings.HasPrefix(command, "oken") {
@@ -131,7 +132,7 @@ func TestTokensAreSent(t *testing.T) {
 		{[]string{"peers", "list", "--token-file", path}, "token from-file", "hint: the token is unknown"},
 	} {
 		code, _, stderr := runs(t, tc.args...)
-		if code != cli.ExitRefused || !strings.Contains(stderr, tc.sent) || !strings.Contains(stderr, tc.hint) {
+		if code != term.ExitRefused || !strings.Contains(stderr, tc.sent) || !strings.Contains(stderr, tc.hint) {
 			t.Errorf("%v: exit code %d, %s", tc.args, code, stderr)
 		}
 	}

@@ -13,7 +13,7 @@ import (
 	"testing"
 
 	"github.com/lockstep-storage/lockstep/api/client"
-	"github.com/lockstep-storage/lockstep/cmd/internal/cli"
+	"github.com/lockstep-storage/lockstep/cmd/internal/cli/term"
 )
 
 // burning is a deployment that loses the site default. The ID of each failover is the name
@@ -149,23 +149,23 @@ func TestFailoverOfASite(t *testing.T) {
 		asked           string // clusters whose failover was requested
 		says            []string
 	}{
-		"all done":        {"away good", "-y --wait", cli.ExitDone, "good", []string{"done", "lockstep cluster enable good"}},
-		"accepted":        {"good slow", "-y", cli.ExitDone, "good slow", []string{"running", "lockstep failovers watch slow"}},
-		"partly":          {"good half", "-y --wait", cli.ExitPartly, "good half", []string{"site default works, by the last report of 1 member", "node2@half (no answer)", "lockstep failovers show half", "1 of 2 clusters not done: 1 partly"}},
-		"too slow":        {"half slow", "-y --wait --timeout 1s", cli.ExitRunning, "half slow", []string{"promoting: ", "lockstep failovers watch slow"}},
-		"refused":         {"ahead good half", "-y --wait", cli.ExitRefused, "ahead good half", []string{"the storage is ahead", "lockstep failover ahead site-b --plan"}},
-		"failed":          {"ahead broken good", "-y --wait", cli.ExitError, "ahead broken good", []string{"the array is on fire", "lockstep failover broken site-b --wait", "1 failed, 1 refused"}},
-		"no other site":   {"good lonely", "-y --wait", cli.ExitRefused, "good", []string{"it has no other site", "lockstep cluster show lonely"}},
-		"several targets": {"good wide", "-y --wait", cli.ExitRefused, "good", []string{"name one with --to: site-b, site-c", "lockstep failover --site default --to SITE"}},
-		"chosen target":   {"good wide", "-y --wait --to site-c", cli.ExitRefused, "wide", []string{"it has no site site-c, only site-b"}},
-		"left out":        {"good half", "-y --wait --except half", cli.ExitDone, "good", []string{"done"}},
-		"plan":            {"ahead good", "--plan", cli.ExitRefused, "", []string{"it would be refused: the storage is ahead"}},
-		"possible plan":   {"good", "--plan", cli.ExitDone, "", []string{"good", "the writes of the last 200ms may be lost"}},
-		"unconfirmed":     {"good", "--wait", cli.ExitUsage, "", []string{"without node1@good", "--yes"}},
-		"planned":         {"good", "--mode planned --wait", cli.ExitDone, "good", []string{"done"}},
-		"nothing there":   {"away", "-y", cli.ExitDone, "", []string{"no cluster works at default"}},
-		"misspelled site": {"good", "-y --site north", cli.ExitUsage, "", []string{`--site "north": must be the site of a cluster, one of default, site-b`}},
-		"misspelled name": {"good", "-y --priority god", cli.ExitUsage, "", []string{`--priority "god": must be a cluster, one of good`}},
+		"all done":        {"away good", "-y --wait", term.ExitDone, "good", []string{"done", "lockstep cluster enable good"}},
+		"accepted":        {"good slow", "-y", term.ExitDone, "good slow", []string{"running", "lockstep failovers watch slow"}},
+		"partly":          {"good half", "-y --wait", term.ExitPartly, "good half", []string{"site default works, by the last report of 1 member", "node2@half (no answer)", "lockstep failovers show half", "1 of 2 clusters not done: 1 partly"}},
+		"too slow":        {"half slow", "-y --wait --timeout 1s", term.ExitRunning, "half slow", []string{"promoting: ", "lockstep failovers watch slow"}},
+		"refused":         {"ahead good half", "-y --wait", term.ExitRefused, "ahead good half", []string{"the storage is ahead", "lockstep failover ahead site-b --plan"}},
+		"failed":          {"ahead broken good", "-y --wait", term.ExitError, "ahead broken good", []string{"the array is on fire", "lockstep failover broken site-b --wait", "1 failed, 1 refused"}},
+		"no other site":   {"good lonely", "-y --wait", term.ExitRefused, "good", []string{"it has no other site", "lockstep cluster show lonely"}},
+		"several targets": {"good wide", "-y --wait", term.ExitRefused, "good", []string{"name one with --to: site-b, site-c", "lockstep failover --site default --to SITE"}},
+		"chosen target":   {"good wide", "-y --wait --to site-c", term.ExitRefused, "wide", []string{"it has no site site-c, only site-b"}},
+		"left out":        {"good half", "-y --wait --except half", term.ExitDone, "good", []string{"done"}},
+		"plan":            {"ahead good", "--plan", term.ExitRefused, "", []string{"it would be refused: the storage is ahead"}},
+		"possible plan":   {"good", "--plan", term.ExitDone, "", []string{"good", "the writes of the last 200ms may be lost"}},
+		"unconfirmed":     {"good", "--wait", term.ExitUsage, "", []string{"without node1@good", "--yes"}},
+		"planned":         {"good", "--mode planned --wait", term.ExitDone, "good", []string{"done"}},
+		"nothing there":   {"away", "-y", term.ExitDone, "", []string{"no cluster works at default"}},
+		"misspelled site": {"good", "-y --site north", term.ExitUsage, "", []string{`--site "north": must be the site of a cluster, one of default, site-b`}},
+		"misspelled name": {"good", "-y --priority god", term.ExitUsage, "", []string{`--priority "god": must be a cluster, one of good`}},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -215,7 +215,7 @@ func TestRepeatedFailoverOfASiteBeginsNothingTwice(t *testing.T) {
 		b.clusters[0].Index, b.accept = index, func() { panic(http.ErrAbortHandler) }
 		code, stdout, stderr := run(t, b.serve(t), "failover", "--site", "default", "-y", "--timeout", "2s")
 		_, keys := b.take()
-		if code != cli.ExitError || len(keys) == 0 || !strings.Contains(stdout, "unknown") {
+		if code != term.ExitError || len(keys) == 0 || !strings.Contains(stdout, "unknown") {
 			t.Fatalf("exit code %d, keys %q\n%s%s", code, keys, stdout, stderr)
 		}
 		return keys[0]
@@ -227,7 +227,7 @@ func TestRepeatedFailoverOfASiteBeginsNothingTwice(t *testing.T) {
 		b := mixed().only("good")
 		b.clusters[0].Failover, b.clusters[0].ActiveBackendID = "good", active
 		code, stdout, stderr := run(t, b.serve(t), "failover", "--site", "default", "--wait")
-		if asked, _ := b.take(); code != cli.ExitDone || len(asked) > 0 || !strings.Contains(stdout, "enable good") {
+		if asked, _ := b.take(); code != term.ExitDone || len(asked) > 0 || !strings.Contains(stdout, "enable good") {
 			t.Errorf("at %s: exit code %d, requested %v\n%s%s", active, code, asked, stdout, stderr)
 		}
 	}
@@ -242,7 +242,7 @@ func TestFailoverOfASiteSparesAClusterThatHasLeft(t *testing.T) {
 		return cl
 	}
 	code, stdout, _ := run(t, b.serve(t), "failover", "--site", "default", "-y")
-	if asked, _ := b.take(); code != cli.ExitRefused || len(asked) > 0 || !strings.Contains(stdout, "switched to site-c in the meantime") {
+	if asked, _ := b.take(); code != term.ExitRefused || len(asked) > 0 || !strings.Contains(stdout, "switched to site-c in the meantime") {
 		t.Errorf("exit code %d, requested %v\n%s", code, asked, stdout)
 	}
 }
@@ -273,7 +273,7 @@ func TestFailoverOfASiteBeginsWithThePriority(t *testing.T) {
 		mu.Unlock()
 	}
 	code, _, stderr := run(t, b.serve(t), "failover", "--site", "default", "-y", "--priority", "c23,c11")
-	if code != cli.ExitDone || most != atOnce {
+	if code != term.ExitDone || most != atOnce {
 		t.Fatalf("exit code %d, %d requests at once: %s", code, most, stderr)
 	}
 	asked, _ := b.take()
@@ -318,11 +318,11 @@ func TestARealSiteFailsOverWithOneCommand(t *testing.T) { //nolint:paralleltest 
 	command := []string{"failover", "--site", "default", "--yes", "--wait", "--addr", addr}
 	code, report, said := runs(t, command...)
 	for _, cluster := range []string{"prod@files", "test@logs"} {
-		if code != cli.ExitDone || !strings.Contains(report, "lockstep cluster enable "+cluster) {
+		if code != term.ExitDone || !strings.Contains(report, "lockstep cluster enable "+cluster) {
 			t.Errorf("exit code %d, %s is not done:\n%s%s", code, cluster, report, said)
 		}
 	}
-	if code, report, said := runs(t, command...); code != cli.ExitDone || !strings.Contains(report, "no cluster works at default") {
+	if code, report, said := runs(t, command...); code != term.ExitDone || !strings.Contains(report, "no cluster works at default") {
 		t.Errorf("repeated: exit code %d\n%s%s", code, report, said)
 	}
 }

@@ -11,6 +11,7 @@ import (
 	"testing"
 
 	"github.com/lockstep-storage/lockstep/cmd/internal/cli"
+	"github.com/lockstep-storage/lockstep/cmd/internal/cli/term"
 	"github.com/lockstep-storage/lockstep/fsm"
 )
 
@@ -32,11 +33,11 @@ func TestADashIsStandardOutputAndInput(t *testing.T) {
 	whole := serving(backup.Bytes())
 	for _, format := range []string{"table", "json"} {
 		code, stdout, stderr := run(t, whole, "snapshot", "save", "-", "-o", format)
-		if code != cli.ExitDone || stdout != backup.String() || !strings.Contains(stderr, "east") {
+		if code != term.ExitDone || stdout != backup.String() || !strings.Contains(stderr, "east") {
 			t.Errorf("%s: exit code %d, %d of %d bytes\n%s", format, code, len(stdout), backup.Len(), stderr)
 		}
 	}
-	if code, stdout, _ := run(t, serving(backup.Bytes()[:backup.Len()-1]), "snapshot", "save", "-"); code == cli.ExitDone || stdout != "" {
+	if code, stdout, _ := run(t, serving(backup.Bytes()[:backup.Len()-1]), "snapshot", "save", "-"); code == term.ExitDone || stdout != "" {
 		t.Errorf("torn: exit code %d, %d bytes", code, len(stdout))
 	}
 	if files, err := os.ReadDir("."); err != nil || len(files) > 0 {
@@ -52,7 +53,7 @@ func TestADashIsStandardOutputAndInput(t *testing.T) {
 	if err := syscall.Mkfifo("pipe", 0o600); err != nil {
 		t.Fatal(err)
 	}
-	if code, _, stderr := run(t, whole, "snapshot", "save", "pipe"); code != cli.ExitUsage || !strings.Contains(stderr, "not a regular file") {
+	if code, _, stderr := run(t, whole, "snapshot", "save", "pipe"); code != term.ExitUsage || !strings.Contains(stderr, "not a regular file") {
 		t.Errorf("a named pipe: exit code %d\n%s", code, stderr)
 	}
 }

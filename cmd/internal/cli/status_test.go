@@ -13,6 +13,7 @@ import (
 
 	"github.com/lockstep-storage/lockstep/api/client"
 	"github.com/lockstep-storage/lockstep/cmd/internal/cli"
+	"github.com/lockstep-storage/lockstep/cmd/internal/cli/term"
 )
 
 // wait holds a request until the client gives up.
@@ -66,7 +67,7 @@ func TestStatusOfANodeThatReachesNoLeader(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			code, stdout, stderr := run(t, cutOff(t, tc.status), "status", "--timeout", "6s")
-			if code != cli.ExitNoLeader || !strings.Contains(stdout, truth.Name) {
+			if code != term.ExitNoLeader || !strings.Contains(stdout, truth.Name) {
 				t.Errorf("exit code %d, shown: %s", code, stdout)
 			}
 			if strings.Contains(stdout, "0 of 0") || !strings.Contains(stdout, "starting: ") {
@@ -106,7 +107,7 @@ func TestEveryCommandOfANodeThatReachesNoLeader(t *testing.T) {
 			t.Run(name+": "+line, func(t *testing.T) {
 				t.Parallel()
 				code, _, stderr := run(t, cutOff(t, tc.status), append(strings.Fields(line), "--timeout", "600ms")...)
-				if code != cli.ExitNoLeader || strings.Contains(stderr, "no node answers") {
+				if code != term.ExitNoLeader || strings.Contains(stderr, "no node answers") {
 					t.Errorf("exit code %d: %s", code, stderr)
 				}
 				for _, part := range tc.says {
@@ -132,7 +133,7 @@ func TestNoLeaderForACallerWhoMayNotSeeTheStatus(t *testing.T) {
 	s := httptest.NewServer(mux)
 	t.Cleanup(s.Close)
 	code, _, stderr := run(t, s.URL, "volume", "list", "--timeout", "600ms")
-	if code != cli.ExitNoLeader || !strings.Contains(stderr, "answers, but is not ready: there is no leader") {
+	if code != term.ExitNoLeader || !strings.Contains(stderr, "answers, but is not ready: there is no leader") {
 		t.Errorf("exit code %d: %s", code, stderr)
 	}
 }
@@ -149,7 +150,7 @@ func TestASlowAnswer(t *testing.T) {
 	s := httptest.NewServer(mux)
 	t.Cleanup(s.Close)
 	code, _, stderr := run(t, s.URL, "volume", "list", "--timeout", "600ms")
-	if code != cli.ExitError || !strings.Contains(stderr, "node node3 is up, but the request timed out") || !strings.Contains(stderr, "--timeout") {
+	if code != term.ExitError || !strings.Contains(stderr, "node node3 is up, but the request timed out") || !strings.Contains(stderr, "--timeout") {
 		t.Errorf("exit code %d: %s", code, stderr)
 	}
 }
@@ -159,7 +160,7 @@ func TestReadersShowWhatANodeWithoutALeaderKnew(t *testing.T) {
 	t.Parallel()
 	addr := cutOff(t, client.Status{Node: "node3", NotReady: "there is no leader"})
 	code, stdout, stderr := run(t, addr, "site", "list")
-	if code != cli.ExitNoLeader || !strings.Contains(stdout, truth.Name) || !strings.Contains(stderr, "the output may be old") {
+	if code != term.ExitNoLeader || !strings.Contains(stdout, truth.Name) || !strings.Contains(stderr, "the output may be old") {
 		t.Errorf("exit code %d, shown: %s%s", code, stdout, stderr)
 	}
 }
@@ -185,7 +186,7 @@ func TestEveryReaderSaysThatThereIsNoLeader(t *testing.T) {
 			line = append(line, volume.ID)
 		}
 		code, _, stderr := run(t, s.URL, line...)
-		if code != cli.ExitNoLeader || !strings.Contains(stderr, "the output may be old") {
+		if code != term.ExitNoLeader || !strings.Contains(stderr, "the output may be old") {
 			t.Errorf("%s: exit code %d: %s", strings.Join(line, " "), code, stderr)
 		}
 	}

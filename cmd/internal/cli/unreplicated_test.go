@@ -8,7 +8,7 @@ import (
 	"testing"
 
 	"github.com/lockstep-storage/lockstep/api/client"
-	"github.com/lockstep-storage/lockstep/cmd/internal/cli"
+	"github.com/lockstep-storage/lockstep/cmd/internal/cli/term"
 )
 
 // A volume that does not follow a failover looks like any other until a site is lost.
@@ -44,7 +44,7 @@ func TestAWarningBeforeAVolumeIsLeftBehind(t *testing.T) {
 			s := httptest.NewServer(mux)
 			t.Cleanup(s.Close)
 			code, _, stderr := run(t, s.URL, "volume", "create", "--size", "1")
-			if code != cli.ExitDone || !strings.Contains(stderr, tc.want) || (tc.want == "") != (stderr == "") {
+			if code != term.ExitDone || !strings.Contains(stderr, tc.want) || (tc.want == "") != (stderr == "") {
 				t.Errorf("exit code %d, want %q: %s", code, tc.want, stderr)
 			}
 		})

@@ -7,7 +7,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/lockstep-storage/lockstep/cmd/internal/cli"
+	"github.com/lockstep-storage/lockstep/cmd/internal/cli/term"
 	"github.com/lockstep-storage/lockstep/cmd/internal/tlsfiles"
 )
 
@@ -67,7 +67,7 @@ auth: {mode: tokens, tokens: %[1]s/tokens.yaml}
 				t.Fatal(err)
 			}
 			code, _, stderr := run(t, "h:1", "config", "validate", path)
-			if want := map[bool]int{true: cli.ExitDone, false: cli.ExitError}[len(tc.says) == 0]; code != want {
+			if want := map[bool]int{true: term.ExitDone, false: term.ExitError}[len(tc.says) == 0]; code != want {
 				t.Errorf("exit code %d, want %d: %s", code, want, stderr)
 			}
 			if _, stdout, _ := run(t, "h:1", "config", "validate", path, "-o", "json"); len(tc.says) == 0 && !strings.Contains(stdout, `"valid": true`) {
@@ -93,7 +93,7 @@ func TestValidateWarnsOfAnEmptyPolicyFile(t *testing.T) {
 			}
 		}
 		code, _, stderr := run(t, "h:1", "config", "validate", filepath.Join(dir, "node.yaml"))
-		if code != cli.ExitDone || strings.Contains(stderr, "auth.policies is empty") != warns {
+		if code != term.ExitDone || strings.Contains(stderr, "auth.policies is empty") != warns {
 			t.Errorf("%q: exit code %d: %s", policies, code, stderr)
 		}
 	}

@@ -9,7 +9,7 @@ import (
 	"testing"
 
 	"github.com/lockstep-storage/lockstep/api/client"
-	"github.com/lockstep-storage/lockstep/cmd/internal/cli"
+	"github.com/lockstep-storage/lockstep/cmd/internal/cli/term"
 )
 
 // electorate serves the API of a deployment whose votes move with the first change.
@@ -68,7 +68,7 @@ func TestMovedVotes(t *testing.T) {
 			t.Parallel()
 			addr := electorate(t, test.before, test.after, test.tolerance[0], test.tolerance[1])
 			code, stdout, stderr := run(t, addr, "peers", test.command, "n4")
-			if code != cli.ExitDone || !strings.HasPrefix(stdout, test.says) {
+			if code != term.ExitDone || !strings.HasPrefix(stdout, test.says) {
 				t.Errorf("exit code %d, got %q, want %q\n%s", code, stdout, test.says, stderr)
 			}
 		})

@@ -9,7 +9,7 @@ import (
 	"testing"
 
 	"github.com/lockstep-storage/lockstep/api/client"
-	"github.com/lockstep-storage/lockstep/cmd/internal/cli"
+	"github.com/lockstep-storage/lockstep/cmd/internal/cli/term"
 )
 
 // restarting serves the API of a node that restarts after each answer to a write: it then
@@ -69,14 +69,14 @@ func TestWaitingContinuesThroughARestart(t *testing.T) {
 	} {
 		t.Run(command, func(t *testing.T) {
 			t.Parallel()
-			if code, out, errs := run(t, restarting(t, 5), strings.Fields(command+" --timeout 1m")...); code != cli.ExitDone {
+			if code, out, errs := run(t, restarting(t, 5), strings.Fields(command+" --timeout 1m")...); code != term.ExitDone {
 				t.Errorf("exit code %d\n%s%s", code, out, errs)
 			}
 			if tc.name == "" || strings.HasPrefix(command, "failovers") {
 				return
 			}
 			code, out, errs := run(t, restarting(t, 1<<30), strings.Fields(command+" --timeout 1s")...)
-			if code != cli.ExitRunning || !strings.Contains(errs, tc.name) {
+			if code != term.ExitRunning || !strings.Contains(errs, tc.name) {
 				t.Errorf("with a node that does not return: exit code %d, want the name %s\n%s%s", code, tc.name, out, errs)
 			}
 		})
@@ -105,7 +105,7 @@ func TestFailedFailoverSaysWhatToDo(t *testing.T) {
 			_ = json.NewEncoder(w).Encode(body)
 		}))
 		code, _, errs := run(t, s.URL, "failovers", "watch", "f5")
-		if s.Close(); code != cli.ExitError || !strings.Contains(errs, tc.says) || strings.Contains(errs, tc.silent) {
+		if s.Close(); code != term.ExitError || !strings.Contains(errs, tc.says) || strings.Contains(errs, tc.silent) {
 			t.Errorf("%+v: exit code %d\n%s", tc, code, errs)
 		}
 	}

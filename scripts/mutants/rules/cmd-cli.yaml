@@ -25,13 +25,13 @@
 - name: silent-leader-taken-for-no-node
   guarantee: CLI
   rule: every command says so when its node is up but reaches no leader
-  new: 'if _, ok := errors.AsType[*exitError](err); ok || exitCode(err) != ExitNoLeader {'
+  new: 'if _, ok := errors.AsType[*exitError](err); ok || ExitCode(err) != ExitNoLeader {'
   tests: [./cmd/internal/cli EveryCommand]
 
 - name: refused-node-told-to-wait
   guarantee: CLI
   rule: a user of a node that the others refuse is told to ask another node
-  new: 'e := &leaderless{node: s.Node}'
+  new: 'e := &Leaderless{node: s.Node}'
   tests: [./cmd/internal/cli TestStatusOfANode]
 
 - name: site-failover-repeated-as-new

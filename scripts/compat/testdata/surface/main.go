@@ -16,7 +16,8 @@ import (
 )
 
 func main() {
-	root := cli.RootForSurface()
+	root := cli.Commands()
+	root.Version = "any"
 	root.InitDefaultVersionFlag()
 	command(root.Name(), root)
 	keys("configuration key ", reflect.TypeFor[config.Config]())

@@ -1,0 +1,195 @@
+package backup
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/lockstep-storage/lockstep/cmd/internal/cli/term"
+	"github.com/lockstep-storage/lockstep/cmd/internal/seal"
+	"github.com/lockstep-storage/lockstep/cmd/internal/snapshotfile"
+	"github.com/lockstep-storage/lockstep/fsm"
+	"github.com/lockstep-storage/lockstep/fsm/explain"
+	"github.com/lockstep-storage/lockstep/raftnode"
+)
+
+func snapshotRestore(ctx context.Context, a *term.App, path, config string, f recoverFlags) error {
+	about, s, err := Read(a, path)
+	if err != nil {
+		return err
+	}
+	cfg, err := loadStopped(config)
+	if err != nil {
+		return err
+	}
+	if cfg.Deployment != about.Deployment {
+		return term.Exit(term.ExitRefused, fmt.Errorf("the snapshot is of deployment %q, and %s configures %q: "+
+			"two deployments must not work on the same storage", about.Deployment, config, cfg.Deployment))
+	}
+	c, err := openCopy(a, cfg)
+	if err != nil {
+		return err
+	}
+	defer func() { _ = c.Close() }() // a failure to close changes nothing that was written
+	if err := restorable(c.SurvivorsOf(ctx, s)); err != nil {
+		return term.Exit(term.ExitRefused, err)
+	}
+	printSnapshot(a.Err, about, s)
+	stored, _ := seal.Stored(cfg.DataDir) // a key that cannot be read is missing
+	warnOfKeys(a.Err, s, stored, seal.Dir(cfg.DataDir))
+	warning := "This founds the deployment again. Changes since then are lost. Nodes that still have data of it can return only with"
+	if err := a.Confirm(f.consent, cfg.Deployment, "restoring a snapshot", "", warning, "empty data directories."); err != nil {
+		return err
+	}
+	did, err := c.Restore(s, f.recovery())
+	if err != nil {
+		return term.Exit(term.ExitRefused, err)
+	}
+	return showRecovery(a, did, "restored "+cfg.Deployment)
+}
+
+// restorable returns why a backup must not become the deployment. A node that runs with
+// data would work on beside it, on the same storage.
+func restorable(others []raftnode.Survivor) error {
+	for _, o := range others {
+		if o.Leads {
+			return fmt.Errorf("node %s leads: the deployment works, and takes this node in when its agent starts; "+
+				"to return it to the snapshot, leave out CONFIG", o.Node)
+		}
+	}
+	for _, o := range others {
+		if o.End.Index > 0 {
+			return fmt.Errorf("node %s has data of the deployment, up to entry %d: continue with them, see 'lockstep recover --help', "+
+				"or stop its agent to give them up", o.Node, o.End.Index)
+		}
+	}
+	return nil
+}
+
+// restoreRunning restores a snapshot into the running deployment.
+func restoreRunning(a *term.App, cmd *cobra.Command, path string, f recoverFlags) error {
+	file, err := snapshotBytes(a, path) // once, so that the nodes get what the operator has seen
+	if err != nil {
+		return fmt.Errorf("read the snapshot: %w", err)
+	}
+	about, then, err := snapshotfile.Decode(snapshotName(path), bytes.NewReader(file))
+	if err != nil {
+		return err
+	}
+	c, ctx, cancel, err := a.ClientFor(cmd, term.WaitTimeout)
+	if err != nil {
+		return err
+	}
+	defer cancel()
+	var present bytes.Buffer
+	if err := c.SaveSnapshot(ctx, &present); err != nil {
+		return err
+	}
+	current, now, err := fsm.ReadBackup(&present)
+	if err != nil {
+		return fmt.Errorf("read the present state: %w", err)
+	}
+	if current.Deployment != about.Deployment {
+		return term.Exit(term.ExitRefused, fmt.Errorf("the snapshot is of deployment %q, and this is %q: "+
+			"two deployments must not work on the same storage", about.Deployment, current.Deployment))
+	}
+	if err := fsm.CheckRestore(then, now); err != nil {
+		return term.Exit(term.ExitRefused, errors.New(explain.Error(err)))
+	}
+	outdated := compareStates(a.Err, about, then, current, now)
+	if err := warnOfKeysAt(ctx, a.Err, c, then); err != nil {
+		return err
+	}
+	warning := "This replaces the present state on all nodes. Save it first, if you may need it: lockstep snapshot save FILE."
+	if err := a.Confirm(f.consent, about.Deployment, "restoring a snapshot", "", warning); err != nil {
+		return err
+	}
+	if err := c.RestoreSnapshot(ctx, bytes.NewReader(file), about.Deployment, f.reason); err != nil {
+		return err
+	}
+	done := []string{fmt.Sprintf("restored %s to %s", about.Deployment, term.Clock(about.At.Time()))}
+	for _, name := range outdated {
+		done = append(done, "next: lockstep cluster adopt "+name)
+	}
+	return a.Report(done...)
+}
+
+// compareStates shows what a snapshot has and what the deployment has now. It returns the
+// clusters whose storage an operator must adopt after the restore.
+func compareStates(w *term.Screen, about fsm.Backup, then *fsm.State, current fsm.Backup, now *fsm.State) (outdated []string) {
+	age := max(current.At.Sub(about.At), 0).Round(time.Second)
+	t := term.Table{Header: []string{"", "SNAPSHOT", "NOW"}}
+	t.Add("saved", fmt.Sprintf("%s, %v ago", term.Clock(about.At.Time()), age), "-")
+	t.Add("log entry", fmt.Sprint(about.Index), fmt.Sprint(current.Index))
+	t.Add("holds", contents(then), contents(now))
+	for cl := range now.Clusters() {
+		was, known := then.Cluster(cl.Name)
+		if !known {
+			was.ActiveBackendID = "-"
+		}
+		is := cl.ActiveBackendID
+		if then.Origin() == now.Origin() {
+			is += ", " + term.Count(failoversSince(now, cl.Name, about.Index), "failover") + " since"
+		}
+		t.Add("site of "+cl.Name, was.ActiveBackendID, is)
+		if fsm.SwitchedSince(then, now, cl.Name) {
+			outdated = append(outdated, cl.Name)
+		}
+	}
+	w.Table(t)
+	var notes []string
+	if then.Origin() != now.Origin() {
+		notes = append(notes, "The snapshot is of an earlier deployment with this name. Its volumes come back, and are in error if the driver does not find their data.")
+	} else if some := volumesOnlyIn(then, now); some != "" {
+		notes = append(notes, fmt.Sprintf("Deleted or forgotten since: %s. A restore brings back their records, and not their data: those whose data is gone will be in error.", some))
+	}
+	if some := volumesOnlyIn(now, then); some != "" {
+		notes = append(notes, fmt.Sprintf("Created since: %s. A restore forgets them, and their data stays on the storage.", some))
+	}
+	for _, name := range outdated {
+		notes = append(notes, fmt.Sprintf("%s has switched sites since. It will serve nothing before you type: lockstep cluster adopt %s", name, name))
+	}
+	if len(notes) > 0 {
+		w.Blank()
+		w.Line(notes...)
+	}
+	return outdated
+}
+
+// failoversSince counts the failovers of a cluster that were requested after a log index.
+func failoversSince(s *fsm.State, cluster string, index uint64) (n int) {
+	for f := range s.Failovers(0) {
+		if f.Cluster == cluster && f.RequestedIn > index {
+			n++
+		}
+	}
+	return n
+}
+
+// volumesOnlyIn describes the volumes of one state that the other one does not have. It is
+// empty if each is in both.
+func volumesOnlyIn(one, other *fsm.State) string {
+	const shown = 10
+	n, names := 0, []string{}
+	for v := range one.Volumes(0) {
+		if _, ok := other.Volume(v.ID); ok {
+			continue
+		}
+		if n++; n <= shown {
+			names = append(names, cmp.Or(v.Name, v.ID))
+		}
+	}
+	switch {
+	case n == 0:
+		return ""
+	case n > shown:
+		names = append(names, fmt.Sprintf("and %d more", n-shown))
+	}
+	return term.Count(n, "volume") + " (" + strings.Join(names, ", ") + ")"
+}

@@ -1,0 +1,87 @@
+package failover
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"slices"
+
+	"github.com/lockstep-storage/lockstep/api/client"
+	"github.com/lockstep-storage/lockstep/cmd/internal/cli/health"
+	"github.com/lockstep-storage/lockstep/cmd/internal/cli/term"
+)
+
+// showSites ends the output of a failover with the state of each old site. If the failover
+// left the cluster held, it says so, because no member serves then.
+func showSites(ctx context.Context, a *term.App, c *client.Client, f client.Failover) {
+	failed := f.Phase == client.PhaseFailed
+	if !failed && (f.Phase != client.PhaseDone || f.Group != "") {
+		return
+	}
+	name := cmp.Or(f.Cluster, f.Host)
+	cl, err := c.Cluster(ctx, name)
+	switch {
+	case err != nil:
+		a.Err.Printf("the state of the sites is unknown (%s); to see it, type: lockstep cluster show %s\n", err, name)
+	case !failed:
+		showStayed(ctx, a, c, f)
+		health.PrintOldSites(a.Err, cl)
+		showStaleAttachments(ctx, a, c)
+		if cl.Disabled {
+			a.Err.Printf("%[1]s takes no new volumes, snapshots or extensions (%[2]s)\nto allow them, type: lockstep cluster enable %[1]s\n", cl.Name, cmp.Or(cl.DisabledReason, "disabled"))
+		}
+	case cl.Shown != "", cl.Down():
+		health.PrintNext(a.Err, cl)
+	default:
+		printWhereLeft(a.Err, cl, f)
+	}
+}
+
+// printWhereLeft says where a failed failover has left its cluster or group.
+func printWhereLeft(w *term.Screen, cl client.Cluster, f client.Failover) {
+	site, only := cl.ActiveBackendID, ""
+	if f.Group != "" && (!cl.Held || cl.HeldGroup.ID == f.Group) {
+		site, only = f.From, " --group "+f.Group
+	}
+	if cl.Held {
+		w.Printf("%[1]s is held: site %[2]s may have been promoted, so no member serves\n"+
+			"to use %[3]s again, type: lockstep failover %[1]s %[3]s%[4]s\n", cl.Name, f.Target, site, only)
+		return
+	}
+	w.Printf("%s works at %s as before\nto check %s again, type: lockstep failover %s %[3]s%[5]s --plan\n", f.Subject(), site, f.Target, cl.Name, only)
+}
+
+// showStayed names the first volumes that did not follow a failover.
+func showStayed(ctx context.Context, a *term.App, c *client.Client, f client.Failover) {
+	const most = 5
+	if n := f.Results.Unreplicated; n > 0 {
+		a.Err.Printf("%s without replication stayed on another site, and cannot be used until a failover back to it\n", term.Count(n, "volume"))
+	}
+	first := slices.Clone(f.Results.Volumes[:min(len(f.Results.Volumes), most)])
+	c.NameVolumes(ctx, first)
+	for _, v := range first {
+		a.Err.Say(fmt.Sprintf("  volume %s: %s", cmp.Or(v.Name, v.ID), cmp.Or(v.Reason, "no reason was given")))
+	}
+	if f.Results.NotFollowed() > most {
+		a.Err.Printf("to see more of them, type: lockstep failovers show %s\n", f.ID)
+	}
+}
+
+// showStaleAttachments tells of servers that must connect again. It says nothing to users
+// who may not see them.
+func showStaleAttachments(ctx context.Context, a *term.App, c *client.Client) {
+	const most = 100 // a longer list takes time, and changes nothing
+	n, more := 0, ""
+	for _, err := range c.StaleAttachments(ctx) {
+		if err != nil {
+			return
+		}
+		if n++; n == most {
+			more = " or more"
+			break
+		}
+	}
+	if n > 0 {
+		a.Err.Printf("%s%s must connect to a volume again; to list them, type: lockstep attachment list --stale\n", term.Count(n, "server"), more)
+	}
+}

@@ -1,0 +1,33 @@
+package failover
+
+import (
+	"github.com/spf13/cobra"
+
+	"github.com/lockstep-storage/lockstep/api/client"
+	"github.com/lockstep-storage/lockstep/cmd/internal/cli/term"
+)
+
+func failbackCommand(a *term.App) *cobra.Command {
+	f := failoverFlags{target: "default"}
+	var forced bool
+	cmd := &cobra.Command{
+		Use:   "failback CLUSTER|HOST",
+		Short: "Switch a cluster back to the primary site",
+		Long: `Switch a cluster, or a service outside clusters, back to its primary site. Unless
+forced, the failback first replicates all data back. It is rejected while data would
+be lost.`,
+		Args: term.Arguments("CLUSTER|HOST"),
+		RunE: func(cmd *cobra.Command, args []string) error {
+			if forced && cmd.Flags().Changed("mode") && f.mode != client.Forced {
+				return term.Usage("--forced and --mode %s: must not be both", f.mode)
+			}
+			if forced {
+				f.mode = client.Forced
+			}
+			return requestFailover(a, cmd, args[0], f)
+		},
+	}
+	f.register(cmd, client.Planned)
+	cmd.Flags().BoolVar(&forced, "forced", false, "the same as --mode forced")
+	return cmd
+}

@@ -1,0 +1,234 @@
+package failover
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"github.com/lockstep-storage/lockstep/api"
+	"github.com/lockstep-storage/lockstep/api/client"
+	"github.com/lockstep-storage/lockstep/api/client/postmortem"
+	"github.com/lockstep-storage/lockstep/cmd/internal/cli/backup"
+	"github.com/lockstep-storage/lockstep/cmd/internal/cli/term"
+)
+
+func failoversCommand(a *term.App) *cobra.Command {
+	var cluster string
+	var limit int
+	list := &cobra.Command{
+		Use: "list", Short: "List failovers, newest first", Args: cobra.NoArgs,
+		RunE: func(cmd *cobra.Command, _ []string) error { return failoverList(a, cmd, cluster, limit) },
+	}
+	list.Flags().StringVar(&cluster, "cluster", "", "list only the failovers of this cluster")
+	list.Flags().IntVar(&limit, "limit", 50, "maximum number of failovers to list")
+	all := term.Parent("failovers", "List, show, export, abort and watch failovers", a.MayBeStale(list),
+		a.MayBeStale(&cobra.Command{
+			Use: "show ID", Short: "Show a failover and the state of each member", Args: term.Arguments("ID"),
+			RunE: func(cmd *cobra.Command, args []string) error { return failoverShow(a, cmd, args[0]) },
+		}),
+		failoverExportCommand(a),
+		a.TakesReason(&cobra.Command{
+			Use: "abort ID", Short: "Abort a failover that has not promoted anything yet", Args: term.Arguments("ID"),
+			RunE: func(cmd *cobra.Command, args []string) error { return failoverAbort(a, cmd, args[0]) },
+		}),
+		&cobra.Command{
+			Use: "watch ID", Short: "Wait for the end of a failover and show its progress", Args: term.Arguments("ID"),
+			RunE: func(cmd *cobra.Command, args []string) error {
+				c, ctx, cancel, err := a.ClientFor(cmd, term.WaitTimeout)
+				if err != nil {
+					return err
+				}
+				defer cancel()
+				id, err := idOf(ctx, c, args[0])
+				if err != nil {
+					return err
+				}
+				return watch(ctx, a, c, client.Failover{ID: id})
+			},
+		},
+	)
+	all.Long = all.Short + ". ID may be \"" + Latest + "\", except for abort."
+	return all
+}
+
+// Latest stands for the ID of the failover that was requested last.
+const Latest = "latest"
+
+func idOf(ctx context.Context, c *client.Client, id string) (string, error) {
+	if id != Latest {
+		return id, nil
+	}
+	for f, err := range c.Failovers(ctx, "") {
+		return f.ID, err
+	}
+	return "", errors.New("there has been no failover yet")
+}
+
+func named(ctx context.Context, c *client.Client, id string) (client.Failover, error) {
+	id, err := idOf(ctx, c, id)
+	if err != nil {
+		return client.Failover{}, err
+	}
+	return c.Failover(ctx, id)
+}
+
+func failoverList(a *term.App, cmd *cobra.Command, cluster string, limit int) error {
+	if limit < 1 {
+		return term.Usage("--limit %d: must be at least 1", limit)
+	}
+	c, ctx, cancel, err := a.Reader(cmd)
+	if err != nil {
+		return err
+	}
+	defer cancel()
+	list := []client.Failover{}
+	for f, err := range c.Failovers(ctx, cluster) {
+		if err != nil {
+			return err
+		}
+		if len(list) >= limit {
+			break
+		}
+		list = append(list, f)
+	}
+	if cluster != "" && len(list) == 0 { // the name may be misspelled
+		if _, err := c.Cluster(ctx, cluster); err != nil {
+			return err
+		}
+	}
+	return a.Show(list, func(w *term.Screen) {
+		t := term.Table{Header: []string{"ID", "CLUSTER", "FROM", "TO", "MODE", "PHASE", "REQUESTED", "TOOK"}}
+		for _, f := range list {
+			t.Add(f.ID, f.Subject(), f.From, f.Target, f.Mode, f.Phase, term.Clock(f.RequestedAt), duration(f))
+		}
+		term.PrintWithErrors(w, t, list, func(f client.Failover) (string, string) { return f.ID, f.Error })
+	})
+}
+
+func failoverShow(a *term.App, cmd *cobra.Command, id string) error {
+	c, ctx, cancel, err := a.Reader(cmd)
+	if err != nil {
+		return err
+	}
+	defer cancel()
+	f, err := named(ctx, c, id)
+	if err != nil {
+		return err
+	}
+	c.NameVolumes(ctx, f.Results.Volumes)
+	return a.Show(f, func(w *term.Screen) { printFailover(w, f) })
+}
+
+func printFailover(w *term.Screen, f client.Failover) {
+	var t term.Table
+	t.Add("failover", f.ID)
+	t.Add("cluster", f.Subject())
+	t.Add("sites", f.From+" -> "+f.Target)
+	t.Add("mode", f.Mode)
+	t.Add("phase", f.Phase)
+	t.Add("attempt", fmt.Sprint(f.Attempt))
+	t.Add("executor", f.Executor)
+	t.Add("epoch", fmt.Sprint(f.Epoch))
+	stayed := term.Count(f.Results.NotFollowed(), "volume")
+	if n := f.Results.Unreplicated; n > 0 {
+		stayed += fmt.Sprintf(", %d of them without replication", n)
+	}
+	t.Add("not followed", stayed)
+	t.Add("reason", f.Reason)
+	t.Add("requested", strings.TrimSpace(term.Clock(f.RequestedAt)+" "+f.RequestedBy))
+	t.Add("finished", term.Clock(f.FinishedAt))
+	t.Add("error", f.Error)
+	w.Table(t)
+	printFailed(w, f.Results)
+	if len(f.Members) == 0 {
+		return
+	}
+	w.Blank()
+	members := term.Table{Header: []string{"MEMBER", "UP", "STATE", "REPORTED", "AT"}}
+	for _, m := range f.Members {
+		members.Add(m.Host, term.Known(m.Up), m.State, term.EpochAt(m.Epoch, m.ActiveBackendID), term.Clock(m.At))
+	}
+	term.PrintWithErrors(w, members, f.Members, func(m client.FailoverMember) (string, string) { return m.Host, m.Error })
+}
+
+// printFailed lists the volumes that did not follow the failover.
+func printFailed(w *term.Screen, r client.FailoverResults) {
+	if len(r.Volumes) == 0 {
+		return
+	}
+	w.Blank()
+	volumes := term.Table{Header: []string{"VOLUME THAT DID NOT FOLLOW", "REASON"}}
+	for _, v := range r.Volumes {
+		volumes.Add(term.WithReason(v.ID, v.Name), v.Reason)
+	}
+	if more := r.NotFollowed() - min(r.NotFollowed(), uint64(len(r.Volumes))); more > 0 {
+		volumes.Add(fmt.Sprintf("and %d more", more), "")
+	}
+	w.Table(volumes)
+}
+
+func failoverAbort(a *term.App, cmd *cobra.Command, id string) error {
+	c, ctx, cancel, err := a.Client(cmd)
+	if err != nil {
+		return err
+	}
+	defer cancel()
+	f, err := c.AbortFailover(ctx, id)
+	if err != nil {
+		return err
+	}
+	return a.Show(f, func(w *term.Screen) {
+		w.Printf("aborted %s of %s: it stays on %s\n", f.ID, f.Subject(), f.From)
+	})
+}
+
+func failoverExportCommand(a *term.App) *cobra.Command {
+	var snapshot string
+	cmd := &cobra.Command{
+		Use: "export ID", Short: "Print what happened in a failover as Markdown", Args: term.Arguments("ID"),
+		Long: `Print what happened in a failover as a Markdown page: a summary, the timeline, the members,
+the volumes that did not follow, and what was lost. It also works while the failover is
+under way.`,
+		Example: `  lockstep failovers export latest > postmortem.md
+  lockstep failovers export 5b242380-486e-4e0e-b874-00d5e23f561e --snapshot east.snapshot`,
+		RunE: func(cmd *cobra.Command, args []string) error {
+			f, err := recorded(a, cmd, args[0], snapshot)
+			if err != nil {
+				return err
+			}
+			report := postmortem.New(f)
+			var page strings.Builder
+			if err := report.WriteMarkdown(&page); err != nil {
+				return err
+			}
+			return a.Show(report, func(w *term.Screen) { w.Line(strings.Split(strings.TrimSuffix(page.String(), "\n"), "\n")...) })
+		},
+	}
+	cmd.Flags().StringVar(&snapshot, "snapshot", "", "read the failover from this file of 'lockstep snapshot save', without a node")
+	return cmd
+}
+
+// recorded returns a failover from a snapshot, or from a node if none is given.
+func recorded(a *term.App, cmd *cobra.Command, id, snapshot string) (f client.Failover, err error) {
+	if snapshot == "" {
+		c, ctx, cancel, err := a.Reader(cmd)
+		if err != nil {
+			return f, err
+		}
+		defer cancel()
+		return named(ctx, c, id)
+	}
+	_, state, err := backup.Read(a, snapshot)
+	if err != nil {
+		return f, err
+	}
+	text, err := api.Failover(state, id)
+	if err != nil {
+		return f, fmt.Errorf("%s: %w", snapshot, err)
+	}
+	return f, json.Unmarshal(text, &f)
+}

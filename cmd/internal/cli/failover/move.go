@@ -1,0 +1,320 @@
+package failover
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/google/uuid"
+
+	"github.com/lockstep-storage/lockstep/api/client"
+	"github.com/lockstep-storage/lockstep/cmd/internal/cli/health"
+	"github.com/lockstep-storage/lockstep/cmd/internal/cli/term"
+)
+
+// Results of a move, besides the final phases of a failover.
+const (
+	resultPartly  = "partly"  // it is done, but a live member or a volume did not follow
+	resultRunning = "running" // it continues without this command
+	resultRefused = "refused" // the cluster stays where it is
+	resultUnknown = "unknown" // no node has answered; a repeated request is safe
+)
+
+// Results of a check in a plan.
+const (
+	checkPassed = "ok"
+	checkFailed = "failed"
+)
+
+// move is the failover of one cluster away from a site.
+type move struct {
+	Cluster  string `json:"cluster"`
+	Group    string `json:"group,omitempty"` // set if only this group is at the site
+	From     string `json:"from"`
+	To       string `json:"to"` // empty if the cluster cannot move
+	Mode     string `json:"mode"`
+	Failover string `json:"failover"` // its ID; empty if none has begun
+	Result   string `json:"result"`   // done, failed, aborted or one of the results above; empty if a plan found nothing against it
+	Why      string `json:"why"`      // what went wrong; may be empty
+	Next     string `json:"next"`     // the next command to type; may be empty
+
+	Plan *client.Plan `json:"plan,omitempty"` // only with --plan, and if a node has made one in time
+
+	reason string
+	after  *move           // of the same cluster; it must end first
+	before client.Cluster  // when the user decided
+	begun  client.Failover // without an ID if none has begun
+	err    error           // why none has begun, or why its end is unknown
+	code   int             // exit code
+}
+
+// look finds out where the cluster can go, and runs the preflight checks. If a failover
+// from the site is under way, look adopts it.
+func (m *move) look(ctx context.Context, c *client.Client, to string) {
+	if m.before.Failover != "" {
+		f, err := c.Failover(ctx, m.before.Failover)
+		ended := f.Phase == client.PhaseFailed || f.Phase == client.PhaseAborted
+		if err == nil && !ended && f.Group == "" && f.From == m.From && (to == "" || to == f.Target) {
+			m.begun, m.To, m.Mode = f, f.Target, f.Mode
+			return
+		}
+	}
+	if m.before.ActiveBackendID != m.From {
+		return
+	}
+	if m.To, m.err = targetOf(m.before, to); m.err != nil {
+		return
+	}
+	m.plan(ctx, c)
+}
+
+// plan runs the preflight checks.
+func (m *move) plan(ctx context.Context, c *client.Client) {
+	if p, err := c.PlanFailover(ctx, m.asked()); err == nil {
+		m.Plan = &p
+	}
+}
+
+// targetOf returns the site that a cluster can switch to. Unlike a node, it never takes
+// the site in use for the target.
+func targetOf(cl client.Cluster, to string) (string, error) {
+	others := slices.DeleteFunc(health.Places(cl), func(place string) bool { return place == cl.ActiveBackendID })
+	list := strings.Join(others, ", ")
+	var problem string
+	switch {
+	case len(others) == 0:
+		problem = "it has no other site"
+	case to != "" && !slices.Contains(others, to):
+		problem = fmt.Sprintf("it has no site %s, only %s", to, list)
+	case to == "" && len(others) > 1:
+		problem = "it has several other sites, name one with --to: " + list
+	default:
+		return cmp.Or(to, others[0]), nil
+	}
+	return "", term.Exit(term.ExitRefused, errors.New(problem))
+}
+
+// subject names what moves.
+func (m *move) subject() string {
+	for _, g := range m.before.Groups {
+		if g.ID == m.Group {
+			return m.Cluster + ", group " + cmp.Or(g.Name, g.ID)
+		}
+	}
+	return m.Cluster
+}
+
+// asked returns the request for the failover.
+func (m *move) asked() client.FailoverRequest {
+	return client.FailoverRequest{Cluster: m.Cluster, BackendID: m.To, Mode: m.Mode, Reason: m.reason, Group: m.Group, AllowAttached: m.Group != ""}
+}
+
+// due reports whether the failover must still be requested.
+func (m *move) due() bool { return m.begun.ID == "" && m.err == nil }
+
+// request starts the failover unless the cluster has changed its site since the user
+// decided.
+func (m *move) request(ctx context.Context, c *client.Client) {
+	if !m.due() {
+		return
+	}
+	now, err := c.Cluster(ctx, m.Cluster)
+	switch {
+	case err != nil:
+		m.err = err
+	case m.Group != "" && !slices.ContainsFunc(now.Groups, func(g client.GroupSite) bool { return g.ID == m.Group && g.Site == m.From }):
+		m.err = term.Exit(term.ExitRefused, fmt.Errorf("it has left %s in the meantime", m.From))
+	case m.Group == "" && now.Epoch != m.before.Epoch: //mutant:site-failover-of-a-cluster-that-left
+		m.err = term.Exit(term.ExitRefused, fmt.Errorf("it has switched to %s in the meantime", now.ActiveBackendID))
+	default:
+		m.begun, m.err = c.RequestFailover(ctx, m.asked(), m.key(now.Index)) //mutant:site-failover-repeated-as-new
+	}
+}
+
+// key returns the idempotency key of the request. It is the same until the cluster changes,
+// which it does when a failover begins and when it ends. So a request that still travels
+// when the user repeats the command has no second effect, but a failover that has failed
+// can be repeated.
+func (m *move) key(index uint64) string {
+	return uuid.NewSHA1(uuid.NameSpaceURL, fmt.Appendf(nil, "lockstep site failover %q %d", []string{m.Cluster + m.Group, m.To, m.Mode, m.reason}, index)).String()
+}
+
+// watch follows the failover to its end.
+func (m *move) watch(ctx context.Context, c *client.Client, p progress) {
+	if m.begun.ID == "" {
+		return
+	}
+	last, err := follow(ctx, c, m.begun, p)
+	if last.Phase != "" {
+		m.begun = last
+	}
+	m.err = err
+}
+
+// foresee says what the plan promises. A plan has no result if the failover would begin.
+func (m *move) foresee() {
+	switch {
+	case m.begun.ID != "":
+		m.Failover, m.Result = m.begun.ID, resultRunning
+	case m.err != nil:
+		m.Result, m.Why, m.code = resultRefused, m.err.Error(), term.ExitRefused
+	case m.Plan != nil && !m.Plan.Possible:
+		m.Result, m.code = resultRefused, term.ExitRefused
+		for _, c := range m.Plan.Checks {
+			if c.Result == checkFailed {
+				m.Why = strings.TrimPrefix(m.Why+"; "+c.Message, "; ")
+			}
+		}
+	}
+}
+
+// settle says how the failover went, and what to do next.
+func (m *move) settle() {
+	f := m.begun
+	m.Plan = nil // the table has shown it
+	if f.ID == "" {
+		m.settleWithout()
+		return
+	}
+	m.Failover, m.Result = f.ID, f.Phase
+	if err := verdict(f); err != nil {
+		m.code = term.ExitCode(err)
+	}
+	switch {
+	case !f.Finished():
+		m.Result, m.Why, m.Next, m.code = resultRunning, health.PhaseText(f), "lockstep failovers watch "+f.ID, term.ExitRunning
+	case f.Partial():
+		m.Result, m.Why, m.Next = resultPartly, laggards(f), "lockstep failovers show "+f.ID
+	case f.Phase != client.PhaseDone:
+		m.Why, m.Next = f.Error, m.alone()+" --wait"
+	case !unneeded(f) && f.Target != "default" && m.Group == "": // the first site enables the cluster again
+		m.Next = "lockstep cluster enable " + m.Cluster
+	}
+	if n := f.Results.Unreplicated; n > 0 && m.Why == "" {
+		m.Why = fmt.Sprintf("%s without replication stayed: lockstep failovers show %s", term.Count(n, "volume"), f.ID)
+	}
+}
+
+// settleWithout says why no failover has begun.
+func (m *move) settleWithout() {
+	m.Result, m.Why, m.code = resultRefused, m.err.Error(), term.ExitCode(m.err)
+	switch {
+	case m.To == "" && len(health.Places(m.before)) > 2:
+		m.Next = "lockstep failover --site " + m.From + " --to SITE"
+	case m.To == "":
+		m.Next = "lockstep cluster show " + m.Cluster
+	case m.code == term.ExitRefused:
+		m.Next = m.alone() + " --plan"
+	default:
+		m.Result, m.Next = resultUnknown, "lockstep failover --site "+m.From
+	}
+}
+
+// alone returns the command that fails over only this cluster.
+func (m *move) alone() string {
+	command := "lockstep failover " + m.Cluster + " " + m.To
+	if m.Group != "" {
+		command += " --group " + m.Group + " --allow-attached"
+	}
+	if m.Mode != client.Forced {
+		command += " --mode " + m.Mode
+	}
+	return command
+}
+
+// findings lists the failed preflight checks, and what a forced one would lose.
+func (m *move) findings() (all []string) {
+	switch {
+	case m.begun.ID != "":
+		return []string{fmt.Sprintf("failover %s is %s already", m.begun.ID, m.begun.Phase)}
+	case m.err != nil:
+		return []string{"impossible: " + m.err.Error()}
+	case m.Plan == nil:
+		return []string{"unknown: no node has checked it in time"}
+	}
+	working := 0
+	for _, member := range m.before.Members {
+		if member.State == client.StateCurrent {
+			working++
+		}
+	}
+	if working > 0 && m.Mode == client.Forced && m.Group == "" {
+		all = append(all, fmt.Sprintf("site %s works, by the last report of %s", m.From, term.Count(working, "member")))
+	}
+	for _, c := range m.Plan.Checks {
+		switch {
+		case c.Result == checkFailed:
+			all = append(all, "it would be refused: "+c.Message)
+		case c.Result != checkPassed || c.Name == "replication" && m.Mode == client.Forced:
+			all = append(all, c.Name+": "+c.Message)
+		}
+	}
+	return all
+}
+
+// sharedFindings returns the failed preflight checks of several planned failovers.
+func sharedFindings(moves []*move) []string {
+	planned := slices.DeleteFunc(slices.Clone(moves), func(m *move) bool { return m.Plan == nil })
+	if len(planned) < 2 {
+		return nil
+	}
+	return slices.DeleteFunc(planned[0].findings(), func(text string) bool {
+		return slices.ContainsFunc(planned, func(m *move) bool { return !slices.Contains(m.findings(), text) })
+	})
+}
+
+// printMoves prints what would happen, with a line for each finding. The findings that all
+// plans share follow the table.
+func printMoves(w *term.Screen, moves []*move) {
+	shared := sharedFindings(moves)
+	t := term.Table{Header: []string{"CLUSTER", "FROM", "TO", "MODE", "PROBLEMS"}}
+	for _, m := range moves {
+		own := slices.DeleteFunc(m.findings(), func(text string) bool { return slices.Contains(shared, text) })
+		t.Add(m.subject(), m.From, m.To, m.Mode, strings.Join(own[:min(len(own), 1)], ""))
+		for _, text := range own[min(len(own), 1):] {
+			t.Add(" ", " ", " ", " ", text)
+		}
+	}
+	w.Table(t)
+	if len(shared) > 0 {
+		w.Line("", "against each failover:")
+	}
+	for _, text := range shared {
+		w.Line("  " + text)
+	}
+}
+
+// printResults prints how each failover went, and what to type next.
+func printResults(w *term.Screen, moves []*move) {
+	t := term.Table{Header: []string{"CLUSTER", "TO", "RESULT", "NEXT COMMAND", "WHY"}}
+	for _, m := range moves {
+		t.Add(m.subject(), m.To, m.Result, m.Next, m.Why)
+	}
+	w.Table(t)
+}
+
+// verdictOf returns an error with the worst exit code of all moves. It is worse if a
+// cluster stays than if a part of it does.
+func verdictOf(moves []*move) error {
+	order := []int{term.ExitDone, term.ExitPartly, term.ExitRunning, term.ExitRefused, term.ExitNoLeader, term.ExitError}
+	worst, bad, results := 0, 0, map[string]int{}
+	for _, m := range moves {
+		if m.code != term.ExitDone {
+			bad++
+			results[m.Result]++
+		}
+		worst = max(worst, slices.Index(order, m.code))
+	}
+	if bad == 0 {
+		return nil
+	}
+	var parts []string
+	for _, result := range slices.Sorted(maps.Keys(results)) {
+		parts = append(parts, fmt.Sprintf("%d %s", results[result], result))
+	}
+	return term.Exit(order[worst], fmt.Errorf("%d of %s not done: %s", bad, term.Count(len(moves), "cluster"), strings.Join(parts, ", ")))
+}

@@ -1,0 +1,120 @@
+package failover
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/lockstep-storage/lockstep/api/client"
+	"github.com/lockstep-storage/lockstep/cmd/internal/cli/term"
+)
+
+// planFailover shows what a failover would do. It fails if the failover would be refused.
+func planFailover(a *term.App, cmd *cobra.Command, name string, f failoverFlags) error {
+	c, ctx, cancel, err := a.Client(cmd)
+	if err != nil {
+		return err
+	}
+	defer cancel()
+	p, err := planOf(ctx, c, name, f)
+	if err != nil {
+		return err
+	}
+	if err := a.Show(p, func(w *term.Screen) { printPlan(w, p) }); err != nil {
+		return err
+	}
+	if !p.Possible {
+		return term.Exit(term.ExitRefused, fmt.Errorf("this failover of %s would be refused", cmp.Or(p.Group, p.Cluster)))
+	}
+	return nil
+}
+
+func planOf(ctx context.Context, c *client.Client, name string, f failoverFlags) (p client.Plan, err error) {
+	err = clusterOrHost(name, func(cluster, host string) error {
+		p, err = c.PlanFailover(ctx, f.request(cluster, host))
+		return err
+	})
+	return p, err
+}
+
+// confirmForced shows what is at stake, and asks the user to confirm a forced failover.
+func confirmForced(a *term.App, cmd *cobra.Command, name string, f failoverFlags) error {
+	subject := cmp.Or(f.group, name)
+	warning := []string{
+		fmt.Sprintf("A forced failover of %s to %s presumes the site in use lost:", subject, cmp.Or(f.target, "its replication target")),
+		"what has not been replicated yet stays behind.",
+	}
+	p := stakes(a, cmd, name, f)
+	showStakes(a, p)
+	if p.Version != "" && p.From == p.Target { // the cluster is held
+		warning = []string{fmt.Sprintf("This lets %s serve from %s again.", subject, p.Target), "What only another site has stays behind."}
+	}
+	return a.Confirm(f.consent, subject, "a forced failover", warning...)
+}
+
+// confirmPlanned does the same for a planned failover, but only if volumes stay behind.
+// Programs are not asked, because no data is lost.
+func confirmPlanned(a *term.App, cmd *cobra.Command, name string, f failoverFlags) error {
+	p := stakes(a, cmd, name, f)
+	if f.consent == (term.Consent{}) && (!p.Possible || !slices.ContainsFunc(p.Checks, client.Check.Strands)) {
+		return nil
+	}
+	showStakes(a, p)
+	return a.Confirm(f.consent, cmp.Or(f.group, name), "a planned failover", "No data is lost, but the volumes that stay cannot be used until a failover back.")
+}
+
+// stakes returns the plan of a failover for a user who will be asked. If the nodes do not
+// answer, the plan is empty, and the request will say so.
+func stakes(a *term.App, cmd *cobra.Command, name string, f failoverFlags) client.Plan {
+	if !a.CanAsk() || f.consent != (term.Consent{}) {
+		return client.Plan{}
+	}
+	c, ctx, cancel, err := a.Client(cmd)
+	if err != nil {
+		return client.Plan{}
+	}
+	defer cancel()
+	p, err := planOf(ctx, c, name, f)
+	if err != nil {
+		return client.Plan{}
+	}
+	return p
+}
+
+func showStakes(a *term.App, p client.Plan) {
+	if p.Version == "" {
+		return
+	}
+	printPlan(a.Err, p)
+	a.Err.Blank()
+}
+
+func printPlan(w *term.Screen, p client.Plan) {
+	w.Printf("%s: %s -> %s, %s\n", cmp.Or(p.Group, p.Cluster), p.From, cmp.Or(p.Target, "?"), p.Mode)
+	if p.Expected != "" {
+		w.Printf("usually done in %s\n", p.Expected)
+	}
+	w.Blank()
+	t := term.Table{Header: []string{"CHECK", "RESULT", "FOUND"}}
+	for _, c := range p.Checks {
+		found := c.Message
+		if !c.MeasuredAt.IsZero() {
+			found += " (measured " + since(p.MadeAt.Sub(c.MeasuredAt)) + ")"
+		}
+		t.Add(c.Name, c.Result, found)
+	}
+	w.Table(t)
+	w.Printf("\nplan version: %s\n", p.Version)
+}
+
+// since says how old a measurement is.
+func since(age time.Duration) string {
+	if age < time.Second {
+		return "just now"
+	}
+	return age.Round(time.Second).String() + " ago"
+}

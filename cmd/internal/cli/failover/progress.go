@@ -1,0 +1,127 @@
+package failover
+
+import (
+	"context"
+	"fmt"
+	"strings"
+	"time"
+
+	"github.com/lockstep-storage/lockstep/api/client"
+	"github.com/lockstep-storage/lockstep/cmd/internal/cli/health"
+	"github.com/lockstep-storage/lockstep/cmd/internal/cli/term"
+)
+
+// progress displays a running failover.
+type progress interface {
+	show(f client.Failover, elapsed time.Duration)
+
+	// warn shows why the failover cannot continue. Without a reason, it continues.
+	warn(reason []string, elapsed time.Duration)
+}
+
+// newProgress returns a picture on a terminal, and otherwise prints a line for each change.
+// Both write to standard error, so that standard output has only the result.
+func newProgress(a *term.App) progress {
+	if c, ok := a.Err.Canvas(); ok {
+		return &picture{canvas: c}
+	}
+	return &lines{w: a.Err, states: map[string]string{}}
+}
+
+// redraw is the interval at which the times in a picture advance.
+const redraw = 200 * time.Millisecond
+
+// follow shows a failover until it ends, and returns its last known record.
+func follow(ctx context.Context, c *client.Client, last client.Failover, p progress) (client.Failover, error) {
+	ctx, cancel := context.WithCancel(ctx)
+	changes := make(chan change)
+	go changesOf(ctx, c, last.ID, changes)
+	defer func() {
+		cancel()
+		for range changes { // wait for changesOf to return
+		}
+	}()
+	begin := time.Now()
+	ticker := time.NewTicker(redraw)
+	defer ticker.Stop()
+	for {
+		select {
+		case next, more := <-changes:
+			if !more {
+				return last, context.Cause(ctx)
+			}
+			if next.err != nil {
+				return last, next.err
+			}
+			last = next.f
+		case <-ticker.C:
+		}
+		p.show(last, time.Since(begin))
+		if last.Finished() {
+			return last, nil
+		}
+	}
+}
+
+// change is an update of a failover, or the error that ended the updates.
+type change struct {
+	f   client.Failover
+	err error
+}
+
+// changesOf sends every update of a failover, then closes the channel.
+func changesOf(ctx context.Context, c *client.Client, id string, changes chan<- change) {
+	defer close(changes)
+	for f, err := range c.FollowFailover(ctx, id) {
+		select {
+		case changes <- change{f, err}:
+		case <-ctx.Done():
+			return
+		}
+	}
+}
+
+// lines prints one line for each change.
+type lines struct {
+	w      *term.Screen
+	phase  string
+	states map[string]string // by host
+}
+
+func (l *lines) show(f client.Failover, elapsed time.Duration) {
+	if f.Phase == "" {
+		return // no record yet
+	}
+	at := fmt.Sprintf("%7.3fs", elapsed.Seconds())
+	if phase := health.PhaseText(f); phase != l.phase {
+		l.phase = phase
+		l.w.Printf("%s  %s  %s\n", at, f.Subject(), phase)
+	}
+	for _, m := range f.Members {
+		state := memberText(m)
+		if l.states[m.Host] == state {
+			continue
+		}
+		l.states[m.Host] = state
+		l.w.Printf("%s  %s  %s\n", at, m.Host, state)
+	}
+}
+
+func (l *lines) warn(reason []string, elapsed time.Duration) {
+	text := "a leader answers again"
+	if len(reason) > 0 {
+		text = strings.ReplaceAll(strings.Join(reason, "; "), ".; ", "; ")
+	}
+	l.w.Printf("%7.3fs  %s\n", elapsed.Seconds(), text)
+}
+
+func memberText(m client.FailoverMember) string {
+	text := m.State
+	if m.Error != "" {
+		text += ": " + m.Error
+	}
+	if m.Up != nil && !*m.Up {
+		text += " (down)"
+	}
+	return text
+}

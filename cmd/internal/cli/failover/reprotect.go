@@ -1,0 +1,172 @@
+package failover
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/lockstep-storage/lockstep/api/client"
+	"github.com/lockstep-storage/lockstep/cmd/internal/cli/health"
+	"github.com/lockstep-storage/lockstep/cmd/internal/cli/term"
+)
+
+func reprotectCommand(a *term.App) *cobra.Command {
+	var wait bool
+	var ok term.Consent
+	cmd := &cobra.Command{
+		Use:   "reprotect CLUSTER [SITE]",
+		Short: "Resume replication to a site that a failover has left",
+		Long: `Resume replication to a site that a failover has left. You can omit SITE
+if the cluster has left only one.
+
+This discards what only that site has: the writes that were not replicated before the
+failover. The cluster closes the site first, without a request. Volumes that
+stayed at the site are kept.
+
+A site of the file driver follows by itself, and sets such writes aside. This deletes them.`,
+		Example: "  lockstep reprotect prod@files default --wait",
+		Args:    term.Arguments("CLUSTER", "[SITE]"),
+		RunE: func(cmd *cobra.Command, args []string) error {
+			cl, site, err := oldSiteOf(a, cmd, args)
+			if err != nil {
+				return err
+			}
+			if aside := asideAt(cl, site); aside.Copies > 0 && !slices.ContainsFunc(cl.OldSites, func(o client.OldSite) bool { return o.BackendID == site }) {
+				return discardAside(a, cmd, cl.Name, site, aside, ok)
+			}
+			warning := []string{fmt.Sprintf("This makes site %s of %s follow the active site again, and discards what only %s has.", site, args[0], site)}
+			if cl.OutOfReach > 0 {
+				warning = append(warning, "It keeps the volumes that stayed there, unless the driver fails 'lockstep driver verify'.")
+			}
+			if err := a.Confirm(ok, args[0], "discarding what only the old site has", warning...); err != nil {
+				return err
+			}
+			return requestResync(a, cmd, args[0], site, wait)
+		},
+	}
+	cmd.Flags().BoolVar(&wait, "wait", false, "wait until the site follows completely, and show the progress")
+	ok.Register(cmd)
+	return a.TakesReason(cmd)
+}
+
+// oldSiteOf returns the cluster, and the site in the arguments or else its only old one. The
+// user must confirm a name, so the node does not choose the site.
+func oldSiteOf(a *term.App, cmd *cobra.Command, args []string) (cl client.Cluster, site string, err error) {
+	c, ctx, cancel, err := a.Client(cmd)
+	if err != nil {
+		return cl, "", err
+	}
+	defer cancel()
+	if cl, err = c.Cluster(ctx, args[0]); err != nil {
+		return cl, "", err
+	}
+	sites := health.DueSites(cl)
+	switch {
+	case len(args) == 2:
+		return cl, args[1], nil
+	case len(sites) == 0:
+		return cl, "", term.Exit(term.ExitRefused, fmt.Errorf("no failover has left a site of %s that must be resynchronised", args[0]))
+	case len(sites) == 1:
+		return cl, sites[0], nil
+	}
+	return cl, "", term.Usage("%s has left %d sites: name one of %s", args[0], len(sites), strings.Join(sites, ", "))
+}
+
+func asideAt(cl client.Cluster, site string) client.Aside {
+	if i := slices.IndexFunc(cl.Sites, func(s client.StorageSite) bool { return s.BackendID == site }); i >= 0 {
+		return cl.Sites[i].Aside
+	}
+	return client.Aside{}
+}
+
+// discardAside names what a site has set aside, and has it deleted after a confirmation.
+func discardAside(a *term.App, cmd *cobra.Command, cluster, site string, aside client.Aside, ok term.Consent) error {
+	warning := fmt.Sprintf("This deletes what site %s of %s has set aside (copies: %d, %s).", site, cluster, aside.Copies, aside.Where)
+	if err := a.Confirm(ok, cluster, "discarding what only the old site has", warning, "No other site has these data."); err != nil {
+		return err
+	}
+	wait, _ := cmd.Flags().GetBool("wait") // the command has the flag
+	c, ctx, cancel, err := a.ClientToWait(cmd, wait)
+	if err != nil {
+		return err
+	}
+	defer cancel()
+	if err := c.DiscardAside(ctx, cluster, site, aside.Mark); err != nil {
+		return err
+	}
+	if !wait {
+		return a.Done("site %s of %s discards what it has set aside; to see when that is done, type: lockstep cluster show %s", site, cluster, cluster)
+	}
+	const discarding = "discarding"
+	err = term.AwaitStatus(ctx, "site "+site+" of "+cluster, discarding, func() (string, error) {
+		cl, err := c.Cluster(ctx, cluster)
+		if aside = asideAt(cl, site); aside.Discarding {
+			return discarding, err
+		}
+		return "", err
+	})
+	switch {
+	case err != nil:
+		return err
+	case aside.Copies > 0:
+		return fmt.Errorf("the copies have changed meanwhile: %s", aside.Message)
+	}
+	return a.Done("site %s of %s has discarded what it had set aside", site, cluster)
+}
+
+// requestResync requests the resync of an old site and, with wait, follows it to its end.
+//
+//nolint:revive // wait is the flag
+func requestResync(a *term.App, cmd *cobra.Command, cluster, site string, wait bool) error {
+	c, ctx, cancel, err := a.ClientToWait(cmd, wait)
+	if err != nil {
+		return err
+	}
+	defer cancel()
+	if _, err := c.Reprotect(ctx, cluster, site, ""); err != nil {
+		return err
+	}
+	if !wait {
+		return a.Done("site %s of %s is resyncing; to see its progress, type: lockstep cluster show %s", site, cluster, cluster)
+	}
+	active, err := awaitResync(ctx, a, c, cluster, site)
+	if err != nil {
+		return err
+	}
+	return a.Done("site %s of %s follows %s again", site, cluster, active)
+}
+
+// awaitResync prints the progress of a resync until its end, and returns the site that the
+// old one follows.
+func awaitResync(ctx context.Context, a *term.App, c *client.Client, cluster, site string) (active string, err error) {
+	begin := time.Now()
+	var old client.OldSite
+	err = term.AwaitStatus(ctx, "site "+site+" of "+cluster, client.OldSiteResyncing, func() (string, error) {
+		cl, err := c.Cluster(ctx, cluster)
+		if err != nil {
+			return "", err
+		}
+		last := old.Message
+		old, active = client.OldSite{}, cl.ActiveBackendID
+		if i := slices.IndexFunc(cl.OldSites, func(o client.OldSite) bool { return o.BackendID == site }); i >= 0 {
+			old = cl.OldSites[i]
+		}
+		if old.Message != "" && old.Message != last {
+			a.Err.Printf("%7.3fs  %s  %s\n", time.Since(begin).Seconds(), cluster, old.Message)
+		}
+		return old.State, nil
+	})
+	switch {
+	case err != nil:
+		return "", err
+	case old.State != "":
+		return "", fmt.Errorf("the resync ended early: site %s of %s is %s", site, cluster, old.State)
+	case active == site:
+		return "", fmt.Errorf("the resync ended early: a failover has made %s the active site of %s", site, cluster)
+	}
+	return active, nil
+}

@@ -1,0 +1,109 @@
+package failover
+
+import (
+	"slices"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"github.com/lockstep-storage/lockstep/api/client"
+	"github.com/lockstep-storage/lockstep/cmd/internal/cli/term"
+)
+
+// failoverFlags are the flags that failover and failback share.
+type failoverFlags struct {
+	target, mode, reason, key string
+	group                     string
+	attached, wait            bool
+	consent                   term.Consent
+
+	plan        bool
+	planVersion string
+}
+
+// request returns the request for a failover of what name identifies: a cluster, or a
+// service outside clusters.
+func (f *failoverFlags) request(cluster, host string) client.FailoverRequest {
+	return client.FailoverRequest{
+		Cluster: cluster, Host: host, Group: f.group, AllowAttached: f.attached, BackendID: f.target, Mode: f.mode, Reason: f.reason,
+		PlanVersion: f.planVersion,
+	}
+}
+
+func (f *failoverFlags) register(cmd *cobra.Command, mode string) {
+	flags := cmd.Flags()
+	flags.StringVar(&f.mode, "mode", mode, "forced: presume the site in use lost; planned: lose no data")
+	flags.StringVar(&f.group, "group", "", "fail over only the replication group with this id")
+	flags.BoolVar(&f.attached, "allow-attached", false, "with --group: fail over even if volumes of the group are attached")
+	flags.StringVar(&f.reason, "reason", "", "reason to record")
+	flags.StringVar(&f.key, "idempotency-key", "", "key that makes a repeated command safe: the same key requests only one failover")
+	flags.BoolVar(&f.wait, "wait", false, "wait until the failover ends, and show each member's progress")
+	flags.BoolVar(&f.plan, "plan", false, "check what the failover would do, and start none")
+	flags.StringVar(&f.planVersion, "plan-version", "", "refuse if the plan has another version by now")
+	f.consent.Register(cmd)
+}
+
+func (f *failoverFlags) validate() error {
+	if modes := []string{client.Forced, client.Planned}; !slices.Contains(modes, f.mode) {
+		return term.Usage("--mode %q: must be one of %s", f.mode, strings.Join(modes, ", "))
+	}
+	if f.attached && f.group == "" {
+		return term.Usage("--allow-attached needs --group")
+	}
+	return nil
+}
+
+// requestFailover requests a failover and, with --wait, follows it to its end.
+func requestFailover(a *term.App, cmd *cobra.Command, name string, f failoverFlags) error {
+	if err := f.validate(); err != nil {
+		return err
+	}
+	if f.plan {
+		return planFailover(a, cmd, name, f)
+	}
+	ask := confirmPlanned
+	if f.mode == client.Forced {
+		ask = confirmForced
+	}
+	if err := ask(a, cmd, name, f); err != nil {
+		return err
+	}
+	c, ctx, cancel, err := a.ClientToWait(cmd, f.wait)
+	if err != nil {
+		return err
+	}
+	defer cancel()
+	var record client.Failover
+	err = clusterOrHost(name, func(cluster, host string) error {
+		record, err = c.RequestFailover(ctx, f.request(cluster, host), f.key)
+		return err
+	})
+	if err != nil {
+		return err
+	}
+	if f.wait {
+		a.Err.Printf("failover %s of %s to %s is accepted\n", record.ID, record.Subject(), record.Target)
+		return watch(ctx, a, c, record)
+	}
+	return a.Show(record, func(w *term.Screen) {
+		if unneeded(record) {
+			printEnd(w, record)
+			return
+		}
+		w.Printf("failover %s of %s to %s: %s\nwatch it with: lockstep failovers watch %s\n",
+			record.ID, record.Subject(), record.Target, record.Phase, record.ID)
+	})
+}
+
+// clusterOrHost calls with name as a cluster. If no cluster has that name, it calls again
+// with name as a service outside clusters.
+func clusterOrHost(name string, call func(cluster, host string) error) error {
+	err := call(name, "")
+	if !term.Missing(err) {
+		return err
+	}
+	if second := call("", name); !term.Missing(second) {
+		return second
+	}
+	return err
+}

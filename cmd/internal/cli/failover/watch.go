@@ -1,0 +1,147 @@
+package failover
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/lockstep-storage/lockstep/api/client"
+	"github.com/lockstep-storage/lockstep/cmd/internal/cli/health"
+	"github.com/lockstep-storage/lockstep/cmd/internal/cli/term"
+)
+
+// watch shows a failover until it ends, and returns the outcome as an error with an exit
+// code.
+func watch(ctx context.Context, a *term.App, c *client.Client, f client.Failover) error {
+	p, begin, stopped := newProgress(a), time.Now(), false
+	var last client.Failover
+	var err error
+	watchingLeader(ctx, c, func(reason []string) {
+		stopped = len(reason) > 0
+		p.warn(reason, time.Since(begin))
+	}, func() { last, err = follow(ctx, c, f, p) })
+	if last.Phase == "" { // the first request failed, and no record of the failover is known
+		return err
+	}
+	if showErr := a.Show(last, func(w *term.Screen) { printEnd(w, last) }); showErr != nil {
+		return showErr
+	}
+	if err != nil {
+		known := "is still " + last.Phase + "; it continues"
+		switch {
+		case stopped:
+			known = "was " + last.Phase + " when it was last seen; it continues once there is a leader"
+		case !errors.Is(err, term.ErrDeadline) && !errors.Is(err, context.Canceled):
+			known = fmt.Sprintf("was %s when it was last seen (%s); it continues", last.Phase, err)
+		}
+		return term.Exit(term.ExitRunning, fmt.Errorf("failover %s %s: watch it with lockstep failovers watch %s", last.ID, known, last.ID))
+	}
+	showSites(ctx, a, c, last)
+	return verdict(last)
+}
+
+// printEnd prints the outcome of a failover with its time. It does not say where the
+// cluster is now, because a later failover may have moved it.
+func printEnd(w *term.Screen, f client.Failover) {
+	if f.Phase != client.PhaseDone {
+		return
+	}
+	if unneeded(f) {
+		w.Printf("%s already worked at %s: nothing has changed\n", f.Subject(), f.Target)
+		return
+	}
+	when := ""
+	if took := duration(f); took != "" {
+		when = fmt.Sprintf(", at %s, after %s", term.Clock(f.FinishedAt), took)
+	}
+	w.Printf("%s switched to %s, epoch %d%s\n", f.Subject(), f.Target, f.Epoch, when)
+	for _, m := range f.Members {
+		if !m.Stayed() && m.State != client.MemberSwitched {
+			w.Printf("%s is down; it follows before it serves again\n", m.Host)
+		}
+	}
+}
+
+// duration returns how long a failover took, or "" if it has not ended.
+func duration(f client.Failover) string {
+	if f.FinishedAt.IsZero() {
+		return ""
+	}
+	return term.Precise(f.FinishedAt.Sub(f.RequestedAt))
+}
+
+// unneeded reports whether a failover ended at once because its target was in use. With
+// closed gates such a failover has an attempt, and opens them.
+func unneeded(f client.Failover) bool {
+	return f.Phase == client.PhaseDone && f.From == f.Target && f.Attempt == 0
+}
+
+// verdict returns an error for a failover that ended anything but completely.
+func verdict(f client.Failover) error {
+	switch {
+	case f.Phase == client.PhaseAborted:
+		return fmt.Errorf("failover %s was aborted: %s stayed on %s", f.ID, f.Subject(), f.From)
+	case f.Phase == client.PhaseFailed:
+		return fmt.Errorf("failover %s failed: %s", f.ID, cmp.Or(f.Error, "no reason was given"))
+	case f.Partial():
+		return term.Exit(term.ExitPartly, fmt.Errorf("failover %s is done, but not everything followed: %s", f.ID, laggards(f)))
+	}
+	return nil
+}
+
+// laggards lists the volumes and members that did not follow a failover.
+func laggards(f client.Failover) string {
+	var parts []string
+	if f.Results.Failed > 0 {
+		parts = append(parts, term.Count(f.Results.Failed, "volume")+firstFailed(f))
+	}
+	for _, m := range f.Members {
+		if m.Stayed() {
+			parts = append(parts, m.Host+" ("+cmp.Or(m.Error, m.State)+")")
+		}
+	}
+	return strings.Join(parts, ", ")
+}
+
+// firstFailed names the first volume that did not follow.
+func firstFailed(f client.Failover) string {
+	if len(f.Results.Volumes) == 0 {
+		return ""
+	}
+	v := f.Results.Volumes[0]
+	return fmt.Sprintf(" (%s: %s; all: lockstep failovers show %s)", v.ID, cmp.Or(v.Reason, "no reason was given"), f.ID)
+}
+
+// watchingLeader calls do. Meanwhile it calls warn with the reason when the deployment loses
+// its leader, and without one when there is a leader again.
+func watchingLeader(ctx context.Context, c *client.Client, warn func(reason []string), do func()) {
+	ctx, cancel := context.WithCancel(ctx)
+	var wg sync.WaitGroup
+	wg.Go(func() {
+		ticker := time.NewTicker(leaderCheck)
+		defer ticker.Stop()
+		var last []string
+		for {
+			select {
+			case <-ticker.C:
+			case <-ctx.Done():
+				return
+			}
+			if now := health.WhyNoLeader(ctx, c); !slices.Equal(now, last) && ctx.Err() == nil {
+				last = now
+				warn(now)
+			}
+		}
+	})
+	do()
+	cancel()
+	wg.Wait()
+}
+
+// leaderCheck is the interval at which watchingLeader asks for the leader.
+const leaderCheck = time.Second

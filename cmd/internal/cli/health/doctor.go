@@ -1,0 +1,196 @@
+package health
+
+import (
+	"archive/tar"
+	"cmp"
+	"compress/gzip"
+	"context"
+	"crypto/tls"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"os"
+	"path"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/lockstep-storage/lockstep/api/client"
+	"github.com/lockstep-storage/lockstep/cmd/internal/cli/term"
+	"github.com/lockstep-storage/lockstep/cmd/internal/config"
+	"github.com/lockstep-storage/lockstep/cmd/internal/doctor"
+	"github.com/lockstep-storage/lockstep/cmd/internal/tlsfiles"
+	"github.com/lockstep-storage/lockstep/internal/userfile"
+)
+
+func doctorCommand(a *term.App) *cobra.Command {
+	var bundle string
+	cmd := &cobra.Command{
+		Use: "doctor CONFIG", Short: "Find out what is wrong with a node", Args: term.Arguments("CONFIG"),
+		Long: `Check a node, on its machine and as the user of its agent: the configuration and the files
+that it names, certificates, disk, clock, ports, the way to the other nodes, and the
+deployment as this node sees it. The agent may be stopped. If a check fails, the exit
+code is 1.
+
+With --bundle, also write what somebody who helps you needs to know into an archive. It
+holds no values of driver options, and no keys, tokens or passwords.`,
+		Example: "  sudo -u lockstep lockstep doctor /etc/lockstep/lockstep.yaml --bundle /tmp/node1.tar.gz",
+		RunE:    func(cmd *cobra.Command, args []string) error { return examine(a, cmd, args[0], bundle) },
+	}
+	cmd.Flags().StringVar(&bundle, "bundle", "", "archive to write (.tar.gz); it must not exist yet")
+	return cmd
+}
+
+func examine(a *term.App, cmd *cobra.Command, file, bundle string) error {
+	cfg, err := config.Load(file)
+	findings := []doctor.Finding{doctor.Found("configuration", err, doctor.Broken, file+" is valid")}
+	var seen *health
+	if err == nil {
+		findings = append(findings, doctor.Files(cfg)...)
+		findings = append(findings, doctor.Clock())
+		findings = append(findings, doctor.Ways(cmd.Context(), cfg)...)
+		seen, err = ownHealth(a, cmd, cfg)
+		if missing := (*client.Error)(nil); err != nil && !errors.As(err, &missing) {
+			findings = append(findings, doctor.Finding{Check: "agent", Result: doctor.Broken, Message: "it does not answer: " + err.Error()})
+			findings = append(findings, doctor.Ports(cmd.Context(), cfg)...)
+		} else {
+			findings = append(findings, diagnosis(cfg.Node, seen, err)...)
+		}
+	}
+	if bundle != "" {
+		if err := writeBundle(bundle, file, a.Release, findings, seen); err != nil {
+			return err
+		}
+	}
+	if err := a.Show(findings, func(w *term.Screen) { printFindings(w, findings) }); err != nil {
+		return err
+	}
+	if failed := doctor.Failed(findings); failed != "" {
+		return fmt.Errorf("%s: these checks failed: %s", file, failed)
+	}
+	return nil
+}
+
+func printFindings(w *term.Screen, findings []doctor.Finding) {
+	t := term.Table{Header: []string{"CHECK", "RESULT", "FOUND"}}
+	for _, f := range findings {
+		t.Add(f.Check, string(f.Result), f.Message)
+	}
+	w.Table(t)
+}
+
+// ownHealth asks the agent of this machine, and no other node.
+func ownHealth(a *term.App, cmd *cobra.Command, cfg config.Config) (*health, error) {
+	address := "http://" + cfg.API.Endpoint().Address()
+	if cfg.TLS.On() {
+		address = "https://" + cfg.API.Endpoint().Address()
+		if pool, err := tlsfiles.Pool(cfg.TLS.CA); err == nil && a.TLS == nil {
+			a.TLS = &tls.Config{RootCAs: pool, MinVersion: tls.VersionTLS12}
+		}
+	}
+	a.Addrs = []string{address}
+	c, ctx, cancel, err := a.Client(cmd)
+	if err != nil {
+		return nil, err
+	}
+	defer cancel()
+	cmd.SetContext(ctx)
+	defer cmd.SetContext(context.WithoutCancel(ctx))
+	h, err := gatherHealth(a, cmd, c)
+	if err != nil {
+		return nil, err
+	}
+	return &h, nil
+}
+
+// diagnosis says what the agent of a node knows about itself and the deployment.
+func diagnosis(node string, h *health, refused error) []doctor.Finding {
+	if refused != nil {
+		return []doctor.Finding{{Check: "agent", Result: doctor.Warning, Message: "it is up, but refuses this user: " + refused.Error()}}
+	}
+	var notReady error
+	if !h.Ready {
+		notReady = fmt.Errorf("it is not ready: %s", cmp.Or(h.NotStarted, h.NotReady))
+	}
+	all := []doctor.Finding{doctor.Found("agent", notReady, doctor.Broken, "it is ready, version "+h.Version)}
+	switch {
+	case h.NotCurrent != "":
+		all = append(all, doctor.Finding{Check: "leader", Result: doctor.Broken, Message: h.NotCurrent + ": 'lockstep status' says what to do"})
+	case h.FailureTolerance == 0 && len(h.Peers) > 1 && !answersAsFirst(h.Node, h.Peers):
+		all = append(all, doctor.Finding{Check: "leader", Result: doctor.Warning, Message: h.Leader + " leads, but the loss of one more voter would stop all changes"})
+	default:
+		all = append(all, doctor.Finding{Check: "leader", Result: doctor.Sound, Message: h.Leader + " leads"})
+	}
+	for _, p := range h.Peers {
+		if p.Error != "" {
+			all = append(all, doctor.Finding{Check: "node", Result: doctor.Warning, Message: p.ID + ": " + p.Error})
+		}
+	}
+	return append(all, servicesOn(node, h.Membership)...)
+}
+
+func servicesOn(node string, clusters []client.Cluster) []doctor.Finding {
+	var all []doctor.Finding
+	for _, cl := range clusters {
+		for _, m := range cl.Members {
+			if m.Node != node {
+				continue
+			}
+			f := doctor.Finding{Check: "service", Result: doctor.Sound, Message: fmt.Sprintf("%s is %s", m.Host, m.State)}
+			switch m.State {
+			case "current":
+			case "unknown":
+				f.Result, f.Message = doctor.Broken, f.Message+", because no leader answers"
+			default:
+				f.Result, f.Message = doctor.Broken, f.Message+": "+cmp.Or(m.Error, "see its driver's log")
+			}
+			if cl.Held {
+				f.Result, f.Message = doctor.Broken, fmt.Sprintf("%s does not serve, because %s is held: 'lockstep status' says what to do", m.Host, cl.Name)
+			}
+			all = append(all, f)
+		}
+	}
+	return all
+}
+
+// writeBundle writes an archive that an operator can send to support.
+func writeBundle(name, file, release string, findings []doctor.Finding, seen *health) (err error) {
+	out, err := os.OpenFile(name, os.O_CREATE|os.O_EXCL|os.O_WRONLY, 0o600)
+	if err != nil {
+		return fmt.Errorf("--bundle: %w", err)
+	}
+	zipped := gzip.NewWriter(out)
+	archive := tar.NewWriter(zipped)
+	defer func() { err = errors.Join(err, archive.Close(), zipped.Close(), out.Close()) }()
+
+	add := func(name string, content []byte) error {
+		head := &tar.Header{Name: path.Join("lockstep", name), Mode: 0o600, Size: int64(len(content)), ModTime: time.Now()}
+		if err := archive.WriteHeader(head); err != nil {
+			return fmt.Errorf("--bundle: %w", err)
+		}
+		_, err := archive.Write(content)
+		return err
+	}
+	if findings[0].Result == doctor.Sound { // an invalid file may hold a secret anywhere
+		text, err := userfile.Read(file, userfile.MaxText)
+		if err == nil {
+			text, err = doctor.Redacted(text)
+		}
+		if err == nil {
+			err = add("config.yaml", text)
+		}
+		if err != nil {
+			return err
+		}
+	}
+	for name, v := range map[string]any{"version.json": release, "findings.json": findings, "status.json": seen} {
+		content, err := json.MarshalIndent(v, "", "  ")
+		if err == nil {
+			err = add(name, content)
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}

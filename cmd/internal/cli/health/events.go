@@ -1,0 +1,182 @@
+package health
+
+import (
+	"bytes"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io/fs"
+	"os/exec"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/lockstep-storage/lockstep/api/client"
+	"github.com/lockstep-storage/lockstep/cmd/internal/atomicfile"
+	"github.com/lockstep-storage/lockstep/cmd/internal/cli/term"
+	"github.com/lockstep-storage/lockstep/internal/userfile"
+)
+
+// eventFlags are the flags of events.
+type eventFlags struct {
+	run      string
+	position string
+}
+
+func eventsCommand(a *term.App) *cobra.Command {
+	var f eventFlags
+	cmd := &cobra.Command{
+		Use: "events", Short: "Follow the changes of failovers, clusters and services", Args: cobra.NoArgs,
+		Long: `Print each change of a failover, a cluster or a service until interrupted. With -o json,
+each line is an object with the index and type of the change, and the whole record.
+
+With --exec, a shell command runs for each change instead, in the order of the changes,
+with that object as its standard input. If it fails, it runs again until it succeeds.
+With --position, the number of the last change is kept in a file, and the next start
+continues there. It then gets the last state of each record that has changed meanwhile.`,
+		Example: `  lockstep events
+  lockstep events --position /var/lib/notify/position \
+    --exec 'curl --fail --silent --data-binary @- https://alerts.example.org/lockstep'`,
+		RunE: func(cmd *cobra.Command, _ []string) error { return followEvents(a, cmd, f) },
+	}
+	cmd.Flags().StringVar(&f.run, "exec", "", "shell command to run for each change")
+	cmd.Flags().StringVar(&f.position, "position", "", "file that remembers the last change")
+	return cmd
+}
+
+// changed is one change as the command prints it, and as it passes it to other programs.
+type changed struct {
+	Index  uint64          `json:"index"`
+	Type   string          `json:"type"` // failover, cluster, service or removed
+	Record json.RawMessage `json:"record"`
+}
+
+func followEvents(a *term.App, cmd *cobra.Command, f eventFlags) error {
+	if a.Timeout > 0 {
+		return term.Usage("--timeout: events runs until it is interrupted")
+	}
+	after, err := readPosition(f.position)
+	if err != nil {
+		return err
+	}
+	c, _, cancel, err := a.Client(cmd)
+	if err != nil {
+		return err
+	}
+	cancel() // of the usual time limit
+	ctx := cmd.Context()
+	var last string
+	for e, err := range c.Events(ctx, after) {
+		if err != nil {
+			return err
+		}
+		if e.Type == "present" { // the names that exist, after a reconnection
+			continue
+		}
+		err := handle(ctx, a, changed{Index: e.Index, Type: e.Type, Record: e.Data}, f.run, &last)
+		if ctx.Err() != nil {
+			return nil // an interruption is no error, and the next start handles this change again
+		}
+		if err != nil {
+			return err
+		}
+		if err := writePosition(f.position, e.Index); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// handle prints a change, or passes it to a command until that succeeds. It prints no line
+// that is like the last one: such a line leaves out the field that differs.
+func handle(ctx context.Context, a *term.App, e changed, run string, last *string) error {
+	line, err := json.Marshal(e)
+	if err != nil {
+		return fmt.Errorf("change %d: %w", e.Index, err)
+	}
+	if run == "" {
+		if a.Output != term.FormatTable {
+			a.Out.JSON(line)
+		} else if text := e.String(); text != *last {
+			*last = text
+			a.Out.Line(text)
+		}
+		return a.Out.Failure()
+	}
+	line = append(line, '\n')
+	for wait := time.Second; ; wait = min(2*wait, time.Minute) {
+		hook := exec.CommandContext(ctx, "/bin/sh", "-c", run)
+		hook.Stdin, hook.Stdout, hook.Stderr = bytes.NewReader(line), a.Out.Raw(), a.Err.Raw()
+		err := hook.Run()
+		if err == nil {
+			return nil
+		}
+		a.Err.Printf("change %d: %v; trying again in %v\n", e.Index, err, wait)
+		select {
+		case <-time.After(wait):
+		case <-ctx.Done():
+			return ctx.Err()
+		}
+	}
+}
+
+// String describes the change in a line.
+func (e changed) String() string {
+	switch e.Type {
+	case "failover":
+		var f client.Failover
+		if json.Unmarshal(e.Record, &f) == nil {
+			return strings.TrimSpace(fmt.Sprintf("failover %s  %s: %s -> %s, %s  %s", f.ID, f.Subject(), f.From, f.Target, f.Phase, f.Error))
+		}
+	case "cluster":
+		var cl client.Cluster
+		if json.Unmarshal(e.Record, &cl) == nil {
+			text := fmt.Sprintf("cluster %s  on %s, epoch %d, %s%s", cl.Name, cl.ActiveBackendID, cl.Epoch, cl.ReplicationStatus, remarks(cl))
+			if len(cl.NotReady) > 0 {
+				text += ", cannot fail over to " + strings.Join(cl.NotReady, ", ")
+			}
+			return text
+		}
+	case "service":
+		var m client.ClusterMember
+		if json.Unmarshal(e.Record, &m) == nil {
+			return strings.TrimSpace(fmt.Sprintf("service %s  %s  %s", m.Host, m.State, m.Error))
+		}
+	}
+	return e.Type + " " + string(e.Record)
+}
+
+// maxPosition bounds the file of --position, which holds one number, in bytes.
+const maxPosition = 1 << 10
+
+func readPosition(path string) (uint64, error) {
+	if path == "" {
+		return 0, nil
+	}
+	text, err := userfile.Read(path, maxPosition)
+	if errors.Is(err, fs.ErrNotExist) {
+		return 0, nil
+	}
+	if err != nil {
+		return 0, fmt.Errorf("--position: %w", err)
+	}
+	at, err := strconv.ParseUint(strings.TrimSpace(string(text)), 10, 64)
+	if err != nil {
+		return 0, fmt.Errorf("--position: %w", err)
+	}
+	return at, nil
+}
+
+// writePosition replaces the file. Some changes have no number.
+func writePosition(path string, at uint64) error {
+	if path == "" || at == 0 {
+		return nil
+	}
+	if err := atomicfile.Write(path, fmt.Appendln(nil, at)); err != nil {
+		return fmt.Errorf("--position: %w", err)
+	}
+	return nil
+}

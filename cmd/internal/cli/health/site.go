@@ -1,0 +1,64 @@
+package health
+
+import (
+	"fmt"
+
+	"github.com/spf13/cobra"
+
+	"github.com/lockstep-storage/lockstep/api/client"
+	"github.com/lockstep-storage/lockstep/cmd/internal/cli/term"
+)
+
+func siteCommand(a *term.App) *cobra.Command {
+	return term.Parent("site", "List and forget the storage of each site",
+		a.MayBeStale(&cobra.Command{
+			Use: "list", Short: "List the storage bound to each site", Args: cobra.NoArgs,
+			RunE: func(cmd *cobra.Command, _ []string) error { return siteList(a, cmd) },
+		}),
+		siteForgetCommand(a),
+	)
+}
+
+func siteForgetCommand(a *term.App) *cobra.Command {
+	var ok term.Consent
+	cmd := &cobra.Command{
+		Use: "forget CLUSTER SITE", Short: "Unbind a site, so that new storage can take its place", Args: term.Arguments("CLUSTER", "SITE"),
+		RunE: func(cmd *cobra.Command, args []string) error {
+			warning := fmt.Sprintf("This forgets which storage is site %s of %s. The next storage that a member finds there takes its place.", args[1], args[0])
+			if err := a.Confirm(ok, args[1], "forgetting a site", warning); err != nil {
+				return err
+			}
+			done := "forgot site " + args[1] + " of " + args[0] + ": restart the agent of each member with the new storage; the first one binds the site anew"
+			return a.Change(cmd, done, func(c *client.Client) error {
+				return c.ForgetSite(cmd.Context(), args[0], args[1])
+			})
+		},
+	}
+	ok.Register(cmd)
+	return a.TakesReason(cmd)
+}
+
+func siteList(a *term.App, cmd *cobra.Command) error {
+	c, ctx, cancel, err := a.Reader(cmd)
+	if err != nil {
+		return err
+	}
+	defer cancel()
+	clusters, err := c.AllClusters(ctx, client.Linearizable)
+	if err != nil {
+		return err
+	}
+	sites := map[string][]client.StorageSite{}
+	for _, cl := range clusters {
+		sites[cl.Name] = term.NotNil(cl.Sites)
+	}
+	return a.Show(sites, func(w *term.Screen) {
+		t := term.Table{Header: []string{"CLUSTER", "SITE", "IN USE", "STORAGE", "BOUND BY"}}
+		for _, cl := range clusters {
+			for _, s := range cl.Sites {
+				t.Add(cl.Name, s.BackendID, term.YesNo(s.InUse), s.Identity, s.BoundBy)
+			}
+		}
+		w.Table(t)
+	})
+}

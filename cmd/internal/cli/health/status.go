@@ -1,0 +1,219 @@
+package health
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"strconv"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"github.com/lockstep-storage/lockstep/api/client"
+	"github.com/lockstep-storage/lockstep/cmd/internal/cli/nodes"
+	"github.com/lockstep-storage/lockstep/cmd/internal/cli/term"
+)
+
+// health is the output of the status command.
+type health struct {
+	client.Status
+
+	Peers      []client.Peer     `json:"peers"`
+	Membership []client.Cluster  `json:"membership"`
+	Failovers  []client.Failover `json:"failovers"` // unfinished ones only
+
+	NotCurrent string `json:"not_current,omitempty"` // why the output may be stale
+
+	without *term.Leaderless // the error behind NotCurrent, for the exit code
+}
+
+func statusCommand(a *term.App) *cobra.Command {
+	return a.MayBeStale(&cobra.Command{
+		Use: "status", Short: "Show the health of the deployment", Args: cobra.NoArgs,
+		RunE: func(cmd *cobra.Command, _ []string) error {
+			c, ctx, cancel, err := a.Client(cmd)
+			if err != nil {
+				return err
+			}
+			defer cancel()
+			cmd.SetContext(ctx)
+			h, err := gatherHealth(a, cmd, c)
+			if err != nil {
+				return err
+			}
+			if err := a.Show(h, func(w *term.Screen) { printHealth(w, h) }); err != nil || h.without == nil {
+				return err
+			}
+			return h.without.Exit()
+		},
+	})
+}
+
+// gatherHealth collects the status of the node that answers. If that node cannot reach a
+// leader, the result holds the node's own, possibly stale, state and says why.
+func gatherHealth(a *term.App, cmd *cobra.Command, c *client.Client) (health, error) {
+	ctx := cmd.Context()
+	h := health{Failovers: []client.Failover{}}
+	var err error
+	if h.Status, err = c.Status(ctx); err != nil {
+		return h, err
+	}
+	if h.Peers, err = c.Peers(ctx); err != nil {
+		return h, err
+	}
+	led := h.Leader != "" && !h.Expelled
+	if led && !a.Stale {
+		err = upToDate(ctx, a, c, &h)
+	}
+	if !led || a.Stale || err != nil {
+		noteAge(a, &h, err)
+		c = c.Stale()
+		clusters, err := c.AllClusters(ctx, client.Stale)
+		if err != nil {
+			return h, err
+		}
+		h.Membership = term.NotNil(clusters)
+	}
+	for _, id := range h.UnfinishedFailovers {
+		f, err := c.Failover(ctx, id)
+		if err != nil {
+			return h, err
+		}
+		h.Failovers = append(h.Failovers, f)
+	}
+	return h, nil
+}
+
+// noteAge records why the output may be old: the user wants that, or no leader answers.
+func noteAge(a *term.App, h *health, err error) {
+	if h.Leader != "" && !h.Expelled && err == nil {
+		a.SayAge(h.Status)
+		h.NotCurrent = "--stale: the leader was not asked"
+		return
+	}
+	h.without = term.WithoutLeader(h.Status, err)
+	h.NotCurrent = h.without.Error()
+}
+
+// upToDate reads the clusters through the leader. It uses a third of the timeout, which
+// leaves time to fall back to a stale read.
+func upToDate(ctx context.Context, a *term.App, c *client.Client, h *health) error {
+	ctx, cancel := context.WithTimeout(ctx, a.TimeoutOr(term.CallTimeout)/3)
+	defer cancel()
+	clusters, err := c.AllClusters(ctx, client.Linearizable)
+	h.Membership = term.NotNil(clusters)
+	if refused, ok := errors.AsType[*client.Error](err); ok && !refused.Temporary() {
+		return nil // a rejected request, such as one without permission, does not make the rest stale
+	}
+	return err
+}
+
+// printSummary prints the facts about the deployment and about the node that has answered.
+func printSummary(w *term.Screen, h health) {
+	var t term.Table
+	t.Add("deployment", h.Deployment)
+	t.Add("leader", fmt.Sprintf("%s (term %d)", cmp.Or(h.Leader, "none"), h.Term))
+	t.Add("answered by", fmt.Sprintf("%s, %s, ready: %s, %s", h.Node, h.Version, term.YesNo(h.Ready), logProgress(h.Status)))
+	if h.NotReady != "" {
+		t.Add("not ready", h.NotReady)
+	}
+	if answersAsFirst(h.Node, h.Peers) {
+		t.Add("upgrade", "all nodes must stop to leave the release "+firstRelease+": see docs/upgrade.md")
+	} else if h.without == nil { // otherwise the node's answer is a guess, and printQuorum says more
+		t.Add("voters", tolerance(h.FailureTolerance))
+	}
+	if h.AppliedIndex > 0 { // otherwise the node has just started, and does not know yet
+		t.Add("holds", term.Holds(h.Clusters, h.Services, h.Volumes))
+		t.Add("failovers", strconv.Itoa(len(h.Failovers))+" unfinished")
+	}
+	if r := h.Recovered; r.Incarnation > 0 {
+		t.Add(map[bool]string{false: "recovered", true: "restored"}[r.Backup], term.WithReason(strings.TrimSpace(fmt.Sprintf("%s on %s by %s", term.Clock(r.At), r.Node, cmp.Or(r.By, "an unknown user"))), r.Reason))
+	}
+	w.Table(t)
+}
+
+func printHealth(w *term.Screen, h health) {
+	left := 0
+	for _, cl := range h.Membership {
+		PrintOldSites(w, cl)
+		left += len(cl.OldSites)
+	}
+	if left > 0 {
+		w.Blank()
+	}
+	printSummary(w, h)
+	w.Blank()
+	nodes.PrintNodes(w, h.Peers)
+	if h.without != nil && !h.Expelled {
+		printQuorum(w, h.Status, h.Peers)
+	}
+	for _, cl := range h.Membership {
+		w.Printf("\n%s on %s, epoch %d, %s%s\n", cl.Name, cl.ActiveBackendID, cl.Epoch, cl.ReplicationStatus, remarks(cl))
+		PrintNext(w, cl)
+		printMembers(w, cl)
+		printOutside(w, cl, h.Peers)
+		printReplication(w, cl)
+	}
+	printUnfinished(w, h)
+}
+
+// printOutside says how the members return whose nodes a recovery has left behind.
+func printOutside(w *term.Screen, cl client.Cluster, peers []client.Peer) {
+	for _, m := range cl.Members {
+		if m.Outside(peers) {
+			w.Say(fmt.Sprintf("next: empty the data directory of %s, then start its agent; the deployment continued without it", m.Node))
+		}
+	}
+}
+
+func printUnfinished(w *term.Screen, h health) {
+	seen := ""
+	if h.without != nil {
+		seen = "last seen "
+	}
+	for _, f := range h.Failovers {
+		w.Printf("\nfailover of %s, %s -> %s, requested %s\n%s%s\n", f.Subject(), f.From, f.Target, term.Clock(f.RequestedAt), seen, PhaseText(f))
+		for _, m := range f.Now.WaitsFor {
+			w.Printf("waits for %s, which is given up in %s\n", m.Host, term.Precise(m.Left()))
+		}
+		w.Printf("watch it with: lockstep failovers watch %s\n", f.ID)
+	}
+}
+
+// logProgress describes how much of the log a node has applied. After a start, a node does
+// not know what is committed before it hears from a leader.
+func logProgress(s client.Status) string {
+	switch {
+	case s.CommitIndex > 0:
+		return fmt.Sprintf("applied %d of %d", s.AppliedIndex, s.CommitIndex)
+	case s.Leader == "":
+		return "starting: waiting for a leader"
+	}
+	return "starting: asking the leader for the log"
+}
+
+// tolerance describes how many more voters may be lost.
+func tolerance(more int) string {
+	switch {
+	case more < 0:
+		return "too few answer for a majority"
+	case more == 0:
+		return "none may be lost: the next loss stops all changes"
+	}
+	return fmt.Sprintf("%d more may be lost", more)
+}
+
+func remarks(cl client.Cluster) string {
+	text := ""
+	if cl.Disabled {
+		text += ", " + term.WithReason("disabled", cl.DisabledReason)
+	}
+	if cl.Frozen {
+		text += ", frozen"
+	}
+	if cl.Held {
+		text += ", held"
+	}
+	return text
+}

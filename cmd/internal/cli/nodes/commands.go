@@ -1,0 +1,18 @@
+// Package nodes has the commands that manage running nodes and their members.
+package nodes
+
+import (
+	"slices"
+
+	"github.com/spf13/cobra"
+
+	"github.com/lockstep-storage/lockstep/cmd/internal/cli/term"
+)
+
+// Commands returns the commands of this package, each in its group of the help.
+func Commands(a *term.App) []*cobra.Command {
+	return slices.Concat(
+		term.Under(term.GroupLook, memberCommand(a), nodeCommand(a), operatorCommand(a), logLevelCommand(a)),
+		term.Under(term.GroupRun, upgradeCommand(a)),
+	)
+}

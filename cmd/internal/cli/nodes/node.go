@@ -1,0 +1,146 @@
+package nodes
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/lockstep-storage/lockstep/api/client"
+	"github.com/lockstep-storage/lockstep/cmd/internal/cli/term"
+)
+
+func nodeCommand(a *term.App) *cobra.Command {
+	return term.Parent("peers", "List, add and remove nodes, move votes and leadership",
+		a.MayBeStale(&cobra.Command{
+			Use: "list", Short: "List the nodes", Args: cobra.NoArgs,
+			RunE: func(cmd *cobra.Command, _ []string) error { return peersList(a, cmd) },
+		}),
+		peerAddCommand(a),
+		peerTransferCommand(a),
+		peerPromoteCommand(a),
+		peerDemoteCommand(a),
+		peerRemoveCommand(a),
+	)
+}
+
+func peerAddCommand(a *term.App) *cobra.Command {
+	return a.TakesReason(&cobra.Command{
+		Use: "add ADDRESS", Short: "Add a node that the others have not found", Args: term.Arguments("ADDRESS"),
+		Long: `Add a node that the others have not found by themselves. ADDRESS is the host:port at which
+the node gossips, which is gossip.listen or gossip.advertise in its configuration.
+
+The leader contacts the node, checks that it belongs to this deployment, and adds it.
+Nodes that find each other by gossip need no such command.`,
+		Example: "  lockstep peers add 192.0.2.4:9778",
+		RunE: func(cmd *cobra.Command, args []string) error {
+			c, ctx, cancel, err := a.ClientFor(cmd, addTimeout)
+			if err != nil {
+				return err
+			}
+			defer cancel()
+			id, err := c.AddPeer(ctx, args[0])
+			if err != nil {
+				return err
+			}
+			return a.End(term.Outcome{Changed: true, ID: id, Message: id + " is a member: 'lockstep peers list' shows whether it votes"})
+		},
+	})
+}
+
+// addTimeout leaves each of three nodes the time in which the leader looks for a node and
+// waits until that is a member.
+const addTimeout = time.Minute
+
+func peersList(a *term.App, cmd *cobra.Command) error {
+	c, ctx, cancel, err := a.Reader(cmd)
+	if err != nil {
+		return err
+	}
+	defer cancel()
+	peers, err := c.Peers(ctx)
+	if err != nil {
+		return err
+	}
+	return a.Show(term.NotNil(peers), func(w *term.Screen) { printPeers(w, peers) })
+}
+
+// printPeers prints the nodes with all addresses.
+func printPeers(w *term.Screen, peers []client.Peer) {
+	t := term.Table{Header: []string{"NODE", "ROLE", "NO VOTE", "SITE", "ALIVE", "API", "DIALLED", "GOSSIP", "VERSION"}}
+	for _, p := range peers {
+		t.Add(p.ID, role(p), p.NoVote, p.Site, term.YesNo(p.Alive), p.API, cmp.Or(p.Dialled, p.Raft), p.Gossip, p.Version)
+	}
+	term.PrintWithErrors(w, t, peers, peerError)
+}
+
+// PrintNodes prints what matters of the nodes, in lines that fit a small terminal.
+func PrintNodes(w *term.Screen, peers []client.Peer) {
+	t := term.Table{Header: []string{"NODE", "ROLE", "NO VOTE", "SITE", "ALIVE", "API", "VERSION"}}
+	for _, p := range peers {
+		t.Add(p.ID, role(p), p.NoVote, p.Site, term.YesNo(p.Alive), p.API, p.Version)
+	}
+	term.PrintWithErrors(w, t, peers, peerError)
+}
+
+func role(p client.Peer) string {
+	if p.Leader {
+		return "leader"
+	}
+	return p.Suffrage
+}
+
+func peerError(p client.Peer) (name, text string) { return p.ID, p.Error }
+
+func peerRemoveCommand(a *term.App) *cobra.Command {
+	var ok term.Consent
+	cmd := &cobra.Command{
+		Use: "remove NODE", Short: "Remove a node for good from the deployment", Args: term.Arguments("NODE"),
+		Long: `Remove a node for good from the deployment. On a terminal, the command asks first. Without
+one, it needs --yes only if the node still answers.`,
+		RunE: func(cmd *cobra.Command, args []string) error {
+			if err := confirmPeerRemoval(a, cmd, ok, args[0]); err != nil {
+				return err
+			}
+			return a.Change(cmd, "removed "+args[0], func(c *client.Client) error { return c.RemovePeer(cmd.Context(), args[0]) })
+		},
+	}
+	ok.Register(cmd)
+	return a.TakesReason(cmd)
+}
+
+// confirmPeerRemoval lets a script remove a node that is down without --yes, as the release
+// df4a9ef does.
+func confirmPeerRemoval(a *term.App, cmd *cobra.Command, ok term.Consent, id string) error {
+	if !a.CanAsk() && ok == (term.Consent{}) {
+		if up, err := staysUp(a, cmd, id); err != nil || !up {
+			return err
+		}
+	}
+	warning := fmt.Sprintf("This removes the node %s for good. It can rejoin only with an empty data directory.", id)
+	return a.Confirm(ok, id, "removing a node that is up", warning)
+}
+
+// staysUp reports whether a node is a member that keeps answering. It waits a little, because
+// the others need a moment to miss a node that a script has just stopped.
+func staysUp(a *term.App, cmd *cobra.Command, id string) (bool, error) {
+	c, ctx, cancel, err := a.Client(cmd)
+	if err != nil {
+		return false, err
+	}
+	defer cancel()
+	patience := time.After(a.TimeoutOr(term.CallTimeout) / 2)
+	for {
+		peers, err := c.Peers(ctx)
+		if err != nil || !slices.ContainsFunc(peers, func(p client.Peer) bool { return p.ID == id && p.Alive }) {
+			return false, err
+		}
+		select {
+		case <-time.After(term.LookEvery): // the next request notices if ctx has ended
+		case <-patience:
+			return true, nil
+		}
+	}
+}

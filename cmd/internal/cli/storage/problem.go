@@ -1,0 +1,86 @@
+package storage
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/lockstep-storage/lockstep/api/client"
+	"github.com/lockstep-storage/lockstep/cmd/internal/cli/term"
+)
+
+// inError reports whether a status of a volume or snapshot says that something went wrong.
+func inError(status string) bool { return strings.HasPrefix(status, "error") }
+
+// problemOf returns why a volume is in error. A node of an earlier release cannot say it.
+func problemOf(ctx context.Context, c *client.Client, id string) (client.VolumeProblem, error) {
+	p, err := c.VolumeProblem(ctx, id)
+	if refused, ok := errors.AsType[*client.Error](err); ok && refused.Code == client.CodeNotFound {
+		return client.VolumeProblem{}, nil
+	}
+	return p, err
+}
+
+// checkEnd returns an error with the reason if a volume has ended in error, or a snapshot of
+// it unless snapshot is empty.
+func checkEnd(ctx context.Context, c *client.Client, volume, snapshot, status string) error {
+	if !inError(status) {
+		return nil
+	}
+	what, reason := "volume "+volume, ""
+	p, err := problemOf(ctx, c, volume)
+	if err == nil {
+		reason = p.Reason
+	}
+	if snapshot != "" {
+		what, reason = "snapshot "+snapshot, ""
+		if i := slices.IndexFunc(p.Snapshots, func(s client.SnapshotProblem) bool { return s.ID == snapshot }); i >= 0 {
+			reason = p.Snapshots[i].Reason
+		}
+	}
+	if reason == "" {
+		reason = fmt.Sprintf("'lockstep volume show %s' says why", volume)
+	}
+	return fmt.Errorf("%s ended in status %s: %s", what, status, reason)
+}
+
+// warnUnreplicated tells the user that a new volume will not follow a failover, and how to
+// create one that does. Otherwise the user learns it when the site is lost. It says nothing
+// if the cluster has no other site, or if the user may not see the cluster.
+func warnUnreplicated(ctx context.Context, a *term.App, c *client.Client, v client.Volume) {
+	var replicated []string // types whose volumes are replicated
+	for t, err := range c.VolumeTypes(ctx) {
+		switch {
+		case err != nil:
+			return
+		case t.ExtraSpecs[client.SpecReplicated] != client.SpecYes:
+		case t.Name == v.VolumeType:
+			return
+		default:
+			replicated = append(replicated, t.Name)
+		}
+	}
+	clusters, err := c.AllClusters(ctx, client.Stale)
+	if err != nil {
+		return
+	}
+	i := slices.IndexFunc(clusters, func(cl client.Cluster) bool { return len(cl.Targets) > 0 && mayHold(cl, v) })
+	if i < 0 {
+		return
+	}
+	a.Err.Say(fmt.Sprintf("warning: the type %s does not replicate its volumes, so this one cannot be used after a failover of %s", v.VolumeType, clusters[i].Name))
+	if len(replicated) == 0 {
+		a.Err.Say("hint: an admin can create a type that does: lockstep type create replicated --replicated")
+		return
+	}
+	a.Err.Say("hint: for a volume that follows, pass --type " + replicated[0])
+}
+
+// mayHold reports whether a volume is in a cluster, as far as the user may know. The answer
+// names the place of a volume only to some users.
+func mayHold(cl client.Cluster, v client.Volume) bool {
+	host, _, _ := strings.Cut(v.Host, "#") // without the pool
+	return host == "" || slices.ContainsFunc(cl.Members, func(m client.ClusterMember) bool { return m.Host == host })
+}

@@ -1,0 +1,84 @@
+package storage
+
+import (
+	"context"
+	"strconv"
+
+	"github.com/spf13/cobra"
+
+	"github.com/lockstep-storage/lockstep/api/client"
+	"github.com/lockstep-storage/lockstep/cmd/internal/cli/term"
+)
+
+// SnapshotCommands returns the commands for snapshots of volumes.
+func SnapshotCommands(a *term.App) []*cobra.Command {
+	return []*cobra.Command{
+		snapshotCreateCommand(a),
+		a.MayBeStale(&cobra.Command{
+			Use: "list", Short: "List the snapshots, newest first", Args: cobra.NoArgs,
+			RunE: func(cmd *cobra.Command, _ []string) error { return snapshotList(a, cmd) },
+		}),
+		a.TakesReason(&cobra.Command{
+			Use: "delete ID", Short: "Delete a snapshot", Args: term.Arguments("ID"),
+			RunE: func(cmd *cobra.Command, args []string) error {
+				return a.Change(cmd, "deleting "+args[0], func(c *client.Client) error {
+					return c.DeleteSnapshot(cmd.Context(), args[0])
+				})
+			},
+		}),
+	}
+}
+
+func snapshotCreateCommand(a *term.App) *cobra.Command {
+	var name string
+	var wait bool
+	cmd := &cobra.Command{
+		Use: "create VOLUME", Short: "Take a snapshot of a volume, by id or name", Args: term.Arguments("VOLUME"),
+		RunE: func(cmd *cobra.Command, args []string) error {
+			return onVolume(cmd, a.Client, args[0], func(ctx context.Context, c *client.Client, v client.Volume) error {
+				s, err := c.CreateSnapshot(ctx, v.ID, name)
+				if err == nil && wait {
+					err = term.AwaitStatus(ctx, "snapshot "+s.ID, "creating", func() (string, error) {
+						next, err := c.Snapshot(ctx, s.ID)
+						if err == nil {
+							s = next
+							err = checkEnd(ctx, c, v.ID, s.ID, s.Status)
+						}
+						return s.Status, err
+					})
+				}
+				if err != nil {
+					return err
+				}
+				return a.Show(s, func(w *term.Screen) { printSnapshots(w, []client.Snapshot{s}) })
+			})
+		},
+	}
+	cmd.Flags().StringVar(&name, "name", "", "display name")
+	cmd.Flags().BoolVar(&wait, "wait", false, "wait until the snapshot is available")
+	return a.TakesReason(cmd)
+}
+
+func snapshotList(a *term.App, cmd *cobra.Command) error {
+	c, ctx, cancel, err := a.Reader(cmd)
+	if err != nil {
+		return err
+	}
+	defer cancel()
+	list := []client.Snapshot{}
+	for s, err := range c.Snapshots(ctx) {
+		if err != nil {
+			return err
+		}
+		list = append(list, s)
+	}
+	return a.Show(list, func(w *term.Screen) { printSnapshots(w, list) })
+}
+
+func printSnapshots(w *term.Screen, list []client.Snapshot) {
+	t := term.Table{Header: []string{"ID", "NAME", "STATUS", "GIB", "VOLUME", "CREATED"}}
+	for _, s := range list {
+		t.Add(s.ID, s.Name, s.Status, strconv.FormatInt(s.Size, 10), s.VolumeID, s.CreatedAt)
+	}
+	w.Table(t)
+}

@@ -1,0 +1,222 @@
+package storage
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strconv"
+
+	"github.com/spf13/cobra"
+
+	"github.com/lockstep-storage/lockstep/api/client"
+	"github.com/lockstep-storage/lockstep/cmd/internal/cli/term"
+)
+
+func volumeCommand(a *term.App) *cobra.Command {
+	return term.Parent("volume", "Create, list, show, extend, snapshot, delete and forget volumes",
+		volumeCreateCommand(a),
+		a.MayBeStale(&cobra.Command{
+			Use: "list", Short: "List the volumes, newest first", Args: cobra.NoArgs,
+			RunE: func(cmd *cobra.Command, _ []string) error { return volumeList(a, cmd) },
+		}),
+		a.MayBeStale(&cobra.Command{
+			Use: "show VOLUME", Short: "Show a volume, and why it is in error", Args: term.Arguments("VOLUME"),
+			RunE: func(cmd *cobra.Command, args []string) error {
+				return onVolume(cmd, a.Reader, args[0], func(ctx context.Context, c *client.Client, v client.Volume) error {
+					return volumeShow(ctx, a, c, v)
+				})
+			},
+		}),
+		volumeDeleteCommand(a),
+		volumeForgetCommand(a),
+		volumeExtendCommand(a),
+		term.Parent("snapshot", "Create, list and delete snapshots of volumes", SnapshotCommands(a)...),
+	)
+}
+
+func volumeCreateCommand(a *term.App) *cobra.Command {
+	var r client.VolumeRequest
+	var wait bool
+	cmd := &cobra.Command{
+		Use: "create --size GIB", Short: "Create a volume", Args: cobra.NoArgs,
+		Example: "  lockstep volume create --size 1 --type replicated --name db --wait",
+		RunE: func(cmd *cobra.Command, _ []string) error {
+			if r.Size < 1 {
+				return term.Usage("--size %d: must be at least 1 GiB", r.Size)
+			}
+			c, ctx, cancel, err := a.Client(cmd)
+			if err != nil {
+				return err
+			}
+			defer cancel()
+			v, err := c.CreateVolume(ctx, r)
+			if err == nil && wait {
+				v, err = awaitVolume(ctx, c, v, "creating")
+			}
+			if err != nil {
+				return err
+			}
+			warnUnreplicated(ctx, a, c, v)
+			return a.Show(v, func(w *term.Screen) { printVolume(w, v, "") })
+		},
+	}
+	flags := cmd.Flags()
+	flags.StringVar(&r.Name, "name", "", "display name")
+	flags.Int64Var(&r.Size, "size", 0, "size in GiB (required)")
+	flags.StringVar(&r.VolumeType, "type", "", "volume type; replication_enabled='<is> True' in the type replicates the volume")
+	flags.StringToStringVar(&r.Metadata, "metadata", nil, "metadata as key=value; repeatable")
+	flags.BoolVar(&wait, "wait", false, "wait until the volume is available")
+	term.MustHave(cmd, "size")
+	return a.TakesReason(cmd)
+}
+
+func volumeDeleteCommand(a *term.App) *cobra.Command {
+	var wait bool
+	cmd := &cobra.Command{
+		Use: "delete VOLUME", Short: "Delete a volume, by id or name", Args: term.Arguments("VOLUME"),
+		RunE: func(cmd *cobra.Command, args []string) error {
+			return onVolume(cmd, a.Client, args[0], func(ctx context.Context, c *client.Client, v client.Volume) error {
+				if err := c.DeleteVolume(ctx, v.ID); err != nil {
+					return err
+				}
+				if wait {
+					_, err := awaitVolume(ctx, c, v, "deleting")
+					if refused, ok := errors.AsType[*client.Error](err); !ok || refused.Code != client.CodeNotFound {
+						return err
+					}
+					return a.Done("deleted %s", v.ID)
+				}
+				return a.Done("deleting %s", v.ID)
+			})
+		},
+	}
+	cmd.Flags().BoolVar(&wait, "wait", false, "wait until the volume is deleted")
+	return a.TakesReason(cmd)
+}
+
+func volumeForgetCommand(a *term.App) *cobra.Command {
+	var ok term.Consent
+	cmd := &cobra.Command{
+		Use: "forget VOLUME SITE", Short: "Forget a volume left at a site that will not come back", Args: cobra.ExactArgs(2),
+		Long: "Forget a volume, and its snapshots, that a failover left at a site that will not come back.\n" +
+			"Their data stays there, but Lockstep no longer lists it. To reach the volume, fail back instead.",
+		RunE: func(cmd *cobra.Command, args []string) error {
+			warning := fmt.Sprintf("This forgets the volume %s and its snapshots. Their data at %s stays there, but Lockstep no longer lists it.", args[0], args[1])
+			if err := a.Confirm(ok, args[0], "forgetting a volume", warning); err != nil {
+				return err
+			}
+			return onVolume(cmd, a.Client, args[0], func(ctx context.Context, c *client.Client, v client.Volume) error {
+				if err := c.ForgetVolume(ctx, v.ID, args[1]); err != nil {
+					return err
+				}
+				return a.Done("forgot %s, which is left at %s", v.ID, args[1])
+			})
+		},
+	}
+	ok.Register(cmd)
+	return a.TakesReason(cmd)
+}
+
+func volumeExtendCommand(a *term.App) *cobra.Command {
+	var wait bool
+	cmd := &cobra.Command{
+		Use: "extend VOLUME GIB", Short: "Grow a volume, by id or name", Args: term.Arguments("VOLUME", "GIB"),
+		RunE: func(cmd *cobra.Command, args []string) error {
+			size, err := strconv.ParseInt(args[1], 10, 64)
+			if err != nil || size < 1 {
+				return term.Usage("size %q: must be a whole number of GiB", args[1])
+			}
+			return onVolume(cmd, a.Client, args[0], func(ctx context.Context, c *client.Client, v client.Volume) error {
+				if err := c.ExtendVolume(ctx, v.ID, size); err != nil {
+					return err
+				}
+				if wait {
+					if v, err = awaitVolume(ctx, c, v, "extending"); err != nil {
+						return err
+					}
+					return a.Done("extended %s to %d GiB", v.ID, v.Size)
+				}
+				return a.Done("extending %s to %d GiB", v.ID, size)
+			})
+		},
+	}
+	cmd.Flags().BoolVar(&wait, "wait", false, "wait until the volume has the new size")
+	return a.TakesReason(cmd)
+}
+
+func volumeList(a *term.App, cmd *cobra.Command) error {
+	c, ctx, cancel, err := a.Reader(cmd)
+	if err != nil {
+		return err
+	}
+	defer cancel()
+	list := []client.Volume{}
+	for v, err := range c.Volumes(ctx) {
+		if err != nil {
+			return err
+		}
+		list = append(list, v)
+	}
+	return a.Show(list, func(w *term.Screen) {
+		t := term.Table{Header: []string{"ID", "NAME", "STATUS", "GIB", "TYPE", "REPLICATION", "CLUSTER", "HOST"}}
+		for _, v := range list {
+			t.Add(v.ID, v.Name, v.Status, strconv.FormatInt(v.Size, 10), v.VolumeType, v.ReplicationStatus, v.ClusterName, v.Host)
+		}
+		w.Table(t)
+		if i := slices.IndexFunc(list, func(v client.Volume) bool { return inError(v.Status) }); i >= 0 {
+			w.Say(fmt.Sprintf("To see why a volume is in error: lockstep volume show %s", list[i].ID))
+		}
+	})
+}
+
+// printVolume prints a volume, with the reason of its status if there is one.
+func printVolume(w *term.Screen, v client.Volume, reason string) {
+	var t term.Table
+	t.Add("id", v.ID)
+	t.Add("name", v.Name)
+	t.Add("status", v.Status)
+	if reason != "" {
+		t.Add("reason", reason)
+	}
+	t.Add("size", fmt.Sprintf("%d GiB", v.Size))
+	t.Add("type", v.VolumeType)
+	t.Add("replication", v.ReplicationStatus)
+	t.Add("cluster", v.ClusterName)
+	t.Add("host", v.Host)
+	t.Add("created", v.CreatedAt)
+	t.Add("updated", v.UpdatedAt)
+	w.Table(t)
+}
+
+// awaitVolume waits until a volume leaves a transitional status such as creating.
+func awaitVolume(ctx context.Context, c *client.Client, v client.Volume, passing string) (client.Volume, error) {
+	err := term.AwaitStatus(ctx, "volume "+v.ID, passing, func() (string, error) {
+		next, err := c.Volume(ctx, v.ID)
+		if err == nil {
+			v = next
+			err = checkEnd(ctx, c, v.ID, "", v.Status)
+		}
+		return v.Status, err
+	})
+	return v, err
+}
+
+func volumeShow(ctx context.Context, a *term.App, c *client.Client, v client.Volume) error {
+	p, err := problemOf(ctx, c, v.ID)
+	if err != nil {
+		return err
+	}
+	document := struct {
+		client.Volume
+
+		Reason    string                   `json:"reason"`
+		Snapshots []client.SnapshotProblem `json:"snapshots_in_error"`
+	}{v, p.Reason, append([]client.SnapshotProblem{}, p.Snapshots...)}
+	return a.Show(document, func(w *term.Screen) {
+		printVolume(w, v, p.Reason)
+		for _, s := range p.Snapshots {
+			w.Say(fmt.Sprintf("snapshot %s is in status %s: %s", s.ID, s.Status, s.Reason))
+		}
+	})
+}

@@ -1,0 +1,101 @@
+// Package term is what all commands share: the global flags, the connection to the nodes,
+// screens and tables, prompts, and exit codes.
+package term
+
+import (
+	"context"
+	"crypto/tls"
+	"fmt"
+	"io"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/lockstep-storage/lockstep/api/client"
+)
+
+// App is one run of the program, with the values of its global flags.
+type App struct {
+	In       io.Reader
+	Out, Err *Screen
+	Release  string // version of the build
+
+	started bool // the command line was valid; a later error is not a usage error
+	Addrs   []string
+	Output  string
+	Timeout time.Duration
+	caCert  string
+	TLS     *tls.Config
+
+	Outdated *Leaderless // why the output may be old; nil if it is current
+	Stale    bool        // the user wants what the node that answers knows
+
+	tokenFile string
+	Token     string
+	reason    string // why the user makes a change, for the records of the nodes
+}
+
+// Bind gives the finished tree of commands the global flags, and the checks of all flags.
+func (a *App) Bind(root *cobra.Command) {
+	root.Args, root.RunE = subcommand, help
+	root.PersistentPreRunE = func(cmd *cobra.Command, _ []string) error { return a.start(cmd) }
+	root.SetFlagErrorFunc(flagError)
+	flags := root.PersistentFlags()
+	flags.StringSliceVar(&a.Addrs, "addr", nil,
+		"nodes to ask, as comma-separated host:port (default $"+AddressVariable+" or "+client.DefaultAddress+")")
+	flags.StringVar(&a.tokenFile, "token-file", "",
+		"file with the API token (default $"+tokenVariable+", or a login at $OS_CLOUD or $OS_AUTH_URL)")
+	flags.StringVar(&a.caCert, "cacert", "",
+		"PEM file of the CA that signed the nodes' certificates (default $"+caVariable+" or the system's CAs)")
+	flags.StringVarP(&a.Output, "output", "o", FormatTable, "output format: table, json or yaml")
+	flags.DurationVar(&a.Timeout, "timeout", 0, "time limit for the whole command (default 10s, with --wait 15m)")
+	refuseRepeats(root)
+}
+
+// start validates the global flags before any command runs.
+func (a *App) start(cmd *cobra.Command) error {
+	if !slices.Contains(Formats(), a.Output) {
+		return fmt.Errorf("--output %q: must be one of %s", a.Output, strings.Join(Formats(), ", "))
+	}
+	if a.Timeout < 0 {
+		return fmt.Errorf("--timeout %v: must not be negative", a.Timeout)
+	}
+	if err := checkFlags(cmd); err != nil {
+		return err
+	}
+	if err := a.Locate(); err != nil {
+		return err
+	}
+	if _, err := client.New(a.Addrs, a.options(0)); err != nil {
+		return err
+	}
+	if err := cmd.ValidateRequiredFlags(); err != nil {
+		return err
+	}
+	a.started = true
+	return nil
+}
+
+// Finish prints the error of a command, if it has one, and returns its exit code.
+func (a *App) Finish(ctx context.Context, cmd *cobra.Command, err error) int {
+	if err == nil && a.Outdated != nil {
+		err = a.Outdated.Exit()
+	}
+	if err == nil {
+		return ExitDone
+	}
+	if !a.started {
+		err = Exit(ExitUsage, err)
+	}
+	err = a.diagnose(ctx, err)
+	a.explain(err, cmd.CommandPath())
+	return ExitCode(err)
+}
+
+// TakesReason adds the flag --reason to a command whose requests have no field for a reason.
+func (a *App) TakesReason(cmd *cobra.Command) *cobra.Command {
+	cmd.Flags().StringVar(&a.reason, "reason", "", "reason to record")
+	return cmd
+}

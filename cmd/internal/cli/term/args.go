@@ -1,0 +1,114 @@
+package term
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
+)
+
+// Arguments checks positional arguments by name. A name in brackets is optional. An empty
+// argument is an error, even if it is optional: it comes from a script's unset variable,
+// and ignoring it could fail over more than the caller meant.
+func Arguments(names ...string) cobra.PositionalArgs {
+	return func(cmd *cobra.Command, args []string) error {
+		for i, name := range names {
+			bare := strings.Trim(name, "[]")
+			switch {
+			case i < len(args) && args[i] == "": //mutant:empty-argument-left-out
+				return fmt.Errorf("%s \"\": must not be empty", bare)
+			case i >= len(args) && bare == name:
+				return fmt.Errorf("%s is missing: %s", name, cmd.UseLine())
+			}
+		}
+		if len(args) > len(names) {
+			return fmt.Errorf("unexpected argument %q: %s", args[len(names)], cmd.UseLine())
+		}
+		return nil
+	}
+}
+
+// subcommand rejects the name of a subcommand that does not exist, and names those that are
+// spelled like it.
+func subcommand(cmd *cobra.Command, args []string) error {
+	if len(args) == 0 {
+		return nil
+	}
+	cmd.SuggestionsMinimumDistance = 2 // letters that differ
+	alike := ""
+	if names := cmd.SuggestionsFor(args[0]); len(names) > 0 {
+		alike = ": did you mean " + strings.Join(names, " or ") + "?"
+	}
+	return fmt.Errorf("unknown command %q for %q%s", args[0], cmd.CommandPath(), alike)
+}
+
+// checkFlags rejects a flag with an empty value, for the same reason as arguments.
+func checkFlags(cmd *cobra.Command) (err error) {
+	texts := map[string]bool{"name": true, "reason": true} // free text, which may be empty
+	cmd.Flags().Visit(func(f *pflag.Flag) {
+		if value := f.Value.String(); (value == "" || value == "[]") && !texts[f.Name] && err == nil { //mutant:empty-flag-left-out
+			err = fmt.Errorf("--%s \"\": must not be empty; leave it out for the default", f.Name)
+		}
+	})
+	return err
+}
+
+// refuseRepeats makes the commands below parent refuse two values for a flag that takes one.
+// pflag would drop the first in silence.
+func refuseRepeats(parent *cobra.Command) {
+	for _, cmd := range parent.Commands() {
+		cmd.LocalNonPersistentFlags().VisitAll(func(f *pflag.Flag) {
+			if slices.Contains([]string{"string", "int", "int64", "duration"}, f.Value.Type()) {
+				f.Value = &single{Value: f.Value, flag: f}
+			}
+		})
+		refuseRepeats(cmd)
+	}
+}
+
+var errRepeated = errors.New("the flag takes one value")
+
+// single is the value of a flag that takes one.
+type single struct {
+	pflag.Value
+
+	flag  *pflag.Flag
+	given string // completion parses the same line twice
+}
+
+// Set implements [pflag.Value].
+func (s *single) Set(text string) error {
+	if s.flag.Changed && text != s.given { //mutant:first-of-two-flags-dropped
+		return fmt.Errorf("%w, and has %q already", errRepeated, s.given)
+	}
+	s.given = text
+	return s.Value.Set(text)
+}
+
+// flagError rewrites pflag's error for an invalid value to name the flag, the value and
+// what is allowed.
+func flagError(_ *cobra.Command, err error) error {
+	wrong, ok := errors.AsType[*pflag.InvalidValueError](err)
+	if !ok {
+		return err
+	}
+	flag := wrong.GetFlag()
+	allowed, known := map[string]string{
+		"int": "a whole number", "int64": "a whole number", "duration": "a duration such as 10s", "bool": "true or false", "stringToString": "key=value",
+	}[flag.Value.Type()]
+	if !known || errors.Is(err, errRepeated) {
+		return fmt.Errorf("--%s %q: %w", flag.Name, wrong.GetValue(), wrong.Unwrap())
+	}
+	return fmt.Errorf("--%s %q: must be %s", flag.Name, wrong.GetValue(), allowed)
+}
+
+// MustHave makes flags required. It sets cobra's annotation itself, because
+// MarkFlagRequired returns an error that cannot occur here.
+func MustHave(cmd *cobra.Command, flags ...string) {
+	for _, name := range flags {
+		cmd.Flag(name).Annotations = map[string][]string{cobra.BashCompOneRequiredFlag: {"true"}}
+	}
+}

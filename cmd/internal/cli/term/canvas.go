@@ -1,0 +1,76 @@
+package term
+
+import (
+	"fmt"
+	"os"
+	"strings"
+
+	"github.com/lockstep-storage/lockstep/internal/visible"
+)
+
+// Colour is the escape sequence that begins a colour.
+type Colour string
+
+// The colours of a word.
+const (
+	Plain  Colour = ""
+	Red    Colour = "\x1b[31m"
+	Green  Colour = "\x1b[32m"
+	Yellow Colour = "\x1b[33m"
+	Cyan   Colour = "\x1b[36m"
+)
+
+// Row is a line on the screen, with one word in a colour.
+type Row struct {
+	Before, Word, After string
+	Colour              Colour
+}
+
+// Canvas is the end of a terminal's screen, which can be drawn again.
+type Canvas struct {
+	Screen   *Screen
+	Width    func() int
+	Coloured bool
+
+	drawn int // lines on the screen
+}
+
+// Canvas returns a canvas if the screen is a terminal that can move its cursor.
+func (s *Screen) Canvas() (Canvas, bool) {
+	return Canvas{Screen: s, Width: s.width, Coloured: os.Getenv("NO_COLOR") == ""}, s.IsTerminal() && os.Getenv("TERM") != "dumb"
+}
+
+// Draw replaces the rows of the last call.
+func (c *Canvas) Draw(rows []Row) {
+	var out strings.Builder
+	if c.drawn > 0 {
+		fmt.Fprintf(&out, "\x1b[%dA", c.drawn)
+	}
+	for _, r := range rows {
+		out.WriteString("\r\x1b[K" + r.fit(c.Width()-1, c.Coloured) + "\n")
+	}
+	c.drawn = len(rows)
+	c.Screen.write(out.String() + "\x1b[J")
+}
+
+// fit returns the line with its colour, clipped to a width.
+//
+//nolint:revive // whether there are colours is a property of the terminal
+func (r Row) fit(width int, coloured bool) string {
+	line := clip(visible.Text(r.Before+r.Word+r.After), width)
+	after, whole := strings.CutPrefix(line, r.Before+r.Word)
+	if !coloured || r.Colour == Plain || !whole {
+		return line
+	}
+	return r.Before + string(r.Colour) + r.Word + "\x1b[0m" + after
+}
+
+// clip shortens a line that would wrap: a wrapped line breaks the redraw, which moves up
+// by a count of lines.
+func clip(line string, width int) string {
+	runes := []rune(line)
+	if len(runes) <= width {
+		return line
+	}
+	return string(runes[:max(width-1, 0)]) + "…"
+}

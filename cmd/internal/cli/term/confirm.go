@@ -1,0 +1,60 @@
+package term
+
+import (
+	"bufio"
+	"errors"
+	"fmt"
+	"io"
+	"strings"
+
+	"github.com/spf13/cobra"
+)
+
+// Consent holds the flags that replace a confirmation.
+type Consent struct {
+	Yes  bool
+	name string
+}
+
+// Register adds --yes and --confirm to a command.
+func (c *Consent) Register(cmd *cobra.Command) {
+	cmd.Flags().BoolVarP(&c.Yes, "yes", "y", false, "skip the confirmation")
+	cmd.Flags().StringVar(&c.name, "confirm", "", "answer the confirmation prompt with this name")
+}
+
+// Confirm makes the user type the name of the object that an action affects, unless the flags
+// say that it is not needed. Each warning is a line before the question.
+func (a *App) Confirm(c Consent, name, action string, warning ...string) error {
+	switch {
+	case c.Yes || c.name == name:
+		return nil
+	case c.name != "":
+		return Usage("--confirm %q: the name is %q", c.name, name)
+	}
+	if !a.CanAsk() {
+		return Usage("%s needs --yes without a terminal", action)
+	}
+	return askName(a.In, a.Err, name, warning)
+}
+
+// errUnconfirmed is the error of a user who did not type the name.
+var errUnconfirmed = errors.New("not confirmed: nothing was done")
+
+func askName(in io.Reader, out *Screen, name string, warning []string) error {
+	out.write(joinLines(warning))
+	out.Printf(" Type %s to continue: ", name)
+	answer, err := bufio.NewReader(in).ReadString('\n')
+	if err != nil && !errors.Is(err, io.EOF) {
+		return fmt.Errorf("read the confirmation: %w", err)
+	}
+	if strings.TrimSpace(answer) != name {
+		return Exit(ExitUsage, errUnconfirmed)
+	}
+	return nil
+}
+
+// CanAsk reports whether a person can answer a question.
+func (a *App) CanAsk() bool {
+	_, ok := terminal(a.In)
+	return ok
+}

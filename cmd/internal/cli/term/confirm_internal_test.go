@@ -1,0 +1,26 @@
+package term
+
+import (
+	"bytes"
+	"strings"
+	"testing"
+)
+
+func TestAskName(t *testing.T) {
+	t.Parallel()
+	for answer, want := range map[string]int{"dev@files\n": ExitDone, " dev@files": ExitDone, "yes\n": ExitUsage, "": ExitUsage} {
+		var out bytes.Buffer
+		err := askName(strings.NewReader(answer), NewScreen(&out), "dev@files", []string{"This is for good."})
+		if got := ExitDone; err != nil {
+			got = ExitCode(err)
+			if got != want {
+				t.Errorf("%q: got %v", answer, err)
+			}
+		} else if got != want {
+			t.Errorf("%q counted as a confirmation", answer)
+		}
+		if !strings.Contains(out.String(), "Type dev@files to continue") {
+			t.Errorf("the prompt is %q", out.String())
+		}
+	}
+}

@@ -1,0 +1,66 @@
+package term
+
+import (
+	"fmt"
+	"strings"
+	"time"
+)
+
+// Count formats a number with a noun that takes an s in the plural.
+func Count[N int | uint64](n N, noun string) string {
+	if n == 1 {
+		return "1 " + noun
+	}
+	return fmt.Sprintf("%d %ss", n, noun)
+}
+
+// YesNo formats a truth value.
+func YesNo(yes bool) string { //nolint:revive // it formats a value
+	if yes {
+		return "yes"
+	}
+	return "no"
+}
+
+// Known formats a value that the node may not know.
+func Known(yes *bool) string {
+	if yes == nil {
+		return "?"
+	}
+	return YesNo(*yes)
+}
+
+// Clock formats a time in UTC, and the zero time as "".
+func Clock(t time.Time) string {
+	if t.IsZero() {
+		return ""
+	}
+	return t.UTC().Format("2006-01-02 15:04:05Z")
+}
+
+// Precise formats a duration, with milliseconds if it is short.
+func Precise(d time.Duration) string {
+	switch d = max(d, 0); {
+	case d < time.Second:
+		return fmt.Sprintf("%dms", d.Milliseconds())
+	case d < time.Minute:
+		return fmt.Sprintf("%.1fs", d.Seconds())
+	}
+	return d.Round(time.Second).String()
+}
+
+// WithReason appends a reason in parentheses, if there is one.
+func WithReason(status, reason string) string {
+	if reason == "" {
+		return status
+	}
+	return status + " (" + reason + ")"
+}
+
+// EpochAt formats a site with the epoch in which it is used.
+func EpochAt(epoch uint64, backendID string) string { return fmt.Sprintf("%d:%s", epoch, backendID) }
+
+// Holds counts the contents of a deployment.
+func Holds(clusters, services, volumes int) string {
+	return strings.Join([]string{Count(clusters, "cluster"), Count(services, "service"), Count(volumes, "volume")}, ", ")
+}

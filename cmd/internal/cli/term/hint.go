@@ -1,0 +1,189 @@
+package term
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"crypto/tls"
+	"crypto/x509"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"regexp"
+	"strings"
+
+	"github.com/lockstep-storage/lockstep/api/client"
+)
+
+// complaint is an error in the output formats for programs.
+type complaint struct {
+	Error    string   `json:"error"`
+	Code     string   `json:"code,omitempty"` // of a node's refusal, as are the next three
+	Field    string   `json:"field,omitempty"`
+	Value    string   `json:"value,omitempty"`
+	Allowed  []string `json:"allowed,omitempty"`
+	Hint     string   `json:"hint,omitempty"`
+	ExitCode int      `json:"exit_code"`
+}
+
+// explain prints an error, and the next command to type if there is one. With -o json or
+// yaml it prints an object, as the last line, because the progress of --wait comes before.
+func (a *App) explain(err error, command string) {
+	if a.Output == FormatJSON || a.Output == formatYAML {
+		c := complaint{Error: err.Error(), Hint: a.advice(err, command), ExitCode: ExitCode(err)}
+		if refused, ok := errors.AsType[*client.Error](err); ok {
+			c.Code, c.Field, c.Value, c.Allowed = refused.Code, refused.Field, refused.Value, refused.Allowed
+		}
+		var encoded bytes.Buffer
+		lines := json.NewEncoder(&encoded)
+		lines.SetEscapeHTML(false)
+		_ = lines.Encode(c) // it has only strings and a number
+		a.Err.JSON(encoded.Bytes())
+		return
+	}
+	for _, line := range linesOf(fmt.Errorf("lockstep: %w", err)) {
+		a.Err.Say(line)
+	}
+	if hint := a.advice(err, command); hint != "" {
+		a.Err.Say("hint: " + hint)
+	}
+}
+
+// advice returns the hint for an error, or "" if there is nothing useful to add.
+func (a *App) advice(err error, command string) string {
+	if errors.Is(err, errUnconfirmed) {
+		return ""
+	}
+	if ExitCode(err) == ExitUsage {
+		return fmt.Sprintf("'%s --help' shows the usage", command)
+	}
+	if unreachable, ok := errors.AsType[*client.UnreachableError](err); ok {
+		return adviceOnReaching(unreachable)
+	}
+	if errors.Is(err, context.Canceled) {
+		return ""
+	}
+	if without, ok := errors.AsType[*Leaderless](err); ok && without.refused {
+		return "the other nodes may have a leader: ask another node with --addr or " + AddressVariable
+	}
+	if ExitCode(err) == ExitNoLeader {
+		if command == "lockstep status" {
+			return "" // its output says what to do
+		}
+		return "'lockstep status' says which voters are missing, and what to do"
+	}
+	if refused, ok := errors.AsType[*client.Error](err); ok {
+		return a.adviceOn(refused, command)
+	}
+	return ""
+}
+
+// adviceOnReaching returns the hint for a request that no node answered. A node that is up
+// but fails the TLS handshake needs another --cacert or scheme, not other addresses.
+func adviceOnReaching(err *client.UnreachableError) string {
+	const trust = "--cacert or " + caVariable
+	_, unknown := errors.AsType[x509.UnknownAuthorityError](err)
+	_, misnamed := errors.AsType[x509.HostnameError](err)
+	_, plain := errors.AsType[tls.RecordHeaderError](err)
+	switch {
+	case errors.Is(err, client.ErrWantsTLS):
+		return "the nodes use TLS: name their CA certificate, ca.pem, with " + trust
+	case unknown:
+		return "name the CA certificate of the nodes, ca.pem, with " + trust
+	case misnamed:
+		return "use a name or address that the certificate lists, or create one that lists this: 'lockstep tls cert create NODE --host NAMES'"
+	case plain || strings.Contains(err.Error(), "HTTP response to HTTPS client"):
+		return "the nodes do not use TLS: write http:// before the addresses, and omit " + trust
+	}
+	return fmt.Sprintf("name the nodes with --addr or %s; 'lockstep dev' starts a test cluster on this machine", AddressVariable)
+}
+
+func (a *App) adviceOn(refused *client.Error, command string) string {
+	code, cluster := refused.Code, cmp.Or(refused.Value, "NAME")
+	if state, name := stateIn(refused.Message); code == client.CodeInvalid && state != "" {
+		code, cluster = state, name
+	}
+	switch code {
+	case client.CodeUnauthorized:
+		if a.Token != "" {
+			return "the token is unknown, revoked or expired; 'lockstep token create' creates a new one"
+		}
+		return "pass a token with --token-file or " + tokenVariable + "; 'lockstep token create' creates one"
+	case client.CodeForbidden:
+		return "'lockstep policy list' shows which roles may do that"
+	case client.CodeFailingOver:
+		return "'lockstep failovers list' shows the failover, 'lockstep failovers watch ID' waits for its end"
+	case "frozen":
+		return fmt.Sprintf("'lockstep thaw %s' ends the freeze; 'lockstep cluster list' shows what is frozen", cluster)
+	case "held":
+		return "'lockstep failover' or 'lockstep failback' to the site that has the data lets the cluster serve again"
+	case "disabled":
+		return fmt.Sprintf("'lockstep cluster enable %s' allows new volumes, snapshots and extensions", cluster)
+	}
+	if Missing(refused) {
+		return adviceOnMissing(refused.Message, command)
+	}
+	return ""
+}
+
+// stateIn returns the state of a cluster that a refusal of Cinder's API gives as the reason,
+// and the cluster. Such a refusal is only a sentence.
+func stateIn(message string) (code, cluster string) {
+	if strings.Contains(message, "on frozen storage backends") {
+		return "frozen", "NAME"
+	}
+	found := regexp.MustCompile(`"?([^\s"]+@[^\s"]+)"? is (disabled|frozen)`).FindStringSubmatch(message)
+	if found == nil {
+		return "", ""
+	}
+	return found[2], found[1]
+}
+
+// adviceOnMissing names the command that lists the kind of object that was not found.
+func adviceOnMissing(message, command string) string {
+	if strings.HasPrefix(message, "There is no route /v1/") {
+		return "the node runs an earlier release, which lacks this command: see docs/upgrade.md"
+	}
+	for noun, list := range map[string]string{
+		"failover ": "lockstep failovers list", "Volume type ": "lockstep type list", "Volume ": "lockstep volume list",
+		"Snapshot ": "lockstep volume snapshot list", "node ": "lockstep peers list", "Group ": "openstack volume group list",
+	} {
+		if strings.HasPrefix(message, noun) && (noun != "Volume " || !strings.HasPrefix(message, "Volume type ")) {
+			return fmt.Sprintf("'%s' shows the valid names", list)
+		}
+	}
+	if strings.HasPrefix(command, "lockstep site ") {
+		return "'lockstep site list' shows the valid names"
+	}
+	return "'lockstep cluster list' and 'lockstep service list' show the valid names"
+}
+
+// linesOf breaks the text of an error only where [errors.Join] has. Any other line break may
+// come from a user's text.
+func linesOf(err error) (lines []string) {
+	text := err.Error()
+	switch e := err.(type) { //nolint:errorlint // it unwraps one level at a time
+	case interface{ Unwrap() []error }:
+		for _, part := range e.Unwrap() {
+			lines = append(lines, linesOf(part)...)
+		}
+	case interface{ Unwrap() error }:
+		if inner := e.Unwrap(); inner != nil {
+			lines = linesOf(inner)
+		}
+	}
+	before, after, found := strings.Cut(text, strings.Join(lines, "\n"))
+	if !found || len(lines) == 0 {
+		return []string{text}
+	}
+	lines[0] = before + lines[0]
+	lines[len(lines)-1] += after
+	return lines
+}
+
+// Missing reports whether a node answered that the object does not exist. For a freeze of
+// an unknown cluster, Cinder's API returns 400 instead of 404.
+func Missing(err error) bool {
+	refused, ok := errors.AsType[*client.Error](err)
+	return ok && (refused.Code == client.CodeNotFound || strings.Contains(refused.Message, "No service found"))
+}

@@ -1,0 +1,70 @@
+package term
+
+import (
+	"encoding/json"
+	"fmt"
+	"strings"
+
+	"github.com/goccy/go-yaml"
+)
+
+// The output formats.
+const (
+	FormatTable = "table"
+	FormatJSON  = "json"
+	formatYAML  = "yaml"
+)
+
+// Formats returns the values of --output.
+func Formats() []string { return []string{FormatTable, FormatJSON, formatYAML} }
+
+// Show prints v in the format of --output. For the table format it calls person instead.
+func (a *App) Show(v any, person func(*Screen)) error {
+	if a.Output == FormatTable {
+		person(a.Out)
+		return a.Out.Failure()
+	}
+	encoded, err := json.MarshalIndent(v, "", "  ")
+	if err != nil {
+		return fmt.Errorf("print: %w", err)
+	}
+	if a.Output == FormatJSON {
+		a.Out.JSON(encoded)
+		return a.Out.Failure()
+	}
+	if encoded, err = yaml.JSONToYAML(encoded); err != nil {
+		return fmt.Errorf("print: %w", err)
+	}
+	a.Out.write(string(encoded))
+	return a.Out.Failure()
+}
+
+// Outcome is the output of a command that changes something and has no record to show.
+type Outcome struct {
+	Changed bool   `json:"changed"` // false if the deployment was already as requested
+	Message string `json:"message"`
+	ID      string `json:"id,omitempty"` // of what was found or made, if the caller did not name it
+}
+
+// Done says in one line what a command has changed.
+func (a *App) Done(format string, args ...any) error { return a.Report(fmt.Sprintf(format, args...)) }
+
+// Report says in several lines what a command has changed.
+func (a *App) Report(lines ...string) error {
+	return a.Show(Outcome{Changed: true, Message: strings.Join(lines, "\n")}, func(w *Screen) { w.Line(lines...) })
+}
+
+// End prints an outcome.
+func (a *App) End(o Outcome) error {
+	return a.Show(o, func(w *Screen) {
+		w.Line(o.Message)
+	})
+}
+
+// NotNil turns a nil list into an empty one, so that JSON shows [] instead of null.
+func NotNil[T any](list []T) []T {
+	if list == nil {
+		return []T{}
+	}
+	return list
+}

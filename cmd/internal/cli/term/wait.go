@@ -1,0 +1,33 @@
+package term
+
+import (
+	"context"
+	"fmt"
+	"time"
+
+	"github.com/lockstep-storage/lockstep/api/client"
+)
+
+// LookEvery is the interval at which awaitStatus polls.
+const LookEvery = 100 * time.Millisecond
+
+// AwaitStatus polls a status until it differs from passing. A node has answered this
+// command before, so it retries while no node answers.
+func AwaitStatus(ctx context.Context, what, passing string, look func() (string, error)) error {
+	ticker := time.NewTicker(LookEvery)
+	defer ticker.Stop()
+	for {
+		status, err := look()
+		switch {
+		case err != nil && ctx.Err() == nil && !client.Passing(err): //mutant:waiting-ends-with-the-node
+			return err
+		case err == nil && status != passing:
+			return nil
+		}
+		select {
+		case <-ticker.C:
+		case <-ctx.Done():
+			return Exit(ExitRunning, fmt.Errorf("%s was %s when this command ended; the operation continues", what, passing))
+		}
+	}
+}
