@@ -35,7 +35,7 @@ func TestDocumentedCommandsSecureADeployment(t *testing.T) {
 		t.Fatal(err)
 	}
 	t.Chdir(t.TempDir())
-	_, section, _ := strings.Cut(string(page), "\n## Three nodes from nothing\n")
+	_, section, _ := strings.Cut(string(page), "\n## Certificates and tokens by hand\n")
 	section, _, _ = strings.Cut(section, "\n## ")
 	var token, made string
 	commands := 0
