@@ -1,0 +1,88 @@
+package advice
+
+import (
+	"fmt"
+	"strings"
+
+	"github.com/lockstep-storage/lockstep/api/client"
+)
+
+// Cluster says whether a cluster works. It presumes a leader, and no running failover.
+func Cluster(cl client.Cluster) Sentence {
+	serving, all := 0, len(cl.Members)
+	for _, m := range cl.Members {
+		if m.State == client.StateCurrent {
+			serving++
+		}
+	}
+	switch {
+	case cl.Error != "":
+		return say(Bad, "%s does not work until you decide which storage is right.", cl.Name)
+	case cl.Held:
+		return say(Bad, "%s serves no site: its last failover ended without a clear result.", cl.Name)
+	case all == 0:
+		return say(Warn, "%s has no members.", cl.Name)
+	case serving == 0 || lost(cl):
+		return say(Bad, "%s.", whyDown(cl))
+	case serving < all:
+		return say(Warn, "%s works on %s, with %d of %s.", cl.Name, cl.ActiveBackendID, serving, count(all, "member"))
+	case all == 1:
+		return say(Good, "%s works on %s.", cl.Name, cl.ActiveBackendID)
+	}
+	return say(Good, "%s works on %s, with all %d members.", cl.Name, cl.ActiveBackendID, all)
+}
+
+func whyDown(cl client.Cluster) string {
+	if lost(cl) {
+		return fmt.Sprintf("%s is down: site %s is lost", cl.Name, cl.ActiveBackendID)
+	}
+	return fmt.Sprintf("%s is down: none of its %s works at %s", cl.Name, count(len(cl.Members), "member"), cl.ActiveBackendID)
+}
+
+// Member says the state of a member in words.
+func Member(m client.ClusterMember) Sentence {
+	switch m.State {
+	case client.StateCurrent:
+		return say(Good, "works")
+	case client.StateBehind:
+		return say(Busy, "has not followed yet")
+	case client.StateDown:
+		return say(Warn, "down")
+	case client.StateUnknown:
+		return say(Unknown, "unknown without a leader")
+	}
+	return Sentence{Level: Bad, Text: m.State}
+}
+
+// Fault is an error that one or more members report.
+type Fault struct {
+	Text string // which members cannot work, in a sentence
+	Raw  string // the error in the driver's or the node's own words
+}
+
+// Faults returns each error of a cluster's members once. After the loss of a site, all members
+// report the same.
+func Faults(cl client.Cluster) (faults []Fault) {
+	hosts := map[string][]string{} // by error
+	for _, m := range cl.Members {
+		if m.Error == "" || m.Error == cl.Error && m.Up != nil { // with a leader, a step quotes the cluster's error
+			continue
+		}
+		if hosts[m.Error] == nil {
+			faults = append(faults, Fault{Raw: m.Error})
+		}
+		hosts[m.Error] = append(hosts[m.Error], m.Host)
+	}
+	verb := "work at"
+	if lost(cl) {
+		verb = "reach"
+	}
+	for i, f := range faults {
+		subject := strings.Join(hosts[f.Raw], ", ") + " cannot"
+		if n := len(hosts[f.Raw]); n > 1 && n == len(cl.Members) {
+			subject = fmt.Sprintf("None of the %d members can", n)
+		}
+		faults[i].Text = fmt.Sprintf("%s %s site %s.", subject, verb, cl.ActiveBackendID)
+	}
+	return faults
+}

@@ -1,0 +1,94 @@
+package advice
+
+import (
+	"cmp"
+	"fmt"
+
+	"github.com/lockstep-storage/lockstep/api/client"
+)
+
+// Failover says how far a failover is, or how it has ended.
+func Failover(f client.Failover) Sentence {
+	took := Duration(f.FinishedAt.Sub(f.RequestedAt))
+	switch {
+	case f.Phase == client.PhaseDraining:
+		return say(Busy, "%s is leaving %s: %s.", f.Subject(), f.From, Phase(f, f.Phase)).with(awaited(f))
+	case !f.Finished():
+		return say(Busy, "%s is switching to %s: %s.", f.Subject(), f.Target, Phase(f, f.Phase)).with(awaited(f))
+	case f.Phase == client.PhaseAborted:
+		return say(Warn, "The failover was aborted: %s stayed on %s.", f.Subject(), f.From)
+	case f.Phase == client.PhaseFailed && f.Unknown:
+		return say(Bad, "The failover failed: %s may have been promoted, so %s serves no site.", f.Target, f.Subject()).with(f.Error)
+	case f.Phase == client.PhaseFailed:
+		return say(Bad, "The failover failed: %s stayed on %s.", f.Subject(), f.From).with(f.Error)
+	case Unneeded(f):
+		return say(Good, "%s already worked at %s: nothing has changed.", f.Subject(), f.Target)
+	case f.Partial():
+		return say(Warn, "%s switched to %s in %s, but not everything followed.", f.Subject(), f.Target, took)
+	}
+	return say(Good, "%s switched to %s in %s.", f.Subject(), f.Target, took)
+}
+
+// Unneeded reports whether a failover ended at once because its target was in use. With
+// closed gates such a failover has an attempt, and opens them.
+func Unneeded(f client.Failover) bool {
+	return f.Phase == client.PhaseDone && f.From == f.Target && f.Attempt == 0
+}
+
+// awaited says for how long a failover still waits for members.
+func awaited(f client.Failover) (text string) {
+	for _, m := range f.Now.WaitsFor {
+		text = join(", ", text, fmt.Sprintf("%s (at most %s)", m.Host, Duration(m.Left())))
+	}
+	if text == "" {
+		return ""
+	}
+	return "It waits for " + text + "."
+}
+
+// Phase says what a failover does in one of the three phases before its end.
+func Phase(f client.Failover, phase string) string {
+	switch phase {
+	case client.PhaseDraining:
+		return "members end their running calls on " + f.From
+	case client.PhasePromoting:
+		return fmt.Sprintf("%s makes %s writable, attempt %d", cmp.Or(f.Executor, "a member"), f.Target, f.Attempt)
+	}
+	return f.Target + " is committed; members tell their drivers"
+}
+
+// Trouble says why a failover has failed, or why the attempt before the present one ended. It
+// returns "" if all went well.
+func Trouble(f client.Failover) string {
+	if f.Error != "" {
+		return f.Error
+	}
+	for _, a := range f.Attempts {
+		if a.Number+1 == f.Attempt && (a.End == client.AttemptLost || a.End == client.AttemptUnclaimed) {
+			return fmt.Sprintf("%s was lost in attempt %d", a.Executor, a.Number)
+		}
+	}
+	return ""
+}
+
+// Standing says in one word how a member follows a failover. More has the details.
+func Standing(f client.Failover, m client.FailoverMember) Sentence {
+	down := m.Up != nil && !*m.Up
+	switch {
+	case down && m.State == client.MemberSwitched:
+		return say(Warn, "down").with("it was told of " + f.Target + " before")
+	case down:
+		return say(Warn, "down")
+	case m.State == client.MemberError:
+		return say(Bad, "error").with(m.Error)
+	case m.State == client.MemberSwitched && (m.At.IsZero() || f.RequestedAt.IsZero()):
+		return say(Good, "told").with("works on " + f.Target)
+	case m.State == client.MemberSwitched:
+		return say(Good, "told").with("works on " + f.Target + " after " + Duration(m.At.Sub(f.RequestedAt)))
+	case f.Phase == client.PhasePromoting && f.Executor == m.Host:
+		return say(Busy, "waiting").with("makes " + f.Target + " writable")
+	case m.State == client.MemberDrained:
+		return say(Unknown, "waiting").with("has ended its calls")
+	}
+	return say(Unknown, "waiting").with("ends its calls")
+}

@@ -1,0 +1,146 @@
+package advice
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/lockstep-storage/lockstep/api/client"
+)
+
+// Loss is what the loss of one site would leave of the deployment. Its JSON is the output of
+// lockstep quorum, so its keys never change.
+type Loss struct {
+	Site     string        `json:"site"`
+	Nodes    []string      `json:"nodes"`  // the nodes at that site
+	Voters   int           `json:"voters"` // of the whole deployment
+	Left     int           `json:"left"`   // voters elsewhere that can vote
+	Majority bool          `json:"majority"`
+	Clusters []ClusterLoss `json:"clusters"`
+	Survives bool          `json:"survives"` // there is a majority, and every cluster can work
+
+	needed int  // votes that elect a leader
+	up     bool // a node at that site answers
+}
+
+// ClusterLoss is what the loss of a site would leave of a cluster.
+type ClusterLoss struct {
+	Name    string   `json:"name"`
+	Members []string `json:"members"` // members that are up and elsewhere
+	Storage []string `json:"storage"` // where the cluster can work
+	Problem string   `json:"problem"` // empty if the cluster can work
+}
+
+// siteOf returns the site of a node. A node without one is a site of its own.
+func siteOf(p client.Peer) string { return cmp.Or(p.Site, p.ID) }
+
+// Losses returns what would remain without each site of the nodes, sorted by site.
+func (q Quorum) Losses(clusters []client.Cluster) []Loss {
+	var sites []string
+	for _, p := range q.peers {
+		sites = append(sites, siteOf(p))
+	}
+	slices.Sort(sites)
+	all := []Loss{}
+	for _, site := range slices.Compact(sites) {
+		all = append(all, q.lose(site, clusters))
+	}
+	return all
+}
+
+func (q Quorum) lose(site string, clusters []client.Cluster) Loss {
+	votes := q.votes.Without(site)
+	l := Loss{Site: site, Voters: q.Voters, Left: votes.Able(), Majority: votes.Quorum(), Clusters: []ClusterLoss{}, needed: q.Needed}
+	named := false // a node without a site is lost alone, and no storage with it
+	for _, p := range q.peers {
+		if siteOf(p) == site {
+			l.Nodes, l.up, named = append(l.Nodes, p.ID), l.up || p.Alive, named || p.Site == site
+		}
+	}
+	for _, cl := range clusters {
+		left := ClusterLoss{Name: cl.Name, Members: membersWithout(l.Nodes, cl)}
+		left.Storage = slices.DeleteFunc(storageOf(cl), func(place string) bool { return named && lostWith(site, place, cl) })
+		left.Problem = left.problem(cl)
+		l.Clusters = append(l.Clusters, left)
+	}
+	l.Survives = l.Problems() == ""
+	return l
+}
+
+func (l ClusterLoss) problem(cl client.Cluster) string {
+	switch {
+	case cl.Held:
+		return "is held, so no member serves"
+	case cl.Error != "":
+		return cl.Error
+	case len(l.Members) == 0:
+		return "no member is left"
+	case cl.Down():
+		return "is down already"
+	case len(l.Storage) == 0:
+		return "no storage is left to which it could fail over now"
+	}
+	return ""
+}
+
+// membersWithout returns the members of a cluster that are not on the nodes, and not known to be
+// down.
+func membersWithout(nodes []string, cl client.Cluster) []string {
+	members := []string{}
+	for _, m := range cl.Members {
+		if (m.Up == nil || *m.Up) && !slices.Contains(nodes, m.Node) {
+			members = append(members, m.Host)
+		}
+	}
+	return members
+}
+
+// storageOf returns the sites at which a cluster can work, sorted. A target that does not follow
+// is no protection, even if a forced failover could go there.
+func storageOf(cl client.Cluster) []string {
+	names := []string{}
+	for _, s := range Sites(cl) {
+		follows := !slices.Contains(cl.NotReady, s.Name) && (s.Measured == nil || s.Measured.Reachable)
+		if !s.Lost && (s.InUse || follows || s.State == client.SiteStandby) {
+			names = append(names, s.Name)
+		}
+	}
+	slices.Sort(names)
+	return names
+}
+
+// lostWith reports whether a storage counts as lost with a site. That is the storage
+// whose backend id is the name of the site. If no storage has that name, the site
+// may be where the storage in use stands.
+func lostWith(site, place string, cl client.Cluster) bool {
+	if slices.Contains(siteNames(cl), site) {
+		return place == site
+	}
+	return place == cl.ActiveBackendID && len(cl.Targets) > 0
+}
+
+// Problems says what the loss would stop, or returns "".
+func (l Loss) Problems() string {
+	var all []string
+	if !l.Majority {
+		all = append(all, fmt.Sprintf("no leader: %d of %s left, %d needed", l.Left, count(l.Voters, "voter"), l.needed))
+	}
+	for _, cl := range l.Clusters {
+		if cl.Problem != "" {
+			all = append(all, cl.Name+": "+cl.Problem)
+		}
+	}
+	return strings.Join(all, "; ")
+}
+
+// Verdict says what would happen after the loss.
+func (l Loss) Verdict() Sentence {
+	switch {
+	case !l.Survives:
+		return Sentence{Level: Bad, Text: l.Problems()}
+	case !l.up:
+		return say(Warn, "it is down already, and the others continue")
+	}
+	return say(Good, "all continues")
+}

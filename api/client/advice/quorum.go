@@ -1,0 +1,210 @@
+package advice
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/lockstep-storage/lockstep/api/client"
+	"github.com/lockstep-storage/lockstep/fsm/preflight"
+)
+
+// Quorum is the voters of a deployment, as the answering node sees them.
+type Quorum struct {
+	Voters  int
+	Up      int // voters that can vote
+	Needed  int // votes that elect a leader
+	Missing []Absence
+
+	status client.Status
+	peers  []client.Peer
+	votes  preflight.Votes
+}
+
+// Absence is a voter that cannot vote.
+type Absence struct {
+	Node string
+	Why  string // a clause that begins with the node
+}
+
+// QuorumOf judges the status and the peers that one node has reported.
+func QuorumOf(status client.Status, peers []client.Peer) Quorum {
+	votes := votesOf(peers)
+	q := Quorum{Voters: len(votes), Up: votes.Able(), Needed: votes.Needed(), status: status, peers: peers, votes: votes}
+	for _, p := range peers {
+		if why := q.absence(p); why != "" {
+			q.Missing = append(q.Missing, Absence{Node: p.ID, Why: p.ID + " " + why})
+		}
+	}
+	return q
+}
+
+func votesOf(peers []client.Peer) preflight.Votes {
+	var nodes []preflight.Node
+	for _, p := range peers {
+		nodes = append(nodes, preflight.Node{ID: p.ID, Site: siteOf(p), Voter: p.Suffrage == "voter", Alive: p.Alive, LastIndex: p.LastIndex, Failure: p.Error})
+	}
+	return preflight.CountVotes(nodes)
+}
+
+// absence says why a voter cannot vote. It returns "" for every other node.
+func (q Quorum) absence(p client.Peer) string {
+	switch q.votes.Of(p.ID) {
+	case preflight.Incompatible:
+		return "runs the release " + preflight.FirstRelease + ", and all nodes must stop for this upgrade"
+	case preflight.Emptied:
+		return "answers, but its data directory was emptied, so it has lost its vote"
+	case preflight.Silent:
+		if silent, err := time.ParseDuration(p.LastContact); err == nil {
+			return fmt.Sprintf("has not answered %s for %v", q.status.Node, silent.Round(time.Second))
+		}
+		return fmt.Sprintf("has not answered %s since %[1]s started", q.status.Node) // a restart forgets the last contact
+	case preflight.CanVote:
+	}
+	return ""
+}
+
+// Holds reports whether enough voters can vote to elect a leader.
+func (q Quorum) Holds() bool { return q.votes.Quorum() }
+
+// Count says how many voters can vote. More says how many more may be lost.
+func (q Quorum) Count() Sentence {
+	s := say(Good, "%d of %s can vote", q.Up, count(q.Voters, "voter"))
+	margin := q.votes.Margin()
+	if len(q.Missing) > 0 || margin == 0 && q.Voters > 1 {
+		s.Level = Warn
+	}
+	switch {
+	case margin < 0:
+		s.Level, s.More = Bad, fmt.Sprintf("a leader needs %d", q.Needed)
+	case margin == 0:
+		s.More = "none may be lost: the next loss stops all changes"
+	default:
+		s.More = fmt.Sprintf("%d more may be lost", margin)
+	}
+	return s
+}
+
+// Node says in a few words which part a node has in the quorum.
+func (q Quorum) Node(p client.Peer) Sentence {
+	switch vote := q.votes.Of(p.ID); {
+	case vote == preflight.Incompatible:
+		return say(Bad, "runs %s", preflight.FirstRelease)
+	case !p.Alive:
+		return say(Bad, "does not answer")
+	case vote == preflight.Emptied:
+		return say(Bad, "lost its data")
+	case p.Leader:
+		return say(Good, "leads")
+	case vote == preflight.CanVote:
+		return say(Good, "votes")
+	}
+	return say(Unknown, "does not vote").with(p.NoVote)
+}
+
+// NoLeader says why the answering node hears from no leader. Missing has the details.
+func (q Quorum) NoLeader() Sentence {
+	node, votes := q.status.Node, q.Count()
+	leader := slices.IndexFunc(q.peers, q.followed)
+	switch {
+	case q.status.Expelled:
+		return say(Bad, "The other nodes refuse %s.", node).with("They may have a leader: ask another node.")
+	case leader >= 0:
+		return say(Busy, "%s follows %s, and has yet to catch up.", node, q.peers[leader].ID).with("To see the deployment at once, ask another node.")
+	case q.Voters == 0 && q.status.NotStarted != "":
+		return say(Bad, "%s has not joined a deployment yet.", node).with(q.status.NotStarted)
+	case q.Voters == 0:
+		return say(Bad, "%s does not belong to the deployment yet.", node).with("Ask another node.")
+	case q.Holds():
+		return say(Busy, "There is no leader yet: %s, which is enough.", votes.Text).
+			with("An election takes a few seconds. If it takes longer, the nodes do not all reach each other.")
+	}
+	return say(Bad, "There is no leader: %s, and %s.", votes.Text, votes.More)
+}
+
+// Steps returns how to bring the missing voters back, and then how to do without them.
+func (q Quorum) Steps() (steps []Step) {
+	silent, lacking := q.nodes(preflight.Silent), -q.votes.Margin()
+	switch {
+	case q.status.Expelled || q.Voters == 0: // this node does not know the deployment
+		return nil
+	case len(q.nodes(preflight.Incompatible)) > 0 || !q.Holds() && q.FirstRelease(): // it is unknown which node has the newest data
+		return []Step{{Level: Bad, Action: "start every agent with the same release: see docs/upgrade.md"}}
+	case q.Holds() && len(silent) == 0: // the leader re-adds an emptied node
+		return nil
+	case q.Holds():
+		return []Step{{Level: Warn, Action: start(silent, len(silent))}}
+	case lacking <= len(silent):
+		steps = []Step{{Level: Bad, Action: start(silent, lacking)}}
+	}
+	newest := q.Newest()
+	if len(newest) == 0 || slices.ContainsFunc(q.peers, q.followed) {
+		return steps
+	}
+	return append(steps, recovery(newest[0].ID, silent))
+}
+
+// followed reports whether a peer leads the answering node. Such a deployment has a quorum, even
+// if this node does not reach it.
+func (q Quorum) followed(p client.Peer) bool { return p.Leader && p.Alive && p.ID != q.status.Node }
+
+func recovery(node string, silent []string) Step {
+	s, among := Step{Level: Warn, Command: "lockstep recover CONFIG"}, ""
+	if len(silent) > 0 {
+		among = " of the nodes that answer"
+		s.Problem = fmt.Sprintf("a recovery loses the changes that only %s has, so start the others first if you can", strings.Join(silent, " or "))
+	}
+	s.Action = fmt.Sprintf("if too many data directories are lost for good, stop the agent of %s, which has the newest data%s, and type there", node, among)
+	return s
+}
+
+// start asks for as many agents of the nodes as are needed.
+func start(nodes []string, needed int) string {
+	list := strings.Join(nodes, ", ")
+	switch len(nodes) {
+	case 1:
+		return "start the agent of " + list
+	case needed:
+		return "start the agents of " + list
+	}
+	return fmt.Sprintf("start at least %d of these agents: %s", needed, list)
+}
+
+func (q Quorum) nodes(vote preflight.Vote) (ids []string) {
+	for _, v := range q.votes {
+		if v.Vote == vote {
+			ids = append(ids, v.ID)
+		}
+	}
+	return ids
+}
+
+// Newest returns the voters that can vote, the one with the newest log first.
+func (q Quorum) Newest() []client.Peer {
+	able := slices.DeleteFunc(slices.Clone(q.peers), func(p client.Peer) bool { return q.votes.Of(p.ID) != preflight.CanVote })
+	slices.SortStableFunc(able, func(a, b client.Peer) int {
+		return cmp.Or(cmp.Compare(b.LastTerm, a.LastTerm), cmp.Compare(b.LastIndex, a.LastIndex))
+	})
+	return able
+}
+
+// FirstRelease reports whether the answering node runs [preflight.FirstRelease]. That release
+// says neither where logs end nor where nodes are dialled.
+func (q Quorum) FirstRelease() bool {
+	return slices.ContainsFunc(q.peers, func(p client.Peer) bool {
+		return p.ID == q.status.Node && p.Format == 1 && p.LastIndex == 0 && p.Dialled == ""
+	})
+}
+
+// Led reports whether the answering node hears from a leader. A node remembers a lost leader
+// for a while, but only a live one tells it which members are up.
+func Led(status client.Status, clusters []client.Cluster) bool {
+	for _, cl := range clusters {
+		if len(cl.Members) > 0 {
+			return cl.Members[0].Up != nil
+		}
+	}
+	return status.Leader != ""
+}

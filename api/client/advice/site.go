@@ -1,0 +1,157 @@
+package advice
+
+import (
+	"slices"
+
+	"github.com/lockstep-storage/lockstep/api/client"
+)
+
+// Site is the condition of one site of a cluster.
+type Site struct {
+	Name  string
+	InUse bool
+	Lost  bool // it is in use, and no member reaches it
+	Level Level
+	State string // "in use", "closed", or the state of its [client.Outlook] or [client.OldSite]
+
+	// Mode is the mode in which a failover to the site can work: planned if both can, and empty
+	// if neither can.
+	Mode string
+
+	// Ready says Mode in words, and More what a forced failover loses. Ready is zero for the site
+	// in use.
+	Ready  Sentence
+	WhyNot string // why no failover to the site can work; empty if one can, or if the node does not say
+
+	Measured *client.Replication // nil if the answering node knows no measurement
+}
+
+// Sites returns the sites of a cluster, the primary first.
+func Sites(cl client.Cluster) (sites []Site) {
+	for _, name := range siteNames(cl) {
+		s := Site{Name: name, InUse: name == cl.ActiveBackendID}
+		if i := slices.IndexFunc(cl.Replication, func(r client.Replication) bool { return r.BackendID == name }); i >= 0 {
+			s.Measured = &cl.Replication[i]
+		}
+		o := s.outlook(cl)
+		s.Lost = o.State == client.SiteLost
+		s.Level, s.State = s.condition(cl, o.State)
+		if !s.InUse {
+			s = s.asTarget(o)
+		}
+		sites = append(sites, s)
+	}
+	return sites
+}
+
+func siteNames(cl client.Cluster) []string {
+	names := []string{"default"}
+	for _, name := range append(slices.Clone(cl.Targets), cl.ActiveBackendID) {
+		if !slices.Contains(names, name) {
+			names = append(names, name)
+		}
+	}
+	return names
+}
+
+// outlook returns the node's judgement of the site. A node of an earlier release makes none, so
+// its measurement must do.
+func (s Site) outlook(cl client.Cluster) client.Outlook {
+	if i := slices.IndexFunc(cl.Outlook, func(o client.Outlook) bool { return o.BackendID == s.Name }); i >= 0 {
+		return cl.Outlook[i]
+	}
+	o := client.Outlook{State: client.SiteUnknown}
+	switch r := s.Measured; {
+	case s.InUse && !cl.Down():
+		o.State = client.SiteWorking
+	case s.InUse || r == nil:
+	case !r.Reachable:
+		return client.Outlook{State: client.SiteAway}
+	case r.Healthy:
+		o.State = client.SiteFollowing
+	case !r.Untold:
+		o.State = client.SiteBehind
+	}
+	o.Planned.Possible = !cl.Down() && o.State != client.SiteBehind && !slices.Contains(cl.NotReady, s.Name)
+	o.Forced.Possible = o.Planned.Possible || cl.Down() && cl.Way() == s.Name
+	return o
+}
+
+// condition returns the level and the word for the state of an outlook.
+func (s Site) condition(cl client.Cluster, state string) (Level, string) {
+	old := slices.IndexFunc(cl.OldSites, func(o client.OldSite) bool { return o.BackendID == s.Name })
+	switch {
+	case state == client.SiteLost || state == client.SiteFailing || state == client.SiteAway:
+		return Bad, state
+	case s.InUse && cl.Held:
+		return Bad, "closed"
+	case state == client.SiteWorking:
+		return Good, "in use"
+	case old >= 0:
+		return levelOf(cl.OldSites[old]), cl.OldSites[old].State
+	case state == client.SiteFollowing || state == client.SiteStandby:
+		return Good, state
+	case state == client.SiteBehind:
+		return Warn, state
+	}
+	return Unknown, state
+}
+
+func (s Site) asTarget(o client.Outlook) Site {
+	switch {
+	case o.Planned.Possible:
+		s.Mode, s.Ready = client.Planned, say(Good, "ready")
+	case o.Forced.Possible && s.Level == Good:
+		s.Mode, s.Ready = client.Forced, say(Good, "forced only")
+	case o.Forced.Possible:
+		s.Mode, s.Ready = client.Forced, say(Warn, "forced only")
+	default:
+		s.Ready, s.WhyNot = say(Warn, "not ready"), o.Forced.WhyNot
+	}
+	if o.Loss.Message != "" {
+		s.Ready.More = "a forced failover loses " + o.Loss.Message
+	}
+	return s
+}
+
+// During returns the site with its part in a running failover. No other failover can start, so
+// Ready is zero.
+func (s Site) During(f client.Failover) Site {
+	s.Mode, s.Ready, s.WhyNot = "", Sentence{}, ""
+	switch {
+	case f.Phase == client.PhaseSwitching || s.Lost:
+	case s.Name == f.From:
+		s.Level, s.State = Warn, "closed for the switch"
+	case s.Name == f.Target && f.Phase == client.PhaseDraining:
+		s.Level, s.State = Busy, "next"
+	case s.Name == f.Target:
+		s.Level, s.State = Busy, "becoming writable"
+	}
+	return s
+}
+
+// OldSites says what is due at the sites that failovers have left. A site that is still writable
+// is Bad, because a server may write to it now.
+func OldSites(cl client.Cluster) (all []Sentence) {
+	for _, old := range cl.OldSites {
+		all = append(all, say(levelOf(old), "%s: %s", cl.Name, old.Message))
+	}
+	for _, s := range cl.Sites {
+		if s.Aside.Copies > 0 {
+			all = append(all, say(Warn, "%s: %s", cl.Name, s.Aside.Message))
+		}
+	}
+	return all
+}
+
+func levelOf(old client.OldSite) Level {
+	if old.State == client.OldSiteOpen {
+		return Bad
+	}
+	return Warn
+}
+
+// lost reports whether a cluster has lost its site in use.
+func lost(cl client.Cluster) bool {
+	return slices.ContainsFunc(cl.Outlook, func(o client.Outlook) bool { return o.State == client.SiteLost })
+}

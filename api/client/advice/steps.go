@@ -1,0 +1,185 @@
+package advice
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+
+	"github.com/lockstep-storage/lockstep/api/client"
+	"github.com/lockstep-storage/lockstep/fsm/preflight"
+)
+
+// Unrecorded is the warning for a cluster of which [client.Cluster.Unrecorded] is true.
+const Unrecorded = "the log knows none of the volumes on the storage, and an adoption brings none back: if you have a backup of the deployment, restore it first"
+
+// Next returns the steps of the quorum, and then those of each cluster.
+func (q Quorum) Next(clusters ...client.Cluster) []Step {
+	steps := q.Steps()
+	for _, cl := range clusters {
+		steps = append(steps, Steps(cl, q.peers)...)
+	}
+	return steps
+}
+
+// Steps returns what a cluster needs from an operator besides [Quorum.Steps], the most urgent
+// first. Without a quorum it returns none, because each command would be refused. peers is nil
+// if the nodes are unknown.
+func Steps(cl client.Cluster, peers []client.Peer) []Step {
+	if votes := votesOf(peers); len(votes) > 0 && !votes.Quorum() {
+		return nil
+	}
+	steps := slices.Concat(stuck(cl), outage(cl), stranded(cl))
+	if len(steps) == 0 && cl.Failover == "" {
+		steps = restrictions(cl)
+	}
+	if n := cl.OutOfReach; n > 0 {
+		steps = append(steps, Step{
+			Level: Warn, Problem: fmt.Sprintf("%s of %s stayed at another site, out of reach", count(n, "volume"), cl.Name),
+			Command: "lockstep failovers list --cluster " + cl.Name, Note: "to find the failover whose record says why",
+		})
+	}
+	return slices.Concat(steps, targetsAway(cl), membersDown(cl, peers))
+}
+
+// stuck returns the steps for members whose drivers may still write. They prevent a failover.
+func stuck(cl client.Cluster) (steps []Step) {
+	for _, m := range cl.Members {
+		if m.State == client.StateStuck {
+			steps = append(steps, Step{
+				Level: Bad, Problem: fmt.Sprintf("a process of the driver of %s cannot be ended", m.Host),
+				Action: fmt.Sprintf("power off %s, then remove it", m.Node), Command: "lockstep node remove " + m.Node,
+			})
+		}
+	}
+	return steps
+}
+
+// outage returns the step that lets a cluster serve again.
+func outage(cl client.Cluster) []Step {
+	switch {
+	case cl.Unrecorded():
+		return []Step{{Level: Bad, Problem: cl.Error}, {Level: Bad, Problem: Unrecorded, Command: "lockstep backup restore --help"}}
+	case cl.Shown != "": // the storage is ahead of the log, and every failover is refused until it is adopted
+		return []Step{{Level: Bad, Problem: cl.Error, Command: "lockstep cluster adopt " + cl.Name}}
+	case cl.Failover != "":
+		return nil
+	case cl.Held:
+		return []Step{release(cl)}
+	case cl.Down() || lost(cl):
+		return []Step{leave(cl)}
+	}
+	return nil
+}
+
+// release returns the step for a held cluster. Its command names no site, because only the
+// operator knows which data to keep.
+func release(cl client.Cluster) Step {
+	site, whose, only := cl.ActiveBackendID, "", ""
+	if g := cl.HeldGroup; g.ID != "" {
+		site, whose, only = g.Site, " of a group", " --group "+g.ID
+	}
+	return Step{
+		Level: Bad, Problem: fmt.Sprintf("%s is held: a failed failover%s may have promoted another site, so no member serves", cl.Name, whose),
+		Command: fmt.Sprintf("lockstep failover %s SITE%s", cl.Name, only), Note: "with the site whose data you want to keep, such as " + site,
+		Failover: &client.FailoverRequest{Cluster: cl.Name, Group: cl.HeldGroup.ID, BackendID: site, Mode: client.Forced},
+	}
+}
+
+// leave returns the step for a cluster that cannot work at its site.
+func leave(cl client.Cluster) Step {
+	s := Step{Level: Bad, Problem: whyDown(cl)}
+	to, ok := Target(cl)
+	if !ok {
+		if lost(cl) {
+			s.Action = fmt.Sprintf("bring %s back, because no other site can take over now", cl.ActiveBackendID)
+		}
+		return s
+	}
+	s.Command = fmt.Sprintf("lockstep failover %s %s", cl.Name, to.Name)
+	s.Failover = &client.FailoverRequest{Cluster: cl.Name, BackendID: to.Name, Mode: to.Mode}
+	switch {
+	case to.Mode == client.Planned:
+		s.Action, s.Command = "fix what the members report, or fail over without loss", s.Command+" --mode planned"
+	case lost(cl):
+		s.Action = fmt.Sprintf("bring %s back, or fail over", cl.ActiveBackendID)
+	default:
+		s.Action = fmt.Sprintf("fix what the members report or, if %s is lost", cl.ActiveBackendID)
+	}
+	return s
+}
+
+// Target returns the best site to which a cluster can fail over now. It ignores the lag, which
+// would change the advice from one look to the next.
+func Target(cl client.Cluster) (Site, bool) {
+	sites := Sites(cl)
+	for _, suits := range []func(Site) bool{
+		func(s Site) bool { return s.Mode == client.Planned },
+		func(s Site) bool { return s.Mode == client.Forced && s.Level == Good },
+		func(s Site) bool { return s.Mode == client.Forced },
+	} {
+		if i := slices.IndexFunc(sites, suits); i >= 0 {
+			return sites[i], true
+		}
+	}
+	return Site{}, false
+}
+
+func stranded(cl client.Cluster) (steps []Step) {
+	for _, g := range cl.Stranded() {
+		steps = append(steps, Step{
+			Level: Bad, Problem: fmt.Sprintf("group %s of %s works at %s, which does not answer", cmp.Or(g.Name, g.ID), cl.Name, g.Site),
+			Action: "if it is lost, type", Command: "lockstep failover --site " + g.Site,
+		})
+	}
+	return steps
+}
+
+// restrictions returns the steps that let a working cluster accept all requests again.
+func restrictions(cl client.Cluster) (steps []Step) {
+	if cl.Frozen {
+		steps = append(steps, Step{Level: Warn, Command: "lockstep thaw " + cl.Name, Note: "to end the freeze when the work is over"})
+	}
+	enable := Step{Level: Warn, Command: "lockstep cluster enable " + cl.Name, Note: "to let it take new volumes at " + cl.ActiveBackendID}
+	switch reason := cl.DisabledReason; {
+	case !cl.Disabled || cl.Frozen && reason == "frozen": // the thaw enables it
+		return steps
+	case reason != "failed-over" && reason != "failover-error":
+		enable.Problem = join(": ", cl.Name+" is disabled", reason)
+	}
+	return append(steps, enable)
+}
+
+// targetsAway returns the steps for targets that do not answer. [OldSites] covers those that a
+// failover has left.
+func targetsAway(cl client.Cluster) (steps []Step) {
+	for _, s := range Sites(cl) {
+		if s.State == client.SiteAway && !slices.ContainsFunc(cl.OldSites, func(o client.OldSite) bool { return o.BackendID == s.Name }) {
+			steps = append(steps, Step{
+				Level: Warn, Problem: fmt.Sprintf("site %s does not answer, so %s cannot fail over to it", s.Name, cl.Name),
+				Action: fmt.Sprintf("make %s reachable again", s.Name),
+			})
+		}
+	}
+	return steps
+}
+
+func membersDown(cl client.Cluster, peers []client.Peer) (steps []Step) {
+	votes := votesOf(peers)
+	for _, m := range cl.Members {
+		s := Step{Level: Warn}
+		switch {
+		case m.Outside(peers):
+			s.Action = fmt.Sprintf("empty the data directory of %s, then start its agent; the deployment continued without it", m.Node)
+		case m.State != client.StateDown || len(peers) == 0:
+			continue
+		case cmp.Or(votes.Of(m.Node), preflight.CanVote) != preflight.CanVote: // the steps of the quorum cover it
+			continue
+		case slices.ContainsFunc(peers, func(p client.Peer) bool { return p.ID == m.Node && p.Alive }):
+			s.Problem, s.Action = m.Host+" is down, although its node answers", "if it stays down, read the log of "+m.Node
+		default:
+			s.Action = start([]string{m.Node}, 1)
+		}
+		steps = append(steps, s)
+	}
+	return steps
+}
