@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"math"
 	"os"
-	"path/filepath"
 	"slices"
 	"sync"
 	"testing"
@@ -131,7 +130,7 @@ func (d *deployment) commit(b *testing.B) time.Duration {
 // fsync measures the baseline: one append of 4 KiB with a sync, on the deployment's disk.
 func (d *deployment) fsync(tb testing.TB) time.Duration {
 	tb.Helper()
-	f, err := os.Create(filepath.Join(d.dir, "baseline"))
+	f, err := os.Create(d.Path("baseline"))
 	if err != nil {
 		tb.Fatal(err)
 	}

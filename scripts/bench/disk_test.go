@@ -2,7 +2,6 @@ package bench_test
 
 import (
 	"os"
-	"path/filepath"
 	"sync"
 	"testing"
 	"time"
@@ -18,7 +17,7 @@ type disk struct {
 // watchDisk writes to a file and syncs it twenty times a second, until the test ends.
 func (d *deployment) watchDisk(t *testing.T) *disk {
 	t.Helper()
-	f, err := os.Create(filepath.Join(d.dir, "watched"))
+	f, err := os.Create(d.Path("watched"))
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -6,9 +6,10 @@ import (
 	"path/filepath"
 	"regexp"
 	"strconv"
-	"strings"
 	"testing"
 	"time"
+
+	"github.com/lockstep-storage/lockstep/scripts/internal/devcluster"
 )
 
 // BenchmarkIdle measures what three nodes with the default settings and the file driver take
@@ -30,10 +31,9 @@ func BenchmarkIdle(b *testing.B) {
 // processes returns the ids of the agents and their drivers.
 func (d *deployment) processes(b *testing.B) (pids []string) {
 	b.Helper()
-	for _, node := range d.nodes {
-		pids = append(pids, strconv.Itoa(node.Process.Pid))
-		for _, children := range readProc(b, pids[len(pids)-1], "task/*/children") {
-			pids = append(pids, strings.Fields(children)...)
+	for _, node := range d.Nodes {
+		for _, pid := range append(devcluster.Children(node.PID()), node.PID()) {
+			pids = append(pids, strconv.Itoa(pid))
 		}
 	}
 	return pids

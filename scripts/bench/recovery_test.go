@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"net/http"
 	"os"
-	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
@@ -16,6 +15,7 @@ import (
 
 	"github.com/lockstep-storage/lockstep/api/client"
 	"github.com/lockstep-storage/lockstep/raftnode"
+	"github.com/lockstep-storage/lockstep/scripts/internal/devcluster"
 )
 
 var (
@@ -82,8 +82,8 @@ func (r *recoveries) measure(t *testing.T) {
 		}
 		r.Recoveries = append(r.Recoveries, distributionOf(of.name, runs))
 	}
-	for i := range d.nodes {
-		log, err := os.ReadFile(filepath.Join(d.logs, nodeName(i)+".log"))
+	for _, n := range d.Nodes {
+		log, err := os.ReadFile(n.Log)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -151,42 +151,31 @@ func (r *recoveries) print() {
 		r.Runs, r.Lease, r.Kill, r.Grace, r.Baseline.FsyncMS, r.Baseline.RoundTripMS, text.String(), r.LostLeases)
 }
 
-// leader returns the number of the leader.
-func (d *deployment) leader(t testing.TB) int {
-	t.Helper()
-	st, err := d.client.Status(t.Context())
-	i := slices.IndexFunc([]int{0, 1, 2}, func(i int) bool { return nodeName(i) == st.Leader })
-	if err != nil || i < 0 {
-		t.Fatalf("leader %q, %v", st.Leader, err)
-	}
-	return i
-}
-
 // revive restarts the dead nodes and waits until all members serve at the primary site.
 func (d *deployment) revive(t *testing.T) {
 	t.Helper()
-	for i, cmd := range d.nodes {
-		if cmd == nil {
-			d.run(t, i)
+	for _, n := range d.Nodes {
+		if !n.Running() {
+			d.Start(n)
 		}
 	}
-	d.await(t)
+	d.settle()
 	if cl, err := d.client.Cluster(t.Context(), clusterName); err != nil || cl.ActiveBackendID != "default" {
 		d.failOver(t, "default", "", nil)
-		d.await(t)
+		d.settle()
 	}
 }
 
 // nextCommit kills the leader, then measures until another node commits.
 func (d *deployment) nextCommit(t *testing.T, run int) time.Duration {
 	t.Helper()
-	d.kill(d.leader(t))
+	d.Kill(d.leader())
 	killed := time.Now()
-	if err := d.client.DisableService(t.Context(), nodeName(0)+"@instant", fmt.Sprint("run ", run)); err != nil {
+	if err := d.client.DisableService(t.Context(), d.Nodes[0].Name+"@instant", fmt.Sprint("run ", run)); err != nil {
 		t.Fatal(err)
 	}
 	took := time.Since(killed)
-	if err := d.client.EnableService(t.Context(), nodeName(0)+"@instant"); err != nil {
+	if err := d.client.EnableService(t.Context(), d.Nodes[0].Name+"@instant"); err != nil {
 		t.Fatal(err)
 	}
 	return took
@@ -195,22 +184,22 @@ func (d *deployment) nextCommit(t *testing.T, run int) time.Duration {
 // finish returns a measurement of a failover. It kills the leader as soon as the failover
 // reaches phase, and holds the drivers in that phase until then. Then, if
 // not nil, is called with the killed node.
-func (d *deployment) finish(held, phase string, then func(*testing.T, int)) func(*testing.T, int) time.Duration {
+func (d *deployment) finish(held, phase string, then func(*devcluster.Agent)) func(*testing.T, int) time.Duration {
 	return func(t *testing.T, run int) time.Duration {
 		t.Helper()
 		release := d.holding(t, held)
 		defer release()
-		leader := d.leader(t)
+		leader := d.leader()
 		if held == holdCreate { // a running call that the leader's own member must wait for
 			d.create(t, leader, run)
 		}
 		var killed time.Time
 		d.failOver(t, "site-b", phase, func() {
-			d.kill(leader)
+			d.Kill(leader)
 			killed = time.Now()
 			release()
 			if then != nil {
-				then(t, leader)
+				then(leader)
 			}
 		})
 		return time.Since(killed)
@@ -218,10 +207,10 @@ func (d *deployment) finish(held, phase string, then func(*testing.T, int)) func
 }
 
 // restart starts an agent again, after the time that the package's unit waits (RestartSec).
-func (d *deployment) restart(t *testing.T, node int) {
-	t.Helper()
+func (d *deployment) restart(node *devcluster.Agent) {
+	d.Helper()
 	<-time.After(time.Second)
-	d.run(t, node)
+	d.Start(node)
 }
 
 // promotion kills a follower and requests a failover at once. It measures until the
@@ -230,7 +219,7 @@ func (d *deployment) promotion(t *testing.T, _ int) time.Duration {
 	t.Helper()
 	release := d.holding(t, holdFailover)
 	defer release()
-	d.kill((d.leader(t) + 1) % 3)
+	d.Kill(d.follower())
 	killed := time.Now()
 	var took time.Duration
 	d.failOver(t, "site-b", client.PhasePromoting, func() {
@@ -246,7 +235,7 @@ func (d *deployment) holding(t *testing.T, name string) (release func()) {
 	if name == "" {
 		return func() {}
 	}
-	path := filepath.Join(d.dir, name)
+	path := d.Path(name)
 	if err := os.WriteFile(path, nil, 0o600); err != nil {
 		t.Fatal(err)
 	}
@@ -254,15 +243,10 @@ func (d *deployment) holding(t *testing.T, name string) (release func()) {
 }
 
 // create makes the member on a node call its driver.
-func (d *deployment) create(t *testing.T, node, run int) {
+func (d *deployment) create(t *testing.T, node *devcluster.Agent, run int) {
 	t.Helper()
-	c, err := client.New([]string{"127.0.0.1:" + d.ports[3*node]}, client.Options{})
-	if err == nil {
-		_, err = c.CreateVolume(t.Context(), client.VolumeRequest{Name: fmt.Sprint("held", run), Size: 1})
-	}
-	if err != nil {
-		t.Fatal(err)
-	}
+	_, err := d.Client(client.Options{}, node).CreateVolume(t.Context(), client.VolumeRequest{Name: fmt.Sprint("held", run), Size: 1})
+	d.Must(err)
 }
 
 // failOver requests a failover and waits until it is done. It calls then when the failover
@@ -291,7 +275,7 @@ func (d *deployment) roundTrip(t *testing.T) time.Duration {
 	t.Helper()
 	var took []time.Duration
 	for range 200 {
-		req, err := http.NewRequestWithContext(t.Context(), http.MethodGet, "http://127.0.0.1:"+d.ports[0]+"/livez", http.NoBody)
+		req, err := http.NewRequestWithContext(t.Context(), http.MethodGet, "http://"+d.Nodes[0].API+"/livez", http.NoBody)
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -9,8 +9,6 @@ import (
 	"io"
 	"net/http"
 	"os"
-	"os/exec"
-	"path/filepath"
 	"strconv"
 	"strings"
 	"sync"
@@ -21,6 +19,7 @@ import (
 
 	"github.com/lockstep-storage/lockstep/api/client"
 	"github.com/lockstep-storage/lockstep/fsm"
+	"github.com/lockstep-storage/lockstep/scripts/internal/devcluster"
 )
 
 var scaleVolumes = flag.Int("volumes", 1_000_000, "number of volumes in BenchmarkSiteLoss; more than 1,000")
@@ -44,7 +43,7 @@ func BenchmarkSiteLoss(b *testing.B) {
 			report(b, "ms-slowest-commit", slowest())
 			report(b, "ms-first-page", first)
 			report(b, "ms-last-page", last)
-			leader := strconv.Itoa(d.nodes[d.leader(b)].Process.Pid)
+			leader := strconv.Itoa(d.leader().PID())
 			b.ReportMetric(float64(sum(b, []string{leader}, "smaps_rollup", `Rss: +(\d+)`))/1024, "MiB-leader")
 			report(b, "ms-restart", d.restartFollower(b))
 			report(b, "ms-fsync-baseline", d.fsync(b))
@@ -66,7 +65,7 @@ func (d *deployment) restore(b *testing.B, volumes int) (marker string) {
 		cl, _ := state.Cluster(clusters[i%len(clusters)])
 		v := fsm.Volume{
 			ID: uuid.NewString(), ProjectID: "admin", Name: fmt.Sprint("v", i), Size: 1, VolumeType: "replicated", Replicated: true,
-			Host: strings.Replace(cl.Name, "bench", nodeName(0), 1),
+			Host: strings.Replace(cl.Name, "bench", d.Nodes[0].Name, 1),
 		}
 		if i == 1000 {
 			marker = v.ID
@@ -77,19 +76,14 @@ func (d *deployment) restore(b *testing.B, volumes int) (marker string) {
 	}
 	backup.Reset()
 	must(b, fsm.WriteBackup(&backup, about, state))
-	path := filepath.Join(d.dir, "backup")
+	path := d.Path("backup")
 	must(b, os.WriteFile(path, backup.Bytes(), 0o600))
-	for i := range d.nodes {
-		d.kill(i)
-		must(b, os.RemoveAll(filepath.Join(d.dir, nodeName(i))))
-	}
-	lockstep(b, "snapshot", "restore", path, d.configure(b, 0), "--yes", "--reason", "benchmark")
-	for i := range d.nodes {
-		d.run(b, i)
-	}
-	d.await(b)
-	for i := range d.nodes {
-		d.awaitStatus(b, i, func(s client.Status) bool { return s.Ready && s.FailureTolerance > 0 }) // all three vote
+	d.Lose(d.Nodes...)
+	d.Run(d.Nodes[0], "snapshot", "restore", path, d.Nodes[0].Config, "--yes", "--reason", "benchmark")
+	d.Start(d.Nodes...)
+	d.settle()
+	for _, n := range d.Nodes {
+		d.awaitStatus(n, func(s client.Status) bool { return s.Ready && s.FailureTolerance > 0 }) // all three vote
 	}
 	return marker
 }
@@ -98,15 +92,8 @@ func (d *deployment) restore(b *testing.B, volumes int) (marker string) {
 func (d *deployment) loseSite(b *testing.B, from, to string) time.Duration {
 	b.Helper()
 	began := time.Now()
-	lockstep(b, "--addr", "127.0.0.1:"+d.ports[0], "failover", "--site", from, "--to", to, "--mode", "forced", "--yes", "--wait")
+	d.Run(d.Nodes[0], "failover", "--site", from, "--to", to, "--mode", "forced", "--yes", "--wait")
 	return time.Since(began)
-}
-
-func lockstep(b *testing.B, args ...string) {
-	b.Helper()
-	if out, err := exec.CommandContext(b.Context(), *binary, args...).CombinedOutput(); err != nil {
-		b.Fatalf("lockstep %s: %v\n%s", args, err, out)
-	}
 }
 
 // commitMeanwhile commits a change every 20 ms, until the caller asks for the slowest one.
@@ -135,27 +122,24 @@ func (d *deployment) commitMeanwhile(b *testing.B) func() time.Duration {
 // restartFollower kills a follower, and measures from its start until it is ready.
 func (d *deployment) restartFollower(b *testing.B) time.Duration {
 	b.Helper()
-	node := (d.leader(b) + 1) % len(d.nodes)
-	d.kill(node)
+	node := d.follower()
+	d.Kill(node)
 	began := time.Now()
-	d.run(b, node)
-	d.awaitStatus(b, node, func(s client.Status) bool { return s.Ready })
+	d.Start(node)
+	d.awaitStatus(node, func(s client.Status) bool { return s.Ready })
 	return time.Since(began)
 }
 
-func (d *deployment) awaitStatus(b *testing.B, node int, wanted func(client.Status) bool) {
-	b.Helper()
-	c, err := client.New([]string{"127.0.0.1:" + d.ports[3*node]}, client.Options{})
-	must(b, err)
-	for end, tick := time.Now().Add(2*time.Minute), time.Tick(50*time.Millisecond); ; <-tick {
-		status, err := c.Status(b.Context())
-		if err == nil && wanted(status) {
-			return
+func (d *deployment) awaitStatus(n *devcluster.Agent, wanted func(client.Status) bool) {
+	d.Helper()
+	c := d.Client(client.Options{}, n)
+	d.Await(n.Name+" is ready", func() error {
+		status, err := c.Status(d.Context())
+		if err == nil && !wanted(status) {
+			return fmt.Errorf("%+v", status)
 		}
-		if time.Now().After(end) {
-			b.Fatalf("%s after two minutes: %+v, %v", nodeName(node), status, err)
-		}
-	}
+		return err
+	})
 }
 
 // page returns the median time for a page of 1,000 volumes in detail.
@@ -163,7 +147,7 @@ func (d *deployment) page(b *testing.B, query string) time.Duration {
 	b.Helper()
 	var took []time.Duration
 	for range 9 {
-		req, err := http.NewRequestWithContext(b.Context(), http.MethodGet, "http://127.0.0.1:"+d.ports[0]+"/v3/admin/volumes/detail"+query, http.NoBody)
+		req, err := http.NewRequestWithContext(b.Context(), http.MethodGet, "http://"+d.Nodes[0].API+"/v3/admin/volumes/detail"+query, http.NoBody)
 		must(b, err)
 		req.Header.Set("X-Auth-Token", "admin:admin")
 		began := time.Now()

@@ -13,6 +13,8 @@ import (
 	"testing"
 
 	"golang.org/x/sys/unix"
+
+	"github.com/lockstep-storage/lockstep/scripts/internal/devcluster"
 )
 
 // aloneVariable makes this program start its arguments in a network of their own.
@@ -43,20 +45,24 @@ func enableLoopback() error {
 	return os.NewSyscallError("enable the loopback device", unix.IoctlIfreq(socket, unix.SIOCSIFFLAGS, device))
 }
 
-// command returns a command of lockstep as node n would run it. A node that is cut off
-// runs it in a network of its own, or in that of its agent.
-func (n *node) command(ctx context.Context, args ...string) *exec.Cmd {
-	switch {
-	case !n.cut:
-		return exec.CommandContext(ctx, *binary, args...)
-	case n.cmd.ProcessState == nil:
-		enter := []string{"--target", strconv.Itoa(n.cmd.Process.Pid), "--net"}
+// cutOff makes a stopped node run each process in a network of its own, or in that of its agent.
+func cutOff(n *devcluster.Agent) {
+	n.Command = func(ctx context.Context, program string, args ...string) *exec.Cmd {
+		argv := append([]string{program}, args...)
+		if !n.Running() {
+			return alone(ctx, argv)
+		}
+		enter := []string{"--target", strconv.Itoa(n.PID()), "--net"}
 		if os.Geteuid() != 0 {
 			enter = append(enter, "--user", "--preserve-credentials")
 		}
-		return exec.CommandContext(ctx, "nsenter", append(append(enter, *binary), args...)...)
+		return exec.CommandContext(ctx, "nsenter", append(enter, argv...)...)
 	}
-	cmd := exec.CommandContext(ctx, "/proc/self/exe", append([]string{*binary}, args...)...)
+}
+
+// alone returns a command that runs in a new network.
+func alone(ctx context.Context, argv []string) *exec.Cmd {
+	cmd := exec.CommandContext(ctx, "/proc/self/exe", argv...)
 	cmd.Env = append(os.Environ(), aloneVariable+"=1")
 	cmd.SysProcAttr = &syscall.SysProcAttr{Cloneflags: unix.CLONE_NEWNET}
 	if os.Geteuid() != 0 {
@@ -73,35 +79,30 @@ func (n *node) command(ctx context.Context, args ...string) *exec.Cmd {
 func TestNodeIsRecoveredThatWasOnlyCutOff(t *testing.T) {
 	t.Parallel()
 	d := found(t, 3)
-	one, two, three := d.nodes[0], d.nodes[1], d.nodes[2]
+	one, two, three := d.Nodes[0], d.Nodes[1], d.Nodes[2]
 	before := d.volume(one, "before")
-	d.stop(three)
-	three.cut = true
-	d.run(three, "recover", three.config, "--yes", "--reason", "it looked like a fire")
-	d.start(three)
+	d.Stop(three)
+	cutOff(three)
+	d.Run(three, "recover", three.Config, "--yes", "--reason", "it looked like a fire")
+	d.Start(three)
 	d.allCurrent(three)
 	d.volume(three, "after")
-	d.await(func() string {
-		if _, out := d.lockstep(one, "cluster", "show", cluster); !strings.Contains(out, "another deployment") {
-			return "without a word about the other deployment: " + out
-		}
-		return ""
-	})
-	if _, out := d.lockstep(one, "status"); !strings.Contains(out, "lockstep cluster adopt") {
+	d.AwaitOutput(one, 0, "another deployment", "cluster", "show", cluster)
+	if _, out := d.Try(one, "status"); !strings.Contains(out, "lockstep cluster adopt") {
 		t.Errorf("without advice:\n%s", out)
 	}
-	for _, n := range []*node{one, two} {
-		if code, out := d.lockstep(n, "volume", "create", "--size", "1", "--name", "astray", "--wait"); code == 0 {
-			t.Errorf("%s still makes volumes on the storage:\n%s", n.name, out)
+	for _, n := range []*devcluster.Agent{one, two} {
+		if code, out := d.Try(n, "volume", "create", "--size", "1", "--name", "astray", "--wait"); code == 0 {
+			t.Errorf("%s still makes volumes on the storage:\n%s", n.Name, out)
 		}
 	}
 
 	// The two were right: the operator gives them the storage back.
-	d.run(one, "cluster", "adopt", cluster, "--yes")
+	d.Run(one, "cluster", "adopt", cluster, "--yes")
 	d.allCurrent(one, two)
 	d.volume(two, "right")
 	d.has(one, before)
-	if code, out := d.lockstep(three, "volume", "create", "--size", "1", "--name", "astray", "--wait"); code == 0 {
+	if code, out := d.Try(three, "volume", "create", "--size", "1", "--name", "astray", "--wait"); code == 0 {
 		t.Errorf("the recovered node still makes volumes on the storage:\n%s", out)
 	}
 }

@@ -35,7 +35,7 @@ func TestDriverFailsAtEveryPoint(t *testing.T) {
 			t.Run(kind+"/"+mode, func(t *testing.T) {
 				t.Parallel()
 				d := setup{driver: driver}.found(t)
-				d.volume(d.nodes[0], kept)
+				d.volume(d.Nodes[0], kept)
 				at := first
 				for s := (sweep{d, "default", "site-b"}); s.hits(kind, mode, at); at += step {
 					s.from, s.to = s.to, s.from
@@ -61,14 +61,14 @@ func (s sweep) hits(kind, mode string, at int) bool {
 	data := fmt.Sprintf("before point %d", at)
 	s.write(s.file(s.from, "volumes"), data)
 	if mode == client.Forced { // it may lose what is not copied yet
-		s.await(func() string { return s.lacks(s.file(s.to, "copies"), data) })
+		s.Await("the data are copied", func() error { return s.holds(s.file(s.to, "copies"), data) })
 	}
-	s.write(filepath.Join(s.dir, "points"), "")
-	s.write(filepath.Join(s.dir, "fault"), fmt.Sprint(kind, " ", at))
-	code, out := s.lockstep(s.nodes[0], "failover", cluster, s.to, "--mode", mode, "--yes", "--wait")
-	s.allCurrent(s.nodes...)
-	s.write(filepath.Join(s.dir, "fault"), "kill 0")
-	text, _ := os.ReadFile(filepath.Join(s.dir, "points")) // it was written above
+	s.write(s.Path("points"), "")
+	s.write(s.Path("fault"), fmt.Sprint(kind, " ", at))
+	code, out := s.Try(s.Nodes[0], "failover", cluster, s.to, "--mode", mode, "--yes", "--wait")
+	s.allCurrent(s.Nodes...)
+	s.write(s.Path("fault"), "kill 0")
+	text, _ := os.ReadFile(s.Path("points")) // it was written above
 	points := strings.Split(strings.TrimSpace(string(text)), "\n")
 	hit := at <= len(points)
 	if hit {
@@ -76,20 +76,16 @@ func (s sweep) hits(kind, mode string, at int) bool {
 	}
 
 	var f client.Failover
-	if err := json.Unmarshal([]byte(s.run(s.nodes[0], "failovers", "show", "latest", "-o", "json")), &f); err != nil {
-		s.Fatal(err)
-	}
+	s.Must(json.Unmarshal([]byte(s.Run(s.Nodes[0], "failovers", "show", "latest", "-o", "json")), &f))
 	if f.Phase != client.PhaseDone || f.Target != s.to || f.Results.NotFollowed() > 0 {
 		s.Fatalf("the failover is %s:\n%s", f.Phase, out)
 	}
-	if missing := s.lacks(s.file(s.to, "volumes"), data); missing != "" {
-		s.Fatal(missing)
-	}
-	if _, err := os.Stat(filepath.Join(s.dir, s.from, "site", "volumes")); err == nil {
+	s.Must(s.holds(s.file(s.to, "volumes"), data))
+	if _, err := os.Stat(s.Path(s.from, "site", "volumes")); err == nil {
 		s.Fatalf("site %s is still open", s.from)
 	}
 	if mode == client.Forced {
-		s.run(s.nodes[0], "reprotect", cluster, "--yes", "--wait")
+		s.Run(s.Nodes[0], "reprotect", cluster, "--yes", "--wait")
 	}
 	return hit
 }
@@ -98,31 +94,27 @@ func (s sweep) hits(kind, mode string, at int) bool {
 func (s sweep) file(site, folder string) string {
 	s.Helper()
 	var v client.Volume
-	if err := json.Unmarshal([]byte(s.run(s.nodes[0], "volume", "show", kept, "-o", "json")), &v); err != nil {
-		s.Fatal(err)
-	}
-	return filepath.Join(s.dir, site, "site", folder, v.ID)
+	s.Must(json.Unmarshal([]byte(s.Run(s.Nodes[0], "volume", "show", kept, "-o", "json")), &v))
+	return s.Path(site, "site", folder, v.ID)
 }
 
 // write replaces a file in one step, because drivers read it at any time.
 func (s sweep) write(path, text string) {
 	s.Helper()
-	next := filepath.Join(s.dir, "next")
-	if err := errors.Join(os.WriteFile(next, []byte(text), 0o600), os.Rename(next, path)); err != nil {
-		s.Fatal(err)
-	}
+	next := s.Path("next")
+	s.Must(errors.Join(os.WriteFile(next, []byte(text), 0o600), os.Rename(next, path)))
 }
 
-// lacks says how the start of a file differs from a text, or returns an empty string. A failover
+// holds returns an error unless a file starts with a text. A failover
 // fills the file up to the size of its volume.
-func (s sweep) lacks(path, want string) string {
+func (s sweep) holds(path, want string) error {
 	f, err := os.Open(path)
 	if err != nil {
-		return err.Error()
+		return err
 	}
 	defer f.Close()
 	if got, err := io.ReadAll(io.LimitReader(f, 64)); strings.TrimRight(string(got), "\x00") != want {
-		return fmt.Sprintf("%s has %.40q, not %q (%v)", path, got, want, err)
+		return errors.Join(err, fmt.Errorf("%s has %.40q, not %q", path, got, want))
 	}
-	return ""
+	return nil
 }

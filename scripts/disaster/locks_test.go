@@ -3,10 +3,13 @@
 package disaster_test
 
 import (
+	"errors"
 	"os"
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"github.com/lockstep-storage/lockstep/scripts/internal/devcluster"
 )
 
 // The members of a cluster take turns under a lock of their driver, and a lost member does
@@ -19,35 +22,35 @@ func TestDriversShareALock(t *testing.T) {
 	}
 	d := setup{driver: driver}.found(t)
 	journal := func() string {
-		text, _ := os.ReadFile(filepath.Join(d.dir, "journal")) // it does not exist at first
+		text, _ := os.ReadFile(d.Path("journal")) // it does not exist at first
 		return string(text)
 	}
-	create := func(at *node, name string) { d.run(at, "volume", "create", "--size", "1", "--name", name) }
+	create := func(at *devcluster.Agent, name string) { d.Run(at, "volume", "create", "--size", "1", "--name", name) }
 	awaitJournal := func(want string) {
 		t.Helper()
-		d.await(func() string {
+		d.Await("the journal reads "+want, func() error {
 			if got := journal(); got != want {
-				return "a journal that reads " + strings.ReplaceAll(got, "\n", "; ")
+				return errors.New(strings.ReplaceAll(got, "\n", "; "))
 			}
-			return ""
+			return nil
 		})
 	}
 
-	create(d.nodes[0], "node1 hangs")
+	create(d.Nodes[0], "node1 hangs")
 	awaitJournal("node1 has the lock\n")
-	create(d.nodes[1], "waits")
-	create(d.nodes[2], "waits too")
-	d.run(d.nodes[2], "status")
+	create(d.Nodes[1], "waits")
+	create(d.Nodes[2], "waits too")
+	d.Run(d.Nodes[2], "status")
 	if got := journal(); got != "node1 has the lock\n" {
 		t.Fatalf("another member did not wait:\n%s", got)
 	}
 
-	d.kill(d.nodes[0])
-	d.await(func() string {
+	d.Kill(d.Nodes[0])
+	d.Await("the lock was released three times", func() error {
 		if got := journal(); strings.Count(got, "releases") < 3 { // another member also repeats the first creation
-			return "a journal that reads " + got
+			return errors.New(got)
 		}
-		return ""
+		return nil
 	})
 	turns := strings.Split(strings.TrimSpace(journal()), "\n")[1:]
 	for i := 0; i+1 < len(turns); i += 2 {

@@ -4,23 +4,27 @@ package disaster_test
 
 import (
 	"errors"
+	"fmt"
 	"os"
-	"os/exec"
-	"path/filepath"
 	"regexp"
 	"strings"
 	"testing"
+
+	"github.com/lockstep-storage/lockstep/scripts/internal/devcluster"
 )
 
 // exitData is the exit code of an agent whose data directory cannot be used.
 const exitData = 8
 
 // ends waits until an agent has ended by itself, because it cannot use its data directory.
-func (d *deployment) ends(n *node) {
+func (d *deployment) ends(n *devcluster.Agent) {
 	d.Helper()
-	if exit, ok := errors.AsType[*exec.ExitError](<-n.ended); !ok || exit.ExitCode() != exitData {
-		d.Errorf("%s ended with %v, want exit code %d", n.name, exit, exitData)
-	}
+	d.Await(n.Name+" refuses its data directory", func() error {
+		if code, exited := n.Exited(); code != exitData {
+			return fmt.Errorf("exited: %v, with code %d", exited, code)
+		}
+		return nil
+	})
 }
 
 // silent matches the line of recover about a node that does not answer, with its last answer.
@@ -31,40 +35,35 @@ var silent = regexp.MustCompile(`node2 +yes +- +- +20[0-9-]+ [0-9:]+Z +connectio
 func TestTwoOfThreeNodesAreLost(t *testing.T) {
 	t.Parallel()
 	d := found(t, 3)
-	one, two, three := d.nodes[0], d.nodes[1], d.nodes[2]
+	one, two, three := d.Nodes[0], d.Nodes[1], d.Nodes[2]
 	before := d.volume(one, "before")
-	d.kill(two, three)
-	d.await(func() string {
-		if code, out := d.lockstep(one, "status"); code != 6 || !strings.Contains(out, "type there: lockstep recover CONFIG") {
-			return "without advice: " + out
-		}
-		return ""
-	})
-	d.refused(one, exitData, "another process uses it", "recover", one.config)
-	d.stop(one)
-	d.refused(one, 2, "--yes", "recover", one.config)
-	if _, out := d.lockstep(one, "recover", one.config); !silent.MatchString(out) {
+	d.Kill(two, three)
+	d.AwaitOutput(one, exitNoLeader, "lockstep recover CONFIG", "status")
+	d.refused(one, exitData, "another process uses it", "recover", one.Config)
+	d.Stop(one)
+	d.refused(one, 2, "--yes", "recover", one.Config)
+	if _, out := d.Try(one, "recover", one.Config); !silent.MatchString(out) {
 		t.Errorf("recover does not say since when node2 is silent:\n%s", out)
 	}
-	d.run(one, "recover", one.config, "--yes", "--reason", "fire at site A")
-	d.start(one)
+	d.Run(one, "recover", one.Config, "--yes", "--reason", "fire at site A")
+	d.Start(one)
 	d.allCurrent(one)
 	after := d.volume(one, "after")
 	d.has(one, before, after)
-	if out := d.run(one, "status"); !strings.Contains(out, "fire at site A") {
+	if out := d.Run(one, "status"); !strings.Contains(out, "fire at site A") {
 		t.Errorf("the recovery is not shown:\n%s", out)
 	}
 
-	d.start(two, three)
-	for _, n := range []*node{two, three} {
+	d.Start(two, three)
+	for _, n := range []*devcluster.Agent{two, three} {
 		d.ends(n)
-		log, err := os.ReadFile(filepath.Join(d.dir, n.name+".log"))
+		log, err := os.ReadFile(n.Log)
 		if err != nil || !strings.Contains(string(log), "recovered without node") {
-			t.Errorf("%s does not say why it ended: %v", n.name, err)
+			t.Errorf("%s does not say why it ended: %v", n.Name, err)
 		}
 	}
-	d.lose(two, three)
-	d.start(two, three)
+	d.Lose(two, three)
+	d.Start(two, three)
 	d.allCurrent(one, two, three)
 	d.has(two, before, after)
 }
@@ -73,26 +72,26 @@ func TestTwoOfThreeNodesAreLost(t *testing.T) {
 func TestThreeOfFiveNodesAreLost(t *testing.T) {
 	t.Parallel()
 	d := found(t, 5)
-	one, two := d.nodes[0], d.nodes[1]
-	d.kill(one)
+	one, two := d.Nodes[0], d.Nodes[1]
+	d.Kill(one)
 	last := d.volume(two, "last")
-	d.lose(d.nodes[2:]...)
-	d.await(func() string { // node2 may have led, and takes a moment to notice that it lacks a majority
-		code, out := d.lockstep(one, "recover", one.config, "--yes")
+	d.Lose(d.Nodes[2:]...)
+	d.Await("recover names the node with newer data", func() error { // node2 may have led, and takes a moment to notice that it lacks a majority
+		code, out := d.Try(one, "recover", one.Config, "--yes")
 		if code != exitRefused {
 			t.Fatalf("an older copy was recovered: exit code %d\n%s", code, out)
 		}
 		if !strings.Contains(out, "node node2 has newer data: run this command there") {
-			return "refused for another reason: " + out
+			return errors.New(out)
 		}
-		return ""
+		return nil
 	})
-	d.stop(two)
-	d.run(two, "recover", two.config, "--yes")
-	d.start(two)
+	d.Stop(two)
+	d.Run(two, "recover", two.Config, "--yes")
+	d.Start(two)
 	d.allCurrent(two)
 	d.has(two, last)
-	d.lose(one)
-	d.start(one)
+	d.Lose(one)
+	d.Start(one)
 	d.allCurrent(one, two)
 }

@@ -5,11 +5,11 @@ package disaster_test
 import (
 	"bytes"
 	"encoding/json"
+	"errors"
 	"io"
 	"net/http"
 	"os"
 	"path/filepath"
-	"strconv"
 	"strings"
 	"syscall"
 	"testing"
@@ -30,16 +30,16 @@ func scenarios() map[string]scenario {
 	return map[string]scenario{
 		"One node is gone": {
 			happens: []func(*deployment){
-				func(d *deployment) { d.kill(d.nodes[2]) },
-				func(d *deployment) { d.damage(d.nodes[2]) },
-				func(d *deployment) { d.lose(d.nodes[2]) },
+				func(d *deployment) { d.Kill(d.Nodes[2]) },
+				func(d *deployment) { d.damage(d.Nodes[2]) },
+				func(d *deployment) { d.Lose(d.Nodes[2]) },
 			},
 			ends: (*deployment).worksWithoutTheLast,
 		},
 		"There is no leader": {
 			happens: []func(*deployment){
-				func(d *deployment) { d.kill(d.nodes[1:]...) },
-				func(d *deployment) { d.kill(d.nodes[1:]...) },
+				func(d *deployment) { d.Kill(d.Nodes[1:]...) },
+				func(d *deployment) { d.Kill(d.Nodes[1:]...) },
 				func(*deployment) {}, // the machines that seemed lost are found, with their old data
 			},
 			ends: (*deployment).worksAsBefore,
@@ -58,7 +58,7 @@ func scenarios() map[string]scenario {
 			ends:    (*deployment).worksAsBefore,
 		},
 		"A driver is stuck": {
-			happens: []func(*deployment){func(d *deployment) { d.hang(d.nodes[0]) }},
+			happens: []func(*deployment){func(d *deployment) { d.hang(d.Nodes[0]) }},
 			ends:    (*deployment).worksAsBefore,
 		},
 		"The storage is ahead": {
@@ -90,7 +90,7 @@ func TestRunbooks(t *testing.T) {
 		t.Run(book.title, func(t *testing.T) {
 			t.Parallel()
 			d := s.setup.found(t)
-			d.replicated(d.nodes[0])
+			d.replicated(d.Nodes[0])
 			for i, block := range book.blocks {
 				s.happens[i](d)
 				for _, next := range block {
@@ -108,50 +108,37 @@ func TestRunbooks(t *testing.T) {
 // worksAsBefore checks that all members serve, and that the cluster takes new volumes.
 func (d *deployment) worksAsBefore() {
 	d.Helper()
-	d.works(d.nodes...)
+	d.works(d.Nodes...)
 }
 
 func (d *deployment) worksWithoutTheLast() {
 	d.Helper()
-	d.works(d.nodes[:len(d.nodes)-1]...)
+	d.works(d.Nodes[:len(d.Nodes)-1]...)
 }
 
-func (d *deployment) works(nodes ...*node) {
+func (d *deployment) works(nodes ...*devcluster.Agent) {
 	d.Helper()
-	var serving []*node
-	for _, n := range nodes {
-		if n.site != witness {
-			serving = append(serving, n)
-		}
-	}
-	d.allCurrent(serving...)
+	d.allCurrent(nodes...)
 	d.has(nodes[0], kept, d.volume(nodes[0], "new"))
 }
 
 // damage overwrites a part of a node's log, so that its agent does not start again.
-func (d *deployment) damage(n *node) {
+func (d *deployment) damage(n *devcluster.Agent) {
 	d.Helper()
-	d.kill(n)
-	logs := d.glob(filepath.Join(n.data, "wal", "*.wal"))
-	if len(logs) == 0 {
-		d.Fatalf("%s has no log", n.name)
+	d.Kill(n)
+	logs, err := filepath.Glob(filepath.Join(n.Data, "wal", "*.wal"))
+	if err != nil || len(logs) == 0 {
+		d.Fatalf("%s has no log", n.Name)
 	}
 	content, err := os.ReadFile(logs[0])
 	if err == nil {
 		copy(content[2000:], bytes.Repeat([]byte{0xff}, 100))
 		err = os.WriteFile(logs[0], content, 0o600)
 	}
-	if err != nil {
-		d.Fatal(err)
-	}
-	d.start(n)
+	d.Must(err)
+	d.Start(n)
 	d.ends(n)
-	d.await(func() string {
-		if out := d.run(d.nodes[0], "status"); !strings.Contains(out, "none may be lost") {
-			return "unaware of the loss: " + out
-		}
-		return ""
-	})
+	d.AwaitOutput(d.Nodes[0], 0, "none may be lost", "status")
 }
 
 // exampleDriver returns the path of a driver whose old sites need an operator. The file
@@ -169,26 +156,20 @@ func exampleDriver() string {
 func (d *deployment) loseTheFirstSite() {
 	d.Helper()
 	d.attach(kept)
-	d.kill(d.nodes[0])
-	if err := os.Rename(filepath.Join(d.dir, "default"), filepath.Join(d.dir, "away")); err != nil {
-		d.Fatal(err)
-	}
+	d.Kill(d.Nodes[0])
+	d.Must(os.Rename(d.Path("default"), d.Path("away")))
 }
 
 func (d *deployment) findTheFirstSite() {
 	d.Helper()
-	if err := os.Rename(filepath.Join(d.dir, "away"), filepath.Join(d.dir, "default")); err != nil {
-		d.Fatal(err)
-	}
+	d.Must(os.Rename(d.Path("away"), d.Path("default")))
 }
 
 // attach connects a server to a volume, as Nova does.
 func (d *deployment) attach(volume string) {
 	d.Helper()
 	var v client.Volume
-	if err := json.Unmarshal([]byte(d.run(d.nodes[0], "volume", "show", volume, "-o", "json")), &v); err != nil {
-		d.Fatal(err)
-	}
+	d.Must(json.Unmarshal([]byte(d.Run(d.Nodes[0], "volume", "show", volume, "-o", "json")), &v))
 	var created struct {
 		Attachment struct {
 			ID string `json:"id"`
@@ -196,28 +177,22 @@ func (d *deployment) attach(volume string) {
 	}
 	answer := d.post("/v3/attachments", `{"attachment": {"volume_uuid": "`+v.ID+`", "instance_uuid": "c4a3a1f0-52a8-4b6e-9d3c-4f6c8d3a1b11",
 		"connector": {"host": "compute1", "ip": "192.0.2.1", "initiator": "iqn.2026-01.org.example:compute1"}}}`)
-	if err := json.Unmarshal(answer, &created); err != nil {
-		d.Fatal(err)
-	}
+	d.Must(json.Unmarshal(answer, &created))
 	d.post("/v3/attachments/"+created.Attachment.ID+"/action", `{"os-complete": {}}`)
 }
 
 // post sends a request to Cinder's API of the first node.
 func (d *deployment) post(path, body string) (answer []byte) {
 	d.Helper()
-	req, err := http.NewRequestWithContext(d.Context(), http.MethodPost, "http://"+d.nodes[0].api+path, strings.NewReader(body))
-	if err != nil {
-		d.Fatal(err)
-	}
+	req, err := http.NewRequestWithContext(d.Context(), http.MethodPost, "http://"+d.Nodes[0].API+path, strings.NewReader(body))
+	d.Must(err)
 	for name, value := range map[string]string{
 		"Content-Type": "application/json", "X-Auth-Token": "admin:admin", "OpenStack-API-Version": "volume 3.70",
 	} {
 		req.Header.Set(name, value)
 	}
 	response, err := http.DefaultClient.Do(req)
-	if err != nil {
-		d.Fatal(err)
-	}
+	d.Must(err)
 	defer response.Body.Close()
 	if answer, err = io.ReadAll(response.Body); err != nil || response.StatusCode >= http.StatusBadRequest {
 		d.Fatalf("POST %s: %s, %v\n%s", path, response.Status, err, answer)
@@ -229,95 +204,69 @@ func (d *deployment) post(path, body string) (answer []byte) {
 // attempt has then ended with an unknown outcome.
 func (d *deployment) breakThePromotion() {
 	d.Helper()
-	hold, err := devcluster.HoldPromotions(filepath.Join(d.dir, "site-b"))
-	if err != nil {
-		d.Fatal(err)
-	}
-	d.run(d.nodes[0], "failover", cluster, "site-b", "--yes")
+	hold, err := devcluster.HoldPromotions(d.Path("site-b"))
+	d.Must(err)
+	d.Run(d.Nodes[0], "failover", cluster, "site-b", "--yes")
 	if _, err := hold.Reached(d.Context()); err != nil {
 		d.Fatal(err)
 	}
-	for _, n := range d.nodes {
-		agent := strconv.Itoa(n.cmd.Process.Pid)
-		for _, task := range d.glob("/proc/" + agent + "/task/*/children") {
-			children, err := os.ReadFile(task)
-			if err != nil {
-				continue // the thread has ended
-			}
-			for child := range strings.FieldsSeq(string(children)) {
-				if pid, err := strconv.Atoi(child); err == nil {
-					_ = syscall.Kill(pid, syscall.SIGKILL) // it may have ended
-				}
-			}
+	for _, n := range d.Nodes {
+		for _, pid := range devcluster.Children(n.PID()) {
+			_ = syscall.Kill(pid, syscall.SIGKILL) // it may have ended
 		}
 	}
-	if err := hold.Release(); err != nil {
-		d.Fatal(err)
-	}
-}
-
-func (d *deployment) glob(pattern string) []string {
-	d.Helper()
-	paths, err := filepath.Glob(pattern)
-	if err != nil {
-		d.Fatal(err)
-	}
-	return paths
+	d.Must(hold.Release())
 }
 
 // hang restarts an agent beside a driver process that survives every signal. The agent
 // knows such a process by its lock, which the test holds in its place.
-func (d *deployment) hang(n *node) {
+func (d *deployment) hang(n *devcluster.Agent) {
 	d.Helper()
-	d.kill(n)
-	lock, err := os.OpenFile(filepath.Join(n.data, "drivers", "files.lock"), os.O_RDWR, 0)
+	d.Kill(n)
+	lock, err := os.OpenFile(filepath.Join(n.Data, "drivers", "files.lock"), os.O_RDWR, 0)
 	if err == nil {
 		err = syscall.Flock(int(lock.Fd()), syscall.LOCK_EX) // once the killed driver has ended
 	}
-	if err != nil {
-		d.Fatal(err)
-	}
-	n.stuck = lock
-	d.start(n)
+	d.Must(err)
+	d.stuck = lock
+	d.Start(n)
 }
 
 // reboot ends everything on a node at once, and starts its agent again.
-func (d *deployment) reboot(n *node) {
+func (d *deployment) reboot(n *devcluster.Agent) {
 	d.Helper()
-	d.kill(n)
-	if n.stuck != nil {
-		if err := n.stuck.Close(); err != nil {
-			d.Fatal(err)
-		}
-		n.stuck = nil
+	d.Kill(n)
+	if d.stuck != nil {
+		d.Must(d.stuck.Close())
+		d.stuck = nil
 	}
-	d.start(n)
+	d.Start(n)
 }
 
 // forgetTheFailover restores a backup from before a failover.
 func (d *deployment) forgetTheFailover() {
 	d.Helper()
-	one, backup := d.nodes[0], filepath.Join(d.dir, "old.snapshot")
-	d.run(one, "snapshot", "save", backup)
-	d.run(one, "failover", cluster, "site-b", "--yes", "--wait")
-	d.lose(d.nodes...)
-	d.run(one, "snapshot", "restore", backup, one.config, "--yes")
-	d.start(d.nodes...)
+	one, backup := d.Nodes[0], d.Path("old.snapshot")
+	d.Run(one, "snapshot", "save", backup)
+	d.Run(one, "failover", cluster, "site-b", "--yes", "--wait")
+	d.Lose(d.Nodes...)
+	d.Run(one, "snapshot", "restore", backup, one.Config, "--yes")
+	d.Start(d.Nodes...)
 }
 
 // loseAll destroys all data directories. The machines are installed again, and their agents
 // start a new deployment. It leaves the storage alone, which has seen a failover.
 func (d *deployment) loseAll() {
 	d.Helper()
-	d.run(d.nodes[0], "failover", cluster, "site-b", "--mode", "planned", "--wait")
-	d.run(d.nodes[0], "cluster", "enable", cluster)
-	d.run(d.nodes[0], "snapshot", "save", filepath.Join(d.dir, "east.snapshot"))
-	d.lose(d.nodes...)
-	d.start(d.nodes...)
-	d.await(func() string {
-		if code, out := d.lockstep(d.nodes[0], "volume", "list"); code != 0 || strings.Contains(out, kept) {
-			return "without a new deployment: " + out
+	d.Run(d.Nodes[0], "failover", cluster, "site-b", "--mode", "planned", "--wait")
+	d.Run(d.Nodes[0], "cluster", "enable", cluster)
+	d.Run(d.Nodes[0], "snapshot", "save", d.Path("east.snapshot"))
+	d.Lose(d.Nodes...)
+	d.Start(d.Nodes...)
+	d.Await("the nodes form a new deployment", func() error {
+		if code, out := d.Try(d.Nodes[0], "volume", "list"); code != 0 || strings.Contains(out, kept) {
+			return errors.New(out)
 		}
-		return ""
+		return nil
 	})
 }

@@ -6,31 +6,24 @@ import (
 	"os"
 	"path/filepath"
 	"testing"
+
+	"github.com/lockstep-storage/lockstep/scripts/internal/devcluster"
 )
 
 // burn destroys the storage of the primary site, and the nodes beside it.
-func (d *deployment) burn(nodes ...*node) {
+func (d *deployment) burn(nodes ...*devcluster.Agent) {
 	d.Helper()
-	d.lose(nodes...)
-	if err := os.RemoveAll(filepath.Join(d.dir, "default")); err != nil {
-		d.Fatal(err)
-	}
+	d.Lose(nodes...)
+	d.Must(os.RemoveAll(d.Path("default")))
 }
 
 // proved checks that the audit files of nodes prove what happened in the last failover.
-func (d *deployment) proved(nodes ...*node) {
+func (d *deployment) proved(nodes ...*devcluster.Agent) {
 	d.Helper()
-	page := filepath.Join(d.dir, "postmortem.md")
-	if err := os.WriteFile(page, []byte(d.run(nodes[0], "failovers", "export", "latest")), 0o600); err != nil {
-		d.Fatal(err)
-	}
+	page := d.Path("postmortem.md")
+	d.Must(os.WriteFile(page, []byte(d.Run(nodes[0], "failovers", "export", "latest")), 0o600))
 	for _, n := range nodes {
-		d.await(func() string { // a node records the end within a second
-			if code, out := d.lockstep(n, "audit", "verify", filepath.Join(n.data, "audit"), "--export", page); code != 0 {
-				return "not proved by " + n.name + ": " + out
-			}
-			return ""
-		})
+		d.AwaitOutput(n, 0, "", "audit", "verify", filepath.Join(n.Data, "audit"), "--export", page) // a node records the end within a second
 	}
 }
 
@@ -39,20 +32,15 @@ func (d *deployment) proved(nodes ...*node) {
 func TestSiteIsLostWithTheMajority(t *testing.T) {
 	t.Parallel()
 	d := foundAt(t, "a", "a", "b")
-	b := d.nodes[2]
+	b := d.Nodes[2]
 	kept := d.replicated(b)
 	d.refused(b, 9, "", "quorum", "simulate", "--lose", "a")
-	d.burn(d.nodes[:2]...)
+	d.burn(d.Nodes[:2]...)
 	d.refused(b, 6, "no leader", "failover", cluster, "site-b", "--yes")
-	d.stop(b)
-	d.run(b, "recover", b.config, "--yes", "--reason", "site a is lost")
-	d.start(b)
-	d.await(func() string {
-		if code, out := d.lockstep(b, "failover", cluster, "site-b", "--yes", "--wait"); code != 0 {
-			return "not failed over: " + out
-		}
-		return ""
-	})
+	d.Stop(b)
+	d.Run(b, "recover", b.Config, "--yes", "--reason", "site a is lost")
+	d.Start(b)
+	d.AwaitOutput(b, 0, "", "failover", cluster, "site-b", "--yes", "--wait")
 	d.has(b, kept)
 }
 
@@ -60,14 +48,12 @@ func TestSiteIsLostWithTheMajority(t *testing.T) {
 func TestAllAddressesChange(t *testing.T) {
 	t.Parallel()
 	d := found(t, 3)
-	kept := d.volume(d.nodes[0], "kept")
-	for _, n := range d.nodes {
-		d.stop(n)
+	kept := d.volume(d.Nodes[0], "kept")
+	d.Stop(d.Nodes...)
+	for _, n := range d.Nodes {
+		d.configure(n, len(d.Nodes))
 	}
-	for _, n := range d.nodes {
-		d.configure(n, len(d.nodes))
-	}
-	d.start(d.nodes...)
-	d.allCurrent(d.nodes...)
-	d.has(d.nodes[2], kept)
+	d.Start(d.Nodes...)
+	d.allCurrent(d.Nodes...)
+	d.has(d.Nodes[2], kept)
 }

@@ -3,8 +3,8 @@
 package disaster_test
 
 import (
+	"errors"
 	"os"
-	"path/filepath"
 	"strings"
 	"testing"
 )
@@ -14,50 +14,45 @@ import (
 func TestSnapshotIsOlderThanTheStorage(t *testing.T) {
 	t.Parallel()
 	d := found(t, 3)
-	one := d.nodes[0]
+	one := d.Nodes[0]
 	saved := d.volume(one, "saved")
-	file := filepath.Join(d.dir, "east.snapshot")
-	d.run(one, "snapshot", "save", file)
+	file := d.Path("east.snapshot")
+	d.Run(one, "snapshot", "save", file)
 	if info, err := os.Stat(file); err != nil || info.Mode().Perm() != 0o600 {
 		t.Errorf("the snapshot has mode %v, %v", info, err)
 	}
-	if out := d.run(one, "snapshot", "inspect", file, "-o", "json"); !strings.Contains(out, `"name": "saved"`) {
+	if out := d.Run(one, "snapshot", "inspect", file, "-o", "json"); !strings.Contains(out, `"name": "saved"`) {
 		t.Errorf("the snapshot shows no volume:\n%s", out)
 	}
 	d.volume(one, "later")
-	d.run(one, "failover", cluster, "site-b", "--yes", "--wait")
+	d.Run(one, "failover", cluster, "site-b", "--yes", "--wait")
 	for i, refusal := range []string{"leads: the deployment works", "node node3 has data of the deployment"} {
-		d.lose(d.nodes[i])
-		d.await(func() string { // the others may still be electing a leader, or losing one
-			code, out := d.lockstep(one, "snapshot", "restore", file, one.config, "--yes")
+		d.Lose(d.Nodes[i])
+		d.Await("the refusal says: "+refusal, func() error { // the others may still be electing a leader, or losing one
+			code, out := d.Try(one, "snapshot", "restore", file, one.Config, "--yes")
 			if code != 3 {
 				t.Fatalf("a snapshot was restored beside a node with data: exit code %d\n%s", code, out)
 			}
 			if !strings.Contains(out, refusal) {
-				return out
+				return errors.New(out)
 			}
-			return ""
+			return nil
 		})
 	}
-	d.lose(d.nodes[2])
-	d.run(one, "snapshot", "restore", file, one.config, "--yes", "--reason", "all disks are lost")
-	d.refused(one, 3, "the data directory holds a deployment", "snapshot", "restore", file, one.config, "--yes")
-	d.start(d.nodes...)
-	d.await(func() string {
-		if _, out := d.lockstep(one, "cluster", "show", cluster); !strings.Contains(out, "lockstep cluster adopt") {
-			return "without advice: " + out
-		}
-		return ""
-	})
-	if code, out := d.lockstep(one, "volume", "create", "--size", "1", "--wait"); code == 0 {
+	d.Lose(d.Nodes[2])
+	d.Run(one, "snapshot", "restore", file, one.Config, "--yes", "--reason", "all disks are lost")
+	d.refused(one, 3, "the data directory holds a deployment", "snapshot", "restore", file, one.Config, "--yes")
+	d.Start(d.Nodes...)
+	d.AwaitOutput(one, 0, "lockstep cluster adopt", "cluster", "show", cluster)
+	if code, out := d.Try(one, "volume", "create", "--size", "1", "--wait"); code == 0 {
 		t.Errorf("a volume was created before the storage was adopted:\n%s", out)
 	}
-	d.run(one, "cluster", "adopt", cluster, "--yes")
-	d.allCurrent(d.nodes...)
-	if out := d.run(one, "cluster", "show", cluster); !strings.Contains(out, "site-b") {
+	d.Run(one, "cluster", "adopt", cluster, "--yes")
+	d.allCurrent(d.Nodes...)
+	if out := d.Run(one, "cluster", "show", cluster); !strings.Contains(out, "site-b") {
 		t.Errorf("the cluster is not on the site that has the data:\n%s", out)
 	}
 	d.has(one, saved)
-	d.run(one, "cluster", "enable", cluster)
+	d.Run(one, "cluster", "enable", cluster)
 	d.volume(one, "new")
 }

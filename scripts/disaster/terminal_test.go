@@ -11,9 +11,10 @@ import (
 	"path/filepath"
 	"regexp"
 	"strings"
-	"time"
 
 	"golang.org/x/sys/unix"
+
+	"github.com/lockstep-storage/lockstep/scripts/internal/devcluster"
 )
 
 // screen is what an operator sees of a command. It answers the questions that the page
@@ -62,26 +63,19 @@ var looks = regexp.MustCompile(`^lockstep (status|[a-z]+ (show|list)) ?`)
 // the page advises, it repeats a command that was refused, or that only looks.
 func (d *deployment) follow(s step) {
 	d.Helper()
-	end := time.After(patience)
-	tick := time.NewTicker(200 * time.Millisecond)
-	defer tick.Stop()
-	for {
+	d.Await("the command prints what the runbook shows", func() error {
 		code, out := d.enter(s)
 		missing := s.missing(out)
 		failed := code != 0 && !strings.Contains(strings.Join(s.prints, "\n"), "lockstep: ") // the page shows an error where there is one
 		if missing == "" && !failed {
-			return
+			return nil
 		}
-		problem := fmt.Sprintf("%s$ %s\nexit code %d, does not print %q:\n%s", s.node, s.command, code, missing, out)
+		problem := fmt.Errorf("%s$ %s\nexit code %d, does not print %q:\n%s", s.node, s.command, code, missing, out)
 		if !looks.MatchString(s.command) && code != exitRefused && code != exitNoLeader {
-			d.Fatal(problem)
+			return devcluster.Hopeless(problem)
 		}
-		select {
-		case <-tick.C:
-		case <-end:
-			d.Fatalf("after %v: %s", patience, problem)
-		}
-	}
+		return problem
+	})
 }
 
 // Exit codes of commands that have changed nothing.
@@ -96,30 +90,28 @@ func (d *deployment) enter(s step) (code int, out string) {
 	d.Helper()
 	command := strings.TrimPrefix(strings.TrimPrefix(s.command, "sudo "), "-u lockstep ")
 	if s.node != "" {
-		n := d.named(s.node)
+		n := d.Node(s.node)
 		switch command {
 		case "systemctl start lockstep":
-			d.start(n)
+			d.Start(n)
 			return 0, ""
 		case "systemctl stop lockstep":
-			d.stop(n)
+			d.Stop(n)
 			return 0, ""
 		case "systemctl reboot --force --force":
 			d.reboot(n)
 			return 0, ""
 		}
-		command = strings.NewReplacer("/etc/lockstep/lockstep.yaml", n.config, "/var/lib/lockstep", n.data, "/srv/backup", d.dir, "-o lockstep -g lockstep ", "").Replace(command)
+		command = strings.NewReplacer("/etc/lockstep/lockstep.yaml", n.Config, "/var/lib/lockstep", n.Data, "/srv/backup", d.Dir, "-o lockstep -g lockstep ", "").Replace(command)
 	}
 	keyboard, input, err := newTerminal()
-	if err != nil {
-		d.Fatal(err)
-	}
+	d.Must(err)
 	defer func() { _ = errors.Join(keyboard.Close(), input.Close()) }() // nothing is left in them
-	ctx, cancel := context.WithTimeout(d.Context(), patience)
+	ctx, cancel := context.WithTimeout(d.Context(), devcluster.Patience)
 	defer cancel()
 	seen := &screen{step: s, keyboard: keyboard}
 	cmd := exec.CommandContext(ctx, "sh", "-c", command)
-	cmd.Env = append(os.Environ(), "LOCKSTEP_ADDR="+d.addresses(), "PATH="+filepath.Dir(*binary)+":"+os.Getenv("PATH"))
+	cmd.Env = append(os.Environ(), "LOCKSTEP_ADDR="+strings.Join(devcluster.APIs(d.Nodes), ","), "PATH="+filepath.Dir(*binary)+":"+os.Getenv("PATH"))
 	cmd.Stdin, cmd.Stdout, cmd.Stderr = input, seen, seen
 	if err := cmd.Run(); err != nil {
 		exit, ok := errors.AsType[*exec.ExitError](err)
@@ -129,25 +121,4 @@ func (d *deployment) enter(s step) (code int, out string) {
 		code = exit.ExitCode()
 	}
 	return code, seen.text.String()
-}
-
-// addresses returns the addresses of all nodes.
-func (d *deployment) addresses() string {
-	all := make([]string, len(d.nodes))
-	for i, n := range d.nodes {
-		all[i] = n.api
-	}
-	return strings.Join(all, ",")
-}
-
-// named returns the node with a name.
-func (d *deployment) named(name string) *node {
-	d.Helper()
-	for _, n := range d.nodes {
-		if n.name == name {
-			return n
-		}
-	}
-	d.Fatalf("no node is named %q", name)
-	return nil
 }

@@ -6,6 +6,8 @@ import (
 	"fmt"
 	"slices"
 	"testing"
+
+	"github.com/lockstep-storage/lockstep/scripts/internal/devcluster"
 )
 
 // Site a burns down, with its nodes and the primary storage. The nodes at the other sites
@@ -21,16 +23,11 @@ func TestAnySiteMayBeLost(t *testing.T) {
 			t.Parallel()
 			d := foundAt(t, sites...)
 			at := slices.Index(sites, "b")
-			lost, left := d.nodes[:at], d.nodes[at:]
+			lost, left := d.Nodes[:at], d.Nodes[at:]
 			kept := d.replicated(left[0])
-			d.await(func() string { // the leader may not have heard from every node yet
-				if code, out := d.lockstep(left[0], "quorum", "simulate", "--lose", "a"); code != 0 {
-					return "not ready to lose a site: " + out
-				}
-				return ""
-			})
+			d.AwaitOutput(left[0], 0, "", "quorum", "simulate", "--lose", "a") // the leader may not have heard from every node yet
 			d.burn(lost...)
-			d.run(left[0], "failover", cluster, "site-b", "--yes", "--wait")
+			d.Run(left[0], "failover", cluster, "site-b", "--yes", "--wait")
 			d.has(left[0], kept)
 			d.proved(left...)
 		})
@@ -42,30 +39,30 @@ func TestAnySiteMayBeLost(t *testing.T) {
 func TestSparesReplaceLostVoters(t *testing.T) {
 	t.Parallel()
 	d := setup{sites: make([]string, 5), founders: 3, settings: "voters: 3\nreplace_voter_after: 2s\n"}.found(t)
-	kept := d.replicated(d.nodes[0])
-	left := slices.Clone(d.nodes)
+	kept := d.replicated(d.Nodes[0])
+	left := slices.Clone(d.Nodes)
 	for range 3 {
 		leader := d.leaderOf(left)
-		d.lose(leader)
-		left = slices.DeleteFunc(left, func(n *node) bool { return n == leader })
+		d.Lose(leader)
+		left = slices.DeleteFunc(left, func(n *devcluster.Agent) bool { return n == leader })
 	}
-	d.run(left[0], "failover", cluster, "site-b", "--yes", "--wait")
+	d.Run(left[0], "failover", cluster, "site-b", "--yes", "--wait")
 	d.has(left[1], kept)
 }
 
 // leaderOf waits until three of the nodes vote, and returns their leader.
-func (d *deployment) leaderOf(nodes []*node) (leader *node) {
+func (d *deployment) leaderOf(nodes []*devcluster.Agent) (leader *devcluster.Agent) {
 	d.Helper()
 	c := d.client(nodes...)
-	d.await(func() string {
+	d.Await("three nodes vote, and one leads", func() error {
 		peers, err := c.Peers(d.Context())
 		if err != nil {
-			return "without an answer: " + err.Error()
+			return err
 		}
 		vote := 0
 		leader = nil
 		for _, p := range peers {
-			at := slices.IndexFunc(nodes, func(n *node) bool { return n.name == p.ID })
+			at := slices.IndexFunc(nodes, func(n *devcluster.Agent) bool { return n.Name == p.ID })
 			if at < 0 {
 				continue // it is lost, which the node that answers may not know yet
 			}
@@ -77,9 +74,9 @@ func (d *deployment) leaderOf(nodes []*node) (leader *node) {
 			}
 		}
 		if vote != 3 || leader == nil {
-			return fmt.Sprintf("with %d voters, or without a leader", vote)
+			return fmt.Errorf("with %d voters, or without a leader", vote)
 		}
-		return ""
+		return nil
 	})
 	return leader
 }

@@ -6,12 +6,9 @@ import (
 	"bytes"
 	"context"
 	"crypto/sha256"
-	"errors"
 	"flag"
 	"fmt"
 	"os"
-	"os/exec"
-	"path/filepath"
 	"slices"
 	"strings"
 	"sync"
@@ -39,7 +36,7 @@ type load struct {
 func (d *deployment) write(name string) *load {
 	d.Helper()
 	ctx, stop := context.WithCancel(d.Context())
-	l, c := &load{stop: stop}, d.client(d.nodes...)
+	l, c := &load{stop: stop}, d.client(d.Nodes...)
 	d.Cleanup(l.end)
 	l.ended.Go(func() {
 		tick := time.NewTicker(100 * time.Millisecond) // a new type is compared with all others, also in each replay of the log
@@ -63,36 +60,17 @@ func (l *load) end() {
 	l.ended.Wait()
 }
 
-// client returns a client for some nodes.
-func (d *deployment) client(nodes ...*node) *client.Client {
-	d.Helper()
-	var addrs []string
-	for _, n := range nodes {
-		addrs = append(addrs, n.api)
-	}
-	c, err := client.New(addrs, client.Options{Patience: patience})
-	if err != nil {
-		d.Fatal(err)
-	}
-	return c
-}
-
 // replace restarts the nodes with another program, in the given order. After the first one,
 // it calls halfway.
 func (d *deployment) replace(program string, order [3]int, halfway func()) {
 	d.Helper()
 	for i, at := range order {
-		n := d.nodes[at]
-		d.stop(n)
-		n.program = program
-		d.start(n)
-		d.await(func() string { // the others may still show its last process as current
-			if err := d.client(n).Ready(d.Context()); err != nil {
-				return fmt.Sprintf("%s is not ready: %v", n.name, err)
-			}
-			return ""
-		})
-		d.allCurrent(d.nodes...)
+		n := d.Nodes[at]
+		d.Stop(n)
+		n.Program = program
+		d.Start(n)
+		d.Await(n.Name+" is ready", func() error { return d.client(n).Ready(d.Context()) }) // the others may still show its last process as current
+		d.allCurrent(d.Nodes...)
 		if i == 0 {
 			halfway()
 		}
@@ -110,7 +88,7 @@ func (d *deployment) roll(from, to string) {
 	}
 	for i, order := range orders {
 		d.replace(programs[i%2], order, func() {
-			code, out := d.lockstep(d.nodes[0], "failover", cluster, sites[i%2], "--yes", "--wait")
+			code, out := d.Try(d.Nodes[0], "failover", cluster, sites[i%2], "--yes", "--wait")
 			if code != 0 && code != 4 { // on a loaded machine, a driver may start too late and follow afterwards
 				d.Errorf("failover in round %d: exit code %d\n%s", i, code, out)
 			}
@@ -132,32 +110,26 @@ func TestThePreviousCommitRunsBesideThisOne(t *testing.T) {
 // agree waits until all nodes have the same state, which must hold what was acknowledged.
 func (d *deployment) agree(acknowledged []string) {
 	d.Helper()
-	d.await(func() string {
+	d.Await("all nodes have the same state", func() error {
 		states := map[[sha256.Size]byte]bool{}
-		for _, n := range d.nodes {
+		for _, n := range d.Nodes {
 			var backup bytes.Buffer
-			if err := d.client(n).Stale().SaveSnapshot(d.Context(), &backup); err != nil {
-				d.Fatal(err)
-			}
+			d.Must(d.client(n).Stale().SaveSnapshot(d.Context(), &backup))
 			_, s, err := fsm.ReadBackup(&backup)
-			if err != nil {
-				d.Fatal(err)
-			}
+			d.Must(err)
 			sum, err := s.Digest()
-			if err != nil {
-				d.Fatal(err)
-			}
+			d.Must(err)
 			states[sum] = true
 			for _, name := range acknowledged {
 				if _, ok := s.VolumeType(name); !ok {
-					return fmt.Sprintf("without %s, which was acknowledged, on %s", name, n.name)
+					return fmt.Errorf("without %s, which was acknowledged, on %s", name, n.Name)
 				}
 			}
 		}
 		if len(states) > 1 {
-			return fmt.Sprintf("with %d different states", len(states))
+			return fmt.Errorf("with %d different states", len(states))
 		}
-		return ""
+		return nil
 	})
 }
 
@@ -167,7 +139,7 @@ func (d *deployment) agree(acknowledged []string) {
 func TestUpgradeAndRollback(t *testing.T) {
 	t.Parallel()
 	d := setup{program: *earlier}.found(t)
-	one, three := d.nodes[0], d.nodes[2]
+	one, three := d.Nodes[0], d.Nodes[2]
 	writes := d.write("before")
 	d.roll(*earlier, *binary)
 	finalize := []string{"upgrade", "finalize", "--yes"}
@@ -184,28 +156,21 @@ func TestUpgradeAndRollback(t *testing.T) {
 		}
 	}
 	refusedFor("lockstep upgrade finalize")
-	d.await(func() string { // the leader may not have heard yet that the last node is back
-		if out := d.run(one, "upgrade", "status"); !strings.Contains(out, "can be finalized") {
-			return "not ready to be finalized:\n" + out
-		}
-		return ""
-	})
-	d.run(one, finalize...)
+	d.AwaitOutput(one, 0, "can be finalized", "upgrade", "status") // the leader may not have heard yet that the last node is back
+	d.Run(one, finalize...)
 	refusedFor("has set other data aside")
 	writes.end()
 	d.agree(writes.types)
 
-	d.stop(three)
-	three.program = *earlier
-	d.start(three)
-	if exit, ok := errors.AsType[*exec.ExitError](<-three.ended); !ok || exit.ExitCode() != exitData {
-		t.Errorf("the previous release ended with %v", exit)
-	}
-	log, err := os.ReadFile(filepath.Join(d.dir, three.name+".log"))
+	d.Stop(three)
+	three.Program = *earlier
+	d.Start(three)
+	d.ends(three)
+	log, err := os.ReadFile(three.Log)
 	if newer := fmt.Sprintf("format %d", fsm.Format); err != nil || !strings.Contains(string(log), newer) {
 		t.Errorf("the previous release does not name %s: %v", newer, err)
 	}
-	three.program = *binary
-	d.start(three)
-	d.allCurrent(d.nodes...)
+	three.Program = *binary
+	d.Start(three)
+	d.allCurrent(d.Nodes...)
 }

@@ -93,22 +93,22 @@ func TestWebhookSurvivesTheNodeThatDelivers(t *testing.T) {
 	}
 	d := setup{settings: fmt.Sprintf("webhooks: {pager: {url: %q, secret_file: %s, events: [failover]}}\n", server.URL, secret)}.found(t)
 
-	d.run(d.nodes[0], "failover", cluster, "site-b", "--yes")
+	d.Run(d.Nodes[0], "failover", cluster, "site-b", "--yes")
 	<-in.held
-	status, err := d.client(d.nodes[0]).Status(t.Context())
+	status, err := d.client(d.Nodes[0]).Status(t.Context())
 	if err != nil {
 		t.Fatal(err)
 	}
-	d.kill(d.nodes[slices.IndexFunc(d.nodes, func(n *node) bool { return n.name == status.Leader })])
+	d.Kill(d.Node(status.Leader))
 
 	want := []string{"lockstep.failover.draining", "lockstep.failover.promoting", "lockstep.failover.switching", "lockstep.failover.done"}
-	d.await(func() string {
+	d.Await("all events have arrived", func() error {
 		in.mu.Lock()
 		defer in.mu.Unlock()
 		if len(in.types) < len(want) {
-			return fmt.Sprintf("without all events: %q", in.types)
+			return fmt.Errorf("without all events: %q", in.types)
 		}
-		return ""
+		return nil
 	})
 	in.mu.Lock()
 	defer in.mu.Unlock()

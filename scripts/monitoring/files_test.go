@@ -28,7 +28,7 @@ type alert struct {
 	Annotations map[string]string
 }
 
-func read(t *testing.T, path string) string {
+func read(t testing.TB, path string) string {
 	t.Helper()
 	content, err := os.ReadFile(path)
 	if err != nil {

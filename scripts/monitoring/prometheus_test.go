@@ -18,6 +18,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/lockstep-storage/lockstep/scripts/internal/devcluster"
 	"github.com/lockstep-storage/lockstep/scripts/internal/freeport"
 )
 
@@ -36,29 +37,30 @@ var (
 
 func watch(d *deployment) *prometheus {
 	d.Helper()
-	config := setup.FindStringSubmatch(read(d.T, docs+"operating.md"))
+	config := setup.FindStringSubmatch(read(d, docs+"operating.md"))
 	if config == nil {
 		d.Fatal("docs/operating.md has no configuration of Prometheus")
 	}
 	text := strings.ReplaceAll(config[1], "\n   ", "\n")
-	text = setTargets.ReplaceAllString(strings.TrimSpace(text), `targets: ["`+strings.Join(d.apis, `", "`)+`"]`)
-	d.write("prometheus.yaml", "global: {scrape_interval: 1s, scrape_timeout: 1s, evaluation_interval: 1s}\n"+text+"\n")
-	d.write("lockstep.token", d.reader)
-	d.write("rules.yaml", read(d.T, "rules.yaml"))
-	d.write("ca.pem", read(d.T, d.in("tls/ca.pem")))
+	text = setTargets.ReplaceAllString(strings.TrimSpace(text), `targets: ["`+strings.Join(devcluster.APIs(d.Nodes), `", "`)+`"]`)
+	d.Write("prometheus.yaml", "global: {scrape_interval: 1s, scrape_timeout: 1s, evaluation_interval: 1s}\n"+text+"\n")
+	d.Write("lockstep.token", d.reader)
+	d.Write("rules.yaml", read(d, "rules.yaml"))
+	d.Write("ca.pem", read(d, d.Path("tls/ca.pem")))
 	port, err := freeport.Find(d.Context(), 1)
-	if err != nil {
-		d.Fatal(err)
-	}
+	d.Must(err)
 	at := fmt.Sprintf("127.0.0.1:%d", port)
-	d.run(d.in("prometheus.log"), "prometheus", "--config.file="+d.in("prometheus.yaml"),
-		"--storage.tsdb.path="+d.in("prometheus"), "--web.listen-address="+at)
+	server, err := devcluster.StartProcess(d.Context(), []string{
+		"prometheus", "--config.file=" + d.Path("prometheus.yaml"), "--storage.tsdb.path=" + d.Path("prometheus"), "--web.listen-address=" + at,
+	}, d.Path("prometheus.log"))
+	d.Must(err)
+	d.Cleanup(server.Kill)
 	return &prometheus{d, "http://" + at}
 }
 
 // ask sends a question to the API of Prometheus, and returns the data.
 func (p *prometheus) ask(path string, data any) error {
-	body, status, err := get(p.T, http.DefaultClient, p.url+path, "")
+	body, status, err := get(p, http.DefaultClient, p.url+path, "")
 	if err != nil {
 		return err
 	}
@@ -75,7 +77,7 @@ func (p *prometheus) ask(path string, data any) error {
 // awaitSeries waits until an expression has at least the given number of series.
 func (p *prometheus) awaitSeries(what string, least int, expr string) {
 	p.Helper()
-	p.await(what, func() error {
+	p.Await(what, func() error {
 		var data struct{ Result []any }
 		if err := p.ask("/api/v1/query?query="+url.QueryEscape(expr), &data); err != nil {
 			return err
@@ -103,7 +105,7 @@ func (p *prometheus) active() (names []string, err error) {
 // awaitAlerts waits until the given alerts are active, among others.
 func (p *prometheus) awaitAlerts(want ...string) {
 	p.Helper()
-	p.await(strings.Join(want, " and ")+" are active", func() error {
+	p.Await(strings.Join(want, " and ")+" are active", func() error {
 		got, err := p.active()
 		if err != nil {
 			return err
@@ -117,7 +119,7 @@ func (p *prometheus) awaitAlerts(want ...string) {
 	})
 }
 
-func get(t *testing.T, client *http.Client, address, token string) (body []byte, status int, err error) {
+func get(t testing.TB, client *http.Client, address, token string) (body []byte, status int, err error) {
 	t.Helper()
 	req, err := http.NewRequestWithContext(t.Context(), http.MethodGet, address, nil)
 	if err != nil {
@@ -138,7 +140,7 @@ func get(t *testing.T, client *http.Client, address, token string) (body []byte,
 // metrics returns what the first node exports.
 func (d *deployment) metrics(client *http.Client) string {
 	d.Helper()
-	body, status, err := get(d.T, client, "https://"+d.apis[0]+"/metrics", d.reader)
+	body, status, err := get(d, client, "https://"+d.Nodes[0].API+"/metrics", d.reader)
 	if err != nil || status != http.StatusOK {
 		d.Fatalf("GET /metrics: status %d, %v", status, err)
 	}
@@ -151,20 +153,20 @@ func (d *deployment) metrics(client *http.Client) string {
 func TestRealDeployment(t *testing.T) {
 	d := found(t)
 	pool := x509.NewCertPool()
-	pool.AppendCertsFromPEM([]byte(read(t, d.in("tls/ca.pem"))))
+	pool.AppendCertsFromPEM([]byte(read(t, d.Path("tls/ca.pem"))))
 	client := &http.Client{Timeout: 10 * time.Second, Transport: &http.Transport{TLSClientConfig: &tls.Config{RootCAs: pool, MinVersion: tls.VersionTLS13}}}
 	p := watch(d)
-	p.awaitSeries("Prometheus has seen each node five times", len(d.apis),
+	p.awaitSeries("Prometheus has seen each node five times", len(d.Nodes),
 		`count_over_time(up{job="lockstep-east"}[1m]) >= 5 and on (instance) lockstep_ready == 1`)
 	if active, err := p.active(); len(active) > 0 || err != nil {
 		t.Errorf("alerts of a healthy deployment: %q, %v", active, err)
 	}
 
 	healthy := d.metrics(client)
-	if _, status, err := get(t, client, "https://"+d.apis[0]+"/metrics", "wrong"); status != http.StatusUnauthorized {
+	if _, status, err := get(t, client, "https://"+d.Nodes[0].API+"/metrics", "wrong"); status != http.StatusUnauthorized {
 		t.Errorf("a wrong token got status %d, %v", status, err)
 	}
-	d.lockstep("failover", cluster, "site-b", "--yes", "--wait")
+	d.Run(d.Nodes[0], "failover", cluster, "site-b", "--yes", "--wait")
 	p.awaitSeries("the old site is shown", 1, "lockstep_cluster_old_site")
 	for _, q := range queries(t) {
 		expr := strings.NewReplacer("$job", "lockstep-east", "$__rate_interval", "10s").Replace(q.expr)
@@ -172,13 +174,9 @@ func TestRealDeployment(t *testing.T) {
 	}
 	comparePage(t, healthy+d.metrics(client))
 
-	d.write("tokens.yaml", "tokens: what?\n")
+	d.Write("tokens.yaml", "tokens: what?\n")
 	p.awaitAlerts("LockstepReloadFailed")
-	for _, node := range d.nodes[1:] {
-		if err := node.End(); err != nil {
-			t.Fatal(err)
-		}
-	}
+	d.Stop(d.Nodes[1:]...)
 	p.awaitAlerts("LockstepNodeDown", "LockstepNoLeader")
 }
 

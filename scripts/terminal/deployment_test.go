@@ -6,8 +6,6 @@ import (
 	"errors"
 	"flag"
 	"fmt"
-	"os"
-	"os/exec"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -76,19 +74,12 @@ func (d *deployment) start(names ...string) {
 	d.Helper()
 	for _, name := range names {
 		n := d.node(name)
-		log, err := os.OpenFile(filepath.Join(n.Dir, "log"), os.O_APPEND|os.O_WRONLY, 0)
+		p, err := devcluster.StartProcess(d.Context(), n.Argv, filepath.Join(n.Dir, "log"))
 		if err != nil {
 			d.Fatal(err)
 		}
-		cmd := exec.CommandContext(d.all.Context(), n.Argv[0], n.Argv[1:]...) // the end of the test kills it
-		cmd.Stdout, cmd.Stderr = log, log
-		if err := errors.Join(cmd.Start(), log.Close()); err != nil {
-			d.Fatal(err)
-		}
-		d.pids[name] = cmd.Process.Pid
-		ended := make(chan struct{})
-		go func() { defer close(ended); _ = cmd.Wait() }() // it ends when it is killed
-		d.all.Cleanup(func() { <-ended })
+		d.pids[name] = p.PID()
+		d.all.Cleanup(p.Kill)
 	}
 }
 
@@ -99,23 +90,6 @@ func (d *deployment) node(name string) devcluster.Node {
 		d.Fatal(err)
 	}
 	return n
-}
-
-// drivers returns the processes of a node's drivers.
-func (d *deployment) drivers(name string) (pids []int) {
-	d.Helper()
-	out, err := exec.CommandContext(d.Context(), "ps", "-o", "pid=", "--ppid", fmt.Sprint(d.pids[name])).Output()
-	if err != nil {
-		d.Fatalf("drivers of %s: %v", name, err)
-	}
-	for field := range strings.FieldsSeq(string(out)) {
-		var pid int
-		if _, err := fmt.Sscan(field, &pid); err != nil {
-			d.Fatal(err)
-		}
-		pids = append(pids, pid)
-	}
-	return pids
 }
 
 func (d *deployment) await(what string, check func() error) {

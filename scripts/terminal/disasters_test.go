@@ -187,7 +187,7 @@ func (d *deployment) loseTheTarget(from, to string) {
 func (d *deployment) hangADriver(_, to string) {
 	now, release := d.begin(to)
 	executor, _, _ := strings.Cut(now.failover.Executor, "@")
-	for _, pid := range d.drivers(executor) {
+	for _, pid := range devcluster.Children(d.pids[executor]) {
 		if err := syscall.Kill(pid, syscall.SIGSTOP); err != nil {
 			d.Fatal(err)
 		}
@@ -218,7 +218,7 @@ func (d *deployment) holdTheCluster(from, to string) {
 	d.whole()
 	_, release := d.begin(to)
 	for name := range d.pids {
-		for _, pid := range d.drivers(name) {
+		for _, pid := range devcluster.Children(d.pids[name]) {
 			_ = syscall.Kill(pid, syscall.SIGKILL) // it may have ended
 		}
 	}

@@ -10,8 +10,8 @@ import (
 // Patience bounds every wait in the tools.
 const Patience = time.Minute
 
-// look is the interval at which Await polls.
-const look = 20 * time.Millisecond
+// Pace says how often a wait polls, and for how long.
+type Pace struct{ Every, For time.Duration }
 
 type hopeless struct{ error }
 
@@ -23,9 +23,14 @@ func Hopeless(err error) error { return &hopeless{err} }
 // Await calls check until it returns nil. After Patience it returns the last error from
 // check.
 func Await(ctx context.Context, what string, check func() error) error {
-	ctx, cancel := context.WithTimeout(ctx, Patience)
+	return Pace{Every: 20 * time.Millisecond, For: Patience}.Await(ctx, what, check)
+}
+
+// Await is like the function [Await], at this pace.
+func (p Pace) Await(ctx context.Context, what string, check func() error) error {
+	ctx, cancel := context.WithTimeout(ctx, p.For)
 	defer cancel()
-	ticker := time.NewTicker(look)
+	ticker := time.NewTicker(p.Every)
 	defer ticker.Stop()
 	for {
 		err := check()

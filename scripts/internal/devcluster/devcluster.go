@@ -1,5 +1,5 @@
-// Package devcluster runs lockstep dev for tools that demonstrate or test a real
-// deployment, and stops it with all its nodes.
+// Package devcluster runs real nodes on this machine, for tools and tests. A [Cluster] is one
+// run of lockstep dev. A [Deployment] is a set of agents that a test configures and breaks.
 package devcluster
 
 import (
