@@ -3,7 +3,6 @@ package api_test
 import (
 	"cmp"
 	"context"
-	"encoding/json"
 	"errors"
 	"flag"
 	"fmt"
@@ -19,91 +18,34 @@ import (
 
 	"github.com/lockstep-storage/lockstep/api"
 	"github.com/lockstep-storage/lockstep/api/auth"
+	"github.com/lockstep-storage/lockstep/api/internal/apitest"
 	"github.com/lockstep-storage/lockstep/fsm"
 )
 
 var updateAccess = flag.Bool("update-access", false, "write testdata/access.txt anew")
 
 const (
-	ourProject   = "5f1e0c0d3a4b4c6d8e9fa0b1c2d3e4f5"
 	theirProject = "aaaabbbbccccddddeeeeffff00001111"
 	theirVolume  = "1218fb84-e06d-4229-80e3-cede4a9791f2"
 	ourVolume    = "1218fb84-e06d-4229-80e3-cede4a9791f3"
 )
 
-// people is an authenticator that maps tokens to callers.
-type people map[string]auth.Caller
-
-func (p people) Authenticate(_ context.Context, token string) (auth.Caller, error) {
-	if token == "busy" {
-		return auth.Caller{}, fmt.Errorf("%w: %w", auth.ErrBusy, auth.ErrUnavailable)
-	}
-	if token == "down" {
-		return auth.Caller{}, auth.ErrUnavailable
-	}
-	caller, ok := p[token]
-	if !ok {
-		return auth.Caller{}, fmt.Errorf("look: %w", auth.ErrUnauthorized)
-	}
-	return caller, nil
-}
-
-func (people) Challenge() string { return `Keystone uri="http://keystone:5000/v3"` }
-
-// everyRole returns one caller per role, with the role as its name, and one without a
-// role.
-func everyRole() people {
-	p := people{"none": {User: "none", Project: ourProject}}
-	for _, role := range auth.Roles() {
-		p[role] = auth.Caller{User: role, Project: ourProject, Roles: []string{role}}
-	}
-	return p
-}
-
-// tokensOf writes the callers to a token file and returns their tokens by role.
-func tokensOf(t *testing.T, p people) (*auth.Tokens, map[string]string) {
-	t.Helper()
-	var file strings.Builder
-	file.WriteString("tokens:\n")
-	tokens := map[string]string{}
-	for role, caller := range p {
-		if role == "none" {
-			continue // the file format requires a role
-		}
-		token, e, err := auth.NewToken(caller.User, caller.Project, caller.Roles, time.Time{})
-		if err != nil {
-			t.Fatal(err)
-		}
-		tokens[role] = token
-		fmt.Fprintf(&file, "- {id: %q, user: %q, project: %q, roles: [%s], hash: %q}\n", e.ID, e.User, e.Project, role, e.Hash)
-	}
-	path := filepath.Join(t.TempDir(), "tokens.yaml")
-	if err := os.WriteFile(path, []byte(file.String()), 0o600); err != nil {
-		t.Fatal(err)
-	}
-	known, err := auth.OpenTokens(path, os.ReadFile)
-	if err != nil {
-		t.Fatal(err)
-	}
-	return known, tokens
-}
-
 // handler returns a server for one node with the given authenticator.
 func handler(t *testing.T, authenticator auth.Authenticator, more ...func(*api.Config)) (http.Handler, *api.Server) {
 	t.Helper()
-	n := newNode(t)
-	s := newServer(t, n, append(more, func(c *api.Config) { c.Authenticator = authenticator })...)
-	for id, project := range map[string]string{ourVolume: ourProject, theirVolume: theirProject} {
-		n.do(t, fsm.CreateVolume{Volume: fsm.Volume{ID: id, ProjectID: project, Size: 1, Cluster: clusterAA, Host: "vol1@aa"}})
+	n := apitest.NewNode(t)
+	s := apitest.NewServer(t, n, append(more, func(c *api.Config) { c.Authenticator = authenticator })...)
+	for id, project := range map[string]string{ourVolume: apitest.Project, theirVolume: theirProject} {
+		n.Do(t, fsm.CreateVolume{Volume: fsm.Volume{ID: id, ProjectID: project, Size: 1, Cluster: apitest.ClusterAA, Host: "vol1@aa"}})
 	}
-	return checked(t, s.Handler()), s
+	return apitest.Checked(t, s.Handler()), s
 }
 
 // use sends one request to a route and returns the response.
 func use(t *testing.T, h http.Handler, u api.Use, token string) *httptest.ResponseRecorder {
 	t.Helper()
 	action := cmp.Or(u.Action, "enable")
-	path := strings.NewReplacer(":action", action, ":id", ourVolume, ":name", "detail", ":alias", "os-services", ":project", ourProject, ":key", "k", ":host", "vol1@aa", ":method", "term").Replace(u.Path)
+	path := strings.NewReplacer(":action", action, ":id", ourVolume, ":name", "detail", ":alias", "os-services", ":project", apitest.Project, ":key", "k", ":host", "vol1@aa", ":method", "term").Replace(u.Path)
 	body := "{}"
 	if u.InBody {
 		body = fmt.Sprintf("{%q: {}}", u.Action)
@@ -113,7 +55,7 @@ func use(t *testing.T, h http.Handler, u api.Use, token string) *httptest.Respon
 	r := httptest.NewRequestWithContext(ctx, u.Method, path, strings.NewReader(body))
 	r.Header.Set("Openstack-Api-Version", "volume 3.70")
 	r.Header.Set("Content-Type", "application/json")
-	r.Header.Set("X-Lockstep-Deployment", deployment)
+	r.Header.Set("X-Lockstep-Deployment", apitest.Deployment)
 	r.Header.Set("X-Lockstep-Node", "node2")
 	if token != "" {
 		r.Header.Set("X-Auth-Token", token)
@@ -146,9 +88,9 @@ type useName api.Use
 // result.
 func TestWhoMayUseWhichRoute(t *testing.T) {
 	t.Parallel()
-	roles := everyRole()
-	known, tokens := tokensOf(t, roles)
-	keystone, inKeystone := fakeKeystone(t, roles)
+	roles := apitest.EveryRole()
+	known, tokens := apitest.TokensOf(t, roles)
+	keystone, inKeystone := apitest.FakeKeystone(t, roles)
 	open, server := handler(t, nil)
 	believed, _ := handler(t, nil, func(c *api.Config) { c.Admin = func(user string) bool { return user == "root" } })
 	byFile, _ := handler(t, known)
@@ -156,7 +98,7 @@ func TestWhoMayUseWhichRoute(t *testing.T) {
 	var table strings.Builder
 	for _, u := range server.Uses() {
 		name := useName(u).String()
-		if w := use(t, open, u, "anyone:"+ourProject); w.Code == http.StatusUnauthorized || w.Code == http.StatusForbidden {
+		if w := use(t, open, u, "anyone:"+apitest.Project); w.Code == http.StatusUnauthorized || w.Code == http.StatusForbidden {
 			t.Errorf("noauth: %s: %d %s", name, w.Code, w.Body)
 		}
 		for mode, h := range map[string]http.Handler{"tokens": byFile, "keystone": byKeystone} {
@@ -178,7 +120,7 @@ func TestWhoMayUseWhichRoute(t *testing.T) {
 				t.Errorf("%s by %s: %d %s", name, role, w.Code, w.Body)
 			}
 			if user := map[string]string{auth.RoleAdmin: "root", auth.RoleMember: "somebody"}[role]; user != "" {
-				other := use(t, believed, u, user+":"+ourProject)
+				other := use(t, believed, u, user+":"+apitest.Project)
 				if (other.Code == http.StatusForbidden) != (w.Code == http.StatusForbidden) {
 					t.Errorf("%s by %s: %d with a token of the file, %d in noauth", name, role, w.Code, other.Code)
 				}
@@ -210,14 +152,14 @@ func TestWhoMayUseWhichRoute(t *testing.T) {
 // Scripts match these words of Cinder and keystonemiddleware.
 func TestRefusalsOfWhoAsks(t *testing.T) {
 	t.Parallel()
-	h, _ := handler(t, everyRole())
+	h, _ := handler(t, apitest.EveryRole())
 	for name, tt := range map[string]struct {
 		method, path, token, body string
 		status                    int
 		contentType, says         string
 	}{
 		"policy of Cinder":         {"GET", "/v3/os-services", "member", "", 403, "application/json", `{"forbidden":{"code":403,"message":"Policy doesn't allow volume_extension:services:index to be performed."}}`},
-		"with the project":         {"POST", "/v3/" + ourProject + "/types", "member", "{}", 403, "application/json", `{"forbidden":{"code":403,"message":"Policy doesn't allow volume_extension:type_create to be performed."}}`},
+		"with the project":         {"POST", "/v3/" + apitest.Project + "/types", "member", "{}", 403, "application/json", `{"forbidden":{"code":403,"message":"Policy doesn't allow volume_extension:type_create to be performed."}}`},
 		"both policies, in order":  {"PUT", "/v3/os-services/freeze", "reader", "{}", 403, "application/json", "volume_extension:services:update"},
 		"action in the body":       {"POST", "/v3/volumes/" + ourVolume + "/action", "member", `{"os-reset_status":{"status":"error"}}`, 403, "application/json", "volume_extension:volume_admin_actions:reset_status"},
 		"one action of two":        {"POST", "/v3/volumes/" + ourVolume + "/action", "member", `{"os-extend":{"new_size":2},"os-reset_status":{}}`, 403, "application/json", "volume_extension:volume_admin_actions:reset_status"},
@@ -262,7 +204,7 @@ func TestRefusalsOfWhoAsks(t *testing.T) {
 // projects.
 func TestProjectsDoNotSeeEachOther(t *testing.T) {
 	t.Parallel()
-	h, _ := handler(t, everyRole())
+	h, _ := handler(t, apitest.EveryRole())
 	ask := func(method, path, token, body string) *httptest.ResponseRecorder {
 		r := httptest.NewRequestWithContext(t.Context(), method, path, strings.NewReader(body))
 		r.Header.Set("X-Auth-Token", token)
@@ -305,8 +247,8 @@ func TestPoliciesOfAFile(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	s := newServer(t, newNode(t), func(c *api.Config) {
-		c.Authenticator, c.Policies = everyRole(), func() *auth.Policies { return policies }
+	s := apitest.NewServer(t, apitest.NewNode(t), func(c *api.Config) {
+		c.Authenticator, c.Policies = apitest.EveryRole(), func() *auth.Policies { return policies }
 	})
 	for path, want := range map[string]map[string]int{
 		"/v3/os-services": {auth.RoleMember: 200, auth.RoleAdmin: 403},
@@ -317,7 +259,7 @@ func TestPoliciesOfAFile(t *testing.T) {
 			r := httptest.NewRequestWithContext(t.Context(), "GET", path, nil)
 			r.Header.Set("X-Auth-Token", role)
 			w := httptest.NewRecorder()
-			if checked(t, s.Handler()).ServeHTTP(w, r); w.Code != status {
+			if apitest.Checked(t, s.Handler()).ServeHTTP(w, r); w.Code != status {
 				t.Errorf("%s by %s: %d, want %d", path, role, w.Code, status)
 			}
 		}
@@ -327,75 +269,17 @@ func TestPoliciesOfAFile(t *testing.T) {
 	}
 }
 
-// fakeKeystone returns an authenticator on a fake Keystone that knows one service
-// account and these callers. The password of a caller is "password of" and the name.
-func fakeKeystone(t *testing.T, p people) (*auth.Keystone, map[string]string) {
-	t.Helper()
-	tokens, roles := map[string]string{}, auth.KeystoneRoles()
-	for role := range p {
-		tokens[role] = "gAAAA-" + role
-	}
-	named := map[string]string{}
-	for theirs, ours := range roles {
-		named[ours[0]] = theirs
-	}
-	mux := http.NewServeMux()
-	mux.HandleFunc("POST /v3/auth/tokens", func(w http.ResponseWriter, r *http.Request) {
-		var asked struct {
-			Auth struct {
-				Identity struct {
-					Password struct {
-						User struct{ Name, Password string }
-					}
-				}
-			}
-		}
-		_ = json.NewDecoder(r.Body).Decode(&asked)
-		token := "service"
-		if user := asked.Auth.Identity.Password.User; user.Name != "lockstep" {
-			token = "gAAAA-" + user.Name
-			if user.Password != "password of "+user.Name {
-				http.Error(w, "{}", http.StatusUnauthorized)
-				return
-			}
-		}
-		w.Header().Set("X-Subject-Token", token)
-		w.WriteHeader(http.StatusCreated)
-		_, _ = fmt.Fprint(w, `{"token":{"expires_at":"2999-01-01T00:00:00.000000Z"}}`)
-	})
-	mux.HandleFunc("GET /v3/auth/tokens", func(w http.ResponseWriter, r *http.Request) {
-		role := strings.TrimPrefix(r.Header.Get("X-Subject-Token"), "gAAAA-")
-		caller, ok := p[role]
-		if !ok || r.Header.Get("X-Auth-Token") != "service" {
-			http.Error(w, "{}", http.StatusNotFound)
-			return
-		}
-		_, _ = fmt.Fprintf(w, `{"token":{"expires_at":"2999-01-01T00:00:00.000000Z","user":{"id":%q},"project":{"id":%q},"roles":[{"name":"other"},{"name":%q}]}}`,
-			caller.User, caller.Project, named[role])
-	})
-	server := httptest.NewServer(mux)
-	t.Cleanup(server.Close)
-	k, err := auth.NewKeystone(auth.KeystoneConfig{
-		AuthURL: server.URL + "/v3", Username: "lockstep", UserDomain: "Default", Project: "service", ProjectDomain: "Default",
-		Password: func() (string, error) { return "secret", nil }, TTL: time.Minute,
-	})
-	if err != nil {
-		t.Fatal(err)
-	}
-	return k, tokens
-}
-
 // A project can have the name of a collection. Its users reach every path with and without it.
 func TestProjectNamedLikeACollection(t *testing.T) {
 	t.Parallel()
 	for _, project := range []string{"volumes", "admin"} {
-		s := newServer(t, newNode(t), func(cfg *api.Config) {
-			cfg.Authenticator = people{"t": {User: "u", Project: project, Roles: []string{auth.RoleMember}}}
+		s := apitest.NewServer(t, apitest.NewNode(t), func(cfg *api.Config) {
+			cfg.Authenticator = apitest.People{"t": {User: "u", Project: project, Roles: []string{auth.RoleMember}}}
 		})
 		// The description knows only Cinder's own project ids.
-		c := &client{t: t, h: s.Handler(), headers: map[string]string{"X-Auth-Token": "t"}}
+		c := &apitest.Client{T: t, Handler: s.Handler(), Headers: map[string]string{"X-Auth-Token": "t"}}
 		for _, path := range []string{"/v3/volumes", "/v3/volumes/detail", "/v3/" + project + "/volumes", "/v3/" + project + "/volumes/detail", "/v3/" + project + "/types"} {
-			wantStatus(t, c.do(http.MethodGet, path, nil), http.StatusOK)
+			apitest.WantStatus(t, c.Do(http.MethodGet, path, nil), http.StatusOK)
 		}
 	}
 }

@@ -1,13 +1,10 @@
 package api_test
 
 import (
-	"bytes"
 	"encoding/json"
-	"io"
 	"net/http"
 	"net/http/httptest"
 	"net/url"
-	"os"
 	"path/filepath"
 	"reflect"
 	"regexp"
@@ -15,27 +12,13 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/lockstep-storage/lockstep/api/internal/apitest"
 	"github.com/lockstep-storage/lockstep/fsm"
 )
 
 // recordings are the exchanges with a running Cinder. make contract replays all of them
 // against real nodes.
 const recordings = "../scripts/contract/recorded"
-
-// exchange is a recorded request and Cinder's response.
-type exchange struct {
-	Request struct {
-		Method  string      `json:"method"`
-		Path    string      `json:"path"`
-		Headers [][2]string `json:"headers"`
-		Body    string      `json:"body"`
-	} `json:"request"`
-	Response struct {
-		Status  int         `json:"status"`
-		Headers [][2]string `json:"headers"`
-		Body    string      `json:"body"`
-	} `json:"response"`
-}
 
 // step is one line of testdata/contract/sequence.json.
 type step struct {
@@ -52,26 +35,26 @@ type step struct {
 func TestContract(t *testing.T) {
 	t.Parallel()
 	var steps []step
-	load(t, "testdata/contract/sequence.json", &steps)
-	var n *fakeNode
+	apitest.Load(t, "testdata/contract/sequence.json", &steps)
+	var n *apitest.Node
 	var h http.Handler
 	ids := map[string]string{}
 	for _, st := range steps {
 		switch {
 		case st.Reset:
-			n = newNode(t)
-			n.do(t, fsm.DeleteService{Host: "solo@bb", Term: 1, Lost: true}) // Cinder had no such service
-			h = checked(t, newServer(t, n).Handler())
+			n = apitest.NewNode(t)
+			n.Do(t, fsm.DeleteService{Host: "solo@bb", Term: 1, Lost: true}) // Cinder had no such service
+			h = apitest.Checked(t, apitest.NewServer(t, n).Handler())
 		case st.Settle:
-			n.finish(t, "")
+			n.Finish(t, "")
 		case st.Work:
-			n.work(t)
+			n.Work(t)
 		case st.Call != nil:
-			c := &client{t: t, h: h, headers: map[string]string{"X-Auth-Token": "admin:" + project, "OpenStack-API-Version": "volume 3.26"}}
-			wantStatus(t, c.do(http.MethodPut, "/v3/os-services/failover", string(st.Call)), http.StatusAccepted)
+			c := &apitest.Client{T: t, Handler: h, Headers: map[string]string{"X-Auth-Token": "admin:" + apitest.Project, "OpenStack-API-Version": "volume 3.26"}}
+			apitest.WantStatus(t, c.Do(http.MethodPut, "/v3/os-services/failover", string(st.Call)), http.StatusAccepted)
 		case st.Case != "":
-			var x exchange
-			load(t, filepath.Join(recordings, st.Case), &x)
+			var x apitest.Recording
+			apitest.Load(t, filepath.Join(recordings, st.Case), &x)
 			t.Run(strings.TrimSuffix(st.Case, ".json"), func(t *testing.T) {
 				given := replay(t, h, x, ids)
 				for _, id := range st.Binds {
@@ -82,20 +65,9 @@ func TestContract(t *testing.T) {
 	}
 }
 
-func load(t *testing.T, file string, into any) {
-	t.Helper()
-	raw, err := os.ReadFile(file) //nolint:gosec // a file of testdata
-	if err != nil {
-		t.Fatal(err)
-	}
-	if err := json.Unmarshal(raw, into); err != nil {
-		t.Fatalf("%s: %v", file, err)
-	}
-}
-
 // replay sends a request with the recorded IDs replaced by ours and compares the
 // response. It returns the ID of the record in the response.
-func replay(t *testing.T, h http.Handler, x exchange, ids map[string]string) string {
+func replay(t *testing.T, h http.Handler, x apitest.Recording, ids map[string]string) string {
 	t.Helper()
 	for theirs, ours := range ids {
 		x.Request.Path = strings.ReplaceAll(x.Request.Path, theirs, ours)
@@ -145,7 +117,7 @@ func normal(body string) any {
 	body = regexp.MustCompile(`[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}`).ReplaceAllString(body, "UUID")
 	body = regexp.MustCompile(`"service_uuid": ?("UUID"|null)`).ReplaceAllString(body, `"service_uuid":null`) // these services have no UUIDs
 	body = regexp.MustCompile(`vol\d@aa#aa`).ReplaceAllString(body, "vol2@aa")                                // any service may be chosen
-	body = strings.ReplaceAll(body, clusterAA+"#aa", clusterAA)                                               // there are no pools here
+	body = strings.ReplaceAll(body, apitest.ClusterAA+"#aa", apitest.ClusterAA)                               // there are no pools here
 	var v any
 	if json.Unmarshal([]byte(body), &v) != nil {
 		return body
@@ -172,25 +144,25 @@ func TestRecordedExchangesAreAsDescribed(t *testing.T) {
 	if err != nil || len(files) < 500 {
 		t.Fatalf("got %d recorded exchanges, %v", len(files), err)
 	}
-	c := document(t)
+	c := apitest.Described(t)
 	for _, file := range files {
-		var x exchange
-		load(t, file, &x)
+		var x apitest.Recording
+		apitest.Load(t, file, &x)
 		at, err := url.Parse("http://127.0.0.1:8776" + x.Request.Path)
 		if err != nil {
 			t.Fatal(err)
 		}
-		s := seen{method: x.Request.Method, url: at, body: []byte(x.Request.Body), status: x.Response.Status, header: http.Header{}, answer: normalised(x.Response.Body)}
+		s := apitest.Exchange{Method: x.Request.Method, URL: at, Body: []byte(x.Request.Body), Status: x.Response.Status, Header: http.Header{}, Answer: normalised(x.Response.Body)}
 		for _, kv := range x.Response.Headers {
-			s.header.Add(kv[0], kv[1])
+			s.Header.Add(kv[0], kv[1])
 		}
 		if strings.Contains(x.Request.Path, "/failover") { // ours beside what Cinder sends
-			s.header.Set("Location", "/v1/failovers/x")
-			s.header.Set("X-Lockstep-Failover-Id", "x")
+			s.Header.Set("Location", "/v1/failovers/x")
+			s.Header.Set("X-Lockstep-Failover-Id", "x")
 		}
 		name := strings.TrimSuffix(strings.TrimPrefix(file, recordings+"/"), ".json")
-		for _, problem := range c.violations(s) {
-			t.Errorf("%s: %s %s %.200s\nis not as described: %s", name, s.method, x.Request.Path, s.body, problem)
+		for _, problem := range c.Violations(s) {
+			t.Errorf("%s: %s %s %.200s\nis not as described: %s", name, s.Method, x.Request.Path, s.Body, problem)
 		}
 	}
 }
@@ -214,52 +186,3 @@ func normalised(body string) []byte {
 	}
 	return raw
 }
-
-// recorder records a handler's response.
-type recorder struct {
-	http.ResponseWriter
-	seen
-}
-
-// Unwrap is for [http.ResponseController].
-func (r *recorder) Unwrap() http.ResponseWriter { return r.ResponseWriter }
-
-func (r *recorder) WriteHeader(status int) {
-	if r.status == 0 {
-		r.status, r.header = status, r.Header().Clone()
-	}
-	r.ResponseWriter.WriteHeader(status)
-}
-
-func (r *recorder) Write(p []byte) (int, error) {
-	if r.status == 0 {
-		r.status, r.header = http.StatusOK, r.Header().Clone()
-	}
-	r.answer = append(r.answer, p...)
-	return r.ResponseWriter.Write(p)
-}
-
-// checked wraps a handler and fails the test if an exchange violates the document.
-func checked(t *testing.T, h http.Handler) http.Handler {
-	t.Helper()
-	c, err := described()
-	if err != nil {
-		t.Fatal(err)
-	}
-	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		rec := &recorder{ResponseWriter: w, seen: seen{method: r.Method, url: r.URL}}
-		var body bytes.Buffer
-		r.Body = io.NopCloser(io.TeeReader(r.Body, &body))
-		h.ServeHTTP(rec, r)
-		if rec.status == 0 || isPage(r.URL.Path) { // the client had gone, or is a browser
-			return
-		}
-		rec.body = body.Bytes()
-		for _, problem := range c.violations(rec.seen) {
-			t.Errorf("%s %s %.200s\nis not as described: %s", r.Method, r.URL, body.Bytes(), problem)
-		}
-	})
-}
-
-// isPage reports whether a path belongs to the pages, which the description leaves out.
-func isPage(path string) bool { return strings.HasPrefix(path, "/ui") }

@@ -15,6 +15,7 @@ import (
 
 	"github.com/lockstep-storage/lockstep/api"
 	"github.com/lockstep-storage/lockstep/api/auth"
+	"github.com/lockstep-storage/lockstep/api/internal/apitest"
 )
 
 // audited is a server that keeps its decisions and its log.
@@ -28,7 +29,7 @@ type audited struct {
 func newAudited(t *testing.T) *audited {
 	t.Helper()
 	a := &audited{t: t}
-	a.h, _ = handler(t, everyRole(), func(c *api.Config) {
+	a.h, _ = handler(t, apitest.EveryRole(), func(c *api.Config) {
 		c.Audit = func(d api.Decision) { a.decisions = append(a.decisions, d) }
 		c.Logger = hclog.New(&hclog.LoggerOptions{Level: hclog.Info, Output: &a.log})
 	})
@@ -62,12 +63,12 @@ func (a *audited) ask(token, method, path, body string) *api.Decision {
 func TestADecisionSaysWhoAskedForWhat(t *testing.T) {
 	t.Parallel()
 	a := newAudited(t)
-	d := a.ask(auth.RoleOperator, http.MethodPost, "/v1/failovers", `{"cluster": "`+clusterAA+`", "backend_id": "site-b", "reason": "fire"}`)
+	d := a.ask(auth.RoleOperator, http.MethodPost, "/v1/failovers", `{"cluster": "`+apitest.ClusterAA+`", "backend_id": "site-b", "reason": "fire"}`)
 	if d == nil {
 		t.Fatal("a failover has no decision")
 	}
 	if d.User == "" || !slices.Equal(d.Roles, []string{auth.RoleOperator}) || d.From != "192.0.2.1" || d.Reason != "fire" ||
-		d.Asked["cluster"] != clusterAA || d.Asked["backend_id"] != "site-b" || d.Failover == "" || d.Status != http.StatusAccepted {
+		d.Asked["cluster"] != apitest.ClusterAA || d.Asked["backend_id"] != "site-b" || d.Failover == "" || d.Status != http.StatusAccepted {
 		t.Errorf("got %+v", d)
 	}
 	for _, says := range []string{"[INFO]  api: audited request", "roles=[\"operator\"]", "reason=fire", "backend_id=site-b", "failover=" + d.Failover} {
@@ -75,7 +76,7 @@ func TestADecisionSaysWhoAskedForWhat(t *testing.T) {
 			t.Errorf("the log does not say %q once:\n%s", says, a.log.String())
 		}
 	}
-	if d := a.ask(auth.RoleOperator, http.MethodPost, "/v1/failovers", `{"cluster": "`+clusterAA+`", "backend_id": "site-c"}`); d == nil || d.Code != "failing_over" {
+	if d := a.ask(auth.RoleOperator, http.MethodPost, "/v1/failovers", `{"cluster": "`+apitest.ClusterAA+`", "backend_id": "site-c"}`); d == nil || d.Code != "failing_over" {
 		t.Errorf("a refused failover: %+v", d)
 	}
 	if d := a.ask(auth.RoleAdmin, http.MethodPost, "/v3/volumes/"+ourVolume+"/action", `{"os-extend": {"new_size": 3}}`); d == nil || d.Asked["action"] != "os-extend" || d.Asked["new_size"] != "3" {
@@ -89,8 +90,8 @@ func TestADecisionSaysWhoAskedForWhat(t *testing.T) {
 
 func TestADecisionSaysWhatARefusedUserWanted(t *testing.T) {
 	t.Parallel()
-	d := newAudited(t).ask(auth.RoleReader, http.MethodPost, "/v1/failovers", `{"cluster": "`+clusterAA+`", "backend_id": "site-b"}`)
-	if d == nil || d.Status != http.StatusForbidden || d.User != auth.RoleReader || d.Asked["cluster"] != clusterAA {
+	d := newAudited(t).ask(auth.RoleReader, http.MethodPost, "/v1/failovers", `{"cluster": "`+apitest.ClusterAA+`", "backend_id": "site-b"}`)
+	if d == nil || d.Status != http.StatusForbidden || d.User != auth.RoleReader || d.Asked["cluster"] != apitest.ClusterAA {
 		t.Errorf("got %+v", d)
 	}
 }
@@ -145,11 +146,11 @@ func TestADecisionHoldsNoSecret(t *testing.T) {
 func TestATokenIsNoName(t *testing.T) {
 	t.Parallel()
 	var users []string
-	c := newClient(t, newServer(t, newNode(t), func(c *api.Config) {
+	c := apitest.NewClient(t, apitest.NewServer(t, apitest.NewNode(t), func(c *api.Config) {
 		c.Audit = func(d api.Decision) { users = append(users, d.User) }
 	}))
 	for _, name := range []string{"alice", strings.Repeat("gAAAAAB", 20)} {
-		c.with("X-Auth-Token", name).do(http.MethodPut, "/v3/os-services/freeze", obj{"cluster": clusterAA})
+		c.With("X-Auth-Token", name).Do(http.MethodPut, "/v3/os-services/freeze", obj{"cluster": apitest.ClusterAA})
 	}
 	if !slices.Equal(users, []string{"alice", "(a token)"}) {
 		t.Errorf("got %q", users)
@@ -168,7 +169,7 @@ func TestRefusalsAreRecordedUpToALimit(t *testing.T) {
 		if recorded == 0 || recorded > 20 || strings.Count(a.log.String(), "\n") > 20 {
 			t.Errorf("%d of 1000 refusals were recorded", recorded)
 		}
-		d := a.ask(auth.RoleOperator, http.MethodPost, "/v1/failovers", `{"cluster": "`+clusterAA+`", "backend_id": "site-b"}`)
+		d := a.ask(auth.RoleOperator, http.MethodPost, "/v1/failovers", `{"cluster": "`+apitest.ClusterAA+`", "backend_id": "site-b"}`)
 		if d == nil || d.Suppressed != uint64(1000-recorded) {
 			t.Errorf("after %d records: %+v", recorded, d)
 		}

@@ -32,9 +32,3 @@ func (s *Server) Uses() (all []Use) {
 	})
 	return all
 }
-
-// Description is what GET /v1/openapi.json answers.
-func (s *Server) Description() ([]byte, error) {
-	d, err := s.described()
-	return d.text, err
-}

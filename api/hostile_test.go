@@ -8,6 +8,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/lockstep-storage/lockstep/api/internal/apitest"
 	"github.com/lockstep-storage/lockstep/fsm"
 )
 
@@ -16,10 +17,7 @@ import (
 // some that it does not say so much of.
 func bodyRoutes(tb testing.TB) [][3]string {
 	tb.Helper()
-	c, err := described()
-	if err != nil {
-		tb.Fatal(err)
-	}
+	c := apitest.Described(tb)
 	all := [][3]string{
 		{"PUT", "/v3/os-services/bogus", "host"},
 		{"PUT", "/v3/clusters/bogus", "name"},
@@ -27,14 +25,14 @@ func bodyRoutes(tb testing.TB) [][3]string {
 		{"POST", "/v3/volumes/x/action", "os-reset_status"},
 	}
 	fill := strings.NewReplacer("{id}", "x", "{key}", "k", "{project}", "p", "{class}", "default")
-	for at := range c.operations() {
+	for at := range c.Operations() {
 		method, path, _ := strings.Cut(at, " ")
-		_, pointer := c.operation(path, method)
-		body, where := c.at(pointer + "/requestBody")
-		if asObj(body["content"])[jsonType] == nil || strings.Contains(path, "{project_id}") {
+		_, pointer := c.Operation(path, method)
+		body, where := c.At(pointer + "/requestBody")
+		if apitest.AsObj(body["content"])[jsonType] == nil || strings.Contains(path, "{project_id}") {
 			continue
 		}
-		fields := c.fields(where + "/content/" + escape(jsonType) + "/schema")
+		fields := fields(c, where+"/content/"+apitest.Escape(jsonType)+"/schema")
 		if len(fields) == 0 {
 			fields = []string{"k"}
 		}
@@ -49,14 +47,14 @@ func bodyRoutes(tb testing.TB) [][3]string {
 const jsonType = "application/json"
 
 // fields returns the properties that a schema or one of its alternatives names.
-func (c *contract) fields(pointer string) (names []string) {
-	schema, at := c.at(pointer)
-	for name := range asObj(schema["properties"]) {
+func fields(c *apitest.Description, pointer string) (names []string) {
+	schema, at := c.At(pointer)
+	for name := range apitest.AsObj(schema["properties"]) {
 		names = append(names, name)
 	}
 	alternatives, _ := schema["anyOf"].([]any)
 	for i := range alternatives {
-		names = append(names, c.fields(fmt.Sprintf("%s/anyOf/%d", at, i))...)
+		names = append(names, fields(c, fmt.Sprintf("%s/anyOf/%d", at, i))...)
 	}
 	return names
 }
@@ -66,7 +64,7 @@ func TestEveryRouteWithABodyMeetsHostileOnes(t *testing.T) {
 	h, s := handler(t, nil)
 	met := map[string]bool{}
 	for _, rt := range bodyRoutes(t) {
-		_, pointer := document(t).operation(rt[1], rt[0])
+		_, pointer := apitest.Described(t).Operation(rt[1], rt[0])
 		met[pointer] = true
 	}
 	for _, u := range s.Uses() {
@@ -74,7 +72,7 @@ func TestEveryRouteWithABodyMeetsHostileOnes(t *testing.T) {
 			continue // without a body of its own, or below
 		}
 		path := strings.NewReplacer(":action", u.Action, ":id", "x", ":key", "k", ":project", "p", ":class", "default").Replace(u.Path)
-		if _, pointer := document(t).operation(path, u.Method); !met[pointer] {
+		if _, pointer := apitest.Described(t).Operation(path, u.Method); !met[pointer] {
 			t.Errorf("%s meets no hostile bodies", useName(u))
 		}
 	}
@@ -85,9 +83,9 @@ func TestEveryRouteWithABodyMeetsHostileOnes(t *testing.T) {
 
 func TestHostileBodies(t *testing.T) {
 	t.Parallel()
-	n := newNode(t)
-	c := newClient(t, newServer(t, n))
-	before := n.count()
+	n := apitest.NewNode(t)
+	c := apitest.NewClient(t, apitest.NewServer(t, n))
+	before := n.Count()
 	bodies := []string{
 		"", " ", "null", "true", "1", `"x"`, "[]", "{", "}", "{}{}", `{"a":}`, `{'a': 1}`, "{\"a\": \"\xff\"}", "\x00", "\xef\xbb\xbf{}",
 		strings.Repeat("[", 100_000), strings.Repeat(`{"a":`, 100_000), strings.Repeat(`{"a":`, 5000) + "1" + strings.Repeat("}", 5000),
@@ -112,19 +110,19 @@ func TestHostileBodies(t *testing.T) {
 			all = append(all, fmt.Sprintf(`{%q: %s}`, rt[2], v))
 		}
 		for _, body := range all {
-			got := c.do(rt[0], rt[1], body)
-			if got.status >= 500 || got.status < 400 && body == "" {
-				t.Errorf("%s %s %.80q: got %d %.200s", rt[0], rt[1], body, got.status, got.body)
+			got := c.Do(rt[0], rt[1], body)
+			if got.Status >= 500 || got.Status < 400 && body == "" {
+				t.Errorf("%s %s %.80q: got %d %.200s", rt[0], rt[1], body, got.Status, got.Body)
 			}
-			if got.status < 400 {
+			if got.Status < 400 {
 				continue // as described, or the client says so; and nothing has changed, see below
 			}
-			if !json.Valid(got.body) || got.message(t) == "" || len(got.body) > 16<<10 {
-				t.Errorf("%s %s %.80q: got %d bytes, %.200s", rt[0], rt[1], body, len(got.body), got.body)
+			if !json.Valid(got.Body) || got.Message(t) == "" || len(got.Body) > 16<<10 {
+				t.Errorf("%s %s %.80q: got %d bytes, %.200s", rt[0], rt[1], body, len(got.Body), got.Body)
 			}
 		}
 	}
-	if n.count() != before {
+	if n.Count() != before {
 		t.Error("something changed")
 	}
 }
@@ -133,21 +131,21 @@ func TestHostileBodies(t *testing.T) {
 // that far, all other fields of the body must be valid.
 func TestNumbersThatDoNotFitAreRefused(t *testing.T) {
 	t.Parallel()
-	c := newClient(t, newServer(t, newNode(t)))
+	c := apitest.NewClient(t, apitest.NewServer(t, apitest.NewNode(t)))
 	met := 0
 	for _, rt := range bodyRoutes(t) {
-		d := document(t)
-		_, pointer := d.operation(rt[1], rt[0])
-		_, body := d.at(pointer + "/requestBody")
-		sample, number := d.sample(body + "/content/" + escape(jsonType) + "/schema")
+		d := apitest.Described(t)
+		_, pointer := d.Operation(rt[1], rt[0])
+		_, body := d.At(pointer + "/requestBody")
+		sample, number := sample(d, body+"/content/"+apitest.Escape(jsonType)+"/schema")
 		if !number {
 			continue
 		}
 		met++
 		for _, value := range []string{"1.0", "1e2", "1e300", "-1e300", "18446744073709551616", "-9223372036854775809"} {
 			text := strings.ReplaceAll(sample, aNumber, value)
-			if got := c.do(rt[0], rt[1], text); got.status >= 500 {
-				t.Errorf("%s %s %.200s: got %d %.200s", rt[0], rt[1], text, got.status, got.body)
+			if got := c.Do(rt[0], rt[1], text); got.Status >= 500 {
+				t.Errorf("%s %s %.200s: got %d %.200s", rt[0], rt[1], text, got.Status, got.Body)
 			}
 		}
 	}
@@ -161,10 +159,10 @@ const aNumber = "<number>"
 
 // sample returns a JSON value with all fields of a schema, and reports whether it has a
 // number.
-func (c *contract) sample(pointer string) (value string, number bool) {
-	schema, at := c.at(pointer)
+func sample(c *apitest.Description, pointer string) (value string, number bool) {
+	schema, at := c.At(pointer)
 	if _, ok := schema["anyOf"]; ok && schema["properties"] == nil {
-		return c.sample(at + "/anyOf/0")
+		return sample(c, at+"/anyOf/0")
 	}
 	if choice, _ := schema["enum"].([]any); len(choice) > 0 {
 		text, _ := json.Marshal(choice[0])
@@ -174,8 +172,8 @@ func (c *contract) sample(pointer string) (value string, number bool) {
 	switch {
 	case strings.Contains(kind, "object"):
 		var fields []string
-		for name := range asObj(schema["properties"]) {
-			field, has := c.sample(at + "/properties/" + escape(name))
+		for name := range apitest.AsObj(schema["properties"]) {
+			field, has := sample(c, at+"/properties/"+apitest.Escape(name))
 			number = number || has
 			fields = append(fields, fmt.Sprintf("%q:%s", name, field))
 		}
@@ -185,7 +183,7 @@ func (c *contract) sample(pointer string) (value string, number bool) {
 	case strings.Contains(kind, "boolean"):
 		return "true", false
 	case strings.Contains(kind, "array"):
-		item, has := c.sample(at + "/items")
+		item, has := sample(c, at+"/items")
 		return "[" + item + "]", has
 	}
 	return `"AAAA"`, false // also valid Base64
@@ -197,11 +195,11 @@ func TestManyPairsAreRefused(t *testing.T) {
 	for i := range 200 {
 		pairs[fmt.Sprint(i)] = "v"
 	}
-	c := newClient(t, newServer(t, newNode(t)))
-	got := c.do(http.MethodPost, "/v3/volumes", obj{"volume": obj{"size": 1, "metadata": pairs}})
-	wantStatus(t, got, http.StatusBadRequest)
-	if !strings.Contains(got.message(t), "200 entries, more than 128") {
-		t.Errorf("got %q", got.message(t))
+	c := apitest.NewClient(t, apitest.NewServer(t, apitest.NewNode(t)))
+	got := c.Do(http.MethodPost, "/v3/volumes", obj{"volume": obj{"size": 1, "metadata": pairs}})
+	apitest.WantStatus(t, got, http.StatusBadRequest)
+	if !strings.Contains(got.Message(t), "200 entries, more than 128") {
+		t.Errorf("got %q", got.Message(t))
 	}
 }
 
@@ -209,68 +207,68 @@ func TestManyPairsAreRefused(t *testing.T) {
 // names the field, its length and the limit.
 func TestALongConnectorIsRefused(t *testing.T) {
 	t.Parallel()
-	n := newNode(t)
-	c := newClient(t, newServer(t, n))
-	id := createVolume(t, c, obj{"size": 1})
-	n.work(t)
-	a := c.do(http.MethodPost, "/v3/attachments", obj{"attachment": obj{"volume_uuid": id}})
-	wantStatus(t, a, http.StatusOK)
-	at, _ := a.at(t, "attachment", "id").(string)
-	before := n.count()
+	n := apitest.NewNode(t)
+	c := apitest.NewClient(t, apitest.NewServer(t, n))
+	id := apitest.CreateVolume(t, c, obj{"size": 1})
+	n.Work(t)
+	a := c.Do(http.MethodPost, "/v3/attachments", obj{"attachment": obj{"volume_uuid": id}})
+	apitest.WantStatus(t, a, http.StatusOK)
+	at, _ := a.At(t, "attachment", "id").(string)
+	before := n.Count()
 	for _, field := range []string{"host", "mountpoint", "mode"} {
 		connector := obj{field: strings.Repeat("A", 90_000)}
-		for _, got := range []answer{
-			c.do(http.MethodPut, "/v3/attachments/"+at, obj{"attachment": obj{"connector": connector}}),
-			c.do(http.MethodPost, "/v3/attachments", obj{"attachment": obj{"volume_uuid": id, "connector": connector}}),
+		for _, got := range []apitest.Answer{
+			c.Do(http.MethodPut, "/v3/attachments/"+at, obj{"attachment": obj{"connector": connector}}),
+			c.Do(http.MethodPost, "/v3/attachments", obj{"attachment": obj{"volume_uuid": id, "connector": connector}}),
 		} {
-			wantStatus(t, got, http.StatusBadRequest)
-			if want := "connector." + field + " has 90000 characters, more than 255."; !strings.Contains(got.message(t), want) {
-				t.Errorf("got %.300q, want %q", got.message(t), want)
+			apitest.WantStatus(t, got, http.StatusBadRequest)
+			if want := "connector." + field + " has 90000 characters, more than 255."; !strings.Contains(got.Message(t), want) {
+				t.Errorf("got %.300q, want %q", got.Message(t), want)
 			}
 		}
 	}
-	if n.count() != before {
+	if n.Count() != before {
 		t.Error("something changed")
 	}
 }
 
 func TestABodyOfAnotherTypeIsToldWhatIsAllowed(t *testing.T) {
 	t.Parallel()
-	c := newClient(t, newServer(t, newNode(t))).with("Content-Type", "application/x-www-form-urlencoded")
-	got := c.do(http.MethodPost, "/v1/failovers", obj{"cluster": clusterAA, "backend_id": "site-b"})
-	wantStatus(t, got, http.StatusUnsupportedMediaType)
-	if field := got.at(t, "field"); field != "Content-Type" {
-		t.Errorf("field %v, want Content-Type: %s", field, got.body)
+	c := apitest.NewClient(t, apitest.NewServer(t, apitest.NewNode(t))).With("Content-Type", "application/x-www-form-urlencoded")
+	got := c.Do(http.MethodPost, "/v1/failovers", obj{"cluster": apitest.ClusterAA, "backend_id": "site-b"})
+	apitest.WantStatus(t, got, http.StatusUnsupportedMediaType)
+	if field := got.At(t, "field"); field != "Content-Type" {
+		t.Errorf("field %v, want Content-Type: %s", field, got.Body)
 	}
-	if !strings.Contains(string(got.body), "application/json") {
-		t.Errorf("got %s, want it to name application/json", got.body)
+	if !strings.Contains(string(got.Body), "application/json") {
+		t.Errorf("got %s, want it to name application/json", got.Body)
 	}
 }
 
 func TestHostilePathsAndHeaders(t *testing.T) {
 	t.Parallel()
-	n := newNode(t)
-	s := newServer(t, n)
-	before := n.count()
+	n := apitest.NewNode(t)
+	s := apitest.NewServer(t, n)
+	before := n.Count()
 	for _, path := range []string{
 		"/v3//volumes", "/v3/../v1/status", "/v3/%00/volumes", "/v3/volumes/%2e%2e", "/v3/volumes/%ff", "/v3/---/volumes", "/v3/volumes?limit=%zz",
 		"/v3/clusters?;a=b", "/v3/clusters?" + strings.Repeat("a=b&", 1000), "/v1/failovers/%20", "/v1/clusters/..", "//", "/v3/volumes/detail/x",
 	} {
-		if got := newClient(t, s).do(http.MethodGet, path, nil); got.status >= 500 {
-			t.Errorf("%s: got %d %s", path, got.status, got.body)
+		if got := apitest.NewClient(t, s).Do(http.MethodGet, path, nil); got.Status >= 500 {
+			t.Errorf("%s: got %d %s", path, got.Status, got.Body)
 		}
 	}
 	for _, value := range []string{"volume", "volume 3.", "volume .3", "volume 3.99999999999999999999", "volume ٣.٧", "volume 3.26 x", ",,,", strings.Repeat("volume 3.1,", 1000)} {
-		if got := newClient(t, s).with("OpenStack-API-Version", value).do(http.MethodGet, "/v3/volumes", nil); got.status >= 500 {
-			t.Errorf("version %.40q: got %d %s", value, got.status, got.body)
+		if got := apitest.NewClient(t, s).With("OpenStack-API-Version", value).Do(http.MethodGet, "/v3/volumes", nil); got.Status >= 500 {
+			t.Errorf("version %.40q: got %d %s", value, got.Status, got.Body)
 		}
 	}
 	for _, token := range []string{":", "::", "a:b:c", strings.Repeat("x", 10_000), "\x00:\x00"} {
-		if got := newClient(t, s).with("X-Auth-Token", token).do(http.MethodGet, "/v3/volumes", nil); got.status >= 500 {
-			t.Errorf("token %.40q: got %d %s", token, got.status, got.body)
+		if got := apitest.NewClient(t, s).With("X-Auth-Token", token).Do(http.MethodGet, "/v3/volumes", nil); got.Status >= 500 {
+			t.Errorf("token %.40q: got %d %s", token, got.Status, got.Body)
 		}
 	}
-	if n.count() != before {
+	if n.Count() != before {
 		t.Error("something changed")
 	}
 }
@@ -289,20 +287,20 @@ func FuzzBodies(f *testing.F) {
 	f.Add(at("/v1/failovers"), []byte(`{"host": "vol1@aa", "backend_id": "default", "mode": "planned"}`))
 	f.Add(at("/v3/volumes"), []byte(`{"volume": {"size": 1, "metadata": {"a": "\ud83d\ude00"}}}`))
 	f.Fuzz(func(t *testing.T, route uint8, body []byte) {
-		n := newNode(t)
+		n := apitest.NewNode(t)
 		rt := routes[int(route)%len(routes)]
-		before := n.state.Index()
-		got := newClient(t, newServer(t, n)).do(rt[0], rt[1], string(body))
-		if got.status >= 500 {
-			t.Fatalf("%s %s: got %d %s", rt[0], rt[1], got.status, got.body)
+		before := n.State.Index()
+		got := apitest.NewClient(t, apitest.NewServer(t, n)).Do(rt[0], rt[1], string(body))
+		if got.Status >= 500 {
+			t.Fatalf("%s %s: got %d %s", rt[0], rt[1], got.Status, got.Body)
 		}
-		if got.status >= 400 && (!json.Valid(got.body) || got.message(t) == "") {
-			t.Fatalf("%s %s: got %d %q", rt[0], rt[1], got.status, got.body)
+		if got.Status >= 400 && (!json.Valid(got.Body) || got.Message(t) == "") {
+			t.Fatalf("%s %s: got %d %q", rt[0], rt[1], got.Status, got.Body)
 		}
 		var unfinished bool
-		n.View(func(s *fsm.State) { _, unfinished = s.Unfinished(clusterAA) })
-		if got.status >= 400 && unfinished {
-			t.Fatalf("%s %s: refused with %d after %d, and a failover runs", rt[0], rt[1], got.status, before)
+		n.View(func(s *fsm.State) { _, unfinished = s.Unfinished(apitest.ClusterAA) })
+		if got.Status >= 400 && unfinished {
+			t.Fatalf("%s %s: refused with %d after %d, and a failover runs", rt[0], rt[1], got.Status, before)
 		}
 	})
 }

@@ -16,6 +16,7 @@ import (
 	"time"
 
 	"github.com/lockstep-storage/lockstep/api"
+	"github.com/lockstep-storage/lockstep/api/internal/apitest"
 	"github.com/lockstep-storage/lockstep/fsm"
 )
 
@@ -26,10 +27,10 @@ func TestHostileWire(t *testing.T) {
 	const post = "POST /v3/volumes HTTP/1.1\r\nHost: x\r\nX-Auth-Token: admin:p\r\n"
 	const look = "GET /v3/volumes HTTP/1.1\r\nHost: x\r\nX-Auth-Token: admin:p\r\n"
 	const body = `{"volume": {"size": 1}}`
-	n := newNode(t)
-	address, _ := listen(t, newServer(t, n, func(c *api.Config) { c.RequestTimeout = 300 * time.Millisecond }))
+	n := apitest.NewNode(t)
+	address, _ := apitest.Listen(t, apitest.NewServer(t, n, func(c *api.Config) { c.RequestTimeout = 300 * time.Millisecond }))
 	address = strings.TrimPrefix(address, "http://")
-	before := n.count()
+	before := n.Count()
 	for name, request := range map[string]string{
 		"a body that does not come":      post + "Content-Length: 23\r\n\r\n",
 		"an unexpected body":             look + "Content-Length: 23\r\n\r\n",
@@ -80,10 +81,10 @@ func TestHostileWire(t *testing.T) {
 			}
 		})
 	}
-	if n.count() != before {
+	if n.Count() != before {
 		t.Error("something changed")
 	}
-	if status, _ := get(t, "http://"+address+"/livez"); status != http.StatusOK {
+	if status, _ := apitest.Get(t, "http://"+address+"/livez"); status != http.StatusOK {
 		t.Errorf("the server answers %d", status)
 	}
 }
@@ -136,10 +137,10 @@ func FuzzQueries(f *testing.F) {
 	f.Add(at("/healthcheck"), "", "", "text/plain;q=2, */*;q=x, application/json", "")
 	f.Add(at("/v1/clusters"), "consistency=stale", "", "", "")
 	f.Fuzz(func(t *testing.T, route uint8, query, version, accept, token string) {
-		n := newNode(t)
-		h := newServer(t, n).Handler() // the document does not list unknown parameters
-		n.do(t, fsm.CreateVolume{Volume: fsm.Volume{ID: ourVolume, ProjectID: ourProject, Size: 1, Cluster: clusterAA, Host: "vol1@aa"}})
-		before := n.count()
+		n := apitest.NewNode(t)
+		h := apitest.NewServer(t, n).Handler() // the document does not list unknown parameters
+		n.Do(t, fsm.CreateVolume{Volume: fsm.Volume{ID: ourVolume, ProjectID: apitest.Project, Size: 1, Cluster: apitest.ClusterAA, Host: "vol1@aa"}})
+		before := n.Count()
 		r := httptest.NewRequestWithContext(t.Context(), http.MethodGet, routes[int(route)%len(routes)], nil)
 		r.URL.RawQuery = query
 		for name, value := range map[string]string{"Openstack-Api-Version": version, "Accept": accept, "X-Auth-Token": token, "If-None-Match": accept, "Idempotency-Key": token} {
@@ -152,7 +153,7 @@ func FuzzQueries(f *testing.F) {
 		if w.Code >= 500 {
 			t.Errorf("GET %s?%s: got %d %s", r.URL.Path, query, w.Code, w.Body)
 		}
-		if n.count() != before {
+		if n.Count() != before {
 			t.Errorf("GET %s?%s changed something", r.URL.Path, query)
 		}
 	})
@@ -161,13 +162,10 @@ func FuzzQueries(f *testing.F) {
 // queryRoutes returns the paths of all read operations.
 func queryRoutes(tb testing.TB) (paths []string) {
 	tb.Helper()
-	c, err := described()
-	if err != nil {
-		tb.Fatal(err)
-	}
-	fill := strings.NewReplacer("{id}", ourVolume, "{key}", "k", "{project}", ourProject, "{project_id}", ourProject, "{class}", "default",
-		"{name}", url.PathEscape(clusterAA), "{alias}", "os-services", "{host}", "vol1@aa")
-	for at := range c.operations() {
+	c := apitest.Described(tb)
+	fill := strings.NewReplacer("{id}", ourVolume, "{key}", "k", "{project}", apitest.Project, "{project_id}", apitest.Project, "{class}", "default",
+		"{name}", url.PathEscape(apitest.ClusterAA), "{alias}", "os-services", "{host}", "vol1@aa")
+	for at := range c.Operations() {
 		method, path, _ := strings.Cut(at, " ")
 		if method == http.MethodGet && path != "/v1/events" { // a stream that never ends
 			paths = append(paths, fill.Replace(path))

@@ -5,55 +5,57 @@ import (
 	"cmp"
 	"context"
 	"net/http"
+	"strings"
 	"testing"
 
 	"github.com/lockstep-storage/lockstep/api"
+	"github.com/lockstep-storage/lockstep/api/internal/apitest"
 	"github.com/lockstep-storage/lockstep/fsm"
 )
 
 // try is a request that is sent twice with one key.
 type try struct {
-	before    func(t *testing.T, n *fakeNode, c *client) (path string) // empty: path
+	before    func(t *testing.T, n *apitest.Node, c *apitest.Client) (path string) // empty: path
 	method    string
 	path      string
 	body      any
-	meanwhile func(t *testing.T, n *fakeNode, c *client)
+	meanwhile func(t *testing.T, n *apitest.Node, c *apitest.Client)
 	want      int // of both answers
 	id        []any
 }
 
 // made creates a record and returns the path to it.
-func made(noun, one string, body any, suffix string) func(*testing.T, *fakeNode, *client) string {
-	return func(t *testing.T, n *fakeNode, c *client) string {
+func made(noun, one string, body any, suffix string) func(*testing.T, *apitest.Node, *apitest.Client) string {
+	return func(t *testing.T, n *apitest.Node, c *apitest.Client) string {
 		t.Helper()
-		got := c.do(http.MethodPost, "/v3/"+noun, body)
-		if got.status >= http.StatusBadRequest {
-			t.Fatalf("create %s: %d %s", one, got.status, got.body)
+		got := c.Do(http.MethodPost, "/v3/"+noun, body)
+		if got.Status >= http.StatusBadRequest {
+			t.Fatalf("create %s: %d %s", one, got.Status, got.Body)
 		}
-		id, _ := got.at(t, one, "id").(string)
-		n.work(t)
+		id, _ := got.At(t, one, "id").(string)
+		n.Work(t)
 		return "/v3/" + noun + "/" + id + suffix
 	}
 }
 
-func frozen(t *testing.T, n *fakeNode, _ *client) {
+func frozen(t *testing.T, n *apitest.Node, _ *apitest.Client) {
 	t.Helper()
-	n.do(t, fsm.SetFrozen{Cluster: clusterAA, Frozen: true}, fsm.SetClusterDisabled{Cluster: clusterAA, Disabled: true})
+	n.Do(t, fsm.SetFrozen{Cluster: apitest.ClusterAA, Frozen: true}, fsm.SetClusterDisabled{Cluster: apitest.ClusterAA, Disabled: true})
 }
 
-func worked(t *testing.T, n *fakeNode, _ *client) {
+func worked(t *testing.T, n *apitest.Node, _ *apitest.Client) {
 	t.Helper()
-	n.work(t)
+	n.Work(t)
 }
 
 // gone deletes every volume and snapshot.
-func gone(t *testing.T, n *fakeNode, _ *client) {
+func gone(t *testing.T, n *apitest.Node, _ *apitest.Client) {
 	t.Helper()
-	n.work(t)
+	n.Work(t)
 	for v := range n.Known().Volumes(0) {
-		n.do(t, fsm.DeleteVolume{ID: v.ID, Cascade: true})
+		n.Do(t, fsm.DeleteVolume{ID: v.ID, Cascade: true})
 	}
-	n.work(t)
+	n.Work(t)
 }
 
 // A retry of a successful request gets the original answer, whatever has changed since.
@@ -62,7 +64,7 @@ func TestARepeatIsAnsweredAsItWas(t *testing.T) {
 	volume, size2 := obj{"volume": obj{"size": 1}}, obj{"os-extend": obj{"new_size": 2}}
 	aVolume := made("volumes", "volume", volume, "")
 	onVolume := made("volumes", "volume", volume, "/action")
-	snapshotOf := func(t *testing.T, n *fakeNode, c *client) string {
+	snapshotOf := func(t *testing.T, n *apitest.Node, c *apitest.Client) string {
 		t.Helper()
 		path := aVolume(t, n, c)
 		return made("snapshots", "snapshot", obj{"snapshot": obj{"volume_id": path[len("/v3/volumes/"):]}}, "")(t, n, c)
@@ -82,36 +84,36 @@ func TestARepeatIsAnsweredAsItWas(t *testing.T) {
 		"a freeze":                              {method: http.MethodPut, path: "/v3/os-services/freeze", body: obj{"host": "vol1@aa"}, want: 200},
 		"a failover of Cinder, then it is over": {
 			method: http.MethodPut, path: "/v3/os-services/failover", body: obj{"host": "vol1@aa", "backend_id": "site-b"},
-			meanwhile: func(t *testing.T, n *fakeNode, _ *client) { t.Helper(); n.finish(t, ""); frozen(t, n, nil) }, want: 202,
+			meanwhile: func(t *testing.T, n *apitest.Node, _ *apitest.Client) { t.Helper(); n.Finish(t, ""); frozen(t, n, nil) }, want: 202,
 		},
 		"a failover, then it is over": {
-			method: http.MethodPost, path: "/v1/failovers", body: obj{"cluster": clusterAA, "backend_id": "site-b"},
-			meanwhile: func(t *testing.T, n *fakeNode, _ *client) { t.Helper(); n.finish(t, "") }, want: 202, id: []any{"id"},
+			method: http.MethodPost, path: "/v1/failovers", body: obj{"cluster": apitest.ClusterAA, "backend_id": "site-b"},
+			meanwhile: func(t *testing.T, n *apitest.Node, _ *apitest.Client) { t.Helper(); n.Finish(t, "") }, want: 202, id: []any{"id"},
 		},
 		"a node removed, then it is back": {
 			before: registered("spare", "/v1/peers/spare"), method: http.MethodDelete, want: 204,
-			meanwhile: func(t *testing.T, n *fakeNode, c *client) { t.Helper(); registered("spare", "")(t, n, c) },
+			meanwhile: func(t *testing.T, n *apitest.Node, c *apitest.Client) { t.Helper(); registered("spare", "")(t, n, c) },
 		},
 		"a node removed before it registered, then it is back": {
-			before: func(t *testing.T, n *fakeNode, _ *client) string {
+			before: func(t *testing.T, n *apitest.Node, _ *apitest.Client) string {
 				t.Helper()
-				n.do(t, fsm.FinalizeFormat{Format: fsm.Format})
+				n.Do(t, fsm.FinalizeFormat{Format: fsm.Format})
 				return "/v1/peers/spare"
 			}, method: http.MethodDelete, want: 204,
-			meanwhile: func(t *testing.T, n *fakeNode, c *client) { t.Helper(); registered("spare", "")(t, n, c) },
+			meanwhile: func(t *testing.T, n *apitest.Node, c *apitest.Client) { t.Helper(); registered("spare", "")(t, n, c) },
 		},
 		"a vote taken, then given back": {
 			before: registered("vol2", "/v1/peers/vol2/demote"), method: http.MethodPost, want: 204,
-			meanwhile: func(t *testing.T, n *fakeNode, _ *client) {
+			meanwhile: func(t *testing.T, n *apitest.Node, _ *apitest.Client) {
 				t.Helper()
-				n.do(t, fsm.SetVote{Node: "vol2", Vote: fsm.VotePreferred})
+				n.Do(t, fsm.SetVote{Node: "vol2", Vote: fsm.VotePreferred})
 			},
 		},
 		"a service removed, then it is back": {
 			method: http.MethodDelete, path: "/v1/services/solo@bb", want: 204,
-			meanwhile: func(t *testing.T, n *fakeNode, _ *client) {
+			meanwhile: func(t *testing.T, n *apitest.Node, _ *apitest.Client) {
 				t.Helper()
-				n.do(t, fsm.RegisterService{Host: "solo@bb", Node: "solo"})
+				n.Do(t, fsm.RegisterService{Host: "solo@bb", Node: "solo"})
 			},
 		},
 		"an item of metadata deleted": {
@@ -120,27 +122,27 @@ func TestARepeatIsAnsweredAsItWas(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			n := newNode(t)
-			c := newClient(t, newServer(t, n))
+			n := apitest.NewNode(t)
+			c := apitest.NewClient(t, apitest.NewServer(t, n))
 			if r.before != nil {
 				r.path = r.before(t, n, c)
 			}
-			keyed := c.with("Idempotency-Key", "one")
-			first := keyed.do(r.method, r.path, r.body)
-			wantStatus(t, first, r.want)
+			keyed := c.With("Idempotency-Key", "one")
+			first := keyed.Do(r.method, r.path, r.body)
+			apitest.WantStatus(t, first, r.want)
 			if r.meanwhile != nil {
 				r.meanwhile(t, n, c)
 			}
-			before := n.count()
-			again := keyed.do(r.method, r.path, r.body)
-			wantStatus(t, again, r.want)
-			if n.count() != before {
+			before := n.Count()
+			again := keyed.Do(r.method, r.path, r.body)
+			apitest.WantStatus(t, again, r.want)
+			if n.Count() != before {
 				t.Error("the repeat was proposed again")
 			}
-			if r.id != nil && first.at(t, r.id...) != again.at(t, r.id...) {
-				t.Errorf("got %s, then %s", first.body, again.body)
+			if r.id != nil && first.At(t, r.id...) != again.At(t, r.id...) {
+				t.Errorf("got %s, then %s", first.Body, again.Body)
 			}
-			if first.header.Get("X-Lockstep-Failover-Id") != again.header.Get("X-Lockstep-Failover-Id") {
+			if first.Header.Get("X-Lockstep-Failover-Id") != again.Header.Get("X-Lockstep-Failover-Id") {
 				t.Error("the repeat names another failover")
 			}
 		})
@@ -148,10 +150,10 @@ func TestARepeatIsAnsweredAsItWas(t *testing.T) {
 }
 
 // registered returns a preparation that registers a node, and the path of the request.
-func registered(node, path string) func(*testing.T, *fakeNode, *client) string {
-	return func(t *testing.T, n *fakeNode, _ *client) string {
+func registered(node, path string) func(*testing.T, *apitest.Node, *apitest.Client) string {
+	return func(t *testing.T, n *apitest.Node, _ *apitest.Client) string {
 		t.Helper()
-		n.do(t, fsm.RegisterNode{Node: fsm.Node{ID: node, Raft: node, API: "http://" + node, Format: fsm.Format}})
+		n.Do(t, fsm.RegisterNode{Node: fsm.Node{ID: node, Raft: node, API: "http://" + node, Format: fsm.Format}})
 		return path
 	}
 }
@@ -160,22 +162,22 @@ func registered(node, path string) func(*testing.T, *fakeNode, *client) string {
 // return the same attachment.
 func TestARepeatedAttachment(t *testing.T) {
 	t.Parallel()
-	n := newNode(t)
-	c := newClient(t, newServer(t, n))
+	n := apitest.NewNode(t)
+	c := apitest.NewClient(t, apitest.NewServer(t, n))
 	path := made("volumes", "volume", obj{"volume": obj{"size": 1}}, "")(t, n, c)
-	body := obj{"attachment": obj{"volume_uuid": path[len("/v3/volumes/"):], "instance_uuid": project, "connector": obj{"host": "h"}}}
-	keyed := c.with("Idempotency-Key", "one")
-	first := keyed.do(http.MethodPost, "/v3/attachments", body)
-	wantStatus(t, first, http.StatusOK)
-	again := keyed.do(http.MethodPost, "/v3/attachments", body)
-	wantStatus(t, again, http.StatusOK)
-	id, _ := first.at(t, "attachment", "id").(string)
-	if again.at(t, "attachment", "id") != id {
-		t.Errorf("got %s, then %s", first.body, again.body)
+	body := obj{"attachment": obj{"volume_uuid": path[len("/v3/volumes/"):], "instance_uuid": apitest.Project, "connector": obj{"host": "h"}}}
+	keyed := c.With("Idempotency-Key", "one")
+	first := keyed.Do(http.MethodPost, "/v3/attachments", body)
+	apitest.WantStatus(t, first, http.StatusOK)
+	again := keyed.Do(http.MethodPost, "/v3/attachments", body)
+	apitest.WantStatus(t, again, http.StatusOK)
+	id, _ := first.At(t, "attachment", "id").(string)
+	if again.At(t, "attachment", "id") != id {
+		t.Errorf("got %s, then %s", first.Body, again.Body)
 	}
-	drop := c.with("Idempotency-Key", "two")
+	drop := c.With("Idempotency-Key", "two")
 	for range 2 {
-		wantStatus(t, drop.do(http.MethodDelete, "/v3/attachments/"+id, nil), http.StatusOK)
+		apitest.WantStatus(t, drop.Do(http.MethodDelete, "/v3/attachments/"+id, nil), http.StatusOK)
 	}
 }
 
@@ -183,55 +185,59 @@ func TestARepeatedAttachment(t *testing.T) {
 // project, path or query. The rejected request changes nothing and reveals nothing.
 func TestAKeyOfAnotherRequest(t *testing.T) {
 	t.Parallel()
-	n := newNode(t)
-	c := newClient(t, newServer(t, n)).with("Idempotency-Key", "one")
+	n := apitest.NewNode(t)
+	c := apitest.NewClient(t, apitest.NewServer(t, n)).With("Idempotency-Key", "one")
 	body := obj{"volume": obj{"size": 1, "name": "mine"}}
-	first := c.do(http.MethodPost, "/v3/volumes", body)
-	wantStatus(t, first, http.StatusAccepted)
-	id, _ := first.at(t, "volume", "id").(string)
-	before := n.count()
-	for name, again := range map[string]func() answer{
-		"another body":    func() answer { return c.do(http.MethodPost, "/v3/volumes", obj{"volume": obj{"size": 2}}) },
-		"another user":    func() answer { return c.with("X-Auth-Token", "bob:"+project).do(http.MethodPost, "/v3/volumes", body) },
-		"another project": func() answer { return c.with("X-Auth-Token", "admin:other").do(http.MethodPost, "/v3/volumes", body) },
-		"another path":    func() answer { return c.do(http.MethodPost, "/v3/types", obj{"volume_type": obj{"name": "t"}}) },
-		"another method":  func() answer { return c.do(http.MethodDelete, "/v3/types/x", nil) },
-		"another query":   func() answer { return c.do(http.MethodPost, "/v3/volumes?a=b", body) },
-		"of /v1": func() answer {
-			return c.do(http.MethodPost, "/v1/failovers", obj{"cluster": clusterAA, "backend_id": "site-b"})
+	first := c.Do(http.MethodPost, "/v3/volumes", body)
+	apitest.WantStatus(t, first, http.StatusAccepted)
+	id, _ := first.At(t, "volume", "id").(string)
+	before := n.Count()
+	for name, again := range map[string]func() apitest.Answer{
+		"another body": func() apitest.Answer { return c.Do(http.MethodPost, "/v3/volumes", obj{"volume": obj{"size": 2}}) },
+		"another user": func() apitest.Answer {
+			return c.With("X-Auth-Token", "bob:"+apitest.Project).Do(http.MethodPost, "/v3/volumes", body)
+		},
+		"another project": func() apitest.Answer {
+			return c.With("X-Auth-Token", "admin:other").Do(http.MethodPost, "/v3/volumes", body)
+		},
+		"another path":   func() apitest.Answer { return c.Do(http.MethodPost, "/v3/types", obj{"volume_type": obj{"name": "t"}}) },
+		"another method": func() apitest.Answer { return c.Do(http.MethodDelete, "/v3/types/x", nil) },
+		"another query":  func() apitest.Answer { return c.Do(http.MethodPost, "/v3/volumes?a=b", body) },
+		"of /v1": func() apitest.Answer {
+			return c.Do(http.MethodPost, "/v1/failovers", obj{"cluster": apitest.ClusterAA, "backend_id": "site-b"})
 		},
 	} {
 		got := again()
-		if got.status != http.StatusConflict {
-			t.Errorf("%s: got %d %s, want 409", name, got.status, got.body)
+		if got.Status != http.StatusConflict {
+			t.Errorf("%s: got %d %s, want 409", name, got.Status, got.Body)
 		}
-		if bytes.Contains(got.body, []byte(id)) {
-			t.Errorf("%s: the answer tells of the first request: %s", name, got.body)
+		if bytes.Contains(got.Body, []byte(id)) {
+			t.Errorf("%s: the answer tells of the first request: %s", name, got.Body)
 		}
 	}
-	if n.count() != before {
+	if n.Count() != before {
 		t.Error("something was proposed")
 	}
-	got := c.do(http.MethodPost, "/v1/failovers", obj{"cluster": clusterAA, "backend_id": "site-b"})
-	if got.at(t, "code") != "key_reused" || got.at(t, "field") != "Idempotency-Key" {
-		t.Errorf("got %s", got.body)
+	got := c.Do(http.MethodPost, "/v1/failovers", obj{"cluster": apitest.ClusterAA, "backend_id": "site-b"})
+	if got.At(t, "code") != "key_reused" || got.At(t, "field") != "Idempotency-Key" {
+		t.Errorf("got %s", got.Body)
 	}
-	wantStatus(t, c.do(http.MethodPost, "/v3/volumes", body), http.StatusAccepted)
+	apitest.WantStatus(t, c.Do(http.MethodPost, "/v3/volumes", body), http.StatusAccepted)
 }
 
 // Two requests race for a key on different nodes, and neither node has seen the other
 // request. The log must decide.
 func TestTwoRequestsRaceForAKey(t *testing.T) {
 	t.Parallel()
-	n := newNode(t)
-	c := newClient(t, newServer(t, n)).with("Idempotency-Key", "one")
-	var second answer
-	n.beforePropose = func() {
-		second = c.do(http.MethodPut, "/v3/os-quota-sets/p", obj{"quota_set": obj{"volumes": 2}})
+	n := apitest.NewNode(t)
+	c := apitest.NewClient(t, apitest.NewServer(t, n)).With("Idempotency-Key", "one")
+	var second apitest.Answer
+	n.BeforePropose = func() {
+		second = c.Do(http.MethodPut, "/v3/os-quota-sets/p", obj{"quota_set": obj{"volumes": 2}})
 	}
-	first := c.do(http.MethodPut, "/v3/os-quota-sets/p", obj{"quota_set": obj{"volumes": 1}})
-	wantStatus(t, second, http.StatusOK)
-	wantStatus(t, first, http.StatusConflict)
+	first := c.Do(http.MethodPut, "/v3/os-quota-sets/p", obj{"quota_set": obj{"volumes": 1}})
+	apitest.WantStatus(t, second, http.StatusOK)
+	apitest.WantStatus(t, first, http.StatusConflict)
 	q, _ := n.Known().Quota("p")
 	if most, _ := q.Limit(fsm.ResourceVolumes); most != 2 {
 		t.Errorf("the limit is %d, want 2", most)
@@ -241,47 +247,47 @@ func TestTwoRequestsRaceForAKey(t *testing.T) {
 // After a refusal the client may use the same key again, because nothing was done.
 func TestARefusedRequestMayBeRepeated(t *testing.T) {
 	t.Parallel()
-	n := newNode(t)
-	c := newClient(t, newServer(t, n)).with("Idempotency-Key", "one")
+	n := apitest.NewNode(t)
+	c := apitest.NewClient(t, apitest.NewServer(t, n)).With("Idempotency-Key", "one")
 	body := obj{"volume": obj{"size": 1}}
-	n.do(t, fsm.SetClusterDisabled{Cluster: clusterAA, Disabled: true}, fsm.SetServiceDisabled{Host: "solo@bb", Disabled: true})
-	wantStatus(t, c.do(http.MethodPost, "/v3/volumes", body), http.StatusBadRequest)
-	n.do(t, fsm.SetClusterDisabled{Cluster: clusterAA})
-	wantStatus(t, c.do(http.MethodPost, "/v3/volumes", body), http.StatusAccepted)
+	n.Do(t, fsm.SetClusterDisabled{Cluster: apitest.ClusterAA, Disabled: true}, fsm.SetServiceDisabled{Host: "solo@bb", Disabled: true})
+	apitest.WantStatus(t, c.Do(http.MethodPost, "/v3/volumes", body), http.StatusBadRequest)
+	n.Do(t, fsm.SetClusterDisabled{Cluster: apitest.ClusterAA})
+	apitest.WantStatus(t, c.Do(http.MethodPost, "/v3/volumes", body), http.StatusAccepted)
 }
 
 // A retry of a successful request does not count against the write rate.
 func TestARepeatIsNotPaced(t *testing.T) {
 	t.Parallel()
-	n := newNode(t)
-	c := newClient(t, newServer(t, n, paced)).with("X-Auth-Token", "alice:aaaa")
-	keyed, body := c.with("Idempotency-Key", "one"), obj{"volume": obj{"size": 1}}
-	wantStatus(t, keyed.do(http.MethodPost, "/v3/volumes", body), http.StatusAccepted)
-	for c.do(http.MethodPost, "/v3/volumes", body).status != http.StatusTooManyRequests {
+	n := apitest.NewNode(t)
+	c := apitest.NewClient(t, apitest.NewServer(t, n, paced)).With("X-Auth-Token", "alice:aaaa")
+	keyed, body := c.With("Idempotency-Key", "one"), obj{"volume": obj{"size": 1}}
+	apitest.WantStatus(t, keyed.Do(http.MethodPost, "/v3/volumes", body), http.StatusAccepted)
+	for c.Do(http.MethodPost, "/v3/volumes", body).Status != http.StatusTooManyRequests {
 	}
 	for range 5 {
-		wantStatus(t, keyed.do(http.MethodPost, "/v3/volumes", body), http.StatusAccepted)
+		apitest.WantStatus(t, keyed.Do(http.MethodPost, "/v3/volumes", body), http.StatusAccepted)
 	}
 }
 
 // A node that lags behind must catch up before it rejects a retry.
 func TestARepeatAtANodeThatIsBehind(t *testing.T) {
 	t.Parallel()
-	n := newNode(t)
-	b := &behind{fakeNode: n}
-	c := newClient(t, newServer(t, n, paced, func(cfg *api.Config) { cfg.Node = b })).with("X-Auth-Token", "alice:aaaa")
+	n := apitest.NewNode(t)
+	b := &behind{Node: n}
+	c := apitest.NewClient(t, apitest.NewServer(t, n, paced, func(cfg *api.Config) { cfg.Node = b })).With("X-Auth-Token", "alice:aaaa")
 	old, body := n.Known(), obj{"volume": obj{"size": 1}}
-	keyed := c.with("Idempotency-Key", "one")
-	wantStatus(t, keyed.do(http.MethodPost, "/v3/volumes", body), http.StatusAccepted)
-	for c.do(http.MethodPost, "/v3/volumes", body).status != http.StatusTooManyRequests {
+	keyed := c.With("Idempotency-Key", "one")
+	apitest.WantStatus(t, keyed.Do(http.MethodPost, "/v3/volumes", body), http.StatusAccepted)
+	for c.Do(http.MethodPost, "/v3/volumes", body).Status != http.StatusTooManyRequests {
 	}
 	b.old = old
-	wantStatus(t, keyed.do(http.MethodPost, "/v3/volumes", body), http.StatusAccepted)
+	apitest.WantStatus(t, keyed.Do(http.MethodPost, "/v3/volumes", body), http.StatusAccepted)
 }
 
 // behind is a node that shows an old state until a request needs a fresh one.
 type behind struct {
-	*fakeNode
+	*apitest.Node
 
 	old *fsm.State
 }
@@ -291,14 +297,14 @@ func (b *behind) View(fn func(*fsm.State)) <-chan struct{} {
 		fn(b.old)
 		return nil
 	}
-	return b.fakeNode.View(fn)
+	return b.Node.View(fn)
 }
 
-func (b *behind) Known() *fsm.State { return cmp.Or(b.old, b.fakeNode.Known()) }
+func (b *behind) Known() *fsm.State { return cmp.Or(b.old, b.Node.Known()) }
 
 func (b *behind) Linearize(ctx context.Context) error {
 	b.old = nil
-	return b.fakeNode.Linearize(ctx)
+	return b.Node.Linearize(ctx)
 }
 
 // The driver may end its call before the node answers. A repeat meets that state for certain.
@@ -311,16 +317,56 @@ func TestCreationIsAnsweredAsItBegan(t *testing.T) {
 	} {
 		t.Run(path, func(t *testing.T) {
 			t.Parallel()
-			n := newNode(t)
-			c := newClient(t, newServer(t, n, finds, onlyAdmin))
+			n := apitest.NewNode(t)
+			c := apitest.NewClient(t, apitest.NewServer(t, n, apitest.Finds, apitest.OnlyAdmin))
 			volume := made("volumes", "volume", obj{"volume": obj{"size": 1}}, "")(t, n, c)[len("/v3/volumes/"):]
-			c = c.with("Idempotency-Key", "k").with("OpenStack-API-Version", "volume latest")
-			first := c.do(http.MethodPost, "/v3/"+path, body(volume))
-			wantStatus(t, first, http.StatusAccepted)
-			n.work(t)
-			if late := c.do(http.MethodPost, "/v3/"+path, body(volume)); string(late.body) != string(first.body) {
-				t.Errorf("after the driver's call: %s\nbefore it: %s", late.body, first.body)
+			c = c.With("Idempotency-Key", "k").With("OpenStack-API-Version", "volume latest")
+			first := c.Do(http.MethodPost, "/v3/"+path, body(volume))
+			apitest.WantStatus(t, first, http.StatusAccepted)
+			n.Work(t)
+			if late := c.Do(http.MethodPost, "/v3/"+path, body(volume)); string(late.Body) != string(first.Body) {
+				t.Errorf("after the driver's call: %s\nbefore it: %s", late.Body, first.Body)
 			}
 		})
 	}
+}
+
+func TestIdempotencyKey(t *testing.T) {
+	t.Parallel()
+	n := apitest.NewNode(t)
+	c := apitest.NewClient(t, apitest.NewServer(t, n)).With("Idempotency-Key", "one")
+	body := obj{"cluster": apitest.ClusterAA, "backend_id": "site-b"}
+	first := c.Do(http.MethodPost, "/v1/failovers", body)
+	apitest.WantStatus(t, first, http.StatusAccepted)
+	again := c.Do(http.MethodPost, "/v1/failovers", body)
+	apitest.WantStatus(t, again, http.StatusAccepted)
+	if first.At(t, "id") != again.At(t, "id") {
+		t.Errorf("got another failover: %v, then %v", first.At(t, "id"), again.At(t, "id"))
+	}
+	n.Finish(t, "")
+	late := c.Do(http.MethodPost, "/v1/failovers", body)
+	if late.At(t, "id") != first.At(t, "id") || late.At(t, "phase") != "done" {
+		t.Errorf("after the end: got %s", late.Body)
+	}
+	apitest.WantStatus(t, c.Do(http.MethodPost, "/v1/failovers", obj{"cluster": apitest.ClusterAA, "backend_id": "site-c"}), http.StatusConflict)
+	if other := c.With("Idempotency-Key", "two").Do(http.MethodPost, "/v1/failovers", obj{"cluster": apitest.ClusterAA, "backend_id": "site-c"}); other.At(t, "id") == first.At(t, "id") {
+		t.Error("another key gave the same failover")
+	}
+	apitest.WantStatus(t, c.With("Idempotency-Key", strings.Repeat("k", 300)).Do(http.MethodPost, "/v1/failovers", body), http.StatusBadRequest)
+}
+
+func TestIdempotentVolume(t *testing.T) {
+	t.Parallel()
+	n := apitest.NewNode(t)
+	local := "vol2@aa"
+	s := apitest.NewServer(t, n, func(cfg *api.Config) { cfg.Local = func(string) string { return local } })
+	c := apitest.NewClient(t, s).With("Idempotency-Key", "one")
+	first := c.Do(http.MethodPost, "/v3/volumes", obj{"volume": obj{"size": 1}})
+	local = "vol3@aa" // another node would place it elsewhere
+	again := c.Do(http.MethodPost, "/v3/volumes", obj{"volume": obj{"size": 1}})
+	apitest.WantStatus(t, again, http.StatusAccepted)
+	if first.At(t, "volume", "id") != again.At(t, "volume", "id") {
+		t.Errorf("got volumes %v and %v", first.At(t, "volume", "id"), again.At(t, "volume", "id"))
+	}
+	apitest.WantStatus(t, c.Do(http.MethodPost, "/v3/volumes", obj{"volume": obj{"size": 2}}), http.StatusConflict)
 }

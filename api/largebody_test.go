@@ -12,6 +12,8 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"github.com/lockstep-storage/lockstep/api/internal/apitest"
 )
 
 // The server refuses a body as soon as it knows that the body is too large, and does not wait
@@ -34,17 +36,17 @@ func TestLargeBody(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				n := newNode(t)
-				before, began := n.count(), time.Now()
-				status, text := askThroughPipe(t, newServer(t, n).Serve,
-					"POST "+tt.path+" HTTP/1.1\r\nHost: a\r\nX-Auth-Token: admin:"+project+"\r\n"+tt.framing+strings.Repeat("x", tt.sent))
+				n := apitest.NewNode(t)
+				before, began := n.Count(), time.Now()
+				status, text := askThroughPipe(t, apitest.NewServer(t, n).Serve,
+					"POST "+tt.path+" HTTP/1.1\r\nHost: a\r\nX-Auth-Token: admin:"+apitest.Project+"\r\n"+tt.framing+strings.Repeat("x", tt.sent))
 				if status != http.StatusRequestEntityTooLarge || !strings.Contains(text, fmt.Sprintf("at most %d bytes", tt.most)) {
 					t.Errorf("got %d %s", status, text)
 				}
 				if waited := time.Since(began); waited != 0 {
 					t.Errorf("the server waited %v before it answered", waited)
 				}
-				if n.count() != before {
+				if n.Count() != before {
 					t.Error("something changed")
 				}
 			})

@@ -15,6 +15,7 @@ import (
 
 	"github.com/lockstep-storage/lockstep/api"
 	"github.com/lockstep-storage/lockstep/api/auth"
+	"github.com/lockstep-storage/lockstep/api/internal/apitest"
 )
 
 // paced bounds the writes of projects, and has one administrator.
@@ -28,36 +29,36 @@ func paced(c *api.Config) {
 func TestAProjectThatWritesTooOften(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		n := newNode(t)
-		c := newClient(t, newServer(t, n, paced))
-		alice := c.with("X-Auth-Token", "alice:aaaa")
-		create := func(c *client) answer {
-			return c.do(http.MethodPost, "/v3/volumes", obj{"volume": obj{"size": 1}})
+		n := apitest.NewNode(t)
+		c := apitest.NewClient(t, apitest.NewServer(t, n, paced))
+		alice := c.With("X-Auth-Token", "alice:aaaa")
+		create := func(c *apitest.Client) apitest.Answer {
+			return c.Do(http.MethodPost, "/v3/volumes", obj{"volume": obj{"size": 1}})
 		}
 		for range 3 {
-			wantStatus(t, create(alice), http.StatusAccepted)
+			apitest.WantStatus(t, create(alice), http.StatusAccepted)
 		}
-		before := n.count()
+		before := n.Count()
 		for range 3 {
 			got := create(alice)
-			wantStatus(t, got, http.StatusTooManyRequests)
-			if got.at(t, "overLimit", "retryAfter") != "1" || got.header.Get("Retry-After") != "1" {
-				t.Errorf("got %s, Retry-After %q", got.body, got.header.Get("Retry-After"))
+			apitest.WantStatus(t, got, http.StatusTooManyRequests)
+			if got.At(t, "overLimit", "retryAfter") != "1" || got.Header.Get("Retry-After") != "1" {
+				t.Errorf("got %s, Retry-After %q", got.Body, got.Header.Get("Retry-After"))
 			}
 		}
-		if n.count() != before {
+		if n.Count() != before {
 			t.Error("something changed")
 		}
-		wantStatus(t, alice.do(http.MethodGet, "/v3/volumes", nil), http.StatusOK)
-		wantStatus(t, create(c.with("X-Auth-Token", "bob:bbbb")), http.StatusAccepted)
+		apitest.WantStatus(t, alice.Do(http.MethodGet, "/v3/volumes", nil), http.StatusOK)
+		apitest.WantStatus(t, create(c.With("X-Auth-Token", "bob:bbbb")), http.StatusAccepted)
 		for range 10 {
-			if got := create(c.with("X-Auth-Token", "root:cccc")); got.status == http.StatusTooManyRequests {
+			if got := create(c.With("X-Auth-Token", "root:cccc")); got.Status == http.StatusTooManyRequests {
 				t.Fatal("an administrator is paced")
 			}
 		}
 		time.Sleep(time.Second)
-		wantStatus(t, create(alice), http.StatusAccepted)
-		wantStatus(t, create(alice), http.StatusTooManyRequests)
+		apitest.WantStatus(t, create(alice), http.StatusAccepted)
+		apitest.WantStatus(t, create(alice), http.StatusTooManyRequests)
 	})
 }
 
@@ -66,15 +67,15 @@ func TestAProjectThatWritesTooOften(t *testing.T) {
 func TestNodesAreNotPaced(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		n := newNode(t)
-		n.answer = func(_ string, body []byte) ([]byte, error) { return body, nil }
-		h := newServer(t, n, paced).Handler()
+		n := apitest.NewNode(t)
+		n.OnAnswer = func(_ string, body []byte) ([]byte, error) { return body, nil }
+		h := apitest.NewServer(t, n, paced).Handler()
 		rest, none := make(chan struct{}), make(chan struct{})
 		close(none)
 		ask := func(node string) int {
 			body := &slowBody{sent: 1, rest: none}
 			r := httptest.NewRequestWithContext(t.Context(), http.MethodPost, "/internal/v1/echo", body)
-			r.Header.Set("X-Lockstep-Deployment", deployment)
+			r.Header.Set("X-Lockstep-Deployment", apitest.Deployment)
 			if node == "" {
 				r.Header.Set("Idempotency-Key", "k")
 				defer func() {
@@ -130,7 +131,7 @@ func floodWithBodies(t *testing.T, h http.Handler, all *sync.WaitGroup, rest <-c
 func TestBodiesOfOthersDoNotHoldUpAnOperator(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		h := newServer(t, newNode(t), paced).Handler()
+		h := apitest.NewServer(t, apitest.NewNode(t), paced).Handler()
 		rest := make(chan struct{})
 		var all sync.WaitGroup
 		floodWithBodies(t, h, &all, rest, "alice")
@@ -168,7 +169,7 @@ func (b *slowBody) Read(p []byte) (int, error) {
 func TestBodiesUnderWayAreBounded(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		h := newServer(t, newNode(t)).Handler()
+		h := apitest.NewServer(t, apitest.NewNode(t)).Handler()
 		rest := make(chan struct{})
 		var all sync.WaitGroup
 		var mu sync.Mutex
@@ -209,7 +210,7 @@ func TestBodiesUnderWayAreBounded(t *testing.T) {
 func TestEventStreamsOfOneCallerAreBounded(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		h := newServer(t, newNode(t)).Handler()
+		h := apitest.NewServer(t, apitest.NewNode(t)).Handler()
 		ask := func(ctx context.Context, user string) int {
 			r := httptest.NewRequestWithContext(ctx, http.MethodGet, "/v1/events", nil)
 			r.Header.Set("X-Auth-Token", user+":aaaa")
@@ -253,7 +254,7 @@ func TestChecksOfInventedTokensAreBoundedByAddress(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		h := newServer(t, newNode(t), func(c *api.Config) { c.Authenticator = keystone }).Handler()
+		h := apitest.NewServer(t, apitest.NewNode(t), func(c *api.Config) { c.Authenticator = keystone }).Handler()
 		var answered atomic.Int64
 		var all sync.WaitGroup
 		ask := func(from, token string) {
@@ -295,7 +296,7 @@ func (byToken) Challenge() string { return "Bearer" }
 func TestRequestsUnderWayAreBounded(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		h := newServer(t, newNode(t), func(c *api.Config) { c.Authenticator, c.Connections = byToken{}, 80 }).Handler()
+		h := apitest.NewServer(t, apitest.NewNode(t), func(c *api.Config) { c.Authenticator, c.Connections = byToken{}, 80 }).Handler()
 		rest := make(chan struct{})
 		var all sync.WaitGroup
 		ask := func(token string, body io.Reader) int {
@@ -337,7 +338,7 @@ func TestRequestsUnderWayAreBounded(t *testing.T) {
 // they take memory.
 func TestHeadersAreBounded(t *testing.T) {
 	t.Parallel()
-	address, _ := listen(t, newServer(t, newNode(t)))
+	address, _ := apitest.Listen(t, apitest.NewServer(t, apitest.NewNode(t)))
 	for length, want := range map[int]int{16 << 10: http.StatusOK, 30 << 10: http.StatusRequestHeaderFieldsTooLarge} {
 		request := "GET /v3/volumes HTTP/1.1\r\nHost: x\r\nX-Auth-Token: admin:" + strings.Repeat("x", length) + "\r\n\r\n"
 		if got := exchangeRaw(t, strings.TrimPrefix(address, "http://"), request); got != want {
@@ -350,7 +351,7 @@ func TestHeadersAreBounded(t *testing.T) {
 // body.
 func TestBodyThatNoHandlerWantsHoldsNoConnection(t *testing.T) {
 	t.Parallel()
-	address, _ := listen(t, newServer(t, newNode(t), func(c *api.Config) { c.RequestTimeout = time.Hour }))
+	address, _ := apitest.Listen(t, apitest.NewServer(t, apitest.NewNode(t), func(c *api.Config) { c.RequestTimeout = time.Hour }))
 	request := "POST /nowhere HTTP/1.1\r\nHost: x\r\nContent-Length: 23\r\n\r\n"
 	if status := exchangeRaw(t, strings.TrimPrefix(address, "http://"), request); status != http.StatusNotFound {
 		t.Errorf("got %d", status)

@@ -18,57 +18,48 @@ import (
 	"github.com/santhosh-tekuri/jsonschema/v6"
 
 	"github.com/lockstep-storage/lockstep/api"
+	"github.com/lockstep-storage/lockstep/api/internal/apitest"
 )
-
-// document returns the description that servers here serve.
-func document(t *testing.T) *contract {
-	t.Helper()
-	c, err := described()
-	if err != nil {
-		t.Fatal(err)
-	}
-	return c
-}
 
 func TestTheDescriptionIsServed(t *testing.T) {
 	t.Parallel()
-	s := newServer(t, newNode(t), func(c *api.Config) { c.Authenticator = everyRole() })
-	c := &client{t: t, h: checked(t, s.Handler())} // a client without a token
-	got := c.do(http.MethodGet, "/v1/openapi.json", nil)
-	wantStatus(t, got, http.StatusOK)
-	if version := got.at(t, "openapi"); version != "3.1.0" || got.header.Get("Content-Type") != "application/json" {
-		t.Errorf("got OpenAPI %v as %s", version, got.header.Get("Content-Type"))
+	s := apitest.NewServer(t, apitest.NewNode(t), func(c *api.Config) { c.Authenticator = apitest.EveryRole() })
+	c := &apitest.Client{T: t, Handler: apitest.Checked(t, s.Handler())} // a client without a token
+	got := c.Do(http.MethodGet, "/v1/openapi.json", nil)
+	apitest.WantStatus(t, got, http.StatusOK)
+	if version := got.At(t, "openapi"); version != "3.1.0" || got.Header.Get("Content-Type") != "application/json" {
+		t.Errorf("got OpenAPI %v as %s", version, got.Header.Get("Content-Type"))
 	}
-	if strings.Contains(string(got.body), deployment+`"`) || strings.Contains(string(got.body), "vol1") {
+	if strings.Contains(string(got.Body), apitest.Deployment+`"`) || strings.Contains(string(got.Body), "vol1") {
 		t.Error("it says something of the deployment")
 	}
-	other := c.with("Accept", "application/openapi+json").do(http.MethodGet, "/v1/openapi.json", nil)
-	if other.header.Get("Content-Type") != "application/openapi+json" || string(other.body) != string(got.body) {
-		t.Errorf("as it is called: got %s", other.header.Get("Content-Type"))
+	other := c.With("Accept", "application/openapi+json").Do(http.MethodGet, "/v1/openapi.json", nil)
+	if other.Header.Get("Content-Type") != "application/openapi+json" || string(other.Body) != string(got.Body) {
+		t.Errorf("as it is called: got %s", other.Header.Get("Content-Type"))
 	}
-	tag := got.header.Get("ETag")
+	tag := got.Header.Get("ETag")
 	for given, status := range map[string]int{tag: 304, `"x", ` + tag: 304, `"x"`: 200} {
-		if again := c.with("If-None-Match", given).do(http.MethodGet, "/v1/openapi.json", nil); again.status != status || again.header.Get("ETag") != tag {
-			t.Errorf("If-None-Match %s: got %d with %s, want %d", given, again.status, again.header.Get("ETag"), status)
+		if again := c.With("If-None-Match", given).Do(http.MethodGet, "/v1/openapi.json", nil); again.Status != status || again.Header.Get("ETag") != tag {
+			t.Errorf("If-None-Match %s: got %d with %s, want %d", given, again.Status, again.Header.Get("ETag"), status)
 		}
 	}
 }
 
 func TestTheDescriptionIsValid(t *testing.T) {
 	t.Parallel()
-	c := document(t)
-	if err := validOpenAPI(t, c.doc); err != nil {
+	c := apitest.Described(t)
+	if err := validOpenAPI(t, c.Doc); err != nil {
 		t.Errorf("%#v", err)
 	}
 	ids := map[any]string{}
-	for at, op := range c.operations() {
+	for at, op := range c.Operations() {
 		if other, taken := ids[op["operationId"]]; taken {
 			t.Errorf("%s and %s have the id %v", at, other, op["operationId"])
 		}
 		ids[op["operationId"]] = at
 	}
-	broken, _ := asOf(c.doc, 70).(obj)
-	asObj(asObj(asObj(broken["paths"])["/livez"])["get"])["responses"] = "ok"
+	broken, _ := apitest.AsOf(c.Doc, 70).(obj)
+	apitest.AsObj(apitest.AsObj(apitest.AsObj(broken["paths"])["/livez"])["get"])["responses"] = "ok"
 	if validOpenAPI(t, broken) == nil {
 		t.Error("invalid responses are accepted")
 	}
@@ -98,11 +89,11 @@ func validOpenAPI(t *testing.T, doc obj) error {
 	if err := compiled.Validate(doc); err != nil {
 		return err
 	}
-	c := &contract{doc: doc, versions: map[int]*jsonschema.Compiler{}, compiled: map[string]*jsonschema.Schema{}}
-	schemas, _ := c.at("/components/schemas")
+	c := apitest.Described(t)
+	schemas, _ := c.At("/components/schemas")
 	for name := range schemas {
 		for _, version := range []int{0, 70} {
-			if _, err := c.schema("/components/schemas/"+escape(name), version); err != nil {
+			if _, err := c.Schema("/components/schemas/"+apitest.Escape(name), version); err != nil {
 				return err
 			}
 		}
@@ -110,20 +101,8 @@ func validOpenAPI(t *testing.T, doc obj) error {
 	return nil
 }
 
-// operations returns every operation by its method and path.
-func (c *contract) operations() map[string]obj {
-	all := map[string]obj{}
-	paths, _ := c.doc["paths"].(obj)
-	for path, item := range paths {
-		for method, op := range asObj(item) {
-			all[strings.ToUpper(method)+" "+path], _ = op.(obj)
-		}
-	}
-	return all
-}
-
 // lacks says what the description lacks of a use of a route.
-func (c *contract) lacks(u api.Use) string {
+func lacks(c *apitest.Description, u api.Use) string {
 	var parts []string
 	for part := range strings.SplitSeq(u.Path, "/") {
 		if name, ok := strings.CutPrefix(part, ":"); ok {
@@ -135,17 +114,17 @@ func (c *contract) lacks(u api.Use) string {
 		parts = append(parts, part)
 	}
 	path := strings.Join(parts, "/")
-	op, pointer := c.operation(path, u.Method)
+	op, pointer := c.Operation(path, u.Method)
 	if op == nil {
 		return "no operation " + u.Method + " " + path
 	}
 	if !u.InBody || u.Action == "" {
 		return ""
 	}
-	body, _ := c.at(pointer + "/requestBody")
+	body, _ := c.At(pointer + "/requestBody")
 	raw, _ := json.Marshal(body)
 	for _, ref := range refsIn(body) {
-		schema, _ := c.at(strings.TrimPrefix(ref, "#"))
+		schema, _ := c.At(strings.TrimPrefix(ref, "#"))
 		more, _ := json.Marshal(schema)
 		raw = append(raw, more...)
 	}
@@ -176,34 +155,34 @@ func refsIn(v any) (refs []string) {
 // and both forms of a path of Cinder's API.
 func TestEveryRouteIsDescribed(t *testing.T) {
 	t.Parallel()
-	c := document(t)
+	c := apitest.Described(t)
 	h, s := handler(t, nil)
 	for _, u := range s.Uses() {
-		if isPage(u.Path) {
+		if apitest.IsPage(u.Path) {
 			continue // for people, and not a part of the API
 		}
 		if strings.HasSuffix(u.Path, "/:action") && u.Action == "" {
 			continue // below, by what is served
 		}
-		if w := use(t, h, u, "admin:"+ourProject); strings.Contains(w.Body.String(), "There is no such action") || strings.Contains(w.Body.String(), "Unknown action") {
+		if w := use(t, h, u, "admin:"+apitest.Project); strings.Contains(w.Body.String(), "There is no such action") || strings.Contains(w.Body.String(), "Unknown action") {
 			continue // of Cinder, and not here
 		}
-		if problem := c.lacks(u); problem != "" {
+		if problem := lacks(c, u); problem != "" {
 			t.Errorf("the description has %s", problem)
 		}
 		if rest, ok := strings.CutPrefix(u.Path, "/v3/"); ok && rest != "" {
 			u.Path = "/v3/:project_id/" + rest
-			if problem := c.lacks(u); problem != "" {
+			if problem := lacks(c, u); problem != "" {
 				t.Errorf("the description has %s", problem)
 			}
 		}
 	}
 	for _, action := range []string{"enable", "disable"} {
-		if problem := c.lacks(api.Use{Method: "PUT", Path: "/v3/clusters/" + action}); problem != "" {
+		if problem := lacks(c, api.Use{Method: "PUT", Path: "/v3/clusters/" + action}); problem != "" {
 			t.Errorf("the description has %s", problem)
 		}
 	}
-	if c.lacks(api.Use{Method: "GET", Path: "/v3/forgotten"}) == "" || c.lacks(api.Use{Method: "POST", Path: "/v3/volumes/:id/action", Action: "os-forgotten", InBody: true}) == "" {
+	if lacks(c, api.Use{Method: "GET", Path: "/v3/forgotten"}) == "" || lacks(c, api.Use{Method: "POST", Path: "/v3/volumes/:id/action", Action: "os-forgotten", InBody: true}) == "" {
 		t.Error("a route that is forgotten is not noticed")
 	}
 }
@@ -213,16 +192,16 @@ func TestEveryRouteIsDescribed(t *testing.T) {
 func TestEveryOperationIsServed(t *testing.T) {
 	t.Parallel()
 	h, _ := handler(t, nil)
-	for at := range document(t).operations() {
+	for at := range apitest.Described(t).Operations() {
 		method, path, _ := strings.Cut(at, " ")
-		path = strings.NewReplacer("{id}", ourVolume, "{name}", "mycluster@aa", "{alias}", "os-services", "{project}", ourProject, "{project_id}", ourProject,
+		path = strings.NewReplacer("{id}", ourVolume, "{name}", "mycluster@aa", "{alias}", "os-services", "{project}", apitest.Project, "{project_id}", apitest.Project,
 			"{key}", "k", "{host}", "vol1@aa", "{method}", "term", "{class}", "default").Replace(path)
-		w := use(t, h, api.Use{Method: method, Path: path}, "admin:"+ourProject)
+		w := use(t, h, api.Use{Method: method, Path: path}, "admin:"+apitest.Project)
 		if w.Code == http.StatusMethodNotAllowed || strings.Contains(w.Body.String(), "The resource could not be found") || strings.Contains(w.Body.String(), "Unknown action") {
 			t.Errorf("%s: got %d %s", at, w.Code, w.Body)
 		}
 	}
-	got := slices.Collect(maps.Keys(document(t).operations()))
+	got := slices.Collect(maps.Keys(apitest.Described(t).Operations()))
 	if len(got) < 100 {
 		t.Errorf("got only %d operations", len(got))
 	}
@@ -231,7 +210,7 @@ func TestEveryOperationIsServed(t *testing.T) {
 // The words of the state machine are all in the description, each where it belongs.
 func TestTheWordsAreThoseOfTheStateMachine(t *testing.T) {
 	t.Parallel()
-	c := document(t)
+	c := apitest.Described(t)
 	words := wordsOf(t, "../fsm")
 	for _, dir := range []string{"internal/web", "internal/cinder", "internal/v1"} {
 		for kind, more := range wordsOf(t, dir) {
@@ -252,7 +231,7 @@ func TestTheWordsAreThoseOfTheStateMachine(t *testing.T) {
 	} {
 		var listed []any
 		for at := range strings.FieldsSeq(pointer) {
-			schema, _ := c.at(at)
+			schema, _ := c.At(at)
 			words, _ := schema["enum"].([]any)
 			listed = append(listed, words...)
 		}

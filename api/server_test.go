@@ -2,7 +2,6 @@ package api_test
 
 import (
 	"bufio"
-	"context"
 	"errors"
 	"fmt"
 	"io"
@@ -16,12 +15,15 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/lockstep-storage/lockstep/api"
+	"github.com/lockstep-storage/lockstep/api/internal/apitest"
 	"github.com/lockstep-storage/lockstep/fsm"
 )
 
+type obj = map[string]any
+
 func TestNewRefuses(t *testing.T) {
 	t.Parallel()
-	n := newNode(t)
+	n := apitest.NewNode(t)
 	shared := prometheus.NewRegistry()
 	if _, err := api.New(api.Config{Node: n, Deployment: "d", Metrics: shared}); err != nil {
 		t.Fatal(err)
@@ -38,58 +40,23 @@ func TestNewRefuses(t *testing.T) {
 	}
 }
 
-// listen starts a server and returns its address and what stops it.
-func listen(t *testing.T, s *api.Server) (url string, stop func() error) {
-	t.Helper()
-	l, err := (&net.ListenConfig{}).Listen(t.Context(), "tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
-	ctx, cancel := context.WithCancel(t.Context())
-	ended := make(chan error, 1)
-	go func() { ended <- s.Serve(ctx, l) }()
-	stop = func() error {
-		cancel()
-		err := <-ended
-		ended <- err
-		return err
-	}
-	t.Cleanup(func() { _ = stop() })
-	return "http://" + l.Addr().String(), stop
-}
-
-// get sends a request and returns the status and what is left to read.
-func get(t *testing.T, url string) (status int, body io.Reader) {
-	t.Helper()
-	r, err := http.NewRequestWithContext(t.Context(), http.MethodGet, url, nil)
-	if err != nil {
-		t.Fatal(err)
-	}
-	resp, err := http.DefaultClient.Do(r)
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() { _ = resp.Body.Close() })
-	return resp.StatusCode, resp.Body
-}
-
 // TestShutdown has a blocking read and an event stream open when the server stops:
 // neither may hold it up.
 func TestShutdown(t *testing.T) {
 	t.Parallel()
-	n := newNode(t)
-	s := newServer(t, n)
-	url, stop := listen(t, s)
-	id, _ := newClient(t, s).do(http.MethodPost, "/v1/failovers", obj{"cluster": clusterAA, "backend_id": "site-b"}).at(t, "id").(string)
+	n := apitest.NewNode(t)
+	s := apitest.NewServer(t, n)
+	url, stop := apitest.Listen(t, s)
+	id, _ := apitest.NewClient(t, s).Do(http.MethodPost, "/v1/failovers", obj{"cluster": apitest.ClusterAA, "backend_id": "site-b"}).At(t, "id").(string)
 
 	reads := make(chan int, 1)
-	looked := n.nextView()
+	looked := n.NextView()
 	go func() {
-		status, _ := get(t, url+"/v1/failovers/"+id+"?wait=5m&index=9999999")
+		status, _ := apitest.Get(t, url+"/v1/failovers/"+id+"?wait=5m&index=9999999")
 		reads <- status
 	}()
 	<-looked // the read waits; an event stream would view the state as well
-	_, events := get(t, url+"/v1/events")
+	_, events := apitest.Get(t, url+"/v1/events")
 	start := time.Now()
 	if err := stop(); err != nil {
 		t.Errorf("stop: %v", err)
@@ -109,7 +76,7 @@ func TestShutdown(t *testing.T) {
 // nothing, and one that has sent half a header when the server stops.
 func TestShutdownWaitsForRequestsOnly(t *testing.T) {
 	t.Parallel()
-	url, stop := listen(t, newServer(t, newNode(t)))
+	url, stop := apitest.Listen(t, apitest.NewServer(t, apitest.NewNode(t)))
 	dial := func(text string) net.Conn {
 		conn, err := (&net.Dialer{}).DialContext(t.Context(), "tcp", strings.TrimPrefix(url, "http://"))
 		if err != nil {
@@ -128,7 +95,7 @@ func TestShutdownWaitsForRequestsOnly(t *testing.T) {
 		t.Fatalf("the server said %q, %v", line, err)
 	}
 	silent := []net.Conn{dial(""), dial("GET /livez HT")}
-	if status, _ := get(t, url+"/livez"); status != http.StatusOK { // the server has accepted those before
+	if status, _ := apitest.Get(t, url+"/livez"); status != http.StatusOK { // the server has accepted those before
 		t.Fatalf("livez: %d", status)
 	}
 	start, stopped := time.Now(), make(chan error, 1)
@@ -162,41 +129,41 @@ func TestServeFails(t *testing.T) {
 		t.Fatal(err)
 	}
 	_ = l.Close()
-	if err := newServer(t, newNode(t)).Serve(t.Context(), l); err == nil {
+	if err := apitest.NewServer(t, apitest.NewNode(t)).Serve(t.Context(), l); err == nil {
 		t.Error("serving a closed listener gave no error")
 	}
 }
 
 func TestHealth(t *testing.T) {
 	t.Parallel()
-	n := newNode(t)
+	n := apitest.NewNode(t)
 	var reason error
-	c := newClient(t, newServer(t, n, func(cfg *api.Config) { cfg.Ready = func() error { return reason } }))
-	wantStatus(t, c.do(http.MethodGet, "/livez", nil), http.StatusOK)
-	wantStatus(t, c.do(http.MethodGet, "/readyz", nil), http.StatusOK)
+	c := apitest.NewClient(t, apitest.NewServer(t, n, func(cfg *api.Config) { cfg.Ready = func() error { return reason } }))
+	apitest.WantStatus(t, c.Do(http.MethodGet, "/livez", nil), http.StatusOK)
+	apitest.WantStatus(t, c.Do(http.MethodGet, "/readyz", nil), http.StatusOK)
 	reason = errors.New("vol1@aa was not told the committed site")
-	got := c.do(http.MethodGet, "/readyz", nil)
-	wantStatus(t, got, http.StatusServiceUnavailable)
-	if !strings.Contains(got.message(t), reason.Error()) {
-		t.Errorf("got %s", got.body)
+	got := c.Do(http.MethodGet, "/readyz", nil)
+	apitest.WantStatus(t, got, http.StatusServiceUnavailable)
+	if !strings.Contains(got.Message(t), reason.Error()) {
+		t.Errorf("got %s", got.Body)
 	}
-	if why := c.do(http.MethodGet, "/v1/status", nil).at(t, "not_ready"); why != reason.Error() {
+	if why := c.Do(http.MethodGet, "/v1/status", nil).At(t, "not_ready"); why != reason.Error() {
 		t.Errorf("/v1/status says %q, want %q", why, reason)
 	}
-	wantStatus(t, c.do(http.MethodGet, "/livez", nil), http.StatusOK)
-	wantStatus(t, newClient(t, newServer(t, n)).do(http.MethodGet, "/readyz", nil), http.StatusOK)
+	apitest.WantStatus(t, c.Do(http.MethodGet, "/livez", nil), http.StatusOK)
+	apitest.WantStatus(t, apitest.NewClient(t, apitest.NewServer(t, n)).Do(http.MethodGet, "/readyz", nil), http.StatusOK)
 }
 
 func TestMetrics(t *testing.T) {
 	t.Parallel()
-	n := newNode(t)
-	c := newClient(t, newServer(t, n))
-	c.do(http.MethodGet, "/v3/"+project+"/volumes/x", nil)
-	c.do("BREW", "/nowhere", nil)
-	c.do(http.MethodPost, "/v1/failovers", obj{"cluster": clusterAA, "backend_id": "site-b"})
-	n.do(t, fsm.ReportStuck{Host: "vol3@aa", Stuck: true})
-	got := c.do(http.MethodGet, "/metrics", nil)
-	wantStatus(t, got, http.StatusOK)
+	n := apitest.NewNode(t)
+	c := apitest.NewClient(t, apitest.NewServer(t, n))
+	c.Do(http.MethodGet, "/v3/"+apitest.Project+"/volumes/x", nil)
+	c.Do("BREW", "/nowhere", nil)
+	c.Do(http.MethodPost, "/v1/failovers", obj{"cluster": apitest.ClusterAA, "backend_id": "site-b"})
+	n.Do(t, fsm.ReportStuck{Host: "vol3@aa", Stuck: true})
+	got := c.Do(http.MethodGet, "/metrics", nil)
+	apitest.WantStatus(t, got, http.StatusOK)
 	for _, want := range []string{
 		`lockstep_http_request_duration_seconds_count{code="404",method="GET",route="/v3/volumes/:id"} 1`,
 		`lockstep_http_request_duration_seconds_count{code="404",method="other",route=""} 1`,
@@ -209,30 +176,30 @@ func TestMetrics(t *testing.T) {
 		`lockstep_raft_site_margin{site="north"} -1`, `lockstep_raft_site_margin{site="south"} 0`,
 		`lockstep_ready 1`,
 	} {
-		if !strings.Contains(string(got.body), want) {
-			t.Errorf("no %s in\n%s", want, got.body)
+		if !strings.Contains(string(got.Body), want) {
+			t.Errorf("no %s in\n%s", want, got.Body)
 		}
 	}
 }
 
 func TestPanicIsCaught(t *testing.T) {
 	t.Parallel()
-	n := newNode(t)
+	n := apitest.NewNode(t)
 	var log strings.Builder
-	s := newServer(t, n, func(cfg *api.Config) {
+	s := apitest.NewServer(t, n, func(cfg *api.Config) {
 		cfg.Local = func(string) string { panic("boom") }
 		cfg.Logger = hclog.New(&hclog.LoggerOptions{Output: &log})
 	})
-	got := newClient(t, s).do(http.MethodPut, "/v3/os-services/freeze", obj{"cluster": clusterAA})
-	wantStatus(t, got, http.StatusInternalServerError)
-	if got.at(t, "computeFault", "code") != 500.0 || !strings.Contains(log.String(), "boom") || strings.Contains(string(got.body), "boom") {
-		t.Errorf("got %s, log %s", got.body, log.String())
+	got := apitest.NewClient(t, s).Do(http.MethodPut, "/v3/os-services/freeze", obj{"cluster": apitest.ClusterAA})
+	apitest.WantStatus(t, got, http.StatusInternalServerError)
+	if got.At(t, "computeFault", "code") != 500.0 || !strings.Contains(log.String(), "boom") || strings.Contains(string(got.Body), "boom") {
+		t.Errorf("got %s, log %s", got.Body, log.String())
 	}
 }
 
 func TestRoutes(t *testing.T) {
 	t.Parallel()
-	c := newClient(t, newServer(t, newNode(t)))
+	c := apitest.NewClient(t, apitest.NewServer(t, apitest.NewNode(t)))
 	for _, tt := range []struct {
 		method, path string
 		status       int
@@ -245,22 +212,22 @@ func TestRoutes(t *testing.T) {
 		{"GET", "/v3/volumes/", 404, "application/json"},
 		{"PUT", "/v3/volumes", 404, "application/json"},
 		{"OPTIONS", "/v3/volumes", 200, ""},
-		{"GET", "/v3/" + project, 404, "application/json"},
-		{"GET", "/v3/" + project + "/volumes", 200, "application/json"},
+		{"GET", "/v3/" + apitest.Project, 404, "application/json"},
+		{"GET", "/v3/" + apitest.Project + "/volumes", 200, "application/json"},
 		{"GET", "/v3/5f1e0c0d-3a4b-4c6d-8e9f-a0b1c2d3e4f5/volumes", 400, "application/json"},
 	} {
-		got := c.do(tt.method, tt.path, nil)
-		if got.status != tt.status || got.header.Get("Content-Type") != tt.contentType {
-			t.Errorf("%s %s: got %d %s, want %d %s", tt.method, tt.path, got.status, got.header.Get("Content-Type"), tt.status, tt.contentType)
+		got := c.Do(tt.method, tt.path, nil)
+		if got.Status != tt.status || got.Header.Get("Content-Type") != tt.contentType {
+			t.Errorf("%s %s: got %d %s, want %d %s", tt.method, tt.path, got.Status, got.Header.Get("Content-Type"), tt.status, tt.contentType)
 		}
 	}
 }
 
 func TestPeers(t *testing.T) {
 	t.Parallel()
-	n := newNode(t)
+	n := apitest.NewNode(t)
 	refusal := &fsm.Refusal{Code: fsm.ErrFailingOver, Message: "busy", Field: "cluster", Value: "c", Allowed: []string{"x"}}
-	n.answer = func(method string, body []byte) ([]byte, error) {
+	n.OnAnswer = func(method string, body []byte) ([]byte, error) {
 		switch method {
 		case "echo":
 			return body, nil
@@ -272,9 +239,9 @@ func TestPeers(t *testing.T) {
 			return nil, errors.New("disk full")
 		}
 	}
-	url, stop := listen(t, newServer(t, n))
+	url, stop := apitest.Listen(t, apitest.NewServer(t, n))
 	address := strings.TrimPrefix(url, "http://")
-	client := api.NewPeerClient(deployment, "node2", nil)
+	client := api.NewPeerClient(apitest.Deployment, "node2", nil)
 	if got, err := client.Ask(t.Context(), "node1", address, "echo", []byte{0, 1, 2}); err != nil || string(got) != "\x00\x01\x02" {
 		t.Errorf("echo: got %v, %v", got, err)
 	}
@@ -291,7 +258,7 @@ func TestPeers(t *testing.T) {
 		t.Errorf("3 MiB: got %v", err)
 	}
 	_, err = api.NewPeerClient("other", "node2", nil).Ask(t.Context(), "node1", address, "echo", nil)
-	if !errors.Is(err, fsm.ErrInvalid) || !strings.Contains(err.Error(), `"other"`) || !strings.Contains(err.Error(), `"`+deployment+`"`) {
+	if !errors.Is(err, fsm.ErrInvalid) || !strings.Contains(err.Error(), `"other"`) || !strings.Contains(err.Error(), `"`+apitest.Deployment+`"`) {
 		t.Errorf("another deployment: got %v", err)
 	}
 	if err := stop(); err != nil {
@@ -334,21 +301,21 @@ func TestHealthcheck(t *testing.T) {
 		"not ready, page":          {"GET", "text/html", waiting, 503, "text/html; charset=UTF-8", strings.Replace(page, "OK", "&lt;vol1@aa&gt; was not told the site", 1)},
 		"not ready, head":          {"HEAD", "", waiting, 503, text, ""},
 	} {
-		s := newServer(t, newNode(t), func(c *api.Config) {
-			c.Authenticator, c.Ready = everyRole(), func() error { return tt.reason }
+		s := apitest.NewServer(t, apitest.NewNode(t), func(c *api.Config) {
+			c.Authenticator, c.Ready = apitest.EveryRole(), func() error { return tt.reason }
 		})
-		c := &client{t: t, h: checked(t, s.Handler())} // a client without a token
+		c := &apitest.Client{T: t, Handler: apitest.Checked(t, s.Handler())} // a client without a token
 		if tt.accept != "" {
-			c = c.with("Accept", tt.accept)
+			c = c.With("Accept", tt.accept)
 		}
-		got := c.do(tt.method, "/healthcheck", nil)
-		if got.status != tt.status || got.header.Get("Content-Type") != tt.contentType || string(got.body) != tt.body {
-			t.Errorf("%s: got %d %q %q", name, got.status, got.header.Get("Content-Type"), got.body)
+		got := c.Do(tt.method, "/healthcheck", nil)
+		if got.Status != tt.status || got.Header.Get("Content-Type") != tt.contentType || string(got.Body) != tt.body {
+			t.Errorf("%s: got %d %q %q", name, got.Status, got.Header.Get("Content-Type"), got.Body)
 		}
-		if id := got.header.Get("X-Openstack-Request-Id"); !strings.HasPrefix(id, "req-") {
+		if id := got.Header.Get("X-Openstack-Request-Id"); !strings.HasPrefix(id, "req-") {
 			t.Errorf("%s: got the request id %q, which Cinder sends there, too", name, id)
 		}
 	}
-	c := newClient(t, newServer(t, newNode(t)))
-	wantStatus(t, c.do(http.MethodPost, "/healthcheck", nil), http.StatusMethodNotAllowed)
+	c := apitest.NewClient(t, apitest.NewServer(t, apitest.NewNode(t)))
+	apitest.WantStatus(t, c.Do(http.MethodPost, "/healthcheck", nil), http.StatusMethodNotAllowed)
 }

@@ -13,6 +13,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/lockstep-storage/lockstep/api/internal/apitest"
 	"github.com/lockstep-storage/lockstep/fsm"
 )
 
@@ -59,10 +60,10 @@ func tourOfCinder() []stop {
 		{request: "PUT /v3/clusters/enable", body: `{"name": "mycluster@aa"}`},
 		{request: "GET /v3/scheduler-stats/get_pools?detail=true"},
 		{request: "GET /v3/capabilities/vol1@aa"},
-		{request: "PUT /v3/os-quota-sets/" + project, body: `{"quota_set": {"volumes": 50}}`},
-		{request: "GET /v3/os-quota-sets/" + project + "?usage=true"},
-		{request: "GET /v3/os-quota-sets/" + project + "/defaults"},
-		{request: "DELETE /v3/os-quota-sets/" + project},
+		{request: "PUT /v3/os-quota-sets/" + apitest.Project, body: `{"quota_set": {"volumes": 50}}`},
+		{request: "GET /v3/os-quota-sets/" + apitest.Project + "?usage=true"},
+		{request: "GET /v3/os-quota-sets/" + apitest.Project + "/defaults"},
+		{request: "DELETE /v3/os-quota-sets/" + apitest.Project},
 		{request: "PUT /v3/os-quota-class-sets/default", body: `{"quota_class_set": {"volumes": 60}}`},
 		{request: "GET /v3/os-quota-class-sets/default"},
 	}
@@ -209,7 +210,7 @@ func tourOfOurs() []stop {
 		{request: "DELETE /v1/peers/vol9"},
 		{request: "GET /v1/snapshot", then: "keep"},
 		{request: "POST /v1/restores/r1/parts", body: `{"offset": 0, "part": "{backup}"}`},
-		{request: "POST /v1/restores/r1", body: `{"confirm": "` + deployment + `", "size": {bytes}, "reason": "a script deleted all"}`},
+		{request: "POST /v1/restores/r1", body: `{"confirm": "` + apitest.Deployment + `", "size": {bytes}, "reason": "a script deleted all"}`},
 		{request: "GET /v1/autopilot"},
 		{request: "PUT /v1/autopilot", body: `{"voters": 3, "unset": ["remove_node_after"], "reason": "x"}`},
 		{request: "GET /v1/events?index=0"},
@@ -228,7 +229,7 @@ func tourOfOurs() []stop {
 
 // visit makes a stop, and returns what was asked and answered. It notes the id that
 // the answer made. Within is the project in the path, or nothing.
-func (n *fakeNode) visit(t *testing.T, h http.Handler, st stop, within string, ids map[string]string) seen {
+func visit(t *testing.T, n *apitest.Node, h http.Handler, st stop, within string, ids map[string]string) apitest.Exchange {
 	t.Helper()
 	var pairs []string
 	for name, id := range ids {
@@ -242,7 +243,7 @@ func (n *fakeNode) visit(t *testing.T, h http.Handler, st stop, within string, i
 	defer cancel()
 	r := httptest.NewRequestWithContext(ctx, method, path, strings.NewReader(strings.NewReplacer(pairs...).Replace(st.body)))
 	for name, value := range map[string]string{
-		"X-Auth-Token": "admin:" + project, "Openstack-Api-Version": "volume " + cmp.Or(st.version, "3.70"), "X-Lockstep-Deployment": deployment, "X-Lockstep-Node": "vol2", "Accept": st.accept,
+		"X-Auth-Token": "admin:" + apitest.Project, "Openstack-Api-Version": "volume " + cmp.Or(st.version, "3.70"), "X-Lockstep-Deployment": apitest.Deployment, "X-Lockstep-Node": "vol2", "Accept": st.accept,
 		"Content-Type": "application/json",
 	} {
 		if value != "" {
@@ -251,23 +252,23 @@ func (n *fakeNode) visit(t *testing.T, h http.Handler, st stop, within string, i
 	}
 	w := httptest.NewRecorder()
 	h.ServeHTTP(leaving{w, cancel}, r)
-	got := seen{method: method, url: r.URL, status: w.Code, header: w.Header(), answer: w.Body.Bytes()}
+	got := apitest.Exchange{Method: method, URL: r.URL, Status: w.Code, Header: w.Header(), Answer: w.Body.Bytes()}
 	if st.makes != "" {
-		ids[st.makes] = idIn(t, got.answer)
+		ids[st.makes] = idIn(t, got.Answer)
 	}
 	switch st.then {
 	case "keep":
-		ids["backup"], ids["bytes"] = base64.StdEncoding.EncodeToString(got.answer), fmt.Sprint(len(got.answer))
+		ids["backup"], ids["bytes"] = base64.StdEncoding.EncodeToString(got.Answer), fmt.Sprint(len(got.Answer))
 	case "work":
-		n.locate(t)
+		n.Locate(t)
 	case "fail":
-		n.end(t, fsm.EndOperation{Error: "no space"})
+		n.End(t, fsm.EndOperation{Error: "no space"})
 	case "finish":
-		n.finish(t, "")
+		n.Finish(t, "")
 	case "leave":
-		n.finish(t, fsm.OldSiteClosed)
+		n.Finish(t, fsm.OldSiteClosed)
 	case "ahead": // the storage of solo@bb turns out to be
-		n.do(t, fsm.ReportSites{Host: "solo@bb", Sites: []fsm.SiteReport{
+		n.Do(t, fsm.ReportSites{Host: "solo@bb", Sites: []fsm.SiteReport{
 			{BackendID: "default", Identity: "A", Epoch: 9, Claim: 3, InUse: true, SinceEpoch: 9, SinceClaim: 3}, {BackendID: "site-b", Identity: "B"},
 		}})
 	}
@@ -286,51 +287,45 @@ func idIn(t *testing.T, body []byte) string {
 		if list, ok := record.([]any); ok && len(list) > 0 {
 			record = list[0]
 		}
-		if inner, isRecord := asObj(record)["id"].(string); isRecord && !ok {
+		if inner, isRecord := apitest.AsObj(record)["id"].(string); isRecord && !ok {
 			id = inner
 		}
 	}
 	return id
 }
 
-// locate ends every operation that the services owe, with a place for the volume.
-func (n *fakeNode) locate(t *testing.T) {
-	t.Helper()
-	n.end(t, fsm.EndOperation{Update: fsm.VolumeUpdate{ProviderLocation: "/dev/v"}})
-}
-
 // TestATourSeesEveryAnswer holds every operation's answers against the description,
 // with the project in the path and without it.
 func TestATourSeesEveryAnswer(t *testing.T) {
 	t.Parallel()
-	c := document(t)
+	c := apitest.Described(t)
 	had := map[string]bool{}
-	for _, within := range []string{"", project + "/"} {
-		n := newNode(t)
-		n.answer = func(_ string, body []byte) ([]byte, error) { return body, nil }
-		h, ids := checked(t, newServer(t, n).Handler()), map[string]string{}
+	for _, within := range []string{"", apitest.Project + "/"} {
+		n := apitest.NewNode(t)
+		n.OnAnswer = func(_ string, body []byte) ([]byte, error) { return body, nil }
+		h, ids := apitest.Checked(t, apitest.NewServer(t, n).Handler()), map[string]string{}
 		for _, st := range aTour() {
-			x := n.visit(t, h, st, within, ids)
-			_, pointer := c.operation(x.url.Path, x.method)
-			if pointer == "" || x.status >= 400 {
-				t.Errorf("%s %s: got %d %s", x.method, x.url, x.status, x.answer)
+			x := visit(t, n, h, st, within, ids)
+			_, pointer := c.Operation(x.URL.Path, x.Method)
+			if pointer == "" || x.Status >= 400 {
+				t.Errorf("%s %s: got %d %s", x.Method, x.URL, x.Status, x.Answer)
 			}
-			media, _, _ := strings.Cut(x.header.Get("Content-Type"), ";")
-			if len(x.answer) == 0 {
+			media, _, _ := strings.Cut(x.Header.Get("Content-Type"), ";")
+			if len(x.Answer) == 0 {
 				media = ""
 			}
-			had[fmt.Sprintf("%s/responses/%d %s", pointer, x.status, media)] = true
+			had[fmt.Sprintf("%s/responses/%d %s", pointer, x.Status, media)] = true
 		}
 	}
-	for at, op := range c.operations() {
+	for at, op := range c.Operations() {
 		method, path, _ := strings.Cut(at, " ")
-		for code := range asObj(op["responses"]) {
-			pointer := "/paths/" + escape(path) + "/" + strings.ToLower(method) + "/responses/" + code
-			answer, where := c.at(pointer)
+		for code := range apitest.AsObj(op["responses"]) {
+			pointer := "/paths/" + apitest.Escape(path) + "/" + strings.ToLower(method) + "/responses/" + code
+			answer, where := c.At(pointer)
 			if code >= "304" || strings.HasSuffix(where, "/v3_204") {
 				continue // refusals, and those of a request that says not who asks: in other tests
 			}
-			media := slices.Collect(maps.Keys(asObj(answer["content"])))
+			media := slices.Collect(maps.Keys(apitest.AsObj(answer["content"])))
 			if len(media) == 0 || answer["x-lockstep-may-be-empty"] == true {
 				media = append(media, "")
 			}

@@ -9,6 +9,7 @@ import (
 
 	"github.com/lockstep-storage/lockstep/api"
 	"github.com/lockstep-storage/lockstep/api/auth"
+	"github.com/lockstep-storage/lockstep/api/internal/apitest"
 	"github.com/lockstep-storage/lockstep/fsm"
 )
 
@@ -16,25 +17,25 @@ import (
 // an ID, another project's record gets the same answer as a missing one.
 func TestAnotherProjectsIdsLookUnknown(t *testing.T) {
 	t.Parallel()
-	n := newNode(t)
-	admin := newClient(t, newServer(t, n, func(cfg *api.Config) { cfg.Admin = func(user string) bool { return user == "admin" } }))
-	foreign := admin.with("X-Auth-Token", "bob:theirs")
-	caller := admin.with("X-Auth-Token", "alice:"+project).with("Content-Type", "application/json")
-	created := func(c *client, noun, path string, fields obj) string {
+	n := apitest.NewNode(t)
+	admin := apitest.NewClient(t, apitest.NewServer(t, n, func(cfg *api.Config) { cfg.Admin = func(user string) bool { return user == "admin" } }))
+	foreign := admin.With("X-Auth-Token", "bob:theirs")
+	caller := admin.With("X-Auth-Token", "alice:"+apitest.Project).With("Content-Type", "application/json")
+	created := func(c *apitest.Client, noun, path string, fields obj) string {
 		t.Helper()
-		got := c.do(http.MethodPost, path, obj{noun: fields})
-		id, ok := got.at(t, noun, "id").(string)
-		if !ok || got.status/100 != 2 {
-			t.Fatalf("create %s: %d %s", noun, got.status, got.body)
+		got := c.Do(http.MethodPost, path, obj{noun: fields})
+		id, ok := got.At(t, noun, "id").(string)
+		if !ok || got.Status/100 != 2 {
+			t.Fatalf("create %s: %d %s", noun, got.Status, got.Body)
 		}
-		n.work(t)
+		n.Work(t)
 		return id
 	}
 	kind := created(admin, "group_type", "/v3/group_types", obj{"name": "g"})
 	volumeType := created(admin, "volume_type", "/v3/types", obj{"name": "t"})
 	secretKind := created(admin, "group_type", "/v3/group_types", obj{"name": "secret", "is_public": false})
 	secretType := created(admin, "volume_type", "/v3/types", obj{"name": "secret", "os-volume-type-access:is_public": false})
-	group := func(c *client) string {
+	group := func(c *apitest.Client) string {
 		return created(c, "group", "/v3/groups", obj{"group_type": kind, "volume_types": []string{volumeType}})
 	}
 	ourGroup, theirGroup := group(caller), group(foreign)
@@ -43,10 +44,10 @@ func TestAnotherProjectsIdsLookUnknown(t *testing.T) {
 	snapshot := created(foreign, "snapshot", "/v3/snapshots", obj{"volume_id": theirs})
 	attachment := created(foreign, "attachment", "/v3/attachments", obj{"volume_uuid": theirs, "instance_uuid": ours})
 
-	n.do(t, fsm.FinalizeFormat{Format: 2})
-	createVolume(t, foreign, obj{"size": 1})
-	n.end(t, fsm.EndOperation{Error: "no space"})
-	message := fmt.Sprint(foreign.do(http.MethodGet, "/v3/messages", nil).at(t, "messages", 0, "id"))
+	n.Do(t, fsm.FinalizeFormat{Format: 2})
+	apitest.CreateVolume(t, foreign, obj{"size": 1})
+	n.End(t, fsm.EndOperation{Error: "no space"})
+	message := fmt.Sprint(foreign.Do(http.MethodGet, "/v3/messages", nil).At(t, "messages", 0, "id"))
 
 	const unknown = "0e0a1b2c-3d4e-4f50-8a9b-0c1d2e3f4a5b"
 	var asked int
@@ -54,8 +55,8 @@ func TestAnotherProjectsIdsLookUnknown(t *testing.T) {
 		t.Helper()
 		asked++
 		ask := func(id string) string {
-			got := caller.bare(method, strings.ReplaceAll(path, "ID", id), strings.ReplaceAll(body, "ID", id))
-			return strings.ReplaceAll(fmt.Sprint(got.status, " ", string(got.body)), id, "ID")
+			got := caller.Bare(method, strings.ReplaceAll(path, "ID", id), strings.ReplaceAll(body, "ID", id))
+			return strings.ReplaceAll(fmt.Sprint(got.Status, " ", string(got.Body)), id, "ID")
 		}
 		if got, want := ask(id), ask(unknown); got != want {
 			t.Errorf("%s %s %s:\nanother project's id: %s\nan unknown id:        %s", method, path, body, got, want)
@@ -111,7 +112,7 @@ func TestAnotherProjectsIdsLookUnknown(t *testing.T) {
 	hidden(secretType, "POST", "/v3/groups", `{"group":{"group_type":"`+kind+`","volume_types":["ID"]}}`)
 	hidden(secretType, "GET", "/v3/types/ID/extra_specs", "")
 	hidden(secretKind, "POST", "/v3/groups", `{"group":{"group_type":"ID","volume_types":["`+volumeType+`"]}}`)
-	if admin.do(http.MethodGet, "/v3/volumes?all_tenants=1&marker="+theirs, nil).status != http.StatusOK {
+	if admin.Do(http.MethodGet, "/v3/volumes?all_tenants=1&marker="+theirs, nil).Status != http.StatusOK {
 		t.Error("an administrator sees every project's volume, and may page after it")
 	}
 	t.Logf("%d places for an id", asked)
@@ -120,33 +121,33 @@ func TestAnotherProjectsIdsLookUnknown(t *testing.T) {
 // Two users without a project have nothing in common.
 func TestCallersWithoutAProject(t *testing.T) {
 	t.Parallel()
-	n := newNode(t)
-	n.do(t, fsm.CreateVolume{Volume: fsm.Volume{ID: theirVolume, Size: 1, Cluster: clusterAA, Host: "vol1@aa"}})
-	s := newServer(t, n, func(c *api.Config) {
-		c.Authenticator = people{
+	n := apitest.NewNode(t)
+	n.Do(t, fsm.CreateVolume{Volume: fsm.Volume{ID: theirVolume, Size: 1, Cluster: apitest.ClusterAA, Host: "vol1@aa"}})
+	s := apitest.NewServer(t, n, func(c *api.Config) {
+		c.Authenticator = apitest.People{
 			"reader": {User: "r", Roles: []string{auth.RoleReader}}, "operator": {User: "o", Roles: []string{auth.RoleOperator}},
 		}
 	})
-	reader, operator := newClient(t, s).with("X-Auth-Token", "reader"), newClient(t, s).with("X-Auth-Token", "operator")
-	if got := reader.do(http.MethodGet, "/v3/volumes/"+theirVolume, nil); got.status != http.StatusNotFound {
-		t.Errorf("a reader sees a volume of another project: %d %s", got.status, got.body)
+	reader, operator := apitest.NewClient(t, s).With("X-Auth-Token", "reader"), apitest.NewClient(t, s).With("X-Auth-Token", "operator")
+	if got := reader.Do(http.MethodGet, "/v3/volumes/"+theirVolume, nil); got.Status != http.StatusNotFound {
+		t.Errorf("a reader sees a volume of another project: %d %s", got.Status, got.Body)
 	}
-	if got := reader.do(http.MethodGet, "/v3/volumes", nil); got.status != http.StatusOK || strings.Contains(string(got.body), theirVolume) {
-		t.Errorf("a reader lists volumes of other projects: %d %s", got.status, got.body)
+	if got := reader.Do(http.MethodGet, "/v3/volumes", nil); got.Status != http.StatusOK || strings.Contains(string(got.Body), theirVolume) {
+		t.Errorf("a reader lists volumes of other projects: %d %s", got.Status, got.Body)
 	}
-	if got := operator.do(http.MethodGet, "/v3/volumes?all_tenants=1", nil); !strings.Contains(string(got.body), theirVolume) {
-		t.Errorf("an operator: %d %s", got.status, got.body)
+	if got := operator.Do(http.MethodGet, "/v3/volumes?all_tenants=1", nil); !strings.Contains(string(got.Body), theirVolume) {
+		t.Errorf("an operator: %d %s", got.Status, got.Body)
 	}
-	if got := operator.do(http.MethodPost, "/v3/volumes", obj{"volume": obj{"size": 1}}); got.status != http.StatusBadRequest || !strings.Contains(string(got.body), "no project") {
-		t.Errorf("an operator creates a volume without a project: %d %s", got.status, got.body)
+	if got := operator.Do(http.MethodPost, "/v3/volumes", obj{"volume": obj{"size": 1}}); got.Status != http.StatusBadRequest || !strings.Contains(string(got.Body), "no project") {
+		t.Errorf("an operator creates a volume without a project: %d %s", got.Status, got.Body)
 	}
 }
 
 // If a request carries two tokens, a proxy may have checked the other one.
 func TestOfSeveralTokensNoneIsTaken(t *testing.T) {
 	t.Parallel()
-	open := newServer(t, newNode(t))
-	known := newServer(t, newNode(t), func(c *api.Config) { c.Authenticator = everyRole() })
+	open := apitest.NewServer(t, apitest.NewNode(t))
+	known := apitest.NewServer(t, apitest.NewNode(t), func(c *api.Config) { c.Authenticator = apitest.EveryRole() })
 	for name, tt := range map[string]struct {
 		headers http.Header
 		refused bool
@@ -165,7 +166,7 @@ func TestOfSeveralTokensNoneIsTaken(t *testing.T) {
 		"a token and another bearer":         {headers: http.Header{"X-Auth-Token": {"admin"}, "Authorization": {"Bearer member"}}, refused: true},
 		"a token and a bearer in lower case": {headers: http.Header{"X-Auth-Token": {"admin"}, "Authorization": {"bearer  member"}}, refused: true},
 	} {
-		for _, path := range []string{"/v1/status", "/v3/volumes", "/v3/" + ourProject + "/types", "/metrics", "/v3/none"} {
+		for _, path := range []string{"/v1/status", "/v3/volumes", "/v3/" + apitest.Project + "/types", "/metrics", "/v3/none"} {
 			for mode, s := range map[string]*api.Server{"noauth": open, "tokens": known} {
 				r := httptest.NewRequestWithContext(t.Context(), http.MethodGet, path, nil)
 				r.Header = tt.headers.Clone()
@@ -182,18 +183,18 @@ func TestOfSeveralTokensNoneIsTaken(t *testing.T) {
 // The link to the next page leads there, whatever the project is called.
 func TestNextLinksOfAnyProject(t *testing.T) {
 	t.Parallel()
-	for _, name := range []string{project, "admin", "team-a", "Team B", "ümlaut", "a%2Fb"} {
+	for _, name := range []string{apitest.Project, "admin", "team-a", "Team B", "ümlaut", "a%2Fb"} {
 		// The description knows only Cinder's own project ids.
-		admin := &client{t: t, h: newServer(t, newNode(t)).Handler(), headers: map[string]string{"X-Auth-Token": "someone:" + name}}
+		admin := &apitest.Client{T: t, Handler: apitest.NewServer(t, apitest.NewNode(t)).Handler(), Headers: map[string]string{"X-Auth-Token": "someone:" + name}}
 		for range 3 {
-			createVolume(t, admin, obj{"size": 1})
+			apitest.CreateVolume(t, admin, obj{"size": 1})
 		}
-		next, _ := admin.do(http.MethodGet, "/v3/volumes?limit=2", nil).at(t, "volumes_links", 0, "href").(string)
-		if got := admin.do(http.MethodGet, strings.TrimPrefix(next, "http://example.com"), nil); got.status != http.StatusOK || got.at(t, "volumes", 0) == nil || got.at(t, "volumes", 1) != nil {
-			t.Errorf("%s: %s answers %d %s", name, next, got.status, got.body)
+		next, _ := admin.Do(http.MethodGet, "/v3/volumes?limit=2", nil).At(t, "volumes_links", 0, "href").(string)
+		if got := admin.Do(http.MethodGet, strings.TrimPrefix(next, "http://example.com"), nil); got.Status != http.StatusOK || got.At(t, "volumes", 0) == nil || got.At(t, "volumes", 1) != nil {
+			t.Errorf("%s: %s answers %d %s", name, next, got.Status, got.Body)
 		}
-		if got := admin.do(http.MethodGet, "/v3/nobody-"+project+"x/volumes", nil); got.status != http.StatusNotFound {
-			t.Errorf("%s: another project's path answers %d %s", name, got.status, got.body)
+		if got := admin.Do(http.MethodGet, "/v3/nobody-"+apitest.Project+"x/volumes", nil); got.Status != http.StatusNotFound {
+			t.Errorf("%s: another project's path answers %d %s", name, got.Status, got.Body)
 		}
 	}
 }

@@ -13,6 +13,7 @@ import (
 
 	"github.com/lockstep-storage/lockstep/api"
 	"github.com/lockstep-storage/lockstep/api/auth"
+	"github.com/lockstep-storage/lockstep/api/internal/apitest"
 	"github.com/lockstep-storage/lockstep/fsm"
 )
 
@@ -76,9 +77,9 @@ func TestWhatWaitsEndsWithTheToken(t *testing.T) {
 					}
 					var policies atomic.Pointer[auth.Policies]
 					policies.Store(auth.DefaultPolicies())
-					n := newNode(t)
-					s := newServer(t, n, func(c *api.Config) { c.Authenticator, c.Policies = guard, policies.Load })
-					n.do(t, fsm.RequestFailover{ID: "f1", Cluster: clusterAA, Target: "site-b", Mode: fsm.Forced})
+					n := apitest.NewNode(t)
+					s := apitest.NewServer(t, n, func(c *api.Config) { c.Authenticator, c.Policies = guard, policies.Load })
+					n.Do(t, fsm.RequestFailover{ID: "f1", Cluster: apitest.ClusterAA, Target: "site-b", Mode: fsm.Forced})
 					took, w := ask(t, s, kind, func() { tt.change(guard, &policies) })
 					if took < tt.after || took > tt.before {
 						t.Errorf("it ended after %v, want %v to %v", took, tt.after, tt.before)

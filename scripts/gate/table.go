@@ -29,7 +29,7 @@ func table() []rule {
 		{"cmd/internal/secretfile/ scripts/root-test", "root"},
 		{"scripts/race-test scripts/race-sweeps.txt", "sweeps"},
 		{"api/*_test.go cmd/*_test.go driverhost/*_test.go internal/*_test.go", ""},
-		{"api/testdata/ cmd/internal/cli/testdata/ fsm/testdata/", ""},
+		{"api/internal/apitest/ api/testdata/ cmd/internal/cli/testdata/ fsm/testdata/", ""},
 
 		{"fsm/", "model bench keep clients terminal attack"},
 		{"raftnode/", "sweeps root sim-race model terminal monitoring attack"},

@@ -2,7 +2,7 @@
   guarantee: G14
   rule: a name that means several clusters is refused
   new: 'case len(found) > 1 && host == "":'
-  tests: [./api HostOfSeveral]
+  tests: [./api/internal/cinder/service HostOfSeveral]
 
 - name: marker-of-another-project
   guarantee: security
@@ -14,13 +14,13 @@
   guarantee: security
   rule: a caller who cannot see a private volume type cannot use it
   new: 'if !ok {'
-  tests: [./api TestPrivateTypes]
+  tests: [./api/internal/cinder/types TestPrivateTypes]
 
 - name: private-group-type-named
   guarantee: security
   rule: a caller who cannot see a private group type cannot use it
   new: 'case ok:'
-  tests: [./api TestPrivateTypes]
+  tests: [./api/internal/cinder/types TestPrivateTypes]
 
 - name: key-taken-for-another
   guarantee: G14
@@ -32,42 +32,42 @@
   guarantee: Cinder
   rule: only volumes that the log does not know are listed as manageable
   new: 'if _, managed := state.Volume(id); (!named || !managed || len(found) > 0) && len(unknown) < most {'
-  tests: ['./api Manageable|Unmanaged']
+  tests: ['./api/internal/cinder/manage Manageable|Unmanaged']
   quick: true
 
 - name: readers-get-the-storages-password
   guarantee: trust
   rule: a reader gets no connection to a volume
   new: 'if x.Allowed("volume:get") != nil {'
-  tests: [./api ReadersGetNoConnection]
+  tests: [./api/internal/cinder/attachment ReadersGetNoConnection]
   quick: true
 
 - name: lost-volume-is-connected
   guarantee: D9
   rule: a volume that a failover left behind gets no connection
   new: 'if site, lost := x.State.LostAt(v.ID); lost && false {'
-  tests: [./api VolumesFollow]
+  tests: [./api/internal/cinder/volume VolumesFollow]
   quick: true
 
 - name: clone-is-not-bootable
   guarantee: trust
   rule: a copy of a bootable volume is bootable
   new: 'v.Bootable, v.Host = false, src.Host'
-  tests: [./api CopyOfABootable]
+  tests: [./api/internal/cinder/volume CopyOfABootable]
   quick: true
 
 - name: offset-beyond-what-was-found
   guarantee: trust
   rule: an offset in the list of what can be adopted is exact or refused
   new: 'if false {'
-  tests: [./api OffsetsAreExact]
+  tests: [./api/internal/cinder/volume OffsetsAreExact]
   quick: true
 
 - name: adopted-by-the-broken
   guarantee: G5
   rule: a member that cannot work adopts no volume while another one can
   new: 'for i, good := range []bool{svc.Host == local, cl.Name != "", up[svc.Host].Up} {'
-  tests: [./api AdoptionGoes]
+  tests: [./api/internal/cinder/manage AdoptionGoes]
 
 - name: filter-parsed-for-each-record
   guarantee: limits
@@ -75,14 +75,14 @@
   new: |
     _, _ = wanted()
     pairs, ok := pyDict(want)
-  tests: [./api LongFilter]
+  tests: [./api/internal/cinder/volume LongFilter]
   quick: true
 
 - name: old-site-by-default
   guarantee: D9
   rule: a failover without a target goes to no site that the cluster has left, if another one follows
   new: 'case !left[target] || true:'
-  tests: [./api WithoutATargetAvoids]
+  tests: [./api/internal/v1 WithoutATargetAvoids]
   quick: true
 
 - name: long-lists-without-turns
@@ -95,17 +95,17 @@
 - name: messages-of-others
   guarantee: security
   rule: a user sees only messages about volumes of its project
-  tests: [./api MessagesAbout]
+  tests: [./api/internal/cinder/message MessagesAbout]
   quick: true
 
 - name: refused-attachment-stays
   guarantee: G14
   rule: an attachment whose connector is refused reserves nothing
   new: 'if refused != nil {'
-  tests: [./api TestARefusedAttachmentLeavesNoReservation]
+  tests: [./api/internal/cinder/attachment TestARefusedAttachmentLeavesNoReservation]
 
 - name: copy-for-a-member-in-error
   guarantee: trust
   rule: a member in error gets no clone and no adopted volume
   new: 'if why := cmp.Or(svc.CannotWork(&cl), x.State.Foreign(host)); why != nil && false {'
-  tests: [./api TestAMemberInErrorGetsNoVolume]
+  tests: [./api/internal/cinder/volume TestAMemberInErrorGetsNoVolume]

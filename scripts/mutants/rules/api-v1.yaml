@@ -2,17 +2,17 @@
   guarantee: operation
   rule: the site in use is the one that is committed
   new: 'inUse := s.Seen.InUse'
-  tests: [./api TestSiteInUse]
+  tests: [./api/internal/v1 TestSiteInUse]
 
 - name: driver-speaks-to-users
   guarantee: security
   rule: only an operator sees what a driver said about a volume
   new: 'if why != nil || why == nil || why.Cause == nil || why.Cause.Reason != fsm.DriverError {'
-  tests: [./api VolumeSaysWhy]
+  tests: [./api/internal/cinder/message VolumeSaysWhy]
   quick: true
 
 - name: plan-outlives-its-results
   guarantee: G5
   rule: a plan's version changes with what the failover would leave behind
   new: 'fmt.Fprintln(&facts, c.Name, c.Result)'
-  tests: [./api PlanVersionCovers]
+  tests: [./api/internal/v1 PlanVersionCovers]

@@ -14,13 +14,13 @@
   guarantee: G7
   rule: a repeated request gets the answer of the first one, even if a new one would be refused now
   new: 'if _, err = x.repeated(); err != nil || !x.Repeated {'
-  tests: [./api TestARepeat]
+  tests: [./api TestARepeat, ./api/internal/cinder/attachment TestARepeat]
 
 - name: repeat-refused-by-a-node-that-is-behind
   guarantee: G7
   rule: a node catches up with the log before it refuses a request that may be a repeat
   new: 'if refused == nil || !keyed || !Final(refused) {'
-  tests: [./api TestARepeat]
+  tests: [./api TestARepeat, ./api/internal/cinder/attachment TestARepeat]
 
 - name: first-of-two-tokens
   guarantee: security
@@ -44,7 +44,7 @@
   guarantee: limits
   rule: the bytes of request bodies in progress are bounded
   new: 'if err := x.hold(x.bodies, 1); err != nil {'
-  tests: [./api Bodies]
+  tests: [./api Bodies, ./api/internal/cinder Bodies]
 
 - name: streams-without-bound
   guarantee: limits
@@ -62,7 +62,7 @@
   guarantee: trust
   rule: a planned failover to a site that no member reaches drains nothing
   new: 'if why == "" && f.Mode == fsm.Planned && f.ID == "" {'
-  tests: [./api OutOfReach]
+  tests: [./api/internal/v1 OutOfReach]
 
 - name: nodes-are-paced
   guarantee: limits
@@ -116,20 +116,20 @@
   guarantee: G5
   rule: a forced failover to a site that no member may promote drains nothing
   new: 'if why != "" && f.Mode == fsm.Planned {'
-  tests: [./api MembersOnOtherStorage]
+  tests: [./api/internal/v1 MembersOnOtherStorage]
   quick: true
 
 - name: repeat-calls-the-driver
   guarantee: G7
   rule: a repeated request ends no connection that was made since
   new: 'return seen && false'
-  tests: [./api TestARepeatLeavesLaterAttachmentsAlone]
+  tests: [./api/internal/cinder/attachment TestARepeatLeavesLaterAttachmentsAlone]
 
 - name: success-not-recorded
   guarantee: G7
   rule: the log remembers a request that had nothing to do
   new: 'if x.ids.key == "" || x.Known() != nil {'
-  tests: [./api TestARepeatLeavesLaterAttachmentsAlone]
+  tests: [./api/internal/cinder/attachment TestARepeatLeavesLaterAttachmentsAlone]
 
 - name: bodies-of-users-hold-up-operators
   guarantee: D

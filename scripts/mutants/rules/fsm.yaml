@@ -642,19 +642,19 @@
   guarantee: security
   rule: an attachment belongs to the project of its volume
   new: 'a.ProjectID, a.VolumeID = a.ProjectID, v.ID'
-  tests: [./api AttachmentBelongs]
+  tests: [./api/internal/cinder/attachment AttachmentBelongs]
 
 - name: detached-from-all
   guarantee: Cinder
   rule: a detach without an attachment's ID ends no more than one attachment
   new: 'if c.ID == "" && len(all) > 2 {'
-  tests: [./api DetachNames]
+  tests: [./api/internal/cinder/attachment DetachNames]
 
 - name: multiattach-changed-in-use
   guarantee: Cinder
   rule: whether several servers can use a volume changes only while none does
   new: 'if t.Multiattach() && !v.Multiattach && seen.Status != StatusAvailable {'
-  tests: [./api MultiattachFollows]
+  tests: [./api/internal/cinder/volume MultiattachFollows]
 
 - name: retype-not-reserved
   guarantee: G14
@@ -1020,13 +1020,13 @@
   guarantee: G14
   rule: a new volume is replicated if its type has become so meanwhile
   new: 'if t.Replicated() && false {'
-  tests: [./api TestATypeBecomesReplicated]
+  tests: [./api/internal/cinder/volume TestATypeBecomesReplicated]
 
 - name: specs-of-a-used-type-changed
   guarantee: G14
   rule: the extra specs of a type stay if a volume has got it meanwhile
   new: 'if t, ok := s.volumeTypes.Get(c.ID); ok && s.TypeUsed(t.Name) && false {'
-  tests: [./api TestATypeBecomesReplicated]
+  tests: [./api/internal/cinder/volume TestATypeBecomesReplicated]
 
 - name: screened-refusal-is-final
   guarantee: G7
