@@ -43,7 +43,7 @@ func TestAnExportIsCheckedAgainstTheAuditFiles(t *testing.T) {
 	dir := audited(state)
 	const noNode = "127.0.0.1:1"
 	for _, format := range []string{"table", "json"} {
-		_, text, _ := run(t, noNode, "failovers", "export", "f1", "--snapshot", snapshot, "-o", format)
+		_, text, _ := run(t, noNode, "failovers", "export", "f1", "--backup", snapshot, "-o", format)
 		for _, try := range []struct {
 			dir, old, new, says string
 			code                int
@@ -71,19 +71,22 @@ func TestEveryChangeTakesAReason(t *testing.T) {
 	var without []string
 	var look func(cmd *cobra.Command)
 	look = func(cmd *cobra.Command) {
+		if cmd.Hidden {
+			return
+		}
 		for _, child := range cmd.Commands() {
 			look(child)
 		}
-		if !cmd.HasSubCommands() && !cmd.Hidden && cmd.Flags().Lookup("reason") == nil {
+		if !cmd.HasSubCommands() && cmd.Flags().Lookup("reason") == nil {
 			_, path, _ := strings.Cut(cmd.CommandPath(), " ")
 			without = append(without, path)
 		}
 	}
 	look(cli.Commands())
 	reads := []string{
-		"agent", "attachment list", "audit tail", "audit verify", "cluster list", "cluster show", "config example", "config import", "config schema", "config validate",
-		"dev", "doctor", "driver verify", "events", "exit-codes", "failovers export", "failovers list", "failovers show", "failovers watch", "log-level list", "operator autopilot get", "peers list", "policy list",
-		"quorum show", "quorum simulate", "quota show", "service list", "site list", "snapshot inspect", "snapshot save", "status", "tls ca create", "tls cert create",
+		"agent", "attachment list", "audit tail", "audit verify", "backup inspect", "backup save", "cluster list", "cluster show", "config example", "config import", "config schema", "config validate",
+		"dev", "doctor", "driver verify", "events", "exit-codes", "failovers export", "failovers list", "failovers show", "failovers watch", "log-level list", "member list", "node list", "operator autopilot get", "policy list",
+		"quorum show", "quorum simulate", "quota show", "site list", "status", "tls ca create", "tls cert create",
 		"tls gossip-key create", "token create", "token list", "token revoke", "type list", "upgrade status", "version", "volume list", "volume show", "volume snapshot list",
 	}
 	slices.Sort(without)
@@ -96,7 +99,7 @@ func TestEveryChangeTakesAReason(t *testing.T) {
 		_, _ = w.Write([]byte("{}"))
 	}))
 	t.Cleanup(s.Close)
-	if code, _, stderr := run(t, s.URL, "peers", "remove", "n", "-y", "--reason", "its disk is broken"); code != term.ExitDone || asked != "its disk is broken" {
+	if code, _, stderr := run(t, s.URL, "node", "remove", "n", "-y", "--reason", "its disk is broken"); code != term.ExitDone || asked != "its disk is broken" {
 		t.Errorf("exit code %d, reason %q: %s", code, asked, stderr)
 	}
 }

@@ -46,22 +46,30 @@ func Commands() *cobra.Command { return rootCommand(&term.App{}) }
 func rootCommand(a *term.App) *cobra.Command {
 	root := &cobra.Command{
 		Use:   "lockstep",
-		Short: "Fail over active/active volume services together",
-		Long: `Lockstep switches an active/active storage backend to another replication target
-as one event: every live volume service moves to the new site, or none does.
+		Short: "Fail over all members of a storage cluster together",
+		Long: `Lockstep switches a storage cluster to another site as one event: every live member
+moves, or none does. If a site is lost:
 
-Commands try the nodes in --addr or ` + term.AddressVariable + ` until one answers.`,
+  lockstep status                          what is wrong, and what to type next
+  lockstep failover CLUSTER SITE --plan    what a failover to SITE would lose
+  lockstep failover CLUSTER SITE --wait    fail over
+
+Commands try the nodes in --addr or ` + term.AddressVariable + ` until one answers. You may shorten an
+id to its first 8 characters, or to 4 if the command only reads.`,
 		Version:       a.Release,
 		SilenceErrors: true,
 		SilenceUsage:  true,
 	}
 	root.AddGroup(
-		&cobra.Group{ID: term.GroupOperate, Title: "Fail over:"},
+		&cobra.Group{ID: term.GroupDisaster, Title: "In a disaster:"},
+		&cobra.Group{ID: term.GroupRepair, Title: "Recover and return:"},
 		&cobra.Group{ID: term.GroupLook, Title: "Inspect and manage:"},
+		&cobra.Group{ID: term.GroupVolumes, Title: "Volumes:"},
 		&cobra.Group{ID: term.GroupRun, Title: "Run nodes:"},
 	)
 	root.AddCommand(slices.Concat(health.Commands(a), failover.Commands(a), storage.Commands(a), nodes.Commands(a), backup.Commands(a), local.Commands(a))...)
 	root.AddCommand(term.ExitCodesTopic())
+	root.AddCommand(formerCommands(a)...)
 	a.Bind(root)
 	complete(a, root)
 	return root

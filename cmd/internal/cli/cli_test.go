@@ -184,7 +184,7 @@ func node(t *testing.T) string {
 	return s.URL
 }
 
-// request answers according to the name of the cluster. n@b is a service outside clusters.
+// request answers according to the name of the cluster. n@b is a standalone member.
 func request(w http.ResponseWriter, r *http.Request) {
 	var asked client.FailoverRequest
 	_ = json.NewDecoder(r.Body).Decode(&asked)
@@ -234,7 +234,7 @@ func TestGolden(t *testing.T) {
 	addr := node(t)
 	for _, line := range []string{
 		"cluster list", "cluster list -o json", "cluster show dev@files", "cluster show dev@files -o json", "cluster show dev@files -o yaml",
-		"cluster enable dev@files", "service list", "service list -o json", "peers list", "peers list -o json", "peers add node4", "peers add node4 -o json", "quorum show", "quorum show -o json",
+		"cluster enable dev@files", "member list", "member list -o json", "node list", "node list -o json", "node add node4", "node add node4 -o json", "quorum show", "quorum show -o json",
 		"site list", "site list -o json", "type list", "type list -o json", "type create gold --replicated", "log-level list", "log-level set debug",
 		"failovers list", "failovers list -o json", "failovers show f1", "failovers show f1 -o json", "failovers watch f1", "failovers watch f1 -o json",
 		"failover done@b site-b --yes", "failover done@b site-b --yes -o json", "freeze dev@files",
@@ -260,8 +260,8 @@ func TestChangesAreDocuments(t *testing.T) {
 	t.Parallel()
 	addr := node(t)
 	for _, line := range []string{
-		"freeze dev@files", "cluster enable dev@files", "cluster remove dev@files -y", "service enable node2@files", "service disable node2@files",
-		"service remove node2@files -y", "peers add h:3", "peers remove node2 -y", "peers promote node2", "peers demote node2", "peers transfer node2",
+		"freeze dev@files", "cluster enable dev@files", "cluster remove dev@files -y", "member enable node2@files", "member disable node2@files",
+		"member remove node2@files -y", "node add h:3", "node remove node2 -y", "node promote node2", "node demote node2", "node transfer node2",
 		"site forget dev@files site-c -y", "log-level set debug", "volume snapshot delete s1",
 		"volume delete db", "volume extend db 3", "volume forget db default -y", "config example", "quota reset shop",
 	} {

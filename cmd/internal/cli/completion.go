@@ -112,8 +112,8 @@ func askFor(a *term.App, cmd *cobra.Command, n names, args []string) []string {
 // argumentNames returns what completes each argument.
 func argumentNames() map[string]names {
 	return map[string]names{
-		"CLUSTER": {ask: clusterNames}, "CLUSTER|HOST": {ask: subjectNames}, "HOST": {ask: serviceNames}, "NODE": {ask: nodeNames},
-		"BACKEND_ID": {ask: storageNames}, "SITE": {ask: storageNames}, "VOLUME": {ask: volumeNames}, "LEVEL": {words: config.LogLevels()},
+		"CLUSTER": {ask: clusterNames}, "CLUSTER|MEMBER": {ask: subjectNames}, "MEMBER": {ask: serviceNames}, "NODE": {ask: nodeNames},
+		"SITE": {ask: storageNames}, "VOLUME": {ask: volumeNames}, "LEVEL": {words: config.LogLevels()},
 		"show ID": {ask: failoverNames}, "watch ID": {ask: failoverNames}, "export ID": {ask: failoverNames},
 		"abort ID": {ask: openFailovers}, "delete ID": {ask: snapshotNames},
 	}
@@ -122,7 +122,7 @@ func argumentNames() map[string]names {
 // flagNames returns what completes the value of each flag.
 func flagNames() map[string]names {
 	return map[string]names{
-		"cluster": {ask: clusterNames}, "except": {ask: clusterNames}, "priority": {ask: clusterNames}, "server": {ask: serviceNames},
+		"cluster": {ask: clusterNames}, "except": {ask: clusterNames}, "priority": {ask: clusterNames}, "node": {ask: nodeNames}, "server": {ask: serviceNames},
 		"site": {ask: storageNames}, "to": {ask: storageNames}, "lose": {ask: nodeSites}, "type": {ask: typeNames},
 		"voters": {words: []string{"1", "3", "5", "7", nodes.ByDefault}}, "replace-voter-after": {words: []string{nodes.ByDefault}}, "remove-node-after": {words: []string{"0s", nodes.ByDefault}},
 		"mode": {words: []string{client.Forced, client.Planned}}, "output": {words: term.Formats()},

@@ -17,8 +17,8 @@ import (
 func TestEveryConfirmationIsSkippedWithYes(t *testing.T) {
 	t.Parallel()
 	for _, path := range []string{
-		"cluster adopt", "cluster remove", "driver verify", "failback", "failover", "peers remove", "recover", "reprotect",
-		"service remove", "site forget", "snapshot restore", "upgrade finalize", "volume forget",
+		"cluster adopt", "cluster remove", "driver verify", "failback", "failover", "node remove", "recover", "reprotect",
+		"member remove", "site forget", "backup restore", "upgrade finalize", "volume forget",
 	} {
 		cmd, _, err := cli.Commands().Find(strings.Fields(path))
 		if err != nil || cmd.Flags().ShorthandLookup("y") == nil || cmd.Flags().Lookup("yes") == nil {

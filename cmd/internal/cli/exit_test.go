@@ -41,7 +41,7 @@ func TestExitCodes(t *testing.T) {
 		"status -o xml":                                     {term.ExitUsage, "table, json, yaml"},
 		"status --timeout -1s":                              {term.ExitUsage, "negative"},
 		"agent":                                             {term.ExitUsage, "config"},
-		"failover":                                          {term.ExitUsage, "CLUSTER|HOST is missing"},
+		"failover":                                          {term.ExitUsage, "CLUSTER|MEMBER is missing"},
 		"failover done@b site-b":                            {term.ExitUsage, "--yes"},
 		"site forget dev@files site-c":                      {term.ExitUsage, "--yes"},
 		"reprotect dev@files":                               {term.ExitUsage, "--yes"},

@@ -53,12 +53,12 @@ func TestAFailoverIsExportedFromANodeOrASnapshot(t *testing.T) {
 		t.Errorf("from a node: exit code %d\n%s%s", code, stdout, stderr)
 	}
 	const noNode = "127.0.0.1:1"
-	code, stdout, stderr = run(t, noNode, "failovers", "export", "f1", "--snapshot", path)
+	code, stdout, stderr = run(t, noNode, "failovers", "export", "f1", "--backup", path)
 	if code != term.ExitDone || !strings.Contains(stdout, "alice requested a forced failover of dev@files from default to site-b") ||
 		!strings.Contains(stdout, "attempt 1: node1@files is to promote site-b") {
 		t.Errorf("exit code %d\n%s%s", code, stdout, stderr)
 	}
-	if code, _, stderr = run(t, noNode, "failovers", "export", "f2", "--snapshot", path); code != term.ExitError || !strings.Contains(stderr, `failover "f2" could not be found`) {
+	if code, _, stderr = run(t, noNode, "failovers", "export", "f2", "--backup", path); code != term.ExitError || !strings.Contains(stderr, `failover "f2" could not be found`) {
 		t.Errorf("an unknown failover: exit code %d\n%s", code, stderr)
 	}
 }

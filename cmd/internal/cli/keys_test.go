@@ -31,11 +31,11 @@ func TestRestoreNamesAMissingKey(t *testing.T) {
 			_ = fsm.WriteBackup(w, fsm.Backup{Deployment: "east"}, s) // the command notices a failure
 		}))
 		t.Cleanup(server.Close)
-		file := t.TempDir() + "/east.snapshot"
-		if _, stdout, stderr := run(t, server.URL, "snapshot", "save", file); !strings.Contains(stdout, "0123.key") {
+		file := t.TempDir() + "/east.backup"
+		if _, stdout, stderr := run(t, server.URL, "backup", "save", file); !strings.Contains(stdout, "0123.key") {
 			t.Errorf("save:\n%s%s", stdout, stderr)
 		}
-		if _, _, stderr := run(t, server.URL, "snapshot", "restore", file); strings.Contains(stderr, "is missing: 0123.key") != missing {
+		if _, _, stderr := run(t, server.URL, "backup", "restore", file); strings.Contains(stderr, "is missing: 0123.key") != missing {
 			t.Errorf("restore with the key %s:\n%s", key, stderr)
 		}
 	}

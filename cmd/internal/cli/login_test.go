@@ -41,7 +41,7 @@ func TestACloudGivesTheTokenAndTheAuthority(t *testing.T) {
 		t.Setenv(variable, "")
 	}
 	for _, addr := range []string{secure.URL, strings.TrimPrefix(plain.URL, "http://")} {
-		if code, _, stderr := runs(t, "peers", "list", "--addr", addr); code != 0 {
+		if code, _, stderr := runs(t, "node", "list", "--addr", addr); code != 0 {
 			t.Errorf("%s: exit code %d: %s", addr, code, stderr)
 		}
 	}

@@ -56,13 +56,13 @@ func configured(t *testing.T, dataDir string) (path string) {
 
 func TestUnreadableSnapshotFileHasTheExitCodeOfData(t *testing.T) {
 	t.Parallel()
-	path := filepath.Join(t.TempDir(), "east.snapshot")
+	path := filepath.Join(t.TempDir(), "east.backup")
 	if err := os.WriteFile(path, []byte("torn"), 0o600); err != nil {
 		t.Fatal(err)
 	}
 	for _, args := range [][]string{{"inspect", path}, {"restore", path, "--yes"}, {"restore", path, configured(t, t.TempDir()), "--yes"}} {
 		code, _, stderr := run(t, "127.0.0.1:1", append([]string{"snapshot"}, args...)...)
-		if code != term.ExitData || !strings.Contains(stderr, "not a backup") || !strings.Contains(stderr, "use another snapshot") {
+		if code != term.ExitData || !strings.Contains(stderr, "not a backup") || !strings.Contains(stderr, "use another backup") {
 			t.Errorf("%v: exit code %d\n%s", args, code, stderr)
 		}
 	}

@@ -90,3 +90,23 @@ func TestCommandThatANodeLacksLeadsToTheUpgrade(t *testing.T) {
 		t.Errorf("got %s", stderr)
 	}
 }
+
+func TestFormerSpellingsWorkOutOfSight(t *testing.T) {
+	t.Parallel()
+	addr, file := node(t), saved(t, promoting(t))
+	for _, tt := range []struct{ before, former, now, after string }{
+		{"", "peers", "node", "list"},
+		{"", "service", "member", "disable node2@files"},
+		{"", "snapshot", "backup", "inspect " + file},
+		{"failovers export", "--snapshot", "--backup", file + " f1"},
+		{"log-level list", "--server", "--node", "node1"},
+	} {
+		_, want, _ := run(t, addr, strings.Fields(tt.before+" "+tt.now+" "+tt.after)...)
+		if code, got, stderr := run(t, addr, strings.Fields(tt.before+" "+tt.former+" "+tt.after)...); code != term.ExitDone || got != want {
+			t.Errorf("%s: exit code %d: got %q, want %q: %s", tt.former, code, got, want, stderr)
+		}
+		if _, help, _ := run(t, addr, strings.Fields(tt.before+" --help")...); strings.Contains(help, "  "+tt.former+" ") || !strings.Contains(help, "  "+tt.now+" ") {
+			t.Errorf("the help must list %s, and not %s:\n%s", tt.now, tt.former, help)
+		}
+	}
+}

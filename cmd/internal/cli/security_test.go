@@ -128,8 +128,8 @@ func TestTokensAreSent(t *testing.T) {
 		args       []string
 		sent, hint string
 	}{
-		{[]string{"peers", "list"}, "token admin:admin", "hint: pass a token"},
-		{[]string{"peers", "list", "--token-file", path}, "token from-file", "hint: the token is unknown"},
+		{[]string{"node", "list"}, "token admin:admin", "hint: pass a token"},
+		{[]string{"node", "list", "--token-file", path}, "token from-file", "hint: the token is unknown"},
 	} {
 		code, _, stderr := runs(t, tc.args...)
 		if code != term.ExitRefused || !strings.Contains(stderr, tc.sent) || !strings.Contains(stderr, tc.hint) {
@@ -137,21 +137,21 @@ func TestTokensAreSent(t *testing.T) {
 		}
 	}
 	t.Setenv("LOCKSTEP_TOKEN", "from-environment")
-	if _, _, stderr := runs(t, "peers", "list"); !strings.Contains(stderr, "token from-environment") {
+	if _, _, stderr := runs(t, "node", "list"); !strings.Contains(stderr, "token from-environment") {
 		t.Error(stderr)
 	}
 	t.Setenv("LOCKSTEP_TOKEN", "from-windows\r")
-	if _, _, stderr := runs(t, "peers", "list"); !strings.Contains(stderr, "token from-windows") {
+	if _, _, stderr := runs(t, "node", "list"); !strings.Contains(stderr, "token from-windows") {
 		t.Error(stderr)
 	}
 	t.Setenv("LOCKSTEP_TOKEN", "two words")
-	if _, _, stderr := runs(t, "peers", "list"); !strings.Contains(stderr, "LOCKSTEP_TOKEN: must be one token") || strings.Contains(stderr, "two words") {
+	if _, _, stderr := runs(t, "node", "list"); !strings.Contains(stderr, "LOCKSTEP_TOKEN: must be one token") || strings.Contains(stderr, "two words") {
 		t.Error(stderr)
 	}
 	if err := os.Chmod(path, 0o644); err != nil {
 		t.Fatal(err)
 	}
-	if _, _, stderr := runs(t, "peers", "list", "--token-file", path); !strings.Contains(stderr, "chmod 600") {
+	if _, _, stderr := runs(t, "node", "list", "--token-file", path); !strings.Contains(stderr, "chmod 600") {
 		t.Error(stderr)
 	}
 }
@@ -200,7 +200,7 @@ func TestKeystoneGivesTheToken(t *testing.T) {
 			for variable, value := range tt.env {
 				t.Setenv(variable, value)
 			}
-			code, _, stderr := runs(t, "peers", "list")
+			code, _, stderr := runs(t, "node", "list")
 			if code != 0 {
 				t.Errorf("exit code %d: %s", code, stderr)
 			}
@@ -215,7 +215,7 @@ func TestKeystoneGivesTheToken(t *testing.T) {
 	t.Setenv("OS_USER_DOMAIN_NAME", "People")
 	t.Setenv("OS_USERNAME", "alice")
 	t.Setenv("OS_PASSWORD", "secret")
-	if code, _, stderr := runs(t, "peers", "list"); code == 0 || !strings.Contains(stderr, "OS_PROJECT_NAME is missing") {
+	if code, _, stderr := runs(t, "node", "list"); code == 0 || !strings.Contains(stderr, "OS_PROJECT_NAME is missing") {
 		t.Errorf("without a project: exit code %d: %s", code, stderr)
 	}
 }

@@ -103,7 +103,7 @@ func TestEveryCommandOfANodeThatReachesNoLeader(t *testing.T) {
 			[]string{"node node3 answers, but the other nodes refuse it (not ready: it was removed: empty its directory)", "ask another node"},
 		},
 	} {
-		for _, line := range []string{"cluster list", "cluster show dev@files", "volume create --size 1", "failover dev@files site-b --yes", "peers remove node1 --yes", "failovers list"} {
+		for _, line := range []string{"cluster list", "cluster show dev@files", "volume create --size 1", "failover dev@files site-b --yes", "node remove node1 --yes", "failovers list"} {
 			t.Run(name+": "+line, func(t *testing.T) {
 				t.Parallel()
 				code, _, stderr := run(t, cutOff(t, tc.status), append(strings.Fields(line), "--timeout", "600ms")...)

@@ -56,18 +56,18 @@ func TestMovedVotes(t *testing.T) {
 		"promoted":                 {"promote", spare, votes, [2]int{1, 1}, "n4 votes\n"},
 		"promoted, but not needed": {"promote", demoted, spare, [2]int{1, 1}, "n4 stays a spare for now, because one more voter would survive no more losses\n"},
 		"promoted while behind":    {"promote", demoted, catchingUp, [2]int{1, 1}, "n4 gets a vote as soon as it keeps up (now: catching up)\n"},
-		"demoted beside a spare":   {"demote", votes, demoted, [2]int{1, 1}, "n4 does not vote until you type: lockstep peers promote n4\n"},
+		"demoted beside a spare":   {"demote", votes, demoted, [2]int{1, 1}, "n4 does not vote until you type: lockstep node promote n4\n"},
 		"demoted without a spare": {
 			"demote", votes, demoted,
 			[2]int{2, 1},
-			"n4 does not vote until you type: lockstep peers promote n4\nwarning: the deployment survives the loss of 1 voter now, instead of 2\n",
+			"n4 does not vote until you type: lockstep node promote n4\nwarning: the deployment survives the loss of 1 voter now, instead of 2\n",
 		},
 		"demoted while others are down": {"demote", votes, votes, [2]int{1, 1}, "n4 loses its vote as soon as the others can do without it\n"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			addr := electorate(t, test.before, test.after, test.tolerance[0], test.tolerance[1])
-			code, stdout, stderr := run(t, addr, "peers", test.command, "n4")
+			code, stdout, stderr := run(t, addr, "node", test.command, "n4")
 			if code != term.ExitDone || !strings.HasPrefix(stdout, test.says) {
 				t.Errorf("exit code %d, got %q, want %q\n%s", code, stdout, test.says, stderr)
 			}

@@ -25,7 +25,7 @@ func Replace(path string, write func(io.Writer) error) (about fsm.Backup, state 
 		return err
 	})
 	if err != nil {
-		return about, nil, fmt.Errorf("save the snapshot: %w", err)
+		return about, nil, fmt.Errorf("save the backup: %w", err)
 	}
 	return about, state, nil
 }
@@ -34,14 +34,14 @@ func Replace(path string, write func(io.Writer) error) (about fsm.Backup, state 
 func Read(path string) (fsm.Backup, *fsm.State, error) {
 	file, err := os.Open(path)
 	if err != nil {
-		return fsm.Backup{}, nil, fmt.Errorf("read the snapshot: %w", err)
+		return fsm.Backup{}, nil, fmt.Errorf("read the backup: %w", err)
 	}
 	defer func() { _ = file.Close() }() // it was only read
 	return Decode(path, file)
 }
 
 // ErrUnreadable says that the content of a file is damaged, or newer than this release.
-var ErrUnreadable = errors.New("use another snapshot, or the release that saved this one")
+var ErrUnreadable = errors.New("use another backup, or the release that saved this one")
 
 // Decode reads and checks the content of the snapshot at path. Its errors wrap [ErrUnreadable].
 func Decode(path string, content io.Reader) (fsm.Backup, *fsm.State, error) {
@@ -72,7 +72,7 @@ func (startError) Unwrap() error { return ErrUnreadable }
 func checkStart(path string, content *bufio.Reader) error {
 	start, err := content.Peek(4)
 	if len(start) == 0 && errors.Is(err, io.EOF) {
-		return startError(path + " is empty: check the command that wrote it, or use another snapshot")
+		return startError(path + " is empty: check the command that wrote it, or use another backup")
 	}
 	for magic, program := range map[string]string{"\x1f\x8b": "gzip", "BZh": "bzip2", "\xfd7zX": "xz", "\x28\xb5\x2f\xfd": "zstd"} {
 		if strings.HasPrefix(string(start), magic) {

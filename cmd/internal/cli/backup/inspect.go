@@ -8,17 +8,27 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/spf13/cobra"
+
 	"github.com/lockstep-storage/lockstep/cmd/internal/cli/term"
 	"github.com/lockstep-storage/lockstep/fsm"
 )
 
-func snapshotInspect(a *term.App, path string) error {
+func inspectCommand(a *term.App) *cobra.Command {
+	return &cobra.Command{
+		Use: "inspect FILE", Short: "Check a backup and show what it holds", Args: term.Arguments("FILE"),
+		Long: "Check a backup and show what it holds, without a node. With -o json, show every record.\nThe FILE - is standard input.",
+		RunE: func(_ *cobra.Command, args []string) error { return inspect(a, args[0]) },
+	}
+}
+
+func inspect(a *term.App, path string) error {
 	about, s, err := Read(a, path)
 	if err != nil {
 		return err
 	}
 	if a.Output == term.FormatTable {
-		return a.Show(about, func(w *term.Screen) { printSnapshot(w, about, s) })
+		return a.Show(about, func(w *term.Screen) { printBackup(w, about, s) })
 	}
 	sites, left := []any{}, []any{}
 	for cl := range s.Clusters() {

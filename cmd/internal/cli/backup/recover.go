@@ -47,7 +47,7 @@ when and why.`,
 	return cmd
 }
 
-// recoverFlags are the flags that recover and snapshot restore share.
+// recoverFlags are the flags that recover and backup restore share.
 type recoverFlags struct {
 	reason  string
 	consent term.Consent
@@ -116,7 +116,7 @@ func recoverFrom(ctx context.Context, a *term.App, path string, f recoverFlags) 
 	if err != nil {
 		return err
 	}
-	empty := fmt.Errorf("%s holds no deployment: name the configuration of a node that was a member", cfg.DataDir)
+	empty := fmt.Errorf("%s holds no deployment: name the configuration of a node that belonged to it", cfg.DataDir)
 	if _, err := os.Stat(filepath.Join(cfg.DataDir, "identity.json")); errors.Is(err, fs.ErrNotExist) {
 		return empty // opening the directory would create it
 	}

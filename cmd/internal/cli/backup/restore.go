@@ -19,7 +19,38 @@ import (
 	"github.com/lockstep-storage/lockstep/raftnode"
 )
 
-func snapshotRestore(ctx context.Context, a *term.App, path, config string, f recoverFlags) error {
+func restoreCommand(a *term.App) *cobra.Command {
+	var f recoverFlags
+	cmd := &cobra.Command{
+		Use: "restore FILE [CONFIG]", Short: "Return to the state of a backup", Args: term.Arguments("FILE", "[CONFIG]"),
+		Long: `Return the running deployment to the state of a backup, on all nodes at once. This needs
+the role admin. The command first shows what has changed since. It brings back the records
+of volumes, and not their data. If it fails, the old state stays, and you can repeat it.
+
+If all data directories are lost, found the deployment again on the node that CONFIG
+configures. Its agent must be stopped, and its data directory must be empty. The other
+nodes join with empty data directories. The command refuses if one of them runs and still
+has data.
+
+If the storage has seen newer failovers than the backup, no member works on it before
+you have checked what it says: see 'lockstep cluster adopt'.
+
+The FILE - is standard input. The command then needs --yes or --confirm.`,
+		Example: `  lockstep backup restore east.backup --reason 'a script deleted all volumes'
+  lockstep backup restore east.backup /etc/lockstep/lockstep.yaml`,
+		RunE: func(cmd *cobra.Command, args []string) error {
+			if len(args) == 1 {
+				return restoreRunning(a, cmd, args[0], f)
+			}
+			return restoreStopped(cmd.Context(), a, args[0], args[1], f)
+		},
+	}
+	f.register(cmd)
+	return cmd
+}
+
+// restoreStopped founds the deployment again on a node without data.
+func restoreStopped(ctx context.Context, a *term.App, path, config string, f recoverFlags) error {
 	about, s, err := Read(a, path)
 	if err != nil {
 		return err
@@ -29,7 +60,7 @@ func snapshotRestore(ctx context.Context, a *term.App, path, config string, f re
 		return err
 	}
 	if cfg.Deployment != about.Deployment {
-		return term.Exit(term.ExitRefused, fmt.Errorf("the snapshot is of deployment %q, and %s configures %q: "+
+		return term.Exit(term.ExitRefused, fmt.Errorf("the backup is of deployment %q, and %s configures %q: "+
 			"two deployments must not work on the same storage", about.Deployment, config, cfg.Deployment))
 	}
 	c, err := openCopy(a, cfg)
@@ -40,11 +71,11 @@ func snapshotRestore(ctx context.Context, a *term.App, path, config string, f re
 	if err := restorable(c.SurvivorsOf(ctx, s)); err != nil {
 		return term.Exit(term.ExitRefused, err)
 	}
-	printSnapshot(a.Err, about, s)
+	printBackup(a.Err, about, s)
 	stored, _ := seal.Stored(cfg.DataDir) // a key that cannot be read is missing
 	warnOfKeys(a.Err, s, stored, seal.Dir(cfg.DataDir))
 	warning := "This founds the deployment again. Changes since then are lost. Nodes that still have data of it can return only with"
-	if err := a.Confirm(f.consent, cfg.Deployment, "restoring a snapshot", "", warning, "empty data directories."); err != nil {
+	if err := a.Confirm(f.consent, cfg.Deployment, "restoring a backup", "", warning, "empty data directories."); err != nil {
 		return err
 	}
 	did, err := c.Restore(s, f.recovery())
@@ -60,7 +91,7 @@ func restorable(others []raftnode.Survivor) error {
 	for _, o := range others {
 		if o.Leads {
 			return fmt.Errorf("node %s leads: the deployment works, and takes this node in when its agent starts; "+
-				"to return it to the snapshot, leave out CONFIG", o.Node)
+				"to return it to the backup, leave out CONFIG", o.Node)
 		}
 	}
 	for _, o := range others {
@@ -72,13 +103,13 @@ func restorable(others []raftnode.Survivor) error {
 	return nil
 }
 
-// restoreRunning restores a snapshot into the running deployment.
+// restoreRunning restores a backup into the running deployment.
 func restoreRunning(a *term.App, cmd *cobra.Command, path string, f recoverFlags) error {
-	file, err := snapshotBytes(a, path) // once, so that the nodes get what the operator has seen
+	file, err := readBytes(a, path) // once, so that the nodes get what the operator has seen
 	if err != nil {
-		return fmt.Errorf("read the snapshot: %w", err)
+		return fmt.Errorf("read the backup: %w", err)
 	}
-	about, then, err := snapshotfile.Decode(snapshotName(path), bytes.NewReader(file))
+	about, then, err := snapshotfile.Decode(nameOf(path), bytes.NewReader(file))
 	if err != nil {
 		return err
 	}
@@ -96,7 +127,7 @@ func restoreRunning(a *term.App, cmd *cobra.Command, path string, f recoverFlags
 		return fmt.Errorf("read the present state: %w", err)
 	}
 	if current.Deployment != about.Deployment {
-		return term.Exit(term.ExitRefused, fmt.Errorf("the snapshot is of deployment %q, and this is %q: "+
+		return term.Exit(term.ExitRefused, fmt.Errorf("the backup is of deployment %q, and this is %q: "+
 			"two deployments must not work on the same storage", about.Deployment, current.Deployment))
 	}
 	if err := fsm.CheckRestore(then, now); err != nil {
@@ -106,8 +137,8 @@ func restoreRunning(a *term.App, cmd *cobra.Command, path string, f recoverFlags
 	if err := warnOfKeysAt(ctx, a.Err, c, then); err != nil {
 		return err
 	}
-	warning := "This replaces the present state on all nodes. Save it first, if you may need it: lockstep snapshot save FILE."
-	if err := a.Confirm(f.consent, about.Deployment, "restoring a snapshot", "", warning); err != nil {
+	warning := "This replaces the present state on all nodes. Save it first, if you may need it: lockstep backup save FILE."
+	if err := a.Confirm(f.consent, about.Deployment, "restoring a backup", "", warning); err != nil {
 		return err
 	}
 	if err := c.RestoreSnapshot(ctx, bytes.NewReader(file), about.Deployment, f.reason); err != nil {
@@ -120,11 +151,11 @@ func restoreRunning(a *term.App, cmd *cobra.Command, path string, f recoverFlags
 	return a.Report(done...)
 }
 
-// compareStates shows what a snapshot has and what the deployment has now. It returns the
+// compareStates shows what a backup has and what the deployment has now. It returns the
 // clusters whose storage an operator must adopt after the restore.
 func compareStates(w *term.Screen, about fsm.Backup, then *fsm.State, current fsm.Backup, now *fsm.State) (outdated []string) {
 	age := max(current.At.Sub(about.At), 0).Round(time.Second)
-	t := term.Table{Header: []string{"", "SNAPSHOT", "NOW"}}
+	t := term.Table{Header: []string{"", "BACKUP", "NOW"}}
 	t.Add("saved", fmt.Sprintf("%s, %v ago", term.Clock(about.At.Time()), age), "-")
 	t.Add("log entry", fmt.Sprint(about.Index), fmt.Sprint(current.Index))
 	t.Add("holds", contents(then), contents(now))
@@ -145,7 +176,7 @@ func compareStates(w *term.Screen, about fsm.Backup, then *fsm.State, current fs
 	w.Table(t)
 	var notes []string
 	if then.Origin() != now.Origin() {
-		notes = append(notes, "The snapshot is of an earlier deployment with this name. Its volumes come back, and are in error if the driver does not find their data.")
+		notes = append(notes, "The backup is of an earlier deployment with this name. Its volumes come back, and are in error if the driver does not find their data.")
 	} else if some := volumesOnlyIn(then, now); some != "" {
 		notes = append(notes, fmt.Sprintf("Deleted or forgotten since: %s. A restore brings back their records, and not their data: those whose data is gone will be in error.", some))
 	}

@@ -13,24 +13,24 @@ import (
 	"github.com/lockstep-storage/lockstep/fsm"
 )
 
-// toOutput reports whether a snapshot's name means standard output. Replacing /dev/stdout
+// toOutput reports whether a backup's name means standard output. Replacing /dev/stdout
 // like a file would replace the system's link.
 func toOutput(path string) bool { return path == standardStream || path == "/dev/stdout" }
 
-func snapshotSaveCommand(a *term.App) *cobra.Command {
+func saveCommand(a *term.App) *cobra.Command {
 	var stale, replace bool
 	cmd := &cobra.Command{
 		Use: "save FILE", Short: "Save the state of the deployment", Args: term.Arguments("FILE"),
 		Long: `Save the state of the deployment in FILE: clusters, failovers, volumes and everything
 else that the nodes agree on, but no data of volumes. With --replace, an existing FILE is
-replaced once the new snapshot is complete and checked.
+replaced once the new backup is complete and checked.
 
-The FILE - is standard output. It gets the snapshot once that is checked, and the summary
+The FILE - is standard output. It gets the backup once that is checked, and the summary
 goes to standard error.`,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if toOutput(args[0]) {
 				if a.Out.IsTerminal() {
-					return term.Usage("a snapshot is not text: send standard output to a file or a program")
+					return term.Usage("a backup is not text: send standard output to a file or a program")
 				}
 				return save(a, cmd, standardStream, stale)
 			}
@@ -65,23 +65,23 @@ func save(a *term.App, cmd *cobra.Command, path string, stale bool) error { //no
 	if err != nil {
 		return err
 	}
-	return a.Show(about, func(w *term.Screen) { printSnapshot(w, about, state) })
+	return a.Show(about, func(w *term.Screen) { printBackup(w, about, state) })
 }
 
-// saveToOutput writes nothing before it has checked the snapshot, so that the next program
+// saveToOutput writes nothing before it has checked the backup, so that the next program
 // gets no torn one.
 func saveToOutput(a *term.App, fetch func(io.Writer) error) error {
 	var content bytes.Buffer
 	if err := fetch(&content); err != nil {
-		return fmt.Errorf("save the snapshot: %w", err)
+		return fmt.Errorf("save the backup: %w", err)
 	}
 	about, state, err := fsm.ReadBackup(bytes.NewReader(content.Bytes()))
 	if err == nil {
 		_, err = content.WriteTo(a.Out.Raw())
 	}
 	if err != nil {
-		return fmt.Errorf("save the snapshot: %w", err)
+		return fmt.Errorf("save the backup: %w", err)
 	}
 	aside := term.App{Out: a.Err, Output: a.Output}
-	return aside.Show(about, func(w *term.Screen) { printSnapshot(w, about, state) })
+	return aside.Show(about, func(w *term.Screen) { printBackup(w, about, state) })
 }

@@ -2,6 +2,8 @@
 package failover
 
 import (
+	"slices"
+
 	"github.com/spf13/cobra"
 
 	"github.com/lockstep-storage/lockstep/cmd/internal/cli/term"
@@ -9,5 +11,9 @@ import (
 
 // Commands returns the commands of this package, each in its group of the help.
 func Commands(a *term.App) []*cobra.Command {
-	return term.Under(term.GroupOperate, failoverCommand(a), failbackCommand(a), failoversCommand(a), reprotectCommand(a), freezeCommand(a), thawCommand(a))
+	return slices.Concat(
+		term.Under(term.GroupDisaster, failoverCommand(a), failoversCommand(a)),
+		term.Under(term.GroupRepair, failbackCommand(a), reprotectCommand(a)),
+		term.Under(term.GroupLook, freezeCommand(a), thawCommand(a)),
+	)
 }

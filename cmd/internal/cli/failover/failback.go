@@ -11,12 +11,12 @@ func failbackCommand(a *term.App) *cobra.Command {
 	f := failoverFlags{target: "default"}
 	var forced bool
 	cmd := &cobra.Command{
-		Use:   "failback CLUSTER|HOST",
+		Use:   "failback CLUSTER|MEMBER",
 		Short: "Switch a cluster back to the primary site",
-		Long: `Switch a cluster, or a service outside clusters, back to its primary site. Unless
+		Long: `Switch a cluster, or a standalone member, back to its primary site. Unless
 forced, the failback first replicates all data back. It is rejected while data would
 be lost.`,
-		Args: term.Arguments("CLUSTER|HOST"),
+		Args: term.Arguments("CLUSTER|MEMBER"),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if forced && cmd.Flags().Changed("mode") && f.mode != client.Forced {
 				return term.Usage("--forced and --mode %s: must not be both", f.mode)

@@ -11,9 +11,9 @@ func failoverCommand(a *term.App) *cobra.Command {
 	var f failoverFlags
 	var s siteFlags
 	cmd := &cobra.Command{
-		Use:   "failover CLUSTER|HOST [BACKEND_ID]",
+		Use:   "failover CLUSTER|MEMBER [SITE]",
 		Short: "Switch a cluster to another site",
-		Long: `Switch a cluster, or a service outside clusters, to another site. BACKEND_ID is a
+		Long: `Switch a cluster, or a standalone member, to another site. SITE is a
 replication target, or "default" for the primary site. You can omit it if there is
 only one target.
 
@@ -48,6 +48,6 @@ that are under way, and starts none twice. The worst outcome decides the exit co
 	}
 	f.register(cmd, client.Forced)
 	s.register(cmd)
-	cmd.Flags().StringVar(&f.target, "to", "", "site to switch to, instead of BACKEND_ID")
+	cmd.Flags().StringVar(&f.target, "to", "", "site to switch to, instead of the argument SITE")
 	return cmd
 }

@@ -187,16 +187,16 @@ func failoverAbort(a *term.App, cmd *cobra.Command, id string) error {
 }
 
 func failoverExportCommand(a *term.App) *cobra.Command {
-	var snapshot string
+	var file string
 	cmd := &cobra.Command{
 		Use: "export ID", Short: "Print what happened in a failover as Markdown", Args: term.Arguments("ID"),
 		Long: `Print what happened in a failover as a Markdown page: a summary, the timeline, the members,
 the volumes that did not follow, and what was lost. It also works while the failover is
 under way.`,
 		Example: `  lockstep failovers export latest > postmortem.md
-  lockstep failovers export 5b242380-486e-4e0e-b874-00d5e23f561e --snapshot east.snapshot`,
+  lockstep failovers export 5b242380-486e-4e0e-b874-00d5e23f561e --backup east.backup`,
 		RunE: func(cmd *cobra.Command, args []string) error {
-			f, err := recorded(a, cmd, args[0], snapshot)
+			f, err := recorded(a, cmd, args[0], file)
 			if err != nil {
 				return err
 			}
@@ -208,13 +208,14 @@ under way.`,
 			return a.Show(report, func(w *term.Screen) { w.Line(strings.Split(strings.TrimSuffix(page.String(), "\n"), "\n")...) })
 		},
 	}
-	cmd.Flags().StringVar(&snapshot, "snapshot", "", "read the failover from this file of 'lockstep snapshot save', without a node")
+	cmd.Flags().StringVar(&file, "backup", "", "read the failover from this file of 'lockstep backup save', without a node")
+	term.FormerFlag(cmd, "snapshot", "backup")
 	return cmd
 }
 
-// recorded returns a failover from a snapshot, or from a node if none is given.
-func recorded(a *term.App, cmd *cobra.Command, id, snapshot string) (f client.Failover, err error) {
-	if snapshot == "" {
+// recorded returns a failover from a backup, or from a node if none is given.
+func recorded(a *term.App, cmd *cobra.Command, id, file string) (f client.Failover, err error) {
+	if file == "" {
 		c, ctx, cancel, err := a.Reader(cmd)
 		if err != nil {
 			return f, err
@@ -222,13 +223,13 @@ func recorded(a *term.App, cmd *cobra.Command, id, snapshot string) (f client.Fa
 		defer cancel()
 		return named(ctx, c, id)
 	}
-	_, state, err := backup.Read(a, snapshot)
+	_, state, err := backup.Read(a, file)
 	if err != nil {
 		return f, err
 	}
 	text, err := api.Failover(state, id)
 	if err != nil {
-		return f, fmt.Errorf("%s: %w", snapshot, err)
+		return f, fmt.Errorf("%s: %w", file, err)
 	}
 	return f, json.Unmarshal(text, &f)
 }

@@ -14,7 +14,7 @@ import (
 
 func freezeCommand(a *term.App) *cobra.Command {
 	return a.TakesReason(&cobra.Command{
-		Use: "freeze CLUSTER|HOST", Short: "Reject changes to the volumes of a cluster", Args: term.Arguments("CLUSTER|HOST"),
+		Use: "freeze CLUSTER|MEMBER", Short: "Reject changes to the volumes of a cluster", Args: term.Arguments("CLUSTER|MEMBER"),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			return setFrozen(a, cmd, args[0], "frozen", true, (*client.Client).Freeze)
 		},
@@ -23,7 +23,7 @@ func freezeCommand(a *term.App) *cobra.Command {
 
 func thawCommand(a *term.App) *cobra.Command {
 	return a.TakesReason(&cobra.Command{
-		Use: "thaw CLUSTER|HOST", Short: "Accept changes to the volumes of a cluster again", Args: term.Arguments("CLUSTER|HOST"),
+		Use: "thaw CLUSTER|MEMBER", Short: "Accept changes to the volumes of a cluster again", Args: term.Arguments("CLUSTER|MEMBER"),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			return setFrozen(a, cmd, args[0], "thawed", false, (*client.Client).Thaw)
 		},

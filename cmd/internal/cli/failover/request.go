@@ -96,7 +96,7 @@ func requestFailover(a *term.App, cmd *cobra.Command, name string, f failoverFla
 }
 
 // clusterOrHost calls with name as a cluster. If no cluster has that name, it calls again
-// with name as a service outside clusters.
+// with name as a standalone member.
 func clusterOrHost(name string, call func(cluster, host string) error) error {
 	err := call(name, "")
 	if !term.Missing(err) {

@@ -43,7 +43,7 @@ func (*siteFlags) arguments(cmd *cobra.Command, args []string) error {
 		if flags.Changed("priority") || flags.Changed("except") {
 			return errors.New("--priority and --except need --site")
 		}
-		return term.Arguments("CLUSTER|HOST", "[BACKEND_ID]")(cmd, args)
+		return term.Arguments("CLUSTER|MEMBER", "[SITE]")(cmd, args)
 	}
 	if len(args) > 0 {
 		return fmt.Errorf("unexpected argument %q: --site selects the clusters, and --to their target", args[0])

@@ -3,6 +3,8 @@
 package health
 
 import (
+	"slices"
+
 	"github.com/spf13/cobra"
 
 	"github.com/lockstep-storage/lockstep/cmd/internal/cli/term"
@@ -10,5 +12,9 @@ import (
 
 // Commands returns the commands of this package, each in its group of the help.
 func Commands(a *term.App) []*cobra.Command {
-	return term.Under(term.GroupLook, statusCommand(a), clusterCommand(a), siteCommand(a), quorumCommand(a), eventsCommand(a), doctorCommand(a))
+	return slices.Concat(
+		term.Under(term.GroupDisaster, statusCommand(a), doctorCommand(a)),
+		term.Under(term.GroupRepair, clusterCommand(a)),
+		term.Under(term.GroupLook, siteCommand(a), quorumCommand(a), eventsCommand(a)),
+	)
 }

@@ -29,8 +29,8 @@ type eventFlags struct {
 func eventsCommand(a *term.App) *cobra.Command {
 	var f eventFlags
 	cmd := &cobra.Command{
-		Use: "events", Short: "Follow the changes of failovers, clusters and services", Args: cobra.NoArgs,
-		Long: `Print each change of a failover, a cluster or a service until interrupted. With -o json,
+		Use: "events", Short: "Follow the changes of failovers, clusters and members", Args: cobra.NoArgs,
+		Long: `Print each change of a failover, a cluster or a member until interrupted. With -o json,
 each line is an object with the index and type of the change, and the whole record.
 
 With --exec, a shell command runs for each change instead, in the order of the changes,
@@ -143,7 +143,7 @@ func (e changed) String() string {
 	case "service":
 		var m client.ClusterMember
 		if json.Unmarshal(e.Record, &m) == nil {
-			return strings.TrimSpace(fmt.Sprintf("service %s  %s  %s", m.Host, m.State, m.Error))
+			return strings.TrimSpace(fmt.Sprintf("member %s  %s  %s", m.Host, m.State, m.Error))
 		}
 	}
 	return e.Type + " " + string(e.Record)

@@ -21,7 +21,7 @@ func logLevelCommand(a *term.App) *cobra.Command {
 	set := &cobra.Command{
 		Use: "set LEVEL", Short: "Set the log level of the nodes until they restart", Args: term.Arguments("LEVEL"),
 		Long: "Set the log level of the nodes to one of " + strings.Join(config.LogLevels(), ", ") + `.
-All services and the API of a node share one level. The next start uses log_level of the
+All members and the API of a node share one level. The next start uses log_level of the
 configuration again.`,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			level := config.LogLevel(args[0])
@@ -34,7 +34,8 @@ configuration again.`,
 		},
 	}
 	for _, cmd := range []*cobra.Command{list, set} {
-		cmd.Flags().StringVar(&server, "server", "", "limit to one service, cluster or node (default: all services)")
+		cmd.Flags().StringVar(&server, "node", "", "limit to one node, or to the nodes of a member or cluster (default: all)")
+		term.FormerFlag(cmd, "server", "node")
 	}
 	return term.Parent("log-level", "List and set the log levels of the nodes", list, a.TakesReason(set))
 }
@@ -50,10 +51,10 @@ func logLevelList(a *term.App, cmd *cobra.Command, server string) error {
 		return err
 	}
 	if server != "" && len(levels) == 0 {
-		return term.Exit(term.ExitRefused, fmt.Errorf("no reachable node has the service, cluster or name %q: 'lockstep service list' shows them", server))
+		return term.Exit(term.ExitRefused, fmt.Errorf("no reachable node has the member, cluster or name %q: 'lockstep member list' shows them", server))
 	}
 	return a.Show(term.NotNil(levels), func(w *term.Screen) {
-		t := term.Table{Header: []string{"HOST", "BINARY", "LEVEL"}}
+		t := term.Table{Header: []string{"NAME", "BINARY", "LEVEL"}}
 		for _, l := range levels {
 			for _, level := range l.Levels {
 				t.Add(l.Host, l.Binary, strings.ToLower(level))

@@ -12,7 +12,7 @@ import (
 func memberCommand(a *term.App) *cobra.Command {
 	var reason string
 	disable := &cobra.Command{
-		Use: "disable HOST", Short: "Give a service no new volumes", Args: term.Arguments("HOST"),
+		Use: "disable MEMBER", Short: "Give a member no new volumes", Args: term.Arguments("MEMBER"),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			return a.Change(cmd, "disabled "+args[0], func(c *client.Client) error {
 				return c.DisableService(cmd.Context(), args[0], reason)
@@ -20,13 +20,13 @@ func memberCommand(a *term.App) *cobra.Command {
 		},
 	}
 	disable.Flags().StringVar(&reason, "reason", "", "reason to record")
-	return term.Parent("service", "List, enable, disable and remove volume services",
+	return term.Parent("member", "List, enable, disable and remove members of clusters",
 		a.MayBeStale(&cobra.Command{
-			Use: "list", Short: "List the volume services", Args: cobra.NoArgs,
-			RunE: func(cmd *cobra.Command, _ []string) error { return serviceList(a, cmd) },
+			Use: "list", Short: "List the members of all clusters", Args: cobra.NoArgs,
+			RunE: func(cmd *cobra.Command, _ []string) error { return memberList(a, cmd) },
 		}),
 		a.TakesReason(&cobra.Command{
-			Use: "enable HOST", Short: "Let a service take new volumes", Args: term.Arguments("HOST"),
+			Use: "enable MEMBER", Short: "Let a member take new volumes", Args: term.Arguments("MEMBER"),
 			RunE: func(cmd *cobra.Command, args []string) error {
 				return a.Change(cmd, "enabled "+args[0], func(c *client.Client) error {
 					return c.EnableService(cmd.Context(), args[0])
@@ -34,11 +34,11 @@ func memberCommand(a *term.App) *cobra.Command {
 			},
 		}),
 		disable,
-		serviceRemoveCommand(a),
+		memberRemoveCommand(a),
 	)
 }
 
-func serviceList(a *term.App, cmd *cobra.Command) error {
+func memberList(a *term.App, cmd *cobra.Command) error {
 	c, ctx, cancel, err := a.Reader(cmd)
 	if err != nil {
 		return err
@@ -49,7 +49,7 @@ func serviceList(a *term.App, cmd *cobra.Command) error {
 		return err
 	}
 	return a.Show(term.NotNil(services), func(w *term.Screen) {
-		t := term.Table{Header: []string{"HOST", "CLUSTER", "SITE", "REPLICATION", "STATUS", "STATE", "FROZEN"}}
+		t := term.Table{Header: []string{"MEMBER", "CLUSTER", "SITE", "REPLICATION", "STATUS", "STATE", "FROZEN"}}
 		for _, s := range services {
 			if a.Outdated != nil {
 				s.State = client.StateUnknown // only a leader knows, and Cinder's API has no word for that
@@ -61,7 +61,7 @@ func serviceList(a *term.App, cmd *cobra.Command) error {
 	})
 }
 
-func serviceRemoveCommand(a *term.App) *cobra.Command {
-	return a.Removal("remove HOST", "Remove a service that no node runs any more", "removing a service",
-		"This forgets the service %s. A node that still runs it registers it again.", (*client.Client).RemoveService)
+func memberRemoveCommand(a *term.App) *cobra.Command {
+	return a.Removal("remove MEMBER", "Remove a member that no node runs any more", "removing a member",
+		"This forgets the member %s. A node that still runs it registers it again.", (*client.Client).RemoveService)
 }

@@ -13,20 +13,20 @@ import (
 )
 
 func nodeCommand(a *term.App) *cobra.Command {
-	return term.Parent("peers", "List, add and remove nodes, move votes and leadership",
+	return term.Parent("node", "List, add and remove nodes, move votes and leadership",
 		a.MayBeStale(&cobra.Command{
 			Use: "list", Short: "List the nodes", Args: cobra.NoArgs,
-			RunE: func(cmd *cobra.Command, _ []string) error { return peersList(a, cmd) },
+			RunE: func(cmd *cobra.Command, _ []string) error { return nodeList(a, cmd) },
 		}),
-		peerAddCommand(a),
-		peerTransferCommand(a),
-		peerPromoteCommand(a),
-		peerDemoteCommand(a),
-		peerRemoveCommand(a),
+		nodeAddCommand(a),
+		nodeTransferCommand(a),
+		nodePromoteCommand(a),
+		nodeDemoteCommand(a),
+		nodeRemoveCommand(a),
 	)
 }
 
-func peerAddCommand(a *term.App) *cobra.Command {
+func nodeAddCommand(a *term.App) *cobra.Command {
 	return a.TakesReason(&cobra.Command{
 		Use: "add ADDRESS", Short: "Add a node that the others have not found", Args: term.Arguments("ADDRESS"),
 		Long: `Add a node that the others have not found by themselves. ADDRESS is the host:port at which
@@ -34,7 +34,7 @@ the node gossips, which is gossip.listen or gossip.advertise in its configuratio
 
 The leader contacts the node, checks that it belongs to this deployment, and adds it.
 Nodes that find each other by gossip need no such command.`,
-		Example: "  lockstep peers add 192.0.2.4:9778",
+		Example: "  lockstep node add 192.0.2.4:9778",
 		RunE: func(cmd *cobra.Command, args []string) error {
 			c, ctx, cancel, err := a.ClientFor(cmd, addTimeout)
 			if err != nil {
@@ -45,16 +45,16 @@ Nodes that find each other by gossip need no such command.`,
 			if err != nil {
 				return err
 			}
-			return a.End(term.Outcome{Changed: true, ID: id, Message: id + " is a member: 'lockstep peers list' shows whether it votes"})
+			return a.End(term.Outcome{Changed: true, ID: id, Message: id + " has joined: 'lockstep node list' shows whether it votes"})
 		},
 	})
 }
 
 // addTimeout leaves each of three nodes the time in which the leader looks for a node and
-// waits until that is a member.
+// waits until that has joined.
 const addTimeout = time.Minute
 
-func peersList(a *term.App, cmd *cobra.Command) error {
+func nodeList(a *term.App, cmd *cobra.Command) error {
 	c, ctx, cancel, err := a.Reader(cmd)
 	if err != nil {
 		return err
@@ -94,7 +94,7 @@ func role(p client.Peer) string {
 
 func peerError(p client.Peer) (name, text string) { return p.ID, p.Error }
 
-func peerRemoveCommand(a *term.App) *cobra.Command {
+func nodeRemoveCommand(a *term.App) *cobra.Command {
 	var ok term.Consent
 	cmd := &cobra.Command{
 		Use: "remove NODE", Short: "Remove a node for good from the deployment", Args: term.Arguments("NODE"),
@@ -123,7 +123,7 @@ func confirmPeerRemoval(a *term.App, cmd *cobra.Command, ok term.Consent, id str
 	return a.Confirm(ok, id, "removing a node that is up", warning)
 }
 
-// staysUp reports whether a node is a member that keeps answering. It waits a little, because
+// staysUp reports whether a node of the deployment keeps answering. It waits a little, because
 // the others need a moment to miss a node that a script has just stopped.
 func staysUp(a *term.App, cmd *cobra.Command, id string) (bool, error) {
 	c, ctx, cancel, err := a.Client(cmd)

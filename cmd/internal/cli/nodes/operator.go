@@ -17,8 +17,8 @@ const ByDefault = "default"
 
 func operatorCommand(a *term.App) *cobra.Command {
 	get := &cobra.Command{
-		Use: "get", Short: "Show the rules for votes and members", Args: cobra.NoArgs,
-		Long: `Show by which rules the leader changes the votes and members, and where each rule comes
+		Use: "get", Short: "Show the rules for votes and nodes", Args: cobra.NoArgs,
+		Long: `Show by which rules the leader changes the votes and nodes, and where each rule comes
 from: operators have set it for all nodes, or the configuration of the leading node has it.`,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			c, ctx, cancel, err := a.Reader(cmd)
@@ -34,13 +34,13 @@ from: operators have set it for all nodes, or the configuration of the leading n
 		},
 	}
 	return term.Parent("operator", "Manage how the nodes run together",
-		term.Parent("autopilot", "Show and set the rules for votes and members", get, autopilotSetCommand(a)))
+		term.Parent("autopilot", "Show and set the rules for votes and nodes", get, autopilotSetCommand(a)))
 }
 
 func autopilotSetCommand(a *term.App) *cobra.Command {
 	var voters, replace, remove, reason string
 	cmd := &cobra.Command{
-		Use: "set", Short: "Set the rules for votes and members, on all nodes", Args: cobra.NoArgs,
+		Use: "set", Short: "Set the rules for votes and nodes, on all nodes", Args: cobra.NoArgs,
 		Long: `Set rules for all nodes, also those that join later. Other rules stay as they are. The
 value "` + ByDefault + `" returns a rule to the configuration of the leading node.
 

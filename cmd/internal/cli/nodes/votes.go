@@ -16,7 +16,7 @@ import (
 	"github.com/lockstep-storage/lockstep/raftnode"
 )
 
-func peerPromoteCommand(a *term.App) *cobra.Command {
+func nodePromoteCommand(a *term.App) *cobra.Command {
 	return a.TakesReason(&cobra.Command{
 		Use: "promote NODE", Short: "Make a node a preferred voter", Args: term.Arguments("NODE"),
 		RunE: func(cmd *cobra.Command, args []string) error {
@@ -48,7 +48,7 @@ func promoted(p client.Peer) []string {
 	return []string{fmt.Sprintf("%s gets a vote as soon as it keeps up (now: %s)", p.ID, cmp.Or(p.NoVote, "unknown"))}
 }
 
-func peerDemoteCommand(a *term.App) *cobra.Command {
+func nodeDemoteCommand(a *term.App) *cobra.Command {
 	return a.TakesReason(&cobra.Command{
 		Use: "demote NODE", Short: "Take the vote of a node, for example before maintenance", Args: term.Arguments("NODE"),
 		RunE: func(cmd *cobra.Command, args []string) error {
@@ -75,7 +75,7 @@ func peerDemoteCommand(a *term.App) *cobra.Command {
 // demoted says that a node has lost its vote, and warns if the deployment now survives the
 // loss of fewer voters.
 func demoted(p client.Peer, before, after int) []string {
-	text := fmt.Sprintf("%s does not vote until you type: lockstep peers promote %[1]s", p.ID)
+	text := fmt.Sprintf("%s does not vote until you type: lockstep node promote %[1]s", p.ID)
 	if p.Suffrage == Voter {
 		text = p.ID + " loses its vote as soon as the others can do without it"
 	}
@@ -114,7 +114,7 @@ func awaitVotes(ctx context.Context, c *client.Client, id string, moved func(p c
 	}
 }
 
-func peerTransferCommand(a *term.App) *cobra.Command {
+func nodeTransferCommand(a *term.App) *cobra.Command {
 	return a.TakesReason(&cobra.Command{
 		Use: "transfer [NODE]", Short: "Make another voter the leader", Args: term.Arguments("[NODE]"),
 		RunE: func(cmd *cobra.Command, args []string) error {
@@ -150,7 +150,7 @@ func successor(ctx context.Context, c *client.Client) (string, error) {
 		}
 	}
 	if next.ID == "" {
-		return "", errors.New("no other voter answers: see 'lockstep peers list'")
+		return "", errors.New("no other voter answers: see 'lockstep node list'")
 	}
 	return next.ID, nil
 }

@@ -9,5 +9,5 @@ import (
 
 // Commands returns the commands of this package, each in its group of the help.
 func Commands(a *term.App) []*cobra.Command {
-	return term.Under(term.GroupLook, volumeTypeCommand(a), volumeCommand(a), attachmentCommand(a), quotaCommand(a))
+	return term.Under(term.GroupVolumes, volumeTypeCommand(a), volumeCommand(a), attachmentCommand(a), quotaCommand(a))
 }

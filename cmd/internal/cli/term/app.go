@@ -3,6 +3,7 @@
 package term
 
 import (
+	"cmp"
 	"context"
 	"crypto/tls"
 	"fmt"
@@ -22,18 +23,17 @@ type App struct {
 	Out, Err *Screen
 	Release  string // version of the build
 
-	started bool // the command line was valid; a later error is not a usage error
-	Addrs   []string
-	Output  string
-	Timeout time.Duration
-	caCert  string
-	TLS     *tls.Config
+	Addrs    []string      // of the nodes to ask
+	TLS      *tls.Config   // nil without a CA certificate
+	Token    string        // set by Credentials
+	Output   string        // one of Formats
+	Timeout  time.Duration // 0 for the usual one of the command
+	Stale    bool          // the user wants what the node that answers knows
+	Outdated *Leaderless   // why the output may be old; nil if it is current
 
-	Outdated *Leaderless // why the output may be old; nil if it is current
-	Stale    bool        // the user wants what the node that answers knows
-
+	started   bool // the command line was valid; a later error is not a usage error
+	caCert    string
 	tokenFile string
-	Token     string
 	reason    string // why the user makes a change, for the records of the nodes
 }
 
@@ -71,7 +71,7 @@ func (a *App) start(cmd *cobra.Command) error {
 	if _, err := client.New(a.Addrs, a.options(0)); err != nil {
 		return err
 	}
-	if err := cmd.ValidateRequiredFlags(); err != nil {
+	if err := cmp.Or(cmd.ValidateRequiredFlags(), cmd.ValidateFlagGroups()); err != nil {
 		return err
 	}
 	a.started = true

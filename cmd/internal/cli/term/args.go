@@ -112,3 +112,9 @@ func MustHave(cmd *cobra.Command, flags ...string) {
 		cmd.Flag(name).Annotations = map[string][]string{cobra.BashCompOneRequiredFlag: {"true"}}
 	}
 }
+
+// FormerFlag lets a flag keep the name that it had in a release, out of sight.
+func FormerFlag(cmd *cobra.Command, former, now string) {
+	cmd.Flags().AddFlag(&pflag.Flag{Name: former, Value: cmd.Flag(now).Value, Hidden: true})
+	cmd.MarkFlagsMutuallyExclusive(former, now)
+}

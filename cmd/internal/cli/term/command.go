@@ -12,9 +12,11 @@ import (
 
 // The groups of commands in the help.
 const (
-	GroupOperate = "operate"
-	GroupLook    = "look"
-	GroupRun     = "run"
+	GroupDisaster = "disaster"
+	GroupRepair   = "repair"
+	GroupVolumes  = "volumes"
+	GroupLook     = "look"
+	GroupRun      = "run"
 )
 
 // Under puts commands into a group of the help.

@@ -62,5 +62,5 @@ func EpochAt(epoch uint64, backendID string) string { return fmt.Sprintf("%d:%s"
 
 // Holds counts the contents of a deployment.
 func Holds(clusters, services, volumes int) string {
-	return strings.Join([]string{Count(clusters, "cluster"), Count(services, "service"), Count(volumes, "volume")}, ", ")
+	return strings.Join([]string{Count(clusters, "cluster"), Count(services, "member"), Count(volumes, "volume")}, ", ")
 }

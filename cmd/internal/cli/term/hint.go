@@ -146,7 +146,7 @@ func adviceOnMissing(message, command string) string {
 	}
 	for noun, list := range map[string]string{
 		"failover ": "lockstep failovers list", "Volume type ": "lockstep type list", "Volume ": "lockstep volume list",
-		"Snapshot ": "lockstep volume snapshot list", "node ": "lockstep peers list", "Group ": "openstack volume group list",
+		"Snapshot ": "lockstep volume snapshot list", "node ": "lockstep node list", "Group ": "openstack volume group list",
 	} {
 		if strings.HasPrefix(message, noun) && (noun != "Volume " || !strings.HasPrefix(message, "Volume type ")) {
 			return fmt.Sprintf("'%s' shows the valid names", list)
@@ -155,7 +155,7 @@ func adviceOnMissing(message, command string) string {
 	if strings.HasPrefix(command, "lockstep site ") {
 		return "'lockstep site list' shows the valid names"
 	}
-	return "'lockstep cluster list' and 'lockstep service list' show the valid names"
+	return "'lockstep cluster list' and 'lockstep member list' show the valid names"
 }
 
 // linesOf breaks the text of an error only where [errors.Join] has. Any other line break may
