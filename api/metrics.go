@@ -12,6 +12,7 @@ import (
 	v1 "github.com/lockstep-storage/lockstep/api/internal/v1"
 	"github.com/lockstep-storage/lockstep/api/internal/web"
 	"github.com/lockstep-storage/lockstep/fsm"
+	"github.com/lockstep-storage/lockstep/fsm/preflight"
 )
 
 // metrics holds the metrics that the server updates itself.
@@ -53,19 +54,20 @@ func methodLabel(method string) string {
 // showMetrics answers with the metrics of the process and those computed from the
 // current state.
 func (s *Server) showMetrics(x *web.Exchange) error {
-	var up map[string]web.Presence
-	known := s.node.Status().Leader != "" // a monitor must not wait for a leader that is missing
-	var err error
-	if known {
-		up, known, err = x.Presence()
+	peers, err := s.node.Peers(x.Context())
+	if err != nil {
+		return err
+	}
+	st := s.node.Status()
+	c := &snapshotCollector{server: s, exchange: x, node: st.Node, nodes: v1.Nodes(peers)}
+	if st.Leader != "" { // a monitor must not wait for a leader that is missing
+		if up, known, _ := x.Presence(); known {
+			c.live = web.Live(up)
+		}
 	}
 	now := prometheus.NewRegistry()
-	peers, peersErr := s.node.Peers(x.Context())
-	if peersErr != nil {
-		return peersErr
-	}
-	if regErr := now.Register(&snapshotCollector{server: s, node: s.node.Status().Node, up: up, known: known && err == nil, peers: peers}); regErr != nil {
-		return regErr
+	if err := now.Register(c); err != nil {
+		return err
 	}
 	s.node.View(s.metrics.phases.note)
 	x.LimitWrite()
@@ -75,11 +77,11 @@ func (s *Server) showMetrics(x *web.Exchange) error {
 
 // snapshotCollector computes metrics from the current state.
 type snapshotCollector struct {
-	server *Server
-	node   string // id of this node
-	up     map[string]web.Presence
-	known  bool // false if no leader answered
-	peers  []Peer
+	server   *Server
+	exchange *web.Exchange
+	node     string          // id of this node
+	live     map[string]bool // nil if no leader answered
+	nodes    []preflight.Node
 }
 
 // Describe implements [prometheus.Collector]. It sends nothing, which makes the
@@ -101,16 +103,38 @@ func (c *snapshotCollector) Collect(out chan<- prometheus.Metric) {
 	gauge(out, "lockstep_disk_reserve_bytes", "With less free space than this, the node accepts nothing new.", float64(st.Disk.ReserveBytes))
 	gauge(out, "lockstep_ready", "1 if the node is ready to serve.", oneIf(c.server.whyNotReady() == nil))
 	gauge(out, "lockstep_event_streams", "Event streams that are open.", float64(c.server.v1.Streams()))
-	voters, up, at := v1.CountVotes(c.peers)
-	for site, lost := range at {
-		margin := up - lost - (voters/2 + 1)
-		gauge(out, "lockstep_raft_site_margin", "Voters that may still be lost after the nodes of a site; below 0 if no majority stays.", float64(margin), "site", site)
-		gauge(out, "lockstep_raft_survives_site", "1 if a majority of the voters stays up without the nodes of a site.", oneIf(margin >= 0), "site", site)
-	}
+	c.votes(out)
 	state := c.server.node.Known() // a view would delay commits, and the drivers' locks could block it
 	gauge(out, "lockstep_volumes", "Volumes in the deployment.", float64(state.VolumeCount()))
 	c.clusters(out, state)
+	c.sites(out, state)
 	c.failovers(out, state)
+}
+
+func (c *snapshotCollector) votes(out chan<- prometheus.Metric) {
+	votes := preflight.CountVotes(c.nodes)
+	gauge(out, "lockstep_raft_voters", "Voters of the deployment.", float64(len(votes)))
+	gauge(out, "lockstep_raft_voters_able", "Voters that can vote: they answer this node, and have their data.", float64(votes.Able()))
+	gauge(out, "lockstep_raft_quorum", "1 if enough voters can vote to elect a leader.", oneIf(votes.Quorum()))
+	for _, site := range preflight.SitesOf(c.nodes) {
+		left := votes.Without(site)
+		gauge(out, "lockstep_raft_site_margin", "Voters that may still be lost after the nodes of a site; below 0 if no majority stays.", float64(left.Margin()), "site", site)
+		gauge(out, "lockstep_raft_survives_site", "1 if a majority of the voters stays up without the nodes of a site.", oneIf(left.Quorum()), "site", site)
+	}
+}
+
+func (c *snapshotCollector) sites(out chan<- prometheus.Metric, state *fsm.State) {
+	private := c.exchange.Private()
+	for cl := range state.Clusters() {
+		for _, o := range preflight.Survey(state, private, &cl, c.exchange.Evidence(cl.Name, c.live)) {
+			gauge(out, "lockstep_site_state", "Always 1; the state of a site, such as lost or away, is a label.", 1,
+				"cluster", cl.Name, "backend_id", o.ID, "state", string(o.State))
+			for mode, obstacle := range map[fsm.Mode]error{fsm.Planned: o.Planned, fsm.Forced: o.Forced} {
+				gauge(out, "lockstep_site_failover_possible", "1 if a failover to the site can work in that mode.", oneIf(obstacle == nil),
+					"cluster", cl.Name, "backend_id", o.ID, "mode", string(mode))
+			}
+		}
+	}
 }
 
 func (c *snapshotCollector) clusters(out chan<- prometheus.Metric, state *fsm.State) {
@@ -128,18 +152,18 @@ func (c *snapshotCollector) clusters(out chan<- prometheus.Metric, state *fsm.St
 				"cluster", cl.Name, "backend_id", old.BackendID, "state", string(old.State))
 		}
 		c.targets(out, state, &cl)
-		counts := map[v1.Condition]int{}
+		counts := map[preflight.Condition]int{}
 		for svc := range state.Members(cl.Name) {
 			if svc.Node == c.node && svc.Reported.ActiveBackendID != "" {
 				gauge(out, "lockstep_member_site", "Always 1; the site that the driver of this node's member was last told is a label.", 1,
 					"cluster", cl.Name, "host", svc.Host, "backend_id", svc.Reported.ActiveBackendID)
 			}
-			counts[v1.ConditionOf(state, &cl, &svc, c.up[svc.Host].Up)]++
+			counts[preflight.ConditionOf(state, &cl, &svc, c.live)]++
 		}
-		if !c.known {
+		if c.live == nil {
 			continue // only a leader knows which services are up
 		}
-		for _, m := range []v1.Condition{v1.Current, v1.Behind, v1.Failing, v1.Down, v1.Stuck} {
+		for _, m := range []preflight.Condition{preflight.Current, preflight.Behind, preflight.Failing, preflight.Down, preflight.Stuck} {
 			gauge(out, "lockstep_cluster_members", "Members of a cluster by state.", float64(counts[m]), "cluster", cl.Name, "state", string(m))
 		}
 	}
@@ -148,10 +172,6 @@ func (c *snapshotCollector) clusters(out chan<- prometheus.Metric, state *fsm.St
 // targets sends what this node's member last measured of each replication target, and
 // whether the cluster could fail over to it.
 func (c *snapshotCollector) targets(out chan<- prometheus.Metric, state *fsm.State, cl *fsm.Cluster) {
-	live := make(map[string]bool, len(c.up))
-	for host, p := range c.up {
-		live[host] = p.Up
-	}
 	for _, r := range c.server.cfg.Replication(cl.Name) {
 		if !r.By(c.node) {
 			continue // its own node exports it
@@ -159,7 +179,7 @@ func (c *snapshotCollector) targets(out chan<- prometheus.Metric, state *fsm.Sta
 		send := func(name, help string, value float64) {
 			gauge(out, "lockstep_replication_"+name, help, value, "cluster", cl.Name, "host", r.Host, "backend_id", r.BackendID)
 		}
-		ready := r.Prevents(state, cl.Name, live) == ""
+		ready := r.Prevents(state, cl.Name, c.live) == ""
 		send("target_ready", "1 if the cluster could fail over to the target: it follows, the storage is not ahead of the log, the cluster is not held, and a live member could do it.", oneIf(ready))
 		send("healthy", "1 while the target follows the site in use.", oneIf(r.Healthy))
 		send("measured_timestamp_seconds", "Unix time at which the storage last reported how the target follows.", float64(r.ObservedAt.UnixMilli())/1000)

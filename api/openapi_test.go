@@ -212,7 +212,7 @@ func TestTheWordsAreThoseOfTheStateMachine(t *testing.T) {
 	t.Parallel()
 	c := apitest.Described(t)
 	words := wordsOf(t, "../fsm")
-	for _, dir := range []string{"internal/web", "internal/cinder", "internal/v1"} {
+	for _, dir := range []string{"internal/web", "internal/cinder", "../fsm/preflight"} {
 		for kind, more := range wordsOf(t, dir) {
 			words[kind] = append(words[kind], more...)
 		}
@@ -227,6 +227,7 @@ func TestTheWordsAreThoseOfTheStateMachine(t *testing.T) {
 		"MemberState":       "/components/schemas/member_progress",
 		"AttemptEnd":        "/components/schemas/failover_attempt/properties/end",
 		"Condition":         "/components/schemas/member_state",
+		"SiteState":         "/components/schemas/outlook/properties/state",
 		"Code":              "/components/schemas/problem_code",
 	} {
 		var listed []any

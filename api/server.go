@@ -21,7 +21,7 @@ import (
 	"github.com/lockstep-storage/lockstep/api/internal/ui"
 	v1 "github.com/lockstep-storage/lockstep/api/internal/v1"
 	"github.com/lockstep-storage/lockstep/api/internal/web"
-	"github.com/lockstep-storage/lockstep/fsm"
+	"github.com/lockstep-storage/lockstep/fsm/preflight"
 	"github.com/lockstep-storage/lockstep/raftnode/connlimit"
 )
 
@@ -172,11 +172,11 @@ func New(cfg Config) (*Server, error) {
 	return s, nil
 }
 
-func (s *Server) contact(cluster, target string) fsm.Contact {
-	if s.cfg.Replication == nil {
-		return fsm.Contact{}
+func (s *Server) measured(cluster string) (all []preflight.Measurement) {
+	for _, r := range s.cfg.Replication(cluster) {
+		all = append(all, preflight.Measurement(r))
 	}
-	return v1.ContactOf(s.cfg.Replication(cluster), target)
+	return all
 }
 
 // addSurfaces creates the handlers of every surface and collects their routes.
@@ -185,7 +185,7 @@ func (s *Server) addSurfaces() error {
 		Node: s.node, Log: s.log, Timeout: s.cfg.RequestTimeout,
 		Authenticator: s.cfg.Authenticator, Admin: s.cfg.Admin, Policies: s.cfg.Policies, Reaches: s.cfg.Reaches, Relay: s.relay,
 		WritesPerSecond: s.cfg.WritesPerSecond, WriteBurst: s.cfg.WriteBurst, Connections: s.cfg.Connections,
-		Contact: s.contact,
+		Measured: s.measured,
 	})
 	var err error
 	if s.cinder, err = cinder.New(cinder.Config{

@@ -99,6 +99,9 @@ func (w *worker) reportUnusable(ctx context.Context, problem error) error {
 	if !owed {
 		return nil
 	}
+	w.mu.Lock()
+	w.outdated = true
+	w.mu.Unlock()
 	w.logger.Error("active site became unusable", "site", cmd.ActiveBackendID, "epoch", told, "error", problem)
 	return w.report(ctx, cmd)
 }
@@ -115,7 +118,7 @@ func (w *worker) lastStats() (Stats, bool) {
 func (w *worker) noteSites(found []SiteReport) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	w.sites = found
+	w.sites, w.outdated = found, false
 }
 
 // Replication is a service's last measurement of one replication target.
@@ -127,6 +130,9 @@ type Replication struct {
 	Reachable bool      // the driver reaches the target's storage
 
 	Contact fsm.Contact // the last measurement in which the active site worked
+
+	// SourceAnswers says that the driver reaches the active site, even if it cannot use it.
+	SourceAnswers bool
 
 	// Past is the longest lag in each of the last minutes, up to an hour, the newest last. It
 	// is negative for a minute in which the lag was unknown.
@@ -148,12 +154,20 @@ func (h *Host) Replication(cluster string) []Replication {
 	all := make([]Replication, len(w.stats.Targets))
 	for i, target := range w.stats.Targets {
 		lost := slices.ContainsFunc(w.sites, func(r SiteReport) bool { return r.BackendID == target.BackendID && r.Identity == "" })
-		all[i] = Replication{TargetStats: target, Host: w.svc.Host, At: w.stats.At, Reachable: !lost, Contact: w.contactOf(target)}
+		all[i] = Replication{TargetStats: target, Host: w.svc.Host, At: w.stats.At, Reachable: !lost, Contact: w.contactOf(target), SourceAnswers: w.sourceAnswers()}
 		if past := w.past[target.BackendID]; past != nil {
 			all[i].Past = slices.Clone(past.most)
 		}
 	}
 	return all
+}
+
+// sourceAnswers reports whether the driver has found the one site that is not a target. The
+// caller holds w.mu.
+func (w *worker) sourceAnswers() bool {
+	return !w.outdated && slices.ContainsFunc(w.sites, func(r SiteReport) bool {
+		return r.Identity != "" && !slices.ContainsFunc(w.stats.Targets, func(t TargetStats) bool { return t.BackendID == r.BackendID })
+	})
 }
 
 // contactOf returns how far a target was behind when the active site last worked. The caller

@@ -178,6 +178,9 @@ type Cluster struct {
 	// node has no member in the cluster.
 	Replication []Replication `json:"replication"`
 
+	// LastFailover is the ID of the latest failover, which may have ended. Earlier releases omit it.
+	LastFailover string `json:"last_failover,omitempty"`
+
 	// Outlook has an entry for each site, the primary first. It is empty in events, and if the
 	// answering node's release does not report it.
 	Outlook []Outlook `json:"outlook,omitempty"`

@@ -18,7 +18,7 @@ type Outlook struct {
 // States of a site in an [Outlook].
 const (
 	SiteWorking   = "working"   // in use, and a member works with it
-	SiteFailing   = "failing"   // in use and answers, but no member can work with it, as when it is full
+	SiteFailing   = "failing"   // in use and not known to be lost, but unusable, as when it is full
 	SiteLost      = "lost"      // in use, and no member reaches it
 	SiteFollowing = "following" // it follows the site in use
 	SiteStandby   = "standby"   // it answers, and the site that it would follow is lost
@@ -38,6 +38,6 @@ type Loss struct {
 	Lag      string    `json:"lag"`         // how far the site was behind when the site in use last worked; empty if unknown
 	At       time.Time `json:"at,omitzero"` // time of that measurement
 	Stay     int       `json:"stay"`        // volumes that stay behind, because their type is not replicated
-	Uncopied int       `json:"uncopied"`    // volumes that are newer than the last sync, and may have no replica
+	Uncopied int       `json:"uncopied"`    // volumes created since the last sync; 0 while the site keeps catching up
 	Message  string    `json:"message"`     // all of that as the object of "loses"
 }

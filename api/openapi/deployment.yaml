@@ -235,6 +235,9 @@ components:
         applied_index: number
         commit_index: number
         failure_tolerance: {type: integer, minimum: -1, description: How many more voters may be lost; -1 if there is no majority.}
+        quorum?:
+          description: The voters as this node sees them, also without a leader.
+          record: {voters: number, able: {is: number, description: Voters that can vote.}, needed: {is: number, description: Votes that elect a leader.}}
         ready: boolean
         not_ready: {is: text, description: Reason; empty if the node is ready.}
         not_started: {is: text, description: "Why the deployment has not started, and what to do. Empty once this node has joined it."}
@@ -288,6 +291,25 @@ components:
         remaining: {is: number, description: Volumes that do not follow yet.}
         note: {is: text, description: What the driver is waiting for.}
     replication: {record: {backend_id: text, reachable: boolean, healthy: {is: boolean, description: The target follows the site in use.}, health_unknown?: {const: true, description: The driver cannot tell whether it follows.}, lag: {is: text, description: Age of the oldest write that the target may lack; empty if unknown.}, error: {is: text, description: Why the target is not healthy.}, seen_by: {is: text, description: The member.}, age: {is: duration, description: Of the measurement.}, past?: {is: [duration], description: "Longest lag in each of the last minutes, up to an hour, the newest last; empty if unknown. Lists leave it out."}}}
+    prospect: {record: {possible: {is: boolean, description: A failover in this mode can work now.}, why_not: {is: text, description: Empty if it can.}}}
+    outlook:
+      description: The condition of a site, and what a failover to it would do. It rests on the last measurements. A dry run asks the members again.
+      record:
+        backend_id: text
+        in_use: boolean
+        state: {type: string, enum: [working, failing, lost, following, standby, behind, away, unknown], description: "The site in use is working, failing (unusable, as when it is full) or lost. Another site is following, standby (it answers, and the site in use is lost), behind (it does not follow) or away."}
+        message: {is: text, description: The state in a sentence.}
+        error: {is: text, description: The driver's own words. Empty if it reports no problem.}
+        planned: prospect
+        forced: prospect
+        loss?:
+          description: What a forced failover would lose. Absent unless one can work.
+          record:
+            lag: {is: text, description: How far the site was behind when the site in use last worked. Empty if unknown.}
+            at?: {type: string, format: date-time, description: Time of that measurement.}
+            stay: {is: number, description: "Volumes that stay behind, because their type is not replicated."}
+            uncopied: {is: number, description: "Volumes created since the last sync, which may have no replica. 0 while the site keeps catching up."}
+            message: {is: text, description: All of that in words.}
     cluster_truth:
       record:
         name: text
@@ -307,6 +329,8 @@ components:
         error: {is: text, description: "Why the storage is unusable until an operator decides; empty if it is usable."}
         shown: {is: text, description: "Site in use, epoch and claim of a storage that is ahead of the log. A request to adopt it must repeat this text. Otherwise empty."}
         sites: [storage_site]
+        last_failover?: {is: text, description: "ID of the latest failover, which may have ended."}
+        outlook?: {is: [outlook], description: "One for each site, the primary first. Events leave it out."}
         old_sites: {is: [old_site], description: "Sites that failovers have left, and that do not follow the active one yet."}
         replication: {is: [replication], description: Last measurement by the member on this node; empty without one.}
         volumes: {is: number, description: Number of volumes in the log.}
@@ -343,6 +367,7 @@ components:
         api: text
         gossip: text
         suffrage: {type: string, enum: [voter, nonvoter]}
+        vote?: {type: string, enum: [able, silent, emptied, incompatible], description: "Whether a voter can vote. It cannot if it does not answer, has lost its data directory, or runs the release df4a9ef."}
         no_vote: {is: text, description: Why it does not vote; empty for a voter.}
         site: {is: text, description: Where the node stands; empty if that is not configured.}
         leader: boolean

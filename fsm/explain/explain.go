@@ -1,6 +1,6 @@
-// Package explain turns the refusals of the state machine into sentences for people. The
-// state machine replicates only facts, so a sentence can change from one release to the
-// next.
+// Package explain turns the refusals of the state machine, and the findings of a preflight,
+// into sentences for people. The state machine replicates only facts, so a sentence can change
+// from one release to the next. So can the functions that take types of package preflight.
 package explain
 
 import (
@@ -10,16 +10,23 @@ import (
 	"strings"
 
 	"github.com/lockstep-storage/lockstep/fsm"
+	"github.com/lockstep-storage/lockstep/fsm/preflight"
 )
 
-// Error returns the sentence for the refusal in err, or the text of err if it contains
-// none. It returns an empty string for nil.
+// Error returns the sentence for the refusal or the preflight's reason in err, or else the
+// text of err. It returns an empty string for nil.
 func Error(err error) string {
 	if err == nil {
 		return ""
 	}
 	if r, ok := errors.AsType[*fsm.Refusal](err); ok {
 		return Refusal(r)
+	}
+	if e, ok := errors.AsType[*preflight.ReachError](err); ok {
+		return unreached(e)
+	}
+	if o, ok := errors.AsType[preflight.Obstacle](err); ok {
+		return obstacle(o)
 	}
 	return err.Error()
 }

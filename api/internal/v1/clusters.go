@@ -10,6 +10,7 @@ import (
 	"github.com/lockstep-storage/lockstep/api/internal/web"
 	"github.com/lockstep-storage/lockstep/fsm"
 	"github.com/lockstep-storage/lockstep/fsm/explain"
+	"github.com/lockstep-storage/lockstep/fsm/preflight"
 )
 
 // site identifies the backend in use in one epoch of a cluster.
@@ -27,16 +28,16 @@ type reportedSite struct {
 
 // memberView is one member of a cluster as /v1 shows it.
 type memberView struct {
-	Host           string       `json:"host"`
-	Node           string       `json:"node"`
-	Up             *bool        `json:"up"` // null if no leader answered
-	Disabled       bool         `json:"disabled"`
-	DisabledReason string       `json:"disabled_reason"`
-	Committed      site         `json:"committed"`
-	Reported       reportedSite `json:"reported"`
-	State          Condition    `json:"state"`
-	Error          string       `json:"error"` // why the member cannot work; empty if it can
-	Age            string       `json:"age"`   // time since the report
+	Host           string              `json:"host"`
+	Node           string              `json:"node"`
+	Up             *bool               `json:"up"` // null if no leader answered
+	Disabled       bool                `json:"disabled"`
+	DisabledReason string              `json:"disabled_reason"`
+	Committed      site                `json:"committed"`
+	Reported       reportedSite        `json:"reported"`
+	State          preflight.Condition `json:"state"`
+	Error          string              `json:"error"` // why the member cannot work; empty if it can
+	Age            string              `json:"age"`   // time since the report
 }
 
 // clusterView is a cluster as /v1 shows it.
@@ -64,26 +65,18 @@ type clusterView struct {
 	OutOfReach        uint64                `json:"out_of_reach"` // those that failovers have left at other sites
 	Groups            []client.GroupSite    `json:"groups"`       // replication groups that work at another site
 	Failover          string                `json:"failover"`     // ID of the unfinished failover
+	LastFailover      string                `json:"last_failover,omitempty"`
 	Members           []memberView          `json:"members"`
+	Outlook           []client.Outlook      `json:"outlook,omitempty"`
 	Index             uint64                `json:"index"`
 }
 
 func (t viewContext) isUp(host string) *bool {
-	if !t.known {
+	if t.live == nil {
 		return nil
 	}
 	up := t.up[host].Up
 	return &up
-}
-
-// conditionOf returns the condition of a member. Without a leader this node may have missed
-// changes, so it reports no member as current.
-func (t viewContext) conditionOf(cl *fsm.Cluster, svc *fsm.Service) Condition {
-	is := ConditionOf(t.State, cl, svc, !t.known || t.up[svc.Host].Up)
-	if !t.known && is == Current {
-		return Unknown
-	}
-	return is
 }
 
 func (t viewContext) member(cl *fsm.Cluster, svc *fsm.Service) memberView {
@@ -94,7 +87,7 @@ func (t viewContext) member(cl *fsm.Cluster, svc *fsm.Service) memberView {
 			site:  site{Epoch: svc.Reported.Epoch, ActiveBackendID: svc.Reported.ActiveBackendID},
 			Error: svc.Reported.Error, At: timeOf(svc.Reported.At),
 		},
-		State: t.conditionOf(cl, svc), Error: web.ProblemOf(t.State, cl, svc),
+		State: preflight.ConditionOf(t.State, cl, svc, t.live), Error: web.ProblemOf(t.State, cl, svc),
 	}
 	if svc.Reported.At != 0 {
 		m.Age = max(t.now.Sub(svc.Reported.At.Time()), 0).Round(time.Second).String()
@@ -139,6 +132,9 @@ func (t viewContext) cluster(cl *fsm.Cluster) clusterView {
 		v.Shown = fmt.Sprintf("%s %d %d", active.BackendID, most.Seen.Epoch, most.Seen.Claim)
 		v.Unreached = t.unreached(cl.Name)
 	}
+	if f, ok := t.Failover(cl.Failover); ok {
+		v.LastFailover = f.ID
+	}
 	if f, ok := t.Unfinished(cl.Name); ok {
 		v.Failover = f.ID
 	}
@@ -154,9 +150,11 @@ func (h *Handlers) listClusters(x *web.Exchange) error {
 	if err != nil {
 		return err
 	}
-	all := []clusterView{}
+	all, private := []clusterView{}, x.Private()
 	for cl := range t.Clusters() {
-		all = append(all, t.cluster(&cl))
+		v := t.cluster(&cl)
+		v.Outlook = outlookOf(t.State, private, &cl, x.Evidence(cl.Name, t.live))
+		all = append(all, v)
 	}
 	return x.JSON(http.StatusOK, map[string]any{"clusters": all})
 }
@@ -172,7 +170,9 @@ func (h *Handlers) showCluster(x *web.Exchange) error {
 	if !ok {
 		return noCluster(t.State, "name", x.Param("name"))
 	}
-	return x.JSON(http.StatusOK, t.pastLags(t.cluster(&cl)))
+	v := t.pastLags(t.cluster(&cl))
+	v.Outlook = outlookOf(t.State, x.Private(), &cl, x.Evidence(cl.Name, t.live))
+	return x.JSON(http.StatusOK, v)
 }
 
 // adoptCluster answers POST /v1/clusters/{name}/adopt. To prevent mistakes, the body

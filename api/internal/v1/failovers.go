@@ -60,20 +60,18 @@ func (h *Handlers) requestFailover(x *web.Exchange) error {
 }
 
 func (h *Handlers) startFailover(x *web.Exchange, id string, asked failoverRequest) error {
-	if err := x.EnsureFresh(); err != nil {
-		return err
-	}
-	cmd, err := asked.command(x.State)
+	cmd, err := asked.command(x)
 	if err != nil {
 		return err
 	}
-	if err := h.samePlan(x, asked); err != nil {
+	cmd.ID, cmd.RequestedBy = id, x.User
+	before := x.Preflight(cmd)
+	if err := h.samePlan(x, before, asked.Plan); err != nil {
 		return err
 	}
-	cmd.ID, cmd.RequestedBy = id, x.User
-	err = x.RequestFailover(cmd.Cluster, cmd)
-	if _, refused := errors.AsType[*fsm.Refusal](err); refused && cmd.Mode == fsm.Planned { // the answer to a forced one must not wait
-		return h.withOtherFailures(x, asked, err)
+	err = before.Commit(cmd.Cluster)
+	if _, refused := errors.AsType[*fsm.Refusal](err); refused {
+		return before.WithOtherVetoes(err)
 	}
 	return err
 }
@@ -90,13 +88,16 @@ type failoverRequest struct {
 
 // command returns the command for a request. A failback is planned unless the request says
 // otherwise, because both sites should be up.
-func (r *failoverRequest) command(state *fsm.State) (fsm.RequestFailover, error) {
+func (r *failoverRequest) command(x *web.Exchange) (fsm.RequestFailover, error) {
+	if err := x.EnsureFresh(); err != nil {
+		return fsm.RequestFailover{}, err
+	}
 	mode := fsm.Forced
 	if r.Target == fsm.DefaultBackendID {
 		mode = fsm.Planned
 	}
-	cluster, err := r.cluster(state)
-	if g, ok := state.Group(r.Group); err == nil && r.Group != "" && (!ok || g.Cluster != cluster) {
+	cluster, err := r.cluster(x.State)
+	if g, ok := x.State.Group(r.Group); err == nil && r.Group != "" && (!ok || g.Cluster != cluster) {
 		err = notFound("group", r.Group, fmt.Sprintf("group %q could not be found in %q", r.Group, cluster))
 	}
 	return fsm.RequestFailover{

@@ -150,9 +150,9 @@ func (h *Handlers) Routes() []web.Route {
 type viewContext struct {
 	*fsm.State
 
-	up    map[string]web.Presence
-	known bool // false if no leader answered
-	now   time.Time
+	up   map[string]web.Presence
+	live map[string]bool // nil if no leader answered
+	now  time.Time
 
 	replication func(cluster string) []Replication
 }
@@ -163,16 +163,24 @@ func (h *Handlers) fresh(x *web.Exchange) (viewContext, error) {
 	if err := x.EnsureFresh(); err != nil {
 		return viewContext{}, err
 	}
-	up, known, err := x.Presence()
-	return viewContext{State: x.State, up: up, known: known, now: time.Now(), replication: h.Replication}, err
+	return h.withPresence(x)
 }
 
 // applied returns the context of an answer from the state that the exchange has. It
 // tolerates a missing leader: a command is committed already, so an error would wrongly
 // suggest that it failed.
 func (h *Handlers) applied(x *web.Exchange) viewContext {
+	t, _ := h.withPresence(x)
+	return t
+}
+
+func (h *Handlers) withPresence(x *web.Exchange) (viewContext, error) {
 	up, known, err := x.Presence()
-	return viewContext{State: x.State, up: up, known: known && err == nil, now: time.Now(), replication: h.Replication}
+	t := viewContext{State: x.State, up: up, now: time.Now(), replication: h.Replication}
+	if known {
+		t.live = web.Live(up)
+	}
+	return t, err
 }
 
 // timeOf converts a time of the state, with nil for zero.

@@ -7,6 +7,7 @@ import (
 	"github.com/lockstep-storage/lockstep/api/client"
 	"github.com/lockstep-storage/lockstep/api/internal/web"
 	"github.com/lockstep-storage/lockstep/fsm"
+	"github.com/lockstep-storage/lockstep/fsm/preflight"
 )
 
 // showStatus answers GET /v1/status with this node's own view. It works without a
@@ -39,6 +40,10 @@ func (h *Handlers) showStatus(x *web.Exchange) error {
 	if !st.LastContact.IsZero() {
 		answer["last_contact"] = max(time.Since(st.LastContact), 0).Round(time.Millisecond).String()
 	}
+	if peers, err := h.Node.Peers(x.Context()); err == nil { // a node that is stopping still tells the rest
+		votes := preflight.CountVotes(Nodes(peers))
+		answer["quorum"] = client.Quorum{Voters: len(votes), Able: votes.Able(), Needed: votes.Needed()}
+	}
 	if keys := h.Keys(); len(keys) > 0 {
 		answer["keys"] = keys
 	}
@@ -70,20 +75,29 @@ type Peer struct {
 	Format      uint8
 }
 
+// Nodes returns the peers as a preflight sees them.
+func Nodes(peers []Peer) []preflight.Node {
+	nodes := make([]preflight.Node, len(peers))
+	for i, p := range peers {
+		nodes[i] = preflight.Node{ID: p.ID, Site: p.Site, Voter: p.Voter, Alive: p.Alive, LastIndex: p.LastIndex, Failure: p.Failure}
+	}
+	return nodes
+}
+
 // listPeers answers GET /v1/peers.
 func (h *Handlers) listPeers(x *web.Exchange) error {
 	peers, err := h.Node.Peers(x.Context())
 	if err != nil {
 		return err
 	}
-	all := []client.Peer{}
+	all, votes := []client.Peer{}, preflight.CountVotes(Nodes(peers))
 	for _, p := range peers {
 		v := client.Peer{
 			ID: p.ID, Raft: p.Raft, Dialled: p.Dialled, Error: p.Failure, API: p.API, Gossip: p.Gossip, Suffrage: "nonvoter", NoVote: p.NoVote, Site: p.Site,
 			Leader: p.Leader, Alive: p.Alive, LastTerm: p.LastTerm, LastIndex: p.LastIndex, Version: p.Release, Format: p.Format,
 		}
 		if p.Voter {
-			v.Suffrage = "voter"
+			v.Suffrage, v.Vote = "voter", string(votes.Of(p.ID))
 		}
 		if !p.LastContact.IsZero() {
 			v.LastContact = max(time.Since(p.LastContact), 0).Round(time.Millisecond).String()

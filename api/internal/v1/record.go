@@ -104,7 +104,7 @@ func (t viewContext) failover(f *fsm.Failover) failoverView {
 		Contact: client.Contact{At: f.Contact.At.Time(), Down: f.Contact.Down},
 	}
 	if f.Contact.LagKnown {
-		v.Contact.Lag = lagText(time.Duration(f.Contact.LagMS) * time.Millisecond)
+		v.Contact.Lag = explain.Lag(time.Duration(f.Contact.LagMS) * time.Millisecond)
 	}
 	if cl, ok := t.Cluster(f.Cluster); ok && cl.Single {
 		v.Cluster, v.Host = "", f.Cluster

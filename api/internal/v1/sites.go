@@ -1,7 +1,6 @@
 package v1
 
 import (
-	"cmp"
 	"fmt"
 	"net/http"
 	"slices"
@@ -11,6 +10,8 @@ import (
 	"github.com/lockstep-storage/lockstep/api/client"
 	"github.com/lockstep-storage/lockstep/api/internal/web"
 	"github.com/lockstep-storage/lockstep/fsm"
+	"github.com/lockstep-storage/lockstep/fsm/explain"
+	"github.com/lockstep-storage/lockstep/fsm/preflight"
 )
 
 // siteView is a site of a cluster as its storage last described itself.
@@ -69,7 +70,7 @@ func (t viewContext) unreached(cluster string) []string {
 	return slices.DeleteFunc(append([]string{fsm.DefaultBackendID}, t.Targets(cluster)...), func(id string) bool {
 		for svc := range t.Members(cluster) {
 			found := slices.ContainsFunc(svc.Sites, func(s fsm.SiteIdentity) bool { return s.BackendID == id })
-			if found && (!t.known || t.up[svc.Host].Up) {
+			if found && (t.live == nil || t.up[svc.Host].Up) {
 				return true
 			}
 		}
@@ -78,25 +79,7 @@ func (t viewContext) unreached(cluster string) []string {
 }
 
 // Replication is a member's last measurement of one replication target.
-type Replication struct {
-	BackendID string
-	Host      string // the member
-	At        time.Time
-	Reachable bool
-	Healthy   bool          // the target follows the site in use
-	Untold    bool          // the driver reaches the target, and cannot tell whether it follows
-	Lag       time.Duration // age of the oldest write that the target may lack; negative if unknown
-	Error     string        // why the target is not healthy
-
-	// ObservedAt is when the storage reported what was measured, which may be earlier.
-	ObservedAt time.Time
-
-	// Contact is the last measurement in which the site in use worked.
-	Contact fsm.Contact
-
-	// Past is the longest lag in each of the last minutes, the newest last; negative if unknown.
-	Past []time.Duration
-}
+type Replication preflight.Measurement
 
 // By reports whether the member that has measured is on a node.
 func (r Replication) By(node string) bool { return strings.HasPrefix(r.Host, node+"@") }
@@ -104,33 +87,9 @@ func (r Replication) By(node string) bool { return strings.HasPrefix(r.Host, nod
 // Prevents returns why a cluster could not fail over to the target now, or an empty text if
 // it could. Live holds the services that are up.
 func (r Replication) Prevents(state *fsm.State, cluster string, live map[string]bool) string {
-	cl, _ := state.Cluster(cluster)
-	_, ahead := state.Ahead(cluster)
-	switch {
-	case time.Since(r.At) >= StaleAfter:
-		return "its last measurement is too old"
-	case !r.Untold && (!r.Reachable || !r.Healthy):
-		return "it does not follow: " + cmp.Or(r.Error, "it does not answer")
-	case ahead:
-		return "the storage of the cluster is ahead of the log"
-	case cl.Held:
-		return "the cluster is held"
-	case !state.CanExecute(cluster, r.BackendID, live):
-		return "no live member could execute the failover"
-	}
-	return ""
-}
-
-// ContactOf returns what the measurements of a cluster say about its last contact with a target.
-// A cluster whose members have measured nothing for a while is down, too.
-func ContactOf(measured []Replication, target string) fsm.Contact {
-	for _, r := range measured {
-		if r.BackendID == target && r.Contact.At != 0 {
-			r.Contact.Down = r.Contact.Down || time.Since(r.At) >= StaleAfter
-			return r.Contact
-		}
-	}
-	return fsm.Contact{}
+	m := preflight.Measurement(r)
+	e := preflight.Evidence{Now: time.Now(), Live: live, Measured: []preflight.Measurement{m}}
+	return explain.Unready(preflight.Unready(state, cluster, r.BackendID, e), m)
 }
 
 // replicationOf returns what a member of a cluster knows about the targets.
@@ -139,18 +98,10 @@ func (t viewContext) replicationOf(cluster string) []client.Replication {
 	for _, r := range t.replication(cluster) {
 		all = append(all, client.Replication{
 			BackendID: r.BackendID, Reachable: r.Reachable, Healthy: r.Healthy, Untold: r.Untold, Error: r.Error, SeenBy: r.Host,
-			Age: max(t.now.Sub(r.At), 0).Round(time.Second).String(), Lag: lagText(r.Lag),
+			Age: max(t.now.Sub(r.At), 0).Round(time.Second).String(), Lag: explain.Lag(r.Lag),
 		})
 	}
 	return all
-}
-
-// lagText returns a lag as answers show it, or "" if it is unknown.
-func lagText(lag time.Duration) string {
-	if lag < 0 {
-		return ""
-	}
-	return lag.Round(100 * time.Millisecond).String()
 }
 
 // pastLags adds the lag of the last hour to the measurements of one cluster. Lists and
@@ -162,7 +113,7 @@ func (t viewContext) pastLags(v clusterView) clusterView {
 			continue
 		}
 		for _, lag := range r.Past {
-			v.Replication[i].Past = append(v.Replication[i].Past, lagText(lag))
+			v.Replication[i].Past = append(v.Replication[i].Past, explain.Lag(lag))
 		}
 	}
 	return v

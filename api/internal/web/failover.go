@@ -1,68 +1,84 @@
 package web
 
 import (
-	"cmp"
 	"fmt"
-
-	"github.com/google/uuid"
+	"time"
 
 	"github.com/lockstep-storage/lockstep/fsm"
 	"github.com/lockstep-storage/lockstep/fsm/explain"
+	"github.com/lockstep-storage/lockstep/fsm/preflight"
 )
 
-// RequestFailover commits a request to fail over what on names. Before, it rejects a
-// failover to a site that no member may promote, because they all work on other storage. It
-// also rejects a planned failover to a site that no member can reach, and one from a site
-// that no member can close. All of these would drain the cluster and then fail. A planned
-// failover to a site that some live member cannot reach would strand that member. If the
-// state would reject or ignore the command, there is nothing to check, and the log answers.
-// State must be set.
-//
-// The refusal advises a forced failover only if the old site is the reason. Otherwise it
-// would fail as well, or strand the same members.
+// Preflight gathers the evidence for one request to fail over. It asks the members at most
+// once, and only if their answers matter.
+type Preflight struct {
+	x        *Exchange
+	state    *fsm.State
+	request  preflight.Request
+	evidence preflight.Evidence
+	asked    bool
+}
+
+// Preflight begins the preflight of a command. The local state must be fresh.
+func (x *Exchange) Preflight(cmd fsm.RequestFailover) *Preflight {
+	state := x.Private()
+	return &Preflight{x: x, state: state, request: preflight.Try(state, cmd), evidence: x.Evidence(cmd.Cluster, nil)}
+}
+
+// Evidence returns what this node knows about a cluster without asking. Live is nil if no
+// leader has answered.
+func (x *Exchange) Evidence(cluster string, live map[string]bool) preflight.Evidence {
+	return preflight.Evidence{Now: time.Now(), Live: live, Measured: x.mw.Measured(cluster)}
+}
+
+// RequestFailover commits a request to fail over what on names, unless the preflight vetoes it.
 func (x *Exchange) RequestFailover(on string, cmd fsm.RequestFailover) error {
-	f, err := x.TryFailover(cmd)
-	if err != nil || f.Phase.Terminal() {
-		return x.Commit(on, cmd)
-	}
-	why := explain.Refusal(x.State.NoExecutor(f.Cluster, f.Target))
-	if why == "" && f.Mode == fsm.Planned { //mutant:planned-without-preflight
-		if err := x.Reaches(f); err != nil {
-			why = err.Error()
-		}
-	}
-	if why != "" { //mutant:forced-without-any-member
-		return &Fault{
-			Code: fsm.ErrConflict, Field: "backend_id", Value: f.Target,
-			Message: fmt.Sprintf("%s failover of %q refused, nothing was drained: %s", f.Mode, f.Cluster, why),
-		}
-	}
-	measured := cmd
-	if measured.Contact = x.mw.Contact(f.Cluster, f.Target); f.Group == "" && x.State.Supports(measured) == nil { // members measure only the cluster's site
-		cmd = measured
-	}
-	return x.Commit(on, cmd)
+	return x.Preflight(cmd).Commit(on)
 }
 
-// TryFailover returns the failover as the state would record it, or why the state would
-// reject the command. It changes nothing. Without an ID it tries the command as a new one.
-func (x *Exchange) TryFailover(cmd fsm.RequestFailover) (fsm.Failover, error) {
-	trial := x.mw.Node.Clone()
-	if f, known := trial.Failover(cmd.ID); known {
-		return f, fsm.ErrExists
+func (p *Preflight) askMembers() {
+	if closes, target, ok := p.request.Question(); ok && !p.asked {
+		p.asked, p.evidence.Unreached = true, p.x.mw.Reaches(p.x.Context(), p.request.Cluster, closes, target)
 	}
-	cmd.ID = cmp.Or(cmd.ID, uuid.NewString())
-	err := trial.Apply(fsm.Meta{Index: trial.Index() + 1}, cmd) //nolint:forbidigo // this copy is not shared
-	f, _ := trial.Failover(cmd.ID)
-	return f, err
 }
 
-// Reaches asks the members whether they reach the target of a failover, and the site that a
-// planned one closes first. It returns nil if a planned failover would strand none of them.
-func (x *Exchange) Reaches(f fsm.Failover) error {
-	from := ""
-	if f.Mode == fsm.Planned {
-		from = f.From
+// Plan returns what the failover would do.
+func (p *Preflight) Plan(nodes []preflight.Node, live map[string]bool) preflight.Plan {
+	p.askMembers()
+	p.evidence.Nodes, p.evidence.Live = nodes, live
+	return preflight.Judge(p.state, p.request, p.evidence)
+}
+
+func (p *Preflight) vetoes() []error {
+	if p.request.NeedsAnswers() {
+		p.askMembers()
 	}
-	return x.mw.Reaches(x.Context(), f.Cluster, from, f.Target)
+	return preflight.Vetoes(p.state, p.request, p.evidence)
+}
+
+// Commit is [Exchange.RequestFailover] with the evidence gathered so far. The log itself
+// answers a request that starts nothing, because it must remember that answer for a repeat.
+func (p *Preflight) Commit(on string) error {
+	if r := p.request; r.Starts() {
+		if vetoes := p.vetoes(); len(vetoes) > 0 {
+			return &Fault{
+				Code: fsm.ErrConflict, Field: "backend_id", Value: r.To,
+				Message: fmt.Sprintf("%s failover of %q refused, nothing was drained: %s", r.Mode, r.Cluster, explain.Error(vetoes[0])),
+			}
+		}
+	}
+	return p.x.Commit(on, p.request.Command(p.state, p.evidence))
+}
+
+// WithOtherVetoes adds the other checks that fail to the log's refusal. The operator would
+// otherwise fix one thing, only to be refused for the next.
+func (p *Preflight) WithOtherVetoes(refused error) error {
+	if p.request.Refused == nil {
+		return refused
+	}
+	fault := FaultOf(refused)
+	for _, veto := range p.vetoes()[1:] {
+		fault.Message += "; also, " + explain.Error(veto)
+	}
+	return &fault
 }

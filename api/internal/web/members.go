@@ -1,18 +1,25 @@
 package web
 
 import (
-	"cmp"
 	"strings"
 
 	"github.com/lockstep-storage/lockstep/fsm"
 	"github.com/lockstep-storage/lockstep/fsm/explain"
+	"github.com/lockstep-storage/lockstep/fsm/preflight"
 )
 
-// ProblemOf returns why a member cannot work on the committed site, or "". It may have
-// found a different storage, the storage may be ahead of the log, or its driver may have
-// failed.
+// ProblemOf returns the sentence for why a member cannot work on the committed site, or "".
 func ProblemOf(state *fsm.State, cl *fsm.Cluster, svc *fsm.Service) string {
-	return explain.Refusal(cmp.Or(svc.CannotWork(cl), state.Foreign(svc.Host), state.AheadReason(cl.Name)))
+	return explain.Refusal(preflight.ProblemOf(state, cl, svc))
+}
+
+// Live returns whether each service is up, by host.
+func Live(up map[string]Presence) map[string]bool {
+	live := make(map[string]bool, len(up))
+	for host, p := range up {
+		live[host] = p.Up
+	}
+	return live
 }
 
 // ClustersOnHost returns the clusters of a host's services. A host without @backend matches all

@@ -10,6 +10,7 @@ import (
 
 	"github.com/lockstep-storage/lockstep/api/auth"
 	"github.com/lockstep-storage/lockstep/fsm"
+	"github.com/lockstep-storage/lockstep/fsm/preflight"
 	"github.com/lockstep-storage/lockstep/raftnode/connlimit"
 )
 
@@ -27,8 +28,8 @@ type Config struct {
 	// Reaches returns nil if a planned failover of the cluster between the sites can succeed.
 	Reaches func(ctx context.Context, cluster, from, to string) error
 
-	// Contact returns the last measurement of a target in which the cluster's site worked.
-	Contact func(cluster, target string) fsm.Contact
+	// Measured returns the last measurements of a cluster's targets.
+	Measured func(cluster string) []preflight.Measurement
 
 	// Relay passes a change on to the leader, which answers it, and reports whether it did.
 	Relay func(x *Exchange) (relayed bool, err error)

@@ -27,6 +27,9 @@ const (
 // shared.
 func (x *Exchange) Known() *fsm.State { return x.mw.Node.Known() }
 
+// Private returns a copy of the applied state that no other request shares.
+func (x *Exchange) Private() *fsm.State { return x.mw.Node.Clone() }
+
 // NodeStatus returns the condition of this node.
 func (x *Exchange) NodeStatus() Status { return x.mw.Node.Status() }
 

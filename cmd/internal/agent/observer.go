@@ -12,6 +12,7 @@ import (
 	"github.com/lockstep-storage/lockstep/cmd/internal/members"
 	"github.com/lockstep-storage/lockstep/cmd/internal/webhook"
 	"github.com/lockstep-storage/lockstep/fsm"
+	"github.com/lockstep-storage/lockstep/fsm/preflight"
 	"github.com/lockstep-storage/lockstep/raftnode"
 )
 
@@ -128,15 +129,12 @@ func (o *observer) lookAtQuorum() []fsm.Command {
 	if err != nil || !o.process.Leads() {
 		return nil
 	}
-	is := fsm.Quorum{Leader: o.node}
-	for _, p := range peers {
-		if p.Voter {
-			is.Voters++
-		}
-		if p.Voter && p.Alive {
-			is.Up++
-		}
+	nodes := make([]preflight.Node, len(peers))
+	for i, p := range peers {
+		nodes[i] = preflight.Node{ID: p.ID, Voter: p.Voter, Alive: p.Alive, LastIndex: p.End.Index, Failure: p.Failure}
 	}
+	votes := preflight.CountVotes(nodes)
+	is := fsm.Quorum{Leader: o.node, Voters: uint8(len(votes)), Up: uint8(votes.Able())}
 	if is == state.Quorum() {
 		return nil
 	}

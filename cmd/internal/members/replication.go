@@ -44,7 +44,7 @@ func (m *Members) Measured(cluster string) []api.Replication {
 		}
 		all = append(all, api.Replication{
 			BackendID: r.BackendID, Host: r.Host, At: r.At, Reachable: r.Reachable, Healthy: r.Healthy, Lag: r.Lag, Error: r.Error, ObservedAt: observed, Past: r.Past,
-			Contact: r.Contact, Untold: r.Unknown && r.Reachable && r.Error == "",
+			Contact: r.Contact, SourceAnswers: r.SourceAnswers, Untold: r.Unknown && r.Reachable && r.Error == "",
 		})
 	}
 	return all

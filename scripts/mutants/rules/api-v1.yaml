@@ -10,9 +10,3 @@
   new: 'if why != nil || why == nil || why.Cause == nil || why.Cause.Reason != fsm.DriverError {'
   tests: [./api/internal/cinder/message VolumeSaysWhy]
   quick: true
-
-- name: plan-outlives-its-results
-  guarantee: G5
-  rule: a plan's version changes with what the failover would leave behind
-  new: 'fmt.Fprintln(&facts, c.Name, c.Result)'
-  tests: [./api/internal/v1 PlanVersionCovers]

@@ -58,12 +58,6 @@
   new: 'err = x.hold(x.mw.running, 0)'
   tests: [./api RequestsUnderWay]
 
-- name: planned-without-preflight
-  guarantee: trust
-  rule: a planned failover to a site that no member reaches drains nothing
-  new: 'if why == "" && f.Mode == fsm.Planned && f.ID == "" {'
-  tests: [./api/internal/v1 OutOfReach]
-
 - name: nodes-are-paced
   guarantee: limits
   rule: questions between nodes do not count towards a project's write limit
@@ -110,13 +104,6 @@
   rule: a change that was on its way while its node lost the vote is passed on to the leader
   new: 'if true {'
   tests: [./api DemotionDuring]
-  quick: true
-
-- name: forced-without-any-member
-  guarantee: G5
-  rule: a forced failover to a site that no member may promote drains nothing
-  new: 'if why != "" && f.Mode == fsm.Planned {'
-  tests: [./api/internal/v1 MembersOnOtherStorage]
   quick: true
 
 - name: repeat-calls-the-driver

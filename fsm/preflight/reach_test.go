@@ -1,4 +1,4 @@
-package members
+package preflight_test
 
 import (
 	"errors"
@@ -7,6 +7,8 @@ import (
 	"testing"
 
 	"github.com/lockstep-storage/lockstep/fsm"
+	"github.com/lockstep-storage/lockstep/fsm/explain"
+	"github.com/lockstep-storage/lockstep/fsm/preflight"
 )
 
 // A planned failover begins only if a member reaches the target and no live member reports
@@ -16,6 +18,7 @@ func TestMembersThatWouldBeStranded(t *testing.T) {
 	far := fmt.Errorf("ask http://h:1: %w", &fsm.Refusal{Code: fsm.ErrConflict, Field: "backend_id", Value: "site-b", Message: "no route"})
 	lost := &fsm.Refusal{Code: fsm.ErrConflict, Field: "backend_id", Value: "default", Message: "no such directory"}
 	broken := &fsm.Refusal{Code: fsm.ErrConflict, Message: "no driver"}
+	about := map[error]string{far: "site-b", lost: "default"}
 	for name, tc := range map[string]struct {
 		answers []error
 		says    string // empty: it may begin
@@ -33,13 +36,13 @@ func TestMembersThatWouldBeStranded(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			var answers []reachAnswer
+			var answers []preflight.Answer
 			for i, err := range tc.answers {
-				answers = append(answers, reachAnswer{fmt.Sprint("node", i+1), err})
+				answers = append(answers, preflight.Answer{Node: fmt.Sprint("node", i+1), Err: err, Site: about[err]})
 			}
-			err := mayBegin("default", "site-b", answers)
-			if tc.says == "" && err != nil || tc.says != "" && (err == nil || !strings.Contains(err.Error(), tc.says)) {
-				t.Errorf("got %v, want %q", err, tc.says)
+			err := preflight.JudgeReach("default", "site-b", answers)
+			if tc.says == "" && err != nil || tc.says != "" && (err == nil || !strings.Contains(explain.Error(err), tc.says)) {
+				t.Errorf("got %v, want %q", explain.Error(err), tc.says)
 			}
 		})
 	}

@@ -1,0 +1,155 @@
+package explain
+
+import (
+	"cmp"
+	"fmt"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/lockstep-storage/lockstep/fsm"
+	"github.com/lockstep-storage/lockstep/fsm/preflight"
+)
+
+// Words are the finding of a preflight check, for people.
+type Words struct {
+	Value      string    // the finding in a few words
+	Threshold  string    // the values that pass
+	Message    string    // the finding, and what to do about it
+	MeasuredAt time.Time // zero if the replicated state says so
+}
+
+// Finding returns the words for a finding about a failover in a mode.
+func Finding(found preflight.Finding, mode fsm.Mode) Words {
+	switch f := found.(type) {
+	case preflight.Request:
+		return request(f)
+	case preflight.Quorum:
+		return quorum(f)
+	case preflight.Reach:
+		return reach(f)
+	case preflight.Replication:
+		return replication(f, mode)
+	case preflight.Members:
+		return members(f)
+	case preflight.Volumes:
+		return volumes(f)
+	case preflight.Attachments:
+		return attachments(f)
+	}
+	return Words{}
+}
+
+func request(r preflight.Request) Words {
+	w := Words{Value: "accepted", Threshold: "accepted", Message: "the deployment accepts it"}
+	switch {
+	case r.Refused != nil:
+		w.Value, w.Message = "refused", Error(r.Refused)
+	case r.Idle:
+		w.Message = fmt.Sprintf("it works on %s already: nothing would change", r.To)
+	}
+	return w
+}
+
+func quorum(q preflight.Quorum) Words {
+	able, all, needed := q.Votes.Able(), len(q.Votes), q.Votes.Needed()
+	message := fmt.Sprintf("%d of %d voters are up, %d are needed", able, all, needed)
+	if q.Fragile != "" {
+		message = fmt.Sprintf("if the nodes at site %s are lost, too, %d of %d voters are up, and %d are needed: the failover stops until they return", q.Fragile, able, all, needed)
+	}
+	return Words{Value: strconv.Itoa(able), Threshold: fmt.Sprint("at least ", needed), Message: message}
+}
+
+func reach(r preflight.Reach) Words {
+	w := Words{Value: "reached", Threshold: "reached", Message: "the members reach the target", MeasuredAt: r.At}
+	switch {
+	case r.NoExecutor != nil:
+		w.Value, w.Message = "no executor", Refusal(r.NoExecutor)
+	case r.Unreached != nil:
+		w.Value, w.Message = "not reached", Error(r.Unreached)
+	}
+	return w
+}
+
+func replication(r preflight.Replication, mode fsm.Mode) Words {
+	lag := Lag(r.Lag)
+	w := Words{Value: cmp.Or(lag, "unknown"), Threshold: fmt.Sprint("follows, less than ", preflight.LongLag, " behind"), MeasuredAt: r.At}
+	switch lacks, _ := r.Lacks(); {
+	case r.Health == preflight.Unmeasured:
+		w.Message = "no member has measured the target yet, so it is unknown what would be lost"
+	case r.Health == preflight.Stale:
+		w.Message = fmt.Sprintf("the last measurement is %s old, so it is unknown what would be lost", r.Age.Round(time.Second))
+	case r.Contact.Down && r.Reachable && lacks >= 0:
+		w.Value = Lag(lacks)
+		w.Message = fmt.Sprintf("the target was %s behind when the site in use last worked: a forced failover loses those writes", w.Value)
+	case r.Health == preflight.Untold:
+		w.Message = "the driver cannot tell whether the target follows: look at the storage to see what would be lost"
+	case r.Health == preflight.Broken && r.Lag < 0:
+		w.Message = "the target does not follow: " + whyBroken(r.Measurement)
+	case r.Health == preflight.Broken:
+		w.Message = fmt.Sprintf("the target does not follow, and is %s behind: %s", lag, whyBroken(r.Measurement))
+	case r.Lag < 0:
+		w.Message = "the target follows, but the driver does not know how far it is behind: a forced failover loses that, and a planned one waits for it"
+	case r.Lag >= preflight.LongLag:
+		w.Message = fmt.Sprintf("the target follows, but is %s behind: a forced failover loses that, and a planned one waits for it", lag)
+	case mode == fsm.Forced:
+		w.Message = fmt.Sprintf("the target follows; the writes of the last %s may be lost", lag)
+	default:
+		w.Message = fmt.Sprintf("the target follows, %s behind; nothing is lost", lag)
+	}
+	return w
+}
+
+func whyBroken(m preflight.Measurement) string { return cmp.Or(m.Error, "it does not answer") }
+
+// Lag returns a replication lag as people see it, or "" if it is negative and so unknown.
+func Lag(lag time.Duration) string {
+	if lag < 0 {
+		return ""
+	}
+	return lag.Round(100 * time.Millisecond).String()
+}
+
+func members(m preflight.Members) Words {
+	follow := m.All - len(m.Absent)
+	w := Words{Value: strconv.Itoa(follow), Threshold: fmt.Sprint("all ", m.All), Message: fmt.Sprintf("all %d follow", m.All)}
+	if len(m.Absent) > 0 {
+		w.Message = fmt.Sprintf("%d of %d follow, without %s", follow, m.All, m.Absent)
+	}
+	return w
+}
+
+// maxGroups bounds how many groups a finding names.
+const maxGroups = 5
+
+func volumes(v preflight.Volumes) Words {
+	fates := fmt.Sprintf("%d follow", v.Follow)
+	if v.Unreplicated > 0 {
+		fates += fmt.Sprintf(", %d stay because their type is not replicated", v.Unreplicated)
+	}
+	if v.Missed > 0 {
+		fates += fmt.Sprintf(", %d stay where an earlier failover has left them", v.Missed)
+	}
+	if v.Uncopied > 0 {
+		fates += fmt.Sprintf(", %d created since the last sync may have no replica", v.Uncopied)
+	}
+	parts := []string{fates}
+	for _, g := range v.TakenAlong[:min(len(v.TakenAlong), maxGroups)] {
+		parts = append(parts, fmt.Sprintf("group %s leaves %s, where it has its newest data", cmp.Or(g.Name, g.ID), g.Site))
+	}
+	if more := len(v.TakenAlong) - maxGroups; more > 0 {
+		parts = append(parts, fmt.Sprintf("so do %d more", more))
+	}
+	return Words{Value: strconv.Itoa(v.Stay()), Threshold: "0 stay", Message: strings.Join(parts, "; ")}
+}
+
+func attachments(a preflight.Attachments) Words {
+	var fates []string
+	if a.Cut > 0 {
+		fates = append(fates, fmt.Sprintf("%d lose their volume, because it stays", a.Cut))
+	}
+	if a.Reconnect > 0 {
+		fates = append(fates, fmt.Sprintf("%d must connect again afterwards; to list them, type: lockstep attachment list --stale", a.Reconnect))
+	}
+	return Words{Value: strconv.Itoa(a.Reconnect + a.Cut), Threshold: "0 connected", Message: cmp.Or(strings.Join(fates, "; "), "no server is connected")}
+}

@@ -1,0 +1,69 @@
+package preflight
+
+import (
+	"slices"
+	"time"
+
+	"github.com/lockstep-storage/lockstep/fsm"
+)
+
+// Evidence is what a node knows about one cluster besides the replicated state.
+type Evidence struct {
+	Now       time.Time
+	Nodes     []Node
+	Live      map[string]bool // by host, whether a member has a lease; nil if no leader answered
+	Measured  []Measurement
+	Unreached error // the result of [JudgeReach], or why the members could not be asked
+}
+
+// Measurement is a member's last measurement of one replication target.
+type Measurement struct {
+	BackendID string
+	Host      string // the member
+	At        time.Time
+	Reachable bool
+	Healthy   bool          // the target follows the site in use
+	Untold    bool          // the driver reaches the target, and cannot tell whether it follows
+	Lag       time.Duration // age of the oldest write that the target may lack; negative if unknown
+	Error     string        // why the target is not healthy
+
+	// ObservedAt is when the storage reported what was measured, which may be earlier.
+	ObservedAt time.Time
+
+	// Contact is the last measurement in which the site in use worked.
+	Contact fsm.Contact
+
+	// SourceAnswers tells a site in use that is only unusable, such as a full one, from a lost one.
+	SourceAnswers bool
+
+	// Past is the longest lag in each of the last minutes, the newest last; negative if unknown.
+	Past []time.Duration
+}
+
+// staleAfter is the age at which a measurement no longer counts. A member measures every two
+// seconds, and a driver may take ten.
+const staleAfter = 30 * time.Second
+
+func (e Evidence) stale(m Measurement) bool { return e.Now.Sub(m.At) >= staleAfter }
+
+func (e Evidence) measurement(target string) (Measurement, bool) {
+	i := slices.IndexFunc(e.Measured, func(m Measurement) bool { return m.BackendID == target })
+	if i < 0 {
+		return Measurement{Lag: -1}, false
+	}
+	return e.Measured[i], true
+}
+
+// contact returns the last measurement of a target in which the site in use worked. A cluster
+// whose members have measured nothing for a while is down, too.
+func (e Evidence) contact(target string) fsm.Contact {
+	m, _ := e.measurement(target)
+	if m.Contact.At == 0 {
+		return fsm.Contact{}
+	}
+	m.Contact.Down = m.Contact.Down || e.stale(m)
+	return m.Contact
+}
+
+// mayBeUp reports whether a member has a lease, or no leader can tell.
+func (e Evidence) mayBeUp(host string) bool { return e.Live == nil || e.Live[host] }

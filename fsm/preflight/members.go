@@ -1,0 +1,95 @@
+package preflight
+
+import (
+	"cmp"
+	"fmt"
+	"strings"
+
+	"github.com/lockstep-storage/lockstep/fsm"
+)
+
+// Condition compares a member with the committed site of its cluster.
+type Condition string
+
+// Values of Condition.
+const (
+	Current Condition = "current" // its driver knows the committed site
+	Behind  Condition = "behind"  // up, but its driver does not know the committed site yet
+	Failing Condition = "error"   // its driver fails to open or rejects the committed site
+	Down    Condition = "down"    // it has no lease
+	Unknown Condition = "unknown" // no leader can say whether it has a lease
+	Stuck   Condition = "stuck"   // its driver's processes cannot be killed
+)
+
+// ConditionOf returns the condition of a member. Live is as in [Evidence]. Without a leader the
+// state may be old, so no member counts as current.
+func ConditionOf(state *fsm.State, cl *fsm.Cluster, svc *fsm.Service, live map[string]bool) Condition {
+	switch {
+	case svc.Stuck:
+		return Stuck
+	case svc.Error != "", state.Foreign(svc.Host) != nil: // also if the member is down, because it explains why
+		return Failing
+	case live != nil && !live[svc.Host]:
+		return Down
+	case ProblemOf(state, cl, svc) != nil:
+		return Failing
+	case svc.Reported.Epoch != cl.Epoch || svc.Reported.ActiveBackendID != cl.ActiveBackendID:
+		return Behind
+	case live == nil:
+		return Unknown
+	}
+	return Current
+}
+
+// ProblemOf returns why a member cannot work on the committed site, or nil. It may have found
+// a different storage, the storage may be ahead of the log, or its driver may have failed.
+func ProblemOf(state *fsm.State, cl *fsm.Cluster, svc *fsm.Service) *fsm.Refusal {
+	return cmp.Or(svc.CannotWork(cl), state.Foreign(svc.Host), state.AheadReason(cl.Name))
+}
+
+// sound reports whether a member has a driver, and that works on the cluster's own storage.
+func sound(state *fsm.State, svc *fsm.Service) bool {
+	return svc.Broken() == nil && state.Foreign(svc.Host) == nil
+}
+
+// Members tells which members follow to the target.
+type Members struct {
+	All    int
+	Absent Absentees
+}
+
+// Absentee is a member that would not follow.
+type Absentee struct {
+	Host      string
+	Condition Condition
+}
+
+// Absentees are sorted by host.
+type Absentees []Absentee
+
+// String lists each host with its condition.
+func (all Absentees) String() string {
+	list := make([]string, len(all))
+	for i, a := range all {
+		list[i] = fmt.Sprintf("%s (%s)", a.Host, a.Condition)
+	}
+	return strings.Join(list, ", ")
+}
+
+func (m Members) warns() bool   { return len(m.Absent) > 0 }
+func (m Members) stake() string { return m.Absent.String() }
+
+// members counts on a member whose only problem is the site in use, if the failover leaves it.
+func (s subject) members() Finding {
+	cl, _ := s.state.Cluster(s.Cluster)
+	var found Members
+	for svc := range s.state.Members(s.Cluster) {
+		found.All++
+		is := ConditionOf(s.state, &cl, &svc, s.Live)
+		recovers := is == Failing && s.To != cl.ActiveBackendID && sound(s.state, &svc)
+		if is != Current && !recovers {
+			found.Absent = append(found.Absent, Absentee{svc.Host, is})
+		}
+	}
+	return found
+}

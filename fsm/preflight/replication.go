@@ -1,0 +1,73 @@
+package preflight
+
+import (
+	"time"
+
+	"github.com/lockstep-storage/lockstep/fsm"
+)
+
+// Health says how a target follows the site in use.
+type Health string
+
+// Values of Health.
+const (
+	Unmeasured Health = "unmeasured"
+	Stale      Health = "stale"  // the measurement is too old to count
+	Untold     Health = "untold" // the driver cannot tell
+	Broken     Health = "broken" // it does not follow
+	Follows    Health = "follows"
+)
+
+// LongLag is the lag from which a plan warns. The alert LockstepLagHigh has the same.
+const LongLag = 5 * time.Minute
+
+// Replication tells which writes a target lacks.
+type Replication struct {
+	Measurement
+
+	Health Health
+	Age    time.Duration // of the measurement
+}
+
+func (r Replication) warns() bool { return r.Health != Follows || r.Lag < 0 || r.Lag >= LongLag }
+func (Replication) stake() string { return "" }
+
+func (s subject) replication() Finding { return s.replicationTo(s.To) }
+
+func (e Evidence) replicationTo(target string) Replication {
+	m, measured := e.measurement(target)
+	r := Replication{Measurement: m, Health: Follows, Age: e.Now.Sub(m.At)}
+	switch {
+	case !measured:
+		r.Health = Unmeasured
+	case e.stale(m):
+		r.Health = Stale
+	case m.Untold:
+		r.Health = Untold
+	case !m.Reachable || !m.Healthy:
+		r.Health = Broken
+	}
+	return r
+}
+
+// Lacks returns the span of writes that a forced failover loses, and when that was measured.
+// The span is negative if it is unknown. The lag keeps growing after the site in use is lost,
+// but that site takes no more writes.
+func (r Replication) Lacks() (span time.Duration, at time.Time) {
+	switch {
+	case r.Health == Stale:
+		return -1, time.Time{}
+	case r.Contact.Down && r.Contact.LagKnown:
+		return time.Duration(r.Contact.LagMS) * time.Millisecond, r.Contact.At.Time()
+	}
+	return r.Lag, r.At
+}
+
+// stalled reports whether the target has stopped catching up.
+func (r Replication) stalled() bool { return r.Health == Broken || r.Contact.Down }
+
+// mayLack reports whether a volume was created after the target's last sync. An adopted
+// volume is older than its record.
+func (r Replication) mayLack(v *fsm.Volume) bool {
+	return r.Health != Stale && r.Lag >= 0 && v.Reference == "" && v.CreatedAt.Time().After(r.At.Add(-r.Lag))
+}

@@ -1,0 +1,78 @@
+package preflight
+
+import (
+	"cmp"
+	"slices"
+
+	"github.com/lockstep-storage/lockstep/fsm"
+)
+
+// Request is a request for a failover, with the answer that the log would give.
+type Request struct {
+	fsm.RequestFailover
+
+	From, To string // To is the Target, or the site that an empty one selects
+	Refused  error  // why the log would refuse it
+	Idle     bool   // the log would accept it, and start no failover
+
+	known bool // To is a site of the cluster
+}
+
+// Try applies a command to a copy of the state, so that the log's rules need no second home.
+// It tries a command without an ID as a new one. Copying writes to the state, so no other
+// goroutine may use it.
+func Try(private *fsm.State, cmd fsm.RequestFailover) Request {
+	r := Request{RequestFailover: cmd}
+	cmd.ID = cmp.Or(cmd.ID, "preflight")
+	_, repeated := private.Failover(cmd.ID)
+	trial := private.Clone() //nolint:forbidigo // the state is not shared
+	if r.Refused = trial.Screen(cmd); r.Refused == nil {
+		r.Refused = trial.Apply(fsm.Meta{Index: trial.Index() + 1}, cmd) //nolint:forbidigo // nor is its copy
+	}
+	f, _ := trial.Failover(cmd.ID)
+	cl, _ := private.Cluster(cmd.Cluster)
+	r.From, r.To = cmp.Or(f.From, cl.ActiveBackendID), cmp.Or(f.Target, cmd.Target)
+	r.Idle = r.Refused == nil && (repeated || f.Phase.Terminal())
+	r.known = slices.Contains(sitesOf(private, cmd.Cluster), r.To)
+	return r
+}
+
+// sitesOf returns the sites of a cluster, the primary first.
+func sitesOf(state *fsm.State, cluster string) []string {
+	return append([]string{fsm.DefaultBackendID}, state.Targets(cluster)...)
+}
+
+// Starts reports whether the log would start a failover.
+func (r Request) Starts() bool { return r.Refused == nil && !r.Idle }
+
+// Question returns the sites about which to ask the members for [Evidence.Unreached], or
+// false if there is nothing to ask. Only a planned failover closes a site first.
+func (r Request) Question() (closes, target string, ok bool) {
+	if r.Mode == fsm.Planned {
+		closes = r.From
+	}
+	return closes, r.To, r.known && !r.Idle
+}
+
+// NeedsAnswers reports whether the members' answers decide if the failover may start. A
+// forced one never waits for them.
+func (r Request) NeedsAnswers() bool {
+	return r.Mode == fsm.Planned //mutant:planned-without-preflight
+}
+
+// Command returns the command to propose. It records the last contact with the site in use,
+// unless the log's format cannot hold that. Members do not measure a group's site.
+func (r Request) Command(state *fsm.State, e Evidence) fsm.RequestFailover {
+	cmd := r.RequestFailover
+	cmd.Contact = e.contact(r.To)
+	if !r.Starts() || r.Group != "" || state.Supports(cmd) != nil {
+		return r.RequestFailover
+	}
+	return cmd
+}
+
+func (Request) warns() bool   { return false }
+func (Request) stake() string { return "" }
+
+func (s subject) request() Finding  { return s.Request }
+func (s subject) logRefuses() error { return s.Refused }

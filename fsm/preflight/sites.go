@@ -1,0 +1,87 @@
+package preflight
+
+import (
+	"cmp"
+	"slices"
+
+	"github.com/lockstep-storage/lockstep/fsm"
+)
+
+// SiteState is the condition of a site of a cluster.
+type SiteState string
+
+// Values of SiteState.
+const (
+	SiteWorking   SiteState = "working"   // in use, and a member works with it
+	SiteFailing   SiteState = "failing"   // in use and not known to be lost, but no member can work with it
+	SiteLost      SiteState = "lost"      // in use, and no member reaches it
+	SiteFollowing SiteState = "following" // it follows the site in use
+	SiteStandby   SiteState = "standby"   // it answers, and the site that it would follow is lost
+	SiteBehind    SiteState = "behind"    // it answers, but does not follow the site in use
+	SiteAway      SiteState = "away"      // not in use, and does not answer
+	SiteUnknown   SiteState = "unknown"   // no member can tell
+)
+
+// Site is a site of a cluster, as the members last saw it.
+type Site struct {
+	ID    string
+	State SiteState
+	Error string // the driver's own words
+}
+
+// siteInUse judges the committed site of a cluster.
+func (e Evidence) siteInUse(state *fsm.State, cl *fsm.Cluster) Site {
+	works, problem := e.reports(state, cl)
+	fails := problem != "" && !works
+	if e.Live == nil { // members cannot report, so only the measurement is recent
+		works = e.anyMeasured(func(m Measurement) bool { return !e.stale(m) && m.Contact.At != 0 && !m.Contact.Down })
+		fails = fails || e.anyMeasured(func(m Measurement) bool { return m.Contact.Down })
+	}
+	answers := e.anyMeasured(func(m Measurement) bool { return m.SourceAnswers && !e.stale(m) })
+	switch {
+	case works:
+		return Site{ID: cl.ActiveBackendID, State: SiteWorking}
+	case !fails:
+		return Site{ID: cl.ActiveBackendID, State: SiteUnknown}
+	case answers, len(state.Targets(cl.Name)) == 0: // without a target there is no measurement
+		return Site{cl.ActiveBackendID, SiteFailing, problem}
+	}
+	return Site{cl.ActiveBackendID, SiteLost, problem}
+}
+
+func (e Evidence) anyMeasured(is func(Measurement) bool) bool {
+	return slices.ContainsFunc(e.Measured, is)
+}
+
+// reports returns whether a live member works with the site in use, and the first problem
+// that one has with it. A member without a driver says nothing about the site.
+func (e Evidence) reports(state *fsm.State, cl *fsm.Cluster) (works bool, problem string) {
+	for svc := range state.Members(cl.Name) {
+		if e.mayBeUp(svc.Host) && svc.Reported.Epoch == cl.Epoch && sound(state, &svc) {
+			works, problem = works || svc.Reported.Error == "", cmp.Or(problem, svc.Reported.Error)
+		}
+	}
+	return works, problem
+}
+
+// otherSite judges a site that the cluster does not use. One that a failover has left lacks all
+// writes since, so it is never a standby.
+func (e Evidence) otherSite(state *fsm.State, cluster, id string, inUse Site) Site {
+	r, left := e.replicationTo(id), false
+	for old := range state.OldSites(cluster) {
+		left = left || old.BackendID == id
+	}
+	switch {
+	case r.Health == Unmeasured, r.Health == Stale:
+		return Site{ID: id, State: SiteUnknown}
+	case !r.Reachable:
+		return Site{id, SiteAway, r.Error}
+	case inUse.State == SiteLost && !left:
+		return Site{id, SiteStandby, r.Error}
+	case r.Health == Broken, left:
+		return Site{id, SiteBehind, r.Error}
+	case r.Health == Untold:
+		return Site{ID: id, State: SiteUnknown}
+	}
+	return Site{ID: id, State: SiteFollowing}
+}

@@ -1,0 +1,96 @@
+package preflight
+
+import (
+	"fmt"
+	"iter"
+
+	"github.com/lockstep-storage/lockstep/fsm"
+)
+
+// Volumes tells which volumes follow to the target.
+type Volumes struct {
+	Follow       int
+	Uncopied     int     // newer than the last sync, so a forced failover may find no replica
+	Unreplicated int     // they stay, because their type is not replicated
+	Missed       int     // they stay where an earlier failover has left them
+	TakenAlong   []Group // they leave the site that has their newest data
+
+	stalled bool
+}
+
+// Group is a replication group that works at another site than its cluster.
+type Group struct{ ID, Name, Site string }
+
+// Stay returns how many volumes the failover would leave behind. Uncopied ones count only once
+// the target has stopped catching up: in a busy cluster some volume is always new.
+func (v Volumes) Stay() int {
+	if v.stalled {
+		return v.Unreplicated + v.Missed + v.Uncopied
+	}
+	return v.Unreplicated + v.Missed
+}
+
+func (v Volumes) warns() bool { return v.Stay() > 0 || len(v.TakenAlong) > 0 }
+
+func (v Volumes) stake() string {
+	if len(v.TakenAlong) == 0 {
+		return fmt.Sprint(v.Stay())
+	}
+	return fmt.Sprint(v.Stay(), v.TakenAlong)
+}
+
+func (s subject) volumes() Finding { return s.countVolumes() }
+
+func (s subject) countVolumes() Volumes {
+	cl, _ := s.state.Cluster(s.Cluster)
+	target := s.replicationTo(s.To)
+	found := Volumes{Unreplicated: s.countLeftBehind(), TakenAlong: s.takenAlong(&cl), stalled: target.stalled()}
+	for v := range s.state.PromotedVolumes(s.Cluster, s.Group) {
+		switch {
+		case s.missed(&v):
+			found.Missed++
+		case s.Mode == fsm.Forced && v.Site == cl.ActiveBackendID && target.mayLack(&v): // members measure only from that site
+			found.Uncopied++
+		default:
+			found.Follow++
+		}
+	}
+	return found
+}
+
+// missed reports whether a volume was left behind at another site than the target.
+func (s subject) missed(v *fsm.Volume) bool {
+	if !v.Missed() {
+		return false
+	}
+	site, lost := s.state.LostAt(v.ID)
+	return lost && site != s.To
+}
+
+// leftBehind yields the unreplicated volumes that the failover puts out of reach.
+func (s subject) leftBehind() iter.Seq[fsm.FailedVolume] {
+	if s.Group != "" {
+		return func(func(fsm.FailedVolume) bool) {}
+	}
+	return s.state.LeftBehind(s.Cluster, s.To)
+}
+
+func (s subject) countLeftBehind() (n int) {
+	for range s.leftBehind() {
+		n++
+	}
+	return n
+}
+
+// takenAlong returns the groups with a site of their own that a failover of their cluster moves.
+func (s subject) takenAlong(cl *fsm.Cluster) (moved []Group) {
+	if s.Group != "" || s.To == cl.ActiveBackendID && !cl.Held {
+		return nil
+	}
+	for at := range s.state.Moves(cl.Name, "") {
+		if g, _ := s.state.Group(at.ID); at.From != cl.ActiveBackendID && at.From != s.To {
+			moved = append(moved, Group{ID: g.ID, Name: g.Name, Site: at.From})
+		}
+	}
+	return moved
+}
