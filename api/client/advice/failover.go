@@ -57,6 +57,18 @@ func Phase(f client.Failover, phase string) string {
 	return f.Target + " is committed; members tell their drivers"
 }
 
+// Progress names the phase of a failover, what happens in it, and what went wrong before.
+func Progress(f client.Failover) string {
+	text := f.Phase
+	if !f.Finished() {
+		text += ": " + Phase(f, f.Phase)
+	}
+	if why := Trouble(f); why != "" {
+		text += " (" + why + ")"
+	}
+	return text
+}
+
 // Trouble says why a failover has failed, or why the attempt before the present one ended. It
 // returns "" if all went well.
 func Trouble(f client.Failover) string {

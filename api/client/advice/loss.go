@@ -32,29 +32,34 @@ type ClusterLoss struct {
 	Problem string   `json:"problem"` // empty if the cluster can work
 }
 
-// siteOf returns the site of a node. A node without one is a site of its own.
-func siteOf(p client.Peer) string { return cmp.Or(p.Site, p.ID) }
+// SiteOf returns the site of a node. A node without one is a site of its own.
+func SiteOf(p client.Peer) string { return cmp.Or(p.Site, p.ID) }
 
-// Losses returns what would remain without each site of the nodes, sorted by site.
-func (q Quorum) Losses(clusters []client.Cluster) []Loss {
-	var sites []string
+// Sites returns the sites of the nodes, sorted.
+func (q Quorum) Sites() (sites []string) {
 	for _, p := range q.peers {
-		sites = append(sites, siteOf(p))
+		sites = append(sites, SiteOf(p))
 	}
 	slices.Sort(sites)
+	return slices.Compact(sites)
+}
+
+// Losses returns the result of [Quorum.Lose] for each site of the nodes.
+func (q Quorum) Losses(clusters []client.Cluster) []Loss {
 	all := []Loss{}
-	for _, site := range slices.Compact(sites) {
-		all = append(all, q.lose(site, clusters))
+	for _, site := range q.Sites() {
+		all = append(all, q.Lose(site, clusters))
 	}
 	return all
 }
 
-func (q Quorum) lose(site string, clusters []client.Cluster) Loss {
+// Lose returns what would remain without the nodes at a site.
+func (q Quorum) Lose(site string, clusters []client.Cluster) Loss {
 	votes := q.votes.Without(site)
 	l := Loss{Site: site, Voters: q.Voters, Left: votes.Able(), Majority: votes.Quorum(), Clusters: []ClusterLoss{}, needed: q.Needed}
 	named := false // a node without a site is lost alone, and no storage with it
 	for _, p := range q.peers {
-		if siteOf(p) == site {
+		if SiteOf(p) == site {
 			l.Nodes, l.up, named = append(l.Nodes, p.ID), l.up || p.Alive, named || p.Site == site
 		}
 	}
@@ -114,7 +119,7 @@ func storageOf(cl client.Cluster) []string {
 // whose backend id is the name of the site. If no storage has that name, the site
 // may be where the storage in use stands.
 func lostWith(site, place string, cl client.Cluster) bool {
-	if slices.Contains(siteNames(cl), site) {
+	if slices.Contains(SiteNames(cl), site) {
 		return place == site
 	}
 	return place == cl.ActiveBackendID && len(cl.Targets) > 0

@@ -44,7 +44,7 @@ func QuorumOf(status client.Status, peers []client.Peer) Quorum {
 func votesOf(peers []client.Peer) preflight.Votes {
 	var nodes []preflight.Node
 	for _, p := range peers {
-		nodes = append(nodes, preflight.Node{ID: p.ID, Site: siteOf(p), Voter: p.Suffrage == "voter", Alive: p.Alive, LastIndex: p.LastIndex, Failure: p.Error})
+		nodes = append(nodes, preflight.Node{ID: p.ID, Site: SiteOf(p), Voter: p.Suffrage == "voter", Alive: p.Alive, LastIndex: p.LastIndex, Failure: p.Error})
 	}
 	return preflight.CountVotes(nodes)
 }
@@ -73,6 +73,9 @@ func (q Quorum) Holds() bool { return q.votes.Quorum() }
 func (q Quorum) Count() Sentence {
 	s := say(Good, "%d of %s can vote", q.Up, count(q.Voters, "voter"))
 	margin := q.votes.Margin()
+	if q.status.Node != "" && !q.FirstRelease() { // only the node knows whether a returned voter's data directory counts yet
+		margin = min(margin, max(q.status.FailureTolerance, 0))
+	}
 	if len(q.Missing) > 0 || margin == 0 && q.Voters > 1 {
 		s.Level = Warn
 	}

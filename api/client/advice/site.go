@@ -23,12 +23,15 @@ type Site struct {
 	Ready  Sentence
 	WhyNot string // why no failover to the site can work; empty if one can, or if the node does not say
 
+	Lag   string // how far the site is behind the last write; empty if unknown
+	Error string // the driver's words for a problem of this target
+
 	Measured *client.Replication // nil if the answering node knows no measurement
 }
 
 // Sites returns the sites of a cluster, the primary first.
 func Sites(cl client.Cluster) (sites []Site) {
-	for _, name := range siteNames(cl) {
+	for _, name := range SiteNames(cl) {
 		s := Site{Name: name, InUse: name == cl.ActiveBackendID}
 		if i := slices.IndexFunc(cl.Replication, func(r client.Replication) bool { return r.BackendID == name }); i >= 0 {
 			s.Measured = &cl.Replication[i]
@@ -44,7 +47,8 @@ func Sites(cl client.Cluster) (sites []Site) {
 	return sites
 }
 
-func siteNames(cl client.Cluster) []string {
+// SiteNames returns the names of the sites of a cluster, the primary first.
+func SiteNames(cl client.Cluster) []string {
 	names := []string{"default"}
 	for _, name := range append(slices.Clone(cl.Targets), cl.ActiveBackendID) {
 		if !slices.Contains(names, name) {
@@ -107,6 +111,11 @@ func (s Site) asTarget(o client.Outlook) Site {
 		s.Mode, s.Ready = client.Forced, say(Warn, "forced only")
 	default:
 		s.Ready, s.WhyNot = say(Warn, "not ready"), o.Forced.WhyNot
+	}
+	if o.State == client.SiteStandby { // its measurement repeats the error of the lost site, and its lag grows without writes
+		s.Lag = o.Loss.Lag
+	} else if s.Measured != nil {
+		s.Lag, s.Error = s.Measured.Lag, s.Measured.Error
 	}
 	if o.Loss.Message != "" {
 		s.Ready.More = "a forced failover loses " + o.Loss.Message

@@ -47,7 +47,7 @@ func stuck(cl client.Cluster) (steps []Step) {
 		if m.State == client.StateStuck {
 			steps = append(steps, Step{
 				Level: Bad, Problem: fmt.Sprintf("a process of the driver of %s cannot be ended", m.Host),
-				Action: fmt.Sprintf("power off %s, then remove it", m.Node), Command: "lockstep node remove " + m.Node,
+				Action: fmt.Sprintf("restart the machine of %s; if it does not come back, power it off and type", m.Node), Command: "lockstep node remove " + m.Node,
 			})
 		}
 	}

@@ -27,7 +27,7 @@ func TestLogWithoutVolumesIsToldToRestore(t *testing.T) {
 	t.Parallel()
 	b := mixed().only("ahead")
 	b.clusters[0].Shown, b.clusters[0].Sites = "site-b 2 9", []client.StorageSite{{BackendID: "site-b", Volumes: 3}}
-	if _, stdout, stderr := run(t, b.serve(t), "cluster", "show", "ahead"); !strings.Contains(stdout, "next: lockstep snapshot restore") {
+	if _, stdout, stderr := run(t, b.serve(t), "cluster", "show", "ahead"); !strings.Contains(stdout, "next: lockstep backup restore") {
 		t.Errorf("got\n%s%s", stdout, stderr)
 	}
 }

@@ -13,8 +13,8 @@ import (
 	"github.com/spf13/pflag"
 
 	"github.com/lockstep-storage/lockstep/api/client"
+	"github.com/lockstep-storage/lockstep/api/client/advice"
 	"github.com/lockstep-storage/lockstep/cmd/internal/cli/failover"
-	"github.com/lockstep-storage/lockstep/cmd/internal/cli/health"
 	"github.com/lockstep-storage/lockstep/cmd/internal/cli/nodes"
 	"github.com/lockstep-storage/lockstep/cmd/internal/cli/term"
 	"github.com/lockstep-storage/lockstep/cmd/internal/config"
@@ -153,7 +153,7 @@ func nodeNames(ctx context.Context, c *client.Client, _ []string) []string {
 
 func nodeSites(ctx context.Context, c *client.Client, _ []string) []string {
 	peers, err := c.Peers(ctx)
-	all := each(peers, err, health.SiteOf)
+	all := each(peers, err, advice.SiteOf)
 	slices.Sort(all)
 	return slices.Compact(all)
 }
@@ -166,7 +166,7 @@ func storageNames(ctx context.Context, c *client.Client, args []string) (all []s
 	}
 	for _, cl := range clusters {
 		if len(args) == 0 || args[0] == cl.Name || !strings.Contains(args[0], "@") {
-			all = append(all, health.Places(cl)...)
+			all = append(all, advice.SiteNames(cl)...)
 		}
 	}
 	slices.Sort(all)

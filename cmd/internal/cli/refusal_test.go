@@ -46,3 +46,24 @@ func TestARefusalNamesTheCommandThatHelps(t *testing.T) {
 		}
 	}
 }
+
+func TestTheHintNamesTheFailoverThatIsInTheWay(t *testing.T) {
+	t.Parallel()
+	state := fsm.NewState()
+	var err error
+	for i, cmd := range []fsm.Command{
+		fsm.RegisterService{Host: "node1@files", Node: "node1", Cluster: "dev@files", Targets: []string{"site-b"}},
+		fsm.RequestFailover{ID: "5b24-486e", Cluster: "dev@files", Target: "site-b", Mode: fsm.Forced},
+		fsm.RequestFailover{ID: "second", Cluster: "dev@files", Target: "site-b", Mode: fsm.Forced},
+	} {
+		err = state.Apply(fsm.Meta{Index: uint64(i + 1), Term: 1, At: fsm.TimeOf(at)}, cmd)
+	}
+	s := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+		w.WriteHeader(http.StatusConflict)
+		_ = json.NewEncoder(w).Encode(map[string]any{"code": fsm.ErrFailingOver, "detail": explain.Error(err)})
+	}))
+	defer s.Close()
+	if _, _, stderr := run(t, s.URL, "failover", "dev@files", "site-b", "--yes"); !strings.Contains(stderr, "'lockstep failovers watch 5b24-486e'") {
+		t.Errorf("got %s", stderr)
+	}
+}

@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"github.com/lockstep-storage/lockstep/api/client"
+	"github.com/lockstep-storage/lockstep/api/client/advice"
 	"github.com/lockstep-storage/lockstep/cmd/internal/cli/health"
 	"github.com/lockstep-storage/lockstep/cmd/internal/cli/term"
 )
@@ -31,7 +32,7 @@ func showSites(ctx context.Context, a *term.App, c *client.Client, f client.Fail
 			a.Err.Printf("%[1]s takes no new volumes, snapshots or extensions (%[2]s)\nto allow them, type: lockstep cluster enable %[1]s\n", cl.Name, cmp.Or(cl.DisabledReason, "disabled"))
 		}
 	case cl.Shown != "", cl.Down():
-		health.PrintNext(a.Err, cl)
+		health.PrintSteps(a.Err, advice.Steps(cl, nil))
 	default:
 		printWhereLeft(a.Err, cl, f)
 	}

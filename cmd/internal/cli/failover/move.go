@@ -12,7 +12,7 @@ import (
 	"github.com/google/uuid"
 
 	"github.com/lockstep-storage/lockstep/api/client"
-	"github.com/lockstep-storage/lockstep/cmd/internal/cli/health"
+	"github.com/lockstep-storage/lockstep/api/client/advice"
 	"github.com/lockstep-storage/lockstep/cmd/internal/cli/term"
 )
 
@@ -82,7 +82,7 @@ func (m *move) plan(ctx context.Context, c *client.Client) {
 // targetOf returns the site that a cluster can switch to. Unlike a node, it never takes
 // the site in use for the target.
 func targetOf(cl client.Cluster, to string) (string, error) {
-	others := slices.DeleteFunc(health.Places(cl), func(place string) bool { return place == cl.ActiveBackendID })
+	others := slices.DeleteFunc(advice.SiteNames(cl), func(place string) bool { return place == cl.ActiveBackendID })
 	list := strings.Join(others, ", ")
 	var problem string
 	switch {
@@ -186,12 +186,12 @@ func (m *move) settle() {
 	}
 	switch {
 	case !f.Finished():
-		m.Result, m.Why, m.Next, m.code = resultRunning, health.PhaseText(f), "lockstep failovers watch "+f.ID, term.ExitRunning
+		m.Result, m.Why, m.Next, m.code = resultRunning, advice.Progress(f), "lockstep failovers watch "+f.ID, term.ExitRunning
 	case f.Partial():
 		m.Result, m.Why, m.Next = resultPartly, laggards(f), "lockstep failovers show "+f.ID
 	case f.Phase != client.PhaseDone:
 		m.Why, m.Next = f.Error, m.alone()+" --wait"
-	case !unneeded(f) && f.Target != "default" && m.Group == "": // the first site enables the cluster again
+	case !advice.Unneeded(f) && f.Target != "default" && m.Group == "": // the first site enables the cluster again
 		m.Next = "lockstep cluster enable " + m.Cluster
 	}
 	if n := f.Results.Unreplicated; n > 0 && m.Why == "" {
@@ -203,7 +203,7 @@ func (m *move) settle() {
 func (m *move) settleWithout() {
 	m.Result, m.Why, m.code = resultRefused, m.err.Error(), term.ExitCode(m.err)
 	switch {
-	case m.To == "" && len(health.Places(m.before)) > 2:
+	case m.To == "" && len(advice.SiteNames(m.before)) > 2:
 		m.Next = "lockstep failover --site " + m.From + " --to SITE"
 	case m.To == "":
 		m.Next = "lockstep cluster show " + m.Cluster

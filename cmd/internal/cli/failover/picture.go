@@ -9,7 +9,7 @@ import (
 	"unicode/utf8"
 
 	"github.com/lockstep-storage/lockstep/api/client"
-	"github.com/lockstep-storage/lockstep/cmd/internal/cli/health"
+	"github.com/lockstep-storage/lockstep/api/client/advice"
 	"github.com/lockstep-storage/lockstep/cmd/internal/cli/term"
 )
 
@@ -40,9 +40,9 @@ func (p *picture) show(f client.Failover, elapsed time.Duration) {
 	if !f.Now.At.Equal(p.seen.At) {
 		p.seen, p.at = f.Now, elapsed
 	}
-	rows := []term.Row{{Before: fmt.Sprintf("%s  %s -> %s  %s  %s", f.Subject(), f.From, f.Target, f.Mode, term.Precise(elapsed))}, {}}
+	rows := []term.Row{{Before: fmt.Sprintf("%s  %s -> %s  %s  %s", f.Subject(), f.From, f.Target, f.Mode, advice.Duration(elapsed))}, {}}
 	rows = append(rows, p.phases(f, elapsed-p.at)...)
-	if why := health.Trouble(f); why != "" && !f.Finished() {
+	if why := advice.Trouble(f); why != "" && !f.Finished() {
 		for _, line := range term.Wrap("before: "+why, p.canvas.Width()-3) {
 			rows = append(rows, term.Row{Before: "  " + line})
 		}
@@ -76,9 +76,9 @@ func (p *picture) phases(f client.Failover, since time.Duration) (rows []term.Ro
 		case b.name != f.Phase:
 			r.Colour, r.After = term.Green, r.After+"ended"
 		case len(p.stopped) > 0:
-			r.Colour, r.After = term.Yellow, r.After+"last seen: "+health.UnderWay(f)
+			r.Colour, r.After = term.Yellow, r.After+"last seen: "+advice.Phase(f, f.Phase)
 		default:
-			r.After += health.UnderWay(f)
+			r.After += advice.Phase(f, f.Phase)
 		}
 		rows = append(rows, r)
 		now = b.at // the end of the phase before
@@ -92,7 +92,7 @@ func lasted(from, to time.Time) string {
 	if from.IsZero() || to.IsZero() {
 		return ""
 	}
-	return term.Precise(to.Sub(from))
+	return advice.Duration(to.Sub(from))
 }
 
 // members returns a row for each member: whether it waits, was told of the new site, fails
@@ -103,12 +103,13 @@ func (p *picture) members(f client.Failover, since time.Duration) (rows []term.R
 		longest = max(longest, utf8.RuneCountInString(m.Host))
 	}
 	for _, m := range f.Members {
-		word, colour, note := standing(f, m)
+		s := advice.Standing(f, m)
+		word, colour, note := s.Text, colourOf(s.Level), s.More
 		if len(p.stopped) > 0 && !f.Finished() { // the member may have been lost with the leader
 			word, colour, note = "unknown", term.Yellow, "last seen: "+word
 		}
 		if left := p.left(m.Host, since); left > 0 && !f.Finished() {
-			note = strings.TrimPrefix(note+", given up in "+term.Precise(left), ", ")
+			note = strings.TrimPrefix(note+", given up in "+advice.Duration(left), ", ")
 		}
 		rows = append(rows, term.Row{Before: fmt.Sprintf("  %-*s  ", longest, m.Host), Word: fmt.Sprintf("%-7s", word), After: "  " + note, Colour: colour})
 	}
@@ -125,28 +126,6 @@ func (p *picture) left(host string, since time.Duration) time.Duration {
 	return p.seen.WaitsFor[i].Left() - since
 }
 
-// standing says in a word how a member follows a failover, and more in a note.
-func standing(f client.Failover, m client.FailoverMember) (word string, is term.Colour, note string) {
-	switch {
-	case m.Up != nil && !*m.Up && m.State == client.MemberSwitched:
-		return "down", term.Yellow, "it was told of " + f.Target + " before"
-	case m.Up != nil && !*m.Up:
-		return "down", term.Yellow, ""
-	case m.State == client.MemberError:
-		return "error", term.Red, m.Error
-	case m.State == client.MemberSwitched:
-		return "told", term.Green, strings.TrimSpace("works on " + f.Target + after(lasted(f.RequestedAt, m.At)))
-	case f.Phase == client.PhasePromoting && f.Executor == m.Host:
-		return "waiting", term.Cyan, "makes " + f.Target + " writable"
-	case m.State == client.MemberDrained:
-		return "waiting", term.Plain, "has ended its calls"
-	}
-	return "waiting", term.Plain, "ends its calls"
-}
-
-func after(took string) string {
-	if took == "" {
-		return ""
-	}
-	return " after " + took
+func colourOf(level advice.Level) term.Colour {
+	return map[advice.Level]term.Colour{advice.Unknown: term.Plain, advice.Good: term.Green, advice.Busy: term.Cyan, advice.Warn: term.Yellow, advice.Bad: term.Red}[level]
 }

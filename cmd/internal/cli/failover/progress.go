@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/lockstep-storage/lockstep/api/client"
-	"github.com/lockstep-storage/lockstep/cmd/internal/cli/health"
+	"github.com/lockstep-storage/lockstep/api/client/advice"
 	"github.com/lockstep-storage/lockstep/cmd/internal/cli/term"
 )
 
@@ -93,7 +93,7 @@ func (l *lines) show(f client.Failover, elapsed time.Duration) {
 		return // no record yet
 	}
 	at := fmt.Sprintf("%7.3fs", elapsed.Seconds())
-	if phase := health.PhaseText(f); phase != l.phase {
+	if phase := advice.Progress(f); phase != l.phase {
 		l.phase = phase
 		l.w.Printf("%s  %s  %s\n", at, f.Subject(), phase)
 	}

@@ -10,7 +10,6 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/lockstep-storage/lockstep/api/client"
-	"github.com/lockstep-storage/lockstep/cmd/internal/cli/health"
 	"github.com/lockstep-storage/lockstep/cmd/internal/cli/term"
 )
 
@@ -64,7 +63,7 @@ func oldSiteOf(a *term.App, cmd *cobra.Command, args []string) (cl client.Cluste
 	if cl, err = c.Cluster(ctx, args[0]); err != nil {
 		return cl, "", err
 	}
-	sites := health.DueSites(cl)
+	sites := dueSites(cl)
 	switch {
 	case len(args) == 2:
 		return cl, args[1], nil
@@ -74,6 +73,19 @@ func oldSiteOf(a *term.App, cmd *cobra.Command, args []string) (cl client.Cluste
 		return cl, sites[0], nil
 	}
 	return cl, "", term.Usage("%s has left %d sites: name one of %s", args[0], len(sites), strings.Join(sites, ", "))
+}
+
+// dueSites returns the sites that have data of their own: old ones, and those with data set aside.
+func dueSites(cl client.Cluster) (sites []string) {
+	for _, old := range cl.OldSites {
+		sites = append(sites, old.BackendID)
+	}
+	for _, s := range cl.Sites {
+		if s.Aside.Copies > 0 && !slices.Contains(sites, s.BackendID) {
+			sites = append(sites, s.BackendID)
+		}
+	}
+	return sites
 }
 
 func asideAt(cl client.Cluster, site string) client.Aside {

@@ -7,6 +7,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/lockstep-storage/lockstep/api/client"
+	"github.com/lockstep-storage/lockstep/api/client/advice"
 	"github.com/lockstep-storage/lockstep/cmd/internal/cli/term"
 )
 
@@ -86,7 +87,7 @@ func requestFailover(a *term.App, cmd *cobra.Command, name string, f failoverFla
 		return watch(ctx, a, c, record)
 	}
 	return a.Show(record, func(w *term.Screen) {
-		if unneeded(record) {
+		if advice.Unneeded(record) {
 			printEnd(w, record)
 			return
 		}

@@ -13,6 +13,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/lockstep-storage/lockstep/api/client"
+	"github.com/lockstep-storage/lockstep/api/client/advice"
 	"github.com/lockstep-storage/lockstep/cmd/internal/cli/health"
 	"github.com/lockstep-storage/lockstep/cmd/internal/cli/term"
 )
@@ -114,7 +115,7 @@ func movesFrom(a *term.App, cmd *cobra.Command, s siteFlags, f failoverFlags) ([
 	var names, known []string
 	moves := []*move{}
 	for _, cl := range clusters {
-		names, known = append(names, cl.Name), append(known, health.Places(cl)...)
+		names, known = append(names, cl.Name), append(known, advice.SiteNames(cl)...)
 		if (cl.ActiveBackendID == s.site || cl.Failover != "") && !slices.Contains(s.except, cl.Name) {
 			moves = append(moves, &move{Cluster: cl.Name, From: s.site, Mode: f.mode, reason: f.reason, before: cl})
 		}

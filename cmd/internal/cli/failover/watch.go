@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"github.com/lockstep-storage/lockstep/api/client"
-	"github.com/lockstep-storage/lockstep/cmd/internal/cli/health"
+	"github.com/lockstep-storage/lockstep/api/client/advice"
 	"github.com/lockstep-storage/lockstep/cmd/internal/cli/term"
 )
 
@@ -51,7 +51,7 @@ func printEnd(w *term.Screen, f client.Failover) {
 	if f.Phase != client.PhaseDone {
 		return
 	}
-	if unneeded(f) {
+	if advice.Unneeded(f) {
 		w.Printf("%s already worked at %s: nothing has changed\n", f.Subject(), f.Target)
 		return
 	}
@@ -72,13 +72,7 @@ func duration(f client.Failover) string {
 	if f.FinishedAt.IsZero() {
 		return ""
 	}
-	return term.Precise(f.FinishedAt.Sub(f.RequestedAt))
-}
-
-// unneeded reports whether a failover ended at once because its target was in use. With
-// closed gates such a failover has an attempt, and opens them.
-func unneeded(f client.Failover) bool {
-	return f.Phase == client.PhaseDone && f.From == f.Target && f.Attempt == 0
+	return advice.Duration(f.FinishedAt.Sub(f.RequestedAt))
 }
 
 // verdict returns an error for a failover that ended anything but completely.
@@ -132,7 +126,7 @@ func watchingLeader(ctx context.Context, c *client.Client, warn func(reason []st
 			case <-ctx.Done():
 				return
 			}
-			if now := health.WhyNoLeader(ctx, c); !slices.Equal(now, last) && ctx.Err() == nil {
+			if now := whyNoLeader(ctx, c); !slices.Equal(now, last) && ctx.Err() == nil {
 				last = now
 				warn(now)
 			}
@@ -145,3 +139,30 @@ func watchingLeader(ctx context.Context, c *client.Client, warn func(reason []st
 
 // leaderCheck is the interval at which watchingLeader asks for the leader.
 const leaderCheck = time.Second
+
+// whyNoLeader returns why there is no leader, and what to do. It returns nothing if there is
+// one, or if the user may not know.
+func whyNoLeader(ctx context.Context, c *client.Client) []string {
+	ctx, cancel := context.WithTimeout(ctx, term.Probe)
+	defer cancel()
+	s, err := c.Status(ctx)
+	if client.Passing(err) {
+		return []string{"No node answers.", "next: start the agents, or name other nodes with --addr"}
+	}
+	if err != nil || s.Leader != "" {
+		return nil
+	}
+	peers, err := c.Peers(ctx)
+	if err != nil {
+		return []string{"There is no leader."}
+	}
+	q := advice.QuorumOf(s, peers)
+	reason := q.NoLeader()
+	switch steps := q.Steps(); {
+	case reason.Level == advice.Busy:
+		return []string{reason.Text}
+	case len(steps) > 0 && steps[0].Command == "": // a recovery needs more than one line
+		return []string{reason.Text, "next: " + steps[0].String()}
+	}
+	return []string{reason.Text, "next: lockstep status"}
+}

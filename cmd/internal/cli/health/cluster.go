@@ -3,13 +3,13 @@ package health
 import (
 	"cmp"
 	"fmt"
-	"slices"
 	"strconv"
 	"strings"
 
 	"github.com/spf13/cobra"
 
 	"github.com/lockstep-storage/lockstep/api/client"
+	"github.com/lockstep-storage/lockstep/api/client/advice"
 	"github.com/lockstep-storage/lockstep/cmd/internal/cli/term"
 )
 
@@ -81,11 +81,14 @@ func clusterShow(a *term.App, cmd *cobra.Command, name string) error {
 	if err != nil {
 		return err
 	}
-	return a.Show(cl, func(w *term.Screen) { printCluster(w, cl) })
+	return a.Show(cl, func(w *term.Screen) {
+		q, _ := askQuorum(ctx, c) // a user who may not see the nodes gets the cluster's own steps
+		printCluster(w, cl, q)
+	})
 }
 
-func printCluster(w *term.Screen, cl client.Cluster) {
-	if PrintOldSites(w, cl); len(DueSites(cl)) > 0 {
+func printCluster(w *term.Screen, cl client.Cluster, q advice.Quorum) {
+	if PrintOldSites(w, cl) {
 		w.Blank()
 	}
 	status := "enabled"
@@ -105,42 +108,10 @@ func printCluster(w *term.Screen, cl client.Cluster) {
 	t.Add("held", term.YesNo(cl.Held))
 	t.Add("failover", cmp.Or(cl.Failover, "none unfinished"))
 	w.Table(t)
-	PrintNext(w, cl)
+	PrintSteps(w, q.Next(cl))
 	w.Blank()
 	printMembers(w, cl)
-	printReplication(w, cl)
-}
-
-// unrecorded warns of an adoption that would give a deployment without volumes.
-const unrecorded = "the log knows none of the volumes on the storage, and an adoption brings none back: if you have a snapshot of the deployment, restore it first"
-
-// PrintNext says what a cluster waits for after a failover, and the command for it.
-func PrintNext(w *term.Screen, cl client.Cluster) {
-	if n := cl.OutOfReach; n > 0 {
-		w.Printf("%s stayed at another site, out of reach; to see why, type: lockstep failovers show ID, with an ID of: lockstep failovers list --cluster %s\n", term.Count(n, "volume"), cl.Name)
-	}
-	for _, g := range cl.Stranded() {
-		w.Say(fmt.Sprintf("group %s of %s works at %s, which does not answer; if it is lost, type: lockstep failover --site %[3]s", cmp.Or(g.Name, g.ID), cl.Name, g.Site))
-	}
-	switch {
-	case cl.Unrecorded():
-		w.Printf("%s\n%s\nnext: lockstep snapshot restore --help\n", cl.Error, unrecorded)
-	case cl.Shown != "": // the storage is ahead of the log, and every failover is refused until it is adopted
-		w.Printf("%s\nnext: lockstep cluster adopt %s\n", cl.Error, cl.Name)
-	case cl.HeldGroup.ID != "":
-		w.Printf("held: a failed failover of a group may have promoted another site, so no member serves\n"+
-			"next: lockstep failover %s SITE --group %s, with the site whose data you want to keep, such as %s\n", cl.Name, cl.HeldGroup.ID, cl.HeldGroup.Site)
-	case cl.Held:
-		w.Printf("held: a failed failover may have promoted another site, so no member serves\n"+
-			"next: lockstep failover %s SITE, with the site whose data you want to keep, such as %s\n", cl.Name, cl.ActiveBackendID)
-	case cl.Down():
-		w.Printf("%s is down: none of its %s works at %s\n", cl.Name, term.Count(len(cl.Members), "member"), cl.ActiveBackendID)
-		if way := cl.Way(); way != "" {
-			w.Printf("next: fix what the members report or, if %s is lost: lockstep failover %s %s\n", cl.ActiveBackendID, cl.Name, way)
-		}
-	case cl.Disabled && (cl.DisabledReason == "failed-over" || cl.DisabledReason == "failover-error") && cl.Failover == "":
-		w.Printf("next: lockstep cluster enable %s, to let it take new volumes at %s\n", cl.Name, cl.ActiveBackendID)
-	}
+	printSites(w, cl)
 }
 
 func printMembers(w *term.Screen, cl client.Cluster) {
@@ -159,35 +130,11 @@ func printMembers(w *term.Screen, cl client.Cluster) {
 		}
 		t.Add(m.Host, term.Known(m.Up), m.State, term.EpochAt(m.Committed.Epoch, m.Committed.ActiveBackendID), reported, since, status)
 	}
-	term.PrintWithErrors(w, t, cl.Members, func(m client.ClusterMember) (string, string) { return m.Host, m.Error })
-}
-
-// printReplication prints for each other site whether the cluster could fail over to it, and
-// how it follows.
-func printReplication(w *term.Screen, cl client.Cluster) {
-	if len(cl.Targets) == 0 {
-		return
+	w.Table(t)
+	for _, f := range advice.Faults(cl) {
+		w.Say(f.Text)
+		w.Say("  " + f.Raw)
 	}
-	w.Blank()
-	t := term.Table{Header: []string{"TARGET", "READY", "REACHABLE", "HEALTHY", "LAG", "MEASURED"}}
-	for _, place := range Places(cl) {
-		if place == cl.ActiveBackendID {
-			continue
-		}
-		ready := !slices.Contains(cl.NotReady, place)
-		i := slices.IndexFunc(cl.Replication, func(r client.Replication) bool { return r.BackendID == place })
-		if i < 0 {
-			t.Add(place, term.YesNo(ready), "?", "?", "", "not yet, or no member answers this node")
-			continue
-		}
-		r := cl.Replication[i]
-		healthy := term.YesNo(r.Healthy)
-		if r.Untold {
-			healthy = "?"
-		}
-		t.Add(place, term.YesNo(ready && r.Reachable && (r.Healthy || r.Untold)), term.YesNo(r.Reachable), healthy, r.Lag, r.Age+" ago by "+r.SeenBy)
-	}
-	term.PrintWithErrors(w, t, cl.Replication, func(r client.Replication) (string, string) { return r.BackendID, r.Error })
 }
 
 func clusterRemoveCommand(a *term.App) *cobra.Command {
@@ -229,7 +176,7 @@ func adopt(a *term.App, cmd *cobra.Command, name string, ok term.Consent) error 
 	}
 	a.Err.Printf("volumes known to the log: %d\n", cl.Volumes)
 	if cl.Unrecorded() {
-		a.Err.Line("warning: " + unrecorded)
+		a.Err.Line("warning: " + advice.Unrecorded)
 	}
 	for _, id := range cl.Unreached {
 		a.Err.Printf("warning: no live member has found site %s, which may be the site in use: unless it is lost, make it reachable and start again\n", id)

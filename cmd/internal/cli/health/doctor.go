@@ -11,11 +11,13 @@ import (
 	"fmt"
 	"os"
 	"path"
+	"slices"
 	"time"
 
 	"github.com/spf13/cobra"
 
 	"github.com/lockstep-storage/lockstep/api/client"
+	"github.com/lockstep-storage/lockstep/api/client/advice"
 	"github.com/lockstep-storage/lockstep/cmd/internal/cli/term"
 	"github.com/lockstep-storage/lockstep/cmd/internal/config"
 	"github.com/lockstep-storage/lockstep/cmd/internal/doctor"
@@ -108,15 +110,15 @@ func diagnosis(node string, h *health, refused error) []doctor.Finding {
 	if refused != nil {
 		return []doctor.Finding{{Check: "agent", Result: doctor.Warning, Message: "it is up, but refuses this user: " + refused.Error()}}
 	}
-	var notReady error
+	var unready error
 	if !h.Ready {
-		notReady = fmt.Errorf("it is not ready: %s", cmp.Or(h.NotStarted, h.NotReady))
+		unready = fmt.Errorf("it is not ready: %s", cmp.Or(h.NotStarted, notReady(*h)))
 	}
-	all := []doctor.Finding{doctor.Found("agent", notReady, doctor.Broken, "it is ready, version "+h.Version)}
+	all := []doctor.Finding{doctor.Found("agent", unready, doctor.Broken, "it is ready, version "+h.Version)}
 	switch {
 	case h.NotCurrent != "":
 		all = append(all, doctor.Finding{Check: "leader", Result: doctor.Broken, Message: h.NotCurrent + ": 'lockstep status' says what to do"})
-	case h.FailureTolerance == 0 && len(h.Peers) > 1 && !answersAsFirst(h.Node, h.Peers):
+	case h.FailureTolerance == 0 && len(h.Peers) > 1 && !advice.QuorumOf(h.Status, h.Peers).FirstRelease():
 		all = append(all, doctor.Finding{Check: "leader", Result: doctor.Warning, Message: h.Leader + " leads, but the loss of one more voter would stop all changes"})
 	default:
 		all = append(all, doctor.Finding{Check: "leader", Result: doctor.Sound, Message: h.Leader + " leads"})
@@ -126,7 +128,29 @@ func diagnosis(node string, h *health, refused error) []doctor.Finding {
 			all = append(all, doctor.Finding{Check: "node", Result: doctor.Warning, Message: p.ID + ": " + p.Error})
 		}
 	}
-	return append(all, servicesOn(node, h.Membership)...)
+	all = append(all, servicesOn(node, h.Membership)...)
+	for _, cl := range h.Membership {
+		if slices.ContainsFunc(cl.Members, func(m client.ClusterMember) bool { return m.Node == node }) {
+			all = append(all, sitesOf(cl)...)
+		}
+	}
+	return all
+}
+
+// sitesOf returns a finding for each site of a cluster. A target with a problem is only a
+// warning, because the node works without it.
+func sitesOf(cl client.Cluster) (all []doctor.Finding) {
+	for _, s := range advice.Sites(cl) {
+		f := doctor.Finding{Check: "site", Result: doctor.Sound, Message: term.WithReason(fmt.Sprintf("%s of %s is %s", s.Name, cl.Name, s.State), s.Error)}
+		if s.Level != advice.Good {
+			f.Result, f.Message = doctor.Warning, f.Message+": see 'lockstep cluster show "+cl.Name+"'"
+		}
+		if s.InUse && s.Level == advice.Bad {
+			f.Result = doctor.Broken
+		}
+		all = append(all, f)
+	}
+	return all
 }
 
 func servicesOn(node string, clusters []client.Cluster) []doctor.Finding {

@@ -1,11 +1,13 @@
 package health
 
 import (
+	"cmp"
 	"fmt"
 
 	"github.com/spf13/cobra"
 
 	"github.com/lockstep-storage/lockstep/api/client"
+	"github.com/lockstep-storage/lockstep/api/client/advice"
 	"github.com/lockstep-storage/lockstep/cmd/internal/cli/term"
 )
 
@@ -53,12 +55,41 @@ func siteList(a *term.App, cmd *cobra.Command) error {
 		sites[cl.Name] = term.NotNil(cl.Sites)
 	}
 	return a.Show(sites, func(w *term.Screen) {
-		t := term.Table{Header: []string{"CLUSTER", "SITE", "IN USE", "STORAGE", "BOUND BY"}}
+		t := term.Table{Header: []string{"CLUSTER", "SITE", "IN USE", "STORAGE", "BOUND BY", "STATE", "FAILOVER"}}
 		for _, cl := range clusters {
+			judged := map[string]advice.Site{}
+			for _, s := range advice.Sites(cl) {
+				judged[s.Name] = s
+			}
 			for _, s := range cl.Sites {
-				t.Add(cl.Name, s.BackendID, term.YesNo(s.InUse), s.Identity, s.BoundBy)
+				t.Add(cl.Name, s.BackendID, term.YesNo(s.InUse), s.Identity, s.BoundBy, judged[s.BackendID].State, judged[s.BackendID].Ready.Text)
 			}
 		}
 		w.Table(t)
 	})
+}
+
+// printSites prints the state of each site of a cluster, and whether a failover to it can work.
+func printSites(w *term.Screen, cl client.Cluster) {
+	if len(cl.Targets) == 0 {
+		return
+	}
+	type note struct{ site, text string }
+	var notes []note
+	t := term.Table{Header: []string{"SITE", "STATE", "FAILOVER", "LAG", "MEASURED"}}
+	for _, s := range advice.Sites(cl) {
+		lag, measured := "", ""
+		if r := s.Measured; r != nil {
+			lag, measured = s.Lag, r.Age+" ago by "+r.SeenBy
+		} else if !s.InUse {
+			measured = "not yet, or no member answers this node"
+		}
+		t.Add(s.Name, s.State, s.Ready.Text, lag, measured)
+		notes = append(notes, note{s.Name, cmp.Or(s.Error, s.WhyNot)})
+		if s.Mode == client.Forced {
+			notes = append(notes, note{s.Name, s.Ready.More})
+		}
+	}
+	w.Blank()
+	term.PrintWithErrors(w, t, notes, func(n note) (string, string) { return n.site, n.text })
 }

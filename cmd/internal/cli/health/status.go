@@ -11,8 +11,10 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/lockstep-storage/lockstep/api/client"
+	"github.com/lockstep-storage/lockstep/api/client/advice"
 	"github.com/lockstep-storage/lockstep/cmd/internal/cli/nodes"
 	"github.com/lockstep-storage/lockstep/cmd/internal/cli/term"
+	"github.com/lockstep-storage/lockstep/fsm/preflight"
 )
 
 // health is the output of the status command.
@@ -110,18 +112,19 @@ func upToDate(ctx context.Context, a *term.App, c *client.Client, h *health) err
 }
 
 // printSummary prints the facts about the deployment and about the node that has answered.
-func printSummary(w *term.Screen, h health) {
+func printSummary(w *term.Screen, h health, q advice.Quorum) {
 	var t term.Table
 	t.Add("deployment", h.Deployment)
 	t.Add("leader", fmt.Sprintf("%s (term %d)", cmp.Or(h.Leader, "none"), h.Term))
 	t.Add("answered by", fmt.Sprintf("%s, %s, ready: %s, %s", h.Node, h.Version, term.YesNo(h.Ready), logProgress(h.Status)))
 	if h.NotReady != "" {
-		t.Add("not ready", h.NotReady)
+		t.Add("not ready", notReady(h))
 	}
-	if answersAsFirst(h.Node, h.Peers) {
-		t.Add("upgrade", "all nodes must stop to leave the release "+firstRelease+": see docs/upgrade.md")
-	} else if h.without == nil { // otherwise the node's answer is a guess, and printQuorum says more
-		t.Add("voters", tolerance(h.FailureTolerance))
+	if q.FirstRelease() {
+		t.Add("upgrade", "all nodes must stop to leave the release "+preflight.FirstRelease+": see docs/upgrade.md")
+	} else if h.without == nil { // otherwise printVoters says more
+		t.Add("quorum", q.Count().Text)
+		t.Add("voters", q.Count().More)
 	}
 	if h.AppliedIndex > 0 { // otherwise the node has just started, and does not know yet
 		t.Add("holds", term.Holds(h.Clusters, h.Services, h.Volumes))
@@ -133,38 +136,39 @@ func printSummary(w *term.Screen, h health) {
 	w.Table(t)
 }
 
-func printHealth(w *term.Screen, h health) {
-	left := 0
+// notReady says why the node is not ready. A member's error stands below, with its cluster.
+func notReady(h health) string {
+	text := h.NotReady
 	for _, cl := range h.Membership {
-		PrintOldSites(w, cl)
-		left += len(cl.OldSites)
+		for _, m := range cl.Members {
+			if m.Error != "" {
+				text = strings.ReplaceAll(text, m.Host+": "+m.Error, m.Host+" cannot work: see below")
+			}
+		}
 	}
-	if left > 0 {
+	return text
+}
+
+func printHealth(w *term.Screen, h health) {
+	if PrintOldSites(w, h.Membership...) {
 		w.Blank()
 	}
-	printSummary(w, h)
+	q := advice.QuorumOf(h.Status, h.Peers)
+	printSummary(w, h, q)
 	w.Blank()
 	nodes.PrintNodes(w, h.Peers)
 	if h.without != nil && !h.Expelled {
-		printQuorum(w, h.Status, h.Peers)
+		w.Blank()
+		printVoters(w, q.NoLeader(), q)
 	}
+	PrintSteps(w, q.Steps())
 	for _, cl := range h.Membership {
 		w.Printf("\n%s on %s, epoch %d, %s%s\n", cl.Name, cl.ActiveBackendID, cl.Epoch, cl.ReplicationStatus, remarks(cl))
-		PrintNext(w, cl)
+		PrintSteps(w, advice.Steps(cl, h.Peers))
 		printMembers(w, cl)
-		printOutside(w, cl, h.Peers)
-		printReplication(w, cl)
+		printSites(w, cl)
 	}
 	printUnfinished(w, h)
-}
-
-// printOutside says how the members return whose nodes a recovery has left behind.
-func printOutside(w *term.Screen, cl client.Cluster, peers []client.Peer) {
-	for _, m := range cl.Members {
-		if m.Outside(peers) {
-			w.Say(fmt.Sprintf("next: empty the data directory of %s, then start its agent; the deployment continued without it", m.Node))
-		}
-	}
 }
 
 func printUnfinished(w *term.Screen, h health) {
@@ -173,9 +177,9 @@ func printUnfinished(w *term.Screen, h health) {
 		seen = "last seen "
 	}
 	for _, f := range h.Failovers {
-		w.Printf("\nfailover of %s, %s -> %s, requested %s\n%s%s\n", f.Subject(), f.From, f.Target, term.Clock(f.RequestedAt), seen, PhaseText(f))
+		w.Printf("\nfailover of %s, %s -> %s, requested %s\n%s%s\n", f.Subject(), f.From, f.Target, term.Clock(f.RequestedAt), seen, advice.Progress(f))
 		for _, m := range f.Now.WaitsFor {
-			w.Printf("waits for %s, which is given up in %s\n", m.Host, term.Precise(m.Left()))
+			w.Printf("waits for %s, which is given up in %s\n", m.Host, advice.Duration(m.Left()))
 		}
 		w.Printf("watch it with: lockstep failovers watch %s\n", f.ID)
 	}
@@ -191,17 +195,6 @@ func logProgress(s client.Status) string {
 		return "starting: waiting for a leader"
 	}
 	return "starting: asking the leader for the log"
-}
-
-// tolerance describes how many more voters may be lost.
-func tolerance(more int) string {
-	switch {
-	case more < 0:
-		return "too few answer for a majority"
-	case more == 0:
-		return "none may be lost: the next loss stops all changes"
-	}
-	return fmt.Sprintf("%d more may be lost", more)
 }
 
 func remarks(cl client.Cluster) string {

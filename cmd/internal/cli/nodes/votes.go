@@ -12,8 +12,8 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/lockstep-storage/lockstep/api/client"
+	"github.com/lockstep-storage/lockstep/api/client/advice"
 	"github.com/lockstep-storage/lockstep/cmd/internal/cli/term"
-	"github.com/lockstep-storage/lockstep/raftnode"
 )
 
 func nodePromoteCommand(a *term.App) *cobra.Command {
@@ -28,7 +28,7 @@ func nodePromoteCommand(a *term.App) *cobra.Command {
 			if err := c.PromotePeer(ctx, args[0]); err != nil {
 				return err
 			}
-			p, _ := awaitVotes(ctx, c, args[0], func(p client.Peer, _ int) bool { return p.Suffrage == Voter || !p.Alive })
+			p, _ := awaitVotes(ctx, c, args[0], func(p client.Peer, _ int) bool { return p.Suffrage == voter || !p.Alive })
 			return a.Report(promoted(p)...)
 		},
 	})
@@ -37,7 +37,7 @@ func nodePromoteCommand(a *term.App) *cobra.Command {
 // promoted says whether a node votes after its promotion.
 func promoted(p client.Peer) []string {
 	switch {
-	case p.Suffrage == Voter:
+	case p.Suffrage == voter:
 		return []string{p.ID + " votes"}
 	case p.NoVote == spare:
 		return []string{
@@ -65,7 +65,7 @@ func nodeDemoteCommand(a *term.App) *cobra.Command {
 				return err
 			}
 			p, tolerance := awaitVotes(ctx, c, args[0], func(p client.Peer, tolerance int) bool {
-				return p.Suffrage != Voter && tolerance >= before.FailureTolerance
+				return p.Suffrage != voter && tolerance >= before.FailureTolerance
 			})
 			return a.Report(demoted(p, before.FailureTolerance, tolerance)...)
 		},
@@ -76,7 +76,7 @@ func nodeDemoteCommand(a *term.App) *cobra.Command {
 // loss of fewer voters.
 func demoted(p client.Peer, before, after int) []string {
 	text := fmt.Sprintf("%s does not vote until you type: lockstep node promote %[1]s", p.ID)
-	if p.Suffrage == Voter {
+	if p.Suffrage == voter {
 		text = p.ID + " loses its vote as soon as the others can do without it"
 	}
 	if after < before {
@@ -143,25 +143,16 @@ func successor(ctx context.Context, c *client.Client) (string, error) {
 	if err != nil {
 		return "", err
 	}
-	var next client.Peer
-	for _, p := range peers {
-		if p.Suffrage == Voter && p.Alive && !p.Leader && (next.ID == "" || Newer(p, next)) {
-			next = p
+	for _, p := range advice.QuorumOf(client.Status{}, peers).Newest() {
+		if !p.Leader {
+			return p.ID, nil
 		}
 	}
-	if next.ID == "" {
-		return "", errors.New("no other voter answers: see 'lockstep node list'")
-	}
-	return next.ID, nil
+	return "", errors.New("no other voter answers: see 'lockstep node list'")
 }
 
-// Voter is the suffrage of a node that votes.
-const Voter = "voter"
+// voter is the suffrage of a node that votes.
+const voter = "voter"
 
 // spare is the reason of a node that could vote, but does not, because enough others do.
 const spare = "spare"
-
-// Newer reports whether the log of p holds more than that of o.
-func Newer(p, o client.Peer) bool {
-	return raftnode.LogEnd{Term: p.LastTerm, Index: p.LastIndex}.Newer(raftnode.LogEnd{Term: o.LastTerm, Index: o.LastIndex})
-}

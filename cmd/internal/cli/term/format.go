@@ -38,17 +38,6 @@ func Clock(t time.Time) string {
 	return t.UTC().Format("2006-01-02 15:04:05Z")
 }
 
-// Precise formats a duration, with milliseconds if it is short.
-func Precise(d time.Duration) string {
-	switch d = max(d, 0); {
-	case d < time.Second:
-		return fmt.Sprintf("%dms", d.Milliseconds())
-	case d < time.Minute:
-		return fmt.Sprintf("%.1fs", d.Seconds())
-	}
-	return d.Round(time.Second).String()
-}
-
 // WithReason appends a reason in parentheses, if there is one.
 func WithReason(status, reason string) string {
 	if reason == "" {

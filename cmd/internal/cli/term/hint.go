@@ -112,7 +112,10 @@ func (a *App) adviceOn(refused *client.Error, command string) string {
 	case client.CodeForbidden:
 		return "'lockstep policy list' shows which roles may do that"
 	case client.CodeFailingOver:
-		return "'lockstep failovers list' shows the failover, 'lockstep failovers watch ID' waits for its end"
+		if id := regexp.MustCompile(`failover ([\w-]+) (of|is) `).FindStringSubmatch(refused.Message); id != nil {
+			return fmt.Sprintf("'lockstep failovers watch %s' waits for its end", id[1])
+		}
+		return "'lockstep status' shows the failover, and how to wait for its end"
 	case "frozen":
 		return fmt.Sprintf("'lockstep thaw %s' ends the freeze; 'lockstep cluster list' shows what is frozen", cluster)
 	case "held":

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/lockstep-storage/lockstep/api/client"
+	"github.com/lockstep-storage/lockstep/api/client/advice"
 )
 
 // Probe bounds the search for why a request got no answer.
@@ -35,7 +36,7 @@ func heard(s client.Status) string {
 	if err != nil {
 		return "It has not heard from a leader since it started."
 	}
-	return fmt.Sprintf("It last heard from a leader %s ago.", Precise(since))
+	return fmt.Sprintf("It last heard from a leader %s ago.", advice.Duration(since))
 }
 
 // WithoutLeader explains why a node with this status cannot reach a leader. asked is the

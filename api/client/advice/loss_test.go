@@ -1,25 +1,23 @@
-package health
+package advice_test
 
 import (
 	"strings"
 	"testing"
 
 	"github.com/lockstep-storage/lockstep/api/client"
-	"github.com/lockstep-storage/lockstep/cmd/internal/cli/nodes"
+	"github.com/lockstep-storage/lockstep/api/client/advice"
 )
 
 func TestWhatTheLossOfASiteLeaves(t *testing.T) {
 	t.Parallel()
 	node := func(id, site string) client.Peer {
-		return client.Peer{ID: id, Site: site, Suffrage: nodes.Voter, Alive: true}
+		return client.Peer{ID: id, Site: site, Suffrage: "voter", Alive: true}
 	}
 	three := []client.Peer{node("n1", "default"), node("n2", "site-b"), node("n3", "west")}
 	two := []client.Peer{node("n1", "default"), node("n2", "default"), node("n3", "site-b")}
-	down := []client.Peer{node("n1", "default"), node("n2", "site-b"), {ID: "n3", Suffrage: nodes.Voter}}
+	down := []client.Peer{node("n1", "default"), node("n2", "site-b"), {ID: "n3", Suffrage: "voter"}}
 	cluster := func(change func(*client.Cluster)) client.Cluster {
-		cl := client.Cluster{Name: "c", ActiveBackendID: "default", Targets: []string{"site-b"}, Members: []client.ClusterMember{
-			{Host: "n1@f", Node: "n1", Up: new(true)}, {Host: "n2@f", Node: "n2", Up: new(true)},
-		}}
+		cl := client.Cluster{Name: "c", ActiveBackendID: "default", Targets: []string{"site-b"}, Members: members(client.StateCurrent, client.StateCurrent)}
 		change(&cl)
 		return cl
 	}
@@ -32,6 +30,7 @@ func TestWhatTheLossOfASiteLeaves(t *testing.T) {
 	}{
 		"the storage in use":                  {"default", three, plain, ""},
 		"the target":                          {"site-b", three, plain, ""},
+		"a dead node, beside an emptied one":  {"n3", []client.Peer{voting("n1", 9), voting("n2", 0), silent("n3", "")}, plain, "no leader: 1 of 3 voters left, 2 needed"},
 		"the witness":                         {"west", three, plain, ""},
 		"a node without a site":               {"n3", down, plain, ""},
 		"the majority of two sites":           {"default", two, cluster(func(cl *client.Cluster) { cl.Members[1].Node = "n3" }), "no leader: 1 of 3 voters left, 2 needed"},
@@ -53,13 +52,13 @@ func TestWhatTheLossOfASiteLeaves(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			got := lose(tc.site, tc.peers, []client.Cluster{tc.cluster})
-			if got.problems() != tc.want || got.Survives != (tc.want == "") {
-				t.Errorf("problems %q, survives: %v; want %q", got.problems(), got.Survives, tc.want)
+			got := advice.QuorumOf(client.Status{}, tc.peers).Lose(tc.site, []client.Cluster{tc.cluster})
+			if got.Problems() != tc.want || got.Survives != (tc.want == "") {
+				t.Errorf("problems %q, survives: %v; want %q", got.Problems(), got.Survives, tc.want)
 			}
 		})
 	}
-	if got := strings.Join(siteNames(down), " "); got != "default n3 site-b" {
+	if got := strings.Join(advice.QuorumOf(client.Status{}, down).Sites(), " "); got != "default n3 site-b" {
 		t.Errorf("sites %q", got)
 	}
 }

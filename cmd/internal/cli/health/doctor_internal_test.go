@@ -1,0 +1,34 @@
+package health
+
+import (
+	"slices"
+	"testing"
+
+	"github.com/lockstep-storage/lockstep/api/client"
+	"github.com/lockstep-storage/lockstep/cmd/internal/doctor"
+)
+
+func TestDoctorFindsAHeldCluster(t *testing.T) {
+	t.Parallel()
+	held := client.Cluster{Name: "c", Held: true, Members: []client.ClusterMember{{Host: "n1@files", Node: "n1", State: client.StateCurrent}}}
+	if found := servicesOn("n1", []client.Cluster{held}); doctor.Failed(found) == "" {
+		t.Errorf("it finds %v", found)
+	}
+}
+
+func TestDoctorFindsSitesThatDoNotAnswer(t *testing.T) {
+	t.Parallel()
+	h := &health{Membership: []client.Cluster{{
+		Name: "c", ActiveBackendID: "default", Targets: []string{"site-b"}, Members: []client.ClusterMember{{Node: "n1"}},
+		Outlook:     []client.Outlook{{BackendID: "default", State: client.SiteLost}, {BackendID: "site-b", State: client.SiteAway}},
+		Replication: []client.Replication{{BackendID: "site-b", Error: "no route"}},
+	}}}
+	for _, want := range []doctor.Finding{
+		{Check: "site", Result: doctor.Broken, Message: "default of c is lost: see 'lockstep cluster show c'"},
+		{Check: "site", Result: doctor.Warning, Message: "site-b of c is away (no route): see 'lockstep cluster show c'"},
+	} {
+		if got := diagnosis("n1", h, nil); !slices.Contains(got, want) {
+			t.Errorf("got %v, without %v", got, want)
+		}
+	}
+}
