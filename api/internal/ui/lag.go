@@ -9,9 +9,10 @@ import (
 
 // lagChart shows how far a site was behind in each minute of the last hour.
 type lagChart struct {
-	Name string
-	Says string
-	Bars []minute
+	Name      string
+	Says      string
+	Top, Half string // labels of the scale
+	Bars      []minute
 }
 
 // minute is a bar of a chart, with its place and size in percent.
@@ -23,8 +24,20 @@ type minute struct {
 // hour is how many minutes a chart shows.
 const hour = 60
 
-// leastLag is the lag that fills at least a whole chart, so that short ones look short.
-const leastLag = 2 * time.Second
+// topOf returns the top of a scale that holds a lag. Its half is a round time, too. It is at
+// least two seconds, so that short lags look short.
+func topOf(lag time.Duration) time.Duration {
+	for _, top := range []time.Duration{
+		2 * time.Second, 4 * time.Second, 10 * time.Second, 30 * time.Second, time.Minute,
+		4 * time.Minute, 10 * time.Minute, 30 * time.Minute, time.Hour, 4 * time.Hour, 12 * time.Hour, 24 * time.Hour,
+	} {
+		if lag <= top {
+			return top
+		}
+	}
+	const step = 48 * time.Hour
+	return max(lag.Truncate(step)+step, lag) // the sum may overflow
+}
 
 // chartsOf returns a chart for each target whose past is known.
 func chartsOf(cl client.Cluster) (all []lagChart) {
@@ -46,7 +59,9 @@ func chartOf(name string, past []string) lagChart {
 		}
 		lags[i], most = lag, max(most, lag)
 	}
-	c := lagChart{Name: name, Says: fmt.Sprintf("at most %s behind in the last %s", rounded(most), count(len(past), "minute"))}
+	top := topOf(most)
+	c := lagChart{Name: name, Top: rounded(top), Half: rounded(top / 2)}
+	c.Says = fmt.Sprintf("at most %s behind in the last %s", rounded(most), count(len(past), "minute"))
 	if unknown == len(past) {
 		c.Says = "lag unknown in the last " + count(len(past), "minute")
 	} else if unknown > 0 {
@@ -54,7 +69,7 @@ func chartOf(name string, past []string) lagChart {
 	}
 	for i, lag := range lags {
 		bar := minute{Kind: "lag", At: percent(float64(hour-len(lags)+i) / hour)}
-		high := max(float64(lag)/float64(max(most, leastLag)), 0.03)
+		high := max(float64(lag)/float64(top), 0.03)
 		if lag < 0 {
 			bar.Kind, high = "unknown", 1
 		}
