@@ -1,7 +1,6 @@
 package ui
 
 import (
-	"bytes"
 	"fmt"
 	"net/http"
 	"time"
@@ -47,25 +46,22 @@ func (h *Handlers) follow(x *web.Exchange, v view) error {
 }
 
 // fragment returns the content of a page, and how long it may stay as it is.
-func (h *Handlers) fragment(x *web.Exchange, v view, m *memory) (text []byte, tick time.Duration, err error) {
+func (h *Handlers) fragment(x *web.Exchange, v view, m *memory) (text string, tick time.Duration, err error) {
 	l, err := h.look(x, m)
 	if err != nil {
-		return nil, 0, err
+		return "", 0, err
 	}
 	s, err := v.show(x, l)
 	if err != nil {
-		return nil, 0, err
+		return "", 0, err
 	}
 	s.frame = l.frameOf(x)
-	var content bytes.Buffer
-	if err := h.pages[v.name].ExecuteTemplate(&content, "content", s); err != nil {
-		return nil, 0, fmt.Errorf("page %s: %w", v.name, err)
-	}
 	tick = tickCalm
 	if len(l.running) > 0 || !l.led() {
 		tick = tickRunning
 	}
-	return content.Bytes(), tick, nil
+	text, err = h.fill(v.name, "content", s)
+	return text, tick, err
 }
 
 // await waits for a reason to look again. It returns false if the stream has to end.
@@ -93,7 +89,7 @@ func await(x *web.Exchange, changed <-chan struct{}, tick time.Duration, end <-c
 }
 
 // send writes one server-sent event. It fails if the browser has gone or reads too slowly.
-func send(x *web.Exchange, text []byte) error {
+func send(x *web.Exchange, line string) error {
 	if x.Status == 0 {
 		protect(x)
 		x.Header().Set("Content-Type", "text/event-stream")
@@ -101,8 +97,7 @@ func send(x *web.Exchange, text []byte) error {
 		x.WriteHeader(http.StatusOK)
 	}
 	x.LimitWrite()
-	event := append([]byte("data: "), bytes.ReplaceAll(bytes.TrimSpace(text), []byte("\n"), []byte("\ndata: "))...)
-	if _, err := x.Write(append(event, "\n\n"...)); err != nil {
+	if _, err := fmt.Fprintf(x, "data: %s\n\n", line); err != nil {
 		return err
 	}
 	return http.NewResponseController(x.ResponseWriter).Flush()

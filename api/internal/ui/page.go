@@ -1,12 +1,8 @@
 package ui
 
 import (
-	"bytes"
-	"fmt"
-	"html/template"
 	"net/http"
 	"net/url"
-	"strings"
 	"time"
 
 	"github.com/lockstep-storage/lockstep/api/internal/web"
@@ -79,13 +75,13 @@ func (h *Handlers) showView(x *web.Exchange, v view) error {
 
 // render answers with a page from a template.
 func (h *Handlers) render(x *web.Exchange, status int, name string, data any) error {
-	var text bytes.Buffer
-	if err := h.pages[name].ExecuteTemplate(&text, "page", data); err != nil {
-		return fmt.Errorf("page %s: %w", name, err)
+	text, err := h.fill(name, "page", data)
+	if err != nil {
+		return err
 	}
 	protect(x)
 	x.Header().Set("Cache-Control", "no-store")
-	x.Bytes(status, web.TypeHTML, text.Bytes())
+	x.Bytes(status, web.TypeHTML, []byte(text))
 	return nil
 }
 
@@ -99,24 +95,6 @@ func protect(x *web.Exchange) {
 	header.Set("X-Content-Type-Options", "nosniff")
 	header.Set("Referrer-Policy", "same-origin")
 	header.Set("Cross-Origin-Opener-Policy", "same-origin")
-}
-
-// functions returns what the templates can call.
-func (h *Handlers) functions() template.FuncMap {
-	return template.FuncMap{
-		"asset":       h.link,
-		"clock":       func(t time.Time) string { return t.UTC().Format(time.TimeOnly) },
-		"date":        func(t time.Time) string { return t.UTC().Format("2 Jan 2006, 15:04:05") },
-		"iso":         func(t time.Time) string { return t.UTC().Format(time.RFC3339Nano) },
-		"count":       count,
-		"checkLevel":  checkLevel,
-		"ago":         ago,
-		"after":       strings.TrimPrefix,
-		"unbroken":    unbroken,
-		"heard":       heard,
-		"memberLevel": memberLevel,
-		"seconds":     func(ms int64) string { return exact(time.Duration(ms) * time.Millisecond) },
-	}
 }
 
 // refusal is what the page of a refused request shows.

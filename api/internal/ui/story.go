@@ -76,8 +76,8 @@ func (s scale) whole() time.Duration { return max(s.to.Sub(s.from), least) }
 
 func percent(part float64) string { return strconv.FormatFloat(100*part, 'f', 2, 64) + "%" }
 
-// visible is the least width of a bar, as a share of the whole.
-const visible = 0.006
+// narrowest is the least width of a bar, as a share of the whole.
+const narrowest = 0.006
 
 // bar returns the bar between two times. An end of zero means that it continues.
 func (s scale) bar(kind string, from, to time.Time) bar {
@@ -85,8 +85,8 @@ func (s scale) bar(kind string, from, to time.Time) bar {
 		to = s.to
 	}
 	whole := float64(s.whole())
-	at := min(float64(max(from.Sub(s.from), 0))/whole, 1-visible)
-	wide := min(max(float64(to.Sub(from))/whole, visible), 1-at)
+	at := min(float64(max(from.Sub(s.from), 0))/whole, 1-narrowest)
+	wide := min(max(float64(to.Sub(from))/whole, narrowest), 1-at)
 	return bar{Kind: kind, At: percent(at), Wide: percent(wide)}
 }
 

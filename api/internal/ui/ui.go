@@ -54,17 +54,9 @@ func New(cfg Config) (*Handlers, error) {
 	if h.assets, err = readAssets(); err != nil {
 		return nil, fmt.Errorf("assets of the pages: %w", err)
 	}
-	shared, err := template.New("").Funcs(h.functions()).ParseFS(files, "templates/shared/*.html")
-	if err != nil {
-		return nil, fmt.Errorf("templates of the pages: %w", err)
-	}
 	for _, name := range append(names(views()), "refused", "request") {
-		page, err := shared.Clone()
-		if err == nil {
-			h.pages[name], err = page.ParseFS(files, "templates/"+name+".html")
-		}
-		if err != nil {
-			return nil, fmt.Errorf("templates of the pages: %w", err)
+		if h.pages[name], err = h.parse("shared/page", "shared/cluster", name); err != nil {
+			return nil, fmt.Errorf("templates of page %s: %w", name, err)
 		}
 	}
 	return h, nil

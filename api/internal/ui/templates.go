@@ -1,0 +1,54 @@
+package ui
+
+import (
+	"fmt"
+	"html/template"
+	"strings"
+	"time"
+
+	"github.com/lockstep-storage/lockstep/internal/visible"
+)
+
+// parse reads the templates of a page; a later file overrides an earlier one. It joins their
+// lines, so every control character that [Handlers.fill] finds has come from the data.
+func (h *Handlers) parse(paths ...string) (*template.Template, error) {
+	page := template.New("").Funcs(h.functions())
+	for _, path := range paths {
+		text, err := files.ReadFile("templates/" + path + ".html")
+		if err != nil {
+			return nil, err
+		}
+		if _, err := page.New(path).Parse(strings.Join(strings.Fields(string(text)), " ")); err != nil {
+			return nil, err
+		}
+	}
+	return page, nil
+}
+
+// fill returns a part of a page as one line. All HTML passes here. The templates escape
+// markup, but they would let a user's text reverse a sentence or end an event of the stream.
+func (h *Handlers) fill(page, part string, data any) (string, error) {
+	var text strings.Builder
+	if err := h.pages[page].ExecuteTemplate(&text, part, data); err != nil {
+		return "", fmt.Errorf("page %s: %w", page, err)
+	}
+	return visible.Text(text.String()), nil
+}
+
+// functions returns what the templates can call.
+func (h *Handlers) functions() template.FuncMap {
+	return template.FuncMap{
+		"asset":       h.link,
+		"clock":       func(t time.Time) string { return t.UTC().Format(time.TimeOnly) },
+		"date":        func(t time.Time) string { return t.UTC().Format("2 Jan 2006, 15:04:05") },
+		"iso":         func(t time.Time) string { return t.UTC().Format(time.RFC3339Nano) },
+		"count":       count,
+		"checkLevel":  checkLevel,
+		"ago":         ago,
+		"after":       strings.TrimPrefix,
+		"unbroken":    unbroken,
+		"heard":       heard,
+		"memberLevel": memberLevel,
+		"seconds":     func(ms int64) string { return exact(time.Duration(ms) * time.Millisecond) },
+	}
+}
