@@ -1,11 +1,11 @@
 // What users do with the web pages, step by step. Each step waits for what a user would
 // see, and fails if it does not come. ui_test.go starts this program and the nodes.
 import assert from "node:assert/strict";
-import { readFileSync, rmSync } from "node:fs";
+import { readFileSync, renameSync, rmSync } from "node:fs";
 import { createRequire } from "node:module";
 import { chromium } from "playwright-core";
 
-const { story, browser: program, short, cluster, nodes, tokens, holdFile } = JSON.parse(readFileSync(0, "utf8"));
+const { story, browser: program, short, cluster, nodes, sites, tokens, holdFile } = JSON.parse(readFileSync(0, "utf8"));
 const axe = createRequire(import.meta.url).resolve("axe-core/axe.min.js");
 const began = Date.now();
 const patience = 40_000;
@@ -89,7 +89,7 @@ async function abort() {
     }
   }
   await logIn(page, `${nodes[0].api}/ui/clusters/${cluster}/failover`, "operator");
-  await page.getByRole("radio", { name: "Forced" }).check();
+  await page.getByRole("radio", { name: /^Forced/ }).check();
   await page.getByLabel("to confirm").fill(cluster);
   await page.getByRole("button", { name: "Fail over" }).click();
   await page.getByText(`It waits for ${nodes[2].name}@`).waitFor();
@@ -98,6 +98,47 @@ async function abort() {
   await judge(page, "aborted");
   await page.screenshot({ path: "aborted.png", fullPage: true });
   say(`The operator has aborted a failover that waited for ${nodes[2].name}.`);
+}
+
+// lost takes the site in use away, and does only what the page proposes. The first target is
+// away, too, so the form cannot be right by chance.
+async function lost() {
+  const page = await open();
+  const home = nodes[0].api;
+  const fact = (name, text) => page.locator(`[data-fact="${name}"]`).filter({ hasText: text }).waitFor();
+  const lose = (site) => renameSync(sites[site], `${sites[site]}.away`);
+  await logIn(page, `${home}/ui`, "operator");
+  const state = await page.context().storageState();
+  await fact("ready site-c", /^ready/);
+  lose("site-b");
+  await fact("site site-b", "away");
+  lose("default");
+  await fact("site default", "lost");
+  await fact("ready site-c", "forced only");
+  await fact("loses site-c", "writes");
+  await page.locator(".lost .chip.bad").nth(2).waitFor();
+  await look(state, `${home}/ui`, "lost-1-clusters");
+  await look(state, `${home}/ui/clusters/${cluster}`, "lost-2-cluster");
+  say("The page shows which site is lost, and which one has a copy.");
+
+  const raw = page.locator(".faults").getByText(sites.default);
+  assert.equal(await raw.count(), 1, "how often the page has the error of three members");
+  assert.ok(await raw.isHidden(), "the driver's text shows before the user asks for it");
+  await page.locator(".faults summary").click();
+  await page.evaluate(() => new Promise((done) => document.addEventListener("htmx:sse:after:message", () => done())));
+  assert.ok(await raw.isVisible(), "an update has hidden the driver's text again");
+
+  await page.getByRole("link", { name: "Fail over to site-c" }).click();
+  await page.getByRole("heading", { name: "default → site-c" }).waitFor();
+  assert.ok(await page.getByRole("radio", { name: /^Forced/ }).isChecked(), "the form proposes a planned failover");
+  await look(state, page.url(), "lost-3-request");
+  await page.getByLabel("to confirm").fill(cluster);
+  await page.getByLabel("Reason").fill("fire \u202e in hall 2");
+  await page.getByRole("button", { name: "Fail over" }).click();
+  await headline(page, named(`${cluster} switched to site-c in`));
+  await fact("more", "fire \\u202e in hall 2");
+  await look(state, `${home}/ui`, "lost-4-after");
+  say("One button and a confirmation have led to a forced failover.");
 }
 
 async function failover() {
@@ -139,13 +180,13 @@ async function failover() {
   await page.getByRole("radio", { name: "site-c" }).check();
   await page.getByRole("heading", { name: "default → site-c" }).waitFor();
   await page.getByRole("radio", { name: "site-b" }).check();
-  await page.getByRole("radio", { name: "Forced" }).check();
+  await page.getByRole("radio", { name: /^Forced/ }).check();
   await page.getByRole("button", { name: "Fail over" }).click();
   await page.getByRole("alert").filter({ hasText: "Not confirmed" }).waitFor();
   await page.getByLabel("to confirm").fill(cluster);
   await page.getByLabel("Reason").fill("storage is down");
   await page.getByRole("button", { name: "Fail over" }).click();
-  await headline(page, named("switching to site-b: .* makes it writable"));
+  await headline(page, named("switching to site-b: .* makes site-b writable"));
   await page.evaluate(() => { globalThis.same = true; });
   say("The operator has confirmed a forced failover, and its promotion has begun.");
 
@@ -178,7 +219,7 @@ async function failover() {
 }
 
 try {
-  await { failover, abort }[story]();
+  await { failover, abort, lost }[story]();
   assert.deepEqual(problems, [], problems.join("\n"));
 } catch (error) {
   for (const context of browser.contexts()) {

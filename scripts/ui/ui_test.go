@@ -35,6 +35,12 @@ func TestPages(t *testing.T) {
 	tell(t, "failover", cluster, tokens, hold.File())
 }
 
+// TestLostSite follows the page's button from a lost site to the only copy.
+func TestLostSite(t *testing.T) {
+	cluster, tokens := start(t)
+	tell(t, "lost", cluster, tokens, "")
+}
+
 // TestAbort aborts a failover that waits for a lost member. The grace is long, so the browser
 // need not hurry.
 func TestAbort(t *testing.T) {
@@ -103,7 +109,7 @@ func tell(t *testing.T, story string, cluster *devcluster.Cluster, tokens map[st
 	}
 	input, err := json.Marshal(map[string]any{
 		"story": story, "browser": browser, "short": testing.Short(), "cluster": cluster.Name, "nodes": cluster.Nodes, "tokens": tokens,
-		"holdFile": holdFile,
+		"sites": cluster.Sites, "holdFile": holdFile,
 	})
 	if err != nil {
 		t.Fatal(err)

@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/lockstep-storage/lockstep/api/client"
+	"github.com/lockstep-storage/lockstep/api/client/advice"
 	"github.com/lockstep-storage/lockstep/api/client/postmortem"
 	"github.com/lockstep-storage/lockstep/api/internal/web"
 )
@@ -34,13 +35,13 @@ func showFailovers(x *web.Exchange, l *look) (sheet, error) {
 	s := sheet{Title: "Failovers", Here: root + "/failovers", Body: past}
 	switch {
 	case len(past.Failovers) == 0:
-		s.Say = sentence{Level: levelGood, Text: "No cluster has failed over yet."}
+		s.Say = advice.Sentence{Level: advice.Good, Text: "No cluster has failed over yet."}
 	case len(l.running) > 0:
-		s.Say = sentence{Level: levelBusy, Text: count(len(l.running), "failover") + verb(len(l.running), " is", " are") + " under way."}
+		s.Say = advice.Sentence{Level: advice.Busy, Text: count(len(l.running), "failover") + verb(len(l.running), " is", " are") + " under way."}
 	default:
-		s.Say = sentence{Level: levelGood, Text: "No failover is under way.", More: "The last one: " + past.Failovers[0].Say.Text}
+		s.Say = advice.Sentence{Level: advice.Good, Text: "No failover is under way.", More: "The last one: " + past.Failovers[0].Say.Text}
 	}
-	if !l.led() {
+	if !l.led {
 		s.Say = l.withoutLeader()
 	}
 	return s, nil
@@ -64,9 +65,9 @@ func showFailover(x *web.Exchange, l *look) (sheet, error) {
 		t.Card = new(l.card(cl))
 	}
 	s := sheet{Title: f.Subject() + " to " + f.Target, Here: root + "/failovers", Say: t.Say, Next: l.after(f), Body: t}
-	if !f.Finished() && !l.led() {
+	if !f.Finished() && !l.led {
 		s.Say = l.withoutLeader()
-		s.Next = l.next(nil)
+		s.Next = l.next()
 	}
 	if s.Say.More == "" {
 		s.Say.More = t.Asked()
@@ -76,7 +77,7 @@ func showFailover(x *web.Exchange, l *look) (sheet, error) {
 
 // Asked says who requested the failover, when and why.
 func (t story) Asked() string {
-	text := fmt.Sprintf("%s%s failover from %s to %s", strings.ToUpper(t.Mode[:1]), t.Mode[1:], t.From, t.Target)
+	text := fmt.Sprintf("%s failover from %s to %s", capital(t.Mode), t.From, t.Target)
 	if t.RequestedBy != "" {
 		text += ", requested by " + t.RequestedBy
 	}
@@ -102,12 +103,12 @@ func (t story) MayAbort() bool {
 }
 
 // after returns what to do after a failover, as long as its cluster is where it has led.
-func (l *look) after(f client.Failover) []advice {
+func (l *look) after(f client.Failover) []step {
 	cl, err := l.cluster(f.Cluster + f.Host)
 	if err != nil || !f.Finished() || cl.Epoch != f.Epoch {
 		return nil
 	}
-	return l.next([]card{l.card(cl)})
+	return l.next(cl)
 }
 
 // export answers GET /ui/failovers/{id}/postmortem.md with the page that the command line

@@ -57,7 +57,7 @@ func (h *Handlers) fragment(x *web.Exchange, v view, m *memory) (text string, ti
 	}
 	s.frame = l.frameOf(x)
 	tick = tickCalm
-	if len(l.running) > 0 || !l.led() {
+	if len(l.running) > 0 || !l.led {
 		tick = tickRunning
 	}
 	text, err = h.fill(v.name, "content", s)

@@ -4,9 +4,11 @@ import (
 	"fmt"
 	"net/http"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/lockstep-storage/lockstep/api/client"
+	"github.com/lockstep-storage/lockstep/api/client/advice"
 	"github.com/lockstep-storage/lockstep/api/internal/web"
 )
 
@@ -18,6 +20,8 @@ type look struct {
 	silent   time.Duration // since the node heard from a leader; negative if unknown
 	status   client.Status
 	peers    []client.Peer
+	quorum   advice.Quorum
+	led      bool // the node hears from a leader
 	clusters []client.Cluster
 	running  map[string]client.Failover // unfinished failovers by cluster
 
@@ -54,6 +58,7 @@ func (h *Handlers) look(x *web.Exchange, m *memory) (*look, error) {
 	if l.clusters, err = l.api.AllClusters(ctx, client.Stale); err != nil {
 		return nil, faultOf(err)
 	}
+	l.quorum, l.led = advice.QuorumOf(l.status, l.peers), advice.Led(l.status, l.clusters)
 	if err := l.lookAtFailovers(x); err != nil {
 		return nil, err
 	}
@@ -112,17 +117,6 @@ func (l *look) staleAttachments(x *web.Exchange) (all []client.Attachment, err e
 	return all, nil
 }
 
-// led reports whether this node hears from a leader. Without one, it does not know which
-// members are up.
-func (l *look) led() bool {
-	for _, cl := range l.clusters {
-		for _, m := range cl.Members {
-			return m.Up != nil
-		}
-	}
-	return l.status.Leader != ""
-}
-
 // cluster returns a cluster, or a standalone service, by name.
 func (l *look) cluster(name string) (client.Cluster, error) {
 	i := slices.IndexFunc(l.clusters, func(cl client.Cluster) bool { return cl.Name == name })
@@ -132,24 +126,19 @@ func (l *look) cluster(name string) (client.Cluster, error) {
 	return l.clusters[i], nil
 }
 
-// voters returns the nodes that vote and answer, and those that do not answer.
-func (l *look) voters() (up, missing []string) {
-	for _, p := range l.peers {
-		switch {
-		case p.Suffrage != "voter":
-		case p.Alive:
-			up = append(up, p.ID)
-		default:
-			missing = append(missing, p.ID)
-		}
+// withoutLeader says why there is no leader, and how old the page's content is.
+func (l *look) withoutLeader() advice.Sentence {
+	s := l.quorum.NoLeader()
+	if l.quorum.Voters == 0 {
+		return s // the node has no content yet
 	}
-	return up, missing
-}
-
-// count formats a number with its noun.
-func count(n int, noun string) string {
-	if n == 1 {
-		return "1 " + noun
+	for _, m := range l.quorum.Missing {
+		s.More += " " + m.Why + "."
 	}
-	return fmt.Sprintf("%d %ss", n, noun)
+	age := "; it has not heard from a leader since it started"
+	if l.silent >= 0 {
+		age = fmt.Sprintf(" at %s UTC, %s ago", l.at.Add(-l.silent).UTC().Format(time.TimeOnly), rounded(l.silent))
+	}
+	s.More = strings.TrimSpace(fmt.Sprintf("%s This page shows what %s knew%s.", s.More, l.status.Node, age))
+	return s
 }

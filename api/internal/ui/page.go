@@ -3,20 +3,27 @@ package ui
 import (
 	"net/http"
 	"net/url"
+	"slices"
 	"time"
 
+	"github.com/lockstep-storage/lockstep/api/client/advice"
 	"github.com/lockstep-storage/lockstep/api/internal/web"
 )
 
 // sheet is what a page shows.
 type sheet struct {
 	Title string
-	Here  string   // path of the entry in the navigation
-	Say   sentence // what is true
-	Next  []advice // what to do next
+	Here  string          // path of the entry in the navigation
+	Say   advice.Sentence // what is true
+	Next  []step          // what to do next
 	Body  any
 
 	frame // set by render
+}
+
+// HasButton reports whether a next step leads to the form for a failover.
+func (s sheet) HasButton() bool {
+	return slices.ContainsFunc(s.Next, func(n step) bool { return n.Button != nil })
 }
 
 // frame is what all pages show around their content.
@@ -24,7 +31,7 @@ type frame struct {
 	Node    string
 	Release string
 	At      time.Time
-	Quorum  sentence
+	Quorum  advice.Sentence
 	User    string
 	MayAct  bool // the caller may request failovers
 	LogOut  bool // the caller has a session to end
@@ -54,7 +61,7 @@ func (l *look) doors(x *web.Exchange) (all []door) {
 func (l *look) frameOf(x *web.Exchange) frame {
 	_, err := x.Request.Cookie(cookieName)
 	return frame{
-		Node: l.status.Node, Release: l.status.Version, At: l.at, Quorum: l.quorum(), User: x.User, LogOut: err == nil,
+		Node: l.status.Node, Release: l.status.Version, At: l.at, Quorum: l.quorum.Count(), User: x.User, LogOut: err == nil,
 		MayAct: x.Allowed("lockstep:failovers:create") == nil, Others: l.doors(x), Stream: root + "/live" + x.Request.URL.EscapedPath()[len(root):],
 	}
 }

@@ -83,13 +83,14 @@ func TestPagesShowWhatIsTrue(t *testing.T) {
 	wantText(t, b.open("/ui/clusters/"+apitest.ClusterAA, nil), "Empty the data directory of vol3") // it is no peer, as after a recovery
 	n.PeerList = []api.Peer{{ID: "vol1", Voter: true, Leader: true, Alive: true}, {ID: "vol2"}, {ID: "vol3"}}
 	wantText(t, b.open("/ui/clusters/"+apitest.ClusterAA, nil), apitest.ClusterAA+" works on default, with 2 of 3 members.", "Start the agent of vol3",
-		"at most 4 s behind in the last 3 minutes, and unknown in 1 of them", `<rect class="lag" x="95.00%" y="0.00%"`, `<rect class="unknown" x="96.67%"`)
+		"at most 4 s behind in the last 3 minutes, and unknown in 1 of them", "<span>4 s</span> <span>2 s</span> <span>0</span>",
+		`<rect class="lag" x="95.00%" y="0.00%"`, `<rect class="unknown" x="96.67%"`)
 
 	const hostile = `<script>alert("1")</script>`
 	n.Do(t, fsm.RequestFailover{ID: "f1", Cluster: apitest.ClusterAA, Target: "site-b", Mode: fsm.Forced, Reason: hostile})
 	wantText(t, b.open("/ui/clusters/"+apitest.ClusterAA, nil), "is leaving default", "draining")
 	n.Claim(t)
-	wantText(t, b.open("/ui/failovers/f1", nil), "vol1@aa makes it writable", "Too late to abort")
+	wantText(t, b.open("/ui/failovers/f1", nil), "vol1@aa makes site-b writable", "Too late to abort")
 	n.Finish(t, fsm.OldSiteClosed)
 	wantText(t, b.open("/ui/failovers/f1", nil), apitest.ClusterAA+" switched to site-b in", "works on site-b after", "lockstep cluster enable")
 	wantText(t, b.open("/ui/failovers/f1/postmortem.md", nil), "# Failover of "+apitest.ClusterAA, "## Timeline")
@@ -161,8 +162,8 @@ func TestPagesWithoutALeader(t *testing.T) {
 	n := apitest.NewNode(t)
 	n.LoseLeader()
 	b := newBrowser(t, apitest.NewServer(t, n).Handler())
-	wantText(t, b.open("/ui", nil), "electing a leader", "This page shows what vol1 knew at", " s ago", apitest.ClusterAA+"</a>", "was: in use")
-	wantText(t, b.open("/ui/nodes", nil), "electing a leader", "north", "south")
+	wantText(t, b.open("/ui", nil), "There is no leader yet", "This page shows what vol1 knew at", " s ago", apitest.ClusterAA+"</a>", "was on default")
+	wantText(t, b.open("/ui/nodes", nil), "There is no leader yet", "north", "south")
 }
 
 func TestLogIn(t *testing.T) {
@@ -300,6 +301,25 @@ func event(t *testing.T, r *bufio.Reader) string {
 			return text.String()
 		}
 		text.WriteString(line)
+	}
+}
+
+// A browser ends a line of the stream at a carriage return, too, and an event at two of them.
+func TestUsersTextStaysText(t *testing.T) {
+	t.Parallel()
+	const reason, shown = "a\r\rdata: b\n\x1b[2J\u202ec", `a\r\rdata: b\n\x1b[2J\u202ec`
+	n := apitest.NewNode(t)
+	n.Do(t, fsm.RequestFailover{ID: "f1", Cluster: apitest.ClusterAA, Target: "site-b", Mode: fsm.Forced, Reason: reason})
+	s := apitest.NewServer(t, n)
+	b := newBrowser(t, s.Handler())
+	wantText(t, b.open("/ui/failovers", nil), shown)
+	wantText(t, b.open("/ui/clusters/"+url.PathEscape("a\u202eb"), nil), `There is no cluster a\u202eb`)
+
+	at, _ := apitest.Listen(t, s)
+	_, body := apitest.Get(t, at+"/ui/live/failovers")
+	text := strings.TrimSpace(event(t, bufio.NewReader(body)))
+	if strings.ContainsAny(text, "\r\n\x1b\u202e") || !strings.Contains(text, shown) || strings.Count(text, `\n`) != 1 || !strings.HasSuffix(text, "</footer>") {
+		t.Errorf("got the event %q, want the whole content in one line, with %s", text, shown)
 	}
 }
 

@@ -13,6 +13,7 @@ import (
 	"github.com/google/uuid"
 
 	"github.com/lockstep-storage/lockstep/api/client"
+	"github.com/lockstep-storage/lockstep/api/client/advice"
 	"github.com/lockstep-storage/lockstep/api/internal/web"
 )
 
@@ -32,7 +33,7 @@ const planTime = 3 * time.Second
 // newRequest answers GET /ui/clusters/{name}/failover.
 func (h *Handlers) newRequest(x *web.Exchange) error {
 	return h.askRequest(x, request{Key: uuid.NewString(), Asked: client.FailoverRequest{
-		BackendID: x.Query.Get("target"), Mode: cmp.Or(x.Query.Get("mode"), client.Planned),
+		BackendID: x.Query.Get("target"), Mode: x.Query.Get("mode"),
 	}}, http.StatusOK)
 }
 
@@ -47,17 +48,30 @@ func (h *Handlers) askRequest(x *web.Exchange, r request, status int) error {
 		return err
 	}
 	r.card = l.card(cl)
-	if r.Asked.BackendID == "" && len(r.Others) > 0 {
-		r.Asked.BackendID = r.Others[0].Name
-	}
-	r.Asked.Cluster = cl.Name
+	r.preselect()
 	if r.Plan, err = h.plan(x, r.Asked); err != nil && r.Problem == "" {
 		r.Problem = faultOf(err).Error()
 	}
-	s := sheet{Title: "Fail over " + cl.Name, Here: root, Say: sentence{Level: levelBusy, Text: fmt.Sprintf("Where should %s work?", cl.Name), More: r.Say.Text}, Body: r}
+	s := sheet{Title: "Fail over " + cl.Name, Here: root, Say: advice.Sentence{Level: advice.Busy, Text: fmt.Sprintf("Where should %s work?", cl.Name), More: r.Say.Text}, Body: r}
 	s.frame = l.frameOf(x)
 	s.Stream = "" // new content would disturb somebody who fills in the form
 	return h.render(x, status, "request", s)
+}
+
+// preselect fills in what the user has not chosen: the best target, and the mode that can work
+// there. If no failover can work, it chooses the planned one, which loses no data.
+func (r *request) preselect() {
+	best, _ := advice.Target(r.Cluster)
+	if best.Name == "" && len(r.Others) > 0 {
+		best = r.Others[0].Site
+	}
+	r.Asked.Cluster, r.Asked.BackendID = r.Name, cmp.Or(r.Asked.BackendID, best.Name)
+	for _, p := range r.Others {
+		if p.Name == r.Asked.BackendID {
+			r.Asked.Mode = cmp.Or(r.Asked.Mode, p.Mode)
+		}
+	}
+	r.Asked.Mode = cmp.Or(r.Asked.Mode, client.Planned)
 }
 
 // plan returns what a failover would do.
@@ -114,12 +128,12 @@ func (h *Handlers) abort(x *web.Exchange, _ url.Values) error {
 }
 
 // checkLevel returns how bad the result of a plan's check is.
-func checkLevel(result string) string {
+func checkLevel(result string) advice.Level {
 	switch result {
 	case "ok":
-		return levelGood
+		return advice.Good
 	case "warning":
-		return levelWarn
+		return advice.Warn
 	}
-	return levelBad
+	return advice.Bad
 }

@@ -1,11 +1,11 @@
 package ui
 
 import (
-	"fmt"
 	"strconv"
 	"time"
 
 	"github.com/lockstep-storage/lockstep/api/client"
+	"github.com/lockstep-storage/lockstep/api/client/advice"
 	"github.com/lockstep-storage/lockstep/api/client/postmortem"
 )
 
@@ -13,7 +13,7 @@ import (
 type story struct {
 	client.Failover
 
-	Say    sentence
+	Say    advice.Sentence
 	Phases []phase
 	Lanes  []lane
 	Ticks  []tick
@@ -31,9 +31,9 @@ type phase struct {
 
 // lane is a line of the timeline.
 type lane struct {
-	Name string
-	Note string // how it ended, or what the member does now
-	Bars []bar
+	Name     string
+	Standing advice.Sentence // how it ended, or what the member does now
+	Bars     []bar
 }
 
 // bar is a part of a lane. Its place is a share of the width, so that a timeline fits every
@@ -56,7 +56,7 @@ func tell(f client.Failover, now time.Time) story {
 		s.to = f.FinishedAt
 	}
 	report := postmortem.New(f)
-	t := story{Failover: f, Say: sayFailover(f), Phases: s.phases(f), Ticks: s.ticks(), Steps: report.Timeline}
+	t := story{Failover: f, Say: advice.Failover(f), Phases: s.phases(f), Ticks: s.ticks(), Steps: report.Timeline}
 	if f.Finished() {
 		t.Lost = report.Lost
 	}
@@ -128,12 +128,12 @@ func shorter(d time.Duration) string {
 // phases returns the steps of a failover that have begun.
 func (s scale) phases(f client.Failover) (all []phase) {
 	begun := []struct {
-		name, says string
-		at         time.Time
+		name string
+		at   time.Time
 	}{
-		{client.PhaseDraining, "members end their calls", f.RequestedAt},
-		{client.PhasePromoting, f.Target + " becomes writable", f.PromotingAt},
-		{client.PhaseSwitching, "members follow", f.SwitchedAt},
+		{client.PhaseDraining, f.RequestedAt},
+		{client.PhasePromoting, f.PromotingAt},
+		{client.PhaseSwitching, f.SwitchedAt},
 	}
 	for i, b := range begun {
 		if b.at.IsZero() {
@@ -145,47 +145,29 @@ func (s scale) phases(f client.Failover) (all []phase) {
 				end = later.at
 			}
 		}
-		all = append(all, phase{Name: b.name, Says: b.says, Took: exact(end.Sub(b.at)), Now: f.Phase == b.name})
+		all = append(all, phase{Name: b.name, Says: advice.Phase(f, b.name), Took: exact(end.Sub(b.at)), Now: f.Phase == b.name})
 	}
 	return all
 }
 
-// exact formats a time that was measured, to a hundredth of a second.
-func exact(d time.Duration) string { return fmt.Sprintf("%.2f\u00a0s", max(d, 0).Seconds()) }
-
 // lane returns the line of a member: when it drained, promoted, and worked again.
 func (s scale) lane(f client.Failover, m client.FailoverMember) lane {
-	l := lane{Name: m.Host, Note: "ends its calls"}
+	l := lane{Name: m.Host, Standing: advice.Standing(f, m)}
 	for _, r := range m.Reports {
 		switch r.State {
 		case client.MemberDrained:
 			l.Bars = append(l.Bars, s.bar(client.PhaseDraining, f.RequestedAt, r.At))
-			l.Note = "has ended its calls"
 		case client.MemberSwitched:
 			l.Bars = append(l.Bars, s.bar(client.PhaseSwitching, f.SwitchedAt, r.At), s.bar("serving", r.At, time.Time{}))
-			l.Note = fmt.Sprintf("works on %s after %s", f.Target, exact(r.At.Sub(f.RequestedAt)))
 		case client.MemberError:
 			l.Bars = append(l.Bars, s.bar("failed", r.At, time.Time{}))
-			l.Note = "does not follow: " + r.Error
 		}
-	}
-	if promotes(f, m.Host) {
-		l.Note = "makes " + f.Target + " writable"
-	}
-	if m.Up != nil && !*m.Up && m.State != client.MemberSwitched && m.State != client.MemberError {
-		l.Note = "down: follows when it returns"
 	}
 	if len(l.Bars) == 0 {
 		l.Bars = []bar{s.bar("absent", f.RequestedAt, time.Time{})}
 	}
 	l.Bars = append(l.Bars, s.attempts(f, m.Host)...)
 	return l
-}
-
-// promotes reports whether a member is promoting the target now.
-func promotes(f client.Failover, host string) bool {
-	n := len(f.Attempts)
-	return !f.Finished() && n > 0 && f.Attempts[n-1].Executor == host && f.Attempts[n-1].End == "" && !f.Attempts[n-1].ClaimedAt.IsZero()
 }
 
 // attempts returns the bars of a member's promotions. One that was in vain looks different.
@@ -200,24 +182,4 @@ func (s scale) attempts(f client.Failover, host string) (all []bar) {
 		}
 	}
 	return all
-}
-
-// sayFailover says how a failover is going, or how it has ended.
-func sayFailover(f client.Failover) sentence {
-	took := exact(f.FinishedAt.Sub(f.RequestedAt))
-	switch {
-	case !f.Finished():
-		return sayRunning(f)
-	case f.Phase == client.PhaseAborted:
-		return sentence{Level: levelWarn, Text: fmt.Sprintf("The failover was aborted: %s stayed on %s.", f.Subject(), f.From)}
-	case f.Phase == client.PhaseFailed && f.Unknown:
-		return sentence{Level: levelBad, Text: fmt.Sprintf("The failover failed: %s may have been promoted, so %s serves no site.", f.Target, f.Subject()), More: f.Error}
-	case f.Phase == client.PhaseFailed:
-		return sentence{Level: levelBad, Text: fmt.Sprintf("The failover failed: %s stayed on %s.", f.Subject(), f.From), More: f.Error}
-	case f.From == f.Target && f.Attempt == 0:
-		return sentence{Level: levelGood, Text: fmt.Sprintf("%s already worked on %s: nothing changed.", f.Subject(), f.Target)}
-	case f.Partial():
-		return sentence{Level: levelWarn, Text: fmt.Sprintf("%s switched to %s in %s, but not everything followed.", f.Subject(), f.Target, took)}
-	}
-	return sentence{Level: levelGood, Text: fmt.Sprintf("%s switched to %s in %s.", f.Subject(), f.Target, took)}
 }

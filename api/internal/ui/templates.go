@@ -6,6 +6,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/lockstep-storage/lockstep/api/client/advice"
 	"github.com/lockstep-storage/lockstep/internal/visible"
 )
 
@@ -38,17 +39,18 @@ func (h *Handlers) fill(page, part string, data any) (string, error) {
 // functions returns what the templates can call.
 func (h *Handlers) functions() template.FuncMap {
 	return template.FuncMap{
-		"asset":       h.link,
-		"clock":       func(t time.Time) string { return t.UTC().Format(time.TimeOnly) },
-		"date":        func(t time.Time) string { return t.UTC().Format("2 Jan 2006, 15:04:05") },
-		"iso":         func(t time.Time) string { return t.UTC().Format(time.RFC3339Nano) },
-		"count":       count,
-		"checkLevel":  checkLevel,
-		"ago":         ago,
-		"after":       strings.TrimPrefix,
-		"unbroken":    unbroken,
-		"heard":       heard,
-		"memberLevel": memberLevel,
-		"seconds":     func(ms int64) string { return exact(time.Duration(ms) * time.Millisecond) },
+		"asset":      h.link,
+		"clock":      func(t time.Time) string { return t.UTC().Format(time.TimeOnly) },
+		"date":       func(t time.Time) string { return t.UTC().Format("2 Jan 2006, 15:04:05") },
+		"iso":        func(t time.Time) string { return t.UTC().Format(time.RFC3339Nano) },
+		"count":      count,
+		"checkLevel": checkLevel,
+		"ago":        ago,
+		"after":      strings.TrimPrefix,
+		"unbroken":   unbroken,
+		"heard":      heard,
+		"member":     advice.Member,
+		"capital":    capital,
+		"seconds":    func(ms int64) string { return exact(time.Duration(ms) * time.Millisecond) },
 	}
 }

@@ -1,0 +1,33 @@
+package ui
+
+import (
+	"fmt"
+
+	"github.com/lockstep-storage/lockstep/api/client"
+	"github.com/lockstep-storage/lockstep/api/client/advice"
+	"github.com/lockstep-storage/lockstep/api/internal/web"
+)
+
+// connections is the content of the page with the connections that lead to an old site.
+type connections struct {
+	Stale []client.Attachment
+	More  bool
+}
+
+func showAttachments(_ *web.Exchange, l *look) (sheet, error) {
+	s := sheet{Title: "Attachments", Here: root + "/attachments", Body: connections{Stale: l.stale, More: len(l.stale) == maxStale}}
+	s.Say = advice.Sentence{Level: advice.Good, Text: "Every server is connected to the site that has its volume."}
+	if len(l.stale) > 0 {
+		s.Say = advice.Sentence{Level: advice.Warn, Text: lead(len(l.stale)) + " to an old site.", More: "Since these servers connected, a failover has moved their volumes. They must connect again."}
+		s.Next = []step{{Step: advice.Step{Level: advice.Warn, Action: "list each new connection for the machines that run the servers", Command: "lockstep attachment list --stale -o json"}}}
+	}
+	return s, nil
+}
+
+// lead counts the connections that lead somewhere.
+func lead(n int) string {
+	if n == maxStale {
+		return fmt.Sprintf("%d connections or more lead", n)
+	}
+	return count(n, "connection") + verb(n, " leads", " lead")
+}

@@ -1,0 +1,67 @@
+package ui
+
+import (
+	"fmt"
+
+	"github.com/lockstep-storage/lockstep/api/client"
+	"github.com/lockstep-storage/lockstep/api/client/advice"
+	"github.com/lockstep-storage/lockstep/api/internal/web"
+)
+
+// card is a cluster as a page shows it.
+type card struct {
+	client.Cluster
+
+	Say      advice.Sentence
+	Faults   []advice.Fault
+	Active   place   // the committed site
+	Others   []place // where it could go
+	Failover *story  // the unfinished one
+
+	Lags []lagChart // only on the cluster's own page
+}
+
+func (l *look) card(cl client.Cluster) card {
+	c := card{Cluster: cl, Say: advice.Cluster(cl), Faults: advice.Faults(cl)}
+	f, running := l.running[cl.Name]
+	if running {
+		c.Failover = new(tell(f, l.at))
+		c.Say = c.Failover.Say
+	}
+	if !l.led {
+		c.Say = advice.Sentence{Level: advice.Warn, Text: fmt.Sprintf("%s was on %s.", cl.Name, cl.ActiveBackendID)}
+	}
+	for _, s := range advice.Sites(cl) {
+		p := placeOf(cl, s)
+		if running {
+			p.during(f)
+		}
+		if !l.led {
+			p.inThePast()
+		}
+		if s.InUse {
+			c.Active = p
+		} else {
+			c.Others = append(c.Others, p)
+		}
+	}
+	return c
+}
+
+func showCluster(x *web.Exchange, l *look) (sheet, error) {
+	cl, err := l.cluster(x.Param("name"))
+	if err != nil {
+		return sheet{}, err
+	}
+	c := l.card(cl)
+	detailed, err := l.api.Cluster(x.Context(), cl.Name)
+	if err != nil {
+		return sheet{}, faultOf(err)
+	}
+	c.Lags = chartsOf(detailed)
+	say := c.Say
+	if !l.led {
+		say = l.withoutLeader()
+	}
+	return sheet{Title: cl.Name, Here: root, Say: say, Next: l.next(cl), Body: c}, nil
+}
