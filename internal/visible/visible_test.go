@@ -1,6 +1,8 @@
 package visible_test
 
 import (
+	"bytes"
+	"encoding/json"
 	"testing"
 
 	"github.com/lockstep-storage/lockstep/internal/visible"
@@ -19,5 +21,21 @@ func TestOnlyWhatSteersAScreenIsEscaped(t *testing.T) {
 		if got := visible.Text(text); got != want || visible.Text(got) != want {
 			t.Errorf("%q: got %q and then %q, want %q", text, got, visible.Text(got), want)
 		}
+	}
+}
+
+func TestJSONKeepsItsValuesAndCanBeUndone(t *testing.T) {
+	t.Parallel()
+	const text = "\x1b\x7f\u009b\u2028<é\\u202e\\\u202e"
+	encoded, err := json.Marshal(text)
+	if err != nil {
+		t.Fatal(err)
+	}
+	shown, got := visible.JSON(encoded), ""
+	if err := json.Unmarshal(shown, &got); err != nil || got != text || visible.Text(string(shown)) != string(shown) {
+		t.Errorf("%q reads as %q: %v", shown, got, err)
+	}
+	if got := visible.OriginalJSON(shown); !bytes.Equal(got, encoded) {
+		t.Errorf("got %q, want %q", got, encoded)
 	}
 }

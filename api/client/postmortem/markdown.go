@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/lockstep-storage/lockstep/api/client"
+	"github.com/lockstep-storage/lockstep/internal/visible"
 )
 
 // WriteMarkdown writes the report as a Markdown page.
@@ -35,7 +36,7 @@ func (r Report) WriteMarkdown(w io.Writer) error {
 	if len(r.Failover.Record) > 0 {
 		section("Record")
 		page.WriteString("`lockstep audit verify DIR --export FILE` compares these facts with the audit files of a node.\n")
-		fmt.Fprintf(&page, "%s%s\n```\n", fence, r.Failover.Record)
+		fmt.Fprintf(&page, "%s%s\n```\n", fence, visible.JSON(r.Failover.Record))
 	}
 	_, err := io.WriteString(w, page.String())
 	return err
@@ -90,7 +91,7 @@ func (r Report) volumes(page *strings.Builder) {
 // contain no markup.
 func plain(text string) string {
 	var escaped strings.Builder
-	for _, r := range strings.Join(strings.Fields(text), " ") {
+	for _, r := range visible.Text(strings.Join(strings.Fields(text), " ")) {
 		if strings.ContainsRune("\\`*_|<>[]#", r) {
 			escaped.WriteByte('\\')
 		}

@@ -5,6 +5,8 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+
+	"github.com/lockstep-storage/lockstep/internal/visible"
 )
 
 // fence begins the record on a page. The record is one line, so it cannot end the block.
@@ -28,5 +30,5 @@ func Record(written []byte) ([]byte, error) {
 	}
 	var compact bytes.Buffer
 	err := json.Compact(&compact, record)
-	return compact.Bytes(), err
+	return visible.OriginalJSON(compact.Bytes()), err
 }

@@ -44,6 +44,9 @@ func TestAnExportIsCheckedAgainstTheAuditFiles(t *testing.T) {
 	const noNode = "127.0.0.1:1"
 	for _, format := range []string{"table", "json"} {
 		_, text, _ := run(t, noNode, "failovers", "export", "f1", "--backup", snapshot, "-o", format)
+		if strings.ContainsAny(text, "\x1b\u009b\u202e") {
+			t.Errorf("the reason steers the terminal: %q", text)
+		}
 		for _, try := range []struct {
 			dir, old, new, says string
 			code                int

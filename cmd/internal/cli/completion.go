@@ -18,6 +18,7 @@ import (
 	"github.com/lockstep-storage/lockstep/cmd/internal/cli/nodes"
 	"github.com/lockstep-storage/lockstep/cmd/internal/cli/term"
 	"github.com/lockstep-storage/lockstep/cmd/internal/config"
+	"github.com/lockstep-storage/lockstep/internal/visible"
 )
 
 // completionTimeout bounds how long a shell waits for the names that a node knows.
@@ -85,6 +86,11 @@ func completions(a *term.App, cmd *cobra.Command, n names, args []string, begun 
 	}
 	list := begun[:strings.LastIndexByte(begun, ',')+1] // what a list of names has already
 	for _, name := range all {
+		if word, description, described := strings.Cut(name, "\t"); described {
+			name = visible.Text(word) + "\t" + visible.Text(description)
+		} else {
+			name = visible.Text(name)
+		}
 		if strings.HasPrefix(list+name, begun) {
 			found = append(found, list+name)
 		}
@@ -175,6 +181,9 @@ func storageNames(ctx context.Context, c *client.Client, args []string) (all []s
 
 func volumeNames(ctx context.Context, c *client.Client, _ []string) []string {
 	return eachOf(c.Volumes(ctx), func(v client.Volume) string {
+		if visible.Text(v.Name) != v.Name { // it cannot be typed
+			v.Name = ""
+		}
 		return fmt.Sprintf("%s\t%d GiB, %s", cmp.Or(v.Name, v.ID), v.Size, v.Status)
 	})
 }

@@ -16,7 +16,7 @@ func promoting(t *testing.T) *fsm.State {
 	state := fsm.NewState()
 	for i, cmd := range []fsm.Command{
 		fsm.RegisterService{Host: "node1@files", Node: "node1", Cluster: "dev@files", Targets: []string{"site-b"}},
-		fsm.RequestFailover{ID: "f1", Cluster: "dev@files", Target: "site-b", Mode: fsm.Forced, Reason: "fire", RequestedBy: "alice"},
+		fsm.RequestFailover{ID: "f1", Cluster: "dev@files", Target: "site-b", Mode: fsm.Forced, Reason: "fire\x1b[2J\u009b\u202e", RequestedBy: "alice"},
 		fsm.MemberDrained{Failover: "f1", Host: "node1@files"},
 		fsm.Assign{Failover: "f1", Executor: "node1@files", Term: 1},
 	} {

@@ -175,7 +175,7 @@ func (p *plan) awaitReady(ctx context.Context, children *children) error {
 		select {
 		case <-ticker.C:
 		case name := <-children.died:
-			return fmt.Errorf("%s ended before the cluster was ready; the end of its log %s:\n%s", name, p.node(name).log, tail(p.node(name).log))
+			return errors.Join(fmt.Errorf("%s ended before the cluster was ready; the end of its log %s follows", name, p.node(name).log), tail(p.node(name).log))
 		case <-ctx.Done():
 			return fmt.Errorf("%w: %w", context.Cause(ctx), missing)
 		}
@@ -212,14 +212,18 @@ func (p *plan) missing(ctx context.Context, all *client.Client) error {
 	return nil
 }
 
-// tail returns the last part of a log file.
-func tail(path string) string {
+// tail returns the last lines of a log file, as joined errors.
+func tail(path string) error {
 	const most = 2000
 	content, err := os.ReadFile(path)
 	if err != nil {
-		return err.Error()
+		return err
 	}
-	return strings.TrimSpace(string(content[max(0, len(content)-most):]))
+	var lines []error
+	for line := range strings.Lines(string(content[max(0, len(content)-most):])) {
+		lines = append(lines, errors.New(strings.TrimSpace(line)))
+	}
+	return errors.Join(lines...)
 }
 
 func (p *plan) greet(w io.Writer, took time.Duration) {

@@ -80,7 +80,7 @@ func loadStopped(path string) (config.Config, error) {
 // openCopy opens the data directory of a stopped node.
 func openCopy(a *term.App, cfg config.Config) (*raftnode.Copy, error) {
 	_ = unix.Umask(0o077) // the Raft library creates files readable by everyone
-	return agent.OpenCopy(cfg, hclog.New(&hclog.LoggerOptions{Name: "lockstep", Level: hclog.Warn, Output: a.Err.Raw()}))
+	return agent.OpenCopy(cfg, a.Err.Logger(hclog.LoggerOptions{Level: hclog.Warn}))
 }
 
 // checkUser rejects a data directory of another user. Its agent could not open the files

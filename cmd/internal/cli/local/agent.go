@@ -23,8 +23,8 @@ func agentCommand(a *term.App) *cobra.Command {
 			if err != nil {
 				return err
 			}
-			logger := hclog.New(&hclog.LoggerOptions{
-				Name: "lockstep", Level: cfg.Level(), Output: a.Err.Raw(), TimeFormat: "2006-01-02T15:04:05.000Z0700", JSONFormat: cfg.LogFormat == config.LogJSON,
+			logger := a.Err.Logger(hclog.LoggerOptions{
+				Level: cfg.Level(), TimeFormat: "2006-01-02T15:04:05.000Z0700", JSONFormat: cfg.LogFormat == config.LogJSON,
 			})
 			for _, warning := range cfg.Warnings() {
 				logger.Warn("ambiguous name in the configuration", "reason", warning)

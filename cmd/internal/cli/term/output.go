@@ -4,8 +4,6 @@ import (
 	"encoding/json"
 	"fmt"
 	"strings"
-
-	"github.com/goccy/go-yaml"
 )
 
 // The output formats.
@@ -32,10 +30,11 @@ func (a *App) Show(v any, person func(*Screen)) error {
 		a.Out.JSON(encoded)
 		return a.Out.Failure()
 	}
-	if encoded, err = yaml.JSONToYAML(encoded); err != nil {
+	lines, err := yamlOf(encoded)
+	if err != nil {
 		return fmt.Errorf("print: %w", err)
 	}
-	a.Out.write(string(encoded))
+	a.Out.Line(lines...)
 	return a.Out.Failure()
 }
 

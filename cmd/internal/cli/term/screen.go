@@ -56,7 +56,9 @@ func (s *Screen) Blank() { s.Line("") }
 func (s *Screen) Say(text string) { s.Line(Wrap(visible.Text(text), s.width())...) }
 
 // JSON prints an encoded document, and ends the line.
-func (s *Screen) JSON(encoded []byte) { s.write(strings.TrimSpace(string(encoded)) + "\n") }
+func (s *Screen) JSON(encoded []byte) {
+	s.write(strings.TrimSpace(string(visible.JSON(encoded))) + "\n")
+}
 
 // Raw returns the stream itself, for the content of a file or the output of another program.
 func (s *Screen) Raw() io.Writer { return s.w }
