@@ -50,9 +50,13 @@ func (l link) next() bool { return l.Rel == "next" }
 
 // cinderList yields all records of one of Cinder's lists. Links is the field that announces
 // the next page, which begins after the ID of the last record.
-func cinderList[T any](ctx context.Context, c *Client, path, noun, links string, id func(T) string) iter.Seq2[T, error] {
+// Each of switches is a parameter of the query that is set to true.
+func cinderList[T any](ctx context.Context, c *Client, path, noun, links string, id func(T) string, switches ...string) iter.Seq2[T, error] {
 	return pages(func(marker string) (page []T, next string, err error) {
 		query := url.Values{"limit": {pageSize}}
+		for _, name := range switches {
+			query.Set(name, "true")
+		}
 		if marker != "" {
 			query.Set("marker", marker)
 		}

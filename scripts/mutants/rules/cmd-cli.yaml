@@ -78,3 +78,15 @@
   new: 'if missing := keyFiles(s, atHand); missing == "none" {'
   tests: [./cmd/internal/cli TestRestoreNamesAMissingKey]
   quick: true
+
+- name: ambiguous-id-taken
+  guarantee: CLI
+  rule: a shortened id must fit only one record
+  new: 'case n > 2:'
+  tests: [./cmd/internal/cli IDsMayBeShortened]
+
+- name: mistyped-name-taken-for-an-id
+  guarantee: CLI
+  rule: a command that changes something takes no short word for the start of an id
+  new: 'case len(typed) < ToRead:'
+  tests: [./cmd/internal/cli IDsMayBeShortened]

@@ -60,12 +60,16 @@ const Latest = "latest"
 
 func idOf(ctx context.Context, c *client.Client, id string) (string, error) {
 	if id != Latest {
-		return id, nil
+		return fullID(ctx, c, id, term.ToRead)
 	}
 	for f, err := range c.Failovers(ctx, "") {
 		return f.ID, err
 	}
 	return "", errors.New("there has been no failover yet")
+}
+
+func fullID(ctx context.Context, c *client.Client, id string, least int) (string, error) {
+	return term.FindID("failover", id, least, c.Failovers(ctx, ""), func(f client.Failover) string { return f.ID })
 }
 
 func named(ctx context.Context, c *client.Client, id string) (client.Failover, error) {
@@ -177,6 +181,9 @@ func failoverAbort(a *term.App, cmd *cobra.Command, id string) error {
 		return err
 	}
 	defer cancel()
+	if id, err = fullID(ctx, c, id, term.ToChange); err != nil {
+		return err
+	}
 	f, err := c.AbortFailover(ctx, id)
 	if err != nil {
 		return err
@@ -194,7 +201,7 @@ func failoverExportCommand(a *term.App) *cobra.Command {
 the volumes that did not follow, and what was lost. It also works while the failover is
 under way.`,
 		Example: `  lockstep failovers export latest > postmortem.md
-  lockstep failovers export 5b242380-486e-4e0e-b874-00d5e23f561e --backup east.backup`,
+  lockstep failovers export 5b242380 --backup east.backup`,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			f, err := recorded(a, cmd, args[0], file)
 			if err != nil {
@@ -225,6 +232,13 @@ func recorded(a *term.App, cmd *cobra.Command, id, file string) (f client.Failov
 	}
 	_, state, err := backup.Read(a, file)
 	if err != nil {
+		return f, err
+	}
+	var ids []string
+	for saved := range state.Failovers(0) {
+		ids = append(ids, saved.ID)
+	}
+	if id, err = term.FullID("failover", id, term.ToRead, ids); err != nil {
 		return f, err
 	}
 	text, err := api.Failover(state, id)

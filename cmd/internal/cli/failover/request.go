@@ -54,9 +54,26 @@ func (f *failoverFlags) validate() error {
 	return nil
 }
 
+// findGroup completes a shortened id in --group.
+func (f *failoverFlags) findGroup(a *term.App, cmd *cobra.Command) error {
+	if f.group == "" {
+		return nil
+	}
+	c, ctx, cancel, err := a.Client(cmd)
+	if err != nil {
+		return err
+	}
+	defer cancel()
+	f.group, err = term.FindID("group", f.group, term.ToChange, c.Groups(ctx), func(g client.Group) string { return g.ID })
+	return err
+}
+
 // requestFailover requests a failover and, with --wait, follows it to its end.
 func requestFailover(a *term.App, cmd *cobra.Command, name string, f failoverFlags) error {
 	if err := f.validate(); err != nil {
+		return err
+	}
+	if err := f.findGroup(a, cmd); err != nil {
 		return err
 	}
 	if f.plan {

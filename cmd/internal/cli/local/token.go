@@ -125,7 +125,13 @@ func revoke(path, id string) error {
 	if err != nil {
 		return err
 	}
-	id = strings.ToLower(id)
+	var ids []string
+	for _, e := range entries {
+		ids = append(ids, e.ID)
+	}
+	if id, err = term.FullID("token", strings.ToLower(id), term.ToChange, ids); err != nil {
+		return err
+	}
 	has := func(e auth.Entry) bool { return e.ID == id }
 	if !slices.ContainsFunc(entries, has) {
 		return term.Exit(term.ExitRefused, fmt.Errorf("%s has no token with the id %q: 'lockstep token list %s' shows them", path, id, path))

@@ -3,6 +3,7 @@ package storage
 import (
 	"context"
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/google/uuid"
@@ -12,45 +13,46 @@ import (
 	"github.com/lockstep-storage/lockstep/cmd/internal/cli/term"
 )
 
-// connect returns a client: [term.App.Client] or [term.App.Reader].
-type connect func(*cobra.Command) (*client.Client, context.Context, context.CancelFunc, error)
-
-// onVolume finds a volume by its id or name and passes it to fn.
-func onVolume(cmd *cobra.Command, connect connect, name string, fn func(context.Context, *client.Client, client.Volume) error) error {
-	c, ctx, cancel, err := connect(cmd)
+// onVolume finds a volume and passes it to fn, which changes it.
+func onVolume(a *term.App, cmd *cobra.Command, name string, fn func(context.Context, *client.Client, client.Volume) error) error {
+	c, ctx, cancel, err := a.Client(cmd)
 	if err != nil {
 		return err
 	}
 	defer cancel()
-	v, err := findVolume(ctx, c, name)
+	v, err := findVolume(ctx, c, name, term.ToChange)
 	if err != nil {
 		return err
 	}
 	return fn(ctx, c, v)
 }
 
-func findVolume(ctx context.Context, c *client.Client, name string) (client.Volume, error) {
+// findVolume finds a volume by its id, or else by its name, or else by the start of its id.
+func findVolume(ctx context.Context, c *client.Client, name string, least int) (found client.Volume, err error) {
 	if uuid.Validate(name) == nil {
 		return c.Volume(ctx, name)
 	}
-	var found []client.Volume
+	var ids, named []string
 	for v, err := range c.Volumes(ctx) {
 		if err != nil {
 			return client.Volume{}, err
 		}
-		if v.Name == name {
-			found = append(found, v)
+		if ids = append(ids, v.ID); v.Name == name {
+			found, named = v, append(named, v.ID)
 		}
 	}
-	switch len(found) {
-	case 0:
+	switch {
+	case len(named) == 1:
+		return found, nil
+	case len(named) > 1:
+		return client.Volume{}, term.Usage("%d volumes have the name %q: use an id: %s", len(named), name, strings.Join(named, ", "))
+	}
+	id, err := term.FullID("volume", name, least, ids)
+	if err != nil {
+		return client.Volume{}, err
+	}
+	if !slices.Contains(ids, id) {
 		return client.Volume{}, term.Exit(term.ExitRefused, fmt.Errorf("no volume has the id or name %q: 'lockstep volume list' shows all", name))
-	case 1:
-		return found[0], nil
 	}
-	ids := make([]string, len(found))
-	for i, v := range found {
-		ids[i] = v.ID
-	}
-	return client.Volume{}, term.Usage("%d volumes have the name %q: use an id: %s", len(found), name, strings.Join(ids, ", "))
+	return c.Volume(ctx, id)
 }

@@ -20,11 +20,7 @@ func SnapshotCommands(a *term.App) []*cobra.Command {
 		}),
 		a.TakesReason(&cobra.Command{
 			Use: "delete ID", Short: "Delete a snapshot", Args: term.Arguments("ID"),
-			RunE: func(cmd *cobra.Command, args []string) error {
-				return a.Change(cmd, "deleting "+args[0], func(c *client.Client) error {
-					return c.DeleteSnapshot(cmd.Context(), args[0])
-				})
-			},
+			RunE: func(cmd *cobra.Command, args []string) error { return snapshotDelete(a, cmd, args[0]) },
 		}),
 	}
 }
@@ -35,7 +31,7 @@ func snapshotCreateCommand(a *term.App) *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "create VOLUME", Short: "Take a snapshot of a volume, by id or name", Args: term.Arguments("VOLUME"),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			return onVolume(cmd, a.Client, args[0], func(ctx context.Context, c *client.Client, v client.Volume) error {
+			return onVolume(a, cmd, args[0], func(ctx context.Context, c *client.Client, v client.Volume) error {
 				s, err := c.CreateSnapshot(ctx, v.ID, name)
 				if err == nil && wait {
 					err = term.AwaitStatus(ctx, "snapshot "+s.ID, "creating", func() (string, error) {
@@ -57,6 +53,21 @@ func snapshotCreateCommand(a *term.App) *cobra.Command {
 	cmd.Flags().StringVar(&name, "name", "", "display name")
 	cmd.Flags().BoolVar(&wait, "wait", false, "wait until the snapshot is available")
 	return a.TakesReason(cmd)
+}
+
+func snapshotDelete(a *term.App, cmd *cobra.Command, id string) error {
+	c, ctx, cancel, err := a.Client(cmd)
+	if err != nil {
+		return err
+	}
+	defer cancel()
+	if id, err = term.FindID("snapshot", id, term.ToChange, c.Snapshots(ctx), func(s client.Snapshot) string { return s.ID }); err != nil {
+		return err
+	}
+	if err := c.DeleteSnapshot(ctx, id); err != nil {
+		return err
+	}
+	return a.Done("deleting %s", id)
 }
 
 func snapshotList(a *term.App, cmd *cobra.Command) error {

@@ -22,11 +22,7 @@ func volumeCommand(a *term.App) *cobra.Command {
 		}),
 		a.MayBeStale(&cobra.Command{
 			Use: "show VOLUME", Short: "Show a volume, and why it is in error", Args: term.Arguments("VOLUME"),
-			RunE: func(cmd *cobra.Command, args []string) error {
-				return onVolume(cmd, a.Reader, args[0], func(ctx context.Context, c *client.Client, v client.Volume) error {
-					return volumeShow(ctx, a, c, v)
-				})
-			},
+			RunE: func(cmd *cobra.Command, args []string) error { return volumeShow(a, cmd, args[0]) },
 		}),
 		volumeDeleteCommand(a),
 		volumeForgetCommand(a),
@@ -76,7 +72,7 @@ func volumeDeleteCommand(a *term.App) *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "delete VOLUME", Short: "Delete a volume, by id or name", Args: term.Arguments("VOLUME"),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			return onVolume(cmd, a.Client, args[0], func(ctx context.Context, c *client.Client, v client.Volume) error {
+			return onVolume(a, cmd, args[0], func(ctx context.Context, c *client.Client, v client.Volume) error {
 				if err := c.DeleteVolume(ctx, v.ID); err != nil {
 					return err
 				}
@@ -106,7 +102,7 @@ func volumeForgetCommand(a *term.App) *cobra.Command {
 			if err := a.Confirm(ok, args[0], "forgetting a volume", warning); err != nil {
 				return err
 			}
-			return onVolume(cmd, a.Client, args[0], func(ctx context.Context, c *client.Client, v client.Volume) error {
+			return onVolume(a, cmd, args[0], func(ctx context.Context, c *client.Client, v client.Volume) error {
 				if err := c.ForgetVolume(ctx, v.ID, args[1]); err != nil {
 					return err
 				}
@@ -127,7 +123,7 @@ func volumeExtendCommand(a *term.App) *cobra.Command {
 			if err != nil || size < 1 {
 				return term.Usage("size %q: must be a whole number of GiB", args[1])
 			}
-			return onVolume(cmd, a.Client, args[0], func(ctx context.Context, c *client.Client, v client.Volume) error {
+			return onVolume(a, cmd, args[0], func(ctx context.Context, c *client.Client, v client.Volume) error {
 				if err := c.ExtendVolume(ctx, v.ID, size); err != nil {
 					return err
 				}
@@ -202,7 +198,16 @@ func awaitVolume(ctx context.Context, c *client.Client, v client.Volume, passing
 	return v, err
 }
 
-func volumeShow(ctx context.Context, a *term.App, c *client.Client, v client.Volume) error {
+func volumeShow(a *term.App, cmd *cobra.Command, name string) error {
+	c, ctx, cancel, err := a.Reader(cmd)
+	if err != nil {
+		return err
+	}
+	defer cancel()
+	v, err := findVolume(ctx, c, name, term.ToRead)
+	if err != nil {
+		return err
+	}
 	p, err := problemOf(ctx, c, v.ID)
 	if err != nil {
 		return err

@@ -1,7 +1,6 @@
 package term
 
 import (
-	"cmp"
 	"context"
 	"crypto/tls"
 	"errors"
@@ -46,8 +45,11 @@ func checkToken(from, token string) (string, error) {
 
 // Credentials finds the token once, for all clients of a command.
 func (a *App) Credentials(ctx context.Context) error {
+	if a.Token != "" {
+		return nil // a pipe cannot be read again
+	}
 	token, err := a.findToken(ctx)
-	a.Token = cmp.Or(token, a.Token)
+	a.Token = token
 	if err != nil && errors.Is(ctx.Err(), context.Canceled) {
 		return context.Cause(ctx)
 	}
