@@ -63,7 +63,7 @@ type Created struct {
 // CreateAuthority creates the certificate authority of a deployment in dir. It creates dir
 // if needed.
 func CreateAuthority(dir, deployment string, days int) (Created, error) {
-	if err := errors.Join(checkName("--deployment", deployment), checkDays(days)); err != nil {
+	if err := errors.Join(CheckName("--deployment", deployment), checkDays(days)); err != nil {
 		return Created{}, err
 	}
 	template := &x509.Certificate{
@@ -79,7 +79,7 @@ func CreateAuthority(dir, deployment string, days int) (Created, error) {
 // Users reach the node's API by the names and addresses in hosts. The certificate always
 // includes localhost.
 func CreateCertificate(dir, node string, hosts []string, days int) (Created, error) {
-	if err := errors.Join(checkName("NODE", node), checkDays(days)); err != nil {
+	if err := errors.Join(CheckName("NODE", node), checkDays(days)); err != nil {
 		return Created{}, err
 	}
 	authority, err := readPair("authority's ", filepath.Join(dir, fileCA), filepath.Join(dir, fileCAKey))
@@ -182,8 +182,8 @@ func encode(kind string, der []byte) []byte {
 	return pem.EncodeToMemory(&pem.Block{Type: kind, Bytes: der})
 }
 
-// checkName applies the same rules to a name as the configuration does.
-func checkName(field, name string) error {
+// CheckName applies the same rules to a name as the configuration does.
+func CheckName(field, name string) error {
 	const allowed = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789.-_"
 	if name == "" || len(name) > 128 || strings.Trim(name, allowed) != "" || strings.Trim(name, ".") == "" {
 		return invalid("%s %q: must be 1 to 128 letters, digits, '.', '-' and '_', and not only dots", field, name)

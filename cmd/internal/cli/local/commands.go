@@ -13,6 +13,6 @@ import (
 func Commands(a *term.App) []*cobra.Command {
 	return slices.Concat(
 		term.Under(term.GroupLook, auditCommand(a)),
-		term.Under(term.GroupRun, agentCommand(a), configCommand(a), tlsCommand(a), tokenCommand(a), policyCommand(a), driverCommand(a), devCommand(a), versionCommand(a)),
+		term.Under(term.GroupRun, initCommand(a), agentCommand(a), configCommand(a), tlsCommand(a), tokenCommand(a), policyCommand(a), driverCommand(a), devCommand(a), versionCommand(a)),
 	)
 }

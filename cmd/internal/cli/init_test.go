@@ -1,0 +1,141 @@
+package cli_test
+
+import (
+	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/lockstep-storage/lockstep/api/auth"
+	"github.com/lockstep-storage/lockstep/cmd/internal/cli/term"
+	"github.com/lockstep-storage/lockstep/cmd/internal/config"
+	"github.com/lockstep-storage/lockstep/cmd/internal/secretfile"
+)
+
+// initIn runs init, which must succeed, and returns all that it has printed.
+func initIn(t *testing.T, dir, args string) string {
+	t.Helper()
+	code, stdout, stderr := runs(t, append([]string{"init", dir}, strings.Fields(args)...)...)
+	if code != term.ExitDone {
+		t.Fatalf("exit code %d: %s", code, stderr)
+	}
+	return stdout + stderr
+}
+
+func configOf(t *testing.T, dir, node string) config.Config {
+	t.Helper()
+	cfg, err := config.Load(filepath.Join(dir, node, "lockstep.yaml"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	return cfg
+}
+
+func TestInitWritesFoldersThatRunInPlace(t *testing.T) {
+	t.Parallel()
+	dir := filepath.Join(t.TempDir(), `Zoë's "$HOME": #1`)
+	printed := initIn(t, dir, "007=localhost null=127.0.0.1:9786 c=[::1] --deployment east --user alice -o json")
+	for _, node := range []string{"007", "null", "c"} {
+		_, stdout, stderr := runs(t, "config", "validate", filepath.Join(dir, node, "lockstep.yaml"))
+		if !strings.Contains(stdout, "is valid: node "+node+" of deployment east, 1 backend") || stderr != "" {
+			t.Errorf("%s: %s%s", node, stdout, stderr)
+		}
+	}
+	out, err := exec.CommandContext(t.Context(), "sh", "-c", `. "$0/operator.env" && printenv LOCKSTEP_ADDR LOCKSTEP_CACERT LOCKSTEP_TOKEN`, dir).Output()
+	token, ok := strings.CutPrefix(strings.TrimSpace(string(out)), "localhost:9776,127.0.0.1:9786,[::1]:9776\n"+dir+"/tls/ca.pem\n")
+	if err != nil || !ok {
+		t.Fatalf("the environment is %q, %v", out, err)
+	}
+	known, err := auth.OpenTokens(configOf(t, dir, "c").Auth.Tokens, secretfile.Read)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if caller, err := known.Authenticate(t.Context(), token); err != nil || caller.User != "alice" || caller.Roles[0] != auth.RoleAdmin {
+		t.Errorf("the token is of %+v, %v", caller, err)
+	}
+	if _, err := secretfile.Read(filepath.Join(dir, "operator.env")); err != nil || strings.Contains(printed, token) {
+		t.Errorf("the token is no secret: %v, %s", err, printed)
+	}
+}
+
+func TestInitWritesFoldersForThePackage(t *testing.T) {
+	t.Parallel()
+	dir := t.TempDir()
+	if printed := initIn(t, dir, "a=192.0.2.1@default b=192.0.2.2@paris c=192.0.2.3@rome --witness c"); strings.Contains(printed, "warning") {
+		t.Error(printed)
+	}
+	b := configOf(t, dir, "b")
+	targets, err := b.Backends[0].ReplicationTargets()
+	got := fmt.Sprintln(b.Site, b.DataDir, b.TLS.Key, b.Raft.Listen, targets, err, len(configOf(t, dir, "c").Backends))
+	if want := "paris /var/lib/lockstep /etc/lockstep/b-key.pem 192.0.2.2:9777 [paris] <nil> 0\n"; got != want {
+		t.Errorf("got %swant %s", got, want)
+	}
+	keys, _ := filepath.Glob(filepath.Join(dir, "[ab]", "*-key.pem"))
+	if want := []string{dir + "/a/a-key.pem", dir + "/b/b-key.pem"}; !slices.Equal(keys, want) {
+		t.Errorf("the nodes get %q, want only their own keys", keys)
+	}
+}
+
+func TestInitLetsAnEighthNodeJoin(t *testing.T) {
+	t.Parallel()
+	dir := t.TempDir()
+	var nodes []string
+	for i := 1; i <= 8; i++ {
+		nodes = append(nodes, fmt.Sprintf("n%d=192.0.2.%[1]d", i))
+	}
+	initIn(t, dir, strings.Join(nodes, " "))
+	if seventh, eighth := configOf(t, dir, "n7").BootstrapExpect, configOf(t, dir, "n8").BootstrapExpect; seventh != 7 || eighth != 0 {
+		t.Errorf("they expect %d and %d founders, want 7 and 0", seventh, eighth)
+	}
+}
+
+func TestInitWarnsOfASiteWithTheMajority(t *testing.T) {
+	t.Parallel()
+	if printed := initIn(t, t.TempDir(), "a=192.0.2.1@default b=192.0.2.2@paris c=192.0.2.3@paris"); !strings.Contains(printed, "warning: without paris") {
+		t.Error(printed)
+	}
+}
+
+func TestInitOverwritesNothing(t *testing.T) {
+	t.Parallel()
+	dir := t.TempDir()
+	initIn(t, dir, "a=192.0.2.1")
+	code, _, stderr := runs(t, "init", dir, "a=192.0.2.2")
+	if code == term.ExitDone || !strings.Contains(stderr, "name a new or empty directory") || configOf(t, dir, "a").API.Listen != "192.0.2.1:9776" {
+		t.Errorf("exit code %d: %s", code, stderr)
+	}
+}
+
+func TestInitThatFailsLeavesNoFile(t *testing.T) {
+	t.Parallel()
+	dir := t.TempDir()
+	if err := os.Chmod(dir, 0o777); err != nil { // noticed only after the first key is written
+		t.Fatal(err)
+	}
+	for args, want := range map[string]string{
+		"":                             "NAME=HOST is missing",
+		"192.0.2.1":                    "must be NAME=HOST[:PORT][@SITE]",
+		"../a=192.0.2.1":               `name "../a"`,
+		"a=192.0.2.1@..":               `site ".."`,
+		"tls=192.0.2.1":                "choose another name",
+		"a=192.0.2.1:65534":            "must be 1 to 65533",
+		"a=0.0.0.0":                    "other nodes cannot reach",
+		"a=192.0.2.1 a=192.0.2.2":      `two nodes are called "a"`,
+		"a=192.0.2.1 b=192.0.2.1:1":    "its own machine",
+		"a=192.0.2.1 b=127.0.1.1":      "cannot reach each other",
+		"a=127.0.0.1 b=127.0.0.1:9778": "would share ports",
+		"a=192.0.2.1@paris":            `must be called "default"`,
+		"a=192.0.2.1 --witness b":      `--witness "b"`,
+		"a=192.0.2.1 --witness a":      "no node would serve",
+		"a=192.0.2.1 --user a:b":       `user "a:b"`,
+		"a=192.0.2.1":                  "chmod go-w",
+	} {
+		code, _, stderr := runs(t, append([]string{"init", dir}, strings.Fields(args)...)...)
+		if left, _ := os.ReadDir(dir); code == term.ExitDone || !strings.Contains(stderr, want) || len(left) > 0 {
+			t.Errorf("%s: exit code %d, left %v, and %q; want %q", args, code, left, stderr, want)
+		}
+	}
+}

@@ -1,0 +1,157 @@
+// Package setup makes the files of a new deployment: a folder for each node, the
+// certificate authority, and the operator's environment.
+package setup
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"path/filepath"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/lockstep-storage/lockstep/api/auth"
+	"github.com/lockstep-storage/lockstep/cmd/internal/config"
+	"github.com/lockstep-storage/lockstep/cmd/internal/tlsfiles"
+	"github.com/lockstep-storage/lockstep/fsm"
+	"github.com/lockstep-storage/lockstep/fsm/preflight"
+)
+
+// The names beside the nodes' folders.
+const (
+	authorityDir = "tls"
+	sitesDir     = "sites"
+	envFile      = "operator.env"
+)
+
+// The directories of a node that the package has installed.
+const (
+	ConfigDir  = "/etc/lockstep"
+	dataDir    = "/var/lib/lockstep"
+	storageDir = "/srv/lockstep"
+)
+
+// Options describe a new deployment.
+type Options struct {
+	Dir       string
+	Name      string   // empty: the last element of Dir
+	User      string   // of the administrator's token
+	Nodes     []string // each as NAME=HOST[:PORT][@SITE]
+	Witnesses []string // names of the nodes without a backend
+}
+
+// Deployment is a checked plan. Its exported fields hold no secret.
+type Deployment struct {
+	Name      string            `json:"deployment"`
+	Nodes     []Node            `json:"nodes"`
+	Storage   map[string]string `json:"storage"`   // directory of each site
+	Authority string            `json:"authority"` // directory of the CA and its key
+	Env       string            `json:"env"`       // file with the operator's variables
+	// Local is set if all nodes have loopback addresses. Each then runs from its folder.
+	Local bool `json:"local"`
+
+	dir   string // absolute
+	token string
+	admin auth.Entry
+}
+
+// Plan checks the options, and writes nothing.
+func Plan(ctx context.Context, o Options) (*Deployment, error) {
+	dir, err := filepath.Abs(o.Dir)
+	if err != nil {
+		return nil, err
+	}
+	d := &Deployment{
+		Name: cmp.Or(o.Name, filepath.Base(dir)), dir: dir,
+		Authority: filepath.Join(o.Dir, authorityDir), Env: filepath.Join(o.Dir, envFile),
+	}
+	if err := tlsfiles.CheckName("deployment", d.Name); err != nil {
+		return nil, fmt.Errorf("%w: choose a name with --deployment", err)
+	}
+	for _, text := range o.Nodes {
+		if err := d.add(ctx, text, o); err != nil {
+			return nil, fmt.Errorf("node %q: %w", text, err)
+		}
+	}
+	for _, name := range o.Witnesses {
+		if !slices.ContainsFunc(d.Nodes, func(n Node) bool { return n.Name == name }) {
+			return nil, fmt.Errorf("--witness %q: must be the name of one of the nodes", name)
+		}
+	}
+	if err := d.placeStorage(); err != nil {
+		return nil, err
+	}
+	if d.token, d.admin, err = auth.NewToken(o.User, "admin", []string{auth.RoleAdmin}, time.Time{}); err != nil {
+		return nil, err
+	}
+	return d, nil
+}
+
+func (d *Deployment) add(ctx context.Context, text string, o Options) error {
+	n, err := parseNode(ctx, text)
+	if err != nil {
+		return err
+	}
+	if err := cmp.Or(tlsfiles.CheckName("name", n.Name), tlsfiles.CheckName("site", cmp.Or(n.Site, fsm.DefaultBackendID))); err != nil {
+		return err
+	}
+	if slices.Contains([]string{authorityDir, sitesDir, envFile, "ca", "ca-key"}, n.Name) {
+		return fmt.Errorf("other files are called %q: choose another name", n.Name)
+	}
+	for _, other := range d.Nodes {
+		if err := other.conflict(n); err != nil {
+			return err
+		}
+	}
+	n.Witness, n.Config = slices.Contains(o.Witnesses, n.Name), filepath.Join(o.Dir, n.Name, "lockstep.yaml")
+	d.Nodes, d.Local = append(d.Nodes, n), n.ip.IsLoopback()
+	return nil
+}
+
+// placeStorage gives each site with a member a directory. The storage has the name of its
+// site, so that the screens can tell which clusters the loss of a site concerns.
+func (d *Deployment) placeStorage() error {
+	var sites []string
+	for _, n := range d.Nodes {
+		if site := cmp.Or(n.Site, fsm.DefaultBackendID); !n.Witness && !slices.Contains(sites, site) {
+			sites = append(sites, site)
+		}
+	}
+	switch {
+	case len(sites) == 0:
+		return errors.New("no node would serve volumes: name a node that is not a witness")
+	case !slices.Contains(sites, fsm.DefaultBackendID):
+		return fmt.Errorf("the site of the primary storage must be called %q: write that in place of %s", fsm.DefaultBackendID, strings.Join(sites, " or "))
+	case len(sites) == 1:
+		sites = append(sites, "site-b")
+	}
+	root := storageDir
+	if d.Local {
+		root = filepath.Join(d.dir, sitesDir)
+	}
+	d.Storage = map[string]string{}
+	for _, site := range sites {
+		d.Storage[site] = filepath.Join(root, site)
+	}
+	return nil
+}
+
+// VitalSite returns a site whose loss would leave no quorum, or "". A node without a site
+// stands alone.
+func (d *Deployment) VitalSite() string {
+	var nodes []preflight.Node
+	for _, n := range d.founders() {
+		nodes = append(nodes, preflight.Node{ID: n.Name, Site: cmp.Or(n.Site, n.Name), Voter: true, Alive: true})
+	}
+	for _, site := range preflight.SitesOf(nodes) {
+		if !preflight.CountVotes(nodes).Without(site).Quorum() {
+			return site
+		}
+	}
+	return ""
+}
+
+// founders returns the first voters. Further nodes join them.
+func (d *Deployment) founders() []Node { return d.Nodes[:min(len(d.Nodes), config.Default().Voters)] }
