@@ -102,13 +102,15 @@ func (s Site) condition(cl client.Cluster, state string) (Level, string) {
 }
 
 func (s Site) asTarget(o client.Outlook) Site {
+	level := Warn // a failover can start, but the copy may be old
+	if s.Level == Good {
+		level = Good
+	}
 	switch {
 	case o.Planned.Possible:
-		s.Mode, s.Ready = client.Planned, say(Good, "ready")
-	case o.Forced.Possible && s.Level == Good:
-		s.Mode, s.Ready = client.Forced, say(Good, "forced only")
+		s.Mode, s.Ready = client.Planned, say(level, "ready")
 	case o.Forced.Possible:
-		s.Mode, s.Ready = client.Forced, say(Warn, "forced only")
+		s.Mode, s.Ready = client.Forced, say(level, "forced only")
 	default:
 		s.Ready, s.WhyNot = say(Warn, "not ready"), o.Forced.WhyNot
 	}

@@ -113,6 +113,7 @@ func leave(cl client.Cluster) Step {
 func Target(cl client.Cluster) (Site, bool) {
 	sites := Sites(cl)
 	for _, suits := range []func(Site) bool{
+		func(s Site) bool { return s.Mode == client.Planned && s.Level == Good },
 		func(s Site) bool { return s.Mode == client.Planned },
 		func(s Site) bool { return s.Mode == client.Forced && s.Level == Good },
 		func(s Site) bool { return s.Mode == client.Forced },

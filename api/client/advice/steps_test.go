@@ -111,3 +111,15 @@ func TestMembersWithTheSameErrorShareAFault(t *testing.T) {
 		t.Errorf("got %q, want %q", got, want)
 	}
 }
+
+func TestATargetThatIsBehindIsTheSecondChoice(t *testing.T) {
+	t.Parallel()
+	cl := client.Cluster{ActiveBackendID: "default", Targets: []string{"site-b", "site-c"}, Outlook: outlook(client.SiteWorking, client.SiteBehind, client.SiteFollowing)}
+	cl.Outlook[1].Planned.Possible = true
+	if to, _ := advice.Target(cl); to.Name != "site-c" {
+		t.Errorf("got the target %q, want site-c", to.Name)
+	}
+	if ready := advice.Sites(cl)[1].Ready; ready.Level != advice.Warn {
+		t.Errorf("site-b: got %+v, want a warning", ready)
+	}
+}

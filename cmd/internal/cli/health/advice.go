@@ -2,7 +2,6 @@ package health
 
 import (
 	"context"
-	"strings"
 
 	"github.com/lockstep-storage/lockstep/api/client"
 	"github.com/lockstep-storage/lockstep/api/client/advice"
@@ -21,7 +20,10 @@ func askQuorum(ctx context.Context, c *client.Client) (advice.Quorum, error) {
 
 // printVoters prints a sentence about the quorum, and why each missing voter cannot vote.
 func printVoters(w *term.Screen, s advice.Sentence, q advice.Quorum) {
-	w.Say(strings.TrimSpace(s.Text + " " + s.More))
+	w.Say(s.Text)
+	if s.More != "" {
+		w.Say(s.More)
+	}
 	for _, m := range q.Missing {
 		w.Line("  " + m.Why)
 	}

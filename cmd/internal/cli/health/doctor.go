@@ -162,9 +162,11 @@ func servicesOn(node string, clusters []client.Cluster) []doctor.Finding {
 			}
 			f := doctor.Finding{Check: "service", Result: doctor.Sound, Message: fmt.Sprintf("%s is %s", m.Host, m.State)}
 			switch m.State {
-			case "current":
-			case "unknown":
+			case client.StateCurrent:
+			case client.StateUnknown:
 				f.Result, f.Message = doctor.Broken, f.Message+", because no leader answers"
+			case client.StateError:
+				f.Result, f.Message = doctor.Broken, m.Host+" cannot work: "+m.Error
 			default:
 				f.Result, f.Message = doctor.Broken, f.Message+": "+cmp.Or(m.Error, "see its driver's log")
 			}

@@ -86,7 +86,7 @@ func printSites(w *term.Screen, cl client.Cluster) {
 		}
 		t.Add(s.Name, s.State, s.Ready.Text, lag, measured)
 		notes = append(notes, note{s.Name, cmp.Or(s.Error, s.WhyNot)})
-		if s.Mode == client.Forced {
+		if s.Mode == client.Forced || s.State == client.SiteBehind {
 			notes = append(notes, note{s.Name, s.Ready.More})
 		}
 	}
