@@ -49,3 +49,24 @@ func TestLagAtTheLastContact(t *testing.T) {
 		})
 	}
 }
+
+func TestFullSiteStillAnswers(t *testing.T) {
+	for name, identity := range map[string]string{"full": "A", "lost": ""} {
+		bubble(t, name, func(t *testing.T) {
+			d := &measuring{driver: newDriver()}
+			d.has("A", "B")
+			d.next.Store(&measurement{})
+			n := start(bound(t), d.driver, func(cfg *driverhost.Config, svc *driverhost.Service) {
+				cfg.StatsEvery, svc.Open = 2*time.Second, opener(d.driver, d)
+			})
+			n.lease.grant()
+			time.Sleep(5 * time.Second)
+			d.has(identity, "B")
+			d.next.Store(&measurement{problem: errors.New(name)})
+			time.Sleep(4 * time.Second)
+			if got := n.host.Replication(clusterName)[0]; got.SourceAnswers != (name == "full") {
+				t.Errorf("got %+v", got)
+			}
+		})
+	}
+}

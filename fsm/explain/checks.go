@@ -79,7 +79,7 @@ func replication(r preflight.Replication, mode fsm.Mode) Words {
 		w.Message = "no member has measured the target yet, so it is unknown what would be lost"
 	case r.Health == preflight.Stale:
 		w.Message = fmt.Sprintf("the last measurement is %s old, so it is unknown what would be lost", r.Age.Round(time.Second))
-	case r.Contact.Down && r.Reachable && lacks >= 0:
+	case r.SourceLost && r.Reachable && r.Contact.LagKnown:
 		w.Value = Lag(lacks)
 		w.Message = fmt.Sprintf("the target was %s behind when the site in use last worked: a forced failover loses those writes", w.Value)
 	case r.Health == preflight.Untold:

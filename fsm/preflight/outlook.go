@@ -99,7 +99,7 @@ type Loss struct {
 // Loss returns what a forced failover to the site would lose. It counts volumes, so it costs
 // more than the rest of the outlook.
 func (o Outlook) Loss() (l Loss) {
-	r := o.forced.replicationTo(o.ID)
+	r := o.forced.target()
 	l.Writes, l.At = r.Lacks()
 	if !r.stalled() {
 		l.Unreplicated = o.forced.countLeftBehind()

@@ -33,6 +33,10 @@ func TestPlanAndRequestAgree(t *testing.T) {
 			(*scene).lose,
 			"members ok", "replication warning: the target was 1s behind when the site in use last worked",
 		},
+		"only the member that measures misses the site in use": {
+			func(s *scene) { s.loseUnreported(); s.report(hosts[0], "no route") },
+			"members ok", "replication warning: the target does not follow, and is 1m1s behind",
+		},
 		"a member is down": {
 			func(s *scene) { s.Live[hosts[1]] = false },
 			"members warning", "members warning: 1 of 2 follow, without n2@files (down)",

@@ -9,7 +9,7 @@ import (
 // Quorum tells whether a leader remains during a failover.
 type Quorum struct {
 	Votes   Votes  // without the nodes at Fragile
-	Fragile string // a site that may be lost, and whose nodes the quorum needs; empty if there is none
+	Fragile string // a site that may be lost, and whose nodes the quorum needs; may be empty
 }
 
 func (q Quorum) warns() bool { return q.Fragile != "" }

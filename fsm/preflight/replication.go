@@ -25,14 +25,22 @@ const LongLag = 5 * time.Minute
 type Replication struct {
 	Measurement
 
-	Health Health
-	Age    time.Duration // of the measurement
+	Health     Health
+	Age        time.Duration // of the measurement
+	SourceLost bool          // no member reaches the site in use
 }
 
 func (r Replication) warns() bool { return r.Health != Follows || r.Lag < 0 || r.Lag >= LongLag }
 func (Replication) stake() string { return "" }
 
-func (s subject) replication() Finding { return s.replicationTo(s.To) }
+func (s subject) replication() Finding { return s.target() }
+
+func (s subject) target() Replication {
+	cl, _ := s.state.Cluster(s.Cluster)
+	r := s.replicationTo(s.To)
+	r.SourceLost = s.siteInUse(s.state, &cl).State == SiteLost
+	return r
+}
 
 func (e Evidence) replicationTo(target string) Replication {
 	m, measured := e.measurement(target)
@@ -52,12 +60,12 @@ func (e Evidence) replicationTo(target string) Replication {
 
 // Lacks returns the span of writes that a forced failover loses, and when that was measured.
 // The span is negative if it is unknown. The lag keeps growing after the site in use is lost,
-// but that site takes no more writes.
+// but that site takes no more writes. One that is full, or that only some members miss, may.
 func (r Replication) Lacks() (span time.Duration, at time.Time) {
 	switch {
 	case r.Health == Stale:
 		return -1, time.Time{}
-	case r.Contact.Down && r.Contact.LagKnown:
+	case r.SourceLost && r.Contact.LagKnown:
 		return time.Duration(r.Contact.LagMS) * time.Millisecond, r.Contact.At.Time()
 	}
 	return r.Lag, r.At

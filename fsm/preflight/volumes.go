@@ -43,7 +43,7 @@ func (s subject) volumes() Finding { return s.countVolumes() }
 
 func (s subject) countVolumes() Volumes {
 	cl, _ := s.state.Cluster(s.Cluster)
-	target := s.replicationTo(s.To)
+	target := s.target()
 	found := Volumes{Unreplicated: s.countLeftBehind(), TakenAlong: s.takenAlong(&cl), stalled: target.stalled()}
 	for v := range s.state.PromotedVolumes(s.Cluster, s.Group) {
 		switch {

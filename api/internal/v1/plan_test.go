@@ -255,3 +255,18 @@ func TestPlanCountsVolumesWithoutReplication(t *testing.T) {
 	n.Finish(t, "")
 	ask("default", `"message":"0 follow"`)
 }
+
+// The members may take seconds to answer.
+func TestRequestWithAPlanAsksTheMembersOnce(t *testing.T) {
+	t.Parallel()
+	asked := 0
+	c := apitest.NewClient(t, apitest.NewServer(t, apitest.NewNode(t), func(cfg *api.Config) {
+		cfg.Reaches = func(context.Context, string, string, string) error { asked++; return nil }
+	}))
+	ask := obj{"cluster": apitest.ClusterAA, "backend_id": "site-b", "mode": "planned"}
+	ask["plan_version"] = c.Do(http.MethodPost, "/v1/failovers?dry_run=true", ask).At(t, "version")
+	asked = 0
+	if got := c.Do(http.MethodPost, "/v1/failovers", ask); got.Status != http.StatusAccepted || asked != 1 {
+		t.Errorf("got %d %s after %d questions", got.Status, got.Body, asked)
+	}
+}
