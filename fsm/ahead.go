@@ -210,9 +210,3 @@ func (s *State) adopt(cl *Cluster, active string, seen uint64, m Meta) {
 		s.disable(cl, ReasonFailoverError, m)
 	}
 }
-
-// VolumesIn returns the number of volumes of a cluster that the log knows.
-func (s *State) VolumesIn(cluster string) uint64 {
-	n, _ := s.volumesIn.Get(cluster)
-	return n
-}

@@ -26,41 +26,6 @@ func (s *State) Exported(a *Attachment) (info string, ok bool) {
 	return a.Export.Info, site == a.Export.Site && epoch == a.Export.SiteEpoch //mutant:export-outlives-a-switch
 }
 
-// Initiator is what the driver of a cluster keeps about one host that uses its volumes.
-type Initiator struct {
-	Cluster string `cbor:"1,keyasint"`
-	Name    string `cbor:"2,keyasint"` // as in the host's connector
-	Data    string `cbor:"3,keyasint"` // sealed
-}
-
-// maxInitiators bounds the initiators of a deployment, because users name them.
-const maxInitiators = 100_000
-
-// InitiatorData returns the sealed data that a cluster keeps about an initiator, if any.
-func (s *State) InitiatorData(cluster, name string) string {
-	kept, _ := deref(s.initiators.Get(childKey(cluster, name)))
-	return kept.Data
-}
-
-func (s *State) putInitiator(i *Initiator) { s.initiators.Set(childKey(i.Cluster, i.Name), i) }
-
-func (s *State) forgetInitiators(cluster string) {
-	all := s.initiators.Copy()
-	eachChild(all, cluster, func(key string, _ *Initiator) bool {
-		s.initiators.Delete(key)
-		return true
-	})
-}
-
-// restoreInitiators adds those that only a backup has. The storage knows the present ones.
-func (s *State) restoreInitiators(from *State) {
-	for i := range values(&from.initiators) {
-		if s.InitiatorData(i.Cluster, i.Name) == "" { //mutant:restore-brings-back-old-credentials
-			s.putInitiator(&i)
-		}
-	}
-}
-
 // Sealed yields the sealed texts that no driver can tell again.
 func (s *State) Sealed() iter.Seq[string] {
 	return func(yield func(string) bool) {

@@ -318,11 +318,6 @@ func decodeSection[V any](dec *cbor.Decoder, head sectionHead, put func(*V)) err
 	return nil
 }
 
-func (s *State) restoreFailover(v *Failover) {
-	s.failovers.Set(v.ID, v)
-	s.failoverOrder.Set(v.RequestedIn, v.ID)
-}
-
 func (s *State) decodeStages(dec *cbor.Decoder, head sectionHead) error {
 	if head.Section == sectionStages {
 		return decodeSection(dec, head, func(v *stage) { s.staged.Set(v.Cluster, v) })
@@ -332,12 +327,6 @@ func (s *State) decodeStages(dec *cbor.Decoder, head sectionHead) error {
 			st.results.Set(v.Result.VolumeID, v.Result)
 		}
 	})
-}
-
-func (s *State) restoreSnapshot(v *Snapshot) {
-	v.ProjectID, v.UserID = intern(v.ProjectID), intern(v.UserID)
-	v.Status = VolumeStatus(intern(string(v.Status)))
-	s.addSnapshot(v)
 }
 
 // noEOF replaces io.EOF, so that a truncated snapshot does not look like a complete one.

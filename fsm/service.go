@@ -1,11 +1,9 @@
 package fsm
 
 import (
-	"cmp"
 	"iter"
 	"slices"
 	"strings"
-	"unicode/utf8"
 )
 
 // Binary is the binary name that every service has in Cinder's API.
@@ -239,129 +237,4 @@ func (s *State) setMembers(cluster string, m Meta, change func(*Service)) {
 
 func serviceNotFound(host string) error {
 	return refuseField(ErrNotFound, ServiceNotFound, "host", host)
-}
-
-// MaxServiceError is the maximum length of a service's error, in bytes.
-const MaxServiceError = 1024
-
-// ReportServiceError reports that a service has no driver that works on the storage, and
-// why. An empty Error reports that a driver works again. Meanwhile the service executes
-// no failover and gets no new volumes. Repeating the command is harmless.
-//
-// A driver that is open but cannot work with the active site reports that by
-// [MemberSwitched] instead. It may be the driver that promotes another site.
-type ReportServiceError struct {
-	Host  string `cbor:"1,keyasint"`
-	Error string `cbor:"2,keyasint,omitempty"`
-}
-
-func (c ReportServiceError) service() string { return c.Host }
-
-func (c ReportServiceError) apply(s *State, m Meta) error {
-	old, ok := s.services.Get(c.Host)
-	switch {
-	case !ok:
-		return serviceNotFound(c.Host)
-	case len(c.Error) > MaxServiceError || !utf8.ValidString(c.Error):
-		return refuseField(ErrInvalid, ServiceErrorInvalid, "error", len(c.Error), MaxServiceError)
-	case old.Error == c.Error:
-		return nil
-	}
-	svc := new(*old)
-	svc.Error = c.Error
-	s.putService(svc, m)
-	return nil
-}
-
-// Broken returns why the service has no working driver: it cannot be opened, or the
-// remains of an old one cannot be killed. The result is nil for a service that may
-// execute a failover.
-func (v *Service) Broken() *Refusal { return cmp.Or(v.StuckReason(), driverError(v.Error)) }
-
-// CannotWork returns why the service cannot work with its cluster's active site: it is
-// broken, or its driver refuses that site. The result is nil for a service that may get
-// new volumes once it is up.
-func (v *Service) CannotWork(cl *Cluster) *Refusal {
-	if v.Reported.Epoch == cl.Epoch {
-		return cmp.Or(v.Broken(), driverError(v.Reported.Error)) //mutant:volumes-for-a-member-without-a-driver
-	}
-	return v.Broken()
-}
-
-// givesUp reports whether another member should do what the service owes. The service
-// cannot work, and no driver call of it is running or can begin. A service that serves in
-// spite of its error keeps its work, and so does a stuck one.
-func (v *Service) givesUp(cl *Cluster) bool {
-	return !v.Stuck && v.CannotWork(cl) != nil && (v.Error != "" || !v.Reported.Serving) //mutant:moved-while-served
-}
-
-// ReportStuck reports that a member cannot kill its driver's processes, or that they have
-// ended after all. Stuck processes may work on the storage even after the lease has
-// expired. Repeating the command is harmless.
-//
-// The state never treats such a member as gone or drained. No attempt of a failover
-// begins, and the member keeps what it owes. Once its node is certainly powered off,
-// deleting the service resolves this.
-type ReportStuck struct {
-	Host  string `cbor:"1,keyasint"`
-	Stuck bool   `cbor:"2,keyasint,omitempty"`
-}
-
-func (c ReportStuck) service() string { return c.Host }
-
-func (c ReportStuck) apply(s *State, m Meta) error {
-	old, ok := s.services.Get(c.Host)
-	if !ok {
-		return serviceNotFound(c.Host)
-	}
-	if old.Stuck == c.Stuck {
-		return nil
-	}
-	svc := new(*old)
-	svc.Stuck = c.Stuck
-	s.putService(svc, m)
-	return nil
-}
-
-// stuck returns the first member of a cluster whose driver processes cannot be killed.
-func (s *State) stuck(cluster string) (Service, bool) {
-	for svc := range s.Members(cluster) {
-		if svc.Stuck {
-			return svc, true
-		}
-	}
-	return Service{}, false
-}
-
-// refuseStuck rejects a command that would let another member work on the storage.
-func (s *State) refuseStuck(cluster string) error {
-	svc, ok := s.stuck(cluster)
-	if !ok {
-		return nil
-	}
-	return svc.StuckReason()
-}
-
-// StuckReason says that the driver's processes cannot be killed. It returns nil for other
-// members.
-func (v *Service) StuckReason() *Refusal {
-	if !v.Stuck {
-		return nil
-	}
-	return refuseField(ErrConflict, ServiceStuck, "host", v.Host, v.Node)
-}
-
-// planStuck decides on a failover while a member is stuck. Decided is false if that does
-// not matter now. The processes may still end, so planStuck waits as long as a member may
-// take to drain. Then it gives up the failover (G5).
-func (s *State) planStuck(f *Failover, o Observation) (cmd Command, decided bool) {
-	svc, ok := s.stuck(f.Cluster)
-	atWork := f.Phase == Promoting && f.ClaimIndex != 0 && !f.Ended && !o.LeaseExpired[f.Executor]
-	if !ok || atWork || f.Phase == Switching {
-		return nil, false
-	}
-	if o.lasted(f) < o.Limits.Drain {
-		return nil, true
-	}
-	return GiveUp{Failover: f.ID, Attempt: f.Attempt, ClaimIndex: f.ClaimIndex, Term: o.Term, Error: svc.StuckReason()}, true
 }

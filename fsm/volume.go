@@ -333,3 +333,9 @@ func (s *State) editVolume(id string) (v *Volume, seen Volume, err error) {
 	seen, _ = s.derive(&old)
 	return new(s.merged(&old)), seen, nil
 }
+
+// VolumesIn returns the number of volumes of a cluster that the log knows.
+func (s *State) VolumesIn(cluster string) uint64 {
+	n, _ := s.volumesIn.Get(cluster)
+	return n
+}

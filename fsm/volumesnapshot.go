@@ -220,3 +220,9 @@ func (c ResetSnapshot) apply(s *State, m Meta) error {
 	s.putSnapshot(sn, m)
 	return nil
 }
+
+func (s *State) restoreSnapshot(v *Snapshot) {
+	v.ProjectID, v.UserID = intern(v.ProjectID), intern(v.UserID)
+	v.Status = VolumeStatus(intern(string(v.Status)))
+	s.addSnapshot(v)
+}

@@ -1,0 +1,59 @@
+package fsm
+
+// Concerns returns the only cluster for whose members a command can change what they owe or
+// may do. It is empty if the command concerns no member. Call it before the command is applied. If
+// only is false, the command may concern every cluster, which is the answer for each command
+// that is not named here.
+func (s *State) Concerns(cmd Command) (cluster string, only bool) {
+	switch c := cmd.(type) {
+	case ReportSites: // a storage belongs to one cluster, so others may turn out to be foreign //mutant:sites-concern-one-cluster
+		return "", false
+	case SetQuota, AdvanceWebhook:
+		return "", true
+	case ofService:
+		return s.clusterOfService(c.service())
+	case SetServiceDisabled:
+		return s.clusterOfService(c.Host)
+	case CreateVolume:
+		return s.clusterOfService(c.Volume.Host)
+	case EditVolume:
+		return s.clusterOfVolume(c.ID)
+	case ExtendVolume:
+		return s.clusterOfVolume(c.ID)
+	case DeleteVolume:
+		return s.clusterOfVolume(c.ID)
+	case RequestFailover:
+		return c.Cluster, true
+	case SettleResults:
+		return c.Cluster, true
+	case Assign:
+		return s.clusterOfFailover(c.Failover)
+	case FinishFailover:
+		return s.clusterOfFailover(c.Failover)
+	case ofAttempt:
+		id, _ := c.attempt()
+		return s.clusterOfFailover(id)
+	}
+	return "", false
+}
+
+func (s *State) clusterOfService(host string) (string, bool) {
+	if svc, ok := s.services.Get(host); ok {
+		return svc.ClusterName(), true
+	}
+	return "", false
+}
+
+func (s *State) clusterOfVolume(id string) (string, bool) {
+	if r, ok := s.volumes.Get(id); ok {
+		return r.clusterName(), true
+	}
+	return "", false
+}
+
+func (s *State) clusterOfFailover(id string) (string, bool) {
+	if f, ok := s.failovers.Get(id); ok {
+		return f.Cluster, true
+	}
+	return "", false
+}

@@ -1,0 +1,126 @@
+package fsm
+
+// record is the stored form of a [Volume]. Rare fields are kept apart and derived fields
+// are left out. A million volumes take a third less memory that way.
+type record struct {
+	id, name, location        string
+	project, user, volumeType string // shared by many volumes, as are the following
+	host, cluster, backend    string
+	status                    VolumeStatus
+	size                      int64
+	created, updated          Time
+	index                     uint64
+	cold                      *coldFields // nil if all its fields are empty
+	replicated                bool
+}
+
+// coldFields holds the fields that most volumes leave empty.
+type coldFields struct {
+	description    string
+	previousStatus VolumeStatus
+	extendedStatus string
+	driverData     string
+	providerID     string
+	metadata       []KeyValue
+	failedEpoch    uint64
+	coldest        *coldestFields
+}
+
+// coldestFields holds the fields that most volumes with a cold part leave empty.
+type coldestFields struct {
+	snapshotID, sourceVolumeID string
+	migrationStatus            string
+	group                      string // shared by few volumes
+	adminMetadata              []KeyValue
+	reference                  string
+	providerAuth, providerData string
+	bootable, multiattach      bool
+	nominal, uncreated         bool
+}
+
+// packColdest returns the coldest part of v, or nil if all its fields are empty.
+func packColdest(v *Volume) *coldestFields {
+	if v.SnapshotID == "" && v.SourceVolumeID == "" && v.MigrationStatus == "" && v.GroupID == "" && len(v.AdminMetadata) == 0 && !v.Bootable && !v.Multiattach &&
+		v.Reference == "" && !v.Nominal && !v.Uncreated && v.ProviderAuth == "" && v.ProviderData == "" {
+		return nil
+	}
+	return &coldestFields{
+		snapshotID: v.SnapshotID, sourceVolumeID: v.SourceVolumeID, migrationStatus: v.MigrationStatus, group: v.GroupID,
+		adminMetadata: v.AdminMetadata, bootable: v.Bootable, multiattach: v.Multiattach, reference: v.Reference, nominal: v.Nominal, uncreated: v.Uncreated,
+		providerAuth: v.ProviderAuth, providerData: v.ProviderData,
+	}
+}
+
+// pack returns the record of v.
+func pack(v *Volume) *record {
+	r := &record{
+		id: v.ID, name: v.Name, location: v.ProviderLocation,
+		project: v.ProjectID, user: v.UserID, volumeType: v.VolumeType,
+		host: v.Host, cluster: v.Cluster, backend: v.BackendID,
+		status: v.Status, size: v.Size, replicated: v.Replicated,
+		created: v.CreatedAt, updated: v.UpdatedAt, index: v.Index,
+	}
+	more := packColdest(v)
+	if more != nil || v.Description != "" || v.PreviousStatus != "" || v.ReplicationExtendedStatus != "" ||
+		v.ReplicationDriverData != "" || v.ProviderID != "" || len(v.Metadata) > 0 || v.FailedEpoch != 0 {
+		r.cold = &coldFields{
+			description: v.Description, previousStatus: v.PreviousStatus, extendedStatus: v.ReplicationExtendedStatus,
+			driverData: v.ReplicationDriverData, providerID: v.ProviderID, metadata: v.Metadata, failedEpoch: v.FailedEpoch,
+			coldest: more,
+		}
+	}
+	return r
+}
+
+// unpack is the inverse of pack.
+func (r *record) unpack() Volume {
+	v := Volume{
+		ID: r.id, Name: r.name, ProviderLocation: r.location,
+		ProjectID: r.project, UserID: r.user, VolumeType: r.volumeType,
+		Host: r.host, Cluster: r.cluster, BackendID: r.backend,
+		Status: r.status, Size: r.size, Replicated: r.replicated,
+		CreatedAt: r.created, UpdatedAt: r.updated, Index: r.index,
+	}
+	if r.cold == nil {
+		return v
+	}
+	v.Description, v.PreviousStatus, v.ReplicationExtendedStatus = r.cold.description, r.cold.previousStatus, r.cold.extendedStatus
+	v.ReplicationDriverData, v.ProviderID = r.cold.driverData, r.cold.providerID
+	v.Metadata, v.FailedEpoch = r.cold.metadata, r.cold.failedEpoch
+	if more := r.cold.coldest; more != nil {
+		v.SnapshotID, v.SourceVolumeID, v.MigrationStatus = more.snapshotID, more.sourceVolumeID, more.migrationStatus
+		v.GroupID = more.group
+		v.AdminMetadata, v.Bootable, v.Multiattach = more.adminMetadata, more.bootable, more.multiattach
+		v.Reference, v.Nominal, v.Uncreated = more.reference, more.nominal, more.uncreated
+		v.ProviderAuth, v.ProviderData = more.providerAuth, more.providerData
+	}
+	return v
+}
+
+func (r *record) clusterName() string { return clusterNameOf(r.cluster, r.host) }
+
+// before orders records by cluster and id.
+func (r *record) before(other *record) bool {
+	if mine, theirs := r.clusterName(), other.clusterName(); mine != theirs {
+		return mine < theirs
+	}
+	return r.id < other.id
+}
+
+// store puts a record into both trees, and returns the one that it replaces. A volume never
+// changes its cluster.
+func (s *State) store(r *record) (old *record, replaced bool) {
+	s.byCluster.Set(r)
+	s.noteMissed(r)
+	return s.volumes.Set(r.id, r)
+}
+
+// stored returns the volume that is stored under an id, without the fields that its
+// cluster determines.
+func (s *State) stored(id string) (Volume, bool) {
+	r, ok := s.volumes.Get(id)
+	if !ok {
+		return Volume{}, false
+	}
+	return r.unpack(), true
+}

@@ -1,0 +1,65 @@
+package fsm
+
+import "cmp"
+
+// checkSource rejects a new volume whose source cannot be copied. The source must exist,
+// be complete, fit into the volume and belong to the same cluster.
+func (s *State) checkSource(v *Volume) error {
+	from := v.SourceVolumeID
+	if v.SnapshotID != "" {
+		sn, ok := s.Snapshot(v.SnapshotID)
+		if !ok {
+			return noSnapshot(v.SnapshotID)
+		}
+		if err := sn.CheckSource(); err != nil {
+			return err
+		}
+		if v.Size < sn.Size {
+			return refuseField(ErrInvalid, SmallerThanSnapshot, "size", v.Size, sn.Size)
+		}
+		from = sn.VolumeID
+	}
+	if from == "" {
+		return nil
+	}
+	source, ok := s.Volume(from)
+	if !ok {
+		return noVolume(from)
+	}
+	if source.clusterName() != v.clusterName() {
+		return refuseField(ErrConflict, VolumeOfAnotherCluster, "source_volid", from, v.clusterName())
+	}
+	if v.SnapshotID == "" {
+		if err := cmp.Or(s.checkClone(source), v.checkSourceSize(&source)); err != nil {
+			return err
+		}
+	}
+	if made, _ := s.derive(v); made.Site != source.Site {
+		return refuseField(ErrConflict, CopyAtAnotherSite, "source_volid", from, source.Site, made.Site)
+	}
+	return nil
+}
+
+// CheckSource returns an error if no volume can be created from the snapshot in its
+// current state.
+func (sn *Snapshot) CheckSource() error {
+	if sn.Status == StatusAvailable {
+		return nil
+	}
+	return refuseField(ErrConflict, SnapshotNotAvailable, "snapshot_id", sn.Status).allowing(string(StatusAvailable))
+}
+
+// CheckSource returns an error if the volume cannot be cloned in its current state.
+func (v *Volume) CheckSource() error {
+	if v.Status == StatusAvailable || v.Status == StatusInUse {
+		return v.refuseUnadopted()
+	}
+	return refuseField(ErrConflict, SourceNotAvailable, "source_volid", v.Status).allowing(string(StatusAvailable), string(StatusInUse))
+}
+
+func (v *Volume) checkSourceSize(source *Volume) error {
+	if v.Size < source.Size {
+		return refuseField(ErrInvalid, SmallerThanSource, "size", v.Size, source.Size)
+	}
+	return nil
+}
