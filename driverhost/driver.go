@@ -3,10 +3,7 @@ package driverhost
 import (
 	"context"
 	"encoding/json"
-	"errors"
-	"fmt"
 	"io"
-	"time"
 )
 
 // Driver is the storage driver of one service. Embed [Defaults] to implement only the calls
@@ -158,60 +155,6 @@ type Capabilities struct {
 	KeepsGroups  bool // [GroupKeeper]: the storage has a record of each group
 }
 
-// Defaults implements the calls that a driver may leave out. It has no capabilities, and
-// does nothing when the backend is frozen or thawed. A driver that embeds it overrides
-// Capabilities together with the calls that it supports.
-type Defaults struct{ defaults }
-
-type defaults struct{}
-
-func (defaults) About() About                               { return About{} }
-func (defaults) Capabilities() Capabilities                 { return Capabilities{} }
-func (defaults) FreezeBackend(context.Context, Token) error { return nil }
-func (defaults) ThawBackend(context.Context, Token) error   { return nil }
-
-func (defaults) Failover(context.Context, FailoverRequest) (FailoverResult, error) {
-	return FailoverResult{}, fmt.Errorf("%w: %w", ErrUnableToFailOver, errors.ErrUnsupported)
-}
-
-func (defaults) FailoverCompleted(context.Context, FailoverCompletedRequest) error {
-	return errors.ErrUnsupported
-}
-
-func (defaults) Demote(context.Context, DemoteRequest) error { return errors.ErrUnsupported }
-
-func (defaults) CreateVolumeFrom(context.Context, CopyRequest) (VolumeUpdate, error) {
-	return VolumeUpdate{}, errors.ErrUnsupported
-}
-
-func (defaults) ManageVolume(context.Context, ManageVolumeRequest) (ManagedVolume, error) {
-	return ManagedVolume{}, errors.ErrUnsupported
-}
-
-func (defaults) UnmanageVolume(context.Context, VolumeRequest) error { return errors.ErrUnsupported }
-
-func (defaults) ManageableVolumes(context.Context, ManageableRequest) ([]Manageable, error) {
-	return nil, errors.ErrUnsupported
-}
-
-func (defaults) RetypeVolume(context.Context, RetypeVolumeRequest) (VolumeUpdate, error) {
-	return VolumeUpdate{}, errors.ErrUnsupported
-}
-
-func (defaults) InitializeConnection(context.Context, ConnectionRequest) (json.RawMessage, error) {
-	return nil, errors.ErrUnsupported
-}
-
-func (defaults) TerminateConnection(context.Context, ConnectionRequest) error {
-	return errors.ErrUnsupported
-}
-
-func (defaults) CloseSite(context.Context, SiteRequest) error { return errors.ErrUnsupported }
-
-func (defaults) ResyncSite(context.Context, SiteRequest) (Resync, error) {
-	return Resync{}, errors.ErrUnsupported
-}
-
 // SiteReader reports every configured site of a backend, ordered by backend id. It only
 // reads, needs no lease, and works at any time, even while a driver is open.
 //
@@ -245,65 +188,3 @@ type Process interface {
 	// Kill ends the process at once, even during calls, and does not wait for its exit.
 	Kill()
 }
-
-// RetryAfter returns an error that asks for the same call again, after a pause. The agent
-// repeats the call for as long as it is still wanted. It is for anything that the storage
-// needs time for, such as a demotion that has not arrived at the target yet.
-func RetryAfter(pause time.Duration, err error) error { return &retryError{err, pause} }
-
-// Pause returns how long to wait before a call is repeated, if its error asks for that.
-func Pause(err error) (pause time.Duration, ok bool) {
-	if r, asks := errors.AsType[*retryError](err); asks {
-		return r.pause, true
-	}
-	return 0, false
-}
-
-type retryError struct {
-	error
-	pause time.Duration
-}
-
-// Unwrap returns the reason for the pause.
-func (e *retryError) Unwrap() error { return e.error }
-
-// The errors that a driver may wrap. Besides them, the agent knows [fs.ErrNotExist],
-// [fs.ErrExist], [fs.ErrInvalid], [syscall.ENOSPC] and [errors.ErrUnsupported]. After any
-// other error, the outcome of the call is unknown.
-var (
-	// ErrInvalidReplicationTarget means that the backend has no such target, or cannot
-	// fail over to it from the active site. Nothing is promoted.
-	ErrInvalidReplicationTarget = errors.New("invalid replication target")
-
-	// ErrUnableToFailOver means that the storage refuses the failover. Nothing is
-	// promoted, or the driver has undone everything.
-	ErrUnableToFailOver = errors.New("unable to fail over")
-
-	// ErrNotBegun means that the call changed nothing that could hinder the active site,
-	// or let another site serve. Another member or a later call may succeed.
-	ErrNotBegun = errors.New("this attempt changed nothing")
-
-	// ErrTargetUnreachable means that this member cannot reach the target, though another
-	// one may. It wraps [ErrNotBegun].
-	ErrTargetUnreachable = fmt.Errorf("replication target cannot be reached: %w", ErrNotBegun)
-
-	// ErrFenced means that the storage has seen a greater token: the caller acts on stale
-	// state.
-	ErrFenced = errors.New("fenced: the storage has seen a later epoch")
-
-	// ErrBusy means that the current use of the volume forbids the call.
-	ErrBusy = errors.New("volume is busy")
-
-	// ErrDriverLost means that the driver's process ended before it answered, so the
-	// outcome is unknown. A driver never returns it.
-	ErrDriverLost = errors.New("the driver's process has ended")
-
-	// ErrNothingLeft means that a driver did not open, and that no process of it or of an
-	// earlier driver works on the storage. Only an [Opener] returns it. Without it, the
-	// member does not report that it has drained.
-	ErrNothingLeft = errors.New("no driver process is left")
-
-	// ErrProtocol marks the error of a [SiteReader] whose program does not speak this
-	// release's protocol. The host does not start that program again.
-	ErrProtocol = errors.New("the driver program does not speak the protocol of this release")
-)

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"slices"
 	"sync"
 	"time"
 
@@ -119,70 +118,4 @@ func (w *worker) noteSites(found []SiteReport) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	w.sites, w.outdated = found, false
-}
-
-// Replication is a service's last measurement of one replication target.
-type Replication struct {
-	TargetStats
-
-	Host      string    // of the service
-	At        time.Time // of the measurement
-	Reachable bool      // the driver reaches the target's storage
-
-	Contact fsm.Contact // the last measurement in which the active site worked
-
-	// SourceAnswers says that the driver reaches the active site, even if it cannot use it.
-	SourceAnswers bool
-
-	// Past is the longest lag in each of the last minutes, up to an hour, the newest last. It
-	// is negative for a minute in which the lag was unknown.
-	Past []time.Duration
-}
-
-// Replication returns the last measurements by this node's service in a cluster. It is
-// empty if the node has no such service, or has not measured yet.
-func (h *Host) Replication(cluster string) []Replication {
-	w, err := h.workerIn(cluster)
-	if err != nil {
-		return nil
-	}
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	if w.stats == nil {
-		return nil
-	}
-	all := make([]Replication, len(w.stats.Targets))
-	for i, target := range w.stats.Targets {
-		lost := slices.ContainsFunc(w.sites, func(r SiteReport) bool { return r.BackendID == target.BackendID && r.Identity == "" })
-		all[i] = Replication{TargetStats: target, Host: w.svc.Host, At: w.stats.At, Reachable: !lost, Contact: w.contactOf(target), SourceAnswers: w.sourceAnswers()}
-		if past := w.past[target.BackendID]; past != nil {
-			all[i].Past = slices.Clone(past.most)
-		}
-	}
-	return all
-}
-
-// sourceAnswers reports whether the driver has found the one site that is not a target. The
-// caller holds w.mu.
-func (w *worker) sourceAnswers() bool {
-	return !w.outdated && slices.ContainsFunc(w.sites, func(r SiteReport) bool {
-		return r.Identity != "" && !slices.ContainsFunc(w.stats.Targets, func(t TargetStats) bool { return t.BackendID == r.BackendID })
-	})
-}
-
-// contactOf returns how far a target was behind when the active site last worked. The caller
-// holds w.mu.
-func (w *worker) contactOf(target TargetStats) fsm.Contact {
-	if w.contact == nil {
-		return fsm.Contact{}
-	}
-	i := slices.IndexFunc(w.contact.Targets, func(t TargetStats) bool { return t.BackendID == target.BackendID })
-	if i < 0 { // it was the active site then
-		return fsm.Contact{}
-	}
-	lag := w.contact.Targets[i].Lag
-	if lag < 0 { // the target was away then, and the lag has only grown since
-		lag = target.Lag
-	}
-	return fsm.Contact{At: fsm.TimeOf(w.contact.At), LagKnown: lag >= 0, LagMS: max(lag, 0).Milliseconds(), Down: w.down}
 }

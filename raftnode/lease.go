@@ -4,13 +4,11 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"math"
 	"sync"
 	"sync/atomic"
 	"time"
 
 	"github.com/hashicorp/go-hclog"
-	"golang.org/x/sys/unix"
 
 	"github.com/lockstep-storage/lockstep/fsm"
 )
@@ -219,80 +217,3 @@ func wake(ch chan struct{}) chan struct{} {
 	close(ch)
 	return make(chan struct{})
 }
-
-// LeaseTiming sets how long members may serve without hearing from the leader, and how
-// long the leader waits before it treats a member as gone. Nodes may have different
-// settings: a leader waits longer for a member whose leases outlast its own grace.
-type LeaseTiming struct {
-	Duration   time.Duration `yaml:"duration"`    // L: length of a lease, counted from before the request
-	Kill       time.Duration `yaml:"kill"`        // K: time from a lease's end until all its calls have ended
-	Grace      time.Duration `yaml:"grace"`       // G: time from a grant until the member counts as gone
-	ClockError float64       `yaml:"clock_error"` // rho: largest rate error of a clock, as a fraction
-	Lateness   time.Duration `yaml:"lateness"`    // q: how late a timer may fire
-}
-
-// DefaultLeaseTiming returns timings that are safe for clocks with a rate error of up to
-// 0.001.
-func DefaultLeaseTiming() LeaseTiming {
-	return LeaseTiming{
-		Duration: 2200 * time.Millisecond, Kill: 500 * time.Millisecond, Grace: 2850 * time.Millisecond,
-		ClockError: 0.001, Lateness: 100 * time.Millisecond,
-	}
-}
-
-// maxClockError is the largest accepted rate error. Every real clock is far better.
-const maxClockError = 0.1
-
-// Span returns the longest time that calls may run under a lease, counted from the
-// request on a perfect clock. It is (L+K)/(1-rho), because the member's clock may be
-// slow.
-func (t LeaseTiming) Span() time.Duration {
-	return time.Duration(math.Ceil(float64(t.Duration+t.Kill) / (1 - t.ClockError)))
-}
-
-// LeastGrace returns how long a leader must wait on its own clock, which may be fast,
-// until a span is certainly over. It is span (1+rho) + q/(1-rho).
-//
-// The grace must be at least the LeastGrace of [LeaseTiming.Span]. That is the inequality
-// on which every lease relies: G(1-rho) >= (L+K)(1+rho)+q.
-func (t LeaseTiming) LeastGrace(span time.Duration) time.Duration {
-	return time.Duration(math.Ceil(float64(span)*(1+t.ClockError) + float64(t.Lateness)/(1-t.ClockError)))
-}
-
-// graceFor returns how long a leader waits for a member whose leases have a span.
-func (t LeaseTiming) graceFor(span time.Duration) time.Duration {
-	return max(t.Grace, t.LeastGrace(span))
-}
-
-func (t LeaseTiming) validate() error {
-	if t.Duration <= 0 || t.Kill < 0 || t.Lateness < 0 {
-		return fmt.Errorf("lease: duration %v must be positive, kill %v and lateness %v must not be negative", t.Duration, t.Kill, t.Lateness)
-	}
-	if !(t.ClockError >= 0 && t.ClockError <= maxClockError) {
-		return fmt.Errorf("lease: clock_error %v must be between 0 and %v", t.ClockError, maxClockError)
-	}
-	if least := t.LeastGrace(t.Span()); t.Grace < least { //mutant:inequality-not-checked
-		return fmt.Errorf("lease: grace %v is too short: a member may serve for %v (duration + kill, with clock_error and lateness)", t.Grace, least)
-	}
-	return nil
-}
-
-// BootTime returns the time since the machine started, from CLOCK_BOOTTIME. That clock
-// keeps running while the machine is suspended, and no process can set it.
-func BootTime() time.Duration {
-	t, _ := bootTime() // New has checked that the clock works
-	return t
-}
-
-func bootTime() (time.Duration, error) {
-	var ts unix.Timespec
-	if err := unix.ClockGettime(unix.CLOCK_BOOTTIME, &ts); err != nil {
-		return 0, fmt.Errorf("read CLOCK_BOOTTIME: %w", err)
-	}
-	return time.Duration(ts.Nano()), nil
-}
-
-// left returns how long a timer must run until the clock shows at. Timers stand still
-// while the machine sleeps, but the clock of the leases does not. So code that a timer
-// wakes must read the clock, and wait again if it is early.
-func (c Config) left(at time.Duration) time.Duration { return max(at-c.Clock(), 0) }

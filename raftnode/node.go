@@ -13,7 +13,6 @@ import (
 
 	"github.com/lockstep-storage/lockstep/fsm"
 	"github.com/lockstep-storage/lockstep/raftnode/internal/disk"
-	"github.com/lockstep-storage/lockstep/raftnode/internal/identity"
 	"github.com/lockstep-storage/lockstep/raftnode/internal/membership"
 	"github.com/lockstep-storage/lockstep/raftnode/internal/raftshim"
 	"github.com/lockstep-storage/lockstep/raftnode/internal/replica"
@@ -335,66 +334,4 @@ func (n *Node) announceState(ctx context.Context) {
 	if err := n.peers.UpdateMeta(meta); err != nil {
 		n.logger.Warn("gossip metadata not updated", "error", err)
 	}
-}
-
-// keepRegistered keeps this node's registration in the replicated state up to date.
-func (n *Node) keepRegistered(ctx context.Context) {
-	want := fsm.Node{
-		ID: n.cfg.ID, Raft: string(n.cfg.Transport.LocalAddr()), API: identity.APIURL(n.cfg.Meta.API),
-		Release: n.cfg.Release, Format: fsm.Format, LeaseSpan: n.cfg.Lease.Span(), Directory: n.cfg.Directory, Site: n.cfg.Site,
-	}
-	logged, recorded := "", n.cfg.Registered == nil
-	record := func() { recorded = recorded || n.recordStart() }
-	defer record()
-	for ctx.Err() == nil {
-		if self, ok := n.peers.Peer(n.cfg.ID); ok {
-			want.Gossip = self.Addr
-		}
-		var same bool
-		changed := n.View(func(s *fsm.State) {
-			is, ok := s.Node(want.ID)
-			is.CreatedAt, is.UpdatedAt, is.Index, is.Vote, is.VoteReason = 0, 0, 0, fsm.VoteByRule, ""
-			if n.running() < is.LeaseSpan {
-				is.LeaseSpan = min(is.LeaseSpan, want.LeaseSpan) // leases with the longer span may still run
-			}
-			same = ok && is == want
-		})
-		if !same {
-			logged = n.register(ctx, want, logged)
-			changed = nil // retry after a pause: an immediate answer would otherwise cause a busy loop
-		}
-		record()
-		pause := time.NewTimer(10 * n.cfg.Interval)
-		select {
-		case <-changed:
-		case <-pause.C:
-		case <-ctx.Done():
-		}
-		pause.Stop()
-	}
-}
-
-// recordStart tells the disk if this start is registered, and reports whether it has. A failed
-// write is not logged: the checks of the disk and of its space report the cause.
-func (n *Node) recordStart() bool {
-	var is fsm.Node
-	n.View(func(s *fsm.State) { is, _ = s.Node(n.cfg.ID) })
-	return is.Directory == n.cfg.Directory && n.cfg.Registered() == nil //mutant:start-never-counts
-}
-
-// register submits this node's registration. It returns the last warning that it logged,
-// so that the next call does not repeat it.
-func (n *Node) register(ctx context.Context, as fsm.Node, logged string) string {
-	ctx, cancel := context.WithTimeout(ctx, 5*time.Second)
-	defer cancel()
-	_, err := n.Propose(ctx, "", fsm.RegisterNode{Node: as, Running: n.running()})
-	if err == nil {
-		return ""
-	}
-	if fsm.CodeOf(err) == fsm.ErrConflict && logged != err.Error() {
-		n.logger.Warn("the deployment knows another data directory of this node: it has to be taken back as a new one", "error", err)
-		return err.Error()
-	}
-	n.logger.Debug("node not registered yet", "error", err)
-	return logged
 }

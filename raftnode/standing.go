@@ -3,96 +3,14 @@ package raftnode
 import (
 	"cmp"
 	"context"
-	"fmt"
 	"slices"
 	"sync"
-	"sync/atomic"
 	"time"
 
 	"github.com/hashicorp/raft"
 
-	"github.com/lockstep-storage/lockstep/fsm"
-	"github.com/lockstep-storage/lockstep/raftnode/internal/identity"
 	"github.com/lockstep-storage/lockstep/raftnode/internal/raftshim"
 )
-
-// authorizeProposal rejects a command from a node that is not a member, and one that this
-// node may not propose. See [fsm.State.MayPropose].
-func (n *Node) authorizeProposal(ctx context.Context, from string, cmd fsm.Command) error {
-	if err := n.isMember(from); err != nil { //mutant:strangers-propose
-		return err
-	}
-	var err error
-	p := n.proposer(from)
-	n.View(func(s *fsm.State) { err = cmp.Or(s.MayPropose(p, cmd), s.Screen(cmd)) })
-	if err != nil { //mutant:refused-before-the-leader-knows
-		// A leader that has not caught up may lack the records that the command refers to,
-		// or the entry that finalized its format.
-		if _, behind := n.leading(); behind != nil {
-			return behind
-		}
-		// So may one that has been replaced and does not know it yet.
-		if _, unproven := n.readIndex(ctx); unproven != nil { //mutant:replaced-leader-refuses
-			return unproven
-		}
-	}
-	return err
-}
-
-func (n *Node) proposer(node string) fsm.Proposer {
-	_, behind := n.leading()
-	return fsm.Proposer{Node: node, Leads: node == n.cfg.ID, Behind: behind != nil}
-}
-
-// SpeaksForUsers rejects what a node asks in the name of a user if an operator has taken its
-// vote. The leader may ask everything. A recovery can make such a node the leader.
-func (n *Node) SpeaksForUsers(from string) (err error) {
-	leader, _ := n.leaderID()
-	n.View(func(s *fsm.State) { err = s.SpeaksForUsers(fsm.Proposer{Node: from, Leads: from == leader}) })
-	return err
-}
-
-// requireSelf rejects a request that a node makes on behalf of another.
-func requireSelf(from, node string) error {
-	if from == node {
-		return nil
-	}
-	return &fsm.Refusal{
-		Code: fsm.ErrInvalid, Field: "node", Value: node, Allowed: []string{from},
-		Message: fmt.Sprintf("node %q may not speak for node %q", from, node),
-	}
-}
-
-// MayAsk rejects questions from nodes that are not members, such as a removed node that
-// still has its certificate. It accepts the current leader, which may have become a
-// member while this node was away. A node without a log does not know the members. It
-// answers every node of the deployment, because it has no state to protect.
-func (n *Node) MayAsk(from string) error {
-	if servers, err := n.servers(); err == nil && len(servers) == 0 {
-		return nil
-	}
-	if leader, ok := n.leaderID(); ok && leader == from {
-		return nil
-	}
-	return n.isMember(from)
-}
-
-// isMember rejects a node that is not in the latest Raft configuration. Its error allows
-// a retry, because the leader removes a node that has lost its data directory and then
-// adds it again.
-func (n *Node) isMember(id string) error {
-	servers, err := n.servers()
-	if err != nil {
-		return err
-	}
-	if slices.ContainsFunc(servers, func(s raft.Server) bool { return string(s.ID) == id }) {
-		return nil
-	}
-	return &fsm.Refusal{
-		Code: fsm.ErrNoLeader, Field: "node", Value: id,
-		Message: fmt.Sprintf("node %q is not a member of deployment %q", id, n.cfg.Deployment),
-	}
-}
 
 const (
 	// vouchTimeout is how long the voters have to answer whether a node is a voter.
@@ -226,98 +144,4 @@ func (v *vouches) of(node string, ask func() bool) bool {
 	}
 	v.said[node] = vouchsafed{is, until}
 	return is
-}
-
-// peerQuestion asks whether the membership of a node with an empty log is committed.
-type peerQuestion struct {
-	Node      string `cbor:"1,keyasint"`
-	Directory string `cbor:"2,keyasint,omitempty"` // the id of its data directory
-}
-
-// isPeer checks the leader that sends this node its first entries, and asks it whether
-// this node's membership is committed.
-//
-// Raft sends entries as soon as the leader has added the node to its own log, and for a
-// moment after it has removed the node. If that leader then loses its term, the node
-// could have a log without being a member. No leader would add it again with that log. So
-// until the leader confirms the membership, the node rejects the entries, and the leader
-// retries.
-func (n *Node) isPeer(ctx context.Context, leader string) error {
-	ctx, cancel := context.WithTimeout(ctx, time.Second)
-	defer cancel()
-	if n.disowned(ctx, leader) {
-		return fmt.Errorf("most other nodes say that node %q is not a voter: %w", leader, fsm.ErrNotLeader)
-	}
-	_, err := ask[struct{}](ctx, n, leader, methodPeer, peerQuestion{Node: n.cfg.ID, Directory: n.cfg.Directory.ID})
-	return err
-}
-
-// disowned reports whether most of the other nodes that have a log deny that the leader
-// is a voter. A node that was removed keeps its certificate. With a gossip key as well,
-// it could otherwise start the empty log of a new node, and the deployment would then
-// refuse that node.
-func (n *Node) disowned(ctx context.Context, leader string) bool {
-	ctx, cancel := context.WithTimeout(ctx, vouchTimeout)
-	defer cancel()
-	var confirm, deny atomic.Int32
-	var wg sync.WaitGroup
-	for _, p := range n.peers.Peers() {
-		if !p.Alive || p.ID == leader || p.ID == n.cfg.ID {
-			continue
-		}
-		wg.Go(func() {
-			a, err := ask[testimony](ctx, n, p.ID, methodVoter, leader)
-			switch {
-			case err != nil || a.Index == 0: // it knows no voters
-			case a.Yes:
-				confirm.Add(1)
-			default:
-				deny.Add(1)
-			}
-		})
-	}
-	wg.Wait()
-	return deny.Load() > confirm.Load() //mutant:new-node-believes-its-first-leader
-}
-
-// committedPeer returns an error unless the node's membership is committed. It reads the
-// configuration in the current term, and then commits an entry in the same term. That
-// entry also commits everything before it, including the configuration.
-func (n *Node) committedPeer(ctx context.Context, q peerQuestion) error {
-	term := n.raft.CurrentTerm()
-	servers, err := n.servers()
-	if err != nil {
-		return err
-	}
-	var known fsm.Node
-	n.View(func(s *fsm.State) { known, _ = s.Node(q.Node) })
-	isPeer := slices.ContainsFunc(servers, func(s raft.Server) bool { return string(s.ID) == q.Node })
-	if !isPeer || identity.OtherDirectory(known.Directory.ID, q.Directory) {
-		return &fsm.Refusal{
-			Code: fsm.ErrConflict, Field: "node", Value: q.Node,
-			Message: fmt.Sprintf("node %q, with this data directory, is no peer of the deployment", q.Node),
-		}
-	}
-	if n.startedWith(servers) {
-		return nil
-	}
-	return n.commitsIn(ctx, term) //mutant:configuration-of-an-earlier-term
-}
-
-// startedWith reports whether the servers are those with which the deployment started.
-// That first configuration needs no commit as a proof. A commit would need a majority,
-// which cannot exist until these servers have a log.
-func (n *Node) startedWith(servers []raft.Server) bool {
-	first := n.firstServers()
-	return len(first) > 0 && slices.Equal(first, servers)
-}
-
-// firstServers returns the servers with which the deployment started, or none if the log does
-// not reach back so far.
-func (n *Node) firstServers() []raft.Server {
-	var first raft.Log
-	if err := n.cfg.Storage.Logs.GetLog(1, &first); err != nil || first.Type != raft.LogConfiguration {
-		return nil
-	}
-	return raft.DecodeConfiguration(first.Data).Servers
 }

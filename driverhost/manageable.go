@@ -1,0 +1,42 @@
+package driverhost
+
+import (
+	"context"
+	"fmt"
+)
+
+// Manageable lists what could be adopted at the active site of a cluster, as this node's
+// service sees it: the first entries after a reference, and at most limit.
+func (h *Host) Manageable(ctx context.Context, cluster, after string, limit int) (found []Manageable, err error) {
+	w, err := h.workerIn(cluster)
+	if err != nil {
+		return nil, err
+	}
+	err = w.ask(ctx, func(ctx context.Context, driver Driver, _ Token) (err error) {
+		if !driver.Capabilities().Manage {
+			return errCannotManage
+		}
+		req := ManageableRequest{After: after, Limit: limit}
+		if driver.Capabilities().Known {
+			req.Known = w.knownVolumes(cluster)
+			w.describer(ctx, driver).complete(req.Known)
+		}
+		found, err = driver.ManageableVolumes(ctx, req)
+		if err == nil && (len(found) > limit || len(found) > 0 && found[0].Reference <= after) {
+			err = fmt.Errorf("the driver returned %d volumes from %q when asked for %d after %q", len(found), found[0].Reference, limit, after)
+		}
+		return err
+	})
+	return found, err
+}
+
+// knownVolumes returns the volumes of a cluster, except those whose data are still being
+// adopted.
+func (w *worker) knownVolumes(cluster string) (known []Volume) {
+	for v := range w.cfg.State.Applied().Volumes(0) {
+		if (v.Cluster == cluster || v.Cluster == "" && v.Host == cluster) && v.Size > 0 {
+			known = append(known, volumeOf(v))
+		}
+	}
+	return known
+}

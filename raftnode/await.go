@@ -1,0 +1,118 @@
+package raftnode
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"sync"
+	"time"
+
+	"github.com/hashicorp/raft"
+
+	"github.com/lockstep-storage/lockstep/fsm"
+)
+
+// pending counts the calls that Raft has not answered yet. The node waits for them before
+// it shuts Raft down.
+type pending struct {
+	mu     sync.Mutex
+	closed bool
+	asked  sync.WaitGroup
+}
+
+func (p *pending) begin() bool {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if !p.closed {
+		p.asked.Add(1)
+	}
+	return !p.closed
+}
+
+// close rejects new calls, and reports whether the running ones have ended in time.
+func (p *pending) close(within time.Duration) bool {
+	p.mu.Lock()
+	p.closed = true
+	p.mu.Unlock()
+	answered := make(chan struct{})
+	go func() {
+		p.asked.Wait()
+		close(answered)
+	}()
+	late := time.NewTimer(within)
+	defer late.Stop()
+	select {
+	case <-answered:
+		return true
+	case <-late.C:
+		return false
+	}
+}
+
+// await calls Raft and returns its answer, or gives up when ctx ends. A hanging disk can
+// keep Raft from answering, and callers with a deadline must not hang with it. After
+// await has given up, the call may still succeed.
+func await[F raft.Future](ctx context.Context, n *Node, ask func(timeout time.Duration) F) (answer F, err error) {
+	return runDetached(ctx, n, func() (F, error) {
+		future := ask(timeLeft(ctx))
+		return future, asNotLeader(future.Error())
+	})
+}
+
+// runDetached returns the result of ask, or gives up when ctx ends. The ask function
+// keeps running until it has its answer, and the node waits for it before it shuts Raft
+// down.
+func runDetached[A any](ctx context.Context, n *Node, ask func() (A, error)) (answer A, err error) {
+	if !n.asked.begin() {
+		return answer, asNotLeader(raft.ErrRaftShutdown)
+	}
+	type outcome struct {
+		answer A
+		err    error
+	}
+	answered := make(chan outcome, 1)
+	go func() {
+		defer n.asked.asked.Done()
+		answer, err := ask()
+		answered <- outcome{answer, err}
+	}()
+	select {
+	case o := <-answered:
+		return o.answer, o.err
+	case <-ctx.Done():
+		return answer, fmt.Errorf("%w: raft has not answered: %w", fsm.ErrNoLeader, context.Cause(ctx))
+	}
+}
+
+// commitsIn commits a barrier, and with it all earlier log entries. It fails unless this
+// node leads in term.
+func (n *Node) commitsIn(ctx context.Context, term uint64) error {
+	_, err := await(ctx, n, n.raft.Barrier)
+	if err == nil && n.raft.CurrentTerm() != term {
+		err = fsm.ErrNotLeader
+	}
+	n.transport.Announce(n.raft.CommitIndex()) // a barrier changes no state, so announceQuiet misses it
+	return err
+}
+
+// timeLeft returns how long Raft may take to accept a call.
+func timeLeft(ctx context.Context) time.Duration {
+	if deadline, ok := ctx.Deadline(); ok {
+		return max(time.Until(deadline), time.Millisecond)
+	}
+	return 10 * time.Second
+}
+
+// asNotLeader wraps Raft's various "not the leader" errors in [fsm.ErrNotLeader]. After
+// some of them the entry may still commit.
+func asNotLeader(err error) error {
+	for _, notLeader := range [...]error{
+		raft.ErrNotLeader, raft.ErrLeadershipLost, raft.ErrLeadershipTransferInProgress,
+		raft.ErrRaftShutdown, raft.ErrEnqueueTimeout, raft.ErrAbortedByRestore,
+	} {
+		if errors.Is(err, notLeader) {
+			return fmt.Errorf("%w: %w", fsm.ErrNotLeader, err)
+		}
+	}
+	return err
+}

@@ -1,0 +1,28 @@
+package raftnode
+
+import (
+	"fmt"
+	"time"
+
+	"golang.org/x/sys/unix"
+)
+
+// BootTime returns the time since the machine started, from CLOCK_BOOTTIME. That clock
+// keeps running while the machine is suspended, and no process can set it.
+func BootTime() time.Duration {
+	t, _ := bootTime() // New has checked that the clock works
+	return t
+}
+
+func bootTime() (time.Duration, error) {
+	var ts unix.Timespec
+	if err := unix.ClockGettime(unix.CLOCK_BOOTTIME, &ts); err != nil {
+		return 0, fmt.Errorf("read CLOCK_BOOTTIME: %w", err)
+	}
+	return time.Duration(ts.Nano()), nil
+}
+
+// left returns how long a timer must run until the clock shows at. Timers stand still
+// while the machine sleeps, but the clock of the leases does not. So code that a timer
+// wakes must read the clock, and wait again if it is early.
+func (c Config) left(at time.Duration) time.Duration { return max(at-c.Clock(), 0) }

@@ -1,0 +1,109 @@
+package raftnode
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/hashicorp/raft"
+
+	"github.com/lockstep-storage/lockstep/fsm"
+	"github.com/lockstep-storage/lockstep/raftnode/internal/identity"
+)
+
+// peerQuestion asks whether the membership of a node with an empty log is committed.
+type peerQuestion struct {
+	Node      string `cbor:"1,keyasint"`
+	Directory string `cbor:"2,keyasint,omitempty"` // the id of its data directory
+}
+
+// isPeer checks the leader that sends this node its first entries, and asks it whether
+// this node's membership is committed.
+//
+// Raft sends entries as soon as the leader has added the node to its own log, and for a
+// moment after it has removed the node. If that leader then loses its term, the node
+// could have a log without being a member. No leader would add it again with that log. So
+// until the leader confirms the membership, the node rejects the entries, and the leader
+// retries.
+func (n *Node) isPeer(ctx context.Context, leader string) error {
+	ctx, cancel := context.WithTimeout(ctx, time.Second)
+	defer cancel()
+	if n.disowned(ctx, leader) {
+		return fmt.Errorf("most other nodes say that node %q is not a voter: %w", leader, fsm.ErrNotLeader)
+	}
+	_, err := ask[struct{}](ctx, n, leader, methodPeer, peerQuestion{Node: n.cfg.ID, Directory: n.cfg.Directory.ID})
+	return err
+}
+
+// disowned reports whether most of the other nodes that have a log deny that the leader
+// is a voter. A node that was removed keeps its certificate. With a gossip key as well,
+// it could otherwise start the empty log of a new node, and the deployment would then
+// refuse that node.
+func (n *Node) disowned(ctx context.Context, leader string) bool {
+	ctx, cancel := context.WithTimeout(ctx, vouchTimeout)
+	defer cancel()
+	var confirm, deny atomic.Int32
+	var wg sync.WaitGroup
+	for _, p := range n.peers.Peers() {
+		if !p.Alive || p.ID == leader || p.ID == n.cfg.ID {
+			continue
+		}
+		wg.Go(func() {
+			a, err := ask[testimony](ctx, n, p.ID, methodVoter, leader)
+			switch {
+			case err != nil || a.Index == 0: // it knows no voters
+			case a.Yes:
+				confirm.Add(1)
+			default:
+				deny.Add(1)
+			}
+		})
+	}
+	wg.Wait()
+	return deny.Load() > confirm.Load() //mutant:new-node-believes-its-first-leader
+}
+
+// committedPeer returns an error unless the node's membership is committed. It reads the
+// configuration in the current term, and then commits an entry in the same term. That
+// entry also commits everything before it, including the configuration.
+func (n *Node) committedPeer(ctx context.Context, q peerQuestion) error {
+	term := n.raft.CurrentTerm()
+	servers, err := n.servers()
+	if err != nil {
+		return err
+	}
+	var known fsm.Node
+	n.View(func(s *fsm.State) { known, _ = s.Node(q.Node) })
+	isPeer := slices.ContainsFunc(servers, func(s raft.Server) bool { return string(s.ID) == q.Node })
+	if !isPeer || identity.OtherDirectory(known.Directory.ID, q.Directory) {
+		return &fsm.Refusal{
+			Code: fsm.ErrConflict, Field: "node", Value: q.Node,
+			Message: fmt.Sprintf("node %q, with this data directory, is no peer of the deployment", q.Node),
+		}
+	}
+	if n.startedWith(servers) {
+		return nil
+	}
+	return n.commitsIn(ctx, term) //mutant:configuration-of-an-earlier-term
+}
+
+// startedWith reports whether the servers are those with which the deployment started.
+// That first configuration needs no commit as a proof. A commit would need a majority,
+// which cannot exist until these servers have a log.
+func (n *Node) startedWith(servers []raft.Server) bool {
+	first := n.firstServers()
+	return len(first) > 0 && slices.Equal(first, servers)
+}
+
+// firstServers returns the servers with which the deployment started, or none if the log does
+// not reach back so far.
+func (n *Node) firstServers() []raft.Server {
+	var first raft.Log
+	if err := n.cfg.Storage.Logs.GetLog(1, &first); err != nil || first.Type != raft.LogConfiguration {
+		return nil
+	}
+	return raft.DecodeConfiguration(first.Data).Servers
+}

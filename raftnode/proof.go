@@ -1,0 +1,119 @@
+package raftnode
+
+import (
+	"context"
+	"fmt"
+	"math"
+	"sync"
+	"time"
+
+	"github.com/hashicorp/raft"
+
+	"github.com/lockstep-storage/lockstep/fsm"
+)
+
+// proofTimeout is how long voters have to confirm a term. After about that time, a leader
+// without a majority steps down anyway.
+const proofTimeout = time.Second
+
+// stragglers is how long the remaining voters may still answer after the result is clear.
+// Cancelling the slowest request in every round would cost a connection each time.
+const stragglers = 5 * time.Millisecond
+
+// confirmTerm proves that this node still leads in term. It asks every voter for its
+// term, and a majority must name this one: a newer leader would have needed the vote of
+// one of them. Raft's VerifyLeader proves less, because it counts non-voters.
+//
+// An answer counts only if it names the data directory that this node knows. An older copy
+// of the directory may have forgotten a vote for a newer leader.
+func (n *Node) confirmTerm(ctx context.Context, term uint64) error {
+	began := n.cfg.Clock()
+	question, round := n.reads.question(term, began, n.cfg.Timing.ReadLease) // must come before the look at the voters
+	ctx, cancel := context.WithTimeout(ctx, proofTimeout)
+	defer cancel()
+	_, err := n.askVoters(ctx, question, func(votes tally) {
+		if votes.withheld > votes.voters/2 {
+			n.reads.extend(round, term, began+n.shortened(question.Withhold))
+		}
+	})
+	return err
+}
+
+// askVoters returns the answers of a majority that is in the term of the question. It calls
+// early with them before it waits for the stragglers.
+func (n *Node) askVoters(ctx context.Context, question termQuestion, early func(tally)) (tally, error) {
+	voters, err := n.voters()
+	if err != nil {
+		return tally{}, err
+	}
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	var wg sync.WaitGroup
+	votes := countTerms(n.askTerms(ctx, &wg, voters, question), question.Term, len(voters))
+	early(votes)
+	late := time.AfterFunc(stragglers, cancel)
+	defer late.Stop()
+	wg.Wait()
+	if votes.confirmed <= len(voters)/2 { //mutant:majority-of-one
+		return votes, fmt.Errorf("%d of %d voters confirm term %d: %w", votes.confirmed, len(voters), question.Term, fsm.ErrNotLeader)
+	}
+	return votes, nil
+}
+
+// askTerms asks each voter for its term. An answer that does not count has the term zero.
+func (n *Node) askTerms(ctx context.Context, wg *sync.WaitGroup, voters []string, question termQuestion) <-chan termAnswer {
+	answers := make(chan termAnswer, len(voters))
+	for _, id := range voters {
+		if id == n.cfg.ID {
+			answers <- n.ownTerm()
+			continue
+		}
+		wg.Go(func() {
+			a, err := ask[termAnswer](ctx, n, id, methodTerm, question)
+			if err != nil || n.cfg.known.Check(id, a.Directory) != nil { //mutant:older-copy-proves-a-term
+				a = termAnswer{}
+			}
+			answers <- a
+		})
+	}
+	return answers
+}
+
+// tally sums up the answers of the voters that confirm a term.
+type tally struct {
+	voters, confirmed int
+	withheld          int           // of those that confirm it
+	quiet             time.Duration // for which none of them has confirmed an earlier term
+}
+
+// countTerms returns as soon as a majority has confirmed a term, or no longer can.
+func countTerms(answers <-chan termAnswer, term uint64, voters int) tally {
+	t := tally{voters: voters, quiet: math.MaxInt64}
+	for denied := 0; t.confirmed <= voters/2 && denied < (voters+1)/2; {
+		a := <-answers
+		if a.Term != term {
+			denied++
+			continue
+		}
+		t.confirmed++
+		t.quiet = min(t.quiet, max(a.Quiet, 0)) //mutant:longest-quiet-counts
+		if a.Withheld {
+			t.withheld++
+		}
+	}
+	return t
+}
+
+func (n *Node) voters() ([]string, error) {
+	servers, err := n.servers()
+	if err != nil {
+		return nil, err
+	}
+	var ids []string
+	for _, server := range servers {
+		if server.Suffrage == raft.Voter { //mutant:proof-counts-non-voters
+			ids = append(ids, string(server.ID))
+		}
+	}
+	return ids, nil
+}
