@@ -5,6 +5,8 @@ import (
 	"iter"
 	"slices"
 	"strings"
+
+	"github.com/tidwall/btree"
 )
 
 // AttachStatus is the status of an attachment, in Cinder's terms.
@@ -40,6 +42,22 @@ type Attachment struct {
 
 // MaxConnector is the greatest length of a connector in bytes.
 const MaxConnector = 16 << 10
+
+type attachmentTable struct {
+	attachments     btree.Map[string, *Attachment]
+	attachmentOrder btree.Map[uint64, string]
+	attachmentsOf   btree.Map[string, string] // volume id/attachment id -> attachment id
+}
+
+func (t *attachmentTable) copyFrom(s *State) {
+	t.attachments = *s.attachments.Copy()
+	t.attachmentOrder = *s.attachmentOrder.Copy()
+	t.attachmentsOf = *s.attachmentsOf.Copy()
+}
+
+func (t *attachmentTable) sections(s *State) []section {
+	return []section{sectionOf(13, &t.attachments, s.putAttachment)}
+}
 
 // Attachment returns the attachment with the given id.
 func (s *State) Attachment(id string) (Attachment, bool) { return deref(s.attachments.Get(id)) }

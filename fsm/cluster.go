@@ -4,6 +4,8 @@ import (
 	"cmp"
 	"iter"
 	"slices"
+
+	"github.com/tidwall/btree"
 )
 
 // DefaultBackendID is the reserved backend id of the primary site.
@@ -75,6 +77,16 @@ type Cluster struct {
 	NotReady          string            `cbor:"23,keyasint,omitempty"`           // targets to which it could not fail over, one a line, see [ReportTarget]
 	Uncertain         string            `cbor:"24,keyasint,omitempty" since:"3"` // while it is held: sites that may be promoted, one a line
 	Survey            Survey            `cbor:"25,keyasint,omitzero" since:"3"`
+}
+
+type clusterTable struct {
+	clusters btree.Map[string, *Cluster] // by name; a service outside clusters has a cluster of its own
+}
+
+func (t *clusterTable) copyFrom(s *State) { t.clusters = *s.clusters.Copy() }
+
+func (t *clusterTable) sections(*State) []section {
+	return []section{sectionOf(3, &t.clusters, func(v *Cluster) { t.clusters.Set(v.Name, v) })}
 }
 
 // Cluster returns the cluster, or the service outside clusters, with the given name. If

@@ -272,45 +272,22 @@ func (old *oldRequest) remember(r *requests) {
 	r.remember(Meta{Request: old.ID, Index: old.Outcome.Index}, err)
 }
 
-// decodeEitherSection reads a section of a snapshot in either layout.
-func (s *State) decodeEitherSection(dec *cbor.Decoder, head sectionHead) error {
-	var restore func([]byte) error
-	switch {
-	case s.format == 1 && head.Section == sectionFailovers:
-		restore = s.restoreEitherFailover
-	case s.format == 1 && head.Section == sectionRequests:
-		restore = s.restoreEitherRequests
-	default:
-		return s.decodeSection(dec, head)
-	}
-	for range head.Count {
-		var data cbor.RawMessage
-		if err := dec.Decode(&data); err != nil {
-			return err
-		}
-		if err := restore(data); err != nil {
-			return err
-		}
-	}
-	return nil
-}
-
-func (s *State) restoreEitherFailover(data []byte) error {
-	f, err := decodeEither[Failover, oldFailover](data)
+func (s *State) restoreEitherFailover(data *cbor.RawMessage) error {
+	f, err := decodeEither[Failover, oldFailover](*data)
 	if err == nil {
 		s.restoreFailover(&f)
 	}
 	return err
 }
 
-func (s *State) restoreEitherRequests(data []byte) error {
+func (s *State) restoreEitherRequests(data *cbor.RawMessage) error {
 	var old oldRequest
-	if cbor.Unmarshal(data, &old) == nil && old.ID != "" {
+	if cbor.Unmarshal(*data, &old) == nil && old.ID != "" {
 		old.remember(&s.requests)
 		return nil
 	}
 	var rec requestsRecord
-	if err := cbor.Unmarshal(data, &rec); err != nil {
+	if err := cbor.Unmarshal(*data, &rec); err != nil {
 		return err
 	}
 	return s.requests.restore(&rec)

@@ -4,6 +4,8 @@ import (
 	"iter"
 	"slices"
 	"strings"
+
+	"github.com/tidwall/btree"
 )
 
 // The kinds of events. The type of an event begins with its kind, as in failover.done.
@@ -54,6 +56,16 @@ const (
 	EventNotReady = "not_ready"
 	EventChanged  = "changed"
 )
+
+type eventTable struct {
+	events btree.Map[uint64, *Event] // by number
+}
+
+func (t *eventTable) copyFrom(s *State) { t.events = *s.events.Copy() }
+
+func (t *eventTable) sections(*State) []section {
+	return []section{sectionOf(22, &t.events, func(v *Event) { t.events.Set(v.Number, v) })}
+}
 
 // Events yields the events after a number that are still kept, the oldest first.
 func (s *State) Events(after uint64) iter.Seq[Event] {

@@ -4,6 +4,8 @@ import (
 	"iter"
 	"slices"
 	"strings"
+
+	"github.com/tidwall/btree"
 )
 
 // Mode says whether a failover assumes that the active site is lost.
@@ -133,6 +135,24 @@ func (f *Failover) Frozen() (Failover, bool) {
 
 // maxFailovers is how many failovers the history keeps.
 const maxFailovers = 1000
+
+type failoverTable struct {
+	failovers     btree.Map[string, *Failover]
+	failoverOrder btree.Map[uint64, string] // request index -> id, oldest first
+}
+
+func (t *failoverTable) copyFrom(s *State) {
+	t.failovers = *s.failovers.Copy()
+	t.failoverOrder = *s.failoverOrder.Copy()
+}
+
+func (t *failoverTable) sections(s *State) []section {
+	sec := sectionOf(4, &t.failovers, s.restoreFailover)
+	if s.format == 1 {
+		sec.read = readChecked(s.restoreEitherFailover)
+	}
+	return []section{sec}
+}
 
 // Failover returns the failover with the given id.
 func (s *State) Failover(id string) (Failover, bool) { return deref(s.failovers.Get(id)) }

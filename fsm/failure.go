@@ -4,6 +4,8 @@ import (
 	"iter"
 	"slices"
 	"strings"
+
+	"github.com/tidwall/btree"
 )
 
 // Failure is the last operation on a volume or snapshot that failed. The state keeps it
@@ -22,6 +24,20 @@ type Failure struct {
 // failureBits is the number of bits in the number of a failure below its log index. They
 // number the failures of one entry.
 const failureBits = 62 - maxIndexBits
+
+type failureTable struct {
+	failures   btree.Map[uint64, *Failure]
+	failuresOf btree.Map[string, uint64] // volume id/snapshot id -> number of its failure; without a snapshot it is the volume's
+}
+
+func (t *failureTable) copyFrom(s *State) {
+	t.failures = *s.failures.Copy()
+	t.failuresOf = *s.failuresOf.Copy()
+}
+
+func (t *failureTable) sections(s *State) []section {
+	return []section{sectionOf(24, &t.failures, s.putFailure)}
+}
 
 // noteEnd notes why an operation failed, or that it succeeded if why is nil. The caller
 // makes sure that the volume or snapshot exists.

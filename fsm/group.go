@@ -3,6 +3,8 @@ package fsm
 import (
 	"iter"
 	"slices"
+
+	"github.com/tidwall/btree"
 )
 
 // GroupStatus is Cinder's status of a group.
@@ -53,6 +55,22 @@ type Group struct {
 // maxGroupVolumes is how many volumes a group may have. One command deletes all of them,
 // and the request for a failover checks each one.
 const maxGroupVolumes = 1000
+
+type groupTable struct {
+	groups         btree.Map[string, *Group]
+	groupOrder     btree.Map[uint64, string]
+	volumesOfGroup btree.Map[string, struct{}] // group id/volume id
+}
+
+func (t *groupTable) copyFrom(s *State) {
+	t.groups = *s.groups.Copy()
+	t.groupOrder = *s.groupOrder.Copy()
+	t.volumesOfGroup = *s.volumesOfGroup.Copy()
+}
+
+func (t *groupTable) sections(s *State) []section {
+	return []section{sectionOf(16, &t.groups, s.addGroup)}
+}
 
 // Group returns the group with the given id, as its cluster and the last failover leave
 // it.

@@ -4,6 +4,8 @@ import (
 	"iter"
 	"slices"
 	"strings"
+
+	"github.com/tidwall/btree"
 )
 
 // GroupType is a kind of group that users choose from. If its group specs ask for
@@ -26,6 +28,16 @@ func (t *GroupType) Replicated() bool {
 		return (kv.Key == "group_replication_enabled" || kv.Key == "consistent_group_replication_enabled") &&
 			strings.EqualFold(strings.TrimSpace(kv.Value), "<is> true")
 	})
+}
+
+type groupTypeTable struct {
+	groupTypes btree.Map[string, *GroupType]
+}
+
+func (t *groupTypeTable) copyFrom(s *State) { t.groupTypes = *s.groupTypes.Copy() }
+
+func (t *groupTypeTable) sections(*State) []section {
+	return []section{sectionOf(15, &t.groupTypes, func(v *GroupType) { t.groupTypes.Set(v.ID, v) })}
 }
 
 // GroupTypes yields all group types by id.

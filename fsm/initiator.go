@@ -1,5 +1,7 @@
 package fsm
 
+import "github.com/tidwall/btree"
+
 // Initiator is what the driver of a cluster keeps about one host that uses its volumes.
 type Initiator struct {
 	Cluster string `cbor:"1,keyasint"`
@@ -9,6 +11,16 @@ type Initiator struct {
 
 // maxInitiators bounds the initiators of a deployment, because users name them.
 const maxInitiators = 100_000
+
+type initiatorTable struct {
+	initiators btree.Map[string, *Initiator] // cluster/name
+}
+
+func (t *initiatorTable) copyFrom(s *State) { t.initiators = *s.initiators.Copy() }
+
+func (t *initiatorTable) sections(s *State) []section {
+	return []section{sectionOf(26, &t.initiators, s.putInitiator)}
+}
 
 // InitiatorData returns the sealed data that a cluster keeps about an initiator, if any.
 func (s *State) InitiatorData(cluster, name string) string {

@@ -1,6 +1,10 @@
 package fsm
 
-import "slices"
+import (
+	"slices"
+
+	"github.com/tidwall/btree"
+)
 
 // MaxLocks is how many locks one member can hold or wait for at a time.
 const MaxLocks = 64
@@ -21,6 +25,16 @@ type Lock struct {
 }
 
 func (l *Lock) key() string { return childKey(l.Cluster, indexKey(l.Index)) }
+
+type lockTable struct {
+	locks btree.Map[string, *Lock] // cluster/name
+}
+
+func (t *lockTable) copyFrom(s *State) { t.locks = *s.locks.Copy() }
+
+func (t *lockTable) sections(s *State) []section {
+	return []section{sectionOf(25, &t.locks, s.putLock)}
+}
 
 // Lock returns the holder of a lock, if it has one.
 func (s *State) Lock(cluster, name string) (first Lock, held bool) {

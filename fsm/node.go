@@ -3,6 +3,8 @@ package fsm
 import (
 	"iter"
 	"time"
+
+	"github.com/tidwall/btree"
 )
 
 // Node is one Lockstep process.
@@ -47,6 +49,16 @@ const MaxLeaseSpan = 3 * time.Minute
 
 // maxSite is the maximum length of [Node.Site].
 const maxSite = 255
+
+type nodeTable struct {
+	nodes btree.Map[string, *Node]
+}
+
+func (t *nodeTable) copyFrom(s *State) { t.nodes = *s.nodes.Copy() }
+
+func (t *nodeTable) sections(*State) []section {
+	return []section{sectionOf(1, &t.nodes, func(v *Node) { t.nodes.Set(v.ID, v) })}
+}
 
 // Node returns the node with the given id.
 func (s *State) Node(id string) (Node, bool) { return deref(s.nodes.Get(id)) }

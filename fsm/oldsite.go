@@ -4,6 +4,8 @@ import (
 	"iter"
 	"slices"
 	"strings"
+
+	"github.com/tidwall/btree"
 )
 
 // OldSite is a site that a failover has left, and that does not follow the active site
@@ -36,6 +38,16 @@ const (
 	// has this state.
 	OldSiteProtected OldSiteState = "protected"
 )
+
+type oldSiteTable struct {
+	oldSites btree.Map[string, *OldSite] // cluster/backend id
+}
+
+func (t *oldSiteTable) copyFrom(s *State) { t.oldSites = *s.oldSites.Copy() }
+
+func (t *oldSiteTable) sections(s *State) []section {
+	return []section{sectionOf(19, &t.oldSites, s.restoreOldSite)}
+}
 
 // OldSites yields the old sites of a cluster, by backend id. It yields none if the
 // cluster's storage closes and resynchronises its sites by itself.

@@ -1,5 +1,7 @@
 package fsm
 
+import "github.com/tidwall/btree"
+
 // OperationKind is the kind of driver call that an operation needs.
 type OperationKind uint8
 
@@ -41,6 +43,20 @@ type Operation struct {
 	GroupID string   `cbor:"14,keyasint,omitempty" json:",omitempty" since:"3"` // in place of VolumeID
 	Added   []string `cbor:"15,keyasint,omitempty" json:",omitempty" since:"3"` // volumes that join the group
 	Removed []string `cbor:"16,keyasint,omitempty" json:",omitempty" since:"3"`
+}
+
+type operationTable struct {
+	operations btree.Map[uint64, *Operation]
+	owed       btree.Map[string, uint64] // host/operation -> operation
+}
+
+func (t *operationTable) copyFrom(s *State) {
+	t.operations = *s.operations.Copy()
+	t.owed = *s.owed.Copy()
+}
+
+func (t *operationTable) sections(s *State) []section {
+	return []section{sectionOf(10, &t.operations, s.putOperation)}
 }
 
 // owe records a new operation.

@@ -31,46 +31,74 @@ type preamble struct {
 	Autopilot Autopilot `cbor:"5,keyasint,omitzero"`
 }
 
-// section is the number of a kind of record in a snapshot: append only.
-type section uint8
-
-const (
-	sectionNodes section = iota + 1
-	sectionServices
-	sectionClusters
-	sectionFailovers
-	sectionStages
-	sectionResults
-	sectionVolumeTypes
-	sectionVolumes
-	sectionSnapshots
-	sectionOperations
-	sectionRequests
-	sectionEnd
-	sectionAttachments
-	sectionQuotas
-	sectionGroupTypes
-	sectionGroups
-	sectionSites
-	sectionRefusals
-	sectionOldSites
-	sectionRecoveries
-	sectionParts
-	sectionEvents
-	sectionWebhooks
-	sectionFailures
-	sectionLocks
-	sectionInitiators
-)
-
-type sectionHead struct {
-	Section section `cbor:"1,keyasint"`
-	Count   uint64  `cbor:"2,keyasint"`
+// section is the part of a snapshot with one kind of record.
+type section struct {
+	number   uint8 // never changes and is never reused
+	count    int   // of the records that write writes
+	optional bool  // left out if it is empty, as in snapshots that are older than the section
+	write    writeRecords
+	read     readRecords
 }
 
-type stagedResult struct {
-	Cluster string       `cbor:"1,keyasint"`
-	Result  VolumeResult `cbor:"2,keyasint"`
+type (
+	writeRecords func(*cbor.Encoder) error
+	readRecords  func(dec *cbor.Decoder, count uint64) error
+)
+
+// sectionEnd is the number of the end marker. The sections with greater numbers came later.
+const sectionEnd = 12
+
+type sectionHead struct {
+	Section uint8  `cbor:"1,keyasint"`
+	Count   uint64 `cbor:"2,keyasint"`
+}
+
+// sectionOf returns the section with the records of a tree. Put adds a record that was read to
+// the tree and to its indexes.
+func sectionOf[K cmp.Ordered, V any](number uint8, m *btree.Map[K, *V], put func(*V)) section {
+	return section{
+		number: number, count: m.Len(), optional: number > sectionEnd,
+		write: writeEach(m, func(v *V) any { return v }), read: readEach(put),
+	}
+}
+
+// writeEach writes the values of a tree in the form that stored gives them.
+func writeEach[K cmp.Ordered, V any](m *btree.Map[K, V], stored func(V) any) writeRecords {
+	return func(enc *cbor.Encoder) (err error) {
+		m.Scan(func(_ K, v V) bool {
+			err = enc.Encode(stored(v))
+			return err == nil
+		})
+		return err
+	}
+}
+
+func readEach[V any](put func(*V)) readRecords {
+	return readChecked(func(v *V) error { put(v); return nil })
+}
+
+// readChecked reads records until put rejects one.
+func readChecked[V any](put func(*V) error) readRecords {
+	return func(dec *cbor.Decoder, count uint64) error {
+		for range count {
+			v := new(V)
+			if err := dec.Decode(v); err != nil {
+				return err
+			}
+			if err := put(v); err != nil {
+				return err
+			}
+		}
+		return nil
+	}
+}
+
+// allSections returns the sections of all tables, in the order of a snapshot.
+func (s *State) allSections() (all []section) {
+	for t := range s.tables {
+		all = append(all, t.sections(s)...)
+	}
+	return all
 }
 
 // WriteTo writes s as a snapshot. It streams, so it needs memory for only one record.
@@ -100,87 +128,21 @@ func (s *State) Digest() ([sha256.Size]byte, error) {
 }
 
 func (s *State) encode(enc *cbor.Encoder) error {
-	steps := [...]func() error{
-		func() error { return enc.Encode(preamble{snapshotMagic, s.format, s.index, s.origin, s.autopilot}) },
-		func() error { return encodeSection(enc, sectionNodes, &s.nodes) },
-		func() error { return encodeSection(enc, sectionServices, &s.services) },
-		func() error { return encodeSection(enc, sectionClusters, &s.clusters) },
-		func() error { return encodeSection(enc, sectionFailovers, &s.failovers) },
-		func() error { return encodeSection(enc, sectionStages, &s.staged) },
-		func() error { return s.encodeResults(enc) },
-		func() error { return encodeSection(enc, sectionVolumeTypes, &s.volumeTypes) },
-		func() error { return s.encodeVolumes(enc) },
-		func() error { return encodeSection(enc, sectionSnapshots, &s.snapshots) },
-		func() error { return encodeOptional(enc, sectionAttachments, &s.attachments) },
-		func() error { return encodeOptional(enc, sectionQuotas, &s.quotas) },
-		func() error { return encodeOptional(enc, sectionGroupTypes, &s.groupTypes) },
-		func() error { return encodeOptional(enc, sectionGroups, &s.groups) },
-		func() error { return encodeOptional(enc, sectionSites, &s.sites) },
-		func() error { return encodeOptional(enc, sectionOldSites, &s.oldSites) },
-		func() error { return encodeOptional(enc, sectionRecoveries, &s.recoveries) },
-		func() error { return encodeOptional(enc, sectionParts, &s.parts) },
-		func() error { return encodeOptional(enc, sectionEvents, &s.events) },
-		func() error { return encodeOptional(enc, sectionWebhooks, &s.webhooks) },
-		func() error { return encodeOptional(enc, sectionFailures, &s.failures) },
-		func() error { return encodeOptional(enc, sectionLocks, &s.locks) },
-		func() error { return encodeOptional(enc, sectionInitiators, &s.initiators) },
-		func() error { return encodeSection(enc, sectionOperations, &s.operations) },
-		func() error { return s.requests.encode(enc) },
-		func() error { return enc.Encode(sectionHead{Section: sectionEnd}) },
+	if err := enc.Encode(preamble{snapshotMagic, s.format, s.index, s.origin, s.autopilot}); err != nil {
+		return err
 	}
-	for _, step := range steps {
-		if err := step(); err != nil {
+	for _, sec := range s.allSections() {
+		if sec.optional && sec.count == 0 {
+			continue
+		}
+		if err := enc.Encode(sectionHead{sec.number, uint64(sec.count)}); err != nil {
+			return err
+		}
+		if err := sec.write(enc); err != nil {
 			return err
 		}
 	}
-	return nil
-}
-
-// encodeOptional writes a section unless it is empty. Snapshots that are older than the
-// section lack it too.
-func encodeOptional[K cmp.Ordered, V any](enc *cbor.Encoder, kind section, m *btree.Map[K, V]) error {
-	if m.Len() == 0 {
-		return nil
-	}
-	return encodeSection(enc, kind, m)
-}
-
-func encodeSection[K cmp.Ordered, V any](enc *cbor.Encoder, kind section, m *btree.Map[K, V]) error {
-	err := enc.Encode(sectionHead{kind, uint64(m.Len())})
-	m.Scan(func(_ K, v V) bool {
-		if err == nil {
-			err = enc.Encode(v)
-		}
-		return err == nil
-	})
-	return err
-}
-
-func (s *State) encodeVolumes(enc *cbor.Encoder) error {
-	err := enc.Encode(sectionHead{sectionVolumes, uint64(s.volumes.Len())})
-	s.volumes.Scan(func(_ string, r *record) bool {
-		if err == nil {
-			err = enc.Encode(new(r.unpack()))
-		}
-		return err == nil
-	})
-	return err
-}
-
-func (s *State) encodeResults(enc *cbor.Encoder) error {
-	var count uint64
-	s.staged.Scan(func(_ string, st *stage) bool { count += uint64(st.results.Len()); return true })
-	err := enc.Encode(sectionHead{sectionResults, count})
-	s.staged.Scan(func(cluster string, st *stage) bool {
-		st.results.Scan(func(_ string, r VolumeResult) bool {
-			if err == nil {
-				err = enc.Encode(stagedResult{cluster, r})
-			}
-			return err == nil
-		})
-		return err == nil
-	})
-	return err
+	return enc.Encode(sectionHead{Section: sectionEnd})
 }
 
 // ReadState reads a snapshot that [State.WriteTo] wrote. It returns an error if the
@@ -200,6 +162,7 @@ func ReadState(r io.Reader) (*State, error) {
 	}
 	s := NewState()
 	s.index, s.origin, s.format, s.autopilot = pre.Index, pre.Origin, pre.Format, pre.Autopilot
+	sections := s.allSections()
 	for {
 		var head sectionHead
 		if err := dec.Decode(&head); err != nil {
@@ -211,7 +174,7 @@ func ReadState(r io.Reader) (*State, error) {
 			}
 			return s, nil
 		}
-		if err := s.decodeEitherSection(dec, head); err != nil {
+		if err := readSection(dec, head, sections); err != nil {
 			return nil, fmt.Errorf("read section %d of the snapshot: %w", head.Section, noEOF(err))
 		}
 	}
@@ -244,89 +207,13 @@ func (s *State) whole() error {
 	return nil
 }
 
-func (s *State) decodeSection(dec *cbor.Decoder, head sectionHead) error {
-	switch head.Section {
-	case sectionNodes:
-		return decodeSection(dec, head, func(v *Node) { s.nodes.Set(v.ID, v) })
-	case sectionServices:
-		return decodeSection(dec, head, s.restoreService)
-	case sectionClusters:
-		return decodeSection(dec, head, func(v *Cluster) { s.clusters.Set(v.Name, v) })
-	case sectionFailovers:
-		return decodeSection(dec, head, s.restoreFailover)
-	case sectionStages, sectionResults:
-		return s.decodeStages(dec, head)
-	case sectionVolumeTypes:
-		return decodeSection(dec, head, func(v *VolumeType) { s.volumeTypes.Set(v.ID, v) })
-	case sectionVolumes:
-		return s.decodeVolumes(dec, head)
-	case sectionSnapshots:
-		return decodeSection(dec, head, s.restoreSnapshot)
-	case sectionOperations:
-		return decodeSection(dec, head, s.putOperation)
-	case sectionRequests:
-		return s.requests.decode(dec, head)
-	case sectionRefusals:
-		return decodeSection(dec, head, s.requests.restoreRefusal)
-	case sectionAttachments:
-		return decodeSection(dec, head, s.putAttachment)
-	case sectionQuotas:
-		return decodeSection(dec, head, func(v *Quota) { s.quotas.Set(v.ProjectID, v) })
-	case sectionGroupTypes:
-		return decodeSection(dec, head, func(v *GroupType) { s.groupTypes.Set(v.ID, v) })
-	case sectionGroups:
-		return decodeSection(dec, head, s.addGroup)
-	case sectionSites:
-		return decodeSection(dec, head, s.restoreSite)
-	case sectionOldSites:
-		return decodeSection(dec, head, s.restoreOldSite)
-	case sectionRecoveries, sectionParts, sectionEvents, sectionWebhooks, sectionFailures, sectionLocks, sectionInitiators:
-		return s.decodeRare(dec, head)
-	case sectionEnd:
+func readSection(dec *cbor.Decoder, head sectionHead, known []section) error {
+	for _, sec := range known {
+		if sec.number == head.Section {
+			return sec.read(dec, head.Count)
+		}
 	}
 	return ErrInvalid
-}
-
-// decodeRare reads recoveries, the parts of a backup, events, how far each webhook has
-// got, failures, locks and initiators.
-func (s *State) decodeRare(dec *cbor.Decoder, head sectionHead) error {
-	switch head.Section { //nolint:exhaustive // decodeSection has the others
-	case sectionRecoveries:
-		return decodeSection(dec, head, func(v *Recovery) { s.recoveries.Set(v.Incarnation, v) })
-	case sectionParts:
-		return decodeSection(dec, head, func(v *backupPart) { s.parts.Set(v.Offset, v) })
-	case sectionEvents:
-		return decodeSection(dec, head, func(v *Event) { s.events.Set(v.Number, v) })
-	case sectionFailures:
-		return decodeSection(dec, head, s.putFailure)
-	case sectionLocks:
-		return decodeSection(dec, head, s.putLock)
-	case sectionInitiators:
-		return decodeSection(dec, head, s.putInitiator)
-	}
-	return decodeSection(dec, head, func(v *Webhook) { s.webhooks.Set(v.Name, v) })
-}
-
-func decodeSection[V any](dec *cbor.Decoder, head sectionHead, put func(*V)) error {
-	for range head.Count {
-		v := new(V)
-		if err := dec.Decode(v); err != nil {
-			return err
-		}
-		put(v)
-	}
-	return nil
-}
-
-func (s *State) decodeStages(dec *cbor.Decoder, head sectionHead) error {
-	if head.Section == sectionStages {
-		return decodeSection(dec, head, func(v *stage) { s.staged.Set(v.Cluster, v) })
-	}
-	return decodeSection(dec, head, func(v *stagedResult) {
-		if st, ok := s.staged.Get(v.Cluster); ok {
-			st.results.Set(v.Result.VolumeID, v.Result)
-		}
-	})
 }
 
 // noEOF replaces io.EOF, so that a truncated snapshot does not look like a complete one.

@@ -3,6 +3,8 @@ package fsm
 import (
 	"iter"
 	"strings"
+
+	"github.com/tidwall/btree"
 )
 
 // Quota holds the limits that were set for one project.
@@ -40,6 +42,20 @@ const (
 	ResourceBackups         = "backups"
 	ResourceBackupGigabytes = "backup_gigabytes"
 )
+
+type quotaTable struct {
+	quotas btree.Map[string, *Quota] // by project
+	usage  btree.Map[string, Usage]  // by project
+}
+
+func (t *quotaTable) copyFrom(s *State) {
+	t.quotas = *s.quotas.Copy()
+	t.usage = *s.usage.Copy()
+}
+
+func (t *quotaTable) sections(*State) []section {
+	return []section{sectionOf(14, &t.quotas, func(v *Quota) { t.quotas.Set(v.ProjectID, v) })}
+}
 
 // Quotas yields the limits of every project that has its own, sorted by project.
 func (s *State) Quotas() iter.Seq[Quota] { return values(&s.quotas) }

@@ -3,6 +3,8 @@ package fsm
 import (
 	"math"
 	"slices"
+
+	"github.com/tidwall/btree"
 )
 
 // Recovery records that an operator continued the deployment from one copy of its state,
@@ -21,6 +23,16 @@ type Recovery struct {
 	// node behind, so Lineage is still what [State.Lineage] was before it.
 	Committed bool   `cbor:"8,keyasint,omitempty"`
 	Lineage   uint64 `cbor:"9,keyasint,omitempty"`
+}
+
+type recoveryTable struct {
+	recoveries btree.Map[uint64, *Recovery] // by incarnation
+}
+
+func (t *recoveryTable) copyFrom(s *State) { t.recoveries = *s.recoveries.Copy() }
+
+func (t *recoveryTable) sections(*State) []section {
+	return []section{sectionOf(20, &t.recoveries, func(v *Recovery) { t.recoveries.Set(v.Incarnation, v) })}
 }
 
 // maxRecoveries is how many recoveries the state remembers.

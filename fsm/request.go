@@ -94,15 +94,15 @@ func hashed(request string) (id uint64, asked answer) {
 
 func newRequests() requests { return requests{most: maxRequests, ofGeneration: maxGeneration} }
 
-func (r *requests) clone() requests {
-	c := requests{
-		most: r.most, ofGeneration: r.ofGeneration, clock: r.clock, age: r.age,
-		refusals: *r.refusals.Copy(), refusalOrder: *r.refusalOrder.Copy(),
+func (r *requests) copyFrom(s *State) {
+	from := &s.requests
+	*r = requests{
+		most: from.most, ofGeneration: from.ofGeneration, clock: from.clock, age: from.age,
+		refusals: *from.refusals.Copy(), refusalOrder: *from.refusalOrder.Copy(),
 	}
-	for _, g := range r.generations {
-		c.generations = append(c.generations, &generation{began: g.began, ended: g.ended, ids: *g.ids.Copy()})
+	for _, g := range from.generations {
+		r.generations = append(r.generations, &generation{began: g.began, ended: g.ended, ids: *g.ids.Copy()})
 	}
-	return c
 }
 
 // repeated reports whether a request was applied before, and returns its refusal.
@@ -209,29 +209,25 @@ type requestsRecord struct {
 	IDs   []byte `cbor:"6,keyasint"`
 }
 
-// encode writes both sections of r.
-func (r *requests) encode(enc *cbor.Encoder) error {
-	var records uint64
+func (r *requests) sections(s *State) []section {
+	ids := section{number: 11, write: r.writeIDs, read: readChecked(r.restore)}
+	if s.format == 1 {
+		ids.read = readChecked(s.restoreEitherRequests)
+	}
 	for _, g := range r.generations {
-		records += uint64((g.ids.Len() + idsInARecord - 1) / idsInARecord) //nolint:gosec // not negative
+		ids.count += (g.ids.Len() + idsInARecord - 1) / idsInARecord
 	}
-	if err := enc.Encode(sectionHead{sectionRequests, records}); err != nil {
-		return err
-	}
+	oldestFirst := writeEach(&r.refusalOrder, func(id uint64) any { v, _ := r.refusals.Get(id); return v })
+	return []section{ids, {number: 18, count: r.refusalOrder.Len(), write: oldestFirst, read: readEach(r.restoreRefusal)}}
+}
+
+func (r *requests) writeIDs(enc *cbor.Encoder) error {
 	for _, g := range r.generations {
 		if err := r.encodeGeneration(enc, g); err != nil {
 			return err
 		}
 	}
-	err := enc.Encode(sectionHead{sectionRefusals, uint64(r.refusalOrder.Len())}) //nolint:gosec // not negative
-	r.refusalOrder.Scan(func(_, id uint64) bool {
-		v, _ := r.refusals.Get(id)
-		if err == nil {
-			err = enc.Encode(v)
-		}
-		return err == nil
-	})
-	return err
+	return nil
 }
 
 func (r *requests) encodeGeneration(enc *cbor.Encoder, g *generation) (err error) {
@@ -247,20 +243,6 @@ func (r *requests) encodeGeneration(enc *cbor.Encoder, g *generation) (err error
 		return err == nil
 	})
 	return err
-}
-
-// decode reads the section of the ids.
-func (r *requests) decode(dec *cbor.Decoder, head sectionHead) error {
-	for range head.Count {
-		var rec requestsRecord
-		if err := dec.Decode(&rec); err != nil {
-			return err
-		}
-		if err := r.restore(&rec); err != nil {
-			return err
-		}
-	}
-	return nil
 }
 
 func (r *requests) restore(rec *requestsRecord) error {

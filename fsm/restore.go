@@ -58,6 +58,16 @@ func (c BackupPart) apply(s *State, m Meta) error {
 	return nil
 }
 
+type partTable struct {
+	parts btree.Map[uint64, *backupPart] // of a backup that is being restored, by offset
+}
+
+func (t *partTable) copyFrom(s *State) { t.parts = *s.parts.Copy() }
+
+func (t *partTable) sections(*State) []section {
+	return []section{sectionOf(21, &t.parts, func(v *backupPart) { t.parts.Set(v.Offset, v) })}
+}
+
 // partsEnd returns how many bytes of a restore's backup are there.
 func (s *State) partsEnd(restore string) uint64 {
 	if _, last, ok := s.parts.Max(); ok && last.Restore == restore {
@@ -270,15 +280,11 @@ func (s *State) restoreServices(from *State, m Meta) {
 // restoreRecords takes over all records of users.
 func (s *State) restoreRecords(from *State) {
 	s.staged = btree.Map[string, *stage]{} // the results of failovers that the volumes of the backup know, or never had
-	s.volumeTypes = from.volumeTypes
-	s.volumes, s.volumeOrder, s.volumesIn = from.volumes, from.volumeOrder, from.volumesIn
-	s.byCluster, s.boundVolumes, s.missed, s.adopting = from.byCluster, from.boundVolumes, from.missed, from.adopting
-	s.snapshots, s.snapshotOrder, s.snapshotsOf = from.snapshots, from.snapshotOrder, from.snapshotsOf
-	s.groupTypes, s.groups, s.groupOrder, s.volumesOfGroup = from.groupTypes, from.groups, from.groupOrder, from.volumesOfGroup
-	s.attachments, s.attachmentOrder, s.attachmentsOf = from.attachments, from.attachmentOrder, from.attachmentsOf
-	s.quotas, s.usage = from.quotas, from.usage
-	s.operations, s.owed = from.operations, from.owed
-	s.failures, s.failuresOf = from.failures, from.failuresOf
+	for t, does := range s.tables {
+		if does == fromBackup {
+			t.copyFrom(from)
+		}
+	}
 }
 
 // keepAttachments keeps the attachments that servers have now. A server may write to its

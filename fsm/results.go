@@ -3,6 +3,7 @@ package fsm
 import (
 	"slices"
 
+	"github.com/fxamacker/cbor/v2"
 	"github.com/tidwall/btree"
 )
 
@@ -69,13 +70,40 @@ func (st *stage) clone() *stage {
 	return next
 }
 
-func cloneStages(from *btree.Map[string, *stage]) btree.Map[string, *stage] {
-	var to btree.Map[string, *stage]
-	from.Scan(func(key string, st *stage) bool {
-		to.Set(key, st.clone())
-		return true
+type stageTable struct {
+	staged btree.Map[string, *stage] // by cluster
+}
+
+// copyFrom copies each stage, because results are added to it in place.
+func (t *stageTable) copyFrom(s *State) {
+	*t = stageTable{}
+	s.staged.Scan(func(cluster string, st *stage) bool { t.staged.Set(cluster, st.clone()); return true })
+}
+
+func (t *stageTable) sections(*State) []section {
+	results := section{number: 6, write: t.writeResults, read: readEach(t.restoreResult)}
+	t.staged.Scan(func(_ string, st *stage) bool { results.count += st.results.Len(); return true })
+	return []section{sectionOf(5, &t.staged, func(v *stage) { t.staged.Set(v.Cluster, v) }), results}
+}
+
+// stagedResult is a result in a snapshot.
+type stagedResult struct {
+	Cluster string       `cbor:"1,keyasint"`
+	Result  VolumeResult `cbor:"2,keyasint"`
+}
+
+func (t *stageTable) writeResults(enc *cbor.Encoder) (err error) {
+	t.staged.Scan(func(cluster string, st *stage) bool {
+		err = writeEach(&st.results, func(r VolumeResult) any { return stagedResult{cluster, r} })(enc)
+		return err == nil
 	})
-	return to
+	return err
+}
+
+func (t *stageTable) restoreResult(v *stagedResult) {
+	if st, ok := t.staged.Get(v.Cluster); ok {
+		st.results.Set(v.Result.VolumeID, v.Result)
+	}
 }
 
 // dropStaged drops the staged results of a cluster unless their switch is committed.

@@ -4,6 +4,8 @@ import (
 	"iter"
 	"slices"
 	"strings"
+
+	"github.com/tidwall/btree"
 )
 
 // Binary is the binary name that every service has in Cinder's API.
@@ -58,6 +60,20 @@ func clusterNameOf(cluster, host string) string {
 		return host
 	}
 	return cluster
+}
+
+type serviceTable struct {
+	services btree.Map[string, *Service] // by host
+	members  btree.Map[string, string]   // cluster/host -> host
+}
+
+func (t *serviceTable) copyFrom(s *State) {
+	t.services = *s.services.Copy()
+	t.members = *s.members.Copy()
+}
+
+func (t *serviceTable) sections(s *State) []section {
+	return []section{sectionOf(2, &t.services, s.restoreService)}
 }
 
 // Service returns the service of a host.

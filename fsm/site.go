@@ -6,6 +6,8 @@ import (
 	"slices"
 	"strings"
 	"unicode"
+
+	"github.com/tidwall/btree"
 )
 
 // Site is a site of a cluster as its members found it. It holds the identity of the
@@ -53,6 +55,20 @@ const (
 	// zero.
 	maxEpochLead = 1 << 20
 )
+
+type siteTable struct {
+	sites      btree.Map[string, *Site]  // cluster/backend id
+	identities btree.Map[string, string] // identity of a storage -> key in sites
+}
+
+func (t *siteTable) copyFrom(s *State) {
+	t.sites = *s.sites.Copy()
+	t.identities = *s.identities.Copy()
+}
+
+func (t *siteTable) sections(s *State) []section {
+	return []section{sectionOf(17, &t.sites, s.restoreSite)}
+}
 
 // Sites yields the sites of a cluster that are bound to a storage, by backend id.
 func (s *State) Sites(cluster string) iter.Seq[Site] {

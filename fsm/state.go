@@ -17,105 +17,99 @@ type State struct {
 
 	autopilot Autopilot // set by operators
 
-	nodes         btree.Map[string, *Node]
-	services      btree.Map[string, *Service] // by host
-	members       btree.Map[string, string]   // cluster/host -> host
-	clusters      btree.Map[string, *Cluster] // by name; a service outside clusters has a cluster of its own
-	sites         btree.Map[string, *Site]    // cluster/backend id
-	identities    btree.Map[string, string]   // identity of a storage -> key in sites
-	oldSites      btree.Map[string, *OldSite] // cluster/backend id
-	failovers     btree.Map[string, *Failover]
-	failoverOrder btree.Map[uint64, string] // request index -> id, oldest first
-	staged        btree.Map[string, *stage] // by cluster
+	nodeTable
+	serviceTable
+	clusterTable
+	failoverTable
+	stageTable
+	volumeTypeTable
+	volumeTable
+	snapshotTable
+	attachmentTable
+	quotaTable
+	groupTypeTable
+	groupTable
+	siteTable
+	oldSiteTable
+	recoveryTable
+	partTable
+	eventTable
+	webhookTable
+	failureTable
+	lockTable
+	initiatorTable
+	operationTable
+	requests requests
+}
 
-	volumeTypes     btree.Map[string, *VolumeType] // by id
-	volumes         btree.Map[string, *record]
-	volumeOrder     btree.Map[uint64, string]   // request index -> id, oldest first
-	byCluster       *btree.BTreeG[*record]      // the volumes again, by cluster and id
-	volumesIn       btree.Map[string, uint64]   // cluster -> number of volumes
-	boundVolumes    btree.Map[string, struct{}] // cluster/backend id/volume id of each volume that only one site stores
-	missed          btree.Map[string, string]   // cluster/volume id -> site, for each replicated volume that has missed a failover
-	adopting        btree.Map[string, string]   // volume id/adopter's id -> adopter's id; the adopter is the volume that takes over its file
-	snapshots       btree.Map[string, *Snapshot]
-	snapshotOrder   btree.Map[uint64, string]
-	snapshotsOf     btree.Map[string, struct{}] // volume id/snapshot id
-	groupTypes      btree.Map[string, *GroupType]
-	groups          btree.Map[string, *Group]
-	groupOrder      btree.Map[uint64, string]
-	volumesOfGroup  btree.Map[string, struct{}] // group id/volume id
-	attachments     btree.Map[string, *Attachment]
-	attachmentOrder btree.Map[uint64, string]
-	attachmentsOf   btree.Map[string, string] // volume id/attachment id -> attachment id
-	quotas          btree.Map[string, *Quota] // by project
-	usage           btree.Map[string, Usage]  // by project
-	operations      btree.Map[uint64, *Operation]
-	owed            btree.Map[string, uint64] // host/operation -> operation
-	failures        btree.Map[uint64, *Failure]
-	failuresOf      btree.Map[string, uint64]     // volume id/snapshot id -> number of its failure; without a snapshot it is the volume's
-	locks           btree.Map[string, *Lock]      // cluster/name
-	initiators      btree.Map[string, *Initiator] // cluster/name
-	requests        requests
-	recoveries      btree.Map[uint64, *Recovery]   // by incarnation
-	parts           btree.Map[uint64, *backupPart] // of a backup that is being restored, by offset
-	events          btree.Map[uint64, *Event]      // by number
-	webhooks        btree.Map[string, *Webhook]    // by name
+// table declares one kind of record. It is a struct with the tree of these records and the
+// indexes that follow from them.
+type table interface {
+	// copyFrom makes the table a copy of the one in s, with which it shares no mutable memory.
+	copyFrom(s *State)
+	// sections says how a snapshot holds the records. The table is a part of s.
+	sections(s *State) []section
+}
+
+// onRestore says what [RestoreBackup] does with a table.
+type onRestore uint8
+
+const (
+	stays      onRestore = iota // it describes the nodes or the storage, which are not restored
+	fromBackup                  // users have made its records
+)
+
+// tables yields every table of s. Snapshots have this order, so a change of it changes digests.
+func (s *State) tables(yield func(table, onRestore) bool) {
+	for _, t := range []struct {
+		table
+		onRestore
+	}{
+		{&s.nodeTable, stays},
+		{&s.serviceTable, stays},
+		{&s.clusterTable, stays},
+		{&s.failoverTable, stays},
+		{&s.stageTable, stays},
+		{&s.volumeTypeTable, fromBackup},
+		{&s.volumeTable, fromBackup},
+		{&s.snapshotTable, fromBackup},
+		{&s.attachmentTable, fromBackup},
+		{&s.quotaTable, fromBackup},
+		{&s.groupTypeTable, fromBackup},
+		{&s.groupTable, fromBackup},
+		{&s.siteTable, stays},
+		{&s.oldSiteTable, stays},
+		{&s.recoveryTable, stays},
+		{&s.partTable, stays},
+		{&s.eventTable, stays},
+		{&s.webhookTable, stays},
+		{&s.failureTable, fromBackup},
+		{&s.lockTable, stays},
+		{&s.initiatorTable, stays},
+		{&s.operationTable, fromBackup},
+		{&s.requests, stays},
+	} {
+		if !yield(t.table, t.onRestore) {
+			return
+		}
+	}
 }
 
 // NewState returns the empty state that a deployment starts with.
 func NewState() *State {
-	return &State{format: 1, requests: newRequests(), byCluster: btree.NewBTreeGOptions((*record).before, btree.Options{NoLocks: true})}
+	s := &State{format: 1, requests: newRequests()}
+	s.byCluster = btree.NewBTreeGOptions((*record).before, btree.Options{NoLocks: true})
+	return s
 }
 
 // Clone returns a copy that shares no mutable memory with s. It takes microseconds. Like
 // a change, it must not run concurrently with any other use of s.
 func (s *State) Clone() *State {
-	return &State{
-		index:           s.index,
-		origin:          s.origin,
-		format:          s.format,
-		autopilot:       s.autopilot,
-		nodes:           *s.nodes.Copy(),
-		services:        *s.services.Copy(),
-		members:         *s.members.Copy(),
-		clusters:        *s.clusters.Copy(),
-		sites:           *s.sites.Copy(),
-		identities:      *s.identities.Copy(),
-		oldSites:        *s.oldSites.Copy(),
-		failovers:       *s.failovers.Copy(),
-		failoverOrder:   *s.failoverOrder.Copy(),
-		staged:          cloneStages(&s.staged),
-		volumeTypes:     *s.volumeTypes.Copy(),
-		volumes:         *s.volumes.Copy(),
-		volumeOrder:     *s.volumeOrder.Copy(),
-		byCluster:       s.byCluster.Copy(),
-		volumesIn:       *s.volumesIn.Copy(),
-		boundVolumes:    *s.boundVolumes.Copy(),
-		missed:          *s.missed.Copy(),
-		adopting:        *s.adopting.Copy(),
-		snapshots:       *s.snapshots.Copy(),
-		snapshotOrder:   *s.snapshotOrder.Copy(),
-		snapshotsOf:     *s.snapshotsOf.Copy(),
-		groupTypes:      *s.groupTypes.Copy(),
-		groups:          *s.groups.Copy(),
-		groupOrder:      *s.groupOrder.Copy(),
-		volumesOfGroup:  *s.volumesOfGroup.Copy(),
-		attachments:     *s.attachments.Copy(),
-		attachmentOrder: *s.attachmentOrder.Copy(),
-		attachmentsOf:   *s.attachmentsOf.Copy(),
-		quotas:          *s.quotas.Copy(),
-		usage:           *s.usage.Copy(),
-		operations:      *s.operations.Copy(),
-		owed:            *s.owed.Copy(),
-		failures:        *s.failures.Copy(),
-		failuresOf:      *s.failuresOf.Copy(),
-		locks:           *s.locks.Copy(),
-		initiators:      *s.initiators.Copy(),
-		requests:        s.requests.clone(),
-		recoveries:      *s.recoveries.Copy(),
-		parts:           *s.parts.Copy(),
-		events:          *s.events.Copy(),
-		webhooks:        *s.webhooks.Copy(),
+	c := &State{index: s.index, origin: s.origin, format: s.format, autopilot: s.autopilot}
+	for t := range c.tables {
+		t.copyFrom(s)
 	}
+	return c
 }
 
 // Index returns the log index of the last command applied.

@@ -4,6 +4,8 @@ import (
 	"cmp"
 	"iter"
 	"slices"
+
+	"github.com/tidwall/btree"
 )
 
 // Snapshot is a snapshot of a volume. While a failover has put the volume out of reach,
@@ -34,6 +36,22 @@ type Snapshot struct {
 
 // busy reports whether a member owes an operation on the snapshot.
 func (sn *Snapshot) busy() bool { return sn.Status.busy() && !sn.Nominal }
+
+type snapshotTable struct {
+	snapshots     btree.Map[string, *Snapshot]
+	snapshotOrder btree.Map[uint64, string]
+	snapshotsOf   btree.Map[string, struct{}] // volume id/snapshot id
+}
+
+func (t *snapshotTable) copyFrom(s *State) {
+	t.snapshots = *s.snapshots.Copy()
+	t.snapshotOrder = *s.snapshotOrder.Copy()
+	t.snapshotsOf = *s.snapshotsOf.Copy()
+}
+
+func (t *snapshotTable) sections(s *State) []section {
+	return []section{sectionOf(9, &t.snapshots, s.restoreSnapshot)}
+}
 
 // Snapshot returns a snapshot as the last committed switch of its volume's cluster leaves
 // it.

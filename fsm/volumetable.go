@@ -5,12 +5,38 @@ import (
 	"slices"
 
 	"github.com/fxamacker/cbor/v2"
+	"github.com/tidwall/btree"
 )
+
+type volumeTable struct {
+	volumes      btree.Map[string, *record]
+	volumeOrder  btree.Map[uint64, string]   // request index -> id, oldest first
+	byCluster    *btree.BTreeG[*record]      // the volumes again, by cluster and id
+	volumesIn    btree.Map[string, uint64]   // cluster -> number of volumes
+	boundVolumes btree.Map[string, struct{}] // cluster/backend id/volume id of each volume that only one site stores
+	missed       btree.Map[string, string]   // cluster/volume id -> site, for each replicated volume that has missed a failover
+	adopting     btree.Map[string, string]   // volume id/adopter's id -> adopter's id; the adopter is the volume that takes over its file
+}
+
+func (t *volumeTable) copyFrom(s *State) {
+	t.volumes = *s.volumes.Copy()
+	t.volumeOrder = *s.volumeOrder.Copy()
+	t.byCluster = s.byCluster.Copy()
+	t.volumesIn = *s.volumesIn.Copy()
+	t.boundVolumes = *s.boundVolumes.Copy()
+	t.missed = *s.missed.Copy()
+	t.adopting = *s.adopting.Copy()
+}
+
+func (t *volumeTable) sections(s *State) []section {
+	write := writeEach(&t.volumes, func(r *record) any { return new(r.unpack()) })
+	return []section{{number: 8, count: t.volumes.Len(), write: write, read: s.decodeVolumes}}
+}
 
 // decodeVolumes reads the volumes, which come in the order of their ids. It fills the other
 // trees at the end and in order, because a million insertions at random places take five times
 // as long.
-func (s *State) decodeVolumes(dec *cbor.Decoder, head sectionHead) error {
+func (s *State) decodeVolumes(dec *cbor.Decoder, count uint64) error {
 	type aged struct {
 		index uint64
 		id    string
@@ -28,7 +54,7 @@ func (s *State) decodeVolumes(dec *cbor.Decoder, head sectionHead) error {
 		return kept
 	}
 	var v Volume
-	for range head.Count {
+	for range count {
 		v = Volume{}
 		if err := dec.Decode(&v); err != nil {
 			return err

@@ -4,6 +4,8 @@ import (
 	"iter"
 	"slices"
 	"strings"
+
+	"github.com/tidwall/btree"
 )
 
 // VolumeType is a kind of volume that users choose from. One whose extra spec
@@ -28,6 +30,16 @@ func (t *VolumeType) Multiattach() bool { return t.is("multiattach") }
 func (t *VolumeType) is(key string) bool {
 	at, ok := findPair(t.ExtraSpecs, key)
 	return ok && strings.EqualFold(strings.TrimSpace(t.ExtraSpecs[at].Value), "<is> true")
+}
+
+type volumeTypeTable struct {
+	volumeTypes btree.Map[string, *VolumeType] // by id
+}
+
+func (t *volumeTypeTable) copyFrom(s *State) { t.volumeTypes = *s.volumeTypes.Copy() }
+
+func (t *volumeTypeTable) sections(*State) []section {
+	return []section{sectionOf(7, &t.volumeTypes, func(v *VolumeType) { t.volumeTypes.Set(v.ID, v) })}
 }
 
 // VolumeTypes yields all volume types by id.

@@ -1,6 +1,10 @@
 package fsm
 
-import "math"
+import (
+	"math"
+
+	"github.com/tidwall/btree"
+)
 
 // Webhook records how far a webhook has got.
 type Webhook struct {
@@ -11,6 +15,16 @@ type Webhook struct {
 // maxWebhooks bounds the webhooks that the state remembers. It is more than a node may
 // have, because the state is not told when one is removed from the configuration.
 const maxWebhooks = 64
+
+type webhookTable struct {
+	webhooks btree.Map[string, *Webhook] // by name
+}
+
+func (t *webhookTable) copyFrom(s *State) { t.webhooks = *s.webhooks.Copy() }
+
+func (t *webhookTable) sections(*State) []section {
+	return []section{sectionOf(23, &t.webhooks, func(v *Webhook) { t.webhooks.Set(v.Name, v) })}
+}
 
 // Delivered returns the number of the last event that a webhook needs no more. Known is
 // false for a webhook that has got nothing yet.

@@ -1,0 +1,80 @@
+package fsm
+
+import (
+	"reflect"
+	"slices"
+	"strings"
+	"testing"
+)
+
+// A record that State.tables lacks would vanish with the next clone or snapshot.
+func TestEveryRecordIsListed(t *testing.T) {
+	t.Parallel()
+	listed := map[reflect.Type]int{}
+	for table := range NewState().tables {
+		listed[reflect.TypeOf(table).Elem()]++
+	}
+	inPreamble := []string{"index", "origin", "format", "autopilot"}
+	for field := range reflect.TypeFor[State]().Fields() {
+		if n := listed[field.Type]; n != 1 && !slices.Contains(inPreamble, field.Name) {
+			t.Errorf("State.tables lists %s %d times, want once", field.Name, n)
+		}
+	}
+}
+
+func TestEverySectionHasItsOwnNumber(t *testing.T) {
+	t.Parallel()
+	numbers := []uint8{sectionEnd}
+	for _, sec := range NewState().allSections() {
+		numbers = append(numbers, sec.number)
+	}
+	for i, n := range numbers {
+		if n == 0 || slices.Contains(numbers[:i], n) {
+			t.Errorf("a new section cannot have number %d: take %d", n, slices.Max(numbers)+1)
+		}
+	}
+}
+
+func TestCloneCopiesEveryTree(t *testing.T) {
+	t.Parallel()
+	trees := treesIn(reflect.TypeFor[State]())
+	if len(trees) < 40 {
+		t.Errorf("found only %d trees", len(trees))
+	}
+	for _, tree := range trees {
+		method := func(s *State, name string) reflect.Value {
+			field := reflect.ValueOf(s).Elem().FieldByIndex(tree.Index)
+			field = reflect.Indirect(field)
+			return reflect.NewAt(field.Type(), field.Addr().UnsafePointer()).MethodByName(name)
+		}
+		s := NewState()
+		var entry []reflect.Value // its key comes first
+		for in := range method(s, "Set").Type().Ins() {
+			v := reflect.Zero(in)
+			if in.Kind() == reflect.Pointer {
+				v = reflect.New(in.Elem())
+			}
+			entry = append(entry, v)
+		}
+		method(s, "Set").Call(entry)
+		if had := method(s.Clone(), "Delete").Call(entry[:1])[1]; !had.Bool() {
+			t.Errorf("a clone lacks %s: add it to copyFrom", tree.Name)
+		}
+		if has := method(s, "Get").Call(entry[:1])[1]; !has.Bool() {
+			t.Errorf("a clone shares %s with its state: call Copy in copyFrom", tree.Name)
+		}
+	}
+}
+
+// treesIn returns the trees in a struct and in the structs that it contains.
+func treesIn(t reflect.Type, at ...int) (trees []reflect.StructField) {
+	for field := range t.Fields() {
+		field.Index = slices.Concat(at, field.Index)
+		if strings.Contains(field.Type.String(), "btree.") {
+			trees = append(trees, field)
+		} else if field.Type.Kind() == reflect.Struct {
+			trees = append(trees, treesIn(field.Type, field.Index...)...)
+		}
+	}
+	return trees
+}
