@@ -3,9 +3,9 @@ package fsm
 // Aside describes what a driver has set aside at a site: data that only this site had, when
 // replication was about to overwrite them. They stay until an operator discards them.
 type Aside struct {
-	Copies uint64 `cbor:"1,keyasint,omitempty"` // of volumes and snapshots
-	Mark   string `cbor:"2,keyasint,omitempty"` // changes whenever the copies do
-	Note   string `cbor:"3,keyasint,omitempty"` // where they are, for people
+	Copies uint64 `cbor:"1,keyasint,omitempty"`              // of volumes and snapshots
+	Mark   string `cbor:"2,keyasint,omitempty"`              // changes whenever the copies do
+	Note   string `cbor:"3,keyasint,omitempty" chars:"4096"` // where they are, for people
 }
 
 // DiscardAside requests the deletion of what a site has set aside. Mark is the one that the

@@ -34,7 +34,7 @@ type Attachment struct {
 	CreatedAt  Time         `cbor:"11,keyasint,omitempty"`
 	UpdatedAt  Time         `cbor:"12,keyasint,omitempty"`
 	Index      uint64       `cbor:"13,keyasint,omitempty"`                   // log index of its creation
-	Connector  string       `cbor:"14,keyasint,omitempty"`                   // what the server says about itself, as JSON; only if the storage needs it
+	Connector  string       `cbor:"14,keyasint,omitempty" bytes:"16384"`     // what the server says about itself, as JSON; only if the storage needs it
 	Site       string       `cbor:"15,keyasint,omitempty"`                   // where the server's connection leads
 	SiteEpoch  uint64       `cbor:"16,keyasint,omitempty"`                   // epoch that had led to Site when the server connected
 	Export     Export       `cbor:"17,keyasint,omitzero" json:"-" since:"3"` // only if the driver cannot tell it again without a change
@@ -293,7 +293,7 @@ type UpdateAttachment struct {
 	HostName   string `cbor:"3,keyasint,omitempty"`
 	Mountpoint string `cbor:"4,keyasint,omitempty"`
 	Mode       string `cbor:"5,keyasint,omitempty"`
-	Connector  string `cbor:"6,keyasint,omitempty"` // as in [Attachment]
+	Connector  string `cbor:"6,keyasint,omitempty" bytes:"16384"` // as in [Attachment]
 }
 
 func (c UpdateAttachment) apply(s *State, m Meta) error {

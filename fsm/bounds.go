@@ -3,57 +3,33 @@ package fsm
 import (
 	"fmt"
 	"reflect"
+	"strconv"
 	"strings"
 	"unicode"
 	"unicode/utf8"
 )
 
-// These bounds apply to a field of a command unless maxText or maxItems names another
-// one. They also cover a field that somebody forgot to bound.
+// Every text and every list in a command has these bounds, unless a tag of its field raises one:
+//
+//	chars:"N"  characters of a text, or of each text in a list
+//	bytes:"N"  bytes of a text, in place of its characters
+//	items:"N"  elements of a list
+//
+// A tag cannot name a constant such as [MaxConnector], so TestEveryFieldHasABound compares them.
 const (
-	defaultText  = 255 // characters of a string: Cinder's bound of names and descriptions
-	defaultItems = 128 // elements of a list
-	driverText   = 4096
+	defaultText  = 255 // Cinder's bound of names and descriptions
+	defaultItems = 128
 )
 
-// maxText returns how many characters a string field with the given name may have. The
-// result is at least defaultText.
-func maxText(field string) int {
-	switch field {
-	case "Error", "Args", "Note", "ProviderLocation", "ReplicationDriverData", "ReplicationExtendedStatus", "ProviderAuth", "ProviderData", "InitiatorData":
-		return driverText
-	case "Info":
-		return MaxSealed
-	case "Connector":
-		return MaxConnector
-	case "Reference":
-		return maxReference
-	case "API":
-		return 2 * defaultText // a scheme, a host name and a port
+// tagged returns the number that a tag gives for a key, or else the fallback.
+func tagged(tag reflect.StructTag, key string, fallback int) int {
+	if text, ok := tag.Lookup(key); ok {
+		if n, err := strconv.Atoi(text); err == nil {
+			return n
+		}
 	}
-	return defaultText
+	return fallback
 }
-
-// maxItems returns how many elements a list field with the given name may have. The
-// result is at least defaultItems.
-func maxItems(field string) int {
-	switch field {
-	case "Results", "Groups", "Volumes", "Snapshots":
-		return MaxStagedResults
-	case "Silent":
-		return maxSilent
-	case "Add", "Remove":
-		return maxGroupVolumes
-	case "Limits":
-		return maxLimits
-	case "Part":
-		return MaxBackupPart
-	}
-	return defaultItems
-}
-
-// maxSilent bounds the members that a failover lists as silent.
-const maxSilent = 1000
 
 // maxShown is how many characters of an overlong value an error repeats.
 const maxShown = 64
@@ -65,7 +41,7 @@ func Check(m Meta, cmd Command) error {
 	if err := CheckText("request", m.Request); err != nil {
 		return err
 	}
-	return checkBounds(reflect.ValueOf(cmd), "", "")
+	return checkBounds(reflect.ValueOf(cmd), "", "", "")
 }
 
 // CheckText rejects a text of more than 255 characters, with Cinder's message.
@@ -95,7 +71,7 @@ func shown(value string) string {
 
 // checkBounds checks v, the value of the given field. In names the list that holds v, and
 // is empty outside lists.
-func checkBounds(v reflect.Value, field, in string) error {
+func checkBounds(v reflect.Value, field, in string, tag reflect.StructTag) error {
 	switch k := v.Kind(); {
 	case isPlain(k):
 		return nil
@@ -103,22 +79,30 @@ func checkBounds(v reflect.Value, field, in string) error {
 		if v.Len() <= defaultText { //mutant:bounds-not-checked-when-encoded
 			return nil
 		}
-		if field == "Connector" && v.Len() > MaxConnector { // a character can take four bytes
-			return refuseField(ErrInvalid, TextTooLarge, nameOf(field, in), shown(v.String()), v.Len(), MaxConnector)
-		}
-		return checkText(nameOf(field, in), v.String(), maxText(field))
+		return checkLongText(nameOf(field, in), v.String(), tag)
 	case k == reflect.Slice:
-		return checkItems(v, field)
+		return checkItems(v, field, tag)
 	case k == reflect.Pointer:
 		if v.IsNil() {
 			return nil
 		}
-		return checkBounds(v.Elem(), field, in)
+		return checkBounds(v.Elem(), field, in, tag)
 	case k == reflect.Struct:
 		return checkFields(v, in)
 	default:
 		return refuseField(ErrInvalid, FieldUnbounded, nameOf(field, in), k)
 	}
+}
+
+func checkLongText(name, text string, tag reflect.StructTag) error {
+	most := tagged(tag, "bytes", 0)
+	if most == 0 {
+		return checkText(name, text, tagged(tag, "chars", defaultText))
+	}
+	if len(text) > most {
+		return refuseField(ErrInvalid, TextTooLarge, name, shown(text), len(text), most)
+	}
+	return nil
 }
 
 func checkFields(v reflect.Value, in string) error {
@@ -127,15 +111,16 @@ func checkFields(v reflect.Value, in string) error {
 		if isPlain(v.Field(i).Kind()) {
 			continue // skip early: the lookup of a field's name costs time
 		}
-		if err := checkBounds(v.Field(i), t.Field(i).Name, in); err != nil {
+		field := t.Field(i)
+		if err := checkBounds(v.Field(i), field.Name, in, field.Tag); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-func checkItems(v reflect.Value, field string) error {
-	if most := maxItems(field); v.Len() > most { //mutant:lists-without-bound
+func checkItems(v reflect.Value, field string, tag reflect.StructTag) error {
+	if most := tagged(tag, "items", defaultItems); v.Len() > most { //mutant:lists-without-bound
 		name := nameOf(field, "")
 		return refuseField(ErrInvalid, TooManyItems, name, v.Len(), most).allowing(fmt.Sprint("..", most))
 	}
@@ -143,7 +128,7 @@ func checkItems(v reflect.Value, field string) error {
 		return nil
 	}
 	for i := range v.Len() {
-		if err := checkBounds(v.Index(i), field, field); err != nil {
+		if err := checkBounds(v.Index(i), field, field, tag); err != nil {
 			return err
 		}
 	}

@@ -63,9 +63,9 @@ func bounds() map[string]int {
 	return map[string]int{
 		"Error": 4096, "Note": 4096, "Args[]": 4096, "ProviderLocation": 4096, "ReplicationDriverData": 4096, "ReplicationExtendedStatus": 4096,
 		"ProviderAuth": 4096, "ProviderData": 4096, "InitiatorData": 4096, "Info": fsm.MaxSealed,
-		"Reference": 1024, "API": 510, "Connector": fsm.MaxConnector,
+		"Reference": fsm.MaxReference, "API": 510, "Connector": fsm.MaxConnector,
 		"Results": fsm.MaxStagedResults, "Groups": fsm.MaxStagedResults, "Volumes": fsm.MaxStagedResults, "Snapshots": fsm.MaxStagedResults,
-		"Silent": 1000, "Add": 1000, "Remove": 1000, "Limits": 1000, "Part": fsm.MaxBackupPart,
+		"Silent": 1000, "Add": fsm.MaxGroupVolumes, "Remove": fsm.MaxGroupVolumes, "Limits": fsm.MaxLimits, "Part": fsm.MaxBackupPart,
 	}
 }
 

@@ -141,20 +141,20 @@ var commands = [...]declaration{
 	62: bounded(aUser[ReprotectSite]),
 	63: bounded(theService[SiteFailed]),
 	64: bounded(theLeader[SetVote]),
-	65: bounded(theLeader[FinalizeFormat]).inFormat2(),
-	66: grows(aUser[BackupPart]).inFormat2(),
-	67: grows(aUser[RestoreBackup]).inFormat2(),
-	68: bounded(theService[ReportTarget]).inFormat2(),
-	69: bounded(theLeader[ReportQuorum]).inFormat2(),
-	70: bounded(theLeader[AdvanceWebhook]).inFormat2(), //mutant:follower-moves-a-webhook
-	71: bounded(aUser[SetAutopilot]).inFormat2(),
-	72: bounded(theService[TakeLock]).inFormat2(),
-	73: bounded(theService[ReleaseLock]).inFormat2(),
-	74: bounded(theLeader[FreeLocks]).inFormat2(),
-	75: bounded(aUser[RecordRequest]).inFormat2(),
-	76: bounded(theService[ReportFound]).inFormat3(),
-	77: bounded(aUser[DiscardAside]).inFormat3(),
-	78: grows(theService[KeepExport]).inFormat3(),
+	65: bounded(theLeader[FinalizeFormat]).since(2),
+	66: grows(aUser[BackupPart]).since(2),
+	67: grows(aUser[RestoreBackup]).since(2),
+	68: bounded(theService[ReportTarget]).since(2),
+	69: bounded(theLeader[ReportQuorum]).since(2),
+	70: bounded(theLeader[AdvanceWebhook]).since(2), //mutant:follower-moves-a-webhook
+	71: bounded(aUser[SetAutopilot]).since(2),
+	72: bounded(theService[TakeLock]).since(2),
+	73: bounded(theService[ReleaseLock]).since(2),
+	74: bounded(theLeader[FreeLocks]).since(2),
+	75: bounded(aUser[RecordRequest]).since(2),
+	76: bounded(theService[ReportFound]).since(3),
+	77: bounded(aUser[DiscardAside]).since(3),
+	78: grows(theService[KeepExport]).since(3),
 }
 
 // declaration defines the rules for one type of command. The zero value is the strictest:
@@ -165,13 +165,13 @@ type declaration struct {
 	by      func(s *State, cmd Command, p Proposer) error // returns an error if the proposer may not propose the command
 	bounded bool
 
-	since    uint8 // the log format that added the command
+	format   uint8 // the log format that added the command
 	extended bool  // a later format has added fields to it
 }
 
 func grows[C Command](by func(*State, C, Proposer) error) declaration {
 	return declaration{
-		command: reflect.TypeFor[C](), since: 1, extended: isExtended(reflect.TypeFor[C]()),
+		command: reflect.TypeFor[C](), format: 1, extended: isExtended(reflect.TypeFor[C]()),
 		decode: func(body []byte, format uint8) (Command, error) {
 			cmd, err := decodeBody[C](body, format)
 			if format < newestFormat { //mutant:newer-field-of-an-older-entry
@@ -192,15 +192,9 @@ func bounded[C Command](by func(*State, C, Proposer) error) declaration {
 	return d
 }
 
-// inFormat2 says that log format 2 added the command.
-func (d declaration) inFormat2() declaration {
-	d.since = 2
-	return d
-}
-
-// inFormat3 says that log format 3 added the command.
-func (d declaration) inFormat3() declaration {
-	d.since = 3
+// since says which log format added the command.
+func (d declaration) since(format uint8) declaration {
+	d.format = format
 	return d
 }
 

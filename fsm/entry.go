@@ -64,7 +64,7 @@ func decode(entry []byte, reads uint8) (Meta, Command, error) {
 	if format > reads {
 		return Meta{}, nil, &FormatError{Found: format, Reads: reads}
 	}
-	if d.decode == nil || d.since > format {
+	if d.decode == nil || d.format > format {
 		return Meta{}, nil, fmt.Errorf("entry of format %d, kind %d: %w", format, entry[1], ErrInvalid)
 	}
 	var head header

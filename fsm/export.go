@@ -10,9 +10,9 @@ const MaxSealed = 96 << 10
 
 // Export is what a driver has answered for an attachment.
 type Export struct {
-	Info      string `cbor:"1,keyasint,omitempty"` // sealed connection info
-	Site      string `cbor:"2,keyasint,omitempty"` // where it leads
-	SiteEpoch uint64 `cbor:"3,keyasint,omitempty"` // as in [Attachment]
+	Info      string `cbor:"1,keyasint,omitempty" chars:"98304"` // sealed connection info
+	Site      string `cbor:"2,keyasint,omitempty"`               // where it leads
+	SiteEpoch uint64 `cbor:"3,keyasint,omitempty"`               // as in [Attachment]
 }
 
 // Exported returns the sealed connection info of an attachment, unless a switch has moved its
@@ -53,11 +53,11 @@ type KeepExport struct {
 	Update   VolumeUpdate `cbor:"4,keyasint,omitzero"`
 
 	AttachmentID string `cbor:"5,keyasint,omitempty"`
-	Connector    string `cbor:"6,keyasint,omitempty"` // for which the driver was asked
-	Info         string `cbor:"7,keyasint,omitempty"` // sealed; empty if the call failed
+	Connector    string `cbor:"6,keyasint,omitempty" bytes:"16384"` // for which the driver was asked
+	Info         string `cbor:"7,keyasint,omitempty" chars:"98304"` // sealed; empty if the call failed
 
 	Initiator     string `cbor:"8,keyasint,omitempty"`
-	InitiatorData string `cbor:"9,keyasint,omitempty"` // sealed; empty if it is unchanged
+	InitiatorData string `cbor:"9,keyasint,omitempty" chars:"4096"` // sealed; empty if it is unchanged
 }
 
 func (c KeepExport) service() string { return c.Host }

@@ -199,7 +199,7 @@ type FinishFailover struct {
 	Failover string   `cbor:"1,keyasint"`
 	Attempt  uint64   `cbor:"2,keyasint"`
 	Term     uint64   `cbor:"3,keyasint"`
-	Silent   []string `cbor:"4,keyasint,omitempty"` // members that did not report in time
+	Silent   []string `cbor:"4,keyasint,omitempty" items:"1000"` // members that did not report in time
 }
 
 func (c FinishFailover) apply(s *State, m Meta) error {

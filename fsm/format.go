@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"reflect"
 	"slices"
-	"strconv"
 
 	"github.com/lockstep-storage/lockstep/fsm/internal/build"
 )
@@ -76,12 +75,12 @@ func (c FinalizeFormat) apply(s *State, m Meta) error {
 // returns the field's name in the API.
 func needs(cmd Command) (format uint8, field string) {
 	d := declared(kindOf(cmd))
-	format = d.since
+	format = d.format
 	if c, ok := cmd.(FinalizeFormat); ok {
 		format = max(format, c.Format)
 	}
 	if d.extended {
-		eachNewer(reflect.ValueOf(cmd), d.since, func(f reflect.StructField, _ reflect.Value) {
+		eachNewer(reflect.ValueOf(cmd), d.format, func(f reflect.StructField, _ reflect.Value) {
 			if since := sinceOf(f); since > format {
 				format, field = since, snake(f.Name)
 			}
@@ -91,13 +90,7 @@ func needs(cmd Command) (format uint8, field string) {
 }
 
 // sinceOf returns the format that added a field.
-func sinceOf(field reflect.StructField) uint8 {
-	since, err := strconv.ParseUint(field.Tag.Get("since"), 10, 8)
-	if err != nil {
-		return 1 // no tag
-	}
-	return uint8(since)
-}
+func sinceOf(field reflect.StructField) uint8 { return uint8(tagged(field.Tag, "since", 1)) }
 
 // eachNewer calls fn for every field in v that is set and that the format lacks.
 func eachNewer(v reflect.Value, format uint8, fn func(reflect.StructField, reflect.Value)) {

@@ -48,8 +48,8 @@ type Group struct {
 	// from the site and from the last failover.
 	ReplicationStatus ReplicationStatus `cbor:"15,keyasint,omitempty"`
 
-	Stored       bool   `cbor:"16,keyasint,omitempty" json:",omitempty" since:"3"` // the storage has a record of it
-	ProviderData string `cbor:"17,keyasint,omitempty" json:",omitempty" since:"3"` // whatever its driver keeps
+	Stored       bool   `cbor:"16,keyasint,omitempty" json:",omitempty" since:"3"`              // the storage has a record of it
+	ProviderData string `cbor:"17,keyasint,omitempty" json:",omitempty" since:"3" chars:"4096"` // whatever its driver keeps
 }
 
 // maxGroupVolumes is how many volumes a group may have. One command deletes all of them,
@@ -215,8 +215,8 @@ type EditGroup struct {
 	ID          string   `cbor:"1,keyasint"`
 	Name        *string  `cbor:"2,keyasint,omitempty"`
 	Description *string  `cbor:"3,keyasint,omitempty"`
-	Add         []string `cbor:"4,keyasint,omitempty"` // ids of volumes
-	Remove      []string `cbor:"5,keyasint,omitempty"`
+	Add         []string `cbor:"4,keyasint,omitempty" items:"1000"` // ids of volumes
+	Remove      []string `cbor:"5,keyasint,omitempty" items:"1000"`
 }
 
 func (c EditGroup) apply(s *State, m Meta) error {

@@ -10,11 +10,11 @@ import (
 // Node is one Lockstep process.
 type Node struct {
 	ID        string `cbor:"1,keyasint"`
-	Raft      string `cbor:"2,keyasint,omitempty"` // address of its Raft transport
-	API       string `cbor:"3,keyasint,omitempty"` // base URL of its HTTP API
-	Gossip    string `cbor:"4,keyasint,omitempty"` // address of its gossip
-	Release   string `cbor:"5,keyasint,omitempty"` // version of its build
-	Format    uint8  `cbor:"6,keyasint,omitempty"` // newest log format that it reads
+	Raft      string `cbor:"2,keyasint,omitempty"`             // address of its Raft transport
+	API       string `cbor:"3,keyasint,omitempty" chars:"510"` // base URL of its HTTP API
+	Gossip    string `cbor:"4,keyasint,omitempty"`             // address of its gossip
+	Release   string `cbor:"5,keyasint,omitempty"`             // version of its build
+	Format    uint8  `cbor:"6,keyasint,omitempty"`             // newest log format that it reads
 	CreatedAt Time   `cbor:"7,keyasint,omitempty"`
 	UpdatedAt Time   `cbor:"8,keyasint,omitempty"`
 	Index     uint64 `cbor:"9,keyasint,omitempty"` // log index of its last change

@@ -267,7 +267,7 @@ type SiteFailed struct {
 	Host      string `cbor:"1,keyasint"`
 	BackendID string `cbor:"2,keyasint"`
 	Epoch     uint64 `cbor:"3,keyasint"` // epoch under which the driver's call began
-	Error     string `cbor:"4,keyasint,omitempty"`
+	Error     string `cbor:"4,keyasint,omitempty" chars:"4096"`
 }
 
 func (c SiteFailed) service() string { return c.Host }
@@ -296,7 +296,7 @@ type SiteResynced struct {
 	Epoch     uint64 `cbor:"3,keyasint"` // epoch under which the driver's call began
 	AskedIn   uint64 `cbor:"4,keyasint"` // see [OldSite]
 	Remaining uint64 `cbor:"5,keyasint,omitempty"`
-	Note      string `cbor:"6,keyasint,omitempty"`
+	Note      string `cbor:"6,keyasint,omitempty" chars:"4096"`
 }
 
 func (c SiteResynced) service() string { return c.Host }

@@ -140,7 +140,7 @@ type EndOperation struct {
 	Operation uint64       `cbor:"1,keyasint"`
 	Host      string       `cbor:"2,keyasint"`
 	Epoch     uint64       `cbor:"3,keyasint"`
-	Error     string       `cbor:"4,keyasint,omitempty"`
+	Error     string       `cbor:"4,keyasint,omitempty" chars:"4096"`
 	Update    VolumeUpdate `cbor:"5,keyasint,omitempty"`
 	Size      int64        `cbor:"6,keyasint,omitempty"` // size of an adopted volume in GiB
 

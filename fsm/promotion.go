@@ -193,7 +193,7 @@ type FailoverRefused struct {
 	Attempt    uint64        `cbor:"2,keyasint"`
 	ClaimIndex uint64        `cbor:"3,keyasint"`
 	Refusal    DriverRefusal `cbor:"4,keyasint"`
-	Error      string        `cbor:"5,keyasint,omitempty"`
+	Error      string        `cbor:"5,keyasint,omitempty" chars:"4096"`
 	Reopened   bool          `cbor:"6,keyasint,omitempty"`
 	OldSite    OldSiteState  `cbor:"7,keyasint,omitempty"` // with Reopened: state of the target; empty as in FailoverCompleted
 
@@ -264,7 +264,7 @@ type AttemptEnded struct {
 	Failover   string `cbor:"1,keyasint"`
 	Attempt    uint64 `cbor:"2,keyasint"`
 	ClaimIndex uint64 `cbor:"3,keyasint"`
-	Error      string `cbor:"4,keyasint,omitempty"`
+	Error      string `cbor:"4,keyasint,omitempty" chars:"4096"`
 	NotBegun   bool   `cbor:"5,keyasint,omitempty"`
 }
 
@@ -353,7 +353,7 @@ type MemberSwitched struct {
 	Host            string `cbor:"1,keyasint"`
 	Epoch           uint64 `cbor:"2,keyasint"`
 	ActiveBackendID string `cbor:"3,keyasint"`
-	Error           string `cbor:"4,keyasint,omitempty"`
+	Error           string `cbor:"4,keyasint,omitempty" chars:"4096"`
 	Serving         bool   `cbor:"5,keyasint,omitempty"` // with an Error: the gate is open nevertheless
 	Connects        bool   `cbor:"6,keyasint,omitempty"` // without an Error: see Report, like the following
 	ForcedOnly      bool   `cbor:"7,keyasint,omitempty"`

@@ -67,7 +67,7 @@ func (s *State) Quota(project string) (Quota, bool) { return deref(s.quotas.Get(
 // that it does not name stay unchanged. Without any limits, it removes the quota.
 type SetQuota struct {
 	ProjectID string  `cbor:"1,keyasint"`
-	Limits    []Limit `cbor:"2,keyasint,omitempty"`
+	Limits    []Limit `cbor:"2,keyasint,omitempty" items:"1000"`
 }
 
 // maxLimits bounds the limits of one project.

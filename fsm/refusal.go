@@ -83,7 +83,7 @@ type Refusal struct {
 	Field   string   `cbor:"3,keyasint,omitempty" json:"field,omitempty"`
 	Value   string   `cbor:"4,keyasint,omitempty" json:"value,omitempty"`
 	Allowed []string `cbor:"5,keyasint,omitempty" json:"allowed,omitempty"`
-	Args    []string `cbor:"6,keyasint,omitempty" json:"args,omitempty"` // more facts, in an order that depends on the reason
+	Args    []string `cbor:"6,keyasint,omitempty" json:"args,omitempty" chars:"4096"` // more facts, in an order that depends on the reason
 	Cause   *Refusal `cbor:"7,keyasint,omitempty" json:"cause,omitempty"`
 
 	// Message is text from outside the state machine, and takes the place of a reason. It

@@ -33,7 +33,7 @@ const (
 type BackupPart struct {
 	Restore string `cbor:"1,keyasint"` // id that all parts of one restore share
 	Offset  uint64 `cbor:"2,keyasint,omitempty"`
-	Part    []byte `cbor:"3,keyasint"`
+	Part    []byte `cbor:"3,keyasint" items:"524288"`
 }
 
 // backupPart is a part with the time of its entry.

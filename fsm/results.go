@@ -20,12 +20,12 @@ type VolumeResult struct {
 // the record unchanged, unless Clear names them. Snapshots have only the first two.
 type VolumeUpdate struct {
 	ProviderID                string `cbor:"11,keyasint,omitempty"`
-	ProviderLocation          string `cbor:"12,keyasint,omitempty"`
-	ReplicationExtendedStatus string `cbor:"13,keyasint,omitempty"`
-	ReplicationDriverData     string `cbor:"14,keyasint,omitempty"`
+	ProviderLocation          string `cbor:"12,keyasint,omitempty" chars:"4096"`
+	ReplicationExtendedStatus string `cbor:"13,keyasint,omitempty" chars:"4096"`
+	ReplicationDriverData     string `cbor:"14,keyasint,omitempty" chars:"4096"`
 	Clear                     Fields `cbor:"15,keyasint,omitempty"`
-	ProviderAuth              string `cbor:"16,keyasint,omitempty" json:"-" since:"3"` // sealed
-	ProviderData              string `cbor:"17,keyasint,omitempty" json:",omitempty" since:"3"`
+	ProviderAuth              string `cbor:"16,keyasint,omitempty" json:"-" since:"3" chars:"4096"` // sealed
+	ProviderData              string `cbor:"17,keyasint,omitempty" json:",omitempty" since:"3" chars:"4096"`
 }
 
 // Fields is a set of the fields that a driver reports.
@@ -123,7 +123,7 @@ type StageResults struct {
 	Failover   string         `cbor:"1,keyasint"`
 	Attempt    uint64         `cbor:"2,keyasint"`
 	ClaimIndex uint64         `cbor:"3,keyasint"`
-	Results    []VolumeResult `cbor:"4,keyasint"`
+	Results    []VolumeResult `cbor:"4,keyasint" items:"2000"`
 }
 
 func (c StageResults) attempt() (failover string, attempt uint64) { return c.Failover, c.Attempt }

@@ -16,7 +16,7 @@ const MaxServiceError = 1024
 // [MemberSwitched] instead. It may be the driver that promotes another site.
 type ReportServiceError struct {
 	Host  string `cbor:"1,keyasint"`
-	Error string `cbor:"2,keyasint,omitempty"`
+	Error string `cbor:"2,keyasint,omitempty" chars:"4096"`
 }
 
 func (c ReportServiceError) service() string { return c.Host }

@@ -64,9 +64,9 @@ type ReportFound struct {
 	Epoch     uint64          `cbor:"2,keyasint"`           // under which the driver was asked
 	Survey    uint64          `cbor:"3,keyasint,omitempty"` // see [Survey.AskedIn]
 	Unreached []string        `cbor:"4,keyasint,omitempty"` // sites that did not answer
-	Groups    []GroupFound    `cbor:"5,keyasint,omitempty"`
-	Volumes   []VolumeFound   `cbor:"6,keyasint,omitempty"`
-	Snapshots []SnapshotFound `cbor:"7,keyasint,omitempty"`
+	Groups    []GroupFound    `cbor:"5,keyasint,omitempty" items:"2000"`
+	Volumes   []VolumeFound   `cbor:"6,keyasint,omitempty" items:"2000"`
+	Snapshots []SnapshotFound `cbor:"7,keyasint,omitempty" items:"2000"`
 	Done      bool            `cbor:"8,keyasint,omitempty"` // the survey ends
 	Returned  string          `cbor:"9,keyasint,omitempty"` // a site that answers again, see [Survey.Awaits]
 }

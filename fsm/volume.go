@@ -51,10 +51,10 @@ type Volume struct {
 	Status                    VolumeStatus      `cbor:"7,keyasint"`
 	PreviousStatus            VolumeStatus      `cbor:"8,keyasint,omitempty"`
 	ReplicationStatus         ReplicationStatus `cbor:"9,keyasint,omitempty"` // derived, never stored; empty while creating
-	ReplicationExtendedStatus string            `cbor:"10,keyasint,omitempty"`
-	ReplicationDriverData     string            `cbor:"11,keyasint,omitempty"`
+	ReplicationExtendedStatus string            `cbor:"10,keyasint,omitempty" chars:"4096"`
+	ReplicationDriverData     string            `cbor:"11,keyasint,omitempty" chars:"4096"`
 	ProviderID                string            `cbor:"12,keyasint,omitempty"`
-	ProviderLocation          string            `cbor:"13,keyasint,omitempty"`
+	ProviderLocation          string            `cbor:"13,keyasint,omitempty" chars:"4096"`
 	VolumeType                string            `cbor:"14,keyasint,omitempty"` // name
 	Replicated                bool              `cbor:"15,keyasint,omitempty"`
 	Host                      string            `cbor:"16,keyasint,omitempty"`
@@ -72,14 +72,14 @@ type Volume struct {
 	AdminMetadata             []KeyValue        `cbor:"28,keyasint,omitempty"` // metadata that only administrators change, such as readonly; by key
 	MigrationStatus           string            `cbor:"29,keyasint,omitempty"`
 	GroupID                   string            `cbor:"30,keyasint,omitempty"`
-	Site                      string            `cbor:"-"`                     // derived: its site, while its services can reach it there
-	ReplicaGroup              string            `cbor:"-"`                     // derived: the replication group whose site it follows; empty if it follows its cluster
-	Reference                 string            `cbor:"31,keyasint,omitempty"` // its name before it was adopted; empty if Lockstep created it
-	Nominal                   bool              `cbor:"32,keyasint,omitempty"` // an administrator set its status: no operation is behind it
-	Uncreated                 bool              `cbor:"33,keyasint,omitempty"` // its creation failed: no failover may promote it
+	Site                      string            `cbor:"-"`                                  // derived: its site, while its services can reach it there
+	ReplicaGroup              string            `cbor:"-"`                                  // derived: the replication group whose site it follows; empty if it follows its cluster
+	Reference                 string            `cbor:"31,keyasint,omitempty" chars:"1024"` // its name before it was adopted; empty if Lockstep created it
+	Nominal                   bool              `cbor:"32,keyasint,omitempty"`              // an administrator set its status: no operation is behind it
+	Uncreated                 bool              `cbor:"33,keyasint,omitempty"`              // its creation failed: no failover may promote it
 
-	ProviderAuth string `cbor:"34,keyasint,omitempty" json:"-" since:"3"`          // sealed: the credentials of its export
-	ProviderData string `cbor:"35,keyasint,omitempty" json:",omitempty" since:"3"` // whatever else its driver keeps
+	ProviderAuth string `cbor:"34,keyasint,omitempty" json:"-" since:"3" chars:"4096"`          // sealed: the credentials of its export
+	ProviderData string `cbor:"35,keyasint,omitempty" json:",omitempty" since:"3" chars:"4096"` // whatever else its driver keeps
 }
 
 // busy reports whether a member owes an operation on the volume.

@@ -28,7 +28,7 @@ type Snapshot struct {
 
 	// What the driver reported when it took the snapshot.
 	ProviderID       string `cbor:"15,keyasint,omitempty"`
-	ProviderLocation string `cbor:"16,keyasint,omitempty"`
+	ProviderLocation string `cbor:"16,keyasint,omitempty" chars:"4096"`
 
 	// AbsentAt are the sites that were found to lack it. It is in error while its volume is at one.
 	AbsentAt []string `cbor:"17,keyasint,omitempty" since:"3"`

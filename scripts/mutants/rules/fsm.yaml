@@ -317,7 +317,7 @@
 - name: lists-without-bound
   guarantee: limits
   rule: every list of a command has a bound
-  new: 'if most := maxItems(field); v.Len() > 2*most {'
+  new: 'if most := tagged(tag, "items", defaultItems); v.Len() > 2*most {'
   tests: [./fsm Bound]
 
 - name: attachments-without-bound
@@ -880,7 +880,7 @@
 - name: follower-moves-a-webhook
   guarantee: trust
   rule: only the leader says that a receiver has got an event
-  new: '70: bounded(aUser[AdvanceWebhook]).inFormat2(),'
+  new: '70: bounded(aUser[AdvanceWebhook]).since(2),'
   tests: [./fsm OnlyTheLeaderMovesAWebhook]
   quick: true
 
