@@ -50,9 +50,9 @@ type attachmentTable struct {
 }
 
 func (t *attachmentTable) copyFrom(s *State) {
-	t.attachments = *s.attachments.Copy()
-	t.attachmentOrder = *s.attachmentOrder.Copy()
-	t.attachmentsOf = *s.attachmentsOf.Copy()
+	copyTree(&t.attachments, &s.attachments)
+	copyTree(&t.attachmentOrder, &s.attachmentOrder)
+	copyTree(&t.attachmentsOf, &s.attachmentsOf)
 }
 
 func (t *attachmentTable) sections(s *State) []section {

@@ -83,7 +83,7 @@ type clusterTable struct {
 	clusters btree.Map[string, *Cluster] // by name; a service outside clusters has a cluster of its own
 }
 
-func (t *clusterTable) copyFrom(s *State) { t.clusters = *s.clusters.Copy() }
+func (t *clusterTable) copyFrom(s *State) { copyTree(&t.clusters, &s.clusters) }
 
 func (t *clusterTable) sections(*State) []section {
 	return []section{sectionOf(3, &t.clusters, func(v *Cluster) { t.clusters.Set(v.Name, v) })}

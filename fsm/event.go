@@ -61,7 +61,7 @@ type eventTable struct {
 	events btree.Map[uint64, *Event] // by number
 }
 
-func (t *eventTable) copyFrom(s *State) { t.events = *s.events.Copy() }
+func (t *eventTable) copyFrom(s *State) { copyTree(&t.events, &s.events) }
 
 func (t *eventTable) sections(*State) []section {
 	return []section{sectionOf(22, &t.events, func(v *Event) { t.events.Set(v.Number, v) })}

@@ -142,8 +142,8 @@ type failoverTable struct {
 }
 
 func (t *failoverTable) copyFrom(s *State) {
-	t.failovers = *s.failovers.Copy()
-	t.failoverOrder = *s.failoverOrder.Copy()
+	copyTree(&t.failovers, &s.failovers)
+	copyTree(&t.failoverOrder, &s.failoverOrder)
 }
 
 func (t *failoverTable) sections(s *State) []section {

@@ -31,8 +31,8 @@ type failureTable struct {
 }
 
 func (t *failureTable) copyFrom(s *State) {
-	t.failures = *s.failures.Copy()
-	t.failuresOf = *s.failuresOf.Copy()
+	copyTree(&t.failures, &s.failures)
+	copyTree(&t.failuresOf, &s.failuresOf)
 }
 
 func (t *failureTable) sections(s *State) []section {

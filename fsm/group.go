@@ -63,9 +63,9 @@ type groupTable struct {
 }
 
 func (t *groupTable) copyFrom(s *State) {
-	t.groups = *s.groups.Copy()
-	t.groupOrder = *s.groupOrder.Copy()
-	t.volumesOfGroup = *s.volumesOfGroup.Copy()
+	copyTree(&t.groups, &s.groups)
+	copyTree(&t.groupOrder, &s.groupOrder)
+	copyTree(&t.volumesOfGroup, &s.volumesOfGroup)
 }
 
 func (t *groupTable) sections(s *State) []section {

@@ -34,7 +34,7 @@ type groupTypeTable struct {
 	groupTypes btree.Map[string, *GroupType]
 }
 
-func (t *groupTypeTable) copyFrom(s *State) { t.groupTypes = *s.groupTypes.Copy() }
+func (t *groupTypeTable) copyFrom(s *State) { copyTree(&t.groupTypes, &s.groupTypes) }
 
 func (t *groupTypeTable) sections(*State) []section {
 	return []section{sectionOf(15, &t.groupTypes, func(v *GroupType) { t.groupTypes.Set(v.ID, v) })}

@@ -16,7 +16,7 @@ type initiatorTable struct {
 	initiators btree.Map[string, *Initiator] // cluster/name
 }
 
-func (t *initiatorTable) copyFrom(s *State) { t.initiators = *s.initiators.Copy() }
+func (t *initiatorTable) copyFrom(s *State) { copyTree(&t.initiators, &s.initiators) }
 
 func (t *initiatorTable) sections(s *State) []section {
 	return []section{sectionOf(26, &t.initiators, s.putInitiator)}

@@ -30,7 +30,7 @@ type lockTable struct {
 	locks btree.Map[string, *Lock] // cluster/name
 }
 
-func (t *lockTable) copyFrom(s *State) { t.locks = *s.locks.Copy() }
+func (t *lockTable) copyFrom(s *State) { copyTree(&t.locks, &s.locks) }
 
 func (t *lockTable) sections(s *State) []section {
 	return []section{sectionOf(25, &t.locks, s.putLock)}

@@ -54,7 +54,7 @@ type nodeTable struct {
 	nodes btree.Map[string, *Node]
 }
 
-func (t *nodeTable) copyFrom(s *State) { t.nodes = *s.nodes.Copy() }
+func (t *nodeTable) copyFrom(s *State) { copyTree(&t.nodes, &s.nodes) }
 
 func (t *nodeTable) sections(*State) []section {
 	return []section{sectionOf(1, &t.nodes, func(v *Node) { t.nodes.Set(v.ID, v) })}

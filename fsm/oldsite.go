@@ -43,7 +43,7 @@ type oldSiteTable struct {
 	oldSites btree.Map[string, *OldSite] // cluster/backend id
 }
 
-func (t *oldSiteTable) copyFrom(s *State) { t.oldSites = *s.oldSites.Copy() }
+func (t *oldSiteTable) copyFrom(s *State) { copyTree(&t.oldSites, &s.oldSites) }
 
 func (t *oldSiteTable) sections(s *State) []section {
 	return []section{sectionOf(19, &t.oldSites, s.restoreOldSite)}

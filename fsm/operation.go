@@ -51,8 +51,8 @@ type operationTable struct {
 }
 
 func (t *operationTable) copyFrom(s *State) {
-	t.operations = *s.operations.Copy()
-	t.owed = *s.owed.Copy()
+	copyTree(&t.operations, &s.operations)
+	copyTree(&t.owed, &s.owed)
 }
 
 func (t *operationTable) sections(s *State) []section {

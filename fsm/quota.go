@@ -49,8 +49,8 @@ type quotaTable struct {
 }
 
 func (t *quotaTable) copyFrom(s *State) {
-	t.quotas = *s.quotas.Copy()
-	t.usage = *s.usage.Copy()
+	copyTree(&t.quotas, &s.quotas)
+	copyTree(&t.usage, &s.usage)
 }
 
 func (t *quotaTable) sections(*State) []section {

@@ -29,7 +29,7 @@ type recoveryTable struct {
 	recoveries btree.Map[uint64, *Recovery] // by incarnation
 }
 
-func (t *recoveryTable) copyFrom(s *State) { t.recoveries = *s.recoveries.Copy() }
+func (t *recoveryTable) copyFrom(s *State) { copyTree(&t.recoveries, &s.recoveries) }
 
 func (t *recoveryTable) sections(*State) []section {
 	return []section{sectionOf(20, &t.recoveries, func(v *Recovery) { t.recoveries.Set(v.Incarnation, v) })}

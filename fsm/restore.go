@@ -62,7 +62,7 @@ type partTable struct {
 	parts btree.Map[uint64, *backupPart] // of a backup that is being restored, by offset
 }
 
-func (t *partTable) copyFrom(s *State) { t.parts = *s.parts.Copy() }
+func (t *partTable) copyFrom(s *State) { copyTree(&t.parts, &s.parts) }
 
 func (t *partTable) sections(*State) []section {
 	return []section{sectionOf(21, &t.parts, func(v *backupPart) { t.parts.Set(v.Offset, v) })}

@@ -68,8 +68,8 @@ type serviceTable struct {
 }
 
 func (t *serviceTable) copyFrom(s *State) {
-	t.services = *s.services.Copy()
-	t.members = *s.members.Copy()
+	copyTree(&t.services, &s.services)
+	copyTree(&t.members, &s.members)
 }
 
 func (t *serviceTable) sections(s *State) []section {

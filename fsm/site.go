@@ -62,8 +62,8 @@ type siteTable struct {
 }
 
 func (t *siteTable) copyFrom(s *State) {
-	t.sites = *s.sites.Copy()
-	t.identities = *s.identities.Copy()
+	copyTree(&t.sites, &s.sites)
+	copyTree(&t.identities, &s.identities)
 }
 
 func (t *siteTable) sections(s *State) []section {

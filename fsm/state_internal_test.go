@@ -61,7 +61,7 @@ func TestCloneCopiesEveryTree(t *testing.T) {
 			t.Errorf("a clone lacks %s: add it to copyFrom", tree.Name)
 		}
 		if has := method(s, "Get").Call(entry[:1])[1]; !has.Bool() {
-			t.Errorf("a clone shares %s with its state: call Copy in copyFrom", tree.Name)
+			t.Errorf("a clone shares %s with its state: call copyTree in copyFrom", tree.Name)
 		}
 	}
 }

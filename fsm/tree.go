@@ -58,3 +58,11 @@ func newestFirst[V any](order *btree.Map[uint64, string], get func(string) (V, b
 		order.Descend(before-1, visit)
 	}
 }
+
+// copyTree makes one tree a copy of another. A copy costs two atomic writes, which the many
+// trees that are usually empty can save.
+func copyTree[K cmp.Ordered, V any](to, from *btree.Map[K, V]) {
+	if to.Len() > 0 || from.Len() > 0 {
+		*to = *from.Copy()
+	}
+}

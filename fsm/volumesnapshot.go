@@ -44,9 +44,9 @@ type snapshotTable struct {
 }
 
 func (t *snapshotTable) copyFrom(s *State) {
-	t.snapshots = *s.snapshots.Copy()
-	t.snapshotOrder = *s.snapshotOrder.Copy()
-	t.snapshotsOf = *s.snapshotsOf.Copy()
+	copyTree(&t.snapshots, &s.snapshots)
+	copyTree(&t.snapshotOrder, &s.snapshotOrder)
+	copyTree(&t.snapshotsOf, &s.snapshotsOf)
 }
 
 func (t *snapshotTable) sections(s *State) []section {

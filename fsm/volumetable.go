@@ -19,13 +19,13 @@ type volumeTable struct {
 }
 
 func (t *volumeTable) copyFrom(s *State) {
-	t.volumes = *s.volumes.Copy()
-	t.volumeOrder = *s.volumeOrder.Copy()
+	copyTree(&t.volumes, &s.volumes)
+	copyTree(&t.volumeOrder, &s.volumeOrder)
 	t.byCluster = s.byCluster.Copy()
-	t.volumesIn = *s.volumesIn.Copy()
-	t.boundVolumes = *s.boundVolumes.Copy()
-	t.missed = *s.missed.Copy()
-	t.adopting = *s.adopting.Copy()
+	copyTree(&t.volumesIn, &s.volumesIn)
+	copyTree(&t.boundVolumes, &s.boundVolumes)
+	copyTree(&t.missed, &s.missed)
+	copyTree(&t.adopting, &s.adopting)
 }
 
 func (t *volumeTable) sections(s *State) []section {

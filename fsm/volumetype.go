@@ -36,7 +36,7 @@ type volumeTypeTable struct {
 	volumeTypes btree.Map[string, *VolumeType] // by id
 }
 
-func (t *volumeTypeTable) copyFrom(s *State) { t.volumeTypes = *s.volumeTypes.Copy() }
+func (t *volumeTypeTable) copyFrom(s *State) { copyTree(&t.volumeTypes, &s.volumeTypes) }
 
 func (t *volumeTypeTable) sections(*State) []section {
 	return []section{sectionOf(7, &t.volumeTypes, func(v *VolumeType) { t.volumeTypes.Set(v.ID, v) })}

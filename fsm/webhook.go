@@ -20,7 +20,7 @@ type webhookTable struct {
 	webhooks btree.Map[string, *Webhook] // by name
 }
 
-func (t *webhookTable) copyFrom(s *State) { t.webhooks = *s.webhooks.Copy() }
+func (t *webhookTable) copyFrom(s *State) { copyTree(&t.webhooks, &s.webhooks) }
 
 func (t *webhookTable) sections(*State) []section {
 	return []section{sectionOf(23, &t.webhooks, func(v *Webhook) { t.webhooks.Set(v.Name, v) })}
