@@ -7,7 +7,7 @@
 // leader also grants the leases under which members serve, and knows when a lease must
 // have expired.
 //
-// What needs no [Node] is in the packages below internal. DESIGN.md lists them.
+// What needs no [Node] is in the packages below internal.
 //
 // The package contains no failover rules and keeps no failover progress outside the
 // state. A new leader resumes every failover from the state alone.
