@@ -1031,7 +1031,7 @@
 - name: screened-refusal-is-final
   guarantee: G7
   rule: a refusal by the rules of a newer format may pass, like a full disk
-  new: 'return r == nil'
+  new: 'return slices.Contains([]Reason{}, r.Reason)'
   tests: [./fsm NoVolumeWithADeleted]
 
 - name: foreign-member-binds
