@@ -181,8 +181,8 @@ type Cluster struct {
 	// LastFailover is the ID of the latest failover, which may have ended. Earlier releases omit it.
 	LastFailover string `json:"last_failover,omitempty"`
 
-	// Outlook has an entry for each site, the primary first. It is empty in events, and if the
-	// answering node's release does not report it.
+	// Outlook has an entry for each site, the primary first. Only [Client.Cluster] and
+	// [Client.AllClusters] ask for it, and nodes of earlier releases omit it.
 	Outlook []Outlook `json:"outlook,omitempty"`
 }
 
@@ -305,7 +305,7 @@ type Report struct {
 
 // Cluster returns the state of a cluster by name, or of a standalone service by host.
 func (c *Client) Cluster(ctx context.Context, name string) (Cluster, error) {
-	return ask[Cluster](ctx, c, request{method: http.MethodGet, path: "/v1/clusters/" + segment(name)})
+	return ask[Cluster](ctx, c, request{method: http.MethodGet, path: "/v1/clusters/" + segment(name), query: url.Values{"outlook": {"true"}}})
 }
 
 // Consistency says how fresh an answer must be.
@@ -319,7 +319,7 @@ const (
 
 // AllClusters returns the state of all clusters and standalone services.
 func (c *Client) AllClusters(ctx context.Context, level Consistency) ([]Cluster, error) {
-	query := url.Values{"consistency": {string(level)}}
+	query := url.Values{"consistency": {string(level)}, "outlook": {"true"}}
 	return askField[[]Cluster](ctx, c, "clusters", request{method: http.MethodGet, path: "/v1/clusters", query: query})
 }
 

@@ -9,12 +9,12 @@ paths:
     get:
       summary: List clusters with their committed and reported states
       description: A service outside clusters is listed as a cluster with one member.
-      query: [consistency]
+      query: [consistency, outlook]
       answers: {200: {record: {clusters: [cluster_truth]}}}
   /v1/clusters/{name}:
     get:
       summary: Show a cluster
-      query: [consistency]
+      query: [consistency, outlook]
       answers: {200: cluster_truth}
     delete:
       summary: Remove a cluster from the deployment
@@ -330,7 +330,7 @@ components:
         shown: {is: text, description: "Site in use, epoch and claim of a storage that is ahead of the log. A request to adopt it must repeat this text. Otherwise empty."}
         sites: [storage_site]
         last_failover?: {is: text, description: "ID of the latest failover, which may have ended."}
-        outlook?: {is: [outlook], description: "One for each site, the primary first. Events leave it out."}
+        outlook?: {is: [outlook], description: "One for each site, the primary first. Only with `outlook=true`."}
         old_sites: {is: [old_site], description: "Sites that failovers have left, and that do not follow the active one yet."}
         replication: {is: [replication], description: Last measurement by the member on this node; empty without one.}
         volumes: {is: number, description: Number of volumes in the log.}

@@ -81,7 +81,7 @@ func replication(r preflight.Replication, mode fsm.Mode) Words {
 		w.Message = fmt.Sprintf("the last measurement is %s old, so it is unknown what would be lost", r.Age.Round(time.Second))
 	case r.SourceLost && r.Reachable && r.Contact.LagKnown:
 		w.Value = Lag(lacks)
-		w.Message = fmt.Sprintf("the target was %s behind when the site in use last worked: a forced failover loses those writes", w.Value)
+		w.Message = fmt.Sprintf("the target was %s behind when the site in use last worked: a forced failover loses those writes, and any that servers have made there since", w.Value)
 	case r.Health == preflight.Untold:
 		w.Message = "the driver cannot tell whether the target follows: look at the storage to see what would be lost"
 	case r.Health == preflight.Broken && r.Lag < 0:

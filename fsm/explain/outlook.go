@@ -50,6 +50,9 @@ func Loss(l preflight.Loss) string {
 	if l.Writes >= 0 {
 		parts[0] = "the writes of the last " + Lag(max(l.Writes, 100*time.Millisecond)) // "0s" would promise too much
 	}
+	if l.Writes >= 0 && l.SourceLost {
+		parts[0] += " before contact was lost, and any since"
+	}
 	if l.Unreplicated > 0 {
 		parts = append(parts, countVolumes(l.Unreplicated)+" whose type is not replicated")
 	}

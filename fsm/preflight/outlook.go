@@ -92,6 +92,7 @@ func (s subject) obstacle() error {
 type Loss struct {
 	Writes       time.Duration // negative if unknown
 	At           time.Time     // when Writes was measured
+	SourceLost   bool          // Writes ends at the last contact; a site that is only cut off takes more
 	Unreplicated int           // as in [Volumes]
 	Uncopied     int           // as in [Volumes], but 0 while the target keeps catching up
 }
@@ -101,6 +102,7 @@ type Loss struct {
 func (o Outlook) Loss() (l Loss) {
 	r := o.forced.target()
 	l.Writes, l.At = r.Lacks()
+	l.SourceLost = r.SourceLost
 	if !r.stalled() {
 		l.Unreplicated = o.forced.countLeftBehind()
 		return l

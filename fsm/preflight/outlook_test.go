@@ -66,8 +66,8 @@ func TestLossOfAForcedFailover(t *testing.T) {
 	const plain = ", and 1 volume whose type is not replicated"
 	for want, spoil := range map[string]func(*scene){
 		"the writes of the last 1s" + plain: func(*scene) {},
-		"the writes of the last 1s" + plain + ", and up to 1 volume created since the last sync": (*scene).lose,
-		"an unknown amount of writes" + plain:                                                    func(s *scene) { s.Now = s.Now.Add(time.Hour) },
+		"the writes of the last 1s before contact was lost, and any since" + plain + ", and up to 1 volume created since the last sync": (*scene).lose,
+		"an unknown amount of writes" + plain: func(s *scene) { s.Now = s.Now.Add(time.Hour) },
 	} {
 		s := newScene(t)
 		s.create(fsm.Volume{ID: "plain"})

@@ -58,9 +58,9 @@ func (e Evidence) replicationTo(target string) Replication {
 	return r
 }
 
-// Lacks returns the span of writes that a forced failover loses, and when that was measured.
-// The span is negative if it is unknown. The lag keeps growing after the site in use is lost,
-// but that site takes no more writes. One that is full, or that only some members miss, may.
+// Lacks returns the span of writes that the target lacks, and when that was measured. The span
+// is negative if it is unknown. For a lost site it ends at the last contact, because members
+// cannot tell whether servers still write there.
 func (r Replication) Lacks() (span time.Duration, at time.Time) {
 	switch {
 	case r.Health == Stale:

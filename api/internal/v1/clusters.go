@@ -150,10 +150,14 @@ func (h *Handlers) listClusters(x *web.Exchange) error {
 	if err != nil {
 		return err
 	}
-	all, private := []clusterView{}, x.Private()
+	outlook, err := t.outlooks(x)
+	if err != nil {
+		return err
+	}
+	all := []clusterView{}
 	for cl := range t.Clusters() {
 		v := t.cluster(&cl)
-		v.Outlook = outlookOf(t.State, private, &cl, x.Evidence(cl.Name, t.live))
+		v.Outlook = outlook(cl)
 		all = append(all, v)
 	}
 	return x.JSON(http.StatusOK, map[string]any{"clusters": all})
@@ -170,8 +174,12 @@ func (h *Handlers) showCluster(x *web.Exchange) error {
 	if !ok {
 		return noCluster(t.State, "name", x.Param("name"))
 	}
+	outlook, err := t.outlooks(x)
+	if err != nil {
+		return err
+	}
 	v := t.pastLags(t.cluster(&cl))
-	v.Outlook = outlookOf(t.State, x.Private(), &cl, x.Evidence(cl.Name, t.live))
+	v.Outlook = outlook(cl)
 	return x.JSON(http.StatusOK, v)
 }
 

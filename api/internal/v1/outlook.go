@@ -2,15 +2,26 @@ package v1
 
 import (
 	"github.com/lockstep-storage/lockstep/api/client"
+	"github.com/lockstep-storage/lockstep/api/internal/web"
 	"github.com/lockstep-storage/lockstep/fsm"
 	"github.com/lockstep-storage/lockstep/fsm/explain"
 	"github.com/lockstep-storage/lockstep/fsm/preflight"
 )
 
-// outlookOf returns what a failover to each site of a cluster would do. Events leave it out,
-// because it changes without a log entry.
-func outlookOf(state, private *fsm.State, cl *fsm.Cluster, e preflight.Evidence) (all []client.Outlook) {
-	for _, o := range preflight.Survey(state, private, cl, e) {
+// outlooks returns a function that tells what a failover to each site of a cluster would do.
+// That tries failovers and counts volumes, so it returns nil unless the request asks for it.
+func (t viewContext) outlooks(x *web.Exchange) (func(fsm.Cluster) []client.Outlook, error) {
+	if wanted, err := x.Flag("outlook"); !wanted {
+		return func(fsm.Cluster) []client.Outlook { return nil }, err
+	}
+	private := x.Private()
+	return func(cl fsm.Cluster) []client.Outlook {
+		return outlookOf(&cl, preflight.Survey(t.State, private, &cl, x.Evidence(cl.Name, t.live)))
+	}, nil
+}
+
+func outlookOf(cl *fsm.Cluster, sites []preflight.Outlook) (all []client.Outlook) {
+	for _, o := range sites {
 		v := client.Outlook{
 			BackendID: o.ID, InUse: o.ID == cl.ActiveBackendID, State: string(o.State), Message: explain.Site(o.Site), Error: o.Error,
 			Planned: prospectOf(o.Planned), Forced: prospectOf(o.Forced),

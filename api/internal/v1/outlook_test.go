@@ -24,7 +24,10 @@ func TestLostSiteLooksLost(t *testing.T) {
 		}
 	}))
 	for _, path := range []string{"/v1/clusters", "/v1/clusters/" + apitest.ClusterAA} {
-		answerHas(t, c, path, `"backend_id":"default","in_use":true,"state":"lost"`, `"forced":{"possible":true,"why_not":""},"loss":{"lag":"1.2s"`)
+		if got := c.Do(http.MethodGet, path, nil); strings.Contains(string(got.Body), "outlook") {
+			t.Errorf("a plain read pays for the outlook: %s", got.Body)
+		}
+		answerHas(t, c, path+"?outlook=true", `"backend_id":"default","in_use":true,"state":"lost"`, `"forced":{"possible":true,"why_not":""},"loss":{"lag":"1.2s"`)
 	}
 	possible := `lockstep_site_failover_possible{backend_id="site-b",cluster="` + apitest.ClusterAA + `",mode=`
 	answerHas(t, c, "/metrics", `state="lost"} 1`, possible+`"forced"} 1`, possible+`"planned"} 0`)
