@@ -116,7 +116,7 @@ async function lost() {
   await fact("site default", "lost");
   await fact("ready site-c", "forced only");
   await fact("loses site-c", "writes");
-  await page.locator(".lost .chip.bad").nth(2).waitFor();
+  await fact("fault", "None of the 3 members");
   await look(state, `${home}/ui`, "lost-1-clusters");
   await look(state, `${home}/ui/clusters/${cluster}`, "lost-2-cluster");
   say("The page shows which site is lost, and which one has a copy.");

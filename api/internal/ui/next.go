@@ -1,6 +1,8 @@
 package ui
 
 import (
+	"slices"
+
 	"github.com/lockstep-storage/lockstep/api/client"
 	"github.com/lockstep-storage/lockstep/api/client/advice"
 )
@@ -26,7 +28,11 @@ func (l *look) next(clusters ...client.Cluster) (all []step) {
 	}
 	for _, cl := range clusters {
 		for _, old := range advice.OldSites(cl) {
-			all = append(all, step{Step: advice.Step{Level: old.Level, Problem: old.Text}})
+			at := len(all)
+			if old.Level == advice.Bad {
+				at = 0
+			}
+			all = slices.Insert(all, at, step{Step: advice.Step{Level: old.Level, Problem: old.Text}})
 		}
 	}
 	if len(l.stale) > 0 && len(clusters) > 0 {
