@@ -130,11 +130,24 @@ linters:
             - {pkg: github.com/hashicorp/memberlist, desc: "only raftnode knows gossip"}
             - {pkg: github.com/hashicorp/raft, desc: "only raftnode knows raft"}
         surfaces: # Go itself refuses the other arrows that point up
-          files: ["**/api/internal/v1/**", "**/api/internal/cinder/**", "**/api/internal/ui/**", "!$test"]
+          files: ["**/api/internal/v1/**", "**/api/internal/ui/**", "!$test"]
           deny:
             - {pkg: github.com/lockstep-storage/lockstep/api/internal/v1, desc: "surfaces share only web"}
             - {pkg: github.com/lockstep-storage/lockstep/api/internal/cinder, desc: "surfaces share only web"}
             - {pkg: github.com/lockstep-storage/lockstep/api/internal/ui, desc: "surfaces share only web"}
+        cinder:
+          files: ["**/api/internal/cinder/**", "!$test"]
+          deny:
+            - {pkg: github.com/lockstep-storage/lockstep/api/internal/v1, desc: "surfaces share only web"}
+            - {pkg: github.com/lockstep-storage/lockstep/api/internal/ui, desc: "surfaces share only web"}
+        resources: # Go itself keeps kit from importing them
+          list-mode: lax
+          files: ["**/api/internal/cinder/*/**", "!$test"]
+          allow:
+            - github.com/lockstep-storage/lockstep/api/internal/cinder/kit
+            - github.com/lockstep-storage/lockstep/api/internal/cinder/volume$
+          deny:
+            - {pkg: github.com/lockstep-storage/lockstep/api/internal/cinder, desc: "resources share only kit and volume"}
         files:
           list-mode: strict
           files: ["**/internal/userfile/**", "**/internal/yamlfile/**", "!$test"]

@@ -18,6 +18,7 @@ import (
 
 	"github.com/lockstep-storage/lockstep/api/auth"
 	"github.com/lockstep-storage/lockstep/api/internal/cinder"
+	"github.com/lockstep-storage/lockstep/api/internal/cinder/kit"
 	"github.com/lockstep-storage/lockstep/api/internal/ui"
 	v1 "github.com/lockstep-storage/lockstep/api/internal/v1"
 	"github.com/lockstep-storage/lockstep/api/internal/web"
@@ -188,8 +189,15 @@ func (s *Server) addSurfaces() error {
 		Measured: s.measured,
 	})
 	var err error
-	if s.cinder, err = cinder.New(cinder.Config{
-		Log: s.log, Local: s.cfg.Local, Manageable: s.cfg.Manageable, Connect: s.cfg.Connect, Space: s.cfg.Space, LogLevel: s.cfg.LogLevel,
+	if s.cinder, err = cinder.New(kit.Config{
+		Log: s.log, Local: s.cfg.Local, Space: s.cfg.Space, LogLevel: s.cfg.LogLevel,
+		Manageable: func(ctx context.Context, cluster, after string, limit int) ([]kit.Existing, error) {
+			found, err := s.cfg.Manageable(ctx, cluster, after, limit)
+			return cinder.Convert[kit.Existing](found), err
+		},
+		Connect: func(ctx context.Context, cluster string, c kit.Connection) (json.RawMessage, error) {
+			return s.cfg.Connect(ctx, cluster, Connection(c))
+		},
 	}); err != nil {
 		return err
 	}

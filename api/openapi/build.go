@@ -28,12 +28,15 @@ type Facts struct {
 // Source holds the inputs of the document besides this package's own files.
 type Source struct {
 	// Requests holds the JSON Schemas of request bodies as NAME.json. They refer to others
-	// of the same file system by file name.
+	// by file name.
 	Requests []fs.FS
 
 	// Route returns the facts about an operation by method and OpenAPI path. It returns
 	// false if no route serves it.
 	Route func(method, path string) (Facts, bool)
+
+	// Parts holds the descriptions of Cinder's resources, as YAML files like this package's own.
+	Parts []fs.FS
 }
 
 // node is a JSON object of the document.
@@ -41,7 +44,7 @@ type node = map[string]any
 
 // Build returns the OpenAPI document. An error means that the sources are inconsistent.
 func Build(src Source) (map[string]any, error) {
-	doc, err := read(files)
+	doc, err := read(append([]fs.FS{files}, src.Parts...))
 	if err != nil {
 		return nil, err
 	}
@@ -98,31 +101,37 @@ func (e expander) item(at string, item node, route func(method, at string) (Fact
 }
 
 // read merges the files. It fails if two of them define the same thing.
-func read(files fs.FS) (node, error) {
+func read(dirs []fs.FS) (node, error) {
 	doc := node{}
-	names, err := fs.Glob(files, "*.yaml")
-	if err != nil {
-		return nil, err
-	}
-	for _, name := range names {
-		content, err := fs.ReadFile(files, name)
+	for _, dir := range dirs {
+		names, err := fs.Glob(dir, "*.yaml")
 		if err != nil {
 			return nil, err
 		}
-		var part node
-		if err := yaml.Unmarshal(content, &part); err != nil {
-			return nil, fmt.Errorf("%s: %w", name, err)
-		}
-		tag, _ := part["tag"].(string)
-		delete(part, "tag")
-		if paths, ok := part["paths"].(node); ok {
-			tagAll(paths, tag)
-		}
-		if err := merge(doc, part, ""); err != nil {
-			return nil, fmt.Errorf("%s: %w", name, err)
+		for _, name := range names {
+			if err := addPart(doc, dir, name); err != nil {
+				return nil, fmt.Errorf("%s: %w", name, err)
+			}
 		}
 	}
 	return doc, nil
+}
+
+func addPart(doc node, dir fs.FS, name string) error {
+	content, err := fs.ReadFile(dir, name)
+	if err != nil {
+		return err
+	}
+	var part node
+	if err := yaml.Unmarshal(content, &part); err != nil {
+		return err
+	}
+	tag, _ := part["tag"].(string)
+	delete(part, "tag")
+	if paths, ok := part["paths"].(node); ok {
+		tagAll(paths, tag)
+	}
+	return merge(doc, part, "")
 }
 
 // tagAll tags every operation with the name of its file.

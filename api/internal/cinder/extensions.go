@@ -3,6 +3,7 @@ package cinder
 import (
 	"net/http"
 
+	"github.com/lockstep-storage/lockstep/api/internal/cinder/kit"
 	"github.com/lockstep-storage/lockstep/api/internal/web"
 )
 
@@ -59,11 +60,11 @@ func extensions() []extension {
 	return all
 }
 
-func (h *Handlers) listExtensions(x *exchange) error {
+func listExtensions(x *kit.Exchange) error {
 	return x.JSON(http.StatusOK, map[string]any{"extensions": extensions()})
 }
 
-func (h *Handlers) showExtension(x *exchange) error {
+func showExtension(x *kit.Exchange) error {
 	for _, e := range extensions() {
 		if e.Alias == x.Param("alias") {
 			return x.JSON(http.StatusOK, map[string]any{"extension": e})

@@ -4,12 +4,10 @@ import (
 	"net/http"
 	"slices"
 
+	"github.com/lockstep-storage/lockstep/api/internal/cinder/kit"
 	"github.com/lockstep-storage/lockstep/api/internal/web"
 	"github.com/lockstep-storage/lockstep/fsm"
 )
-
-// prefixInvalid precedes most of Cinder's messages for status 400.
-const prefixInvalid = "Invalid input received: "
 
 // Settle chooses the status and the words of a fault that leaves them to the surface.
 func Settle(f *web.Fault) {
@@ -23,7 +21,7 @@ func Settle(f *web.Fault) {
 		f.Status = http.StatusServiceUnavailable
 	}
 	if f.Status == http.StatusBadRequest {
-		f.Message = prefixInvalid + f.Message
+		f.Message = kit.PrefixInvalid + f.Message
 	}
 }
 

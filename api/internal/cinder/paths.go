@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/lockstep-storage/lockstep/api/internal/cinder/kit"
 	"github.com/lockstep-storage/lockstep/api/internal/web"
 )
 
@@ -78,7 +79,7 @@ func (h *Handlers) Options(x *web.Exchange) error {
 	x.Header().Del("Allow")
 	x.Header().Set(web.HeaderRequestID, "req-"+x.ID)
 	if Owns(x.Request.URL.Path) {
-		if ok, err := h.exchange(x).identify(); err != nil || !ok {
+		if ok, err := h.exchange(x).Identify(); err != nil || !ok {
 			return err
 		}
 	}
@@ -93,7 +94,7 @@ func (h *Handlers) MethodNotAllowed(x *web.Exchange) error {
 	if !routed(x) {
 		return h.NotFound(x)
 	}
-	return h.exchange(x).serve(route{handle: func(*exchange) error { return web.NewFault(http.StatusNotFound, web.MsgNoResource) }})
+	return h.exchange(x).Answer(kit.Route{Handle: func(*kit.Exchange) error { return web.NewFault(http.StatusNotFound, web.MsgNoResource) }})
 }
 
 // routed reports whether Cinder has a route for the path and method, even if this server
@@ -125,7 +126,7 @@ func (h *Handlers) NotFound(x *web.Exchange) error {
 	}
 	x.Header().Set(web.HeaderRequestID, "req-"+x.ID)
 	if Owns(x.Request.URL.Path) {
-		if ok, err := h.exchange(x).identify(); err != nil || !ok {
+		if ok, err := h.exchange(x).Identify(); err != nil || !ok {
 			return err
 		}
 	}

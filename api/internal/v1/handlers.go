@@ -87,7 +87,7 @@ type Handlers struct {
 // compiledSchemas compiles the schemas once for all servers of a process.
 //
 //nolint:gochecknoglobals // a table of constants, which Go cannot have
-var compiledSchemas = sync.OnceValues(func() (*web.Schemas, error) { return web.CompileSchemas(Schemas(), nil) })
+var compiledSchemas = sync.OnceValues(func() (*web.Schemas, error) { return web.CompileSchemas(nil, Schemas()) })
 
 // New returns the handlers. An error means a bug in the schemas of request bodies.
 func New(cfg Config) (*Handlers, error) {

@@ -33,29 +33,42 @@ type Format struct {
 
 // CompileSchemas compiles schemas in files named NAME.json (draft 2020-12). An error means
 // a bug in them.
-func CompileSchemas(dir fs.FS, formats map[string]Format) (*Schemas, error) {
-	files, err := fs.Glob(dir, "*.json")
-	if err != nil {
-		return nil, err
-	}
+func CompileSchemas(formats map[string]Format, dirs ...fs.FS) (*Schemas, error) {
 	c := newCompiler(formats)
 	all := &Schemas{compiled: map[string]*jsonschema.Schema{}, written: map[string]any{}, formats: formats}
-	for _, file := range files { // a schema may refer to any other, so all are read before one is compiled
+	for _, dir := range dirs { // a schema may refer to any other, so all are read before one is compiled
+		if err := all.read(c, dir); err != nil {
+			return nil, err
+		}
+	}
+	for _, at := range slices.Sorted(maps.Keys(all.written)) {
+		file := strings.TrimPrefix(at, schemaBase)
+		schema, err := c.Compile(at)
+		if err != nil {
+			return nil, fmt.Errorf("%s: %w", file, err)
+		}
+		all.compiled[strings.TrimSuffix(file, ".json")] = schema
+	}
+	return all, nil
+}
+
+// read adds the schemas of a folder. The compiler refuses a name that it already has.
+func (all *Schemas) read(c *jsonschema.Compiler, dir fs.FS) error {
+	files, err := fs.Glob(dir, "*.json")
+	if err != nil {
+		return err
+	}
+	for _, file := range files {
 		doc, err := readSchema(dir, file)
 		if err == nil {
 			err = c.AddResource(schemaBase+file, doc)
 		}
 		if err != nil {
-			return nil, fmt.Errorf("%s: %w", file, err)
+			return fmt.Errorf("%s: %w", file, err)
 		}
 		all.written[schemaBase+file] = doc
 	}
-	for _, file := range files {
-		if all.compiled[strings.TrimSuffix(file, ".json")], err = c.Compile(schemaBase + file); err != nil {
-			return nil, fmt.Errorf("%s: %w", file, err)
-		}
-	}
-	return all, nil
+	return nil
 }
 
 func newCompiler(formats map[string]Format) *jsonschema.Compiler {

@@ -89,7 +89,7 @@
   guarantee: Cinder
   rule: users leave half of the processors to others, however long their lists are
   new: 'if n++; n == 0 {'
-  tests: [./api/internal/cinder LongScans]
+  tests: [./api/internal/cinder/kit LongScans]
   quick: true
 
 - name: messages-of-others

@@ -14,13 +14,13 @@
   guarantee: G7
   rule: a repeated request gets the answer of the first one, even if a new one would be refused now
   new: 'if _, err = x.repeated(); err != nil || !x.Repeated {'
-  tests: [./api TestARepeat, ./api/internal/cinder/attachment TestARepeat]
+  tests: [./api TestARepeat, ./api/internal/cinder/attachment TestARepeat, ./api/internal/cinder/attachment TestARepeat]
 
 - name: repeat-refused-by-a-node-that-is-behind
   guarantee: G7
   rule: a node catches up with the log before it refuses a request that may be a repeat
   new: 'if refused == nil || !keyed || !Final(refused) {'
-  tests: [./api TestARepeat, ./api/internal/cinder/attachment TestARepeat]
+  tests: [./api TestARepeat, ./api/internal/cinder/attachment TestARepeat, ./api/internal/cinder/attachment TestARepeat]
 
 - name: first-of-two-tokens
   guarantee: security
@@ -44,7 +44,7 @@
   guarantee: limits
   rule: the bytes of request bodies in progress are bounded
   new: 'if err := x.hold(x.bodies, 1); err != nil {'
-  tests: [./api Bodies, ./api/internal/cinder Bodies]
+  tests: [./api Bodies, ./api/internal/cinder Bodies, ./api Bodies, ./api/internal/cinder Bodies]
 
 - name: streams-without-bound
   guarantee: limits

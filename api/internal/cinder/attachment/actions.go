@@ -1,0 +1,100 @@
+package attachment
+
+import (
+	"cmp"
+	"fmt"
+	"net/http"
+	"slices"
+
+	"github.com/lockstep-storage/lockstep/api/internal/cinder/kit"
+	"github.com/lockstep-storage/lockstep/api/internal/web"
+	"github.com/lockstep-storage/lockstep/fsm"
+	"github.com/lockstep-storage/lockstep/fsm/explain"
+)
+
+// initializeConnection answers os-initialize_connection, for clients without attachments.
+func initializeConnection(x *kit.Exchange, v *fsm.Volume, args web.Object) error {
+	if site, lost := x.State.LostAt(v.ID); lost { //mutant:lost-volume-is-connected
+		return web.BadRequest("Invalid volume: Volume %s is at site %q, which is out of reach.", v.ID, site)
+	}
+	if v.ProviderLocation == "" && !connects(x, v) {
+		return web.BadRequest("Invalid volume: Volume %s is nowhere yet: its status is %s.", v.ID, v.Status)
+	}
+	c := kit.Connection{VolumeID: v.ID, Connector: args["connector"], ReadOnly: readOnly(v)}
+	protocol, data, err := connectionInfo(x, v, c)
+	if err != nil {
+		return err
+	}
+	return x.JSON(http.StatusOK, map[string]any{"connection_info": map[string]any{"driver_volume_type": protocol, "data": data}})
+}
+
+// terminateConnection answers os-terminate_connection.
+func terminateConnection(x *kit.Exchange, v *fsm.Volume, args web.Object) error {
+	if connects(x, v) && !x.Answered() {
+		c := kit.Connection{VolumeID: v.ID, Connector: args["connector"], Ends: true}
+		if _, err := x.Connect(x.Context(), cmp.Or(v.Cluster, v.Host), c); err != nil {
+			return fmt.Errorf("end a connection of volume %s: %w", v.ID, err)
+		}
+	}
+	return x.Unchanged(http.StatusAccepted)
+}
+
+// moveAttaching returns the handler for one step of attaching or detaching.
+func moveAttaching(step fsm.AttachStep) func(*kit.Exchange, *fsm.Volume, web.Object) error {
+	return func(x *kit.Exchange, v *fsm.Volume, _ web.Object) error {
+		err := x.ActOnVolume(v, fsm.MoveAttaching{VolumeID: v.ID, Step: step})
+		r, ok := web.RefusedFor(err, fsm.ErrConflict)
+		switch {
+		case ok && step == fsm.StepReserve:
+			return web.BadRequest("Invalid volume: Volume status must be available to reserve, but the status is %s.", r.Value)
+		case ok:
+			return web.BadRequest("Invalid volume: Unable to detach volume. Volume status must be 'in-use' and attach_status must be 'attached' to detach.")
+		}
+		return err
+	}
+}
+
+// attachVolume answers os-attach. Attaching an attached volume succeeds and changes
+// nothing.
+func attachVolume(x *kit.Exchange, v *fsm.Volume, args web.Object) error {
+	if v.Status == fsm.StatusInUse && !v.Multiattach {
+		return x.Unchanged(http.StatusAccepted)
+	}
+	a := fsm.Attachment{
+		ID: x.NewID("attachment"), VolumeID: v.ID, Status: fsm.AttachAttached, Instance: args.Text("instance_uuid"),
+		HostName: args.Text("host_name"), Mountpoint: args.Text("mountpoint"), Mode: "rw",
+	}
+	if args.Has("mode") {
+		a.Mode = args.Text("mode")
+	}
+	err := x.Create(a.ID, fsm.CreateAttachment{Attachment: a})
+	if r, ok := web.RefusedFor(err, fsm.ErrConflict); ok {
+		return web.BadRequest("Invalid volume: status of %s must be available or attaching to attach, not %s.", v.ID, r.Value)
+	}
+	if err != nil {
+		return fmt.Errorf("attach volume %s: %w", v.ID, err)
+	}
+	x.Empty(http.StatusAccepted, web.TypeJSON)
+	return nil
+}
+
+// detachVolume answers os-detach. Detaching a detached volume succeeds and changes
+// nothing.
+func detachVolume(x *kit.Exchange, v *fsm.Volume, args web.Object) error {
+	id, all := args.Text("attachment_id"), x.State.Attachments(v.ID)
+	ending := slices.DeleteFunc(all, func(a fsm.Attachment) bool { return id != "" && a.ID != id })
+	if id == "" && len(ending) != 1 || x.Answered() {
+		ending = nil // the state refuses, or has nothing to do
+	}
+	if err := disconnect(x, v, ending...); err != nil {
+		return err
+	}
+	err := x.ActOnVolume(v, fsm.DeleteAttachments{VolumeID: v.ID, ID: id})
+	if err == nil {
+		disconnected(x, v, ending...)
+	}
+	if r, ok := web.RefusedFor(err, fsm.ErrConflict); ok {
+		return web.BadRequest("Error detaching volume - InvalidVolume: Invalid volume: %s", explain.Refusal(r))
+	}
+	return err
+}

@@ -1,0 +1,242 @@
+package attachment
+
+import (
+	"cmp"
+	"encoding/json"
+	"fmt"
+	"net/http"
+	"strings"
+
+	"github.com/lockstep-storage/lockstep/api/internal/cinder/kit"
+	"github.com/lockstep-storage/lockstep/api/internal/web"
+	"github.com/lockstep-storage/lockstep/fsm"
+)
+
+// attachmentRow returns an attachment in Cinder's format.
+func attachmentRow(x *kit.Exchange, a *fsm.Attachment) map[string]any {
+	info := map[string]any{}
+	if v, ok := x.State.Volume(a.VolumeID); ok && a.Connected && !connects(x, &v) {
+		info = localConnection(&v, accessMode(kit.Connection{ReadOnly: readOnly(&v)})) // Cinder shows the attachment's own mode only as attach_mode
+		info["driver_volume_type"], info["attachment_id"] = kit.LocalProtocol, a.ID
+	}
+	attachedAt := kit.Stamp(a.AttachedAt)
+	if attachedAt == nil {
+		attachedAt = ""
+	}
+	return map[string]any{
+		"id": a.ID, "status": a.Status, "instance": kit.OrNull(a.Instance), "volume_id": a.VolumeID,
+		"attached_at": attachedAt, "detached_at": "", "attach_mode": cmp.Or(a.Mode, "null"), "connection_info": info,
+	}
+}
+
+func noAttachment(id string) error {
+	return web.NewFault(http.StatusNotFound, "Volume attachment could not be found with filter: attachment_id = %s.", id)
+}
+
+// findAttachment returns the attachment that the path names if the caller may see it.
+func findAttachment(x *kit.Exchange) (fsm.Attachment, error) {
+	return kit.Find(x, x.Param("id"), (*fsm.State).Attachment, func(a fsm.Attachment) string { return a.ProjectID }, noAttachment)
+}
+
+// answerAttachment answers with the current attachment after applying change to the
+// copy.
+func answerAttachment(x *kit.Exchange, id string, change func(*fsm.Attachment)) error {
+	a, ok := x.State.Attachment(id)
+	if !ok {
+		return noAttachment(id)
+	}
+	shown := a
+	change(&shown)
+	row := attachmentRow(x, &shown)
+	if err := addConnection(x, &a, row); err != nil {
+		return err
+	}
+	return x.JSON(http.StatusOK, map[string]any{"attachment": row})
+}
+
+func showAttachment(x *kit.Exchange) error {
+	if x.Param("id") == "detail" {
+		return attachmentList(x, attachmentRow)
+	}
+	a, err := findAttachment(x)
+	if err != nil {
+		return err
+	}
+	if x.Allowed("volume:attachment_update") != nil { //mutant:readers-get-the-storages-password
+		// The driver's connection info gives access to the data, and asking for it changes
+		// the storage. A caller who only reads gets neither.
+		return x.JSON(http.StatusOK, map[string]any{"attachment": attachmentRow(x, &a)})
+	}
+	return answerAttachment(x, a.ID, func(*fsm.Attachment) {})
+}
+
+// connectorOf returns the connector in a body. It rejects overlong text in the fields
+// that the state stores.
+func connectorOf(asked web.Object) (web.Object, error) {
+	connector := asked.Sub("connector")
+	for _, name := range []string{"host", "mountpoint", "mode"} {
+		if err := fsm.CheckText("connector."+name, connector.Text(name)); err != nil {
+			return nil, fmt.Errorf("check connector: %w", err)
+		}
+	}
+	return connector, nil
+}
+
+// connect stores the body's connector in the attachment. The mode is def if neither names one.
+func connect(x *kit.Exchange, a *fsm.Attachment, connector web.Object, def string) error {
+	mode := cmp.Or(connector.Text("mode"), a.Mode, def)
+	v, _ := x.State.Volume(a.VolumeID)
+	cmd := fsm.UpdateAttachment{ID: a.ID, HostName: connector.Text("host"), Mountpoint: cmp.Or(connector.Text("mountpoint"), "na"), Mode: mode}
+	if connects(x, &v) {
+		about, err := json.Marshal(connector)
+		if err != nil {
+			return fmt.Errorf("connector of attachment %s: %w", a.ID, err)
+		}
+		cmd.Connector = string(about)
+	}
+	if err := x.Commit(a.ID, cmd); err != nil {
+		return fmt.Errorf("update attachment %s: %w", a.ID, err)
+	}
+	return nil
+}
+
+// asBefore makes an attachment look as it did before it had its connector, because Cinder's
+// answer to a change shows it that way.
+func asBefore(old fsm.Attachment) func(*fsm.Attachment) {
+	return func(a *fsm.Attachment) { a.Status, a.AttachedAt, a.Mode = old.Status, old.AttachedAt, old.Mode }
+}
+
+// createAttachment answers POST attachments.
+func createAttachment(x *kit.Exchange) error {
+	body, err := x.Valid("attachment_create")
+	if err != nil {
+		return err
+	}
+	asked := body.Sub("attachment")
+	if x.Version < withAttachMode {
+		if err := asked.Unexpected("attachment", body["attachment"], "instance_uuid", "connector", "volume_uuid"); err != nil {
+			return err
+		}
+	}
+	connector, err := connectorOf(asked)
+	if err != nil {
+		return err
+	}
+	a := fsm.Attachment{
+		ID: x.NewID("attachment"), VolumeID: asked.Text("volume_uuid"), Instance: asked.Text("instance_uuid"), Mode: asked.Text("mode"),
+		Status: fsm.AttachReserved,
+	}
+	if !x.Repeated {
+		if err := reserve(x, a); err != nil {
+			return err
+		}
+	}
+	if len(connector) > 0 {
+		x.Step = "connector"
+		if err := connect(x, &a, connector, ""); err != nil {
+			return unreserve(x, a, err)
+		}
+	}
+	if _, ok := x.State.Attachment(a.ID); !ok && x.Repeated {
+		return x.JSON(http.StatusOK, map[string]any{"attachment": attachmentRow(x, &a)})
+	}
+	return answerAttachment(x, a.ID, asBefore(a))
+}
+
+// unreserve removes a new attachment whose connector was refused, and returns the refusal. The
+// client never learns its ID, and it would keep the volume from the next attachment.
+func unreserve(x *kit.Exchange, a fsm.Attachment, refused error) error {
+	if !web.Final(refused) { //mutant:refused-attachment-stays
+		return refused
+	}
+	x.Step = "unreserve"
+	if err := x.Commit(a.ID, fsm.DeleteAttachments{VolumeID: a.VolumeID, ID: a.ID}); err != nil && !web.Final(err) {
+		return err
+	}
+	return refused
+}
+
+// reserve commits an attachment unless the volume's status is an error.
+func reserve(x *kit.Exchange, a fsm.Attachment) error {
+	v, err := x.Volume(a.VolumeID)
+	if err != nil {
+		return err
+	}
+	if strings.Contains(string(v.Status), "error") {
+		return web.BadRequest("Invalid volume: Volume attachments can not be created if the volume is in an error state. The Volume %s currently has a status of: %s ", v.ID, v.Status)
+	}
+	err = x.Create(a.ID, fsm.CreateAttachment{Attachment: a})
+	if r, ok := web.RefusedFor(err, fsm.ErrConflict); ok {
+		valid := map[bool]string{false: "available", true: "available or in-use"}[v.Multiattach]
+		return web.BadRequest("Invalid volume: Volume %s status must be %s or downloading to reserve, but the current status is %s.", v.ID, valid, r.Value)
+	}
+	if err != nil {
+		return fmt.Errorf("create attachment of %s: %w", v.ID, err)
+	}
+	return nil
+}
+
+// updateAttachment answers PUT attachments/{id}.
+func updateAttachment(x *kit.Exchange) error {
+	body, err := x.Valid("attachment_update")
+	if err != nil {
+		return err
+	}
+	connector, err := connectorOf(body.Sub("attachment"))
+	if err != nil {
+		return err
+	}
+	a, err := findAttachment(x)
+	if err != nil {
+		return err
+	}
+	if err := connect(x, &a, connector, "rw"); err != nil {
+		return err
+	}
+	return answerAttachment(x, a.ID, asBefore(a))
+}
+
+// completeAttachment answers os-complete.
+func completeAttachment(x *kit.Exchange, _ web.Object) error {
+	a, err := findAttachment(x)
+	if err != nil {
+		return err
+	}
+	if a.Status == fsm.AttachAttached { // it is complete, and may be so twice
+		return x.Unchanged(http.StatusNoContent)
+	}
+	if err := x.Commit(a.ID, fsm.UpdateAttachment{ID: a.ID, Complete: true}); err != nil {
+		return fmt.Errorf("complete attachment %s: %w", a.ID, err)
+	}
+	x.Empty(http.StatusNoContent, web.TypeJSON)
+	return nil
+}
+
+// deleteAttachment answers DELETE attachments/{id} with the volume's remaining
+// attachments.
+func deleteAttachment(x *kit.Exchange) error {
+	a, err := findAttachment(x)
+	if err != nil && x.Repeated { // the state no longer shows which volume it belonged to
+		return x.JSON(http.StatusOK, map[string]any{"attachments": []any{}})
+	}
+	if err != nil {
+		return err
+	}
+	v, _ := x.State.Volume(a.VolumeID)
+	ending := []fsm.Attachment{a}
+	if x.Answered() {
+		ending = nil
+	}
+	if err := disconnect(x, &v, ending...); err != nil {
+		return err
+	}
+	if err := x.Commit(a.ID, fsm.DeleteAttachments{VolumeID: a.VolumeID, ID: a.ID}); err != nil {
+		return fmt.Errorf("delete attachment %s: %w", a.ID, err)
+	}
+	disconnected(x, &v, ending...)
+	rows := []any{}
+	for _, left := range x.State.Attachments(a.VolumeID) {
+		rows = append(rows, attachmentRow(x, &left))
+	}
+	return x.JSON(http.StatusOK, map[string]any{"attachments": rows})
+}

@@ -1,0 +1,129 @@
+package attachment
+
+import (
+	"cmp"
+	"encoding/json"
+	"fmt"
+	"maps"
+	"slices"
+
+	"github.com/lockstep-storage/lockstep/api/internal/cinder/kit"
+	"github.com/lockstep-storage/lockstep/fsm"
+)
+
+// accessMode returns Cinder's name for the access that the connection gives.
+func accessMode(c kit.Connection) string {
+	if c.ReadOnly {
+		return "ro"
+	}
+	return "rw"
+}
+
+// connects reports whether servers need the storage's driver to reach a volume.
+func connects(x *kit.Exchange, v *fsm.Volume) bool {
+	return x.State.Connects(cmp.Or(v.Cluster, v.Host))
+}
+
+// connectionInfo returns how a server reaches a volume at the site in use. Without the help
+// of a driver, the location is enough.
+func connectionInfo(x *kit.Exchange, v *fsm.Volume, c kit.Connection) (protocol string, data map[string]any, err error) {
+	mode := accessMode(c)
+	if !connects(x, v) {
+		return kit.LocalProtocol, localConnection(v, mode), nil
+	}
+	info, err := x.Connect(x.Context(), cmp.Or(v.Cluster, v.Host), c)
+	if err != nil {
+		return "", nil, fmt.Errorf("connect volume %s: %w", v.ID, err)
+	}
+	var answer struct {
+		Type string         `json:"driver_volume_type"`
+		Data map[string]any `json:"data"`
+	}
+	if err := json.Unmarshal(info, &answer); err != nil {
+		return "", nil, fmt.Errorf("connect volume %s: connection info is not JSON", v.ID) // it may hold secrets
+	}
+	data = map[string]any{"qos_specs": nil, "access_mode": mode, "encrypted": false, "cacheable": false}
+	maps.Copy(data, answer.Data)
+	return answer.Type, data, nil
+}
+
+func localConnection(v *fsm.Volume, mode string) map[string]any {
+	return map[string]any{
+		"device_path": v.ProviderLocation, "site": v.Site,
+		"qos_specs": nil, "access_mode": mode, "encrypted": false, "cacheable": false,
+	}
+}
+
+// addConnection adds the connection info of one attachment to its row. Rows of lists go
+// without it if only the driver knows it, because a list would call the driver for each row.
+func addConnection(x *kit.Exchange, a *fsm.Attachment, row map[string]any) error {
+	v, ok := x.State.Volume(a.VolumeID)
+	if !ok || !a.Connected || !connects(x, &v) {
+		return nil
+	}
+	protocol, data, err := connectionInfo(x, &v, connectionOf(&v, a))
+	if err != nil {
+		return err
+	}
+	if err := stillAttached(x, &v, a); err != nil {
+		return err
+	}
+	data["driver_volume_type"], data["attachment_id"] = protocol, a.ID
+	row["connection_info"] = data
+	return nil
+}
+
+// stillAttached ends a new connection if its attachment was deleted meanwhile. Otherwise
+// the server would keep its access for ever.
+func stillAttached(x *kit.Exchange, v *fsm.Volume, a *fsm.Attachment) error {
+	if err := x.Refresh(); err != nil {
+		return err
+	}
+	if _, ok := x.State.Attachment(a.ID); ok {
+		return nil
+	}
+	if err := disconnect(x, v, *a); err != nil {
+		return err
+	}
+	return noAttachment(a.ID)
+}
+
+// disconnected repeats disconnect after the attachments are gone. It ends connections that
+// another request has made since the first call, and whose attachment that request still
+// found. No request connects again while the driver's answer is kept.
+func disconnected(x *kit.Exchange, v *fsm.Volume, ended ...fsm.Attachment) {
+	ended = slices.DeleteFunc(slices.Clone(ended), func(a fsm.Attachment) bool {
+		_, kept := x.State.Exported(&a)
+		return kept
+	})
+	if err := disconnect(x, v, ended...); err != nil {
+		x.Log.Warn("connection may be left", "volume", v.ID, "error", err)
+	}
+}
+
+func connectionOf(v *fsm.Volume, a *fsm.Attachment) kit.Connection {
+	return kit.Connection{VolumeID: a.VolumeID, AttachmentID: a.ID, Connector: json.RawMessage(a.Connector), ReadOnly: a.Mode == "ro" || readOnly(v)}
+}
+
+// readOnly reports whether os-update_readonly_flag has marked a volume.
+func readOnly(v *fsm.Volume) bool {
+	return slices.Contains(v.AdminMetadata, fsm.KeyValue{Key: "readonly", Value: "True"})
+}
+
+// disconnect makes the driver end the connections of attachments that are about to go.
+func disconnect(x *kit.Exchange, v *fsm.Volume, ending ...fsm.Attachment) error {
+	if !connects(x, v) {
+		return nil
+	}
+	for _, a := range ending {
+		if a.Connector == "" {
+			continue
+		}
+		c := connectionOf(v, &a)
+		c.Ends = true
+		if _, err := x.Connect(x.Context(), cmp.Or(v.Cluster, v.Host), c); err != nil {
+			return fmt.Errorf("end the connection of attachment %s: %w", a.ID, err)
+		}
+	}
+	return nil
+}

@@ -1,0 +1,55 @@
+package group
+
+import (
+	"cmp"
+
+	"github.com/lockstep-storage/lockstep/api/internal/cinder/kit"
+	"github.com/lockstep-storage/lockstep/fsm"
+)
+
+func groupFilters() map[string]func(fsm.Group) any {
+	return map[string]func(fsm.Group) any{
+		"id":                 func(g fsm.Group) any { return g.ID },
+		"name":               func(g fsm.Group) any { return g.Name },
+		"description":        func(g fsm.Group) any { return g.Description },
+		"status":             func(g fsm.Group) any { return string(g.Status) },
+		"group_type_id":      func(g fsm.Group) any { return g.GroupType },
+		"replication_status": func(g fsm.Group) any { return string(g.ReplicationStatus) },
+		"availability_zone":  func(fsm.Group) any { return kit.Zone },
+		"cluster_name":       func(g fsm.Group) any { return func(want string) bool { return g.Cluster == kit.WithoutPool(want) } },
+		"project_id":         func(g fsm.Group) any { return g.ProjectID },
+		"user_id":            func(g fsm.Group) any { return g.UserID },
+	}
+}
+
+// listGroups answers GET groups.
+func listGroups(x *kit.Exchange) error {
+	return groupList(x, func(_ *kit.Exchange, g *fsm.Group) map[string]any { return groupSummary(g) })
+}
+
+func groupList(x *kit.Exchange, row func(*kit.Exchange, *fsm.Group) map[string]any) error {
+	p, err := x.Page()
+	if err != nil {
+		return err
+	}
+	delete(p.Filters, "list_volume")
+	p.Uncounted(x)
+	if err := x.EnsureFresh(); err != nil {
+		return err
+	}
+	return kit.List(x, p, kit.Lister[fsm.Group]{
+		Noun: "groups", Links: "group_links", Rows: x.State.Groups, Get: x.State.Group, Missing: kit.NoGroup,
+		ID: func(g fsm.Group) string { return g.ID }, Index: func(g fsm.Group) uint64 { return g.Index },
+		Row:  func(g *fsm.Group) any { return row(x, g) },
+		Open: []string{"name"}, Filters: groupFilters(),
+		Sorts: map[string]func(a, b fsm.Group) int{
+			"id":                func(a, b fsm.Group) int { return cmp.Compare(a.ID, b.ID) },
+			"name":              func(a, b fsm.Group) int { return kit.CompareText(a.Name, b.Name) },
+			"status":            func(a, b fsm.Group) int { return cmp.Compare(a.Status, b.Status) },
+			"group_type_id":     func(a, b fsm.Group) int { return cmp.Compare(a.GroupType, b.GroupType) },
+			"availability_zone": func(fsm.Group, fsm.Group) int { return 0 },
+			"created_at":        func(a, b fsm.Group) int { return cmp.Compare(a.Index, b.Index) },
+			"updated_at":        func(a, b fsm.Group) int { return cmp.Compare(a.UpdatedAt, b.UpdatedAt) },
+		},
+	})
+}

@@ -1,0 +1,65 @@
+tag: groups
+paths:
+  /v3/groups:
+    get:
+      summary: List groups briefly
+      query: &list [limit, marker, offset, sort, sort_key, sort_dir, all_tenants, consistency, filters]
+      answers: {200: {record: {groups: [group_short], group_links?: links}}}
+    post:
+      summary: Create a group
+      description: If no service can create the group now, the request is rejected with the reason.
+      body: group_create
+      answers: {202: {record: {group: group_short}}}
+  /v3/groups/detail:
+    get:
+      summary: List groups
+      query: *list
+      answers: {200: {record: {groups: [group], group_links?: links}}}
+  /v3/groups/{id}:
+    get:
+      summary: Show a group
+      query: [list_volume, consistency]
+      answers: {200: {record: {group: group}}}
+    put:
+      summary: Change a group or its volumes
+      description: Replicated volumes join a replication group at their creation and leave it at their deletion.
+      body: group_update
+      answers: {202: }
+  /v3/groups/{id}/action:
+    post:
+      summary: Run an action on a group
+      description: A failover of a group moves only its own volumes. Either all members of its cluster follow, or none does.
+      body:
+        - group_delete
+        - group_reset_status
+        - group_enable_replication
+        - group_disable_replication
+        - group_failover
+        - group_list_replication_targets
+      responses:
+        "202":
+          description: Done or started. After `failover_replication`, the headers name the failover.
+          headers:
+            Location: {description: URL of the failover., schema: {type: string}}
+            X-Lockstep-Failover-Id: {description: ID of the failover., schema: {type: string}}
+        "200":
+          description: The answer to `list_replication_targets`.
+          content: {application/json: {schema: {record: {replication_targets: [{record: {backend_id: text}}]}}}}
+components:
+  schemas:
+    group_short: {record: {id: uuid, name: nullable_text}}
+    group:
+      extends: group_short
+      record:
+        status: {type: string, enum: [available, error, error_deleting, in-use, deleting, creating, updating]}
+        availability_zone: text
+        created_at: stamp
+        description: nullable_text
+        group_type: uuid
+        volume_types: [uuid]
+        group_snapshot_id: {is: nothing, since: "3.14"}
+        source_group_id: {is: nothing, since: "3.14"}
+        volumes?: {type: array, items: {$ref: "#/components/schemas/uuid"}, since: "3.25", description: Present if `list_volume` is true.}
+        replication_status: {is: group_replication, since: "3.38"}
+        project_id?: {is: text, since: "3.58", description: Visible only to administrators.}
+    group_replication: {type: string, enum: [disabled, enabled, failing-over, failed-over, error]}

@@ -1,0 +1,13 @@
+# Requests that show each described answer: see api/tour_test.go.
+- {request: "POST /v3/types", body: '{"volume_type": {"name": "u", "extra_specs": {"replication_enabled": "<is> True"}}}', makes: u}
+- {request: "POST /v3/group_types", body: '{"group_type": {"name": "gt", "group_specs": {"consistent_group_replication_enabled": "<is> True"}}}', makes: gt}
+- {request: "POST /v3/groups", body: '{"group": {"name": "g", "group_type": "{gt}", "volume_types": ["{u}"]}}', makes: g}
+- {request: "POST /v3/volumes", body: '{"volume": {"size": 1, "volume_type": "u", "group_id": "{g}"}}', makes: gv, then: work}
+- {request: "GET /v3/groups?limit=1"}
+- {request: "GET /v3/groups/detail?list_volume=true"}
+- {request: "GET /v3/groups/{g}"}
+- {request: "GET /v3/groups/{g}", version: "3.13"}
+- {request: "PUT /v3/groups/{g}", body: '{"group": {"description": "d"}}'}
+- {request: "POST /v3/groups/{g}/action", body: '{"list_replication_targets": {}}'}
+- {request: "POST /v3/groups/{g}/action", body: '{"delete": {"delete-volumes": true}}', then: work}
+- {request: "DELETE /v3/group_types/{gt}"}

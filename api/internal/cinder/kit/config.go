@@ -1,0 +1,61 @@
+package kit
+
+import (
+	"context"
+	"encoding/json"
+
+	"github.com/hashicorp/go-hclog"
+
+	"github.com/lockstep-storage/lockstep/fsm"
+)
+
+// Config holds what the handlers need. All fields are required.
+type Config struct {
+	Log hclog.Logger
+
+	// Local returns the host of this node's service in a cluster, or "" without one.
+	Local func(cluster string) string
+
+	// Manageable lists the volumes that could be adopted at the current site of a
+	// cluster or a standalone service: the first ones after a reference, and at most
+	// limit.
+	Manageable func(ctx context.Context, cluster, after string, limit int) ([]Existing, error)
+
+	// Connect makes the driver of a cluster connect a server to a volume, and returns how
+	// to reach it: an object with "driver_volume_type" and "data". It returns nothing for a
+	// connection that ends.
+	Connect func(ctx context.Context, cluster string, c Connection) (json.RawMessage, error)
+
+	// Space returns the size and the free space of the site in use in GiB, as this node's
+	// service in a cluster last measured them. A value below zero is unknown.
+	Space func(cluster string) (total, free float64)
+
+	// LogLevel returns the log level of a node. It first changes the level to set, unless
+	// set is [hclog.NoLevel].
+	LogLevel func(ctx context.Context, node string, set hclog.Level) (hclog.Level, error)
+}
+
+// Connection names a server that uses a volume, or wants to.
+type Connection struct {
+	VolumeID     string          `json:"volume_id"`
+	AttachmentID string          `json:"attachment_id"` // empty for clients that have no attachment yet
+	Connector    json.RawMessage `json:"connector"`     // what the server says about itself: an object in Cinder's form
+	ReadOnly     bool            `json:"read_only"`
+	Ends         bool            `json:"ends"` // the server no longer needs the connection
+}
+
+// Existing is a volume on a cluster's storage that an operator could adopt.
+type Existing struct {
+	Reference string `json:"reference"`
+	SizeGiB   int64  `json:"size_gib"`
+	Unsafe    string `json:"unsafe,omitempty"` // why it must not be adopted; empty if it may be
+}
+
+// LocalFor returns the local service that should work on a volume, or "" if this node
+// does not serve the volume's cluster.
+func (c *Config) LocalFor(v *fsm.Volume) string {
+	if v.Cluster == "" {
+		return v.Host
+	}
+	return c.Local(v.Cluster)
+}

@@ -1,0 +1,154 @@
+package kit
+
+import (
+	"cmp"
+	"encoding/json"
+	"iter"
+	"runtime"
+	"slices"
+	"strings"
+	"sync"
+	"unicode"
+	"unicode/utf8"
+
+	"github.com/lockstep-storage/lockstep/api/internal/web"
+	"github.com/lockstep-storage/lockstep/fsm"
+)
+
+// A list can have a million records, and a user sees only those of one project. Reading more
+// than shortScan of them takes a turn, unless an administrator asks, so that users leave half of
+// the processors to everything else.
+const shortScan = 1 << 14
+
+//nolint:gochecknoglobals // the processors belong to the process
+var turns = make(chan struct{}, max(1, runtime.GOMAXPROCS(0)/2))
+
+// turn waits for a turn, unless the request ends first. It returns what ends the turn.
+func (x *Exchange) turn() (end func()) {
+	if x.Admin {
+		return func() {}
+	}
+	select {
+	case turns <- struct{}{}:
+		return func() { <-turns }
+	case <-x.Context().Done():
+		return func() {}
+	}
+}
+
+// During ends a sequence early when the request has ended.
+func During[V any](x *Exchange, rows func(before uint64) iter.Seq[V]) func(before uint64) iter.Seq[V] {
+	const step = 256 // records between two looks at the context
+	return func(before uint64) iter.Seq[V] {
+		return func(yield func(V) bool) {
+			n, end := 0, func() {}
+			defer func() { end() }()
+			for v := range rows(before) {
+				if n++; n == shortScan { //mutant:long-lists-without-turns
+					end = x.turn()
+				}
+				if n%step == 0 && x.Context().Err() != nil || !yield(v) {
+					return
+				}
+			}
+		}
+	}
+}
+
+// Matching returns a function that compares records with the filters. An unknown filter
+// matches nothing, as for an administrator of Cinder.
+//
+// The project comes first. A user can make the other filters slow, and must not do that for
+// the records of everyone.
+func (l Lister[V]) Matching(filters map[string]string) func(V) bool {
+	var checks []func(V) bool
+	for name, want := range filters {
+		name, like := strings.CutSuffix(name, "~")
+		value, ok := l.Filters[name]
+		switch {
+		case !ok || name == "project_id" && want == "": // a caller without a project owns nothing
+			return func(V) bool { return false }
+		case name == "project_id":
+			checks = slices.Insert(checks, 0, matcher(value, want, like))
+		default:
+			checks = append(checks, matcher(value, want, like))
+		}
+	}
+	return func(v V) bool {
+		return !slices.ContainsFunc(checks, func(matches func(V) bool) bool { return !matches(v) })
+	}
+}
+
+// matcher returns a function that compares one value of a record as text. For metadata, the
+// wanted text is a Python dictionary, and the record must have all of its pairs.
+func matcher[V any](value func(V) any, want string, like bool) func(V) bool {
+	wanted := sync.OnceValues(func() (map[string]string, bool) { return pyDict(want) })
+	return func(v V) bool {
+		switch got := value(v).(type) {
+		case func(string) bool:
+			return got(want)
+		case []fsm.KeyValue:
+			pairs, ok := wanted() //mutant:filter-parsed-for-each-record
+			return ok && hasAll(got, pairs)
+		case string:
+			return strings.EqualFold(got, want) || // as Cinder's database, which ignores case
+				like && strings.Contains(strings.ToLower(got), strings.ToLower(want))
+		}
+		return false
+	}
+}
+
+// CompareText orders texts as Cinder's database does: letters by their upper case.
+func CompareText(a, b string) int {
+	for a != "" && b != "" {
+		ra, na := utf8.DecodeRuneInString(a)
+		rb, nb := utf8.DecodeRuneInString(b)
+		if c := cmp.Compare(unicode.ToUpper(ra), unicode.ToUpper(rb)); c != 0 {
+			return c
+		}
+		a, b = a[na:], b[nb:]
+	}
+	return cmp.Compare(len(a), len(b))
+}
+
+func hasAll(pairs []fsm.KeyValue, wanted map[string]string) bool {
+	has := Metadata(pairs)
+	for key, value := range wanted {
+		if has[key] != any(value) {
+			return false
+		}
+	}
+	return true
+}
+
+// pyDict parses a Python dictionary of strings, the format in which clients send
+// filters.
+func pyDict(text string) (map[string]string, bool) {
+	var m map[string]string
+	if json.Unmarshal([]byte(text), &m) == nil {
+		return m, true
+	}
+	var b strings.Builder
+	var quote rune
+	for _, r := range text {
+		switch {
+		case quote == 0 && (r == '\'' || r == '"'):
+			quote = r
+			b.WriteByte('"')
+		case r == quote:
+			quote = 0
+			b.WriteByte('"')
+		case r == '"':
+			b.WriteString(`\"`)
+		default:
+			b.WriteRune(r)
+		}
+	}
+	return m, json.Unmarshal([]byte(b.String()), &m) == nil
+}
+
+// IsTrue reports whether a filter's value means true.
+func IsTrue(want string) bool {
+	yes, err := web.ParseBool("", want)
+	return err == nil && yes
+}

@@ -1,0 +1,208 @@
+package kit
+
+import (
+	"cmp"
+	"fmt"
+	"iter"
+	"maps"
+	"net/http"
+	"net/url"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/lockstep-storage/lockstep/api/internal/web"
+)
+
+// Lister describes one kind of record to list.
+type Lister[V any] struct {
+	Noun    string // plural name of the records in the answer
+	Links   string // name of the field with the next link; defaults to noun plus _links
+	Alone   bool   // omit the next link
+	Rows    func(before uint64) iter.Seq[V]
+	Get     func(id string) (V, bool)
+	Missing func(id string) error
+	ID      func(V) string
+	Index   func(V) uint64 // increases with the time of creation
+	Filters map[string]func(V) any
+	Open    []string // filters that every user may use; the others are for administrators
+	Sorts   map[string]func(a, b V) int
+	Row     func(*V) any
+	wanted  func(V) bool // set by list
+}
+
+// List answers with a page of records.
+func List[V any](x *Exchange, p Page, l Lister[V]) error {
+	if err := l.check(x, &p); err != nil {
+		return err
+	}
+	var from *V
+	if p.Marked {
+		v, ok := l.Get(p.Marker)
+		if !ok || !l.visible(x, v) { //mutant:marker-of-another-project
+			return l.Missing(p.Marker)
+		}
+		from = &v
+	}
+	l.Rows, l.wanted = During(x, l.Rows), l.Matching(p.Filters)
+	found := l.page(p, from)
+	rows := make([]any, 0, len(found))
+	for i := range found {
+		rows = append(rows, l.Row(&found[i]))
+	}
+	answer := map[string]any{l.Noun: rows}
+	if p.limit > 0 && len(rows) == p.limit && !l.Alone {
+		answer[cmp.Or(l.Links, l.Noun+"_links")] = []Link{{x.next(p.limit, l.ID(found[len(found)-1])), "next"}}
+	}
+	if p.Count {
+		answer["count"] = l.total()
+	}
+	if err := x.Context().Err(); err != nil { // some rows are missing
+		return fmt.Errorf("list %s: %w", l.Noun, err)
+	}
+	return x.JSON(http.StatusOK, answer)
+}
+
+// visible reports whether the caller may see a record. Without this check a marker would
+// reveal that another project's record exists.
+func (l Lister[V]) visible(x *Exchange, v V) bool {
+	project, owned := l.Filters["project_id"]
+	if !owned {
+		return true
+	}
+	of, ok := project(v).(string)
+	return ok && x.Sees(of)
+}
+
+// check rejects unknown sort keys, offsets beyond [maxOffset] in a sorted list, and
+// filters that only administrators may use. It drops the filters that Cinder ignores.
+func (l Lister[V]) check(x *Exchange, p *Page) error {
+	for _, o := range p.Orders {
+		if _, ok := l.Sorts[o.Key]; !ok {
+			return web.FieldFault("sort", o.Key, PrefixInvalid+"Invalid sort key", slices.Sorted(maps.Keys(l.Sorts))...)
+		}
+	}
+	if p.Orders != nil && p.offset > maxOffset {
+		return web.FieldFault("offset", strconv.Itoa(p.offset), fmt.Sprintf("offset must be <= %d in a sorted list: use marker instead", maxOffset))
+	}
+	return l.checkFilters(x, p)
+}
+
+func (l Lister[V]) checkFilters(x *Exchange, p *Page) error {
+	var invalid []string
+	for _, name := range QueryKeys(x.Request.URL.RawQuery) {
+		if _, ok := p.Filters[name]; !ok || name == "project_id" && x.Admin {
+			continue
+		}
+		if strings.HasSuffix(name, "~") && x.Version < withLikeFilters {
+			delete(p.Filters, name)
+		} else if !x.Admin && !slices.Contains(l.Open, name) {
+			invalid = append(invalid, name)
+		}
+	}
+	if invalid != nil {
+		return web.BadRequest("Invalid filters %s are found in query options.", strings.Join(invalid, ","))
+	}
+	return nil
+}
+
+// maxOffset bounds the records that a sorted list holds in memory besides its page.
+const maxOffset = 10_000
+
+// page returns the records of a page. The default order needs no sorting.
+func (l Lister[V]) page(p Page, from *V) []V {
+	if p.Orders != nil {
+		return l.sorted(p, from)
+	}
+	var before uint64
+	if from != nil {
+		before = l.Index(*from)
+	}
+	var found []V
+	for v := range l.Rows(before) {
+		if len(found) == p.limit {
+			break
+		}
+		if !l.wanted(v) {
+			continue
+		}
+		if p.offset > 0 {
+			p.offset--
+			continue
+		}
+		found = append(found, v)
+	}
+	return found
+}
+
+// sorted returns the records of a page in another order. It scans all records, and drops those
+// after the end of the page whenever it has as many of them as of the others.
+func (l Lister[V]) sorted(p Page, from *V) []V {
+	keep, compare := p.limit+p.offset, l.comparison(p.Orders)
+	var found []V
+	drop := func() {
+		slices.SortFunc(found, compare)
+		found = found[:min(len(found), keep)]
+	}
+	for v := range l.Rows(0) {
+		if !l.wanted(v) || from != nil && compare(v, *from) <= 0 {
+			continue
+		}
+		if found = append(found, v); len(found) > 2*keep {
+			drop()
+		}
+	}
+	drop()
+	return found[min(p.offset, len(found)):]
+}
+
+// comparison compares by the sort keys. Ties go by creation, in the direction of the
+// first key.
+func (l Lister[V]) comparison(orders []Order) func(a, b V) int {
+	directed := func(desc bool, c int) int {
+		if desc {
+			return -c
+		}
+		return c
+	}
+	return func(a, b V) int {
+		for _, o := range orders {
+			if c := l.Sorts[o.Key](a, b); c != 0 {
+				return directed(o.Desc, c)
+			}
+		}
+		return directed(len(orders) == 0 || orders[0].Desc, cmp.Compare(l.Index(a), l.Index(b)))
+	}
+}
+
+func (l Lister[V]) total() int {
+	total := 0
+	for v := range l.Rows(0) {
+		if l.wanted(v) {
+			total++
+		}
+	}
+	return total
+}
+
+// next returns the URL of the next page. It keeps the client's parameters in their order
+// and replaces the marker.
+func (x *Exchange) next(limit int, marker string) string {
+	given := map[string]string{"limit": strconv.Itoa(limit), "marker": marker}
+	var parts []string
+	for _, key := range append(QueryKeys(x.Request.URL.RawQuery), "limit", "marker") {
+		value, own := given[key]
+		if !own {
+			value = x.Query.Get(key)
+		}
+		part := url.QueryEscape(key) + "=" + url.QueryEscape(value)
+		if key != "offset" && !slices.Contains(parts, part) {
+			parts = append(parts, part)
+		}
+	}
+	path := "/v3"
+	if x.Project != "" {
+		path += "/" + url.PathEscape(x.Project)
+	}
+	return x.Base() + path + x.Request.URL.Path[len("/v3"):] + "?" + strings.Join(parts, "&")
+}

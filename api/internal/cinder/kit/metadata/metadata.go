@@ -1,0 +1,214 @@
+// Package metadata holds the handlers for the metadata of volumes and snapshots.
+package metadata
+
+import (
+	"crypto/md5" //nolint:gosec // an entity tag
+	"encoding/hex"
+	"encoding/json"
+	"fmt"
+	"maps"
+	"net/http"
+	"slices"
+	"strings"
+	"unicode/utf8"
+
+	"github.com/lockstep-storage/lockstep/api/internal/cinder/kit"
+	"github.com/lockstep-storage/lockstep/api/internal/web"
+	"github.com/lockstep-storage/lockstep/fsm"
+)
+
+// Subject is a volume or a snapshot, seen as a record with metadata.
+type Subject struct {
+	Noun, ID string
+	Pairs    []fsm.KeyValue
+	Edit     func(fsm.Edit) fsm.Command
+}
+
+// Of returns the record that the path names. Its methods are the metadata handlers
+// for that kind of record.
+type Of func(x *kit.Exchange) (Subject, error)
+
+// noItem returns the error for a missing metadata key.
+func (d Subject) noItem(key string) error {
+	return web.NewFault(http.StatusNotFound, "%s %s has no metadata with key %s.", d.Noun, d.ID, key)
+}
+
+func (d Subject) item(key string) (fsm.KeyValue, bool) {
+	i := slices.IndexFunc(d.Pairs, func(kv fsm.KeyValue) bool { return kv.Key == key })
+	if i < 0 {
+		return fsm.KeyValue{}, false
+	}
+	return d.Pairs[i], true
+}
+
+// Show answers GET metadata. Like Cinder, it computes the ETag from the JSON that Python
+// would write, and declares the body as text.
+func (find Of) Show(x *kit.Exchange) error {
+	d, err := find(x)
+	if err != nil {
+		return err
+	}
+	body := `{"metadata": ` + pythonJSON(d.Pairs) + "}"
+	if d.Noun == "Volume" && x.Version >= kit.WithMetadataTag {
+		sum := md5.Sum([]byte(body)) //nolint:gosec // an entity tag
+		x.Header().Set("Etag", hex.EncodeToString(sum[:]))
+		x.Header().Del(kit.HeaderComputeID)
+		x.Bytes(http.StatusOK, web.TypeHTML, []byte(body))
+		return nil
+	}
+	x.Bytes(http.StatusOK, web.TypeJSON, []byte(body))
+	return nil
+}
+
+// Merge answers POST metadata. It keeps the keys that the body does not name.
+func (find Of) Merge(x *kit.Exchange) error { return find.change(x, fsm.Edit{}) }
+
+// Replace answers PUT metadata. It deletes the keys that the body does not name.
+func (find Of) Replace(x *kit.Exchange) error { return find.change(x, fsm.Edit{Replace: true}) }
+
+func (find Of) change(x *kit.Exchange, edit fsm.Edit) error {
+	var err error
+	if edit.Metadata, err = pairsAsked(x, "metadata", "metadata"); err != nil {
+		return err
+	}
+	d, err := Edit(x, find, edit)
+	if err != nil {
+		return err
+	}
+	return x.JSON(http.StatusOK, map[string]any{"metadata": kit.Metadata(d.Pairs)})
+}
+
+// pairsAsked returns the pairs that a body sets. Cinder has a schema only for the metadata of
+// volumes. Its other messages are about snapshots.
+func pairsAsked(x *kit.Exchange, schema, field string) ([]fsm.KeyValue, error) {
+	if !strings.HasPrefix(x.Request.URL.Path, "/v3/snapshots/") {
+		body, err := x.Valid(schema)
+		if err != nil {
+			return nil, err
+		}
+		return kit.PairsOf(body, field)
+	}
+	body, err := x.Body()
+	if err != nil {
+		return nil, err
+	}
+	if !body.Has(field) || body[field][0] != '{' {
+		return nil, web.BadRequest("Missing required element '%s' in request body.", field)
+	}
+	asked := body.Sub(field)
+	for _, key := range slices.Sorted(maps.Keys(asked)) {
+		if err := checkPair(key, asked[key]); err != nil {
+			return nil, err
+		}
+	}
+	return kit.PairsOf(body, field)
+}
+
+func checkPair(key string, value json.RawMessage) error {
+	const invalid, large, most = "Invalid metadata: " + kit.PrefixInvalid, "Invalid metadata size: Metadata property key %s ", 255
+	switch text := web.PyStr(value); {
+	case key == "":
+		return web.BadRequest(invalid + "Metadata key:  has 0 characters, less than 1.")
+	case value[0] != '"':
+		return web.BadRequest(invalid+"Value for metadata key: %s is not a string or unicode", web.Cut(key))
+	case utf8.RuneCountInString(key) > most:
+		return web.NewFault(http.StatusRequestEntityTooLarge, large+"greater than 255 characters.", web.Cut(key))
+	case utf8.RuneCountInString(text) > most:
+		return web.NewFault(http.StatusRequestEntityTooLarge, large+"value greater than 255 characters.", key)
+	}
+	return nil
+}
+
+// Edit commits a change of a record and returns the result.
+func Edit(x *kit.Exchange, find Of, edit fsm.Edit) (Subject, error) {
+	d, err := find(x)
+	if err != nil {
+		return d, err
+	}
+	if err := x.Commit(d.ID, d.Edit(edit)); err != nil {
+		if _, ok := web.RefusedFor(err, fsm.ErrNotFound); ok && edit.Drop != "" {
+			return d, d.noItem(edit.Drop)
+		}
+		return d, fmt.Errorf("edit %s: %w", d.ID, err)
+	}
+	return find(x)
+}
+
+// ShowItem answers GET metadata/{key}.
+func (find Of) ShowItem(x *kit.Exchange) error {
+	d, err := find(x)
+	if err != nil {
+		return err
+	}
+	key := x.Param("key")
+	kv, ok := d.item(key)
+	if !ok {
+		return d.noItem(key)
+	}
+	return x.JSON(http.StatusOK, map[string]any{"meta": map[string]string{kv.Key: kv.Value}})
+}
+
+// SetItem answers PUT metadata/{key}.
+func (find Of) SetItem(x *kit.Exchange) error {
+	pairs, err := pairsAsked(x, "metadata_item", "meta")
+	if err != nil {
+		return err
+	}
+	if !slices.ContainsFunc(pairs, func(kv fsm.KeyValue) bool { return kv.Key == x.Param("key") }) {
+		return web.BadRequest("Request body and URI mismatch")
+	}
+	if len(pairs) > 1 {
+		return web.BadRequest("Request body contains too many items")
+	}
+	if _, err := Edit(x, find, fsm.Edit{Metadata: pairs}); err != nil {
+		return err
+	}
+	return x.JSON(http.StatusOK, map[string]any{"meta": kit.Metadata(pairs)})
+}
+
+// DropItem answers DELETE metadata/{key}.
+func (find Of) DropItem(x *kit.Exchange) error {
+	if _, err := Edit(x, find, fsm.Edit{Drop: x.Param("key")}); err != nil {
+		return err
+	}
+	x.Empty(http.StatusOK, web.TypeHTML)
+	return nil
+}
+
+// EditAsked returns the change that a body requests.
+func EditAsked(asked web.Object) (fsm.Edit, error) {
+	var e fsm.Edit
+	for field, to := range map[string]**string{"name": &e.Name, "description": &e.Description} {
+		_, given := asked[field]
+		if _, older := asked["display_"+field]; !given && !older {
+			continue
+		}
+		text, err := kit.ShortText(asked, field)
+		if err != nil {
+			return e, err
+		}
+		*to = &text
+	}
+	if !asked.Has("metadata") {
+		return e, nil
+	}
+	e.Replace = true
+	var err error
+	e.Metadata, err = kit.PairsOf(asked, "metadata")
+	return e, err
+}
+
+func mustQuote(text string) []byte {
+	quoted, _ := json.Marshal(text) // a string always encodes
+	return quoted
+}
+
+// pythonJSON formats metadata as Python's json module does, with spaces after
+// separators.
+func pythonJSON(pairs []fsm.KeyValue) string {
+	items := make([]string, len(pairs))
+	for i, kv := range pairs {
+		items[i] = string(mustQuote(kv.Key)) + ": " + string(mustQuote(kv.Value))
+	}
+	return "{" + strings.Join(items, ", ") + "}"
+}

@@ -1,0 +1,169 @@
+package manage
+
+import (
+	"cmp"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"net/http"
+	"strings"
+
+	"github.com/lockstep-storage/lockstep/api/internal/cinder/kit"
+	"github.com/lockstep-storage/lockstep/api/internal/cinder/kit/placement"
+	"github.com/lockstep-storage/lockstep/api/internal/cinder/volume"
+	"github.com/lockstep-storage/lockstep/api/internal/web"
+	"github.com/lockstep-storage/lockstep/fsm"
+)
+
+const msgUnavailable = "Service is unavailable at this time."
+
+// hostOrCluster returns its arguments if exactly one is set. Below the microversion
+// since, it ignores cluster.
+func hostOrCluster(x *kit.Exchange, host, cluster string, since kit.Microversion) (string, string, error) {
+	message := "One and only one of cluster and host must be set."
+	if x.Version < since {
+		cluster, message = "", "Host field is missing."
+	}
+	if (host == "") == (cluster == "") {
+		return "", "", web.BadRequest("%s%s", kit.PrefixInvalid, message)
+	}
+	return host, cluster, nil
+}
+
+// manager returns the service that adopts a volume: on host, or a member of cluster.
+func manager(x *kit.Exchange, host, cluster string) (svc fsm.Service, err error) {
+	up, err := x.FreshPresence()
+	if err != nil {
+		return svc, err
+	}
+	var known bool
+	if host != "" {
+		svc, known = x.State.Service(kit.WithoutPool(host))
+	} else {
+		svc, known = memberUp(x.State, kit.WithoutPool(cluster), x.Local(kit.WithoutPool(cluster)), up)
+	}
+	cl, _ := x.State.Cluster(svc.ClusterName())
+	disabled := svc.Disabled && (svc.Cluster == "" || cl.Disabled)
+	switch {
+	case !known && host != "":
+		return svc, web.NewFault(http.StatusNotFound, "Service cinder-volume could not be found on host %s.", web.Cut(kit.WithoutPool(host)))
+	case !known:
+		return svc, web.NewFault(http.StatusNotFound, "Service cinder-volume could not be found.")
+	case disabled || !up[svc.Host].Up:
+		return svc, web.BadRequest(msgUnavailable)
+	}
+	return svc, nil
+}
+
+// memberUp returns a cluster member. It prefers one that is up, then one that can work, and
+// then this node's own.
+func memberUp(state *fsm.State, cluster, local string, up map[string]web.Presence) (found fsm.Service, ok bool) {
+	cl, _ := state.Cluster(cluster)
+	best := 0
+	for svc := range state.Members(cluster) {
+		if svc.Cluster != cluster {
+			continue // a standalone service
+		}
+		fit := 1
+		for i, good := range []bool{svc.Host == local, web.ProblemOf(state, &cl, &svc) == "", up[svc.Host].Up} { //mutant:adopted-by-the-broken
+			if good {
+				fit += 1 << i
+			}
+		}
+		if fit > best {
+			found, best = svc, fit
+		}
+	}
+	return found, best > 0
+}
+
+// manageVolume answers POST manageable_volumes, which adopts a volume that exists on the
+// storage. If the reference is unknown there, the new volume ends up in status error.
+func manageVolume(x *kit.Exchange) error {
+	body, err := x.Valid("volume_manage", withManageCluster)
+	if err != nil {
+		return err
+	}
+	asked := body.Sub("volume")
+	if x.Repeated {
+		return volume.AnswerManaged(x, fsm.Volume{ID: x.NewID("volume"), ProjectID: x.Project})
+	}
+	host, cluster, err := hostOrCluster(x, asked.Text("host"), asked.Text("cluster"), withManageCluster)
+	if err != nil {
+		return err
+	}
+	v, err := volumeManaged(x, asked)
+	if err != nil {
+		return err
+	}
+	svc, err := manager(x, host, cluster)
+	if f, ok := errors.AsType[*web.Fault](err); ok && f.Status == http.StatusNotFound { // Cinder words this error differently here
+		if host != "" {
+			return web.BadRequest("Host '%s' not found", web.Cut(host))
+		}
+		return web.BadRequest("Cluster '%s' not found", web.Cut(cluster))
+	}
+	if err != nil {
+		return err
+	}
+	if err := placement.RefuseBroken(x, svc.Host); err != nil {
+		return err
+	}
+	v.ID, v.Host, v.Status = x.NewID("volume"), svc.Host, fsm.StatusCreating
+	if err := x.Create(v.ID, fsm.ManageVolume{Volume: v}); err != nil {
+		return fmt.Errorf("manage volume: %w", err)
+	}
+	return volume.AnswerManaged(x, v)
+}
+
+// volumeManaged returns the volume that the body describes.
+func volumeManaged(x *kit.Exchange, asked web.Object) (v fsm.Volume, err error) {
+	v = fsm.Volume{
+		ProjectID: x.Project, UserID: x.User, Name: strings.TrimSpace(asked.Text("name")), Description: strings.TrimSpace(asked.Text("description")),
+		Metadata: kit.Pairs(asked.Sub("metadata")), Reference: reference(asked, "ref"),
+	}
+	if v.Bootable, err = asked.Flag("bootable", "false"); err != nil {
+		return v, err
+	}
+	if az := asked.Text("availability_zone"); az != "" && az != kit.Zone {
+		return v, web.FieldFault("availability_zone", az, fmt.Sprintf("Availability zone '%s' is invalid.", web.Cut(az)), kit.Zone)
+	}
+	if err := x.EnsureFresh(); err != nil {
+		return v, err
+	}
+	wanted := cmp.Or(asked.Text("volume_type"), fsm.DefaultTypeName)
+	managed := false
+	if id, ok := fsm.NamedBy(v.Reference); ok {
+		_, managed = x.State.Volume(id)
+	}
+	t, known := x.VolumeType(wanted)
+	v.VolumeType, v.Replicated, v.Multiattach = t.Name, t.Replicated(), t.Multiattach()
+	switch {
+	case !known:
+		return v, web.FieldFault("volume_type", wanted, fmt.Sprintf("Invalid volume type: Cannot find requested '%s' volume type", web.Cut(wanted)))
+	case managed:
+		return v, web.BadRequest("Invalid volume: Unable to manage existing volume. The volume is already managed")
+	}
+	return v, nil
+}
+
+// unmanageVolume answers os-unmanage, which removes a volume from the state but keeps
+// its data on the storage.
+func unmanageVolume(x *kit.Exchange, v *fsm.Volume, _ web.Object) error {
+	if err := volume.DeletionFault(x, x.Commit(v.ID, fsm.UnmanageVolume{ID: v.ID, Host: x.LocalFor(v)}), v, volume.MsgBusy); err != nil {
+		return err
+	}
+	x.Empty(http.StatusAccepted, web.TypeHTML)
+	return nil
+}
+
+// reference returns the name of a volume on the storage. It passes a malformed one on:
+// the driver rejects it, and the volume ends up in status error, as in Cinder.
+func reference(o web.Object, name string) string {
+	source := cmp.Or(o.Sub(name).Text("source-name"), o.Text(name), string(o[name]))
+	var inner web.Object // the object may come as text, but the name must not hide in it: see [fsm.NamedBy]
+	if json.Unmarshal([]byte(source), &inner) != nil {
+		return source
+	}
+	return cmp.Or(inner.Text("source-name"), source)
+}

@@ -1,0 +1,11 @@
+# Requests that show each described answer: see api/tour_test.go.
+- {request: "GET /v3/manageable_volumes?host=vol1@aa"}
+- {request: "GET /v3/manageable_volumes/detail?cluster=mycluster@aa"}
+- {request: "GET /v3/os-volume-manage?host=vol1@aa"}
+- {request: "GET /v3/os-volume-manage/detail?host=vol1@aa"}
+- {request: "GET /v3/manageable_snapshots?host=vol1@aa"}
+- {request: "GET /v3/manageable_snapshots/detail?host=vol1@aa"}
+- {request: "POST /v3/manageable_volumes", body: '{"volume": {"host": "vol1@aa", "ref": {"source-name": "lun"}}}', makes: m, then: work}
+- {request: "POST /v3/os-volume-manage", body: '{"volume": {"host": "vol1@aa", "ref": "lun"}}', makes: o, then: work}
+- {request: "POST /v3/volumes/{m}/action", body: '{"os-unmanage": {}}', then: work}
+- {request: "DELETE /v3/volumes/{o}", then: work}

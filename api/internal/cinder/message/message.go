@@ -1,0 +1,158 @@
+package message
+
+import (
+	"cmp"
+	"crypto/sha256"
+	"encoding/binary"
+	"iter"
+	"maps"
+	"net/http"
+
+	"github.com/google/uuid"
+
+	"github.com/lockstep-storage/lockstep/api/internal/cinder/kit"
+	"github.com/lockstep-storage/lockstep/api/internal/web"
+	"github.com/lockstep-storage/lockstep/fsm"
+)
+
+// message is Cinder's user message about a failed operation. It never contains what the
+// driver said, because that may name hosts or paths.
+type message struct {
+	fsm.Failure
+
+	project string
+}
+
+// event returns the number and the text of a message. Those with digits are Cinder's.
+// Cinder has no messages about the others.
+func (m message) event() (id, text string) {
+	switch m.Kind {
+	case fsm.OpCreateVolume:
+		return "VOLUME_VOLUME_008_012", "create volume from backend storage:Driver failed to create the volume."
+	case fsm.OpExtendVolume:
+		return "VOLUME_VOLUME_007_010", "extend volume:Volume Driver failed to extend volume."
+	case fsm.OpUnmanageVolume:
+		return "VOLUME_VOLUME_006_001", "unmanage volume:An unknown error occurred."
+	case fsm.OpCreateSnapshot:
+		return "VOLUME_VOLUME_SNAPSHOT_009_013", "create snapshot:Snapshot failed to create."
+	case fsm.OpDeleteSnapshot:
+		return "VOLUME_VOLUME_SNAPSHOT_010_016", "delete snapshot:Snapshot failed to delete."
+	case fsm.OpDeleteVolume:
+		return "VOLUME_VOLUME_DELETE_FAILED", "delete volume:Driver failed to delete the volume."
+	case fsm.OpManageVolume:
+		return "VOLUME_VOLUME_MANAGE_FAILED", "manage volume:The existing volume could not be adopted."
+	case fsm.OpRetypeVolume:
+		return "VOLUME_VOLUME_RETYPE_FAILED", "retype volume:Driver failed to change the type of the volume."
+	case fsm.OpCreateGroup, fsm.OpUpdateGroup, fsm.OpReplicateGroup, fsm.OpDeleteGroup: // they leave no message
+	}
+	return "VOLUME_VOLUME_UNKNOWN", "unknown action:An unknown error occurred."
+}
+
+// resource returns the type and the ID of the record that a message is about.
+func (m message) resource() (kind, id string) {
+	if m.SnapshotID != "" {
+		return "VOLUME_SNAPSHOT", m.SnapshotID
+	}
+	return "VOLUME", m.VolumeID
+}
+
+// id returns the ID of a message. Its second half is the number of the failure, so that the
+// state finds it at once. The first half makes IDs of two deployments differ.
+func (m message) id() string {
+	_, about := m.resource()
+	sum := sha256.Sum256([]byte(about))
+	id := uuid.UUID(sum[:16])
+	binary.BigEndian.PutUint64(id[8:], m.Number)
+	id[6], id[8] = id[6]&0x0f|0x80, id[8]&0x3f|0x80 // a UUID of version 8, see RFC 9562
+	return id.String()
+}
+
+// messageOf returns the message about a failure.
+func messageOf(state *fsm.State, f fsm.Failure) message {
+	if f.SnapshotID != "" {
+		sn, _ := state.Snapshot(f.SnapshotID)
+		return message{f, sn.ProjectID}
+	}
+	v, _ := state.Volume(f.VolumeID)
+	return message{f, v.ProjectID}
+}
+
+// messageWith returns the message with an ID.
+func messageWith(state *fsm.State, id string) (message, bool) {
+	parsed, err := uuid.Parse(id)
+	if err != nil {
+		return message{}, false
+	}
+	f, ok := state.Failure(binary.BigEndian.Uint64(parsed[8:]) & (1<<62 - 1))
+	m := messageOf(state, f)
+	return m, ok && m.id() == id
+}
+
+func noMessage(id string) error {
+	return web.NewFault(http.StatusNotFound, "Message %s could not be found.", id)
+}
+
+// findMessage returns a message if the caller may see it.
+func findMessage(x *kit.Exchange, id string) (message, error) {
+	return kit.Find(x, id, messageWith, func(m message) string { return m.project }, noMessage)
+}
+
+// messageRow returns a message in Cinder's format. A message lasts as long as the problem,
+// so no time is guaranteed. The failure does not know which request asked for the operation.
+func messageRow(x *kit.Exchange, m message) map[string]any {
+	id := m.id()
+	event, text := m.event()
+	kind, about := m.resource()
+	return map[string]any{
+		"id": id, "event_id": event, "user_message": text, "message_level": "ERROR", "resource_type": kind, "resource_uuid": about,
+		"created_at": kit.Stamp(m.At), "guaranteed_until": nil, "request_id": nil, "links": x.Links("messages", id),
+	}
+}
+
+// listMessages answers GET messages. Before 3.5, a list has neither pages nor filters.
+func listMessages(x *kit.Exchange) error {
+	if x.Version < withMessagePages {
+		maps.DeleteFunc(x.Query, func(name string, _ []string) bool { return name != "consistency" })
+	}
+	p, err := x.Page()
+	if err != nil {
+		return err
+	}
+	p.Uncounted(x)
+	if err := x.EnsureFresh(); err != nil {
+		return err
+	}
+	return kit.List(x, p, kit.Lister[message]{
+		Noun: "messages", Missing: noMessage, Row: func(m *message) any { return messageRow(x, *m) }, ID: message.id,
+		Rows: func(before uint64) iter.Seq[message] {
+			return func(yield func(message) bool) {
+				x.State.Failures(before)(func(f fsm.Failure) bool { return yield(messageOf(x.State, f)) })
+			}
+		},
+		Get:   func(id string) (message, bool) { return messageWith(x.State, id) },
+		Index: func(m message) uint64 { return m.Number },
+		Open:  []string{"resource_uuid", "resource_type", "event_id", "request_id", "message_level"},
+		Filters: map[string]func(message) any{
+			"resource_uuid": func(m message) any { _, id := m.resource(); return id },
+			"resource_type": func(m message) any { kind, _ := m.resource(); return kind },
+			"event_id":      func(m message) any { id, _ := m.event(); return id },
+			"request_id":    func(message) any { return nil },
+			"message_level": func(message) any { return "ERROR" },
+			"project_id":    func(m message) any { return m.project }, //mutant:messages-of-others
+		},
+		Sorts: map[string]func(a, b message) int{
+			"id":            func(a, b message) int { return cmp.Compare(a.id(), b.id()) },
+			"created_at":    func(a, b message) int { return cmp.Compare(a.Number, b.Number) },
+			"resource_uuid": func(a, b message) int { return cmp.Compare(a.VolumeID+a.SnapshotID, b.VolumeID+b.SnapshotID) },
+		},
+	})
+}
+
+// showMessage answers GET messages/{id}.
+func showMessage(x *kit.Exchange) error {
+	m, err := findMessage(x, x.Param("id"))
+	if err != nil {
+		return err
+	}
+	return x.JSON(http.StatusOK, map[string]any{"message": messageRow(x, m)})
+}

@@ -1,0 +1,19 @@
+# Requests that show each described answer: see api/tour_test.go.
+- {request: "GET /v3/os-availability-zone"}
+- {request: "GET /v3/os-services"}
+- {request: "GET /v3/os-services", version: "3.0"}
+- {request: "PUT /v3/os-services/disable", body: '{"host": "vol1@aa", "binary": "cinder-volume"}'}
+- {request: "PUT /v3/os-services/disable-log-reason", body: '{"host": "vol1@aa", "binary": "cinder-volume", "disabled_reason": "x"}'}
+- {request: "PUT /v3/os-services/enable", body: '{"host": "vol1@aa", "binary": "cinder-volume"}'}
+- {request: "PUT /v3/os-services/freeze", body: '{"host": "vol1@aa"}'}
+- {request: "PUT /v3/os-services/thaw", body: '{"cluster": "mycluster@aa"}'}
+- {request: "PUT /v3/os-services/get-log", body: '{"server": "vol1@aa"}'}
+- {request: "PUT /v3/os-services/set-log", body: '{"level": "INFO", "binary": "cinder-api"}'}
+- {request: "GET /v3/clusters"}
+- {request: "GET /v3/clusters/detail"}
+- {request: "GET /v3/clusters/detail", version: "3.7"}
+- {request: "GET /v3/clusters/mycluster@aa"}
+- {request: "PUT /v3/clusters/disable", body: '{"name": "mycluster@aa", "disabled_reason": "x"}'}
+- {request: "PUT /v3/clusters/enable", body: '{"name": "mycluster@aa"}'}
+- {request: "GET /v3/scheduler-stats/get_pools?detail=true"}
+- {request: "GET /v3/capabilities/vol1@aa"}

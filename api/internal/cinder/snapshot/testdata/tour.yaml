@@ -1,0 +1,16 @@
+# Requests that show each described answer: see api/tour_test.go.
+- {request: "POST /v3/volumes", body: '{"volume": {"size": 1}}', makes: v, then: work}
+- {request: "POST /v3/snapshots", body: '{"snapshot": {"volume_id": "{v}", "name": "s", "metadata": {"k": "v"}}}', makes: s, then: work}
+- {request: "GET /v3/snapshots"}
+- {request: "GET /v3/snapshots/detail?limit=1&with_count=true"}
+- {request: "GET /v3/snapshots/{s}"}
+- {request: "GET /v3/snapshots/{s}", version: "3.0"}
+- {request: "PUT /v3/snapshots/{s}", body: '{"snapshot": {"description": "d"}}'}
+- {request: "POST /v3/snapshots/{s}/action", body: '{"os-reset_status": {"status": "available"}}'}
+- {request: "GET /v3/snapshots/{s}/metadata"}
+- {request: "POST /v3/snapshots/{s}/metadata", body: '{"metadata": {"a": "b"}}'}
+- {request: "PUT /v3/snapshots/{s}/metadata", body: '{"metadata": {"a": "b"}}'}
+- {request: "GET /v3/snapshots/{s}/metadata/a"}
+- {request: "PUT /v3/snapshots/{s}/metadata/a", body: '{"meta": {"a": "c"}}'}
+- {request: "DELETE /v3/snapshots/{s}/metadata/a"}
+- {request: "DELETE /v3/snapshots/{s}", then: work}

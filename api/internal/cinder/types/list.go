@@ -1,0 +1,148 @@
+package types
+
+import (
+	"cmp"
+	"iter"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/lockstep-storage/lockstep/api/internal/cinder/kit"
+	"github.com/lockstep-storage/lockstep/api/internal/web"
+	"github.com/lockstep-storage/lockstep/fsm"
+)
+
+// listedType is a volume type with its position by creation. The oldest type is at 1.
+type listedType struct {
+	fsm.VolumeType
+
+	at uint64
+}
+
+// listedTypes holds all volume types, oldest first.
+type listedTypes []fsm.VolumeType
+
+func (all listedTypes) get(id string) (listedType, bool) {
+	i := slices.IndexFunc(all, func(t fsm.VolumeType) bool { return t.ID == id })
+	if i < 0 {
+		return listedType{}, false
+	}
+	return listedType{all[i], uint64(i + 1)}, true
+}
+
+// before yields the wanted types at positions below end, newest first. An end of 0 yields
+// all.
+func (all listedTypes) before(end uint64, wanted func(private bool) bool) iter.Seq[listedType] {
+	return func(yield func(listedType) bool) {
+		for i, t := range slices.Backward(all) {
+			if at := uint64(i + 1); (end == 0 || at < end) && wanted(t.Private) && !yield(listedType{t, at}) {
+				return
+			}
+		}
+	}
+}
+
+// listsTypes returns a filter for lists of volume types and group types. It selects the
+// public ones unless an administrator sets is_public.
+func listsTypes(x *kit.Exchange) (wanted func(private bool) bool, err error) {
+	asked, public := x.Query.Get("is_public"), true
+	if x.Admin && x.Query.Has("is_public") {
+		if strings.EqualFold(asked, "none") {
+			return func(bool) bool { return true }, nil
+		}
+		if public, err = web.ParseBool("is_public", asked); err != nil {
+			return nil, web.BadRequest("Invalid is_public filter [%s]", web.Cut(asked))
+		}
+	}
+	return func(private bool) bool { return private != public }, nil
+}
+
+// listTypes answers GET types, newest first.
+func listTypes(x *kit.Exchange) error {
+	wanted, err := listsTypes(x)
+	if err != nil {
+		return err
+	}
+	p, err := x.Page()
+	if err != nil {
+		return err
+	}
+	delete(p.Filters, "is_public")
+	delete(p.Filters, "project_id") // types belong to no project
+	p.Uncounted(x)
+	if err := x.EnsureFresh(); err != nil {
+		return err
+	}
+	all := listedTypes(kit.AllTypes(x.State))
+	marker, found := all.get(p.Marker)
+	p.Marked = p.Marked && found && (x.Admin || !marker.Private) // Cinder ignores an unknown marker here
+	return kit.List(x, p, kit.Lister[listedType]{
+		Noun: "volume_types", Links: "volume_type_links", Get: all.get, Missing: kit.NoType, Open: []string{"extra_specs"},
+		Rows:  func(before uint64) iter.Seq[listedType] { return all.before(before, wanted) },
+		ID:    func(t listedType) string { return t.ID },
+		Index: func(t listedType) uint64 { return t.at },
+		Row:   func(t *listedType) any { return typeDetail(x, &t.VolumeType) },
+		Filters: map[string]func(listedType) any{
+			"id":          func(t listedType) any { return t.ID },
+			"name":        func(t listedType) any { return t.Name },
+			"description": func(t listedType) any { return t.Description },
+			"extra_specs": func(t listedType) any { return t.ExtraSpecs },
+		},
+		Sorts: map[string]func(a, b listedType) int{
+			"id":          func(a, b listedType) int { return cmp.Compare(a.ID, b.ID) },
+			"name":        func(a, b listedType) int { return kit.CompareText(a.Name, b.Name) },
+			"description": func(a, b listedType) int { return kit.CompareText(a.Description, b.Description) },
+			"is_public": func(a, b listedType) int {
+				return cmp.Compare(strconv.FormatBool(a.Private), strconv.FormatBool(b.Private))
+			},
+			"created_at": func(a, b listedType) int { return cmp.Compare(a.at, b.at) },
+			"updated_at": func(a, b listedType) int { return cmp.Compare(a.UpdatedAt, b.UpdatedAt) },
+		},
+	})
+}
+
+// listGroupTypes answers GET group_types, newest first.
+func listGroupTypes(x *kit.Exchange) error {
+	wanted, err := listsTypes(x)
+	if err != nil {
+		return err
+	}
+	p, err := x.Page()
+	if err != nil {
+		return err
+	}
+	p.Filters, p.Count = map[string]string{}, false // Cinder has no other filters here
+	if err := x.EnsureFresh(); err != nil {
+		return err
+	}
+	return kit.List(x, p, kit.Lister[fsm.GroupType]{
+		Noun: "group_types", Links: "group_type_links", Missing: kit.NoGroupType,
+		Rows: func(before uint64) iter.Seq[fsm.GroupType] {
+			return groupTypes(x.State, before, wanted)
+		},
+		Get:   func(id string) (fsm.GroupType, bool) { return seenGroupType(x, id) },
+		ID:    func(t fsm.GroupType) string { return t.ID },
+		Index: func(t fsm.GroupType) uint64 { return t.Index },
+		Row:   func(t *fsm.GroupType) any { return groupTypeRow(x, t) },
+		Sorts: map[string]func(a, b fsm.GroupType) int{
+			"id":         func(a, b fsm.GroupType) int { return cmp.Compare(a.ID, b.ID) },
+			"name":       func(a, b fsm.GroupType) int { return kit.CompareText(a.Name, b.Name) },
+			"created_at": func(a, b fsm.GroupType) int { return cmp.Compare(a.Index, b.Index) },
+			"updated_at": func(a, b fsm.GroupType) int { return cmp.Compare(a.UpdatedAt, b.UpdatedAt) },
+		},
+	})
+}
+
+// groupTypes yields the group types created before the log index before, newest first.
+// An index of 0 yields all. The reserved type comes last.
+func groupTypes(state *fsm.State, before uint64, wanted func(private bool) bool) iter.Seq[fsm.GroupType] {
+	all := append(slices.Collect(state.GroupTypes()), reservedGroupType())
+	slices.SortStableFunc(all, func(a, b fsm.GroupType) int { return cmp.Compare(b.Index, a.Index) })
+	return func(yield func(fsm.GroupType) bool) {
+		for _, t := range all {
+			if (before == 0 || t.Index < before) && wanted(t.Private) && !yield(t) {
+				return
+			}
+		}
+	}
+}

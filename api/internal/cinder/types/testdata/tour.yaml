@@ -1,0 +1,22 @@
+# Requests that show each described answer: see api/tour_test.go.
+- {request: "POST /v3/types", body: '{"volume_type": {"name": "t"}}', makes: t}
+- {request: "GET /v3/types"}
+- {request: "GET /v3/types/default"}
+- {request: "GET /v3/types/{t}"}
+- {request: "PUT /v3/types/{t}", body: '{"volume_type": {"description": "d"}}'}
+- {request: "POST /v3/types/{t}/extra_specs", body: '{"extra_specs": {"a": "b", "c": null}}'}
+- {request: "GET /v3/types/{t}/extra_specs"}
+- {request: "PUT /v3/types/{t}/extra_specs/a", body: '{"a": "c"}'}
+- {request: "GET /v3/types/{t}/extra_specs/a"}
+- {request: "DELETE /v3/types/{t}/extra_specs/a"}
+- {request: "DELETE /v3/types/{t}"}
+- {request: "POST /v3/group_types", body: '{"group_type": {"name": "gt", "group_specs": {"consistent_group_replication_enabled": "<is> True"}}}', makes: gt}
+- {request: "GET /v3/group_types"}
+- {request: "GET /v3/group_types/{gt}"}
+- {request: "PUT /v3/group_types/{gt}", body: '{"group_type": {"description": "d"}}'}
+- {request: "POST /v3/group_types/{gt}/group_specs", body: '{"group_specs": {"a": "b"}}'}
+- {request: "GET /v3/group_types/{gt}/group_specs"}
+- {request: "PUT /v3/group_types/{gt}/group_specs/a", body: '{"a": "c"}'}
+- {request: "GET /v3/group_types/{gt}/group_specs/a"}
+- {request: "DELETE /v3/group_types/{gt}/group_specs/a"}
+- {request: "DELETE /v3/group_types/{gt}"}

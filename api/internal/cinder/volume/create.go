@@ -1,0 +1,217 @@
+package volume
+
+import (
+	"cmp"
+	"fmt"
+	"net/http"
+	"slices"
+
+	"github.com/lockstep-storage/lockstep/api/internal/cinder/kit"
+	"github.com/lockstep-storage/lockstep/api/internal/cinder/kit/placement"
+	"github.com/lockstep-storage/lockstep/api/internal/web"
+	"github.com/lockstep-storage/lockstep/fsm"
+	"github.com/lockstep-storage/lockstep/fsm/explain"
+)
+
+// createVolume answers POST volumes. If no service can create the volume, it returns the
+// reason at once. Cinder would accept the request and later set the volume's status to
+// error.
+func createVolume(x *kit.Exchange) error {
+	v, err := volumeAsked(x)
+	if err != nil {
+		return err
+	}
+	v.ID, v.Status = x.NewID("volume"), fsm.StatusCreating
+	if !x.Repeated {
+		if err := beginVolume(x, &v); err != nil {
+			return err
+		}
+	}
+	return answerCreated(x, v)
+}
+
+// beginVolume completes a volume from its source, type and group, places it and commits it.
+func beginVolume(x *kit.Exchange, v *fsm.Volume) error {
+	up, err := x.FreshPresence()
+	if err != nil {
+		return err
+	}
+	src, err := inherit(x, v)
+	if err != nil {
+		return err
+	}
+	inherited, _ := x.State.TypeNamed(src.VolumeType) // its name may be private
+	t, err := x.WantedType(cmp.Or(v.VolumeType, inherited.ID, fsm.DefaultTypeName))
+	if err != nil {
+		return err
+	}
+	if err := checkConversion(x, v, &t, &inherited); err != nil {
+		return err
+	}
+	g, err := groupFor(x, v, &t)
+	if err != nil {
+		return err
+	}
+	v.VolumeType, v.Replicated, v.Multiattach = t.Name, t.Replicated(), t.Multiattach()
+	if err := placement.Volume(x, v, cmp.Or(g.Cluster, src.Cluster, src.Host), up, &t); err != nil {
+		return err
+	}
+	if err := x.Create(v.ID, fsm.CreateVolume{Volume: *v}); err != nil {
+		return kit.GroupRefusal(sourceRefusal(fmt.Errorf("create volume: %w", err)))
+	}
+	return nil
+}
+
+// asBegun returns a new volume without the results of its driver's call. That call may end
+// before the node answers, and Cinder always answers first.
+func asBegun(x *kit.Exchange, asked fsm.Volume) fsm.Volume {
+	v, ok := x.State.Volume(asked.ID)
+	if !ok {
+		return asked
+	}
+	v.Status, v.Nominal, v.UpdatedAt, v.ReplicationStatus, v.ProviderID = fsm.StatusCreating, false, 0, "", ""
+	if v.Reference != "" {
+		v.Size = 0
+	}
+	return v
+}
+
+// answerCreated answers with a volume whose creation has begun.
+func answerCreated(x *kit.Exchange, v fsm.Volume) error {
+	v = asBegun(x, v)
+	row := versionedRow(x, &v)
+	if x.Version >= withServiceUUID {
+		row.SharedTargets = new(true)
+	}
+	if x.Version >= withClusterName && x.Admin {
+		row.Cluster = new(any) // Cinder's scheduler has not chosen a cluster yet
+	}
+	return x.JSON(http.StatusAccepted, map[string]any{"volume": row})
+}
+
+const msgMultiattach = "multiattach parameter has been removed. The default behavior is to use multiattach enabled volume types." +
+	" Contact your administrator to create a multiattach enabled volume type and use it to create multiattach volumes."
+
+// volumeAsked returns the volume that the body describes.
+func volumeAsked(x *kit.Exchange) (fsm.Volume, error) {
+	body, err := x.Valid("volume_create", withStrictBodies)
+	if err != nil {
+		return fsm.Volume{}, err
+	}
+	asked := body.Sub("volume")
+	if err := checkSource(asked); err != nil {
+		return fsm.Volume{}, err
+	}
+	if zone := asked.Text("availability_zone"); zone != "" && zone != "nova" {
+		return fsm.Volume{}, web.FieldFault("availability_zone", zone, fmt.Sprintf("Availability zone '%s' is invalid.", zone), "nova")
+	}
+	var size int64
+	if asked.Has("size") {
+		if size, err = kit.GiB(asked, "size"); err != nil {
+			return fsm.Volume{}, err
+		}
+	}
+	if raw, ok := asked["multiattach"]; ok && !asked.Has("multiattach") {
+		return fsm.Volume{}, web.BadRequest("Value '%s' for 'multiattach' is not a boolean.", web.PyStr(raw))
+	}
+	if multiattach, err := asked.Flag("multiattach", "false"); err != nil || multiattach {
+		return fsm.Volume{}, cmp.Or(err, web.BadRequest(msgMultiattach))
+	}
+	name, badName := kit.ShortText(asked, "name")
+	description, badDescription := kit.ShortText(asked, "description")
+	pairs, badPairs := kit.PairsOf(asked, "metadata")
+	return fsm.Volume{
+		ProjectID: x.Project, UserID: x.User, Name: name, Description: description,
+		Size: size, VolumeType: asked.Text("volume_type"), Metadata: pairs,
+		SnapshotID: asked.Text("snapshot_id"), SourceVolumeID: asked.Text("source_volid"),
+		GroupID: cmp.Or(asked.Text("group_id"), asked.Text("consistencygroup_id")),
+	}, cmp.Or(badName, badDescription, badPairs)
+}
+
+// checkSource rejects sources that Lockstep does not support.
+func checkSource(asked web.Object) error {
+	if id := asked.Text("backup_id"); id != "" { // backups do not exist
+		return web.NewFault(http.StatusNotFound, "Backup %s could not be found.", id)
+	}
+	for _, name := range []string{"imageRef", "image_id"} {
+		if asked.Has(name) {
+			return web.FieldFault(name, asked.Text(name), "Invalid image identifier or unable to access requested image.")
+		}
+	}
+	return nil
+}
+
+// sourceRefusal translates a refusal about the volume's source into Cinder's words.
+func sourceRefusal(err error) error {
+	if r, ok := web.RefusedFor(err, fsm.ErrConflict); ok && (r.Field == "snapshot_id" || r.Field == "source_volid") {
+		return web.BadRequest("%s", explain.Refusal(r))
+	}
+	return err
+}
+
+// inherit returns the volume that a new one is copied from, directly or through a snapshot, or
+// the zero volume. It fills in the size unless the request sets it, the bootable flag and the host.
+func inherit(x *kit.Exchange, v *fsm.Volume) (src fsm.Volume, err error) {
+	from, size := v.SourceVolumeID, int64(0)
+	if v.SnapshotID != "" {
+		sn, err := x.Snapshot(v.SnapshotID)
+		if err != nil {
+			return src, err
+		}
+		if v.SourceVolumeID != "" {
+			return src, web.BadRequest("%sMay specify only one of backup, imageRef, snapshot, source volume", kit.PrefixInvalid)
+		}
+		from, size = sn.VolumeID, sn.Size
+	}
+	switch {
+	case from != "":
+		src, err = x.Volume(from)
+	case v.Size == 0:
+		err = web.BadRequest(web.MsgMalformed)
+	}
+	v.Size = cmp.Or(v.Size, size, src.Size)
+	v.Bootable, v.Host = src.Bootable, src.Host //mutant:clone-is-not-bootable
+	return src, err
+}
+
+// groupFor returns the group of a new volume, or the zero group. The request must name a type
+// that the group supports.
+func groupFor(x *kit.Exchange, v *fsm.Volume, t *fsm.VolumeType) (g fsm.Group, err error) {
+	if v.GroupID == "" {
+		return g, nil
+	}
+	switch g, err = x.Group(v.GroupID); {
+	case err != nil:
+	case v.VolumeType == "":
+		err = web.BadRequest("%svolume_type must be provided when creating a volume in a group.", kit.PrefixInvalid)
+	case !slices.Contains(g.VolumeTypes, t.ID):
+		err = web.BadRequest("%sInvalid volume_type provided: %s (requested type must be supported by this group).", kit.PrefixInvalid, t.ID)
+	}
+	return g, err
+}
+
+// checkConversion refuses another type than the source's, unless Cinder could be sure that
+// both are of the same backend: they name it, or there is only one service.
+func checkConversion(x *kit.Exchange, v *fsm.Volume, t, source *fsm.VolumeType) error {
+	if source.ID == "" || t.ID == source.ID || placement.BackendOf(t) != "" && placement.BackendOf(t) == placement.BackendOf(source) {
+		return nil
+	}
+	services := 0
+	for range x.State.Services() {
+		services++
+	}
+	if services == 1 {
+		return nil
+	}
+	advice := "either match source volume, or omit type argument"
+	if v.SnapshotID != "" {
+		advice = "recommend omitting the type argument"
+	}
+	return web.BadRequest("%sInvalid volume_type provided: %s (requested type is not compatible; %s).", kit.PrefixInvalid, t.ID, advice)
+}
+
+// AnswerManaged answers with a volume whose adoption has begun.
+func AnswerManaged(x *kit.Exchange, v fsm.Volume) error {
+	v = asBegun(x, v)
+	return x.JSON(http.StatusAccepted, map[string]any{"volume": legacyVolumeRow(x, &v)})
+}

@@ -1,0 +1,137 @@
+package volume
+
+import (
+	"cmp"
+	"fmt"
+	"strconv"
+
+	"github.com/lockstep-storage/lockstep/api/internal/cinder/kit"
+	"github.com/lockstep-storage/lockstep/api/internal/web"
+	"github.com/lockstep-storage/lockstep/fsm"
+)
+
+// Filters returns the value that each filter of a list compares.
+func Filters(state *fsm.State) map[string]func(fsm.Volume) any {
+	return map[string]func(fsm.Volume) any{
+		"id":     func(v fsm.Volume) any { return v.ID },
+		"name":   func(v fsm.Volume) any { return kit.OrNull(v.Name) },
+		"status": func(v fsm.Volume) any { return string(v.Status) },
+		"size":   func(v fsm.Volume) any { return strconv.FormatInt(v.Size, 10) },
+		"host": func(v fsm.Volume) any {
+			return func(want string) bool { return web.MatchesHost(v.Host, kit.WithoutPool(want)) }
+		},
+		"cluster_name": func(v fsm.Volume) any { return func(want string) bool { return v.Cluster == kit.WithoutPool(want) } },
+		"metadata":     func(v fsm.Volume) any { return v.Metadata },
+		// Volumes cannot be created from images.
+		"glance_metadata": func(fsm.Volume) any { return []fsm.KeyValue{} },
+		"bootable": func(v fsm.Volume) any {
+			return func(want string) bool {
+				is, err := web.ParseBool("bootable", want)
+				return err == nil && is == v.Bootable
+			}
+		},
+		"migration_status": func(v fsm.Volume) any {
+			return func(want string) bool { return want == cmp.Or(v.MigrationStatus, "None") } // null differs from an empty string
+		},
+		"multiattach": func(v fsm.Volume) any { return func(want string) bool { return kit.IsTrue(want) == v.Multiattach } },
+		"volume_type_id": func(v fsm.Volume) any {
+			t, _ := kit.VolumeType(state, v.VolumeType)
+			return t.ID
+		},
+		"consumes_quota":      func(fsm.Volume) any { return func(want string) bool { return kit.IsTrue(want) } },
+		"display_name":        func(v fsm.Volume) any { return kit.OrNull(v.Name) },
+		"display_description": func(v fsm.Volume) any { return kit.OrNull(v.Description) },
+		"source_volid":        func(v fsm.Volume) any { return kit.OrNull(v.SourceVolumeID) },
+		"snapshot_id":         func(v fsm.Volume) any { return kit.OrNull(v.SnapshotID) },
+		"availability_zone":   func(fsm.Volume) any { return kit.Zone },
+		"replication_status":  func(v fsm.Volume) any { return string(v.ReplicationStatus) },
+		"volume_type":         func(v fsm.Volume) any { return v.VolumeType },
+		"group_id":            func(v fsm.Volume) any { return kit.OrNull(v.GroupID) },
+		"project_id":          func(v fsm.Volume) any { return v.ProjectID },
+		"user_id":             func(v fsm.Volume) any { return v.UserID },
+	}
+}
+
+// checkVolumeFilters rejects malformed booleans, with the message that Cinder has for
+// each filter.
+func checkVolumeFilters(filters map[string]string) error {
+	for _, name := range []string{"bootable", "multiattach"} {
+		is, ok := filters[name]
+		if !ok {
+			continue
+		}
+		if _, err := web.ParseBool(name, is); err != nil {
+			return web.FieldFault(name, is, fmt.Sprintf("%s'%s = %s'", kit.PrefixInvalid, name, web.Cut(is)), "true", "false")
+		}
+	}
+	if is, ok := filters["consumes_quota"]; ok {
+		if _, err := web.ParseBool("use_quota", is); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// volumeSorts returns the comparison for each sort key.
+func volumeSorts() map[string]func(a, b fsm.Volume) int {
+	return map[string]func(a, b fsm.Volume) int{
+		"id":                func(a, b fsm.Volume) int { return cmp.Compare(a.ID, b.ID) },
+		"name":              func(a, b fsm.Volume) int { return kit.CompareText(a.Name, b.Name) },
+		"status":            func(a, b fsm.Volume) int { return cmp.Compare(a.Status, b.Status) },
+		"size":              func(a, b fsm.Volume) int { return cmp.Compare(a.Size, b.Size) },
+		"volume_type_id":    func(a, b fsm.Volume) int { return cmp.Compare(a.VolumeType, b.VolumeType) },
+		"cluster_name":      func(a, b fsm.Volume) int { return cmp.Compare(a.Cluster, b.Cluster) },
+		"user_id":           func(a, b fsm.Volume) int { return cmp.Compare(a.UserID, b.UserID) },
+		"created_at":        func(a, b fsm.Volume) int { return cmp.Compare(a.Index, b.Index) },
+		"updated_at":        func(a, b fsm.Volume) int { return cmp.Compare(a.UpdatedAt, b.UpdatedAt) },
+		"host":              func(a, b fsm.Volume) int { return cmp.Compare(a.Host, b.Host) },
+		"availability_zone": func(fsm.Volume, fsm.Volume) int { return 0 },
+		"project_id":        func(a, b fsm.Volume) int { return cmp.Compare(a.ProjectID, b.ProjectID) },
+		"bootable": func(a, b fsm.Volume) int {
+			return cmp.Compare(strconv.FormatBool(a.Bootable), strconv.FormatBool(b.Bootable))
+		},
+		"replication_status": func(a, b fsm.Volume) int { return cmp.Compare(a.ReplicationStatus, b.ReplicationStatus) },
+	}
+}
+
+// listVolumes answers GET volumes.
+func listVolumes(x *kit.Exchange) error {
+	return volumeList(x, volumeSummary)
+}
+
+func volumeList(x *kit.Exchange, row func(*kit.Exchange, *fsm.Volume) any) error {
+	p, err := x.Page()
+	if err != nil {
+		return err
+	}
+	if x.Version < withGroupFilter {
+		delete(p.Filters, "group_id")
+	}
+	if x.Version < withImageFilter {
+		delete(p.Filters, "glance_metadata")
+	}
+	times, err := x.TimeFilters(p.Filters)
+	if err != nil {
+		return err
+	}
+	if err := checkVolumeFilters(p.Filters); err != nil {
+		return err
+	}
+	if err := x.EnsureFresh(); err != nil {
+		return err
+	}
+	filters := Filters(x.State)
+	filters[kit.CreatedAt] = func(v fsm.Volume) any { return times[kit.CreatedAt].Of(v.CreatedAt) }
+	filters[kit.UpdatedAt] = func(v fsm.Volume) any { return times[kit.UpdatedAt].Of(v.UpdatedAt) }
+	return kit.List(x, p, kit.Lister[fsm.Volume]{
+		Noun: "volumes", Rows: x.State.Volumes, Filters: filters, Sorts: volumeSorts(),
+		Open: []string{
+			"name", "status", "metadata", "bootable", "migration_status", "availability_zone", "group_id", "size", "consumes_quota",
+			kit.CreatedAt, kit.UpdatedAt,
+		},
+		Get: x.State.Volume, Missing: kit.NoVolume,
+		ID:    func(v fsm.Volume) string { return v.ID },
+		Index: func(v fsm.Volume) uint64 { return v.Index },
+		Row:   func(v *fsm.Volume) any { return row(x, v) },
+	})
+}

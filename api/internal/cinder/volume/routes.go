@@ -1,0 +1,57 @@
+// Package volume serves volumes. It is the only resource that others may import.
+package volume
+
+import (
+	"embed"
+	"net/http"
+
+	"github.com/lockstep-storage/lockstep/api/internal/cinder/kit"
+	"github.com/lockstep-storage/lockstep/api/internal/cinder/kit/metadata"
+	"github.com/lockstep-storage/lockstep/api/internal/web"
+)
+
+// Microversions that change only this resource.
+const (
+	withImageFilter     kit.Microversion = 4
+	withGroupFilter     kit.Microversion = 10
+	withSummary         kit.Microversion = 12
+	withProviderID      kit.Microversion = 21
+	withForcedDelete    kit.Microversion = 23
+	withSummaryMetadata kit.Microversion = 36
+	withExtendInUse     kit.Microversion = 42
+	withServiceUUID     kit.Microversion = 48
+	withStrictBodies    kit.Microversion = 53
+	withClusterName     kit.Microversion = 61
+	withVolumeTypeID    kit.Microversion = 63
+)
+
+//go:embed openapi schemas
+var files embed.FS
+
+// Resource returns what this package adds to the API.
+func Resource() kit.Resource {
+	const get, put, post, del = http.MethodGet, http.MethodPut, http.MethodPost, http.MethodDelete
+	meta := metadata.Of(describedVolume)
+	return kit.Resource{Files: files, Routes: []kit.Route{
+		{Method: get, Path: "/v3/volumes", Access: web.Needs("volume:get_all"), Handle: listVolumes},
+		{Method: post, Path: "/v3/volumes", Access: web.Needs("volume:create"), Handle: createVolume},
+		{Method: get, Path: "/v3/volumes/:id", Access: kit.RecordOr("volume:get", "volume:get_all"), Handle: showVolume},
+		{Method: del, Path: "/v3/volumes/:id", Access: web.Needs("volume:delete"), Done: http.StatusAccepted, Handle: deleteVolume},
+		{Method: put, Path: "/v3/volumes/:id", Access: web.Needs("volume:update"), Handle: updateVolume},
+		{Method: post, Path: "/v3/volumes/:id/action", Done: http.StatusAccepted},
+		{Method: get, Path: "/v3/volumes/:id/metadata", Access: web.Needs("volume:get_volume_metadata"), Handle: meta.Show},
+		{Method: post, Path: "/v3/volumes/:id/metadata", Access: web.Needs("volume:create_volume_metadata"), Handle: meta.Merge},
+		{Method: put, Path: "/v3/volumes/:id/metadata", Access: web.Needs("volume:update_volume_metadata"), Handle: meta.Replace},
+		{Method: get, Path: "/v3/volumes/:id/metadata/:key", Access: web.Needs("volume:get_volume_metadata"), Handle: meta.ShowItem},
+		{Method: put, Path: "/v3/volumes/:id/metadata/:key", Access: web.Needs("volume:update_volume_metadata"), Handle: meta.SetItem},
+		{Method: del, Path: "/v3/volumes/:id/metadata/:key", Access: web.Needs("volume:delete_volume_metadata"), Done: http.StatusOK, Handle: meta.DropItem},
+	}, Actions: []kit.Action{
+		{Of: "volumes", Name: "os-extend", Policy: "volume:extend", Schema: "action_extend", Handle: kit.OnVolume(extendVolume)},
+		{Of: "volumes", Name: "os-reset_status", Policy: "volume_extension:volume_admin_actions:reset_status", Schema: "action_reset_status", Handle: kit.OnVolume(resetVolume)},
+		{Of: "volumes", Name: "os-force_delete", Policy: "volume_extension:volume_admin_actions:force_delete", Handle: kit.OnVolume(forceDeleteVolume)},
+		{Of: "volumes", Name: "os-set_bootable", Policy: "volume:update", Schema: "action_set_bootable", Handle: kit.OnVolume(setBootable)},
+		{Of: "volumes", Name: "os-update_readonly_flag", Policy: "volume:update_readonly_flag", Schema: "action_readonly", Handle: kit.OnVolume(setReadonly)},
+		{Of: "volumes", Name: "os-retype", Policy: "volume:retype", Schema: "action_retype", Handle: kit.OnVolume(retypeVolume)},
+		{Of: "volumes", Name: "revert", Policy: "volume:revert_to_snapshot"},
+	}}
+}

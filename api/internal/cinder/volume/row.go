@@ -1,0 +1,147 @@
+package volume
+
+import (
+	"maps"
+
+	"github.com/google/uuid"
+
+	"github.com/lockstep-storage/lockstep/api/internal/cinder/kit"
+	"github.com/lockstep-storage/lockstep/fsm"
+)
+
+// volumeRow is a volume in Cinder's format. A field of type any may be null. A pointer is
+// absent for some microversions or callers. The fields are sorted by name, like those of every
+// other row.
+type volumeRow struct {
+	Attachments       []any            `json:"attachments"`
+	Zone              string           `json:"availability_zone"`
+	Bootable          bool             `json:"bootable,string"`
+	Cluster           *any             `json:"cluster_name,omitempty"`
+	ConsistencyGroup  any              `json:"consistencygroup_id"`
+	ConsumesQuota     *bool            `json:"consumes_quota,omitempty"`
+	CreatedAt         any              `json:"created_at"`
+	Description       any              `json:"description"`
+	Encrypted         bool             `json:"encrypted"`
+	GroupID           *any             `json:"group_id,omitempty"`
+	ID                string           `json:"id"`
+	Links             []kit.Link       `json:"links"`
+	Metadata          map[string]any   `json:"metadata"`
+	MigrationStatus   *any             `json:"migration_status,omitempty"`
+	Multiattach       bool             `json:"multiattach"`
+	Name              any              `json:"name"`
+	Host              *any             `json:"os-vol-host-attr:host,omitempty"`
+	Migstat           *any             `json:"os-vol-mig-status-attr:migstat,omitempty"`
+	NameID            *any             `json:"os-vol-mig-status-attr:name_id,omitempty"`
+	Tenant            *string          `json:"os-vol-tenant-attr:tenant_id,omitempty"`
+	ProviderID        *any             `json:"provider_id,omitempty"`
+	ReplicationStatus any              `json:"replication_status"`
+	ServiceUUID       *any             `json:"service_uuid,omitempty"`
+	SharedTargets     *bool            `json:"shared_targets,omitempty"`
+	Size              int64            `json:"size"`
+	SnapshotID        any              `json:"snapshot_id"`
+	SourceID          any              `json:"source_volid"`
+	Status            fsm.VolumeStatus `json:"status"`
+	UpdatedAt         any              `json:"updated_at"`
+	UserID            string           `json:"user_id"`
+	Type              any              `json:"volume_type"`
+	TypeID            *any             `json:"volume_type_id,omitempty"`
+}
+
+// legacyVolumeRow returns a volume in Cinder's format from before microversions.
+func legacyVolumeRow(x *kit.Exchange, v *fsm.Volume) *volumeRow {
+	row := &volumeRow{
+		ID: v.ID, Status: shownStatus(v.Status), Size: v.Size, Zone: kit.Zone, CreatedAt: kit.Stamp(v.CreatedAt), UpdatedAt: kit.Stamp(v.UpdatedAt),
+		Name: kit.OrNull(v.Name), Description: kit.OrNull(v.Description), Type: kit.OrNull(v.VolumeType),
+		SnapshotID: kit.OrNull(v.SnapshotID), SourceID: kit.OrNull(v.SourceVolumeID), Metadata: kit.Metadata(v.Metadata), Links: x.Links("volumes", v.ID),
+		UserID: v.UserID, Bootable: v.Bootable, ReplicationStatus: kit.OrNull(string(v.ReplicationStatus)),
+		Multiattach: v.Multiattach, Attachments: volumeAttachments(x, v),
+	}
+	if x.Admin {
+		maps.Copy(row.Metadata, kit.Metadata(v.AdminMetadata))
+		row.MigrationStatus = new(kit.OrNull(v.MigrationStatus))
+	}
+	return row
+}
+
+// versionedRow returns a volume with the fields of the caller's microversion. The answer to a
+// create request uses it too, before any service has the volume.
+func versionedRow(x *kit.Exchange, v *fsm.Volume) *volumeRow {
+	row := legacyVolumeRow(x, v)
+	if x.Version >= kit.WithGroups {
+		row.GroupID = new(kit.OrNull(v.GroupID))
+	}
+	if x.Version >= withProviderID && x.Admin {
+		row.ProviderID = new(kit.OrNull(v.ProviderID))
+	}
+	if x.Version >= withServiceUUID {
+		row.SharedTargets, row.ServiceUUID = new(v.Reference != ""), new(serviceUUID(v))
+	}
+	if x.Version >= withClusterName && x.Admin {
+		row.Cluster = new(kit.OrNull(kit.WithPool(v.Cluster)))
+	}
+	if x.Version >= withVolumeTypeID {
+		t, _ := kit.VolumeType(x.State, v.VolumeType)
+		row.TypeID = new(kit.OrNull(t.ID))
+	}
+	if x.Version >= kit.WithConsumesQuota {
+		row.ConsumesQuota = new(true)
+	}
+	return row
+}
+
+// volumeDetail returns a volume in Cinder's full format.
+func volumeDetail(x *kit.Exchange, v *fsm.Volume) any {
+	row := versionedRow(x, v)
+	row.Tenant = new(v.ProjectID)
+	if x.Admin {
+		row.Migstat, row.NameID, row.Host = row.MigrationStatus, new(any), new(kit.OrNull(kit.WithPool(v.Host)))
+	}
+	return row
+}
+
+// volumeSummary returns a volume as a list without details shows it.
+func volumeSummary(x *kit.Exchange, v *fsm.Volume) any {
+	return struct {
+		ID    string     `json:"id"`
+		Links []kit.Link `json:"links"`
+		Name  any        `json:"name"`
+	}{v.ID, x.Links("volumes", v.ID), kit.OrNull(v.Name)}
+}
+
+// volumeAttachments returns the volume's completed attachments. Only administrators see the
+// hosts.
+func volumeAttachments(x *kit.Exchange, v *fsm.Volume) []any {
+	rows := []any{}
+	for _, a := range x.State.Attachments(v.ID) {
+		if !x.Admin {
+			a.HostName = ""
+		}
+		if a.Status == fsm.AttachAttached {
+			rows = append(rows, map[string]any{
+				"id": v.ID, "attachment_id": a.ID, "volume_id": v.ID, "server_id": kit.OrNull(a.Instance),
+				"host_name": kit.OrNull(a.HostName), "device": kit.OrNull(a.Mountpoint), "attached_at": kit.Stamp(a.AttachedAt),
+			})
+		}
+	}
+	return rows
+}
+
+// shownStatus returns the status that Cinder shows. It hides that a volume is adopted.
+func shownStatus(status fsm.VolumeStatus) fsm.VolumeStatus {
+	if status == "managing" {
+		return fsm.StatusCreating
+	}
+	if status == fsm.StatusErrorManaging {
+		return fsm.StatusError
+	}
+	return status
+}
+
+// serviceUUID returns the ID of the service that created the volume, derived from its
+// host. It returns nil until a service has the volume, and for an adopted volume.
+func serviceUUID(v *fsm.Volume) any {
+	if v.Status == fsm.StatusCreating && !v.Nominal || v.Reference != "" {
+		return nil
+	}
+	return uuid.NewSHA1(uuid.NameSpaceURL, []byte("lockstep service "+v.Host)).String()
+}

@@ -1,0 +1,20 @@
+# Requests that show each described answer: see api/tour_test.go.
+- {request: "POST /v3/volumes", body: '{"volume": {"size": 1, "name": "v", "metadata": {"k": "v"}}}', makes: v, then: work}
+- {request: "GET /v3/volumes?limit=1&with_count=true"}
+- {request: "GET /v3/volumes/detail?limit=1"}
+- {request: "GET /v3/volumes/detail", version: "3.0"}
+- {request: "GET /v3/volumes/summary"}
+- {request: "GET /v3/volumes/summary", version: "3.12"}
+- {request: "GET /v3/volumes/{v}"}
+- {request: "PUT /v3/volumes/{v}", body: '{"volume": {"name": "w"}}'}
+- {request: "GET /v3/volumes/{v}/metadata"}
+- {request: "GET /v3/volumes/{v}/metadata", version: "3.14"}
+- {request: "POST /v3/volumes/{v}/metadata", body: '{"metadata": {"a": "b"}}'}
+- {request: "PUT /v3/volumes/{v}/metadata", body: '{"metadata": {"a": "b"}}'}
+- {request: "GET /v3/volumes/{v}/metadata/a"}
+- {request: "PUT /v3/volumes/{v}/metadata/a", body: '{"meta": {"a": "c"}}'}
+- {request: "DELETE /v3/volumes/{v}/metadata/a"}
+- {request: "POST /v3/volumes/{v}/action", body: '{"os-set_bootable": {"bootable": true}}'}
+- {request: "POST /v3/volumes/{v}/action", body: '{"os-initialize_connection": {"connector": {}}}'}
+- {request: "POST /v3/volumes/{v}/action", body: '{"os-extend": {"new_size": 2}}', then: work}
+- {request: "DELETE /v3/volumes/{v}?cascade=true", then: work}

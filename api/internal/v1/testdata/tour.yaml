@@ -1,0 +1,38 @@
+# Requests that show each described answer: see api/tour_test.go.
+- {request: "GET /v1/upgrade"}
+- {request: "POST /v1/upgrade/finalize", body: '{"format": 2}'}
+- {request: "POST /v3/volumes", body: '{"volume": {"size": 1}}', makes: broken, then: fail}
+- {request: "GET /v1/volumes/{broken}"}
+- {request: "PUT /v3/os-services/failover", body: '{"cluster": "mycluster@aa", "backend_id": "site-b"}', then: finish}
+- {request: "PUT /v3/os-services/failover_host", body: '{"host": "vol1@aa", "backend_id": "default"}', then: finish}
+- {request: "POST /v3/volumes", body: '{"volume": {"size": 1}}', makes: left, then: work}
+- {request: "PUT /v3/os-services/failover", body: '{"cluster": "mycluster@aa", "backend_id": "site-b"}', then: finish}
+- {request: "DELETE /v1/volumes/{left}/sites/default"}
+- {request: "PUT /v3/os-services/failover", body: '{"cluster": "mycluster@aa", "backend_id": "default"}', then: finish}
+- {request: "POST /v1/failovers", body: '{"cluster": "mycluster@aa", "backend_id": "site-b", "reason": "x"}', makes: f}
+- {request: "POST /v1/failovers?dry_run=true", body: '{"cluster": "mycluster@aa", "backend_id": "default"}'}
+- {request: "GET /v1/failovers"}
+- {request: "GET /v1/failovers/{f}?index=1&wait=1ms"}
+- {request: "POST /v1/failovers/{f}/abort"}
+- {request: "POST /v1/failovers", body: '{"cluster": "mycluster@aa", "backend_id": "site-b"}', then: leave}
+- {request: "POST /v1/clusters/mycluster@aa/reprotect", body: '{"backend_id": "default"}'}
+- {request: "GET /v1/attachments?stale=true"}
+- {request: "GET /v1/clusters?outlook=true"}
+- {request: "GET /v1/clusters/solo@bb", then: ahead}
+- {request: "POST /v1/clusters/solo@bb/adopt", body: '{"confirm": "solo@bb", "shown": "default 9 3"}'}
+- {request: "DELETE /v1/clusters/solo@bb/sites/site-b"}
+- {request: "DELETE /v1/services/solo@bb"}
+- {request: "DELETE /v1/clusters/solo@bb"}
+- {request: "GET /v1/status"}
+- {request: "GET /v1/peers"}
+- {request: "POST /v1/peers", body: '{"address": "192.0.2.4:9778"}'}
+- {request: "POST /v1/peers/vol1/demote"}
+- {request: "POST /v1/peers/vol1/promote"}
+- {request: "POST /v1/peers/vol2/lead"}
+- {request: "DELETE /v1/peers/vol9"}
+- {request: "GET /v1/snapshot", then: keep}
+- {request: "POST /v1/restores/r1/parts", body: '{"offset": 0, "part": "{backup}"}'}
+- {request: "POST /v1/restores/r1", body: '{"confirm": "{deployment}", "size": {bytes}, "reason": "a script deleted all"}'}
+- {request: "GET /v1/autopilot"}
+- {request: "PUT /v1/autopilot", body: '{"voters": 3, "unset": ["remove_node_after"], "reason": "x"}'}
+- {request: "GET /v1/events?index=0"}

@@ -1,0 +1,11 @@
+# Requests that show each described answer: see api/tour_test.go.
+- {request: "GET /v1/openapi.json"}
+- {request: "GET /v1/openapi.json", accept: "application/openapi+json"}
+- {request: "POST /internal/v1/echo", body: "x"}
+- {request: "GET /metrics"}
+- {request: "GET /livez"}
+- {request: "GET /readyz"}
+- {request: "GET /healthcheck"}
+- {request: "GET /healthcheck", accept: "text/html"}
+- {request: "GET /healthcheck", accept: "application/json"}
+- {request: "HEAD /healthcheck"}
