@@ -28,7 +28,7 @@ type description struct {
 // describe generates the OpenAPI document. It contains no data of the deployment, so all
 // nodes of one release return the same document.
 func (s *Server) describe() (description, error) {
-	doc, err := openapi.Build(openapi.Source{Requests: append(cinder.Schemas(), v1.Schemas()), Parts: cinder.Descriptions(), Route: s.facts})
+	doc, err := openapi.Build(openapi.Source{Requests: append(cinder.Schemas(), v1.Schemas()), Route: s.facts})
 	if err != nil {
 		return description{}, fmt.Errorf("openapi: %w", err)
 	}

@@ -11,6 +11,8 @@ import (
 	"strings"
 
 	"github.com/goccy/go-yaml"
+
+	"github.com/lockstep-storage/lockstep/api/internal/cinder"
 )
 
 //go:embed *.yaml
@@ -25,7 +27,7 @@ type Facts struct {
 	Roles    []string            // roles that may use it under the default policies
 }
 
-// Source holds the inputs of the document besides this package's own files.
+// Source holds the inputs of the document besides the YAML files.
 type Source struct {
 	// Requests holds the JSON Schemas of request bodies as NAME.json. They refer to others
 	// by file name.
@@ -34,9 +36,6 @@ type Source struct {
 	// Route returns the facts about an operation by method and OpenAPI path. It returns
 	// false if no route serves it.
 	Route func(method, path string) (Facts, bool)
-
-	// Parts holds the descriptions of Cinder's resources, as YAML files like this package's own.
-	Parts []fs.FS
 }
 
 // node is a JSON object of the document.
@@ -44,7 +43,7 @@ type node = map[string]any
 
 // Build returns the OpenAPI document. An error means that the sources are inconsistent.
 func Build(src Source) (map[string]any, error) {
-	doc, err := read(append([]fs.FS{files}, src.Parts...))
+	doc, err := read(append([]fs.FS{files}, cinder.Descriptions()...))
 	if err != nil {
 		return nil, err
 	}

@@ -23,12 +23,12 @@ func TestBuildRefusesWhatDoesNotFit(t *testing.T) {
 		src  openapi.Source
 		says string
 	}{
-		"fits":          {openapi.Source{Parts: cinder.Descriptions(), Requests: requests(nil), Route: anything}, ""},
-		"no such route": {openapi.Source{Parts: cinder.Descriptions(), Requests: requests(nil), Route: func(_, at string) (openapi.Facts, bool) { return openapi.Facts{}, at != "/v3/limits" }}, "get /v3/limits: unknown route"},
-		"no schemas":    {openapi.Source{Parts: cinder.Descriptions(), Requests: []fs.FS{fstest.MapFS{}}, Route: anything}, "there is no #/components/schemas/request.action_attach"},
-		"not JSON":      {openapi.Source{Parts: cinder.Descriptions(), Requests: requests(text("{")), Route: anything}, "metadata.json: "},
-		"no such part":  {openapi.Source{Parts: cinder.Descriptions(), Requests: requests(text(`{"$ref": "common.json#/$defs/none"}`)), Route: anything}, "there is no #/components/schemas/request.common.none"},
-		"not from here": {openapi.Source{Parts: cinder.Descriptions(), Requests: requests(text(`{"$ref": "#/$defs/x"}`)), Route: anything}, "there is no #/components/schemas/request.metadata.x"},
+		"fits":          {openapi.Source{Requests: requests(nil), Route: anything}, ""},
+		"no such route": {openapi.Source{Requests: requests(nil), Route: func(_, at string) (openapi.Facts, bool) { return openapi.Facts{}, at != "/v3/limits" }}, "get /v3/limits: unknown route"},
+		"no schemas":    {openapi.Source{Requests: []fs.FS{fstest.MapFS{}}, Route: anything}, "there is no #/components/schemas/request.action_attach"},
+		"not JSON":      {openapi.Source{Requests: requests(text("{")), Route: anything}, "metadata.json: "},
+		"no such part":  {openapi.Source{Requests: requests(text(`{"$ref": "common.json#/$defs/none"}`)), Route: anything}, "there is no #/components/schemas/request.common.none"},
+		"not from here": {openapi.Source{Requests: requests(text(`{"$ref": "#/$defs/x"}`)), Route: anything}, "there is no #/components/schemas/request.metadata.x"},
 	} {
 		_, err := openapi.Build(tt.src)
 		if (err == nil) != (tt.says == "") || err != nil && !strings.Contains(err.Error(), tt.says) {
@@ -40,7 +40,7 @@ func TestBuildRefusesWhatDoesNotFit(t *testing.T) {
 // What the router knows stands at the operation, in both forms of its path.
 func TestBuildAddsWhatTheRouterKnows(t *testing.T) {
 	t.Parallel()
-	doc, err := openapi.Build(openapi.Source{Parts: cinder.Descriptions(), Requests: requests(nil), Route: func(string, string) (openapi.Facts, bool) {
+	doc, err := openapi.Build(openapi.Source{Requests: requests(nil), Route: func(string, string) (openapi.Facts, bool) {
 		return openapi.Facts{Since: "3.7", Policies: []string{"clusters:get_all"}, Roles: []string{"reader"}}, true
 	}})
 	if err != nil {
@@ -67,7 +67,7 @@ func TestBuildAddsWhatTheRouterKnows(t *testing.T) {
 func TestBuildSuitsGeneratorsOfClients(t *testing.T) {
 	t.Parallel()
 	doc, err := openapi.Build(openapi.Source{
-		Parts: cinder.Descriptions(), Requests: requests(nil), Route: func(string, string) (openapi.Facts, bool) { return openapi.Facts{}, true },
+		Requests: requests(nil), Route: func(string, string) (openapi.Facts, bool) { return openapi.Facts{}, true },
 	})
 	if err != nil {
 		t.Fatal(err)
