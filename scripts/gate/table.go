@@ -31,6 +31,7 @@ func table() []rule {
 		{"api/*_test.go cmd/*_test.go driverhost/*_test.go internal/*_test.go", ""},
 		{"api/internal/apitest/ api/testdata/ cmd/internal/cli/testdata/ fsm/testdata/", ""},
 
+		{"fsm/preflight/ fsm/explain/", "keep clients ui terminal monitoring"},
 		{"fsm/", "model bench keep clients terminal attack"},
 		{"raftnode/", "sweeps root sim-race model terminal monitoring attack"},
 		{"driverhost/file/", "sweeps root keep drivers diskfaults"},
