@@ -18,8 +18,8 @@ func TestRestoreIntoTheRunningDeployment(t *testing.T) {
 	one, last := d.Nodes[0], d.Nodes[2]
 	d.replicated(one)
 	d.volume(one, "gone")
-	file := d.Path("east.snapshot")
-	d.Run(one, "snapshot", "save", file)
+	file := d.Path("east.backup")
+	d.Run(one, "backup", "save", file)
 	d.Run(one, "volume", "delete", "gone", "--wait")
 	d.Kill(last)
 
@@ -29,7 +29,7 @@ func TestRestoreIntoTheRunningDeployment(t *testing.T) {
 	d.allCurrent(d.Nodes[:2]...)
 	d.refused(one, 3, "no volume has", "volume", "show", "gone")
 
-	restore := []string{"snapshot", "restore", file, "--yes", "--reason", "a script deleted all"}
+	restore := []string{"backup", "restore", file, "--yes", "--reason", "a script deleted all"}
 	if out := d.Run(one, restore...); !strings.Contains(out, "Deleted or forgotten since: 1 volume (") || !strings.Contains(out, "restored east") {
 		t.Errorf("the command does not say what it does:\n%s", out)
 	}

@@ -20,54 +20,65 @@ import (
 
 // scenario is the disaster that a runbook is for.
 type scenario struct {
-	setup   setup
-	happens []func(*deployment) // before each block of the runbook
-	ends    func(*deployment)   // checks what the runbook has promised, beside the output of its commands
+	setup setup
+	parts []part            // one for each block of the runbook
+	ends  func(*deployment) // checks what the runbook has promised, beside the output of its commands
+}
+
+// part is what happens before a block of a runbook. All screens must show the truth before
+// the operator types the block, and after it.
+type part struct {
+	happens       func(*deployment)
+	before, after truth
 }
 
 // scenarios returns the disasters by the headings of their runbooks.
 func scenarios() map[string]scenario {
+	oneDown := truth{next: "start the agent of node3"}
+	killTwo := func(d *deployment) { d.Kill(d.Nodes[1:]...) }
+	recovered := truth{outside: "node2 node3", next: "empty the data directory of node2"}
+	moved := truth{site: "site-b", next: "start the agent of node1"}
 	return map[string]scenario{
 		"One node is gone": {
-			happens: []func(*deployment){
-				func(d *deployment) { d.Kill(d.Nodes[2]) },
-				func(d *deployment) { d.damage(d.Nodes[2]) },
-				func(d *deployment) { d.Lose(d.Nodes[2]) },
+			parts: []part{
+				{happens: func(d *deployment) { d.Kill(d.Nodes[2]) }, before: oneDown},
+				{happens: func(d *deployment) { d.damage(d.Nodes[2]) }, before: oneDown},
+				{happens: func(d *deployment) { d.Lose(d.Nodes[2]) }, before: oneDown, after: truth{removed: "node3"}},
 			},
 			ends: (*deployment).worksWithoutTheLast,
 		},
 		"There is no leader": {
-			happens: []func(*deployment){
-				func(d *deployment) { d.Kill(d.Nodes[1:]...) },
-				func(d *deployment) { d.Kill(d.Nodes[1:]...) },
-				func(*deployment) {}, // the machines that seemed lost are found, with their old data
+			parts: []part{
+				{happens: killTwo, before: truth{next: "start at least 1 of these agents: node2, node3"}},
+				{happens: killTwo, before: truth{next: "lockstep recover CONFIG"}, after: recovered},
+				{happens: func(*deployment) {}, before: recovered}, // the machines that seemed lost are found, with their old data
 			},
 			ends: (*deployment).worksAsBefore,
 		},
 		"A site is gone": {
 			setup: setup{sites: []string{"default", "site-b", witness}, driver: exampleDriver()},
-			happens: []func(*deployment){
-				(*deployment).loseTheFirstSite,
-				(*deployment).findTheFirstSite,
+			parts: []part{
+				{happens: (*deployment).loseTheFirstSite, before: truth{lost: true, next: "lockstep failover prod@files site-b"}, after: moved},
+				{happens: (*deployment).findTheFirstSite, before: moved},
 			},
 			ends: (*deployment).worksAsBefore,
 		},
 		"A cluster is held": {
-			setup:   setup{settings: "failover: {attempts: 1}\n"},
-			happens: []func(*deployment){(*deployment).breakThePromotion},
-			ends:    (*deployment).worksAsBefore,
+			setup: setup{settings: "failover: {attempts: 1}\n"},
+			parts: []part{{happens: (*deployment).breakThePromotion, before: truth{held: true, next: "lockstep failover prod@files SITE"}}},
+			ends:  (*deployment).worksAsBefore,
 		},
 		"A driver is stuck": {
-			happens: []func(*deployment){func(d *deployment) { d.hang(d.Nodes[0]) }},
-			ends:    (*deployment).worksAsBefore,
+			parts: []part{{happens: func(d *deployment) { d.hang(d.Nodes[0]) }, before: truth{stuck: "node1", next: "restart the machine of node1"}}},
+			ends:  (*deployment).worksAsBefore,
 		},
 		"The storage is ahead": {
-			happens: []func(*deployment){(*deployment).forgetTheFailover},
-			ends:    (*deployment).worksAsBefore,
+			parts: []part{{happens: (*deployment).forgetTheFailover, before: truth{ahead: true, next: "lockstep cluster adopt prod@files"}, after: truth{site: "site-b"}}},
+			ends:  (*deployment).worksAsBefore,
 		},
 		"All data directories are lost": {
-			happens: []func(*deployment){(*deployment).loseAll},
-			ends:    (*deployment).worksAsBefore,
+			parts: []part{{happens: (*deployment).loseAll, before: truth{ahead: true, next: "lockstep backup restore"}, after: truth{site: "site-b"}}},
+			ends:  (*deployment).worksAsBefore,
 		},
 	}
 }
@@ -76,15 +87,15 @@ func scenarios() map[string]scenario {
 const kept = "kept"
 
 // Every runbook brings back a deployment that has broken in the way that it describes. An
-// operator who types its commands sees what the page shows.
+// operator who types its commands sees what the page shows, and all screens agree.
 func TestRunbooks(t *testing.T) {
 	t.Parallel()
 	disasters := scenarios()
 	for _, book := range readRunbooks(t) {
 		s, ok := disasters[book.title]
 		delete(disasters, book.title)
-		if !ok || len(s.happens) != len(book.blocks) {
-			t.Errorf("runbook %q has %d blocks, and its scenario has %d parts", book.title, len(book.blocks), len(s.happens))
+		if !ok || len(book.blocks) == 0 || len(s.parts) != len(book.blocks) {
+			t.Errorf("runbook %q has %d blocks, and its scenario has %d parts", book.title, len(book.blocks), len(s.parts))
 			continue
 		}
 		t.Run(book.title, func(t *testing.T) {
@@ -92,10 +103,12 @@ func TestRunbooks(t *testing.T) {
 			d := s.setup.found(t)
 			d.replicated(d.Nodes[0])
 			for i, block := range book.blocks {
-				s.happens[i](d)
+				s.parts[i].happens(d)
+				d.screensAgree(s.parts[i].before)
 				for _, next := range block {
 					d.follow(next)
 				}
+				d.screensAgree(s.parts[i].after)
 			}
 			s.ends(d)
 		})
@@ -200,16 +213,22 @@ func (d *deployment) post(path, body string) (answer []byte) {
 	return answer
 }
 
-// breakThePromotion kills the drivers while one of them promotes the other site. The only
-// attempt has then ended with an unknown outcome.
-func (d *deployment) breakThePromotion() {
+// promoting starts a failover, and holds it while a member promotes the other site.
+func (d *deployment) promoting() *devcluster.Hold {
 	d.Helper()
 	hold, err := devcluster.HoldPromotions(d.Path("site-b"))
 	d.Must(err)
 	d.Run(d.Nodes[0], "failover", cluster, "site-b", "--yes")
-	if _, err := hold.Reached(d.Context()); err != nil {
-		d.Fatal(err)
-	}
+	_, err = hold.Reached(d.Context())
+	d.Must(err)
+	return hold
+}
+
+// breakThePromotion kills the drivers while one of them promotes the other site. The only
+// attempt has then ended with an unknown outcome.
+func (d *deployment) breakThePromotion() {
+	d.Helper()
+	hold := d.promoting()
 	for _, n := range d.Nodes {
 		for _, pid := range devcluster.Children(n.PID()) {
 			_ = syscall.Kill(pid, syscall.SIGKILL) // it may have ended
@@ -246,11 +265,11 @@ func (d *deployment) reboot(n *devcluster.Agent) {
 // forgetTheFailover restores a backup from before a failover.
 func (d *deployment) forgetTheFailover() {
 	d.Helper()
-	one, backup := d.Nodes[0], d.Path("old.snapshot")
-	d.Run(one, "snapshot", "save", backup)
+	one, backup := d.Nodes[0], d.Path("old.backup")
+	d.Run(one, "backup", "save", backup)
 	d.Run(one, "failover", cluster, "site-b", "--yes", "--wait")
 	d.Lose(d.Nodes...)
-	d.Run(one, "snapshot", "restore", backup, one.Config, "--yes")
+	d.Run(one, "backup", "restore", backup, one.Config, "--yes")
 	d.Start(d.Nodes...)
 }
 
@@ -260,7 +279,7 @@ func (d *deployment) loseAll() {
 	d.Helper()
 	d.Run(d.Nodes[0], "failover", cluster, "site-b", "--mode", "planned", "--wait")
 	d.Run(d.Nodes[0], "cluster", "enable", cluster)
-	d.Run(d.Nodes[0], "snapshot", "save", d.Path("east.snapshot"))
+	d.Run(d.Nodes[0], "backup", "save", d.Path("east.backup"))
 	d.Lose(d.Nodes...)
 	d.Start(d.Nodes...)
 	d.Await("the nodes form a new deployment", func() error {
