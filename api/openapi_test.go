@@ -212,7 +212,7 @@ func TestTheWordsAreThoseOfTheStateMachine(t *testing.T) {
 	t.Parallel()
 	c := apitest.Described(t)
 	words := wordsOf(t, "../fsm")
-	for _, dir := range []string{"internal/web", "internal/cinder", "../fsm/preflight"} {
+	for _, dir := range []string{"internal/web", "internal/cinder", "internal/cinder/*", "../fsm/preflight"} {
 		for kind, more := range wordsOf(t, dir) {
 			words[kind] = append(words[kind], more...)
 		}
