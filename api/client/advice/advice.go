@@ -48,7 +48,7 @@ type Step struct {
 	Failover *client.FailoverRequest
 }
 
-// String returns the remedy in one line, or "" if the problem has none.
+// String returns the remedy in one line, or "" for a problem without a remedy.
 func (s Step) String() string { return join(", ", join(": ", s.Action, s.Command), s.Note) }
 
 // Text returns the remedy for a screen that shows the command on its own, below the text.

@@ -32,13 +32,7 @@ func Steps(cl client.Cluster, peers []client.Peer) []Step {
 	if len(steps) == 0 && cl.Failover == "" {
 		steps = restrictions(cl)
 	}
-	if n := cl.OutOfReach; n > 0 {
-		steps = append(steps, Step{
-			Level: Warn, Problem: fmt.Sprintf("%s of %s stayed at another site, out of reach", count(n, "volume"), cl.Name),
-			Command: "lockstep failovers list --cluster " + cl.Name, Note: "to find the failover whose record says why",
-		})
-	}
-	return slices.Concat(steps, targetsAway(cl), membersDown(cl, peers))
+	return slices.Concat(steps, leftBehind(cl), targetsAway(cl), membersDown(cl, peers))
 }
 
 // stuck returns the steps for members whose drivers may still write. They prevent a failover.
@@ -150,13 +144,27 @@ func restrictions(cl client.Cluster) (steps []Step) {
 	return append(steps, enable)
 }
 
+func leftBehind(cl client.Cluster) []Step {
+	if cl.OutOfReach == 0 {
+		return nil
+	}
+	s := Step{
+		Level: Warn, Problem: fmt.Sprintf("%s of %s stayed at another site, out of reach", count(cl.OutOfReach, "volume"), cl.Name),
+		Command: "lockstep failovers show " + cl.LastFailover, Note: "to see what the last failover left behind",
+	}
+	if cl.LastFailover == "" || cl.Failover != "" {
+		s.Command, s.Note = "lockstep failovers list --cluster "+cl.Name, "to find the failover whose record says why"
+	}
+	return []Step{s}
+}
+
 // targetsAway returns the steps for targets that do not answer. [OldSites] covers those that a
 // failover has left.
 func targetsAway(cl client.Cluster) (steps []Step) {
 	for _, s := range Sites(cl) {
 		if s.State == client.SiteAway && !slices.ContainsFunc(cl.OldSites, func(o client.OldSite) bool { return o.BackendID == s.Name }) {
 			steps = append(steps, Step{
-				Level: Warn, Problem: fmt.Sprintf("site %s does not answer, so %s cannot fail over to it", s.Name, cl.Name),
+				Level: Warn, Problem: fmt.Sprintf("%s does not answer, so %s cannot fail over to it", s.Name, cl.Name),
 				Action: fmt.Sprintf("make %s reachable again", s.Name),
 			})
 		}

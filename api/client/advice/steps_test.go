@@ -47,7 +47,7 @@ func TestWhatAClusterNeedsNext(t *testing.T) {
 		},
 		"lost with its target": {
 			client.Cluster{Members: failing, Outlook: outlook(client.SiteLost, client.SiteAway)},
-			lost + "bring default back, because no other site can take over now\nsite site-b does not answer, so c cannot fail over to it\nmake site-b reachable again", "",
+			lost + "bring default back, because no other site can take over now\nsite-b does not answer, so c cannot fail over to it\nmake site-b reachable again", "",
 		},
 		"full": {
 			client.Cluster{Members: failing, Outlook: outlook(client.SiteFailing, client.SiteFollowing)},
@@ -72,6 +72,10 @@ func TestWhatAClusterNeedsNext(t *testing.T) {
 			"a process of the driver of n1@f cannot be ended\nrestart the machine of n1; if it does not come back, power it off and type: lockstep node remove n1", "",
 		},
 		"volumes elsewhere": {
+			client.Cluster{Members: working, OutOfReach: 1, LastFailover: "f7"},
+			"1 volume of c stayed at another site, out of reach\nlockstep failovers show f7, to see what the last failover left behind", "",
+		},
+		"volumes elsewhere, at an earlier release": {
 			client.Cluster{Members: working, OutOfReach: 2},
 			"2 volumes of c stayed at another site, out of reach\nlockstep failovers list --cluster c, to find the failover whose record says why", "",
 		},

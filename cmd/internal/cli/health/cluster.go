@@ -82,7 +82,7 @@ func clusterShow(a *term.App, cmd *cobra.Command, name string) error {
 		return err
 	}
 	return a.Show(cl, func(w *term.Screen) {
-		q, _ := askQuorum(ctx, c) // a user who may not see the nodes gets the cluster's own steps
+		q, _ := askQuorum(ctx, c) // if a policy hides the nodes, the cluster's own steps remain
 		printCluster(w, cl, q)
 	})
 }
