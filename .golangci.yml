@@ -218,7 +218,7 @@ linters:
       - path: ^(cmd|scripts)/
         linters: [errcheck]
         source: fmt\.Fprint
-      - path: ^(raftnode/internal/replica|scripts/sim)/
+      - path: ^(api/internal/apitest|raftnode/internal/replica|scripts/sim)/
         linters: [forbidigo]
         text: readers share a state
       - path-except: ^fsm/

@@ -50,7 +50,7 @@ func (s *Server) serve(w http.ResponseWriter, r *http.Request) {
 	if s.cfg.Authenticator == nil {
 		x.User, x.Project, _ = strings.Cut(r.Header.Get("X-Auth-Token"), ":")
 	}
-	cinder.TakeProject(x) //nolint:contextcheck // x has the request with its context
+	cinder.TakeProject(x)
 	s.router.ServeHTTP(x, x.Request)
 }
 

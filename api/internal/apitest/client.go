@@ -134,7 +134,7 @@ func WantStatus(t *testing.T, a Answer, want int) {
 type obj = map[string]any
 
 // AsObj returns a JSON object, or nil for any other value.
-func AsObj(v any) obj {
+func AsObj(v any) map[string]any {
 	o, _ := v.(obj)
 	return o
 }

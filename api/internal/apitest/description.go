@@ -40,7 +40,7 @@ var described = sync.OnceValues(func() (*Description, error) { //nolint:gocheckn
 		return nil, err
 	}
 	w := httptest.NewRecorder()
-	s.Handler().ServeHTTP(w, httptest.NewRequest(http.MethodGet, "/v1/openapi.json", nil)) //nolint:noctx // it belongs to no single test
+	s.Handler().ServeHTTP(w, httptest.NewRequest(http.MethodGet, "/v1/openapi.json", nil))
 	if w.Code != http.StatusOK {
 		return nil, fmt.Errorf("get the description: status %d: %s", w.Code, &log)
 	}
@@ -58,7 +58,7 @@ func newDescription(text []byte) (*Description, error) {
 
 // At resolves a pointer and any reference that it leads to. It returns the object and
 // the final pointer.
-func (c *Description) At(pointer string) (obj, string) {
+func (c *Description) At(pointer string) (map[string]any, string) {
 	var v any = c.Doc
 	for step := range strings.SplitSeq(strings.TrimPrefix(pointer, "/"), "/") {
 		o, _ := v.(obj)
@@ -158,7 +158,7 @@ type Exchange struct {
 }
 
 // Operation returns the operation of a path and a method, and the pointer to it.
-func (c *Description) Operation(path, method string) (op obj, pointer string) {
+func (c *Description) Operation(path, method string) (op map[string]any, pointer string) {
 	segments := strings.Split(path, "/")
 	best := -1
 	paths, _ := c.Doc["paths"].(obj)
@@ -196,12 +196,7 @@ func (c *Description) Violations(x Exchange) []string {
 		}
 		return nil
 	}
-	version := 70
-	if text, ok := strings.CutPrefix(x.Header.Get("OpenStack-API-Version"), "volume 3."); ok {
-		if minor, err := strconv.Atoi(text); err == nil {
-			version = min(minor, 70)
-		}
-	}
+	version := minorOf(x.Header)
 	var problems []string
 	if since, dated := sinceOf(op); dated && version < since && x.Status/100 == 2 && x.Status != http.StatusNoContent {
 		problems = append(problems, fmt.Sprintf("answered %d at 3.%d, but is there from 3.%d on", x.Status, version, since))
@@ -219,6 +214,16 @@ func (c *Description) Violations(x Exchange) []string {
 	}
 	response, at := c.At(pointer + "/responses/" + code)
 	return append(problems, c.badAnswer(x, response, at, version)...)
+}
+
+// minorOf returns the microversion that a header names, or else the newest.
+func minorOf(header http.Header) int {
+	const newest = 70
+	text, named := strings.CutPrefix(header.Get("OpenStack-API-Version"), "volume 3.")
+	if minor, err := strconv.Atoi(text); named && err == nil {
+		return min(minor, newest)
+	}
+	return newest
 }
 
 // asRead returns a path as the description says that paths of Cinder's API are read.
@@ -365,7 +370,7 @@ func Described(t testing.TB) *Description {
 }
 
 // Operations returns every operation by its method and path.
-func (c *Description) Operations() map[string]obj {
+func (c *Description) Operations() map[string]map[string]any {
 	all := map[string]obj{}
 	paths, _ := c.Doc["paths"].(obj)
 	for path, item := range paths {

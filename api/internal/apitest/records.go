@@ -24,20 +24,20 @@ func CreateReplicatedType(t *testing.T, c *Client) {
 	}}), http.StatusOK)
 }
 
-// groupClient asks a node that has a group type of each kind and a volume type that is
+// GroupClient asks a node that has a group type of each kind and a volume type that is
 // replicated, and knows their ids.
-type groupClient struct {
+type GroupClient struct {
 	*Client
 	N                            *Node
 	Plain, Replicating, Mirrored string
 }
 
 // NewGroupClient returns a client of a new node.
-func NewGroupClient(t *testing.T) *groupClient {
+func NewGroupClient(t *testing.T) *GroupClient {
 	t.Helper()
 	n := NewNode(t)
 	s := NewServer(t, n, func(cfg *api.Config) { cfg.Admin = func(user string) bool { return user == "admin" } })
-	c := &groupClient{Client: NewClient(t, s), N: n}
+	c := &GroupClient{Client: NewClient(t, s), N: n}
 	c.Plain = c.Created("group_type", c.Do(http.MethodPost, "/v3/group_types", obj{"group_type": obj{"name": "plain"}}))
 	c.Replicating = c.Created("group_type", c.Do(http.MethodPost, "/v3/group_types", obj{"group_type": obj{
 		"name": "replicating", "group_specs": obj{"consistent_group_replication_enabled": "<is> True"},
@@ -49,7 +49,7 @@ func NewGroupClient(t *testing.T) *groupClient {
 }
 
 // Created returns the id of the record in an answer, which must be a success.
-func (c *groupClient) Created(noun string, a Answer) string {
+func (c *GroupClient) Created(noun string, a Answer) string {
 	c.T.Helper()
 	id, ok := a.At(c.T, noun, "id").(string)
 	if !ok || a.Status/100 != 2 {
@@ -59,13 +59,13 @@ func (c *groupClient) Created(noun string, a Answer) string {
 }
 
 // Group creates a group of a group type and returns its id.
-func (c *groupClient) Group(kind string) string {
+func (c *GroupClient) Group(kind string) string {
 	c.T.Helper()
 	return c.Created("group", c.Do(http.MethodPost, "/v3/groups", obj{"group": obj{"name": "g", "group_type": kind, "volume_types": []string{c.Mirrored}}}))
 }
 
 // Act sends an action to a group.
-func (c *groupClient) Act(id, action string, args obj) Answer {
+func (c *GroupClient) Act(id, action string, args obj) Answer {
 	c.T.Helper()
 	return c.Do(http.MethodPost, "/v3/groups/"+id+"/action", obj{action: args})
 }
