@@ -94,7 +94,7 @@ func (l *log) sayings() (said []string) {
 	return said
 }
 
-var advised = regexp.MustCompile(`lockstep (failovers? \w+|failback|reprotect|cluster \w+|site \w+|service \w+|volume \w+) ([\w@-]+)(?: ([\w-]+))?`)
+var advised = regexp.MustCompile(`lockstep (failovers? \w+|failback|reprotect|cluster \w+|site \w+|member \w+|volume \w+) ([\w@-]+)(?: ([\w-]+))?`)
 
 // advice returns the commands that a text tells a person to run.
 func (l *log) advice(said string) (cmds []fsm.Command) {
@@ -102,7 +102,7 @@ func (l *log) advice(said string) (cmds []fsm.Command) {
 		switch verb, on := words[1], words[2]; verb {
 		case "failovers abort":
 			cmds = append(cmds, fsm.AbortFailover{ID: on})
-		case "service remove":
+		case "member remove":
 			svc, _ := l.s.Service(on)
 			cmds = append(cmds, fsm.DeleteService{Host: on, Term: l.term, Registered: svc.Registered})
 		case "site forget":

@@ -23,7 +23,7 @@ func after(o fsm.Observation, d time.Duration) fsm.Observation {
 
 // stuckN3 is the message to the operator if node3 is stuck and blocks a failover.
 const stuckN3 = "processes of the driver of node3@files cannot be ended and may still work on the storage: " +
-	"power off node3, then remove it from the deployment (lockstep peers remove node3) and fail over again"
+	"power off node3, then remove it from the deployment (lockstep node remove node3) and fail over again"
 
 func (l *log) onlyHasTarget(host string) {
 	l.do(fsm.RegisterService{Host: host, Node: host[:5], Cluster: dev, Targets: []string{"site-b", "site-c", "site-d"}})

@@ -159,7 +159,7 @@ func (n *Node) leavesMajority(ctx context.Context, id string) error {
 	return &fsm.Refusal{
 		Code: fsm.ErrConflict, Field: "node", Value: id,
 		Message: fmt.Sprintf("node %q votes, and without it only %d of the %d other voters are up: nothing could be committed any more: "+
-			"start %s first, or remove what is lost of them with 'lockstep peers remove NODE'", id, others-len(down), others, names),
+			"start %s first, or remove what is lost of them with 'lockstep node remove NODE'", id, others-len(down), others, names),
 	}
 }
 

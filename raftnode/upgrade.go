@@ -101,7 +101,7 @@ func (n *Node) prevents(id string, format uint8) error {
 		return refuseNode(id, "node %q runs release df4a9ef: stop it, install the new release, and start it again", id)
 	}
 	if alive, _, _ := n.roster.Reached(id); !alive && id != n.cfg.ID {
-		return refuseNode(id, "node %q does not answer, so it is not known whether it reads log format %d: start it, or remove it with 'lockstep peers remove %s'", id, format, id)
+		return refuseNode(id, "node %q does not answer, so it is not known whether it reads log format %d: start it, or remove it with 'lockstep node remove %s'", id, format, id)
 	}
 	return n.lacks(id, format)
 }

@@ -88,7 +88,7 @@ func TestFormatIsFinalizedOnceAllMembersReadIt(t *testing.T) {
 		})
 		f.kill(c)
 		f.until("a leader", func() bool { return f.leader() != nil })
-		if err := a.FinalizeFormat(t.Context(), fsm.Format); fsm.CodeOf(err) != fsm.ErrConflict || !strings.Contains(err.Error(), "lockstep peers remove c") {
+		if err := a.FinalizeFormat(t.Context(), fsm.Format); fsm.CodeOf(err) != fsm.ErrConflict || !strings.Contains(err.Error(), "lockstep node remove c") {
 			t.Errorf("without an answer of c: %v", err)
 		}
 		delete(old, "c")

@@ -51,7 +51,7 @@ func (n *Node) setVote(ctx context.Context, wish voteWish) error {
 		case wish.Vote != fsm.VoteNever:
 			err = n.answers(ctx, wish.Node)
 		case server.Suffrage == raft.Voter && voters == 1:
-			err = refuseNode(wish.Node, "node %q is the only voter: let another one vote first, with 'lockstep peers promote NODE'", wish.Node)
+			err = refuseNode(wish.Node, "node %q is the only voter: let another one vote first, with 'lockstep node promote NODE'", wish.Node)
 		default:
 			err = n.leavesMajority(ctx, wish.Node)
 		}
@@ -87,7 +87,7 @@ func (n *Node) yield(ctx context.Context, id string) error {
 		case server == nil:
 			return notAPeer(id)
 		case server.Suffrage != raft.Voter:
-			return refuseNode(id, "node %q does not vote, so it cannot lead: let it vote with 'lockstep peers promote %s'", id, id)
+			return refuseNode(id, "node %q does not vote, so it cannot lead: let it vote with 'lockstep node promote %s'", id, id)
 		}
 		if err := n.answers(ctx, id); err != nil {
 			return err

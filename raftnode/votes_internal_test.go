@@ -137,7 +137,7 @@ func TestOperatorsMoveTheLeadership(t *testing.T) {
 		}
 		f.kill(asked)
 		for id, want := range map[string]string{
-			"d":      "let it vote with 'lockstep peers promote d'",
+			"d":      "let it vote with 'lockstep node promote d'",
 			asked.id: "does not answer: start it",
 			"z":      "could not be found",
 		} {

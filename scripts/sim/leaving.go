@@ -10,7 +10,7 @@ import (
 )
 
 // Remove removes a stopped member from the deployment, as an operator does with lockstep
-// peers remove. It retries until that succeeds: the member's services may still hold
+// node remove. It retries until that succeeds: the member's services may still hold
 // leases, have unfinished work that others must take over, or take part in a failover.
 func (c *Cluster) Remove(m *Member) (err error) {
 	for end := c.now() + patience; c.now() < end; <-time.After(500 * time.Millisecond) {

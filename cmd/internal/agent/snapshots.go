@@ -19,7 +19,7 @@ import (
 	"github.com/lockstep-storage/lockstep/fsm"
 )
 
-// snapshots regularly saves the state that this node has, for lockstep snapshot restore.
+// snapshots regularly saves the state that this node has, for lockstep backup restore.
 type snapshots struct {
 	config.Snapshots
 
@@ -93,7 +93,7 @@ func (s *snapshots) keep(now time.Time) error {
 	state := s.state()
 	ahead := storageAhead(state)
 	if ahead && state.VolumeCount() == 0 { // it would pass for the last one //mutant:empty-deployment-saves-the-last-snapshot
-		return errors.New("the deployment has no volumes, and its storage is ahead of its log: restore a snapshot, or adopt the storage")
+		return errors.New("the deployment has no volumes, and its storage is ahead of its log: restore a backup, or adopt the storage")
 	}
 	suffix := fmt.Sprintf("@%08x.snapshot", state.Origin()) //mutant:earlier-deployment-pruned
 	all, err := s.files(suffix)

@@ -54,7 +54,7 @@ func TestRestoreIsRefusedBeforeItAsks(t *testing.T) {
 		t.Fatal(stderr)
 	}
 	code, _, stderr := run(t, serving(now), "snapshot", "restore", file)
-	if code != term.ExitRefused || !strings.Contains(stderr, "lockstep snapshot restore FILE CONFIG") || strings.Contains(stderr, "come back") {
+	if code != term.ExitRefused || !strings.Contains(stderr, "lockstep backup restore FILE CONFIG") || strings.Contains(stderr, "come back") {
 		t.Errorf("exit code %d\n%s", code, stderr)
 	}
 }

@@ -124,7 +124,7 @@ audit:
   file_size: 64             # MiB after which a new file begins; 1 to 10000
   files: 10                 # number of files to keep; 0 to 1000; 0: only the node's log has the records
 
-# Snapshots of what the nodes agree on, for 'lockstep snapshot restore'. Each node saves
+# Backups of what the nodes agree on, for 'lockstep backup restore'. Each node saves
 # its own. Choose a disk or a share that survives the nodes.
 snapshots:
   directory: ""             # default: the node saves none

@@ -75,7 +75,7 @@ const (
 	Remove         // RemoveServer: a peer that has lost its data directory
 	Renew          // registers the new data directory of a node that is not a peer
 	Forget         // RemoveServer: a non-voter that never registered itself; deletes its registration, too
-	Retire         // what 'lockstep peers remove' does: a node without a vote that has been silent for RemoveAfter
+	Retire         // what 'lockstep node remove' does: a node without a vote that has been silent for RemoveAfter
 )
 
 // String returns the change as a verb for the log.
@@ -298,7 +298,7 @@ func (m *members) joining() (joining []raft.Server) {
 				peer.Meta.Format, m.Format)
 		case full:
 			m.blocked[id] = fmt.Sprintf("the deployment has %d non-voters, which is the most: remove those that are not needed with "+
-				"'lockstep peers remove NODE'", MaxNonvoters)
+				"'lockstep node remove NODE'", MaxNonvoters)
 		default:
 			joining = append(joining, raft.Server{ID: id, Address: raft.ServerAddress(peer.Meta.Raft), Suffrage: raft.Nonvoter})
 		}

@@ -61,7 +61,7 @@
 
 - name: save-overwrites
   guarantee: survive
-  rule: snapshot save replaces a file only on request
+  rule: backup save replaces a file only on request
   new: 'if info, err := os.Stat(args[0]); err == nil && info.Size() < 0 && !replace {'
   tests: [./cmd/internal/cli WrongCommandLines]
 

@@ -138,7 +138,7 @@ func printMembers(w *term.Screen, cl client.Cluster) {
 }
 
 func clusterRemoveCommand(a *term.App) *cobra.Command {
-	return a.Removal("remove CLUSTER", "Remove a cluster that has no services and no volumes", "removing a cluster",
+	return a.Removal("remove CLUSTER", "Remove a cluster that has no members and no volumes", "removing a cluster",
 		"This forgets the cluster %s, its site in use and its epoch. The storage stays as it is.", (*client.Client).RemoveCluster)
 }
 
