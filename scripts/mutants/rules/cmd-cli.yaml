@@ -7,7 +7,7 @@
 - name: waiting-ends-with-the-node
   guarantee: CLI
   rule: a command that waits for a volume or a snapshot continues when its node restarts
-  new: 'case err != nil && ctx.Err() == nil:'
+  new: 'case err != nil && ctx.Err() == nil && (true || client.Passing(err)):'
   tests: [./cmd/internal/cli TestWaiting]
 
 - name: empty-argument-left-out
