@@ -20,8 +20,10 @@ func formerCommands(a *term.App) (former []*cobra.Command) {
 		if !renamed {
 			continue
 		}
+		cmd.Long = "This command is now called 'lockstep " + cmd.Name() + "'."
 		cmd.Use, cmd.Hidden = name, true
 		if name == "snapshot" { // the release df4a9ef has the snapshots of volumes here
+			cmd.Long += " For snapshots of volumes, see 'lockstep volume snapshot'."
 			for _, child := range storage.SnapshotCommands(a) {
 				child.Hidden = true
 				cmd.AddCommand(child)

@@ -122,6 +122,7 @@ func TestInitThatFailsLeavesNoFile(t *testing.T) {
 		"a=192.0.2.1@..":               `site ".."`,
 		"tls=192.0.2.1":                "choose another name",
 		"a=192.0.2.1:65534":            "must be 1 to 65533",
+		"a=192.0.2.256":                "must be one IP address",
 		"a=0.0.0.0":                    "other nodes cannot reach",
 		"a=192.0.2.1 a=192.0.2.2":      `two nodes are called "a"`,
 		"a=192.0.2.1 b=192.0.2.1:1":    "its own machine",

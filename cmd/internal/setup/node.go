@@ -55,6 +55,9 @@ func parseNode(ctx context.Context, text string) (Node, error) {
 
 // resolve returns the address of a host, since gossip carries no names. It prefers IPv4.
 func resolve(ctx context.Context, host string) (netip.Addr, error) {
+	if net.ParseIP(host) == nil && (strings.Trim(host, "0123456789.") == "" || strings.ContainsAny(host, ":,/ ")) {
+		return netip.Addr{}, fmt.Errorf("host %q: must be one IP address or host name", host)
+	}
 	ctx, cancel := context.WithTimeout(ctx, lookupTimeout)
 	defer cancel()
 	all, err := net.DefaultResolver.LookupNetIP(ctx, "ip", host)
