@@ -190,7 +190,7 @@ func (d *deployment) metricsView(n *devcluster.Agent) view {
 	return v
 }
 
-// get returns what a browser would show: the answer of a node, or why there is none.
+// get returns what a browser would show: the answer of a node, or an error.
 func (d *deployment) get(n *devcluster.Agent, path string) string {
 	req, err := http.NewRequestWithContext(d.Context(), http.MethodGet, "http://"+n.API+path, http.NoBody)
 	d.Must(err)

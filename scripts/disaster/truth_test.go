@@ -6,6 +6,7 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 	"testing"
 
@@ -50,7 +51,8 @@ func (d *deployment) compare(n *devcluster.Agent, is truth) error {
 	views := append([]view{{name: "the truth", facts: want}}, d.views(n)...)
 	subjects := []fact{leader, led, votes, spare, siteInUse, lostSite, way, held, membersDown, memberStates, failingOver, nextSteps}
 	if n.Name == is.emptied { // it knows nothing of the deployment
-		subjects, is.next = []fact{leader, led, spare, nextSteps}, ""
+		subjects, is.next = []fact{leader, led, spare, nextSteps}, "ask a node that has kept its data"
+		views = slices.DeleteFunc(views, func(v view) bool { return strings.HasSuffix(v.name, cluster) })
 	}
 	var problems, screens []string
 	for _, subject := range subjects {

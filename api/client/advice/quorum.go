@@ -71,6 +71,9 @@ func (q Quorum) Holds() bool { return q.votes.Quorum() }
 
 // Count says how many voters can vote. More says how many more may be lost.
 func (q Quorum) Count() Sentence {
+	if q.Voters == 0 {
+		return say(Warn, "no voter is known yet")
+	}
 	s := say(Good, "%d of %s can vote", q.Up, count(q.Voters, "voter"))
 	margin := q.votes.Margin()
 	if q.status.Node != "" && !q.FirstRelease() { // only the node knows whether a returned voter's data directory counts yet
@@ -131,8 +134,10 @@ func (q Quorum) NoLeader() Sentence {
 func (q Quorum) Steps() (steps []Step) {
 	silent, lacking := q.nodes(preflight.Silent), -q.votes.Margin()
 	switch {
-	case q.status.Expelled || q.Voters == 0: // this node does not know the deployment
+	case q.status.Expelled || q.Voters == 0 && q.status.NotStarted == "": // NoLeader says to ask another node
 		return nil
+	case q.Voters == 0:
+		return []Step{{Level: Warn, Action: "if the deployment has run before, ask a node that has kept its data", Command: "lockstep status --addr HOST:PORT"}}
 	case len(q.nodes(preflight.Incompatible)) > 0 || !q.Holds() && q.FirstRelease(): // it is unknown which node has the newest data
 		return []Step{{Level: Bad, Action: "start every agent with the same release: see docs/upgrade.md"}}
 	case q.Holds() && len(silent) == 0: // the leader re-adds an emptied node

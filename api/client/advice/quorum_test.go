@@ -106,3 +106,11 @@ func TestTheCountPromisesNoMoreThanTheNodeDoes(t *testing.T) {
 		}
 	}
 }
+
+func TestAnEmptiedNodeRefersToAnother(t *testing.T) {
+	t.Parallel()
+	q := advice.QuorumOf(client.Status{Node: "a", NotStarted: "waiting to be added"}, nil)
+	if steps := q.Steps(); len(steps) != 1 || steps[0].Command != "lockstep status --addr HOST:PORT" || q.Count().Text != "no voter is known yet" {
+		t.Errorf("%q, with the steps %v", q.Count().Text, steps)
+	}
+}

@@ -39,8 +39,11 @@ func threeVoters() (peers []client.Peer) {
 func TestStatusAndQuorumShowAgreeOnAnEmptiedVoter(t *testing.T) {
 	t.Parallel()
 	peers := threeVoters()
-	peers[1].Alive, peers[2].LastIndex = false, 0
+	peers[1].Alive, peers[2].LastIndex, peers[2].Vote = false, 0, "emptied"
 	show := showing(t, client.Status{Node: "n1"}, peers, truth)
+	if got := show("status"); !strings.Contains(got, "n3 voter emptied") {
+		t.Errorf("the table hides that n3 has no vote: %s", got)
+	}
 	for _, line := range []string{"status", "quorum show"} {
 		got := show(line)
 		for _, want := range []string{"1 of 3 voters can vote", "n3 answers, but its data directory was emptied", "next: start the agent of n2"} {

@@ -10,6 +10,7 @@ import (
 
 	"github.com/lockstep-storage/lockstep/api/client"
 	"github.com/lockstep-storage/lockstep/cmd/internal/cli/term"
+	"github.com/lockstep-storage/lockstep/fsm/preflight"
 )
 
 func nodeCommand(a *term.App) *cobra.Command {
@@ -71,7 +72,7 @@ func nodeList(a *term.App, cmd *cobra.Command) error {
 func printPeers(w *term.Screen, peers []client.Peer) {
 	t := term.Table{Header: []string{"NODE", "ROLE", "NO VOTE", "SITE", "ALIVE", "API", "DIALLED", "GOSSIP", "VERSION"}}
 	for _, p := range peers {
-		t.Add(p.ID, role(p), p.NoVote, p.Site, term.YesNo(p.Alive), p.API, cmp.Or(p.Dialled, p.Raft), p.Gossip, p.Version)
+		t.Add(p.ID, role(p), noVote(p), p.Site, term.YesNo(p.Alive), p.API, cmp.Or(p.Dialled, p.Raft), p.Gossip, p.Version)
 	}
 	term.PrintWithErrors(w, t, peers, peerError)
 }
@@ -80,7 +81,7 @@ func printPeers(w *term.Screen, peers []client.Peer) {
 func PrintNodes(w *term.Screen, peers []client.Peer) {
 	t := term.Table{Header: []string{"NODE", "ROLE", "NO VOTE", "SITE", "ALIVE", "API", "VERSION"}}
 	for _, p := range peers {
-		t.Add(p.ID, role(p), p.NoVote, p.Site, term.YesNo(p.Alive), p.API, p.Version)
+		t.Add(p.ID, role(p), noVote(p), p.Site, term.YesNo(p.Alive), p.API, p.Version)
 	}
 	term.PrintWithErrors(w, t, peers, peerError)
 }
@@ -90,6 +91,14 @@ func role(p client.Peer) string {
 		return "leader"
 	}
 	return p.Suffrage
+}
+
+// noVote says why a node that may well be alive does not vote.
+func noVote(p client.Peer) string {
+	if p.Vote == string(preflight.Emptied) {
+		return p.Vote
+	}
+	return p.NoVote
 }
 
 func peerError(p client.Peer) (name, text string) { return p.ID, p.Error }
