@@ -34,7 +34,7 @@ func TestTheReadmeLeadsToAFailoverAndBack(t *testing.T) {
 	t.Parallel()
 	pace := devcluster.Pace{Every: 200 * time.Millisecond, For: devcluster.Patience}
 	d := &deployment{Deployment: &devcluster.Deployment{TB: t, Dir: devcluster.TestDir(t), Pace: pace}}
-	shell := fmt.Sprintf("cd %q; PATH=%q:$PATH\n", d.Dir, filepath.Dir(*binary))
+	shell := fmt.Sprintf("umask 022; cd %q; PATH=%q:$PATH\n", d.Dir, filepath.Dir(*binary))
 	awaitMembers := func(epoch int) {
 		d.Await("three members are current", func() error {
 			_, out := d.enter(step{command: shell + "lockstep cluster show " + cluster + " -o json"})
@@ -52,6 +52,7 @@ func TestTheReadmeLeadsToAFailoverAndBack(t *testing.T) {
 			d.Must(err)
 			t.Cleanup(func() { d.Must(agents.End()) })
 		case strings.HasPrefix(command, ". "):
+			d.follow(step{command: shell + "stat -c %a" + command[1:], prints: []string{"600"}}) // it holds a token
 			shell += command + "\n"
 			awaitMembers(1)
 		case strings.HasSuffix(command, "to confirm"):

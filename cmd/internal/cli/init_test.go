@@ -56,8 +56,8 @@ func TestInitWritesFoldersThatRunInPlace(t *testing.T) {
 	if caller, err := known.Authenticate(t.Context(), token); err != nil || caller.User != "alice" || caller.Roles[0] != auth.RoleAdmin {
 		t.Errorf("the token is of %+v, %v", caller, err)
 	}
-	if _, err := secretfile.Read(filepath.Join(dir, "operator.env")); err != nil || strings.Contains(printed, token) {
-		t.Errorf("the token is no secret: %v, %s", err, printed)
+	if strings.Contains(printed, token) {
+		t.Errorf("the command printed the token: %s", printed)
 	}
 }
 
