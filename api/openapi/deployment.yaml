@@ -292,7 +292,7 @@ components:
         note: {is: text, description: What the driver is waiting for.}
     replication: {record: {backend_id: text, reachable: boolean, healthy: {is: boolean, description: The target follows the site in use.}, health_unknown?: {const: true, description: The driver cannot tell whether it follows.}, lag: {is: text, description: Age of the oldest write that the target may lack; empty if unknown.}, error: {is: text, description: Why the target is not healthy.}, seen_by: {is: text, description: The member.}, age: {is: duration, description: Of the measurement.}, past?: {is: [duration], description: "Longest lag in each of the last minutes, up to an hour, the newest last; empty if unknown. Lists leave it out."}}}
     prospect: {record: {possible: {is: boolean, description: A failover in this mode can work now.}, why_not: {is: text, description: Empty if it can.}}}
-    outlook:
+    site_outlook:
       description: The condition of a site, and what a failover to it would do. It rests on the last measurements. A dry run asks the members again.
       record:
         backend_id: text
@@ -330,7 +330,7 @@ components:
         shown: {is: text, description: "Site in use, epoch and claim of a storage that is ahead of the log. A request to adopt it must repeat this text. Otherwise empty."}
         sites: [storage_site]
         last_failover?: {is: text, description: "ID of the latest failover, which may have ended."}
-        outlook?: {is: [outlook], description: "One for each site, the primary first. Only with `outlook=true`."}
+        outlook?: {is: [site_outlook], description: "One for each site, the primary first. Only with `outlook=true`."}
         old_sites: {is: [old_site], description: "Sites that failovers have left, and that do not follow the active one yet."}
         replication: {is: [replication], description: Last measurement by the member on this node; empty without one.}
         volumes: {is: number, description: Number of volumes in the log.}
