@@ -153,7 +153,7 @@ func (d *deployment) volume(at *devcluster.Agent, name string) string {
 func (d *deployment) replicated(at *devcluster.Agent) string {
 	d.Helper()
 	d.volume(at, kept)
-	d.AwaitOutput(at, 0, "site-b following ready", "cluster", "show", cluster)
+	d.AwaitOutput(at, 0, "site-b yes following", "cluster", "show", cluster)
 	return kept
 }
 

@@ -54,6 +54,24 @@ func TestStatusAndQuorumShowAgreeOnAnEmptiedVoter(t *testing.T) {
 	}
 }
 
+func TestOnlyATargetThatReplicatesIsReady(t *testing.T) {
+	t.Parallel()
+	cl := client.Cluster{
+		Name: "c", ActiveBackendID: "default", Targets: []string{"a", "b", "c"}, NotReady: []string{"c"},
+		Outlook: []client.Outlook{
+			{BackendID: "a", State: client.SiteFollowing, Planned: client.Prospect{Possible: true}},
+			{BackendID: "b", State: client.SiteBehind, Planned: client.Prospect{Possible: true}},
+			{BackendID: "c", State: client.SiteAway},
+		},
+	}
+	got := showing(t, client.Status{Node: "n1", Leader: "n1"}, threeVoters(), cl)("status")
+	for _, want := range []string{"a yes following", "b after a sync behind", "c no away"} {
+		if !strings.Contains(got, want) {
+			t.Errorf("status lacks %q: %s", want, got)
+		}
+	}
+}
+
 func TestALostSiteLooksLost(t *testing.T) {
 	t.Parallel()
 	const raw, next = "open /mnt/a: no such directory", "c is down: site default is lost next: bring default back, or fail over: lockstep failover c site-b"
@@ -70,7 +88,7 @@ func TestALostSiteLooksLost(t *testing.T) {
 		cl.Members = append(cl.Members, client.ClusterMember{Host: p.ID + "@f", Node: p.ID, Up: new(true), State: client.StateError, Error: raw})
 	}
 	show := showing(t, client.Status{Node: "n1", Leader: "n1", NotReady: "member n1@f: " + raw}, threeVoters(), cl)
-	whole := []string{next, raw, "None of the 3 members can reach site default.", "default lost", "site-b standby forced only 2s", "site-b: a forced failover loses the writes of the last 2s"}
+	whole := []string{next, raw, "None of the 3 members can reach site default.", "default - lost", "site-b forced only standby 2s", "site-b: a forced failover loses the writes of the last 2s"}
 	for line, wants := range map[string][]string{
 		"status": whole, "cluster show c": whole,
 		"site list":   {"default yes - - lost", "site-b no - - standby forced only"},

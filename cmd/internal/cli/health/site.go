@@ -3,6 +3,7 @@ package health
 import (
 	"cmp"
 	"fmt"
+	"slices"
 
 	"github.com/spf13/cobra"
 
@@ -69,6 +70,19 @@ func siteList(a *term.App, cmd *cobra.Command) error {
 	})
 }
 
+// readiness is the word that follows the name of a site. Scripts wait for "yes" before a forced
+// failover, so it also means that the site replicates.
+func readiness(cl client.Cluster, s advice.Site) string {
+	replicates := s.State == client.SiteFollowing || s.Measured != nil && s.Measured.Untold
+	switch {
+	case s.InUse || s.Mode == client.Forced:
+		return s.Ready.Text
+	case s.Mode == client.Planned && (!replicates || slices.Contains(cl.NotReady, s.Name)):
+		return "after a sync"
+	}
+	return term.YesNo(s.Mode == client.Planned)
+}
+
 // printSites prints the state of each site of a cluster, and whether a failover to it can work.
 func printSites(w *term.Screen, cl client.Cluster) {
 	if len(cl.Targets) == 0 {
@@ -76,7 +90,7 @@ func printSites(w *term.Screen, cl client.Cluster) {
 	}
 	type note struct{ site, text string }
 	var notes []note
-	t := term.Table{Header: []string{"SITE", "STATE", "FAILOVER", "LAG", "MEASURED"}}
+	t := term.Table{Header: []string{"SITE", "READY", "STATE", "LAG", "MEASURED"}}
 	for _, s := range advice.Sites(cl) {
 		lag, measured := "", ""
 		if r := s.Measured; r != nil {
@@ -84,7 +98,7 @@ func printSites(w *term.Screen, cl client.Cluster) {
 		} else if !s.InUse {
 			measured = "not yet, or no member answers this node"
 		}
-		t.Add(s.Name, s.State, s.Ready.Text, lag, measured)
+		t.Add(s.Name, readiness(cl, s), s.State, lag, measured)
 		notes = append(notes, note{s.Name, cmp.Or(s.Error, s.WhyNot)})
 		if s.Mode == client.Forced || s.State == client.SiteBehind {
 			notes = append(notes, note{s.Name, s.Ready.More})
