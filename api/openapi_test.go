@@ -227,7 +227,7 @@ func TestTheWordsAreThoseOfTheStateMachine(t *testing.T) {
 		"MemberState":       "/components/schemas/member_progress",
 		"AttemptEnd":        "/components/schemas/failover_attempt/properties/end",
 		"Condition":         "/components/schemas/member_state",
-		"SiteState":         "/components/schemas/outlook/properties/state",
+		"SiteState":         "/components/schemas/site_outlook/properties/state",
 		"Code":              "/components/schemas/problem_code",
 	} {
 		var listed []any
