@@ -31,6 +31,7 @@ func (s *story) groupAlone() {
 	if s.rnd.IntN(4) > 0 {
 		return
 	}
+	s.c.net.drain() // a request may still arrive after its client has given up
 	s.c.Eventually("all nodes quiet before a group fails over", s.c.Quiet)
 	for _, name := range s.c.opts.Clusters {
 		state := s.c.Leader().Node.Applied()

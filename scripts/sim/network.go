@@ -44,6 +44,7 @@ type network struct {
 	now     func() time.Duration
 	joined  map[string]time.Duration // by node: when its last broken link recovered
 	running map[string]*process
+	arrives time.Duration // latest arrival of any message that was sent
 }
 
 func newNetwork(seed uint64, stats *Coverage, now func() time.Duration) *network {
@@ -111,8 +112,18 @@ func (n *network) fate(from, to string) fate {
 	if f.twice {
 		f.again = f.wait + time.Duration(rnd.Int64N(int64(time.Second)))
 	}
+	n.arrives = max(n.arrives, n.now()+max(f.wait, f.again))
 	n.stats.message(f)
 	return f
+}
+
+// drain waits until the messages that were sent so far have arrived, and their receivers have
+// stopped working on them.
+func (n *network) drain() {
+	n.mu.Lock()
+	left := max(n.arrives-n.now(), 0)
+	n.mu.Unlock()
+	<-time.After(left + answerTimeout)
 }
 
 func (n *network) process(id string) *process {
