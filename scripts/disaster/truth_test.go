@@ -155,6 +155,8 @@ func TestScreensAgreeOnAnEmptiedVoter(t *testing.T) {
 	d := found(t, 3)
 	d.screensAgree(truth{})
 	d.Kill(d.Nodes[1:]...)
+	// While node1 still leads, it would begin to remove the emptied node, and count two voters.
+	d.screensAgree(truth{next: "start at least 1 of these agents: node2, node3"})
 	d.Lose(d.Nodes[1])
 	d.Start(d.Nodes[1])
 	d.screensAgree(truth{emptied: "node2", next: "start the agent of node3"})
