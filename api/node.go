@@ -4,6 +4,7 @@ import (
 	"context"
 
 	"github.com/lockstep-storage/lockstep/api/internal/cinder"
+	"github.com/lockstep-storage/lockstep/api/internal/cinder/kit"
 	v1 "github.com/lockstep-storage/lockstep/api/internal/v1"
 	"github.com/lockstep-storage/lockstep/api/internal/web"
 	"github.com/lockstep-storage/lockstep/fsm"
@@ -73,6 +74,20 @@ type (
 	Existing = cinder.Existing
 	// Connection names a server that uses a volume, or wants to.
 	Connection = cinder.Connection
+	// ExistingSnapshot is a snapshot on a cluster's storage that an operator could adopt.
+	ExistingSnapshot = kit.ExistingSnapshot
+)
+
+// The image service.
+type (
+	// Glance is what the API asks of it, as the user of a request.
+	Glance = kit.Glance
+	// Tokens are the credentials of that request.
+	Tokens = kit.Tokens
+	// Image is Glance's record of an image.
+	Image = kit.Image
+	// GlanceRefusal is an answer of Glance that blames the request.
+	GlanceRefusal = kit.GlanceRefusal
 )
 
 // Failover returns a failover of a state, such as a saved one, in the form in which a node

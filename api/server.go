@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"net"
 	"net/http"
+	"net/netip"
 	"slices"
 	"sync"
 	"time"
@@ -64,6 +65,9 @@ type Config struct {
 	// Policies returns the rules for what users may do. Nil means the default policies.
 	Policies func() *auth.Policies
 
+	// Proxies are the addresses of load balancers. Only their forwarded headers count.
+	Proxies []netip.Prefix
+
 	// RequestTimeout bounds one request, including the wait for an election. Zero means
 	// 30 s.
 	RequestTimeout time.Duration
@@ -86,9 +90,23 @@ type Config struct {
 	// limit. Nil means none.
 	Manageable func(ctx context.Context, cluster, after string, limit int) ([]Existing, error)
 
+	// ManageableSnapshots is like Manageable, for snapshots.
+	ManageableSnapshots func(ctx context.Context, cluster, after string, limit int) ([]ExistingSnapshot, error)
+
 	// Connect makes the driver of a cluster connect a server to a volume, and returns how
 	// to reach it. Nil means that no driver does that.
 	Connect func(ctx context.Context, cluster string, c Connection) (json.RawMessage, error)
+
+	// Glance has the images. If nil, requests that name an image are refused.
+	Glance Glance
+
+	// NovaAttachment asks Nova, with a user's token, for the ID of the attachment by which a
+	// server uses a volume. It returns "" if there is none. Nil means that there is no Nova.
+	NovaAttachment func(ctx context.Context, token, server, volume string) (string, error)
+
+	// DefaultZone is the availability zone of a new volume or group for which nothing else
+	// names one. Empty means any.
+	DefaultZone string
 
 	// Reaches returns nil if some member of the cluster can execute a planned failover
 	// from one site to the other, and every live member can follow it there. Otherwise the
@@ -191,6 +209,7 @@ func (s *Server) addSurfaces() error {
 	var err error
 	if s.cinder, err = cinder.New(kit.Config{
 		Log: s.log, Local: s.cfg.Local, Space: s.cfg.Space, LogLevel: s.cfg.LogLevel,
+		Glance: s.cfg.Glance, NovaAttachment: s.cfg.NovaAttachment, DefaultZone: s.cfg.DefaultZone, ManageableSnapshots: s.cfg.ManageableSnapshots,
 		Manageable: func(ctx context.Context, cluster, after string, limit int) ([]kit.Existing, error) {
 			found, err := s.cfg.Manageable(ctx, cluster, after, limit)
 			return cinder.Convert[kit.Existing](found), err
@@ -226,6 +245,9 @@ func (cfg *Config) setDefaults() {
 	}
 	if cfg.Manageable == nil {
 		cfg.Manageable = func(context.Context, string, string, int) ([]Existing, error) { return nil, nil }
+	}
+	if cfg.ManageableSnapshots == nil {
+		cfg.ManageableSnapshots = func(context.Context, string, string, int) ([]ExistingSnapshot, error) { return nil, nil }
 	}
 	if cfg.Keys == nil {
 		cfg.Keys = func() []string { return nil }

@@ -9,7 +9,7 @@ import (
 	"github.com/lockstep-storage/lockstep/fsm"
 )
 
-// Config holds what the handlers need. All fields are required.
+// Config holds what the handlers need. A field is required unless it says otherwise.
 type Config struct {
 	Log hclog.Logger
 
@@ -21,10 +21,24 @@ type Config struct {
 	// limit.
 	Manageable func(ctx context.Context, cluster, after string, limit int) ([]Existing, error)
 
+	// ManageableSnapshots is like Manageable, for snapshots.
+	ManageableSnapshots func(ctx context.Context, cluster, after string, limit int) ([]ExistingSnapshot, error)
+
 	// Connect makes the driver of a cluster connect a server to a volume, and returns how
 	// to reach it: an object with "driver_volume_type" and "data". It returns nothing for a
 	// connection that ends.
 	Connect func(ctx context.Context, cluster string, c Connection) (json.RawMessage, error)
+
+	// Glance has the images. If nil, requests that name an image are refused.
+	Glance Glance
+
+	// NovaAttachment asks Nova, with a user's token, for the ID of the attachment by which a
+	// server uses a volume. It returns "" if there is none. Nil means that there is no Nova.
+	NovaAttachment func(ctx context.Context, token, server, volume string) (string, error)
+
+	// DefaultZone is the availability zone of a new volume or group for which nothing else
+	// names one. Empty means any.
+	DefaultZone string
 
 	// Space returns the size and the free space of the site in use in GiB, as this node's
 	// service in a cluster last measured them. A value below zero is unknown.
@@ -47,6 +61,14 @@ type Connection struct {
 // Existing is a volume on a cluster's storage that an operator could adopt.
 type Existing struct {
 	Reference string `json:"reference"`
+	SizeGiB   int64  `json:"size_gib"`
+	Unsafe    string `json:"unsafe,omitempty"` // why it must not be adopted; empty if it may be
+}
+
+// ExistingSnapshot is a snapshot on a cluster's storage that an operator could adopt.
+type ExistingSnapshot struct {
+	Reference string `json:"reference"`
+	Source    string `json:"source"` // the name of its volume on the storage
 	SizeGiB   int64  `json:"size_gib"`
 	Unsafe    string `json:"unsafe,omitempty"` // why it must not be adopted; empty if it may be
 }

@@ -1,0 +1,51 @@
+package kit
+
+import (
+	"context"
+	"fmt"
+)
+
+// Glance is OpenStack's image service. Each call acts as a user, so Glance decides what that
+// user may see and create. An answer with a status of 4xx is a [*GlanceRefusal].
+type Glance interface {
+	Image(ctx context.Context, as Tokens, id string) (Image, error)
+
+	// ImagesNamed returns the images with a name. It may stop after two.
+	ImagesNamed(ctx context.Context, as Tokens, name string) ([]Image, error)
+
+	// CreateImage creates an image without data. Glance chooses its ID.
+	CreateImage(ctx context.Context, as Tokens, img Image) (Image, error)
+
+	DeleteImage(ctx context.Context, as Tokens, id string) error
+}
+
+// Tokens are the credentials of a request.
+type Tokens struct {
+	User    string // may have expired if Service is set
+	Service string // of a service that acts for the user, or empty
+}
+
+// Image is Glance's record of an image.
+type Image struct {
+	ID, Name, Status            string
+	DiskFormat, ContainerFormat string
+	Visibility                  string // empty leaves it to Glance
+	Protected                   bool
+	Checksum                    string // MD5
+	HashAlgorithm, Hash         string
+	Size, VirtualSize           int64             // bytes; zero if unknown
+	MinDisk                     int64             // GiB
+	MinRAM                      int64             // MiB
+	Properties                  map[string]string // the fields that not every image has
+}
+
+// GlanceRefusal is an answer of Glance that blames the request.
+type GlanceRefusal struct {
+	Status  int // of HTTP
+	Message string
+}
+
+// Error implements error.
+func (r *GlanceRefusal) Error() string {
+	return fmt.Sprintf("Glance answered %d: %s", r.Status, r.Message)
+}
