@@ -34,6 +34,9 @@ func administration() []string {
 		"volume_extension:quotas:update", "volume_extension:quotas:delete", "volume_extension:quota_classes:update",
 		"group:group_types:create", "group:group_types:update", "group:group_types:delete", "group:group_types_specs:create",
 		"group:group_types_specs:update", "group:group_types_specs:delete",
+		"volume_extension:volume_type_access:addProjectAccess", "volume_extension:volume_type_access:removeProjectAccess",
+		"volume_extension:default_set_or_update", "volume_extension:default_unset", "volume_extension:volume_actions:upload_public",
+		"volume_extension:qos_specs_manage:create", "volume_extension:qos_specs_manage:update", "volume_extension:qos_specs_manage:delete",
 	}
 }
 
@@ -52,6 +55,9 @@ func operation() []string {
 		"volume_extension:volume_admin_actions:force_detach", "snapshot_extension:snapshot_actions:update_snapshot_status",
 		"volume_extension:list_manageable", "volume_extension:volume_manage", "volume_extension:volume_unmanage",
 		"snapshot_extension:list_manageable", "snapshot_extension:snapshot_manage", "snapshot_extension:snapshot_unmanage",
+		"group:reset_group_snapshot_status", "workers:cleanup",
+		"volume_extension:volume_type_access:get_all_for_type", "volume_extension:default_get", "volume_extension:default_get_all",
+		"volume_extension:qos_specs_manage:get_all", "volume_extension:qos_specs_manage:get",
 	}
 }
 
@@ -80,6 +86,8 @@ func changes() []string {
 		"volume_extension:volume_actions:initialize_connection", "volume_extension:volume_actions:terminate_connection",
 		"volume_extension:volume_image_metadata:set", "volume_extension:volume_image_metadata:remove",
 		"group:create", "group:update", "group:delete", "group:create_group_snapshot", "group:delete_group_snapshot",
+		"volume:create_from_image", "volume:reimage", "volume:reimage_reserved", "volume_extension:volume_actions:upload_image",
+		"volume:create_transfer", "volume:accept_transfer", "volume:delete_transfer", "message:delete",
 	}
 }
 
@@ -91,6 +99,6 @@ func reading() []string {
 		"volume_extension:types_extra_specs:index", "volume_extension:types_extra_specs:show", "limits_extension:used_limits",
 		"volume_extension:availability_zone_list", "volume_extension:volume_image_metadata:show",
 		"group:get_all", "group:get", "group:list_replication_targets", "group:get_all_group_snapshots", "group:get_group_snapshot", "group:group_types:get",
-		"message:get_all", "message:get",
+		"message:get_all", "message:get", "volume:get_all_transfers", "volume:get_transfer",
 	}
 }
