@@ -82,8 +82,6 @@ type (
 type (
 	// Glance is what the API asks of it, as the user of a request.
 	Glance = kit.Glance
-	// Tokens are the credentials of that request.
-	Tokens = kit.Tokens
 	// Image is Glance's record of an image.
 	Image = kit.Image
 	// GlanceRefusal is an answer of Glance that blames the request.

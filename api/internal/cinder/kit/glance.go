@@ -5,24 +5,18 @@ import (
 	"fmt"
 )
 
-// Glance is OpenStack's image service. Each call acts as a user, so Glance decides what that
+// Glance is OpenStack's image service. Each call has a user's token, so Glance decides what that
 // user may see and create. An answer with a status of 4xx is a [*GlanceRefusal].
 type Glance interface {
-	Image(ctx context.Context, as Tokens, id string) (Image, error)
+	Image(ctx context.Context, token, id string) (Image, error)
 
 	// ImagesNamed returns the images with a name. It may stop after two.
-	ImagesNamed(ctx context.Context, as Tokens, name string) ([]Image, error)
+	ImagesNamed(ctx context.Context, token, name string) ([]Image, error)
 
 	// CreateImage creates an image without data. Glance chooses its ID.
-	CreateImage(ctx context.Context, as Tokens, img Image) (Image, error)
+	CreateImage(ctx context.Context, token string, img Image) (Image, error)
 
-	DeleteImage(ctx context.Context, as Tokens, id string) error
-}
-
-// Tokens are the credentials of a request.
-type Tokens struct {
-	User    string // may have expired if Service is set
-	Service string // of a service that acts for the user, or empty
+	DeleteImage(ctx context.Context, token, id string) error
 }
 
 // Image is Glance's record of an image.
