@@ -15,7 +15,15 @@ type Connection struct {
 	AttachmentID string          `json:"attachment_id"` // empty for clients that have no attachment yet
 	Connector    json.RawMessage `json:"connector"`     // what the server says about itself: an object in Cinder's form
 	ReadOnly     bool            `json:"read_only"`
-	Ends         bool            `json:"ends"` // the server no longer needs the connection
+	Ends         bool            `json:"ends"`          // the server no longer needs the connection
+	All          bool            `json:"all,omitempty"` // with Ends and without a connector: no server keeps its access
+}
+
+// Disconnecter is a driver with the capability Disconnect.
+type Disconnecter interface {
+	// DisconnectVolume takes the access to a volume away from every consumer, even from those
+	// that the agent does not know. An administrator asks for that if a connector is lost.
+	DisconnectVolume(ctx context.Context, req VolumeRequest) error
 }
 
 // Connect makes the driver give a server access to a volume, and returns how to reach it. If

@@ -153,6 +153,13 @@ type Capabilities struct {
 	Export       bool // [Exporter], in place of InitializeConnection
 	Tend         bool // [Tender]
 	KeepsGroups  bool // [GroupKeeper]: the storage has a record of each group
+
+	Images          bool // [ImageCopier]
+	CloneImage      bool // [ImageCloner]
+	Revert          bool // [Reverter]
+	ManageSnapshots bool // [SnapshotAdopter]
+	GroupSnapshots  bool // [GroupSnapshotter]
+	Disconnect      bool // [Disconnecter]
 }
 
 // SiteReader reports every configured site of a backend, ordered by backend id. It only

@@ -56,10 +56,11 @@ type Lease interface {
 
 // Service is one service of this node.
 type Service struct {
-	Host    string   // node@backend
-	Node    string   // this node
-	Cluster string   // empty outside clusters
-	Targets []string // configured replication targets
+	Host    string            // node@backend
+	Node    string            // this node
+	Cluster string            // empty outside clusters
+	Targets []string          // configured replication targets
+	Zones   map[string]string // availability zones by backend id: that of "default", and of each target that has its own
 	Open    Opener
 	Sites   SiteReader
 	Lease   Lease
@@ -74,7 +75,8 @@ type Config struct {
 	Retry       time.Duration // first pause after a failure, doubled up to 32 times its length; default 100ms
 	StatsEvery  time.Duration // interval between measurements of a backend; default 2s
 	Logger      hclog.Logger
-	Sealer      Sealer // without one, the secrets that drivers report are not kept
+	Sealer      Sealer       // without one, the secrets that drivers report are not kept
+	Images      ImageService // without one, operations with images fail
 
 	// OnCall, if not nil, is called after each call to a driver's process, from any
 	// goroutine.

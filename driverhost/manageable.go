@@ -1,6 +1,7 @@
 package driverhost
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 )
@@ -28,6 +29,41 @@ func (h *Host) Manageable(ctx context.Context, cluster, after string, limit int)
 		return err
 	})
 	return found, err
+}
+
+// ManageableSnapshots is like [Host.Manageable]. It lists nothing for a driver that cannot adopt
+// snapshots.
+func (h *Host) ManageableSnapshots(ctx context.Context, cluster, after string, limit int) (found []ManageableSnapshot, err error) {
+	w, err := h.workerIn(cluster)
+	if err != nil {
+		return nil, err
+	}
+	err = w.ask(ctx, func(ctx context.Context, driver Driver, _ Token) (err error) {
+		adopter, ok := driver.(SnapshotAdopter)
+		if !ok || !driver.Capabilities().ManageSnapshots {
+			return nil
+		}
+		req := ManageableSnapshotsRequest{After: after, Limit: limit}
+		if driver.Capabilities().Known {
+			req.Known = w.describer(ctx, driver).knownSnapshots(cluster)
+		}
+		found, err = adopter.ManageableSnapshots(ctx, req)
+		if err == nil && (len(found) > limit || len(found) > 0 && found[0].Reference <= after) {
+			err = fmt.Errorf("the driver returned %d snapshots from %q when asked for %d after %q", len(found), found[0].Reference, limit, after)
+		}
+		return err
+	})
+	return found, err
+}
+
+// knownSnapshots is like [worker.knownVolumes].
+func (d describer) knownSnapshots(cluster string) (known []Snapshot) {
+	for sn := range d.Snapshots(0) {
+		if v, _ := d.Volume(sn.VolumeID); cmp.Or(v.Cluster, v.Host) == cluster {
+			known = append(known, d.snapshot(sn.ID))
+		}
+	}
+	return known
 }
 
 // knownVolumes returns the volumes of a cluster, except those whose data are still being

@@ -58,6 +58,7 @@ type VolumeType struct {
 	ID         string            // UUID; empty for the default type
 	Name       string            //
 	ExtraSpecs map[string]string // what the type asks of the storage, in Cinder's terms
+	QoS        map[string]string // the QoS specs that the storage enforces, not the server
 }
 
 // VolumeUpdate is what a driver reports about a volume. Nil keeps the recorded value, and
@@ -375,6 +376,12 @@ type Stats struct {
 	ProvisionedGiB   float64       // sum of the sizes of all volumes; 0 if unknown
 	Thin             bool          // volumes take up only the space that was written
 	Targets          []TargetStats // one for each replication target
+
+	// Offers are what extra specs are matched against: Cinder's capabilities, such as
+	// volume_backend_name or QoS_support. A spec must match one of the values of its key. Booleans
+	// are "True" or "False", and a colon joins nested keys. Each change is a log entry, so
+	// leave out measurements.
+	Offers map[string][]string
 }
 
 // TargetStats describes how closely a replication target follows the active site.

@@ -25,6 +25,18 @@ func each[A, B any](list []A, convert func(A) B) []B {
 	return out
 }
 
+// eachValue converts every value of a map.
+func eachValue[A, B any](items map[string]A, convert func(A) B) map[string]B {
+	if len(items) == 0 {
+		return nil
+	}
+	out := make(map[string]B, len(items))
+	for key, item := range items {
+		out[utf8Of(key)] = convert(item)
+	}
+	return out
+}
+
 // maxFailure bounds the text of an error, in bytes.
 const maxFailure = 64 << 10
 
@@ -144,11 +156,11 @@ func typeToWire(t driverhost.VolumeType) *driverpb.VolumeType {
 	if t.Name == "" {
 		return nil
 	}
-	return &driverpb.VolumeType{Id: t.ID, Name: t.Name, ExtraSpecs: t.ExtraSpecs}
+	return &driverpb.VolumeType{Id: t.ID, Name: t.Name, ExtraSpecs: t.ExtraSpecs, Qos: t.QoS}
 }
 
 func typeOf(t *driverpb.VolumeType) driverhost.VolumeType {
-	return driverhost.VolumeType{ID: t.GetId(), Name: t.GetName(), ExtraSpecs: t.GetExtraSpecs()}
+	return driverhost.VolumeType{ID: t.GetId(), Name: t.GetName(), ExtraSpecs: t.GetExtraSpecs(), QoS: t.GetQos()}
 }
 
 func moveToWire(m driverhost.GroupMove) *driverpb.GroupMove {
@@ -328,7 +340,8 @@ func capabilitiesToWire(c driverhost.Capabilities) *driverpb.Capabilities {
 	return &driverpb.Capabilities{
 		Failover: c.Failover, ActiveActive: c.ActiveActive, Demote: c.Demote, Groups: c.Groups, Copy: c.Copy, Manage: c.Manage, Retype: c.Retype,
 		Connect: c.Connect, Reprotect: c.Reprotect, Known: c.Known, Find: c.Find, Discard: c.Discard, Whole: c.Whole, Export: c.Export, Tend: c.Tend,
-		KeepsGroups: c.KeepsGroups,
+		KeepsGroups: c.KeepsGroups, Images: c.Images, CloneImage: c.CloneImage, Revert: c.Revert,
+		ManageSnapshots: c.ManageSnapshots, GroupSnapshots: c.GroupSnapshots, Disconnect: c.Disconnect,
 	}
 }
 
@@ -337,6 +350,8 @@ func capabilitiesOf(c *driverpb.Capabilities) driverhost.Capabilities {
 		Failover: c.GetFailover(), ActiveActive: c.GetActiveActive(), Demote: c.GetDemote(), Groups: c.GetGroups(),
 		Copy: c.GetCopy(), Manage: c.GetManage(), Retype: c.GetRetype(), Connect: c.GetConnect(), Reprotect: c.GetReprotect(), Known: c.GetKnown(),
 		Find: c.GetFind(), Discard: c.GetDiscard(), Whole: c.GetWhole(), Export: c.GetExport(), Tend: c.GetTend(), KeepsGroups: c.GetKeepsGroups(),
+		Images: c.GetImages(), CloneImage: c.GetCloneImage(), Revert: c.GetRevert(),
+		ManageSnapshots: c.GetManageSnapshots(), GroupSnapshots: c.GetGroupSnapshots(), Disconnect: c.GetDisconnect(),
 	}
 }
 
@@ -366,31 +381,4 @@ func timeOf(nanos int64) time.Time {
 		return time.Time{}
 	}
 	return time.Unix(0, nanos)
-}
-
-func statsToWire(s driverhost.Stats, problem error) *driverpb.StatsResponse {
-	return &driverpb.StatsResponse{
-		Problem: failureOf(problem), At: nanos(s.At), TotalCapacityGib: s.TotalCapacityGiB, FreeCapacityGib: s.FreeCapacityGiB,
-		ProvisionedCapacityGib: s.ProvisionedGiB, Thin: s.Thin,
-		Targets: each(s.Targets, func(t driverhost.TargetStats) *driverpb.TargetStats {
-			return &driverpb.TargetStats{
-				BackendId: utf8Of(t.BackendID), Healthy: t.Healthy, LastSync: nanos(t.LastSync), Lag: int64(t.Lag), Error: utf8Of(t.Error),
-				Unknown: t.Unknown, ObservedAt: nanos(t.ObservedAt), Volumes: t.Volumes, Unhealthy: t.Unhealthy,
-			}
-		}),
-	}
-}
-
-func statsOf(r *driverpb.StatsResponse) driverhost.Stats {
-	return driverhost.Stats{
-		At: timeOf(r.GetAt()), TotalCapacityGiB: r.GetTotalCapacityGib(), FreeCapacityGiB: r.GetFreeCapacityGib(),
-		ProvisionedGiB: r.GetProvisionedCapacityGib(), Thin: r.GetThin(),
-		Targets: each(r.GetTargets(), func(t *driverpb.TargetStats) driverhost.TargetStats {
-			return driverhost.TargetStats{
-				BackendID: t.GetBackendId(), Healthy: t.GetHealthy(), LastSync: timeOf(t.GetLastSync()),
-				Lag: time.Duration(t.GetLag()), Error: t.GetError(),
-				Unknown: t.GetUnknown(), ObservedAt: timeOf(t.GetObservedAt()), Volumes: t.GetVolumes(), Unhealthy: t.GetUnhealthy(),
-			}
-		}),
-	}
 }

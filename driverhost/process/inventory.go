@@ -18,6 +18,9 @@ type services struct {
 	driverpb.InventoryClient
 	driverpb.UpkeepClient
 	driverpb.GroupsClient
+	driverpb.ImagesClient
+	driverpb.SnapshotsClient
+	driverpb.ConnectionsClient
 
 	conn *grpc.ClientConn
 }

@@ -112,10 +112,16 @@ func (p *grpcPlugin) GRPCServer(_ *plugin.GRPCBroker, s *grpc.Server) error {
 	driverpb.RegisterInventoryServer(s, p.server)
 	driverpb.RegisterUpkeepServer(s, p.server)
 	driverpb.RegisterGroupsServer(s, p.server)
+	driverpb.RegisterImagesServer(s, p.server)
+	driverpb.RegisterSnapshotsServer(s, p.server)
+	driverpb.RegisterConnectionsServer(s, p.server)
 	return nil
 }
 
 // GRPCClient implements [plugin.GRPCPlugin].
 func (p *grpcPlugin) GRPCClient(_ context.Context, _ *plugin.GRPCBroker, conn *grpc.ClientConn) (any, error) {
-	return services{driverpb.NewDriverClient(conn), driverpb.NewInventoryClient(conn), driverpb.NewUpkeepClient(conn), driverpb.NewGroupsClient(conn), conn}, nil
+	return services{
+		driverpb.NewDriverClient(conn), driverpb.NewInventoryClient(conn), driverpb.NewUpkeepClient(conn), driverpb.NewGroupsClient(conn),
+		driverpb.NewImagesClient(conn), driverpb.NewSnapshotsClient(conn), driverpb.NewConnectionsClient(conn), conn,
+	}, nil
 }

@@ -21,6 +21,9 @@ type server struct {
 	driverpb.UnimplementedInventoryServer
 	driverpb.UnimplementedUpkeepServer
 	driverpb.UnimplementedGroupsServer
+	driverpb.UnimplementedImagesServer
+	driverpb.UnimplementedSnapshotsServer
+	driverpb.UnimplementedConnectionsServer
 
 	open   Open
 	sites  Sites

@@ -575,6 +575,620 @@ func (x *GroupResponse) GetReplicating() bool {
 	return false
 }
 
+// Image describes an image of the cloud's image service. That of an upload has the first three fields.
+type Image struct {
+	state           protoimpl.MessageState `protogen:"open.v1"`
+	Id              string                 `protobuf:"bytes,1,opt,name=id,proto3" json:"id,omitempty"`                                                  // UUID
+	DiskFormat      string                 `protobuf:"bytes,2,opt,name=disk_format,json=diskFormat,proto3" json:"disk_format,omitempty"`                // such as "raw" or "qcow2"
+	ContainerFormat string                 `protobuf:"bytes,3,opt,name=container_format,json=containerFormat,proto3" json:"container_format,omitempty"` // such as "bare"
+	Size            int64                  `protobuf:"varint,4,opt,name=size,proto3" json:"size,omitempty"`                                             // in bytes, as the service stores it
+	HashAlgorithm   string                 `protobuf:"bytes,5,opt,name=hash_algorithm,json=hashAlgorithm,proto3" json:"hash_algorithm,omitempty"`       // such as "sha512"; empty if the service has no hash
+	Hash            string                 `protobuf:"bytes,6,opt,name=hash,proto3" json:"hash,omitempty"`                                              // in hexadecimal
+	Checksum        string                 `protobuf:"bytes,7,opt,name=checksum,proto3" json:"checksum,omitempty"`                                      // MD5 in hexadecimal; may be empty
+	unknownFields   protoimpl.UnknownFields
+	sizeCache       protoimpl.SizeCache
+}
+
+func (x *Image) Reset() {
+	*x = Image{}
+	mi := &file_driver_proto_msgTypes[4]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Image) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Image) ProtoMessage() {}
+
+func (x *Image) ProtoReflect() protoreflect.Message {
+	mi := &file_driver_proto_msgTypes[4]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Image.ProtoReflect.Descriptor instead.
+func (*Image) Descriptor() ([]byte, []int) {
+	return file_driver_proto_rawDescGZIP(), []int{4}
+}
+
+func (x *Image) GetId() string {
+	if x != nil {
+		return x.Id
+	}
+	return ""
+}
+
+func (x *Image) GetDiskFormat() string {
+	if x != nil {
+		return x.DiskFormat
+	}
+	return ""
+}
+
+func (x *Image) GetContainerFormat() string {
+	if x != nil {
+		return x.ContainerFormat
+	}
+	return ""
+}
+
+func (x *Image) GetSize() int64 {
+	if x != nil {
+		return x.Size
+	}
+	return 0
+}
+
+func (x *Image) GetHashAlgorithm() string {
+	if x != nil {
+		return x.HashAlgorithm
+	}
+	return ""
+}
+
+func (x *Image) GetHash() string {
+	if x != nil {
+		return x.Hash
+	}
+	return ""
+}
+
+func (x *Image) GetChecksum() string {
+	if x != nil {
+		return x.Checksum
+	}
+	return ""
+}
+
+type ImageRequest struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Call          *Call                  `protobuf:"bytes,1,opt,name=call,proto3" json:"call,omitempty"`
+	Volume        *Volume                `protobuf:"bytes,2,opt,name=volume,proto3" json:"volume,omitempty"`
+	Image         *Image                 `protobuf:"bytes,3,opt,name=image,proto3" json:"image,omitempty"`
+	Replace       bool                   `protobuf:"varint,4,opt,name=replace,proto3" json:"replace,omitempty"`    // the volume exists: it keeps its snapshots, and none of its bytes
+	Path          string                 `protobuf:"bytes,5,opt,name=path,proto3" json:"path,omitempty"`           // absolute; the file is raw whatever the image's format, and not larger than the volume
+	Locations     []string               `protobuf:"bytes,6,rep,name=locations,proto3" json:"locations,omitempty"` // in place of path for CloneImage: URLs, which may hold secrets
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ImageRequest) Reset() {
+	*x = ImageRequest{}
+	mi := &file_driver_proto_msgTypes[5]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ImageRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ImageRequest) ProtoMessage() {}
+
+func (x *ImageRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_driver_proto_msgTypes[5]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ImageRequest.ProtoReflect.Descriptor instead.
+func (*ImageRequest) Descriptor() ([]byte, []int) {
+	return file_driver_proto_rawDescGZIP(), []int{5}
+}
+
+func (x *ImageRequest) GetCall() *Call {
+	if x != nil {
+		return x.Call
+	}
+	return nil
+}
+
+func (x *ImageRequest) GetVolume() *Volume {
+	if x != nil {
+		return x.Volume
+	}
+	return nil
+}
+
+func (x *ImageRequest) GetImage() *Image {
+	if x != nil {
+		return x.Image
+	}
+	return nil
+}
+
+func (x *ImageRequest) GetReplace() bool {
+	if x != nil {
+		return x.Replace
+	}
+	return false
+}
+
+func (x *ImageRequest) GetPath() string {
+	if x != nil {
+		return x.Path
+	}
+	return ""
+}
+
+func (x *ImageRequest) GetLocations() []string {
+	if x != nil {
+		return x.Locations
+	}
+	return nil
+}
+
+type ManageSnapshotRequest struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Call          *Call                  `protobuf:"bytes,1,opt,name=call,proto3" json:"call,omitempty"`
+	Snapshot      *Snapshot              `protobuf:"bytes,2,opt,name=snapshot,proto3" json:"snapshot,omitempty"`   // its size is unknown
+	Reference     string                 `protobuf:"bytes,3,opt,name=reference,proto3" json:"reference,omitempty"` // the storage's name for it
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ManageSnapshotRequest) Reset() {
+	*x = ManageSnapshotRequest{}
+	mi := &file_driver_proto_msgTypes[6]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ManageSnapshotRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ManageSnapshotRequest) ProtoMessage() {}
+
+func (x *ManageSnapshotRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_driver_proto_msgTypes[6]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ManageSnapshotRequest.ProtoReflect.Descriptor instead.
+func (*ManageSnapshotRequest) Descriptor() ([]byte, []int) {
+	return file_driver_proto_rawDescGZIP(), []int{6}
+}
+
+func (x *ManageSnapshotRequest) GetCall() *Call {
+	if x != nil {
+		return x.Call
+	}
+	return nil
+}
+
+func (x *ManageSnapshotRequest) GetSnapshot() *Snapshot {
+	if x != nil {
+		return x.Snapshot
+	}
+	return nil
+}
+
+func (x *ManageSnapshotRequest) GetReference() string {
+	if x != nil {
+		return x.Reference
+	}
+	return ""
+}
+
+type ManageSnapshotResponse struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Failure       *Failure               `protobuf:"bytes,1,opt,name=failure,proto3" json:"failure,omitempty"` // absent: done
+	Update        *SnapshotUpdate        `protobuf:"bytes,2,opt,name=update,proto3" json:"update,omitempty"`
+	SizeGib       int64                  `protobuf:"varint,3,opt,name=size_gib,json=sizeGib,proto3" json:"size_gib,omitempty"` // 1 or more
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ManageSnapshotResponse) Reset() {
+	*x = ManageSnapshotResponse{}
+	mi := &file_driver_proto_msgTypes[7]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ManageSnapshotResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ManageSnapshotResponse) ProtoMessage() {}
+
+func (x *ManageSnapshotResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_driver_proto_msgTypes[7]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ManageSnapshotResponse.ProtoReflect.Descriptor instead.
+func (*ManageSnapshotResponse) Descriptor() ([]byte, []int) {
+	return file_driver_proto_rawDescGZIP(), []int{7}
+}
+
+func (x *ManageSnapshotResponse) GetFailure() *Failure {
+	if x != nil {
+		return x.Failure
+	}
+	return nil
+}
+
+func (x *ManageSnapshotResponse) GetUpdate() *SnapshotUpdate {
+	if x != nil {
+		return x.Update
+	}
+	return nil
+}
+
+func (x *ManageSnapshotResponse) GetSizeGib() int64 {
+	if x != nil {
+		return x.SizeGib
+	}
+	return 0
+}
+
+// ManageableSnapshotsRequest is like ManageableVolumesRequest.
+type ManageableSnapshotsRequest struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Call          *Call                  `protobuf:"bytes,1,opt,name=call,proto3" json:"call,omitempty"`
+	After         string                 `protobuf:"bytes,2,opt,name=after,proto3" json:"after,omitempty"`
+	Limit         int64                  `protobuf:"varint,3,opt,name=limit,proto3" json:"limit,omitempty"`
+	Known         []*Snapshot            `protobuf:"bytes,4,rep,name=known,proto3" json:"known,omitempty"` // only with the capability known
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ManageableSnapshotsRequest) Reset() {
+	*x = ManageableSnapshotsRequest{}
+	mi := &file_driver_proto_msgTypes[8]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ManageableSnapshotsRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ManageableSnapshotsRequest) ProtoMessage() {}
+
+func (x *ManageableSnapshotsRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_driver_proto_msgTypes[8]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ManageableSnapshotsRequest.ProtoReflect.Descriptor instead.
+func (*ManageableSnapshotsRequest) Descriptor() ([]byte, []int) {
+	return file_driver_proto_rawDescGZIP(), []int{8}
+}
+
+func (x *ManageableSnapshotsRequest) GetCall() *Call {
+	if x != nil {
+		return x.Call
+	}
+	return nil
+}
+
+func (x *ManageableSnapshotsRequest) GetAfter() string {
+	if x != nil {
+		return x.After
+	}
+	return ""
+}
+
+func (x *ManageableSnapshotsRequest) GetLimit() int64 {
+	if x != nil {
+		return x.Limit
+	}
+	return 0
+}
+
+func (x *ManageableSnapshotsRequest) GetKnown() []*Snapshot {
+	if x != nil {
+		return x.Known
+	}
+	return nil
+}
+
+type ManageableSnapshotsResponse struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Failure       *Failure               `protobuf:"bytes,1,opt,name=failure,proto3" json:"failure,omitempty"`     // absent: done
+	Snapshots     []*ManageableSnapshot  `protobuf:"bytes,2,rep,name=snapshots,proto3" json:"snapshots,omitempty"` // ordered by reference; empty at the end of the list
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ManageableSnapshotsResponse) Reset() {
+	*x = ManageableSnapshotsResponse{}
+	mi := &file_driver_proto_msgTypes[9]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ManageableSnapshotsResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ManageableSnapshotsResponse) ProtoMessage() {}
+
+func (x *ManageableSnapshotsResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_driver_proto_msgTypes[9]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ManageableSnapshotsResponse.ProtoReflect.Descriptor instead.
+func (*ManageableSnapshotsResponse) Descriptor() ([]byte, []int) {
+	return file_driver_proto_rawDescGZIP(), []int{9}
+}
+
+func (x *ManageableSnapshotsResponse) GetFailure() *Failure {
+	if x != nil {
+		return x.Failure
+	}
+	return nil
+}
+
+func (x *ManageableSnapshotsResponse) GetSnapshots() []*ManageableSnapshot {
+	if x != nil {
+		return x.Snapshots
+	}
+	return nil
+}
+
+type ManageableSnapshot struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Reference     string                 `protobuf:"bytes,1,opt,name=reference,proto3" json:"reference,omitempty"`
+	Source        string                 `protobuf:"bytes,2,opt,name=source,proto3" json:"source,omitempty"` // the storage's name for its volume
+	SizeGib       int64                  `protobuf:"varint,3,opt,name=size_gib,json=sizeGib,proto3" json:"size_gib,omitempty"`
+	Unsafe        string                 `protobuf:"bytes,4,opt,name=unsafe,proto3" json:"unsafe,omitempty"` // why it must not be adopted, for people; empty if it may be
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ManageableSnapshot) Reset() {
+	*x = ManageableSnapshot{}
+	mi := &file_driver_proto_msgTypes[10]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ManageableSnapshot) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ManageableSnapshot) ProtoMessage() {}
+
+func (x *ManageableSnapshot) ProtoReflect() protoreflect.Message {
+	mi := &file_driver_proto_msgTypes[10]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ManageableSnapshot.ProtoReflect.Descriptor instead.
+func (*ManageableSnapshot) Descriptor() ([]byte, []int) {
+	return file_driver_proto_rawDescGZIP(), []int{10}
+}
+
+func (x *ManageableSnapshot) GetReference() string {
+	if x != nil {
+		return x.Reference
+	}
+	return ""
+}
+
+func (x *ManageableSnapshot) GetSource() string {
+	if x != nil {
+		return x.Source
+	}
+	return ""
+}
+
+func (x *ManageableSnapshot) GetSizeGib() int64 {
+	if x != nil {
+		return x.SizeGib
+	}
+	return 0
+}
+
+func (x *ManageableSnapshot) GetUnsafe() string {
+	if x != nil {
+		return x.Unsafe
+	}
+	return ""
+}
+
+type GroupSnapshotRequest struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Call          *Call                  `protobuf:"bytes,1,opt,name=call,proto3" json:"call,omitempty"`
+	Id            string                 `protobuf:"bytes,2,opt,name=id,proto3" json:"id,omitempty"`       // UUID
+	Name          string                 `protobuf:"bytes,3,opt,name=name,proto3" json:"name,omitempty"`   // display name; may be empty or ambiguous
+	Group         *Group                 `protobuf:"bytes,4,opt,name=group,proto3" json:"group,omitempty"` // even if the storage does not keep it
+	Snapshots     []*Snapshot            `protobuf:"bytes,5,rep,name=snapshots,proto3" json:"snapshots,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *GroupSnapshotRequest) Reset() {
+	*x = GroupSnapshotRequest{}
+	mi := &file_driver_proto_msgTypes[11]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *GroupSnapshotRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*GroupSnapshotRequest) ProtoMessage() {}
+
+func (x *GroupSnapshotRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_driver_proto_msgTypes[11]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use GroupSnapshotRequest.ProtoReflect.Descriptor instead.
+func (*GroupSnapshotRequest) Descriptor() ([]byte, []int) {
+	return file_driver_proto_rawDescGZIP(), []int{11}
+}
+
+func (x *GroupSnapshotRequest) GetCall() *Call {
+	if x != nil {
+		return x.Call
+	}
+	return nil
+}
+
+func (x *GroupSnapshotRequest) GetId() string {
+	if x != nil {
+		return x.Id
+	}
+	return ""
+}
+
+func (x *GroupSnapshotRequest) GetName() string {
+	if x != nil {
+		return x.Name
+	}
+	return ""
+}
+
+func (x *GroupSnapshotRequest) GetGroup() *Group {
+	if x != nil {
+		return x.Group
+	}
+	return nil
+}
+
+func (x *GroupSnapshotRequest) GetSnapshots() []*Snapshot {
+	if x != nil {
+		return x.Snapshots
+	}
+	return nil
+}
+
+type GroupSnapshotResponse struct {
+	state         protoimpl.MessageState     `protogen:"open.v1"`
+	Failure       *Failure                   `protobuf:"bytes,1,opt,name=failure,proto3" json:"failure,omitempty"`                                                                           // absent: done
+	Updates       map[string]*SnapshotUpdate `protobuf:"bytes,2,rep,name=updates,proto3" json:"updates,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"` // by the id of the snapshot; may omit empty ones
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *GroupSnapshotResponse) Reset() {
+	*x = GroupSnapshotResponse{}
+	mi := &file_driver_proto_msgTypes[12]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *GroupSnapshotResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*GroupSnapshotResponse) ProtoMessage() {}
+
+func (x *GroupSnapshotResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_driver_proto_msgTypes[12]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use GroupSnapshotResponse.ProtoReflect.Descriptor instead.
+func (*GroupSnapshotResponse) Descriptor() ([]byte, []int) {
+	return file_driver_proto_rawDescGZIP(), []int{12}
+}
+
+func (x *GroupSnapshotResponse) GetFailure() *Failure {
+	if x != nil {
+		return x.Failure
+	}
+	return nil
+}
+
+func (x *GroupSnapshotResponse) GetUpdates() map[string]*SnapshotUpdate {
+	if x != nil {
+		return x.Updates
+	}
+	return nil
+}
+
 // Capabilities are the optional calls that a driver supports.
 type Capabilities struct {
 	state        protoimpl.MessageState `protogen:"open.v1"`
@@ -584,26 +1198,32 @@ type Capabilities struct {
 	// Failover and Demote honour groups: a replication group can fail over alone. The driver
 	// closes what the group leaves, also when a lost site returns. CloseSite is not called,
 	// because the other volumes stay at that site.
-	Groups        bool `protobuf:"varint,4,opt,name=groups,proto3" json:"groups,omitempty"`
-	Copy          bool `protobuf:"varint,5,opt,name=copy,proto3" json:"copy,omitempty"`                                   // CreateVolumeFrom
-	Manage        bool `protobuf:"varint,6,opt,name=manage,proto3" json:"manage,omitempty"`                               // ManageVolume, UnmanageVolume and ManageableVolumes
-	Retype        bool `protobuf:"varint,7,opt,name=retype,proto3" json:"retype,omitempty"`                               // RetypeVolume
-	Connect       bool `protobuf:"varint,8,opt,name=connect,proto3" json:"connect,omitempty"`                             // InitializeConnection and TerminateConnection; without them, a volume is reached at its provider_location
-	Reprotect     bool `protobuf:"varint,9,opt,name=reprotect,proto3" json:"reprotect,omitempty"`                         // CloseSite and ResyncSite; without them, the storage does both by itself
-	Known         bool `protobuf:"varint,10,opt,name=known,proto3" json:"known,omitempty"`                                // ManageableVolumes needs the known volumes
-	Find          bool `protobuf:"varint,11,opt,name=find,proto3" json:"find,omitempty"`                                  // Find; without it, a restore cannot be checked against the storage
-	Discard       bool `protobuf:"varint,12,opt,name=discard,proto3" json:"discard,omitempty"`                            // Discard: the driver sets data aside before replication overwrites them
-	Whole         bool `protobuf:"varint,13,opt,name=whole,proto3" json:"whole,omitempty"`                                // volumes and snapshots come with details, also in the lists of Failover, Demote and ManageableVolumes
-	Export        bool `protobuf:"varint,14,opt,name=export,proto3" json:"export,omitempty"`                              // InitializeConnection changes the storage each time: the agent keeps its answer until a switch
-	Tend          bool `protobuf:"varint,15,opt,name=tend,proto3" json:"tend,omitempty"`                                  // Tend
-	KeepsGroups   bool `protobuf:"varint,16,opt,name=keeps_groups,json=keepsGroups,proto3" json:"keeps_groups,omitempty"` // ChangeGroup: the storage has a record of each group
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	Groups          bool `protobuf:"varint,4,opt,name=groups,proto3" json:"groups,omitempty"`
+	Copy            bool `protobuf:"varint,5,opt,name=copy,proto3" json:"copy,omitempty"`                                               // CreateVolumeFrom
+	Manage          bool `protobuf:"varint,6,opt,name=manage,proto3" json:"manage,omitempty"`                                           // ManageVolume, UnmanageVolume and ManageableVolumes
+	Retype          bool `protobuf:"varint,7,opt,name=retype,proto3" json:"retype,omitempty"`                                           // RetypeVolume
+	Connect         bool `protobuf:"varint,8,opt,name=connect,proto3" json:"connect,omitempty"`                                         // InitializeConnection and TerminateConnection; without them, a volume is reached at its provider_location
+	Reprotect       bool `protobuf:"varint,9,opt,name=reprotect,proto3" json:"reprotect,omitempty"`                                     // CloseSite and ResyncSite; without them, the storage does both by itself
+	Known           bool `protobuf:"varint,10,opt,name=known,proto3" json:"known,omitempty"`                                            // ManageableVolumes needs the known volumes
+	Find            bool `protobuf:"varint,11,opt,name=find,proto3" json:"find,omitempty"`                                              // Find; without it, a restore cannot be checked against the storage
+	Discard         bool `protobuf:"varint,12,opt,name=discard,proto3" json:"discard,omitempty"`                                        // Discard: the driver sets data aside before replication overwrites them
+	Whole           bool `protobuf:"varint,13,opt,name=whole,proto3" json:"whole,omitempty"`                                            // volumes and snapshots come with details, also in the lists of Failover, Demote and ManageableVolumes
+	Export          bool `protobuf:"varint,14,opt,name=export,proto3" json:"export,omitempty"`                                          // InitializeConnection changes the storage each time: the agent keeps its answer until a switch
+	Tend            bool `protobuf:"varint,15,opt,name=tend,proto3" json:"tend,omitempty"`                                              // Tend
+	KeepsGroups     bool `protobuf:"varint,16,opt,name=keeps_groups,json=keepsGroups,proto3" json:"keeps_groups,omitempty"`             // ChangeGroup: the storage has a record of each group
+	Images          bool `protobuf:"varint,17,opt,name=images,proto3" json:"images,omitempty"`                                          // WriteImage and ReadImage
+	CloneImage      bool `protobuf:"varint,18,opt,name=clone_image,json=cloneImage,proto3" json:"clone_image,omitempty"`                // CloneImage
+	Revert          bool `protobuf:"varint,19,opt,name=revert,proto3" json:"revert,omitempty"`                                          // RevertVolume
+	ManageSnapshots bool `protobuf:"varint,20,opt,name=manage_snapshots,json=manageSnapshots,proto3" json:"manage_snapshots,omitempty"` // ManageSnapshot, UnmanageSnapshot and ManageableSnapshots
+	GroupSnapshots  bool `protobuf:"varint,21,opt,name=group_snapshots,json=groupSnapshots,proto3" json:"group_snapshots,omitempty"`    // CreateGroupSnapshot and DeleteGroupSnapshot
+	Disconnect      bool `protobuf:"varint,22,opt,name=disconnect,proto3" json:"disconnect,omitempty"`                                  // DisconnectVolume
+	unknownFields   protoimpl.UnknownFields
+	sizeCache       protoimpl.SizeCache
 }
 
 func (x *Capabilities) Reset() {
 	*x = Capabilities{}
-	mi := &file_driver_proto_msgTypes[4]
+	mi := &file_driver_proto_msgTypes[13]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -615,7 +1235,7 @@ func (x *Capabilities) String() string {
 func (*Capabilities) ProtoMessage() {}
 
 func (x *Capabilities) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[4]
+	mi := &file_driver_proto_msgTypes[13]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -628,7 +1248,7 @@ func (x *Capabilities) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Capabilities.ProtoReflect.Descriptor instead.
 func (*Capabilities) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{4}
+	return file_driver_proto_rawDescGZIP(), []int{13}
 }
 
 func (x *Capabilities) GetFailover() bool {
@@ -743,6 +1363,48 @@ func (x *Capabilities) GetKeepsGroups() bool {
 	return false
 }
 
+func (x *Capabilities) GetImages() bool {
+	if x != nil {
+		return x.Images
+	}
+	return false
+}
+
+func (x *Capabilities) GetCloneImage() bool {
+	if x != nil {
+		return x.CloneImage
+	}
+	return false
+}
+
+func (x *Capabilities) GetRevert() bool {
+	if x != nil {
+		return x.Revert
+	}
+	return false
+}
+
+func (x *Capabilities) GetManageSnapshots() bool {
+	if x != nil {
+		return x.ManageSnapshots
+	}
+	return false
+}
+
+func (x *Capabilities) GetGroupSnapshots() bool {
+	if x != nil {
+		return x.GroupSnapshots
+	}
+	return false
+}
+
+func (x *Capabilities) GetDisconnect() bool {
+	if x != nil {
+		return x.Disconnect
+	}
+	return false
+}
+
 // Token is the fencing token of a call. Tokens are ordered by epoch, then by claim.
 // Storage that can remember a token rejects calls with a lower token than it has seen,
 // with the code FENCED.
@@ -756,7 +1418,7 @@ type Token struct {
 
 func (x *Token) Reset() {
 	*x = Token{}
-	mi := &file_driver_proto_msgTypes[5]
+	mi := &file_driver_proto_msgTypes[14]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -768,7 +1430,7 @@ func (x *Token) String() string {
 func (*Token) ProtoMessage() {}
 
 func (x *Token) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[5]
+	mi := &file_driver_proto_msgTypes[14]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -781,7 +1443,7 @@ func (x *Token) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Token.ProtoReflect.Descriptor instead.
 func (*Token) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{5}
+	return file_driver_proto_rawDescGZIP(), []int{14}
 }
 
 func (x *Token) GetEpoch() uint64 {
@@ -818,7 +1480,7 @@ type Call struct {
 
 func (x *Call) Reset() {
 	*x = Call{}
-	mi := &file_driver_proto_msgTypes[6]
+	mi := &file_driver_proto_msgTypes[15]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -830,7 +1492,7 @@ func (x *Call) String() string {
 func (*Call) ProtoMessage() {}
 
 func (x *Call) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[6]
+	mi := &file_driver_proto_msgTypes[15]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -843,7 +1505,7 @@ func (x *Call) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Call.ProtoReflect.Descriptor instead.
 func (*Call) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{6}
+	return file_driver_proto_rawDescGZIP(), []int{15}
 }
 
 func (x *Call) GetId() uint64 {
@@ -893,7 +1555,7 @@ type Failure struct {
 
 func (x *Failure) Reset() {
 	*x = Failure{}
-	mi := &file_driver_proto_msgTypes[7]
+	mi := &file_driver_proto_msgTypes[16]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -905,7 +1567,7 @@ func (x *Failure) String() string {
 func (*Failure) ProtoMessage() {}
 
 func (x *Failure) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[7]
+	mi := &file_driver_proto_msgTypes[16]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -918,7 +1580,7 @@ func (x *Failure) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Failure.ProtoReflect.Descriptor instead.
 func (*Failure) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{7}
+	return file_driver_proto_rawDescGZIP(), []int{16}
 }
 
 func (x *Failure) GetCodes() []Code {
@@ -948,13 +1610,14 @@ type VolumeType struct {
 	Id            string                 `protobuf:"bytes,1,opt,name=id,proto3" json:"id,omitempty"` // UUID; empty for the default type
 	Name          string                 `protobuf:"bytes,2,opt,name=name,proto3" json:"name,omitempty"`
 	ExtraSpecs    map[string]string      `protobuf:"bytes,3,rep,name=extra_specs,json=extraSpecs,proto3" json:"extra_specs,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"` // what the type asks of the storage, in Cinder's terms
+	Qos           map[string]string      `protobuf:"bytes,4,rep,name=qos,proto3" json:"qos,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"`                                 // the QoS specs that the storage enforces, not the server
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *VolumeType) Reset() {
 	*x = VolumeType{}
-	mi := &file_driver_proto_msgTypes[8]
+	mi := &file_driver_proto_msgTypes[17]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -966,7 +1629,7 @@ func (x *VolumeType) String() string {
 func (*VolumeType) ProtoMessage() {}
 
 func (x *VolumeType) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[8]
+	mi := &file_driver_proto_msgTypes[17]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -979,7 +1642,7 @@ func (x *VolumeType) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use VolumeType.ProtoReflect.Descriptor instead.
 func (*VolumeType) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{8}
+	return file_driver_proto_rawDescGZIP(), []int{17}
 }
 
 func (x *VolumeType) GetId() string {
@@ -999,6 +1662,13 @@ func (x *VolumeType) GetName() string {
 func (x *VolumeType) GetExtraSpecs() map[string]string {
 	if x != nil {
 		return x.ExtraSpecs
+	}
+	return nil
+}
+
+func (x *VolumeType) GetQos() map[string]string {
+	if x != nil {
+		return x.Qos
 	}
 	return nil
 }
@@ -1028,7 +1698,7 @@ type Volume struct {
 
 func (x *Volume) Reset() {
 	*x = Volume{}
-	mi := &file_driver_proto_msgTypes[9]
+	mi := &file_driver_proto_msgTypes[18]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1040,7 +1710,7 @@ func (x *Volume) String() string {
 func (*Volume) ProtoMessage() {}
 
 func (x *Volume) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[9]
+	mi := &file_driver_proto_msgTypes[18]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1053,7 +1723,7 @@ func (x *Volume) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Volume.ProtoReflect.Descriptor instead.
 func (*Volume) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{9}
+	return file_driver_proto_rawDescGZIP(), []int{18}
 }
 
 func (x *Volume) GetId() string {
@@ -1187,7 +1857,7 @@ type Details struct {
 
 func (x *Details) Reset() {
 	*x = Details{}
-	mi := &file_driver_proto_msgTypes[10]
+	mi := &file_driver_proto_msgTypes[19]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1199,7 +1869,7 @@ func (x *Details) String() string {
 func (*Details) ProtoMessage() {}
 
 func (x *Details) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[10]
+	mi := &file_driver_proto_msgTypes[19]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1212,7 +1882,7 @@ func (x *Details) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Details.ProtoReflect.Descriptor instead.
 func (*Details) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{10}
+	return file_driver_proto_rawDescGZIP(), []int{19}
 }
 
 func (x *Details) GetProjectId() string {
@@ -1354,7 +2024,7 @@ type Attachment struct {
 
 func (x *Attachment) Reset() {
 	*x = Attachment{}
-	mi := &file_driver_proto_msgTypes[11]
+	mi := &file_driver_proto_msgTypes[20]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1366,7 +2036,7 @@ func (x *Attachment) String() string {
 func (*Attachment) ProtoMessage() {}
 
 func (x *Attachment) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[11]
+	mi := &file_driver_proto_msgTypes[20]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1379,7 +2049,7 @@ func (x *Attachment) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Attachment.ProtoReflect.Descriptor instead.
 func (*Attachment) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{11}
+	return file_driver_proto_rawDescGZIP(), []int{20}
 }
 
 func (x *Attachment) GetId() string {
@@ -1476,7 +2146,7 @@ type VolumeUpdate struct {
 
 func (x *VolumeUpdate) Reset() {
 	*x = VolumeUpdate{}
-	mi := &file_driver_proto_msgTypes[12]
+	mi := &file_driver_proto_msgTypes[21]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1488,7 +2158,7 @@ func (x *VolumeUpdate) String() string {
 func (*VolumeUpdate) ProtoMessage() {}
 
 func (x *VolumeUpdate) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[12]
+	mi := &file_driver_proto_msgTypes[21]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1501,7 +2171,7 @@ func (x *VolumeUpdate) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use VolumeUpdate.ProtoReflect.Descriptor instead.
 func (*VolumeUpdate) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{12}
+	return file_driver_proto_rawDescGZIP(), []int{21}
 }
 
 func (x *VolumeUpdate) GetProviderId() string {
@@ -1562,7 +2232,7 @@ type Snapshot struct {
 
 func (x *Snapshot) Reset() {
 	*x = Snapshot{}
-	mi := &file_driver_proto_msgTypes[13]
+	mi := &file_driver_proto_msgTypes[22]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1574,7 +2244,7 @@ func (x *Snapshot) String() string {
 func (*Snapshot) ProtoMessage() {}
 
 func (x *Snapshot) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[13]
+	mi := &file_driver_proto_msgTypes[22]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1587,7 +2257,7 @@ func (x *Snapshot) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Snapshot.ProtoReflect.Descriptor instead.
 func (*Snapshot) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{13}
+	return file_driver_proto_rawDescGZIP(), []int{22}
 }
 
 func (x *Snapshot) GetId() string {
@@ -1650,7 +2320,7 @@ type SnapshotUpdate struct {
 
 func (x *SnapshotUpdate) Reset() {
 	*x = SnapshotUpdate{}
-	mi := &file_driver_proto_msgTypes[14]
+	mi := &file_driver_proto_msgTypes[23]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1662,7 +2332,7 @@ func (x *SnapshotUpdate) String() string {
 func (*SnapshotUpdate) ProtoMessage() {}
 
 func (x *SnapshotUpdate) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[14]
+	mi := &file_driver_proto_msgTypes[23]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1675,7 +2345,7 @@ func (x *SnapshotUpdate) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SnapshotUpdate.ProtoReflect.Descriptor instead.
 func (*SnapshotUpdate) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{14}
+	return file_driver_proto_rawDescGZIP(), []int{23}
 }
 
 func (x *SnapshotUpdate) GetProviderId() string {
@@ -1714,7 +2384,7 @@ type OpenRequest struct {
 
 func (x *OpenRequest) Reset() {
 	*x = OpenRequest{}
-	mi := &file_driver_proto_msgTypes[15]
+	mi := &file_driver_proto_msgTypes[24]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1726,7 +2396,7 @@ func (x *OpenRequest) String() string {
 func (*OpenRequest) ProtoMessage() {}
 
 func (x *OpenRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[15]
+	mi := &file_driver_proto_msgTypes[24]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1739,7 +2409,7 @@ func (x *OpenRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use OpenRequest.ProtoReflect.Descriptor instead.
 func (*OpenRequest) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{15}
+	return file_driver_proto_rawDescGZIP(), []int{24}
 }
 
 func (x *OpenRequest) GetCall() *Call {
@@ -1830,7 +2500,7 @@ type OpenResponse struct {
 
 func (x *OpenResponse) Reset() {
 	*x = OpenResponse{}
-	mi := &file_driver_proto_msgTypes[16]
+	mi := &file_driver_proto_msgTypes[25]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1842,7 +2512,7 @@ func (x *OpenResponse) String() string {
 func (*OpenResponse) ProtoMessage() {}
 
 func (x *OpenResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[16]
+	mi := &file_driver_proto_msgTypes[25]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1855,7 +2525,7 @@ func (x *OpenResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use OpenResponse.ProtoReflect.Descriptor instead.
 func (*OpenResponse) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{16}
+	return file_driver_proto_rawDescGZIP(), []int{25}
 }
 
 func (x *OpenResponse) GetFailure() *Failure {
@@ -1894,7 +2564,7 @@ type About struct {
 
 func (x *About) Reset() {
 	*x = About{}
-	mi := &file_driver_proto_msgTypes[17]
+	mi := &file_driver_proto_msgTypes[26]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1906,7 +2576,7 @@ func (x *About) String() string {
 func (*About) ProtoMessage() {}
 
 func (x *About) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[17]
+	mi := &file_driver_proto_msgTypes[26]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1919,7 +2589,7 @@ func (x *About) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use About.ProtoReflect.Descriptor instead.
 func (*About) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{17}
+	return file_driver_proto_rawDescGZIP(), []int{26}
 }
 
 func (x *About) GetName() string {
@@ -1974,7 +2644,7 @@ type RenewRequest struct {
 
 func (x *RenewRequest) Reset() {
 	*x = RenewRequest{}
-	mi := &file_driver_proto_msgTypes[18]
+	mi := &file_driver_proto_msgTypes[27]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1986,7 +2656,7 @@ func (x *RenewRequest) String() string {
 func (*RenewRequest) ProtoMessage() {}
 
 func (x *RenewRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[18]
+	mi := &file_driver_proto_msgTypes[27]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1999,7 +2669,7 @@ func (x *RenewRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RenewRequest.ProtoReflect.Descriptor instead.
 func (*RenewRequest) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{18}
+	return file_driver_proto_rawDescGZIP(), []int{27}
 }
 
 func (x *RenewRequest) GetDeadline() int64 {
@@ -2025,7 +2695,7 @@ type CancelRequest struct {
 
 func (x *CancelRequest) Reset() {
 	*x = CancelRequest{}
-	mi := &file_driver_proto_msgTypes[19]
+	mi := &file_driver_proto_msgTypes[28]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2037,7 +2707,7 @@ func (x *CancelRequest) String() string {
 func (*CancelRequest) ProtoMessage() {}
 
 func (x *CancelRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[19]
+	mi := &file_driver_proto_msgTypes[28]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2050,7 +2720,7 @@ func (x *CancelRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CancelRequest.ProtoReflect.Descriptor instead.
 func (*CancelRequest) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{19}
+	return file_driver_proto_rawDescGZIP(), []int{28}
 }
 
 func (x *CancelRequest) GetId() uint64 {
@@ -2068,7 +2738,7 @@ type CloseRequest struct {
 
 func (x *CloseRequest) Reset() {
 	*x = CloseRequest{}
-	mi := &file_driver_proto_msgTypes[20]
+	mi := &file_driver_proto_msgTypes[29]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2080,7 +2750,7 @@ func (x *CloseRequest) String() string {
 func (*CloseRequest) ProtoMessage() {}
 
 func (x *CloseRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[20]
+	mi := &file_driver_proto_msgTypes[29]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2093,7 +2763,7 @@ func (x *CloseRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CloseRequest.ProtoReflect.Descriptor instead.
 func (*CloseRequest) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{20}
+	return file_driver_proto_rawDescGZIP(), []int{29}
 }
 
 type WantedLocksRequest struct {
@@ -2105,7 +2775,7 @@ type WantedLocksRequest struct {
 
 func (x *WantedLocksRequest) Reset() {
 	*x = WantedLocksRequest{}
-	mi := &file_driver_proto_msgTypes[21]
+	mi := &file_driver_proto_msgTypes[30]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2117,7 +2787,7 @@ func (x *WantedLocksRequest) String() string {
 func (*WantedLocksRequest) ProtoMessage() {}
 
 func (x *WantedLocksRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[21]
+	mi := &file_driver_proto_msgTypes[30]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2130,7 +2800,7 @@ func (x *WantedLocksRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WantedLocksRequest.ProtoReflect.Descriptor instead.
 func (*WantedLocksRequest) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{21}
+	return file_driver_proto_rawDescGZIP(), []int{30}
 }
 
 func (x *WantedLocksRequest) GetVersion() uint64 {
@@ -2152,7 +2822,7 @@ type WantedLocksResponse struct {
 
 func (x *WantedLocksResponse) Reset() {
 	*x = WantedLocksResponse{}
-	mi := &file_driver_proto_msgTypes[22]
+	mi := &file_driver_proto_msgTypes[31]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2164,7 +2834,7 @@ func (x *WantedLocksResponse) String() string {
 func (*WantedLocksResponse) ProtoMessage() {}
 
 func (x *WantedLocksResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[22]
+	mi := &file_driver_proto_msgTypes[31]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2177,7 +2847,7 @@ func (x *WantedLocksResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WantedLocksResponse.ProtoReflect.Descriptor instead.
 func (*WantedLocksResponse) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{22}
+	return file_driver_proto_rawDescGZIP(), []int{31}
 }
 
 func (x *WantedLocksResponse) GetVersion() uint64 {
@@ -2204,7 +2874,7 @@ type GrantLockRequest struct {
 
 func (x *GrantLockRequest) Reset() {
 	*x = GrantLockRequest{}
-	mi := &file_driver_proto_msgTypes[23]
+	mi := &file_driver_proto_msgTypes[32]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2216,7 +2886,7 @@ func (x *GrantLockRequest) String() string {
 func (*GrantLockRequest) ProtoMessage() {}
 
 func (x *GrantLockRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[23]
+	mi := &file_driver_proto_msgTypes[32]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2229,7 +2899,7 @@ func (x *GrantLockRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GrantLockRequest.ProtoReflect.Descriptor instead.
 func (*GrantLockRequest) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{23}
+	return file_driver_proto_rawDescGZIP(), []int{32}
 }
 
 func (x *GrantLockRequest) GetId() uint64 {
@@ -2256,7 +2926,7 @@ type Done struct {
 
 func (x *Done) Reset() {
 	*x = Done{}
-	mi := &file_driver_proto_msgTypes[24]
+	mi := &file_driver_proto_msgTypes[33]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2268,7 +2938,7 @@ func (x *Done) String() string {
 func (*Done) ProtoMessage() {}
 
 func (x *Done) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[24]
+	mi := &file_driver_proto_msgTypes[33]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2281,7 +2951,7 @@ func (x *Done) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Done.ProtoReflect.Descriptor instead.
 func (*Done) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{24}
+	return file_driver_proto_rawDescGZIP(), []int{33}
 }
 
 func (x *Done) GetFailure() *Failure {
@@ -2301,7 +2971,7 @@ type BackendRequest struct {
 
 func (x *BackendRequest) Reset() {
 	*x = BackendRequest{}
-	mi := &file_driver_proto_msgTypes[25]
+	mi := &file_driver_proto_msgTypes[34]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2313,7 +2983,7 @@ func (x *BackendRequest) String() string {
 func (*BackendRequest) ProtoMessage() {}
 
 func (x *BackendRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[25]
+	mi := &file_driver_proto_msgTypes[34]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2326,7 +2996,7 @@ func (x *BackendRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BackendRequest.ProtoReflect.Descriptor instead.
 func (*BackendRequest) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{25}
+	return file_driver_proto_rawDescGZIP(), []int{34}
 }
 
 func (x *BackendRequest) GetCall() *Call {
@@ -2346,7 +3016,7 @@ type VolumeRequest struct {
 
 func (x *VolumeRequest) Reset() {
 	*x = VolumeRequest{}
-	mi := &file_driver_proto_msgTypes[26]
+	mi := &file_driver_proto_msgTypes[35]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2358,7 +3028,7 @@ func (x *VolumeRequest) String() string {
 func (*VolumeRequest) ProtoMessage() {}
 
 func (x *VolumeRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[26]
+	mi := &file_driver_proto_msgTypes[35]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2371,7 +3041,7 @@ func (x *VolumeRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use VolumeRequest.ProtoReflect.Descriptor instead.
 func (*VolumeRequest) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{26}
+	return file_driver_proto_rawDescGZIP(), []int{35}
 }
 
 func (x *VolumeRequest) GetCall() *Call {
@@ -2398,7 +3068,7 @@ type VolumeResponse struct {
 
 func (x *VolumeResponse) Reset() {
 	*x = VolumeResponse{}
-	mi := &file_driver_proto_msgTypes[27]
+	mi := &file_driver_proto_msgTypes[36]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2410,7 +3080,7 @@ func (x *VolumeResponse) String() string {
 func (*VolumeResponse) ProtoMessage() {}
 
 func (x *VolumeResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[27]
+	mi := &file_driver_proto_msgTypes[36]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2423,7 +3093,7 @@ func (x *VolumeResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use VolumeResponse.ProtoReflect.Descriptor instead.
 func (*VolumeResponse) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{27}
+	return file_driver_proto_rawDescGZIP(), []int{36}
 }
 
 func (x *VolumeResponse) GetFailure() *Failure {
@@ -2453,7 +3123,7 @@ type CopyRequest struct {
 
 func (x *CopyRequest) Reset() {
 	*x = CopyRequest{}
-	mi := &file_driver_proto_msgTypes[28]
+	mi := &file_driver_proto_msgTypes[37]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2465,7 +3135,7 @@ func (x *CopyRequest) String() string {
 func (*CopyRequest) ProtoMessage() {}
 
 func (x *CopyRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[28]
+	mi := &file_driver_proto_msgTypes[37]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2478,7 +3148,7 @@ func (x *CopyRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CopyRequest.ProtoReflect.Descriptor instead.
 func (*CopyRequest) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{28}
+	return file_driver_proto_rawDescGZIP(), []int{37}
 }
 
 func (x *CopyRequest) GetCall() *Call {
@@ -2520,7 +3190,7 @@ type ExtendVolumeRequest struct {
 
 func (x *ExtendVolumeRequest) Reset() {
 	*x = ExtendVolumeRequest{}
-	mi := &file_driver_proto_msgTypes[29]
+	mi := &file_driver_proto_msgTypes[38]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2532,7 +3202,7 @@ func (x *ExtendVolumeRequest) String() string {
 func (*ExtendVolumeRequest) ProtoMessage() {}
 
 func (x *ExtendVolumeRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[29]
+	mi := &file_driver_proto_msgTypes[38]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2545,7 +3215,7 @@ func (x *ExtendVolumeRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ExtendVolumeRequest.ProtoReflect.Descriptor instead.
 func (*ExtendVolumeRequest) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{29}
+	return file_driver_proto_rawDescGZIP(), []int{38}
 }
 
 func (x *ExtendVolumeRequest) GetCall() *Call {
@@ -2579,7 +3249,7 @@ type SnapshotRequest struct {
 
 func (x *SnapshotRequest) Reset() {
 	*x = SnapshotRequest{}
-	mi := &file_driver_proto_msgTypes[30]
+	mi := &file_driver_proto_msgTypes[39]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2591,7 +3261,7 @@ func (x *SnapshotRequest) String() string {
 func (*SnapshotRequest) ProtoMessage() {}
 
 func (x *SnapshotRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[30]
+	mi := &file_driver_proto_msgTypes[39]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2604,7 +3274,7 @@ func (x *SnapshotRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SnapshotRequest.ProtoReflect.Descriptor instead.
 func (*SnapshotRequest) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{30}
+	return file_driver_proto_rawDescGZIP(), []int{39}
 }
 
 func (x *SnapshotRequest) GetCall() *Call {
@@ -2631,7 +3301,7 @@ type SnapshotResponse struct {
 
 func (x *SnapshotResponse) Reset() {
 	*x = SnapshotResponse{}
-	mi := &file_driver_proto_msgTypes[31]
+	mi := &file_driver_proto_msgTypes[40]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2643,7 +3313,7 @@ func (x *SnapshotResponse) String() string {
 func (*SnapshotResponse) ProtoMessage() {}
 
 func (x *SnapshotResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[31]
+	mi := &file_driver_proto_msgTypes[40]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2656,7 +3326,7 @@ func (x *SnapshotResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SnapshotResponse.ProtoReflect.Descriptor instead.
 func (*SnapshotResponse) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{31}
+	return file_driver_proto_rawDescGZIP(), []int{40}
 }
 
 func (x *SnapshotResponse) GetFailure() *Failure {
@@ -2684,7 +3354,7 @@ type ManageVolumeRequest struct {
 
 func (x *ManageVolumeRequest) Reset() {
 	*x = ManageVolumeRequest{}
-	mi := &file_driver_proto_msgTypes[32]
+	mi := &file_driver_proto_msgTypes[41]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2696,7 +3366,7 @@ func (x *ManageVolumeRequest) String() string {
 func (*ManageVolumeRequest) ProtoMessage() {}
 
 func (x *ManageVolumeRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[32]
+	mi := &file_driver_proto_msgTypes[41]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2709,7 +3379,7 @@ func (x *ManageVolumeRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ManageVolumeRequest.ProtoReflect.Descriptor instead.
 func (*ManageVolumeRequest) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{32}
+	return file_driver_proto_rawDescGZIP(), []int{41}
 }
 
 func (x *ManageVolumeRequest) GetCall() *Call {
@@ -2744,7 +3414,7 @@ type ManageVolumeResponse struct {
 
 func (x *ManageVolumeResponse) Reset() {
 	*x = ManageVolumeResponse{}
-	mi := &file_driver_proto_msgTypes[33]
+	mi := &file_driver_proto_msgTypes[42]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2756,7 +3426,7 @@ func (x *ManageVolumeResponse) String() string {
 func (*ManageVolumeResponse) ProtoMessage() {}
 
 func (x *ManageVolumeResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[33]
+	mi := &file_driver_proto_msgTypes[42]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2769,7 +3439,7 @@ func (x *ManageVolumeResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ManageVolumeResponse.ProtoReflect.Descriptor instead.
 func (*ManageVolumeResponse) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{33}
+	return file_driver_proto_rawDescGZIP(), []int{42}
 }
 
 func (x *ManageVolumeResponse) GetFailure() *Failure {
@@ -2808,7 +3478,7 @@ type ManageableVolumesRequest struct {
 
 func (x *ManageableVolumesRequest) Reset() {
 	*x = ManageableVolumesRequest{}
-	mi := &file_driver_proto_msgTypes[34]
+	mi := &file_driver_proto_msgTypes[43]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2820,7 +3490,7 @@ func (x *ManageableVolumesRequest) String() string {
 func (*ManageableVolumesRequest) ProtoMessage() {}
 
 func (x *ManageableVolumesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[34]
+	mi := &file_driver_proto_msgTypes[43]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2833,7 +3503,7 @@ func (x *ManageableVolumesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ManageableVolumesRequest.ProtoReflect.Descriptor instead.
 func (*ManageableVolumesRequest) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{34}
+	return file_driver_proto_rawDescGZIP(), []int{43}
 }
 
 func (x *ManageableVolumesRequest) GetCall() *Call {
@@ -2874,7 +3544,7 @@ type ManageableVolumesResponse struct {
 
 func (x *ManageableVolumesResponse) Reset() {
 	*x = ManageableVolumesResponse{}
-	mi := &file_driver_proto_msgTypes[35]
+	mi := &file_driver_proto_msgTypes[44]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2886,7 +3556,7 @@ func (x *ManageableVolumesResponse) String() string {
 func (*ManageableVolumesResponse) ProtoMessage() {}
 
 func (x *ManageableVolumesResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[35]
+	mi := &file_driver_proto_msgTypes[44]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2899,7 +3569,7 @@ func (x *ManageableVolumesResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ManageableVolumesResponse.ProtoReflect.Descriptor instead.
 func (*ManageableVolumesResponse) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{35}
+	return file_driver_proto_rawDescGZIP(), []int{44}
 }
 
 func (x *ManageableVolumesResponse) GetFailure() *Failure {
@@ -2928,7 +3598,7 @@ type ManageableVolume struct {
 
 func (x *ManageableVolume) Reset() {
 	*x = ManageableVolume{}
-	mi := &file_driver_proto_msgTypes[36]
+	mi := &file_driver_proto_msgTypes[45]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2940,7 +3610,7 @@ func (x *ManageableVolume) String() string {
 func (*ManageableVolume) ProtoMessage() {}
 
 func (x *ManageableVolume) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[36]
+	mi := &file_driver_proto_msgTypes[45]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2953,7 +3623,7 @@ func (x *ManageableVolume) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ManageableVolume.ProtoReflect.Descriptor instead.
 func (*ManageableVolume) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{36}
+	return file_driver_proto_rawDescGZIP(), []int{45}
 }
 
 func (x *ManageableVolume) GetReference() string {
@@ -2990,7 +3660,7 @@ type RetypeVolumeRequest struct {
 
 func (x *RetypeVolumeRequest) Reset() {
 	*x = RetypeVolumeRequest{}
-	mi := &file_driver_proto_msgTypes[37]
+	mi := &file_driver_proto_msgTypes[46]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3002,7 +3672,7 @@ func (x *RetypeVolumeRequest) String() string {
 func (*RetypeVolumeRequest) ProtoMessage() {}
 
 func (x *RetypeVolumeRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[37]
+	mi := &file_driver_proto_msgTypes[46]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3015,7 +3685,7 @@ func (x *RetypeVolumeRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RetypeVolumeRequest.ProtoReflect.Descriptor instead.
 func (*RetypeVolumeRequest) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{37}
+	return file_driver_proto_rawDescGZIP(), []int{46}
 }
 
 func (x *RetypeVolumeRequest) GetCall() *Call {
@@ -3068,7 +3738,7 @@ type ConnectionRequest struct {
 
 func (x *ConnectionRequest) Reset() {
 	*x = ConnectionRequest{}
-	mi := &file_driver_proto_msgTypes[38]
+	mi := &file_driver_proto_msgTypes[47]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3080,7 +3750,7 @@ func (x *ConnectionRequest) String() string {
 func (*ConnectionRequest) ProtoMessage() {}
 
 func (x *ConnectionRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[38]
+	mi := &file_driver_proto_msgTypes[47]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3093,7 +3763,7 @@ func (x *ConnectionRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ConnectionRequest.ProtoReflect.Descriptor instead.
 func (*ConnectionRequest) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{38}
+	return file_driver_proto_rawDescGZIP(), []int{47}
 }
 
 func (x *ConnectionRequest) GetCall() *Call {
@@ -3153,7 +3823,7 @@ type ConnectionResponse struct {
 
 func (x *ConnectionResponse) Reset() {
 	*x = ConnectionResponse{}
-	mi := &file_driver_proto_msgTypes[39]
+	mi := &file_driver_proto_msgTypes[48]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3165,7 +3835,7 @@ func (x *ConnectionResponse) String() string {
 func (*ConnectionResponse) ProtoMessage() {}
 
 func (x *ConnectionResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[39]
+	mi := &file_driver_proto_msgTypes[48]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3178,7 +3848,7 @@ func (x *ConnectionResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ConnectionResponse.ProtoReflect.Descriptor instead.
 func (*ConnectionResponse) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{39}
+	return file_driver_proto_rawDescGZIP(), []int{48}
 }
 
 func (x *ConnectionResponse) GetFailure() *Failure {
@@ -3227,7 +3897,7 @@ type SiteRequest struct {
 
 func (x *SiteRequest) Reset() {
 	*x = SiteRequest{}
-	mi := &file_driver_proto_msgTypes[40]
+	mi := &file_driver_proto_msgTypes[49]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3239,7 +3909,7 @@ func (x *SiteRequest) String() string {
 func (*SiteRequest) ProtoMessage() {}
 
 func (x *SiteRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[40]
+	mi := &file_driver_proto_msgTypes[49]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3252,7 +3922,7 @@ func (x *SiteRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SiteRequest.ProtoReflect.Descriptor instead.
 func (*SiteRequest) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{40}
+	return file_driver_proto_rawDescGZIP(), []int{49}
 }
 
 func (x *SiteRequest) GetCall() *Call {
@@ -3308,7 +3978,7 @@ type ResyncResponse struct {
 
 func (x *ResyncResponse) Reset() {
 	*x = ResyncResponse{}
-	mi := &file_driver_proto_msgTypes[41]
+	mi := &file_driver_proto_msgTypes[50]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3320,7 +3990,7 @@ func (x *ResyncResponse) String() string {
 func (*ResyncResponse) ProtoMessage() {}
 
 func (x *ResyncResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[41]
+	mi := &file_driver_proto_msgTypes[50]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3333,7 +4003,7 @@ func (x *ResyncResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ResyncResponse.ProtoReflect.Descriptor instead.
 func (*ResyncResponse) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{41}
+	return file_driver_proto_rawDescGZIP(), []int{50}
 }
 
 func (x *ResyncResponse) GetFailure() *Failure {
@@ -3366,7 +4036,7 @@ type SitesRequest struct {
 
 func (x *SitesRequest) Reset() {
 	*x = SitesRequest{}
-	mi := &file_driver_proto_msgTypes[42]
+	mi := &file_driver_proto_msgTypes[51]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3378,7 +4048,7 @@ func (x *SitesRequest) String() string {
 func (*SitesRequest) ProtoMessage() {}
 
 func (x *SitesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[42]
+	mi := &file_driver_proto_msgTypes[51]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3391,7 +4061,7 @@ func (x *SitesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SitesRequest.ProtoReflect.Descriptor instead.
 func (*SitesRequest) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{42}
+	return file_driver_proto_rawDescGZIP(), []int{51}
 }
 
 func (x *SitesRequest) GetOptions() []byte {
@@ -3411,7 +4081,7 @@ type SitesResponse struct {
 
 func (x *SitesResponse) Reset() {
 	*x = SitesResponse{}
-	mi := &file_driver_proto_msgTypes[43]
+	mi := &file_driver_proto_msgTypes[52]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3423,7 +4093,7 @@ func (x *SitesResponse) String() string {
 func (*SitesResponse) ProtoMessage() {}
 
 func (x *SitesResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[43]
+	mi := &file_driver_proto_msgTypes[52]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3436,7 +4106,7 @@ func (x *SitesResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SitesResponse.ProtoReflect.Descriptor instead.
 func (*SitesResponse) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{43}
+	return file_driver_proto_rawDescGZIP(), []int{52}
 }
 
 func (x *SitesResponse) GetFailure() *Failure {
@@ -3474,7 +4144,7 @@ type Site struct {
 
 func (x *Site) Reset() {
 	*x = Site{}
-	mi := &file_driver_proto_msgTypes[44]
+	mi := &file_driver_proto_msgTypes[53]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3486,7 +4156,7 @@ func (x *Site) String() string {
 func (*Site) ProtoMessage() {}
 
 func (x *Site) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[44]
+	mi := &file_driver_proto_msgTypes[53]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3499,7 +4169,7 @@ func (x *Site) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Site.ProtoReflect.Descriptor instead.
 func (*Site) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{44}
+	return file_driver_proto_rawDescGZIP(), []int{53}
 }
 
 func (x *Site) GetBackendId() string {
@@ -3570,7 +4240,7 @@ type Aside struct {
 
 func (x *Aside) Reset() {
 	*x = Aside{}
-	mi := &file_driver_proto_msgTypes[45]
+	mi := &file_driver_proto_msgTypes[54]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3582,7 +4252,7 @@ func (x *Aside) String() string {
 func (*Aside) ProtoMessage() {}
 
 func (x *Aside) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[45]
+	mi := &file_driver_proto_msgTypes[54]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3595,7 +4265,7 @@ func (x *Aside) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Aside.ProtoReflect.Descriptor instead.
 func (*Aside) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{45}
+	return file_driver_proto_rawDescGZIP(), []int{54}
 }
 
 func (x *Aside) GetCopies() uint64 {
@@ -3630,7 +4300,7 @@ type DiscardRequest struct {
 
 func (x *DiscardRequest) Reset() {
 	*x = DiscardRequest{}
-	mi := &file_driver_proto_msgTypes[46]
+	mi := &file_driver_proto_msgTypes[55]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3642,7 +4312,7 @@ func (x *DiscardRequest) String() string {
 func (*DiscardRequest) ProtoMessage() {}
 
 func (x *DiscardRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[46]
+	mi := &file_driver_proto_msgTypes[55]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3655,7 +4325,7 @@ func (x *DiscardRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DiscardRequest.ProtoReflect.Descriptor instead.
 func (*DiscardRequest) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{46}
+	return file_driver_proto_rawDescGZIP(), []int{55}
 }
 
 func (x *DiscardRequest) GetCall() *Call {
@@ -3693,7 +4363,7 @@ type FindRequest struct {
 
 func (x *FindRequest) Reset() {
 	*x = FindRequest{}
-	mi := &file_driver_proto_msgTypes[47]
+	mi := &file_driver_proto_msgTypes[56]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3705,7 +4375,7 @@ func (x *FindRequest) String() string {
 func (*FindRequest) ProtoMessage() {}
 
 func (x *FindRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[47]
+	mi := &file_driver_proto_msgTypes[56]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3718,7 +4388,7 @@ func (x *FindRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FindRequest.ProtoReflect.Descriptor instead.
 func (*FindRequest) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{47}
+	return file_driver_proto_rawDescGZIP(), []int{56}
 }
 
 func (x *FindRequest) GetCall() *Call {
@@ -3770,7 +4440,7 @@ type FindResponse struct {
 
 func (x *FindResponse) Reset() {
 	*x = FindResponse{}
-	mi := &file_driver_proto_msgTypes[48]
+	mi := &file_driver_proto_msgTypes[57]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3782,7 +4452,7 @@ func (x *FindResponse) String() string {
 func (*FindResponse) ProtoMessage() {}
 
 func (x *FindResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[48]
+	mi := &file_driver_proto_msgTypes[57]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3795,7 +4465,7 @@ func (x *FindResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FindResponse.ProtoReflect.Descriptor instead.
 func (*FindResponse) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{48}
+	return file_driver_proto_rawDescGZIP(), []int{57}
 }
 
 func (x *FindResponse) GetFailure() *Failure {
@@ -3843,7 +4513,7 @@ type GroupSite struct {
 
 func (x *GroupSite) Reset() {
 	*x = GroupSite{}
-	mi := &file_driver_proto_msgTypes[49]
+	mi := &file_driver_proto_msgTypes[58]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3855,7 +4525,7 @@ func (x *GroupSite) String() string {
 func (*GroupSite) ProtoMessage() {}
 
 func (x *GroupSite) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[49]
+	mi := &file_driver_proto_msgTypes[58]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3868,7 +4538,7 @@ func (x *GroupSite) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GroupSite.ProtoReflect.Descriptor instead.
 func (*GroupSite) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{49}
+	return file_driver_proto_rawDescGZIP(), []int{58}
 }
 
 func (x *GroupSite) GetId() string {
@@ -3899,7 +4569,7 @@ type FoundVolume struct {
 
 func (x *FoundVolume) Reset() {
 	*x = FoundVolume{}
-	mi := &file_driver_proto_msgTypes[50]
+	mi := &file_driver_proto_msgTypes[59]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3911,7 +4581,7 @@ func (x *FoundVolume) String() string {
 func (*FoundVolume) ProtoMessage() {}
 
 func (x *FoundVolume) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[50]
+	mi := &file_driver_proto_msgTypes[59]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3924,7 +4594,7 @@ func (x *FoundVolume) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FoundVolume.ProtoReflect.Descriptor instead.
 func (*FoundVolume) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{50}
+	return file_driver_proto_rawDescGZIP(), []int{59}
 }
 
 func (x *FoundVolume) GetId() string {
@@ -3979,7 +4649,7 @@ type FoundSnapshot struct {
 
 func (x *FoundSnapshot) Reset() {
 	*x = FoundSnapshot{}
-	mi := &file_driver_proto_msgTypes[51]
+	mi := &file_driver_proto_msgTypes[60]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3991,7 +4661,7 @@ func (x *FoundSnapshot) String() string {
 func (*FoundSnapshot) ProtoMessage() {}
 
 func (x *FoundSnapshot) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[51]
+	mi := &file_driver_proto_msgTypes[60]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4004,7 +4674,7 @@ func (x *FoundSnapshot) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FoundSnapshot.ProtoReflect.Descriptor instead.
 func (*FoundSnapshot) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{51}
+	return file_driver_proto_rawDescGZIP(), []int{60}
 }
 
 func (x *FoundSnapshot) GetId() string {
@@ -4034,13 +4704,16 @@ type StatsResponse struct {
 	Targets                []*TargetStats `protobuf:"bytes,5,rep,name=targets,proto3" json:"targets,omitempty"`                                                                 // one for each replication target
 	ProvisionedCapacityGib float64        `protobuf:"fixed64,6,opt,name=provisioned_capacity_gib,json=provisionedCapacityGib,proto3" json:"provisioned_capacity_gib,omitempty"` // sum of the sizes of all volumes; 0: unknown
 	Thin                   bool           `protobuf:"varint,7,opt,name=thin,proto3" json:"thin,omitempty"`                                                                      // volumes take up only the space that was written
-	unknownFields          protoimpl.UnknownFields
-	sizeCache              protoimpl.SizeCache
+	// What extra specs are matched against: Cinder's capabilities, such as volume_backend_name or
+	// QoS_support. A colon joins nested keys. Each change is a log entry, so leave out measurements.
+	Offers        map[string]*Offer `protobuf:"bytes,8,rep,name=offers,proto3" json:"offers,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
 }
 
 func (x *StatsResponse) Reset() {
 	*x = StatsResponse{}
-	mi := &file_driver_proto_msgTypes[52]
+	mi := &file_driver_proto_msgTypes[61]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4052,7 +4725,7 @@ func (x *StatsResponse) String() string {
 func (*StatsResponse) ProtoMessage() {}
 
 func (x *StatsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[52]
+	mi := &file_driver_proto_msgTypes[61]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4065,7 +4738,7 @@ func (x *StatsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StatsResponse.ProtoReflect.Descriptor instead.
 func (*StatsResponse) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{52}
+	return file_driver_proto_rawDescGZIP(), []int{61}
 }
 
 func (x *StatsResponse) GetProblem() *Failure {
@@ -4117,6 +4790,57 @@ func (x *StatsResponse) GetThin() bool {
 	return false
 }
 
+func (x *StatsResponse) GetOffers() map[string]*Offer {
+	if x != nil {
+		return x.Offers
+	}
+	return nil
+}
+
+type Offer struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Values        []string               `protobuf:"bytes,1,rep,name=values,proto3" json:"values,omitempty"` // a spec must match one; booleans are "True" or "False"
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Offer) Reset() {
+	*x = Offer{}
+	mi := &file_driver_proto_msgTypes[62]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Offer) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Offer) ProtoMessage() {}
+
+func (x *Offer) ProtoReflect() protoreflect.Message {
+	mi := &file_driver_proto_msgTypes[62]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Offer.ProtoReflect.Descriptor instead.
+func (*Offer) Descriptor() ([]byte, []int) {
+	return file_driver_proto_rawDescGZIP(), []int{62}
+}
+
+func (x *Offer) GetValues() []string {
+	if x != nil {
+		return x.Values
+	}
+	return nil
+}
+
 type TargetStats struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	BackendId     string                 `protobuf:"bytes,1,opt,name=backend_id,json=backendId,proto3" json:"backend_id,omitempty"`
@@ -4134,7 +4858,7 @@ type TargetStats struct {
 
 func (x *TargetStats) Reset() {
 	*x = TargetStats{}
-	mi := &file_driver_proto_msgTypes[53]
+	mi := &file_driver_proto_msgTypes[63]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4146,7 +4870,7 @@ func (x *TargetStats) String() string {
 func (*TargetStats) ProtoMessage() {}
 
 func (x *TargetStats) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[53]
+	mi := &file_driver_proto_msgTypes[63]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4159,7 +4883,7 @@ func (x *TargetStats) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TargetStats.ProtoReflect.Descriptor instead.
 func (*TargetStats) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{53}
+	return file_driver_proto_rawDescGZIP(), []int{63}
 }
 
 func (x *TargetStats) GetBackendId() string {
@@ -4250,7 +4974,7 @@ type FailoverRequest struct {
 
 func (x *FailoverRequest) Reset() {
 	*x = FailoverRequest{}
-	mi := &file_driver_proto_msgTypes[54]
+	mi := &file_driver_proto_msgTypes[64]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4262,7 +4986,7 @@ func (x *FailoverRequest) String() string {
 func (*FailoverRequest) ProtoMessage() {}
 
 func (x *FailoverRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[54]
+	mi := &file_driver_proto_msgTypes[64]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4275,7 +4999,7 @@ func (x *FailoverRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FailoverRequest.ProtoReflect.Descriptor instead.
 func (*FailoverRequest) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{54}
+	return file_driver_proto_rawDescGZIP(), []int{64}
 }
 
 func (x *FailoverRequest) GetCall() *Call {
@@ -4361,7 +5085,7 @@ type GroupMove struct {
 
 func (x *GroupMove) Reset() {
 	*x = GroupMove{}
-	mi := &file_driver_proto_msgTypes[55]
+	mi := &file_driver_proto_msgTypes[65]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4373,7 +5097,7 @@ func (x *GroupMove) String() string {
 func (*GroupMove) ProtoMessage() {}
 
 func (x *GroupMove) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[55]
+	mi := &file_driver_proto_msgTypes[65]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4386,7 +5110,7 @@ func (x *GroupMove) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GroupMove.ProtoReflect.Descriptor instead.
 func (*GroupMove) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{55}
+	return file_driver_proto_rawDescGZIP(), []int{65}
 }
 
 func (x *GroupMove) GetId() string {
@@ -4428,7 +5152,7 @@ type FailoverResponse struct {
 
 func (x *FailoverResponse) Reset() {
 	*x = FailoverResponse{}
-	mi := &file_driver_proto_msgTypes[56]
+	mi := &file_driver_proto_msgTypes[66]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4440,7 +5164,7 @@ func (x *FailoverResponse) String() string {
 func (*FailoverResponse) ProtoMessage() {}
 
 func (x *FailoverResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[56]
+	mi := &file_driver_proto_msgTypes[66]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4453,7 +5177,7 @@ func (x *FailoverResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FailoverResponse.ProtoReflect.Descriptor instead.
 func (*FailoverResponse) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{56}
+	return file_driver_proto_rawDescGZIP(), []int{66}
 }
 
 func (x *FailoverResponse) GetFailure() *Failure {
@@ -4490,7 +5214,7 @@ type VolumeResult struct {
 
 func (x *VolumeResult) Reset() {
 	*x = VolumeResult{}
-	mi := &file_driver_proto_msgTypes[57]
+	mi := &file_driver_proto_msgTypes[67]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4502,7 +5226,7 @@ func (x *VolumeResult) String() string {
 func (*VolumeResult) ProtoMessage() {}
 
 func (x *VolumeResult) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[57]
+	mi := &file_driver_proto_msgTypes[67]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4515,7 +5239,7 @@ func (x *VolumeResult) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use VolumeResult.ProtoReflect.Descriptor instead.
 func (*VolumeResult) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{57}
+	return file_driver_proto_rawDescGZIP(), []int{67}
 }
 
 func (x *VolumeResult) GetVolumeId() string {
@@ -4560,7 +5284,7 @@ type FailoverCompletedRequest struct {
 
 func (x *FailoverCompletedRequest) Reset() {
 	*x = FailoverCompletedRequest{}
-	mi := &file_driver_proto_msgTypes[58]
+	mi := &file_driver_proto_msgTypes[68]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4572,7 +5296,7 @@ func (x *FailoverCompletedRequest) String() string {
 func (*FailoverCompletedRequest) ProtoMessage() {}
 
 func (x *FailoverCompletedRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[58]
+	mi := &file_driver_proto_msgTypes[68]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4585,7 +5309,7 @@ func (x *FailoverCompletedRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FailoverCompletedRequest.ProtoReflect.Descriptor instead.
 func (*FailoverCompletedRequest) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{58}
+	return file_driver_proto_rawDescGZIP(), []int{68}
 }
 
 func (x *FailoverCompletedRequest) GetCall() *Call {
@@ -4632,7 +5356,7 @@ type DemoteRequest struct {
 
 func (x *DemoteRequest) Reset() {
 	*x = DemoteRequest{}
-	mi := &file_driver_proto_msgTypes[59]
+	mi := &file_driver_proto_msgTypes[69]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4644,7 +5368,7 @@ func (x *DemoteRequest) String() string {
 func (*DemoteRequest) ProtoMessage() {}
 
 func (x *DemoteRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[59]
+	mi := &file_driver_proto_msgTypes[69]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4657,7 +5381,7 @@ func (x *DemoteRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DemoteRequest.ProtoReflect.Descriptor instead.
 func (*DemoteRequest) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{59}
+	return file_driver_proto_rawDescGZIP(), []int{69}
 }
 
 func (x *DemoteRequest) GetCall() *Call {
@@ -4743,7 +5467,56 @@ const file_driver_proto_rawDesc = "" +
 	"\afailure\x18\x01 \x01(\v2\x1b.lockstep.driver.v1.FailureR\afailure\x12(\n" +
 	"\rprovider_data\x18\x02 \x01(\tH\x00R\fproviderData\x88\x01\x01\x12 \n" +
 	"\vreplicating\x18\x03 \x01(\bR\vreplicatingB\x10\n" +
-	"\x0e_provider_data\"\xa4\x03\n" +
+	"\x0e_provider_data\"\xce\x01\n" +
+	"\x05Image\x12\x0e\n" +
+	"\x02id\x18\x01 \x01(\tR\x02id\x12\x1f\n" +
+	"\vdisk_format\x18\x02 \x01(\tR\n" +
+	"diskFormat\x12)\n" +
+	"\x10container_format\x18\x03 \x01(\tR\x0fcontainerFormat\x12\x12\n" +
+	"\x04size\x18\x04 \x01(\x03R\x04size\x12%\n" +
+	"\x0ehash_algorithm\x18\x05 \x01(\tR\rhashAlgorithm\x12\x12\n" +
+	"\x04hash\x18\x06 \x01(\tR\x04hash\x12\x1a\n" +
+	"\bchecksum\x18\a \x01(\tR\bchecksum\"\xed\x01\n" +
+	"\fImageRequest\x12,\n" +
+	"\x04call\x18\x01 \x01(\v2\x18.lockstep.driver.v1.CallR\x04call\x122\n" +
+	"\x06volume\x18\x02 \x01(\v2\x1a.lockstep.driver.v1.VolumeR\x06volume\x12/\n" +
+	"\x05image\x18\x03 \x01(\v2\x19.lockstep.driver.v1.ImageR\x05image\x12\x18\n" +
+	"\areplace\x18\x04 \x01(\bR\areplace\x12\x12\n" +
+	"\x04path\x18\x05 \x01(\tR\x04path\x12\x1c\n" +
+	"\tlocations\x18\x06 \x03(\tR\tlocations\"\x9d\x01\n" +
+	"\x15ManageSnapshotRequest\x12,\n" +
+	"\x04call\x18\x01 \x01(\v2\x18.lockstep.driver.v1.CallR\x04call\x128\n" +
+	"\bsnapshot\x18\x02 \x01(\v2\x1c.lockstep.driver.v1.SnapshotR\bsnapshot\x12\x1c\n" +
+	"\treference\x18\x03 \x01(\tR\treference\"\xa6\x01\n" +
+	"\x16ManageSnapshotResponse\x125\n" +
+	"\afailure\x18\x01 \x01(\v2\x1b.lockstep.driver.v1.FailureR\afailure\x12:\n" +
+	"\x06update\x18\x02 \x01(\v2\".lockstep.driver.v1.SnapshotUpdateR\x06update\x12\x19\n" +
+	"\bsize_gib\x18\x03 \x01(\x03R\asizeGib\"\xaa\x01\n" +
+	"\x1aManageableSnapshotsRequest\x12,\n" +
+	"\x04call\x18\x01 \x01(\v2\x18.lockstep.driver.v1.CallR\x04call\x12\x14\n" +
+	"\x05after\x18\x02 \x01(\tR\x05after\x12\x14\n" +
+	"\x05limit\x18\x03 \x01(\x03R\x05limit\x122\n" +
+	"\x05known\x18\x04 \x03(\v2\x1c.lockstep.driver.v1.SnapshotR\x05known\"\x9a\x01\n" +
+	"\x1bManageableSnapshotsResponse\x125\n" +
+	"\afailure\x18\x01 \x01(\v2\x1b.lockstep.driver.v1.FailureR\afailure\x12D\n" +
+	"\tsnapshots\x18\x02 \x03(\v2&.lockstep.driver.v1.ManageableSnapshotR\tsnapshots\"}\n" +
+	"\x12ManageableSnapshot\x12\x1c\n" +
+	"\treference\x18\x01 \x01(\tR\treference\x12\x16\n" +
+	"\x06source\x18\x02 \x01(\tR\x06source\x12\x19\n" +
+	"\bsize_gib\x18\x03 \x01(\x03R\asizeGib\x12\x16\n" +
+	"\x06unsafe\x18\x04 \x01(\tR\x06unsafe\"\xd5\x01\n" +
+	"\x14GroupSnapshotRequest\x12,\n" +
+	"\x04call\x18\x01 \x01(\v2\x18.lockstep.driver.v1.CallR\x04call\x12\x0e\n" +
+	"\x02id\x18\x02 \x01(\tR\x02id\x12\x12\n" +
+	"\x04name\x18\x03 \x01(\tR\x04name\x12/\n" +
+	"\x05group\x18\x04 \x01(\v2\x19.lockstep.driver.v1.GroupR\x05group\x12:\n" +
+	"\tsnapshots\x18\x05 \x03(\v2\x1c.lockstep.driver.v1.SnapshotR\tsnapshots\"\x80\x02\n" +
+	"\x15GroupSnapshotResponse\x125\n" +
+	"\afailure\x18\x01 \x01(\v2\x1b.lockstep.driver.v1.FailureR\afailure\x12P\n" +
+	"\aupdates\x18\x02 \x03(\v26.lockstep.driver.v1.GroupSnapshotResponse.UpdatesEntryR\aupdates\x1a^\n" +
+	"\fUpdatesEntry\x12\x10\n" +
+	"\x03key\x18\x01 \x01(\tR\x03key\x128\n" +
+	"\x05value\x18\x02 \x01(\v2\".lockstep.driver.v1.SnapshotUpdateR\x05value:\x028\x01\"\xe9\x04\n" +
 	"\fCapabilities\x12\x1a\n" +
 	"\bfailover\x18\x01 \x01(\bR\bfailover\x12#\n" +
 	"\ractive_active\x18\x02 \x01(\bR\factiveActive\x12\x16\n" +
@@ -4761,7 +5534,16 @@ const file_driver_proto_rawDesc = "" +
 	"\x05whole\x18\r \x01(\bR\x05whole\x12\x16\n" +
 	"\x06export\x18\x0e \x01(\bR\x06export\x12\x12\n" +
 	"\x04tend\x18\x0f \x01(\bR\x04tend\x12!\n" +
-	"\fkeeps_groups\x18\x10 \x01(\bR\vkeepsGroups\"3\n" +
+	"\fkeeps_groups\x18\x10 \x01(\bR\vkeepsGroups\x12\x16\n" +
+	"\x06images\x18\x11 \x01(\bR\x06images\x12\x1f\n" +
+	"\vclone_image\x18\x12 \x01(\bR\n" +
+	"cloneImage\x12\x16\n" +
+	"\x06revert\x18\x13 \x01(\bR\x06revert\x12)\n" +
+	"\x10manage_snapshots\x18\x14 \x01(\bR\x0fmanageSnapshots\x12'\n" +
+	"\x0fgroup_snapshots\x18\x15 \x01(\bR\x0egroupSnapshots\x12\x1e\n" +
+	"\n" +
+	"disconnect\x18\x16 \x01(\bR\n" +
+	"disconnect\"3\n" +
 	"\x05Token\x12\x14\n" +
 	"\x05epoch\x18\x01 \x01(\x04R\x05epoch\x12\x14\n" +
 	"\x05claim\x18\x02 \x01(\x04R\x05claim\"\x8d\x01\n" +
@@ -4775,14 +5557,18 @@ const file_driver_proto_rawDesc = "" +
 	"\x05codes\x18\x01 \x03(\x0e2\x18.lockstep.driver.v1.CodeR\x05codes\x12\x18\n" +
 	"\amessage\x18\x02 \x01(\tR\amessage\x12\x1f\n" +
 	"\vretry_after\x18\x03 \x01(\x03R\n" +
-	"retryAfter\"\xc0\x01\n" +
+	"retryAfter\"\xb3\x02\n" +
 	"\n" +
 	"VolumeType\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x12\n" +
 	"\x04name\x18\x02 \x01(\tR\x04name\x12O\n" +
 	"\vextra_specs\x18\x03 \x03(\v2..lockstep.driver.v1.VolumeType.ExtraSpecsEntryR\n" +
-	"extraSpecs\x1a=\n" +
+	"extraSpecs\x129\n" +
+	"\x03qos\x18\x04 \x03(\v2'.lockstep.driver.v1.VolumeType.QosEntryR\x03qos\x1a=\n" +
 	"\x0fExtraSpecsEntry\x12\x10\n" +
+	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
+	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\x1a6\n" +
+	"\bQosEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
 	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\xd7\x04\n" +
 	"\x06Volume\x12\x0e\n" +
@@ -5062,7 +5848,7 @@ const file_driver_proto_rawDesc = "" +
 	"\v_replicated\"7\n" +
 	"\rFoundSnapshot\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x16\n" +
-	"\x06absent\x18\x02 \x01(\bR\x06absent\"\xb9\x02\n" +
+	"\x06absent\x18\x02 \x01(\bR\x06absent\"\xd6\x03\n" +
 	"\rStatsResponse\x125\n" +
 	"\aproblem\x18\x01 \x01(\v2\x1b.lockstep.driver.v1.FailureR\aproblem\x12\x0e\n" +
 	"\x02at\x18\x02 \x01(\x03R\x02at\x12,\n" +
@@ -5070,7 +5856,13 @@ const file_driver_proto_rawDesc = "" +
 	"\x11free_capacity_gib\x18\x04 \x01(\x01R\x0ffreeCapacityGib\x129\n" +
 	"\atargets\x18\x05 \x03(\v2\x1f.lockstep.driver.v1.TargetStatsR\atargets\x128\n" +
 	"\x18provisioned_capacity_gib\x18\x06 \x01(\x01R\x16provisionedCapacityGib\x12\x12\n" +
-	"\x04thin\x18\a \x01(\bR\x04thin\"\xfe\x01\n" +
+	"\x04thin\x18\a \x01(\bR\x04thin\x12E\n" +
+	"\x06offers\x18\b \x03(\v2-.lockstep.driver.v1.StatsResponse.OffersEntryR\x06offers\x1aT\n" +
+	"\vOffersEntry\x12\x10\n" +
+	"\x03key\x18\x01 \x01(\tR\x03key\x12/\n" +
+	"\x05value\x18\x02 \x01(\v2\x19.lockstep.driver.v1.OfferR\x05value:\x028\x01\"\x1f\n" +
+	"\x05Offer\x12\x16\n" +
+	"\x06values\x18\x01 \x03(\tR\x06values\"\xfe\x01\n" +
 	"\vTargetStats\x12\x1d\n" +
 	"\n" +
 	"backend_id\x18\x01 \x01(\tR\tbackendId\x12\x18\n" +
@@ -5177,7 +5969,22 @@ const file_driver_proto_rawDesc = "" +
 	"\x06Upkeep\x12A\n" +
 	"\x04Tend\x12\x1f.lockstep.driver.v1.TendRequest\x1a\x18.lockstep.driver.v1.Done2b\n" +
 	"\x06Groups\x12X\n" +
-	"\vChangeGroup\x12&.lockstep.driver.v1.ChangeGroupRequest\x1a!.lockstep.driver.v1.GroupResponseBBZ@github.com/lockstep-storage/lockstep/driverhost/process/driverpbb\x06proto3"
+	"\vChangeGroup\x12&.lockstep.driver.v1.ChangeGroupRequest\x1a!.lockstep.driver.v1.GroupResponse2\xf9\x01\n" +
+	"\x06Images\x12R\n" +
+	"\n" +
+	"WriteImage\x12 .lockstep.driver.v1.ImageRequest\x1a\".lockstep.driver.v1.VolumeResponse\x12G\n" +
+	"\tReadImage\x12 .lockstep.driver.v1.ImageRequest\x1a\x18.lockstep.driver.v1.Done\x12R\n" +
+	"\n" +
+	"CloneImage\x12 .lockstep.driver.v1.ImageRequest\x1a\".lockstep.driver.v1.VolumeResponse2\xdf\x04\n" +
+	"\tSnapshots\x12W\n" +
+	"\fRevertVolume\x12#.lockstep.driver.v1.SnapshotRequest\x1a\".lockstep.driver.v1.VolumeResponse\x12g\n" +
+	"\x0eManageSnapshot\x12).lockstep.driver.v1.ManageSnapshotRequest\x1a*.lockstep.driver.v1.ManageSnapshotResponse\x12Q\n" +
+	"\x10UnmanageSnapshot\x12#.lockstep.driver.v1.SnapshotRequest\x1a\x18.lockstep.driver.v1.Done\x12v\n" +
+	"\x13ManageableSnapshots\x12..lockstep.driver.v1.ManageableSnapshotsRequest\x1a/.lockstep.driver.v1.ManageableSnapshotsResponse\x12j\n" +
+	"\x13CreateGroupSnapshot\x12(.lockstep.driver.v1.GroupSnapshotRequest\x1a).lockstep.driver.v1.GroupSnapshotResponse\x12Y\n" +
+	"\x13DeleteGroupSnapshot\x12(.lockstep.driver.v1.GroupSnapshotRequest\x1a\x18.lockstep.driver.v1.Done2^\n" +
+	"\vConnections\x12O\n" +
+	"\x10DisconnectVolume\x12!.lockstep.driver.v1.VolumeRequest\x1a\x18.lockstep.driver.v1.DoneBBZ@github.com/lockstep-storage/lockstep/driverhost/process/driverpbb\x06proto3"
 
 var (
 	file_driver_proto_rawDescOnce sync.Once
@@ -5192,240 +5999,293 @@ func file_driver_proto_rawDescGZIP() []byte {
 }
 
 var file_driver_proto_enumTypes = make([]protoimpl.EnumInfo, 2)
-var file_driver_proto_msgTypes = make([]protoimpl.MessageInfo, 66)
+var file_driver_proto_msgTypes = make([]protoimpl.MessageInfo, 79)
 var file_driver_proto_goTypes = []any{
-	(Code)(0),                         // 0: lockstep.driver.v1.Code
-	(OldSite)(0),                      // 1: lockstep.driver.v1.OldSite
-	(*TendRequest)(nil),               // 2: lockstep.driver.v1.TendRequest
-	(*Group)(nil),                     // 3: lockstep.driver.v1.Group
-	(*ChangeGroupRequest)(nil),        // 4: lockstep.driver.v1.ChangeGroupRequest
-	(*GroupResponse)(nil),             // 5: lockstep.driver.v1.GroupResponse
-	(*Capabilities)(nil),              // 6: lockstep.driver.v1.Capabilities
-	(*Token)(nil),                     // 7: lockstep.driver.v1.Token
-	(*Call)(nil),                      // 8: lockstep.driver.v1.Call
-	(*Failure)(nil),                   // 9: lockstep.driver.v1.Failure
-	(*VolumeType)(nil),                // 10: lockstep.driver.v1.VolumeType
-	(*Volume)(nil),                    // 11: lockstep.driver.v1.Volume
-	(*Details)(nil),                   // 12: lockstep.driver.v1.Details
-	(*Attachment)(nil),                // 13: lockstep.driver.v1.Attachment
-	(*VolumeUpdate)(nil),              // 14: lockstep.driver.v1.VolumeUpdate
-	(*Snapshot)(nil),                  // 15: lockstep.driver.v1.Snapshot
-	(*SnapshotUpdate)(nil),            // 16: lockstep.driver.v1.SnapshotUpdate
-	(*OpenRequest)(nil),               // 17: lockstep.driver.v1.OpenRequest
-	(*OpenResponse)(nil),              // 18: lockstep.driver.v1.OpenResponse
-	(*About)(nil),                     // 19: lockstep.driver.v1.About
-	(*RenewRequest)(nil),              // 20: lockstep.driver.v1.RenewRequest
-	(*CancelRequest)(nil),             // 21: lockstep.driver.v1.CancelRequest
-	(*CloseRequest)(nil),              // 22: lockstep.driver.v1.CloseRequest
-	(*WantedLocksRequest)(nil),        // 23: lockstep.driver.v1.WantedLocksRequest
-	(*WantedLocksResponse)(nil),       // 24: lockstep.driver.v1.WantedLocksResponse
-	(*GrantLockRequest)(nil),          // 25: lockstep.driver.v1.GrantLockRequest
-	(*Done)(nil),                      // 26: lockstep.driver.v1.Done
-	(*BackendRequest)(nil),            // 27: lockstep.driver.v1.BackendRequest
-	(*VolumeRequest)(nil),             // 28: lockstep.driver.v1.VolumeRequest
-	(*VolumeResponse)(nil),            // 29: lockstep.driver.v1.VolumeResponse
-	(*CopyRequest)(nil),               // 30: lockstep.driver.v1.CopyRequest
-	(*ExtendVolumeRequest)(nil),       // 31: lockstep.driver.v1.ExtendVolumeRequest
-	(*SnapshotRequest)(nil),           // 32: lockstep.driver.v1.SnapshotRequest
-	(*SnapshotResponse)(nil),          // 33: lockstep.driver.v1.SnapshotResponse
-	(*ManageVolumeRequest)(nil),       // 34: lockstep.driver.v1.ManageVolumeRequest
-	(*ManageVolumeResponse)(nil),      // 35: lockstep.driver.v1.ManageVolumeResponse
-	(*ManageableVolumesRequest)(nil),  // 36: lockstep.driver.v1.ManageableVolumesRequest
-	(*ManageableVolumesResponse)(nil), // 37: lockstep.driver.v1.ManageableVolumesResponse
-	(*ManageableVolume)(nil),          // 38: lockstep.driver.v1.ManageableVolume
-	(*RetypeVolumeRequest)(nil),       // 39: lockstep.driver.v1.RetypeVolumeRequest
-	(*ConnectionRequest)(nil),         // 40: lockstep.driver.v1.ConnectionRequest
-	(*ConnectionResponse)(nil),        // 41: lockstep.driver.v1.ConnectionResponse
-	(*SiteRequest)(nil),               // 42: lockstep.driver.v1.SiteRequest
-	(*ResyncResponse)(nil),            // 43: lockstep.driver.v1.ResyncResponse
-	(*SitesRequest)(nil),              // 44: lockstep.driver.v1.SitesRequest
-	(*SitesResponse)(nil),             // 45: lockstep.driver.v1.SitesResponse
-	(*Site)(nil),                      // 46: lockstep.driver.v1.Site
-	(*Aside)(nil),                     // 47: lockstep.driver.v1.Aside
-	(*DiscardRequest)(nil),            // 48: lockstep.driver.v1.DiscardRequest
-	(*FindRequest)(nil),               // 49: lockstep.driver.v1.FindRequest
-	(*FindResponse)(nil),              // 50: lockstep.driver.v1.FindResponse
-	(*GroupSite)(nil),                 // 51: lockstep.driver.v1.GroupSite
-	(*FoundVolume)(nil),               // 52: lockstep.driver.v1.FoundVolume
-	(*FoundSnapshot)(nil),             // 53: lockstep.driver.v1.FoundSnapshot
-	(*StatsResponse)(nil),             // 54: lockstep.driver.v1.StatsResponse
-	(*TargetStats)(nil),               // 55: lockstep.driver.v1.TargetStats
-	(*FailoverRequest)(nil),           // 56: lockstep.driver.v1.FailoverRequest
-	(*GroupMove)(nil),                 // 57: lockstep.driver.v1.GroupMove
-	(*FailoverResponse)(nil),          // 58: lockstep.driver.v1.FailoverResponse
-	(*VolumeResult)(nil),              // 59: lockstep.driver.v1.VolumeResult
-	(*FailoverCompletedRequest)(nil),  // 60: lockstep.driver.v1.FailoverCompletedRequest
-	(*DemoteRequest)(nil),             // 61: lockstep.driver.v1.DemoteRequest
-	nil,                               // 62: lockstep.driver.v1.VolumeType.ExtraSpecsEntry
-	nil,                               // 63: lockstep.driver.v1.Volume.MetadataEntry
-	nil,                               // 64: lockstep.driver.v1.Details.MetadataEntry
-	nil,                               // 65: lockstep.driver.v1.Details.AdminMetadataEntry
-	nil,                               // 66: lockstep.driver.v1.OpenRequest.IdentitiesEntry
-	nil,                               // 67: lockstep.driver.v1.WantedLocksResponse.LocksEntry
+	(Code)(0),                           // 0: lockstep.driver.v1.Code
+	(OldSite)(0),                        // 1: lockstep.driver.v1.OldSite
+	(*TendRequest)(nil),                 // 2: lockstep.driver.v1.TendRequest
+	(*Group)(nil),                       // 3: lockstep.driver.v1.Group
+	(*ChangeGroupRequest)(nil),          // 4: lockstep.driver.v1.ChangeGroupRequest
+	(*GroupResponse)(nil),               // 5: lockstep.driver.v1.GroupResponse
+	(*Image)(nil),                       // 6: lockstep.driver.v1.Image
+	(*ImageRequest)(nil),                // 7: lockstep.driver.v1.ImageRequest
+	(*ManageSnapshotRequest)(nil),       // 8: lockstep.driver.v1.ManageSnapshotRequest
+	(*ManageSnapshotResponse)(nil),      // 9: lockstep.driver.v1.ManageSnapshotResponse
+	(*ManageableSnapshotsRequest)(nil),  // 10: lockstep.driver.v1.ManageableSnapshotsRequest
+	(*ManageableSnapshotsResponse)(nil), // 11: lockstep.driver.v1.ManageableSnapshotsResponse
+	(*ManageableSnapshot)(nil),          // 12: lockstep.driver.v1.ManageableSnapshot
+	(*GroupSnapshotRequest)(nil),        // 13: lockstep.driver.v1.GroupSnapshotRequest
+	(*GroupSnapshotResponse)(nil),       // 14: lockstep.driver.v1.GroupSnapshotResponse
+	(*Capabilities)(nil),                // 15: lockstep.driver.v1.Capabilities
+	(*Token)(nil),                       // 16: lockstep.driver.v1.Token
+	(*Call)(nil),                        // 17: lockstep.driver.v1.Call
+	(*Failure)(nil),                     // 18: lockstep.driver.v1.Failure
+	(*VolumeType)(nil),                  // 19: lockstep.driver.v1.VolumeType
+	(*Volume)(nil),                      // 20: lockstep.driver.v1.Volume
+	(*Details)(nil),                     // 21: lockstep.driver.v1.Details
+	(*Attachment)(nil),                  // 22: lockstep.driver.v1.Attachment
+	(*VolumeUpdate)(nil),                // 23: lockstep.driver.v1.VolumeUpdate
+	(*Snapshot)(nil),                    // 24: lockstep.driver.v1.Snapshot
+	(*SnapshotUpdate)(nil),              // 25: lockstep.driver.v1.SnapshotUpdate
+	(*OpenRequest)(nil),                 // 26: lockstep.driver.v1.OpenRequest
+	(*OpenResponse)(nil),                // 27: lockstep.driver.v1.OpenResponse
+	(*About)(nil),                       // 28: lockstep.driver.v1.About
+	(*RenewRequest)(nil),                // 29: lockstep.driver.v1.RenewRequest
+	(*CancelRequest)(nil),               // 30: lockstep.driver.v1.CancelRequest
+	(*CloseRequest)(nil),                // 31: lockstep.driver.v1.CloseRequest
+	(*WantedLocksRequest)(nil),          // 32: lockstep.driver.v1.WantedLocksRequest
+	(*WantedLocksResponse)(nil),         // 33: lockstep.driver.v1.WantedLocksResponse
+	(*GrantLockRequest)(nil),            // 34: lockstep.driver.v1.GrantLockRequest
+	(*Done)(nil),                        // 35: lockstep.driver.v1.Done
+	(*BackendRequest)(nil),              // 36: lockstep.driver.v1.BackendRequest
+	(*VolumeRequest)(nil),               // 37: lockstep.driver.v1.VolumeRequest
+	(*VolumeResponse)(nil),              // 38: lockstep.driver.v1.VolumeResponse
+	(*CopyRequest)(nil),                 // 39: lockstep.driver.v1.CopyRequest
+	(*ExtendVolumeRequest)(nil),         // 40: lockstep.driver.v1.ExtendVolumeRequest
+	(*SnapshotRequest)(nil),             // 41: lockstep.driver.v1.SnapshotRequest
+	(*SnapshotResponse)(nil),            // 42: lockstep.driver.v1.SnapshotResponse
+	(*ManageVolumeRequest)(nil),         // 43: lockstep.driver.v1.ManageVolumeRequest
+	(*ManageVolumeResponse)(nil),        // 44: lockstep.driver.v1.ManageVolumeResponse
+	(*ManageableVolumesRequest)(nil),    // 45: lockstep.driver.v1.ManageableVolumesRequest
+	(*ManageableVolumesResponse)(nil),   // 46: lockstep.driver.v1.ManageableVolumesResponse
+	(*ManageableVolume)(nil),            // 47: lockstep.driver.v1.ManageableVolume
+	(*RetypeVolumeRequest)(nil),         // 48: lockstep.driver.v1.RetypeVolumeRequest
+	(*ConnectionRequest)(nil),           // 49: lockstep.driver.v1.ConnectionRequest
+	(*ConnectionResponse)(nil),          // 50: lockstep.driver.v1.ConnectionResponse
+	(*SiteRequest)(nil),                 // 51: lockstep.driver.v1.SiteRequest
+	(*ResyncResponse)(nil),              // 52: lockstep.driver.v1.ResyncResponse
+	(*SitesRequest)(nil),                // 53: lockstep.driver.v1.SitesRequest
+	(*SitesResponse)(nil),               // 54: lockstep.driver.v1.SitesResponse
+	(*Site)(nil),                        // 55: lockstep.driver.v1.Site
+	(*Aside)(nil),                       // 56: lockstep.driver.v1.Aside
+	(*DiscardRequest)(nil),              // 57: lockstep.driver.v1.DiscardRequest
+	(*FindRequest)(nil),                 // 58: lockstep.driver.v1.FindRequest
+	(*FindResponse)(nil),                // 59: lockstep.driver.v1.FindResponse
+	(*GroupSite)(nil),                   // 60: lockstep.driver.v1.GroupSite
+	(*FoundVolume)(nil),                 // 61: lockstep.driver.v1.FoundVolume
+	(*FoundSnapshot)(nil),               // 62: lockstep.driver.v1.FoundSnapshot
+	(*StatsResponse)(nil),               // 63: lockstep.driver.v1.StatsResponse
+	(*Offer)(nil),                       // 64: lockstep.driver.v1.Offer
+	(*TargetStats)(nil),                 // 65: lockstep.driver.v1.TargetStats
+	(*FailoverRequest)(nil),             // 66: lockstep.driver.v1.FailoverRequest
+	(*GroupMove)(nil),                   // 67: lockstep.driver.v1.GroupMove
+	(*FailoverResponse)(nil),            // 68: lockstep.driver.v1.FailoverResponse
+	(*VolumeResult)(nil),                // 69: lockstep.driver.v1.VolumeResult
+	(*FailoverCompletedRequest)(nil),    // 70: lockstep.driver.v1.FailoverCompletedRequest
+	(*DemoteRequest)(nil),               // 71: lockstep.driver.v1.DemoteRequest
+	nil,                                 // 72: lockstep.driver.v1.GroupSnapshotResponse.UpdatesEntry
+	nil,                                 // 73: lockstep.driver.v1.VolumeType.ExtraSpecsEntry
+	nil,                                 // 74: lockstep.driver.v1.VolumeType.QosEntry
+	nil,                                 // 75: lockstep.driver.v1.Volume.MetadataEntry
+	nil,                                 // 76: lockstep.driver.v1.Details.MetadataEntry
+	nil,                                 // 77: lockstep.driver.v1.Details.AdminMetadataEntry
+	nil,                                 // 78: lockstep.driver.v1.OpenRequest.IdentitiesEntry
+	nil,                                 // 79: lockstep.driver.v1.WantedLocksResponse.LocksEntry
+	nil,                                 // 80: lockstep.driver.v1.StatsResponse.OffersEntry
 }
 var file_driver_proto_depIdxs = []int32{
-	8,   // 0: lockstep.driver.v1.TendRequest.call:type_name -> lockstep.driver.v1.Call
-	11,  // 1: lockstep.driver.v1.TendRequest.in_use:type_name -> lockstep.driver.v1.Volume
-	10,  // 2: lockstep.driver.v1.Group.type:type_name -> lockstep.driver.v1.VolumeType
-	10,  // 3: lockstep.driver.v1.Group.volume_types:type_name -> lockstep.driver.v1.VolumeType
-	8,   // 4: lockstep.driver.v1.ChangeGroupRequest.call:type_name -> lockstep.driver.v1.Call
+	17,  // 0: lockstep.driver.v1.TendRequest.call:type_name -> lockstep.driver.v1.Call
+	20,  // 1: lockstep.driver.v1.TendRequest.in_use:type_name -> lockstep.driver.v1.Volume
+	19,  // 2: lockstep.driver.v1.Group.type:type_name -> lockstep.driver.v1.VolumeType
+	19,  // 3: lockstep.driver.v1.Group.volume_types:type_name -> lockstep.driver.v1.VolumeType
+	17,  // 4: lockstep.driver.v1.ChangeGroupRequest.call:type_name -> lockstep.driver.v1.Call
 	3,   // 5: lockstep.driver.v1.ChangeGroupRequest.group:type_name -> lockstep.driver.v1.Group
-	11,  // 6: lockstep.driver.v1.ChangeGroupRequest.volumes:type_name -> lockstep.driver.v1.Volume
-	11,  // 7: lockstep.driver.v1.ChangeGroupRequest.removed:type_name -> lockstep.driver.v1.Volume
-	9,   // 8: lockstep.driver.v1.GroupResponse.failure:type_name -> lockstep.driver.v1.Failure
-	7,   // 9: lockstep.driver.v1.Call.token:type_name -> lockstep.driver.v1.Token
-	0,   // 10: lockstep.driver.v1.Failure.codes:type_name -> lockstep.driver.v1.Code
-	62,  // 11: lockstep.driver.v1.VolumeType.extra_specs:type_name -> lockstep.driver.v1.VolumeType.ExtraSpecsEntry
-	10,  // 12: lockstep.driver.v1.Volume.type:type_name -> lockstep.driver.v1.VolumeType
-	63,  // 13: lockstep.driver.v1.Volume.metadata:type_name -> lockstep.driver.v1.Volume.MetadataEntry
-	12,  // 14: lockstep.driver.v1.Volume.details:type_name -> lockstep.driver.v1.Details
-	64,  // 15: lockstep.driver.v1.Details.metadata:type_name -> lockstep.driver.v1.Details.MetadataEntry
-	65,  // 16: lockstep.driver.v1.Details.admin_metadata:type_name -> lockstep.driver.v1.Details.AdminMetadataEntry
-	13,  // 17: lockstep.driver.v1.Details.attachments:type_name -> lockstep.driver.v1.Attachment
-	3,   // 18: lockstep.driver.v1.Details.group:type_name -> lockstep.driver.v1.Group
-	11,  // 19: lockstep.driver.v1.Snapshot.volume:type_name -> lockstep.driver.v1.Volume
-	12,  // 20: lockstep.driver.v1.Snapshot.details:type_name -> lockstep.driver.v1.Details
-	8,   // 21: lockstep.driver.v1.OpenRequest.call:type_name -> lockstep.driver.v1.Call
-	66,  // 22: lockstep.driver.v1.OpenRequest.identities:type_name -> lockstep.driver.v1.OpenRequest.IdentitiesEntry
-	9,   // 23: lockstep.driver.v1.OpenResponse.failure:type_name -> lockstep.driver.v1.Failure
-	6,   // 24: lockstep.driver.v1.OpenResponse.capabilities:type_name -> lockstep.driver.v1.Capabilities
-	19,  // 25: lockstep.driver.v1.OpenResponse.about:type_name -> lockstep.driver.v1.About
-	67,  // 26: lockstep.driver.v1.WantedLocksResponse.locks:type_name -> lockstep.driver.v1.WantedLocksResponse.LocksEntry
-	9,   // 27: lockstep.driver.v1.GrantLockRequest.failure:type_name -> lockstep.driver.v1.Failure
-	9,   // 28: lockstep.driver.v1.Done.failure:type_name -> lockstep.driver.v1.Failure
-	8,   // 29: lockstep.driver.v1.BackendRequest.call:type_name -> lockstep.driver.v1.Call
-	8,   // 30: lockstep.driver.v1.VolumeRequest.call:type_name -> lockstep.driver.v1.Call
-	11,  // 31: lockstep.driver.v1.VolumeRequest.volume:type_name -> lockstep.driver.v1.Volume
-	9,   // 32: lockstep.driver.v1.VolumeResponse.failure:type_name -> lockstep.driver.v1.Failure
-	14,  // 33: lockstep.driver.v1.VolumeResponse.update:type_name -> lockstep.driver.v1.VolumeUpdate
-	8,   // 34: lockstep.driver.v1.CopyRequest.call:type_name -> lockstep.driver.v1.Call
-	11,  // 35: lockstep.driver.v1.CopyRequest.volume:type_name -> lockstep.driver.v1.Volume
-	11,  // 36: lockstep.driver.v1.CopyRequest.source_volume:type_name -> lockstep.driver.v1.Volume
-	15,  // 37: lockstep.driver.v1.CopyRequest.source_snapshot:type_name -> lockstep.driver.v1.Snapshot
-	8,   // 38: lockstep.driver.v1.ExtendVolumeRequest.call:type_name -> lockstep.driver.v1.Call
-	11,  // 39: lockstep.driver.v1.ExtendVolumeRequest.volume:type_name -> lockstep.driver.v1.Volume
-	8,   // 40: lockstep.driver.v1.SnapshotRequest.call:type_name -> lockstep.driver.v1.Call
-	15,  // 41: lockstep.driver.v1.SnapshotRequest.snapshot:type_name -> lockstep.driver.v1.Snapshot
-	9,   // 42: lockstep.driver.v1.SnapshotResponse.failure:type_name -> lockstep.driver.v1.Failure
-	16,  // 43: lockstep.driver.v1.SnapshotResponse.update:type_name -> lockstep.driver.v1.SnapshotUpdate
-	8,   // 44: lockstep.driver.v1.ManageVolumeRequest.call:type_name -> lockstep.driver.v1.Call
-	11,  // 45: lockstep.driver.v1.ManageVolumeRequest.volume:type_name -> lockstep.driver.v1.Volume
-	9,   // 46: lockstep.driver.v1.ManageVolumeResponse.failure:type_name -> lockstep.driver.v1.Failure
-	14,  // 47: lockstep.driver.v1.ManageVolumeResponse.update:type_name -> lockstep.driver.v1.VolumeUpdate
-	8,   // 48: lockstep.driver.v1.ManageableVolumesRequest.call:type_name -> lockstep.driver.v1.Call
-	11,  // 49: lockstep.driver.v1.ManageableVolumesRequest.known:type_name -> lockstep.driver.v1.Volume
-	9,   // 50: lockstep.driver.v1.ManageableVolumesResponse.failure:type_name -> lockstep.driver.v1.Failure
-	38,  // 51: lockstep.driver.v1.ManageableVolumesResponse.volumes:type_name -> lockstep.driver.v1.ManageableVolume
-	8,   // 52: lockstep.driver.v1.RetypeVolumeRequest.call:type_name -> lockstep.driver.v1.Call
-	11,  // 53: lockstep.driver.v1.RetypeVolumeRequest.volume:type_name -> lockstep.driver.v1.Volume
-	10,  // 54: lockstep.driver.v1.RetypeVolumeRequest.type:type_name -> lockstep.driver.v1.VolumeType
-	15,  // 55: lockstep.driver.v1.RetypeVolumeRequest.snapshots:type_name -> lockstep.driver.v1.Snapshot
-	8,   // 56: lockstep.driver.v1.ConnectionRequest.call:type_name -> lockstep.driver.v1.Call
-	11,  // 57: lockstep.driver.v1.ConnectionRequest.volume:type_name -> lockstep.driver.v1.Volume
-	9,   // 58: lockstep.driver.v1.ConnectionResponse.failure:type_name -> lockstep.driver.v1.Failure
-	14,  // 59: lockstep.driver.v1.ConnectionResponse.update:type_name -> lockstep.driver.v1.VolumeUpdate
-	8,   // 60: lockstep.driver.v1.SiteRequest.call:type_name -> lockstep.driver.v1.Call
-	11,  // 61: lockstep.driver.v1.SiteRequest.volumes:type_name -> lockstep.driver.v1.Volume
-	11,  // 62: lockstep.driver.v1.SiteRequest.others:type_name -> lockstep.driver.v1.Volume
-	9,   // 63: lockstep.driver.v1.ResyncResponse.failure:type_name -> lockstep.driver.v1.Failure
-	9,   // 64: lockstep.driver.v1.SitesResponse.failure:type_name -> lockstep.driver.v1.Failure
-	46,  // 65: lockstep.driver.v1.SitesResponse.sites:type_name -> lockstep.driver.v1.Site
-	7,   // 66: lockstep.driver.v1.Site.token:type_name -> lockstep.driver.v1.Token
-	7,   // 67: lockstep.driver.v1.Site.since:type_name -> lockstep.driver.v1.Token
-	47,  // 68: lockstep.driver.v1.Site.aside:type_name -> lockstep.driver.v1.Aside
-	8,   // 69: lockstep.driver.v1.DiscardRequest.call:type_name -> lockstep.driver.v1.Call
-	8,   // 70: lockstep.driver.v1.FindRequest.call:type_name -> lockstep.driver.v1.Call
-	11,  // 71: lockstep.driver.v1.FindRequest.volumes:type_name -> lockstep.driver.v1.Volume
-	15,  // 72: lockstep.driver.v1.FindRequest.snapshots:type_name -> lockstep.driver.v1.Snapshot
-	51,  // 73: lockstep.driver.v1.FindRequest.groups:type_name -> lockstep.driver.v1.GroupSite
-	9,   // 74: lockstep.driver.v1.FindResponse.failure:type_name -> lockstep.driver.v1.Failure
-	52,  // 75: lockstep.driver.v1.FindResponse.volumes:type_name -> lockstep.driver.v1.FoundVolume
-	53,  // 76: lockstep.driver.v1.FindResponse.snapshots:type_name -> lockstep.driver.v1.FoundSnapshot
-	51,  // 77: lockstep.driver.v1.FindResponse.groups:type_name -> lockstep.driver.v1.GroupSite
-	14,  // 78: lockstep.driver.v1.FoundVolume.update:type_name -> lockstep.driver.v1.VolumeUpdate
-	9,   // 79: lockstep.driver.v1.StatsResponse.problem:type_name -> lockstep.driver.v1.Failure
-	55,  // 80: lockstep.driver.v1.StatsResponse.targets:type_name -> lockstep.driver.v1.TargetStats
-	8,   // 81: lockstep.driver.v1.FailoverRequest.call:type_name -> lockstep.driver.v1.Call
-	11,  // 82: lockstep.driver.v1.FailoverRequest.volumes:type_name -> lockstep.driver.v1.Volume
-	57,  // 83: lockstep.driver.v1.FailoverRequest.groups:type_name -> lockstep.driver.v1.GroupMove
-	11,  // 84: lockstep.driver.v1.FailoverRequest.others:type_name -> lockstep.driver.v1.Volume
-	3,   // 85: lockstep.driver.v1.GroupMove.group:type_name -> lockstep.driver.v1.Group
-	9,   // 86: lockstep.driver.v1.FailoverResponse.failure:type_name -> lockstep.driver.v1.Failure
-	59,  // 87: lockstep.driver.v1.FailoverResponse.volumes:type_name -> lockstep.driver.v1.VolumeResult
-	1,   // 88: lockstep.driver.v1.FailoverResponse.old_site:type_name -> lockstep.driver.v1.OldSite
-	14,  // 89: lockstep.driver.v1.VolumeResult.update:type_name -> lockstep.driver.v1.VolumeUpdate
-	8,   // 90: lockstep.driver.v1.FailoverCompletedRequest.call:type_name -> lockstep.driver.v1.Call
-	51,  // 91: lockstep.driver.v1.FailoverCompletedRequest.groups:type_name -> lockstep.driver.v1.GroupSite
-	8,   // 92: lockstep.driver.v1.DemoteRequest.call:type_name -> lockstep.driver.v1.Call
-	11,  // 93: lockstep.driver.v1.DemoteRequest.volumes:type_name -> lockstep.driver.v1.Volume
-	57,  // 94: lockstep.driver.v1.DemoteRequest.groups:type_name -> lockstep.driver.v1.GroupMove
-	17,  // 95: lockstep.driver.v1.Driver.Open:input_type -> lockstep.driver.v1.OpenRequest
-	20,  // 96: lockstep.driver.v1.Driver.Renew:input_type -> lockstep.driver.v1.RenewRequest
-	21,  // 97: lockstep.driver.v1.Driver.Cancel:input_type -> lockstep.driver.v1.CancelRequest
-	22,  // 98: lockstep.driver.v1.Driver.Close:input_type -> lockstep.driver.v1.CloseRequest
-	44,  // 99: lockstep.driver.v1.Driver.Sites:input_type -> lockstep.driver.v1.SitesRequest
-	23,  // 100: lockstep.driver.v1.Driver.WantedLocks:input_type -> lockstep.driver.v1.WantedLocksRequest
-	25,  // 101: lockstep.driver.v1.Driver.GrantLock:input_type -> lockstep.driver.v1.GrantLockRequest
-	27,  // 102: lockstep.driver.v1.Driver.Stats:input_type -> lockstep.driver.v1.BackendRequest
-	27,  // 103: lockstep.driver.v1.Driver.FreezeBackend:input_type -> lockstep.driver.v1.BackendRequest
-	27,  // 104: lockstep.driver.v1.Driver.ThawBackend:input_type -> lockstep.driver.v1.BackendRequest
-	28,  // 105: lockstep.driver.v1.Driver.CreateVolume:input_type -> lockstep.driver.v1.VolumeRequest
-	28,  // 106: lockstep.driver.v1.Driver.DeleteVolume:input_type -> lockstep.driver.v1.VolumeRequest
-	31,  // 107: lockstep.driver.v1.Driver.ExtendVolume:input_type -> lockstep.driver.v1.ExtendVolumeRequest
-	32,  // 108: lockstep.driver.v1.Driver.CreateSnapshot:input_type -> lockstep.driver.v1.SnapshotRequest
-	32,  // 109: lockstep.driver.v1.Driver.DeleteSnapshot:input_type -> lockstep.driver.v1.SnapshotRequest
-	56,  // 110: lockstep.driver.v1.Driver.Failover:input_type -> lockstep.driver.v1.FailoverRequest
-	60,  // 111: lockstep.driver.v1.Driver.FailoverCompleted:input_type -> lockstep.driver.v1.FailoverCompletedRequest
-	61,  // 112: lockstep.driver.v1.Driver.Demote:input_type -> lockstep.driver.v1.DemoteRequest
-	30,  // 113: lockstep.driver.v1.Driver.CreateVolumeFrom:input_type -> lockstep.driver.v1.CopyRequest
-	34,  // 114: lockstep.driver.v1.Driver.ManageVolume:input_type -> lockstep.driver.v1.ManageVolumeRequest
-	28,  // 115: lockstep.driver.v1.Driver.UnmanageVolume:input_type -> lockstep.driver.v1.VolumeRequest
-	36,  // 116: lockstep.driver.v1.Driver.ManageableVolumes:input_type -> lockstep.driver.v1.ManageableVolumesRequest
-	39,  // 117: lockstep.driver.v1.Driver.RetypeVolume:input_type -> lockstep.driver.v1.RetypeVolumeRequest
-	40,  // 118: lockstep.driver.v1.Driver.InitializeConnection:input_type -> lockstep.driver.v1.ConnectionRequest
-	40,  // 119: lockstep.driver.v1.Driver.TerminateConnection:input_type -> lockstep.driver.v1.ConnectionRequest
-	42,  // 120: lockstep.driver.v1.Driver.CloseSite:input_type -> lockstep.driver.v1.SiteRequest
-	42,  // 121: lockstep.driver.v1.Driver.ResyncSite:input_type -> lockstep.driver.v1.SiteRequest
-	49,  // 122: lockstep.driver.v1.Inventory.Find:input_type -> lockstep.driver.v1.FindRequest
-	48,  // 123: lockstep.driver.v1.Inventory.Discard:input_type -> lockstep.driver.v1.DiscardRequest
-	2,   // 124: lockstep.driver.v1.Upkeep.Tend:input_type -> lockstep.driver.v1.TendRequest
-	4,   // 125: lockstep.driver.v1.Groups.ChangeGroup:input_type -> lockstep.driver.v1.ChangeGroupRequest
-	18,  // 126: lockstep.driver.v1.Driver.Open:output_type -> lockstep.driver.v1.OpenResponse
-	26,  // 127: lockstep.driver.v1.Driver.Renew:output_type -> lockstep.driver.v1.Done
-	26,  // 128: lockstep.driver.v1.Driver.Cancel:output_type -> lockstep.driver.v1.Done
-	26,  // 129: lockstep.driver.v1.Driver.Close:output_type -> lockstep.driver.v1.Done
-	45,  // 130: lockstep.driver.v1.Driver.Sites:output_type -> lockstep.driver.v1.SitesResponse
-	24,  // 131: lockstep.driver.v1.Driver.WantedLocks:output_type -> lockstep.driver.v1.WantedLocksResponse
-	26,  // 132: lockstep.driver.v1.Driver.GrantLock:output_type -> lockstep.driver.v1.Done
-	54,  // 133: lockstep.driver.v1.Driver.Stats:output_type -> lockstep.driver.v1.StatsResponse
-	26,  // 134: lockstep.driver.v1.Driver.FreezeBackend:output_type -> lockstep.driver.v1.Done
-	26,  // 135: lockstep.driver.v1.Driver.ThawBackend:output_type -> lockstep.driver.v1.Done
-	29,  // 136: lockstep.driver.v1.Driver.CreateVolume:output_type -> lockstep.driver.v1.VolumeResponse
-	26,  // 137: lockstep.driver.v1.Driver.DeleteVolume:output_type -> lockstep.driver.v1.Done
-	29,  // 138: lockstep.driver.v1.Driver.ExtendVolume:output_type -> lockstep.driver.v1.VolumeResponse
-	33,  // 139: lockstep.driver.v1.Driver.CreateSnapshot:output_type -> lockstep.driver.v1.SnapshotResponse
-	26,  // 140: lockstep.driver.v1.Driver.DeleteSnapshot:output_type -> lockstep.driver.v1.Done
-	58,  // 141: lockstep.driver.v1.Driver.Failover:output_type -> lockstep.driver.v1.FailoverResponse
-	26,  // 142: lockstep.driver.v1.Driver.FailoverCompleted:output_type -> lockstep.driver.v1.Done
-	26,  // 143: lockstep.driver.v1.Driver.Demote:output_type -> lockstep.driver.v1.Done
-	29,  // 144: lockstep.driver.v1.Driver.CreateVolumeFrom:output_type -> lockstep.driver.v1.VolumeResponse
-	35,  // 145: lockstep.driver.v1.Driver.ManageVolume:output_type -> lockstep.driver.v1.ManageVolumeResponse
-	26,  // 146: lockstep.driver.v1.Driver.UnmanageVolume:output_type -> lockstep.driver.v1.Done
-	37,  // 147: lockstep.driver.v1.Driver.ManageableVolumes:output_type -> lockstep.driver.v1.ManageableVolumesResponse
-	29,  // 148: lockstep.driver.v1.Driver.RetypeVolume:output_type -> lockstep.driver.v1.VolumeResponse
-	41,  // 149: lockstep.driver.v1.Driver.InitializeConnection:output_type -> lockstep.driver.v1.ConnectionResponse
-	26,  // 150: lockstep.driver.v1.Driver.TerminateConnection:output_type -> lockstep.driver.v1.Done
-	26,  // 151: lockstep.driver.v1.Driver.CloseSite:output_type -> lockstep.driver.v1.Done
-	43,  // 152: lockstep.driver.v1.Driver.ResyncSite:output_type -> lockstep.driver.v1.ResyncResponse
-	50,  // 153: lockstep.driver.v1.Inventory.Find:output_type -> lockstep.driver.v1.FindResponse
-	26,  // 154: lockstep.driver.v1.Inventory.Discard:output_type -> lockstep.driver.v1.Done
-	26,  // 155: lockstep.driver.v1.Upkeep.Tend:output_type -> lockstep.driver.v1.Done
-	5,   // 156: lockstep.driver.v1.Groups.ChangeGroup:output_type -> lockstep.driver.v1.GroupResponse
-	126, // [126:157] is the sub-list for method output_type
-	95,  // [95:126] is the sub-list for method input_type
-	95,  // [95:95] is the sub-list for extension type_name
-	95,  // [95:95] is the sub-list for extension extendee
-	0,   // [0:95] is the sub-list for field type_name
+	20,  // 6: lockstep.driver.v1.ChangeGroupRequest.volumes:type_name -> lockstep.driver.v1.Volume
+	20,  // 7: lockstep.driver.v1.ChangeGroupRequest.removed:type_name -> lockstep.driver.v1.Volume
+	18,  // 8: lockstep.driver.v1.GroupResponse.failure:type_name -> lockstep.driver.v1.Failure
+	17,  // 9: lockstep.driver.v1.ImageRequest.call:type_name -> lockstep.driver.v1.Call
+	20,  // 10: lockstep.driver.v1.ImageRequest.volume:type_name -> lockstep.driver.v1.Volume
+	6,   // 11: lockstep.driver.v1.ImageRequest.image:type_name -> lockstep.driver.v1.Image
+	17,  // 12: lockstep.driver.v1.ManageSnapshotRequest.call:type_name -> lockstep.driver.v1.Call
+	24,  // 13: lockstep.driver.v1.ManageSnapshotRequest.snapshot:type_name -> lockstep.driver.v1.Snapshot
+	18,  // 14: lockstep.driver.v1.ManageSnapshotResponse.failure:type_name -> lockstep.driver.v1.Failure
+	25,  // 15: lockstep.driver.v1.ManageSnapshotResponse.update:type_name -> lockstep.driver.v1.SnapshotUpdate
+	17,  // 16: lockstep.driver.v1.ManageableSnapshotsRequest.call:type_name -> lockstep.driver.v1.Call
+	24,  // 17: lockstep.driver.v1.ManageableSnapshotsRequest.known:type_name -> lockstep.driver.v1.Snapshot
+	18,  // 18: lockstep.driver.v1.ManageableSnapshotsResponse.failure:type_name -> lockstep.driver.v1.Failure
+	12,  // 19: lockstep.driver.v1.ManageableSnapshotsResponse.snapshots:type_name -> lockstep.driver.v1.ManageableSnapshot
+	17,  // 20: lockstep.driver.v1.GroupSnapshotRequest.call:type_name -> lockstep.driver.v1.Call
+	3,   // 21: lockstep.driver.v1.GroupSnapshotRequest.group:type_name -> lockstep.driver.v1.Group
+	24,  // 22: lockstep.driver.v1.GroupSnapshotRequest.snapshots:type_name -> lockstep.driver.v1.Snapshot
+	18,  // 23: lockstep.driver.v1.GroupSnapshotResponse.failure:type_name -> lockstep.driver.v1.Failure
+	72,  // 24: lockstep.driver.v1.GroupSnapshotResponse.updates:type_name -> lockstep.driver.v1.GroupSnapshotResponse.UpdatesEntry
+	16,  // 25: lockstep.driver.v1.Call.token:type_name -> lockstep.driver.v1.Token
+	0,   // 26: lockstep.driver.v1.Failure.codes:type_name -> lockstep.driver.v1.Code
+	73,  // 27: lockstep.driver.v1.VolumeType.extra_specs:type_name -> lockstep.driver.v1.VolumeType.ExtraSpecsEntry
+	74,  // 28: lockstep.driver.v1.VolumeType.qos:type_name -> lockstep.driver.v1.VolumeType.QosEntry
+	19,  // 29: lockstep.driver.v1.Volume.type:type_name -> lockstep.driver.v1.VolumeType
+	75,  // 30: lockstep.driver.v1.Volume.metadata:type_name -> lockstep.driver.v1.Volume.MetadataEntry
+	21,  // 31: lockstep.driver.v1.Volume.details:type_name -> lockstep.driver.v1.Details
+	76,  // 32: lockstep.driver.v1.Details.metadata:type_name -> lockstep.driver.v1.Details.MetadataEntry
+	77,  // 33: lockstep.driver.v1.Details.admin_metadata:type_name -> lockstep.driver.v1.Details.AdminMetadataEntry
+	22,  // 34: lockstep.driver.v1.Details.attachments:type_name -> lockstep.driver.v1.Attachment
+	3,   // 35: lockstep.driver.v1.Details.group:type_name -> lockstep.driver.v1.Group
+	20,  // 36: lockstep.driver.v1.Snapshot.volume:type_name -> lockstep.driver.v1.Volume
+	21,  // 37: lockstep.driver.v1.Snapshot.details:type_name -> lockstep.driver.v1.Details
+	17,  // 38: lockstep.driver.v1.OpenRequest.call:type_name -> lockstep.driver.v1.Call
+	78,  // 39: lockstep.driver.v1.OpenRequest.identities:type_name -> lockstep.driver.v1.OpenRequest.IdentitiesEntry
+	18,  // 40: lockstep.driver.v1.OpenResponse.failure:type_name -> lockstep.driver.v1.Failure
+	15,  // 41: lockstep.driver.v1.OpenResponse.capabilities:type_name -> lockstep.driver.v1.Capabilities
+	28,  // 42: lockstep.driver.v1.OpenResponse.about:type_name -> lockstep.driver.v1.About
+	79,  // 43: lockstep.driver.v1.WantedLocksResponse.locks:type_name -> lockstep.driver.v1.WantedLocksResponse.LocksEntry
+	18,  // 44: lockstep.driver.v1.GrantLockRequest.failure:type_name -> lockstep.driver.v1.Failure
+	18,  // 45: lockstep.driver.v1.Done.failure:type_name -> lockstep.driver.v1.Failure
+	17,  // 46: lockstep.driver.v1.BackendRequest.call:type_name -> lockstep.driver.v1.Call
+	17,  // 47: lockstep.driver.v1.VolumeRequest.call:type_name -> lockstep.driver.v1.Call
+	20,  // 48: lockstep.driver.v1.VolumeRequest.volume:type_name -> lockstep.driver.v1.Volume
+	18,  // 49: lockstep.driver.v1.VolumeResponse.failure:type_name -> lockstep.driver.v1.Failure
+	23,  // 50: lockstep.driver.v1.VolumeResponse.update:type_name -> lockstep.driver.v1.VolumeUpdate
+	17,  // 51: lockstep.driver.v1.CopyRequest.call:type_name -> lockstep.driver.v1.Call
+	20,  // 52: lockstep.driver.v1.CopyRequest.volume:type_name -> lockstep.driver.v1.Volume
+	20,  // 53: lockstep.driver.v1.CopyRequest.source_volume:type_name -> lockstep.driver.v1.Volume
+	24,  // 54: lockstep.driver.v1.CopyRequest.source_snapshot:type_name -> lockstep.driver.v1.Snapshot
+	17,  // 55: lockstep.driver.v1.ExtendVolumeRequest.call:type_name -> lockstep.driver.v1.Call
+	20,  // 56: lockstep.driver.v1.ExtendVolumeRequest.volume:type_name -> lockstep.driver.v1.Volume
+	17,  // 57: lockstep.driver.v1.SnapshotRequest.call:type_name -> lockstep.driver.v1.Call
+	24,  // 58: lockstep.driver.v1.SnapshotRequest.snapshot:type_name -> lockstep.driver.v1.Snapshot
+	18,  // 59: lockstep.driver.v1.SnapshotResponse.failure:type_name -> lockstep.driver.v1.Failure
+	25,  // 60: lockstep.driver.v1.SnapshotResponse.update:type_name -> lockstep.driver.v1.SnapshotUpdate
+	17,  // 61: lockstep.driver.v1.ManageVolumeRequest.call:type_name -> lockstep.driver.v1.Call
+	20,  // 62: lockstep.driver.v1.ManageVolumeRequest.volume:type_name -> lockstep.driver.v1.Volume
+	18,  // 63: lockstep.driver.v1.ManageVolumeResponse.failure:type_name -> lockstep.driver.v1.Failure
+	23,  // 64: lockstep.driver.v1.ManageVolumeResponse.update:type_name -> lockstep.driver.v1.VolumeUpdate
+	17,  // 65: lockstep.driver.v1.ManageableVolumesRequest.call:type_name -> lockstep.driver.v1.Call
+	20,  // 66: lockstep.driver.v1.ManageableVolumesRequest.known:type_name -> lockstep.driver.v1.Volume
+	18,  // 67: lockstep.driver.v1.ManageableVolumesResponse.failure:type_name -> lockstep.driver.v1.Failure
+	47,  // 68: lockstep.driver.v1.ManageableVolumesResponse.volumes:type_name -> lockstep.driver.v1.ManageableVolume
+	17,  // 69: lockstep.driver.v1.RetypeVolumeRequest.call:type_name -> lockstep.driver.v1.Call
+	20,  // 70: lockstep.driver.v1.RetypeVolumeRequest.volume:type_name -> lockstep.driver.v1.Volume
+	19,  // 71: lockstep.driver.v1.RetypeVolumeRequest.type:type_name -> lockstep.driver.v1.VolumeType
+	24,  // 72: lockstep.driver.v1.RetypeVolumeRequest.snapshots:type_name -> lockstep.driver.v1.Snapshot
+	17,  // 73: lockstep.driver.v1.ConnectionRequest.call:type_name -> lockstep.driver.v1.Call
+	20,  // 74: lockstep.driver.v1.ConnectionRequest.volume:type_name -> lockstep.driver.v1.Volume
+	18,  // 75: lockstep.driver.v1.ConnectionResponse.failure:type_name -> lockstep.driver.v1.Failure
+	23,  // 76: lockstep.driver.v1.ConnectionResponse.update:type_name -> lockstep.driver.v1.VolumeUpdate
+	17,  // 77: lockstep.driver.v1.SiteRequest.call:type_name -> lockstep.driver.v1.Call
+	20,  // 78: lockstep.driver.v1.SiteRequest.volumes:type_name -> lockstep.driver.v1.Volume
+	20,  // 79: lockstep.driver.v1.SiteRequest.others:type_name -> lockstep.driver.v1.Volume
+	18,  // 80: lockstep.driver.v1.ResyncResponse.failure:type_name -> lockstep.driver.v1.Failure
+	18,  // 81: lockstep.driver.v1.SitesResponse.failure:type_name -> lockstep.driver.v1.Failure
+	55,  // 82: lockstep.driver.v1.SitesResponse.sites:type_name -> lockstep.driver.v1.Site
+	16,  // 83: lockstep.driver.v1.Site.token:type_name -> lockstep.driver.v1.Token
+	16,  // 84: lockstep.driver.v1.Site.since:type_name -> lockstep.driver.v1.Token
+	56,  // 85: lockstep.driver.v1.Site.aside:type_name -> lockstep.driver.v1.Aside
+	17,  // 86: lockstep.driver.v1.DiscardRequest.call:type_name -> lockstep.driver.v1.Call
+	17,  // 87: lockstep.driver.v1.FindRequest.call:type_name -> lockstep.driver.v1.Call
+	20,  // 88: lockstep.driver.v1.FindRequest.volumes:type_name -> lockstep.driver.v1.Volume
+	24,  // 89: lockstep.driver.v1.FindRequest.snapshots:type_name -> lockstep.driver.v1.Snapshot
+	60,  // 90: lockstep.driver.v1.FindRequest.groups:type_name -> lockstep.driver.v1.GroupSite
+	18,  // 91: lockstep.driver.v1.FindResponse.failure:type_name -> lockstep.driver.v1.Failure
+	61,  // 92: lockstep.driver.v1.FindResponse.volumes:type_name -> lockstep.driver.v1.FoundVolume
+	62,  // 93: lockstep.driver.v1.FindResponse.snapshots:type_name -> lockstep.driver.v1.FoundSnapshot
+	60,  // 94: lockstep.driver.v1.FindResponse.groups:type_name -> lockstep.driver.v1.GroupSite
+	23,  // 95: lockstep.driver.v1.FoundVolume.update:type_name -> lockstep.driver.v1.VolumeUpdate
+	18,  // 96: lockstep.driver.v1.StatsResponse.problem:type_name -> lockstep.driver.v1.Failure
+	65,  // 97: lockstep.driver.v1.StatsResponse.targets:type_name -> lockstep.driver.v1.TargetStats
+	80,  // 98: lockstep.driver.v1.StatsResponse.offers:type_name -> lockstep.driver.v1.StatsResponse.OffersEntry
+	17,  // 99: lockstep.driver.v1.FailoverRequest.call:type_name -> lockstep.driver.v1.Call
+	20,  // 100: lockstep.driver.v1.FailoverRequest.volumes:type_name -> lockstep.driver.v1.Volume
+	67,  // 101: lockstep.driver.v1.FailoverRequest.groups:type_name -> lockstep.driver.v1.GroupMove
+	20,  // 102: lockstep.driver.v1.FailoverRequest.others:type_name -> lockstep.driver.v1.Volume
+	3,   // 103: lockstep.driver.v1.GroupMove.group:type_name -> lockstep.driver.v1.Group
+	18,  // 104: lockstep.driver.v1.FailoverResponse.failure:type_name -> lockstep.driver.v1.Failure
+	69,  // 105: lockstep.driver.v1.FailoverResponse.volumes:type_name -> lockstep.driver.v1.VolumeResult
+	1,   // 106: lockstep.driver.v1.FailoverResponse.old_site:type_name -> lockstep.driver.v1.OldSite
+	23,  // 107: lockstep.driver.v1.VolumeResult.update:type_name -> lockstep.driver.v1.VolumeUpdate
+	17,  // 108: lockstep.driver.v1.FailoverCompletedRequest.call:type_name -> lockstep.driver.v1.Call
+	60,  // 109: lockstep.driver.v1.FailoverCompletedRequest.groups:type_name -> lockstep.driver.v1.GroupSite
+	17,  // 110: lockstep.driver.v1.DemoteRequest.call:type_name -> lockstep.driver.v1.Call
+	20,  // 111: lockstep.driver.v1.DemoteRequest.volumes:type_name -> lockstep.driver.v1.Volume
+	67,  // 112: lockstep.driver.v1.DemoteRequest.groups:type_name -> lockstep.driver.v1.GroupMove
+	25,  // 113: lockstep.driver.v1.GroupSnapshotResponse.UpdatesEntry.value:type_name -> lockstep.driver.v1.SnapshotUpdate
+	64,  // 114: lockstep.driver.v1.StatsResponse.OffersEntry.value:type_name -> lockstep.driver.v1.Offer
+	26,  // 115: lockstep.driver.v1.Driver.Open:input_type -> lockstep.driver.v1.OpenRequest
+	29,  // 116: lockstep.driver.v1.Driver.Renew:input_type -> lockstep.driver.v1.RenewRequest
+	30,  // 117: lockstep.driver.v1.Driver.Cancel:input_type -> lockstep.driver.v1.CancelRequest
+	31,  // 118: lockstep.driver.v1.Driver.Close:input_type -> lockstep.driver.v1.CloseRequest
+	53,  // 119: lockstep.driver.v1.Driver.Sites:input_type -> lockstep.driver.v1.SitesRequest
+	32,  // 120: lockstep.driver.v1.Driver.WantedLocks:input_type -> lockstep.driver.v1.WantedLocksRequest
+	34,  // 121: lockstep.driver.v1.Driver.GrantLock:input_type -> lockstep.driver.v1.GrantLockRequest
+	36,  // 122: lockstep.driver.v1.Driver.Stats:input_type -> lockstep.driver.v1.BackendRequest
+	36,  // 123: lockstep.driver.v1.Driver.FreezeBackend:input_type -> lockstep.driver.v1.BackendRequest
+	36,  // 124: lockstep.driver.v1.Driver.ThawBackend:input_type -> lockstep.driver.v1.BackendRequest
+	37,  // 125: lockstep.driver.v1.Driver.CreateVolume:input_type -> lockstep.driver.v1.VolumeRequest
+	37,  // 126: lockstep.driver.v1.Driver.DeleteVolume:input_type -> lockstep.driver.v1.VolumeRequest
+	40,  // 127: lockstep.driver.v1.Driver.ExtendVolume:input_type -> lockstep.driver.v1.ExtendVolumeRequest
+	41,  // 128: lockstep.driver.v1.Driver.CreateSnapshot:input_type -> lockstep.driver.v1.SnapshotRequest
+	41,  // 129: lockstep.driver.v1.Driver.DeleteSnapshot:input_type -> lockstep.driver.v1.SnapshotRequest
+	66,  // 130: lockstep.driver.v1.Driver.Failover:input_type -> lockstep.driver.v1.FailoverRequest
+	70,  // 131: lockstep.driver.v1.Driver.FailoverCompleted:input_type -> lockstep.driver.v1.FailoverCompletedRequest
+	71,  // 132: lockstep.driver.v1.Driver.Demote:input_type -> lockstep.driver.v1.DemoteRequest
+	39,  // 133: lockstep.driver.v1.Driver.CreateVolumeFrom:input_type -> lockstep.driver.v1.CopyRequest
+	43,  // 134: lockstep.driver.v1.Driver.ManageVolume:input_type -> lockstep.driver.v1.ManageVolumeRequest
+	37,  // 135: lockstep.driver.v1.Driver.UnmanageVolume:input_type -> lockstep.driver.v1.VolumeRequest
+	45,  // 136: lockstep.driver.v1.Driver.ManageableVolumes:input_type -> lockstep.driver.v1.ManageableVolumesRequest
+	48,  // 137: lockstep.driver.v1.Driver.RetypeVolume:input_type -> lockstep.driver.v1.RetypeVolumeRequest
+	49,  // 138: lockstep.driver.v1.Driver.InitializeConnection:input_type -> lockstep.driver.v1.ConnectionRequest
+	49,  // 139: lockstep.driver.v1.Driver.TerminateConnection:input_type -> lockstep.driver.v1.ConnectionRequest
+	51,  // 140: lockstep.driver.v1.Driver.CloseSite:input_type -> lockstep.driver.v1.SiteRequest
+	51,  // 141: lockstep.driver.v1.Driver.ResyncSite:input_type -> lockstep.driver.v1.SiteRequest
+	58,  // 142: lockstep.driver.v1.Inventory.Find:input_type -> lockstep.driver.v1.FindRequest
+	57,  // 143: lockstep.driver.v1.Inventory.Discard:input_type -> lockstep.driver.v1.DiscardRequest
+	2,   // 144: lockstep.driver.v1.Upkeep.Tend:input_type -> lockstep.driver.v1.TendRequest
+	4,   // 145: lockstep.driver.v1.Groups.ChangeGroup:input_type -> lockstep.driver.v1.ChangeGroupRequest
+	7,   // 146: lockstep.driver.v1.Images.WriteImage:input_type -> lockstep.driver.v1.ImageRequest
+	7,   // 147: lockstep.driver.v1.Images.ReadImage:input_type -> lockstep.driver.v1.ImageRequest
+	7,   // 148: lockstep.driver.v1.Images.CloneImage:input_type -> lockstep.driver.v1.ImageRequest
+	41,  // 149: lockstep.driver.v1.Snapshots.RevertVolume:input_type -> lockstep.driver.v1.SnapshotRequest
+	8,   // 150: lockstep.driver.v1.Snapshots.ManageSnapshot:input_type -> lockstep.driver.v1.ManageSnapshotRequest
+	41,  // 151: lockstep.driver.v1.Snapshots.UnmanageSnapshot:input_type -> lockstep.driver.v1.SnapshotRequest
+	10,  // 152: lockstep.driver.v1.Snapshots.ManageableSnapshots:input_type -> lockstep.driver.v1.ManageableSnapshotsRequest
+	13,  // 153: lockstep.driver.v1.Snapshots.CreateGroupSnapshot:input_type -> lockstep.driver.v1.GroupSnapshotRequest
+	13,  // 154: lockstep.driver.v1.Snapshots.DeleteGroupSnapshot:input_type -> lockstep.driver.v1.GroupSnapshotRequest
+	37,  // 155: lockstep.driver.v1.Connections.DisconnectVolume:input_type -> lockstep.driver.v1.VolumeRequest
+	27,  // 156: lockstep.driver.v1.Driver.Open:output_type -> lockstep.driver.v1.OpenResponse
+	35,  // 157: lockstep.driver.v1.Driver.Renew:output_type -> lockstep.driver.v1.Done
+	35,  // 158: lockstep.driver.v1.Driver.Cancel:output_type -> lockstep.driver.v1.Done
+	35,  // 159: lockstep.driver.v1.Driver.Close:output_type -> lockstep.driver.v1.Done
+	54,  // 160: lockstep.driver.v1.Driver.Sites:output_type -> lockstep.driver.v1.SitesResponse
+	33,  // 161: lockstep.driver.v1.Driver.WantedLocks:output_type -> lockstep.driver.v1.WantedLocksResponse
+	35,  // 162: lockstep.driver.v1.Driver.GrantLock:output_type -> lockstep.driver.v1.Done
+	63,  // 163: lockstep.driver.v1.Driver.Stats:output_type -> lockstep.driver.v1.StatsResponse
+	35,  // 164: lockstep.driver.v1.Driver.FreezeBackend:output_type -> lockstep.driver.v1.Done
+	35,  // 165: lockstep.driver.v1.Driver.ThawBackend:output_type -> lockstep.driver.v1.Done
+	38,  // 166: lockstep.driver.v1.Driver.CreateVolume:output_type -> lockstep.driver.v1.VolumeResponse
+	35,  // 167: lockstep.driver.v1.Driver.DeleteVolume:output_type -> lockstep.driver.v1.Done
+	38,  // 168: lockstep.driver.v1.Driver.ExtendVolume:output_type -> lockstep.driver.v1.VolumeResponse
+	42,  // 169: lockstep.driver.v1.Driver.CreateSnapshot:output_type -> lockstep.driver.v1.SnapshotResponse
+	35,  // 170: lockstep.driver.v1.Driver.DeleteSnapshot:output_type -> lockstep.driver.v1.Done
+	68,  // 171: lockstep.driver.v1.Driver.Failover:output_type -> lockstep.driver.v1.FailoverResponse
+	35,  // 172: lockstep.driver.v1.Driver.FailoverCompleted:output_type -> lockstep.driver.v1.Done
+	35,  // 173: lockstep.driver.v1.Driver.Demote:output_type -> lockstep.driver.v1.Done
+	38,  // 174: lockstep.driver.v1.Driver.CreateVolumeFrom:output_type -> lockstep.driver.v1.VolumeResponse
+	44,  // 175: lockstep.driver.v1.Driver.ManageVolume:output_type -> lockstep.driver.v1.ManageVolumeResponse
+	35,  // 176: lockstep.driver.v1.Driver.UnmanageVolume:output_type -> lockstep.driver.v1.Done
+	46,  // 177: lockstep.driver.v1.Driver.ManageableVolumes:output_type -> lockstep.driver.v1.ManageableVolumesResponse
+	38,  // 178: lockstep.driver.v1.Driver.RetypeVolume:output_type -> lockstep.driver.v1.VolumeResponse
+	50,  // 179: lockstep.driver.v1.Driver.InitializeConnection:output_type -> lockstep.driver.v1.ConnectionResponse
+	35,  // 180: lockstep.driver.v1.Driver.TerminateConnection:output_type -> lockstep.driver.v1.Done
+	35,  // 181: lockstep.driver.v1.Driver.CloseSite:output_type -> lockstep.driver.v1.Done
+	52,  // 182: lockstep.driver.v1.Driver.ResyncSite:output_type -> lockstep.driver.v1.ResyncResponse
+	59,  // 183: lockstep.driver.v1.Inventory.Find:output_type -> lockstep.driver.v1.FindResponse
+	35,  // 184: lockstep.driver.v1.Inventory.Discard:output_type -> lockstep.driver.v1.Done
+	35,  // 185: lockstep.driver.v1.Upkeep.Tend:output_type -> lockstep.driver.v1.Done
+	5,   // 186: lockstep.driver.v1.Groups.ChangeGroup:output_type -> lockstep.driver.v1.GroupResponse
+	38,  // 187: lockstep.driver.v1.Images.WriteImage:output_type -> lockstep.driver.v1.VolumeResponse
+	35,  // 188: lockstep.driver.v1.Images.ReadImage:output_type -> lockstep.driver.v1.Done
+	38,  // 189: lockstep.driver.v1.Images.CloneImage:output_type -> lockstep.driver.v1.VolumeResponse
+	38,  // 190: lockstep.driver.v1.Snapshots.RevertVolume:output_type -> lockstep.driver.v1.VolumeResponse
+	9,   // 191: lockstep.driver.v1.Snapshots.ManageSnapshot:output_type -> lockstep.driver.v1.ManageSnapshotResponse
+	35,  // 192: lockstep.driver.v1.Snapshots.UnmanageSnapshot:output_type -> lockstep.driver.v1.Done
+	11,  // 193: lockstep.driver.v1.Snapshots.ManageableSnapshots:output_type -> lockstep.driver.v1.ManageableSnapshotsResponse
+	14,  // 194: lockstep.driver.v1.Snapshots.CreateGroupSnapshot:output_type -> lockstep.driver.v1.GroupSnapshotResponse
+	35,  // 195: lockstep.driver.v1.Snapshots.DeleteGroupSnapshot:output_type -> lockstep.driver.v1.Done
+	35,  // 196: lockstep.driver.v1.Connections.DisconnectVolume:output_type -> lockstep.driver.v1.Done
+	156, // [156:197] is the sub-list for method output_type
+	115, // [115:156] is the sub-list for method input_type
+	115, // [115:115] is the sub-list for extension type_name
+	115, // [115:115] is the sub-list for extension extendee
+	0,   // [0:115] is the sub-list for field type_name
 }
 
 func init() { file_driver_proto_init() }
@@ -5434,18 +6294,18 @@ func file_driver_proto_init() {
 		return
 	}
 	file_driver_proto_msgTypes[3].OneofWrappers = []any{}
-	file_driver_proto_msgTypes[12].OneofWrappers = []any{}
-	file_driver_proto_msgTypes[14].OneofWrappers = []any{}
-	file_driver_proto_msgTypes[50].OneofWrappers = []any{}
+	file_driver_proto_msgTypes[21].OneofWrappers = []any{}
+	file_driver_proto_msgTypes[23].OneofWrappers = []any{}
+	file_driver_proto_msgTypes[59].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_driver_proto_rawDesc), len(file_driver_proto_rawDesc)),
 			NumEnums:      2,
-			NumMessages:   66,
+			NumMessages:   79,
 			NumExtensions: 0,
-			NumServices:   4,
+			NumServices:   7,
 		},
 		GoTypes:           file_driver_proto_goTypes,
 		DependencyIndexes: file_driver_proto_depIdxs,

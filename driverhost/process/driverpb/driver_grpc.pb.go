@@ -1711,3 +1711,623 @@ var Groups_ServiceDesc = grpc.ServiceDesc{
 	Streams:  []grpc.StreamDesc{},
 	Metadata: "driver.proto",
 }
+
+const (
+	Images_WriteImage_FullMethodName = "/lockstep.driver.v1.Images/WriteImage"
+	Images_ReadImage_FullMethodName  = "/lockstep.driver.v1.Images/ReadImage"
+	Images_CloneImage_FullMethodName = "/lockstep.driver.v1.Images/CloneImage"
+)
+
+// ImagesClient is the client API for Images service.
+//
+// For semantics around ctx use and closing/ending streaming RPCs, please refer to https://pkg.go.dev/google.golang.org/grpc/?tab=doc#ClientConn.NewStream.
+//
+// Images is served beside Driver, too. The driver gets or fills a local file with the raw bytes
+// of a disk. It must never guess another format from them, because a user has chosen them. A
+// copy may take hours, but must end soon after Cancel: a failover waits for it.
+type ImagesClient interface {
+	// WriteImage gives a volume the bytes of the file, and zeros after them. Unless replace is set,
+	// it creates the volume. If that exists, it may be what an interrupted call has left, so the
+	// driver must not take it for complete.
+	WriteImage(ctx context.Context, in *ImageRequest, opts ...grpc.CallOption) (*VolumeResponse, error)
+	// ReadImage copies a volume into the empty file. It may skip zeros, also those at the end.
+	ReadImage(ctx context.Context, in *ImageRequest, opts ...grpc.CallOption) (*Done, error)
+	// CloneImage is like WriteImage, but copies a raw image inside the storage. If it can use none
+	// of the locations, it changes nothing and fails with UNSUPPORTED. The agent then downloads
+	// the image.
+	CloneImage(ctx context.Context, in *ImageRequest, opts ...grpc.CallOption) (*VolumeResponse, error)
+}
+
+type imagesClient struct {
+	cc grpc.ClientConnInterface
+}
+
+func NewImagesClient(cc grpc.ClientConnInterface) ImagesClient {
+	return &imagesClient{cc}
+}
+
+func (c *imagesClient) WriteImage(ctx context.Context, in *ImageRequest, opts ...grpc.CallOption) (*VolumeResponse, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(VolumeResponse)
+	err := c.cc.Invoke(ctx, Images_WriteImage_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
+func (c *imagesClient) ReadImage(ctx context.Context, in *ImageRequest, opts ...grpc.CallOption) (*Done, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(Done)
+	err := c.cc.Invoke(ctx, Images_ReadImage_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
+func (c *imagesClient) CloneImage(ctx context.Context, in *ImageRequest, opts ...grpc.CallOption) (*VolumeResponse, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(VolumeResponse)
+	err := c.cc.Invoke(ctx, Images_CloneImage_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
+// ImagesServer is the server API for Images service.
+// All implementations must embed UnimplementedImagesServer
+// for forward compatibility.
+//
+// Images is served beside Driver, too. The driver gets or fills a local file with the raw bytes
+// of a disk. It must never guess another format from them, because a user has chosen them. A
+// copy may take hours, but must end soon after Cancel: a failover waits for it.
+type ImagesServer interface {
+	// WriteImage gives a volume the bytes of the file, and zeros after them. Unless replace is set,
+	// it creates the volume. If that exists, it may be what an interrupted call has left, so the
+	// driver must not take it for complete.
+	WriteImage(context.Context, *ImageRequest) (*VolumeResponse, error)
+	// ReadImage copies a volume into the empty file. It may skip zeros, also those at the end.
+	ReadImage(context.Context, *ImageRequest) (*Done, error)
+	// CloneImage is like WriteImage, but copies a raw image inside the storage. If it can use none
+	// of the locations, it changes nothing and fails with UNSUPPORTED. The agent then downloads
+	// the image.
+	CloneImage(context.Context, *ImageRequest) (*VolumeResponse, error)
+	mustEmbedUnimplementedImagesServer()
+}
+
+// UnimplementedImagesServer must be embedded to have
+// forward compatible implementations.
+//
+// NOTE: this should be embedded by value instead of pointer to avoid a nil
+// pointer dereference when methods are called.
+type UnimplementedImagesServer struct{}
+
+func (UnimplementedImagesServer) WriteImage(context.Context, *ImageRequest) (*VolumeResponse, error) {
+	return nil, status.Error(codes.Unimplemented, "method WriteImage not implemented")
+}
+func (UnimplementedImagesServer) ReadImage(context.Context, *ImageRequest) (*Done, error) {
+	return nil, status.Error(codes.Unimplemented, "method ReadImage not implemented")
+}
+func (UnimplementedImagesServer) CloneImage(context.Context, *ImageRequest) (*VolumeResponse, error) {
+	return nil, status.Error(codes.Unimplemented, "method CloneImage not implemented")
+}
+func (UnimplementedImagesServer) mustEmbedUnimplementedImagesServer() {}
+func (UnimplementedImagesServer) testEmbeddedByValue()                {}
+
+// UnsafeImagesServer may be embedded to opt out of forward compatibility for this service.
+// Use of this interface is not recommended, as added methods to ImagesServer will
+// result in compilation errors.
+type UnsafeImagesServer interface {
+	mustEmbedUnimplementedImagesServer()
+}
+
+func RegisterImagesServer(s grpc.ServiceRegistrar, srv ImagesServer) {
+	// If the following call panics, it indicates UnimplementedImagesServer was
+	// embedded by pointer and is nil.  This will cause panics if an
+	// unimplemented method is ever invoked, so we test this at initialization
+	// time to prevent it from happening at runtime later due to I/O.
+	if t, ok := srv.(interface{ testEmbeddedByValue() }); ok {
+		t.testEmbeddedByValue()
+	}
+	s.RegisterService(&Images_ServiceDesc, srv)
+}
+
+func _Images_WriteImage_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(ImageRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(ImagesServer).WriteImage(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: Images_WriteImage_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(ImagesServer).WriteImage(ctx, req.(*ImageRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
+func _Images_ReadImage_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(ImageRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(ImagesServer).ReadImage(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: Images_ReadImage_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(ImagesServer).ReadImage(ctx, req.(*ImageRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
+func _Images_CloneImage_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(ImageRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(ImagesServer).CloneImage(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: Images_CloneImage_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(ImagesServer).CloneImage(ctx, req.(*ImageRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
+// Images_ServiceDesc is the grpc.ServiceDesc for Images service.
+// It's only intended for direct use with grpc.RegisterService,
+// and not to be introspected or modified (even as a copy)
+var Images_ServiceDesc = grpc.ServiceDesc{
+	ServiceName: "lockstep.driver.v1.Images",
+	HandlerType: (*ImagesServer)(nil),
+	Methods: []grpc.MethodDesc{
+		{
+			MethodName: "WriteImage",
+			Handler:    _Images_WriteImage_Handler,
+		},
+		{
+			MethodName: "ReadImage",
+			Handler:    _Images_ReadImage_Handler,
+		},
+		{
+			MethodName: "CloneImage",
+			Handler:    _Images_CloneImage_Handler,
+		},
+	},
+	Streams:  []grpc.StreamDesc{},
+	Metadata: "driver.proto",
+}
+
+const (
+	Snapshots_RevertVolume_FullMethodName        = "/lockstep.driver.v1.Snapshots/RevertVolume"
+	Snapshots_ManageSnapshot_FullMethodName      = "/lockstep.driver.v1.Snapshots/ManageSnapshot"
+	Snapshots_UnmanageSnapshot_FullMethodName    = "/lockstep.driver.v1.Snapshots/UnmanageSnapshot"
+	Snapshots_ManageableSnapshots_FullMethodName = "/lockstep.driver.v1.Snapshots/ManageableSnapshots"
+	Snapshots_CreateGroupSnapshot_FullMethodName = "/lockstep.driver.v1.Snapshots/CreateGroupSnapshot"
+	Snapshots_DeleteGroupSnapshot_FullMethodName = "/lockstep.driver.v1.Snapshots/DeleteGroupSnapshot"
+)
+
+// SnapshotsClient is the client API for Snapshots service.
+//
+// For semantics around ctx use and closing/ending streaming RPCs, please refer to https://pkg.go.dev/google.golang.org/grpc/?tab=doc#ClientConn.NewStream.
+//
+// Snapshots is served beside Driver, too.
+type SnapshotsClient interface {
+	// RevertVolume gives a volume the content of its latest snapshot, which stays. Both have the
+	// same size, and no server uses the volume.
+	RevertVolume(ctx context.Context, in *SnapshotRequest, opts ...grpc.CallOption) (*VolumeResponse, error)
+	// These three are like their namesakes for volumes. ManageSnapshot adopts only a snapshot of
+	// the volume that the request names.
+	ManageSnapshot(ctx context.Context, in *ManageSnapshotRequest, opts ...grpc.CallOption) (*ManageSnapshotResponse, error)
+	UnmanageSnapshot(ctx context.Context, in *SnapshotRequest, opts ...grpc.CallOption) (*Done, error)
+	ManageableSnapshots(ctx context.Context, in *ManageableSnapshotsRequest, opts ...grpc.CallOption) (*ManageableSnapshotsResponse, error)
+	// CreateGroupSnapshot takes all snapshots at one point in time. Each can be the source of a
+	// volume. DeleteGroupSnapshot deletes those that exist. After UNSUPPORTED, the agent handles
+	// one snapshot after the other, unless they must be consistent.
+	CreateGroupSnapshot(ctx context.Context, in *GroupSnapshotRequest, opts ...grpc.CallOption) (*GroupSnapshotResponse, error)
+	DeleteGroupSnapshot(ctx context.Context, in *GroupSnapshotRequest, opts ...grpc.CallOption) (*Done, error)
+}
+
+type snapshotsClient struct {
+	cc grpc.ClientConnInterface
+}
+
+func NewSnapshotsClient(cc grpc.ClientConnInterface) SnapshotsClient {
+	return &snapshotsClient{cc}
+}
+
+func (c *snapshotsClient) RevertVolume(ctx context.Context, in *SnapshotRequest, opts ...grpc.CallOption) (*VolumeResponse, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(VolumeResponse)
+	err := c.cc.Invoke(ctx, Snapshots_RevertVolume_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
+func (c *snapshotsClient) ManageSnapshot(ctx context.Context, in *ManageSnapshotRequest, opts ...grpc.CallOption) (*ManageSnapshotResponse, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(ManageSnapshotResponse)
+	err := c.cc.Invoke(ctx, Snapshots_ManageSnapshot_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
+func (c *snapshotsClient) UnmanageSnapshot(ctx context.Context, in *SnapshotRequest, opts ...grpc.CallOption) (*Done, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(Done)
+	err := c.cc.Invoke(ctx, Snapshots_UnmanageSnapshot_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
+func (c *snapshotsClient) ManageableSnapshots(ctx context.Context, in *ManageableSnapshotsRequest, opts ...grpc.CallOption) (*ManageableSnapshotsResponse, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(ManageableSnapshotsResponse)
+	err := c.cc.Invoke(ctx, Snapshots_ManageableSnapshots_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
+func (c *snapshotsClient) CreateGroupSnapshot(ctx context.Context, in *GroupSnapshotRequest, opts ...grpc.CallOption) (*GroupSnapshotResponse, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(GroupSnapshotResponse)
+	err := c.cc.Invoke(ctx, Snapshots_CreateGroupSnapshot_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
+func (c *snapshotsClient) DeleteGroupSnapshot(ctx context.Context, in *GroupSnapshotRequest, opts ...grpc.CallOption) (*Done, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(Done)
+	err := c.cc.Invoke(ctx, Snapshots_DeleteGroupSnapshot_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
+// SnapshotsServer is the server API for Snapshots service.
+// All implementations must embed UnimplementedSnapshotsServer
+// for forward compatibility.
+//
+// Snapshots is served beside Driver, too.
+type SnapshotsServer interface {
+	// RevertVolume gives a volume the content of its latest snapshot, which stays. Both have the
+	// same size, and no server uses the volume.
+	RevertVolume(context.Context, *SnapshotRequest) (*VolumeResponse, error)
+	// These three are like their namesakes for volumes. ManageSnapshot adopts only a snapshot of
+	// the volume that the request names.
+	ManageSnapshot(context.Context, *ManageSnapshotRequest) (*ManageSnapshotResponse, error)
+	UnmanageSnapshot(context.Context, *SnapshotRequest) (*Done, error)
+	ManageableSnapshots(context.Context, *ManageableSnapshotsRequest) (*ManageableSnapshotsResponse, error)
+	// CreateGroupSnapshot takes all snapshots at one point in time. Each can be the source of a
+	// volume. DeleteGroupSnapshot deletes those that exist. After UNSUPPORTED, the agent handles
+	// one snapshot after the other, unless they must be consistent.
+	CreateGroupSnapshot(context.Context, *GroupSnapshotRequest) (*GroupSnapshotResponse, error)
+	DeleteGroupSnapshot(context.Context, *GroupSnapshotRequest) (*Done, error)
+	mustEmbedUnimplementedSnapshotsServer()
+}
+
+// UnimplementedSnapshotsServer must be embedded to have
+// forward compatible implementations.
+//
+// NOTE: this should be embedded by value instead of pointer to avoid a nil
+// pointer dereference when methods are called.
+type UnimplementedSnapshotsServer struct{}
+
+func (UnimplementedSnapshotsServer) RevertVolume(context.Context, *SnapshotRequest) (*VolumeResponse, error) {
+	return nil, status.Error(codes.Unimplemented, "method RevertVolume not implemented")
+}
+func (UnimplementedSnapshotsServer) ManageSnapshot(context.Context, *ManageSnapshotRequest) (*ManageSnapshotResponse, error) {
+	return nil, status.Error(codes.Unimplemented, "method ManageSnapshot not implemented")
+}
+func (UnimplementedSnapshotsServer) UnmanageSnapshot(context.Context, *SnapshotRequest) (*Done, error) {
+	return nil, status.Error(codes.Unimplemented, "method UnmanageSnapshot not implemented")
+}
+func (UnimplementedSnapshotsServer) ManageableSnapshots(context.Context, *ManageableSnapshotsRequest) (*ManageableSnapshotsResponse, error) {
+	return nil, status.Error(codes.Unimplemented, "method ManageableSnapshots not implemented")
+}
+func (UnimplementedSnapshotsServer) CreateGroupSnapshot(context.Context, *GroupSnapshotRequest) (*GroupSnapshotResponse, error) {
+	return nil, status.Error(codes.Unimplemented, "method CreateGroupSnapshot not implemented")
+}
+func (UnimplementedSnapshotsServer) DeleteGroupSnapshot(context.Context, *GroupSnapshotRequest) (*Done, error) {
+	return nil, status.Error(codes.Unimplemented, "method DeleteGroupSnapshot not implemented")
+}
+func (UnimplementedSnapshotsServer) mustEmbedUnimplementedSnapshotsServer() {}
+func (UnimplementedSnapshotsServer) testEmbeddedByValue()                   {}
+
+// UnsafeSnapshotsServer may be embedded to opt out of forward compatibility for this service.
+// Use of this interface is not recommended, as added methods to SnapshotsServer will
+// result in compilation errors.
+type UnsafeSnapshotsServer interface {
+	mustEmbedUnimplementedSnapshotsServer()
+}
+
+func RegisterSnapshotsServer(s grpc.ServiceRegistrar, srv SnapshotsServer) {
+	// If the following call panics, it indicates UnimplementedSnapshotsServer was
+	// embedded by pointer and is nil.  This will cause panics if an
+	// unimplemented method is ever invoked, so we test this at initialization
+	// time to prevent it from happening at runtime later due to I/O.
+	if t, ok := srv.(interface{ testEmbeddedByValue() }); ok {
+		t.testEmbeddedByValue()
+	}
+	s.RegisterService(&Snapshots_ServiceDesc, srv)
+}
+
+func _Snapshots_RevertVolume_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(SnapshotRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(SnapshotsServer).RevertVolume(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: Snapshots_RevertVolume_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(SnapshotsServer).RevertVolume(ctx, req.(*SnapshotRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
+func _Snapshots_ManageSnapshot_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(ManageSnapshotRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(SnapshotsServer).ManageSnapshot(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: Snapshots_ManageSnapshot_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(SnapshotsServer).ManageSnapshot(ctx, req.(*ManageSnapshotRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
+func _Snapshots_UnmanageSnapshot_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(SnapshotRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(SnapshotsServer).UnmanageSnapshot(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: Snapshots_UnmanageSnapshot_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(SnapshotsServer).UnmanageSnapshot(ctx, req.(*SnapshotRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
+func _Snapshots_ManageableSnapshots_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(ManageableSnapshotsRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(SnapshotsServer).ManageableSnapshots(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: Snapshots_ManageableSnapshots_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(SnapshotsServer).ManageableSnapshots(ctx, req.(*ManageableSnapshotsRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
+func _Snapshots_CreateGroupSnapshot_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(GroupSnapshotRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(SnapshotsServer).CreateGroupSnapshot(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: Snapshots_CreateGroupSnapshot_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(SnapshotsServer).CreateGroupSnapshot(ctx, req.(*GroupSnapshotRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
+func _Snapshots_DeleteGroupSnapshot_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(GroupSnapshotRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(SnapshotsServer).DeleteGroupSnapshot(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: Snapshots_DeleteGroupSnapshot_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(SnapshotsServer).DeleteGroupSnapshot(ctx, req.(*GroupSnapshotRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
+// Snapshots_ServiceDesc is the grpc.ServiceDesc for Snapshots service.
+// It's only intended for direct use with grpc.RegisterService,
+// and not to be introspected or modified (even as a copy)
+var Snapshots_ServiceDesc = grpc.ServiceDesc{
+	ServiceName: "lockstep.driver.v1.Snapshots",
+	HandlerType: (*SnapshotsServer)(nil),
+	Methods: []grpc.MethodDesc{
+		{
+			MethodName: "RevertVolume",
+			Handler:    _Snapshots_RevertVolume_Handler,
+		},
+		{
+			MethodName: "ManageSnapshot",
+			Handler:    _Snapshots_ManageSnapshot_Handler,
+		},
+		{
+			MethodName: "UnmanageSnapshot",
+			Handler:    _Snapshots_UnmanageSnapshot_Handler,
+		},
+		{
+			MethodName: "ManageableSnapshots",
+			Handler:    _Snapshots_ManageableSnapshots_Handler,
+		},
+		{
+			MethodName: "CreateGroupSnapshot",
+			Handler:    _Snapshots_CreateGroupSnapshot_Handler,
+		},
+		{
+			MethodName: "DeleteGroupSnapshot",
+			Handler:    _Snapshots_DeleteGroupSnapshot_Handler,
+		},
+	},
+	Streams:  []grpc.StreamDesc{},
+	Metadata: "driver.proto",
+}
+
+const (
+	Connections_DisconnectVolume_FullMethodName = "/lockstep.driver.v1.Connections/DisconnectVolume"
+)
+
+// ConnectionsClient is the client API for Connections service.
+//
+// For semantics around ctx use and closing/ending streaming RPCs, please refer to https://pkg.go.dev/google.golang.org/grpc/?tab=doc#ClientConn.NewStream.
+//
+// Connections is served beside Driver, too.
+type ConnectionsClient interface {
+	// DisconnectVolume takes the access to a volume away from every consumer, even from those that
+	// the agent does not know. An administrator asks for that if a connector is lost.
+	DisconnectVolume(ctx context.Context, in *VolumeRequest, opts ...grpc.CallOption) (*Done, error)
+}
+
+type connectionsClient struct {
+	cc grpc.ClientConnInterface
+}
+
+func NewConnectionsClient(cc grpc.ClientConnInterface) ConnectionsClient {
+	return &connectionsClient{cc}
+}
+
+func (c *connectionsClient) DisconnectVolume(ctx context.Context, in *VolumeRequest, opts ...grpc.CallOption) (*Done, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(Done)
+	err := c.cc.Invoke(ctx, Connections_DisconnectVolume_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
+// ConnectionsServer is the server API for Connections service.
+// All implementations must embed UnimplementedConnectionsServer
+// for forward compatibility.
+//
+// Connections is served beside Driver, too.
+type ConnectionsServer interface {
+	// DisconnectVolume takes the access to a volume away from every consumer, even from those that
+	// the agent does not know. An administrator asks for that if a connector is lost.
+	DisconnectVolume(context.Context, *VolumeRequest) (*Done, error)
+	mustEmbedUnimplementedConnectionsServer()
+}
+
+// UnimplementedConnectionsServer must be embedded to have
+// forward compatible implementations.
+//
+// NOTE: this should be embedded by value instead of pointer to avoid a nil
+// pointer dereference when methods are called.
+type UnimplementedConnectionsServer struct{}
+
+func (UnimplementedConnectionsServer) DisconnectVolume(context.Context, *VolumeRequest) (*Done, error) {
+	return nil, status.Error(codes.Unimplemented, "method DisconnectVolume not implemented")
+}
+func (UnimplementedConnectionsServer) mustEmbedUnimplementedConnectionsServer() {}
+func (UnimplementedConnectionsServer) testEmbeddedByValue()                     {}
+
+// UnsafeConnectionsServer may be embedded to opt out of forward compatibility for this service.
+// Use of this interface is not recommended, as added methods to ConnectionsServer will
+// result in compilation errors.
+type UnsafeConnectionsServer interface {
+	mustEmbedUnimplementedConnectionsServer()
+}
+
+func RegisterConnectionsServer(s grpc.ServiceRegistrar, srv ConnectionsServer) {
+	// If the following call panics, it indicates UnimplementedConnectionsServer was
+	// embedded by pointer and is nil.  This will cause panics if an
+	// unimplemented method is ever invoked, so we test this at initialization
+	// time to prevent it from happening at runtime later due to I/O.
+	if t, ok := srv.(interface{ testEmbeddedByValue() }); ok {
+		t.testEmbeddedByValue()
+	}
+	s.RegisterService(&Connections_ServiceDesc, srv)
+}
+
+func _Connections_DisconnectVolume_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(VolumeRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(ConnectionsServer).DisconnectVolume(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: Connections_DisconnectVolume_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(ConnectionsServer).DisconnectVolume(ctx, req.(*VolumeRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
+// Connections_ServiceDesc is the grpc.ServiceDesc for Connections service.
+// It's only intended for direct use with grpc.RegisterService,
+// and not to be introspected or modified (even as a copy)
+var Connections_ServiceDesc = grpc.ServiceDesc{
+	ServiceName: "lockstep.driver.v1.Connections",
+	HandlerType: (*ConnectionsServer)(nil),
+	Methods: []grpc.MethodDesc{
+		{
+			MethodName: "DisconnectVolume",
+			Handler:    _Connections_DisconnectVolume_Handler,
+		},
+	},
+	Streams:  []grpc.StreamDesc{},
+	Metadata: "driver.proto",
+}

@@ -95,6 +95,8 @@ class Service(grpc.GenericRpcHandler):
                 method = self._measure
             elif call == "ManageableVolumes":
                 method = functools.partial(paged, method)
+            elif call == "ManageableSnapshots":
+                method = functools.partial(paged, method, field="snapshots", entry=pb.ManageableSnapshot)
             return self._call(name, method, request, response, context)
         return handle
 
@@ -192,11 +194,11 @@ class Service(grpc.GenericRpcHandler):
         return pb.SitesResponse(sites=[answers.get(site, pb.Site(backend_id=site, error="it does not answer")) for site in sites])
 
 
-def paged(method, request):
+def paged(method, request, field="volumes", entry=pb.ManageableVolume):
     """Return the page that the agent has asked for. A driver may return the whole list."""
-    found = [pb.ManageableVolume(**volume) for volume in method(request)["volumes"]]
+    found = [entry(**volume) for volume in method(request)[field]]
     found = sorted((volume for volume in found if volume.reference > request.after), key=lambda volume: volume.reference)
-    return {"volumes": found[:request.limit]}
+    return {field: found[:request.limit]}
 
 
 def unsupported(name, _):
