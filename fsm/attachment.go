@@ -188,10 +188,7 @@ func (c MoveAttaching) apply(s *State, m Meta) error {
 		return refuseField(ErrInvalid, AttachStepUnknown, "step", c.Step)
 	}
 	return s.editVolumeWith(c.VolumeID, m, func(v, seen *Volume) error {
-		status := seen.Status
-		if (c.Step == StepUnreserve || c.Step == StepRollDetaching) && !s.oldRules() {
-			status = v.Status // a failover may have put the volume out of reach since the first step //mutant:step-back-ignored-out-of-reach
-		}
+		status := c.judged(s, v, seen)
 		switch {
 		case status == from:
 			v.Status = to
@@ -204,6 +201,16 @@ func (c MoveAttaching) apply(s *State, m Meta) error {
 		}
 		return nil
 	})
+}
+
+// judged returns the status that decides about the step. A volume that a failover has put out of
+// reach gets no new server, but its servers can leave it.
+func (c MoveAttaching) judged(s *State, v, seen *Volume) VolumeStatus {
+	status := seen.Status
+	if (c.Step == StepUnreserve || c.Step == StepRollDetaching) && !s.oldRules() || c.Step == StepBeginDetaching && s.format >= 3 {
+		status = v.Status //mutant:step-back-ignored-out-of-reach
+	}
+	return status
 }
 
 // CreateAttachment records that a server uses a volume, or will use it. An attachment
@@ -224,14 +231,9 @@ func (c CreateAttachment) apply(s *State, m Meta) error {
 		return refuseField(ErrExists, AttachmentExists, "id", a.ID)
 	}
 	return s.editVolumeWith(a.VolumeID, m, func(v, seen *Volume) error {
-		to := StatusReserved
-		switch {
-		case a.Status == AttachAttached && seen.Status == StatusAttaching:
-		case seen.Status == StatusAvailable, seen.Status == StatusInUse && v.Multiattach:
-		case s.migrates(&a, seen) && !s.oldRules(): // the server migrates to another host
-			to = seen.Status
-		default:
-			return statusRefusal(seen.Status, StatusAvailable)
+		to, err := s.reservation(&a, v, seen)
+		if err != nil {
+			return err
 		}
 		if len(s.Attachments(v.ID)) >= maxAttachments { //mutant:attachments-without-bound
 			return refuseField(ErrOverQuota, TooManyAttachments, "volume_uuid", v.ID, maxAttachments)
@@ -255,12 +257,33 @@ func (c CreateAttachment) apply(s *State, m Meta) error {
 	})
 }
 
-// screen rejects the third attachment of a volume to one server. A live migration needs two
-// until it ends, and each can have a large connector.
+// reservation returns the status of a volume with a new attachment, or why it takes none.
+func (s *State) reservation(a *Attachment, v, seen *Volume) (VolumeStatus, error) {
+	switch {
+	case a.Status == AttachAttached && seen.Status == StatusAttaching, seen.Status == StatusAvailable, seen.Status == StatusInUse && v.Multiattach:
+		return StatusReserved, nil
+	case s.migrates(a, seen) && !s.oldRules(): // the server migrates to another host
+		return seen.Status, nil
+	case s.migrates(a, v) && a.Status != AttachAttached && s.format >= 3: // it is shelved while the volume is out of reach
+		return v.Status, nil
+	}
+	return "", statusRefusal(seen.Status, StatusAvailable)
+}
+
+// maxOfOneServer bounds the attachments of a volume that only one server may use, because each can
+// have a large connector. A live migration needs two, and Nova leaves one behind when a move fails.
+func (s *State) maxOfOneServer() int {
+	if s.format < 3 {
+		return 2
+	}
+	return 16
+}
+
+// screen rejects too many attachments of a volume to one server.
 func (c CreateAttachment) screen(s *State) error {
 	v, _ := s.Volume(c.Attachment.VolumeID)
 	_, repeated := s.attachments.Get(c.Attachment.ID)
-	if !repeated && !v.Multiattach && len(s.Attachments(v.ID)) > 1 { //mutant:third-attachment-of-a-migration
+	if !repeated && !v.Multiattach && len(s.Attachments(v.ID)) >= s.maxOfOneServer() { //mutant:third-attachment-of-a-migration
 		return statusRefusal(v.Status, StatusAvailable)
 	}
 	return nil
@@ -315,7 +338,7 @@ func (c UpdateAttachment) apply(s *State, m Meta) error {
 		if _, lost := s.derive(v); lost { //mutant:lost-volumes-connected
 			return refuseField(ErrConflict, VolumeLost, "volume_id", v.ID)
 		}
-		if !c.Complete && strings.Contains(string(v.Status), "error") {
+		if c.forbiddenBy(v) {
 			return refuseField(ErrConflict, VolumeInError, "status", v.Status, v.ID)
 		}
 		v.Status = StatusInUse
@@ -332,6 +355,12 @@ func (c UpdateAttachment) apply(s *State, m Meta) error {
 	})
 }
 
+// forbiddenBy reports whether an error of the volume forbids the update. Completion ends an error,
+// as in Cinder, but cannot make a volume whole.
+func (c UpdateAttachment) forbiddenBy(v *Volume) bool {
+	return v.Partial || !c.Complete && strings.Contains(string(v.Status), "error")
+}
+
 func (c UpdateAttachment) giveConnector(a *Attachment, m Meta) {
 	if a.Connector != c.Connector || a.Mode != c.Mode {
 		a.Export = Export{}
@@ -345,6 +374,8 @@ func (c UpdateAttachment) giveConnector(a *Attachment, m Meta) {
 type DeleteAttachments struct {
 	VolumeID string `cbor:"1,keyasint"`
 	ID       string `cbor:"2,keyasint,omitempty"`
+
+	Force bool `cbor:"3,keyasint,omitempty" json:",omitempty" since:"3"` // also end an error that an administrator has set
 }
 
 func (c DeleteAttachments) apply(s *State, m Meta) error {
@@ -357,15 +388,24 @@ func (c DeleteAttachments) apply(s *State, m Meta) error {
 			return refuseField(ErrConflict, AttachmentNotNamed, "attachment_id", "")
 		}
 		for _, a := range all {
-			if c.ID == "" || a.ID == c.ID {
-				s.dropAttachment(&a)
-			}
+			c.end(s, &a, v)
 		}
 		if !v.busy() { //mutant:detaching-for-ever
 			s.followAttachments(v)
 		}
 		return nil
 	})
+}
+
+// end drops an attachment if the command means it.
+func (c DeleteAttachments) end(s *State, a *Attachment, v *Volume) {
+	if c.ID != "" && a.ID != c.ID {
+		return
+	}
+	s.dropAttachment(a)
+	if c.Force && v.Status == StatusError && v.Nominal && !v.Partial && !v.Uncreated {
+		v.Status, v.Nominal = StatusInUse, false
+	}
 }
 
 // followAttachments sets the status of a volume after one of its attachments has ended.

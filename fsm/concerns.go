@@ -8,7 +8,7 @@ func (s *State) Concerns(cmd Command) (cluster string, only bool) {
 	switch c := cmd.(type) {
 	case ReportSites: // a storage belongs to one cluster, so others may turn out to be foreign //mutant:sites-concern-one-cluster
 		return "", false
-	case SetQuota, AdvanceWebhook:
+	case SetQuota, AdvanceWebhook, StrikeServerEvents:
 		return "", true
 	case ofService:
 		return s.clusterOfService(c.service())

@@ -19,6 +19,9 @@ type Failure struct {
 	SnapshotID string        `cbor:"4,keyasint,omitempty"`
 	Why        *Refusal      `cbor:"5,keyasint"` // may contain what a driver said, which is not for every user
 	At         Time          `cbor:"6,keyasint,omitempty"`
+
+	Dismissed bool `cbor:"7,keyasint,omitempty" json:",omitempty" since:"3"` // a user has deleted its message
+	Image     bool `cbor:"8,keyasint,omitempty" json:",omitempty" since:"3"` // the operation copied an image
 }
 
 // failureBits is the number of bits in the number of a failure below its log index. They
@@ -42,7 +45,7 @@ func (t *failureTable) sections(s *State) []section {
 // noteEnd notes why an operation failed, or that it succeeded if why is nil. The caller
 // makes sure that the volume or snapshot exists.
 func (s *State) noteEnd(op *Operation, why *Refusal, m Meta) {
-	snapshot := op.SnapshotID
+	snapshot := op.snapshot()
 	last, failed := s.failureOf(op.VolumeID, snapshot)
 	if why == nil {
 		if failed && last.Kind == op.Kind { //mutant:reason-that-is-over
@@ -55,7 +58,7 @@ func (s *State) noteEnd(op *Operation, why *Refusal, m Meta) {
 	}
 	s.forgetFailure(op.VolumeID, snapshot)
 	newest, _, _ := s.failures.Max()
-	s.putFailure(&Failure{Number: max(m.Index<<failureBits, newest+1), Kind: op.Kind, VolumeID: op.VolumeID, SnapshotID: snapshot, Why: why, At: m.At})
+	s.putFailure(&Failure{Number: max(m.Index<<failureBits, newest+1), Kind: op.Kind, VolumeID: op.VolumeID, SnapshotID: snapshot, Why: why, At: m.At, Image: op.Image.ID != ""})
 }
 
 func (s *State) putFailure(f *Failure) {
@@ -106,7 +109,11 @@ func (s *State) VolumeProblem(id string) *Refusal {
 	case seen.busy():
 		return nil
 	}
-	if _, failed := s.failureOf(id, ""); !failed && v.Uncreated && !v.Nominal && s.surveyedSince(&v) {
+	_, failed := s.failureOf(id, "")
+	if !failed && v.Partial && !v.Uncreated {
+		return refuse(ErrConflict, CopyUnfinished)
+	}
+	if !failed && v.Uncreated && !v.Nominal && s.surveyedSince(&v) {
 		return refuse(ErrConflict, DataNotRestored)
 	}
 	return s.problem(id, "", seen.Status, v.Nominal, v.Index)
@@ -206,12 +213,19 @@ func (f *Failure) Refusal() *Refusal {
 		reason = DeletionFailed
 	case OpExtendVolume:
 		reason = ExtensionFailed
-	case OpManageVolume:
+	case OpManageVolume, OpManageSnapshot:
 		reason = AdoptionFailed
-	case OpUnmanageVolume:
+	case OpUnmanageVolume, OpUnmanageSnapshot:
 		reason = ReleaseFailed
 	case OpRetypeVolume:
 		reason = RetypeFailed
+	case OpReimageVolume:
+		reason = ReimageFailed
+	case OpUploadVolume:
+		reason = UploadFailed
+	case OpRevertVolume:
+		reason = RevertFailed
+	case OpCreateGroupSnapshot, OpDeleteGroupSnapshot: // each of their snapshots has the failure
 	case OpCreateGroup, OpUpdateGroup, OpReplicateGroup, OpDeleteGroup: // only their status shows a failure
 	}
 	return refuse(ErrConflict, reason).because(f.Why)

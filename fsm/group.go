@@ -1,6 +1,7 @@
 package fsm
 
 import (
+	"cmp"
 	"iter"
 	"slices"
 
@@ -17,8 +18,8 @@ const (
 	GroupErrorDeleting GroupStatus = "error_deleting"
 	GroupInUse         GroupStatus = "in-use"
 	GroupDeleting      GroupStatus = "deleting" // until the last of its volumes is gone
-	GroupCreating      GroupStatus = "creating" // only a stored group, like the next
-	GroupUpdating      GroupStatus = "updating"
+	GroupCreating      GroupStatus = "creating" // a stored group, or one with a source
+	GroupUpdating      GroupStatus = "updating" // only a stored group
 )
 
 // Group is a set of volumes of one cluster. A group of a replicated type can fail over
@@ -50,6 +51,10 @@ type Group struct {
 
 	Stored       bool   `cbor:"16,keyasint,omitempty" json:",omitempty" since:"3"`              // the storage has a record of it
 	ProviderData string `cbor:"17,keyasint,omitempty" json:",omitempty" since:"3" chars:"4096"` // whatever its driver keeps
+
+	GroupSnapshotID string `cbor:"18,keyasint,omitempty" json:",omitempty" since:"3"` // from which it was created
+	SourceGroupID   string `cbor:"19,keyasint,omitempty" json:",omitempty" since:"3"` // from which it was cloned
+	Nominal         bool   `cbor:"20,keyasint,omitempty" json:",omitempty" since:"3"` // an administrator set its status: no operation is behind it
 }
 
 // maxGroupVolumes is how many volumes a group may have. One command deletes all of them,
@@ -160,6 +165,18 @@ const maxGroupTypes = 100
 
 func (c CreateGroup) apply(s *State, m Meta) error {
 	g := c.Group
+	g.GroupSnapshotID, g.SourceGroupID = "", ""
+	if err := s.admitGroup(&g, m); err != nil {
+		return err
+	}
+	s.storeGroup(&g)
+	s.addGroup(&g)
+	return nil
+}
+
+// admitGroup rejects a new group that its cluster cannot take now, and fills in the initial fields
+// of an accepted one.
+func (s *State) admitGroup(g *Group, m Meta) error {
 	if err := checkName("id", g.ID); err != nil {
 		return err
 	}
@@ -189,9 +206,7 @@ func (c CreateGroup) apply(s *State, m Meta) error {
 	g.ProjectID, g.UserID, g.Cluster = intern(g.ProjectID), intern(g.UserID), intern(g.Cluster)
 	g.Status, g.Replicated, g.ReplicationStatus, g.Switch = GroupAvailable, t.Replicated(), "", GroupSwitch{}
 	g.CreatedAt, g.UpdatedAt, g.Index = m.At, 0, m.Index
-	g.ProviderData = ""
-	g.Stored = s.allReport(g.Cluster, func(r *Report) bool { return r.KeepsGroups }) && s.oweGroup(&g, GroupCreating, &Operation{Kind: OpCreateGroup})
-	s.addGroup(&g)
+	g.ProviderData, g.Stored, g.Nominal = "", false, false
 	return nil
 }
 
@@ -331,16 +346,17 @@ func (c ResetGroup) apply(s *State, m Meta) error {
 	if err != nil {
 		return err
 	}
-	if !slices.Contains([]GroupStatus{GroupAvailable, GroupError, GroupErrorDeleting, GroupInUse}, c.Status) {
+	nominal := c.Status.changing() && s.format >= 3
+	if !nominal && !slices.Contains([]GroupStatus{GroupAvailable, GroupError, GroupErrorDeleting, GroupInUse}, c.Status) {
 		return refuseField(ErrInvalid, GroupStatusInvalid, "status", c.Status)
 	}
 	if g.Status == GroupDeleting {
 		return groupRefusal(g, GroupBeingDeleted)
 	}
-	if g.Status.changing() {
+	if g.busy() {
 		return groupRefusal(g, GroupNotAvailable)
 	}
-	g.Status = c.Status
+	g.Status, g.Nominal = c.Status, nominal
 	s.putGroup(g, m)
 	return nil
 }
@@ -359,7 +375,7 @@ func (c DeleteGroup) apply(s *State, m Meta) error {
 		return err
 	}
 	volumes := s.GroupVolumes(g.ID)
-	if err := c.check(s, g, volumes); err != nil {
+	if err := cmp.Or(s.refuseSource(g), c.check(s, g, volumes)); err != nil {
 		return err
 	}
 	if len(volumes) == 0 {
@@ -391,7 +407,7 @@ func (c DeleteGroup) check(s *State, g *Group, volumes []string) error {
 	switch {
 	case g.Status == GroupDeleting:
 		return groupRefusal(g, GroupBeingDeleted)
-	case g.Status.changing(), !c.Volumes && g.Status != GroupAvailable && g.Status != GroupError:
+	case g.busy(), !c.Volumes && g.Status != GroupAvailable && g.Status != GroupError:
 		return groupRefusal(g, GroupNotDeletable, g.Status)
 	case !c.Volumes && len(volumes) > 0:
 		return groupRefusal(g, GroupHasVolumes)

@@ -78,8 +78,10 @@ func (c ForgetVolume) apply(s *State, _ Meta) error {
 // endLost turns the end of an operation into a failure if a switch has put the volume out
 // of reach meanwhile. The driver worked at the active site, where the volume is not.
 func (c EndOperation) endLost(s *State, op *Operation) EndOperation {
-	if _, lost := s.LostAt(op.VolumeID); lost {
-		c.Error, c.Update = cmp.Or(c.Error, "out of reach"), VolumeUpdate{} // the text is part of the log's format
+	for _, id := range s.worksOn(op) {
+		if _, lost := s.LostAt(id); lost {
+			c.Error, c.Update = cmp.Or(c.Error, "out of reach"), VolumeUpdate{} // the text is part of the log's format
+		}
 	}
 	return c
 }

@@ -9,6 +9,13 @@ import (
 // maxReference bounds the reference that tells a driver which data to adopt.
 const maxReference = 1024
 
+func checkReference(reference string) error {
+	if reference == "" || len(reference) > maxReference || !utf8.ValidString(reference) {
+		return refuseField(ErrInvalid, ReferenceInvalid, "ref", reference, maxReference)
+	}
+	return nil
+}
+
 // ManageVolume requests the adoption of data on the storage as a new volume. Reference
 // names the data. Host owes the driver call, which returns the size.
 type ManageVolume struct {
@@ -20,8 +27,8 @@ func (c ManageVolume) apply(s *State, m Meta) error {
 	if err := checkName("id", v.ID); err != nil {
 		return err
 	}
-	if v.Reference == "" || len(v.Reference) > maxReference || !utf8.ValidString(v.Reference) {
-		return refuseField(ErrInvalid, ReferenceInvalid, "ref", v.Reference, maxReference)
+	if err := checkReference(v.Reference); err != nil {
+		return err
 	}
 	if err := s.newRule(s.refuseManaged(v.Reference)); err != nil {
 		return err

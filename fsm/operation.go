@@ -1,6 +1,10 @@
 package fsm
 
-import "github.com/tidwall/btree"
+import (
+	"iter"
+
+	"github.com/tidwall/btree"
+)
 
 // OperationKind is the kind of driver call that an operation needs.
 type OperationKind uint8
@@ -19,6 +23,13 @@ const (
 	OpUpdateGroup
 	OpReplicateGroup
 	OpDeleteGroup
+	OpReimageVolume
+	OpUploadVolume
+	OpRevertVolume
+	OpManageSnapshot
+	OpUnmanageSnapshot
+	OpCreateGroupSnapshot
+	OpDeleteGroupSnapshot
 )
 
 // Operation is one driver call on a volume, snapshot or group that a member owes. It stays in
@@ -43,6 +54,10 @@ type Operation struct {
 	GroupID string   `cbor:"14,keyasint,omitempty" json:",omitempty" since:"3"` // in place of VolumeID
 	Added   []string `cbor:"15,keyasint,omitempty" json:",omitempty" since:"3"` // volumes that join the group
 	Removed []string `cbor:"16,keyasint,omitempty" json:",omitempty" since:"3"`
+
+	Image           Image      `cbor:"17,keyasint,omitzero" json:",omitzero" since:"3"`   // that fills the volume, or is filled from it
+	ImageMetadata   []Property `cbor:"18,keyasint,omitempty" json:",omitempty" since:"3"` // that a reimage will give the volume
+	GroupSnapshotID string     `cbor:"19,keyasint,omitempty" json:",omitempty" since:"3"` // with Snapshots, in place of VolumeID
 }
 
 type operationTable struct {
@@ -57,6 +72,27 @@ func (t *operationTable) copyFrom(s *State) {
 
 func (t *operationTable) sections(s *State) []section {
 	return []section{sectionOf(10, &t.operations, s.putOperation)}
+}
+
+// worksOn returns the volumes on which an operation works, or on whose snapshots.
+func (s *State) worksOn(op *Operation) (volumes []string) {
+	if op.GroupSnapshotID == "" {
+		return []string{op.VolumeID}
+	}
+	for _, id := range op.Snapshots {
+		if sn, ok := s.snapshots.Get(id); ok {
+			volumes = append(volumes, sn.VolumeID)
+		}
+	}
+	return volumes
+}
+
+// snapshot returns the snapshot that an operation changes, if any. A revert only reads its own.
+func (op *Operation) snapshot() string {
+	if op.Kind == OpRevertVolume {
+		return ""
+	}
+	return op.SnapshotID
 }
 
 // owe records a new operation.
@@ -111,13 +147,22 @@ func (s *State) dropOperation(op *Operation) {
 // Owed returns the oldest operations that a member owes, up to limit.
 func (s *State) Owed(host string, limit int) []Operation {
 	var ops []Operation
-	eachChild(&s.owed, host, func(_ string, id uint64) bool {
-		if op, ok := s.operations.Get(id); ok {
-			ops = append(ops, *op)
+	for op := range s.OwedBy(host) {
+		if ops = append(ops, op); len(ops) >= limit {
+			break
 		}
-		return len(ops) < limit
-	})
+	}
 	return ops
+}
+
+// OwedBy yields the operations that a member owes, in the order of [State.Owed].
+func (s *State) OwedBy(host string) iter.Seq[Operation] {
+	return func(yield func(Operation) bool) {
+		eachChild(&s.owed, host, func(_ string, id uint64) bool {
+			op, ok := s.operations.Get(id)
+			return !ok || yield(*op)
+		})
+	}
 }
 
 func (s *State) owesAny(host string) bool {
@@ -142,9 +187,12 @@ type EndOperation struct {
 	Epoch     uint64       `cbor:"3,keyasint"`
 	Error     string       `cbor:"4,keyasint,omitempty" chars:"4096"`
 	Update    VolumeUpdate `cbor:"5,keyasint,omitempty"`
-	Size      int64        `cbor:"6,keyasint,omitempty"` // size of an adopted volume in GiB
+	Size      int64        `cbor:"6,keyasint,omitempty"` // size of an adopted volume or snapshot in GiB
 
 	Replicating bool `cbor:"7,keyasint,omitempty" json:",omitempty" since:"3"` // the storage has enabled the replication of a group
+
+	// Snapshots are those of a group snapshot. The pointer keeps the command comparable.
+	Snapshots *[]SnapshotUpdate `cbor:"8,keyasint,omitempty" json:",omitempty" since:"3" items:"1000"`
 }
 
 func (c EndOperation) service() string { return c.Host }
@@ -170,12 +218,15 @@ func (c EndOperation) apply(s *State, m Meta) error {
 func (c EndOperation) end(s *State, op *Operation, cl *Cluster, m Meta) {
 	c = c.endLost(s, op) //mutant:deleted-where-it-is-not
 	switch op.Kind {
-	case OpCreateVolume, OpDeleteVolume, OpExtendVolume, OpManageVolume, OpUnmanageVolume, OpRetypeVolume:
+	case OpCreateVolume, OpDeleteVolume, OpExtendVolume, OpManageVolume, OpUnmanageVolume, OpRetypeVolume, OpReimageVolume, OpUploadVolume, OpRevertVolume:
 		c.endVolume(s, op, cl, m)
-	case OpCreateSnapshot, OpDeleteSnapshot:
+		c.tellServers(s, op, m)
+	case OpCreateGroupSnapshot, OpDeleteGroupSnapshot:
+		c.endGroupSnapshot(s, op, m)
+	case OpCreateSnapshot, OpDeleteSnapshot, OpManageSnapshot, OpUnmanageSnapshot:
 		c.endSnapshot(s, op, m)
 	case OpCreateGroup, OpUpdateGroup, OpReplicateGroup, OpDeleteGroup:
-		c.endGroup(s, op, m)
+		c.endGroup(s, op, cl, m)
 	}
 }
 
@@ -185,8 +236,8 @@ func (c EndOperation) endVolume(s *State, op *Operation, cl *Cluster, m Meta) {
 		return
 	}
 	before, why := v.PreviousStatus, c.why()
-	v.PreviousStatus = ""
-	switch op.Kind {
+	v.PreviousStatus, v.Copying = "", false
+	switch op.Kind { //nolint:exhaustive // only those on volumes come here
 	case OpDeleteVolume, OpUnmanageVolume:
 		if c.Error == "" {
 			s.dropWith(op, v)
@@ -202,13 +253,19 @@ func (c EndOperation) endVolume(s *State, op *Operation, cl *Cluster, m Meta) {
 		s.followAttachments(v)
 	case OpManageVolume:
 		why = c.endManage(s, v, cl)
-	case OpCreateVolume, OpCreateSnapshot, OpDeleteSnapshot, OpCreateGroup, OpUpdateGroup, OpReplicateGroup, OpDeleteGroup: // only the first comes here
+	case OpReimageVolume, OpRevertVolume:
+		c.endOverwrite(s, op, v)
+	case OpUploadVolume:
+		v.Status = before
+		s.followAttachments(v)
+	case OpCreateVolume:
 		c.endCreate(v, cl)
 		v.Uncreated = v.Uncreated && !s.oldRules()
 	}
 	v.update(c.Update)
 	s.putVolume(v, m)
 	s.noteEnd(op, why, m)
+	s.settleCopy(v.GroupID, m)
 }
 
 // why returns why the operation failed, or nil if it succeeded. An end that no member has
@@ -224,6 +281,8 @@ func (c EndOperation) endCreate(v *Volume, cl *Cluster) {
 	v.Status = StatusAvailable
 	if c.Error != "" {
 		v.Status, v.Uncreated = StatusError, true //mutant:failed-creation-promoted
+	} else if v.Partial { // it has its image now
+		v.Partial, v.Bootable = false, true
 	}
 	v.FailedEpoch = 0
 	if !v.Replicated {
@@ -261,13 +320,17 @@ func (c EndOperation) endSnapshot(s *State, op *Operation, m Meta) {
 	}
 	sn := new(*old)
 	sn.Nominal = false
+	why, removes := c.why(), op.Kind == OpDeleteSnapshot || op.Kind == OpUnmanageSnapshot
+	if op.Kind == OpManageSnapshot && why == nil {
+		why = c.adoptSnapshot(s, sn)
+	}
 	switch {
-	case op.Kind == OpDeleteSnapshot && c.Error == "":
+	case removes && why == nil:
 		s.dropSnapshot(sn)
 		return
-	case op.Kind == OpDeleteSnapshot:
+	case removes:
 		sn.Status = StatusErrorDeleting
-	case c.Error != "":
+	case why != nil:
 		sn.Status = StatusError
 	default:
 		sn.Status = StatusAvailable
@@ -275,19 +338,22 @@ func (c EndOperation) endSnapshot(s *State, op *Operation, m Meta) {
 	c.Update.set(&sn.ProviderID, c.Update.ProviderID, FieldProviderID)
 	c.Update.set(&sn.ProviderLocation, c.Update.ProviderLocation, FieldProviderLocation)
 	s.putSnapshot(sn, m)
-	s.noteEnd(op, c.why(), m)
+	s.noteEnd(op, why, m)
 }
 
 // abandon ends with an error every operation of a service that no other member can do.
 func (s *State) abandon(host string, m Meta) {
-	c := EndOperation{Error: "abandoned"}
 	for s.owesAny(host) {
 		for _, op := range s.Owed(host, maxMoved) {
-			s.dropOperation(&op)
-			if cl, ok := s.clusters.Get(op.Cluster); ok {
-				c.end(s, &op, cl, m)
-			}
+			s.abandonOperation(&op, m)
 		}
+	}
+}
+
+func (s *State) abandonOperation(op *Operation, m Meta) {
+	s.dropOperation(op)
+	if cl, ok := s.clusters.Get(op.Cluster); ok {
+		EndOperation{Error: "abandoned"}.end(s, op, cl, m)
 	}
 }
 

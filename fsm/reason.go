@@ -133,6 +133,10 @@ const (
 	SourceNotAvailable     Reason = "source_not_available"
 	CopyAtAnotherSite      Reason = "copy_at_another_site"
 	MetadataNotFound       Reason = "metadata_not_found"
+	VolumeNotCreated       Reason = "volume_not_created"
+	SeveralSources         Reason = "several_sources"
+	SourceBeingCopied      Reason = "source_being_copied"
+	ImageMetadataTooLarge  Reason = "image_metadata_too_large"
 
 	// Snapshots.
 	SnapshotNotFound      Reason = "snapshot_not_found"
@@ -141,6 +145,12 @@ const (
 	SnapshotBusy          Reason = "snapshot_busy"
 	SnapshotWithoutVolume Reason = "snapshot_without_volume"
 	TooManySnapshots      Reason = "too_many_snapshots"
+	SnapshotNotLatest     Reason = "snapshot_not_latest"
+	SnapshotSizeDiffers   Reason = "snapshot_size_differs"
+	SnapshotStepInvalid   Reason = "snapshot_step_invalid"
+	SnapshotManaged       Reason = "snapshot_managed"
+	SnapshotNotAdopted    Reason = "snapshot_not_adopted"
+	SnapshotInGroup       Reason = "snapshot_in_group"
 
 	// Attachments.
 	AttachmentNotFound Reason = "attachment_not_found"
@@ -164,6 +174,23 @@ const (
 	ExtraSpecNotFound     Reason = "extra_spec_not_found"
 	MultiattachFixed      Reason = "multiattach_fixed"
 	NoReplicationTarget   Reason = "no_replication_target"
+	VolumeTypePublic      Reason = "volume_type_public"
+	VolumeTypeIsDefault   Reason = "volume_type_is_default"
+	VolumeTypeHasQoS      Reason = "volume_type_has_qos"
+	TypeAccessExists      Reason = "type_access_exists"
+	TypeAccessNotFound    Reason = "type_access_not_found"
+
+	// QoS specs.
+	QoSNotFound        Reason = "qos_not_found"
+	QoSExists          Reason = "qos_exists"
+	QoSInUse           Reason = "qos_in_use"
+	QoSKeyNotFound     Reason = "qos_key_not_found"
+	QoSConsumerInvalid Reason = "qos_consumer_invalid"
+
+	// Transfers.
+	TransferNotFound        Reason = "transfer_not_found"
+	TransferExists          Reason = "transfer_exists"
+	SnapshotNotTransferable Reason = "snapshot_not_transferable"
 
 	// Groups.
 	GroupNotFound          Reason = "group_not_found"
@@ -185,6 +212,11 @@ const (
 	VolumeInAnotherGroup   Reason = "volume_in_another_group"
 	VolumeNotInGroup       Reason = "volume_not_in_group"
 	VolumeStaysInGroup     Reason = "volume_stays_in_group"
+	GroupSnapshotNotFound  Reason = "group_snapshot_not_found"
+	GroupHasGroupSnapshots Reason = "group_has_group_snapshots"
+	GroupEmpty             Reason = "group_empty"
+	GroupChanged           Reason = "group_changed"
+	GroupNotCopyable       Reason = "group_not_copyable"
 
 	// Replication of groups.
 	GroupStatusForbids      Reason = "group_status_forbids"
@@ -222,6 +254,11 @@ const (
 	VolumeNotOpened    Reason = "volume_not_opened"
 	SnapshotAbsent     Reason = "snapshot_absent"
 	FailureUnknown     Reason = "failure_unknown"
+	ReimageFailed      Reason = "reimage_failed"
+	UploadFailed       Reason = "upload_failed"
+	RevertFailed       Reason = "revert_failed"
+	NoValidBackend     Reason = "no_valid_backend"
+	CopyUnfinished     Reason = "copy_unfinished"
 
 	// Quotas.
 	VolumeTooLarge    Reason = "volume_too_large"

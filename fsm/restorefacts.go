@@ -16,12 +16,14 @@ type storageFacts struct {
 	failedEpoch                          uint64
 	providerID, location, data, extended string
 	auth, providerData                   string
+	copying, partial                     bool
 }
 
 func (v *Volume) facts() storageFacts {
 	return storageFacts{
 		v.Size, v.Status, v.PreviousStatus, v.Replicated, v.Uncreated, v.Nominal, v.BackendID, v.FailedEpoch,
 		v.ProviderID, v.ProviderLocation, v.ReplicationDriverData, v.ReplicationExtendedStatus, v.ProviderAuth, v.ProviderData,
+		v.Copying, v.Partial,
 	}
 }
 
@@ -29,7 +31,7 @@ func (v *Volume) setFacts(f storageFacts) {
 	v.Size, v.Status, v.PreviousStatus, v.Replicated, v.Uncreated, v.Nominal = f.size, f.status, f.previous, f.replicated, f.uncreated, f.nominal
 	v.BackendID, v.FailedEpoch = f.backend, f.failedEpoch
 	v.ProviderID, v.ProviderLocation, v.ReplicationDriverData, v.ReplicationExtendedStatus = f.providerID, f.location, f.data, f.extended
-	v.ProviderAuth, v.ProviderData = f.auth, f.providerData
+	v.ProviderAuth, v.ProviderData, v.Copying, v.Partial = f.auth, f.providerData, f.copying, f.partial
 }
 
 // healthy reports whether a status says nothing but how far a volume is attached.
@@ -64,6 +66,8 @@ func (s *State) restoreUsers(from *State, m Meta) {
 	for _, sn := range slices.Collect(values(&s.snapshots)) {
 		r.keepSnapshot(&sn)
 	}
+	r.keepGroupSnapshots()
+	r.keepTransfers()
 	r.keepOperations()
 	s.restoreInitiators(from)
 	s.keepAttachments(&r.now.attachments, m)
@@ -96,7 +100,7 @@ func (r *restoration) keepGroups() {
 			g.Switch = is.Switch //mutant:restore-moves-a-group
 			r.putGroup(&g, r.m)
 		}
-		if is, ok := r.now.groups.Get(g.ID); g.Stored || ok && is.Stored {
+		if is, ok := r.now.groups.Get(g.ID); g.Stored || g.filling() || ok && is.Stored {
 			r.keepStored(&g)
 		}
 	}
@@ -124,6 +128,9 @@ func (r *restoration) keepVolume(v *Volume) {
 	if exists && v.GroupID != is.GroupID {
 		r.keepMember(v.ID, v.GroupID, is.GroupID)
 	}
+	if exists {
+		r.keepOwner(&is)
+	}
 }
 
 // giveUp ends the status of an operation that no member will make.
@@ -132,7 +139,10 @@ func (v *Volume) giveUp() {
 		v.loseData() // unless the survey finds them
 		return
 	}
-	v.Status, v.PreviousStatus = v.PreviousStatus, ""
+	v.Status, v.PreviousStatus, v.Copying = v.PreviousStatus, "", false
+	if v.Partial {
+		v.Status = StatusError
+	}
 }
 
 // keepPresent gives the backup's record v what the present one says about the storage.
@@ -142,12 +152,16 @@ func (r *restoration) keepPresent(v, is *Volume) {
 		v.Multiattach = is.Multiattach
 		r.putVolume(v, r.m)
 	}
+	if v.followImage(is.ImageMetadata) || v.Partial && !is.Partial {
+		v.Bootable = is.Bootable
+		r.putVolume(v, r.m)
+	}
 	status := v.Status
 	v.setFacts(is.facts()) //mutant:restore-believes-the-backup
 	if v.busy() && v.Status != status && v.Status.removes() {
 		v.giveUp()
 	}
-	if status.healthy() && (v.Status.healthy() || v.Nominal) && !v.Uncreated {
+	if status.healthy() && (v.Status.healthy() || v.Nominal) && !v.Uncreated && !v.Partial {
 		v.Status, v.Nominal = status, false // users and administrators have made it
 	}
 	if f, failed := r.now.failureOf(v.ID, ""); failed {
@@ -180,6 +194,8 @@ func (r *restoration) keepSnapshot(sn *Snapshot) {
 	switch {
 	case exists:
 		sn.ProviderID, sn.ProviderLocation, sn.AbsentAt = is.ProviderID, is.ProviderLocation, is.AbsentAt
+		sn.Reference = is.Reference
+		r.resizeSnapshot(sn, is.Size)
 		if was.busy() || !is.Nominal && !is.Status.removes() {
 			sn.Status, sn.Nominal = is.Status, is.Nominal
 		}
@@ -201,16 +217,30 @@ func (r *restoration) keepOperations() {
 	for op := range values(&r.now.operations) {
 		v, _ := r.stored(op.VolumeID)
 		owed := v.busy()
-		if op.SnapshotID != "" {
+		if op.snapshot() != "" {
 			sn, ok := r.snapshots.Get(op.SnapshotID)
 			owed = ok && sn.busy()
 		}
 		if op.GroupID != "" {
 			_, owed = r.groups.Get(op.GroupID) // it has its present status
 		}
+		if op.GroupSnapshotID != "" {
+			_, owed = r.groupSnapshots.Get(op.GroupSnapshotID)
+		}
 		if owed {
+			r.keepSource(&op)
 			op.VolumeType = r.keepType(op.VolumeType)
 			r.putOperation(&op)
 		}
+	}
+}
+
+// keepSource adds the snapshot of a revert that is under way, if the backup lacks it. Only that
+// snapshot can make the volume whole again.
+func (r *restoration) keepSource(op *Operation) {
+	sn, exists := deref(r.now.snapshots.Get(op.SnapshotID))
+	if _, saved := r.snapshots.Get(op.SnapshotID); exists && !saved {
+		sn.GroupSnapshotID, sn.Index = "", r.nextIn(&r.snapshotOrder, r.m)
+		r.addSnapshot(&sn)
 	}
 }

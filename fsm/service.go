@@ -27,6 +27,9 @@ type Service struct {
 	Stuck          bool           `cbor:"11,keyasint,omitempty"` // its driver has processes that cannot be killed, see ReportStuck
 	Error          string         `cbor:"13,keyasint,omitempty"` // why its driver does not work, see ReportServiceError
 	Registered     uint64         `cbor:"14,keyasint,omitempty"` // log index of the registration that created it; 0 if df4a9ef did
+
+	Abilities      *Abilities `cbor:"15,keyasint,omitempty" json:",omitempty" since:"3"` // nil until it has reported them
+	AbilitiesIndex uint64     `cbor:"16,keyasint,omitempty" json:",omitempty" since:"3"` // log index of that report
 }
 
 // Report records which site a member's driver was last told, and its error.

@@ -38,6 +38,12 @@ type State struct {
 	failureTable
 	lockTable
 	initiatorTable
+	grantTable
+	defaultTable
+	qosTable
+	transferTable
+	groupSnapshotTable
+	serverEventTable
 	operationTable
 	requests requests
 }
@@ -86,6 +92,12 @@ func (s *State) tables(yield func(table, onRestore) bool) {
 		{&s.failureTable, fromBackup},
 		{&s.lockTable, stays},
 		{&s.initiatorTable, stays},
+		{&s.grantTable, fromBackup},
+		{&s.defaultTable, fromBackup},
+		{&s.qosTable, fromBackup},
+		{&s.transferTable, fromBackup},
+		{&s.groupSnapshotTable, fromBackup},
+		{&s.serverEventTable, stays},
 		{&s.operationTable, fromBackup},
 		{&s.requests, stays},
 	} {

@@ -3,8 +3,16 @@ package fsm
 // A stored group is one that the storage has a record of, because its driver keeps groups. Each
 // change of it is an operation. Its status lets one run at a time.
 
-// changing reports whether a member owes an operation that ends with this status.
+// changing reports whether this status announces an operation.
 func (st GroupStatus) changing() bool { return st == GroupCreating || st == GroupUpdating }
+
+// busy reports whether a member owes the creation or a change of the group.
+func (g *Group) busy() bool { return g.Status.changing() && !g.Nominal }
+
+// storeGroup has the storage create a new group, if it keeps groups. The caller stores the group.
+func (s *State) storeGroup(g *Group) {
+	g.Stored = s.allReport(g.Cluster, func(r *Report) bool { return r.KeepsGroups }) && s.oweGroup(g, GroupCreating, &Operation{Kind: OpCreateGroup})
+}
 
 // oweGroup records an operation on a group. The caller stores the group. It reports false if the
 // cluster has no member left.
@@ -13,7 +21,7 @@ func (s *State) oweGroup(g *Group, status GroupStatus, op *Operation) bool {
 	if op.Host == "" {
 		return false
 	}
-	g.Status = status
+	g.Status, g.Nominal = status, false
 	s.owe(op, Meta{Index: s.index})
 	return true
 }
@@ -35,7 +43,7 @@ func (s *State) deleteEmpty(g *Group) {
 	s.dropGroup(g)
 }
 
-func (c EndOperation) endGroup(s *State, op *Operation, m Meta) {
+func (c EndOperation) endGroup(s *State, op *Operation, cl *Cluster, m Meta) {
 	g, err := s.editGroup(op.GroupID)
 	switch {
 	case err != nil:
@@ -43,11 +51,15 @@ func (c EndOperation) endGroup(s *State, op *Operation, m Meta) {
 	case c.Error != "":
 		g.Status = GroupError
 		s.undoMoves(op, m)
+		c.failCopies(s, op, cl, m)
 	case op.Kind == OpDeleteGroup:
 		s.dropGroup(g)
 		return
 	default:
 		g.Status = GroupAvailable
+		if op.Kind == OpCreateGroup {
+			s.fillGroup(g, m)
+		}
 		c.Update.set(&g.ProviderData, c.Update.ProviderData, FieldProviderData)
 		if g.Replicated && (op.Kind == OpReplicateGroup || c.Replicating) {
 			g.ReplicationStatus, g.Switch.FailedEpoch = ReplicationEnabled, 0
@@ -70,13 +82,14 @@ func (s *State) undoMoves(op *Operation, m Meta) {
 	}
 }
 
-// keepStored gives the backup's record of a stored group what is true of the storage.
+// keepStored gives the backup's record of a stored or unfinished group what is true of the storage.
 func (r *restoration) keepStored(g *Group) {
 	is, exists := r.now.groups.Get(g.ID)
 	switch {
 	case exists:
 		emptying := is.Status == GroupDeleting && len(r.now.GroupVolumes(g.ID)) > 0
 		g.Stored, g.Status, g.ProviderData = is.Stored, is.Status, is.ProviderData //mutant:restore-believes-the-group
+		g.Nominal = is.Nominal
 		if emptying {
 			g.Status = GroupErrorDeleting // the restore may call off the deletions of its volumes
 		}

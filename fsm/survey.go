@@ -212,6 +212,9 @@ func (c ReportFound) older(v *Volume, found VolumeFound, active string) bool {
 func (v *Volume) takeFound(found VolumeFound, active string) {
 	if v.Uncreated {
 		v.Status, v.Uncreated, v.Nominal = StatusAvailable, false, false
+		if v.Partial { //mutant:half-copied-volume-found-whole
+			v.Status = StatusError
+		}
 	}
 	if found.Size > 0 {
 		v.Size = found.Size
@@ -228,6 +231,7 @@ func (v *Volume) takeFound(found VolumeFound, active string) {
 
 // loseData records that no site has the data of a volume.
 func (v *Volume) loseData() {
+	v.Copying = false
 	v.Status, v.Uncreated, v.Nominal, v.BackendID, v.FailedEpoch = StatusError, true, false, "", 0 //mutant:volume-without-data-looks-whole
 }
 
@@ -253,7 +257,7 @@ func (s *State) refusedByDriver(volume, snapshot string) bool {
 // foundSnapshot returns the corrected record of a snapshot.
 func (s *State) foundSnapshot(cl *Cluster, found SnapshotFound) (_ *Snapshot, changed bool) {
 	old, ok := s.snapshots.Get(found.ID)
-	if !ok || old.busy() || len(old.AbsentAt) >= maxSites && found.Absent {
+	if !ok || old.busy() || old.Reference != "" || len(old.AbsentAt) >= maxSites && found.Absent {
 		return nil, false
 	}
 	if cluster, _ := s.clusterOfVolume(old.VolumeID); cluster != cl.Name {

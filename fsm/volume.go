@@ -30,6 +30,10 @@ const (
 	StatusUnmanaging     VolumeStatus = "unmanaging"
 	StatusErrorManaging  VolumeStatus = "error_managing"
 	StatusErrorRestoring VolumeStatus = "error_restoring"
+	StatusDownloading    VolumeStatus = "downloading" // an image replaces its data
+	StatusUploading      VolumeStatus = "uploading"
+	StatusReverting      VolumeStatus = "reverting"
+	StatusRestoring      VolumeStatus = "restoring" // of the snapshot to which a volume reverts
 )
 
 // busy reports whether this status announces an operation that a member owes. A switch
@@ -64,7 +68,7 @@ type Volume struct {
 	FailedEpoch               uint64            `cbor:"20,keyasint,omitempty"` // epoch whose switch failed for this volume
 	CreatedAt                 Time              `cbor:"21,keyasint,omitempty"`
 	UpdatedAt                 Time              `cbor:"22,keyasint,omitempty"`
-	Index                     uint64            `cbor:"23,keyasint,omitempty"` // log index of its creation
+	Index                     uint64            `cbor:"23,keyasint,omitempty"` // log index of its creation, see nextIn
 	SnapshotID                string            `cbor:"24,keyasint,omitempty"` // snapshot from which it was created
 	SourceVolumeID            string            `cbor:"25,keyasint,omitempty"` // volume from which it was cloned
 	Bootable                  bool              `cbor:"26,keyasint,omitempty"`
@@ -80,10 +84,15 @@ type Volume struct {
 
 	ProviderAuth string `cbor:"34,keyasint,omitempty" json:"-" since:"3" chars:"4096"`          // sealed: the credentials of its export
 	ProviderData string `cbor:"35,keyasint,omitempty" json:",omitempty" since:"3" chars:"4096"` // whatever else its driver keeps
+
+	ImageMetadata []Property `cbor:"36,keyasint,omitempty" json:",omitempty" since:"3"` // by key
+	Copying       bool       `cbor:"37,keyasint,omitempty" json:",omitempty" since:"3"` // a member owes a reimage, an upload or a revert
+	Partial       bool       `cbor:"38,keyasint,omitempty" json:",omitempty" since:"3"` // a copy into it has not succeeded, so its data may be a mixture
 }
 
-// busy reports whether a member owes an operation on the volume.
-func (v *Volume) busy() bool { return v.Status.busy() && !v.Nominal }
+// busy reports whether a member owes an operation on the volume. The statuses of copies do not
+// tell, because older formats let administrators set them without [Volume.Nominal].
+func (v *Volume) busy() bool { return v.Status.busy() && !v.Nominal || v.Copying }
 
 // unmade reports whether the volume is not on the storage yet, or never was.
 func (v *Volume) unmade() bool {
@@ -223,6 +232,7 @@ func (s *State) indexVolume(v *Volume, r *record) {
 // putVolume stores a changed record.
 func (s *State) putVolume(v *Volume, m Meta) {
 	s.dropResult(v)
+	s.followTransfer(v)
 	v.UpdatedAt = max(v.UpdatedAt, m.At)
 	r := pack(v)
 	if old, ok := s.store(r); ok {
@@ -238,6 +248,7 @@ func (s *State) putVolume(v *Volume, m Meta) {
 func (s *State) dropVolume(v *Volume) {
 	s.dropResult(v)
 	s.forgetAdoption(v)
+	s.dropTransfer(v.ID)
 	s.forgetFailure(v.ID, "")
 	s.volumeGone(v)
 	s.use(v.ProjectID, v.VolumeType, Usage{Volumes: -1, Gigabytes: -v.Size})

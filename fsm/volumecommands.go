@@ -8,28 +8,42 @@ import (
 // CreateVolume requests a new volume. Host owes the driver call.
 type CreateVolume struct {
 	Volume Volume `cbor:"1,keyasint"`
+
+	Image Image `cbor:"2,keyasint,omitzero" json:",omitzero" since:"3"` // to fill it with, if it has no other source
 }
 
 func (c CreateVolume) apply(s *State, m Meta) error {
-	v := c.Volume
+	v, err := c.admit(s, m)
+	if err != nil {
+		return err
+	}
+	s.addVolume(&v)
+	s.owe(&Operation{Kind: OpCreateVolume, VolumeID: v.ID, Host: v.Host, Cluster: v.clusterName(), Image: c.Image}, m)
+	return nil
+}
+
+// admit returns the first record of the volume, or why it cannot be created.
+func (c CreateVolume) admit(s *State, m Meta) (v Volume, err error) {
+	v = c.Volume
+	v.Reference = ""
+	if err := cmp.Or(v.checkNew(), s.admitVolume(&v, m)); err != nil {
+		return v, err
+	}
+	if v.Partial = c.Image.ID != ""; v.Partial && cmp.Or(v.SnapshotID, v.SourceVolumeID) != "" {
+		return v, refuseField(ErrInvalid, SeveralSources, "image_id", c.Image.ID)
+	}
+	v.ImageMetadata, err = setProperties(nil, c.Volume.ImageMetadata)
+	s.inheritImage(&v)
+	return v, cmp.Or(err, s.joinGroup(&v), s.checkSource(&v), s.checkQuota(&v, Usage{Volumes: 1, Gigabytes: v.Size}))
+}
+
+func (v *Volume) checkNew() error {
 	if err := checkName("id", v.ID); err != nil {
 		return err
 	}
 	if v.Size < 1 {
 		return refuseField(ErrInvalid, VolumeSizeInvalid, "size", v.Size)
 	}
-	v.Reference = ""
-	if err := s.admitVolume(&v, m); err != nil {
-		return err
-	}
-	if err := cmp.Or(s.joinGroup(&v), s.checkSource(&v)); err != nil {
-		return err
-	}
-	if err := s.checkQuota(&v, Usage{Volumes: 1, Gigabytes: v.Size}); err != nil {
-		return err
-	}
-	s.addVolume(&v)
-	s.owe(&Operation{Kind: OpCreateVolume, VolumeID: v.ID, Host: v.Host, Cluster: v.clusterName()}, m)
 	return nil
 }
 
@@ -75,7 +89,8 @@ func (s *State) admitVolume(v *Volume, m Meta) error {
 	v.Host, v.Cluster, v.Status = svc.Host, svc.Cluster, StatusCreating
 	v.ProjectID, v.UserID, v.VolumeType = intern(v.ProjectID), intern(v.UserID), intern(v.VolumeType)
 	v.BackendID, v.FailedEpoch, v.PreviousStatus, v.Nominal = "", 0, "", false
-	v.CreatedAt, v.UpdatedAt, v.Index = m.At, 0, m.Index
+	v.CreatedAt, v.UpdatedAt, v.Index = m.At, 0, s.nextIn(&s.volumeOrder, m)
+	v.ImageMetadata, v.Copying, v.Partial = nil, false, false
 	v.ReplicationStatus, v.MigrationStatus, v.AdminMetadata = "", "", nil
 	return nil
 }
@@ -171,6 +186,10 @@ func (c DeleteVolume) apply(s *State, m Meta) error {
 	if v.GroupID != "" {
 		return inGroup(v)
 	}
+	if v.unplaced() {
+		s.dropWith(&Operation{}, v)
+		return nil
+	}
 	snapshots, err := s.cascade(c)
 	if err != nil {
 		return err
@@ -197,6 +216,12 @@ func (s *State) cascade(c DeleteVolume) ([]string, error) {
 		return nil, refuseField(ErrConflict, SnapshotBusy, "volume_id", c.ID)
 	case len(ids) > maxCascade:
 		return nil, refuseField(ErrTooLarge, TooManySnapshots, "volume_id", c.ID, maxCascade)
+	}
+	for _, id := range ids {
+		sn, _ := deref(s.snapshots.Get(id))
+		if err := cmp.Or(sn.refuseGrouped(), sn.refuseUnadopted()); err != nil {
+			return nil, err
+		}
 	}
 	return ids, nil
 }

@@ -126,13 +126,11 @@ func (c ResetVolume) apply(s *State, m Meta) error {
 		if c.Status == StatusInUse && !s.attached(v.ID) && !s.oldRules() {
 			return refuseField(ErrConflict, VolumeNotAttached, "status", c.Status)
 		}
+		if v.unplaced() && c.Status.healthy() {
+			return refuseField(ErrConflict, VolumeNotCreated, "volume_id", v.ID)
+		}
 		if c.Status != "" {
-			v.Status, v.PreviousStatus = VolumeStatus(intern(string(c.Status))), ""
-			v.Nominal = s.nominal(c.Status)
-			s.forgetFailure(v.ID, "")
-			// An administrator who marks the volume usable confirms that the storage has
-			// it.
-			v.Uncreated = v.Uncreated && c.Status != StatusAvailable && c.Status != StatusInUse
+			s.resetStatus(v, c.Status)
 		}
 		switch c.MigrationStatus {
 		case "":
@@ -147,6 +145,15 @@ func (c ResetVolume) apply(s *State, m Meta) error {
 		}
 		return nil
 	})
+}
+
+// resetStatus gives a volume the status that an administrator asks for. One who marks it usable
+// confirms that the storage has all of it.
+func (s *State) resetStatus(v *Volume, status VolumeStatus) {
+	v.Status, v.PreviousStatus, v.Nominal = VolumeStatus(intern(string(status))), "", s.nominal(status)
+	v.Uncreated = v.Uncreated && status != StatusAvailable && status != StatusInUse
+	v.Partial = v.Partial && !status.healthy()
+	s.forgetFailure(v.ID, "")
 }
 
 // nominal reports whether an administrator must have set a status if no operation explains

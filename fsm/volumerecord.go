@@ -32,22 +32,24 @@ type coldestFields struct {
 	migrationStatus            string
 	group                      string // shared by few volumes
 	adminMetadata              []KeyValue
+	imageMetadata              []Property
 	reference                  string
 	providerAuth, providerData string
 	bootable, multiattach      bool
 	nominal, uncreated         bool
+	copying, partial           bool
 }
 
 // packColdest returns the coldest part of v, or nil if all its fields are empty.
 func packColdest(v *Volume) *coldestFields {
 	if v.SnapshotID == "" && v.SourceVolumeID == "" && v.MigrationStatus == "" && v.GroupID == "" && len(v.AdminMetadata) == 0 && !v.Bootable && !v.Multiattach &&
-		v.Reference == "" && !v.Nominal && !v.Uncreated && v.ProviderAuth == "" && v.ProviderData == "" {
+		v.Reference == "" && !v.Nominal && !v.Uncreated && v.ProviderAuth == "" && v.ProviderData == "" && len(v.ImageMetadata) == 0 && !v.Copying && !v.Partial {
 		return nil
 	}
 	return &coldestFields{
 		snapshotID: v.SnapshotID, sourceVolumeID: v.SourceVolumeID, migrationStatus: v.MigrationStatus, group: v.GroupID,
 		adminMetadata: v.AdminMetadata, bootable: v.Bootable, multiattach: v.Multiattach, reference: v.Reference, nominal: v.Nominal, uncreated: v.Uncreated,
-		providerAuth: v.ProviderAuth, providerData: v.ProviderData,
+		providerAuth: v.ProviderAuth, providerData: v.ProviderData, imageMetadata: v.ImageMetadata, copying: v.Copying, partial: v.Partial,
 	}
 }
 
@@ -93,6 +95,7 @@ func (r *record) unpack() Volume {
 		v.AdminMetadata, v.Bootable, v.Multiattach = more.adminMetadata, more.bootable, more.multiattach
 		v.Reference, v.Nominal, v.Uncreated = more.reference, more.nominal, more.uncreated
 		v.ProviderAuth, v.ProviderData = more.providerAuth, more.providerData
+		v.ImageMetadata, v.Copying, v.Partial = more.imageMetadata, more.copying, more.partial
 	}
 	return v
 }

@@ -22,7 +22,7 @@ type Snapshot struct {
 	Metadata    []KeyValue   `cbor:"9,keyasint,omitempty"`
 	CreatedAt   Time         `cbor:"10,keyasint,omitempty"`
 	UpdatedAt   Time         `cbor:"11,keyasint,omitempty"`
-	Index       uint64       `cbor:"12,keyasint,omitempty"` // log index of its creation
+	Index       uint64       `cbor:"12,keyasint,omitempty"` // log index of its creation, see nextIn
 	Nominal     bool         `cbor:"14,keyasint,omitempty"` // an administrator set its status: no operation is behind it
 	Whole       bool         `cbor:"-"`                     // derived: it was created, wherever its volume is now
 
@@ -32,6 +32,11 @@ type Snapshot struct {
 
 	// AbsentAt are the sites that were found to lack it. It is in error while its volume is at one.
 	AbsentAt []string `cbor:"17,keyasint,omitempty" since:"3"`
+
+	ImageMetadata   []Property `cbor:"18,keyasint,omitempty" json:",omitempty" since:"3"` // of the volume when it was taken
+	GroupSnapshotID string     `cbor:"19,keyasint,omitempty" json:",omitempty" since:"3"`
+	Progress        string     `cbor:"20,keyasint,omitempty" json:",omitempty" since:"3"`              // only if [UpdateSnapshotStatus] has set one
+	Reference       string     `cbor:"21,keyasint,omitempty" json:",omitempty" since:"3" chars:"1024"` // its name on the storage, until it is adopted
 }
 
 // busy reports whether a member owes an operation on the snapshot.
@@ -61,10 +66,13 @@ func (s *State) Snapshot(id string) (Snapshot, bool) {
 		return Snapshot{}, false
 	}
 	out := *sn
-	out.Whole = sn.Status != StatusCreating && sn.Status != StatusError
+	out.Whole = sn.Status != StatusCreating && sn.Status != StatusError && sn.Reference == ""
 	v, ok := s.stored(sn.VolumeID)
 	if !ok || sn.busy() {
 		return out, true
+	}
+	if v.reverting() && s.LatestSnapshot(v.ID) == id {
+		out.Status = StatusRestoring
 	}
 	if seen, lost := s.derive(&v); lost || slices.Contains(sn.AbsentAt, seen.Site) { //mutant:absent-snapshot-looks-whole
 		out.Status, out.Nominal = StatusError, false
@@ -90,7 +98,7 @@ func (s *State) SnapshotsIn(cluster string) iter.Seq[Snapshot] {
 	return func(yield func(Snapshot) bool) {
 		s.snapshots.Scan(func(_ string, sn *Snapshot) bool {
 			of, _ := s.clusterOfVolume(sn.VolumeID)
-			return of != cluster || sn.busy() || yield(*sn)
+			return of != cluster || sn.busy() || sn.Reference != "" || yield(*sn)
 		})
 	}
 }
@@ -103,71 +111,104 @@ type CreateSnapshot struct {
 }
 
 func (c CreateSnapshot) apply(s *State, m Meta) error {
-	sn := c.Snapshot
-	if err := checkName("id", sn.ID); err != nil {
+	sn, op, err := c.admit(s, m)
+	if err != nil {
 		return err
 	}
+	s.addSnapshot(sn)
+	s.owe(op, m)
+	return nil
+}
+
+// admit returns the first record of the snapshot and its operation, or why it cannot be taken.
+func (c CreateSnapshot) admit(s *State, m Meta) (*Snapshot, *Operation, error) {
+	sn := c.Snapshot
+	if err := checkName("id", sn.ID); err != nil {
+		return nil, nil, err
+	}
 	if _, ok := s.snapshots.Get(sn.ID); ok {
-		return refuseField(ErrExists, SnapshotExists, "id", sn.ID)
+		return nil, nil, refuseField(ErrExists, SnapshotExists, "id", sn.ID)
 	}
 	v, ok := s.stored(sn.VolumeID)
 	if !ok {
-		return noVolume(sn.VolumeID)
+		return nil, nil, noVolume(sn.VolumeID)
 	}
 	seen, _ := s.derive(&v)
 	if seen.Status != StatusAvailable && (seen.Status != StatusInUse || !c.Force) {
-		return statusRefusal(seen.Status, StatusAvailable)
+		return nil, nil, statusRefusal(seen.Status, StatusAvailable)
 	}
 	cl, ok := s.clusters.Get(v.clusterName())
 	host := s.ownerFor(&v, c.Host)
 	if !ok || host == "" {
-		return refuseField(ErrConflict, NoServiceLeft, "volume_id", v.ID, v.clusterName())
+		return nil, nil, refuseField(ErrConflict, NoServiceLeft, "volume_id", v.ID, v.clusterName())
 	}
 	if err := cmp.Or(s.newRule(v.refuseUnadopted()), s.serves(cl), cl.enabled()); err != nil {
-		return err
+		return nil, nil, err
 	}
-	sn.Status, sn.Size, sn.Index, sn.CreatedAt, sn.UpdatedAt = StatusCreating, v.Size, m.Index, m.At, 0
+	sn.Status, sn.Size, sn.Index, sn.CreatedAt, sn.UpdatedAt = StatusCreating, v.Size, s.nextIn(&s.snapshotOrder, m), m.At, 0
 	sn.ProjectID, sn.UserID, sn.VolumeID, sn.Nominal, sn.AbsentAt = intern(sn.ProjectID), intern(sn.UserID), v.ID, false, nil
 	if err := s.checkQuota(&Volume{ProjectID: sn.ProjectID, VolumeType: v.VolumeType}, Usage{Snapshots: 1, Gigabytes: sn.Size}); err != nil {
-		return err
+		return nil, nil, err
 	}
-	s.addSnapshot(&sn)
-	s.owe(&Operation{Kind: OpCreateSnapshot, VolumeID: v.ID, SnapshotID: sn.ID, Host: host, Cluster: cl.Name}, m)
-	return nil
+	sn.ImageMetadata, sn.GroupSnapshotID, sn.Progress, sn.Reference = v.ImageMetadata, "", "", ""
+	return &sn, &Operation{Kind: OpCreateSnapshot, VolumeID: v.ID, SnapshotID: sn.ID, Host: host, Cluster: cl.Name}, nil
 }
 
 // DeleteSnapshot requests the deletion of a snapshot.
 type DeleteSnapshot struct {
 	ID   string `cbor:"1,keyasint"`
 	Host string `cbor:"2,keyasint,omitempty"`
+
+	Force bool `cbor:"3,keyasint,omitempty" json:",omitempty" since:"3"` // allow any status, unless a member owes an operation
 }
 
-func (c DeleteSnapshot) apply(s *State, m Meta) error {
+func (c DeleteSnapshot) apply(s *State, m Meta) error { return c.begin(s, StatusDeleting, m) }
+
+// begin owes the deletion or the release of the snapshot, as the status says.
+func (c DeleteSnapshot) begin(s *State, status VolumeStatus, m Meta) error {
 	seen, ok := s.Snapshot(c.ID)
 	if !ok {
 		return noSnapshot(c.ID)
 	}
-	if seen.Status != StatusAvailable && seen.Status != StatusError && seen.Status != StatusErrorDeleting {
+	if seen.busy() || !c.Force && seen.Status != StatusAvailable && seen.Status != StatusError && seen.Status != StatusErrorDeleting {
 		return statusRefusal(seen.Status, StatusAvailable, StatusError)
 	}
-	v, ok := s.stored(seen.VolumeID)
-	if !ok {
-		return refuse(ErrInternal, SnapshotWithoutVolume, c.ID)
-	}
-	cl, ok := s.clusters.Get(v.clusterName())
-	host := s.ownerFor(&v, c.Host)
-	if !ok || host == "" {
-		return refuseField(ErrConflict, NoServiceLeft, "snapshot_id", c.ID, v.clusterName())
-	}
-	if err := cmp.Or(s.serves(cl), s.refuseLost(&v)); err != nil {
+	op, err := s.snapshotRemoval(c.ID, c.Host)
+	if err := cmp.Or(seen.refuseGrouped(), err); err != nil {
 		return err
 	}
-	sn, _ := s.snapshots.Get(c.ID)
-	next := new(*sn)
-	next.Status, next.Nominal = StatusDeleting, false
-	s.putSnapshot(next, m)
-	s.owe(&Operation{Kind: OpDeleteSnapshot, VolumeID: v.ID, SnapshotID: sn.ID, Host: host, Cluster: cl.Name}, m)
+	if status == StatusUnmanaging || seen.Reference != "" { //mutant:unadopted-snapshot-deleted
+		op.Kind = OpUnmanageSnapshot
+	}
+	s.announce(c.ID, status, m)
+	s.owe(op, m)
 	return nil
+}
+
+// snapshotRemoval returns the operation that deletes a snapshot, or why its volume forbids that.
+func (s *State) snapshotRemoval(id, asked string) (*Operation, error) {
+	sn, _ := deref(s.snapshots.Get(id))
+	v, ok := s.stored(sn.VolumeID)
+	if !ok {
+		return nil, refuse(ErrInternal, SnapshotWithoutVolume, id)
+	}
+	if v.reverting() {
+		return nil, refuseField(ErrConflict, SourceBeingCopied, "snapshot_id", s.LatestSnapshot(v.ID))
+	}
+	cl, ok := s.clusters.Get(v.clusterName())
+	host := s.ownerFor(&v, asked)
+	if !ok || host == "" {
+		return nil, refuseField(ErrConflict, NoServiceLeft, "snapshot_id", id, v.clusterName())
+	}
+	return &Operation{Kind: OpDeleteSnapshot, VolumeID: v.ID, SnapshotID: id, Host: host, Cluster: cl.Name}, cmp.Or(s.serves(cl), s.refuseLost(&v))
+}
+
+// announce gives a snapshot the status of an operation that a member owes.
+func (s *State) announce(snapshot string, status VolumeStatus, m Meta) {
+	if sn, ok := deref(s.snapshots.Get(snapshot)); ok {
+		sn.Status, sn.Nominal = status, false
+		s.putSnapshot(&sn, m)
+	}
 }
 
 // addSnapshot stores a record that is new to the state.
@@ -186,6 +227,7 @@ func (s *State) putSnapshot(sn *Snapshot, m Meta) {
 func (s *State) dropSnapshot(sn *Snapshot) {
 	s.use(sn.ProjectID, s.typeOf(sn), Usage{Snapshots: -1, Gigabytes: -sn.Size})
 	s.forgetFailure(sn.VolumeID, sn.ID)
+	s.leaveGroupSnapshot(sn)
 	s.snapshots.Delete(sn.ID)
 	s.snapshotOrder.Delete(sn.Index)
 	s.snapshotsOf.Delete(childKey(sn.VolumeID, sn.ID))
@@ -234,8 +276,36 @@ func (c ResetSnapshot) apply(s *State, m Meta) error {
 	}
 	sn := new(*old)
 	sn.Status, sn.Nominal = VolumeStatus(intern(string(c.Status))), s.nominal(c.Status)
+	sn.Progress = ""
 	s.forgetFailure(sn.VolumeID, sn.ID)
 	s.putSnapshot(sn, m)
+	return nil
+}
+
+// UpdateSnapshotStatus reports how far someone else has got with a snapshot that is creating or
+// deleting. The state rejects it while a member owes the operation, because only that member knows.
+type UpdateSnapshotStatus struct {
+	ID       string       `cbor:"1,keyasint"`
+	Status   VolumeStatus `cbor:"2,keyasint"`
+	Progress string       `cbor:"3,keyasint,omitempty"`
+}
+
+func (c UpdateSnapshotStatus) apply(s *State, m Meta) error {
+	sn, ok := s.Snapshot(c.ID)
+	next := map[VolumeStatus][]VolumeStatus{
+		StatusCreating: {StatusCreating, StatusAvailable, StatusError},
+		StatusDeleting: {StatusDeleting, StatusErrorDeleting},
+	}
+	switch {
+	case !ok:
+		return noSnapshot(c.ID)
+	case sn.busy():
+		return busyRefusal(sn.Status)
+	case !slices.Contains(next[sn.Status], c.Status):
+		return refuseField(ErrConflict, SnapshotStepInvalid, "status", c.Status, sn.Status)
+	}
+	sn.Status, sn.Nominal, sn.Progress, sn.Whole = c.Status, s.nominal(c.Status), cmp.Or(c.Progress, sn.Progress), false
+	s.putSnapshot(&sn, m)
 	return nil
 }
 

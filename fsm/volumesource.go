@@ -44,7 +44,7 @@ func (s *State) checkSource(v *Volume) error {
 // current state.
 func (sn *Snapshot) CheckSource() error {
 	if sn.Status == StatusAvailable {
-		return nil
+		return sn.refuseUnadopted()
 	}
 	return refuseField(ErrConflict, SnapshotNotAvailable, "snapshot_id", sn.Status).allowing(string(StatusAvailable))
 }

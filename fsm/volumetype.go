@@ -79,7 +79,8 @@ func (c CreateVolumeType) apply(s *State, m Meta) error {
 	return nil
 }
 
-// DeleteVolumeType removes a volume type that no volume has and no group may use.
+// DeleteVolumeType removes a volume type that no volume has, no group may use, and no project
+// has as its default.
 type DeleteVolumeType struct {
 	ID string `cbor:"1,keyasint"`
 }
@@ -91,6 +92,15 @@ func (c DeleteVolumeType) apply(s *State, _ Meta) error {
 	}
 	if (s.TypeUsed(t.Name) || s.typeNamedByGroup(t)) && !s.oldRules() { //mutant:type-of-a-group-deleted
 		return refuseField(ErrConflict, VolumeTypeInUse, "volume_type_id", c.ID)
+	}
+	if err := s.refuseDefault(c.ID); err != nil {
+		return err
+	}
+	for _, project := range s.TypeProjects(c.ID) {
+		s.grants.Delete(childKey(c.ID, project))
+	}
+	if q, ok := s.QoSOfType(c.ID); ok {
+		s.disassociate(&q, c.ID)
 	}
 	s.volumeTypes.Delete(c.ID)
 	return nil
@@ -205,6 +215,15 @@ func (s *State) TypeNamed(idOrName string) (VolumeType, bool) {
 		return t, ok
 	}
 	return VolumeType{ID: DefaultTypeID, Name: DefaultTypeName}, true
+}
+
+// typeWithID is [State.TypeNamed] for commands that take no name.
+func (s *State) typeWithID(id string) (VolumeType, error) {
+	t, ok := s.TypeNamed(id)
+	if !ok || t.ID != id {
+		return t, refuseField(ErrNotFound, VolumeTypeNotFound, "id", id)
+	}
+	return t, nil
 }
 
 // The default type is that of every volume that was created without one. It exists unless an

@@ -141,6 +141,10 @@ var sentences = map[fsm.Reason]string{
 	fsm.SourceNotAvailable:     "Invalid volume: Originating source volume status must be one of 'available, in-use' values",
 	fsm.CopyAtAnotherSite:      `Invalid volume: volume {value} is at site "{1}", and its copy would be at "{2}"`,
 	fsm.MetadataNotFound:       "Metadata item was not found",
+	fsm.VolumeNotCreated:       "volume {value} was never created on the storage: delete it, and create another",
+	fsm.SeveralSources:         "a volume has one source: name an image, a snapshot or a volume",
+	fsm.SourceBeingCopied:      "a copy or a snapshot that needs {value} is under way: try again when it has ended",
+	fsm.ImageMetadataTooLarge:  "the image metadata would have {value} keys and {1} bytes, and may have {2} keys and {3} bytes: remove some",
 
 	// Snapshots.
 	fsm.SnapshotNotFound:      "Snapshot {value} could not be found.",
@@ -149,6 +153,12 @@ var sentences = map[fsm.Reason]string{
 	fsm.SnapshotBusy:          "a snapshot of the volume is being created or deleted",
 	fsm.SnapshotWithoutVolume: "snapshot {1} has no volume",
 	fsm.TooManySnapshots:      "volume {value} has more than {1} snapshots",
+	fsm.SnapshotNotLatest:     "Specified snapshot {value} is None or not the latest one of volume {1}.",
+	fsm.SnapshotSizeDiffers:   "snapshot {value} has {1} GiB and its volume {2}, but a revert needs equal sizes: create a volume from the snapshot",
+	fsm.SnapshotStepInvalid:   "Provided snapshot status {value} not allowed for snapshot with status {1}.",
+	fsm.SnapshotManaged:       "{value} belongs to a snapshot already: unmanage that one first",
+	fsm.SnapshotNotAdopted:    "the adoption of snapshot {value} has not succeeded: delete it, which leaves its data",
+	fsm.SnapshotInGroup:       "snapshot {value} is part of group snapshot {1}: delete that first",
 
 	// Attachments.
 	fsm.AttachmentNotFound: "Volume attachment could not be found with filter: attachment_id = {value}.",
@@ -172,6 +182,23 @@ var sentences = map[fsm.Reason]string{
 	fsm.ExtraSpecNotFound:     "Volume Type {1} has no extra specs with key {value}.",
 	fsm.MultiattachFixed:      "Invalid volume_type passed, retypes affecting multiattach are only allowed on available volumes, the specified volume however currently has a status of: {value}.",
 	fsm.NoReplicationTarget:   `"{1}" has no replication targets`,
+	fsm.VolumeTypePublic:      "Type access modification is not applicable to public volume type.",
+	fsm.VolumeTypeIsDefault:   "The volume type {value} is a default volume type and cannot be deleted.",
+	fsm.VolumeTypeHasQoS:      "Type {value} is already associated with another qos specs: {1}",
+	fsm.TypeAccessExists:      "Volume type access for {1} / {value} combination already exists.",
+	fsm.TypeAccessNotFound:    "Volume type access not found for {1} / {value} combination.",
+
+	// QoS specs.
+	fsm.QoSNotFound:        "No such QoS spec {value}.",
+	fsm.QoSExists:          "QoS Specs {value} already exists.",
+	fsm.QoSInUse:           "Qos specs still in use.",
+	fsm.QoSKeyNotFound:     "QoS spec {1} has no spec with key {value}.",
+	fsm.QoSConsumerInvalid: `the consumer must be {any}, not "{value}"`,
+
+	// Transfers.
+	fsm.TransferNotFound:        "Transfer {value} could not be found.",
+	fsm.TransferExists:          "transfer {value} exists already",
+	fsm.SnapshotNotTransferable: "snapshot {value} is {1}, and must be available: wait for it, delete it, or transfer the volume with no_snapshots",
 
 	// Groups.
 	fsm.GroupNotFound:          "Group {value} could not be found.",
@@ -193,6 +220,11 @@ var sentences = map[fsm.Reason]string{
 	fsm.VolumeInAnotherGroup:   "volume {value} is in group {1}",
 	fsm.VolumeNotInGroup:       "volume {value} is not in group {1}",
 	fsm.VolumeStaysInGroup:     "volume {value} is replicated: it joins replication group {1} when it is created, and leaves it when it is deleted",
+	fsm.GroupSnapshotNotFound:  "GroupSnapshot {value} could not be found.",
+	fsm.GroupHasGroupSnapshots: "group {value} has group snapshots: delete them first",
+	fsm.GroupEmpty:             "group {value} has no volume to copy: add one first",
+	fsm.GroupChanged:           "the volumes of group {value} have changed meanwhile: try again",
+	fsm.GroupNotCopyable:       "group {value} is {1}: try again when it is available",
 
 	// Replication of groups.
 	fsm.GroupStatusForbids:      "Group {value} status must be {3...}, but current status is: {1}. Cannot {2} replication.",
@@ -230,6 +262,11 @@ var sentences = map[fsm.Reason]string{
 	fsm.VolumeNotOpened:    `the driver could not open it at site "{value}"; to try again, type: lockstep failover {1} {value} --mode forced`,
 	fsm.SnapshotAbsent:     `site "{value}" does not have it: it had not been replicated before a failover, or was deleted after the backup that was restored`,
 	fsm.FailureUnknown:     "an operation failed before log format 2 was finalized, which keeps the reason: search the logs of all nodes for its id",
+	fsm.ReimageFailed:      "replacing its data by an image failed",
+	fsm.UploadFailed:       "its upload as an image failed",
+	fsm.RevertFailed:       "its revert to a snapshot failed",
+	fsm.NoValidBackend:     "no backend can take it: {1}",
+	fsm.CopyUnfinished:     "a copy into it was under way in the state that was restored, and may not have ended: check its data, then reset its status or delete it",
 
 	// Quotas.
 	fsm.VolumeTooLarge:    "VolumeSizeExceedsLimit: Requested volume size {value}G is larger than maximum allowed limit {1}G.",

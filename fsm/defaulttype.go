@@ -1,0 +1,70 @@
+package fsm
+
+import (
+	"iter"
+
+	"github.com/tidwall/btree"
+)
+
+// ProjectDefault is the type that a project's volumes get in place of the default type.
+type ProjectDefault struct {
+	ProjectID string `cbor:"1,keyasint"`
+	TypeID    string `cbor:"2,keyasint"`
+}
+
+type defaultTable struct {
+	defaults btree.Map[string, *ProjectDefault] // by project
+}
+
+func (t *defaultTable) copyFrom(s *State) { copyTree(&t.defaults, &s.defaults) }
+
+func (t *defaultTable) sections(*State) []section {
+	return []section{sectionOf(28, &t.defaults, func(d *ProjectDefault) { t.defaults.Set(d.ProjectID, d) })}
+}
+
+// ProjectDefaults yields the default types that projects have of their own, by project.
+func (s *State) ProjectDefaults() iter.Seq[ProjectDefault] { return values(&s.defaults) }
+
+// ProjectDefault returns the default type that was set for a project.
+func (s *State) ProjectDefault(project string) (ProjectDefault, bool) {
+	return deref(s.defaults.Get(project))
+}
+
+// DefaultTypeOf returns the id or name of the type that a project's volumes get if they name none.
+func (s *State) DefaultTypeOf(project string) string {
+	if d, ok := s.defaults.Get(project); ok && d.TypeID != DefaultTypeID { // a stored type can take that one's place
+		return d.TypeID
+	}
+	return DefaultTypeName
+}
+
+// SetDefaultType sets the default type of a project. Without a type, it removes the setting.
+type SetDefaultType struct {
+	ProjectID string `cbor:"1,keyasint"`
+	TypeID    string `cbor:"2,keyasint,omitempty"`
+}
+
+func (c SetDefaultType) apply(s *State, _ Meta) error {
+	if err := checkName("project_id", c.ProjectID); err != nil {
+		return err
+	}
+	if c.TypeID == "" {
+		s.defaults.Delete(c.ProjectID)
+		return nil
+	}
+	if _, err := s.typeWithID(c.TypeID); err != nil {
+		return err
+	}
+	s.defaults.Set(c.ProjectID, new(ProjectDefault(c)))
+	return nil
+}
+
+// refuseDefault returns an error if a type is the default of a project.
+func (s *State) refuseDefault(typeID string) error {
+	for d := range s.ProjectDefaults() {
+		if d.TypeID == typeID {
+			return refuseField(ErrConflict, VolumeTypeIsDefault, "volume_type_id", typeID)
+		}
+	}
+	return nil
+}

@@ -1,0 +1,83 @@
+package fsm
+
+import (
+	"cmp"
+	"slices"
+)
+
+// Image is what Glance said about an image when a user asked for a copy. The member that moves
+// the bytes checks them against it.
+type Image struct {
+	ID              string `cbor:"1,keyasint,omitempty"`
+	DiskFormat      string `cbor:"2,keyasint,omitempty"`
+	ContainerFormat string `cbor:"3,keyasint,omitempty"`
+	Checksum        string `cbor:"4,keyasint,omitempty"` // MD5
+	HashAlgorithm   string `cbor:"5,keyasint,omitempty"`
+	Hash            string `cbor:"6,keyasint,omitempty"`
+	Size            int64  `cbor:"7,keyasint,omitempty"` // bytes
+	VirtualSize     int64  `cbor:"8,keyasint,omitempty"` // bytes; 0 if Glance does not know
+}
+
+// ReimageVolume replaces the data of a volume by an image. No server may be connected to it.
+type ReimageVolume struct {
+	ID       string     `cbor:"1,keyasint"`
+	Host     string     `cbor:"2,keyasint,omitempty"`
+	Image    Image      `cbor:"3,keyasint"`
+	Metadata []Property `cbor:"4,keyasint,omitempty"` // replaces the image metadata once the copy is whole
+	Reserved bool       `cbor:"5,keyasint,omitempty"` // allow it while a server has reserved the volume
+}
+
+func (c ReimageVolume) apply(s *State, m Meta) error {
+	v, seen, err := s.editVolume(c.ID)
+	if err != nil {
+		return err
+	}
+	allowed := []VolumeStatus{StatusAvailable, StatusError}
+	if c.Reserved {
+		allowed = append(allowed, StatusReserved)
+	}
+	if !slices.Contains(allowed, seen.Status) {
+		return statusRefusal(seen.Status, allowed...)
+	}
+	for i, a := range s.Attachments(v.ID) {
+		if i > 0 || !c.Reserved || a.Status != AttachReserved { //mutant:reimaged-under-a-server
+			return refuseField(ErrConflict, VolumeAttached, "volume_id", v.ID)
+		}
+	}
+	metadata, err := setProperties(nil, c.Metadata)
+	if err := cmp.Or(err, checkName("image_id", c.Image.ID)); err != nil {
+		return err
+	}
+	op := &Operation{Kind: OpReimageVolume, Host: s.ownerFor(v, c.Host), Image: c.Image, ImageMetadata: metadata}
+	return s.beginOverwrite(v, StatusDownloading, op, m)
+}
+
+// UploadVolume copies the data of a volume into an image that waits for them.
+type UploadVolume struct {
+	ID    string `cbor:"1,keyasint"`
+	Host  string `cbor:"2,keyasint,omitempty"`
+	Image Image  `cbor:"3,keyasint"`
+	Force bool   `cbor:"4,keyasint,omitempty"` // allow it while the volume is in use
+}
+
+// Check returns why the volume cannot be uploaded now, so that no image is created in vain.
+func (c UploadVolume) Check(s *State) error {
+	v, ok := s.Volume(c.ID)
+	if !ok {
+		return noVolume(c.ID)
+	}
+	if v.Status != StatusAvailable && (v.Status != StatusInUse || !c.Force) {
+		return statusRefusal(v.Status, StatusAvailable)
+	}
+	cl, _ := s.Cluster(v.clusterName())
+	return cmp.Or(s.Supports(c), v.refuseUnadopted(), s.serves(&cl))
+}
+
+func (c UploadVolume) apply(s *State, m Meta) error {
+	v, _, err := s.editVolume(c.ID)
+	if err := cmp.Or(err, c.Check(s), checkName("image_id", c.Image.ID)); err != nil {
+		return err
+	}
+	v.Copying = true
+	return s.begin(v, StatusUploading, &Operation{Kind: OpUploadVolume, Host: s.ownerFor(v, c.Host), Image: c.Image}, m)
+}
