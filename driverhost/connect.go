@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"slices"
 
 	"github.com/lockstep-storage/lockstep/fsm"
 )
@@ -34,6 +35,9 @@ func (h *Host) Connect(ctx context.Context, cluster string, c Connection) (info 
 		return nil, err
 	}
 	err = w.ask(ctx, func(ctx context.Context, driver Driver, token Token) (err error) {
+		if c.Ends && c.All {
+			return w.disconnectAll(ctx, driver, token, c.VolumeID)
+		}
 		info, err = w.connect(ctx, driver, token, c)
 		return err
 	})
@@ -56,6 +60,40 @@ func (w *worker) connect(ctx context.Context, driver Driver, token Token, c Conn
 		err = CheckConnection(info)
 	}
 	return info, err
+}
+
+// disconnectAll ends the recorded connections of a volume and, if the driver can, all others.
+func (w *worker) disconnectAll(ctx context.Context, driver Driver, token Token, volume string) error {
+	s := w.describer(ctx, driver)
+	req, due, err := s.connection(token, Connection{VolumeID: volume, Ends: true})
+	if !due {
+		return err
+	}
+	recorded := w.disconnectRecorded(ctx, driver, s, req)
+	if disconnecter, ok := driver.(Disconnecter); ok && driver.Capabilities().Disconnect {
+		if err := disconnecter.DisconnectVolume(ctx, VolumeRequest{Token: token, Volume: req.Volume}); !errors.Is(err, errors.ErrUnsupported) {
+			return err
+		}
+	}
+	return recorded
+}
+
+func (w *worker) disconnectRecorded(ctx context.Context, driver Driver, s describer, req ConnectionRequest) error {
+	volume := req.Volume.ID
+	for _, a := range s.Attachments(volume) {
+		if a.Connector == "" {
+			continue
+		}
+		req.AttachmentID, req.Connector = a.ID, json.RawMessage(a.Connector)
+		req.InitiatorData, _ = w.credentials(ctx, s.State, Connection{VolumeID: volume, Connector: req.Connector}) // access must end even without the key
+		if err := driver.TerminateConnection(ctx, req); err != nil {
+			return fmt.Errorf("attachment %s: %w", a.ID, err)
+		}
+		if d := req.Volume.Details; d != nil { // drivers keep a host's mapping until its last attachment ends
+			d.Attachments = slices.DeleteFunc(d.Attachments, func(o Attachment) bool { return o.ID == a.ID })
+		}
+	}
+	return nil
 }
 
 // connection returns the request for a connection, and whether a driver must get it.

@@ -14,7 +14,7 @@ func volumeOf(v fsm.Volume) Volume {
 	return Volume{
 		ID: v.ID, Name: v.Name, SizeGiB: v.Size, Replicated: v.Replicated, ProviderID: v.ProviderID,
 		ProviderLocation: v.ProviderLocation, ReplicationDriverData: v.ReplicationDriverData,
-		Group: v.ReplicaGroup, Site: v.Site,
+		Group: v.ReplicaGroup, Site: v.Site, Rewriting: v.Copying && v.Partial,
 	}
 }
 
@@ -109,7 +109,11 @@ func typeOf(s *fsm.State, name string) VolumeType {
 	if !ok {
 		return VolumeType{Name: name} // the default type may have no record
 	}
-	return VolumeType{ID: t.ID, Name: t.Name, ExtraSpecs: mapOf(t.ExtraSpecs)}
+	out := VolumeType{ID: t.ID, Name: t.Name, ExtraSpecs: mapOf(t.ExtraSpecs)}
+	if qos, ok := s.QoSOfType(t.ID); ok && qos.Consumer != fsm.ConsumerFrontEnd {
+		out.QoS = mapOf(qos.Specs)
+	}
+	return out
 }
 
 func mapOf(pairs []fsm.KeyValue) map[string]string {

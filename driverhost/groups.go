@@ -67,6 +67,11 @@ func (d describer) group(id string) *Group {
 	if !g.Stored {
 		return nil
 	}
+	return d.anyGroup(&g)
+}
+
+// anyGroup describes a group, whether or not the storage keeps it.
+func (d describer) anyGroup(g *fsm.Group) *Group {
 	kind, _ := d.GroupType(g.GroupType)
 	out := &Group{
 		ID: g.ID, Name: g.Name, Description: g.Description, ProjectID: g.ProjectID, UserID: g.UserID, CreatedAt: g.CreatedAt.Time(),

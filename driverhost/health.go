@@ -25,6 +25,8 @@ type condition struct {
 	problem *string // why no driver works; empty if one is open
 	refused *string // why the log rejects the service's configuration; empty if it does not
 
+	abilities *fsm.Abilities // as last measured
+
 	locks map[uint64]string // names of the locks that the driver wants or holds, by ticket
 	alone bool              // no driver of an earlier agent is left
 }
@@ -207,7 +209,9 @@ func (w *worker) owedReport() (report fsm.Command, changed, noted <-chan struct{
 		case trouble != nil && svc.Error != *trouble:
 			report = fsm.ReportServiceError{Host: w.svc.Host, Error: *trouble}
 		default:
-			report = now.owedForLocks(s, &svc)
+			if report = now.owedForLocks(s, &svc); report == nil {
+				report = now.owedAbilities(s, &svc)
+			}
 		}
 	})
 	return report, changed, noted

@@ -90,6 +90,35 @@ func (w *worker) killHung(ctx context.Context, driver Process) {
 	}
 }
 
+// endCopyWithin is how long a cancelled copy may delay the drain of a planned failover.
+const endCopyWithin = 5 * time.Second
+
+// watchCopy kills the driver's process if a copy ignores a drain, because it might go on for
+// hours. The context is that of the call. The caller calls stop once it has left the gate.
+func (w *worker) watchCopy(ctx context.Context, driver Process) (stop func()) {
+	returned := make(chan struct{})
+	var wg sync.WaitGroup
+	wg.Go(func() {
+		<-ctx.Done()
+		for {
+			select {
+			case <-returned:
+				return
+			case <-time.After(endCopyWithin):
+			}
+			if errors.Is(w.gate.admits(fsm.CallVolume), fsm.ErrFailingOver) {
+				w.logger.Warn("killing a driver whose copy delays a failover", "after", endCopyWithin)
+				driver.Kill()
+				return
+			}
+		}
+	})
+	return func() {
+		close(returned)
+		wg.Wait()
+	}
+}
+
 // drainsWithin reports whether this service drains for failover f within hungAfter.
 func (w *worker) drainsWithin(ctx context.Context, f string) bool {
 	wanted, stop := w.while(ctx, func(s *fsm.State) bool {

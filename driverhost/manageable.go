@@ -59,7 +59,7 @@ func (h *Host) ManageableSnapshots(ctx context.Context, cluster, after string, l
 // knownSnapshots is like [worker.knownVolumes].
 func (d describer) knownSnapshots(cluster string) (known []Snapshot) {
 	for sn := range d.Snapshots(0) {
-		if v, _ := d.Volume(sn.VolumeID); cmp.Or(v.Cluster, v.Host) == cluster {
+		if v, _ := d.Volume(sn.VolumeID); cmp.Or(v.Cluster, v.Host) == cluster && sn.Reference == "" {
 			known = append(known, d.snapshot(sn.ID))
 		}
 	}

@@ -13,32 +13,30 @@ import (
 
 // operate makes the driver calls for pending volume operations, several at once, until ctx
 // ends.
-func (w *worker) operate(ctx context.Context, driver Driver) {
+func (w *worker) operate(ctx context.Context, driver Process) {
 	var wg sync.WaitGroup
 	defer wg.Wait()
-	ended := make(chan uint64, w.cfg.Concurrency) // one slot for each running operation, so that a send never blocks
-	running := map[uint64]bool{}
+	ended := make(chan uint64, w.cfg.Concurrency+maxCopies)           // one slot for each running operation, so that a send never blocks
+	calls, copies := map[uint64]bool{}, map[uint64]bool{}             // running operations; copies take long, so they have their own slots
 	tried, opened := map[uint64]bool{}, w.cfg.State.Applied().Index() // an earlier driver may have tried what is older
 	for {
-		ops, changed := w.owed(w.cfg.Concurrency + len(running))
+		ops, changed := w.fillSlots(calls, copies)
 		for _, op := range ops {
-			if running[op.ID] || len(running) == w.cfg.Concurrency {
-				continue
-			}
 			first := !tried[op.ID] && w.untried(op, opened) //mutant:second-try-looks-new
-			running[op.ID], tried[op.ID] = true, true
+			tried[op.ID] = true
 			wg.Go(func() {
 				w.operation(ctx, driver, op, first)
 				ended <- op.ID
 			})
 		}
-		if len(running) == w.cfg.Concurrency {
+		if len(calls) == w.cfg.Concurrency {
 			changed = nil // only a finished operation frees a slot
 		}
 		select {
 		case <-changed:
 		case id := <-ended:
-			delete(running, id)
+			delete(calls, id)
+			delete(copies, id)
 			w.state.View(func(s *fsm.State) { forgetEnded(s, w.svc.Host, tried) })
 		case <-ctx.Done():
 			return
@@ -56,8 +54,21 @@ func forgetEnded[T any](s *fsm.State, host string, operations map[uint64]T) {
 	maps.DeleteFunc(operations, func(id uint64, _ T) bool { return !s.Owes(host, id) })
 }
 
-func (w *worker) owed(limit int) (ops []fsm.Operation, changed <-chan struct{}) {
-	changed = w.state.View(func(s *fsm.State) { ops = s.Owed(w.svc.Host, limit) })
+// fillSlots adds the oldest operations that have room to those that run, and returns them.
+func (w *worker) fillSlots(calls, copies map[uint64]bool) (ops []fsm.Operation, changed <-chan struct{}) {
+	changed = w.state.View(func(s *fsm.State) {
+		for op := range s.OwedBy(w.svc.Host) {
+			switch {
+			case len(calls) == w.cfg.Concurrency:
+				return
+			case calls[op.ID] || copies[op.ID]:
+			case !copiesImage(op):
+				calls[op.ID], ops = true, append(ops, op)
+			case len(copies) < maxCopies:
+				copies[op.ID], ops = true, append(ops, op)
+			}
+		}
+	})
 	return ops, changed
 }
 
@@ -68,7 +79,7 @@ func (w *worker) owes(op fsm.Operation) func(*fsm.State) bool {
 
 // operation makes one driver call and reports its result. A call that was rejected at the
 // gate, cancelled or lost with its driver is repeated when the state allows it.
-func (w *worker) operation(ctx context.Context, driver Driver, op fsm.Operation, first bool) {
+func (w *worker) operation(ctx context.Context, driver Process, op fsm.Operation, first bool) {
 	pause := newBackoff(w.cfg.Retry)
 	for ; ; first = false {
 		w.gate.await(ctx, fsm.CallVolume, w.owes(op))
@@ -77,7 +88,10 @@ func (w *worker) operation(ctx context.Context, driver Driver, op fsm.Operation,
 		if !still || ctx.Err() != nil {
 			return
 		}
-		err := w.tryAlone(WithFirstTry(ctx, first), driver, op)
+		res, err := w.try(WithFirstTry(ctx, first), driver, op)
+		if err == nil {
+			err = w.endOperation(ctx, op, res)
+		}
 		if err == nil {
 			return
 		}
@@ -86,23 +100,49 @@ func (w *worker) operation(ctx context.Context, driver Driver, op fsm.Operation,
 	}
 }
 
+// result is how an operation has ended.
+type result struct {
+	done
+
+	token   Token // under which the driver was called
+	failure error
+}
+
+// driverCall asks the driver for its part of an operation.
+type driverCall func(ctx context.Context, s describer, token Token) (done, error)
+
+// try does the work of an operation. After an error, the operation is still pending.
+func (w *worker) try(ctx context.Context, driver Process, op fsm.Operation) (result, error) {
+	if copiesImage(op) {
+		return w.tryCopy(ctx, driver, op)
+	}
+	return w.callAlone(ctx, driver, op, func(ctx context.Context, s describer, token Token) (done, error) {
+		return callFor(ctx, driver, s, op, token)
+	})
+}
+
 // maxLosses is how many driver processes may end during one operation before it fails. The
 // operation itself may be what kills them.
 const maxLosses = 5
 
-// tryAlone retries operations that a driver process did not survive, one at a time.
-// Otherwise a fatal operation would keep killing the calls beside it.
-func (w *worker) tryAlone(ctx context.Context, driver Driver, op fsm.Operation) error {
+// callAlone retries operations that a driver process did not survive, one at a time.
+// Otherwise a fatal operation would keep killing the calls beside it. Copies take their turns
+// apart, because they would hold up the others for hours.
+func (w *worker) callAlone(ctx context.Context, driver Process, op fsm.Operation, call driverCall) (result, error) {
 	if w.losses(op.ID) == 0 {
-		return w.tryOperation(ctx, driver, op)
+		return w.callAdmitted(ctx, driver, op, call)
+	}
+	turn := w.suspect
+	if copiesImage(op) {
+		turn = w.suspectCopy
 	}
 	select {
-	case w.suspect <- struct{}{}:
-		defer func() { <-w.suspect }()
+	case turn <- struct{}{}:
+		defer func() { <-turn }()
 	case <-ctx.Done():
-		return context.Cause(ctx)
+		return result{}, context.Cause(ctx)
 	}
-	return w.tryOperation(ctx, driver, op)
+	return w.callAdmitted(ctx, driver, op, call)
 }
 
 func (w *worker) losses(operation uint64) int {
@@ -121,27 +161,25 @@ func (w *worker) noteLoss(operation uint64) {
 	forgetEnded(s, w.svc.Host, w.lost)
 }
 
-// tryOperation makes the driver call for an operation, and reports its result. After an
-// error, the operation is still pending.
-func (w *worker) tryOperation(ctx context.Context, driver Driver, op fsm.Operation) error {
+// callAdmitted makes a call inside the gate. After an error, the call must be repeated.
+func (w *worker) callAdmitted(ctx context.Context, driver Process, op fsm.Operation, call driverCall) (result, error) {
 	admitted, token, leave, err := w.gate.enter(ctx, purpose{fsm.CallVolume, w.owes(op)})
 	if err != nil {
-		return err
+		return result{}, err
 	}
-	var did done
-	failure := errPoison
+	if copiesImage(op) || op.Kind == fsm.OpRevertVolume {
+		defer w.watchCopy(admitted, driver)()
+	}
+	res := result{token: token, failure: errPoison}
 	if w.losses(op.ID) < maxLosses {
-		did, failure = w.callFor(admitted, driver, op, token)
+		res.done, res.failure = call(admitted, w.describer(admitted, driver), token)
 	}
 	cancelled := context.Cause(admitted)
 	leave()
-	if errors.Is(failure, ErrDriverLost) && (cancelled == nil || errors.Is(cancelled, ErrDriverLost)) {
+	if errors.Is(res.failure, ErrDriverLost) && (cancelled == nil || errors.Is(cancelled, ErrDriverLost)) {
 		w.noteLoss(op.ID)
 	}
-	if err := interrupted(failure, cancelled); err != nil {
-		return err
-	}
-	return w.endOperation(ctx, op, token, did, failure)
+	return res, interrupted(res.failure, cancelled)
 }
 
 // interrupted returns why a failed call must be repeated, or nil if the driver itself
@@ -159,20 +197,23 @@ func interrupted(failure, cancelled error) error {
 }
 
 // endOperation reports what the driver did for an operation, or why it failed.
-func (w *worker) endOperation(ctx context.Context, op fsm.Operation, token Token, did done, failure error) error {
+func (w *worker) endOperation(ctx context.Context, op fsm.Operation, did result) error {
 	update, err := w.updateOf(ctx, did.VolumeUpdate)
 	if err != nil {
 		return err
 	}
-	end := fsm.EndOperation{Operation: op.ID, Host: w.svc.Host, Epoch: token.Epoch, Update: update, Size: did.SizeGiB} //mutant:operation-ends-at-a-later-epoch
+	end := fsm.EndOperation{Operation: op.ID, Host: w.svc.Host, Epoch: did.token.Epoch, Update: update, Size: did.SizeGiB} //mutant:operation-ends-at-a-later-epoch
 	end.Replicating = did.replicating
-	if failure != nil {
-		end.Error = text(failure.Error())
-		w.logger.Warn("volume operation failed", "operation", op.ID, "volume", op.VolumeID, "group", op.GroupID, "error", failure)
+	if len(did.snapshots) > 0 {
+		end.Snapshots = &did.snapshots
+	}
+	if did.failure != nil {
+		end.Error = text(did.failure.Error())
+		w.logger.Warn("volume operation failed", "operation", op.ID, "volume", op.VolumeID, "group", op.GroupID, "error", did.failure)
 	}
 	err = w.report(ctx, end)
-	if errors.Is(err, fsm.ErrInvalid) { // repeating the call would return the same result
-		end.Error, end.Update = text("cannot store the driver's data for the volume: "+explain.Error(err)), fsm.VolumeUpdate{}
+	if errors.Is(err, fsm.ErrInvalid) || errors.Is(err, fsm.ErrTooLarge) { // repeating the call would return the same result
+		end.Error, end.Update, end.Snapshots = text("cannot store the driver's data for the volume: "+explain.Error(err)), fsm.VolumeUpdate{}, nil
 		err = w.report(ctx, end)
 	}
 	return err
@@ -180,113 +221,3 @@ func (w *worker) endOperation(ctx context.Context, op fsm.Operation, token Token
 
 // errPoison fails an operation that no driver process survives.
 var errPoison = fmt.Errorf("the driver's process ended %d times during this call", maxLosses)
-
-// done is what a driver reports about a volume, a snapshot or a group.
-type done struct {
-	ManagedVolume
-
-	replicating bool
-}
-
-// callFor makes the driver call for an operation.
-func (w *worker) callFor(ctx context.Context, driver Driver, op fsm.Operation, token Token) (did done, err error) {
-	s := w.describer(ctx, driver)
-	if op.GroupID == "" {
-		did.ManagedVolume, err = callVolume(ctx, driver, s, op, token)
-		return did, err
-	}
-	changed, err := changeGroup(ctx, driver, s, op, token)
-	did.ProviderData, did.replicating = changed.ProviderData, changed.Replicating
-	return did, err
-}
-
-// callVolume makes the driver call for an operation on a volume or snapshot. The result has a size only for an
-// adopted volume.
-func callVolume(ctx context.Context, driver Driver, s describer, op fsm.Operation, token Token) (did ManagedVolume, err error) {
-	if site, lost := s.LostAt(op.VolumeID); lost { // the driver would change whatever the active site has in its place //mutant:lost-volume-worked-on
-		return did, fmt.Errorf("volume %s is at site %q, which is out of reach", op.VolumeID, site)
-	}
-	v, _ := s.Volume(op.VolumeID)
-	volume := VolumeRequest{Token: token, Volume: s.volume(v)}
-	switch op.Kind {
-	case fsm.OpCreateVolume:
-		did.VolumeUpdate, err = createVolume(ctx, driver, s, &v, volume)
-		return did, err
-	case fsm.OpDeleteVolume:
-		return did, deleteVolume(ctx, driver, s.snapshots(op.Snapshots), volume)
-	case fsm.OpExtendVolume:
-		did.VolumeUpdate, err = driver.ExtendVolume(ctx, ExtendVolumeRequest{Token: token, Volume: volume.Volume, NewSizeGiB: op.Size})
-		return did, err
-	case fsm.OpCreateSnapshot:
-		update, err := driver.CreateSnapshot(ctx, SnapshotRequest{Token: token, Snapshot: s.snapshot(op.SnapshotID)})
-		did.ProviderID, did.ProviderLocation = update.ProviderID, update.ProviderLocation
-		return did, err
-	case fsm.OpDeleteSnapshot:
-		return did, driver.DeleteSnapshot(ctx, SnapshotRequest{Token: token, Snapshot: s.snapshot(op.SnapshotID)})
-	case fsm.OpManageVolume, fsm.OpUnmanageVolume:
-		return adopt(ctx, driver, op.Kind, &v, volume)
-	case fsm.OpRetypeVolume:
-		did.VolumeUpdate, err = retypeVolume(ctx, driver, s, op, volume)
-		return did, err
-	case fsm.OpCreateGroup, fsm.OpUpdateGroup, fsm.OpReplicateGroup, fsm.OpDeleteGroup: // not of a volume
-	}
-	return did, fmt.Errorf("operation of kind %d: %w", op.Kind, fsm.ErrInvalid)
-}
-
-// createVolume creates an empty volume or a copy.
-func createVolume(ctx context.Context, driver Driver, s describer, v *fsm.Volume, req VolumeRequest) (VolumeUpdate, error) {
-	from := CopyRequest{Token: req.Token, Volume: req.Volume}
-	switch {
-	case v.SnapshotID != "":
-		from.Snapshot = new(s.snapshot(v.SnapshotID))
-	case v.SourceVolumeID != "":
-		source, _ := s.Volume(v.SourceVolumeID)
-		from.Source = new(s.volume(source))
-	default:
-		return driver.CreateVolume(ctx, req)
-	}
-	if !driver.Capabilities().Copy {
-		return VolumeUpdate{}, errors.New("the driver cannot copy volumes")
-	}
-	return driver.CreateVolumeFrom(ctx, from)
-}
-
-// errCannotManage is the error of a driver that can neither adopt nor release volumes.
-var errCannotManage = errors.New("the driver cannot adopt existing data as volumes, or release volumes")
-
-// adopt adopts or releases a volume.
-func adopt(ctx context.Context, driver Driver, kind fsm.OperationKind, v *fsm.Volume, req VolumeRequest) (did ManagedVolume, err error) {
-	switch manages, releases := driver.Capabilities().Manage, kind == fsm.OpUnmanageVolume; {
-	case !manages && releases && v.Size == 0:
-		return did, nil // the volume was never adopted
-	case !manages:
-		return did, errCannotManage
-	case releases:
-		return did, driver.UnmanageVolume(ctx, req)
-	}
-	return driver.ManageVolume(ctx, ManageVolumeRequest{Token: req.Token, Volume: req.Volume, Reference: v.Reference})
-}
-
-// retypeVolume tells the driver about a new type. A driver that cannot change volumes does
-// not need to know, unless the type changes whether the volume is replicated.
-func retypeVolume(ctx context.Context, driver Driver, s describer, op fsm.Operation, req VolumeRequest) (VolumeUpdate, error) {
-	if !driver.Capabilities().Retype {
-		if op.Replicated == req.Volume.Replicated {
-			return VolumeUpdate{}, nil
-		}
-		return VolumeUpdate{}, errors.New("the driver cannot start or stop the replication of a volume")
-	}
-	return driver.RetypeVolume(ctx, RetypeVolumeRequest{
-		Token: req.Token, Volume: req.Volume, Replicated: op.Replicated, Type: typeOf(s.State, op.VolumeType), Snapshots: s.snapshots(op.Snapshots),
-	})
-}
-
-// deleteVolume deletes the snapshots of a volume, then the volume.
-func deleteVolume(ctx context.Context, driver Driver, snapshots []Snapshot, req VolumeRequest) error {
-	for _, sn := range snapshots {
-		if err := driver.DeleteSnapshot(ctx, SnapshotRequest{Token: req.Token, Snapshot: sn}); err != nil {
-			return err
-		}
-	}
-	return driver.DeleteVolume(ctx, req)
-}

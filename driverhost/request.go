@@ -43,6 +43,9 @@ type Volume struct {
 	// Missed says that it is replicated and has missed a failover. Every copy but that at its
 	// Site is older.
 	Missed bool
+	// Rewriting says that a reimage or a revert of it has not ended, and is repeated after a
+	// failover. Only then may a replica be promoted that has a part of the new content.
+	Rewriting bool
 
 	// Requests about many volumes omit the following fields.
 

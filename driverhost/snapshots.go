@@ -1,6 +1,11 @@
 package driverhost
 
-import "context"
+import (
+	"context"
+	"errors"
+
+	"github.com/lockstep-storage/lockstep/fsm"
+)
 
 // Reverter is a driver with the capability Revert.
 type Reverter interface {
@@ -53,23 +58,28 @@ type ManageableSnapshot struct {
 	Unsafe    string `json:"unsafe,omitempty"` // why it must not be adopted; empty if it may be
 }
 
-// GroupSnapshotter is a driver with the capability GroupSnapshots. If a call returns
-// [errors.ErrUnsupported], the agent handles one snapshot after the other, unless they must be
-// consistent.
-type GroupSnapshotter interface {
-	// CreateGroupSnapshot takes all snapshots at one point in time. It returns their updates by
-	// id, and may omit empty ones. Each snapshot can be the source of a volume.
-	CreateGroupSnapshot(ctx context.Context, req GroupSnapshotRequest) (map[string]SnapshotUpdate, error)
-
-	// DeleteGroupSnapshot deletes those of the snapshots that exist.
-	DeleteGroupSnapshot(ctx context.Context, req GroupSnapshotRequest) error
+// revert gives a volume the content of a snapshot.
+func revert(ctx context.Context, driver Driver, req SnapshotRequest) (VolumeUpdate, error) {
+	reverter, ok := driver.(Reverter)
+	if !ok || !driver.Capabilities().Revert {
+		return VolumeUpdate{}, errors.New("the driver cannot revert a volume: create a volume from the snapshot")
+	}
+	return reverter.RevertVolume(ctx, req)
 }
 
-// GroupSnapshotRequest names the snapshots of the volumes of a group.
-type GroupSnapshotRequest struct {
-	Token     Token
-	ID        string // UUID
-	Name      string // display name; may be empty or ambiguous
-	Group     Group  // even if the storage does not keep it
-	Snapshots []Snapshot
+// adoptSnapshot adopts or releases a snapshot.
+func adoptSnapshot(ctx context.Context, driver Driver, s describer, op fsm.Operation, token Token) (did ManagedVolume, err error) {
+	adopter, ok := driver.(SnapshotAdopter)
+	sn, _ := s.Snapshot(op.SnapshotID)
+	switch manages, releases := ok && driver.Capabilities().ManageSnapshots, op.Kind == fsm.OpUnmanageSnapshot; {
+	case !manages && releases && sn.Reference != "":
+		return did, nil // the snapshot was never adopted
+	case !manages:
+		return did, errors.New("the driver cannot adopt or release snapshots")
+	case releases:
+		return did, adopter.UnmanageSnapshot(ctx, SnapshotRequest{Token: token, Snapshot: s.snapshot(op.SnapshotID)})
+	}
+	got, err := adopter.ManageSnapshot(ctx, ManageSnapshotRequest{Token: token, Snapshot: s.snapshot(op.SnapshotID), Reference: sn.Reference})
+	did.ProviderID, did.ProviderLocation, did.SizeGiB = got.ProviderID, got.ProviderLocation, got.SizeGiB
+	return did, err
 }

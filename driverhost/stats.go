@@ -61,6 +61,7 @@ func (w *worker) measureOnce(ctx context.Context, driver Driver) error {
 	if err == nil || len(stats.Targets) > 0 {
 		w.noteStats(&stats, err)
 	}
+	w.noteAbilities(driver, &stats, err)
 	if err != nil {
 		return fmt.Errorf("the active site is unusable: %w", err)
 	}

@@ -71,6 +71,7 @@ func (w *worker) measureTold(ctx context.Context, driver Driver) error {
 	ctx, cancel := context.WithTimeout(ctx, hungAfter)
 	defer cancel()
 	if err := w.measureOnce(ctx, driver); ctx.Err() == nil {
+		w.awaitAbilities(ctx)
 		return err
 	}
 	return nil

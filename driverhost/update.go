@@ -44,7 +44,15 @@ func (w *worker) unseal(ctx context.Context, sealed string) (string, error) {
 	return w.cfg.Sealer.Unseal(ctx, sealed)
 }
 
-// updateOf converts a driver's update for the log, which takes only UTF-8.
+// storable converts a driver's value for the log, which takes only UTF-8. Nil is empty.
+func storable(value *string) string {
+	if value == nil {
+		return ""
+	}
+	return strings.ToValidUTF8(*value, string(utf8.RuneError))
+}
+
+// updateOf converts a driver's update for the log.
 func (w *worker) updateOf(ctx context.Context, u VolumeUpdate) (out fsm.VolumeUpdate, err error) {
 	set := func(field, value *string, name fsm.Fields) {
 		switch {
@@ -52,7 +60,7 @@ func (w *worker) updateOf(ctx context.Context, u VolumeUpdate) (out fsm.VolumeUp
 		case *value == "":
 			out.Clear |= name
 		default:
-			*field = strings.ToValidUTF8(*value, string(utf8.RuneError))
+			*field = storable(value)
 		}
 	}
 	set(&out.ProviderID, u.ProviderID, fsm.FieldProviderID)

@@ -45,13 +45,14 @@ type worker struct {
 	cancelledFor string        // the forced failover that cancelled an Open; it does not cancel the next one, which may wait for the first
 	requests     chan request  // from callers of the host, for the open driver
 	suspect      chan struct{} // capacity one: serialises operations that have ended a driver process
+	suspectCopy  chan struct{} // the same for copies of images
 }
 
 func newWorker(cfg Config, svc Service, starts starts) *worker {
 	return &worker{
 		svc: svc, cfg: cfg, starts: starts, state: view{cfg.State, svc.Host}, gate: newGate(svc.Host, cfg.State, svc.Lease),
 		logger: cfg.Logger.With("service", svc.Host), lost: map[uint64]int{}, past: map[string]*pastLag{}, suspect: make(chan struct{}, 1),
-		requests: make(chan request), noted: make(chan struct{}), condition: condition{locks: map[uint64]string{}},
+		suspectCopy: make(chan struct{}, 1), requests: make(chan request), noted: make(chan struct{}), condition: condition{locks: map[uint64]string{}},
 	}
 }
 

@@ -122,6 +122,9 @@ func (c censor) response(response any) {
 		}
 	case *driverpb.StatsResponse:
 		c.failure(r.GetProblem())
+		for _, offer := range r.GetOffers() {
+			offer.Values = each(offer.GetValues(), c.Replace)
+		}
 		for _, t := range r.GetTargets() {
 			t.Error = c.Replace(t.GetError())
 		}

@@ -82,13 +82,15 @@ class Site:
         self.shift(token, {volume.id for volume in others if volume.site == name}, "closed", "kept")
         self.move(token, "closed", "copies")
 
-    def copy(self, token, source, target):
+    def copy(self, token, source, target, size=0):
         """Copy a file into this site. It appears only when it is complete."""
         written = os.stat(source).st_mtime_ns
         with tempfile.TemporaryDirectory(dir=self.path) as folder:
             part = folder + "/part"
             run("cp", source, part)
-            if time.time_ns() - written > 2e9:  # a later write may have the same time as a recent one
+            if size:  # new content for a volume, so it has a new time
+                os.truncate(part, size)
+            elif time.time_ns() - written > 2e9:  # a later write may have the same time as a recent one
                 os.utime(part, ns=(written, written))
             run("sync", part)
             with self.change(token):
@@ -108,6 +110,9 @@ class Site:
 class Directories(Driver):
     name, version, protocol = "directories", "2", "file"
     inventory = ["find"]
+
+    def capabilities(self):
+        return super().capabilities() + ["images", "revert"]
 
     @classmethod
     def read_site(cls, options, backend_id):
@@ -167,6 +172,19 @@ class Directories(Driver):
         path = self.snapshot_path(request.snapshot, self.active)
         if not os.path.exists(path):
             self.all[self.active].copy(token(request), self.path(request.snapshot.volume.id), path)
+
+    def fill(self, request, volume, source):
+        self.all[self.active].copy(token(request), source, self.path(volume.id), volume.size_gib * GIB)
+        return {"update": {"provider_location": self.path(volume.id)}}
+
+    def write_image(self, request):
+        return self.fill(request, request.volume, request.path)
+
+    def read_image(self, request):
+        run("cp", self.path(request.volume.id), request.path)
+
+    def revert_volume(self, request):
+        return self.fill(request, request.snapshot.volume, self.snapshot_path(request.snapshot, self.active))
 
     def delete_volume(self, request):
         with self.all[self.active].change(token(request)), contextlib.suppress(FileNotFoundError):

@@ -1686,6 +1686,9 @@ type Volume struct {
 	Group                 string                 `protobuf:"bytes,8,opt,name=group,proto3" json:"group,omitempty"`     // replication group with which it fails over; empty if it follows the backend
 	Site                  string                 `protobuf:"bytes,9,opt,name=site,proto3" json:"site,omitempty"`       // where its newest data are: the active site of the backend or its group, unless it was left behind
 	Missed                bool                   `protobuf:"varint,14,opt,name=missed,proto3" json:"missed,omitempty"` // it is replicated and has missed a failover: every copy but that at its site is older
+	// A reimage or a revert of it has not ended, and is repeated after a failover. Only then may a
+	// replica be promoted that has a part of the new content.
+	Rewriting bool `protobuf:"varint,16,opt,name=rewriting,proto3" json:"rewriting,omitempty"`
 	// Lists of volumes omit the following fields.
 	Type          *VolumeType       `protobuf:"bytes,10,opt,name=type,proto3" json:"type,omitempty"`
 	Metadata      map[string]string `protobuf:"bytes,11,rep,name=metadata,proto3" json:"metadata,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"` // set by users
@@ -1792,6 +1795,13 @@ func (x *Volume) GetSite() string {
 func (x *Volume) GetMissed() bool {
 	if x != nil {
 		return x.Missed
+	}
+	return false
+}
+
+func (x *Volume) GetRewriting() bool {
+	if x != nil {
+		return x.Rewriting
 	}
 	return false
 }
@@ -5570,7 +5580,7 @@ const file_driver_proto_rawDesc = "" +
 	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\x1a6\n" +
 	"\bQosEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
-	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\xd7\x04\n" +
+	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\xf5\x04\n" +
 	"\x06Volume\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x12\n" +
 	"\x04name\x18\x02 \x01(\tR\x04name\x12\x19\n" +
@@ -5584,7 +5594,8 @@ const file_driver_proto_rawDesc = "" +
 	"\x17replication_driver_data\x18\a \x01(\tR\x15replicationDriverData\x12\x14\n" +
 	"\x05group\x18\b \x01(\tR\x05group\x12\x12\n" +
 	"\x04site\x18\t \x01(\tR\x04site\x12\x16\n" +
-	"\x06missed\x18\x0e \x01(\bR\x06missed\x122\n" +
+	"\x06missed\x18\x0e \x01(\bR\x06missed\x12\x1c\n" +
+	"\trewriting\x18\x10 \x01(\bR\trewriting\x122\n" +
 	"\x04type\x18\n" +
 	" \x01(\v2\x1e.lockstep.driver.v1.VolumeTypeR\x04type\x12D\n" +
 	"\bmetadata\x18\v \x03(\v2(.lockstep.driver.v1.Volume.MetadataEntryR\bmetadata\x12 \n" +

@@ -35,6 +35,7 @@ class Driver:
 
     name = version = vendor = protocol = ""  # see About in driver.proto
     concurrency = 0  # how many calls may run at a time; 0: any number
+    unqueued = ()  # methods that concurrency does not count, such as a long write_image
     inventory = ()  # which of the methods find and discard are calls of the service Inventory
     groups = False  # whether failover and demote honour replication groups
 

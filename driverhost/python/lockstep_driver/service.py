@@ -113,7 +113,7 @@ class Service(grpc.GenericRpcHandler):
             try:
                 if name == "failover" and request.target not in self._known:
                     raise Failed(f"there is no site {request.target}", pb.CODE_INVALID_REPLICATION_TARGET)
-                with self._turns():
+                with contextlib.nullcontext() if name in self._class.unqueued else self._turns():
                     return response(**(method(request) or {}))
             except Exception as error:  # whatever it is, the agent must know
                 if not isinstance(error, (Failed, OSError)):

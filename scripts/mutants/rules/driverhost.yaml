@@ -196,7 +196,7 @@
 - name: lost-volume-worked-on
   guarantee: G6
   rule: the driver gets no calls about an unreachable volume
-  new: 'if site, lost := s.LostAt(op.VolumeID); lost && site == "" {'
+  new: 'if site, lost := d.LostAt(volume); lost && site == "" {'
   tests: [./driverhost OutOfReach]
   quick: true
 
@@ -370,4 +370,18 @@
   rule: no driver replaces credentials that cannot be read
   new: 'if err = cmp.Or(unread, err); false {'
   tests: [./driverhost TestExport]
+  quick: true
+
+- name: half-written-volume-looks-untouched
+  guarantee: G7
+  rule: a repeated copy is not called the first, so the driver looks for half a volume
+  new: '_ = c.untouched'
+  tests: [./driverhost TestACopyThatTakesLong]
+  quick: true
+
+- name: consistent-snapshots-one-by-one
+  guarantee: G7
+  rule: snapshots that must be consistent are not taken one after the other
+  new: 'if false {'
+  tests: [./driverhost TestGroupSnapshots]
   quick: true

@@ -55,7 +55,8 @@ type Connection struct {
 	AttachmentID string          `json:"attachment_id"` // empty for clients that have no attachment yet
 	Connector    json.RawMessage `json:"connector"`     // what the server says about itself: an object in Cinder's form
 	ReadOnly     bool            `json:"read_only"`
-	Ends         bool            `json:"ends"` // the server no longer needs the connection
+	Ends         bool            `json:"ends"`          // the server no longer needs the connection
+	All          bool            `json:"all,omitempty"` // with Ends and without a connector: no server keeps its access
 }
 
 // Existing is a volume on a cluster's storage that an operator could adopt.

@@ -1,0 +1,68 @@
+package driverhost
+
+import (
+	"context"
+	"maps"
+	"slices"
+
+	"github.com/lockstep-storage/lockstep/fsm"
+)
+
+// maxOfferBytes bounds a driver's offers, so that their report fits into a log entry.
+const maxOfferBytes = 32 << 10
+
+// noteAbilities records what placement must know about this service. The problem is that of the
+// measurement. Storage that is away keeps the offers that it had.
+func (w *worker) noteAbilities(driver Driver, stats *Stats, problem error) {
+	can := driver.Capabilities()
+	now := &fsm.Abilities{
+		Capabilities: offersOf(stats.Offers),
+		Images:       can.Images, Revert: can.Revert, ManageSnapshots: can.ManageSnapshots, GroupSnapshots: can.GroupSnapshots,
+	}
+	for _, site := range slices.Sorted(maps.Keys(w.svc.Zones)) {
+		now.Zones = append(now.Zones, fsm.KeyValue{Key: site, Value: w.svc.Zones[site]})
+	}
+	w.state.View(func(s *fsm.State) {
+		if svc, _ := s.Service(w.svc.Host); problem != nil && svc.Abilities != nil {
+			now.Capabilities = svc.Abilities.Capabilities
+		}
+	})
+	w.note(func(c *condition) { c.abilities = now })
+}
+
+// offersOf returns a driver's offers in a fixed order, without those that the log cannot take.
+func offersOf(offers map[string][]string) (pairs []fsm.KeyValue) {
+	room := maxOfferBytes
+	for _, key := range slices.Sorted(maps.Keys(offers)) {
+		for _, value := range slices.Compact(slices.Sorted(slices.Values(offers[key]))) {
+			size := len(key) + len(value)
+			matchable := key != "" && value != "" && key == label(key) && value == label(value)
+			if matchable && size <= room && len(pairs) < fsm.MaxCapabilities {
+				pairs, room = append(pairs, fsm.KeyValue{Key: key, Value: value}), room-size
+			}
+		}
+	}
+	return pairs
+}
+
+// owedAbilities returns a report if the state has other abilities of a service, or nil.
+func (c condition) owedAbilities(s *fsm.State, svc *fsm.Service) fsm.Command {
+	if c.abilities == nil || c.abilities.Equal(svc.Abilities) || s.Supports(fsm.ReportAbilities{}) != nil {
+		return nil
+	}
+	return fsm.ReportAbilities{Host: svc.Host, Abilities: *c.abilities}
+}
+
+// awaitAbilities waits until the state has the abilities that were noted last, so that a member
+// is not ready before placement knows it.
+func (w *worker) awaitAbilities(ctx context.Context) {
+	w.mu.Lock()
+	now := w.condition
+	w.mu.Unlock()
+	owed, stop := w.while(ctx, func(s *fsm.State) bool {
+		svc, _ := s.Service(w.svc.Host)
+		return now.owedAbilities(s, &svc) != nil
+	})
+	defer stop()
+	<-owed.Done()
+}

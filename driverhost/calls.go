@@ -1,0 +1,145 @@
+package driverhost
+
+import (
+	"context"
+	"errors"
+	"fmt"
+
+	"github.com/lockstep-storage/lockstep/fsm"
+)
+
+// done is what a driver reports about a volume, a snapshot or a group.
+type done struct {
+	ManagedVolume
+
+	replicating bool
+	snapshots   []fsm.SnapshotUpdate // of a group snapshot
+}
+
+// callFor makes the driver call for an operation.
+func callFor(ctx context.Context, driver Driver, s describer, op fsm.Operation, token Token) (did done, err error) {
+	if op.GroupSnapshotID != "" {
+		did.snapshots, err = callGroupSnapshot(ctx, driver, s, op, token)
+		return did, err
+	}
+	if op.GroupID == "" {
+		did.ManagedVolume, err = callVolume(ctx, driver, s, op, token)
+		return did, err
+	}
+	changed, err := changeGroup(ctx, driver, s, op, token)
+	did.ProviderData, did.replicating = changed.ProviderData, changed.Replicating
+	return did, err
+}
+
+// inReach returns an error for a volume that a failover has left behind. The driver would change
+// whatever the active site has in its place.
+func (d describer) inReach(volume string) error {
+	if site, lost := d.LostAt(volume); lost { //mutant:lost-volume-worked-on
+		return fmt.Errorf("volume %s is at site %q, which is out of reach", volume, site)
+	}
+	return nil
+}
+
+// callVolume makes the driver call for an operation on a volume or snapshot. The result has a size only for what
+// is adopted.
+func callVolume(ctx context.Context, driver Driver, s describer, op fsm.Operation, token Token) (did ManagedVolume, err error) {
+	if err := s.inReach(op.VolumeID); err != nil {
+		return did, err
+	}
+	v, _ := s.Volume(op.VolumeID)
+	volume := VolumeRequest{Token: token, Volume: s.volume(v)}
+	switch op.Kind {
+	case fsm.OpCreateVolume:
+		did.VolumeUpdate, err = createVolume(ctx, driver, s, &v, volume)
+		return did, err
+	case fsm.OpDeleteVolume:
+		return did, deleteVolume(ctx, driver, s.snapshots(op.Snapshots), volume)
+	case fsm.OpExtendVolume:
+		did.VolumeUpdate, err = driver.ExtendVolume(ctx, ExtendVolumeRequest{Token: token, Volume: volume.Volume, NewSizeGiB: op.Size})
+		return did, err
+	case fsm.OpCreateSnapshot:
+		update, err := driver.CreateSnapshot(ctx, SnapshotRequest{Token: token, Snapshot: s.snapshot(op.SnapshotID)})
+		did.ProviderID, did.ProviderLocation = update.ProviderID, update.ProviderLocation
+		return did, err
+	case fsm.OpDeleteSnapshot:
+		return did, driver.DeleteSnapshot(ctx, SnapshotRequest{Token: token, Snapshot: s.snapshot(op.SnapshotID)})
+	case fsm.OpManageVolume, fsm.OpUnmanageVolume:
+		return adopt(ctx, driver, op.Kind, &v, volume)
+	case fsm.OpRetypeVolume:
+		did.VolumeUpdate, err = retypeVolume(ctx, driver, s, op, volume)
+		return did, err
+	case fsm.OpRevertVolume:
+		did.VolumeUpdate, err = revert(ctx, driver, SnapshotRequest{Token: token, Snapshot: s.snapshot(op.SnapshotID)})
+		return did, err
+	case fsm.OpManageSnapshot, fsm.OpUnmanageSnapshot:
+		return adoptSnapshot(ctx, driver, s, op, token)
+	case fsm.OpReimageVolume, fsm.OpUploadVolume: // see imageCopy
+	case fsm.OpCreateGroup, fsm.OpUpdateGroup, fsm.OpReplicateGroup, fsm.OpDeleteGroup, fsm.OpCreateGroupSnapshot, fsm.OpDeleteGroupSnapshot: // not of a volume
+	}
+	return did, fmt.Errorf("operation of kind %d: %w", op.Kind, fsm.ErrInvalid)
+}
+
+// createVolume creates an empty volume or a copy.
+func createVolume(ctx context.Context, driver Driver, s describer, v *fsm.Volume, req VolumeRequest) (VolumeUpdate, error) {
+	from := CopyRequest{Token: req.Token, Volume: req.Volume}
+	switch {
+	case v.SnapshotID != "":
+		from.Snapshot = new(s.snapshot(v.SnapshotID))
+	case v.SourceVolumeID != "":
+		source, _ := s.Volume(v.SourceVolumeID)
+		from.Source = new(s.volume(source))
+	default:
+		return driver.CreateVolume(ctx, req)
+	}
+	if !driver.Capabilities().Copy {
+		return VolumeUpdate{}, errors.New("the driver cannot copy volumes")
+	}
+	return driver.CreateVolumeFrom(ctx, from)
+}
+
+// errCannotManage is the error of a driver that can neither adopt nor release volumes.
+var errCannotManage = errors.New("the driver cannot adopt existing data as volumes, or release volumes")
+
+// adopt adopts or releases a volume.
+func adopt(ctx context.Context, driver Driver, kind fsm.OperationKind, v *fsm.Volume, req VolumeRequest) (did ManagedVolume, err error) {
+	switch manages, releases := driver.Capabilities().Manage, kind == fsm.OpUnmanageVolume; {
+	case !manages && releases && v.Size == 0:
+		return did, nil // the volume was never adopted
+	case !manages:
+		return did, errCannotManage
+	case releases:
+		return did, driver.UnmanageVolume(ctx, req)
+	}
+	return driver.ManageVolume(ctx, ManageVolumeRequest{Token: req.Token, Volume: req.Volume, Reference: v.Reference})
+}
+
+// retypeVolume tells the driver about a new type. A driver that cannot change volumes does
+// not need to know, unless the type changes whether the volume is replicated.
+func retypeVolume(ctx context.Context, driver Driver, s describer, op fsm.Operation, req VolumeRequest) (VolumeUpdate, error) {
+	if !driver.Capabilities().Retype {
+		if op.Replicated == req.Volume.Replicated {
+			return VolumeUpdate{}, nil
+		}
+		return VolumeUpdate{}, errors.New("the driver cannot start or stop the replication of a volume")
+	}
+	return driver.RetypeVolume(ctx, RetypeVolumeRequest{
+		Token: req.Token, Volume: req.Volume, Replicated: op.Replicated, Type: typeOf(s.State, op.VolumeType), Snapshots: s.snapshots(op.Snapshots),
+	})
+}
+
+// deleteVolume deletes the snapshots of a volume, then the volume.
+func deleteVolume(ctx context.Context, driver Driver, snapshots []Snapshot, req VolumeRequest) error {
+	if err := deleteSnapshots(ctx, driver, snapshots, req.Token); err != nil {
+		return err
+	}
+	return driver.DeleteVolume(ctx, req)
+}
+
+func deleteSnapshots(ctx context.Context, driver Driver, snapshots []Snapshot, token Token) error {
+	for _, sn := range snapshots {
+		if err := driver.DeleteSnapshot(ctx, SnapshotRequest{Token: token, Snapshot: sn}); err != nil {
+			return err
+		}
+	}
+	return nil
+}

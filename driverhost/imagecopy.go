@@ -1,0 +1,182 @@
+package driverhost
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"time"
+
+	"github.com/lockstep-storage/lockstep/fsm"
+)
+
+const (
+	// maxCopies is how many images a service copies at a time, besides its other operations.
+	maxCopies = 4
+
+	// awaitImages is how long the image service may be away before a copy fails.
+	awaitImages = 10 * time.Minute
+
+	// keepStaged is how long a staged file waits at a closed gate. That outlasts a failover, and
+	// a frozen backend does not keep the room from the others.
+	keepStaged = 5 * time.Minute
+)
+
+// errPostponed ends a copy that must begin again.
+var errPostponed = errors.New("the service may not work now")
+
+// copiesImage reports whether an operation moves the bytes of an image.
+func copiesImage(op fsm.Operation) bool { return op.Image.ID != "" }
+
+// imageCopy is one try of an operation with an image. Only its driver calls pass the gate, so no
+// drain waits for the image service.
+type imageCopy struct {
+	*worker
+
+	driver Process
+	op     fsm.Operation
+	image  Image
+	size   int64 // of the volume, in bytes
+
+	untouched bool   // no call can have changed the volume
+	postponed bool   // a driver call has no result
+	last      result // of the last driver call
+}
+
+// tryCopy is [worker.try] for an operation with an image.
+func (w *worker) tryCopy(ctx context.Context, driver Process, op fsm.Operation) (result, error) {
+	ctx, stop := w.while(ctx, w.owes(op))
+	defer stop()
+	s, i := w.cfg.State.Applied(), op.Image
+	v, _ := s.Volume(op.VolumeID)
+	c := &imageCopy{
+		worker: w, driver: driver, op: op, size: v.Size << 30, untouched: FirstTry(ctx), last: result{token: tokenOf(s, w.svc.Host)},
+		image: Image{
+			ID: i.ID, DiskFormat: i.DiskFormat, ContainerFormat: i.ContainerFormat, Size: i.Size,
+			HashAlgorithm: i.HashAlgorithm, Hash: i.Hash, Checksum: i.Checksum,
+		},
+	}
+	failure := c.persist(ctx)
+	if c.postponed || ctx.Err() != nil {
+		return result{}, errPostponed
+	}
+	if failure != nil && op.Kind == fsm.OpUploadVolume && w.cfg.Images != nil {
+		if err := w.cfg.Images.Abandon(ctx, c.image); err != nil {
+			w.logger.Warn("image of a failed upload not deleted, delete it by hand", "image", i.ID, "error", err)
+		}
+	}
+	c.last.failure = failure
+	return c.last, nil
+}
+
+// persist repeats the transfer while the image service is away.
+func (c *imageCopy) persist(ctx context.Context) error {
+	var since time.Time
+	for pause := newBackoff(time.Second); ; {
+		err := c.transfer(ctx)
+		least, away := Pause(err)
+		switch {
+		case !away || ctx.Err() != nil:
+			return err
+		case since.IsZero():
+			since = time.Now()
+			c.logger.Warn("image service unavailable, retrying", "volume", c.op.VolumeID, "image", c.image.ID, "error", err)
+		case time.Since(since) >= awaitImages:
+			return fmt.Errorf("gave up after %v: %w", awaitImages, err)
+		}
+		select {
+		case <-time.After(max(least, pause.next())):
+		case <-ctx.Done():
+			return context.Cause(ctx)
+		}
+	}
+}
+
+func (c *imageCopy) transfer(ctx context.Context) error {
+	copier, ok := c.driver.(ImageCopier)
+	switch {
+	case c.cfg.Images == nil:
+		return fmt.Errorf("node %s has no image service: set openstack.glance in its configuration", c.svc.Node)
+	case !ok || !c.driver.Capabilities().Images:
+		return errors.New("the driver cannot copy images: use another backend")
+	case c.op.Kind == fsm.OpUploadVolume:
+		return c.cfg.Images.Upload(ctx, c.image, c.size, func(path string) error {
+			return c.call(ctx, ImageRequest{Path: path}, func(ctx context.Context, req ImageRequest) (VolumeUpdate, error) {
+				return VolumeUpdate{}, c.read(ctx, copier, req)
+			})
+		})
+	}
+	if err := c.clone(ctx); !errors.Is(err, errors.ErrUnsupported) {
+		return err
+	}
+	return c.cfg.Images.Download(ctx, c.image, c.size, func(path string) error {
+		return c.call(ctx, ImageRequest{Path: path}, func(ctx context.Context, req ImageRequest) (VolumeUpdate, error) {
+			c.untouched = false //mutant:half-written-volume-looks-untouched
+			return copier.WriteImage(ctx, req)
+		})
+	})
+}
+
+// read fills the file of an upload. It first removes what an interrupted call has left, because
+// the driver may skip zeros.
+func (c *imageCopy) read(ctx context.Context, copier ImageCopier, req ImageRequest) error {
+	if err := os.Truncate(req.Path, 0); err != nil {
+		return err
+	}
+	if err := copier.ReadImage(ctx, req); err != nil {
+		return err
+	}
+	return os.Truncate(req.Path, c.size)
+}
+
+// clone copies the image inside the storage, or returns [errors.ErrUnsupported].
+func (c *imageCopy) clone(ctx context.Context) error {
+	cloner, ok := c.driver.(ImageCloner)
+	plain := c.image.DiskFormat == "raw" && c.image.ContainerFormat == "bare" && c.image.Size <= c.size
+	if !ok || !c.driver.Capabilities().CloneImage || !plain {
+		return errors.ErrUnsupported
+	}
+	locations, err := c.cfg.Images.Locations(ctx, c.image)
+	if err != nil {
+		return err
+	}
+	if len(locations) == 0 {
+		return errors.ErrUnsupported
+	}
+	return c.call(ctx, ImageRequest{Locations: locations}, func(ctx context.Context, req ImageRequest) (VolumeUpdate, error) {
+		update, err := cloner.CloneImage(ctx, req)
+		c.untouched = c.untouched && errors.Is(err, errors.ErrUnsupported)
+		return update, err
+	})
+}
+
+// call completes a request, and returns the driver's answer to it. It repeats a call that was
+// interrupted, which after a failover reaches the new site.
+func (c *imageCopy) call(ctx context.Context, req ImageRequest, method func(context.Context, ImageRequest) (VolumeUpdate, error)) error {
+	req.Image, req.Replace = c.image, c.op.Kind == fsm.OpReimageVolume
+	call := func(ctx context.Context, s describer, token Token) (did done, err error) {
+		if err := s.inReach(c.op.VolumeID); err != nil {
+			return did, err
+		}
+		v, _ := s.Volume(c.op.VolumeID)
+		req.Token, req.Volume = token, s.volume(v)
+		did.VolumeUpdate, err = method(WithFirstTry(ctx, c.untouched), req)
+		return did, err
+	}
+	for pause := newBackoff(c.cfg.Retry); c.awaitGate(ctx); pause.wait(ctx) {
+		if res, err := c.callAlone(ctx, c.driver, c.op, call); err == nil {
+			c.last = res
+			return res.failure
+		}
+	}
+	c.postponed = true
+	return errPostponed
+}
+
+// awaitGate reports whether the gate opens within keepStaged.
+func (c *imageCopy) awaitGate(ctx context.Context) bool {
+	ctx, cancel := context.WithTimeout(ctx, keepStaged)
+	defer cancel()
+	c.gate.await(ctx, fsm.CallVolume, c.owes(c.op))
+	return ctx.Err() == nil
+}
