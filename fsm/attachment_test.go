@@ -238,3 +238,21 @@ func TestStaleAttachments(t *testing.T) {
 	l.failsOver("f3", "site-b")
 	check("moved away and back", "a-v", "site-b", true)
 }
+
+func TestServerLeavesAVolumeThatStayedBehind(t *testing.T) {
+	t.Parallel()
+	l := newDeployment(t)
+	l.volume("v", false)
+	l.do(serverAt("a", "v", fsm.AttachAttached), serverAt("leftover", "v", fsm.AttachReserved))
+	l.failsOver("f1", "site-b")
+	l.do(serverAt("shelved", "v", fsm.AttachReserved))
+	l.conflict(fsm.UpdateAttachment{ID: "shelved", HostName: "h"}, fsm.VolumeLost)
+	l.conflict(serverAt("connected", "v", fsm.AttachAttached), fsm.VolumeStatusInvalid)
+	l.do(fsm.MoveAttaching{VolumeID: "v", Step: fsm.StepBeginDetaching})
+	for _, a := range l.s.Attachments("v") {
+		l.do(fsm.DeleteAttachments{VolumeID: "v", ID: a.ID})
+	}
+	equal(t, "detached", l.at("v"), "error at default")
+	l.failsOver("f2", "default")
+	equal(t, "after the failback", l.at("v"), "available at default")
+}

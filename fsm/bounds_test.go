@@ -14,7 +14,7 @@ import (
 // slot is one field of a command whose size has no natural limit.
 type slot struct {
 	path string // path of the field, such as CreateVolume.Volume.Metadata[].Key
-	leaf string // the Go name of the field
+	leaf string // the Go name of the field, after that of its struct if bounds has both
 	list bool
 	fill func(cmd reflect.Value, n int) // sets it to n characters or elements
 }
@@ -25,7 +25,7 @@ func slots(t reflect.Type, path, leaf string, at func(reflect.Value) reflect.Val
 	switch k := t.Kind(); {
 	case leaf == "Cause": // has the fields of the refusal around it
 		return nil
-	case leaf == "Connector": // counts bytes
+	case leaf == "Connector", leaf == "Property.Value": // counts bytes
 		return []slot{{path, leaf, false, func(cmd reflect.Value, n int) {
 			at(cmd).SetString(strings.Repeat("ä", n/2) + strings.Repeat("a", n%2))
 		}}}
@@ -47,7 +47,11 @@ func slots(t reflect.Type, path, leaf string, at func(reflect.Value) reflect.Val
 	case k == reflect.Struct:
 		var all []slot
 		for i := range t.NumField() {
-			all = append(all, slots(t.Field(i).Type, path+"."+t.Field(i).Name, t.Field(i).Name, func(cmd reflect.Value) reflect.Value { return at(cmd).Field(i) })...)
+			name := t.Field(i).Name
+			if full := t.Name() + "." + name; bounds()[full] != 0 {
+				name = full
+			}
+			all = append(all, slots(t.Field(i).Type, path+"."+t.Field(i).Name, name, func(cmd reflect.Value) reflect.Value { return at(cmd).Field(i) })...)
 		}
 		return all
 	case k >= reflect.Bool && k <= reflect.Float64:
@@ -64,7 +68,8 @@ func bounds() map[string]int {
 		"Error": 4096, "Note": 4096, "Args[]": 4096, "ProviderLocation": 4096, "ReplicationDriverData": 4096, "ReplicationExtendedStatus": 4096,
 		"ProviderAuth": 4096, "ProviderData": 4096, "InitiatorData": 4096, "Info": fsm.MaxSealed,
 		"Reference": fsm.MaxReference, "API": 510, "Connector": fsm.MaxConnector,
-		"Results": fsm.MaxStagedResults, "Groups": fsm.MaxStagedResults, "Volumes": fsm.MaxStagedResults, "Snapshots": fsm.MaxStagedResults,
+		"Results": fsm.MaxStagedResults, "Groups": fsm.MaxStagedResults, "Volumes": fsm.MaxStagedResults, "ReportFound.Snapshots": fsm.MaxStagedResults,
+		"EndOperation.Snapshots": fsm.MaxGroupVolumes, "Copies": fsm.MaxGroupVolumes, "Capabilities": fsm.MaxCapabilities, "Property.Value": 64 << 10, "Why": 4096,
 		"Silent": 1000, "Add": fsm.MaxGroupVolumes, "Remove": fsm.MaxGroupVolumes, "Limits": fsm.MaxLimits, "Part": fsm.MaxBackupPart,
 	}
 }

@@ -41,6 +41,32 @@ func (h *history) check(cmd fsm.Command) {
 	h.checkUsage()
 	h.checkGroups(cmd)
 	h.checkAttached()
+	h.checkCopies()
+}
+
+// checkCopies checks that no half-copied volume looks usable, that lists lose no record, and that
+// group snapshots and their snapshots agree.
+func (h *history) checkCopies() {
+	h.Helper()
+	listed := 0
+	for v := range h.s.Volumes(0) {
+		if listed++; v.Partial && slices.Contains([]fsm.VolumeStatus{fsm.StatusAvailable, fsm.StatusReserved, fsm.StatusInUse}, v.Status) {
+			h.Errorf("volume %s is %s, and half copied", v.ID, v.Status)
+		}
+	}
+	equal(h, "listed volumes", listed, h.s.VolumeCount())
+	members := map[string]int{}
+	for sn := range h.s.Snapshots(0) {
+		members[sn.GroupSnapshotID]++
+	}
+	for gs := range h.s.GroupSnapshots(0) {
+		if _, ok := h.s.Group(gs.GroupID); !ok || members[gs.ID] != len(gs.Snapshots) {
+			h.Errorf("%+v lacks its group, or has %d snapshots", gs, members[gs.ID])
+		}
+		delete(members, gs.ID)
+	}
+	delete(members, "")
+	equal(h, "unknown group snapshots", len(members), 0)
 }
 
 // checkAttached checks that no volume is in use without an attachment. No user could detach
@@ -123,7 +149,7 @@ func (h *history) checkGroups(cmd fsm.Command) {
 		if got := len(h.s.GroupVolumes(g.ID)); got != members[g.ID] {
 			h.Errorf("group %s lists %d volumes, but %d name it", g.ID, got, members[g.ID])
 		}
-		waits := g.Status == fsm.GroupCreating || g.Status == fsm.GroupUpdating || g.Status == fsm.GroupDeleting && members[g.ID] == 0
+		waits := !g.Nominal && (g.Status == fsm.GroupCreating && !h.fills(g.ID) || g.Status == fsm.GroupUpdating) || g.Status == fsm.GroupDeleting && members[g.ID] == 0
 		if owed := owedForGroup(h.s, g.ID); owed > 1 || waits != (owed == 1) {
 			h.Errorf("group %s is %s with %d volumes and %d operations", g.ID, g.Status, members[g.ID], owed)
 		}
@@ -133,6 +159,18 @@ func (h *history) checkGroups(cmd fsm.Command) {
 	if len(members) > 0 {
 		h.Errorf("volumes name unknown groups: %v", members)
 	}
+}
+
+// fills reports whether a member owes the creation of a volume in a group.
+func (h *history) fills(group string) bool {
+	for svc := range h.s.Services() {
+		for op := range h.s.OwedBy(svc.Host) {
+			if v, _ := h.s.Volume(op.VolumeID); op.Kind == fsm.OpCreateVolume && v.GroupID == group {
+				return true
+			}
+		}
+	}
+	return false
 }
 
 func (h *history) epoch(cluster string) uint64 {
@@ -196,19 +234,26 @@ func (h *history) checkOperations() {
 				h.Errorf("%s owes %+v", svc.Host, op)
 			}
 			for _, id := range op.Snapshots {
-				if op.Kind == fsm.OpDeleteVolume {
+				if op.Kind != fsm.OpRetypeVolume {
 					owed["snapshot "+id]++
 				}
 			}
-			if op.SnapshotID != "" {
+			switch _, ofGroup := h.s.Group(op.GroupID); {
+			case op.GroupSnapshotID != "":
+				owed["group snapshot "+op.GroupSnapshotID]++
+			case op.SnapshotID != "" && op.Kind != fsm.OpRevertVolume:
 				owed["snapshot "+op.SnapshotID]++
-			} else if _, ofGroup := h.s.Group(op.GroupID); !ofGroup {
+			case ofGroup && op.Kind == fsm.OpCreateGroup:
+				for _, id := range h.s.GroupVolumes(op.GroupID) {
+					owed["volume "+id]++
+				}
+			case !ofGroup:
 				owed["volume "+op.VolumeID]++
 			}
 		}
 	}
 	for v := range h.s.Volumes(0) {
-		if n := owed["volume "+v.ID]; (n == 1) != busy(v.Status, v.Nominal) || n > 1 {
+		if n := owed["volume "+v.ID]; (n == 1) != (busy(v.Status, v.Nominal) || v.Copying) || n > 1 {
 			h.Errorf("volume %s is %s with %d unfinished operations", v.ID, v.Status, n)
 		}
 		delete(owed, "volume "+v.ID)
@@ -218,6 +263,10 @@ func (h *history) checkOperations() {
 			h.Errorf("snapshot %s is %s with %d unfinished operations", sn.ID, sn.Status, n)
 		}
 		delete(owed, "snapshot "+sn.ID)
+	}
+	for gs := range h.s.GroupSnapshots(0) {
+		equal(h, "an operation is owed for "+gs.ID, owed["group snapshot "+gs.ID] == 1, busy(gs.Status, gs.Nominal))
+		delete(owed, "group snapshot "+gs.ID)
 	}
 	if len(owed) > 0 {
 		h.Errorf("operations on unknown volumes or snapshots: %v", owed)

@@ -6,6 +6,7 @@ import (
 	"flag"
 	"fmt"
 	"os"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -92,6 +93,8 @@ func (l *log) everything(format uint8) {
 	}
 	if format > 2 {
 		l.surveys()
+		l.copies()
+		l.offers()
 	}
 	l.claimed("promoting", "site-c")
 	l.stage("promoting", fsm.VolumeResult{VolumeID: "v0", Failed: true})
@@ -204,6 +207,33 @@ func (l *log) surveys() {
 	l.do(fsm.KeepExport{
 		Host: host, Epoch: cl.Epoch, VolumeID: "surveyed", Update: fsm.VolumeUpdate{ProviderAuth: "k.auth", ProviderData: "{}"}, Initiator: "iqn", InitiatorData: "k.chap",
 	})
+}
+
+// copies applies every command about images, snapshots and copies of groups.
+func (l *log) copies() {
+	l.done(fsm.ReportAbilities{Host: n1, Abilities: fsm.Abilities{Images: true, Zones: []fsm.KeyValue{{Key: "default", Value: "a"}}}},
+		fsm.RecordUnplaced{Volume: fsm.Volume{ID: "unplaced", Size: 1}, Why: "no such vendor"},
+		fromImage("root"), fsm.EditImageMetadata{ID: "root", Set: []fsm.Property{{Key: "k", Value: "v"}}}, fsm.UploadVolume{ID: "root", Image: fsm.Image{ID: "i"}},
+		fsm.ManageSnapshot{Snapshot: fsm.Snapshot{ID: "ms", VolumeID: "root", Reference: "nightly"}}, fsm.RevertVolume{ID: "root", SnapshotID: "ms"},
+		fsm.UnmanageSnapshot{ID: "ms"}, fsm.UpdateSnapshotStatus{ID: "s4", Status: fsm.StatusDeleting, Progress: "9%"},
+		serverAt("a3", "root", fsm.AttachReserved), reimage("root", "second"), reimage("root", "third"))
+	l.do(fsm.StrikeServerEvents{Numbers: []uint64{l.s.ServerEvents(1)[0].Number}})
+	l.replicationGroup("g4", "gv2", "gv3")
+	l.done(groupSnapshot(l.s, "gs1", "g4"), groupSnapshot(l.s, "gs2", "g4"), fsm.ResetGroupSnapshot{ID: "gs2", Status: fsm.StatusError}, fsm.DeleteGroupSnapshot{ID: "gs2"})
+	l.done(groupCopy(l.s, "g5", "gs1"))
+}
+
+// offers applies every command that gives types and volumes to projects.
+func (l *log) offers() {
+	l.volume("gift", true)
+	offer := func(project string) fsm.Command {
+		return fsm.CreateTransfer{Transfer: fsm.Transfer{ID: "t", VolumeID: "gift", ProjectID: project, KeyHash: "h"}}
+	}
+	l.do(fsm.EditVolumeType{ID: "t3", Private: new(true)}, fsm.SetTypeAccess{TypeID: "t3", ProjectID: "q", Granted: true}, fsm.SetDefaultType{ProjectID: "q", TypeID: "t3"},
+		fsm.CreateQoS{ID: "q1", Name: "slow", Consumer: fsm.ConsumerBoth}, fsm.EditQoS{ID: "q1", Set: []fsm.KeyValue{{Key: "b", Value: "2"}}}, fsm.AssociateQoS{ID: "q1", TypeID: "t3"},
+		fsm.CreateQoS{ID: "q2", Name: "fast"}, fsm.DisassociateQoS{ID: "q2", TypeID: "t3"}, fsm.DeleteQoS{ID: "q2"},
+		offer(""), fsm.DeleteTransfer{ID: "t"}, offer(""), fsm.AcceptTransfer{ID: "t", ProjectID: "q", UserID: "u"}, offer("q"),
+		fsm.DismissFailure{Number: slices.Collect(l.s.Failures(0))[0].Number})
 }
 
 func TestGolden(t *testing.T) {

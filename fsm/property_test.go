@@ -60,6 +60,9 @@ func runHistory(t *testing.T, seed uint64) {
 	g := newGenerator(seed)
 	l := deploymentIn(t, firstFormat(seed))
 	l.replicationGroup("g0", "v0", "v1")
+	if seed%12 == 1 {
+		l.keepsGroups()
+	}
 	h := &history{
 		T: t, s: l.s, wire: l.s.Clone(), m: fsm.Meta{Index: l.index},
 		before: map[string]fsm.Cluster{}, claims: map[string]uint64{}, ended: map[string]string{},

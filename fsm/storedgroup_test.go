@@ -11,15 +11,19 @@ import (
 func keepingGroups(t *testing.T, kind string) *log {
 	t.Helper()
 	l := deploymentIn(t, fsm.Format)
+	l.keepsGroups()
+	l.do(fsm.CreateVolumeType{Type: fsm.VolumeType{ID: "mirrored", Name: "mirrored", ExtraSpecs: []fsm.KeyValue{{Key: "replication_enabled", Value: "<is> True"}}}})
+	l.volume("v", false)
+	l.group("g1", kind)
+	return l
+}
+
+func (l *log) keepsGroups() {
 	for _, host := range []string{n1, n2, n3} {
 		told := l.switched(host, "")
 		told.KeepsGroups = true
 		l.do(told)
 	}
-	l.do(fsm.CreateVolumeType{Type: fsm.VolumeType{ID: "mirrored", Name: "mirrored", ExtraSpecs: []fsm.KeyValue{{Key: "replication_enabled", Value: "<is> True"}}}})
-	l.volume("v", false)
-	l.group("g1", kind)
-	return l
 }
 
 // stored returns the status and the volumes of g1, and what node1 owes.

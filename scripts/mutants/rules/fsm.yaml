@@ -1241,3 +1241,62 @@
   new: 'return index+op.ID > 0'
   tests: [./fsm TestUntriedOperation]
   quick: true
+
+- name: reimaged-under-a-server
+  guarantee: G17
+  rule: no image overwrites a volume to which a server is connected
+  new: 'if i > 0 || a.ID == "" {'
+  tests: [./fsm OverwriteSpares]
+
+- name: overwritten-while-copied
+  guarantee: G17
+  rule: a volume is not overwritten while it is copied
+  new: 'case false:'
+  tests: [./fsm OverwriteSpares]
+
+- name: reverted-to-any-snapshot
+  guarantee: G17
+  rule: a volume reverts only to its own latest snapshot
+  new: 'case !ok:'
+  tests: [./fsm OverwriteSpares]
+
+- name: half-overwritten-looks-whole
+  guarantee: G17
+  rule: a failed overwrite leaves the volume in error
+  new: 'v.Status = StatusAvailable'
+  tests: [./fsm HalfOverwritten]
+
+- name: recovery-overwrites-again
+  guarantee: G17
+  rule: a recovery repeats no copy that may have ended
+  tests: [./fsm RecoveryRepeatsNoCopy]
+
+- name: half-copied-volume-found-whole
+  guarantee: G17
+  rule: a survey does not make a half-copied volume available
+  new: 'if false {'
+  tests: [./fsm RecoveryRepeatsNoCopy]
+
+- name: managed-snapshot-adopted
+  guarantee: G17
+  rule: a snapshot with a record is not adopted again
+  new: 'if false {'
+  tests: [./fsm SnapshotAdoption]
+
+- name: unadopted-snapshot-deleted
+  guarantee: G17
+  rule: the deletion of a failed adoption leaves the data
+  new: 'if status == StatusUnmanaging {'
+  tests: [./fsm SnapshotAdoption]
+
+- name: copy-of-other-volumes
+  guarantee: G17
+  rule: a copy of a group has exactly its volumes
+  new: 'if slices.Equal(copies, nil) {'
+  tests: [./fsm GroupSnapshotComes]
+
+- name: restore-undoes-a-transfer
+  guarantee: security
+  rule: a restore does not give a transferred volume back
+  new: 'if true {'
+  tests: [./fsm TestTransferIsNotUndone]

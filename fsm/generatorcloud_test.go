@@ -1,0 +1,71 @@
+package fsm_test
+
+import (
+	"fmt"
+	"slices"
+
+	"github.com/lockstep-storage/lockstep/fsm"
+)
+
+// cloud returns a command of a cloud's users, or ends an operation so that the next finds its
+// volume at rest.
+func (g *generator) cloud(s *fsm.State) fsm.Command {
+	if ops := s.Owed(g.host(), 9); len(ops) > 0 {
+		op := pick(g, ops...)
+		cl, _ := s.Cluster(op.Cluster)
+		return fsm.EndOperation{Operation: op.ID, Host: op.Host, Epoch: cl.Epoch, Error: pick(g, "", "", "", "", "broken"), Size: int64(g.rng.IntN(3))}
+	}
+	return pick(g, g.copies, g.copies, g.groupCopies, g.catalog)(s)
+}
+
+func (g *generator) copies(s *fsm.State) fsm.Command {
+	id, host, image := g.volumeOf(s), g.host(), pick(g, "i0", "i1")
+	fresh := fsm.Volume{ID: g.volume(), Size: 1, Host: host, ProjectID: "p", Replicated: g.odds(2), ImageMetadata: metadataOf(image)}
+	sn := fsm.Snapshot{ID: g.snap(), VolumeID: id, ProjectID: "p", Reference: pick(g, "lun", "snapshot-"+g.snap())}
+	return pick[fsm.Command](g,
+		fsm.CreateVolume{Volume: fresh, Image: fsm.Image{ID: image}},
+		fsm.RecordUnplaced{Volume: fresh},
+		reimage(id, image),
+		fsm.UploadVolume{ID: id, Host: host, Image: fsm.Image{ID: image}, Force: true},
+		fsm.EditImageMetadata{ID: id, Set: metadataOf(image), Drop: pick(g, "", "image_id")},
+		fsm.RevertVolume{ID: id, SnapshotID: s.LatestSnapshot(id), Host: host},
+		fsm.ManageSnapshot{Snapshot: sn, Host: host},
+		fsm.UnmanageSnapshot{ID: g.snapOf(s)},
+		fsm.DeleteSnapshot{ID: g.snapOf(s), Force: true},
+		fsm.ResetSnapshot{ID: g.snapOf(s), Status: fsm.StatusCreating},
+		fsm.UpdateSnapshotStatus{ID: g.snapOf(s), Status: fsm.StatusAvailable, Progress: "9%"},
+		fsm.CreateAttachment{Attachment: fsm.Attachment{ID: fmt.Sprint("a", g.rng.IntN(9)), VolumeID: id, Instance: "server"}},
+		fsm.DeleteAttachments{VolumeID: id, Force: true},
+		fsm.ReportAbilities{Host: host, Abilities: fsm.Abilities{Images: g.odds(2)}},
+		fsm.StrikeServerEvents{Numbers: []uint64{pick(g, append(s.ServerEvents(2), fsm.ServerEvent{})...).Number}},
+	)
+}
+
+func (g *generator) groupCopies(s *fsm.State) fsm.Command {
+	g.made++
+	id, group := fmt.Sprint("c", g.made), g.groupIn(s)
+	gs := pick(g, append(slices.Collect(s.GroupSnapshots(0)), fsm.GroupSnapshot{})...)
+	return pick[fsm.Command](g,
+		groupSnapshot(s, id, group),
+		fsm.DeleteGroupSnapshot{ID: gs.ID},
+		fsm.ResetGroupSnapshot{ID: gs.ID, Status: pick(g, fsm.StatusCreating, fsm.StatusAvailable)},
+		fsm.ResetGroup{ID: group, Status: pick(g, fsm.GroupCreating, fsm.GroupAvailable, fsm.GroupAvailable)},
+		groupCopy(s, id, gs.ID), groupCopy(s, id, group),
+	)
+}
+
+func (g *generator) catalog(s *fsm.State) fsm.Command {
+	v, _ := s.Volume(g.volumeOf(s))
+	project := pick(g, "p", "q")
+	return pick[fsm.Command](g,
+		fsm.EditVolumeType{ID: "mirrored", Private: new(true)},
+		fsm.SetTypeAccess{TypeID: "mirrored", ProjectID: project, Granted: g.odds(2)},
+		fsm.SetDefaultType{TypeID: "mirrored", ProjectID: project},
+		fsm.CreateQoS{ID: "q", Name: "slow", Consumer: fsm.ConsumerBoth},
+		fsm.EditQoS{ID: "q", Set: []fsm.KeyValue{{Key: project, Value: "1"}}},
+		fsm.AssociateQoS{ID: "q", TypeID: "mirrored"}, fsm.DisassociateQoS{ID: "q", TypeID: "mirrored"}, fsm.DeleteQoS{ID: "q", Force: g.odds(2)},
+		fsm.CreateTransfer{Transfer: fsm.Transfer{ID: "t", VolumeID: v.ID, ProjectID: v.ProjectID, NoSnapshots: g.odds(2)}},
+		fsm.DeleteTransfer{ID: "t"}, fsm.AcceptTransfer{ID: "t", ProjectID: project},
+		fsm.DismissFailure{Number: pick(g, append(slices.Collect(s.Failures(0)), fsm.Failure{})...).Number},
+	)
+}
