@@ -216,8 +216,8 @@ func (l *log) copies() {
 		fromImage("root"), fsm.EditImageMetadata{ID: "root", Set: []fsm.Property{{Key: "k", Value: "v"}}}, fsm.UploadVolume{ID: "root", Image: fsm.Image{ID: "i"}},
 		fsm.ManageSnapshot{Snapshot: fsm.Snapshot{ID: "ms", VolumeID: "root", Reference: "nightly"}}, fsm.RevertVolume{ID: "root", SnapshotID: "ms"},
 		fsm.UnmanageSnapshot{ID: "ms"}, fsm.UpdateSnapshotStatus{ID: "s4", Status: fsm.StatusDeleting, Progress: "9%"},
-		serverAt("a3", "root", fsm.AttachReserved), reimage("root", "second"), reimage("root", "third"))
-	l.do(fsm.StrikeServerEvents{Numbers: []uint64{l.s.ServerEvents(1)[0].Number}})
+		serverAt("a3", "root", fsm.AttachReserved), reimage("root", "second"))
+	l.done(fsm.StrikeServerEvents{Numbers: []uint64{l.s.ServerEvents(1)[0].Number}}, reimage("root", "third"))
 	l.replicationGroup("g4", "gv2", "gv3")
 	l.done(groupSnapshot(l.s, "gs1", "g4"), groupSnapshot(l.s, "gs2", "g4"), fsm.ResetGroupSnapshot{ID: "gs2", Status: fsm.StatusError}, fsm.DeleteGroupSnapshot{ID: "gs2"})
 	l.done(groupCopy(l.s, "g5", "gs1"))

@@ -24,9 +24,15 @@ type GroupType struct {
 // Replicated reports whether groups of the type are replication groups. Either of
 // Cinder's two specs for that is enough.
 func (t *GroupType) Replicated() bool {
+	return t.is("group_replication_enabled") || t.is("consistent_group_replication_enabled")
+}
+
+// Consistent reports whether the snapshots of a group of the type must be of one instant.
+func (t *GroupType) Consistent() bool { return t.is("consistent_group_snapshot_enabled") }
+
+func (t *GroupType) is(key string) bool {
 	return slices.ContainsFunc(t.Specs, func(kv KeyValue) bool {
-		return (kv.Key == "group_replication_enabled" || kv.Key == "consistent_group_replication_enabled") &&
-			strings.EqualFold(strings.TrimSpace(kv.Value), "<is> true")
+		return kv.Key == key && strings.EqualFold(strings.TrimSpace(kv.Value), "<is> true")
 	})
 }
 

@@ -49,7 +49,11 @@ func (c ReimageVolume) apply(s *State, m Meta) error {
 		return err
 	}
 	op := &Operation{Kind: OpReimageVolume, Host: s.ownerFor(v, c.Host), Image: c.Image, ImageMetadata: metadata}
-	return s.beginOverwrite(v, StatusDownloading, op, m)
+	if err := s.beginOverwrite(v, StatusDownloading, op, m); err != nil {
+		return err
+	}
+	s.withdrawReimaged(v.ID)
+	return nil
 }
 
 // UploadVolume copies the data of a volume into an image that waits for them.

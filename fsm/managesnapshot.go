@@ -31,18 +31,26 @@ func (c ManageSnapshot) apply(s *State, m Meta) error {
 	return nil
 }
 
+// SnapshotNamedBy returns the snapshot whose name on the storage is reference, if it has a record.
+func (s *State) SnapshotNamedBy(reference string) (id string, managed bool) {
+	const prefix = "snapshot-" // drivers may put a volume or an underscore before it
+	at := strings.LastIndex(reference, prefix)
+	if at < 0 {
+		return "", false
+	}
+	sn, managed := deref(s.snapshots.Get(reference[at+len(prefix):]))
+	return sn.ID, managed
+}
+
 // managesSnapshot reports whether a reference names a snapshot that has a record, or is about to get
 // one. The driver would take the data away from that record.
-func (s *State) managesSnapshot(volume, reference string) (managed bool) {
-	const prefix = "snapshot-" // drivers may put a volume or an underscore before it
-	if at := strings.LastIndex(reference, prefix); at >= 0 {
-		_, managed = s.snapshots.Get(reference[at+len(prefix):])
-	}
+func (s *State) managesSnapshot(volume, reference string) bool {
 	for op := range values(&s.operations) {
 		if sn, ok := s.snapshots.Get(op.SnapshotID); ok && sn.VolumeID == volume && sn.Reference == reference {
 			return true
 		}
 	}
+	_, managed := s.SnapshotNamedBy(reference)
 	return managed
 }
 

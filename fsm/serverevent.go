@@ -17,6 +17,11 @@ type ServerEvent struct {
 	At       Time   `cbor:"6,keyasint,omitempty"`
 }
 
+const (
+	volumeExtended = "volume-extended"
+	volumeReimaged = "volume-reimaged"
+)
+
 // maxServerEvents bounds the events that wait for Nova. Beyond it, the oldest are dropped.
 const maxServerEvents = 4096
 
@@ -46,9 +51,9 @@ func (c EndOperation) tellServers(s *State, op *Operation, m Meta) {
 	e := ServerEvent{VolumeID: op.VolumeID, Failed: c.Error != "", At: m.At}
 	switch {
 	case op.Kind == OpReimageVolume:
-		e.Name = "volume-reimaged"
+		e.Name = volumeReimaged
 	case op.Kind == OpExtendVolume && !e.Failed && s.format >= 3:
-		e.Name = "volume-extended"
+		e.Name = volumeExtended
 	default:
 		return
 	}
@@ -63,6 +68,16 @@ func (c EndOperation) tellServers(s *State, op *Operation, m Meta) {
 		s.serverEvents.Set(e.Number, new(e))
 		if s.serverEvents.Len() > maxServerEvents {
 			s.serverEvents.PopMin()
+		}
+	}
+}
+
+// withdrawReimaged drops the news of a volume's earlier reimages. Nova would take them for the end
+// of the next one, and boot a half-written disk.
+func (s *State) withdrawReimaged(volume string) {
+	for _, e := range s.serverEvents.Values() {
+		if e.VolumeID == volume && e.Name == volumeReimaged {
+			s.serverEvents.Delete(e.Number)
 		}
 	}
 }

@@ -21,6 +21,7 @@ func TestServersAreToldOnceAndUntilNovaHasIt(t *testing.T) {
 	saved := backup(t, l.s)
 	l.done(fsm.ExtendVolume{ID: "v", Size: 3, InUse: true}, serverAt("c", "root", fsm.AttachReserved), reimage("root", "i"))
 	equal(t, "reimaged volume", l.vol("root").Status, fsm.StatusReserved)
+	equal(t, "events before the next reimage", len(l.s.ServerEvents(9)), 2)
 	l.do(reimage("root", "i"))
 	l.failOp()
 	l.do(l.upload(saved))
@@ -29,6 +30,6 @@ func TestServersAreToldOnceAndUntilNovaHasIt(t *testing.T) {
 		told += fmt.Sprintln(e.Name, e.Server, e.VolumeID, e.Failed)
 		l.do(fsm.StrikeServerEvents{Numbers: []uint64{e.Number}})
 	}
-	equal(t, "events", told, "volume-extended server v false\nvolume-reimaged server root false\nvolume-reimaged server root true\n")
+	equal(t, "events", told, "volume-extended server v false\nvolume-reimaged server root true\n")
 	equal(t, "left", len(l.s.ServerEvents(9)), 0)
 }

@@ -22,7 +22,8 @@ func (v volume) next() []state {
 		return []state{volume{}, volume{status: fsm.StatusErrorDeleting, size: v.size}}
 	case fsm.StatusAvailable, fsm.StatusInUse, fsm.StatusError, fsm.StatusErrorDeleting, fsm.StatusErrorExtending,
 		fsm.StatusReserved, fsm.StatusAttaching, fsm.StatusDetaching, fsm.StatusMaintenance,
-		fsm.StatusRetyping, fsm.StatusUnmanaging, fsm.StatusErrorManaging, fsm.StatusErrorRestoring:
+		fsm.StatusRetyping, fsm.StatusUnmanaging, fsm.StatusErrorManaging, fsm.StatusErrorRestoring,
+		fsm.StatusDownloading, fsm.StatusUploading, fsm.StatusReverting, fsm.StatusRestoring, fsm.StatusAwaitingTransfer:
 	}
 	return nil
 }
@@ -49,7 +50,8 @@ func (v volume) settled() bool {
 		return true
 	case fsm.StatusCreating, fsm.StatusInUse, fsm.StatusExtending, fsm.StatusDeleting,
 		fsm.StatusReserved, fsm.StatusAttaching, fsm.StatusDetaching, fsm.StatusMaintenance,
-		fsm.StatusRetyping, fsm.StatusUnmanaging, fsm.StatusErrorManaging, fsm.StatusErrorRestoring:
+		fsm.StatusRetyping, fsm.StatusUnmanaging, fsm.StatusErrorManaging, fsm.StatusErrorRestoring,
+		fsm.StatusDownloading, fsm.StatusUploading, fsm.StatusReverting, fsm.StatusRestoring, fsm.StatusAwaitingTransfer:
 	}
 	return false
 }
