@@ -12,10 +12,11 @@ const (
 	RoleOperator = "operator" // runs the deployment: fails over, freezes and enables; reads and changes the volumes of all projects
 	RoleReader   = "reader"   // reads everything about the deployment and the volumes of its own project
 	RoleMember   = "member"   // reads and changes the volumes of its own project
+	RoleViewer   = "viewer"   // reads the volumes of its own project
 )
 
 // Roles returns all roles.
-func Roles() []string { return []string{RoleAdmin, RoleOperator, RoleReader, RoleMember} }
+func Roles() []string { return []string{RoleAdmin, RoleOperator, RoleReader, RoleMember, RoleViewer} }
 
 // Caller is the authenticated user behind a request.
 type Caller struct {
@@ -23,6 +24,8 @@ type Caller struct {
 	Project string // owner of the caller's volumes; empty if the token has no project
 	Roles   []string
 	Until   time.Time // expiry of the token; zero means none
+
+	ByService bool // a service, such as Nova, acts for the user and has proved it by its own token
 }
 
 // Authenticator identifies callers by their tokens.

@@ -19,8 +19,9 @@ import (
 )
 
 const (
-	// keystoneTimeout bounds one request to Keystone.
-	keystoneTimeout = 5 * time.Second
+	// keystoneTimeout bounds the check of one request. It is shorter than the 5 s that the
+	// client gives a node, so that users hear of Keystone, and not of a silent node.
+	keystoneTimeout = 4 * time.Second
 	// keystoneAtOnce bounds the concurrent requests to Keystone, so that a flood of
 	// invalid tokens cannot overload it.
 	keystoneAtOnce = 32
@@ -59,6 +60,10 @@ type KeystoneConfig struct {
 	// without a scope are not.
 	SystemRoles map[string][]string
 
+	// ServiceRoles are the roles in Keystone that make a token that of a service. The default is
+	// "service". Letter case counts in none of Keystone's roles.
+	ServiceRoles []string
+
 	TTL  time.Duration // how long to cache an answer; 0 disables the cache
 	Size int           // maximum number of cached answers; default 4096
 	HTTP *http.Client  // default: a plain client, which uses the proxy of the environment
@@ -68,7 +73,8 @@ type KeystoneConfig struct {
 // Keystone does not create the roles that begin with lockstep_.
 func KeystoneRoles() map[string][]string {
 	return map[string][]string{
-		"admin": {RoleAdmin}, "member": {RoleMember}, "lockstep_operator": {RoleOperator}, "lockstep_reader": {RoleReader},
+		"admin": {RoleAdmin}, "member": {RoleMember}, "reader": {RoleViewer},
+		"lockstep_operator": {RoleOperator}, "lockstep_reader": {RoleReader},
 	}
 }
 
@@ -95,6 +101,10 @@ func (c *KeystoneConfig) complete() error {
 	if c.Roles == nil {
 		c.Roles = KeystoneRoles()
 	}
+	c.Roles, c.SystemRoles = inLowerCase(c.Roles), inLowerCase(c.SystemRoles)
+	if len(c.ServiceRoles) == 0 {
+		c.ServiceRoles = []string{"service"}
+	}
 	if c.Size == 0 {
 		c.Size = maxRecent
 	}
@@ -102,6 +112,16 @@ func (c *KeystoneConfig) complete() error {
 		c.HTTP = &http.Client{}
 	}
 	return errors.Join(errs...)
+}
+
+// inLowerCase returns a mapping of roles with Keystone's names in lower case.
+func inLowerCase(roles map[string][]string) map[string][]string {
+	lower := make(map[string][]string, len(roles))
+	for name, ours := range roles {
+		name = strings.ToLower(name)
+		lower[name] = append(lower[name], ours...)
+	}
+	return lower
 }
 
 // login returns the request for the service account's token. gophercloud refuses an id
@@ -149,11 +169,19 @@ type Keystone struct {
 	cache   map[[sha256.Size]byte]answer
 }
 
+// question asks Keystone about a token.
+type question struct {
+	token        string
+	mayBeExpired bool // Keystone then accepts it within its allow_expired_window
+}
+
 // answer is Keystone's verdict on a token.
 type answer struct {
-	caller Caller
-	err    error // ErrUnauthorized or nil
-	until  time.Time
+	caller  Caller
+	rules   accessRules
+	service bool  // valid as the token of a service, which needs no project
+	err     error // why it is not valid as the token of a user
+	until   time.Time
 }
 
 var _ Authenticator = (*Keystone)(nil)
@@ -174,41 +202,44 @@ func NewKeystone(cfg KeystoneConfig) (*Keystone, error) {
 func (k *Keystone) Challenge() string { return fmt.Sprintf("Keystone uri=%q", k.cfg.PublicURL) }
 
 // Authenticate implements [Authenticator]. A revoked token stays valid here until its
-// cached answer expires.
+// cached answer expires. A token with access rules is valid only through [Identify].
 func (k *Keystone) Authenticate(ctx context.Context, token string) (Caller, error) {
-	if token == "" || len(token) > maxKeystoneToken || strings.ContainsFunc(token, func(r rune) bool { return r <= ' ' || r > '~' }) {
-		return Caller{}, ErrUnauthorized
+	return k.identify(ctx, Request{Token: token})
+}
+
+// check returns the answer to a question, from the cache or from Keystone.
+func (k *Keystone) check(ctx context.Context, q question) answer {
+	if q.token == "" || len(q.token) > maxKeystoneToken || strings.ContainsFunc(q.token, func(r rune) bool { return r <= ' ' || r > '~' }) {
+		return answer{err: ErrUnauthorized}
 	}
-	sum := sha256.Sum256([]byte(token))
+	sum := sha256.Sum256(fmt.Appendf(nil, "%t %s", q.mayBeExpired, q.token)) //mutant:expired-token-from-the-cache
 	if a, ok := k.remembered(sum); ok {
-		return a.caller, a.err
+		return a
 	}
-	ctx, cancel := context.WithTimeout(ctx, keystoneTimeout)
-	defer cancel()
 	leave, err := k.asks.enter(ctx, string(sum[:]))
 	if err != nil {
-		return Caller{}, err
+		return answer{err: err}
 	}
 	defer leave()
 	if a, ok := k.remembered(sum); ok { // another request has fetched the answer meanwhile
-		return a.caller, a.err
+		return a
 	}
-	a, err := k.ask(ctx, token)
+	a, err := k.ask(ctx, q)
 	if err != nil {
-		return Caller{}, fmt.Errorf("%w: %w", ErrUnavailable, err)
+		return answer{err: fmt.Errorf("%w: %w", ErrUnavailable, err)}
 	}
 	k.remember(sum, a)
-	return a.caller, a.err
+	return a
 }
 
 // ask returns Keystone's answer about a token. An error means that Keystone or the
 // service account failed, not the token.
-func (k *Keystone) ask(ctx context.Context, token string) (answer, error) {
+func (k *Keystone) ask(ctx context.Context, q question) (answer, error) {
 	service, err := k.login(ctx)
 	if err != nil {
 		return answer{}, err
 	}
-	result := tokens.Get(ctx, service, token)
+	result := q.send(ctx, service)
 	switch {
 	case gophercloud.ResponseCodeIs(result.Err, http.StatusNotFound):
 		return answer{err: ErrUnauthorized, until: time.Now().Add(k.cfg.TTL)}, nil
@@ -220,7 +251,21 @@ func (k *Keystone) ask(ctx context.Context, token string) (answer, error) {
 		}
 		return answer{}, fmt.Errorf("validate a token: %w", unsaid(result.Err))
 	}
-	return k.read(result)
+	return k.read(q, result)
+}
+
+// send asks for the description of a token. Keystone describes one with access rules only to
+// a service that promises to enforce them.
+func (q question) send(ctx context.Context, service *gophercloud.ServiceClient) (result tokens.GetResult) {
+	target := service.ServiceURL("auth", "tokens")
+	if q.mayBeExpired {
+		target += "?allow_expired=1"
+	}
+	_, result.Err = service.Get(ctx, target, &result.Body, &gophercloud.RequestOpts{ //nolint:bodyclose // gophercloud closes it
+		MoreHeaders: map[string]string{"X-Subject-Token": q.token, "OpenStack-Identity-Access-Rules": "1"},
+		OkCodes:     []int{http.StatusOK, http.StatusNonAuthoritativeInfo},
+	})
+	return result
 }
 
 // described is Keystone's description of a token.
@@ -231,28 +276,39 @@ type described struct {
 	System  struct {
 		All bool `json:"all"`
 	} `json:"system"`
-	Roles []tokens.Role `json:"roles"`
+	Roles      []tokens.Role `json:"roles"`
+	Credential struct {
+		Rules accessRules `json:"access_rules"`
+	} `json:"application_credential"`
+}
+
+func (d *described) has(role string) bool {
+	return slices.ContainsFunc(d.Roles, func(r tokens.Role) bool { return strings.EqualFold(r.Name, role) })
 }
 
 // read returns the caller that Keystone's description of a token identifies.
-func (k *Keystone) read(result tokens.GetResult) (answer, error) {
+func (k *Keystone) read(q question, result tokens.GetResult) (answer, error) {
 	var token described
 	if err := result.ExtractInto(&token); err != nil {
 		return answer{}, fmt.Errorf("read the description of a token: %w", err)
 	}
 	now := time.Now()
 	until := now.Add(k.cfg.TTL)
-	if token.User.ID == "" || !now.Before(token.Expires) {
+	expired := !now.Before(token.Expires)
+	if token.User.ID == "" || expired && !q.mayBeExpired {
 		return answer{err: ErrUnauthorized, until: until}, nil
 	}
-	if token.Expires.Before(until) {
+	if !expired && token.Expires.Before(until) {
 		until = token.Expires
 	}
-	roles := k.rolesOf(&token)
-	if token.Project.ID == "" && roles == nil {
-		return answer{err: ErrUnauthorized, until: until}, nil
+	a := answer{
+		caller: Caller{User: token.User.ID, Project: token.Project.ID, Roles: k.rolesOf(&token), Until: token.Expires},
+		rules:  token.Credential.Rules, service: slices.ContainsFunc(k.cfg.ServiceRoles, token.has), until: until,
 	}
-	return answer{caller: Caller{User: token.User.ID, Project: token.Project.ID, Roles: roles, Until: token.Expires}, until: until}, nil
+	if a.caller.Project == "" && a.caller.Roles == nil {
+		a.err = ErrUnauthorized
+	}
+	return a, nil
 }
 
 // rolesOf returns the roles here that a token's roles in Keystone stand for. A token for
@@ -266,7 +322,7 @@ func (k *Keystone) rolesOf(token *described) (roles []string) {
 		known = k.cfg.SystemRoles
 	}
 	for _, role := range token.Roles {
-		for _, ours := range known[role.Name] {
+		for _, ours := range known[strings.ToLower(role.Name)] {
 			if !slices.Contains(roles, ours) {
 				roles = append(roles, ours)
 			}

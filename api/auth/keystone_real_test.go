@@ -118,6 +118,7 @@ func TestARealKeystone(t *testing.T) {
 		"knows its users by their roles": func(k *realKeystone) { k.knowsUsers(ids, mine) },
 		"logs its users in":              (*realKeystone).logsIn,
 		"takes each kind of account":     func(k *realKeystone) { k.takesAccounts(account, services) },
+		"gives access rules":             func(k *realKeystone) { k.givesAccessRules(ids["bob"]) },
 		"rejects invented tokens":        (*realKeystone).takesNoNoise,
 		"hears of a revoked token":       (*realKeystone).hearsOfRevocation,
 		"can be down":                    (*realKeystone).canBeDown,
@@ -133,7 +134,7 @@ func TestARealKeystone(t *testing.T) {
 
 func (k *realKeystone) knowsUsers(ids map[string]string, project string) {
 	known := k.authenticator(k.url, time.Minute)
-	for user, want := range map[string]string{"alice": "admin member", "bob": "member", "carol": "operator", "dave": "reader", "erin": ""} {
+	for user, want := range map[string]string{"alice": "admin member viewer", "bob": "member viewer", "carol": "operator", "dave": "reader", "erin": "viewer"} {
 		caller, err := known.Authenticate(k.t.Context(), k.login(user, user, "mine").TokenID)
 		slices.Sort(caller.Roles)
 		if err != nil || caller.User != ids[user] || caller.Project != project || strings.Join(caller.Roles, " ") != want {
@@ -185,6 +186,21 @@ func (k *realKeystone) takesAccounts(user, project string) {
 		caller, err := must[*auth.Keystone](k.t)(auth.NewKeystone(cfg)).Authenticate(k.t.Context(), token)
 		if err != nil || !slices.Equal(caller.Roles, []string{auth.RoleReader}) {
 			k.t.Errorf("with %s: dave is %+v, %v", name, caller, err)
+		}
+	}
+}
+
+func (k *realKeystone) givesAccessRules(bob string) {
+	made := must[*applicationcredentials.ApplicationCredential](k.t)(applicationcredentials.Create(k.t.Context(), k.login("bob", "bob", "mine"), bob,
+		applicationcredentials.CreateOpts{Name: "narrow", AccessRules: []applicationcredentials.AccessRule{{Service: "volumev3", Method: "GET", Path: "/v3/**"}}},
+	).Extract())
+	token := must[*gophercloud.ProviderClient](k.t)(openstack.AuthenticatedClient(k.t.Context(), gophercloud.AuthOptions{
+		IdentityEndpoint: k.url, ApplicationCredentialID: made.ID, ApplicationCredentialSecret: made.Secret,
+	})).TokenID
+	known := k.authenticator(k.url, time.Minute)
+	for method, want := range map[string]error{"GET": nil, "POST": auth.ErrUnauthorized} {
+		if _, err := auth.Identify(k.t.Context(), known, auth.Request{Token: token, Method: method, Path: "/v3/volumes"}); !errors.Is(err, want) {
+			k.t.Errorf("%s: got %v, want %v", method, err, want)
 		}
 	}
 }
@@ -268,6 +284,10 @@ func (k *realKeystone) endsTokens(alice string) {
 	}
 	if caller, err := known.Authenticate(k.t.Context(), k.login("alice", "alice", "mine").TokenID); err != nil || caller.User != alice {
 		k.t.Errorf("after the service account's token has ended: %+v, %v", caller, err)
+	}
+	late := auth.Request{Token: last, ServiceToken: k.login("lockstep", "lockstep", "services").TokenID}
+	if caller, err := auth.Identify(k.t.Context(), known, late); err != nil || caller.User != alice || !caller.ByService {
+		k.t.Errorf("an expired token beside that of a service: %+v, %v", caller, err)
 	}
 }
 

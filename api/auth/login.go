@@ -43,3 +43,13 @@ func (k *Keystone) LogIn(ctx context.Context, l Login) (token string, err error)
 	}
 	return provider.Token(), nil
 }
+
+// Session returns the login of the service account, for requests to other services. It renews
+// its own token. Callers share it, and must not change it.
+func (k *Keystone) Session(ctx context.Context) (*gophercloud.ProviderClient, error) {
+	service, err := k.login(ctx)
+	if err != nil {
+		return nil, err
+	}
+	return service.ProviderClient, nil
+}

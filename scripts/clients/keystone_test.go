@@ -28,7 +28,7 @@ const (
 	member        = "bob"   // member
 	operator      = "carol" // lockstep_operator
 	reader        = "dave"  // lockstep_reader
-	outsider      = "erin"  // reader, a role without rights in Lockstep
+	viewer        = "erin"  // reader
 	unknown       = "mallory"
 
 	serviceUser    = "lockstep"
@@ -99,7 +99,7 @@ func (k *keystone) populate(ctx context.Context) error {
 	for project, members := range map[string]map[string]string{
 		serviceProject: {serviceUser: "service"},
 		usersProject: {
-			administrator: "admin", member: "member", operator: "lockstep_operator", reader: "lockstep_reader", outsider: "reader",
+			administrator: "admin", member: "member", operator: "lockstep_operator", reader: "lockstep_reader", viewer: "reader",
 		},
 	} {
 		p, err := projects.Create(ctx, k.admin, projects.CreateOpts{Name: project, DomainID: "default"}).Extract()

@@ -30,6 +30,7 @@ func whatUsersMay() []step {
 		allAre(cinder("3.26", "service-list --withreplication").as(reader), enabledMember()),
 		openstack("3.26", "block storage cluster list -f json").as(operator).count(1).has(row{"Name": clusterName}),
 		openstack("3.26", "volume list -f json").as(member).count(0),
+		openstack("3.26", "volume list --long -f json").as(viewer).count(0),
 		allAre(gopher("services.List", listServices).as(reader), row{"cluster": clusterName, "status": "enabled"}),
 		lockstep("cluster show " + clusterName + " -o json").as(reader).shows(row{"name": clusterName}),
 	}
@@ -49,7 +50,7 @@ func whatUsersMayNot() []step {
 		cinder("3.32", "service-set-log DEBUG").as(reader).forbidden(update),
 		cinder("3.26", "create 1 --name none").as(reader).forbidden("volume:create"),
 		openstack("3.26", "volume type create none").as(operator).forbidden("volume_extension:type_create"),
-		openstack("3.26", "volume list").as(outsider).forbidden("volume:get_all"),
+		cinder("3.26", "service-list").as(viewer).forbidden("volume_extension:services:index"),
 		lockstep("failover "+clusterName+" site-b --yes").as(member).fails(3, "lockstep:failovers:create"),
 		clusterShows(row{"replication_status": "enabled", "frozen": "False", "status": "enabled"}),
 	}

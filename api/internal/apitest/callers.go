@@ -75,14 +75,15 @@ func TokensOf(t *testing.T, p People) (*auth.Tokens, map[string]string) {
 }
 
 // FakeKeystone returns an authenticator on a fake Keystone that knows one service
-// account and these callers. The password of a caller is "password of" and the name.
+// account and these callers. The password of a caller is "password of" and the name. A
+// caller named "service" has that role in Keystone.
 func FakeKeystone(t *testing.T, p People) (*auth.Keystone, map[string]string) {
 	t.Helper()
 	tokens, roles := map[string]string{}, auth.KeystoneRoles()
 	for role := range p {
 		tokens[role] = "gAAAA-" + role
 	}
-	named := map[string]string{}
+	named := map[string]string{"service": "service"}
 	for theirs, ours := range roles {
 		named[ours[0]] = theirs
 	}

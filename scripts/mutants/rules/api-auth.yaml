@@ -28,3 +28,21 @@
   rule: invented tokens never push valid ones out of the cache
   new: 'if len(k.cache) >= k.cfg.Size && false {'
   tests: [./api/auth TestInventedTokens]
+
+- name: any-token-is-a-service
+  guarantee: security
+  rule: only a token with the role of a service counts as one
+  new: 'if second.err == nil {'
+  tests: [./api/auth TestServiceTokens]
+
+- name: access-rules-ignored
+  guarantee: security
+  rule: an application credential makes only the requests that its rules name
+  new: 'case false:'
+  tests: [./api/auth TestAccessRules]
+
+- name: expired-token-from-the-cache
+  guarantee: security
+  rule: an expired token that a service has used stays invalid by itself
+  new: 'sum := sha256.Sum256([]byte(q.token))'
+  tests: [./api/auth TestServiceTokens]
