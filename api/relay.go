@@ -72,6 +72,8 @@ func (c *PeerClient) relay(ctx context.Context, to fsm.Node, x *web.Exchange, bo
 	req.Header.Del("Cookie")
 	req.Header.Set("X-Auth-Token", x.Credential())
 	req.Header.Set(headerRelayed, c.node)
+	req.Header.Set(headerNode, c.node)
+	x.Forward(req.Header)
 	answer, err := c.client(to.ID, "apply").Do(req)
 	if err != nil {
 		return nil, fmt.Errorf("relay to %s: %w", to.ID, err)
@@ -81,6 +83,15 @@ func (c *PeerClient) relay(ctx context.Context, to fsm.Node, x *web.Exchange, bo
 		return nil, fmt.Errorf("relay to %s: %w", to.ID, err)
 	}
 	return answer, nil
+}
+
+// wasRelayed reports whether a node has passed a user's request on to this one.
+func (s *Server) wasRelayed(r *http.Request) bool {
+	if r.Header.Get(headerRelayed) == "" {
+		return false
+	}
+	_, err := s.peerOf(r)
+	return err == nil
 }
 
 // withoutHops returns the headers that concern more than one connection (RFC 9110, section

@@ -37,6 +37,9 @@ func (s *Server) serve(w http.ResponseWriter, r *http.Request) {
 		_ = rc.SetReadDeadline(time.Now().Add(s.cfg.RequestTimeout))
 		defer func() { _ = rc.SetReadDeadline(time.Now().Add(restTimeout)) }()
 	}
+	if s.wasRelayed(r) {
+		x.Relayed()
+	}
 	ui.TakeSession(x)
 	cinder.Normalise(x)
 	if cinder.Owns(x.Request.URL.Path) && r.ContentLength > x.MaxBody { // even if the handler ignores the body //mutant:long-bodies-of-cinder

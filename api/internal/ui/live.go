@@ -60,7 +60,7 @@ func (h *Handlers) fragment(x *web.Exchange, v view, m *memory) (text string, ti
 	if len(l.running) > 0 || !l.led {
 		tick = tickRunning
 	}
-	text, err = h.fill(v.name, "content", s)
+	text, err = h.fill(x, v.name, "content", s)
 	return text, tick, err
 }
 
@@ -92,8 +92,7 @@ func await(x *web.Exchange, changed <-chan struct{}, tick time.Duration, end <-c
 func send(x *web.Exchange, line string) error {
 	if x.Status == 0 {
 		protect(x)
-		x.Header().Set("Content-Type", "text/event-stream")
-		x.Header().Set("Cache-Control", "no-store")
+		x.BeginEvents()
 		x.WriteHeader(http.StatusOK)
 	}
 	x.LimitWrite()

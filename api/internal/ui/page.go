@@ -82,7 +82,7 @@ func (h *Handlers) showView(x *web.Exchange, v view) error {
 
 // render answers with a page from a template.
 func (h *Handlers) render(x *web.Exchange, status int, name string, data any) error {
-	text, err := h.fill(name, "page", data)
+	text, err := h.fill(x, name, "page", data)
 	if err != nil {
 		return err
 	}

@@ -1,6 +1,7 @@
 package ui
 
 import (
+	"cmp"
 	"encoding/base64"
 	"errors"
 	"net/http"
@@ -44,8 +45,8 @@ func TakeSession(x *web.Exchange) {
 // setSession sets the cookie of a session. An empty token ends it.
 func setSession(x *web.Exchange, token string) {
 	cookie := &http.Cookie{
-		Name: cookieName, Value: base64.RawURLEncoding.EncodeToString([]byte(token)), Path: root,
-		MaxAge: int(sessionTime.Seconds()), Secure: x.Request.TLS != nil, HttpOnly: true, SameSite: http.SameSiteStrictMode,
+		Name: cookieName, Value: base64.RawURLEncoding.EncodeToString([]byte(token)), Path: x.Prefix() + root,
+		MaxAge: int(sessionTime.Seconds()), Secure: x.Secure(), HttpOnly: true, SameSite: http.SameSiteStrictMode,
 	}
 	if token == "" {
 		cookie.MaxAge = -1
@@ -57,7 +58,9 @@ func setSession(x *web.Exchange, token string) {
 // if the node trusts every client and needs no cookie.
 func change(handle func(x *web.Exchange, form url.Values) error) web.Handler {
 	return func(x *web.Exchange) error {
-		if err := http.NewCrossOriginProtection().Check(x.Request); err != nil { //mutant:form-of-another-site
+		sent := new(*x.Request)
+		sent.Host = x.Authority()                                           // a proxy may have replaced the host that the browser knows
+		if err := http.NewCrossOriginProtection().Check(sent); err != nil { //mutant:form-of-another-site
 			return web.NewFault(http.StatusForbidden, "Another site has sent this form, so nothing was done.")
 		}
 		raw, err := x.Read()
@@ -75,7 +78,7 @@ func change(handle func(x *web.Exchange, form url.Values) error) web.Handler {
 // redirect sends the browser to another page.
 func redirect(x *web.Exchange, path string) error {
 	protect(x)
-	x.Header().Set("Location", path)
+	x.Header().Set("Location", x.Prefix()+path)
 	x.WriteHeader(http.StatusSeeOther)
 	return nil
 }
@@ -86,7 +89,8 @@ func (h *Handlers) logIn(x *web.Exchange, form url.Values) error {
 	if password := form.Get("password"); token == "" && password != "" && h.LogIn != nil {
 		var err error
 		token, err = h.LogIn(x.Waiting(), auth.Login{
-			User: form.Get("user"), UserDomain: form.Get("domain"), Project: form.Get("project"), ProjectDomain: form.Get("domain"), Password: password,
+			User: form.Get("user"), UserDomain: form.Get("domain"), Password: password,
+			Project: form.Get("project"), ProjectDomain: cmp.Or(form.Get("project_domain"), form.Get("domain")),
 		})
 		if errors.Is(err, auth.ErrUnauthorized) {
 			return x.Unauthorized()

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/lockstep-storage/lockstep/api/client/advice"
+	"github.com/lockstep-storage/lockstep/api/internal/web"
 	"github.com/lockstep-storage/lockstep/internal/visible"
 )
 
@@ -28,12 +29,21 @@ func (h *Handlers) parse(paths ...string) (*template.Template, error) {
 
 // fill returns a part of a page as one line. All HTML passes here. The templates escape
 // markup, but they would let a user's text reverse a sentence or end an event of the stream.
-func (h *Handlers) fill(page, part string, data any) (string, error) {
+func (h *Handlers) fill(x *web.Exchange, page, part string, data any) (string, error) {
 	var text strings.Builder
 	if err := h.pages[page].ExecuteTemplate(&text, part, data); err != nil {
 		return "", fmt.Errorf("page %s: %w", page, err)
 	}
-	return visible.Text(text.String()), nil
+	return below(x.Prefix(), visible.Text(text.String())), nil
+}
+
+// below moves the links in HTML below the path of a proxy. A user's text cannot look like a
+// link, because its quotes are escaped.
+func below(prefix, html string) string {
+	for _, attribute := range []string{` href="`, ` src="`, ` action="`, ` hx-get="`, ` hx-sse:connect="`} {
+		html = strings.ReplaceAll(html, attribute+root, attribute+prefix+root)
+	}
+	return html
 }
 
 // functions returns what the templates can call.

@@ -74,8 +74,7 @@ func (h *Handlers) streamEvents(x *web.Exchange) error {
 	if err != nil {
 		return err
 	}
-	x.Header().Set("Content-Type", "text/event-stream")
-	x.Header().Set("Cache-Control", "no-store")
+	x.BeginEvents()
 	if x.Request.Method == http.MethodHead {
 		x.WriteHeader(http.StatusOK)
 		return nil
@@ -145,7 +144,7 @@ func send(x *web.Exchange, text []byte) error {
 // reconnecting and back is true.
 func since(x *web.Exchange) (w watched, back bool, err error) {
 	text := x.Request.Header.Get("Last-Event-Id")
-	if x.Query.Has("index") {
+	if text == "" { // a browser returns to its first URL, so the header is newer
 		text = x.Query.Get("index")
 	}
 	state := x.Known()

@@ -225,3 +225,15 @@ func TestEventsOfTargets(t *testing.T) {
 		st.close()
 	})
 }
+
+// A browser returns to the URL with which it began, and adds the last ID that it has seen.
+func TestLastEventIDCountsMoreThanTheURL(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		st := openStream(t, apitest.NewServer(t, apitest.NewNode(t)), "?index=1", "3")
+		defer st.close()
+		if got := st.read(); !strings.HasPrefix(got, ": events from index 3\n") {
+			t.Errorf("got %q", got)
+		}
+	})
+}

@@ -138,7 +138,7 @@ func (h *Handlers) answerFailover(x *web.Exchange, status int, id string) error 
 		return noFailover(id)
 	}
 	if status == http.StatusAccepted {
-		x.Header().Set("Location", "/v1/failovers/"+id)
+		x.Header().Set("Location", x.Prefix()+"/v1/failovers/"+id)
 		x.Header().Set(web.HeaderFailover, id)
 	}
 	v, err := t.withRecord(&f)

@@ -72,8 +72,8 @@ func unnamedAction() []string { return []string{auth.PolicyAllProjects} }
 
 // Authenticate identifies the caller, once per request.
 func (x *Exchange) Authenticate() error {
-	if x.known {
-		return nil
+	if x.known || x.unchecked != nil {
+		return x.unchecked
 	}
 	if x.mw.Authenticator == nil {
 		x.believe()
@@ -83,19 +83,25 @@ func (x *Exchange) Authenticate() error {
 	if bearer, ok := bearerOf(x.Request); ok && token == "" {
 		token = bearer
 	}
+	// Access rules see the path without the prefix of a proxy, which a client may have chosen.
+	shown := auth.Request{Token: token, ServiceToken: x.Request.Header.Get("X-Service-Token"), Method: x.Request.Method, Path: x.Path}
 	caller, err := auth.Caller{}, errors.New("there is no token")
 	if token != "" {
-		caller, err = x.mw.Authenticator.Authenticate(x.Waiting(), token)
+		caller, err = auth.Identify(x.Waiting(), x.mw.Authenticator, shown)
 	}
 	if errors.Is(err, auth.ErrUnavailable) || errors.Is(err, auth.ErrBusy) {
 		x.mw.Log.Warn("authentication unavailable", "request", x.ID, "error", err)
-		return unavailable(err)
+		x.unchecked = unavailable(err)
+		return x.unchecked
 	}
 	if err != nil {
 		return x.Unauthorized()
 	}
 	x.User, x.Project = caller.User, caller.Project
-	x.token, x.until = token, caller.Until
+	if !caller.ByService { //mutant:unproven-service-counts
+		shown.ServiceToken = ""
+	}
+	x.shown, x.until = shown, caller.Until
 	x.is(caller.Roles...)
 	if x.operates() {
 		return nil
@@ -110,7 +116,16 @@ func (x *Exchange) Credential() string {
 	if x.TrustsClients() && x.User != "" {
 		return x.User + ":" + x.Project
 	}
-	return x.token
+	return x.shown.Token
+}
+
+// ByService reports whether a service acts for the caller, whose own token may then have expired.
+func (x *Exchange) ByService() bool { return x.shown.ServiceToken != "" }
+
+// KnowsServices reports whether a service could prove that it acts for a user.
+func (x *Exchange) KnowsServices() bool {
+	_, ok := x.mw.Authenticator.(*auth.Keystone)
+	return ok
 }
 
 // TrustsClients reports whether the server believes the name that a client gives.

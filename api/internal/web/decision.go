@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"encoding/json"
 	"maps"
-	"net"
 	"net/http"
 	"slices"
 	"strings"
@@ -23,7 +22,7 @@ type Decision struct {
 	User     string    `json:"user,omitempty"`    // empty if the caller did not authenticate
 	Project  string    `json:"project,omitempty"` // of the caller
 	Roles    []string  `json:"roles,omitempty"`
-	From     string    `json:"from"` // IP address of the connection
+	From     string    `json:"from"` // IP address of the client, also behind a trusted proxy
 	Method   string    `json:"method"`
 	Path     string    `json:"path"`
 	Asked    Asked     `json:"asked,omitempty"`
@@ -81,7 +80,7 @@ func NewDecisions() *Decisions {
 // whose nested one has a record.
 func (d *Decisions) Of(x *Exchange, now time.Time) (Decision, bool) {
 	refused := slices.Contains([]int{http.StatusUnauthorized, http.StatusForbidden, http.StatusTooManyRequests}, x.Status)
-	if x.FromNode || x.passed || (x.reads() || x.looks) && (!refused || x.Status == http.StatusTooManyRequests) {
+	if x.FromNode || x.passed || (x.reads() && !x.wrote || x.looks) && (!refused || x.Status == http.StatusTooManyRequests) {
 		return Decision{}, false
 	}
 	if (refused || !x.known) && (!d.ofOne.Allow(x.address(), now) || !d.all.Allow("", now)) { //mutant:guesses-fill-the-disk
@@ -117,19 +116,18 @@ func (x *Exchange) roleNames() []string {
 
 // host returns the IP address from which the request came.
 func (x *Exchange) host() string {
-	host, _, err := net.SplitHostPort(x.Request.RemoteAddr)
-	if err != nil {
+	if !x.origin.client.IsValid() {
 		return x.Request.RemoteAddr
 	}
-	return host
+	return x.origin.client.String()
 }
 
 // askedFields returns the names of the fields that a decision repeats.
 func askedFields() []string {
 	return []string{
-		"address", "allow_attached_volume", "backend_id", "binary", "cascade", "cluster", "disabled_reason", "force", "format", "group", "group_type",
-		"host", "id", "level", "mode", "name", "new_size", "new_type", "reason", "readonly", "remove_node_after", "replace_voter_after", "secondary_backend_id",
-		"server", "size", "snapshot_id", "status", "unset", "volume_id", "volume_type", "volume_uuid", "voters",
+		"address", "allow_attached_volume", "attachment_id", "backend_id", "binary", "cascade", "cluster", "disabled_reason", "force", "format", "group", "group_type",
+		"host", "id", "level", "mode", "name", "new_size", "new_type", "project", "reason", "readonly", "remove_node_after", "replace_voter_after", "secondary_backend_id",
+		"server", "size", "snapshot_id", "status", "unset", "vol_type_id", "volume_id", "volume_type", "volume_uuid", "voters",
 	}
 }
 

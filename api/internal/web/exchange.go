@@ -76,7 +76,9 @@ type Exchange struct {
 	MaxBody   int64 // size limit of the request's body in bytes
 	NeedsType bool  // a body without a content type counts as missing
 
-	mw *Middleware
+	mw        *Middleware
+	origin    origin
+	unchecked error // why the token could not be checked; a second try would double the wait
 
 	ids     identities      // from the idempotency key
 	content []byte          // the body, once read; nil before
@@ -84,7 +86,7 @@ type Exchange struct {
 	object  Object          // its fields
 
 	known  bool           // the caller is authenticated
-	token  string         // the token that authenticated the caller
+	shown  auth.Request   // what authenticated the caller
 	until  time.Time      // expiry of the token; zero means none
 	roles  []string       // roles of the caller
 	rules  *auth.Policies // policies that apply to the caller; nil allows everything
@@ -98,7 +100,10 @@ type Exchange struct {
 
 // Exchange returns a new exchange. Its owner must call [Exchange.Release] at the end.
 func (m *Middleware) Exchange(w http.ResponseWriter, r *http.Request) *Exchange {
-	return &Exchange{ResponseWriter: w, Request: r, Path: r.URL.Path, Query: r.URL.Query(), ID: uuid.NewString(), MaxBody: maxBody, mw: m}
+	return &Exchange{
+		ResponseWriter: w, Request: r, Path: r.URL.Path, Query: r.URL.Query(), ID: uuid.NewString(), MaxBody: maxBody,
+		mw: m, origin: m.originOf(r),
+	}
 }
 
 // Context returns the context of the request.
@@ -178,6 +183,13 @@ func (x *Exchange) Bytes(status int, contentType string, body []byte) {
 	x.LimitWrite()
 	x.WriteHeader(status)
 	_, _ = x.Write(body)
+}
+
+// BeginEvents sets the headers of a stream of server-sent events.
+func (x *Exchange) BeginEvents() {
+	x.Header().Set("Content-Type", "text/event-stream")
+	x.Header().Set("Cache-Control", "no-store")
+	x.Header().Set("X-Accel-Buffering", "no") // nginx would wait until its buffer is full
 }
 
 // Number returns a query parameter that is a whole number, or def if it is missing.

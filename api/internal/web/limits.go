@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 	"net/http"
-	"net/netip"
 	"slices"
 	"sync"
 	"time"
@@ -90,11 +89,10 @@ func (x *Exchange) caller() string {
 // address returns the client's address prefix, which connection limits treat as one
 // client.
 func (x *Exchange) address() string {
-	from, err := netip.ParseAddrPort(x.Request.RemoteAddr)
-	if err != nil {
+	if !x.origin.client.IsValid() {
 		return x.Request.RemoteAddr
 	}
-	return connlimit.PrefixOf(from.Addr().Unmap()).String()
+	return connlimit.PrefixOf(x.origin.client).String()
 }
 
 // Waiting returns the context for a question to the service that knows the users. That

@@ -4,6 +4,7 @@ import (
 	"context"
 	"net"
 	"net/http"
+	"net/netip"
 	"time"
 
 	"github.com/hashicorp/go-hclog"
@@ -14,8 +15,8 @@ import (
 	"github.com/lockstep-storage/lockstep/raftnode/connlimit"
 )
 
-// Config holds the parameters of a [Middleware]. All fields but the authenticator, Admin
-// and the write limits are required.
+// Config holds the parameters of a [Middleware]. All fields but the authenticator, Admin,
+// Proxies and the write limits are required.
 type Config struct {
 	Node    Node
 	Log     hclog.Logger
@@ -24,6 +25,7 @@ type Config struct {
 	Authenticator auth.Authenticator     // nil trusts the name that a client gives
 	Admin         func(user string) bool // whether such a name has the role admin; nil lets everyone do everything
 	Policies      func() *auth.Policies
+	Proxies       []netip.Prefix // whose forwarded headers count
 
 	// Reaches returns nil if a planned failover of the cluster between the sites can succeed.
 	Reaches func(ctx context.Context, cluster, from, to string) error

@@ -7,8 +7,8 @@ import "net/http"
 func (x *Exchange) Nested(w http.ResponseWriter, r *http.Request) *Exchange {
 	r.RemoteAddr = x.Request.RemoteAddr
 	inner := x.mw.Exchange(w, r)
-	inner.User, inner.Project, inner.Admin = x.User, x.Project, x.Admin
-	inner.known, inner.token, inner.until, inner.roles, inner.rules = x.known, x.token, x.until, x.roles, x.rules
+	inner.User, inner.Project, inner.Admin, inner.origin = x.User, x.Project, x.Admin, x.origin
+	inner.known, inner.shown, inner.until, inner.roles, inner.rules = x.known, x.shown, x.until, x.roles, x.rules
 	before := x.passed
 	x.passed = x.passed || !inner.reads()
 	inner.onLook = func() { x.passed = before }

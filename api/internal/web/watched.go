@@ -31,14 +31,14 @@ func (x *Exchange) whileAllowed(policies []string, do func() error) error {
 	var watch sync.WaitGroup
 	defer watch.Wait()
 	defer end(nil)
-	token, until := x.token, x.until
-	watch.Go(func() { end(x.mw.awaitRefusal(ctx, token, until, policies)) })
+	shown, until := x.shown, x.until
+	watch.Go(func() { end(x.mw.awaitRefusal(ctx, shown, until, policies)) })
 	return do()
 }
 
 // awaitRefusal blocks until the caller loses access under the policies and returns the
 // reason. It returns nil if ctx ends first.
-func (m *Middleware) awaitRefusal(ctx context.Context, token string, until time.Time, policies []string) error {
+func (m *Middleware) awaitRefusal(ctx context.Context, shown auth.Request, until time.Time, policies []string) error {
 	for {
 		wait := recheck
 		if !until.IsZero() {
@@ -51,7 +51,7 @@ func (m *Middleware) awaitRefusal(ctx context.Context, token string, until time.
 			timer.Stop()
 			return nil
 		}
-		caller, err := m.Authenticator.Authenticate(ctx, token)
+		caller, err := auth.Identify(ctx, m.Authenticator, shown)
 		if errors.Is(err, auth.ErrUnavailable) || errors.Is(err, auth.ErrBusy) { // if ctx has ended, the caller ignores this error
 			return unavailable(err)
 		}

@@ -123,3 +123,21 @@
   rule: the bodies of others never keep an operator from asking for a failover
   new: 'case x.operates() && false:'
   tests: [./api TestBodiesOfOthersDoNotHoldUpAnOperator]
+
+- name: anyone-is-a-proxy
+  guarantee: security
+  rule: forwarded headers count only from configured proxies
+  new: 'if false {'
+  tests: [./api TestForwardedHeaders]
+
+- name: client-chooses-its-address
+  guarantee: security
+  rule: a client behind a proxy cannot choose its address in the audit
+  new: 'if !before.IsValid() {'
+  tests: [./api TestForwardedHeaders]
+
+- name: unproven-service-counts
+  guarantee: security
+  rule: a second token of an ordinary user does not open the guard of attachments
+  new: 'if false {'
+  tests: [./api/internal/cinder/attachment IsGuarded]
