@@ -1,15 +1,12 @@
 package attachment
 
 import (
-	"cmp"
 	"fmt"
 	"net/http"
-	"slices"
 
 	"github.com/lockstep-storage/lockstep/api/internal/cinder/kit"
 	"github.com/lockstep-storage/lockstep/api/internal/web"
 	"github.com/lockstep-storage/lockstep/fsm"
-	"github.com/lockstep-storage/lockstep/fsm/explain"
 )
 
 // initializeConnection answers os-initialize_connection, for clients without attachments.
@@ -26,17 +23,6 @@ func initializeConnection(x *kit.Exchange, v *fsm.Volume, args web.Object) error
 		return err
 	}
 	return x.JSON(http.StatusOK, map[string]any{"connection_info": map[string]any{"driver_volume_type": protocol, "data": data}})
-}
-
-// terminateConnection answers os-terminate_connection.
-func terminateConnection(x *kit.Exchange, v *fsm.Volume, args web.Object) error {
-	if connects(x, v) && !x.Answered() {
-		c := kit.Connection{VolumeID: v.ID, Connector: args["connector"], Ends: true}
-		if _, err := x.Connect(x.Context(), cmp.Or(v.Cluster, v.Host), c); err != nil {
-			return fmt.Errorf("end a connection of volume %s: %w", v.ID, err)
-		}
-	}
-	return x.Unchanged(http.StatusAccepted)
 }
 
 // moveAttaching returns the handler for one step of attaching or detaching.
@@ -76,25 +62,4 @@ func attachVolume(x *kit.Exchange, v *fsm.Volume, args web.Object) error {
 	}
 	x.Empty(http.StatusAccepted, web.TypeJSON)
 	return nil
-}
-
-// detachVolume answers os-detach. Detaching a detached volume succeeds and changes
-// nothing.
-func detachVolume(x *kit.Exchange, v *fsm.Volume, args web.Object) error {
-	id, all := args.Text("attachment_id"), x.State.Attachments(v.ID)
-	ending := slices.DeleteFunc(all, func(a fsm.Attachment) bool { return id != "" && a.ID != id })
-	if id == "" && len(ending) != 1 || x.Answered() {
-		ending = nil // the state refuses, or has nothing to do
-	}
-	if err := disconnect(x, v, ending...); err != nil {
-		return err
-	}
-	err := x.ActOnVolume(v, fsm.DeleteAttachments{VolumeID: v.ID, ID: id})
-	if err == nil {
-		disconnected(x, v, ending...)
-	}
-	if r, ok := web.RefusedFor(err, fsm.ErrConflict); ok {
-		return web.BadRequest("Error detaching volume - InvalidVolume: Invalid volume: %s", explain.Refusal(r))
-	}
-	return err
 }

@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"net/http"
+	"slices"
 	"strings"
 
 	"github.com/lockstep-storage/lockstep/api/internal/cinder/kit"
@@ -16,7 +17,7 @@ import (
 func attachmentRow(x *kit.Exchange, a *fsm.Attachment) map[string]any {
 	info := map[string]any{}
 	if v, ok := x.State.Volume(a.VolumeID); ok && a.Connected && !connects(x, &v) {
-		info = localConnection(&v, accessMode(kit.Connection{ReadOnly: readOnly(&v)})) // Cinder shows the attachment's own mode only as attach_mode
+		info = localConnection(x, &v, accessMode(kit.Connection{ReadOnly: readOnly(&v)})) // Cinder shows the attachment's own mode only as attach_mode
 		info["driver_volume_type"], info["attachment_id"] = kit.LocalProtocol, a.ID
 	}
 	attachedAt := kit.Stamp(a.AttachedAt)
@@ -156,13 +157,16 @@ func unreserve(x *kit.Exchange, a fsm.Attachment, refused error) error {
 	return refused
 }
 
-// reserve commits an attachment unless the volume's status is an error.
+// reserve commits an attachment unless the volume's status is an error. The state judges a
+// volume that has stayed behind in a failover: Nova needs a reservation to shelve its server.
 func reserve(x *kit.Exchange, a fsm.Attachment) error {
 	v, err := x.Volume(a.VolumeID)
 	if err != nil {
 		return err
 	}
-	if strings.Contains(string(v.Status), "error") {
+	_, lost := x.State.LostAt(v.ID)
+	held := slices.ContainsFunc(x.State.Attachments(v.ID), func(other fsm.Attachment) bool { return other.Instance == a.Instance })
+	if strings.Contains(string(v.Status), "error") && (!lost || !held) {
 		return web.BadRequest("Invalid volume: Volume attachments can not be created if the volume is in an error state. The Volume %s currently has a status of: %s ", v.ID, v.Status)
 	}
 	err = x.Create(a.ID, fsm.CreateAttachment{Attachment: a})
@@ -210,33 +214,4 @@ func completeAttachment(x *kit.Exchange, _ web.Object) error {
 	}
 	x.Empty(http.StatusNoContent, web.TypeJSON)
 	return nil
-}
-
-// deleteAttachment answers DELETE attachments/{id} with the volume's remaining
-// attachments.
-func deleteAttachment(x *kit.Exchange) error {
-	a, err := findAttachment(x)
-	if err != nil && x.Repeated { // the state no longer shows which volume it belonged to
-		return x.JSON(http.StatusOK, map[string]any{"attachments": []any{}})
-	}
-	if err != nil {
-		return err
-	}
-	v, _ := x.State.Volume(a.VolumeID)
-	ending := []fsm.Attachment{a}
-	if x.Answered() {
-		ending = nil
-	}
-	if err := disconnect(x, &v, ending...); err != nil {
-		return err
-	}
-	if err := x.Commit(a.ID, fsm.DeleteAttachments{VolumeID: a.VolumeID, ID: a.ID}); err != nil {
-		return fmt.Errorf("delete attachment %s: %w", a.ID, err)
-	}
-	disconnected(x, &v, ending...)
-	rows := []any{}
-	for _, left := range x.State.Attachments(a.VolumeID) {
-		rows = append(rows, attachmentRow(x, &left))
-	}
-	return x.JSON(http.StatusOK, map[string]any{"attachments": rows})
 }

@@ -29,7 +29,7 @@ func connects(x *kit.Exchange, v *fsm.Volume) bool {
 func connectionInfo(x *kit.Exchange, v *fsm.Volume, c kit.Connection) (protocol string, data map[string]any, err error) {
 	mode := accessMode(c)
 	if !connects(x, v) {
-		return kit.LocalProtocol, localConnection(v, mode), nil
+		return kit.LocalProtocol, localConnection(x, v, mode), nil
 	}
 	info, err := x.Connect(x.Context(), cmp.Or(v.Cluster, v.Host), c)
 	if err != nil {
@@ -44,13 +44,16 @@ func connectionInfo(x *kit.Exchange, v *fsm.Volume, c kit.Connection) (protocol 
 	}
 	data = map[string]any{"qos_specs": nil, "access_mode": mode, "encrypted": false, "cacheable": false}
 	maps.Copy(data, answer.Data)
+	if limits := limitsOf(x.State, v); limits != nil {
+		data["qos_specs"] = limits
+	}
 	return answer.Type, data, nil
 }
 
-func localConnection(v *fsm.Volume, mode string) map[string]any {
+func localConnection(x *kit.Exchange, v *fsm.Volume, mode string) map[string]any {
 	return map[string]any{
 		"device_path": v.ProviderLocation, "site": v.Site,
-		"qos_specs": nil, "access_mode": mode, "encrypted": false, "cacheable": false,
+		"qos_specs": limitsOf(x.State, v), "access_mode": mode, "encrypted": false, "cacheable": false,
 	}
 }
 
@@ -58,7 +61,8 @@ func localConnection(v *fsm.Volume, mode string) map[string]any {
 // without it if only the driver knows it, because a list would call the driver for each row.
 func addConnection(x *kit.Exchange, a *fsm.Attachment, row map[string]any) error {
 	v, ok := x.State.Volume(a.VolumeID)
-	if !ok || !a.Connected || !connects(x, &v) {
+	_, lost := x.State.LostAt(a.VolumeID) // no driver reaches it, but Nova must still see the attachment
+	if !ok || lost || !a.Connected || !connects(x, &v) {
 		return nil
 	}
 	protocol, data, err := connectionInfo(x, &v, connectionOf(&v, a))

@@ -41,6 +41,6 @@ func Resource() kit.Resource {
 		{Of: "volumes", Name: "os-unreserve", Policy: act + "unreserve", Handle: kit.OnVolume(moveAttaching(fsm.StepUnreserve))},
 		{Of: "volumes", Name: "os-begin_detaching", Policy: act + "begin_detaching", Handle: kit.OnVolume(moveAttaching(fsm.StepBeginDetaching))},
 		{Of: "volumes", Name: "os-roll_detaching", Policy: act + "roll_detaching", Handle: kit.OnVolume(moveAttaching(fsm.StepRollDetaching))},
-		{Of: "volumes", Name: "os-force_detach", Policy: "volume_extension:volume_admin_actions:force_detach"},
+		{Of: "volumes", Name: "os-force_detach", Policy: policyForceDetach, Schema: "action_force_detach", Handle: kit.OnVolume(forceDetach)},
 	}}
 }
