@@ -18,18 +18,24 @@ sys.path.insert(1, str(pathlib.Path(__file__).resolve().parent.parent / "python"
 from lockstep_driver import Driver, Failed, allowed, pb, serve
 
 import home
+import snapshotcalls
+import turns
+from imagecalls import ImageCalls
+from offers import Offers
 from pools import Pools, number  # subclasses import number from here
 
 log = logging.getLogger("driver")
 
 CALLS = """create_volume create_volume_from delete_volume extend_volume create_snapshot delete_snapshot retype_volume manage_volume
     unmanage_volume manageable_volumes initialize_connection terminate_connection stats freeze_backend thaw_backend failover
-    failover_completed demote close_site resync_site change_group""".split()
+    failover_completed demote close_site resync_site change_group write_image read_image clone_image revert_volume manage_snapshot
+    unmanage_snapshot manageable_snapshots create_group_snapshot delete_group_snapshot disconnect_volume""".split()
 
 
-class CinderDriver(Driver):
+class CinderDriver(ImageCalls, snapshotcalls.SnapshotCalls, Driver):
     name, vendor = "cinder", "OpenStack"
     concurrency = 1  # Cinder runs its drivers in one thread; many cannot be used by several
+    unqueued = ("write_image", "read_image")  # they take turns with the others, in threads of their own
 
     @classmethod
     def sites(cls, options):
@@ -48,8 +54,10 @@ class CinderDriver(Driver):
         thread.hosting(self._load)(request, options)
         for name in filter(lambda name: hasattr(self, name), CALLS):
             call = hiding.in_errors(getattr(self, name))
-            setattr(self, name, thread.hosting(call) if self.concurrency == 1 else call)
-        self.tend = thread.hosting(hiding.in_errors(self.tend))
+            if self.concurrency == 1:
+                call = turns.taking(call) if name in self.unqueued else thread.hosting(turns.taking(call))
+            setattr(self, name, call)
+        self.tend = thread.hosting(turns.taking(hiding.in_errors(self.tend)))
 
     def _load(self, request, options):
         # Cinder takes seconds to load. An answer about the sites must not wait for it.
@@ -67,6 +75,7 @@ class CinderDriver(Driver):
         self.service, self.backend, self.cluster = request.host, request.host.split("@")[-1], request.cluster
         self.pool_name, self.host = options.get("pool"), f"{request.host}#{self.backend}"
         self._pools = Pools(options.get("volume_backend_name") or self.backend, self.pool_name)
+        self._offers = Offers()
         options = surroundings.with_secrets({key: value for key, value in options.items() if key not in ("identities", "pool")})
         configuration = surroundings.configure(self.backend, options, request.directory)
         surroundings.replace_services()
@@ -108,7 +117,11 @@ class CinderDriver(Driver):
 
     def capabilities(self):
         """Leave out what the driver inherits from Cinder's base class, which only raises errors."""
-        has = {"copy", "connect", "retype", "whole", "export", "tend"}
+        has = {"copy", "connect", "retype", "whole", "export", "tend", "images", "disconnect"}
+        optional = {"clone_image": "clone_image", "revert": "revert_to_snapshot", "group_snapshots": "create_group_snapshot"}
+        has |= {name for name, method in optional.items() if self.overrides(method)}
+        if self.overrides("manage_existing_snapshot") and self.overrides("get_manageable_snapshots"):
+            has |= {"manage_snapshots", "known"}
         if self.overrides("manage_existing") and self.overrides("get_manageable_volumes"):
             has |= {"manage", "known"}
         if self.overrides("create_group"):
@@ -222,7 +235,8 @@ class CinderDriver(Driver):
         old = self.volume(request.volume)
         new = records.volume_type(request.type, request.replicated)
         specs = {key: (old.volume_type.extra_specs.get(key), new.extra_specs.get(key)) for key in {**old.volume_type.extra_specs, **new.extra_specs}}
-        limits = {key[len(records.LIMIT):]: values for key, values in specs.items() if key.startswith(records.LIMIT)}
+        before, after = records.limits(request.volume.type), records.limits(request.type)
+        limits = {key: (before.get(key), after.get(key)) for key in {**before, **after}}
         host = {"host": old.host, "cluster_name": old.cluster_name, "capabilities": self._pools.stats(self._pool_of(request.volume))}
         done = self.driver.retype(self.context, old, new, {"extra_specs": specs, "qos_specs": limits, "encryption": {}}, host)
         done, update = done if isinstance(done, tuple) else (done, None)
@@ -235,9 +249,7 @@ class CinderDriver(Driver):
         for pool, volume in {} if request.call.first else volumes.items():
             if (size := self.size(volume)) is not None:  # an earlier call has adopted it
                 return {"size_gib": size, "update": records.update(self._placed(None, pool), volume, request.volume)}
-        reference = json.loads(request.reference) if request.reference.startswith("{") else {"source-name": request.reference}
-        if reference.get("source-name", request.reference) != request.reference:  # Lockstep could not tell whose data it is
-            raise Failed("give the name of the data without JSON", pb.CODE_INVALID)
+        reference = snapshotcalls.parsed(request.reference)
         *others, last = volumes
         pool = next((pool for pool in others if looked_up(lambda: self.driver.manage_existing_get_size(volumes[pool], reference))), last)
         volume = volumes[pool]
@@ -253,7 +265,7 @@ class CinderDriver(Driver):
     def manageable_volumes(self, request):
         known = [self.volume(volume, self._some_pool(volume)) for volume in request.known]
         found = self.driver.get_manageable_volumes(known, None, 10**6, 0, ["reference"], ["asc"])
-        return {"volumes": [{"reference": one["reference"].get("source-name") or json.dumps(one["reference"]), "size_gib": max(1, one["size"]),
+        return {"volumes": [{"reference": snapshotcalls.text(one["reference"]), "size_gib": max(1, one["size"]),
                              "unsafe": "" if one["safe_to_manage"] else one["reason_not_safe"] or "the driver gives no reason"}
                             for one in found if not one.get("cinder_id")]}
 
@@ -289,6 +301,11 @@ class CinderDriver(Driver):
         if shared is not True and (request.attachment_id or len(volume.volume_attachment) < 2):
             self._end_export(volume)
 
+    def disconnect_volume(self, request):
+        volume = self.volume(request.volume)
+        self.driver.terminate_connection(volume, None, force=True)
+        self._end_export(volume)
+
     def _end_export(self, volume):
         """Like Cinder, go on if the export stays. The deletion of the volume removes it."""
         try:
@@ -318,7 +335,7 @@ class CinderDriver(Driver):
     def stats(self, request):
         if self.measure()[0].get("backend_state", "up") != "up":
             raise Failed("the driver reports that the backend is down")
-        return {"at": time.time_ns(), **self._pools.capacity()}
+        return {"at": time.time_ns(), **self._pools.capacity(), "offers": self._offers.of(map(self._pools.stats, self._pools.names()))}
 
     def targets(self):
         """Cinder's drivers do not say whether a target follows."""
@@ -385,7 +402,7 @@ def looked_up(look):
 
 
 def snapshot_update(reported, snapshot=None):
-    return {key: value for key, value in records.update(reported, snapshot).items() if key in ("provider_id", "provider_location")}
+    return snapshotcalls.update(reported, snapshot)
 
 
 def first(value):

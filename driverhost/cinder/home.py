@@ -9,6 +9,7 @@ from collections.abc import Callable
 from concurrent import futures
 from typing import Any
 
+import turns
 from lockstep_driver import carried
 
 
@@ -23,7 +24,7 @@ class Home:
         """Return a function that does the work at home, as part of its caller's call."""
         @functools.wraps(work)
         def visit(*args: Any) -> Any:
-            if threading.get_ident() == self._id:
+            if threading.get_ident() == self._id or turns.held():
                 return work(*args)
             return self._thread.submit(carried(work), *args).result()
         return visit

@@ -13,6 +13,7 @@ import rados
 import rbd
 
 from driver import CinderDriver, log  # first, because it finds lockstep_driver
+import rbdimages
 import siterecord
 from lockstep_driver import Failed, allowed, pause, pb, serve
 from rbdpool import Pool, arrived, flatten, follows, image_of, mark, prove, whole
@@ -30,7 +31,8 @@ def admitted(name):
 class RBD(CinderDriver):
     concurrency = 0  # RBDDriver opens a connection for each call
 
-    extend_volume, delete_volume, unmanage_volume = map(admitted, ("extend_volume", "delete_volume", "unmanage_volume"))
+    extend_volume, read_image, unmanage_volume = map(admitted, ("extend_volume", "read_image", "unmanage_volume"))
+    manage_snapshot, unmanage_snapshot = map(admitted, ("manage_snapshot", "unmanage_snapshot"))
     create_snapshot, delete_snapshot = map(admitted, ("create_snapshot", "delete_snapshot"))
 
     @classmethod
@@ -129,6 +131,51 @@ class RBD(CinderDriver):
                     answer["update"].update(self.replicate(pool, wanted))
         return answer
 
+    def delete_volume(self, request):
+        with self.pool() as pool:
+            pool.admit(request)
+            rbdimages.drop_incoming(pool, request.volume)
+        super().delete_volume(request)
+
+    def write_image(self, request):
+        with self.pool() as pool:
+            pool.admit(request)
+            if not request.replace:
+                return self._receive(pool, request, lambda new: self._create_anew(new, self.driver.create_volume),
+                                     lambda image: rbdimages.overwrite(image, request.path))
+            with rbdimages.rewriting(pool, request.volume), rbd.Image(pool.io, image_of(request.volume)) as image:
+                rbdimages.overwrite(image, request.path)
+        return None
+
+    def clone_image(self, request):
+        with self.pool() as pool:
+            pool.admit(request)
+            request.locations[:] = [url for url in request.locations if rbdimages.holds(pool, url, request.image)]
+            return self._receive(pool, request, super().clone_image, rbdimages.detach)
+
+    def _receive(self, pool, request, create, fill):
+        """Create a volume, and replicate it once it has all data of its image."""
+        new = pb.ImageRequest()
+        new.CopyFrom(request)
+        new.volume.CopyFrom(unreplicated(request.volume))
+        answer = create(new)
+        with rbdimages.incoming(pool, request.volume) as image:
+            fill(image)
+        if request.volume.replicated:
+            answer["update"].update(self.replicate(pool, request.volume))
+        return answer
+
+    def revert_volume(self, request):
+        """Keep the size: an adopted snapshot may be a little smaller than its volume."""
+        volume = request.snapshot.volume
+        with self.pool() as pool:
+            pool.admit(request)
+            rbd.Image(pool.io, image_of(volume), snapshot=self.snapshot(request.snapshot).name, read_only=True).close()  # it must exist
+            with rbdimages.rewriting(pool, volume):
+                answer = super().revert_volume(request)
+                super().extend_volume(pb.ExtendVolumeRequest(call={"first": True}, volume=volume, new_size_gib=volume.size_gib))
+        return answer
+
     def retype_volume(self, request):
         """Stop a replication even if RBDDriver fails, because Ceph has dropped the journal before."""
         with self.pool() as pool:
@@ -143,7 +190,7 @@ class RBD(CinderDriver):
             return {"update": {"replication_driver_data": ""}}
 
     def capabilities(self):
-        return super().capabilities() - {"known", "export"}  # images have the names that the log expects, and a connection changes nothing
+        return super().capabilities() - {"known", "export", "disconnect"}  # images have the names that the log expects, and a connection changes nothing
 
     def manageable_volumes(self, request):
         """Return one page. RBDDriver describes all images for that, and starts a program for each."""
@@ -207,7 +254,7 @@ class RBD(CinderDriver):
             pause(0.2 if left else 0)
         primary = [name for name, image in target.images().items() if image["primary"] and name in left]
         left = set(left) - (set(primary) - set(target.each(primary, prove)))  # the servers of a reopened site keep their volumes
-        incomplete = target.each(left, whole)
+        incomplete = target.each(left, lambda image: whole(image, names[image.get_name()].rewriting))
         left = {name: None for name in left if name not in incomplete}
         for _ in range(3):
             if left:

@@ -14,6 +14,8 @@ from lockstep_driver import Failed, allowed, pb, token
 AT_TARGET, AT_OLD_SITE = 300, 365 * 24 * 3600  # seconds for which a client is blocklisted, see driverhost/rbd/clients.go
 MARK = "lockstep.failover"  # key in an image's metadata: the last failover that has closed the image, or is about to
 WHOLE = "lockstep.whole"  # key in the metadata of every replicated volume, see driverhost/rbd/mirror.go
+REWRITING = "rewriting"  # its value while a reimage or a revert replaces the data
+INCOMING = "incoming-"  # begins the name of a new volume until it has all data of its image
 
 
 def image_of(volume):
@@ -186,6 +188,8 @@ class Pool:
             unsafe = ""
             if state["state"] == rbd.RBD_MIRROR_IMAGE_ENABLED and not state["primary"]:
                 unsafe = "it is a copy of an image at the other site"
+            elif name.startswith(INCOMING):
+                unsafe = "it is an incomplete copy of an image"
             elif name.endswith(".deleted"):
                 unsafe = "it is a deleted volume that has copies"
             elif not name.startswith("volume-") and any(watcher["id"] != own for watcher in image.watchers_list()):
@@ -225,10 +229,12 @@ def arrived(image, failover):
         raise LookupError("the last data have not arrived")
 
 
-def whole(image):
-    """Raise an error if the first copy of an image is incomplete."""
+def whole(image, repeated=False):
+    """Raise an error if the first copy of an image is incomplete, or a later one that will not be repeated."""
     if not is_primary(image) and WHOLE not in dict(image.metadata_list()):
         raise LookupError(f"its first copy is incomplete: it lacks the metadata {WHOLE}")
+    if not is_primary(image) and not repeated and image.metadata_get(WHOLE) == REWRITING:
+        raise LookupError("its copy is incomplete: only a part of a reimage or a revert has arrived")
 
 
 def prove(image):

@@ -18,11 +18,17 @@ def volume_type(message, replicated):
     """Return a type. The kit may leave it out, and only say whether a volume is replicated."""
     specs = {"replication_enabled": "<is> True"} if replicated else {}
     id, specs = message.id or NIL, {**specs, **message.extra_specs}
-    limits = id if any(key.startswith(LIMIT) for key in specs) else None
-    found = {"id": id, "name": message.name or "__DEFAULT__", "description": None, "is_public": True, "extra_specs": specs, "qos_specs_id": limits,
+    qos = limits(message)
+    setattr(_given, LIMIT + id, qos)
+    found = {"id": id, "name": message.name or "__DEFAULT__", "description": None, "is_public": True, "extra_specs": specs, "qos_specs_id": id if qos else None,
              "deleted": False, "created_at": None, "updated_at": None, "deleted_at": None}
     setattr(_given, id, found)
     return objects.VolumeType(context.get_admin_context(), **found)
+
+
+def limits(message: pb.VolumeType) -> dict[str, str]:
+    """Return the QoS specs of a type, with those among its extra specs."""
+    return {**{key[len(LIMIT):]: value for key, value in message.extra_specs.items() if key.startswith(LIMIT)}, **message.qos}
 
 
 def kept(message):
@@ -145,9 +151,8 @@ def given_type(_, id, *args, **kwargs):
 
 
 def given_qos(_, id):
-    """Return the QoS specs of a type. Lockstep keeps them among the extra specs."""
-    specs = given_type(None, id)["extra_specs"]
-    return {"id": id, "name": "qos", "consumer": "back-end", "specs": {key[len(LIMIT):]: value for key, value in specs.items() if key.startswith(LIMIT)}}
+    """Return the QoS specs of a type."""
+    return {"id": id, "name": "qos", "consumer": "back-end", "specs": dict(given_type(None, LIMIT + id))}
 
 
 def given_type_qos(id):

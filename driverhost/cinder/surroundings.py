@@ -21,6 +21,7 @@ from oslo_db.sqlalchemy import engines
 from oslo_log import log
 
 import initiators
+import programs
 import records
 from lockstep_driver import Failed, allowed, lock, pb
 
@@ -38,6 +39,7 @@ def configure(backend, options, directory=None):
     open(f"{directory}/ssh_known_hosts", "a").close()
     files = directory.replace("$", r"\$")
     sections = {"DEFAULT": {"enabled_backends": backend, "ssh_hosts_key_file": f"{files}/ssh_known_hosts"}, "oslo_concurrency": {"lock_path": files}, backend: own}
+    sections["DEFAULT"]["image_conversion_dir"] = f"{files}/conversion"
     for name, more in options.get("sections", {}).items():
         sections.setdefault(name, {}).update(more)
     with tempfile.NamedTemporaryFile("w", suffix=".conf") as f:  # readable by this user only
@@ -212,7 +214,7 @@ def guard():
         if method not in ("GET", "HEAD", "OPTIONS"):
             allowed()
         return request(self, method, *args, **kwargs)
-    http.client.HTTPConnection.putrequest, subprocess.Popen.__init__ = putrequest, leased(subprocess.Popen.__init__)
+    http.client.HTTPConnection.putrequest, subprocess.Popen.__init__ = putrequest, leased(programs.noted(subprocess.Popen.__init__))
     with contextlib.suppress(ImportError):
         import paramiko
         for name in "exec_command", "invoke_shell", "send":

@@ -8,7 +8,7 @@ import shutil
 import subprocess
 
 from cinder import coordination, exception, interface
-from cinder.volume import configuration, driver
+from cinder.volume import configuration, driver, volume_utils
 from oslo_config import cfg
 
 GIB = 1 << 30
@@ -98,6 +98,35 @@ class TestDriver(driver.VolumeDriver):
     def get_manageable_volumes(self, cinder_volumes, marker, limit, offset, sort_keys, sort_dirs):
         return [{"reference": {"source-name": name}, "size": os.path.getsize(self.path(name)) // GIB, "safe_to_manage": True, "reason_not_safe": None}
                 for name in os.listdir(self.sites[self.site])]
+
+    manage_existing_snapshot, unmanage_snapshot = manage_existing, unmanage
+
+    def get_manageable_snapshots(self, *args):
+        return [one for one in self.get_manageable_volumes(*args) if one["reference"]["source-name"].startswith("snapshot-")]
+
+    def revert_to_snapshot(self, context, volume, snapshot):
+        subprocess.run(["cp", self.path(snapshot.name), self.path(volume.name)], check=True)
+
+    def create_group_snapshot(self, context, group_snapshot, snapshots):
+        for snapshot in snapshots:
+            self.create_snapshot(snapshot)
+        return None, [{"id": snapshot.id, "status": "available", "provider_id": group_snapshot.id} for snapshot in snapshots]
+
+    def delete_group_snapshot(self, context, group_snapshot, snapshots):
+        for snapshot in snapshots:
+            self.delete_snapshot(snapshot)
+        return None, None
+
+    def copy_image_to_volume(self, context, volume, image_service, image_id):
+        """Like a disk, keep what lies after the end of the image."""
+        with open(self.path(volume.name), "r+b") as f:
+            for block in image_service.download(context, image_id):
+                if f.read(len(block)) != block:
+                    f.seek(-len(block), os.SEEK_CUR)
+                    f.write(block)
+
+    def copy_volume_to_image(self, context, volume, image_service, image_meta):
+        volume_utils.upload_volume(context, image_service, image_meta, self.path(volume.name), volume)
 
     def initialize_connection(self, volume, connector):
         return {"driver_volume_type": "local", "data": {"device_path": self.path(volume.name)}}
