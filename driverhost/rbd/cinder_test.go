@@ -18,7 +18,12 @@ import (
 // tool runs one of Ceph's programs as the administrator of the primary site.
 func (l *lab) tool(program string, args ...string) string {
 	l.Helper()
-	out, err := exec.Command(program, append([]string{"--conf", filepath.Join(l.dir, "a", "ceph.conf")}, args...)...).CombinedOutput() //nolint:noctx // also in a cleanup
+	return l.toolAt("a", program, args...)
+}
+
+func (l *lab) toolAt(site, program string, args ...string) string {
+	l.Helper()
+	out, err := exec.Command(program, append([]string{"--conf", filepath.Join(l.dir, site, "ceph.conf")}, args...)...).CombinedOutput() //nolint:noctx // also in a cleanup
 	if err != nil {
 		l.Fatalf("%s %q: %v\n%s", program, args, err, out)
 	}

@@ -35,14 +35,14 @@ func (d *Driver) CreateVolumeFrom(ctx context.Context, req driverhost.CopyReques
 	name := imageOf(req.Volume)
 	err := d.change(ctx, req.Token, req.Volume, func(p *pool) error {
 		if req.Snapshot != nil {
-			return d.copy(ctx, p, imageOf(req.Snapshot.Volume), snapshotPrefix+req.Snapshot.ID, req.Volume)
+			return d.copy(ctx, p, req.Snapshot.Volume, snapshotPrefix+req.Snapshot.ID, req.Volume)
 		}
 		source, snap := imageOf(*req.Source), copyPrefix+req.Volume.ID
 		err := p.with(source, func(i *rbd.Image) error { return snapshot(i, snap) })
 		if err != nil && code(err) != codeNotFound { // the copy may be complete, and the source deleted
 			return err
 		}
-		copied := d.copy(ctx, p, source, snap, req.Volume)
+		copied := d.copy(ctx, p, *req.Source, snap, req.Volume)
 		if err := driverhost.Allowed(ctx); err != nil { // the call will be repeated
 			return errors.Join(copied, err)
 		}
@@ -56,14 +56,14 @@ func (d *Driver) CreateVolumeFrom(ctx context.Context, req driverhost.CopyReques
 }
 
 // copy makes a volume from a snapshot, or completes what an earlier attempt has begun.
-func (d *Driver) copy(ctx context.Context, p *pool, source, snapshot string, v driverhost.Volume) error {
+func (d *Driver) copy(ctx context.Context, p *pool, source driverhost.Volume, snapshot string, v driverhost.Volume) error {
 	var cloned string
 	err := p.view(imageOf(v), func(i *rbd.Image) (err error) {
 		cloned, err = i.GetMetadata(clonedKey)
 		return err
 	})
 	if code(err) == codeNotFound || err == nil && cloned != v.ID { // a clone inherits the key of its source
-		err = clone(ctx, p, source, snapshot, imageOf(v))
+		err = clone(ctx, p, imageOf(source), snapshot, imageOf(v))
 	}
 	if err != nil {
 		return err
@@ -80,7 +80,7 @@ func (d *Driver) copy(ctx context.Context, p *pool, source, snapshot string, v d
 		if err := grow(ctx, i, v.SizeGiB); err != nil {
 			return err
 		}
-		return d.conform(ctx, i, v)
+		return errors.Join(dropLimits(i, source.Type, v.Type), d.conform(ctx, i, v))
 	})
 }
 

@@ -33,7 +33,13 @@ type Driver struct {
 	resyncs map[string]time.Time                // when images were last asked to start again, by name
 }
 
-var _ driverhost.Driver = (*Driver)(nil)
+var _ interface {
+	driverhost.Driver
+	driverhost.ImageCopier
+	driverhost.ImageCloner
+	driverhost.Reverter
+	driverhost.SnapshotAdopter
+} = (*Driver)(nil)
 
 // Open opens a driver. It does not wait for any site, because the one in use may be lost.
 func Open(_ context.Context, cfg Config, req driverhost.OpenRequest) (*Driver, error) {
@@ -77,7 +83,7 @@ func (d *Driver) About() driverhost.About {
 func (*Driver) Capabilities() driverhost.Capabilities {
 	return driverhost.Capabilities{
 		Failover: true, ActiveActive: true, Demote: true, Copy: true, Manage: true, Retype: true, Connect: true, Reprotect: true, Find: true,
-		Groups: true, Tend: true, Discard: true,
+		Groups: true, Tend: true, Discard: true, Images: true, CloneImage: true, Revert: true, ManageSnapshots: true,
 	}
 }
 

@@ -24,6 +24,8 @@ type program struct {
 	options func(dir string) []byte // for the clusters in a folder
 }
 
+const secretUUID = "4f0f0c5e-6c9f-4c3b-8a53-0a5d4e0d7c11"
+
 var (
 	ours = program{
 		name: "lockstep-driver-rbd", path: "lockstep-driver-rbd",
@@ -33,8 +35,8 @@ var (
 		name: "Cinder's RBDDriver", path: "../driverhost/cinder/rbddriver.py",
 		options: func(dir string) []byte {
 			return fmt.Appendf(nil, `{"volume_driver": "cinder.volume.drivers.rbd.RBDDriver", "rbd_pool": "volumes", "rbd_user": "lockstep", "rbd_ceph_conf": %q,
-        "rbd_secret_uuid": "4f0f0c5e-6c9f-4c3b-8a53-0a5d4e0d7c11", "replication_device": [{"backend_id": %q, "conf": %q, "user": "lockstep"}]}`,
-				filepath.Join(dir, "a", "ceph.conf"), target, filepath.Join(dir, "b", "ceph.conf"))
+        "rbd_secret_uuid": %q, "replication_device": [{"backend_id": %q, "conf": %q, "user": "lockstep"}]}`,
+				filepath.Join(dir, "a", "ceph.conf"), secretUUID, target, filepath.Join(dir, "b", "ceph.conf"))
 		},
 	}
 )

@@ -218,7 +218,7 @@ func (o *poolPromotion) forced(ctx context.Context) (res driverhost.FailoverResu
 			failed[name] = fmt.Errorf("site %s has no image %s", o.req.Target, name)
 		}
 	}
-	for i, err := range o.promote(ctx, left, proveWithin, force) {
+	for i, err := range o.promote(ctx, left, proveWithin, o.force) {
 		if replaced(err) {
 			return res, err
 		}
@@ -345,17 +345,19 @@ func (o *poolPromotion) arrived(image *rbd.Image) error {
 	return arrived(image, o.req.ID)
 }
 
-var errIncomplete = errors.New("its first copy is incomplete: it lacks the metadata " + wholeKey)
+var errIncomplete = errors.New("copy is incomplete")
 
-// force promotes an image with the data that it has, unless its first copy is incomplete.
-// Ceph would promote that too, and a resync would then overwrite the only whole one.
-func force(image *rbd.Image) error {
-	_, err := image.GetMetadata(wholeKey)
-	if code(err) == codeNotFound {
-		return errIncomplete
-	}
-	if err != nil {
+// force promotes an image with the data that it has, unless they are half of a copy that nobody
+// will repeat. Ceph would promote that too, and a resync would then overwrite the only whole one.
+func (o *poolPromotion) force(image *rbd.Image) error {
+	repeated := func(v driverhost.Volume) bool { return v.Rewriting && imageOf(v) == image.GetName() }
+	switch whole, err := image.GetMetadata(wholeKey); {
+	case code(err) == codeNotFound:
+		return fmt.Errorf("its first %w: it lacks the metadata %s", errIncomplete, wholeKey)
+	case err != nil:
 		return err
+	case whole == rewriting && !slices.ContainsFunc(o.req.Volumes, repeated):
+		return fmt.Errorf("its %w: only a part of a reimage or a revert has arrived", errIncomplete)
 	}
 	return image.MirrorPromote(true)
 }

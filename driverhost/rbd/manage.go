@@ -154,6 +154,8 @@ func (p *pool) manageable(name string) driverhost.Manageable {
 			return err
 		case info.State == rbd.MirrorImageEnabled && !info.Primary:
 			return errors.New("it is a copy of an image at the other site")
+		case strings.HasPrefix(name, incomingPrefix):
+			return errors.New("it is an incomplete copy of an image")
 		case len(users) > 0 && !strings.HasPrefix(name, volumePrefix):
 			return fmt.Errorf("a client at %s uses it", users[0].Addr)
 		}
@@ -173,6 +175,11 @@ func (d *Driver) RetypeVolume(ctx context.Context, req driverhost.RetypeVolumeRe
 		return driverhost.VolumeUpdate{}, err
 	}
 	return driverhost.VolumeUpdate{}, d.change(ctx, req.Token, req.Volume, func(p *pool) error {
-		return p.with(imageOf(v), func(i *rbd.Image) error { return d.conform(ctx, i, v) })
+		return p.with(imageOf(v), func(i *rbd.Image) error {
+			if err := d.conform(ctx, i, v); err != nil {
+				return err
+			}
+			return dropLimits(i, req.Volume.Type, v.Type)
+		})
 	})
 }

@@ -22,6 +22,9 @@ const modeSpec = "rbd:mirroring"
 // after the data, so a copy that lacks the key is incomplete.
 const wholeKey = "lockstep.whole"
 
+// rewriting is the value of wholeKey while a reimage or a revert replaces the data.
+const rewriting = "rewriting"
+
 // mirror starts or stops the mirroring of a volume's image, as its type wants. It fails if
 // the image is a copy that no failover has promoted. A creation can find one that is repeated
 // after a failover, and nothing could write to such a volume.

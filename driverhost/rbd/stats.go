@@ -22,7 +22,7 @@ import (
 func (d *Driver) Stats(ctx context.Context) (driverhost.Stats, error) {
 	s := d.current()
 	stats, err := ask(ctx, func() (stats driverhost.Stats, err error) {
-		stats.At, stats.Thin = time.Now(), true
+		stats.At, stats.Thin, stats.Offers = time.Now(), true, offers()
 		err = s.use(ctx, func(p *pool) error {
 			if err := p.capacity(s.cfg.Pool, &stats); err != nil {
 				return err
@@ -40,6 +40,11 @@ func (d *Driver) Stats(ctx context.Context) (driverhost.Stats, error) {
 		stats = driverhost.Stats{At: time.Now(), Targets: d.targets(s, progress{unknown: true, problem: err})}
 	}
 	return stats, err
+}
+
+// offers returns what volume types may ask for. Cinder's drivers spell the support of QoS in two ways.
+func offers() map[string][]string {
+	return map[string][]string{"multiattach": {"True"}, "thin_provisioning_support": {"True"}, "qos_support": {"True"}, "QoS_support": {"True"}}
 }
 
 // progress is how far the other site follows.

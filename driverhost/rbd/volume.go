@@ -71,18 +71,25 @@ func (d *Driver) CreateVolume(ctx context.Context, req driverhost.VolumeRequest)
 	}
 	name := imageOf(req.Volume)
 	err := d.change(ctx, req.Token, req.Volume, func(p *pool) error {
-		options, err := newOptions()
-		if err != nil {
+		if err := p.create(name, req.Volume.SizeGiB); err != nil {
 			return err
-		}
-		defer options.Destroy()
-		err = rbd.CreateImage(p.io, name, uint64(req.Volume.SizeGiB)*gib, options)
-		if err != nil && code(err) != codeExists {
-			return fmt.Errorf("create %s: %w", name, err)
 		}
 		return p.with(name, func(i *rbd.Image) error { return d.conform(ctx, i, req.Volume) })
 	})
 	return driverhost.VolumeUpdate{ProviderID: &name}, err
+}
+
+// create makes an empty image, unless it exists.
+func (p *pool) create(name string, sizeGiB int64) error {
+	options, err := newOptions()
+	if err != nil {
+		return err
+	}
+	defer options.Destroy()
+	if err := rbd.CreateImage(p.io, name, uint64(sizeGiB)*gib, options); err != nil && code(err) != codeExists {
+		return fmt.Errorf("create %s: %w", name, err)
+	}
+	return nil
 }
 
 // newOptions returns the options of a new image. The caller destroys them.
@@ -108,6 +115,9 @@ func (d *Driver) DeleteVolume(ctx context.Context, req driverhost.VolumeRequest)
 			if err = d.endFirstCopy(ctx, p, req.Volume); err == nil {
 				err = rbd.RemoveImage(p.io, name)
 			}
+		}
+		if err == nil || code(err) == codeNotFound {
+			err = p.remove(ctx, incomingPrefix+req.Volume.ID, forgetWithin)
 		}
 		switch code(err) {
 		case codeNotFound:

@@ -1,0 +1,136 @@
+//go:build ceph
+
+package rbd
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io/fs"
+	"net/url"
+	"os"
+	"strings"
+
+	"github.com/ceph/go-ceph/rbd"
+
+	"github.com/lockstep-storage/lockstep/driverhost"
+)
+
+// incomingPrefix begins the name of a new volume until it has all its data. Under the volume's
+// name, what a failover leaves behind would be in the way of the replica.
+const incomingPrefix = "incoming-"
+
+// WriteImage implements [driverhost.ImageCopier].
+func (d *Driver) WriteImage(ctx context.Context, req driverhost.ImageRequest) (driverhost.VolumeUpdate, error) {
+	file, err := os.Open(req.Path)
+	if err != nil {
+		return driverhost.VolumeUpdate{}, err
+	}
+	defer func() { _ = file.Close() }()
+	info, err := file.Stat()
+	if err != nil {
+		return driverhost.VolumeUpdate{}, err
+	}
+	return driverhost.VolumeUpdate{ProviderID: new(imageOf(req.Volume))}, d.change(ctx, req.Token, req.Volume, func(p *pool) error {
+		return d.receive(ctx, p, req, disk{file, info.Size()})
+	})
+}
+
+// CloneImage implements [driverhost.ImageCloner]. The volume shares no data with the image,
+// because Ceph could not mirror it then.
+func (d *Driver) CloneImage(ctx context.Context, req driverhost.ImageRequest) (driverhost.VolumeUpdate, error) {
+	return driverhost.VolumeUpdate{ProviderID: new(imageOf(req.Volume))}, d.change(ctx, req.Token, req.Volume, func(p *pool) error {
+		for _, location := range req.Locations {
+			found := false
+			err := p.viewLocation(location, req.Image, func(source disk) error {
+				found = true
+				return d.receive(ctx, p, req, source)
+			})
+			if found {
+				return err
+			}
+			d.log.Debug("location of an image not used", "image", req.Image.ID, "error", err)
+		}
+		return fmt.Errorf("image %s cannot be read in this Ceph cluster: %w", req.Image.ID, errors.ErrUnsupported)
+	})
+}
+
+// viewLocation calls do with the data at rbd://FSID/POOL/IMAGE/SNAPSHOT. Glance may let users set
+// locations, so one that is not named after the image could be another project's volume.
+func (p *pool) viewLocation(location string, image driverhost.Image, do func(disk) error) error {
+	fsid, _, _ := strings.Cut(p.identity, "/")
+	address, err := url.Parse(location)
+	if err != nil || address.Scheme != "rbd" || address.Host != fsid {
+		return errors.New("it is not in this cluster")
+	}
+	parts := strings.Split(strings.TrimPrefix(address.Path, "/"), "/")
+	if len(parts) != 3 || parts[1] != image.ID || parts[2] == "" {
+		return errors.New("it is no snapshot of an image with this id")
+	}
+	io, err := p.conn.OpenIOContext(parts[0])
+	if err != nil {
+		return fmt.Errorf("open pool %q: %w", parts[0], err)
+	}
+	defer io.Destroy()
+	return viewSnapshot(io, parts[1], parts[2], func(source disk) error {
+		if source.size != image.Size {
+			return fmt.Errorf("it has %d bytes, not %d", source.size, image.Size)
+		}
+		return do(source)
+	})
+}
+
+// receive gives the volume of a request the bytes of a source. A new volume is mirrored only once
+// it is complete.
+func (d *Driver) receive(ctx context.Context, p *pool, req driverhost.ImageRequest, source disk) error {
+	v := req.Volume
+	if source.size > v.SizeGiB*gib {
+		return fmt.Errorf("%w: the image has %d bytes, more than %d GiB: choose a larger volume", fs.ErrInvalid, source.size, v.SizeGiB)
+	}
+	if err := p.view(imageOf(v), func(*rbd.Image) error { return nil }); req.Replace || code(err) != codeNotFound {
+		return d.rewrite(ctx, p, v, source)
+	}
+	if err := feasible(v); err != nil {
+		return err
+	}
+	incoming := incomingPrefix + v.ID
+	if err := p.create(incoming, v.SizeGiB); err != nil {
+		return err
+	}
+	if err := p.with(incoming, func(i *rbd.Image) error { return fill(ctx, i, source) }); err != nil {
+		return err
+	}
+	if err := driverhost.Allowed(ctx); err != nil {
+		return err
+	}
+	if err := rbd.GetImage(p.io, incoming).Rename(imageOf(v)); err != nil {
+		return fmt.Errorf("rename %s: %w", incoming, err)
+	}
+	return p.with(imageOf(v), func(i *rbd.Image) error { return d.conform(ctx, i, v) })
+}
+
+// rewrite replaces the bytes of a volume by ordinary writes, which both modes of mirroring carry.
+// Its metadata tell the other site when they begin and end.
+func (d *Driver) rewrite(ctx context.Context, p *pool, v driverhost.Volume, source disk) error {
+	return p.with(imageOf(v), func(i *rbd.Image) error {
+		if err := i.SetMetadata(wholeKey, rewriting); err != nil {
+			return fmt.Errorf("mark %s as incomplete: %w", i.GetName(), err)
+		}
+		if err := fill(ctx, i, source); err != nil {
+			return err
+		}
+		return d.conform(ctx, i, v)
+	})
+}
+
+// ReadImage implements [driverhost.ImageCopier].
+func (d *Driver) ReadImage(ctx context.Context, req driverhost.ImageRequest) error {
+	file, err := os.OpenFile(req.Path, os.O_WRONLY, 0)
+	if err != nil {
+		return err
+	}
+	err = d.change(ctx, req.Token, req.Volume, func(p *pool) error {
+		return viewSnapshot(p.io, imageOf(req.Volume), rbd.NoSnapshot, func(source disk) error { return overwrite(ctx, file, disk{}, source) })
+	})
+	return errors.Join(err, file.Close())
+}
