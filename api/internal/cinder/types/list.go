@@ -32,10 +32,10 @@ func (all listedTypes) get(id string) (listedType, bool) {
 
 // before yields the wanted types at positions below end, newest first. An end of 0 yields
 // all.
-func (all listedTypes) before(end uint64, wanted func(private bool) bool) iter.Seq[listedType] {
+func (all listedTypes) before(end uint64, wanted func(*fsm.VolumeType) bool) iter.Seq[listedType] {
 	return func(yield func(listedType) bool) {
 		for i, t := range slices.Backward(all) {
-			if at := uint64(i + 1); (end == 0 || at < end) && wanted(t.Private) && !yield(listedType{t, at}) {
+			if at := uint64(i + 1); (end == 0 || at < end) && wanted(&t) && !yield(listedType{t, at}) {
 				return
 			}
 		}
@@ -74,11 +74,13 @@ func listTypes(x *kit.Exchange) error {
 		return err
 	}
 	all := listedTypes(kit.AllTypes(x.State))
+	// A private type also counts as public for the projects that may use it.
+	listed := func(t *fsm.VolumeType) bool { return wanted(t.Private) || wanted(!x.State.TypeOpenTo(t, x.Project)) }
 	marker, found := all.get(p.Marker)
-	p.Marked = p.Marked && found && (x.Admin || !marker.Private) // Cinder ignores an unknown marker here
+	p.Marked = p.Marked && found && (x.Admin || listed(&marker.VolumeType)) // Cinder ignores an unknown marker here
 	return kit.List(x, p, kit.Lister[listedType]{
 		Noun: "volume_types", Links: "volume_type_links", Get: all.get, Missing: kit.NoType, Open: []string{"extra_specs"},
-		Rows:  func(before uint64) iter.Seq[listedType] { return all.before(before, wanted) },
+		Rows:  func(before uint64) iter.Seq[listedType] { return all.before(before, listed) },
 		ID:    func(t listedType) string { return t.ID },
 		Index: func(t listedType) uint64 { return t.at },
 		Row:   func(t *listedType) any { return typeDetail(x, &t.VolumeType) },
@@ -86,7 +88,7 @@ func listTypes(x *kit.Exchange) error {
 			"id":          func(t listedType) any { return t.ID },
 			"name":        func(t listedType) any { return t.Name },
 			"description": func(t listedType) any { return t.Description },
-			"extra_specs": func(t listedType) any { return t.ExtraSpecs },
+			"extra_specs": func(t listedType) any { return seenSpecs(x, &t.VolumeType) },
 		},
 		Sorts: map[string]func(a, b listedType) int{
 			"id":          func(a, b listedType) int { return cmp.Compare(a.ID, b.ID) },

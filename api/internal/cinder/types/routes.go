@@ -1,4 +1,4 @@
-// Package types serves volume types and group types, with their specs.
+// Package types serves volume types and group types, with their specs, their projects and defaults.
 package types
 
 import (
@@ -10,7 +10,10 @@ import (
 )
 
 // Microversions that change only this resource.
-const withGroupTypes kit.Microversion = 11
+const (
+	withGroupTypes kit.Microversion = 11
+	withDefaults   kit.Microversion = 62
+)
 
 //go:embed openapi schemas
 var files embed.FS
@@ -40,5 +43,14 @@ func Resource() kit.Resource {
 		{Method: get, Path: "/v3/types/:id/extra_specs/:key", Access: web.Needs("volume_extension:types_extra_specs:show"), Handle: extra.show},
 		{Method: put, Path: "/v3/types/:id/extra_specs/:key", Access: web.Needs("volume_extension:types_extra_specs:update"), Handle: extra.set},
 		{Method: del, Path: "/v3/types/:id/extra_specs/:key", Access: web.Needs("volume_extension:types_extra_specs:delete"), Done: http.StatusAccepted, Handle: extra.drop},
+		{Method: get, Path: "/v3/types/:id/os-volume-type-access", Access: web.Needs("volume_extension:volume_type_access:get_all_for_type"), Handle: listAccess},
+		{Method: post, Path: "/v3/types/:id/action"},
+		{Method: get, Path: "/v3/default-types", Since: withDefaults, Access: web.Needs("volume_extension:default_get_all"), Handle: listDefaults},
+		{Method: get, Path: "/v3/default-types/:project", Since: withDefaults, Access: web.Needs("volume_extension:default_get"), Handle: showDefault},
+		{Method: put, Path: "/v3/default-types/:project", Since: withDefaults, Access: web.Needs("volume_extension:default_set_or_update"), Done: http.StatusOK, Handle: setDefault},
+		{Method: del, Path: "/v3/default-types/:project", Since: withDefaults, Access: web.Needs("volume_extension:default_unset"), Handle: unsetDefault},
+	}, Actions: []kit.Action{
+		{Of: "types", Name: "addProjectAccess", Policy: "volume_extension:volume_type_access:addProjectAccess", Schema: "type_access_add", Handle: setAccess(true)},
+		{Of: "types", Name: "removeProjectAccess", Policy: "volume_extension:volume_type_access:removeProjectAccess", Schema: "type_access_remove", Handle: setAccess(false)},
 	}}
 }

@@ -25,7 +25,8 @@ func typeRow(t *fsm.VolumeType) map[string]any {
 func typeDetail(x *kit.Exchange, t *fsm.VolumeType) map[string]any {
 	row := typeRow(t)
 	if x.Admin {
-		row["qos_specs_id"] = nil
+		q, _ := x.State.QoSOfType(t.ID)
+		row["qos_specs_id"] = kit.OrNull(q.ID)
 		return row
 	}
 	row["extra_specs"] = kit.Metadata(seenSpecs(x, t))
@@ -49,7 +50,7 @@ func typeByID(x *kit.Exchange) (fsm.VolumeType, error) {
 	}
 	id := x.Param("id")
 	if id == "default" {
-		t, ok := x.VolumeType(fsm.DefaultTypeName)
+		t, ok := x.VolumeType(x.State.DefaultTypeOf(x.Project))
 		if !ok {
 			return t, kit.NoType(id)
 		}

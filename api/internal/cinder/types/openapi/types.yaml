@@ -19,7 +19,7 @@ paths:
   /v3/types/{id}:
     get:
       summary: Show a volume type
-      description: "`default` is the type of volumes that name no type."
+      description: "`default` is the type that the project's volumes get if they name none."
       query: [consistency]
       answers: {200: {record: {volume_type: volume_type_detail}}}
     put:
@@ -50,8 +50,36 @@ paths:
     delete:
       summary: Delete one extra spec
       answers: {202: }
+  /v3/types/{id}/os-volume-type-access:
+    get:
+      summary: List the projects that may use a private volume type
+      query: [consistency]
+      answers: {200: {record: {volume_type_access: [project_and_type]}}}
+  /v3/types/{id}/action:
+    post:
+      summary: Give a project access to a private volume type, or take it away
+      body: [type_access_add, type_access_remove]
+      answers: {202: }
+  /v3/default-types:
+    get:
+      summary: List the default types of projects
+      query: [consistency]
+      answers: {200: {record: {default_types: [project_and_type]}}}
+  /v3/default-types/{project}:
+    get:
+      summary: Show a project's default type
+      query: [consistency]
+      answers: {200: {record: {default_type: project_and_type}}}
+    put:
+      summary: Set a project's default type
+      body: default_type_set
+      answers: {200: {record: {default_type: project_and_type}}}
+    delete:
+      summary: Unset a project's default type
+      answers: {204: }
 components:
   schemas:
+    project_and_type: {record: {project_id: text, volume_type_id: uuid}}
     spec: {type: object, minProperties: 1, maxProperties: 1, additionalProperties: nullable_text}
     volume_type:
       record:
