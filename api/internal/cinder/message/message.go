@@ -28,14 +28,20 @@ type message struct {
 func (m message) event() (id, text string) {
 	switch m.Kind {
 	case fsm.OpCreateVolume:
+		if m.Why.Reason == fsm.NoValidBackend {
+			return "VOLUME_VOLUME_001_003", "schedule allocate volume:Could not find any available weighted backend."
+		}
+		if m.Image {
+			return "VOLUME_VOLUME_IMAGE_FAILED", "copy image to volume:The image was refused, or could not be copied."
+		}
 		return "VOLUME_VOLUME_008_012", "create volume from backend storage:Driver failed to create the volume."
 	case fsm.OpExtendVolume:
 		return "VOLUME_VOLUME_007_010", "extend volume:Volume Driver failed to extend volume."
 	case fsm.OpUnmanageVolume:
 		return "VOLUME_VOLUME_006_001", "unmanage volume:An unknown error occurred."
-	case fsm.OpCreateSnapshot:
+	case fsm.OpCreateSnapshot, fsm.OpCreateGroupSnapshot:
 		return "VOLUME_VOLUME_SNAPSHOT_009_013", "create snapshot:Snapshot failed to create."
-	case fsm.OpDeleteSnapshot:
+	case fsm.OpDeleteSnapshot, fsm.OpDeleteGroupSnapshot:
 		return "VOLUME_VOLUME_SNAPSHOT_010_016", "delete snapshot:Snapshot failed to delete."
 	case fsm.OpDeleteVolume:
 		return "VOLUME_VOLUME_DELETE_FAILED", "delete volume:Driver failed to delete the volume."
@@ -43,6 +49,16 @@ func (m message) event() (id, text string) {
 		return "VOLUME_VOLUME_MANAGE_FAILED", "manage volume:The existing volume could not be adopted."
 	case fsm.OpRetypeVolume:
 		return "VOLUME_VOLUME_RETYPE_FAILED", "retype volume:Driver failed to change the type of the volume."
+	case fsm.OpUploadVolume:
+		return "VOLUME_VOLUME_003_004", "copy volume to image:Failed to upload volume to image at backend."
+	case fsm.OpReimageVolume:
+		return "VOLUME_VOLUME_REIMAGE_FAILED", "reimage volume:The image was refused, or could not be copied."
+	case fsm.OpRevertVolume:
+		return "VOLUME_VOLUME_REVERT_FAILED", "revert volume:Driver failed to revert the volume to its snapshot."
+	case fsm.OpManageSnapshot:
+		return "VOLUME_VOLUME_SNAPSHOT_MANAGE_FAILED", "manage snapshot:The existing snapshot could not be adopted."
+	case fsm.OpUnmanageSnapshot:
+		return "VOLUME_VOLUME_SNAPSHOT_UNMANAGE_FAILED", "unmanage snapshot:Driver failed to release the snapshot."
 	case fsm.OpCreateGroup, fsm.OpUpdateGroup, fsm.OpReplicateGroup, fsm.OpDeleteGroup: // they leave no message
 	}
 	return "VOLUME_VOLUME_UNKNOWN", "unknown action:An unknown error occurred."
@@ -85,7 +101,7 @@ func messageWith(state *fsm.State, id string) (message, bool) {
 	}
 	f, ok := state.Failure(binary.BigEndian.Uint64(parsed[8:]) & (1<<62 - 1))
 	m := messageOf(state, f)
-	return m, ok && m.id() == id
+	return m, ok && !f.Dismissed && m.id() == id
 }
 
 func noMessage(id string) error {
@@ -98,14 +114,15 @@ func findMessage(x *kit.Exchange, id string) (message, error) {
 }
 
 // messageRow returns a message in Cinder's format. A message lasts as long as the problem,
-// so no time is guaranteed. The failure does not know which request asked for the operation.
+// so no later time is guaranteed. The failure does not know which request asked for the
+// operation. Tempest allows null for neither.
 func messageRow(x *kit.Exchange, m message) map[string]any {
 	id := m.id()
 	event, text := m.event()
 	kind, about := m.resource()
 	return map[string]any{
 		"id": id, "event_id": event, "user_message": text, "message_level": "ERROR", "resource_type": kind, "resource_uuid": about,
-		"created_at": kit.Stamp(m.At), "guaranteed_until": nil, "request_id": nil, "links": x.Links("messages", id),
+		"created_at": kit.Stamp(m.At), "guaranteed_until": kit.Stamp(m.At), "request_id": "", "links": x.Links("messages", id),
 	}
 }
 
@@ -126,7 +143,7 @@ func listMessages(x *kit.Exchange) error {
 		Noun: "messages", Missing: noMessage, Row: func(m *message) any { return messageRow(x, *m) }, ID: message.id,
 		Rows: func(before uint64) iter.Seq[message] {
 			return func(yield func(message) bool) {
-				x.State.Failures(before)(func(f fsm.Failure) bool { return yield(messageOf(x.State, f)) })
+				x.State.Failures(before)(func(f fsm.Failure) bool { return f.Dismissed || yield(messageOf(x.State, f)) })
 			}
 		},
 		Get:   func(id string) (message, bool) { return messageWith(x.State, id) },
@@ -155,4 +172,17 @@ func showMessage(x *kit.Exchange) error {
 		return err
 	}
 	return x.JSON(http.StatusOK, map[string]any{"message": messageRow(x, m)})
+}
+
+// deleteMessage answers DELETE messages/{id}.
+func deleteMessage(x *kit.Exchange) error {
+	m, err := findMessage(x, x.Param("id"))
+	if err != nil {
+		return err
+	}
+	if err := x.Commit(m.id(), fsm.DismissFailure{Number: m.Number}); err != nil {
+		return err
+	}
+	x.Empty(http.StatusNoContent, web.TypeJSON)
+	return nil
 }

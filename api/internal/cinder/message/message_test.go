@@ -126,3 +126,19 @@ func TestEachFailedOperationHasItsMessage(t *testing.T) {
 		})
 	}
 }
+
+func TestADeletedMessageLeavesTheReasonForOperators(t *testing.T) {
+	t.Parallel()
+	n, admin, alice, bob := problems(t)
+	n.Do(t, fsm.FinalizeFormat{Format: 3})
+	id := apitest.CreateVolume(t, alice, obj{"size": 1})
+	n.End(t, fsm.EndOperation{Error: driverSaid})
+	path := fmt.Sprint("/v3/messages/", alice.Do(http.MethodGet, "/v3/messages", nil).At(t, "messages", 0, "id"))
+	apitest.WantAnswers(t, []apitest.Answered{
+		{"another project", bob.Do(http.MethodDelete, path, nil), 404, ""},
+		{"the owner", alice.Do(http.MethodDelete, path, nil), 204, ""},
+		{"the message", alice.Do(http.MethodGet, path, nil), 404, ""},
+		{"the list", alice.Do(http.MethodGet, "/v3/messages", nil), 200, `"messages":[]`},
+		{"the reason", admin.Do(http.MethodGet, "/v1/volumes/"+id, nil), 200, driverSaid},
+	})
+}

@@ -20,9 +20,10 @@ var files embed.FS
 
 // Resource returns what this package adds to the API.
 func Resource() kit.Resource {
-	const get = http.MethodGet
+	const get, del = http.MethodGet, http.MethodDelete
 	return kit.Resource{Files: files, Routes: []kit.Route{
 		{Method: get, Path: "/v3/messages", Since: withMessages, Access: web.Needs("message:get_all"), Handle: listMessages},
 		{Method: get, Path: "/v3/messages/:id", Since: withMessages, Access: web.Needs("message:get"), Handle: showMessage},
+		{Method: del, Path: "/v3/messages/:id", Since: withMessages, Access: web.Needs("message:delete"), Done: http.StatusNoContent, Handle: deleteMessage},
 	}}
 }

@@ -11,12 +11,15 @@ paths:
       summary: Show a message
       query: [consistency]
       answers: {200: {record: {message: message}}}
+    delete:
+      summary: Delete a message
+      answers: {204: }
 components:
   schemas:
     message:
       description: >-
         Says that an operation on a volume or snapshot failed. The message is there until an operation of that kind succeeds, an administrator
-        sets the status, or the volume is deleted. Operations that failed under log format 1 have no message.
+        sets the status, or the message or its volume is deleted. Operations that failed under log format 1 have no message.
       record:
         id: uuid
         event_id: {is: text, description: "Cinder's number for the event. An event that Cinder lacks ends in `FAILED`."}
@@ -25,6 +28,6 @@ components:
         resource_type: {type: string, enum: [VOLUME, VOLUME_SNAPSHOT]}
         resource_uuid: uuid
         created_at: nullable_stamp
-        guaranteed_until: {is: nothing, description: No time is guaranteed.}
-        request_id: nothing
+        guaranteed_until: {is: nullable_stamp, description: The time of its creation. No later time is guaranteed.}
+        request_id: {is: nullable_text, description: Always empty.}
         links: links
