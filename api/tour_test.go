@@ -30,6 +30,7 @@ type stop struct {
 	Makes   string // what the id in the answer is called
 	Accept  string
 	Version string
+	Once    string // the idempotency key
 	Then    string // work: the services do what they owe; fail: they cannot; finish: the failover ends; leave: and its old site is closed; keep: the answer is a backup for later stops
 }
 
@@ -76,7 +77,7 @@ func visit(t *testing.T, n *apitest.Node, h http.Handler, st stop, within string
 	r := httptest.NewRequestWithContext(ctx, method, path, strings.NewReader(strings.NewReplacer(pairs...).Replace(st.Body)))
 	for name, value := range map[string]string{
 		"X-Auth-Token": "admin:" + apitest.Project, "Openstack-Api-Version": "volume " + cmp.Or(st.Version, "3.70"), "X-Lockstep-Deployment": apitest.Deployment, "X-Lockstep-Node": "vol2", "Accept": st.Accept,
-		"Content-Type": "application/json",
+		"Content-Type": "application/json", "Idempotency-Key": st.Once,
 	} {
 		if value != "" {
 			r.Header.Set(name, value)
@@ -91,6 +92,8 @@ func visit(t *testing.T, n *apitest.Node, h http.Handler, st stop, within string
 	switch st.Then {
 	case "keep":
 		ids["backup"], ids["bytes"] = base64.StdEncoding.EncodeToString(got.Answer), fmt.Sprint(len(got.Answer))
+	case "key": // of a transfer
+		ids["key"] = fmt.Sprint(apitest.Answer{Body: got.Answer}.At(t, "transfer", "auth_key"))
 	case "work":
 		n.Locate(t)
 	case "fail":

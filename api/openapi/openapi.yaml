@@ -28,9 +28,10 @@ tags:
   - {name: snapshots, description: Snapshots.}
   - {name: attachments, description: Attachments.}
   - {name: messages, description: "Messages about failed operations, for the users whose volumes they concern."}
-  - {name: types, description: Volume types and their extra specs.}
+  - {name: types, description: "Volume types, with their extra specs, QoS specs and projects."}
   - {name: groups, description: "Groups of volumes, their types, and their replication."}
   - {name: limits, description: "Quotas, and the storage pools for new volumes."}
+  - {name: unsupported, description: "Features of Cinder that Lockstep lacks. Their lists are empty, and nothing can be created."}
 components:
   securitySchemes:
     token: {type: apiKey, in: header, name: X-Auth-Token, description: "A token from Keystone or from the token file. With noauth, it is `user:project`."}
@@ -42,7 +43,7 @@ components:
     path_name: {in: path, name: name, required: true, schema: {type: string}}
     path_site: {in: path, name: site, required: true, schema: {type: string}}
     path_alias: {in: path, name: alias, required: true, schema: {type: string}}
-    path_project: {in: path, name: project, required: true, description: The project whose quotas are shown or changed., schema: {type: string}}
+    path_project: {in: path, name: project, required: true, description: The project whose settings are shown or changed., schema: {type: string}}
     path_class: {in: path, name: class, required: true, schema: {type: string}}
     path_host: {in: path, name: host, required: true, schema: {type: string}}
     path_method: {in: path, name: method, required: true, schema: {type: string}}
@@ -78,7 +79,7 @@ components:
     tenant_id: {in: query, name: tenant_id, deprecated: true, schema: {type: string}}
     usage: {in: query, name: usage, schema: {is: flag}}
     detail: {in: query, name: detail, schema: {is: flag}}
-    pool_filter: {in: query, name: name, description: "From 3.28: the name of a pool. Any other parameter is rejected.", schema: {type: string}}
+    pool_filter: {in: query, name: name, description: "From 3.28: the name of a pool. Unknown parameters are rejected.", schema: {type: string}}
     cascade: {in: query, name: cascade, description: Delete its snapshots too., schema: {is: flag}}
     force: {in: query, name: force, description: Delete the volume in any status. Only administrators may., schema: {is: flag}}
     last_event_id: {in: header, name: Last-Event-ID, schema: {type: string, pattern: "^[0-9]*$"}}
@@ -94,7 +95,7 @@ components:
     v3_403: {description: A policy does not permit this request., content: {application/json: {schema: {record: {forbidden: fault}}}}}
     v3_404: {description: The resource does not exist., content: {application/json: {schema: {record: {itemNotFound: fault}}}}}
     v3_406: {description: Unsupported microversion., content: {application/json: {schema: {record: {computeFault: fault}}}}}
-    v3_409: {description: The resource exists already., content: {application/json: {schema: {record: {conflictingRequest: fault}}}}}
+    v3_409: {description: "The resource exists already, or a server uses the attachment.", content: {application/json: {schema: {record: {conflictingRequest: fault}}}}}
     v3_413: {description: The request is too large or exceeds a quota., content: {application/json: {schema: {record: {overLimit: fault}}}}}
     v3_415: {description: The body is not JSON., content: {application/json: {schema: {record: {badMediaType: fault}}}}}
     v3_429: {description: "Too many requests. Try again later.", content: {application/json: {schema: {record: {overLimit: fault}}}}}

@@ -20,10 +20,13 @@ import (
 	"github.com/lockstep-storage/lockstep/api/internal/cinder/kit"
 	"github.com/lockstep-storage/lockstep/api/internal/cinder/manage"
 	"github.com/lockstep-storage/lockstep/api/internal/cinder/message"
+	"github.com/lockstep-storage/lockstep/api/internal/cinder/qos"
 	"github.com/lockstep-storage/lockstep/api/internal/cinder/quota"
 	"github.com/lockstep-storage/lockstep/api/internal/cinder/service"
 	"github.com/lockstep-storage/lockstep/api/internal/cinder/snapshot"
+	"github.com/lockstep-storage/lockstep/api/internal/cinder/transfer"
 	"github.com/lockstep-storage/lockstep/api/internal/cinder/types"
+	"github.com/lockstep-storage/lockstep/api/internal/cinder/unsupported"
 	"github.com/lockstep-storage/lockstep/api/internal/cinder/volume"
 	"github.com/lockstep-storage/lockstep/api/internal/web"
 )
@@ -36,10 +39,14 @@ func resources() []kit.Resource {
 		group.Resource(),
 		manage.Resource(),
 		message.Resource(),
+		qos.Resource(),
 		quota.Resource(),
 		service.Resource(),
 		snapshot.Resource(),
+		transfer.Resource(),
 		types.Resource(),
+		unsupported.Empty(),
+		unsupported.Refused(),
 		volume.Resource(),
 	}
 }

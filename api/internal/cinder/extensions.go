@@ -16,23 +16,17 @@ type extension struct {
 	Links       []string `json:"links"`
 }
 
-// extensions returns Cinder's list in Cinder's order. Clients check it to find out which
-// features they may use. Since API version 3.0 it is fixed and independent of the
-// configuration.
+// extensions returns those of Cinder's extensions that are served, in Cinder's order. Clients
+// check the list to find out which features they may use.
 func extensions() []extension {
 	all := []extension{
 		{Name: "VolumeImageMetadata", Alias: "os-vol-image-meta", Description: "Show image metadata associated with the volume.", Updated: "2012-12-07T00:00:00+00:00"},
 		{Name: "VolumeUnmanage", Alias: "os-volume-unmanage", Description: "Enable volume unmanage operation.", Updated: "2012-05-31T00:00:00+00:00"},
 		{Name: "UsedLimits", Alias: "os-used-limits", Description: "Provide data on limited resources that are being used.", Updated: "2013-10-03T00:00:00+00:00"},
 		{Name: "AdminActions", Alias: "os-admin-actions", Description: "Enable admin actions.", Updated: "2012-08-25T00:00:00+00:00"},
-		{Name: "Cgsnapshots", Alias: "cgsnapshots", Description: "cgsnapshots support.", Updated: "2014-08-18T00:00:00+00:00"},
 		{Name: "TypesExtraSpecs", Alias: "os-types-extra-specs", Description: "Type extra specs support.", Updated: "2011-08-24T00:00:00+00:00"},
 		{Name: "SnapshotUnmanage", Alias: "os-snapshot-unmanage", Description: "Enable volume unmanage operation.", Updated: "2014-12-31T00:00:00+00:00"},
-		{Name: "VolumeTypeEncryption", Alias: "encryption", Description: "Encryption support for volume types.", Updated: "2013-07-01T00:00:00+00:00"},
-		{Name: "VolumeEncryptionMetadata", Alias: "os-volume-encryption-metadata", Description: "Volume encryption metadata retrieval support.", Updated: "2013-07-10T00:00:00+00:00"},
-		{Name: "Consistencygroups", Alias: "consistencygroups", Description: "consistency groups support.", Updated: "2014-08-18T00:00:00+00:00"},
 		{Name: "SnapshotActions", Alias: "os-snapshot-actions", Description: "Enable snapshot manager actions.", Updated: "2013-07-16T00:00:00+00:00"},
-		{Name: "Backups", Alias: "backups", Description: "Backups support.", Updated: "2012-12-12T00:00:00+00:00"},
 		{Name: "Quotas", Alias: "os-quota-sets", Description: "Quota management support.", Updated: "2011-08-08T00:00:00+00:00"},
 		{Name: "VolumeActions", Alias: "os-volume-actions", Description: "Enable volume actions.", Updated: "2012-05-31T00:00:00+00:00"},
 		{Name: "QuotaClasses", Alias: "os-quota-class-sets", Description: "Quota classes management support.", Updated: "2012-03-12T00:00:00+00:00"},

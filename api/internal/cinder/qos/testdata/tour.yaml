@@ -1,0 +1,13 @@
+# Requests that show each described answer: see api/tour_test.go.
+- {request: "POST /v1/upgrade/finalize", body: '{"format": 3}'}
+- {request: "POST /v3/types", body: '{"volume_type": {"name": "t"}}', makes: t}
+- {request: "POST /v3/qos-specs", body: '{"qos_specs": {"name": "q", "consumer": "both", "a": "1"}}', makes: q}
+- {request: "GET /v3/qos-specs?limit=1"}
+- {request: "GET /v3/qos-specs/{q}"}
+- {request: "PUT /v3/qos-specs/{q}", body: '{"qos_specs": {"b": "2"}}'}
+- {request: "PUT /v3/qos-specs/{q}/delete_keys", body: '{"keys": ["a"]}'}
+- {request: "GET /v3/qos-specs/{q}/associate?vol_type_id={t}"}
+- {request: "GET /v3/qos-specs/{q}/associations"}
+- {request: "GET /v3/qos-specs/{q}/disassociate?vol_type_id={t}"}
+- {request: "GET /v3/qos-specs/{q}/disassociate_all"}
+- {request: "DELETE /v3/qos-specs/{q}"}

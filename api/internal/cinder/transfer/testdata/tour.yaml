@@ -1,0 +1,19 @@
+# Requests that show each described answer: see api/tour_test.go.
+- {request: "POST /v1/upgrade/finalize", body: '{"format": 3}'}
+- {request: "POST /v3/volumes", body: '{"volume": {"size": 1}}', makes: v, then: work}
+- {request: "POST /v3/volume-transfers", body: '{"transfer": {"volume_id": "{v}"}}', makes: t}
+- {request: "GET /v3/volume-transfers?limit=1"}
+- {request: "GET /v3/volume-transfers/detail"}
+- {request: "GET /v3/volume-transfers/{t}", version: "3.55"}
+- {request: "DELETE /v3/volume-transfers/{t}"}
+- {request: "POST /v3/volume-transfers", body: '{"transfer": {"volume_id": "{v}", "name": "n"}}', version: "3.0", makes: t, then: key}
+- {request: "POST /v3/volume-transfers/{t}/accept", body: '{"accept": {"auth_key": "{key}"}}', once: volume-transfers}
+- {request: "POST /v3/volume-transfers/{t}/accept", body: '{"accept": {"auth_key": "{key}"}}', once: volume-transfers}
+- {request: "POST /v3/os-volume-transfer", body: '{"transfer": {"volume_id": "{v}"}}', makes: t}
+- {request: "GET /v3/os-volume-transfer?limit=1"}
+- {request: "GET /v3/os-volume-transfer/detail"}
+- {request: "GET /v3/os-volume-transfer/{t}", version: "3.55"}
+- {request: "DELETE /v3/os-volume-transfer/{t}"}
+- {request: "POST /v3/os-volume-transfer", body: '{"transfer": {"volume_id": "{v}", "name": "n"}}', version: "3.0", makes: t, then: key}
+- {request: "POST /v3/os-volume-transfer/{t}/accept", body: '{"accept": {"auth_key": "{key}"}}', once: os-volume-transfer}
+- {request: "POST /v3/os-volume-transfer/{t}/accept", body: '{"accept": {"auth_key": "{key}"}}', once: os-volume-transfer}

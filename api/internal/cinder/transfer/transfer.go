@@ -1,0 +1,105 @@
+package transfer
+
+import (
+	"net/http"
+
+	"github.com/lockstep-storage/lockstep/api/internal/cinder/kit"
+	"github.com/lockstep-storage/lockstep/api/internal/web"
+	"github.com/lockstep-storage/lockstep/fsm"
+)
+
+func missing(id string) error {
+	return web.NewFault(http.StatusNotFound, "Transfer %s could not be found.", id)
+}
+
+// find returns a transfer if the caller may see it.
+func find(x *kit.Exchange, id string) (fsm.Transfer, error) {
+	return kit.Find(x, id, (*fsm.State).Transfer, func(t fsm.Transfer) string { return t.ProjectID }, missing)
+}
+
+// refusal translates a refusal of the log into Cinder's words.
+func refusal(err error) error {
+	return kit.Prefixed(err, map[fsm.Reason]string{
+		fsm.VolumeStatusInvalid: "Invalid volume: ", fsm.VolumeInGroup: "Invalid volume: ", fsm.SnapshotNotTransferable: "Invalid snapshot: ",
+	})
+}
+
+// asked returns the transfer that the body describes.
+func asked(x *kit.Exchange) (t fsm.Transfer, err error) {
+	schema := "transfer_create"
+	if inNewer(x, withSnapshots) {
+		schema = "transfer_create_355"
+	}
+	body, err := x.Valid(schema)
+	if err != nil {
+		return t, err
+	}
+	fields := body.Sub("transfer")
+	if t.Name, err = kit.ShortText(fields, "name"); err != nil {
+		return t, err
+	}
+	if t.NoSnapshots, err = fields.Flag("no_snapshots", "false"); err != nil {
+		return t, err
+	}
+	v, err := x.Volume(fields.Text("volume_id"))
+	t.ID, t.VolumeID, t.ProjectID = x.NewID("transfer"), v.ID, v.ProjectID
+	return t, err
+}
+
+// create answers POST volume-transfers. Only this answer has the key.
+func create(x *kit.Exchange) error {
+	t, err := asked(x)
+	if err != nil {
+		return err
+	}
+	key := newKey()
+	t.KeyHash = hashOf(t.ID, key)
+	if err := x.Commit(t.ID, fsm.CreateTransfer{Transfer: t}); err != nil {
+		return refusal(err)
+	}
+	if t, err = find(x, t.ID); err != nil {
+		return err
+	}
+	if !opens(&t, key) {
+		return web.NewFault(http.StatusConflict,
+			"An earlier attempt at this request has created transfer %s, whose key is not stored. If you lack the key, delete the transfer and create a new one.", t.ID)
+	}
+	row := detail(x, &t)
+	row["auth_key"] = key
+	return x.JSON(http.StatusAccepted, map[string]any{"transfer": row})
+}
+
+// accept answers POST volume-transfers/{id}/accept, for a user of any project who knows the key.
+func accept(x *kit.Exchange) error {
+	body, err := x.Valid("transfer_accept")
+	if err != nil {
+		return err
+	}
+	if err := x.EnsureFresh(); err != nil {
+		return err
+	}
+	t, ok := x.State.Transfer(x.Param("id"))
+	if !ok {
+		return missing(x.Param("id"))
+	}
+	if !opens(&t, web.PyStr(body.Sub("accept")["auth_key"])) { //mutant:transfer-without-its-key
+		return web.BadRequest("Invalid auth key: Attempt to transfer %s with invalid auth key.", t.ID)
+	}
+	if err := x.Create(t.ID, fsm.AcceptTransfer{ID: t.ID, ProjectID: x.Project, UserID: x.User}); err != nil {
+		return refusal(err)
+	}
+	return x.JSON(http.StatusAccepted, map[string]any{"transfer": summary(x, &t)})
+}
+
+// withdraw answers DELETE volume-transfers/{id}.
+func withdraw(x *kit.Exchange) error {
+	t, err := find(x, x.Param("id"))
+	if err != nil {
+		return err
+	}
+	if err := x.Commit(t.ID, fsm.DeleteTransfer{ID: t.ID}); err != nil {
+		return err
+	}
+	x.Empty(http.StatusAccepted, web.TypeHTML)
+	return nil
+}

@@ -1,0 +1,71 @@
+tag: unsupported
+paths:
+  /v3/backups:
+    get:
+      summary: List backups
+      query: [with_count, others]
+      answers: {200: {record: {backups: no_rows, count?: number}}}
+    post:
+      summary: Refuse to create a backup
+      responses: {"400": {$ref: "#/components/responses/v3_400"}}
+  /v3/backups/detail:
+    get:
+      summary: List backups in full
+      query: [with_count, others]
+      answers: {200: {record: {backups: no_rows, count?: number}}}
+  /v3/cgsnapshots:
+    get:
+      summary: List snapshots of consistency groups
+      query: [with_count, others]
+      answers: {200: {record: {cgsnapshots: no_rows, count?: number}}}
+    post:
+      summary: Refuse to create a snapshot of a consistency group
+      responses: {"400": {$ref: "#/components/responses/v3_400"}}
+  /v3/cgsnapshots/detail:
+    get:
+      summary: List snapshots of consistency groups in full
+      query: [with_count, others]
+      answers: {200: {record: {cgsnapshots: no_rows, count?: number}}}
+  /v3/consistencygroups:
+    get:
+      summary: List consistency groups
+      query: [with_count, others]
+      answers: {200: {record: {consistencygroups: no_rows, count?: number}}}
+    post:
+      summary: Refuse to create a consistency group
+      responses: {"400": {$ref: "#/components/responses/v3_400"}}
+  /v3/consistencygroups/detail:
+    get:
+      summary: List consistency groups in full
+      query: [with_count, others]
+      answers: {200: {record: {consistencygroups: no_rows, count?: number}}}
+  /v3/backups/import_record:
+    post:
+      summary: Refuse to import a backup
+      responses: {"400": {$ref: "#/components/responses/v3_400"}}
+  /v3/consistencygroups/create_from_src:
+    post:
+      summary: Refuse to copy a consistency group
+      responses: {"400": {$ref: "#/components/responses/v3_400"}}
+  /v3/types/{id}/encryption:
+    get:
+      summary: Show that a volume type has no encryption
+      query: [consistency]
+      answers: {200: {type: object, maxProperties: 0}}
+    post:
+      summary: Refuse to encrypt a volume type
+      responses: {"400": {$ref: "#/components/responses/v3_400"}}
+  /v3/volumes/{id}/encryption:
+    get:
+      summary: Show that a volume has no encryption
+      query: [consistency]
+      answers: {200: {record: {encryption_key_id: nullable_uuid}}}
+  /v3/workers/cleanup:
+    post:
+      summary: Clean up after dead services
+      description: It has no effect, because the leader itself moves the operations of a dead service to a live one.
+      body: {type: object}
+      answers: {202: {record: {cleaning: no_rows, unavailable: no_rows}}}
+components:
+  schemas:
+    no_rows: {type: array, maxItems: 0, items: {type: object}}

@@ -1,0 +1,12 @@
+# Requests that show each described answer: see api/tour_test.go.
+- {request: "GET /v3/backups"}
+- {request: "GET /v3/backups/detail"}
+- {request: "GET /v3/cgsnapshots"}
+- {request: "GET /v3/cgsnapshots/detail"}
+- {request: "GET /v3/consistencygroups"}
+- {request: "GET /v3/consistencygroups/detail"}
+- {request: "GET /v3/types/default", makes: t}
+- {request: "GET /v3/types/{t}/encryption"}
+- {request: "POST /v3/volumes", body: '{"volume": {"size": 1}}', makes: v}
+- {request: "GET /v3/volumes/{v}/encryption"}
+- {request: "POST /v3/workers/cleanup", body: '{"cluster_name": "mycluster@aa"}'}
