@@ -204,7 +204,7 @@ func (s *Server) addSurfaces() error {
 		Node: s.node, Log: s.log, Timeout: s.cfg.RequestTimeout,
 		Authenticator: s.cfg.Authenticator, Admin: s.cfg.Admin, Policies: s.cfg.Policies, Reaches: s.cfg.Reaches, Relay: s.relay,
 		WritesPerSecond: s.cfg.WritesPerSecond, WriteBurst: s.cfg.WriteBurst, Connections: s.cfg.Connections,
-		Measured: s.measured,
+		Measured: s.measured, Proxies: s.cfg.Proxies,
 	})
 	var err error
 	if s.cinder, err = cinder.New(kit.Config{

@@ -77,3 +77,22 @@ func (n *Node) Locate(t *testing.T) {
 	t.Helper()
 	n.End(t, fsm.EndOperation{Update: fsm.VolumeUpdate{ProviderLocation: "/dev/v"}})
 }
+
+// Upgraded finalizes the newest format, and lets every driver offer all optional calls.
+func (n *Node) Upgraded(t *testing.T) {
+	t.Helper()
+	if n.Known().Format() < fsm.Format {
+		n.Do(t, fsm.FinalizeFormat{Format: fsm.Format})
+	}
+	for cl := range n.Known().Clusters() {
+		n.Report(t, cl.Name, fsm.Abilities{Images: true, Revert: true, ManageSnapshots: true, GroupSnapshots: true})
+	}
+}
+
+// Report lets every member of a cluster report what its driver can do.
+func (n *Node) Report(t *testing.T, cluster string, able fsm.Abilities) {
+	t.Helper()
+	for svc := range n.Known().Members(cluster) {
+		n.Do(t, fsm.ReportAbilities{Host: svc.Host, Abilities: able})
+	}
+}

@@ -64,7 +64,7 @@ func OnlyAdmin(cfg *api.Config) { cfg.Admin = func(user string) bool { return us
 func NewServer(t testing.TB, n *Node, opts ...func(*api.Config)) *api.Server {
 	t.Helper()
 	cfg := api.Config{
-		Node: n, Deployment: Deployment, Version: "v1", RequestTimeout: 10 * time.Second,
+		Node: n, Deployment: Deployment, Version: "v1", RequestTimeout: 10 * time.Second, Glance: &Glance{},
 		Local: func(cluster string) string {
 			if cluster == ClusterAA {
 				return "vol2@aa"

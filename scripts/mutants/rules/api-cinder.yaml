@@ -109,3 +109,27 @@
   rule: a member in error gets no clone and no adopted volume
   new: 'if why := cmp.Or(svc.CannotWork(&cl), x.State.Foreign(host)); why != nil && false {'
   tests: [./api/internal/cinder/volume TestAMemberInErrorGetsNoVolume]
+
+- name: detached-behind-novas-back
+  guarantee: security
+  rule: a user cannot end the attachment of a running server
+  new: 'if true {'
+  tests: [./api/internal/cinder/attachment IsGuarded]
+
+- name: deactivated-image-is-copied
+  guarantee: security
+  rule: the login of a node downloads no image that Glance withholds from users
+  new: 'case false:'
+  tests: [./api/internal/cinder/volume AnUnfitImage]
+
+- name: type-only-seems-replicated
+  guarantee: trust
+  rule: a type that asks for replication makes no unreplicated volume
+  new: 'case false:'
+  tests: [./api/internal/cinder/volume OnlySeemsReplicated]
+
+- name: transfer-without-its-key
+  guarantee: security
+  rule: only the key accepts a transfer
+  new: 'if body == nil {'
+  tests: [./api/internal/cinder/transfer TestOnlyTheKey]

@@ -32,7 +32,7 @@ func attachmentList(x *kit.Exchange, row func(*kit.Exchange, *fsm.Attachment) ma
 		ID:    func(a fsm.Attachment) string { return a.ID },
 		Index: func(a fsm.Attachment) uint64 { return a.Index },
 		Row:   func(a *fsm.Attachment) any { return row(x, a) },
-		Open:  []string{"volume_id", "status", "instance_id", "attach_status"},
+		Open:  kit.OpenFilters("attachment"),
 		Filters: map[string]func(fsm.Attachment) any{
 			"id":            text(func(a *fsm.Attachment) string { return a.ID }),
 			"attached_host": text(func(a *fsm.Attachment) string { return a.HostName }),

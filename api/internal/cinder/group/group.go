@@ -18,7 +18,7 @@ func groupSummary(g *fsm.Group) map[string]any {
 // groupDetail returns a group in Cinder's full format.
 func groupDetail(x *kit.Exchange, g *fsm.Group) map[string]any {
 	row := map[string]any{
-		"id": g.ID, "status": g.Status, "availability_zone": kit.Zone, "created_at": kit.Stamp(g.CreatedAt),
+		"id": g.ID, "status": g.Status, "availability_zone": x.State.ZoneOfGroup(g), "created_at": kit.Stamp(g.CreatedAt),
 		"name": kit.OrNull(g.Name), "description": kit.OrNull(g.Description), "group_type": g.GroupType, "volume_types": g.VolumeTypes,
 	}
 	if x.Version >= withGroupSnapshots {
@@ -62,9 +62,6 @@ func createGroup(x *kit.Exchange) error {
 		return err
 	}
 	asked := body.Sub("group")
-	if az := asked.Text("availability_zone"); az != "" && az != kit.Zone {
-		return web.FieldFault("availability_zone", az, fmt.Sprintf("%sAvailability zone '%s' is invalid.", kit.PrefixInvalid, az), kit.Zone)
-	}
 	if x.Repeated {
 		return x.JSON(http.StatusAccepted, map[string]any{"group": groupSummary(&fsm.Group{ID: x.NewID("group"), Name: kit.Described(asked, "name")})})
 	}
@@ -101,7 +98,7 @@ func newGroup(x *kit.Exchange, asked web.Object) (g fsm.Group, err error) {
 		}
 		types, g.VolumeTypes = append(types, &t), append(g.VolumeTypes, t.ID)
 	}
-	host, err := placement.Choose(x, up, types...)
+	host, err := placement.Choose(x, up, placement.Demand{Zone: asked.Text("availability_zone"), Types: types, Group: &kind})
 	if err != nil {
 		return g, err
 	}

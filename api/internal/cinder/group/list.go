@@ -7,7 +7,7 @@ import (
 	"github.com/lockstep-storage/lockstep/fsm"
 )
 
-func groupFilters() map[string]func(fsm.Group) any {
+func groupFilters(state *fsm.State) map[string]func(fsm.Group) any {
 	return map[string]func(fsm.Group) any{
 		"id":                 func(g fsm.Group) any { return g.ID },
 		"name":               func(g fsm.Group) any { return g.Name },
@@ -15,7 +15,7 @@ func groupFilters() map[string]func(fsm.Group) any {
 		"status":             func(g fsm.Group) any { return string(g.Status) },
 		"group_type_id":      func(g fsm.Group) any { return g.GroupType },
 		"replication_status": func(g fsm.Group) any { return string(g.ReplicationStatus) },
-		"availability_zone":  func(fsm.Group) any { return kit.Zone },
+		"availability_zone":  func(g fsm.Group) any { return state.ZoneOfGroup(&g) },
 		"cluster_name":       func(g fsm.Group) any { return func(want string) bool { return g.Cluster == kit.WithoutPool(want) } },
 		"project_id":         func(g fsm.Group) any { return g.ProjectID },
 		"user_id":            func(g fsm.Group) any { return g.UserID },
@@ -41,13 +41,13 @@ func groupList(x *kit.Exchange, row func(*kit.Exchange, *fsm.Group) map[string]a
 		Noun: "groups", Links: "group_links", Rows: x.State.Groups, Get: x.State.Group, Missing: kit.NoGroup,
 		ID: func(g fsm.Group) string { return g.ID }, Index: func(g fsm.Group) uint64 { return g.Index },
 		Row:  func(g *fsm.Group) any { return row(x, g) },
-		Open: []string{"name"}, Filters: groupFilters(),
+		Open: kit.OpenFilters("group"), Filters: groupFilters(x.State),
 		Sorts: map[string]func(a, b fsm.Group) int{
 			"id":                func(a, b fsm.Group) int { return cmp.Compare(a.ID, b.ID) },
 			"name":              func(a, b fsm.Group) int { return kit.CompareText(a.Name, b.Name) },
 			"status":            func(a, b fsm.Group) int { return cmp.Compare(a.Status, b.Status) },
 			"group_type_id":     func(a, b fsm.Group) int { return cmp.Compare(a.GroupType, b.GroupType) },
-			"availability_zone": func(fsm.Group, fsm.Group) int { return 0 },
+			"availability_zone": func(a, b fsm.Group) int { return kit.CompareText(x.State.ZoneOfGroup(&a), x.State.ZoneOfGroup(&b)) },
 			"created_at":        func(a, b fsm.Group) int { return cmp.Compare(a.Index, b.Index) },
 			"updated_at":        func(a, b fsm.Group) int { return cmp.Compare(a.UpdatedAt, b.UpdatedAt) },
 		},

@@ -74,15 +74,6 @@ func (x *Exchange) identified() bool {
 	return false
 }
 
-// Base returns the server's URL as the client addressed it.
-func (x *Exchange) Base() string {
-	scheme := "http"
-	if x.Request.TLS != nil {
-		scheme = "https"
-	}
-	return scheme + "://" + x.Request.Host
-}
-
 // FreshPresence returns the services that are up. It first makes sure that State is fresh.
 func (x *Exchange) FreshPresence() (map[string]web.Presence, error) {
 	if err := x.EnsureFresh(); err != nil {

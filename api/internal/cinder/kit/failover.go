@@ -9,7 +9,7 @@ import (
 
 // AnswerFailover answers with the location of the failover's record.
 func (x *Exchange) AnswerFailover(id string) {
-	x.Header().Set("Location", "/v1/failovers/"+id)
+	x.Header().Set("Location", x.Prefix()+"/v1/failovers/"+id)
 	x.Header().Set(web.HeaderFailover, id)
 	x.Empty(http.StatusAccepted, web.TypeHTML)
 }

@@ -13,7 +13,8 @@ type Glance interface {
 	// ImagesNamed returns the images with a name. It may stop after two.
 	ImagesNamed(ctx context.Context, token, name string) ([]Image, error)
 
-	// CreateImage creates an image without data. Glance chooses its ID.
+	// CreateImage creates an image without data. It fails if the ID is taken. It must drop the
+	// properties that are named like Glance's own fields, such as visibility: users choose them.
 	CreateImage(ctx context.Context, token string, img Image) (Image, error)
 
 	DeleteImage(ctx context.Context, token, id string) error

@@ -185,8 +185,8 @@ func (l Lister[V]) total() int {
 	return total
 }
 
-// next returns the URL of the next page. It keeps the client's parameters in their order
-// and replaces the marker.
+// next returns the URL of the next page. It keeps the client's path and its parameters in
+// their order, and replaces the marker.
 func (x *Exchange) next(limit int, marker string) string {
 	given := map[string]string{"limit": strconv.Itoa(limit), "marker": marker}
 	var parts []string
@@ -201,8 +201,8 @@ func (x *Exchange) next(limit int, marker string) string {
 		}
 	}
 	path := "/v3"
-	if x.Project != "" {
-		path += "/" + url.PathEscape(x.Project)
+	if x.PathProject != "" {
+		path += "/" + url.PathEscape(x.PathProject)
 	}
 	return x.Base() + path + x.Request.URL.Path[len("/v3"):] + "?" + strings.Join(parts, "&")
 }

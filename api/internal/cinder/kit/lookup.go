@@ -57,11 +57,11 @@ func AllTypes(state *fsm.State) []fsm.VolumeType {
 	return all
 }
 
-// VolumeType returns a volume type by ID or name if the caller may see it. Only
-// administrators see private types.
+// VolumeType returns a volume type by ID or name if the caller may see it. A private type
+// is for administrators and the projects that have access.
 func (x *Exchange) VolumeType(idOrName string) (fsm.VolumeType, bool) {
 	t, ok := VolumeType(x.State, idOrName)
-	if !ok || t.Private && !x.Admin { //mutant:private-type-named
+	if !ok || !x.Admin && !x.State.TypeOpenTo(&t, x.Project) { //mutant:private-type-named
 		return fsm.VolumeType{}, false
 	}
 	return t, true

@@ -6,9 +6,6 @@ import (
 	"github.com/lockstep-storage/lockstep/fsm"
 )
 
-// Zone is the only availability zone.
-const Zone = "nova"
-
 // LocalProtocol is the connection type of volumes that are local files or devices.
 const LocalProtocol = "local"
 

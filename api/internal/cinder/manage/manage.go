@@ -106,7 +106,9 @@ func manageVolume(x *kit.Exchange) error {
 	if err != nil {
 		return err
 	}
-	if err := placement.RefuseBroken(x, svc.Host); err != nil {
+	t, _ := x.VolumeType(v.VolumeType)
+	demand := placement.Demand{Zone: asked.Text("availability_zone"), Types: []*fsm.VolumeType{&t}}
+	if err := cmp.Or(placement.Check(x, placement.OfCluster(x.State, svc.ClusterName()), demand), placement.RefuseBroken(x, svc.Host)); err != nil {
 		return err
 	}
 	v.ID, v.Host, v.Status = x.NewID("volume"), svc.Host, fsm.StatusCreating
@@ -125,13 +127,10 @@ func volumeManaged(x *kit.Exchange, asked web.Object) (v fsm.Volume, err error) 
 	if v.Bootable, err = asked.Flag("bootable", "false"); err != nil {
 		return v, err
 	}
-	if az := asked.Text("availability_zone"); az != "" && az != kit.Zone {
-		return v, web.FieldFault("availability_zone", az, fmt.Sprintf("Availability zone '%s' is invalid.", web.Cut(az)), kit.Zone)
-	}
 	if err := x.EnsureFresh(); err != nil {
 		return v, err
 	}
-	wanted := cmp.Or(asked.Text("volume_type"), fsm.DefaultTypeName)
+	wanted := cmp.Or(asked.Text("volume_type"), x.State.DefaultTypeOf(x.Project))
 	managed := false
 	if id, ok := fsm.NamedBy(v.Reference); ok {
 		_, managed = x.State.Volume(id)

@@ -2,6 +2,7 @@ package service
 
 import (
 	"cmp"
+	"maps"
 	"math"
 	"net/http"
 	"slices"
@@ -15,9 +16,14 @@ import (
 
 // listZones answers GET os-availability-zone.
 func listZones(x *kit.Exchange) error {
-	return x.JSON(http.StatusOK, map[string]any{"availabilityZoneInfo": []any{
-		map[string]any{"zoneName": kit.Zone, "zoneState": map[string]bool{"available": true}},
-	}})
+	if err := x.EnsureFresh(); err != nil {
+		return err
+	}
+	zones, rows := placement.Zones(x.State), []any{}
+	for _, name := range slices.Sorted(maps.Keys(zones)) {
+		rows = append(rows, map[string]any{"zoneName": name, "zoneState": map[string]bool{"available": zones[name]}})
+	}
+	return x.JSON(http.StatusOK, map[string]any{"availabilityZoneInfo": rows})
 }
 
 // listPools answers GET scheduler-stats/get_pools with one pool for each cluster that
@@ -39,25 +45,35 @@ func listPools(x *kit.Exchange) error {
 	}
 	rows := []any{}
 	for cl := range x.State.Clusters() {
-		if placement.Unfit(x.State, &cl, &fsm.VolumeType{}) != "" || len(placement.ServingIn(x.State, &cl, up)) == 0 {
+		if !poolWanted(x, cl.Name) || placement.Closed(x.State, &cl) != "" || len(placement.ServingIn(x.State, &cl, up)) == 0 {
 			continue
 		}
 		row := map[string]any{"name": kit.WithPool(cl.Name)}
 		if detail {
 			row["capabilities"] = capabilities(x, &cl)
 		}
-		if name := x.Query.Get("name"); x.Version < withPoolFilters || name == "" || name == row["name"] {
-			rows = append(rows, row)
-		}
+		rows = append(rows, row)
 	}
 	return x.JSON(http.StatusOK, map[string]any{"pools": rows})
+}
+
+// poolWanted reports whether the pool of a cluster passes the filters of the request.
+func poolWanted(x *kit.Exchange, cluster string) bool {
+	if name := x.Query.Get("name"); x.Version >= withPoolFilters && name != "" && name != kit.WithPool(cluster) {
+		return false
+	}
+	if x.Version < withPoolTypes || x.Query.Get("volume_type") == "" {
+		return true
+	}
+	t, ok := x.VolumeType(x.Query.Get("volume_type"))
+	return ok && placement.Check(x, placement.OfCluster(x.State, cluster), placement.Demand{Types: []*fsm.VolumeType{&t}}) == nil
 }
 
 // checkPoolFilters rejects unknown filters. Older microversions ignore them.
 func checkPoolFilters(x *kit.Exchange) error {
 	var invalid []string
 	for _, name := range kit.QueryKeys(x.Request.URL.RawQuery) {
-		if !slices.Contains([]string{"name", "detail", "consistency"}, name) {
+		if !slices.Contains(append(kit.OpenFilters("pool"), "detail", "consistency"), name) {
 			invalid = append(invalid, name)
 		}
 	}
@@ -70,14 +86,32 @@ func checkPoolFilters(x *kit.Exchange) error {
 // capabilities returns the properties of a backend. Its space is unknown at a node that does
 // not serve it.
 func capabilities(x *kit.Exchange, cl *fsm.Cluster) map[string]any {
-	_, backend, _ := strings.Cut(cl.Name, "@")
-	vendor, protocol := storageOf(x.State, cl.Name)
-	total, free := x.Space(cl.Name)
-	return map[string]any{
-		"volume_backend_name": backend, "pool_name": backend, "vendor_name": vendor, "storage_protocol": protocol,
-		"replication_enabled": len(x.State.Targets(cl.Name)) > 0, "replication_targets": x.State.Targets(cl.Name),
-		"total_capacity_gb": capacity(total), "free_capacity_gb": capacity(free), "reserved_percentage": 0, "backend_state": "up",
+	offer, all := placement.OfferOf(x.State, cl.Name), map[string]any{}
+	for name, values := range offer.Capabilities {
+		all[name] = capability(values)
 	}
+	_, backend, _ := strings.Cut(cl.Name, "@")
+	total, free := x.Space(cl.Name)
+	maps.Copy(all, identity(offer))
+	maps.Copy(all, map[string]any{
+		"pool_name": backend, "replication_enabled": len(x.State.Targets(cl.Name)) > 0, "replication_targets": x.State.Targets(cl.Name),
+		"total_capacity_gb": capacity(total), "free_capacity_gb": capacity(free), "reserved_percentage": 0, "backend_state": "up",
+	})
+	return all
+}
+
+// capability returns one value alone and several as a list. The log holds booleans as text.
+func capability(texts []string) any {
+	values := make([]any, len(texts))
+	for i, text := range texts {
+		if values[i] = text; text == "True" || text == "False" {
+			values[i] = text == "True"
+		}
+	}
+	if len(values) == 1 {
+		return values[0]
+	}
+	return values
 }
 
 // capacity returns a number of GiB in Cinder's notation.
@@ -88,10 +122,13 @@ func capacity(gib float64) any {
 	return math.Round(gib*100) / 100
 }
 
-// storageOf returns Cinder's vendor_name and storage_protocol of a cluster's storage.
-func storageOf(state *fsm.State, cluster string) (vendor, protocol string) {
-	vendor, protocol = state.StorageOf(cluster)
-	return cmp.Or(vendor, "Lockstep"), cmp.Or(protocol, kit.LocalProtocol)
+// identity returns the capabilities that say what a backend is. Clients expect one text for each.
+func identity(offer placement.Offer) map[string]any {
+	fields := map[string]any{}
+	for _, name := range []string{"volume_backend_name", "vendor_name", "storage_protocol", "driver_version"} {
+		fields[name] = cmp.Or(offer.First(name), "unknown")
+	}
+	return fields
 }
 
 // showCapabilities answers GET capabilities/{host}.
@@ -99,18 +136,17 @@ func showCapabilities(x *kit.Exchange) error {
 	if err := x.EnsureFresh(); err != nil {
 		return err
 	}
-	host := x.Param("host")
+	host := kit.WithoutPool(x.Param("host"))
 	for svc := range x.State.Services() {
 		if !web.MatchesHost(svc.Host, host) && !web.MatchesHost(svc.Cluster, host) {
 			continue
 		}
-		_, backend, _ := strings.Cut(svc.Host, "@")
-		vendor, protocol := storageOf(x.State, svc.ClusterName())
-		return x.JSON(http.StatusOK, map[string]any{
-			"namespace": "OS::Storage::Capabilities::" + svc.ClusterName(), "vendor_name": vendor, "volume_backend_name": backend,
-			"pool_name": nil, "driver_version": nil, "storage_protocol": protocol, "display_name": nil, "description": nil,
+		row := identity(placement.OfferOf(x.State, svc.ClusterName()))
+		maps.Copy(row, map[string]any{
+			"namespace": "OS::Storage::Capabilities::" + svc.ClusterName(), "pool_name": nil, "display_name": nil, "description": nil,
 			"visibility": nil, "replication_targets": x.State.Targets(svc.ClusterName()), "properties": map[string]any{},
 		})
+		return x.JSON(http.StatusOK, row)
 	}
 	return web.NewFault(http.StatusNotFound, "Can't find service: %s", host)
 }

@@ -1,10 +1,12 @@
-// Package service serves services, clusters and pools, with their failovers and log levels.
+// Package service serves what describes the deployment: services and clusters with their failovers
+// and log levels, hosts, pools, zones and the filters of lists.
 package service
 
 import (
 	"embed"
 	"net/http"
 
+	"github.com/lockstep-storage/lockstep/api/auth"
 	"github.com/lockstep-storage/lockstep/api/internal/cinder/kit"
 	"github.com/lockstep-storage/lockstep/api/internal/web"
 )
@@ -15,6 +17,8 @@ const (
 	withReplication  kit.Microversion = 26
 	withPoolFilters  kit.Microversion = 28
 	withLogLevels    kit.Microversion = 32
+	withFilterList   kit.Microversion = 33
+	withPoolTypes    kit.Microversion = 35
 	withBackendState kit.Microversion = 49
 )
 
@@ -24,7 +28,7 @@ var files embed.FS
 // Resource returns what this package adds to the API.
 func Resource() kit.Resource {
 	const get, put = http.MethodGet, http.MethodPut
-	const update = "volume_extension:services:update"
+	const update, hosts = "volume_extension:services:update", "volume_extension:hosts"
 	return kit.Resource{Files: files, Routes: []kit.Route{
 		{Method: get, Path: "/v3/os-services", Access: web.Needs("volume_extension:services:index"), Handle: listServices},
 		{Method: put, Path: "/v3/os-services/:action", Access: web.Access{InPath: map[string][]string{
@@ -38,5 +42,9 @@ func Resource() kit.Resource {
 		{Method: get, Path: "/v3/scheduler-stats/get_pools", Access: web.Needs("scheduler_extension:scheduler_stats:get_pools"), Handle: listPools},
 		{Method: get, Path: "/v3/capabilities/:host", Access: web.Needs("volume_extension:capabilities"), Handle: showCapabilities},
 		{Method: get, Path: "/v3/os-availability-zone", Access: web.Needs("volume_extension:availability_zone_list"), Handle: listZones},
+		{Method: get, Path: "/v3/os-hosts", Access: web.Needs(hosts), Handle: listHosts},
+		{Method: get, Path: "/v3/os-hosts/:host", Access: web.Needs(hosts), Handle: showHost},
+		{Method: put, Path: "/v3/os-hosts/:host", Access: web.Needs(hosts, update), Handle: updateHost},
+		{Method: get, Path: "/v3/resource_filters", Since: withFilterList, Access: web.Needs(auth.PolicyAny), Handle: listFilters},
 	}}
 }

@@ -44,7 +44,7 @@ func last(x *kit.Exchange, name string) string {
 func serviceRow(x *kit.Exchange, cl *fsm.Cluster, svc *fsm.Service, p web.Presence) map[string]any {
 	seen := max(svc.UpdatedAt, p.LastSeen) // Cinder's heartbeats update the row as well
 	row := map[string]any{
-		"binary": fsm.Binary, "host": svc.Host, "zone": "nova",
+		"binary": fsm.Binary, "host": svc.Host, "zone": x.State.Zone(cl.Name, ""),
 		"status": statusWord(svc.Disabled), "state": stateWord(works(svc, p)), "updated_at": kit.Stamp(seen),
 		"disabled_reason":    disabledReason(cl, svc.DisabledReason),
 		"replication_status": cl.ReplicationStatus, "active_backend_id": activeBackend(cl), "frozen": cl.Frozen,

@@ -1,7 +1,6 @@
 package volume
 
 import (
-	"cmp"
 	"fmt"
 	"net/http"
 	"slices"
@@ -18,6 +17,9 @@ func extendVolume(x *kit.Exchange, v *fsm.Volume, args web.Object) error {
 	size, err := kit.GiB(args, "new_size")
 	if err != nil {
 		return err
+	}
+	if v.Status == fsm.StatusInUse && !placement.OfferOf(x.State, placement.OfVolume(x.State, v).Cluster).ExtendsInUse() {
+		return web.BadRequest("Invalid volume: The storage of volume %s cannot extend it while it is in use. Detach it first.", v.ID)
 	}
 	err = x.ActOnVolume(v, fsm.ExtendVolume{ID: v.ID, Size: size, Host: x.LocalFor(v), InUse: x.Version >= withExtendInUse})
 	if r, ok := web.RefusedFor(err, fsm.ErrConflict); ok && r.Field == "status" {
@@ -119,8 +121,11 @@ func retypeVolume(x *kit.Exchange, v *fsm.Volume, args web.Object) error {
 	if err != nil {
 		return err
 	}
-	if mismatch := placement.OtherBackend(v.Host, &t); mismatch != "" {
-		return web.BadRequest("%sNo valid backend was found: %s %s.", kit.PrefixInvalid, cmp.Or(v.Cluster, v.Host), mismatch)
+	if err := placement.Check(x, placement.OfVolume(x.State, v), placement.Demand{Types: []*fsm.VolumeType{&t}}); err != nil {
+		return web.BadRequest("%s Lockstep does not migrate volumes between backends: choose a type that this one serves.", web.FaultOf(err).Message)
+	}
+	if v.Status == fsm.StatusInUse && !slices.Equal(serverLimits(x.State, v.VolumeType), serverLimits(x.State, t.ID)) {
+		return web.BadRequest(msgRetype)
 	}
 	err = x.ActOnVolume(v, fsm.RetypeVolume{ID: v.ID, Type: t.Name, Host: x.LocalFor(v)})
 	r, ok := web.RefusedFor(err, fsm.ErrConflict)
@@ -131,4 +136,12 @@ func retypeVolume(x *kit.Exchange, v *fsm.Volume, args web.Object) error {
 		return web.BadRequest(msgRetype)
 	}
 	return err
+}
+
+// serverLimits returns the QoS specs of a type that a server applies when it connects.
+func serverLimits(state *fsm.State, volumeType string) []fsm.KeyValue {
+	if qos, ok := state.QoSOfType(volumeType); ok && qos.Consumer != fsm.ConsumerBackEnd {
+		return qos.Specs
+	}
+	return nil
 }

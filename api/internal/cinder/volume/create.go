@@ -2,6 +2,7 @@ package volume
 
 import (
 	"cmp"
+	"errors"
 	"fmt"
 	"net/http"
 	"slices"
@@ -13,35 +14,79 @@ import (
 	"github.com/lockstep-storage/lockstep/fsm/explain"
 )
 
-// createVolume answers POST volumes. If no service can create the volume, it returns the
+// order is a request for a new volume.
+type order struct {
+	fsm.Volume
+
+	zone     string
+	imageRef *string   // nil if the request names no image
+	image    kit.Image // the one to copy; zero if there is none
+}
+
+// createVolume answers POST volumes. If no service can create the volume now, it returns the
 // reason at once. Cinder would accept the request and later set the volume's status to
 // error.
 func createVolume(x *kit.Exchange) error {
-	v, err := volumeAsked(x)
+	o, err := orderAsked(x)
 	if err != nil {
 		return err
 	}
-	v.ID, v.Status = x.NewID("volume"), fsm.StatusCreating
+	o.ID, o.Status = x.NewID("volume"), fsm.StatusCreating
 	if !x.Repeated {
-		if err := beginVolume(x, &v); err != nil {
+		if err := o.resolveImage(x); err != nil {
+			return err
+		}
+		if err := o.begin(x); err != nil {
 			return err
 		}
 	}
-	return answerCreated(x, v)
+	return answerCreated(x, o.Volume)
 }
 
-// beginVolume completes a volume from its source, type and group, places it and commits it.
-func beginVolume(x *kit.Exchange, v *fsm.Volume) error {
+// resolveImage asks Glance about the image of an order, which may stand for a snapshot.
+func (o *order) resolveImage(x *kit.Exchange) error {
+	if o.imageRef == nil {
+		return nil
+	}
+	if err := x.Allowed("volume:create_from_image"); err != nil {
+		return err
+	}
+	img, err := findImage(x, *o.imageRef)
+	switch snapshot := bootSnapshot(&img); {
+	case err != nil:
+		return err
+	case o.SnapshotID != "" || o.SourceVolumeID != "":
+		return web.BadRequest(msgOneSource)
+	case snapshot != "" && x.Version >= withNovaImages:
+		o.SnapshotID = snapshot
+		return nil
+	case o.Size == 0:
+		return web.BadRequest(web.MsgMalformed)
+	}
+	o.image, o.ImageMetadata = img, metadataOf(&img)
+	if err := cmp.Or(checkImage(&img, o.Size), x.EnsureFresh()); err != nil {
+		return err
+	}
+	return x.State.Supports(o.command()) // placement would blame the drivers
+}
+
+func (o *order) command() fsm.Command {
+	return fsm.CreateVolume{Volume: o.Volume, Image: factsOf(&o.image)}
+}
+
+// begin completes a volume from its source, type and group, places it and commits it.
+func (o *order) begin(x *kit.Exchange) error {
 	up, err := x.FreshPresence()
 	if err != nil {
 		return err
 	}
+	v := &o.Volume
 	src, err := inherit(x, v)
 	if err != nil {
 		return err
 	}
 	inherited, _ := x.State.TypeNamed(src.VolumeType) // its name may be private
-	t, err := x.WantedType(cmp.Or(v.VolumeType, inherited.ID, fsm.DefaultTypeName))
+	t, err := x.WantedType(cmp.Or(v.VolumeType, inherited.ID, o.image.Properties["cinder_img_volume_type"], x.State.DefaultTypeOf(x.Project)))
 	if err != nil {
 		return err
 	}
@@ -52,14 +97,33 @@ func beginVolume(x *kit.Exchange, v *fsm.Volume) error {
 	if err != nil {
 		return err
 	}
-	v.VolumeType, v.Replicated, v.Multiattach = t.Name, t.Replicated(), t.Multiattach()
-	if err := placement.Volume(x, v, cmp.Or(g.Cluster, src.Cluster, src.Host), up, &t); err != nil {
-		return err
+	near := placement.OfVolume(x.State, &src)
+	if g.ID != "" {
+		near = placement.OfGroup(x.State, &g)
 	}
-	if err := x.Create(v.ID, fsm.CreateVolume{Volume: *v}); err != nil {
+	v.VolumeType, v.Replicated, v.Multiattach = t.Name, t.Replicated(), t.Multiattach()
+	demand := placement.Demand{Zone: o.zone, Types: []*fsm.VolumeType{&t}, Image: o.image.ID != ""}
+	if err := placement.Volume(x, v, near, up, demand); err != nil {
+		return recordUnmet(x, v, err)
+	}
+	if err := x.Create(v.ID, o.command()); err != nil {
 		return kit.GroupRefusal(sourceRefusal(fmt.Errorf("create volume: %w", err)))
 	}
 	return nil
+}
+
+// recordUnmet records a volume in error, with a message, if no driver has the capabilities of
+// its type. Clients of Cinder rely on that. It returns any other refusal.
+func recordUnmet(x *kit.Exchange, v *fsm.Volume, refused error) error {
+	unmet, ok := errors.AsType[*placement.UnmetError](refused)
+	if !ok {
+		return refused
+	}
+	cmd := fsm.RecordUnplaced{Volume: *v, Why: web.Cut(unmet.Reasons)}
+	if x.State.Supports(cmd) != nil {
+		return refused
+	}
+	return x.Create(v.ID, cmd)
 }
 
 // asBegun returns a new volume without the results of its driver's call. That call may end
@@ -92,19 +156,23 @@ func answerCreated(x *kit.Exchange, v fsm.Volume) error {
 const msgMultiattach = "multiattach parameter has been removed. The default behavior is to use multiattach enabled volume types." +
 	" Contact your administrator to create a multiattach enabled volume type and use it to create multiattach volumes."
 
-// volumeAsked returns the volume that the body describes.
-func volumeAsked(x *kit.Exchange) (fsm.Volume, error) {
+const msgOneSource = kit.PrefixInvalid + "May specify only one of backup, imageRef, snapshot, source volume"
+
+// orderAsked returns the order that the body describes.
+func orderAsked(x *kit.Exchange) (order, error) {
 	body, err := x.Valid("volume_create", withStrictBodies)
 	if err != nil {
-		return fsm.Volume{}, err
+		return order{}, err
 	}
 	asked := body.Sub("volume")
-	if err := checkSource(asked); err != nil {
-		return fsm.Volume{}, err
+	if id := asked.Text("backup_id"); id != "" {
+		return order{}, web.NewFault(http.StatusNotFound, "Backup %s could not be found. Lockstep has no backups of volumes: use a snapshot or an image.", id)
 	}
-	if zone := asked.Text("availability_zone"); zone != "" && zone != "nova" {
-		return fsm.Volume{}, web.FieldFault("availability_zone", zone, fmt.Sprintf("Availability zone '%s' is invalid.", zone), "nova")
-	}
+	v, err := volumeAsked(x, asked)
+	return order{Volume: v, zone: asked.Text("availability_zone"), imageRef: cmp.Or(kit.Maybe(asked, "image_id"), kit.Maybe(asked, "imageRef"))}, err
+}
+
+func volumeAsked(x *kit.Exchange, asked web.Object) (_ fsm.Volume, err error) {
 	var size int64
 	if asked.Has("size") {
 		if size, err = kit.GiB(asked, "size"); err != nil {
@@ -128,19 +196,6 @@ func volumeAsked(x *kit.Exchange) (fsm.Volume, error) {
 	}, cmp.Or(badName, badDescription, badPairs)
 }
 
-// checkSource rejects sources that Lockstep does not support.
-func checkSource(asked web.Object) error {
-	if id := asked.Text("backup_id"); id != "" { // backups do not exist
-		return web.NewFault(http.StatusNotFound, "Backup %s could not be found.", id)
-	}
-	for _, name := range []string{"imageRef", "image_id"} {
-		if asked.Has(name) {
-			return web.FieldFault(name, asked.Text(name), "Invalid image identifier or unable to access requested image.")
-		}
-	}
-	return nil
-}
-
 // sourceRefusal translates a refusal about the volume's source into Cinder's words.
 func sourceRefusal(err error) error {
 	if r, ok := web.RefusedFor(err, fsm.ErrConflict); ok && (r.Field == "snapshot_id" || r.Field == "source_volid") {
@@ -159,7 +214,7 @@ func inherit(x *kit.Exchange, v *fsm.Volume) (src fsm.Volume, err error) {
 			return src, err
 		}
 		if v.SourceVolumeID != "" {
-			return src, web.BadRequest("%sMay specify only one of backup, imageRef, snapshot, source volume", kit.PrefixInvalid)
+			return src, web.BadRequest(msgOneSource)
 		}
 		from, size = sn.VolumeID, sn.Size
 	}

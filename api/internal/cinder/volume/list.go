@@ -20,10 +20,9 @@ func Filters(state *fsm.State) map[string]func(fsm.Volume) any {
 		"host": func(v fsm.Volume) any {
 			return func(want string) bool { return web.MatchesHost(v.Host, kit.WithoutPool(want)) }
 		},
-		"cluster_name": func(v fsm.Volume) any { return func(want string) bool { return v.Cluster == kit.WithoutPool(want) } },
-		"metadata":     func(v fsm.Volume) any { return v.Metadata },
-		// Volumes cannot be created from images.
-		"glance_metadata": func(fsm.Volume) any { return []fsm.KeyValue{} },
+		"cluster_name":    func(v fsm.Volume) any { return func(want string) bool { return v.Cluster == kit.WithoutPool(want) } },
+		"metadata":        func(v fsm.Volume) any { return v.Metadata },
+		"glance_metadata": func(v fsm.Volume) any { return imagePairs(&v) },
 		"bootable": func(v fsm.Volume) any {
 			return func(want string) bool {
 				is, err := web.ParseBool("bootable", want)
@@ -43,7 +42,7 @@ func Filters(state *fsm.State) map[string]func(fsm.Volume) any {
 		"display_description": func(v fsm.Volume) any { return kit.OrNull(v.Description) },
 		"source_volid":        func(v fsm.Volume) any { return kit.OrNull(v.SourceVolumeID) },
 		"snapshot_id":         func(v fsm.Volume) any { return kit.OrNull(v.SnapshotID) },
-		"availability_zone":   func(fsm.Volume) any { return kit.Zone },
+		"availability_zone":   func(v fsm.Volume) any { return state.ZoneOf(&v) },
 		"replication_status":  func(v fsm.Volume) any { return string(v.ReplicationStatus) },
 		"volume_type":         func(v fsm.Volume) any { return v.VolumeType },
 		"group_id":            func(v fsm.Volume) any { return kit.OrNull(v.GroupID) },
@@ -73,10 +72,11 @@ func checkVolumeFilters(filters map[string]string) error {
 }
 
 // volumeSorts returns the comparison for each sort key.
-func volumeSorts() map[string]func(a, b fsm.Volume) int {
+func volumeSorts(state *fsm.State) map[string]func(a, b fsm.Volume) int {
 	return map[string]func(a, b fsm.Volume) int{
 		"id":                func(a, b fsm.Volume) int { return cmp.Compare(a.ID, b.ID) },
 		"name":              func(a, b fsm.Volume) int { return kit.CompareText(a.Name, b.Name) },
+		"display_name":      func(a, b fsm.Volume) int { return kit.CompareText(a.Name, b.Name) },
 		"status":            func(a, b fsm.Volume) int { return cmp.Compare(a.Status, b.Status) },
 		"size":              func(a, b fsm.Volume) int { return cmp.Compare(a.Size, b.Size) },
 		"volume_type_id":    func(a, b fsm.Volume) int { return cmp.Compare(a.VolumeType, b.VolumeType) },
@@ -85,7 +85,7 @@ func volumeSorts() map[string]func(a, b fsm.Volume) int {
 		"created_at":        func(a, b fsm.Volume) int { return cmp.Compare(a.Index, b.Index) },
 		"updated_at":        func(a, b fsm.Volume) int { return cmp.Compare(a.UpdatedAt, b.UpdatedAt) },
 		"host":              func(a, b fsm.Volume) int { return cmp.Compare(a.Host, b.Host) },
-		"availability_zone": func(fsm.Volume, fsm.Volume) int { return 0 },
+		"availability_zone": func(a, b fsm.Volume) int { return kit.CompareText(state.ZoneOf(&a), state.ZoneOf(&b)) },
 		"project_id":        func(a, b fsm.Volume) int { return cmp.Compare(a.ProjectID, b.ProjectID) },
 		"bootable": func(a, b fsm.Volume) int {
 			return cmp.Compare(strconv.FormatBool(a.Bootable), strconv.FormatBool(b.Bootable))
@@ -124,12 +124,8 @@ func volumeList(x *kit.Exchange, row func(*kit.Exchange, *fsm.Volume) any) error
 	filters[kit.CreatedAt] = func(v fsm.Volume) any { return times[kit.CreatedAt].Of(v.CreatedAt) }
 	filters[kit.UpdatedAt] = func(v fsm.Volume) any { return times[kit.UpdatedAt].Of(v.UpdatedAt) }
 	return kit.List(x, p, kit.Lister[fsm.Volume]{
-		Noun: "volumes", Rows: x.State.Volumes, Filters: filters, Sorts: volumeSorts(),
-		Open: []string{
-			"name", "status", "metadata", "bootable", "migration_status", "availability_zone", "group_id", "size", "consumes_quota",
-			kit.CreatedAt, kit.UpdatedAt,
-		},
-		Get: x.State.Volume, Missing: kit.NoVolume,
+		Noun: "volumes", Rows: x.State.Volumes, Filters: filters, Sorts: volumeSorts(x.State),
+		Open: kit.OpenFilters("volume"), Get: x.State.Volume, Missing: kit.NoVolume,
 		ID:    func(v fsm.Volume) string { return v.ID },
 		Index: func(v fsm.Volume) uint64 { return v.Index },
 		Row:   func(v *fsm.Volume) any { return row(x, v) },

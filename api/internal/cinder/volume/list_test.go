@@ -183,3 +183,19 @@ func TestOffsetsAreExactOrRefused(t *testing.T) {
 		}
 	}
 }
+
+func TestListsAnswerAsClientsOfCinderExpect(t *testing.T) {
+	t.Parallel()
+	c := newCloud(t)
+	first := c.volume(obj{"size": 1, "name": "a"})
+	c.volume(obj{"size": 1, "name": "b"})
+	c.act(first, "os-update_readonly_flag", obj{"readonly": true})
+	apitest.WantAnswers(t, []apitest.Answered{
+		{"the owner sees readonly", c.Do(http.MethodGet, "/v3/volumes/detail", nil), 200, `"readonly":"True"`},
+		{"next without a project", c.get("volumes?limit=1"), 200, "/v3/volumes?limit=1&marker="},
+		{"next with one", c.get("p/volumes?limit=1"), 200, "/v3/p/volumes?limit=1&marker="},
+		{"volumes by display_name", c.get("volumes?limit=1&sort=display_name:asc"), 200, first},
+		{"snapshots by display_name", c.get("snapshots?sort_key=display_name"), 200, ""},
+		{"their filters", c.Do(http.MethodGet, "/v3/resource_filters?resource=group", nil), 200, `[{"filters":["name"],"resource":"group"}]`},
+	})
+}

@@ -12,17 +12,21 @@ import (
 
 // Microversions that change only this resource.
 const (
-	withImageFilter     kit.Microversion = 4
-	withGroupFilter     kit.Microversion = 10
-	withSummary         kit.Microversion = 12
-	withProviderID      kit.Microversion = 21
-	withForcedDelete    kit.Microversion = 23
-	withSummaryMetadata kit.Microversion = 36
-	withExtendInUse     kit.Microversion = 42
-	withServiceUUID     kit.Microversion = 48
-	withStrictBodies    kit.Microversion = 53
-	withClusterName     kit.Microversion = 61
-	withVolumeTypeID    kit.Microversion = 63
+	withUploadVisibility kit.Microversion = 1
+	withImageFilter      kit.Microversion = 4
+	withGroupFilter      kit.Microversion = 10
+	withSummary          kit.Microversion = 12
+	withProviderID       kit.Microversion = 21
+	withForcedDelete     kit.Microversion = 23
+	withSummaryMetadata  kit.Microversion = 36
+	withRevert           kit.Microversion = 40
+	withExtendInUse      kit.Microversion = 42
+	withNovaImages       kit.Microversion = 46
+	withServiceUUID      kit.Microversion = 48
+	withStrictBodies     kit.Microversion = 53
+	withClusterName      kit.Microversion = 61
+	withVolumeTypeID     kit.Microversion = 63
+	withReimage          kit.Microversion = 68
 )
 
 //go:embed openapi schemas
@@ -52,6 +56,11 @@ func Resource() kit.Resource {
 		{Of: "volumes", Name: "os-set_bootable", Policy: "volume:update", Schema: "action_set_bootable", Handle: kit.OnVolume(setBootable)},
 		{Of: "volumes", Name: "os-update_readonly_flag", Policy: "volume:update_readonly_flag", Schema: "action_readonly", Handle: kit.OnVolume(setReadonly)},
 		{Of: "volumes", Name: "os-retype", Policy: "volume:retype", Schema: "action_retype", Handle: kit.OnVolume(retypeVolume)},
-		{Of: "volumes", Name: "revert", Policy: "volume:revert_to_snapshot"},
+		{Of: "volumes", Name: "revert", Policy: "volume:revert_to_snapshot", Since: withRevert, Schema: "action_revert", Handle: kit.OnVolume(revertVolume)},
+		{Of: "volumes", Name: "os-reimage", Policy: "volume:reimage", Since: withReimage, Schema: "action_reimage", Handle: kit.OnVolume(reimageVolume)},
+		{Of: "volumes", Name: "os-volume_upload_image", Policy: "volume_extension:volume_actions:upload_image", Handle: kit.OnVolume(uploadVolume)},
+		{Of: "volumes", Name: "os-show_image_metadata", Policy: policyShowImageMetadata, Handle: kit.OnVolume(showImageMetadata)},
+		{Of: "volumes", Name: "os-set_image_metadata", Policy: "volume_extension:volume_image_metadata:set", Schema: "action_set_image_metadata", Handle: kit.OnVolume(setImageMetadata)},
+		{Of: "volumes", Name: "os-unset_image_metadata", Policy: "volume_extension:volume_image_metadata:remove", Schema: "action_unset_image_metadata", Handle: kit.OnVolume(unsetImageMetadata)},
 	}}
 }

@@ -43,6 +43,7 @@ type volumeRow struct {
 	Status            fsm.VolumeStatus `json:"status"`
 	UpdatedAt         any              `json:"updated_at"`
 	UserID            string           `json:"user_id"`
+	ImageMetadata     map[string]any   `json:"volume_image_metadata,omitempty"`
 	Type              any              `json:"volume_type"`
 	TypeID            *any             `json:"volume_type_id,omitempty"`
 }
@@ -50,14 +51,14 @@ type volumeRow struct {
 // legacyVolumeRow returns a volume in Cinder's format from before microversions.
 func legacyVolumeRow(x *kit.Exchange, v *fsm.Volume) *volumeRow {
 	row := &volumeRow{
-		ID: v.ID, Status: shownStatus(v.Status), Size: v.Size, Zone: kit.Zone, CreatedAt: kit.Stamp(v.CreatedAt), UpdatedAt: kit.Stamp(v.UpdatedAt),
+		ID: v.ID, Status: shownStatus(v.Status), Size: v.Size, Zone: x.State.ZoneOf(v), CreatedAt: kit.Stamp(v.CreatedAt), UpdatedAt: kit.Stamp(v.UpdatedAt),
 		Name: kit.OrNull(v.Name), Description: kit.OrNull(v.Description), Type: kit.OrNull(v.VolumeType),
 		SnapshotID: kit.OrNull(v.SnapshotID), SourceID: kit.OrNull(v.SourceVolumeID), Metadata: kit.Metadata(v.Metadata), Links: x.Links("volumes", v.ID),
 		UserID: v.UserID, Bootable: v.Bootable, ReplicationStatus: kit.OrNull(string(v.ReplicationStatus)),
 		Multiattach: v.Multiattach, Attachments: volumeAttachments(x, v),
 	}
+	maps.Copy(row.Metadata, kit.Metadata(v.AdminMetadata)) // readonly and attached_mode
 	if x.Admin {
-		maps.Copy(row.Metadata, kit.Metadata(v.AdminMetadata))
 		row.MigrationStatus = new(kit.OrNull(v.MigrationStatus))
 	}
 	return row
@@ -93,6 +94,9 @@ func versionedRow(x *kit.Exchange, v *fsm.Volume) *volumeRow {
 func volumeDetail(x *kit.Exchange, v *fsm.Volume) any {
 	row := versionedRow(x, v)
 	row.Tenant = new(v.ProjectID)
+	if len(v.ImageMetadata) > 0 && x.Allowed(policyShowImageMetadata) == nil {
+		row.ImageMetadata = kit.Metadata(imagePairs(v))
+	}
 	if x.Admin {
 		row.Migstat, row.NameID, row.Host = row.MigrationStatus, new(any), new(kit.OrNull(kit.WithPool(v.Host)))
 	}
@@ -140,7 +144,7 @@ func shownStatus(status fsm.VolumeStatus) fsm.VolumeStatus {
 // serviceUUID returns the ID of the service that created the volume, derived from its
 // host. It returns nil until a service has the volume, and for an adopted volume.
 func serviceUUID(v *fsm.Volume) any {
-	if v.Status == fsm.StatusCreating && !v.Nominal || v.Reference != "" {
+	if v.Status == fsm.StatusCreating && !v.Nominal || v.Host == "" || v.Reference != "" {
 		return nil
 	}
 	return uuid.NewSHA1(uuid.NameSpaceURL, []byte("lockstep service "+v.Host)).String()

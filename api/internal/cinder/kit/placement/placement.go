@@ -13,29 +13,52 @@ import (
 	"github.com/lockstep-storage/lockstep/fsm/explain"
 )
 
-// Volume sets the service that creates a volume. A copy or a member of a group has to be in
-// the cluster near. For other volumes that is empty.
-func Volume(x *kit.Exchange, v *fsm.Volume, near string, up map[string]web.Presence, t *fsm.VolumeType) (err error) {
-	if near != "" {
-		v.Host = cmp.Or(chooseIn(x, near, up), v.Host) // the command explains why this host cannot serve
-	} else if v.Host, err = Choose(x, up, t); err != nil {
+// Volume sets the service that creates a volume. A copy or a member of a group has to be at the
+// place near. For other volumes that is zero.
+func Volume(x *kit.Exchange, v *fsm.Volume, near Place, up map[string]web.Presence, d Demand) (err error) {
+	if near.Cluster != "" {
+		v.Host = cmp.Or(chooseIn(x, near.Cluster, up), v.Host) // the command explains why this host cannot serve
+		err = Check(x, near, d)
+	} else {
+		v.Host, err = Choose(x, up, d)
+	}
+	if err != nil {
 		return err
 	}
 	return RefuseBroken(x, v.Host)
 }
 
-// Choose chooses a service in any cluster. It prefers this node's own service.
-// The cluster must support all of the types.
-func Choose(x *kit.Exchange, up map[string]web.Presence, types ...*fsm.VolumeType) (string, error) {
+// UnmetError means that there are clusters for a demand, but no driver has its capabilities.
+type UnmetError struct {
+	Reasons string // one for each cluster
+}
+
+// Error implements error.
+func (e *UnmetError) Error() string { return e.Reasons }
+
+// Unwrap returns the fault for the client.
+func (e *UnmetError) Unwrap() error { return noBackend(e.Reasons) }
+
+func noBackend(reasons string) error {
+	return web.BadRequest("%sNo valid backend was found: %s.", kit.PrefixInvalid, web.Cut(reasons))
+}
+
+// Choose chooses a service in any cluster that meets a demand. It prefers this node's own service.
+// The error may be an [*UnmetError].
+func Choose(x *kit.Exchange, up map[string]web.Presence, d Demand) (string, error) {
+	if err := d.checkZones(x.State); err != nil {
+		return "", err
+	}
+	fitting, reasons, err := d.clusters(x)
+	if err != nil {
+		return "", err
+	}
 	var first string
-	var reasons []string
-	for cl := range x.State.Clusters() {
-		if reason := Unfit(x.State, &cl, types...); reason != "" {
-			reasons = append(reasons, cl.Name+" "+reason)
-			continue
-		}
+	for _, cl := range fitting {
 		hosts := ServingIn(x.State, &cl, up)
-		switch local := x.Local(cl.Name); {
+		switch closed, local := Closed(x.State, &cl), x.Local(cl.Name); {
+		case closed != "":
+			reasons = append(reasons, cl.Name+" "+closed)
 		case len(hosts) == 0:
 			reasons = append(reasons, cl.Name+" has no service that is up and enabled")
 		case slices.Contains(hosts, local):
@@ -47,51 +70,43 @@ func Choose(x *kit.Exchange, up map[string]web.Presence, types ...*fsm.VolumeTyp
 	if first != "" {
 		return first, nil
 	}
-	if reasons == nil {
-		reasons = []string{"there are no services"}
-	}
-	return "", web.BadRequest("%sNo valid backend was found: %s.", kit.PrefixInvalid, web.Cut(strings.Join(reasons, "; ")))
+	slices.Sort(reasons)
+	return "", noBackend(cmp.Or(strings.Join(reasons, "; "), "there are no services"))
 }
 
-// Unfit returns why a cluster cannot take new volumes of all the types, or "".
-func Unfit(state *fsm.State, cl *fsm.Cluster, types ...*fsm.VolumeType) string {
-	f, unfinished := state.Unfinished(cl.Name)
-	for _, t := range types {
-		if reason := OtherBackend(cl.Name, t); reason != "" {
-			return reason
-		}
-		switch {
-		case unfinished && f.Phase != fsm.Switching:
-			return "is failing over: failover " + f.ID
-		case cl.Held:
-			return "is held: its last failover failed with its outcome unknown"
-		case cl.Frozen:
-			return "is frozen"
-		case cl.Disabled:
-			return strings.TrimSuffix("is disabled: "+cl.DisabledReason, ": ")
-		case t.Replicated() && len(state.Targets(cl.Name)) == 0:
-			return "has no replication targets"
+// clusters returns those that meet a demand, and why the others do not.
+func (d Demand) clusters(x *kit.Exchange) (fitting []fsm.Cluster, reasons []string, err error) {
+	incapable := false
+	for cl := range x.State.Clusters() {
+		p, offer := OfCluster(x.State, cl.Name), OfferOf(x.State, cl.Name)
+		switch misplaced, unmet := d.misplaced(x.State, p, offer), d.unmet(offer); {
+		case misplaced != "":
+			reasons = append(reasons, cl.Name+" "+misplaced)
+		case !d.zoned() && !p.servesByDefault(x.State, x.DefaultZone):
+			reasons = append(reasons, fmt.Sprintf("%s is in availability zone %q, which is not the default", cl.Name, p.Zone))
+		case unmet != "":
+			reasons, incapable = append(reasons, cl.Name+" "+unmet), true
+		default:
+			fitting = append(fitting, cl)
 		}
 	}
-	return ""
-}
-
-// OtherBackend returns a reason if the type requires a different backend from the
-// group's, or "".
-func OtherBackend(group string, t *fsm.VolumeType) string {
-	_, backend, _ := strings.Cut(group, "@")
-	if named := BackendOf(t); named != "" && named != backend {
-		return fmt.Sprintf("is not of backend %q", named)
+	if incapable && fitting == nil {
+		return nil, nil, &UnmetError{strings.Join(reasons, "; ")}
 	}
-	return ""
+	return fitting, reasons, nil
 }
 
-// BackendOf returns the backend that a type names, or "".
-func BackendOf(t *fsm.VolumeType) string {
-	for _, kv := range t.ExtraSpecs {
-		if kv.Key == "volume_backend_name" {
-			return kv.Value
-		}
+// Closed returns why a cluster takes no new volumes now, or "".
+func Closed(state *fsm.State, cl *fsm.Cluster) string {
+	switch f, unfinished := state.Unfinished(cl.Name); {
+	case unfinished && f.Phase != fsm.Switching:
+		return "is failing over: failover " + f.ID
+	case cl.Held:
+		return "is held: its last failover failed with its outcome unknown"
+	case cl.Frozen:
+		return "is frozen"
+	case cl.Disabled:
+		return strings.TrimSuffix("is disabled: "+cl.DisabledReason, ": ")
 	}
 	return ""
 }

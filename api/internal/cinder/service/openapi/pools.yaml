@@ -3,11 +3,12 @@ paths:
   /v3/os-availability-zone:
     get:
       summary: List availability zones
+      query: [consistency]
       answers: {200: {record: {availabilityZoneInfo: {type: array, items: {record: {zoneName: text, zoneState: {record: {available: boolean}}}}}}}}
   /v3/scheduler-stats/get_pools:
     get:
       summary: List the clusters that accept new volumes
-      query: [detail, consistency, pool_filter, others]
+      query: [detail, consistency, pool_filter, pool_type, others]
       answers: {200: {record: {pools: {type: array, items: {record: {name: text, capabilities?: pool_capabilities}}}}}}
   /v3/capabilities/{host}:
     get:
@@ -20,19 +21,32 @@ paths:
             vendor_name: text
             volume_backend_name: text
             pool_name: nothing
-            driver_version: nothing
+            driver_version: text
             storage_protocol: text
             display_name: nothing
             description: nothing
             visibility: nothing
             replication_targets: sites
             properties: {type: object, maxProperties: 0}
+  /v3/resource_filters:
+    get:
+      summary: List the filters that every user may apply to lists
+      query: [filtered_resource]
+      answers: {200: {record: {resource_filters: {type: array, items: {record: {resource: text, filters: [text]}}}}}}
 components:
+  parameters:
+    pool_type: {in: query, name: volume_type, description: "From 3.35: only the pools that satisfy this type.", schema: {type: string}}
+    filtered_resource: {in: query, name: resource, description: "One resource, such as `volume`.", schema: {type: string}}
   schemas:
     sites: {type: array, items: text, description: Replication targets.}
     capacity: {type: [number, string], minimum: 0, pattern: "^unknown$", description: "GiB, or `unknown` at a node that does not serve the backend."}
     pool_capabilities:
-      record:
+      description: The driver adds its own capabilities.
+      type: object
+      required: [volume_backend_name, pool_name, vendor_name, storage_protocol, driver_version, replication_enabled, replication_targets,
+                 total_capacity_gb, free_capacity_gb, reserved_percentage, backend_state]
+      properties:
+        driver_version: text
         volume_backend_name: text
         pool_name: text
         vendor_name: text

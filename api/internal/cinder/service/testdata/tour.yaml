@@ -17,3 +17,7 @@
 - {request: "PUT /v3/clusters/enable", body: '{"name": "mycluster@aa"}'}
 - {request: "GET /v3/scheduler-stats/get_pools?detail=true"}
 - {request: "GET /v3/capabilities/vol1@aa"}
+- {request: "GET /v3/os-hosts"}
+- {request: "GET /v3/os-hosts/vol1@aa"}
+- {request: "PUT /v3/os-hosts/vol1@aa", body: '{"status": "disable"}'}
+- {request: "GET /v3/resource_filters"}

@@ -7,7 +7,7 @@ paths:
       answers: {200: {record: {volumes: [volume_short], volumes_links?: links, count?: {is: number, since: "3.45"}}}}
     post:
       summary: Create a volume
-      description: If no service can create the volume now, the request is rejected with the reason.
+      description: If no service can create the volume now, the request is rejected with the reason. If no driver has the capabilities that its type demands, it ends in `error` with a message.
       body:
         type: object
         required: [volume]
@@ -22,6 +22,7 @@ paths:
               metadata: request.common.metadata
               snapshot_id: nullable_uuid
               source_volid: nullable_uuid
+              imageRef: {is: short_text, description: "The ID or the name of an image in Glance."}
               group_id: short_text
               consistencygroup_id: short_text
               availability_zone: short_text
@@ -71,18 +72,30 @@ paths:
         - action_terminate
         - action_attach
         - action_detach
+        - action_force_detach
         - action_retype
+        - {type: object, required: [os-migrate_volume], maxProperties: 1, properties: {os-migrate_volume: {description: Always refused.}}}
+        - {type: object, required: [os-migrate_volume_completion], maxProperties: 1, properties: {os-migrate_volume_completion: {description: Always refused.}}}
+        - action_revert
+        - action_reimage
+        - action_upload_31
+        - action_set_image_metadata
+        - action_unset_image_metadata
+        - {type: object, required: [os-show_image_metadata], maxProperties: 1, properties: {os-show_image_metadata: {}}}
         - {type: object, required: [os-unmanage], maxProperties: 1, properties: {os-unmanage: {}}}
         - {type: object, required: [os-reserve], maxProperties: 1, properties: {os-reserve: {type: [object, "null"]}}}
         - {type: object, required: [os-unreserve], maxProperties: 1, properties: {os-unreserve: {type: [object, "null"]}}}
         - {type: object, required: [os-begin_detaching], maxProperties: 1, properties: {os-begin_detaching: {type: [object, "null"]}}}
         - {type: object, required: [os-roll_detaching], maxProperties: 1, properties: {os-roll_detaching: {type: [object, "null"]}}}
-      answers: {202: }
       responses:
-        "200":
-          description: Done. Only `os-initialize_connection` returns a body, with the connection to the volume.
+        "202":
+          description: Begun. Only `os-volume_upload_image` returns a body.
           x-lockstep-may-be-empty: true
-          content: {application/json: {schema: {record: {connection_info: {record: {driver_volume_type: text, data: {anyOf: [connection, {type: object, description: "The driver's answer, with fields of its own.", required: [access_mode]}]}}}}}}}
+          content: {application/json: {schema: {record: {os-volume_upload_image: volume_upload}}}}
+        "200":
+          description: Done. `os-initialize_connection` returns the connection to the volume. Setting or showing image metadata returns all of it.
+          x-lockstep-may-be-empty: true
+          content: {application/json: {schema: {record: {metadata?: pairs, connection_info?: {record: {driver_volume_type: text, data: {anyOf: [connection, {type: object, description: "The driver's answer, with fields of its own.", required: [access_mode]}]}}}}}}}
   /v3/volumes/{id}/metadata:
     get:
       summary: Show a volume's metadata
@@ -119,7 +132,7 @@ components:
     volume_status:
       type: string
       enum: [creating, available, deleting, error, error_deleting, error_managing, managing, attaching, in-use, detaching, maintenance, restoring-backup, error_restoring,
-             reserved, awaiting-transfer, backing-up, error_backing-up, error_extending, downloading, uploading, retyping, extending, unmanaging]
+             reserved, awaiting-transfer, backing-up, error_backing-up, error_extending, downloading, uploading, retyping, extending, unmanaging, reverting]
     nullable_replication_status: {anyOf: [replication_status, group_replication, nothing]}
     migration_status: {type: [string, "null"], enum: [migrating, error, success, completing, none, starting, null]}
     metadata_entry: {record: {meta: {type: object, minProperties: 1, maxProperties: 1, additionalProperties: text}}}
@@ -162,11 +175,26 @@ components:
       extends: volume
       record:
         os-vol-tenant-attr:tenant_id: text
+        volume_image_metadata?: pairs
         os-vol-mig-status-attr:migstat?: {is: migration_status, description: Visible only to administrators.}
         os-vol-mig-status-attr:name_id?: {is: nullable_text, description: Visible only to administrators.}
         os-vol-host-attr:host?: {is: nullable_text, description: Visible only to administrators.}
+    volume_upload:
+      record:
+        id: uuid
+        status: volume_status
+        size: number
+        updated_at: nullable_stamp
+        display_description: nullable_text
+        volume_type: {record: {id: text, name: text}}
+        image_id: uuid
+        image_name: text
+        disk_format: text
+        container_format: text
+        visibility: {is: text, since: "3.1"}
+        protected: {is: boolean, since: "3.1"}
     volume_attachment:
       record: {id: uuid, attachment_id: uuid, volume_id: uuid, server_id: nullable_text, host_name: nullable_text, device: nullable_text, attached_at: nullable_stamp}
     connection:
       description: The connection to a volume at the active site.
-      record: {device_path: text, site: text, qos_specs: nothing, access_mode: {type: string, enum: [rw, ro]}, encrypted: boolean, cacheable: boolean}
+      record: {device_path: text, site: text, qos_specs: {type: [object, "null"]}, access_mode: {type: string, enum: [rw, ro]}, encrypted: boolean, cacheable: boolean}

@@ -17,4 +17,6 @@
 - {request: "POST /v3/volumes/{v}/action", body: '{"os-set_bootable": {"bootable": true}}'}
 - {request: "POST /v3/volumes/{v}/action", body: '{"os-initialize_connection": {"connector": {}}}'}
 - {request: "POST /v3/volumes/{v}/action", body: '{"os-extend": {"new_size": 2}}', then: work}
+- {request: "POST /v3/volumes/{v}/action", body: '{"os-show_image_metadata": {}}', then: upgrade}
+- {request: "POST /v3/volumes/{v}/action", body: '{"os-volume_upload_image": {"image_name": "i"}}', then: work}
 - {request: "DELETE /v3/volumes/{v}?cascade=true", then: work}

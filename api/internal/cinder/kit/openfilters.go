@@ -1,0 +1,21 @@
+package kit
+
+// OpenFilters returns the filters of a resource's list that every user may use.
+func OpenFilters(resource string) []string { return AllOpenFilters()[resource] }
+
+// AllOpenFilters returns them by resource, as GET resource_filters announces them.
+func AllOpenFilters() map[string][]string {
+	return map[string][]string{
+		"attachment":     {"volume_id", "status", "instance_id", "attach_status"},
+		"group":          {"name"},
+		"group_snapshot": {"name", "status", "group_id"},
+		"message":        {"resource_uuid", "resource_type", "event_id", "request_id", "message_level"},
+		"pool":           {"name", "volume_type"},
+		"snapshot":       {"name", "status", "volume_id", "metadata", "availability_zone", "consumes_quota"},
+		"volume": {
+			"name", "status", "metadata", "glance_metadata", "bootable", "migration_status", "availability_zone", "group_id", "size",
+			"consumes_quota", CreatedAt, UpdatedAt,
+		},
+		"volume_type": {"is_public", "extra_specs"},
+	}
+}

@@ -1,0 +1,107 @@
+package placement
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/lockstep-storage/lockstep/api/internal/cinder/kit"
+	"github.com/lockstep-storage/lockstep/fsm"
+)
+
+// Capabilities with a rule of their own.
+const (
+	backendName = "volume_backend_name"
+	replication = "replication_enabled"
+)
+
+// Booleans, as drivers report them.
+const (
+	yes = "True"
+	no  = "False"
+)
+
+// Offer is what the storage of a cluster can do, in Cinder's terms.
+type Offer struct {
+	// Capabilities has at least one value for each name. The driver's come first.
+	Capabilities map[string][]string
+
+	complete bool // the driver reports capabilities, so it lacks all others
+}
+
+// OfferOf joins what the driver of a cluster reports with what the log knows about it.
+func OfferOf(state *fsm.State, cluster string) Offer {
+	able, _ := state.Abilities(cluster)
+	all := map[string][]string{}
+	for _, kv := range able.Capabilities {
+		all[kv.Key] = append(all[kv.Key], kv.Value)
+	}
+	_, backend, _ := strings.Cut(cluster, "@")
+	vendor, protocol := state.StorageOf(cluster)
+	assumed := map[string][]string{
+		"pool_name": {backend}, "vendor_name": {cmp.Or(vendor, "Lockstep")}, "storage_protocol": {cmp.Or(protocol, kit.LocalProtocol)},
+	}
+	if able.GroupSnapshots {
+		assumed["consistent_group_snapshot_enabled"] = []string{yes}
+	}
+	maps.Copy(assumed, all)
+	assumed[backendName] = append(all[backendName], backend)
+	return Offer{Capabilities: assumed, complete: len(all) > 0}
+}
+
+// First returns the first value of a capability, or "".
+func (o Offer) First(name string) string { return cmp.Or(o.Capabilities[name]...) }
+
+// ExtendsInUse reports whether the storage can extend an attached volume.
+func (o Offer) ExtendsInUse() bool {
+	return !slices.Equal(o.Capabilities["online_extend_support"], []string{no})
+}
+
+// unmet returns the key of the first spec that the storage does not satisfy, or "".
+func (o Offer) unmet(specs []fsm.KeyValue) string {
+	for _, spec := range specs {
+		name, demands := capabilityOf(spec.Key)
+		values, known := o.Capabilities[name]
+		if !demands || spec.Value == "" || name == replication || !known && (!o.complete || needsNoDriver(name)) {
+			continue
+		}
+		if !satisfies(values, spec.Value) {
+			return spec.Key
+		}
+	}
+	return ""
+}
+
+// needsNoDriver reports whether Lockstep provides a capability unless the driver denies it.
+func needsNoDriver(name string) bool {
+	return slices.Contains([]string{"multiattach", "group_replication_enabled", "consistent_group_replication_enabled"}, name)
+}
+
+// otherBackend returns a reason if a type names another backend, or "".
+func (o Offer) otherBackend(t *fsm.VolumeType) string {
+	if named := BackendOf(t); named != "" && !satisfies(o.Capabilities[backendName], named) {
+		return fmt.Sprintf("is not of backend %q", named)
+	}
+	return ""
+}
+
+// BackendOf returns the backend that a type names, or "".
+func BackendOf(t *fsm.VolumeType) string {
+	for _, kv := range t.ExtraSpecs {
+		if name, _ := capabilityOf(kv.Key); name == backendName {
+			return kv.Value
+		}
+	}
+	return ""
+}
+
+// seemsReplicated reports whether a type asks for replication in words that do not switch it on.
+// A failover would leave its volumes behind.
+func seemsReplicated(t *fsm.VolumeType) bool {
+	return !t.Replicated() && slices.ContainsFunc(t.ExtraSpecs, func(kv fsm.KeyValue) bool {
+		name, _ := capabilityOf(kv.Key)
+		return name == replication && (kit.IsTrue(kv.Value) || matches(yes, kv.Value) && !matches(no, kv.Value))
+	})
+}

@@ -1,0 +1,93 @@
+package volume
+
+import (
+	"cmp"
+	"net/http"
+	"strings"
+
+	"github.com/lockstep-storage/lockstep/api/internal/cinder/kit"
+	"github.com/lockstep-storage/lockstep/api/internal/web"
+	"github.com/lockstep-storage/lockstep/fsm"
+)
+
+// uploadVolume answers os-volume_upload_image. The caller creates the image and so owns it. A
+// member then fills it.
+func uploadVolume(x *kit.Exchange, v *fsm.Volume, args web.Object) error {
+	img, err := imageAsked(x, v, args)
+	if err != nil {
+		return err
+	}
+	force, err := args.Flag("force", "false")
+	if err != nil {
+		return err
+	}
+	cmd := fsm.UploadVolume{ID: v.ID, Host: x.LocalFor(v), Image: factsOf(&img), Force: force}
+	if x.Answered() { // the image exists already
+		err = x.Commit(v.ID, cmd)
+	} else {
+		err = beginUpload(x, v, &img, cmd)
+	}
+	if err != nil {
+		return statusFault(err, v)
+	}
+	t, _ := kit.VolumeType(x.State, v.VolumeType)
+	row := map[string]any{
+		"id": v.ID, "status": fsm.StatusUploading, "size": v.Size, "updated_at": kit.Stamp(v.UpdatedAt), "display_description": kit.OrNull(v.Description),
+		"volume_type": map[string]string{"id": t.ID, "name": t.Name},
+		"image_id":    img.ID, "image_name": img.Name, "disk_format": img.DiskFormat, "container_format": img.ContainerFormat,
+	}
+	if x.Version >= withUploadVisibility {
+		row["visibility"], row["protected"] = img.Visibility, img.Protected
+	}
+	return x.JSON(http.StatusAccepted, map[string]any{"os-volume_upload_image": row})
+}
+
+// beginUpload creates the image and commits its upload. If the log refuses, it deletes the image.
+func beginUpload(x *kit.Exchange, v *fsm.Volume, img *kit.Image, cmd fsm.UploadVolume) error {
+	if err := cmp.Or(checkCopies(x, v, cmd), cmd.Check(x.State)); err != nil {
+		return err
+	}
+	// An image that has the ID already is refused too: it may belong to someone else.
+	if _, err := x.Glance.CreateImage(x.Context(), x.Credential(), *img); err != nil {
+		return glanceFault(x, err)
+	}
+	refused := x.Commit(v.ID, cmd)
+	if refused != nil && web.Final(refused) {
+		if err := x.Glance.DeleteImage(x.Context(), x.Credential(), img.ID); err != nil {
+			x.Log.Warn("empty image left in Glance", "image", img.ID, "error", err)
+		}
+	}
+	return refused
+}
+
+// imageAsked returns the image that the body describes, with the volume's image metadata.
+func imageAsked(x *kit.Exchange, v *fsm.Volume, args web.Object) (img kit.Image, err error) {
+	if _, err := x.Valid("action_upload", withUploadVisibility); err != nil {
+		return img, err
+	}
+	img = kit.Image{
+		ID: x.NewID("image"), Name: args.Text("image_name"), Properties: map[string]string{},
+		DiskFormat: cmp.Or(args.Text("disk_format"), "raw"), ContainerFormat: cmp.Or(args.Text("container_format"), "bare"),
+	}
+	if img.ContainerFormat == "compressed" {
+		return img, web.FieldFault("container_format", img.ContainerFormat, "Lockstep does not compress images. Use the container format bare.", "bare")
+	}
+	for _, p := range v.ImageMetadata {
+		if passesToImage(p.Key) {
+			img.Properties[p.Key] = p.Value
+		}
+	}
+	if x.Version >= withUploadVisibility {
+		img.Visibility = cmp.Or(args.Text("visibility"), "private")
+	}
+	if img.Protected, err = args.Flag("protected", "false"); err == nil && img.Visibility == "public" {
+		err = x.Allowed("volume_extension:volume_actions:upload_public")
+	}
+	return img, err
+}
+
+// passesToImage reports whether an entry of image metadata becomes a property of a new image.
+// The others describe the old image, or are reserved.
+func passesToImage(key string) bool {
+	return key != "image_id" && key != "image_name" && !strings.HasPrefix(key, "os_glance") && !strings.HasPrefix(key, "img_signature")
+}
