@@ -94,6 +94,8 @@ func visit(t *testing.T, n *apitest.Node, h http.Handler, st stop, within string
 		ids["backup"], ids["bytes"] = base64.StdEncoding.EncodeToString(got.Answer), fmt.Sprint(len(got.Answer))
 	case "key": // of a transfer
 		ids["key"] = fmt.Sprint(apitest.Answer{Body: got.Answer}.At(t, "transfer", "auth_key"))
+	case "upgrade":
+		n.Upgraded(t)
 	case "work":
 		n.Locate(t)
 	case "fail":

@@ -148,7 +148,7 @@ func listMessages(x *kit.Exchange) error {
 		},
 		Get:   func(id string) (message, bool) { return messageWith(x.State, id) },
 		Index: func(m message) uint64 { return m.Number },
-		Open:  []string{"resource_uuid", "resource_type", "event_id", "request_id", "message_level"},
+		Open:  kit.OpenFilters("message"),
 		Filters: map[string]func(message) any{
 			"resource_uuid": func(m message) any { _, id := m.resource(); return id },
 			"resource_type": func(m message) any { kind, _ := m.resource(); return kind },

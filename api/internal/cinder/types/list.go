@@ -79,7 +79,7 @@ func listTypes(x *kit.Exchange) error {
 	marker, found := all.get(p.Marker)
 	p.Marked = p.Marked && found && (x.Admin || listed(&marker.VolumeType)) // Cinder ignores an unknown marker here
 	return kit.List(x, p, kit.Lister[listedType]{
-		Noun: "volume_types", Links: "volume_type_links", Get: all.get, Missing: kit.NoType, Open: []string{"extra_specs"},
+		Noun: "volume_types", Links: "volume_type_links", Get: all.get, Missing: kit.NoType, Open: kit.OpenFilters("volume_type"),
 		Rows:  func(before uint64) iter.Seq[listedType] { return all.before(before, listed) },
 		ID:    func(t listedType) string { return t.ID },
 		Index: func(t listedType) uint64 { return t.at },
