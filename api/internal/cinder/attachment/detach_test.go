@@ -35,6 +35,7 @@ func newInUse(t *testing.T, options ...func(*api.Config)) *inUse {
 	u := &inUse{node: apitest.NewNode(t), tokens: tokens}
 	s := apitest.NewServer(t, u.node, append(options, func(cfg *api.Config) { cfg.Authenticator, cfg.Connect = keystone, u.connect })...)
 	u.Client = apitest.NewClient(t, s).With("X-Auth-Token", tokens[auth.RoleAdmin])
+	u.node.Do(t, fsm.FinalizeFormat{Format: fsm.Format})
 	u.node.Do(t, fsm.MemberSwitched{Host: "vol1@aa", Epoch: 1, ActiveBackendID: "default", Connects: true})
 	u.attach()
 	return u

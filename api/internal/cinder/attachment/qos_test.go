@@ -16,6 +16,7 @@ import (
 func TestConnectionsCarryTheLimitsOfTheHypervisor(t *testing.T) {
 	t.Parallel()
 	n := apitest.NewNode(t)
+	n.Do(t, fsm.FinalizeFormat{Format: fsm.Format})
 	c := apitest.NewClient(t, apitest.NewServer(t, n, func(cfg *api.Config) {
 		cfg.Connect = func(context.Context, string, api.Connection) (json.RawMessage, error) {
 			return json.RawMessage(`{"driver_volume_type": "rbd", "data": {"qos_specs": null}}`), nil
