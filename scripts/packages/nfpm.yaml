@@ -16,9 +16,10 @@ description: |
 overrides:
   deb:
     depends: [passwd]
-    recommends: [ca-certificates]
+    recommends: [ca-certificates, qemu-utils]
   rpm:
     depends: [shadow-utils]
+    recommends: [qemu-img]
 
 contents:
   - {src: lockstep, dst: /usr/bin/lockstep, file_info: {mode: 0755}}
