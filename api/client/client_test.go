@@ -174,6 +174,11 @@ func TestRefusals(t *testing.T) {
 			client.Error{Code: "not_found", Message: "Volume v could not be found."},
 			"Volume v could not be found.",
 		},
+		"Keystone": {
+			http.StatusServiceUnavailable, `{"serviceUnavailable":{"code":503,"message":"Keystone is slow."}}`,
+			client.Error{Code: client.CodeIdentity, Message: "Keystone is slow."},
+			"Keystone is slow.",
+		},
 		"plain text": {http.StatusConflict, "busy\n", client.Error{Code: "conflict", Message: "busy"}, "busy"},
 		"empty":      {http.StatusForbidden, "", client.Error{Code: "forbidden"}, "GET /v1/failovers/f: 403 Forbidden"},
 	} {

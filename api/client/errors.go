@@ -133,7 +133,15 @@ func newError(resp *http.Response, body []byte) *Error {
 	case http.StatusBadRequest:
 		e.Code = CodeInvalid
 	case http.StatusServiceUnavailable:
-		e.Code = CodeNoLeader
+		e.Code = unavailable(e.Message)
 	}
 	return e
+}
+
+// unavailable returns the code of a 503 in Cinder's form, which has only a message.
+func unavailable(message string) string {
+	if strings.HasPrefix(message, "Keystone ") || strings.HasPrefix(message, "Too many tokens") {
+		return CodeIdentity
+	}
+	return CodeNoLeader
 }

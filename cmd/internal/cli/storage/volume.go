@@ -61,6 +61,7 @@ func volumeCreateCommand(a *term.App) *cobra.Command {
 	flags.StringVar(&r.Name, "name", "", "display name")
 	flags.Int64Var(&r.Size, "size", 0, "size in GiB (required)")
 	flags.StringVar(&r.VolumeType, "type", "", "volume type; replication_enabled='<is> True' in the type replicates the volume")
+	flags.StringVar(&r.Image, "image", "", "id or name of an image in Glance to fill the volume with")
 	flags.StringToStringVar(&r.Metadata, "metadata", nil, "metadata as key=value; repeatable")
 	flags.BoolVar(&wait, "wait", false, "wait until the volume is available")
 	term.MustHave(cmd, "size")
