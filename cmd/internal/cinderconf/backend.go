@@ -1,6 +1,7 @@
 package cinderconf
 
 import (
+	"cmp"
 	"maps"
 	"path/filepath"
 	"regexp"
@@ -13,6 +14,7 @@ type Backend struct {
 	Cluster string            `yaml:"cluster,omitempty"`
 	Driver  string            `yaml:"driver"`
 	Targets []string          `yaml:"targets,omitempty"`
+	Zone    string            `yaml:"availability_zone,omitempty"`
 	Secrets map[string]string `yaml:"secrets,omitempty"`
 	Options map[string]any    `yaml:"options"`
 }
@@ -58,6 +60,7 @@ func (c *converter) backend(name string) Backend {
 		b.Cluster = c.rename("cluster", cluster) + "@" + b.Name
 	}
 	options := c.inherited(c.all.find(name))
+	b.Zone = cmp.Or(c.zone(options["backend_availability_zone"]), c.zone(c.all.find(commonSection).options["storage_availability_zone"]))
 	c.withoutEffect(options)
 	var devices []map[string]any
 	if o := options["replication_device"]; o != nil {
@@ -97,7 +100,6 @@ func (c *converter) ceph(b *Backend) {
 // withoutEffect warns of the options of a backend that only Cinder's own services read, and
 // removes those whose names the host of the drivers uses for itself.
 func (c *converter) withoutEffect(options map[string]*option) {
-	c.zone(options["backend_availability_zone"])
 	if o := options["backend_host"]; o != nil {
 		c.warn("%s has no effect: a service is called NODE@BACKEND, and those with the same cluster share their volumes", o)
 	}
@@ -107,16 +109,6 @@ func (c *converter) withoutEffect(options map[string]*option) {
 			c.warn("%s is left out: the name has another meaning in Lockstep", o)
 			delete(options, name)
 		}
-	}
-}
-
-// zone warns if an option names an availability zone that Lockstep does not have.
-func (c *converter) zone(o *option) {
-	if o == nil {
-		return
-	}
-	if zone := c.setting(o.section, o.name); zone != "" && zone != "nova" {
-		c.warn("%s is not converted: Lockstep has only the availability zone nova, and refuses a request for %.128q", o, zone)
 	}
 }
 

@@ -16,8 +16,9 @@ const maxBackends = 1000
 
 // Result is the part of a node's configuration that a cinder.conf decides.
 type Result struct {
-	Auth     *Auth     `yaml:"auth,omitempty"` // nil without Keystone
-	Backends []Backend `yaml:"backends"`
+	Auth      *Auth     `yaml:"auth,omitempty"` // nil without Keystone
+	OpenStack OpenStack `yaml:"openstack,omitempty"`
+	Backends  []Backend `yaml:"backends"`
 
 	// Files are the secrets of the options, by the path of the file that must hold each.
 	Files map[string]string `yaml:"-"`
@@ -66,8 +67,7 @@ func Convert(files []File, driver, secrets string) (Result, error) {
 			break
 		}
 	}
-	c.zone(common.options["storage_availability_zone"])
-	c.zone(common.options["default_availability_zone"])
+	c.OpenStack = c.openStack()
 	if c.err != nil {
 		return Result{}, c.err
 	}

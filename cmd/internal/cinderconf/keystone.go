@@ -32,6 +32,8 @@ type Keystone struct {
 	CredentialID         string `yaml:"application_credential_id,omitempty"`
 	CredentialName       string `yaml:"application_credential_name,omitempty"`
 	CredentialSecretFile string `yaml:"application_credential_secret_file,omitempty"`
+
+	ServiceRoles []string `yaml:"service_token_roles,omitempty"`
 }
 
 // noPassword fills the file of a password that the operator must supply. The node then refuses
@@ -61,6 +63,9 @@ func (c *converter) keystone() *Auth {
 		k.PublicURL = public
 	}
 	k.CA = cmp.Or(c.setting(middleware, "cafile"), c.setting(account, "cafile"))
+	if roles := splitList(c.setting(middleware, "service_token_roles")); len(roles) > 0 {
+		k.ServiceRoles = roles
+	}
 	c.account(&k, account)
 	return &Auth{Mode: "keystone", Keystone: k}
 }

@@ -37,6 +37,7 @@ type Config struct {
 	Limits          Limits         `yaml:"limits"`
 	Audit           Audit          `yaml:"audit"`
 	Snapshots       Snapshots      `yaml:"snapshots"`
+	OpenStack       OpenStack      `yaml:"openstack"`
 	Backends        []Backend      `yaml:"backends"`
 
 	// Webhooks maps the names of webhooks to their configuration.
@@ -129,6 +130,9 @@ type Keystone struct {
 	Roles         map[string][]string `yaml:"roles"`          // Lockstep roles for each Keystone role; empty: see auth.KeystoneRoles
 	SystemRoles   map[string][]string `yaml:"system_roles"`   // the same for system-scoped tokens; empty: reject them
 
+	// ServiceRoles are the Keystone roles of which a service token must have one.
+	ServiceRoles []string `yaml:"service_token_roles"`
+
 	UserID          string `yaml:"user_id"`           // wins over Username and its domain
 	UserDomainID    string `yaml:"user_domain_id"`    // wins over UserDomain
 	ProjectID       string `yaml:"project_id"`        // wins over Project and its domain
@@ -146,6 +150,9 @@ type API struct {
 	Advertise string `yaml:"advertise"`
 	Cert      string `yaml:"cert"` // certificate for API users; empty: the node's
 	Key       string `yaml:"key"`  // of Cert
+
+	// TrustedProxies are the addresses and networks whose forwarded headers count.
+	TrustedProxies []string `yaml:"trusted_proxies"`
 }
 
 // Endpoint returns the endpoint of the API.
@@ -247,6 +254,9 @@ type Backend struct {
 	// Targets are the replication targets of a driver program. The file driver takes its
 	// targets from its sites.
 	Targets []string `yaml:"targets"`
+
+	Zone        string            `yaml:"availability_zone"` // empty: nova
+	TargetZones map[string]string `yaml:"target_zones"`      // of the targets that are not in Zone
 }
 
 // ReplicationTargets returns the backend ids that the backend can fail over to.
@@ -272,10 +282,11 @@ func Default() Config {
 		ReplaceVoter: 10 * time.Second,
 		// An upgrade on a Friday can still be undone on Monday.
 		FinalizeAfter: 72 * time.Hour,
-		API:           API{Listen: "127.0.0.1:9776"},
+		API:           API{Listen: "127.0.0.1:9776", TrustedProxies: []string{}},
 		Auth: Auth{Mode: ModeNoAuth, Admins: []string{}, Keystone: Keystone{
 			Username: "lockstep", UserDomain: "Default", Project: "service", ProjectDomain: "Default",
 			CacheTTL: time.Minute, CacheSize: 4096, Roles: map[string][]string{}, SystemRoles: map[string][]string{},
+			ServiceRoles: []string{"service"},
 		}},
 		Raft:      Raft{Listen: "127.0.0.1:9777", LogStore: "wal", Timing: raftnode.DefaultTiming()},
 		Gossip:    Gossip{Listen: "127.0.0.1:9778"},
@@ -283,6 +294,7 @@ func Default() Config {
 		Limits:    Limits{WritesPerSecond: 50, WriteBurst: 200},
 		Audit:     Audit{FileSize: 64, Files: 10},
 		Snapshots: Snapshots{Every: time.Hour, Keep: 48},
+		OpenStack: OpenStack{Interface: "internal", Staging: Staging{Size: 100, QemuImg: "qemu-img"}},
 		Webhooks:  map[string]Webhook{},
 		Failover: FailoverLimits{
 			Drain: limits.Drain, Promote: limits.Promote, Switch: limits.Switch,

@@ -64,8 +64,24 @@ auth:
     cache_ttl: 1m           # how long a revoked token may still work; 0s to 1h
     cache_size: 4096        # maximum number of cached answers, 1 to 1000000
     roles: {}               # Lockstep roles for each Keystone role; {}: admin: [admin], member: [member],
-                            # lockstep_operator: [operator], lockstep_reader: [reader]
+                            # reader: [viewer], lockstep_operator: [operator], lockstep_reader: [reader]
     system_roles: {}        # the same for system-scoped tokens: [admin], [operator] or [reader]; {}: reject them
+    # Keystone roles that make an X-Service-Token count. Give them to no user.
+    service_token_roles: [service]
+
+# The other services of a cloud; the same on all nodes. A node logs in to them with the
+# account of auth.keystone, which then needs the roles admin and service.
+openstack:
+  glance: ""                # catalog, or a URL as in https://glance.example.org:9292; default: no images
+  nova: ""                  # catalog, or a URL as in https://nova.example.org:8774/v2.1; default: no Nova
+  region: ""                # in Keystone's catalog; set it if there are several
+  interface: internal       # in Keystone's catalog: internal, public or admin
+  ca: ""                    # CA of their certificates; default: as for Keystone
+  default_availability_zone: "" # of a volume that asks for none; default: any zone
+  staging:                  # where an image waits between Glance and a volume
+    directory: ""           # of this node alone, best on a disk of its own; default: staging in data_dir
+    size: 100               # GiB for all copies together; further copies wait; 1 to 1000000
+    qemu_img: qemu-img      # name or path of the program; raw images do not need it
 
 # advertise is the host:port by which other nodes reach a port. The default is listen.
 api:
@@ -73,6 +89,8 @@ api:
   advertise: ""             # host:port for other nodes; default: listen
   cert: ""                  # certificate for users of the API; default: tls.cert
   key: ""                   # private key of cert; chmod 600
+  # Addresses or networks of load balancers. Only their forwarded headers count.
+  trusted_proxies: []
 raft:
   listen: 127.0.0.1:9777    # TCP
   advertise: ""             # host:port for other nodes; default: listen
@@ -154,6 +172,8 @@ backends:
     # Backend ids of a driver program's replication targets. The file driver takes them
     # from its sites.
     targets: []
+    availability_zone: nova # of its volumes; the same on all nodes of a cluster
+    target_zones: {}        # targets that are in another zone, as in site-b: az2; volumes take it in a failover
     secrets: {}             # further options, with the files that hold their values, as in password: /etc/lockstep/array; chmod 600
     options:                # passed to the driver; these are the file driver's
       sites:                # directory of each backend id; "default" is the primary, the others are replication targets

@@ -63,7 +63,7 @@ func Parse(path string, content []byte) (Config, error) {
 		return Config{}, cmp.Or(ofCinder(path, content), located(path, root, err))
 	}
 	cfg.LogLevel = LogLevel(cfg.LogLevel)
-	for _, dir := range []*string{&cfg.DataDir, &cfg.Audit.Directory, &cfg.Snapshots.Directory} {
+	for _, dir := range []*string{&cfg.DataDir, &cfg.Audit.Directory, &cfg.Snapshots.Directory, &cfg.OpenStack.Staging.Directory} {
 		if *dir, err = beside(path, *dir); err != nil {
 			return Config{}, err
 		}

@@ -63,6 +63,7 @@ func (v *validation) auth(a Auth) {
 	v.check(err == nil && u.Host != "" && u.User == nil && (u.Scheme == "http" || u.Scheme == "https"), section+"auth_url", shown,
 		"the base URL of Keystone without a user, as in https://keystone.example.org:5000/v3: username and password_file say who asks")
 	v.account(section, k)
+	v.check(len(k.ServiceRoles) > 0, section+"service_token_roles", "", "the Keystone roles that only services have, as in [service]")
 	v.duration(section+"cache_ttl", k.CacheTTL, 0, time.Hour)
 	v.between(section+"cache_size", k.CacheSize, 1, 1_000_000)
 	v.roles(section+"roles.", k.Roles, auth.Roles()...)

@@ -90,6 +90,8 @@ func (c Config) problems() []error {
 	v.apart(c)
 	v.webhooks(c.Webhooks)
 	v.traces(c.Traces)
+	v.proxies(c.API)
+	v.openStack(c)
 	return v.found
 }
 
@@ -263,6 +265,7 @@ func (v *validation) backends(backends []Backend) {
 		seen[b.Name] = true
 		v.cluster(field+".cluster", b)
 		v.driver(field, b)
+		v.zones(field, b)
 	}
 }
 

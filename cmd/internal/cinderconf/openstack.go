@@ -1,0 +1,91 @@
+package cinderconf
+
+import (
+	"cmp"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"github.com/lockstep-storage/lockstep/cmd/internal/config"
+)
+
+// OpenStack says how Cinder finds Glance and Nova, and which zone it prefers.
+type OpenStack struct {
+	Glance      string  `yaml:"glance,omitempty"`
+	Nova        string  `yaml:"nova,omitempty"`
+	Region      string  `yaml:"region,omitempty"`
+	Interface   string  `yaml:"interface,omitempty"`
+	CA          string  `yaml:"ca,omitempty"`
+	DefaultZone string  `yaml:"default_availability_zone,omitempty"`
+	Staging     Staging `yaml:"staging,omitempty"`
+}
+
+// Staging is where Cinder converts images.
+type Staging struct {
+	Directory string `yaml:"directory"`
+}
+
+// openStack converts the options about other services. With Keystone, Cinder uses Glance and
+// Nova even if no option names them.
+func (c *converter) openStack() OpenStack {
+	common, nova := c.all.find(commonSection), c.all.find("nova")
+	o := OpenStack{DefaultZone: c.zone(common.options["default_availability_zone"])}
+	if proxies := c.all.find("oslo_middleware"); strings.EqualFold(c.setting(proxies, "enable_proxy_headers_parsing"), "true") {
+		c.warn("%s is not converted: put the addresses of your load balancers into api.trusted_proxies", proxies.options["enable_proxy_headers_parsing"])
+	}
+	if c.Auth == nil {
+		return o
+	}
+	o.Glance, o.Nova = c.glance(common), config.FromCatalog
+	o.Region = c.optional(cmp.Or(nova.options["region_name"], c.all.find("keystone_authtoken").options["region_name"]))
+	o.Interface = c.catalogInterface(cmp.Or(nova.options["interface"], common.options["glance_catalog_info"]))
+	o.CA = c.optional(cmp.Or(common.options["glance_ca_certificates_file"], nova.options["cafile"]))
+	if dir := c.optional(common.options["image_conversion_dir"]); filepath.IsAbs(dir) {
+		o.Staging.Directory = dir
+	}
+	if nova.options["auth_type"] != nil {
+		c.warn("the login of [nova] is not converted: a node uses the account of auth.keystone for Nova and Glance too, so give it the roles admin and service")
+	}
+	return o
+}
+
+// optional returns the value of an option that may be nil.
+func (c *converter) optional(o *option) string {
+	if o == nil {
+		return ""
+	}
+	return c.setting(o.section, o.name)
+}
+
+func (c *converter) glance(common *section) string {
+	o := common.options["glance_api_servers"]
+	servers := splitList(c.optional(o))
+	switch {
+	case len(servers) == 0:
+		return config.FromCatalog
+	case len(servers) > 1 || !config.ValidService(servers[0]):
+		c.warn("%s is not converted, since it is not one URL: the node takes Glance from Keystone's catalog, unless you set openstack.glance", o)
+		return config.FromCatalog
+	}
+	return servers[0]
+}
+
+// catalogInterface converts a value such as internal, or image:glance:internalURL.
+func (c *converter) catalogInterface(o *option) string {
+	text := c.optional(o)
+	name := strings.TrimSuffix(text[strings.LastIndex(text, ":")+1:], "URL")
+	if slices.Contains([]string{"internal", "admin"}, name) {
+		return name
+	}
+	return "public"
+}
+
+// zone returns the availability zone that an option names, or "". The option may be nil.
+func (c *converter) zone(o *option) string {
+	name := c.optional(o)
+	if name != "" && !config.ValidZone(name) {
+		c.warn("%s is not converted: the name of a zone has up to %d bytes, and no ',' or ':'", o, maxName)
+		return ""
+	}
+	return name
+}

@@ -1,0 +1,91 @@
+package config
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"net/url"
+	"path/filepath"
+	"slices"
+	"strings"
+	"unicode"
+)
+
+// FromCatalog stands for the URL that Keystone's catalog has for a service.
+const FromCatalog = "catalog"
+
+// OpenStack configures the other services of a cloud. A node logs in to them with the account
+// of [Keystone].
+type OpenStack struct {
+	Glance      string  `yaml:"glance"`                    // FromCatalog or a URL; empty: no images
+	Nova        string  `yaml:"nova"`                      // FromCatalog or a URL; empty: no Nova
+	Region      string  `yaml:"region"`                    // in the catalog; empty: any
+	Interface   string  `yaml:"interface"`                 // in the catalog
+	CA          string  `yaml:"ca"`                        // CA of their certificates; empty: as for Keystone
+	DefaultZone string  `yaml:"default_availability_zone"` // of a volume that asks for none; empty: any
+	Staging     Staging `yaml:"staging"`
+}
+
+// Staging configures where images wait on their way between Glance and a volume.
+type Staging struct {
+	Directory string `yaml:"directory"` // absolute after loading; empty: staging in DataDir
+	Size      int    `yaml:"size"`      // GiB that all copies may take together
+	QemuImg   string `yaml:"qemu_img"`  // name or path of the program
+}
+
+// StagingDir returns the directory in which images are staged.
+func (c Config) StagingDir() string {
+	return cmp.Or(c.OpenStack.Staging.Directory, filepath.Join(c.DataDir, "staging"))
+}
+
+// ValidZone reports whether a name may be that of an availability zone. A volume type separates
+// zones by commas, and a colon separates a zone from a host.
+func ValidZone(name string) bool {
+	strange := func(r rune) bool { return r == ',' || r == ':' || !unicode.IsPrint(r) }
+	return name != "" && len(name) <= maxName && name == strings.TrimSpace(name) && !strings.ContainsFunc(name, strange)
+}
+
+// ValidService reports whether text is a URL at which a node can ask Glance or Nova.
+func ValidService(text string) bool {
+	u, err := url.Parse(text)
+	return err == nil && u.Host != "" && (u.Scheme == "http" || u.Scheme == "https") && !strings.ContainsAny(text, "@?#$ ")
+}
+
+func (v *validation) openStack(c Config) {
+	o := c.OpenStack
+	v.service("openstack.glance", o.Glance, "https://glance.example.org:9292", c.Auth)
+	v.service("openstack.nova", o.Nova, "https://nova.example.org:8774/v2.1", c.Auth)
+	v.choice("openstack.interface", o.Interface)
+	if o.DefaultZone != "" {
+		v.zone("openstack.default_availability_zone", o.DefaultZone)
+	}
+	v.between("openstack.staging.size", o.Staging.Size, 1, 1_000_000)
+	v.check(o.Staging.QemuImg != "", "openstack.staging.qemu_img", "", "the name or the path of qemu-img")
+}
+
+func (v *validation) service(field, value, example string, a Auth) {
+	if value == "" {
+		return
+	}
+	v.checkSecret(value == FromCatalog || ValidService(value), field, FromCatalog+", or a URL without a user, as in "+example)
+	v.checkSecret(a.Mode == ModeKeystone, field, "leave it out, or set auth.mode to keystone: the node logs in with the account of auth.keystone")
+}
+
+func (v *validation) zone(field, name string) {
+	v.check(ValidZone(name), field, name, fmt.Sprintf("the name of an availability zone: 1 to %d bytes, without ',' and ':'", maxName))
+}
+
+func (v *validation) zones(field string, b Backend) {
+	if b.Zone != "" {
+		v.zone(field+".availability_zone", b.Zone)
+	}
+	targets, err := b.ReplicationTargets()
+	if err != nil {
+		return // reported by driver
+	}
+	for _, target := range slices.Sorted(maps.Keys(b.TargetZones)) {
+		at := field + ".target_zones." + target
+		v.check(slices.Contains(targets, target), at, target, "a replication target of the backend, which has "+cmp.Or(strings.Join(targets, ", "), "none"))
+		v.zone(at, b.TargetZones[target])
+	}
+}
