@@ -1,0 +1,71 @@
+package openstack
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"regexp"
+	"slices"
+	"strings"
+
+	"github.com/gophercloud/gophercloud/v2"
+	"github.com/gophercloud/gophercloud/v2/openstack/identity/v3/tokens"
+)
+
+// versioned matches the version at the end of an endpoint, and the project that older catalogs
+// put after it. That is the node's project, and Nova would refuse a user of another.
+var versioned = regexp.MustCompile(`/v2(\.\d+)?(/[^/]+)?$`)
+
+// login returns the node's session, and the root of the service's API.
+func (s *service) login(ctx context.Context) (session *gophercloud.ProviderClient, root string, err error) {
+	ctx, cancel := context.WithTimeout(ctx, askTimeout)
+	defer cancel()
+	if session, err = s.Session(ctx); err != nil {
+		return nil, "", err
+	}
+	found := s.endpoints(session)
+	if len(found) != 1 { // the catalog is as old as the token, and may have been mended since
+		if err := renew(ctx, session, session.Token()); err != nil {
+			return nil, "", err
+		}
+		found = s.endpoints(session)
+	}
+	if len(found) != 1 {
+		return nil, "", fmt.Errorf("the catalog has %d %s endpoints of the type %s: check openstack.region and openstack.interface, or put a URL into %s",
+			len(found), s.Interface, s.kind, s.key())
+	}
+	return session, versioned.ReplaceAllString(strings.TrimRight(found[0], "/"), "") + s.version, nil
+}
+
+// endpoints returns the URLs that fit the configuration.
+func (s *service) endpoints(session *gophercloud.ProviderClient) (urls []string) {
+	if s.url != "" {
+		return []string{s.url}
+	}
+	token, ok := session.GetAuthResult().(tokens.CreateResult)
+	if !ok {
+		return nil
+	}
+	catalog, err := token.ExtractServiceCatalog()
+	if err != nil {
+		return nil
+	}
+	for _, entry := range catalog.Entries {
+		for _, e := range entry.Endpoints {
+			if entry.Type == s.kind && e.Interface == s.Interface && slices.Contains([]string{"", e.Region, e.RegionID}, s.Region) {
+				urls = append(urls, e.URL)
+			}
+		}
+	}
+	return slices.Compact(urls)
+}
+
+// renew replaces a token of the node. Its error lacks Keystone's answer, which may repeat the password.
+func renew(ctx context.Context, session *gophercloud.ProviderClient, token string) error {
+	ctx, cancel := context.WithTimeout(ctx, askTimeout)
+	defer cancel()
+	if session.Reauthenticate(ctx, token) != nil {
+		return errors.New("the node cannot log in to Keystone again: check that it runs, and the account of auth.keystone")
+	}
+	return nil
+}
