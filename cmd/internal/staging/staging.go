@@ -1,0 +1,86 @@
+// Package staging moves images between Glance and the raw local files that drivers read and fill.
+//
+// A user has chosen every byte of an image. So no program guesses its format, and qemu-img sees it
+// only after this package has read its header: merely to describe an image, some versions open the
+// files that it names.
+package staging
+
+import (
+	"context"
+	"fmt"
+	"net/http"
+	"time"
+
+	"github.com/hashicorp/go-hclog"
+
+	"github.com/lockstep-storage/lockstep/cmd/internal/openstack"
+	"github.com/lockstep-storage/lockstep/driverhost"
+)
+
+// pause is the time after which a copy is tried again while Glance is away.
+const pause = 5 * time.Second
+
+// The statuses of an image that matter here.
+const (
+	queued = "queued" // it waits for its data
+	saving = "saving" // its data is arriving
+	active = "active"
+)
+
+// Config configures [Images].
+type Config struct {
+	Glance  *openstack.Glance
+	Dir     string // absolute; New removes all that it holds
+	Size    int64  // bytes that all copies may take together
+	Spare   int64  // bytes that stay free on the disk of Dir
+	QemuImg string // name or path of the program
+	Logger  hclog.Logger
+}
+
+// Images stages the images of one node.
+type Images struct {
+	glance *openstack.Glance
+	folder *folder
+	qemu   qemuImg
+}
+
+var _ driverhost.ImageService = (*Images)(nil)
+
+// New removes what a crash has left in the folder. A folder that cannot be used fails only the
+// copies, since the node must be there for a failover.
+func New(cfg Config) *Images {
+	return &Images{glance: cfg.Glance, folder: newFolder(cfg), qemu: qemuImg(cfg.QemuImg)}
+}
+
+// Locations implements [driverhost.ImageService].
+func (s *Images) Locations(ctx context.Context, image driverhost.Image) ([]string, error) {
+	if _, err := formatOf(image); err != nil {
+		return nil, err
+	}
+	now, err := s.usable(ctx, image)
+	return now.Locations, err
+}
+
+// usable returns the record of an image that is still the one that its user was allowed to read.
+// The node's account could also read one that an administrator has deactivated since.
+func (s *Images) usable(ctx context.Context, image driverhost.Image) (openstack.Image, error) {
+	now, err := s.glance.Describe(ctx, image.ID)
+	switch {
+	case err != nil:
+		return openstack.Image{}, judged(err)
+	case now.Status != active:
+		return openstack.Image{}, fmt.Errorf("the image is %.40s by now: use an active one", now.Status)
+	}
+	return now, nil
+}
+
+// judged asks for another try after an error of Glance, unless that is useless.
+func judged(err error) error {
+	switch status := openstack.Status(err); {
+	case status == http.StatusForbidden, status == http.StatusNotFound:
+		return fmt.Errorf("%w: if the image still exists, give the account of auth.keystone the role admin", err)
+	case openstack.Final(err) && status != http.StatusConflict:
+		return err
+	}
+	return driverhost.RetryAfter(pause, err)
+}
