@@ -17,6 +17,7 @@ import (
 	"github.com/lockstep-storage/lockstep/cmd/internal/audit"
 	"github.com/lockstep-storage/lockstep/cmd/internal/config"
 	"github.com/lockstep-storage/lockstep/cmd/internal/members"
+	"github.com/lockstep-storage/lockstep/cmd/internal/openstack"
 	"github.com/lockstep-storage/lockstep/cmd/internal/seal"
 	"github.com/lockstep-storage/lockstep/cmd/internal/tracing"
 	"github.com/lockstep-storage/lockstep/cmd/internal/webhook"
@@ -31,7 +32,7 @@ func Run(ctx context.Context, cfg config.Config, release string, drivers Drivers
 	if err != nil {
 		return err
 	}
-	known, err := openUsers(cfg.Auth, logger.Named("files"))
+	known, err := openUsers(cfg, logger.Named("files"))
 	if err != nil {
 		return err
 	}
@@ -54,7 +55,7 @@ func Run(ctx context.Context, cfg config.Config, release string, drivers Drivers
 	}
 	parts := &lifecycle{logger: logger, abandon: process.Failed()}
 	kept := newRecords(cfg, release, process, peers, logger)
-	hosts, err := newHosts(cfg, process, drivers, kept, logger)
+	hosts, err := newHosts(cfg, process, drivers, known.cloud.images(cfg, logger), kept, logger)
 	if err != nil {
 		return errors.Join(err, process.Close())
 	}
@@ -68,10 +69,11 @@ func Run(ctx context.Context, cfg config.Config, release string, drivers Drivers
 	parts.add("raft", process.Run)
 	kept.addTo(parts) // so they end after the API
 	parts.add("api", func(ctx context.Context) error {
-		return server.Serve(ctx, secure.listener(bounded.listener(listener, process)))
+		return server.Serve(ctx, secure.listener(bounded.listener(listener, process, cfg.API.Proxies())))
 	})
 	secure.addTo(parts, append(secure.sources(process), known.sources...), logger)
 	parts.add("events", newObserver(process, node.members, kept.webhooks, logger).Run)
+	parts.add("nova", openstack.NewSender(known.cloud.nova, serverEvents{process}, logger.Named("nova")).Run)
 	parts.add("drivers", func(ctx context.Context) error { hosts.Run(ctx); return nil })
 	parts.add("leadership", func(ctx context.Context) error {
 		<-ctx.Done()
@@ -106,7 +108,7 @@ func openNode(ctx context.Context, cfg config.Config, release string, peers raft
 
 // newHosts prepares the drivers of all backends. It opens none of them, because a driver
 // runs only while its service holds a lease.
-func newHosts(cfg config.Config, process *raftnode.Process, drivers Drivers, kept records, logger hclog.Logger) (*driverhost.Host, error) {
+func newHosts(cfg config.Config, process *raftnode.Process, drivers Drivers, images driverhost.ImageService, kept records, logger hclog.Logger) (*driverhost.Host, error) {
 	var services []driverhost.Service
 	for _, backend := range cfg.Backends {
 		driver, err := drivers(cfg, backend)
@@ -115,11 +117,11 @@ func newHosts(cfg config.Config, process *raftnode.Process, drivers Drivers, kep
 		}
 		host := backend.Host(cfg.Node)
 		services = append(services, driverhost.Service{
-			Host: host, Node: cfg.Node, Cluster: backend.Cluster, Targets: driver.Targets,
+			Host: host, Node: cfg.Node, Cluster: backend.Cluster, Targets: driver.Targets, Zones: zones(backend),
 			Open: driver.Open, Sites: driver.Sites, Lease: process.NewLease(host, backend.Cluster),
 		})
 	}
-	return driverhost.New(driverhost.Config{State: process, Proposer: process, Services: services, Logger: logger.Named("driverhost"), OnCall: kept.noteCall, Sealer: kept.keys})
+	return driverhost.New(driverhost.Config{State: process, Proposer: process, Services: services, Logger: logger.Named("driverhost"), OnCall: kept.noteCall, Sealer: kept.keys, Images: images})
 }
 
 // records is what the node keeps and tells about itself beside its log.
@@ -155,6 +157,7 @@ func newServer(cfg config.Config, release string, node *apiNode, secure *securit
 		&driverCollector{hosts: hosts}, secure, bounded.refused, kept.decisions.Dropped(), kept.decisions.Chained(), kept.snapshots.saved, kept.snapshots.interval, kept.calls,
 	)
 	registry.MustRegister(kept.webhooks.Metrics()...)
+	glance, attachment := known.cloud.forAPI()
 	return api.New(api.Config{
 		Node: node, Logger: logger, Deployment: cfg.Deployment, Version: release,
 		Local: func(cluster string) string {
@@ -164,6 +167,7 @@ func newServer(cfg config.Config, release string, node *apiNode, secure *securit
 		Manageable: ask.Manageable, Connect: ask.Connect, Reaches: ask.Reaches, Replication: ask.Replication, Space: ask.Space, LogLevel: ask.LogLevel, Audit: kept.decisions.Record,
 		Keys: kept.keys.IDs, Ready: node.ready, Metrics: registry, RequestTimeout: requestTimeout, Certificates: secure.forAPI(), Peers: node.peers,
 		WritesPerSecond: cfg.Limits.WritesPerSecond, WriteBurst: cfg.Limits.WriteBurst, Connections: bounded.api.Total,
-		Authenticator: known.authenticator, Admin: known.admin, Policies: known.policies.Load,
+		Authenticator: known.authenticator, Admin: known.admin, Policies: known.policies.Load, Proxies: cfg.API.Proxies(),
+		Glance: glance, NovaAttachment: attachment, DefaultZone: cfg.OpenStack.DefaultZone, ManageableSnapshots: ask.ManageableSnapshots,
 	})
 }

@@ -3,6 +3,8 @@ package agent
 import (
 	"fmt"
 	"net"
+	"net/netip"
+	"slices"
 	"sync"
 	"time"
 
@@ -64,9 +66,13 @@ func (c *connections) forRaft() connlimit.Config {
 	return connlimit.Config{Limits: c.raft, Refused: c.refusal(portRaft)}
 }
 
-// listener limits the connections that l accepts for the API.
-func (c *connections) listener(l net.Listener, process *raftnode.Process) net.Listener {
-	return connlimit.New(l, connlimit.Config{Limits: c.api, Known: process.HasAddress, Refused: c.refusal(portAPI)})
+// listener limits the connections that l accepts for the API. A proxy speaks for many users, so the
+// limit of one address does not apply to it.
+func (c *connections) listener(l net.Listener, process *raftnode.Process, proxies []netip.Prefix) net.Listener {
+	known := func(address netip.Addr) bool {
+		return process.HasAddress(address) || slices.ContainsFunc(proxies, func(p netip.Prefix) bool { return p.Contains(address) })
+	}
+	return connlimit.New(l, connlimit.Config{Limits: c.api, Known: known, Refused: c.refusal(portAPI)})
 }
 
 func (c *connections) refusal(port string) func(connlimit.Reason) {

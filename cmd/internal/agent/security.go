@@ -55,7 +55,7 @@ func openSecurity(cfg config.Config, logger hclog.Logger) (*security, error) {
 // must be readable for the user of this process, which should therefore be the agent's.
 func CheckFiles(cfg config.Config) error {
 	_, errSecurity := openSecurity(cfg, hclog.NewNullLogger())
-	_, errUsers := openUsers(cfg.Auth, hclog.NewNullLogger())
+	_, errUsers := openUsers(cfg, hclog.NewNullLogger())
 	errs := []error{errSecurity, errUsers, webhook.Check(cfg.Webhooks)}
 	if cfg.Traces.CA != "" {
 		if _, err := tlsfiles.Pool(cfg.Traces.CA); err != nil {

@@ -24,13 +24,14 @@ type users struct {
 	admin         func(string) bool  // without authentication, reports whether a user is an administrator; nil: everyone is
 	policies      atomic.Pointer[auth.Policies]
 	sources       []reload.Source
+	cloud         cloud // shares the login at Keystone
 }
 
-// openUsers reads the files that cfg names. It does not contact Keystone yet.
-func openUsers(cfg config.Auth, logger hclog.Logger) (*users, error) {
-	u := &users{}
+// openUsers reads the files that a configuration names. It does not contact Keystone yet.
+func openUsers(node config.Config, logger hclog.Logger) (*users, error) {
+	u, cfg := &users{}, node.Auth
 	u.policies.Store(auth.DefaultPolicies())
-	var errPolicies error
+	var errPolicies, errCloud error
 	if cfg.Policies != "" {
 		load := func() error { return u.loadPolicies(cfg.Policies, logger) }
 		if err := load(); err != nil {
@@ -41,7 +42,9 @@ func openUsers(cfg config.Auth, logger hclog.Logger) (*users, error) {
 	if len(cfg.Admins) > 0 {
 		u.admin = func(user string) bool { return slices.Contains(cfg.Admins, user) }
 	}
-	return u, errors.Join(errPolicies, u.openAuthenticator(cfg))
+	errAuthenticator := u.openAuthenticator(cfg)
+	u.cloud, errCloud = openCloud(node, u.authenticator)
+	return u, errors.Join(errPolicies, errAuthenticator, errCloud)
 }
 
 func (u *users) openAuthenticator(cfg config.Auth) error {
@@ -120,7 +123,7 @@ func openKeystone(cfg config.Keystone) (*auth.Keystone, error) {
 		AuthURL: cfg.AuthURL, PublicURL: cfg.PublicURL, Username: cfg.Username, UserDomain: cfg.UserDomain,
 		Project: cfg.Project, ProjectDomain: cfg.ProjectDomain, Password: password,
 		UserID: cfg.UserID, UserDomainID: cfg.UserDomainID, ProjectID: cfg.ProjectID, ProjectDomainID: cfg.ProjectDomainID,
-		CredentialID: cfg.CredentialID, CredentialName: cfg.CredentialName,
+		CredentialID: cfg.CredentialID, CredentialName: cfg.CredentialName, ServiceRoles: cfg.ServiceRoles,
 		Roles: roles, SystemRoles: cfg.SystemRoles, TTL: cfg.CacheTTL, Size: cfg.CacheSize, HTTP: &http.Client{Transport: transport},
 	})
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 
 	"github.com/lockstep-storage/lockstep/api"
+	"github.com/lockstep-storage/lockstep/driverhost"
 	"github.com/lockstep-storage/lockstep/fsm"
 )
 
@@ -48,4 +49,34 @@ func (m *Members) manageableHere(ctx context.Context, q manageableQuestion) ([]a
 		q.After = found[len(found)-1].Reference
 	}
 	return all, nil
+}
+
+// ManageableSnapshots is like [Members.Manageable], for snapshots.
+func (m *Members) ManageableSnapshots(ctx context.Context, cluster, after string, limit int) ([]api.ExistingSnapshot, error) {
+	return m.snapshots.askAny(ctx, cluster, manageableQuestion{cluster, after, limit})
+}
+
+// snapshotsHere asks for ever longer lists from the same start. Snapshots of different volumes may
+// share a reference, so a page that began after it would miss some.
+func (m *Members) snapshotsHere(ctx context.Context, q manageableQuestion) ([]api.ExistingSnapshot, error) {
+	for length := max(q.Limit, leastDescribed); ; length *= 4 {
+		found, err := m.hosts.ManageableSnapshots(ctx, q.Cluster, q.After, min(length, mostDescribed))
+		if err != nil {
+			return nil, asRefusal(err)
+		}
+		var unknown []api.ExistingSnapshot
+		m.process.View(func(s *fsm.State) { unknown = unmanagedSnapshots(s, found, q.Limit) })
+		if len(unknown) >= q.Limit || len(found) < length {
+			return unknown, nil
+		}
+	}
+}
+
+func unmanagedSnapshots(state *fsm.State, found []driverhost.ManageableSnapshot, most int) (unknown []api.ExistingSnapshot) {
+	for _, s := range found {
+		if _, managed := state.SnapshotNamedBy(s.Reference); !managed && len(unknown) < most {
+			unknown = append(unknown, api.ExistingSnapshot(s))
+		}
+	}
+	return unknown
 }

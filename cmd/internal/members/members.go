@@ -26,6 +26,7 @@ type Members struct {
 	logger  hclog.Logger
 
 	manageable  question[manageableQuestion, []api.Existing]
+	snapshots   question[manageableQuestion, []api.ExistingSnapshot]
 	connect     question[connectQuestion, json.RawMessage]
 	reaches     question[reachQuestion, struct{}]
 	replication question[struct{}, measurements]
@@ -40,6 +41,7 @@ type Members struct {
 func New(process *raftnode.Process, hosts *driverhost.Host, peers raftnode.Asker, keys *seal.Ring, logger hclog.Logger) *Members {
 	m := &Members{node: process.Status().Node, process: process, hosts: hosts, peers: peers, logger: logger, handlers: map[string]handler{}}
 	m.manageable = declare(m, "manageable", anyNode, m.manageableHere)
+	m.snapshots = declare(m, "manageable_snapshots", anyNode, m.snapshotsHere)
 	m.connect = declare(m, "connect", forUsers, m.connectHere)
 	m.reaches = declare(m, "reaches", anyNode, m.reachesHere)
 	m.replication = declare(m, "replication", anyNode, m.replicationHere)

@@ -1,0 +1,105 @@
+package agent
+
+import (
+	"cmp"
+	"context"
+	"crypto/x509"
+	"fmt"
+	"maps"
+	"path/filepath"
+	"time"
+
+	"github.com/hashicorp/go-hclog"
+
+	"github.com/lockstep-storage/lockstep/api"
+	"github.com/lockstep-storage/lockstep/api/auth"
+	"github.com/lockstep-storage/lockstep/cmd/internal/config"
+	"github.com/lockstep-storage/lockstep/cmd/internal/openstack"
+	"github.com/lockstep-storage/lockstep/cmd/internal/staging"
+	"github.com/lockstep-storage/lockstep/cmd/internal/tlsfiles"
+	"github.com/lockstep-storage/lockstep/driverhost"
+	"github.com/lockstep-storage/lockstep/fsm"
+	"github.com/lockstep-storage/lockstep/raftnode"
+)
+
+const (
+	// stalledAfter is the silence that ends a transfer. Glance may take minutes to close a large image.
+	stalledAfter = 5 * time.Minute
+	// spareBytes is what staging leaves free on its disk, which may be that of the log.
+	spareBytes = 2 << 30
+)
+
+// cloud holds the other services of OpenStack. Each is nil unless it is configured.
+type cloud struct {
+	glance *openstack.Glance
+	nova   *openstack.Nova
+}
+
+// openCloud contacts no service, so that a node starts while they are down.
+func openCloud(cfg config.Config, authenticator auth.Authenticator) (c cloud, err error) {
+	keystone, ok := authenticator.(*auth.Keystone)
+	if !ok {
+		return cloud{}, nil
+	}
+	o := cfg.OpenStack
+	var roots *x509.CertPool
+	if ca := cmp.Or(o.CA, cfg.Auth.Keystone.CA); ca != "" {
+		if roots, err = tlsfiles.Pool(ca); err != nil {
+			return cloud{}, fmt.Errorf("openstack.ca: %w", err)
+		}
+	}
+	services := openstack.Cloud{Session: keystone.Session, Region: o.Region, Interface: o.Interface, Transport: openstack.NewTransport(roots, stalledAfter)}
+	if o.Glance != "" {
+		c.glance = openstack.NewGlance(services, endpoint(o.Glance))
+	}
+	if o.Nova != "" {
+		c.nova = openstack.NewNova(services, endpoint(o.Nova))
+	}
+	return c, nil
+}
+
+func endpoint(configured string) string {
+	if configured == config.FromCatalog {
+		return ""
+	}
+	return configured
+}
+
+// images empties the staging folder, so the node must hold the lock of its data directory.
+func (c cloud) images(cfg config.Config, logger hclog.Logger) driverhost.ImageService {
+	if c.glance == nil {
+		return nil
+	}
+	return staging.New(staging.Config{
+		Dir:    filepath.Join(cfg.StagingDir(), "images-"+cfg.Node+"@"+cfg.Deployment), // the directory may hold other files
+		Glance: c.glance, Size: int64(cfg.OpenStack.Staging.Size) << 30, Spare: spareBytes,
+		QemuImg: cfg.OpenStack.Staging.QemuImg, Logger: logger.Named("staging"),
+	})
+}
+
+// forAPI returns untyped nils for the services that are not configured.
+func (c cloud) forAPI() (glance api.Glance, attachment func(ctx context.Context, token, server, volume string) (string, error)) {
+	if c.glance != nil {
+		glance = c.glance
+	}
+	if c.nova != nil {
+		attachment = c.nova.Attachment
+	}
+	return glance, attachment
+}
+
+// serverEvents adapts a node to [openstack.Log].
+type serverEvents struct{ *raftnode.Process }
+
+// ServerEvents implements [openstack.Log].
+func (n serverEvents) ServerEvents(limit int) (owed []fsm.ServerEvent) {
+	n.View(func(s *fsm.State) { owed = s.ServerEvents(limit) })
+	return owed
+}
+
+// zones returns the availability zones of a backend, by the site.
+func zones(backend config.Backend) map[string]string {
+	all := map[string]string{"default": cmp.Or(backend.Zone, fsm.DefaultZone)}
+	maps.Copy(all, backend.TargetZones)
+	return all
+}
