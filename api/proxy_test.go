@@ -52,6 +52,7 @@ func TestForwardedHeadersCountOnlyFromProxies(t *testing.T) {
 		"a path with markup":     {proxy.With("X-Forwarded-Prefix", `/a"><b`), host, user},
 		"a long path":            {proxy.With("X-Forwarded-Prefix", strings.Repeat("/a", 128)), host, user},
 	} {
+		tt.c = tt.c.With("X-Auth-Token", fmt.Sprintf("ann:%x", name)) // a project with its own quota
 		if base := baseOfLinks(t, tt.c); base != tt.base || from != tt.from {
 			t.Errorf("%s: links begin with %s, and the audit names %s; want %s and %s", name, base, from, tt.base, tt.from)
 		}
