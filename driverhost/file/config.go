@@ -1,6 +1,7 @@
 package file
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"path/filepath"
@@ -24,6 +25,11 @@ type Config struct {
 	// "default", the primary. The other sites are replication targets. See Limits in
 	// DESIGN.md for the mount options that NFS sites may have.
 	Sites map[string]string `yaml:"sites"`
+
+	// Exports maps each backend id to the NFS export of that site's directory, as HOST:/PATH.
+	// Servers then get connections of type nfs. Without exports they get a local path, which
+	// Nova takes for a block device.
+	Exports map[string]string `yaml:"exports,omitempty"`
 
 	// ReplicationInterval is the time between the starts of two rounds of replication. It
 	// must be greater than zero.
@@ -63,7 +69,7 @@ func (c Config) siteIDs() []string {
 
 // Validate returns an error that names the invalid field.
 func (c Config) Validate() error {
-	if err := c.validateSites(); err != nil {
+	if err := cmp.Or(c.validateSites(), c.validateExports()); err != nil {
 		return err
 	}
 	switch {
@@ -92,6 +98,28 @@ func (c Config) validateSites() error {
 		}
 	}
 	return c.validateApart()
+}
+
+func (c Config) exported() bool { return len(c.Exports) > 0 }
+
+// validateExports demands an export of its own for every site, or none. Otherwise servers could
+// not follow a failover, or would stay at the old site.
+func (c Config) validateExports() error {
+	if ids := slices.Sorted(maps.Keys(c.Exports)); c.exported() && !slices.Equal(ids, c.siteIDs()) {
+		return fmt.Errorf("exports: %q are not the sites %q: give each site one export", ids, c.siteIDs())
+	}
+	owners := map[string]string{}
+	for _, id := range slices.Sorted(maps.Keys(c.Exports)) {
+		export := c.Exports[id]
+		if host, _, ok := strings.Cut(export, ":/"); !ok || host == "" || strings.Contains(export, "://") {
+			return fmt.Errorf("exports.%s: %q is not of the form HOST:/PATH", id, export)
+		}
+		if other, taken := owners[export]; taken {
+			return fmt.Errorf("exports.%s: %q is also the export of %s: give each site its own", id, export, other)
+		}
+		owners[export] = id
+	}
+	return nil
 }
 
 // validateApart rejects sites that share files, because such a site would be its own

@@ -48,7 +48,10 @@ func (s *site) stageCopy(ctx context.Context, token driverhost.Token, name, sour
 	if err != nil || f == nil {
 		return f, err
 	}
-	return f, s.copyFile(ctx, f.File, source)
+	if err := copyFile(ctx, f.File, openRead, source); err != nil {
+		return f, err
+	}
+	return f, s.sync(f.File)
 }
 
 // newDraft creates a draft under the site's lock. Otherwise another process could take
@@ -114,9 +117,9 @@ func (s *site) publishDraft(f *draft, name string, mode fs.FileMode) error {
 	return s.publish(f.Name(), s.place(name))
 }
 
-// copyFile copies the file at a path to dst, and makes dst durable.
-func (s *site) copyFile(ctx context.Context, dst *os.File, source string) (err error) {
-	src, err := openRead(source)
+// copyFile copies the file at a path to the empty file dst, with holes for zeros.
+func copyFile(ctx context.Context, dst *os.File, open func(string) (*os.File, error), source string) (err error) {
+	src, err := open(source)
 	if err != nil {
 		return err
 	}
@@ -128,12 +131,8 @@ func (s *site) copyFile(ctx context.Context, dst *os.File, source string) (err e
 	if err := dst.Truncate(fi.Size()); err != nil {
 		return err
 	}
-	err = eachBlock(ctx, src, fi.Size(), copyBlock, func(index int64, data []byte) error {
+	return eachBlock(ctx, src, fi.Size(), copyBlock, func(index int64, data []byte) error {
 		_, err := dst.WriteAt(data, index*copyBlock)
 		return err
 	})
-	if err != nil {
-		return err
-	}
-	return s.sync(dst)
 }

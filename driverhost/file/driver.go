@@ -72,12 +72,19 @@ func Open(ctx context.Context, cfg Config, req driverhost.OpenRequest) (*Driver,
 
 // About implements [driverhost.Driver].
 func (d *Driver) About() driverhost.About {
-	return driverhost.About{Name: "file", Vendor: "Lockstep", Protocol: "local", Targets: d.cfg.Targets()}
+	protocol := "local"
+	if d.cfg.exported() {
+		protocol = "NFS"
+	}
+	return driverhost.About{Name: "file", Vendor: "Lockstep", Protocol: protocol, Targets: d.cfg.Targets()}
 }
 
 // Capabilities implements [driverhost.Driver].
 func (d *Driver) Capabilities() driverhost.Capabilities {
-	return driverhost.Capabilities{Failover: true, ActiveActive: true, Demote: true, Groups: true, Copy: true, Manage: true, Retype: true, Find: true, Discard: true}
+	return driverhost.Capabilities{
+		Failover: true, ActiveActive: true, Demote: true, Groups: true, Copy: true, Manage: true, Retype: true, Find: true, Discard: true,
+		Images: true, Revert: true, ManageSnapshots: true, Connect: d.cfg.exported(),
+	}
 }
 
 // Close ends replication and waits for it.

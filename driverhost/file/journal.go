@@ -36,19 +36,23 @@ type JournalEntry struct {
 
 // The values of JournalEntry.Call.
 const (
-	CallCreateVolume   = "create_volume"
-	CallDeleteVolume   = "delete_volume"
-	CallExtendVolume   = "extend_volume"
-	CallCreateSnapshot = "create_snapshot"
-	CallDeleteSnapshot = "delete_snapshot"
-	CallManageVolume   = "manage_volume"
-	CallUnmanageVolume = "unmanage_volume"
-	CallRetypeVolume   = "retype_volume"
-	CallFreeze         = "freeze"
-	CallThaw           = "thaw"
-	CallPromote        = "promote"
-	CallDemote         = "demote"
-	CallFence          = "fence"
+	CallCreateVolume     = "create_volume"
+	CallDeleteVolume     = "delete_volume"
+	CallExtendVolume     = "extend_volume"
+	CallCreateSnapshot   = "create_snapshot"
+	CallDeleteSnapshot   = "delete_snapshot"
+	CallManageVolume     = "manage_volume"
+	CallUnmanageVolume   = "unmanage_volume"
+	CallRetypeVolume     = "retype_volume"
+	CallRevertVolume     = "revert_volume"
+	CallWriteImage       = "write_image"
+	CallManageSnapshot   = "manage_snapshot"
+	CallUnmanageSnapshot = "unmanage_snapshot"
+	CallFreeze           = "freeze"
+	CallThaw             = "thaw"
+	CallPromote          = "promote"
+	CallDemote           = "demote"
+	CallFence            = "fence"
 )
 
 // The fixed values of JournalEntry.Outcome. Any other value is the text of an error.

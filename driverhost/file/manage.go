@@ -348,7 +348,7 @@ func (d *Driver) ManageableVolumes(ctx context.Context, req driverhost.Manageabl
 		case !imported && grouped[name] != "":
 			all = append(all, d.groupedVolume(s, grouped[name], name))
 		case !imported:
-			all = append(all, s.ownVolume(name))
+			all = append(all, s.describeOwn(name))
 		case known:
 			all = append(all, driverhost.Manageable{
 				Reference: name, Unsafe: importDir + "/ and the volumes of the site have a file of this name: rename the one in " + importDir + "/",

@@ -170,8 +170,8 @@ func (s *site) keepSnapshots(volume string) error {
 	return s.noteRetype()
 }
 
-// ownVolume describes a volume of the site, in place or left behind as a replica.
-func (s *site) ownVolume(name string) driverhost.Manageable {
+// describeOwn describes a volume or snapshot of the site, in place or left behind as a replica.
+func (s *site) describeOwn(name string) driverhost.Manageable {
 	m := driverhost.Manageable{Reference: name}
 	fi, err := lstat(s.place(name))
 	if errors.Is(err, fs.ErrNotExist) {

@@ -17,7 +17,7 @@ import (
 // because that is when they matter.
 func (d *Driver) Stats(_ context.Context) (driverhost.Stats, error) {
 	s := d.current()
-	out := driverhost.Stats{At: time.Now()}
+	out := driverhost.Stats{At: time.Now(), Offers: map[string][]string{"thin_provisioning_support": {"True"}, "multiattach": {"True"}}}
 	for _, id := range s.peers {
 		out.Targets = append(out.Targets, d.targetStats(s, d.sites[id], out.At))
 	}

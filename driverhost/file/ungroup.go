@@ -38,7 +38,7 @@ func (d *Driver) groupedVolume(s *site, group, name string) driverhost.Manageabl
 	if g == nil {
 		return driverhost.Manageable{Reference: name, Unsafe: outcome(err)}
 	}
-	m := g.ownVolume(name)
+	m := g.describeOwn(name)
 	if err != nil {
 		m.Unsafe = outcome(err)
 	}

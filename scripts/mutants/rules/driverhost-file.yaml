@@ -390,3 +390,15 @@
   new: '_ = told'
   tests: [./driverhost/file TestG17_OnlyACommitted]
   quick: true
+
+- name: late-rewrite-replaces-a-volume
+  guarantee: G4
+  rule: a copy whose lease has ended does not replace its volume
+  new: 'if err := ctx.Err(); err != nil {'
+  tests: [./driverhost/file TestRefusedRewrite]
+
+- name: snapshot-of-another-volume-adopted
+  guarantee: security
+  rule: a snapshot is adopted only for the volume of which it was taken
+  new: 'if err := ctx.Err(); err != nil {'
+  tests: [./driverhost/file TestReleasedSnapshot]

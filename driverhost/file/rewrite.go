@@ -1,0 +1,73 @@
+package file
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"os"
+
+	"github.com/lockstep-storage/lockstep/driverhost"
+)
+
+// RevertVolume implements [driverhost.Reverter].
+func (d *Driver) RevertVolume(ctx context.Context, req driverhost.SnapshotRequest) (driverhost.VolumeUpdate, error) {
+	v := req.Snapshot.Volume
+	if err := errors.Join(checkSnapshot(req), checkSize(v.SizeGiB)); err != nil {
+		return driverhost.VolumeUpdate{}, err
+	}
+	e := d.entry(CallRevertVolume, req.Token)
+	e.Volume, e.Snapshot = v.ID, req.Snapshot.ID
+	s, err := d.siteFor(v)
+	if err == nil {
+		err = d.rewrite(ctx, s, req.Token, e, v, func(dst *os.File) error {
+			return copyFile(ctx, dst, openRead, s.place(snapshotPrefix+req.Snapshot.ID))
+		})
+	}
+	if err != nil {
+		return driverhost.VolumeUpdate{}, fmt.Errorf("revert volume %s to snapshot %s: %w", v.ID, req.Snapshot.ID, err)
+	}
+	return s.update(v), nil
+}
+
+// rewrite gives a volume the bytes that fill writes, and zeros after them. It fills a draft and
+// renames it, so a crash and a round of replication find all old bytes or all new ones.
+func (d *Driver) rewrite(ctx context.Context, s *site, token driverhost.Token, e JournalEntry, v driverhost.Volume, fill func(*os.File) error) error {
+	var f *draft
+	failed := s.exclusive(ctx, func(st siteState) (err error) {
+		if err = s.enter(st, token); err == nil {
+			f, err = s.newDraft(volumePrefix + v.ID)
+		}
+		return err
+	})
+	defer f.discard()
+	if failed == nil {
+		failed = fill(f.File)
+	}
+	if failed == nil {
+		failed = errors.Join(s.fitCopy(f.Name(), v.SizeGiB*gib), s.sync(f.File))
+	}
+	return d.callAt(ctx, s, token, e, func(s *site) error {
+		if failed != nil {
+			return failed
+		}
+		return s.replaceVolume(ctx, f, v)
+	})
+}
+
+// replaceVolume moves a draft into the place of a volume. The caller holds the site's lock.
+func (s *site) replaceVolume(ctx context.Context, f *draft, v driverhost.Volume) error {
+	// Once the lease has ended, another member may have made this call, and a server may have
+	// written since. The token cannot tell, because the epoch is the same.
+	if err := driverhost.Allowed(ctx); err != nil { //mutant:late-rewrite-replaces-a-volume
+		return err
+	}
+	m := volumeSidecar(v)
+	var err error
+	if m.Reference, err = s.reference(m.Name); err != nil {
+		return err
+	}
+	if err := s.writeSidecar(m); err != nil {
+		return err
+	}
+	return s.publish(f.Name(), s.place(m.Name))
+}
