@@ -22,7 +22,7 @@ func groupDetail(x *kit.Exchange, g *fsm.Group) map[string]any {
 		"name": kit.OrNull(g.Name), "description": kit.OrNull(g.Description), "group_type": g.GroupType, "volume_types": g.VolumeTypes,
 	}
 	if x.Version >= withGroupSnapshots {
-		row["group_snapshot_id"], row["source_group_id"] = nil, nil
+		row["group_snapshot_id"], row["source_group_id"] = kit.OrNull(g.GroupSnapshotID), kit.OrNull(g.SourceGroupID)
 	}
 	if x.Version >= withGroupVolumes && kit.IsTrue(x.Query.Get("list_volume")) {
 		row["volumes"] = append([]string{}, x.State.GroupVolumes(g.ID)...)

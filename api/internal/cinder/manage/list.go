@@ -10,13 +10,17 @@ import (
 	"github.com/lockstep-storage/lockstep/fsm"
 )
 
-// listManageable answers GET manageable_volumes.
-func listManageable(x *kit.Exchange) error { return manageableList(x, manageable.summary) }
+// finder asks the storage of a cluster what could be adopted: the first things after a reference.
+// Cut reports that it has at least [mostFound].
+type finder func(x *kit.Exchange, cluster, after string, most int) (rows []manageable, cut bool, err error)
 
-// detailManageable answers GET manageable_volumes/detail.
-func detailManageable(x *kit.Exchange) error { return manageableList(x, manageable.detail) }
+// lists returns the handlers of the brief and the detailed list of volumes or snapshots.
+func lists(noun string, find finder) (brief, detailed func(*kit.Exchange) error) {
+	return func(x *kit.Exchange) error { return manageableList(x, noun, find, manageable.summary) },
+		func(x *kit.Exchange) error { return manageableList(x, noun, find, manageable.detail) }
+}
 
-func manageableList(x *kit.Exchange, view func(manageable) map[string]any) error {
+func manageableList(x *kit.Exchange, noun string, find finder, view func(manageable) map[string]any) error {
 	q, err := readQuery(x)
 	if err != nil {
 		return err
@@ -33,23 +37,18 @@ func manageableList(x *kit.Exchange, view func(manageable) map[string]any) error
 	if q.byReference() {
 		from, most = after, min(q.offset+q.limit, mostFound)
 	}
-	found, err := x.Manageable(x.Context(), svc.ClusterName(), from, most)
+	rows, cut, err := find(x, svc.ClusterName(), from, most)
 	if err != nil {
 		return fmt.Errorf("list what could be adopted by %s: %w", svc.ClusterName(), err)
 	}
-	if len(found) >= mostFound && q.offset+q.limit > mostFound { //mutant:offset-beyond-what-was-found
+	if cut && q.offset+q.limit > mostFound { //mutant:offset-beyond-what-was-found
 		return web.FieldFault("offset", strconv.Itoa(q.offset),
-			fmt.Sprintf("offset plus limit must be <= %d, because the storage has more volumes than that: sort by reference:asc, and use marker instead", mostFound))
+			fmt.Sprintf("offset plus limit must be <= %d, because the storage has more %s than that: sort by reference:asc, and use marker instead", mostFound, noun))
 	}
-	if len(found) >= mostFound && !q.byReference() {
+	if cut && !q.byReference() {
 		return web.FieldFault("sort", x.Query.Get("sort"),
-			fmt.Sprintf("sort must be reference:asc, because the storage has %d volumes or more. Read them in pages, with marker.", mostFound), "reference:asc")
+			fmt.Sprintf("sort must be reference:asc, because the storage has %d %s or more. Read them in pages, with marker.", mostFound, noun), "reference:asc")
 	}
-	x.State = nil // volumes may have been adopted meanwhile
-	if err := x.EnsureFresh(); err != nil {
-		return err
-	}
-	rows := manageableRows(x.State, svc.ClusterName(), found)
 	if rows, err = q.page(rows, after); err != nil {
 		return err
 	}
@@ -57,14 +56,27 @@ func manageableList(x *kit.Exchange, view func(manageable) map[string]any) error
 	for _, row := range rows {
 		out = append(out, view(row))
 	}
-	return x.JSON(http.StatusOK, map[string]any{"manageable-volumes": out})
+	return x.JSON(http.StatusOK, map[string]any{"manageable-" + noun: out})
 }
 
-// manageable is one row of the list: a volume that can be adopted or already is.
+// findVolumes is the [finder] of volumes.
+func findVolumes(x *kit.Exchange, cluster, after string, most int) (rows []manageable, cut bool, err error) {
+	found, err := x.Manageable(x.Context(), cluster, after, most)
+	if err == nil {
+		err = x.Refresh() // volumes may have been adopted meanwhile
+	}
+	if err != nil {
+		return nil, false, err
+	}
+	return manageableRows(x.State, cluster, found), len(found) >= mostFound, nil
+}
+
+// manageable is one row of the list: a volume or snapshot that can be adopted or already is.
 type manageable struct {
 	kit.Existing
 
-	volume string // ID of the adopted volume, or empty
+	id     string  // of its record, or empty
+	source *string // the volume of a snapshot
 }
 
 // alreadyManaged is Cinder's reason why an adopted volume cannot be adopted again.
@@ -94,31 +106,22 @@ func manageableRows(state *fsm.State, group string, found []kit.Existing) []mana
 	for v := range state.Volumes(0) {
 		here := v.Cluster == group || v.Cluster == "" && v.Host == group
 		if here && v.Reference != "" && v.Size > 0 && (v.Replicated || v.BackendID == cl.ActiveBackendID) {
-			rows = append(rows, manageable{kit.Existing{Reference: v.Reference, SizeGiB: v.Size, Unsafe: alreadyManaged}, v.ID})
+			rows = append(rows, manageable{Existing: kit.Existing{Reference: v.Reference, SizeGiB: v.Size, Unsafe: alreadyManaged}, id: v.ID})
 		}
 	}
 	return rows
 }
 
 func (m manageable) summary() map[string]any {
-	return map[string]any{"reference": map[string]string{"source-name": m.Reference}, "size": m.SizeGiB, "safe_to_manage": m.Unsafe == ""}
+	row := map[string]any{"reference": map[string]string{"source-name": m.Reference}, "size": m.SizeGiB, "safe_to_manage": m.Unsafe == ""}
+	if m.source != nil {
+		row["source_reference"] = map[string]string{"source-name": *m.source}
+	}
+	return row
 }
 
 func (m manageable) detail() map[string]any {
 	row := m.summary()
-	row["reason_not_safe"], row["cinder_id"], row["extra_info"] = kit.OrNull(m.Unsafe), kit.OrNull(m.volume), nil
+	row["reason_not_safe"], row["cinder_id"], row["extra_info"] = kit.OrNull(m.Unsafe), kit.OrNull(m.id), nil
 	return row
-}
-
-// listManageableSnapshots answers GET manageable_snapshots and its detail. The list is
-// always empty because no driver adopts snapshots.
-func listManageableSnapshots(x *kit.Exchange) error {
-	q, err := readQuery(x)
-	if err != nil {
-		return err
-	}
-	if _, err := manager(x, q.host, q.cluster); err != nil {
-		return err
-	}
-	return x.JSON(http.StatusOK, map[string]any{"manageable-snapshots": []any{}})
 }

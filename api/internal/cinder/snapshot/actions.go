@@ -34,5 +34,19 @@ func resetSnapshot(x *kit.Exchange, args web.Object) error {
 	return nil
 }
 
-// forceDeleteSnapshot answers os-force_delete like any deletion.
-func forceDeleteSnapshot(x *kit.Exchange, _ web.Object) error { return deleteSnapshot(x) }
+// forceDeleteSnapshot answers os-force_delete.
+func forceDeleteSnapshot(x *kit.Exchange, _ web.Object) error { return deleteWith(x, true) }
+
+// updateStatus answers os-update_snapshot_status.
+func updateStatus(x *kit.Exchange, args web.Object) error {
+	sn, err := x.Snapshot(x.Param("id"))
+	if err != nil {
+		return err
+	}
+	cmd := fsm.UpdateSnapshotStatus{ID: sn.ID, Status: fsm.VolumeStatus(args.Text("status")), Progress: args.Text("progress")}
+	if err := x.Commit(sn.ID, cmd); err != nil {
+		return fmt.Errorf("update the status of snapshot %s: %w", sn.ID, err)
+	}
+	x.Empty(http.StatusAccepted, web.TypeHTML)
+	return nil
+}

@@ -21,7 +21,7 @@ func createSnapshot(x *kit.Exchange) error {
 	}
 	sn.ID = x.NewID("snapshot")
 	if x.Repeated {
-		return answerSnapshot(x, sn)
+		return AnswerCreated(x, sn)
 	}
 	v, err := x.Volume(sn.VolumeID)
 	if err != nil {
@@ -30,7 +30,7 @@ func createSnapshot(x *kit.Exchange) error {
 	if err := x.Create(sn.ID, fsm.CreateSnapshot{Snapshot: sn, Force: force, Host: x.LocalFor(&v)}); err != nil {
 		return snapshotRefused(sn.VolumeID, err)
 	}
-	return answerSnapshot(x, sn)
+	return AnswerCreated(x, sn)
 }
 
 // snapshotAsked returns the snapshot that a request describes, and whether its volume may
@@ -68,8 +68,8 @@ func snapshotRefused(volume string, err error) error {
 	return web.BadRequest("Invalid volume: Volume %s status must be available, but current status is: %s.", volume, r.Value)
 }
 
-// answerSnapshot answers with a snapshot whose creation has begun.
-func answerSnapshot(x *kit.Exchange, sn fsm.Snapshot) error {
+// AnswerCreated answers with a snapshot whose creation has begun.
+func AnswerCreated(x *kit.Exchange, sn fsm.Snapshot) error {
 	if created, ok := x.State.Snapshot(sn.ID); ok {
 		sn = created
 		sn.Status, sn.UpdatedAt = fsm.StatusCreating, 0 // the driver may be done already, but Cinder always answers first

@@ -60,6 +60,7 @@ func snapshotList(x *kit.Exchange, row func(*kit.Exchange, *fsm.Snapshot) map[st
 			"volume_size":       func(sn fsm.Snapshot) any { return strconv.FormatInt(sn.Size, 10) },
 			"availability_zone": snapshotOf(x.State, ofVolume["availability_zone"]),
 			"consumes_quota":    func(fsm.Snapshot) any { return func(want string) bool { return kit.IsTrue(want) } },
+			"group_snapshot_id": func(sn fsm.Snapshot) any { return sn.GroupSnapshotID },
 			"cluster_name":      snapshotOf(x.State, ofVolume["cluster_name"]),
 			"host":              snapshotOf(x.State, ofVolume["host"]),
 			"volume_type_id":    snapshotOf(x.State, ofVolume["volume_type_id"]),

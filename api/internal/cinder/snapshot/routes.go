@@ -42,6 +42,6 @@ func Resource() kit.Resource {
 	}, Actions: []kit.Action{
 		{Of: "snapshots", Name: "os-reset_status", Policy: "volume_extension:snapshot_admin_actions:reset_status", Schema: "action_snapshot_reset", Handle: resetSnapshot},
 		{Of: "snapshots", Name: "os-force_delete", Policy: "volume_extension:snapshot_admin_actions:force_delete", Handle: forceDeleteSnapshot},
-		{Of: "snapshots", Name: "os-update_snapshot_status", Policy: "snapshot_extension:snapshot_actions:update_snapshot_status"},
+		{Of: "snapshots", Name: "os-update_snapshot_status", Policy: "snapshot_extension:snapshot_actions:update_snapshot_status", Schema: "action_snapshot_status", Handle: updateStatus},
 	}}
 }

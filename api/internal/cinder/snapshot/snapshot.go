@@ -1,6 +1,7 @@
 package snapshot
 
 import (
+	"cmp"
 	"fmt"
 	"net/http"
 
@@ -24,7 +25,7 @@ func snapshotRow(sn *fsm.Snapshot) map[string]any {
 func snapshotCreated(x *kit.Exchange, sn *fsm.Snapshot) map[string]any {
 	row := snapshotRow(sn)
 	if x.Version >= withSnapshotGroup {
-		row["group_snapshot_id"] = nil
+		row["group_snapshot_id"] = kit.OrNull(sn.GroupSnapshotID)
 	}
 	if x.Version >= withSnapshotUser {
 		row["user_id"] = sn.UserID
@@ -38,10 +39,11 @@ func snapshotCreated(x *kit.Exchange, sn *fsm.Snapshot) map[string]any {
 func snapshotDetail(x *kit.Exchange, sn *fsm.Snapshot) map[string]any {
 	row := snapshotCreated(x, sn)
 	row["os-extended-snapshot-attributes:project_id"] = sn.ProjectID
-	row["os-extended-snapshot-attributes:progress"] = "0%"
+	progress := "0%"
 	if sn.Whole {
-		row["os-extended-snapshot-attributes:progress"] = "100%"
+		progress = "100%"
 	}
+	row["os-extended-snapshot-attributes:progress"] = cmp.Or(sn.Progress, progress)
 	return row
 }
 
@@ -59,7 +61,9 @@ func showSnapshot(x *kit.Exchange) error {
 }
 
 // deleteSnapshot answers DELETE snapshots/{id}.
-func deleteSnapshot(x *kit.Exchange) error {
+func deleteSnapshot(x *kit.Exchange) error { return deleteWith(x, false) }
+
+func deleteWith(x *kit.Exchange, force bool) error {
 	sn, err := x.Snapshot(x.Param("id"))
 	if err != nil {
 		return err
@@ -68,16 +72,25 @@ func deleteSnapshot(x *kit.Exchange) error {
 	if err != nil {
 		return err
 	}
-	err = x.Commit(sn.ID, fsm.DeleteSnapshot{ID: sn.ID, Host: x.LocalFor(&v)})
+	cmd := fsm.DeleteSnapshot{ID: sn.ID, Host: x.LocalFor(&v), Force: force}
+	if x.State.Supports(cmd) != nil { // an older log format can still delete what needs no force
+		cmd.Force = false
+	}
+	return Remove(x, sn.ID, cmd)
+}
+
+// Remove commits a command that deletes or releases a snapshot, and answers the request.
+func Remove(x *kit.Exchange, id string, cmd fsm.Command) error {
+	err := x.Commit(id, cmd)
 	r, ok := web.RefusedFor(err, fsm.ErrConflict)
-	if ok && r.Field == "status" {
+	if ok && (r.Field == "status" || r.Reason == fsm.SnapshotInGroup) {
 		return web.BadRequest("Invalid snapshot: Snapshot status must be available or error and must not be part of a group.")
 	}
 	if ok && r.Field == "site" {
 		return web.BadRequest("Invalid snapshot: %s", explain.Refusal(r))
 	}
 	if err != nil {
-		return fmt.Errorf("delete snapshot %s: %w", sn.ID, err)
+		return fmt.Errorf("remove snapshot %s: %w", id, err)
 	}
 	x.Empty(http.StatusAccepted, web.TypeHTML)
 	return nil

@@ -45,8 +45,52 @@ paths:
         "200":
           description: The answer to `list_replication_targets`.
           content: {application/json: {schema: {record: {replication_targets: [{record: {backend_id: text}}]}}}}
+  /v3/groups/action:
+    post:
+      summary: Create a group from a group snapshot or another group
+      description: The new group has the types and the cluster of its source, and a copy of each volume.
+      body: group_copy
+      answers: {202: {record: {group: group_short}}}
+  /v3/group_snapshots:
+    get:
+      summary: List group snapshots briefly
+      description: Parameters count from 3.29.
+      query: *list
+      answers: {200: {record: {group_snapshots: [group_short], group_snapshot_links?: links}}}
+    post:
+      summary: Take a snapshot of each volume of a group
+      description: The snapshots are of one instant only if the group's type has `consistent_group_snapshot_enabled`.
+      body: group_snapshot_create
+      answers: {202: {record: {group_snapshot: {record: {id: uuid, name: nullable_text, group_type_id: uuid}}}}}
+  /v3/group_snapshots/detail:
+    get:
+      summary: List group snapshots
+      query: *list
+      answers: {200: {record: {group_snapshots: [group_snapshot], group_snapshot_links?: links}}}
+  /v3/group_snapshots/{id}:
+    get:
+      summary: Show a group snapshot
+      query: [consistency]
+      answers: {200: {record: {group_snapshot: group_snapshot}}}
+    delete:
+      summary: Delete a group snapshot with its snapshots
+      answers: {202: }
+  /v3/group_snapshots/{id}/action:
+    post:
+      summary: Run an action on a group snapshot
+      body: [group_reset_status]
+      answers: {202: }
 components:
   schemas:
+    group_snapshot:
+      extends: group_short
+      record:
+        status: {type: string, enum: [error, available, creating, deleting, deleted, updating, error_deleting]}
+        description: nullable_text
+        group_id: uuid
+        group_type_id: uuid
+        created_at: stamp
+        project_id?: {is: text, since: "3.58", description: Visible only to administrators.}
     group_short: {record: {id: uuid, name: nullable_text}}
     group:
       extends: group_short
@@ -57,8 +101,8 @@ components:
         description: nullable_text
         group_type: uuid
         volume_types: [uuid]
-        group_snapshot_id: {is: nothing, since: "3.14"}
-        source_group_id: {is: nothing, since: "3.14"}
+        group_snapshot_id: {is: nullable_uuid, since: "3.14"}
+        source_group_id: {is: nullable_uuid, since: "3.14"}
         volumes?: {type: array, items: {$ref: "#/components/schemas/uuid"}, since: "3.25", description: Present if `list_volume` is true.}
         replication_status: {is: group_replication, since: "3.38"}
         project_id?: {is: text, since: "3.58", description: Visible only to administrators.}

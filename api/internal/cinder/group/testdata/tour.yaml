@@ -8,6 +8,15 @@
 - {request: "GET /v3/groups/{g}"}
 - {request: "GET /v3/groups/{g}", version: "3.13"}
 - {request: "PUT /v3/groups/{g}", body: '{"group": {"description": "d"}}'}
-- {request: "POST /v3/groups/{g}/action", body: '{"list_replication_targets": {}}'}
+- {request: "POST /v3/groups/{g}/action", body: '{"list_replication_targets": {}}', then: upgrade}
+- {request: "POST /v3/group_snapshots", body: '{"group_snapshot": {"group_id": "{g}"}}', makes: gs, then: work}
+- {request: "GET /v3/group_snapshots?limit=1"}
+- {request: "GET /v3/group_snapshots/detail"}
+- {request: "GET /v3/group_snapshots/{gs}"}
+- {request: "POST /v3/groups/action", body: '{"create-from-src": {"group_snapshot_id": "{gs}"}}', makes: copy, then: work}
+- {request: "GET /v3/groups/{copy}"}
+- {request: "POST /v3/groups/{copy}/action", body: '{"delete": {"delete-volumes": true}}', then: work}
+- {request: "POST /v3/group_snapshots/{gs}/action", body: '{"reset_status": {"status": "error"}}'}
+- {request: "DELETE /v3/group_snapshots/{gs}", then: work}
 - {request: "POST /v3/groups/{g}/action", body: '{"delete": {"delete-volumes": true}}', then: work}
 - {request: "DELETE /v3/group_types/{gt}"}

@@ -9,3 +9,9 @@
 - {request: "POST /v3/os-volume-manage", body: '{"volume": {"host": "vol1@aa", "ref": "lun"}}', makes: o, then: work}
 - {request: "POST /v3/volumes/{m}/action", body: '{"os-unmanage": {}}', then: work}
 - {request: "DELETE /v3/volumes/{o}", then: work}
+- {request: "POST /v3/volumes", body: '{"volume": {"size": 1}}', makes: v, then: work}
+- {request: "GET /v3/os-snapshot-manage?host=vol1@aa"}
+- {request: "GET /v3/os-snapshot-manage/detail?host=vol1@aa", then: upgrade}
+- {request: "POST /v3/manageable_snapshots", body: '{"snapshot": {"volume_id": "{v}", "ref": {"source-name": "monday"}}}', makes: s, then: work}
+- {request: "POST /v3/snapshots/{s}/action", body: '{"os-unmanage": {}}', then: work}
+- {request: "POST /v3/os-snapshot-manage", body: '{"snapshot": {"volume_id": "{v}", "ref": "monday"}}', then: work}

@@ -43,6 +43,8 @@ paths:
       summary: Run an action on a snapshot
       body:
         - action_snapshot_reset
+        - action_snapshot_status
+        - {type: object, required: [os-unmanage], maxProperties: 1, properties: {os-unmanage: {type: [object, "null"]}}}
         - {type: object, required: [os-force_delete], maxProperties: 1, properties: {os-force_delete: {type: [object, "null"]}}}
       answers: {202: }
   /v3/snapshots/{id}/metadata:

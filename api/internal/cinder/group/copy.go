@@ -1,0 +1,78 @@
+package group
+
+import (
+	"fmt"
+	"net/http"
+
+	"github.com/lockstep-storage/lockstep/api/internal/cinder/kit"
+	"github.com/lockstep-storage/lockstep/api/internal/web"
+	"github.com/lockstep-storage/lockstep/fsm"
+)
+
+// copyGroup answers POST groups/action, whose only action is create-from-src. The router cannot
+// tell that word from an id.
+func copyGroup(x *kit.Exchange) error {
+	if x.Param("id") != "action" {
+		return web.NewFault(http.StatusNotFound, web.MsgNoResource)
+	}
+	body, err := x.Valid("group_copy")
+	if err != nil {
+		return err
+	}
+	asked := body.Sub("create-from-src")
+	g := fsm.Group{
+		ID: x.NewID("group"), ProjectID: x.Project, UserID: x.User,
+		Name: kit.Described(asked, "name"), Description: kit.Described(asked, "description"),
+		GroupSnapshotID: asked.Text("group_snapshot_id"), SourceGroupID: asked.Text("source_group_id"),
+	}
+	if !x.Repeated {
+		cluster, sources, err := sourcesOf(x, &g)
+		if err != nil {
+			return err
+		}
+		if err := x.Create(g.ID, fsm.CopyGroup{Group: g, Copies: copiesOf(x, sources), Host: x.Local(cluster)}); err != nil {
+			return kit.GroupRefusal(fmt.Errorf("create group: %w", err))
+		}
+	}
+	return x.JSON(http.StatusAccepted, map[string]any{"group": groupSummary(&g)})
+}
+
+// sourcesOf returns the snapshots or volumes from which a new group is made, if the caller may
+// see their group snapshot or group.
+func sourcesOf(x *kit.Exchange, g *fsm.Group) (cluster string, ids []string, err error) {
+	if g.GroupSnapshotID != "" {
+		gs, err := findSnapshot(x, g.GroupSnapshotID)
+		if err != nil {
+			return "", nil, err
+		}
+		source, _ := x.State.Group(gs.GroupID)
+		return source.Cluster, gs.Snapshots, nil
+	}
+	source, err := x.Group(g.SourceGroupID)
+	if err != nil {
+		return "", nil, err
+	}
+	ids = x.State.GroupVolumes(source.ID)
+	for _, id := range ids {
+		if v, _ := x.State.Volume(id); v.Status == fsm.StatusInUse && consistent(x.State, &source) {
+			return "", nil, web.BadRequest("Invalid Group: Volume %s is in use, so the copies would not be of one instant, as the group's type demands. "+
+				"Create the group from a group snapshot.", id)
+		}
+	}
+	return source.Cluster, ids, nil
+}
+
+// copiesOf draws an id for the copy of each source.
+func copiesOf(x *kit.Exchange, sources []string) []fsm.Copy {
+	copies := make([]fsm.Copy, len(sources))
+	for i, id := range sources {
+		copies[i] = fsm.Copy{ID: x.NewID("copy of " + id), Source: id}
+	}
+	return copies
+}
+
+// consistent reports whether the type of a group demands copies of one instant.
+func consistent(state *fsm.State, g *fsm.Group) bool {
+	t, _ := state.GroupType(g.GroupType)
+	return t.Consistent()
+}
