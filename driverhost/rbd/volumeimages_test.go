@@ -216,7 +216,8 @@ func (m *imaged) failOver(ctx context.Context) {
 		m.must(nil, m.atTarget(v.ID))
 	}
 
-	want, req := m.want[m.cloned.ID], m.staged(m.cloned, 0)
+	want := m.want[m.cloned.ID]
+	req := m.staged(m.cloned, 0)
 	m.must(nil, m.d.ReadImage(ctx, req))
 	m.must(nil, os.Truncate(req.Path, compared))
 	if got, err := os.ReadFile(req.Path); err != nil || !bytes.Equal(got, want) {
