@@ -67,7 +67,8 @@ func TestConsistentTypeGetsNoCopiesOfDifferentInstants(t *testing.T) {
 	t.Parallel()
 	c, group, volume := filled(t)
 	c.N.Do(t, fsm.ReportAbilities{Host: "vol1@aa"})
-	c.N.Do(t, fsm.ResetVolume{ID: volume, Status: fsm.StatusInUse})
+	attach := obj{"os-attach": obj{"instance_uuid": group, "mountpoint": "/dev/vdb"}}
+	apitest.WantStatus(t, c.Do(http.MethodPost, "/v3/volumes/"+volume+"/action", attach), http.StatusAccepted)
 	specs := obj{"group_specs": obj{"consistent_group_snapshot_enabled": "<is> True"}}
 	apitest.WantAnswers(t, []apitest.Answered{
 		{"demand it", c.Do(http.MethodPost, "/v3/group_types/"+c.Plain+"/group_specs", specs), 202, ""},
