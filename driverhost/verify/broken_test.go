@@ -138,6 +138,7 @@ func (d *broken) About() driverhost.About {
 func (d *broken) Capabilities() driverhost.Capabilities {
 	can := d.Driver.Capabilities()
 	can.Connect, can.Reprotect = true, true
+	can.CloneImage, can.GroupSnapshots, can.Disconnect = true, true, true
 	return can
 }
 

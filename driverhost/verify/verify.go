@@ -136,6 +136,7 @@ func runChosen(ctx context.Context, cfg Config, choose func([]check) []check) ([
 	r.group(ctx, "process", choose(r.opened()))
 	r.group(ctx, "volumes", choose(r.volumeChecks()))
 	r.group(ctx, "volumes", choose(r.optionalChecks()))
+	r.group(ctx, "volumes", choose(r.scratchChecks()))
 	r.group(ctx, "failover", choose(r.reopening(r.failoverChecks())))
 	r.group(ctx, "volumes", choose(r.reopening(r.deletions())))
 	r.group(ctx, "process", choose(r.endings()))

@@ -206,6 +206,18 @@ func faults() map[string][]string {
 			"an unknown reference is not adopted",
 			"a server is connected and disconnected, each twice",
 		},
+		"gives images the wrong size; writes over the old bytes; guesses formats; reads nothing; fails at foreign images; " +
+			"reverts nothing; adopts snapshots only once; takes no group snapshots; forces only once": {
+			"a volume is created from an image, also after an interruption",
+			"an image leaves no old byte in a volume",
+			"a raw image that looks like qcow2 is not converted",
+			"a volume is read into a file",
+			"an image of other storage is left to the agent",
+			"a volume is reverted to its snapshot, and again",
+			"a snapshot is unmanaged and adopted again, each twice",
+			"a group snapshot is created and deleted, each twice",
+			"a volume is disconnected without a connector, and again",
+		},
 		"creates only once":                    {"a volume is created, and again"},
 		"keeps no data":                        {"a volume keeps what was written to it"},
 		"does not extend":                      {"a volume is extended, and again"},

@@ -219,14 +219,13 @@ func (r *run) snapshots(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	sn := driverhost.Snapshot{ID: uuid.NewString(), Name: v.Name, SizeGiB: v.SizeGiB, Volume: *v}
+	sn := newSnapshot(v)
 	return twice(func() error {
 		update, err := r.driver.CreateSnapshot(ctx, driverhost.SnapshotRequest{Token: r.token, Snapshot: sn})
 		if err != nil {
 			return err
 		}
-		set(&sn.ProviderID, update.ProviderID)
-		set(&sn.ProviderLocation, update.ProviderLocation)
+		noteSnapshot(&sn, update)
 		r.snapshot = &sn
 		return nil
 	})
