@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"strings"
 
 	"github.com/lockstep-storage/lockstep/fsm"
 )
@@ -46,7 +45,7 @@ func callGroupSnapshot(ctx context.Context, driver Driver, s describer, op fsm.O
 	}
 	made, err := snapshotTogether(ctx, driver, req)
 	if errors.Is(err, errors.ErrUnsupported) {
-		if strings.EqualFold(strings.TrimSpace(req.Group.Type.ExtraSpecs["consistent_group_snapshot_enabled"]), "<is> true") { //mutant:consistent-snapshots-one-by-one
+		if kind, _ := s.GroupType(record.GroupType); kind.Consistent() { //mutant:consistent-snapshots-one-by-one
 			return nil, fmt.Errorf("the driver cannot take consistent snapshots of this group (%w): use a group type that does not demand them", err)
 		}
 		made, err = snapshotEach(ctx, driver, req)

@@ -1,0 +1,31 @@
+package process
+
+import (
+	"reflect"
+	"testing"
+
+	"github.com/lockstep-storage/lockstep/driverhost"
+)
+
+func TestTheWireLosesNoField(t *testing.T) {
+	t.Parallel()
+	same := func(got, want any) {
+		t.Helper()
+		if !reflect.DeepEqual(got, want) {
+			t.Errorf("got %+v, want %+v", got, want)
+		}
+	}
+	for i := range reflect.TypeFor[driverhost.Capabilities]().NumField() {
+		var can driverhost.Capabilities
+		reflect.ValueOf(&can).Elem().Field(i).SetBool(true)
+		same(capabilitiesOf(capabilitiesToWire(can)), can)
+	}
+	stats := driverhost.Stats{Offers: map[string][]string{"tier": {"fast", "slow"}}}
+	same(statsOf(statsToWire(stats, nil)), stats)
+	req := driverhost.ImageRequest{
+		Token: driverhost.Token{Epoch: 1, Claim: 2}, Replace: true, Path: "/raw", Locations: []string{"rbd://i"},
+		Volume: driverhost.Volume{ID: "v", Rewriting: true, Type: driverhost.VolumeType{Name: "gold", QoS: map[string]string{"maxIOPS": "9"}}},
+		Image:  driverhost.Image{ID: "i", DiskFormat: "raw", ContainerFormat: "bare", Size: 3, HashAlgorithm: "sha512", Hash: "ab", Checksum: "cd"},
+	}
+	same(imageRequestOf(imageRequestToWire(req)), req)
+}
