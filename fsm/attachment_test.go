@@ -256,3 +256,16 @@ func TestServerLeavesAVolumeThatStayedBehind(t *testing.T) {
 	l.failsOver("f2", "default")
 	equal(t, "after the failback", l.at("v"), "available at default")
 }
+
+func TestRestoreGivesAnAttachmentOneVolume(t *testing.T) {
+	t.Parallel()
+	l := newDeployment(t)
+	l.volume("v", true)
+	l.volume("w", true)
+	l.do(serverAt("a", "v", fsm.AttachAttached))
+	saved := backup(t, l.s)
+	l.do(fsm.DeleteAttachments{VolumeID: "v"}, serverAt("a", "w", fsm.AttachAttached))
+	l.do(l.upload(saved))
+	equal(t, "attachments of its earlier volume", len(l.s.Attachments("v")), 0)
+	equal(t, "statuses", l.vol("v").Status+" "+l.vol("w").Status, "available in-use")
+}

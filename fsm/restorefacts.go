@@ -70,9 +70,21 @@ func (s *State) restoreUsers(from *State, m Meta) {
 	r.keepTransfers()
 	r.keepOperations()
 	s.restoreInitiators(from)
+	r.dropReplacedAttachments()
 	s.keepAttachments(&r.now.attachments, m)
 	for _, cl := range slices.Collect(values(&s.clusters)) {
 		r.survey(&cl, from)
+	}
+}
+
+// dropReplacedAttachments ends each attachment of the backup whose id another one has now. The
+// indexes would keep both, unlike those of a replica that has read a snapshot.
+func (r *restoration) dropReplacedAttachments() {
+	for is := range values(&r.now.attachments) {
+		saved, ok := r.attachments.Get(is.ID)
+		if ok && saved.Index != is.Index {
+			_ = DeleteAttachments{VolumeID: saved.VolumeID, ID: saved.ID}.apply(r.State, r.m) // both exist
+		}
 	}
 }
 
