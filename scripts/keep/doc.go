@@ -1,8 +1,9 @@
 // Package keep checks the guarantee G17 of docs/design.md against the bytes on the storage.
-// Random histories write numbered data to volumes, lose sites, fail over and restore backups.
+// Random histories write numbered data to volumes, copy, revert and transfer them, lose sites,
+// fail over and restore backups.
 // After each step, the newest data must still exist, and a volume must be as it is shown.
 //
 // TestSimulated runs the state machine, the workers and the file driver in one process and in
 // simulated time. TestReal runs the same histories on an agent, with the file driver and with
-// example.py. It needs the build tag keep.
+// example.py, but without images. It needs the build tag keep.
 package keep

@@ -16,7 +16,7 @@ import (
 var (
 	first     = flag.Uint64("first", 1, "seed of the first history")
 	histories = flag.Uint64("histories", 10, "number of histories")
-	steps     = flag.Int("steps", 30, "steps of a history")
+	steps     = flag.Int("steps", 36, "steps of a history")
 	forgiving = flag.Bool("forgiving", false, "count a forced failover as consent to lose what was not replicated")
 )
 
@@ -49,7 +49,8 @@ type history struct {
 	*storage
 
 	rng     *rand.Rand
-	full    bool // the driver has groups and retypes
+	full    bool    // the driver has groups, retypes and adopts snapshots
+	images  *images // nil without an image service
 	told    []string
 	backups [][]byte
 
@@ -107,7 +108,14 @@ func (h *history) run() {
 		{3, h.rest},
 		{1, h.extend},
 		{2, h.retype},
-		{1, h.snapshot},
+		{2, h.snapshot},
+		{1, h.reimage},
+		{1, h.upload},
+		{2, h.revert},
+		{1, h.readopt},
+		{1, h.transfer},
+		{1, h.snapshotGroup},
+		{1, h.copyGroup},
 		{1, h.remove},
 		{3, h.loseSite},
 		{4, h.findSite},

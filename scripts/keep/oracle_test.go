@@ -83,7 +83,7 @@ func (h *history) checkShown(v *fsm.Volume) {
 	if v.Status == fsm.StatusError && !known.deleted && !known.older && !h.blind && known.current != 0 {
 		h.fail("denied: volume %s is in error, and the storage has its write %d", v.ID, known.current)
 	}
-	if v.Status != fsm.StatusAvailable {
+	if v.Status != fsm.StatusAvailable && v.Status != fsm.StatusAwaitingTransfer {
 		return
 	}
 	file, err := os.Stat(v.ProviderLocation)

@@ -39,7 +39,7 @@ func TestReal(t *testing.T) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			t.Parallel()
 			sites := storageOf(t)
-			a := &agent{t: t, sites: sites, driver: "file", options: "options: {replication_interval: 300ms, ", round: 700 * time.Millisecond}
+			a := &agent{t: t, sites: sites, keys: map[string]string{}, driver: "file", options: "options: {replication_interval: 300ms, ", round: 700 * time.Millisecond}
 			if seed%3 == 0 {
 				a.driver, a.options, a.round = example, "targets: [site-b, site-c], options: {", 2500*time.Millisecond
 			}
@@ -64,6 +64,7 @@ type agent struct {
 	client    *client.Client
 	process   *exec.Cmd
 	groupType string
+	keys      map[string]string // of transfers, by id
 }
 
 func (a *agent) must(err error) {
@@ -98,6 +99,8 @@ backends: [{name: files, cluster: %s, driver: %s, %ssites: %s}}]
 	a.await(func(s *fsm.State) bool { _, ok := s.Cluster(cluster); return ok && s.Format() > 1 })
 	a.must(a.client.EnsureVolumeType(a.t.Context(), "replicated", map[string]string{"replication_enabled": "<is> True"}))
 	a.must(a.client.EnsureVolumeType(a.t.Context(), "plain", nil))
+	_, err = a.send(http.MethodPut, "os-quota-sets/p", `{"quota_set": {"volumes": -1, "snapshots": -1, "groups": -1}}`)
+	a.must(err)
 	a.groupType, err = a.post("group_types", `{"group_type": {"name": "g", "group_specs": {"group_replication_enabled": "<is> True"}}}`)
 	a.must(err)
 }
@@ -158,10 +161,13 @@ func (a *agent) send(method, path, body string) (id string, err error) {
 	if res.StatusCode >= http.StatusBadRequest {
 		return "", fmt.Errorf("%s: %s", res.Status, text)
 	}
-	var answer map[string]struct{ ID string }
+	var answer map[string]struct {
+		ID  string
+		Key string `json:"auth_key"`
+	}
 	_ = json.Unmarshal(text, &answer) // most answers are empty
 	for _, made := range answer {
-		id = made.ID
+		id, a.keys[made.ID] = made.ID, made.Key
 	}
 	return id, nil
 }
@@ -185,6 +191,23 @@ func (a *agent) do(cmd fsm.Command) (id string, err error) {
 		return a.post("groups/"+c.ID+"/action", `{"enable_replication": {}}`)
 	case fsm.CreateSnapshot:
 		return a.post("snapshots", `{"snapshot": {"volume_id": %q}}`, c.Snapshot.VolumeID)
+	case fsm.RevertVolume:
+		return a.post("volumes/"+c.ID+"/action", `{"revert": {"snapshot_id": %q}}`, c.SnapshotID)
+	case fsm.UnmanageSnapshot:
+		return a.post("snapshots/"+c.ID+"/action", `{"os-unmanage": {}}`)
+	case fsm.ManageSnapshot:
+		return a.post("manageable_snapshots", `{"snapshot": {"volume_id": %q, "ref": {"source-name": %q}}}`, c.Snapshot.VolumeID, c.Snapshot.Reference)
+	case fsm.CreateGroupSnapshot:
+		return a.post("group_snapshots", `{"group_snapshot": {"group_id": %q}}`, c.GroupSnapshot.GroupID)
+	case fsm.CopyGroup:
+		if c.Group.GroupSnapshotID != "" {
+			return a.post("groups/action", `{"create-from-src": {"group_snapshot_id": %q}}`, c.Group.GroupSnapshotID)
+		}
+		return a.post("groups/action", `{"create-from-src": {"source_group_id": %q}}`, c.Group.SourceGroupID)
+	case fsm.CreateTransfer:
+		return a.post("volume-transfers", `{"transfer": {"volume_id": %q}}`, c.Transfer.VolumeID)
+	case fsm.AcceptTransfer:
+		return a.post("volume-transfers/"+c.ID+"/accept", `{"accept": {"auth_key": %q}}`, a.keys[c.ID])
 	case fsm.RetypeVolume:
 		return a.post("volumes/"+c.ID+"/action", `{"os-retype": {"new_type": %q}}`, c.Type)
 	case fsm.ExtendVolume:

@@ -30,7 +30,7 @@ func TestSimulated(t *testing.T) {
 				d := simulate(t, sites, 1+int(seed%4)/3)
 				defer d.stop()
 				h := newHistory(t, seed, d, sites)
-				h.full = true
+				h.full, h.images = true, d.images
 				h.run()
 			})
 		})
@@ -59,10 +59,11 @@ func storageOf(t *testing.T) *storage {
 // simulation is a deployment without Raft: one state, a leader that plans, and members with real
 // workers and file drivers. The simulation in scripts/sim checks consensus and leases.
 type simulation struct {
-	t     *testing.T
-	cfg   file.Config
-	hosts []string
-	stop  func()
+	t      *testing.T
+	cfg    file.Config
+	hosts  []string
+	images *images
+	stop   func()
 
 	mu      sync.Mutex
 	s       *fsm.State
@@ -72,7 +73,7 @@ type simulation struct {
 
 func simulate(t *testing.T, sites *storage, members int) *simulation {
 	t.Helper()
-	d := &simulation{t: t, cfg: file.DefaultConfig(), s: fsm.NewState(), changed: make(chan struct{})}
+	d := &simulation{t: t, images: &images{dir: sites.dir}, cfg: file.DefaultConfig(), s: fsm.NewState(), changed: make(chan struct{})}
 	d.cfg.Sites, d.cfg.ReplicationInterval, d.cfg.BlockSize = sites.paths(), interval, file.MinBlockSize
 	for i := range members {
 		d.hosts = append(d.hosts, fmt.Sprintf("node%d@files", i+1))
@@ -100,7 +101,7 @@ func (d *simulation) start() {
 	for i, host := range d.hosts {
 		read := file.NewReader()
 		h, err := driverhost.New(driverhost.Config{
-			State: d, Proposer: d, Retry: time.Second, StatsEvery: interval, Logger: hclog.NewNullLogger(),
+			State: d, Proposer: d, Images: d.images, Retry: time.Second, StatsEvery: interval, Logger: hclog.NewNullLogger(),
 			Services: []driverhost.Service{{
 				Host: host, Node: fmt.Sprint("node", i+1), Cluster: cluster, Targets: d.cfg.Targets(), Lease: endless{ctx}, Open: d.open,
 				Sites: func(ctx context.Context) ([]driverhost.SiteReport, error) { return read(ctx, d.cfg) },
@@ -188,6 +189,12 @@ func (d *simulation) do(cmd fsm.Command) (id string, err error) {
 		id, cmd = c.Group.ID, c
 	case fsm.CreateSnapshot:
 		id = c.Snapshot.ID
+	case fsm.ManageSnapshot:
+		id = c.Snapshot.ID
+	case fsm.CreateGroupSnapshot:
+		id = c.GroupSnapshot.ID
+	case fsm.CopyGroup:
+		id = c.Group.ID
 	}
 	_, err = d.Propose(d.t.Context(), "", cmd)
 	return id, err

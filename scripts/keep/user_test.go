@@ -12,9 +12,11 @@ func (h *history) usable() (fsm.Volume, bool) {
 	if !h.enabled(s) {
 		return fsm.Volume{}, false
 	}
-	return pick(h, slices.DeleteFunc(slices.Collect(s.Volumes(0)), func(v fsm.Volume) bool {
-		return v.Status != fsm.StatusAvailable || h.lost[v.Site] || h.volumes[v.ID].deleted
-	}))
+	return pick(h, slices.DeleteFunc(slices.Collect(s.Volumes(0)), h.unusable))
+}
+
+func (h *history) unusable(v fsm.Volume) bool {
+	return v.Status != fsm.StatusAvailable || h.lost[v.Site] || h.volumes[v.ID].deleted
 }
 
 func (h *history) enabled(s *fsm.State) bool {
@@ -39,12 +41,17 @@ func (h *history) create() {
 			return
 		}
 	}
-	id, err := h.do(fsm.CreateVolume{Volume: v})
+	cmd, known := fsm.CreateVolume{Volume: v}, &volume{}
+	if h.images != nil && h.rng.IntN(4) == 0 {
+		cmd.Image = h.image()
+		known.wrote(h.images.number(cmd.Image.ID))
+	}
+	id, err := h.do(cmd)
 	h.must(err)
-	h.volumes[id] = &volume{}
-	h.tell("create %s, %s, group %q", id, v.VolumeType, v.GroupID)
+	h.volumes[id] = known
+	h.tell("create %s, %s, group %q, with write %d", id, v.VolumeType, v.GroupID, known.current)
 	h.settle()
-	if v, _ = h.state().Volume(id); v.Status == fsm.StatusAvailable {
+	if v, _ = h.state().Volume(id); v.Status == fsm.StatusAvailable && known.current == 0 {
 		h.writeTo(&v)
 	}
 }

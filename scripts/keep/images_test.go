@@ -1,0 +1,41 @@
+package keep_test
+
+import (
+	"context"
+	"errors"
+	"os"
+	"path/filepath"
+	"sync"
+
+	"github.com/lockstep-storage/lockstep/driverhost"
+)
+
+// images is a [driverhost.ImageService] whose images hold only the number of a write.
+type images struct {
+	dir     string
+	numbers sync.Map // by id
+}
+
+func (s *images) number(id string) int {
+	stored, _ := s.numbers.Load(id)
+	number, _ := stored.(int)
+	return number
+}
+
+func (*images) Locations(context.Context, driverhost.Image) ([]string, error) { return nil, nil }
+func (*images) Abandon(context.Context, driverhost.Image) error               { return nil }
+
+func (s *images) Download(_ context.Context, image driverhost.Image, _ int64, use func(string) error) error {
+	path := filepath.Join(s.dir, image.ID)
+	return errors.Join(os.WriteFile(path, nil, 0o600), writeNumber(path, s.number(image.ID)), use(path), os.Remove(path))
+}
+
+func (s *images) Upload(_ context.Context, image driverhost.Image, _ int64, fill func(string) error) error {
+	path := filepath.Join(s.dir, image.ID)
+	if err := errors.Join(os.WriteFile(path, nil, 0o600), fill(path)); err != nil {
+		return err
+	}
+	number, err := readNumber(path)
+	s.numbers.Store(image.ID, number)
+	return errors.Join(err, os.Remove(path))
+}
