@@ -12,8 +12,9 @@ import (
 	"github.com/lockstep-storage/lockstep/driverhost"
 )
 
-// packedSize bounds the file that holds a full disk of size bytes, with the tables of any format.
-func packedSize(size int64) int64 { return size + size/100 + 64<<20 }
+// packedSize bounds the file that holds a full disk of size bytes, with the tables of any format,
+// and what qemu-img allocates ahead.
+func packedSize(size int64) int64 { return size + size/100 + 256<<20 }
 
 // Upload implements [driverhost.ImageService].
 func (s *Images) Upload(ctx context.Context, image driverhost.Image, size int64, fill func(path string) error) error {
