@@ -203,3 +203,18 @@ func TestEveryChangeRecordsItsReason(t *testing.T) {
 		}
 	}
 }
+
+// Cinder's API changes the associations of QoS specs by GET.
+func TestGetThatWritesIsRecorded(t *testing.T) {
+	t.Parallel()
+	n, paths := apitest.NewNode(t), ""
+	n.Upgraded(t)
+	c := apitest.NewClient(t, apitest.NewServer(t, n, func(c *api.Config) { c.Audit = func(d api.Decision) { paths += d.Path } }))
+	id, _ := c.Do(http.MethodPost, "/v3/qos-specs", obj{"qos_specs": obj{"name": "q"}}).At(t, "qos_specs", "id").(string)
+	paths = ""
+	want := "/v3/qos-specs/" + id + "/disassociate_all"
+	c.Do(http.MethodGet, "/v3/qos-specs/"+id, nil)
+	if c.Do(http.MethodGet, want, nil); paths != want {
+		t.Errorf("the audit has %q, want %q", paths, want)
+	}
+}

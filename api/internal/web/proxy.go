@@ -106,7 +106,7 @@ func (x *Exchange) Prefix() string { return x.origin.prefix }
 // Secure reports whether the client uses TLS, which a proxy may have ended.
 func (x *Exchange) Secure() bool { return x.origin.scheme == "https" }
 
-// Forward replaces the forwarded headers of a request that goes on to another node by what
+// Forward replaces the forwarded headers of a request for another node by what
 // this node believes.
 func (x *Exchange) Forward(h http.Header) {
 	h.Set(headerFor, x.host())
