@@ -71,7 +71,7 @@ func TestEveryRouteWithABodyMeetsHostileOnes(t *testing.T) {
 		if u.Method != http.MethodPost && u.Method != http.MethodPut || strings.HasSuffix(u.Path, "/:action") && u.Action == "" || u.Path == "/v1/failovers/:id/abort" || strings.HasPrefix(u.Path, "/v1/peers/") || u.Path == "/internal/v1/:method" {
 			continue // without a body of its own, or below
 		}
-		path := strings.NewReplacer(":action", u.Action, ":id", "x", ":key", "k", ":project", "p", ":class", "default").Replace(u.Path)
+		path := strings.NewReplacer(":action", u.Action, ":id", "x", ":key", "k", ":project", "p", ":class", "default").Replace(describedPath(u))
 		if _, pointer := apitest.Described(t).Operation(path, u.Method); !met[pointer] {
 			t.Errorf("%s meets no hostile bodies", useName(u))
 		}
@@ -98,7 +98,7 @@ func TestHostileBodies(t *testing.T) {
 		`{"size": 99999999999999999999}`, `{"size": "9"}}`, `{"size": 1e3}`, `{"size": -1, "name": 5}`, `{"size": 1, "metadata": []}`,
 		`{"size": 1, "metadata": {"k": 1}}`, `{"size": 1, "metadata": {"": "v"}}`, `{"size": 1, "metadata": {"k": null}}`, `{"size": 1, "multiattach": "perhaps"}`,
 		`{"size": 1, "snapshot_id": "x"}`, `{"size": 1, "imageRef": "x"}`, `{"new_size": []}`, `{"new_size": 1e999}`, `{"volume_id": 7}`, `{"volume_id": "x"}`, `{"name": null}`, `{"name": ["x"]}`,
-		`{"name": "t", "extra_specs": {"a": {}}}`, `{"name": "t", "extra_specs": 7}`, `{"name": "t", "os-volume-type-access:is_public": "perhaps"}`,
+		`{"name": "t", "extra_specs": {"a": {}}}`, `{"name": "t", "extra_specs": 7}`, `{"name": "t", "extra_specs": {}, "os-volume-type-access:is_public": "perhaps"}`,
 	}
 	last := ""
 	for _, rt := range bodyRoutes(t) {
@@ -114,16 +114,16 @@ func TestHostileBodies(t *testing.T) {
 			if got.Status >= 500 || got.Status < 400 && body == "" {
 				t.Errorf("%s %s %.80q: got %d %.200s", rt[0], rt[1], body, got.Status, got.Body)
 			}
+			if n.Count() != before {
+				t.Fatalf("%s %s %.80q has changed something", rt[0], rt[1], body)
+			}
 			if got.Status < 400 {
-				continue // as described, or the client says so; and nothing has changed, see below
+				continue // as described, or the client says so
 			}
 			if !json.Valid(got.Body) || got.Message(t) == "" || len(got.Body) > 16<<10 {
 				t.Errorf("%s %s %.80q: got %d bytes, %.200s", rt[0], rt[1], body, len(got.Body), got.Body)
 			}
 		}
-	}
-	if n.Count() != before {
-		t.Error("something changed")
 	}
 }
 

@@ -101,6 +101,15 @@ func validOpenAPI(t *testing.T, doc obj) error {
 	return nil
 }
 
+// describedPath returns the path under which a route is described. The router allows no fixed
+// step beside a parameter, so POST groups/action is routed as a group's id.
+func describedPath(u api.Use) string {
+	if u.Method == http.MethodPost && u.Path == "/v3/groups/:id" {
+		return "/v3/groups/action"
+	}
+	return u.Path
+}
+
 // lacks says what the description lacks of a use of a route.
 func lacks(c *apitest.Description, u api.Use) string {
 	var parts []string
@@ -158,6 +167,7 @@ func TestEveryRouteIsDescribed(t *testing.T) {
 	c := apitest.Described(t)
 	h, s := handler(t, nil)
 	for _, u := range s.Uses() {
+		u.Path = describedPath(u)
 		if apitest.IsPage(u.Path) {
 			continue // for people, and not a part of the API
 		}
@@ -219,7 +229,7 @@ func TestTheWordsAreThoseOfTheStateMachine(t *testing.T) {
 	}
 	for kind, pointer := range map[string]string{
 		"GroupStatus":       "/components/schemas/group/properties/status",
-		"VolumeStatus":      "/components/schemas/volume_status",
+		"VolumeStatus":      "/components/schemas/volume_status /components/schemas/snapshot_status",
 		"ReplicationStatus": "/components/schemas/replication_status /components/schemas/group_replication",
 		"AttachStatus":      "/components/schemas/attachment_status",
 		"Phase":             "/components/schemas/phase",

@@ -100,7 +100,11 @@ func setKeys(x *kit.Exchange) error {
 	if err != nil {
 		return err
 	}
-	cmd := fsm.EditQoS{ID: x.Param("id")}
+	q, err := find(x, x.Param("id"))
+	if err != nil {
+		return err
+	}
+	cmd := fsm.EditQoS{ID: q.ID}
 	cmd.Consumer, cmd.Set = split(body.Sub("qos_specs"))
 	if err := x.Commit(cmd.ID, cmd); err != nil {
 		return err
@@ -131,7 +135,11 @@ func change(x *kit.Exchange, cmd fsm.Command) error {
 	if x.Request.Method == http.MethodHead { // Cinder changes associations with GET, but HEAD must stay harmless
 		return web.NewFault(http.StatusNotFound, web.MsgNoResource)
 	}
-	if err := x.Commit(x.Param("id"), cmd); err != nil {
+	q, err := find(x, x.Param("id"))
+	if err != nil {
+		return err
+	}
+	if err := x.Commit(q.ID, cmd); err != nil {
 		return kit.Prefixed(err, map[fsm.Reason]string{fsm.QoSInUse: "", fsm.VolumeTypeHasQoS: "Invalid volume type: "})
 	}
 	x.Empty(http.StatusAccepted, web.TypeHTML)

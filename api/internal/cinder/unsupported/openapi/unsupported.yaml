@@ -7,6 +7,7 @@ paths:
       answers: {200: {record: {backups: no_rows, count?: number}}}
     post:
       summary: Refuse to create a backup
+      body: {type: object}
       responses: {"400": {$ref: "#/components/responses/v3_400"}}
   /v3/backups/detail:
     get:
@@ -20,6 +21,7 @@ paths:
       answers: {200: {record: {cgsnapshots: no_rows, count?: number}}}
     post:
       summary: Refuse to create a snapshot of a consistency group
+      body: {type: object}
       responses: {"400": {$ref: "#/components/responses/v3_400"}}
   /v3/cgsnapshots/detail:
     get:
@@ -33,6 +35,7 @@ paths:
       answers: {200: {record: {consistencygroups: no_rows, count?: number}}}
     post:
       summary: Refuse to create a consistency group
+      body: {type: object}
       responses: {"400": {$ref: "#/components/responses/v3_400"}}
   /v3/consistencygroups/detail:
     get:
@@ -42,10 +45,12 @@ paths:
   /v3/backups/import_record:
     post:
       summary: Refuse to import a backup
+      body: {type: object}
       responses: {"400": {$ref: "#/components/responses/v3_400"}}
   /v3/consistencygroups/create_from_src:
     post:
       summary: Refuse to copy a consistency group
+      body: {type: object}
       responses: {"400": {$ref: "#/components/responses/v3_400"}}
   /v3/types/{id}/encryption:
     get:
@@ -54,6 +59,7 @@ paths:
       answers: {200: {type: object, maxProperties: 0}}
     post:
       summary: Refuse to encrypt a volume type
+      body: {type: object}
       responses: {"400": {$ref: "#/components/responses/v3_400"}}
   /v3/volumes/{id}/encryption:
     get:
