@@ -33,7 +33,7 @@ type Config struct {
 	Glance Glance
 
 	// NovaAttachment asks Nova, with a user's token, for the ID of the attachment by which a
-	// server uses a volume. It returns "" if there is none. Nil means that there is no Nova.
+	// server uses a volume. It returns "" without one. Nil means that there is no Nova.
 	NovaAttachment func(ctx context.Context, token, server, volume string) (string, error)
 
 	// DefaultZone is the availability zone of a new volume or group for which nothing else

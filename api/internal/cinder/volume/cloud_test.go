@@ -13,7 +13,7 @@ import (
 	"github.com/lockstep-storage/lockstep/fsm"
 )
 
-const bob = "bob:p"
+const bob = "bob:" + apitest.Project
 
 // cloud is a deployment in the newest format with Glance. Its client is the member bob.
 type cloud struct {
@@ -28,7 +28,7 @@ func newCloud(t *testing.T, opts ...func(*api.Config)) *cloud {
 	c := &cloud{node: apitest.NewNode(t), glance: &apitest.Glance{}}
 	c.node.Upgraded(t)
 	c.Client = apitest.NewClient(t, apitest.NewServer(t, c.node, append(opts, apitest.OnlyAdmin, c.glance.Serves)...)).With("X-Auth-Token", bob)
-	c.admin = c.With("X-Auth-Token", "admin:p")
+	c.admin = c.With("X-Auth-Token", "admin:"+apitest.Project)
 	return c
 }
 

@@ -20,7 +20,7 @@ type order struct {
 
 	zone     string
 	imageRef *string   // nil if the request names no image
-	image    kit.Image // the one to copy; zero if there is none
+	image    kit.Image // the one to copy; zero without one
 }
 
 // createVolume answers POST volumes. If no service can create the volume now, it returns the

@@ -70,15 +70,26 @@ func TestEveryWayOntoABackendObeysTheType(t *testing.T) {
 		return c.Do(http.MethodPost, "/v3/groups", obj{"group": obj{"group_type": "g", "volume_types": []string{volumeType}}})
 	}
 	const says = "does not satisfy the extra spec thin"
-	c.want(c.volume(obj{"size": 1, "volume_type": thin}), "error", "status")
+	unplaced := c.volume(obj{"size": 1, "volume_type": thin})
+	c.want(unplaced, "error", "status")
 	apitest.WantAnswers(t, []apitest.Answered{
-		{"message", c.Do(http.MethodGet, "/v3/messages", nil), 200, says},
+		{"message", c.get("messages"), 200, unplaced},
+		{"reason", c.Do(http.MethodGet, "/v1/volumes/"+unplaced, nil), 200, says},
 		{"retype", c.act(plain, "os-retype", obj{"new_type": thin, "migration_policy": "on-demand"}), 400, says},
 		{"clone", c.create(obj{"source_volid": source}), 400, says},
 		{"manage", c.admin.Do(http.MethodPost, "/v3/manageable_volumes", obj{"volume": obj{"host": "vol1@aa", "ref": "a", "volume_type": thin}}), 400, says},
 		{"group", group(thin), 400, says},
 		{"group type", group(fsm.DefaultTypeName), 400, "the spec consistent_group_snapshot_enabled"},
 	})
+}
+
+func TestTypesKeepWorkingUntilDriversCanReport(t *testing.T) {
+	t.Parallel()
+	c := &cloud{node: apitest.NewNode(t)}
+	c.Client = apitest.NewClient(t, apitest.NewServer(t, c.node, func(cfg *api.Config) { cfg.DefaultZone = "east" }))
+	c.admin = c.Client
+	kind := c.typed(obj{"RESKEY:availability_zones": "east", "capabilities:volume_backend_name": "array", "storage_protocol": "iSCSI"})
+	c.want(c.volume(obj{"source_volid": c.volume(obj{"size": 1, "volume_type": kind})}), "available", "status")
 }
 
 func TestATypeThatOnlySeemsReplicatedIsRefused(t *testing.T) {

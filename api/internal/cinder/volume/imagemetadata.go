@@ -20,6 +20,11 @@ func imagePairs(v *fsm.Volume) (pairs []fsm.KeyValue) {
 }
 
 func showImageMetadata(x *kit.Exchange, v *fsm.Volume, _ web.Object) error {
+	x.OnlyLooks()
+	return answerImageMetadata(x, v)
+}
+
+func answerImageMetadata(x *kit.Exchange, v *fsm.Volume) error {
 	return x.JSON(http.StatusOK, map[string]any{"metadata": kit.Metadata(imagePairs(v))})
 }
 
@@ -35,7 +40,8 @@ func setImageMetadata(x *kit.Exchange, v *fsm.Volume, args web.Object) error {
 	if err := x.Commit(v.ID, cmd); err != nil {
 		return fmt.Errorf("volume %s: %w", v.ID, err)
 	}
-	return kit.OnVolume(showImageMetadata)(x, nil)
+	edited, _ := x.State.Volume(v.ID)
+	return answerImageMetadata(x, &edited)
 }
 
 func unsetImageMetadata(x *kit.Exchange, v *fsm.Volume, args web.Object) error {

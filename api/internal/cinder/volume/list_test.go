@@ -193,7 +193,7 @@ func TestListsAnswerAsClientsOfCinderExpect(t *testing.T) {
 	apitest.WantAnswers(t, []apitest.Answered{
 		{"the owner sees readonly", c.Do(http.MethodGet, "/v3/volumes/detail", nil), 200, `"readonly":"True"`},
 		{"next without a project", c.get("volumes?limit=1"), 200, "/v3/volumes?limit=1&marker="},
-		{"next with one", c.get("p/volumes?limit=1"), 200, "/v3/p/volumes?limit=1&marker="},
+		{"next with one", c.get(apitest.Project + "/volumes?limit=1"), 200, apitest.Project + "/volumes?limit=1&marker="},
 		{"volumes by display_name", c.get("volumes?limit=1&sort=display_name:asc"), 200, first},
 		{"snapshots by display_name", c.get("snapshots?sort_key=display_name"), 200, ""},
 		{"their filters", c.Do(http.MethodGet, "/v3/resource_filters?resource=group", nil), 200, `[{"filters":["name"],"resource":"group"}]`},

@@ -74,7 +74,7 @@ func revertVolume(x *kit.Exchange, v *fsm.Volume, args web.Object) error {
 		return web.BadRequest("Volume %s doesn't have any snapshots.", v.ID)
 	}
 	if _, err := x.Snapshot(cmd.SnapshotID); err != nil || cmd.SnapshotID != latest {
-		return web.BadRequest("Specified snapshot %s is None or not the latest one of volume %s.", cmd.SnapshotID, v.ID)
+		return web.BadRequest("Specified snapshot %s is not the latest one of volume %s.", cmd.SnapshotID, v.ID)
 	}
 	if err := x.State.Supports(cmd); err != nil {
 		return err

@@ -3,6 +3,7 @@ package placement
 import (
 	"cmp"
 	"fmt"
+	"slices"
 
 	"github.com/lockstep-storage/lockstep/api/internal/cinder/kit"
 	"github.com/lockstep-storage/lockstep/fsm"
@@ -34,6 +35,7 @@ func OfVolume(state *fsm.State, v *fsm.Volume) Place {
 // Check refuses a demand that a place does not meet. It leaves it to the log whether the
 // cluster can work now.
 func Check(x *kit.Exchange, p Place, d Demand) error {
+	d = d.decidable(x.State)
 	if err := d.checkZones(x.State, p.Zone); err != nil {
 		return err
 	}
@@ -42,6 +44,25 @@ func Check(x *kit.Exchange, p Place, d Demand) error {
 		return noBackend(p.Cluster + " " + reason)
 	}
 	return nil
+}
+
+// takesReports reports whether the log's format can hold capabilities and zones.
+func takesReports(state *fsm.State) bool { return state.Supports(fsm.ReportAbilities{}) == nil }
+
+// decidable returns the part of a demand that the log can judge. During an upgrade it has no
+// reports, and a type that its backend does satisfy must keep working.
+func (d Demand) decidable(state *fsm.State) Demand {
+	if takesReports(state) {
+		return d
+	}
+	part := Demand{Zone: d.Zone, Image: d.Image}
+	for _, t := range d.Types {
+		specs := slices.DeleteFunc(slices.Clone(t.ExtraSpecs), func(kv fsm.KeyValue) bool {
+			return kv.Key != backendName && (kv.Key != replication || !t.Replicated())
+		})
+		part.Types = append(part.Types, &fsm.VolumeType{Name: t.Name, ExtraSpecs: specs})
+	}
+	return part
 }
 
 // misplaced returns why a place is the wrong one, apart from its driver's capabilities, or "".

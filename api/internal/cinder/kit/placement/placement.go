@@ -46,6 +46,7 @@ func noBackend(reasons string) error {
 // Choose chooses a service in any cluster that meets a demand. It prefers this node's own service.
 // The error may be an [*UnmetError].
 func Choose(x *kit.Exchange, up map[string]web.Presence, d Demand) (string, error) {
+	d = d.decidable(x.State)
 	if err := d.checkZones(x.State); err != nil {
 		return "", err
 	}

@@ -74,5 +74,5 @@ func (d Demand) allows(zone string) bool {
 // servesByDefault reports whether a place belongs to the default zone. A cluster that has failed
 // over from there still does, or requests without a zone would find no backend.
 func (p Place) servesByDefault(state *fsm.State, zone string) bool {
-	return zone == "" || zone == p.Zone || zone == state.Zone(p.Cluster, fsm.DefaultBackendID)
+	return zone == "" || !takesReports(state) || zone == p.Zone || zone == state.Zone(p.Cluster, fsm.DefaultBackendID)
 }
