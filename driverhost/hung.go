@@ -93,7 +93,7 @@ func (w *worker) killHung(ctx context.Context, driver Process) {
 // endCopyWithin is how long a cancelled copy may delay the drain of a planned failover.
 const endCopyWithin = 5 * time.Second
 
-// watchCopy kills the driver's process if a copy ignores a drain, because it might go on for
+// watchCopy kills the driver's process if a copy ignores a drain, because it might run for
 // hours. The context is that of the call. The caller calls stop once it has left the gate.
 func (w *worker) watchCopy(ctx context.Context, driver Process) (stop func()) {
 	returned := make(chan struct{})
