@@ -65,7 +65,7 @@ func snapshotManager(x *kit.Exchange, volume string) (host string, err error) {
 	return x.LocalFor(&v), nil
 }
 
-// findSnapshots is the [finder] of snapshots. A driver that adopts none has none to list.
+// findSnapshots is the [finder] of snapshots. The list is empty if the driver cannot adopt them.
 func findSnapshots(x *kit.Exchange, cluster, after string, most int) (rows []manageable, cut bool, err error) {
 	if able, _ := x.State.Abilities(cluster); !able.ManageSnapshots {
 		return nil, false, nil

@@ -23,7 +23,9 @@ func TestSnapshotIsAdoptedOnce(t *testing.T) {
 	adopt := func(name string) apitest.Answer {
 		return c.Do(http.MethodPost, "/v3/manageable_snapshots", obj{"snapshot": obj{"volume_id": volume, "ref": obj{"source-name": name}}})
 	}
-	list := func() apitest.Answer { return c.Do(http.MethodGet, "/v3/manageable_snapshots/detail?host=vol1@aa", nil) }
+	list := func() apitest.Answer {
+		return c.Do(http.MethodGet, "/v3/manageable_snapshots/detail?host=vol1@aa", nil)
+	}
 	before := list()
 	id, _ := adopt("monday").At(t, "snapshot", "id").(string)
 	n.Work(t)

@@ -14,7 +14,9 @@ func TestSnapshotLeftInCreatingTakesProgressAndForce(t *testing.T) {
 	volume := apitest.CreateVolume(t, c.Client, obj{"size": 1})
 	c.N.Work(t)
 	path := "/v3/snapshots/" + c.Created("snapshot", c.Do(http.MethodPost, "/v3/snapshots", obj{"snapshot": obj{"volume_id": volume}}))
-	act := func(name string, args obj) apitest.Answer { return c.Do(http.MethodPost, path+"/action", obj{name: args}) }
+	act := func(name string, args obj) apitest.Answer {
+		return c.Do(http.MethodPost, path+"/action", obj{name: args})
+	}
 	early := act("os-update_snapshot_status", obj{"status": "available"})
 	c.N.Work(t)
 	apitest.WantAnswers(t, []apitest.Answered{
