@@ -26,7 +26,7 @@ NEEDS_disaster   := $(PYTHON_DRIVER)
 NEEDS_keep       := $(PYTHON_DRIVER)
 NEEDS_drivers    := $(PYTHON_DRIVER)
 NEEDS_cinder     := $(PYTHON_DRIVER) $(PYTHON_LIBRARIES)/cinder=python3-cinder
-NEEDS_clients    := cinder=python3-cinderclient openstack=python3-openstackclient
+NEEDS_clients    := cinder=python3-cinderclient openstack=python3-openstackclient /usr/sbin/nginx=nginx-light
 NEEDS_keystone   := $(NEEDS_clients) keystone-manage=python3-keystone curl=curl
 NEEDS_openapi    := npm=npm
 NEEDS_ui         := chromium=chromium npm=npm
@@ -35,6 +35,12 @@ NEEDS_monitoring := $(PYTHON_DRIVER) promtool=prometheus
 NEEDS_root       := mkfs.ext4=e2fsprogs
 NEEDS_diskfaults := strace=strace mkfs.xfs=xfsprogs
 NEEDS_ceph       := $(NEEDS_tags) $(NEEDS_cinder) ceph-mon=ceph-mon ceph-mgr=ceph-mgr ceph-osd=ceph-osd rbd-mirror=rbd-mirror rbd=ceph-common iptables=iptables
+NEEDS_images     := qemu-img=qemu-utils
+CLOUD            := $(NEEDS_images) $(foreach name,keystone glance placement nova pymysql,$(PYTHON_LIBRARIES)/$(name)=python3-$(name)) \
+	curl=curl /usr/sbin/nginx=nginx-light /usr/sbin/mariadbd=mariadb-server-core /usr/lib/rabbitmq/bin=rabbitmq-server
+NEEDS_tempest    := $(CLOUD) $(PYTHON_LIBRARIES)/tempest=tempest $(PYTHON_LIBRARIES)/cinder_tempest_plugin=cinder-tempest-plugin
+NEEDS_horizon    := $(CLOUD) $(PYTHON_LIBRARIES)/horizon=python3-django-horizon
+NEEDS_nova       := $(CLOUD) $(NEEDS_ceph) $(PYTHON_LIBRARIES)/libvirt.py=python3-libvirt virt-qemu-run=libvirt-daemon-driver-qemu qemu-system-x86_64=qemu-system-x86
 NEEDS_systemd    := systemd-nspawn=systemd-container dbus-daemon=dbus /usr/share/doc/systemd-sysv=systemd-sysv
 
 #: Packages to test, lint, fuzz and measure
@@ -60,6 +66,10 @@ DURATION ?= 10m
 CONTRACT ?=
 #: Flags for clients and keystone, such as CLIENTS='-short -v'
 CLIENTS ?=
+#: Flags for tempest, such as TEMPEST='-short -run test_qos'
+TEMPEST ?=
+#: Flags for nova, such as NOVA='-run ceph:.*image -hold'
+NOVA ?=
 #: Flags for ceph, such as CEPH='-test.run=Disaster -volumes=100'
 CEPH ?=
 #: Newer Debians in whose roots cinder and ceph run again, such as SUITES='trixie forky'
@@ -265,6 +275,26 @@ cinder: build ## Hold the host of Cinder's drivers to the driver contract, a rea
 clients: build ## OpenStack's own cinder and openstack, installed from Debian's packages, against three nodes
 	$(INSTALL) $(NEEDS_clients)
 	$(TESTCLIENTS) $(CLIENTS)
+
+.PHONY: images
+images: ## Stage sound and hostile images with the real qemu-img
+	$(INSTALL) $(NEEDS_images)
+	go test -count=1 -tags=qemu ./cmd/internal/staging
+
+.PHONY: tempest
+tempest: build ## OpenStack's own tests of the volume API, in a small cloud, before and after a failover
+	$(INSTALL) $(NEEDS_tempest)
+	scripts/cloud/run tempest $(TEMPEST)
+
+.PHONY: nova
+nova: ceph-programs ## A real Nova and Glance use volumes in files and in Ceph, also through a crash and a failover
+	$(INSTALL) $(NEEDS_nova)
+	bin/ceph-lab scripts/cloud/run nova $(NOVA)
+
+.PHONY: horizon
+horizon: build ## Horizon's real pages list, create, extend and snapshot volumes
+	$(INSTALL) $(NEEDS_horizon)
+	scripts/cloud/run horizon
 
 .PHONY: ceph-packages
 ceph-packages: ## Install Ceph, the headers of its libraries, and Cinder's drivers from Debian's packages

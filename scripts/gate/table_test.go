@@ -60,7 +60,7 @@ func TestTableMapsPathsToSuites(t *testing.T) {
 		"api/server_test.go":            "",
 		"docs/reference/metrics.md":     "monitoring",
 		"driverhost/rbd/driver_test.go": "ceph",
-		"driverhost/file/sync.go":       "sweeps root keep drivers diskfaults",
+		"driverhost/file/sync.go":       "sweeps root keep drivers tempest nova diskfaults",
 	} {
 		if got := strings.Join(dueSuites(path), " "); got != want || all == "" {
 			t.Errorf("%s makes %q due, want %q", path, got, want)

@@ -1,0 +1,111 @@
+"""Lockstep's three nodes, and the storage behind them."""
+import json
+from typing import Any, Protocol
+
+from lab import Lab, expect, say, until
+from user import User, answers
+
+NAMES = "node1", "node2", "node3"
+TARGET = "site-b"
+
+
+class Backend(Protocol):
+    name: str
+
+    def config(self) -> dict[str, object]:
+        """Returns the driver and its options."""
+
+    def site(self, connection: Any) -> str:
+        """Returns the site to which the data of a connection lead."""
+
+    def read(self, volume: str, size: int, site: str = "default") -> bytes:
+        """Returns the first bytes of a volume, without asking Lockstep."""
+
+    def replicated(self, volume: str) -> bool:
+        """Reports whether the target has a first copy of the volume."""
+
+
+class Files:
+    def __init__(self, lab: Lab, name: str) -> None:
+        self.name, self.sites = name, {site: lab.dir / name / site for site in ("default", TARGET)}
+        self.exports = {site: f"127.0.0.1:{path}" for site, path in self.sites.items()}
+        for path in self.sites.values():
+            path.mkdir(parents=True)
+
+    def config(self) -> dict[str, object]:
+        return {"driver": "file", "options": {"sites": self.sites, "exports": self.exports}}
+
+    def site(self, connection: Any) -> str:
+        return next(site for site, export in self.exports.items() if export == connection["export"])
+
+    def read(self, volume: str, size: int, site: str = "default") -> bytes:
+        with open(self.sites[site] / "volumes" / f"volume-{volume}", "rb") as file:
+            return file.read(size)
+
+    def replicated(self, volume: str) -> bool:
+        return any(self.sites[TARGET].glob(f"*/volume-{volume}"))
+
+
+class Ceph:
+    name = "ceph"
+
+    def __init__(self, lab: Lab) -> None:
+        import rados  # only this backend needs Ceph's packages
+        import rbd
+        self.lab, self.rbd, self.sites = lab, rbd, {"default": f"{lab.ceph}/a", TARGET: f"{lab.ceph}/b"}
+        self.clusters = {site: rados.Rados(conffile=f"{path}/ceph.conf") for site, path in self.sites.items()}
+        for cluster in self.clusters.values():
+            cluster.connect()
+
+    def config(self) -> dict[str, object]:
+        sites = {site: {"conf": f"{path}/ceph.conf", "keyring": f"{path}/lockstep.keyring", "user": "lockstep", "pool": "volumes"}
+                 for site, path in self.sites.items()}
+        return {"driver": self.lab.programs / "lockstep-driver-rbd", "targets": [TARGET], "options": {"sites": sites}}
+
+    def site(self, connection: Any) -> str:
+        return next(site for site, cluster in self.clusters.items() if cluster.get_fsid() == connection["secret_uuid"])
+
+    def read(self, volume: str, size: int, site: str = "default") -> bytes:
+        with self.clusters[site].open_ioctx("volumes") as pool, self.rbd.Image(pool, f"volume-{volume}", read_only=True) as image:
+            return image.read(0, size)
+
+    def replicated(self, volume: str) -> bool:
+        try:
+            with self.clusters[TARGET].open_ioctx("volumes") as pool, self.rbd.Image(pool, f"volume-{volume}", read_only=True) as image:
+                return "lockstep.whole" in dict(image.metadata_list())
+        except self.rbd.ImageNotFound:
+            return False
+
+
+def configure(lab: Lab, backends: list[Backend]) -> None:
+    (lab.dir / "password").write_text(lab.password)
+    listed = json.dumps([{"name": b.name, "cluster": f"lab@{b.name}", **b.config()} for b in backends], default=str)
+    for node in NAMES:
+        lab.render("node.yaml", f"{node}.yaml", node=node, backends=listed,
+                   api=lab.port(node), raft=lab.port(node + "_raft"), gossip=lab.port(node + "_gossip"))
+
+
+def start(admin: User, backends: int) -> None:
+    """Starts the nodes, and waits until each serves so many backends."""
+    def serving() -> bool:
+        got = admin.ask("cinder", "GET", "/os-services?binary=cinder-volume")
+        return got.ok and [s["state"] for s in got.json()["services"]] == ["up"] * len(NAMES) * backends
+
+    lab = admin.lab
+    for node in NAMES:
+        lab.start(node, lab.programs / "lockstep", "agent", "--config", f"{node}.yaml")
+    lab.wait("the nodes", lambda: all(answers(lab.url(node) + "/readyz") for node in NAMES) and serving())
+
+
+def fail_over(admin: User, backend: Backend) -> None:
+    """Forces a failover to the target, and lets the cluster take new volumes there."""
+    def done() -> bool:
+        now = admin.get(NAMES[0], f"/v1/failovers/{begun['id']}")
+        expect(now["phase"] not in ("failed", "aborted"), f"the failover did not succeed: {now}")
+        return now["phase"] == "done"
+
+    cluster = f"lab@{backend.name}"
+    begun = admin.must(NAMES[0], "POST", "/v1/failovers", {"cluster": cluster, "backend_id": TARGET, "mode": "forced"})
+    until("the failover", done)
+    admin.must("cinder", "PUT", "/clusters/enable", {"name": cluster})
+    say(f"{cluster} has failed over")

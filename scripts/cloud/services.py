@@ -1,0 +1,83 @@
+"""Starts the cloud: OpenStack's services, and the nodes behind a load balancer."""
+import getpass
+import os
+
+import nodes
+from lab import HERE, Lab, python, say
+from user import User, answers, endpoint
+
+FLAVOR = "small"
+
+
+def start(lab: Lab, backends: list[nodes.Backend], computes: int) -> User:
+    """Returns the administrator when all services answer."""
+    say("starting Keystone, Glance, Placement, Nova and three nodes")
+    lab.values["account"] = lab.render("account.conf").read_text()
+    lab.values["common"] = lab.render("common.conf").read_text()
+    for name in "openrc", "paste.ini", "placement.conf", "nova.conf":
+        lab.render(name)
+    lab.render("glance.conf", store="rbd" if lab.ceph else "file", ceph=lab.ceph)
+    lab.start("keystone", HERE.parent / "keystone/run", "sleep", "infinity", KEYSTONE_PASSWORD=lab.password, KEYSTONE_CACHE="true",
+              KEYSTONE_PORTS=f"{lab.port('keystone')} {lab.port('brief_keystone')}", KEYSTONE_SHORT_SECONDS="3")
+    lab.start("nginx", "nginx", "-e", "stderr", "-p", lab.dir, "-c", lab.render("nginx.conf"))
+    start_database(lab)
+    start_bus(lab)
+    lab.start("nova", *python("serve_nova.py", "control"))
+    lab.start("glance", *python("serve_glance.py", "--config-file", "glance.conf"))
+    lab.start("placement", *python("serve_placement.py", lab.port("placement")), OS_PLACEMENT_CONFIG_DIR=str(lab.dir))
+    for n in range(1, computes + 1):
+        lab.start(f"compute{n}", *python("serve_nova.py", f"compute{n}"))
+
+    admin = lab.wait("Keystone", lambda: User(lab, "admin", "admin"))
+    fill_keystone(admin)
+    say("Keystone answers")
+    lab.wait("Placement", lambda: answers(lab.url("placement")))
+    lab.wait("RabbitMQ", lambda: "Server startup complete" in lab.log("rabbitmq"))
+    (lab.dir / "start-control").touch()
+    nodes.configure(lab, backends)
+    nodes.start(admin, len(backends))
+    say("the nodes serve")
+    lab.wait("Glance", lambda: admin.ask("glance", "GET", "/v2/images").ok)
+    lab.wait("Nova", lambda: answers(lab.url("nova")))
+    admin.must("nova", "POST", "/flavors", {"flavor": {"id": FLAVOR, "name": FLAVOR, "ram": 64, "vcpus": 1, "disk": 1}})
+    lab.wait("the computes", lambda: len(admin.get("nova", "/os-hypervisors")["hypervisors"]) == computes)
+    lab.wait("their resources", lambda: len(admin.get("placement", "/resource_providers?resources=VCPU:1")["resource_providers"]) == computes)
+    say("Glance and Nova answer")
+    return admin
+
+
+def start_database(lab: Lab) -> None:
+    """Starts MariaDB without accounts: only the owner of the lab's folder reaches its socket."""
+    for database in "placement", "glance", "nova", "nova_api", "nova_cell0":
+        os.makedirs(lab.dir / "mariadb" / database)
+    lab.start("mariadb", "mariadbd", f"--defaults-file={lab.render('mariadb.conf', user=getpass.getuser())}")
+    lab.wait("MariaDB", lambda: "ready for connections" in lab.log("mariadb"))
+
+
+def start_bus(lab: Lab) -> None:
+    lab.start("epmd", "epmd", "-address", "127.0.0.1", "-port", lab.port("epmd"))
+    lab.start("rabbitmq", "/usr/lib/rabbitmq/bin/rabbitmq-server",
+              ERL_EPMD_PORT=lab.port("epmd"), ERL_EPMD_ADDRESS="127.0.0.1", RABBITMQ_DIST_PORT=lab.port("erlang"),
+              ERL_FLAGS="+S 1:1 +sbwt none +sbwtdcpu none +sbwtdio none -start_epmd false -kernel inet_dist_use_interface {127,0,0,1}",
+              RABBITMQ_NODENAME="lab@localhost", RABBITMQ_CONF_ENV_FILE="/dev/null", RABBITMQ_CONFIG_FILE=str(lab.render("rabbitmq.conf")),
+              RABBITMQ_MNESIA_BASE=f"{lab.dir}/rabbitmq", RABBITMQ_ENABLED_PLUGINS_FILE=f"{lab.dir}/plugins",
+              RABBITMQ_LOG_BASE=str(lab.dir), RABBITMQ_LOGS="-")
+
+
+def fill_keystone(admin: User) -> None:
+    """Adds the users and the catalog, which has both forms of the volume service's endpoint."""
+    def create(kind: str, **fields: str) -> str:
+        return admin.must("keystone", "POST", f"/{kind}s", {kind: fields})[kind]["id"]
+
+    roles = {role["name"]: role["id"] for role in admin.get("keystone", "/roles")["roles"]}
+    roles["service"] = roles.get("service") or create("role", name="service")
+    projects = {name: create("project", name=name, domain_id="default") for name in ("service", "shop")}
+    for name, project, has in ("services", "service", ["admin", "service"]), ("alice", "shop", ["member"]), ("keeper", "shop", ["admin"]):
+        user = create("user", name=name, password=admin.lab.password, domain_id="default")
+        for role in has:
+            admin.must("keystone", "PUT", f"/projects/{projects[project]}/users/{user}/roles/{roles[role]}")
+    names = {"placement": "placement", "image": "glance", "compute": "nova", "block-storage": "cinder"}
+    urls = {kind: endpoint(admin.lab, name) for kind, name in names.items()}
+    urls["volumev3"] = urls["block-storage"] + "/$(project_id)s"
+    for kind, url in urls.items():
+        create("endpoint", service_id=create("service", type=kind, name=kind), interface="public", url=url, region_id="test")
