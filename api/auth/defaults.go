@@ -52,7 +52,7 @@ func operation() []string {
 		"group:reset_status",
 		"volume_extension:volume_admin_actions:reset_status", "volume_extension:volume_admin_actions:force_delete", "volume:force_delete",
 		"volume_extension:snapshot_admin_actions:reset_status", "volume_extension:snapshot_admin_actions:force_delete",
-		"volume_extension:volume_admin_actions:force_detach", "snapshot_extension:snapshot_actions:update_snapshot_status",
+		"volume_extension:volume_admin_actions:force_detach",
 		"volume_extension:list_manageable", "volume_extension:volume_manage", "volume_extension:volume_unmanage",
 		"snapshot_extension:list_manageable", "snapshot_extension:snapshot_manage", "snapshot_extension:snapshot_unmanage",
 		"group:reset_group_snapshot_status", "workers:cleanup",
@@ -88,6 +88,7 @@ func changes() []string {
 		"group:create", "group:update", "group:delete", "group:create_group_snapshot", "group:delete_group_snapshot",
 		"volume:create_from_image", "volume:reimage", "volume:reimage_reserved", "volume_extension:volume_actions:upload_image",
 		"volume:create_transfer", "volume:accept_transfer", "volume:delete_transfer", "message:delete",
+		"snapshot_extension:snapshot_actions:update_snapshot_status",
 	}
 }
 

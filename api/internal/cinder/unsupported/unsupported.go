@@ -3,6 +3,7 @@
 package unsupported
 
 import (
+	"cmp"
 	"embed"
 	"net/http"
 
@@ -39,7 +40,7 @@ func Empty() kit.Resource {
 	return kit.Resource{Files: files, Routes: routes}
 }
 
-// Refused returns the routes and actions that always answer 400. [Empty] brings their description.
+// Refused returns the routes and actions that refuse every request. [Empty] brings their description.
 func Refused() kit.Resource {
 	post := func(path, why string) kit.Route {
 		return kit.Route{
@@ -54,7 +55,7 @@ func Refused() kit.Resource {
 		post("/v3/cgsnapshots", noGroups),
 		post("/v3/consistencygroups", noGroups),
 		post("/v3/consistencygroups/create_from_src", noGroups),
-		post("/v3/types/:id/encryption", noEncryption),
+		{Method: http.MethodPost, Path: "/v3/types/:id/encryption", Access: web.Needs("volume_extension:type_get"), Handle: encryptType},
 	}, Actions: []kit.Action{
 		{Of: "volumes", Name: "os-migrate_volume", Policy: auth.PolicyAny, Handle: migrate},
 		{Of: "volumes", Name: "os-migrate_volume_completion", Policy: auth.PolicyAny, Handle: migrate},
@@ -75,13 +76,23 @@ func emptyList(noun string) func(*kit.Exchange) error {
 	}
 }
 
-// typeEncryption answers as Cinder does for a type without encryption.
-func typeEncryption(x *kit.Exchange) error {
+// checkType returns an error unless the caller sees the volume type in the path.
+func checkType(x *kit.Exchange) error {
 	if err := x.EnsureFresh(); err != nil {
 		return err
 	}
 	if _, ok := x.VolumeType(x.Param("id")); !ok {
 		return kit.NoType(x.Param("id"))
+	}
+	return nil
+}
+
+func encryptType(x *kit.Exchange) error { return cmp.Or(checkType(x), web.BadRequest(noEncryption)) }
+
+// typeEncryption answers as Cinder does for a type without encryption.
+func typeEncryption(x *kit.Exchange) error {
+	if err := checkType(x); err != nil {
+		return err
 	}
 	return x.JSON(http.StatusOK, map[string]any{})
 }

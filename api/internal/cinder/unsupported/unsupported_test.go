@@ -22,6 +22,7 @@ func TestListsAreEmptyAndCreationsSayWhy(t *testing.T) {
 		{"of no type", c.Do(get, "/v3/types/none/encryption", nil), 404, "Volume type none"},
 		{"back up", c.Do(post, "/v3/backups", "{}"), 400, "does not support backups"},
 		{"encrypt", c.Do(post, kind+"/encryption", "{}"), 400, "does not support encrypted"},
+		{"encrypt no type", c.Do(post, "/v3/types/none/encryption", "{}"), 404, "Volume type none"},
 		{"an old group", c.Do(post, "/v3/consistencygroups", "{}"), 400, "Use groups"},
 		{"migrate", c.Do(post, volume+"/action", `{"os-migrate_volume": {}}`), 400, "does not support migration"},
 		{"the extension", c.Do(get, "/v3/extensions/backups", nil), 404, ""},
