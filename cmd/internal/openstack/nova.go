@@ -22,7 +22,7 @@ func NewNova(cloud Cloud, endpoint string) *Nova {
 }
 
 // Attachment returns the id of the attachment by which a server uses a volume, or "" if Nova itself
-// says that there is none. It asks in the name of the token's user.
+// denies that it does. It asks in the name of the token's user.
 func (n *Nova) Attachment(ctx context.Context, token, server, volume string) (string, error) {
 	var found struct {
 		Attachment struct {

@@ -26,7 +26,7 @@ var markup = regexp.MustCompile(`<[^<>]*>`)
 type Refusal struct {
 	service string
 	status  int
-	fault   string // Nova's name for it, as in itemNotFound; a proxy's answer has none
+	fault   string // Nova's name for it, as in itemNotFound; empty for a proxy's answer
 	reason  string
 }
 
