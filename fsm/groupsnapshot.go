@@ -234,8 +234,8 @@ func (c EndOperation) endGroupSnapshot(s *State, op *Operation, m Meta) {
 	}
 }
 
-// keepGroupSnapshots gives the group snapshots of a backup their present status. A deletion goes
-// on, because the storage may have lost some of their snapshots already.
+// keepGroupSnapshots gives the group snapshots of a backup their present status. A deletion
+// continues, because the storage may have lost some of their snapshots already.
 func (r *restoration) keepGroupSnapshots() {
 	for _, gs := range slices.Collect(values(&r.groupSnapshots)) {
 		if is, ok := r.now.groupSnapshots.Get(gs.ID); ok {

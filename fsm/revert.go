@@ -32,7 +32,7 @@ func (c RevertVolume) apply(s *State, m Meta) error {
 // reverting reports whether a member owes a revert of the volume.
 func (v *Volume) reverting() bool { return v.Copying && v.Status == StatusReverting }
 
-// LatestSnapshot returns the id of the newest snapshot of a volume. It is empty if there is none.
+// LatestSnapshot returns the id of the newest snapshot of a volume, or an empty string.
 func (s *State) LatestSnapshot(volume string) (id string) {
 	var newest uint64
 	eachChild(&s.snapshotsOf, volume, func(key string, _ struct{}) bool {

@@ -153,7 +153,7 @@ var sentences = map[fsm.Reason]string{
 	fsm.SnapshotBusy:          "a snapshot of the volume is being created or deleted",
 	fsm.SnapshotWithoutVolume: "snapshot {1} has no volume",
 	fsm.TooManySnapshots:      "volume {value} has more than {1} snapshots",
-	fsm.SnapshotNotLatest:     "Specified snapshot {value} is None or not the latest one of volume {1}.",
+	fsm.SnapshotNotLatest:     "{value} is not the latest snapshot of volume {1}: name that one",
 	fsm.SnapshotSizeDiffers:   "snapshot {value} has {1} GiB and its volume {2}, but a revert needs equal sizes: create a volume from the snapshot",
 	fsm.SnapshotStepInvalid:   "Provided snapshot status {value} not allowed for snapshot with status {1}.",
 	fsm.SnapshotManaged:       "{value} belongs to a snapshot already: unmanage that one first",
