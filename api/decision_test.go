@@ -184,7 +184,8 @@ func TestEveryChangeRecordsItsReason(t *testing.T) {
 	_, server := handler(t, nil)
 	reason := strings.Repeat("ü", 255)
 	for _, u := range server.Uses() {
-		if u.Method == http.MethodGet || u.Method == http.MethodHead || strings.HasPrefix(u.Path, "/ui") || strings.HasPrefix(u.Path, "/internal") {
+		reads := u.Method == http.MethodGet || u.Method == http.MethodHead || u.Action == "os-show_image_metadata"
+		if reads || strings.HasPrefix(u.Path, "/ui") || strings.HasPrefix(u.Path, "/internal") {
 			continue
 		}
 		name, path := useName(u).String(), u.Path
