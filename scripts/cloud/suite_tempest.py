@@ -3,6 +3,7 @@ import argparse
 import configparser
 import json
 import os
+from typing import Any
 
 import nodes
 import services
@@ -62,7 +63,8 @@ def run(lab: Lab, options: argparse.Namespace) -> None:
     expect(INTEROP.isdisjoint(unsupported()), "unsupported.txt names an Interop test")
     backends: list[nodes.Backend] = [nodes.Files(lab, "gold"), nodes.Files(lab, "silver")]
     admin = services.start(lab, backends, computes=1)
-    pool = lab.wait("a pool", lambda: admin.get("cinder", "/scheduler-stats/get_pools?detail=true")["pools"])[0]["capabilities"]
+    pools: Any = lab.wait("a pool", lambda: admin.get("cinder", "/scheduler-stats/get_pools?detail=true")["pools"])
+    pool = pools[0]["capabilities"]
     lab.values.update(image=admin.image(os.urandom(1 << 16)), flavor=services.FLAVOR, backends=",".join(b.name for b in backends),
                       protocol=pool["storage_protocol"], vendor=pool["vendor_name"])
 

@@ -96,7 +96,7 @@ class Tenant:
             now = self.show_server(server)
             passing = {"BUILD", "MIGRATING", "VERIFY_RESIZE", "SHELVED"} - {status}
             return now["OS-EXT-STS:task_state"] is None and now["status"] not in passing and now
-        now = until(f"server {server} to be {status}", settled)
+        now: Any = until(f"server {server} to be {status}", settled)
         expect(now["status"] == status, f"server {server} is {now['status']}, not {status}. {now.get('fault', {}).get('message', '')}")
 
     def host(self, server: str) -> str | None:
