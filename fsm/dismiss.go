@@ -6,7 +6,7 @@ type DismissFailure struct {
 	Number uint64 `cbor:"1,keyasint"`
 }
 
-func (c DismissFailure) apply(s *State, _ Meta) error {
+func (c DismissFailure) apply(s *State, _ Meta) error { //nolint:unparam // as every command
 	if f, ok := s.Failure(c.Number); ok {
 		f.Dismissed = true
 		s.putFailure(&f)

@@ -11,7 +11,7 @@ import (
 // StatusAwaitingTransfer is the status of a volume that has a [Transfer].
 const StatusAwaitingTransfer VolumeStatus = "awaiting-transfer"
 
-// Transfer offers a volume to whoever knows a key. It ends as soon as the volume's record gets
+// Transfer offers a volume to any user with its key. It ends as soon as the volume's record gets
 // another status, so an old key cannot take a volume that its owner uses again.
 type Transfer struct {
 	ID          string `cbor:"1,keyasint"`
