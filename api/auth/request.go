@@ -29,25 +29,20 @@ func Identify(ctx context.Context, a Authenticator, r Request) (Caller, error) {
 func (k *Keystone) identify(ctx context.Context, r Request) (Caller, error) {
 	ctx, cancel := context.WithTimeout(ctx, keystoneTimeout)
 	defer cancel()
+	var second answer
 	if r.ServiceToken != "" {
-		second := k.check(ctx, question{token: r.ServiceToken})
-		if second.service && second.rules.allow(r) { //mutant:any-token-is-a-service
-			// The service has checked the user's expiry and access rules when its own work began.
-			user := k.check(ctx, question{token: r.Token, mayBeExpired: true})
-			if user.err != nil {
-				return Caller{}, user.err
-			}
-			user.caller.ByService, user.caller.Until = true, second.caller.Until
-			return user.caller, nil
-		}
-		if second.err != nil {
-			return Caller{}, second.err
-		}
+		second = k.check(ctx, question{token: r.ServiceToken})
 	}
-	user := k.check(ctx, question{token: r.Token})
+	byService := second.service && second.rules.allow(r) //mutant:any-token-is-a-service
+	if !byService && second.err != nil {
+		return Caller{}, second.err
+	}
+	user := k.check(ctx, question{token: r.Token, mayBeExpired: byService})
 	switch {
 	case user.err != nil:
 		return Caller{}, user.err
+	case byService: // it has checked the user's expiry and access rules when its own work began
+		user.caller.ByService, user.caller.Until = true, second.caller.Until
 	case !user.rules.allow(r): //mutant:access-rules-ignored
 		return Caller{}, ErrUnauthorized
 	}

@@ -32,7 +32,7 @@
 - name: any-token-is-a-service
   guarantee: security
   rule: only a token with the role of a service counts as one
-  new: 'if second.err == nil {'
+  new: 'byService := second.caller.User != ""'
   tests: [./api/auth TestServiceTokens]
 
 - name: access-rules-ignored
