@@ -14,7 +14,8 @@ OPTIONS = [cfg.StrOpt("record_path", help="File that gets a line for each call."
 cfg.CONF.register_opts(OPTIONS, group=configuration.SHARED_CONF_GROUP)
 
 # Records that lead back to the one that names them.
-BACKWARD = {"Volume": {"snapshots", "cluster"}, "VolumeAttachment": {"volume"}, "VolumeType": {"projects"}, "Group": {"volumes"}}
+BACKWARD = {"Volume": {"snapshots", "cluster"}, "VolumeAttachment": {"volume"}, "VolumeType": {"projects"}, "Group": {"volumes"},
+            "GroupSnapshot": {"snapshots", "group"}}
 
 Update = dict[str, Any]
 
@@ -92,6 +93,34 @@ class Recorder(driver.VolumeDriver):
 
     def delete_snapshot(self, snapshot: Any) -> None:
         self.note("delete_snapshot", snapshot=snapshot)
+
+    def snapshot_revert_use_temp_snapshot(self) -> bool:
+        return False
+
+    def revert_to_snapshot(self, context: Any, volume: Any, snapshot: Any) -> None:
+        self.note("revert_to_snapshot", volume=volume, snapshot=snapshot)
+
+    def manage_existing_snapshot_get_size(self, snapshot: Any, existing_ref: Any) -> int:
+        self.manage_existing_get_size(snapshot.volume, existing_ref)
+        return snapshot.volume.size
+
+    def manage_existing_snapshot(self, snapshot: Any, existing_ref: Any) -> Update:
+        self.note("manage_existing_snapshot", snapshot=snapshot, existing_ref=existing_ref)
+        return {"provider_id": "id of what was found"}
+
+    def get_manageable_snapshots(self, *_: Any) -> list[Update]:
+        return self.get_manageable_volumes()
+
+    def unmanage_snapshot(self, snapshot: Any) -> None:
+        self.note("unmanage_snapshot", snapshot=snapshot)
+
+    def create_group_snapshot(self, context: Any, group_snapshot: Any, snapshots: Any) -> tuple[Update, list[Update]]:
+        self.note_group("create_group_snapshot", group_snapshot.group, group_snapshot=group_snapshot, snapshots=snapshots)
+        return {"status": "available"}, [{"id": one.id, "status": "available", "provider_id": "id of the part"} for one in snapshots]
+
+    def delete_group_snapshot(self, context: Any, group_snapshot: Any, snapshots: Any) -> tuple[None, None]:
+        self.note_group("delete_group_snapshot", group_snapshot.group, group_snapshot=group_snapshot, snapshots=snapshots)
+        return None, None
 
     def delete_volume(self, volume: Any) -> None:
         self.note("delete_volume", volume=volume)

@@ -28,6 +28,9 @@ class Story:
         clone = self.named("clone", node.create_volume(gold, name="clone", size=2, source_volid=first))
         snapshot = self.named("snapshot", self.snapshot(first))
         copy = self.named("copy", node.create_volume(gold, name="copy", snapshot_id=snapshot))
+        self.act(first, "available", {"revert": {"snapshot_id": snapshot}})
+        self.await_record("snapshot", snapshot)
+        self.borrow_snapshot(clone)
         self.act(first, "available", {"os-extend": {"new_size": 2}})
         self.act(clone, "available", {"os-retype": {"new_type": "silver"}})
         one, other = self.attach("one", first), self.attach("other", first)
@@ -76,8 +79,28 @@ class Story:
         for change in "add_volumes", "remove_volumes":
             self.node.call("PUT", f"/v3/groups/{id}", {"group": {change: volume}})
             self.await_group(id)
+            if change == "add_volumes":
+                self.snapshot_group(id, volume)
         self.node.call("POST", f"/v3/groups/{id}/action", {"delete": {}})
         wait("the group is gone", lambda: not self.node.call("GET", "/v3/groups")["groups"])
+
+    def snapshot_group(self, group: str, volume: str) -> None:
+        node = self.node
+        id = self.named("moment", node.call("POST", "/v3/group_snapshots", {"group_snapshot": {"group_id": group, "name": "moment"}})["group_snapshot"]["id"])
+        self.await_record("group_snapshot", id)
+        self.named("part", node.call("GET", f"/v3/snapshots?volume_id={volume}")["snapshots"][0]["id"])
+        node.call("DELETE", f"/v3/group_snapshots/{id}")
+        wait("the group snapshot is gone", lambda: not node.call("GET", "/v3/group_snapshots")["group_snapshots"])
+
+    def borrow_snapshot(self, volume: str) -> None:
+        node, asked = self.node, {"volume_id": volume, "ref": {"source-name": "found"}, "name": "borrowed"}
+        id = self.named("borrowed", node.call("POST", "/v3/manageable_snapshots", {"snapshot": asked})["snapshot"]["id"])
+        self.await_record("snapshot", id)
+        node.call("POST", f"/v3/snapshots/{id}/action", {"os-unmanage": {}})
+        wait("the snapshot is released", lambda: not node.call("GET", f"/v3/snapshots?volume_id={volume}")["snapshots"])
+
+    def await_record(self, kind: str, id: str) -> None:
+        wait(f"the {kind} is available", lambda: self.node.call("GET", f"/v3/{kind}s/{id}")[kind]["status"] == "available")
 
     def replication_group(self, volume_type: str) -> tuple[str, str]:
         id = self.create_group("pair", volume_type, {"group_replication_enabled": "<is> True"})
@@ -94,7 +117,7 @@ class Story:
 
     def snapshot(self, volume: str) -> str:
         id = self.node.call("POST", "/v3/snapshots", {"snapshot": {"volume_id": volume, "name": "snapshot", "metadata": {"why": "test"}}})["snapshot"]["id"]
-        wait("the snapshot is available", lambda: self.node.call("GET", f"/v3/snapshots/{id}")["snapshot"]["status"] == "available")
+        self.await_record("snapshot", id)
         return id
 
     def attach(self, server: str, volume: str) -> Record:
