@@ -1,5 +1,4 @@
 """Makes Cinder's calls for images. The agent's staged file stands in for Glance."""
-import contextlib
 import inspect
 import logging
 import os

@@ -347,7 +347,7 @@ func (o *poolPromotion) arrived(image *rbd.Image) error {
 
 var errIncomplete = errors.New("copy is incomplete")
 
-// force promotes an image with the data that it has, unless they are half of a copy that nobody
+// force promotes an image with the data that it has, unless they are half of a copy that no member
 // will repeat. Ceph would promote that too, and a resync would then overwrite the only whole one.
 func (o *poolPromotion) force(image *rbd.Image) error {
 	repeated := func(v driverhost.Volume) bool { return v.Rewriting && imageOf(v) == image.GetName() }
