@@ -145,9 +145,10 @@ linters:
           files: ["**/api/internal/cinder/*/**", "!$test"]
           allow:
             - github.com/lockstep-storage/lockstep/api/internal/cinder/kit
+            - github.com/lockstep-storage/lockstep/api/internal/cinder/snapshot$
             - github.com/lockstep-storage/lockstep/api/internal/cinder/volume$
           deny:
-            - {pkg: github.com/lockstep-storage/lockstep/api/internal/cinder, desc: "resources share only kit and volume"}
+            - {pkg: github.com/lockstep-storage/lockstep/api/internal/cinder, desc: "resources share only kit, volume and snapshot"}
         files:
           list-mode: strict
           files: ["**/internal/userfile/**", "**/internal/yamlfile/**", "!$test"]

@@ -8,7 +8,7 @@
 //	openapi/            its part of the description
 //	testdata/tour.yaml  requests that show each described answer
 //
-// A resource builds on [kit], and on [volume] if it shows or filters volumes. A new one needs a
+// A resource builds on [kit], and on [volume] or [snapshot] if it shows those. A new one needs a
 // line in resources below. Package auth has the default roles of its policies.
 package cinder
 
