@@ -43,7 +43,7 @@ class Files:
             return file.read(size)
 
     def replicated(self, volume: str) -> bool:
-        return any(self.sites[TARGET].glob(f"*/volume-{volume}"))
+        return (self.sites[TARGET] / "replicas" / f"volume-{volume}").exists()
 
 
 class Ceph:

@@ -30,7 +30,7 @@ def crash_an_event_still_reaches_nova(t: Tenant) -> Iterator[None]:
 
 
 def protected(t: Tenant) -> str:
-    """Returns a bootable volume whose bytes the target has."""
+    """Returns a bootable volume of which the target has a first copy."""
     volume = t.volume(imageRef=t.image, volume_type=t.replicated)
     until(f"the replica of {volume}", lambda: t.backend.replicated(volume))
     return volume

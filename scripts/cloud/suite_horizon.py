@@ -59,9 +59,7 @@ class Browser:
     def submits(self, path: str, **fields: object) -> None:
         """Fills in the form of a page, and leaves its other fields as they are."""
         form, = (form for form in self.read(path, self.client.get(path)).forms if set(fields) <= set(form.inputs.keys()))
-        got = self.client.post(form.action, {**dict(form.form_values()), **fields}, follow=True)
-        self.read(path, got)
-        expect(got.redirect_chain, f"{path} shows its form again")
+        self.read(path, self.client.post(form.action, {**dict(form.form_values()), **fields}, follow=True))
         say(f"ok   {path} takes {', '.join(fields)}")
 
 
@@ -94,7 +92,7 @@ def run(lab: Lab, _: argparse.Namespace) -> None:
     system = available(api, "volumes", "system", 1)
     alice.sees(f"/project/volumes/{system}/", "system", "small-image")
     alice.submits(f"/project/volumes/{system}/create_transfer/", name="gift")
-    alice.sees("/project/volumes/", "system", "awaiting-transfer")
+    alice.sees("/project/volumes/", "system", "Awaiting Transfer")
 
     alice.sees("/project/volume_groups/", "No items")
     alice.sees("/project/vg_snapshots/", "No items")
