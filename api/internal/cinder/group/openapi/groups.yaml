@@ -78,7 +78,7 @@ paths:
   /v3/group_snapshots/{id}/action:
     post:
       summary: Run an action on a group snapshot
-      body: [group_reset_status]
+      body: group_reset_status
       answers: {202: }
 components:
   schemas:
