@@ -53,7 +53,6 @@ func Run(ctx context.Context, cfg config.Config, release string, drivers Drivers
 	if err != nil {
 		return err
 	}
-	parts := &lifecycle{logger: logger, abandon: process.Failed()}
 	kept := newRecords(cfg, release, process, peers, logger)
 	hosts, err := newHosts(cfg, process, drivers, known.cloud.images(cfg, logger), kept, logger)
 	if err != nil {
@@ -64,9 +63,7 @@ func Run(ctx context.Context, cfg config.Config, release string, drivers Drivers
 	if err != nil {
 		return errors.Join(err, process.Close())
 	}
-	parts.add("systemd", newSystemd(node.ready, logger).run) // ends last: the watchdog also guards the stop
-	parts.add("heap", paceCollector)
-	parts.add("raft", process.Run)
+	parts := firstParts(node, logger)
 	kept.addTo(parts) // so they end after the API
 	parts.add("api", func(ctx context.Context) error {
 		return server.Serve(ctx, secure.listener(bounded.listener(listener, process, cfg.API.Proxies())))
@@ -84,6 +81,15 @@ func Run(ctx context.Context, cfg config.Config, release string, drivers Drivers
 		return err
 	}
 	return process.Failure() // the process must exit without waiting for anything else
+}
+
+// firstParts returns the parts that outlive all others.
+func firstParts(node *apiNode, logger hclog.Logger) *lifecycle {
+	parts := &lifecycle{logger: logger, abandon: node.Failed()}
+	parts.add("systemd", newSystemd(node.ready, logger).run) // ends last: the watchdog also guards the stop
+	parts.add("heap", paceCollector)
+	parts.add("raft", node.Run)
+	return parts
 }
 
 // requestTimeout is how long a request waits for a leader before the API answers with
