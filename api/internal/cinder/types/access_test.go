@@ -52,6 +52,8 @@ func TestAProjectHasItsOwnDefaultType(t *testing.T) {
 		{"the project looks", alice.Do(get, "/v3/types/default", nil), 200, "gold"},
 		{"the project creates", alice.Do(post, "/v3/volumes", volume), 202, "gold"},
 		{"another creates", bob.Do(post, "/v3/volumes", volume), 202, fsm.DefaultTypeName},
+		{"hide it", admin.Do(put, gold, obj{"volume_type": obj{"is_public": false}}), 200, "gold"},
+		{"create without access", alice.Do(post, "/v3/volumes", volume), 404, "no access to its default volume type"},
 		{"unset", admin.Do(del, ours, nil), 204, ""},
 		{"show", admin.Do(get, ours, nil), 404, "Default type for project ours not found."},
 	})

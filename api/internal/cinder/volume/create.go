@@ -74,6 +74,15 @@ func (o *order) command() fsm.Command {
 	return fsm.CreateVolume{Volume: o.Volume, Image: factsOf(&o.image)}
 }
 
+// typeOrDefault returns the type with an id or a name, or without one the project's default.
+func typeOrDefault(x *kit.Exchange, named string) (fsm.VolumeType, error) {
+	t, err := x.WantedType(cmp.Or(named, x.State.DefaultTypeOf(x.Project)))
+	if err != nil && named == "" {
+		return t, web.NewFault(http.StatusNotFound, "The project has no access to its default volume type. Name a type, or ask an administrator for access.")
+	}
+	return t, err
+}
+
 // begin completes a volume from its source, type and group, places it and commits it.
 func (o *order) begin(x *kit.Exchange) error {
 	up, err := x.FreshPresence()
@@ -86,7 +95,7 @@ func (o *order) begin(x *kit.Exchange) error {
 		return err
 	}
 	inherited, _ := x.State.TypeNamed(src.VolumeType) // its name may be private
-	t, err := x.WantedType(cmp.Or(v.VolumeType, inherited.ID, o.image.Properties["cinder_img_volume_type"], x.State.DefaultTypeOf(x.Project)))
+	t, err := typeOrDefault(x, cmp.Or(v.VolumeType, inherited.ID, o.image.Properties["cinder_img_volume_type"]))
 	if err != nil {
 		return err
 	}

@@ -140,6 +140,7 @@ func TestZonesPlaceVolumesAndFollowAFailover(t *testing.T) {
 		{"services", c.get("os-services"), 200, `"zone":"west"`},
 		{"volumes", c.get("volumes?with_count=1&availability_zone=west"), 200, `"count":1,`},
 		{"snapshots", c.get("snapshots?availability_zone=west"), 200, snapshot},
+		{"the zone that was left", c.create(obj{"size": 1, zone: "east"}), 400, "has failed over: use the zone 'west'"},
 		{"while the default is disabled", c.create(obj{"size": 1}), 400, "which is not the default"},
 	})
 	c.node.Do(t, fsm.SetClusterDisabled{Cluster: apitest.ClusterAA}, fsm.SetServiceDisabled{Host: "vol2@aa"})

@@ -54,9 +54,20 @@ func (d Demand) checkZones(state *fsm.State, more ...string) error {
 		}
 	}
 	if d.Zone != "" && !slices.Contains(valid, d.Zone) {
-		return web.FieldFault("availability_zone", d.Zone, fmt.Sprintf("Availability zone '%s' is invalid.", web.Cut(d.Zone)), slices.Compact(valid)...)
+		message := fmt.Sprintf("Availability zone '%s' is invalid.%s", web.Cut(d.Zone), movedFrom(state, d.Zone))
+		return web.FieldFault("availability_zone", d.Zone, message, slices.Compact(valid)...)
 	}
 	return nil
+}
+
+// movedFrom returns a sentence to append if a cluster has failed over from a zone.
+func movedFrom(state *fsm.State, zone string) string {
+	for svc := range state.Services() {
+		if now := state.Zone(svc.ClusterName(), ""); now != zone && state.Zone(svc.ClusterName(), fsm.DefaultBackendID) == zone {
+			return fmt.Sprintf(" Its storage has failed over: use the zone '%s'.", now)
+		}
+	}
+	return ""
 }
 
 // zoned reports whether the request or a type names a zone.
