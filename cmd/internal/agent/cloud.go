@@ -6,6 +6,8 @@ import (
 	"crypto/x509"
 	"fmt"
 	"maps"
+	"os"
+	"os/exec"
 	"path/filepath"
 	"time"
 
@@ -70,11 +72,28 @@ func (c cloud) images(cfg config.Config, logger hclog.Logger) driverhost.ImageSe
 	if c.glance == nil {
 		return nil
 	}
+	for _, warning := range stagingWarnings(cfg) {
+		logger.Warn("copies of images may fail", "reason", warning)
+	}
 	return staging.New(staging.Config{
 		Dir:    filepath.Join(cfg.StagingDir(), "images-"+cfg.Node+"@"+cfg.Deployment), // the directory may hold other files
 		Glance: c.glance, Size: int64(cfg.OpenStack.Staging.Size) << 30, Spare: spareBytes,
 		QemuImg: cfg.OpenStack.Staging.QemuImg, Logger: logger.Named("staging"),
 	})
+}
+
+// stagingWarnings says why copies of images would fail. That must not keep a node from starting.
+func stagingWarnings(cfg config.Config) (warnings []string) {
+	if cfg.OpenStack.Glance == "" || len(cfg.Backends) == 0 {
+		return nil
+	}
+	if _, err := exec.LookPath(cfg.OpenStack.Staging.QemuImg); err != nil {
+		warnings = append(warnings, fmt.Sprintf("openstack.staging.qemu_img: %v: install qemu-img, unless all images are raw", err))
+	}
+	if info, err := os.Stat(cfg.StagingDir()); err == nil && !info.IsDir() {
+		warnings = append(warnings, fmt.Sprintf("openstack.staging.directory: %s is a file: name a directory", cfg.StagingDir()))
+	}
+	return warnings
 }
 
 // forAPI returns untyped nils for the services that are not configured.

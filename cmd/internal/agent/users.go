@@ -73,13 +73,14 @@ func blank(content []byte) bool { return len(bytes.TrimSpace(content)) == 0 }
 
 // FileWarnings returns what the agent would warn of in the files that [CheckFiles] accepts.
 func FileWarnings(cfg config.Config) []string {
+	warnings := stagingWarnings(cfg)
 	if cfg.Auth.Policies == "" {
-		return nil
+		return warnings
 	}
 	if content, err := secretfile.Read(cfg.Auth.Policies); err == nil && blank(content) {
-		return []string{cfg.Auth.Policies + ": " + emptyPolicies}
+		warnings = append(warnings, cfg.Auth.Policies+": "+emptyPolicies)
 	}
-	return nil
+	return warnings
 }
 
 func (u *users) loadPolicies(path string, logger hclog.Logger) error {
