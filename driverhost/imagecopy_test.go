@@ -161,7 +161,7 @@ func TestACopyThatTakesLong(t *testing.T) {
 	})
 	bubble(t, "is killed if it ignores a drain", func(t *testing.T) {
 		n := inCloud(t)
-		n.on("write", func(context.Context) error { return untilCancelled(t.Context()) })
+		n.on("write", func(context.Context) error { return untilCancelled(t.Context()) }) //nolint:contextcheck // this driver ignores its context
 		n.must(fromImage("w", "qcow2"))
 		synctest.Wait()
 		n.causes([]string{"kill"}, planned)
