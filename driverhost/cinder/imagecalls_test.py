@@ -1,4 +1,5 @@
 """Copies through Cinder's own helpers, their turns, and what statistics offer."""
+import os
 import pathlib
 import shutil
 import subprocess
@@ -77,4 +78,5 @@ class Offers(unittest.TestCase):
 
 
 if __name__ == "__main__":
-    unittest.main()
+    # End as the driver program does: Python would wait for ever to join the thread that has loaded Cinder.
+    os._exit(not unittest.main(exit=False).result.wasSuccessful())
