@@ -15,6 +15,8 @@ from collections.abc import Iterator
 from concurrent.futures import ProcessPoolExecutor, as_completed
 from typing import Any
 
+import oslo_log.log
+
 PACKAGES = "tempest.api.volume", "cinder_tempest_plugin.api", "cinder_tempest_plugin.rbac"
 WORKERS = 5
 
@@ -54,6 +56,8 @@ def exceptions(text: str) -> str:
 # Tempest cannot be configured to poll more than once a second. Its deadlines go by the clock.
 sleep = time.sleep
 time.sleep = lambda seconds: sleep(seconds / 4)
+# oslo.log would give logging the locks of eventlet. Forked workers share its one epoll, and miss their turn.
+oslo_log.log._fix_eventlet_logging = lambda: None
 gc.set_threshold(50000)
 classes = sorted(find(), key=len, reverse=True)
 gc.freeze()
