@@ -31,6 +31,8 @@ func (s *State) Admit(host string, told uint64, call Call) error {
 		return ErrAhead
 	}
 	switch {
+	case s.Resting(), s.move.Phase == MoveChecking && call != CallLook:
+		return ErrMoving
 	case cl.Held:
 		return ErrHeld
 	case told != cl.Epoch: //mutant:epoch-not-compared

@@ -70,7 +70,7 @@ func (c *Cluster) adopted() bool {
 // then knows the site in use, but the records of the volumes are from before.
 func (s *State) Ahead(cluster string) (most Site, ahead bool) {
 	cl, ok := s.clusters.Get(cluster)
-	if !ok {
+	if !ok || s.move.Phase == MoveImporting { // see takeStorage
 		return Site{}, false
 	}
 	if most, ahead = s.storageAhead(cl); !ahead && cl.Unadopted {

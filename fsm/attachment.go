@@ -33,7 +33,7 @@ type Attachment struct {
 	AttachedAt Time         `cbor:"10,keyasint,omitempty"`
 	CreatedAt  Time         `cbor:"11,keyasint,omitempty"`
 	UpdatedAt  Time         `cbor:"12,keyasint,omitempty"`
-	Index      uint64       `cbor:"13,keyasint,omitempty"`                   // log index of its creation
+	Index      uint64       `cbor:"13,keyasint,omitempty"`                   // its place in lists, see place
 	Connector  string       `cbor:"14,keyasint,omitempty" bytes:"16384"`     // what the server says about itself, as JSON; only if the storage needs it
 	Site       string       `cbor:"15,keyasint,omitempty"`                   // where the server's connection leads
 	SiteEpoch  uint64       `cbor:"16,keyasint,omitempty"`                   // epoch that had led to Site when the server connected
@@ -239,7 +239,7 @@ func (c CreateAttachment) apply(s *State, m Meta) error {
 			return refuseField(ErrOverQuota, TooManyAttachments, "volume_uuid", v.ID, maxAttachments)
 		}
 		a.ProjectID, a.VolumeID = s.projectOf(&a, v), v.ID // also when an administrator attaches it //mutant:attachment-of-another-project
-		a.CreatedAt, a.UpdatedAt, a.Index, a.AttachedAt, a.Export = m.At, m.At, m.Index, 0, Export{}
+		a.CreatedAt, a.UpdatedAt, a.Index, a.AttachedAt, a.Export = m.At, m.At, s.place(m), 0, Export{}
 		v.Status = to
 		if a.Status == AttachAttached {
 			a.AttachedAt = m.At

@@ -73,7 +73,7 @@ func shown(value string) string {
 // is empty outside lists.
 func checkBounds(v reflect.Value, field, in string, tag reflect.StructTag) error {
 	switch k := v.Kind(); {
-	case isPlain(k):
+	case isPlain(k), k == reflect.Array && isPlain(v.Type().Elem().Kind()):
 		return nil
 	case k == reflect.String:
 		if v.Len() <= defaultText { //mutant:bounds-not-checked-when-encoded
@@ -87,6 +87,9 @@ func checkBounds(v reflect.Value, field, in string, tag reflect.StructTag) error
 			return nil
 		}
 		return checkBounds(v.Elem(), field, in, tag)
+	case k == reflect.Struct && v.Type() == reflect.TypeFor[Record]():
+		r, _ := reflect.TypeAssert[Record](v)
+		return r.checkBounds()
 	case k == reflect.Struct:
 		return checkFields(v, in)
 	default:
@@ -108,7 +111,7 @@ func checkLongText(name, text string, tag reflect.StructTag) error {
 func checkFields(v reflect.Value, in string) error {
 	t := v.Type()
 	for i := range v.NumField() {
-		if isPlain(v.Field(i).Kind()) {
+		if f := v.Field(i); isPlain(f.Kind()) || f.Kind() == reflect.Pointer && f.IsNil() {
 			continue // skip early: the lookup of a field's name costs time
 		}
 		field := t.Field(i)

@@ -54,7 +54,7 @@ func slots(t reflect.Type, path, leaf string, at func(reflect.Value) reflect.Val
 			all = append(all, slots(t.Field(i).Type, path+"."+t.Field(i).Name, name, func(cmd reflect.Value) reflect.Value { return at(cmd).Field(i) })...)
 		}
 		return all
-	case k >= reflect.Bool && k <= reflect.Float64:
+	case k >= reflect.Bool && k <= reflect.Float64, t == reflect.TypeFor[fsm.Hash]():
 		return nil
 	default: // a kind without a known bound
 		return []slot{{path, leaf, true, func(reflect.Value, int) {}}}
@@ -70,6 +70,8 @@ func bounds() map[string]int {
 		"Reference": fsm.MaxReference, "API": 510, "Connector": fsm.MaxConnector,
 		"Results": fsm.MaxStagedResults, "Groups": fsm.MaxStagedResults, "Volumes": fsm.MaxStagedResults, "ReportFound.Snapshots": fsm.MaxStagedResults,
 		"EndOperation.Snapshots": fsm.MaxGroupVolumes, "Copies": fsm.MaxGroupVolumes, "Capabilities": fsm.MaxCapabilities, "Property.Value": 64 << 10, "Why": 4096,
+		"Put": fsm.MaxImportBatch, "ImportRecords.Drop": fsm.MaxImportBatch, "RecordKey.ID": 511, "QoS.Types": 1000, "GroupSnapshot.Snapshots": fsm.MaxGroupVolumes,
+		"Initiator.Data": 4096, "Findings": 2000, "Unchecked": 4096,
 		"Silent": 1000, "Add": fsm.MaxGroupVolumes, "Remove": fsm.MaxGroupVolumes, "Limits": fsm.MaxLimits, "Part": fsm.MaxBackupPart,
 	}
 }
@@ -81,6 +83,8 @@ func (s slot) bound() int {
 	}
 	most, known := bounds()[name]
 	switch {
+	case s.leaf == "Metadata" && strings.HasPrefix(s.path, "ImportRecords"):
+		return 1000
 	case known:
 		return most
 	case s.list:

@@ -47,6 +47,9 @@ func (s *State) change(m Meta, cmd Command) error {
 		}
 		return err
 	}
+	if err := s.refuseMoving(cmd); err != nil {
+		return err
+	}
 	if c, ok := cmd.(screened); ok && s.format > 1 { // with format 1, see Screen //mutant:deleted-type-in-flight
 		if err := c.screen(s); err != nil {
 			return err
@@ -181,6 +184,13 @@ var commands = [...]declaration{
 	101: bounded(aUser[DeleteTransfer]).since(3),
 	102: bounded(aUser[AcceptTransfer]).since(3),
 	103: bounded(aUser[DismissFailure]).since(3),
+	104: grows(aUser[ImportRecords]).since(3),
+	105: bounded(aUser[FinishImport]).since(3),
+	106: bounded(theService[ReportChecked]).since(3),
+	107: bounded(aUser[OpenImport]).since(3),
+	108: bounded(aUser[BeginExport]).since(3),
+	109: bounded(aUser[EndExport]).since(3),
+	110: bounded(aUser[CancelExport]).since(3),
 }
 
 // declaration defines the rules for one type of command. The zero value is the strictest:

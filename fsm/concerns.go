@@ -8,6 +8,8 @@ func (s *State) Concerns(cmd Command) (cluster string, only bool) {
 	switch c := cmd.(type) {
 	case ReportSites: // a storage belongs to one cluster, so others may turn out to be foreign //mutant:sites-concern-one-cluster
 		return "", false
+	case ReportChecked: // the last one may make all drivers rest
+		return "", false
 	case SetQuota, AdvanceWebhook, StrikeServerEvents:
 		return "", true
 	case ofService:

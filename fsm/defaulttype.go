@@ -23,7 +23,11 @@ func (t *defaultTable) sections(*State) []section {
 }
 
 // ProjectDefaults yields the default types that projects have of their own, by project.
-func (s *State) ProjectDefaults() iter.Seq[ProjectDefault] { return values(&s.defaults) }
+func (s *State) ProjectDefaults() iter.Seq[ProjectDefault] {
+	return func(yield func(ProjectDefault) bool) {
+		s.defaults.Scan(func(project string, d *ProjectDefault) bool { return project == DefaultQuota || yield(*d) })
+	}
+}
 
 // ProjectDefault returns the default type that was set for a project.
 func (s *State) ProjectDefault(project string) (ProjectDefault, bool) {
@@ -32,7 +36,11 @@ func (s *State) ProjectDefault(project string) (ProjectDefault, bool) {
 
 // DefaultTypeOf returns the id or name of the type that a project's volumes get if they name none.
 func (s *State) DefaultTypeOf(project string) string {
-	if d, ok := s.defaults.Get(project); ok && d.TypeID != DefaultTypeID { // a stored type can take that one's place
+	d, ok := s.defaults.Get(project)
+	if !ok {
+		d, ok = s.defaults.Get(DefaultQuota) // only an import sets it
+	}
+	if ok && d.TypeID != DefaultTypeID { // a stored type can take that one's place
 		return d.TypeID
 	}
 	return DefaultTypeName

@@ -11,7 +11,7 @@ import (
 // The kinds of events. The type of an event begins with its kind, as in failover.done.
 const (
 	KindFailover = "failover" // a failover has reached a phase
-	KindCluster  = "cluster"  // a cluster is held, or is no longer
+	KindCluster  = "cluster"  // a cluster is held or moves, or does no longer
 	KindTarget   = "target"   // a replication target has become ready, or is no longer
 	KindQuorum   = "quorum"   // another leader, or another number of voters that are up
 )
@@ -55,6 +55,7 @@ const (
 	EventReady    = "ready"
 	EventNotReady = "not_ready"
 	EventChanged  = "changed"
+	EventServing  = "serving" // a move has ended; its other events are named after each [MovePhase]
 )
 
 type eventTable struct {

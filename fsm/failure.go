@@ -116,7 +116,7 @@ func (s *State) VolumeProblem(id string) *Refusal {
 	if !failed && v.Uncreated && !v.Nominal && s.surveyedSince(&v) {
 		return refuse(ErrConflict, DataNotRestored)
 	}
-	return s.problem(id, "", seen.Status, v.Nominal, v.Index)
+	return s.problem(id, "", seen.Status, v.Nominal, s.createdIn(v.Index))
 }
 
 // notPromoted says which failover left a volume behind, and what its driver said.
@@ -159,7 +159,7 @@ func (s *State) SnapshotProblems(volume string) iter.Seq[SnapshotProblem] {
 			if !ok || sn.busy() {
 				return true
 			}
-			why := s.problem(volume, sn.ID, sn.Status, sn.Nominal, sn.Index)
+			why := s.problem(volume, sn.ID, sn.Status, sn.Nominal, s.createdIn(sn.Index))
 			if slices.Contains(sn.AbsentAt, site) {
 				why = refuseField(ErrConflict, SnapshotAbsent, "site", site)
 			}
@@ -177,6 +177,8 @@ func (s *State) problem(volume, snapshot string, status VolumeStatus, nominal bo
 	switch {
 	case !status.failed():
 		return nil
+	case nominal && s.move.Round == created && created != 0:
+		return refuse(ErrConflict, ErrorImported)
 	case nominal:
 		return refuse(ErrConflict, StatusSet)
 	case status == StatusError && s.restoredSince(created):
@@ -189,7 +191,7 @@ func (s *State) problem(volume, snapshot string, status VolumeStatus, nominal bo
 func (s *State) surveyedSince(v *Volume) bool {
 	last, _ := s.Recovered()
 	cl, _ := s.Cluster(v.clusterName())
-	return s.recordsSites() && (last.Index > v.Index || cl.AdoptedAt > v.CreatedAt)
+	return s.recordsSites() && (last.Index > s.createdIn(v.Index) || cl.AdoptedAt > v.CreatedAt)
 }
 
 // restoredSince reports whether a backup with records from before a log index was restored

@@ -79,7 +79,7 @@ func needs(cmd Command) (format uint8, field string) {
 	if c, ok := cmd.(FinalizeFormat); ok {
 		format = max(format, c.Format)
 	}
-	if d.extended {
+	if d.extended && d.format < newestFormat {
 		eachNewer(reflect.ValueOf(cmd), d.format, func(f reflect.StructField, _ reflect.Value) {
 			if since := sinceOf(f); since > format {
 				format, field = since, snake(f.Name)

@@ -32,9 +32,11 @@ func goldenSnapshot(format uint8) string { return fmt.Sprintf("testdata/snapshot
 // everything applies every kind of command of a format. The resulting state has records of
 // every kind.
 func (l *log) everything(format uint8) {
+	if format > l.s.Format() {
+		l.do(fsm.FinalizeFormat{Format: format})
+	}
 	if format > 1 {
-		l.do(fsm.FinalizeFormat{Format: format},
-			fsm.RegisterNode{Node: fsm.Node{ID: "node3"}}, fsm.SetVote{Node: "node3", Vote: fsm.VoteNever, Reason: "disk swap"})
+		l.do(fsm.RegisterNode{Node: fsm.Node{ID: "node3"}}, fsm.SetVote{Node: "node3", Vote: fsm.VoteNever, Reason: "disk swap"})
 		l.do(l.upload(backup(l.tb, l.s)))
 	}
 	l.do(fsm.RegisterNode{Node: fsm.Node{ID: "node1", Raft: "10.0.0.1:9777", API: "http://10.0.0.1:9776", Gossip: "10.0.0.1:9778", Release: "1.0.0", Format: 1}},
@@ -311,6 +313,7 @@ func writeGolden(t *testing.T, format uint8) {
 		}
 		fmt.Fprintf(&text, "%d %x\n", m.Term, entry)
 	}
+	l.movesInAndOut()
 	for _, host := range []string{n1, n2, n3} {
 		l.do(fsm.RegisterService{Host: host, Node: host[:5], Cluster: dev, Targets: []string{"site-b", "site-c"}})
 	}

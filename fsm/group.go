@@ -38,7 +38,7 @@ type Group struct {
 	Replicated  bool        `cbor:"10,keyasint"` // whether its type asked for replication when the group was created
 	CreatedAt   Time        `cbor:"11,keyasint,omitempty"`
 	UpdatedAt   Time        `cbor:"12,keyasint,omitempty"`
-	Index       uint64      `cbor:"13,keyasint,omitempty"` // log index of its creation
+	Index       uint64      `cbor:"13,keyasint,omitempty"` // its place in lists, see place
 
 	// Switch is the last committed failover of the group alone. It counts until the
 	// cluster switches.
@@ -205,7 +205,7 @@ func (s *State) admitGroup(g *Group, m Meta) error {
 	}
 	g.ProjectID, g.UserID, g.Cluster = intern(g.ProjectID), intern(g.UserID), intern(g.Cluster)
 	g.Status, g.Replicated, g.ReplicationStatus, g.Switch = GroupAvailable, t.Replicated(), "", GroupSwitch{}
-	g.CreatedAt, g.UpdatedAt, g.Index = m.At, 0, m.Index
+	g.CreatedAt, g.UpdatedAt, g.Index = m.At, 0, s.place(m)
 	g.ProviderData, g.Stored, g.Nominal = "", false, false
 	return nil
 }

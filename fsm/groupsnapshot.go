@@ -19,10 +19,10 @@ type GroupSnapshot struct {
 	Name        string       `cbor:"6,keyasint,omitempty"`
 	Description string       `cbor:"7,keyasint,omitempty"`
 	Status      VolumeStatus `cbor:"8,keyasint,omitempty"`
-	Snapshots   []string     `cbor:"9,keyasint,omitempty"` // ids
+	Snapshots   []string     `cbor:"9,keyasint,omitempty" items:"1000"` // ids
 	CreatedAt   Time         `cbor:"10,keyasint,omitempty"`
 	UpdatedAt   Time         `cbor:"11,keyasint,omitempty"`
-	Index       uint64       `cbor:"12,keyasint,omitempty"` // log index of its creation
+	Index       uint64       `cbor:"12,keyasint,omitempty"` // its place in lists, see place
 	Nominal     bool         `cbor:"13,keyasint,omitempty"` // an administrator set its status: no operation is behind it
 }
 
@@ -117,7 +117,7 @@ func (c CreateGroupSnapshot) apply(s *State, m Meta) error {
 		return err
 	}
 	gs.GroupType, gs.Status, gs.Nominal, gs.Snapshots = g.GroupType, StatusCreating, false, nil
-	gs.CreatedAt, gs.UpdatedAt, gs.Index = m.At, 0, m.Index
+	gs.CreatedAt, gs.UpdatedAt, gs.Index = m.At, 0, s.place(m)
 	host := c.Host
 	for _, each := range c.Copies {
 		asked := Snapshot{ID: each.ID, VolumeID: each.Source, ProjectID: gs.ProjectID, UserID: gs.UserID, Name: gs.Name, Description: gs.Description}

@@ -18,7 +18,7 @@ type GroupType struct {
 	Specs       []KeyValue `cbor:"5,keyasint,omitempty"` // by key
 	CreatedAt   Time       `cbor:"6,keyasint,omitempty"`
 	UpdatedAt   Time       `cbor:"7,keyasint,omitempty"`
-	Index       uint64     `cbor:"8,keyasint,omitempty"` // log index of its creation
+	Index       uint64     `cbor:"8,keyasint,omitempty"` // its place in lists, see place
 }
 
 // Replicated reports whether groups of the type are replication groups. Either of
@@ -96,7 +96,7 @@ func (c CreateGroupType) apply(s *State, m Meta) error {
 	if err := checkGroupSpecs(t.Specs); err != nil {
 		return err
 	}
-	t.CreatedAt, t.UpdatedAt, t.Index = m.At, 0, m.Index
+	t.CreatedAt, t.UpdatedAt, t.Index = m.At, 0, s.place(m)
 	s.groupTypes.Set(t.ID, &t)
 	return nil
 }

@@ -5,8 +5,8 @@ import "github.com/tidwall/btree"
 // Initiator is what the driver of a cluster keeps about one host that uses its volumes.
 type Initiator struct {
 	Cluster string `cbor:"1,keyasint"`
-	Name    string `cbor:"2,keyasint"` // as in the host's connector
-	Data    string `cbor:"3,keyasint"` // sealed
+	Name    string `cbor:"2,keyasint"`                       // as in the host's connector
+	Data    string `cbor:"3,keyasint" json:"-" chars:"4096"` // sealed
 }
 
 // maxInitiators bounds the initiators of a deployment, because users name them.

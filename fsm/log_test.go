@@ -95,8 +95,8 @@ func (l *log) refusal(cmd fsm.Command, code fsm.Code) *fsm.Refusal {
 		l.tb.Fatalf("%T%+v: got %v, want %q", cmd, cmd, err, code)
 	}
 	// A rejected command brings the copy to the same index.
-	if err := before.Apply(fsm.Meta{Index: l.index, At: l.now}, fsm.AbortFailover{}); !errors.Is(err, fsm.ErrNotFound) {
-		l.tb.Fatalf("abort of an unknown failover: %v", err)
+	if err := before.Apply(fsm.Meta{Index: l.index, At: l.now}, fsm.AbortFailover{}); err == nil {
+		l.tb.Fatal("an unknown failover was aborted")
 	}
 	if digest(l.tb, before) != digest(l.tb, l.s) {
 		l.tb.Errorf("%T%+v was refused and changed the state", cmd, cmd)

@@ -125,11 +125,7 @@ func NamedBy(reference string) (id string, ok bool) {
 // refuseManaged refuses to adopt data that belongs to a volume already. The driver would
 // take the data away from that volume.
 func (s *State) refuseManaged(reference string) error {
-	id, ok := NamedBy(reference)
-	if !ok {
-		return nil
-	}
-	if _, managed := s.volumes.Get(id); !managed { //mutant:managed-volume-adopted
+	if _, managed := s.VolumeNamed(reference); !managed { //mutant:managed-volume-adopted
 		return nil
 	}
 	return refuseField(ErrConflict, VolumeManaged, "ref", reference)

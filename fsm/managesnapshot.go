@@ -3,7 +3,6 @@ package fsm
 import (
 	"cmp"
 	"errors"
-	"strings"
 )
 
 // ManageSnapshot requests the adoption of a snapshot that the storage has of a volume. Its
@@ -29,17 +28,6 @@ func (c ManageSnapshot) apply(s *State, m Meta) error {
 	s.addSnapshot(sn)
 	s.owe(op, m)
 	return nil
-}
-
-// SnapshotNamedBy returns the snapshot whose name on the storage is reference, if it has a record.
-func (s *State) SnapshotNamedBy(reference string) (id string, managed bool) {
-	const prefix = "snapshot-" // drivers may put a volume or an underscore before it
-	at := strings.LastIndex(reference, prefix)
-	if at < 0 {
-		return "", false
-	}
-	sn, managed := deref(s.snapshots.Get(reference[at+len(prefix):]))
-	return sn.ID, managed
 }
 
 // managesSnapshot reports whether a reference names a snapshot that has a record, or is about to get

@@ -398,6 +398,7 @@ func (c MoveOperations) apply(s *State, m Meta) error {
 		next.FreezeOwner = to.Host
 		s.putCluster(next, m)
 	}
+	s.moveCheck(c.From, to.Host)
 	s.moveSites(c.From, to.Host, m) //mutant:old-site-stays-with-a-lost-member
 	return nil
 }

@@ -29,6 +29,7 @@ type preamble struct {
 	Origin uint32 `cbor:"4,keyasint,omitempty"`
 
 	Autopilot Autopilot `cbor:"5,keyasint,omitzero"`
+	Move      Move      `cbor:"6,keyasint,omitzero"`
 }
 
 // section is the part of a snapshot with one kind of record.
@@ -128,7 +129,7 @@ func (s *State) Digest() ([sha256.Size]byte, error) {
 }
 
 func (s *State) encode(enc *cbor.Encoder) error {
-	if err := enc.Encode(preamble{snapshotMagic, s.format, s.index, s.origin, s.autopilot}); err != nil {
+	if err := enc.Encode(preamble{snapshotMagic, s.format, s.index, s.origin, s.autopilot, s.move}); err != nil {
 		return err
 	}
 	for _, sec := range s.allSections() {
@@ -161,7 +162,7 @@ func ReadState(r io.Reader) (*State, error) {
 		return nil, fmt.Errorf("read snapshot: %w", &FormatError{Found: pre.Format, Reads: Format})
 	}
 	s := NewState()
-	s.index, s.origin, s.format, s.autopilot = pre.Index, pre.Origin, pre.Format, pre.Autopilot
+	s.index, s.origin, s.format, s.autopilot, s.move = pre.Index, pre.Origin, pre.Format, pre.Autopilot, pre.Move
 	sections := s.allSections()
 	for {
 		var head sectionHead

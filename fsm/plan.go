@@ -299,7 +299,7 @@ func (s *State) planMove(cl *Cluster, o Observation) Command {
 		switch {
 		case o.Live[svc.Host] && svc.CannotWork(cl) == nil: //mutant:operations-move-to-the-broken
 			able = append(able, svc)
-		case move.From == "" && (lost || svc.givesUp(cl)) && (s.owesFreeze(cl, svc.Host) || s.owesAny(svc.Host) || len(s.OwedSites(svc.Host)) > 0): //mutant:what-the-broken-owe-stays
+		case move.From == "" && (lost || svc.givesUp(cl)) && s.owesWork(cl, svc.Host): //mutant:what-the-broken-owe-stays
 			move.From, move.Unable = svc.Host, !lost
 		}
 	}
@@ -311,6 +311,12 @@ func (s *State) planMove(cl *Cluster, o Observation) Command {
 		move.To = able[told].Host
 	}
 	return move
+}
+
+// owesWork reports whether a member owes anything that [MoveOperations] moves.
+func (s *State) owesWork(cl *Cluster, host string) bool {
+	_, checks := s.checkOf(host)
+	return checks || s.owesFreeze(cl, host) || s.owesAny(host) || len(s.OwedSites(host)) > 0
 }
 
 // Overdue reports whether a member has exceeded its time in a failover: it has not

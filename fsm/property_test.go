@@ -59,6 +59,9 @@ func runHistory(t *testing.T, seed uint64) {
 	t.Helper()
 	g := newGenerator(seed)
 	l := deploymentIn(t, firstFormat(seed))
+	if seed%6 == 5 {
+		l = importedAt(t, "default")
+	}
 	l.replicationGroup("g0", "v0", "v1")
 	if seed%12 == 1 {
 		l.keepsGroups()
@@ -109,6 +112,9 @@ func runHistory(t *testing.T, seed uint64) {
 
 // next returns the next command that a leader would commit.
 func (h *history) next(g *generator) fsm.Command {
+	if h.s.Move().Imported && g.odds(20) || h.s.Moving() != nil && g.odds(2) {
+		return pick[fsm.Command](g, fsm.BeginExport{}, fsm.EndExport{}, fsm.CancelExport{})
+	}
 	for {
 		cmd := g.next(h.s)
 		err := h.s.Supports(cmd)
@@ -256,8 +262,8 @@ func (h *history) repeat(cmd fsm.Command) {
 // same checks that a state differs from a clone only in its index.
 func (h *history) same(s, untouched *fsm.State, after string) {
 	h.Helper()
-	if err := untouched.Apply(fsm.Meta{Index: h.m.Index}, fsm.AbortFailover{}); !errors.Is(err, fsm.ErrNotFound) {
-		h.Fatal(err)
+	if err := untouched.Apply(fsm.Meta{Index: h.m.Index}, fsm.AbortFailover{}); err == nil {
+		h.Fatal("an unknown failover was aborted")
 	}
 	equal(h, "digest after "+after, digest(h, s), digest(h, untouched))
 }
@@ -285,6 +291,9 @@ func TestHistoriesReachEverything(t *testing.T) {
 		wanted = append(wanted, fmt.Sprintf("%T", cmd))
 	}
 	reached := map[string]bool{}
+	moved := newLog(t) // a history can only begin with an import
+	moved.seen = func(_ fsm.Meta, cmd fsm.Command) { reached[fmt.Sprintf("%T", cmd)] = true }
+	moved.movesInAndOut()
 	unreached := func() []string {
 		return slices.DeleteFunc(slices.Clone(wanted), func(want string) bool { return reached[want] })
 	}

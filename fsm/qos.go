@@ -23,10 +23,11 @@ type QoS struct {
 	ID        string     `cbor:"1,keyasint"`
 	Name      string     `cbor:"2,keyasint"`
 	Consumer  Consumer   `cbor:"3,keyasint"`
-	Specs     []KeyValue `cbor:"4,keyasint,omitempty"` // by key
-	Types     []string   `cbor:"5,keyasint,omitempty"` // ids of volume types; each has at most one QoS
-	Index     uint64     `cbor:"6,keyasint,omitempty"` // log index of its creation
+	Specs     []KeyValue `cbor:"4,keyasint,omitempty"`              // by key
+	Types     []string   `cbor:"5,keyasint,omitempty" items:"1000"` // ids of volume types; each has at most one QoS
+	Index     uint64     `cbor:"6,keyasint,omitempty"`              // its place in lists, see place
 	UpdatedAt Time       `cbor:"7,keyasint,omitempty"`
+	CreatedAt Time       `cbor:"8,keyasint,omitempty"`
 }
 
 // maxQoSTypes bounds the volume types of one QoS.
@@ -61,6 +62,14 @@ func (s *State) QoSOfType(idOrName string) (QoS, bool) {
 
 // putQoS stores a QoS if it is valid.
 func (s *State) putQoS(q *QoS) error {
+	if err := q.check(); err != nil {
+		return err
+	}
+	s.qos.Set(q.ID, q)
+	return nil
+}
+
+func (q *QoS) check() error {
 	consumers := []string{string(ConsumerFrontEnd), string(ConsumerBackEnd), string(ConsumerBoth)}
 	switch {
 	case !slices.Contains(consumers, string(q.Consumer)):
@@ -70,7 +79,6 @@ func (s *State) putQoS(q *QoS) error {
 	case len(q.Types) > maxQoSTypes:
 		return refuseField(ErrTooLarge, TooManyItems, "qos_associations", len(q.Types), maxQoSTypes)
 	}
-	s.qos.Set(q.ID, q)
 	return nil
 }
 
@@ -93,7 +101,7 @@ func (c CreateQoS) apply(s *State, m Meta) error {
 			return refuseField(ErrExists, QoSExists, "name", q.Name)
 		}
 	}
-	return s.putQoS(&QoS{ID: c.ID, Name: c.Name, Consumer: cmp.Or(c.Consumer, ConsumerBackEnd), Specs: setPairs(nil, c.Specs), Index: m.Index})
+	return s.putQoS(&QoS{ID: c.ID, Name: c.Name, Consumer: cmp.Or(c.Consumer, ConsumerBackEnd), Specs: setPairs(nil, c.Specs), Index: s.place(m), CreatedAt: m.At})
 }
 
 // EditQoS sets and drops specs of a QoS. Volumes and connections that exist keep their limits.

@@ -10,7 +10,7 @@ import (
 // Quota holds the limits that were set for one project.
 type Quota struct {
 	ProjectID string  `cbor:"1,keyasint"`
-	Limits    []Limit `cbor:"2,keyasint,omitempty"` // by resource
+	Limits    []Limit `cbor:"2,keyasint,omitempty" items:"1000"` // by resource
 	UpdatedAt Time    `cbor:"3,keyasint,omitempty"`
 }
 

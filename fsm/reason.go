@@ -284,6 +284,31 @@ const (
 	BackupAhead      Reason = "backup_ahead"
 	BackupOutdated   Reason = "backup_outdated"
 
+	// Moving in and out.
+	MovingIn            Reason = "moving_in"
+	MovingOut           Reason = "moving_out"
+	ImportNotAwaited    Reason = "import_not_awaited"
+	ImportOfAnother     Reason = "import_of_another"
+	ImportOutdated      Reason = "import_outdated"
+	ImportDiffers       Reason = "import_differs"
+	ImportWithoutMember Reason = "import_without_member"
+	ImportSiteUnknown   Reason = "import_site_unknown"
+	ImportChanged       Reason = "import_changed"
+	ImportUnchecked     Reason = "import_unchecked"
+	ImportHasFindings   Reason = "import_has_findings"
+	ImportUnacceptable  Reason = "import_unacceptable"
+	BackupOfAnImport    Reason = "backup_of_an_import"
+	ExportOfAnImport    Reason = "export_of_an_import"
+	ErrorImported       Reason = "error_imported"
+	ExportBusy          Reason = "export_busy"
+	ExportUnsettled     Reason = "export_unsettled"
+	ExportNotBegun      Reason = "export_not_begun"
+	RecordRefused       Reason = "record_refused"
+	RecordKindUnknown   Reason = "record_kind_unknown"
+	RecordFieldInvalid  Reason = "record_field_invalid"
+	RecordOrphaned      Reason = "record_orphaned"
+	RecordsTooMany      Reason = "records_too_many"
+
 	// Autopilot.
 	RuleInvalid Reason = "rule_invalid"
 

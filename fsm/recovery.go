@@ -73,6 +73,7 @@ func Recover(from *State, r Recovery, has Directory) (*State, Recovery) {
 			s.clusters.Set(cl.Name, &cl)
 		}
 	}
+	s.voidChecks(Meta{Index: r.Index, At: r.At})    // the storage may have served since
 	s.abandonCopies(Meta{Index: r.Index, At: r.At}) //mutant:recovery-overwrites-again
 	s.addRecovery(&r)
 	s.index = r.Index

@@ -37,6 +37,9 @@ const (
 	// ErrNotFinalized refuses a command or field of a log format that a previous release
 	// may still have to read.
 	ErrNotFinalized Code = "not_finalized"
+
+	// ErrMoving refuses a change while the deployment moves in from Cinder, or out.
+	ErrMoving Code = "moving"
 )
 
 // codes lists all codes. Snapshots store a code as its position, counted from 1: append
@@ -46,7 +49,7 @@ const (
 var codes = [...]Code{
 	ErrInternal, ErrInvalid, ErrNotFound, ErrExists, ErrConflict, ErrStale, ErrFailingOver, ErrFrozen, ErrDisabled, ErrHeld, ErrBehind,
 	ErrForeign, ErrAhead, ErrNotLeader, ErrNoLeader, ErrTooLarge, ErrNoSpace, ErrOverQuota, ErrReused,
-	ErrNotFinalized,
+	ErrNotFinalized, ErrMoving,
 }
 
 // numberOfCode returns the number of a code. A code without a number gets the number of

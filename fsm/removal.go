@@ -82,7 +82,7 @@ type RemoveCluster struct {
 	Cluster string `cbor:"1,keyasint"`
 }
 
-func (c RemoveCluster) apply(s *State, _ Meta) error {
+func (c RemoveCluster) apply(s *State, m Meta) error {
 	if _, ok := s.clusters.Get(c.Cluster); !ok {
 		return clusterNotFound(c.Cluster)
 	}
@@ -100,6 +100,7 @@ func (c RemoveCluster) apply(s *State, _ Meta) error {
 		return kept
 	}
 	s.forgetCluster(c.Cluster)
+	s.voidChecks(m) // it would come back without its imported site
 	return nil
 }
 

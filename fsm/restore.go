@@ -106,6 +106,7 @@ func (c RestoreBackup) apply(s *State, m Meta) error {
 	if err != nil {
 		return err
 	}
+	s.move.Imported = s.move.Imported || from.move.Imported // its places come with its records
 	from.settleAll(m)
 	s.settleAll(m)
 	if s.recordsSites() && !from.recordsSites() {
@@ -148,7 +149,7 @@ func (c RestoreBackup) read(s *State, m Meta) (*State, error) {
 
 // CheckRestore returns why the present state would refuse to restore a backup of its deployment.
 func CheckRestore(backup, now *State) error {
-	return cmp.Or(now.Supports(RestoreBackup{}), now.refuseFailovers(), now.takes(backup, now.index+1))
+	return cmp.Or(now.Supports(RestoreBackup{}), now.refuseMoving(RestoreBackup{}), now.refuseFailovers(), now.takes(backup, now.index+1))
 }
 
 // takes rejects a backup that the entry at a log index cannot restore.
@@ -156,6 +157,8 @@ func (s *State) takes(from *State, index uint64) error {
 	switch {
 	case from.format > s.format:
 		return refuse(ErrInvalid, BackupUnreadable)
+	case from.move.Phase.inward():
+		return refuse(ErrConflict, BackupOfAnImport)
 	case from.index >= index: // its records would be newer than those that follow
 		return refuse(ErrConflict, BackupAhead, from.index, index)
 	}

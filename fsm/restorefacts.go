@@ -99,9 +99,10 @@ func (r *restoration) survey(cl *Cluster, from *State) {
 	r.putCluster(cl, r.m)
 }
 
-// deleted reports whether a user must have deleted a record that the present state lacks. Created
-// is its log index. After a recovery or in another log, the record may only be forgotten.
-func (r *restoration) deleted(created uint64) bool {
+// deleted reports whether a user must have deleted a record that the present state lacks. After
+// a recovery or in another log, the record may only be forgotten.
+func (r *restoration) deleted(place uint64) bool {
+	created := r.createdIn(place)
 	last, _ := r.now.Recovered()
 	return r.sameLog && last.Index < created //mutant:forgotten-volume-declared-empty
 }

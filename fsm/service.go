@@ -111,6 +111,10 @@ type RegisterService struct {
 	Cluster string   `cbor:"3,keyasint,omitempty"`
 	Targets []string `cbor:"4,keyasint,omitempty"`
 	Origin  uint32   `cbor:"5,keyasint,omitempty"`
+
+	// AwaitImport makes the deployment begin with [MoveImporting]. It counts only in the log's first
+	// registration.
+	AwaitImport bool `cbor:"6,keyasint,omitempty" json:",omitempty" since:"3"`
 }
 
 func (c RegisterService) node() string { return c.Node }
@@ -120,6 +124,9 @@ func (c RegisterService) apply(s *State, m Meta) error {
 		return err
 	}
 	svc := &Service{Host: intern(c.Host), Cluster: intern(c.Cluster), CreatedAt: m.At}
+	if c.AwaitImport && s.origin == 0 && s.clusters.Len() == 0 && s.move == (Move{}) {
+		s.awaitImport(m)
+	}
 	if s.origin == 0 {
 		s.origin = c.Origin
 	}

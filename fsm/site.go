@@ -126,6 +126,7 @@ func (c ReportSites) apply(s *State, m Meta) error {
 	for _, r := range free {
 		s.bind(svc, r, m)
 	}
+	s.passFormerTokens(svc.ClusterName(), m)
 	return nil
 }
 

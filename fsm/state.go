@@ -16,6 +16,7 @@ type State struct {
 	format uint8  // the finalized log format, see [State.Format]
 
 	autopilot Autopilot // set by operators
+	move      Move
 
 	nodeTable
 	serviceTable
@@ -44,6 +45,7 @@ type State struct {
 	transferTable
 	groupSnapshotTable
 	serverEventTable
+	moveTable
 	operationTable
 	requests requests
 }
@@ -98,6 +100,7 @@ func (s *State) tables(yield func(table, onRestore) bool) {
 		{&s.transferTable, fromBackup},
 		{&s.groupSnapshotTable, fromBackup},
 		{&s.serverEventTable, stays},
+		{&s.moveTable, stays},
 		{&s.operationTable, fromBackup},
 		{&s.requests, stays},
 	} {
@@ -117,7 +120,7 @@ func NewState() *State {
 // Clone returns a copy that shares no mutable memory with s. It takes microseconds. Like
 // a change, it must not run concurrently with any other use of s.
 func (s *State) Clone() *State {
-	c := &State{index: s.index, origin: s.origin, format: s.format, autopilot: s.autopilot}
+	c := &State{index: s.index, origin: s.origin, format: s.format, autopilot: s.autopilot, move: s.move}
 	for t := range c.tables {
 		t.copyFrom(s)
 	}

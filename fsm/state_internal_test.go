@@ -14,7 +14,7 @@ func TestEveryRecordIsListed(t *testing.T) {
 	for table := range NewState().tables {
 		listed[reflect.TypeOf(table).Elem()]++
 	}
-	inPreamble := []string{"index", "origin", "format", "autopilot"}
+	inPreamble := []string{"index", "origin", "format", "autopilot", "move"}
 	for field := range reflect.TypeFor[State]().Fields() {
 		if n := listed[field.Type]; n != 1 && !slices.Contains(inPreamble, field.Name) {
 			t.Errorf("State.tables lists %s %d times, want once", field.Name, n)

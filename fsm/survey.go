@@ -27,7 +27,7 @@ func (sv Survey) Awaits(site string) bool {
 // askSurvey makes a survey due. From is empty unless the storage has moved from that site. The
 // cluster must be a copy.
 func (s *State) askSurvey(cl *Cluster, from string, index uint64) {
-	if s.recordsSites() && (s.VolumesIn(cl.Name) > 0 || s.hasGroups(cl.Name)) {
+	if s.recordsSites() && !s.move.Phase.inward() && (s.VolumesIn(cl.Name) > 0 || s.hasGroups(cl.Name)) {
 		from = cmp.Or(cl.Survey.From, from)
 		cl.Survey = Survey{AskedIn: index, Moved: from != "", From: from}
 	}
@@ -186,7 +186,7 @@ func (c ReportFound) volume(s *State, cl *Cluster, found VolumeFound) (_ *Volume
 	was, active := v.facts(), cl.siteOf(s.replicaGroup(v)).backend
 	elsewhere := c.unseen(v.BackendID, cl.Survey.From)
 	switch {
-	case slices.Contains(c.Unreached, active), v.Uncreated && (found.Site == "" || s.refusedByDriver(v.ID, "")):
+	case slices.Contains(c.Unreached, active), v.Uncreated && (found.Site == "" || s.refusedByDriver(v.ID, "") || s.failedInCinder(v)):
 	case !cl.Survey.Moved && c.older(v, found, active):
 	case found.Site != "":
 		v.takeFound(found, active)
@@ -252,6 +252,11 @@ func (s *State) putFound(v *Volume, m Meta) {
 func (s *State) refusedByDriver(volume, snapshot string) bool {
 	f, ok := s.failureOf(volume, snapshot)
 	return ok && f.Why.Reason != OperationAbandoned && (f.Kind == OpCreateVolume || f.Kind == OpCreateSnapshot)
+}
+
+// failedInCinder is like refusedByDriver for a volume that was imported as uncreated.
+func (s *State) failedInCinder(v *Volume) bool {
+	return v.Nominal && s.move.Imported && v.Index < firstOwnPlace
 }
 
 // foundSnapshot returns the corrected record of a snapshot.

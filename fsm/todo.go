@@ -42,7 +42,7 @@ func (s *State) Todo(host string, told uint64) (Task, bool) {
 		return Task{}, false
 	}
 	cl, ok := s.clusters.Get(svc.ClusterName())
-	if !ok {
+	if !ok || s.Resting() {
 		return Task{}, false
 	}
 	if f, ok := s.unfinished(cl.Name); ok && f.Phase != Switching { //mutant:told-before-drain

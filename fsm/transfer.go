@@ -21,7 +21,7 @@ type Transfer struct {
 	KeyHash     string `cbor:"5,keyasint" json:"-"`  // the key itself never enters the log
 	NoSnapshots bool   `cbor:"6,keyasint,omitempty"` // the snapshots stay with their projects
 	CreatedAt   Time   `cbor:"7,keyasint,omitempty"`
-	Index       uint64 `cbor:"8,keyasint,omitempty"` // log index of its creation
+	Index       uint64 `cbor:"8,keyasint,omitempty"` // its place in lists, see place
 }
 
 type transferTable struct {
@@ -96,7 +96,7 @@ func (c CreateTransfer) apply(s *State, m Meta) error {
 			return err
 		}
 		v.Status, v.Nominal = StatusAwaitingTransfer, false
-		t.CreatedAt, t.Index = m.At, m.Index
+		t.CreatedAt, t.Index = m.At, s.place(m)
 		s.putTransfer(&t)
 		return nil
 	})

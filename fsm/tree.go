@@ -67,12 +67,12 @@ func copyTree[K cmp.Ordered, V any](to, from *btree.Map[K, V]) {
 	}
 }
 
-// nextIn returns the place of a new record in an order. That is the log index, unless an entry has
+// nextIn returns the place of a new record in an order. That is the one of its entry, unless that has
 // made several records: they take the following numbers, until the log has caught up.
 func (s *State) nextIn(order *btree.Map[uint64, string], m Meta) uint64 {
 	if s.format < 3 {
 		return m.Index
 	}
 	newest, _, _ := order.Max()
-	return max(m.Index, newest+1)
+	return max(s.place(m), newest+1)
 }

@@ -2,14 +2,14 @@ package fsm
 
 import "github.com/tidwall/btree"
 
-// grant lets a project use a private volume type.
-type grant struct {
+// TypeAccess lets a project use a private volume type.
+type TypeAccess struct {
 	TypeID    string `cbor:"1,keyasint"`
 	ProjectID string `cbor:"2,keyasint"`
 }
 
 type grantTable struct {
-	grants btree.Map[string, *grant] // by type id/project
+	grants btree.Map[string, *TypeAccess] // by type id/project
 }
 
 func (t *grantTable) copyFrom(s *State) { copyTree(&t.grants, &s.grants) }
@@ -18,7 +18,7 @@ func (t *grantTable) sections(*State) []section {
 	return []section{sectionOf(27, &t.grants, t.putGrant)}
 }
 
-func (t *grantTable) putGrant(g *grant) { t.grants.Set(childKey(g.TypeID, g.ProjectID), g) }
+func (t *grantTable) putGrant(g *TypeAccess) { t.grants.Set(childKey(g.TypeID, g.ProjectID), g) }
 
 // TypeOpenTo reports whether a project may use a volume type.
 func (s *State) TypeOpenTo(t *VolumeType, project string) bool {
@@ -28,7 +28,7 @@ func (s *State) TypeOpenTo(t *VolumeType, project string) bool {
 
 // TypeProjects returns the projects that were given access to a volume type, sorted.
 func (s *State) TypeProjects(typeID string) (projects []string) {
-	eachChild(&s.grants, typeID, func(_ string, g *grant) bool {
+	eachChild(&s.grants, typeID, func(_ string, g *TypeAccess) bool {
 		projects = append(projects, g.ProjectID)
 		return true
 	})
@@ -59,7 +59,7 @@ func (c SetTypeAccess) apply(s *State, _ Meta) error {
 	case has:
 		s.grants.Delete(childKey(t.ID, c.ProjectID))
 	case c.Granted:
-		s.putGrant(&grant{TypeID: t.ID, ProjectID: c.ProjectID})
+		s.putGrant(&TypeAccess{TypeID: t.ID, ProjectID: c.ProjectID})
 	default:
 		return refuseField(ErrNotFound, TypeAccessNotFound, "project", c.ProjectID, t.ID)
 	}

@@ -88,6 +88,9 @@ type Volume struct {
 	ImageMetadata []Property `cbor:"36,keyasint,omitempty" json:",omitempty" since:"3"` // by key
 	Copying       bool       `cbor:"37,keyasint,omitempty" json:",omitempty" since:"3"` // a member owes a reimage, an upload or a revert
 	Partial       bool       `cbor:"38,keyasint,omitempty" json:",omitempty" since:"3"` // a copy into it has not succeeded, so its data may be a mixture
+
+	NameID string       `cbor:"39,keyasint,omitempty" json:",omitempty" since:"3"` // takes the id's place in its name on the storage, after Cinder has migrated it
+	Origin VolumeOrigin `cbor:"40,keyasint,omitzero" json:",omitzero" since:"3"`   // zero unless it was imported
 }
 
 // busy reports whether a member owes an operation on the volume. The statuses of copies do not
@@ -223,6 +226,9 @@ func (s *State) indexVolume(v *Volume, r *record) {
 	if v.GroupID != "" {
 		s.volumesOfGroup.Set(childKey(v.GroupID, v.ID), struct{}{})
 	}
+	if v.NameID != "" {
+		s.renamed.Set(childKey(v.NameID, v.ID), v.ID)
+	}
 	add(&s.volumesIn, v.clusterName(), 1)
 	s.noteBound(v.ID, r)
 	s.noteMissed(r)
@@ -247,10 +253,18 @@ func (s *State) putVolume(v *Volume, m Meta) {
 
 func (s *State) dropVolume(v *Volume) {
 	s.dropResult(v)
-	s.forgetAdoption(v)
 	s.dropTransfer(v.ID)
-	s.forgetFailure(v.ID, "")
 	s.volumeGone(v)
+	s.removeVolume(v)
+}
+
+// removeVolume drops a volume, and leaves the records of users that refer to it.
+func (s *State) removeVolume(v *Volume) {
+	s.forgetAdoption(v)
+	s.forgetFailure(v.ID, "")
+	if v.NameID != "" {
+		s.renamed.Delete(childKey(v.NameID, v.ID))
+	}
 	s.use(v.ProjectID, v.VolumeType, Usage{Volumes: -1, Gigabytes: -v.Size})
 	if old, ok := s.volumes.Delete(v.ID); ok {
 		s.byCluster.Delete(old)

@@ -92,6 +92,7 @@ func (s *State) admitVolume(v *Volume, m Meta) error {
 	v.CreatedAt, v.UpdatedAt, v.Index = m.At, 0, s.nextIn(&s.volumeOrder, m)
 	v.ImageMetadata, v.Copying, v.Partial = nil, false, false
 	v.ReplicationStatus, v.MigrationStatus, v.AdminMetadata = "", "", nil
+	v.NameID, v.Origin = "", VolumeOrigin{}
 	return nil
 }
 

@@ -20,6 +20,7 @@ const maxMetadata = 128
 
 // metadata returns old with the edit applied, and leaves old unchanged.
 func (e Edit) metadata(old []KeyValue) ([]KeyValue, error) {
+	most := max(maxMetadata, len(old)) // an import may have brought more
 	if e.Replace {
 		old = nil
 	}
@@ -31,8 +32,8 @@ func (e Edit) metadata(old []KeyValue) ([]KeyValue, error) {
 		}
 		next = slices.Delete(next, at, at+1)
 	}
-	if len(next) > maxMetadata {
-		return nil, refuseField(ErrTooLarge, TooManyItems, "metadata", len(next), maxMetadata)
+	if len(next) > most {
+		return nil, refuseField(ErrTooLarge, TooManyItems, "metadata", len(next), most)
 	}
 	if len(next) == 0 {
 		return nil, nil

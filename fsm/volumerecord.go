@@ -1,5 +1,7 @@
 package fsm
 
+import "unique"
+
 // record is the stored form of a [Volume]. Rare fields are kept apart and derived fields
 // are left out. A million volumes take a third less memory that way.
 type record struct {
@@ -33,7 +35,8 @@ type coldestFields struct {
 	group                      string // shared by few volumes
 	adminMetadata              []KeyValue
 	imageMetadata              []Property
-	reference                  string
+	reference, nameID          string
+	origin                     unique.Handle[VolumeOrigin] // shared by many volumes
 	providerAuth, providerData string
 	bootable, multiattach      bool
 	nominal, uncreated         bool
@@ -43,13 +46,15 @@ type coldestFields struct {
 // packColdest returns the coldest part of v, or nil if all its fields are empty.
 func packColdest(v *Volume) *coldestFields {
 	if v.SnapshotID == "" && v.SourceVolumeID == "" && v.MigrationStatus == "" && v.GroupID == "" && len(v.AdminMetadata) == 0 && !v.Bootable && !v.Multiattach &&
-		v.Reference == "" && !v.Nominal && !v.Uncreated && v.ProviderAuth == "" && v.ProviderData == "" && len(v.ImageMetadata) == 0 && !v.Copying && !v.Partial {
+		v.Reference == "" && !v.Nominal && !v.Uncreated && v.ProviderAuth == "" && v.ProviderData == "" && len(v.ImageMetadata) == 0 && !v.Copying && !v.Partial &&
+		v.NameID == "" && v.Origin == (VolumeOrigin{}) {
 		return nil
 	}
 	return &coldestFields{
 		snapshotID: v.SnapshotID, sourceVolumeID: v.SourceVolumeID, migrationStatus: v.MigrationStatus, group: v.GroupID,
 		adminMetadata: v.AdminMetadata, bootable: v.Bootable, multiattach: v.Multiattach, reference: v.Reference, nominal: v.Nominal, uncreated: v.Uncreated,
 		providerAuth: v.ProviderAuth, providerData: v.ProviderData, imageMetadata: v.ImageMetadata, copying: v.Copying, partial: v.Partial,
+		nameID: v.NameID, origin: unique.Make(v.Origin),
 	}
 }
 
@@ -96,6 +101,7 @@ func (r *record) unpack() Volume {
 		v.Reference, v.Nominal, v.Uncreated = more.reference, more.nominal, more.uncreated
 		v.ProviderAuth, v.ProviderData = more.providerAuth, more.providerData
 		v.ImageMetadata, v.Copying, v.Partial = more.imageMetadata, more.copying, more.partial
+		v.NameID, v.Origin = more.nameID, more.origin.Value()
 	}
 	return v
 }

@@ -225,9 +225,14 @@ func (s *State) putSnapshot(sn *Snapshot, m Meta) {
 }
 
 func (s *State) dropSnapshot(sn *Snapshot) {
+	s.leaveGroupSnapshot(sn)
+	s.removeSnapshot(sn)
+}
+
+// removeSnapshot drops a snapshot, and leaves its group snapshot as it is.
+func (s *State) removeSnapshot(sn *Snapshot) {
 	s.use(sn.ProjectID, s.typeOf(sn), Usage{Snapshots: -1, Gigabytes: -sn.Size})
 	s.forgetFailure(sn.VolumeID, sn.ID)
-	s.leaveGroupSnapshot(sn)
 	s.snapshots.Delete(sn.ID)
 	s.snapshotOrder.Delete(sn.Index)
 	s.snapshotsOf.Delete(childKey(sn.VolumeID, sn.ID))

@@ -16,6 +16,7 @@ type volumeTable struct {
 	boundVolumes btree.Map[string, struct{}] // cluster/backend id/volume id of each volume that only one site stores
 	missed       btree.Map[string, string]   // cluster/volume id -> site, for each replicated volume that has missed a failover
 	adopting     btree.Map[string, string]   // volume id/adopter's id -> adopter's id; the adopter is the volume that takes over its file
+	renamed      btree.Map[string, string]   // name id/volume id -> volume id
 }
 
 func (t *volumeTable) copyFrom(s *State) {
@@ -26,6 +27,7 @@ func (t *volumeTable) copyFrom(s *State) {
 	copyTree(&t.boundVolumes, &s.boundVolumes)
 	copyTree(&t.missed, &s.missed)
 	copyTree(&t.adopting, &s.adopting)
+	copyTree(&t.renamed, &s.renamed)
 }
 
 func (t *volumeTable) sections(s *State) []section {

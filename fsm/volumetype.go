@@ -102,6 +102,9 @@ func (c DeleteVolumeType) apply(s *State, _ Meta) error {
 	if q, ok := s.QoSOfType(c.ID); ok {
 		s.disassociate(&q, c.ID)
 	}
+	if d, ok := s.defaults.Get(DefaultQuota); ok && d.TypeID == c.ID {
+		s.defaults.Delete(DefaultQuota)
+	}
 	s.volumeTypes.Delete(c.ID)
 	return nil
 }

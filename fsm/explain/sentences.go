@@ -292,6 +292,31 @@ var sentences = map[fsm.Reason]string{
 	fsm.BackupAhead:      "the backup reaches to entry {1}, and the log of this deployment only to entry {2}: it is of an earlier deployment, which you can found again: stop all agents, empty their data directories, and type: lockstep backup restore FILE CONFIG",
 	fsm.BackupOutdated:   `the storage of "{value}" is ahead of the backup that was restored: since then the cluster has switched sites, and site "{1}" is in use; check that the volumes are there, then type: lockstep cluster adopt {value}`,
 
+	// Moving in and out.
+	fsm.MovingIn:            "the deployment is moving in from Cinder, and takes no changes until an operator types: lockstep import finish FILE",
+	fsm.MovingOut:           "the deployment is moving back to Cinder, and takes no changes unless an operator types: lockstep export cancel",
+	fsm.ImportNotAwaited:    "the deployment does not wait for an import, which would replace its records: start a new one with await_import: true on every node",
+	fsm.ImportOfAnother:     "the deployment has records of another Cinder: check the file, or drop them with --replace",
+	fsm.ImportOutdated:      "the dump is of {1}, and the deployment has records of {2}: make a new dump, or go back with --replace",
+	fsm.ImportDiffers:       "the deployment has {1 record} with digest {2}, and the dump {3} with digest {4}: make sure that no other import runs, and import again",
+	fsm.ImportWithoutMember: `no node serves "{value}", which is a backend of Cinder: add it to the configuration of a node, and start that node`,
+	fsm.ImportSiteUnknown:   `Cinder has "{1}" at site "{value}", and its members know only {allowed}: add that site to their configuration`,
+	fsm.ImportChanged:       "the import has changed since this check began; type again: lockstep import finish FILE",
+	fsm.ImportUnchecked:     `the storage of "{value}" is still being checked: wait for that`,
+	fsm.ImportHasFindings:   "the check of the storage has {1 finding}: mend the storage and finish again, or add --accept-findings",
+	fsm.ImportUnacceptable:  "the check of the storage has {1 finding}, and at most {2} can be accepted: compare the configuration with that of Cinder, and finish again",
+	fsm.BackupOfAnImport:    "the backup was made before an import was finished, so its records may be incomplete: use a later one",
+	fsm.ExportOfAnImport:    "the import is not finished, so Cinder still has all records: to go back, stop the nodes and start Cinder",
+	fsm.ErrorImported:       "it had this status when it was imported, or an administrator has set it since",
+	fsm.ExportBusy:          "members still owe {1 operation}: stop the requests of users, and try again when no volume is busy",
+	fsm.ExportUnsettled:     `the members of "{value}" still survey, freeze, close or resynchronise a site: try again when that has ended`,
+	fsm.ExportNotBegun:      "the deployment is not paused for this export: export again",
+	fsm.RecordRefused:       `{1} "{value}" cannot be imported`,
+	fsm.RecordKindUnknown:   "a record must be of exactly one kind that this release knows",
+	fsm.RecordFieldInvalid:  `its {field} cannot be "{value}"`,
+	fsm.RecordOrphaned:      `its {field} "{value}" is not among the records`,
+	fsm.RecordsTooMany:      `at most {1 record} may have the {field} "{value}"`,
+
 	// Autopilot.
 	fsm.RuleInvalid: "{field} must be {any}, not {value}",
 

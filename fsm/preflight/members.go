@@ -31,6 +31,8 @@ func ConditionOf(state *fsm.State, cl *fsm.Cluster, svc *fsm.Service, live map[s
 		return Failing
 	case live != nil && !live[svc.Host]:
 		return Down
+	case state.Resting() && live != nil: // it owes nothing, and has no driver to tell
+		return Current
 	case ProblemOf(state, cl, svc) != nil:
 		return Failing
 	case svc.Reported.Epoch != cl.Epoch || svc.Reported.ActiveBackendID != cl.ActiveBackendID:

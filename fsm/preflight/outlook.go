@@ -118,6 +118,8 @@ func Unready(state *fsm.State, cluster, target string, e Evidence) error {
 	cl, _ := state.Cluster(cluster)
 	_, ahead := state.Ahead(cluster)
 	switch health := e.replicationTo(target).Health; {
+	case state.Moving() != nil:
+		return state.Moving()
 	case health == Unmeasured, health == Stale:
 		return ErrStale
 	case health == Broken:

@@ -8,6 +8,7 @@ import (
 
 	"github.com/lockstep-storage/lockstep/fsm"
 	"github.com/lockstep-storage/lockstep/fsm/explain"
+	"github.com/lockstep-storage/lockstep/fsm/preflight"
 )
 
 func TestOutlookOfTheSites(t *testing.T) {
@@ -77,5 +78,26 @@ func TestLossOfAForcedFailover(t *testing.T) {
 		if got := explain.Loss(target.Loss()); got != want {
 			t.Errorf("got %q, want %q", got, want)
 		}
+	}
+}
+
+func TestAPausedDeploymentIsNeitherLostNorReady(t *testing.T) {
+	t.Parallel()
+	s := newScene(t)
+	s.do(fsm.FinalizeFormat{Format: fsm.Format})
+	s.lose()
+	s.do(fsm.BeginExport{})
+	s.do(fsm.EndExport{})
+	primary, target := s.survey()
+	if primary.State != preflight.SiteUnknown || fsm.CodeOf(target.Forced) != fsm.ErrMoving {
+		t.Errorf("the site in use is %s, and a failover meets %v", primary.State, target.Forced)
+	}
+	if err := preflight.Unready(s.state, cluster, "site-b", s.Evidence); fsm.CodeOf(err) != fsm.ErrMoving {
+		t.Errorf("the target is not ready because of %v", err)
+	}
+	cl, _ := s.state.Cluster(cluster)
+	svc, _ := s.state.Service(hosts[0])
+	if got := preflight.ConditionOf(s.state, &cl, &svc, s.Live); got != preflight.Current {
+		t.Errorf("a resting member is %s", got)
 	}
 }

@@ -39,6 +39,8 @@ func (e Evidence) siteInUse(state *fsm.State, cl *fsm.Cluster) Site {
 	}
 	answers := e.anyMeasured(func(m Measurement) bool { return m.SourceAnswers && !e.stale(m) })
 	switch {
+	case state.Resting(): // no driver looks
+		return Site{ID: cl.ActiveBackendID, State: SiteUnknown}
 	case works:
 		return Site{ID: cl.ActiveBackendID, State: SiteWorking}
 	case !fails:

@@ -1,0 +1,89 @@
+package fsm
+
+import (
+	"cmp"
+	"slices"
+)
+
+// BeginExport pauses the deployment, so that [State.Records] are final. The state rejects it while
+// the storage is changing or its site is in doubt, because Cinder would not continue that work.
+// Repeating it after [EndExport] wakes the drivers for another export.
+type BeginExport struct {
+	By string `cbor:"1,keyasint,omitempty"`
+}
+
+func (c BeginExport) apply(s *State, m Meta) error {
+	switch {
+	case s.move.Phase.inward():
+		return refuse(ErrConflict, ExportOfAnImport)
+	case s.move.Phase == MoveExporting:
+		return nil
+	}
+	if err := s.refuseFailovers(); err != nil {
+		return err
+	}
+	for cl := range values(&s.clusters) {
+		if err := cmp.Or(s.refuseAhead(cl.Name), s.refuseUnsettled(&cl)); err != nil {
+			return err
+		}
+	}
+	if s.operations.Len() > 0 {
+		return refuse(ErrConflict, ExportBusy, s.operations.Len())
+	}
+	s.enter(MoveExporting, c.By, m)
+	return nil
+}
+
+// refuseUnsettled rejects the export of a cluster whose members have work to do at its sites. A
+// site that does not answer is no reason: it may be lost for good.
+func (s *State) refuseUnsettled(cl *Cluster) error {
+	if cl.Held {
+		return refuseField(ErrHeld, ClusterHeld, "cluster", cl.Name)
+	}
+	busy := cl.Survey.AskedIn != 0 || cl.FreezeOwner != ""
+	for old := range s.OldSites(cl.Name) {
+		busy = busy || old.State == OldSiteOpen || old.State == OldSiteResyncing
+	}
+	if busy && !s.Resting() && s.memberOr(cl.Name, "") != "" {
+		return refuseField(ErrConflict, ExportUnsettled, "cluster", cl.Name)
+	}
+	return nil
+}
+
+// EndExport makes the drivers leave the storage to Cinder. Repeating it is harmless.
+type EndExport struct {
+	// Index is the [Move.Index] under which the records were read. The state rejects the command if
+	// the deployment may have served since. Zero skips that check.
+	Index uint64 `cbor:"1,keyasint,omitempty"`
+}
+
+func (c EndExport) apply(s *State, m Meta) error {
+	if s.move.Phase == "" || s.move.Phase.inward() || c.Index != 0 && c.Index != s.move.Index {
+		return refuse(ErrConflict, ExportNotBegun)
+	}
+	began := s.move.Index
+	s.enter(MoveExported, s.move.By, m)
+	s.move.Index = began
+	return nil
+}
+
+// CancelExport lets a paused deployment serve again. Cinder may have used the storage meanwhile,
+// so a [Survey] comes first. Repeating the command is harmless.
+type CancelExport struct {
+	By string `cbor:"1,keyasint,omitempty"`
+}
+
+func (c CancelExport) apply(s *State, m Meta) error {
+	switch {
+	case s.move.Phase.inward():
+		return refuse(ErrConflict, ExportOfAnImport)
+	case s.move.Phase == "":
+		return nil
+	}
+	for _, cl := range slices.Collect(values(&s.clusters)) {
+		s.askSurvey(&cl, "", m.Index) // the epoch stays, so a deployment that has moved in since keeps the storage
+		s.putCluster(&cl, m)
+	}
+	s.enter("", c.By, m)
+	return nil
+}

@@ -1,0 +1,43 @@
+package fsm
+
+import "strings"
+
+// VolumeNamed returns the volume whose name on the storage is reference, if it has a record.
+func (s *State) VolumeNamed(reference string) (id string, managed bool) {
+	ids := s.idsIn(reference)
+	if usual, ok := NamedBy(reference); ok {
+		ids = append(ids, usual)
+	}
+	for _, candidate := range ids {
+		if _, ok := s.volumes.Get(candidate); ok {
+			return candidate, true
+		}
+		eachChild(&s.renamed, candidate, func(_, volume string) bool { id = volume; return false })
+	}
+	return id, id != ""
+}
+
+// SnapshotNamedBy returns the snapshot whose name on the storage is reference, if it has a record.
+func (s *State) SnapshotNamedBy(reference string) (id string, managed bool) {
+	const prefix = "snapshot-" // drivers may put a volume or an underscore before it
+	ids := s.idsIn(reference)
+	if at := strings.LastIndex(reference, prefix); at >= 0 {
+		ids = append(ids, reference[at+len(prefix):])
+	}
+	for _, candidate := range ids {
+		if _, ok := s.snapshots.Get(candidate); ok {
+			return candidate, true
+		}
+	}
+	return "", false
+}
+
+// idsIn returns the parts of a name that may be UUIDs, if the deployment was imported. Each Cinder
+// may have its own templates for names.
+func (s *State) idsIn(name string) (ids []string) {
+	const length = 36
+	for i := 0; s.move.Imported && i+length <= len(name); i++ {
+		ids = append(ids, name[i:i+length])
+	}
+	return ids
+}
