@@ -18,6 +18,9 @@ type request struct {
 // ask makes a call to the open driver. It returns the gate's error if the service may not
 // serve.
 func (w *worker) ask(ctx context.Context, call func(context.Context, Driver, Token) error) error {
+	if err := w.resting(); err != nil {
+		return err
+	}
 	done := make(chan error, 1)
 	select {
 	case w.requests <- request{ctx: ctx, call: call, done: done}:
@@ -65,7 +68,8 @@ func (w *worker) answerRequests(ctx context.Context, driver Driver) {
 func (w *worker) answer(ctx context.Context, driver Driver, q request) error {
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(context.Canceled)
-	defer context.AfterFunc(q.ctx, func() { cancel(context.Cause(q.ctx)) })() //nolint:contextcheck // the call ends with either context
+	defer context.AfterFunc(q.ctx, func() { cancel(context.Cause(q.ctx)) })()                               //nolint:contextcheck // the call ends with either context
+	w.gate.await(ctx, fsm.CallLook, func(s *fsm.State) bool { return s.Move().Phase == fsm.MoveExporting }) // a repeated export wakes the driver
 	admitted, token, leave, err := w.gate.enter(ctx, purpose{call: fsm.CallLook})
 	if err != nil {
 		return err

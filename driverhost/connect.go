@@ -34,6 +34,11 @@ func (h *Host) Connect(ctx context.Context, cluster string, c Connection) (info 
 	if err != nil {
 		return nil, err
 	}
+	if w.resting() != nil { // nothing switches, so kept info needs no gate
+		if kept, ok := w.exported(ctx, c); ok {
+			return kept, nil
+		}
+	}
 	err = w.ask(ctx, func(ctx context.Context, driver Driver, token Token) (err error) {
 		if c.Ends && c.All {
 			return w.disconnectAll(ctx, driver, token, c.VolumeID)
@@ -45,6 +50,9 @@ func (h *Host) Connect(ctx context.Context, cluster string, c Connection) (info 
 }
 
 func (w *worker) connect(ctx context.Context, driver Driver, token Token, c Connection) (json.RawMessage, error) {
+	if info, ok := w.exported(ctx, c); ok {
+		return info, nil
+	}
 	if exporter, ok := driver.(Exporter); ok && driver.Capabilities().Export && w.keepsSecrets() {
 		return w.export(ctx, driver, exporter, token, c)
 	}

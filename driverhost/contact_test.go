@@ -5,6 +5,7 @@ import (
 	"errors"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/lockstep-storage/lockstep/driverhost"
@@ -69,4 +70,21 @@ func TestFullSiteStillAnswers(t *testing.T) {
 			}
 		})
 	}
+}
+
+func TestLateMeasurementOfALostSiteDoesNotBlameTheNewOne(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		n := member(t)
+		n.on("stats", untilCancelled)
+		time.Sleep(time.Hour + time.Second)
+		n.on("stats", nil)
+		n.switchTo("f")
+		synctest.Wait()
+		before := n.proposed("MemberSwitched")
+		time.Sleep(11 * time.Hour) // the call runs out of time
+		if more := n.proposed("MemberSwitched") - before; more > 0 {
+			t.Errorf("%d more reports about the new site", more)
+		}
+	})
 }

@@ -160,6 +160,8 @@ type Capabilities struct {
 	ManageSnapshots bool // [SnapshotAdopter]
 	GroupSnapshots  bool // [GroupSnapshotter]
 	Disconnect      bool // [Disconnecter]
+	Inherit         bool // [Inheritor]
+	NameID          bool // every call honours [Volume].NameID; without it, the driver serves no backend that has such a volume
 }
 
 // SiteReader reports every configured site of a backend, ordered by backend id. It only

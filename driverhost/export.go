@@ -31,9 +31,6 @@ type Export struct {
 
 // export makes or ends a connection whose results are kept.
 func (w *worker) export(ctx context.Context, driver Driver, exporter Exporter, token Token, c Connection) (json.RawMessage, error) {
-	if info, ok := w.exported(ctx, c); ok {
-		return info, nil
-	}
 	unlock, err := w.lockConnection(ctx, c)
 	if err != nil {
 		return nil, err
@@ -61,8 +58,9 @@ func (w *worker) export(ctx context.Context, driver Driver, exporter Exporter, t
 	return made.Info, errors.Join(err, w.keepExport(ctx, token, c, made))
 }
 
-// exported returns the info that is kept for a connection. Info whose key is missing counts as
-// absent, because the driver can make new one.
+// exported returns the info that is kept for a connection: an [Exporter]'s, or the one that Cinder
+// gave to the server. Info whose key is missing counts as absent,
+// because the driver can make new one.
 func (w *worker) exported(ctx context.Context, c Connection) (json.RawMessage, bool) {
 	s := w.cfg.State.Applied()
 	a, _ := s.Attachment(c.AttachmentID)

@@ -118,7 +118,7 @@ func (w *worker) ready() error {
 	}
 	err := w.gate.admits(fsm.CallFreeze)
 	switch {
-	case errors.Is(err, fsm.ErrFailingOver), errors.Is(err, fsm.ErrHeld):
+	case errors.Is(err, fsm.ErrFailingOver), errors.Is(err, fsm.ErrHeld), errors.Is(err, fsm.ErrMoving):
 		return nil
 	case refused != "" && (err == nil || errors.Is(err, fsm.ErrBehind)):
 		return errors.New(refused)

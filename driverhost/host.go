@@ -77,6 +77,7 @@ type Config struct {
 	Logger      hclog.Logger
 	Sealer      Sealer       // without one, the secrets that drivers report are not kept
 	Images      ImageService // without one, operations with images fail
+	AwaitImport bool         // a new deployment waits for the records of a Cinder
 
 	// OnCall, if not nil, is called after each call to a driver's process, from any
 	// goroutine.
@@ -127,7 +128,7 @@ func (h *Host) Run(ctx context.Context) {
 }
 
 // Ready returns an error unless every service of this node has reported that it works at
-// the committed site. A service whose gate a failover keeps closed counts as ready,
+// the committed site. A service whose gate a failover or a move keeps closed counts as ready,
 // because the service cannot change that.
 func (h *Host) Ready() error {
 	for _, w := range h.workers {

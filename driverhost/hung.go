@@ -18,6 +18,10 @@ const hungAfter = 2 * time.Second
 // service reports an error. The call continues, and its success clears the error.
 const answerWithin = 10 * time.Second //mutant:hung-start-shown-as-current
 
+// wakeWithin is how long a driver may take to open during a move. An operator then watches all
+// drivers load at once, and no user's request waits for them.
+const wakeWithin = time.Minute
+
 // errNoAnswer means that a driver does not return from a call to its storage.
 var errNoAnswer = errors.New("the storage does not answer")
 
@@ -45,7 +49,11 @@ func after(d time.Duration, act func()) (stop func()) {
 // holds up a forced failover, or whose site the cluster has left. Such an Open may
 // never return from a lost site.
 func (w *worker) openDriver(ctx context.Context, req OpenRequest) (Process, error) {
-	defer after(answerWithin, func() { w.noteProblem(errNoAnswer.Error()) })()
+	patience := answerWithin
+	if w.cfg.State.Applied().Moving() != nil {
+		patience = wakeWithin
+	}
+	defer after(patience, func() { w.noteProblem(errNoAnswer.Error()) })()
 	ctx, cancel := context.WithCancelCause(ctx)
 	var wg sync.WaitGroup
 	defer wg.Wait()

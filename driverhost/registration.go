@@ -17,6 +17,7 @@ import (
 func (w *worker) register(ctx context.Context) {
 	pause := newBackoff(w.cfg.Retry)
 	want := fsm.RegisterService{Host: w.svc.Host, Node: w.svc.Node, Cluster: w.svc.Cluster, Targets: w.svc.Targets, Origin: uuid.New().ID()}
+	want.AwaitImport = w.cfg.AwaitImport
 	var logged lastLogged
 	for ctx.Err() == nil {
 		registered, changed := w.registered()
@@ -34,6 +35,9 @@ func (w *worker) register(ctx context.Context) {
 		_, err := w.cfg.Proposer.Propose(attempt, "", want)
 		cancel()
 		if err == nil {
+			if want.AwaitImport && w.cfg.State.Applied().Move() == (fsm.Move{}) {
+				w.logger.Warn("await_import has no effect, because the deployment began without it")
+			}
 			continue
 		}
 		if ctx.Err() == nil && logged.changes(err.Error()) {
@@ -70,10 +74,10 @@ func (w *worker) awaitRegistered(ctx context.Context) bool {
 	return false
 }
 
-// refusedAs returns why a registration can never succeed, or "" if a retry may help.
+// refusedAs returns why a registration needs an operator, or "" if a retry may help.
 func refusedAs(err error) string {
 	refusal, ok := errors.AsType[*fsm.Refusal](err)
-	if !ok || !slices.Contains([]fsm.Code{fsm.ErrConflict, fsm.ErrInvalid}, refusal.Code) {
+	if !ok || !slices.Contains([]fsm.Code{fsm.ErrConflict, fsm.ErrInvalid, fsm.ErrNotFinalized}, refusal.Code) {
 		return ""
 	}
 	return explain.Refusal(refusal)

@@ -46,6 +46,9 @@ type Volume struct {
 	// Rewriting says that a reimage or a revert of it has not ended, and is repeated after a
 	// failover. Only then may a replica be promoted that has a part of the new content.
 	Rewriting bool
+	// NameID is the UUID in the storage's name for it, if that is not its ID. Only a volume that
+	// Cinder has migrated has one. Results still name the ID.
+	NameID string
 
 	// Requests about many volumes omit the following fields.
 
@@ -55,6 +58,9 @@ type Volume struct {
 	Status      string            // Cinder's status, such as "available" or "in-use"
 	Details     *Details          // only with the capability Whole
 }
+
+// StorageID returns the UUID by which the storage knows the volume.
+func (v Volume) StorageID() string { return cmp.Or(v.NameID, v.ID) }
 
 // VolumeType describes the type of a volume to a driver.
 type VolumeType struct {
@@ -131,7 +137,7 @@ type SiteReport struct {
 type OpenRequest struct {
 	Node            string // name of this node
 	Host            string // name of the service: node@backend
-	Cluster         string // cluster of the service; empty outside clusters
+	Cluster         string // cluster of the service; empty outside clusters, and for the only member of an imported one
 	ActiveBackendID string // the committed site; "default" is the primary
 	Token           Token  // token of the committed epoch
 	Used            bool   // the backend has volumes
@@ -346,6 +352,10 @@ type FailoverCompletedRequest struct {
 	// Groups has the replication groups that are at other sites. The agent always sets it. See
 	// [FailoverCompletedRequest.SiteOf].
 	Groups *GroupSites
+
+	// Inherited says that the sites come from an import, so no call of Failover has led there. A
+	// driver that keeps its own record of the open site corrects it. It promotes nothing.
+	Inherited bool
 }
 
 // GroupSites maps the ids of replication groups to their sites.

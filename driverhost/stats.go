@@ -18,9 +18,10 @@ func (w *worker) measure(ctx context.Context, driver Driver) {
 	tick := time.NewTicker(w.cfg.StatsEvery)
 	defer tick.Stop()
 	for {
+		told := w.gate.lastTold()
 		err := w.measureOnce(ctx, driver)
 		if err != nil && ctx.Err() == nil {
-			err = w.reportUnusable(ctx, err)
+			err = w.reportUnusable(ctx, told, err)
 		}
 		if err == nil {
 			var found []SiteReport
@@ -42,6 +43,7 @@ func (w *worker) measure(ctx context.Context, driver Driver) {
 
 // measureOnce stores the stats, and returns why the active site is unusable, or nil.
 func (w *worker) measureOnce(ctx context.Context, driver Driver) error {
+	told := w.gate.lastTold()
 	attempt, cancel := context.WithTimeout(ctx, 10*w.cfg.StatsEvery)
 	var wg sync.WaitGroup
 	defer wg.Wait()
@@ -49,7 +51,7 @@ func (w *worker) measureOnce(ctx context.Context, driver Driver) error {
 	wg.Go(func() { // a driver that hangs in its storage ignores its context
 		<-attempt.Done()
 		if errors.Is(attempt.Err(), context.DeadlineExceeded) && ctx.Err() == nil {
-			if err := w.reportUnusable(ctx, errNoAnswer); err != nil {
+			if err := w.reportUnusable(ctx, told, errNoAnswer); err != nil {
 				w.logger.Debug("unresponsive storage not reported", "error", err)
 			}
 		}
@@ -85,9 +87,8 @@ func (w *worker) noteStats(stats *Stats, problem error) {
 }
 
 // reportUnusable reports why the site that the driver was told is unusable, unless the
-// state already shows an error.
-func (w *worker) reportUnusable(ctx context.Context, problem error) error {
-	told := w.gate.lastTold()
+// state already shows an error. Told is from before the measurement, which may outlast a failover.
+func (w *worker) reportUnusable(ctx context.Context, told uint64, problem error) error {
 	cmd := fsm.MemberSwitched{Host: w.svc.Host, Epoch: told, Error: text(problem.Error()), Serving: true} //mutant:serving-not-said
 	owed := false
 	w.state.View(func(s *fsm.State) {
@@ -113,6 +114,14 @@ func (w *worker) lastStats() (Stats, bool) {
 		return Stats{}, false
 	}
 	return *w.stats, true
+}
+
+// forgetStats drops measurements that no driver renews.
+func (w *worker) forgetStats() {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	w.stats, w.contact, w.sites = nil, nil, nil
+	clear(w.past)
 }
 
 func (w *worker) noteSites(found []SiteReport) {

@@ -94,7 +94,7 @@ func (w *worker) tellSite(ctx context.Context, driver Driver, s *fsm.State, task
 		defer w.ungated.Add(-1)
 		problem = driver.FailoverCompleted(ctx, FailoverCompletedRequest{
 			Token: Token{Epoch: task.Epoch, Claim: task.Claim}, ActiveBackendID: task.Target, Identity: w.identity(task.Target), //mutant:failback-without-a-name
-			Groups: groupsElsewhere(s, task),
+			Groups: groupsElsewhere(s, task), Inherited: s.Move().Phase == fsm.MoveChecking,
 		})
 	}
 	return problem, context.Cause(ctx) //mutant:told-although-cancelled

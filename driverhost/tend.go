@@ -38,6 +38,7 @@ func (w *worker) tend(ctx context.Context, driver Driver) {
 	}
 	tick := time.NewTicker(w.cfg.StatsEvery)
 	defer tick.Stop()
+	serving := func(s *fsm.State) bool { return s.Moving() == nil }
 	var logged lastLogged
 	for used := w.usedVolumes(); ; {
 		select {
@@ -45,7 +46,7 @@ func (w *worker) tend(ctx context.Context, driver Driver) {
 		case <-ctx.Done():
 			return
 		}
-		admitted, token, leave, err := w.gate.enter(ctx, purpose{call: fsm.CallLook}) // so that none reaches the old site during a failover
+		admitted, token, leave, err := w.gate.enter(ctx, purpose{fsm.CallLook, serving}) // so that none reaches the old site during a failover
 		if err != nil {
 			continue
 		}

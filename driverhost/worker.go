@@ -1,6 +1,7 @@
 package driverhost
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -46,6 +47,8 @@ type worker struct {
 	requests     chan request  // from callers of the host, for the open driver
 	suspect      chan struct{} // capacity one: serialises operations that have ended a driver process
 	suspectCopy  chan struct{} // the same for copies of images
+
+	round atomic.Uint64 // of the import, when the driver was opened
 }
 
 func newWorker(cfg Config, svc Service, starts starts) *worker {
@@ -87,8 +90,9 @@ func (w *worker) session(ctx context.Context) {
 
 	pause := newBackoff(w.cfg.Retry)
 	for ctx.Err() == nil {
+		w.rest(ctx)
 		began := time.Now()
-		err := w.open(ctx)
+		err := w.openUntilRest(ctx)
 		if errors.Is(err, errForeign) {
 			return
 		}
@@ -114,7 +118,7 @@ func (w *worker) open(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	if err := errors.Join(w.checkCapabilities(driver.Capabilities()), w.checkTargets(driver.About().Targets)); err != nil {
+	if err := errors.Join(w.checkCapabilities(driver.Capabilities()), w.checkNames(driver.Capabilities()), w.checkTargets(driver.About().Targets)); err != nil {
 		w.noteProblem(err.Error())
 		if closed := driver.Close(); closed != nil {
 			return errors.Join(err, closed)
@@ -142,7 +146,7 @@ func (w *worker) start(ctx context.Context) (Process, error) {
 		return nil, err
 	}
 	req := w.openRequest()
-	if err := w.foreign(); err != nil {
+	if err := cmp.Or(w.foreign(), w.resting()); err != nil {
 		return nil, err
 	}
 	driver, err := w.openDriver(ctx, req)
@@ -157,7 +161,7 @@ func (w *worker) start(ctx context.Context) (Process, error) {
 
 func (w *worker) openRequest() OpenRequest {
 	req := OpenRequest{
-		Node: w.svc.Node, Host: w.svc.Host, Cluster: w.svc.Cluster, Logger: w.logger.Named("driver"), Lease: w.svc.Lease,
+		Node: w.svc.Node, Host: w.svc.Host, Logger: w.logger.Named("driver"), Lease: w.svc.Lease,
 		OnStuck: w.noteStuck, Lock: w.lock, Identities: map[string]string{},
 	}
 	if w.cfg.OnCall != nil {
@@ -165,6 +169,7 @@ func (w *worker) openRequest() OpenRequest {
 	}
 	w.state.View(func(s *fsm.State) {
 		cl, _ := s.Cluster(w.clusterName(s))
+		req.Cluster = w.sharedCluster(s)
 		req.ActiveBackendID, req.Token, req.Used = cl.ActiveBackendID, tokenOf(s, w.svc.Host), s.VolumesIn(cl.Name) > 0
 		for site := range s.Sites(cl.Name) {
 			req.Identities[site.BackendID] = site.Identity
@@ -175,10 +180,11 @@ func (w *worker) openRequest() OpenRequest {
 
 // checkCapabilities rejects a driver that could not follow a failover.
 func (w *worker) checkCapabilities(has Capabilities) error {
+	alone := w.sharedCluster(w.cfg.State.Applied()) == ""
 	switch {
-	case len(w.svc.Targets) == 0, has.Failover && (has.ActiveActive || w.svc.Cluster == ""):
+	case len(w.svc.Targets) == 0, has.Failover && (has.ActiveActive || alone):
 		return nil
-	case w.svc.Cluster == "":
+	case alone:
 		return fmt.Errorf("the replication targets %q need a driver with failover: remove the targets or use another driver", w.svc.Targets)
 	}
 	return fmt.Errorf("the replication targets %q of cluster %q need a driver with failover and failover_completed: remove the targets, take the service out of the cluster or use another driver",
@@ -216,6 +222,7 @@ func (w *worker) serve(ctx context.Context, driver Process) error {
 	wg.Go(func() { w.reprotect(ctx, driver) })
 	wg.Go(func() { w.measure(ctx, driver) })
 	wg.Go(func() { w.tend(ctx, driver) })
+	wg.Go(func() { w.checkImport(ctx, driver) })
 	wg.Go(func() { w.answerRequests(ctx, driver) })
 	return w.doTasks(ctx, driver)
 }

@@ -18,6 +18,7 @@ sys.path.insert(1, str(pathlib.Path(__file__).resolve().parent.parent / "python"
 from lockstep_driver import Driver, Failed, allowed, pb, serve
 
 import home
+import inheritance
 import snapshotcalls
 import turns
 from imagecalls import ImageCalls
@@ -29,7 +30,7 @@ log = logging.getLogger("driver")
 CALLS = """create_volume create_volume_from delete_volume extend_volume create_snapshot delete_snapshot retype_volume manage_volume
     unmanage_volume manageable_volumes initialize_connection terminate_connection stats freeze_backend thaw_backend failover
     failover_completed demote close_site resync_site change_group write_image read_image clone_image revert_volume manage_snapshot
-    unmanage_snapshot manageable_snapshots create_group_snapshot delete_group_snapshot disconnect_volume""".split()
+    unmanage_snapshot manageable_snapshots create_group_snapshot delete_group_snapshot disconnect_volume inherit""".split()
 
 
 class CinderDriver(ImageCalls, snapshotcalls.SnapshotCalls, Driver):
@@ -87,6 +88,7 @@ class CinderDriver(ImageCalls, snapshotcalls.SnapshotCalls, Driver):
             cluster_name=self.cluster or None, is_vol_db_empty=not request.used, active_backend_id=None if self._site == "default" else self._site)
         self.context = context.get_admin_context()
         self._groups = groups.Groups(self.driver, self.context, self.volume)
+        self._inherited = inheritance.Inheritance(self)
         if self.cluster and not self.driver.SUPPORTS_ACTIVE_ACTIVE:
             raise Failed("this driver cannot serve a cluster, because it expects no other service at its storage", pb.CODE_UNSUPPORTED)
         self.driver.do_setup(self.context)
@@ -117,7 +119,7 @@ class CinderDriver(ImageCalls, snapshotcalls.SnapshotCalls, Driver):
 
     def capabilities(self):
         """Leave out what the driver inherits from Cinder's base class, which only raises errors."""
-        has = {"copy", "connect", "retype", "whole", "export", "tend", "images", "disconnect"}
+        has = {"copy", "connect", "retype", "whole", "export", "tend", "images", "disconnect", "inherit", "name_id"}
         optional = {"clone_image": "clone_image", "revert": "revert_to_snapshot", "group_snapshots": "create_group_snapshot"}
         has |= {name for name, method in optional.items() if self.overrides(method)}
         if self.overrides("manage_existing_snapshot") and self.overrides("get_manageable_snapshots"):
@@ -312,6 +314,12 @@ class CinderDriver(ImageCalls, snapshotcalls.SnapshotCalls, Driver):
             self.driver.remove_export(self.context, volume)
         except Exception as error:
             log.warning("export of volume %s not removed: %s", volume.id, error)
+
+    def inherit(self, request):
+        records.forget()  # tend is not called during the check
+        volumes = [self.volume(one, self._some_pool(one)) for one in request.volumes]
+        snapshots = [records.snapshot(one, self.volume(one.volume, self._some_pool(one.volume))) for one in request.snapshots]
+        return {"flaws": self._inherited.flaws(volumes, snapshots, [one.id for one in request.volumes if one.replicated])}
 
     def change_group(self, request):
         message = request.group

@@ -22,6 +22,7 @@ from cinder.volume.drivers import rbd
 import groups
 import hiding
 import home
+import inheritance
 import pools
 import records
 import surroundings
@@ -30,6 +31,30 @@ import testdriver
 
 class Alone(testdriver.TestDriver):
     SUPPORTS_ACTIVE_ACTIVE = False
+
+
+class Inheritance(unittest.TestCase):
+    def setUp(self) -> None:
+        lease.begin()
+        lease.wall.extend(lease.boottime() + 60 * 10**9)
+        ids = [f"0354192b-e1ce-4a1e-8113-c5c4db11e20{n}" for n in range(4)]
+        self.volumes = [records.volume(pb.Volume(id=id, size_gib=2, name_id=ids[3] if id == ids[0] else ""), "n@b#p", "") for id in ids[:3]]
+        self.sizes = {ids[3]: 2, ids[1]: 1}  # the first volume was migrated, the second is too small, and the third is gone
+
+    def kinds(self, template: str, listed: bool = False) -> list[str]:
+        """Check the volumes with a driver that names them by a template."""
+        named = {template % id: size for id, size in self.sizes.items()}
+        listing = [{"cinder_id": id, "size": size} for id, size in self.sizes.items() if listed]
+        lookup = inheritance.Lookup("volume", lambda _, reference: named[reference["source-name"]], lambda *_: listing)
+        found = {flaw["id"]: flaw["kind"] for flaw in lookup.flaws(self.volumes)}
+        return [found.get(volume.id, "") for volume in self.volumes]
+
+    def test_a_volume_is_missing_if_the_driver_finds_others(self) -> None:
+        self.assertEqual(self.kinds("volume-%s"), ["", "size", "missing"])
+
+    def test_a_driver_with_names_of_its_own_confirms_only_what_it_lists(self) -> None:
+        self.assertEqual(self.kinds("lun-%s"), ["unchecked"] * 3)
+        self.assertEqual(self.kinds("lun-%s", listed=True), ["", "size", "unchecked"])
 
 
 class Surroundings(unittest.TestCase):

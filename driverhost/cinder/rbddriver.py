@@ -5,6 +5,7 @@ RBDDriver can force a failover, and nothing else. This program adds planned fail
 that promoted images accept writes, and the way back for a site that a failover has left.
 driverhost/rbd/DESIGN.md explains each step: the driver in Go takes the same ones.
 """
+import contextlib
 import json
 import time
 from concurrent import futures
@@ -13,10 +14,13 @@ import rados
 import rbd
 
 from driver import CinderDriver, log  # first, because it finds lockstep_driver
+import rbdclones
 import rbdimages
+import rbdinherit
 import siterecord
 from lockstep_driver import Failed, allowed, pause, pb, serve
-from rbdpool import Pool, arrived, flatten, follows, image_of, mark, prove, whole
+from rbdnames import image_of
+from rbdpool import Pool, arrived, flatten, follows, mark, prove, whole
 
 
 def admitted(name):
@@ -33,7 +37,7 @@ class RBD(CinderDriver):
 
     extend_volume, read_image, unmanage_volume = map(admitted, ("extend_volume", "read_image", "unmanage_volume"))
     manage_snapshot, unmanage_snapshot = map(admitted, ("manage_snapshot", "unmanage_snapshot"))
-    create_snapshot, delete_snapshot = map(admitted, ("create_snapshot", "delete_snapshot"))
+    create_snapshot = admitted("create_snapshot")
 
     @classmethod
     def read_site(cls, options, backend_id):
@@ -44,10 +48,19 @@ class RBD(CinderDriver):
 
     def __init__(self, request, options):
         self.closed = set()  # images that the active site has not promoted, which no target can follow
+        self.sealed = {}  # for each target, the ids of the replicas that a forced failover would promote
         self.options, self.identities, self.waits, self.resyncs = options, dict(request.identities), {}, {}
         super().__init__(request, options)
         self.driver._demote_volumes = lambda volumes: [False] * len(volumes)  # force has closed the old site, if it answers
         self.driver._get_mon_addrs = self.monitors  # RBDDriver starts a program for each connection
+        self.driver._resize = self._grow
+
+    def _grow(self, volume, size=None):
+        """Never shrink an image, as RBDDriver would. An imported one may be larger than its record."""
+        size = size or volume.size * 2**30
+        with self.pool() as pool, rbd.Image(pool.io, volume.name) as image:
+            if image.size() < size:
+                image.resize(size)
 
     def check(self):
         """Do not look at the active site, because it may be lost. failover_completed does that."""
@@ -81,9 +94,12 @@ class RBD(CinderDriver):
         try:
             with Pool(self.options, site, patience=2) as pool:
                 images = {name: state for name, state in pool.images().items() if name not in self.closed}
-        except Failed as error:
+                following = {name: state["id"] for name, state in images.items() if follows(state)}
+                unsealed = rbdinherit.unsealed(pool, [name for name, id in following.items() if id not in self.sealed.get(site, ())])
+        except (Failed, rbd.Error) as error:
             return {"backend_id": site, "lag": -1, "error": str(error)}
-        behind = {name: state["description"] for name, state in images.items() if not follows(state)}
+        behind = {name: state["description"] for name, state in images.items() if not follows(state)} | unsealed
+        self.sealed[site] = {id for name, id in following.items() if name not in unsealed}
         return {"backend_id": site, "lag": -1, "healthy": not behind, "volumes": len(images), "unhealthy": len(behind), "error": first(behind) if behind else ""}
 
     def create_volume(self, request):
@@ -135,7 +151,45 @@ class RBD(CinderDriver):
         with self.pool() as pool:
             pool.admit(request)
             rbdimages.drop_incoming(pool, request.volume)
-        super().delete_volume(request)
+            rbdclones.separate(pool, request.volume)
+            try:
+                super().delete_volume(request)
+            except rbd.Error as error:  # the deleted source of a clone is read-only after a failover
+                if image_of(request.volume) in rbd.RBD().list(pool.io):
+                    raise
+                log.warning("source of the deleted clone %s stays: %s", image_of(request.volume), error)
+
+    def delete_snapshot(self, request):
+        with self.pool() as pool:
+            pool.admit(request)
+            rbdclones.flatten(pool, request.snapshot.volume, self.snapshot(request.snapshot).name)
+        super().delete_snapshot(request)
+
+    def inherit(self, request):
+        import records  # it loads Cinder
+        records.forget()  # tend is not called during the check
+        volumes, targets = self.names(request), [site for site in self.sites(self.options) if site != self.active]
+        snapshots = {f"{image_of(one.volume)}@{self.snapshot(one).name}": one for one in request.snapshots}
+        with self.pool() as pool:
+            pool.admit(request)
+            found = {self.active: rbdinherit.originals(pool, request, bool(targets)) | rbdinherit.snapshots(pool, list(snapshots))}
+        sealed = [name for name, volume in volumes.items() if volume.replicated and name not in found[self.active]]
+        for site in targets if sealed else []:
+            with self._if_reachable(site) as pool:
+                found[site] = rbdinherit.replicas(pool, request, sealed) if pool else dict.fromkeys(sealed, rbdinherit.LOST)
+            if rbdinherit.BEHIND in found[site].values() and self.may_wait(rbdinherit.mark_of(request, sealed[0])):
+                raise Failed(f"wait for the replicas at site {site}", retry_after=1)
+        named = volumes | snapshots
+        return {"flaws": [rbdinherit.report(named[name].id, name, site, flaw) for site in found for name, flaw in found[site].items()]}
+
+    def _if_reachable(self, site):
+        """Connect to a site. The context has None if the site is lost."""
+        try:
+            return Pool(self.options, site, self.identities.get(site, ""))
+        except Failed as error:
+            if pb.CODE_TARGET_UNREACHABLE not in error.codes:
+                raise
+            return contextlib.nullcontext()
 
     def write_image(self, request):
         with self.pool() as pool:
@@ -182,6 +236,11 @@ class RBD(CinderDriver):
             pool.admit(request)
             if request.replicated:
                 pool.seal(request.volume)
+            if request.replicated and not request.volume.replicated:  # Ceph mirrors a clone only with its parent
+                with rbd.Image(pool.io, image_of(request.volume)) as image:
+                    flatten(image)
+            elif request.volume.replicated and not request.replicated:
+                rbdclones.flatten(pool, request.volume)
             try:
                 return super().retype_volume(request)
             except Exception:
@@ -286,6 +345,10 @@ class RBD(CinderDriver):
         self.identities[site] = request.identity or self.identities.get(site, "")
         with Pool(self.options, site, self.identities[site]) as pool:
             pool.admit(request, opens=True)
+        for one in self.sites(self.options) if request.inherited else []:
+            with self._if_reachable(one) as pool:
+                if pool:
+                    rbdinherit.note_site(pool, request, one == site)
         super().failover_completed(request)
 
     def close_site(self, request):

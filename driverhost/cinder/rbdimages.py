@@ -11,7 +11,8 @@ import rbd
 
 from imagecalls import BLOCK, GIB
 from lockstep_driver import Failed, allowed, carried
-from rbdpool import INCOMING, REWRITING, WHOLE, image_of
+from rbdnames import image_of
+from rbdpool import INCOMING, REWRITING, WHOLE
 
 
 def overwrite(image: Any, path: str) -> None:

@@ -10,17 +10,15 @@ import rbd
 
 import siterecord
 from lockstep_driver import Failed, allowed, pb, token
+from rbdnames import image_of, is_volume
 
 AT_TARGET, AT_OLD_SITE = 300, 365 * 24 * 3600  # seconds for which a client is blocklisted, see driverhost/rbd/clients.go
 MARK = "lockstep.failover"  # key in an image's metadata: the last failover that has closed the image, or is about to
 WHOLE = "lockstep.whole"  # key in the metadata of every replicated volume, see driverhost/rbd/mirror.go
 REWRITING = "rewriting"  # its value while a reimage or a revert replaces the data
 INCOMING = "incoming-"  # begins the name of a new volume until it has all data of its image
-
-
-def image_of(volume):
-    """Return the name of a volume's image. Cinder knows it, too, but needs seconds for thousands of volumes."""
-    return f"volume-{volume.id}"
+# The bindings omit these fields of an image's status while only another site's mirror daemon has reported it.
+UNREPORTED = {"up": False, "state": rbd.MIRROR_IMAGE_STATUS_STATE_UNKNOWN, "description": "not reported yet"}
 
 
 class Pool:
@@ -54,9 +52,9 @@ class Pool:
         self.io.close()
         self.cluster.shutdown()
 
-    def admit(self, request, opens=None):
+    def admit(self, request, opens=None, anew=False):
         """Refuse a call whose token is lower than one that the site has seen. Every change begins with this."""
-        return siterecord.admit(self.io, token(request), opens)
+        return siterecord.admit(self.io, token(request), opens, anew)
 
     def take_over(self, request):
         """Admit an attempt of a failover, and cut off the executor of an earlier one from what it has promoted."""
@@ -68,7 +66,8 @@ class Pool:
         """Return the state of all mirrored volumes, by the name of their images."""
         states = list(rbd.RBD().mirror_image_status_list(self.io))
         primary = {id: info["primary"] for id, info in rbd.RBD().mirror_image_info_list(self.io)}  # the states lack it
-        return {one["name"]: {**one, "primary": primary[one["id"]]} for one in states if one["id"] in primary and one["name"].startswith("volume-")}
+        return {one["name"]: {**UNREPORTED, **one, "primary": primary[one["id"]]}
+                for one in states if one["id"] in primary and is_volume(one["name"])}
 
     def each(self, names, work):
         """Work on several images at once. Return the errors by name."""
@@ -152,8 +151,16 @@ class Pool:
         self.each(names, look)
         return set(names) - later
 
+    def clones(self, name, snapshot=None):
+        """Return the clones of an image, or of its snapshot."""
+        with contextlib.suppress(rbd.ImageNotFound), rbd.Image(self.io, name, snapshot=snapshot, read_only=True) as image:
+            return list(image.list_children2())
+        return []
+
     def remove(self, names):
-        """Remove images that do not accept writes."""
+        """Remove images that do not accept writes, unless a clone still shares their data."""
+        names = [name for name in names if not self.clones(name)]
+
         def clear(image):
             if is_primary(image):
                 raise LookupError("it accepts writes now")
@@ -192,7 +199,7 @@ class Pool:
                 unsafe = "it is an incomplete copy of an image"
             elif name.endswith(".deleted"):
                 unsafe = "it is a deleted volume that has copies"
-            elif not name.startswith("volume-") and any(watcher["id"] != own for watcher in image.watchers_list()):
+            elif not is_volume(name) and any(watcher["id"] != own for watcher in image.watchers_list()):
                 unsafe = "a client uses it"
             found[name] = {"size_gib": max(1, -(-image.size() // 2**30)), "unsafe": unsafe}
         self.each(names, look)

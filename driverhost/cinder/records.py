@@ -50,7 +50,7 @@ def volume(message, host, cluster, **changes):
         "scheduled_at": made, "launched_at": None if status == "creating" else made, "terminated_at": now() if status in ("deleting", "unmanaging") else None,
         "replication_status": more.replication_status or (None if status == "creating" else "enabled" if message.replicated else "disabled"),
         "replication_extended_status": more.replication_extended_status or None, "replication_driver_data": message.replication_driver_data or None,
-        "provider_auth": more.provider_auth or None, "provider_geometry": own.get("provider_geometry"), "_name_id": own.get("_name_id"),
+        "provider_auth": more.provider_auth or None, "provider_geometry": own.get("provider_geometry"), "_name_id": own.get("_name_id") or message.name_id or None,
         "snapshot_id": more.snapshot_id or None, "source_volid": more.source_volume_id or None,
         "metadata": {**own.get("metadata", {}), **message.metadata}, "admin_metadata": {**own.get("admin_metadata", {}), **more.admin_metadata},
         "glance_metadata": {}, **changes,

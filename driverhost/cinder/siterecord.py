@@ -28,11 +28,11 @@ def read(io):
     return record, raw
 
 
-def admit(io, token, opens=None):
+def admit(io, token, opens=None, anew=False):
     """Refuse a token that is lower than one that the pool has seen, and note a greater one.
 
     opens says whether the volumes accept writes at this site from now on. None leaves that as
-    it is. The result is the record from before.
+    it is. With anew, an open site counts as opened by this token. The result is the record from before.
     """
     while True:
         was, raw = read(io)
@@ -42,7 +42,7 @@ def admit(io, token, opens=None):
         now = {**was, "token": fields(token)}
         if opens is not None:
             now["open"] = opens
-        if opens and not was["open"]:
+        if opens and (anew or not was["open"]):
             now["since"] = fields(token)
         allowed()
         if raw and now == was or replace(io, raw, now):

@@ -175,13 +175,12 @@ func noneFailed(t testing.TB, res driverhost.FailoverResult, err error) {
 // eventually waits for a condition that other goroutines fulfil.
 func eventually(t testing.TB, what string, cond func() bool) {
 	t.Helper()
-	tick := time.NewTicker(time.Millisecond)
-	defer tick.Stop()
 	deadline := time.NewTimer(30 * time.Second)
 	defer deadline.Stop()
-	for !cond() {
+	// A condition may read a whole journal. Without growing pauses, that starves its writers.
+	for pause := time.Millisecond; !cond(); pause = min(2*pause, 50*time.Millisecond) {
 		select {
-		case <-tick.C:
+		case <-time.After(pause):
 		case <-deadline.C:
 			t.Fatalf("timed out waiting until %s", what)
 		}

@@ -50,17 +50,12 @@ func (d *Driver) rewrite(ctx context.Context, s *site, token driverhost.Token, e
 		if failed != nil {
 			return failed
 		}
-		return s.replaceVolume(ctx, f, v)
+		return s.replaceVolume(f, v)
 	})
 }
 
 // replaceVolume moves a draft into the place of a volume. The caller holds the site's lock.
-func (s *site) replaceVolume(ctx context.Context, f *draft, v driverhost.Volume) error {
-	// Once the lease has ended, another member may have made this call, and a server may have
-	// written since. The token cannot tell, because the epoch is the same.
-	if err := driverhost.Allowed(ctx); err != nil { //mutant:late-rewrite-replaces-a-volume
-		return err
-	}
+func (s *site) replaceVolume(f *draft, v driverhost.Volume) error {
 	m := volumeSidecar(v)
 	var err error
 	if m.Reference, err = s.reference(m.Name); err != nil {

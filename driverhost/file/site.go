@@ -101,7 +101,9 @@ func (s *site) exclusive(ctx context.Context, fn func(st siteState) error) (err 
 	if err != nil {
 		return err
 	}
-	if err := driverhost.Allowed(ctx); err != nil {
+	// Once the lease has ended, another member may have made this call, and a server may have
+	// written since. The token cannot tell, because the epoch is the same.
+	if err := driverhost.Allowed(ctx); err != nil { //mutant:late-rewrite-replaces-a-volume
 		return fmt.Errorf("site %s: %w", s.id, err)
 	}
 	return fn(st)

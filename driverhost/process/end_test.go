@@ -254,7 +254,7 @@ func TestDriversThatCannotBeOpened(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			cfg := config(t.TempDir(), test.options)
-			cfg.Command[1], cfg.StartTimeout = test.role, 2*time.Second
+			cfg.Command[1], cfg.StartTimeout = test.role, time.Minute
 			open, err := process.New(cfg)
 			if err != nil {
 				t.Fatal(err)

@@ -21,6 +21,7 @@ type services struct {
 	driverpb.ImagesClient
 	driverpb.SnapshotsClient
 	driverpb.ConnectionsClient
+	driverpb.ImportsClient
 
 	conn *grpc.ClientConn
 }

@@ -163,7 +163,7 @@ func (r *remote) Failover(ctx context.Context, req driverhost.FailoverRequest) (
 
 // FailoverCompleted implements [driverhost.Driver].
 func (r *remote) FailoverCompleted(ctx context.Context, req driverhost.FailoverCompletedRequest) error {
-	wire := &driverpb.FailoverCompletedRequest{Call: callWith(req.Token), ActiveBackendId: req.ActiveBackendID, Identity: req.Identity}
+	wire := &driverpb.FailoverCompletedRequest{Call: callWith(req.Token), ActiveBackendId: req.ActiveBackendID, Identity: req.Identity, Inherited: req.Inherited}
 	if req.Groups != nil {
 		wire.Groups = groupsToWire(*req.Groups)
 	}

@@ -24,6 +24,7 @@ type server struct {
 	driverpb.UnimplementedImagesServer
 	driverpb.UnimplementedSnapshotsServer
 	driverpb.UnimplementedConnectionsServer
+	driverpb.UnimplementedImportsServer
 
 	open   Open
 	sites  Sites

@@ -120,6 +120,7 @@ func (s *server) Failover(ctx context.Context, req *driverpb.FailoverRequest) (*
 func (s *server) FailoverCompleted(ctx context.Context, req *driverpb.FailoverCompletedRequest) (*driverpb.Done, error) {
 	return done(s.driver.FailoverCompleted(ctx, driverhost.FailoverCompletedRequest{
 		Token: tokenIn(req), ActiveBackendID: req.GetActiveBackendId(), Identity: req.GetIdentity(), Groups: new(groupsOf(req.GetGroups())),
+		Inherited: req.GetInherited(),
 	}))
 }
 

@@ -20,6 +20,11 @@ from lockstep_driver import Driver, Failed, allowed, pb, run, serve, token
 GIB = 1 << 30
 
 
+def stored(volume):
+    """Return the name of a volume's file. One that Cinder has migrated is not named after its id."""
+    return volume.name_id or volume.id
+
+
 class Site:
     """A directory. The name of one folder says what the site is for:
 
@@ -79,7 +84,7 @@ class Site:
     def follow(self, token, name, others, identity=""):
         """Make a closed site receive copies. It keeps the volumes that stayed there."""
         self.move(token, "closed", "closed", identity)
-        self.shift(token, {volume.id for volume in others if volume.site == name}, "closed", "kept")
+        self.shift(token, {stored(volume) for volume in others if volume.site == name}, "closed", "kept")
         self.move(token, "closed", "copies")
 
     def copy(self, token, source, target, size=0):
@@ -112,7 +117,7 @@ class Directories(Driver):
     inventory = ["find"]
 
     def capabilities(self):
-        return super().capabilities() + ["images", "revert"]
+        return super().capabilities() + ["images", "revert", "inherit", "name_id"]
 
     @classmethod
     def read_site(cls, options, backend_id):
@@ -158,7 +163,7 @@ class Directories(Driver):
         return f"{self.all[self.active].path}/volumes/{name}"
 
     def create_volume(self, request):  # the agent may repeat every call
-        with self.all[self.active].change(token(request)), open(self.path(request.volume.id), "ab") as f:
+        with self.all[self.active].change(token(request)), open(self.path(stored(request.volume)), "ab") as f:
             f.truncate(max(f.tell(), getattr(request, "new_size_gib", request.volume.size_gib) * GIB))
         return {"update": {"provider_location": f.name}}
 
@@ -166,29 +171,29 @@ class Directories(Driver):
 
     def snapshot_path(self, snapshot, site):
         earlier = f"{self.all[site].path}/volumes/snapshot-{snapshot.id}"  # version 1 left out the volume
-        return earlier if os.path.exists(earlier) else f"{self.all[site].path}/volumes/{snapshot.volume.id}.snapshot-{snapshot.id}"
+        return earlier if os.path.exists(earlier) else f"{self.all[site].path}/volumes/{stored(snapshot.volume)}.snapshot-{snapshot.id}"
 
     def create_snapshot(self, request):
         path = self.snapshot_path(request.snapshot, self.active)
         if not os.path.exists(path):
-            self.all[self.active].copy(token(request), self.path(request.snapshot.volume.id), path)
+            self.all[self.active].copy(token(request), self.path(stored(request.snapshot.volume)), path)
 
     def fill(self, request, volume, source):
-        self.all[self.active].copy(token(request), source, self.path(volume.id), volume.size_gib * GIB)
-        return {"update": {"provider_location": self.path(volume.id)}}
+        self.all[self.active].copy(token(request), source, self.path(stored(volume)), volume.size_gib * GIB)
+        return {"update": {"provider_location": self.path(stored(volume))}}
 
     def write_image(self, request):
         return self.fill(request, request.volume, request.path)
 
     def read_image(self, request):
-        run("cp", self.path(request.volume.id), request.path)
+        run("cp", self.path(stored(request.volume)), request.path)
 
     def revert_volume(self, request):
         return self.fill(request, request.snapshot.volume, self.snapshot_path(request.snapshot, self.active))
 
     def delete_volume(self, request):
         with self.all[self.active].change(token(request)), contextlib.suppress(FileNotFoundError):
-            os.unlink(self.path(request.volume.id))
+            os.unlink(self.path(stored(request.volume)))
 
     def delete_snapshot(self, request):
         with self.all[self.active].change(token(request)), contextlib.suppress(FileNotFoundError):
@@ -215,11 +220,11 @@ class Directories(Driver):
         if old_site == pb.OLD_SITE_FENCED:
             old.move(token(request), "volumes", "closed")
         new.move(token(request), new.role(), "volumes")
-        new.shift(token(request), {volume.id for volume in request.others if volume.site != request.target}, "volumes", "older")
+        new.shift(token(request), {stored(volume) for volume in request.others if volume.site != request.target}, "volumes", "older")
         new.shift(token(request), None, "kept", "volumes")
         if request.planned and old_site == pb.OLD_SITE_FENCED:
             old.follow(token(request), getattr(request, "from"), request.others)  # the new site has all else
-        paths = {volume.id: f"{new.path}/volumes/{volume.id}" for volume in request.volumes}
+        paths = {volume.id: f"{new.path}/volumes/{stored(volume)}" for volume in request.volumes}
         for volume in request.volumes:  # its last extension may not have arrived
             with contextlib.suppress(FileNotFoundError):
                 if os.path.getsize(paths[volume.id]) < volume.size_gib * GIB:
@@ -242,6 +247,13 @@ class Directories(Driver):
         problem = self.copies[request.backend_id]["error"]
         return {"left": len(request.volumes) if problem else 0, "note": problem}
 
+    def inherit(self, request):  # every file is replicated, so there is nothing to add
+        os.stat(self.path(""))  # no file is missing because its site is away
+        files = [(volume, self.path(stored(volume))) for volume in request.volumes]
+        files += [(snapshot, self.snapshot_path(snapshot, self.active)) for snapshot in request.snapshots]
+        return {"flaws": [{"id": record.id, "kind": "size" if os.path.isfile(path) else "missing", "problem": f"{path} is no file of {record.size_gib} GiB"}
+                          for record, path in files if not os.path.isfile(path) or os.path.getsize(path) != record.size_gib * GIB]}
+
     def find(self, request):
         unreached = [name for name, site in self.all.items() if site.role() == "missing"]
         places = [(request.active_backend_id, "volumes")] + [(name, folder) for folder in ("kept", "closed", "volumes") for name in self.all]
@@ -252,9 +264,9 @@ class Directories(Driver):
     def find_volume(self, volume, places):
         for name, folder in places:
             with contextlib.suppress(FileNotFoundError):
-                size = os.path.getsize(f"{self.all[name].path}/{folder}/{volume.id}")
+                size = os.path.getsize(f"{self.all[name].path}/{folder}/{stored(volume)}")
                 return {"id": volume.id, "site": name, "closed": folder != "volumes", "size_gib": size // GIB,
-                        "update": {"provider_location": f"{self.all[name].path}/volumes/{volume.id}"}}
+                        "update": {"provider_location": f"{self.all[name].path}/volumes/{stored(volume)}"}}
         return {"id": volume.id}
 
 

@@ -77,6 +77,13 @@ func TestVolumesForSeveralServers(t *testing.T) {
 	}
 }
 
+func TestVolumesFindTheBackendByCindersName(t *testing.T) {
+	stats, err := newLab(t).driverWith("default", `, "volume_backend_name": "fast"`).Stats(t.Context())
+	if got := stats.Offers["volume_backend_name"]; err != nil || len(got) != 1 || got[0] != "fast" {
+		t.Errorf("got %q, %v; want fast", got, err)
+	}
+}
+
 func TestVolumesHaveTheQuotaOfTheirPool(t *testing.T) {
 	l := newLab(t)
 	d, _ := l.primary()

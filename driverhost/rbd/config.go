@@ -2,12 +2,14 @@ package rbd
 
 import (
 	"bytes"
+	"cmp"
 	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
 	"maps"
 	"path/filepath"
+	"regexp"
 	"slices"
 )
 
@@ -23,6 +25,15 @@ type Config struct {
 	// Mirroring is how replicated volumes are mirrored: "journal", the default, or
 	// "snapshot". The extra spec rbd:mirroring of a volume type overrides it.
 	Mirroring Mirroring `json:"mirroring"`
+
+	// VolumeBackendName is the name by which volume types ask for the backend, if that is not its own.
+	VolumeBackendName string `json:"volume_backend_name"`
+
+	// The names of images and snapshots, with %s for the id, as in cinder.conf. They must not
+	// change while the backend has volumes.
+
+	VolumeNameTemplate   string `json:"volume_name_template"`   // the default is "volume-%s"
+	SnapshotNameTemplate string `json:"snapshot_name_template"` // the default is "snapshot-%s"
 }
 
 // SiteConfig tells how to reach the pool of a site. The key of the user stays in its file,
@@ -88,6 +99,26 @@ func (c Config) validate() error {
 		case s.Pool == "":
 			return fmt.Errorf("options: sites: %s: pool is missing", id)
 		}
+	}
+	return c.naming().validate()
+}
+
+// naming has the templates for the names of images and snapshots.
+type naming struct{ volume, snapshot string }
+
+func (c Config) naming() naming {
+	return naming{cmp.Or(c.VolumeNameTemplate, "volume-%s"), cmp.Or(c.SnapshotNameTemplate, "snapshot-%s")}
+}
+
+var validTemplate = regexp.MustCompile(`^[^%/@]*%s[^%/@]*$`)
+
+func (n naming) validate() error {
+	const rule = "must have %s once, and no other %, / or @"
+	switch {
+	case !validTemplate.MatchString(n.volume):
+		return fmt.Errorf("options: volume_name_template: %q %s", n.volume, rule)
+	case !validTemplate.MatchString(n.snapshot):
+		return fmt.Errorf("options: snapshot_name_template: %q %s", n.snapshot, rule)
 	}
 	return nil
 }

@@ -19,6 +19,7 @@ func TestParseConfig(t *testing.T) {
 		{"no user", `{"sites": {"default": {"conf": "/a", "pool": "p"}}}`, "sites: default: user"},
 		{"no pool", `{"sites": {"default": {"conf": "/a", "user": "x"}}}`, "sites: default: pool"},
 		{"three sites", `{"sites": {"default": ` + site + `, "b": ` + site + `, "c": ` + site + `}}`, "only two"},
+		{"template without an id", `{"sites": {"default": ` + site + `}, "volume_name_template": "east"}`, `volume_name_template: "east"`},
 		{"two objects", `{"sites": {"default": ` + site + `}} {}`, "follows"},
 	} {
 		t.Run(c.name, func(t *testing.T) {

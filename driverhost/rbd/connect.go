@@ -43,7 +43,7 @@ func (d *Driver) InitializeConnection(ctx context.Context, req driverhost.Connec
 	if err != nil {
 		return nil, err
 	}
-	name := imageOf(req.Volume)
+	name := d.imageOf(req.Volume)
 	return ask(ctx, func() (info json.RawMessage, err error) {
 		err = s.use(ctx, func(p *pool) error {
 			if err := p.view(name, func(*rbd.Image) error { return nil }); err != nil {

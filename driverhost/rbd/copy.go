@@ -32,12 +32,12 @@ func (d *Driver) CreateVolumeFrom(ctx context.Context, req driverhost.CopyReques
 	if err := errors.Join(feasible(req.Volume), d.together(req)); err != nil {
 		return driverhost.VolumeUpdate{}, err
 	}
-	name := imageOf(req.Volume)
+	name := d.imageOf(req.Volume)
 	err := d.change(ctx, req.Token, req.Volume, func(p *pool) error {
 		if req.Snapshot != nil {
-			return d.copy(ctx, p, req.Snapshot.Volume, snapshotPrefix+req.Snapshot.ID, req.Volume)
+			return d.copy(ctx, p, req.Snapshot.Volume, d.snapshotOf(*req.Snapshot), req.Volume)
 		}
-		source, snap := imageOf(*req.Source), copyPrefix+req.Volume.ID
+		source, snap := d.imageOf(*req.Source), copyPrefix+req.Volume.ID
 		err := p.with(source, func(i *rbd.Image) error { return snapshot(i, snap) })
 		if err != nil && code(err) != codeNotFound { // the copy may be complete, and the source deleted
 			return err
@@ -58,17 +58,17 @@ func (d *Driver) CreateVolumeFrom(ctx context.Context, req driverhost.CopyReques
 // copy makes a volume from a snapshot, or completes what an earlier attempt has begun.
 func (d *Driver) copy(ctx context.Context, p *pool, source driverhost.Volume, snapshot string, v driverhost.Volume) error {
 	var cloned string
-	err := p.view(imageOf(v), func(i *rbd.Image) (err error) {
+	err := p.view(d.imageOf(v), func(i *rbd.Image) (err error) {
 		cloned, err = i.GetMetadata(clonedKey)
 		return err
 	})
 	if code(err) == codeNotFound || err == nil && cloned != v.ID { // a clone inherits the key of its source
-		err = clone(ctx, p, imageOf(source), snapshot, imageOf(v))
+		err = clone(ctx, p, d.imageOf(source), snapshot, d.imageOf(v))
 	}
 	if err != nil {
 		return err
 	}
-	return p.with(imageOf(v), func(i *rbd.Image) error {
+	return p.with(d.imageOf(v), func(i *rbd.Image) error {
 		if cloned != v.ID {
 			if err := i.SetMetadata(clonedKey, v.ID); err != nil {
 				return fmt.Errorf("mark %s as cloned: %w", i.GetName(), err)

@@ -37,8 +37,8 @@ func (d *Driver) Demote(ctx context.Context, req driverhost.DemoteRequest) error
 	if _, err := target.connect(ctx); err != nil {
 		return fmt.Errorf("%w: %w", driverhost.ErrTargetUnreachable, err)
 	}
-	elsewhere := grouped(req.Volumes, req.Groups, func(m driverhost.GroupMove) bool { return m.From != req.From })
-	images := allBut(elsewhere).of(imagesOf(req.Volumes))
+	elsewhere := d.grouped(req.Volumes, req.Groups, func(m driverhost.GroupMove) bool { return m.From != req.From })
+	images := allBut(elsewhere).of(d.imagesOf(req.Volumes))
 	if err := d.awaitFollower(ctx, from, target, images, req); err != nil {
 		return err
 	}
@@ -66,7 +66,7 @@ func (d *Driver) awaitFollower(ctx context.Context, from, target *site, images [
 		})...)
 	})
 	if err == nil && from != target {
-		err = openTwice(ctx, from, target, grouped(req.Volumes, req.Groups, func(m driverhost.GroupMove) bool { return m.From == req.From }))
+		err = openTwice(ctx, from, target, d.grouped(req.Volumes, req.Groups, func(m driverhost.GroupMove) bool { return m.From == req.From }))
 	}
 	if err == nil {
 		d.endWait(failover)

@@ -19,6 +19,7 @@ import (
 // Driver is the driver of one service.
 type Driver struct {
 	driverhost.Defaults
+	naming
 
 	cfg   Config
 	log   hclog.Logger
@@ -29,7 +30,7 @@ type Driver struct {
 	told    driverhost.FailoverCompletedRequest // the last one, which has the sites of the groups
 	synced  time.Time                           // last time at which Stats found no image behind
 	sizes   map[string]sized                    // last known sizes of the images at the site in use
-	waits   map[string]time.Time                // when planned failovers began to wait for their data, by id
+	waits   map[string]time.Time                // when planned failovers and imports began to wait for their data, by id
 	resyncs map[string]time.Time                // when images were last asked to start again, by name
 }
 
@@ -37,6 +38,7 @@ var _ interface {
 	driverhost.Driver
 	driverhost.ImageCopier
 	driverhost.ImageCloner
+	driverhost.Inheritor
 	driverhost.Reverter
 	driverhost.SnapshotAdopter
 } = (*Driver)(nil)
@@ -48,7 +50,7 @@ func Open(_ context.Context, cfg Config, req driverhost.OpenRequest) (*Driver, e
 
 func newDriver(cfg Config, sites map[string]*site, req driverhost.OpenRequest) (*Driver, error) {
 	d := &Driver{
-		cfg: cfg, log: req.Logger, sites: sites, active: req.ActiveBackendID,
+		naming: cfg.naming(), cfg: cfg, log: req.Logger, sites: sites, active: req.ActiveBackendID,
 		sizes: map[string]sized{}, waits: map[string]time.Time{}, resyncs: map[string]time.Time{},
 	}
 	for id, s := range d.sites {
@@ -66,7 +68,7 @@ func newDriver(cfg Config, sites map[string]*site, req driverhost.OpenRequest) (
 func sitesOf(cfg Config) map[string]*site {
 	sites := map[string]*site{}
 	for id, c := range cfg.Sites {
-		sites[id] = &site{id: id, cfg: c}
+		sites[id] = &site{id: id, cfg: c, names: cfg.naming()}
 	}
 	return sites
 }
@@ -83,7 +85,7 @@ func (d *Driver) About() driverhost.About {
 func (*Driver) Capabilities() driverhost.Capabilities {
 	return driverhost.Capabilities{
 		Failover: true, ActiveActive: true, Demote: true, Copy: true, Manage: true, Retype: true, Connect: true, Reprotect: true, Find: true,
-		Groups: true, Tend: true, Discard: true, Images: true, CloneImage: true, Revert: true, ManageSnapshots: true,
+		Groups: true, Tend: true, Discard: true, Images: true, CloneImage: true, Revert: true, ManageSnapshots: true, Inherit: true, NameID: true,
 	}
 }
 
@@ -137,6 +139,9 @@ func (d *Driver) FailoverCompleted(ctx context.Context, req driverhost.FailoverC
 	err = s.use(ctx, func(p *pool) error {
 		if err := p.is(s.bound()); err != nil {
 			return err
+		}
+		if req.Inherited {
+			return d.inheritSite(ctx, s, p, req.Token)
 		}
 		return p.admit(ctx, req.Token, func(r *record) { r.open(req.Token) })
 	})

@@ -17,6 +17,7 @@ const (
 	codeInvalid     = -22  // EINVAL
 	codeReadOnly    = -30  // EROFS
 	codeNotEmpty    = -39  // ENOTEMPTY
+	codeUnsupported = -95  // EOPNOTSUPP
 	codeBlocklisted = -108 // ESHUTDOWN
 	codeQuota       = -122 // EDQUOT
 )

@@ -114,11 +114,11 @@ func (o *poolPromotion) refusal(ctx context.Context, begun bool) error {
 	return o.refuseOutdated(ctx)
 }
 
-func missedImages(volumes []driverhost.Volume) map[string]bool {
+func (n naming) missedImages(volumes []driverhost.Volume) map[string]bool {
 	missed := map[string]bool{}
 	for _, v := range volumes {
 		if v.Missed {
-			missed[imageOf(v)] = true
+			missed[n.imageOf(v)] = true
 		}
 	}
 	return missed
@@ -132,14 +132,14 @@ func (o *poolPromotion) takeOver(ctx context.Context) error {
 		return err
 	}
 	if o.req.Group != "" {
-		promoted = only(imagesOf(o.req.Volumes)).of(promoted)
+		promoted = only(o.d.imagesOf(o.req.Volumes)).of(promoted)
 	}
 	return o.d.cutClients(ctx, o.p, allBut(o.resident).of(promoted), atTarget)
 }
 
 // planned promotes all images or none.
 func (o *poolPromotion) planned(ctx context.Context) error {
-	images := imagesOf(o.req.Volumes)
+	images := o.d.imagesOf(o.req.Volumes)
 	errs := each(images, func(name string) error {
 		return o.p.view(name, o.arrived)
 	})
@@ -213,7 +213,7 @@ func (o *poolPromotion) forced(ctx context.Context) (res driverhost.FailoverResu
 		return res, err
 	}
 	failed := map[string]error{}
-	for _, name := range imagesOf(o.req.Volumes) {
+	for _, name := range o.d.imagesOf(o.req.Volumes) {
 		if _, found := slices.BinarySearch(images, name); !found {
 			failed[name] = fmt.Errorf("site %s has no image %s", o.req.Target, name)
 		}
@@ -224,7 +224,7 @@ func (o *poolPromotion) forced(ctx context.Context) (res driverhost.FailoverResu
 		}
 		failed[left[i]] = err
 	}
-	res.Volumes = results(o.req.Volumes, failed)
+	res.Volumes = o.d.results(o.req.Volumes, failed)
 	return res, driverhost.Allowed(ctx)
 }
 
@@ -250,7 +250,7 @@ func (o *poolPromotion) withoutForce(ctx context.Context, images []string, old d
 // that does not exist takes as long as to promote one.
 func (o *poolPromotion) existing() ([]string, error) {
 	there, err := o.p.volumes()
-	asked := imagesOf(o.req.Volumes)
+	asked := o.d.imagesOf(o.req.Volumes)
 	slices.Sort(asked)
 	return slices.DeleteFunc(there, func(name string) bool { _, found := slices.BinarySearch(asked, name); return !found }), err
 }
@@ -258,11 +258,11 @@ func (o *poolPromotion) existing() ([]string, error) {
 // replaced reports whether another executor has cut off this one.
 func replaced(err error) bool { return code(err) == codeBlocklisted }
 
-func results(volumes []driverhost.Volume, failed map[string]error) []driverhost.VolumeResult {
+func (n naming) results(volumes []driverhost.Volume, failed map[string]error) []driverhost.VolumeResult {
 	all := make([]driverhost.VolumeResult, len(volumes))
 	for i, v := range volumes {
 		all[i].VolumeID = v.ID
-		if err := failed[imageOf(v)]; err != nil {
+		if err := failed[n.imageOf(v)]; err != nil {
 			all[i].Failed, all[i].Error = true, err.Error()
 		}
 	}
@@ -350,7 +350,7 @@ var errIncomplete = errors.New("copy is incomplete")
 // force promotes an image with the data that it has, unless they are half of a copy that no member
 // will repeat. Ceph would promote that too, and a resync would then overwrite the only whole one.
 func (o *poolPromotion) force(image *rbd.Image) error {
-	repeated := func(v driverhost.Volume) bool { return v.Rewriting && imageOf(v) == image.GetName() }
+	repeated := func(v driverhost.Volume) bool { return v.Rewriting && o.d.imageOf(v) == image.GetName() }
 	switch whole, err := image.GetMetadata(wholeKey); {
 	case code(err) == codeNotFound:
 		return fmt.Errorf("its first %w: it lacks the metadata %s", errIncomplete, wholeKey)

@@ -24,7 +24,7 @@ func (d *Driver) CloseSite(ctx context.Context, req driverhost.SiteRequest) erro
 	if err != nil {
 		return err
 	}
-	return d.fence(ctx, s, closing{token: req.Token, backend: true, images: allBut(groupsAt(s.id, req.Volumes))})
+	return d.fence(ctx, s, closing{token: req.Token, backend: true, images: allBut(d.groupsAt(s.id, req.Volumes))})
 }
 
 // inactive returns the site of a request, which must not be the active one.

@@ -78,7 +78,7 @@ func (d *Driver) findVolumes(ctx context.Context, req driverhost.FindRequest) (r
 	res.Unreached = unreached
 	sizes := map[string][]string{} // the images whose size counts, by site
 	for _, v := range req.Volumes {
-		found, all := driverhost.FoundVolume{ID: v.ID}, held[imageOf(v)]
+		found, all := driverhost.FoundVolume{ID: v.ID}, held[d.imageOf(v)]
 		if v.Group != "" && (v.Site != req.ActiveBackendID) != v.Missed { // one that has missed a failover is not at its group's site
 			slices.Reverse(all)
 		}
@@ -88,13 +88,13 @@ func (d *Driver) findVolumes(ctx context.Context, req driverhost.FindRequest) (r
 		}
 		if i >= 0 {
 			found.Site, found.Closed, found.Replicated = all[i].site, !all[i].writable, &all[i].mirrored
-			sizes[found.Site] = append(sizes[found.Site], imageOf(v))
+			sizes[found.Site] = append(sizes[found.Site], d.imageOf(v))
 		}
 		res.Volumes = append(res.Volumes, found)
 	}
 	known, err := d.measure(ctx, sizes)
 	for i, v := range req.Volumes {
-		res.Volumes[i].SizeGiB = known[imageOf(v)]
+		res.Volumes[i].SizeGiB = known[d.imageOf(v)]
 	}
 	return res, err
 }
@@ -167,7 +167,7 @@ func (d *Driver) findSnapshots(ctx context.Context, req driverhost.FindRequest) 
 		if sn.Volume.Group != "" {
 			site = sn.Volume.Site
 		}
-		images[site] = append(images[site], imageOf(sn.Volume))
+		images[site] = append(images[site], d.imageOf(sn.Volume))
 	}
 	there := map[string]bool{}
 	read := func(i *rbd.Image) (keep func(), err error) {
@@ -183,7 +183,7 @@ func (d *Driver) findSnapshots(ctx context.Context, req driverhost.FindRequest) 
 		err = errors.Join(err, d.viewEach(ctx, site, slices.Compact(names), read))
 	}
 	for _, sn := range req.Snapshots {
-		found = append(found, driverhost.FoundSnapshot{ID: sn.ID, Absent: !there[snapshotPrefix+sn.ID]})
+		found = append(found, driverhost.FoundSnapshot{ID: sn.ID, Absent: !there[d.snapshotOf(sn)]})
 	}
 	return found, err
 }

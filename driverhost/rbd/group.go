@@ -59,24 +59,24 @@ func (in scope) of(images []string) []string {
 }
 
 // grouped returns the images of the groups whose move is chosen.
-func grouped(volumes []driverhost.Volume, moves []driverhost.GroupMove, chosen func(driverhost.GroupMove) bool) (images []string) {
+func (n naming) grouped(volumes []driverhost.Volume, moves []driverhost.GroupMove, chosen func(driverhost.GroupMove) bool) (images []string) {
 	groups := map[string]bool{}
 	for _, m := range moves {
 		groups[m.ID] = chosen(m)
 	}
 	for _, v := range volumes {
 		if groups[v.Group] {
-			images = append(images, imageOf(v))
+			images = append(images, n.imageOf(v))
 		}
 	}
 	return images
 }
 
 // groupsAt returns the images of the groups that work at a site.
-func groupsAt(site string, volumes []driverhost.Volume) (images []string) {
+func (n naming) groupsAt(site string, volumes []driverhost.Volume) (images []string) {
 	for _, v := range volumes {
 		if v.Group != "" && v.Site == site && !v.Missed {
-			images = append(images, imageOf(v))
+			images = append(images, n.imageOf(v))
 		}
 	}
 	return images
@@ -84,11 +84,11 @@ func groupsAt(site string, volumes []driverhost.Volume) (images []string) {
 
 // newPromotion divides the volumes of a request. The promotion has no pool yet.
 func newPromotion(d *Driver, req driverhost.FailoverRequest) *poolPromotion {
-	o := &poolPromotion{d: d, req: req, all: req.Volumes, missed: missedImages(req.Volumes)}
-	o.away = grouped(req.Volumes, req.Groups, func(m driverhost.GroupMove) bool { return m.Target != req.Target })
-	o.resident = grouped(req.Volumes, req.Groups, func(m driverhost.GroupMove) bool { return m.From == req.Target })
+	o := &poolPromotion{d: d, req: req, all: req.Volumes, missed: d.missedImages(req.Volumes)}
+	o.away = d.grouped(req.Volumes, req.Groups, func(m driverhost.GroupMove) bool { return m.Target != req.Target })
+	o.resident = d.grouped(req.Volumes, req.Groups, func(m driverhost.GroupMove) bool { return m.From == req.Target })
 	away := only(o.away)
-	o.req.Volumes = slices.DeleteFunc(slices.Clone(req.Volumes), func(v driverhost.Volume) bool { return away(imageOf(v)) })
+	o.req.Volumes = slices.DeleteFunc(slices.Clone(req.Volumes), func(v driverhost.Volume) bool { return away(d.imageOf(v)) })
 	return o
 }
 
@@ -101,7 +101,7 @@ func (o *poolPromotion) closes() (*site, closing) {
 		c.backend, c.images = true, allBut(o.away)
 		return o.d.sites[o.req.From], c
 	}
-	images := grouped(o.req.Volumes, o.req.Groups, func(driverhost.GroupMove) bool { return true })
+	images := o.d.grouped(o.req.Volumes, o.req.Groups, func(driverhost.GroupMove) bool { return true })
 	if len(images) == 0 {
 		return nil, c
 	}
@@ -144,7 +144,7 @@ func (o *poolPromotion) notePlaces(ctx context.Context, results []driverhost.Vol
 	images := map[string][]string{}
 	for _, v := range o.all {
 		if !failed[v.ID] {
-			images[v.Group] = append(images[v.Group], imageOf(v))
+			images[v.Group] = append(images[v.Group], o.d.imageOf(v))
 		}
 	}
 	now := places{}

@@ -31,7 +31,7 @@ func (d *Driver) WriteImage(ctx context.Context, req driverhost.ImageRequest) (d
 	if err != nil {
 		return driverhost.VolumeUpdate{}, err
 	}
-	return driverhost.VolumeUpdate{ProviderID: new(imageOf(req.Volume))}, d.change(ctx, req.Token, req.Volume, func(p *pool) error {
+	return driverhost.VolumeUpdate{ProviderID: new(d.imageOf(req.Volume))}, d.change(ctx, req.Token, req.Volume, func(p *pool) error {
 		return d.receive(ctx, p, req, disk{file, info.Size()})
 	})
 }
@@ -39,7 +39,7 @@ func (d *Driver) WriteImage(ctx context.Context, req driverhost.ImageRequest) (d
 // CloneImage implements [driverhost.ImageCloner]. The volume shares no data with the image,
 // because Ceph could not mirror it then.
 func (d *Driver) CloneImage(ctx context.Context, req driverhost.ImageRequest) (driverhost.VolumeUpdate, error) {
-	return driverhost.VolumeUpdate{ProviderID: new(imageOf(req.Volume))}, d.change(ctx, req.Token, req.Volume, func(p *pool) error {
+	return driverhost.VolumeUpdate{ProviderID: new(d.imageOf(req.Volume))}, d.change(ctx, req.Token, req.Volume, func(p *pool) error {
 		for _, location := range req.Locations {
 			found := false
 			err := p.viewLocation(location, req.Image, func(source disk) error {
@@ -87,7 +87,7 @@ func (d *Driver) receive(ctx context.Context, p *pool, req driverhost.ImageReque
 	if source.size > v.SizeGiB*gib {
 		return fmt.Errorf("%w: the image has %d bytes, more than %d GiB: choose a larger volume", fs.ErrInvalid, source.size, v.SizeGiB)
 	}
-	if err := p.view(imageOf(v), func(*rbd.Image) error { return nil }); req.Replace || code(err) != codeNotFound {
+	if err := p.view(d.imageOf(v), func(*rbd.Image) error { return nil }); req.Replace || code(err) != codeNotFound {
 		return d.rewrite(ctx, p, v, source)
 	}
 	if err := feasible(v); err != nil {
@@ -103,16 +103,16 @@ func (d *Driver) receive(ctx context.Context, p *pool, req driverhost.ImageReque
 	if err := driverhost.Allowed(ctx); err != nil {
 		return err
 	}
-	if err := rbd.GetImage(p.io, incoming).Rename(imageOf(v)); err != nil {
+	if err := rbd.GetImage(p.io, incoming).Rename(d.imageOf(v)); err != nil {
 		return fmt.Errorf("rename %s: %w", incoming, err)
 	}
-	return p.with(imageOf(v), func(i *rbd.Image) error { return d.conform(ctx, i, v) })
+	return p.with(d.imageOf(v), func(i *rbd.Image) error { return d.conform(ctx, i, v) })
 }
 
 // rewrite replaces the bytes of a volume by ordinary writes, which both modes of mirroring carry.
 // Its metadata tell the other site when they begin and end.
 func (d *Driver) rewrite(ctx context.Context, p *pool, v driverhost.Volume, source disk) error {
-	return p.with(imageOf(v), func(i *rbd.Image) error {
+	return p.with(d.imageOf(v), func(i *rbd.Image) error {
 		if err := i.SetMetadata(wholeKey, rewriting); err != nil {
 			return fmt.Errorf("mark %s as incomplete: %w", i.GetName(), err)
 		}
@@ -130,7 +130,7 @@ func (d *Driver) ReadImage(ctx context.Context, req driverhost.ImageRequest) err
 		return err
 	}
 	err = d.change(ctx, req.Token, req.Volume, func(p *pool) error {
-		return viewSnapshot(p.io, imageOf(req.Volume), rbd.NoSnapshot, func(source disk) error { return overwrite(ctx, file, disk{}, source) })
+		return viewSnapshot(p.io, d.imageOf(req.Volume), rbd.NoSnapshot, func(source disk) error { return overwrite(ctx, file, disk{}, source) })
 	})
 	return errors.Join(err, file.Close())
 }

@@ -29,7 +29,7 @@ func (d *Driver) ManageVolume(ctx context.Context, req driverhost.ManageVolumeRe
 	if err := feasible(req.Volume); err != nil {
 		return driverhost.ManagedVolume{}, err
 	}
-	name := imageOf(req.Volume)
+	name := d.imageOf(req.Volume)
 	managed := driverhost.ManagedVolume{VolumeUpdate: driverhost.VolumeUpdate{ProviderID: &name}}
 	err := d.change(ctx, req.Token, req.Volume, func(p *pool) error {
 		if err := p.adopt(ctx, req.Reference, name); err != nil {
@@ -84,14 +84,17 @@ func (p *pool) adopt(ctx context.Context, reference, name string) error {
 // UnmanageVolume implements [driverhost.Driver]. The image gets its old name back, unless
 // that is a volume's, and is not mirrored any more.
 func (d *Driver) UnmanageVolume(ctx context.Context, req driverhost.VolumeRequest) error {
-	name := imageOf(req.Volume)
+	name := d.imageOf(req.Volume)
 	return d.change(ctx, req.Token, req.Volume, func(p *pool) error {
 		released := req.Volume
 		released.Replicated = false
+		if err := p.beforeUnmirrored(ctx, req.Volume, released); err != nil {
+			return err
+		}
 		free := unmanagedPrefix + req.Volume.ID
 		was := free
 		err := p.with(name, func(i *rbd.Image) error {
-			if before, err := i.GetMetadata(nameKey); err == nil && !strings.HasPrefix(before, volumePrefix) {
+			if before, err := i.GetMetadata(nameKey); err == nil && !d.isVolume(before) {
 				was = before
 			}
 			return d.mirror(ctx, i, released)
@@ -102,18 +105,23 @@ func (d *Driver) UnmanageVolume(ctx context.Context, req driverhost.VolumeReques
 		if err != nil {
 			return err
 		}
-		if err := driverhost.Allowed(ctx); err != nil {
-			return err
-		}
-		err = rbd.GetImage(p.io, name).Rename(was)
-		if code(err) == codeExists {
-			err = rbd.GetImage(p.io, name).Rename(free)
-		}
-		if err != nil {
-			return fmt.Errorf("release %s: %w", name, err)
-		}
-		return nil
+		return p.giveBack(ctx, name, was, free)
 	})
+}
+
+// giveBack gives an image the name that it had, or a free one if that is taken.
+func (p *pool) giveBack(ctx context.Context, name, was, free string) error {
+	if err := driverhost.Allowed(ctx); err != nil {
+		return err
+	}
+	err := rbd.GetImage(p.io, name).Rename(was)
+	if code(err) == codeExists {
+		err = rbd.GetImage(p.io, name).Rename(free)
+	}
+	if err != nil {
+		return fmt.Errorf("release %s: %w", name, err)
+	}
+	return nil
 }
 
 // ManageableVolumes implements [driverhost.Driver]. It lists volumes, too, because it cannot
@@ -156,7 +164,9 @@ func (p *pool) manageable(name string) driverhost.Manageable {
 			return errors.New("it is a copy of an image at the other site")
 		case strings.HasPrefix(name, incomingPrefix):
 			return errors.New("it is an incomplete copy of an image")
-		case len(users) > 0 && !strings.HasPrefix(name, volumePrefix):
+		case strings.HasSuffix(name, deletedSuffix):
+			return errors.New("it is a deleted volume that has copies")
+		case len(users) > 0 && !p.isVolume(name):
 			return fmt.Errorf("a client at %s uses it", users[0].Addr)
 		}
 		return nil
@@ -175,7 +185,10 @@ func (d *Driver) RetypeVolume(ctx context.Context, req driverhost.RetypeVolumeRe
 		return driverhost.VolumeUpdate{}, err
 	}
 	return driverhost.VolumeUpdate{}, d.change(ctx, req.Token, req.Volume, func(p *pool) error {
-		return p.with(imageOf(v), func(i *rbd.Image) error {
+		if err := p.beforeUnmirrored(ctx, req.Volume, v); err != nil {
+			return err
+		}
+		return p.with(d.imageOf(v), func(i *rbd.Image) error {
 			if err := d.conform(ctx, i, v); err != nil {
 				return err
 			}

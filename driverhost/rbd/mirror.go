@@ -112,15 +112,14 @@ const syncPointPrefix = ".rbd-mirror."
 
 func isSyncPoint(s rbd.SnapInfo) bool { return strings.HasPrefix(s.Name, syncPointPrefix) }
 
-// dropSyncPoints removes what a mirror daemon has left behind that could not complete its
-// first copy.
-func dropSyncPoints(image *rbd.Image) error {
+// dropSnapshots removes the chosen snapshots of an image.
+func dropSnapshots(image *rbd.Image, chosen func(rbd.SnapInfo) bool) error {
 	snapshots, err := image.GetSnapshotNames()
 	if err != nil {
 		return fmt.Errorf("list the snapshots of %s: %w", image.GetName(), err)
 	}
 	for _, s := range snapshots {
-		if isSyncPoint(s) {
+		if chosen(s) {
 			err = errors.Join(err, removeSnapshot(image, s.Name))
 		}
 	}
@@ -132,7 +131,7 @@ func stopMirroring(image *rbd.Image) error {
 	if err := image.MirrorDisable(false); err != nil {
 		return err
 	}
-	if err := dropSyncPoints(image); err != nil {
+	if err := dropSnapshots(image, isSyncPoint); err != nil { // of an incomplete first copy
 		return err
 	}
 	has, err := image.GetFeatures()
@@ -167,7 +166,7 @@ func (p *pool) mirrored() ([]mirrored, error) {
 	var all []mirrored
 	for _, s := range states {
 		accepts, exists := primary[s.ID]
-		if exists && strings.HasPrefix(s.Status.Name, volumePrefix) {
+		if exists && p.isVolume(s.Status.Name) {
 			all = append(all, mirrored{name: s.Status.Name, primary: accepts, sites: s.Status.SiteStatuses})
 		}
 	}

@@ -35,19 +35,19 @@ func (d *Driver) ResyncSite(ctx context.Context, req driverhost.SiteRequest) (le
 		if err := p.is(s.bound()); err != nil {
 			return err
 		}
-		if err := p.admit(ctx, req.Token, nil); err != nil {
+		if err := p.rejoin(ctx, req.Token, active); err != nil {
 			return err
 		}
 		all, err := p.mirrored() // before those of the active site, which may get new ones
 		if err != nil {
 			return err
 		}
-		volumes := imagesOf(req.Volumes)
-		inUse, unknown, err := d.kept(ctx, active, slices.Concat(volumes, imagesOf(req.Others)))
+		volumes := d.imagesOf(req.Volumes)
+		inUse, unknown, err := d.kept(ctx, active, slices.Concat(volumes, d.imagesOf(req.Others)))
 		if err != nil {
 			return err
 		}
-		others, err := stranded(ctx, active, imagesOf(req.Others))
+		others, err := stranded(ctx, active, d.imagesOf(req.Others))
 		if err != nil {
 			return err
 		}
@@ -57,7 +57,7 @@ func (d *Driver) ResyncSite(ctx context.Context, req driverhost.SiteRequest) (le
 		}
 		// A volume that did not follow the failover has nothing to follow here.
 		volumes = slices.DeleteFunc(volumes, func(name string) bool { return !slices.Contains(inUse, name) })
-		volumes = allBut(groupsAt(s.id, req.Volumes)).of(volumes) // nor has a group that works here
+		volumes = allBut(d.groupsAt(s.id, req.Volumes)).of(volumes) // nor has a group that works here
 		left, err = d.follow(ctx, p, all, volumes)
 		return err
 	})
@@ -166,11 +166,11 @@ func (d *Driver) removeCopies(ctx context.Context, active *site, keep []string) 
 }
 
 // removeDeleted removes the images of volumes that were deleted while the site was closed.
-// It never removes an image that accepts writes.
+// It never removes an image that accepts writes, or whose data a clone still shares.
 func (d *Driver) removeDeleted(ctx context.Context, p *pool, all []mirrored, keep []string) error {
 	var gone []string
 	for _, one := range all {
-		if !one.primary && !slices.Contains(keep, one.name) {
+		if !one.primary && !slices.Contains(keep, one.name) && !p.hasClones(one.name) {
 			gone = append(gone, one.name)
 		}
 	}

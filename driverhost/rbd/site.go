@@ -21,8 +21,9 @@ const (
 
 // site is the pool of one Ceph cluster.
 type site struct {
-	id  string
-	cfg SiteConfig
+	id    string
+	cfg   SiteConfig
+	names naming
 
 	mu       sync.Mutex
 	identity string // of the storage that the site is bound to; empty if it is not bound
@@ -36,6 +37,8 @@ type site struct {
 
 // pool is a connection to a site.
 type pool struct {
+	naming
+
 	conn     *rados.Conn
 	io       *rados.IOContext
 	identity string
@@ -72,7 +75,7 @@ func (s *site) connect(ctx context.Context) (*pool, error) {
 }
 
 func (s *site) dial(d *dial) {
-	p, err := open(s.cfg)
+	p, err := open(s.cfg, s.names)
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if err != nil {
@@ -95,7 +98,7 @@ func (s *site) errClosed() error {
 }
 
 // open connects to a pool.
-func open(cfg SiteConfig) (*pool, error) {
+func open(cfg SiteConfig, names naming) (*pool, error) {
 	conn, err := rados.NewConnWithUser(cfg.User)
 	if err != nil {
 		return nil, err
@@ -122,7 +125,7 @@ func open(cfg SiteConfig) (*pool, error) {
 		conn.Shutdown()
 		return nil, fmt.Errorf("connect: %w", err)
 	}
-	p := &pool{conn: conn}
+	p := &pool{naming: names, conn: conn}
 	if p.io, err = conn.OpenIOContext(cfg.Pool); err != nil {
 		conn.Shutdown()
 		return nil, fmt.Errorf("open pool %s: %w", cfg.Pool, err)

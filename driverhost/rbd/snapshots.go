@@ -23,7 +23,7 @@ import (
 func (d *Driver) RevertVolume(ctx context.Context, req driverhost.SnapshotRequest) (driverhost.VolumeUpdate, error) {
 	v := req.Snapshot.Volume
 	return driverhost.VolumeUpdate{}, d.change(ctx, req.Token, v, func(p *pool) error {
-		return viewSnapshot(p.io, imageOf(v), snapshotPrefix+req.Snapshot.ID, func(source disk) error { return d.rewrite(ctx, p, v, source) })
+		return viewSnapshot(p.io, d.imageOf(v), d.snapshotOf(req.Snapshot), func(source disk) error { return d.rewrite(ctx, p, v, source) })
 	})
 }
 
@@ -44,18 +44,18 @@ func viewSnapshot(io *rados.IOContext, name, snapshot string, do func(disk) erro
 // ManageSnapshot implements [driverhost.SnapshotAdopter]. A reference is the name of a snapshot of
 // the volume's image.
 func (d *Driver) ManageSnapshot(ctx context.Context, req driverhost.ManageSnapshotRequest) (driverhost.ManagedSnapshot, error) {
-	v, name := req.Snapshot.Volume, snapshotPrefix+req.Snapshot.ID
+	v, name := req.Snapshot.Volume, d.snapshotOf(req.Snapshot)
 	managed := driverhost.ManagedSnapshot{SnapshotUpdate: driverhost.SnapshotUpdate{ProviderID: &name}}
 	err := d.change(ctx, req.Token, v, func(p *pool) error {
-		return p.with(imageOf(v), func(i *rbd.Image) (err error) {
+		return p.with(d.imageOf(v), func(i *rbd.Image) (err error) {
 			if managed.SizeGiB, err = adoptSnapshot(ctx, i, req.Reference, name); err != nil {
 				return fmt.Errorf("adopt snapshot %q of %s: %w", req.Reference, i.GetName(), err)
 			}
-			// Cinder protects all its snapshots, and Ceph deletes no protected one.
+			// Cinder protects all its snapshots, and earlier releases delete no protected one.
 			if err := i.GetSnapshot(name).Unprotect(); err != nil && code(err) != codeInvalid {
 				d.log.Warn("adopted snapshot stays protected", "snapshot", name, "error", err)
 			}
-			return d.mirror(ctx, i, v) // or the name waits for the next mirror snapshot
+			return errors.Join(p.protect(i, name), d.mirror(ctx, i, v)) // or the name waits for the next mirror snapshot
 		})
 	})
 	return managed, err
@@ -77,7 +77,7 @@ func adoptSnapshot(ctx context.Context, image *rbd.Image, reference, name string
 }
 
 // userSnapshots returns the sizes in GiB of an image's snapshots by name, except for those that
-// Ceph or the driver have taken for their own use.
+// Ceph, Cinder or the driver have taken for their own use.
 func userSnapshots(image *rbd.Image) (map[string]int64, error) {
 	all, err := image.GetSnapshotNames()
 	if err != nil {
@@ -89,7 +89,7 @@ func userSnapshots(image *rbd.Image) (map[string]int64, error) {
 		if err != nil && code(err) != codeNotFound {
 			return nil, err
 		}
-		own := kind != rbd.SnapNamespaceTypeUser || isSyncPoint(s) || strings.HasPrefix(s.Name, copyPrefix)
+		own := kind != rbd.SnapNamespaceTypeUser || isSyncPoint(s) || isCinders(s) || strings.HasPrefix(s.Name, copyPrefix)
 		if err == nil && !own && utf8.ValidString(s.Name) {
 			sizes[s.Name] = wholeGiB(s.Size)
 		}

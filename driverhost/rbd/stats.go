@@ -22,14 +22,14 @@ import (
 func (d *Driver) Stats(ctx context.Context) (driverhost.Stats, error) {
 	s := d.current()
 	stats, err := ask(ctx, func() (stats driverhost.Stats, err error) {
-		stats.At, stats.Thin, stats.Offers = time.Now(), true, offers()
+		stats.At, stats.Thin, stats.Offers = time.Now(), true, d.offers()
 		err = s.use(ctx, func(p *pool) error {
 			if err := p.capacity(s.cfg.Pool, &stats); err != nil {
 				return err
 			}
 			stats.ProvisionedGiB, err = d.provisioned(p)
 			if err == nil {
-				stats.Targets = d.targets(s, p.progress())
+				stats.Targets = d.targets(s, d.progress(p))
 			}
 			return err
 		})
@@ -43,8 +43,12 @@ func (d *Driver) Stats(ctx context.Context) (driverhost.Stats, error) {
 }
 
 // offers returns what volume types may ask for. Cinder's drivers spell the support of QoS in two ways.
-func offers() map[string][]string {
-	return map[string][]string{"multiattach": {"True"}, "thin_provisioning_support": {"True"}, "qos_support": {"True"}, "QoS_support": {"True"}}
+func (d *Driver) offers() map[string][]string {
+	all := map[string][]string{"multiattach": {"True"}, "thin_provisioning_support": {"True"}, "qos_support": {"True"}, "QoS_support": {"True"}}
+	if name := d.cfg.VolumeBackendName; name != "" {
+		all["volume_backend_name"] = []string{name}
+	}
+	return all
 }
 
 // progress is how far the other site follows.
@@ -85,18 +89,22 @@ func (d *Driver) targets(active *site, has progress) (all []driverhost.TargetSta
 }
 
 // progress reads what the mirror daemon of the other site reports.
-func (p *pool) progress() (has progress) {
+func (d *Driver) progress(p *pool) (has progress) {
 	all, err := p.mirrored()
 	if err != nil {
 		return progress{unknown: true, problem: err}
 	}
 	var first error
+	unsealed := d.unsealed(p, all)
 	for _, one := range all {
 		if !one.primary {
 			continue
 		}
 		has.volumes++
 		synced, reported, err := progressOf(one.sites)
+		if err == nil && unsealed(one.name) {
+			err = errUnsealed
+		}
 		has.behind = has.behind || synced.IsZero()
 		has.synced, has.reported = earlier(has.synced, synced), earlier(has.reported, reported)
 		if err != nil {
@@ -108,6 +116,31 @@ func (p *pool) progress() (has progress) {
 		has.problem = fmt.Errorf("%d of %d images are not replicated, such as %w", has.broken, has.volumes, first)
 	}
 	return has
+}
+
+var errUnsealed = errors.New("a forced failover would leave it behind: set its metadata " + wholeKey + " to true, or stop mirroring it if it is no volume")
+
+// unsealed returns the primary images that lack wholeKey. It opens only those that were last
+// seen without it.
+func (d *Driver) unsealed(p *pool, all []mirrored) scope {
+	var doubtful, lacking []string
+	d.mu.Lock()
+	for _, one := range all {
+		if one.primary && !d.sizes[one.name].sealed {
+			doubtful = append(doubtful, one.name)
+		}
+	}
+	d.mu.Unlock()
+	fresh := each(doubtful, p.sizeOf)
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	for i, s := range fresh {
+		d.sizes[doubtful[i]] = s
+		if !s.sealed && !s.at.IsZero() {
+			lacking = append(lacking, doubtful[i])
+		}
+	}
+	return only(lacking)
 }
 
 // earlier returns the earlier of two times, and ignores a zero one.
@@ -151,8 +184,25 @@ func progressOf(sites []rbd.SiteMirrorImageStatus) (synced, reported time.Time, 
 
 // sized is the size of an image at some time.
 type sized struct {
-	gib float64
-	at  time.Time
+	gib    float64
+	sealed bool      // it has wholeKey
+	at     time.Time // zero if it was not read
+}
+
+func (p *pool) sizeOf(name string) (s sized) {
+	err := p.view(name, func(i *rbd.Image) error {
+		_, err := i.GetMetadata(wholeKey)
+		if s.sealed = err == nil; !s.sealed && code(err) != codeNotFound {
+			return err
+		}
+		size, err := i.GetSize()
+		s.gib = float64(size) / gib
+		return err
+	})
+	if err == nil { // else it was deleted meanwhile, or is asked for again
+		s.at = time.Now()
+	}
+	return s
 }
 
 // sizeFor is how long the driver relies on the size of an image. To read it, librbd has to
@@ -172,16 +222,7 @@ func (d *Driver) provisioned(p *pool) (sum float64, err error) {
 		if s, ok := known[name]; ok && time.Since(s.at) < sizeFor {
 			return s
 		}
-		s := sized{at: time.Now()}
-		err := p.view(name, func(i *rbd.Image) error {
-			size, err := i.GetSize()
-			s.gib = float64(size) / gib
-			return err
-		})
-		if err != nil {
-			s.at = time.Time{} // deleted meanwhile, or asked for again
-		}
-		return s
+		return p.sizeOf(name)
 	})
 	sizes := make(map[string]sized, len(names))
 	for i, s := range fresh {

@@ -86,6 +86,7 @@ func TestRehearsal(t *testing.T) {
 	l.create(d, token, all)
 	l.writeAll(a, all, "first")
 	l.replicated(b, all, l.sums(a, all))
+	l.mayTurnRound(all)
 	user, err := ceph.OpenImage(a, "volume-"+all[0].ID, ceph.NoSnapshot)
 	if err != nil {
 		t.Fatal(err)

@@ -6,7 +6,6 @@ import (
 	"context"
 	"fmt"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/ceph/go-ceph/rbd"
@@ -14,24 +13,10 @@ import (
 	"github.com/lockstep-storage/lockstep/driverhost"
 )
 
-const (
-	volumePrefix   = "volume-"
-	snapshotPrefix = "snapshot-"
-	gib            = 1 << 30
-)
+const gib = 1 << 30
 
 // features are those of every image. Mirroring by journal adds another one.
 const features = rbd.FeatureLayering | rbd.FeatureExclusiveLock | rbd.FeatureObjectMap | rbd.FeatureFastDiff | rbd.FeatureDeepFlatten
-
-func imageOf(v driverhost.Volume) string { return volumePrefix + v.ID }
-
-func imagesOf(volumes []driverhost.Volume) []string {
-	names := make([]string, len(volumes))
-	for i, v := range volumes {
-		names[i] = imageOf(v)
-	}
-	return names
-}
 
 // volumes returns the names of the images that are volumes, in order.
 func (p *pool) volumes() ([]string, error) {
@@ -39,7 +24,7 @@ func (p *pool) volumes() ([]string, error) {
 	if err != nil {
 		return nil, fmt.Errorf("list the images: %w", err)
 	}
-	names = slices.DeleteFunc(names, func(name string) bool { return !strings.HasPrefix(name, volumePrefix) })
+	names = slices.DeleteFunc(names, func(name string) bool { return !p.isVolume(name) })
 	slices.Sort(names)
 	return names, nil
 }
@@ -69,7 +54,7 @@ func (d *Driver) CreateVolume(ctx context.Context, req driverhost.VolumeRequest)
 	if err := feasible(req.Volume); err != nil {
 		return driverhost.VolumeUpdate{}, err
 	}
-	name := imageOf(req.Volume)
+	name := d.imageOf(req.Volume)
 	err := d.change(ctx, req.Token, req.Volume, func(p *pool) error {
 		if err := p.create(name, req.Volume.SizeGiB); err != nil {
 			return err
@@ -108,14 +93,9 @@ const removeWithin = 10 * time.Second
 
 // DeleteVolume implements [driverhost.Driver].
 func (d *Driver) DeleteVolume(ctx context.Context, req driverhost.VolumeRequest) error {
-	name := imageOf(req.Volume)
+	name := d.imageOf(req.Volume)
 	return d.change(ctx, req.Token, req.Volume, func(p *pool) error {
-		err := p.remove(ctx, name, removeWithin)
-		if code(err) == codeNotEmpty {
-			if err = d.endFirstCopy(ctx, p, req.Volume); err == nil {
-				err = rbd.RemoveImage(p.io, name)
-			}
-		}
+		err := d.removeVolume(ctx, p, req.Volume)
 		if err == nil || code(err) == codeNotFound {
 			err = p.remove(ctx, incomingPrefix+req.Volume.ID, forgetWithin)
 		}
@@ -132,6 +112,25 @@ func (d *Driver) DeleteVolume(ctx context.Context, req driverhost.VolumeRequest)
 	})
 }
 
+// removeVolume removes the image of a volume, and what Cinder has kept only for its sake.
+func (d *Driver) removeVolume(ctx context.Context, p *pool, v driverhost.Volume) error {
+	name := d.imageOf(v)
+	parent := p.parentOf(name)
+	err := p.remove(ctx, name, removeWithin)
+	if code(err) == codeNotEmpty {
+		if err = d.dropHidden(ctx, p, v); err == nil {
+			err = rbd.RemoveImage(p.io, name)
+		}
+	}
+	if err != nil {
+		return err
+	}
+	if err := p.release(ctx, parent); err != nil {
+		d.log.Warn("source of a deleted clone stays", "image", name, "error", err)
+	}
+	return nil
+}
+
 // remove removes an image. It tries again while a client uses the image, until the time is up.
 func (p *pool) remove(ctx context.Context, name string, within time.Duration) error {
 	return retry(ctx, within, func() (bool, error) {
@@ -140,26 +139,28 @@ func (p *pool) remove(ctx context.Context, name string, within time.Duration) er
 	})
 }
 
-// endFirstCopy has the mirror daemon give up an image that it is copying for the first time,
-// because its snapshot would keep the image from being deleted. An image with other snapshots
-// stays as it is.
-func (d *Driver) endFirstCopy(ctx context.Context, p *pool, v driverhost.Volume) error {
+// dropHidden removes the snapshots that no user sees, and that keep an image from being deleted:
+// that of the mirror daemon's first copy, and those of Cinder's clones and backups. An image with
+// other snapshots stays as it is.
+func (d *Driver) dropHidden(ctx context.Context, p *pool, v driverhost.Volume) error {
 	v.Replicated = false
-	return p.with(imageOf(v), func(i *rbd.Image) error {
-		snapshots, err := i.GetSnapshotNames()
-		if err != nil || slices.ContainsFunc(snapshots, func(s rbd.SnapInfo) bool { return !isSyncPoint(s) }) {
+	return p.with(d.imageOf(v), func(i *rbd.Image) error {
+		if visible, err := userSnapshots(i); err != nil || len(visible) > 0 {
+			return err
+		}
+		if err := p.separate(ctx, i); err != nil {
 			return err
 		}
 		if err := d.mirror(ctx, i, v); err != nil {
 			return err
 		}
-		return dropSyncPoints(i)
+		return dropSnapshots(i, isSyncPoint)
 	})
 }
 
 // ExtendVolume implements [driverhost.Driver].
 func (d *Driver) ExtendVolume(ctx context.Context, req driverhost.ExtendVolumeRequest) (driverhost.VolumeUpdate, error) {
-	name := imageOf(req.Volume)
+	name := d.imageOf(req.Volume)
 	return driverhost.VolumeUpdate{}, d.change(ctx, req.Token, req.Volume, func(p *pool) error {
 		return p.with(name, func(i *rbd.Image) error { return grow(ctx, i, req.NewSizeGiB) })
 	})
@@ -182,9 +183,14 @@ func grow(ctx context.Context, image *rbd.Image, sizeGiB int64) error {
 
 // CreateSnapshot implements [driverhost.Driver].
 func (d *Driver) CreateSnapshot(ctx context.Context, req driverhost.SnapshotRequest) (driverhost.SnapshotUpdate, error) {
-	name := snapshotPrefix + req.Snapshot.ID
+	name := d.snapshotOf(req.Snapshot)
 	return driverhost.SnapshotUpdate{ProviderID: &name}, d.change(ctx, req.Token, req.Snapshot.Volume, func(p *pool) error {
-		return p.with(imageOf(req.Snapshot.Volume), func(i *rbd.Image) error { return snapshot(i, name) })
+		return p.with(d.imageOf(req.Snapshot.Volume), func(i *rbd.Image) error {
+			if err := snapshot(i, name); err != nil {
+				return err
+			}
+			return p.protect(i, name)
+		})
 	})
 }
 
@@ -199,8 +205,16 @@ func snapshot(image *rbd.Image, name string) error {
 // DeleteSnapshot implements [driverhost.Driver].
 func (d *Driver) DeleteSnapshot(ctx context.Context, req driverhost.SnapshotRequest) error {
 	err := d.change(ctx, req.Token, req.Snapshot.Volume, func(p *pool) error {
-		return p.with(imageOf(req.Snapshot.Volume), func(i *rbd.Image) error {
-			return removeSnapshot(i, snapshotPrefix+req.Snapshot.ID)
+		image, name := d.imageOf(req.Snapshot.Volume), d.snapshotOf(req.Snapshot)
+		return p.with(image, func(i *rbd.Image) error {
+			err := removeSnapshot(i, name)
+			if code(err) != codeBusy {
+				return err
+			}
+			if err := p.flattenClones(ctx, image, name); err != nil {
+				return err
+			}
+			return removeSnapshot(i, name)
 		})
 	})
 	if code(err) == codeNotFound { // the volume
@@ -209,9 +223,16 @@ func (d *Driver) DeleteSnapshot(ctx context.Context, req driverhost.SnapshotRequ
 	return err
 }
 
-// removeSnapshot deletes a snapshot if the image has it.
+// removeSnapshot deletes a snapshot if the image has it, even a protected one that has no clones.
 func removeSnapshot(image *rbd.Image, name string) error {
-	err := image.GetSnapshot(name).Remove()
+	s := image.GetSnapshot(name)
+	protected, err := s.IsProtected()
+	if protected {
+		err = s.Unprotect()
+	}
+	if err == nil {
+		err = s.Remove()
+	}
 	switch {
 	case err == nil, code(err) == codeNotFound:
 		return nil

@@ -138,7 +138,7 @@ func (d *broken) About() driverhost.About {
 func (d *broken) Capabilities() driverhost.Capabilities {
 	can := d.Driver.Capabilities()
 	can.Connect, can.Reprotect = true, true
-	can.CloneImage, can.GroupSnapshots, can.Disconnect = true, true, true
+	can.CloneImage, can.GroupSnapshots, can.Disconnect, can.NameID = true, true, true, true
 	return can
 }
 
@@ -187,7 +187,11 @@ func (d *broken) ExtendVolume(ctx context.Context, req driverhost.ExtendVolumeRe
 }
 
 func (d *broken) DeleteVolume(ctx context.Context, req driverhost.VolumeRequest) error {
-	return errors.Join(d.once("deletes volumes only once", "delete "+req.Volume.ID), d.Driver.DeleteVolume(ctx, req))
+	repeated := d.once("deletes volumes only once", "delete "+req.Volume.ID)
+	if !d.has("ignores name_id") {
+		req.Volume.ID = req.Volume.StorageID()
+	}
+	return errors.Join(repeated, d.Driver.DeleteVolume(ctx, req))
 }
 
 func (d *broken) CreateSnapshot(ctx context.Context, req driverhost.SnapshotRequest) (driverhost.SnapshotUpdate, error) {

@@ -75,3 +75,10 @@ func (d *broken) DeleteGroupSnapshot(ctx context.Context, req driverhost.GroupSn
 func (d *broken) DisconnectVolume(_ context.Context, req driverhost.VolumeRequest) error {
 	return d.once("forces only once", "force "+req.Volume.ID)
 }
+
+func (d *broken) Inherit(ctx context.Context, req driverhost.InheritRequest) ([]driverhost.Flaw, error) {
+	if d.has("inherits anything") {
+		return nil, nil
+	}
+	return d.Driver.Inherit(ctx, req)
+}

@@ -21,6 +21,8 @@ func (r *run) scratchChecks() []check {
 		{"a snapshot is unmanaged and adopted again, each twice", r.needs(can.ManageSnapshots, "manage_snapshots", onScratch(r, r.adoptsSnapshot))},
 		{"a group snapshot is created and deleted, each twice", r.needs(can.GroupSnapshots, "group_snapshots", onScratch(r, r.snapshotsGroup))},
 		{"a volume is disconnected without a connector, and again", r.needs(can.Disconnect, "disconnect", onScratch(r, r.disconnects))},
+		{"imported records are compared with the storage", r.needs(can.Inherit, "inherit", onScratch(r, r.inherits))},
+		{"a migrated volume is read and deleted by its name_id", r.needs(can.NameID, "name_id", onScratch(r, r.honoursNameID))},
 	}
 }
 

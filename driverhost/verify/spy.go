@@ -71,15 +71,16 @@ func (s *spy) watch(ctx context.Context, lock string) (stop func()) {
 // readCommands reads the command lines of the driver's processes: those that hold its lock,
 // and the others of their groups.
 func (s *spy) readCommands(lock string) {
-	paths, _ := filepath.Glob("/proc/[0-9]*/cmdline") // the pattern is valid
-	for _, path := range paths {
-		line, err := os.ReadFile(path)
+	// With the file's name in the pattern, Glob would list the directory of every process.
+	dirs, _ := filepath.Glob("/proc/[0-9]*") // the pattern is valid
+	for _, dir := range dirs {
+		line, err := os.ReadFile(filepath.Join(dir, "cmdline"))
 		option := s.optionIn(line)
 		if err != nil || option == "" {
 			continue
 		}
-		pid, _ := strconv.Atoi(filepath.Base(filepath.Dir(path))) // the pattern makes it a number
-		group, _ := unix.Getpgid(pid)                             // no group if the process has ended
+		pid, _ := strconv.Atoi(filepath.Base(dir)) // the pattern makes it a number
+		group, _ := unix.Getpgid(pid)              // no group if the process has ended
 		if holders := process.Holders(lock); slices.Contains(holders, pid) || slices.Contains(holders, group) {
 			s.note("a command line", option)
 		}

@@ -207,7 +207,7 @@ func faults() map[string][]string {
 			"a server is connected and disconnected, each twice",
 		},
 		"gives images the wrong size; writes over the old bytes; guesses formats; reads nothing; fails at foreign images; " +
-			"reverts nothing; adopts snapshots only once; takes no group snapshots; forces only once": {
+			"reverts nothing; adopts snapshots only once; takes no group snapshots; forces only once; inherits anything; ignores name_id": {
 			"a volume is created from an image, also after an interruption",
 			"an image leaves no old byte in a volume",
 			"a raw image that looks like qcow2 is not converted",
@@ -217,6 +217,8 @@ func faults() map[string][]string {
 			"a snapshot is unmanaged and adopted again, each twice",
 			"a group snapshot is created and deleted, each twice",
 			"a volume is disconnected without a connector, and again",
+			"imported records are compared with the storage",
+			"a migrated volume is read and deleted by its name_id",
 		},
 		"creates only once":                    {"a volume is created, and again"},
 		"keeps no data":                        {"a volume keeps what was written to it"},

@@ -2331,3 +2331,115 @@ var Connections_ServiceDesc = grpc.ServiceDesc{
 	Streams:  []grpc.StreamDesc{},
 	Metadata: "driver.proto",
 }
+
+const (
+	Imports_Inherit_FullMethodName = "/lockstep.driver.v1.Imports/Inherit"
+)
+
+// ImportsClient is the client API for Imports service.
+//
+// For semantics around ctx use and closing/ending streaming RPCs, please refer to https://pkg.go.dev/google.golang.org/grpc/?tab=doc#ClientConn.NewStream.
+//
+// Imports is served beside Driver, too.
+type ImportsClient interface {
+	// Inherit checks volumes and snapshots that Cinder has made, and adds to each replicated
+	// volume what a failover needs to promote it. Servers use the volumes meanwhile, and Cinder may
+	// get them back, so it changes neither names nor data. The driver has been told the active site.
+	Inherit(ctx context.Context, in *InheritRequest, opts ...grpc.CallOption) (*InheritResponse, error)
+}
+
+type importsClient struct {
+	cc grpc.ClientConnInterface
+}
+
+func NewImportsClient(cc grpc.ClientConnInterface) ImportsClient {
+	return &importsClient{cc}
+}
+
+func (c *importsClient) Inherit(ctx context.Context, in *InheritRequest, opts ...grpc.CallOption) (*InheritResponse, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(InheritResponse)
+	err := c.cc.Invoke(ctx, Imports_Inherit_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
+// ImportsServer is the server API for Imports service.
+// All implementations must embed UnimplementedImportsServer
+// for forward compatibility.
+//
+// Imports is served beside Driver, too.
+type ImportsServer interface {
+	// Inherit checks volumes and snapshots that Cinder has made, and adds to each replicated
+	// volume what a failover needs to promote it. Servers use the volumes meanwhile, and Cinder may
+	// get them back, so it changes neither names nor data. The driver has been told the active site.
+	Inherit(context.Context, *InheritRequest) (*InheritResponse, error)
+	mustEmbedUnimplementedImportsServer()
+}
+
+// UnimplementedImportsServer must be embedded to have
+// forward compatible implementations.
+//
+// NOTE: this should be embedded by value instead of pointer to avoid a nil
+// pointer dereference when methods are called.
+type UnimplementedImportsServer struct{}
+
+func (UnimplementedImportsServer) Inherit(context.Context, *InheritRequest) (*InheritResponse, error) {
+	return nil, status.Error(codes.Unimplemented, "method Inherit not implemented")
+}
+func (UnimplementedImportsServer) mustEmbedUnimplementedImportsServer() {}
+func (UnimplementedImportsServer) testEmbeddedByValue()                 {}
+
+// UnsafeImportsServer may be embedded to opt out of forward compatibility for this service.
+// Use of this interface is not recommended, as added methods to ImportsServer will
+// result in compilation errors.
+type UnsafeImportsServer interface {
+	mustEmbedUnimplementedImportsServer()
+}
+
+func RegisterImportsServer(s grpc.ServiceRegistrar, srv ImportsServer) {
+	// If the following call panics, it indicates UnimplementedImportsServer was
+	// embedded by pointer and is nil.  This will cause panics if an
+	// unimplemented method is ever invoked, so we test this at initialization
+	// time to prevent it from happening at runtime later due to I/O.
+	if t, ok := srv.(interface{ testEmbeddedByValue() }); ok {
+		t.testEmbeddedByValue()
+	}
+	s.RegisterService(&Imports_ServiceDesc, srv)
+}
+
+func _Imports_Inherit_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(InheritRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(ImportsServer).Inherit(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: Imports_Inherit_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(ImportsServer).Inherit(ctx, req.(*InheritRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
+// Imports_ServiceDesc is the grpc.ServiceDesc for Imports service.
+// It's only intended for direct use with grpc.RegisterService,
+// and not to be introspected or modified (even as a copy)
+var Imports_ServiceDesc = grpc.ServiceDesc{
+	ServiceName: "lockstep.driver.v1.Imports",
+	HandlerType: (*ImportsServer)(nil),
+	Methods: []grpc.MethodDesc{
+		{
+			MethodName: "Inherit",
+			Handler:    _Imports_Inherit_Handler,
+		},
+	},
+	Streams:  []grpc.StreamDesc{},
+	Metadata: "driver.proto",
+}

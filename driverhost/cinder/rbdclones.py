@@ -1,0 +1,32 @@
+"""Separates the clones that Cinder has made from their sources, like driverhost/rbd/clones.go."""
+import contextlib
+from typing import Any
+
+import rbd
+
+from lockstep_driver import Failed, pb
+from rbdimages import detach
+from rbdnames import DELETED, image_of, is_volume
+
+
+def flatten(pool: Any, volume: Any, snapshot: str | None = None) -> None:
+    """Give data of their own to the volumes that are clones of a volume or its snapshot."""
+    for clone in pool.clones(image_of(volume), snapshot):
+        name = clone["image"]
+        if clone["pool"] != pool.io.name or not is_volume(name.removesuffix(DELETED)):
+            continue
+        try:
+            with contextlib.suppress(rbd.ImageNotFound), rbd.Image(pool.io, name) as image:
+                image.parent_info()  # raises ImageNotFound if only its snapshots share data
+                detach(image)
+        except rbd.Error as error:
+            raise Failed(f"copy the data that {name} shares with {image_of(volume)}: {error}", pb.CODE_BUSY) from error
+
+
+def separate(pool: Any, volume: Any) -> None:
+    """Free a volume that is to be deleted. RBDDriver would keep it under another name, which no failover promotes."""
+    flatten(pool, volume)
+    with contextlib.suppress(rbd.ImageNotFound), rbd.Image(pool.io, image_of(volume), read_only=True) as image:
+        for snapshot in list(image.list_snaps()):
+            if snapshot["name"].endswith(".clone_snap"):
+                pool.drop(volume, snapshot["name"])

@@ -1,0 +1,135 @@
+"""Checks the images that Cinder has made, by the steps of driverhost/rbd/inherit.go.
+
+A check returns what an operator must mend, or nothing. After an exception, the agent asks again.
+"""
+from collections.abc import Callable
+from concurrent import futures
+from typing import Any
+
+import rbd
+
+from imagecalls import GIB
+from inheritance import unchecked
+from lockstep_driver import allowed, carried, token
+from rbdnames import image_of
+from rbdpool import MARK, UNREPORTED, WHOLE, is_primary
+
+INHERITED = "lockstep.inherited"  # key in the metadata of a pool that came from Cinder
+ABSENT = "does not exist: check the pool and volume_name_template, or delete the volume in Cinder"
+BEHIND = "is missing or behind: wait until rbd mirror image status shows that it has caught up"
+LOST = "cannot be checked, because the site does not answer: bring it back"
+STALE = "is a read-only copy, and may be stale: correct Cinder's active site, or run rbd mirror image promote"
+SPLIT = "accepts writes there too: find out which site has the newest data, then demote and resync the other image"
+BROKEN = "is not followed by rbd-mirror: see rbd mirror image status, then start the daemon or resync the image"
+NO_SNAPSHOT = "does not exist: check snapshot_name_template, or delete the snapshot in Cinder"
+USED = "is still written there by a server: stop it, save what it has written, and attach the volume again"
+SIZE = "correct the size in Cinder, or grow the image"
+
+
+def report(id: str, name: str, site: str, flaw: str) -> dict[str, str]:
+    """Return a Flaw. After a failover of Cinder, the primary is an old site, which need not follow before it is reprotected."""
+    if site == "default" and flaw in (LOST, SPLIT, BROKEN, BEHIND):
+        return unchecked(id, "replicas at site default, which do not follow until lockstep reprotect")
+    kind = "missing" if flaw in (ABSENT, STALE, NO_SNAPSHOT) else "size" if flaw.endswith(SIZE) else "not-following"
+    return {"id": id, "kind": kind, "problem": f"{name} at site {site} {flaw}"}
+
+
+def note_site(pool: Any, request: Any, active: bool) -> None:
+    """Record whether Cinder has left the volumes at a site, whatever an earlier deployment has recorded."""
+    pool.admit(request, opens=active, anew=True)
+    rbd.RBD().pool_metadata_set(pool.io, INHERITED, "true")
+
+
+def mark_of(request: Any, name: str) -> str:
+    """Return a mark that an image cannot have from an earlier check, nor from its parent."""
+    return "import {}.{} {}".format(*token(request), name)
+
+
+def originals(pool: Any, request: Any, has_target: bool) -> dict[str, str]:
+    """Check the images of volumes. Seal a replicated one even if the size is wrong, because the operator may accept that."""
+    volumes = {image_of(volume): volume for volume in request.volumes}
+
+    def check(name: str, image: Any) -> str:
+        volume, size = volumes[name], max(1, -(-image.size() // GIB))
+        flaw = _mirroring(image, volume.replicated, has_target)
+        if not flaw and volume.replicated:
+            flaw = _seal(pool, image, mark_of(request, name))
+        if not flaw and size != volume.size_gib:
+            flaw = f"has {size} GiB, not {volume.size_gib}: {SIZE}"
+        return flaw
+    return _flaws(pool, list(volumes), check, ABSENT)
+
+
+def replicas(pool: Any, request: Any, names: list[str]) -> dict[str, str]:
+    """Check that replicas have their marks. The mirror daemon's report may be 30 s old, so it only decides whether to wait."""
+    def check(name: str, image: Any) -> str:
+        if is_primary(image):
+            return USED if _owners(image) & _answering(image) else SPLIT
+        metadata = dict(image.metadata_list())
+        if metadata.get(MARK) == mark_of(request, name) and WHOLE in metadata:
+            return ""
+        status = UNREPORTED | image.mirror_image_get_status()
+        down = not status["up"] and status["state"] != rbd.MIRROR_IMAGE_STATUS_STATE_UNKNOWN
+        if down or status["state"] == rbd.MIRROR_IMAGE_STATUS_STATE_ERROR:
+            return BROKEN
+        return BEHIND
+    return _flaws(pool, names, check, BEHIND)
+
+
+def snapshots(pool: Any, names: list[str]) -> dict[str, str]:
+    """Check snapshots, which are given as IMAGE@SNAPSHOT."""
+    return _flaws(pool, names, lambda *_: "", NO_SNAPSHOT)
+
+
+def unsealed(pool: Any, names: list[str]) -> dict[str, str]:
+    """Check that a forced failover would promote replicas."""
+    flaw = f"a forced failover would leave it behind: set its metadata {WHOLE} to true, or stop mirroring it if it is no volume"
+    return _flaws(pool, names, lambda _, image: "" if WHOLE in dict(image.metadata_list()) else flaw, "")
+
+
+def _flaws(pool: Any, names: list[str], check: Callable[[str, Any], str], absent: str) -> dict[str, str]:
+    def one(name: str) -> str:
+        of, _, snapshot = name.partition("@")
+        try:
+            with rbd.Image(pool.io, of, snapshot=snapshot or None, read_only=True) as image:
+                return check(name, image)
+        except rbd.ImageNotFound:
+            return absent
+    with futures.ThreadPoolExecutor(8) as threads:
+        return {name: flaw for name, flaw in zip(names, threads.map(carried(one), names)) if flaw}
+
+
+def _mirroring(image: Any, replicated: bool, has_target: bool) -> str:
+    if image.mirror_image_get_info()["state"] != rbd.RBD_MIRROR_IMAGE_ENABLED:
+        return "is not mirrored: retype the volume in Cinder, or run rbd mirror image enable" if replicated else ""
+    if not is_primary(image):
+        return STALE
+    if not replicated and has_target:
+        return "is mirrored, but its type is not replicated, so a failover would close it: retype it, or run rbd mirror image disable"
+    if replicated and image.mirror_image_get_mode() != rbd.RBD_MIRROR_IMAGE_MODE_JOURNAL:
+        return "is mirrored by snapshots: use lockstep-driver-rbd for this backend"
+    return ""
+
+
+def _owners(image: Any) -> set[str]:
+    return {client for client, _, _ in (image.list_lockers() or {"lockers": []})["lockers"]}
+
+
+def _answering(image: Any) -> set[str]:
+    return {f"client.{watcher['id']}" for watcher in image.watchers_list()}
+
+
+def _seal(pool: Any, image: Any, mark: str) -> str:
+    """Leave an image alone whose lock has a silent owner, because librbd would blocklist that client."""
+    if dict(image.metadata_list()).get(MARK) == mark:
+        return ""
+    if _owners(image) - _answering(image):
+        return "is locked by a client that does not answer: resume its server, or end it and run rbd lock remove"
+    allowed()
+    try:
+        with rbd.Image(pool.io, image.get_name()) as writable:
+            writable.metadata_set(WHOLE, "true")
+            writable.metadata_set(MARK, mark)
+    except (rbd.ReadOnlyImage, rbd.OperationNotSupported):
+        return "has a client that refuses changes of its metadata: detach the volume for the check"
+    return ""

@@ -1,0 +1,142 @@
+package driverhost
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/lockstep-storage/lockstep/fsm"
+)
+
+const (
+	checkAtOnce  = 200             // records in one call and one log entry, unless a volume has more snapshots
+	checkWithin  = 5 * time.Minute // for one call
+	mostFindings = 2000            // that one log entry takes
+)
+
+// checkImport compares imported records with the storage whenever this member owes that. The log
+// has the progress, so any driver can continue. A driver sees at most one round.
+func (w *worker) checkImport(ctx context.Context, driver Process) {
+	checking := func(s *fsm.State) bool { return s.Move().Phase == fsm.MoveChecking }
+	ctx, stop := w.while(ctx, checking)
+	defer stop()
+	pause := newBackoff(w.cfg.Retry)
+	var logged lastLogged
+	for ctx.Err() == nil {
+		w.awaitCheck(ctx)
+		err := w.checkBatch(ctx, driver)
+		if err == nil || ctx.Err() != nil {
+			pause.reset()
+			continue
+		}
+		if logged.changes(err.Error()) {
+			w.logger.Warn("imported volumes not checked, retrying", "error", err)
+		}
+		pause.wait(ctx)
+	}
+}
+
+// owesCheck is false for the driver of an earlier round, which may not have been closed yet.
+func (w *worker) owesCheck(s *fsm.State) bool {
+	_, owed := s.OwedCheck(w.svc.Host, 0)
+	return owed && s.Move().Round == w.round.Load()
+}
+
+func (w *worker) awaitCheck(ctx context.Context) {
+	idle, stop := w.while(ctx, func(s *fsm.State) bool { return !w.owesCheck(s) })
+	defer stop()
+	<-idle.Done()
+	w.gate.await(ctx, fsm.CallLook, w.owesCheck)
+}
+
+// checkBatch checks the next batch and reports. After a driver's error, another member tries it.
+func (w *worker) checkBatch(ctx context.Context, driver Process) error {
+	admitted, token, leave, err := w.gate.enter(ctx, purpose{fsm.CallLook, w.owesCheck})
+	if err != nil {
+		return err
+	}
+	defer leave()
+	d := w.describer(admitted, driver)
+	batch, owed := d.OwedCheck(w.svc.Host, checkAtOnce)
+	if !owed || tokenOf(d.State, w.svc.Host) != token {
+		return errSuperseded
+	}
+	req := InheritRequest{Token: token}
+	for _, v := range batch.Volumes {
+		req.Volumes = append(req.Volumes, d.volume(v))
+	}
+	for _, sn := range batch.Snapshots {
+		req.Snapshots = append(req.Snapshots, d.snapshot(sn.ID))
+	}
+	cl, _ := d.Cluster(w.clusterName(d.State))
+	flaws, err := flawsOf(admitted, driver, cl.ActiveBackendID, req)
+	if err == nil {
+		err = noteFlaws(&batch.Report, req, flaws)
+	}
+	switch {
+	case admitted.Err() != nil:
+		return context.Cause(admitted)
+	case err != nil:
+		batch.Report.Error = text(err.Error()) //mutant:failed-check-passes
+	case batch.Report.Done && cl.ActiveBackendID != fsm.DefaultBackendID:
+		batch.Report.OldSite = oldSite(driver.Capabilities(), fsm.Forced, "") // Cinder does not say how it left the site
+	}
+	return errors.Join(err, w.report(ctx, batch.Report))
+}
+
+// flawsOf checks records with the best call that a driver has. It ends a driver that hangs.
+func flawsOf(ctx context.Context, driver Process, active string, req InheritRequest) ([]Flaw, error) {
+	ctx, cancel := context.WithTimeoutCause(ctx, checkWithin, errNoAnswer)
+	defer cancel()
+	defer after(checkWithin+answerWithin, driver.Kill)()
+	if inheritor, ok := driver.(Inheritor); ok && driver.Capabilities().Inherit {
+		if flaws, err := inheritor.Inherit(ctx, req); !errors.Is(err, errors.ErrUnsupported) {
+			return flaws, err
+		}
+	}
+	var found FindResult
+	if finder, ok := finderOf(driver); ok {
+		var err error
+		if found, err = finder.Find(ctx, FindRequest{ActiveBackendID: active, Volumes: req.Volumes, Snapshots: req.Snapshots}); err != nil {
+			return nil, err
+		}
+	}
+	return found.flaws(req)
+}
+
+// noteFlaws adds a driver's answer to a report. The log keeps the first finding about a record.
+func noteFlaws(report *fsm.ReportChecked, req InheritRequest, flaws []Flaw) error {
+	asked := map[string]fsm.Finding{}
+	for _, v := range req.Volumes {
+		asked[v.ID] = fsm.Finding{VolumeID: v.ID}
+	}
+	for _, sn := range req.Snapshots {
+		asked[sn.ID] = fsm.Finding{SnapshotID: sn.ID}
+	}
+	var unchecked []string
+	for _, flaw := range flaws {
+		finding, known := asked[flaw.ID]
+		switch {
+		case flaw.Kind == FlawUnchecked:
+			unchecked = append(unchecked, flaw.Problem)
+		case !known: // the log would drop it, and the import would look sound
+			return fmt.Errorf("the driver reports a flaw of %.80q, which is not the id of a record in its request: %s", flaw.ID, flaw.Problem)
+		case len(report.Findings) < mostFindings:
+			finding.Kind, finding.Detail = findingKind(flaw.Kind), label(text(flaw.Problem))
+			report.Findings = append(report.Findings, finding)
+		}
+	}
+	slices.Sort(unchecked)
+	report.Unchecked = text(strings.Join(slices.Compact(unchecked), "; "))
+	return nil
+}
+
+func findingKind(kind FlawKind) fsm.FindingKind {
+	if known, ok := map[FlawKind]fsm.FindingKind{FlawSize: fsm.FindingSize, FlawNotFollowing: fsm.FindingNotFollowing}[kind]; ok {
+		return known
+	}
+	return fsm.FindingMissing
+}

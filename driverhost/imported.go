@@ -1,0 +1,35 @@
+package driverhost
+
+import (
+	"fmt"
+	"slices"
+
+	"github.com/lockstep-storage/lockstep/fsm"
+)
+
+// imported reports whether records have come from Cinder.
+func imported(s *fsm.State) bool { return s.Move().Imported || s.Move().Phase == fsm.MoveChecking }
+
+// sharedCluster returns the cluster as the driver must see it. An import puts every backend into
+// one, even if its driver must be alone. Such a driver refuses to open for a second member.
+func (w *worker) sharedCluster(s *fsm.State) string {
+	if imported(s) && len(slices.Collect(s.Members(w.clusterName(s)))) == 1 {
+		return ""
+	}
+	return w.svc.Cluster
+}
+
+// checkNames rejects a driver that would look for a volume under the wrong name. Its deletion
+// would succeed and leave the data, and its failover would miss them.
+func (w *worker) checkNames(has Capabilities) error {
+	s := w.cfg.State.Applied()
+	if has.NameID || !imported(s) { //mutant:name-id-ignored
+		return nil
+	}
+	for _, v := range w.knownVolumes(w.clusterName(s)) {
+		if v.StorageID() != v.ID {
+			return fmt.Errorf("the storage knows volume %s as %s, since Cinder has migrated it: use a driver with the capability name_id", v.ID, v.NameID)
+		}
+	}
+	return nil
+}

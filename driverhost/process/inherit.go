@@ -1,0 +1,33 @@
+package process
+
+import (
+	"context"
+	"errors"
+
+	"github.com/lockstep-storage/lockstep/driverhost"
+	"github.com/lockstep-storage/lockstep/driverhost/process/driverpb"
+)
+
+// Inherit implements [driverhost.Inheritor].
+func (r *remote) Inherit(ctx context.Context, req driverhost.InheritRequest) ([]driverhost.Flaw, error) {
+	out, err := r.driver.Inherit(ctx, &driverpb.InheritRequest{
+		Call: callWith(req.Token), Volumes: each(req.Volumes, volumeToWire), Snapshots: each(req.Snapshots, snapshotToWire),
+	})
+	return each(out.GetFlaws(), func(f *driverpb.Flaw) driverhost.Flaw {
+		return driverhost.Flaw{ID: f.GetId(), Kind: driverhost.FlawKind(f.GetKind()), Problem: f.GetProblem()}
+	}), err
+}
+
+// Inherit implements [driverpb.ImportsServer].
+func (s *server) Inherit(ctx context.Context, req *driverpb.InheritRequest) (*driverpb.InheritResponse, error) {
+	inheritor, ok := s.driver.(driverhost.Inheritor)
+	if !ok {
+		return &driverpb.InheritResponse{Failure: failureOf(errors.ErrUnsupported)}, nil
+	}
+	flaws, err := inheritor.Inherit(ctx, driverhost.InheritRequest{
+		Token: tokenIn(req), Volumes: each(req.GetVolumes(), volumeOf), Snapshots: each(req.GetSnapshots(), snapshotOf),
+	})
+	return &driverpb.InheritResponse{Failure: failureOf(err), Flaws: each(flaws, func(f driverhost.Flaw) *driverpb.Flaw {
+		return &driverpb.Flaw{Id: utf8Of(f.ID), Kind: utf8Of(string(f.Kind)), Problem: utf8Of(f.Problem)}
+	})}, nil
+}

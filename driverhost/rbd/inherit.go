@@ -1,0 +1,261 @@
+//go:build ceph
+
+package rbd
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/ceph/go-ceph/rbd"
+
+	"github.com/lockstep-storage/lockstep/driverhost"
+)
+
+// flawError is what an operator must mend in an image. After any other error, the agent asks again.
+type flawError string
+
+func (f flawError) Error() string { return string(f) }
+
+// driverhost/cinder/rbdinherit.py finds the same flaws.
+const (
+	errAbsent     flawError = "does not exist: check the pool and volume_name_template, or delete the volume in Cinder"
+	errStale      flawError = "is a read-only copy, and may be stale: correct Cinder's active site, or run rbd mirror image promote"
+	errUnmirrored flawError = "is not mirrored: retype the volume in Cinder, or run rbd mirror image enable"
+	errMirrored   flawError = "is mirrored, but its type is not replicated, so a failover would close it: retype it, or run rbd mirror image disable"
+	errLockless   flawError = "cannot be proved writable after a failover: enable its feature exclusive-lock"
+	errSilent     flawError = "is locked by a client that does not answer: resume its server, or end it and run rbd lock remove"
+	errSplit      flawError = "accepts writes there too: find out which site has the newest data, then demote and resync the other image"
+	errUsed       flawError = "is still written there by a server: stop it, save what it has written, and attach the volume again"
+	errLost       flawError = "cannot be checked, because the site does not answer: bring it back"
+	errRefused    flawError = "has a client that refuses changes of its metadata: detach the volume for the check"
+	errSize       flawError = "correct the size in Cinder, or grow the image"
+	errBroken     flawError = "is not followed by rbd-mirror: see rbd mirror image status, then start the daemon or resync the image"
+	errBehind     flawError = "is missing or behind: wait until rbd mirror image status shows that it has caught up"
+)
+
+// of returns the report of a flaw at a site. After a failover of Cinder, the primary is an old
+// site, which need not follow before it is reprotected.
+func (f flawError) of(v driverhost.Volume, s *site, problem string) driverhost.Flaw {
+	kind := driverhost.FlawNotFollowing
+	switch {
+	case f == errAbsent, f == errStale:
+		kind = driverhost.FlawMissing
+	case f == errSize:
+		kind = driverhost.FlawSize
+	case s.id == Primary && slices.Contains([]flawError{errLost, errSplit, errBroken, errBehind}, f):
+		kind, problem = driverhost.FlawUnchecked, "replicas at site default, which do not follow until lockstep reprotect"
+	}
+	return driverhost.Flaw{ID: v.ID, Kind: kind, Problem: problem}
+}
+
+// inheritance is one call of Inherit.
+type inheritance struct {
+	d       *Driver
+	token   driverhost.Token
+	volumes map[string]driverhost.Volume // by the names of their images
+	flaws   []driverhost.Flaw
+}
+
+// Inherit implements [driverhost.Inheritor]. It only adds metadata. The client that has an image's
+// lock writes them on the driver's behalf, and keeps the lock.
+func (d *Driver) Inherit(ctx context.Context, req driverhost.InheritRequest) ([]driverhost.Flaw, error) {
+	in := inheritance{d: d, token: req.Token, volumes: map[string]driverhost.Volume{}}
+	images := map[*site][]string{}
+	for _, v := range req.Volumes {
+		s, err := d.siteOf(v)
+		if err != nil {
+			return nil, err
+		}
+		in.volumes[d.imageOf(v)], images[s] = v, append(images[s], d.imageOf(v))
+	}
+	for s, names := range images {
+		if err := in.check(ctx, s, names); err != nil {
+			return nil, err
+		}
+	}
+	found, err := d.findSnapshots(ctx, driverhost.FindRequest{ActiveBackendID: d.current().id, Snapshots: req.Snapshots})
+	if err != nil {
+		return nil, err
+	}
+	for i, s := range req.Snapshots {
+		if found[i].Absent {
+			in.flaws = append(in.flaws, driverhost.Flaw{ID: s.ID, Kind: driverhost.FlawMissing, Problem: fmt.Sprintf(
+				"%s@%s does not exist: check snapshot_name_template, or delete the snapshot in Cinder", d.imageOf(s.Volume), d.snapshotOf(s))})
+		}
+	}
+	return in.flaws, nil
+}
+
+// check checks images at their site, and then their replicas.
+func (in *inheritance) check(ctx context.Context, s *site, names []string) error {
+	other := in.d.otherThan(s.id)
+	err := in.d.change(ctx, in.token, in.volumes[names[0]], func(p *pool) (err error) {
+		names, err = in.note(s, names, each(names, func(name string) error { return in.original(ctx, p, name, other != nil) }))
+		return err
+	})
+	names = scope(func(name string) bool { return in.volumes[name].Replicated }).of(names)
+	if err != nil || other == nil || len(names) == 0 {
+		return err
+	}
+	errs, err := in.replicas(ctx, other, names)
+	if err != nil {
+		return err
+	}
+	wait := in.markOf(names[0])
+	if errors.Is(errors.Join(errs...), errBehind) && in.d.mayWait(wait, followWithin) {
+		return driverhost.RetryAfter(time.Second, fmt.Errorf("wait for the replicas at site %s", other.id))
+	}
+	in.d.endWait(wait)
+	_, err = in.note(other, names, errs)
+	return err
+}
+
+// note keeps the flaws among the errors of images, and returns the sound images.
+func (in *inheritance) note(s *site, names []string, errs []error) (sound []string, err error) {
+	for i, name := range names {
+		flaw, found := errors.AsType[flawError](errs[i])
+		switch {
+		case found:
+			in.flaws = append(in.flaws, flaw.of(in.volumes[name], s, fmt.Sprintf("%s at site %s %s", name, s.id, errs[i])))
+		case errs[i] != nil:
+			return nil, fmt.Errorf("check %s at site %s: %w", name, s.id, errs[i])
+		default:
+			sound = append(sound, name)
+		}
+	}
+	return sound, nil
+}
+
+// markOf returns a mark that an image cannot have from an earlier check, nor from its parent.
+func (in *inheritance) markOf(name string) string {
+	return fmt.Sprintf("import %d.%d %s", in.token.Epoch, in.token.Claim, name)
+}
+
+// original checks the image of a volume. It seals a replicated one even if the size is wrong,
+// because the operator may accept that.
+func (in *inheritance) original(ctx context.Context, p *pool, name string, hasTarget bool) error {
+	v := in.volumes[name]
+	var size uint64
+	err := p.view(name, func(i *rbd.Image) (err error) {
+		size, err = i.GetSize()
+		return cmp.Or(err, mirroredAsRecorded(i, v, hasTarget), driverhost.Allowed(ctx))
+	})
+	if err == nil && v.Replicated {
+		err = p.with(name, func(i *rbd.Image) error { return seal(i, in.markOf(name)) })
+	}
+	switch {
+	case code(err) == codeNotFound:
+		return errAbsent
+	case err == nil && wholeGiB(size) != v.SizeGiB:
+		return fmt.Errorf("has %d GiB, not %d: %w", wholeGiB(size), v.SizeGiB, errSize)
+	}
+	return err
+}
+
+func mirroredAsRecorded(image *rbd.Image, v driverhost.Volume, hasTarget bool) error {
+	info, err := image.GetMirrorImageInfo()
+	if err != nil {
+		return err
+	}
+	has, err := image.GetFeatures()
+	switch mirrored := info.State == rbd.MirrorImageEnabled; {
+	case err != nil:
+		return err
+	case mirrored && !info.Primary:
+		return errStale
+	case mirrored && !v.Replicated && hasTarget:
+		return errMirrored
+	case v.Replicated && !mirrored:
+		return errUnmirrored
+	case v.Replicated && has&rbd.FeatureExclusiveLock == 0:
+		return errLockless
+	}
+	return nil
+}
+
+// seal sets wholeKey, and then a mark. It leaves an image alone whose lock has a silent owner,
+// because librbd would blocklist that client.
+func seal(image *rbd.Image, proof string) error {
+	if was, err := image.GetMetadata(markKey); err == nil && was == proof {
+		return nil
+	}
+	if _, silent, err := lockOwners(image); err != nil || silent > 0 {
+		return cmp.Or[error](err, errSilent)
+	}
+	err := image.SetMetadata(wholeKey, "true")
+	if err == nil {
+		err = mark(image, proof)
+	}
+	if code(err) == codeReadOnly || code(err) == codeUnsupported {
+		return errRefused
+	}
+	return err
+}
+
+// lockOwners counts the clients that have locked an image, by whether Ceph still hears from them.
+func lockOwners(image *rbd.Image) (answering, silent int, err error) {
+	_, owners, err := image.ListLockers()
+	if err != nil {
+		return 0, 0, err
+	}
+	watchers, err := image.ListWatchers()
+	for _, o := range owners {
+		if slices.ContainsFunc(watchers, func(w rbd.ImageWatcher) bool { return o.Client == fmt.Sprintf("client.%d", w.Id) }) {
+			answering++
+		}
+	}
+	return answering, len(owners) - answering, err
+}
+
+// replicas returns an error for each replica that has not received its mark.
+func (in *inheritance) replicas(ctx context.Context, s *site, names []string) (errs []error, err error) {
+	if _, err = s.connect(ctx); err == nil {
+		err = retry(ctx, callWithin, func() (bool, error) { return true, answers(ctx, s) })
+	}
+	if err != nil {
+		return slices.Repeat([]error{errLost}, len(names)), driverhost.Allowed(ctx)
+	}
+	err = s.use(ctx, func(p *pool) error {
+		errs = each(names, func(name string) error {
+			err := p.view(name, func(i *rbd.Image) error { return received(i, in.markOf(name)) })
+			if code(err) == codeNotFound {
+				return errBehind
+			}
+			return err
+		})
+		if i := slices.IndexFunc(errs, replaced); i >= 0 {
+			return errs[i]
+		}
+		return p.is(s.bound())
+	})
+	return errs, err
+}
+
+// received returns nil if a replica has a mark. The mirror daemon's report may be 30 s old, so it
+// only decides whether to wait.
+func received(image *rbd.Image, proof string) error {
+	info, err := image.GetMirrorImageInfo()
+	if err != nil {
+		return err
+	}
+	if info.Primary {
+		if answering, _, err := lockOwners(image); err != nil || answering > 0 {
+			return cmp.Or[error](err, errUsed)
+		}
+		return errSplit
+	}
+	if has, err := image.GetMetadata(markKey); err == nil && has == proof {
+		_, err = image.GetMetadata(wholeKey)
+		return err
+	}
+	all, _ := image.GetGlobalMirrorStatus() // fails for a new replica
+	s, reported := mirrored{sites: all.SiteStatuses}.here()
+	if reported && (s.State == rbd.MirrorImageStatusStateError || !s.Up && s.LastUpdate > 0) {
+		return errBroken
+	}
+	return errBehind
+}

@@ -1,0 +1,33 @@
+//go:build ceph
+
+package rbd
+
+import (
+	"fmt"
+	"strings"
+
+	"github.com/google/uuid"
+
+	"github.com/lockstep-storage/lockstep/driverhost"
+)
+
+func (n naming) imageOf(v driverhost.Volume) string { return fmt.Sprintf(n.volume, v.StorageID()) }
+
+func (n naming) snapshotOf(s driverhost.Snapshot) string { return fmt.Sprintf(n.snapshot, s.ID) }
+
+func (n naming) imagesOf(volumes []driverhost.Volume) []string {
+	names := make([]string, len(volumes))
+	for i, v := range volumes {
+		names[i] = n.imageOf(v)
+	}
+	return names
+}
+
+// isVolume reports whether an image has the name of a volume. One that Cinder has deleted and
+// kept for its clones has not, so no failover or resync touches it.
+func (n naming) isVolume(image string) bool {
+	prefix, suffix, _ := strings.Cut(n.volume, "%s")
+	id, begins := strings.CutPrefix(image, prefix)
+	id, ends := strings.CutSuffix(id, suffix)
+	return begins && ends && uuid.Validate(id) == nil
+}

@@ -1,0 +1,46 @@
+package driverhost
+
+import (
+	"context"
+	"errors"
+
+	"github.com/lockstep-storage/lockstep/fsm"
+)
+
+// rest waits for as long as Cinder may be using the storage. No driver is open meanwhile, because
+// even opening one may write there. The lease continues, and shows that the member is alive.
+func (w *worker) rest(ctx context.Context) {
+	if w.resting() == nil {
+		return
+	}
+	w.logger.Info("leaving the storage to Cinder")
+	w.noteProblem("")
+	w.forgetStats()
+	resting, stop := w.while(ctx, (*fsm.State).Resting)
+	defer stop()
+	<-resting.Done()
+}
+
+// resting returns why no driver may be open, or nil.
+func (w *worker) resting() (err error) {
+	w.state.View(func(s *fsm.State) {
+		if s.Resting() {
+			err = s.Moving()
+		}
+	})
+	return err
+}
+
+// openUntilRest is [worker.open], and ends without an error when the member must rest. Each check
+// of an import gets a new driver, because the records and the site may have changed.
+func (w *worker) openUntilRest(ctx context.Context) error {
+	var round uint64
+	w.state.View(func(s *fsm.State) { round = s.Move().Round })
+	w.round.Store(round)
+	awake, stop := w.while(ctx, func(s *fsm.State) bool { return !s.Resting() && s.Move().Round == round }) //mutant:driver-outlives-the-export
+	defer stop()
+	if err := w.open(awake); awake.Err() == nil && !errors.Is(err, fsm.ErrMoving) {
+		return err
+	}
+	return nil
+}
