@@ -106,6 +106,9 @@ func (c *snapshotCollector) Collect(out chan<- prometheus.Metric) {
 	c.votes(out)
 	state := c.server.node.Known() // a view would delay commits, and the drivers' locks could block it
 	gauge(out, "lockstep_volumes", "Volumes in the deployment.", float64(state.VolumeCount()))
+	for _, phase := range []fsm.MovePhase{fsm.MoveImporting, fsm.MoveChecking, fsm.MoveExporting, fsm.MoveExported} {
+		gauge(out, "lockstep_move", "1 during that phase of a move from Cinder or back, in which users cannot write.", oneIf(state.Move().Phase == phase), "phase", string(phase))
+	}
 	c.clusters(out, state)
 	c.sites(out, state)
 	c.failovers(out, state)

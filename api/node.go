@@ -78,6 +78,9 @@ type (
 	ExistingSnapshot = kit.ExistingSnapshot
 )
 
+// Sealer encrypts the secrets of imported records before they enter the log.
+type Sealer = v1.Sealer
+
 // The image service.
 type (
 	// Glance is what the API asks of it, as the user of a request.

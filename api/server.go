@@ -121,6 +121,9 @@ type Config struct {
 	// Keys returns the ids of the node's keys for the secrets of drivers. Nil means none.
 	Keys func() []string
 
+	// Sealer keeps the secrets of records that move in or out. If nil, such records are refused.
+	Sealer Sealer
+
 	// Space returns the size and the free space of the site in use in GiB, as this node's
 	// service in a cluster last measured them. A value below zero is unknown. Nil means
 	// that all are.
@@ -222,7 +225,7 @@ func (s *Server) addSurfaces() error {
 	}
 	if s.v1, err = v1.New(v1.Config{
 		Node: s.node, Log: s.log, Deployment: s.cfg.Deployment, Version: s.cfg.Version, Timeout: s.cfg.RequestTimeout,
-		Ready: s.whyNotReady, Replication: s.cfg.Replication, Keys: s.cfg.Keys,
+		Ready: s.whyNotReady, Replication: s.cfg.Replication, Keys: s.cfg.Keys, Sealer: s.cfg.Sealer, ConnectionInfo: s.cinder.ConnectionInfo,
 	}); err != nil {
 		return err
 	}

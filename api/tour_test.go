@@ -31,7 +31,7 @@ type stop struct {
 	Accept  string
 	Version string
 	Once    string // the idempotency key
-	Then    string // work: the services do what they owe; fail: they cannot; finish: the failover ends; leave: and its old site is closed; keep: the answer is a backup for later stops
+	Then    string // work: the services do what they owe; fail: they cannot; finish: the failover ends; leave: and its old site is closed; keep: the answer is a backup for later stops; await: a new deployment waits for an import; move: later stops use its numbers
 }
 
 // tours returns the stops of each tour.yaml in api, by file. Together they ask for every
@@ -94,6 +94,11 @@ func visit(t *testing.T, n *apitest.Node, h http.Handler, st stop, within string
 		ids["backup"], ids["bytes"] = base64.StdEncoding.EncodeToString(got.Answer), fmt.Sprint(len(got.Answer))
 	case "key": // of a transfer
 		ids["key"] = fmt.Sprint(apitest.Answer{Body: got.Answer}.At(t, "transfer", "auth_key"))
+	case "await":
+		n.AwaitImport(t)
+	case "move":
+		m := n.Known().Move()
+		ids["round"], ids["index"], ids["digest"] = fmt.Sprint(m.Round), fmt.Sprint(m.Index), m.Tally.Digest.String()
 	case "upgrade":
 		n.Upgraded(t)
 	case "work":

@@ -30,6 +30,7 @@ type Status struct {
 	FailureTolerance    int      `json:"failure_tolerance"` // how many more voters may be lost; -1: too many are lost already
 	Disk                Disk     `json:"disk,omitzero"`
 	Keys                []string `json:"keys,omitempty"` // ids of the node's keys for the secrets of drivers
+	Move                string   `json:"move,omitempty"` // MoveImporting, MoveChecking or MovePaused; empty while the deployment serves
 
 	Recovered Recovery `json:"recovered,omitzero"` // zero if the deployment was never recovered
 	Quorum    Quorum   `json:"quorum,omitzero"`    // zero if the node's release does not report it
@@ -148,6 +149,8 @@ type Cluster struct {
 	Sites    []StorageSite `json:"sites"`
 	OldSites []OldSite     `json:"old_sites"` // sites that failovers have left, and that do not follow the active one yet
 	Volumes  uint64        `json:"volumes"`   // volumes in the replicated state
+
+	Move string `json:"move,omitempty"` // as in [Status]
 
 	// OutOfReach is how many volumes failovers have left at other sites.
 	OutOfReach uint64 `json:"out_of_reach"`

@@ -21,6 +21,7 @@ const (
 	CodeConflict    = "conflict"
 	CodeFailingOver = "failing_over"
 	CodeNoLeader    = "no_leader"
+	CodeMoving      = "moving" // from Cinder or back, so users cannot write
 
 	CodeUnauthorized = "unauthorized"         // missing or invalid token
 	CodeForbidden    = "forbidden"            // a policy rejects the caller
@@ -52,10 +53,10 @@ func (e *Error) Error() string {
 }
 
 // Temporary reports whether a retry may succeed soon, because there was no leader or the
-// node was not ready. An unavailable identity service does not count, since it may stay
-// down for long.
+// node was not ready. An unavailable identity service and a move do not count, since they
+// may last for long.
 func (e *Error) Temporary() bool {
-	return e.Status == http.StatusServiceUnavailable && e.Code != CodeIdentity
+	return e.Status == http.StatusServiceUnavailable && e.Code != CodeIdentity && e.Code != CodeMoving
 }
 
 // ErrWantsTLS is wrapped by errors about nodes that expect HTTPS but got an HTTP
@@ -142,6 +143,9 @@ func newError(resp *http.Response, body []byte) *Error {
 func unavailable(message string) string {
 	if strings.HasPrefix(message, "Keystone ") || strings.HasPrefix(message, "Too many tokens") {
 		return CodeIdentity
+	}
+	if strings.Contains(message, "is moving") {
+		return CodeMoving
 	}
 	return CodeNoLeader
 }

@@ -336,7 +336,7 @@ func leads(doc node, ref string) bool {
 	var at any = doc
 	for step := range strings.SplitSeq(pointer, "/") {
 		obj, _ := at.(node)
-		if at, ok = obj[strings.NewReplacer("~1", "/", "~0", "~").Replace(step)]; !ok {
+		if at, ok = obj[strings.ReplaceAll(strings.ReplaceAll(step, "~1", "/"), "~0", "~")]; !ok {
 			return false
 		}
 	}

@@ -251,6 +251,7 @@ components:
         services: number
         volumes: number
         unfinished_failovers: [uuid]
+        move?: move_phase
         keys?: {is: [text], description: The ids of the keys that this node has for the secrets of drivers. Absent without a key.}
         recovered?:
           description: The last time an operator continued the deployment from one copy of its state. Absent if that never happened.
@@ -313,6 +314,7 @@ components:
     cluster_truth:
       record:
         name: text
+        move?: move_phase
         binary: {const: cinder-volume}
         single?: {const: true, description: A service outside clusters.}
         epoch: number

@@ -21,6 +21,7 @@ tags:
   - {name: health, description: For monitors and load balancers.}
   - {name: failovers, description: Start failovers and follow their progress.}
   - {name: deployment, description: "Clusters, their members, and nodes. Committed states are compared with reported ones."}
+  - {name: move, description: "Move in from Cinder, and back."}
   - {name: versions, description: Supported versions of Cinder's API.}
   - {name: services, description: Volume services.}
   - {name: clusters, description: Clusters of volume services.}
@@ -58,6 +59,7 @@ components:
     limit: {in: query, name: limit, description: Maximum number of rows. The greatest value is 1000., schema: {type: integer, minimum: 0}}
     offset: {in: query, name: offset, schema: {type: integer, minimum: 0}}
     marker: {in: query, name: marker, description: ID of the last row on the previous page., schema: {type: string}}
+    move_marker: {in: query, name: marker, description: The field `next` of the previous page., schema: {type: string}}
     sort: {in: query, name: sort, description: "Keys with optional directions, for example `size:asc,name`.", schema: {type: string}}
     sort_key: {in: query, name: sort_key, deprecated: true, schema: {type: string}}
     sort_dir: {in: query, name: sort_dir, deprecated: true, schema: {type: string, enum: ["", asc, desc]}}
@@ -100,7 +102,7 @@ components:
     v3_415: {description: The body is not JSON., content: {application/json: {schema: {record: {badMediaType: fault}}}}}
     v3_429: {description: "Too many requests. Try again later.", content: {application/json: {schema: {record: {overLimit: fault}}}}}
     v3_500: {description: Server error., content: {application/json: {schema: {record: {computeFault: fault}}}}}
-    v3_503: {description: "The deployment has no leader, or the leader's disk is full. Try again.", content: {application/json: {schema: {record: {serviceUnavailable: fault}}}}}
+    v3_503: {description: "The deployment has no leader or is moving, or the leader's disk is full. Try again.", content: {application/json: {schema: {record: {serviceUnavailable: fault}}}}}
     v1_400: {description: Bad request., content: {application/problem+json: {schema: problem}}}
     v1_401: {description: The token is missing or invalid., content: {application/problem+json: {schema: problem}}}
     v1_403: {description: A policy does not permit this request., content: {application/problem+json: {schema: problem}}}
@@ -110,7 +112,7 @@ components:
     v1_415: {description: The body is not JSON., content: {application/problem+json: {schema: problem}}}
     v1_429: {description: "Too many requests. Try again later.", content: {application/problem+json: {schema: problem}}}
     v1_500: {description: Server error., content: {application/problem+json: {schema: problem}}}
-    v1_503: {description: "The deployment has no leader. Try again.", content: {application/problem+json: {schema: problem}}}
+    v1_503: {description: "The deployment has no leader, or is moving. Try again.", content: {application/problem+json: {schema: problem}}}
     v1_507: {description: The leader's disk is full., content: {application/problem+json: {schema: problem}}}
   schemas:
     text: {type: string}
@@ -143,5 +145,5 @@ components:
         allowed?: [text]
     problem_code:
       type: string
-      enum: [invalid, not_found, exists, conflict, stale, failing_over, frozen, disabled, held, behind, foreign_storage, storage_ahead, not_leader, no_leader, too_large, no_space, over_quota, internal, key_reused, not_finalized,
+      enum: [invalid, not_found, exists, conflict, stale, failing_over, frozen, disabled, held, behind, foreign_storage, storage_ahead, not_leader, no_leader, too_large, no_space, over_quota, internal, key_reused, not_finalized, moving,
              unauthorized, forbidden, identity_unavailable, nova_unavailable, node_unreachable, too_many_requests]

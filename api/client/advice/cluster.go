@@ -16,6 +16,8 @@ func Cluster(cl client.Cluster) Sentence {
 		}
 	}
 	switch {
+	case cl.Move != "":
+		return say(Busy, "%s.", moving(cl).Problem)
 	case cl.Error != "":
 		return say(Bad, "%s does not work until you decide which storage is right.", cl.Name)
 	case cl.Held:

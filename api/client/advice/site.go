@@ -33,6 +33,10 @@ type Site struct {
 func Sites(cl client.Cluster) (sites []Site) {
 	for _, name := range SiteNames(cl) {
 		s := Site{Name: name, InUse: name == cl.ActiveBackendID}
+		if cl.Move != "" {
+			sites = append(sites, s.duringMove())
+			continue
+		}
 		if i := slices.IndexFunc(cl.Replication, func(r client.Replication) bool { return r.BackendID == name }); i >= 0 {
 			s.Measured = &cl.Replication[i]
 		}

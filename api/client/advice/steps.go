@@ -28,6 +28,9 @@ func Steps(cl client.Cluster, peers []client.Peer) []Step {
 	if votes := votesOf(peers); len(votes) > 0 && !votes.Quorum() {
 		return nil
 	}
+	if cl.Move != "" { // each other command would be refused
+		return slices.Concat(stuck(cl), []Step{moving(cl)}, membersDown(cl, peers))
+	}
 	steps := slices.Concat(stuck(cl), outage(cl), stranded(cl))
 	if len(steps) == 0 && cl.Failover == "" {
 		steps = restrictions(cl)

@@ -49,6 +49,18 @@ func TestWhatAClusterNeedsNext(t *testing.T) {
 			client.Cluster{Members: failing, Outlook: outlook(client.SiteLost, client.SiteAway)},
 			lost + "bring default back, because no other site can take over now\nsite-b does not answer, so c cannot fail over to it\nmake site-b reachable again", "",
 		},
+		"importing": {
+			client.Cluster{Members: failing, Disabled: true, Move: client.MoveImporting},
+			"c waits for the import from Cinder\nsend its records with 'lockstep import FILE'; once it has stopped: lockstep import finish FILE", "",
+		},
+		"checking": {
+			client.Cluster{Members: failing, Move: client.MoveChecking},
+			"c serves no user until its imported volumes have passed their check\nsee the result, and continue: lockstep import finish FILE", "",
+		},
+		"paused": {
+			client.Cluster{Members: failing, Move: client.MovePaused},
+			"c is paused, so that Cinder can take over\nstop the nodes, apply the export's SQL and start Cinder; or, to serve again instead: lockstep export cancel", "",
+		},
 		"full": {
 			client.Cluster{Members: failing, Outlook: outlook(client.SiteFailing, client.SiteFollowing)},
 			down + "\nfix what the members report, or fail over without loss: lockstep failover c site-b --mode planned", "site-b planned",
@@ -125,5 +137,19 @@ func TestATargetThatIsBehindIsTheSecondChoice(t *testing.T) {
 	}
 	if ready := advice.Sites(cl)[1].Ready; ready.Level != advice.Warn {
 		t.Errorf("site-b: got %+v, want a warning", ready)
+	}
+}
+
+func TestNoSiteIsReadyDuringAMove(t *testing.T) {
+	t.Parallel()
+	cl := client.Cluster{
+		Name: "c", ActiveBackendID: "default", Targets: []string{"site-b"}, Move: client.MovePaused,
+		Members: members(client.StateCurrent), Outlook: outlook(client.SiteWorking, client.SiteFollowing),
+	}
+	if target := advice.Sites(cl)[1]; target.Mode != "" || target.Level == advice.Good {
+		t.Errorf("the target is %+v", target)
+	}
+	if said := advice.Cluster(cl); said.Level == advice.Good {
+		t.Errorf("the cluster is %+v", said)
 	}
 }

@@ -62,7 +62,7 @@ func (c *Description) At(pointer string) (map[string]any, string) {
 	var v any = c.Doc
 	for step := range strings.SplitSeq(strings.TrimPrefix(pointer, "/"), "/") {
 		o, _ := v.(obj)
-		v = o[strings.NewReplacer("~1", "/", "~0", "~").Replace(step)]
+		v = o[strings.ReplaceAll(strings.ReplaceAll(step, "~1", "/"), "~0", "~")]
 	}
 	o, _ := v.(obj)
 	if ref, ok := o["$ref"].(string); ok {
@@ -72,7 +72,9 @@ func (c *Description) At(pointer string) (map[string]any, string) {
 }
 
 // Escape returns a key as a step of a JSON pointer.
-func Escape(step string) string { return strings.NewReplacer("~", "~0", "/", "~1").Replace(step) }
+func Escape(step string) string {
+	return strings.ReplaceAll(strings.ReplaceAll(step, "~", "~0"), "/", "~1")
+}
 
 // Schema returns the schema at a pointer for one microversion. It drops the fields of
 // later microversions and requires the others.
@@ -163,10 +165,10 @@ func (c *Description) Operation(path, method string) (op map[string]any, pointer
 	best := -1
 	paths, _ := c.Doc["paths"].(obj)
 	for template, item := range paths {
-		parts := strings.Split(template, "/")
-		if len(parts) != len(segments) {
+		if strings.Count(template, "/")+1 != len(segments) {
 			continue
 		}
+		parts := strings.Split(template, "/")
 		literal := 0
 		for i, part := range parts {
 			switch {

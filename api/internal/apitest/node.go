@@ -55,6 +55,15 @@ func NewNode(t testing.TB) *Node {
 	return n
 }
 
+// AwaitImport makes the deployment a new one with one service, which waits for an import.
+func (n *Node) AwaitImport(t testing.TB) {
+	t.Helper()
+	n.mu.Lock()
+	n.State, n.shared = fsm.NewState(), nil
+	n.mu.Unlock()
+	n.Do(t, fsm.FinalizeFormat{Format: fsm.Format}, fsm.RegisterService{Host: "vol1@aa", Node: "vol1", Cluster: ClusterAA, AwaitImport: true})
+}
+
 // Do commits a command that must not be refused.
 func (n *Node) Do(t testing.TB, cmds ...fsm.Command) {
 	t.Helper()

@@ -45,6 +45,7 @@ type clusterView struct {
 	Name              string                `json:"name"`
 	Binary            string                `json:"binary"`
 	Single            bool                  `json:"single,omitempty"` // a standalone service
+	Move              string                `json:"move,omitempty"`
 	Epoch             uint64                `json:"epoch"`
 	ActiveBackendID   string                `json:"active_backend_id"`
 	ReplicationStatus fsm.ReplicationStatus `json:"replication_status"`
@@ -121,7 +122,7 @@ func (t viewContext) cluster(cl *fsm.Cluster) clusterView {
 		Targets: append([]string{}, t.Targets(cl.Name)...), Unreached: []string{}, NotReady: t.notReady(cl), Held: cl.Held, Error: explain.Refusal(t.AheadReason(cl.Name)),
 		Sites: sitesOf(t.State, cl), OldSites: oldSitesOf(t.State, cl.Name), Replication: t.replicationOf(cl.Name), Volumes: t.VolumesIn(cl.Name), OutOfReach: t.OutOfReach(cl.Name), Members: []memberView{}, Index: cl.Index,
 	}
-	v.Groups = t.groupsElsewhere(cl)
+	v.Groups, v.Move = t.groupsElsewhere(cl), movePhase(t.State)
 	if g, ok := t.Group(cl.HeldGroup); ok {
 		for at := range t.Moves(cl.Name, g.ID) {
 			v.HeldGroup = client.GroupSite{ID: g.ID, Name: g.Name, Site: at.From}

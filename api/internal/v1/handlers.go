@@ -57,13 +57,18 @@ type Node interface {
 	FinalizeFormat(ctx context.Context, format uint8) error
 }
 
-// Config holds what the handlers need. All fields but Version are required.
+// Config holds what the handlers need. All fields but Version and Sealer are required.
 type Config struct {
 	Node       Node
 	Log        hclog.Logger
 	Deployment string
 	Version    string
 	Timeout    time.Duration // of the part of a blocking read that does not wait
+
+	Sealer Sealer
+
+	// ConnectionInfo returns the connection of an attachment as Cinder's API shows it, or nil.
+	ConnectionInfo func(x *web.Exchange, a *fsm.Attachment) (map[string]any, error)
 
 	// Ready returns why the node is not ready.
 	Ready func() error
@@ -113,7 +118,7 @@ func (h *Handlers) Streams() int64 { return h.streams.Load() }
 // Routes returns the routes of /v1.
 func (h *Handlers) Routes() []web.Route {
 	const get, post, put, del, gone = http.MethodGet, http.MethodPost, http.MethodPut, http.MethodDelete, http.StatusNoContent
-	return []web.Route{
+	return append([]web.Route{
 		{Method: get, Path: "/v1/status", Access: web.Needs("lockstep:status"), Handle: h.showStatus},
 		{Method: get, Path: "/v1/failovers", Access: web.Needs("lockstep:failovers:get"), Handle: h.listFailovers},
 		{Method: post, Path: "/v1/failovers", Access: web.Needs("lockstep:failovers:create"), Handle: h.requestFailover},
@@ -143,7 +148,7 @@ func (h *Handlers) Routes() []web.Route {
 		{Method: post, Path: "/v1/restores/:id/parts", Access: web.Needs("lockstep:restore"), Done: gone, Handle: h.takeBackupPart},
 		{Method: post, Path: "/v1/restores/:id", Access: web.Needs("lockstep:restore"), Handle: h.restoreBackup},
 		{Method: get, Path: "/v1/events", Access: web.Needs("lockstep:events"), Waits: true, Handle: h.streamEvents},
-	}
+	}, h.moveRoutes()...)
 }
 
 // viewContext is what views show: the replicated state, and the data beside it.

@@ -47,6 +47,9 @@ func (h *Handlers) showStatus(x *web.Exchange) error {
 	if keys := h.Keys(); len(keys) > 0 {
 		answer["keys"] = keys
 	}
+	if phase := movePhase(state); phase != "" {
+		answer["move"] = phase
+	}
 	if r, ok := state.Recovered(); ok {
 		answer["recovered"] = map[string]any{
 			"incarnation": r.Incarnation, "node": r.Node, "at": r.At.Time(), "by": r.By, "reason": r.Reason, "backup": r.Backup,

@@ -81,7 +81,7 @@ func StatusOf(code fsm.Code) int {
 		fsm.ErrConflict, fsm.ErrFailingOver, fsm.ErrFrozen, fsm.ErrDisabled, fsm.ErrHeld, fsm.ErrBehind, fsm.ErrForeign, fsm.ErrAhead,
 		fsm.ErrNotFinalized:
 		return http.StatusConflict
-	case fsm.ErrNotLeader, fsm.ErrNoLeader:
+	case fsm.ErrNotLeader, fsm.ErrNoLeader, fsm.ErrMoving:
 		return http.StatusServiceUnavailable
 	case fsm.ErrTooLarge, fsm.ErrOverQuota:
 		return http.StatusRequestEntityTooLarge

@@ -17,6 +17,9 @@ func initializeConnection(x *kit.Exchange, v *fsm.Volume, args web.Object) error
 	if v.ProviderLocation == "" && !connects(x, v) {
 		return web.BadRequest("Invalid volume: Volume %s is nowhere yet: its status is %s.", v.ID, v.Status)
 	}
+	if err := x.Serving(); err != nil {
+		return err
+	}
 	c := kit.Connection{VolumeID: v.ID, Connector: args["connector"], ReadOnly: readOnly(v)}
 	protocol, data, err := connectionInfo(x, v, c)
 	if err != nil {

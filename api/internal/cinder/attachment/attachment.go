@@ -15,10 +15,9 @@ import (
 
 // attachmentRow returns an attachment in Cinder's format.
 func attachmentRow(x *kit.Exchange, a *fsm.Attachment) map[string]any {
-	info := map[string]any{}
-	if v, ok := x.State.Volume(a.VolumeID); ok && a.Connected && !connects(x, &v) {
-		info = localConnection(x, &v, accessMode(kit.Connection{ReadOnly: readOnly(&v)})) // Cinder shows the attachment's own mode only as attach_mode
-		info["driver_volume_type"], info["attachment_id"] = kit.LocalProtocol, a.ID
+	info := localInfo(x, a)
+	if info == nil {
+		info = map[string]any{}
 	}
 	attachedAt := kit.Stamp(a.AttachedAt)
 	if attachedAt == nil {

@@ -57,24 +57,55 @@ func localConnection(x *kit.Exchange, v *fsm.Volume, mode string) map[string]any
 	}
 }
 
+// ConnectionInfo returns the connection_info of an attachment, or nil without a connection. It
+// may ask the driver.
+func ConnectionInfo(x *kit.Exchange, a *fsm.Attachment) (info map[string]any, err error) {
+	v, asks := needsDriver(x, a)
+	if !asks {
+		return localInfo(x, a), nil
+	}
+	protocol, info, err := connectionInfo(x, &v, connectionOf(&v, a))
+	if err != nil {
+		return nil, err
+	}
+	info["driver_volume_type"], info["attachment_id"] = protocol, a.ID
+	return info, nil
+}
+
+// needsDriver returns the volume of an attachment, and whether its driver can tell the connection.
+func needsDriver(x *kit.Exchange, a *fsm.Attachment) (fsm.Volume, bool) {
+	v, ok := x.State.Volume(a.VolumeID)
+	_, lost := x.State.LostAt(a.VolumeID) // no driver reaches it, but Nova must still see the attachment
+	return v, ok && !lost && a.Connected && connects(x, &v)
+}
+
+// localInfo returns the connection_info of an attachment that needs no driver, or nil.
+func localInfo(x *kit.Exchange, a *fsm.Attachment) map[string]any {
+	v, ok := x.State.Volume(a.VolumeID)
+	if !ok || !a.Connected || connects(x, &v) {
+		return nil
+	}
+	info := localConnection(x, &v, accessMode(kit.Connection{ReadOnly: readOnly(&v)})) // Cinder shows the attachment's own mode only as attach_mode
+	info["driver_volume_type"], info["attachment_id"] = kit.LocalProtocol, a.ID
+	return info
+}
+
 // addConnection adds the connection info of one attachment to its row. Rows of lists go
 // without it if only the driver knows it, because a list would call the driver for each row.
 func addConnection(x *kit.Exchange, a *fsm.Attachment, row map[string]any) error {
-	v, ok := x.State.Volume(a.VolumeID)
-	_, lost := x.State.LostAt(a.VolumeID) // no driver reaches it, but Nova must still see the attachment
-	if !ok || lost || !a.Connected || !connects(x, &v) {
+	v, asks := needsDriver(x, a)
+	if !asks {
 		return nil
 	}
-	protocol, data, err := connectionInfo(x, &v, connectionOf(&v, a))
+	if err := x.Serving(); err != nil {
+		return err
+	}
+	info, err := ConnectionInfo(x, a)
 	if err != nil {
 		return err
 	}
-	if err := stillAttached(x, &v, a); err != nil {
-		return err
-	}
-	data["driver_volume_type"], data["attachment_id"] = protocol, a.ID
-	row["connection_info"] = data
-	return nil
+	row["connection_info"] = info
+	return stillAttached(x, &v, a)
 }
 
 // stillAttached ends a new connection if its attachment was deleted meanwhile. Otherwise
@@ -118,6 +149,9 @@ func readOnly(v *fsm.Volume) bool {
 func disconnect(x *kit.Exchange, v *fsm.Volume, ending ...fsm.Attachment) error {
 	if !connects(x, v) {
 		return nil
+	}
+	if err := x.Serving(); err != nil {
+		return err
 	}
 	for _, a := range ending {
 		if a.Connector == "" {

@@ -87,6 +87,9 @@ func terminate(x *kit.Exchange, v *fsm.Volume, c kit.Connection) error {
 		return err
 	}
 	c.VolumeID, c.Ends = v.ID, true
+	if err := x.Serving(); err != nil {
+		return err
+	}
 	if _, err := x.Connect(x.Context(), cmp.Or(v.Cluster, v.Host), c); err != nil {
 		return fmt.Errorf("end a connection of volume %s: %w", v.ID, err)
 	}

@@ -36,7 +36,7 @@ func (x *Exchange) Answer(rt Route) error {
 	if x.Version < rt.Since {
 		return web.NewFault(http.StatusNotFound, web.MsgNoResource)
 	}
-	return x.Serve(web.Route{Access: rt.Access, Acts: rt.Acts, Done: rt.Done, Handle: func(*web.Exchange) error { return rt.Handle(x) }})
+	return x.Serve(web.Route{Access: rt.Access, Acts: rt.Acts, Done: rt.Done, Handle: func(*web.Exchange) error { return x.handle(rt) }})
 }
 
 // Identify authenticates the caller. If ok is false and err is nil, it has already

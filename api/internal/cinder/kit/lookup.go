@@ -92,12 +92,20 @@ const (
 	ReservedGroupTypeID   = "d3fa0170-0000-4000-8000-10c557e90001"
 )
 
+// ReservedGroupType returns the ID of the reserved group type. An import brings Cinder's own.
+func ReservedGroupType(state *fsm.State) string {
+	if t, ok := state.GroupType(ReservedGroupTypeName); ok && state.Move().Imported {
+		return t.ID
+	}
+	return ReservedGroupTypeID
+}
+
 // WantedGroupType returns the group type that a new group requests by ID or name.
 func (x *Exchange) WantedGroupType(idOrName string) (fsm.GroupType, error) {
 	t, ok := x.State.GroupType(idOrName)
-	switch {
-	case idOrName == ReservedGroupTypeID || idOrName == ReservedGroupTypeName:
-		return t, web.BadRequest("Group_type %s is reserved for migrating CGs to groups. Migrated group can only be operated by CG APIs.", ReservedGroupTypeID)
+	switch reserved := ReservedGroupType(x.State); {
+	case idOrName == reserved || idOrName == ReservedGroupTypeName:
+		return t, web.BadRequest("Group_type %s is reserved for migrating CGs to groups. Migrated group can only be operated by CG APIs.", reserved)
 	case ok && (x.Admin || !t.Private): //mutant:private-group-type-named
 		return t, nil
 	case uuid.Validate(idOrName) == nil:

@@ -25,6 +25,7 @@ type Route struct {
 	Since        Microversion // first one that has the route; 0 means all
 	Access       web.Access
 	Acts         bool // makes a driver connect a server, although it only reads
+	DuringMove   bool // its handler is called during a move, too
 	Done         int  // status for a retry of a request that succeeded, if its record is gone
 	Handle       func(*Exchange) error
 }

@@ -87,8 +87,7 @@ const alreadyManaged = "already managed"
 func Unmanaged(state *fsm.State, found []kit.Existing, most int) []kit.Existing {
 	var unknown []kit.Existing
 	for _, e := range found {
-		id, named := fsm.NamedBy(e.Reference)
-		if _, managed := state.Volume(id); (!named || !managed) && len(unknown) < most { //mutant:known-volumes-manageable
+		if _, managed := state.VolumeNamed(e.Reference); !managed && len(unknown) < most { //mutant:known-volumes-manageable
 			unknown = append(unknown, e)
 		}
 	}

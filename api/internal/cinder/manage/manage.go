@@ -131,10 +131,7 @@ func volumeManaged(x *kit.Exchange, asked web.Object) (v fsm.Volume, err error) 
 		return v, err
 	}
 	wanted := cmp.Or(asked.Text("volume_type"), x.State.DefaultTypeOf(x.Project))
-	managed := false
-	if id, ok := fsm.NamedBy(v.Reference); ok {
-		_, managed = x.State.Volume(id)
-	}
+	_, managed := x.State.VolumeNamed(v.Reference)
 	t, known := x.VolumeType(wanted)
 	v.VolumeType, v.Replicated, v.Multiattach = t.Name, t.Replicated(), t.Multiattach()
 	switch {
@@ -160,7 +157,7 @@ func unmanageVolume(x *kit.Exchange, v *fsm.Volume, _ web.Object) error {
 // the driver rejects it, and the volume ends up in status error, as in Cinder.
 func reference(o web.Object, name string) string {
 	source := cmp.Or(o.Sub(name).Text("source-name"), o.Text(name), string(o[name]))
-	var inner web.Object // the object may come as text, but the name must not hide in it: see [fsm.NamedBy]
+	var inner web.Object // the object may come as text, but the name must not hide in it: see [fsm.State.VolumeNamed]
 	if json.Unmarshal([]byte(source), &inner) != nil {
 		return source
 	}

@@ -35,7 +35,7 @@ func Resource() kit.Resource {
 			"enable": {update}, "disable": {update}, "disable-log-reason": {update}, "get-log": {update}, "set-log": {update},
 			"freeze": {update, "volume:freeze_host"}, "thaw": {update, "volume:thaw_host"},
 			"failover_host": {update, "volume:failover_host"}, "failover": {update, "volume:failover_host"},
-		}}, Handle: actOnServices},
+		}}, DuringMove: true, Handle: actOnServices},
 		{Method: get, Path: "/v3/clusters", Since: withClusters, Access: web.Needs("clusters:get_all"), Handle: listClusters},
 		{Method: get, Path: "/v3/clusters/:name", Since: withClusters, Access: kit.RecordOr("clusters:get", "clusters:get_all"), Handle: showCluster},
 		{Method: put, Path: "/v3/clusters/:action", Since: withClusters, Access: web.Needs("clusters:update"), Handle: actOnCluster},

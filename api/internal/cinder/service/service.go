@@ -93,6 +93,11 @@ func actOnServices(x *kit.Exchange) error {
 	if err != nil {
 		return err
 	}
+	if action := x.Param("action"); action != "get-log" && action != "set-log" { // these help with a move that is stuck
+		if err := x.Serving(); err != nil {
+			return err
+		}
+	}
 	return act(x, body)
 }
 

@@ -1,7 +1,9 @@
 package transfer
 
 import (
+	"crypto/hmac"
 	"crypto/rand"
+	"crypto/sha1" //nolint:gosec // Cinder chose it, and HMAC needs no resistance to collisions
 	"crypto/sha256"
 	"crypto/subtle"
 	"encoding/hex"
@@ -22,6 +24,21 @@ func hashOf(id, key string) string {
 	return hex.EncodeToString(sum[:])
 }
 
+// importedPrefix begins the hash of a transfer that Cinder has made. The salt and the sum follow,
+// with a colon between them.
+const importedPrefix = "hmac-sha1:"
+
+func importedHashOf(salt, key string) string {
+	mac := hmac.New(sha1.New, []byte(salt))
+	mac.Write([]byte(key))
+	return importedPrefix + salt + ":" + hex.EncodeToString(mac.Sum(nil))
+}
+
 func opens(t *fsm.Transfer, key string) bool {
-	return subtle.ConstantTimeCompare([]byte(hashOf(t.ID, key)), []byte(t.KeyHash)) == 1
+	hash := hashOf(t.ID, key)
+	if rest, imported := strings.CutPrefix(t.KeyHash, importedPrefix); imported {
+		salt, _, _ := strings.Cut(rest, ":")
+		hash = importedHashOf(salt, key)
+	}
+	return subtle.ConstantTimeCompare([]byte(hash), []byte(t.KeyHash)) == 1
 }

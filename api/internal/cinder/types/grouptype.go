@@ -63,7 +63,7 @@ func groupTypeByID(x *kit.Exchange) (fsm.GroupType, error) {
 // changed.
 func storedGroupType(x *kit.Exchange) (fsm.GroupType, error) {
 	t, err := groupTypeByID(x)
-	if err == nil && t.ID == kit.ReservedGroupTypeID {
+	if err == nil && t.ID == kit.ReservedGroupType(x.State) {
 		err = web.BadRequest("The group type %s is reserved and cannot be changed.", t.ID)
 	}
 	return t, err

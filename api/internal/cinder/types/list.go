@@ -138,7 +138,10 @@ func listGroupTypes(x *kit.Exchange) error {
 // groupTypes yields the group types created before the log index before, newest first.
 // An index of 0 yields all. The reserved type comes last.
 func groupTypes(state *fsm.State, before uint64, wanted func(private bool) bool) iter.Seq[fsm.GroupType] {
-	all := append(slices.Collect(state.GroupTypes()), reservedGroupType())
+	all := slices.Collect(state.GroupTypes())
+	if kit.ReservedGroupType(state) == kit.ReservedGroupTypeID {
+		all = append(all, reservedGroupType())
+	}
 	slices.SortStableFunc(all, func(a, b fsm.GroupType) int { return cmp.Compare(b.Index, a.Index) })
 	return func(yield func(fsm.GroupType) bool) {
 		for _, t := range all {

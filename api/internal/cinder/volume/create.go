@@ -154,7 +154,7 @@ func answerCreated(x *kit.Exchange, v fsm.Volume) error {
 	v = asBegun(x, v)
 	row := versionedRow(x, &v)
 	if x.Version >= withServiceUUID {
-		row.SharedTargets = new(true)
+		row.SharedTargets = new(any(true))
 	}
 	if x.Version >= withClusterName && x.Admin {
 		row.Cluster = new(any) // Cinder's scheduler has not chosen a cluster yet

@@ -27,6 +27,7 @@ const (
 	withClusterName      kit.Microversion = 61
 	withVolumeTypeID     kit.Microversion = 63
 	withReimage          kit.Microversion = 68
+	withForcedLocks      kit.Microversion = 69
 )
 
 //go:embed openapi schemas

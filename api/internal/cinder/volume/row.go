@@ -1,7 +1,7 @@
 package volume
 
 import (
-	"maps"
+	"cmp"
 
 	"github.com/google/uuid"
 
@@ -36,7 +36,7 @@ type volumeRow struct {
 	ProviderID        *any             `json:"provider_id,omitempty"`
 	ReplicationStatus any              `json:"replication_status"`
 	ServiceUUID       *any             `json:"service_uuid,omitempty"`
-	SharedTargets     *bool            `json:"shared_targets,omitempty"`
+	SharedTargets     *any             `json:"shared_targets,omitempty"`
 	Size              int64            `json:"size"`
 	SnapshotID        any              `json:"snapshot_id"`
 	SourceID          any              `json:"source_volid"`
@@ -57,7 +57,11 @@ func legacyVolumeRow(x *kit.Exchange, v *fsm.Volume) *volumeRow {
 		UserID: v.UserID, Bootable: v.Bootable, ReplicationStatus: kit.OrNull(string(v.ReplicationStatus)),
 		Multiattach: v.Multiattach, Attachments: volumeAttachments(x, v),
 	}
-	maps.Copy(row.Metadata, kit.Metadata(v.AdminMetadata)) // readonly and attached_mode
+	for _, pair := range v.AdminMetadata {
+		if pair.Key == "readonly" || pair.Key == "attached_mode" { // the others are notes of Cinder and its drivers
+			row.Metadata[pair.Key] = pair.Value
+		}
+	}
 	if x.Admin {
 		row.MigrationStatus = new(kit.OrNull(v.MigrationStatus))
 	}
@@ -75,10 +79,10 @@ func versionedRow(x *kit.Exchange, v *fsm.Volume) *volumeRow {
 		row.ProviderID = new(kit.OrNull(v.ProviderID))
 	}
 	if x.Version >= withServiceUUID {
-		row.SharedTargets, row.ServiceUUID = new(v.Reference != ""), new(serviceUUID(v))
+		row.SharedTargets, row.ServiceUUID = new(sharedTargets(x, v)), new(serviceUUID(v))
 	}
 	if x.Version >= withClusterName && x.Admin {
-		row.Cluster = new(kit.OrNull(kit.WithPool(v.Cluster)))
+		row.Cluster = new(kit.OrNull(shownCluster(v)))
 	}
 	if x.Version >= withVolumeTypeID {
 		t, _ := kit.VolumeType(x.State, v.VolumeType)
@@ -98,7 +102,7 @@ func volumeDetail(x *kit.Exchange, v *fsm.Volume) any {
 		row.ImageMetadata = kit.Metadata(imagePairs(v))
 	}
 	if x.Admin {
-		row.Migstat, row.NameID, row.Host = row.MigrationStatus, new(any), new(kit.OrNull(kit.WithPool(v.Host)))
+		row.Migstat, row.NameID, row.Host = row.MigrationStatus, new(kit.OrNull(v.NameID)), new(kit.OrNull(cmp.Or(v.Origin.Host, kit.WithPool(v.Host))))
 	}
 	return row
 }
@@ -141,9 +145,34 @@ func shownStatus(status fsm.VolumeStatus) fsm.VolumeStatus {
 	return status
 }
 
+// imported reports whether Cinder has made a volume. It then keeps the names that Cinder showed.
+func imported(v *fsm.Volume) bool { return v.Origin != fsm.VolumeOrigin{} }
+
+func shownCluster(v *fsm.Volume) string {
+	if imported(v) {
+		return v.Origin.Cluster
+	}
+	return kit.WithPool(v.Cluster)
+}
+
+// sharedTargets tells compute nodes whether to lock while they attach. Null means always, and true
+// only where the initiator needs it.
+func sharedTargets(x *kit.Exchange, v *fsm.Volume) any {
+	switch {
+	case !imported(v):
+		return v.Reference != ""
+	case v.Origin.SharedTargets == "null" && x.Version >= withForcedLocks:
+		return nil
+	}
+	return v.Origin.SharedTargets != "false"
+}
+
 // serviceUUID returns the ID of the service that created the volume, derived from its
 // host. It returns nil until a service has the volume, and for an adopted volume.
 func serviceUUID(v *fsm.Volume) any {
+	if imported(v) {
+		return kit.OrNull(v.Origin.ServiceUUID)
+	}
 	if v.Status == fsm.StatusCreating && !v.Nominal || v.Host == "" || v.Reference != "" {
 		return nil
 	}

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
+	"strings"
 
 	"github.com/lockstep-storage/lockstep/api/internal/cinder/kit"
 	"github.com/lockstep-storage/lockstep/fsm"
@@ -86,6 +87,12 @@ func (d Demand) misplaced(state *fsm.State, p Place, offer Offer) string {
 	return ""
 }
 
+// promises returns the specs of a group type that promise an ability, such as
+// consistent_group_snapshot_enabled. Cinder places by none, so its clouds have any others.
+func promises(t *fsm.GroupType) []fsm.KeyValue {
+	return slices.DeleteFunc(slices.Clone(t.Specs), func(spec fsm.KeyValue) bool { return !strings.HasSuffix(spec.Key, "_enabled") })
+}
+
 // unmet names the first spec that an offer does not satisfy, or returns "". It omits the
 // value, which users may not see.
 func (d Demand) unmet(offer Offer) string {
@@ -95,7 +102,7 @@ func (d Demand) unmet(offer Offer) string {
 		}
 	}
 	if d.Group != nil {
-		if key := offer.unmet(d.Group.Specs); key != "" {
+		if key := offer.unmet(promises(d.Group)); key != "" {
 			return fmt.Sprintf("does not satisfy the spec %s of group type %q", key, d.Group.Name)
 		}
 	}

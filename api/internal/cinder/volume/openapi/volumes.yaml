@@ -165,7 +165,7 @@ components:
       extends: volume_legacy
       record:
         group_id: {is: nullable_uuid, since: "3.13"}
-        shared_targets: {is: boolean, since: "3.48"}
+        shared_targets: {type: [boolean, "null"], since: "3.48", description: "From 3.69 on, null if Cinder said so of an imported volume."}
         service_uuid: {is: nullable_uuid, since: "3.48"}
         volume_type_id: {is: nullable_text, since: "3.63"}
         consumes_quota: {is: boolean, since: "3.65"}

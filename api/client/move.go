@@ -1,0 +1,169 @@
+package client
+
+import (
+	"context"
+	"encoding/json"
+	"iter"
+	"net/http"
+	"net/url"
+	"time"
+)
+
+// The phases of a move from Cinder, or back to it.
+const (
+	MoveServing   = "serving"   // no move is under way
+	MoveImporting = "importing" // the deployment takes records, and serves no user
+	MoveChecking  = "checking"  // members look for the records at the storage, or their findings keep the gates shut
+	MovePaused    = "paused"    // nothing changes, so that Cinder can take over
+)
+
+// moveTime is how long a node may take for a step of a move, such as a digest of all records.
+const moveTime = 30 * time.Second
+
+// Move says how far a deployment has moved in or out.
+type Move struct {
+	Tally // of the records as they were imported
+
+	Phase    string        `json:"phase"`
+	Index    uint64        `json:"index"`           // of the log entry that began the phase
+	Imported bool          `json:"imported"`        // an import has opened the deployment
+	Source   MoveSource    `json:"source,omitzero"` // zero before the first batch
+	Round    uint64        `json:"round"`           // of the checks; each finish begins a new one
+	Checks   []ImportCheck `json:"checks"`
+}
+
+// MoveSource names the dump that records come from.
+type MoveSource struct {
+	Cloud string    `json:"cloud"` // the same in all dumps of one Cinder
+	At    time.Time `json:"at"`
+}
+
+// Tally sums up the records of an import.
+type Tally struct {
+	Records     uint64 `json:"records"`
+	Volumes     uint64 `json:"volumes"`
+	Snapshots   uint64 `json:"snapshots"`
+	Attachments uint64 `json:"attachments"`
+	Digest      string `json:"digest"` // in hexadecimal digits
+}
+
+// ImportCheck is the search for one cluster's records at its storage.
+type ImportCheck struct {
+	Cluster    string `json:"cluster"`
+	Member     string `json:"member"` // who searches
+	Checked    uint64 `json:"checked"`
+	Total      uint64 `json:"total"`
+	OutOfReach uint64 `json:"out_of_reach"` // volumes that a failover has left at another site
+	Findings   uint64 `json:"findings"`
+	Unchecked  string `json:"unchecked"` // what the driver cannot check
+	Problem    string `json:"problem"`   // what holds the check up
+	Done       bool   `json:"done"`
+}
+
+// ImportFinding is a difference between a record and the storage.
+type ImportFinding struct {
+	VolumeID   string `json:"volume_id"`
+	SnapshotID string `json:"snapshot_id,omitempty"`
+	Kind       string `json:"kind"`
+	Detail     string `json:"detail"`
+}
+
+// RecordKey names a record that moves.
+type RecordKey struct {
+	Kind string `json:"kind"`
+	ID   string `json:"id"`
+}
+
+// RecordHash tells whether a record differs from that of a dump.
+type RecordHash struct {
+	RecordKey
+
+	Hash string `json:"hash"` // empty if the node cannot read the record's secrets
+}
+
+// ImportBatch is a part of an import. Each list has at most 1000 items.
+type ImportBatch struct {
+	Source  MoveSource  `json:"source"`
+	Replace bool        `json:"replace,omitempty"` // even if the last batch came from a newer dump, or another cloud
+	Put     []byte      `json:"put,omitempty"`     // as package fsm encodes records, with their secrets in clear
+	Drop    []RecordKey `json:"drop,omitempty"`
+}
+
+// ExportedConnection is how the server of an attachment reaches its volume.
+type ExportedConnection struct {
+	AttachmentID string          `json:"attachment_id"`
+	Info         json.RawMessage `json:"connection_info,omitempty"` // may hold passwords
+	Problem      string          `json:"problem,omitempty"`         // why no driver has told it
+}
+
+// Move returns the state of the move.
+func (c *Client) Move(ctx context.Context) (Move, error) {
+	return ask[Move](ctx, c, request{method: http.MethodGet, path: "/v1/move"})
+}
+
+// RecordHashes yields the key and the hash of each record.
+func (c *Client) RecordHashes(ctx context.Context) iter.Seq2[RecordHash, error] {
+	return moveList[RecordHash](ctx, c, http.MethodGet, "hashes")
+}
+
+// Import puts and drops records. It ends a check that is under way.
+func (c *Client) Import(ctx context.Context, batch ImportBatch) error {
+	return c.do(ctx, moveStep("batches", batch), nil)
+}
+
+// FinishImport begins a round of checks at the storage, if the records have this tally.
+func (c *Client) FinishImport(ctx context.Context, want Tally) (Move, error) {
+	return ask[Move](ctx, c, moveStep("finish", want))
+}
+
+// ImportFindings yields what the last round of checks has found.
+func (c *Client) ImportFindings(ctx context.Context) iter.Seq2[ImportFinding, error] {
+	return moveList[ImportFinding](ctx, c, http.MethodGet, "findings")
+}
+
+// OpenImport lets the deployment serve, after a round of checks has ended.
+func (c *Client) OpenImport(ctx context.Context, round uint64, acceptFindings bool) (Move, error) {
+	return ask[Move](ctx, c, moveStep("open", map[string]any{"round": round, "accept_findings": acceptFindings}))
+}
+
+// PauseForExport ends all changes and failovers, until [Client.CancelExport].
+func (c *Client) PauseForExport(ctx context.Context) (Move, error) {
+	return ask[Move](ctx, c, moveStep("pause", nil))
+}
+
+// ExportConnections yields the connections of a paused deployment. A driver may make new
+// passwords for them, so read the records afterwards.
+func (c *Client) ExportConnections(ctx context.Context) iter.Seq2[ExportedConnection, error] {
+	return moveList[ExportedConnection](ctx, c, http.MethodPost, "connections")
+}
+
+// ReleaseStorage makes the drivers of a paused deployment leave the storage alone. Pause is the
+// index of the move in which the connections were read.
+func (c *Client) ReleaseStorage(ctx context.Context, pause uint64) (Move, error) {
+	return ask[Move](ctx, c, moveStep("release", map[string]uint64{"index": pause}))
+}
+
+// ExportRecords yields all records in batches, each encoded as in an [ImportBatch]. They are of
+// one state only if the deployment stays paused.
+func (c *Client) ExportRecords(ctx context.Context) iter.Seq2[[]byte, error] {
+	return moveList[[]byte](ctx, c, http.MethodPost, "records")
+}
+
+// CancelExport lets a paused deployment serve again.
+func (c *Client) CancelExport(ctx context.Context) (Move, error) {
+	return ask[Move](ctx, c, moveStep("cancel", nil))
+}
+
+func moveStep(name string, body any) request {
+	return request{method: http.MethodPost, path: "/v1/move/" + name, body: body, wait: moveTime}
+}
+
+func moveList[T any](ctx context.Context, c *Client, method, name string) iter.Seq2[T, error] {
+	return pages(func(marker string) ([]T, string, error) {
+		page, err := ask[struct {
+			Items []T    `json:"items"`
+			Next  string `json:"next"`
+		}](ctx, c, request{method: method, path: "/v1/move/" + name, query: url.Values{"marker": {marker}}, wait: moveTime})
+		return page.Items, page.Next, err
+	})
+}

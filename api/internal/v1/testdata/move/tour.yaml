@@ -1,0 +1,13 @@
+# A cloud without records moves in and out: see api/tour_test.go.
+- {request: "GET /v1/move", then: await}
+- {request: "GET /v1/status"}
+- {request: "POST /v1/move/batches", body: '{"source": {"cloud": "c", "at": "2026-12-01T00:00:00Z"}}', then: move}
+- {request: "GET /v1/move/hashes"}
+- {request: "POST /v1/move/finish", body: '{"records": 0, "volumes": 0, "snapshots": 0, "attachments": 0, "digest": "{digest}"}', then: move}
+- {request: "GET /v1/move/findings"}
+- {request: "POST /v1/move/open", body: '{"round": {round}}'}
+- {request: "POST /v1/move/pause", then: move}
+- {request: "POST /v1/move/connections"}
+- {request: "POST /v1/move/release", body: '{"index": {index}}'}
+- {request: "POST /v1/move/records"}
+- {request: "POST /v1/move/cancel"}
