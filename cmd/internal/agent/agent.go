@@ -127,7 +127,10 @@ func newHosts(cfg config.Config, process *raftnode.Process, drivers Drivers, ima
 			Open: driver.Open, Sites: driver.Sites, Lease: process.NewLease(host, backend.Cluster),
 		})
 	}
-	return driverhost.New(driverhost.Config{State: process, Proposer: process, Services: services, Logger: logger.Named("driverhost"), OnCall: kept.noteCall, Sealer: kept.keys, Images: images})
+	return driverhost.New(driverhost.Config{
+		State: process, Proposer: process, Services: services, Logger: logger.Named("driverhost"), OnCall: kept.noteCall, Sealer: kept.keys, Images: images,
+		AwaitImport: cfg.AwaitImport,
+	})
 }
 
 // records is what the node keeps and tells about itself beside its log.
@@ -171,7 +174,7 @@ func newServer(cfg config.Config, release string, node *apiNode, secure *securit
 			return host
 		},
 		Manageable: ask.Manageable, Connect: ask.Connect, Reaches: ask.Reaches, Replication: ask.Replication, Space: ask.Space, LogLevel: ask.LogLevel, Audit: kept.decisions.Record,
-		Keys: kept.keys.IDs, Ready: node.ready, Metrics: registry, RequestTimeout: requestTimeout, Certificates: secure.forAPI(), Peers: node.peers,
+		Keys: kept.keys.IDs, Sealer: kept.keys, Ready: node.ready, Metrics: registry, RequestTimeout: requestTimeout, Certificates: secure.forAPI(), Peers: node.peers,
 		WritesPerSecond: cfg.Limits.WritesPerSecond, WriteBurst: cfg.Limits.WriteBurst, Connections: bounded.api.Total,
 		Authenticator: known.authenticator, Admin: known.admin, Policies: known.policies.Load, Proxies: cfg.API.Proxies(),
 		Glance: glance, NovaAttachment: attachment, DefaultZone: cfg.OpenStack.DefaultZone, ManageableSnapshots: ask.ManageableSnapshots,

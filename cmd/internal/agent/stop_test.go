@@ -19,7 +19,7 @@ func TestStoppedLeaderHandsOverFirst(t *testing.T) {
 	leaderAt := func(name string) string {
 		c := must[*client.Client](t)(client.New([]string{nodes[name].api}, client.Options{}))
 		s, err := c.Status(t.Context())
-		if err != nil {
+		if err != nil || s.Services < len(nodes) { // a heartbeat names the leader before the log names the voters
 			return ""
 		}
 		return s.Leader

@@ -56,10 +56,8 @@ func (c *converter) rename(what, name string) string {
 
 func (c *converter) backend(name string) Backend {
 	b := Backend{Name: c.rename("backend", name), Driver: c.driver, Secrets: map[string]string{}}
-	if cluster := strip(c.setting(c.all.find(commonSection), "cluster")); cluster != "" {
-		b.Cluster = c.rename("cluster", cluster) + "@" + b.Name
-	}
 	options := c.inherited(c.all.find(name))
+	b.Cluster = c.cluster(name, options)
 	b.Zone = cmp.Or(c.zone(options["backend_availability_zone"]), c.zone(c.all.find(commonSection).options["storage_availability_zone"]))
 	c.withoutEffect(options)
 	var devices []map[string]any
@@ -85,24 +83,14 @@ func (c *converter) backend(name string) Backend {
 	return b
 }
 
-// ceph completes a backend of RBDDriver. Its program reads the identities from Ceph, and finds
-// the images by their usual names.
+// ceph completes a backend of RBDDriver. Its program reads the identities from Ceph.
 func (c *converter) ceph(b *Backend) {
 	b.Driver = filepath.Join(filepath.Dir(c.driver), "rbddriver.py")
-	common := maps.Clone(c.common)
-	if o := common["volume_name_template"]; o != nil && c.setting(o.section, o.name) != "volume-%s" {
-		c.warn("%s is not converted for backend %s: on Ceph, Lockstep calls an image volume-ID", o, b.Name)
-		delete(common, o.name)
-	}
-	c.otherSections(b, map[string]map[string]*option{commonSection: common})
+	c.otherSections(b, map[string]map[string]*option{commonSection: c.common})
 }
 
-// withoutEffect warns of the options of a backend that only Cinder's own services read, and
-// removes those whose names the host of the drivers uses for itself.
+// withoutEffect removes the options whose names the host of the drivers uses for itself.
 func (c *converter) withoutEffect(options map[string]*option) {
-	if o := options["backend_host"]; o != nil {
-		c.warn("%s has no effect: a service is called NODE@BACKEND, and those with the same cluster share their volumes", o)
-	}
 	for _, name := range []string{"identities", "pool", "sections"} {
 		if o := options[name]; o != nil {
 			o.used = true

@@ -16,9 +16,10 @@ const maxBackends = 1000
 
 // Result is the part of a node's configuration that a cinder.conf decides.
 type Result struct {
-	Auth      *Auth     `yaml:"auth,omitempty"` // nil without Keystone
-	OpenStack OpenStack `yaml:"openstack,omitempty"`
-	Backends  []Backend `yaml:"backends"`
+	AwaitImport bool      `yaml:"await_import,omitempty"`
+	Auth        *Auth     `yaml:"auth,omitempty"` // nil without Keystone
+	OpenStack   OpenStack `yaml:"openstack,omitempty"`
+	Backends    []Backend `yaml:"backends"`
 
 	// Files are the secrets of the options, by the path of the file that must hold each.
 	Files map[string]string `yaml:"-"`
@@ -34,6 +35,7 @@ type converter struct {
 	common          map[string]*option // what drivers read in [DEFAULT]
 	paths           string             // of all files, for messages
 	driver, secrets string
+	moveIn          *MoveIn // nil if only the configuration moves
 	warned          map[string]bool
 	work            int   // counts towards maxWork
 	err             error // the first failure; from then on, all values are empty
@@ -41,8 +43,8 @@ type converter struct {
 
 // Convert reads the files of cinder-volume, of which a later one wins. The program driver hosts
 // Cinder's drivers, and secrets is the directory for the files of passwords. No error or warning
-// holds a credential.
-func Convert(files []File, driver, secrets string) (Result, error) {
+// holds a credential. moveIn may be nil.
+func Convert(files []File, driver, secrets string, moveIn *MoveIn) (Result, error) {
 	all, err := parse(files)
 	if err != nil {
 		return Result{}, err
@@ -51,8 +53,8 @@ func Convert(files []File, driver, secrets string) (Result, error) {
 	for _, file := range files {
 		paths = append(paths, file.Path)
 	}
-	c := converter{all: all, paths: strings.Join(paths, ", "), driver: driver, secrets: secrets, warned: map[string]bool{}}
-	c.Files = map[string]string{}
+	c := converter{all: all, paths: strings.Join(paths, ", "), driver: driver, secrets: secrets, moveIn: moveIn, warned: map[string]bool{}}
+	c.Files, c.AwaitImport = map[string]string{}, moveIn != nil
 	common := all.find(commonSection)
 	c.common = maps.Clone(common.options)
 	maps.DeleteFunc(c.common, func(name string, _ *option) bool { return !commonOption.MatchString(name) })

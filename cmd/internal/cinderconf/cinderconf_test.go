@@ -36,7 +36,7 @@ san_ip = 192.0.2.99
 
 func TestConvert(t *testing.T) {
 	t.Parallel()
-	got, err := cinderconf.Convert(files(conf), "/usr/libexec/driver.py", "/etc/secrets")
+	got, err := cinderconf.Convert(files(conf), "/usr/libexec/driver.py", "/etc/secrets", nil)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -91,7 +91,7 @@ volumes_dir = ${base}/volumes
 san_private_key = /etc/id_rsa
 san_password =
 url = https://admin:s3cr3t@array/api
-`), "/d", "/s")
+`), "/d", "/s", nil)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -136,7 +136,7 @@ func TestConvertRefuses(t *testing.T) {
 		"[DEFAULT]\nenabled_backends=a\n[a]\nvolume_driver=d\nreplication_device=x:y\n":                                           "backend_id is missing",
 		"[DEFAULT]\nenabled_backends=a\n[a]\nvolume_driver=d\nreplication_device=backend_id:b\nreplication_device=backend_id:b\n": "occurs twice",
 	} {
-		_, err := cinderconf.Convert(files(conf), "/d", "/s")
+		_, err := cinderconf.Convert(files(conf), "/d", "/s", nil)
 		if err == nil || !strings.Contains(err.Error(), want) || strings.Contains(err.Error(), "s3cr3t") {
 			t.Errorf("%q: got %v, want %s", conf, err, want)
 		}

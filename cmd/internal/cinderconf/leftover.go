@@ -1,10 +1,19 @@
 package cinderconf
 
-import "strings"
+import (
+	"regexp"
+	"strings"
+)
+
+// importedOption matches the options of [DEFAULT] that an import turns into records.
+var importedOption = regexp.MustCompile(`^(default_volume_type|quota_(volumes|snapshots|gigabytes|groups)|per_volume_size_limit|use_default_quota_class)$`)
 
 // leftovers names all that the conversion has not used: a section as a whole if none of it is
 // used, and otherwise its options.
 func (c *converter) leftovers() {
+	for name, o := range c.all.find(commonSection).options {
+		o.used = o.used || c.moveIn != nil && importedOption.MatchString(name)
+	}
 	var whole []string
 	for _, key := range sortedKeys(c.all) {
 		s := c.all[key]

@@ -34,12 +34,14 @@ func (r Result) YAML() ([]byte, error) {
 	return out, nil
 }
 
-// block returns the lines of a text, list, map or struct, and whether they need lines of their
+// block returns the lines of a text, flag, list, map or struct, and whether they need lines of their
 // own. The YAML library does not write them, since it cannot be told which texts to quote.
 func block(v reflect.Value) (lines []string, nested bool) {
 	switch v.Kind() { //nolint:exhaustive // a result has no other kinds
 	case reflect.Pointer, reflect.Interface:
 		return block(v.Elem())
+	case reflect.Bool:
+		return []string{strconv.FormatBool(v.Bool())}, false
 	case reflect.Struct:
 		return fields(v), true
 	case reflect.Slice:

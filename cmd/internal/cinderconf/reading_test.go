@@ -27,7 +27,7 @@ func files(texts ...string) (all []cinderconf.File) {
 
 func convert(t *testing.T, texts ...string) cinderconf.Result {
 	t.Helper()
-	got, err := cinderconf.Convert(files(texts...), "/d", "/s")
+	got, err := cinderconf.Convert(files(texts...), "/d", "/s", nil)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -194,7 +194,7 @@ func FuzzConvert(f *testing.F) {
 	f.Add([]byte(inUTF16(conf, binary.BigEndian)))
 	f.Add([]byte(head + "x = '\n y\nz = ${a.x}$$\\$ $state_path\rreplication_device = backend_id:b,c,d:e,pwd:$x\n[b]\ntoken = t"))
 	f.Fuzz(func(t *testing.T, content []byte) {
-		got, err := cinderconf.Convert(files(string(content)), "/d", "/s")
+		got, err := cinderconf.Convert(files(string(content)), "/d", "/s", nil)
 		if err != nil {
 			return
 		}

@@ -12,10 +12,12 @@ const keystone = head + "[keystone_authtoken]\nauth_url = https://k:5000\n"
 
 func TestWhatCinderUsesIsKept(t *testing.T) {
 	t.Parallel()
+	const ceph = head + "volume_driver = cinder.volume.drivers.rbd.RBDDriver\n"
 	for text, want := range map[string]string{
 		"[DEFAULT]\nenabled_backends = PureFC,,PureFC\n[purefc]\nsan_ip = x":                    "name: PureFC",
 		"[DEFAULT]\nenabled_backends = a\n[backend_defaults]\nvolume_driver = d":                "volume_driver: d",
 		head + "[DEFAULT]\nvolume_name_template = east-%s":                                      "volume_name_template: east-%s",
+		ceph + "[DEFAULT]\nvolume_name_template = west-%s":                                      "volume_name_template: west-%s",
 		head + "san_ip = $my_ip\n[DEFAULT]\nmy_ip = 192.0.2.7":                                  "default: 192.0.2.7",
 		head + "dir = $state_path/a$$":                                                          `dir: "$state_path/a\\$"`,
 		head + "replication_device = backend_id: far,\n  san_ip: x":                             "far: x",
@@ -52,25 +54,23 @@ func TestWhatCinderUsesIsKept(t *testing.T) {
 
 func TestWhatIsNotConvertedIsNamed(t *testing.T) {
 	t.Parallel()
-	const ceph = head + "volume_driver = cinder.volume.drivers.rbd.RBDDriver\n"
 	for text, want := range map[string]string{
-		head:                                               "no section auth",
-		head + "[DEFAULT]\ndebug = true":                   "options of [DEFAULT] that are not converted: debug",
-		head + "[database]\nconnection = c":                "sections that are not converted: [database]",
-		head + "backend_availability_zone = a:b":           "the name of a zone",
-		keystone + "[nova]\nauth_type = password":          "the roles admin and service",
-		head + "backend_host = h":                          "backend_host has no effect",
-		head + "sections = s":                              "sections is left out",
-		head + "x = 1\nx = 2":                              "line 5: x is set more than once",
-		head + "x = 1\n  y = 2":                            "the indented lines below it",
-		head + "SAN_IP = x":                                "this is not san_ip",
-		head + "password = pa$word":                        "password refers to an option that no file sets",
-		head + "x = $y\n[backend_defaults]\ny = 1":         "Cinder puts in nothing",
-		head + "replication_device = backend_id:b,c,d:e":   "part 3 is left out",
-		ceph + "[DEFAULT]\nvolume_name_template = east-%s": "volume_name_template is not converted for backend a",
-		"[DEFAULT]\nenabled_backends = a:b\n[a:b]":         `"a:b" is now called a-b`,
-		keystone + "auth_type = v3applicationcredential":   "has no application_credential_id",
-		keystone + "auth_type = v3oidcpassword":            `"v3oidcpassword" is not converted`,
+		head:                                             "no section auth",
+		head + "[DEFAULT]\ndebug = true":                 "options of [DEFAULT] that are not converted: debug",
+		head + "[database]\nconnection = c":              "sections that are not converted: [database]",
+		head + "backend_availability_zone = a:b":         "the name of a zone",
+		keystone + "[nova]\nauth_type = password":        "the roles admin and service",
+		head + "backend_host = h":                        "backend_host has no effect",
+		head + "sections = s":                            "sections is left out",
+		head + "x = 1\nx = 2":                            "line 5: x is set more than once",
+		head + "x = 1\n  y = 2":                          "the indented lines below it",
+		head + "SAN_IP = x":                              "this is not san_ip",
+		head + "password = pa$word":                      "password refers to an option that no file sets",
+		head + "x = $y\n[backend_defaults]\ny = 1":       "Cinder puts in nothing",
+		head + "replication_device = backend_id:b,c,d:e": "part 3 is left out",
+		"[DEFAULT]\nenabled_backends = a:b\n[a:b]":       `"a:b" is now called a-b`,
+		keystone + "auth_type = v3applicationcredential": "has no application_credential_id",
+		keystone + "auth_type = v3oidcpassword":          `"v3oidcpassword" is not converted`,
 		keystone + "auth_type = v3applicationcredential\napplication_credential_id = c": "has no application_credential_secret",
 		head + "zoning_mode = fabric\n[fc-zone-manager]\nfc_fabric_names = fa":          `the fabric "fa" has no section`,
 		keystone + "system_scope = all":                                                 "set auth.keystone.project",

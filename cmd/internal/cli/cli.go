@@ -13,6 +13,7 @@ import (
 	"github.com/lockstep-storage/lockstep/cmd/internal/cli/failover"
 	"github.com/lockstep-storage/lockstep/cmd/internal/cli/health"
 	"github.com/lockstep-storage/lockstep/cmd/internal/cli/local"
+	"github.com/lockstep-storage/lockstep/cmd/internal/cli/move"
 	"github.com/lockstep-storage/lockstep/cmd/internal/cli/nodes"
 	"github.com/lockstep-storage/lockstep/cmd/internal/cli/storage"
 	"github.com/lockstep-storage/lockstep/cmd/internal/cli/term"
@@ -66,8 +67,9 @@ id to its first 8 characters, or to 4 if the command only reads.`,
 		&cobra.Group{ID: term.GroupLook, Title: "Inspect and manage:"},
 		&cobra.Group{ID: term.GroupVolumes, Title: "Volumes:"},
 		&cobra.Group{ID: term.GroupRun, Title: "Run nodes:"},
+		&cobra.Group{ID: term.GroupMove, Title: "From Cinder, and back:"},
 	)
-	root.AddCommand(slices.Concat(health.Commands(a), failover.Commands(a), storage.Commands(a), nodes.Commands(a), backup.Commands(a), local.Commands(a))...)
+	root.AddCommand(slices.Concat(health.Commands(a), failover.Commands(a), storage.Commands(a), nodes.Commands(a), backup.Commands(a), local.Commands(a), move.Commands(a))...)
 	root.AddCommand(term.ExitCodesTopic())
 	root.AddCommand(formerCommands(a)...)
 	a.Bind(root)

@@ -43,7 +43,7 @@ func TestTheCommandsOfThePagesExist(t *testing.T) {
 			if _, named := errors.AsType[*pflag.ValueRequiredError](err); named {
 				continue // a sentence names the flag, without a value
 			}
-			if err != nil || cmd.HasSubCommands() && len(rest) > 0 {
+			if err != nil || cmd.HasSubCommands() && len(rest) > 0 && cmd.ValidateArgs(cmd.Flags().Args()) != nil {
 				t.Errorf("%s: lockstep %s: no such command, or no such flag: %v", filepath.Base(path), line[1], err)
 			}
 		}

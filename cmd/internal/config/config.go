@@ -25,6 +25,7 @@ type Config struct {
 	ReplaceVoter    time.Duration  `yaml:"replace_voter_after"` // silence of a voter after which another node takes its vote
 	RemoveNode      time.Duration  `yaml:"remove_node_after"`   // silence of a node without a vote after which it is removed; 0: never
 	FinalizeAfter   time.Duration  `yaml:"finalize_after"`      // how long all nodes must read a new log format before the leader finalizes it; 0: it never does
+	AwaitImport     bool           `yaml:"await_import"`        // a new deployment waits for the records of a Cinder
 	Site            string         `yaml:"site"`                // where the node stands
 	Insecure        bool           `yaml:"insecure"`            // allow connections from other machines without encryption or authentication
 	TLS             TLS            `yaml:"tls"`

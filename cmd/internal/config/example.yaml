@@ -21,6 +21,10 @@ remove_node_after: 0s       # a node without a vote is removed after so much sil
 # 0s to 8760h; 0s: only 'lockstep upgrade finalize' does.
 finalize_after: 72h
 
+# true: a new deployment changes no storage and takes no writes until 'lockstep import
+# finish'. Set it on every node before the first start. Afterwards it has no effect.
+await_import: false
+
 # Where this node stands, as in "berlin". If you name at least three sites, no site holds
 # a majority of the voters. Without a name, the node counts as a site of its own.
 site: ""

@@ -125,7 +125,7 @@ func (p *page) tree(cmd *cobra.Command) {
 
 // command writes how to use one command.
 func (p *page) command(cmd *cobra.Command) {
-	if !cmd.HasAvailableSubCommands() && cmd.Runnable() {
+	if takesArguments := cmd.Use != cmd.Name(); cmd.Runnable() && (takesArguments || !cmd.HasAvailableSubCommands()) {
 		p.macro("PP")
 		p.macro("B", cmd.UseLine())
 	}

@@ -129,6 +129,9 @@ func diagnosis(node string, h *health, refused error) []doctor.Finding {
 		}
 	}
 	all = append(all, servicesOn(node, h.Membership)...)
+	if h.Move != "" { // no driver measures the sites
+		return append(all, doctor.Finding{Check: "move", Result: doctor.Warning, Message: "the deployment is " + h.Move + ", so users cannot write: 'lockstep status' has the next step"})
+	}
 	for _, cl := range h.Membership {
 		if slices.ContainsFunc(cl.Members, func(m client.ClusterMember) bool { return m.Node == node }) {
 			all = append(all, sitesOf(cl)...)

@@ -32,3 +32,13 @@ func TestDoctorFindsSitesThatDoNotAnswer(t *testing.T) {
 		}
 	}
 }
+
+func TestDoctorNamesAMoveInPlaceOfUnmeasuredSites(t *testing.T) {
+	t.Parallel()
+	h := &health{Membership: []client.Cluster{{Name: "c", ActiveBackendID: "default", Members: []client.ClusterMember{{Node: "n1"}}}}}
+	h.Move = client.MoveImporting
+	got := diagnosis("n1", h, nil)
+	if got[len(got)-1].Check != "move" || slices.ContainsFunc(got, func(f doctor.Finding) bool { return f.Check == "site" }) {
+		t.Errorf("got %v", got)
+	}
+}

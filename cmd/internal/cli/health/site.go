@@ -85,7 +85,7 @@ func readiness(cl client.Cluster, s advice.Site) string {
 
 // printSites prints the state of each site of a cluster, and whether a failover to it can work.
 func printSites(w *term.Screen, cl client.Cluster) {
-	if len(cl.Targets) == 0 {
+	if len(cl.Targets) == 0 || cl.Move != "" {
 		return
 	}
 	type note struct{ site, text string }

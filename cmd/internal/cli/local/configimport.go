@@ -17,6 +17,7 @@ import (
 
 func configImportCommand(a *term.App) *cobra.Command {
 	var driver, secrets string
+	var moveIn bool
 	cmd := &cobra.Command{
 		Use: "import CINDER_CONF [FILE_OR_DIRECTORY...]", Short: "Convert the backends of a cinder.conf",
 		Args: func(cmd *cobra.Command, args []string) error {
@@ -34,16 +35,29 @@ nodes. Each password goes into a file of its own in --secrets. Warnings name all
 not converted.
 
 identities names the storage of each site. It is taken from an address or a path: replace
-it by a serial number if other storage could ever have the same one.`,
-		RunE: func(_ *cobra.Command, args []string) error { return importCinder(a, args, driver, secrets) },
+it by a serial number if other storage could ever have the same one.
+
+With --move-in, a new deployment waits for 'lockstep import', and touches no storage until
+then. Its clusters get the names that Cinder's volumes have.`,
+		RunE: func(_ *cobra.Command, args []string) error {
+			if !moveIn {
+				return importCinder(a, args, driver, secrets, nil)
+			}
+			hostname, err := os.Hostname()
+			if err != nil {
+				return fmt.Errorf("name of this machine: %w", err)
+			}
+			return importCinder(a, args, driver, secrets, &cinderconf.MoveIn{Hostname: hostname})
+		},
 	}
 	cmd.Flags().StringVar(&driver, "driver", "/usr/libexec/lockstep/cinder/driver.py", "program that hosts Cinder's drivers")
 	cmd.Flags().StringVar(&secrets, "secrets", "/etc/lockstep/secrets", "absolute path of the directory for the passwords")
+	cmd.Flags().BoolVar(&moveIn, "move-in", false, "make a new deployment wait for Cinder's records")
 	return cmd
 }
 
 // importCinder converts Cinder's files. If it fails, it leaves no file of a secret.
-func importCinder(a *term.App, paths []string, driver, secrets string) error {
+func importCinder(a *term.App, paths []string, driver, secrets string, moveIn *cinderconf.MoveIn) error {
 	files, notes, err := cinderconf.Read(paths)
 	if err != nil {
 		return err
@@ -54,7 +68,7 @@ func importCinder(a *term.App, paths []string, driver, secrets string) error {
 	if secrets, err = filepath.Abs(secrets); err != nil {
 		return fmt.Errorf("--secrets: %w", err)
 	}
-	converted, err := cinderconf.Convert(files, driver, secrets)
+	converted, err := cinderconf.Convert(files, driver, secrets, moveIn)
 	if err != nil {
 		return err
 	}

@@ -6,6 +6,7 @@ import (
 	"cmp"
 	"context"
 	"crypto/tls"
+	"errors"
 	"fmt"
 	"io"
 	"slices"
@@ -56,8 +57,8 @@ func (a *App) Bind(root *cobra.Command) {
 
 // start validates the global flags before any command runs.
 func (a *App) start(cmd *cobra.Command) error {
-	if !slices.Contains(Formats(), a.Output) {
-		return fmt.Errorf("--output %q: must be one of %s", a.Output, strings.Join(Formats(), ", "))
+	if formats := formatsOf(cmd); !slices.Contains(formats, a.Output) {
+		return fmt.Errorf("--output %q: must be one of %s", a.Output, strings.Join(formats, ", "))
 	}
 	if a.Timeout < 0 {
 		return fmt.Errorf("--timeout %v: must not be negative", a.Timeout)
@@ -88,6 +89,9 @@ func (a *App) Finish(ctx context.Context, cmd *cobra.Command, err error) int {
 	}
 	if !a.started {
 		err = Exit(ExitUsage, err)
+	}
+	if _, blamed := errors.AsType[*client.UnreachableError](err); blamed && ExitCode(err) == ExitError && errors.Is(ctx.Err(), context.Canceled) {
+		err = errors.New("interrupted before a node answered: the request may still take effect, so look before you repeat it")
 	}
 	err = a.diagnose(ctx, err)
 	a.explain(err, cmd.CommandPath())

@@ -17,6 +17,7 @@ const (
 	GroupVolumes  = "volumes"
 	GroupLook     = "look"
 	GroupRun      = "run"
+	GroupMove     = "move"
 )
 
 // Under puts commands into a group of the help.

@@ -83,7 +83,7 @@ func ExitCode(err error) int {
 		return ExitError
 	case refused.Temporary():
 		return ExitNoLeader
-	case refused.Status < http.StatusInternalServerError:
+	case refused.Status < http.StatusInternalServerError, refused.Code == client.CodeMoving:
 		return ExitRefused
 	default:
 		return ExitError

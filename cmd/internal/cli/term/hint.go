@@ -116,6 +116,8 @@ func (a *App) adviceOn(refused *client.Error, command string) string {
 			return fmt.Sprintf("'lockstep failovers watch %s' waits for its end", id[1])
 		}
 		return "'lockstep status' shows the failover, and how to wait for its end"
+	case client.CodeMoving:
+		return "'lockstep status' shows the move, and how to end it"
 	case "frozen":
 		return fmt.Sprintf("'lockstep thaw %s' ends the freeze; 'lockstep cluster list' shows what is frozen", cluster)
 	case "held":

@@ -4,6 +4,8 @@ import (
 	"encoding/json"
 	"fmt"
 	"strings"
+
+	"github.com/spf13/cobra"
 )
 
 // The output formats.
@@ -11,10 +13,26 @@ const (
 	FormatTable = "table"
 	FormatJSON  = "json"
 	formatYAML  = "yaml"
+
+	// FormatMarkdown is known only to the commands of [MayPrintMarkdown].
+	FormatMarkdown = "markdown"
 )
 
 // Formats returns the values of --output.
 func Formats() []string { return []string{FormatTable, FormatJSON, formatYAML} }
+
+// MayPrintMarkdown lets a command take --output markdown together with one of its switches.
+func MayPrintMarkdown(cmd *cobra.Command, flag string) {
+	cmd.Annotations = map[string]string{FormatMarkdown: flag}
+}
+
+// formatsOf returns the values of --output for a command whose flags are parsed.
+func formatsOf(cmd *cobra.Command) []string {
+	if on, err := cmd.Flags().GetBool(cmd.Annotations[FormatMarkdown]); err == nil && on {
+		return append(Formats(), FormatMarkdown)
+	}
+	return Formats()
+}
 
 // Show prints v in the format of --output. For the table format it calls person instead.
 func (a *App) Show(v any, person func(*Screen)) error {

@@ -1,0 +1,85 @@
+package move
+
+import (
+	"context"
+	"io"
+
+	"github.com/spf13/cobra"
+
+	"github.com/lockstep-storage/lockstep/api/client"
+	"github.com/lockstep-storage/lockstep/cmd/internal/cli/term"
+	"github.com/lockstep-storage/lockstep/cmd/internal/move/convert"
+	"github.com/lockstep-storage/lockstep/cmd/internal/move/dump"
+)
+
+// importFlags are the flags of each command that sends a dump.
+type importFlags struct {
+	drop    []string
+	replace bool
+}
+
+func (f *importFlags) register(cmd *cobra.Command) {
+	takesDrop(cmd, &f.drop, convert.Droppable())
+	cmd.Flags().BoolVar(&f.replace, "replace", false, "replace the records of a newer dump, or of another cloud")
+}
+
+func importCommand(a *term.App) *cobra.Command {
+	var flags importFlags
+	var onlyPlan bool
+	cmd := &cobra.Command{
+		Use: "import FILE", Short: "Take over the records of a Cinder, with their ids", Args: term.Arguments("FILE"),
+		Long: `Send the records in FILE, a dump of Cinder's database, to a new deployment whose nodes
+have await_import: true. This touches no storage, so Cinder can continue. Each pass sends
+only what differs: run the first one days ahead, and repeat one that was interrupted.
+
+  lockstep import reader > read-cinder.py
+  python3 read-cinder.py --config-file /etc/cinder/cinder.conf --output cinder.dump
+  lockstep import cinder.dump --plan
+  lockstep import cinder.dump
+
+Then stop Cinder, and give a new dump to 'lockstep import finish'.`,
+		RunE: func(cmd *cobra.Command, args []string) error {
+			if onlyPlan {
+				return showPlan(a, args[0], flags.drop)
+			}
+			return withDeployment(a, cmd, func(ctx context.Context, d *deployment) error { return d.importDump(ctx, args[0], flags) })
+		},
+	}
+	flags.register(cmd)
+	cmd.Flags().BoolVar(&onlyPlan, "plan", false, "only say whether this cloud can move; needs no node, and also takes -o markdown")
+	term.MayPrintMarkdown(cmd, "plan")
+	cmd.AddCommand(readerCommand(a), finishCommand(a))
+	return a.TakesReason(cmd)
+}
+
+func readerCommand(a *term.App) *cobra.Command {
+	return &cobra.Command{
+		Use: "reader", Short: "Print the program that dumps Cinder's database", Args: term.Arguments(),
+		Long: `Print a Python program that dumps Cinder's database. Run it on a machine of Cinder. It
+needs only cinder.conf and the right to SELECT.`,
+		RunE: func(*cobra.Command, []string) error {
+			_, err := io.WriteString(a.Out.Raw(), dump.Script())
+			return err
+		},
+	}
+}
+
+func (d *deployment) importDump(ctx context.Context, path string, flags importFlags) error {
+	l, err := load(path, flags.drop)
+	if err != nil {
+		return err
+	}
+	if err := l.refuseImport(d.app); err != nil {
+		return err
+	}
+	p := newPass(d, l, flags)
+	if err := d.persist(ctx, func() error { return p.run(ctx) }); err != nil {
+		return err
+	}
+	return d.app.Show(p.summary, func(w *term.Screen) {
+		p.summary.print(w)
+		if p.summary.Phase == client.MoveImporting {
+			w.Say("Cinder can continue. To cut over, stop it, and give a new dump to 'lockstep import finish'.")
+		}
+	})
+}

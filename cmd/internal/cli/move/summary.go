@@ -1,0 +1,120 @@
+package move
+
+import (
+	"fmt"
+	"slices"
+	"strconv"
+
+	"github.com/lockstep-storage/lockstep/api/client"
+	"github.com/lockstep-storage/lockstep/cmd/internal/cli/term"
+	"github.com/lockstep-storage/lockstep/fsm"
+)
+
+// findingsShown is how many findings a table lists.
+const findingsShown = 50
+
+// summary is the result of an import.
+type summary struct {
+	client.Tally
+	counts
+
+	Changed  bool                   `json:"changed"`
+	Phase    string                 `json:"phase"`
+	Kinds    []kindCounts           `json:"kinds"`
+	Checks   []client.ImportCheck   `json:"checks"`
+	Findings []client.ImportFinding `json:"findings"`
+}
+
+// counts says what a pass has done to records.
+type counts struct {
+	Added     int `json:"added"`
+	Updated   int `json:"updated"`
+	Dropped   int `json:"dropped"`
+	Unchanged int `json:"unchanged"`
+}
+
+type kindCounts struct {
+	Kind string `json:"kind"`
+	counts
+}
+
+// newSummary returns the summary of a pass that has sent nothing.
+func newSummary(records []fsm.Record) summary {
+	t := fsm.TallyOf(records)
+	s := summary{
+		Tally:  client.Tally{Records: t.Records, Volumes: t.Volumes, Snapshots: t.Snapshots, Attachments: t.Attachments, Digest: t.Digest.String()},
+		counts: counts{Unchanged: len(records)}, Kinds: []kindCounts{}, Checks: []client.ImportCheck{}, Findings: []client.ImportFinding{},
+	}
+	for i := range records {
+		s.of(keyOf(&records[i]).Kind).Unchanged++
+	}
+	return s
+}
+
+func (s *summary) of(kind string) *counts {
+	i := slices.IndexFunc(s.Kinds, func(k kindCounts) bool { return k.Kind == kind })
+	if i < 0 {
+		i, s.Kinds = len(s.Kinds), append(s.Kinds, kindCounts{Kind: kind})
+	}
+	return &s.Kinds[i].counts
+}
+
+// note counts a batch that the deployment has taken.
+func (s *summary) note(batch []change) {
+	for _, c := range batch {
+		s.Changed, s.Phase = true, client.MoveImporting
+		s.add(c)
+		s.of(c.key.Kind).add(c)
+	}
+}
+
+func (n *counts) add(c change) {
+	switch {
+	case c.record == nil:
+		n.Dropped++
+	case c.known:
+		n.Updated++
+		n.Unchanged--
+	default:
+		n.Added++
+		n.Unchanged--
+	}
+}
+
+func (s *summary) print(w *term.Screen) {
+	t := term.Table{Header: []string{"RECORDS", "ADDED", "UPDATED", "DROPPED", "UNCHANGED"}}
+	for _, k := range s.Kinds {
+		t.Add(k.Kind, strconv.Itoa(k.Added), strconv.Itoa(k.Updated), strconv.Itoa(k.Dropped), strconv.Itoa(k.Unchanged))
+	}
+	w.Table(t)
+	w.Printf("\n%s, digest %.16s\n", term.Count(s.Records, "record"), s.Digest)
+	for _, c := range s.Checks {
+		w.Say(fmt.Sprintf("%s: %s at the storage.", c.Cluster, term.Count(c.Findings, "finding")))
+		if c.OutOfReach > 0 {
+			w.Say(fmt.Sprintf("%s: not checked: %s that a failover has left at another site", c.Cluster, term.Count(c.OutOfReach, "volume")))
+		}
+		if c.Unchecked != "" {
+			w.Say(fmt.Sprintf("%s: not checked: %s", c.Cluster, c.Unchecked))
+		}
+	}
+	printStorageFindings(w, s.Findings)
+}
+
+func printStorageFindings(w *term.Screen, findings []client.ImportFinding) {
+	if len(findings) == 0 {
+		return
+	}
+	t := term.Table{Header: []string{"VOLUME", "FINDING", "DETAIL"}}
+	for _, f := range findings[:min(len(findings), findingsShown)] {
+		if f.SnapshotID != "" {
+			f.Detail = "snapshot " + f.SnapshotID + ": " + f.Detail
+		}
+		t.Add(f.VolumeID, f.Kind, f.Detail)
+	}
+	w.Blank()
+	w.Table(t)
+	if more := len(findings) - findingsShown; more > 0 {
+		w.Printf("and %d more, which -o json lists\n", more)
+	}
+	w.Blank()
+}

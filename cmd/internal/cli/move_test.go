@@ -1,0 +1,175 @@
+package cli_test
+
+import (
+	"bytes"
+	"context"
+	"fmt"
+	"net"
+	"net/http"
+	"net/http/httptest"
+	"net/http/httputil"
+	"net/url"
+	"os"
+	"path/filepath"
+	"strings"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/lockstep-storage/lockstep/cmd/internal/cli"
+	"github.com/lockstep-storage/lockstep/cmd/internal/cli/term"
+	"github.com/lockstep-storage/lockstep/cmd/internal/loopback"
+	"github.com/lockstep-storage/lockstep/cmd/internal/move/dump"
+)
+
+// movingCloud is a node that waits for an import, behind a proxy.
+type movingCloud struct {
+	t         *testing.T
+	dir, addr string
+	stopped   time.Time                         // when Cinder stopped: hour 0 of the dumps
+	after     atomic.Pointer[func(path string)] // runs between the node's answer and its delivery
+}
+
+func startMovingCloud(t *testing.T) *movingCloud {
+	t.Helper()
+	c, host := &movingCloud{t: t, stopped: time.Now().UTC().Add(-3 * time.Hour), dir: t.TempDir()}, loopback.Host(t)
+	if err := os.Mkdir(filepath.Join(c.dir, "site"), 0o700); err != nil {
+		t.Fatal(err)
+	}
+	direct := net.JoinHostPort(host, "21006")
+	startAgent(t, c.write("node.yaml", fmt.Appendf(nil, `
+node: node1
+deployment: moved
+data_dir: %[1]s/data
+bootstrap_expect: 1
+await_import: true
+api: {listen: "%[2]s:21006"}
+raft: {listen: "%[2]s:21007"}
+gossip: {listen: "%[2]s:21008"}
+backends: [{name: files, cluster: old@files, driver: file, options: {sites: {default: %[1]s/site}}}]
+`, c.dir, host)), direct)
+	proxy := httputil.NewSingleHostReverseProxy(&url.URL{Scheme: "http", Host: direct})
+	proxy.ModifyResponse = func(r *http.Response) error {
+		if after := c.after.Load(); after != nil {
+			(*after)(r.Request.URL.Path)
+		}
+		return nil
+	}
+	s := httptest.NewServer(proxy)
+	t.Cleanup(s.Close)
+	c.addr = s.URL
+	return c
+}
+
+func (c *movingCloud) write(name string, content []byte) string {
+	c.t.Helper()
+	path := filepath.Join(c.dir, name)
+	if err := os.WriteFile(path, content, 0o600); err != nil {
+		c.t.Fatal(err)
+	}
+	return path
+}
+
+// once calls do after the node's next answer to a step of the move.
+func (c *movingCloud) once(step string, do func()) {
+	c.after.Store(new(func(path string) {
+		if path == "/v1/move/"+step {
+			c.after.Store(nil)
+			do()
+		}
+	}))
+}
+
+// dump writes the dump of a Cinder whose service has stopped at hour 0. Each volume is ID:NAME.
+func (c *movingCloud) dump(cloud string, hour int, volumes ...string) string {
+	c.t.Helper()
+	var file bytes.Buffer
+	w := dump.NewWriter(&file, dump.Header{At: c.stopped.Add(time.Duration(hour) * time.Hour), Config: map[string]map[string]string{"DEFAULT": {"enabled_backends": "files"}, "files": {}}})
+	w.Add("services", map[string]any{"id": 1, "host": "old@files", "binary": "cinder-volume", "topic": "cinder-volume", "updated_at": c.stopped})
+	w.Add("volume_types", map[string]any{"id": cloud, "name": "__DEFAULT__", "is_public": true})
+	for _, v := range volumes {
+		id, name, _ := strings.Cut(v, ":")
+		w.Add("volumes", map[string]any{
+			"id": id, "display_name": name, "size": 1, "status": "available", "host": "old@files#files", "volume_type_id": cloud, "project_id": "admin",
+			"created_at": c.stopped, "use_quota": true, "provider_auth": "CHAP user hunter2", "provider_location": c.dir + "/site/volumes/volume-" + id,
+		})
+	}
+	if err := w.Close(); err != nil {
+		c.t.Fatal(err)
+	}
+	return c.write(fmt.Sprint(cloud, hour, ".dump"), file.Bytes())
+}
+
+// want types a command, and looks for a text in what it prints, whatever the spaces.
+func (c *movingCloud) want(line string, code int, says string) {
+	c.t.Helper()
+	got, stdout, stderr := run(c.t, c.addr, strings.Fields(line+" --timeout 1m")...)
+	if said := strings.Join(strings.Fields(stdout+stderr), " "); got != code || !strings.Contains(said, says) || strings.Contains(said, "hunter2") {
+		c.t.Errorf("%s: exit code %d, want %d with %q:\n%s%s", line, got, code, says, stdout, stderr)
+	}
+}
+
+func TestACloudMovesInAndOut(t *testing.T) {
+	t.Parallel()
+	c := startMovingCloud(t)
+	early, last, other := c.dump("ours", 0, "v1:a", "v2:b"), c.dump("ours", 3, "v1:renamed", "v3:c"), c.dump("theirs", 4, "v9:z")
+	lose := func() { panic(http.ErrAbortHandler) }
+
+	c.want("import "+other, term.ExitDone, "volume 1 0 0 0")
+	c.want("import "+early, term.ExitRefused, "another cloud")
+	c.once("batches", lose)
+	c.want("import --replace "+early, term.ExitDone, "volume 2 0 1 0")
+	c.want("import -o json "+early, term.ExitDone, `"changed": false`)
+	c.want("import -o markdown "+early, term.ExitUsage, "must be one of")
+	c.want("import finish --yes "+early, term.ExitRefused, "obstacle")
+	c.want("import finish --yes "+c.dump("ours", 1, "v1:a"), term.ExitRefused, "over an hour old")
+	c.want("import "+last, term.ExitDone, "volume 1 1 1 0")
+	c.want("import "+early, term.ExitRefused, "is older")
+	c.want("type create gold", term.ExitRefused, "shows the move")
+	c.want("export --plan "+last, term.ExitRefused, "has not served")
+
+	c.want("import finish "+last, term.ExitUsage, "needs --yes")
+	c.want("import finish --yes "+last, term.ExitError, "because of 2 findings")
+	if err := os.Truncate(c.write("site/volumes/volume-v1", nil), 1<<30); err != nil {
+		t.Fatal(err)
+	}
+	c.once("open", lose)
+	c.want("import finish --yes --accept-findings "+last, term.ExitDone, "1 finding at the storage")
+	c.want("import finish "+last, term.ExitDone, "Nothing was changed")
+	c.want("import --replace "+other, term.ExitRefused, "has moved in and served")
+
+	sql := filepath.Join(c.dir, "back.sql")
+	export := "export " + c.dump("ours", 5, "v1:renamed", "v3:c")
+	c.want(export+" --plan", term.ExitDone, "can go back")
+	c.want(export+" --sql "+sql, term.ExitUsage, "needs --yes")
+	c.want(export+" --yes --sql "+sql+"/x", term.ExitUsage, "choose a directory")
+	c.want("export --yes "+last+" --sql "+last, term.ExitUsage, "no earlier export")
+	c.want("export --yes "+other+" --sql "+sql, term.ExitRefused, "another")
+	c.want("type create gold", term.ExitDone, "") // none of these has paused
+
+	c.want(export+" --yes --sql "+sql, term.ExitDone, "volume_types 1 0 0")
+	if info, err := os.Stat(sql); err != nil || info.Mode() != 0o600 {
+		t.Errorf("the SQL is %v, %v", info, err)
+	}
+	c.want("type create silver", term.ExitRefused, "shows the move")
+	c.want("export cancel", term.ExitUsage, "needs --yes")
+	c.once("release", func() { c.want("export cancel --yes", term.ExitDone, "serves again") })
+	c.want(export+" --yes --sql "+sql, term.ExitError, "no SQL was written")
+	c.want("export cancel", term.ExitDone, "not paused")
+}
+
+func TestAnInterruptIsNotBlamedOnTheNodes(t *testing.T) {
+	t.Parallel()
+	ctx, interrupt := context.WithCancel(t.Context())
+	defer interrupt()
+	node := httptest.NewServer(http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) {
+		interrupt()
+		<-r.Context().Done()
+	}))
+	defer node.Close()
+	var out bytes.Buffer
+	code := cli.Main(ctx, cli.Process{Args: []string{"import", "cinder.dump", "--addr", node.URL}, Out: &out, Err: &out})
+	if said := out.String(); code != term.ExitError || !strings.Contains(said, "interrupted") || strings.Contains(said, "--addr") {
+		t.Errorf("exit code %d: %s", code, said)
+	}
+}

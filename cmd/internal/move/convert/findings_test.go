@@ -1,0 +1,121 @@
+package convert_test
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/lockstep-storage/lockstep/cmd/internal/move/convert"
+	"github.com/lockstep-storage/lockstep/cmd/internal/move/plan"
+)
+
+// causes returns clouds that have each finding.
+func causes() map[plan.Code][]*cinder {
+	set := func(table string, i int, r row) *cinder { return healthy().set(table, i, r) }
+	add := func(table string, rows ...row) *cinder { return healthy().add(table, rows...) }
+	return map[plan.Code][]*cinder{
+		plan.NoBackend:      {{}},
+		plan.UnknownBackend: {add("volumes", volume("v", row{"host": "gone@lvm", "cluster_name": nil}))},
+		plan.SameCluster:    {add("services", service("a:b@lvm", ""), service("a-b@lvm", ""))},
+		plan.UnknownType:    {set("volume_types", 1, row{"deleted": 1}), healthy().option("default_volume_type", "typo")},
+		plan.Unfit: {
+			add("volumes", volume("old", nil)), set("quotas", 0, row{"project_id": "my shop"}), healthy().option("quota_volumes", "many"),
+			set("volume_attachment", 0, row{"connection_info": secret}),
+			add("services", service("one@lvm", "")).set("groups", 0, row{"host": "one@lvm", "cluster_name": nil}),
+			set("driver_initiator_data", 0, row{"value": strings.Repeat(secret, 500)}), // too long only once it is sealed
+		},
+		plan.Orphans: {
+			set("volumes", 0, row{"deleted": 1}), set("groups", 0, row{"deleted": 1}), set("volumes", 1, row{"status": "available"}),
+			set("transfers", 0, row{"source_project_id": "former"}), set("volumes", 2, row{"status": "error_managing"}),
+		},
+		plan.UnknownData:     {add("vendor", row{"password": secret}), set("volumes", 0, row{"vendor": secret})},
+		plan.RetiredBackends: {add("services", service("old@lvm", "")).set("services", 2, row{"updated_at": now.AddDate(0, 0, -2)})},
+		plan.SameSection:     {add("services", service("c@rbd", ""))},
+		plan.ServicesUp:      {set("services", 1, row{"updated_at": now.Add(-time.Minute)}), healthy().option("service_down_time", "4000")},
+		plan.Busy: {
+			set("volumes", 0, row{"status": "backing-up"}), set("volumes", 0, row{"migration_status": "migrating"}), set("volumes", 3, row{"status": "creating"}),
+			set("snapshots", 0, row{"status": "deleting"}), set("groups", 0, row{"status": "deleting"}), set("group_snapshots", 0, row{"status": "creating"}),
+		},
+		plan.Temporary: {add("volumes", volume("old", row{"migration_status": "target:db"})), set("volumes", 0, row{"use_quota": 0}), set("snapshots", 1, row{"use_quota": 0})},
+
+		plan.EncryptedVolumes:    {set("volumes", 0, row{"encryption_key_id": "k"})},
+		plan.EncryptedTypes:      {add("encryption", row{"volume_type_id": "t-gold"})},
+		plan.Backups:             {add("backups", row{"id": "b"})},
+		plan.ConsistencyGroups:   {add("consistencygroups", row{"id": "c"}), add("cgsnapshots", row{"id": "c"})},
+		plan.SnapshotCredentials: {set("snapshots", 0, row{"provider_auth": secret})},
+		plan.QuotaClasses:        {set("quota_classes", 0, row{"class_name": "large"})},
+		plan.GroupTypeAccess:     {add("group_type_projects", row{"group_type_id": "gt"})},
+		plan.Zones:               {set("volumes", 0, row{"availability_zone": "east"})},
+		plan.Migrations:          {set("volumes", 0, row{"migration_status": "success"})},
+		plan.ImageCache:          {add("image_volume_cache_entries", row{"volume_id": "plain"})},
+		plan.Messages:            {add("messages", row{"id": "m"})},
+		plan.SnapshotTypes:       {set("snapshots", 0, row{"volume_type_id": "t-default"})},
+		plan.ReplicationByType:   {set("volumes", 1, row{"replication_status": "enabled"})},
+		plan.DisabledServices:    {set("services", 0, row{"disabled": 1})},
+		plan.BackendNames:        {add("volume_type_extra_specs", row{"volume_type_id": "t-gold", "key": "volume_backend_name", "value": "ceph"})},
+		plan.Options:             {healthy().option("no_snapshot_gb_quota", "True")},
+
+		plan.StuckFailover: {
+			set("clusters", 0, row{"replication_status": "failing-over"}), set("services", 1, row{"replication_status": "failing-over"}),
+			healthy().failOver("site-b").set("clusters", 0, row{"replication_status": "enabled"}),
+		},
+		plan.SplitCluster:   {healthy().failOver("site-b").set("services", 0, row{"active_backend_id": nil})},
+		plan.UnknownSite:    {healthy().failOver("site-x")},
+		plan.GroupSite:      {healthy().failOver("site-b").set("groups", 0, row{"replication_status": "enabled"})},
+		plan.RefusedSite:    {set("services", 1, row{"replication_status": "error", "disabled": 1})},
+		plan.StillFrozen:    {set("services", 1, row{"disabled": 1, "disabled_reason": "frozen"})},
+		plan.LostResults:    {set("volumes", 0, row{"replication_status": "failed-over"})},
+		plan.NotRestored:    {set("volumes", 2, row{"previous_status": "available"})},
+		plan.OutOfReach:     {healthy().failOver("site-b")},
+		plan.OldConnections: {healthy().failOver("site-b")},
+	}
+}
+
+func codes(findings []plan.Finding) (all []plan.Code) {
+	for _, f := range findings {
+		all = append(all, f.Code)
+	}
+	return all
+}
+
+func TestEachFindingHasACauseAndItsEffect(t *testing.T) {
+	all, page := causes(), manual(t)
+	for _, f := range plan.Catalogue() {
+		same(t, string(f.Code)+" is tested and documented", len(all[f.Code]) > 0 && strings.Contains(page, "`"+string(f.Code)+"`"), true)
+		for i, c := range all[f.Code] {
+			t.Run(fmt.Sprint(f.Code, "/", i), func(t *testing.T) {
+				cloud := c.read(t, slices.DeleteFunc(convert.Droppable(), func(name string) bool { return name == f.Drop })...)
+				p := cloud.Plan
+				if !slices.Contains(codes(p.With(f.Effect)), f.Code) || strings.Contains(fmt.Sprint(p), secret) {
+					t.Fatalf("got %+v, want the finding and no secret", p.Findings)
+				}
+				same(t, "can import and finish", []bool{p.CanImport, p.CanFinish}, []bool{f.Effect != plan.StopsImport, f.Effect == plan.Informs})
+				if f.Drop != "" {
+					dropped := c.read(t, f.Drop)
+					same(t, "can finish after the drop", dropped.Plan.CanFinish, true)
+					same(t, "records after the drop", dropped.Records, cloud.Records)
+					cloud = dropped
+				}
+				if cloud.Plan.CanImport {
+					moveIn(t, cloud)
+				}
+			})
+		}
+	}
+}
+
+func TestCleanCloudRaisesNoAlarm(t *testing.T) {
+	same(t, "at home", codes(healthy().read(t).Plan.Findings), nil)
+	same(t, "failed over", codes(healthy().failOver("site-b").read(t).Plan.Findings), []plan.Code{plan.OutOfReach, plan.OldConnections})
+}
+
+func TestFindingCountsAllAndShowsTheFirst(t *testing.T) {
+	c := healthy()
+	for i := range 9 {
+		c.add("volumes", volume(fmt.Sprint(i), row{"use_quota": 0}))
+	}
+	f := c.read(t).Plan.Findings[0]
+	same(t, "finding", fmt.Sprint(f.Count, f.Examples), "9 [volume 0 volume 1 volume 2 volume 3 volume 4]")
+}

@@ -1,0 +1,95 @@
+package plan
+
+// The findings about features.
+const (
+	EncryptedVolumes    Code = "encrypted-volumes"
+	EncryptedTypes      Code = "encrypted-types"
+	Backups             Code = "backups"
+	ConsistencyGroups   Code = "consistency-groups"
+	SnapshotCredentials Code = "snapshot-credentials"
+	QuotaClasses        Code = "quota-classes"
+	GroupTypeAccess     Code = "group-type-access"
+	Zones               Code = "zones"
+	Migrations          Code = "migrations"
+	ImageCache          Code = "image-cache"
+	Messages            Code = "messages"
+	SnapshotTypes       Code = "snapshot-types"
+	ReplicationByType   Code = "replication-by-type"
+	DisabledServices    Code = "disabled-services"
+	BackendNames        Code = "backend-names"
+	Options             Code = "options"
+)
+
+func missing() []Finding {
+	return []Finding{
+		{
+			Code: EncryptedVolumes, Effect: StopsImport, Drop: "encryption", What: "Encrypted volumes",
+			Remedy: "Lockstep has no encryption. Retype or delete them in Cinder. If you drop one, it keeps its data and snapshots, but cannot be attached, detached or failed over.",
+		},
+		{
+			Code: EncryptedTypes, Effect: StopsImport, Drop: "encryption", What: "Volume types with encryption",
+			Remedy: "Delete them in Cinder. If you drop one that is a default, new volumes get another type, and are not encrypted.",
+		},
+		{
+			Code: Backups, Effect: StopsImport, Drop: "backups", What: "Backups",
+			Remedy: "Lockstep neither makes nor restores backups. If you drop them, keep Cinder's database: only Cinder can restore them.",
+		},
+		{
+			Code: ConsistencyGroups, Effect: StopsImport, Drop: "consistency-groups", What: "Old consistency groups and their snapshots",
+			Remedy: "Replace them with generic groups. If you drop them, their volumes and snapshots move without a group.",
+		},
+		{
+			Code: SnapshotCredentials, Effect: StopsImport, Drop: "snapshot-credentials", What: "Snapshots with credentials of their own",
+			Remedy: "Lockstep keeps no provider_auth for snapshots. Delete them, or drop only the credentials if the driver can do without.",
+		},
+		{
+			Code: QuotaClasses, Effect: StopsImport, Drop: "quota-classes", What: "Limits in quota classes that are not in force",
+			Remedy: "Lockstep has one set of default limits. Give projects their own limits where you need these.",
+		},
+		{
+			Code: GroupTypeAccess, Effect: StopsImport, Drop: "group-type-access", What: "Access of projects to private group types",
+			Remedy: "Make these types public. If you drop the access, only administrators see them.",
+		},
+		{
+			Code: Zones, Effect: StopsImport, Drop: "zones", What: "Volumes and groups in another zone than their backend",
+			Remedy: "Correct the backend's zone in Cinder. If you drop their zones, they move and take that of their backend.",
+		},
+	}
+}
+
+func differences() []Finding {
+	return []Finding{
+		{
+			Code: Migrations, Effect: Informs, What: "Volumes that were once migrated",
+			Remedy: "They move. Lockstep itself migrates no volumes, so finish planned migrations first.",
+		},
+		{
+			Code: ImageCache, Effect: Informs, What: "Volumes of the image cache",
+			Remedy: "Lockstep has no such cache. They move as ordinary volumes, which you can delete.",
+		},
+		{
+			Code: Messages, Effect: Informs, What: "Messages about failed requests",
+			Remedy: "They stay in Cinder. Read them first with `cinder message-list`.",
+		},
+		{
+			Code: SnapshotTypes, Effect: Informs, What: "Snapshots of another type than their volume",
+			Remedy: "They take their volume's type. Check the quotas for that type.",
+		},
+		{
+			Code: ReplicationByType, Effect: Informs, What: "Volumes whose replication status contradicts their type",
+			Remedy: "Lockstep fails over only volumes whose type has replication_enabled. Retype them in Cinder if the type is wrong.",
+		},
+		{
+			Code: DisabledServices, Effect: Informs, What: "Disabled members of an enabled cluster",
+			Remedy: "Lockstep's members start enabled. Disable them after the move if the reason still holds.",
+		},
+		{
+			Code: BackendNames, Effect: Informs, What: "Types whose volume_backend_name is not the name of a section",
+			Remedy: "They make volumes only with a driver that reports this name. Keep the option volume_backend_name, also if you change to Lockstep's own RBD driver.",
+		},
+		{
+			Code: Options, Effect: Informs, What: "Options that Lockstep does not follow",
+			Remedy: "Check that the cloud can do without them.",
+		},
+	}
+}

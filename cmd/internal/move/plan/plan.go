@@ -1,0 +1,134 @@
+// Package plan words what stands between a Cinder and Lockstep, and decides which step of a move
+// each finding stops. Package convert makes the findings, so the plan and the import cannot disagree.
+package plan
+
+import (
+	"fmt"
+	"slices"
+	"time"
+)
+
+// Plan says whether a cloud can move, and what its operator should know.
+type Plan struct {
+	CanImport bool           `json:"can_import"`
+	CanFinish bool           `json:"can_finish"`
+	At        time.Time      `json:"dumped_at"`
+	Release   string         `json:"release"` // of OpenStack, as far as the schema tells
+	Records   map[string]int `json:"records"` // that move, by kind
+	Backends  []Backend      `json:"backends"`
+	Findings  []Finding      `json:"findings"`
+	Unknown   []string       `json:"unknown"` // what no dump can tell
+}
+
+// Backend is a cluster of Cinder, or a service outside clusters.
+type Backend struct {
+	Cinder   string `json:"cinder"`
+	Cluster  string `json:"cluster"` // its name in the nodes' configuration
+	Site     string `json:"site"`
+	Services int    `json:"services"`
+	Volumes  int    `json:"volumes"`
+}
+
+// Topic groups findings.
+type Topic string
+
+// The topics.
+const (
+	TopicRecords   Topic = "records"
+	TopicFeatures  Topic = "features"  // in use, and missing or different in Lockstep
+	TopicFailovers Topic = "failovers" // what Cinder's own have left wrong
+)
+
+// Effect is what a finding means for the move.
+type Effect string
+
+// The effects.
+const (
+	StopsImport Effect = "stops-import"
+	StopsFinish Effect = "stops-finish" // it usually passes by itself
+	Dropped     Effect = "dropped"      // the operator leaves it behind
+	Informs     Effect = "none"
+)
+
+// Code names a kind of finding. Scripts depend on it.
+type Code string
+
+// Finding is all cases of one kind.
+type Finding struct {
+	Code     Code     `json:"code"`
+	Topic    Topic    `json:"topic"`
+	Effect   Effect   `json:"effect"`
+	What     string   `json:"what"`
+	Count    int      `json:"count"`
+	Examples []string `json:"examples"` // may hold users' text, but no secret
+	Remedy   string   `json:"remedy"`
+	Drop     string   `json:"drop,omitempty"` // the name by which --drop leaves it behind
+}
+
+// Catalogue returns every kind of finding, without cases.
+func Catalogue() []Finding {
+	return slices.Concat(
+		about(TopicRecords, obstacles(), activities()),
+		about(TopicFeatures, missing(), differences()),
+		about(TopicFailovers, signs()),
+	)
+}
+
+func about(topic Topic, lists ...[]Finding) []Finding {
+	all := slices.Concat(lists...)
+	for i := range all {
+		all[i].Topic = topic
+	}
+	return all
+}
+
+const (
+	maxExamples     = 5
+	maxExampleRunes = 300
+)
+
+// Notes collects findings. It keeps the examples that sort first, so their order of arrival does not matter.
+type Notes map[Code]Finding
+
+// Addf counts one case, and describes it.
+func (n Notes) Addf(code Code, format string, args ...any) {
+	f := n[code]
+	f.Count++
+	example := fmt.Sprintf("%.*s", maxExampleRunes, fmt.Sprintf(format, args...))
+	if at, known := slices.BinarySearch(f.Examples, example); !known {
+		f.Examples = slices.Insert(f.Examples, at, example)[:min(len(f.Examples)+1, maxExamples)]
+	}
+	n[code] = f
+}
+
+// Judge returns a plan with the findings and the verdict, given what the operator drops.
+func (n Notes) Judge(drop []string) Plan {
+	p := Plan{Records: map[string]int{}, Backends: []Backend{}, Findings: []Finding{}, Unknown: unknowable()}
+	for _, f := range Catalogue() {
+		f.Count, f.Examples = n[f.Code].Count, n[f.Code].Examples
+		if f.Drop != "" && slices.Contains(drop, f.Drop) { //mutant:one-drop-waives-all
+			f.Effect = Dropped
+		}
+		if f.Count > 0 {
+			p.Findings = append(p.Findings, f)
+		}
+	}
+	p.CanImport = len(p.With(StopsImport)) == 0
+	p.CanFinish = p.CanImport && len(p.With(StopsFinish)) == 0
+	return p
+}
+
+// With returns the findings that have one of some effects.
+func (p *Plan) With(effects ...Effect) []Finding {
+	return slices.DeleteFunc(slices.Clone(p.Findings), func(f Finding) bool { return !slices.Contains(effects, f.Effect) })
+}
+
+func unknowable() []string {
+	return []string{
+		"Where a driver really works. A mistyped target or an edited row can leave no sign.",
+		"Whether a sign lasts. A failover that still runs looks like one that is stuck, so compare with a later dump.",
+		"Whether each volume and its replica exist. `lockstep import finish` asks the storage.",
+		"Whether your driver runs in Lockstep. `lockstep driver verify` tries it.",
+		"Which calls your clients make, and who listens to Cinder's notifications. Lockstep sends none to a message queue.",
+	}
+}

@@ -1,0 +1,75 @@
+package plan
+
+// The findings about records.
+const (
+	NoBackend       Code = "no-backend"
+	UnknownBackend  Code = "unknown-backend"
+	SameCluster     Code = "same-cluster"
+	UnknownType     Code = "unknown-type"
+	Unfit           Code = "unfit"
+	Orphans         Code = "orphans"
+	UnknownData     Code = "unknown-data"
+	RetiredBackends Code = "retired-backends"
+	SameSection     Code = "same-section"
+	ServicesUp      Code = "services-up"
+	Busy            Code = "busy"
+	Temporary       Code = "temporary"
+)
+
+func obstacles() []Finding {
+	return []Finding{
+		{
+			Code: NoBackend, Effect: StopsImport, What: "No backend to move",
+			Remedy: "Check that cinder.conf names the database of a cloud with a cinder-volume service.",
+		},
+		{
+			Code: UnknownBackend, Effect: StopsImport, What: "Volumes and groups on a backend that has no service",
+			Remedy: "Start its service once, or name the present one with `cinder-manage volume update_host`.",
+		},
+		{
+			Code: SameCluster, Effect: StopsImport, What: "Backends that would get the same name",
+			Remedy: "Rename one in Cinder. Lockstep's names have only letters, digits, dots, hyphens and underscores.",
+		},
+		{
+			Code: UnknownType, Effect: StopsImport, What: "Volumes and settings that name a deleted or unknown type",
+			Remedy: "Give each an existing type in Cinder.",
+		},
+		{
+			Code: Unfit, Effect: StopsImport, What: "Records that Lockstep cannot hold",
+			Remedy: "Change or delete each in Cinder. The example says what is wrong.",
+		},
+		{
+			Code: Orphans, Effect: StopsImport, Drop: "orphans", What: "Records that belong to nothing any more",
+			Remedy: "Delete them in Cinder. If you drop one, its data stays on the storage.",
+		},
+		{
+			Code: UnknownData, Effect: StopsImport, Drop: "unknown-data", What: "Tables and columns that are not Cinder's own",
+			Remedy: "Ask whoever added them whether a driver or a tool needs them.",
+		},
+		{
+			Code: RetiredBackends, Effect: Informs, What: "Empty backends that have been silent for over a day",
+			Remedy: "They do not move. To keep one, start its service before the next dump.",
+		},
+		{
+			Code: SameSection, Effect: Informs, What: "Backends that share the name of a section",
+			Remedy: "Each becomes a cluster that fails over alone. If they use the same storage, first make them one with `cinder-manage volume update_host`, and remove the other services.",
+		},
+	}
+}
+
+func activities() []Finding {
+	return []Finding{
+		{
+			Code: ServicesUp, Effect: StopsFinish, What: "Services of Cinder that were still up",
+			Remedy: "At the cut-over, stop and mask them, because Cinder ignores Lockstep's fencing. Wait for service_down_time, then make a new dump.",
+		},
+		{
+			Code: Busy, Effect: StopsFinish, What: "Records that Cinder is working on",
+			Remedy: "Stop Cinder's API, let the work end, and make a new dump. If one is stuck, reset its status in Cinder.",
+		},
+		{
+			Code: Temporary, Effect: StopsFinish, Drop: "temporary", What: "Temporary volumes and snapshots",
+			Remedy: "Let their migration, backup or revert end, and delete what remains. If you drop one, its data stays on the storage.",
+		},
+	}
+}
