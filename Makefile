@@ -25,7 +25,7 @@ NEEDS_compat     := $(PYTHON_DRIVER)
 NEEDS_disaster   := $(PYTHON_DRIVER)
 NEEDS_keep       := $(PYTHON_DRIVER)
 NEEDS_drivers    := $(PYTHON_DRIVER)
-NEEDS_cinder     := $(PYTHON_DRIVER) $(PYTHON_LIBRARIES)/cinder=python3-cinder
+NEEDS_cinder     := $(PYTHON_DRIVER) $(PYTHON_LIBRARIES)/cinder=python3-cinder qemu-img=qemu-utils
 NEEDS_clients    := cinder=python3-cinderclient openstack=python3-openstackclient /usr/sbin/nginx=nginx-light
 NEEDS_keystone   := $(NEEDS_clients) keystone-manage=python3-keystone curl=curl
 NEEDS_openapi    := npm=npm
@@ -41,6 +41,8 @@ CLOUD            := $(NEEDS_images) $(foreach name,keystone glance placement nov
 NEEDS_tempest    := $(CLOUD) $(PYTHON_LIBRARIES)/tempest=tempest $(PYTHON_LIBRARIES)/cinder_tempest_plugin=cinder-tempest-plugin
 NEEDS_horizon    := $(CLOUD) $(PYTHON_LIBRARIES)/horizon=python3-django-horizon
 NEEDS_nova       := $(CLOUD) $(NEEDS_ceph) $(PYTHON_LIBRARIES)/libvirt.py=python3-libvirt virt-qemu-run=libvirt-daemon-driver-qemu qemu-system-x86_64=qemu-system-x86
+NEEDS_move       := $(NEEDS_cinder) /usr/sbin/mariadbd=mariadb-server-core mariadb=mariadb-client-core $(PYTHON_LIBRARIES)/pymysql=python3-pymysql \
+	sqlite3=sqlite3 pgrep=procps
 NEEDS_systemd    := systemd-nspawn=systemd-container dbus-daemon=dbus /usr/share/doc/systemd-sysv=systemd-sysv
 
 #: Packages to test, lint, fuzz and measure
@@ -70,6 +72,8 @@ CLIENTS ?=
 TEMPEST ?=
 #: Flags for nova, such as NOVA='-run ceph:.*image -hold'
 NOVA ?=
+#: MOVE=-short leaves out newer Cinders, the cloud and Ceph; -hold keeps the cloud
+MOVE ?=
 #: Flags for ceph, such as CEPH='-test.run=Disaster -volumes=100'
 CEPH ?=
 #: Newer Debians in whose roots cinder and ceph run again, such as SUITES='trixie forky'
@@ -128,11 +132,10 @@ ROUNDS ?= 5
 build: ## Build bin/lockstep
 	$(GOBUILD) -o $(BIN)/ ./cmd/lockstep
 
+# Four packages run at once, so that tests which compute fill the pauses of those which wait.
 .PHONY: test
-test: ## The tests of all Go packages, under the race detector where a C compiler is found
-	@if $(MAKE) race-check >/dev/null 2>&1; then $(MAKE) race; else \
-		echo 'make test: no working C compiler for the race detector, testing without it'; \
-		go test $(TESTFLAGS) $(PKG); fi
+test: ## The tests of all Go packages
+	go test -vet=off -p=4 $(TESTFLAGS) $(PKG)
 
 # The only program that needs cgo, for Ceph's own libraries.
 .PHONY: driver-rbd
@@ -223,11 +226,11 @@ lint-scripts: ## Lint new Python and shell files, and check the types of new Pyt
 	scripts/lint/run
 
 .PHONY: race
-race: ## All tests under the race detector, or an error
+race: ## The tests under the race detector, except long searches
 	scripts/race-test '$(TESTFLAGS)' $(PKG)
 
 .PHONY: race-sweeps
-race-sweeps: ## The long tests that make test runs without the race detector, with it
+race-sweeps: ## The long tests with goroutines that make race leaves out, under the race detector
 	scripts/race-test -sweeps '$(TESTFLAGS)' $(PKG)
 
 .PHONY: root-test
@@ -290,6 +293,21 @@ tempest: build ## OpenStack's own tests of the volume API, in a small cloud, bef
 nova: ceph-programs ## A real Nova and Glance use volumes in files and in Ceph, also through a crash and a failover
 	$(INSTALL) $(NEEDS_nova)
 	bin/ceph-lab scripts/cloud/run nova $(NOVA)
+
+TESTBACK := go test -count=1 -tags=move -timeout=20m ./cmd/internal/move/back
+
+.PHONY: move
+move: build ## A real Cinder moves in and out again: first with a driver of files, then on Ceph under a real Nova
+	$(INSTALL) $(NEEDS_move)
+	scripts/move/run -bin bin/lockstep
+	$(TESTBACK)
+ifeq ($(filter -short,$(MOVE)),)
+	$(TESTBACK) -root trixie
+	$(TESTBACK) -root forky
+	$(INSTALL) $(CLOUD)
+	$(MAKE) ceph-programs
+	bin/ceph-lab scripts/cloud/run move $(MOVE)
+endif
 
 .PHONY: horizon
 horizon: build ## Horizon's real pages list, create, extend and snapshot volumes
@@ -423,6 +441,11 @@ bench: build ## The state machine's benchmarks and those of three processes over
 bench-check: ## Run the state machine's benchmarks once, on a small state, and compile the comparison with etcd
 	go test -run='^$$' -bench='/volumes=1000$$' -benchtime=1x ./fsm
 	go vet -C scripts/bench/peers .
+
+.PHONY: bench-move
+bench-move: build ## Time and memory for the import of a Cinder with 100,000 volumes
+	$(INSTALL) $(NEEDS_move)
+	scripts/move/run -bin bin/lockstep -bench
 
 .PHONY: bench-peers
 bench-peers: build ## Compare Lockstep with etcd and bare Raft at the same work, in ROUNDS turns; fails a fifth below the published ratios; bin/peers.md and bin/peers.json

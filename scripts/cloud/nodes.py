@@ -1,12 +1,15 @@
 """Lockstep's three nodes, and the storage behind them."""
 import json
+import os
+import socket
 from typing import Any, Protocol
 
-from lab import Lab, expect, say, until
+from lab import PATIENCE, Lab, expect, say, until
 from user import User, answers
 
 NAMES = "node1", "node2", "node3"
 TARGET = "site-b"
+POOL = "volumes"
 
 
 class Backend(Protocol):
@@ -58,7 +61,7 @@ class Ceph:
             cluster.connect()
 
     def config(self) -> dict[str, object]:
-        sites = {site: {"conf": f"{path}/ceph.conf", "keyring": f"{path}/lockstep.keyring", "user": "lockstep", "pool": "volumes"}
+        sites = {site: {"conf": f"{path}/ceph.conf", "keyring": f"{path}/lockstep.keyring", "user": "lockstep", "pool": POOL}
                  for site, path in self.sites.items()}
         return {"driver": self.lab.programs / "lockstep-driver-rbd", "targets": [TARGET], "options": {"sites": sites}}
 
@@ -66,15 +69,34 @@ class Ceph:
         return next(site for site, cluster in self.clusters.items() if cluster.get_fsid() == connection["secret_uuid"])
 
     def read(self, volume: str, size: int, site: str = "default") -> bytes:
-        with self.clusters[site].open_ioctx("volumes") as pool, self.rbd.Image(pool, f"volume-{volume}", read_only=True) as image:
+        with self.clusters[site].open_ioctx(POOL) as pool, self.rbd.Image(pool, f"volume-{volume}", read_only=True) as image:
             return image.read(0, size)
 
     def replicated(self, volume: str) -> bool:
         try:
-            with self.clusters[TARGET].open_ioctx("volumes") as pool, self.rbd.Image(pool, f"volume-{volume}", read_only=True) as image:
+            with self.clusters[TARGET].open_ioctx(POOL) as pool, self.rbd.Image(pool, f"volume-{volume}", read_only=True) as image:
                 return "lockstep.whole" in dict(image.metadata_list())
         except self.rbd.ImageNotFound:
             return False
+
+    def images(self, site: str) -> dict[str, object]:
+        """Returns Ceph's own id, the size and the users' snapshots of each image, by name. Those of rbd-mirror come and go."""
+        found: dict[str, object] = {}
+        with self.clusters[site].open_ioctx(POOL) as pool:
+            for name in self.rbd.RBD().list(pool):
+                with self.rbd.Image(pool, name, read_only=True) as image:
+                    found[name] = image.id(), image.size(), [(s["id"], s["name"]) for s in image.list_snaps() if s["name"].startswith("snapshot-")]
+        return found
+
+    def control(self, verb: str, site: str) -> None:
+        """Has scripts/ceph kill or start all daemons of a site."""
+        say(f"Ceph: {verb} {site}")
+        with socket.socket(socket.AF_UNIX) as control:
+            control.settimeout(2 * PATIENCE)
+            control.connect(f"{self.lab.ceph}/control")
+            control.sendall(f"{verb} {os.path.basename(self.sites[site])}\n".encode())
+            answer = control.makefile().read()
+        expect(answer == "ok\n", answer)
 
 
 def configure(lab: Lab, backends: list[Backend]) -> None:

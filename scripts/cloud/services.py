@@ -10,8 +10,8 @@ FLAVOR = "small"
 
 
 def start(lab: Lab, backends: list[nodes.Backend], computes: int) -> User:
-    """Returns the administrator when all services answer."""
-    say("starting Keystone, Glance, Placement, Nova and three nodes")
+    """Returns the administrator when all services answer. Without backends, no node starts."""
+    say("starting Keystone, Glance, Placement and Nova")
     lab.values["account"] = lab.render("account.conf").read_text()
     lab.values["common"] = lab.render("common.conf").read_text()
     for name in "openrc", "paste.ini", "placement.conf", "nova.conf":
@@ -34,9 +34,10 @@ def start(lab: Lab, backends: list[nodes.Backend], computes: int) -> User:
     lab.wait("Placement", lambda: answers(lab.url("placement")))
     lab.wait("RabbitMQ", lambda: "Server startup complete" in lab.log("rabbitmq"))
     (lab.dir / "start-control").touch()
-    nodes.configure(lab, backends)
-    nodes.start(admin, len(backends))
-    say("the nodes serve")
+    if backends:
+        nodes.configure(lab, backends)
+        nodes.start(admin, len(backends))
+        say("the nodes serve")
     lab.wait("Glance", lambda: admin.ask("glance", "GET", "/v2/images").ok)
     lab.wait("Nova", lambda: answers(lab.url("nova")))
     admin.must("nova", "POST", "/flavors", {"flavor": {"id": FLAVOR, "name": FLAVOR, "ram": 64, "vcpus": 1, "disk": 1}})
@@ -48,7 +49,7 @@ def start(lab: Lab, backends: list[nodes.Backend], computes: int) -> User:
 
 def start_database(lab: Lab) -> None:
     """Starts MariaDB without accounts: only the owner of the lab's folder reaches its socket."""
-    for database in "placement", "glance", "nova", "nova_api", "nova_cell0":
+    for database in "cinder", "placement", "glance", "nova", "nova_api", "nova_cell0":
         os.makedirs(lab.dir / "mariadb" / database)
     lab.start("mariadb", "mariadbd", f"--defaults-file={lab.render('mariadb.conf', user=getpass.getuser())}")
     lab.wait("MariaDB", lambda: "ready for connections" in lab.log("mariadb"))

@@ -29,7 +29,6 @@ func steps() []step {
 	// Each story takes minutes, so each runs with only one of the two drivers.
 	const ceph = `ceph CEPH='-test.run="Deployment/Cinder|Missed/lockstep|GroupLeavesALostSite|Rehearsal|Volumes"'`
 	return []step{
-		// Without a C compiler make test does without the race detector. Here that would hide races.
 		{name: "toolchain", kind: static, args: "race-check"},
 		{name: "tidy", kind: static, args: "tidy-check"},
 		{name: "build", kind: static, args: "build"},
@@ -41,6 +40,7 @@ func steps() []step {
 		{name: "tags", kind: always, args: "lint-tags"},
 		{name: "scripts", kind: always, args: "lint-scripts"},
 		{name: "test", kind: always, args: "test"},
+		{name: "race", kind: always, args: "race"},
 
 		{name: "sim", kind: always, aside: true, args: "sim SEEDS=1000"},
 		{name: "mutants", kind: always, aside: true, args: `mutants MUTANTS="-since $SINCE"`},
@@ -59,6 +59,7 @@ func steps() []step {
 			whole: "chaos DURATION=30s SEED=1",
 		},
 
+		{name: "move", kind: slow, args: "move MOVE=-short", whole: "move"},
 		{name: "sweeps", kind: slow, args: "race-sweeps"},
 		{name: "root", kind: slow, args: "root-test"},
 		{name: "keep", kind: slow, args: "keep"},

@@ -1,45 +1,19 @@
 """Cinder is the oracle: a driver must see the same story through Lockstep as through a real Cinder."""
 import fnmatch
-import importlib.metadata
 import json
 import os
 import pathlib
 import re
-import subprocess
-import sys
 import tempfile
 import unittest
 from concurrent import futures
 
-from deployment import BACKEND, CHECKOUT, CLUSTER, Deployment, Node, free_ports, hosted, wait
+from cindernode import Cinder
+from deployment import BACKEND, CHECKOUT, Deployment, free_ports, hosted, wait
 from story import Story
 
 HERE = pathlib.Path(__file__).resolve().parent
 OPTIONS = {"volume_driver": "recorder.Recorder", "volume_backend_name": BACKEND, "disk_geometry": "512e"}
-
-
-class Cinder(Node):
-    """A real Cinder, which answers the same requests as a node."""
-
-    def __init__(self, directory, port, record):
-        super().__init__("node1", directory, {"api": {"listen": f"127.0.0.1:{port}"}, "backends": []})
-        self.port = port
-        sections = {
-            "DEFAULT": {"host": self.name, "transport_url": "fake:/", "state_path": directory, "enabled_backends": BACKEND, "my_ip": "127.0.0.1",
-                        "scheduler_driver_init_wait_time": 1, "service_down_time": 3600, "periodic_interval": 1, "backend_stats_polling_interval": 3},
-            "database": {"connection": f"sqlite:///{directory}/cinder.db", "sqlite_synchronous": False},
-            "coordination": {"backend_url": f"file://{directory}"}, "oslo_concurrency": {"lock_path": directory},
-            "key_manager": {"backend": "cinder.keymgr.conf_key_mgr.ConfKeyManager"},
-            BACKEND: {**OPTIONS, "record_path": record, "replication_device": "backend_id:site-b"}}
-        self.config.write_text("".join(f"[{name}]\n" + "".join(f"{key} = {value}\n" for key, value in own.items()) for name, own in sections.items()))
-
-    def start(self):
-        with self.log.open("ab") as log:
-            self.process = subprocess.Popen([sys.executable, HERE / "realcinder.py", self.config, str(self.port)], stdout=log, stderr=log)
-
-    def fail_over(self, target):
-        action = "failover_host" if int(importlib.metadata.version("cinder").split(".")[0]) >= 28 else "failover"  # Cinder 28 has lost that route
-        self.call("PUT", f"/v3/os-services/{action}", {"cluster": CLUSTER, "backend_id": target})
 
 
 def tell(node, record, ready=lambda: None):
@@ -63,7 +37,7 @@ def tell(node, record, ready=lambda: None):
 
 def through_cinder(directory):
     with free_ports(1) as ports:
-        cinder = Cinder(directory, ports[0], directory / "record")
+        cinder = Cinder(directory, ports[0], {**OPTIONS, "record_path": directory / "record"})
         cinder.start()
         try:
             return tell(cinder, directory / "record")

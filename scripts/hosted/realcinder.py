@@ -1,7 +1,7 @@
 #!/usr/bin/python3
 """realcinder.py CONF PORT serves Cinder's API, its scheduler and one volume service in one process.
 
-Every request is one of an administrator. The configuration must name the message bus in memory.
+A token is USER:PROJECT, and the user admin is an administrator. The configuration must name the message bus in memory.
 """
 import sys
 from collections.abc import Callable
@@ -12,12 +12,17 @@ import eventlet
 BACKEND = "array"
 
 
-def as_administrator(app: Callable[..., Any]) -> Callable[..., Any]:
+def with_tokens(app: Callable[..., Any]) -> Callable[..., Any]:
     """Stand in for Keystone. The role of a service keeps Cinder from asking Nova before a detach."""
     from cinder import context
+    from cinder.api import api_utils
+
+    api_utils.get_project = lambda _, id: api_utils.GenericProjectInfo(id, "v3")
 
     def answer(environ: dict[str, Any], start: Any) -> Any:
-        environ["cinder.context"] = context.RequestContext("admin", "admin", roles=["admin", "member", "reader"], service_roles=["service"])
+        user, project = environ["HTTP_X_AUTH_TOKEN"].split(":")
+        roles = ["admin", "member", "reader"] if user == "admin" else ["member", "reader"]
+        environ["cinder.context"] = context.RequestContext(user, project, roles=roles, service_roles=["service"])
         return app(environ, start)
     return answer
 
@@ -42,7 +47,7 @@ def serve(conf: str, port: int) -> None:
     service.Service.create(binary="cinder-scheduler").start()
     service.Service.create(binary="cinder-volume", host=f"{config.CONF.host}@{BACKEND}", service_name=BACKEND, cluster=f"prod@{BACKEND}").start()
     paths = paste.urlmap.URLMap()
-    paths["/v3"] = as_administrator(fault.FaultWrapper(router.APIRouter.factory({})))
+    paths["/v3"] = with_tokens(fault.FaultWrapper(router.APIRouter.factory({})))
     wsgi.server(eventlet.listen(("127.0.0.1", port)), paths, log_output=False)
 
 

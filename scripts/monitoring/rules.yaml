@@ -100,6 +100,13 @@ groups:
         annotations:
           summary: "Cluster {{ $labels.cluster }} takes no new volumes. After a failover, lockstep cluster enable allows them."
           runbook_url: https://github.com/lockstep-storage/lockstep/blob/main/docs/failover.md#fail-over
+      - alert: LockstepMoveUnfinished
+        expr: 'max by (job, phase) (lockstep_move{phase=~"checking|exporting"}) == 1'
+        for: 30m
+        labels: {severity: warning}
+        annotations:
+          summary: "The move has stopped in phase {{ $labels.phase }}, and users cannot write. Repeat lockstep import finish or lockstep export."
+          runbook_url: https://github.com/lockstep-storage/lockstep/blob/main/docs/from-cinder.md#cut-over
       - alert: LockstepFailoverSlow
         expr: 'max by (job, phase) (lockstep_failovers{phase=~"draining|promoting|switching"}) > 0'
         for: 10m

@@ -178,6 +178,20 @@ tests:
             exp_annotations:
               summary: "Cluster prod@files takes no new volumes. After a failover, lockstep cluster enable allows them."
               runbook_url: https://github.com/lockstep-storage/lockstep/blob/main/docs/failover.md#fail-over
+  - name: LockstepMoveUnfinished
+    interval: 1m
+    input_series:
+      - {series: 'lockstep_move{phase="importing", instance="node1:9776", job="lockstep"}', values: '1+0x40 0+0x50'}
+      - {series: 'lockstep_move{phase="checking", instance="node1:9776", job="lockstep"}', values: '0+0x40 1+0x50'}
+    alert_rule_test:
+      - {eval_time: 40m, alertname: LockstepMoveUnfinished}
+      - eval_time: 80m
+        alertname: LockstepMoveUnfinished
+        exp_alerts:
+          - exp_labels: {severity: warning, job: lockstep, phase: checking}
+            exp_annotations:
+              summary: "The move has stopped in phase checking, and users cannot write. Repeat lockstep import finish or lockstep export."
+              runbook_url: https://github.com/lockstep-storage/lockstep/blob/main/docs/from-cinder.md#cut-over
   - name: LockstepFailoverSlow
     interval: 1m
     input_series:

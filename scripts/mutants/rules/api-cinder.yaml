@@ -31,7 +31,7 @@
 - name: known-volumes-manageable
   guarantee: Cinder
   rule: only volumes that the log does not know are listed as manageable
-  new: 'if _, managed := state.Volume(id); (!named || !managed || len(found) > 0) && len(unknown) < most {'
+  new: 'if _, managed := state.VolumeNamed(e.Reference); (!managed || len(found) > 0) && len(unknown) < most {'
   tests: ['./api/internal/cinder/manage Manageable|Unmanaged']
   quick: true
 
@@ -133,3 +133,9 @@
   rule: only the key accepts a transfer
   new: 'if body == nil {'
   tests: [./api/internal/cinder/transfer TestOnlyTheKey]
+
+- name: driver-acts-during-a-move
+  guarantee: Cinder
+  rule: no user gets or ends a connection while Cinder may own the storage
+  new: 'if why := x.State.Moving(); why != nil && x.State == nil {'
+  tests: ['./api/internal/cinder AMoveShutsUsersOut']

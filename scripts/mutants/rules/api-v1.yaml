@@ -10,3 +10,9 @@
   new: 'if why != nil || why == nil || why.Cause == nil || why.Cause.Reason != fsm.DriverError {'
   tests: [./api/internal/cinder/message VolumeSaysWhy]
   quick: true
+
+- name: imported-secrets-in-clear
+  guarantee: security
+  rule: the secrets of imported records enter the log only sealed
+  new: 'if _, err = h.seal(x.Context(), r); err != nil || i < 0 {'
+  tests: [./api/internal/v1 ImportedSecrets]

@@ -90,3 +90,21 @@
   rule: a command that changes something takes no short word for the start of an id
   new: 'case len(typed) < ToRead:'
   tests: [./cmd/internal/cli IDsMayBeShortened]
+
+- name: finish-beside-cinder
+  guarantee: CLI
+  rule: an import does not finish while Cinder's services are up
+  new: 'if err := l.refuseImport(d.app); err != nil {'
+  tests: [./cmd/internal/cli MovesInAndOut]
+
+- name: export-of-two-states
+  guarantee: CLI
+  rule: an export whose pause was interrupted writes no SQL
+  new: 'if now.Index < released.Index {'
+  tests: [./cmd/internal/cli MovesInAndOut]
+
+- name: export-overwrites
+  guarantee: CLI
+  rule: an export replaces no file but an earlier export
+  new: 'if old, err := os.Lstat(path); err == nil && !old.Mode().IsRegular() {'
+  tests: [./cmd/internal/cli MovesInAndOut]

@@ -394,7 +394,7 @@
 - name: late-rewrite-replaces-a-volume
   guarantee: G4
   rule: a copy whose lease has ended does not replace its volume
-  new: 'if err := ctx.Err(); err != nil {'
+  new: 'if err := driverhost.Allowed(ctx); err != nil && false {'
   tests: [./driverhost/file TestRefusedRewrite]
 
 - name: snapshot-of-another-volume-adopted

@@ -385,3 +385,24 @@
   new: 'if false {'
   tests: [./driverhost TestGroupSnapshots]
   quick: true
+
+- name: driver-outlives-the-export
+  guarantee: G7
+  rule: no driver is open while Cinder may use the storage
+  new: 'awake, stop := w.while(ctx, func(s *fsm.State) bool { return s.Move().Round == round })'
+  tests: [./driverhost TestMoveLeaves]
+  quick: true
+
+- name: name-id-ignored
+  guarantee: G7
+  rule: no driver looks for a migrated volume under the wrong name
+  new: 'if true {'
+  tests: [./driverhost TestImportCheck]
+  quick: true
+
+- name: failed-check-passes
+  guarantee: G7
+  rule: imported volumes do not count as checked if the driver has failed
+  new: '_ = err'
+  tests: [./driverhost TestImportCheck]
+  quick: true

@@ -510,7 +510,7 @@
 - name: managed-volume-adopted
   guarantee: data
   rule: a file that is already a volume is not adopted as another one
-  new: 'if r, managed := s.volumes.Get(id); !managed || r.status == StatusCreating {'
+  new: 'id, _ := s.VolumeNamed(reference); if r, managed := s.volumes.Get(id); !managed || r.status == StatusCreating {'
   tests: [./fsm ManagedVolume]
 
 - name: id-of-an-adoption-given-away
@@ -557,7 +557,7 @@
 - name: what-the-broken-owe-stays
   guarantee: G5
   rule: operations of a member that cannot work are moved to one that can
-  new: 'case move.From == "" && lost && (s.owesFreeze(cl, svc.Host) || s.owesAny(svc.Host) || len(s.OwedSites(svc.Host)) > 0):'
+  new: 'case move.From == "" && lost && s.owesWork(cl, svc.Host):'
   tests: [./fsm OperationsOfAMember]
   quick: true
 
@@ -1300,3 +1300,27 @@
   rule: a restore does not give a transferred volume back
   new: 'if true {'
   tests: [./fsm TestTransferIsNotUndone]
+
+- name: writes-during-a-move
+  guarantee: data
+  rule: users change nothing while the deployment moves in or out
+  new: 'return nil'
+  tests: [./fsm TestExportPauses]
+
+- name: import-over-live-records
+  guarantee: data
+  rule: a deployment that has served takes no import
+  new: 'if s.move.Phase.inward() || s.move.Imported {'
+  tests: [./fsm TestImportNeverReplaces]
+
+- name: incomplete-import-finished
+  guarantee: data
+  rule: an import is finished only with exactly the records of its dump
+  new: 'if has := s.move.Tally; has.Records != c.Tally.Records {'
+  tests: [./fsm TestImportOpensOnly]
+
+- name: import-opened-unchecked
+  guarantee: data
+  rule: an import is opened only after the storage was checked
+  new: 'case s.unchecked() != "" && !c.Accept:'
+  tests: [./fsm TestImportOpensOnly]

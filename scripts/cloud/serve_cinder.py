@@ -1,0 +1,45 @@
+"""serve_cinder.py BINARY: one of Cinder's services. The API makes the tables, and the others wait for them."""
+import gc
+import sys
+from pathlib import Path
+
+import eventlet
+
+
+def serve(binary: str) -> None:
+    from oslo_utils import netutils
+    netutils.get_my_ipv4 = lambda: "127.0.0.1"  # Cinder would look for a route to the outside while it loads
+    from cinder import objects
+    objects.register_all()
+    from cinder import coordination, rpc, service
+    from cinder.common.config import CONF
+    from cinder.db import migration
+    from oslo_log import log
+
+    from lab import until
+
+    CONF.import_opt("cluster", "cinder.cmd.volume")
+    CONF(["--config-file", "cinder.conf"], project="cinder", default_config_dirs=[])
+    log.setup(CONF, "cinder")
+    rpc.init(CONF)
+    coordination.COORDINATOR.start()
+    tables = Path("cinder-tables")
+    if binary == "cinder-api" and not tables.exists():
+        migration.db_sync()
+        tables.touch()
+    until("Cinder's tables", tables.exists)
+    if binary == "cinder-api":
+        server = service.WSGIService("osapi_volume")
+    elif binary == "cinder-volume":
+        backend, = CONF.enabled_backends
+        server = service.Service.create(binary=binary, service_name=backend, host=f"{CONF.host}@{backend}", cluster=f"{CONF.cluster}@{backend}")
+    else:
+        server = service.Service.create(binary=binary)
+    server.start()
+    gc.freeze()
+    eventlet.Event().wait()
+
+
+eventlet.monkey_patch()
+gc.set_threshold(50000)
+serve(sys.argv[1])
