@@ -98,6 +98,9 @@ func (s *State) planCluster(cl *Cluster, o Observation) Command {
 	if cmd := s.planFree(cl, o); cmd != nil {
 		return cmd
 	}
+	if cmd := s.planRuns(cl, o); cmd != nil {
+		return cmd
+	}
 	return s.planMove(cl, o)
 }
 

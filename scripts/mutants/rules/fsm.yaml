@@ -44,7 +44,7 @@
   rule: a refused request, and a request for the site in use, end no failover
   new: |
     s.endSwitched(cl, c.ID, m)
-    f := &Failover{
+    c.open(s, cl, m)
   tests: [./fsm RequestForTheSiteInUse]
 
 - name: refusal-advises-a-refused-abort
@@ -413,7 +413,7 @@
 - name: ahead-fails-over
   guarantee: trust
   rule: a cluster whose storage is ahead of the log takes no failover until it is adopted
-  new: 'if err := cmp.Or(c.check(s, cl), c.checkGroup(s, cl)); err != nil {'
+  new: 'return cmp.Or(c.check(s, cl), c.checkGroup(s, cl))'
   tests: ['./fsm StorageIsAhead|StorageAhead']
   quick: true
 
