@@ -69,6 +69,7 @@ func TestNotBegunOnlyBeforeTheFirstEffect(t *testing.T) {
 			d := b.open("node1", primary)
 			create(t, d, epoch(1), replicated("v1"))
 			b.synced(d, secondary)
+			must(t, d.Close()) // or a round meets the fault half made
 			tc.fault(b)
 			err := tc.call(t.Context(), d)
 			if err == nil || errors.Is(err, driverhost.ErrNotBegun) == tc.begun {

@@ -8,7 +8,6 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/lockstep-storage/lockstep/driverhost"
 	"github.com/lockstep-storage/lockstep/driverhost/file"
@@ -77,8 +76,8 @@ func TestSitesReportTheirIdentityAndToken(t *testing.T) {
 func TestSiteThatWasFoundIsNotCreatedAgain(t *testing.T) {
 	t.Parallel()
 	b := newBackend(t, secondary)
-	b.cfg.ReplicationInterval = time.Hour
 	d := b.open("n1", primary) // in a new deployment, so it is told no identities
+	must(t, d.Close())         // or a round that is under way leaves its record in the empty directory
 	must(t, d.LookAt(t.Context(), primary, secondary))
 	back := b.away(secondary)
 	must(t, os.Mkdir(b.path(secondary), 0o700))
@@ -118,6 +117,7 @@ func TestForeignDirectoryIsNotTouched(t *testing.T) {
 	other := newBackend(t, secondary)
 	theirs := other.open("n9", primary)
 	create(t, theirs, epoch(1), replicated("v1"))
+	must(t, theirs.Close())
 	for name, spoil := range map[string]func(b *backend){
 		"another site's directory": func(b *backend) { b.cfg.Sites[primary] = other.path(primary) },
 		"an empty mount point": func(b *backend) {
