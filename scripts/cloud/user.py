@@ -1,7 +1,7 @@
 """A user of the cloud's APIs."""
 from typing import Any
 
-import requests  # type: ignore[import]
+import requests
 
 from lab import PATIENCE, Lab, expect
 
