@@ -26,7 +26,7 @@ class Driver(hypervisor.Driver):
         for disk in hypervisor.load(instance)["disks"].values():
             connection = json.dumps({**disk["data"], "volume_id": disk["serial"]})
             keyring = settings["keyrings"].get(disk["data"].get("secret_uuid"), "")
-            command = ["setpriv", "--pdeathsig=KILL", *map(str, python("write_disk.py", connection, keyring, settings["pause"]))]
+            command = ["setpriv", "--pdeathsig=KILL", *map(str, python(settings["writer"], connection, keyring, settings["pause"]))]
             with open(f"{settings['logs']}/{disk['serial']}-{time.monotonic_ns():020}.log", "a") as log:
                 print(connection, file=log, flush=True)
                 self.guests.setdefault(instance.uuid, []).append(subprocess.Popen(command, stdout=log, stderr=log))
