@@ -42,8 +42,8 @@ func underWay(r client.Run) string {
 }
 
 func stoppedAt(r client.Run) (text string) {
-	if failed := StepsIn(r, client.StepFailed); len(failed) > 0 {
-		text = " at step " + failed[0].Name
+	if failed, ok := Culprit(r); ok {
+		text = " at step " + failed.Name
 	}
 	if !Switched(r) {
 		text += ", without a switch to " + r.Target
@@ -98,19 +98,17 @@ func stoppedRun(r client.Run) []Step {
 		Level: Bad, Problem: join(": ", "a run of "+r.Cluster+" has stopped"+stoppedAt(r), r.Error),
 		Action: "fix the cause, then try again", Command: "lockstep run retry " + r.ID + " --wait",
 	}}
-	names, servers := "", false
-	for _, s := range StepsIn(r, client.StepFailed) {
-		names = join(" and ", names, "step "+s.Name)
-		servers = servers || s.Stage == client.StageMove || s.Stage == client.StageList
-	}
-	if servers && Switched(r) { // a retry cannot change the options
+	failed, _ := Culprit(r)
+	if Switched(r) && (r.Counts[client.ServerBlocked] > 0 || failed.Stage == client.StageList) { // a retry cannot change the options
 		steps = append(steps, Step{
 			Level: Warn, Action: "or, if a compute host is lost and you know that it is powered off",
 			Command: "lockstep servers follow " + r.Cluster + " --lost-host HOST --wait",
 		})
 	}
-	steps = append(steps, Step{Level: Warn, Action: "or continue without " + cmp.Or(names, "the step"), Command: "lockstep run skip " + r.ID + " --wait"})
-	if !Switched(r) {
+	if Switched(r) || failed.Stage != client.StageList { // a planned failover needs its list
+		steps = append(steps, Step{Level: Warn, Action: "or continue without step " + failed.Name, Command: "lockstep run skip " + r.ID + " --wait"})
+	}
+	if !Switched(r) && failed.Stage != client.StageStart {
 		steps = append(steps, Step{Level: Warn, Action: "or give up the failover", Command: "lockstep run cancel " + r.ID + " --wait"})
 	}
 	return steps
@@ -122,4 +120,43 @@ func lastRun(cl client.Cluster) []Step {
 		return nil
 	}
 	return RunSteps(*cl.Run)
+}
+
+// Skipping warns of what happens if a run continues without its first failed step.
+func Skipping(r client.Run) string {
+	failed, ok := Culprit(r)
+	if !ok {
+		return "The run continues without a step that has failed."
+	}
+	return cmp.Or(map[string]string{
+		client.StageFence: "The hosts of step " + failed.Name + " do not count as powered off, and may still write.",
+		client.StageList:  "No server follows.",
+		client.StageStop:  "The failover begins although servers still run, and these may lose writes.",
+		client.StageMove:  "Servers that have not followed stay as they are, and may not work.",
+		client.StageStart: "Servers that the run has stopped stay stopped.",
+	}[failed.Stage], "The run continues as if step "+failed.Name+" had succeeded.")
+}
+
+// Cancelling warns of what happens if a run is cancelled now.
+func Cancelling(r client.Run) string {
+	switch failed, _ := Culprit(r); {
+	case failed.Stage == client.StageStart:
+		return Skipping(r)
+	case Switched(r):
+		return "The volumes stay at " + r.Target + ". Servers that have not followed stay as they are, and may not work."
+	}
+	return "The failover does not happen. Servers that the run has stopped start where they were."
+}
+
+// Culprit returns the failed step that a skip would pass. A run that starts servers again has
+// given up all earlier steps.
+func Culprit(r client.Run) (client.RunStep, bool) {
+	failed := StepsIn(r, client.StepFailed)
+	if len(failed) == 0 {
+		return client.RunStep{}, false
+	}
+	if last := failed[len(failed)-1]; last.Stage == client.StageStart {
+		return last, true
+	}
+	return failed[0], true
 }

@@ -123,3 +123,17 @@ func ServerPlanSteps(p client.ServerPlan) (steps []Step) {
 	}
 	return steps
 }
+
+// ServerStakes returns the warnings for a user who is about to confirm that servers move.
+func ServerStakes(o client.RunOptions) (lines []string) {
+	if o.Servers {
+		lines = append(lines, "Each running server that follows is stopped, and boots again.")
+	}
+	if len(o.LostHosts) > 0 {
+		lines = append(lines, "These hosts must be powered off, or their servers run twice: "+strings.Join(o.LostHosts, ", ")+".")
+	}
+	if len(o.Leave) > 0 {
+		lines = append(lines, "These servers keep their old connections, and may lose writes: "+strings.Join(o.Leave, ", ")+".")
+	}
+	return lines
+}

@@ -37,7 +37,7 @@
 - name: site-failover-repeated-as-new
   guarantee: CLI
   rule: a repeated failover of a site begins nothing twice
-  new: 'm.begun, m.err = c.RequestFailover(ctx, m.asked(), "")'
+  new: 'm.begun, m.err = c.RequestRun(ctx, m.asked(), "")'
   tests: [./cmd/internal/cli BeginsNothingTwice]
 
 - name: site-failover-of-a-cluster-that-left
