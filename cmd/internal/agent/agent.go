@@ -53,8 +53,8 @@ func Run(ctx context.Context, cfg config.Config, release string, drivers Drivers
 	if err != nil {
 		return err
 	}
-	kept := newRecords(cfg, release, process, peers, logger)
-	hosts, err := newHosts(cfg, process, drivers, known.cloud.images(cfg, logger), kept, logger)
+	kept, held := newRecords(cfg, release, process, peers, logger), newLeases(cfg, process)
+	hosts, err := newHosts(cfg, process, held, drivers, known.cloud.images(cfg, logger), kept, logger)
 	if err != nil {
 		return errors.Join(err, process.Close())
 	}
@@ -72,6 +72,7 @@ func Run(ctx context.Context, cfg config.Config, release string, drivers Drivers
 	parts.add("events", newObserver(process, node.members, kept.webhooks, logger).Run)
 	parts.add("nova", openstack.NewSender(known.cloud.nova, serverEvents{process}, logger.Named("nova")).Run)
 	parts.add("drivers", func(ctx context.Context) error { hosts.Run(ctx); return nil })
+	parts.add("steps", newRunners(cfg, node, held, known.cloud.compute(), logger.Named("steps")).run)
 	parts.add("leadership", func(ctx context.Context) error {
 		<-ctx.Done()
 		process.Leave(ctx) //mutant:stopped-leader-leads-on
@@ -114,7 +115,7 @@ func openNode(ctx context.Context, cfg config.Config, release string, peers raft
 
 // newHosts prepares the drivers of all backends. It opens none of them, because a driver
 // runs only while its service holds a lease.
-func newHosts(cfg config.Config, process *raftnode.Process, drivers Drivers, images driverhost.ImageService, kept records, logger hclog.Logger) (*driverhost.Host, error) {
+func newHosts(cfg config.Config, process *raftnode.Process, held leases, drivers Drivers, images driverhost.ImageService, kept records, logger hclog.Logger) (*driverhost.Host, error) {
 	var services []driverhost.Service
 	for _, backend := range cfg.Backends {
 		driver, err := drivers(cfg, backend)
@@ -124,7 +125,7 @@ func newHosts(cfg config.Config, process *raftnode.Process, drivers Drivers, ima
 		host := backend.Host(cfg.Node)
 		services = append(services, driverhost.Service{
 			Host: host, Node: cfg.Node, Cluster: backend.Cluster, Targets: driver.Targets, Zones: zones(backend),
-			Open: driver.Open, Sites: driver.Sites, Lease: process.NewLease(host, backend.Cluster),
+			Open: driver.Open, Sites: driver.Sites, Lease: held[backend.Name],
 		})
 	}
 	return driverhost.New(driverhost.Config{
