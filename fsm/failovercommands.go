@@ -46,7 +46,7 @@ func (c RequestFailover) apply(s *State, m Meta) error {
 	if old, ok := s.runs.Get(c.ID); ok {
 		return c.repeats(old)
 	}
-	if err := cmp.Or(c.admit(s, cl), s.CheckRun(c)); err != nil {
+	if err := cmp.Or(c.admit(s, cl), s.checkRun(c)); err != nil {
 		return err
 	}
 	c.open(s, cl, m) //mutant:switching-failover-ended-by-a-refused-request

@@ -325,7 +325,6 @@ const (
 	StepAttemptsLost  Reason = "step_attempts_lost"
 	StepWithoutMember Reason = "step_without_member"
 	ListNeeded        Reason = "list_needed"
-	ServerNotListed   Reason = "server_not_listed"
 	ServersTooMany    Reason = "servers_too_many"
 	ServersBehind     Reason = "servers_behind"
 

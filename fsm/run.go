@@ -22,7 +22,7 @@ type RunState string
 // The states of a run.
 const (
 	RunRunning    RunState = "running"
-	RunStopped    RunState = "stopped" // a step has failed, and nothing else can go on: retry, skip or cancel
+	RunStopped    RunState = "stopped" // a step has failed, and nothing else can continue: retry, skip or cancel
 	RunDone       RunState = "done"
 	RunFailed     RunState = "failed" // its failover was refused, was aborted or has failed
 	RunCancelled  RunState = "cancelled"

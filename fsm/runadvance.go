@@ -166,12 +166,16 @@ func (s *State) abandonRun(r Run, outcome RunState, why *Refusal, m Meta) {
 	s.putRun(&r, m)
 }
 
-// abandonRuns cancels all open runs, because the state no longer tells what their steps have done.
-func (s *State) abandonRuns(m Meta) {
+// outdateRun cancels the open run of a cluster, because the state may not tell what has happened since.
+func (s *State) outdateRun(cluster string, m Meta) {
+	if r, ok := s.OpenRun(cluster); ok {
+		s.abandonRun(r, RunCancelled, refuse(ErrConflict, RunRestored, cluster), m)
+	}
+}
+
+func (s *State) outdateRuns(m Meta) {
 	for _, r := range slices.Collect(values(&s.liveRuns)) {
-		if r.Outcome != RunSuperseded {
-			s.abandonRun(r, RunCancelled, refuse(ErrConflict, RunRestored, r.Cluster), m)
-		}
+		s.outdateRun(r.Cluster, m)
 	}
 	s.advanceRuns(m)
 }

@@ -54,7 +54,7 @@ func (c RetryRun) apply(s *State, m Meta) error {
 	return nil
 }
 
-// SkipStep lets a stopped run go on without its first failed step. Without a list no server
+// SkipStep lets a stopped run continue without its first failed step. Without a list no server
 // moves. A planned failover cannot do without one, because its servers would lose writes.
 type SkipStep struct {
 	ID string `cbor:"1,keyasint,omitempty"` // of the run

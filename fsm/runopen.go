@@ -10,6 +10,9 @@ import (
 // somebody may have powered them on again.
 const fenceLasts = time.Hour
 
+// serversLast is for how long the servers that a run has given up pass to the run of another switch.
+const serversLast = 24 * time.Hour
+
 // PlannedSteps returns the steps of the run that a request would open now, or nil if it would open none.
 func (s *State) PlannedSteps(c RequestFailover) []Step {
 	cl, ok := s.clusters.Get(c.Cluster)
@@ -64,8 +67,8 @@ func (c RequestFailover) options(s *State, cl *Cluster) RunOptions {
 	return o
 }
 
-// CheckRun returns why the state would refuse a request because of its run, or of an open one.
-func (s *State) CheckRun(c RequestFailover) error {
+// checkRun returns why the state would refuse a request because of its run, or of an open one.
+func (s *State) checkRun(c RequestFailover) error {
 	cl, ok := s.clusters.Get(c.Cluster)
 	o, _ := deref(c.Run, true)
 	asks := o.Servers || o.Enable
@@ -140,26 +143,38 @@ func (s *State) supersede(cluster, by string, m Meta) {
 func (s *State) addRun(r *Run, m Meta) {
 	r.State, r.RequestedAt, r.RequestedIn = RunRunning, m.At, m.Index
 	if r.Options.Servers {
-		r.Servers = s.unfinishedServers(r.Cluster)
+		r.Servers = s.UnfinishedServers(r.Cluster, r.Kind, m.At)
 	}
 	s.supersede(r.Cluster, r.ID, m)
 	s.putRun(r, m)
 	s.trimRuns(r.Cluster)
 }
 
-// unfinishedServers returns the servers that the last run with servers has not settled. If that run
-// has ended, only those count that it has touched: the others are as their users want them.
-func (s *State) unfinishedServers(cluster string) (servers []RunServer) {
+// UnfinishedServers returns the servers that a new run would take over from the last one that had any.
+func (s *State) UnfinishedServers(cluster string, kind RunKind, now Time) []RunServer {
+	next := &Run{Kind: kind, RequestedAt: now}
+	cl, _ := s.Cluster(cluster)
+	if f, ok := s.switchOf(cluster, cl.SiteEpoch); ok {
+		next.Failover = f.ID
+	}
 	for r := range s.Runs(0) {
-		if r.Cluster != cluster || !r.Options.Servers {
-			continue
+		if r.Cluster == cluster && r.Options.Servers {
+			return r.bequeath(next)
 		}
-		for _, v := range r.Servers {
-			if !v.State.Settled() && (!r.State.Terminal() || v.touched()) {
-				servers = append(servers, v.again())
-			}
+	}
+	return nil
+}
+
+// bequeath returns the servers that r has not settled. Once it has given up, users may start and
+// stop them. So it passes on only those that it has touched, and to another switch not for long.
+func (r *Run) bequeath(next *Run) (servers []RunServer) {
+	atWork := !r.State.Terminal() && !r.yields()
+	valid := next.Kind == RunFollow && next.Failover == r.Failover ||
+		slices.ContainsFunc(r.Steps, func(st Step) bool { return st.Kind.needsNova() && next.RequestedAt.Sub(st.ChangedAt) < serversLast })
+	for _, v := range r.Servers {
+		if !v.State.Settled() && (atWork || valid && v.touched()) {
+			servers = append(servers, v.again())
 		}
-		break
 	}
 	return servers
 }

@@ -57,12 +57,11 @@ type RunServer struct {
 	Running  bool        `cbor:"7,keyasint,omitempty" json:"running,omitempty"` // it ran before any run touched it
 	Way      ServerWay   `cbor:"8,keyasint,omitempty" json:"way,omitempty"`
 	State    ServerState `cbor:"9,keyasint,omitempty" json:"state,omitempty"`
-	Sent     string      `cbor:"10,keyasint,omitempty" json:"sent,omitempty"`    // the last action that Nova may have got; committed before the call
-	SentAt   Time        `cbor:"11,keyasint,omitempty" json:"sent_at,omitempty"` // by the member's clock
-	Mark     string      `cbor:"12,keyasint,omitempty" json:"mark,omitempty"`    // the newest of Nova's records of the server before that action
-	Tries    uint8       `cbor:"13,keyasint,omitempty" json:"tries,omitempty"`
-	Problem  string      `cbor:"14,keyasint,omitempty" json:"problem,omitempty" chars:"1024"` // cause and remedy
-	EndedAt  Time        `cbor:"15,keyasint,omitempty" json:"ended_at,omitempty"`             // when its state became terminal; the log sets it
+	Sent     string      `cbor:"10,keyasint,omitempty" json:"sent,omitempty"`                 // the last action that Nova may have got; committed before the call
+	SentAt   Time        `cbor:"11,keyasint,omitempty" json:"sent_at,omitempty"`              // by the member's clock
+	Mark     string      `cbor:"12,keyasint,omitempty" json:"mark,omitempty"`                 // the newest of Nova's records of the server before that action
+	Problem  string      `cbor:"13,keyasint,omitempty" json:"problem,omitempty" chars:"1024"` // cause and remedy
+	EndedAt  Time        `cbor:"14,keyasint,omitempty" json:"ended_at,omitempty"`             // when its state became terminal; the log sets it
 }
 
 // Count returns how many servers are in one of the states.
@@ -78,12 +77,12 @@ func (r *Run) Count(states ...ServerState) (n int) {
 // again returns the server for another try. What was sent for it stays known.
 func (v RunServer) again() RunServer {
 	if v.State == ServerFailed || v.State == ServerBlocked {
-		v.State, v.Tries, v.Problem, v.EndedAt = ServerWaiting, 0, "", 0
+		v.State, v.Problem, v.EndedAt = ServerWaiting, "", 0
 	}
 	return v
 }
 
-// ReportServers replaces servers of a run. Only the step [StepList] adds any. It is [ErrStale]
+// ReportServers adds servers to a run, or replaces their records. It is [ErrStale]
 // unless the attempt is claimed and still wanted, so a member that commits an intent may act on it.
 // No report forgets that a server ran, and no list forgets what was sent.
 type ReportServers struct {
@@ -106,8 +105,6 @@ func (c ReportServers) apply(s *State, m Meta) error {
 		at, known := slices.BinarySearchFunc(r.Servers, v.ID, func(e RunServer, id string) int { return strings.Compare(e.ID, id) })
 		switch {
 		case known:
-		case st.Kind != StepList:
-			return refuseField(ErrInvalid, ServerNotListed, "server", v.ID, r.ID)
 		case len(r.Servers) >= MaxServers:
 			return refuse(ErrTooLarge, ServersTooMany, MaxServers)
 		default:

@@ -64,14 +64,15 @@ func (s *State) planStep(r *Run, i int, o Observation) Command {
 		return nil
 	}
 	cmd := AssignStep{Task: r.task(i), State: st.State, Term: o.Term}
-	switch to, offered := s.runner(r, st, o); {
+	offering := slices.DeleteFunc(slices.Collect(s.Members(r.Cluster)), func(v Service) bool { return !v.Offer.Runs(st) })
+	switch to := s.runner(offering, r.Target, st, o); {
 	case !r.wants(st):
 	case st.Tries >= maxStepAttempts:
 		cmd.Error = refuse(ErrConflict, StepAttemptsLost, st.Tries, r.ID)
 	case to != "" || st.State != StepDue:
 		cmd.To = to
-	case offered && !late:
-		return nil // a member may return
+	case slices.ContainsFunc(offering, func(v Service) bool { return !late || !o.LeaseExpired[v.Host] }):
+		return nil // a member may return, or the leader is new
 	default:
 		cmd.Error = refuse(ErrConflict, StepWithoutMember, st.Name, r.ID)
 	}
@@ -79,25 +80,25 @@ func (s *State) planStep(r *Run, i int, o Observation) Command {
 }
 
 // runner picks a live member for a step: one of those that have had the fewest turns, at the
-// target if possible. It also reports whether any member could run the step, live or not.
-func (s *State) runner(r *Run, st *Step, o Observation) (host string, offered bool) {
+// target if possible.
+func (s *State) runner(offering []Service, target string, st *Step, o Observation) (host string) {
 	turns := map[string]int{}
 	for _, a := range st.Attempts {
 		turns[a.Host]++
 	}
 	best := 0
-	for svc := range s.Members(r.Cluster) {
-		if !svc.Offer.Runs(st) {
-			continue
+	for _, svc := range offering {
+		rank := 4 * turns[svc.Host]
+		node, _ := s.Node(svc.Node)
+		if node.Vote == VoteNever && st.Kind.needsNova() { // it may not delete leftover attachments
+			rank += 2
 		}
-		offered = true
-		rank := 2 * turns[svc.Host]
-		if node, _ := s.Node(svc.Node); node.Site != r.Target {
+		if node.Site != target {
 			rank++
 		}
 		if o.Live[svc.Host] && (host == "" || rank < best) {
 			host, best = svc.Host, rank
 		}
 	}
-	return host, offered
+	return host
 }

@@ -15,7 +15,8 @@ type Request struct {
 	Refused  error  // why the log would refuse it
 	Idle     bool   // the log would accept it, and start no failover
 
-	known bool // To is a site of the cluster
+	known    bool // To is a site of the cluster
+	opensRun bool
 }
 
 // Try applies a command to a copy of the state, so that the log's rules need no second home.
@@ -35,6 +36,7 @@ func Try(private *fsm.State, cmd fsm.RequestFailover) Request {
 	cl, _ := private.Cluster(cmd.Cluster)
 	r.From, r.To = cmp.Or(f.From, cl.ActiveBackendID), cmp.Or(f.Target, run.Target, cmd.Target)
 	r.Idle = r.Refused == nil && (repeated || opened || f.Phase.Terminal())
+	r.opensRun = run.ID != ""
 	r.known = slices.Contains(sitesOf(private, cmd.Cluster), r.To)
 	return r
 }

@@ -1324,3 +1324,21 @@
   rule: an import is opened only after the storage was checked
   new: 'case s.unchecked() != "" && !c.Accept:'
   tests: [./fsm TestImportOpensOnly]
+
+- name: step-report-of-an-old-attempt
+  guarantee: G18
+  rule: only the latest attempt at a step may report
+  new: 'if !slices.Contains(states, r.Steps[t.Step].State) {'
+  tests: [./fsm G18_StepHasOneMember]
+
+- name: step-beside-a-superseded-run
+  guarantee: G18
+  rule: no step begins while a member may work for a superseded run
+  new: 'if old.Cluster == "" {'
+  tests: [./fsm G18_ForcedFailover]
+
+- name: failed-fence-names-dead-hosts
+  guarantee: G18
+  rule: only a fence that has succeeded makes a compute host count as dead
+  new: 'if st.Kind == StepFence {'
+  tests: [./fsm G18_OnlyASuccessfulFence]
