@@ -58,7 +58,7 @@ func (w *work) decide(ctx context.Context, t *trip, next goal) (Action, error) {
 	if err := w.contested(t); err != nil || w.busy(t) {
 		return "", err
 	}
-	if changed, err := w.dropLeftovers(ctx, t); err != nil || changed {
+	if changed, err := w.tidy(ctx, t); err != nil || changed {
 		return "", err
 	}
 	switch action := next(t); {
@@ -104,6 +104,9 @@ func shows(s *Server, action Action) bool {
 // evacuation returns Evacuate unless an earlier one may be under way. The server does not tell:
 // Nova ends the task before it changes the host.
 func (w *work) evacuation(ctx context.Context, t *trip) (Action, error) {
+	if w.task.Attempt > 1 && w.hosts.byName[t.server.Host].Silent < heartbeat+rounding {
+		return "", nil // an earlier attempt may have seen heartbeats, which forcing the host down has hidden
+	}
 	last, err := w.Compute.Evacuation(ctx, t.ID)
 	if err != nil || last.Building {
 		return "", err

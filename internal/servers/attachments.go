@@ -24,11 +24,15 @@ func (w *work) verify(ctx context.Context, t *trip) error {
 	return nil
 }
 
-// dropLeftovers ends the attachments that a failed move has left, because they block the next one.
-// A running move has two as well. So the order counts: they are in the state, then the server is
-// idle, and then Nova names another of them.
-func (w *work) dropLeftovers(ctx context.Context, t *trip) (changed bool, err error) {
-	if w.Target != "" || !w.disks(&t.server).doubled || slices.Contains(w.left, t.ID) {
+// tidy repairs the attachments that a failed move has left, because they block the next one. Those
+// of a running move look the same. So the order counts: they are in the state, then the server is
+// idle, and then Nova names those that it uses.
+func (w *work) tidy(ctx context.Context, t *trip) (changed bool, err error) {
+	untidy := func(volume string) bool {
+		held := w.attachments(t.ID, volume)
+		return len(held) > 1 || w.halfConnected(t, held) || w.unreserved(t, volume)
+	}
+	if w.Target != "" || slices.Contains(w.left, t.ID) || !slices.ContainsFunc(t.server.Volumes, untidy) {
 		return false, nil
 	}
 	s, err := w.Compute.Server(ctx, t.ID)
@@ -43,22 +47,47 @@ func (w *work) dropLeftovers(ctx context.Context, t *trip) (changed bool, err er
 		return false, err
 	}
 	for _, volume := range s.Volumes {
-		for _, a := range besides(w.attachments(t.ID, volume), used[volume]) {
-			if err := w.drop(ctx, a); err != nil {
-				return false, fmt.Errorf("end leftover attachment %s: %w", a.ID, err)
-			}
-			changed = true
+		did, err := w.repair(ctx, t, volume, used[volume])
+		if err != nil {
+			return false, fmt.Errorf("repair the attachments of volume %s: %w", volume, err)
 		}
+		changed = changed || did
 	}
 	return changed, nil
 }
 
-// besides returns the other attachments, if the used one is among them.
-func besides(all []fsm.Attachment, used string) []fsm.Attachment {
-	if i := slices.IndexFunc(all, func(a fsm.Attachment) bool { return a.ID == used }); i >= 0 {
-		return slices.Delete(all, i, i+1)
+// repair makes at most one change to the attachments between a server and a volume.
+func (w *work) repair(ctx context.Context, t *trip, volume, used string) (changed bool, err error) {
+	held := w.attachments(t.ID, volume)
+	switch i := slices.IndexFunc(held, func(a fsm.Attachment) bool { return a.ID == used }); {
+	case used != "" && w.unreserved(t, volume):
+		return true, w.propose(ctx, fsm.CreateAttachment{Attachment: fsm.Attachment{ID: used, VolumeID: volume, Instance: t.ID}})
+	case i < 0:
+	case len(held) > 1:
+		return true, w.drop(ctx, slices.Delete(held, i, i+1)[0])
+	case w.halfConnected(t, held):
+		return true, w.drop(ctx, held[0])
 	}
-	return nil
+	return false, nil
+}
+
+// off reports whether a run has left a server without a guest, in the middle of its way.
+func (w *work) off(t *trip) bool {
+	s, sent := &t.server, Action(t.Sent)
+	return s.State == Stopped && sent == Stop || s.State == Offloaded && sent == Unshelve || s.State == Broken && sent == Evacuate && w.lost(s.Host)
+}
+
+// halfConnected reports whether Nova has failed before os-complete. The volume then takes no new
+// attachment. To complete this one would be wrong: Nova may not have stored its connection.
+func (w *work) halfConnected(t *trip, held []fsm.Attachment) bool {
+	return w.off(t) && t.server.State != Offloaded && len(held) == 1 && held[0].Status == fsm.AttachAttaching
+}
+
+// unreserved reports whether a server has lost its attachment. Nova deletes it if os-complete
+// fails, and still needs its id to unshelve.
+func (w *work) unreserved(t *trip, volume string) bool {
+	v, ok := w.state.Volume(volume)
+	return ok && w.off(t) && v.ProjectID == t.server.Project && len(w.attachments(t.ID, volume)) == 0
 }
 
 func (w *work) drop(ctx context.Context, a fsm.Attachment) error {

@@ -46,7 +46,9 @@ func (w *work) stop(t *trip) Action {
 
 // restart is the goal if that failover does not happen.
 func (w *work) restart(t *trip) Action {
-	switch s := &t.server; {
+	switch s, d := &t.server, w.disks(&t.server); {
+	case s.State != Offloaded && (d.outdated || d.incomplete):
+		t.end(fsm.ServerFailed, "it has not followed an earlier failover, and the guest may be off: cancel this run, and run `lockstep servers follow "+w.Cluster+"`")
 	case w.lost(s.Host) || w.down(s.Host):
 		t.end(fsm.ServerFailed, "its host "+s.Host+" is down: bring it back, and run `openstack server start "+t.ID+"`")
 	case s.State == Stopped:

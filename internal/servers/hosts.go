@@ -7,6 +7,9 @@ import (
 	"time"
 )
 
+// heartbeat is the default of Nova's report_interval.
+const heartbeat = 10 * time.Second
+
 // rounding is the most by which a heartbeat can seem too young: Nova's times are whole seconds.
 const rounding = 2 * time.Second
 

@@ -76,7 +76,6 @@ type disks struct {
 	ids        []string // those in the cluster
 	outdated   bool     // one of these is connected to another site, or was before a switch
 	incomplete bool     // a volume lacks a complete attachment
-	doubled    bool     // a volume has several attachments to the server
 	obstacles  []Note
 }
 
@@ -88,7 +87,6 @@ func (j *judge) disks(s *Server) disks {
 			continue
 		}
 		held := j.attachments(s.ID, id)
-		d.doubled = d.doubled || len(held) > 1
 		d.incomplete = d.incomplete || !slices.ContainsFunc(held, complete)
 		changes, stays := j.reach(&v)
 		if clusterOf(&v) == j.Cluster {

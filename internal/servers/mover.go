@@ -38,7 +38,7 @@ func (m *Mover) Do(ctx context.Context, task fsm.StepTask) error {
 	}
 	w := &work{Mover: m, task: task, run: run, since: declared(&run, task)}
 	w.Question = Question{Cluster: run.Cluster, Forced: run.Mode == fsm.Forced, LostHosts: run.DeadHosts(), Leave: run.Options.Leave}
-	if task.Kind != fsm.StepMove {
+	if task.Kind == fsm.StepList || task.Kind == fsm.StepStop {
 		w.Target = run.Target
 	}
 	if err := w.insist(ctx, w.list); err != nil {
@@ -141,10 +141,14 @@ func (w *work) forceDown(ctx context.Context) error {
 	return w.hosts.read(ctx, w.Compute, w.since)
 }
 
-// contested returns an error while an older run, of another cluster, may act on a server.
+// contested returns an error while another cluster of a server's volumes switches, or has an older
+// run that may act on the server.
 func (w *work) contested(t *trip) error {
 	for _, id := range t.server.Volumes {
 		v, _ := w.state.Volume(id)
+		if f, switching := w.state.Unfinished(clusterOf(&v)); switching {
+			return fmt.Errorf("failover %s of cluster %s has not ended", f.ID, f.Cluster)
+		}
 		other, open := w.state.OpenRun(clusterOf(&v))
 		if !open || !other.Options.Servers || other.RequestedIn >= w.run.RequestedIn {
 			continue

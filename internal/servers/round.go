@@ -77,17 +77,18 @@ func (w *work) pursue(ctx context.Context, during fsm.ServerState, next goal) er
 		turn := w.turn()
 		w.refresh()
 		each(turn, func(t *trip) { w.prepare(ctx, t, during, next) })
-		if err := w.save(ctx); err != nil { //mutant:action-before-its-intent
+		if err := w.save(ctx); err != nil {
 			return err
 		}
 		each(turn, func(t *trip) { w.send(ctx, t, next) })
 		if err := w.save(ctx); err != nil {
 			return err
 		}
-		if !slices.ContainsFunc(w.trips, func(t *trip) bool { return !t.done }) {
+		if len(w.turn()) == 0 {
 			return nil
 		}
-		if err := pause(ctx, minPause+time.Duration(min(len(turn), atOnce))*pausePerServer); err != nil {
+		turn = slices.DeleteFunc(turn, func(t *trip) bool { return t.done })
+		if err := pause(ctx, minPause+time.Duration(len(turn))*pausePerServer); err != nil {
 			return err
 		}
 		if err := w.insist(ctx, w.poll); err != nil {
@@ -98,15 +99,9 @@ func (w *work) pursue(ctx context.Context, during fsm.ServerState, next goal) er
 
 // turn returns the servers that are under way, and the next ones for which there is room.
 func (w *work) turn() (turn []*trip) {
-	room := atOnce
 	for _, t := range w.trips {
-		switch {
-		case t.done:
-		case !t.progress.IsZero(), room > 0:
+		if !t.done && len(turn) < atOnce {
 			turn = append(turn, t)
-			if !w.awaits(t.server.Host) {
-				room--
-			}
 		}
 	}
 	return turn

@@ -135,10 +135,15 @@ func (n *Nova) connect(g *Guest, to string) error {
 		return errors.New("no valid host")
 	}
 	for _, volume := range g.Volumes {
-		for _, cmd := range []fsm.UpdateAttachment{{ID: g.Uses[volume], HostName: to}, {ID: g.Uses[volume], Complete: true}} {
-			if err := n.commit(cmd); err != nil {
-				return err
-			}
+		if err := n.commit(fsm.UpdateAttachment{ID: g.Uses[volume], HostName: to}); err != nil {
+			return err
+		}
+		err := n.commit(fsm.UpdateAttachment{ID: g.Uses[volume], Complete: true})
+		if err != nil && g.State == servers.Offloaded {
+			err = errors.Join(err, n.commit(fsm.DeleteAttachments{VolumeID: volume, ID: g.Uses[volume]}))
+		}
+		if err != nil {
+			return err
 		}
 	}
 	return nil
