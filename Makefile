@@ -326,7 +326,7 @@ endif
 
 .PHONY: guest
 guest: ceph-programs ## A real QEMU guest under libvirt follows a failover and a failback between two Ceph clusters
-	$(INSTALL) $(NEEDS_nova) /usr/share/doc/qemu-block-extra=qemu-block-extra /usr/sbin/libvirtd=libvirt-daemon as=binutils
+	$(INSTALL) $(NEEDS_nova) /usr/share/doc/qemu-block-extra=qemu-block-extra /usr/sbin/libvirtd=libvirt-daemon virsh=libvirt-clients as=binutils
 	bin/ceph-lab scripts/cloud/run guest
 
 .PHONY: horizon
