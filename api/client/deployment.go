@@ -190,6 +190,8 @@ type Cluster struct {
 
 	Run  *Run `json:"run,omitempty"`  // the newest one, without its servers
 	Nova bool `json:"nova,omitempty"` // a member can make servers follow
+
+	StaleAttachments int `json:"stale_attachments,omitempty"` // of servers; counted only with Outlook and Nova
 }
 
 // Replication is a member's last measurement of one replication target.

@@ -15,7 +15,7 @@ type Run struct {
 	Kind     string `json:"kind"`     // KindFailover or KindFollow
 	State    string `json:"state"`    // one of the Run constants
 	Error    string `json:"error"`    // why it has stopped or failed
-	Failover string `json:"failover"` // ID of its failover, or of the one that its servers follow
+	Failover string `json:"failover"` // ID of its failover once that has begun, or of the one that its servers follow
 	Target   string `json:"target"`
 	Mode     string `json:"mode"` // forced or planned
 
@@ -50,7 +50,7 @@ const (
 	RunDone       = "done"
 	RunFailed     = "failed" // its failover has failed or was refused
 	RunCancelled  = "cancelled"
-	RunSuperseded = "superseded" // by a forced failover
+	RunSuperseded = "superseded" // by a later request
 )
 
 // Finished reports whether the run has ended, with or without success.
@@ -64,6 +64,7 @@ type RunStep struct {
 	Executor   string        `json:"executor"` // member of the last attempt
 	Attempt    uint64        `json:"attempt"`
 	Message    string        `json:"message"` // what the program said, or why the step failed
+	RetriedBy  string        `json:"retried_by"`
 	SkippedBy  string        `json:"skipped_by"`
 	StartedAt  time.Time     `json:"started_at,omitzero"`
 	FinishedAt time.Time     `json:"finished_at,omitzero"`
@@ -96,11 +97,12 @@ const (
 
 // States of a step.
 const (
-	StepWaiting = "waiting"
-	StepRunning = "running"
-	StepDone    = "done"
-	StepFailed  = "failed"
-	StepSkipped = "skipped"
+	StepWaiting   = "waiting"
+	StepRunning   = "running"
+	StepDone      = "done"
+	StepFailed    = "failed"
+	StepSkipped   = "skipped"
+	StepCancelled = "cancelled" // its run has ended without it
 )
 
 // RunOptions says what a run does besides the failover and the operator's programs.
@@ -119,12 +121,20 @@ type RunRequest struct {
 
 // PlanRun is [Client.PlanFailover] with the options of a run.
 func (c *Client) PlanRun(ctx context.Context, r RunRequest) (Plan, error) {
-	return ask[Plan](ctx, c, request{method: http.MethodPost, path: "/v1/failovers", query: given("dry_run", "true"), body: r})
+	dry := request{method: http.MethodPost, path: "/v1/failovers", query: given("dry_run", "true"), body: r}
+	if r.Servers {
+		dry.wait = novaWait
+	}
+	return ask[Plan](ctx, c, dry)
 }
 
 // RequestRun is [Client.RequestFailover] with the options of a run. [Failover.Run] names the run.
 func (c *Client) RequestRun(ctx context.Context, r RunRequest, key string) (Failover, error) {
-	return ask[Failover](ctx, c, request{method: http.MethodPost, path: "/v1/failovers", body: r, key: key})
+	start := request{method: http.MethodPost, path: "/v1/failovers", body: r, key: key}
+	if r.Servers && (r.Mode == Planned || r.Mode == "" && r.BackendID == "default") {
+		start.wait = novaWait
+	}
+	return ask[Failover](ctx, c, start)
 }
 
 // Run returns one run, with its servers.

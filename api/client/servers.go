@@ -21,6 +21,14 @@ type RunServer struct {
 	EndedAt  time.Time `json:"ended_at,omitzero"`
 }
 
+// ServerEvent is the data of an [Event] of the type server.
+type ServerEvent struct {
+	RunServer
+
+	Run     string `json:"run"`
+	Cluster string `json:"cluster"`
+}
+
 // States of a server in a run. All but the first four are final.
 const (
 	ServerWaiting   = "waiting"
@@ -96,5 +104,5 @@ const novaWait = 20 * time.Second
 // FollowServers starts a run that moves servers to the site that their volumes are at. The key
 // works as in [Client.RequestFailover].
 func (c *Client) FollowServers(ctx context.Context, r FollowRequest, key string) (Run, error) {
-	return ask[Run](ctx, c, request{method: http.MethodPost, path: "/v1/runs", body: r, key: key, wait: novaWait})
+	return ask[Run](ctx, c, request{method: http.MethodPost, path: "/v1/runs", body: r, key: key})
 }
