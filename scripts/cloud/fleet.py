@@ -91,8 +91,12 @@ class Fleet:
         return host, {server.id for server in self.servers if hosts[server.id] == host}
 
     def evacuations(self) -> Counter[str]:
-        """Returns how many evacuations Nova has accepted for each server, whatever became of them."""
-        return Counter(m["instance_uuid"] for m in self.tenant.admin.get("nova", "/os-migrations?migration_type=evacuation")["migrations"])
+        """Counts those that Nova has accepted for each server, except one that had failed before the next began."""
+        records = self.tenant.admin.get("nova", "/os-migrations?migration_type=evacuation")["migrations"]
+        records.sort(key=lambda record: (record["instance_uuid"], record["id"]))
+        repeated = Counter(old["instance_uuid"] for old, new in pairwise(records) if old["instance_uuid"] == new["instance_uuid"]
+                           and old["status"] in ("error", "failed") and old["updated_at"] <= new["created_at"])
+        return Counter(record["instance_uuid"] for record in records) - repeated
 
     def boots(self, volume: str) -> list[Boot]:
         """Returns those that have read the disk, oldest first."""

@@ -86,4 +86,6 @@ class Story:
             if server["state"] not in ("followed", "stopped"):
                 expect(server["problem"] and server["name"] in self.lab.log("typed"), f"a server is left in silence: {server}")
                 say(f"{server['name']} is {server['state']}: {server['problem']}")
+            if "set --state error" in server["problem"]:
+                self.console.admin.must("nova", "POST", f"/servers/{server['id']}/action", {"os-resetState": {"state": "error"}})
         return self.console.type("run", "retry", run["id"], "--wait")[1]
