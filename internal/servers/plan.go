@@ -66,8 +66,11 @@ func Look(ctx context.Context, nova Compute, state *fsm.State, q Question) (Plan
 	if err := j.hosts.read(ctx, nova, time.Now()); err != nil {
 		return Plan{}, err
 	}
-	open, _ := state.OpenRun(q.Cluster)
-	records := byID(open.Servers)
+	kind := fsm.RunFailover
+	if q.Target == "" {
+		kind = fsm.RunFollow
+	}
+	records := byID(state.UnfinishedServers(q.Cluster, kind, fsm.TimeOf(time.Now())))
 	found, _, err := find(ctx, nova, consumers(state, q.Cluster, records))
 	if err != nil {
 		return Plan{}, err
