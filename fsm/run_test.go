@@ -58,6 +58,7 @@ func (l *log) assignSteps(gone ...string) {
 	l.tb.Helper()
 	for range 3 {
 		o := l.sees()
+		o.Now -= noon // a real leader counts from its boot
 		for _, host := range gone {
 			o.Live[host], o.LeaseExpired[host] = false, true
 		}
@@ -255,7 +256,10 @@ func TestStepDoesNotWaitForEver(t *testing.T) {
 	l.assignSteps(n1, n2)
 	l.runIs("running, flush due")
 	l.now += 30 * second
-	equal(t, "decisions of a leader that knows no lease yet", len(l.s.Plan(fsm.Observation{Now: l.now})), 0)
+	l.term++ // a new leader waits anew
+	l.assignSteps(n1, n2)
+	l.runIs("running, flush due")
+	l.now += 30 * second
 	l.assignSteps(n1, n2)
 	l.runIs("stopped, flush failed")
 	for range 2 {
@@ -336,4 +340,15 @@ func TestDemotedNodeIsTheLastChoiceForServers(t *testing.T) {
 	l := inRun(t, fsm.Forced)
 	l.do(fsm.RegisterNode{Node: fsm.Node{ID: "node1", Site: "site-b"}}, fsm.SetVote{Node: "node1", Vote: fsm.VoteNever})
 	equal(t, "member", l.claimStep("list").Host, n2)
+}
+
+func TestMemberHasTimeToClaimItsStep(t *testing.T) {
+	t.Parallel()
+	l := inRun(t, fsm.Planned)
+	l.assignSteps()
+	l.now += 29 * second
+	l.assignSteps()
+	equal(t, "attempt", l.lastRun().Steps[0].Attempt, 1)
+	l.now += second
+	equal(t, "next member", l.claimStep("flush").Host, n2)
 }

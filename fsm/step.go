@@ -60,6 +60,11 @@ type Step struct {
 	StartedAt  Time          `cbor:"12,keyasint,omitempty" json:"started_at,omitempty"` // when it first became due
 	ChangedAt  Time          `cbor:"13,keyasint,omitempty" json:"changed_at,omitempty"` // when it entered its state
 	FinishedAt Time          `cbor:"14,keyasint,omitempty" json:"finished_at,omitempty"`
+
+	// SeenAt is when the leader of SeenTerm began to wait for a member or its claim. It is on that
+	// leader's own clock, and cannot be compared with any other time.
+	SeenAt   Time   `cbor:"15,keyasint,omitempty" json:"-"`
+	SeenTerm uint64 `cbor:"16,keyasint,omitempty" json:"-"`
 }
 
 // StepEnd is how an attempt at a step has ended.
@@ -91,6 +96,7 @@ func builtIn(kind StepKind) Step { return Step{Name: string(kind), Kind: kind, S
 // enter changes the state of a step, and ends its open attempt unless that begins to run.
 func (st *Step) enter(state StepState, why *Refusal, m Meta) {
 	st.State, st.Error, st.ChangedAt, st.FinishedAt = state, why, m.At, 0
+	st.SeenTerm, st.SeenAt = 0, 0
 	if st.StartedAt == 0 && state.active() {
 		st.StartedAt = m.At
 	}

@@ -16,6 +16,7 @@ type AssignStep struct {
 	Term  uint64    `cbor:"3,keyasint,omitempty"`
 	To    string    `cbor:"4,keyasint,omitempty"`
 	Error *Refusal  `cbor:"5,keyasint,omitempty"`
+	Now   Time      `cbor:"6,keyasint,omitempty"` // see [Observation.Now]
 }
 
 func (c AssignStep) apply(s *State, m Meta) error {
@@ -36,6 +37,7 @@ func (c AssignStep) apply(s *State, m Meta) error {
 		kept := st.Attempts[max(len(st.Attempts)+1-maxStepAttempts, 0):]
 		st.Attempts = append(slices.Clip(kept), StepAttempt{Number: st.Attempt, Host: c.To, AssignedAt: m.At})
 	}
+	st.SeenTerm, st.SeenAt = c.Term, c.Now
 	s.putRun(r, m)
 	return nil
 }
@@ -57,13 +59,14 @@ func (s *State) planStep(r *Run, i int, o Observation) Command {
 	if !st.State.active() || st.Kind == StepFailover {
 		return nil
 	}
-	late := o.Now.Sub(st.ChangedAt).Abs() >= stepPatience // an earlier leader's clock may have been ahead
+	timed := st.SeenTerm == o.Term
+	late := !timed || o.Now.Sub(st.SeenAt) >= stepPatience
 	_, member := s.services.Get(st.Host)
 	gone := !member || o.LeaseExpired[st.Host]
 	if !gone && (st.State == StepRunning || st.State == StepAssigned && !late) {
 		return nil
 	}
-	cmd := AssignStep{Task: r.task(i), State: st.State, Term: o.Term}
+	cmd := AssignStep{Task: r.task(i), State: st.State, Term: o.Term, Now: o.Now}
 	offering := slices.DeleteFunc(slices.Collect(s.Members(r.Cluster)), func(v Service) bool { return !v.Offer.Runs(st) })
 	switch to := s.runner(offering, r.Target, st, o); {
 	case !r.wants(st):
@@ -71,8 +74,9 @@ func (s *State) planStep(r *Run, i int, o Observation) Command {
 		cmd.Error = refuse(ErrConflict, StepAttemptsLost, st.Tries, r.ID)
 	case to != "" || st.State != StepDue:
 		cmd.To = to
-	case slices.ContainsFunc(offering, func(v Service) bool { return !late || !o.LeaseExpired[v.Host] }):
-		return nil // a member may return, or the leader is new
+	case len(offering) > 0 && !timed: // the command starts the wait
+	case len(offering) > 0 && !late:
+		return nil // a member may return
 	default:
 		cmd.Error = refuse(ErrConflict, StepWithoutMember, st.Name, r.ID)
 	}
