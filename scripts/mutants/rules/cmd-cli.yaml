@@ -49,7 +49,7 @@
 - name: export-proved-by-its-name
   guarantee: trust
   rule: an exported failover is proved only by the hash that a node recorded at its end
-  new: 'p.Node, p.Number, p.Genuine = r.Node, r.Number, true'
+  new: 'm.Node, m.Number, m.Genuine = r.Node, r.Number, true'
   tests: [./cmd/internal/cli AnExportIsChecked]
   quick: true
 
