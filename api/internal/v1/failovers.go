@@ -110,6 +110,7 @@ func (r *failoverRequest) command(x *web.Exchange) (fsm.RequestFailover, error) 
 	}
 	if r.Servers || r.Enable || len(r.LostHosts)+len(r.Leave) > 0 { // a plain request must fit older log formats
 		cmd.Run = &r.RunOptions
+		err = cmp.Or(err, x.State.Supports(cmd)) // or a dry run would call it possible
 	}
 	return cmd, err
 }
