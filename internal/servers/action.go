@@ -1,6 +1,7 @@
 package servers
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -115,9 +116,12 @@ func (w *work) evacuation(ctx context.Context, t *trip) (Action, error) {
 	if open && min(time.Since(t.sent), time.Since(t.progress)) < evacuationDoubt { //mutant:evacuated-twice
 		return "", nil
 	}
-	t.Mark = last.ID
+	t.Mark = cmp.Or(last.ID, "none")
 	return Evacuate, nil
 }
+
+// evacuated reports whether an evacuation was ever intended. Sent tells only the last intent.
+func (t *trip) evacuated() bool { return t.Mark != "" }
 
 // send carries out a committed intent. SentAt stays set for as long as the request may take effect
 // without a task that shows it.

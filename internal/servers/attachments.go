@@ -19,6 +19,9 @@ func (w *work) verify(ctx context.Context, t *trip) error {
 			return fmt.Errorf("it does not use the current attachment of volume %s", volume)
 		}
 	}
+	if t.evacuated() && w.lost(t.Host) {
+		t.Way = fsm.WayEvacuate // a later verdict has seen only its new host
+	}
 	t.NewHost = t.server.Host
 	t.end(fsm.ServerFollowed, "")
 	return nil

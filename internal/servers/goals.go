@@ -96,7 +96,7 @@ func (t *trip) settle() Action {
 	switch state, sent := t.server.State, Action(t.Sent); {
 	case state == Resized && (sent == Migrate || sent == Confirm):
 		return Confirm
-	case state == Broken, state == Active && !t.Running && (sent == Evacuate || sent == Stop):
+	case state == Broken, state == Active && !t.Running && t.evacuated(): // an evacuation boots a server that is in error
 		return Stop
 	case state == Stopped && t.Running:
 		return Start

@@ -147,6 +147,9 @@ func serverObstacles(s *Server, record fsm.RunServer) (all []Note) {
 	case s.State == Active, s.State == Stopped, s.State == Offloaded:
 	case s.State == Resized && (sent == Migrate || sent == Confirm):
 	case s.State == Broken && s.Host != "" && !s.LocalDisk:
+	case s.State == Broken:
+		all = append(all, Note{"state", "its status is ERROR, and the guest may be off: check that its host has its local disks, " +
+			"run `openstack server stop " + s.ID + "`, and retry"})
 	case s.State == unknown:
 		all = append(all, Note{"unknown", "Nova does not answer for it: check its cell with `openstack server show " + s.ID + "`"})
 	default:

@@ -229,3 +229,20 @@ func TestAServerWaitsForTheOlderRunOfItsOtherCluster(t *testing.T) {
 		c.want("s", "followed active [evacuate]")
 	})
 }
+
+func TestAStoppedServerThatAnEvacuationBootsIsStoppedAfterAnyOtherIntent(t *testing.T) {
+	inCloud(t, func(_ *testing.T, c *cloud) {
+		c.add(servers.Server{ID: "s", Host: "a", State: servers.Broken})
+		c.Kill("a")
+		c.onAct = func(_ servers.Action, deliver func() error) error {
+			c.onAct = nil
+			r := c.record("s")
+			r.Sent = string(servers.Migrate) // as from a member whose state lags behind Nova
+			c.do(fsm.ReportServers{Task: c.Applied().StepsOf(member)[0].Task, Servers: []fsm.RunServer{r}})
+			c.crash()
+			return deliver()
+		}
+		c.run(fsm.RunDone, losing("a"))
+		c.want("s", "followed stopped [evacuate os-stop]")
+	})
+}

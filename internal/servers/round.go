@@ -140,6 +140,9 @@ func (w *work) insist(ctx context.Context, call func(context.Context) error) err
 
 // abandon fails the servers that have not ended, so that the record names them.
 func (w *work) abandon(ctx context.Context, cause error) error {
+	if err := ctx.Err(); err != nil {
+		return err // a successor takes them
+	}
 	for _, t := range w.trips {
 		if !t.done {
 			t.end(fsm.ServerFailed, cause.Error())
