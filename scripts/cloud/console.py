@@ -52,8 +52,9 @@ class Console:
         """Brings back what was lost, and waits until the primary site follows."""
         self.lab.revive(host)
         self.backend.control("start", "default")
-        until("the old site to be closed", lambda: all(old["state"] == "closed" for old in self.cluster()["old_sites"]))
-        self.type("reprotect", self.name, "default", "--yes", "--wait")
+        if isinstance(self.backend, nodes.Ceph):  # the file driver resumes by itself
+            until("the old site to be closed", lambda: [old["state"] for old in self.cluster()["old_sites"]] == ["closed"])
+            self.type("reprotect", self.name, "default", "--yes", "--wait")
         self.admit(host)
         self.ready("default")
 

@@ -83,12 +83,16 @@ class Fleet:
     def shown(self) -> dict[str, Any]:
         return {server["id"]: server for server in self.tenant.admin.get("nova", "/servers/detail")["servers"]}
 
-    def fullest_host(self) -> tuple[str, set[str]]:
-        """Returns the host with the most servers among those that have no local root disk, and its servers."""
-        hosts = {server: shown[HOST] for server, shown in self.shown().items()}
-        spared = {hosts[server.id] for server in self.servers if server.local_root}
-        (host, _), = Counter(hosts[server.id] for server in self.servers if hosts[server.id] not in spared).most_common(1)
-        return host, {server.id for server in self.servers if hosts[server.id] == host}
+    def choose_victim(self) -> tuple[str, set[str]]:
+        """Returns the fullest host and its servers. One with a local root disk could not survive that host, so it migrates first."""
+        shown = self.shown()
+        hosts = {server.id: shown[server.id][HOST] for server in self.servers if not server.local_root}
+        (host, _), = Counter(hosts.values()).most_common(1)
+        for server in self.servers:
+            if server.local_root and shown[server.id][HOST] == host:
+                self.tenant.migrate_cold(server.id)
+                self.work_at("default", [server], time.monotonic())
+        return host, {server for server in hosts if hosts[server] == host}
 
     def evacuations(self) -> Counter[str]:
         """Counts those that Nova has accepted for each server, except one that had failed before the next began."""

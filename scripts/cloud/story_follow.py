@@ -26,9 +26,9 @@ class Story:
 
     def disaster(self, fence: bool) -> str:
         """Returns the lost host. Either the fence step names it, or the operator."""
+        host, stranded = self.fleet.choose_victim()
         self.fleet.await_replicas()
         self.console.ready(TARGET)
-        host, stranded = self.fleet.fullest_host()
         (self.lab.dir / "powered-off").write_text(host + "\n" if fence else "")
         self.console.lose(host)
         run = self.switch(TARGET, stranded, "failover", self.console.name, TARGET, *([] if fence else ["--lost-host", host]))

@@ -38,7 +38,7 @@ def measure(console: Console, count: int, recover: Callable[[Console, str], None
     servers = fleet.Fleet(console.lab, console.backend, count, mixed=False)
     servers.await_replicas()
     console.ready(TARGET)
-    host, _ = servers.fullest_host()
+    host, _ = servers.choose_victim()
     console.lose(host)
     lost = time.monotonic()
     recover(console, host)
