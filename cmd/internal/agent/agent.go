@@ -53,7 +53,7 @@ func Run(ctx context.Context, cfg config.Config, release string, drivers Drivers
 	if err != nil {
 		return err
 	}
-	kept, held := newRecords(cfg, release, process, peers, logger), newLeases(cfg, process)
+	kept, held := newRecords(cfg, release, process, peers, known.cloud, logger), newLeases(cfg, process)
 	hosts, err := newHosts(cfg, process, held, drivers, known.cloud.images(cfg, logger), kept, logger)
 	if err != nil {
 		return errors.Join(err, process.Close())
@@ -142,6 +142,7 @@ type records struct {
 	webhooks  *webhook.Webhooks
 	traces    *tracing.Tracing
 	keys      *seal.Ring
+	servers   *serverCheck
 }
 
 func (r records) addTo(parts *lifecycle) {
@@ -149,13 +150,15 @@ func (r records) addTo(parts *lifecycle) {
 	parts.add("snapshots", r.snapshots.Run)
 	parts.add("traces", r.traces.Run)
 	parts.add("keys", r.keys.Run)
+	parts.add("servers", r.servers.Run)
 }
 
-func newRecords(cfg config.Config, release string, process *raftnode.Process, peers *api.PeerClient, logger hclog.Logger) records {
+func newRecords(cfg config.Config, release string, process *raftnode.Process, peers *api.PeerClient, around cloud, logger hclog.Logger) records {
 	return records{
 		newAudit(cfg, process, logger), newSnapshots(cfg, release, process.Applied, logger), newDriverCalls(),
 		webhook.New(cfg, process, logger), tracing.New(cfg, release, process, logger),
 		seal.New(cfg.DataDir, members.KeyHolders(process, peers), logger.Named("keys")),
+		&serverCheck{node: cfg.Node, nova: around.compute(), state: process.Applied, logger: logger.Named("servers")},
 	}
 }
 
@@ -164,7 +167,7 @@ func newServer(cfg config.Config, release string, node *apiNode, secure *securit
 	registry := prometheus.NewRegistry()
 	registry.MustRegister(
 		collectors.NewGoCollector(), collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}),
-		&driverCollector{hosts: hosts}, secure, bounded.refused, kept.decisions.Dropped(), kept.decisions.Chained(), kept.snapshots.saved, kept.snapshots.interval, kept.calls,
+		&driverCollector{hosts: hosts}, secure, bounded.refused, kept.decisions.Dropped(), kept.decisions.Chained(), kept.snapshots.saved, kept.snapshots.interval, kept.calls, kept.servers,
 	)
 	registry.MustRegister(kept.webhooks.Metrics()...)
 	glance, attachment := known.cloud.forAPI()
