@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
+	"strings"
 
 	"github.com/lockstep-storage/lockstep/api/client"
 )
@@ -26,6 +27,9 @@ func Run(r client.Run) Sentence {
 	took := Duration(r.FinishedAt.Sub(r.RequestedAt))
 	if n := Unfollowed(r); n > 0 {
 		return say(Warn, "%s ended after %s, but %s did not follow.", name, took, count(n, "server"))
+	}
+	if slices.ContainsFunc(StepsIn(r, client.StepSkipped), func(s client.RunStep) bool { return s.Stage == client.StageMove }) {
+		return say(Warn, "%s ended after %s, but the move of its servers was skipped.", name, took)
 	}
 	return say(Good, "%s is done, after %s.", name, took)
 }
@@ -87,7 +91,7 @@ func RunSteps(r client.Run) []Step {
 	case n > 0 && r.State != client.RunSuperseded:
 		return []Step{{
 			Level: Warn, Problem: fmt.Sprintf("the last run of %s ended with %s that may not work", r.Cluster, count(n, "server")),
-			Command: "lockstep servers follow " + r.Cluster + " --wait", Note: "to check and repair the servers",
+			Command: followAgain(r) + " --wait", Note: "to check and repair the servers",
 		}}
 	}
 	return nil
@@ -99,10 +103,10 @@ func stoppedRun(r client.Run) []Step {
 		Action: "fix the cause, then try again", Command: "lockstep run retry " + r.ID + " --wait",
 	}}
 	failed, _ := Culprit(r)
-	if Switched(r) && (r.Counts[client.ServerBlocked] > 0 || failed.Stage == client.StageList) { // a retry cannot change the options
+	if replaceable(r) && (r.Counts[client.ServerBlocked] > 0 || failed.Stage == client.StageList) { // a retry cannot change the options
 		steps = append(steps, Step{
 			Level: Warn, Action: "or, if a compute host is lost and you know that it is powered off",
-			Command: "lockstep servers follow " + r.Cluster + " --lost-host HOST --wait",
+			Command: followAgain(r) + " --lost-host HOST --wait",
 		})
 	}
 	if Switched(r) || failed.Stage != client.StageList { // a planned failover needs its list
@@ -114,12 +118,33 @@ func stoppedRun(r client.Run) []Step {
 	return steps
 }
 
-// lastRun returns the steps for the newest run of a cluster.
-func lastRun(cl client.Cluster) []Step {
-	if cl.Run == nil {
-		return nil
+// replaceable reports whether a stopped run makes way for one in which servers follow.
+func replaceable(r client.Run) bool {
+	return Switched(r) && !slices.ContainsFunc(r.Steps, func(s client.RunStep) bool {
+		return s.Stage == client.StageAfter && s.State != client.StepDone && s.State != client.StepSkipped
+	})
+}
+
+// Following returns what the newest run of a cluster needs, or else what its servers do.
+func Following(cl client.Cluster) []Step {
+	r := *cmp.Or(cl.Run, &client.Run{Cluster: cl.Name})
+	if steps := RunSteps(r); len(steps) > 0 || cl.StaleAttachments == 0 || cl.Failover != "" || cl.Held {
+		return steps
 	}
-	return RunSteps(*cl.Run)
+	return []Step{{
+		Level: Warn, Problem: fmt.Sprintf("%s has %s at an old site, and no reboot changes that", cl.Name, count(cl.StaleAttachments, "attachment")),
+		Command: "lockstep servers follow " + cl.Name + " --wait", Note: "to connect Nova's servers to " + cl.ActiveBackendID,
+	}}
+}
+
+// followAgain returns the command for a new run that leaves the same servers alone. It names no
+// lost host, because that may be on again. It quotes the names, which tenants choose.
+func followAgain(r client.Run) string {
+	words := []string{"lockstep servers follow", r.Cluster}
+	for _, name := range r.Asked.Leave {
+		words = append(words, "--leave", "'"+strings.ReplaceAll(name, "'", `'\''`)+"'")
+	}
+	return strings.Join(words, " ")
 }
 
 // Skipping warns of what happens if a run continues without its first failed step.

@@ -108,3 +108,9 @@
   rule: an export replaces no file but an earlier export
   new: 'if old, err := os.Lstat(path); err == nil && !old.Mode().IsRegular() {'
   tests: [./cmd/internal/cli MovesInAndOut]
+
+- name: site-failover-waits-for-a-step
+  guarantee: CLI
+  rule: a forced failover of a site does not wait for a planned run
+  new: 'overtaken := false'
+  tests: [./cmd/internal/cli WhatWasTypedAndConfirmed]

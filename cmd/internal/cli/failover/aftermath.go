@@ -31,6 +31,9 @@ func showSites(ctx context.Context, a *term.App, c *client.Client, f client.Fail
 			return
 		}
 		showStaleAttachments(ctx, a, c)
+		if cl.Run == nil || cl.Run.ID != f.Run || !cl.Run.Asked.Servers { // otherwise the run has said it
+			health.PrintSteps(a.Err, advice.Following(cl))
+		}
 		if cl.Disabled {
 			a.Err.Printf("%[1]s takes no new volumes, snapshots or extensions (%[2]s)\nto allow them, type: lockstep cluster enable %[1]s\n", cl.Name, cmp.Or(cl.DisabledReason, "disabled"))
 		}

@@ -55,11 +55,11 @@ type move struct {
 }
 
 // look finds out where the cluster can go, and runs the preflight checks. If a failover
-// from the site is under way, look adopts it.
+// from the site is under way, look adopts it, unless its steps would delay a forced one.
 func (m *move) look(ctx context.Context, c *client.Client, to string) {
 	if id := underWay(m.before); id != "" {
 		f, err := c.Failover(ctx, id)
-		overtaken := f.Phase == client.PhasePreparing && m.Mode == client.Forced // no step delays a forced failover
+		overtaken := f.Phase == client.PhasePreparing && m.Mode == client.Forced //mutant:site-failover-waits-for-a-step
 		ended := f.Phase == client.PhaseFailed || f.Phase == client.PhaseAborted
 		if err == nil && !ended && !overtaken && f.Group == "" && f.From == m.From && (to == "" || to == f.Target) {
 			m.begun, m.To, m.Mode = f, f.Target, f.Mode

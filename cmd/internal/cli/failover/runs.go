@@ -40,7 +40,7 @@ RUN is an id. For show and watch, it may be "` + Latest + `".`
 	return all
 }
 
-// namedRun returns the run whose id begins with at least least characters.
+// namedRun returns the run whose id begins with id, of least characters or more.
 func namedRun(ctx context.Context, c *client.Client, id string, least int) (client.Run, error) {
 	if id == Latest && least == term.ToChange {
 		return client.Run{}, term.Usage("RUN %q: a change needs the id, which 'lockstep run list' shows", id)

@@ -141,6 +141,8 @@ func runVerdict(r client.Run) error {
 		return term.Exit(code, fmt.Errorf("a step has failed: see lockstep run show %s", r.ID))
 	case r.State == client.RunCancelled:
 		return fmt.Errorf("run %s %w", r.ID, errCancelled)
+	case advice.Run(r).Level != advice.Good:
+		return term.Exit(code, fmt.Errorf("servers may not work: see lockstep servers list %s", r.Cluster))
 	}
 	return nil
 }

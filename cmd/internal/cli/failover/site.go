@@ -240,7 +240,7 @@ func turns(moves []*move) (first, later []*move) {
 	return first, later
 }
 
-// showAlarms names the clusters whose old site is still writable.
+// showAlarms names the clusters whose old site is still writable, or whose servers have not followed.
 func showAlarms(ctx context.Context, a *term.App, c *client.Client, moves []*move) {
 	clusters, err := c.AllClusters(ctx, client.Linearizable)
 	if err != nil {
@@ -250,6 +250,7 @@ func showAlarms(ctx context.Context, a *term.App, c *client.Client, moves []*mov
 		cl.OldSites = slices.DeleteFunc(cl.OldSites, func(old client.OldSite) bool { return old.State != client.OldSiteOpen })
 		if slices.ContainsFunc(moves, func(m *move) bool { return m.Cluster == cl.Name }) {
 			health.PrintOldSites(a.Err, cl)
+			health.PrintSteps(a.Err, advice.Following(cl))
 		}
 	}
 }

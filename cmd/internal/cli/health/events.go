@@ -51,7 +51,7 @@ continues there. It then gets the last state of each record that has changed mea
 // changed is one change as the command prints it, and as it passes it to other programs.
 type changed struct {
 	Index  uint64          `json:"index"`
-	Type   string          `json:"type"` // failover, run, cluster, service or removed
+	Type   string          `json:"type"` // failover, run, server, cluster, service or removed
 	Record json.RawMessage `json:"record"`
 }
 
@@ -137,14 +137,15 @@ func (e changed) String() string {
 		if json.Unmarshal(e.Record, &r) == nil {
 			return strings.TrimSpace(fmt.Sprintf("run %s  %s  %s", r.ID, term.WithReason(advice.Run(r).Text, advice.Servers(r)), r.Error))
 		}
+	case "server":
+		var s client.ServerEvent
+		if json.Unmarshal(e.Record, &s) == nil {
+			return strings.TrimSpace(fmt.Sprintf("server %s  %s  %s", term.WithReason(s.ID, s.Name), s.State, advice.Server(s.RunServer).More))
+		}
 	case "cluster":
 		var cl client.Cluster
 		if json.Unmarshal(e.Record, &cl) == nil {
-			text := fmt.Sprintf("cluster %s  on %s, epoch %d, %s%s", cl.Name, cl.ActiveBackendID, cl.Epoch, cl.ReplicationStatus, remarks(cl))
-			if len(cl.NotReady) > 0 {
-				text += ", cannot fail over to " + strings.Join(cl.NotReady, ", ")
-			}
-			return text
+			return clusterLine(cl)
 		}
 	case "service":
 		var m client.ClusterMember
@@ -153,6 +154,14 @@ func (e changed) String() string {
 		}
 	}
 	return e.Type + " " + string(e.Record)
+}
+
+func clusterLine(cl client.Cluster) string {
+	text := fmt.Sprintf("cluster %s  on %s, epoch %d, %s%s", cl.Name, cl.ActiveBackendID, cl.Epoch, cl.ReplicationStatus, remarks(cl))
+	if len(cl.NotReady) > 0 {
+		text += ", cannot fail over to " + strings.Join(cl.NotReady, ", ")
+	}
+	return text
 }
 
 // maxPosition bounds the file of --position, which holds one number, in bytes.
