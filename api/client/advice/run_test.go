@@ -48,3 +48,14 @@ func TestWithNovaTheAdvisedFailoverMovesServers(t *testing.T) {
 		t.Errorf("got %q", got)
 	}
 }
+
+func TestAnOpenRunIsNoReasonToForceAFailover(t *testing.T) {
+	t.Parallel()
+	cl := client.Cluster{
+		ActiveBackendID: "default", Targets: []string{"site-b"}, Run: &client.Run{State: client.RunStopped}, Outlook: outlook(client.SiteWorking, client.SiteFollowing),
+	}
+	cl.Outlook[1].Planned.Possible = false
+	if got := advice.Sites(cl)[1].Ready; !strings.Contains(got.More, "let the open run end") {
+		t.Errorf("got %+v, want the run as the reason", got)
+	}
+}

@@ -50,6 +50,13 @@ func (j *journal) await(ctx context.Context, c *client.Client, id string) error 
 	return err
 }
 
+// show leaves out the end of a failover within a run, where "done" would seem to be that of the run.
+func (j *journal) show(f client.Failover, elapsed time.Duration) {
+	if f.Run == "" || !f.Finished() {
+		j.phases.show(f, elapsed)
+	}
+}
+
 // note prints what has changed. At the first look, it leaves out the servers that need nothing more.
 func (j *journal) note(r client.Run) {
 	for _, s := range r.Servers {

@@ -31,8 +31,13 @@ would do now. With SITE or --mode, show what a failover would do to them.`,
 		Example: "  lockstep servers list prod@ceph\n  lockstep servers list prod@ceph site-b --mode planned",
 		Args:    term.Arguments("CLUSTER", "[SITE]"),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			f.target = strings.Join(args[1:], "")
-			p, err := planServers(a, cmd, args[0], f)
+			a.Timeout = a.TimeoutOr(novaTimeout)
+			c, ctx, cancel, err := a.Reader(cmd)
+			if err != nil {
+				return err
+			}
+			defer cancel()
+			p, err := c.PlanServers(ctx, f.following(args[0]), strings.Join(args[1:], ""), f.mode)
 			if err != nil {
 				return err
 			}
@@ -71,19 +76,15 @@ func (f *failoverFlags) following(cluster string) client.FollowRequest {
 	return client.FollowRequest{Cluster: cluster, LostHosts: f.run.LostHosts, Leave: f.run.Leave, Reason: f.reason}
 }
 
-func planServers(a *term.App, cmd *cobra.Command, cluster string, f failoverFlags) (client.ServerPlan, error) {
-	c, ctx, cancel, err := a.ClientFor(cmd, novaTimeout)
-	if err != nil {
-		return client.ServerPlan{}, err
-	}
-	defer cancel()
-	return c.PlanServers(ctx, f.following(cluster), f.target, f.mode)
-}
-
 func serversFollow(a *term.App, cmd *cobra.Command, cluster string, f failoverFlags) error {
 	f.run.Servers = true
 	if f.asks(a) {
-		p, err := planServers(a, cmd, cluster, f)
+		c, ctx, cancel, err := a.ClientFor(cmd, novaTimeout)
+		if err != nil {
+			return err
+		}
+		defer cancel()
+		p, err := c.PlanServers(ctx, f.following(cluster), "", "")
 		if err != nil {
 			return err
 		}
