@@ -94,10 +94,10 @@ func (h *Handlers) plan(x *web.Exchange, asked client.RunRequest) (client.Plan, 
 }
 
 // sendRequest answers POST /ui/clusters/{name}/failover. Like the command line, it asks for
-// the cluster's name before a forced failover.
+// the cluster's name before a forced failover, and before one that stops servers.
 func (h *Handlers) sendRequest(x *web.Exchange, form url.Values) error {
 	r := request{sending: sending{Key: form.Get("key")}, Asked: runRequest(x, form)}
-	if r.Asked.Mode != client.Planned && !r.confirmed(form, r.Asked.Cluster) { //mutant:forced-without-confirmation
+	if (r.Asked.Mode != client.Planned || r.Asked.Servers) && !r.confirmed(form, r.Asked.Cluster) { //mutant:forced-without-confirmation
 		return h.askRequest(x, r, http.StatusBadRequest)
 	}
 	c, _, err := h.connect(x)
