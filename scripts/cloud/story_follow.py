@@ -60,15 +60,10 @@ class Story:
         """Types the one command, and expects that all servers work at the site. Returns the run."""
         earlier, began = self.fleet.evacuations(), time.monotonic()
         command += "--servers", "--enable", "--yes", "--wait"
-        if self.strikes:
-            code, run = self.console.type(*command, codes=(0, *STOPPED), meanwhile=self.strikes.during)
-        else:
-            code, run = self.console.type(*command)
+        run = self.under_kills(self.strikes, site, *command) if self.strikes else self.console.type(*command)[1]
         extra = self.fleet.evacuations() - earlier - Counter(stranded)
         expect(not extra, f"these servers were evacuated twice, or from a host that lives: {list(extra)}")
         expect({s["id"] for s in run["servers"]} == {s.id for s in self.fleet.servers}, f"the run lists other servers: {run['servers']}")
-        if code:
-            run = self.mend(run, site)
         expect(run["state"] == "done" and all(s["state"] == "followed" for s in run["servers"]), f"the run is {run}")
         last = self.fleet.go_on_at(site)
         stale = self.console.get("/v1/attachments?stale=true")["attachments"]
@@ -78,14 +73,27 @@ class Story:
         say(f"ok   all servers are at {site} ({ways}); the last has written after {last - began:.0f} s")
         return run
 
-    def mend(self, run: Any, site: str) -> Any:
+    def under_kills(self, strikes: Strikes, site: str, *command: str) -> Any:
+        """Only a command that has met a kill may stop."""
+        strikes.plan(forced=site == TARGET)
+        while True:
+            due = len(strikes.due)
+            code, run = self.console.type(*command, codes=(0, *STOPPED), meanwhile=strikes.during)
+            if code == 0:
+                expect(not strikes.due, "the run has ended before the last kill")
+                return run
+            expect(len(strikes.due) < due, f"the run has stopped without a kill:\n{self.lab.log('typed')[-3000:]}")
+            self.mend(run, site)
+            command = "run", "retry", run["id"], "--wait"
+
+    def mend(self, run: Any, site: str) -> None:
         """Expects that a stopped run tells the truth about each server, and does what it advises."""
         followed = {s["id"] for s in run["servers"] if s["state"] == "followed"}
         self.fleet.work_at(site, [s for s in self.fleet.servers if s.id in followed], time.monotonic())
         for server in run["servers"]:
-            if server["state"] not in ("followed", "stopped"):
-                expect(server["problem"] and server["name"] in self.lab.log("typed"), f"a server is left in silence: {server}")
-                say(f"{server['name']} is {server['state']}: {server['problem']}")
+            if server["state"] not in (("followed",) if run["failover"] else ("waiting", "stopped")):
+                line = f"{server['name']}: {server['state']}, {server['problem']}"
+                expect(server["problem"] and line in self.lab.log("typed"), f"a server is left in silence: {server}")
+                say(line)
             if "set --state error" in server["problem"]:
                 self.console.admin.must("nova", "POST", f"/servers/{server['id']}/action", {"os-resetState": {"state": "error"}})
-        return self.console.type("run", "retry", run["id"], "--wait")[1]

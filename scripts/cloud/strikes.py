@@ -1,32 +1,36 @@
-"""Kills the leader, the member that runs a step, and Nova's API during one run."""
+"""Kills the leader, the member that runs a step, and Nova's API during runs."""
 import random
 import time
 from collections.abc import Callable
 from typing import Any
 
 from console import Console, Process
-from lab import PATIENCE, expect, say, until
+from lab import say, until
 from user import answers
 
 
 class Strikes:
     def __init__(self, console: Console, seed: int, servers: int) -> None:
         self.console, self.lab, self.random, self.servers = console, console.lab, random.Random(seed), servers
+        self.seed = seed
+        self.due: list[tuple[int, Callable[[], None]]] = []
+
+    def plan(self, forced: bool) -> None:
+        """A moment is a count of actions at Nova and a short delay, so it lies within the run on any machine."""
+        kills: list[Callable[[], None]] = [self.leader]
+        if self.seed % 2 == forced:  # only in one of the two runs, since a task that it leaves costs five minutes
+            kills.insert(self.random.randrange(2), self.nova)
+        kills.append(self.member)  # last, since its successor may find all work done
+        now, span = self.actions(), self.servers * 5 // (4 if forced else 2)
+        self.due = list(zip(sorted(now + self.random.randint(1, span) for _ in kills), kills))
 
     def during(self, command: Process) -> None:
-        """A moment is a count of the run's requests to Nova and a short delay, so it lies within the run on any machine."""
-        kills: list[Callable[[], None]] = [self.leader, self.member, self.nova]
-        self.random.shuffle(kills)
-        before, end = self.actions(), time.monotonic() + 5 * PATIENCE
-        for kill, count in zip(kills, sorted(self.random.choices(range(1, self.servers * 3 // 2), k=len(kills)))):
-            while self.actions() < before + count and command.poll() is None:
-                expect(time.monotonic() < end, f"Nova has got fewer than {count} actions")
-                time.sleep(0.1)
-            if self.actions() == before:
-                return  # the command was refused, which its caller judges
-            time.sleep(self.random.random() / 2)
-            expect(command.poll() is None, f"the run has ended before the kill of the {kill.__name__}")
-            kill()
+        """Leaves the remaining kills to the next command if the run stops."""
+        while self.due and command.poll() is None:
+            if self.actions() >= self.due[0][0]:
+                time.sleep(self.random.random() / 2)
+                self.due.pop(0)[1]()
+            time.sleep(0.1)
         self.lab.wait("Nova", lambda: answers(self.lab.url("nova")))
 
     def actions(self) -> int:
