@@ -80,6 +80,9 @@ func (l novaLink) send(ctx context.Context, id string, action servers.Action) er
 	if !recorded {
 		r.t.Errorf("runs: %s sends %s for %s without a committed intent", l.p.node, action, id)
 	}
+	if late, _ := r.late.Load(id); action == servers.Evacuate && late == action {
+		r.t.Errorf("runs: %s evacuates %s while an earlier request for that is on its way", l.p.node, id)
+	}
 	deliver := func() error {
 		err := r.nova.Act(ctx, id, action)
 		r.note("nova: %s of %s from %s: %v", action, id, l.p.node, err)
@@ -93,9 +96,11 @@ func (l novaLink) send(ctx context.Context, id string, action servers.Action) er
 	case r.unlucky(20), action == servers.Evacuate && r.unlucky(2):
 		r.note("nova: %s of %s is late", action, id)
 		r.stats.Add("nova: request late", 1)
+		r.late.Store(id, action)
 		r.c.ending.Go(func() {
 			<-time.After(lateRequest)
-			_ = deliver() // nobody waits for the answer
+			r.late.Delete(id)
+			_ = deliver() // no member waits for the answer
 		})
 	default:
 		return deliver()

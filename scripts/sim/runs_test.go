@@ -3,6 +3,7 @@ package sim
 import (
 	"bytes"
 	"math/rand/v2"
+	"sync"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -38,6 +39,7 @@ type runStory struct {
 
 	logger   hclog.Logger
 	nova     *novatest.Nova
+	late     sync.Map // by server: the action that is on its way to Nova
 	hostLost atomic.Bool
 	forgot   bool // a backup has replaced the log, which may no longer know which servers ran
 
