@@ -18,7 +18,8 @@ class Console:
 
     def get(self, path: str) -> Any:
         """Asks the nodes through the load balancer, until they have a leader."""
-        return until(path, lambda: self.admin.ask("lockstep", "GET", path)).json()
+        answer: Any = until(path, lambda: self.admin.ask("lockstep", "GET", path))
+        return answer.json()
 
     def cluster(self) -> Any:
         return self.get(f"/v1/clusters/{self.name}")

@@ -60,7 +60,7 @@ class Story:
         """Types the one command, and expects that all servers work at the site. Returns the run."""
         earlier, began = self.fleet.evacuations(), time.monotonic()
         command += "--servers", "--enable", "--yes", "--wait"
-        run = self.under_kills(self.strikes, site, *command) if self.strikes else self.console.type(*command)[1]
+        run = self.under_kills(self.strikes, site, len(stranded), *command) if self.strikes else self.console.type(*command)[1]
         extra = self.fleet.evacuations() - earlier - Counter(stranded)
         expect(not extra, f"these servers were evacuated twice, or from a host that lives: {list(extra)}")
         expect({s["id"] for s in run["servers"]} == {s.id for s in self.fleet.servers}, f"the run lists other servers: {run['servers']}")
@@ -73,9 +73,11 @@ class Story:
         say(f"ok   all servers are at {site} ({ways}); the last has written after {last - began:.0f} s")
         return run
 
-    def under_kills(self, strikes: Strikes, site: str, *command: str) -> Any:
+    def under_kills(self, strikes: Strikes, site: str, stranded: int, *command: str) -> Any:
         """Only a command that has met a kill may stop."""
-        strikes.plan(forced=site == TARGET)
+        forced, servers = site == TARGET, len(self.fleet.servers)
+        actions = 2 * servers - stranded + (0 if forced else sum(s.running for s in self.fleet.servers))  # the fewest that the run needs
+        strikes.plan(forced, actions * 4 // 5)
         while True:
             due = len(strikes.due)
             code, run = self.console.type(*command, codes=(0, *STOPPED), meanwhile=strikes.during)

@@ -10,18 +10,17 @@ from user import answers
 
 
 class Strikes:
-    def __init__(self, console: Console, seed: int, servers: int) -> None:
-        self.console, self.lab, self.random, self.servers = console, console.lab, random.Random(seed), servers
-        self.seed = seed
+    def __init__(self, console: Console, seed: int) -> None:
+        self.console, self.lab, self.random, self.seed = console, console.lab, random.Random(seed), seed
         self.due: list[tuple[int, Callable[[], None]]] = []
 
-    def plan(self, forced: bool) -> None:
-        """A moment is a count of actions at Nova and a short delay, so it lies within the run on any machine."""
+    def plan(self, forced: bool, span: int) -> None:
+        """A moment is a count of actions at Nova, up to span, and a short delay, so it lies within the run on any machine."""
         kills: list[Callable[[], None]] = [self.leader]
         if self.seed % 2 == forced:  # only in one of the two runs, since a task that it leaves costs five minutes
             kills.insert(self.random.randrange(2), self.nova)
         kills.append(self.member)  # last, since its successor may find all work done
-        now, span = self.actions(), self.servers * 5 // (4 if forced else 2)
+        now = self.actions()
         self.due = list(zip(sorted(now + self.random.randint(1, span) for _ in kills), kills))
 
     def during(self, command: Process) -> None:

@@ -12,7 +12,7 @@ PAUSE = 1  # seconds between the blocks of a disk
 
 
 def run(lab: Lab, options: argparse.Namespace) -> None:
-    backend: nodes.Backend = nodes.Ceph(lab) if lab.ceph else nodes.Files(lab, "files")
+    backend: nodes.Ceph | nodes.Files = nodes.Ceph(lab) if lab.ceph else nodes.Files(lab, "files")
     count = options.servers or (6 if options.short else 20)
     configure_steps(lab)
     console = Console(fleet.start(lab, [backend], PAUSE), backend)
@@ -24,6 +24,6 @@ def run(lab: Lab, options: argparse.Namespace) -> None:
     story.fail_back()
     if not options.short:
         say(f"the same with kills, from -seed {options.seed}")
-        story = Story(console, servers, Strikes(console, options.seed, count))
+        story = Story(console, servers, Strikes(console, options.seed))
         console.repair(story.disaster(fence=False))
         story.fail_back()
