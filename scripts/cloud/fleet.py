@@ -94,9 +94,11 @@ class Fleet:
                 self.work_at("default", [server], time.monotonic())
         return host, {server for server in hosts if hosts[server] == host}
 
-    def evacuations(self) -> Counter[str]:
+    def evacuations(self, reset: set[str]) -> Counter[str]:
         """Counts those that Nova has accepted for each server, except one that had failed before the next began."""
         records = self.tenant.admin.get("nova", "/os-migrations?migration_type=evacuation")["migrations"]
+        # An API that dies inside the call can leave a record that no host ever takes up.
+        records = [record for record in records if record["status"] != "accepted" or record["instance_uuid"] not in reset]
         records.sort(key=lambda record: (record["instance_uuid"], record["id"]))
         repeated = Counter(old["instance_uuid"] for old, new in pairwise(records) if old["instance_uuid"] == new["instance_uuid"]
                            and old["status"] in ("error", "failed") and old["updated_at"] <= new["created_at"])

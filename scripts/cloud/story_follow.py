@@ -23,6 +23,7 @@ def configure_steps(lab: Lab) -> None:
 class Story:
     def __init__(self, console: Console, fleet: Fleet, strikes: Strikes | None = None) -> None:
         self.lab, self.console, self.fleet, self.strikes = console.lab, console, fleet, strikes
+        self.reset: set[str] = set()  # servers whose task the operator has ended
 
     def disaster(self, fence: bool) -> str:
         """Returns the lost host. Either the fence step names it, or the operator."""
@@ -58,10 +59,10 @@ class Story:
 
     def switch(self, site: str, stranded: set[str], *command: str) -> Any:
         """Types the one command, and expects that all servers work at the site. Returns the run."""
-        earlier, began = self.fleet.evacuations(), time.monotonic()
+        earlier, began = self.fleet.evacuations(self.reset), time.monotonic()
         command += "--servers", "--enable", "--yes", "--wait"
         run = self.under_kills(self.strikes, site, len(stranded), *command) if self.strikes else self.console.type(*command)[1]
-        extra = self.fleet.evacuations() - earlier - Counter(stranded)
+        extra = self.fleet.evacuations(self.reset) - earlier - Counter(stranded)
         expect(not extra, f"these servers were evacuated twice, or from a host that lives: {list(extra)}")
         expect({s["id"] for s in run["servers"]} == {s.id for s in self.fleet.servers}, f"the run lists other servers: {run['servers']}")
         expect(run["state"] == "done" and all(s["state"] == "followed" for s in run["servers"]), f"the run is {run}")
@@ -99,3 +100,4 @@ class Story:
                 say(line)
             if "set --state error" in server["problem"]:
                 self.console.admin.must("nova", "POST", f"/servers/{server['id']}/action", {"os-resetState": {"state": "error"}})
+                self.reset.add(server["id"])
