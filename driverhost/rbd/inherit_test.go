@@ -6,6 +6,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"os/exec"
 	"slices"
 	"strings"
 	"testing"
@@ -292,5 +293,8 @@ func TestCinderFailsOverWhatOurDriverHasMade(t *testing.T) {
 }
 
 func TestVolumesWithoutAReportAreAwaited(t *testing.T) {
-	runPython(t, "rbdstatus_test.py")
+	script := newLab(t).path("../driverhost/cinder/rbdstatus_test.py")
+	if out, err := exec.CommandContext(t.Context(), "/usr/bin/python3", script).CombinedOutput(); err != nil {
+		t.Errorf("%v:\n%s", err, out)
+	}
 }

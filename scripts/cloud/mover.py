@@ -3,8 +3,8 @@ import os
 import shutil
 from typing import Any
 
-import pymysql
-import yaml
+import pymysql  # type: ignore[import]
+import yaml  # type: ignore[import]
 from typist import Typist
 
 import nodes

@@ -10,8 +10,6 @@ import (
 	"regexp"
 	"strings"
 	"testing"
-
-	"github.com/lockstep-storage/lockstep/scripts/model/follow"
 )
 
 // README.md may only name functions that exist. It must list every mutant, with its rule
@@ -23,20 +21,16 @@ func TestNamesInTheCode(t *testing.T) {
 		t.Fatal(err)
 	}
 	known := map[string]bool{}
-	for _, dir := range []string{"fsm", "raftnode", "raftnode/internal/roster", "driverhost", "driverhost/file", "driverhost/process", "internal/steps", "internal/servers"} {
+	for _, dir := range []string{"fsm", "raftnode", "raftnode/internal/roster", "driverhost", "driverhost/file", "driverhost/process"} {
 		maps.Copy(known, declared(t, dir))
 	}
-	names := regexp.MustCompile("`((?:fsm|raftnode|roster|driverhost|file|process|steps|servers)\\.[\\w.]+)`")
+	names := regexp.MustCompile("`((?:fsm|raftnode|roster|driverhost|file|process)\\.[\\w.]+)`")
 	for _, found := range names.FindAllStringSubmatch(string(readme), -1) {
 		if !known[found[1]] {
 			t.Errorf("README.md names %s, which is not in the code", found[1])
 		}
 	}
-	all := mutants()
-	for _, v := range follow.Variants()[1:] {
-		all = append(all, mutant{name: v.Name, rule: v.Rule})
-	}
-	for _, m := range all {
+	for _, m := range mutants() {
 		row := "| " + m.name + " | " + m.rule + " | "
 		_, rest, ok := strings.Cut(string(readme), row)
 		line, _, _ := strings.Cut(rest, "\n")

@@ -9,9 +9,9 @@ import (
 	"github.com/lockstep-storage/lockstep/fsm"
 )
 
-// machines are the servers that use volumes, with what they know about them. story.mu
+// servers are the machines that use volumes, with what they know about them. story.mu
 // guards it.
-type machines struct {
+type servers struct {
 	volumes  []owned
 	released []owned
 	uses     []use // complete attachments that no server is ending
