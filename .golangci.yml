@@ -156,6 +156,13 @@ linters:
             - $gostd
             - github.com/goccy/go-yaml
             - github.com/lockstep-storage/lockstep/internal/userfile
+        runs: # the simulation runs them, too
+          files: ["**/internal/servers/**", "**/internal/steps/**", "!$test"]
+          deny:
+            - {pkg: github.com/lockstep-storage/lockstep/api, desc: "take an interface"}
+            - {pkg: github.com/lockstep-storage/lockstep/driverhost, desc: "take an interface"}
+            - {pkg: github.com/lockstep-storage/lockstep/raftnode, desc: "take an interface"}
+            - {pkg: os, desc: "only cmd runs programs"}
         product:
           files: ["**/api/**", "**/cmd/**", "**/driverhost/**", "**/fsm/**", "**/raftnode/**"]
           deny:

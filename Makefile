@@ -41,6 +41,7 @@ CLOUD            := $(NEEDS_images) $(foreach name,keystone glance placement nov
 NEEDS_tempest    := $(CLOUD) $(PYTHON_LIBRARIES)/tempest=tempest $(PYTHON_LIBRARIES)/cinder_tempest_plugin=cinder-tempest-plugin
 NEEDS_horizon    := $(CLOUD) $(PYTHON_LIBRARIES)/horizon=python3-django-horizon
 NEEDS_nova       := $(CLOUD) $(NEEDS_ceph) $(PYTHON_LIBRARIES)/libvirt.py=python3-libvirt virt-qemu-run=libvirt-daemon-driver-qemu qemu-system-x86_64=qemu-system-x86
+NEEDS_follow     := $(CLOUD)
 NEEDS_move       := $(NEEDS_cinder) /usr/sbin/mariadbd=mariadb-server-core mariadb=mariadb-client-core $(PYTHON_LIBRARIES)/pymysql=python3-pymysql \
 	sqlite3=sqlite3 pgrep=procps
 NEEDS_systemd    := systemd-nspawn=systemd-container dbus-daemon=dbus /usr/share/doc/systemd-sysv=systemd-sysv
@@ -74,6 +75,10 @@ TEMPEST ?=
 NOVA ?=
 #: MOVE=-short leaves out newer Cinders, the cloud and Ceph; -hold keeps the cloud
 MOVE ?=
+#: FOLLOW=-short takes files and few servers; -hold keeps the cloud
+FOLLOW ?=
+#: A command that moves servers, with which bench-follow compares
+BASELINE ?=
 #: Flags for ceph, such as CEPH='-test.run=Disaster -volumes=100'
 CEPH ?=
 #: Newer Debians in whose roots cinder and ceph run again, such as SUITES='trixie forky'
@@ -309,6 +314,21 @@ ifeq ($(filter -short,$(MOVE)),)
 	bin/ceph-lab scripts/cloud/run move $(MOVE)
 endif
 
+.PHONY: follow
+follow: build ## The servers of a real Nova follow a failover and a failback between two Ceph clusters, also through kills
+	$(INSTALL) $(NEEDS_follow)
+ifeq ($(filter -short,$(FOLLOW)),)
+	$(MAKE) ceph-programs
+	bin/ceph-lab scripts/cloud/run follow $(FOLLOW)
+else
+	scripts/cloud/run follow $(FOLLOW)
+endif
+
+.PHONY: guest
+guest: ceph-programs ## A real QEMU guest under libvirt follows a failover and a failback between two Ceph clusters
+	$(INSTALL) $(NEEDS_nova) /usr/share/doc/qemu-block-extra=qemu-block-extra /usr/sbin/libvirtd=libvirt-daemon virsh=libvirt-clients as=binutils
+	bin/ceph-lab scripts/cloud/run guest
+
 .PHONY: horizon
 horizon: build ## Horizon's real pages list, create, extend and snapshot volumes
 	$(INSTALL) $(NEEDS_horizon)
@@ -446,6 +466,11 @@ bench-check: ## Run the state machine's benchmarks once, on a small state, and c
 bench-move: build ## Time and memory for the import of a Cinder with 100,000 volumes
 	$(INSTALL) $(NEEDS_move)
 	scripts/move/run -bin bin/lockstep -bench
+
+.PHONY: bench-follow
+bench-follow: build ## Time until the last of 100 servers works after a failover, beside that of BASELINE
+	$(INSTALL) $(NEEDS_follow)
+	scripts/cloud/run bench -baseline '$(BASELINE)'
 
 .PHONY: bench-peers
 bench-peers: build ## Compare Lockstep with etcd and bare Raft at the same work, in ROUNDS turns; fails a fifth below the published ratios; bin/peers.md and bin/peers.json

@@ -67,7 +67,10 @@ func TestEveryRouteWithABodyMeetsHostileOnes(t *testing.T) {
 		_, pointer := apitest.Described(t).Operation(rt[1], rt[0])
 		met[pointer] = true
 	}
-	bodiless := []string{"/v1/failovers/:id/abort", "/v1/move/pause", "/v1/move/connections", "/v1/move/records", "/v1/move/cancel"}
+	bodiless := []string{
+		"/v1/failovers/:id/abort", "/v1/runs/:id/retry", "/v1/runs/:id/skip", "/v1/runs/:id/cancel",
+		"/v1/move/pause", "/v1/move/connections", "/v1/move/records", "/v1/move/cancel",
+	}
 	for _, u := range s.Uses() {
 		if u.Method != http.MethodPost && u.Method != http.MethodPut || strings.HasSuffix(u.Path, "/:action") && u.Action == "" || slices.Contains(bodiless, u.Path) || strings.HasPrefix(u.Path, "/v1/peers/") || u.Path == "/internal/v1/:method" {
 			continue // without a body of its own, or below

@@ -155,6 +155,7 @@ func (c *snapshotCollector) clusters(out chan<- prometheus.Metric, state *fsm.St
 				"cluster", cl.Name, "backend_id", old.BackendID, "state", string(old.State))
 		}
 		c.targets(out, state, &cl)
+		c.lastRun(out, state, cl.Name)
 		counts := map[preflight.Condition]int{}
 		for svc := range state.Members(cl.Name) {
 			if svc.Node == c.node && svc.Reported.ActiveBackendID != "" {
@@ -199,6 +200,20 @@ func (c *snapshotCollector) failovers(out chan<- prometheus.Metric, state *fsm.S
 	}
 	for _, phase := range []fsm.Phase{fsm.Draining, fsm.Promoting, fsm.Switching, fsm.Done, fsm.Failed, fsm.Aborted} {
 		gauge(out, "lockstep_failovers", "Failovers by phase. Of those that have ended, the last 1,000 count.", float64(counts[phase]), "phase", string(phase))
+	}
+}
+
+// lastRun sends how the newest run of a cluster stands. All values are 0 if it has had no run.
+func (c *snapshotCollector) lastRun(out chan<- prometheus.Metric, state *fsm.State, cluster string) {
+	r, _ := state.LastRun(cluster)
+	for _, s := range []fsm.RunState{fsm.RunRunning, fsm.RunStopped, fsm.RunDone, fsm.RunFailed, fsm.RunCancelled, fsm.RunSuperseded} {
+		gauge(out, "lockstep_run", "1 if the newest run of the cluster is in that state.", oneIf(r.State == s), "cluster", cluster, "state", string(s))
+	}
+	for _, s := range []fsm.ServerState{
+		fsm.ServerWaiting, fsm.ServerStopping, fsm.ServerStopped, fsm.ServerMoving, fsm.ServerFollowed,
+		fsm.ServerCurrent, fsm.ServerLeft, fsm.ServerBlocked, fsm.ServerFailed, fsm.ServerRestarted,
+	} {
+		gauge(out, "lockstep_run_servers", "Servers in the newest run of the cluster, by state.", float64(r.Count(s)), "cluster", cluster, "state", string(s))
 	}
 }
 

@@ -102,6 +102,12 @@ func FailoverRecord(f *fsm.Failover) ([]byte, error) { return v1.Record(f) }
 // RecordedFailover returns the failover of a record in the form of [Failover].
 func RecordedFailover(record []byte) ([]byte, error) { return v1.Recorded(record) }
 
+// RunRecord is [FailoverRecord] for a run.
+func RunRecord(r *fsm.Run) ([]byte, error) { return v1.RunRecord(r) }
+
+// RecordedRun returns the run of a record in the form in which a node answers GET /v1/runs/{id}.
+func RecordedRun(record []byte) ([]byte, error) { return v1.RecordedRun(record) }
+
 // Unmanaged returns the first of the volumes that a driver found and the log does not know,
 // at most the given number.
 func Unmanaged(state *fsm.State, found []Existing, most int) []Existing {

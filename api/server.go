@@ -24,6 +24,7 @@ import (
 	v1 "github.com/lockstep-storage/lockstep/api/internal/v1"
 	"github.com/lockstep-storage/lockstep/api/internal/web"
 	"github.com/lockstep-storage/lockstep/fsm/preflight"
+	"github.com/lockstep-storage/lockstep/internal/servers"
 	"github.com/lockstep-storage/lockstep/raftnode/connlimit"
 )
 
@@ -103,6 +104,10 @@ type Config struct {
 	// NovaAttachment asks Nova, with a user's token, for the ID of the attachment by which a
 	// server uses a volume. It returns "" without one. Nil means that there is no Nova.
 	NovaAttachment func(ctx context.Context, token, server, volume string) (string, error)
+
+	// Compute is Nova, with the node's own account. The server only reads from it, for the plans of
+	// servers. Nil means that there is no Nova.
+	Compute servers.Compute
 
 	// DefaultZone is the availability zone of a new volume or group for which nothing else
 	// names one. Empty means any.
@@ -224,7 +229,7 @@ func (s *Server) addSurfaces() error {
 		return err
 	}
 	if s.v1, err = v1.New(v1.Config{
-		Node: s.node, Log: s.log, Deployment: s.cfg.Deployment, Version: s.cfg.Version, Timeout: s.cfg.RequestTimeout,
+		Node: s.node, Log: s.log, Deployment: s.cfg.Deployment, Version: s.cfg.Version, Timeout: s.cfg.RequestTimeout, Compute: s.cfg.Compute,
 		Ready: s.whyNotReady, Replication: s.cfg.Replication, Keys: s.cfg.Keys, Sealer: s.cfg.Sealer, ConnectionInfo: s.cinder.ConnectionInfo,
 	}); err != nil {
 		return err

@@ -18,8 +18,10 @@ import (
 
 	"github.com/goccy/go-yaml"
 
+	"github.com/lockstep-storage/lockstep/api"
 	"github.com/lockstep-storage/lockstep/api/internal/apitest"
 	"github.com/lockstep-storage/lockstep/fsm"
+	"github.com/lockstep-storage/lockstep/internal/servers/novatest"
 )
 
 // stop is one request of a tour. Names in braces stand for the ids that earlier
@@ -101,6 +103,10 @@ func visit(t *testing.T, n *apitest.Node, h http.Handler, st stop, within string
 		ids["round"], ids["index"], ids["digest"] = fmt.Sprint(m.Round), fmt.Sprint(m.Index), m.Tally.Digest.String()
 	case "upgrade":
 		n.Upgraded(t)
+	case "offer": // a member has Nova
+		n.Offer(t)
+	case "stop": // a step of the run fails
+		n.FailStep(t)
 	case "work":
 		n.Locate(t)
 	case "fail":
@@ -146,7 +152,8 @@ func TestATourSeesEveryAnswer(t *testing.T) {
 		for _, within := range []string{"", apitest.Project + "/"} {
 			n := apitest.NewNode(t)
 			n.OnAnswer = func(_ string, body []byte) ([]byte, error) { return body, nil }
-			h, ids := apitest.Checked(t, apitest.NewServer(t, n).Handler()), map[string]string{"project": apitest.Project, "deployment": apitest.Deployment}
+			s := apitest.NewServer(t, n, func(cfg *api.Config) { cfg.Compute = novatest.New(nil) })
+			h, ids := apitest.Checked(t, s.Handler()), map[string]string{"project": apitest.Project, "deployment": apitest.Deployment}
 			for _, st := range stops {
 				x := visit(t, n, h, st, within, ids)
 				_, pointer := c.Operation(x.URL.Path, x.Method)

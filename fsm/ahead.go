@@ -192,6 +192,7 @@ func (c AdoptCluster) apply(s *State, m Meta) error {
 		s.askSurvey(cl, old.ActiveBackendID, m.Index) //mutant:adoption-without-a-survey
 	}
 	s.putCluster(cl, m)
+	s.outdateRun(c.Cluster, m)
 	return nil
 }
 

@@ -317,6 +317,9 @@ type UpdateAttachment struct {
 	Mountpoint string `cbor:"4,keyasint,omitempty"`
 	Mode       string `cbor:"5,keyasint,omitempty"`
 	Connector  string `cbor:"6,keyasint,omitempty" bytes:"16384"` // as in [Attachment]
+
+	// KeepSite says that the server does not get the new connection, so it stays stale.
+	KeepSite bool `cbor:"7,keyasint,omitempty" json:",omitempty" since:"3"`
 }
 
 func (c UpdateAttachment) apply(s *State, m Meta) error {
@@ -347,12 +350,18 @@ func (c UpdateAttachment) apply(s *State, m Meta) error {
 				return err
 			}
 			v.Status = StatusAttaching
-			s.connect(a, v)
+			c.connect(s, a, v)
 		}
 		s.putAttachment(a)
 		s.followAttachments(v) // another attachment may keep the volume in use
 		return nil
 	})
+}
+
+func (c UpdateAttachment) connect(s *State, a *Attachment, v *Volume) {
+	if !c.KeepSite {
+		s.connect(a, v)
+	}
 }
 
 // forbiddenBy reports whether an error of the volume forbids the update. Completion ends an error,

@@ -55,7 +55,11 @@ func (s *State) change(m Meta, cmd Command) error {
 			return err
 		}
 	}
-	return cmd.apply(s, m)
+	if err := cmd.apply(s, m); err != nil {
+		return err
+	}
+	s.advanceRuns(m)
+	return nil
 }
 
 // Repeated reports whether a request id was applied before, and returns its answer. The
@@ -191,6 +195,15 @@ var commands = [...]declaration{
 	108: bounded(aUser[BeginExport]).since(3),
 	109: bounded(aUser[EndExport]).since(3),
 	110: bounded(aUser[CancelExport]).since(3),
+	111: bounded(theService[AnnounceSteps]).since(3),
+	112: bounded(theLeader[AssignStep]).since(3),
+	113: bounded(theService[ClaimStep]).since(3),
+	114: bounded(theService[ReportServers]).since(3),
+	115: bounded(theService[EndStep]).since(3),
+	116: bounded(aUser[FollowServers]).since(3),
+	117: bounded(aUser[RetryRun]).since(3),
+	118: bounded(aUser[SkipStep]).since(3),
+	119: bounded(aUser[CancelRun]).since(3),
 }
 
 // declaration defines the rules for one type of command. The zero value is the strictest:

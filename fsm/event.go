@@ -14,10 +14,13 @@ const (
 	KindCluster  = "cluster"  // a cluster is held or moves, or does no longer
 	KindTarget   = "target"   // a replication target has become ready, or is no longer
 	KindQuorum   = "quorum"   // another leader, or another number of voters that are up
+	KindRun      = "run"      // a run has another state, or one of its steps has ended
 )
 
 // EventKinds returns the kinds of events.
-func EventKinds() []string { return []string{KindFailover, KindCluster, KindTarget, KindQuorum} }
+func EventKinds() []string {
+	return []string{KindFailover, KindCluster, KindTarget, KindQuorum, KindRun}
+}
 
 // maxEvents is how many events the state keeps for webhooks that have not got them yet.
 const maxEvents = 4096
@@ -36,6 +39,8 @@ type Event struct {
 	BackendID string    `cbor:"8,keyasint,omitempty"` // for KindTarget
 	Reason    string    `cbor:"9,keyasint,omitempty"` // why the target is not ready
 	Quorum    Quorum    `cbor:"10,keyasint"`          // for KindQuorum
+
+	Run *RunEvent `cbor:"11,keyasint,omitempty" json:",omitempty" since:"3"` // for KindRun
 }
 
 // Quorum says who leads, and how many voters are up.

@@ -26,6 +26,10 @@ type RequestFailover struct {
 	Attached    bool   `cbor:"8,keyasint,omitempty"` // switch the group even if its volumes are in use
 
 	Contact Contact `cbor:"9,keyasint,omitzero" since:"3"` // as the node that was asked knows it
+
+	// Run asks for more than the switch. With it, or if members have announced steps, the request
+	// opens a [Run] with the same id. A planned failover then begins when its step is in turn.
+	Run *RunOptions `cbor:"10,keyasint,omitempty" json:",omitempty" since:"3"`
 }
 
 func (c RequestFailover) apply(s *State, m Meta) error {
@@ -39,31 +43,59 @@ func (c RequestFailover) apply(s *State, m Meta) error {
 		}
 		return refuseField(ErrConflict, FailoverDiffers, "id", c.ID)
 	}
+	if old, ok := s.runs.Get(c.ID); ok {
+		return c.repeats(old)
+	}
+	if err := cmp.Or(c.admit(s, cl), s.checkRun(c)); err != nil {
+		return err
+	}
+	c.open(s, cl, m) //mutant:switching-failover-ended-by-a-refused-request
+	return nil
+}
+
+// repeats returns an error unless the request is the one that opened a run.
+func (c RequestFailover) repeats(r *Run) error {
+	if r.Kind == RunFailover && r.Cluster == c.Cluster && c.Group == "" && (r.Target == c.Target || c.Target == "") && r.Mode == c.Mode {
+		return nil
+	}
+	return refuseField(ErrConflict, FailoverDiffers, "id", c.ID)
+}
+
+// admit returns why the failover cannot begin now.
+func (c RequestFailover) admit(s *State, cl *Cluster) error {
 	if f, ok := s.unfinished(c.Cluster); ok && f.Phase != Switching { //mutant:second-failover-accepted
 		return failingOver(f)
 	}
 	if f, ok := s.unfinished(c.Cluster); ok && s.oldRules() {
 		return failingOver(f)
 	}
-	if err := cmp.Or(s.refuseAhead(cl.Name), c.check(s, cl), c.checkGroup(s, cl)); err != nil { //mutant:ahead-fails-over
-		return err
-	}
-	f := &Failover{ //mutant:switching-failover-ended-by-a-refused-request
+	return cmp.Or(s.refuseAhead(cl.Name), c.check(s, cl), c.checkGroup(s, cl)) //mutant:ahead-fails-over
+}
+
+func (c RequestFailover) record(s *State, cl *Cluster, m Meta) *Failover {
+	return &Failover{
 		ID: c.ID, Cluster: cl.Name, Group: c.Group, From: c.from(s, cl), Target: c.target(s), Mode: c.Mode,
 		Reason: c.Reason, RequestedBy: c.RequestedBy, Phase: Draining, Contact: c.Contact,
 		RequestedAt: m.At, StepAt: m.At, RequestedIn: m.Index, PreviousStatus: cl.ReplicationStatus,
 	}
+}
+
+func (c RequestFailover) begin(s *State, cl *Cluster, m Meta) {
+	f := c.record(s, cl, m)
 	s.beginFailover(f, cl, m)
 	s.putFailover(f, m)
 	s.failoverOrder.Set(m.Index, f.ID)
 	s.trimFailovers()
-	return nil
+}
+
+func (s *State) switchesNothing(f *Failover, cl *Cluster) bool {
+	return f.Target == f.From && !cl.Held && !s.reopensMissed(f)
 }
 
 // beginFailover closes the gates of a cluster for a new failover. If the target is
 // already active and the gates are not held, it ends f at once instead.
 func (s *State) beginFailover(f *Failover, cl *Cluster, m Meta) {
-	if f.Target == f.From && !cl.Held && !s.reopensMissed(f) {
+	if s.switchesNothing(f, cl) {
 		f.Phase, f.Epoch, f.FinishedAt = Done, cl.Epoch, m.At
 		if f.Group == "" {
 			s.forgetFailoverError(cl, m)
@@ -168,7 +200,9 @@ type AbortFailover struct {
 
 func (c AbortFailover) apply(s *State, m Meta) error {
 	f, ok := s.failovers.Get(c.ID)
-	switch {
+	switch r, _ := s.Run(c.ID); {
+	case !ok && r.Kind == RunFailover: // its run has not come to it
+		return CancelRun{ID: c.ID}.apply(s, m)
 	case !ok:
 		return refuseField(ErrNotFound, FailoverNotFound, "failover", c.ID)
 	case f.Phase == Aborted:

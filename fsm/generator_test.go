@@ -20,13 +20,14 @@ type generator struct {
 	made int // number of ids given so far
 
 	cloudy bool // failovers are rare, so that the long stories of copies get to their ends
+	runs   bool // most commands are about runs
 
 	saved  []byte // a backup
 	staged int    // id of the restore whose parts are in the log
 }
 
 func newGenerator(seed uint64) *generator {
-	return &generator{rng: rand.New(rand.NewPCG(seed, 1)), term: 1, now: noon, cloudy: seed%6 == 1} //nolint:gosec // reproducible on purpose
+	return &generator{rng: rand.New(rand.NewPCG(seed, 1)), term: 1, now: noon, cloudy: seed%6 == 1, runs: seed%12 == 3} //nolint:gosec // reproducible on purpose
 }
 
 func pick[T any](g *generator, of ...T) T { return of[g.rng.IntN(len(of))] }
@@ -55,6 +56,9 @@ func (g *generator) next(s *fsm.State) fsm.Command {
 	g.now += fsm.Time(g.rng.IntN(3)) * second
 	if g.odds(20) {
 		g.term++
+	}
+	if g.runs && s.Format() > 2 && !g.odds(5) {
+		return g.run(s)
 	}
 	if g.cloudy && s.Format() > 2 && !g.odds(8) {
 		return pick(g, g.cloud, g.cloud, g.cloud, g.cloud, g.cloud, g.storage, g.storage, g.restore)(s)

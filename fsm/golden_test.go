@@ -97,6 +97,7 @@ func (l *log) everything(format uint8) {
 		l.surveys()
 		l.copies()
 		l.offers()
+		l.follows()
 	}
 	l.claimed("promoting", "site-c")
 	l.stage("promoting", fsm.VolumeResult{VolumeID: "v0", Failed: true})

@@ -22,6 +22,9 @@ func (c BeginExport) apply(s *State, m Meta) error {
 	if err := s.refuseFailovers(); err != nil {
 		return err
 	}
+	if _, r, ok := s.liveRuns.Min(); ok {
+		return r.inTheWay()
+	}
 	for cl := range values(&s.clusters) {
 		if err := cmp.Or(s.refuseAhead(cl.Name), s.refuseUnsettled(&cl)); err != nil {
 			return err

@@ -193,7 +193,7 @@ func ReadableSnapshot(r io.Reader) error {
 }
 
 // whole rejects a snapshot that breaks an assumption of the rules: every service and
-// every unfinished failover has its cluster.
+// every unfinished failover or run has its cluster.
 func (s *State) whole() error {
 	for svc := range s.Services() {
 		if _, ok := s.clusters.Get(svc.ClusterName()); !ok {
@@ -203,6 +203,11 @@ func (s *State) whole() error {
 	for f := range values(&s.failovers) {
 		if _, ok := s.clusters.Get(f.Cluster); !ok && !f.Phase.Terminal() {
 			return fmt.Errorf("read snapshot: failover %q without its cluster: %w", f.ID, ErrInvalid)
+		}
+	}
+	for r := range values(&s.liveRuns) {
+		if _, ok := s.clusters.Get(r.Cluster); !ok {
+			return fmt.Errorf("read snapshot: run %q without its cluster: %w", r.ID, ErrInvalid)
 		}
 	}
 	return nil

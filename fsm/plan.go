@@ -29,7 +29,7 @@ func DefaultLimits() Limits {
 // Observation is what the leader knows and the log does not hold.
 type Observation struct {
 	Term         uint64          // term in which the leader looked
-	Now          Time            // the leader's clock; only paces steps
+	Now          Time            // the leader's clock, which need not tell the time of day; only paces steps
 	FirstSeen    map[string]Time // when the leader first saw the current step of each unfinished failover; StepAt counts if an entry is missing
 	Node         string          // the leader's node
 	Live         map[string]bool // hosts that hold a lease, as far as the leader knows
@@ -96,6 +96,9 @@ func (s *State) planCluster(cl *Cluster, o Observation) Command {
 		return SettleResults{Cluster: cl.Name, Epoch: st.Epoch, Term: o.Term}
 	}
 	if cmd := s.planFree(cl, o); cmd != nil {
+		return cmd
+	}
+	if cmd := s.planRuns(cl, o); cmd != nil {
 		return cmd
 	}
 	return s.planMove(cl, o)

@@ -167,6 +167,7 @@ func (h *history) apply(cmd fsm.Command) {
 	err := h.s.Apply(h.m, cmd)
 	h.onReplicas(cmd, err)
 	h.check(cmd)
+	h.checkRuns()
 	if now := h.duties(cluster); only && !reflect.DeepEqual(now, others) {
 		h.Errorf("a command that concerns only %s has changed the duties of other clusters:\n%+v\n%+v", cluster, others, now)
 	}
@@ -182,7 +183,7 @@ func (h *history) duties(except string) (all []any) {
 		task, _ := h.s.Todo(svc.Host, cl.Epoch)
 		f, _ := h.s.Unfinished(cl.Name)
 		all = append(all, svc, cl, task, f, h.s.Admit(svc.Host, cl.Epoch, fsm.CallVolume), h.s.Foreign(svc.Host),
-			h.s.Owed(svc.Host, 100), h.s.OwedSites(svc.Host), h.s.LocksOf(svc.Host))
+			h.s.Owed(svc.Host, 100), h.s.OwedSites(svc.Host), h.s.LocksOf(svc.Host), h.s.StepsOf(svc.Host))
 	}
 	return all
 }

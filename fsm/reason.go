@@ -309,6 +309,25 @@ const (
 	RecordOrphaned      Reason = "record_orphaned"
 	RecordsTooMany      Reason = "records_too_many"
 
+	// Runs.
+	RunNotFound       Reason = "run_not_found"
+	RunOpen           Reason = "run_open"
+	RunEnded          Reason = "run_ended"
+	RunNotStopped     Reason = "run_not_stopped"
+	RunOfGroup        Reason = "run_of_group"
+	RunWithoutServers Reason = "run_without_servers"
+	RunWithoutNova    Reason = "run_without_nova"
+	RunWithoutSwitch  Reason = "run_without_switch"
+	RunTakenOver      Reason = "run_taken_over"
+	RunRestored       Reason = "run_restored"
+	StepError         Reason = "step_error"
+	StepMovedOn       Reason = "step_moved_on"
+	StepAttemptsLost  Reason = "step_attempts_lost"
+	StepWithoutMember Reason = "step_without_member"
+	ListNeeded        Reason = "list_needed"
+	ServersTooMany    Reason = "servers_too_many"
+	ServersBehind     Reason = "servers_behind"
+
 	// Autopilot.
 	RuleInvalid Reason = "rule_invalid"
 

@@ -122,6 +122,7 @@ func (s *State) forgetCluster(cluster string) {
 	s.unbindAll(cluster)
 	s.forgetOldSites(cluster)
 	s.forgetInitiators(cluster)
+	s.forgetRuns(cluster)
 }
 
 // ForgetSite removes the binding of a site whose storage was replaced, so that the next

@@ -120,6 +120,7 @@ func (c RestoreBackup) apply(s *State, m Meta) error {
 		s.restoreAsSaved(from, m)
 	}
 	s.parts = btree.Map[uint64, *backupPart]{}
+	s.outdateRuns(m)
 	s.addRecovery(&Recovery{
 		Incarnation: nextIncarnation(max(s.Incarnation(), from.Incarnation()), m.At), Node: c.Node, Index: m.Index, At: m.At,
 		By: c.By, Reason: c.Reason, Backup: true, Committed: true, Lineage: s.Lineage(),

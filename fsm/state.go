@@ -46,6 +46,7 @@ type State struct {
 	groupSnapshotTable
 	serverEventTable
 	moveTable
+	runTable
 	operationTable
 	requests requests
 }
@@ -101,6 +102,7 @@ func (s *State) tables(yield func(table, onRestore) bool) {
 		{&s.groupSnapshotTable, fromBackup},
 		{&s.serverEventTable, stays},
 		{&s.moveTable, stays},
+		{&s.runTable, stays},
 		{&s.operationTable, fromBackup},
 		{&s.requests, stays},
 	} {

@@ -44,7 +44,7 @@ func administration() []string {
 // failover.
 func operation() []string {
 	return []string{
-		"lockstep:failovers:create", "lockstep:failovers:abort", "lockstep:clusters:adopt", "lockstep:clusters:reprotect",
+		"lockstep:failovers:create", "lockstep:failovers:abort", "lockstep:runs:create", "lockstep:runs:update", "lockstep:clusters:adopt", "lockstep:clusters:reprotect",
 		"lockstep:sites:forget", "lockstep:volumes:forget", "lockstep:snapshot", "lockstep:peers:add", "lockstep:peers:vote", "lockstep:peers:lead", "lockstep:upgrade:finalize",
 		"volume_extension:services:update", "volume:failover_host", "volume:freeze_host", "volume:thaw_host",
 		"clusters:update",
@@ -64,7 +64,7 @@ func operation() []string {
 // observation returns the policies for reading the state of the deployment.
 func observation() []string {
 	return []string{
-		"lockstep:status", "lockstep:metrics", "lockstep:events", "lockstep:failovers:get", "lockstep:clusters:get", "lockstep:peers:get", "lockstep:autopilot:get", "lockstep:attachments:get", "lockstep:upgrade:get",
+		"lockstep:status", "lockstep:metrics", "lockstep:events", "lockstep:failovers:get", "lockstep:runs:get", "lockstep:servers:get", "lockstep:clusters:get", "lockstep:peers:get", "lockstep:autopilot:get", "lockstep:attachments:get", "lockstep:upgrade:get",
 		"volume_extension:services:index", "clusters:get_all", "clusters:get",
 		"scheduler_extension:scheduler_stats:get_pools", "volume_extension:capabilities",
 		"volume_extension:quotas:show", "volume_extension:quota_classes:get", "volume_extension:hosts",

@@ -74,3 +74,14 @@ func cinderList[T any](ctx context.Context, c *Client, path, noun, links string,
 		return page, next, err
 	})
 }
+
+// given makes a query of pairs of name and value. It leaves out empty values.
+func given(pairs ...string) url.Values {
+	query := url.Values{}
+	for pair := range slices.Chunk(pairs, 2) {
+		if pair[1] != "" {
+			query.Set(pair[0], pair[1])
+		}
+	}
+	return query
+}

@@ -187,6 +187,11 @@ type Cluster struct {
 	// Outlook has an entry for each site, the primary first. Only [Client.Cluster] and
 	// [Client.AllClusters] ask for it, and nodes of earlier releases omit it.
 	Outlook []Outlook `json:"outlook,omitempty"`
+
+	Run  *Run `json:"run,omitempty"`  // the newest one, without its servers
+	Nova bool `json:"nova,omitempty"` // a member can make servers follow
+
+	StaleAttachments int `json:"stale_attachments,omitempty"` // of servers; counted only with Outlook and Nova
 }
 
 // Replication is a member's last measurement of one replication target.

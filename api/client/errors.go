@@ -26,6 +26,7 @@ const (
 	CodeUnauthorized = "unauthorized"         // missing or invalid token
 	CodeForbidden    = "forbidden"            // a policy rejects the caller
 	CodeIdentity     = "identity_unavailable" // the node cannot check the token now
+	CodeNova         = "nova_unavailable"     // Nova does not answer the node
 )
 
 // Error is a node's refusal of a request.
@@ -53,10 +54,10 @@ func (e *Error) Error() string {
 }
 
 // Temporary reports whether a retry may succeed soon, because there was no leader or the
-// node was not ready. An unavailable identity service and a move do not count, since they
-// may last for long.
+// node was not ready. An unavailable identity service, Nova and a move do not count, since
+// they may last for long.
 func (e *Error) Temporary() bool {
-	return e.Status == http.StatusServiceUnavailable && e.Code != CodeIdentity && e.Code != CodeMoving
+	return e.Status == http.StatusServiceUnavailable && e.Code != CodeIdentity && e.Code != CodeNova && e.Code != CodeMoving
 }
 
 // ErrWantsTLS is wrapped by errors about nodes that expect HTTPS but got an HTTP

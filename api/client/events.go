@@ -16,7 +16,7 @@ import (
 // Event is one change from the event stream.
 type Event struct {
 	Index uint64          // log index of the change
-	Type  string          // failover, cluster or service
+	Type  string          // failover, run, server, cluster or service
 	Data  json.RawMessage // the record, in the format of its own route
 }
 

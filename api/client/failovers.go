@@ -7,10 +7,7 @@ import (
 	"fmt"
 	"iter"
 	"net/http"
-	"net/url"
-	"reflect"
 	"slices"
-	"strconv"
 	"time"
 )
 
@@ -52,6 +49,13 @@ type Failover struct {
 
 	// Now is how an unfinished failover stood when the node answered. Lists leave it out.
 	Now Moment `json:"now,omitzero"`
+
+	// Run is the ID of the run around the failover, if it has one.
+	Run string `json:"run,omitempty"`
+
+	// Runs holds that run and the later ones in which servers followed, oldest first. Lists
+	// leave it out.
+	Runs []Run `json:"runs,omitempty"`
 }
 
 // Contact is the last measurement before a failover in which the old site still worked.
@@ -106,6 +110,7 @@ const (
 
 // Phases of a failover. The last three are final.
 const (
+	PhasePreparing = "preparing" // the steps of its run that come first have not ended
 	PhaseDraining  = "draining"
 	PhasePromoting = "promoting"
 	PhaseSwitching = "switching"
@@ -228,6 +233,9 @@ type Plan struct {
 	Expected string    `json:"expected"` // median duration of the last failovers like it; empty without one
 	Checks   []Check   `json:"checks"`
 	MadeAt   time.Time `json:"made_at"`
+
+	// Servers is set if the request asks that servers follow, and Nova has answered.
+	Servers *ServerPlan `json:"servers,omitempty"`
 }
 
 // Check is one thing that decides how a failover would go.
@@ -245,16 +253,14 @@ func (c Check) Strands() bool { return c.Name == "volumes" && c.Result == "warni
 
 // PlanFailover returns what a failover would do, and starts none.
 func (c *Client) PlanFailover(ctx context.Context, r FailoverRequest) (Plan, error) {
-	return ask[Plan](ctx, c, request{
-		method: http.MethodPost, path: "/v1/failovers", query: url.Values{"dry_run": {"true"}}, body: r,
-	})
+	return c.PlanRun(ctx, RunRequest{FailoverRequest: r})
 }
 
 // RequestFailover starts a failover and returns once the request is committed. If the
 // key was used before, it returns the earlier failover. An empty key always starts a new
 // one.
 func (c *Client) RequestFailover(ctx context.Context, r FailoverRequest, key string) (Failover, error) {
-	return ask[Failover](ctx, c, request{method: http.MethodPost, path: "/v1/failovers", body: r, key: key})
+	return c.RequestRun(ctx, RunRequest{FailoverRequest: r}, key)
 }
 
 // AbortFailover ends a failover that has not promoted anything yet.
@@ -270,60 +276,21 @@ func (c *Client) Failover(ctx context.Context, id string) (Failover, error) {
 // WaitFailover returns a failover once it has changed after the given log index, has
 // ended, or wait has passed.
 func (c *Client) WaitFailover(ctx context.Context, id string, after uint64, wait time.Duration) (Failover, error) {
-	r := request{method: http.MethodGet, path: "/v1/failovers/" + segment(id), wait: wait}
-	if wait > 0 {
-		r.query = url.Values{
-			"wait":  {fmt.Sprintf("%dms", wait.Milliseconds())},
-			"index": {strconv.FormatUint(after, 10)},
-		}
-	}
-	return ask[Failover](ctx, c, r)
+	return ask[Failover](ctx, c, blockingRead("/v1/failovers/"+segment(id), after, wait))
 }
-
-// longestWait is the wait of one blocking read. A member that is lost changes the record, but
-// ends no wait.
-const longestWait = 2 * time.Second
 
 // FollowFailover yields a failover now, after each change and every two seconds, until it
 // ends. If nodes that have answered before become unreachable, it retries until ctx ends.
 // An error is the last value that it yields.
 func (c *Client) FollowFailover(ctx context.Context, id string) iter.Seq2[Failover, error] {
-	return func(yield func(Failover, error) bool) {
-		var seen Failover
-		for {
-			f, err := c.WaitFailover(ctx, id, seen.Index, waitAfter(seen))
-			switch {
-			case err == nil && (f.Finished() || f.Index >= seen.Index && !reflect.DeepEqual(f, seen)):
-				seen = f
-				if !yield(f, nil) || f.Finished() {
-					return
-				}
-			case err != nil && (!Passing(err) || !c.answered.Load() || pause(ctx, networkPause) != nil): //mutant:following-ends-with-the-node
-				yield(seen, err)
-				return
-			}
-		}
-	}
-}
-
-// waitAfter returns how long one read waits for the next version of f.
-func waitAfter(f Failover) time.Duration {
-	if f.ID == "" {
-		return 0 // the first read returns at once
-	}
-	return longestWait
+	return follow(ctx, c, "/v1/failovers/"+segment(id), func(f Failover) (uint64, bool) { return f.Index, f.Finished() })
 }
 
 // Failovers yields the failovers of a cluster, newest first. An empty name selects all
 // clusters. An error is the last value that it yields.
 func (c *Client) Failovers(ctx context.Context, cluster string) iter.Seq2[Failover, error] {
 	return pages(func(marker string) ([]Failover, string, error) {
-		query := url.Values{}
-		for name, value := range map[string]string{"cluster": cluster, "marker": marker} {
-			if value != "" {
-				query.Set(name, value)
-			}
-		}
+		query := given("cluster", cluster, "marker", marker)
 		var page struct {
 			Failovers []Failover `json:"failovers"`
 			Next      string     `json:"next"`

@@ -66,7 +66,8 @@ paths:
       summary: List the attachments of all projects
       description: >-
         A failover moves volumes to another site, and servers keep their old connections. `stale=true` lists the attachments whose servers must
-        connect again. `PUT /v3/attachments/{id}` with the server's connector returns the new connection, and ends the entry here.
+        connect again. The servers of Nova need `POST /v1/runs`. For any other consumer, `PUT /v3/attachments/{id}` with its connector
+        returns the new connection, and ends the entry here.
       query: [limit, marker, stale, consistency]
       answers: {200: {record: {attachments: [attachment_site], next: {is: text, description: "Marker of the next page; empty on the last one."}}}}
   /v1/peers:
@@ -159,7 +160,7 @@ paths:
     get:
       summary: Stream changes
       description: >-
-        Each server-sent event contains the current record of a failover, cluster or service. A client that reconnects sends the last
+        Each server-sent event contains the current record of a failover, run, server, cluster or service. A client that reconnects sends the last
         ID that it has seen, in `Last-Event-ID` or in `index`, and misses no change. The stream then starts with `present`, the names of
         all current clusters and services, so that the client can drop all others. While a stream is open, `removed` names removed
         clusters and services. These two events have no ID. The stream has no volumes, snapshots or groups.
@@ -172,6 +173,8 @@ paths:
               schema: {type: string}
               x-lockstep-events:
                 failover: {$ref: "#/components/schemas/failover"}
+                run: {$ref: "#/components/schemas/run"}
+                server: {$ref: "#/components/schemas/server_event"}
                 cluster: {$ref: "#/components/schemas/cluster_truth"}
                 service: {$ref: "#/components/schemas/member_event"}
                 removed: {$ref: "#/components/schemas/names"}
@@ -331,6 +334,9 @@ components:
         error: {is: text, description: "Why the storage is unusable until an operator decides; empty if it is usable."}
         shown: {is: text, description: "Site in use, epoch and claim of a storage that is ahead of the log. A request to adopt it must repeat this text. Otherwise empty."}
         sites: [storage_site]
+        run?: {is: run, description: "The newest run, without its servers."}
+        nova?: {is: boolean, description: A member can make servers follow.}
+        stale_attachments?: {is: number, description: Attachments of servers that lead to an old site. Counted only with `outlook` and `nova`.}
         last_failover?: {is: text, description: "ID of the latest failover, which may have ended."}
         outlook?: {is: [site_outlook], description: "One for each site, the primary first. Only with `outlook=true`."}
         old_sites: {is: [old_site], description: "Sites that failovers have left, and that do not follow the active one yet."}

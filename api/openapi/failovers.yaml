@@ -8,8 +8,8 @@ paths:
     post:
       summary: Start a failover, or show what it would do
       query: [dry_run]
-      description: The body names either a `cluster` or a `host`. With `group`, only that replication group fails over. By default, a failover to `default` is planned and any other is forced. A planned failover is rejected with `conflict` while no member can reach the target.
-      body: {record: {cluster?: short_text, host?: short_text, group?: short_text, allow_attached_volume?: {type: [boolean, "null"], description: "Fail over even if volumes of the group are attached."}, backend_id?: short_text, mode?: {anyOf: [mode, nothing, {const: ""}]}, reason?: short_text, plan_version?: {type: [string, "null"], maxLength: 255, description: "Reject the request with `stale` if the plan has another version by now."}}}
+      description: The body names either a `cluster` or a `host`. With `group`, only that replication group fails over. By default, a failover to `default` is planned and any other is forced. A planned failover is rejected with `conflict` while no member can reach the target, or while a server that is to follow cannot.
+      body: {record: {cluster?: short_text, host?: short_text, group?: short_text, allow_attached_volume?: {type: [boolean, "null"], description: "Fail over even if volumes of the group are attached."}, backend_id?: short_text, mode?: {anyOf: [mode, nothing, {const: ""}]}, reason?: short_text, servers?: {type: [boolean, "null"], description: "The servers of Nova follow."}, enable?: {type: [boolean, "null"], description: "Enable the cluster at the end."}, lost_hosts?: {is: name_list, description: "Compute hosts that are surely powered off. Their servers are evacuated."}, leave?: {is: name_list, description: "IDs or names of servers that must not be touched."}, plan_version?: {type: [string, "null"], maxLength: 255, description: "Reject the request with `stale` if the plan has another version by now."}}}
       responses:
         "200": {description: The plan. Only with `dry_run`., content: {application/json: {schema: plan}}}
         "202": &begun
@@ -48,15 +48,16 @@ components:
         expected: {is: text, description: "Median duration of the last failovers like it, for example 2.1s. Empty without one."}
         checks: [plan_check]
         made_at: {type: string, format: date-time}
+        servers?: {is: server_plan, description: "Only if servers are to follow, and Nova has answered. The version does not cover them."}
     plan_check:
       record:
-        name: {type: string, enum: [request, quorum, reach, replication, members, volumes, attachments]}
+        name: {type: string, enum: [request, quorum, reach, replication, members, volumes, attachments, steps, servers]}
         result: {type: string, enum: [ok, warning, failed]}
         value: {is: text, description: "What was found, in a few words, such as a number or a duration."}
         threshold: {is: text, description: The values that pass.}
         message: {is: text, description: "What was found, and what to do about it."}
         measured_at: {is: nullable_time, description: "Null if the replicated state says so."}
-    phase: {type: string, enum: [draining, promoting, switching, done, failed, aborted]}
+    phase: {type: string, enum: [draining, promoting, switching, done, failed, aborted, preparing], description: "A planned failover is `preparing` during the earlier steps of its run. Lists and events show only the run until then."}
     nullable_boolean: {type: [boolean, "null"], description: Null if unknown.}
     failover:
       record:
@@ -90,6 +91,8 @@ components:
             lag: {is: text, description: How far the target was behind then; empty if unknown.}
             down: {is: boolean, description: The cluster has not worked since.}
         record?: {type: object, description: "The facts of a failover that has ended. The audit files of the nodes hold the SHA-256 of this text. Lists leave it out."}
+        run?: {is: uuid, description: The run around this failover.}
+        runs?: {is: [run], description: "That run, and the later ones in which servers followed, oldest first. Lists leave them out."}
         now?:
           description: How an unfinished failover stands. Lists leave it out.
           is:

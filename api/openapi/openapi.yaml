@@ -20,6 +20,7 @@ security: [{token: []}, {bearer: []}]
 tags:
   - {name: health, description: For monitors and load balancers.}
   - {name: failovers, description: Start failovers and follow their progress.}
+  - {name: runs, description: "The steps around a failover, and the servers that follow it."}
   - {name: deployment, description: "Clusters, their members, and nodes. Committed states are compared with reported ones."}
   - {name: move, description: "Move in from Cinder, and back."}
   - {name: versions, description: Supported versions of Cinder's API.}
@@ -71,6 +72,11 @@ components:
     dry_run: {in: query, name: dry_run, description: "Answer with the plan of the failover, and change nothing.", schema: {type: string, enum: ["", "true", "false"]}}
     stale: {in: query, name: stale, description: "List only attachments whose volume has moved since the server connected (true), or only the others (false).", schema: {type: string, enum: ["", "true", "false"]}}
     cluster_filter: {in: query, name: cluster, schema: {type: string}}
+    servers_cluster: {in: query, name: cluster, required: true, schema: {type: string}}
+    servers_target: {in: query, name: backend_id, schema: {type: string}}
+    servers_mode: {in: query, name: mode, description: "`forced` or `planned`.", schema: {type: string}}
+    lost_hosts: {in: query, name: lost_hosts, description: Compute hosts that are powered off., schema: {type: array, items: {type: string}}}
+    leave: {in: query, name: leave, description: IDs or names of servers to leave behind., schema: {type: array, items: {type: string}}}
     reason: {in: query, name: reason, description: "Why the user makes the change. The node that answers records it. A reason in the body takes precedence.", schema: {type: string, maxLength: 255}}
     host: {in: query, name: host, schema: {type: string}}
     binary: {in: query, name: binary, schema: {type: string}}
@@ -112,7 +118,7 @@ components:
     v1_415: {description: The body is not JSON., content: {application/problem+json: {schema: problem}}}
     v1_429: {description: "Too many requests. Try again later.", content: {application/problem+json: {schema: problem}}}
     v1_500: {description: Server error., content: {application/problem+json: {schema: problem}}}
-    v1_503: {description: "The deployment has no leader, or is moving. Try again.", content: {application/problem+json: {schema: problem}}}
+    v1_503: {description: "The deployment has no leader or is moving, or Nova does not answer. Try again.", content: {application/problem+json: {schema: problem}}}
     v1_507: {description: The leader's disk is full., content: {application/problem+json: {schema: problem}}}
   schemas:
     text: {type: string}

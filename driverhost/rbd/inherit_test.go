@@ -6,7 +6,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"os/exec"
 	"slices"
 	"strings"
 	"testing"
@@ -293,8 +292,5 @@ func TestCinderFailsOverWhatOurDriverHasMade(t *testing.T) {
 }
 
 func TestVolumesWithoutAReportAreAwaited(t *testing.T) {
-	script := newLab(t).path("../driverhost/cinder/rbdstatus_test.py")
-	if out, err := exec.CommandContext(t.Context(), "/usr/bin/python3", script).CombinedOutput(); err != nil {
-		t.Errorf("%v:\n%s", err, out)
-	}
+	runPython(t, "rbdstatus_test.py")
 }

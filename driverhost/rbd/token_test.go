@@ -77,9 +77,13 @@ func staleToken(t *testing.T, driver program) {
 }
 
 // TestSiteRecord has two members of Cinder's RBDDriver raise the token of a pool at once.
-func TestSiteRecord(t *testing.T) {
-	l := newLab(t)
-	if out, err := exec.CommandContext(t.Context(), "/usr/bin/python3", l.path("../driverhost/cinder/siterecord_test.py")).CombinedOutput(); err != nil {
+func TestSiteRecord(t *testing.T) { runPython(t, "siterecord_test.py") }
+
+// runPython runs a test of driverhost/cinder against the two clusters.
+func runPython(t *testing.T, name string) {
+	t.Helper()
+	script := newLab(t).path("../driverhost/cinder/" + name)
+	if out, err := exec.CommandContext(t.Context(), "/usr/bin/python3", script).CombinedOutput(); err != nil {
 		t.Errorf("%v:\n%s", err, out)
 	}
 }

@@ -36,6 +36,8 @@ func Finding(found preflight.Finding, mode fsm.Mode) Words {
 		return volumes(f)
 	case preflight.Attachments:
 		return attachments(f)
+	case preflight.Steps:
+		return steps(f)
 	}
 	return Words{}
 }
@@ -148,8 +150,25 @@ func attachments(a preflight.Attachments) Words {
 	if a.Cut > 0 {
 		fates = append(fates, fmt.Sprintf("%d lose their volume, because it stays", a.Cut))
 	}
-	if a.Reconnect > 0 {
+	switch {
+	case a.Reconnect == 0:
+	case a.Follow:
+		fates = append(fates, fmt.Sprintf("%d must connect again, which the run does only for Nova's servers", a.Reconnect))
+	case a.Nova:
+		fates = append(fates, fmt.Sprintf("%d must connect again afterwards; for Nova's servers to follow, add --servers", a.Reconnect))
+	default:
 		fates = append(fates, fmt.Sprintf("%d must connect again afterwards; to list them, type: lockstep attachment list --stale", a.Reconnect))
 	}
 	return Words{Value: strconv.Itoa(a.Reconnect + a.Cut), Threshold: "0 connected", Message: cmp.Or(strings.Join(fates, "; "), "no server is connected")}
+}
+
+func steps(s preflight.Steps) Words {
+	parts := []string{strings.Join(s.Names, ", ")}
+	if len(s.Unable) > 0 {
+		parts = append(parts, fmt.Sprintf("no member that is up can run %s: start a node that has the program, or openstack.nova for servers", strings.Join(s.Unable, ", ")))
+	}
+	if len(s.Missing) > 0 {
+		parts = append(parts, fmt.Sprintf("a program is missing on %s: install it there", strings.Join(s.Missing, ", ")))
+	}
+	return Words{Value: strconv.Itoa(len(s.Names) - len(s.Unable)), Threshold: fmt.Sprint("all ", len(s.Names)), Message: strings.Join(parts, "; ")}
 }

@@ -317,6 +317,25 @@ var sentences = map[fsm.Reason]string{
 	fsm.RecordOrphaned:      `its {field} "{value}" is not among the records`,
 	fsm.RecordsTooMany:      `at most {1 record} may have the {field} "{value}"`,
 
+	// Runs.
+	fsm.RunNotFound:       `run "{value}" could not be found; type: lockstep run list`,
+	fsm.RunOpen:           `run {1} of "{value}" is {2}, and must end first; type: lockstep run show {1}`,
+	fsm.RunEnded:          "run {value} has ended, and is {1}; type: lockstep run show {value}",
+	fsm.RunNotStopped:     "run {value} is {1}, and has not stopped at a failed step; type: lockstep run show {value}",
+	fsm.RunOfGroup:        `only the failover of a whole cluster can move servers or enable it: ask for group "{value}" without that`,
+	fsm.RunWithoutServers: "lost hosts and servers to leave count only if servers follow: add --servers",
+	fsm.RunWithoutNova:    `no member of "{value}" can move servers: set openstack.nova in the configuration of its nodes`,
+	fsm.RunWithoutSwitch:  "the failover has ended as {1}",
+	fsm.RunTakenOver:      "the later request {1} has taken over",
+	fsm.RunRestored:       "the state was restored or recovered, or the storage adopted, during the run; to see which servers must still follow, type: lockstep servers list {1}",
+	fsm.StepError:         "{1}",
+	fsm.StepMovedOn:       `step "{1}" of run {2} has moved on`,
+	fsm.StepAttemptsLost:  "{1 attempt} ended without a result: see why the members lose their leases, then type: lockstep run retry {2}",
+	fsm.StepWithoutMember: `no member that is up can run step "{1}": start a node that has its program, or openstack.nova for servers, then type: lockstep run retry {2}`,
+	fsm.ListNeeded:        "a planned failover cannot stop servers without their list, so they would lose writes: retry the step, or type: lockstep run cancel {value}",
+	fsm.ServersTooMany:    "a run can have at most {1 server}: fail over without --servers, and move them with Nova",
+	fsm.ServersBehind:     "the step could not finish for {1 server}, first {2}; for the reasons, type: lockstep run show {3}",
+
 	// Autopilot.
 	fsm.RuleInvalid: "{field} must be {any}, not {value}",
 

@@ -6,6 +6,9 @@ import "strconv"
 type Attachments struct {
 	Reconnect int // they must connect again
 	Cut       int // their volumes stay behind
+
+	Nova   bool // a member can move Nova's servers
+	Follow bool // the request asks for that
 }
 
 func (a Attachments) warns() bool { return a.Reconnect+a.Cut > 0 }
@@ -18,7 +21,7 @@ func (a Attachments) stake() string {
 }
 
 func (s subject) attachments() Finding {
-	var found Attachments
+	found := Attachments{Nova: s.state.HasNova(s.Cluster) && s.Group == "", Follow: s.Run != nil && s.Run.Servers}
 	for v := range s.state.PromotedVolumes(s.Cluster, s.Group) {
 		if !s.missed(&v) {
 			found.Reconnect += s.connections(v.ID)

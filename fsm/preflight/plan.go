@@ -30,6 +30,9 @@ func rules(r Request) (due []rule) {
 		{name: "volumes", ofTarget: true, find: subject.volumes},
 		{name: "attachments", ofTarget: true, find: subject.attachments},
 	}
+	if r.opensRun {
+		all = append(all, rule{name: "steps", find: subject.steps})
+	}
 	if r.Idle {
 		return all[:1]
 	}

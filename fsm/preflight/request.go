@@ -15,7 +15,8 @@ type Request struct {
 	Refused  error  // why the log would refuse it
 	Idle     bool   // the log would accept it, and start no failover
 
-	known bool // To is a site of the cluster
+	known    bool // To is a site of the cluster
+	opensRun bool
 }
 
 // Try applies a command to a copy of the state, so that the log's rules need no second home.
@@ -25,14 +26,17 @@ func Try(private *fsm.State, cmd fsm.RequestFailover) Request {
 	r := Request{RequestFailover: cmd}
 	cmd.ID = cmp.Or(cmd.ID, "preflight")
 	_, repeated := private.Failover(cmd.ID)
+	_, opened := private.Run(cmd.ID)
 	trial := private.Clone() //nolint:forbidigo // the state is not shared
 	if r.Refused = trial.Screen(cmd); r.Refused == nil {
 		r.Refused = trial.Apply(fsm.Meta{Index: trial.Index() + 1}, cmd) //nolint:forbidigo // nor is its copy
 	}
 	f, _ := trial.Failover(cmd.ID)
+	run, _ := trial.Run(cmd.ID) // its failover may begin later
 	cl, _ := private.Cluster(cmd.Cluster)
-	r.From, r.To = cmp.Or(f.From, cl.ActiveBackendID), cmp.Or(f.Target, cmd.Target)
-	r.Idle = r.Refused == nil && (repeated || f.Phase.Terminal())
+	r.From, r.To = cmp.Or(f.From, cl.ActiveBackendID), cmp.Or(f.Target, run.Target, cmd.Target)
+	r.Idle = r.Refused == nil && (repeated || opened || f.Phase.Terminal())
+	r.opensRun = run.ID != ""
 	r.known = slices.Contains(sitesOf(private, cmd.Cluster), r.To)
 	return r
 }

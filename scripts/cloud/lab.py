@@ -83,6 +83,7 @@ class Lab:
         os.environ.clear()
         os.environ.update(PATH="/usr/sbin:/usr/bin:/sbin:/bin", LANG="C.UTF-8", HOME=str(self.dir), TMPDIR=str(self.dir))
         self.running: dict[str, subprocess.Popen[bytes]] = {}
+        self.started: dict[str, tuple[tuple[str | Path, ...], dict[str, str]]] = {}
         # All processes join the group of the anchor. The sweeper waits for the end of its input,
         # which comes even if this process is killed.
         self.anchor = subprocess.Popen(["sleep", "infinity"], process_group=0)
@@ -121,6 +122,12 @@ class Lab:
     def start(self, name: str, *command: str | Path, **env: str) -> None:
         """Starts a server. It ends with the calling thread even if it leaves the process group, as Glance does."""
         self.running[name] = self.spawn(name, "setpriv", "--pdeathsig=KILL", *command, env=env)
+        self.started[name] = command, env
+
+    def revive(self, name: str) -> None:
+        """Starts a killed server again."""
+        command, env = self.started[name]
+        self.start(name, *command, **env)
 
     def kill(self, name: str) -> None:
         process = self.running.pop(name)

@@ -3,8 +3,8 @@ import os
 import shutil
 from typing import Any
 
-import pymysql  # type: ignore[import]
-import yaml  # type: ignore[import]
+import pymysql
+import yaml
 from typist import Typist
 
 import nodes

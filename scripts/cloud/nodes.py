@@ -27,6 +27,12 @@ class Backend(Protocol):
     def replicated(self, volume: str) -> bool:
         """Reports whether the target has a first copy of the volume."""
 
+    def replica(self, volume: str, size: int, site: str) -> bytes:
+        """Is read for a site that is not in use. It returns nothing if no copy has arrived."""
+
+    def control(self, verb: str, site: str) -> None:
+        """Takes a site away if the verb is kill, and brings it back if it is start."""
+
 
 class Files:
     def __init__(self, lab: Lab, name: str) -> None:
@@ -47,6 +53,18 @@ class Files:
 
     def replicated(self, volume: str) -> bool:
         return (self.sites[TARGET] / "replicas" / f"volume-{volume}").exists()
+
+    def replica(self, volume: str, size: int, site: str) -> bytes:
+        try:
+            with open(self.sites[site] / "replicas" / f"volume-{volume}", "rb") as file:
+                return file.read(size)
+        except FileNotFoundError:
+            return b""
+
+    def control(self, verb: str, site: str) -> None:
+        say(f"{self.name}: {verb} {site}")
+        here, away = self.sites[site], self.sites[site].with_suffix(".away")
+        os.rename(*{"kill": (here, away), "start": (away, here)}[verb])
 
 
 class Ceph:
@@ -79,6 +97,12 @@ class Ceph:
         except self.rbd.ImageNotFound:
             return False
 
+    def replica(self, volume: str, size: int, site: str) -> bytes:
+        try:
+            return self.read(volume, size, site)
+        except self.rbd.ImageNotFound:
+            return b""
+
     def images(self, site: str) -> dict[str, object]:
         """Returns Ceph's own id, the size and the users' snapshots of each image, by name. Those of rbd-mirror come and go."""
         found: dict[str, object] = {}
@@ -103,7 +127,7 @@ def configure(lab: Lab, backends: list[Backend]) -> None:
     (lab.dir / "password").write_text(lab.password)
     listed = json.dumps([{"name": b.name, "cluster": f"lab@{b.name}", **b.config()} for b in backends], default=str)
     for node in NAMES:
-        lab.render("node.yaml", f"{node}.yaml", node=node, backends=listed,
+        lab.render("node.yaml", f"{node}.yaml", node=node, backends=listed, more=lab.values.get("more_configuration", ""),
                    api=lab.port(node), raft=lab.port(node + "_raft"), gossip=lab.port(node + "_gossip"))
 
 

@@ -1,12 +1,14 @@
-"""serve_nova.py HOST: Nova's API, conductor and scheduler if HOST is control, or else a compute.
+"""serve_nova.py HOST: Nova's conductor and scheduler if HOST is control, its API if HOST is api, or else a compute.
 
 Loading takes seconds, so all begin at once, and then wait for a file that tells them to start.
 """
 import nova.monkey_patch  # first, since it patches the standard library
 
 import gc
+import importlib
 import os
 import sys
+import threading
 from pathlib import Path
 
 from oslo_log import log
@@ -31,19 +33,30 @@ def control() -> None:
     for name in "conductor", "scheduler":
         service.Service.create(binary="nova-" + name, topic=name).start()
     Path("start-compute").touch()
-    api = service.WSGIService("osapi_compute")
-    api.start()
     gc.freeze()
-    api.wait()
+    threading.Event().wait()
+
+
+def api() -> None:
+    from nova import config, objects, service
+    objects.register_all()
+    importlib.import_module("nova.api.openstack.compute")
+
+    config.parse_args(sys.argv)
+    log.setup(config.CONF, "nova")
+    until("the conductor", Path("start-compute").exists, 5 * PATIENCE)
+    server = service.WSGIService("osapi_compute")
+    server.start()
+    gc.freeze()
+    server.wait()
 
 
 def compute() -> None:
     from nova import objects
     objects.register_all()
     from nova.cmd.compute import main
-    import hypervisor
 
-    sys.modules[nova.__name__ + ".virt.lab"] = hypervisor  # where compute_driver is looked for
+    sys.modules[nova.__name__ + ".virt.lab"] = importlib.import_module(os.environ["HYPERVISOR"])  # where compute_driver is looked for
     until("the conductor", Path("start-compute").exists, 5 * PATIENCE)
     gc.freeze()
     main()
@@ -52,7 +65,4 @@ def compute() -> None:
 gc.set_threshold(50000)
 host = os.environ["OS_DEFAULT__HOST"] = sys.argv[1]
 sys.argv[1:] = ["--config-file", "nova.conf"]
-if host == "control":
-    control()
-else:
-    compute()
+{"control": control, "api": api}.get(host, compute)()

@@ -9,8 +9,8 @@ from user import User, answers, endpoint
 FLAVOR = "small"
 
 
-def start(lab: Lab, backends: list[nodes.Backend], computes: int) -> User:
-    """Returns the administrator when all services answer. Without backends, no node starts."""
+def start(lab: Lab, backends: list[nodes.Backend], computes: int, hypervisor: str = "hypervisor") -> User:
+    """Returns the administrator when all services answer. Without backends, no node starts. The hypervisor is a module with a Driver."""
     say("starting Keystone, Glance, Placement and Nova")
     lab.values["account"] = lab.render("account.conf").read_text()
     lab.values["common"] = lab.render("common.conf").read_text()
@@ -23,10 +23,11 @@ def start(lab: Lab, backends: list[nodes.Backend], computes: int) -> User:
     start_database(lab)
     start_bus(lab)
     lab.start("nova", *python("serve_nova.py", "control"))
+    lab.start("nova-api", *python("serve_nova.py", "api"))
     lab.start("glance", *python("serve_glance.py", "--config-file", "glance.conf"))
     lab.start("placement", *python("serve_placement.py", lab.port("placement")), OS_PLACEMENT_CONFIG_DIR=str(lab.dir))
     for n in range(1, computes + 1):
-        lab.start(f"compute{n}", *python("serve_nova.py", f"compute{n}"))
+        lab.start(f"compute{n}", *python("serve_nova.py", f"compute{n}"), HYPERVISOR=hypervisor)
 
     admin = lab.wait("Keystone", lambda: User(lab, "admin", "admin"))
     fill_keystone(admin)

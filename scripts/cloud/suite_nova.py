@@ -14,6 +14,7 @@ import story_disasters
 import story_everyday
 from lab import Failed, Lab, expect, python, say
 from tenant import SIZE, Tenant, disk
+from write_in_guest import CONFINED
 
 AT_ONCE = 6
 
@@ -25,10 +26,7 @@ def real_guest(t: Tenant) -> None:
     root = t.volume(imageRef=t.admin.image(BOOT_SECTOR.ljust(SIZE, b"\0")))
     connection = t.disks(t.server(disk(root, 0)))[root]
     expect(connection["driver_volume_type"] == "nfs", f"the connection is {connection}")
-    # As another user than root, libvirt leaves the machine's accounts and control groups alone.
-    # QEMU leaves the process group, but ends with the namespace, whose first process must reap it.
-    t.lab.output("libvirt", "unshare", "--pid", "--kill-child", "--mount-proc", "--map-user=nobody", "--map-group=nogroup", "--keep-caps",
-                 "bash", "-c", '"$@"; exit', "init", *python("boot_guest.py", json.dumps(connection)))
+    t.lab.output("libvirt", *CONFINED, "bash", "-c", '"$@"; exit', "init", *python("boot_guest.py", json.dumps(connection)))
     t.holds(root, BOOT_SECTOR.ljust(4096, b"\0") + b"*" * 4096)
 
 

@@ -72,8 +72,8 @@ class Tenant:
     def attachments(self, volume: str) -> list[str]:
         return [a["id"] for a in self.user.get("cinder", f"/attachments?volume_id={volume}")["attachments"]]
 
-    def server(self, *disks: Disk, image: str = "", host: str = "") -> str:
-        fields: dict[str, object] = {"name": "story", "flavorRef": FLAVOR, "networks": "none", "host": host}
+    def server(self, *disks: Disk, image: str = "", host: str = "", name: str = "story") -> str:
+        fields: dict[str, object] = {"name": name, "flavorRef": FLAVOR, "networks": "none", "host": host}
         if all(d["boot_index"] != 0 for d in disks):
             fields["imageRef"] = image or self.image
             disks = disks and (disk(self.image, 0, source_type="image", destination_type="local"), *disks)

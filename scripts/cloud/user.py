@@ -1,7 +1,7 @@
 """A user of the cloud's APIs."""
 from typing import Any
 
-import requests  # type: ignore[import]
+import requests
 
 from lab import PATIENCE, Lab, expect
 
@@ -10,7 +10,8 @@ VERSIONS = {"nova": "compute 2.93", "cinder": "volume 3.70", "placement": "place
 
 
 def endpoint(lab: Lab, service: str) -> str:
-    return lab.url(service) + PATHS.get(service, "")
+    """The service lockstep is the load balancer of the nodes, without the path of Cinder's API."""
+    return lab.url("cinder" if service == "lockstep" else service) + PATHS.get(service, "")
 
 
 def answers(url: str) -> bool:

@@ -7,24 +7,36 @@ from typing import Any
 
 import write_disk
 from lab import PATIENCE, expect, python, until
-from nodes import Ceph
+from nodes import Backend, Ceph
 
+PAUSE = "0.25"  # seconds between blocks
 LONGEST_PAUSE = 30  # seconds after which a guest's kernel gives up on a disk
 
 
-def stored(ceph: Ceph, volume: str, site: str) -> int:
+def stored(backend: Backend, volume: str, site: str) -> int:
     """Returns how many of its writers' blocks a volume has at a site, without a gap."""
-    return write_disk.count(volume, ceph.read(volume, write_disk.SPAN, site))
+    return write_disk.count(volume, backend.read(volume, write_disk.SPAN, site))
+
+
+def arrive(backend: Backend, volume: str, blocks: int, site: str) -> None:
+    """Waits until the replica at a site has so many blocks."""
+    size = blocks * write_disk.BLOCK
+    until(f"{blocks} blocks of {volume} at {site}", lambda: write_disk.count(volume, backend.replica(volume, size, site)) == blocks, 2 * PATIENCE)
+
+
+def flushes(log: str) -> list[tuple[int, float]]:
+    """Returns the count of blocks and the time of each flush that a writer has printed."""
+    return [(int(count), float(at)) for count, at in re.findall(r"flushed (\d+) (\S+)\n", log)]
 
 
 class Writer:
     def __init__(self, ceph: Ceph, connection: Any) -> None:
         self.ceph, self.volume, self.site = ceph, connection["volume_id"], ceph.site(connection)
         self.name = f"writer-{self.volume}-{secrets.token_hex(4)}"
-        self.process = ceph.lab.spawn(self.name, *python("write_disk.py", json.dumps(connection), f"{ceph.sites[self.site]}/lockstep.keyring"))
+        self.process = ceph.lab.spawn(self.name, *python("write_disk.py", json.dumps(connection), f"{ceph.sites[self.site]}/lockstep.keyring", PAUSE))
 
     def flushes(self) -> list[tuple[int, float]]:
-        return [(int(count), float(at)) for count, at in re.findall(r"flushed (\d+) (\S+)\n", self.ceph.lab.log(self.name))]
+        return flushes(self.ceph.lab.log(self.name))
 
     def flushed(self) -> int:
         return max((count for count, _ in self.flushes()), default=0)
@@ -46,14 +58,8 @@ class Writer:
 
     def reaches(self, site: str) -> int:
         """Waits until a replica has all that is flushed now, and returns that count."""
-        def arrived() -> bool:
-            try:
-                return stored(self.ceph, self.volume, site) >= blocks
-            except self.ceph.rbd.ImageNotFound:
-                return False
-
         blocks = self.flushed()
-        until(f"{blocks} blocks of {self.volume} at {site}", arrived, 2 * PATIENCE)
+        arrive(self.ceph, self.volume, blocks, site)
         return blocks
 
     def close(self) -> None:

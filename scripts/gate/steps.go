@@ -71,6 +71,7 @@ func steps() []step {
 		{name: "horizon", kind: slow, args: "horizon"},
 		{name: "tempest", kind: slow, args: "tempest TEMPEST=-short", whole: "tempest"},
 		{name: "nova", kind: slow, args: "nova NOVA=-short", whole: "nova"},
+		{name: "follow", kind: slow, args: "follow FOLLOW=-short", whole: "follow guest"},
 		{name: "openapi", kind: slow, args: "openapi"},
 		{name: "ui", kind: slow, args: "ui UI=-short", whole: "ui"},
 		{name: "terminal", kind: slow, args: "terminal TERMINAL=-short", whole: "terminal"},

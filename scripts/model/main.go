@@ -3,6 +3,7 @@
 package main
 
 import (
+	"cmp"
 	"errors"
 	"flag"
 	"fmt"
@@ -10,6 +11,8 @@ import (
 	"regexp"
 	"runtime/debug"
 	"time"
+
+	"github.com/lockstep-storage/lockstep/scripts/model/follow"
 )
 
 func main() { os.Exit(mainly(os.Args[1:])) }
@@ -104,7 +107,28 @@ func (o options) runSuite(match *regexp.Regexp) (code int) {
 			code = max(code, o.runMutant(r))
 		}
 	}
+	for _, v := range follow.Variants() {
+		if match.MatchString(v.Name) && (o.suite != "none" || v.Harm != "") {
+			code = max(code, o.runSteps(v))
+		}
+	}
 	return code
+}
+
+// runSteps checks a variant of the model of steps, which is too small to need limits.
+func (o options) runSteps(v follow.Variant) int {
+	found := v.Search()
+	fmt.Fprintf(os.Stdout, "%-24s %-9s %9d states\n", v.Name, cmp.Or(found.Harm, "holds"), found.States)
+	if o.trace || found.Harm != v.Harm {
+		for i, e := range found.Trace {
+			fmt.Fprintf(os.Stdout, "  %3d. %s\n", i+1, e)
+		}
+	}
+	if found.Harm != v.Harm {
+		fmt.Fprintf(os.Stdout, "%s: expected %s\n", v.Name, cmp.Or(v.Harm, "no harm"))
+		return 1
+	}
+	return 0
 }
 
 // runCorrect checks a configuration that must hold.

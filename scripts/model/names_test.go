@@ -10,6 +10,8 @@ import (
 	"regexp"
 	"strings"
 	"testing"
+
+	"github.com/lockstep-storage/lockstep/scripts/model/follow"
 )
 
 // README.md may only name functions that exist. It must list every mutant, with its rule
@@ -21,16 +23,20 @@ func TestNamesInTheCode(t *testing.T) {
 		t.Fatal(err)
 	}
 	known := map[string]bool{}
-	for _, dir := range []string{"fsm", "raftnode", "raftnode/internal/roster", "driverhost", "driverhost/file", "driverhost/process"} {
+	for _, dir := range []string{"fsm", "raftnode", "raftnode/internal/roster", "driverhost", "driverhost/file", "driverhost/process", "internal/steps", "internal/servers"} {
 		maps.Copy(known, declared(t, dir))
 	}
-	names := regexp.MustCompile("`((?:fsm|raftnode|roster|driverhost|file|process)\\.[\\w.]+)`")
+	names := regexp.MustCompile("`((?:fsm|raftnode|roster|driverhost|file|process|steps|servers)\\.[\\w.]+)`")
 	for _, found := range names.FindAllStringSubmatch(string(readme), -1) {
 		if !known[found[1]] {
 			t.Errorf("README.md names %s, which is not in the code", found[1])
 		}
 	}
-	for _, m := range mutants() {
+	all := mutants()
+	for _, v := range follow.Variants()[1:] {
+		all = append(all, mutant{name: v.Name, rule: v.Rule})
+	}
+	for _, m := range all {
 		row := "| " + m.name + " | " + m.rule + " | "
 		_, rest, ok := strings.Cut(string(readme), row)
 		line, _, _ := strings.Cut(rest, "\n")

@@ -166,7 +166,8 @@ func TestRealDeployment(t *testing.T) {
 	if _, status, err := get(t, client, "https://"+d.Nodes[0].API+"/metrics", "wrong"); status != http.StatusUnauthorized {
 		t.Errorf("a wrong token got status %d, %v", status, err)
 	}
-	d.Run(d.Nodes[0], "failover", cluster, "site-b", "--yes", "--wait")
+	d.Run(d.Nodes[0], "failover", cluster, "site-b", "--enable", "--yes", "--wait")
+	p.awaitSeries("the run is done", 1, `lockstep_run{state="done"} == 1`)
 	p.awaitSeries("the old site is shown", 1, "lockstep_cluster_old_site")
 	for _, q := range queries(t) {
 		expr := strings.NewReplacer("$job", "lockstep-east", "$__rate_interval", "10s").Replace(q.expr)
@@ -183,7 +184,7 @@ func TestRealDeployment(t *testing.T) {
 var (
 	helpLine   = regexp.MustCompile(`(?m)^# HELP (lockstep_\w+) (.*)\n# TYPE \w+ (\w+)$`)
 	labelName  = regexp.MustCompile(`(\w+)="`)
-	tableInDoc = regexp.MustCompile(`(?s)\| metric \|.*\|\n`)
+	tableInDoc = regexp.MustCompile(`\| metric \|.*\n(\|.*\n)+`) // package agent checks the table of nodes with Nova
 )
 
 // comparePage compares the table of docs/reference/metrics.md with what a node exported, at one time

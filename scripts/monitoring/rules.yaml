@@ -160,6 +160,36 @@ groups:
         annotations:
           summary: "The storage has not said for {{ $value | humanizeDuration }} how {{ $labels.backend_id }} follows cluster {{ $labels.cluster }}."
           runbook_url: https://github.com/lockstep-storage/lockstep/blob/main/docs/operating.md#before-a-site-is-lost
+  - name: lockstep-servers
+    rules:
+      - alert: LockstepRunStopped
+        expr: 'max by (job, cluster) (lockstep_run{state="stopped"}) == 1'
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "A run of cluster {{ $labels.cluster }} has stopped at a failed step, and servers may be down. lockstep run list names it."
+          runbook_url: https://github.com/lockstep-storage/lockstep/blob/main/docs/runbooks.md#a-run-has-stopped
+      - alert: LockstepRunSlow
+        expr: 'max by (job, cluster) (lockstep_run{state="running"}) == 1'
+        for: 30m
+        labels: {severity: warning}
+        annotations:
+          summary: "A run of cluster {{ $labels.cluster }} has been under way for 30 minutes. lockstep run list names it."
+          runbook_url: https://github.com/lockstep-storage/lockstep/blob/main/docs/runbooks.md#a-run-has-stopped
+      - alert: LockstepServersBlocked
+        expr: 'max by (job, cluster) (lockstep_servers_blocked) > 0'
+        for: 35m
+        labels: {severity: warning}
+        annotations:
+          summary: "Cluster {{ $labels.cluster }} has servers that could not follow a failover: {{ $value }}. lockstep servers list {{ $labels.cluster }} --mode forced says why."
+          runbook_url: https://github.com/lockstep-storage/lockstep/blob/main/docs/runbooks.md#servers-cannot-follow
+      - alert: LockstepServersUnchecked
+        expr: 'max by (job, instance, cluster) (lockstep_servers_check_failed) == 1'
+        for: 35m
+        labels: {severity: warning}
+        annotations:
+          summary: "Node {{ $labels.instance }} cannot ask Nova about the servers of cluster {{ $labels.cluster }}. Its log says why."
+          runbook_url: https://github.com/lockstep-storage/lockstep/blob/main/docs/runbooks.md#servers-cannot-follow
   - name: lockstep-files
     rules:
       - alert: LockstepCertificateExpires

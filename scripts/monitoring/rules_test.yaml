@@ -382,3 +382,55 @@ tests:
             exp_annotations:
               summary: "The nodes reject 1 logins per second."
               runbook_url: https://github.com/lockstep-storage/lockstep/blob/main/docs/operating.md#who-did-what
+  - name: LockstepRunStopped
+    interval: 1m
+    input_series:
+      - {series: 'lockstep_run{state="stopped", cluster="prod@files", instance="node1:9776", job="lockstep"}', values: '0+0x10 1+0x80'}
+    alert_rule_test:
+      - {eval_time: 11m, alertname: LockstepRunStopped}
+      - eval_time: 13m
+        alertname: LockstepRunStopped
+        exp_alerts:
+          - exp_labels: {severity: critical, job: lockstep, cluster: prod@files}
+            exp_annotations:
+              summary: "A run of cluster prod@files has stopped at a failed step, and servers may be down. lockstep run list names it."
+              runbook_url: https://github.com/lockstep-storage/lockstep/blob/main/docs/runbooks.md#a-run-has-stopped
+  - name: LockstepRunSlow
+    interval: 1m
+    input_series:
+      - {series: 'lockstep_run{state="running", cluster="prod@files", instance="node1:9776", job="lockstep"}', values: '0+0x10 1+0x80'}
+    alert_rule_test:
+      - {eval_time: 40m, alertname: LockstepRunSlow}
+      - eval_time: 42m
+        alertname: LockstepRunSlow
+        exp_alerts:
+          - exp_labels: {severity: warning, job: lockstep, cluster: prod@files}
+            exp_annotations:
+              summary: "A run of cluster prod@files has been under way for 30 minutes. lockstep run list names it."
+              runbook_url: https://github.com/lockstep-storage/lockstep/blob/main/docs/runbooks.md#a-run-has-stopped
+  - name: LockstepServersBlocked
+    interval: 1m
+    input_series:
+      - {series: 'lockstep_servers_blocked{backend_id="site-b", cluster="prod@files", instance="node1:9776", job="lockstep"}', values: '0+0x10 2+0x80'}
+    alert_rule_test:
+      - {eval_time: 45m, alertname: LockstepServersBlocked}
+      - eval_time: 47m
+        alertname: LockstepServersBlocked
+        exp_alerts:
+          - exp_labels: {severity: warning, job: lockstep, cluster: prod@files}
+            exp_annotations:
+              summary: "Cluster prod@files has servers that could not follow a failover: 2. lockstep servers list prod@files --mode forced says why."
+              runbook_url: https://github.com/lockstep-storage/lockstep/blob/main/docs/runbooks.md#servers-cannot-follow
+  - name: LockstepServersUnchecked
+    interval: 1m
+    input_series:
+      - {series: 'lockstep_servers_check_failed{backend_id="site-b", cluster="prod@files", instance="node1:9776", job="lockstep"}', values: '0+0x10 1+0x80'}
+    alert_rule_test:
+      - {eval_time: 45m, alertname: LockstepServersUnchecked}
+      - eval_time: 47m
+        alertname: LockstepServersUnchecked
+        exp_alerts:
+          - exp_labels: {severity: warning, job: lockstep, cluster: prod@files, instance: "node1:9776"}
+            exp_annotations:
+              summary: "Node node1:9776 cannot ask Nova about the servers of cluster prod@files. Its log says why."
+              runbook_url: https://github.com/lockstep-storage/lockstep/blob/main/docs/runbooks.md#servers-cannot-follow

@@ -11,7 +11,7 @@ from collections.abc import Iterator
 from pathlib import Path
 from typing import Any
 
-import yaml  # type: ignore[import]
+import yaml
 from cindernode import Cinder
 from deployment import BINARY, CHECKOUT, Deployment, free_ports, wait
 from fill import BACKEND_NAME

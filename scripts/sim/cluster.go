@@ -65,6 +65,8 @@ type Options struct {
 	Earlier   bool    // the members at the start run a release that reads only the log format before this one
 	Sites     int     // number of sites over which the members are spread
 	Stats     *Coverage
+
+	beside func(context.Context, *process) // runs in each process, as long as its drivers
 }
 
 // Cluster is a deployment, with the storage arrays that its members share.
@@ -230,9 +232,10 @@ func (c *Cluster) start(m *Member) {
 	if err != nil {
 		c.tb.Fatal(err)
 	}
+	p.services = c.services(m, node, p)
 	hosts, err := driverhost.New(driverhost.Config{
 		State: node, Proposer: node, Retry: 20 * time.Millisecond, StatsEvery: m.in.statsEvery(), Logger: c.opts.Logger.With("node", m.ID),
-		Services: c.services(m, node, p),
+		Services: p.services,
 	})
 	if err != nil {
 		c.tb.Fatal(err)
@@ -272,6 +275,11 @@ func (c *Cluster) run(ctx context.Context, m *Member, p *process) {
 	defer end()
 	wg.Go(func() { p.refused.Store(p.peer.Run(last) != nil) })
 	wg.Go(func() { p.in.oracle.watch(last, m, p) })
+	var beside sync.WaitGroup
+	defer beside.Wait()
+	if c.opts.beside != nil {
+		beside.Go(func() { c.opts.beside(ctx, p) })
+	}
 	p.hosts.Run(ctx)
 }
 

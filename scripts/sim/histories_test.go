@@ -34,11 +34,20 @@ var (
 // history; docs/testing.md says what it does not determine.
 func TestHistories(t *testing.T) {
 	t.Parallel()
-	r := &runner{t: t, stats: NewCoverage(), began: time.Now()}
+	r := &runner{t: t, stats: NewCoverage(), began: time.Now(), count: *seeds, needed: needed, enough: 300}
+	r.begin = func(t *testing.T, seed int64) (*story, func()) {
+		s := newStory(t, seed, r.stats, func(*Options) {})
+		return s, s.run
+	}
+	r.all()
+}
+
+// all runs the histories that the flags ask for.
+func (r *runner) all() {
 	if *seed >= 0 {
 		for range max(1, min(*seeds, 1000)) {
 			r.one(*seed)
-			if t.Failed() || !flagSet("seeds") {
+			if r.t.Failed() || !flagSet("seeds") {
 				break
 			}
 		}
@@ -55,6 +64,12 @@ func flagSet(name string) (set bool) {
 
 // runner runs several histories at a time.
 type runner struct {
+	begin  func(t *testing.T, seed int64) (s *story, run func())
+	prefix string // of the files with evidence
+	count  int
+	needed []string // events that must occur in enough histories
+	enough int64
+
 	t     *testing.T
 	stats *Coverage
 	began time.Time
@@ -100,7 +115,7 @@ func (r *runner) wanted(n int64) bool {
 	if *lasting > 0 {
 		return time.Since(r.began) < *lasting
 	}
-	return n < int64(*seeds)
+	return n < int64(r.count)
 }
 
 func (r *runner) progress() {
@@ -116,9 +131,9 @@ func (r *runner) one(seed int64) {
 		defer hung.Stop()
 		defer func() { r.judge(t, seed, running.Load()) }() // runs even if the history was abandoned
 		synctest.Test(t, func(t *testing.T) {
-			s := newStory(t, seed, r.stats, func(*Options) {})
+			s, run := r.begin(t, seed)
 			running.Store(s)
-			s.run()
+			run()
 		})
 	})
 }
@@ -176,8 +191,8 @@ func (r *runner) keep(t *testing.T, seed int64, s *story, result history.Result)
 	if dir == "" {
 		dir = os.TempDir()
 	}
-	path := filepath.Join(dir, fmt.Sprintf("history-%d", seed))
-	t.Logf("replay until it fails: go test ./scripts/sim -run Histories -seed %d -seeds 500 -events %d -history", seed, *events)
+	path := filepath.Join(dir, fmt.Sprintf("%shistory-%d", r.prefix, seed))
+	t.Logf("replay until it fails: go test ./scripts/sim -run %s -seed %d -seeds 500 -events %d -history", r.t.Name(), seed, *events)
 	if err := os.WriteFile(path+".txt", []byte(s.text()), 0o600); err != nil {
 		t.Logf("cannot write the evidence: %v", err)
 		return
@@ -208,10 +223,10 @@ func (r *runner) report() {
 	} else {
 		r.t.Log(text)
 	}
-	if r.done.Load() < 300 || r.t.Failed() || *events < 60 || *seed >= 0 {
+	if r.done.Load() < r.enough || r.t.Failed() || *events < 60 || *seed >= 0 {
 		return
 	}
-	for _, what := range needed {
+	for _, what := range r.needed {
 		if r.stats.Count(what) == 0 {
 			r.t.Errorf("%d histories never had: %s", r.done.Load(), what)
 		}

@@ -211,6 +211,8 @@ func (o *oracle) commit(e *raft.Log) {
 	o.foreignClaims(&step)
 	o.staysInItsCluster(&step)
 	o.b1EndsTheOneBefore(&step)
+	o.runsKeepTheirOrder(&step)
+	o.forcedWaitsForNoStep(&step)
 	o.count(&step)
 }
 

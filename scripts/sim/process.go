@@ -36,6 +36,8 @@ type process struct {
 	raft  atomic.Pointer[raftnode.Node] // the same as peer, for the disk, which runs before peer is set
 	hosts *driverhost.Host
 
+	services []driverhost.Service
+
 	mu      sync.Mutex
 	dead    bool
 	machine bool          // the whole machine is suspended, with its drivers

@@ -9,9 +9,9 @@ import (
 	"github.com/lockstep-storage/lockstep/fsm"
 )
 
-// servers are the machines that use volumes, with what they know about them. story.mu
+// machines are the servers that use volumes, with what they know about them. story.mu
 // guards it.
-type servers struct {
+type machines struct {
 	volumes  []owned
 	released []owned
 	uses     []use // complete attachments that no server is ending

@@ -42,7 +42,7 @@ type story struct {
 	asked     []asked // failovers that clients requested
 	volumes   []string
 	snapshots []string
-	servers   servers
+	servers   machines
 	unknown   map[string]unanswered // by request
 }
 

@@ -79,15 +79,50 @@ async function judge(page, name) {
   }
 }
 
-// abort begins while two nodes start and the third is lost, so a failover waits for its lease.
-async function abort() {
-  const page = await open();
-  for (const node of nodes.slice(0, 2)) {
+async function ready(page, starting) {
+  for (const node of starting) {
     while (!(await page.request.get(`${node.api}/readyz`).then((answer) => answer.ok(), () => false))) {
       assert.ok(Date.now() - began < patience, `${node.name} is not ready`);
       await page.waitForTimeout(100);
     }
   }
+}
+
+// run begins while the nodes start with two steps that always fail.
+async function run() {
+  const page = await open();
+  await ready(page, nodes);
+  await logIn(page, `${nodes[0].api}/ui/clusters/${cluster}/failover?mode=forced`, "operator");
+  const state = await page.context().storageState();
+  for (const until = Date.now() + patience; !(await page.locator("#plan").textContent()).includes("dns"); await page.reload()) {
+    assert.ok(Date.now() < until, "the plan lacks the steps");
+  }
+  await page.getByRole("checkbox", { name: "Enable the cluster" }).check();
+  await page.locator("#plan").getByText(/mail.*enable/).waitFor();
+  await page.getByLabel("to confirm").fill(cluster);
+  await page.getByRole("button", { name: "Fail over" }).click();
+  await headline(page, "has stopped at step dns");
+  await page.getByRole("button", { name: "Retry" }).click();
+  await page.getByText(/^attempt \d+ on \S+ failed/).waitFor();
+  await headline(page, "has stopped at step dns");
+  await look(state, page.url(), "run-1-stopped");
+  await page.getByText("Continue without step dns").click();
+  await page.getByRole("button", { name: "Skip dns" }).click();
+  await headline(page, "has stopped at step mail");
+  await page.getByText("Give up the remaining steps").click();
+  await judge(page, "run-cancel");
+  await page.getByRole("button", { name: "Cancel the run" }).click();
+  await headline(page, "was cancelled");
+  await page.getByRole("link", { name: "Show the failover" }).click();
+  await page.getByText("step dns: skipped by operator").waitFor();
+  await look(state, page.url(), "run-2-failover");
+  say("The operator has retried a step, skipped it, and cancelled the run.");
+}
+
+// abort begins while two nodes start and the third is lost, so a failover waits for its lease.
+async function abort() {
+  const page = await open();
+  await ready(page, nodes.slice(0, 2));
   await logIn(page, `${nodes[0].api}/ui/clusters/${cluster}/failover`, "operator");
   await page.getByRole("radio", { name: /^Forced/ }).check();
   await page.getByLabel("to confirm").fill(cluster);
@@ -219,7 +254,7 @@ async function failover() {
 }
 
 try {
-  await { failover, abort, lost }[story]();
+  await { failover, abort, lost, run }[story]();
   assert.deepEqual(problems, [], problems.join("\n"));
 } catch (error) {
   for (const context of browser.contexts()) {

@@ -45,6 +45,25 @@ func TestLostSite(t *testing.T) {
 // need not hurry.
 func TestAbort(t *testing.T) {
 	cluster, tokens := start(t)
+	kill(t, cluster)
+	for _, n := range cluster.Nodes[:2] {
+		restart(t, n, "lease: {duration: 1m, kill: 1s, grace: 70s}")
+	}
+	tell(t, "abort", cluster, tokens, "")
+}
+
+// TestRun retries, skips and cancels steps that always fail.
+func TestRun(t *testing.T) {
+	cluster, tokens := start(t)
+	kill(t, cluster)
+	for _, n := range cluster.Nodes {
+		restart(t, n, "steps: [{name: dns, when: after, exec: /bin/false}, {name: mail, when: after, exec: /bin/false}]")
+	}
+	tell(t, "run", cluster, tokens, "")
+}
+
+func kill(t *testing.T, cluster *devcluster.Cluster) {
+	t.Helper()
 	for _, n := range cluster.Nodes {
 		err := devcluster.Await(t.Context(), n.Name+" is killed", func() error {
 			if syscall.Kill(n.PID, syscall.SIGKILL) == nil {
@@ -56,10 +75,6 @@ func TestAbort(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	for _, n := range cluster.Nodes[:2] {
-		restart(t, n, "lease: {duration: 1m, kill: 1s, grace: 70s}")
-	}
-	tell(t, "abort", cluster, tokens, "")
 }
 
 // start returns a cluster with TLS, and the tokens of its users by role.
@@ -77,13 +92,13 @@ func start(t *testing.T) (*devcluster.Cluster, map[string]string) {
 	return devcluster.StartTest(t, *binary, filepath.Join(state, "dev"), append(withUsers, "--tls")...), tokens
 }
 
-// restart starts a killed node with another lease.
-func restart(t *testing.T, n devcluster.Node, lease string) {
+// restart starts a killed node with one more setting.
+func restart(t *testing.T, n devcluster.Node, setting string) {
 	t.Helper()
 	path := n.Argv[len(n.Argv)-1]
 	config, err := os.ReadFile(path)
 	if err == nil {
-		err = os.WriteFile(path, append(config, lease+"\n"...), 0o600)
+		err = os.WriteFile(path, append(config, setting+"\n"...), 0o600)
 	}
 	if err != nil {
 		t.Fatal(err)

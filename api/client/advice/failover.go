@@ -11,7 +11,7 @@ import (
 func Failover(f client.Failover) Sentence {
 	took := Duration(f.FinishedAt.Sub(f.RequestedAt))
 	switch {
-	case f.Phase == client.PhaseDraining:
+	case f.Phase == client.PhasePreparing, f.Phase == client.PhaseDraining:
 		return say(Busy, "%s is leaving %s: %s.", f.Subject(), f.From, Phase(f, f.Phase)).with(awaited(f))
 	case !f.Finished():
 		return say(Busy, "%s is switching to %s: %s.", f.Subject(), f.Target, Phase(f, f.Phase)).with(awaited(f))
@@ -46,9 +46,11 @@ func awaited(f client.Failover) (text string) {
 	return "It waits for " + text + "."
 }
 
-// Phase says what a failover does in one of the three phases before its end.
+// Phase says what a failover does in one of the phases before its end.
 func Phase(f client.Failover, phase string) string {
 	switch phase {
+	case client.PhasePreparing:
+		return "the first steps of its run have not ended"
 	case client.PhaseDraining:
 		return "members end their running calls on " + f.From
 	case client.PhasePromoting:

@@ -44,7 +44,7 @@ func Sites(cl client.Cluster) (sites []Site) {
 		s.Lost = o.State == client.SiteLost
 		s.Level, s.State = s.condition(cl, o.State)
 		if !s.InUse {
-			s = s.asTarget(o)
+			s = s.asTarget(o).beside(cl.Run)
 		}
 		sites = append(sites, s)
 	}
@@ -125,6 +125,15 @@ func (s Site) asTarget(o client.Outlook) Site {
 	}
 	if o.Loss.Message != "" {
 		s.Ready.More = "a forced failover loses " + o.Loss.Message
+	}
+	return s
+}
+
+// beside explains why a healthy target is "forced only" during a run, so that no operator gives up
+// writes for that reason.
+func (s Site) beside(r *client.Run) Site {
+	if r != nil && !r.Finished() && s.Mode == client.Forced && s.State == client.SiteFollowing {
+		s.Ready.More = join("; ", "for a planned failover, first let the open run end", s.Ready.More)
 	}
 	return s
 }

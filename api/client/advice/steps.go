@@ -35,7 +35,7 @@ func Steps(cl client.Cluster, peers []client.Peer) []Step {
 	if len(steps) == 0 && cl.Failover == "" {
 		steps = restrictions(cl)
 	}
-	return slices.Concat(steps, leftBehind(cl), targetsAway(cl), membersDown(cl, peers))
+	return slices.Concat(steps, Following(cl), leftBehind(cl), targetsAway(cl), membersDown(cl, peers))
 }
 
 // stuck returns the steps for members whose drivers may still write. They prevent a failover.
@@ -93,6 +93,9 @@ func leave(cl client.Cluster) Step {
 		return s
 	}
 	s.Command = fmt.Sprintf("lockstep failover %s %s", cl.Name, to.Name)
+	if cl.Nova {
+		s.Command += " --servers --enable --wait"
+	}
 	s.Failover = &client.FailoverRequest{Cluster: cl.Name, BackendID: to.Name, Mode: to.Mode}
 	switch {
 	case to.Mode == client.Planned:
@@ -139,6 +142,8 @@ func restrictions(cl client.Cluster) (steps []Step) {
 	}
 	enable := Step{Level: Warn, Command: "lockstep cluster enable " + cl.Name, Note: "to let it take new volumes at " + cl.ActiveBackendID}
 	switch reason := cl.DisabledReason; {
+	case cl.Run != nil && cl.Run.State == client.RunRunning && cl.Run.Asked.Enable:
+		return steps
 	case !cl.Disabled || cl.Frozen && reason == "frozen": // the thaw enables it
 		return steps
 	case reason != "failed-over" && reason != "failover-error":

@@ -17,7 +17,7 @@ func (r Report) WriteMarkdown(w io.Writer) error {
 	fmt.Fprintf(&page, "# %s\n\n%s\n", plain(r.Title), plain(strings.Join(r.Summary, " ")))
 
 	section("Timeline")
-	fmt.Fprintf(&page, "The request came at %s. The times are those of the leader's clock.\n\n", r.Failover.RequestedAt.UTC().Format(time.RFC3339Nano))
+	fmt.Fprintf(&page, "The request came at %s. The times are those of the leader's clock.\n\n", record{r.Failover}.began().UTC().Format(time.RFC3339Nano))
 	page.WriteString("| ms | event |\n|---:|---|\n")
 	for _, e := range r.Timeline {
 		fmt.Fprintf(&page, "| %d | %s |\n", e.OffsetMS, plain(e.Event))
@@ -27,19 +27,41 @@ func (r Report) WriteMarkdown(w io.Writer) error {
 	r.members(&page)
 	section("Volumes")
 	r.volumes(&page)
+	for _, run := range r.Failover.Runs {
+		section("Run " + plain(run.ID))
+		writeRun(&page, run)
+	}
+	if len(r.Servers) > 0 {
+		section("Servers")
+		r.writeServers(&page)
+	}
 
 	section("What was lost")
 	for _, sentence := range r.Lost {
 		fmt.Fprintf(&page, "- %s\n", plain(sentence))
 	}
 	fmt.Fprintf(&page, "\nFailover `%s`, epoch %d.\n", r.Failover.ID, r.Failover.Epoch)
-	if len(r.Failover.Record) > 0 {
+	if blocks := r.recordBlocks(); blocks != "" {
 		section("Record")
 		page.WriteString("`lockstep audit verify DIR --export FILE` compares these facts with the audit files of a node.\n")
-		fmt.Fprintf(&page, "%s%s\n```\n", fence, visible.JSON(r.Failover.Record))
+		page.WriteString(blocks)
 	}
 	_, err := io.WriteString(w, page.String())
 	return err
+}
+
+func (r Report) recordBlocks() string {
+	var blocks strings.Builder
+	write := func(mark string, record []byte) {
+		if len(record) > 0 {
+			fmt.Fprintf(&blocks, "%s%s\n```\n", mark, visible.JSON(record))
+		}
+	}
+	write(fence, r.Failover.Record)
+	for _, run := range r.Failover.Runs {
+		write(runFence, run.Record)
+	}
+	return blocks.String()
 }
 
 func (r Report) members(page *strings.Builder) {

@@ -13,9 +13,11 @@ import (
 // Report is a document to file after a failover.
 type Report struct {
 	Title    string   `json:"title"`
-	Summary  []string `json:"summary"` // one sentence each: the request, its end, and who followed
+	Summary  []string `json:"summary"` // one sentence each: the request, its end, who followed, and its runs
 	Timeline []Event  `json:"timeline"`
 	Lost     []string `json:"lost"` // sentences about data and time
+
+	Servers []client.RunServer `json:"servers,omitempty"` // each as its last run has left it
 
 	Failover client.Failover `json:"failover"`
 }
@@ -30,11 +32,13 @@ type Event struct {
 // New returns the report of a failover, which may still be under way.
 func New(f client.Failover) Report {
 	r := record{f}
+	servers := r.servers()
 	return Report{
 		Title:    fmt.Sprintf("Failover of %s to %s on %s", f.Subject(), f.Target, f.RequestedAt.UTC().Format(time.DateOnly)),
-		Summary:  []string{r.requested(), r.ended(), r.followed()},
+		Summary:  append([]string{r.requested(), r.ended(), r.followed()}, r.ran(servers)...),
 		Timeline: r.timeline(),
-		Lost:     r.lost(),
+		Lost:     append(r.lost(), r.lostByServers(servers)...),
+		Servers:  servers,
 		Failover: f,
 	}
 }
@@ -44,7 +48,7 @@ type record struct{ client.Failover }
 
 func (r record) requested() string {
 	text := fmt.Sprintf("%s requested a %s failover of %s from %s to %s at %s UTC",
-		cmp.Or(r.RequestedBy, "A user without a name"), r.Mode, r.Subject(), r.From, r.Target, r.RequestedAt.UTC().Format(time.DateTime))
+		cmp.Or(r.RequestedBy, "A user without a name"), r.Mode, r.Subject(), r.From, r.Target, r.began().UTC().Format(time.DateTime))
 	if r.Reason != "" {
 		text += fmt.Sprintf(", with the reason %q", r.Reason)
 	}
@@ -59,6 +63,8 @@ func (r record) ended() string {
 		return fmt.Sprintf("%s promoted %s in attempt %d, and the failover was done after %s.", r.Executor, r.Target, r.Attempt, r.after(r.FinishedAt))
 	case r.Phase == client.PhaseFailed:
 		return fmt.Sprintf("It failed after %s: %s.", r.after(r.FinishedAt), cmp.Or(strings.TrimRight(r.Error, "."), "no reason was given"))
+	case r.Phase == client.PhasePreparing:
+		return "It waits for the first steps of its run."
 	case r.Phase == client.PhaseAborted:
 		return fmt.Sprintf("It was aborted after %s, before anything was promoted.", r.after(r.FinishedAt))
 	}
@@ -125,7 +131,7 @@ func (r record) lost() []string {
 			r.Contact.At.UTC().Format(time.DateTime), max(-r.offset(r.Contact.At), 0).Round(time.Second)))
 	}
 	if first := r.serving(); !first.IsZero() {
-		lost = append(lost, fmt.Sprintf("Time: no member took management calls for %s.", r.after(first)))
+		lost = append(lost, fmt.Sprintf("Time: no member took management calls for %s.", first.Sub(r.RequestedAt).Round(time.Millisecond)))
 	}
 	return lost
 }
@@ -142,7 +148,7 @@ func (r record) serving() (first time.Time) {
 	return first
 }
 
-func (r record) offset(at time.Time) time.Duration { return at.Sub(r.RequestedAt) }
+func (r record) offset(at time.Time) time.Duration { return at.Sub(r.began()) }
 
 // after formats the time from the request to at.
 func (r record) after(at time.Time) string { return r.offset(at).Round(time.Millisecond).String() }

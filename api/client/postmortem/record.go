@@ -9,26 +9,65 @@ import (
 	"github.com/lockstep-storage/lockstep/internal/visible"
 )
 
-// fence begins the record on a page. The record is one line, so it cannot end the block.
-const fence = "\n```json\n"
+// These begin the records on a page. A record is one line, so it cannot end its block.
+const (
+	fence    = "\n```json\n"
+	runFence = "\n```json run\n"
+)
+
+// ErrNoRecord says that a report lacks the record of its failover.
+var ErrNoRecord = errors.New("it has no record: export the failover again once it has ended")
 
 // Record returns the record in a report that was written as Markdown or JSON. It returns the
 // bytes whose hash the audit files of the nodes hold.
 func Record(written []byte) ([]byte, error) {
-	var record []byte
+	all, err := records(written, fence, func(r Report) [][]byte { return [][]byte{r.Failover.Record} })
+	if err != nil {
+		return nil, err
+	}
+	if len(all) == 0 {
+		return nil, ErrNoRecord
+	}
+	return all[0], nil
+}
+
+// RunRecords is like [Record] for the runs that had ended when the report was written.
+func RunRecords(written []byte) ([][]byte, error) {
+	return records(written, runFence, func(r Report) (all [][]byte) {
+		for _, run := range r.Failover.Runs {
+			all = append(all, run.Record)
+		}
+		return all
+	})
+}
+
+// records returns the lines after a mark in Markdown, or what pick finds in JSON.
+func records(written []byte, mark string, pick func(Report) [][]byte) (all [][]byte, err error) {
+	var found [][]byte
 	if bytes.HasPrefix(bytes.TrimSpace(written), []byte("{")) {
 		var r Report
 		if err := json.Unmarshal(written, &r); err != nil {
 			return nil, fmt.Errorf("read the report: %w", err)
 		}
-		record = r.Failover.Record
-	} else if _, after, ok := bytes.Cut(bytes.ReplaceAll(written, []byte("\r\n"), []byte("\n")), []byte(fence)); ok {
-		record, _, _ = bytes.Cut(after, []byte("\n"))
+		found = pick(r)
+	} else {
+		for _, block := range bytes.Split(bytes.ReplaceAll(written, []byte("\r\n"), []byte("\n")), []byte(mark))[1:] {
+			line, _, _ := bytes.Cut(block, []byte("\n"))
+			found = append(found, line)
+		}
 	}
-	if len(record) == 0 {
-		return nil, errors.New("it has no record: export the failover again once it has ended")
+	for _, record := range found {
+		if len(record) == 0 {
+			continue
+		}
+		var compact bytes.Buffer
+		if err := json.Compact(&compact, record); err != nil {
+			return nil, fmt.Errorf("read a record: %w", err)
+		}
+		all = append(all, visible.OriginalJSON(compact.Bytes()))
+		if mark == fence {
+			break // later blocks may be an operator's own notes
+		}
 	}
-	var compact bytes.Buffer
-	err := json.Compact(&compact, record)
-	return visible.OriginalJSON(compact.Bytes()), err
+	return all, nil
 }

@@ -17,7 +17,7 @@ func (r record) timeline() []Event {
 			events = append(events, Event{OffsetMS: r.offset(at).Milliseconds(), At: at, Event: fmt.Sprintf(format, args...)})
 		}
 	}
-	add(r.RequestedAt, "%s requests the failover", cmp.Or(r.RequestedBy, "a user"))
+	add(r.began(), "%s requests the failover", cmp.Or(r.RequestedBy, "a user"))
 	for _, m := range r.Members {
 		for _, report := range m.Reports {
 			add(report.At, "%s", reported(r.Target, m.Host, report))
@@ -32,6 +32,12 @@ func (r record) timeline() []Event {
 	}
 	add(r.SwitchedAt, "the switch is committed: %s is in use, with epoch %d", r.Target, r.Epoch)
 	add(r.FinishedAt, "%s", because("the failover is "+r.Phase, r.Error))
+	for _, run := range r.Runs {
+		if run.Kind == client.KindFollow {
+			add(run.RequestedAt, "%s", because(cmp.Or(run.RequestedBy, "a user")+" asks that the servers follow", run.Reason))
+		}
+		adder(add).run(run)
+	}
 	slices.SortStableFunc(events, func(a, b Event) int { return a.At.Compare(b.At) })
 	return events
 }

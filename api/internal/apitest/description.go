@@ -257,7 +257,7 @@ func (c *Description) badRequest(x Exchange, op obj, pointer string, version int
 		case !ok && !free:
 			problems = append(problems, fmt.Sprintf("the parameter %q is not described", name))
 		case ok:
-			problems = append(problems, c.check(at+"/schema", version, fmt.Sprintf("parameter %s=%q", name, values[0]), valueOf(values[0]), values[0])...)
+			problems = append(problems, c.check(at+"/schema", version, fmt.Sprintf("parameter %s=%q", name, values[0]), valueOf(values[0]), []any{values[0]}, values[0])...)
 		}
 	}
 	if op["requestBody"] == nil {

@@ -2,6 +2,7 @@ package ui
 
 import (
 	"fmt"
+	"net/url"
 
 	"github.com/lockstep-storage/lockstep/api/client"
 	"github.com/lockstep-storage/lockstep/api/client/advice"
@@ -18,8 +19,15 @@ func showAttachments(_ *web.Exchange, l *look) (sheet, error) {
 	s := sheet{Title: "Attachments", Here: root + "/attachments", Body: connections{Stale: l.stale, More: len(l.stale) == maxStale}}
 	s.Say = advice.Sentence{Level: advice.Good, Text: "Every server is connected to the site that has its volume."}
 	if len(l.stale) > 0 {
-		s.Say = advice.Sentence{Level: advice.Warn, Text: lead(len(l.stale)) + " to an old site.", More: "Since these servers connected, a failover has moved their volumes. They must connect again."}
-		s.Next = []step{{Step: advice.Step{Level: advice.Warn, Action: "list each new connection for the machines that run the servers", Command: "lockstep attachment list --stale -o json"}}}
+		s.Say = advice.Sentence{Level: advice.Warn, Text: lead(len(l.stale)) + " to an old site.", More: "Since these servers connected, a failover has moved their volumes. A reboot does not give them new connections."}
+		for _, cl := range l.clusters {
+			if cl.StaleAttachments > 0 {
+				s.Next = append(s.Next, step{Link: root + "/clusters/" + url.PathEscape(cl.Name) + "/servers", Step: advice.Step{
+					Level: advice.Warn, Problem: "Nova's servers on " + cl.Name + " may have to follow", Command: "lockstep servers follow " + cl.Name + " --wait",
+				}})
+			}
+		}
+		s.Next = append(s.Next, step{Step: advice.Step{Level: advice.Warn, Action: "list the new connections for consumers other than Nova", Command: "lockstep attachment list --stale -o json"}})
 	}
 	return s, nil
 }

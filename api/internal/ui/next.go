@@ -36,7 +36,7 @@ func (l *look) next(clusters ...client.Cluster) (all []step) {
 		}
 	}
 	if len(l.stale) > 0 && len(clusters) > 0 {
-		problem := lead(len(l.stale)) + " to an old site: the servers must connect again"
+		problem := lead(len(l.stale)) + " to an old site"
 		all = append(all, step{Step: advice.Step{Level: advice.Warn, Problem: problem}, Link: root + "/attachments"})
 	}
 	return all

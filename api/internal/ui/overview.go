@@ -48,7 +48,7 @@ func showOverview(_ *web.Exchange, l *look) (sheet, error) {
 
 // urgency sorts the clusters that need somebody first.
 func urgency(level advice.Level) int {
-	return slices.Index([]advice.Level{advice.Bad, advice.Busy, advice.Warn, advice.Good}, level)
+	return slices.Index([]advice.Level{advice.Bad, advice.Busy, advice.Warn, advice.Unknown, advice.Good}, level)
 }
 
 // summary says how all clusters are. The most urgent card must be the first.

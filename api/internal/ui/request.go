@@ -3,11 +3,9 @@ package ui
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"net/http"
 	"net/url"
-	"strings"
 	"time"
 
 	"github.com/google/uuid"
@@ -20,11 +18,10 @@ import (
 // request is the form that asks for a failover, with what a user should know first.
 type request struct {
 	card
+	sending
 
-	Asked   client.FailoverRequest
-	Key     string // so that a form that is sent twice requests one failover
-	Problem string // why the last attempt was refused
-	Plan    client.Plan
+	Asked client.RunRequest
+	Plan  client.Plan
 }
 
 // planTime bounds the wait for a plan. Without a leader, the form comes without one.
@@ -32,9 +29,13 @@ const planTime = 3 * time.Second
 
 // newRequest answers GET /ui/clusters/{name}/failover.
 func (h *Handlers) newRequest(x *web.Exchange) error {
-	return h.askRequest(x, request{Key: uuid.NewString(), Asked: client.FailoverRequest{
-		BackendID: x.Query.Get("target"), Mode: x.Query.Get("mode"),
-	}}, http.StatusOK)
+	return h.askRequest(x, request{sending: sending{Key: uuid.NewString()}, Asked: runRequest(x, x.Query)}, http.StatusOK)
+}
+
+func runRequest(x *web.Exchange, form url.Values) client.RunRequest {
+	return client.RunRequest{RunOptions: optionsOf(form), FailoverRequest: client.FailoverRequest{
+		Cluster: x.Param("name"), BackendID: form.Get("target"), Mode: form.Get("mode"), Reason: form.Get("reason"),
+	}}
 }
 
 // askRequest answers with the form, and with what the failover would do.
@@ -49,8 +50,15 @@ func (h *Handlers) askRequest(x *web.Exchange, r request, status int) error {
 	}
 	r.card = l.card(cl)
 	r.preselect()
-	if r.Plan, err = h.plan(x, r.Asked); err != nil && r.Problem == "" {
-		r.Problem = faultOf(err).Error()
+	if cl.Nova && status == http.StatusOK && !x.Query.Has("chosen") { // as the advised command has them
+		r.Asked.Servers, r.Asked.Enable = true, true
+	}
+	r.Plan, err = h.plan(x, r.Asked)
+	if err != nil && r.Asked.Servers { // a slow Nova must not hide the checks of the storage
+		r.Plan, err = h.plan(x, client.RunRequest{FailoverRequest: r.Asked.FailoverRequest})
+	}
+	if err != nil && r.Problem == "" {
+		r.NoPlan = faultOf(err).Error()
 	}
 	s := sheet{Title: "Fail over " + cl.Name, Here: root, Say: advice.Sentence{Level: advice.Busy, Text: fmt.Sprintf("Where should %s work?", cl.Name), More: r.Say.Text}, Body: r}
 	s.frame = l.frameOf(x)
@@ -75,43 +83,39 @@ func (r *request) preselect() {
 }
 
 // plan returns what a failover would do.
-func (h *Handlers) plan(x *web.Exchange, asked client.FailoverRequest) (client.Plan, error) {
+func (h *Handlers) plan(x *web.Exchange, asked client.RunRequest) (client.Plan, error) {
 	c, _, err := h.connect(x)
 	if err != nil {
 		return client.Plan{}, err
 	}
 	ctx, cancel := context.WithTimeout(x.Context(), planTime)
 	defer cancel()
-	return c.PlanFailover(ctx, asked)
+	return c.PlanRun(ctx, asked)
 }
 
 // sendRequest answers POST /ui/clusters/{name}/failover. Like the command line, it asks for
-// the cluster's name before a forced failover.
+// the cluster's name before a forced failover, and before one that stops servers.
 func (h *Handlers) sendRequest(x *web.Exchange, form url.Values) error {
-	name := x.Param("name")
-	r := request{Key: form.Get("key"), Asked: client.FailoverRequest{
-		Cluster: name, BackendID: form.Get("target"), Mode: form.Get("mode"), Reason: form.Get("reason"),
-	}}
-	if r.Asked.Mode != client.Planned && strings.TrimSpace(form.Get("confirm")) != name { //mutant:forced-without-confirmation
-		r.Problem = fmt.Sprintf("Not confirmed, so nothing was done: type %s below.", name)
+	r := request{sending: sending{Key: form.Get("key")}, Asked: runRequest(x, form)}
+	if (r.Asked.Mode != client.Planned || r.Asked.Servers) && !r.confirmed(form, r.Asked.Cluster) { //mutant:forced-without-confirmation
 		return h.askRequest(x, r, http.StatusBadRequest)
 	}
 	c, _, err := h.connect(x)
 	if err != nil {
 		return err
 	}
-	f, err := c.RequestFailover(x.Context(), r.Asked, r.Key)
-	refused, ok := errors.AsType[*client.Error](err)
+	f, err := c.RequestRun(x.Context(), r.Asked, r.Key)
 	switch {
+	case err == nil && f.Run != "":
+		return redirect(x, root+"/runs/"+url.PathEscape(f.Run))
 	case err == nil:
 		return redirect(x, root+"/failovers/"+url.PathEscape(f.ID))
-	case !ok || refused.Status == http.StatusForbidden:
-		return faultOf(err)
-	case !refused.Temporary(): // the key of a definite refusal is used up
-		r.Key = uuid.NewString()
 	}
-	r.Problem = refused.Error()
-	return h.askRequest(x, r, refused.Status)
+	status, err := r.refused(err)
+	if err != nil {
+		return err
+	}
+	return h.askRequest(x, r, status)
 }
 
 // abort answers POST /ui/failovers/{id}/abort.

@@ -127,6 +127,9 @@ func shorter(d time.Duration) string {
 
 // phases returns the steps of a failover that have begun.
 func (s scale) phases(f client.Failover) (all []phase) {
+	if f.Phase == client.PhasePreparing {
+		return nil
+	}
 	begun := []struct {
 		name string
 		at   time.Time

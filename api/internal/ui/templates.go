@@ -62,5 +62,16 @@ func (h *Handlers) functions() template.FuncMap {
 		"member":     advice.Member,
 		"capital":    capital,
 		"seconds":    func(ms int64) string { return exact(time.Duration(ms) * time.Millisecond) },
+		"exact":      exact,
+		"join":       strings.Join,
+
+		"run":         advice.Run,
+		"runStep":     advice.RunStep,
+		"skipping":    advice.Skipping,
+		"cancelling":  advice.Cancelling,
+		"servers":     advice.Servers,
+		"serverPlan":  advice.ServerPlan,
+		"serverSteps": advice.ServerPlanSteps,
+		"plannedRows": plannedRows,
 	}
 }

@@ -10,6 +10,7 @@ import (
 	"strings"
 
 	"github.com/lockstep-storage/lockstep/api/auth"
+	"github.com/lockstep-storage/lockstep/api/client"
 	"github.com/lockstep-storage/lockstep/api/internal/web"
 )
 
@@ -54,8 +55,8 @@ func New(cfg Config) (*Handlers, error) {
 	if h.assets, err = readAssets(); err != nil {
 		return nil, fmt.Errorf("assets of the pages: %w", err)
 	}
-	for _, name := range append(names(views()), "refused", "request") {
-		if h.pages[name], err = h.parse("shared/page", "shared/cluster", name); err != nil {
+	for _, name := range append(names(views()), "refused", "request", "servers") {
+		if h.pages[name], err = h.parse("shared/page", "shared/cluster", "shared/servers", name); err != nil {
 			return nil, fmt.Errorf("templates of page %s: %w", name, err)
 		}
 	}
@@ -87,6 +88,7 @@ func views() []view {
 		{name: "cluster", path: "/clusters/:name", show: showCluster},
 		{name: "failovers", path: "/failovers", show: showFailovers},
 		{name: "failover", path: "/failovers/:id", show: showFailover},
+		{name: "run", path: "/runs/:id", policies: []string{"lockstep:runs:get"}, show: showRun},
 		{name: "nodes", path: "/nodes", show: showNodes},
 		{name: "attachments", path: "/attachments", policies: []string{"lockstep:attachments:get"}, show: showAttachments},
 	}
@@ -97,7 +99,8 @@ func views() []view {
 func (h *Handlers) Routes() []web.Route {
 	const get, post = http.MethodGet, http.MethodPost
 	look := []string{"lockstep:status", "lockstep:clusters:get", "lockstep:peers:get", "lockstep:failovers:get"}
-	request := web.Needs(append(slices.Clone(look), "lockstep:failovers:create")...)
+	with := func(more ...string) web.Access { return web.Needs(slices.Concat(look, more)...) }
+	request, steer := with("lockstep:failovers:create"), web.Needs("lockstep:runs:get", "lockstep:runs:update")
 	routes := []web.Route{
 		{Method: get, Path: root + "/assets/:file", Access: web.Anyone(), Handle: h.showAsset},
 		{Method: post, Path: root + "/login", Access: web.Anyone(), Handle: change(h.logIn)},
@@ -106,9 +109,14 @@ func (h *Handlers) Routes() []web.Route {
 		{Method: post, Path: root + "/clusters/:name/failover", Access: request, Handle: change(h.sendRequest)},
 		{Method: post, Path: root + "/failovers/:id/abort", Access: web.Needs("lockstep:failovers:abort"), Handle: change(h.abort)},
 		{Method: get, Path: root + "/failovers/:id/postmortem.md", Access: web.Needs("lockstep:failovers:get"), Handle: h.export},
+		{Method: get, Path: root + "/clusters/:name/servers", Access: with("lockstep:servers:get"), Waits: true, Handle: h.showServers},
+		{Method: post, Path: root + "/clusters/:name/servers", Access: with("lockstep:runs:create"), Handle: change(h.sendFollow)},
+		{Method: post, Path: root + "/runs/:id/retry", Access: steer, Handle: h.steer((*client.Client).RetryRun)},
+		{Method: post, Path: root + "/runs/:id/skip", Access: steer, Handle: h.steer((*client.Client).SkipStep)},
+		{Method: post, Path: root + "/runs/:id/cancel", Access: steer, Handle: h.steer((*client.Client).CancelRun)},
 	}
 	for _, v := range views() {
-		access := web.Needs(slices.Concat(look, v.policies)...)
+		access := with(v.policies...)
 		routes = append(routes,
 			web.Route{Method: get, Path: root + v.path, Access: access, Handle: func(x *web.Exchange) error { return h.showView(x, v) }},
 			web.Route{Method: get, Path: root + "/live" + v.path, Access: access, Waits: true, Handle: func(x *web.Exchange) error { return h.follow(x, v) }},

@@ -67,7 +67,10 @@ type clusterView struct {
 	Groups            []client.GroupSite    `json:"groups"`       // replication groups that work at another site
 	Failover          string                `json:"failover"`     // ID of the unfinished failover
 	LastFailover      string                `json:"last_failover,omitempty"`
+	Run               *client.Run           `json:"run,omitempty"` // the newest one
+	Nova              bool                  `json:"nova,omitempty"`
 	Members           []memberView          `json:"members"`
+	StaleAttachments  int                   `json:"stale_attachments,omitempty"`
 	Outlook           []client.Outlook      `json:"outlook,omitempty"`
 	Index             uint64                `json:"index"`
 }
@@ -122,7 +125,10 @@ func (t viewContext) cluster(cl *fsm.Cluster) clusterView {
 		Targets: append([]string{}, t.Targets(cl.Name)...), Unreached: []string{}, NotReady: t.notReady(cl), Held: cl.Held, Error: explain.Refusal(t.AheadReason(cl.Name)),
 		Sites: sitesOf(t.State, cl), OldSites: oldSitesOf(t.State, cl.Name), Replication: t.replicationOf(cl.Name), Volumes: t.VolumesIn(cl.Name), OutOfReach: t.OutOfReach(cl.Name), Members: []memberView{}, Index: cl.Index,
 	}
-	v.Groups, v.Move = t.groupsElsewhere(cl), movePhase(t.State)
+	v.Groups, v.Move, v.Nova = t.groupsElsewhere(cl), movePhase(t.State), t.HasNova(cl.Name)
+	if r, ok := t.LastRun(cl.Name); ok {
+		v.Run = new(runView(&r))
+	}
 	if g, ok := t.Group(cl.HeldGroup); ok {
 		for at := range t.Moves(cl.Name, g.ID) {
 			v.HeldGroup = client.GroupSite{ID: g.ID, Name: g.Name, Site: at.From}
@@ -158,7 +164,7 @@ func (h *Handlers) listClusters(x *web.Exchange) error {
 	all := []clusterView{}
 	for cl := range t.Clusters() {
 		v := t.cluster(&cl)
-		v.Outlook = outlook(cl)
+		outlook(&v, &cl)
 		all = append(all, v)
 	}
 	return x.JSON(http.StatusOK, map[string]any{"clusters": all})
@@ -180,7 +186,7 @@ func (h *Handlers) showCluster(x *web.Exchange) error {
 		return err
 	}
 	v := t.pastLags(t.cluster(&cl))
-	v.Outlook = outlook(cl)
+	outlook(&v, &cl)
 	return x.JSON(http.StatusOK, v)
 }
 

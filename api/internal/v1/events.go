@@ -10,6 +10,7 @@ import (
 	"strconv"
 	"time"
 
+	"github.com/lockstep-storage/lockstep/api/client"
 	"github.com/lockstep-storage/lockstep/api/internal/web"
 	"github.com/lockstep-storage/lockstep/fsm"
 )
@@ -63,9 +64,11 @@ func (n names) none() bool { return len(n.Clusters)+len(n.Services) == 0 }
 type watched struct {
 	last  uint64 // index of the last record sent
 	there names
+
+	servers map[string][]fsm.RunServer // of open runs, by run
 }
 
-// streamEvents answers GET /v1/events with every change of a failover, cluster or
+// streamEvents answers GET /v1/events with every change of a failover, run, cluster or
 // service, from now on or from the client's index on. A client that reconnects gets the
 // current records, without the steps in between. It also gets all current names.
 // Whatever else it remembers was removed while it was away.
@@ -179,7 +182,8 @@ func (h *Handlers) eventsAfter(x *web.Exchange, w *watched) (changed <-chan stru
 	}
 	x.State = x.Known()
 	t := h.applied(x) // may be newer than what changed watches; the next call then returns at once
-	fresh = t.eventsAfter(w.last)
+	fresh = append(t.eventsAfter(w.last), w.runEvents(t.State)...)
+	slices.SortStableFunc(fresh, func(a, b event) int { return cmp.Compare(a.index, b.index) })
 	if len(fresh) > 0 {
 		w.last = fresh[len(fresh)-1].index
 	}
@@ -208,6 +212,11 @@ func anyAfter(state *fsm.State, last uint64) bool {
 			return true
 		}
 	}
+	for r := range state.Runs(0) {
+		if r.Index > last {
+			return true
+		}
+	}
 	return false
 }
 
@@ -231,7 +240,34 @@ func (t viewContext) eventsAfter(last uint64) []event {
 			}})
 		}
 	}
-	slices.SortStableFunc(fresh, func(a, b event) int { return cmp.Compare(a.index, b.index) })
+	return fresh
+}
+
+// runEvents returns the runs that have changed, each after its servers. A run may have too many
+// servers for one event.
+func (w *watched) runEvents(state *fsm.State) (fresh []event) {
+	sent := w.servers
+	w.servers = map[string][]fsm.RunServer{}
+	for r := range state.Runs(0) {
+		if !r.State.Terminal() {
+			w.servers[r.ID] = r.Servers
+		}
+		if r.Index > w.last {
+			fresh = append(fresh, serverEvents(&r, sent[r.ID])...)
+			fresh = append(fresh, event{index: r.Index, name: "run", data: runView(&r)})
+		}
+	}
+	return fresh
+}
+
+// serverEvents returns the servers of a run that differ from those that a stream has sent.
+func serverEvents(r *fsm.Run, sent []fsm.RunServer) (fresh []event) {
+	for _, s := range r.Servers {
+		at, known := slices.BinarySearchFunc(sent, s.ID, func(old fsm.RunServer, id string) int { return cmp.Compare(old.ID, id) })
+		if v := serverView(&s); !known || v != serverView(&sent[at]) {
+			fresh = append(fresh, event{index: r.Index, name: "server", data: client.ServerEvent{RunServer: v, Run: r.ID, Cluster: r.Cluster}})
+		}
+	}
 	return fresh
 }
 

@@ -69,6 +69,9 @@ func (h *Handlers) startFailover(x *web.Exchange, id string, asked failoverReque
 	if err := h.samePlan(x, before, asked.Plan); err != nil {
 		return err
 	}
+	if err := h.vetoServers(x, before.Request()); err != nil {
+		return err
+	}
 	err = before.Commit(cmd.Cluster)
 	if _, refused := errors.AsType[*fsm.Refusal](err); refused {
 		return before.WithOtherVetoes(err)
@@ -78,6 +81,8 @@ func (h *Handlers) startFailover(x *web.Exchange, id string, asked failoverReque
 
 // failoverRequest is the body of POST /v1/failovers.
 type failoverRequest struct {
+	fsm.RunOptions
+
 	Cluster, Host, Group string
 	Target               string `json:"backend_id"`
 	Mode                 fsm.Mode
@@ -100,9 +105,14 @@ func (r *failoverRequest) command(x *web.Exchange) (fsm.RequestFailover, error) 
 	if g, ok := x.State.Group(r.Group); err == nil && r.Group != "" && (!ok || g.Cluster != cluster) {
 		err = notFound("group", r.Group, fmt.Sprintf("group %q could not be found in %q", r.Group, cluster))
 	}
-	return fsm.RequestFailover{
+	cmd := fsm.RequestFailover{
 		Cluster: cluster, Group: r.Group, Target: r.Target, Mode: cmp.Or(r.Mode, mode), Reason: r.Reason, Attached: r.Attached,
-	}, err
+	}
+	if r.Servers || r.Enable || len(r.LostHosts)+len(r.Leave) > 0 { // a plain request must fit older log formats
+		cmd.Run = &r.RunOptions
+		err = cmp.Or(err, x.State.Supports(cmd)) // or a dry run would call it possible
+	}
+	return cmd, err
 }
 
 // cluster returns the name of the cluster that a request identifies by name or by host.
@@ -132,7 +142,7 @@ func (r *failoverRequest) cluster(state *fsm.State) (string, error) {
 // answerFailover answers with a failover from the local state.
 func (h *Handlers) answerFailover(x *web.Exchange, status int, id string) error {
 	t := h.applied(x)
-	f, ok := t.Failover(id)
+	f, ok := findFailover(t.State, id)
 	x.Header().Set(headerIndex, strconv.FormatUint(f.Index, 10))
 	if !ok {
 		return noFailover(id)
@@ -201,26 +211,31 @@ func (t viewContext) failovers(before uint64, cluster string, limit int) (views 
 // showFailover answers GET /v1/failovers/{id}. With wait, it answers once the record is
 // newer than index or the failover has ended, but no later than wait.
 func (h *Handlers) showFailover(x *web.Exchange) error {
+	id := x.Param("id")
+	err := h.await(x, func(state *fsm.State, index uint64) bool {
+		f, ok := findFailover(state, id)
+		return !ok || f.Phase.Terminal() || f.Index > index
+	})
+	if err != nil {
+		return err
+	}
+	return h.answerFailover(x, http.StatusOK, id)
+}
+
+// await gives a blocking read its state, once done reports true or the wait has passed.
+func (h *Handlers) await(x *web.Exchange, done func(state *fsm.State, index uint64) bool) error {
 	wait, index, err := blocking(x)
 	if err != nil {
 		return err
 	}
-	id := x.Param("id")
 	if err := x.Within(h.Timeout, x.EnsureFresh); err != nil {
 		return err
 	}
-	done := func(state *fsm.State) bool {
-		f, ok := state.Failover(id)
-		return !ok || f.Phase.Terminal() || f.Index > index
-	}
 	if wait > 0 {
-		x.Await(wait, done)
-	}
-	if err := x.LostAccess(); err != nil {
-		return err
+		x.Await(wait, func(state *fsm.State) bool { return done(state, index) })
 	}
 	x.State = x.Known()
-	return h.answerFailover(x, http.StatusOK, id)
+	return x.LostAccess()
 }
 
 // blocking returns the parameters of a blocking read: how long it waits, and the index

@@ -9,6 +9,7 @@ import (
 	"fmt"
 	"io/fs"
 	"net/http"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -17,6 +18,7 @@ import (
 
 	"github.com/lockstep-storage/lockstep/api/internal/web"
 	"github.com/lockstep-storage/lockstep/fsm"
+	"github.com/lockstep-storage/lockstep/internal/servers"
 )
 
 //go:embed schemas/*.json
@@ -57,7 +59,7 @@ type Node interface {
 	FinalizeFormat(ctx context.Context, format uint8) error
 }
 
-// Config holds what the handlers need. All fields but Version and Sealer are required.
+// Config holds what the handlers need. All fields but Version, Sealer and Compute are required.
 type Config struct {
 	Node       Node
 	Log        hclog.Logger
@@ -65,7 +67,8 @@ type Config struct {
 	Version    string
 	Timeout    time.Duration // of the part of a blocking read that does not wait
 
-	Sealer Sealer
+	Sealer  Sealer
+	Compute servers.Compute
 
 	// ConnectionInfo returns the connection of an attachment as Cinder's API shows it, or nil.
 	ConnectionInfo func(x *web.Exchange, a *fsm.Attachment) (map[string]any, error)
@@ -118,7 +121,7 @@ func (h *Handlers) Streams() int64 { return h.streams.Load() }
 // Routes returns the routes of /v1.
 func (h *Handlers) Routes() []web.Route {
 	const get, post, put, del, gone = http.MethodGet, http.MethodPost, http.MethodPut, http.MethodDelete, http.StatusNoContent
-	return append([]web.Route{
+	return slices.Concat([]web.Route{
 		{Method: get, Path: "/v1/status", Access: web.Needs("lockstep:status"), Handle: h.showStatus},
 		{Method: get, Path: "/v1/failovers", Access: web.Needs("lockstep:failovers:get"), Handle: h.listFailovers},
 		{Method: post, Path: "/v1/failovers", Access: web.Needs("lockstep:failovers:create"), Handle: h.requestFailover},
@@ -148,7 +151,7 @@ func (h *Handlers) Routes() []web.Route {
 		{Method: post, Path: "/v1/restores/:id/parts", Access: web.Needs("lockstep:restore"), Done: gone, Handle: h.takeBackupPart},
 		{Method: post, Path: "/v1/restores/:id", Access: web.Needs("lockstep:restore"), Handle: h.restoreBackup},
 		{Method: get, Path: "/v1/events", Access: web.Needs("lockstep:events"), Waits: true, Handle: h.streamEvents},
-	}, h.moveRoutes()...)
+	}, h.runRoutes(), h.moveRoutes())
 }
 
 // viewContext is what views show: the replicated state, and the data beside it.

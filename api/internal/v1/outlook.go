@@ -1,6 +1,9 @@
 package v1
 
 import (
+	"cmp"
+	"sync"
+
 	"github.com/lockstep-storage/lockstep/api/client"
 	"github.com/lockstep-storage/lockstep/api/internal/web"
 	"github.com/lockstep-storage/lockstep/fsm"
@@ -8,16 +11,31 @@ import (
 	"github.com/lockstep-storage/lockstep/fsm/preflight"
 )
 
-// outlooks returns a function that tells what a failover to each site of a cluster would do.
-// That tries failovers and counts volumes, so it returns nil unless the request asks for it.
-func (t viewContext) outlooks(x *web.Exchange) (func(fsm.Cluster) []client.Outlook, error) {
+// outlooks returns a function that adds what a failover to each site of a cluster would do.
+// That tries failovers and counts records, so it adds nothing unless the request asks for it.
+func (t viewContext) outlooks(x *web.Exchange) (func(*clusterView, *fsm.Cluster), error) {
 	if wanted, err := x.Flag("outlook"); !wanted {
-		return func(fsm.Cluster) []client.Outlook { return nil }, err
+		return func(*clusterView, *fsm.Cluster) {}, err
 	}
-	private := x.Private()
-	return func(cl fsm.Cluster) []client.Outlook {
-		return outlookOf(&cl, preflight.Survey(t.State, private, &cl, x.Evidence(cl.Name, t.live)))
+	private, stale := x.Private(), sync.OnceValue(t.staleAttachments)
+	return func(v *clusterView, cl *fsm.Cluster) {
+		v.Outlook = outlookOf(cl, preflight.Survey(t.State, private, cl, x.Evidence(cl.Name, t.live)))
+		if v.Nova {
+			v.StaleAttachments = stale()[cl.Name]
+		}
 	}, nil
+}
+
+// staleAttachments counts the stale attachments that name a server, by cluster.
+func (t viewContext) staleAttachments() map[string]int {
+	count := map[string]int{}
+	for a := range t.EveryAttachment(0) {
+		if _, stale := t.Stale(&a); stale && a.Instance != "" {
+			v, _ := t.Volume(a.VolumeID)
+			count[cmp.Or(v.Cluster, v.Host)]++
+		}
+	}
+	return count
 }
 
 func outlookOf(cl *fsm.Cluster, sites []preflight.Outlook) (all []client.Outlook) {

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/lockstep-storage/lockstep/api/client"
 	"github.com/lockstep-storage/lockstep/api/internal/web"
 	"github.com/lockstep-storage/lockstep/fsm"
 	"github.com/lockstep-storage/lockstep/fsm/explain"
@@ -24,6 +25,8 @@ type planView struct {
 	Expected string      `json:"expected"` // median duration of the last failovers like it; empty without one
 	Checks   []checkView `json:"checks"`
 	MadeAt   *time.Time  `json:"made_at"`
+
+	Servers *client.ServerPlan `json:"servers,omitempty"`
 }
 
 // checkView is one thing that decides how a failover would go.
@@ -89,9 +92,14 @@ func (h *Handlers) planFailover(x *web.Exchange, asked failoverRequest) error {
 	if err != nil {
 		return err
 	}
-	p, err := h.plan(x, x.Preflight(cmd))
+	before := x.Preflight(cmd)
+	p, err := h.plan(x, before)
 	if err != nil {
 		return err
+	}
+	if r := before.Request(); movesServers(r) { // outside the version, or a forced request would have to ask Nova
+		c, plan := h.checkServers(x, r)
+		p.Checks, p.Servers, p.Possible = append(p.Checks, c), plan, p.Possible && c.Result != preflight.Failed
 	}
 	return x.JSON(http.StatusOK, p)
 }

@@ -77,6 +77,9 @@ type failoverView struct {
 	// Now is how an unfinished failover stands. Lists and events leave it out, because it
 	// changes all the time.
 	Now *client.Moment `json:"now,omitempty"`
+
+	Run  string       `json:"run,omitempty"`
+	Runs []client.Run `json:"runs,omitempty"` // lists and events leave them out
 }
 
 // failoverResults counts the volumes that reported a result of their own.
@@ -102,6 +105,9 @@ func (t viewContext) failover(f *fsm.Failover) failoverView {
 		Results: failoverResults{Staged: f.Results, Failed: f.FailedCount, Volumes: []failedVolume{}, Unreplicated: f.Unreplicated}, Members: []failoverMember{}, Index: f.Index,
 		Attempts: []failoverAttempt{}, Unknown: f.Unknown,
 		Contact: client.Contact{At: f.Contact.At.Time(), Down: f.Contact.Down},
+	}
+	if r, ok := t.Run(f.ID); ok {
+		v.Run = r.ID
 	}
 	if f.Contact.LagKnown {
 		v.Contact.Lag = explain.Lag(time.Duration(f.Contact.LagMS) * time.Millisecond)
@@ -152,11 +158,15 @@ func (t viewContext) moment(f *fsm.Failover) *client.Moment {
 
 // withRecord returns the view of one failover: with its record if it has ended, and
 // otherwise with how it stands now.
-func (t viewContext) withRecord(f *fsm.Failover) (failoverView, error) {
-	v := t.failover(f)
+func (t viewContext) withRecord(f *fsm.Failover) (v failoverView, err error) {
+	v = t.failover(f)
 	v.Now = t.moment(f)
-	text, err := Record(f)
-	v.Record = text
+	if v.Runs, err = runsOf(t.State, f.ID); err != nil {
+		return v, err
+	}
+	if _, begun := t.Failover(f.ID); begun {
+		v.Record, err = Record(f)
+	}
 	return v, err
 }
 
@@ -182,7 +192,7 @@ func Recorded(record []byte) ([]byte, error) {
 // Failover returns a failover of a state as GET /v1/failovers/{id} shows it, without a
 // node. It does not know which members are up.
 func Failover(state *fsm.State, id string) ([]byte, error) {
-	f, ok := state.Failover(id)
+	f, ok := findFailover(state, id)
 	if !ok {
 		return nil, noFailover(id)
 	}

@@ -36,6 +36,9 @@ func (x *Exchange) RequestFailover(on string, cmd fsm.RequestFailover) error {
 	return x.Preflight(cmd).Commit(on)
 }
 
+// Request returns the request, with the answer that the log would give.
+func (p *Preflight) Request() preflight.Request { return p.request }
+
 func (p *Preflight) askMembers() {
 	if closes, target, ok := p.request.Question(); ok && !p.asked {
 		p.asked, p.evidence.Unreached = true, p.x.mw.Reaches(p.x.Context(), p.request.Cluster, closes, target)

@@ -53,8 +53,8 @@ func Run(ctx context.Context, cfg config.Config, release string, drivers Drivers
 	if err != nil {
 		return err
 	}
-	kept := newRecords(cfg, release, process, peers, logger)
-	hosts, err := newHosts(cfg, process, drivers, known.cloud.images(cfg, logger), kept, logger)
+	kept, held := newRecords(cfg, release, process, peers, known.cloud, logger), newLeases(cfg, process)
+	hosts, err := newHosts(cfg, process, held, drivers, known.cloud.images(cfg, logger), kept, logger)
 	if err != nil {
 		return errors.Join(err, process.Close())
 	}
@@ -72,6 +72,7 @@ func Run(ctx context.Context, cfg config.Config, release string, drivers Drivers
 	parts.add("events", newObserver(process, node.members, kept.webhooks, logger).Run)
 	parts.add("nova", openstack.NewSender(known.cloud.nova, serverEvents{process}, logger.Named("nova")).Run)
 	parts.add("drivers", func(ctx context.Context) error { hosts.Run(ctx); return nil })
+	parts.add("steps", newRunners(cfg, node, held, known.cloud.compute(), logger.Named("steps")).run)
 	parts.add("leadership", func(ctx context.Context) error {
 		<-ctx.Done()
 		process.Leave(ctx) //mutant:stopped-leader-leads-on
@@ -114,7 +115,7 @@ func openNode(ctx context.Context, cfg config.Config, release string, peers raft
 
 // newHosts prepares the drivers of all backends. It opens none of them, because a driver
 // runs only while its service holds a lease.
-func newHosts(cfg config.Config, process *raftnode.Process, drivers Drivers, images driverhost.ImageService, kept records, logger hclog.Logger) (*driverhost.Host, error) {
+func newHosts(cfg config.Config, process *raftnode.Process, held leases, drivers Drivers, images driverhost.ImageService, kept records, logger hclog.Logger) (*driverhost.Host, error) {
 	var services []driverhost.Service
 	for _, backend := range cfg.Backends {
 		driver, err := drivers(cfg, backend)
@@ -124,7 +125,7 @@ func newHosts(cfg config.Config, process *raftnode.Process, drivers Drivers, ima
 		host := backend.Host(cfg.Node)
 		services = append(services, driverhost.Service{
 			Host: host, Node: cfg.Node, Cluster: backend.Cluster, Targets: driver.Targets, Zones: zones(backend),
-			Open: driver.Open, Sites: driver.Sites, Lease: process.NewLease(host, backend.Cluster),
+			Open: driver.Open, Sites: driver.Sites, Lease: held[backend.Name],
 		})
 	}
 	return driverhost.New(driverhost.Config{
@@ -141,6 +142,7 @@ type records struct {
 	webhooks  *webhook.Webhooks
 	traces    *tracing.Tracing
 	keys      *seal.Ring
+	servers   *serverCheck
 }
 
 func (r records) addTo(parts *lifecycle) {
@@ -148,13 +150,15 @@ func (r records) addTo(parts *lifecycle) {
 	parts.add("snapshots", r.snapshots.Run)
 	parts.add("traces", r.traces.Run)
 	parts.add("keys", r.keys.Run)
+	parts.add("servers", r.servers.Run)
 }
 
-func newRecords(cfg config.Config, release string, process *raftnode.Process, peers *api.PeerClient, logger hclog.Logger) records {
+func newRecords(cfg config.Config, release string, process *raftnode.Process, peers *api.PeerClient, around cloud, logger hclog.Logger) records {
 	return records{
 		newAudit(cfg, process, logger), newSnapshots(cfg, release, process.Applied, logger), newDriverCalls(),
 		webhook.New(cfg, process, logger), tracing.New(cfg, release, process, logger),
 		seal.New(cfg.DataDir, members.KeyHolders(process, peers), logger.Named("keys")),
+		&serverCheck{node: cfg.Node, nova: around.compute(), state: process.Applied, logger: logger.Named("servers")},
 	}
 }
 
@@ -163,7 +167,7 @@ func newServer(cfg config.Config, release string, node *apiNode, secure *securit
 	registry := prometheus.NewRegistry()
 	registry.MustRegister(
 		collectors.NewGoCollector(), collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}),
-		&driverCollector{hosts: hosts}, secure, bounded.refused, kept.decisions.Dropped(), kept.decisions.Chained(), kept.snapshots.saved, kept.snapshots.interval, kept.calls,
+		&driverCollector{hosts: hosts}, secure, bounded.refused, kept.decisions.Dropped(), kept.decisions.Chained(), kept.snapshots.saved, kept.snapshots.interval, kept.calls, kept.servers,
 	)
 	registry.MustRegister(kept.webhooks.Metrics()...)
 	glance, attachment := known.cloud.forAPI()
@@ -177,6 +181,6 @@ func newServer(cfg config.Config, release string, node *apiNode, secure *securit
 		Keys: kept.keys.IDs, Sealer: kept.keys, Ready: node.ready, Metrics: registry, RequestTimeout: requestTimeout, Certificates: secure.forAPI(), Peers: node.peers,
 		WritesPerSecond: cfg.Limits.WritesPerSecond, WriteBurst: cfg.Limits.WriteBurst, Connections: bounded.api.Total,
 		Authenticator: known.authenticator, Admin: known.admin, Policies: known.policies.Load, Proxies: cfg.API.Proxies(),
-		Glance: glance, NovaAttachment: attachment, DefaultZone: cfg.OpenStack.DefaultZone, ManageableSnapshots: ask.ManageableSnapshots,
+		Glance: glance, NovaAttachment: attachment, Compute: known.cloud.compute(), DefaultZone: cfg.OpenStack.DefaultZone, ManageableSnapshots: ask.ManageableSnapshots,
 	})
 }

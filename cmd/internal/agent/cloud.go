@@ -21,6 +21,7 @@ import (
 	"github.com/lockstep-storage/lockstep/cmd/internal/tlsfiles"
 	"github.com/lockstep-storage/lockstep/driverhost"
 	"github.com/lockstep-storage/lockstep/fsm"
+	"github.com/lockstep-storage/lockstep/internal/servers"
 	"github.com/lockstep-storage/lockstep/raftnode"
 )
 
@@ -105,6 +106,14 @@ func (c cloud) forAPI() (glance api.Glance, attachment func(ctx context.Context,
 		attachment = c.nova.Attachment
 	}
 	return glance, attachment
+}
+
+// compute returns an untyped nil without Nova.
+func (c cloud) compute() servers.Compute {
+	if c.nova == nil {
+		return nil
+	}
+	return c.nova
 }
 
 // serverEvents adapts a node to [openstack.Log].

@@ -17,6 +17,7 @@ import (
 
 	"github.com/lockstep-storage/lockstep/api"
 	"github.com/lockstep-storage/lockstep/cmd/internal/config"
+	"github.com/lockstep-storage/lockstep/cmd/internal/program"
 	"github.com/lockstep-storage/lockstep/cmd/internal/reload"
 	"github.com/lockstep-storage/lockstep/cmd/internal/tlsfiles"
 	"github.com/lockstep-storage/lockstep/cmd/internal/webhook"
@@ -56,7 +57,7 @@ func openSecurity(cfg config.Config, logger hclog.Logger) (*security, error) {
 func CheckFiles(cfg config.Config) error {
 	_, errSecurity := openSecurity(cfg, hclog.NewNullLogger())
 	_, errUsers := openUsers(cfg, hclog.NewNullLogger())
-	errs := []error{errSecurity, errUsers, webhook.Check(cfg.Webhooks)}
+	errs := []error{errSecurity, errUsers, webhook.Check(cfg.Webhooks), program.Check(cfg.Steps)}
 	if cfg.Traces.CA != "" {
 		if _, err := tlsfiles.Pool(cfg.Traces.CA); err != nil {
 			errs = append(errs, fmt.Errorf("traces.ca: %w", err))

@@ -2,6 +2,7 @@ package audit
 
 import (
 	"bytes"
+	"cmp"
 	"errors"
 	"slices"
 
@@ -9,11 +10,11 @@ import (
 	"github.com/lockstep-storage/lockstep/fsm"
 )
 
-// ended identifies the end of a failover. A deployment that was recovered from an older copy
+// ended identifies the end of a failover or a run. A deployment that was recovered from an older copy
 // may end a failover again, at another time.
 type ended struct {
-	failover string
-	at       fsm.Time
+	failover, run string
+	at            fsm.Time
 }
 
 // freeze records each failover that has ended and is not in the files yet. A failover that
@@ -25,7 +26,7 @@ func (w *writer) freeze() error {
 	w.findFrozen()
 	var fresh []fsm.Failover
 	for f := range w.cfg.State().Failovers(0) {
-		if f.Phase.Terminal() && !w.frozen[ended{f.ID, f.FinishedAt}] {
+		if f.Phase.Terminal() && !w.frozen[ended{failover: f.ID, at: f.FinishedAt}] {
 			fresh = append(fresh, f)
 		}
 	}
@@ -38,24 +39,28 @@ func (w *writer) freeze() error {
 		if err := w.put(Record{Decision: api.Decision{At: f.FinishedAt.Time()}, Ended: end}); err != nil {
 			return err
 		}
-		w.frozen[ended{f.ID, f.FinishedAt}] = true
+		w.frozen[ended{failover: f.ID, at: f.FinishedAt}] = true
 		w.cfg.Logger.Info("recorded end of failover", "failover", f.ID, "phase", f.Phase, "sha256", end.SHA256)
 	}
-	return nil
+	return w.freezeRuns()
 }
 
-// findFrozen reads from the files which failovers they hold, once.
+// findFrozen reads from the files which failovers and runs they hold, once.
 func (w *writer) findFrozen() {
 	if w.frozen != nil {
 		return
 	}
 	records, err := Ends(w.dir)
-	if err != nil { // then it may record an end twice
+	runs, errRuns := RunEnds(w.dir)
+	if err := cmp.Or(err, errRuns); err != nil { // then it may record an end twice
 		w.cfg.Logger.Warn("audit files not read completely", "dir", w.dir, "error", err)
 	}
 	w.frozen = make(map[ended]bool, len(records))
 	for _, r := range records {
-		w.frozen[ended{r.Ended.Failover, fsm.TimeOf(r.At)}] = true
+		w.frozen[ended{failover: r.Ended.Failover, at: fsm.TimeOf(r.At)}] = true
+	}
+	for _, r := range runs {
+		w.frozen[ended{run: r.Outcome.Run, at: fsm.TimeOf(r.At)}] = true
 	}
 }
 

@@ -32,7 +32,7 @@ type Config struct {
 	// failed write tells.
 	Room func() error
 
-	// State returns the node's state, whose ended failovers the log records. Nil records none.
+	// State returns the node's state, whose ended failovers and runs the log records. Nil records none.
 	State func() *fsm.State
 }
 

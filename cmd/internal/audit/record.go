@@ -21,6 +21,9 @@ type Record struct {
 	// Ended is set in the record of a failover's end. No request causes that record.
 	Ended *End `json:"ended,omitempty"`
 
+	// Outcome is set in the records that the end of a run causes.
+	Outcome *Outcome `json:"outcome,omitempty"`
+
 	// Dropped counts the decisions before this record that are not in the files, because
 	// the disk did not take them. The node's log has them.
 	Dropped uint64 `json:"dropped,omitempty"`

@@ -53,7 +53,7 @@ moves, or none does. If a site is lost:
 
   lockstep status                          what is wrong, and what to type next
   lockstep failover CLUSTER SITE --plan    what a failover to SITE would lose
-  lockstep failover CLUSTER SITE --wait    fail over
+  lockstep failover CLUSTER SITE --wait    fail over; with --servers, Nova's servers follow
 
 Commands try the nodes in --addr or ` + term.AddressVariable + ` until one answers. You may shorten an
 id to its first 8 characters, or to 4 if the command only reads.`,

@@ -121,7 +121,7 @@ func argumentNames() map[string]names {
 		"CLUSTER": {ask: clusterNames}, "CLUSTER|MEMBER": {ask: subjectNames}, "MEMBER": {ask: serviceNames}, "NODE": {ask: nodeNames},
 		"SITE": {ask: storageNames}, "VOLUME": {ask: volumeNames}, "LEVEL": {words: config.LogLevels()},
 		"show ID": {ask: failoverNames}, "watch ID": {ask: failoverNames}, "export ID": {ask: failoverNames},
-		"abort ID": {ask: openFailovers}, "delete ID": {ask: snapshotNames},
+		"abort ID": {ask: openFailovers}, "delete ID": {ask: snapshotNames}, "RUN": {ask: runNames},
 	}
 }
 
@@ -202,6 +202,12 @@ func failoverNames(ctx context.Context, c *client.Client, _ []string) []string {
 		all = append(all, failover.Latest)
 	}
 	return all
+}
+
+func runNames(ctx context.Context, c *client.Client, _ []string) []string {
+	return eachOf(c.Runs(ctx, ""), func(r client.Run) string {
+		return fmt.Sprintf("%s\t%s to %s, %s %s", r.ID, r.Cluster, r.Target, r.State, term.Clock(r.RequestedAt))
+	})
 }
 
 // openFailovers returns the failovers that can be aborted.

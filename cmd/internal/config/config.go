@@ -40,6 +40,7 @@ type Config struct {
 	Snapshots       Snapshots      `yaml:"snapshots"`
 	OpenStack       OpenStack      `yaml:"openstack"`
 	Backends        []Backend      `yaml:"backends"`
+	Steps           []Step         `yaml:"steps"`
 
 	// Webhooks maps the names of webhooks to their configuration.
 	Webhooks map[string]Webhook `yaml:"webhooks"`
@@ -297,6 +298,7 @@ func Default() Config {
 		Snapshots: Snapshots{Every: time.Hour, Keep: 48},
 		OpenStack: OpenStack{Interface: "internal", Staging: Staging{Size: 100, QemuImg: "qemu-img"}},
 		Webhooks:  map[string]Webhook{},
+		Steps:     []Step{},
 		Failover: FailoverLimits{
 			Drain: limits.Drain, Promote: limits.Promote, Switch: limits.Switch,
 			Backoff: limits.Backoff, Attempts: limits.Attempts,

@@ -159,6 +159,11 @@ snapshots:
 # this file has an example.
 webhooks: {}
 
+# Your own programs, which run in this order around each failover of a cluster. One member
+# runs each, and another repeats it if that member is lost. So give all nodes the same
+# steps, at most 16. The end of this file has an example.
+steps: []
+
 # Traces of failovers for a collector of OpenTelemetry, with one span for each phase and
 # each driver call. Give all nodes the same collector. If it wants a token, set the
 # variable OTEL_EXPORTER_OTLP_HEADERS for the node's service.
@@ -196,12 +201,21 @@ backends:
   #   secrets: {password: /etc/lockstep/array}
   #   options: {address: 192.0.2.10}
 
+# An entry of steps:
+#
+#   - name: power-off       # its name in runs
+#     when: fence           # before: ahead of a planned failover; fence: beside a forced one; after: following either
+#     exec: /usr/local/bin/power-off # gets the run as JSON on its standard input
+#     timeout: 5m           # 1s to 1h
+#     # Clusters that have the step, as in prod@files; []: all.
+#     clusters: []
+
 # An entry of webhooks:
 #
 #   pager:                  # its name in logs and metrics
 #     url: https://alerts.example.org/lockstep
 #     secret_file: /etc/lockstep/pager # key that signs each event, at least 16 bytes; chmod 600
-#     events: []            # failover, cluster, target or quorum; []: all
+#     events: []            # failover, run, cluster, target or quorum; []: all
 #     expiry: 24h           # age at which an event is given up; 1m to 720h
 #     ca: ""                # CA of the receiver's certificate; default: the system's CAs
 #     insecure: false       # true allows http to other machines

@@ -17,6 +17,7 @@ func choices() map[string][]string {
 		"auth.mode":           {ModeNoAuth, ModeTokens, ModeKeystone},
 		"raft.log_store":      {"wal", "boltdb"},
 		"openstack.interface": {"internal", "public", "admin"},
+		"steps[0].when":       {"before", "fence", "after"},
 	}
 }
 
@@ -26,7 +27,7 @@ func choices() map[string][]string {
 func Schema() (map[string]any, error) {
 	comments := yaml.CommentMap{}
 	var example any
-	if err := yaml.UnmarshalWithOptions([]byte(Example()), &example, yaml.CommentToMap(comments)); err != nil {
+	if err := yaml.UnmarshalWithOptions([]byte(withStep(Example())), &example, yaml.CommentToMap(comments)); err != nil {
 		return nil, fmt.Errorf("example: %w", err)
 	}
 	s := schemaOf(reflect.ValueOf(Default()), "", comments)
@@ -34,6 +35,13 @@ func Schema() (map[string]any, error) {
 	s["title"] = "Configuration of a Lockstep node"
 	s["required"] = []string{"node", "deployment", "data_dir"}
 	return s, nil
+}
+
+// withStep moves the step that the example shows in a comment into its list of steps.
+func withStep(example string) string {
+	_, entry, _ := strings.Cut(example, "# An entry of steps:\n#")
+	entry, _, _ = strings.Cut(entry, "\n\n")
+	return strings.Replace(example, "\nsteps: []", "\nsteps:"+strings.ReplaceAll(entry, "\n# ", "\n"), 1)
 }
 
 // schemaOf returns the schema of the key at a path, which is empty for the whole file.

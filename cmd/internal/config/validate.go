@@ -89,6 +89,7 @@ func (c Config) problems() []error {
 	v.backends(c.Backends)
 	v.apart(c)
 	v.webhooks(c.Webhooks)
+	v.steps(c)
 	v.traces(c.Traces)
 	v.proxies(c.API)
 	v.openStack(c)

@@ -49,6 +49,7 @@ type request struct {
 	user         *string           // the token of the user in whose name the node asks; nil: in its own
 	json         any               // the body, or nil
 	data         *io.SectionReader // in place of json
+	date         *time.Time        // gets the time of the answer, if the service tells it
 }
 
 // ask sends a request, and decodes the answer unless into is nil.
@@ -107,6 +108,9 @@ func (s *service) send(ctx context.Context, root, own string, r request) (io.Rea
 	if resp.StatusCode >= http.StatusMultipleChoices {
 		defer resp.Body.Close()
 		return nil, newRefusal(s.name, resp)
+	}
+	if at, err := http.ParseTime(resp.Header.Get("Date")); err == nil && r.date != nil {
+		*r.date = at
 	}
 	return resp.Body, nil
 }

@@ -38,6 +38,35 @@ type failoverPayload struct {
 	Error       string    `json:"error"`
 }
 
+// runPayload only counts servers. GET /v1/runs/ID lists them.
+type runPayload struct {
+	Number      uint64       `json:"number"`
+	Cluster     string       `json:"cluster"`
+	ID          string       `json:"id"`
+	Kind        fsm.RunKind  `json:"kind"`
+	State       fsm.RunState `json:"state"`
+	Failover    string       `json:"failover"`
+	Target      string       `json:"target"`
+	RequestedBy string       `json:"requested_by"`
+	Step        string       `json:"step"`  // empty unless a step has ended
+	Error       string       `json:"error"` // of that step, or else of the run
+	Servers     int          `json:"servers"`
+	Followed    int          `json:"servers_followed"`
+	Failed      int          `json:"servers_failed"`
+}
+
+func newRunPayload(number uint64, e *fsm.RunEvent) runPayload {
+	r := &e.Run
+	p := runPayload{
+		Number: number, Cluster: r.Cluster, ID: r.ID, Kind: r.Kind, State: r.State, Failover: r.Failover, Target: r.Target,
+		RequestedBy: r.RequestedBy, Error: explain.Refusal(r.Error), Servers: e.Servers, Followed: e.Followed, Failed: e.Failed,
+	}
+	if e.Step != nil {
+		p.Step, p.Error = e.Step.Name, explain.Refusal(e.Step.Error)
+	}
+	return p
+}
+
 type clusterPayload struct {
 	Number  uint64 `json:"number"`
 	Cluster string `json:"cluster"`
@@ -77,6 +106,8 @@ func payload(e *fsm.Event) any {
 			Number: e.Number, Cluster: f.Cluster, ID: f.ID, Group: f.Group, From: f.From, Target: f.Target, Mode: f.Mode, Phase: f.Phase,
 			Attempt: f.Attempt, Executor: f.Executor, Epoch: f.Epoch, Reason: f.Reason, RequestedBy: f.RequestedBy, Error: explain.Refusal(f.Error),
 		}
+	case e.Run != nil:
+		return newRunPayload(e.Number, e.Run)
 	case e.Kind == fsm.KindTarget:
 		return targetPayload{e.Number, e.Cluster, e.BackendID, e.Reason}
 	case e.Kind == fsm.KindQuorum:
@@ -88,7 +119,7 @@ func payload(e *fsm.Event) any {
 // priority returns one of the priorities of OpenStack's notifications.
 func priority(e *fsm.Event) string {
 	switch {
-	case e.What == fsm.EventHeld, e.What == string(fsm.Failed):
+	case e.What == fsm.EventHeld, e.What == string(fsm.Failed), e.What == fsm.EventStepFailed, e.What == string(fsm.RunStopped):
 		return "ERROR"
 	case e.What == fsm.EventNotReady, e.Kind == fsm.KindQuorum && e.Quorum.Tolerance() < 1:
 		return "WARN"

@@ -16,3 +16,4 @@ raft:
   timing: {heartbeat: 2s, election: 2s, leader_lease: 2s}
 lease: {duration: 8s}
 backends: $backends
+$more

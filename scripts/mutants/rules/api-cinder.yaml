@@ -139,3 +139,9 @@
   rule: no user gets or ends a connection while Cinder may own the storage
   new: 'if why := x.State.Moving(); why != nil && x.State == nil {'
   tests: ['./api/internal/cinder AMoveShutsUsersOut']
+
+- name: new-connector-counts-as-followed
+  guarantee: data
+  rule: a server of Nova stays listed while Nova has its old connection
+  new: 'return err != nil && used != ""'
+  tests: [./api/internal/cinder/attachment StaysStale]

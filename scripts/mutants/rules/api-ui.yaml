@@ -15,7 +15,7 @@
 - name: forced-without-confirmation
   guarantee: trust
   rule: a forced failover from the page needs the cluster's name
-  new: 'if r.Asked.Mode != client.Planned && strings.TrimSpace(form.Get("confirm")) == "" {'
+  new: 'if r.Asked.Mode != client.Planned && form.Get("confirm") == "" && !r.confirmed(form, r.Asked.Cluster) {'
   tests: [./api/internal/ui FailoverFromThePage]
   quick: true
 

@@ -16,3 +16,9 @@
   rule: the secrets of imported records enter the log only sealed
   new: 'if _, err = h.seal(x.Context(), r); err != nil || i < 0 {'
   tests: [./api/internal/v1 ImportedSecrets]
+
+- name: forced-failover-asks-nova
+  guarantee: G18
+  rule: Nova can neither delay nor refuse a forced failover
+  new: 'return movesServers(r) && r.Starts() && h.Compute != nil'
+  tests: [./api/internal/v1 NeedsNova]

@@ -37,7 +37,7 @@
 - name: site-failover-repeated-as-new
   guarantee: CLI
   rule: a repeated failover of a site begins nothing twice
-  new: 'm.begun, m.err = c.RequestFailover(ctx, m.asked(), "")'
+  new: 'm.begun, m.err = c.RequestRun(ctx, m.asked(), "")'
   tests: [./cmd/internal/cli BeginsNothingTwice]
 
 - name: site-failover-of-a-cluster-that-left
@@ -49,7 +49,7 @@
 - name: export-proved-by-its-name
   guarantee: trust
   rule: an exported failover is proved only by the hash that a node recorded at its end
-  new: 'p.Node, p.Number, p.Genuine = r.Node, r.Number, true'
+  new: 'm.Node, m.Number, m.Genuine = r.Node, r.Number, true'
   tests: [./cmd/internal/cli AnExportIsChecked]
   quick: true
 
@@ -108,3 +108,9 @@
   rule: an export replaces no file but an earlier export
   new: 'if old, err := os.Lstat(path); err == nil && !old.Mode().IsRegular() {'
   tests: [./cmd/internal/cli MovesInAndOut]
+
+- name: site-failover-waits-for-a-step
+  guarantee: CLI
+  rule: a forced failover of a site does not wait for a planned run
+  new: 'overtaken := false'
+  tests: [./cmd/internal/cli WhatWasTypedAndConfirmed]

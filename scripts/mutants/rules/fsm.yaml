@@ -44,7 +44,7 @@
   rule: a refused request, and a request for the site in use, end no failover
   new: |
     s.endSwitched(cl, c.ID, m)
-    f := &Failover{
+    c.open(s, cl, m)
   tests: [./fsm RequestForTheSiteInUse]
 
 - name: refusal-advises-a-refused-abort
@@ -413,7 +413,7 @@
 - name: ahead-fails-over
   guarantee: trust
   rule: a cluster whose storage is ahead of the log takes no failover until it is adopted
-  new: 'if err := cmp.Or(c.check(s, cl), c.checkGroup(s, cl)); err != nil {'
+  new: 'return cmp.Or(c.check(s, cl), c.checkGroup(s, cl))'
   tests: ['./fsm StorageIsAhead|StorageAhead']
   quick: true
 
@@ -1324,3 +1324,21 @@
   rule: an import is opened only after the storage was checked
   new: 'case s.unchecked() != "" && !c.Accept:'
   tests: [./fsm TestImportOpensOnly]
+
+- name: step-report-of-an-old-attempt
+  guarantee: G18
+  rule: only the latest attempt at a step may report
+  new: 'if !slices.Contains(states, r.Steps[t.Step].State) {'
+  tests: [./fsm G18_StepHasOneMember]
+
+- name: step-beside-a-superseded-run
+  guarantee: G18
+  rule: no step begins while a member may work for a superseded run
+  new: 'if old.Cluster == "" {'
+  tests: [./fsm G18_ForcedFailover]
+
+- name: failed-fence-names-dead-hosts
+  guarantee: G18
+  rule: only a fence that has succeeded makes a compute host count as dead
+  new: 'if st.Kind == StepFence {'
+  tests: [./fsm G18_OnlyASuccessfulFence]

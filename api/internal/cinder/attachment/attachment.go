@@ -87,6 +87,7 @@ func connect(x *kit.Exchange, a *fsm.Attachment, connector web.Object, def strin
 	mode := cmp.Or(connector.Text("mode"), a.Mode, def)
 	v, _ := x.State.Volume(a.VolumeID)
 	cmd := fsm.UpdateAttachment{ID: a.ID, HostName: connector.Text("host"), Mountpoint: cmp.Or(connector.Text("mountpoint"), "na"), Mode: mode}
+	cmd.KeepSite = staysStale(x, a)
 	if connects(x, &v) {
 		about, err := json.Marshal(connector)
 		if err != nil {

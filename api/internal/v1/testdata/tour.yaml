@@ -35,4 +35,12 @@
 - {request: "POST /v1/restores/r1", body: '{"confirm": "{deployment}", "size": {bytes}, "reason": "a script deleted all"}'}
 - {request: "GET /v1/autopilot"}
 - {request: "PUT /v1/autopilot", body: '{"voters": 3, "unset": ["remove_node_after"], "reason": "x"}'}
+- {request: "GET /v1/servers/plan?cluster=mycluster@aa&leave=a&leave=b", then: offer}
+- {request: "POST /v1/runs", body: '{"cluster": "mycluster@aa"}', makes: run, then: stop}
+- {request: "POST /v1/runs/{run}/retry", then: stop}
+- {request: "POST /v1/runs/{run}/skip"}
+- {request: "POST /v1/runs", body: '{"cluster": "mycluster@aa", "reason": "x"}', makes: run}
+- {request: "POST /v1/runs/{run}/cancel"}
+- {request: "GET /v1/runs/{run}?index=1&wait=1ms"}
+- {request: "GET /v1/runs"}
 - {request: "GET /v1/events?index=0"}

@@ -27,7 +27,13 @@ func showSites(ctx context.Context, a *term.App, c *client.Client, f client.Fail
 	case !failed:
 		showStayed(ctx, a, c, f)
 		health.PrintOldSites(a.Err, cl)
+		if cl.Run != nil && !cl.Run.Finished() { // its steps come first
+			return
+		}
 		showStaleAttachments(ctx, a, c)
+		if cl.Run == nil || cl.Run.ID != f.Run || !cl.Run.Asked.Servers { // otherwise the run has said it
+			health.PrintSteps(a.Err, advice.Following(cl))
+		}
 		if cl.Disabled {
 			a.Err.Printf("%[1]s takes no new volumes, snapshots or extensions (%[2]s)\nto allow them, type: lockstep cluster enable %[1]s\n", cl.Name, cmp.Or(cl.DisabledReason, "disabled"))
 		}
@@ -68,7 +74,7 @@ func showStayed(ctx context.Context, a *term.App, c *client.Client, f client.Fai
 	}
 }
 
-// showStaleAttachments tells of servers that must connect again. It says nothing to users
+// showStaleAttachments tells of connections to an old site. It says nothing to users
 // who may not see them.
 func showStaleAttachments(ctx context.Context, a *term.App, c *client.Client) {
 	const most = 100 // a longer list takes time, and changes nothing
@@ -83,6 +89,6 @@ func showStaleAttachments(ctx context.Context, a *term.App, c *client.Client) {
 		}
 	}
 	if n > 0 {
-		a.Err.Printf("%s%s must connect to a volume again; to list them, type: lockstep attachment list --stale\n", term.Count(n, "server"), more)
+		a.Err.Printf("still connected to an old site: %s%s; to list them, type: lockstep attachment list --stale\n", term.Count(n, "attachment"), more)
 	}
 }

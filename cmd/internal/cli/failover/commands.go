@@ -12,7 +12,7 @@ import (
 // Commands returns the commands of this package, each in its group of the help.
 func Commands(a *term.App) []*cobra.Command {
 	return slices.Concat(
-		term.Under(term.GroupDisaster, failoverCommand(a), failoversCommand(a)),
+		term.Under(term.GroupDisaster, failoverCommand(a), failoversCommand(a), serversCommand(a), runCommand(a)),
 		term.Under(term.GroupRepair, failbackCommand(a), reprotectCommand(a)),
 		term.Under(term.GroupLook, freezeCommand(a), thawCommand(a)),
 	)

@@ -21,6 +21,9 @@ A forced failover presumes the site in use lost, and loses data that was not yet
 replicated. A planned failover first drains, syncs and demotes the site in use, and
 loses no data.
 
+Nova's servers keep their old connections, even through a reboot. --servers moves them
+too. It evacuates only the compute hosts that --lost-host or a fence step names.
+
 With --site, the command switches every cluster that works at a site: to the only other
 site of the cluster, or to the one in --to. The site is a name in the column SITE of
 "lockstep cluster list", and not where a node stands. If clusters have their primary
@@ -30,6 +33,7 @@ The command shows the failed preflight checks, and asks once. If one is refused,
 the others continue. You can repeat the command at any time: it follows the failovers
 that are under way, and starts none twice. The worst outcome decides the exit code.`,
 		Example: `  lockstep failover prod@files site-b --wait
+  lockstep failover prod@files site-b --servers --lost-host compute1 --enable --wait
   lockstep failover prod@files site-b --mode planned --reason 'power maintenance'
   lockstep failover prod@files site-b --plan
   lockstep failover --site default --wait`,

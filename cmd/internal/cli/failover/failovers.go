@@ -11,6 +11,7 @@ import (
 
 	"github.com/lockstep-storage/lockstep/api"
 	"github.com/lockstep-storage/lockstep/api/client"
+	"github.com/lockstep-storage/lockstep/api/client/advice"
 	"github.com/lockstep-storage/lockstep/api/client/postmortem"
 	"github.com/lockstep-storage/lockstep/cmd/internal/cli/backup"
 	"github.com/lockstep-storage/lockstep/cmd/internal/cli/term"
@@ -146,6 +147,9 @@ func printFailover(w *term.Screen, f client.Failover) {
 	t.Add("requested", strings.TrimSpace(term.Clock(f.RequestedAt)+" "+f.RequestedBy))
 	t.Add("finished", term.Clock(f.FinishedAt))
 	t.Add("error", f.Error)
+	for _, r := range f.Runs {
+		t.Add("run", term.WithReason(r.ID+" "+r.State, advice.Servers(r)))
+	}
 	w.Table(t)
 	printFailed(w, f.Results)
 	if len(f.Members) == 0 {

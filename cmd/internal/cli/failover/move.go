@@ -18,7 +18,7 @@ import (
 
 // Results of a move, besides the final phases of a failover.
 const (
-	resultPartly  = "partly"  // it is done, but a live member or a volume did not follow
+	resultPartly  = "partly"  // it is done, but a live member, a volume or a server did not follow
 	resultRunning = "running" // it continues without this command
 	resultRefused = "refused" // the cluster stays where it is
 	resultUnknown = "unknown" // no node has answered; a repeated request is safe
@@ -43,22 +43,25 @@ type move struct {
 	Next     string `json:"next"`     // the next command to type; may be empty
 
 	Plan *client.Plan `json:"plan,omitempty"` // only with --plan, and if a node has made one in time
+	Run  *client.Run  `json:"run,omitempty"`  // only with --wait, and if the failover has one
 
-	reason string
-	after  *move           // of the same cluster; it must end first
-	before client.Cluster  // when the user decided
-	begun  client.Failover // without an ID if none has begun
-	err    error           // why none has begun, or why its end is unknown
-	code   int             // exit code
+	reason  string
+	options client.RunOptions
+	after   *move           // of the same cluster; it must end first
+	before  client.Cluster  // when the user decided
+	begun   client.Failover // without an ID if none has begun
+	err     error           // why none has begun, or why its end is unknown
+	code    int             // exit code
 }
 
 // look finds out where the cluster can go, and runs the preflight checks. If a failover
-// from the site is under way, look adopts it.
+// from the site is under way, look adopts it, unless its steps would delay a forced one.
 func (m *move) look(ctx context.Context, c *client.Client, to string) {
-	if m.before.Failover != "" {
-		f, err := c.Failover(ctx, m.before.Failover)
+	if id := underWay(m.before); id != "" {
+		f, err := c.Failover(ctx, id)
+		overtaken := f.Phase == client.PhasePreparing && m.Mode == client.Forced //mutant:site-failover-waits-for-a-step
 		ended := f.Phase == client.PhaseFailed || f.Phase == client.PhaseAborted
-		if err == nil && !ended && f.Group == "" && f.From == m.From && (to == "" || to == f.Target) {
+		if err == nil && !ended && !overtaken && f.Group == "" && f.From == m.From && (to == "" || to == f.Target) {
 			m.begun, m.To, m.Mode = f, f.Target, f.Mode
 			return
 		}
@@ -72,9 +75,17 @@ func (m *move) look(ctx context.Context, c *client.Client, to string) {
 	m.plan(ctx, c)
 }
 
+// underWay returns the ID of a cluster's failover if that or its run has not ended.
+func underWay(cl client.Cluster) string {
+	if r := cl.Run; cl.Failover == "" && r != nil && r.Kind == client.KindFailover && !r.Finished() {
+		return r.ID
+	}
+	return cl.Failover
+}
+
 // plan runs the preflight checks.
 func (m *move) plan(ctx context.Context, c *client.Client) {
-	if p, err := c.PlanFailover(ctx, m.asked()); err == nil {
+	if p, err := c.PlanRun(ctx, m.asked()); err == nil {
 		m.Plan = &p
 	}
 }
@@ -109,8 +120,10 @@ func (m *move) subject() string {
 }
 
 // asked returns the request for the failover.
-func (m *move) asked() client.FailoverRequest {
-	return client.FailoverRequest{Cluster: m.Cluster, BackendID: m.To, Mode: m.Mode, Reason: m.reason, Group: m.Group, AllowAttached: m.Group != ""}
+func (m *move) asked() client.RunRequest {
+	return client.RunRequest{RunOptions: m.options, FailoverRequest: client.FailoverRequest{
+		Cluster: m.Cluster, BackendID: m.To, Mode: m.Mode, Reason: m.reason, Group: m.Group, AllowAttached: m.Group != "",
+	}}
 }
 
 // due reports whether the failover must still be requested.
@@ -131,7 +144,7 @@ func (m *move) request(ctx context.Context, c *client.Client) {
 	case m.Group == "" && now.Epoch != m.before.Epoch: //mutant:site-failover-of-a-cluster-that-left
 		m.err = term.Exit(term.ExitRefused, fmt.Errorf("it has switched to %s in the meantime", now.ActiveBackendID))
 	default:
-		m.begun, m.err = c.RequestFailover(ctx, m.asked(), m.key(now.Index)) //mutant:site-failover-repeated-as-new
+		m.begun, m.err = c.RequestRun(ctx, m.asked(), m.key(now.Index)) //mutant:site-failover-repeated-as-new
 	}
 }
 
@@ -143,16 +156,19 @@ func (m *move) key(index uint64) string {
 	return uuid.NewSHA1(uuid.NameSpaceURL, fmt.Appendf(nil, "lockstep site failover %q %d", []string{m.Cluster + m.Group, m.To, m.Mode, m.reason}, index)).String()
 }
 
-// watch follows the failover to its end.
-func (m *move) watch(ctx context.Context, c *client.Client, p progress) {
+// watch follows the failover and its run to their end.
+func (m *move) watch(ctx context.Context, c *client.Client, j *journal) {
 	if m.begun.ID == "" {
 		return
 	}
-	last, err := follow(ctx, c, m.begun, p)
-	if last.Phase != "" {
-		m.begun = last
+	if m.begun.Run == "" {
+		j.failover, m.err = follow(ctx, c, m.begun, j)
+	} else if m.err = j.await(ctx, c, m.begun.Run); m.err == nil {
+		m.Run = &j.run
 	}
-	m.err = err
+	if j.failover.Phase != "" {
+		m.begun = j.failover
+	}
 }
 
 // foresee says what the plan promises. A plan has no result if the failover would begin.
@@ -185,12 +201,20 @@ func (m *move) settle() {
 		m.code = term.ExitCode(err)
 	}
 	switch {
+	case m.Run != nil && runVerdict(*m.Run) != nil:
+		m.Result, m.Why, m.Next, m.code = client.PhaseFailed, cmp.Or(m.Run.Error, advice.Run(*m.Run).Text), "lockstep run show "+f.Run, term.ExitCode(runVerdict(*m.Run))
+		if f.Phase == client.PhaseDone {
+			m.Result = resultPartly
+		}
+	case m.Run == nil && f.Run != "":
+		m.Result, m.Why, m.Next, m.code = resultRunning, "its run has not ended", watchCommand(f), term.ExitRunning
 	case !f.Finished():
-		m.Result, m.Why, m.Next, m.code = resultRunning, advice.Progress(f), "lockstep failovers watch "+f.ID, term.ExitRunning
+		m.Result, m.Why, m.Next, m.code = resultRunning, advice.Progress(f), watchCommand(f), term.ExitRunning
 	case f.Partial():
 		m.Result, m.Why, m.Next = resultPartly, laggards(f), "lockstep failovers show "+f.ID
 	case f.Phase != client.PhaseDone:
 		m.Why, m.Next = f.Error, m.alone()+" --wait"
+	case m.Run != nil && m.Run.Asked.Enable:
 	case !advice.Unneeded(f) && f.Target != "default" && m.Group == "": // the first site enables the cluster again
 		m.Next = "lockstep cluster enable " + m.Cluster
 	}
@@ -204,13 +228,13 @@ func (m *move) settleWithout() {
 	m.Result, m.Why, m.code = resultRefused, m.err.Error(), term.ExitCode(m.err)
 	switch {
 	case m.To == "" && len(advice.SiteNames(m.before)) > 2:
-		m.Next = "lockstep failover --site " + m.From + " --to SITE"
+		m.Next = "lockstep failover --site " + m.From + " --to SITE" + m.runFlags()
 	case m.To == "":
 		m.Next = "lockstep cluster show " + m.Cluster
 	case m.code == term.ExitRefused:
 		m.Next = m.alone() + " --plan"
 	default:
-		m.Result, m.Next = resultUnknown, "lockstep failover --site "+m.From
+		m.Result, m.Next = resultUnknown, "lockstep failover --site "+m.From+m.runFlags()
 	}
 }
 
@@ -223,7 +247,21 @@ func (m *move) alone() string {
 	if m.Mode != client.Forced {
 		command += " --mode " + m.Mode
 	}
-	return command
+	return command + m.runFlags()
+}
+
+// runFlags spells the options of the run, which a repeated command must not drop.
+func (m *move) runFlags() (flags string) {
+	if m.options.Servers {
+		flags += " --servers"
+	}
+	if len(m.options.LostHosts) > 0 {
+		flags += " --lost-host " + strings.Join(m.options.LostHosts, ",")
+	}
+	if m.options.Enable {
+		flags += " --enable"
+	}
+	return flags
 }
 
 // findings lists the failed preflight checks, and what a forced one would lose.

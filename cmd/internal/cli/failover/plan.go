@@ -10,12 +10,13 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/lockstep-storage/lockstep/api/client"
+	"github.com/lockstep-storage/lockstep/api/client/advice"
 	"github.com/lockstep-storage/lockstep/cmd/internal/cli/term"
 )
 
 // planFailover shows what a failover would do. It fails if the failover would be refused.
 func planFailover(a *term.App, cmd *cobra.Command, name string, f failoverFlags) error {
-	c, ctx, cancel, err := a.Client(cmd)
+	c, ctx, cancel, err := a.ClientFor(cmd, f.callLimit())
 	if err != nil {
 		return err
 	}
@@ -35,7 +36,7 @@ func planFailover(a *term.App, cmd *cobra.Command, name string, f failoverFlags)
 
 func planOf(ctx context.Context, c *client.Client, name string, f failoverFlags) (p client.Plan, err error) {
 	err = clusterOrHost(name, func(cluster, host string) error {
-		p, err = c.PlanFailover(ctx, f.request(cluster, host))
+		p, err = c.PlanRun(ctx, f.request(cluster, host))
 		return err
 	})
 	return p, err
@@ -53,27 +54,32 @@ func confirmForced(a *term.App, cmd *cobra.Command, name string, f failoverFlags
 	if p.Version != "" && p.From == p.Target { // the cluster is held
 		warning = []string{fmt.Sprintf("This lets %s serve from %s again.", subject, p.Target), "What only another site has stays behind."}
 	}
-	return a.Confirm(f.consent, subject, "a forced failover", warning...)
+	return a.Confirm(f.consent, subject, "a forced failover", append(advice.ServerStakes(f.run), warning...)...)
 }
 
-// confirmPlanned does the same for a planned failover, but only if volumes stay behind.
-// Programs are not asked, because no data is lost.
+// confirmPlanned does the same for a planned failover, but only if volumes stay behind or
+// servers stop. Programs are not asked, because no data is lost unless they name a server to leave.
 func confirmPlanned(a *term.App, cmd *cobra.Command, name string, f failoverFlags) error {
 	p := stakes(a, cmd, name, f)
-	if f.consent == (term.Consent{}) && (!p.Possible || !slices.ContainsFunc(p.Checks, client.Check.Strands)) {
+	warning := advice.ServerStakes(f.run)
+	if slices.ContainsFunc(p.Checks, client.Check.Strands) {
+		warning = append(warning, "The volumes that stay lose no data, but cannot be used until a failover back.")
+	}
+	refused := p.Version != "" && !p.Possible // the request will say why
+	if f.consent == (term.Consent{}) && (!a.CanAsk() || refused || len(warning) == 0) {
 		return nil
 	}
 	showStakes(a, p)
-	return a.Confirm(f.consent, cmp.Or(f.group, name), "a planned failover", "No data is lost, but the volumes that stay cannot be used until a failover back.")
+	return a.Confirm(f.consent, cmp.Or(f.group, name), "a planned failover", warning...)
 }
 
 // stakes returns the plan of a failover for a user who will be asked. If the nodes do not
 // answer, the plan is empty, and the request will say so.
 func stakes(a *term.App, cmd *cobra.Command, name string, f failoverFlags) client.Plan {
-	if !a.CanAsk() || f.consent != (term.Consent{}) {
+	if !f.asks(a) {
 		return client.Plan{}
 	}
-	c, ctx, cancel, err := a.Client(cmd)
+	c, ctx, cancel, err := a.ClientFor(cmd, f.callLimit())
 	if err != nil {
 		return client.Plan{}
 	}
@@ -108,6 +114,10 @@ func printPlan(w *term.Screen, p client.Plan) {
 		t.Add(c.Name, c.Result, found)
 	}
 	w.Table(t)
+	if p.Servers != nil {
+		w.Blank()
+		printServerPlan(w, *p.Servers)
+	}
 	w.Printf("\nplan version: %s\n", p.Version)
 }
 

@@ -56,6 +56,9 @@ func follow(ctx context.Context, c *client.Client, last client.Failover, p progr
 			last = next.f
 		case <-ticker.C:
 		}
+		if last.Phase == client.PhasePreparing { // only its run knows whether it will begin
+			return last, nil
+		}
 		p.show(last, time.Since(begin))
 		if last.Finished() {
 			return last, nil

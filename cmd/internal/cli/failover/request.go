@@ -1,8 +1,10 @@
 package failover
 
 import (
+	"context"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/spf13/cobra"
 
@@ -17,6 +19,7 @@ type failoverFlags struct {
 	group                     string
 	attached, wait            bool
 	consent                   term.Consent
+	run                       client.RunOptions
 
 	plan        bool
 	planVersion string
@@ -24,12 +27,31 @@ type failoverFlags struct {
 
 // request returns the request for a failover of what name identifies: a cluster, or a
 // service outside clusters.
-func (f *failoverFlags) request(cluster, host string) client.FailoverRequest {
-	return client.FailoverRequest{
+func (f *failoverFlags) request(cluster, host string) client.RunRequest {
+	return client.RunRequest{RunOptions: f.run, FailoverRequest: client.FailoverRequest{
 		Cluster: cluster, Host: host, Group: f.group, AllowAttached: f.attached, BackendID: f.target, Mode: f.mode, Reason: f.reason,
 		PlanVersion: f.planVersion,
-	}
+	}}
 }
+
+// limit returns the usual time limit of the request.
+func (f *failoverFlags) limit() time.Duration {
+	if f.wait {
+		return term.WaitTimeout
+	}
+	return f.callLimit()
+}
+
+// callLimit returns that of a call that waits for no failover.
+func (f *failoverFlags) callLimit() time.Duration {
+	if f.run.Servers {
+		return novaTimeout
+	}
+	return term.CallTimeout
+}
+
+// asks reports whether a person will confirm the request.
+func (f *failoverFlags) asks(a *term.App) bool { return a.CanAsk() && f.consent == (term.Consent{}) }
 
 func (f *failoverFlags) register(cmd *cobra.Command, mode string) {
 	flags := cmd.Flags()
@@ -38,9 +60,12 @@ func (f *failoverFlags) register(cmd *cobra.Command, mode string) {
 	flags.BoolVar(&f.attached, "allow-attached", false, "with --group: fail over even if volumes of the group are attached")
 	flags.StringVar(&f.reason, "reason", "", "reason to record")
 	flags.StringVar(&f.key, "idempotency-key", "", "key that makes a repeated command safe: the same key requests only one failover")
-	flags.BoolVar(&f.wait, "wait", false, "wait until the failover ends, and show each member's progress")
+	flags.BoolVar(&f.wait, "wait", false, "wait until the failover and its run end, and show their progress")
 	flags.BoolVar(&f.plan, "plan", false, "check what the failover would do, and start none")
 	flags.StringVar(&f.planVersion, "plan-version", "", "refuse if the plan has another version by now")
+	flags.BoolVar(&f.run.Servers, "servers", false, "make Nova's servers follow; each running one boots again")
+	flags.BoolVar(&f.run.Enable, "enable", false, "enable the cluster at the end, so that it takes new volumes")
+	f.registerServers(cmd)
 	f.consent.Register(cmd)
 }
 
@@ -50,6 +75,9 @@ func (f *failoverFlags) validate() error {
 	}
 	if f.attached && f.group == "" {
 		return term.Usage("--allow-attached needs --group")
+	}
+	if !f.run.Servers && len(f.run.LostHosts)+len(f.run.Leave) > 0 {
+		return term.Usage("--lost-host and --leave need --servers")
 	}
 	return nil
 }
@@ -86,14 +114,14 @@ func requestFailover(a *term.App, cmd *cobra.Command, name string, f failoverFla
 	if err := ask(a, cmd, name, f); err != nil {
 		return err
 	}
-	c, ctx, cancel, err := a.ClientToWait(cmd, f.wait)
+	c, ctx, cancel, err := a.ClientFor(cmd, f.limit())
 	if err != nil {
 		return err
 	}
 	defer cancel()
 	var record client.Failover
 	err = clusterOrHost(name, func(cluster, host string) error {
-		record, err = c.RequestFailover(ctx, f.request(cluster, host), f.key)
+		record, err = c.RequestRun(ctx, f.request(cluster, host), f.key)
 		return err
 	})
 	if err != nil {
@@ -101,16 +129,40 @@ func requestFailover(a *term.App, cmd *cobra.Command, name string, f failoverFla
 	}
 	if f.wait {
 		a.Err.Printf("failover %s of %s to %s is accepted\n", record.ID, record.Subject(), record.Target)
+	}
+	return f.report(ctx, a, c, record)
+}
+
+// report shows a failover that was accepted, or its run.
+func (f *failoverFlags) report(ctx context.Context, a *term.App, c *client.Client, record client.Failover) error {
+	switch asked := record.Run != "" && (f.run.Servers || f.run.Enable); {
+	case f.wait && asked:
+		return watchRun(ctx, a, c, record.Run, asRun)
+	case f.wait && record.Run != "":
+		return watchRun(ctx, a, c, record.Run, asFailover)
+	case f.wait:
 		return watch(ctx, a, c, record)
+	case asked:
+		r, err := c.Run(ctx, record.Run)
+		if err != nil {
+			return outOfSight(record.Run, err)
+		}
+		return showAccepted(a, r)
 	}
 	return a.Show(record, func(w *term.Screen) {
 		if advice.Unneeded(record) {
 			printEnd(w, record)
 			return
 		}
-		w.Printf("failover %s of %s to %s: %s\nwatch it with: lockstep failovers watch %s\n",
-			record.ID, record.Subject(), record.Target, record.Phase, record.ID)
+		w.Printf("failover %s of %s to %s: %s\nwatch it with: %s\n", record.ID, record.Subject(), record.Target, record.Phase, watchCommand(record))
 	})
+}
+
+func watchCommand(f client.Failover) string {
+	if f.Run != "" {
+		return "lockstep run watch " + f.Run
+	}
+	return "lockstep failovers watch " + f.ID
 }
 
 // clusterOrHost calls with name as a cluster. If no cluster has that name, it calls again

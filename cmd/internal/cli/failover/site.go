@@ -49,7 +49,7 @@ func (*siteFlags) arguments(cmd *cobra.Command, args []string) error {
 	if len(args) > 0 {
 		return fmt.Errorf("unexpected argument %q: --site selects the clusters, and --to their target", args[0])
 	}
-	for _, other := range []string{"group", "allow-attached", "idempotency-key", "plan-version"} {
+	for _, other := range []string{"group", "allow-attached", "idempotency-key", "plan-version", "leave"} {
 		if flags.Changed(other) {
 			return fmt.Errorf("--site and --%s: must not be both", other)
 		}
@@ -103,7 +103,7 @@ func failoverSite(a *term.App, cmd *cobra.Command, s siteFlags, f failoverFlags)
 
 // movesFrom returns the failovers that would empty a site, in the order of their requests.
 func movesFrom(a *term.App, cmd *cobra.Command, s siteFlags, f failoverFlags) ([]*move, error) {
-	c, ctx, cancel, err := a.Client(cmd)
+	c, ctx, cancel, err := a.ClientFor(cmd, f.callLimit())
 	if err != nil {
 		return nil, err
 	}
@@ -116,8 +116,8 @@ func movesFrom(a *term.App, cmd *cobra.Command, s siteFlags, f failoverFlags) ([
 	moves := []*move{}
 	for _, cl := range clusters {
 		names, known = append(names, cl.Name), append(known, advice.SiteNames(cl)...)
-		if (cl.ActiveBackendID == s.site || cl.Failover != "") && !slices.Contains(s.except, cl.Name) {
-			moves = append(moves, &move{Cluster: cl.Name, From: s.site, Mode: f.mode, reason: f.reason, before: cl})
+		if (cl.ActiveBackendID == s.site || underWay(cl) != "") && !slices.Contains(s.except, cl.Name) {
+			moves = append(moves, &move{Cluster: cl.Name, From: s.site, Mode: f.mode, reason: f.reason, options: f.run, before: cl})
 		}
 	}
 	if err := s.validate(names, known); err != nil {
@@ -171,7 +171,7 @@ func rank(list []string, name string) int {
 	return len(list)
 }
 
-// confirmMoves asks once for all forced failovers that are not under way yet.
+// confirmMoves asks once for all failovers that are not under way yet, if they are forced or stop servers.
 func confirmMoves(a *term.App, site string, moves []*move, f failoverFlags) error {
 	due := 0
 	for _, m := range moves {
@@ -179,18 +179,27 @@ func confirmMoves(a *term.App, site string, moves []*move, f failoverFlags) erro
 			due++
 		}
 	}
-	if f.consent == (term.Consent{}) && (f.mode != client.Forced || due == 0) {
+	warning, needed := advice.ServerStakes(f.run), f.run.Servers && a.CanAsk()
+	if f.mode == client.Forced {
+		needed = true
+		warning = append(warning, fmt.Sprintf("A forced failover of %s presumes site %s lost:", term.Count(due, "cluster"), site),
+			"what has not been replicated yet stays behind.")
+	}
+	if f.consent == (term.Consent{}) && (!needed || due == 0) {
 		return nil
 	}
-	return a.Confirm(f.consent, site, "a forced failover", fmt.Sprintf("A forced failover of %s presumes site %s lost:", term.Count(due, "cluster"), site),
-		"what has not been replicated yet stays behind.")
+	return a.Confirm(f.consent, site, "a forced failover", warning...)
 }
 
 // carryOut requests the failovers and, with --wait, follows them to their end. All are
 // requested before it follows any, so that they end without this command. Only the groups of
 // one cluster must wait for each other.
 func carryOut(a *term.App, cmd *cobra.Command, moves []*move, f failoverFlags) error {
-	c, ctx, cancel, err := a.ClientToWait(cmd, f.wait || slices.ContainsFunc(moves, func(m *move) bool { return m.Group != "" }))
+	limit := f.limit()
+	if slices.ContainsFunc(moves, func(m *move) bool { return m.Group != "" }) {
+		limit = term.WaitTimeout
+	}
+	c, ctx, cancel, err := a.ClientFor(cmd, limit)
 	if err != nil {
 		return err
 	}
@@ -198,14 +207,14 @@ func carryOut(a *term.App, cmd *cobra.Command, moves []*move, f failoverFlags) e
 	first, later := turns(moves)
 	inParallel(requestsAtOnce, first, func(m *move) { m.request(ctx, c) })
 	for _, m := range later {
-		m.after.watch(ctx, c, &phases{lines{w: a.Err}, time.Now()})
+		m.after.watch(ctx, c, newJournal(a.Err, time.Now()))
 		m.request(ctx, c)
 	}
 	if f.wait {
 		begin := time.Now()
 		all := &phases{lines{w: a.Err}, begin}
 		watchingLeader(ctx, c, func(reason []string) { all.warn(reason, time.Since(begin)) }, func() {
-			inParallel(watchesAtOnce, moves, func(m *move) { m.watch(ctx, c, &phases{lines{w: a.Err}, begin}) })
+			inParallel(watchesAtOnce, moves, func(m *move) { m.watch(ctx, c, newJournal(a.Err, begin)) })
 		})
 		showAlarms(ctx, a, c, moves)
 	}
@@ -231,7 +240,7 @@ func turns(moves []*move) (first, later []*move) {
 	return first, later
 }
 
-// showAlarms names the clusters whose old site is still writable.
+// showAlarms names the clusters whose old site is still writable, or whose servers have not followed.
 func showAlarms(ctx context.Context, a *term.App, c *client.Client, moves []*move) {
 	clusters, err := c.AllClusters(ctx, client.Linearizable)
 	if err != nil {
@@ -241,6 +250,7 @@ func showAlarms(ctx context.Context, a *term.App, c *client.Client, moves []*mov
 		cl.OldSites = slices.DeleteFunc(cl.OldSites, func(old client.OldSite) bool { return old.State != client.OldSiteOpen })
 		if slices.ContainsFunc(moves, func(m *move) bool { return m.Cluster == cl.Name }) {
 			health.PrintOldSites(a.Err, cl)
+			health.PrintSteps(a.Err, advice.Following(cl))
 		}
 	}
 }

@@ -28,6 +28,9 @@ func watch(ctx context.Context, a *term.App, c *client.Client, f client.Failover
 	if last.Phase == "" { // the first request failed, and no record of the failover is known
 		return err
 	}
+	if last.Phase == client.PhasePreparing {
+		return watchRun(ctx, a, c, last.Run, asFailover)
+	}
 	if showErr := a.Show(last, func(w *term.Screen) { printEnd(w, last) }); showErr != nil {
 		return showErr
 	}
@@ -42,6 +45,9 @@ func watch(ctx context.Context, a *term.App, c *client.Client, f client.Failover
 		return term.Exit(term.ExitRunning, fmt.Errorf("failover %s %s: watch it with lockstep failovers watch %s", last.ID, known, last.ID))
 	}
 	showSites(ctx, a, c, last)
+	if last.Run != "" {
+		a.Err.Printf("to see its other steps, type: %s\n", watchCommand(last))
+	}
 	return verdict(last)
 }
 

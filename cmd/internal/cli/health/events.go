@@ -15,6 +15,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/lockstep-storage/lockstep/api/client"
+	"github.com/lockstep-storage/lockstep/api/client/advice"
 	"github.com/lockstep-storage/lockstep/cmd/internal/atomicfile"
 	"github.com/lockstep-storage/lockstep/cmd/internal/cli/term"
 	"github.com/lockstep-storage/lockstep/internal/userfile"
@@ -29,8 +30,8 @@ type eventFlags struct {
 func eventsCommand(a *term.App) *cobra.Command {
 	var f eventFlags
 	cmd := &cobra.Command{
-		Use: "events", Short: "Follow the changes of failovers, clusters and members", Args: cobra.NoArgs,
-		Long: `Print each change of a failover, a cluster or a member until interrupted. With -o json,
+		Use: "events", Short: "Follow the changes of failovers, runs, clusters and members", Args: cobra.NoArgs,
+		Long: `Print each change of a failover, run, cluster or member until interrupted. With -o json,
 each line is an object with the index and type of the change, and the whole record.
 
 With --exec, a shell command runs for each change instead, in the order of the changes,
@@ -50,7 +51,7 @@ continues there. It then gets the last state of each record that has changed mea
 // changed is one change as the command prints it, and as it passes it to other programs.
 type changed struct {
 	Index  uint64          `json:"index"`
-	Type   string          `json:"type"` // failover, cluster, service or removed
+	Type   string          `json:"type"` // failover, run, server, cluster, service or removed
 	Record json.RawMessage `json:"record"`
 }
 
@@ -131,14 +132,20 @@ func (e changed) String() string {
 		if json.Unmarshal(e.Record, &f) == nil {
 			return strings.TrimSpace(fmt.Sprintf("failover %s  %s: %s -> %s, %s  %s", f.ID, f.Subject(), f.From, f.Target, f.Phase, f.Error))
 		}
+	case "run":
+		var r client.Run
+		if json.Unmarshal(e.Record, &r) == nil {
+			return strings.TrimSpace(fmt.Sprintf("run %s  %s  %s", r.ID, term.WithReason(advice.Run(r).Text, advice.Servers(r)), r.Error))
+		}
+	case "server":
+		var s client.ServerEvent
+		if json.Unmarshal(e.Record, &s) == nil {
+			return strings.TrimSpace(fmt.Sprintf("server %s  %s  %s", term.WithReason(s.ID, s.Name), s.State, advice.Server(s.RunServer).More))
+		}
 	case "cluster":
 		var cl client.Cluster
 		if json.Unmarshal(e.Record, &cl) == nil {
-			text := fmt.Sprintf("cluster %s  on %s, epoch %d, %s%s", cl.Name, cl.ActiveBackendID, cl.Epoch, cl.ReplicationStatus, remarks(cl))
-			if len(cl.NotReady) > 0 {
-				text += ", cannot fail over to " + strings.Join(cl.NotReady, ", ")
-			}
-			return text
+			return clusterLine(cl)
 		}
 	case "service":
 		var m client.ClusterMember
@@ -147,6 +154,14 @@ func (e changed) String() string {
 		}
 	}
 	return e.Type + " " + string(e.Record)
+}
+
+func clusterLine(cl client.Cluster) string {
+	text := fmt.Sprintf("cluster %s  on %s, epoch %d, %s%s", cl.Name, cl.ActiveBackendID, cl.Epoch, cl.ReplicationStatus, remarks(cl))
+	if len(cl.NotReady) > 0 {
+		text += ", cannot fail over to " + strings.Join(cl.NotReady, ", ")
+	}
+	return text
 }
 
 // maxPosition bounds the file of --position, which holds one number, in bytes.

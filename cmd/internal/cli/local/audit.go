@@ -1,20 +1,13 @@
 package local
 
 import (
-	"crypto/sha256"
-	"encoding/hex"
-	"encoding/json"
 	"fmt"
 	"strings"
 
 	"github.com/spf13/cobra"
 
-	"github.com/lockstep-storage/lockstep/api"
-	"github.com/lockstep-storage/lockstep/api/client"
-	"github.com/lockstep-storage/lockstep/api/client/postmortem"
 	"github.com/lockstep-storage/lockstep/cmd/internal/audit"
 	"github.com/lockstep-storage/lockstep/cmd/internal/cli/term"
-	"github.com/lockstep-storage/lockstep/internal/userfile"
 )
 
 func auditCommand(a *term.App) *cobra.Command {
@@ -65,6 +58,9 @@ func auditTail(a *term.App, path string, lines int) error {
 			if r.Ended != nil {
 				asked, answer = "end of failover "+r.Ended.Failover, string(r.Ended.Phase)
 			}
+			if r.Outcome != nil {
+				asked, answer = r.Outcome.Subject(), r.Outcome.State
+			}
 			t.Add(term.Clock(r.At), r.User, strings.Join(r.Roles, ","), r.From, asked, r.Reason, answer)
 		}
 		w.Table(t)
@@ -95,7 +91,10 @@ func auditVerify(a *term.App, dir, export string) error {
 	if len(report.Problems) > 0 {
 		return fmt.Errorf("%s: the records are not as the node wrote them: %s", dir, term.Count(len(report.Problems), "problem"))
 	}
-	return out.Export.problem(dir, export)
+	if out.Export == nil {
+		return nil
+	}
+	return out.Export.problem
 }
 
 func (v verified) print(w *term.Screen) {
@@ -111,66 +110,6 @@ func (v verified) print(w *term.Screen) {
 	}
 	w.Printf("%s in %s: %d to %d, last hash %s\n", term.Count(v.Records, "record"), term.Count(v.Files, "file"), v.First, v.Last, v.LastHash)
 	if v.Export != nil && v.Export.Genuine {
-		w.Printf("\nFailover %s is as %s recorded it at its end, in record %d:\n", v.Export.Failover, v.Export.Node, v.Export.Number)
-		for _, sentence := range v.Export.Summary {
-			w.Line(sentence)
-		}
+		v.Export.print(w)
 	}
-}
-
-// proof says whether an exported failover is the one in a node's audit files.
-type proof struct {
-	Failover string   `json:"failover"`
-	SHA256   string   `json:"sha256"`  // of the record in the export
-	Genuine  bool     `json:"genuine"` // the files have the same hash
-	Node     string   `json:"node"`    // that recorded the failover; empty if the files lack it
-	Number   uint64   `json:"number"`  // of the record in the audit files
-	Summary  []string `json:"summary"` // made from the record, and not from the text around it
-}
-
-// maxExport bounds the export of a failover, in bytes. It is twice the largest answer that
-// the client takes.
-const maxExport = 128 << 20
-
-// prove compares the record in an export with the audit files in dir.
-func prove(dir, export string) (*proof, error) {
-	text, err := userfile.Read(export, maxExport)
-	if err != nil {
-		return nil, err
-	}
-	record, err := postmortem.Record(text)
-	if err != nil {
-		return nil, fmt.Errorf("%s: %w", export, err)
-	}
-	shown, err := api.RecordedFailover(record)
-	if err != nil {
-		return nil, fmt.Errorf("%s: %w", export, err)
-	}
-	var f client.Failover
-	if err := json.Unmarshal(shown, &f); err != nil {
-		return nil, fmt.Errorf("%s: %w", export, err)
-	}
-	ends, err := audit.Ends(dir)
-	if err != nil {
-		return nil, err
-	}
-	sum := sha256.Sum256(record)
-	p := &proof{Failover: f.ID, SHA256: hex.EncodeToString(sum[:]), Summary: postmortem.New(f).Summary}
-	for _, r := range ends {
-		if r.Ended.Failover == f.ID && !p.Genuine {
-			p.Node, p.Number, p.Genuine = r.Node, r.Number, r.Ended.SHA256 == p.SHA256 //mutant:export-proved-by-its-name
-		}
-	}
-	return p, nil
-}
-
-// problem returns why the export is not proved. A nil proof has no problem.
-func (p *proof) problem(dir, export string) error {
-	switch {
-	case p == nil || p.Genuine:
-		return nil
-	case p.Node == "":
-		return fmt.Errorf("%s has no end of failover %q: try the audit files of the other nodes", dir, p.Failover)
-	}
-	return fmt.Errorf("%s was changed: %s recorded another end of failover %q, in record %d", export, p.Node, p.Failover, p.Number)
 }

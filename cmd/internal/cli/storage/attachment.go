@@ -14,8 +14,9 @@ func attachmentCommand(a *term.App) *cobra.Command {
 	list := &cobra.Command{
 		Use: "list", Short: "List which servers use which volumes, and at which site", Args: cobra.NoArgs,
 		Long: "List which servers use which volumes, and at which site.\n" +
-			"After a failover, servers keep their old connections. --stale lists those that must connect again,\n" +
-			"and -o json adds the new connection of each, or the reason why it is unknown.",
+			"After a failover, servers keep their old connections. --stale lists these,\n" +
+			"and -o json adds the new connection of each, or the reason why it is unknown.\n" +
+			"Nova's servers get a new connection from 'lockstep servers follow', and not from a reboot.",
 		RunE: func(cmd *cobra.Command, _ []string) error { return attachmentList(a, cmd, stale) },
 	}
 	list.Flags().BoolVar(&stale, "stale", false, "only servers whose volume has moved since they connected")

@@ -19,7 +19,7 @@ const (
 	ExitError    = 1 // the request failed, or no node answered
 	ExitUsage    = 2 // the command line is invalid
 	ExitRefused  = 3 // a node rejected the request, and nothing changed
-	ExitPartly   = 4 // the failover is done, but a live member or a volume did not follow
+	ExitPartly   = 4 // the failover is done, but a live member, a volume or a server did not follow, or a later step failed
 	ExitRunning  = 5 // the operation was still running at the timeout, or when the nodes stopped answering
 	ExitNoLeader = 6 // the deployment has no leader, or the node that answered cannot reach it
 	ExitDisk     = 7 // agent: the disk under the data directory hangs, fails or is full
@@ -31,7 +31,7 @@ const exitCodes = `  0  done, or accepted when --wait is not given
   1  it failed, or no node answers
   2  the command line is wrong, or a confirmation is missing
   3  refused: nothing has changed
-  4  the failover is done, but a live member or a volume did not follow
+  4  the failover is done, but a live member, a volume or a server did not follow, or a later step failed
   5  still running when the time was up or the nodes stopped answering; it continues without this command
   6  no leader: fewer than a majority of the voters are up, or the node that answers does not reach them
   7  agent: the disk under the data directory hangs, fails or is full; fix the disk, then start the agent again

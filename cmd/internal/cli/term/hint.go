@@ -150,7 +150,7 @@ func adviceOnMissing(message, command string) string {
 		return "the node runs an earlier release, which lacks this command: see docs/upgrade.md"
 	}
 	for noun, list := range map[string]string{
-		"failover ": "lockstep failovers list", "Volume type ": "lockstep type list", "Volume ": "lockstep volume list",
+		"run ": "lockstep run list", "failover ": "lockstep failovers list", "Volume type ": "lockstep type list", "Volume ": "lockstep volume list",
 		"Snapshot ": "lockstep volume snapshot list", "node ": "lockstep node list", "Group ": "openstack volume group list",
 	} {
 		if strings.HasPrefix(message, noun) && (noun != "Volume " || !strings.HasPrefix(message, "Volume type ")) {

@@ -1,0 +1,61 @@
+package advice_test
+
+import (
+	"strings"
+	"testing"
+
+	"github.com/lockstep-storage/lockstep/api/client"
+	"github.com/lockstep-storage/lockstep/api/client/advice"
+)
+
+func TestWhatARunAndItsServersNeedNext(t *testing.T) {
+	t.Parallel()
+	for _, try := range []struct {
+		state, steps, server string
+		stale                int
+		want                 string
+	}{
+		{"done", "failover:done move:done", "followed", 0, ""},
+		{"done", "failover:done", "", 2, "servers follow c;"},
+		{"done", "failover:done move:skipped", "failed", 0, "servers follow c;"},
+		{"running", "failover:done move:running", "moving", 2, "run watch r;"},
+		{"stopped", "failover:done move:failed", "failed", 2, "run retry r;run skip r;"},
+		{"stopped", "failover:done move:failed", "blocked", 2, "run retry r;servers follow c --lost-host HOST;run skip r;"},
+		{"stopped", "failover:done after:failed move:waiting", "blocked", 2, "run retry r;run skip r;"},
+		{"stopped", "list:failed failover:waiting", "blocked", 0, "run retry r;run cancel r;"},
+		{"stopped", "failover:failed start:failed", "stopped", 0, "run retry r;run skip r;"},
+		{"cancelled", "list:failed failover:cancelled", "blocked", 0, ""},
+	} {
+		r := client.Run{ID: "r", Cluster: "c", State: try.state, Counts: map[string]int{try.server: 1}}
+		for step := range strings.FieldsSeq(try.steps) {
+			stage, state, _ := strings.Cut(step, ":")
+			r.Steps = append(r.Steps, client.RunStep{Stage: stage, State: state})
+		}
+		var got strings.Builder
+		for _, s := range advice.Steps(client.Cluster{Name: "c", Members: members(client.StateCurrent), Run: &r, StaleAttachments: try.stale}, nil) {
+			got.WriteString(strings.NewReplacer("lockstep ", "", " --wait", "").Replace(s.Command) + ";")
+		}
+		if got.String() != try.want {
+			t.Errorf("%+v: got %q", try, &got)
+		}
+	}
+}
+
+func TestWithNovaTheAdvisedFailoverMovesServers(t *testing.T) {
+	t.Parallel()
+	cl := client.Cluster{Name: "c", ActiveBackendID: "default", Targets: []string{"site-b"}, Nova: true, Members: members(client.StateError)}
+	if got := advice.Steps(cl, nil)[0].Command; got != "lockstep failover c site-b --servers --enable --wait" {
+		t.Errorf("got %q", got)
+	}
+}
+
+func TestAnOpenRunIsNoReasonToForceAFailover(t *testing.T) {
+	t.Parallel()
+	cl := client.Cluster{
+		ActiveBackendID: "default", Targets: []string{"site-b"}, Run: &client.Run{State: client.RunStopped}, Outlook: outlook(client.SiteWorking, client.SiteFollowing),
+	}
+	cl.Outlook[1].Planned.Possible = false
+	if got := advice.Sites(cl)[1].Ready; !strings.Contains(got.More, "let the open run end") {
+		t.Errorf("got %+v, want the run as the reason", got)
+	}
+}

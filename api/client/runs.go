@@ -1,0 +1,176 @@
+package client
+
+import (
+	"context"
+	"encoding/json"
+	"iter"
+	"net/http"
+	"time"
+)
+
+// Run is the ordered steps around a failover, or those that make servers follow an earlier one.
+type Run struct {
+	ID       string `json:"id"`
+	Cluster  string `json:"cluster"`  // or the host of a standalone service
+	Kind     string `json:"kind"`     // KindFailover or KindFollow
+	State    string `json:"state"`    // one of the Run constants
+	Error    string `json:"error"`    // why it has stopped or failed
+	Failover string `json:"failover"` // ID of its failover once that has begun, or of the one that its servers follow
+	Target   string `json:"target"`
+	Mode     string `json:"mode"` // forced or planned
+
+	Asked       RunOptions `json:"asked"`
+	Reason      string     `json:"reason"`
+	RequestedBy string     `json:"requested_by"`
+	CancelledBy string     `json:"cancelled_by"`
+	RequestedAt time.Time  `json:"requested_at,omitzero"`
+	FinishedAt  time.Time  `json:"finished_at,omitzero"`
+	LostAt      time.Time  `json:"lost_at,omitzero"` // when the lost site was last seen to work
+	Index       uint64     `json:"index"`            // log index of its last change
+
+	Steps       []RunStep      `json:"steps"`
+	FencedHosts []string       `json:"fenced_hosts,omitempty"` // compute hosts that a fence step has powered off
+	Counts      map[string]int `json:"server_counts"`          // by the Server constants
+	Servers     []RunServer    `json:"servers,omitempty"`      // lists leave them out
+
+	// Record holds the facts of a run that has ended, as [Failover.Record] does.
+	Record json.RawMessage `json:"record,omitempty"`
+}
+
+// Kinds of a run.
+const (
+	KindFailover = "failover"
+	KindFollow   = "follow"
+)
+
+// States of a run. All but the first two are final.
+const (
+	RunRunning    = "running"
+	RunStopped    = "stopped" // a step has failed: retry it, skip it, or cancel the run
+	RunDone       = "done"
+	RunFailed     = "failed" // its failover has failed or was refused
+	RunCancelled  = "cancelled"
+	RunSuperseded = "superseded" // by a later request
+)
+
+// Finished reports whether the run has ended, with or without success.
+func (r Run) Finished() bool { return r.State != RunRunning && r.State != RunStopped }
+
+// RunStep is one step of a run.
+type RunStep struct {
+	Name       string        `json:"name"`
+	Stage      string        `json:"stage"`    // one of the Stage constants
+	State      string        `json:"state"`    // one of the Step constants
+	Executor   string        `json:"executor"` // member of the last attempt
+	Attempt    uint64        `json:"attempt"`
+	Message    string        `json:"message"` // what the program said, or why the step failed
+	RetriedBy  string        `json:"retried_by"`
+	SkippedBy  string        `json:"skipped_by"`
+	StartedAt  time.Time     `json:"started_at,omitzero"`
+	FinishedAt time.Time     `json:"finished_at,omitzero"`
+	Attempts   []StepAttempt `json:"attempts,omitempty"` // the last ones
+}
+
+// StepAttempt is one assignment of a step to a member.
+type StepAttempt struct {
+	Number     uint64    `json:"number"`
+	Executor   string    `json:"executor"`
+	AssignedAt time.Time `json:"assigned_at,omitzero"`
+	ClaimedAt  time.Time `json:"claimed_at,omitzero"`
+	EndedAt    time.Time `json:"ended_at,omitzero"`
+	End        string    `json:"end"` // empty while it is under way
+	Error      string    `json:"error"`
+}
+
+// Stages of a step. The first three run programs of the operator.
+const (
+	StageBefore   = "before"
+	StageFence    = "fence"
+	StageAfter    = "after"
+	StageList     = "list"
+	StageStop     = "stop"
+	StageFailover = "failover"
+	StageMove     = "move"
+	StageStart    = "start" // starts the stopped servers where they were
+	StageEnable   = "enable"
+)
+
+// States of a step.
+const (
+	StepWaiting   = "waiting"
+	StepRunning   = "running"
+	StepDone      = "done"
+	StepFailed    = "failed"
+	StepSkipped   = "skipped"
+	StepCancelled = "cancelled" // its run has ended without it
+)
+
+// RunOptions says what a run does besides the failover and the operator's programs.
+type RunOptions struct {
+	Servers   bool     `json:"servers,omitempty"`    // Nova's servers follow
+	Enable    bool     `json:"enable,omitempty"`     // the cluster is enabled at the target
+	LostHosts []string `json:"lost_hosts,omitempty"` // compute hosts that are surely powered off
+	Leave     []string `json:"leave,omitempty"`      // servers that are not touched
+}
+
+// RunRequest is a failover with the options of its run.
+type RunRequest struct {
+	FailoverRequest
+	RunOptions
+}
+
+// PlanRun is [Client.PlanFailover] with the options of a run.
+func (c *Client) PlanRun(ctx context.Context, r RunRequest) (Plan, error) {
+	dry := request{method: http.MethodPost, path: "/v1/failovers", query: given("dry_run", "true"), body: r}
+	if r.Servers {
+		dry.wait = novaWait
+	}
+	return ask[Plan](ctx, c, dry)
+}
+
+// RequestRun is [Client.RequestFailover] with the options of a run. [Failover.Run] names the run.
+func (c *Client) RequestRun(ctx context.Context, r RunRequest, key string) (Failover, error) {
+	start := request{method: http.MethodPost, path: "/v1/failovers", body: r, key: key}
+	if r.Servers && (r.Mode == Planned || r.Mode == "" && r.BackendID == "default") {
+		start.wait = novaWait
+	}
+	return ask[Failover](ctx, c, start)
+}
+
+// Run returns one run, with its servers.
+func (c *Client) Run(ctx context.Context, id string) (Run, error) {
+	return ask[Run](ctx, c, blockingRead("/v1/runs/"+segment(id), 0, 0))
+}
+
+// Runs yields the runs of a cluster, like [Client.Failovers].
+func (c *Client) Runs(ctx context.Context, cluster string) iter.Seq2[Run, error] {
+	return pages(func(string) ([]Run, string, error) {
+		all, err := askField[[]Run](ctx, c, "runs", request{method: http.MethodGet, path: "/v1/runs", query: given("cluster", cluster)})
+		return all, "", err
+	})
+}
+
+// FollowRun yields a run now and after each change, until it ends or stops at a failed step. It
+// treats errors as [Client.FollowFailover] does.
+func (c *Client) FollowRun(ctx context.Context, id string) iter.Seq2[Run, error] {
+	return follow(ctx, c, "/v1/runs/"+segment(id), func(r Run) (uint64, bool) { return r.Index, r.State != RunRunning })
+}
+
+// RetryRun repeats the failed steps of a run.
+func (c *Client) RetryRun(ctx context.Context, id string) (Run, error) {
+	return c.steerRun(ctx, id, "retry")
+}
+
+// SkipStep lets a run continue without its failed step.
+func (c *Client) SkipStep(ctx context.Context, id string) (Run, error) {
+	return c.steerRun(ctx, id, "skip")
+}
+
+// CancelRun gives up the remaining steps of a run.
+func (c *Client) CancelRun(ctx context.Context, id string) (Run, error) {
+	return c.steerRun(ctx, id, "cancel")
+}
+
+func (c *Client) steerRun(ctx context.Context, id, action string) (Run, error) {
+	return ask[Run](ctx, c, request{method: http.MethodPost, path: "/v1/runs/" + segment(id) + "/" + action})
+}

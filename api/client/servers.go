@@ -1,0 +1,108 @@
+package client
+
+import (
+	"context"
+	"net/http"
+	"time"
+)
+
+// RunServer is the progress of one of Nova's servers in a run.
+type RunServer struct {
+	ID       string    `json:"id"`
+	Name     string    `json:"name"`
+	Project  string    `json:"project_id"`
+	Host     string    `json:"host"`     // compute host when the server was listed
+	NewHost  string    `json:"new_host"` // compute host after the move
+	Priority int64     `json:"priority"`
+	Running  bool      `json:"running"` // before any run touched it
+	Way      string    `json:"way"`     // evacuate, shelve or migrate; empty if it does not move
+	State    string    `json:"state"`   // one of the Server constants
+	Problem  string    `json:"problem"` // cause and remedy
+	EndedAt  time.Time `json:"ended_at,omitzero"`
+}
+
+// ServerEvent is the data of an [Event] of the type server.
+type ServerEvent struct {
+	RunServer
+
+	Run     string `json:"run"`
+	Cluster string `json:"cluster"`
+}
+
+// States of a server in a run. All but the first four are final.
+const (
+	ServerWaiting   = "waiting"
+	ServerStopping  = "stopping"
+	ServerStopped   = "stopped"
+	ServerMoving    = "moving"
+	ServerFollowed  = "followed"  // Nova has it on new attachments
+	ServerCurrent   = "current"   // its attachments already lead to the right site
+	ServerLeft      = "left"      // as the operator asked
+	ServerBlocked   = "blocked"   // it cannot follow
+	ServerFailed    = "failed"    // it was tried, and did not follow
+	ServerRestarted = "restarted" // where it was, because the failover did not happen
+)
+
+// ServerFollows is the outlook of a server that would follow.
+const ServerFollows = "follows"
+
+// ServerPlan says which servers would follow their volumes, and how.
+type ServerPlan struct {
+	Cluster string          `json:"cluster"`
+	Target  string          `json:"target"` // empty for the site in use
+	Mode    string          `json:"mode"`
+	Servers []PlannedServer `json:"servers"` // in the order in which they would move
+
+	DownHosts    []string `json:"down_hosts,omitempty"`    // down, but not named as lost
+	UnknownHosts []string `json:"unknown_hosts,omitempty"` // named as lost, but unknown to Nova
+	UnknownLeave []string `json:"unknown_leave,omitempty"` // named to be left, but not among Servers
+	Others       []string `json:"others,omitempty"`        // consumers that Nova does not know
+}
+
+// PlannedServer is what would happen to one server.
+type PlannedServer struct {
+	ID        string       `json:"id"`
+	Name      string       `json:"name"`
+	Project   string       `json:"project_id"`
+	Host      string       `json:"host"`
+	Status    string       `json:"status"` // in Nova
+	Priority  int64        `json:"priority"`
+	Running   bool         `json:"running"`
+	Volumes   []string     `json:"volumes,omitempty"`
+	Way       string       `json:"way"`     // as in [RunServer]
+	Outlook   string       `json:"outlook"` // ServerFollows, ServerCurrent, ServerLeft or ServerBlocked
+	Obstacles []ServerNote `json:"obstacles,omitempty"`
+	Losses    []ServerNote `json:"losses,omitempty"`
+}
+
+// ServerNote is one reason why a server cannot follow, or one thing that it would lose.
+type ServerNote struct {
+	Code    string `json:"code"`
+	Message string `json:"message"`
+}
+
+// FollowRequest asks that the servers of a cluster follow their volumes.
+type FollowRequest struct {
+	Cluster   string   `json:"cluster"`
+	LostHosts []string `json:"lost_hosts,omitempty"` // as in [RunOptions]
+	Leave     []string `json:"leave,omitempty"`
+	Reason    string   `json:"reason,omitempty"`
+}
+
+// PlanServers returns what would happen to the servers in a failover with that target and mode,
+// which have the defaults of a [FailoverRequest]. If both are empty, it returns what
+// [Client.FollowServers] would do.
+func (c *Client) PlanServers(ctx context.Context, r FollowRequest, target, mode string) (ServerPlan, error) {
+	query := given("cluster", r.Cluster, "backend_id", target, "mode", mode)
+	query["lost_hosts"], query["leave"] = r.LostHosts, r.Leave
+	return ask[ServerPlan](ctx, c, request{method: http.MethodGet, path: "/v1/servers/plan", query: query, wait: novaWait})
+}
+
+// novaWait is the extra time for a request that makes the node ask Nova.
+const novaWait = 20 * time.Second
+
+// FollowServers starts a run that moves servers to the site that their volumes are at. The key
+// works as in [Client.RequestFailover].
+func (c *Client) FollowServers(ctx context.Context, r FollowRequest, key string) (Run, error) {
+	return ask[Run](ctx, c, request{method: http.MethodPost, path: "/v1/runs", body: r, key: key})
+}

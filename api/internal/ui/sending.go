@@ -1,0 +1,42 @@
+package ui
+
+import (
+	"errors"
+	"fmt"
+	"net/http"
+	"net/url"
+	"strings"
+
+	"github.com/google/uuid"
+
+	"github.com/lockstep-storage/lockstep/api/client"
+)
+
+// sending is the state of a form that begins a failover or a run.
+type sending struct {
+	Key     string // so that a form that is sent twice makes one request
+	Problem string // why the last attempt was refused
+	NoPlan  string // why the plan is missing, or a part of it
+}
+
+// confirmed reports whether the user has typed a name, and otherwise asks for it.
+func (s *sending) confirmed(form url.Values, name string) bool {
+	if strings.TrimSpace(form.Get("confirm")) == name {
+		return true
+	}
+	s.Problem = fmt.Sprintf("Not confirmed, so nothing was done: type %s below.", name)
+	return false
+}
+
+// refused prepares the form for another attempt, or returns an error if that cannot help.
+func (s *sending) refused(err error) (status int, _ error) {
+	why, ok := errors.AsType[*client.Error](err)
+	if !ok || why.Status == http.StatusForbidden {
+		return 0, faultOf(err)
+	}
+	if !why.Temporary() { // the key of a definite refusal is used up
+		s.Key = uuid.NewString()
+	}
+	s.Problem = why.Error()
+	return why.Status, nil
+}

@@ -1,0 +1,115 @@
+package v1
+
+import (
+	"fmt"
+	"net/http"
+	"strconv"
+
+	"github.com/lockstep-storage/lockstep/api/client"
+	"github.com/lockstep-storage/lockstep/api/internal/web"
+	"github.com/lockstep-storage/lockstep/fsm"
+	"github.com/lockstep-storage/lockstep/internal/servers"
+)
+
+func (h *Handlers) runRoutes() []web.Route {
+	const get, post = http.MethodGet, http.MethodPost
+	read, update := web.Needs("lockstep:runs:get"), web.Needs("lockstep:runs:update")
+	return []web.Route{
+		{Method: get, Path: "/v1/runs", Access: read, Handle: listRuns},
+		{Method: post, Path: "/v1/runs", Access: web.Needs("lockstep:runs:create"), Handle: h.followServers},
+		{Method: get, Path: "/v1/runs/:id", Access: read, Waits: true, Handle: h.showRun},
+		{Method: post, Path: "/v1/runs/:id/retry", Access: update, Handle: retryRun},
+		{Method: post, Path: "/v1/runs/:id/skip", Access: update, Handle: skipStep},
+		{Method: post, Path: "/v1/runs/:id/cancel", Access: update, Handle: cancelRun},
+		{Method: get, Path: "/v1/servers/plan", Access: web.Needs("lockstep:servers:get"), Handle: h.planServers},
+	}
+}
+
+// listRuns answers GET /v1/runs, newest first. The state keeps too few of them to need pages.
+func listRuns(x *web.Exchange) error {
+	if err := x.EnsureFresh(); err != nil {
+		return err
+	}
+	views, cluster := []client.Run{}, x.Query.Get("cluster")
+	for r := range x.State.Runs(0) {
+		if cluster == "" || r.Cluster == cluster {
+			views = append(views, runView(&r))
+		}
+	}
+	return x.JSON(http.StatusOK, map[string]any{"runs": views})
+}
+
+// showRun answers GET /v1/runs/{id}, and waits as showFailover does.
+func (h *Handlers) showRun(x *web.Exchange) error {
+	id := x.Param("id")
+	err := h.await(x, func(state *fsm.State, index uint64) bool {
+		r, ok := state.Run(id)
+		return !ok || r.State.Terminal() || r.Index > index
+	})
+	if err != nil {
+		return err
+	}
+	return answerRun(x, http.StatusOK, id)
+}
+
+// followServers answers POST /v1/runs.
+func (h *Handlers) followServers(x *web.Exchange) error {
+	var asked client.FollowRequest
+	if err := x.Decode(h.schemas, "run_request", &asked); err != nil {
+		return err
+	}
+	id := x.NewID("run")
+	if x.Repeated {
+		return answerRun(x, http.StatusAccepted, id)
+	}
+	if err := knownCluster(x, asked.Cluster); err != nil {
+		return err
+	}
+	if len(asked.LostHosts)+len(asked.Leave) > 0 {
+		// If Nova does not answer here, the run checks the names.
+		p, _ := h.look(x, servers.Question{Cluster: asked.Cluster, Forced: true, LostHosts: asked.LostHosts, Leave: asked.Leave}, novaGlance)
+		if err := p.Mistake(); err != nil {
+			return web.BadRequest("%v", err)
+		}
+	}
+	return commitRun(x, id, fsm.FollowServers{
+		ID: id, Cluster: asked.Cluster, Options: fsm.RunOptions{LostHosts: asked.LostHosts, Leave: asked.Leave},
+		Reason: asked.Reason, RequestedBy: x.User,
+	})
+}
+
+func retryRun(x *web.Exchange) error {
+	return commitRun(x, x.Param("id"), fsm.RetryRun{ID: x.Param("id"), By: x.User})
+}
+
+func skipStep(x *web.Exchange) error {
+	return commitRun(x, x.Param("id"), fsm.SkipStep{ID: x.Param("id"), By: x.User})
+}
+
+func cancelRun(x *web.Exchange) error {
+	return commitRun(x, x.Param("id"), fsm.CancelRun{ID: x.Param("id"), By: x.User})
+}
+
+func commitRun(x *web.Exchange, id string, cmd fsm.Command) error {
+	if err := x.Commit(id, cmd); err != nil {
+		return err
+	}
+	return answerRun(x, http.StatusAccepted, id)
+}
+
+// answerRun answers with a run from the local state.
+func answerRun(x *web.Exchange, status int, id string) error {
+	r, ok := x.State.Run(id)
+	if !ok {
+		return notFound("id", id, fmt.Sprintf("run %q could not be found", web.Cut(id)))
+	}
+	v, err := wholeRun(&r)
+	if err != nil {
+		return err
+	}
+	x.Header().Set(headerIndex, strconv.FormatUint(r.Index, 10))
+	if status == http.StatusAccepted {
+		x.Header().Set("Location", x.Prefix()+"/v1/runs/"+id)
+	}
+	return x.JSON(status, v)
+}

@@ -1,0 +1,139 @@
+package v1
+
+import (
+	"cmp"
+	"encoding/json"
+	"fmt"
+	"slices"
+
+	"github.com/lockstep-storage/lockstep/api/client"
+	"github.com/lockstep-storage/lockstep/fsm"
+	"github.com/lockstep-storage/lockstep/fsm/explain"
+)
+
+// runView returns a run as lists show it, without its servers.
+func runView(r *fsm.Run) client.Run {
+	v := client.Run{
+		ID: r.ID, Cluster: r.Cluster, Kind: string(r.Kind), State: string(r.State), Error: explain.Refusal(runError(r)),
+		Failover: r.Failover, Target: r.Target, Mode: string(r.Mode), Asked: client.RunOptions(r.Options),
+		Reason: r.Reason, RequestedBy: r.RequestedBy, CancelledBy: r.CancelledBy,
+		RequestedAt: r.RequestedAt.Time(), FinishedAt: r.FinishedAt.Time(), Index: r.Index,
+		FencedHosts: r.Fenced, Counts: map[string]int{},
+	}
+	if r.Mode == fsm.Forced {
+		v.LostAt = r.Contact.At.Time()
+	}
+	for _, st := range r.Steps {
+		v.Steps = append(v.Steps, stepView(&st))
+	}
+	for i := range r.Servers {
+		v.Counts[string(r.Servers[i].State)]++
+	}
+	return v
+}
+
+// runError returns why a run has ended early or has stopped, or nil.
+func runError(r *fsm.Run) *fsm.Refusal {
+	if failed := r.FailedSteps(); r.Error == nil && len(failed) > 0 {
+		return r.Steps[failed[0]].Error
+	}
+	return r.Error
+}
+
+func stepView(st *fsm.Step) client.RunStep {
+	v := client.RunStep{
+		Name: st.Name, Stage: string(st.Kind), State: string(st.State), Executor: st.Host, Attempt: st.Attempt,
+		Message: cmp.Or(explain.Refusal(st.Error), st.Message), RetriedBy: st.RetriedBy, SkippedBy: st.SkippedBy,
+		StartedAt: st.StartedAt.Time(), FinishedAt: st.FinishedAt.Time(),
+	}
+	if st.State == fsm.StepDue || st.State == fsm.StepAssigned { // its attempts tell these apart
+		v.State = client.StepRunning
+	}
+	for _, a := range st.Attempts {
+		v.Attempts = append(v.Attempts, client.StepAttempt{
+			Number: a.Number, Executor: a.Host, AssignedAt: a.AssignedAt.Time(), ClaimedAt: a.ClaimedAt.Time(),
+			EndedAt: a.EndedAt.Time(), End: string(a.End), Error: explain.Refusal(a.Error),
+		})
+	}
+	return v
+}
+
+func serverView(s *fsm.RunServer) client.RunServer {
+	return client.RunServer{
+		ID: s.ID, Name: s.Name, Project: s.Project, Host: s.Host, NewHost: s.NewHost, Priority: s.Priority,
+		Running: s.Running, Way: string(s.Way), State: string(s.State), Problem: s.Problem, EndedAt: s.EndedAt.Time(),
+	}
+}
+
+// withServers returns a run with its servers, the highest priority first.
+func withServers(r *fsm.Run) client.Run {
+	v := runView(r)
+	for _, s := range r.Servers {
+		v.Servers = append(v.Servers, serverView(&s))
+	}
+	slices.SortStableFunc(v.Servers, func(a, b client.RunServer) int {
+		return cmp.Or(cmp.Compare(b.Priority, a.Priority), cmp.Compare(a.Name, b.Name))
+	})
+	return v
+}
+
+// wholeRun returns a run with its servers, and with its record if it has ended.
+func wholeRun(r *fsm.Run) (v client.Run, err error) {
+	v = withServers(r)
+	v.Record, err = RunRecord(r)
+	return v, err
+}
+
+// runsOf returns the run of a failover and those that have followed it, oldest first.
+func runsOf(state *fsm.State, failover string) (all []client.Run, err error) {
+	for r := range state.Runs(0) {
+		if r.ID != failover && r.Failover != failover {
+			continue
+		}
+		v, err := wholeRun(&r)
+		if err != nil {
+			return nil, err
+		}
+		all = append(all, v)
+	}
+	slices.Reverse(all)
+	return all, nil
+}
+
+// RunRecord is [Record] for a run.
+func RunRecord(r *fsm.Run) ([]byte, error) {
+	frozen, ended := r.Frozen()
+	if !ended {
+		return nil, nil
+	}
+	return json.Marshal(frozen)
+}
+
+// RecordedRun returns the run of a record as GET /v1/runs/{id} shows it.
+func RecordedRun(record []byte) ([]byte, error) {
+	var r fsm.Run
+	if err := json.Unmarshal(record, &r); err != nil {
+		return nil, fmt.Errorf("record of a run: %w", err)
+	}
+	return json.Marshal(withServers(&r))
+}
+
+// findFailover returns a failover, or makes one up for a run that has not begun its own. So a
+// client that knows no runs can follow every request to its end.
+func findFailover(state *fsm.State, id string) (fsm.Failover, bool) {
+	r, _ := state.Run(id)
+	step := slices.IndexFunc(r.Steps, func(st fsm.Step) bool { return st.Kind == fsm.StepFailover })
+	if step < 0 || r.Failover != "" {
+		return state.Failover(id)
+	}
+	f := fsm.Failover{
+		ID: id, Cluster: r.Cluster, From: r.From, Target: r.Target, Mode: r.Mode, Reason: r.Reason, RequestedBy: r.RequestedBy,
+		Phase: client.PhasePreparing, Error: runError(&r), RequestedAt: r.RequestedAt, FinishedAt: r.Steps[step].FinishedAt, Index: r.Index,
+	}
+	if r.Outcome == fsm.RunFailed {
+		f.Phase = fsm.Failed
+	} else if r.Outcome != "" {
+		f.Phase = fsm.Aborted
+	}
+	return f, true
+}

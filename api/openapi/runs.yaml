@@ -1,0 +1,137 @@
+tag: runs
+paths:
+  /v1/runs:
+    get:
+      summary: List runs, newest first
+      description: The state keeps the last 16 of each cluster.
+      query: [cluster_filter, consistency]
+      answers: {200: {record: {runs: [run]}}}
+    post:
+      summary: Make servers follow a failover that has happened
+      body: run_request
+      responses:
+        "202": &changed
+          description: The run.
+          headers:
+            Location: {$ref: "#/components/headers/location"}
+            X-Lockstep-Index: {$ref: "#/components/headers/index"}
+          content: {application/json: {schema: run}}
+  /v1/runs/{id}:
+    get:
+      summary: Show a run, or wait for it
+      query: [wait, index, consistency]
+      responses:
+        "200":
+          description: The run.
+          headers: {X-Lockstep-Index: {$ref: "#/components/headers/index"}}
+          content: {application/json: {schema: run}}
+  /v1/runs/{id}/retry:
+    post:
+      summary: Repeat the failed steps of a stopped run
+      responses: {"202": *changed}
+  /v1/runs/{id}/skip:
+    post:
+      summary: Continue a stopped run without its first failed step
+      responses: {"202": *changed}
+  /v1/runs/{id}/cancel:
+    post:
+      summary: Give up the remaining steps of a run
+      description: Before its failover, the run starts the servers that it has stopped. During its failover, abort that instead.
+      responses: {"202": *changed}
+  /v1/servers/plan:
+    get:
+      summary: Show which servers would follow, and how
+      description: With `backend_id` or `mode`, the plan is for such a failover. Without them, it is for the site in use.
+      query: [servers_cluster, servers_target, servers_mode, lost_hosts, leave, consistency]
+      answers: {200: server_plan}
+components:
+  schemas:
+    instant: {type: string, format: date-time}
+    name_list: {type: [array, "null"], maxItems: 1000, items: {type: string, minLength: 1, maxLength: 255}}
+    run:
+      record:
+        id: {is: uuid, description: A run around a failover has the ID of that failover.}
+        cluster: text
+        kind: {type: string, enum: [failover, follow]}
+        state: {type: string, enum: [running, stopped, done, failed, cancelled, superseded], description: "A stopped run waits for retry, skip or cancel. The last four are final."}
+        error: text
+        failover: {is: text, description: "ID of its failover once that has begun, or of the one that its servers follow."}
+        target: text
+        mode: mode
+        asked: {record: {servers?: boolean, enable?: boolean, lost_hosts?: [text], leave?: [text]}}
+        reason: text
+        requested_by: text
+        cancelled_by: text
+        requested_at: instant
+        finished_at?: instant
+        lost_at?: {is: instant, description: When the old site was last seen to work. Absent in a planned run.}
+        index: number
+        steps: [run_step]
+        fenced_hosts?: {is: [text], description: Compute hosts that a fence step has powered off.}
+        server_counts: {type: object, additionalProperties: number, description: The number of servers in each state.}
+        servers?: {is: [run_server], description: The highest priority first. Lists and events leave them out.}
+        record?: {type: object, description: "The facts of a run that has ended, like the record of a failover."}
+    run_step:
+      record:
+        name: text
+        stage: {type: string, enum: [before, fence, after, list, stop, failover, move, start, enable], description: The first three run programs from the configuration of the nodes.}
+        state: {type: string, enum: [waiting, running, done, failed, skipped, cancelled]}
+        executor: text
+        attempt: number
+        message: {is: text, description: "What the program said, or why the step failed."}
+        retried_by: text
+        skipped_by: text
+        started_at?: instant
+        finished_at?: instant
+        attempts?: [step_attempt]
+    step_attempt:
+      description: One assignment of a step to a member.
+      record:
+        number: number
+        executor: text
+        assigned_at: instant
+        claimed_at?: instant
+        ended_at?: instant
+        end: {type: string, enum: ["", done, failed, lost], description: Empty while the attempt is under way.}
+        error: text
+    server_way: {type: string, enum: ["", evacuate, shelve, migrate]}
+    server_progress: {type: string, enum: [waiting, stopping, stopped, moving, followed, current, left, blocked, failed, restarted]}
+    run_server:
+      record:
+        id: text
+        name: text
+        project_id: text
+        host: {is: text, description: Its compute host when it was listed.}
+        new_host: text
+        priority: {type: integer}
+        running: {is: boolean, description: It ran before any run touched it.}
+        way: server_way
+        state: server_progress
+        problem: {is: text, description: Cause and remedy.}
+        ended_at?: instant
+    server_event: {extends: run_server, record: {run: uuid, cluster: text}}
+    server_plan:
+      record:
+        cluster: text
+        target: {is: text, description: Empty for the site in use.}
+        mode: mode
+        servers: {is: [planned_server], description: In the order in which they would move.}
+        down_hosts?: {is: [text], description: "Compute hosts that are down, but not named as lost."}
+        unknown_hosts?: {is: [text], description: "Named as lost, but unknown to Nova."}
+        unknown_leave?: {is: [text], description: "Names in `leave` that match no server, or several."}
+        others?: {is: [text], description: Consumers that Nova does not know.}
+    planned_server:
+      record:
+        id: text
+        name: text
+        project_id: text
+        host: text
+        status: {is: text, description: As Nova shows it.}
+        priority: {type: integer}
+        running: boolean
+        volumes?: [text]
+        way: server_way
+        outlook: {type: string, enum: [follows, current, left, blocked]}
+        obstacles?: [server_note]
+        losses?: [server_note]
+    server_note: {record: {code: text, message: text}}

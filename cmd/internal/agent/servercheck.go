@@ -1,0 +1,116 @@
+package agent
+
+import (
+	"context"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/hashicorp/go-hclog"
+	"github.com/prometheus/client_golang/prometheus"
+
+	"github.com/lockstep-storage/lockstep/fsm"
+	"github.com/lockstep-storage/lockstep/internal/servers"
+)
+
+const (
+	checkServersFirst = time.Minute      // after the start, so that the node has caught up
+	checkServersEvery = 15 * time.Minute // a list of all servers is much work for Nova
+	checkServersLimit = 5 * time.Minute
+)
+
+// serverCheck finds out on ordinary days which servers could not follow a forced failover.
+// It keeps the result, so that no scrape waits for Nova.
+type serverCheck struct {
+	node   string
+	nova   servers.Compute // nil without Nova
+	state  func() *fsm.State
+	logger hclog.Logger
+	found  atomic.Pointer[[]prometheus.Metric]
+}
+
+// Describe implements [prometheus.Collector]. It sends nothing, because clusters come and go.
+func (*serverCheck) Describe(chan<- *prometheus.Desc) {}
+
+// Collect implements [prometheus.Collector].
+func (c *serverCheck) Collect(out chan<- prometheus.Metric) {
+	if found := c.found.Load(); found != nil {
+		for _, m := range *found {
+			out <- m
+		}
+	}
+}
+
+// Run checks at intervals until ctx ends.
+func (c *serverCheck) Run(ctx context.Context) error {
+	for wait := checkServersFirst; ; wait = checkServersEvery {
+		select {
+		case <-ctx.Done():
+			return nil
+		case <-time.After(wait):
+		}
+		if c.nova != nil {
+			c.found.Store(new(c.check(ctx)))
+		}
+	}
+}
+
+// check judges the clusters of this node. It leaves Nova to a run that is at work.
+func (c *serverCheck) check(ctx context.Context) (found []prometheus.Metric) {
+	ctx, cancel := context.WithTimeout(ctx, checkServersLimit)
+	defer cancel()
+	state, nova := c.state(), &listedOnce{Compute: c.nova}
+	for cl := range state.Clusters() {
+		member := slices.ContainsFunc(slices.Collect(state.Members(cl.Name)), func(s fsm.Service) bool { return s.Node == c.node })
+		if run, _ := state.OpenRun(cl.Name); !member || run.State == fsm.RunRunning {
+			continue
+		}
+		for _, target := range append([]string{fsm.DefaultBackendID}, state.Targets(cl.Name)...) {
+			if target != cl.ActiveBackendID {
+				found = append(found, c.judge(ctx, nova, state, servers.Question{Cluster: cl.Name, Target: target, Forced: true})...)
+			}
+		}
+	}
+	return found
+}
+
+func (c *serverCheck) judge(ctx context.Context, nova servers.Compute, state *fsm.State, q servers.Question) []prometheus.Metric {
+	gauge := func(name, help string, value int) prometheus.Metric {
+		desc := prometheus.NewDesc("lockstep_servers_"+name, help, []string{"cluster", "backend_id"}, nil)
+		return prometheus.MustNewConstMetric(desc, prometheus.GaugeValue, float64(value), q.Cluster, q.Target)
+	}
+	const failed = "1 if the last check got no answer from Nova."
+	plan, err := servers.Look(ctx, nova, state, q)
+	if err != nil {
+		c.logger.Warn("servers not checked", "cluster", q.Cluster, "error", err)
+		return []prometheus.Metric{gauge("check_failed", failed, 1)}
+	}
+	blocked := 0
+	for _, s := range plan.Servers {
+		if s.Outlook == servers.Blocked {
+			blocked++
+		}
+	}
+	return []prometheus.Metric{
+		gauge("check_failed", failed, 0),
+		gauge("checked", "Servers of Nova that use volumes of the cluster.", len(plan.Servers)),
+		gauge("blocked", "Servers that could not follow a forced failover to the site.", blocked),
+	}
+}
+
+// listedOnce lets all questions of one check share a list of the servers.
+type listedOnce struct {
+	servers.Compute
+
+	once sync.Once
+	all  []servers.Server
+	at   time.Time
+	err  error
+}
+
+// Servers implements [servers.Compute].
+func (l *listedOnce) Servers(ctx context.Context, since time.Time) ([]servers.Server, time.Time, error) {
+	l.once.Do(func() { l.all, l.at, l.err = l.Compute.Servers(ctx, since) })
+	return l.all, l.at, l.err
+}

@@ -1,0 +1,86 @@
+package agent
+
+import (
+	"context"
+	"fmt"
+	"os"
+	"strings"
+	"sync/atomic"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/hashicorp/go-hclog"
+	"github.com/prometheus/client_golang/prometheus"
+
+	"github.com/lockstep-storage/lockstep/fsm"
+	"github.com/lockstep-storage/lockstep/internal/servers"
+	"github.com/lockstep-storage/lockstep/internal/servers/novatest"
+)
+
+// tiredNova lists its servers once, and then hangs.
+type tiredNova struct {
+	*novatest.Nova
+
+	listed atomic.Bool
+}
+
+func (n *tiredNova) Servers(ctx context.Context, since time.Time) ([]servers.Server, time.Time, error) {
+	if n.listed.Swap(true) {
+		<-ctx.Done()
+		return nil, since, ctx.Err()
+	}
+	return n.Nova.Servers(ctx, since)
+}
+
+func TestServersAreCheckedOnOrdinaryDays(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		must := func(err error) {
+			t.Helper()
+			if err != nil {
+				t.Fatal(err)
+			}
+		}
+		const host = "n1@files"
+		state, index := fsm.NewState(), uint64(0)
+		commit := func(cmd fsm.Command) error {
+			index++
+			return state.Apply(fsm.Meta{Index: index, Term: 1, At: fsm.TimeOf(time.Now())}, cmd)
+		}
+		must(commit(fsm.FinalizeFormat{Format: fsm.Format}))
+		must(commit(fsm.RegisterService{Host: host, Node: "n1", Cluster: "prod@files", Targets: []string{"b", "c"}}))
+		must(commit(fsm.MemberSwitched{Host: host, Epoch: 1, ActiveBackendID: fsm.DefaultBackendID}))
+		nova := &tiredNova{Nova: novatest.New(commit, "c1", "c2")}
+		for _, id := range []string{"web", "db", "cache"} {
+			must(commit(fsm.CreateVolume{Volume: fsm.Volume{ID: id, Host: host, ProjectID: "p", Size: 1, Replicated: id != "cache"}}))
+			must(commit(fsm.EndOperation{Operation: state.Owed(host, 1)[0].ID, Host: host, Epoch: 1}))
+			must(nova.Add(servers.Server{ID: id, Host: "c1", State: servers.Active, Volumes: []string{id}}))
+		}
+		check := &serverCheck{node: "n1", nova: nova, state: func() *fsm.State { return state }, logger: hclog.NewNullLogger()}
+		registry := prometheus.NewRegistry()
+		must(registry.Register(check))
+		go func() { _ = check.Run(t.Context()) }()
+		page, err := os.ReadFile("../../../docs/reference/metrics.md")
+		must(err)
+
+		for _, want := range []string{"", " blocked b=1 c=1 check_failed b=0 c=0 checked b=3 c=3", " check_failed b=1 c=1"} {
+			families, err := registry.Gather()
+			must(err)
+			var got strings.Builder
+			for _, f := range families {
+				got.WriteString(strings.Replace(f.GetName(), "lockstep_servers_", " ", 1))
+				for _, m := range f.GetMetric() {
+					fmt.Fprintf(&got, " %s=%v", m.GetLabel()[0].GetValue(), m.GetGauge().GetValue())
+				}
+				if row := fmt.Sprintf("| `%s` | gauge | `backend_id`, `cluster` | %s |", f.GetName(), f.GetHelp()); !strings.Contains(string(page), row) {
+					t.Errorf("metrics.md lacks %s", row)
+				}
+			}
+			if got.String() != want {
+				t.Errorf("got %q, want %q", got.String(), want)
+			}
+			time.Sleep(checkServersEvery)
+		}
+	})
+}

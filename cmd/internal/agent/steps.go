@@ -1,0 +1,72 @@
+package agent
+
+import (
+	"context"
+	"encoding/json"
+	"sync"
+
+	"github.com/hashicorp/go-hclog"
+
+	"github.com/lockstep-storage/lockstep/api"
+	"github.com/lockstep-storage/lockstep/cmd/internal/config"
+	"github.com/lockstep-storage/lockstep/cmd/internal/program"
+	"github.com/lockstep-storage/lockstep/fsm"
+	"github.com/lockstep-storage/lockstep/internal/servers"
+	"github.com/lockstep-storage/lockstep/internal/steps"
+	"github.com/lockstep-storage/lockstep/raftnode"
+)
+
+// leases holds the lease of each backend, by its name. A backend's driver and steps share it.
+type leases map[string]*raftnode.Lease
+
+func newLeases(cfg config.Config, process *raftnode.Process) leases {
+	all := leases{}
+	for _, backend := range cfg.Backends {
+		all[backend.Name] = process.NewLease(backend.Host(cfg.Node), backend.Cluster)
+	}
+	return all
+}
+
+// runners run the steps of a node, one for each backend.
+type runners []*steps.Member
+
+// newRunners accepts missing programs: a node must start without them.
+func newRunners(cfg config.Config, node *apiNode, held leases, compute servers.Compute, logger hclog.Logger) (all runners) {
+	if err := program.Check(cfg.Steps); err != nil {
+		logger.Warn("this node cannot run all steps", "error", err)
+	}
+	for _, backend := range cfg.Backends {
+		host := backend.Host(cfg.Node)
+		programs := program.Steps{Deployment: cfg.Deployment, Node: cfg.Node, List: cfg.StepsOf(backend.Cluster), State: node.Applied}
+		member := &steps.Member{
+			Host: host, Log: node, Lease: held[backend.Name], Program: programs.Run, Logger: logger.With("service", host),
+			Offer: func() fsm.Offer { return fsm.Offer{Steps: programs.Offer(), Nova: compute != nil} },
+		}
+		if compute != nil {
+			member.Servers = (&servers.Mover{Compute: compute, Log: node, Disconnect: node.disconnect}).Do
+		}
+		all = append(all, member)
+	}
+	return all
+}
+
+func (r runners) run(ctx context.Context) error {
+	var all sync.WaitGroup
+	defer all.Wait()
+	for _, member := range r {
+		all.Go(func() { member.Run(ctx) })
+	}
+	<-ctx.Done() // a witness has no member, and a part that ends stops the node
+	return nil
+}
+
+// disconnect makes a driver end the connection of an attachment, if the storage has one.
+func (n *apiNode) disconnect(ctx context.Context, cluster string, a fsm.Attachment) error {
+	if a.Connector == "" || !n.Applied().Connects(cluster) {
+		return nil
+	}
+	_, err := n.members.Connect(ctx, cluster, api.Connection{
+		VolumeID: a.VolumeID, AttachmentID: a.ID, Connector: json.RawMessage(a.Connector), ReadOnly: a.Mode == "ro", Ends: true,
+	})
+	return err
+}

@@ -1,0 +1,155 @@
+package failover
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/lockstep-storage/lockstep/api/client"
+	"github.com/lockstep-storage/lockstep/api/client/advice"
+	"github.com/lockstep-storage/lockstep/cmd/internal/cli/health"
+	"github.com/lockstep-storage/lockstep/cmd/internal/cli/term"
+)
+
+// journal follows a run, and prints a line for each change. A picture could not hold all servers.
+type journal struct {
+	phases
+
+	said     map[string]string // the last line about each step and server
+	run      client.Run
+	failover client.Failover // without an ID unless the run has one of its own
+}
+
+func newJournal(w *term.Screen, begin time.Time) *journal {
+	return &journal{phases: phases{lines{w: w}, begin}, said: map[string]string{}}
+}
+
+// await returns when the run has ended or stopped.
+func (j *journal) await(ctx context.Context, c *client.Client, id string) error {
+	for r, err := range c.FollowRun(ctx, id) {
+		if err != nil {
+			return err
+		}
+		j.note(r)
+		for _, s := range advice.StepsIn(r, client.StepRunning) {
+			if s.Stage == client.StageFailover {
+				_, _ = follow(ctx, c, client.Failover{ID: r.Failover}, j) // only for its phases: the run has the outcome
+			}
+		}
+	}
+	if j.run.Kind != client.KindFailover {
+		return nil
+	}
+	var err error
+	j.failover, err = c.Failover(ctx, id)
+	if term.Missing(err) { // the history has dropped it
+		return nil
+	}
+	return err
+}
+
+// show leaves out the end of a failover within a run, where "done" would seem to be that of the run.
+func (j *journal) show(f client.Failover, elapsed time.Duration) {
+	if f.Run == "" || !f.Finished() {
+		j.phases.show(f, elapsed)
+	}
+}
+
+// note prints what has changed. At the first look, it leaves out the servers that need nothing more.
+func (j *journal) note(r client.Run) {
+	for _, s := range r.Servers {
+		said := advice.Server(s)
+		if s.State == client.ServerMoving {
+			said.Text = term.WithReason(said.Text, s.Way)
+		}
+		if j.run.ID == "" && said.Level == advice.Good {
+			j.said[s.ID] = said.Text + said.More
+		}
+		if s.State != client.ServerWaiting || s.Problem != "" {
+			j.say(r, s.ID, "server "+cmp.Or(s.Name, s.ID), said)
+		}
+	}
+	for _, s := range r.Steps {
+		if s.State != client.StepWaiting {
+			j.say(r, s.Stage+" "+s.Name, "step "+s.Name, advice.RunStep(s))
+		}
+	}
+	j.run = r
+}
+
+func (j *journal) say(r client.Run, key, subject string, s advice.Sentence) {
+	if j.said[key] == s.Text+s.More {
+		return
+	}
+	j.said[key] = s.Text + s.More
+	if s.More != "" {
+		s.Text += ", " + s.More
+	}
+	j.w.Printf("%7.3fs  %s  %s: %s\n", time.Since(j.begin).Seconds(), r.Cluster, subject, s.Text)
+}
+
+// asRun and asFailover select the record that programs get. A script that asks for nothing but a
+// failover keeps getting one, also after steps were configured.
+func asRun(j *journal) any      { return j.run }
+func asFailover(j *journal) any { return j.failover }
+
+// watchRun shows a run until it ends or stops, and returns the outcome as an error with an exit code.
+func watchRun(ctx context.Context, a *term.App, c *client.Client, id string, record func(*journal) any) error {
+	j := newJournal(a.Err, time.Now())
+	var err error
+	watchingLeader(ctx, c, func(reason []string) { j.warn(reason, time.Since(j.begin)) }, func() { err = j.await(ctx, c, id) })
+	if err != nil {
+		return outOfSight(id, err)
+	}
+	if err := a.Show(record(j), j.printEnd); err != nil {
+		return err
+	}
+	showSites(ctx, a, c, j.failover)
+	health.PrintSteps(a.Err, advice.RunSteps(j.run))
+	return cmp.Or(runVerdict(j.run), verdict(j.failover))
+}
+
+// outOfSight is the error for a run that was accepted, and that this command no longer follows.
+func outOfSight(id string, cause error) error {
+	return term.Exit(term.ExitRunning, fmt.Errorf("run %[1]s continues without this command (%[2]s): watch it with lockstep run watch %[1]s", id, cause.Error()))
+}
+
+func (j *journal) printEnd(w *term.Screen) {
+	w.Blank()
+	printEnd(w, j.failover)
+	if j.run.Asked.Servers {
+		w.Printf("servers: %s\n", cmp.Or(advice.Servers(j.run), "none listed"))
+	}
+	printProblems(w, j.run.Servers)
+	if j.run.State == client.RunDone || j.run.State == client.RunCancelled {
+		w.Say(advice.Run(j.run).Text)
+	}
+}
+
+// errCancelled is the outcome of a run that was cancelled, and has left no server behind.
+var errCancelled = errors.New("was cancelled")
+
+// runVerdict returns an error for a run that has stopped, or has ended anything but completely.
+func runVerdict(r client.Run) error {
+	code := term.ExitError
+	if advice.Switched(r) {
+		code = term.ExitPartly
+	}
+	switch n := advice.Unfollowed(r); {
+	case r.State == client.RunSuperseded:
+		return fmt.Errorf("run %s was replaced by a later request: see lockstep status", r.ID)
+	case r.State == client.RunFailed:
+		return fmt.Errorf("run %s failed: %s", r.ID, cmp.Or(r.Error, "no reason was given"))
+	case n > 0:
+		return term.Exit(code, fmt.Errorf("%s may not work: see lockstep run show %s", term.Count(n, "server"), r.ID))
+	case r.State == client.RunStopped:
+		return term.Exit(code, fmt.Errorf("a step has failed: see lockstep run show %s", r.ID))
+	case r.State == client.RunCancelled:
+		return fmt.Errorf("run %s %w", r.ID, errCancelled)
+	case advice.Run(r).Level != advice.Good:
+		return term.Exit(code, fmt.Errorf("servers may not work: see lockstep servers list %s", r.Cluster))
+	}
+	return nil
+}

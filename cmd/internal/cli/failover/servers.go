@@ -1,0 +1,161 @@
+package failover
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/lockstep-storage/lockstep/api/client"
+	"github.com/lockstep-storage/lockstep/api/client/advice"
+	"github.com/lockstep-storage/lockstep/cmd/internal/cli/health"
+	"github.com/lockstep-storage/lockstep/cmd/internal/cli/term"
+)
+
+// novaTimeout is the usual time limit of a command that makes a node ask Nova.
+const novaTimeout = 45 * time.Second
+
+func serversCommand(a *term.App) *cobra.Command {
+	return term.Parent("servers", "Make Nova's servers follow their volumes to another site", serversListCommand(a), serversFollowCommand(a))
+}
+
+func serversListCommand(a *term.App) *cobra.Command {
+	var f failoverFlags
+	cmd := &cobra.Command{
+		Use: "list CLUSTER [SITE]", Short: "Show which servers would follow, how, and what they would lose",
+		Long: `Ask Nova about the servers that use a cluster, and show what "lockstep servers follow"
+would do now. With SITE or --mode, show what a failover would do to them.`,
+		Example: "  lockstep servers list prod@ceph\n  lockstep servers list prod@ceph site-b --mode planned",
+		Args:    term.Arguments("CLUSTER", "[SITE]"),
+		RunE: func(cmd *cobra.Command, args []string) error {
+			a.Timeout = a.TimeoutOr(novaTimeout)
+			c, ctx, cancel, err := a.Reader(cmd)
+			if err != nil {
+				return err
+			}
+			defer cancel()
+			p, err := c.PlanServers(ctx, f.following(args[0]), strings.Join(args[1:], ""), f.mode)
+			if err != nil {
+				return err
+			}
+			return a.Show(p, func(w *term.Screen) { printServerPlan(w, p) })
+		},
+	}
+	cmd.Flags().StringVar(&f.mode, "mode", "", "mode of that failover: forced (the default) or planned")
+	f.registerServers(cmd)
+	return cmd
+}
+
+func serversFollowCommand(a *term.App) *cobra.Command {
+	var f failoverFlags
+	cmd := &cobra.Command{
+		Use: "follow CLUSTER", Short: "Move the servers that still point at an old site",
+		Long: `Give servers new connections after a failover, by evacuating, shelving or migrating
+them. Each running one boots again. You can repeat the command: it does not touch a
+server that has followed.`,
+		Example: "  lockstep servers follow prod@ceph --lost-host compute1 --wait",
+		Args:    term.Arguments("CLUSTER"),
+		RunE:    func(cmd *cobra.Command, args []string) error { return serversFollow(a, cmd, args[0], f) },
+	}
+	f.registerServers(cmd)
+	f.consent.Register(cmd)
+	cmd.Flags().StringVar(&f.reason, "reason", "", "reason to record")
+	cmd.Flags().BoolVar(&f.wait, "wait", false, waitsForRun)
+	return cmd
+}
+
+func (f *failoverFlags) registerServers(cmd *cobra.Command) {
+	cmd.Flags().StringSliceVar(&f.run.LostHosts, "lost-host", nil, "compute hosts that you know to be powered off, so that their servers are evacuated")
+	cmd.Flags().StringSliceVar(&f.run.Leave, "leave", nil, "servers not to touch, by id or name; they may lose writes")
+}
+
+func (f *failoverFlags) following(cluster string) client.FollowRequest {
+	return client.FollowRequest{Cluster: cluster, LostHosts: f.run.LostHosts, Leave: f.run.Leave, Reason: f.reason}
+}
+
+func serversFollow(a *term.App, cmd *cobra.Command, cluster string, f failoverFlags) error {
+	f.run.Servers = true
+	if f.asks(a) {
+		c, ctx, cancel, err := a.ClientFor(cmd, novaTimeout)
+		if err != nil {
+			return err
+		}
+		defer cancel()
+		p, err := c.PlanServers(ctx, f.following(cluster), "", "")
+		if err != nil {
+			return err
+		}
+		printServerPlan(a.Err, p)
+		a.Err.Blank()
+	}
+	if err := a.Confirm(f.consent, cluster, "moving servers", advice.ServerStakes(f.run)...); err != nil {
+		return err
+	}
+	c, ctx, cancel, err := a.ClientFor(cmd, f.limit())
+	if err != nil {
+		return err
+	}
+	defer cancel()
+	r, err := c.FollowServers(ctx, f.following(cluster), "")
+	if err != nil {
+		return err
+	}
+	if !f.wait {
+		return showAccepted(a, r)
+	}
+	a.Err.Printf("run %s of %s is accepted\n", r.ID, r.Cluster)
+	return watchRun(ctx, a, c, r.ID, asRun)
+}
+
+// printServerPlan ends with the obstacles and their remedies, because a long table scrolls away.
+func printServerPlan(w *term.Screen, p client.ServerPlan) {
+	t := term.Table{Header: []string{"SERVER", "NAME", "HOST", "STATUS", "PRIORITY", "OUTLOOK"}}
+	var losses, obstacles notes
+	for _, s := range p.Servers {
+		t.Add(s.ID, s.Name, s.Host, s.Status, fmt.Sprint(s.Priority), term.WithReason(s.Outlook, s.Way))
+		for _, n := range s.Losses {
+			losses.add(cmp.Or(s.Name, s.ID), n.Message)
+		}
+		for _, n := range s.Obstacles {
+			obstacles.add(cmp.Or(s.Name, s.ID), "cannot follow: "+n.Message)
+		}
+	}
+	if len(p.Servers) > 0 {
+		w.Table(t)
+		w.Blank()
+	}
+	losses.print(w)
+	obstacles.print(w)
+	w.Say(advice.ServerPlan(p).Text)
+	health.PrintSteps(w, advice.ServerPlanSteps(p))
+}
+
+// notes says each text once, with its servers: all those of a lost host have the same problem.
+type notes []note
+
+type note struct {
+	text    string
+	servers []string
+}
+
+func (all *notes) add(server, text string) {
+	i := slices.IndexFunc(*all, func(n note) bool { return n.text == text })
+	if i < 0 {
+		i, *all = len(*all), append(*all, note{text: text})
+	}
+	(*all)[i].servers = append((*all)[i].servers, server)
+}
+
+func (all *notes) print(w *term.Screen) {
+	const most = 5
+	for _, n := range *all {
+		names := strings.Join(n.servers[:min(len(n.servers), most)], ", ")
+		if more := len(n.servers) - most; more > 0 {
+			names += fmt.Sprintf(" and %d more", more)
+		}
+		w.Line("  " + names + ": " + n.text) // unbroken, because it may end with a command
+	}
+}

@@ -1,0 +1,92 @@
+package failover
+
+import (
+	"context"
+	"errors"
+
+	"github.com/spf13/cobra"
+
+	"github.com/lockstep-storage/lockstep/api/client"
+	"github.com/lockstep-storage/lockstep/api/client/advice"
+	"github.com/lockstep-storage/lockstep/cmd/internal/cli/health"
+	"github.com/lockstep-storage/lockstep/cmd/internal/cli/term"
+)
+
+// steering is a command that changes the course of a run.
+type steering struct {
+	verb, short string
+	call        func(*client.Client, context.Context, string) (client.Run, error)
+	stakes      func(client.Run) string // nil if the command asks nothing
+	wanted      error                   // an outcome that is no failure of this command
+
+	wait    bool
+	consent term.Consent
+}
+
+func steerCommands(a *term.App) (all []*cobra.Command) {
+	for _, s := range []*steering{
+		{verb: "retry", short: "Repeat the failed steps of a run", call: (*client.Client).RetryRun},
+		{verb: "skip", short: "Continue a run without its first failed step", call: (*client.Client).SkipStep, stakes: advice.Skipping},
+		{verb: "cancel", short: "Give up the remaining steps of a run", call: (*client.Client).CancelRun, stakes: advice.Cancelling, wanted: errCancelled},
+	} {
+		cmd := &cobra.Command{
+			Use: s.verb + " RUN", Short: s.short, Args: term.Arguments("RUN"),
+			RunE: func(cmd *cobra.Command, args []string) error { return s.steer(a, cmd, args[0]) },
+		}
+		cmd.Flags().BoolVar(&s.wait, "wait", false, waitsForRun)
+		if s.stakes != nil {
+			s.consent.Register(cmd)
+		}
+		all = append(all, a.TakesReason(cmd))
+	}
+	return all
+}
+
+const waitsForRun = "wait until the run ends or stops, and show its progress"
+
+func (s *steering) steer(a *term.App, cmd *cobra.Command, id string) error {
+	r, err := s.confirmed(a, cmd, id)
+	if err != nil {
+		return err
+	}
+	c, ctx, cancel, err := a.ClientToWait(cmd, s.wait)
+	if err != nil {
+		return err
+	}
+	defer cancel()
+	if r, err = s.call(c, ctx, r.ID); err != nil {
+		return err
+	}
+	if !s.wait {
+		return showAccepted(a, r)
+	}
+	if err := watchRun(ctx, a, c, r.ID, asRun); !errors.Is(err, s.wanted) {
+		return err
+	}
+	return nil
+}
+
+// confirmed returns a run once the user has accepted the consequences. It has a time limit of its
+// own, because the user may think for long.
+func (s *steering) confirmed(a *term.App, cmd *cobra.Command, id string) (client.Run, error) {
+	c, ctx, cancel, err := a.Client(cmd)
+	if err != nil {
+		return client.Run{}, err
+	}
+	defer cancel()
+	r, err := namedRun(ctx, c, id, term.ToChange)
+	if err != nil || s.stakes == nil || r.Finished() { // the node says why an ended run cannot change
+		return r, err
+	}
+	return r, a.Confirm(s.consent, r.Cluster, "run "+s.verb, advice.Run(r).Text, s.stakes(r))
+}
+
+// showAccepted prints a run for which the user does not wait.
+func showAccepted(a *term.App, r client.Run) error {
+	return a.Show(r, func(w *term.Screen) {
+		if r.Finished() {
+			w.Say(advice.Run(r).Text)
+		}
+		health.PrintSteps(w, advice.RunSteps(r))
+	})
+}

@@ -1,0 +1,182 @@
+package openstack
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net"
+	"net/http"
+	"net/url"
+	"time"
+
+	"github.com/lockstep-storage/lockstep/internal/servers"
+)
+
+const (
+	// computeVersion is pinned: from 2.69 lists have partial rows, and later evacuations stop the server.
+	computeVersion = "2.59"
+	// serversPerPage keeps a page below maxAnswer, although each server may have 64 KiB of user data.
+	serversPerPage = "50"
+	// maxPages bounds a list of servers.
+	maxPages = 4000
+	// novaTime is the layout of Nova's times, which are in UTC.
+	novaTime = "2006-01-02T15:04:05"
+)
+
+// novaServer is a server in Nova's JSON.
+type novaServer struct {
+	ID, Name, Status string
+	Project          string `json:"tenant_id"`
+	Host             string `json:"OS-EXT-SRV-ATTR:host"`
+	Zone             string `json:"OS-EXT-AZ:availability_zone"`
+	State            string `json:"OS-EXT-STS:vm_state"`
+	Task             string `json:"OS-EXT-STS:task_state"`
+	Power            int    `json:"OS-EXT-STS:power_state"`
+	Locked           bool
+	Image            any // "" if it boots from a volume
+	Metadata         map[string]string
+	Fault            struct{ Message string }
+	Volumes          []struct{ ID string } `json:"os-extended-volumes:volumes_attached"`
+	Flavor           struct {
+		Ephemeral int
+		Specs     map[string]string `json:"extra_specs"`
+	}
+}
+
+func (s *novaServer) server() servers.Server {
+	out := servers.Server{
+		ID: s.ID, Name: s.Name, Project: s.Project, Host: s.Host, Zone: s.Zone, Status: s.Status, State: s.State, Task: s.Task,
+		Fault: s.Fault.Message, Metadata: s.Metadata, PoweredOn: s.Power == 1, Locked: s.Locked,
+		LocalDisk: s.Image != "" || s.Flavor.Ephemeral > 0, TPM: s.Flavor.Specs["hw:tpm_version"] != "",
+	}
+	for _, v := range s.Volumes {
+		out.Volumes = append(out.Volumes, v.ID)
+	}
+	return out
+}
+
+// read asks in the node's own name, and returns Nova's time.
+func (n *Nova) read(ctx context.Context, path string, into any) (time.Time, error) {
+	at := time.Now()
+	err := n.service.ask(ctx, request{method: http.MethodGet, path: path, microversion: computeVersion, date: &at}, into)
+	return at, classify(err)
+}
+
+// classify marks the errors which prove that a request has no effect.
+func classify(err error) error {
+	network, ok := errors.AsType[*net.OpError](err)
+	switch status := Status(err); {
+	case ok && network.Op == "dial", status == http.StatusConflict, status == http.StatusTooManyRequests, status == http.StatusUnauthorized:
+		return fmt.Errorf("%w: %w", servers.ErrNotNow, err)
+	case status == http.StatusForbidden:
+		return fmt.Errorf("%w: %w: check that the account of auth.keystone has the role admin", servers.ErrRefused, err)
+	case Final(err):
+		return fmt.Errorf("%w: %w", servers.ErrRefused, err)
+	}
+	return err
+}
+
+// Servers implements [servers.Compute].
+func (n *Nova) Servers(ctx context.Context, since time.Time) (all []servers.Server, began time.Time, err error) {
+	query := url.Values{"all_tenants": {"1"}, "limit": {serversPerPage}}
+	if !since.IsZero() {
+		query.Set("changes-since", since.UTC().Format(time.RFC3339))
+	}
+	for range maxPages {
+		var page struct {
+			Servers []novaServer
+			Next    []struct{} `json:"servers_links"`
+		}
+		at, err := n.read(ctx, "/servers/detail?"+query.Encode(), &page)
+		if err != nil {
+			return nil, began, err
+		}
+		if began.IsZero() {
+			began = at
+		}
+		for _, s := range page.Servers {
+			all = append(all, s.server())
+			query.Set("marker", s.ID)
+		}
+		if len(page.Next) == 0 {
+			return all, began, nil
+		}
+	}
+	return nil, began, fmt.Errorf("the list has more than %d pages: check openstack.nova", maxPages)
+}
+
+// Server implements [servers.Compute].
+func (n *Nova) Server(ctx context.Context, id string) (servers.Server, error) {
+	var found struct{ Server novaServer }
+	_, err := n.read(ctx, "/servers/"+url.PathEscape(id), &found)
+	switch {
+	case unknownToNova(err):
+		return servers.Server{ID: id, State: servers.Deleted}, nil
+	case err == nil && found.Server.ID != id:
+		return servers.Server{}, errors.New("the answer of Nova does not name the server: check openstack.nova")
+	}
+	return found.Server.server(), err
+}
+
+// Attachments implements [servers.Compute].
+func (n *Nova) Attachments(ctx context.Context, server string) (map[string]string, error) {
+	var found struct {
+		VolumeAttachments []struct {
+			VolumeID string
+			ID       string `json:"attachment_id"`
+		}
+	}
+	path := "/servers/" + url.PathEscape(server) + "/os-volume_attachments"
+	err := n.service.ask(ctx, request{method: http.MethodGet, path: path, microversion: "2.89"}, &found)
+	used := map[string]string{}
+	for _, a := range found.VolumeAttachments {
+		used[a.VolumeID] = a.ID
+	}
+	return used, classify(err)
+}
+
+// Evacuation implements [servers.Compute].
+func (n *Nova) Evacuation(ctx context.Context, server string) (servers.Evacuation, error) {
+	var found struct {
+		Migrations [1]struct{ UUID, Status string } // newest first
+	}
+	_, err := n.read(ctx, "/os-migrations?migration_type=evacuation&instance_uuid="+url.QueryEscape(server), &found)
+	m := found.Migrations[0]
+	return servers.Evacuation{ID: m.UUID, Building: m.Status == "pre-migrating", Failed: m.Status == "failed" || m.Status == "error"}, err
+}
+
+// Hosts implements [servers.Compute].
+func (n *Nova) Hosts(ctx context.Context) ([]servers.Host, error) {
+	var found struct {
+		Services []struct {
+			ID, Host, Zone, State, Status string
+			ForcedDown                    bool   `json:"forced_down"`
+			Updated                       string `json:"updated_at"`
+		}
+	}
+	now, err := n.read(ctx, "/os-services?binary=nova-compute", &found)
+	var all []servers.Host
+	for _, s := range found.Services {
+		updated, _ := time.Parse(novaTime, s.Updated) // null before the first heartbeat
+		all = append(all, servers.Host{
+			ID: s.ID, Name: s.Host, Zone: s.Zone, Up: s.State == "up", Disabled: s.Status != "enabled", ForcedDown: s.ForcedDown,
+			Updated: updated, Silent: now.Sub(updated),
+		})
+	}
+	return all, err
+}
+
+// ForceDown implements [servers.Compute].
+func (n *Nova) ForceDown(ctx context.Context, host servers.Host) error {
+	path, body := "/os-services/"+url.PathEscape(host.ID), map[string]bool{"forced_down": true}
+	return classify(n.service.ask(ctx, request{method: http.MethodPut, path: path, microversion: computeVersion, json: body}, nil))
+}
+
+// Act implements [servers.Compute].
+func (n *Nova) Act(ctx context.Context, server string, action servers.Action) error {
+	path, body := "/servers/"+url.PathEscape(server)+"/action", map[servers.Action]any{action: nil}
+	if action == servers.Evacuate {
+		body[action] = struct{}{}
+	}
+	return classify(n.service.ask(ctx, request{method: http.MethodPost, path: path, microversion: computeVersion, json: body}, nil))
+}

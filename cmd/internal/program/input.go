@@ -1,0 +1,56 @@
+package program
+
+import "github.com/lockstep-storage/lockstep/fsm"
+
+// input is what the program of a step reads. Operators' programs rely on these names, and on lists
+// that are never null. It has no connection info, which may hold passwords.
+type input struct {
+	Deployment  string       `json:"deployment"`
+	Node        string       `json:"node"`
+	Run         string       `json:"run"`
+	Step        string       `json:"step"`
+	When        fsm.StepKind `json:"when"`
+	Attempt     uint64       `json:"attempt"`
+	Cluster     string       `json:"cluster"`
+	Failover    string       `json:"failover"`
+	Forced      bool         `json:"forced"`
+	From        string       `json:"from"`
+	To          string       `json:"to"`
+	Epoch       uint64       `json:"epoch"`
+	LostHosts   []string     `json:"lost_hosts"`
+	Volumes     []string     `json:"volumes"`
+	Attachments []attachment `json:"attachments"`
+}
+
+type attachment struct {
+	ID     string `json:"id"`
+	Volume string `json:"volume"`
+	Server string `json:"server"`
+	Host   string `json:"host"`
+	Stale  bool   `json:"stale"`
+}
+
+func (s Steps) input(task fsm.StepTask) input {
+	state := s.State()
+	run, _ := state.Run(task.Run)
+	cluster, _ := state.Cluster(run.Cluster)
+	in := input{
+		Deployment: s.Deployment, Node: s.Node, Run: task.Run, Step: task.Name, When: task.Kind, Attempt: task.Attempt,
+		Cluster: run.Cluster, Failover: run.Failover, Forced: run.Mode == fsm.Forced, From: run.From, To: run.Target, Epoch: cluster.Epoch,
+		LostHosts: append([]string{}, run.DeadHosts()...), Volumes: []string{}, Attachments: []attachment{},
+	}
+	attached := func(volume string) {
+		for _, a := range state.Attachments(volume) {
+			_, stale := state.Stale(&a)
+			in.Attachments = append(in.Attachments, attachment{ID: a.ID, Volume: volume, Server: a.Instance, Host: a.HostName, Stale: stale})
+		}
+	}
+	for v := range state.ReplicatedVolumes(run.Cluster) {
+		in.Volumes = append(in.Volumes, v.ID)
+		attached(v.ID)
+	}
+	for v := range state.UnreplicatedVolumes(run.Cluster) {
+		attached(v.ID)
+	}
+	return in
+}

@@ -1,0 +1,57 @@
+package program
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"os/exec"
+	"slices"
+
+	"github.com/lockstep-storage/lockstep/cmd/internal/config"
+	"github.com/lockstep-storage/lockstep/fsm"
+	"github.com/lockstep-storage/lockstep/internal/steps"
+)
+
+// Steps are the programs that a node runs for one cluster.
+type Steps struct {
+	Deployment, Node string
+	List             []config.Step
+	State            func() *fsm.State
+}
+
+// Check returns an error for each step whose program this process cannot execute.
+func Check(list []config.Step) error {
+	var errs []error
+	for i, step := range list {
+		if _, err := exec.LookPath(step.Exec); err != nil {
+			errs = append(errs, fmt.Errorf("steps[%d].%w: install the program, and let the agent's user execute it", i, err)) // it begins with "exec: "
+		}
+	}
+	return errors.Join(errs...)
+}
+
+// Offer returns the steps as the log may know them.
+func (s Steps) Offer() (offers []fsm.StepOffer) {
+	for i, step := range s.List {
+		offers = append(offers, fsm.StepOffer{Name: step.Name, Kind: fsm.StepKind(step.When), Missing: Check(s.List[i:i+1]) != nil})
+	}
+	return offers
+}
+
+// Run runs the program that the configuration has for a task.
+func (s Steps) Run(ctx context.Context, task fsm.StepTask) (steps.Result, error) {
+	i := slices.IndexFunc(s.List, func(step config.Step) bool { return step.Name == task.Name && step.When == string(task.Kind) })
+	if i < 0 {
+		return steps.Result{}, fmt.Errorf("%s no longer has this step: give all nodes the same steps", s.Node)
+	}
+	line, err := json.Marshal(s.input(task))
+	if err != nil {
+		return steps.Result{}, fmt.Errorf("encode the program's input: %w", err)
+	}
+	var out output
+	err = Command{Path: s.List[i].Exec, Input: append(line, '\n'), Output: &out, Timeout: s.List[i].EndsAfter()}.Run(ctx)
+	out.endLine()
+	return out.result, cmp.Or(err, out.err)
+}

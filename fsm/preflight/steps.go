@@ -1,0 +1,39 @@
+package preflight
+
+import (
+	"fmt"
+	"slices"
+
+	"github.com/lockstep-storage/lockstep/fsm"
+)
+
+// Steps tells whether members can run the steps around a failover. It only warns: an operator can
+// skip a program, and nothing may keep a forced failover from starting.
+type Steps struct {
+	Names   []string // in their order
+	Unable  []string // no member that is up can run them
+	Missing []string // members that lack the program of a step in their configuration
+}
+
+func (f Steps) warns() bool   { return len(f.Unable)+len(f.Missing) > 0 }
+func (f Steps) stake() string { return fmt.Sprint(f.Names, f.Unable) }
+
+func (s subject) steps() Finding {
+	var found Steps
+	for _, st := range s.state.PlannedSteps(s.RequestFailover) {
+		able := st.Kind == fsm.StepFailover || st.Kind == fsm.StepEnable
+		for svc := range s.state.Members(s.Cluster) {
+			able = able || s.Live[svc.Host] && svc.Offer.Runs(&st)
+			if slices.Contains(svc.Offer.Steps, fsm.StepOffer{Name: st.Name, Kind: st.Kind, Missing: true}) {
+				found.Missing = append(found.Missing, svc.Host)
+			}
+		}
+		found.Names = append(found.Names, st.Name)
+		if !able {
+			found.Unable = append(found.Unable, st.Name)
+		}
+	}
+	slices.Sort(found.Missing)
+	found.Missing = slices.Compact(found.Missing)
+	return found
+}

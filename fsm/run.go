@@ -1,0 +1,183 @@
+package fsm
+
+import (
+	"iter"
+	"slices"
+
+	"github.com/tidwall/btree"
+)
+
+// RunKind says what a run is for.
+type RunKind string
+
+// The kinds of runs.
+const (
+	RunFailover RunKind = "failover" // steps around a failover
+	RunFollow   RunKind = "follow"   // servers follow a switch that has happened
+)
+
+// RunState is how far a run is.
+type RunState string
+
+// The states of a run.
+const (
+	RunRunning    RunState = "running"
+	RunStopped    RunState = "stopped" // a step has failed, and nothing else can continue: retry, skip or cancel
+	RunDone       RunState = "done"
+	RunFailed     RunState = "failed" // its failover was refused, was aborted or has failed
+	RunCancelled  RunState = "cancelled"
+	RunSuperseded RunState = "superseded" // a later run has taken over
+)
+
+// Terminal reports whether a run in this state has ended.
+func (v RunState) Terminal() bool { return v != RunRunning && v != RunStopped }
+
+// RunOptions is what an operator asks of a run.
+type RunOptions struct {
+	Servers   bool     `cbor:"1,keyasint,omitempty" json:"servers,omitempty"`                 // Nova's servers follow
+	Enable    bool     `cbor:"2,keyasint,omitempty" json:"enable,omitempty"`                  // enable the cluster at the end
+	LostHosts []string `cbor:"3,keyasint,omitempty" json:"lost_hosts,omitempty" items:"1000"` // compute hosts that are off, by the operator's word
+	Leave     []string `cbor:"4,keyasint,omitempty" json:"leave,omitempty" items:"1000"`      // servers that the run must not touch
+}
+
+// Run records ordered steps around a failover, or after one. Audit files hold the hash of its
+// JSON form, so the rules for the fields of a [Failover] apply.
+type Run struct {
+	ID          string      `cbor:"1,keyasint,omitempty" json:"id,omitempty"` // of RunFailover: also the id of its failover, which may not have begun
+	Cluster     string      `cbor:"2,keyasint,omitempty" json:"cluster,omitempty"`
+	Kind        RunKind     `cbor:"3,keyasint,omitempty" json:"kind,omitempty"`
+	State       RunState    `cbor:"4,keyasint,omitempty" json:"state,omitempty"`
+	From        string      `cbor:"5,keyasint,omitempty" json:"from,omitempty"`
+	Target      string      `cbor:"6,keyasint,omitempty" json:"target,omitempty"`
+	Mode        Mode        `cbor:"7,keyasint,omitempty" json:"mode,omitempty"` // of RunFollow: always Forced, because the servers ran during the switch
+	Reason      string      `cbor:"8,keyasint,omitempty" json:"reason,omitempty"`
+	RequestedBy string      `cbor:"9,keyasint,omitempty" json:"requested_by,omitempty"`
+	Options     RunOptions  `cbor:"10,keyasint,omitempty" json:"options,omitzero"`
+	Failover    string      `cbor:"11,keyasint,omitempty" json:"failover,omitempty"` // empty until it begins; of RunFollow: the last switch, if the history has it
+	Contact     Contact     `cbor:"12,keyasint,omitempty" json:"contact,omitzero"`   // as in that failover
+	Steps       []Step      `cbor:"13,keyasint,omitempty" json:"steps,omitempty"`
+	Servers     []RunServer `cbor:"14,keyasint,omitempty" json:"servers,omitempty"` // by id
+	Fenced      []string    `cbor:"15,keyasint,omitempty" json:"fenced,omitempty"`  // compute hosts that a successful fence step has named
+	Halted      bool        `cbor:"16,keyasint,omitempty" json:"halted,omitempty"`  // servers may have been stopped for a switch that has not happened
+
+	// Outcome is set once the run cannot be done any more. It becomes the state when no member
+	// works for the run, and halted servers run again.
+	Outcome     RunState `cbor:"17,keyasint,omitempty" json:"outcome,omitempty"`
+	Error       *Refusal `cbor:"18,keyasint,omitempty" json:"error,omitempty"` // the reason for Outcome, unless an operator has cancelled
+	CancelledBy string   `cbor:"19,keyasint,omitempty" json:"cancelled_by,omitempty"`
+
+	RequestedAt Time   `cbor:"20,keyasint,omitempty" json:"requested_at,omitempty"`
+	FinishedAt  Time   `cbor:"21,keyasint,omitempty" json:"finished_at,omitempty"`
+	RequestedIn uint64 `cbor:"22,keyasint,omitempty" json:"requested_in,omitempty"` // log index of the request
+	Index       uint64 `cbor:"23,keyasint,omitempty" json:"index,omitempty"`        // log index of its last change
+}
+
+// Frozen returns the run without its index, and whether it has ended. Then it never changes again.
+func (r *Run) Frozen() (Run, bool) {
+	frozen := *r
+	frozen.Index = 0
+	return frozen, r.State.Terminal()
+}
+
+// DeadHosts returns the only compute hosts that may be evacuated, sorted.
+func (r *Run) DeadHosts() []string { return union(r.Options.LostHosts, r.Fenced) }
+
+func union(a, b []string) []string {
+	return slices.Compact(slices.Sorted(slices.Values(slices.Concat(a, b))))
+}
+
+// edit returns a copy whose steps the caller may change.
+func (r *Run) edit() *Run {
+	next := new(*r)
+	next.Steps = slices.Clone(r.Steps)
+	return next
+}
+
+// maxRuns is how many runs of each cluster the history keeps.
+const maxRuns = 16
+
+type runTable struct {
+	runs     btree.Map[string, *Run]
+	runOrder btree.Map[uint64, string] // request index -> id
+	liveRuns btree.Map[uint64, *Run]   // those that have not ended, by request index
+}
+
+func (t *runTable) copyFrom(s *State) {
+	copyTree(&t.runs, &s.runs)
+	copyTree(&t.runOrder, &s.runOrder)
+	copyTree(&t.liveRuns, &s.liveRuns)
+}
+
+func (t *runTable) sections(*State) []section {
+	return []section{sectionOf(36, &t.runs, t.restoreRun)}
+}
+
+func (t *runTable) restoreRun(r *Run) {
+	t.runs.Set(r.ID, r)
+	t.runOrder.Set(r.RequestedIn, r.ID)
+	if r.State.Terminal() {
+		t.liveRuns.Delete(r.RequestedIn)
+	} else {
+		t.liveRuns.Set(r.RequestedIn, r)
+	}
+}
+
+// Run returns the run with the given id.
+func (s *State) Run(id string) (Run, bool) { return deref(s.runs.Get(id)) }
+
+// Runs yields the runs requested before a log index, newest first. A before of zero starts with
+// the newest.
+func (s *State) Runs(before uint64) iter.Seq[Run] { return newestFirst(&s.runOrder, s.Run, before) }
+
+// LastRun returns the newest run of a cluster, whether it has ended or not.
+func (s *State) LastRun(cluster string) (Run, bool) {
+	for r := range s.Runs(0) {
+		if r.Cluster == cluster {
+			return r, true
+		}
+	}
+	return Run{}, false
+}
+
+// OpenRun returns the run of a cluster that has not ended, and is not superseded.
+func (s *State) OpenRun(cluster string) (Run, bool) {
+	for r := range values(&s.liveRuns) {
+		if r.Cluster == cluster && r.Outcome != RunSuperseded {
+			return r, true
+		}
+	}
+	return Run{}, false
+}
+
+func (s *State) putRun(r *Run, m Meta) {
+	r.Index = m.Index
+	s.recordRun(r, m)
+	s.restoreRun(r)
+}
+
+// trimRuns drops the ended runs of a cluster that are not among its newest.
+func (s *State) trimRuns(cluster string) {
+	newer := 0
+	for _, r := range slices.Collect(s.Runs(0)) {
+		if r.Cluster != cluster {
+			continue
+		}
+		if newer++; newer > maxRuns && r.State.Terminal() {
+			s.dropRun(&r)
+		}
+	}
+}
+
+func (s *State) forgetRuns(cluster string) {
+	for _, r := range slices.Collect(s.Runs(0)) {
+		if r.Cluster == cluster {
+			s.dropRun(&r)
+		}
+	}
+}
+
+func (t *runTable) dropRun(r *Run) {
+	t.runs.Delete(r.ID)
+	t.runOrder.Delete(r.RequestedIn)
+	t.liveRuns.Delete(r.RequestedIn)
+}

@@ -1,0 +1,111 @@
+package fsm
+
+import (
+	"cmp"
+	"slices"
+)
+
+// editStopped returns a copy of a run that waits for an operator.
+func (s *State) editStopped(id string) (*Run, error) {
+	r, ok := s.runs.Get(id)
+	switch {
+	case !ok:
+		return nil, refuseField(ErrNotFound, RunNotFound, "run", id)
+	case r.State != RunStopped:
+		return nil, refuseField(ErrConflict, RunNotStopped, "run", id, r.State)
+	}
+	return r.edit(), nil
+}
+
+// FailedSteps returns the positions of the steps that wait for a retry or a skip.
+func (r *Run) FailedSteps() (failed []int) {
+	for i := range r.Steps {
+		if st := &r.Steps[i]; st.State == StepFailed && r.wants(st) {
+			failed = append(failed, i)
+		}
+	}
+	return failed
+}
+
+// RetryRun repeats all failed steps of a stopped run, in their order. Servers that have failed or
+// were blocked get another try with their step.
+type RetryRun struct {
+	ID string `cbor:"1,keyasint,omitempty"`
+	By string `cbor:"2,keyasint,omitempty"`
+}
+
+func (c RetryRun) apply(s *State, m Meta) error {
+	r, err := s.editStopped(c.ID)
+	if err != nil {
+		return err
+	}
+	for _, i := range r.FailedSteps() {
+		st := &r.Steps[i]
+		st.enter(StepWaiting, nil, m)
+		st.Tries, st.RetriedBy = 0, c.By
+		if st.Kind.needsNova() {
+			r.Servers = slices.Clone(r.Servers)
+			for j, v := range r.Servers {
+				r.Servers[j] = v.again()
+			}
+		}
+	}
+	s.putRun(r, m)
+	return nil
+}
+
+// SkipStep lets a stopped run continue without its first failed step. Without a list no server
+// moves. A planned failover cannot do without one, because its servers would lose writes.
+type SkipStep struct {
+	ID string `cbor:"1,keyasint,omitempty"` // of the run
+	By string `cbor:"2,keyasint,omitempty"`
+}
+
+func (c SkipStep) apply(s *State, m Meta) error {
+	r, err := s.editStopped(c.ID)
+	if err != nil {
+		return err
+	}
+	failed := r.FailedSteps()
+	if len(failed) == 0 {
+		return refuseField(ErrConflict, RunNotStopped, "run", c.ID, r.State)
+	}
+	unlisted := r.Steps[failed[0]].Kind == StepList
+	if unlisted && r.Mode == Planned {
+		return refuseField(ErrConflict, ListNeeded, "run", c.ID)
+	}
+	for i := range r.Steps {
+		if st := &r.Steps[i]; i == failed[0] || unlisted && st.Kind == StepMove {
+			st.enter(StepSkipped, st.Error, m)
+			st.SkippedBy = c.By
+		}
+	}
+	s.putRun(r, m)
+	return nil
+}
+
+// CancelRun ends a run without its remaining steps. Before the failover, it first starts the servers
+// that the run has stopped; if that has failed, it gives them up. Repeating it is otherwise
+// harmless. The state rejects it during the run's failover: see [AbortFailover].
+type CancelRun struct {
+	ID string `cbor:"1,keyasint,omitempty"`
+	By string `cbor:"2,keyasint,omitempty"`
+}
+
+func (c CancelRun) apply(s *State, m Meta) error {
+	r, ok := s.Run(c.ID)
+	switch f, unfinished := s.unfinished(r.Cluster); {
+	case !ok:
+		return refuseField(ErrNotFound, RunNotFound, "run", c.ID)
+	case r.State == RunCancelled, r.State == RunRunning && r.Outcome != "":
+		return nil
+	case r.State.Terminal():
+		return refuseField(ErrConflict, RunEnded, "run", c.ID, r.State)
+	case unfinished && f.ID == r.ID:
+		return failingOver(f)
+	}
+	r.Halted = r.Halted && r.Outcome == ""
+	r.Outcome, r.CancelledBy = cmp.Or(r.Outcome, RunCancelled), c.By
+	s.putRun(&r, m)
+	return nil
+}

@@ -1,0 +1,41 @@
+package fsm
+
+// What happened in a run. Its other events are named after each [RunState].
+const (
+	EventStepDone    = "step_done"
+	EventStepFailed  = "step_failed"
+	EventStepSkipped = "step_skipped"
+)
+
+// RunEvent is what an event says about a run. It counts servers and does not list them, because
+// a large run would push all other events out of the state.
+type RunEvent struct {
+	Run      Run   `cbor:"1,keyasint,omitempty"` // as it was, without its lists
+	Step     *Step `cbor:"2,keyasint,omitempty"` // the step that has ended, if any, with only its last attempt
+	Servers  int   `cbor:"3,keyasint,omitempty"`
+	Followed int   `cbor:"4,keyasint,omitempty"`
+	Failed   int   `cbor:"5,keyasint,omitempty"` // includes those that are blocked
+}
+
+// recordRun records the steps that have ended, and a new state of the run. The watchers of the
+// cluster see both.
+func (s *State) recordRun(r *Run, m Meta) {
+	old, _ := s.Run(r.ID)
+	for i, st := range r.Steps {
+		ended := st.State == StepDone || st.State == StepFailed || st.State == StepSkipped
+		if ended && (i >= len(old.Steps) || old.Steps[i].State != st.State) {
+			st.Attempts = st.Attempts[max(len(st.Attempts)-1, 0):]
+			s.addRunEvent(r, "step_"+string(st.State), &st, m)
+		}
+	}
+	if old.State != r.State {
+		s.addRunEvent(r, string(r.State), nil, m)
+	}
+}
+
+func (s *State) addRunEvent(r *Run, what string, st *Step, m Meta) {
+	e := &RunEvent{Run: *r, Step: st, Servers: len(r.Servers), Followed: r.Count(ServerFollowed), Failed: r.Count(ServerFailed, ServerBlocked)}
+	e.Run.Steps, e.Run.Servers, e.Run.Fenced, e.Run.Options.LostHosts, e.Run.Options.Leave = nil, nil, nil, nil, nil
+	s.addEvent(Event{Kind: KindRun, What: what, Cluster: r.Cluster, Run: e}, m)
+	s.touchCluster(r.Cluster, m)
+}

@@ -1,0 +1,153 @@
+package fsm
+
+import (
+	"slices"
+	"strings"
+)
+
+// ServerWay is how a server gets new connections to its volumes.
+type ServerWay string
+
+// The ways.
+const (
+	WayEvacuate ServerWay = "evacuate"
+	WayShelve   ServerWay = "shelve"  // and unshelve
+	WayMigrate  ServerWay = "migrate" // cold
+)
+
+// ServerState is how far a server is in a run.
+type ServerState string
+
+// The states of a server.
+const (
+	ServerWaiting   ServerState = "waiting"
+	ServerStopping  ServerState = "stopping"
+	ServerStopped   ServerState = "stopped" // for a planned failover
+	ServerMoving    ServerState = "moving"
+	ServerFollowed  ServerState = "followed" // Nova has it on new attachments
+	ServerCurrent   ServerState = "current"  // it needed no move
+	ServerLeft      ServerState = "left"     // at the operator's word
+	ServerBlocked   ServerState = "blocked"  // it cannot follow
+	ServerFailed    ServerState = "failed"
+	ServerRestarted ServerState = "restarted" // where it was, because the failover did not happen
+)
+
+// Settled reports whether a server in this state needs nothing more.
+func (v ServerState) Settled() bool {
+	return v == ServerFollowed || v == ServerCurrent || v == ServerLeft || v == ServerRestarted
+}
+
+// Terminal reports whether the run does no more for a server in this state, unless it is retried.
+func (v ServerState) Terminal() bool { return v.Settled() || v == ServerBlocked || v == ServerFailed }
+
+// The bounds of servers.
+const (
+	MaxServers     = 10000        // in a run
+	MaxServerBatch = defaultItems // in one [ReportServers]
+)
+
+// RunServer is one of Nova's servers in a run.
+type RunServer struct {
+	ID       string      `cbor:"1,keyasint,omitempty" json:"id,omitempty"`
+	Name     string      `cbor:"2,keyasint,omitempty" json:"name,omitempty"`
+	Project  string      `cbor:"3,keyasint,omitempty" json:"project,omitempty"`
+	Host     string      `cbor:"4,keyasint,omitempty" json:"host,omitempty"` // its compute host when it was listed
+	NewHost  string      `cbor:"5,keyasint,omitempty" json:"new_host,omitempty"`
+	Priority int64       `cbor:"6,keyasint,omitempty" json:"priority,omitempty"`
+	Running  bool        `cbor:"7,keyasint,omitempty" json:"running,omitempty"` // it ran before any run touched it
+	Way      ServerWay   `cbor:"8,keyasint,omitempty" json:"way,omitempty"`
+	State    ServerState `cbor:"9,keyasint,omitempty" json:"state,omitempty"`
+	Sent     string      `cbor:"10,keyasint,omitempty" json:"sent,omitempty"`                 // the last action that Nova may have got; committed before the call
+	SentAt   Time        `cbor:"11,keyasint,omitempty" json:"sent_at,omitempty"`              // by the member's clock
+	Mark     string      `cbor:"12,keyasint,omitempty" json:"mark,omitempty"`                 // the newest of Nova's records of the server before that action
+	Problem  string      `cbor:"13,keyasint,omitempty" json:"problem,omitempty" chars:"1024"` // cause and remedy
+	EndedAt  Time        `cbor:"14,keyasint,omitempty" json:"ended_at,omitempty"`             // when its state became terminal; the log sets it
+}
+
+// Count returns how many servers are in one of the states.
+func (r *Run) Count(states ...ServerState) (n int) {
+	for i := range r.Servers {
+		if slices.Contains(states, r.Servers[i].State) {
+			n++
+		}
+	}
+	return n
+}
+
+// again returns the server for another try. What was sent for it stays known.
+func (v RunServer) again() RunServer {
+	if v.State == ServerFailed || v.State == ServerBlocked {
+		v.State, v.Problem, v.EndedAt = ServerWaiting, "", 0
+	}
+	return v
+}
+
+// ReportServers adds servers to a run, or replaces their records. It is [ErrStale]
+// unless the attempt is claimed and still wanted, so a member that commits an intent may act on it.
+// No report forgets that a server ran, and no list forgets what was sent.
+type ReportServers struct {
+	Task    StepTask    `cbor:"1,keyasint,omitempty"`
+	Servers []RunServer `cbor:"2,keyasint,omitempty"`
+}
+
+func (c ReportServers) service() string { return c.Task.Host }
+
+func (c ReportServers) apply(s *State, m Meta) error {
+	r, st, err := s.editStep(c.Task, StepRunning)
+	if err != nil {
+		return err
+	}
+	if !st.Kind.needsNova() || !r.wants(st) {
+		return c.Task.stale()
+	}
+	r.Servers = slices.Clone(r.Servers)
+	for _, v := range c.Servers {
+		at, known := slices.BinarySearchFunc(r.Servers, v.ID, func(e RunServer, id string) int { return strings.Compare(e.ID, id) })
+		switch {
+		case known:
+		case len(r.Servers) >= MaxServers:
+			return refuse(ErrTooLarge, ServersTooMany, MaxServers)
+		default:
+			r.Servers = slices.Insert(r.Servers, at, RunServer{})
+		}
+		r.Servers[at] = v.over(r.Servers[at], st.Kind, m)
+	}
+	s.putRun(r, m)
+	return nil
+}
+
+// over returns the record that a step's report makes of the old one.
+func (v RunServer) over(old RunServer, by StepKind, m Meta) RunServer {
+	v.Running = v.Running || old.Running
+	if by == StepList && old.Sent != "" {
+		v.Sent, v.SentAt, v.Mark = old.Sent, old.SentAt, old.Mark
+	}
+	switch {
+	case !v.State.Terminal():
+		v.EndedAt = 0
+	case v.State == old.State:
+		v.EndedAt = old.EndedAt
+	default:
+		v.EndedAt = m.At
+	}
+	return v
+}
+
+// unmet returns why a step that its member calls done has failed: it has left servers behind.
+func (r *Run) unmet(kind StepKind) *Refusal {
+	var behind []string
+	for _, v := range r.Servers {
+		failed := v.State == ServerFailed
+		switch {
+		case kind == StepMove && !v.State.Settled(),
+			kind == StepStart && (failed || v.State == ServerStopping),
+			kind == StepStop && (failed || v.State == ServerStopping || v.State == ServerBlocked),
+			kind == StepList && r.Mode == Planned && v.State == ServerBlocked:
+			behind = append(behind, v.ID)
+		}
+	}
+	if len(behind) == 0 {
+		return nil
+	}
+	return refuse(ErrConflict, ServersBehind, len(behind), behind[0], r.ID)
+}

@@ -1,0 +1,227 @@
+package fsm
+
+import "slices"
+
+// StepKind says what a step does.
+type StepKind string
+
+// The kinds of steps. The first three are operators' programs.
+const (
+	StepBefore   StepKind = "before"   // before a planned failover
+	StepFence    StepKind = "fence"    // beside a forced failover
+	StepAfter    StepKind = "after"    // after either
+	StepList     StepKind = "list"     // commits the list of servers
+	StepStop     StepKind = "stop"     // stops them before a planned failover
+	StepMove     StepKind = "move"     // makes them follow
+	StepStart    StepKind = "start"    // starts them where they were, if the failover did not happen
+	StepFailover StepKind = "failover" // needs no member of its own
+	StepEnable   StepKind = "enable"   // enables the cluster; needs no member
+)
+
+// Program reports whether steps of this kind are operators' programs.
+func (k StepKind) Program() bool { return k == StepBefore || k == StepFence || k == StepAfter }
+
+func (k StepKind) needsNova() bool {
+	return k == StepList || k == StepStop || k == StepMove || k == StepStart
+}
+
+// StepState is how far a step is.
+type StepState string
+
+// The states of a step.
+const (
+	StepWaiting   StepState = "waiting"  // for other steps
+	StepDue       StepState = "due"      // the leader looks for a member
+	StepAssigned  StepState = "assigned" // the member has not claimed it yet
+	StepRunning   StepState = "running"
+	StepDone      StepState = "done"
+	StepFailed    StepState = "failed"
+	StepSkipped   StepState = "skipped"
+	StepCancelled StepState = "cancelled" // its run has ended without it
+)
+
+func (v StepState) active() bool { return v == StepDue || v == StepAssigned || v == StepRunning }
+
+func (v StepState) passed() bool { return v == StepDone || v == StepSkipped }
+
+// Step is one step of a run.
+type Step struct {
+	Name       string        `cbor:"1,keyasint,omitempty" json:"name,omitempty"` // from the nodes' configuration; of a built-in step, its kind
+	Kind       StepKind      `cbor:"2,keyasint,omitempty" json:"kind,omitempty"`
+	State      StepState     `cbor:"3,keyasint,omitempty" json:"state,omitempty"`
+	Attempt    uint64        `cbor:"4,keyasint,omitempty" json:"attempt,omitempty"`  // grows with every AssignStep that names a member
+	Host       string        `cbor:"5,keyasint,omitempty" json:"host,omitempty"`     // the member of that attempt
+	Tries      uint64        `cbor:"6,keyasint,omitempty" json:"tries,omitempty"`    // attempts since an operator last asked for the step
+	Attempts   []StepAttempt `cbor:"7,keyasint,omitempty" json:"attempts,omitempty"` // the last ones
+	Message    string        `cbor:"8,keyasint,omitempty" json:"message,omitempty"`  // what it said when it succeeded
+	Error      *Refusal      `cbor:"9,keyasint,omitempty" json:"error,omitempty"`    // why it has failed
+	RetriedBy  string        `cbor:"10,keyasint,omitempty" json:"retried_by,omitempty"`
+	SkippedBy  string        `cbor:"11,keyasint,omitempty" json:"skipped_by,omitempty"`
+	StartedAt  Time          `cbor:"12,keyasint,omitempty" json:"started_at,omitempty"` // when it first became due
+	ChangedAt  Time          `cbor:"13,keyasint,omitempty" json:"changed_at,omitempty"` // when it entered its state
+	FinishedAt Time          `cbor:"14,keyasint,omitempty" json:"finished_at,omitempty"`
+
+	// SeenAt is when the leader of SeenTerm began to wait for a member or its claim. It is on that
+	// leader's own clock, and cannot be compared with any other time.
+	SeenAt   Time   `cbor:"15,keyasint,omitempty" json:"-"`
+	SeenTerm uint64 `cbor:"16,keyasint,omitempty" json:"-"`
+}
+
+// StepEnd is how an attempt at a step has ended.
+type StepEnd string
+
+// The ends of an attempt.
+const (
+	StepEndDone   StepEnd = "done"
+	StepEndFailed StepEnd = "failed"
+	StepEndLost   StepEnd = "lost" // it was interrupted, or never began
+)
+
+// StepAttempt is one member's turn at a step.
+type StepAttempt struct {
+	Number     uint64   `cbor:"1,keyasint,omitempty" json:"number,omitempty"`
+	Host       string   `cbor:"2,keyasint,omitempty" json:"host,omitempty"`
+	AssignedAt Time     `cbor:"3,keyasint,omitempty" json:"assigned_at,omitempty"`
+	ClaimedAt  Time     `cbor:"4,keyasint,omitempty" json:"claimed_at,omitempty"`
+	EndedAt    Time     `cbor:"5,keyasint,omitempty" json:"ended_at,omitempty"`
+	End        StepEnd  `cbor:"6,keyasint,omitempty" json:"end,omitempty"`
+	Error      *Refusal `cbor:"7,keyasint,omitempty" json:"error,omitempty"`
+}
+
+// maxStepAttempts is how many attempts a step remembers, and how many may be lost before it fails.
+const maxStepAttempts = 16
+
+func builtIn(kind StepKind) Step { return Step{Name: string(kind), Kind: kind, State: StepWaiting} }
+
+// enter changes the state of a step, and ends its open attempt unless that begins to run.
+func (st *Step) enter(state StepState, why *Refusal, m Meta) {
+	st.State, st.Error, st.ChangedAt, st.FinishedAt = state, why, m.At, 0
+	st.SeenTerm, st.SeenAt = 0, 0
+	if st.StartedAt == 0 && state.active() {
+		st.StartedAt = m.At
+	}
+	if state != StepWaiting && !state.active() {
+		st.FinishedAt = m.At
+	}
+	last := len(st.Attempts) - 1
+	if last < 0 || st.Attempts[last].End != "" {
+		return
+	}
+	st.Attempts = slices.Clone(st.Attempts)
+	a := &st.Attempts[last]
+	switch state {
+	case StepRunning:
+		a.ClaimedAt = m.At
+	case StepDone, StepFailed:
+		a.End, a.EndedAt, a.Error = StepEnd(state), m.At, why
+	case StepWaiting, StepDue, StepAssigned, StepSkipped, StepCancelled:
+		a.End, a.EndedAt = StepEndLost, m.At
+	}
+}
+
+// busy reports whether a member may be working on the step.
+func (st *Step) busy() bool { return st.State == StepRunning && st.Kind != StepFailover }
+
+// StepTask names one attempt at a step. It stays the same while the attempt lasts.
+type StepTask struct {
+	Run     string   `cbor:"1,keyasint,omitempty"`
+	Step    int      `cbor:"2,keyasint,omitempty"` // position in [Run.Steps]
+	Attempt uint64   `cbor:"3,keyasint,omitempty"`
+	Host    string   `cbor:"4,keyasint,omitempty"`
+	Kind    StepKind `cbor:"5,keyasint,omitempty"`
+	Name    string   `cbor:"6,keyasint,omitempty"`
+}
+
+func (t StepTask) stale() error { return refuse(ErrStale, StepMovedOn, t.Name, t.Run) }
+
+func (r *Run) task(i int) StepTask {
+	st := &r.Steps[i]
+	return StepTask{Run: r.ID, Step: i, Attempt: st.Attempt, Host: st.Host, Kind: st.Kind, Name: st.Name}
+}
+
+// OwedStep is an attempt that a member must end with [EndStep].
+type OwedStep struct {
+	Task     StepTask
+	Claimed  bool // if the member is not working on it, it was interrupted
+	Unwanted bool // the member must interrupt it, because the run is cancelled or superseded
+}
+
+// StepsOf returns the attempts that a member owes.
+func (s *State) StepsOf(host string) (owed []OwedStep) {
+	for r := range values(&s.liveRuns) {
+		for i := range r.Steps {
+			if st := &r.Steps[i]; st.Host == host && (st.State == StepAssigned || st.busy()) {
+				owed = append(owed, OwedStep{Task: r.task(i), Claimed: st.busy(), Unwanted: !r.wants(st)})
+			}
+		}
+	}
+	return owed
+}
+
+// editStep returns a copy of a run and its step, if that is still in the attempt and in one of the
+// states. This makes every report and every decision a compare-and-set.
+func (s *State) editStep(t StepTask, states ...StepState) (*Run, *Step, error) {
+	r, ok := s.runs.Get(t.Run)
+	if !ok || t.Step < 0 || t.Step >= len(r.Steps) || t.Kind == StepFailover {
+		return nil, nil, t.stale()
+	}
+	if r.task(t.Step) != t || !slices.Contains(states, r.Steps[t.Step].State) { //mutant:step-report-of-an-old-attempt
+		return nil, nil, t.stale()
+	}
+	r = r.edit()
+	return r, &r.Steps[t.Step], nil
+}
+
+// ClaimStep announces that a member is about to run a step. The claim and the work must belong to
+// one unbroken lease. An attempt has only one claim: a second is [ErrStale].
+type ClaimStep struct {
+	Task StepTask `cbor:"1,keyasint,omitempty"`
+}
+
+func (c ClaimStep) service() string { return c.Task.Host }
+
+func (c ClaimStep) apply(s *State, m Meta) error {
+	r, st, err := s.editStep(c.Task, StepAssigned)
+	if err != nil {
+		return err
+	}
+	st.enter(StepRunning, nil, m)
+	r.Halted = r.Halted || st.Kind == StepStop
+	s.putRun(r, m)
+	return nil
+}
+
+// EndStep reports that nothing of a claimed attempt runs any more. A step that leaves servers
+// behind fails, whatever the member says.
+type EndStep struct {
+	Task        StepTask `cbor:"1,keyasint,omitempty"`
+	Failed      bool     `cbor:"2,keyasint,omitempty"`
+	Interrupted bool     `cbor:"3,keyasint,omitempty"` // it has no result, and the leader assigns it again if it is wanted
+	Message     string   `cbor:"4,keyasint,omitempty" chars:"1024"`
+	Fenced      []string `cbor:"5,keyasint,omitempty" items:"1000"` // compute hosts that are off; counts only if a fence has succeeded
+}
+
+func (c EndStep) service() string { return c.Task.Host }
+
+func (c EndStep) apply(s *State, m Meta) error {
+	r, st, err := s.editStep(c.Task, StepRunning)
+	if err != nil {
+		return err
+	}
+	switch unmet := r.unmet(st.Kind); {
+	case c.Interrupted, c.Failed && !r.wants(st):
+		st.enter(StepDue, nil, m)
+	case c.Failed:
+		st.enter(StepFailed, refuse(ErrConflict, StepError, c.Message), m)
+	case unmet != nil:
+		st.enter(StepFailed, unmet, m)
+	default:
+		st.enter(StepDone, nil, m)
+		st.Message = c.Message
+	}
+	if st.Kind == StepFence && st.State == StepDone { //mutant:failed-fence-names-dead-hosts
+		r.Fenced = union(r.Fenced, c.Fenced)
+	}
+	s.putRun(r, m)
+	return nil
+}

@@ -1,0 +1,82 @@
+package fsm
+
+import "slices"
+
+// StepOffer is a program in a member's configuration. The log knows only its name.
+type StepOffer struct {
+	Name    string   `cbor:"1,keyasint,omitempty"`
+	Kind    StepKind `cbor:"2,keyasint,omitempty"`
+	Missing bool     `cbor:"3,keyasint,omitempty"` // the node cannot execute the program
+}
+
+// Offer is what a member can do in the runs of its cluster.
+type Offer struct {
+	Steps []StepOffer `cbor:"1,keyasint,omitempty" items:"16"` // in their order
+	Nova  bool        `cbor:"2,keyasint,omitempty"`            // it can move servers
+}
+
+// Equal reports whether two offers are the same.
+func (o Offer) Equal(other Offer) bool {
+	return o.Nova == other.Nova && slices.Equal(o.Steps, other.Steps)
+}
+
+// Runs reports whether a member with this offer can run a step.
+func (o Offer) Runs(st *Step) bool {
+	return o.Nova && st.Kind.needsNova() || slices.Contains(o.Steps, StepOffer{Name: st.Name, Kind: st.Kind})
+}
+
+// AnnounceSteps replaces [Service.Offer]. Runs that are open keep their steps.
+type AnnounceSteps struct {
+	Host  string `cbor:"1,keyasint,omitempty"`
+	Offer Offer  `cbor:"2,keyasint,omitempty"`
+}
+
+func (c AnnounceSteps) service() string { return c.Host }
+
+func (c AnnounceSteps) apply(s *State, m Meta) error {
+	svc, ok := s.Service(c.Host)
+	if !ok {
+		return serviceNotFound(c.Host)
+	}
+	svc.Offer = Offer{Nova: c.Offer.Nova}
+	for _, st := range c.Offer.Steps {
+		if err := checkName("step", st.Name); err != nil {
+			return err
+		}
+		if !st.Kind.Program() {
+			return refuseField(ErrInvalid, RuleInvalid, "when", st.Kind).allowing(string(StepBefore), string(StepFence), string(StepAfter))
+		}
+		svc.Offer.Steps = append(svc.Offer.Steps, st)
+	}
+	s.putService(&svc, m)
+	return nil
+}
+
+// HasNova reports whether a member of a cluster can move servers.
+func (s *State) HasNova(cluster string) bool {
+	for svc := range s.Members(cluster) {
+		if svc.Offer.Nova {
+			return true
+		}
+	}
+	return false
+}
+
+// programs returns the steps of one kind that any member has. A step that earlier members lack
+// goes before the next one that its own member has.
+func (s *State) programs(cluster string, kind StepKind) (steps []Step) {
+	for svc := range s.Members(cluster) {
+		at := len(steps)
+		for _, o := range slices.Backward(svc.Offer.Steps) {
+			if o.Kind != kind {
+				continue
+			}
+			if known := slices.IndexFunc(steps, func(st Step) bool { return st.Name == o.Name }); known >= 0 {
+				at = known
+			} else {
+				steps = slices.Insert(steps, at, Step{Name: o.Name, Kind: kind, State: StepWaiting})
+			}
+		}
+	}
+	return steps
+}

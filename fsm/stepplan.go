@@ -1,0 +1,108 @@
+package fsm
+
+import (
+	"slices"
+	"time"
+)
+
+// stepPatience is how long a step waits for a member that can run it, and for that member's claim.
+const stepPatience = 30 * time.Second
+
+// AssignStep ends the attempt that the leader saw, and gives the step to a member. Without one the
+// step is due again, or fails with Error. It loses against a claim that the leader has not seen.
+type AssignStep struct {
+	Task  StepTask  `cbor:"1,keyasint,omitempty"` // as the leader saw it
+	State StepState `cbor:"2,keyasint,omitempty"` // as the leader saw it
+	Term  uint64    `cbor:"3,keyasint,omitempty"`
+	To    string    `cbor:"4,keyasint,omitempty"`
+	Error *Refusal  `cbor:"5,keyasint,omitempty"`
+	Now   Time      `cbor:"6,keyasint,omitempty"` // see [Observation.Now]
+}
+
+func (c AssignStep) apply(s *State, m Meta) error {
+	r, st, err := s.editStep(c.Task, c.State)
+	if err != nil {
+		return err
+	}
+	if c.Term != m.Term || !c.State.active() {
+		return overtaken()
+	}
+	st.enter(StepDue, nil, m)
+	switch {
+	case c.Error != nil:
+		st.enter(StepFailed, c.Error, m)
+	case c.To != "":
+		st.enter(StepAssigned, nil, m)
+		st.Attempt, st.Tries, st.Host = st.Attempt+1, st.Tries+1, c.To
+		kept := st.Attempts[max(len(st.Attempts)+1-maxStepAttempts, 0):]
+		st.Attempts = append(slices.Clip(kept), StepAttempt{Number: st.Attempt, Host: c.To, AssignedAt: m.At})
+	}
+	st.SeenTerm, st.SeenAt = c.Term, c.Now
+	s.putRun(r, m)
+	return nil
+}
+
+// planRuns returns the next decision about a step of a cluster's runs.
+func (s *State) planRuns(cl *Cluster, o Observation) Command {
+	for r := range values(&s.liveRuns) {
+		for i := 0; r.Cluster == cl.Name && i < len(r.Steps); i++ {
+			if cmd := s.planStep(&r, i, o); cmd != nil {
+				return cmd
+			}
+		}
+	}
+	return nil
+}
+
+func (s *State) planStep(r *Run, i int, o Observation) Command {
+	st := &r.Steps[i]
+	if !st.State.active() || st.Kind == StepFailover {
+		return nil
+	}
+	timed := st.SeenTerm == o.Term
+	late := !timed || o.Now.Sub(st.SeenAt) >= stepPatience
+	_, member := s.services.Get(st.Host)
+	gone := !member || o.LeaseExpired[st.Host]
+	if !gone && (st.State == StepRunning || st.State == StepAssigned && !late) {
+		return nil
+	}
+	cmd := AssignStep{Task: r.task(i), State: st.State, Term: o.Term, Now: o.Now}
+	offering := slices.DeleteFunc(slices.Collect(s.Members(r.Cluster)), func(v Service) bool { return !v.Offer.Runs(st) })
+	switch to := s.runner(offering, r.Target, st, o); {
+	case !r.wants(st):
+	case st.Tries >= maxStepAttempts:
+		cmd.Error = refuse(ErrConflict, StepAttemptsLost, st.Tries, r.ID)
+	case to != "" || st.State != StepDue:
+		cmd.To = to
+	case len(offering) > 0 && !timed: // the command starts the wait
+	case len(offering) > 0 && !late:
+		return nil // a member may return
+	default:
+		cmd.Error = refuse(ErrConflict, StepWithoutMember, st.Name, r.ID)
+	}
+	return cmd
+}
+
+// runner picks a live member for a step: one of those that have had the fewest turns, at the
+// target if possible.
+func (s *State) runner(offering []Service, target string, st *Step, o Observation) (host string) {
+	turns := map[string]int{}
+	for _, a := range st.Attempts {
+		turns[a.Host]++
+	}
+	best := 0
+	for _, svc := range offering {
+		rank := 4 * turns[svc.Host]
+		node, _ := s.Node(svc.Node)
+		if node.Vote == VoteNever && st.Kind.needsNova() { // it may not delete leftover attachments
+			rank += 2
+		}
+		if node.Site != target {
+			rank++
+		}
+		if o.Live[svc.Host] && (host == "" || rank < best) {
+			host, best = svc.Host, rank
+		}
+	}
+	return host
+}

@@ -1,0 +1,248 @@
+package servers_test
+
+import (
+	"fmt"
+	"io"
+	"strconv"
+	"testing"
+	"time"
+
+	"github.com/lockstep-storage/lockstep/fsm"
+	"github.com/lockstep-storage/lockstep/internal/servers"
+	"github.com/lockstep-storage/lockstep/internal/servers/novatest"
+)
+
+func TestEachServerGetsTheWayThatFits(t *testing.T) {
+	inCloud(t, func(t *testing.T, c *cloud) {
+		cases := []struct {
+			server        servers.Server
+			want, problem string
+		}{
+			{servers.Server{ID: "plain"}, "followed active [shelve unshelve]", ""},
+			{servers.Server{ID: "off", State: servers.Stopped}, "followed stopped [migrate confirmResize]", ""},
+			{servers.Server{ID: "local", LocalDisk: true}, "followed active [migrate confirmResize]", ""},
+			{servers.Server{ID: "lost", Host: "a"}, "followed active [evacuate]", ""},
+			{servers.Server{ID: "lost-off", Host: "a", State: servers.Stopped}, "followed stopped [evacuate]", ""},
+			{servers.Server{ID: "lost-broken", Host: "a", State: servers.Broken}, "followed stopped [evacuate os-stop]", ""},
+			{servers.Server{ID: "lost-local", Host: "a", LocalDisk: true}, "blocked active []", "erase"},
+			{servers.Server{ID: "locked", Locked: true}, "blocked active []", "unlock"},
+			{servers.Server{ID: "tpm", TPM: true}, "blocked active []", "vTPM"},
+			{servers.Server{ID: "resized", State: servers.Resized}, "blocked resized []", "VERIFY_RESIZE"},
+			{servers.Server{ID: "mixed", Volumes: []string{"scratch"}}, "blocked active []", "scratch is not replicated"},
+		}
+		for _, each := range cases {
+			c.add(each.server)
+		}
+		c.Kill("a")
+		began := time.Now()
+		c.run(fsm.RunStopped, losing("a"))
+		for _, each := range cases {
+			c.want(each.server.ID, each.want, each.problem)
+		}
+		if took := time.Since(began); took >= 10*time.Second {
+			t.Errorf("took %s, want no wait for a heartbeat", took)
+		}
+		c.Edit("locked", func(g *novatest.Guest) { g.Locked = false })
+		c.run(fsm.RunStopped, fsm.FollowServers{ID: "again", Cluster: cluster})
+		c.want("plain", "current active [shelve unshelve]")
+		c.want("locked", "followed active [shelve unshelve]")
+	})
+}
+
+func TestADeadHostThatIsNotNamedGetsNoWork(t *testing.T) {
+	for _, named := range [][]string{nil, {"typo"}} {
+		inCloud(t, func(_ *testing.T, c *cloud) {
+			c.add(servers.Server{ID: "lost", Host: "a"}, servers.Server{ID: "plain"})
+			c.Kill("a")
+			c.run(fsm.RunStopped, losing(named...))
+			c.want("lost", "blocked active []", "--lost-host a")
+			c.want("plain", "followed active [shelve unshelve]")
+		})
+	}
+}
+
+func TestAHostWithHeartbeatsIsNotEvacuated(t *testing.T) {
+	inCloud(t, func(_ *testing.T, c *cloud) {
+		c.add(servers.Server{ID: "s", Host: "a"})
+		c.do(losing("a"))
+		time.Sleep(11 * time.Second)
+		c.run(fsm.RunStopped)
+		c.want("s", "blocked active []", "heartbeat")
+		c.run(fsm.RunStopped, fsm.RetryRun{ID: "f"})
+		c.want("s", "blocked active []", "heartbeat")
+		c.Kill("a")
+		c.run(fsm.RunDone, fsm.RetryRun{ID: "f"})
+		c.want("s", "followed active [evacuate]")
+	})
+}
+
+func TestASuccessorWaitsForALateEvacuation(t *testing.T) {
+	inCloud(t, func(t *testing.T, c *cloud) {
+		c.add(servers.Server{ID: "s", Host: "a"})
+		c.Kill("a")
+		c.Takes = time.Minute
+		c.onAct = func(_ servers.Action, deliver func() error) error {
+			c.onAct = nil
+			c.crash()
+			time.AfterFunc(50*time.Second, func() { t.Log(deliver()) })
+			return io.EOF
+		}
+		c.run(fsm.RunDone, losing("a"))
+		c.want("s", "followed active [evacuate]")
+	})
+}
+
+func TestACrashAroundEveryActionRepeatsNothing(t *testing.T) {
+	for want, s := range map[string]servers.Server{
+		"[os-stop shelve unshelve]":                {ID: "s"},
+		"[os-stop migrate confirmResize os-start]": {ID: "s", LocalDisk: true},
+		"[evacuate]": {ID: "s", Host: "a"},
+	} {
+		inCloud(t, func(_ *testing.T, c *cloud) {
+			c.add(s)
+			c.Kill("a")
+			arrives := true
+			c.onAct = func(_ servers.Action, deliver func() error) error {
+				c.crash()
+				if arrives = !arrives; arrives {
+					return deliver()
+				}
+				return io.EOF
+			}
+			c.run(fsm.RunDone, failover(fsm.Planned, fsm.RunOptions{LostHosts: []string{"a"}}))
+			c.want("s", "followed active "+want)
+		})
+	}
+}
+
+func TestAServerFollowsAlthoughOneOfNovasCallsFails(t *testing.T) {
+	for _, s := range []servers.Server{{ID: "s"}, {ID: "s", Host: "a"}, {ID: "s", State: servers.Stopped}, {ID: "s", Host: "a", State: servers.Stopped}} {
+		for call := range 4 {
+			inCloud(t, func(t *testing.T, c *cloud) {
+				c.add(s)
+				c.Kill("a")
+				calls := 0
+				c.reject = func(fsm.Command) bool { calls++; return calls == call+1 }
+				c.run(fsm.RunDone, losing("a"))
+				c.Edit("s", func(g *novatest.Guest) {
+					held := c.Applied().Attachments("s")
+					if g.PoweredOn != (s.State == "") || len(g.Harm) > 0 || len(held) != 1 || held[0].Site != "site-b" {
+						t.Errorf("call %d: got %+v with %+v", call, g, held)
+					}
+				})
+			})
+		}
+	}
+}
+
+func TestAServerWithoutAGuestFailsByNameAndALaterRunStartsIt(t *testing.T) {
+	inCloud(t, func(_ *testing.T, c *cloud) {
+		c.add(servers.Server{ID: "s"}, servers.Server{ID: "stuck", Task: "shelving"})
+		c.reject = func(cmd fsm.Command) bool { _, ok := cmd.(fsm.UpdateAttachment); return ok }
+		c.run(fsm.RunStopped, losing())
+		c.want("s", "failed shelved_offloaded [shelve unshelve unshelve unshelve]", "failed 3 times")
+		c.want("stuck", "failed active []", "--state error stuck")
+		c.reject = nil
+		c.Edit("stuck", func(g *novatest.Guest) { g.State, g.Task = servers.Broken, "" })
+		c.run(fsm.RunDone, fsm.FollowServers{ID: "again", Cluster: cluster})
+		c.want("s", "followed active [shelve unshelve unshelve unshelve unshelve]")
+		c.want("stuck", "followed active [os-stop shelve unshelve]")
+	})
+}
+
+func TestACancelledRunStartsOnlyWhatItStopped(t *testing.T) {
+	inCloud(t, func(t *testing.T, c *cloud) {
+		c.add(servers.Server{ID: "s"}, servers.Server{ID: "off", State: servers.Stopped})
+		c.onAct = func(_ servers.Action, deliver func() error) error {
+			c.onAct = nil
+			c.do(fsm.CancelRun{ID: "f"})
+			c.crash()
+			time.AfterFunc(10*time.Second, func() { t.Log(deliver()) })
+			return io.EOF
+		}
+		c.run(fsm.RunCancelled, failover(fsm.Planned, fsm.RunOptions{}))
+		c.want("s", "restarted active [os-stop os-start]")
+		c.want("off", "waiting stopped []")
+	})
+}
+
+func TestAPlannedFailoverStopsNoServerWhileOneIsBlocked(t *testing.T) {
+	inCloud(t, func(_ *testing.T, c *cloud) {
+		c.add(servers.Server{ID: "s"}, servers.Server{ID: "locked", Name: "db", Locked: true})
+		c.run(fsm.RunStopped, failover(fsm.Planned, fsm.RunOptions{}))
+		c.want("s", "waiting active []")
+		c.do(fsm.CancelRun{ID: "f"}, fsm.RequestFailover{ID: "g", Cluster: cluster, Mode: fsm.Planned, Run: &fsm.RunOptions{Servers: true, Leave: []string{"db"}}})
+		c.step()
+		c.add(servers.Server{ID: "after-the-list"})
+		c.run(fsm.RunDone)
+		c.want("locked", "left active []")
+		c.want("after-the-list", "followed active [os-stop shelve unshelve]")
+	})
+}
+
+func TestTheHighestPrioritiesMoveFirstAndTogether(t *testing.T) {
+	inCloud(t, func(t *testing.T, c *cloud) {
+		for i := range 33 {
+			c.add(servers.Server{ID: strconv.Itoa(i), Metadata: map[string]string{"lockstep:priority": strconv.Itoa(i)}})
+		}
+		c.run(fsm.RunDone, losing())
+		if first, also, last := c.record("32").EndedAt, c.record("1").EndedAt, c.record("0").EndedAt; first != also || last <= first {
+			t.Errorf("ended at %d, %d and %d; want only the last to be later", first, also, last)
+		}
+	})
+}
+
+func TestThePlanNamesObstaclesAndMistakes(t *testing.T) {
+	inCloud(t, func(t *testing.T, c *cloud) {
+		c.add(servers.Server{ID: "1", Name: "twin", Host: "a"}, servers.Server{ID: "2", Name: "twin", Volumes: []string{"scratch"}},
+			servers.Server{ID: "3", Name: "4"}, servers.Server{ID: "4"}, servers.Server{ID: "pod", State: servers.Deleted})
+		c.Kill("a")
+		time.Sleep(time.Minute)
+		q := servers.Question{Cluster: cluster, Target: "site-b", Forced: true, LostHosts: []string{"x"}, Leave: []string{"twin", "4"}}
+		p, err := servers.Look(t.Context(), c, c.Applied(), q)
+		got := []any{p.DownHosts, p.UnknownHosts, p.UnknownLeave, p.Others}
+		for _, v := range p.Servers {
+			got = append(got, v.ID, v.Outlook)
+			for _, note := range append(v.Obstacles, v.Losses...) {
+				got = append(got, note.Code)
+			}
+		}
+		want := "[[a] [x] [twin] [pod] 4 left left 3 follows memory writes 1 blocked host_down 2 blocked unreplicated]"
+		if err != nil || fmt.Sprint(got) != want || p.Mistake() == nil {
+			t.Errorf("got %v, %v; want %s", got, err, want)
+		}
+	})
+}
+
+func TestAServerWaitsForTheOlderRunOfItsOtherCluster(t *testing.T) {
+	inCloud(t, func(_ *testing.T, c *cloud) {
+		const west, other = "west@more", "n2@more"
+		c.add(servers.Server{ID: "s", Host: "a"})
+		c.do(fsm.RegisterService{Host: other, Node: "n2", Cluster: west}, fsm.MemberSwitched{Host: other, Epoch: 1, ActiveBackendID: "default"},
+			fsm.AnnounceSteps{Host: other, Offer: fsm.Offer{Nova: true}}, fsm.CreateVolume{Volume: fsm.Volume{ID: "v", Host: other, ProjectID: "s", Size: 1}})
+		c.do(fsm.EndOperation{Operation: c.Applied().Owed(other, 1)[0].ID, Host: other, Epoch: 1}, fsm.FollowServers{ID: "older", Cluster: west})
+		c.Edit("s", func(g *novatest.Guest) { g.Volumes = append(g.Volumes, "v") })
+		c.Kill("a")
+		c.run(fsm.RunStopped, losing("a"))
+		c.want("s", "failed active []", "run older")
+		c.run(fsm.RunDone, fsm.CancelRun{ID: "older"}, fsm.RetryRun{ID: "f"})
+		c.want("s", "followed active [evacuate]")
+	})
+}
+
+func TestAStoppedServerThatAnEvacuationBootsIsStoppedAfterAnyOtherIntent(t *testing.T) {
+	inCloud(t, func(_ *testing.T, c *cloud) {
+		c.add(servers.Server{ID: "s", Host: "a", State: servers.Broken})
+		c.Kill("a")
+		c.onAct = func(_ servers.Action, deliver func() error) error {
+			c.onAct = nil
+			r := c.record("s")
+			r.Sent = string(servers.Migrate) // as from a member whose state lags behind Nova
+			c.do(fsm.ReportServers{Task: c.Applied().StepsOf(member)[0].Task, Servers: []fsm.RunServer{r}})
+			c.crash()
+			return deliver()
+		}
+		c.run(fsm.RunDone, losing("a"))
+		c.want("s", "followed stopped [evacuate os-stop]")
+	})
+}

@@ -1,0 +1,169 @@
+// Package novatest is a Nova in memory, with the habits of the real one that make moves hard.
+package novatest
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/lockstep-storage/lockstep/fsm"
+	"github.com/lockstep-storage/lockstep/internal/servers"
+)
+
+// Nova's defaults for the time between heartbeats, and until a silent host is down.
+const heartbeat, downAfter = 10 * time.Second, time.Minute
+
+// Nova implements [servers.Compute]. It has no goroutine: each call first ends the tasks that are due.
+type Nova struct {
+	// Takes is the duration of a task.
+	Takes time.Duration
+
+	commit func(fsm.Command) error
+	lock   chan struct{} // not a mutex, because simulated time must pass during commit
+	hosts  []*host
+	guests []*Guest
+	serial int
+}
+
+type host struct {
+	name         string
+	died, forced time.Time
+}
+
+// Guest is a server, with facts that Nova does not show.
+type Guest struct {
+	servers.Server
+
+	Uses     map[string]string // attachments by volume
+	Accepted []servers.Action
+	Harm     []string // evacuations that overlapped, left a live host, or erased a disk
+
+	evacuation servers.Evacuation
+	action     servers.Action // under way
+	worker     *host          // it hangs if this host is dead
+	due        time.Time
+}
+
+// New returns a Nova with live hosts, which changes attachments through commit.
+func New(commit func(fsm.Command) error, hosts ...string) *Nova {
+	n := &Nova{Takes: time.Second, commit: commit, lock: make(chan struct{}, 1)}
+	for _, name := range hosts {
+		n.hosts = append(n.hosts, &host{name: name})
+	}
+	return n
+}
+
+func (n *Nova) enter() (leave func()) {
+	n.lock <- struct{}{}
+	for _, g := range n.guests {
+		if g.action != "" && !time.Now().Before(g.due) && g.worker.died.IsZero() {
+			n.finish(g)
+		}
+	}
+	return func() { <-n.lock }
+}
+
+// Add creates a server, and attaches its volumes. Its id must be in lower case.
+func (n *Nova) Add(s servers.Server) error {
+	defer n.enter()()
+	g := &Guest{Server: s, Uses: map[string]string{}}
+	g.PoweredOn = s.State == servers.Active
+	n.guests = append(n.guests, g)
+	return n.reattach(g, s.Host)
+}
+
+// Edit calls do with a server that was added. The function may read or change it.
+func (n *Nova) Edit(id string, do func(*Guest)) {
+	defer n.enter()()
+	do(n.guest(id))
+}
+
+// Kill powers a host off.
+func (n *Nova) Kill(name string) {
+	defer n.enter()()
+	n.host(name).died = time.Now()
+}
+
+func (n *Nova) host(name string) *host {
+	if i := slices.IndexFunc(n.hosts, func(h *host) bool { return h.name == name }); i >= 0 {
+		return n.hosts[i]
+	}
+	return &host{}
+}
+
+func (h *host) up() bool {
+	return h.forced.IsZero() && (h.died.IsZero() || time.Since(h.died) < downAfter)
+}
+
+func (n *Nova) guest(id string) *Guest {
+	if i := slices.IndexFunc(n.guests, func(g *Guest) bool { return g.ID == id }); i >= 0 {
+		return n.guests[i]
+	}
+	return &Guest{Server: servers.Server{ID: id, State: servers.Deleted}}
+}
+
+func (g *Guest) shown() servers.Server {
+	s := g.Server
+	s.Status = strings.NewReplacer("STOPPED", "SHUTOFF", "RESIZED", "VERIFY_RESIZE").Replace(strings.ToUpper(s.State))
+	return s
+}
+
+// Servers implements [servers.Compute]. It always lists all.
+func (n *Nova) Servers(ctx context.Context, _ time.Time) (all []servers.Server, at time.Time, err error) {
+	defer n.enter()()
+	for _, g := range n.guests {
+		all = append(all, g.shown())
+	}
+	return all, time.Now(), ctx.Err()
+}
+
+// Server implements [servers.Compute].
+func (n *Nova) Server(ctx context.Context, id string) (servers.Server, error) {
+	defer n.enter()()
+	return n.guest(id).shown(), ctx.Err()
+}
+
+// Attachments implements [servers.Compute].
+func (n *Nova) Attachments(ctx context.Context, id string) (map[string]string, error) {
+	defer n.enter()()
+	return maps.Clone(n.guest(id).Uses), ctx.Err()
+}
+
+// Evacuation implements [servers.Compute].
+func (n *Nova) Evacuation(ctx context.Context, id string) (servers.Evacuation, error) {
+	defer n.enter()()
+	return n.guest(id).evacuation, ctx.Err()
+}
+
+// Hosts implements [servers.Compute].
+func (n *Nova) Hosts(ctx context.Context) (all []servers.Host, err error) {
+	defer n.enter()()
+	for _, h := range n.hosts {
+		last := h.died
+		if last.IsZero() {
+			last = time.Now()
+		}
+		if last = last.Truncate(heartbeat); h.forced.After(last) {
+			last = h.forced
+		}
+		all = append(all, servers.Host{ID: h.name, Name: h.name, Up: h.up(), ForcedDown: !h.forced.IsZero(), Updated: last, Silent: time.Since(last)})
+	}
+	return all, ctx.Err()
+}
+
+// ForceDown implements [servers.Compute].
+func (n *Nova) ForceDown(ctx context.Context, down servers.Host) error {
+	defer n.enter()()
+	if h := n.host(down.Name); h.forced.IsZero() {
+		h.forced = time.Now()
+	}
+	return ctx.Err()
+}
+
+func (n *Nova) newID() string {
+	n.serial++
+	return fmt.Sprintf("nova-%d", n.serial)
+}

@@ -1,0 +1,150 @@
+package novatest
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/lockstep-storage/lockstep/fsm"
+	"github.com/lockstep-storage/lockstep/internal/servers"
+)
+
+// rule returns the task of an action, and the states that allow it.
+func rule(action servers.Action) (task string, from []string) {
+	switch action {
+	case servers.Stop:
+		return "powering-off", []string{servers.Active, servers.Broken}
+	case servers.Start:
+		return "powering-on", []string{servers.Stopped}
+	case servers.Shelve:
+		return "shelving", []string{servers.Active, servers.Stopped}
+	case servers.Unshelve:
+		return "unshelving", []string{servers.Offloaded}
+	case servers.Migrate:
+		return "resize_migrating", []string{servers.Active, servers.Stopped}
+	case servers.Confirm:
+		return "", []string{servers.Resized}
+	case servers.Evacuate:
+		return "rebuilding", []string{servers.Active, servers.Stopped, servers.Broken}
+	}
+	return "", nil
+}
+
+// Act implements [servers.Compute]. Like Nova, it accepts an evacuation during any task.
+func (n *Nova) Act(ctx context.Context, id string, action servers.Action) error {
+	defer n.enter()()
+	g := n.guest(id)
+	task, from := rule(action)
+	switch home := n.host(g.Host); {
+	case ctx.Err() != nil:
+		return ctx.Err()
+	case !slices.Contains(from, g.State), g.Task != "" && action != servers.Evacuate:
+		return fmt.Errorf("%w: %s in state %s, task %q", servers.ErrNotNow, action, g.State, g.Task)
+	case action == servers.Evacuate && home.up():
+		return fmt.Errorf("%w: host %s is in use", servers.ErrRefused, g.Host)
+	case action == servers.Evacuate:
+		if g.action == action || home.died.IsZero() || g.LocalDisk {
+			g.Harm = append(g.Harm, fmt.Sprintf("evacuated during %q; live host: %t; local disk: %t", g.action, home.died.IsZero(), g.LocalDisk))
+		}
+		g.evacuation = servers.Evacuation{ID: n.newID()}
+	}
+	g.Accepted = append(g.Accepted, action)
+	g.action, g.Task, g.due, g.worker = action, task, time.Now().Add(n.Takes), n.schedule(g, action)
+	return nil
+}
+
+// schedule returns the host that does the work. It has no name if no host is left.
+func (n *Nova) schedule(g *Guest, action servers.Action) *host {
+	home := n.host(g.Host)
+	if action != servers.Evacuate && action != servers.Unshelve && (action != servers.Migrate || !home.died.IsZero()) {
+		return home
+	}
+	for _, h := range n.hosts {
+		if h != home && h.up() {
+			return h
+		}
+	}
+	return &host{}
+}
+
+func (n *Nova) finish(g *Guest) {
+	action := g.action
+	g.action, g.Task = "", ""
+	switch action {
+	case servers.Stop:
+		g.State, g.PoweredOn = servers.Stopped, false
+	case servers.Start:
+		g.State, g.PoweredOn = servers.Active, true
+	case servers.Confirm:
+		if g.State = servers.Stopped; g.PoweredOn {
+			g.State = servers.Active
+		}
+	case servers.Shelve: // a failure keeps the state, without a guest
+		if g.PoweredOn = false; n.reserve(g) == nil {
+			g.State, g.Host = servers.Offloaded, ""
+		}
+	case servers.Unshelve:
+		if n.connect(g, g.worker.name) == nil {
+			g.State, g.Host, g.PoweredOn = servers.Active, g.worker.name, true
+		}
+	case servers.Migrate, servers.Evacuate:
+		n.arrive(g, action)
+	}
+}
+
+func (n *Nova) arrive(g *Guest, action servers.Action) {
+	if err := n.reattach(g, g.worker.name); err != nil {
+		g.State, g.Fault, g.PoweredOn, g.evacuation.Failed = servers.Broken, err.Error(), false, action == servers.Evacuate
+		return
+	}
+	g.Host, g.PoweredOn = g.worker.name, g.State != servers.Stopped
+	if action == servers.Migrate {
+		g.State = servers.Resized
+	} else if g.PoweredOn {
+		g.State = servers.Active
+	}
+}
+
+func (n *Nova) reattach(g *Guest, to string) error {
+	if err := n.reserve(g); err != nil {
+		return err
+	}
+	return n.connect(g, to)
+}
+
+// reserve replaces each attachment by one without a connection. It neither repeats nor cleans up.
+func (n *Nova) reserve(g *Guest) error {
+	for _, volume := range g.Volumes {
+		id := n.newID()
+		err := n.commit(fsm.CreateAttachment{Attachment: fsm.Attachment{ID: id, VolumeID: volume, Instance: g.ID}})
+		if err == nil && g.Uses[volume] != "" {
+			err = n.commit(fsm.DeleteAttachments{VolumeID: volume, ID: g.Uses[volume]})
+		}
+		if err != nil && !errors.Is(err, fsm.ErrNotFound) {
+			return err
+		}
+		g.Uses[volume] = id
+	}
+	return nil
+}
+
+func (n *Nova) connect(g *Guest, to string) error {
+	if to == "" {
+		return errors.New("no valid host")
+	}
+	for _, volume := range g.Volumes {
+		if err := n.commit(fsm.UpdateAttachment{ID: g.Uses[volume], HostName: to}); err != nil {
+			return err
+		}
+		err := n.commit(fsm.UpdateAttachment{ID: g.Uses[volume], Complete: true})
+		if err != nil && g.State == servers.Offloaded {
+			err = errors.Join(err, n.commit(fsm.DeleteAttachments{VolumeID: volume, ID: g.Uses[volume]}))
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}

@@ -1,0 +1,69 @@
+"""The operator of one cluster: types commands, loses a site with a compute host, and brings both back."""
+import json
+import subprocess
+from collections.abc import Callable
+from typing import Any
+
+import nodes
+from lab import PATIENCE, expect, say, until
+from user import User
+
+REFUSED = 3  # exit code of a command that has changed nothing
+Process = subprocess.Popen[bytes]
+
+
+class Console:
+    def __init__(self, admin: User, backend: nodes.Backend) -> None:
+        self.lab, self.admin, self.backend, self.name = admin.lab, admin, backend, f"lab@{backend.name}"
+
+    def get(self, path: str) -> Any:
+        """Asks the nodes through the load balancer, until they have a leader."""
+        answer: Any = until(path, lambda: self.admin.ask("lockstep", "GET", path))
+        return answer.json()
+
+    def cluster(self) -> Any:
+        return self.get(f"/v1/clusters/{self.name}")
+
+    def type(self, *args: str, codes: tuple[int, ...] = (0,), meanwhile: Callable[[Process], None] = lambda _: None) -> tuple[int, Any]:
+        """Returns the exit code and the answer. It asks again if a refusal says so: a busy Ceph can miss a preflight."""
+        def accepted() -> tuple[int, Any] | None:
+            say("lockstep " + " ".join(args))
+            process = self.lab.spawn("typed", "sh", "-c", 'exec "$0" "$@" -o json >answer.json', self.lab.programs / "lockstep", *args, env=env)
+            meanwhile(process)
+            code, printed = process.wait(), self.lab.log("typed")
+            if code == REFUSED and "ask again" in printed.splitlines()[-1]:
+                return None
+            expect(code in codes, f"the exit code is {code}:\n{printed[-3000:]}")
+            return code, json.loads((self.lab.dir / "answer.json").read_text() or "null")
+
+        env = {"LOCKSTEP_TOKEN": self.admin.token, "LOCKSTEP_ADDR": ",".join(map(self.lab.url, nodes.NAMES))}
+        return until("the sites to answer", accepted, 30)
+
+    def ready(self, site: str) -> None:
+        until(f"{site} to be shown as ready", lambda: any(
+            target["backend_id"] == site and target["healthy"] for target in self.cluster()["replication"]), 2 * PATIENCE)
+
+    def lose(self, host: str) -> None:
+        """Kills the primary site and a compute host with its guests. Nova is not told."""
+        say(f"kill -9 of {host}")
+        self.lab.kill(host)
+        self.backend.control("kill", "default")
+
+    def repair(self, host: str) -> None:
+        """Brings back what was lost, and waits until the primary site follows."""
+        self.lab.revive(host)
+        self.backend.control("start", "default")
+        if isinstance(self.backend, nodes.Ceph):  # the file driver resumes by itself
+            until("the old site to be closed", lambda: [old["state"] for old in self.cluster()["old_sites"]] == ["closed"])
+            self.type("reprotect", self.name, "default", "--yes", "--wait")
+        self.admit(host)
+        self.ready("default")
+
+    def admit(self, host: str) -> None:
+        """Waits until Nova uses a revived host. Nova refuses until that host has cleaned up after its evacuations."""
+        def service() -> Any:
+            return self.admin.get("nova", f"/os-services?host={host}")["services"][0]
+
+        path = f"/os-services/{service()['id']}"
+        self.lab.wait(f"{host} to clean up", lambda: self.admin.ask("nova", "PUT", path, {"forced_down": False}).ok)
+        self.lab.wait(f"{host} to be up", lambda: service()["state"] == "up")

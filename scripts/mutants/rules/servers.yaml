@@ -1,0 +1,17 @@
+- name: evacuated-twice
+  guarantee: G18
+  rule: no evacuation is sent while an earlier one may still arrive
+  new: 'if open && false {'
+  tests: [./internal/servers LateEvacuation]
+
+- name: live-host-evacuated
+  guarantee: G18
+  rule: a host that is seen to send heartbeats is not evacuated
+  new: 'if false {'
+  tests: [./internal/servers HostWithHeartbeats]
+
+- name: local-disk-evacuated
+  guarantee: G18
+  rule: no evacuation erases a local disk
+  new: 'if false {'
+  tests: [./internal/servers EachServerGets]

@@ -1,0 +1,95 @@
+package sim
+
+import (
+	"context"
+	"errors"
+	"slices"
+	"time"
+
+	"github.com/lockstep-storage/lockstep/fsm"
+	"github.com/lockstep-storage/lockstep/internal/servers"
+	"github.com/lockstep-storage/lockstep/internal/steps"
+)
+
+var offer = fsm.Offer{Nova: true, Steps: []fsm.StepOffer{
+	{Name: "quiesce", Kind: fsm.StepBefore},
+	{Name: "power", Kind: fsm.StepFence},
+	{Name: "routes", Kind: fsm.StepAfter},
+	{Name: "names", Kind: fsm.StepAfter},
+}}
+
+// attempt is a step at work in a process.
+type attempt struct {
+	fsm.StepTask
+
+	works func() bool
+}
+
+// runSteps runs the product's loop and mover in a process.
+func (r *runStory) runSteps(ctx context.Context, p *process) {
+	mover := servers.Mover{Compute: novaLink{r, p}, Log: p.peer}
+	member := steps.Member{
+		Host: p.services[0].Host, Lease: p.services[0].Lease, Log: p.peer, Logger: r.logger.With("node", p.node),
+		Offer: func() fsm.Offer { return offer },
+		Program: func(ctx context.Context, task fsm.StepTask) (steps.Result, error) {
+			defer r.alone(&attempt{task, p.lives})()
+			return r.program(ctx, p, task)
+		},
+		Servers: func(ctx context.Context, task fsm.StepTask) error {
+			// A stopped process cannot return, but it sends nothing once ctx has ended.
+			defer r.alone(&attempt{task, func() bool { return p.lives() && ctx.Err() == nil }})()
+			return mover.Do(ctx, task)
+		},
+	}
+	member.Run(ctx)
+}
+
+// alone checks that one step works at a time, except that the list may run beside a program.
+func (r *runStory) alone(a *attempt) (end func()) {
+	r.note("step begins: %v", a.StepTask)
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	for _, b := range r.working {
+		beside := a.Run == b.Run && (a.Kind == fsm.StepList && b.Kind.Program() || b.Kind == fsm.StepList && a.Kind.Program())
+		if !beside && a.works() && b.works() {
+			r.t.Errorf("runs: %v begins while %v works", a.StepTask, b.StepTask)
+		}
+	}
+	r.working = append(r.working, a)
+	return func() {
+		r.mu.Lock()
+		defer r.mu.Unlock()
+		r.working = slices.DeleteFunc(r.working, func(b *attempt) bool { return a == b })
+	}
+}
+
+// program is an operator's program. It never ends during a failover, so one that waited for it
+// would not end either.
+func (r *runStory) program(ctx context.Context, p *process, task fsm.StepTask) (steps.Result, error) {
+	takes := 200 * time.Millisecond
+	if r.unlucky(8) {
+		takes = 3 * lease().Grace
+	}
+	for waits := true; waits; _, waits = p.peer.Applied().Unfinished(ClusterName) {
+		select {
+		case <-time.After(takes):
+		case <-ctx.Done():
+			<-time.After(killAfter())
+			return steps.Result{}, ctx.Err()
+		}
+	}
+	if r.unlucky(8) {
+		return steps.Result{Fenced: []string{"c2"}}, errors.New("exit status 1") // that host lives
+	}
+	if task.Kind == fsm.StepFence {
+		return steps.Result{Fenced: r.lostHosts()}, nil
+	}
+	return steps.Result{}, nil
+}
+
+// unlucky reports true once in n times, until the faults are repaired. Any goroutine may call it.
+func (r *runStory) unlucky(n int) bool {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return r.luck != nil && r.luck.IntN(n) == 0
+}
