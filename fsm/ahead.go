@@ -25,7 +25,7 @@ func (s *State) ahead(c *Cluster, r SiteReport) bool {
 	if !c.ahead(r.Epoch, r.Claim) {
 		return false
 	}
-	for recovery := range values(&s.recoveries) {
+	for recovery := range values(s.recoveries) {
 		claim := r.Claim - recovery.Incarnation                                                                           // wraps around if the token is from before it
 		if r.Claim >= recovery.Incarnation && (claim == c.Claim || claim >= recovery.Index) && !c.ahead(r.Epoch, claim) { //mutant:earlier-incarnation-is-foreign
 			return false

@@ -5,8 +5,6 @@ import (
 	"iter"
 	"slices"
 	"strings"
-
-	"github.com/tidwall/btree"
 )
 
 // AttachStatus is the status of an attachment, in Cinder's terms.
@@ -44,19 +42,19 @@ type Attachment struct {
 const MaxConnector = 16 << 10
 
 type attachmentTable struct {
-	attachments     btree.Map[string, *Attachment]
-	attachmentOrder btree.Map[uint64, string]
-	attachmentsOf   btree.Map[string, string] // volume id/attachment id -> attachment id
+	attachments     tree[string, *Attachment]
+	attachmentOrder tree[uint64, string]
+	attachmentsOf   tree[string, string] // volume id/attachment id -> attachment id
 }
 
 func (t *attachmentTable) copyFrom(s *State) {
-	copyTree(&t.attachments, &s.attachments)
-	copyTree(&t.attachmentOrder, &s.attachmentOrder)
-	copyTree(&t.attachmentsOf, &s.attachmentsOf)
+	t.attachments = copyOf(s.attachments)
+	t.attachmentOrder = copyOf(s.attachmentOrder)
+	t.attachmentsOf = copyOf(s.attachmentsOf)
 }
 
 func (t *attachmentTable) sections(s *State) []section {
-	return []section{sectionOf(13, &t.attachments, s.putAttachment)}
+	return []section{sectionOf(13, t.attachments, s.putAttachment)}
 }
 
 // Attachment returns the attachment with the given id.
@@ -65,7 +63,7 @@ func (s *State) Attachment(id string) (Attachment, bool) { return deref(s.attach
 // Attachments returns the attachments of a volume, by id.
 func (s *State) Attachments(volumeID string) []Attachment {
 	var all []Attachment
-	eachChild(&s.attachmentsOf, volumeID, func(_, id string) bool {
+	eachChild(s.attachmentsOf, volumeID, func(_, id string) bool {
 		if a, ok := s.attachments.Get(id); ok {
 			all = append(all, *a)
 		}
@@ -77,7 +75,7 @@ func (s *State) Attachments(volumeID string) []Attachment {
 // EveryAttachment yields the attachments created before a log index, newest first. A
 // before of zero starts with the newest.
 func (s *State) EveryAttachment(before uint64) iter.Seq[Attachment] {
-	return newestFirst(&s.attachmentOrder, s.Attachment, before)
+	return newestFirst(s.attachmentOrder, s.Attachment, before)
 }
 
 // connect records where the connection of a server leads.
@@ -129,7 +127,7 @@ func (s *State) StorageOf(cluster string) (vendor, protocol string) {
 
 func (s *State) attached(volumeID string) bool {
 	found := false
-	eachChild(&s.attachmentsOf, volumeID, func(string, string) bool { found = true; return false })
+	eachChild(s.attachmentsOf, volumeID, func(string, string) bool { found = true; return false })
 	return found
 }
 

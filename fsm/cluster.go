@@ -4,8 +4,6 @@ import (
 	"cmp"
 	"iter"
 	"slices"
-
-	"github.com/tidwall/btree"
 )
 
 // DefaultBackendID is the reserved backend id of the primary site.
@@ -80,13 +78,13 @@ type Cluster struct {
 }
 
 type clusterTable struct {
-	clusters btree.Map[string, *Cluster] // by name; a service outside clusters has a cluster of its own
+	clusters tree[string, *Cluster] // by name; a service outside clusters has a cluster of its own
 }
 
-func (t *clusterTable) copyFrom(s *State) { copyTree(&t.clusters, &s.clusters) }
+func (t *clusterTable) copyFrom(s *State) { t.clusters = copyOf(s.clusters) }
 
 func (t *clusterTable) sections(*State) []section {
-	return []section{sectionOf(3, &t.clusters, func(v *Cluster) { t.clusters.Set(v.Name, v) })}
+	return []section{sectionOf(3, t.clusters, func(v *Cluster) { t.clusters.Set(v.Name, v) })}
 }
 
 // Cluster returns the cluster, or the service outside clusters, with the given name. If
@@ -99,7 +97,7 @@ func (s *State) Cluster(name string) (Cluster, bool) {
 // Clusters yields all clusters by name, including those of single services.
 func (s *State) Clusters() iter.Seq[Cluster] {
 	return func(yield func(Cluster) bool) {
-		for cl := range values(&s.clusters) {
+		for cl := range values(s.clusters) {
 			if !yield(s.asShown(cl)) {
 				return
 			}

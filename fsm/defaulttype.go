@@ -1,10 +1,6 @@
 package fsm
 
-import (
-	"iter"
-
-	"github.com/tidwall/btree"
-)
+import "iter"
 
 // ProjectDefault is the type that a project's volumes get in place of the default type.
 type ProjectDefault struct {
@@ -13,13 +9,13 @@ type ProjectDefault struct {
 }
 
 type defaultTable struct {
-	defaults btree.Map[string, *ProjectDefault] // by project
+	defaults tree[string, *ProjectDefault] // by project
 }
 
-func (t *defaultTable) copyFrom(s *State) { copyTree(&t.defaults, &s.defaults) }
+func (t *defaultTable) copyFrom(s *State) { t.defaults = copyOf(s.defaults) }
 
 func (t *defaultTable) sections(*State) []section {
-	return []section{sectionOf(28, &t.defaults, func(d *ProjectDefault) { t.defaults.Set(d.ProjectID, d) })}
+	return []section{sectionOf(28, t.defaults, func(d *ProjectDefault) { t.defaults.Set(d.ProjectID, d) })}
 }
 
 // ProjectDefaults yields the default types that projects have of their own, by project.

@@ -4,8 +4,6 @@ import (
 	"iter"
 	"slices"
 	"strings"
-
-	"github.com/tidwall/btree"
 )
 
 // The kinds of events. The type of an event begins with its kind, as in failover.done.
@@ -64,13 +62,13 @@ const (
 )
 
 type eventTable struct {
-	events btree.Map[uint64, *Event] // by number
+	events tree[uint64, *Event] // by number
 }
 
-func (t *eventTable) copyFrom(s *State) { copyTree(&t.events, &s.events) }
+func (t *eventTable) copyFrom(s *State) { t.events = copyOf(s.events) }
 
 func (t *eventTable) sections(*State) []section {
-	return []section{sectionOf(22, &t.events, func(v *Event) { t.events.Set(v.Number, v) })}
+	return []section{sectionOf(22, t.events, func(v *Event) { t.events.Set(v.Number, v) })}
 }
 
 // Events yields the events after a number that are still kept, the oldest first.

@@ -36,7 +36,7 @@ func (s *State) Sealed() iter.Seq[string] {
 			}
 			return more
 		})
-		for i := range values(&s.initiators) {
+		for i := range values(s.initiators) {
 			if more = more && yield(i.Data); !more {
 				return
 			}

@@ -4,8 +4,6 @@ import (
 	"iter"
 	"slices"
 	"strings"
-
-	"github.com/tidwall/btree"
 )
 
 // Mode says whether a failover assumes that the active site is lost.
@@ -137,17 +135,17 @@ func (f *Failover) Frozen() (Failover, bool) {
 const maxFailovers = 1000
 
 type failoverTable struct {
-	failovers     btree.Map[string, *Failover]
-	failoverOrder btree.Map[uint64, string] // request index -> id, oldest first
+	failovers     tree[string, *Failover]
+	failoverOrder tree[uint64, string] // request index -> id, oldest first
 }
 
 func (t *failoverTable) copyFrom(s *State) {
-	copyTree(&t.failovers, &s.failovers)
-	copyTree(&t.failoverOrder, &s.failoverOrder)
+	t.failovers = copyOf(s.failovers)
+	t.failoverOrder = copyOf(s.failoverOrder)
 }
 
 func (t *failoverTable) sections(s *State) []section {
-	sec := sectionOf(4, &t.failovers, s.restoreFailover)
+	sec := sectionOf(4, t.failovers, s.restoreFailover)
 	if s.format == 1 {
 		sec.read = readChecked(s.restoreEitherFailover)
 	}
@@ -160,7 +158,7 @@ func (s *State) Failover(id string) (Failover, bool) { return deref(s.failovers.
 // Failovers yields the failovers requested before a log index, newest first. A before of
 // zero starts with the newest.
 func (s *State) Failovers(before uint64) iter.Seq[Failover] {
-	return newestFirst(&s.failoverOrder, s.Failover, before)
+	return newestFirst(s.failoverOrder, s.Failover, before)
 }
 
 // switchOf returns the failover whose switch began an epoch of a cluster, if the history still

@@ -4,8 +4,6 @@ import (
 	"iter"
 	"slices"
 	"strings"
-
-	"github.com/tidwall/btree"
 )
 
 // Failure is the last operation on a volume or snapshot that failed. The state keeps it
@@ -29,17 +27,17 @@ type Failure struct {
 const failureBits = 62 - maxIndexBits
 
 type failureTable struct {
-	failures   btree.Map[uint64, *Failure]
-	failuresOf btree.Map[string, uint64] // volume id/snapshot id -> number of its failure; without a snapshot it is the volume's
+	failures   tree[uint64, *Failure]
+	failuresOf tree[string, uint64] // volume id/snapshot id -> number of its failure; without a snapshot it is the volume's
 }
 
 func (t *failureTable) copyFrom(s *State) {
-	copyTree(&t.failures, &s.failures)
-	copyTree(&t.failuresOf, &s.failuresOf)
+	t.failures = copyOf(s.failures)
+	t.failuresOf = copyOf(s.failuresOf)
 }
 
 func (t *failureTable) sections(s *State) []section {
-	return []section{sectionOf(24, &t.failures, s.putFailure)}
+	return []section{sectionOf(24, t.failures, s.putFailure)}
 }
 
 // noteEnd notes why an operation failed, or that it succeeded if why is nil. The caller
@@ -154,7 +152,7 @@ func (s *State) SnapshotProblems(volume string) iter.Seq[SnapshotProblem] {
 		if lost {
 			return
 		}
-		eachChild(&s.snapshotsOf, volume, func(key string, _ struct{}) bool {
+		eachChild(s.snapshotsOf, volume, func(key string, _ struct{}) bool {
 			sn, ok := s.Snapshot(key[len(volume)+1:])
 			if !ok || sn.busy() {
 				return true
@@ -197,7 +195,7 @@ func (s *State) surveyedSince(v *Volume) bool {
 // restoredSince reports whether a backup with records from before a log index was restored
 // into the running deployment.
 func (s *State) restoredSince(index uint64) bool {
-	for r := range values(&s.recoveries) {
+	for r := range values(s.recoveries) {
 		if r.Committed && r.Index > index {
 			return true
 		}

@@ -1,10 +1,6 @@
 package fsm
 
-import (
-	"slices"
-
-	"github.com/tidwall/btree"
-)
+import "slices"
 
 // Up to format 2, the state derives from epochs and from the history of failovers where volumes
 // and groups are, and a restore believes its backup. This file has those rules, which old logs
@@ -17,19 +13,19 @@ func (s *State) recordsSites() bool { return s.format >= 3 }
 // such a format.
 func (s *State) recordSites(m Meta) {
 	s.settleAll(m)
-	s.volumes.Copy().Scan(func(_ string, r *record) bool {
+	copyOf(s.volumes).Scan(func(_ string, r *record) bool {
 		if r.replicated && r.cold != nil && r.cold.failedEpoch != 0 {
 			s.recordMissed(new(r.unpack()))
 		}
 		return true
 	})
-	for _, g := range slices.Collect(values(&s.groups)) {
+	for _, g := range slices.Collect(values(s.groups)) {
 		if cl, ok := s.clusters.Get(g.Cluster); ok && g.Switch.Epoch > cl.SiteEpoch {
 			g.Switch.Own = true
 			s.groups.Set(g.ID, &g)
 		}
 	}
-	for _, cl := range slices.Collect(values(&s.clusters)) {
+	for _, cl := range slices.Collect(values(s.clusters)) {
 		if cl.Held {
 			for _, site := range s.uncertainInHistory(cl.Name) {
 				cl.doubt(site)
@@ -52,14 +48,12 @@ func (s *State) recordMissed(v *Volume) {
 
 // placeStaged gives their sites to the results of promotions that are under way.
 func (s *State) placeStaged() {
-	for _, cluster := range s.staged.Keys() {
-		st, _ := s.staged.Get(cluster)
+	s.staged.Scan(func(cluster string, st *stage) bool {
 		if f, ok := s.unfinished(cluster); ok {
-			for _, r := range st.results.Values() {
-				st.add(s.placed(f, r))
-			}
+			copyOf(st.results).Scan(func(_ string, r VolumeResult) bool { st.add(s.placed(f, r)); return true })
 		}
-	}
+		return true
+	})
 }
 
 // uncertainInHistory returns the sites that failed failovers may have promoted since the last
@@ -112,17 +106,17 @@ func (s *State) missedInHistory(cl *Cluster) uint64 {
 func (s *State) restoreAsSaved(from *State, m Meta) {
 	connected, owed, volumes, snapshots := s.attachments, s.operations, s.volumes, s.snapshots
 	s.restoreRecords(from)
-	s.keepAttachments(&connected, m)
-	s.restoreOperations(&owed, m)
+	s.keepAttachments(connected, m)
+	s.restoreOperations(owed, m)
 	if from.origin == s.origin { // else a missing record says nothing about the data
-		s.keepStorage(&volumes, &snapshots, m)
+		s.keepStorage(volumes, snapshots, m)
 	}
 }
 
 // keepStorage corrects what the backup says about the storage, which is not restored. Volumes
 // that were deleted since have no data any more, and those that missed the last switch are out
 // of reach.
-func (s *State) keepStorage(volumes *btree.Map[string, *record], snapshots *btree.Map[string, *Snapshot], m Meta) {
+func (s *State) keepStorage(volumes tree[string, *record], snapshots tree[string, *Snapshot], m Meta) {
 	var changed []Volume
 	s.volumes.Scan(func(id string, r *record) bool {
 		v := r.unpack()
@@ -142,7 +136,7 @@ func (s *State) keepStorage(volumes *btree.Map[string, *record], snapshots *btre
 	for i := range changed {
 		s.putVolume(&changed[i], m)
 	}
-	for _, snap := range slices.Collect(values(&s.snapshots)) {
+	for _, snap := range slices.Collect(values(s.snapshots)) {
 		if _, exists := snapshots.Get(snap.ID); !exists {
 			snap.Status, snap.Nominal = StatusError, false
 			s.forgetFailure(snap.VolumeID, snap.ID)
@@ -154,8 +148,8 @@ func (s *State) keepStorage(volumes *btree.Map[string, *record], snapshots *btre
 // restoreOperations continues the operations of the backup that are still owed. The others
 // have ended since: if a driver made such a call again, it could delete what a user has
 // written in between.
-func (s *State) restoreOperations(owed *btree.Map[uint64, *Operation], m Meta) {
-	for _, op := range slices.Collect(values(&s.operations)) {
+func (s *State) restoreOperations(owed tree[uint64, *Operation], m Meta) {
+	for _, op := range slices.Collect(values(s.operations)) {
 		s.dropOperation(&op)
 		if is, ok := owed.Get(op.ID); ok {
 			s.putOperation(is)

@@ -4,8 +4,6 @@ import (
 	"cmp"
 	"iter"
 	"slices"
-
-	"github.com/tidwall/btree"
 )
 
 // GroupStatus is Cinder's status of a group.
@@ -62,19 +60,19 @@ type Group struct {
 const maxGroupVolumes = 1000
 
 type groupTable struct {
-	groups         btree.Map[string, *Group]
-	groupOrder     btree.Map[uint64, string]
-	volumesOfGroup btree.Map[string, struct{}] // group id/volume id
+	groups         tree[string, *Group]
+	groupOrder     tree[uint64, string]
+	volumesOfGroup tree[string, struct{}] // group id/volume id
 }
 
 func (t *groupTable) copyFrom(s *State) {
-	copyTree(&t.groups, &s.groups)
-	copyTree(&t.groupOrder, &s.groupOrder)
-	copyTree(&t.volumesOfGroup, &s.volumesOfGroup)
+	t.groups = copyOf(s.groups)
+	t.groupOrder = copyOf(s.groupOrder)
+	t.volumesOfGroup = copyOf(s.volumesOfGroup)
 }
 
 func (t *groupTable) sections(s *State) []section {
-	return []section{sectionOf(16, &t.groups, s.addGroup)}
+	return []section{sectionOf(16, t.groups, s.addGroup)}
 }
 
 // Group returns the group with the given id, as its cluster and the last failover leave
@@ -92,13 +90,13 @@ func (s *State) Group(id string) (Group, bool) {
 // Groups yields the groups created before a log index, newest first. A before of zero
 // starts with the newest.
 func (s *State) Groups(before uint64) iter.Seq[Group] {
-	return newestFirst(&s.groupOrder, s.Group, before)
+	return newestFirst(s.groupOrder, s.Group, before)
 }
 
 // GroupVolumes returns the ids of the volumes of a group, in order.
 func (s *State) GroupVolumes(id string) []string {
 	var ids []string
-	eachChild(&s.volumesOfGroup, id, func(key string, _ struct{}) bool {
+	eachChild(s.volumesOfGroup, id, func(key string, _ struct{}) bool {
 		ids = append(ids, key[len(id)+1:])
 		return true
 	})
@@ -124,7 +122,7 @@ func (s *State) dropGroup(g *Group) {
 
 // hasGroups reports whether a cluster has groups.
 func (s *State) hasGroups(cluster string) bool {
-	for g := range values(&s.groups) {
+	for g := range values(s.groups) {
 		if g.Cluster == cluster {
 			return true
 		}
@@ -418,7 +416,7 @@ func (c DeleteGroup) check(s *State, g *Group, volumes []string) error {
 			return err
 		}
 		snapshots := false
-		eachChild(&s.snapshotsOf, id, func(string, struct{}) bool { snapshots = true; return false })
+		eachChild(s.snapshotsOf, id, func(string, struct{}) bool { snapshots = true; return false })
 		switch {
 		case s.attached(id) || v.Status == StatusInUse:
 			return groupRefusal(g, GroupHasAttachedVolume)

@@ -96,7 +96,7 @@ func (s *State) Moves(cluster, group string) iter.Seq[GroupMove] {
 		if !ok {
 			return
 		}
-		for g := range values(&s.groups) {
+		for g := range values(s.groups) {
 			if g.Cluster != cluster || !g.Replicated || group != "" && g.ID != group {
 				continue
 			}
@@ -257,7 +257,7 @@ func (s *State) switchTo(f *Failover, cl *Cluster, m Meta) {
 // gatherGroups makes all groups follow their cluster, whose failover has taken them along.
 func (s *State) gatherGroups(cluster string) {
 	var away []Group
-	for g := range values(&s.groups) {
+	for g := range values(s.groups) {
 		if g.Cluster == cluster && g.Switch.Own {
 			away = append(away, g)
 		}

@@ -4,8 +4,6 @@ import (
 	"cmp"
 	"iter"
 	"slices"
-
-	"github.com/tidwall/btree"
 )
 
 // GroupSnapshot has a snapshot of each volume that a group had. One operation takes them all, and
@@ -29,25 +27,25 @@ type GroupSnapshot struct {
 func (gs *GroupSnapshot) busy() bool { return gs.Status.busy() && !gs.Nominal }
 
 type groupSnapshotTable struct {
-	groupSnapshots     btree.Map[string, *GroupSnapshot]
-	groupSnapshotOrder btree.Map[uint64, string]
-	groupSnapshotsOf   btree.Map[string, uint64] // group id -> how many it has
+	groupSnapshots     tree[string, *GroupSnapshot]
+	groupSnapshotOrder tree[uint64, string]
+	groupSnapshotsOf   tree[string, uint64] // group id -> how many it has
 }
 
 func (t *groupSnapshotTable) copyFrom(s *State) {
-	copyTree(&t.groupSnapshots, &s.groupSnapshots)
-	copyTree(&t.groupSnapshotOrder, &s.groupSnapshotOrder)
-	copyTree(&t.groupSnapshotsOf, &s.groupSnapshotsOf)
+	t.groupSnapshots = copyOf(s.groupSnapshots)
+	t.groupSnapshotOrder = copyOf(s.groupSnapshotOrder)
+	t.groupSnapshotsOf = copyOf(s.groupSnapshotsOf)
 }
 
 func (t *groupSnapshotTable) sections(*State) []section {
-	return []section{sectionOf(32, &t.groupSnapshots, t.addGroupSnapshot)}
+	return []section{sectionOf(32, t.groupSnapshots, t.addGroupSnapshot)}
 }
 
 func (t *groupSnapshotTable) addGroupSnapshot(gs *GroupSnapshot) {
 	t.groupSnapshots.Set(gs.ID, gs)
 	t.groupSnapshotOrder.Set(gs.Index, gs.ID)
-	add(&t.groupSnapshotsOf, gs.GroupID, 1)
+	add(t.groupSnapshotsOf, gs.GroupID, 1)
 }
 
 func (t *groupSnapshotTable) putGroupSnapshot(gs *GroupSnapshot, m Meta) {
@@ -58,7 +56,7 @@ func (t *groupSnapshotTable) putGroupSnapshot(gs *GroupSnapshot, m Meta) {
 func (t *groupSnapshotTable) dropGroupSnapshot(gs *GroupSnapshot) {
 	t.groupSnapshots.Delete(gs.ID)
 	t.groupSnapshotOrder.Delete(gs.Index)
-	add(&t.groupSnapshotsOf, gs.GroupID, -1)
+	add(t.groupSnapshotsOf, gs.GroupID, -1)
 }
 
 // GroupSnapshot returns a group snapshot. It is in error while one of its snapshots is, as after a
@@ -75,7 +73,7 @@ func (s *State) GroupSnapshot(id string) (GroupSnapshot, bool) {
 // GroupSnapshots yields the group snapshots created before a log index, newest first. A before of
 // zero starts with the newest.
 func (s *State) GroupSnapshots(before uint64) iter.Seq[GroupSnapshot] {
-	return newestFirst(&s.groupSnapshotOrder, s.GroupSnapshot, before)
+	return newestFirst(s.groupSnapshotOrder, s.GroupSnapshot, before)
 }
 
 func noGroupSnapshot(id string) error {
@@ -237,7 +235,7 @@ func (c EndOperation) endGroupSnapshot(s *State, op *Operation, m Meta) {
 // keepGroupSnapshots gives the group snapshots of a backup their present status. A deletion
 // continues, because the storage may have lost some of their snapshots already.
 func (r *restoration) keepGroupSnapshots() {
-	for _, gs := range slices.Collect(values(&r.groupSnapshots)) {
+	for _, gs := range slices.Collect(values(r.groupSnapshots)) {
 		if is, ok := r.now.groupSnapshots.Get(gs.ID); ok {
 			gs.Status, gs.Nominal = is.Status, is.Nominal
 		} else if gs.busy() {

@@ -4,8 +4,6 @@ import (
 	"iter"
 	"slices"
 	"strings"
-
-	"github.com/tidwall/btree"
 )
 
 // GroupType is a kind of group that users choose from. If its group specs ask for
@@ -37,17 +35,17 @@ func (t *GroupType) is(key string) bool {
 }
 
 type groupTypeTable struct {
-	groupTypes btree.Map[string, *GroupType]
+	groupTypes tree[string, *GroupType]
 }
 
-func (t *groupTypeTable) copyFrom(s *State) { copyTree(&t.groupTypes, &s.groupTypes) }
+func (t *groupTypeTable) copyFrom(s *State) { t.groupTypes = copyOf(s.groupTypes) }
 
 func (t *groupTypeTable) sections(*State) []section {
-	return []section{sectionOf(15, &t.groupTypes, func(v *GroupType) { t.groupTypes.Set(v.ID, v) })}
+	return []section{sectionOf(15, t.groupTypes, func(v *GroupType) { t.groupTypes.Set(v.ID, v) })}
 }
 
 // GroupTypes yields all group types by id.
-func (s *State) GroupTypes() iter.Seq[GroupType] { return values(&s.groupTypes) }
+func (s *State) GroupTypes() iter.Seq[GroupType] { return values(s.groupTypes) }
 
 // GroupType returns the group type with the given id or name.
 func (s *State) GroupType(idOrName string) (GroupType, bool) {
@@ -163,7 +161,7 @@ func (c DeleteGroupType) apply(s *State, _ Meta) error {
 	if _, ok := s.groupTypes.Get(c.ID); !ok {
 		return noGroupType(c.ID)
 	}
-	for g := range values(&s.groups) {
+	for g := range values(s.groups) {
 		if g.GroupType == c.ID {
 			return refuseField(ErrConflict, GroupTypeInUse, "group_type_id", c.ID)
 		}

@@ -4,8 +4,6 @@ import (
 	"iter"
 	"slices"
 	"strings"
-
-	"github.com/tidwall/btree"
 )
 
 // ImportCheck is the duty to compare the imported volumes of a cluster with its storage, and to make
@@ -49,13 +47,13 @@ func (f *Finding) key() string { return childKey(f.VolumeID, f.SnapshotID) }
 const maxFindings = 10_000
 
 // ImportChecks yields the checks of the present round, by cluster.
-func (s *State) ImportChecks() iter.Seq[ImportCheck] { return values(&s.checks) }
+func (s *State) ImportChecks() iter.Seq[ImportCheck] { return values(s.checks) }
 
 // Findings yields up to 10,000 findings of the present round, by volume.
-func (s *State) Findings() iter.Seq[Finding] { return values(&s.findings) }
+func (s *State) Findings() iter.Seq[Finding] { return values(s.findings) }
 
 func (s *State) forgetChecks() {
-	s.checks, s.findings = btree.Map[string, *ImportCheck]{}, btree.Map[string, *Finding]{}
+	s.checks, s.findings = newTree[string, *ImportCheck](), newTree[string, *Finding]()
 }
 
 // voidChecks takes an import back to before its finish, if it is being checked.
@@ -131,7 +129,7 @@ func (b *CheckBatch) add(s *State, v *Volume) (records int) {
 		return 1
 	}
 	b.Volumes = append(b.Volumes, seen)
-	eachChild(&s.snapshotsOf, v.ID, func(key string, _ struct{}) bool {
+	eachChild(s.snapshotsOf, v.ID, func(key string, _ struct{}) bool {
 		if sn, _ := s.Snapshot(key[len(v.ID)+1:]); sn.Whole {
 			b.Snapshots = append(b.Snapshots, sn)
 		}

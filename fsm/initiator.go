@@ -1,7 +1,5 @@
 package fsm
 
-import "github.com/tidwall/btree"
-
 // Initiator is what the driver of a cluster keeps about one host that uses its volumes.
 type Initiator struct {
 	Cluster string `cbor:"1,keyasint"`
@@ -13,13 +11,13 @@ type Initiator struct {
 const maxInitiators = 100_000
 
 type initiatorTable struct {
-	initiators btree.Map[string, *Initiator] // cluster/name
+	initiators tree[string, *Initiator] // cluster/name
 }
 
-func (t *initiatorTable) copyFrom(s *State) { copyTree(&t.initiators, &s.initiators) }
+func (t *initiatorTable) copyFrom(s *State) { t.initiators = copyOf(s.initiators) }
 
 func (t *initiatorTable) sections(s *State) []section {
-	return []section{sectionOf(26, &t.initiators, s.putInitiator)}
+	return []section{sectionOf(26, t.initiators, s.putInitiator)}
 }
 
 // InitiatorData returns the sealed data that a cluster keeps about an initiator, if any.
@@ -31,8 +29,7 @@ func (s *State) InitiatorData(cluster, name string) string {
 func (s *State) putInitiator(i *Initiator) { s.initiators.Set(childKey(i.Cluster, i.Name), i) }
 
 func (s *State) forgetInitiators(cluster string) {
-	all := s.initiators.Copy()
-	eachChild(all, cluster, func(key string, _ *Initiator) bool {
+	eachChild(copyOf(s.initiators), cluster, func(key string, _ *Initiator) bool {
 		s.initiators.Delete(key)
 		return true
 	})
@@ -40,7 +37,7 @@ func (s *State) forgetInitiators(cluster string) {
 
 // restoreInitiators adds those that only a backup has. The storage knows the present ones.
 func (s *State) restoreInitiators(from *State) {
-	for i := range values(&from.initiators) {
+	for i := range values(from.initiators) {
 		if s.InitiatorData(i.Cluster, i.Name) == "" { //mutant:restore-brings-back-old-credentials
 			s.putInitiator(&i)
 		}

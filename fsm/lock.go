@@ -1,10 +1,6 @@
 package fsm
 
-import (
-	"slices"
-
-	"github.com/tidwall/btree"
-)
+import "slices"
 
 // MaxLocks is how many locks one member can hold or wait for at a time.
 const MaxLocks = 64
@@ -27,18 +23,18 @@ type Lock struct {
 func (l *Lock) key() string { return childKey(l.Cluster, indexKey(l.Index)) }
 
 type lockTable struct {
-	locks btree.Map[string, *Lock] // cluster/name
+	locks tree[string, *Lock] // cluster/name
 }
 
-func (t *lockTable) copyFrom(s *State) { copyTree(&t.locks, &s.locks) }
+func (t *lockTable) copyFrom(s *State) { t.locks = copyOf(s.locks) }
 
 func (t *lockTable) sections(s *State) []section {
-	return []section{sectionOf(25, &t.locks, s.putLock)}
+	return []section{sectionOf(25, t.locks, s.putLock)}
 }
 
 // Lock returns the holder of a lock, if it has one.
 func (s *State) Lock(cluster, name string) (first Lock, held bool) {
-	eachChild(&s.locks, cluster, func(_ string, l *Lock) bool {
+	eachChild(s.locks, cluster, func(_ string, l *Lock) bool {
 		if l.Name == name {
 			first, held = *l, true
 		}
@@ -53,7 +49,7 @@ func (s *State) LocksOf(host string) (held []Lock) {
 	if !ok || s.locks.Len() == 0 {
 		return nil
 	}
-	eachChild(&s.locks, svc.ClusterName(), func(_ string, l *Lock) bool {
+	eachChild(s.locks, svc.ClusterName(), func(_ string, l *Lock) bool {
 		if l.Host == host {
 			held = append(held, *l)
 		}
@@ -129,7 +125,7 @@ func (c FreeLocks) apply(s *State, m Meta) error {
 
 // planFree frees the locks of a lost member.
 func (s *State) planFree(cl *Cluster, o Observation) (cmd Command) {
-	eachChild(&s.locks, cl.Name, func(_ string, l *Lock) bool {
+	eachChild(s.locks, cl.Name, func(_ string, l *Lock) bool {
 		if svc, ok := s.services.Get(l.Host); ok && o.LeaseExpired[l.Host] && !svc.Stuck { //mutant:locks-freed-during-a-lease
 			cmd = FreeLocks{Host: l.Host, Term: o.Term}
 		}

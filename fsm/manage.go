@@ -134,7 +134,7 @@ func (s *State) refuseManaged(reference string) error {
 // refuseAdopting refuses a new volume whose data is being adopted as another volume. An
 // id can come back if a client repeats a request after the log was lost.
 func (s *State) refuseAdopting(id string) (err error) {
-	eachChild(&s.adopting, id, func(_, as string) bool {
+	eachChild(s.adopting, id, func(_, as string) bool {
 		err = refuseField(ErrConflict, VolumeBeingAdopted, "id", id, as)
 		return false
 	})

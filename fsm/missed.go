@@ -27,7 +27,7 @@ func (s *State) noteMissed(r *record) {
 // an earlier failover.
 func (s *State) missedBy(f *Failover) iter.Seq2[string, string] {
 	return func(yield func(id, site string) bool) {
-		eachChild(&s.missed, f.Cluster, func(key, site string) bool {
+		eachChild(s.missed, f.Cluster, func(key, site string) bool {
 			v, _ := s.stored(key[len(f.Cluster)+1:])
 			return v.unmade() || f.Group != "" && f.Group != v.GroupID || yield(v.ID, site)
 		})
@@ -77,7 +77,7 @@ func (s *State) stageMissed(f *Failover, m Meta) {
 // countMissed returns how many volumes of a cluster have missed a failover.
 func (s *State) countMissed(cluster string) (n uint64) {
 	missed := func(id string) bool { v, ok := s.Volume(id); return ok && v.Missed() }
-	eachChild(&s.missed, cluster, func(key, _ string) bool {
+	eachChild(s.missed, cluster, func(key, _ string) bool {
 		if missed(key[len(cluster)+1:]) {
 			n++
 		}

@@ -1,10 +1,6 @@
 package fsm
 
-import (
-	"slices"
-
-	"github.com/tidwall/btree"
-)
+import "slices"
 
 // MovePhase says how far a deployment has got in taking over from Cinder, or in handing back. It is
 // empty while the deployment serves. In every other phase, users and operators change nothing.
@@ -34,22 +30,22 @@ func (p MovePhase) inward() bool { return p == MoveImporting || p == MoveCheckin
 
 // moveTable holds what an import needs until it is opened.
 type moveTable struct {
-	backends btree.Map[string, *Backend]     // by cluster
-	checks   btree.Map[string, *ImportCheck] // by cluster
-	findings btree.Map[string, *Finding]     // volume id/snapshot id
+	backends tree[string, *Backend]     // by cluster
+	checks   tree[string, *ImportCheck] // by cluster
+	findings tree[string, *Finding]     // volume id/snapshot id
 }
 
 func (t *moveTable) copyFrom(s *State) {
-	copyTree(&t.backends, &s.backends)
-	copyTree(&t.checks, &s.checks)
-	copyTree(&t.findings, &s.findings)
+	t.backends = copyOf(s.backends)
+	t.checks = copyOf(s.checks)
+	t.findings = copyOf(s.findings)
 }
 
 func (t *moveTable) sections(*State) []section {
 	return []section{
-		sectionOf(33, &t.backends, func(b *Backend) { t.backends.Set(b.Cluster, b) }),
-		sectionOf(34, &t.checks, func(c *ImportCheck) { t.checks.Set(c.Cluster, c) }),
-		sectionOf(35, &t.findings, func(f *Finding) { t.findings.Set(f.key(), f) }),
+		sectionOf(33, t.backends, func(b *Backend) { t.backends.Set(b.Cluster, b) }),
+		sectionOf(34, t.checks, func(c *ImportCheck) { t.checks.Set(c.Cluster, c) }),
+		sectionOf(35, t.findings, func(f *Finding) { t.findings.Set(f.key(), f) }),
 	}
 }
 
@@ -98,7 +94,7 @@ func (s *State) enter(phase MovePhase, by string, m Meta) {
 	if phase == "" {
 		what = EventServing
 	}
-	for _, cl := range slices.Collect(values(&s.clusters)) {
+	for _, cl := range slices.Collect(values(s.clusters)) {
 		s.putCluster(&cl, m)
 		if phase != s.move.Phase {
 			s.addEvent(Event{Kind: KindCluster, What: what, Cluster: cl.Name}, m)

@@ -130,7 +130,7 @@ func (c FinishImport) apply(s *State, m Meta) error {
 		return err
 	}
 	s.forgetChecks()
-	for _, cl := range slices.Collect(values(&s.clusters)) {
+	for _, cl := range slices.Collect(values(s.clusters)) {
 		b, imported := deref(s.backends.Get(cl.Name))
 		cl.ActiveBackendID = cmp.Or(b.Site, DefaultBackendID)
 		s.followSite(&cl, m)
@@ -146,7 +146,7 @@ func (c FinishImport) apply(s *State, m Meta) error {
 
 // checkBackends rejects an imported cluster or site that no member is configured with.
 func (s *State) checkBackends() error {
-	for b := range values(&s.backends) {
+	for b := range values(s.backends) {
 		if s.memberOr(b.Cluster, "") == "" {
 			return refuseField(ErrConflict, ImportWithoutMember, "cluster", b.Cluster)
 		}
@@ -198,10 +198,10 @@ func (c OpenImport) apply(s *State, m Meta) error {
 	for f := range s.Findings() {
 		s.accept(f, m)
 	}
-	for b := range values(&s.backends) {
+	for b := range values(s.backends) {
 		s.openBackend(b, m)
 	}
-	for _, g := range slices.Collect(values(&s.groups)) {
+	for _, g := range slices.Collect(values(s.groups)) {
 		g.Stored = s.allReport(g.Cluster, func(r *Report) bool { return r.KeepsGroups }) // no dump says that
 		s.groups.Set(g.ID, &g)
 	}

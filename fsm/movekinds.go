@@ -1,7 +1,5 @@
 package fsm
 
-import "github.com/tidwall/btree"
-
 // RecordKind is a kind of [Record].
 type RecordKind string
 
@@ -51,7 +49,7 @@ type recordKind struct {
 	ascend func(s *State, from string, yield func(Record) bool)
 	put    func(*State, Record)
 	drop   func(*State, Record)
-	order  func(*State) *btree.Map[uint64, string] // nil if no tree orders its list
+	order  func(*State) tree[uint64, string] // nil if no tree orders its list
 }
 
 // kindNamed returns nil for a kind that this release does not know.
@@ -66,66 +64,66 @@ func kindNamed(name RecordKind) *recordKind {
 var recordKinds = [...]recordKind{
 	treeOf[Backend]{
 		of: func(r Record) *Backend { return r.Backend }, record: func(v *Backend) Record { return Record{Backend: v} },
-		id: func(v *Backend) string { return v.Cluster }, tree: func(s *State) *btree.Map[string, *Backend] { return s.backendRecords() },
+		id: func(v *Backend) string { return v.Cluster }, tree: func(s *State) tree[string, *Backend] { return s.backendRecords() },
 	}.kind(RecordBackend),
 	treeOf[VolumeType]{
 		of: func(r Record) *VolumeType { return r.VolumeType }, record: func(v *VolumeType) Record { return Record{VolumeType: v} },
-		id: func(v *VolumeType) string { return v.ID }, tree: func(s *State) *btree.Map[string, *VolumeType] { return &s.volumeTypes },
+		id: func(v *VolumeType) string { return v.ID }, tree: func(s *State) tree[string, *VolumeType] { return s.volumeTypes },
 	}.kind(RecordVolumeType),
 	treeOf[TypeAccess]{
 		of: func(r Record) *TypeAccess { return r.TypeAccess }, record: func(v *TypeAccess) Record { return Record{TypeAccess: v} },
-		id: func(v *TypeAccess) string { return childKey(v.TypeID, v.ProjectID) }, tree: func(s *State) *btree.Map[string, *TypeAccess] { return &s.grants },
+		id: func(v *TypeAccess) string { return childKey(v.TypeID, v.ProjectID) }, tree: func(s *State) tree[string, *TypeAccess] { return s.grants },
 	}.kind(RecordTypeAccess),
 	treeOf[QoS]{
 		of: func(r Record) *QoS { return r.QoS }, record: func(v *QoS) Record { return Record{QoS: v} },
-		id: func(v *QoS) string { return v.ID }, tree: func(s *State) *btree.Map[string, *QoS] { return &s.qos },
+		id: func(v *QoS) string { return v.ID }, tree: func(s *State) tree[string, *QoS] { return s.qos },
 	}.kind(RecordQoS),
 	treeOf[ProjectDefault]{
 		of: func(r Record) *ProjectDefault { return r.DefaultType }, record: func(v *ProjectDefault) Record { return Record{DefaultType: v} },
-		id: func(v *ProjectDefault) string { return v.ProjectID }, tree: func(s *State) *btree.Map[string, *ProjectDefault] { return &s.defaults },
+		id: func(v *ProjectDefault) string { return v.ProjectID }, tree: func(s *State) tree[string, *ProjectDefault] { return s.defaults },
 	}.kind(RecordDefaultType),
 	treeOf[Quota]{
 		of: func(r Record) *Quota { return r.Quota }, record: func(v *Quota) Record { return Record{Quota: v} },
-		id: func(v *Quota) string { return v.ProjectID }, tree: func(s *State) *btree.Map[string, *Quota] { return &s.quotas },
+		id: func(v *Quota) string { return v.ProjectID }, tree: func(s *State) tree[string, *Quota] { return s.quotas },
 	}.kind(RecordQuota),
 	treeOf[GroupType]{
 		of: func(r Record) *GroupType { return r.GroupType }, record: func(v *GroupType) Record { return Record{GroupType: v} },
-		id: func(v *GroupType) string { return v.ID }, tree: func(s *State) *btree.Map[string, *GroupType] { return &s.groupTypes },
+		id: func(v *GroupType) string { return v.ID }, tree: func(s *State) tree[string, *GroupType] { return s.groupTypes },
 	}.kind(RecordGroupType),
 	treeOf[Group]{
 		of: func(r Record) *Group { return r.Group }, record: func(v *Group) Record { return Record{Group: v} },
-		id: func(v *Group) string { return v.ID }, tree: func(s *State) *btree.Map[string, *Group] { return &s.groups },
-		order: func(s *State) *btree.Map[uint64, string] { return &s.groupOrder },
+		id: func(v *Group) string { return v.ID }, tree: func(s *State) tree[string, *Group] { return s.groups },
+		order: func(s *State) tree[uint64, string] { return s.groupOrder },
 		add:   (*State).addGroup, remove: (*State).dropGroup,
 	}.kind(RecordGroup),
 	treeOf[GroupSnapshot]{
 		of: func(r Record) *GroupSnapshot { return r.GroupSnapshot }, record: func(v *GroupSnapshot) Record { return Record{GroupSnapshot: v} },
-		id: func(v *GroupSnapshot) string { return v.ID }, tree: func(s *State) *btree.Map[string, *GroupSnapshot] { return &s.groupSnapshots },
-		order: func(s *State) *btree.Map[uint64, string] { return &s.groupSnapshotOrder },
+		id: func(v *GroupSnapshot) string { return v.ID }, tree: func(s *State) tree[string, *GroupSnapshot] { return s.groupSnapshots },
+		order: func(s *State) tree[uint64, string] { return s.groupSnapshotOrder },
 		add:   (*State).addGroupSnapshot, remove: (*State).dropGroupSnapshot,
 	}.kind(RecordGroupSnapshot),
 	volumeKind(),
 	treeOf[Snapshot]{
 		of: func(r Record) *Snapshot { return r.Snapshot }, record: func(v *Snapshot) Record { return Record{Snapshot: v} },
-		id: func(v *Snapshot) string { return v.ID }, tree: func(s *State) *btree.Map[string, *Snapshot] { return &s.snapshots },
-		order: func(s *State) *btree.Map[uint64, string] { return &s.snapshotOrder },
+		id: func(v *Snapshot) string { return v.ID }, tree: func(s *State) tree[string, *Snapshot] { return s.snapshots },
+		order: func(s *State) tree[uint64, string] { return s.snapshotOrder },
 		add:   (*State).restoreSnapshot, remove: (*State).removeSnapshot,
 	}.kind(RecordSnapshot),
 	treeOf[Attachment]{
 		of: func(r Record) *Attachment { return r.Attachment }, record: func(v *Attachment) Record { return Record{Attachment: v} },
-		id: func(v *Attachment) string { return v.ID }, tree: func(s *State) *btree.Map[string, *Attachment] { return &s.attachments },
-		order: func(s *State) *btree.Map[uint64, string] { return &s.attachmentOrder },
+		id: func(v *Attachment) string { return v.ID }, tree: func(s *State) tree[string, *Attachment] { return s.attachments },
+		order: func(s *State) tree[uint64, string] { return s.attachmentOrder },
 		add:   (*State).putAttachment, remove: (*State).dropAttachment,
 	}.kind(RecordAttachment),
 	treeOf[Transfer]{
 		of: func(r Record) *Transfer { return r.Transfer }, record: func(v *Transfer) Record { return Record{Transfer: v} },
-		id: func(v *Transfer) string { return v.ID }, tree: func(s *State) *btree.Map[string, *Transfer] { return &s.transfers },
-		order: func(s *State) *btree.Map[uint64, string] { return &s.transferOrder },
+		id: func(v *Transfer) string { return v.ID }, tree: func(s *State) tree[string, *Transfer] { return s.transfers },
+		order: func(s *State) tree[uint64, string] { return s.transferOrder },
 		add:   (*State).putTransfer, remove: func(s *State, v *Transfer) { s.dropTransfer(v.VolumeID) },
 	}.kind(RecordTransfer),
 	treeOf[Initiator]{
 		of: func(r Record) *Initiator { return r.Initiator }, record: func(v *Initiator) Record { return Record{Initiator: v} },
-		id: func(v *Initiator) string { return childKey(v.Cluster, v.Name) }, tree: func(s *State) *btree.Map[string, *Initiator] { return &s.initiators },
+		id: func(v *Initiator) string { return childKey(v.Cluster, v.Name) }, tree: func(s *State) tree[string, *Initiator] { return s.initiators },
 	}.kind(RecordInitiator),
 }
 
@@ -134,10 +132,10 @@ type treeOf[V any] struct {
 	of     func(Record) *V
 	record func(*V) Record
 	id     func(*V) string
-	tree   func(*State) *btree.Map[string, *V]
+	tree   func(*State) tree[string, *V]
 
 	// Only for a kind with indexes.
-	order       func(*State) *btree.Map[uint64, string]
+	order       func(*State) tree[uint64, string]
 	add, remove func(*State, *V)
 }
 
@@ -168,26 +166,26 @@ func (t treeOf[V]) kind(name RecordKind) recordKind {
 
 // backendRecords returns the imported backends until they are opened, and then those that the
 // clusters amount to.
-func (s *State) backendRecords() *btree.Map[string, *Backend] {
+func (s *State) backendRecords() tree[string, *Backend] {
 	if s.move.Phase.inward() {
-		return &s.backends
+		return s.backends
 	}
-	var all btree.Map[string, *Backend]
-	for cl := range values(&s.clusters) {
+	all := newTree[string, *Backend]()
+	for cl := range values(s.clusters) {
 		b := &Backend{Cluster: cl.Name, Site: cl.ActiveBackendID, Frozen: cl.Frozen, Enabled: !cl.Disabled && cl.ActiveBackendID != DefaultBackendID}
 		if cl.Disabled && !ownReason(cl.DisabledReason) {
 			b.Disabled, b.DisabledReason = true, cl.DisabledReason
 		}
 		all.Set(cl.Name, b)
 	}
-	return &all
+	return all
 }
 
 // volumeKind declares volumes, which the state packs.
 func volumeKind() recordKind {
 	return recordKind{
 		name:  RecordVolume,
-		order: func(s *State) *btree.Map[uint64, string] { return &s.volumeOrder },
+		order: func(s *State) tree[uint64, string] { return s.volumeOrder },
 		id: func(r Record) (string, bool) {
 			if r.Volume != nil {
 				return r.Volume.ID, true
@@ -218,7 +216,7 @@ func volumeKind() recordKind {
 // recountSnapshots moves the usage of a volume's snapshots to another type. While an import
 // has a snapshot without its volume, that has no type.
 func (s *State) recountSnapshots(volume, from, to string) {
-	eachChild(&s.snapshotsOf, volume, func(key string, _ struct{}) bool {
+	eachChild(s.snapshotsOf, volume, func(key string, _ struct{}) bool {
 		sn, _ := deref(s.snapshots.Get(key[len(volume)+1:]))
 		used := Usage{Snapshots: 1, Gigabytes: sn.Size}
 		s.count(typeKey(sn.ProjectID, from), used.negative())

@@ -25,7 +25,7 @@ func (c BeginExport) apply(s *State, m Meta) error {
 	if _, r, ok := s.liveRuns.Min(); ok {
 		return r.inTheWay()
 	}
-	for cl := range values(&s.clusters) {
+	for cl := range values(s.clusters) {
 		if err := cmp.Or(s.refuseAhead(cl.Name), s.refuseUnsettled(&cl)); err != nil {
 			return err
 		}
@@ -83,7 +83,7 @@ func (c CancelExport) apply(s *State, m Meta) error {
 	case s.move.Phase == "":
 		return nil
 	}
-	for _, cl := range slices.Collect(values(&s.clusters)) {
+	for _, cl := range slices.Collect(values(s.clusters)) {
 		s.askSurvey(&cl, "", m.Index) // the epoch stays, so a deployment that has moved in since keeps the storage
 		s.putCluster(&cl, m)
 	}

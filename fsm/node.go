@@ -3,8 +3,6 @@ package fsm
 import (
 	"iter"
 	"time"
-
-	"github.com/tidwall/btree"
 )
 
 // Node is one Lockstep process.
@@ -51,20 +49,20 @@ const MaxLeaseSpan = 3 * time.Minute
 const maxSite = 255
 
 type nodeTable struct {
-	nodes btree.Map[string, *Node]
+	nodes tree[string, *Node]
 }
 
-func (t *nodeTable) copyFrom(s *State) { copyTree(&t.nodes, &s.nodes) }
+func (t *nodeTable) copyFrom(s *State) { t.nodes = copyOf(s.nodes) }
 
 func (t *nodeTable) sections(*State) []section {
-	return []section{sectionOf(1, &t.nodes, func(v *Node) { t.nodes.Set(v.ID, v) })}
+	return []section{sectionOf(1, t.nodes, func(v *Node) { t.nodes.Set(v.ID, v) })}
 }
 
 // Node returns the node with the given id.
 func (s *State) Node(id string) (Node, bool) { return deref(s.nodes.Get(id)) }
 
 // Nodes yields all nodes by id.
-func (s *State) Nodes() iter.Seq[Node] { return values(&s.nodes) }
+func (s *State) Nodes() iter.Seq[Node] { return values(s.nodes) }
 
 // RegisterNode records that a node exists, and its addresses. Repeating it is harmless.
 // The node's LeaseSpan grows at once. It shrinks only when no lease from an earlier run

@@ -4,8 +4,6 @@ import (
 	"iter"
 	"slices"
 	"strings"
-
-	"github.com/tidwall/btree"
 )
 
 // OldSite is a site that a failover has left, and that does not follow the active site
@@ -40,20 +38,20 @@ const (
 )
 
 type oldSiteTable struct {
-	oldSites btree.Map[string, *OldSite] // cluster/backend id
+	oldSites tree[string, *OldSite] // cluster/backend id
 }
 
-func (t *oldSiteTable) copyFrom(s *State) { copyTree(&t.oldSites, &s.oldSites) }
+func (t *oldSiteTable) copyFrom(s *State) { t.oldSites = copyOf(s.oldSites) }
 
 func (t *oldSiteTable) sections(s *State) []section {
-	return []section{sectionOf(19, &t.oldSites, s.restoreOldSite)}
+	return []section{sectionOf(19, t.oldSites, s.restoreOldSite)}
 }
 
 // OldSites yields the old sites of a cluster, by backend id. It yields none if the
 // cluster's storage closes and resynchronises its sites by itself.
 func (s *State) OldSites(cluster string) iter.Seq[OldSite] {
 	return func(yield func(OldSite) bool) {
-		eachChild(&s.oldSites, cluster, func(_ string, old *OldSite) bool { return yield(*old) })
+		eachChild(s.oldSites, cluster, func(_ string, old *OldSite) bool { return yield(*old) })
 	}
 }
 

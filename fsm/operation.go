@@ -1,10 +1,6 @@
 package fsm
 
-import (
-	"iter"
-
-	"github.com/tidwall/btree"
-)
+import "iter"
 
 // OperationKind is the kind of driver call that an operation needs.
 type OperationKind uint8
@@ -61,17 +57,17 @@ type Operation struct {
 }
 
 type operationTable struct {
-	operations btree.Map[uint64, *Operation]
-	owed       btree.Map[string, uint64] // host/operation -> operation
+	operations tree[uint64, *Operation]
+	owed       tree[string, uint64] // host/operation -> operation
 }
 
 func (t *operationTable) copyFrom(s *State) {
-	copyTree(&t.operations, &s.operations)
-	copyTree(&t.owed, &s.owed)
+	t.operations = copyOf(s.operations)
+	t.owed = copyOf(s.owed)
 }
 
 func (t *operationTable) sections(s *State) []section {
-	return []section{sectionOf(10, &t.operations, s.putOperation)}
+	return []section{sectionOf(10, t.operations, s.putOperation)}
 }
 
 // worksOn returns the volumes on which an operation works, or on whose snapshots.
@@ -158,7 +154,7 @@ func (s *State) Owed(host string, limit int) []Operation {
 // OwedBy yields the operations that a member owes, in the order of [State.Owed].
 func (s *State) OwedBy(host string) iter.Seq[Operation] {
 	return func(yield func(Operation) bool) {
-		eachChild(&s.owed, host, func(_ string, id uint64) bool {
+		eachChild(s.owed, host, func(_ string, id uint64) bool {
 			op, ok := s.operations.Get(id)
 			return !ok || yield(*op)
 		})
@@ -167,7 +163,7 @@ func (s *State) OwedBy(host string) iter.Seq[Operation] {
 
 func (s *State) owesAny(host string) bool {
 	any := false
-	eachChild(&s.owed, host, func(string, uint64) bool { any = true; return false })
+	eachChild(s.owed, host, func(string, uint64) bool { any = true; return false })
 	return any
 }
 

@@ -22,7 +22,7 @@ func (s *State) beginOverwrite(v *Volume, status VolumeStatus, op *Operation, m 
 
 // beingRead reports whether a member owes a clone of a volume, or work on one of its snapshots.
 func (s *State) beingRead(volume string) bool {
-	for op := range values(&s.operations) {
+	for op := range values(s.operations) {
 		made := []string{op.VolumeID}
 		if op.Kind == OpCreateGroup {
 			made = s.GroupVolumes(op.GroupID)
@@ -59,7 +59,7 @@ func (c EndOperation) endOverwrite(s *State, op *Operation, v *Volume) {
 // abandonCopies fails the copies that a recovered state owes. They may have ended in the part of
 // the log that is lost, and servers may have written to the volumes since.
 func (s *State) abandonCopies(m Meta) {
-	for _, op := range slices.Collect(values(&s.operations)) {
+	for _, op := range slices.Collect(values(s.operations)) {
 		if op.Image.ID != "" || op.Kind == OpRevertVolume {
 			s.abandonOperation(&op, m)
 		}

@@ -9,7 +9,6 @@ import (
 	"io"
 
 	"github.com/fxamacker/cbor/v2"
-	"github.com/tidwall/btree"
 )
 
 // A snapshot is a CBOR sequence (RFC 8742): a preamble, the sections, and an end marker.
@@ -56,7 +55,7 @@ type sectionHead struct {
 
 // sectionOf returns the section with the records of a tree. Put adds a record that was read to
 // the tree and to its indexes.
-func sectionOf[K cmp.Ordered, V any](number uint8, m *btree.Map[K, *V], put func(*V)) section {
+func sectionOf[K cmp.Ordered, V any](number uint8, m tree[K, *V], put func(*V)) section {
 	return section{
 		number: number, count: m.Len(), optional: number > sectionEnd,
 		write: writeEach(m, func(v *V) any { return v }), read: readEach(put),
@@ -64,7 +63,7 @@ func sectionOf[K cmp.Ordered, V any](number uint8, m *btree.Map[K, *V], put func
 }
 
 // writeEach writes the values of a tree in the form that stored gives them.
-func writeEach[K cmp.Ordered, V any](m *btree.Map[K, V], stored func(V) any) writeRecords {
+func writeEach[K cmp.Ordered, V any](m tree[K, V], stored func(V) any) writeRecords {
 	return func(enc *cbor.Encoder) (err error) {
 		m.Scan(func(_ K, v V) bool {
 			err = enc.Encode(stored(v))
@@ -200,12 +199,12 @@ func (s *State) whole() error {
 			return fmt.Errorf("read snapshot: service %q without its cluster: %w", svc.Host, ErrInvalid)
 		}
 	}
-	for f := range values(&s.failovers) {
+	for f := range values(s.failovers) {
 		if _, ok := s.clusters.Get(f.Cluster); !ok && !f.Phase.Terminal() {
 			return fmt.Errorf("read snapshot: failover %q without its cluster: %w", f.ID, ErrInvalid)
 		}
 	}
-	for r := range values(&s.liveRuns) {
+	for r := range values(s.liveRuns) {
 		if _, ok := s.clusters.Get(r.Cluster); !ok {
 			return fmt.Errorf("read snapshot: run %q without its cluster: %w", r.ID, ErrInvalid)
 		}

@@ -4,8 +4,6 @@ import (
 	"cmp"
 	"iter"
 	"slices"
-
-	"github.com/tidwall/btree"
 )
 
 // Consumer says who enforces a [QoS].
@@ -34,17 +32,17 @@ type QoS struct {
 const maxQoSTypes = 1000
 
 type qosTable struct {
-	qos btree.Map[string, *QoS] // by id
+	qos tree[string, *QoS] // by id
 }
 
-func (t *qosTable) copyFrom(s *State) { copyTree(&t.qos, &s.qos) }
+func (t *qosTable) copyFrom(s *State) { t.qos = copyOf(s.qos) }
 
 func (t *qosTable) sections(*State) []section {
-	return []section{sectionOf(29, &t.qos, func(q *QoS) { t.qos.Set(q.ID, q) })}
+	return []section{sectionOf(29, t.qos, func(q *QoS) { t.qos.Set(q.ID, q) })}
 }
 
 // AllQoS yields every QoS, by id.
-func (s *State) AllQoS() iter.Seq[QoS] { return values(&s.qos) }
+func (s *State) AllQoS() iter.Seq[QoS] { return values(s.qos) }
 
 // QoS returns the QoS with an id.
 func (s *State) QoS(id string) (QoS, bool) { return deref(s.qos.Get(id)) }

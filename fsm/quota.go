@@ -3,8 +3,6 @@ package fsm
 import (
 	"iter"
 	"strings"
-
-	"github.com/tidwall/btree"
 )
 
 // Quota holds the limits that were set for one project.
@@ -44,21 +42,21 @@ const (
 )
 
 type quotaTable struct {
-	quotas btree.Map[string, *Quota] // by project
-	usage  btree.Map[string, Usage]  // by project
+	quotas tree[string, *Quota] // by project
+	usage  tree[string, Usage]  // by project
 }
 
 func (t *quotaTable) copyFrom(s *State) {
-	copyTree(&t.quotas, &s.quotas)
-	copyTree(&t.usage, &s.usage)
+	t.quotas = copyOf(s.quotas)
+	t.usage = copyOf(s.usage)
 }
 
 func (t *quotaTable) sections(*State) []section {
-	return []section{sectionOf(14, &t.quotas, func(v *Quota) { t.quotas.Set(v.ProjectID, v) })}
+	return []section{sectionOf(14, t.quotas, func(v *Quota) { t.quotas.Set(v.ProjectID, v) })}
 }
 
 // Quotas yields the limits of every project that has its own, sorted by project.
-func (s *State) Quotas() iter.Seq[Quota] { return values(&s.quotas) }
+func (s *State) Quotas() iter.Seq[Quota] { return values(s.quotas) }
 
 // Quota returns the quota of a project.
 func (s *State) Quota(project string) (Quota, bool) { return deref(s.quotas.Get(project)) }

@@ -3,8 +3,6 @@ package fsm
 import (
 	"math"
 	"slices"
-
-	"github.com/tidwall/btree"
 )
 
 // Recovery records that an operator continued the deployment from one copy of its state,
@@ -26,13 +24,13 @@ type Recovery struct {
 }
 
 type recoveryTable struct {
-	recoveries btree.Map[uint64, *Recovery] // by incarnation
+	recoveries tree[uint64, *Recovery] // by incarnation
 }
 
-func (t *recoveryTable) copyFrom(s *State) { copyTree(&t.recoveries, &s.recoveries) }
+func (t *recoveryTable) copyFrom(s *State) { t.recoveries = copyOf(s.recoveries) }
 
 func (t *recoveryTable) sections(*State) []section {
-	return []section{sectionOf(20, &t.recoveries, func(v *Recovery) { t.recoveries.Set(v.Incarnation, v) })}
+	return []section{sectionOf(20, t.recoveries, func(v *Recovery) { t.recoveries.Set(v.Incarnation, v) })}
 }
 
 // maxRecoveries is how many recoveries the state remembers.
@@ -66,7 +64,7 @@ func Recover(from *State, r Recovery, has Directory) (*State, Recovery) {
 		next.UpdatedAt, next.Index = r.At, r.Index
 		s.nodes.Set(next.ID, &next)
 	}
-	for _, cl := range slices.Collect(values(&s.clusters)) {
+	for _, cl := range slices.Collect(values(s.clusters)) {
 		s.askSurvey(&cl, "", r.Index) //mutant:recovery-without-a-survey
 		if cl.Survey.AskedIn == r.Index {
 			cl.Index = r.Index // readers that wait for a change must see this one

@@ -10,7 +10,6 @@ import (
 	"time"
 
 	"github.com/fxamacker/cbor/v2"
-	"github.com/tidwall/btree"
 )
 
 // These constants bound how long the state remembers a request id, in log time, and how
@@ -55,14 +54,14 @@ type requests struct {
 	age         Time // sum of the steps between requests
 	generations []*generation
 
-	refusals     btree.Map[uint64, *refused] // the last refusals, by id
-	refusalOrder btree.Map[uint64, uint64]   // index -> id
+	refusals     tree[uint64, *refused] // the last refusals, by id
+	refusalOrder tree[uint64, uint64]   // index -> id
 }
 
 // generation holds the ids of one span of time.
 type generation struct {
 	began, ended Time // ages of its first and its last id
-	ids          btree.Map[uint64, answer]
+	ids          tree[uint64, answer]
 }
 
 // refused is a refusal that is remembered with its message.
@@ -98,10 +97,10 @@ func (r *requests) copyFrom(s *State) {
 	from := &s.requests
 	*r = requests{
 		most: from.most, ofGeneration: from.ofGeneration, clock: from.clock, age: from.age,
-		refusals: *from.refusals.Copy(), refusalOrder: *from.refusalOrder.Copy(),
+		refusals: copyOf(from.refusals), refusalOrder: copyOf(from.refusalOrder),
 	}
 	for _, g := range from.generations {
-		r.generations = append(r.generations, &generation{began: g.began, ended: g.ended, ids: *g.ids.Copy()})
+		r.generations = append(r.generations, &generation{began: g.began, ended: g.ended, ids: copyOf(g.ids)})
 	}
 }
 
@@ -169,7 +168,7 @@ func (r *requests) current() *generation {
 			return g
 		}
 	}
-	g := &generation{began: r.age, ended: r.age}
+	g := &generation{began: r.age, ended: r.age, ids: newTree[uint64, answer]()}
 	r.generations = append(r.generations, g)
 	return g
 }
@@ -217,7 +216,7 @@ func (r *requests) sections(s *State) []section {
 	for _, g := range r.generations {
 		ids.count += (g.ids.Len() + idsInARecord - 1) / idsInARecord
 	}
-	oldestFirst := writeEach(&r.refusalOrder, func(id uint64) any { v, _ := r.refusals.Get(id); return v })
+	oldestFirst := writeEach(r.refusalOrder, func(id uint64) any { v, _ := r.refusals.Get(id); return v })
 	return []section{ids, {number: 18, count: r.refusalOrder.Len(), write: oldestFirst, read: readEach(r.restoreRefusal)}}
 }
 
@@ -251,7 +250,7 @@ func (r *requests) restore(rec *requestsRecord) error {
 	}
 	r.clock, r.age = rec.Clock, rec.Age
 	if rec.First {
-		r.generations = append(r.generations, &generation{began: rec.Began, ended: rec.Ended})
+		r.generations = append(r.generations, &generation{began: rec.Began, ended: rec.Ended, ids: newTree[uint64, answer]()})
 	}
 	g := r.generations[len(r.generations)-1]
 	for ids := rec.IDs; len(ids) > 0; ids = ids[idBytes:] {

@@ -5,8 +5,6 @@ import (
 	"cmp"
 	"io"
 	"time"
-
-	"github.com/tidwall/btree"
 )
 
 // A backup is restored into a running deployment through the log: first its parts, then
@@ -44,7 +42,7 @@ type backupPart struct {
 
 func (c BackupPart) apply(s *State, m Meta) error {
 	if c.Offset == 0 {
-		s.parts = btree.Map[uint64, *backupPart]{}
+		s.parts = newTree[uint64, *backupPart]()
 	}
 	if c.Offset != s.partsEnd(c.Restore) {
 		return refuse(ErrStale, BackupIncomplete)
@@ -59,13 +57,13 @@ func (c BackupPart) apply(s *State, m Meta) error {
 }
 
 type partTable struct {
-	parts btree.Map[uint64, *backupPart] // of a backup that is being restored, by offset
+	parts tree[uint64, *backupPart] // of a backup that is being restored, by offset
 }
 
-func (t *partTable) copyFrom(s *State) { copyTree(&t.parts, &s.parts) }
+func (t *partTable) copyFrom(s *State) { t.parts = copyOf(s.parts) }
 
 func (t *partTable) sections(*State) []section {
-	return []section{sectionOf(21, &t.parts, func(v *backupPart) { t.parts.Set(v.Offset, v) })}
+	return []section{sectionOf(21, t.parts, func(v *backupPart) { t.parts.Set(v.Offset, v) })}
 }
 
 // partsEnd returns how many bytes of a restore's backup are there.
@@ -79,7 +77,7 @@ func (s *State) partsEnd(restore string) uint64 {
 // forgetParts drops the parts of a restore that was given up long ago.
 func (s *State) forgetParts(now Time) {
 	if _, last, ok := s.parts.Max(); ok && now-last.At > partsKeptFor {
-		s.parts = btree.Map[uint64, *backupPart]{}
+		s.parts = newTree[uint64, *backupPart]()
 	}
 }
 
@@ -119,7 +117,7 @@ func (c RestoreBackup) apply(s *State, m Meta) error {
 	} else {
 		s.restoreAsSaved(from, m)
 	}
-	s.parts = btree.Map[uint64, *backupPart]{}
+	s.parts = newTree[uint64, *backupPart]()
 	s.outdateRuns(m)
 	s.addRecovery(&Recovery{
 		Incarnation: nextIncarnation(max(s.Incarnation(), from.Incarnation()), m.At), Node: c.Node, Index: m.Index, At: m.At,
@@ -135,7 +133,7 @@ func (c RestoreBackup) read(s *State, m Meta) (*State, error) {
 		return nil, refuse(ErrStale, BackupIncomplete)
 	}
 	var parts []io.Reader
-	for part := range values(&s.parts) {
+	for part := range values(s.parts) {
 		parts = append(parts, bytes.NewReader(part.Part))
 	}
 	about, from, err := ReadBackup(io.MultiReader(parts...))
@@ -168,7 +166,7 @@ func (s *State) takes(from *State, index uint64) error {
 
 // refuseFailovers returns an error while any failover is under way.
 func (s *State) refuseFailovers() error {
-	for cl := range values(&s.clusters) {
+	for cl := range values(s.clusters) {
 		if f, ok := s.unfinished(cl.Name); ok { //mutant:restore-during-a-failover
 			return failingOver(f)
 		}
@@ -179,7 +177,7 @@ func (s *State) refuseFailovers() error {
 // settleAll moves the committed results of failovers into the records of the volumes.
 func (s *State) settleAll(m Meta) {
 	var staged []SettleResults
-	for st := range values(&s.staged) {
+	for st := range values(s.staged) {
 		if st.Epoch != 0 {
 			staged = append(staged, SettleResults{Cluster: st.Cluster, Epoch: st.Epoch, Term: m.Term})
 		}
@@ -218,7 +216,7 @@ func (s *State) restoreClusters(from *State, m Meta) {
 		}
 		s.putCluster(cl, m)
 	}
-	for was := range values(&from.clusters) {
+	for was := range values(from.clusters) {
 		if _, known := s.clusters.Get(was.Name); !known {
 			s.restoreCluster(from, &was, m)
 		}
@@ -237,7 +235,7 @@ func SwitchedSince(backup, now *State, cluster string) bool {
 	if is.ActiveBackendID != was.ActiveBackendID || is.SwitchedAt != was.SwitchedAt || was.Unadopted {
 		return true // the records of a cluster that is not adopted yet are from before its switch
 	}
-	for g := range values(&backup.groups) {
+	for g := range values(backup.groups) {
 		if is, ok := now.groups.Get(g.ID); ok && g.Cluster == cluster && is.Switch != g.Switch {
 			return true
 		}
@@ -283,7 +281,7 @@ func (s *State) restoreServices(from *State, m Meta) {
 
 // restoreRecords takes over all records of users.
 func (s *State) restoreRecords(from *State) {
-	s.staged = btree.Map[string, *stage]{} // the results of failovers that the volumes of the backup know, or never had
+	s.staged = newTree[string, *stage]() // the results of failovers that the volumes of the backup know, or never had
 	for t, does := range s.tables {
 		if does == fromBackup {
 			t.copyFrom(from)
@@ -294,7 +292,7 @@ func (s *State) restoreRecords(from *State) {
 // keepAttachments keeps the attachments that servers have now. A server may write to its
 // volume, whatever the backup says. If that volume looked free, a second server could be
 // connected to it.
-func (s *State) keepAttachments(now *btree.Map[string, *Attachment], m Meta) {
+func (s *State) keepAttachments(now tree[string, *Attachment], m Meta) {
 	for a := range values(now) {
 		v, _, err := s.editVolume(a.VolumeID)
 		if err != nil {

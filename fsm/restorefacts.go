@@ -1,10 +1,6 @@
 package fsm
 
-import (
-	"slices"
-
-	"github.com/tidwall/btree"
-)
+import "slices"
 
 // storageFacts are the fields of a volume that describe the storage. A backup does not give
 // them back, because the storage is not restored.
@@ -46,24 +42,24 @@ type restoration struct {
 	now     *State
 	m       Meta
 	sameLog bool
-	doubted btree.Map[string, struct{}] // clusters with a record that only the backup has
+	doubted tree[string, struct{}] // clusters with a record that only the backup has
 }
 
 // restoreUsers takes the records that users have made from a backup, and keeps the facts about
 // the storage. The surveys that it asks for find out what neither state knows.
 func (s *State) restoreUsers(from *State, m Meta) {
-	r := restoration{State: s, now: s.Clone(), m: m, sameLog: from.origin == s.origin} //nolint:forbidigo // nobody else sees this copy
+	r := restoration{State: s, now: s.Clone(), m: m, sameLog: from.origin == s.origin, doubted: newTree[string, struct{}]()} //nolint:forbidigo // nobody else sees this copy
 	s.restoreRecords(from)
-	for _, op := range slices.Collect(values(&s.operations)) {
+	for _, op := range slices.Collect(values(s.operations)) {
 		s.dropOperation(&op)
 	}
 	r.keepGroups()
-	s.volumes.Copy().Scan(func(_ string, saved *record) bool {
+	copyOf(s.volumes).Scan(func(_ string, saved *record) bool {
 		v := saved.unpack()
 		r.keepVolume(&v)
 		return true
 	})
-	for _, sn := range slices.Collect(values(&s.snapshots)) {
+	for _, sn := range slices.Collect(values(s.snapshots)) {
 		r.keepSnapshot(&sn)
 	}
 	r.keepGroupSnapshots()
@@ -71,8 +67,8 @@ func (s *State) restoreUsers(from *State, m Meta) {
 	r.keepOperations()
 	s.restoreInitiators(from)
 	r.dropReplacedAttachments()
-	s.keepAttachments(&r.now.attachments, m)
-	for _, cl := range slices.Collect(values(&s.clusters)) {
+	s.keepAttachments(r.now.attachments, m)
+	for _, cl := range slices.Collect(values(s.clusters)) {
 		r.survey(&cl, from)
 	}
 }
@@ -80,7 +76,7 @@ func (s *State) restoreUsers(from *State, m Meta) {
 // dropReplacedAttachments ends each attachment of the backup whose id another one has now. The
 // indexes would keep both, unlike those of a replica that has read a snapshot.
 func (r *restoration) dropReplacedAttachments() {
-	for is := range values(&r.now.attachments) {
+	for is := range values(r.now.attachments) {
 		saved, ok := r.attachments.Get(is.ID)
 		if ok && saved.Index != is.Index {
 			_ = DeleteAttachments{VolumeID: saved.VolumeID, ID: saved.ID}.apply(r.State, r.m) // both exist
@@ -108,7 +104,7 @@ func (r *restoration) deleted(place uint64) bool {
 }
 
 func (r *restoration) keepGroups() {
-	for _, g := range slices.Collect(values(&r.groups)) {
+	for _, g := range slices.Collect(values(r.groups)) {
 		if is, ok := r.now.groups.Get(g.ID); ok && is.Switch != g.Switch {
 			g.Switch = is.Switch //mutant:restore-moves-a-group
 			r.putGroup(&g, r.m)
@@ -227,7 +223,7 @@ func (r *restoration) keepSnapshot(sn *Snapshot) {
 // keepOperations continues the present operations whose records still announce them. Those of
 // the backup have ended: a driver that made such a call again could delete what was written since.
 func (r *restoration) keepOperations() {
-	for op := range values(&r.now.operations) {
+	for op := range values(r.now.operations) {
 		v, _ := r.stored(op.VolumeID)
 		owed := v.busy()
 		if op.snapshot() != "" {
@@ -253,7 +249,7 @@ func (r *restoration) keepOperations() {
 func (r *restoration) keepSource(op *Operation) {
 	sn, exists := deref(r.now.snapshots.Get(op.SnapshotID))
 	if _, saved := r.snapshots.Get(op.SnapshotID); exists && !saved {
-		sn.GroupSnapshotID, sn.Index = "", r.nextIn(&r.snapshotOrder, r.m)
+		sn.GroupSnapshotID, sn.Index = "", r.nextIn(r.snapshotOrder, r.m)
 		r.addSnapshot(&sn)
 	}
 }

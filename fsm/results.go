@@ -4,7 +4,6 @@ import (
 	"slices"
 
 	"github.com/fxamacker/cbor/v2"
-	"github.com/tidwall/btree"
 )
 
 // VolumeResult records what a failover did to one volume. Only volumes that differ from
@@ -60,30 +59,32 @@ type stage struct {
 	At       Time           `cbor:"5,keyasint,omitempty"`
 	Group    string         `cbor:"6,keyasint,omitempty"` // the only group whose results count; empty if all count
 	Named    []FailedVolume `cbor:"7,keyasint,omitempty"` // the first volumes that failed
-	results  btree.Map[string, VolumeResult]
+	results  tree[string, VolumeResult]
 }
 
 // clone returns a copy of st that the caller may change.
 func (st *stage) clone() *stage {
 	next := new(*st)
-	next.results = *st.results.Copy()
+	next.results = copyOf(st.results)
 	return next
 }
 
 type stageTable struct {
-	staged btree.Map[string, *stage] // by cluster
+	staged tree[string, *stage] // by cluster
 }
 
 // copyFrom copies each stage, because results are added to it in place.
 func (t *stageTable) copyFrom(s *State) {
-	*t = stageTable{}
-	s.staged.Scan(func(cluster string, st *stage) bool { t.staged.Set(cluster, st.clone()); return true })
+	t.staged = newTree[string, *stage]()
+	if s.staged != nil {
+		s.staged.Scan(func(cluster string, st *stage) bool { t.staged.Set(cluster, st.clone()); return true })
+	}
 }
 
 func (t *stageTable) sections(*State) []section {
 	results := section{number: 6, write: t.writeResults, read: readEach(t.restoreResult)}
 	t.staged.Scan(func(_ string, st *stage) bool { results.count += st.results.Len(); return true })
-	return []section{sectionOf(5, &t.staged, func(v *stage) { t.staged.Set(v.Cluster, v) }), results}
+	return []section{sectionOf(5, t.staged, func(v *stage) { t.staged.Set(v.Cluster, v.clone()) }), results}
 }
 
 // stagedResult is a result in a snapshot.
@@ -94,7 +95,7 @@ type stagedResult struct {
 
 func (t *stageTable) writeResults(enc *cbor.Encoder) (err error) {
 	t.staged.Scan(func(cluster string, st *stage) bool {
-		err = writeEach(&st.results, func(r VolumeResult) any { return stagedResult{cluster, r} })(enc)
+		err = writeEach(st.results, func(r VolumeResult) any { return stagedResult{cluster, r} })(enc)
 		return err == nil
 	})
 	return err
@@ -148,7 +149,7 @@ func (c StageResults) apply(s *State, m Meta) error {
 func (s *State) stageOf(f *Failover, m Meta) *stage {
 	st, ok := s.staged.Get(f.Cluster)
 	if !ok {
-		st = &stage{Failover: f.ID, Cluster: f.Cluster, Group: f.Group}
+		st = &stage{Failover: f.ID, Cluster: f.Cluster, Group: f.Group, results: newTree[string, VolumeResult]()}
 		s.staged.Set(f.Cluster, st)
 	}
 	st.At = m.At

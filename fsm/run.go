@@ -3,8 +3,6 @@ package fsm
 import (
 	"iter"
 	"slices"
-
-	"github.com/tidwall/btree"
 )
 
 // RunKind says what a run is for.
@@ -97,19 +95,19 @@ func (r *Run) edit() *Run {
 const maxRuns = 16
 
 type runTable struct {
-	runs     btree.Map[string, *Run]
-	runOrder btree.Map[uint64, string] // request index -> id
-	liveRuns btree.Map[uint64, *Run]   // those that have not ended, by request index
+	runs     tree[string, *Run]
+	runOrder tree[uint64, string] // request index -> id
+	liveRuns tree[uint64, *Run]   // those that have not ended, by request index
 }
 
 func (t *runTable) copyFrom(s *State) {
-	copyTree(&t.runs, &s.runs)
-	copyTree(&t.runOrder, &s.runOrder)
-	copyTree(&t.liveRuns, &s.liveRuns)
+	t.runs = copyOf(s.runs)
+	t.runOrder = copyOf(s.runOrder)
+	t.liveRuns = copyOf(s.liveRuns)
 }
 
 func (t *runTable) sections(*State) []section {
-	return []section{sectionOf(36, &t.runs, t.restoreRun)}
+	return []section{sectionOf(36, t.runs, t.restoreRun)}
 }
 
 func (t *runTable) restoreRun(r *Run) {
@@ -127,7 +125,7 @@ func (s *State) Run(id string) (Run, bool) { return deref(s.runs.Get(id)) }
 
 // Runs yields the runs requested before a log index, newest first. A before of zero starts with
 // the newest.
-func (s *State) Runs(before uint64) iter.Seq[Run] { return newestFirst(&s.runOrder, s.Run, before) }
+func (s *State) Runs(before uint64) iter.Seq[Run] { return newestFirst(s.runOrder, s.Run, before) }
 
 // LastRun returns the newest run of a cluster, whether it has ended or not.
 func (s *State) LastRun(cluster string) (Run, bool) {
@@ -141,7 +139,7 @@ func (s *State) LastRun(cluster string) (Run, bool) {
 
 // OpenRun returns the run of a cluster that has not ended, and is not superseded.
 func (s *State) OpenRun(cluster string) (Run, bool) {
-	for r := range values(&s.liveRuns) {
+	for r := range values(s.liveRuns) {
 		if r.Cluster == cluster && r.Outcome != RunSuperseded {
 			return r, true
 		}

@@ -11,7 +11,7 @@ func (s *State) advanceRuns(m Meta) {
 	if s.liveRuns.Len() == 0 {
 		return
 	}
-	for _, old := range slices.Collect(values(&s.liveRuns)) { // the oldest first: its end may free the next
+	for _, old := range slices.Collect(values(s.liveRuns)) { // the oldest first: its end may free the next
 		r := old.edit()
 		changed := false
 		for s.advance(r, m) {
@@ -81,7 +81,7 @@ func (r *Run) derivedState() RunState {
 
 // mayBegin reports whether a step is in turn, and no member still works for a superseded run.
 func (s *State) mayBegin(r *Run, i int) bool {
-	for old := range values(&s.liveRuns) {
+	for old := range values(s.liveRuns) {
 		if old.Cluster == r.Cluster && old.RequestedIn < r.RequestedIn { //mutant:step-beside-a-superseded-run
 			return false
 		}
@@ -174,7 +174,7 @@ func (s *State) outdateRun(cluster string, m Meta) {
 }
 
 func (s *State) outdateRuns(m Meta) {
-	for _, r := range slices.Collect(values(&s.liveRuns)) {
+	for _, r := range slices.Collect(values(s.liveRuns)) {
 		s.outdateRun(r.Cluster, m)
 	}
 	s.advanceRuns(m)

@@ -1,10 +1,6 @@
 package fsm
 
-import (
-	"slices"
-
-	"github.com/tidwall/btree"
-)
+import "slices"
 
 // ServerEvent is news about a volume that Nova must get. The entry that ends the operation records
 // it, so no crash loses it.
@@ -26,18 +22,18 @@ const (
 const maxServerEvents = 4096
 
 type serverEventTable struct {
-	serverEvents btree.Map[uint64, *ServerEvent]
+	serverEvents tree[uint64, *ServerEvent]
 }
 
-func (t *serverEventTable) copyFrom(s *State) { copyTree(&t.serverEvents, &s.serverEvents) }
+func (t *serverEventTable) copyFrom(s *State) { t.serverEvents = copyOf(s.serverEvents) }
 
 func (t *serverEventTable) sections(*State) []section {
-	return []section{sectionOf(31, &t.serverEvents, func(e *ServerEvent) { t.serverEvents.Set(e.Number, e) })}
+	return []section{sectionOf(31, t.serverEvents, func(e *ServerEvent) { t.serverEvents.Set(e.Number, e) })}
 }
 
 // ServerEvents returns the oldest events that Nova has not got, up to limit.
 func (s *State) ServerEvents(limit int) (owed []ServerEvent) {
-	for e := range values(&s.serverEvents) {
+	for e := range values(s.serverEvents) {
 		if len(owed) >= limit {
 			break
 		}
@@ -75,7 +71,7 @@ func (c EndOperation) tellServers(s *State, op *Operation, m Meta) {
 // withdrawReimaged drops the news of a volume's earlier reimages. Nova would take them for the end
 // of the next one, and boot a half-written disk.
 func (s *State) withdrawReimaged(volume string) {
-	for _, e := range s.serverEvents.Values() {
+	for _, e := range slices.Collect(values(s.serverEvents)) {
 		if e.VolumeID == volume && e.Name == volumeReimaged {
 			s.serverEvents.Delete(e.Number)
 		}

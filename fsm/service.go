@@ -4,8 +4,6 @@ import (
 	"iter"
 	"slices"
 	"strings"
-
-	"github.com/tidwall/btree"
 )
 
 // Binary is the binary name that every service has in Cinder's API.
@@ -68,30 +66,30 @@ func clusterNameOf(cluster, host string) string {
 }
 
 type serviceTable struct {
-	services btree.Map[string, *Service] // by host
-	members  btree.Map[string, string]   // cluster/host -> host
+	services tree[string, *Service] // by host
+	members  tree[string, string]   // cluster/host -> host
 }
 
 func (t *serviceTable) copyFrom(s *State) {
-	copyTree(&t.services, &s.services)
-	copyTree(&t.members, &s.members)
+	t.services = copyOf(s.services)
+	t.members = copyOf(s.members)
 }
 
 func (t *serviceTable) sections(s *State) []section {
-	return []section{sectionOf(2, &t.services, s.restoreService)}
+	return []section{sectionOf(2, t.services, s.restoreService)}
 }
 
 // Service returns the service of a host.
 func (s *State) Service(host string) (Service, bool) { return deref(s.services.Get(host)) }
 
 // Services yields all services by host.
-func (s *State) Services() iter.Seq[Service] { return values(&s.services) }
+func (s *State) Services() iter.Seq[Service] { return values(s.services) }
 
 // Members yields the services of a cluster by host. The host of a service outside
 // clusters names a cluster with that one member.
 func (s *State) Members(cluster string) iter.Seq[Service] {
 	return func(yield func(Service) bool) {
-		eachChild(&s.members, cluster, func(_, host string) bool {
+		eachChild(s.members, cluster, func(_, host string) bool {
 			v, ok := s.services.Get(host)
 			return !ok || yield(*v)
 		})

@@ -6,8 +6,6 @@ import (
 	"slices"
 	"strings"
 	"unicode"
-
-	"github.com/tidwall/btree"
 )
 
 // Site is a site of a cluster as its members found it. It holds the identity of the
@@ -57,23 +55,23 @@ const (
 )
 
 type siteTable struct {
-	sites      btree.Map[string, *Site]  // cluster/backend id
-	identities btree.Map[string, string] // identity of a storage -> key in sites
+	sites      tree[string, *Site]  // cluster/backend id
+	identities tree[string, string] // identity of a storage -> key in sites
 }
 
 func (t *siteTable) copyFrom(s *State) {
-	copyTree(&t.sites, &s.sites)
-	copyTree(&t.identities, &s.identities)
+	t.sites = copyOf(s.sites)
+	t.identities = copyOf(s.identities)
 }
 
 func (t *siteTable) sections(s *State) []section {
-	return []section{sectionOf(17, &t.sites, s.restoreSite)}
+	return []section{sectionOf(17, t.sites, s.restoreSite)}
 }
 
 // Sites yields the sites of a cluster that are bound to a storage, by backend id.
 func (s *State) Sites(cluster string) iter.Seq[Site] {
 	return func(yield func(Site) bool) {
-		eachChild(&s.sites, cluster, func(_ string, site *Site) bool { return yield(*site) })
+		eachChild(s.sites, cluster, func(_ string, site *Site) bool { return yield(*site) })
 	}
 }
 
@@ -270,7 +268,7 @@ func (s *State) unbind(key string) {
 // unbindAll forgets the sites of a cluster that is being removed.
 func (s *State) unbindAll(cluster string) {
 	var keys []string
-	eachChild(&s.sites, cluster, func(key string, _ *Site) bool {
+	eachChild(s.sites, cluster, func(key string, _ *Site) bool {
 		keys = append(keys, key)
 		return true
 	})

@@ -1,10 +1,6 @@
 package fsm
 
-import (
-	"unique"
-
-	"github.com/tidwall/btree"
-)
+import "unique"
 
 // State is the replicated state of a deployment. Records are immutable: a change replaces
 // a record and never edits it in place. The trees are copy-on-write, so [State.Clone]
@@ -55,6 +51,7 @@ type State struct {
 // indexes that follow from them.
 type table interface {
 	// copyFrom makes the table a copy of the one in s, with which it shares no mutable memory.
+	// It makes the trees that s lacks.
 	copyFrom(s *State)
 	// sections says how a snapshot holds the records. The table is a part of s.
 	sections(s *State) []section
@@ -114,9 +111,8 @@ func (s *State) tables(yield func(table, onRestore) bool) {
 
 // NewState returns the empty state that a deployment starts with.
 func NewState() *State {
-	s := &State{format: 1, requests: newRequests()}
-	s.byCluster = btree.NewBTreeGOptions((*record).before, btree.Options{NoLocks: true})
-	return s
+	treeless := State{format: 1, requests: newRequests()}
+	return treeless.Clone() //nolint:forbidigo // nobody else sees the original
 }
 
 // Clone returns a copy that shares no mutable memory with s. It takes microseconds. Like

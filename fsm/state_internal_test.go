@@ -3,7 +3,6 @@ package fsm
 import (
 	"reflect"
 	"slices"
-	"strings"
 	"testing"
 )
 
@@ -44,8 +43,7 @@ func TestCloneCopiesEveryTree(t *testing.T) {
 	for _, tree := range trees {
 		method := func(s *State, name string) reflect.Value {
 			field := reflect.ValueOf(s).Elem().FieldByIndex(tree.Index)
-			field = reflect.Indirect(field)
-			return reflect.NewAt(field.Type(), field.Addr().UnsafePointer()).MethodByName(name)
+			return reflect.NewAt(field.Type(), field.Addr().UnsafePointer()).Elem().MethodByName(name)
 		}
 		s := NewState()
 		var entry []reflect.Value // its key comes first
@@ -61,16 +59,43 @@ func TestCloneCopiesEveryTree(t *testing.T) {
 			t.Errorf("a clone lacks %s: add it to copyFrom", tree.Name)
 		}
 		if has := method(s, "Get").Call(entry[:1])[1]; !has.Bool() {
-			t.Errorf("a clone shares %s with its state: call copyTree in copyFrom", tree.Name)
+			t.Errorf("a clone shares %s with its state: call copyOf in copyFrom", tree.Name)
 		}
 	}
+}
+
+// A field of btree's own types would slow down the compilation of every package that imports fsm.
+func TestNoFieldNamesABtree(t *testing.T) {
+	t.Parallel()
+	seen := map[reflect.Type]bool{}
+	var visit func(path string, of reflect.Type)
+	visit = func(path string, of reflect.Type) {
+		if seen[of] {
+			return
+		}
+		switch seen[of] = true; {
+		case of.PkgPath() == "github.com/tidwall/btree":
+			t.Errorf("%s is a %s: make it a tree", path, of)
+		case of.Kind() == reflect.Pointer, of.Kind() == reflect.Slice:
+			visit(path, of.Elem())
+		case of.Kind() == reflect.Struct:
+			for field := range of.Fields() {
+				visit(path+"."+field.Name, field.Type)
+			}
+		case of.Kind() == reflect.Interface:
+			if get, ok := of.MethodByName("Get"); ok {
+				visit(path, get.Type.Out(0))
+			}
+		}
+	}
+	visit("State", reflect.TypeFor[State]())
 }
 
 // treesIn returns the trees in a struct and in the structs that it contains.
 func treesIn(t reflect.Type, at ...int) (trees []reflect.StructField) {
 	for field := range t.Fields() {
 		field.Index = slices.Concat(at, field.Index)
-		if strings.Contains(field.Type.String(), "btree.") {
+		if field.Type.Kind() == reflect.Interface {
 			trees = append(trees, field)
 		} else if field.Type.Kind() == reflect.Struct {
 			trees = append(trees, treesIn(field.Type, field.Index...)...)

@@ -148,7 +148,7 @@ type OwedStep struct {
 
 // StepsOf returns the attempts that a member owes.
 func (s *State) StepsOf(host string) (owed []OwedStep) {
-	for r := range values(&s.liveRuns) {
+	for r := range values(s.liveRuns) {
 		for i := range r.Steps {
 			if st := &r.Steps[i]; st.Host == host && (st.State == StepAssigned || st.busy()) {
 				owed = append(owed, OwedStep{Task: r.task(i), Claimed: st.busy(), Unwanted: !r.wants(st)})

@@ -44,7 +44,7 @@ func (c AssignStep) apply(s *State, m Meta) error {
 
 // planRuns returns the next decision about a step of a cluster's runs.
 func (s *State) planRuns(cl *Cluster, o Observation) Command {
-	for r := range values(&s.liveRuns) {
+	for r := range values(s.liveRuns) {
 		for i := 0; r.Cluster == cl.Name && i < len(r.Steps); i++ {
 			if cmd := s.planStep(&r, i, o); cmd != nil {
 				return cmd

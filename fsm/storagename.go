@@ -12,7 +12,7 @@ func (s *State) VolumeNamed(reference string) (id string, managed bool) {
 		if _, ok := s.volumes.Get(candidate); ok {
 			return candidate, true
 		}
-		eachChild(&s.renamed, candidate, func(_, volume string) bool { id = volume; return false })
+		eachChild(s.renamed, candidate, func(_, volume string) bool { id = volume; return false })
 	}
 	return id, id != ""
 }

@@ -4,8 +4,6 @@ import (
 	"cmp"
 	"iter"
 	"slices"
-
-	"github.com/tidwall/btree"
 )
 
 // StatusAwaitingTransfer is the status of a volume that has a [Transfer].
@@ -25,19 +23,19 @@ type Transfer struct {
 }
 
 type transferTable struct {
-	transfers     btree.Map[string, *Transfer]
-	transferOrder btree.Map[uint64, string]
-	transferOf    btree.Map[string, *Transfer] // by volume
+	transfers     tree[string, *Transfer]
+	transferOrder tree[uint64, string]
+	transferOf    tree[string, *Transfer] // by volume
 }
 
 func (t *transferTable) copyFrom(s *State) {
-	copyTree(&t.transfers, &s.transfers)
-	copyTree(&t.transferOrder, &s.transferOrder)
-	copyTree(&t.transferOf, &s.transferOf)
+	t.transfers = copyOf(s.transfers)
+	t.transferOrder = copyOf(s.transferOrder)
+	t.transferOf = copyOf(s.transferOf)
 }
 
 func (t *transferTable) sections(*State) []section {
-	return []section{sectionOf(30, &t.transfers, t.putTransfer)}
+	return []section{sectionOf(30, t.transfers, t.putTransfer)}
 }
 
 func (t *transferTable) putTransfer(offer *Transfer) {
@@ -67,7 +65,7 @@ func (s *State) Transfer(id string) (Transfer, bool) { return deref(s.transfers.
 // Transfers yields the transfers created before a log index, newest first. A before of zero
 // starts with the newest.
 func (s *State) Transfers(before uint64) iter.Seq[Transfer] {
-	return newestFirst(&s.transferOrder, s.Transfer, before)
+	return newestFirst(s.transferOrder, s.Transfer, before)
 }
 
 func noTransfer(id string) error {
@@ -226,7 +224,7 @@ func (r *restoration) keepOwner(is *Volume) {
 // keepTransfers replaces the transfers of the backup by the present ones, so that no key comes
 // back that was used or withdrawn. Snapshots keep their present owners too.
 func (r *restoration) keepTransfers() {
-	for _, saved := range slices.Collect(values(&r.transfers)) {
+	for _, saved := range slices.Collect(values(r.transfers)) {
 		r.dropTransfer(saved.VolumeID)
 		if _, exists := r.now.volumes.Get(saved.VolumeID); !exists { // the others have their present status
 			v, _ := r.stored(saved.VolumeID)
@@ -234,12 +232,12 @@ func (r *restoration) keepTransfers() {
 			r.putVolume(&v, r.m)
 		}
 	}
-	for t := range values(&r.now.transfers) {
+	for t := range values(r.now.transfers) {
 		if v, _ := r.stored(t.VolumeID); v.Status == StatusAwaitingTransfer {
 			r.putTransfer(&t)
 		}
 	}
-	for is := range values(&r.now.snapshots) {
+	for is := range values(r.now.snapshots) {
 		if sn, ok := r.snapshots.Get(is.ID); ok && sn.ProjectID != is.ProjectID {
 			r.giveSnapshot(is.ID, owner{is.ProjectID, is.UserID}, r.m)
 		}

@@ -9,6 +9,35 @@ import (
 	"github.com/tidwall/btree"
 )
 
+// tree is an ordered map that is cheap to copy. It is always a [btree.Map], but no field may name
+// that type: Go would compile the methods of each instance again in every package that sees
+// [State], which takes seconds for each of them.
+type tree[K cmp.Ordered, V any] interface {
+	Len() int
+	Get(key K) (V, bool)
+	Set(key K, value V) (old V, replaced bool)
+	Load(key K, value V) (old V, replaced bool) // like Set, and faster for ascending keys
+	Delete(key K) (V, bool)
+	Min() (K, V, bool)
+	Max() (K, V, bool)
+	PopMin() (K, V, bool)
+	Scan(yield func(K, V) bool)
+	Reverse(yield func(K, V) bool)
+	Ascend(from K, yield func(K, V) bool)
+	Descend(from K, yield func(K, V) bool)
+}
+
+func newTree[K cmp.Ordered, V any]() tree[K, V] { return new(btree.Map[K, V]) }
+
+// copyOf returns a tree that changes independently of t, which may be nil. A copy costs two
+// atomic writes, which the many trees that are usually empty can save.
+func copyOf[K cmp.Ordered, V any](t tree[K, V]) tree[K, V] {
+	if m, ok := t.(*btree.Map[K, V]); ok && m.Len() > 0 {
+		return m.Copy()
+	}
+	return newTree[K, V]()
+}
+
 // childKey returns the key of an entry that belongs to parent. These keys keep the entries
 // of one parent adjacent and in order.
 func childKey(parent, child string) string { return parent + "/" + child }
@@ -19,7 +48,7 @@ func indexKey(i uint64) string {
 }
 
 // eachChild calls fn for every entry of parent, in order, until fn returns false.
-func eachChild[V any](m *btree.Map[string, V], parent string, fn func(key string, value V) bool) {
+func eachChild[V any](m tree[string, V], parent string, fn func(key string, value V) bool) {
 	prefix := parent + "/"
 	m.Ascend(prefix, func(key string, value V) bool {
 		return strings.HasPrefix(key, prefix) && fn(key, value)
@@ -37,7 +66,7 @@ func deref[V any](v *V, _ bool) (V, bool) {
 }
 
 // values yields the records of a tree in the order of their keys.
-func values[K cmp.Ordered, V any](m *btree.Map[K, *V]) iter.Seq[V] {
+func values[K cmp.Ordered, V any](m tree[K, *V]) iter.Seq[V] {
 	return func(yield func(V) bool) {
 		m.Scan(func(_ K, v *V) bool { return yield(*v) })
 	}
@@ -45,7 +74,7 @@ func values[K cmp.Ordered, V any](m *btree.Map[K, *V]) iter.Seq[V] {
 
 // newestFirst yields the records that order lists before a log index, newest first. A
 // before of zero starts with the newest.
-func newestFirst[V any](order *btree.Map[uint64, string], get func(string) (V, bool), before uint64) iter.Seq[V] {
+func newestFirst[V any](order tree[uint64, string], get func(string) (V, bool), before uint64) iter.Seq[V] {
 	return func(yield func(V) bool) {
 		visit := func(_ uint64, id string) bool {
 			v, ok := get(id)
@@ -59,17 +88,9 @@ func newestFirst[V any](order *btree.Map[uint64, string], get func(string) (V, b
 	}
 }
 
-// copyTree makes one tree a copy of another. A copy costs two atomic writes, which the many
-// trees that are usually empty can save.
-func copyTree[K cmp.Ordered, V any](to, from *btree.Map[K, V]) {
-	if to.Len() > 0 || from.Len() > 0 {
-		*to = *from.Copy()
-	}
-}
-
 // nextIn returns the place of a new record in an order. That is the one of its entry, unless that has
 // made several records: they take the following numbers, until the log has caught up.
-func (s *State) nextIn(order *btree.Map[uint64, string], m Meta) uint64 {
+func (s *State) nextIn(order tree[uint64, string], m Meta) uint64 {
 	if s.format < 3 {
 		return m.Index
 	}

@@ -1,7 +1,5 @@
 package fsm
 
-import "github.com/tidwall/btree"
-
 // TypeAccess lets a project use a private volume type.
 type TypeAccess struct {
 	TypeID    string `cbor:"1,keyasint"`
@@ -9,13 +7,13 @@ type TypeAccess struct {
 }
 
 type grantTable struct {
-	grants btree.Map[string, *TypeAccess] // by type id/project
+	grants tree[string, *TypeAccess] // by type id/project
 }
 
-func (t *grantTable) copyFrom(s *State) { copyTree(&t.grants, &s.grants) }
+func (t *grantTable) copyFrom(s *State) { t.grants = copyOf(s.grants) }
 
 func (t *grantTable) sections(*State) []section {
-	return []section{sectionOf(27, &t.grants, t.putGrant)}
+	return []section{sectionOf(27, t.grants, t.putGrant)}
 }
 
 func (t *grantTable) putGrant(g *TypeAccess) { t.grants.Set(childKey(g.TypeID, g.ProjectID), g) }
@@ -28,7 +26,7 @@ func (s *State) TypeOpenTo(t *VolumeType, project string) bool {
 
 // TypeProjects returns the projects that were given access to a volume type, sorted.
 func (s *State) TypeProjects(typeID string) (projects []string) {
-	eachChild(&s.grants, typeID, func(_ string, g *TypeAccess) bool {
+	eachChild(s.grants, typeID, func(_ string, g *TypeAccess) bool {
 		projects = append(projects, g.ProjectID)
 		return true
 	})

@@ -21,7 +21,7 @@ func (c RecordUnplaced) apply(s *State, m Meta) error {
 	s.addVolume(&Volume{
 		ID: asked.ID, ProjectID: asked.ProjectID, UserID: asked.UserID, Name: asked.Name, Description: asked.Description,
 		Size: asked.Size, VolumeType: asked.VolumeType, Metadata: asked.Metadata,
-		Status: StatusError, Uncreated: true, CreatedAt: m.At, Index: s.nextIn(&s.volumeOrder, m),
+		Status: StatusError, Uncreated: true, CreatedAt: m.At, Index: s.nextIn(s.volumeOrder, m),
 	})
 	s.noteEnd(&Operation{Kind: OpCreateVolume, VolumeID: asked.ID}, refuse(ErrConflict, NoValidBackend, c.Why), m)
 	return nil

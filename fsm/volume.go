@@ -5,8 +5,6 @@ import (
 	"iter"
 	"slices"
 	"strings"
-
-	"github.com/tidwall/btree"
 )
 
 // VolumeStatus is Cinder's status of a volume or a snapshot.
@@ -179,7 +177,7 @@ func (s *State) derive(v *Volume) (out Volume, lost bool) {
 // Volumes yields the volumes created before a log index, newest first. A before of zero
 // starts with the newest.
 func (s *State) Volumes(before uint64) iter.Seq[Volume] {
-	return newestFirst(&s.volumeOrder, s.Volume, before)
+	return newestFirst(s.volumeOrder, s.Volume, before)
 }
 
 // VolumeCount returns the number of volumes.
@@ -229,7 +227,7 @@ func (s *State) indexVolume(v *Volume, r *record) {
 	if v.NameID != "" {
 		s.renamed.Set(childKey(v.NameID, v.ID), v.ID)
 	}
-	add(&s.volumesIn, v.clusterName(), 1)
+	add(s.volumesIn, v.clusterName(), 1)
 	s.noteBound(v.ID, r)
 	s.noteMissed(r)
 	s.noteAdoption(v)
@@ -272,7 +270,7 @@ func (s *State) removeVolume(v *Volume) {
 		s.boundVolumes.Delete(old.bound(v.ID))
 	}
 	s.volumeOrder.Delete(v.Index)
-	add(&s.volumesIn, v.clusterName(), -1)
+	add(s.volumesIn, v.clusterName(), -1)
 }
 
 // bound returns the key of a volume among those that only one site stores.
@@ -325,7 +323,7 @@ func (s *State) OutOfReach(cluster string) (volumes uint64) {
 }
 
 // add changes a count, and drops it when it is zero.
-func add(counts *btree.Map[string, uint64], key string, by int) {
+func add(counts tree[string, uint64], key string, by int) {
 	n, _ := counts.Get(key)
 	if n += uint64(by); n == 0 { //nolint:gosec // a negative number wraps, and so subtracts
 		counts.Delete(key)

@@ -89,7 +89,7 @@ func (s *State) admitVolume(v *Volume, m Meta) error {
 	v.Host, v.Cluster, v.Status = svc.Host, svc.Cluster, StatusCreating
 	v.ProjectID, v.UserID, v.VolumeType = intern(v.ProjectID), intern(v.UserID), intern(v.VolumeType)
 	v.BackendID, v.FailedEpoch, v.PreviousStatus, v.Nominal = "", 0, "", false
-	v.CreatedAt, v.UpdatedAt, v.Index = m.At, 0, s.nextIn(&s.volumeOrder, m)
+	v.CreatedAt, v.UpdatedAt, v.Index = m.At, 0, s.nextIn(s.volumeOrder, m)
 	v.ImageMetadata, v.Copying, v.Partial = nil, false, false
 	v.ReplicationStatus, v.MigrationStatus, v.AdminMetadata = "", "", nil
 	v.NameID, v.Origin = "", VolumeOrigin{}
@@ -230,7 +230,7 @@ func (s *State) cascade(c DeleteVolume) ([]string, error) {
 // snapshotsIn returns the ids of a volume's snapshots, and whether a member owes an
 // operation on one of them. It returns at most maxCascade+1 ids.
 func (s *State) snapshotsIn(volume string) (ids []string, busy bool) {
-	eachChild(&s.snapshotsOf, volume, func(key string, _ struct{}) bool {
+	eachChild(s.snapshotsOf, volume, func(key string, _ struct{}) bool {
 		id := key[len(volume)+1:]
 		sn, ok := s.snapshots.Get(id)
 		busy = busy || ok && sn.busy()

@@ -4,8 +4,6 @@ import (
 	"cmp"
 	"iter"
 	"slices"
-
-	"github.com/tidwall/btree"
 )
 
 // Snapshot is a snapshot of a volume. While a failover has put the volume out of reach,
@@ -43,19 +41,19 @@ type Snapshot struct {
 func (sn *Snapshot) busy() bool { return sn.Status.busy() && !sn.Nominal }
 
 type snapshotTable struct {
-	snapshots     btree.Map[string, *Snapshot]
-	snapshotOrder btree.Map[uint64, string]
-	snapshotsOf   btree.Map[string, struct{}] // volume id/snapshot id
+	snapshots     tree[string, *Snapshot]
+	snapshotOrder tree[uint64, string]
+	snapshotsOf   tree[string, struct{}] // volume id/snapshot id
 }
 
 func (t *snapshotTable) copyFrom(s *State) {
-	copyTree(&t.snapshots, &s.snapshots)
-	copyTree(&t.snapshotOrder, &s.snapshotOrder)
-	copyTree(&t.snapshotsOf, &s.snapshotsOf)
+	t.snapshots = copyOf(s.snapshots)
+	t.snapshotOrder = copyOf(s.snapshotOrder)
+	t.snapshotsOf = copyOf(s.snapshotsOf)
 }
 
 func (t *snapshotTable) sections(s *State) []section {
-	return []section{sectionOf(9, &t.snapshots, s.restoreSnapshot)}
+	return []section{sectionOf(9, t.snapshots, s.restoreSnapshot)}
 }
 
 // Snapshot returns a snapshot as the last committed switch of its volume's cluster leaves
@@ -90,7 +88,7 @@ func noSnapshot(id string) error {
 // Snapshots yields the snapshots created before a log index, newest first. A before of
 // zero starts with the newest.
 func (s *State) Snapshots(before uint64) iter.Seq[Snapshot] {
-	return newestFirst(&s.snapshotOrder, s.Snapshot, before)
+	return newestFirst(s.snapshotOrder, s.Snapshot, before)
 }
 
 // SnapshotsIn yields the snapshots of a cluster that are on its storage or should be, by id.
@@ -145,7 +143,7 @@ func (c CreateSnapshot) admit(s *State, m Meta) (*Snapshot, *Operation, error) {
 	if err := cmp.Or(s.newRule(v.refuseUnadopted()), s.serves(cl), cl.enabled()); err != nil {
 		return nil, nil, err
 	}
-	sn.Status, sn.Size, sn.Index, sn.CreatedAt, sn.UpdatedAt = StatusCreating, v.Size, s.nextIn(&s.snapshotOrder, m), m.At, 0
+	sn.Status, sn.Size, sn.Index, sn.CreatedAt, sn.UpdatedAt = StatusCreating, v.Size, s.nextIn(s.snapshotOrder, m), m.At, 0
 	sn.ProjectID, sn.UserID, sn.VolumeID, sn.Nominal, sn.AbsentAt = intern(sn.ProjectID), intern(sn.UserID), v.ID, false, nil
 	if err := s.checkQuota(&Volume{ProjectID: sn.ProjectID, VolumeType: v.VolumeType}, Usage{Snapshots: 1, Gigabytes: sn.Size}); err != nil {
 		return nil, nil, err

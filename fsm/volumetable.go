@@ -9,29 +9,45 @@ import (
 )
 
 type volumeTable struct {
-	volumes      btree.Map[string, *record]
-	volumeOrder  btree.Map[uint64, string]   // request index -> id, oldest first
-	byCluster    *btree.BTreeG[*record]      // the volumes again, by cluster and id
-	volumesIn    btree.Map[string, uint64]   // cluster -> number of volumes
-	boundVolumes btree.Map[string, struct{}] // cluster/backend id/volume id of each volume that only one site stores
-	missed       btree.Map[string, string]   // cluster/volume id -> site, for each replicated volume that has missed a failover
-	adopting     btree.Map[string, string]   // volume id/adopter's id -> adopter's id; the adopter is the volume that takes over its file
-	renamed      btree.Map[string, string]   // name id/volume id -> volume id
+	volumes      tree[string, *record]
+	volumeOrder  tree[uint64, string]   // request index -> id, oldest first
+	byCluster    recordTree             // the volumes again, by cluster and id
+	volumesIn    tree[string, uint64]   // cluster -> number of volumes
+	boundVolumes tree[string, struct{}] // cluster/backend id/volume id of each volume that only one site stores
+	missed       tree[string, string]   // cluster/volume id -> site, for each replicated volume that has missed a failover
+	adopting     tree[string, string]   // volume id/adopter's id -> adopter's id; the adopter is the volume that takes over its file
+	renamed      tree[string, string]   // name id/volume id -> volume id
+}
+
+// recordTree orders volumes by [record.before]. It is an interface for the same reason as [tree].
+type recordTree interface {
+	Set(r *record) (old *record, replaced bool)
+	Load(r *record) (old *record, replaced bool)
+	Delete(r *record) (*record, bool)
+	Ascend(from *record, yield func(*record) bool)
+}
+
+// copyOfRecords is [copyOf] for a recordTree.
+func copyOfRecords(t recordTree) recordTree {
+	if records, ok := t.(*btree.BTreeG[*record]); ok {
+		return records.Copy()
+	}
+	return btree.NewBTreeGOptions((*record).before, btree.Options{NoLocks: true})
 }
 
 func (t *volumeTable) copyFrom(s *State) {
-	copyTree(&t.volumes, &s.volumes)
-	copyTree(&t.volumeOrder, &s.volumeOrder)
-	t.byCluster = s.byCluster.Copy()
-	copyTree(&t.volumesIn, &s.volumesIn)
-	copyTree(&t.boundVolumes, &s.boundVolumes)
-	copyTree(&t.missed, &s.missed)
-	copyTree(&t.adopting, &s.adopting)
-	copyTree(&t.renamed, &s.renamed)
+	t.volumes = copyOf(s.volumes)
+	t.volumeOrder = copyOf(s.volumeOrder)
+	t.byCluster = copyOfRecords(s.byCluster)
+	t.volumesIn = copyOf(s.volumesIn)
+	t.boundVolumes = copyOf(s.boundVolumes)
+	t.missed = copyOf(s.missed)
+	t.adopting = copyOf(s.adopting)
+	t.renamed = copyOf(s.renamed)
 }
 
 func (t *volumeTable) sections(s *State) []section {
-	write := writeEach(&t.volumes, func(r *record) any { return new(r.unpack()) })
+	write := writeEach(t.volumes, func(r *record) any { return new(r.unpack()) })
 	return []section{{number: 8, count: t.volumes.Len(), write: write, read: s.decodeVolumes}}
 }
 

@@ -4,8 +4,6 @@ import (
 	"iter"
 	"slices"
 	"strings"
-
-	"github.com/tidwall/btree"
 )
 
 // VolumeType is a kind of volume that users choose from. One whose extra spec
@@ -33,17 +31,17 @@ func (t *VolumeType) is(key string) bool {
 }
 
 type volumeTypeTable struct {
-	volumeTypes btree.Map[string, *VolumeType] // by id
+	volumeTypes tree[string, *VolumeType] // by id
 }
 
-func (t *volumeTypeTable) copyFrom(s *State) { copyTree(&t.volumeTypes, &s.volumeTypes) }
+func (t *volumeTypeTable) copyFrom(s *State) { t.volumeTypes = copyOf(s.volumeTypes) }
 
 func (t *volumeTypeTable) sections(*State) []section {
-	return []section{sectionOf(7, &t.volumeTypes, func(v *VolumeType) { t.volumeTypes.Set(v.ID, v) })}
+	return []section{sectionOf(7, t.volumeTypes, func(v *VolumeType) { t.volumeTypes.Set(v.ID, v) })}
 }
 
 // VolumeTypes yields all volume types by id.
-func (s *State) VolumeTypes() iter.Seq[VolumeType] { return values(&s.volumeTypes) }
+func (s *State) VolumeTypes() iter.Seq[VolumeType] { return values(s.volumeTypes) }
 
 // VolumeType returns the volume type with the given id or name.
 func (s *State) VolumeType(idOrName string) (VolumeType, bool) {
@@ -203,7 +201,7 @@ func (s *State) TypeUsed(name string) bool {
 // typeNamedByGroup reports whether a group may have volumes of a type. Without all of its
 // types, a group cannot fail over.
 func (s *State) typeNamedByGroup(t *VolumeType) bool {
-	for g := range values(&s.groups) {
+	for g := range values(s.groups) {
 		if slices.Contains(g.VolumeTypes, t.ID) {
 			return true
 		}

@@ -1,10 +1,6 @@
 package fsm
 
-import (
-	"math"
-
-	"github.com/tidwall/btree"
-)
+import "math"
 
 // Webhook records how far a webhook has got.
 type Webhook struct {
@@ -17,13 +13,13 @@ type Webhook struct {
 const maxWebhooks = 64
 
 type webhookTable struct {
-	webhooks btree.Map[string, *Webhook] // by name
+	webhooks tree[string, *Webhook] // by name
 }
 
-func (t *webhookTable) copyFrom(s *State) { copyTree(&t.webhooks, &s.webhooks) }
+func (t *webhookTable) copyFrom(s *State) { t.webhooks = copyOf(s.webhooks) }
 
 func (t *webhookTable) sections(*State) []section {
-	return []section{sectionOf(23, &t.webhooks, func(v *Webhook) { t.webhooks.Set(v.Name, v) })}
+	return []section{sectionOf(23, t.webhooks, func(v *Webhook) { t.webhooks.Set(v.Name, v) })}
 }
 
 // Delivered returns the number of the last event that a webhook needs no more. Known is
@@ -57,7 +53,7 @@ func (c AdvanceWebhook) apply(s *State, _ Meta) error { //nolint:unparam // as a
 // the events again that are still kept.
 func (s *State) idlestWebhook() (name string) {
 	least := uint64(math.MaxUint64)
-	for w := range values(&s.webhooks) {
+	for w := range values(s.webhooks) {
 		if w.Delivered < least {
 			name, least = w.Name, w.Delivered
 		}
