@@ -168,11 +168,28 @@ func TestStepAsideRunsBesideTheLaterOnes(t *testing.T) {
 	c.want(options{}, "a", "step ping")
 }
 
-func TestCheckAllRunsTheUsualStepsLast(t *testing.T) {
+func TestCheckAllRunsTheLongFormsFirst(t *testing.T) {
 	t.Parallel()
 	c := newCheckout(t)
-	c.steps[1].whole = ""
-	c.want(options{all: true}, "lint a b test", "")
+	c.steps[1].whole, c.steps[3].whole = "", "b FORM=whole"
+	c.want(options{all: true}, "lint b whole test a", "")
+}
+
+func TestARunOfCICountsOnlyForWhatAnUnfinishedCheckAllOwes(t *testing.T) {
+	t.Parallel()
+	c, all := newCheckout(t), options{all: true}
+	c.write("a/file", "new")
+	c.commit()
+	c.want(options{}, "lint test a", "")
+	c.write("bin/fail-test", "")
+	c.want(all, "lint test whole", "step test")
+	c.remove("bin/fail-test")
+
+	c.write("b/file", "not committed")
+	c.want(options{}, "lint test a b", "")
+	c.remove("b")
+	c.want(options{}, "lint test a", "")
+	c.want(all, "test whole b", "")
 }
 
 func TestStepThatHangsIsEnded(t *testing.T) {

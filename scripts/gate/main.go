@@ -73,7 +73,27 @@ func (g gate) check(ctx context.Context, o options) error {
 	if o.show {
 		return nil
 	}
-	return g.run(ctx, jobs, func(job) error { return nil })
+	passed, err := readProgress(g.repo)
+	if err != nil {
+		return err
+	}
+	head, dirty := g.repo.cleanHead(ctx)
+	return g.run(ctx, jobs, func(j job) error {
+		// An unfinished run of all suites need not repeat a step that has passed here in the form that it owes.
+		if _, repeat := passed[j.name]; len(passed) == 0 || dirty != nil || j.whole != "" && !repeat {
+			return nil
+		}
+		return g.record(ctx, passed, j, head)
+	})
+}
+
+// record notes a pass. It counts for a commit only if the step saw that commit from start to end.
+func (g gate) record(ctx context.Context, passed progress, j job, head string) error {
+	if now, err := g.repo.cleanHead(ctx); err != nil || now != head {
+		return errors.Join(fmt.Errorf("the tree changed during step %s", j.name), err)
+	}
+	passed[j.name] = head
+	return passed.write(g.repo)
 }
 
 // checkAll runs what a run of all suites still owes, and advances the base.
@@ -94,15 +114,7 @@ func (g gate) checkAll(ctx context.Context, base string, o options) error {
 	if o.show {
 		return nil
 	}
-	// A pass counts for a commit only if the step saw that commit from start to end.
-	record := func(j job) error {
-		if now, err := g.repo.cleanHead(ctx); err != nil || now != head {
-			return errors.Join(fmt.Errorf("the tree changed during step %s", j.name), err)
-		}
-		passed[j.name] = head
-		return passed.write(g.repo)
-	}
-	if err := g.run(ctx, jobs, record); err != nil {
+	if err := g.run(ctx, jobs, func(j job) error { return g.record(ctx, passed, j, head) }); err != nil {
 		return fmt.Errorf("%w\nResume with: make check-all", err)
 	}
 	if err := errors.Join(g.repo.setBase(head), forgetProgress(g.repo)); err != nil {

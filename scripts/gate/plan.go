@@ -41,14 +41,14 @@ func (g gate) plan(ctx context.Context, base string) ([]job, error) {
 // repeated if the commits since then make it due, in the form that CI would run.
 //
 // Repeats come last, so that a run resumes with the step that failed. Before them come the steps
-// that every CI run has: they are the least likely to fail, and any fix would repeat them.
+// that CI runs whole: they are the least likely to fail, and a run of CI can settle them.
 func (g gate) planAll(ctx context.Context, base string, passed progress) ([]job, error) {
 	var owed, usual, repeats []job
 	for _, s := range g.steps {
 		at, ok := passed[s.name]
 		if !ok || !g.repo.has(ctx, at) {
 			j := job{step: s, command: cmp.Or(s.whole, s.args), since: base, why: "all suites"}
-			if s.kind == always && s.whole == "" && !s.aside {
+			if s.kind != static && s.whole == "" {
 				usual = append(usual, j)
 			} else {
 				owed = append(owed, j)
