@@ -102,11 +102,11 @@ func shows(s *Server, action Action) bool {
 	return s.State != Resized
 }
 
-// evacuation returns Evacuate unless an earlier one may be under way. The server does not tell:
-// Nova ends the task before it changes the host.
+// evacuation returns Evacuate unless the host may live, or an earlier one may be under way. The
+// server does not tell that: Nova ends the task before it changes the host.
 func (w *work) evacuation(ctx context.Context, t *trip) (Action, error) {
-	if w.task.Attempt > 1 && w.hosts.byName[t.server.Host].Silent < heartbeat+rounding {
-		return "", nil // an earlier attempt may have seen heartbeats, which forcing the host down has hidden
+	if !w.hosts.missed[t.server.Host] { //mutant:evacuated-before-a-missed-heartbeat
+		return "", nil // the name may be wrong, or the host on again: two guests would share the disks
 	}
 	last, err := w.Compute.Evacuation(ctx, t.ID)
 	if err != nil || last.Building {

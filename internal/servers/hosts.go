@@ -18,6 +18,7 @@ const rounding = 2 * time.Second
 type hosts struct {
 	byName map[string]Host
 	alive  map[string]bool
+	missed map[string]bool // it was seen to miss a heartbeat; forcing it down hides that again
 }
 
 // read asks Nova again. Heartbeats count from since.
@@ -27,13 +28,14 @@ func (h *hosts) read(ctx context.Context, nova Compute, since time.Time) error {
 	if err != nil {
 		return fmt.Errorf("list compute hosts: %w", err)
 	}
-	next := hosts{byName: map[string]Host{}, alive: map[string]bool{}}
+	next := hosts{byName: map[string]Host{}, alive: map[string]bool{}, missed: map[string]bool{}}
 	for _, now := range all {
 		old, seen := h.byName[now.Name]
 		// To disable a host or force it down changes the same time as a heartbeat.
 		beat := seen && old.ForcedDown == now.ForcedDown && old.Disabled == now.Disabled && now.Updated.After(old.Updated)
 		recent := !seen && now.Up && !now.Disabled && now.Silent < passed-rounding
 		next.byName[now.Name], next.alive[now.Name] = now, h.alive[now.Name] || beat || recent
+		next.missed[now.Name] = h.missed[now.Name] || now.Silent >= heartbeat+rounding
 	}
 	*h = next
 	return nil

@@ -34,6 +34,7 @@ func TestEachServerGetsTheWayThatFits(t *testing.T) {
 			c.add(each.server)
 		}
 		c.Kill("a")
+		time.Sleep(12 * time.Second)
 		began := time.Now()
 		c.run(fsm.RunStopped, losing("a"))
 		for _, each := range cases {
@@ -73,6 +74,15 @@ func TestAHostWithHeartbeatsIsNotEvacuated(t *testing.T) {
 		c.Kill("a")
 		c.run(fsm.RunDone, fsm.RetryRun{ID: "f"})
 		c.want("s", "followed active [evacuate]")
+	})
+}
+
+func TestAHostThatIsNamedBetweenTwoHeartbeatsIsNotEvacuated(t *testing.T) {
+	inCloud(t, func(_ *testing.T, c *cloud) {
+		c.add(servers.Server{ID: "s", Host: "a"})
+		time.Sleep(time.Second)
+		c.run(fsm.RunStopped, losing("a"))
+		c.want("s", "blocked active []", "heartbeat")
 	})
 }
 

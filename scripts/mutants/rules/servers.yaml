@@ -10,6 +10,12 @@
   new: 'if false {'
   tests: [./internal/servers HostWithHeartbeats]
 
+- name: evacuated-before-a-missed-heartbeat
+  guarantee: G18
+  rule: a host is evacuated only after it has missed a heartbeat
+  new: 'if false {'
+  tests: [./internal/servers BetweenTwoHeartbeats]
+
 - name: local-disk-evacuated
   guarantee: G18
   rule: no evacuation erases a local disk
