@@ -75,7 +75,9 @@ func TestACinderFailbackCanBeFollowedThroughItsSteps(t *testing.T) {
 	id = failBack("third", http.StatusAccepted)
 	n.FailStep(t)
 	want(id, client.PhasePreparing, "no luck")
-	must(c.RetryRun(t.Context(), id))
+	if st := must(c.RetryRun(t.Context(), id)).Steps[0]; st.Executor != "" {
+		t.Errorf("got %+v, want no member for a step that is not assigned yet", st)
+	}
 	n.FailStep(t)
 	if st := must(c.SkipStep(t.Context(), id)).Steps[0]; st.RetriedBy != "admin" || st.SkippedBy != "admin" || len(st.Attempts) != 2 {
 		t.Errorf("got %+v, want two attempts and the operator's name", st)

@@ -49,6 +49,9 @@ func stepView(st *fsm.Step) client.RunStep {
 	if st.State == fsm.StepDue || st.State == fsm.StepAssigned { // its attempts tell these apart
 		v.State = client.StepRunning
 	}
+	if st.State == fsm.StepDue || st.State == fsm.StepWaiting { // the member of an earlier attempt may be lost
+		v.Executor = ""
+	}
 	for _, a := range st.Attempts {
 		v.Attempts = append(v.Attempts, client.StepAttempt{
 			Number: a.Number, Executor: a.Host, AssignedAt: a.AssignedAt.Time(), ClaimedAt: a.ClaimedAt.Time(),
