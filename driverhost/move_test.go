@@ -171,6 +171,10 @@ func TestImportCheck(t *testing.T) {
 			}
 		}
 	})
+}
+
+func TestImportCheckClaimsOnlyWhatItsDriverCanTell(t *testing.T) {
+	t.Parallel()
 	bubble(t, "does not drop a flaw with the wrong id", func(t *testing.T) {
 		d := newHeir()
 		d.flaws = []driverhost.Flaw{{ID: "migrated", Kind: driverhost.FlawMissing}}

@@ -44,7 +44,7 @@ func obstacles() []Finding {
 		},
 		{
 			Code: UnknownData, Effect: StopsImport, Drop: "unknown-data", What: "Tables and columns that are not Cinder's own",
-			Remedy: "Ask whoever added them whether a driver or a tool needs them.",
+			Remedy: "Find out whether a driver or a tool needs them.",
 		},
 		{
 			Code: RetiredBackends, Effect: Informs, What: "Empty backends that have been silent for over a day",
