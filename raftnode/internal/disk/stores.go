@@ -231,7 +231,7 @@ func guardOpen(path string, err *error) func() {
 	return func() {
 		debug.SetPanicOnFault(before)
 		if fault := recover(); fault != nil {
-			*err = fmt.Errorf("%v", fault)
+			*err = fmt.Errorf("it is cut short or damaged, and reading it crashed: %v", fault)
 		}
 		if *err != nil {
 			*err = fmt.Errorf("open %s: %w (if it is damaged, remove this node from the deployment, "+

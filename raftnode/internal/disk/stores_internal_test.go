@@ -162,7 +162,7 @@ func TestDamagedStoresAreRefused(t *testing.T) {
 			if err := os.Truncate(filepath.Join(dir, boltFile), 8<<10); err != nil {
 				t.Fatal(err)
 			}
-		}, boltFile},
+		}, boltFile + ": it is cut short"},
 		"a wal without its segment's content": {LogStoreBoltDB, func(t *testing.T, dir string) {
 			remove(t, filepath.Join(dir, boltFile))
 			if err := os.Mkdir(filepath.Join(dir, walDir), 0o700); err != nil {
