@@ -65,11 +65,11 @@ func (c *cloud) Propose(ctx context.Context, request string, cmd fsm.Command) (u
 	return m.Index, c.state.Apply(m, cmd)
 }
 
-func (c *cloud) Act(_ context.Context, id string, action servers.Action) error {
+func (c *cloud) Act(ctx context.Context, id string, action servers.Action) error {
 	if r := c.record(id); r.Sent != string(action) || r.SentAt == 0 {
 		c.t.Errorf("%s is sent without its intent: %+v", action, r)
 	}
-	deliver := func() error { return c.Nova.Act(c.t.Context(), id, action) }
+	deliver := func() error { return c.Nova.Act(context.WithoutCancel(ctx), id, action) } // it may outlive its sender
 	if c.onAct != nil {
 		return c.onAct(action, deliver)
 	}

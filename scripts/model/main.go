@@ -107,6 +107,11 @@ func (o options) runSuite(match *regexp.Regexp) (code int) {
 			code = max(code, o.runMutant(r))
 		}
 	}
+	return max(code, o.runVariants(match))
+}
+
+// runVariants checks the named variants of the model of steps.
+func (o options) runVariants(match *regexp.Regexp) (code int) {
 	for _, v := range follow.Variants() {
 		if match.MatchString(v.Name) && (o.suite != "none" || v.Harm != "") {
 			code = max(code, o.runSteps(v))

@@ -120,16 +120,16 @@ func (add adder) step(s client.RunStep) {
 
 func writeRun(page *strings.Builder, run client.Run) {
 	say := advice.Run(run)
-	text := because(strings.TrimSuffix(say.Text, "."), strings.TrimSuffix(say.More, ".")) + "."
+	sentences := []string{because(strings.TrimSuffix(say.Text, "."), strings.TrimSuffix(say.More, ".")) + "."}
 	for _, named := range []struct {
 		as    string
 		names []string
 	}{{"Hosts named as lost", run.Asked.LostHosts}, {"Hosts fenced", run.FencedHosts}, {"Servers to leave", run.Asked.Leave}} {
 		if len(named.names) > 0 {
-			text += fmt.Sprintf(" %s: %s.", named.as, strings.Join(named.names, ", "))
+			sentences = append(sentences, fmt.Sprintf("%s: %s.", named.as, strings.Join(named.names, ", ")))
 		}
 	}
-	fmt.Fprintf(page, "%s\n\n| step | stage | state | details |\n|---|---|---|---|\n", plain(text))
+	fmt.Fprintf(page, "%s\n\n| step | stage | state | details |\n|---|---|---|---|\n", plain(strings.Join(sentences, " ")))
 	for _, s := range run.Steps {
 		writeRow(page, s.Name, s.Stage, s.State, advice.RunStep(s).More)
 	}

@@ -83,9 +83,7 @@ func (c Config) problems() []error {
 	v.between("limits.write_burst", c.Limits.WriteBurst, 1, 1_000_000)
 	v.between("audit.file_size", c.Audit.FileSize, 1, 10_000)
 	v.between("audit.files", c.Audit.Files, 0, 1000)
-	v.duration("snapshots.every", c.Snapshots.Every, time.Minute, 30*24*time.Hour)
-	v.between("snapshots.keep", c.Snapshots.Keep, 1, 10_000)
-	v.duration("snapshots.max_age", c.Snapshots.MaxAge, 0, 100*365*24*time.Hour)
+	v.snapshots(c)
 	v.backends(c.Backends)
 	v.apart(c)
 	v.webhooks(c.Webhooks)
@@ -102,6 +100,12 @@ func (v *validation) autopilot(c Config) {
 	for _, wrong := range rules.Check() {
 		v.check(false, wrong.Field, wrong.Value, strings.ReplaceAll(strings.Join(wrong.Allowed, ", or "), "..", " to "))
 	}
+}
+
+func (v *validation) snapshots(c Config) {
+	v.duration("snapshots.every", c.Snapshots.Every, time.Minute, 30*24*time.Hour)
+	v.between("snapshots.keep", c.Snapshots.Keep, 1, 10_000)
+	v.duration("snapshots.max_age", c.Snapshots.MaxAge, 0, 100*365*24*time.Hour)
 }
 
 func (v *validation) traces(c Traces) {
