@@ -77,10 +77,11 @@ func (g gate) check(ctx context.Context, o options) error {
 	if err != nil {
 		return err
 	}
-	head, dirty := g.repo.cleanHead(ctx)
+	head, err := g.repo.cleanHead(ctx)
+	counts := err == nil && len(passed) > 0
 	return g.run(ctx, jobs, func(j job) error {
 		// An unfinished run of all suites need not repeat a step that has passed here in the form that it owes.
-		if _, repeat := passed[j.name]; len(passed) == 0 || dirty != nil || j.whole != "" && !repeat {
+		if _, repeat := passed[j.name]; !counts || j.whole != "" && !repeat {
 			return nil
 		}
 		return g.record(ctx, passed, j, head)
