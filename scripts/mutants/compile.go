@@ -15,6 +15,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 )
 
 // compiler checks the types of single packages. That takes a hundredth of the time of a build
@@ -107,17 +108,55 @@ func (c *compiler) check(m mutant) error {
 	if p.files[m.at.file] == nil {
 		return fmt.Errorf("%s: %s is in no package: move its marker", m.Name, m.at.file)
 	}
-	var files []*ast.File
-	for name, file := range p.files {
-		if name == m.at.file {
-			if file, err = parser.ParseFile(c.fset, name, changed, parser.SkipObjectResolution); err != nil {
-				return fmt.Errorf("%s does not compile: %w", m.Name, err)
-			}
-		}
-		files = append(files, file)
+	mutated, err := parser.ParseFile(c.fset, m.at.file, changed, parser.SkipObjectResolution)
+	if err == nil {
+		err = c.checkTypes(p, m, mutated)
 	}
-	if _, err := (&types.Config{Importer: c.imports}).Check(p.path, c.fset, files, nil); err != nil {
+	if err != nil {
 		return fmt.Errorf("%s does not compile: %w", m.Name, err)
 	}
 	return nil
+}
+
+// checkTypes returns the first error in a package with a mutated file. A change within a function
+// cannot break another file, so the functions of those are then left out. That saves most of the time.
+func (c *compiler) checkTypes(p parsed, m mutant, mutated *ast.File) (first error) {
+	local := c.withinFunction(p.files[m.at.file], m)
+	files := []*ast.File{mutated}
+	for name, file := range p.files {
+		switch {
+		case name == m.at.file:
+		case local:
+			files = append(files, withoutBodies(file))
+		default:
+			files = append(files, file)
+		}
+	}
+	note := func(err error) {
+		wrong, ok := errors.AsType[types.Error](err)
+		if first == nil && (!local || !ok || c.fset.File(wrong.Pos) == c.fset.File(mutated.Pos())) {
+			first = err
+		}
+	}
+	_, _ = (&types.Config{Importer: c.imports, Error: note}).Check(p.path, c.fset, files, nil) // note has seen each error
+	return first
+}
+
+func (c *compiler) withinFunction(file *ast.File, m mutant) bool {
+	first, last := m.at.line+1, m.at.line+max(m.Lines, 1)
+	return slices.ContainsFunc(file.Decls, func(decl ast.Decl) bool {
+		f, ok := decl.(*ast.FuncDecl)
+		return ok && f.Body != nil && c.fset.Position(f.Body.Lbrace).Line < first && last < c.fset.Position(f.Body.Rbrace).Line
+	})
+}
+
+func withoutBodies(file *ast.File) *ast.File {
+	outline := *file
+	outline.Decls = slices.Clone(file.Decls)
+	for i, decl := range outline.Decls {
+		if f, ok := decl.(*ast.FuncDecl); ok {
+			outline.Decls[i] = &ast.FuncDecl{Recv: f.Recv, Name: f.Name, Type: f.Type}
+		}
+	}
+	return &outline
 }

@@ -170,6 +170,33 @@ func TestJudge(t *testing.T) {
 	}
 }
 
+func TestCompileSeesErrorsInAndOutsideTheMutatedFile(t *testing.T) {
+	t.Parallel()
+	dir := t.TempDir()
+	for name, text := range map[string]string{
+		"go.mod": "module example.com/m\n\ngo 1.26\n",
+		"a.go":   "package m\nconst one = 1\nfunc A() int {\nreturn b()\n}\n",
+		"b.go":   "package m\nimport \"math\"\nfunc b() int { return one + math.MaxInt8 }\n",
+	} {
+		if err := os.WriteFile(filepath.Join(dir, name), []byte(text), 0o600); err != nil {
+			t.Fatal(err)
+		}
+	}
+	c, err := newCompiler(t.Context(), dir)
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, tc := range []struct {
+		line     int
+		text     string
+		compiles bool
+	}{{3, "return b() + 1", true}, {3, "return b(1)", false}, {1, "const one = 2", true}, {1, `const one = "1"`, false}} {
+		if err := c.check(mutant{Name: "m", New: tc.text, at: place{"a.go", tc.line}}); (err == nil) != tc.compiles {
+			t.Errorf("%q: got %v, want it to compile: %t", tc.text, err, tc.compiles)
+		}
+	}
+}
+
 type testWriter struct{ t *testing.T }
 
 func (w testWriter) Write(p []byte) (int, error) {
