@@ -192,6 +192,21 @@ func TestARunOfCICountsOnlyForWhatAnUnfinishedCheckAllOwes(t *testing.T) {
 	c.want(all, "test whole b", "")
 }
 
+func TestCheckAllInPartsAdvancesTheBaseOnlyWithTheLast(t *testing.T) {
+	t.Parallel()
+	c := newCheckout(t)
+	base := c.read(baseFile)
+	c.want(options{all: true, only: []string{"b", "typo"}}, "", `no step is named "typo"`)
+	c.want(options{all: true, only: []string{"b", "test"}}, "test whole b", "")
+	if got := c.read(baseFile); got != base {
+		t.Errorf("a part moved the base to %s", got)
+	}
+	c.want(options{all: true, only: []string{"lint", "a"}}, "lint a", "")
+	if got, want := c.read(baseFile), c.git("rev-parse", "HEAD"); got != want {
+		t.Errorf("the base is %s, want %s", got, want)
+	}
+}
+
 func TestStepThatHangsIsEnded(t *testing.T) {
 	t.Parallel()
 	c := newCheckout(t)

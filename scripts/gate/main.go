@@ -16,6 +16,7 @@ import (
 	"io"
 	"os"
 	"os/signal"
+	"strings"
 	"syscall"
 	"time"
 )
@@ -27,14 +28,19 @@ func main() {
 	all := flag.Bool("all", false, "run every suite, resume a run that stopped, and advance .ci/base")
 	show := flag.Bool("plan", false, "show the steps and why each is due, and run none")
 	keepGoing := flag.Bool("k", false, "continue after a step has failed, and name all failed steps at the end")
+	only := flag.String("only", "", "with -all: run only these steps now, separated by commas")
 	flag.Parse()
 	if flag.NArg() > 0 {
 		fmt.Fprintf(os.Stderr, "ci: unexpected argument %q: see .ci/run -h\n", flag.Arg(0))
 		os.Exit(2)
 	}
+	if *only != "" && !*all {
+		fmt.Fprintln(os.Stderr, "ci: -only needs -all: a run of CI leaves out no step")
+		os.Exit(2)
+	}
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM, syscall.SIGHUP)
 	g := gate{repo: ".", steps: steps(), table: table(), limit: stepLimit, out: os.Stdout, keepGoing: *keepGoing}
-	err := g.check(ctx, options{all: *all, show: *show})
+	err := g.check(ctx, options{all: *all, show: *show, only: strings.FieldsFunc(*only, func(c rune) bool { return c == ',' })})
 	stop()
 	if err != nil {
 		fmt.Fprintln(os.Stderr, "\nci: FAILED:", err)
@@ -54,7 +60,10 @@ type gate struct {
 }
 
 // options are the values of the flags.
-type options struct{ all, show bool }
+type options struct {
+	all, show bool
+	only      []string // names of steps; empty: all
+}
 
 // check plans the steps and runs them.
 func (g gate) check(ctx context.Context, o options) error {
@@ -84,14 +93,18 @@ func (g gate) check(ctx context.Context, o options) error {
 		if _, repeat := passed[j.name]; !counts || j.whole != "" && !repeat {
 			return nil
 		}
-		return g.record(ctx, passed, j, head)
+		return g.record(ctx, j, head)
 	})
 }
 
 // record notes a pass. It counts for a commit only if the step saw that commit from start to end.
-func (g gate) record(ctx context.Context, passed progress, j job, head string) error {
+func (g gate) record(ctx context.Context, j job, head string) error {
 	if now, err := g.repo.cleanHead(ctx); err != nil || now != head {
 		return errors.Join(fmt.Errorf("the tree changed during step %s", j.name), err)
+	}
+	passed, err := readProgress(g.repo)
+	if err != nil {
+		return err
 	}
 	passed[j.name] = head
 	return passed.write(g.repo)
@@ -111,12 +124,20 @@ func (g gate) checkAll(ctx context.Context, base string, o options) error {
 	if err != nil {
 		return err
 	}
+	left, err := postpone(jobs, o.only)
+	if err != nil {
+		return err
+	}
 	g.show(jobs)
 	if o.show {
 		return nil
 	}
-	if err := g.run(ctx, jobs, func(j job) error { return g.record(ctx, passed, j, head) }); err != nil {
+	if err := g.run(ctx, jobs, func(j job) error { return g.record(ctx, j, head) }); err != nil {
 		return fmt.Errorf("%w\nResume with: make check-all", err)
+	}
+	if left > 0 {
+		fmt.Fprintf(g.out, "Steps that are still owed: %d. Resume with: make check-all\n", left)
+		return nil
 	}
 	if err := errors.Join(g.repo.setBase(head), forgetProgress(g.repo)); err != nil {
 		return err

@@ -68,6 +68,22 @@ func (g gate) planAll(ctx context.Context, base string, passed progress) ([]job,
 	return slices.Concat(owed, usual, repeats), nil
 }
 
+// postpone leaves due only the named jobs, if any are named. It returns how many others were due.
+func postpone(jobs []job, only []string) (left int, err error) {
+	for _, name := range only {
+		if !slices.ContainsFunc(jobs, func(j job) bool { return j.name == name }) {
+			return 0, fmt.Errorf("no step is named %q: see .ci/run -plan", name)
+		}
+	}
+	for i, j := range jobs {
+		if len(only) > 0 && j.command != "" && !slices.Contains(only, j.name) {
+			jobs[i].command, jobs[i].why = "", "later"
+			left++
+		}
+	}
+	return left, nil
+}
+
 // cause returns the first of the changed paths that concerns a step, or the empty string.
 func (g gate) cause(s step, changed []string) string {
 	for _, path := range changed {
