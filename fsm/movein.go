@@ -205,7 +205,7 @@ func (c OpenImport) apply(s *State, m Meta) error {
 		g.Stored = s.allReport(g.Cluster, func(r *Report) bool { return r.KeepsGroups }) // no dump says that
 		s.groups.Set(g.ID, &g)
 	}
-	s.moveTable, s.move.Imported = moveTable{}, true
+	s.moveTable, s.move.Imported = NewState().moveTable, true
 	s.enter("", c.By, m)
 	return nil
 }

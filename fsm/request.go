@@ -91,7 +91,9 @@ func hashed(request string) (id uint64, asked answer) {
 	return id, asked.asked()
 }
 
-func newRequests() requests { return requests{most: maxRequests, ofGeneration: maxGeneration} }
+func newRequests() requests {
+	return requests{most: maxRequests, ofGeneration: maxGeneration, refusals: newTree[uint64, *refused](), refusalOrder: newTree[uint64, uint64]()}
+}
 
 func (r *requests) copyFrom(s *State) {
 	from := &s.requests

@@ -58,7 +58,7 @@ func TestCloneCopiesEveryTree(t *testing.T) {
 		if had := method(s.Clone(), "Delete").Call(entry[:1])[1]; !had.Bool() {
 			t.Errorf("a clone lacks %s: add it to copyFrom", tree.Name)
 		}
-		if has := method(s, "Get").Call(entry[:1])[1]; !has.Bool() {
+		if has := method(s, "Delete").Call(entry[:1])[1]; !has.Bool() {
 			t.Errorf("a clone shares %s with its state: call copyOf in copyFrom", tree.Name)
 		}
 	}
