@@ -196,22 +196,35 @@ func (r *run) refusesLateCalls(ctx context.Context) error {
 	return wantError(err, driverhost.ErrLeaseEnded)
 }
 
+// cancels tries later moments until a call ends by itself. An early one may come before the driver
+// has the call, and then proves nothing.
 func (r *run) cancels(ctx context.Context) error {
+	for _, delay := range []time.Duration{time.Millisecond, 25 * time.Millisecond, 600 * time.Millisecond} {
+		if inTime, err := r.cancelAfter(ctx, delay); err != nil || !inTime {
+			return err
+		}
+	}
+	return nil
+}
+
+// cancelAfter cancels a creation, and reports whether that came before its end.
+func (r *run) cancelAfter(ctx context.Context, delay time.Duration) (inTime bool, err error) {
 	const patience = 10 * time.Second
 	v := r.newVolume(1)
 	called, cancel := context.WithCancel(ctx)
 	defer cancel()
-	stop := time.AfterFunc(time.Millisecond, cancel)
+	stop := time.AfterFunc(delay, cancel)
 	defer stop.Stop()
 	begin := time.Now()
-	_, err := r.driver.CreateVolume(called, driverhost.VolumeRequest{Token: r.token, Volume: v})
-	if took := time.Since(begin); took > patience {
-		return fmt.Errorf("it returned %v after its cancellation", took.Round(time.Second))
+	_, err = r.driver.CreateVolume(called, driverhost.VolumeRequest{Token: r.token, Volume: v})
+	inTime = called.Err() != nil
+	if took := time.Since(begin) - delay; took > patience {
+		return inTime, fmt.Errorf("it returned %v after its cancellation", took.Round(time.Second))
 	}
 	if errors.Is(err, driverhost.ErrDriverLost) {
-		return err
+		return inTime, err
 	}
-	return r.driver.DeleteVolume(ctx, driverhost.VolumeRequest{Token: r.token, Volume: v}) // it may exist or not
+	return inTime, r.driver.DeleteVolume(ctx, driverhost.VolumeRequest{Token: r.token, Volume: v}) // it may exist or not
 }
 
 func (r *run) snapshots(ctx context.Context) error {
