@@ -56,6 +56,9 @@ func (w *work) decide(ctx context.Context, t *trip, next goal) (Action, error) {
 		t.end(fsm.ServerLeft, "it was deleted")
 		return "", nil
 	}
+	if w.doubted(t.server.Host) { //mutant:evacuated-before-a-missed-heartbeat
+		return "", nil // the name may be wrong, or the host on again: two guests would share the disks
+	}
 	if err := w.contested(t); err != nil || w.busy(t) {
 		return "", err
 	}
@@ -102,12 +105,9 @@ func shows(s *Server, action Action) bool {
 	return s.State != Resized
 }
 
-// evacuation returns Evacuate unless the host may live, or an earlier one may be under way. The
-// server does not tell that: Nova ends the task before it changes the host.
+// evacuation returns Evacuate unless an earlier one may be under way. The server does not tell:
+// Nova ends the task before it changes the host.
 func (w *work) evacuation(ctx context.Context, t *trip) (Action, error) {
-	if !w.hosts.missed[t.server.Host] { //mutant:evacuated-before-a-missed-heartbeat
-		return "", nil // the name may be wrong, or the host on again: two guests would share the disks
-	}
 	last, err := w.Compute.Evacuation(ctx, t.ID)
 	if err != nil || last.Building {
 		return "", err

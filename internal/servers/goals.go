@@ -85,7 +85,7 @@ func (w *work) move(t *trip) Action {
 	case s.State == Broken && action != Evacuate: // Nova neither shelves nor migrates it
 		return Stop
 	}
-	if action != Shelve && w.hosts.offers(func(h Host) bool { return w.awaits(h.Name) }) {
+	if action != Shelve && w.hosts.offers(func(h Host) bool { return w.awaits(h.Name) || w.doubted(h.Name) }) {
 		return "" // the scheduler might choose a dead host
 	}
 	return action

@@ -13,6 +13,15 @@ import (
 // priorityKey is the key of a server's metadata that orders the moves.
 const priorityKey = "lockstep:priority"
 
+// priority returns 0 and false if the metadata have one that is no number.
+func (s *Server) priority() (int64, bool) {
+	n, err := strconv.ParseInt(cmp.Or(strings.TrimSpace(s.Metadata[priorityKey]), "0"), 10, 32)
+	if err != nil {
+		return 0, false
+	}
+	return n, true
+}
+
 // judge decides about servers, for the plan and again before each action.
 type judge struct {
 	Question
@@ -30,6 +39,11 @@ func (j *judge) down(host string) bool {
 	return host != "" && !j.lost(host) && !j.hosts.byName[host].Up
 }
 
+// doubted reports whether a host that is named as lost has neither missed a heartbeat nor sent one.
+func (j *judge) doubted(host string) bool {
+	return j.lost(host) && j.hosts.byName[host].Name != "" && !j.hosts.missed[host] && !j.hosts.alive[host]
+}
+
 // verdict judges a server. The record is zero unless a run has listed it.
 func (j *judge) verdict(s *Server, record fsm.RunServer) Verdict {
 	d, touched := j.disks(s), record.Sent != ""
@@ -37,9 +51,7 @@ func (j *judge) verdict(s *Server, record fsm.RunServer) Verdict {
 		ID: s.ID, Name: s.Name, Project: s.Project, Host: s.Host, Status: s.Status,
 		Volumes: d.ids, Running: record.Running || !touched && s.running(), Outlook: Follows,
 	}
-	if n, err := strconv.ParseInt(s.Metadata[priorityKey], 10, 32); err == nil {
-		v.Priority = n
-	}
+	v.Priority, _ = s.priority()
 	switch {
 	case s.State != unknown && !touched && (s.State == Offloaded || !d.outdated && (s.State != Broken || !d.incomplete)):
 		v.Outlook = Current
@@ -159,15 +171,24 @@ func serverObstacles(s *Server, record fsm.RunServer) (all []Note) {
 }
 
 func (j *judge) hostObstacles(s *Server, way Action) (all []Note) {
-	if j.down(s.Host) {
-		all = append(all, Note{"host_down", fmt.Sprintf("its host %s is down: make sure that it is powered off, and give --lost-host %[1]s", s.Host)})
+	lift := ""
+	if j.hosts.byName[s.Host].ForcedDown {
+		lift = "run `openstack compute service set --up " + s.Host + " nova-compute`"
 	}
 	if way == Evacuate && j.hosts.alive[s.Host] { //mutant:live-host-evacuated
-		all = append(all, Note{"host_alive", fmt.Sprintf("its host %s was named as lost, but has sent a heartbeat since: "+
-			"power it off, or run `openstack compute service set --up %[1]s nova-compute` and omit --lost-host", s.Host)})
+		return []Note{{"host_alive", fmt.Sprintf("its host %s was named as lost, but sends heartbeats: power it off and retry, or %s",
+			s.Host, strings.TrimPrefix(lift+" and omit it from --lost-host", " and "))}}
+	}
+	if j.down(s.Host) {
+		text := "is down: make sure that it is powered off, and give --lost-host " + s.Host
+		if lift != "" {
+			text = "is forced down: if it works, " + lift + "; if it is powered off, give --lost-host " + s.Host
+		}
+		all = append(all, Note{"host_down", "its host " + s.Host + " " + text})
 	}
 	if s.LocalDisk && (way == Evacuate || j.down(s.Host)) { //mutant:local-disk-evacuated
-		all = append(all, Note{"local_disk", "an evacuation would erase its local disk: bring its host back, or accept that with `openstack server evacuate " + s.ID + "`"})
+		all = append(all, Note{"local_disk", "an evacuation would erase its local disk: bring its host back, " +
+			"or make sure that it is powered off and accept the loss with `openstack server evacuate " + s.ID + "`"})
 	}
 	if !j.hosts.offers(func(h Host) bool { return j.takes(h, s, way) }) {
 		all = append(all, Note{"no_host", "no other compute host is up and enabled: start or enable one"})
@@ -191,6 +212,17 @@ func (j *judge) losses(s *Server, v *Verdict) (all []Note) {
 	}
 	if j.Forced && s.LocalDisk {
 		all = append(all, Note{"local_disk", "its local disk may be newer than its volumes, and it cannot follow if its host is lost"})
+	}
+	return append(all, j.warnings(s, way)...)
+}
+
+// warnings names what may keep a server from following as planned.
+func (j *judge) warnings(s *Server, way Action) (all []Note) {
+	if j.doubted(s.Host) {
+		all = append(all, Note{"host_heard", "its host " + s.Host + " has not missed a heartbeat yet: check the name, and that it is powered off"})
+	}
+	if _, ok := s.priority(); !ok {
+		all = append(all, Note{"priority", "its " + priorityKey + " is not a whole number, and counts as 0"})
 	}
 	zone := j.state.Zone(j.Cluster, j.Target)
 	elsewhere := zone != fsm.DefaultZone && zone != s.Zone

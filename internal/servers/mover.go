@@ -129,16 +129,19 @@ func (w *work) moveAll(ctx context.Context) error {
 	return Plan{UnknownHosts: w.hosts.unknown(w.run.Options.LostHosts), UnknownLeave: w.listed.UnknownLeave}.Mistake()
 }
 
-// forceDown lets Nova evacuate the lost hosts at once, and keeps its scheduler from them.
+// forceDown lets Nova evacuate the lost hosts that have missed a heartbeat, and keeps its scheduler
+// from them. Nova itself would wait a minute.
 func (w *work) forceDown(ctx context.Context) error {
 	for _, name := range w.LostHosts {
-		if host := w.hosts.byName[name]; host.Up && !w.hosts.alive[name] {
+		if host := w.hosts.byName[name]; host.Up && w.hosts.missed[name] && !w.hosts.alive[name] {
 			if err := w.Compute.ForceDown(ctx, host); err != nil {
 				return fmt.Errorf("force host %s down: %w", name, err)
 			}
+			host.Up = false
+			w.hosts.byName[name] = host
 		}
 	}
-	return w.hosts.read(ctx, w.Compute, w.since)
+	return nil
 }
 
 // contested returns an error while another cluster of a server's volumes switches, or has an older

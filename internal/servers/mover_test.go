@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"io"
 	"strconv"
+	"strings"
 	"testing"
 	"time"
 
@@ -77,12 +78,40 @@ func TestAHostWithHeartbeatsIsNotEvacuated(t *testing.T) {
 	})
 }
 
-func TestAHostThatIsNamedBetweenTwoHeartbeatsIsNotEvacuated(t *testing.T) {
+func TestALiveHostThatIsNamedBetweenTwoHeartbeatsStaysUp(t *testing.T) {
 	inCloud(t, func(_ *testing.T, c *cloud) {
-		c.add(servers.Server{ID: "s", Host: "a"})
+		c.add(servers.Server{ID: "s", Host: "a"}, servers.Server{ID: "local", Host: "a", LocalDisk: true})
 		time.Sleep(time.Second)
 		c.run(fsm.RunStopped, losing("a"))
-		c.want("s", "blocked active []", "heartbeat")
+		for _, id := range []string{"s", "local"} {
+			c.want(id, "blocked active []", "or omit it from --lost-host")
+		}
+		c.run(fsm.RunDone, fsm.FollowServers{ID: "again", Cluster: cluster})
+		c.want("s", "followed active [shelve unshelve]")
+	})
+}
+
+func TestALiveHostThatIsForcedDownIsNotEvacuatedBetweenTwoHeartbeats(t *testing.T) {
+	inCloud(t, func(t *testing.T, c *cloud) {
+		c.add(servers.Server{ID: "s", Host: "a"})
+		time.Sleep(time.Second)
+		if err := c.ForceDown(t.Context(), servers.Host{Name: "a"}); err != nil {
+			t.Fatal(err)
+		}
+		c.run(fsm.RunStopped, losing("a"))
+		c.want("s", "blocked active []", "--up a nova-compute` and omit")
+		c.run(fsm.RunStopped, fsm.FollowServers{ID: "again", Cluster: cluster})
+		c.want("s", "blocked active []", "is forced down: if it works, run")
+	})
+}
+
+func TestThePlanWarnsOfALiveHostAndAPriorityThatIsNoNumber(t *testing.T) {
+	inCloud(t, func(t *testing.T, c *cloud) {
+		c.add(servers.Server{ID: "s", Host: "a", Metadata: map[string]string{"lockstep:priority": "high"}})
+		p, err := servers.Look(t.Context(), c, c.Applied(), servers.Question{Cluster: cluster, Target: "site-b", LostHosts: []string{"a"}})
+		if got := fmt.Sprint(p); err != nil || !strings.Contains(got, "{host_heard its host a") || !strings.Contains(got, "{priority its") {
+			t.Errorf("got %s, %v", got, err)
+		}
 	})
 }
 

@@ -107,10 +107,15 @@ func (w *work) turn() (turn []*trip) {
 	return turn
 }
 
-// poll reads the changes in Nova.
+// poll reads the changes in Nova. A move also forces down the hosts that are due.
 func (w *work) poll(ctx context.Context) error {
 	if err := w.hosts.read(ctx, w.Compute, w.since); err != nil {
 		return err
+	}
+	if w.task.Kind == fsm.StepMove {
+		if err := w.forceDown(ctx); err != nil {
+			return err
+		}
 	}
 	changed, at, err := w.Compute.Servers(ctx, w.cursor.Add(-overlap))
 	if err != nil {
