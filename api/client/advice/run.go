@@ -109,6 +109,9 @@ func stoppedRun(r client.Run) []Step {
 			Command: followAgain(r) + " --lost-host HOST --wait",
 		})
 	}
+	if replaceable(r) && r.Counts[client.ServerBlocked] > 0 && len(r.Asked.LostHosts) > 0 {
+		steps = append(steps, Step{Level: Warn, Action: "or, if no host with a blocked server is lost after all", Command: followAgain(r) + " --wait"})
+	}
 	if Switched(r) || failed.Stage != client.StageList { // a planned failover needs its list
 		steps = append(steps, Step{Level: Warn, Action: "or continue without step " + failed.Name, Command: "lockstep run skip " + r.ID + " --wait"})
 	}

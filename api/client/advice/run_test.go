@@ -59,3 +59,14 @@ func TestAnOpenRunIsNoReasonToForceAFailover(t *testing.T) {
 		t.Errorf("got %+v, want the run as the reason", got)
 	}
 }
+
+func TestARunWithAWronglyNamedHostIsReplacedWithoutIt(t *testing.T) {
+	t.Parallel()
+	steps := advice.RunSteps(client.Run{
+		ID: "r", Cluster: "c", State: client.RunStopped, Asked: client.RunOptions{LostHosts: []string{"alive"}},
+		Steps: []client.RunStep{{Stage: client.StageMove, State: client.StepFailed}}, Counts: map[string]int{client.ServerBlocked: 1},
+	})
+	if len(steps) != 4 || steps[2].Command != "lockstep servers follow c --wait" {
+		t.Errorf("got %+v, want a new run without the host among the steps", steps)
+	}
+}

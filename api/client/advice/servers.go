@@ -106,7 +106,7 @@ func ServerPlanSteps(p client.ServerPlan) (steps []Step) {
 	}
 	if len(p.DownHosts) > 0 {
 		steps = append(steps, Step{
-			Level: Bad, Problem: "Nova does not hear from " + strings.Join(p.DownHosts, ", ") + ", but the guests there may still run",
+			Level: Bad, Problem: "Nova counts " + strings.Join(p.DownHosts, ", ") + " as down, but the guests there may still run",
 			Action: "make sure that the power is off, then add --lost-host " + strings.Join(p.DownHosts, ","),
 		})
 	}
