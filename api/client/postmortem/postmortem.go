@@ -111,6 +111,8 @@ func (r record) lost() []string {
 		return []string{fmt.Sprintf("That depends on the next failover: it decides whether the data of %s or that of %s counts.", r.From, r.Target)}
 	case r.SwitchedAt.IsZero():
 		return []string{"No data: no switch was committed."}
+	case r.Mode == client.Planned && behind(r.servers()) > 0:
+		lost = append(lost, fmt.Sprintf("What servers that stayed behind have written to %s after it was closed. The storage copied all earlier writes.", r.From))
 	case r.Mode == client.Planned:
 		lost = append(lost, fmt.Sprintf("No data: the storage copied the last writes before it closed %s.", r.From))
 	case r.Contact.Lag != "":

@@ -32,10 +32,18 @@ func arrived(s client.RunServer) bool {
 	return s.State == client.ServerFollowed || s.State == client.ServerCurrent
 }
 
+func behind(servers []client.RunServer) int {
+	return len(slices.DeleteFunc(slices.Clone(servers), arrived))
+}
+
 // ran returns the sentences of the summary about runs and their servers.
 func (r record) ran(servers []client.RunServer) (sentences []string) {
-	if len(r.Runs) > 0 {
-		sentences = append(sentences, advice.Run(r.Runs[len(r.Runs)-1]).Text)
+	if n := len(r.Runs); n > 0 {
+		last := advice.Run(r.Runs[n-1]).Text
+		if n > 1 {
+			last = strings.Replace(last, "The run", fmt.Sprintf("The last of %d runs", n), 1)
+		}
+		sentences = append(sentences, last)
 	}
 	if len(servers) == 0 {
 		return sentences
@@ -86,7 +94,7 @@ func (r record) began() time.Time {
 // lostByServers returns what the failover has cost the servers.
 func (r record) lostByServers(servers []client.RunServer) []string {
 	lost := r.downtime(servers)
-	if n := len(slices.DeleteFunc(slices.Clone(servers), arrived)); n > 0 && !r.SwitchedAt.IsZero() {
+	if n := behind(servers); n > 0 && !r.SwitchedAt.IsZero() {
 		lost = append(lost, fmt.Sprintf("%s did not follow so far, and may have lost writes.", count(n, "server")))
 	}
 	return lost
@@ -132,6 +140,13 @@ func writeRun(page *strings.Builder, run client.Run) {
 	fmt.Fprintf(page, "%s\n\n| step | stage | state | details |\n|---|---|---|---|\n", plain(strings.Join(sentences, " ")))
 	for _, s := range run.Steps {
 		writeRow(page, s.Name, s.Stage, s.State, advice.RunStep(s).More)
+	}
+	gap := "\n"
+	for _, s := range run.Servers {
+		if s.State == client.ServerBlocked || s.State == client.ServerFailed { // the table of servers has only their last state
+			fmt.Fprintf(page, "%s- %s\n", gap, plain(fmt.Sprintf("%s: %s: %s", cmp.Or(s.Name, s.ID), s.State, s.Problem)))
+			gap = ""
+		}
 	}
 }
 
