@@ -256,6 +256,30 @@ func TestStorageAheadOfTheLog(t *testing.T) {
 	})
 }
 
+// No drain precedes an adoption, so the survey after it must wait by itself.
+func TestG3_SurveyWaitsForTheCallsInFlight(t *testing.T) {
+	bubble(t, "before it repeats a promotion", func(t *testing.T) {
+		n, let := member(t), make(chan struct{})
+		n.on("create", func(ctx context.Context) error {
+			<-let // a driver that returns late after its cancellation
+			return context.Cause(ctx)
+		})
+		n.create("v")
+		n.must(fsm.FinalizeFormat{Format: fsm.Format}, fsm.ReportSites{Host: hostName, Sites: []fsm.SiteReport{
+			{BackendID: "site-b", Identity: "B", Epoch: 25, Claim: 7, InUse: true, SinceEpoch: 25, SinceClaim: 7},
+		}}, fsm.AdoptCluster{Cluster: clusterName, ActiveBackendID: "site-b", Epoch: 25, Claim: 7})
+		time.Sleep(time.Second)
+		if n.count("completed site-b@26") == 0 || n.count("failover") > 0 {
+			t.Errorf("with a call in flight, the driver heard %q", n.heard())
+		}
+		close(let)
+		time.Sleep(time.Second)
+		if n.count("failover") != 1 || !n.serves() {
+			t.Errorf("after the call, the driver heard %q, and the member says %v", n.heard(), n.host.Ready())
+		}
+	})
+}
+
 func TestAProgramOfAnotherProtocolIsRefusedOnce(t *testing.T) {
 	bubble(t, "at the start", func(t *testing.T) {
 		reads, lines := 0, &strings.Builder{}

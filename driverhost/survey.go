@@ -126,7 +126,11 @@ func (w *worker) reportReturned(ctx context.Context, sites []SiteReport) error {
 
 // promoteAgain surveys a storage that has failed over, with a driver that cannot find volumes.
 // A failover to the site in use changes nothing, and its result says where the volumes are.
+// No drain precedes it, and a driver expects no cancelled call to run beside a promotion.
 func (w *worker) promoteAgain(ctx context.Context, driver Driver, task fsm.Task, report fsm.ReportFound) error {
+	if err := w.gate.awaitIdle(ctx); err != nil { //mutant:promoted-again-beside-a-call
+		return err
+	}
 	s := w.cfg.State.Applied()
 	req := FailoverRequest{
 		Token: Token{Epoch: task.Epoch, Claim: task.Claim}, ID: fmt.Sprint("survey-", report.Survey),

@@ -96,6 +96,7 @@ type call struct {
 	group  string // group of the volume
 	site   string // site in the request for a volume in a group
 	slept  int    // number of suspensions of the machine when the call began
+	survey bool   // a promotion that repeats the last one, to learn where the volumes are
 	fenced bool   // another member has promoted meanwhile, so storage with fencing tokens would reject this call
 }
 

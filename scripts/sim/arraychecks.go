@@ -10,7 +10,8 @@ func (a *Array) violate(format string, args ...any) {
 }
 
 // g3SingleSite checks that no call from an older epoch runs or starts once a promotion to
-// a newer epoch has started.
+// a newer epoch has started. A survey waits only for the calls of its own member: the promotion
+// that it repeats has fenced the others.
 func (a *Array) g3SingleSite(c *call) {
 	if c.kind != promoteCall {
 		if to := a.promoteTo[c.in().number]; c.epoch < to {
@@ -19,7 +20,7 @@ func (a *Array) g3SingleSite(c *call) {
 		return
 	}
 	for o := range a.inFlight {
-		if o.epoch < c.epoch && !a.mayOverlap(o, c) {
+		if o.epoch < c.epoch && (!c.survey || o.host == c.host) && !a.mayOverlap(o, c) {
 			a.violate("G3: %s promotes to epoch %d while a %s of %s of epoch %d is in flight", c.host, c.epoch, o.kind, o.host, o.epoch)
 		}
 	}

@@ -187,3 +187,24 @@ func TestDeploymentLeftBehindIsJudged(t *testing.T) {
 		}
 	}
 }
+
+// TestOnlyASurveyMayPromoteBesideAnotherMember checks the one exception that G3 has.
+func TestOnlyASurveyMayPromoteBesideAnotherMember(t *testing.T) {
+	t.Parallel()
+	for name, test := range map[string]struct {
+		host          string
+		survey, wrong bool
+	}{
+		"a failover":                 {host: "b", wrong: true},
+		"a survey of the same one":   {host: "a", survey: true, wrong: true},
+		"a survey of another member": {host: "b", survey: true},
+	} {
+		a := newArray("c", newLeases(func() time.Duration { return 0 }), NewCoverage())
+		d := &driver{array: a, agent: &process{in: &incarnation{}}}
+		a.inFlight[&call{driver: d, host: "a", kind: volumeCall, epoch: 3}] = struct{}{}
+		a.g3SingleSite(&call{driver: d, host: test.host, kind: promoteCall, epoch: 5, survey: test.survey})
+		if said := a.Violations(); (len(said) > 0) != test.wrong {
+			t.Errorf("%s: violations %q, want some: %v", name, said, test.wrong)
+		}
+	}
+}

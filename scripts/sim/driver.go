@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"hash/fnv"
+	"strings"
 	"sync"
 	"time"
 
@@ -256,7 +257,7 @@ func (d *driver) Failover(ctx context.Context, req driverhost.FailoverRequest) (
 	if b == Hang {
 		slow = time.Hour
 	}
-	c := &call{kind: promoteCall, epoch: req.Token.Epoch, claim: req.Token.Claim}
+	c := &call{kind: promoteCall, epoch: req.Token.Epoch, claim: req.Token.Claim, survey: strings.HasPrefix(req.ID, "survey-")}
 	g, err := d.begin(ctx, c)
 	if err != nil {
 		return none, err

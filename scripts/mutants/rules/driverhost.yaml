@@ -53,6 +53,12 @@
   new: 'if err := context.Cause(wanted); err != nil {'
   tests: [./driverhost TestG3_DrainWaitsForTheCallsInFlight, ./driverhost, ./scripts/sim]
 
+- name: promoted-again-beside-a-call
+  guarantee: G3
+  rule: a survey repeats a promotion only when no call of its driver is in flight
+  new: 'if err := context.Cause(ctx); err != nil {'
+  tests: [./driverhost TestG3_SurveyWaitsForTheCallsInFlight]
+
 - name: hung-call-has-the-whole-drain
   guarantee: G5
   rule: in a forced failover, a call that hangs is ended with its process
