@@ -205,7 +205,8 @@ func (c OpenImport) apply(s *State, m Meta) error {
 		g.Stored = s.allReport(g.Cluster, func(r *Report) bool { return r.KeepsGroups }) // no dump says that
 		s.groups.Set(g.ID, &g)
 	}
-	s.moveTable, s.move.Imported = NewState().moveTable, true
+	empty(&s.moveTable)
+	s.move.Imported = true
 	s.enter("", c.By, m)
 	return nil
 }

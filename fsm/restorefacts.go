@@ -48,7 +48,7 @@ type restoration struct {
 // restoreUsers takes the records that users have made from a backup, and keeps the facts about
 // the storage. The surveys that it asks for find out what neither state knows.
 func (s *State) restoreUsers(from *State, m Meta) {
-	r := restoration{State: s, now: s.Clone(), m: m, sameLog: from.origin == s.origin, doubted: newTree[string, struct{}]()} //nolint:forbidigo // nobody else sees this copy
+	r := restoration{State: s, now: s.Clone(), m: m, sameLog: from.origin == s.origin, doubted: newTree[string, struct{}]()} //nolint:forbidigo // the copy stays within this entry
 	s.restoreRecords(from)
 	for _, op := range slices.Collect(values(s.operations)) {
 		s.dropOperation(&op)

@@ -76,9 +76,7 @@ type stageTable struct {
 // copyFrom copies each stage, because results are added to it in place.
 func (t *stageTable) copyFrom(s *State) {
 	t.staged = newTree[string, *stage]()
-	if s.staged != nil {
-		s.staged.Scan(func(cluster string, st *stage) bool { t.staged.Set(cluster, st.clone()); return true })
-	}
+	s.staged.Scan(func(cluster string, st *stage) bool { t.staged.Set(cluster, st.clone()); return true })
 }
 
 func (t *stageTable) sections(*State) []section {

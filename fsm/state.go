@@ -5,7 +5,7 @@ import "unique"
 // State is the replicated state of a deployment. Records are immutable: a change replaces
 // a record and never edits it in place. The trees are copy-on-write, so [State.Clone]
 // takes the same short time at any size. They are ordered, so no result depends on the
-// iteration order of a map.
+// iteration order of a map. The zero State can be read, and is empty.
 type State struct {
 	index  uint64 // log index of the last applied command
 	origin uint32 // identifies this log, see [RegisterService]
@@ -51,7 +51,6 @@ type State struct {
 // indexes that follow from them.
 type table interface {
 	// copyFrom makes the table a copy of the one in s, with which it shares no mutable memory.
-	// It makes the trees that s lacks.
 	copyFrom(s *State)
 	// sections says how a snapshot holds the records. The table is a part of s.
 	sections(s *State) []section
@@ -111,9 +110,16 @@ func (s *State) tables(yield func(table, onRestore) bool) {
 
 // NewState returns the empty state that a deployment starts with.
 func NewState() *State {
-	treeless := State{format: 1, requests: newRequests()}
-	return treeless.Clone() //nolint:forbidigo // nobody else sees the original
+	s := &State{format: 1}
+	for t := range s.tables {
+		empty(t)
+	}
+	s.requests = newRequests()
+	return s
 }
+
+// empty gives a table new trees without records.
+func empty(t table) { t.copyFrom(new(State)) }
 
 // Clone returns a copy that shares no mutable memory with s. It takes microseconds. Like
 // a change, it must not run concurrently with any other use of s.

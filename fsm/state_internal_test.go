@@ -95,7 +95,7 @@ func TestNoFieldNamesABtree(t *testing.T) {
 func treesIn(t reflect.Type, at ...int) (trees []reflect.StructField) {
 	for field := range t.Fields() {
 		field.Index = slices.Concat(at, field.Index)
-		if field.Type.Kind() == reflect.Interface {
+		if _, ok := field.Type.MethodByName("Ascend"); ok {
 			trees = append(trees, field)
 		} else if field.Type.Kind() == reflect.Struct {
 			trees = append(trees, treesIn(field.Type, field.Index...)...)

@@ -9,10 +9,12 @@ import (
 	"github.com/tidwall/btree"
 )
 
-// tree is an ordered map that is cheap to copy. It is always a [btree.Map], but no field may name
-// that type: Go would compile the methods of each instance again in every package that sees
-// [State], which takes seconds for each of them.
-type tree[K cmp.Ordered, V any] interface {
+// tree is an ordered map that is cheap to copy. The zero tree can be read, but not written.
+type tree[K cmp.Ordered, V any] struct{ entries[K, V] }
+
+// entries is always a [btree.Map], but no field may name that type: Go would compile the methods
+// of each instance again in every package that sees [State], which takes seconds for each of them.
+type entries[K cmp.Ordered, V any] interface {
 	Len() int
 	Get(key K) (V, bool)
 	Set(key K, value V) (old V, replaced bool)
@@ -27,15 +29,67 @@ type tree[K cmp.Ordered, V any] interface {
 	Descend(from K, yield func(K, V) bool)
 }
 
-func newTree[K cmp.Ordered, V any]() tree[K, V] { return new(btree.Map[K, V]) }
+func newTree[K cmp.Ordered, V any]() tree[K, V] { return tree[K, V]{new(btree.Map[K, V])} }
 
-// copyOf returns a tree that changes independently of t, which may be nil. A copy costs two
+// copyOf returns a tree that changes independently of t, and can be written. A copy costs two
 // atomic writes, which the many trees that are usually empty can save.
 func copyOf[K cmp.Ordered, V any](t tree[K, V]) tree[K, V] {
-	if m, ok := t.(*btree.Map[K, V]); ok && m.Len() > 0 {
-		return m.Copy()
+	if m, ok := t.entries.(*btree.Map[K, V]); ok && m.Len() > 0 {
+		return tree[K, V]{m.Copy()}
 	}
 	return newTree[K, V]()
+}
+
+func (t tree[K, V]) Len() int {
+	if t.entries == nil {
+		return 0
+	}
+	return t.entries.Len()
+}
+
+func (t tree[K, V]) Get(key K) (value V, ok bool) {
+	if t.entries == nil {
+		return value, false
+	}
+	return t.entries.Get(key)
+}
+
+func (t tree[K, V]) Min() (key K, value V, ok bool) {
+	if t.entries == nil {
+		return key, value, false
+	}
+	return t.entries.Min()
+}
+
+func (t tree[K, V]) Max() (key K, value V, ok bool) {
+	if t.entries == nil {
+		return key, value, false
+	}
+	return t.entries.Max()
+}
+
+func (t tree[K, V]) Scan(yield func(K, V) bool) {
+	if t.entries != nil {
+		t.entries.Scan(yield)
+	}
+}
+
+func (t tree[K, V]) Reverse(yield func(K, V) bool) {
+	if t.entries != nil {
+		t.entries.Reverse(yield)
+	}
+}
+
+func (t tree[K, V]) Ascend(from K, yield func(K, V) bool) {
+	if t.entries != nil {
+		t.entries.Ascend(from, yield)
+	}
+}
+
+func (t tree[K, V]) Descend(from K, yield func(K, V) bool) {
+	if t.entries != nil {
+		t.entries.Descend(from, yield)
+	}
 }
 
 // childKey returns the key of an entry that belongs to parent. These keys keep the entries

@@ -196,6 +196,9 @@ func (s *State) UnreplicatedVolumes(cluster string) iter.Seq[Volume] {
 
 func (s *State) volumesOf(cluster string, wanted func(*Volume) bool) iter.Seq[Volume] {
 	return func(yield func(Volume) bool) {
+		if s.byCluster == nil { // in the zero State
+			return
+		}
 		var v Volume // allocated once
 		s.byCluster.Ascend(&record{cluster: cluster}, func(r *record) bool {
 			if r.clusterName() != cluster {

@@ -19,7 +19,7 @@ type volumeTable struct {
 	renamed      tree[string, string]   // name id/volume id -> volume id
 }
 
-// recordTree orders volumes by [record.before]. It is an interface for the same reason as [tree].
+// recordTree orders volumes by [record.before]. It is an interface for the same reason as [entries].
 type recordTree interface {
 	Set(r *record) (old *record, replaced bool)
 	Load(r *record) (old *record, replaced bool)
