@@ -39,6 +39,28 @@ func (l *log) everything(format uint8) {
 		l.do(fsm.RegisterNode{Node: fsm.Node{ID: "node3"}}, fsm.SetVote{Node: "node3", Vote: fsm.VoteNever, Reason: "disk swap"})
 		l.do(l.upload(backup(l.tb, l.s)))
 	}
+	l.administers()
+	l.endsFailovers()
+	l.changesVolumes()
+	l.bindsSites()
+	l.reprotects()
+	l.describes()
+	l.adopts()
+	l.groups()
+	if format > 1 {
+		l.fails()
+	}
+	if format > 2 {
+		l.surveys()
+		l.copies()
+		l.offers()
+		l.follows()
+	}
+	l.leavesUnfinished(format)
+}
+
+// administers applies the commands about nodes, services and types.
+func (l *log) administers() {
 	l.do(fsm.RegisterNode{Node: fsm.Node{ID: "node1", Raft: "10.0.0.1:9777", API: "http://10.0.0.1:9776", Gossip: "10.0.0.1:9778", Release: "1.0.0", Format: 1}},
 		fsm.RegisterNode{Node: fsm.Node{ID: "node9"}}, fsm.RemoveNode{ID: "node9"},
 		fsm.RegisterNode{Node: fsm.Node{ID: "node2", Site: "north"}}, fsm.SetVote{Node: "node2", Vote: fsm.VoteNever},
@@ -47,6 +69,10 @@ func (l *log) everything(format uint8) {
 		fsm.CreateVolumeType{Type: fsm.VolumeType{ID: "t2", Name: "tin"}}, fsm.DeleteVolumeType{ID: "t2"},
 		fsm.SetServiceDisabled{Host: n3, Disabled: true, Reason: "disk swap"}, fsm.SetClusterDisabled{Cluster: dev},
 		fsm.SetFrozen{Cluster: dev, Frozen: true, Owner: n2}, fsm.FreezeReported{Cluster: dev, Host: n2, Frozen: true}, fsm.SetFrozen{Cluster: dev})
+}
+
+// endsFailovers makes volumes and snapshots, and ends a failover in each way.
+func (l *log) endsFailovers() {
 	for i, replicated := range []bool{true, true, false} {
 		l.volume(fmt.Sprint("v", i), replicated)
 	}
@@ -71,6 +97,10 @@ func (l *log) everything(format uint8) {
 	l.do(l.switched(n2, "no route"), fsm.FinishFailover{Failover: "done", Attempt: 2, Term: l.term})
 	l.settle()
 	l.do(fsm.SetClusterDisabled{Cluster: dev})
+}
+
+// changesVolumes leaves operations that are owed, and requests that are remembered.
+func (l *log) changesVolumes() {
 	l.volume("v5", true)
 	_ = l.request("request-1", fsm.ExtendVolume{ID: "v0", Size: 2, Host: n1})
 	_ = l.request("request-2", fsm.ExtendVolume{ID: "nobody", Size: 2})
@@ -79,6 +109,10 @@ func (l *log) everything(format uint8) {
 			ID: "v3", Name: "café", Size: 7, Host: n2, Replicated: true, VolumeType: "gold", ProjectID: "p", UserID: "u",
 			Description: "d", Metadata: []fsm.KeyValue{{Key: "k", Value: "v"}},
 		}}, fsm.ForgetVolume{ID: "v1", Site: "default"}, fsm.DeleteVolume{ID: "v5"})
+}
+
+// bindsSites applies the commands about the identity of storage.
+func (l *log) bindsSites() {
 	l.do(fsm.ReportSites{Host: lone, Sites: []fsm.SiteReport{
 		{BackendID: "default", Identity: "A", Epoch: 25, Claim: 30, InUse: true, SinceEpoch: 24, SinceClaim: 30, Volumes: 3}, {BackendID: "site-b", Identity: "B"},
 	}}, fsm.AdoptCluster{Cluster: lone, ActiveBackendID: "default", Epoch: 25, Claim: 30, AdoptedBy: "op"}, fsm.ReportSites{Host: n1}, fsm.ReportSites{Host: n1, More: true, Sites: []fsm.SiteReport{{BackendID: "site-c", Identity: "C"}}}, fsm.ForgetSite{Cluster: dev, BackendID: "site-c"})
@@ -86,19 +120,10 @@ func (l *log) everything(format uint8) {
 		{BackendID: "default", Identity: "O", Epoch: 2, Claim: 3, InUse: true, SinceEpoch: 2, SinceClaim: 3},
 	}}, fsm.AdoptCluster{Cluster: "old@files", ActiveBackendID: "default", Epoch: 2, Claim: 3, AdoptedBy: "op"})
 	l.do(l.remove("node9@files"), fsm.RemoveCluster{Cluster: "old@files"})
-	l.reprotects()
-	l.describes()
-	l.adopts()
-	l.groups()
-	if format > 1 {
-		l.fails()
-	}
-	if format > 2 {
-		l.surveys()
-		l.copies()
-		l.offers()
-		l.follows()
-	}
+}
+
+// leavesUnfinished leaves a failover in its promotion, with troubled members and taken locks.
+func (l *log) leavesUnfinished(format uint8) {
 	l.claimed("promoting", "site-c")
 	l.stage("promoting", fsm.VolumeResult{VolumeID: "v0", Failed: true})
 	l.do(fsm.ReportStuck{Host: n1, Stuck: true}, fsm.ReportStuck{Host: n3, Stuck: true}, fsm.ReportStuck{Host: n3},
