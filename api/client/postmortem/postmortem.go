@@ -37,7 +37,7 @@ func New(f client.Failover) Report {
 		Title:    fmt.Sprintf("Failover of %s to %s on %s", f.Subject(), f.Target, f.RequestedAt.UTC().Format(time.DateOnly)),
 		Summary:  append([]string{r.requested(), r.ended(), r.followed()}, r.ran(servers)...),
 		Timeline: r.timeline(),
-		Lost:     append(r.lost(), r.lostByServers(servers)...),
+		Lost:     append(r.lost(servers), r.lostByServers(servers)...),
 		Servers:  servers,
 		Failover: f,
 	}
@@ -102,7 +102,7 @@ func (r record) unneeded() bool {
 }
 
 // lost returns what the failover has cost: data, and time without service.
-func (r record) lost() []string {
+func (r record) lost(servers []client.RunServer) []string {
 	var lost []string
 	switch {
 	case r.unneeded():
@@ -111,7 +111,7 @@ func (r record) lost() []string {
 		return []string{fmt.Sprintf("That depends on the next failover: it decides whether the data of %s or that of %s counts.", r.From, r.Target)}
 	case r.SwitchedAt.IsZero():
 		return []string{"No data: no switch was committed."}
-	case r.Mode == client.Planned && behind(r.servers()) > 0:
+	case r.Mode == client.Planned && behind(servers) > 0:
 		lost = append(lost, fmt.Sprintf("What servers that stayed behind have written to %s after it was closed. The storage copied all earlier writes.", r.From))
 	case r.Mode == client.Planned:
 		lost = append(lost, fmt.Sprintf("No data: the storage copied the last writes before it closed %s.", r.From))

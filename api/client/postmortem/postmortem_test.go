@@ -96,14 +96,20 @@ func TestTheReportKnowsEveryEnd(t *testing.T) {
 	} {
 		f := lossy()
 		tc.edit(&f)
-		var page strings.Builder
-		if err := postmortem.New(f).WriteMarkdown(&page); err != nil {
-			t.Fatal(err)
-		}
-		for _, says := range tc.says {
-			if !strings.Contains(page.String(), says) {
-				t.Errorf("%s: the page lacks %q:\n%s", name, says, page.String())
-			}
+		pageSays(t, name, f, tc.says)
+	}
+}
+
+// pageSays checks that the post-mortem of f has each of the texts.
+func pageSays(t *testing.T, name string, f client.Failover, texts []string) {
+	t.Helper()
+	var page strings.Builder
+	if err := postmortem.New(f).WriteMarkdown(&page); err != nil {
+		t.Fatal(err)
+	}
+	for _, text := range texts {
+		if !strings.Contains(page.String(), text) {
+			t.Errorf("%s: the page lacks %q:\n%s", name, text, page.String())
 		}
 	}
 }

@@ -39,11 +39,10 @@ func behind(servers []client.RunServer) int {
 // ran returns the sentences of the summary about runs and their servers.
 func (r record) ran(servers []client.RunServer) (sentences []string) {
 	if n := len(r.Runs); n > 0 {
-		last := advice.Run(r.Runs[n-1]).Text
 		if n > 1 {
-			last = strings.Replace(last, "The run", fmt.Sprintf("The last of %d runs", n), 1)
+			sentences = append(sentences, fmt.Sprintf("There were %d runs, and this summary tells of the last.", n))
 		}
-		sentences = append(sentences, last)
+		sentences = append(sentences, advice.Run(r.Runs[n-1]).Text)
 	}
 	if len(servers) == 0 {
 		return sentences

@@ -1,11 +1,9 @@
 package postmortem_test
 
 import (
-	"strings"
 	"testing"
 
 	"github.com/lockstep-storage/lockstep/api/client"
-	"github.com/lockstep-storage/lockstep/api/client/postmortem"
 )
 
 // followed returns a failover whose servers have needed a second run.
@@ -38,7 +36,7 @@ func TestTheReportSaysWhenTheLastServerRan(t *testing.T) {
 		"two runs": {func(*client.Failover) {}, []string{
 			"Servers: 3 followed. The last server ran 40s after the request, and 1m40s after the loss of default",
 			"| 8000 | step dns, attempt 1: lost on n1 |", "attempt 2: failed on n2: no zone", "step dns: skipped by bob", "Hosts fenced: c0.",
-			"The last of 2 runs of", `- a\|db: failed`,
+			"There were 2 runs", `- a\|db: failed`,
 			`| a\|web | web | c1 | shelve | followed | 20000 | runs on c2 |`,
 		}},
 		"one is behind": {func(f *client.Failover) { f.Runs = f.Runs[:1] }, []string{"The last of the servers that followed ran 20s", "1 server did not follow"}},
@@ -52,14 +50,6 @@ func TestTheReportSaysWhenTheLastServerRan(t *testing.T) {
 	} {
 		f := followed()
 		tc.edit(&f)
-		var page strings.Builder
-		if err := postmortem.New(f).WriteMarkdown(&page); err != nil {
-			t.Fatal(err)
-		}
-		for _, says := range tc.says {
-			if !strings.Contains(page.String(), says) {
-				t.Errorf("%s: the page lacks %q:\n%s", name, says, page.String())
-			}
-		}
+		pageSays(t, name, f, tc.says)
 	}
 }
