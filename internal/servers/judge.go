@@ -171,17 +171,17 @@ func serverObstacles(s *Server, record fsm.RunServer) (all []Note) {
 }
 
 func (j *judge) hostObstacles(s *Server, way Action) (all []Note) {
-	lift := ""
-	if j.hosts.byName[s.Host].ForcedDown {
-		lift = "run `openstack compute service set --up " + s.Host + " nova-compute`"
-	}
+	forced, lift := j.hosts.byName[s.Host].ForcedDown, "run `openstack compute service set --up "+s.Host+" nova-compute`"
 	if way == Evacuate && j.hosts.alive[s.Host] { //mutant:live-host-evacuated
-		return []Note{{"host_alive", fmt.Sprintf("its host %s was named as lost, but sends heartbeats: power it off and retry, or %s",
-			s.Host, strings.TrimPrefix(lift+" and omit it from --lost-host", " and "))}}
+		keep := "omit it from --lost-host"
+		if forced {
+			keep = lift + " and " + keep
+		}
+		return []Note{{"host_alive", "its host " + s.Host + " was named as lost, but sends heartbeats: power it off and retry, or " + keep}}
 	}
 	if j.down(s.Host) {
 		text := "is down: make sure that it is powered off, and give --lost-host " + s.Host
-		if lift != "" {
+		if forced {
 			text = "is forced down: if it works, " + lift + "; if it is powered off, give --lost-host " + s.Host
 		}
 		all = append(all, Note{"host_down", "its host " + s.Host + " " + text})

@@ -107,7 +107,7 @@ func ServerPlanSteps(p client.ServerPlan) (steps []Step) {
 	if len(p.DownHosts) > 0 {
 		steps = append(steps, Step{
 			Level: Bad, Problem: "Nova counts " + strings.Join(p.DownHosts, ", ") + " as down, but the guests there may still run",
-			Action: "make sure that the power is off, then add --lost-host " + strings.Join(p.DownHosts, ","),
+			Action: "bring it back up in Nova, or make sure that the power is off and add --lost-host " + strings.Join(p.DownHosts, ","),
 		})
 	}
 	if p.Target != "" && p.Mode == client.Planned && outlooks(p)[client.ServerBlocked] > 0 {
@@ -124,7 +124,7 @@ func ServerPlanSteps(p client.ServerPlan) (steps []Step) {
 	return steps
 }
 
-// ServerStakes returns the warnings for a user who is about to confirm that servers move.
+// ServerStakes returns the risks of a run, which a prompt names before the user confirms.
 func ServerStakes(o client.RunOptions) (lines []string) {
 	if o.Servers {
 		lines = append(lines, "Each running server that follows is stopped, and boots again.")
