@@ -18,6 +18,7 @@ type Abilities struct {
 	Revert          bool `cbor:"4,keyasint,omitempty"`
 	ManageSnapshots bool `cbor:"5,keyasint,omitempty"`
 	GroupSnapshots  bool `cbor:"6,keyasint,omitempty"` // of one instant
+	Drill           bool `cbor:"7,keyasint,omitempty"`
 }
 
 // Equal reports whether two reports say the same. Either may be nil.
@@ -26,7 +27,8 @@ func (a *Abilities) Equal(b *Abilities) bool {
 		return a == b
 	}
 	return slices.Equal(a.Capabilities, b.Capabilities) && slices.Equal(a.Zones, b.Zones) &&
-		a.Images == b.Images && a.Revert == b.Revert && a.ManageSnapshots == b.ManageSnapshots && a.GroupSnapshots == b.GroupSnapshots
+		a.Images == b.Images && a.Revert == b.Revert && a.ManageSnapshots == b.ManageSnapshots && a.GroupSnapshots == b.GroupSnapshots &&
+		a.Drill == b.Drill
 }
 
 // ReportAbilities replaces what a member offers. Repeating the command is harmless.
@@ -67,6 +69,7 @@ func (s *State) Abilities(cluster string) (all Abilities, reported bool) {
 		}
 		all.Images, all.Revert = all.Images && a.Images, all.Revert && a.Revert
 		all.ManageSnapshots, all.GroupSnapshots = all.ManageSnapshots && a.ManageSnapshots, all.GroupSnapshots && a.GroupSnapshots
+		all.Drill = all.Drill || a.Drill // the steps of a drill go only to members that can
 	}
 	return all, reported
 }

@@ -75,6 +75,9 @@ type Cluster struct {
 	NotReady          string            `cbor:"23,keyasint,omitempty"`           // targets to which it could not fail over, one a line, see [ReportTarget]
 	Uncertain         string            `cbor:"24,keyasint,omitempty" since:"3"` // while it is held: sites that may be promoted, one a line
 	Survey            Survey            `cbor:"25,keyasint,omitzero" since:"3"`
+
+	Promise  Promise `cbor:"26,keyasint,omitzero" json:",omitzero" since:"3"`
+	Breaches string  `cbor:"27,keyasint,omitempty" json:",omitempty" since:"3"` // breach/site, one a line, see [ReportPromise]
 }
 
 type clusterTable struct {

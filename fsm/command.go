@@ -204,6 +204,12 @@ var commands = [...]declaration{
 	117: bounded(aUser[RetryRun]).since(3),
 	118: bounded(aUser[SkipStep]).since(3),
 	119: bounded(aUser[CancelRun]).since(3),
+	120: grows(aUser[RequestDrill]).since(3),
+	121: grows(theService[ScheduleDrill]).since(3),
+	122: bounded(theService[ReportDrill]).since(3),
+	123: bounded(aUser[AbandonDrill]).since(3),
+	124: bounded(aUser[SetPromise]).since(3),
+	125: bounded(theService[ReportPromise]).since(3),
 }
 
 // declaration defines the rules for one type of command. The zero value is the strictest:

@@ -13,11 +13,13 @@ const (
 	KindTarget   = "target"   // a replication target has become ready, or is no longer
 	KindQuorum   = "quorum"   // another leader, or another number of voters that are up
 	KindRun      = "run"      // a run has another state, or one of its steps has ended
+	KindDrill    = "drill"    // the same for a drill
+	KindPromise  = "promise"  // a site breaks the promise of its cluster, or keeps it again
 )
 
 // EventKinds returns the kinds of events.
 func EventKinds() []string {
-	return []string{KindFailover, KindCluster, KindTarget, KindQuorum, KindRun}
+	return []string{KindFailover, KindCluster, KindTarget, KindQuorum, KindRun, KindDrill, KindPromise}
 }
 
 // maxEvents is how many events the state keeps for webhooks that have not got them yet.
@@ -38,7 +40,8 @@ type Event struct {
 	Reason    string    `cbor:"9,keyasint,omitempty"` // why the target is not ready
 	Quorum    Quorum    `cbor:"10,keyasint"`          // for KindQuorum
 
-	Run *RunEvent `cbor:"11,keyasint,omitempty" json:",omitempty" since:"3"` // for KindRun
+	Run    *RunEvent `cbor:"11,keyasint,omitempty" json:",omitempty" since:"3"` // for KindRun and KindDrill
+	Breach Breach    `cbor:"12,keyasint,omitempty" json:",omitempty" since:"3"` // for KindPromise, with BackendID and Reason
 }
 
 // Quorum says who leads, and how many voters are up.
@@ -58,6 +61,8 @@ const (
 	EventReady    = "ready"
 	EventNotReady = "not_ready"
 	EventChanged  = "changed"
+	EventBroken   = "broken"
+	EventKept     = "kept"
 	EventServing  = "serving" // a move has ended; its other events are named after each [MovePhase]
 )
 

@@ -15,17 +15,20 @@ func (g *generator) run(s *fsm.State) fsm.Command {
 	if cmds := s.Plan(g.observe(s)); len(cmds) > 0 && !g.odds(5) {
 		return pick(g, cmds...)
 	}
+	if cmd := g.member(s); cmd != nil && !g.odds(8) {
+		return cmd
+	}
 	if _, unfinished := s.Unfinished(dev); unfinished && !g.odds(8) {
-		if cmd := g.member(s); cmd != nil {
-			return cmd
-		}
 		return g.step(s)
+	}
+	if g.odds(2) {
+		return g.drill(s)
 	}
 	g.made++
 	id := fmt.Sprint("f", g.made)
 	r, _ := s.LastRun(dev)
 	return pick[fsm.Command](g,
-		fsm.AnnounceSteps{Host: g.host(), Offer: pick(g, fullOffer, fullOffer, fsm.Offer{Nova: true}, fsm.Offer{})},
+		fsm.AnnounceSteps{Host: g.host(), Offer: pick(g, fullOffer, fullOffer, fsm.Offer{Nova: true}, bootOffer)},
 		withServers(id, g.target(), fsm.Planned), withServers(id, g.target(), pick(g, fsm.Forced, fsm.Planned)),
 		fsm.FollowServers{ID: id, Cluster: g.clusterName()},
 		fsm.RetryRun{ID: r.ID}, fsm.SkipStep{ID: r.ID}, fsm.CancelRun{ID: r.ID},
@@ -38,6 +41,8 @@ func (g *generator) work(owed fsm.OwedStep) fsm.Command {
 	switch {
 	case !owed.Claimed:
 		return fsm.ClaimStep{Task: task}
+	case task.Kind.OfDrill() && g.odds(3):
+		return fsm.ReportDrill{Task: task, Volumes: []fsm.DrilledVolume{{ID: g.volume(), Problem: pick(g, "", "", "damaged")}}}
 	case g.odds(3):
 		state := pick(g, fsm.ServerWaiting, fsm.ServerStopped, fsm.ServerFollowed, fsm.ServerFailed)
 		return fsm.ReportServers{Task: task, Servers: []fsm.RunServer{{ID: pick(g, "a", "b"), State: state, Running: g.odds(2)}}}
@@ -48,9 +53,19 @@ func (g *generator) work(owed fsm.OwedStep) fsm.Command {
 // checkRuns checks G18, and that no run waits for nothing.
 func (h *history) checkRuns() {
 	h.Helper()
+	h.checkDrills()
 	open, movers, working := map[string]int{}, map[string]int{}, map[string]bool{}
 	for _, r := range slices.Backward(slices.Collect(h.s.Runs(0))) {
 		_, ended := r.Frozen()
+		key := fmt.Sprint("run ", r.RequestedIn)
+		if was := h.ended[key]; was != "" {
+			equal(h, "last change of a run that has ended", fmt.Sprint(r.Index), was)
+		} else if ended {
+			h.ended[key] = fmt.Sprint(r.Index)
+		}
+		if r.Drill != nil {
+			continue
+		}
 		for _, st := range r.Steps {
 			active := st.State == fsm.StepDue || st.State == fsm.StepAssigned || st.State == fsm.StepRunning
 			equal(h, "a step is active, and its run is not", active && r.State != fsm.RunRunning, false)
@@ -68,11 +83,5 @@ func (h *history) checkRuns() {
 		}
 		equal(h, "two open runs, or two steps for servers", open[r.Cluster] > 1 || movers[r.Cluster] > 1, false)
 		equal(h, "a run waits for nothing", r.State == fsm.RunRunning && !working[r.Cluster], false)
-		key := fmt.Sprint("run ", r.RequestedIn)
-		if was := h.ended[key]; was != "" {
-			equal(h, "last change of a run that has ended", fmt.Sprint(r.Index), was)
-		} else if ended {
-			h.ended[key] = fmt.Sprint(r.Index)
-		}
 	}
 }

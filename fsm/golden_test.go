@@ -55,6 +55,7 @@ func (l *log) everything(format uint8) {
 		l.copies()
 		l.offers()
 		l.follows()
+		l.drills()
 	}
 	l.leavesUnfinished(format)
 }

@@ -328,6 +328,23 @@ const (
 	ServersTooMany    Reason = "servers_too_many"
 	ServersBehind     Reason = "servers_behind"
 
+	// Drills and promises.
+	DrillNotFound       Reason = "drill_not_found"
+	DrillOpen           Reason = "drill_open"
+	DrillUnsupported    Reason = "drill_unsupported"
+	DrillWithoutTarget  Reason = "drill_without_target"
+	DrillTargetInvalid  Reason = "drill_target_invalid"
+	DrillGroupUnknown   Reason = "drill_group_unknown"
+	DrillOfAnOldSite    Reason = "drill_of_an_old_site"
+	DrillWhileFrozen    Reason = "drill_while_frozen"
+	DrillTooLarge       Reason = "drill_too_large"
+	DrillVolumesFailed  Reason = "drill_volumes_failed"
+	DrillWithoutMember  Reason = "drill_without_member"
+	DrillTakenOver      Reason = "drill_taken_over"
+	DrillRestored       Reason = "drill_restored"
+	DrillNotCleaning    Reason = "drill_not_cleaning"
+	SampleWithoutDrills Reason = "sample_without_drills"
+
 	// Autopilot.
 	RuleInvalid Reason = "rule_invalid"
 

@@ -12,6 +12,7 @@ type RunKind string
 const (
 	RunFailover RunKind = "failover" // steps around a failover
 	RunFollow   RunKind = "follow"   // servers follow a switch that has happened
+	RunDrill    RunKind = "drill"    // tests copies at a site that is not in use
 )
 
 // RunState is how far a run is.
@@ -22,7 +23,7 @@ const (
 	RunRunning    RunState = "running"
 	RunStopped    RunState = "stopped" // a step has failed, and nothing else can continue: retry, skip or cancel
 	RunDone       RunState = "done"
-	RunFailed     RunState = "failed" // its failover was refused, was aborted or has failed
+	RunFailed     RunState = "failed" // its failover was refused, was aborted or has failed; or a test of its drill
 	RunCancelled  RunState = "cancelled"
 	RunSuperseded RunState = "superseded" // a later run has taken over
 )
@@ -38,8 +39,8 @@ type RunOptions struct {
 	Leave     []string `cbor:"4,keyasint,omitempty" json:"leave,omitempty" items:"1000"`      // servers that the run must not touch
 }
 
-// Run records ordered steps around a failover, or after one. Audit files hold the hash of its
-// JSON form, so the rules for the fields of a [Failover] apply.
+// Run records ordered steps around a failover, after one, or of a drill. Audit files hold the hash
+// of its JSON form, so the rules for the fields of a [Failover] apply.
 type Run struct {
 	ID          string      `cbor:"1,keyasint,omitempty" json:"id,omitempty"` // of RunFailover: also the id of its failover, which may not have begun
 	Cluster     string      `cbor:"2,keyasint,omitempty" json:"cluster,omitempty"`
@@ -68,6 +69,8 @@ type Run struct {
 	FinishedAt  Time   `cbor:"21,keyasint,omitempty" json:"finished_at,omitempty"`
 	RequestedIn uint64 `cbor:"22,keyasint,omitempty" json:"requested_in,omitempty"` // log index of the request
 	Index       uint64 `cbor:"23,keyasint,omitempty" json:"index,omitempty"`        // log index of its last change
+
+	Drill *Drill `cbor:"24,keyasint,omitempty" json:"drill,omitempty"` // exactly with RunDrill
 }
 
 // Frozen returns the run without its index, and whether it has ended. Then it never changes again.
@@ -91,19 +94,21 @@ func (r *Run) edit() *Run {
 	return next
 }
 
-// maxRuns is how many runs of each cluster the history keeps.
+// maxRuns is how many runs of each cluster the history keeps, and how many drills beside them.
 const maxRuns = 16
 
 type runTable struct {
 	runs     tree[string, *Run]
 	runOrder tree[uint64, string] // request index -> id
 	liveRuns tree[uint64, *Run]   // those that have not ended, by request index
+	drills   tree[string, *Run]   // cluster/request index
 }
 
 func (t *runTable) copyFrom(s *State) {
 	t.runs = copyOf(s.runs)
 	t.runOrder = copyOf(s.runOrder)
 	t.liveRuns = copyOf(s.liveRuns)
+	t.drills = copyOf(s.drills)
 }
 
 func (t *runTable) sections(*State) []section {
@@ -113,6 +118,9 @@ func (t *runTable) sections(*State) []section {
 func (t *runTable) restoreRun(r *Run) {
 	t.runs.Set(r.ID, r)
 	t.runOrder.Set(r.RequestedIn, r.ID)
+	if r.Drill != nil {
+		t.drills.Set(childKey(r.Cluster, indexKey(r.RequestedIn)), r)
+	}
 	if r.State.Terminal() {
 		t.liveRuns.Delete(r.RequestedIn)
 	} else {
@@ -123,24 +131,24 @@ func (t *runTable) restoreRun(r *Run) {
 // Run returns the run with the given id.
 func (s *State) Run(id string) (Run, bool) { return deref(s.runs.Get(id)) }
 
-// Runs yields the runs requested before a log index, newest first. A before of zero starts with
-// the newest.
+// Runs yields the runs and drills requested before a log index, newest first. A before of zero
+// starts with the newest.
 func (s *State) Runs(before uint64) iter.Seq[Run] { return newestFirst(s.runOrder, s.Run, before) }
 
-// LastRun returns the newest run of a cluster, whether it has ended or not.
+// LastRun returns the newest run of a cluster, whether it has ended or not. It ignores drills.
 func (s *State) LastRun(cluster string) (Run, bool) {
 	for r := range s.Runs(0) {
-		if r.Cluster == cluster {
+		if r.Cluster == cluster && r.Drill == nil {
 			return r, true
 		}
 	}
 	return Run{}, false
 }
 
-// OpenRun returns the run of a cluster that has not ended, and is not superseded.
+// OpenRun returns the run of a cluster that has not ended, and is not superseded. It ignores drills.
 func (s *State) OpenRun(cluster string) (Run, bool) {
 	for r := range values(s.liveRuns) {
-		if r.Cluster == cluster && r.Outcome != RunSuperseded {
+		if r.Cluster == cluster && r.Drill == nil && r.Outcome != RunSuperseded {
 			return r, true
 		}
 	}
@@ -157,7 +165,7 @@ func (s *State) putRun(r *Run, m Meta) {
 func (s *State) trimRuns(cluster string) {
 	newer := 0
 	for _, r := range slices.Collect(s.Runs(0)) {
-		if r.Cluster != cluster {
+		if r.Cluster != cluster || r.Drill != nil {
 			continue
 		}
 		if newer++; newer > maxRuns && r.State.Terminal() {
@@ -177,5 +185,6 @@ func (s *State) forgetRuns(cluster string) {
 func (t *runTable) dropRun(r *Run) {
 	t.runs.Delete(r.ID)
 	t.runOrder.Delete(r.RequestedIn)
+	t.drills.Delete(childKey(r.Cluster, indexKey(r.RequestedIn)))
 	t.liveRuns.Delete(r.RequestedIn)
 }

@@ -44,13 +44,17 @@ func (l *log) lastRun() fsm.Run {
 // runIs checks the state of the last run, and its steps that are neither waiting nor over.
 func (l *log) runIs(want string) {
 	l.tb.Helper()
-	got := []string{string(l.lastRun().State)}
-	for _, st := range l.lastRun().Steps {
+	equal(l.tb, "run", stepsOf(l.lastRun()), want)
+}
+
+func stepsOf(r fsm.Run) string {
+	got := []string{string(r.State)}
+	for _, st := range r.Steps {
 		if st.State != fsm.StepWaiting && st.State != fsm.StepDone && st.State != fsm.StepCancelled {
 			got = append(got, st.Name+" "+string(st.State))
 		}
 	}
-	equal(l.tb, "run", strings.Join(got, ", "), want)
+	return strings.Join(got, ", ")
 }
 
 // assignSteps commits the leader's decisions about steps while some members are gone.
@@ -69,13 +73,13 @@ func (l *log) assignSteps(gone ...string) {
 func (l *log) claimStep(name string) fsm.StepTask {
 	l.tb.Helper()
 	l.assignSteps()
-	for _, owed := range slices.Concat(l.s.StepsOf(n1), l.s.StepsOf(n2)) {
+	for _, owed := range slices.Concat(l.s.StepsOf(n1), l.s.StepsOf(n2), l.s.StepsOf(n3)) {
 		if owed.Task.Name == name {
 			l.do(fsm.ClaimStep{Task: owed.Task})
 			return owed.Task
 		}
 	}
-	l.tb.Fatalf("no member owes %s: %+v", name, l.lastRun())
+	l.tb.Fatalf("no member owes %s: %+v", name, slices.Collect(l.s.Runs(0))[0])
 	return fsm.StepTask{}
 }
 

@@ -31,6 +31,10 @@ func (s *State) advance(r *Run, m Meta) bool {
 	for i := range r.Steps {
 		switch st := &r.Steps[i]; {
 		case st.Kind == StepFailover && st.State == StepRunning && s.endFailoverStep(r, st, m):
+		case st.State == StepFailed && st.Kind.tests() && r.Outcome == "":
+			r.Outcome, r.Error = RunFailed, st.Error
+		case st.SkippedBy != "" && st.State.active() && !st.busy(): // see AbandonDrill
+			st.enter(StepSkipped, r.CleanUpError(), m)
 		case !r.wants(st) && !st.busy() && (st.State == StepWaiting || st.State.active()):
 			st.enter(StepCancelled, nil, m)
 		case st.State == StepWaiting && s.mayBegin(r, i):
@@ -56,7 +60,12 @@ func (r *Run) step(kind StepKind) *Step {
 }
 
 // wants reports whether the run still needs a step.
-func (r *Run) wants(st *Step) bool { return r.Outcome == "" || st.Kind == StepStart && r.Halted }
+func (r *Run) wants(st *Step) bool {
+	if r.Drill != nil {
+		return r.drillWants(st)
+	}
+	return r.Outcome == "" || st.Kind == StepStart && r.Halted
+}
 
 func (r *Run) derivedState() RunState {
 	failed, waiting := false, false
@@ -65,8 +74,8 @@ func (r *Run) derivedState() RunState {
 		if st.State.active() {
 			return RunRunning
 		}
-		failed = failed || st.State == StepFailed && r.wants(st)
-		waiting = waiting || st.State == StepWaiting && r.inTurn(i) // for a superseded run
+		failed = failed || st.State == StepFailed && r.wants(st) && r.Drill == nil // a drill waits for no operator
+		waiting = waiting || st.State == StepWaiting && r.inTurn(i)                // for a superseded run
 	}
 	switch {
 	case waiting:
@@ -80,8 +89,12 @@ func (r *Run) derivedState() RunState {
 }
 
 // mayBegin reports whether a step is in turn, and no member still works for a superseded run.
+// Nothing waits for a drill.
 func (s *State) mayBegin(r *Run, i int) bool {
 	for old := range values(s.liveRuns) {
+		if old.Drill != nil { //mutant:run-waits-for-a-drill
+			continue
+		}
 		if old.Cluster == r.Cluster && old.RequestedIn < r.RequestedIn { //mutant:step-beside-a-superseded-run
 			return false
 		}
@@ -98,6 +111,8 @@ func (r *Run) holdsUp(earlier *Step, later StepKind) bool {
 	switch {
 	case later == StepStart:
 		return earlier.State.active()
+	case r.Drill != nil:
+		return earlier.State == StepWaiting || earlier.State.active() //mutant:clean-up-beside-a-copy
 	case earlier.State.passed():
 		return false
 	case earlier.State == StepFailed && (earlier.Kind == StepFence || earlier.Kind == StepMove):
@@ -166,11 +181,13 @@ func (s *State) abandonRun(r Run, outcome RunState, why *Refusal, m Meta) {
 	s.putRun(&r, m)
 }
 
-// outdateRun cancels the open run of a cluster, because the state may not tell what has happened since.
+// outdateRun cancels the open run and the drill of a cluster, because the state may not tell what has
+// happened since.
 func (s *State) outdateRun(cluster string, m Meta) {
 	if r, ok := s.OpenRun(cluster); ok {
 		s.abandonRun(r, RunCancelled, refuse(ErrConflict, RunRestored, cluster), m)
 	}
+	s.cutDrill(cluster, RunCancelled, refuse(ErrConflict, DrillRestored), m)
 }
 
 func (s *State) outdateRuns(m Meta) {

@@ -86,7 +86,7 @@ func (c SkipStep) apply(s *State, m Meta) error {
 
 // CancelRun ends a run without its remaining steps. Before the failover, it first starts the servers
 // that the run has stopped; if that has failed, it gives them up. Repeating it is otherwise
-// harmless. The state rejects it during the run's failover: see [AbortFailover].
+// harmless. The state rejects it during the run's failover: see [AbortFailover]. A drill still cleans up.
 type CancelRun struct {
 	ID string `cbor:"1,keyasint,omitempty"`
 	By string `cbor:"2,keyasint,omitempty"`
@@ -97,6 +97,10 @@ func (c CancelRun) apply(s *State, m Meta) error {
 	switch f, unfinished := s.unfinished(r.Cluster); {
 	case !ok:
 		return refuseField(ErrNotFound, RunNotFound, "run", c.ID)
+	case r.Drill != nil && !r.State.Terminal():
+		r.CancelledBy = cmp.Or(r.CancelledBy, c.By)
+		s.putRun(r.cut(RunCancelled, nil), m)
+		return nil
 	case r.State == RunCancelled, r.State == RunRunning && r.Outcome != "":
 		return nil
 	case r.State.Terminal():

@@ -14,7 +14,7 @@ type RunEvent struct {
 	Step     *Step `cbor:"2,keyasint,omitempty"` // the step that has ended, if any, with only its last attempt
 	Servers  int   `cbor:"3,keyasint,omitempty"`
 	Followed int   `cbor:"4,keyasint,omitempty"`
-	Failed   int   `cbor:"5,keyasint,omitempty"` // includes those that are blocked
+	Failed   int   `cbor:"5,keyasint,omitempty"` // includes those that are blocked; of a drill: its volumes that have failed
 }
 
 // recordRun records the steps that have ended, and a new state of the run. The watchers of the
@@ -36,6 +36,11 @@ func (s *State) recordRun(r *Run, m Meta) {
 func (s *State) addRunEvent(r *Run, what string, st *Step, m Meta) {
 	e := &RunEvent{Run: *r, Step: st, Servers: len(r.Servers), Followed: r.Count(ServerFollowed), Failed: r.Count(ServerFailed, ServerBlocked)}
 	e.Run.Steps, e.Run.Servers, e.Run.Fenced, e.Run.Options.LostHosts, e.Run.Options.Leave = nil, nil, nil, nil, nil
-	s.addEvent(Event{Kind: KindRun, What: what, Cluster: r.Cluster, Run: e}, m)
+	kind := KindRun
+	if d := r.Drill; d != nil {
+		kind, e.Run.Drill = KindDrill, &Drill{Asked: d.Asked, Scheduled: d.Scheduled, Chosen: d.Chosen}
+		e.Failed = len(d.Failed())
+	}
+	s.addEvent(Event{Kind: kind, What: what, Cluster: r.Cluster, Run: e}, m)
 	s.touchCluster(r.Cluster, m)
 }

@@ -94,6 +94,9 @@ func (s *State) admitRun(cluster string, o RunOptions) error {
 }
 
 func (r *Run) inTheWay() error {
+	if r.Drill != nil {
+		return refuseField(ErrConflict, DrillOpen, "cluster", r.Cluster, r.ID)
+	}
 	return refuseField(ErrConflict, RunOpen, "cluster", r.Cluster, r.ID, r.State)
 }
 
@@ -107,6 +110,9 @@ func (r *Run) yields() bool {
 
 // open begins an admitted failover, or the run that will.
 func (c RequestFailover) open(s *State, cl *Cluster, m Meta) {
+	if !c.idle(s, cl) { //mutant:drill-outlives-a-failover
+		s.cutDrill(cl.Name, RunSuperseded, refuse(ErrConflict, DrillTakenOver, c.ID), m)
+	}
 	steps := s.PlannedSteps(c)
 	if steps == nil {
 		if c.Group == "" && !c.idle(s, cl) {
@@ -203,7 +209,7 @@ func (c FollowServers) apply(s *State, m Meta) error {
 		return refuseField(ErrNotFound, ClusterOrHostNotFound, "cluster", c.Cluster)
 	}
 	c.Options.Servers = true
-	if err := cmp.Or(c.check(s, cl), s.refuseAhead(cl.Name), s.admitRun(cl.Name, c.Options)); err != nil {
+	if err := cmp.Or(s.refuseRun(c.ID, cl), s.refuseAhead(cl.Name), s.admitRun(cl.Name, c.Options)); err != nil {
 		return err
 	}
 	r := &Run{
@@ -225,14 +231,15 @@ func (c FollowServers) apply(s *State, m Meta) error {
 	return nil
 }
 
-func (c FollowServers) check(s *State, cl *Cluster) error {
-	_, isRun := s.runs.Get(c.ID)
-	_, isFailover := s.failovers.Get(c.ID)
+// refuseRun returns why no run without a failover of its own can open with an id.
+func (s *State) refuseRun(id string, cl *Cluster) error {
+	_, isRun := s.runs.Get(id)
+	_, isFailover := s.failovers.Get(id)
 	switch f, unfinished := s.unfinished(cl.Name); {
-	case c.ID == "" || len(c.ID) > 64:
-		return refuseField(ErrInvalid, FailoverIDInvalid, "id", c.ID)
+	case id == "" || len(id) > 64:
+		return refuseField(ErrInvalid, FailoverIDInvalid, "id", id)
 	case isRun || isFailover:
-		return refuseField(ErrConflict, FailoverDiffers, "id", c.ID)
+		return refuseField(ErrConflict, FailoverDiffers, "id", id)
 	case unfinished:
 		return failingOver(f)
 	case cl.Held:

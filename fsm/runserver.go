@@ -135,6 +135,9 @@ func (v RunServer) over(old RunServer, by StepKind, m Meta) RunServer {
 
 // unmet returns why a step that its member calls done has failed: it has left servers behind.
 func (r *Run) unmet(kind StepKind) *Refusal {
+	if kind == StepCopy {
+		return r.Drill.unmet()
+	}
 	var behind []string
 	for _, v := range r.Servers {
 		failed := v.State == ServerFailed

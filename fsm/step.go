@@ -16,10 +16,28 @@ const (
 	StepStart    StepKind = "start"    // starts them where they were, if the failover did not happen
 	StepFailover StepKind = "failover" // needs no member of its own
 	StepEnable   StepKind = "enable"   // enables the cluster; needs no member
+
+	// The steps of a drill, in their order.
+	StepCopy     StepKind = "copy"     // makes copies at the target, and compares them
+	StepForecast StepKind = "forecast" // names what would stay behind
+	StepDrill    StepKind = "drill"    // an operator's program, which gets the copies
+	StepKeep     StepKind = "keep"     // waits for a manual test
+	StepClean    StepKind = "clean"    // removes the copies
 )
 
 // Program reports whether steps of this kind are operators' programs.
-func (k StepKind) Program() bool { return k == StepBefore || k == StepFence || k == StepAfter }
+func (k StepKind) Program() bool {
+	return k == StepBefore || k == StepFence || k == StepAfter || k == StepDrill
+}
+
+// OfDrill reports whether steps of this kind belong to drills.
+func (k StepKind) OfDrill() bool { return k.tests() || k.patient() || k == StepForecast }
+
+// tests reports whether a drill fails with a step of this kind.
+func (k StepKind) tests() bool { return k == StepCopy || k == StepDrill }
+
+// patient reports whether a step of this kind never fails, but is repeated until it succeeds.
+func (k StepKind) patient() bool { return k == StepKeep || k == StepClean }
 
 func (k StepKind) needsNova() bool {
 	return k == StepList || k == StepStop || k == StepMove || k == StepStart
@@ -192,7 +210,7 @@ func (c ClaimStep) apply(s *State, m Meta) error {
 }
 
 // EndStep reports that nothing of a claimed attempt runs any more. A step that leaves servers
-// behind fails, whatever the member says.
+// behind, or whose copies have a problem, fails whatever the member says.
 type EndStep struct {
 	Task        StepTask `cbor:"1,keyasint,omitempty"`
 	Failed      bool     `cbor:"2,keyasint,omitempty"`
@@ -211,6 +229,9 @@ func (c EndStep) apply(s *State, m Meta) error {
 	switch unmet := r.unmet(st.Kind); {
 	case c.Interrupted, c.Failed && !r.wants(st):
 		st.enter(StepDue, nil, m)
+	case c.Failed && st.Kind.patient(): //mutant:failed-clean-up-is-final
+		st.enter(StepFailed, refuse(ErrConflict, StepError, c.Message), m) // for the record of the attempt
+		st.enter(StepDue, st.Error, m)
 	case c.Failed:
 		st.enter(StepFailed, refuse(ErrConflict, StepError, c.Message), m)
 	case unmet != nil:

@@ -25,6 +25,17 @@ func (o Offer) Runs(st *Step) bool {
 	return o.Nova && st.Kind.needsNova() || slices.Contains(o.Steps, StepOffer{Name: st.Name, Kind: st.Kind})
 }
 
+// runsStep reports whether a member has what a step needs.
+func (s *State) runsStep(svc *Service, r *Run, st *Step) bool {
+	if st.Kind == StepKeep || st.Kind == StepForecast {
+		return true
+	}
+	if r.Drill != nil && !s.canDrill(svc, r.Target) {
+		return false
+	}
+	return st.Kind == StepCopy || st.Kind == StepClean || svc.Offer.Runs(st)
+}
+
 // AnnounceSteps replaces [Service.Offer]. Runs that are open keep their steps.
 type AnnounceSteps struct {
 	Host  string `cbor:"1,keyasint,omitempty"`
@@ -44,7 +55,7 @@ func (c AnnounceSteps) apply(s *State, m Meta) error {
 			return err
 		}
 		if !st.Kind.Program() {
-			return refuseField(ErrInvalid, RuleInvalid, "when", st.Kind).allowing(string(StepBefore), string(StepFence), string(StepAfter))
+			return refuseField(ErrInvalid, RuleInvalid, "when", st.Kind).allowing(string(StepBefore), string(StepFence), string(StepAfter), string(StepDrill))
 		}
 		svc.Offer.Steps = append(svc.Offer.Steps, st)
 	}

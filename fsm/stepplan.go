@@ -61,26 +61,50 @@ func (s *State) planStep(r *Run, i int, o Observation) Command {
 	}
 	timed := st.SeenTerm == o.Term
 	late := !timed || o.Now.Sub(st.SeenAt) >= stepPatience
-	_, member := s.services.Get(st.Host)
-	gone := !member || o.LeaseExpired[st.Host]
-	if !gone && (st.State == StepRunning || st.State == StepAssigned && !late) {
+	if !s.lostItsMember(st, o) && (st.State == StepRunning || st.State == StepAssigned && !late) {
 		return nil
 	}
 	cmd := AssignStep{Task: r.task(i), State: st.State, Term: o.Term, Now: o.Now}
-	offering := slices.DeleteFunc(slices.Collect(s.Members(r.Cluster)), func(v Service) bool { return !v.Offer.Runs(st) })
+	offering := slices.DeleteFunc(slices.Collect(s.Members(r.Cluster)), func(v Service) bool { return !s.runsStep(&v, r, st) })
+	awaited := len(offering) > 0 || r.Drill != nil // a closed gate may open
 	switch to := s.runner(offering, r.Target, st, o); {
 	case !r.wants(st):
-	case st.Tries >= maxStepAttempts:
-		cmd.Error = refuse(ErrConflict, StepAttemptsLost, st.Tries, r.ID)
+	case st.repeats() && st.Error != nil: // the command starts the pause
+	case st.repeats() && (to == "" || st.pauses(o)):
+		return nil
+	case st.Tries >= maxStepAttempts && !st.Kind.patient():
+		cmd.Error = r.cannotRun(st, refuse(ErrConflict, StepAttemptsLost, st.Tries, r.ID))
 	case to != "" || st.State != StepDue:
 		cmd.To = to
-	case len(offering) > 0 && !timed: // the command starts the wait
-	case len(offering) > 0 && !late:
+	case awaited && !timed: // the command starts the wait
+	case awaited && !late:
 		return nil // a member may return
 	default:
-		cmd.Error = refuse(ErrConflict, StepWithoutMember, st.Name, r.ID)
+		cmd.Error = r.cannotRun(st, refuse(ErrConflict, StepWithoutMember, st.Name, r.ID))
 	}
 	return cmd
+}
+
+func (s *State) lostItsMember(st *Step, o Observation) bool {
+	_, member := s.services.Get(st.Host)
+	return !member || o.LeaseExpired[st.Host]
+}
+
+// repeats reports whether a step waits for its next attempt, however long that takes.
+func (st *Step) repeats() bool { return st.Kind.patient() && st.State == StepDue }
+
+// pauses reports whether the last attempt at a step has failed too recently for the next.
+func (st *Step) pauses(o Observation) bool {
+	failed := len(st.Attempts) > 0 && st.Attempts[len(st.Attempts)-1].End == StepEndFailed
+	return failed && st.SeenTerm == o.Term && o.Now.Sub(st.SeenAt) < min(time.Second<<min(st.Tries, 9), 10*stepPatience)
+}
+
+// cannotRun returns why no member has run a step. The usual reasons advise a retry, which drills lack.
+func (r *Run) cannotRun(st *Step, usual *Refusal) *Refusal {
+	if r.Drill != nil {
+		return refuse(ErrConflict, DrillWithoutMember, st.Name)
+	}
+	return usual
 }
 
 // runner picks a live member for a step: one of those that have had the fewest turns, at the

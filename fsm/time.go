@@ -3,8 +3,8 @@ package fsm
 import "time"
 
 // Time is a wall-clock time in microseconds since the Unix epoch. It comes from the node
-// that accepted a request, and is mostly for people. Only the pacing of retries and the
-// expiry of remembered request ids depend on it.
+// that accepted a request, and is mostly for people. Only the pacing of retries and drills,
+// and the expiry of remembered request ids depend on it.
 type Time int64
 
 // TimeOf converts t and drops any fraction of a microsecond.
@@ -38,6 +38,8 @@ func (t *Time) UnmarshalJSON(text []byte) error {
 	}
 	return nil
 }
+
+func (t Time) add(d time.Duration) Time { return t + Time(d.Microseconds()) }
 
 // Sub returns t-o.
 func (t Time) Sub(o Time) time.Duration { return time.Duration(t-o) * time.Microsecond }

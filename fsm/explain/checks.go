@@ -38,6 +38,8 @@ func Finding(found preflight.Finding, mode fsm.Mode) Words {
 		return attachments(f)
 	case preflight.Steps:
 		return steps(f)
+	case preflight.Pledge:
+		return promise(f)
 	}
 	return Words{}
 }

@@ -336,6 +336,23 @@ var sentences = map[fsm.Reason]string{
 	fsm.ServersTooMany:    "a run can have at most {1 server}: fail over without --servers, and move them with Nova",
 	fsm.ServersBehind:     "the step could not finish for {1 server}, first {2}; for the reasons, type: lockstep run show {3}",
 
+	// Drills and promises.
+	fsm.DrillNotFound:       `drill "{value}" could not be found; type: lockstep drills list`,
+	fsm.DrillOpen:           `drill {1} of "{value}" must end first; type: lockstep drills show {1}`,
+	fsm.DrillUnsupported:    `the driver of "{value}" cannot make copies for a drill: ask its vendor for the capability drill, or test with a planned failover`,
+	fsm.DrillWithoutTarget:  `"{value}" has no replication target: configure one for its backend first`,
+	fsm.DrillTargetInvalid:  `a drill of {1} needs a site that is not in use: name {any}, not "{value}"`,
+	fsm.DrillGroupUnknown:   `{1} has no group "{value}": take its id from: openstack volume group list`,
+	fsm.DrillOfAnOldSite:    "a failover has left site {value}, and it does not follow yet; type: lockstep reprotect {1}",
+	fsm.DrillWhileFrozen:    `"{value}" is frozen, and a drill would change its storage; type: lockstep thaw {value}`,
+	fsm.DrillTooLarge:       "a drill can copy at most {2 volume}, not {1}: add --sample, --project or --group",
+	fsm.DrillVolumesFailed:  "{1 volume} did not pass, first {2}: {3}",
+	fsm.DrillWithoutMember:  `no member could run step "{1}": see lockstep status, mend the members or install the program, then drill again`,
+	fsm.DrillTakenOver:      "failover {1} has ended it",
+	fsm.DrillRestored:       "the state was restored or recovered, or the storage adopted, during the drill",
+	fsm.DrillNotCleaning:    "drill {value} is not cleaning up; type: lockstep drills show {value}",
+	fsm.SampleWithoutDrills: "a sample counts only for drills that run by themselves: add --drill-every",
+
 	// Autopilot.
 	fsm.RuleInvalid: "{field} must be {any}, not {value}",
 

@@ -33,6 +33,9 @@ func rules(r Request) (due []rule) {
 	if r.opensRun {
 		all = append(all, rule{name: "steps", find: subject.steps})
 	}
+	if r.vouched {
+		all = append(all, rule{name: "promise", ofTarget: true, find: subject.promise})
+	}
 	if r.Idle {
 		return all[:1]
 	}

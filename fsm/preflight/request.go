@@ -17,6 +17,7 @@ type Request struct {
 
 	known    bool // To is a site of the cluster
 	opensRun bool
+	vouched  bool
 }
 
 // Try applies a command to a copy of the state, so that the log's rules need no second home.
@@ -36,7 +37,7 @@ func Try(private *fsm.State, cmd fsm.RequestFailover) Request {
 	cl, _ := private.Cluster(cmd.Cluster)
 	r.From, r.To = cmp.Or(f.From, cl.ActiveBackendID), cmp.Or(f.Target, run.Target, cmd.Target)
 	r.Idle = r.Refused == nil && (repeated || opened || f.Phase.Terminal())
-	r.opensRun = run.ID != ""
+	r.opensRun, r.vouched = run.ID != "", Vouched(private, cmd.Cluster)
 	r.known = slices.Contains(sitesOf(private, cmd.Cluster), r.To)
 	return r
 }

@@ -1342,3 +1342,33 @@
   rule: only a fence that has succeeded makes a compute host count as dead
   new: 'if st.Kind == StepFence {'
   tests: [./fsm G18_OnlyASuccessfulFence]
+
+- name: run-waits-for-a-drill
+  guarantee: G19
+  rule: no step of a failover waits for a drill
+  new: 'if false {'
+  tests: [./fsm G19_FailoverEndsADrill]
+
+- name: drill-outlives-a-failover
+  guarantee: G19
+  rule: a failover ends the tests of a drill
+  new: 'if false {'
+  tests: [./fsm G19_FailoverEndsADrill]
+
+- name: clean-up-beside-a-copy
+  guarantee: G19
+  rule: the clean-up begins only when no member may make a copy
+  new: 'return earlier.State == StepWaiting || earlier.State == StepDue'
+  tests: [./fsm G19_CleanUpIsOwed]
+
+- name: failed-clean-up-is-final
+  guarantee: G19
+  rule: a clean-up is repeated until it succeeds
+  new: 'case false:'
+  tests: [./fsm G19_CleanUpIsOwed]
+
+- name: member-drills-at-will
+  guarantee: G19
+  rule: a member starts only the drill that a promise asks for
+  new: 'if s.standing(cl, c.Target).DueAt < 0 {'
+  tests: [./fsm PromiseSchedulesDrills]

@@ -1,0 +1,166 @@
+package fsm
+
+import (
+	"iter"
+	"slices"
+	"time"
+)
+
+// The bounds of drills.
+const (
+	MaxDrilled    = 10000              // volumes in a drill
+	MaxDrillBatch = defaultItems       // entries of each list in one [ReportDrill]
+	MaxStragglers = 1000               // that a drill names, of volumes and of servers
+	MaxKeep       = 7 * 24 * time.Hour // see [DrillOptions.Keep]
+
+	// DrillLasts is how long after its request a drill may test. Then its copies go, unless they are kept.
+	DrillLasts = 6 * time.Hour
+)
+
+// DrillOptions is what an operator asks of a drill.
+type DrillOptions struct {
+	Project string        `cbor:"1,keyasint,omitempty" json:"project,omitempty"` // only its volumes
+	Group   string        `cbor:"2,keyasint,omitempty" json:"group,omitempty"`   // only its volumes
+	Sample  int           `cbor:"3,keyasint,omitempty" json:"sample,omitempty"`  // at most so many volumes; 0: all
+	Keep    time.Duration `cbor:"4,keyasint,omitempty" json:"keep,omitempty"`    // how long the copies stay after the tests
+}
+
+// Drill is the part of a [Run] that only a drill has.
+type Drill struct {
+	Asked     DrillOptions  `cbor:"1,keyasint,omitempty" json:"asked,omitzero"`
+	Scheduled bool          `cbor:"2,keyasint,omitempty" json:"scheduled,omitempty"` // the promise has started it
+	MaxLoss   time.Duration `cbor:"3,keyasint,omitempty" json:"max_loss,omitempty"`  // as promised at the request
+	Cut       bool          `cbor:"4,keyasint,omitempty" json:"cut,omitempty"`       // nothing but the clean-up is wanted any more
+
+	Chosen  int             `cbor:"5,keyasint,omitempty" json:"chosen,omitempty"`  // volumes to copy
+	Volumes []DrilledVolume `cbor:"6,keyasint,omitempty" json:"volumes,omitempty"` // by id
+
+	// What a forced failover would leave behind.
+	StayingVolumes Stragglers `cbor:"7,keyasint,omitzero" json:"staying_volumes,omitzero"`
+	StayingServers Stragglers `cbor:"8,keyasint,omitzero" json:"staying_servers,omitzero"`
+}
+
+// DrilledVolume is what a drill has found out about one volume.
+type DrilledVolume struct {
+	ID       string        `cbor:"1,keyasint,omitempty" json:"id,omitempty"`
+	Name     string        `cbor:"2,keyasint,omitempty" json:"name,omitempty"`
+	Location string        `cbor:"3,keyasint,omitempty" json:"location,omitempty"` // of its copy, in the storage's terms
+	Follows  bool          `cbor:"4,keyasint,omitempty" json:"follows,omitempty"`  // a forced failover would promote its replica
+	Copied   bool          `cbor:"5,keyasint,omitempty" json:"copied,omitempty"`
+	Writable bool          `cbor:"6,keyasint,omitempty" json:"writable,omitempty"`
+	Equal    bool          `cbor:"7,keyasint,omitempty" json:"equal,omitempty"`
+	Compared int64         `cbor:"8,keyasint,omitempty" json:"compared,omitempty"` // bytes
+	Age      time.Duration `cbor:"9,keyasint,omitempty" json:"age,omitempty"`      // of the replica's data; negative if unknown
+	Problem  string        `cbor:"10,keyasint,omitempty" json:"problem,omitempty"` // empty exactly if it has passed
+}
+
+// Stragglers are volumes or servers that would stay behind.
+type Stragglers struct {
+	Count int         `cbor:"1,keyasint,omitempty" json:"count,omitempty"`
+	Named []Straggler `cbor:"2,keyasint,omitempty" json:"named,omitempty"` // the first of them, by id
+}
+
+// Straggler is one of [Stragglers].
+type Straggler struct {
+	ID   string `cbor:"1,keyasint,omitempty" json:"id,omitempty"`
+	Name string `cbor:"2,keyasint,omitempty" json:"name,omitempty"`
+	Why  string `cbor:"3,keyasint,omitempty" json:"why,omitempty"`
+}
+
+// Failed returns the volumes that have not passed.
+func (d *Drill) Failed() []DrilledVolume {
+	return slices.DeleteFunc(slices.Clone(d.Volumes), func(v DrilledVolume) bool { return v.Problem == "" })
+}
+
+// Passed reports whether the run is a drill whose tests have all succeeded. Its copies may still exist.
+func (r *Run) Passed() bool {
+	return r.Drill != nil && r.Outcome == "" && !slices.ContainsFunc(r.Steps, func(st Step) bool { return st.Kind.tests() && st.State != StepDone })
+}
+
+// KeptUntil returns when the copies of a drill go, if they are waiting for a manual test, and else 0.
+func (r *Run) KeptUntil() Time {
+	if st := r.step(StepKeep); st != nil && st.State.active() && r.wants(st) {
+		return st.StartedAt.add(r.Drill.Asked.Keep)
+	}
+	return 0
+}
+
+// CleanUpError returns why the copies of a drill that has not ended could not be removed so far, or nil.
+func (r *Run) CleanUpError() *Refusal {
+	st := r.step(StepClean)
+	if st == nil || !st.State.active() {
+		return nil
+	}
+	for _, a := range slices.Backward(st.Attempts) {
+		if a.End == StepEndFailed {
+			return a.Error
+		}
+	}
+	return nil
+}
+
+// drillWants is [Run.wants] for a drill. A failed test ends the other tests, but the operator still
+// gets the forecast, and the copies that were to be kept.
+func (r *Run) drillWants(st *Step) bool {
+	if st.Kind == StepClean {
+		return st.SkippedBy == ""
+	}
+	return !r.Drill.Cut && (r.Outcome == "" || st.Kind == StepForecast || st.Kind == StepKeep)
+}
+
+// Drills yields the drills of a cluster that the history keeps, newest first.
+func (s *State) Drills(cluster string) iter.Seq[Run] {
+	return func(yield func(Run) bool) {
+		var all []*Run
+		eachChild(s.drills, cluster, func(_ string, r *Run) bool { all = append(all, r); return true })
+		for _, r := range slices.Backward(all) {
+			if !yield(*r) {
+				return
+			}
+		}
+	}
+}
+
+// OpenDrill returns the drill of a cluster that has not ended. There is at most one.
+func (s *State) OpenDrill(cluster string) (Run, bool) {
+	for r := range values(s.liveRuns) {
+		if r.Cluster == cluster && r.Drill != nil {
+			return r, true
+		}
+	}
+	return Run{}, false
+}
+
+// DrillScope divides the volumes that options name: those whose replica a failover to a site would
+// promote, and those that stay behind in any case. It ignores the sample, and looks at every volume
+// of the cluster.
+func (s *State) DrillScope(cluster, target string, o DrillOptions) (replicated, staying []string) {
+	for v := range s.volumesOf(cluster, func(v *Volume) bool {
+		return !v.unmade() && (o.Project == "" || v.ProjectID == o.Project) && (o.Group == "" || v.GroupID == o.Group)
+	}) {
+		switch site, _ := s.LostAt(v.ID); {
+		case site == target:
+		case !v.Replicated || v.Missed():
+			staying = append(staying, v.ID)
+		case s.Drillable(v.ID):
+			replicated = append(replicated, v.ID)
+		}
+	}
+	return replicated, staying
+}
+
+// Drillable reports whether a volume must have a replica, and no user is taking that away.
+func (s *State) Drillable(id string) bool {
+	v, ok := s.stored(id)
+	return ok && v.Replicated && !slices.Contains([]VolumeStatus{StatusDeleting, StatusUnmanaging, StatusRetyping}, v.Status)
+}
+
+// canDrill reports whether a member could make the driver's calls of a drill now.
+func (s *State) canDrill(svc *Service, target string) bool {
+	cl, _ := s.clusters.Get(svc.ClusterName())
+	return svc.drills(target) && svc.CannotWork(cl) == nil && s.Admit(svc.Host, svc.Reported.Epoch, CallVolume) == nil
+}
+
+func (v *Service) drills(target string) bool {
+	return v.Abilities != nil && v.Abilities.Drill && v.hasTarget(target)
+}

@@ -1,0 +1,233 @@
+package fsm
+
+import (
+	"cmp"
+	"slices"
+	"strings"
+	"time"
+)
+
+// RequestDrill opens a run that tests copies of the replicas at a target. It closes no gate and
+// takes no epoch. Repeating it with the same id is harmless. The state rejects it unless the
+// cluster serves, and has no other run that is open.
+type RequestDrill struct {
+	ID          string       `cbor:"1,keyasint,omitempty"`
+	Cluster     string       `cbor:"2,keyasint,omitempty"`
+	Target      string       `cbor:"3,keyasint,omitempty"` // empty selects the only site that is not in use
+	Options     DrillOptions `cbor:"4,keyasint,omitempty"`
+	Reason      string       `cbor:"5,keyasint,omitempty"`
+	RequestedBy string       `cbor:"6,keyasint,omitempty"`
+}
+
+func (c RequestDrill) apply(s *State, m Meta) error { return c.open(s, Drill{}, m) }
+
+func (c RequestDrill) open(s *State, d Drill, m Meta) error {
+	if old, ok := s.runs.Get(c.ID); ok && old.Drill != nil && old.Cluster == c.Cluster {
+		return nil
+	}
+	target, err := s.AdmitDrill(c)
+	if err != nil {
+		return err
+	}
+	cl, _ := s.clusters.Get(c.Cluster)
+	d.Asked, d.MaxLoss = c.Options, cl.Promise.MaxLoss
+	steps := append([]Step{builtIn(StepCopy), builtIn(StepForecast)}, s.programs(cl.Name, StepDrill)...)
+	if c.Options.Keep > 0 {
+		steps = append(steps, builtIn(StepKeep))
+	}
+	s.putRun(&Run{
+		ID: c.ID, Cluster: cl.Name, Kind: RunDrill, State: RunRunning, From: cl.ActiveBackendID, Target: target, Mode: Forced,
+		Reason: c.Reason, RequestedBy: c.RequestedBy, RequestedAt: m.At, RequestedIn: m.Index,
+		Steps: append(steps, builtIn(StepClean)), Drill: &d,
+	}, m)
+	s.trimDrills(cl)
+	return nil
+}
+
+// AdmitDrill returns the target of a new drill, or why the state would reject it.
+func (s *State) AdmitDrill(c RequestDrill) (target string, err error) {
+	cl, ok := s.clusters.Get(c.Cluster)
+	if !ok {
+		return "", refuseField(ErrNotFound, ClusterOrHostNotFound, "cluster", c.Cluster)
+	}
+	if target, err = s.drillTarget(cl, c.Target); err != nil {
+		return "", err
+	}
+	if moving := s.Moving(); moving != nil {
+		return "", moving
+	}
+	return target, cmp.Or(c.check(s), s.refuseRun(c.ID, cl), s.refuseAhead(cl.Name), s.refuseDrill(cl, target))
+}
+
+// Standbys returns the sites of a cluster that are not in use, the primary first.
+func (s *State) Standbys(cl *Cluster) []string {
+	return slices.DeleteFunc(append([]string{DefaultBackendID}, s.Targets(cl.Name)...), func(id string) bool { return id == cl.ActiveBackendID })
+}
+
+func (s *State) drillTarget(cl *Cluster, asked string) (string, error) {
+	switch all := s.Standbys(cl); {
+	case len(all) == 0:
+		return "", refuseField(ErrInvalid, DrillWithoutTarget, "cluster", cl.Name)
+	case asked == "" && len(all) == 1:
+		return all[0], nil
+	case !slices.Contains(all, asked):
+		return "", refuseField(ErrInvalid, DrillTargetInvalid, "backend_id", asked, cl.Name).allowing(all...)
+	}
+	return asked, nil
+}
+
+func (c RequestDrill) check(s *State) error {
+	o := c.Options
+	if g, ok := s.groups.Get(o.Group); o.Group != "" && (!ok || g.Cluster != c.Cluster) {
+		return refuseField(ErrNotFound, DrillGroupUnknown, "group", o.Group, c.Cluster)
+	}
+	return cmp.Or(checkSample(o.Sample), checkSpan("keep", o.Keep, time.Second, MaxKeep))
+}
+
+// refuseDrill returns why no drill to a site can begin now.
+func (s *State) refuseDrill(cl *Cluster, target string) error {
+	if err := s.refuseUnable(cl.Name, target); err != nil {
+		return err
+	}
+	if r, ok := s.OpenDrill(cl.Name); ok {
+		return r.inTheWay()
+	}
+	if r, ok := s.OpenRun(cl.Name); ok {
+		return r.inTheWay()
+	}
+	if _, left := s.oldSite(cl.Name, target); left {
+		return refuseField(ErrConflict, DrillOfAnOldSite, "backend_id", target, cl.Name)
+	}
+	if cl.Frozen {
+		return refuseField(ErrFrozen, DrillWhileFrozen, "cluster", cl.Name)
+	}
+	return nil
+}
+
+// refuseUnable returns an error unless the driver of some member can drill a site.
+func (s *State) refuseUnable(cluster, target string) error {
+	for svc := range s.Members(cluster) {
+		if svc.drills(target) {
+			return nil
+		}
+	}
+	return refuseField(ErrInvalid, DrillUnsupported, "cluster", cluster)
+}
+
+// trimDrills drops the oldest drills of a cluster, except those that decide its [Standing].
+func (s *State) trimDrills(cl *Cluster) {
+	var deciding []string
+	for _, st := range s.Standings(cl) {
+		deciding = append(deciding, st.Passed, st.Failed)
+	}
+	for i, r := range slices.Collect(s.Drills(cl.Name)) {
+		if i >= maxRuns && !slices.Contains(deciding, r.ID) {
+			s.dropRun(&r)
+		}
+	}
+}
+
+// cutDrill makes the open drill of a cluster clean up at once. One whose tests have ended keeps its result.
+func (s *State) cutDrill(cluster string, outcome RunState, why *Refusal, m Meta) {
+	if r, ok := s.OpenDrill(cluster); ok {
+		s.putRun(r.cut(outcome, why), m)
+	}
+}
+
+func (r *Run) cut(outcome RunState, why *Refusal) *Run {
+	next := new(*r)
+	if r.Outcome == "" && !r.Passed() {
+		next.Outcome, next.Error = outcome, why
+	}
+	next.Drill = new(*r.Drill)
+	next.Drill.Cut = true
+	return next
+}
+
+// AbandonDrill ends a drill whose clean-up fails, and leaves its copies on the storage. It is for a
+// site that is lost for good. The next drill of the cluster removes what it finds.
+type AbandonDrill struct {
+	ID string `cbor:"1,keyasint,omitempty"`
+	By string `cbor:"2,keyasint,omitempty"`
+}
+
+func (c AbandonDrill) apply(s *State, m Meta) error {
+	r, ok := s.runs.Get(c.ID)
+	switch {
+	case !ok || r.Drill == nil:
+		return refuseField(ErrNotFound, DrillNotFound, "drill", c.ID)
+	case r.step(StepClean).SkippedBy != "":
+		return nil
+	case !r.step(StepClean).State.active():
+		return refuseField(ErrConflict, DrillNotCleaning, "drill", c.ID)
+	}
+	r = r.edit()
+	r.step(StepClean).SkippedBy = cmp.Or(c.By, "an operator")
+	s.putRun(r, m)
+	return nil
+}
+
+// ReportDrill adds findings to a drill, or replaces those with the same ids. It is [ErrStale]
+// unless the attempt is claimed and still wanted.
+type ReportDrill struct {
+	Task StepTask `cbor:"1,keyasint,omitempty"`
+
+	// Of the step that copies.
+	Chosen  int             `cbor:"2,keyasint,omitempty"`
+	Volumes []DrilledVolume `cbor:"3,keyasint,omitempty"`
+
+	// Of the forecast.
+	StayingVolumes Stragglers `cbor:"4,keyasint,omitzero"`
+	StayingServers Stragglers `cbor:"5,keyasint,omitzero"`
+}
+
+func (c ReportDrill) service() string { return c.Task.Host }
+
+func (c ReportDrill) apply(s *State, m Meta) error {
+	r, st, err := s.editStep(c.Task, StepRunning)
+	if err != nil {
+		return err
+	}
+	if st.Kind != StepCopy && st.Kind != StepForecast || !r.wants(st) {
+		return c.Task.stale()
+	}
+	d := new(*r.Drill)
+	if st.Kind == StepCopy {
+		d.Chosen, d.Volumes = c.Chosen, merged(d.Volumes, c.Volumes, func(v DrilledVolume) string { return v.ID })
+	} else {
+		d.StayingVolumes, d.StayingServers = d.StayingVolumes.with(c.StayingVolumes), d.StayingServers.with(c.StayingServers)
+	}
+	if len(d.Volumes) > MaxDrilled {
+		return refuse(ErrTooLarge, DrillTooLarge, len(d.Volumes), MaxDrilled)
+	}
+	r.Drill = d
+	s.putRun(r, m)
+	return nil
+}
+
+func (was Stragglers) with(more Stragglers) Stragglers {
+	named := merged(was.Named, more.Named, func(v Straggler) string { return v.ID })
+	return Stragglers{Count: more.Count, Named: named[:min(len(named), MaxStragglers)]}
+}
+
+// merged returns a copy of a list that is sorted by id, with more entries or newer ones.
+func merged[T any](sorted, more []T, id func(T) string) []T {
+	sorted = slices.Clone(sorted)
+	for _, v := range more {
+		if at, known := slices.BinarySearchFunc(sorted, v, func(a, b T) int { return strings.Compare(id(a), id(b)) }); known {
+			sorted[at] = v
+		} else {
+			sorted = slices.Insert(sorted, at, v)
+		}
+	}
+	return sorted
+}
+
+// unmet returns why a copy step that its member calls done has failed.
+func (d *Drill) unmet() *Refusal {
+	failed := d.Failed()
+	if len(failed) == 0 {
+		return nil
+	}
+	return refuse(ErrConflict, DrillVolumesFailed, len(failed), failed[0].ID, failed[0].Problem)
+}

@@ -1,0 +1,56 @@
+package explain
+
+import (
+	"fmt"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/lockstep-storage/lockstep/fsm"
+	"github.com/lockstep-storage/lockstep/fsm/preflight"
+)
+
+// Breach says how a site fails its cluster.
+func Breach(p preflight.Pledge, b fsm.Breach) string {
+	switch {
+	case b == fsm.BreachFailed:
+		return fmt.Sprintf("drill %s of %s has failed", p.Failed, p.Target)
+	case b == fsm.BreachOverdue && p.Passed == "":
+		return fmt.Sprintf("no drill of %s has passed, although one is promised every %s", p.Target, Span(p.Every))
+	case b == fsm.BreachOverdue:
+		return fmt.Sprintf("no drill of %s has passed since %s, although one is promised every %s", p.Target, day(p.PassedAt), Span(p.Every))
+	case p.Lag < 0:
+		return fmt.Sprintf("%s does not follow, so a failover may lose more than the promised %s", p.Target, Span(p.MaxLoss))
+	}
+	return fmt.Sprintf("%s is %s behind, more than the promised %s", p.Target, Lag(p.Lag), Span(p.MaxLoss))
+}
+
+// Span returns a duration as people type it, such as 24h. It is empty for zero.
+func Span(d time.Duration) string {
+	switch {
+	case d == 0:
+		return ""
+	case d%time.Hour == 0:
+		return strings.TrimSuffix(d.String(), "0m0s")
+	case d%time.Minute == 0:
+		return strings.TrimSuffix(d.String(), "0s")
+	}
+	return d.String()
+}
+
+func day(t fsm.Time) string { return t.Time().Format("2006-01-02 15:04 UTC") }
+
+func promise(p preflight.Pledge) Words {
+	var parts []string
+	for _, b := range p.Breaches {
+		parts = append(parts, Breach(p, b))
+	}
+	switch {
+	case len(parts) > 0:
+	case p.Passed != "":
+		parts = []string{"a drill passed on " + day(p.PassedAt)}
+	default:
+		parts = []string{"no promise is broken, but no drill of all volumes has passed yet"}
+	}
+	return Words{Value: strconv.Itoa(len(p.Breaches)), Threshold: "0 broken", Message: strings.Join(parts, "; ")}
+}

@@ -1,0 +1,46 @@
+package fsm_test
+
+import (
+	"fmt"
+	"time"
+
+	"github.com/lockstep-storage/lockstep/fsm"
+)
+
+// drill returns a command that opens a drill or disturbs it, or one about a promise.
+func (g *generator) drill(s *fsm.State) fsm.Command {
+	g.made++
+	id := fmt.Sprint("d", g.made)
+	r, _ := s.OpenDrill(dev)
+	return pick[fsm.Command](g, canDrill(g.host()), canDrill(n1),
+		fsm.RequestDrill{ID: id, Cluster: dev, Target: g.target(), Options: fsm.DrillOptions{Keep: pick(g, 0, time.Hour)}},
+		fsm.ScheduleDrill{Host: g.host(), ID: id, Target: g.target()},
+		fsm.SetPromise{Cluster: g.clusterName(), Promise: fsm.Promise{Every: pick(g, 0, time.Minute, time.Minute)}},
+		fsm.ReportPromise{Host: g.host(), BackendID: g.target(), Breach: pick(g, fsm.Breaches()...), Broken: g.odds(2)},
+		fsm.CancelRun{ID: r.ID}, fsm.AbandonDrill{ID: r.ID},
+	)
+}
+
+// checkDrills checks G19.
+func (h *history) checkDrills() {
+	h.Helper()
+	open := 0
+	for r := range h.s.Drills(dev) {
+		active := 0
+		for _, st := range r.Steps {
+			if st.State == fsm.StepDue || st.State == fsm.StepAssigned || st.State == fsm.StepRunning {
+				active++
+			}
+		}
+		if clean := r.Steps[len(r.Steps)-1]; r.State.Terminal() {
+			equal(h, "a drill has ended without its clean-up", clean.State != fsm.StepDone && clean.SkippedBy == "", false)
+			equal(h, "active steps of a drill that has ended", active, 0)
+			continue
+		}
+		open++
+		_, failingOver := h.s.Unfinished(dev)
+		equal(h, "a drill continues beside a failover", failingOver && !r.Drill.Cut, false)
+		equal(h, "active steps of an open drill", active, 1)
+	}
+	equal(h, "two open drills", open > 1, false)
+}

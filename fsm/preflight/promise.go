@@ -1,0 +1,68 @@
+package preflight
+
+import (
+	"time"
+
+	"github.com/lockstep-storage/lockstep/fsm"
+)
+
+// Pledge tells whether a site keeps the promise of its cluster. It only warns.
+type Pledge struct {
+	fsm.Promise
+	fsm.Standing
+
+	Cluster  string
+	Lag      time.Duration // as last measured; negative if unknown
+	Breaches []fsm.Breach
+}
+
+func (p Pledge) warns() bool { return len(p.Breaches) > 0 }
+func (Pledge) stake() string { return "" }
+
+// Pledges judges each site of a cluster that is not in use. Of the evidence it needs the time and
+// the measurements.
+func Pledges(state *fsm.State, cl *fsm.Cluster, e Evidence) (all []Pledge) {
+	for _, st := range state.Standings(cl) {
+		r := e.replicationTo(st.Target)
+		p := Pledge{Promise: cl.Promise, Standing: st, Cluster: cl.Name, Lag: r.Lag}
+		measured := r.Health != Unmeasured && r.Health != Stale
+		if p.MaxLoss > 0 && measured && (r.Lag > p.MaxLoss || r.Lag < 0 && r.Health == Broken) {
+			p.Breaches = append(p.Breaches, fsm.BreachLoss)
+		}
+		if st.Failed != "" {
+			p.Breaches = append(p.Breaches, fsm.BreachFailed)
+		}
+		if st.OverdueAt != 0 && fsm.TimeOf(e.Now) >= st.OverdueAt && Replicates(state, cl.Name) {
+			p.Breaches = append(p.Breaches, fsm.BreachOverdue)
+		}
+		all = append(all, p)
+	}
+	return all
+}
+
+// Replicates reports whether a cluster has a volume that a drill could test.
+func Replicates(state *fsm.State, cluster string) bool {
+	for range state.ReplicatedVolumes(cluster) {
+		return true
+	}
+	return false
+}
+
+// Vouched reports whether a cluster has a promise or a drill. Otherwise its pledges say nothing.
+func Vouched(state *fsm.State, cluster string) bool {
+	for range state.Drills(cluster) {
+		return true
+	}
+	cl, _ := state.Cluster(cluster)
+	return cl.Promise != fsm.Promise{}
+}
+
+func (s subject) promise() Finding {
+	cl, _ := s.state.Cluster(s.Cluster)
+	for _, p := range Pledges(s.state, &cl, s.Evidence) {
+		if p.Target == s.To {
+			return p
+		}
+	}
+	return Pledge{} // a group returns to the site in use
+}

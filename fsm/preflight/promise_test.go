@@ -1,0 +1,35 @@
+package preflight_test
+
+import (
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/lockstep-storage/lockstep/fsm"
+)
+
+func TestPlanWarnsOfABrokenPromise(t *testing.T) {
+	t.Parallel()
+	for want, spoil := range map[string]func(*scene){
+		"promise ok: no promise is broken":                               func(*scene) {},
+		"promise warning: site-b is 2m0s behind, more than the promised": func(s *scene) { s.target.Lag = 2 * time.Minute },
+		"promise warning: site-b does not follow":                        func(s *scene) { s.target.Lag, s.target.Healthy = -1, false },
+		"promise warning: no drill of site-b has passed, although": func(s *scene) {
+			s.create(fsm.Volume{ID: "v", Replicated: true})
+			s.aMinuteLater()
+		},
+		"promise ok: no promise is": (*scene).aMinuteLater, // there is nothing to drill
+	} {
+		s := newScene(t)
+		s.do(fsm.FinalizeFormat{Format: fsm.Format})
+		if got := linesOf(t, s.plan(fsm.Forced)); strings.Contains(got, "promise") {
+			t.Errorf("without a promise: got\n%s", got)
+		}
+		s.do(fsm.ReportAbilities{Host: hosts[0], Abilities: fsm.Abilities{Drill: true}})
+		s.do(fsm.SetPromise{Cluster: cluster, Promise: fsm.Promise{MaxLoss: time.Minute, Every: time.Minute}})
+		spoil(s)
+		if p := s.plan(fsm.Forced); !p.Possible || !strings.Contains(linesOf(t, p), want) {
+			t.Errorf("possible: %v, with\n%swant %q", p.Possible, linesOf(t, p), want)
+		}
+	}
+}

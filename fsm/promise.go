@@ -1,0 +1,210 @@
+package fsm
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+)
+
+// Promise is what the operators of a cluster vouch for. The zero value promises nothing.
+type Promise struct {
+	MaxLoss time.Duration `cbor:"1,keyasint,omitempty"` // the longest span of writes that a forced failover may lose; 0: any
+	Every   time.Duration `cbor:"2,keyasint,omitempty"` // how often a drill of each target must pass; 0: never
+	Sample  int           `cbor:"3,keyasint,omitempty"` // of those drills; 0: all volumes
+	SetBy   string        `cbor:"4,keyasint,omitempty"`
+	SetAt   Time          `cbor:"5,keyasint,omitempty"` // the log sets it
+}
+
+// longestPromise bounds both spans of a promise.
+const longestPromise = 366 * 24 * time.Hour
+
+// SetPromise replaces the promise of a cluster.
+type SetPromise struct {
+	Cluster string  `cbor:"1,keyasint,omitempty"`
+	Promise Promise `cbor:"2,keyasint,omitempty"`
+}
+
+func (c SetPromise) apply(s *State, m Meta) error {
+	cl, ok := s.clusters.Get(c.Cluster)
+	if !ok {
+		return refuseField(ErrNotFound, ClusterOrHostNotFound, "cluster", c.Cluster)
+	}
+	next := new(*cl)
+	next.Promise = Promise{}
+	if p := c.Promise; p.MaxLoss != 0 || p.Every != 0 || p.Sample != 0 {
+		if err := p.check(s, cl); err != nil {
+			return err
+		}
+		next.Promise, next.Promise.SetAt = p, m.At
+	}
+	s.putCluster(next, m)
+	return nil
+}
+
+func (p Promise) check(s *State, cl *Cluster) error {
+	standbys := s.Standbys(cl)
+	switch err := cmp.Or(checkSpan("max_loss", p.MaxLoss, time.Second, longestPromise),
+		checkSpan("drill_every", p.Every, time.Minute, longestPromise), checkSample(p.Sample)); {
+	case err != nil:
+		return err
+	case len(standbys) == 0:
+		return refuseField(ErrInvalid, DrillWithoutTarget, "cluster", cl.Name)
+	case p.Every != 0:
+		return s.refuseUnable(cl.Name, standbys[0])
+	case p.Sample != 0:
+		return refuse(ErrInvalid, SampleWithoutDrills)
+	}
+	return nil
+}
+
+// checkSpan rejects a duration that is neither zero nor within its bounds.
+func checkSpan(field string, d, least, most time.Duration) error {
+	if d != 0 && (d < least || d > most) {
+		return refuseField(ErrInvalid, RuleInvalid, field, d).allowing(fmt.Sprintf("%gs to %gh", least.Seconds(), most.Hours()))
+	}
+	return nil
+}
+
+func checkSample(n int) error {
+	if n < 0 || n > MaxDrilled {
+		return refuseField(ErrInvalid, RuleInvalid, "sample", n).allowing(fmt.Sprint("1 to ", MaxDrilled))
+	}
+	return nil
+}
+
+// Standing is what the drills from the site in use have shown of another site.
+type Standing struct {
+	Target   string
+	Passed   string // id of the last drill that has passed with as many volumes as the promise asks
+	PassedAt Time   // when that was requested
+	Failed   string // id of the last drill that has failed, unless a later one has passed its volumes
+
+	DueAt     Time // when the next drill starts by itself; 0: never
+	OverdueAt Time // from when the promise is broken unless another drill has passed; 0: never
+}
+
+// drillAgainAfter is how soon a drill that has not passed is repeated, unless drills are more frequent.
+const drillAgainAfter = time.Hour
+
+// Standings returns the standing of each site of a cluster that is not in use.
+func (s *State) Standings(cl *Cluster) (all []Standing) {
+	for _, target := range s.Standbys(cl) {
+		all = append(all, s.standing(cl, target))
+	}
+	return all
+}
+
+func (s *State) standing(cl *Cluster, target string) Standing {
+	st, p := Standing{Target: target}, cl.Promise
+	var tried Time
+	var mended []DrillOptions
+	for r := range s.Drills(cl.Name) {
+		scope := r.Drill.Asked
+		scope.Keep = 0
+		if r.Target != target || r.From != cl.ActiveBackendID || st.Passed != "" {
+			continue
+		}
+		switch {
+		case r.Passed() && p.isMetBy(scope):
+			st.Passed, st.PassedAt = r.ID, r.RequestedAt
+		case r.Passed():
+			mended = append(mended, scope)
+		case r.Outcome == RunFailed && st.Failed == "" && !slices.Contains(mended, scope):
+			st.Failed = r.ID
+		}
+		if p.isMetBy(scope) {
+			tried = max(tried, r.RequestedAt)
+		}
+	}
+	if p.Every != 0 {
+		due := max(st.PassedAt.add(p.Every), p.SetAt, cl.SwitchedAt)
+		st.DueAt, st.OverdueAt = max(due, tried.add(min(p.Every, drillAgainAfter))), due.add(min(p.Every, DrillLasts))
+	}
+	return st
+}
+
+// isMetBy reports whether a drill tests as many volumes as the promise asks.
+func (p Promise) isMetBy(o DrillOptions) bool {
+	return o.Project == "" && o.Group == "" && (o.Sample == 0 || o.Sample >= cmp.Or(p.Sample, MaxDrilled))
+}
+
+// ScheduleDrill opens the drill that a promise asks for. It is [ErrStale] unless that is due.
+type ScheduleDrill struct {
+	Host   string `cbor:"1,keyasint,omitempty"` // the member that has noticed
+	ID     string `cbor:"2,keyasint,omitempty"`
+	Target string `cbor:"3,keyasint,omitempty"`
+}
+
+func (c ScheduleDrill) service() string { return c.Host }
+
+func (c ScheduleDrill) apply(s *State, m Meta) error {
+	svc, ok := s.services.Get(c.Host)
+	if !ok {
+		return serviceNotFound(c.Host)
+	}
+	cl, _ := s.clusters.Get(svc.ClusterName())
+	if due := s.standing(cl, c.Target).DueAt; due == 0 || m.At < due { //mutant:member-drills-at-will
+		return overtaken()
+	}
+	request := RequestDrill{ID: c.ID, Cluster: cl.Name, Target: c.Target, Options: DrillOptions{Sample: cl.Promise.Sample}}
+	if s.VolumesIn(cl.Name) > MaxDrilled {
+		request.Options.Sample = cmp.Or(cl.Promise.Sample, MaxDrilled)
+	}
+	return request.open(s, Drill{Scheduled: true}, m)
+}
+
+// ReportPromise says whether a site keeps the promise of its cluster. Repeating it is harmless. Only
+// a change is an event, so webhooks hear of each once.
+type ReportPromise struct {
+	Host      string `cbor:"1,keyasint,omitempty"` // the member that reports
+	BackendID string `cbor:"2,keyasint,omitempty"`
+	Breach    Breach `cbor:"3,keyasint,omitempty"`
+	Broken    bool   `cbor:"4,keyasint,omitempty"`
+	Reason    string `cbor:"5,keyasint,omitempty"`
+}
+
+// Breach is a way in which a site can fail its cluster.
+type Breach string
+
+// The breaches.
+const (
+	BreachLoss    Breach = "loss"          // a forced failover would lose more than promised
+	BreachFailed  Breach = "drill_failed"  // also without a promise
+	BreachOverdue Breach = "drill_overdue" // no drill has passed in time
+)
+
+// Breaches returns all of them.
+func Breaches() []Breach { return []Breach{BreachLoss, BreachFailed, BreachOverdue} }
+
+// Breached reports whether a member has last reported a breach at a site.
+func (c *Cluster) Breached(site string, b Breach) bool {
+	return slices.Contains(strings.Split(c.Breaches, "\n"), childKey(string(b), site))
+}
+
+func (c ReportPromise) service() string { return c.Host }
+
+func (c ReportPromise) apply(s *State, m Meta) error {
+	svc, ok := s.services.Get(c.Host)
+	if !ok {
+		return serviceNotFound(c.Host)
+	}
+	cl, _ := s.clusters.Get(svc.ClusterName())
+	if cl.Breached(c.BackendID, c.Breach) == c.Broken {
+		return nil
+	}
+	line, what := childKey(string(c.Breach), c.BackendID), EventKept
+	lines := slices.DeleteFunc(strings.Split(cl.Breaches, "\n"), func(l string) bool { return l == line || l == "" })
+	if c.Broken {
+		if !slices.Contains(s.Standbys(cl), c.BackendID) || !slices.Contains(Breaches(), c.Breach) {
+			return overtaken()
+		}
+		lines, what = append(lines, line), EventBroken
+	}
+	next := new(*cl)
+	next.Breaches = strings.Join(lines, "\n")
+	s.putCluster(next, m)
+	s.addEvent(Event{Kind: KindPromise, What: what, Cluster: cl.Name, BackendID: c.BackendID, Reason: c.Reason, Breach: c.Breach}, m)
+	return nil
+}

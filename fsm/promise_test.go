@@ -1,0 +1,100 @@
+package fsm_test
+
+import (
+	"fmt"
+	"slices"
+	"testing"
+	"time"
+
+	"github.com/lockstep-storage/lockstep/fsm"
+)
+
+const hour = 3600 * second
+
+func (l *log) standing() fsm.Standing { return l.s.Standings(new(l.cluster(dev)))[0] }
+
+func promised(t *testing.T) *log {
+	t.Helper()
+	l := drillable(t)
+	l.now += 24 * hour
+	l.do(fsm.SetPromise{Cluster: dev, Promise: fsm.Promise{Every: 24 * time.Hour, Sample: 5}})
+	return l
+}
+
+func TestPromiseSchedulesDrills(t *testing.T) {
+	t.Parallel()
+	l := promised(t)
+	schedule := func(id string) fsm.Command { return fsm.ScheduleDrill{Host: n1, ID: id, Target: "site-b"} }
+	dueIn := func(want time.Duration) {
+		t.Helper()
+		equal(t, "due in", l.standing().DueAt.Sub(l.now).Round(time.Minute), want)
+	}
+	l.do(schedule("d1"))
+	equal(t, "sample", l.lastDrill().Drill.Asked.Sample, 5)
+	l.endsDrill("")
+	dueIn(24 * time.Hour)
+	l.refused(schedule("early"), fsm.ErrStale)
+	l.now += 24 * hour
+	l.do(schedule("d2"))
+	l.endsDrill("damaged")
+	dueIn(time.Hour)
+	equal(t, "overdue in", l.standing().OverdueAt.Sub(l.now).Round(time.Minute), fsm.DrillLasts)
+	l.do(fsm.SetPromise{Cluster: dev})
+	l.now += 48 * hour
+	l.refused(schedule("unasked"), fsm.ErrStale)
+}
+
+func TestOnlyADrillOfTheSameVolumesMendsAFailedOne(t *testing.T) {
+	t.Parallel()
+	l := promised(t)
+	for i, c := range []struct {
+		o              fsm.DrillOptions
+		problem        string
+		passed, failed string
+	}{
+		{fsm.DrillOptions{Sample: 4}, "", "", ""},
+		{fsm.DrillOptions{Project: "p"}, "damaged", "", "d1"},
+		{fsm.DrillOptions{Project: "q"}, "", "", "d1"},
+		{fsm.DrillOptions{Project: "p"}, "", "", ""},
+		{fsm.DrillOptions{Sample: 5}, "", "d4", ""},
+		{fsm.DrillOptions{}, "damaged", "d4", "d5"},
+		{fsm.DrillOptions{}, "", "d6", ""},
+	} {
+		l.do(askDrill(fmt.Sprint("d", i), c.o))
+		l.endsDrill(c.problem)
+		equal(t, fmt.Sprint("after d", i), l.standing().Passed+" "+l.standing().Failed, c.passed+" "+c.failed)
+	}
+	for i := range 40 {
+		l.do(askDrill(fmt.Sprint("small", i), fsm.DrillOptions{Sample: 1}))
+		l.endsDrill("")
+	}
+	equal(t, "drills in the history", len(slices.Collect(l.s.Drills(dev))), 17)
+	equal(t, "the proof", l.standing().Passed, "d6")
+	l.failsOver("f", "site-c")
+	equal(t, "the proof from another site", l.s.Standings(new(l.cluster(dev)))[1].Passed, "")
+}
+
+func TestEachChangeOfABreachIsToldOnce(t *testing.T) {
+	t.Parallel()
+	l := promised(t)
+	broken := fsm.ReportPromise{Host: n1, BackendID: "site-b", Breach: fsm.BreachLoss, Broken: true}
+	kept := fsm.ReportPromise{Host: n2, BackendID: "site-b", Breach: fsm.BreachLoss}
+	l.do(kept, broken, broken, kept, kept)
+	l.wantTold(0, "1 promise.broken", "2 promise.kept")
+	broken.BackendID = "default"
+	l.refused(broken, fsm.ErrStale)
+}
+
+func TestPromiseIsRefused(t *testing.T) {
+	t.Parallel()
+	l := newDeployment(t)
+	for p, want := range map[fsm.Promise]fsm.Reason{
+		{MaxLoss: -time.Second}:          fsm.RuleInvalid,
+		{Every: time.Second}:             fsm.RuleInvalid,
+		{Every: time.Hour}:               fsm.DrillUnsupported,
+		{MaxLoss: time.Hour, Sample: 10}: fsm.SampleWithoutDrills,
+	} {
+		equal(t, fmt.Sprint(p), l.refusal(fsm.SetPromise{Cluster: dev, Promise: p}, fsm.ErrInvalid).Reason, want)
+	}
+	l.do(fsm.SetPromise{Cluster: dev, Promise: fsm.Promise{MaxLoss: time.Hour}}) // any driver can keep that
+}
