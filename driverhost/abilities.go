@@ -17,7 +17,7 @@ func (w *worker) noteAbilities(driver Driver, stats *Stats, problem error) {
 	can := driver.Capabilities()
 	now := &fsm.Abilities{
 		Capabilities: offersOf(stats.Offers),
-		Images:       can.Images, Revert: can.Revert, ManageSnapshots: can.ManageSnapshots, GroupSnapshots: can.GroupSnapshots,
+		Images:       can.Images, Revert: can.Revert, ManageSnapshots: can.ManageSnapshots, GroupSnapshots: can.GroupSnapshots, Drill: can.Drill,
 	}
 	for _, site := range slices.Sorted(maps.Keys(w.svc.Zones)) {
 		now.Zones = append(now.Zones, fsm.KeyValue{Key: site, Value: w.svc.Zones[site]})

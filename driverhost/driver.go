@@ -162,6 +162,7 @@ type Capabilities struct {
 	Disconnect      bool // [Disconnecter]
 	Inherit         bool // [Inheritor]
 	NameID          bool // every call honours [Volume].NameID; without it, the driver serves no backend that has such a volume
+	Drill           bool // [Driller]
 }
 
 // SiteReader reports every configured site of a backend, ordered by backend id. It only

@@ -30,7 +30,8 @@ log = logging.getLogger("driver")
 CALLS = """create_volume create_volume_from delete_volume extend_volume create_snapshot delete_snapshot retype_volume manage_volume
     unmanage_volume manageable_volumes initialize_connection terminate_connection stats freeze_backend thaw_backend failover
     failover_completed demote close_site resync_site change_group write_image read_image clone_image revert_volume manage_snapshot
-    unmanage_snapshot manageable_snapshots create_group_snapshot delete_group_snapshot disconnect_volume inherit""".split()
+    unmanage_snapshot manageable_snapshots create_group_snapshot delete_group_snapshot disconnect_volume inherit
+    begin_drill connect_drill end_drill""".split()
 
 
 class CinderDriver(ImageCalls, snapshotcalls.SnapshotCalls, Driver):
@@ -132,7 +133,7 @@ class CinderDriver(ImageCalls, snapshotcalls.SnapshotCalls, Driver):
             has |= {"failover", "active_active"}
         elif self.overrides("failover_host"):
             has.add("failover")
-        return has | set(super().capabilities()) & {"demote", "reprotect", "groups"}
+        return has | set(super().capabilities()) & {"demote", "reprotect", "groups", "drill"}
 
     def overrides(self, method):
         return not getattr(type(self.driver), method, self.capabilities).__module__ in ("cinder.volume.driver", __name__)

@@ -6,7 +6,7 @@ import rbd
 
 from lockstep_driver import Failed, pb
 from rbdimages import detach
-from rbdnames import DELETED, image_of, is_volume
+from rbdnames import DELETED, DRILL, image_of, is_volume
 
 
 def flatten(pool: Any, volume: Any, snapshot: str | None = None) -> None:
@@ -28,5 +28,5 @@ def separate(pool: Any, volume: Any) -> None:
     flatten(pool, volume)
     with contextlib.suppress(rbd.ImageNotFound), rbd.Image(pool.io, image_of(volume), read_only=True) as image:
         for snapshot in list(image.list_snaps()):
-            if snapshot["name"].endswith(".clone_snap"):
+            if snapshot["name"].endswith(".clone_snap") or snapshot["name"].startswith(DRILL):
                 pool.drop(volume, snapshot["name"])

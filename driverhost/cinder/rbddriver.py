@@ -15,10 +15,11 @@ import rbd
 
 from driver import CinderDriver, log  # first, because it finds lockstep_driver
 import rbdclones
+import rbddrill
 import rbdimages
 import rbdinherit
 import siterecord
-from lockstep_driver import Failed, allowed, pause, pb, serve
+from lockstep_driver import Failed, allowed, copy_name, pause, pb, serve
 from rbdnames import image_of
 from rbdpool import Pool, arrived, flatten, follows, mark, prove, whole
 
@@ -75,9 +76,9 @@ class RBD(CinderDriver):
         """Connect to the active site."""
         return Pool(self.options, self.active, self.identities.get(self.active, ""))
 
-    def monitors(self):
-        """Return the hosts and the ports of the active site's monitors."""
-        with self.pool() as pool:
+    def monitors(self, site=None):
+        """Return the hosts and the ports of a site's monitors, by default those of the active one."""
+        with Pool(self.options, site) if site else self.pool() as pool:
             _, answer, _ = pool.cluster.mon_command(json.dumps({"prefix": "mon dump", "format": "json"}), b"")
         addresses = [monitor["addr"].split("/")[0].rsplit(":", 1) for monitor in json.loads(answer)["mons"]]  # such as 192.0.2.1:6789/0
         return [host.strip("[]") for host, _ in addresses], [port for _, port in addresses]
@@ -190,6 +191,25 @@ class RBD(CinderDriver):
             if pb.CODE_TARGET_UNREACHABLE not in error.codes:
                 raise
             return contextlib.nullcontext()
+
+    def begin_drill(self, request):
+        with self.pool() as source, Pool(self.options, request.target, self.identities.get(request.target, "")) as target:
+            source.admit(request)
+            target.cluster.conf_set("rbd_default_clone_format", "2")  # format 1 needs a protected snapshot
+            return {"copies": rbddrill.begin(source, target, request)}
+
+    def connect_drill(self, request):
+        site, (hosts, ports) = self.driver._get_target_config(request.target), self.monitors(request.target)
+        data = {"hosts": hosts, "ports": ports, "cluster_name": site["name"], "auth_enabled": True, "auth_username": site["user"],
+                "secret_type": "ceph", "secret_uuid": site.get("secret_uuid"), "discard": True}
+        names = {volume.id: f"{self.options.get('rbd_pool', 'rbd')}/{copy_name(request, volume)}" for volume in request.volumes}
+        return {"connections": [json.dumps({"driver_volume_type": "rbd", "data": {**data, "name": name, "volume_id": id}}).encode() for id, name in names.items()]}
+
+    def end_drill(self, request):
+        other = next((site for site in self.sites(self.options) if site != self.active), self.active)
+        with self.pool() as active, self._if_reachable(other) as pool:
+            active.admit(request)
+            rbddrill.end(active, pool, request)
 
     def write_image(self, request):
         with self.pool() as pool:

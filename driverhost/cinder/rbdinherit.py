@@ -23,6 +23,7 @@ SPLIT = "accepts writes there too: find out which site has the newest data, then
 BROKEN = "is not followed by rbd-mirror: see rbd mirror image status, then start the daemon or resync the image"
 NO_SNAPSHOT = "does not exist: check snapshot_name_template, or delete the snapshot in Cinder"
 USED = "is still written there by a server: stop it, save what it has written, and attach the volume again"
+SILENT = "is locked by a client that does not answer: resume its server, or end it and run rbd lock remove"
 SIZE = "correct the size in Cinder, or grow the image"
 
 
@@ -64,7 +65,7 @@ def replicas(pool: Any, request: Any, names: list[str]) -> dict[str, str]:
     """Check that replicas have their marks. The mirror daemon's report may be 30 s old, so it only decides whether to wait."""
     def check(name: str, image: Any) -> str:
         if is_primary(image):
-            return USED if _owners(image) & _answering(image) else SPLIT
+            return USED if owners(image) - silent_owners(image) else SPLIT
         metadata = dict(image.metadata_list())
         if metadata.get(MARK) == mark_of(request, name) and WHOLE in metadata:
             return ""
@@ -111,20 +112,20 @@ def _mirroring(image: Any, replicated: bool, has_target: bool) -> str:
     return ""
 
 
-def _owners(image: Any) -> set[str]:
+def owners(image: Any) -> set[str]:
     return {client for client, _, _ in (image.list_lockers() or {"lockers": []})["lockers"]}
 
 
-def _answering(image: Any) -> set[str]:
-    return {f"client.{watcher['id']}" for watcher in image.watchers_list()}
+def silent_owners(image: Any) -> set[str]:
+    return owners(image) - {f"client.{watcher['id']}" for watcher in image.watchers_list()}
 
 
 def _seal(pool: Any, image: Any, mark: str) -> str:
     """Leave an image alone whose lock has a silent owner, because librbd would blocklist that client."""
     if dict(image.metadata_list()).get(MARK) == mark:
         return ""
-    if _owners(image) - _answering(image):
-        return "is locked by a client that does not answer: resume its server, or end it and run rbd lock remove"
+    if silent_owners(image):
+        return SILENT
     allowed()
     try:
         with rbd.Image(pool.io, image.get_name()) as writable:

@@ -3,6 +3,7 @@ import re
 from typing import Any
 
 DELETED = ".deleted"  # ends the name of a deleted volume that Cinder has kept for its clones
+DRILL = "lockstep-drill-"  # begins the name of a snapshot that a drill has taken
 UUID = "[0-9a-fA-F]{8}(-[0-9a-fA-F]{4}){3}-[0-9a-fA-F]{12}"
 
 

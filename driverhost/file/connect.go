@@ -16,15 +16,24 @@ func (d *Driver) InitializeConnection(ctx context.Context, req driverhost.Connec
 		return d.Defaults.InitializeConnection(ctx, req)
 	}
 	s, path, err := d.locate(req.Volume, req.Token)
-	if err == nil {
-		path, err = filepath.Rel(d.cfg.Sites[s.id], path)
-	}
 	if err != nil {
 		return nil, fmt.Errorf("connect volume %s: %w", req.Volume.ID, err)
 	}
+	return d.connection(s.id, path)
+}
+
+// connection returns the connection info of a file at a site.
+func (d *Driver) connection(site, path string) (json.RawMessage, error) {
+	if !d.cfg.exported() {
+		return json.Marshal(map[string]any{"driver_volume_type": "local", "data": map[string]any{"device_path": path}})
+	}
+	name, err := filepath.Rel(d.cfg.Sites[site], path)
+	if err != nil {
+		return nil, err
+	}
 	return json.Marshal(map[string]any{
 		"driver_volume_type": "nfs",
-		"data":               map[string]any{"export": d.cfg.Exports[s.id], "name": path, "format": "raw", "options": nil, "site": s.id},
+		"data":               map[string]any{"export": d.cfg.Exports[site], "name": name, "format": "raw", "options": nil, "site": site},
 	})
 }
 

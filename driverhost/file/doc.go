@@ -20,6 +20,7 @@
 //	replicas/        complete copies that replication brought, not in use
 //	maps/            the block checksums of each replica
 //	staging/         unfinished copies, and deltas to apply
+//	drills/          writable copies of replicas, until their drill ends
 //	replication      lock: one process at a time replicates to this site
 //	reserve          space for tokens and journal lines on a full file system
 //	reserve.files/   empty files that hold inodes for the same purpose

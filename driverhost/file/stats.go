@@ -73,13 +73,16 @@ const (
 	overdueAtLeast   = 30 * time.Second
 )
 
+func (d *Driver) overdue() time.Duration {
+	return max(overdueAtLeast, overdueIntervals*d.cfg.ReplicationInterval)
+}
+
 func (d *Driver) targetStats(src, dst *site, now time.Time) driverhost.TargetStats {
 	t := driverhost.TargetStats{BackendID: dst.id, Lag: -1}
 	r, err := d.readTarget(src, dst)
 	if err == nil && !r.Started.IsZero() {
 		t.LastSync, t.Lag = r.Started, max(0, now.Sub(r.Started))
 	}
-	limit := max(overdueAtLeast, overdueIntervals*d.cfg.ReplicationInterval)
 	switch fault := d.faults.get(dst.id); {
 	case err != nil:
 		t.Error = err.Error()
@@ -89,7 +92,7 @@ func (d *Driver) targetStats(src, dst *site, now time.Time) driverhost.TargetSta
 		t.Error = fault
 	case t.LastSync.IsZero():
 		t.Error = "no complete copy yet"
-	case t.Lag > limit:
+	case t.Lag > d.overdue():
 		t.Error = fmt.Sprintf("no complete round of replication for %s", t.Lag.Round(time.Second))
 	}
 	t.Healthy = t.Error == ""

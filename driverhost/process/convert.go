@@ -341,7 +341,7 @@ func capabilitiesToWire(c driverhost.Capabilities) *driverpb.Capabilities {
 		Failover: c.Failover, ActiveActive: c.ActiveActive, Demote: c.Demote, Groups: c.Groups, Copy: c.Copy, Manage: c.Manage, Retype: c.Retype,
 		Connect: c.Connect, Reprotect: c.Reprotect, Known: c.Known, Find: c.Find, Discard: c.Discard, Whole: c.Whole, Export: c.Export, Tend: c.Tend,
 		KeepsGroups: c.KeepsGroups, Images: c.Images, CloneImage: c.CloneImage, Revert: c.Revert,
-		ManageSnapshots: c.ManageSnapshots, GroupSnapshots: c.GroupSnapshots, Disconnect: c.Disconnect, Inherit: c.Inherit, NameId: c.NameID,
+		ManageSnapshots: c.ManageSnapshots, GroupSnapshots: c.GroupSnapshots, Disconnect: c.Disconnect, Inherit: c.Inherit, NameId: c.NameID, Drill: c.Drill,
 	}
 }
 
@@ -352,7 +352,7 @@ func capabilitiesOf(c *driverpb.Capabilities) driverhost.Capabilities {
 		Find: c.GetFind(), Discard: c.GetDiscard(), Whole: c.GetWhole(), Export: c.GetExport(), Tend: c.GetTend(), KeepsGroups: c.GetKeepsGroups(),
 		Images: c.GetImages(), CloneImage: c.GetCloneImage(), Revert: c.GetRevert(),
 		ManageSnapshots: c.GetManageSnapshots(), GroupSnapshots: c.GetGroupSnapshots(), Disconnect: c.GetDisconnect(),
-		Inherit: c.GetInherit(), NameID: c.GetNameId(),
+		Inherit: c.GetInherit(), NameID: c.GetNameId(), Drill: c.GetDrill(),
 	}
 }
 

@@ -22,6 +22,7 @@ type services struct {
 	driverpb.SnapshotsClient
 	driverpb.ConnectionsClient
 	driverpb.ImportsClient
+	driverpb.DrillsClient
 
 	conn *grpc.ClientConn
 }

@@ -114,12 +114,7 @@ func (c censor) response(response any) {
 	}
 	switch r := response.(type) {
 	case *driverpb.FailoverResponse:
-		for _, v := range r.GetVolumes() {
-			v.Error = c.Replace(v.GetError())
-			if status := v.GetUpdate().GetReplicationExtendedStatus(); status != "" {
-				v.Update.ReplicationExtendedStatus = new(c.Replace(status))
-			}
-		}
+		c.results(r)
 	case *driverpb.StatsResponse:
 		c.failure(r.GetProblem())
 		for _, offer := range r.GetOffers() {
@@ -132,11 +127,24 @@ func (c censor) response(response any) {
 		for _, site := range r.GetSites() {
 			site.Error = c.Replace(site.GetError())
 		}
+	case *driverpb.BeginDrillResponse:
+		for _, one := range r.GetCopies() {
+			one.Location, one.Problem = c.Replace(one.GetLocation()), c.Replace(one.GetProblem())
+		}
 	case *driverpb.ResyncResponse:
 		r.Note = c.Replace(r.GetNote())
 	case *driverpb.ManageableVolumesResponse:
 		for _, v := range r.GetVolumes() {
 			v.Unsafe = c.Replace(v.GetUnsafe())
+		}
+	}
+}
+
+func (c censor) results(r *driverpb.FailoverResponse) {
+	for _, v := range r.GetVolumes() {
+		v.Error = c.Replace(v.GetError())
+		if status := v.GetUpdate().GetReplicationExtendedStatus(); status != "" {
+			v.Update.ReplicationExtendedStatus = new(c.Replace(status))
 		}
 	}
 }

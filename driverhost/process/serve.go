@@ -116,6 +116,7 @@ func (p *grpcPlugin) GRPCServer(_ *plugin.GRPCBroker, s *grpc.Server) error {
 	driverpb.RegisterSnapshotsServer(s, p.server)
 	driverpb.RegisterConnectionsServer(s, p.server)
 	driverpb.RegisterImportsServer(s, p.server)
+	driverpb.RegisterDrillsServer(s, p.server)
 	return nil
 }
 
@@ -123,6 +124,7 @@ func (p *grpcPlugin) GRPCServer(_ *plugin.GRPCBroker, s *grpc.Server) error {
 func (p *grpcPlugin) GRPCClient(_ context.Context, _ *plugin.GRPCBroker, conn *grpc.ClientConn) (any, error) {
 	return services{
 		driverpb.NewDriverClient(conn), driverpb.NewInventoryClient(conn), driverpb.NewUpkeepClient(conn), driverpb.NewGroupsClient(conn),
-		driverpb.NewImagesClient(conn), driverpb.NewSnapshotsClient(conn), driverpb.NewConnectionsClient(conn), driverpb.NewImportsClient(conn), conn,
+		driverpb.NewImagesClient(conn), driverpb.NewSnapshotsClient(conn), driverpb.NewConnectionsClient(conn), driverpb.NewImportsClient(conn),
+		driverpb.NewDrillsClient(conn), conn,
 	}, nil
 }

@@ -25,6 +25,7 @@ type server struct {
 	driverpb.UnimplementedSnapshotsServer
 	driverpb.UnimplementedConnectionsServer
 	driverpb.UnimplementedImportsServer
+	driverpb.UnimplementedDrillsServer
 
 	open   Open
 	sites  Sites

@@ -8,6 +8,7 @@ other sites. Real storage must also stop servers that have a volume open during 
 """
 import contextlib
 import fcntl
+import json
 import os
 import pathlib
 import shutil
@@ -15,7 +16,7 @@ import tempfile
 import threading
 import time
 
-from lockstep_driver import Driver, Failed, allowed, pb, run, serve, token
+from lockstep_driver import Driver, Failed, allowed, copy_name, fits, pause, pb, run, serve, token
 
 GIB = 1 << 30
 
@@ -246,6 +247,41 @@ class Directories(Driver):
         self.all[request.backend_id].follow(token(request), request.backend_id, request.others, request.identity)
         problem = self.copies[request.backend_id]["error"]
         return {"left": len(request.volumes) if problem else 0, "note": problem}
+
+    def begin_drill(self, request):
+        os.makedirs(self.all[request.target].path + "/drills", exist_ok=True)
+        until = time.time_ns() + request.within
+        return {"copies": [self.drill(request, volume, until) for volume in request.volumes]}
+
+    def drill(self, request, volume, until):
+        """Compare the first 16 MiB. Real storage compares with a snapshot, because a server may write there all the time."""
+        site, began = self.all[request.target].path, time.time_ns()
+        replica, copy = f"{site}/copies/{stored(volume)}", f"{site}/drills/{copy_name(request, volume)}"
+        found = {"age": -1, "problem": f"site {request.target} has no replica of it"}
+        while True:
+            with contextlib.suppress(FileNotFoundError):
+                disk = shutil.disk_usage(site)
+                fits(request, os.stat(replica).st_blocks * 512 / GIB, disk.free / GIB, disk.total / GIB)
+                run("cp", replica, copy)
+                with open(copy, "r+b") as has, open(self.path(stored(volume)), "rb") as source:
+                    start = has.read(16 << 20)
+                    os.pwrite(has.fileno(), start[:512], 0)
+                    found = {"follows": True, "location": copy, "writable": True, "compared": len(start), "equal": start == source.read(len(start))}
+                found.update(age=time.time_ns() - began, problem="" if found["equal"] else "its replica differs from it")
+            if not found["problem"] or time.time_ns() > until:
+                return found
+            pause(0.2)
+
+    def connect_drill(self, request):
+        paths = [f"{self.all[request.target].path}/drills/{copy_name(request, volume)}" for volume in request.volumes]
+        return {"connections": [json.dumps({"driver_volume_type": "local", "data": {"device_path": path}}).encode() for path in paths]}
+
+    def end_drill(self, request):
+        self.all[request.target].state()  # fails if the site is away
+        with self.all[self.active].change(token(request)):
+            for site in self.all.values():
+                with contextlib.suppress(FileNotFoundError):
+                    shutil.rmtree(site.path + "/drills")
 
     def inherit(self, request):  # every file is replicated, so there is nothing to add
         os.stat(self.path(""))  # no file is missing because its site is away

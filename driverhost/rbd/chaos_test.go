@@ -21,7 +21,7 @@ import (
 	"github.com/lockstep-storage/lockstep/api/client"
 )
 
-var runs = flag.Int("runs", 1, "number of forced failovers with a fault in the middle")
+var runs = flag.Int("runs", 1, "number of forced failovers or drills with a fault in the middle")
 
 // longestFailover bounds a forced failover with any of the faults.
 const longestFailover = time.Minute

@@ -56,10 +56,9 @@ func BenchmarkFailover(b *testing.B) {
 
 // BenchmarkSnapshotMode measures a forced failover with mirroring by snapshots.
 func BenchmarkSnapshotMode(b *testing.B) {
-	const option = `, "mirroring": "snapshot"`
 	l := newLab(b)
 	c, from, to := &contender{name: "ours with snapshots", volumes: volumes(*count)}, l.client("a"), l.client("b")
-	d, token := l.driverWith("default", option), l.token()
+	d, token := l.driverWith("default", snapshotMode), l.token()
 	if err := d.FailoverCompleted(b.Context(), driverhost.FailoverCompletedRequest{Token: token, ActiveBackendID: "default"}); err != nil {
 		b.Fatal(err)
 	}
@@ -71,7 +70,7 @@ func BenchmarkSnapshotMode(b *testing.B) {
 	}
 	c.sums = l.sums(from, c.volumes)
 	l.replicated(to, c.volumes, c.sums)
-	ready := l.with(program{path: ours.path, options: func(dir string) []byte { return options(dir, option) }})("default")
+	ready := l.with(oursWithSnapshots)("default")
 	l.control("kill a")
 	c.failOver(l, ready, to, driverhost.FailoverRequest{From: "default", Target: target})
 }
@@ -193,16 +192,23 @@ func (l *lab) floor(string) failover {
 
 // onAll calls do for the images of volumes, sixteen at once.
 func onAll(pool *rados.IOContext, all []driverhost.Volume, do func(*ceph.Image) error) error {
+	return eachName(all, func(name string) error {
+		image, err := ceph.OpenImage(pool, name, ceph.NoSnapshot)
+		if err != nil {
+			return err
+		}
+		return errors.Join(do(image), image.Close())
+	})
+}
+
+func eachName(all []driverhost.Volume, do func(image string) error) error {
 	errs, slots := make([]error, len(all)), make(chan struct{}, 16)
 	var wg sync.WaitGroup
 	for i, v := range all {
 		slots <- struct{}{}
 		wg.Go(func() {
 			defer func() { <-slots }()
-			image, err := ceph.OpenImage(pool, "volume-"+v.ID, ceph.NoSnapshot)
-			if errs[i] = err; err == nil {
-				errs[i] = errors.Join(do(image), image.Close())
-			}
+			errs[i] = do("volume-" + v.ID)
 		})
 	}
 	wg.Wait()

@@ -43,7 +43,11 @@ func (d *Driver) InitializeConnection(ctx context.Context, req driverhost.Connec
 	if err != nil {
 		return nil, err
 	}
-	name := d.imageOf(req.Volume)
+	return s.connection(ctx, d.imageOf(req.Volume), req.Volume.ID)
+}
+
+// connection returns the connection info of an image that has the data of a volume.
+func (s *site) connection(ctx context.Context, name, volumeID string) (json.RawMessage, error) {
 	return ask(ctx, func() (info json.RawMessage, err error) {
 		err = s.use(ctx, func(p *pool) error {
 			if err := p.view(name, func(*rbd.Image) error { return nil }); err != nil {
@@ -52,7 +56,7 @@ func (d *Driver) InitializeConnection(ctx context.Context, req driverhost.Connec
 			data := connectionData{
 				Name: s.cfg.Pool + "/" + name, ClusterName: cmp.Or(s.cfg.ClusterName, "ceph"),
 				AuthEnabled: true, AuthUsername: cmp.Or(s.cfg.AuthUsername, s.cfg.User), SecretType: "ceph",
-				VolumeID: req.Volume.ID, Discard: true,
+				VolumeID: volumeID, Discard: true,
 			}
 			fsid, err := p.conn.GetFSID()
 			if err != nil {

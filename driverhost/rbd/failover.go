@@ -347,19 +347,27 @@ func (o *poolPromotion) arrived(image *rbd.Image) error {
 
 var errIncomplete = errors.New("copy is incomplete")
 
-// force promotes an image with the data that it has, unless they are half of a copy that no member
-// will repeat. Ceph would promote that too, and a resync would then overwrite the only whole one.
+// force promotes an image with the data that it has, unless they are incomplete. Ceph would promote
+// that too, and a resync would then overwrite the only whole one.
 func (o *poolPromotion) force(image *rbd.Image) error {
 	repeated := func(v driverhost.Volume) bool { return v.Rewriting && o.d.imageOf(v) == image.GetName() }
-	switch whole, err := image.GetMetadata(wholeKey); {
+	if err := whole(image, slices.ContainsFunc(o.req.Volumes, repeated)); err != nil {
+		return err
+	}
+	return image.MirrorPromote(true)
+}
+
+// whole returns an error if a replica has half of a copy, unless a member will repeat that.
+func whole(image *rbd.Image, repeated bool) error {
+	switch state, err := image.GetMetadata(wholeKey); {
 	case code(err) == codeNotFound:
 		return fmt.Errorf("its first %w: it lacks the metadata %s", errIncomplete, wholeKey)
 	case err != nil:
 		return err
-	case whole == rewriting && !slices.ContainsFunc(o.req.Volumes, repeated):
+	case state == rewriting && !repeated:
 		return fmt.Errorf("its %w: only a part of a reimage or a revert has arrived", errIncomplete)
 	}
-	return image.MirrorPromote(true)
+	return nil
 }
 
 // prove takes the exclusive lock of an image, which only a writable one gives.

@@ -183,7 +183,7 @@ func seal(image *rbd.Image, proof string) error {
 	if was, err := image.GetMetadata(markKey); err == nil && was == proof {
 		return nil
 	}
-	if _, silent, err := lockOwners(image); err != nil || silent > 0 {
+	if _, silent, err := lockOwners(image); err != nil || len(silent) > 0 {
 		return cmp.Or[error](err, errSilent)
 	}
 	err := image.SetMetadata(wholeKey, "true")
@@ -196,19 +196,21 @@ func seal(image *rbd.Image, proof string) error {
 	return err
 }
 
-// lockOwners counts the clients that have locked an image, by whether Ceph still hears from them.
-func lockOwners(image *rbd.Image) (answering, silent int, err error) {
+// lockOwners returns the clients that have locked an image, by whether Ceph still hears from them.
+func lockOwners(image *rbd.Image) (answering, silent []string, err error) {
 	_, owners, err := image.ListLockers()
 	if err != nil {
-		return 0, 0, err
+		return nil, nil, err
 	}
 	watchers, err := image.ListWatchers()
 	for _, o := range owners {
 		if slices.ContainsFunc(watchers, func(w rbd.ImageWatcher) bool { return o.Client == fmt.Sprintf("client.%d", w.Id) }) {
-			answering++
+			answering = append(answering, o.Client)
+		} else {
+			silent = append(silent, o.Client)
 		}
 	}
-	return answering, len(owners) - answering, err
+	return answering, silent, err
 }
 
 // replicas returns an error for each replica that has not received its mark.
@@ -243,7 +245,7 @@ func received(image *rbd.Image, proof string) error {
 		return err
 	}
 	if info.Primary {
-		if answering, _, err := lockOwners(image); err != nil || answering > 0 {
+		if answering, _, err := lockOwners(image); err != nil || len(answering) > 0 {
 			return cmp.Or[error](err, errUsed)
 		}
 		return errSplit

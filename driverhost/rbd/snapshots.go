@@ -89,7 +89,7 @@ func userSnapshots(image *rbd.Image) (map[string]int64, error) {
 		if err != nil && code(err) != codeNotFound {
 			return nil, err
 		}
-		own := kind != rbd.SnapNamespaceTypeUser || isSyncPoint(s) || isCinders(s) || strings.HasPrefix(s.Name, copyPrefix)
+		own := kind != rbd.SnapNamespaceTypeUser || isSyncPoint(s) || isCinders(s) || isDrills(s) || strings.HasPrefix(s.Name, copyPrefix)
 		if err == nil && !own && utf8.ValidString(s.Name) {
 			sizes[s.Name] = wholeGiB(s.Size)
 		}

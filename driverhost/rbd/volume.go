@@ -4,6 +4,7 @@ package rbd
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"time"
@@ -140,15 +141,15 @@ func (p *pool) remove(ctx context.Context, name string, within time.Duration) er
 }
 
 // dropHidden removes the snapshots that no user sees, and that keep an image from being deleted:
-// that of the mirror daemon's first copy, and those of Cinder's clones and backups. An image with
-// other snapshots stays as it is.
+// that of the mirror daemon's first copy, those of drills, and those of Cinder's clones and backups.
+// An image with other snapshots stays as it is.
 func (d *Driver) dropHidden(ctx context.Context, p *pool, v driverhost.Volume) error {
 	v.Replicated = false
 	return p.with(d.imageOf(v), func(i *rbd.Image) error {
 		if visible, err := userSnapshots(i); err != nil || len(visible) > 0 {
 			return err
 		}
-		if err := p.separate(ctx, i); err != nil {
+		if err := errors.Join(p.separate(ctx, i), dropSnapshots(i, isDrills)); err != nil {
 			return err
 		}
 		if err := d.mirror(ctx, i, v); err != nil {

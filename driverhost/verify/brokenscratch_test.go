@@ -82,3 +82,21 @@ func (d *broken) Inherit(ctx context.Context, req driverhost.InheritRequest) ([]
 	}
 	return d.Driver.Inherit(ctx, req)
 }
+
+func (d *broken) BeginDrill(ctx context.Context, req driverhost.DrillRequest) ([]driverhost.DrillCopy, error) {
+	if d.has("fills the target") {
+		req.Reserve = 0
+	}
+	all, err := d.Driver.BeginDrill(ctx, req)
+	if err == nil && d.has("drills the volume itself") {
+		err = errors.Join(os.Remove(all[0].Location), os.Link(req.Volumes[0].ProviderLocation, all[0].Location))
+	}
+	return all, err
+}
+
+func (d *broken) EndDrill(ctx context.Context, req driverhost.DrillRequest) error {
+	if d.has("leaves its copies") {
+		return nil
+	}
+	return d.Driver.EndDrill(ctx, req)
+}

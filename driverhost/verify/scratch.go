@@ -23,6 +23,8 @@ func (r *run) scratchChecks() []check {
 		{"a volume is disconnected without a connector, and again", r.needs(can.Disconnect, "disconnect", onScratch(r, r.disconnects))},
 		{"imported records are compared with the storage", r.needs(can.Inherit, "inherit", onScratch(r, r.inherits))},
 		{"a migrated volume is read and deleted by its name_id", r.needs(can.NameID, "name_id", onScratch(r, r.honoursNameID))},
+		{"a drill makes a copy of its own and removes it, each twice", r.onDrill(r.drills)},
+		{"a drill does not take the reserve of its target", r.onDrill(r.sparesReserve)},
 	}
 }
 

@@ -220,6 +220,11 @@ func faults() map[string][]string {
 			"imported records are compared with the storage",
 			"a migrated volume is read and deleted by its name_id",
 		},
+		"drills the volume itself; fills the target": {
+			"a drill makes a copy of its own and removes it, each twice",
+			"a drill does not take the reserve of its target",
+		},
+		"leaves its copies":                    {"a drill makes a copy of its own and removes it, each twice"},
 		"creates only once":                    {"a volume is created, and again"},
 		"keeps no data":                        {"a volume keeps what was written to it"},
 		"does not extend":                      {"a volume is extended, and again"},

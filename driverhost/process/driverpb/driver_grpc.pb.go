@@ -2443,3 +2443,203 @@ var Imports_ServiceDesc = grpc.ServiceDesc{
 	Streams:  []grpc.StreamDesc{},
 	Metadata: "driver.proto",
 }
+
+const (
+	Drills_BeginDrill_FullMethodName   = "/lockstep.driver.v1.Drills/BeginDrill"
+	Drills_ConnectDrill_FullMethodName = "/lockstep.driver.v1.Drills/ConnectDrill"
+	Drills_EndDrill_FullMethodName     = "/lockstep.driver.v1.Drills/EndDrill"
+)
+
+// DrillsClient is the client API for Drills service.
+//
+// For semantics around ctx use and closing/ending streaming RPCs, please refer to https://pkg.go.dev/google.golang.org/grpc/?tab=doc#ClientConn.NewStream.
+//
+// Drills is served beside Driver, too. Its calls change no data of a volume or a replica, cut off
+// no server, and raise no token at the target. They must end soon after Cancel: a failover waits
+// for them. A cluster has one drill at a time.
+type DrillsClient interface {
+	// BeginDrill makes a writable copy of each volume's replica at the target, named
+	// drill-<id>-<volume id>, and compares some of it with the volume. A repeated call makes the
+	// copies anew. It fails with NO_SPACE if they would take the reserve.
+	BeginDrill(ctx context.Context, in *DrillRequest, opts ...grpc.CallOption) (*BeginDrillResponse, error)
+	// ConnectDrill returns how to reach the copies.
+	ConnectDrill(ctx context.Context, in *DrillRequest, opts ...grpc.CallOption) (*ConnectDrillResponse, error)
+	// EndDrill removes all that any drill has left, at all sites, because a restored log may have
+	// forgotten one. Its request has no volumes, and its target may be the active site by now. The
+	// agent repeats it until it succeeds.
+	EndDrill(ctx context.Context, in *DrillRequest, opts ...grpc.CallOption) (*Done, error)
+}
+
+type drillsClient struct {
+	cc grpc.ClientConnInterface
+}
+
+func NewDrillsClient(cc grpc.ClientConnInterface) DrillsClient {
+	return &drillsClient{cc}
+}
+
+func (c *drillsClient) BeginDrill(ctx context.Context, in *DrillRequest, opts ...grpc.CallOption) (*BeginDrillResponse, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(BeginDrillResponse)
+	err := c.cc.Invoke(ctx, Drills_BeginDrill_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
+func (c *drillsClient) ConnectDrill(ctx context.Context, in *DrillRequest, opts ...grpc.CallOption) (*ConnectDrillResponse, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(ConnectDrillResponse)
+	err := c.cc.Invoke(ctx, Drills_ConnectDrill_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
+func (c *drillsClient) EndDrill(ctx context.Context, in *DrillRequest, opts ...grpc.CallOption) (*Done, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(Done)
+	err := c.cc.Invoke(ctx, Drills_EndDrill_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
+// DrillsServer is the server API for Drills service.
+// All implementations must embed UnimplementedDrillsServer
+// for forward compatibility.
+//
+// Drills is served beside Driver, too. Its calls change no data of a volume or a replica, cut off
+// no server, and raise no token at the target. They must end soon after Cancel: a failover waits
+// for them. A cluster has one drill at a time.
+type DrillsServer interface {
+	// BeginDrill makes a writable copy of each volume's replica at the target, named
+	// drill-<id>-<volume id>, and compares some of it with the volume. A repeated call makes the
+	// copies anew. It fails with NO_SPACE if they would take the reserve.
+	BeginDrill(context.Context, *DrillRequest) (*BeginDrillResponse, error)
+	// ConnectDrill returns how to reach the copies.
+	ConnectDrill(context.Context, *DrillRequest) (*ConnectDrillResponse, error)
+	// EndDrill removes all that any drill has left, at all sites, because a restored log may have
+	// forgotten one. Its request has no volumes, and its target may be the active site by now. The
+	// agent repeats it until it succeeds.
+	EndDrill(context.Context, *DrillRequest) (*Done, error)
+	mustEmbedUnimplementedDrillsServer()
+}
+
+// UnimplementedDrillsServer must be embedded to have
+// forward compatible implementations.
+//
+// NOTE: this should be embedded by value instead of pointer to avoid a nil
+// pointer dereference when methods are called.
+type UnimplementedDrillsServer struct{}
+
+func (UnimplementedDrillsServer) BeginDrill(context.Context, *DrillRequest) (*BeginDrillResponse, error) {
+	return nil, status.Error(codes.Unimplemented, "method BeginDrill not implemented")
+}
+func (UnimplementedDrillsServer) ConnectDrill(context.Context, *DrillRequest) (*ConnectDrillResponse, error) {
+	return nil, status.Error(codes.Unimplemented, "method ConnectDrill not implemented")
+}
+func (UnimplementedDrillsServer) EndDrill(context.Context, *DrillRequest) (*Done, error) {
+	return nil, status.Error(codes.Unimplemented, "method EndDrill not implemented")
+}
+func (UnimplementedDrillsServer) mustEmbedUnimplementedDrillsServer() {}
+func (UnimplementedDrillsServer) testEmbeddedByValue()                {}
+
+// UnsafeDrillsServer may be embedded to opt out of forward compatibility for this service.
+// Use of this interface is not recommended, as added methods to DrillsServer will
+// result in compilation errors.
+type UnsafeDrillsServer interface {
+	mustEmbedUnimplementedDrillsServer()
+}
+
+func RegisterDrillsServer(s grpc.ServiceRegistrar, srv DrillsServer) {
+	// If the following call panics, it indicates UnimplementedDrillsServer was
+	// embedded by pointer and is nil.  This will cause panics if an
+	// unimplemented method is ever invoked, so we test this at initialization
+	// time to prevent it from happening at runtime later due to I/O.
+	if t, ok := srv.(interface{ testEmbeddedByValue() }); ok {
+		t.testEmbeddedByValue()
+	}
+	s.RegisterService(&Drills_ServiceDesc, srv)
+}
+
+func _Drills_BeginDrill_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(DrillRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(DrillsServer).BeginDrill(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: Drills_BeginDrill_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(DrillsServer).BeginDrill(ctx, req.(*DrillRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
+func _Drills_ConnectDrill_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(DrillRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(DrillsServer).ConnectDrill(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: Drills_ConnectDrill_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(DrillsServer).ConnectDrill(ctx, req.(*DrillRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
+func _Drills_EndDrill_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(DrillRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(DrillsServer).EndDrill(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: Drills_EndDrill_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(DrillsServer).EndDrill(ctx, req.(*DrillRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
+// Drills_ServiceDesc is the grpc.ServiceDesc for Drills service.
+// It's only intended for direct use with grpc.RegisterService,
+// and not to be introspected or modified (even as a copy)
+var Drills_ServiceDesc = grpc.ServiceDesc{
+	ServiceName: "lockstep.driver.v1.Drills",
+	HandlerType: (*DrillsServer)(nil),
+	Methods: []grpc.MethodDesc{
+		{
+			MethodName: "BeginDrill",
+			Handler:    _Drills_BeginDrill_Handler,
+		},
+		{
+			MethodName: "ConnectDrill",
+			Handler:    _Drills_ConnectDrill_Handler,
+		},
+		{
+			MethodName: "EndDrill",
+			Handler:    _Drills_EndDrill_Handler,
+		},
+	},
+	Streams:  []grpc.StreamDesc{},
+	Metadata: "driver.proto",
+}

@@ -17,10 +17,11 @@ import os
 import sys
 
 from . import driver_pb2 as pb
+from .drills import copy_name, fits
 from .lease import Failed, allowed, carried, pause, run, token
 from .locks import lock
 
-__all__ = ["Driver", "Failed", "allowed", "carried", "lock", "pause", "pb", "run", "serve", "token"]
+__all__ = ["Driver", "Failed", "allowed", "carried", "copy_name", "fits", "lock", "pause", "pb", "run", "serve", "token"]
 
 
 class Driver:
@@ -81,6 +82,7 @@ CAPABILITIES = {
     "retype": ["retype_volume"],
     "connect": ["initialize_connection", "terminate_connection"],
     "reprotect": ["close_site", "resync_site"],
+    "drill": ["begin_drill", "connect_drill", "end_drill"],
 }
 
 

@@ -402,3 +402,9 @@
   rule: a snapshot is adopted only for the volume of which it was taken
   new: 'if err := ctx.Err(); err != nil {'
   tests: [./driverhost/file TestReleasedSnapshot]
+
+- name: damaged-replica-passes
+  guarantee: G19
+  rule: a drill compares each block of a copy
+  new: 'o.Equal, o.Compared = found == len(sums.Sums), fi.Size()'
+  tests: [./driverhost/file DrillNamesAFaultyReplica]

@@ -412,3 +412,9 @@
   new: '_ = err'
   tests: [./driverhost TestImportCheck]
   quick: true
+
+- name: drill-fills-the-target
+  guarantee: G19
+  rule: a drill leaves the reserve of its target
+  new: 'if reserve := r.Reserve * totalGiB; freeGiB < needGiB {'
+  tests: [./driverhost/file DrillSparesTheReserve]

@@ -1,0 +1,153 @@
+package driverhost
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"syscall"
+	"time"
+
+	"github.com/lockstep-storage/lockstep/fsm"
+)
+
+// Driller is a driver with the capability Drill. Its calls change no data of a volume or a replica,
+// cut off no server, and raise no token at the target. A failover waits for their end, so they
+// must return soon after their context ends. A cluster has one drill at a time.
+type Driller interface {
+	// BeginDrill makes a writable copy of each volume's replica at req.Target, and compares some
+	// of it with the volume. It returns one result for each volume, in their order. A repeated
+	// call makes the copies anew. An error is about the whole call, as that of [DrillRequest.Fits].
+	BeginDrill(ctx context.Context, req DrillRequest) ([]DrillCopy, error)
+
+	// ConnectDrill returns the connection info of each volume's copy, in their order, and in the
+	// form of [Driver].InitializeConnection.
+	ConnectDrill(ctx context.Context, req DrillRequest) ([]json.RawMessage, error)
+
+	// EndDrill removes all that any drill has left, at all sites, because a restored log may have
+	// forgotten one. Its request has no volumes, and its target may be the active site by now. The
+	// agent repeats it until it succeeds.
+	EndDrill(ctx context.Context, req DrillRequest) error
+}
+
+// DrillRequest are the parameters of the calls of a drill.
+type DrillRequest struct {
+	Token   Token
+	ID      string        // UUID of the drill
+	Target  string        // the site that gets the copies
+	Volumes []Volume      // some of the drill's volumes; each has a Site other than Target
+	Within  time.Duration // how long the call may wait for replication
+	Reserve float64       // share of the target's capacity that must stay free, from 0 to 1
+}
+
+// NameOf returns the name for the copy of a volume.
+func (r DrillRequest) NameOf(v Volume) string { return "drill-" + r.ID + "-" + v.ID }
+
+// Fits returns an error that wraps [syscall.ENOSPC] if copies would take the reserve of the target.
+func (r DrillRequest) Fits(needGiB, freeGiB, totalGiB float64) error {
+	if reserve := r.Reserve * totalGiB; freeGiB-needGiB < reserve { //mutant:drill-fills-the-target
+		return fmt.Errorf("%w: the copies need %.1f GiB at site %s, which has %.1f GiB free and keeps %.1f GiB for replication: add space, or drill fewer volumes with --sample",
+			syscall.ENOSPC, needGiB, r.Target, freeGiB, reserve)
+	}
+	return nil
+}
+
+// DrillCopy is what a drill has found out about one volume.
+type DrillCopy struct {
+	Follows  bool          // a forced failover would promote the replica, whatever it holds
+	Location string        // of the copy, for people and without secrets; empty without a copy
+	Writable bool          // the copy has taken a write
+	Equal    bool          // it has the volume's bytes, as far as they were compared
+	Compared int64         // bytes
+	Age      time.Duration // how far the replica was behind, at most; negative if unknown
+	Problem  string        // what is wrong and how to mend it; the agent keeps 255 bytes
+}
+
+// Drill names the work of one call in a drill.
+type Drill struct {
+	ID      string
+	Cluster string
+	Target  string
+	Volumes []string // ids
+	Within  time.Duration
+}
+
+const (
+	// drillReserve is the share of a target that no drill takes.
+	drillReserve = 0.05
+	// drillAdmission is how long a call of a drill waits for an open gate, as after a crash of the driver.
+	drillAdmission = time.Minute
+	// drillTries bounds how often a call of a drill begins.
+	drillTries = 3
+)
+
+// BeginDrill makes the driver copy and compare volumes, and returns a result for each.
+func (h *Host) BeginDrill(ctx context.Context, d Drill) (copies []DrillCopy, err error) {
+	err = h.drill(ctx, d, func(ctx context.Context, driver Driller, req DrillRequest) (err error) {
+		copies, err = driver.BeginDrill(ctx, req)
+		return oneForEach(len(copies), req, err)
+	})
+	return copies, err
+}
+
+// ConnectDrill returns the connection info of the copy of each volume. It may hold secrets.
+func (h *Host) ConnectDrill(ctx context.Context, d Drill) (all []json.RawMessage, err error) {
+	err = h.drill(ctx, d, func(ctx context.Context, driver Driller, req DrillRequest) (err error) {
+		all, err = driver.ConnectDrill(ctx, req)
+		for i := 0; err == nil && i < len(all); i++ {
+			err = CheckConnection(all[i])
+		}
+		return oneForEach(len(all), req, err)
+	})
+	return all, err
+}
+
+// EndDrill makes the driver remove what drills have left.
+func (h *Host) EndDrill(ctx context.Context, d Drill) error {
+	return h.drill(ctx, d, func(ctx context.Context, driver Driller, req DrillRequest) error { return driver.EndDrill(ctx, req) })
+}
+
+func oneForEach(results int, req DrillRequest, err error) error {
+	if err == nil && results != len(req.Volumes) {
+		return fmt.Errorf("the driver returned %d results for %d volumes", results, len(req.Volumes))
+	}
+	return err
+}
+
+// drill makes one call through the gate. It repeats a call whose driver was lost, because that
+// says nothing about the replicas.
+func (h *Host) drill(ctx context.Context, d Drill, call func(context.Context, Driller, DrillRequest) error) error {
+	w, err := h.workerIn(d.Cluster)
+	if err != nil {
+		return err
+	}
+	for range drillTries {
+		if err = w.drill(ctx, d, call); !errors.Is(err, ErrDriverLost) && !errors.Is(err, fsm.ErrBehind) {
+			break
+		}
+	}
+	return err
+}
+
+func (w *worker) drill(ctx context.Context, d Drill, call func(context.Context, Driller, DrillRequest) error) error {
+	patience, cancel := context.WithTimeout(ctx, drillAdmission)
+	defer cancel()
+	w.gate.await(patience, fsm.CallVolume, func(*fsm.State) bool { return true })
+	if err := w.gate.admits(fsm.CallVolume); err != nil {
+		return fmt.Errorf("%s does not serve: %w", w.svc.Host, err)
+	}
+	return w.askFor(ctx, fsm.CallVolume, func(ctx context.Context, driver Driver, token Token) error {
+		driller, ok := driver.(Driller)
+		if !ok || !driver.Capabilities().Drill {
+			return fmt.Errorf("the driver of %s cannot drill: %w", w.svc.Host, errors.ErrUnsupported)
+		}
+		s := w.cfg.State.Applied()
+		req := DrillRequest{Token: token, ID: d.ID, Target: d.Target, Within: d.Within, Reserve: drillReserve}
+		for _, id := range d.Volumes {
+			v, _ := s.Volume(id)
+			v.ID = id // a copy outlives its volume
+			req.Volumes = append(req.Volumes, volumeOf(v))
+		}
+		return call(ctx, driller, req)
+	})
+}

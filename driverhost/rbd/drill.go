@@ -1,0 +1,221 @@
+//go:build ceph
+
+package rbd
+
+import (
+	"cmp"
+	"context"
+	"crypto/rand"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/ceph/go-ceph/rbd"
+
+	"github.com/lockstep-storage/lockstep/driverhost"
+)
+
+const (
+	// drillPrefix begins the name of a snapshot that a drill has taken.
+	drillPrefix = "lockstep-drill-"
+	// drillKey is the key in an image's metadata for the last such snapshot. A snapshot shows at the
+	// target before its data have arrived, but the key only after them.
+	drillKey = "lockstep.drill"
+)
+
+var _ driverhost.Driller = (*Driver)(nil)
+
+var errNotMirrored = errors.New("it is no longer mirrored: run rbd mirror image enable")
+
+func isDrills(s rbd.SnapInfo) bool { return strings.HasPrefix(s.Name, drillPrefix) }
+
+// drilling is one call of BeginDrill.
+type drilling struct {
+	naming
+
+	req      driverhost.DrillRequest
+	from, to *pool
+	snapshot string
+	own      ledger
+}
+
+// marked is a volume whose snapshot is on its way.
+type marked struct {
+	driverhost.DrillCopy
+
+	volume driverhost.Volume
+	at     time.Time     // of the snapshot
+	unsent time.Duration // for how long the writes before it had waited for a mirror snapshot
+	err    error
+}
+
+// BeginDrill implements [driverhost.Driller]. The target takes no snapshots, so each is taken at the
+// source, and cloned where it arrives.
+func (d *Driver) BeginDrill(ctx context.Context, req driverhost.DrillRequest) (copies []driverhost.DrillCopy, err error) {
+	target, err := d.site(req.Target)
+	if err != nil {
+		return nil, err
+	}
+	if target == d.current() {
+		return nil, fmt.Errorf("%w: site %s is in use", driverhost.ErrInvalidReplicationTarget, target.id)
+	}
+	if _, err := target.connect(ctx); err != nil {
+		return nil, fmt.Errorf("%w: %w", driverhost.ErrTargetUnreachable, err)
+	}
+	o := &drilling{naming: d.naming, req: req, snapshot: drillPrefix + rand.Text()}
+	err = d.change(ctx, req.Token, driverhost.Volume{}, func(from *pool) error {
+		return target.use(ctx, func(to *pool) error {
+			o.from, o.to = from, to
+			if err := cmp.Or(to.is(target.bound()), o.fits(target)); err != nil {
+				return err
+			}
+			copies, err = o.run(ctx)
+			return err
+		})
+	})
+	return copies, err
+}
+
+// fits counts one object for each copy, which shares all others with its replica.
+func (o *drilling) fits(target *site) error {
+	var space driverhost.Stats
+	if err := o.to.capacity(target.cfg.Pool, &space); err != nil {
+		return err
+	}
+	return o.req.Fits(float64(len(o.req.Volumes))*blockSize/gib, space.FreeCapacityGiB, space.TotalCapacityGiB)
+}
+
+func (o *drilling) run(ctx context.Context) (copies []driverhost.DrillCopy, err error) {
+	images, byImage, entries := o.imagesOf(o.req.Volumes), map[string]*marked{}, ledger{}
+	for i, v := range o.req.Volumes {
+		byImage[images[i]], entries[o.req.NameOf(v)] = &marked{volume: v, DrillCopy: driverhost.DrillCopy{Age: -1}}, images[i]
+	}
+	if o.own, err = o.from.enter(entries); err == nil {
+		_, err = o.to.enter(entries)
+	}
+	if err != nil {
+		return nil, err
+	}
+	each(images, func(name string) error { m := byImage[name]; m.err = o.mark(ctx, m); return nil })
+	until := time.Now().Add(o.req.Within)
+	each(images, func(name string) error { m := byImage[name]; m.err = cmp.Or(m.err, o.await(ctx, m, until)); return nil })
+	errs := each(images, func(name string) error { return o.test(ctx, byImage[name]) })
+	if i := slices.IndexFunc(errs, replaced); i >= 0 {
+		return nil, errs[i]
+	}
+	for i, name := range images {
+		if copies = append(copies, byImage[name].DrillCopy); errs[i] != nil {
+			copies[i].Problem = errs[i].Error()
+		}
+	}
+	return copies, driverhost.Allowed(ctx)
+}
+
+// mark takes the snapshot of a volume, and sends it on its way.
+func (o *drilling) mark(ctx context.Context, m *marked) error {
+	if err := driverhost.Allowed(ctx); err != nil {
+		return err
+	}
+	return o.from.with(o.imageOf(m.volume), func(i *rbd.Image) error {
+		mode, err := modeOf(i)
+		if err != nil || mode == "" {
+			return cmp.Or(err, errNotMirrored)
+		}
+		if err := o.own.mayLock(i); err != nil {
+			return err
+		}
+		if m.at = time.Now(); mode == Snapshot {
+			m.unsent = sinceMirrorSnapshot(i)
+		}
+		if err = snapshot(i, o.snapshot); err == nil {
+			err = i.SetMetadata(drillKey, o.snapshot)
+		}
+		if err == nil && mode == Snapshot {
+			_, err = i.CreateMirrorSnapshot()
+		}
+		return err
+	})
+}
+
+// sinceMirrorSnapshot returns the age of an image's newest mirror snapshot.
+func sinceMirrorSnapshot(image *rbd.Image) time.Duration {
+	all, _ := image.GetSnapshotNames() // the next call fails too
+	for _, s := range slices.Backward(all) {
+		if !strings.HasPrefix(s.Name, ".mirror.") {
+			continue
+		}
+		if at, err := image.GetSnapTimestamp(s.Id); err == nil {
+			return max(time.Since(time.Unix(at.Sec, at.Nsec)), 0)
+		}
+	}
+	return 0
+}
+
+// await waits for the snapshot of a volume. Without a snapshot, it still looks whether the replica would follow.
+func (o *drilling) await(ctx context.Context, m *marked, until time.Time) error {
+	return retry(ctx, time.Until(until), func() (bool, error) {
+		err := o.to.view(o.imageOf(m.volume), func(i *rbd.Image) error { return o.received(i, m) })
+		if code(err) == codeNotFound {
+			m.Follows, err = false, fmt.Errorf("site %s has no replica of it: see rbd mirror image status", o.req.Target)
+		}
+		if err == nil && m.err == nil {
+			m.Age = m.unsent + time.Since(m.at)
+		}
+		return m.err == nil && !errors.Is(err, errSplit) && !replaced(err), err
+	})
+}
+
+// test examines a clone of the snapshot that has arrived.
+func (o *drilling) test(ctx context.Context, m *marked) error {
+	if err := cmp.Or(m.err, driverhost.Allowed(ctx)); err != nil {
+		return err
+	}
+	name, copied := o.imageOf(m.volume), o.req.NameOf(m.volume)
+	if err := clone(ctx, o.to, name, o.snapshot, copied); err != nil {
+		return err
+	}
+	pool, err := o.to.io.GetPoolName()
+	if m.Location = pool + "/" + copied; err != nil {
+		return err
+	}
+	return viewSnapshot(o.from.io, name, o.snapshot, func(source disk) error {
+		return o.to.with(copied, func(i *rbd.Image) error { return examine(ctx, i, source, &m.DrillCopy) })
+	})
+}
+
+// received returns an error unless a replica is complete, and has the snapshot with its data.
+func (o *drilling) received(replica *rbd.Image, m *marked) error {
+	info, err := replica.GetMirrorImageInfo()
+	if err != nil {
+		return err
+	}
+	if m.Follows = info.Primary; info.Primary {
+		return fmt.Errorf("its replica %w", errSplit)
+	}
+	if err := whole(replica, m.volume.Rewriting); err != nil {
+		return err
+	}
+	m.Follows = info.State == rbd.MirrorImageEnabled
+	if has, _ := replica.GetMetadata(drillKey); has != o.snapshot {
+		return fmt.Errorf("its replica has not followed within %s: see rbd mirror image status", o.req.Within)
+	}
+	return nil
+}
+
+// ConnectDrill implements [driverhost.Driller].
+func (d *Driver) ConnectDrill(ctx context.Context, req driverhost.DrillRequest) ([]json.RawMessage, error) {
+	target, err := d.site(req.Target)
+	if err != nil {
+		return nil, err
+	}
+	all := make([]json.RawMessage, len(req.Volumes))
+	for i, v := range req.Volumes {
+		if all[i], err = target.connection(ctx, req.NameOf(v), v.ID); err != nil {
+			return nil, err
+		}
+	}
+	return all, nil
+}

@@ -1,0 +1,229 @@
+//go:build ceph
+
+package rbd
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/ceph/go-ceph/rbd"
+
+	"github.com/lockstep-storage/lockstep/driverhost"
+)
+
+// ledgerObject is the object in a pool whose map is its ledger.
+const ledgerObject = "lockstep.drill"
+
+// ledger says what drills may have left. It maps the name of each copy to the image of its volume,
+// and the name of each driver's connection to nothing. Both sites get an entry before anything is
+// made, so a clean-up needs no search, and removes nothing of a user's.
+type ledger map[string]string
+
+func (p *pool) ledger() (ledger, error) {
+	const atOnce = 1000
+	raw, err := p.io.GetAllOmapValues(ledgerObject, "", "", atOnce)
+	if err != nil && code(err) != codeNotFound {
+		return nil, fmt.Errorf("read what drills have left: %w", err)
+	}
+	all := make(ledger, len(raw))
+	for name, image := range raw {
+		all[name] = string(image)
+	}
+	return all, nil
+}
+
+// enter adds entries and this connection to the ledger, and returns all of it.
+func (p *pool) enter(more ledger) (ledger, error) {
+	raw := map[string][]byte{fmt.Sprint("client.", p.conn.GetInstanceID()): nil}
+	for name, image := range more {
+		raw[name] = []byte(image)
+	}
+	if err := p.io.SetOmap(ledgerObject, raw); err != nil {
+		return nil, fmt.Errorf("note the drill: %w", err)
+	}
+	return p.ledger()
+}
+
+// copies returns the names of the copies, and those of their volumes' images.
+func (l ledger) copies() (copies, images []string) {
+	for name, image := range l {
+		if image != "" {
+			copies, images = append(copies, name), append(images, image)
+		}
+	}
+	slices.Sort(images)
+	return copies, slices.Compact(images)
+}
+
+// mayLock returns an error if a server has locked an image and does not answer, because librbd
+// would blocklist it. A driver that was killed in a drill is no server.
+func (l ledger) mayLock(image *rbd.Image) error {
+	_, silent, err := lockOwners(image)
+	if slices.ContainsFunc(silent, func(client string) bool { _, ours := l[client]; return !ours }) {
+		return fmt.Errorf("it %w", errSilent)
+	}
+	return err
+}
+
+// EndDrill implements [driverhost.Driller]. It keeps the ledgers until both sites are clean.
+func (d *Driver) EndDrill(ctx context.Context, req driverhost.DrillRequest) error {
+	return d.change(ctx, req.Token, driverhost.Volume{}, func(here *pool) error {
+		left, err := here.ledger()
+		other := d.otherThan(d.current().id)
+		if err != nil || len(left) == 0 || other == nil {
+			return err
+		}
+		err = answers(ctx, other)
+		if err != nil {
+			return errors.Join(fmt.Errorf("site %s may still have copies or snapshots: %w", other.id, err), sweep(ctx, left, here))
+		}
+		return other.use(ctx, func(there *pool) error {
+			if err := there.is(other.bound()); err != nil {
+				return err
+			}
+			return endDrill(ctx, left, here, there, req.Within)
+		})
+	})
+}
+
+func endDrill(ctx context.Context, left ledger, here, there *pool, within time.Duration) error {
+	more, err := there.ledger()
+	if err != nil {
+		return err
+	}
+	maps.Copy(left, more)
+	if err := sweep(ctx, left, there, here); err != nil {
+		return err
+	}
+	_, images := left.copies()
+	until := time.Now().Add(within)
+	for _, p := range []*pool{there, here} {
+		if err := cmp.Or(each(images, func(name string) error { return p.awaitClean(ctx, name, until) })...); err != nil {
+			return err
+		}
+		if err := p.io.Delete(ledgerObject); err != nil && code(err) != codeNotFound {
+			return fmt.Errorf("end the drill: %w", err)
+		}
+	}
+	return nil
+}
+
+// sweep removes the copies, and then the snapshots of the images that accept writes.
+func sweep(ctx context.Context, left ledger, pools ...*pool) error {
+	copies, images := left.copies()
+	for _, p := range pools {
+		there, err := rbd.GetImageNames(p.io)
+		if err != nil {
+			return fmt.Errorf("list the images: %w", err)
+		}
+		if err := cmp.Or(each(only(copies).of(there), func(name string) error { return p.removeCopy(ctx, name) })...); err != nil {
+			return err
+		}
+	}
+	for _, p := range pools {
+		if err := p.unmarkAll(ctx, images); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (p *pool) unmarkAll(ctx context.Context, images []string) error {
+	own, err := p.enter(nil)
+	if err != nil {
+		return err
+	}
+	all, err := p.mirrored()
+	if err != nil {
+		return err
+	}
+	var replicas []string
+	for _, one := range all {
+		if !one.primary {
+			replicas = append(replicas, one.name)
+		}
+	}
+	return cmp.Or(each(allBut(replicas).of(images), func(name string) error { return p.unmark(ctx, name, own) })...)
+}
+
+// removeCopy also removes the snapshots that a test has taken of a copy.
+func (p *pool) removeCopy(ctx context.Context, name string) error {
+	err := p.remove(ctx, name, forgetWithin)
+	if code(err) == codeNotEmpty {
+		if err = p.with(name, func(i *rbd.Image) error { return dropSnapshots(i, func(rbd.SnapInfo) bool { return true }) }); err == nil {
+			err = p.remove(ctx, name, forgetWithin)
+		}
+	}
+	switch {
+	case code(err) == codeBusy:
+		return fmt.Errorf("%w: a client still uses the copy %s: stop it", driverhost.ErrBusy, name)
+	case err != nil && code(err) != codeNotFound:
+		return fmt.Errorf("remove the copy %s: %w", name, err)
+	}
+	return nil
+}
+
+// unmark removes the snapshots of drills from an image, and the lock of a driver that was killed.
+func (p *pool) unmark(ctx context.Context, name string, own ledger) error {
+	if err := driverhost.Allowed(ctx); err != nil {
+		return err
+	}
+	err := p.with(name, func(i *rbd.Image) error {
+		all, err := i.GetSnapshotNames()
+		if err != nil {
+			return err
+		}
+		if err = own.mayLock(i); errors.Is(err, errSilent) && !slices.ContainsFunc(all, isDrills) {
+			return nil // the drill has skipped it
+		}
+		if err != nil {
+			return fmt.Errorf("%s: %w", name, err)
+		}
+		if err := cmp.Or(dropSnapshots(i, isDrills), own.unlock(i)); err != nil {
+			return err
+		}
+		mode, err := modeOf(i)
+		if mode == Snapshot {
+			_, err = i.CreateMirrorSnapshot() // or the replica keeps them until the next one on the schedule
+		}
+		return err
+	})
+	if code(err) == codeNotFound {
+		return nil
+	}
+	return err
+}
+
+// unlock breaks a lock that a killed driver has left. A later drill would take it for a server's.
+func (l ledger) unlock(image *rbd.Image) error {
+	_, owners, err := image.ListLockers()
+	if mine, _ := image.LockIsExclusiveOwner(); mine || err != nil {
+		return err
+	}
+	if slices.ContainsFunc(owners, func(o rbd.Locker) bool { _, ours := l[o.Client]; return ours }) {
+		return prove(image)
+	}
+	return nil
+}
+
+// awaitClean waits until an image has no snapshot of a drill. Only the mirror daemon can remove that of a replica.
+func (p *pool) awaitClean(ctx context.Context, name string, until time.Time) error {
+	return retry(ctx, time.Until(until), func() (bool, error) {
+		err := p.view(name, func(i *rbd.Image) error {
+			all, err := i.GetSnapshotNames()
+			if slices.ContainsFunc(all, isDrills) {
+				return fmt.Errorf("the replica of %s keeps a snapshot until it follows: see rbd mirror image status, or lockstep reprotect after a failover", name)
+			}
+			return err
+		})
+		if code(err) == codeNotFound {
+			return false, nil
+		}
+		return !replaced(err), err
+	})
+}

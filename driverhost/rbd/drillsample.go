@@ -1,0 +1,89 @@
+//go:build ceph
+
+package rbd
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+	"math/rand/v2"
+
+	"github.com/ceph/go-ceph/rbd"
+
+	"github.com/lockstep-storage/lockstep/driverhost"
+)
+
+const (
+	sampleSize = 64 << 10 // bytes in one piece
+	samples    = 8        // pieces at random places, beside the first
+	sectorSize = 512
+)
+
+// examine compares pieces of a copy with its source, and writes to it.
+func examine(ctx context.Context, image *rbd.Image, source disk, found *driverhost.DrillCopy) error {
+	has, err := diskOf(image)
+	if err != nil {
+		return err
+	}
+	differs, err := compare(ctx, has, source, found)
+	if err != nil {
+		return fmt.Errorf("compare its copy: %w", err)
+	}
+	found.Equal = differs < 0 && has.size == source.size
+	last := make([]byte, sectorSize) // there, a write seldom needs a copy of the parent's object
+	if err = has.read(last, has.size-sectorSize); err == nil {
+		_, err = image.WriteAt(last, has.size-sectorSize)
+	}
+	if err = errors.Join(err, image.Flush()); err != nil {
+		return fmt.Errorf("its copy accepts no write: %w", err)
+	}
+	if found.Writable = true; !found.Equal {
+		return fmt.Errorf("its replica is damaged: it differs from the volume near byte %d: run rbd mirror image resync at the target", max(differs, 0))
+	}
+	return nil
+}
+
+// compare returns the offset of a piece in which two disks differ, or -1.
+func compare(ctx context.Context, has, source disk, found *driverhost.DrillCopy) (differs int64, err error) {
+	offsets, err := source.sample(ctx)
+	if err != nil {
+		return 0, err
+	}
+	got, want := make([]byte, sampleSize), make([]byte, sampleSize)
+	for _, at := range offsets {
+		if err := errors.Join(has.read(got, at), source.read(want, at), driverhost.Allowed(ctx)); err != nil {
+			return 0, err
+		}
+		if found.Compared += sampleSize; !bytes.Equal(got, want) {
+			return at, nil
+		}
+	}
+	return -1, nil
+}
+
+// sample returns the start of an image, and random offsets in objects that hold data. It searches
+// only a few spans, because an image without an object map costs one request for each object.
+func (d disk) sample(ctx context.Context) ([]int64, error) {
+	var used []int64
+	note := func(offset, _ uint64, _ int, _ any) int { used = append(used, int64(offset)); return 0 }
+	image, _ := d.data.(*rbd.Image)
+	spans := rand.Perm(int((d.size + spanSize - 1) / spanSize))
+	for i, span := range spans {
+		if i >= samples && span != 0 {
+			continue
+		}
+		at := int64(span) * spanSize
+		err := errors.Join(driverhost.Allowed(ctx), image.DiffIterate(rbd.DiffIterateConfig{
+			Offset: uint64(at), Length: uint64(min(spanSize, d.size-at)), IncludeParent: rbd.IncludeParent, WholeObject: rbd.EnableWholeObject, Callback: note,
+		}))
+		if err != nil {
+			return nil, err
+		}
+	}
+	offsets := []int64{0}
+	for i := 0; len(used) > 0 && i < samples; i++ {
+		offsets = append(offsets, used[rand.IntN(len(used))]+rand.Int64N(blockSize/sampleSize)*sampleSize) //nolint:gosec // it guards no secret
+	}
+	return offsets, nil
+}
