@@ -84,6 +84,8 @@ func (m *Member) work(wanted, held context.Context, task fsm.StepTask) fsm.EndSt
 
 func (m *Member) do(ctx context.Context, task fsm.StepTask) (Result, error) {
 	switch {
+	case task.Kind.OfDrill():
+		return m.Drill(ctx, task)
 	case task.Kind.Program():
 		return m.Program(ctx, task)
 	case m.Servers == nil: // the leader knew an earlier configuration

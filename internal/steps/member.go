@@ -41,7 +41,7 @@ type Result struct {
 	Fenced  []string // compute hosts that are off
 }
 
-// Member runs the steps of one service. Program and Servers may run at the same time. When their
+// Member runs the steps of one service. Program, Servers and Drill may run at once. When their
 // context ends, they must stop all work and return an error.
 type Member struct {
 	Host    string
@@ -49,7 +49,8 @@ type Member struct {
 	Lease   Lease
 	Offer   func() fsm.Offer // what the member can run now
 	Program func(context.Context, fsm.StepTask) (Result, error)
-	Servers func(context.Context, fsm.StepTask) error // nil without Nova
+	Servers func(context.Context, fsm.StepTask) error           // nil without Nova
+	Drill   func(context.Context, fsm.StepTask) (Result, error) // runs every step of a drill, also its programs
 	Logger  hclog.Logger
 }
 

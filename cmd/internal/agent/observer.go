@@ -13,6 +13,7 @@ import (
 	"github.com/lockstep-storage/lockstep/cmd/internal/webhook"
 	"github.com/lockstep-storage/lockstep/fsm"
 	"github.com/lockstep-storage/lockstep/fsm/preflight"
+	"github.com/lockstep-storage/lockstep/internal/drills"
 	"github.com/lockstep-storage/lockstep/raftnode"
 )
 
@@ -20,8 +21,9 @@ import (
 // counts once two looks in a row agree, so that a short disturbance causes no events.
 const observeEvery = 5 * time.Second
 
-// observer reports to the log whether clusters could fail over, and whether the quorum has
-// changed. The log makes events of these reports, and the webhooks tell them.
+// observer reports to the log whether clusters could fail over and keep their promises, and
+// whether the quorum has changed. It also starts the drills that are due.
+// The log makes events of these reports, and the webhooks tell them.
 type observer struct {
 	process  *raftnode.Process
 	targets  func(cluster string) []api.Replication
@@ -79,14 +81,19 @@ func (o *observer) look(ctx context.Context) {
 
 // describeReport returns the subject of a report, and what it says.
 func describeReport(cmd fsm.Command) (about, what string) {
-	if c, ok := cmd.(fsm.ReportTarget); ok {
+	switch c := cmd.(type) {
+	case fsm.ReportTarget:
 		return c.Host + " " + c.BackendID, fmt.Sprint(c.Ready) // the reason may contain a time
+	case fsm.ReportPromise:
+		return c.Host + " " + c.BackendID + " " + string(c.Breach), fmt.Sprint(c.Broken)
+	case fsm.ScheduleDrill:
+		return "drill by " + c.Host, c.Target
 	}
 	return "quorum", fmt.Sprint(cmd)
 }
 
-// lookAtTargets returns a report for each target whose readiness differs from the state.
-// Of each cluster, only the first live member reports, because members may disagree.
+// lookAtTargets returns a report for each target whose readiness differs from the state, and what
+// is due for promises. Of each cluster, only the first live member reports, because members may disagree.
 func (o *observer) lookAtTargets(ctx context.Context) (reports []fsm.Command) {
 	state := o.process.Applied()
 	seen, err := o.process.Presence(ctx)
@@ -102,12 +109,15 @@ func (o *observer) lookAtTargets(ctx context.Context) (reports []fsm.Command) {
 		if _, busy := state.Unfinished(cl.Name); busy || svc.Node != o.node {
 			continue
 		}
+		e := preflight.Evidence{Now: time.Now()}
 		for _, r := range o.targets(cl.Name) {
+			e.Measured = append(e.Measured, preflight.Measurement(r))
 			reason := r.Prevents(state, cl.Name, live)
 			if cl.Ready(r.BackendID) != (reason == "") {
 				reports = append(reports, fsm.ReportTarget{Host: svc.Host, BackendID: r.BackendID, Ready: reason == "", Reason: shorten(reason)})
 			}
 		}
+		reports = append(reports, drills.Due(state, svc.Host, &cl, e)...)
 	}
 	return reports
 }

@@ -11,6 +11,7 @@ import (
 	"github.com/lockstep-storage/lockstep/cmd/internal/config"
 	"github.com/lockstep-storage/lockstep/cmd/internal/program"
 	"github.com/lockstep-storage/lockstep/fsm"
+	"github.com/lockstep-storage/lockstep/internal/drills"
 	"github.com/lockstep-storage/lockstep/internal/servers"
 	"github.com/lockstep-storage/lockstep/internal/steps"
 	"github.com/lockstep-storage/lockstep/raftnode"
@@ -42,6 +43,7 @@ func newRunners(cfg config.Config, node *apiNode, held leases, compute servers.C
 			Host: host, Log: node, Lease: held[backend.Name], Program: programs.Run, Logger: logger.With("service", host),
 			Offer: func() fsm.Offer { return fsm.Offer{Steps: programs.Offer(), Nova: compute != nil} },
 		}
+		member.Drill = (&drills.Runner{Log: node, Storage: node.hosts, Compute: compute, Program: programs.RunOn}).Do
 		if compute != nil {
 			member.Servers = (&servers.Mover{Compute: compute, Log: node, Disconnect: node.disconnect}).Do
 		}

@@ -204,7 +204,7 @@ backends:
 # An entry of steps:
 #
 #   - name: power-off       # its name in runs
-#     when: fence           # before: ahead of a planned failover; fence: beside a forced one; after: following either
+#     when: fence           # before: ahead of a planned failover; fence: beside a forced one; after: following either; drill: on its copies
 #     exec: /usr/local/bin/power-off # gets the run as JSON on its standard input
 #     timeout: 5m           # 1s to 1h
 #     # Clusters that have the step, as in prod@files; []: all.

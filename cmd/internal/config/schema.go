@@ -17,7 +17,7 @@ func choices() map[string][]string {
 		"auth.mode":           {ModeNoAuth, ModeTokens, ModeKeystone},
 		"raft.log_store":      {"wal", "boltdb"},
 		"openstack.interface": {"internal", "public", "admin"},
-		"steps[0].when":       {"before", "fence", "after"},
+		"steps[0].when":       {"before", "fence", "after", "drill"},
 	}
 }
 

@@ -9,10 +9,10 @@ import (
 	"time"
 )
 
-// Step configures a program that runs around the failovers of clusters.
+// Step configures a program that runs around the failovers of clusters, or in their drills.
 type Step struct {
 	Name     string        `yaml:"name"`
-	When     string        `yaml:"when"`     // before, fence or after
+	When     string        `yaml:"when"`     // before, fence, after or drill
 	Exec     string        `yaml:"exec"`     // absolute path of the program
 	Timeout  time.Duration `yaml:"timeout"`  // 0: see [Step.EndsAfter]
 	Clusters []string      `yaml:"clusters"` // empty: all

@@ -1,25 +1,29 @@
 package program
 
-import "github.com/lockstep-storage/lockstep/fsm"
+import (
+	"github.com/lockstep-storage/lockstep/fsm"
+	"github.com/lockstep-storage/lockstep/internal/drills"
+)
 
 // input is what the program of a step reads. Operators' programs rely on these names, and on lists
-// that are never null. It has no connection info, which may hold passwords.
+// that are never null. It has no connection info of a volume, which may hold passwords.
 type input struct {
-	Deployment  string       `json:"deployment"`
-	Node        string       `json:"node"`
-	Run         string       `json:"run"`
-	Step        string       `json:"step"`
-	When        fsm.StepKind `json:"when"`
-	Attempt     uint64       `json:"attempt"`
-	Cluster     string       `json:"cluster"`
-	Failover    string       `json:"failover"`
-	Forced      bool         `json:"forced"`
-	From        string       `json:"from"`
-	To          string       `json:"to"`
-	Epoch       uint64       `json:"epoch"`
-	LostHosts   []string     `json:"lost_hosts"`
-	Volumes     []string     `json:"volumes"`
-	Attachments []attachment `json:"attachments"`
+	Deployment  string        `json:"deployment"`
+	Node        string        `json:"node"`
+	Run         string        `json:"run"`
+	Step        string        `json:"step"`
+	When        fsm.StepKind  `json:"when"`
+	Attempt     uint64        `json:"attempt"`
+	Cluster     string        `json:"cluster"`
+	Failover    string        `json:"failover"`
+	Forced      bool          `json:"forced"`
+	From        string        `json:"from"`
+	To          string        `json:"to"`
+	Epoch       uint64        `json:"epoch"`
+	LostHosts   []string      `json:"lost_hosts"`
+	Volumes     []string      `json:"volumes"`
+	Attachments []attachment  `json:"attachments"`
+	Copies      []drills.Copy `json:"copies,omitempty"` // only in a drill
 }
 
 type attachment struct {
@@ -30,14 +34,14 @@ type attachment struct {
 	Stale  bool   `json:"stale"`
 }
 
-func (s Steps) input(task fsm.StepTask) input {
+func (s Steps) input(task fsm.StepTask, copies []drills.Copy) input {
 	state := s.State()
 	run, _ := state.Run(task.Run)
 	cluster, _ := state.Cluster(run.Cluster)
 	in := input{
 		Deployment: s.Deployment, Node: s.Node, Run: task.Run, Step: task.Name, When: task.Kind, Attempt: task.Attempt,
 		Cluster: run.Cluster, Failover: run.Failover, Forced: run.Mode == fsm.Forced, From: run.From, To: run.Target, Epoch: cluster.Epoch,
-		LostHosts: append([]string{}, run.DeadHosts()...), Volumes: []string{}, Attachments: []attachment{},
+		LostHosts: append([]string{}, run.DeadHosts()...), Volumes: []string{}, Attachments: []attachment{}, Copies: copies,
 	}
 	attached := func(volume string) {
 		for _, a := range state.Attachments(volume) {

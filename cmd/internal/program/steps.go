@@ -11,6 +11,7 @@ import (
 
 	"github.com/lockstep-storage/lockstep/cmd/internal/config"
 	"github.com/lockstep-storage/lockstep/fsm"
+	"github.com/lockstep-storage/lockstep/internal/drills"
 	"github.com/lockstep-storage/lockstep/internal/steps"
 )
 
@@ -42,11 +43,16 @@ func (s Steps) Offer() (offers []fsm.StepOffer) {
 
 // Run runs the program that the configuration has for a task.
 func (s Steps) Run(ctx context.Context, task fsm.StepTask) (steps.Result, error) {
+	return s.RunOn(ctx, task, nil)
+}
+
+// RunOn is like [Steps.Run], and tells the program of the copies of a drill.
+func (s Steps) RunOn(ctx context.Context, task fsm.StepTask, copies []drills.Copy) (steps.Result, error) {
 	i := slices.IndexFunc(s.List, func(step config.Step) bool { return step.Name == task.Name && step.When == string(task.Kind) })
 	if i < 0 {
 		return steps.Result{}, fmt.Errorf("%s no longer has this step: give all nodes the same steps", s.Node)
 	}
-	line, err := json.Marshal(s.input(task))
+	line, err := json.Marshal(s.input(task, copies))
 	if err != nil {
 		return steps.Result{}, fmt.Errorf("encode the program's input: %w", err)
 	}

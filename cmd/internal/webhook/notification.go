@@ -67,6 +67,32 @@ func newRunPayload(number uint64, e *fsm.RunEvent) runPayload {
 	return p
 }
 
+// drillPayload only counts volumes. GET /v1/runs/ID lists them.
+type drillPayload struct {
+	Number      uint64       `json:"number"`
+	Cluster     string       `json:"cluster"`
+	ID          string       `json:"id"`
+	State       fsm.RunState `json:"state"`
+	Target      string       `json:"target"`
+	Scheduled   bool         `json:"scheduled"`
+	RequestedBy string       `json:"requested_by"`
+	Step        string       `json:"step"`  // empty unless a step has ended
+	Error       string       `json:"error"` // of that step, or else of the drill
+	Volumes     int          `json:"volumes"`
+	Failed      int          `json:"volumes_failed"`
+}
+
+func newDrillPayload(number uint64, e *fsm.RunEvent) drillPayload {
+	p := newRunPayload(number, e)
+	return drillPayload{number, p.Cluster, p.ID, p.State, p.Target, e.Run.Drill.Scheduled, p.RequestedBy, p.Step, p.Error, e.Run.Drill.Chosen, e.Failed}
+}
+
+type promisePayload struct {
+	targetPayload
+
+	Breach fsm.Breach `json:"breach"`
+}
+
 type clusterPayload struct {
 	Number  uint64 `json:"number"`
 	Cluster string `json:"cluster"`
@@ -76,7 +102,7 @@ type targetPayload struct {
 	Number    uint64 `json:"number"`
 	Cluster   string `json:"cluster"`
 	BackendID string `json:"backend_id"`
-	Reason    string `json:"reason"` // empty if the target is ready
+	Reason    string `json:"reason"` // empty if the target is ready, or keeps its promise
 }
 
 type quorumPayload struct {
@@ -106,6 +132,10 @@ func payload(e *fsm.Event) any {
 			Number: e.Number, Cluster: f.Cluster, ID: f.ID, Group: f.Group, From: f.From, Target: f.Target, Mode: f.Mode, Phase: f.Phase,
 			Attempt: f.Attempt, Executor: f.Executor, Epoch: f.Epoch, Reason: f.Reason, RequestedBy: f.RequestedBy, Error: explain.Refusal(f.Error),
 		}
+	case e.Kind == fsm.KindDrill:
+		return newDrillPayload(e.Number, e.Run)
+	case e.Kind == fsm.KindPromise:
+		return promisePayload{targetPayload{e.Number, e.Cluster, e.BackendID, e.Reason}, e.Breach}
 	case e.Run != nil:
 		return newRunPayload(e.Number, e.Run)
 	case e.Kind == fsm.KindTarget:
@@ -121,7 +151,7 @@ func priority(e *fsm.Event) string {
 	switch {
 	case e.What == fsm.EventHeld, e.What == string(fsm.Failed), e.What == fsm.EventStepFailed, e.What == string(fsm.RunStopped):
 		return "ERROR"
-	case e.What == fsm.EventNotReady, e.Kind == fsm.KindQuorum && e.Quorum.Tolerance() < 1:
+	case e.What == fsm.EventNotReady, e.What == fsm.EventBroken, e.Kind == fsm.KindQuorum && e.Quorum.Tolerance() < 1:
 		return "WARN"
 	}
 	return "INFO"

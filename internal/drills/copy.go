@@ -1,0 +1,101 @@
+package drills
+
+import (
+	"bytes"
+	"context"
+	"crypto/sha256"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/lockstep-storage/lockstep/driverhost"
+	"github.com/lockstep-storage/lockstep/fsm"
+	"github.com/lockstep-storage/lockstep/fsm/explain"
+)
+
+// copyAll copies the volumes that earlier attempts have not reported.
+func (a *attempt) copyAll(ctx context.Context) error {
+	d := a.run.Drill
+	due := a.due()
+	tested, chosen := len(d.Volumes), len(d.Volumes)+len(due)
+	if err := a.report(ctx, fsm.ReportDrill{Chosen: chosen}); err != nil {
+		return err
+	}
+	for some := range slices.Chunk(due, fsm.MaxDrillBatch) {
+		copies, err := a.Storage.BeginDrill(ctx, a.call(some, min(max(d.MaxLoss, leastPatience), mostPatience)))
+		if err != nil {
+			return fmt.Errorf("copy volumes: %w", err)
+		}
+		found := a.findings(some, copies)
+		tested, chosen = tested+len(found), chosen-len(some)+len(found)
+		if err := a.report(ctx, fsm.ReportDrill{Chosen: chosen, Volumes: found}); err != nil {
+			return err
+		}
+	}
+	if tested == 0 {
+		return errors.New("there is no replicated volume to copy")
+	}
+	return nil
+}
+
+// due returns the volumes that are still to be copied. Each drill has another sample, and each of
+// its attempts the same.
+func (a *attempt) due() []string {
+	d := a.run.Drill
+	ids, _ := a.Log.Applied().DrillScope(a.run.Cluster, a.run.Target, d.Asked)
+	ids = slices.DeleteFunc(ids, func(id string) bool {
+		_, done := slices.BinarySearchFunc(d.Volumes, id, func(v fsm.DrilledVolume, id string) int { return strings.Compare(v.ID, id) })
+		return done
+	})
+	room := fsm.MaxDrilled - len(d.Volumes)
+	if d.Asked.Sample > 0 {
+		room = max(d.Asked.Sample-len(d.Volumes), 0)
+	}
+	if len(ids) <= room {
+		return ids
+	}
+	lots := make(map[string][]byte, len(ids))
+	for _, id := range ids {
+		lot := sha256.Sum256([]byte(a.run.ID + id))
+		lots[id] = lot[:8]
+	}
+	slices.SortFunc(ids, func(x, y string) int { return bytes.Compare(lots[x], lots[y]) })
+	return ids[:room]
+}
+
+// findings leaves out a volume that has failed only because its user has deleted or retyped it.
+func (a *attempt) findings(ids []string, copies []driverhost.DrillCopy) (found []fsm.DrilledVolume) {
+	state := a.Log.Applied()
+	for i, c := range copies {
+		v, _ := state.Volume(ids[i])
+		problem := problemOf(c, a.run.Drill.MaxLoss)
+		if problem == "" || state.Drillable(ids[i]) {
+			found = append(found, fsm.DrilledVolume{
+				ID: ids[i], Name: v.Name, Location: short(c.Location), Follows: c.Follows, Copied: c.Location != "", Writable: c.Writable,
+				Equal: c.Equal, Compared: c.Compared, Age: c.Age, Problem: short(problem),
+			})
+		}
+	}
+	return found
+}
+
+// problemOf returns why a volume has not passed. A driver's silence is no proof.
+func problemOf(c driverhost.DrillCopy, maxLoss time.Duration) string {
+	switch {
+	case c.Problem != "":
+		return c.Problem
+	case !c.Follows:
+		return "a forced failover would not promote its replica"
+	case c.Location == "":
+		return "the driver has made no copy of it"
+	case !c.Writable:
+		return "its copy accepts no write"
+	case !c.Equal:
+		return "its copy differs from it"
+	case maxLoss > 0 && c.Age > maxLoss: //mutant:old-data-pass-a-drill
+		return fmt.Sprintf("its replica was %s behind, more than the promised %s: replicate more often, or promise less", explain.Lag(c.Age), explain.Span(maxLoss))
+	}
+	return ""
+}

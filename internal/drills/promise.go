@@ -1,0 +1,50 @@
+package drills
+
+import (
+	"slices"
+
+	"github.com/google/uuid"
+
+	"github.com/lockstep-storage/lockstep/fsm"
+	"github.com/lockstep-storage/lockstep/fsm/explain"
+	"github.com/lockstep-storage/lockstep/fsm/preflight"
+)
+
+// Due returns what a member should commit for the promise of its cluster: each breach that has
+// begun or ended, and the drill that has been due for longest, if it could begin.
+func Due(state *fsm.State, host string, cl *fsm.Cluster, e preflight.Evidence) (cmds []fsm.Command) {
+	if state.Supports(fsm.ReportPromise{}) != nil {
+		return nil
+	}
+	var next *preflight.Pledge
+	pledges := preflight.Pledges(state, cl, e)
+	inUse := preflight.Pledge{Standing: fsm.Standing{Target: cl.ActiveBackendID}} // a failover to a site ends its breaches
+	for _, p := range append(pledges, inUse) {
+		cmds = append(cmds, changes(host, cl, p)...)
+		if p.DueAt != 0 && p.DueAt <= fsm.TimeOf(e.Now) && (next == nil || p.DueAt < next.DueAt) && admitted(state, p) {
+			next = &p
+		}
+	}
+	if next != nil {
+		cmds = append(cmds, fsm.ScheduleDrill{Host: host, ID: uuid.NewString(), Target: next.Target})
+	}
+	return cmds
+}
+
+func changes(host string, cl *fsm.Cluster, p preflight.Pledge) (cmds []fsm.Command) {
+	for _, b := range fsm.Breaches() {
+		c := fsm.ReportPromise{Host: host, BackendID: p.Target, Breach: b, Broken: slices.Contains(p.Breaches, b)}
+		if c.Broken {
+			c.Reason = short(explain.Breach(p, b))
+		}
+		if c.Broken != cl.Breached(p.Target, b) {
+			cmds = append(cmds, c)
+		}
+	}
+	return cmds
+}
+
+func admitted(state *fsm.State, p preflight.Pledge) bool {
+	_, err := state.AdmitDrill(fsm.RequestDrill{ID: "due", Cluster: p.Cluster, Target: p.Target})
+	return err == nil && preflight.Replicates(state, p.Cluster)
+}

@@ -1,0 +1,5 @@
+- name: old-data-pass-a-drill
+  guarantee: G19
+  rule: a replica that is older than promised fails a drill
+  new: 'case false:'
+  tests: [./internal/drills OnlyACompleteResultPasses]
