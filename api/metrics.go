@@ -3,6 +3,7 @@ package api
 import (
 	"errors"
 	"net/http"
+	"slices"
 	"strconv"
 	"time"
 
@@ -156,6 +157,7 @@ func (c *snapshotCollector) clusters(out chan<- prometheus.Metric, state *fsm.St
 		}
 		c.targets(out, state, &cl)
 		c.lastRun(out, state, cl.Name)
+		c.promise(out, state, &cl)
 		counts := map[preflight.Condition]int{}
 		for svc := range state.Members(cl.Name) {
 			if svc.Node == c.node && svc.Reported.ActiveBackendID != "" {
@@ -214,6 +216,21 @@ func (c *snapshotCollector) lastRun(out chan<- prometheus.Metric, state *fsm.Sta
 		fsm.ServerCurrent, fsm.ServerLeft, fsm.ServerBlocked, fsm.ServerFailed, fsm.ServerRestarted,
 	} {
 		gauge(out, "lockstep_run_servers", "Servers in the newest run of the cluster, by state.", float64(r.Count(s)), "cluster", cluster, "state", string(s))
+	}
+}
+
+// promise sends whether the sites of a cluster keep its promise, and what its drills have shown.
+func (c *snapshotCollector) promise(out chan<- prometheus.Metric, state *fsm.State, cl *fsm.Cluster) {
+	open, _ := state.OpenDrill(cl.Name)
+	gauge(out, "lockstep_drill_clean_up_failing", "1 while a drill of the cluster cannot remove its copies.", oneIf(open.CleanUpError() != nil), "cluster", cl.Name)
+	gauge(out, "lockstep_promise_max_loss_seconds", "The longest span of writes that a forced failover may lose; 0 if nothing is promised.", cl.Promise.MaxLoss.Seconds(), "cluster", cl.Name)
+	for _, p := range preflight.Pledges(state, cl, c.exchange.Evidence(cl.Name, c.live)) {
+		gauge(out, "lockstep_drill_passed_timestamp_seconds", "Unix time of the last drill of the site that has passed with as many volumes as promised; 0 if none has.",
+			float64(p.PassedAt)/1e6, "cluster", cl.Name, "backend_id", p.Target)
+		for _, b := range fsm.Breaches() {
+			gauge(out, "lockstep_promise_broken", "1 while the site fails its cluster in that way: loss, drill_failed or drill_overdue.",
+				oneIf(slices.Contains(p.Breaches, b)), "cluster", cl.Name, "backend_id", p.Target, "breach", string(b))
+		}
 	}
 }
 

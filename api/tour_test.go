@@ -105,6 +105,10 @@ func visit(t *testing.T, n *apitest.Node, h http.Handler, st stop, within string
 		n.Upgraded(t)
 	case "offer": // a member has Nova
 		n.Offer(t)
+	case "drillable":
+		n.Drillable(t)
+	case "test": // the drill gets to its clean-up
+		n.TestDrill(t, fsm.DrilledVolume{ID: "drilled", Problem: "it is damaged"})
 	case "stop": // a step of the run fails
 		n.FailStep(t)
 	case "work":

@@ -191,6 +191,9 @@ type Cluster struct {
 	Run  *Run `json:"run,omitempty"`  // the newest one, without its servers
 	Nova bool `json:"nova,omitempty"` // a member can make servers follow
 
+	Promise *Promise `json:"promise,omitempty"` // nil if it has neither a promise nor a drill
+	Drill   *Run     `json:"drill,omitempty"`   // the newest one, without its volumes
+
 	StaleAttachments int `json:"stale_attachments,omitempty"` // of servers; counted only with Outlook and Nova
 }
 

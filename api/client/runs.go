@@ -8,11 +8,12 @@ import (
 	"time"
 )
 
-// Run is the ordered steps around a failover, or those that make servers follow an earlier one.
+// Run is the ordered steps around a failover, those that make servers follow an earlier one, or
+// those of a drill.
 type Run struct {
 	ID       string `json:"id"`
 	Cluster  string `json:"cluster"`  // or the host of a standalone service
-	Kind     string `json:"kind"`     // KindFailover or KindFollow
+	Kind     string `json:"kind"`     // one of the Kind constants
 	State    string `json:"state"`    // one of the Run constants
 	Error    string `json:"error"`    // why it has stopped or failed
 	Failover string `json:"failover"` // ID of its failover once that has begun, or of the one that its servers follow
@@ -33,6 +34,8 @@ type Run struct {
 	Counts      map[string]int `json:"server_counts"`          // by the Server constants
 	Servers     []RunServer    `json:"servers,omitempty"`      // lists leave them out
 
+	Drill *Drill `json:"drill,omitempty"` // exactly with KindDrill
+
 	// Record holds the facts of a run that has ended, as [Failover.Record] does.
 	Record json.RawMessage `json:"record,omitempty"`
 }
@@ -41,6 +44,7 @@ type Run struct {
 const (
 	KindFailover = "failover"
 	KindFollow   = "follow"
+	KindDrill    = "drill"
 )
 
 // States of a run. All but the first two are final.
@@ -93,6 +97,13 @@ const (
 	StageMove     = "move"
 	StageStart    = "start" // starts the stopped servers where they were
 	StageEnable   = "enable"
+
+	// Those of a drill. The third runs a program of the operator.
+	StageCopy     = "copy"
+	StageForecast = "forecast"
+	StageDrill    = "drill"
+	StageKeep     = "keep"
+	StageClean    = "clean"
 )
 
 // States of a step.
@@ -142,10 +153,14 @@ func (c *Client) Run(ctx context.Context, id string) (Run, error) {
 	return ask[Run](ctx, c, blockingRead("/v1/runs/"+segment(id), 0, 0))
 }
 
-// Runs yields the runs of a cluster, like [Client.Failovers].
+// Runs yields the runs of a cluster, like [Client.Failovers]. It leaves out drills.
 func (c *Client) Runs(ctx context.Context, cluster string) iter.Seq2[Run, error] {
+	return c.runsAt(ctx, "runs", cluster)
+}
+
+func (c *Client) runsAt(ctx context.Context, list, cluster string) iter.Seq2[Run, error] {
 	return pages(func(string) ([]Run, string, error) {
-		all, err := askField[[]Run](ctx, c, "runs", request{method: http.MethodGet, path: "/v1/runs", query: given("cluster", cluster)})
+		all, err := askField[[]Run](ctx, c, list, request{method: http.MethodGet, path: "/v1/" + list, query: given("cluster", cluster)})
 		return all, "", err
 	})
 }

@@ -335,6 +335,8 @@ components:
         shown: {is: text, description: "Site in use, epoch and claim of a storage that is ahead of the log. A request to adopt it must repeat this text. Otherwise empty."}
         sites: [storage_site]
         run?: {is: run, description: "The newest run, without its servers."}
+        promise?: {is: promise, description: Absent if the cluster has neither a promise nor a drill.}
+        drill?: {is: run, description: "The newest drill, without its volumes."}
         nova?: {is: boolean, description: A member can make servers follow.}
         stale_attachments?: {is: number, description: Attachments of servers that lead to an old site. Counted only with `outlook` and `nova`.}
         last_failover?: {is: text, description: "ID of the latest failover, which may have ended."}

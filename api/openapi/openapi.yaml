@@ -21,6 +21,7 @@ tags:
   - {name: health, description: For monitors and load balancers.}
   - {name: failovers, description: Start failovers and follow their progress.}
   - {name: runs, description: "The steps around a failover, and the servers that follow it."}
+  - {name: drills, description: "Tests of the other site on an ordinary day, and the promise that starts them."}
   - {name: deployment, description: "Clusters, their members, and nodes. Committed states are compared with reported ones."}
   - {name: move, description: "Move in from Cinder, and back."}
   - {name: versions, description: Supported versions of Cinder's API.}

@@ -3,7 +3,7 @@ paths:
   /v1/runs:
     get:
       summary: List runs, newest first
-      description: The state keeps the last 16 of each cluster.
+      description: The state keeps the last 16 of each cluster. Drills have a list of their own.
       query: [cluster_filter, consistency]
       answers: {200: {record: {runs: [run]}}}
     post:
@@ -52,7 +52,7 @@ components:
       record:
         id: {is: uuid, description: A run around a failover has the ID of that failover.}
         cluster: text
-        kind: {type: string, enum: [failover, follow]}
+        kind: {type: string, enum: [failover, follow, drill]}
         state: {type: string, enum: [running, stopped, done, failed, cancelled, superseded], description: "A stopped run waits for retry, skip or cancel. The last four are final."}
         error: text
         failover: {is: text, description: "ID of its failover once that has begun, or of the one that its servers follow."}
@@ -70,11 +70,12 @@ components:
         fenced_hosts?: {is: [text], description: Compute hosts that a fence step has powered off.}
         server_counts: {type: object, additionalProperties: number, description: The number of servers in each state.}
         servers?: {is: [run_server], description: The highest priority first. Lists and events leave them out.}
+        drill?: drill
         record?: {type: object, description: "The facts of a run that has ended, like the record of a failover."}
     run_step:
       record:
         name: text
-        stage: {type: string, enum: [before, fence, after, list, stop, failover, move, start, enable], description: The first three run programs from the configuration of the nodes.}
+        stage: {type: string, enum: [before, fence, after, list, stop, failover, move, start, enable, copy, forecast, drill, keep, clean], description: The first three and `drill` run programs from the configuration of the nodes.}
         state: {type: string, enum: [waiting, running, done, failed, skipped, cancelled]}
         executor: text
         attempt: number

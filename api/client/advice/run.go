@@ -11,6 +11,9 @@ import (
 
 // Run says how far a run is, or how it has ended.
 func Run(r client.Run) Sentence {
+	if r.Drill != nil {
+		return drill(r)
+	}
 	name := "The run of " + r.Cluster
 	switch r.State {
 	case client.RunRunning:
@@ -84,6 +87,8 @@ func RunStep(s client.RunStep) Sentence {
 // RunSteps returns what a run needs from an operator, if it is the newest of its cluster.
 func RunSteps(r client.Run) []Step {
 	switch n := Unfollowed(r); {
+	case r.Drill != nil:
+		return drillSteps(r)
 	case r.State == client.RunRunning:
 		return []Step{{Level: Busy, Problem: "a run of " + r.Cluster + " is " + underWay(r), Command: "lockstep run watch " + r.ID}}
 	case r.State == client.RunStopped:
@@ -168,12 +173,27 @@ func Skipping(r client.Run) string {
 // Cancelling warns of what happens if a run is cancelled now.
 func Cancelling(r client.Run) string {
 	switch failed, _ := Culprit(r); {
+	case r.Drill != nil:
+		return "Its copies are removed, with all that tests have written to them."
 	case failed.Stage == client.StageStart:
 		return Skipping(r)
 	case Switched(r):
 		return "The volumes stay at " + r.Target + ". Servers that have not followed stay as they are, and may not work."
 	}
 	return "The failover does not happen. Servers that the run has stopped start where they were."
+}
+
+// Abandoning warns of what happens if a drill ends without its clean-up.
+func Abandoning(client.Run) string {
+	return "Its copies and snapshots stay on the storage, with the data of their volumes, until the next drill removes them."
+}
+
+// Took returns how long a step took, or "" if it has not ended.
+func Took(s client.RunStep) string {
+	if s.StartedAt.IsZero() || s.FinishedAt.IsZero() {
+		return ""
+	}
+	return Duration(s.FinishedAt.Sub(s.StartedAt))
 }
 
 // Culprit returns the failed step that a skip would pass. A run that starts servers again has

@@ -35,7 +35,7 @@ func Steps(cl client.Cluster, peers []client.Peer) []Step {
 	if len(steps) == 0 && cl.Failover == "" {
 		steps = restrictions(cl)
 	}
-	return slices.Concat(steps, Following(cl), leftBehind(cl), targetsAway(cl), membersDown(cl, peers))
+	return slices.Concat(steps, Following(cl), leftBehind(cl), targetsAway(cl), membersDown(cl, peers), Drilling(cl))
 }
 
 // stuck returns the steps for members whose drivers may still write. They prevent a failover.

@@ -41,27 +41,27 @@ func (r Report) WriteMarkdown(w io.Writer) error {
 		fmt.Fprintf(&page, "- %s\n", plain(sentence))
 	}
 	fmt.Fprintf(&page, "\nFailover `%s`, epoch %d.\n", r.Failover.ID, r.Failover.Epoch)
-	if blocks := r.recordBlocks(); blocks != "" {
-		section("Record")
-		page.WriteString("`lockstep audit verify DIR --export FILE` compares these facts with the audit files of a node.\n")
-		page.WriteString(blocks)
+	blocks := []string{block(fence, r.Failover.Record)}
+	for _, run := range r.Failover.Runs {
+		blocks = append(blocks, block(runFence, run.Record))
 	}
+	writeRecords(&page, strings.Join(blocks, ""))
 	_, err := io.WriteString(w, page.String())
 	return err
 }
 
-func (r Report) recordBlocks() string {
-	var blocks strings.Builder
-	write := func(mark string, record []byte) {
-		if len(record) > 0 {
-			fmt.Fprintf(&blocks, "%s%s\n```\n", mark, visible.JSON(record))
-		}
+// block returns a record as a page holds it, or nothing for one that is missing.
+func block(mark string, record []byte) string {
+	if len(record) == 0 {
+		return ""
 	}
-	write(fence, r.Failover.Record)
-	for _, run := range r.Failover.Runs {
-		write(runFence, run.Record)
+	return fmt.Sprintf("%s%s\n```\n", mark, visible.JSON(record))
+}
+
+func writeRecords(page *strings.Builder, blocks string) {
+	if blocks != "" {
+		page.WriteString("\n## Record\n\n`lockstep audit verify DIR --export FILE` compares these facts with the audit files of a node.\n" + blocks)
 	}
-	return blocks.String()
 }
 
 func (r Report) members(page *strings.Builder) {

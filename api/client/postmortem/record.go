@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 
+	"github.com/lockstep-storage/lockstep/api/client"
 	"github.com/lockstep-storage/lockstep/internal/visible"
 )
 
@@ -16,12 +17,12 @@ const (
 )
 
 // ErrNoRecord says that a report lacks the record of its failover.
-var ErrNoRecord = errors.New("it has no record: export the failover again once it has ended")
+var ErrNoRecord = errors.New("it has no record: export the failover or the drill again once it has ended")
 
 // Record returns the record in a report that was written as Markdown or JSON. It returns the
 // bytes whose hash the audit files of the nodes hold.
 func Record(written []byte) ([]byte, error) {
-	all, err := records(written, fence, func(r Report) [][]byte { return [][]byte{r.Failover.Record} })
+	all, err := records(written, fence, func(r export) [][]byte { return [][]byte{r.Failover.Record} })
 	if err != nil {
 		return nil, err
 	}
@@ -31,21 +32,27 @@ func Record(written []byte) ([]byte, error) {
 	return all[0], nil
 }
 
-// RunRecords is like [Record] for the runs that had ended when the report was written.
+// RunRecords is like [Record] for the runs, or the drill, that had ended when the report was written.
 func RunRecords(written []byte) ([][]byte, error) {
-	return records(written, runFence, func(r Report) (all [][]byte) {
+	return records(written, runFence, func(r export) (all [][]byte) {
 		for _, run := range r.Failover.Runs {
 			all = append(all, run.Record)
 		}
-		return all
+		return append(all, r.Drill.Record)
 	})
 }
 
+// export is the JSON of a [Report] or of a [DrillReport].
+type export struct {
+	Failover client.Failover `json:"failover"`
+	Drill    client.Run      `json:"drill"`
+}
+
 // records returns the lines after a mark in Markdown, or what pick finds in JSON.
-func records(written []byte, mark string, pick func(Report) [][]byte) (all [][]byte, err error) {
+func records(written []byte, mark string, pick func(export) [][]byte) (all [][]byte, err error) {
 	var found [][]byte
 	if bytes.HasPrefix(bytes.TrimSpace(written), []byte("{")) {
-		var r Report
+		var r export
 		if err := json.Unmarshal(written, &r); err != nil {
 			return nil, fmt.Errorf("read the report: %w", err)
 		}

@@ -126,8 +126,7 @@ func (add adder) step(s client.RunStep) {
 }
 
 func writeRun(page *strings.Builder, run client.Run) {
-	say := advice.Run(run)
-	sentences := []string{because(strings.TrimSuffix(say.Text, "."), strings.TrimSuffix(say.More, ".")) + "."}
+	sentences := []string{sentence(advice.Run(run))}
 	for _, named := range []struct {
 		as    string
 		names []string

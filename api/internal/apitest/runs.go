@@ -18,7 +18,10 @@ func (n *Node) Offer(t *testing.T, programs ...fsm.StepOffer) {
 // ClaimStep lets that member claim the first step that is due.
 func (n *Node) ClaimStep(t *testing.T) fsm.StepTask {
 	t.Helper()
-	r, _ := n.Known().OpenRun(ClusterAA)
+	r, open := n.Known().OpenRun(ClusterAA)
+	if !open {
+		r, _ = n.Known().OpenDrill(ClusterAA)
+	}
 	for i, st := range r.Steps {
 		if st.State == fsm.StepDue {
 			task := fsm.StepTask{Run: r.ID, Step: i, Attempt: st.Attempt, Host: st.Host, Kind: st.Kind, Name: st.Name}
@@ -36,4 +39,22 @@ func (n *Node) ClaimStep(t *testing.T) fsm.StepTask {
 func (n *Node) FailStep(t *testing.T) {
 	t.Helper()
 	n.Do(t, fsm.EndStep{Task: n.ClaimStep(t), Failed: true, Message: "no luck"})
+}
+
+// Drillable lets the drivers drill, and creates a replicated volume.
+func (n *Node) Drillable(t *testing.T) {
+	t.Helper()
+	n.Upgraded(t)
+	n.Report(t, ClusterAA, fsm.Abilities{Drill: true})
+	n.Do(t, fsm.CreateVolume{Volume: fsm.Volume{ID: "drilled", ProjectID: Project, Size: 1, Cluster: ClusterAA, Host: stepper, Replicated: true}})
+	n.Locate(t)
+}
+
+// TestDrill ends the copy and the forecast of the open drill, with some findings.
+func (n *Node) TestDrill(t *testing.T, found ...fsm.DrilledVolume) {
+	t.Helper()
+	task := n.ClaimStep(t)
+	n.Do(t, fsm.ReportDrill{Task: task, Chosen: len(found), Volumes: found}, fsm.EndStep{Task: task})
+	task, staying := n.ClaimStep(t), fsm.Stragglers{Count: 2, Named: []fsm.Straggler{{ID: "plain", Why: "it is not replicated"}}}
+	n.Do(t, fsm.ReportDrill{Task: task, StayingVolumes: staying, StayingServers: staying}, fsm.EndStep{Task: task})
 }

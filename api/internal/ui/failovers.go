@@ -3,6 +3,7 @@ package ui
 import (
 	"bytes"
 	"fmt"
+	"io"
 	"net/http"
 	"strings"
 
@@ -122,13 +123,18 @@ func (h *Handlers) export(x *web.Exchange) error {
 	if err != nil {
 		return faultOf(err)
 	}
+	return download(x, "postmortem-"+f.ID, postmortem.New(f).WriteMarkdown)
+}
+
+// download answers with a Markdown file.
+func download(x *web.Exchange, name string, write func(io.Writer) error) error {
 	var text bytes.Buffer
-	if err := postmortem.New(f).WriteMarkdown(&text); err != nil {
+	if err := write(&text); err != nil {
 		return err
 	}
 	protect(x)
 	x.Header().Set("Cache-Control", "no-store")
-	x.Header().Set("Content-Disposition", `attachment; filename="postmortem-`+f.ID+`.md"`)
+	x.Header().Set("Content-Disposition", `attachment; filename="`+name+`.md"`)
 	x.Bytes(http.StatusOK, "text/markdown; charset=utf-8", text.Bytes())
 	return nil
 }

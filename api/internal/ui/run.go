@@ -64,6 +64,9 @@ func (h *Handlers) steer(do func(*client.Client, context.Context, string) (clien
 		if _, err := do(c, x.Context(), r.ID); err != nil {
 			return faultOf(err)
 		}
+		if r.Drill != nil {
+			return redirect(x, root+"/drills/"+url.PathEscape(r.ID))
+		}
 		return redirect(x, root+"/runs/"+url.PathEscape(r.ID))
 	})
 }

@@ -73,5 +73,8 @@ func (h *Handlers) functions() template.FuncMap {
 		"serverPlan":  advice.ServerPlan,
 		"serverSteps": advice.ServerPlanSteps,
 		"plannedRows": plannedRows,
+		"terms":       advice.Terms,
+		"drilled":     advice.Drilled,
+		"drillResult": advice.DrillResult,
 	}
 }

@@ -89,6 +89,7 @@ func views() []view {
 		{name: "failovers", path: "/failovers", show: showFailovers},
 		{name: "failover", path: "/failovers/:id", show: showFailover},
 		{name: "run", path: "/runs/:id", policies: []string{"lockstep:runs:get"}, show: showRun},
+		{name: "drill", path: "/drills/:id", policies: []string{"lockstep:runs:get"}, show: showDrill},
 		{name: "nodes", path: "/nodes", show: showNodes},
 		{name: "attachments", path: "/attachments", policies: []string{"lockstep:attachments:get"}, show: showAttachments},
 	}
@@ -109,6 +110,7 @@ func (h *Handlers) Routes() []web.Route {
 		{Method: post, Path: root + "/clusters/:name/failover", Access: request, Handle: change(h.sendRequest)},
 		{Method: post, Path: root + "/failovers/:id/abort", Access: web.Needs("lockstep:failovers:abort"), Handle: change(h.abort)},
 		{Method: get, Path: root + "/failovers/:id/postmortem.md", Access: web.Needs("lockstep:failovers:get"), Handle: h.export},
+		{Method: get, Path: root + "/drills/:id/report.md", Access: web.Needs("lockstep:runs:get"), Handle: h.exportDrill},
 		{Method: get, Path: root + "/clusters/:name/servers", Access: with("lockstep:servers:get"), Waits: true, Handle: h.showServers},
 		{Method: post, Path: root + "/clusters/:name/servers", Access: with("lockstep:runs:create"), Handle: change(h.sendFollow)},
 		{Method: post, Path: root + "/runs/:id/retry", Access: steer, Handle: h.steer((*client.Client).RetryRun)},

@@ -68,6 +68,8 @@ type clusterView struct {
 	Failover          string                `json:"failover"`     // ID of the unfinished failover
 	LastFailover      string                `json:"last_failover,omitempty"`
 	Run               *client.Run           `json:"run,omitempty"` // the newest one
+	Promise           *client.Promise       `json:"promise,omitempty"`
+	Drill             *client.Run           `json:"drill,omitempty"` // the newest one
 	Nova              bool                  `json:"nova,omitempty"`
 	Members           []memberView          `json:"members"`
 	StaleAttachments  int                   `json:"stale_attachments,omitempty"`
@@ -126,6 +128,7 @@ func (t viewContext) cluster(cl *fsm.Cluster) clusterView {
 		Sites: sitesOf(t.State, cl), OldSites: oldSitesOf(t.State, cl.Name), Replication: t.replicationOf(cl.Name), Volumes: t.VolumesIn(cl.Name), OutOfReach: t.OutOfReach(cl.Name), Members: []memberView{}, Index: cl.Index,
 	}
 	v.Groups, v.Move, v.Nova = t.groupsElsewhere(cl), movePhase(t.State), t.HasNova(cl.Name)
+	v.Promise, v.Drill = t.promise(cl), t.lastDrill(cl.Name)
 	if r, ok := t.LastRun(cl.Name); ok {
 		v.Run = new(runView(&r))
 	}

@@ -15,7 +15,7 @@ func (h *Handlers) runRoutes() []web.Route {
 	const get, post = http.MethodGet, http.MethodPost
 	read, update := web.Needs("lockstep:runs:get"), web.Needs("lockstep:runs:update")
 	return []web.Route{
-		{Method: get, Path: "/v1/runs", Access: read, Handle: listRuns},
+		{Method: get, Path: "/v1/runs", Access: read, Handle: listOf("runs", func(r *fsm.Run) bool { return !isDrill(r) })},
 		{Method: post, Path: "/v1/runs", Access: web.Needs("lockstep:runs:create"), Handle: h.followServers},
 		{Method: get, Path: "/v1/runs/:id", Access: read, Waits: true, Handle: h.showRun},
 		{Method: post, Path: "/v1/runs/:id/retry", Access: update, Handle: retryRun},
@@ -25,18 +25,20 @@ func (h *Handlers) runRoutes() []web.Route {
 	}
 }
 
-// listRuns answers GET /v1/runs, newest first. The state keeps too few of them to need pages.
-func listRuns(x *web.Exchange) error {
-	if err := x.EnsureFresh(); err != nil {
-		return err
-	}
-	views, cluster := []client.Run{}, x.Query.Get("cluster")
-	for r := range x.State.Runs(0) {
-		if cluster == "" || r.Cluster == cluster {
-			views = append(views, runView(&r))
+// listOf returns a handler that lists runs, newest first. The state keeps too few of them to need pages.
+func listOf(name string, wanted func(*fsm.Run) bool) web.Handler {
+	return func(x *web.Exchange) error {
+		if err := x.EnsureFresh(); err != nil {
+			return err
 		}
+		views, cluster := []client.Run{}, x.Query.Get("cluster")
+		for r := range x.State.Runs(0) {
+			if wanted(&r) && (cluster == "" || r.Cluster == cluster) {
+				views = append(views, runView(&r))
+			}
+		}
+		return x.JSON(http.StatusOK, map[string]any{name: views})
 	}
-	return x.JSON(http.StatusOK, map[string]any{"runs": views})
 }
 
 // showRun answers GET /v1/runs/{id}, and waits as showFailover does.

@@ -20,6 +20,9 @@ func runView(r *fsm.Run) client.Run {
 		RequestedAt: r.RequestedAt.Time(), FinishedAt: r.FinishedAt.Time(), Index: r.Index,
 		FencedHosts: r.Fenced, Counts: map[string]int{},
 	}
+	if isDrill(r) {
+		v.Drill = drillView(r)
+	}
 	if r.Mode == fsm.Forced {
 		v.LostAt = r.Contact.At.Time()
 	}
@@ -34,7 +37,7 @@ func runView(r *fsm.Run) client.Run {
 
 // runError returns why a run has ended early or has stopped, or nil.
 func runError(r *fsm.Run) *fsm.Refusal {
-	if failed := r.FailedSteps(); r.Error == nil && len(failed) > 0 {
+	if failed := r.FailedSteps(); r.Error == nil && len(failed) > 0 && !isDrill(r) {
 		return r.Steps[failed[0]].Error
 	}
 	return r.Error
@@ -68,9 +71,12 @@ func serverView(s *fsm.RunServer) client.RunServer {
 	}
 }
 
-// withServers returns a run with its servers, the highest priority first.
+// withServers returns a run with its servers, the highest priority first, or a drill with its volumes.
 func withServers(r *fsm.Run) client.Run {
 	v := runView(r)
+	if isDrill(r) {
+		addFindings(v.Drill, r.Drill)
+	}
 	for _, s := range r.Servers {
 		v.Servers = append(v.Servers, serverView(&s))
 	}

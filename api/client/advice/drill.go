@@ -1,0 +1,185 @@
+package advice
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/lockstep-storage/lockstep/api/client"
+)
+
+// drill is [Run] for a drill.
+func drill(r client.Run) Sentence {
+	d, name := r.Drill, fmt.Sprintf("The drill of %s at %s", r.Cluster, r.Target)
+	switch {
+	case DrillFailed(r):
+		return say(Bad, "%s has failed.", name).with(r.Error)
+	case d.Passed && d.StayingVolumes.Count+d.StayingServers.Count > 0:
+		return say(Warn, "%s has passed with %s, but %s would stay behind.", name, count(d.Tested, "volume"), Staying(d))
+	case d.Passed:
+		return say(Good, "%s has passed with %s.", name, count(d.Tested, "volume"))
+	case r.Finished() || r.Error != "" || r.CancelledBy != "":
+		return say(Warn, "%s was cancelled, and proves nothing.", name).with(r.Error)
+	}
+	return say(Busy, "%s is %s.", name, underWay(r)).with(DrillProgress(d))
+}
+
+// DrillFailed reports whether a test of a drill has failed.
+func DrillFailed(r client.Run) bool {
+	return slices.ContainsFunc(StepsIn(r, client.StepFailed), func(s client.RunStep) bool { return s.Stage != client.StageForecast })
+}
+
+// DrillResult says in one word what a drill has shown.
+func DrillResult(r client.Run) string {
+	return map[Level]string{Bad: "failed", Good: "passed", Busy: "running", Warn: map[bool]string{true: "passed", false: "cancelled"}[r.Drill.Passed]}[drill(r).Level]
+}
+
+// DrillProgress counts the volumes of a drill. It is empty until they are chosen.
+func DrillProgress(d *client.Drill) string {
+	if d.Chosen == 0 {
+		return ""
+	}
+	text := fmt.Sprintf("%d of %s tested", d.Tested, count(d.Chosen, "volume"))
+	if d.Failed > 0 {
+		text += fmt.Sprintf(", %d failed", d.Failed)
+	}
+	return text
+}
+
+// Staying counts what a forced failover would leave behind. It is empty if that is nothing.
+func Staying(d *client.Drill) (text string) {
+	if n := d.StayingVolumes.Count; n > 0 {
+		text = count(n, "volume")
+	}
+	if n := d.StayingServers.Count; n > 0 {
+		text = join(" and ", text, count(n, "server"))
+	}
+	return text
+}
+
+// DrillScope says which volumes a drill is about.
+func DrillScope(o client.DrillOptions) string {
+	text := "all replicated volumes"
+	if o.Sample > 0 {
+		text = "a sample of " + count(o.Sample, "replicated volume")
+	}
+	if o.Group != "" {
+		text += " in group " + o.Group
+	}
+	if o.Project != "" {
+		text += " of project " + o.Project
+	}
+	return text
+}
+
+// Leftovers says what has become of the copies of a drill.
+func Leftovers(r client.Run) Sentence {
+	switch clean := r.Steps[len(r.Steps)-1]; {
+	case clean.State == client.StepDone:
+		return say(Good, "No copy and no snapshot of it is left.")
+	case clean.State == client.StepSkipped:
+		return say(Warn, "Its clean-up was abandoned by %s: copies and snapshots may be left until the next drill.", clean.SkippedBy)
+	case r.Drill.CleanUpError != "":
+		return say(Warn, "Its clean-up has failed so far, and is repeated.").with(r.Drill.CleanUpError)
+	case !r.Drill.KeptUntil.IsZero():
+		return say(Busy, "Its copies stay until %s.", minute(r.Drill.KeptUntil))
+	}
+	return say(Busy, "It has not cleaned up yet.")
+}
+
+func minute(t time.Time) string { return t.UTC().Format("2006-01-02 15:04 UTC") }
+
+// drillSteps is [RunSteps] for a drill.
+func drillSteps(r client.Run) []Step {
+	switch name := "a drill of " + r.Cluster; {
+	case r.Finished():
+		return nil
+	case r.Drill.CleanUpError != "":
+		return []Step{
+			{Level: Warn, Problem: name + " cannot clean up: " + r.Drill.CleanUpError, Action: "fix the cause; the clean-up repeats by itself"},
+			{Level: Warn, Action: "or, if a site is lost for good", Command: "lockstep drills abandon " + r.ID},
+		}
+	case !r.Drill.KeptUntil.IsZero():
+		return []Step{{
+			Level: Busy, Problem: name + " keeps its copies until " + minute(r.Drill.KeptUntil),
+			Command: "lockstep drills cancel " + r.ID, Note: "to remove them earlier",
+		}}
+	}
+	return []Step{{Level: Busy, Problem: "a drill of " + r.Cluster + " is " + underWay(r), Command: "lockstep drills watch " + r.ID}}
+}
+
+// DrillStakes returns what a prompt names before the user confirms a drill.
+func DrillStakes(r client.DrillRequest) []string {
+	lines := []string{
+		fmt.Sprintf("This copies %s of %s at %s, and runs your drill steps on the copies.", DrillScope(r.DrillOptions), r.Cluster, r.BackendID),
+		"Servers keep working. The storage gets more load, and may take a snapshot of each volume.",
+	}
+	if r.Keep != "" {
+		lines = append(lines, "The copies stay for "+r.Keep+", and hold the data of their volumes.")
+	}
+	return lines
+}
+
+// NotProved returns what even a drill that has passed leaves open.
+func NotProved() []string {
+	return []string{
+		"That the promotion works: a drill copies replicas, and promotes none.",
+		"That the old site can be fenced, and that servers start at the target.",
+		"That the copies show one instant across volumes, or that an application can use them, unless your own steps test that.",
+		"That bytes and volumes outside the sample are equal.",
+	}
+}
+
+// Terms says what is promised.
+func Terms(t client.Terms) string {
+	var parts []string
+	if t.MaxLoss != "" {
+		parts = append(parts, "lose at most "+t.MaxLoss)
+	}
+	if t.DrillEvery != "" {
+		parts = append(parts, fmt.Sprintf("drill %s every %s", DrillScope(client.DrillOptions{Sample: t.Sample}), t.DrillEvery))
+	}
+	if len(parts) == 0 {
+		return "nothing"
+	}
+	return strings.Join(parts, "; ")
+}
+
+// Drilled says in a few words what the drills of a site have shown.
+func Drilled(s client.Standing) Sentence {
+	said := say(Unknown, "not drilled")
+	if s.Passed != "" {
+		said = say(Good, "drill passed on %s", minute(s.PassedAt))
+	}
+	if s.Failed != "" {
+		said = say(Bad, "drill failed")
+	}
+	if !s.NextAt.IsZero() {
+		said.More = "next from " + minute(s.NextAt)
+	}
+	return said
+}
+
+// Drilling returns what the promise and the newest drill of a cluster need from an operator.
+func Drilling(cl client.Cluster) (steps []Step) {
+	if cl.Promise == nil {
+		return nil
+	}
+	for _, site := range cl.Promise.Sites {
+		for _, b := range site.Breaches {
+			s := Step{Level: Warn, Problem: b.Message, Action: "find out why replication is behind", Command: "lockstep cluster show " + cl.Name}
+			switch b.Kind {
+			case client.BreachFailed:
+				s.Action, s.Command, s.Note = "", "lockstep drills show "+site.Failed, "then fix the cause and drill again"
+			case client.BreachOverdue:
+				s.Action, s.Command = "", fmt.Sprintf("lockstep drill %s %s --wait", cl.Name, site.BackendID)
+			}
+			steps = append(steps, s)
+		}
+	}
+	if cl.Drill != nil {
+		steps = append(steps, drillSteps(*cl.Drill)...)
+	}
+	return steps
+}

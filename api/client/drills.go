@@ -1,0 +1,133 @@
+package client
+
+import (
+	"context"
+	"iter"
+	"net/http"
+	"time"
+)
+
+// Drill is the part of a [Run] that only a drill has. [Client.Run], [Client.FollowRun] and
+// [Client.CancelRun] work on drills, too.
+type Drill struct {
+	Asked     DrillOptions `json:"asked"`
+	From      string       `json:"from"`      // the site that was in use
+	Scheduled bool         `json:"scheduled"` // the promise has started it
+	MaxLoss   string       `json:"max_loss"`  // as promised at its request; empty if nothing was
+	Passed    bool         `json:"passed"`    // all its tests have succeeded; its copies may still exist
+
+	Chosen int `json:"chosen"` // volumes to copy
+	Tested int `json:"tested"`
+	Failed int `json:"failed"`
+
+	KeptUntil    time.Time `json:"kept_until,omitzero"`      // only while its copies wait for a manual test
+	CleanUpError string    `json:"clean_up_error,omitempty"` // only while its clean-up fails
+
+	// Lists leave out the volumes, and the names of what would stay behind.
+	Volumes        []DrilledVolume `json:"volumes,omitempty"` // those that have failed first
+	StayingVolumes Stragglers      `json:"staying_volumes"`
+	StayingServers Stragglers      `json:"staying_servers"`
+}
+
+// DrillOptions says which volumes a drill copies, and for how long.
+type DrillOptions struct {
+	Project string `json:"project,omitempty"` // id
+	Group   string `json:"group,omitempty"`   // id
+	Sample  int    `json:"sample,omitempty"`  // at most so many volumes, others each time; 0: all
+	Keep    string `json:"keep,omitempty"`    // how long the copies stay after the tests, such as 2h
+}
+
+// DrilledVolume is what a drill has found out about one volume.
+type DrilledVolume struct {
+	ID       string `json:"id"`
+	Name     string `json:"name"`
+	Location string `json:"location"` // of its copy, in the storage's terms
+	Follows  bool   `json:"follows"`  // a forced failover would promote its replica, whatever that holds
+	Copied   bool   `json:"copied"`
+	Writable bool   `json:"writable"`
+	Equal    bool   `json:"equal"`
+	Compared int64  `json:"compared_bytes"`
+	Age      string `json:"age"`     // how far its replica was behind, at most; empty if unknown
+	Problem  string `json:"problem"` // empty exactly if it has passed
+}
+
+// Stragglers are the volumes or the servers that a forced failover would leave behind.
+type Stragglers struct {
+	Count int         `json:"count"`
+	Named []Straggler `json:"named,omitempty"` // the first 1,000
+}
+
+// Straggler is one of [Stragglers].
+type Straggler struct {
+	ID   string `json:"id"`
+	Name string `json:"name"`
+	Why  string `json:"why"`
+}
+
+// DrillRequest asks for a drill.
+type DrillRequest struct {
+	DrillOptions
+
+	Cluster   string `json:"cluster"`              // or the host of a standalone service
+	BackendID string `json:"backend_id,omitempty"` // empty selects the only site that is not in use
+	Reason    string `json:"reason,omitempty"`
+}
+
+// RequestDrill starts a drill. The key works as in [Client.RequestFailover].
+func (c *Client) RequestDrill(ctx context.Context, r DrillRequest, key string) (Run, error) {
+	return ask[Run](ctx, c, request{method: http.MethodPost, path: "/v1/drills", body: r, key: key})
+}
+
+// Drills yields the drills of a cluster, like [Client.Runs].
+func (c *Client) Drills(ctx context.Context, cluster string) iter.Seq2[Run, error] {
+	return c.runsAt(ctx, "drills", cluster)
+}
+
+// AbandonDrill ends a drill whose clean-up fails, and leaves its copies on the storage.
+func (c *Client) AbandonDrill(ctx context.Context, id string) (Run, error) {
+	return ask[Run](ctx, c, request{method: http.MethodPost, path: "/v1/drills/" + segment(id) + "/abandon"})
+}
+
+// Terms are what a promise says. The zero value promises nothing.
+type Terms struct {
+	MaxLoss    string `json:"max_loss,omitempty"`    // the longest span of writes that a forced failover may lose, such as 5m
+	DrillEvery string `json:"drill_every,omitempty"` // how often a drill of each target must pass, such as 24h
+	Sample     int    `json:"sample,omitempty"`      // volumes in those drills; 0: all
+}
+
+// Promise is what the operators of a cluster vouch for, and whether its sites keep that.
+type Promise struct {
+	Terms
+
+	SetBy string     `json:"set_by,omitempty"`
+	SetAt time.Time  `json:"set_at,omitzero"`
+	Sites []Standing `json:"sites"` // those that are not in use
+}
+
+// Standing is what drills and measurements have shown of a site.
+type Standing struct {
+	BackendID string    `json:"backend_id"`
+	Passed    string    `json:"passed"` // id of the last drill that has passed with as many volumes as promised
+	PassedAt  time.Time `json:"passed_at,omitzero"`
+	Failed    string    `json:"failed"`           // id of the last drill that has failed, unless a later one has passed its volumes
+	NextAt    time.Time `json:"next_at,omitzero"` // when a drill starts by itself
+	Breaches  []Breach  `json:"breaches,omitempty"`
+}
+
+// Breach is a way in which a site fails its cluster.
+type Breach struct {
+	Kind    string `json:"kind"` // one of the Breach constants
+	Message string `json:"message"`
+}
+
+// Kinds of a [Breach].
+const (
+	BreachLoss    = "loss"
+	BreachFailed  = "drill_failed"
+	BreachOverdue = "drill_overdue"
+)
+
+// SetPromise replaces the promise of a cluster.
+func (c *Client) SetPromise(ctx context.Context, cluster string, t Terms) (Cluster, error) {
+	return ask[Cluster](ctx, c, request{method: http.MethodPut, path: "/v1/clusters/" + segment(cluster) + "/promise", body: t})
+}

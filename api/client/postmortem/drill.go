@@ -1,0 +1,109 @@
+package postmortem
+
+import (
+	"fmt"
+	"io"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/lockstep-storage/lockstep/api/client"
+	"github.com/lockstep-storage/lockstep/api/client/advice"
+)
+
+// DrillReport tells what a drill has shown, and what it has not.
+type DrillReport struct {
+	Title     string     `json:"title"`
+	Summary   []string   `json:"summary"`
+	NotProved []string   `json:"not_proved"`
+	Drill     client.Run `json:"drill"`
+}
+
+// NewDrill returns the report of a run that is a drill.
+func NewDrill(r client.Run) DrillReport {
+	who := "The promise"
+	if !r.Drill.Scheduled {
+		who = strings.TrimSpace("Operator " + r.RequestedBy)
+	}
+	asked := fmt.Sprintf("%s asked for it at %s, for %s", who, r.RequestedAt.UTC().Format(time.DateTime+" UTC"), advice.DrillScope(r.Drill.Asked))
+	return DrillReport{
+		Title: fmt.Sprintf("Drill of %s at %s on %s", r.Cluster, r.Target, r.RequestedAt.UTC().Format(time.DateOnly)),
+		Summary: slices.DeleteFunc([]string{
+			sentence(advice.Run(r)), strings.TrimRight(because(asked, r.Reason), ".") + ".", oldest(r.Drill), forecast(r), sentence(advice.Leftovers(r)),
+		}, func(s string) bool { return s == "" }),
+		NotProved: advice.NotProved(), Drill: r,
+	}
+}
+
+func sentence(s advice.Sentence) string {
+	return because(strings.TrimSuffix(s.Text, "."), strings.TrimSuffix(s.More, ".")) + "."
+}
+
+// oldest says how far the replicas were behind, if the driver knows that of any.
+func oldest(d *client.Drill) string {
+	most := time.Duration(-1)
+	for _, v := range d.Volumes {
+		if age, err := time.ParseDuration(v.Age); err == nil {
+			most = max(most, age)
+		}
+	}
+	switch {
+	case most < 0:
+		return ""
+	case d.MaxLoss != "":
+		return fmt.Sprintf("The replicas were at most %s behind, and the promise allows %s.", most, d.MaxLoss)
+	}
+	return fmt.Sprintf("The replicas were at most %s behind.", most)
+}
+
+func forecast(r client.Run) string {
+	made := slices.ContainsFunc(advice.StepsIn(r, client.StepDone), func(s client.RunStep) bool { return s.Stage == client.StageForecast })
+	switch staying := advice.Staying(r.Drill); {
+	case !made:
+		return "It has not found out what would stay behind."
+	case staying != "":
+		return "A forced failover would leave " + staying + " behind."
+	}
+	return "It has found nothing that a forced failover would leave behind."
+}
+
+// WriteMarkdown writes the report as a Markdown page.
+func (r DrillReport) WriteMarkdown(w io.Writer) error {
+	var page strings.Builder
+	d := r.Drill.Drill
+	fmt.Fprintf(&page, "# %s\n\n%s\n", plain(r.Title), plain(strings.Join(r.Summary, " ")))
+	page.WriteString("\n## Steps\n\n| step | state | took | details |\n|---|---|---:|---|\n")
+	for _, s := range r.Drill.Steps {
+		writeRow(&page, s.Name, s.State, advice.Took(s), advice.RunStep(s).More)
+	}
+	if len(d.Volumes) > 0 {
+		page.WriteString("\n## Volumes\n\n| volume | name | follows | copied | writable | equal | bytes compared | age | problem |\n|---|---|---|---|---|---|---:|---:|---|\n")
+	}
+	yes := map[bool]string{true: "yes", false: "no"}
+	for _, v := range d.Volumes {
+		writeRow(&page, v.ID, v.Name, yes[v.Follows], yes[v.Copied], yes[v.Writable], yes[v.Equal], fmt.Sprint(v.Compared), v.Age, v.Problem)
+	}
+	writeStragglers(&page, "Volumes", d.StayingVolumes)
+	writeStragglers(&page, "Servers", d.StayingServers)
+	page.WriteString("\n## What a drill does not prove\n\n")
+	for _, line := range r.NotProved {
+		fmt.Fprintf(&page, "- %s\n", plain(line))
+	}
+	fmt.Fprintf(&page, "\nDrill `%s`.\n", r.Drill.ID)
+	writeRecords(&page, block(runFence, r.Drill.Record))
+	_, err := io.WriteString(w, page.String())
+	return err
+}
+
+func writeStragglers(page *strings.Builder, kind string, all client.Stragglers) {
+	if all.Count == 0 {
+		return
+	}
+	fmt.Fprintf(page, "\n## %s that would stay behind\n\n| id | name | why |\n|---|---|---|\n", kind)
+	for _, s := range all.Named {
+		writeRow(page, s.ID, s.Name, s.Why)
+	}
+	if more := all.Count - len(all.Named); more > 0 {
+		writeRow(page, fmt.Sprintf("and %d more", more), "", "")
+	}
+}

@@ -1,0 +1,102 @@
+package v1
+
+import (
+	"net/http"
+	"time"
+
+	"github.com/lockstep-storage/lockstep/api/client"
+	"github.com/lockstep-storage/lockstep/api/internal/web"
+	"github.com/lockstep-storage/lockstep/fsm"
+)
+
+func (h *Handlers) drillRoutes() []web.Route {
+	return []web.Route{
+		{Method: http.MethodGet, Path: "/v1/drills", Access: web.Needs("lockstep:runs:get"), Handle: listOf("drills", isDrill)},
+		{Method: http.MethodPost, Path: "/v1/drills", Access: web.Needs("lockstep:drills:create"), Handle: h.requestDrill},
+		{Method: http.MethodPost, Path: "/v1/drills/:id/abandon", Access: web.Needs("lockstep:runs:update"), Handle: abandonDrill},
+		{Method: http.MethodPut, Path: "/v1/clusters/:name/promise", Access: web.Needs("lockstep:promises:set"), Handle: h.setPromise},
+	}
+}
+
+func isDrill(r *fsm.Run) bool { return r.Drill != nil }
+
+// requestDrill answers POST /v1/drills.
+func (h *Handlers) requestDrill(x *web.Exchange) error {
+	var asked client.DrillRequest
+	if err := x.Decode(h.schemas, "drill_request", &asked); err != nil {
+		return err
+	}
+	id := x.NewID("run")
+	if x.Repeated {
+		return answerRun(x, http.StatusAccepted, id)
+	}
+	keep, err := spanOf("keep", asked.Keep)
+	if err != nil {
+		return err
+	}
+	if err := knownCluster(x, asked.Cluster); err != nil {
+		return err
+	}
+	cmd := fsm.RequestDrill{
+		ID: id, Cluster: asked.Cluster, Target: asked.BackendID, Reason: asked.Reason, RequestedBy: x.User,
+		Options: fsm.DrillOptions{Project: asked.Project, Group: asked.Group, Sample: asked.Sample, Keep: keep},
+	}
+	if err := checkScope(x.State, cmd); err != nil {
+		return err
+	}
+	return commitRun(x, id, cmd)
+}
+
+// checkScope refuses a drill of no volumes, or of too many. The log does not count them, because
+// that would hold up other commits.
+func checkScope(state *fsm.State, cmd fsm.RequestDrill) error {
+	target, refused := state.AdmitDrill(cmd)
+	if refused != nil {
+		return nil //nolint:nilerr // the log must remember its own refusal for a repeat
+	}
+	switch volumes, _ := state.DrillScope(cmd.Cluster, target, cmd.Options); {
+	case len(volumes) == 0 && cmd.Options.Project != "":
+		return web.BadRequest("project %q has no such replicated volume in %s: give the project's id, not its name", web.Cut(cmd.Options.Project), cmd.Cluster)
+	case len(volumes) == 0:
+		return web.BadRequest("%s has no such volume with a replica at %s: create one of a replicated type first", cmd.Cluster, target)
+	case len(volumes) > fsm.MaxDrilled && cmd.Options.Sample == 0:
+		return web.BadRequest("a drill can copy at most %d volumes, not %d: add --sample, --project or --group", fsm.MaxDrilled, len(volumes))
+	}
+	return nil
+}
+
+func abandonDrill(x *web.Exchange) error {
+	return commitRun(x, x.Param("id"), fsm.AbandonDrill{ID: x.Param("id"), By: x.User})
+}
+
+// setPromise answers PUT /v1/clusters/{name}/promise.
+func (h *Handlers) setPromise(x *web.Exchange) error {
+	var asked client.Terms
+	if err := x.Decode(h.schemas, "promise_set", &asked); err != nil {
+		return err
+	}
+	cmd := fsm.SetPromise{Cluster: x.Param("name"), Promise: fsm.Promise{Sample: asked.Sample, SetBy: x.User}}
+	var err error
+	if cmd.Promise.MaxLoss, err = spanOf("max_loss", asked.MaxLoss); err != nil {
+		return err
+	}
+	if cmd.Promise.Every, err = spanOf("drill_every", asked.DrillEvery); err != nil {
+		return err
+	}
+	if err := knownCluster(x, cmd.Cluster); err != nil {
+		return err
+	}
+	if err := x.Commit(cmd.Cluster, cmd); err != nil {
+		return err
+	}
+	return h.showCluster(x)
+}
+
+// spanOf is durationOf with zero for an absent field.
+func spanOf(field, text string) (time.Duration, error) {
+	d, err := durationOf(field, text)
+	if d == nil {
+		return 0, err
+	}
+	return *d, nil
+}

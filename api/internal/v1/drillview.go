@@ -1,0 +1,71 @@
+package v1
+
+import (
+	"slices"
+
+	"github.com/lockstep-storage/lockstep/api/client"
+	"github.com/lockstep-storage/lockstep/fsm"
+	"github.com/lockstep-storage/lockstep/fsm/explain"
+	"github.com/lockstep-storage/lockstep/fsm/preflight"
+)
+
+// drillView returns a drill as lists show it, without its volumes.
+func drillView(r *fsm.Run) *client.Drill {
+	d := r.Drill
+	v := &client.Drill{
+		Asked: client.DrillOptions{Project: d.Asked.Project, Group: d.Asked.Group, Sample: d.Asked.Sample, Keep: explain.Span(d.Asked.Keep)},
+		From:  r.From, Scheduled: d.Scheduled, MaxLoss: explain.Span(d.MaxLoss), Passed: r.Passed(),
+		Chosen: d.Chosen, Tested: len(d.Volumes), Failed: len(d.Failed()), KeptUntil: r.KeptUntil().Time(), CleanUpError: explain.Refusal(r.CleanUpError()),
+	}
+	v.StayingVolumes.Count, v.StayingServers.Count = d.StayingVolumes.Count, d.StayingServers.Count
+	return v
+}
+
+// addFindings adds what lists leave out.
+func addFindings(v *client.Drill, d *fsm.Drill) {
+	for _, one := range slices.Concat(d.Failed(), slices.DeleteFunc(slices.Clone(d.Volumes), func(v fsm.DrilledVolume) bool { return v.Problem != "" })) {
+		v.Volumes = append(v.Volumes, client.DrilledVolume{
+			ID: one.ID, Name: one.Name, Location: one.Location, Follows: one.Follows, Copied: one.Copied, Writable: one.Writable,
+			Equal: one.Equal, Compared: one.Compared, Age: explain.Lag(one.Age), Problem: one.Problem,
+		})
+	}
+	v.StayingVolumes.Named, v.StayingServers.Named = namedIn(d.StayingVolumes), namedIn(d.StayingServers)
+}
+
+func namedIn(all fsm.Stragglers) (named []client.Straggler) {
+	for _, s := range all.Named {
+		named = append(named, client.Straggler(s))
+	}
+	return named
+}
+
+// lastDrill returns the newest drill of a cluster, or nil.
+func (t viewContext) lastDrill(cluster string) *client.Run {
+	for r := range t.Drills(cluster) {
+		return new(runView(&r))
+	}
+	return nil
+}
+
+// promise returns nil for a cluster with neither a promise nor a drill.
+func (t viewContext) promise(cl *fsm.Cluster) *client.Promise {
+	if !preflight.Vouched(t.State, cl.Name) {
+		return nil
+	}
+	e := preflight.Evidence{Now: t.now}
+	for _, r := range t.replication(cl.Name) {
+		e.Measured = append(e.Measured, preflight.Measurement(r))
+	}
+	v := &client.Promise{
+		Terms: client.Terms{MaxLoss: explain.Span(cl.Promise.MaxLoss), DrillEvery: explain.Span(cl.Promise.Every), Sample: cl.Promise.Sample},
+		SetBy: cl.Promise.SetBy, SetAt: cl.Promise.SetAt.Time(), Sites: []client.Standing{},
+	}
+	for _, p := range preflight.Pledges(t.State, cl, e) {
+		site := client.Standing{BackendID: p.Target, Passed: p.Passed, PassedAt: p.PassedAt.Time(), Failed: p.Failed, NextAt: p.DueAt.Time()}
+		for _, b := range p.Breaches {
+			site.Breaches = append(site.Breaches, client.Breach{Kind: string(b), Message: explain.Breach(p, b)})
+		}
+		v.Sites = append(v.Sites, site)
+	}
+	return v
+}

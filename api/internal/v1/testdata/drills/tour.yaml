@@ -1,0 +1,7 @@
+- {request: "GET /v1/drills", then: drillable}
+- {request: "PUT /v1/clusters/mycluster@aa/promise", body: '{"max_loss": "5m", "drill_every": "24h", "sample": 5}'}
+- {request: "POST /v1/drills", body: '{"cluster": "mycluster@aa", "backend_id": "site-b", "sample": 5}', makes: drill, then: test}
+- {request: "GET /v1/runs/{drill}"}
+- {request: "POST /v1/drills/{drill}/abandon"}
+- {request: "GET /v1/drills?cluster=mycluster@aa"}
+- {request: "GET /v1/clusters/mycluster@aa"}

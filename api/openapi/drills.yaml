@@ -1,0 +1,81 @@
+tag: drills
+paths:
+  /v1/drills:
+    get:
+      summary: List drills, newest first
+      description: The state keeps the last 16 of each cluster, and those that decide whether its promise is kept.
+      query: [cluster_filter, consistency]
+      answers: {200: {record: {drills: [run]}}}
+    post:
+      summary: Test copies of the replicas at a site that is not in use
+      description: A drill is a run, so `/v1/runs/{id}` shows and cancels it.
+      body: drill_request
+      responses:
+        "202": &changed
+          description: The drill.
+          headers:
+            Location: {$ref: "#/components/headers/location"}
+            X-Lockstep-Index: {$ref: "#/components/headers/index"}
+          content: {application/json: {schema: run}}
+  /v1/drills/{id}/abandon:
+    post:
+      summary: End a drill whose clean-up fails, and leave its copies
+      responses: {"202": *changed}
+  /v1/clusters/{name}/promise:
+    put:
+      summary: Replace the promise of a cluster
+      description: An empty object promises nothing.
+      body: promise_set
+      answers: {200: cluster_truth}
+components:
+  schemas:
+    drill:
+      record:
+        asked: {record: {project?: text, group?: text, sample?: number, keep?: duration}}
+        from: {is: text, description: The site that was in use.}
+        scheduled: {is: boolean, description: The promise has started it.}
+        max_loss: {is: duration, description: As promised at its request. Empty if nothing was.}
+        passed: {is: boolean, description: All its tests have succeeded. Its copies may still exist.}
+        chosen: {is: number, description: Volumes to copy.}
+        tested: number
+        failed: number
+        kept_until?: {is: instant, description: Only while its copies wait for a manual test.}
+        clean_up_error?: {is: text, description: Only while its clean-up fails.}
+        volumes?: {is: [drilled_volume], description: Those that have failed come first. Lists and events leave them out.}
+        staying_volumes: stragglers
+        staying_servers: stragglers
+    drilled_volume:
+      record:
+        id: text
+        name: text
+        location: {is: text, description: "Of its copy, in the storage's terms."}
+        follows: {is: boolean, description: "A forced failover would promote its replica, whatever that holds."}
+        copied: boolean
+        writable: boolean
+        equal: boolean
+        compared_bytes: number
+        age: {is: duration, description: "How far its replica was behind, at most. Empty if unknown."}
+        problem: {is: text, description: Empty exactly if it has passed.}
+    stragglers:
+      description: What a forced failover would leave behind.
+      record:
+        count: number
+        named?: {is: [straggler], description: "The first 1,000. Lists and events leave them out."}
+    straggler: {record: {id: text, name: text, why: text}}
+    promise:
+      record:
+        max_loss?: {is: duration, description: The longest span of writes that a forced failover may lose.}
+        drill_every?: duration
+        sample?: {is: number, description: Volumes in the drills that start by themselves.}
+        set_by?: text
+        set_at?: instant
+        sites: {is: [standing], description: Those that are not in use.}
+    standing:
+      record:
+        backend_id: text
+        passed: {is: text, description: ID of the last drill that has passed with as many volumes as promised.}
+        passed_at?: instant
+        failed: {is: text, description: "ID of the last drill that has failed, unless a later one has passed its volumes."}
+        next_at?: {is: instant, description: When a drill starts by itself.}
+        breaches?: [breach]
+    breach: {record: {kind: {type: string, enum: [loss, drill_failed, drill_overdue]}, message: text}}
