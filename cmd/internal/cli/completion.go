@@ -121,7 +121,8 @@ func argumentNames() map[string]names {
 		"CLUSTER": {ask: clusterNames}, "CLUSTER|MEMBER": {ask: subjectNames}, "MEMBER": {ask: serviceNames}, "NODE": {ask: nodeNames},
 		"SITE": {ask: storageNames}, "VOLUME": {ask: volumeNames}, "LEVEL": {words: config.LogLevels()},
 		"show ID": {ask: failoverNames}, "watch ID": {ask: failoverNames}, "export ID": {ask: failoverNames},
-		"abort ID": {ask: openFailovers}, "delete ID": {ask: snapshotNames}, "RUN": {ask: runNames},
+		"abort ID": {ask: openFailovers}, "delete ID": {ask: snapshotNames}, "RUN": {ask: runNames((*client.Client).Runs)},
+		"DRILL": {ask: runNames((*client.Client).Drills)},
 	}
 }
 
@@ -204,10 +205,12 @@ func failoverNames(ctx context.Context, c *client.Client, _ []string) []string {
 	return all
 }
 
-func runNames(ctx context.Context, c *client.Client, _ []string) []string {
-	return eachOf(c.Runs(ctx, ""), func(r client.Run) string {
-		return fmt.Sprintf("%s\t%s to %s, %s %s", r.ID, r.Cluster, r.Target, r.State, term.Clock(r.RequestedAt))
-	})
+func runNames(list func(*client.Client, context.Context, string) iter.Seq2[client.Run, error]) func(context.Context, *client.Client, []string) []string {
+	return func(ctx context.Context, c *client.Client, _ []string) []string {
+		return eachOf(list(c, ctx, ""), func(r client.Run) string {
+			return fmt.Sprintf("%s\t%s to %s, %s %s", r.ID, r.Cluster, r.Target, r.State, term.Clock(r.RequestedAt))
+		})
+	}
 }
 
 // openFailovers returns the failovers that can be aborted.

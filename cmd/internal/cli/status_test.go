@@ -168,7 +168,13 @@ func TestReadersShowWhatANodeWithoutALeaderKnew(t *testing.T) {
 // Each command that shows what the nodes agree on must say when that may be old.
 func TestEveryReaderSaysThatThereIsNoLeader(t *testing.T) {
 	t.Parallel()
-	s := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { _, _ = w.Write([]byte("{}")) }))
+	s := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if strings.HasPrefix(r.URL.Path, "/v1/runs/") {
+			_, _ = w.Write([]byte(`{"drill": {}, "steps": [{}]}`))
+			return
+		}
+		_, _ = w.Write([]byte("{}"))
+	}))
 	t.Cleanup(s.Close)
 	found := 0
 	var look func(cmd *cobra.Command)

@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"io"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -212,16 +213,21 @@ under way.`,
 				return err
 			}
 			report := postmortem.New(f)
-			var page strings.Builder
-			if err := report.WriteMarkdown(&page); err != nil {
-				return err
-			}
-			return a.Show(report, func(w *term.Screen) { w.Line(strings.Split(strings.TrimSuffix(page.String(), "\n"), "\n")...) })
+			return showPage(a, report, report.WriteMarkdown)
 		},
 	}
 	cmd.Flags().StringVar(&file, "backup", "", "read the failover from this file of 'lockstep backup save', without a node")
 	term.FormerFlag(cmd, "snapshot", "backup")
 	return cmd
+}
+
+// showPage prints a report, for people as Markdown.
+func showPage(a *term.App, report any, write func(io.Writer) error) error {
+	var page strings.Builder
+	if err := write(&page); err != nil {
+		return err
+	}
+	return a.Show(report, func(w *term.Screen) { w.Line(strings.Split(strings.TrimSuffix(page.String(), "\n"), "\n")...) })
 }
 
 // recorded returns a failover from a backup, or from a node if none is given.

@@ -19,20 +19,15 @@ type steering struct {
 	stakes      func(client.Run) string // nil if the command asks nothing
 	wanted      error                   // an outcome that is no failure of this command
 
+	kind    runKind
 	wait    bool
 	consent term.Consent
 }
 
-func steerCommands(a *term.App) (all []*cobra.Command) {
-	for _, s := range []*steering{
-		{verb: "retry", short: "Repeat the failed steps of a run", call: (*client.Client).RetryRun},
-		{verb: "skip", short: "Continue a run without its first failed step", call: (*client.Client).SkipStep, stakes: advice.Skipping},
-		{verb: "cancel", short: "Give up the remaining steps of a run", call: (*client.Client).CancelRun, stakes: advice.Cancelling, wanted: errCancelled},
-	} {
-		cmd := &cobra.Command{
-			Use: s.verb + " RUN", Short: s.short, Args: term.Arguments("RUN"),
-			RunE: func(cmd *cobra.Command, args []string) error { return s.steer(a, cmd, args[0]) },
-		}
+func steerCommands(a *term.App, kind runKind, steerings ...*steering) (all []*cobra.Command) {
+	for _, s := range steerings {
+		s.kind = kind
+		cmd := kind.command(s.verb, s.short, func(cmd *cobra.Command, id string) error { return s.steer(a, cmd, id) })
 		cmd.Flags().BoolVar(&s.wait, "wait", false, waitsForRun)
 		if s.stakes != nil {
 			s.consent.Register(cmd)
@@ -60,7 +55,7 @@ func (s *steering) steer(a *term.App, cmd *cobra.Command, id string) error {
 	if !s.wait {
 		return showAccepted(a, r)
 	}
-	if err := watchRun(ctx, a, c, r.ID, asRun); !errors.Is(err, s.wanted) {
+	if err := s.kind.watch(ctx, a, c, r.ID); !errors.Is(err, s.wanted) {
 		return err
 	}
 	return nil
@@ -74,11 +69,11 @@ func (s *steering) confirmed(a *term.App, cmd *cobra.Command, id string) (client
 		return client.Run{}, err
 	}
 	defer cancel()
-	r, err := namedRun(ctx, c, id, term.ToChange)
+	r, err := s.kind.named(ctx, c, id, term.ToChange)
 	if err != nil || s.stakes == nil || r.Finished() { // the node says why an ended run cannot change
 		return r, err
 	}
-	return r, a.Confirm(s.consent, r.Cluster, "run "+s.verb, advice.Run(r).Text, s.stakes(r))
+	return r, a.Confirm(s.consent, r.Cluster, s.kind.parent+" "+s.verb, advice.Run(r).Text, s.stakes(r))
 }
 
 // showAccepted prints a run for which the user does not wait.

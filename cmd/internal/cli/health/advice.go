@@ -63,3 +63,15 @@ func PrintOldSites(w *term.Screen, clusters ...client.Cluster) (due bool) {
 	}
 	return due
 }
+
+// PrintPromise prints what a cluster promises, and what the drills of its sites have shown.
+func PrintPromise(w *term.Screen, p *client.Promise) {
+	if p == nil {
+		return
+	}
+	w.Say("promised: " + advice.Terms(p.Terms))
+	for _, site := range p.Sites {
+		said := advice.Drilled(site)
+		w.Say(site.BackendID + ": " + term.WithReason(said.Text, said.More))
+	}
+}

@@ -112,6 +112,7 @@ func printCluster(w *term.Screen, cl client.Cluster, q advice.Quorum) {
 	w.Blank()
 	printMembers(w, cl)
 	printSites(w, cl)
+	PrintPromise(w, cl.Promise)
 }
 
 func printMembers(w *term.Screen, cl client.Cluster) {

@@ -167,6 +167,7 @@ func printHealth(w *term.Screen, h health) {
 		PrintSteps(w, advice.Steps(cl, h.Peers))
 		printMembers(w, cl)
 		printSites(w, cl)
+		PrintPromise(w, cl.Promise)
 	}
 	printUnfinished(w, h)
 }

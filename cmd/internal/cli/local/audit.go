@@ -33,13 +33,13 @@ The files alone do not show that their last records are missing, or that all rec
 after some point were replaced. So compare the last hash with the one in the node's log,
 which names it when the node starts and stops, and with each new file.
 
-With --export, also check that the record in a file of 'lockstep failovers export' is the
-one that the node saw when the failover ended. The command then tells the story from the
-record, because the sentences of the file have no hash.`,
+With --export, also check that the record in a file of 'lockstep failovers export' or
+'lockstep drills export' is the one that the node saw at the end. The command then tells
+the story from the record, because the sentences of the file have no hash.`,
 		Example: "  lockstep audit verify /var/lib/lockstep/audit --export postmortem.md",
 		RunE:    func(_ *cobra.Command, args []string) error { return auditVerify(a, args[0], export) },
 	}
-	verify.Flags().StringVar(&export, "export", "", "file of 'lockstep failovers export' to check, as Markdown or JSON")
+	verify.Flags().StringVar(&export, "export", "", "exported failover or drill to check, as Markdown or JSON")
 	return term.Parent("audit", "Show and check the records of what users asked for", tail, verify)
 }
 

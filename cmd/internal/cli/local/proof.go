@@ -27,7 +27,7 @@ type match struct {
 
 // proof says whether an export is genuine, which needs all of its records to be.
 type proof struct {
-	Failover string `json:"failover"` // empty if its run has ended without one
+	Failover string `json:"failover"` // empty for a drill, and if a run has ended without one
 	match
 
 	Summary []string   `json:"summary"` // made from the records, and not from the text around them
@@ -109,7 +109,11 @@ func claimed(text []byte) (*proof, error) {
 	}
 	slices.SortStableFunc(f.Runs, func(a, b client.Run) int { return a.RequestedAt.Compare(b.RequestedAt) })
 	p.Failover, p.Summary = f.ID, postmortem.New(f).Summary
-	if p.SHA256 == "" {
+	switch {
+	case p.SHA256 != "":
+	case f.Runs[0].Drill != nil:
+		p.Summary = postmortem.NewDrill(f.Runs[0]).Summary
+	default:
 		p.Summary = []string{advice.Run(f.Runs[0]).Text, "Its failover never began."}
 	}
 	return p, nil

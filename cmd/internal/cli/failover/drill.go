@@ -1,0 +1,119 @@
+package failover
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/lockstep-storage/lockstep/api/client"
+	"github.com/lockstep-storage/lockstep/api/client/advice"
+	"github.com/lockstep-storage/lockstep/cmd/internal/cli/term"
+	"github.com/lockstep-storage/lockstep/fsm"
+)
+
+// drillTimeout is the usual time limit of a command that waits for a drill.
+const drillTimeout = fsm.DrillLasts + term.WaitTimeout
+
+func drillCommand(a *term.App) *cobra.Command {
+	var f failoverFlags
+	var o client.DrillOptions
+	cmd := &cobra.Command{
+		Use: "drill CLUSTER [SITE]", Short: "Prove that the other site would work, without a failover", Args: term.Arguments("CLUSTER", "[SITE]"),
+		Long: `Make writable copies of the replicas at SITE, compare each with its volume, run your own
+drill steps on them, and remove them again. Servers keep working, and no data of theirs
+change. A failover cancels the drill.
+
+SITE is needed only if the cluster has several that are not in use. With --wait, the exit
+code is 0 only if the drill has passed.`,
+		Example: "  lockstep drill prod@ceph --wait\n  lockstep drill prod@ceph site-b --sample 20 --keep 2h --wait",
+		RunE: func(cmd *cobra.Command, args []string) error {
+			if cmd.Flags().Changed("sample") && o.Sample < 1 {
+				return term.Usage("--sample %d: must be at least 1; leave it out for all volumes", o.Sample)
+			}
+			if err := f.findGroup(a, cmd); err != nil {
+				return err
+			}
+			o.Group = f.group
+			return requestDrill(a, cmd, client.DrillRequest{DrillOptions: o, Cluster: args[0], BackendID: strings.Join(args[1:], ""), Reason: f.reason}, f)
+		},
+	}
+	flags := cmd.Flags()
+	flags.StringVar(&o.Project, "project", "", "copy only the volumes of the project with this id")
+	flags.StringVar(&f.group, "group", "", "copy only the volumes of the group with this id")
+	flags.IntVar(&o.Sample, "sample", 0, "copy at most so many volumes, others each time")
+	flags.StringVar(&o.Keep, "keep", "", "leave the copies for a manual test, for a time such as 2h")
+	flags.StringVar(&f.reason, "reason", "", "reason to record")
+	flags.StringVar(&f.key, "idempotency-key", "", "key that makes a repeated command safe: the same key requests only one drill")
+	flags.BoolVar(&f.wait, "wait", false, "wait until the drill has ended or keeps its copies, and show its report")
+	f.consent.Register(cmd)
+	return cmd
+}
+
+func requestDrill(a *term.App, cmd *cobra.Command, asked client.DrillRequest, f failoverFlags) error {
+	shown := asked
+	shown.BackendID = cmp.Or(asked.BackendID, "the site that is not in use")
+	if err := a.Confirm(f.consent, asked.Cluster, "a drill", advice.DrillStakes(shown)...); err != nil {
+		return err
+	}
+	limit := term.CallTimeout
+	if f.wait {
+		limit = drillTimeout
+	}
+	c, ctx, cancel, err := a.ClientFor(cmd, limit)
+	if err != nil {
+		return err
+	}
+	defer cancel()
+	r, err := c.RequestDrill(ctx, asked, f.key)
+	if err != nil {
+		return err
+	}
+	if !f.wait {
+		return showAccepted(a, r)
+	}
+	a.Err.Printf("drill %s of %s at %s is accepted\n", r.ID, r.Cluster, r.Target)
+	return watchDrill(ctx, a, c, r.ID)
+}
+
+// watchDrill shows a drill until it ends, keeps its copies or cannot clean up. Then it prints the
+// report, and returns the result as an error with an exit code.
+func watchDrill(ctx context.Context, a *term.App, c *client.Client, id string) error {
+	j := newJournal(a.Err, time.Now())
+	var err error
+	watchingLeader(ctx, c, func(reason []string) { j.warn(reason, time.Since(j.begin)) }, func() { err = j.awaitDrill(ctx, c, id) })
+	if err != nil {
+		return term.Exit(term.ExitRunning, fmt.Errorf("drill %[1]s continues without this command (%[2]s): watch it with lockstep drills watch %[1]s", id, err.Error()))
+	}
+	r := j.run
+	if err := a.Show(r, func(w *term.Screen) { w.Blank(); printDrill(w, r, fewVolumes) }); err != nil {
+		return err
+	}
+	switch {
+	case advice.DrillFailed(r):
+		return fmt.Errorf("drill %s has failed: fix the cause, then drill again", r.ID)
+	case !r.Drill.Passed:
+		return fmt.Errorf("drill %s %w", r.ID, errCancelled)
+	case r.Drill.CleanUpError != "":
+		return term.Exit(term.ExitRunning, fmt.Errorf("drill %[1]s has passed, but not cleaned up yet: see lockstep drills show %[1]s", r.ID))
+	}
+	return nil
+}
+
+func (j *journal) awaitDrill(ctx context.Context, c *client.Client, id string) error {
+	for r, err := range c.FollowRun(ctx, id) {
+		if err != nil {
+			return err
+		}
+		if progress := advice.DrillProgress(r.Drill); progress != "" {
+			j.say(r, "volumes", "volumes", advice.Sentence{Text: progress})
+		}
+		if j.note(r); !r.Drill.KeptUntil.IsZero() || r.Drill.CleanUpError != "" {
+			break
+		}
+	}
+	return nil
+}

@@ -1,0 +1,118 @@
+package failover
+
+import (
+	"fmt"
+	"math"
+
+	"github.com/spf13/cobra"
+
+	"github.com/lockstep-storage/lockstep/api/client"
+	"github.com/lockstep-storage/lockstep/api/client/advice"
+	"github.com/lockstep-storage/lockstep/api/client/postmortem"
+	"github.com/lockstep-storage/lockstep/cmd/internal/cli/health"
+	"github.com/lockstep-storage/lockstep/cmd/internal/cli/term"
+)
+
+// fewVolumes is how many rows of a table a command shows that has waited for a drill.
+const fewVolumes = 20
+
+func drills() runKind { return runKind{"drill", "drills", (*client.Client).Drills, watchDrill} }
+
+func drillsCommand(a *term.App) *cobra.Command {
+	kind := drills()
+	all := term.Parent("drills", "List drills, and show or export their reports", kind.listCommand(a, printDrills),
+		a.MayBeStale(kind.readCommand(a, "show", "Show the report of a drill", func(r client.Run) error {
+			return a.Show(r, func(w *term.Screen) { printDrill(w, r, math.MaxInt) })
+		})),
+		a.MayBeStale(kind.readCommand(a, "export", "Print the report of a drill as Markdown, for an auditor", func(r client.Run) error {
+			report := postmortem.NewDrill(r)
+			return showPage(a, report, report.WriteMarkdown)
+		})),
+		kind.watchCommand(a, "Show the progress of a drill, and then its report", drillTimeout),
+	)
+	all.AddCommand(steerCommands(a, kind,
+		&steering{verb: "cancel", short: "End a drill now, and remove its copies", call: (*client.Client).CancelRun, stakes: advice.Cancelling, wanted: errCancelled},
+		&steering{verb: "abandon", short: "End a drill whose clean-up fails, and leave its copies", call: (*client.Client).AbandonDrill, stakes: advice.Abandoning, wanted: errCancelled},
+	)...)
+	all.Long = `'lockstep drill' starts a drill, and a promise starts them by itself.
+
+DRILL is an id. For show, export and watch, it may be "` + Latest + `".`
+	return all
+}
+
+func printDrills(w *term.Screen, list []client.Run) {
+	t := term.Table{Header: []string{"ID", "CLUSTER", "AT", "RESULT", "VOLUMES", "REQUESTED", "TOOK"}}
+	for _, r := range list {
+		result := advice.DrillResult(r)
+		if !r.Finished() && result != client.RunRunning {
+			result = term.WithReason(result, "has copies")
+		}
+		t.Add(r.ID, r.Cluster, r.Target, result, fmt.Sprint(r.Drill.Tested), term.Clock(r.RequestedAt), lasted(r.RequestedAt, r.FinishedAt))
+	}
+	term.PrintWithErrors(w, t, list, func(r client.Run) (string, string) { return r.ID, r.Error })
+}
+
+// printDrill ends with the result, because long tables scroll away. Each has at most so many rows.
+func printDrill(w *term.Screen, r client.Run, rows int) {
+	report := postmortem.NewDrill(r)
+	steps := term.Table{Header: []string{"STEP", "STATE", "TOOK", "DETAILS"}}
+	for _, s := range r.Steps {
+		steps.Add(s.Name, s.State, advice.Took(s), advice.RunStep(s).More)
+	}
+	w.Table(steps)
+	printDrilled(w, r, rows)
+	printStragglers(w, "VOLUME", r.Drill.StayingVolumes, rows)
+	printStragglers(w, "SERVER", r.Drill.StayingServers, rows)
+	w.Blank()
+	w.Line("A drill does not prove:")
+	for _, line := range report.NotProved {
+		w.Say("- " + line)
+	}
+	w.Blank()
+	for _, line := range report.Summary {
+		w.Say(line)
+	}
+	health.PrintSteps(w, advice.RunSteps(r))
+}
+
+func printDrilled(w *term.Screen, r client.Run, rows int) {
+	all := r.Drill.Volumes
+	if len(all) == 0 {
+		return
+	}
+	shown := all[:min(len(all), rows)]
+	t := term.Table{Header: []string{"VOLUME", "NAME", "COPIED", "WRITABLE", "EQUAL", "AGE"}}
+	for _, v := range shown {
+		t.Add(v.ID, v.Name, term.YesNo(v.Copied), term.YesNo(v.Writable), term.YesNo(v.Equal), v.Age)
+	}
+	w.Blank()
+	term.PrintWithErrors(w, t, shown, func(v client.DrilledVolume) (string, string) { return v.ID, v.Problem })
+	if more := len(all) - len(shown); more > 0 {
+		w.Printf("and %d more: lockstep drills show %s\n", more, r.ID)
+	}
+	if r.Drill.KeptUntil.IsZero() {
+		return
+	}
+	w.Blank()
+	w.Line("The copies:")
+	for _, v := range shown {
+		if v.Copied {
+			w.Line("  " + term.WithReason(v.Location, v.Name)) // unbroken, because the user will copy it
+		}
+	}
+}
+
+func printStragglers(w *term.Screen, kind string, all client.Stragglers, rows int) {
+	if all.Count == 0 {
+		return
+	}
+	t, shown := term.Table{Header: []string{kind + " THAT WOULD STAY BEHIND", "NAME", "WHY"}}, all.Named[:min(len(all.Named), rows)]
+	for _, s := range shown {
+		t.Add(s.ID, s.Name, s.Why)
+	}
+	if more := all.Count - len(shown); more > 0 {
+		t.Add(fmt.Sprintf("and %d more", more), "", "")
+	}
+	w.Blank()
+	w.Table(t)
+}

@@ -1,0 +1,120 @@
+package failover
+
+import (
+	"context"
+	"fmt"
+	"iter"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/lockstep-storage/lockstep/api/client"
+	"github.com/lockstep-storage/lockstep/cmd/internal/cli/term"
+)
+
+// runKind is what the commands for drills have in common with those for other runs.
+type runKind struct {
+	noun, parent string // what users call one, and the command that has all others
+	list         func(*client.Client, context.Context, string) iter.Seq2[client.Run, error]
+	watch        func(ctx context.Context, a *term.App, c *client.Client, id string) error
+}
+
+// command returns a command whose only argument names a run.
+func (k runKind) command(verb, short string, do func(cmd *cobra.Command, id string) error) *cobra.Command {
+	place := strings.ToUpper(k.noun)
+	return &cobra.Command{
+		Use: verb + " " + place, Short: short, Args: term.Arguments(place),
+		RunE: func(cmd *cobra.Command, args []string) error { return do(cmd, args[0]) },
+	}
+}
+
+func (k runKind) readCommand(a *term.App, verb, short string, show func(client.Run) error) *cobra.Command {
+	return k.command(verb, short, func(cmd *cobra.Command, id string) error {
+		c, ctx, cancel, err := a.Reader(cmd)
+		if err != nil {
+			return err
+		}
+		defer cancel()
+		r, err := k.named(ctx, c, id, term.ToRead)
+		if err != nil {
+			return err
+		}
+		return show(r)
+	})
+}
+
+func (k runKind) watchCommand(a *term.App, short string, limit time.Duration) *cobra.Command {
+	return k.command("watch", short, func(cmd *cobra.Command, id string) error {
+		c, ctx, cancel, err := a.ClientFor(cmd, limit)
+		if err != nil {
+			return err
+		}
+		defer cancel()
+		r, err := k.named(ctx, c, id, term.ToRead)
+		if err != nil {
+			return err
+		}
+		return k.watch(ctx, a, c, r.ID)
+	})
+}
+
+// named returns the run whose id begins with id, of least characters or more.
+func (k runKind) named(ctx context.Context, c *client.Client, id string, least int) (client.Run, error) {
+	if id == Latest && least == term.ToChange {
+		return client.Run{}, term.Usage("%s %q: a change needs the id, which 'lockstep %s list' shows", strings.ToUpper(k.noun), id, k.parent)
+	}
+	if id == Latest {
+		for r, err := range k.list(c, ctx, "") {
+			if err != nil {
+				return r, err
+			}
+			return c.Run(ctx, r.ID)
+		}
+		return client.Run{}, fmt.Errorf("there has been no %s yet", k.noun)
+	}
+	id, err := term.FindID(k.noun, id, least, k.list(c, ctx, ""), func(r client.Run) string { return r.ID })
+	if err != nil {
+		return client.Run{}, err
+	}
+	r, err := c.Run(ctx, id)
+	if k.noun == client.KindDrill && (term.Missing(err) || err == nil && r.Drill == nil) {
+		return r, term.Exit(term.ExitRefused, fmt.Errorf("there is no drill %q: see lockstep drills list", id))
+	}
+	return r, err
+}
+
+func (k runKind) listCommand(a *term.App, show func(*term.Screen, []client.Run)) *cobra.Command {
+	var cluster string
+	cmd := &cobra.Command{
+		Use: "list", Short: "List " + k.noun + "s, newest first", Args: cobra.NoArgs,
+		RunE: func(cmd *cobra.Command, _ []string) error {
+			list, err := k.all(a, cmd, cluster)
+			if err != nil {
+				return err
+			}
+			return a.Show(list, func(w *term.Screen) { show(w, list) })
+		},
+	}
+	cmd.Flags().StringVar(&cluster, "cluster", "", "list only the "+k.noun+"s of this cluster")
+	return a.MayBeStale(cmd)
+}
+
+func (k runKind) all(a *term.App, cmd *cobra.Command, cluster string) ([]client.Run, error) {
+	c, ctx, cancel, err := a.Reader(cmd)
+	if err != nil {
+		return nil, err
+	}
+	defer cancel()
+	list := []client.Run{}
+	for r, err := range k.list(c, ctx, cluster) {
+		if err != nil {
+			return nil, err
+		}
+		list = append(list, r)
+	}
+	if cluster != "" && len(list) == 0 { // the name may be misspelled
+		_, err = c.Cluster(ctx, cluster)
+	}
+	return list, err
+}
