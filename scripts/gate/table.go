@@ -53,6 +53,7 @@ func table() []rule {
 		{"cmd/internal/cinderconf/", "move cinder"},
 		{"cmd/internal/openstack/", "tempest nova follow"},
 		{"internal/servers/ internal/steps/", "sim-race follow"},
+		{"internal/drills/", "sim-race keep"},
 		{"cmd/ internal/", "move drivers nova follow ui terminal monitoring attack install systemd"},
 
 		{"scripts/attack/", "attack"},

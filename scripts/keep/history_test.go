@@ -49,8 +49,9 @@ type history struct {
 	*storage
 
 	rng     *rand.Rand
-	full    bool    // the driver has groups, retypes and adopts snapshots
-	images  *images // nil without an image service
+	drills  *rand.Rand // decides when a drill comes between two steps
+	full    bool       // the driver has groups, retypes and adopts snapshots
+	images  *images    // nil without an image service
 	told    []string
 	backups [][]byte
 
@@ -61,7 +62,8 @@ type history struct {
 
 	// blind says that a log was restored without a view of all sites, or beside a promotion that was
 	// not committed. The operator may then have chosen a site with older data.
-	blind bool
+	blind     bool
+	refounded bool
 }
 
 func (h *history) tell(format string, args ...any) {
@@ -95,7 +97,8 @@ func pick[T any](h *history, from []T) (one T, ok bool) {
 
 func newHistory(t *testing.T, seed uint64, d deployment, s *storage) *history {
 	t.Helper()
-	return &history{T: t, deployment: d, storage: s, rng: rand.New(rand.NewPCG(seed, 0)), volumes: map[string]*volume{}, snapshots: map[string]int{}} //nolint:gosec // it must repeat
+	chance := func(stream uint64) *rand.Rand { return rand.New(rand.NewPCG(seed, stream)) } //nolint:gosec // it must repeat
+	return &history{T: t, deployment: d, storage: s, rng: chance(0), drills: chance(1), volumes: map[string]*volume{}, snapshots: map[string]int{}}
 }
 
 func (h *history) run() {
@@ -133,6 +136,9 @@ func (h *history) run() {
 	for range *steps {
 		step, _ := pick(h, weighted)
 		before := len(h.told)
+		if h.drills.IntN(6) == 0 {
+			h.drill()
+		}
 		if step(); len(h.told) > before {
 			h.settle()
 			h.check()
@@ -144,6 +150,7 @@ func (h *history) run() {
 	h.settle()
 	h.rest()
 	h.settle()
+	h.endDrills()
 	h.check()
 }
 

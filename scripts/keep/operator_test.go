@@ -101,6 +101,7 @@ func (h *history) refoundSome() {
 	cl, _ := h.state().Cluster(cluster)
 	h.blind = h.blind || len(h.lost) > 0 || cl.Held
 	h.refound(h.backups[n])
+	h.refounded = true
 	h.tell("all nodes lost, found again from backup %d", n+1)
 }
 

@@ -29,6 +29,7 @@ func (v *volume) wrote(number int) {
 func (h *history) check() {
 	s := h.state()
 	h.checkKept()
+	h.checkScribbles()
 	if !h.serves(s) {
 		return
 	}

@@ -221,6 +221,12 @@ func (a *agent) do(cmd fsm.Command) (id string, err error) {
 	case fsm.ReprotectSite:
 		_, err = a.client.Reprotect(ctx, cluster, c.BackendID, "")
 		return "", err
+	case fsm.RequestDrill:
+		r, err := a.client.RequestDrill(ctx, client.DrillRequest{Cluster: cluster, BackendID: c.Target, DrillOptions: client.DrillOptions{Keep: c.Options.Keep.String()}}, "")
+		return r.ID, err
+	case fsm.CancelRun:
+		_, err = a.client.CancelRun(ctx, c.ID)
+		return "", err
 	case fsm.DiscardAside:
 		return "", a.client.DiscardAside(ctx, cluster, c.BackendID, c.Mark)
 	}

@@ -15,6 +15,8 @@ import (
 	"github.com/lockstep-storage/lockstep/driverhost"
 	"github.com/lockstep-storage/lockstep/driverhost/file"
 	"github.com/lockstep-storage/lockstep/fsm"
+	"github.com/lockstep-storage/lockstep/internal/drills"
+	stepping "github.com/lockstep-storage/lockstep/internal/steps"
 )
 
 // interval is the simulated time between two rounds of replication, and between two measurements.
@@ -110,7 +112,12 @@ func (d *simulation) start() {
 		if err != nil {
 			d.t.Fatal(err)
 		}
+		member := stepping.Member{
+			Host: host, Log: d, Lease: endless{ctx}, Offer: func() fsm.Offer { return fsm.Offer{} },
+			Drill: (&drills.Runner{Log: d, Storage: h}).Do, Logger: hclog.NewNullLogger(),
+		}
 		running.Go(func() { h.Run(ctx) })
+		running.Go(func() { member.Run(ctx) })
 		synctest.Wait()
 	}
 }
@@ -129,6 +136,8 @@ func (d *simulation) lead(ctx context.Context) {
 			plan = s.Plan(fsm.Observation{Term: 1, Now: fsm.TimeOf(time.Now()), Node: "node1", Live: live, Limits: limits})
 			if _, moving := s.Unfinished(cluster); moving {
 				soon = time.After(limits.Backoff)
+			} else if r, _ := s.OpenDrill(cluster); r.CleanUpError() != nil {
+				soon = time.After(interval)
 			}
 		})
 		for _, cmd := range plan {
@@ -195,6 +204,8 @@ func (d *simulation) do(cmd fsm.Command) (id string, err error) {
 		id = c.GroupSnapshot.ID
 	case fsm.CopyGroup:
 		id = c.Group.ID
+	case fsm.RequestDrill:
+		id = c.ID
 	}
 	_, err = d.Propose(d.t.Context(), "", cmd)
 	return id, err

@@ -190,6 +190,36 @@ groups:
         annotations:
           summary: "Node {{ $labels.instance }} cannot ask Nova about the servers of cluster {{ $labels.cluster }}. Its log says why."
           runbook_url: https://github.com/lockstep-storage/lockstep/blob/main/docs/runbooks.md#servers-cannot-follow
+  - name: lockstep-drills
+    rules:
+      - alert: LockstepPromiseBroken
+        expr: 'max by (job, cluster, backend_id) (lockstep_promise_broken{breach="loss"}) == 1'
+        for: 5m
+        labels: {severity: critical}
+        annotations:
+          summary: "A forced failover of cluster {{ $labels.cluster }} to {{ $labels.backend_id }} would lose more than promised."
+          runbook_url: https://github.com/lockstep-storage/lockstep/blob/main/docs/runbooks.md#a-promise-is-broken
+      - alert: LockstepDrillFailed
+        expr: 'max by (job, cluster, backend_id) (lockstep_promise_broken{breach="drill_failed"}) == 1'
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "A drill of cluster {{ $labels.cluster }} at {{ $labels.backend_id }} has failed. lockstep drills list names it."
+          runbook_url: https://github.com/lockstep-storage/lockstep/blob/main/docs/runbooks.md#a-promise-is-broken
+      - alert: LockstepDrillOverdue
+        expr: 'max by (job, cluster, backend_id) (lockstep_promise_broken{breach="drill_overdue"}) == 1'
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "No drill of cluster {{ $labels.cluster }} at {{ $labels.backend_id }} has passed in the promised time."
+          runbook_url: https://github.com/lockstep-storage/lockstep/blob/main/docs/runbooks.md#a-promise-is-broken
+      - alert: LockstepDrillNotCleanedUp
+        expr: 'max by (job, cluster) (lockstep_drill_clean_up_failing) == 1'
+        for: 30m
+        labels: {severity: warning}
+        annotations:
+          summary: "A drill of cluster {{ $labels.cluster }} cannot remove its copies. lockstep status says why."
+          runbook_url: https://github.com/lockstep-storage/lockstep/blob/main/docs/runbooks.md#a-promise-is-broken
   - name: lockstep-files
     rules:
       - alert: LockstepCertificateExpires

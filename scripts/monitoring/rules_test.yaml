@@ -434,3 +434,55 @@ tests:
             exp_annotations:
               summary: "Node node1:9776 cannot ask Nova about the servers of cluster prod@files. Its log says why."
               runbook_url: https://github.com/lockstep-storage/lockstep/blob/main/docs/runbooks.md#servers-cannot-follow
+  - name: LockstepPromiseBroken
+    interval: 1m
+    input_series:
+      - {series: 'lockstep_promise_broken{breach="loss", backend_id="site-b", cluster="prod@files", instance="node1:9776", job="lockstep"}', values: '0+0x10 1+0x80'}
+    alert_rule_test:
+      - {eval_time: 15m, alertname: LockstepPromiseBroken}
+      - eval_time: 17m
+        alertname: LockstepPromiseBroken
+        exp_alerts:
+          - exp_labels: {severity: critical, job: lockstep, cluster: prod@files, backend_id: site-b}
+            exp_annotations:
+              summary: "A forced failover of cluster prod@files to site-b would lose more than promised."
+              runbook_url: https://github.com/lockstep-storage/lockstep/blob/main/docs/runbooks.md#a-promise-is-broken
+  - name: LockstepDrillFailed
+    interval: 1m
+    input_series:
+      - {series: 'lockstep_promise_broken{breach="drill_failed", backend_id="site-b", cluster="prod@files", instance="node1:9776", job="lockstep"}', values: '0+0x10 1+0x80'}
+    alert_rule_test:
+      - {eval_time: 11m, alertname: LockstepDrillFailed}
+      - eval_time: 13m
+        alertname: LockstepDrillFailed
+        exp_alerts:
+          - exp_labels: {severity: critical, job: lockstep, cluster: prod@files, backend_id: site-b}
+            exp_annotations:
+              summary: "A drill of cluster prod@files at site-b has failed. lockstep drills list names it."
+              runbook_url: https://github.com/lockstep-storage/lockstep/blob/main/docs/runbooks.md#a-promise-is-broken
+  - name: LockstepDrillOverdue
+    interval: 1m
+    input_series:
+      - {series: 'lockstep_promise_broken{breach="drill_overdue", backend_id="site-b", cluster="prod@files", instance="node1:9776", job="lockstep"}', values: '0+0x10 1+0x80'}
+    alert_rule_test:
+      - {eval_time: 15m, alertname: LockstepDrillOverdue}
+      - eval_time: 17m
+        alertname: LockstepDrillOverdue
+        exp_alerts:
+          - exp_labels: {severity: warning, job: lockstep, cluster: prod@files, backend_id: site-b}
+            exp_annotations:
+              summary: "No drill of cluster prod@files at site-b has passed in the promised time."
+              runbook_url: https://github.com/lockstep-storage/lockstep/blob/main/docs/runbooks.md#a-promise-is-broken
+  - name: LockstepDrillNotCleanedUp
+    interval: 1m
+    input_series:
+      - {series: 'lockstep_drill_clean_up_failing{cluster="prod@files", instance="node1:9776", job="lockstep"}', values: '0+0x10 1+0x80'}
+    alert_rule_test:
+      - {eval_time: 40m, alertname: LockstepDrillNotCleanedUp}
+      - eval_time: 42m
+        alertname: LockstepDrillNotCleanedUp
+        exp_alerts:
+          - exp_labels: {severity: warning, job: lockstep, cluster: prod@files}
+            exp_annotations:
+              summary: "A drill of cluster prod@files cannot remove its copies. lockstep status says why."
+              runbook_url: https://github.com/lockstep-storage/lockstep/blob/main/docs/runbooks.md#a-promise-is-broken

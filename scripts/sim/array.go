@@ -70,6 +70,7 @@ type Array struct {
 	tokens     tokens
 	old        oldSites
 	contents   contents
+	copies     map[string]bool // of drills; nil if the drivers cannot drill
 
 	usesLocks   bool
 	lockHolders map[*driver]bool

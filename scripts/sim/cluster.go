@@ -67,6 +67,7 @@ type Options struct {
 	Stats     *Coverage
 
 	beside func(context.Context, *process) // runs in each process, as long as its drivers
+	drills bool                            // the drivers can drill
 }
 
 // Cluster is a deployment, with the storage arrays that its members share.
@@ -146,7 +147,9 @@ func Start(tb testing.TB, opts Options) *Cluster {
 	c.net = newNetwork(opts.Seed, opts.Stats, c.now)
 	c.leases = newLeases(c.now)
 	for _, name := range opts.Clusters {
-		c.Arrays[name] = newArray(name, c.leases, opts.Stats)
+		if c.Arrays[name] = newArray(name, c.leases, opts.Stats); opts.drills {
+			c.Arrays[name].copies = map[string]bool{}
+		}
 		c.Arrays[name].touch = c.inTouch
 	}
 	c.Array = c.Arrays[opts.Clusters[0]]

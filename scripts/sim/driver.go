@@ -294,7 +294,9 @@ func (d *driver) Failover(ctx context.Context, req driverhost.FailoverRequest) (
 
 // Capabilities implements [driverhost.Driver].
 func (d *driver) Capabilities() driverhost.Capabilities {
-	return driverhost.Capabilities{Failover: true, ActiveActive: true, Demote: true, Groups: true, Reprotect: true, Manage: true, Retype: true}
+	return driverhost.Capabilities{
+		Failover: true, ActiveActive: true, Demote: true, Groups: true, Reprotect: true, Manage: true, Retype: true, Drill: d.array.copies != nil,
+	}
 }
 
 // someFail returns the results of about half of the volumes, which failed.

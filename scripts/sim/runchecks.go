@@ -11,7 +11,9 @@ import (
 func (o *oracle) runsKeepTheirOrder(s *step) {
 	for r := range s.after.Runs(0) {
 		old, _ := s.before.Run(r.ID)
-		if r.State != old.State {
+		if r.State != old.State && r.Drill != nil {
+			o.stats.Add("drill: "+string(r.State), 1)
+		} else if r.State != old.State {
 			o.stats.Add("run: "+string(r.State), 1)
 		}
 		for i, st := range r.Steps {
@@ -29,7 +31,7 @@ func (o *oracle) inTurn(s *step, r *fsm.Run, i int) {
 	if st.Tries > 1 {
 		o.stats.Add("step: repeated", 1)
 	}
-	if last, ok := s.after.Recovered(); ok && r.RequestedIn < last.Index {
+	if last, ok := s.after.Recovered(); ok && r.RequestedIn < last.Index && st.Kind != fsm.StepClean {
 		o.violate("runs: entry %d begins %s of run %s, which is older than a restore", s.index, st.Name, r.ID)
 	}
 	f, _ := s.after.Failover(r.ID)
@@ -52,7 +54,7 @@ func mayPass(mode fsm.Mode, kind fsm.StepKind, earlier *fsm.Step) bool {
 	switch {
 	case mode == fsm.Forced && slices.Contains(beside, [2]fsm.StepKind{earlier.Kind, kind}):
 		return true
-	case kind == fsm.StepStart:
+	case kind == fsm.StepStart, kind.OfDrill():
 		return earlier.State != fsm.StepRunning
 	case earlier.State == fsm.StepFailed:
 		return earlier.Kind == fsm.StepFence || earlier.Kind == fsm.StepMove
@@ -68,7 +70,7 @@ func (o *oracle) forcedWaitsForNoStep(s *step) {
 		return
 	}
 	why, refused := errors.AsType[*fsm.Refusal](s.refused)
-	if _, begun := s.after.Failover(c.ID); s.refused == nil && !begun || refused && why.Reason == fsm.RunOpen {
+	if _, begun := s.after.Failover(c.ID); s.refused == nil && !begun || refused && (why.Reason == fsm.RunOpen || why.Reason == fsm.DrillOpen) {
 		o.violate("runs: the forced failover of entry %d waits for a run: %v", s.index, s.refused)
 	}
 }

@@ -24,7 +24,7 @@ func TestRunHistories(t *testing.T) {
 		"recovery: from a backup", "checked: servers",
 	}}
 	r.begin = func(t *testing.T, seed int64) (*story, func()) {
-		s := newRunStory(t, seed, r.stats)
+		s := newRunStory(t, seed, r.stats, false)
 		return s.story, s.run
 	}
 	r.all()
@@ -47,11 +47,12 @@ type runStory struct {
 	working []*attempt // story.mu guards it
 }
 
-func newRunStory(t *testing.T, seed int64, stats *Coverage) *runStory {
+func newRunStory(t *testing.T, seed int64, stats *Coverage, drills bool) *runStory {
 	r := &runStory{logger: nodeLog(t)}
 	r.nova = novatest.New(r.forNova, "c2", "c3", doomed)
 	r.story = newStory(t, seed, stats, func(o *Options) {
 		o.Size, o.Clusters, o.Earlier, o.Sites, o.beside = 3, nil, false, 0, r.runSteps
+		o.drills = drills
 	})
 	r.c.Array.Heal()
 	r.c.Array.UseLocks(false)
@@ -129,6 +130,10 @@ func (r *runStory) operate() {
 	m := r.someone(r.rnd.IntN(1000), true)
 	run, open := m.Node.Applied().OpenRun(ClusterName)
 	switch what, stopped := r.rnd.IntN(16), run.State == fsm.RunStopped; {
+	case r.c.opts.drills && !open && what > 0:
+		r.drill(m)
+	case r.c.opts.drills && stopped:
+		r.send(fsm.CancelRun{ID: run.ID})
 	case what == 0, !open && what < 4:
 		r.failOver(fsm.Forced)
 	case !open && what < 13:
@@ -215,6 +220,9 @@ func (r *runStory) finish() {
 	}
 	r.must(fsm.FollowServers{ID: lastFollow, Cluster: ClusterName, Options: fsm.RunOptions{LostHosts: r.lostHosts()}})
 	r.rest()
+	if r.c.opts.drills {
+		r.noCopyIsLeft()
+	}
 	r.check()
 }
 

@@ -16,6 +16,7 @@ var offer = fsm.Offer{Nova: true, Steps: []fsm.StepOffer{
 	{Name: "power", Kind: fsm.StepFence},
 	{Name: "routes", Kind: fsm.StepAfter},
 	{Name: "names", Kind: fsm.StepAfter},
+	{Name: "boot", Kind: fsm.StepDrill},
 }}
 
 // attempt is a step at work in a process.
@@ -31,6 +32,7 @@ func (r *runStory) runSteps(ctx context.Context, p *process) {
 	member := steps.Member{
 		Host: p.services[0].Host, Lease: p.services[0].Lease, Log: p.peer, Logger: r.logger.With("node", p.node),
 		Offer: func() fsm.Offer { return offer },
+		Drill: r.drillSteps(p),
 		Program: func(ctx context.Context, task fsm.StepTask) (steps.Result, error) {
 			defer r.alone(&attempt{task, p.lives})()
 			return r.program(ctx, p, task)
