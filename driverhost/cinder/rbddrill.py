@@ -65,10 +65,20 @@ def end(active: Any, other: Any | None, request: Any) -> None:
         _each([name for name in images if name not in replicas], lambda name: _unmark(pool, name, ours))
     if not other:
         raise Failed("the other site may still have copies or snapshots, and does not answer")
+    stranded = _stranded(pools)
+    done = {name: image for name, image in left.items() if image and (image not in stranded or request.id in name)}
     for pool in pools:
-        for problem in filter(None, _each(images, lambda name: _await(lambda: _unclean(pool, name), until))):
+        for problem in filter(None, _each(set(done.values()), lambda name: _await(lambda: _unclean(pool, name, stranded), until))):
             raise Failed(problem)
-        pool.io.remove_object(LEDGER)
+        with rados.WriteOpCtx() as op:
+            pool.io.remove_omap_keys(op, tuple(name for name, image in _ledger(pool).items() if not image or name in done))
+            pool.io.operate_write_op(op, LEDGER)
+
+
+def _stranded(pools: list[Any]) -> set[str]:
+    """Return the mirrored images that no site may change. They keep their snapshots until a failback, and hold up no later drill."""
+    everywhere = [one for pool in pools for one in pool.images().items()]
+    return {name for name, _ in everywhere} - {name for name, image in everywhere if image["primary"]}
 
 
 def _each(items: Iterable[Any], work: Callable[[Any], T]) -> list[T]:
@@ -219,8 +229,10 @@ def _unmark(pool: Any, name: str, ours: set[str]) -> None:
             prove(image)
 
 
-def _unclean(pool: Any, name: str) -> str:
+def _unclean(pool: Any, name: str, stranded: set[str]) -> str:
     with contextlib.suppress(rbd.ImageNotFound), rbd.Image(pool.io, name, read_only=True) as image:
+        if _snapshots(image) and name in stranded:
+            return f"{name} has missed a failover, and keeps a snapshot until a failback: abandon this drill, and a later one removes it"
         if _snapshots(image):
             return f"the replica of {name} keeps a snapshot until it follows: see rbd mirror image status, or lockstep reprotect after a failover"
     return ""

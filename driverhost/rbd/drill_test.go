@@ -167,7 +167,8 @@ func TestDrillNamesFaultyReplicasAndPredictsTheFailover(t *testing.T) {
 			}
 			return nil
 		})
-		copies, err := d.driller().BeginDrill(d.leased(), d.request(all, 15*time.Second))
+		drill := d.request(all, 10*time.Second)
+		copies, err := d.driller().BeginDrill(d.leased(), drill)
 		d.must(err)
 		for i, c := range copies {
 			if !strings.Contains(c.Problem, problems[i]) || c.Problem != "" && i == 0 {
@@ -189,9 +190,23 @@ func TestDrillNamesFaultyReplicasAndPredictsTheFailover(t *testing.T) {
 			d.Errorf("without the old site, the copies must go and the clean-up must stay owed: got %v", err)
 		}
 		d.control("start a")
-		d.reprotect("default", target, all[:2])
-		d.end()
+		d.endsAfterALoss(drill)
 	})
+}
+
+// endsAfterALoss cleans up when the old site has returned. The third volume has missed the failover.
+func (d *drilled) endsAfterALoss(drill driverhost.DrillRequest) {
+	all := drill.Volumes
+	d.reprotect("default", target, all[:2])
+	drill.Token, drill.Volumes, drill.Within = d.token(), nil, 0
+	if err := d.driller().EndDrill(d.leased(), drill); err == nil || !strings.Contains(err.Error(), all[2].ID+" has missed a failover") {
+		d.Errorf("got %v, want that the snapshot of %s is owed", err, all[2].ID)
+	}
+	d.must(d.driller().EndDrill(d.leased(), d.request(nil, time.Minute))) // a later drill
+	for _, pool := range []*rados.IOContext{d.client("a"), d.b} {
+		d.must(onAll(pool, all[2:3], func(i *ceph.Image) error { return i.MirrorPromote(true) }))
+	}
+	d.end()
 }
 
 // Each drill has a volume of its own, because Ceph takes half a minute to forget a killed driver.

@@ -9,6 +9,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/ceph/go-ceph/rbd"
@@ -86,12 +87,12 @@ func (d *Driver) EndDrill(ctx context.Context, req driverhost.DrillRequest) erro
 			if err := there.is(other.bound()); err != nil {
 				return err
 			}
-			return endDrill(ctx, left, here, there, req.Within)
+			return endDrill(ctx, left, here, there, req)
 		})
 	})
 }
 
-func endDrill(ctx context.Context, left ledger, here, there *pool, within time.Duration) error {
+func endDrill(ctx context.Context, left ledger, here, there *pool, req driverhost.DrillRequest) error {
 	more, err := there.ledger()
 	if err != nil {
 		return err
@@ -100,17 +101,49 @@ func endDrill(ctx context.Context, left ledger, here, there *pool, within time.D
 	if err := sweep(ctx, left, there, here); err != nil {
 		return err
 	}
+	stranded, err := strandedIn(here, there)
+	if err != nil {
+		return err
+	}
+	maps.DeleteFunc(left, func(name, image string) bool { return stranded[image] && !strings.Contains(name, req.ID) })
 	_, images := left.copies()
-	until := time.Now().Add(within)
+	until := time.Now().Add(req.Within)
 	for _, p := range []*pool{there, here} {
-		if err := cmp.Or(each(images, func(name string) error { return p.awaitClean(ctx, name, until) })...); err != nil {
+		if err := cmp.Or(each(images, func(name string) error { return p.awaitClean(ctx, name, until, stranded) })...); err != nil {
 			return err
 		}
-		if err := p.io.Delete(ledgerObject); err != nil && code(err) != codeNotFound {
+		if err := p.strike(left); err != nil {
 			return fmt.Errorf("end the drill: %w", err)
 		}
 	}
 	return nil
+}
+
+// strike removes entries from the ledger, with those of all connections.
+func (p *pool) strike(done ledger) error {
+	all, err := p.ledger()
+	maps.DeleteFunc(all, func(name, image string) bool { return image != done[name] })
+	if err != nil || len(all) == 0 {
+		return err
+	}
+	return p.io.RmOmapKeys(ledgerObject, slices.Collect(maps.Keys(all)))
+}
+
+// strandedIn says of each mirrored image whether no site may change it. That of a volume which has missed
+// a failover keeps its snapshot until a failback. It stays in the ledger, and holds up no later drill.
+func strandedIn(pools ...*pool) (map[string]bool, error) {
+	stranded := map[string]bool{}
+	for _, p := range pools {
+		all, err := p.mirrored()
+		if err != nil {
+			return nil, err
+		}
+		for _, one := range all {
+			was, seen := stranded[one.name]
+			stranded[one.name] = !one.primary && (was || !seen)
+		}
+	}
+	return stranded, nil
 }
 
 // sweep removes the copies, and then the snapshots of the images that accept writes.
@@ -212,14 +245,17 @@ func (l ledger) unlock(image *rbd.Image) error {
 }
 
 // awaitClean waits until an image has no snapshot of a drill. Only the mirror daemon can remove that of a replica.
-func (p *pool) awaitClean(ctx context.Context, name string, until time.Time) error {
+func (p *pool) awaitClean(ctx context.Context, name string, until time.Time, stranded map[string]bool) error {
 	return retry(ctx, time.Until(until), func() (bool, error) {
 		err := p.view(name, func(i *rbd.Image) error {
 			all, err := i.GetSnapshotNames()
-			if slices.ContainsFunc(all, isDrills) {
-				return fmt.Errorf("the replica of %s keeps a snapshot until it follows: see rbd mirror image status, or lockstep reprotect after a failover", name)
+			switch {
+			case !slices.ContainsFunc(all, isDrills):
+				return err
+			case stranded[name]:
+				return fmt.Errorf("%s has missed a failover, and keeps a snapshot until a failback: abandon this drill, and a later one removes it", name)
 			}
-			return err
+			return fmt.Errorf("the replica of %s keeps a snapshot until it follows: see rbd mirror image status, or lockstep reprotect after a failover", name)
 		})
 		if code(err) == codeNotFound {
 			return false, nil

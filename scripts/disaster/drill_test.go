@@ -4,6 +4,7 @@ package disaster_test
 
 import (
 	"encoding/json"
+	"errors"
 	"flag"
 	"fmt"
 	"io"
@@ -76,12 +77,12 @@ func TestDrillsKeepAPromise(t *testing.T) {
 		}
 	}))
 	t.Cleanup(pager.Close)
-	step := filepath.Join(t.TempDir(), "read")
-	const reads = "#!/usr/bin/python3\nimport json\nprint('it begins with', open(json.loads(input())['copies'][0]['connection']['data']['device_path']).read(6))\n"
-	if err := os.WriteFile(step, []byte(reads), 0o700); err != nil { //nolint:gosec // it is a program
+	step, secret := filepath.Join(t.TempDir(), "read"), filepath.Join(t.TempDir(), "secret")
+	const reads = "#!/usr/bin/python3\nimport json\nprint('message: it begins with', open(json.loads(input())['copies'][0]['connection']['data']['device_path']).read(6))\n"
+	if err := errors.Join(os.WriteFile(step, []byte(reads), 0o700), os.WriteFile(secret, []byte("correct horse battery staple"), 0o600)); err != nil { //nolint:gosec // it is a program
 		t.Fatal(err)
 	}
-	d := setup{settings: fmt.Sprintf("webhooks: {pager: {url: %q}}\nsteps: [{name: read, when: drill, exec: %s}]\n", pager.URL, step)}.found(t)
+	d := setup{settings: fmt.Sprintf("webhooks: {pager: {url: %q, secret_file: %s}}\nsteps: [{name: read, when: drill, exec: %s}]\n", pager.URL, secret, step)}.found(t)
 	at := d.Nodes[0]
 	replica := d.fill(d.replicated(at), "ledger")
 

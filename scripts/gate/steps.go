@@ -27,7 +27,7 @@ type step struct {
 // steps returns all steps in the order of execution: what fails soonest comes first.
 func steps() []step {
 	// Each story takes minutes, so each runs with only one of the two drivers.
-	const ceph = `ceph CEPH='-test.run="Deployment/Cinder|Missed/lockstep|GroupLeavesALostSite|Rehearsal|Volumes"'`
+	const ceph = `ceph CEPH='-test.run="Deployment/Cinder|Missed/lockstep|GroupLeavesALostSite|Rehearsal|Volumes|DrillLeaves"'`
 	return []step{
 		{name: "toolchain", kind: static, args: "race-check"},
 		{name: "tidy", kind: static, args: "tidy-check"},
