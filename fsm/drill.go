@@ -3,6 +3,7 @@ package fsm
 import (
 	"iter"
 	"slices"
+	"strings"
 	"time"
 )
 
@@ -70,6 +71,15 @@ type Straggler struct {
 // Failed returns the volumes that have not passed.
 func (d *Drill) Failed() []DrilledVolume {
 	return slices.DeleteFunc(slices.Clone(d.Volumes), func(v DrilledVolume) bool { return v.Problem == "" })
+}
+
+// Finding returns what the drill has found out about a volume, if it has tested that.
+func (d *Drill) Finding(id string) (DrilledVolume, bool) {
+	at, tested := slices.BinarySearchFunc(d.Volumes, id, func(v DrilledVolume, id string) int { return strings.Compare(v.ID, id) })
+	if !tested {
+		return DrilledVolume{}, false
+	}
+	return d.Volumes[at], true
 }
 
 // Passed reports whether the run is a drill whose tests have all succeeded. Its copies may still exist.

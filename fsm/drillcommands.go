@@ -229,5 +229,9 @@ func (d *Drill) unmet() *Refusal {
 	if len(failed) == 0 {
 		return nil
 	}
-	return refuse(ErrConflict, DrillVolumesFailed, len(failed), failed[0].ID, failed[0].Problem)
+	first := failed[0].ID
+	if failed[0].Name != "" {
+		first += " (" + failed[0].Name + ")"
+	}
+	return refuse(ErrConflict, DrillVolumesFailed, len(failed), first, failed[0].Problem)
 }

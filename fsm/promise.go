@@ -79,7 +79,9 @@ type Standing struct {
 	Target   string
 	Passed   string // id of the last drill that has passed with as many volumes as the promise asks
 	PassedAt Time   // when that was requested
-	Failed   string // id of the last drill that has failed, unless a later one has passed its volumes
+	Failed   string // id of the last drill that has failed, unless later ones have passed what failed in it
+
+	Suspects []string // volumes that have failed and not passed since; a sample begins with them
 
 	DueAt     Time // when the next drill starts by itself; 0: never
 	OverdueAt Time // from when the promise is broken unless another drill has passed; 0: never
@@ -91,31 +93,27 @@ const drillAgainAfter = time.Hour
 // Standings returns the standing of each site of a cluster that is not in use.
 func (s *State) Standings(cl *Cluster) (all []Standing) {
 	for _, target := range s.Standbys(cl) {
-		all = append(all, s.standing(cl, target))
+		all = append(all, s.Standing(cl, target))
 	}
 	return all
 }
 
-func (s *State) standing(cl *Cluster, target string) Standing {
+// Standing returns that of one site.
+func (s *State) Standing(cl *Cluster, target string) Standing {
 	st, p := Standing{Target: target}, cl.Promise
+	drills := slices.DeleteFunc(slices.Collect(s.Drills(cl.Name)), func(r Run) bool { return r.Target != target || r.From != cl.ActiveBackendID })
 	var tried Time
-	var mended []DrillOptions
-	for r := range s.Drills(cl.Name) {
-		scope := r.Drill.Asked
-		scope.Keep = 0
-		if r.Target != target || r.From != cl.ActiveBackendID || st.Passed != "" {
+	for i, r := range slices.Backward(drills) {
+		if r.Outcome == RunFailed {
+			if suspects, mended := s.mended(&r, drills[:i], p); !mended {
+				st.Failed, st.Suspects = r.ID, append(st.Suspects, suspects...)
+			}
+		}
+		if !p.isMetBy(r.Drill.Asked) {
 			continue
 		}
-		switch {
-		case r.Passed() && p.isMetBy(scope):
+		if tried = r.RequestedAt; r.Passed() {
 			st.Passed, st.PassedAt = r.ID, r.RequestedAt
-		case r.Passed():
-			mended = append(mended, scope)
-		case r.Outcome == RunFailed && st.Failed == "" && !slices.Contains(mended, scope):
-			st.Failed = r.ID
-		}
-		if p.isMetBy(scope) {
-			tried = max(tried, r.RequestedAt)
 		}
 	}
 	if p.Every != 0 {
@@ -123,6 +121,26 @@ func (s *State) standing(cl *Cluster, target string) Standing {
 		st.DueAt, st.OverdueAt = max(due, tried.add(min(p.Every, drillAgainAfter))), due.add(min(p.Every, DrillLasts))
 	}
 	return st
+}
+
+// mended reports whether later drills have made up for one that has failed, and returns the volumes
+// that have yet to pass. If no volume was at fault, it takes a drill of as many.
+func (s *State) mended(failed *Run, later []Run, p Promise) (suspects []string, ok bool) {
+	faulty := failed.Drill.Failed()
+	for _, v := range faulty {
+		passes := func(r Run) bool { found, tested := r.Drill.Finding(v.ID); return tested && found.Problem == "" }
+		if s.Drillable(v.ID) && !slices.ContainsFunc(later, passes) { //mutant:sample-hides-a-failed-volume
+			suspects = append(suspects, v.ID)
+		}
+	}
+	if len(faulty) > 0 {
+		return suspects, len(suspects) == 0
+	}
+	return nil, slices.ContainsFunc(later, func(r Run) bool {
+		same := r.Drill.Asked
+		same.Keep = failed.Drill.Asked.Keep
+		return r.Passed() && (same == failed.Drill.Asked || p.isMetBy(same))
+	})
 }
 
 // isMetBy reports whether a drill tests as many volumes as the promise asks.
@@ -145,7 +163,7 @@ func (c ScheduleDrill) apply(s *State, m Meta) error {
 		return serviceNotFound(c.Host)
 	}
 	cl, _ := s.clusters.Get(svc.ClusterName())
-	if due := s.standing(cl, c.Target).DueAt; due == 0 || m.At < due { //mutant:member-drills-at-will
+	if due := s.Standing(cl, c.Target).DueAt; due == 0 || m.At < due { //mutant:member-drills-at-will
 		return overtaken()
 	}
 	request := RequestDrill{ID: c.ID, Cluster: cl.Name, Target: c.Target, Options: DrillOptions{Sample: cl.Promise.Sample}}

@@ -53,15 +53,17 @@ func TestOnlyADrillOfTheSameVolumesMendsAFailedOne(t *testing.T) {
 		passed, failed string
 	}{
 		{fsm.DrillOptions{Sample: 4}, "", "", ""},
-		{fsm.DrillOptions{Project: "p"}, "damaged", "", "d1"},
+		{fsm.DrillOptions{Project: "p"}, "no route", "", "d1"},
 		{fsm.DrillOptions{Project: "q"}, "", "", "d1"},
 		{fsm.DrillOptions{Project: "p"}, "", "", ""},
 		{fsm.DrillOptions{Sample: 5}, "", "d4", ""},
-		{fsm.DrillOptions{}, "damaged", "d4", "d5"},
+		{fsm.DrillOptions{}, "no route", "d4", "d5"},
 		{fsm.DrillOptions{}, "", "d6", ""},
 	} {
 		l.do(askDrill(fmt.Sprint("d", i), c.o))
-		l.endsDrill(c.problem)
+		l.do(fsm.EndStep{Task: l.claimStep("copy"), Failed: c.problem != "", Message: c.problem})
+		l.runsStep("forecast")
+		l.runsStep("clean")
 		equal(t, fmt.Sprint("after d", i), l.standing().Passed+" "+l.standing().Failed, c.passed+" "+c.failed)
 	}
 	for i := range 40 {
@@ -72,6 +74,28 @@ func TestOnlyADrillOfTheSameVolumesMendsAFailedOne(t *testing.T) {
 	equal(t, "the proof", l.standing().Passed, "d6")
 	l.failsOver("f", "site-c")
 	equal(t, "the proof from another site", l.s.Standings(new(l.cluster(dev)))[1].Passed, "")
+}
+
+func TestFailedVolumeCountsUntilItPassesOrIsGone(t *testing.T) {
+	t.Parallel()
+	for _, mend := range []func(*log){
+		func(l *log) { l.do(askDrill("again", fsm.DrillOptions{Sample: 1})); l.endsDrill("") },
+		func(l *log) { l.do(fsm.DeleteVolume{ID: "v", Host: n1}) },
+	} {
+		l := promised(t)
+		l.volume("v", true)
+		l.do(askDrill("bad", fsm.DrillOptions{}))
+		l.endsDrill("damaged")
+		for i := range 20 { // of other volumes
+			l.do(askDrill(fmt.Sprint("d", i), fsm.DrillOptions{Sample: 5}))
+			l.runsStep("copy")
+			l.runsStep("forecast")
+			l.runsStep("clean")
+		}
+		equal(t, "failed", fmt.Sprint(l.standing().Failed, l.standing().Suspects), "bad[v]")
+		mend(l)
+		equal(t, "failed at the end", l.standing().Failed, "")
+	}
 }
 
 func TestEachChangeOfABreachIsToldOnce(t *testing.T) {

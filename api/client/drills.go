@@ -109,7 +109,7 @@ type Standing struct {
 	BackendID string    `json:"backend_id"`
 	Passed    string    `json:"passed"` // id of the last drill that has passed with as many volumes as promised
 	PassedAt  time.Time `json:"passed_at,omitzero"`
-	Failed    string    `json:"failed"`           // id of the last drill that has failed, unless a later one has passed its volumes
+	Failed    string    `json:"failed"`           // id of the last drill that has failed, unless later ones have passed what failed in it
 	NextAt    time.Time `json:"next_at,omitzero"` // when a drill starts by itself
 	Breaches  []Breach  `json:"breaches,omitempty"`
 }

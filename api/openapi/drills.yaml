@@ -75,7 +75,7 @@ components:
         backend_id: text
         passed: {is: text, description: ID of the last drill that has passed with as many volumes as promised.}
         passed_at?: instant
-        failed: {is: text, description: "ID of the last drill that has failed, unless a later one has passed its volumes."}
+        failed: {is: text, description: "ID of the last drill that has failed, unless later ones have passed what failed in it."}
         next_at?: {is: instant, description: When a drill starts by itself.}
         breaches?: [breach]
     breach: {record: {kind: {type: string, enum: [loss, drill_failed, drill_overdue]}, message: text}}

@@ -7,7 +7,6 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/lockstep-storage/lockstep/driverhost"
@@ -41,14 +40,11 @@ func (a *attempt) copyAll(ctx context.Context) error {
 }
 
 // due returns the volumes that are still to be copied. Each drill has another sample, and each of
-// its attempts the same.
+// its attempts the same. It begins with the volumes that have failed before.
 func (a *attempt) due() []string {
-	d := a.run.Drill
-	ids, _ := a.Log.Applied().DrillScope(a.run.Cluster, a.run.Target, d.Asked)
-	ids = slices.DeleteFunc(ids, func(id string) bool {
-		_, done := slices.BinarySearchFunc(d.Volumes, id, func(v fsm.DrilledVolume, id string) int { return strings.Compare(v.ID, id) })
-		return done
-	})
+	d, state := a.run.Drill, a.Log.Applied()
+	ids, _ := state.DrillScope(a.run.Cluster, a.run.Target, d.Asked)
+	ids = slices.DeleteFunc(ids, func(id string) bool { _, done := d.Finding(id); return done })
 	room := fsm.MaxDrilled - len(d.Volumes)
 	if d.Asked.Sample > 0 {
 		room = max(d.Asked.Sample-len(d.Volumes), 0)
@@ -60,6 +56,10 @@ func (a *attempt) due() []string {
 	for _, id := range ids {
 		lot := sha256.Sum256([]byte(a.run.ID + id))
 		lots[id] = lot[:8]
+	}
+	cl, _ := state.Cluster(a.run.Cluster)
+	for _, id := range state.Standing(&cl, a.run.Target).Suspects {
+		lots[id] = nil
 	}
 	slices.SortFunc(ids, func(x, y string) int { return bytes.Compare(lots[x], lots[y]) })
 	return ids[:room]

@@ -25,7 +25,7 @@ func TestOnlyACompleteResultPasses(t *testing.T) {
 		"accepts no write":               func(c *driverhost.DrillCopy) { c.Writable = false },
 		"differs":                        func(c *driverhost.DrillCopy) { c.Equal = false },
 		"behind, more than the promised": func(c *driverhost.DrillCopy) { c.Age = 61 * time.Second },
-		"v1 " + strings.Repeat("ü", 100): func(c *driverhost.DrillCopy) { c.Problem = strings.Repeat("ü", 5000) + "\xff" },
+		"v1 (name-v1) " + strings.Repeat("ü", 100): func(c *driverhost.DrillCopy) { c.Problem = strings.Repeat("ü", 5000) + "\xff" },
 	} {
 		inWorld(t, 2, func(w *world) {
 			w.do(fsm.SetPromise{Cluster: cluster, Promise: fsm.Promise{MaxLoss: time.Minute}})
@@ -55,6 +55,17 @@ func TestAnotherAttemptGoesOnWithTheSameSample(t *testing.T) {
 		}
 		if next := w.drill(fsm.DrillOptions{Sample: sample}); slices.EqualFunc(r.Drill.Volumes, next.Drill.Volumes, func(a, b fsm.DrilledVolume) bool { return a.ID == b.ID }) {
 			w.Error("the next drill has the same sample")
+		}
+	})
+}
+
+func TestSampleBeginsWithTheVolumesThatHaveFailed(t *testing.T) {
+	t.Parallel()
+	inWorld(t, 100, func(w *world) {
+		w.spoil["v7"] = func(c *driverhost.DrillCopy) { c.Equal = false }
+		w.drill(fsm.DrillOptions{})
+		if r := w.drill(fsm.DrillOptions{Sample: 1}); r.State != fsm.RunFailed {
+			w.Errorf("got %s with %+v", r.State, r.Drill.Volumes)
 		}
 	})
 }

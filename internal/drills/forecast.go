@@ -3,6 +3,7 @@ package drills
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"maps"
 	"slices"
@@ -32,7 +33,7 @@ func (a *attempt) forecast(ctx context.Context) (message string, err error) {
 		}
 	}
 	if err := a.askNova(ctx, state, slices.Concat(replicated, staying), cut); err != nil {
-		message = "only attachments tell which servers would stay: " + err.Error()
+		message = "only attachments tell which servers would stay, because " + err.Error()
 	}
 	named, ofServers := volumes.named(), cut.named()
 	for at := 0; at < max(len(named), len(ofServers)); at += fsm.MaxDrillBatch {
@@ -69,13 +70,13 @@ func (a *attempt) stayingVolumes(state *fsm.State, staying []string) stragglers 
 // askNova adds the servers of some volumes that cannot follow, and the names of the others.
 func (a *attempt) askNova(ctx context.Context, state *fsm.State, volumes []string, cut stragglers) error {
 	if a.Compute == nil {
-		return fmt.Errorf("%s has no openstack.nova", a.task.Host)
+		return errors.New("openstack.nova is not configured")
 	}
 	ctx, cancel := context.WithTimeout(ctx, novaPatience)
 	defer cancel()
 	plan, err := servers.Look(ctx, a.Compute, state, servers.Question{Cluster: a.run.Cluster, Target: a.run.Target, Forced: true})
 	if err != nil {
-		return err
+		return fmt.Errorf("the question to Nova has failed: %w", err)
 	}
 	slices.Sort(volumes)
 	for _, s := range plan.Servers {

@@ -2,6 +2,8 @@ package v1
 
 import (
 	"net/http"
+	"strconv"
+	"strings"
 	"time"
 
 	"github.com/lockstep-storage/lockstep/api/client"
@@ -58,7 +60,7 @@ func checkScope(state *fsm.State, cmd fsm.RequestDrill) error {
 	case len(volumes) == 0 && cmd.Options.Project != "":
 		return web.BadRequest("project %q has no such replicated volume in %s: give the project's id, not its name", web.Cut(cmd.Options.Project), cmd.Cluster)
 	case len(volumes) == 0:
-		return web.BadRequest("%s has no such volume with a replica at %s: create one of a replicated type first", cmd.Cluster, target)
+		return web.BadRequest("%s has no volume to copy at %s: create one of a replicated type first", cmd.Cluster, target)
 	case len(volumes) > fsm.MaxDrilled && cmd.Options.Sample == 0:
 		return web.BadRequest("a drill can copy at most %d volumes, not %d: add --sample, --project or --group", fsm.MaxDrilled, len(volumes))
 	}
@@ -92,8 +94,11 @@ func (h *Handlers) setPromise(x *web.Exchange) error {
 	return h.showCluster(x)
 }
 
-// spanOf is durationOf with zero for an absent field.
+// spanOf is durationOf with zero for an absent field. It also takes whole days, as in 7d.
 func spanOf(field, text string) (time.Duration, error) {
+	if days, err := strconv.ParseInt(strings.TrimSuffix(text, "d"), 10, 16); err == nil && strings.HasSuffix(text, "d") {
+		return time.Duration(days) * 24 * time.Hour, nil
+	}
 	d, err := durationOf(field, text)
 	if d == nil {
 		return 0, err

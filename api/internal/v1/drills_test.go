@@ -20,10 +20,10 @@ func TestAFailedDrillShowsInItsClusterThePlanAndTheMetrics(t *testing.T) {
 	if again := must(c.RequestDrill(t.Context(), asked, "key")).ID; again != id {
 		t.Errorf("the repeat names %s, want %s", again, id)
 	}
-	n.TestDrill(t, fsm.DrilledVolume{ID: "a", Copied: true}, fsm.DrilledVolume{ID: "b", Age: -1, Problem: "damaged"})
+	n.TestDrill(t, fsm.DrilledVolume{ID: "a", Copied: true}, fsm.DrilledVolume{ID: "drilled", Age: -1, Problem: "damaged"})
 	n.FailStep(t)
 	d := must(c.Run(t.Context(), id)).Drill
-	if d.Passed || d.Failed != 1 || d.Volumes[0].ID != "b" || d.Volumes[0].Age != "" || !strings.Contains(d.CleanUpError, "no luck") {
+	if d.Passed || d.Failed != 1 || d.Volumes[0].ID != "drilled" || d.Volumes[0].Age != "" || !strings.Contains(d.CleanUpError, "no luck") {
 		t.Errorf("got %+v", d)
 	}
 	cl := must(c.Cluster(t.Context(), apitest.ClusterAA))
@@ -63,7 +63,7 @@ func TestBadDrillsAndPromisesNameTheirCause(t *testing.T) {
 		"site-b or site-c":             drill(apitest.ClusterAA, "", client.DrillOptions{}),
 		"give the project's id":        drill(apitest.ClusterAA, "site-b", client.DrillOptions{Project: "demo"}),
 		"keep":                         drill(apitest.ClusterAA, "site-b", client.DrillOptions{Keep: "2 hours"}),
-		"168h":                         drill(apitest.ClusterAA, "site-b", client.DrillOptions{Keep: "169h"}),
+		"168h":                         drill(apitest.ClusterAA, "site-b", client.DrillOptions{Keep: "8d"}),
 		"has no group":                 drill(apitest.ClusterAA, "site-b", client.DrillOptions{Group: "g"}),
 		"ask its vendor":               drill("solo@bb", "", client.DrillOptions{}),
 		"max_loss":                     promise(client.Terms{MaxLoss: "5"}),

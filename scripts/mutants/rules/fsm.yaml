@@ -1370,5 +1370,11 @@
 - name: member-drills-at-will
   guarantee: G19
   rule: a member starts only the drill that a promise asks for
-  new: 'if s.standing(cl, c.Target).DueAt < 0 {'
+  new: 'if s.Standing(cl, c.Target).DueAt < 0 {'
   tests: [./fsm PromiseSchedulesDrills]
+
+- name: sample-hides-a-failed-volume
+  guarantee: G19
+  rule: a failed drill counts until its volumes have passed
+  new: 'if s.Drillable(v.ID) && !slices.ContainsFunc(later, passes) && len(later) == 0 {'
+  tests: [./fsm FailedVolumeCounts]
