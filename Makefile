@@ -358,6 +358,13 @@ ceph-bench: ## Planned and forced failovers of 100 images: RBDDriver alone, host
 		$(MAKE) ceph CEPH="-test.run=none -test.bench=$$bench -test.benchtime=1x -volumes=100"; done
 	$(MAKE) ceph CEPH='-test.run=Disaster -volumes=100'
 
+.PHONY: ceph-drills
+ceph-drills: ## Drills of faulty replicas and RUNS killed ones; then drills of 100 images beside Ceph's own part
+	$(MAKE) ceph CEPH='-test.run="DrillNames|NodesDrill"'
+	$(MAKE) ceph CEPH='-test.run=KilledDrills/lockstep -runs=$(RUNS)'
+	set -e; for bench in lockstep snapshot Cinder; do \
+		$(MAKE) ceph CEPH="-test.run=none -test.bench=Drill/$$bench -test.benchtime=1x -volumes=100"; done
+
 .PHONY: ceph-chaos
 ceph-chaos: ## RUNS forced failovers between the two Ceph clusters, each with a fault in the middle
 	$(MAKE) ceph CEPH='-test.run=Chaos -runs=$(RUNS) -test.timeout=0'

@@ -21,7 +21,7 @@ type Driller interface {
 	BeginDrill(ctx context.Context, req DrillRequest) ([]DrillCopy, error)
 
 	// ConnectDrill returns the connection info of each volume's copy, in their order, and in the
-	// form of [Driver].InitializeConnection.
+	// form of [Driver].InitializeConnection. It fails if a copy does not exist.
 	ConnectDrill(ctx context.Context, req DrillRequest) ([]json.RawMessage, error)
 
 	// EndDrill removes all that any drill has left, at all sites, because a restored log may have

@@ -199,6 +199,9 @@ class RBD(CinderDriver):
             return {"copies": rbddrill.begin(source, target, request)}
 
     def connect_drill(self, request):
+        with Pool(self.options, request.target) as target:
+            for volume in request.volumes:
+                rbd.Image(target.io, copy_name(request, volume), read_only=True).close()  # fails without the copy
         site, (hosts, ports) = self.driver._get_target_config(request.target), self.monitors(request.target)
         data = {"hosts": hosts, "ports": ports, "cluster_name": site["name"], "auth_enabled": True, "auth_username": site["user"],
                 "secret_type": "ceph", "secret_uuid": site.get("secret_uuid"), "discard": True}

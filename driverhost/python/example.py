@@ -274,6 +274,8 @@ class Directories(Driver):
 
     def connect_drill(self, request):
         paths = [f"{self.all[request.target].path}/drills/{copy_name(request, volume)}" for volume in request.volumes]
+        for path in paths:
+            os.stat(path)
         return {"connections": [json.dumps({"driver_volume_type": "local", "data": {"device_path": path}}).encode() for path in paths]}
 
     def end_drill(self, request):

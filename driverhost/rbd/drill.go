@@ -213,6 +213,10 @@ func (d *Driver) ConnectDrill(ctx context.Context, req driverhost.DrillRequest) 
 	}
 	all := make([]json.RawMessage, len(req.Volumes))
 	for i, v := range req.Volumes {
+		err = target.use(ctx, func(p *pool) error { return p.view(req.NameOf(v), func(*rbd.Image) error { return nil }) })
+		if err != nil {
+			return nil, fmt.Errorf("connect the copy of volume %s: %w", v.ID, err)
+		}
 		if all[i], err = target.connection(ctx, req.NameOf(v), v.ID); err != nil {
 			return nil, err
 		}

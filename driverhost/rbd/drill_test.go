@@ -230,7 +230,7 @@ func TestKilledDrillsLeaveNothing(t *testing.T) {
 			_ = process.Close() // it may report the kill
 			d.driver = d.open(d.program, "default")
 		}
-		d.Logf("%d of %d drills were killed within %v, and have left %d copies and snapshots", hit, *runs, takes, len(d.leftovers()))
+		d.Logf("%d of %d drills were killed within %v", hit, *runs, takes)
 		d.end()
 	})
 }

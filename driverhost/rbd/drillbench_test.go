@@ -27,7 +27,7 @@ func BenchmarkDrill(b *testing.B) {
 			d := newDrilled(b, p)
 			all := d.filled(*count + 1)
 			probe, all := all[0], all[1:]
-			d.timed(probe, "no drill", func() { <-time.After(20 * time.Second) })
+			d.timed(probe, "no drill", func() { <-time.After(10 * time.Second) })
 			for range 2 {
 				var name string
 				d.timed(probe, "librbd copies", func() { name = d.cloneAlone(all) })
