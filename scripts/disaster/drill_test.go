@@ -104,9 +104,11 @@ func TestDrillsKeepAPromise(t *testing.T) {
 		return nil
 	})
 
+	d.refused(at, 2, "lockstep drills show latest", "drill", "show", "latest")
+
 	d.Must(os.Remove(replica)) // as the report advises
 	d.fill(kept, "mended")
-	d.refused(at, 0, d.Path("site-b", "drills"), "drill", cluster, "--yes", "--wait", "--keep", "2h")
+	d.refused(at, 0, d.Path("site-b", "drills"), "drill", cluster, "--yes", "--wait", "--keep", "2d")
 	d.Run(at, "failover", cluster, "--yes", "--wait")
 	d.AwaitOutput(at, 0, "No copy and no snapshot of it is left", "drills", "show", "latest")
 	if left := d.copies(); len(left) > 0 {

@@ -14,7 +14,7 @@ func drill(r client.Run) Sentence {
 	d, name := r.Drill, fmt.Sprintf("The drill of %s at %s", r.Cluster, r.Target)
 	switch {
 	case DrillFailed(r):
-		return say(Bad, "%s has failed.", name).with(r.Error)
+		return say(Bad, "%s has failed at step %s.", name, failedTest(r)).with(r.Error)
 	case d.Passed && d.StayingVolumes.Count+d.StayingServers.Count > 0:
 		return say(Warn, "%s has passed with %s, but %s would stay behind.", name, count(d.Tested, "volume"), Staying(d))
 	case d.Passed:
@@ -26,8 +26,15 @@ func drill(r client.Run) Sentence {
 }
 
 // DrillFailed reports whether a test of a drill has failed.
-func DrillFailed(r client.Run) bool {
-	return slices.ContainsFunc(StepsIn(r, client.StepFailed), func(s client.RunStep) bool { return s.Stage != client.StageForecast })
+func DrillFailed(r client.Run) bool { return failedTest(r) != "" }
+
+func failedTest(r client.Run) string {
+	for _, s := range StepsIn(r, client.StepFailed) {
+		if s.Stage != client.StageForecast {
+			return s.Name
+		}
+	}
+	return ""
 }
 
 // DrillResult says in one word what a drill has shown.
@@ -116,7 +123,7 @@ func DrillStakes(r client.DrillRequest) []string {
 		"Servers keep working. The storage gets more load, and may take a snapshot of each volume.",
 	}
 	if r.Keep != "" {
-		lines = append(lines, "The copies stay for "+r.Keep+", and hold the data of their volumes.")
+		lines = append(lines, "The copies stay for "+r.Keep+", and hold the data of their volumes. No other drill starts before they are gone.")
 	}
 	return lines
 }
@@ -127,7 +134,7 @@ func NotProved() []string {
 		"That the promotion works: a drill copies replicas, and promotes none.",
 		"That the old site can be fenced, and that servers start at the target.",
 		"That the copies show one instant across volumes, or that an application can use them, unless your own steps test that.",
-		"That bytes and volumes outside the sample are equal.",
+		"That the replicas have writes newer than their age, or that bytes outside a sample are equal.",
 	}
 }
 
@@ -155,7 +162,9 @@ func Drilled(s client.Standing) Sentence {
 	if s.Failed != "" {
 		said = say(Bad, "drill failed")
 	}
-	if !s.NextAt.IsZero() {
+	if slices.ContainsFunc(s.Breaches, func(b client.Breach) bool { return b.Kind == client.BreachOverdue }) {
+		said.More = "the next is overdue"
+	} else if !s.NextAt.IsZero() {
 		said.More = "next from " + minute(s.NextAt)
 	}
 	return said
@@ -169,10 +178,12 @@ func Drilling(cl client.Cluster) (steps []Step) {
 	for _, site := range cl.Promise.Sites {
 		for _, b := range site.Breaches {
 			s := Step{Level: Warn, Problem: b.Message, Action: "find out why replication is behind", Command: "lockstep cluster show " + cl.Name}
-			switch b.Kind {
-			case client.BreachFailed:
+			switch open := cl.Drill != nil && !cl.Drill.Finished(); {
+			case b.Kind == client.BreachFailed:
 				s.Action, s.Command, s.Note = "", "lockstep drills show "+site.Failed, "then fix the cause and drill again"
-			case client.BreachOverdue:
+			case b.Kind == client.BreachOverdue && open:
+				s.Action, s.Command = "let the open drill end, because no other starts beside it", ""
+			case b.Kind == client.BreachOverdue:
 				s.Action, s.Command = "", fmt.Sprintf("lockstep drill %s %s --wait", cl.Name, site.BackendID)
 			}
 			steps = append(steps, s)

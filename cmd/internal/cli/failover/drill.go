@@ -3,7 +3,9 @@ package failover
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
@@ -18,6 +20,8 @@ import (
 // drillTimeout is the usual time limit of a command that waits for a drill.
 const drillTimeout = fsm.DrillLasts + term.WaitTimeout
 
+var errNotPassed = errors.New("has not passed")
+
 func drillCommand(a *term.App) *cobra.Command {
 	var f failoverFlags
 	var o client.DrillOptions
@@ -31,6 +35,9 @@ SITE is needed only if the cluster has several that are not in use. With --wait,
 code is 0 only if the drill has passed.`,
 		Example: "  lockstep drill prod@ceph --wait\n  lockstep drill prod@ceph site-b --sample 20 --keep 2h --wait",
 		RunE: func(cmd *cobra.Command, args []string) error {
+			if slices.Contains([]string{"list", "show", "export", "watch", "cancel", "abandon"}, args[0]) {
+				return term.Usage("%q is no cluster: type lockstep drills %s", args[0], strings.Join(args, " "))
+			}
 			if cmd.Flags().Changed("sample") && o.Sample < 1 {
 				return term.Usage("--sample %d: must be at least 1; leave it out for all volumes", o.Sample)
 			}
@@ -94,9 +101,9 @@ func watchDrill(ctx context.Context, a *term.App, c *client.Client, id string) e
 	}
 	switch {
 	case advice.DrillFailed(r):
-		return fmt.Errorf("drill %s has failed: fix the cause, then drill again", r.ID)
+		return fmt.Errorf("drill %s %w: fix the cause, then drill again", r.ID, errNotPassed)
 	case !r.Drill.Passed:
-		return fmt.Errorf("drill %s %w", r.ID, errCancelled)
+		return fmt.Errorf("drill %s %w, because it was cancelled: drill again", r.ID, errNotPassed)
 	case r.Drill.CleanUpError != "":
 		return term.Exit(term.ExitRunning, fmt.Errorf("drill %[1]s has passed, but not cleaned up yet: see lockstep drills show %[1]s", r.ID))
 	}

@@ -31,8 +31,8 @@ func drillsCommand(a *term.App) *cobra.Command {
 		kind.watchCommand(a, "Show the progress of a drill, and then its report", drillTimeout),
 	)
 	all.AddCommand(steerCommands(a, kind,
-		&steering{verb: "cancel", short: "End a drill now, and remove its copies", call: (*client.Client).CancelRun, stakes: advice.Cancelling, wanted: errCancelled},
-		&steering{verb: "abandon", short: "End a drill whose clean-up fails, and leave its copies", call: (*client.Client).AbandonDrill, stakes: advice.Abandoning, wanted: errCancelled},
+		&steering{verb: "cancel", short: "End a drill now, and remove its copies", call: (*client.Client).CancelRun, stakes: advice.Cancelling, wanted: errNotPassed},
+		&steering{verb: "abandon", short: "End a drill whose clean-up fails, and leave its copies", call: (*client.Client).AbandonDrill, stakes: advice.Abandoning, wanted: errNotPassed},
 	)...)
 	all.Long = `'lockstep drill' starts a drill, and a promise starts them by itself.
 
@@ -45,7 +45,7 @@ func printDrills(w *term.Screen, list []client.Run) {
 	for _, r := range list {
 		result := advice.DrillResult(r)
 		if !r.Finished() && result != client.RunRunning {
-			result = term.WithReason(result, "has copies")
+			result = term.WithReason(result, "not cleaned up")
 		}
 		t.Add(r.ID, r.Cluster, r.Target, result, fmt.Sprint(r.Drill.Tested), term.Clock(r.RequestedAt), lasted(r.RequestedAt, r.FinishedAt))
 	}
@@ -86,7 +86,7 @@ func printDrilled(w *term.Screen, r client.Run, rows int) {
 		t.Add(v.ID, v.Name, term.YesNo(v.Copied), term.YesNo(v.Writable), term.YesNo(v.Equal), v.Age)
 	}
 	w.Blank()
-	term.PrintWithErrors(w, t, shown, func(v client.DrilledVolume) (string, string) { return v.ID, v.Problem })
+	term.PrintWithErrors(w, t, shown, func(v client.DrilledVolume) (string, string) { return term.WithReason(v.ID, v.Name), v.Problem })
 	if more := len(all) - len(shown); more > 0 {
 		w.Printf("and %d more: lockstep drills show %s\n", more, r.ID)
 	}

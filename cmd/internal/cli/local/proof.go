@@ -154,7 +154,7 @@ func (m *match) doubt(dir, export, kind, id string) error {
 	case m.Genuine:
 		return nil
 	case m.Node == "":
-		return fmt.Errorf("%s has no end of %s %q: try the audit files of the other nodes", dir, kind, id)
+		return fmt.Errorf("%s has no end of %s %q: if it has just ended, wait some seconds; else try the audit files of the other nodes", dir, kind, id)
 	}
 	return fmt.Errorf("%s was changed: %s recorded another end of %s %q, in record %d", export, m.Node, kind, id, m.Number)
 }
@@ -171,4 +171,5 @@ func (p *proof) print(w *term.Screen) {
 	for _, id := range p.Omitted {
 		w.Printf("The export lacks the record of run %s, so this summary leaves it out: export the failover again.\n", id)
 	}
+	w.Line("This comes from the records. The text around them in the export has no hash, and was not checked.")
 }
