@@ -56,12 +56,8 @@ func (s *State) planRuns(cl *Cluster, o Observation) Command {
 
 func (s *State) planStep(r *Run, i int, o Observation) Command {
 	st := &r.Steps[i]
-	if !st.State.active() || st.Kind == StepFailover {
-		return nil
-	}
-	timed := st.SeenTerm == o.Term
-	late := !timed || o.Now.Sub(st.SeenAt) >= stepPatience
-	if !s.lostItsMember(st, o) && (st.State == StepRunning || st.State == StepAssigned && !late) {
+	timed, late := st.SeenTerm == o.Term, st.late(o)
+	if !st.State.active() || st.Kind == StepFailover || s.hasItsMember(st, o) {
 		return nil
 	}
 	cmd := AssignStep{Task: r.task(i), State: st.State, Term: o.Term, Now: o.Now}
@@ -85,9 +81,16 @@ func (s *State) planStep(r *Run, i int, o Observation) Command {
 	return cmd
 }
 
-func (s *State) lostItsMember(st *Step, o Observation) bool {
+// late reports whether the leader has waited long enough for a step, or does not know since when.
+func (st *Step) late(o Observation) bool {
+	return st.SeenTerm != o.Term || o.Now.Sub(st.SeenAt) >= stepPatience
+}
+
+// hasItsMember reports whether a member works on a step, or may still claim it.
+func (s *State) hasItsMember(st *Step, o Observation) bool {
 	_, member := s.services.Get(st.Host)
-	return !member || o.LeaseExpired[st.Host]
+	gone := !member || o.LeaseExpired[st.Host]
+	return !gone && (st.State == StepRunning || st.State == StepAssigned && !st.late(o))
 }
 
 // repeats reports whether a step waits for its next attempt, however long that takes.
