@@ -226,6 +226,7 @@ def _unmark(pool: Any, name: str, ours: set[str]) -> None:
             return
         _drop(image)
         if owners(image) & ours and not image.is_exclusive_lock_owner():
+            image.metadata_set(KEY, "ended")  # the replica finishes an interrupted operation only at the next entry of the journal
             prove(image)
 
 

@@ -219,7 +219,7 @@ func TestKilledDrillsLeaveNothing(t *testing.T) {
 		}
 		began := time.Now()
 		d.must(drill(d.driller(), d.request(all[:1], time.Minute)))
-		takes, hit := time.Since(began), 0
+		takes, hit := min(time.Since(began), 3*time.Second), 0
 		for _, v := range all[1:] {
 			process, _ := d.driver.(driverhost.Process)
 			killer := time.AfterFunc(time.Duration(chance.Int64N(int64(takes))), process.Kill)

@@ -233,13 +233,14 @@ func (p *pool) unmark(ctx context.Context, name string, own ledger) error {
 }
 
 // unlock breaks a lock that a killed driver has left. A later drill would take it for a server's.
+// It also adds to the journal, because the replica finishes an interrupted operation only at the next entry.
 func (l ledger) unlock(image *rbd.Image) error {
 	_, owners, err := image.ListLockers()
 	if mine, _ := image.LockIsExclusiveOwner(); mine || err != nil {
 		return err
 	}
 	if slices.ContainsFunc(owners, func(o rbd.Locker) bool { _, ours := l[o.Client]; return ours }) {
-		return prove(image)
+		return cmp.Or(image.SetMetadata(drillKey, "ended"), prove(image))
 	}
 	return nil
 }
