@@ -180,7 +180,7 @@ func Drilling(cl client.Cluster) (steps []Step) {
 			s := Step{Level: Warn, Problem: b.Message, Action: "find out why replication is behind", Command: "lockstep cluster show " + cl.Name}
 			switch open := cl.Drill != nil && !cl.Drill.Finished(); {
 			case b.Kind == client.BreachFailed:
-				s.Action, s.Command, s.Note = "", "lockstep drills show "+site.Failed, "then fix the cause and drill again"
+				s.Action, s.Command = "see why, fix that, and drill again", "lockstep drills show "+site.Failed
 			case b.Kind == client.BreachOverdue && open:
 				s.Action, s.Command = "let the open drill end, because no other starts beside it", ""
 			case b.Kind == client.BreachOverdue:
