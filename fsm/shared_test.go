@@ -60,6 +60,8 @@ func callReader(call reflect.Value, given ...string) {
 			arg.Set(reflect.ValueOf(io.Discard))
 		case reflect.TypeFor[*fsm.Attachment]():
 			arg.Set(reflect.ValueOf(&fsm.Attachment{VolumeID: given[0]}))
+		case reflect.TypeFor[*fsm.Cluster]():
+			arg.Set(reflect.ValueOf(&fsm.Cluster{Name: dev, ActiveBackendID: "site-b"}))
 		case reflect.TypeFor[*fsm.Volume](), reflect.TypeFor[*fsm.Group](), reflect.TypeFor[*fsm.VolumeType]():
 			arg.Set(reflect.New(in.Elem()))
 		case reflect.TypeFor[fsm.Command]():
