@@ -69,8 +69,13 @@ type Straggler struct {
 }
 
 // Failed returns the volumes that have not passed.
-func (d *Drill) Failed() []DrilledVolume {
-	return slices.DeleteFunc(slices.Clone(d.Volumes), func(v DrilledVolume) bool { return v.Problem == "" })
+func (d *Drill) Failed() (failed []DrilledVolume) {
+	for _, v := range d.Volumes {
+		if v.Problem != "" {
+			failed = append(failed, v)
+		}
+	}
+	return failed
 }
 
 // Finding returns what the drill has found out about a volume, if it has tested that.

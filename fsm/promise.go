@@ -158,11 +158,10 @@ type ScheduleDrill struct {
 func (c ScheduleDrill) service() string { return c.Host }
 
 func (c ScheduleDrill) apply(s *State, m Meta) error {
-	svc, ok := s.services.Get(c.Host)
-	if !ok {
-		return serviceNotFound(c.Host)
+	cl, err := s.clusterOfMember(c.Host)
+	if err != nil {
+		return err
 	}
-	cl, _ := s.clusters.Get(svc.ClusterName())
 	if due := s.Standing(cl, c.Target).DueAt; due == 0 || m.At < due { //mutant:member-drills-at-will
 		return overtaken()
 	}
@@ -204,11 +203,10 @@ func (c *Cluster) Breached(site string, b Breach) bool {
 func (c ReportPromise) service() string { return c.Host }
 
 func (c ReportPromise) apply(s *State, m Meta) error {
-	svc, ok := s.services.Get(c.Host)
-	if !ok {
-		return serviceNotFound(c.Host)
+	cl, err := s.clusterOfMember(c.Host)
+	if err != nil {
+		return err
 	}
-	cl, _ := s.clusters.Get(svc.ClusterName())
 	if cl.Breached(c.BackendID, c.Breach) == c.Broken {
 		return nil
 	}
@@ -225,4 +223,13 @@ func (c ReportPromise) apply(s *State, m Meta) error {
 	s.putCluster(next, m)
 	s.addEvent(Event{Kind: KindPromise, What: what, Cluster: cl.Name, BackendID: c.BackendID, Reason: c.Reason, Breach: c.Breach}, m)
 	return nil
+}
+
+func (s *State) clusterOfMember(host string) (*Cluster, error) {
+	svc, ok := s.services.Get(host)
+	if !ok {
+		return nil, serviceNotFound(host)
+	}
+	cl, _ := s.clusters.Get(svc.ClusterName())
+	return cl, nil
 }
