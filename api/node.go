@@ -8,6 +8,7 @@ import (
 	v1 "github.com/lockstep-storage/lockstep/api/internal/v1"
 	"github.com/lockstep-storage/lockstep/api/internal/web"
 	"github.com/lockstep-storage/lockstep/fsm"
+	"github.com/lockstep-storage/lockstep/fsm/preflight"
 )
 
 // Node is everything that the API needs from its node.
@@ -90,6 +91,9 @@ type (
 	// GlanceRefusal is an answer of Glance that blames the request.
 	GlanceRefusal = kit.GlanceRefusal
 )
+
+// Measurements converts what members have measured for the judgements of package preflight.
+func Measurements(of []Replication) []preflight.Measurement { return v1.Measurements(of) }
 
 // Failover returns a failover of a state, such as a saved one, in the form in which a node
 // answers GET /v1/failovers/{id}.

@@ -199,11 +199,8 @@ func New(cfg Config) (*Server, error) {
 	return s, nil
 }
 
-func (s *Server) measured(cluster string) (all []preflight.Measurement) {
-	for _, r := range s.cfg.Replication(cluster) {
-		all = append(all, preflight.Measurement(r))
-	}
-	return all
+func (s *Server) measured(cluster string) []preflight.Measurement {
+	return v1.Measurements(s.cfg.Replication(cluster))
 }
 
 // addSurfaces creates the handlers of every surface and collects their routes.

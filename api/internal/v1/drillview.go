@@ -1,8 +1,6 @@
 package v1
 
 import (
-	"slices"
-
 	"github.com/lockstep-storage/lockstep/api/client"
 	"github.com/lockstep-storage/lockstep/fsm"
 	"github.com/lockstep-storage/lockstep/fsm/explain"
@@ -21,13 +19,17 @@ func drillView(r *fsm.Run) *client.Drill {
 	return v
 }
 
-// addFindings adds what lists leave out.
+// addFindings adds what lists leave out. The volumes that have failed come first.
 func addFindings(v *client.Drill, d *fsm.Drill) {
-	for _, one := range slices.Concat(d.Failed(), slices.DeleteFunc(slices.Clone(d.Volumes), func(v fsm.DrilledVolume) bool { return v.Problem != "" })) {
-		v.Volumes = append(v.Volumes, client.DrilledVolume{
-			ID: one.ID, Name: one.Name, Location: one.Location, Follows: one.Follows, Copied: one.Copied, Writable: one.Writable,
-			Equal: one.Equal, Compared: one.Compared, Age: explain.Lag(one.Age), Problem: one.Problem,
-		})
+	for _, failed := range []bool{true, false} {
+		for _, one := range d.Volumes {
+			if failed == (one.Problem != "") {
+				v.Volumes = append(v.Volumes, client.DrilledVolume{
+					ID: one.ID, Name: one.Name, Location: one.Location, Follows: one.Follows, Copied: one.Copied, Writable: one.Writable,
+					Equal: one.Equal, Compared: one.Compared, Age: explain.Lag(one.Age), Problem: one.Problem,
+				})
+			}
+		}
 	}
 	v.StayingVolumes.Named, v.StayingServers.Named = namedIn(d.StayingVolumes), namedIn(d.StayingServers)
 }
@@ -52,10 +54,7 @@ func (t viewContext) promise(cl *fsm.Cluster) *client.Promise {
 	if !preflight.Vouched(t.State, cl.Name) {
 		return nil
 	}
-	e := preflight.Evidence{Now: t.now}
-	for _, r := range t.replication(cl.Name) {
-		e.Measured = append(e.Measured, preflight.Measurement(r))
-	}
+	e := preflight.Evidence{Now: t.now, Measured: Measurements(t.replication(cl.Name))}
 	v := &client.Promise{
 		Terms: client.Terms{MaxLoss: explain.Span(cl.Promise.MaxLoss), DrillEvery: explain.Span(cl.Promise.Every), Sample: cl.Promise.Sample},
 		SetBy: cl.Promise.SetBy, SetAt: cl.Promise.SetAt.Time(), Sites: []client.Standing{},

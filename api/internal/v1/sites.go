@@ -81,6 +81,14 @@ func (t viewContext) unreached(cluster string) []string {
 // Replication is a member's last measurement of one replication target.
 type Replication preflight.Measurement
 
+// Measurements converts them for the judgements of package preflight.
+func Measurements(of []Replication) (all []preflight.Measurement) {
+	for _, r := range of {
+		all = append(all, preflight.Measurement(r))
+	}
+	return all
+}
+
 // By reports whether the member that has measured is on a node.
 func (r Replication) By(node string) bool { return strings.HasPrefix(r.Host, node+"@") }
 

@@ -109,15 +109,14 @@ func (o *observer) lookAtTargets(ctx context.Context) (reports []fsm.Command) {
 		if _, busy := state.Unfinished(cl.Name); busy || svc.Node != o.node {
 			continue
 		}
-		e := preflight.Evidence{Now: time.Now()}
-		for _, r := range o.targets(cl.Name) {
-			e.Measured = append(e.Measured, preflight.Measurement(r))
+		targets := o.targets(cl.Name)
+		for _, r := range targets {
 			reason := r.Prevents(state, cl.Name, live)
 			if cl.Ready(r.BackendID) != (reason == "") {
 				reports = append(reports, fsm.ReportTarget{Host: svc.Host, BackendID: r.BackendID, Ready: reason == "", Reason: shorten(reason)})
 			}
 		}
-		reports = append(reports, drills.Due(state, svc.Host, &cl, e)...)
+		reports = append(reports, drills.Due(state, svc.Host, &cl, preflight.Evidence{Now: time.Now(), Measured: api.Measurements(targets)})...)
 	}
 	return reports
 }
