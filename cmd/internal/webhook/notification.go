@@ -38,28 +38,22 @@ type failoverPayload struct {
 	Error       string    `json:"error"`
 }
 
-// runPayload only counts servers. GET /v1/runs/ID lists them.
-type runPayload struct {
+// progress is what the events of drills share with those of other runs.
+type progress struct {
 	Number      uint64       `json:"number"`
 	Cluster     string       `json:"cluster"`
 	ID          string       `json:"id"`
-	Kind        fsm.RunKind  `json:"kind"`
 	State       fsm.RunState `json:"state"`
-	Failover    string       `json:"failover"`
 	Target      string       `json:"target"`
 	RequestedBy string       `json:"requested_by"`
 	Step        string       `json:"step"`  // empty unless a step has ended
 	Error       string       `json:"error"` // of that step, or else of the run
-	Servers     int          `json:"servers"`
-	Followed    int          `json:"servers_followed"`
-	Failed      int          `json:"servers_failed"`
 }
 
-func newRunPayload(number uint64, e *fsm.RunEvent) runPayload {
+func progressOf(number uint64, e *fsm.RunEvent) progress {
 	r := &e.Run
-	p := runPayload{
-		Number: number, Cluster: r.Cluster, ID: r.ID, Kind: r.Kind, State: r.State, Failover: r.Failover, Target: r.Target,
-		RequestedBy: r.RequestedBy, Error: explain.Refusal(r.Error), Servers: e.Servers, Followed: e.Followed, Failed: e.Failed,
+	p := progress{
+		Number: number, Cluster: r.Cluster, ID: r.ID, State: r.State, Target: r.Target, RequestedBy: r.RequestedBy, Error: explain.Refusal(r.Error),
 	}
 	if e.Step != nil {
 		p.Step, p.Error = e.Step.Name, explain.Refusal(e.Step.Error)
@@ -67,24 +61,32 @@ func newRunPayload(number uint64, e *fsm.RunEvent) runPayload {
 	return p
 }
 
+// runPayload only counts servers. GET /v1/runs/ID lists them.
+type runPayload struct {
+	progress
+
+	Kind     fsm.RunKind `json:"kind"`
+	Failover string      `json:"failover"`
+	Servers  int         `json:"servers"`
+	Followed int         `json:"servers_followed"`
+	Failed   int         `json:"servers_failed"`
+}
+
+func newRunPayload(number uint64, e *fsm.RunEvent) runPayload {
+	return runPayload{progress: progressOf(number, e), Kind: e.Run.Kind, Failover: e.Run.Failover, Servers: e.Servers, Followed: e.Followed, Failed: e.Failed}
+}
+
 // drillPayload only counts volumes. GET /v1/runs/ID lists them.
 type drillPayload struct {
-	Number      uint64       `json:"number"`
-	Cluster     string       `json:"cluster"`
-	ID          string       `json:"id"`
-	State       fsm.RunState `json:"state"`
-	Target      string       `json:"target"`
-	Scheduled   bool         `json:"scheduled"`
-	RequestedBy string       `json:"requested_by"`
-	Step        string       `json:"step"`  // empty unless a step has ended
-	Error       string       `json:"error"` // of that step, or else of the drill
-	Volumes     int          `json:"volumes"`
-	Failed      int          `json:"volumes_failed"`
+	progress
+
+	Scheduled bool `json:"scheduled"`
+	Volumes   int  `json:"volumes"`
+	Failed    int  `json:"volumes_failed"`
 }
 
 func newDrillPayload(number uint64, e *fsm.RunEvent) drillPayload {
-	p := newRunPayload(number, e)
-	return drillPayload{number, p.Cluster, p.ID, p.State, p.Target, e.Run.Drill.Scheduled, p.RequestedBy, p.Step, p.Error, e.Run.Drill.Chosen, e.Failed}
+	return drillPayload{progress: progressOf(number, e), Scheduled: e.Run.Drill.Scheduled, Volumes: e.Run.Drill.Chosen, Failed: e.Failed}
 }
 
 type promisePayload struct {

@@ -48,7 +48,7 @@ func TestAFailedDrillAndABrokenPromiseAreTold(t *testing.T) {
 			fsm.ReportDrill{Task: task, Chosen: 1, Volumes: []fsm.DrilledVolume{{ID: "v", Problem: "damaged"}}}, fsm.EndStep{Task: task},
 			fsm.ReportPromise{Host: task.Host, BackendID: "b", Breach: fsm.BreachLoss, Broken: true, Reason: "6m behind"},
 		)
-		want := regexp.MustCompile(`"ERROR","event_type":"lockstep.drill.step_failed"[^}]*first v: damaged","volumes":1,"volumes_failed":1.*` +
+		want := regexp.MustCompile(`"ERROR","event_type":"lockstep.drill.step_failed"[^}]*first v: damaged","scheduled":false,"volumes":1,"volumes_failed":1.*` +
 			`"WARN","event_type":"lockstep.promise.broken"[^}]*"reason":"6m behind","breach":"loss"`)
 		if got := d.heard(); !want.MatchString(got) {
 			t.Errorf("got %s", got)
