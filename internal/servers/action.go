@@ -57,6 +57,7 @@ func (w *work) decide(ctx context.Context, t *trip, next goal) (Action, error) {
 		return "", nil
 	}
 	if w.doubted(t.server.Host) { //mutant:evacuated-before-a-missed-heartbeat
+		t.Problem = "its host " + t.server.Host + " is named as lost, and must miss a heartbeat first"
 		return "", nil // the name may be wrong, or the host on again: two guests would share the disks
 	}
 	if err := w.contested(t); err != nil || w.busy(t) {

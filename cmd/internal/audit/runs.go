@@ -84,6 +84,7 @@ func outcomes(r *fsm.Run, hash string) (all []Record) {
 		}
 		if last != string(s.State) {
 			add(s.FinishedAt, Outcome{Step: s.Name, State: string(s.State), Problem: explain.Refusal(s.Error)})
+			all[len(all)-1].User = s.SkippedBy
 		}
 	}
 	for _, s := range r.Servers {

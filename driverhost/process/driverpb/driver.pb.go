@@ -1507,7 +1507,7 @@ func (x *BeginDrillResponse) GetCopies() []*DrillCopy {
 type DrillCopy struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Follows       bool                   `protobuf:"varint,1,opt,name=follows,proto3" json:"follows,omitempty"`   // a forced failover would promote the replica, whatever it holds
-	Location      string                 `protobuf:"bytes,2,opt,name=location,proto3" json:"location,omitempty"`  // of the copy, for people and without secrets; empty if there is none
+	Location      string                 `protobuf:"bytes,2,opt,name=location,proto3" json:"location,omitempty"`  // where the copy is, for the report: no secrets; empty without a copy
 	Writable      bool                   `protobuf:"varint,3,opt,name=writable,proto3" json:"writable,omitempty"` // the copy has taken a write
 	Equal         bool                   `protobuf:"varint,4,opt,name=equal,proto3" json:"equal,omitempty"`       // it has the volume's bytes, as far as they were compared
 	Compared      int64                  `protobuf:"varint,5,opt,name=compared,proto3" json:"compared,omitempty"` // bytes

@@ -2,6 +2,7 @@ package failover
 
 import (
 	"cmp"
+	"context"
 
 	"github.com/spf13/cobra"
 
@@ -16,16 +17,7 @@ func promiseCommand(a *term.App) *cobra.Command {
 		a.MayBeStale(&cobra.Command{
 			Use: "show CLUSTER", Short: "Show the promise of a cluster, and whether its sites keep it", Args: term.Arguments("CLUSTER"),
 			RunE: func(cmd *cobra.Command, args []string) error {
-				c, ctx, cancel, err := a.Reader(cmd)
-				if err != nil {
-					return err
-				}
-				defer cancel()
-				cl, err := c.Cluster(ctx, args[0])
-				if err != nil {
-					return err
-				}
-				return showPromise(a, cl)
+				return health.ReadCluster(a, cmd, args[0], func(_ context.Context, _ *client.Client, cl client.Cluster) error { return showPromise(a, cl) })
 			},
 		}),
 		a.TakesReason(&cobra.Command{

@@ -53,6 +53,9 @@ func printRun(w *term.Screen, r client.Run) {
 	if kind == client.KindFailover {
 		kind = r.Mode + " " + kind
 	}
+	// The reasons follow below.
+	here := strings.NewReplacer("; for the reasons, type: lockstep run show "+r.ID, "").Replace
+	r.Error = here(r.Error)
 	var t term.Table
 	for _, row := range [][]string{
 		{"run", r.ID},
@@ -78,7 +81,7 @@ func printRun(w *term.Screen, r client.Run) {
 	steps := term.Table{Header: []string{"STEP", "STAGE", "STATE", "TOOK", "DETAILS"}}
 	for _, s := range r.Steps {
 		said := advice.RunStep(s)
-		steps.Add(s.Name, s.Stage, said.Text, advice.Took(s), said.More)
+		steps.Add(s.Name, s.Stage, said.Text, advice.Took(s), here(said.More))
 	}
 	w.Table(steps)
 	printRunServers(w, r)

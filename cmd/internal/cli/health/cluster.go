@@ -2,6 +2,7 @@ package health
 
 import (
 	"cmp"
+	"context"
 	"fmt"
 	"strconv"
 	"strings"
@@ -71,7 +72,8 @@ func clusterList(a *term.App, cmd *cobra.Command) error {
 	})
 }
 
-func clusterShow(a *term.App, cmd *cobra.Command, name string) error {
+// ReadCluster asks for a cluster, and calls show while the client may still be used.
+func ReadCluster(a *term.App, cmd *cobra.Command, name string, show func(context.Context, *client.Client, client.Cluster) error) error {
 	c, ctx, cancel, err := a.Reader(cmd)
 	if err != nil {
 		return err
@@ -81,9 +83,15 @@ func clusterShow(a *term.App, cmd *cobra.Command, name string) error {
 	if err != nil {
 		return err
 	}
-	return a.Show(cl, func(w *term.Screen) {
-		q, _ := askQuorum(ctx, c) // if a policy hides the nodes, the cluster's own steps remain
-		printCluster(w, cl, q)
+	return show(ctx, c, cl)
+}
+
+func clusterShow(a *term.App, cmd *cobra.Command, name string) error {
+	return ReadCluster(a, cmd, name, func(ctx context.Context, c *client.Client, cl client.Cluster) error {
+		return a.Show(cl, func(w *term.Screen) {
+			q, _ := askQuorum(ctx, c) // if a policy hides the nodes, the cluster's own steps remain
+			printCluster(w, cl, q)
+		})
 	})
 }
 
