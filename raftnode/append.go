@@ -17,6 +17,9 @@ import (
 // message for every few entries. With two, an entry does not wait for a single other one.
 const appenders = 2
 
+// farAppenders takes its place between far sites, where an entry that waits loses a round trip.
+const farAppenders = 64
+
 // gatherReports is how long a member's report of its drain or its switch waits for another
 // entry. The failover continues only with the last member's report. So the leader appends all
 // of them together with its next decision, which saves several writes in a row.
@@ -25,18 +28,19 @@ const gatherReports = 10 * time.Millisecond
 // appendQueue holds the entries that wait for an appender. Each has a caller that waits, which
 // bounds their number.
 type appendQueue struct {
-	turn     chan struct{} // capacity one: a lock that keeps the groups in order
-	reported chan struct{} // capacity one: a report has begun to wait
+	turn   chan struct{} // capacity one: a lock that keeps the groups in order
+	report chan struct{} // capacity one: a report has begun to wait
 
 	mu       sync.Mutex
 	waiting  []*appending
+	reported []*appending   // the reports among them, and those that Raft has not answered yet
 	due      bool           // one of them must not wait for further entries
 	running  int            // appenders
 	requests map[string]int // number of entries that Raft has not answered yet, by request
 }
 
 func newAppendQueue() *appendQueue {
-	return &appendQueue{turn: make(chan struct{}, 1), reported: make(chan struct{}, 1), requests: map[string]int{}}
+	return &appendQueue{turn: make(chan struct{}, 1), report: make(chan struct{}, 1), requests: map[string]int{}}
 }
 
 // appending is an entry on its way into the log.
@@ -66,7 +70,7 @@ func (n *Node) appendEntry(ctx context.Context, a *appending) (raft.ApplyFuture,
 	}
 	a.latest, a.done = time.Now().Add(timeLeft(ctx)), make(chan answered[raft.ApplyFuture], 1)
 	if n.appends.add(a) {
-		notify(n.appends.reported)
+		notify(n.appends.report)
 		defer time.AfterFunc(gatherReports, func() { n.hurry(a) }).Stop() //mutant:report-waits-for-ever
 	} else {
 		n.hurry(a)
@@ -84,7 +88,11 @@ func (n *Node) appendEntry(ctx context.Context, a *appending) (raft.ApplyFuture,
 
 // hurry makes an entry part of the next group, with all that wait.
 func (n *Node) hurry(a *appending) {
-	if n.appends.makeDue(a) {
+	most := appenders
+	if n.transport.Far() {
+		most = farAppenders
+	}
+	if n.appends.makeDue(a, most) {
 		go n.appendWaiting() // the node waits for its entries before it shuts Raft down
 	}
 }
@@ -116,6 +124,7 @@ func (n *Node) appended(a *appending) {
 	q := n.appends
 	q.mu.Lock()
 	defer q.mu.Unlock()
+	q.reported = slices.DeleteFunc(q.reported, func(b *appending) bool { return b == a })
 	if q.requests[a.request]--; q.requests[a.request] == 0 {
 		delete(q.requests, a.request)
 	}
@@ -135,33 +144,33 @@ func (q *appendQueue) add(a *appending) (waits bool) {
 	defer q.mu.Unlock()
 	waits = a.isReport() && !slices.ContainsFunc(q.waiting, func(b *appending) bool { return b.from == a.from })
 	q.waiting = append(q.waiting, a)
-	q.requests[a.request]++
+	if q.requests[a.request]++; a.isReport() {
+		q.reported = append(q.reported, a)
+	}
 	return waits
 }
 
 // makeDue ends the wait for further entries, unless a has left already. It reports whether the
 // caller must start an appender.
-func (q *appendQueue) makeDue(a *appending) (start bool) {
+func (q *appendQueue) makeDue(a *appending, most int) (start bool) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	if !slices.Contains(q.waiting, a) {
 		return false
 	}
 	q.due = true
-	if start = q.running < appenders; start {
+	if start = q.running < most; start {
 		q.running++
 	}
 	return start
 }
 
-// reports returns the members' reports that wait, in the order in which they will be appended.
+// reports returns the members' reports that are not committed yet, in the order of the log.
 func (q *appendQueue) reports() (all []fsm.Command) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
-	for _, a := range q.waiting {
-		if a.isReport() {
-			all = append(all, a.cmd)
-		}
+	for _, a := range q.reported {
+		all = append(all, a.cmd)
 	}
 	return all
 }

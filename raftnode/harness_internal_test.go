@@ -99,7 +99,7 @@ func (f *fleet) config(n *fleetNode) Config {
 	}
 }
 
-// unpipelined sends one message at a time, like the real transport.
+// unpipelined sends one message at a time, like the real transport to a near follower.
 type unpipelined struct{ *raft.InmemTransport }
 
 func (unpipelined) AppendEntriesPipeline(raft.ServerID, raft.ServerAddress) (raft.AppendPipeline, error) {

@@ -110,7 +110,7 @@ func TestNewLeaderWaitsFromTheLastLease(t *testing.T) {
 		f.lastGrant(others[0], others[1])
 		confirmed := time.Now()
 		f.succeeds(old, others[0], others[1])
-		if quiet := others[1].confirm().Quiet; quiet > time.Since(confirmed)+stragglers/10 {
+		if quiet := others[1].confirm().Quiet; quiet > time.Since(confirmed)+stragglersGet/10 {
 			t.Errorf("it claims %v after %v", quiet, time.Since(confirmed))
 		}
 	})

@@ -130,7 +130,7 @@ func (lead *leadership) coordinate(ctx context.Context) {
 	for ctx.Err() == nil {
 		select {
 		case <-lead.step(ctx):
-		case <-lead.node.appends.reported:
+		case <-lead.node.appends.report:
 		case <-tick.C:
 		case <-ctx.Done():
 		}
@@ -166,7 +166,7 @@ func (lead *leadership) step(ctx context.Context) (changed <-chan struct{}) {
 
 // plan returns the decisions that are due, and a channel that is closed at the next change.
 //
-// A failover's next step need not wait for reports that are about to be appended. It follows
+// A failover's next step need not wait for reports that are on their way into the log. It follows
 // them in the log. Even if one of them is lost, what it said about its member stays true.
 func (lead *leadership) plan() (plan []fsm.Command, changed <-chan struct{}) {
 	reports := lead.node.appends.reports()

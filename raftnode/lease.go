@@ -138,7 +138,7 @@ func (l *Lease) note(err error) {
 
 // renew requests the lease. Its duration counts from asked.
 func (l *Lease) renew(ctx context.Context, asked time.Duration) error {
-	ctx, cancel := context.WithTimeout(ctx, l.timing.Duration/3)
+	ctx, cancel := context.WithTimeout(ctx, l.timing.Duration/2)
 	defer cancel()
 	index, err := l.ask(ctx)
 	if err != nil {

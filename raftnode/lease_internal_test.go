@@ -40,6 +40,22 @@ func TestG4_Lease(t *testing.T) {
 			t.Error("a lease that was renewed has ended")
 		}
 	})
+	story(t, "a question that hangs costs no lease", 3, 3, func(t *testing.T, f *fleet) {
+		n, l := leased(t, f)
+		first, _ := l.Current()
+		var asked atomic.Int32
+		f.losing(func(from, _, method string) error {
+			if from == n.id && method == methodLease && asked.Add(1)%2 == 1 {
+				<-time.After(duration / 2)
+				return errUnreachable
+			}
+			return nil
+		})
+		<-time.After(10 * duration)
+		if err := first.Err(); err != nil {
+			t.Error(err)
+		}
+	})
 	story(t, "it counts from before it was asked for", 3, 3, func(t *testing.T, f *fleet) {
 		n, l := leased(t, f)
 		var asked atomic.Pointer[time.Time]
@@ -250,7 +266,7 @@ func TestGrant(t *testing.T) {
 			{lease.Grace, 0, 0},              // it is given up
 		} {
 			<-time.After(want.after)
-			answer, err := leader.presence(t.Context())
+			answer, err := leader.presence(t.Context(), reader{})
 			if left := answer.Seen[host].GivenUpIn; err != nil || left < want.least || left > want.most {
 				t.Errorf("%v: %v, %v; want %v to %v", name, left, err, want.least, want.most)
 			}

@@ -49,6 +49,8 @@ type Node struct {
 	cleared   chan struct{} // closed once the peers say that this node is not left behind
 	metLeader bool          // a leader that has worked for a while has answered; only meet uses it
 
+	stragglers stragglers
+
 	mu         sync.Mutex
 	leadership *leadership // nil unless this node leads
 	leases     []*Lease    // those of this node's services
@@ -122,6 +124,7 @@ func New(cfg Config) (*Node, error) {
 func (n *Node) prepareQuestions() {
 	n.prover = newRounds(func(ctx context.Context, term uint64) (struct{}, error) { return struct{}{}, n.confirmTerm(ctx, term) }) //mutant:directories-known-too-early
 	n.forwarder, n.presences, n.readers = newForwarder(n), newRounds(n.askPresence), newRounds(n.askReadIndex)
+	n.prover.beside, n.presences.beside, n.readers.beside, n.stragglers = true, true, true, make(stragglers)
 	n.renewals = newRounds(n.askLeases)
 	n.renewals.gather = gatherRenewals
 }
@@ -146,7 +149,7 @@ func (n *Node) Run(ctx context.Context) error {
 	defer cancel(nil)
 	var tasks sync.WaitGroup
 	for _, task := range []func(context.Context){
-		n.prover.run, n.readers.run, n.presences.run, n.renewals.run, n.forwarder.run,
+		n.prover.run, n.stragglers.run, n.readers.run, n.presences.run, n.renewals.run, n.forwarder.run,
 		n.bootstrap, n.awaitElectable, n.keepRegistered, n.announceState, n.follow, n.snapshotByBytes,
 	} {
 		tasks.Go(func() { task(ctx) })

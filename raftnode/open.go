@@ -22,9 +22,11 @@ import (
 // Certificates authenticate the nodes of a deployment to each other.
 type Certificates = wire.Certificates
 
-// RPCsInFlight is how many messages with log entries a leader sends to a follower before
-// it waits for an answer.
-const RPCsInFlight = wire.RPCsInFlight
+// How many messages with log entries a leader sends to a follower before it waits for an answer.
+const (
+	RPCsInFlight    = 1                 // to a near one
+	RPCsInFlightFar = wire.RPCsInFlight // to one whose answers take 5 ms or more
+)
 
 // The values of [Place.LogStore].
 const (

@@ -34,7 +34,7 @@ func (n *Node) Presence(ctx context.Context) (seen map[string]Presence, err erro
 			seen, err = n.presences.get(ctx, struct{}{})
 			return err
 		}
-		answer, err := n.presence(ctx)
+		answer, err := n.presence(ctx, reader{})
 		seen = answer.Seen
 		return err
 	})
@@ -45,7 +45,7 @@ func (n *Node) Presence(ctx context.Context) (seen map[string]Presence, err erro
 func (n *Node) askPresence(ctx context.Context, _ struct{}) (map[string]Presence, error) {
 	ctx, cancel := context.WithTimeout(ctx, 2*proofTimeout)
 	defer cancel()
-	answer, err := askLeader[presenceAnswer](ctx, n, methodPresence, struct{}{})
+	answer, err := askLeader[presenceAnswer](ctx, n, methodPresence, n.asReader())
 	return answer.Seen, err
 }
 
@@ -56,7 +56,7 @@ const settle = 300 * time.Millisecond
 
 // presence answers for the leader. It fails if no majority confirms this leader, because
 // another leader may have granted leases in the meantime.
-func (n *Node) presence(ctx context.Context) (presenceAnswer, error) {
+func (n *Node) presence(ctx context.Context, by reader) (presenceAnswer, error) {
 	lead, err := n.leading()
 	if err != nil {
 		return presenceAnswer{}, err
@@ -64,7 +64,7 @@ func (n *Node) presence(ctx context.Context) (presenceAnswer, error) {
 	if err := lead.settled(ctx); err != nil {
 		return presenceAnswer{}, err
 	}
-	read, err := n.readIndex(ctx) //mutant:presence-unproven
+	read, err := n.readIndex(ctx, by) //mutant:presence-unproven
 	if err != nil {
 		return presenceAnswer{}, err
 	}
@@ -125,7 +125,7 @@ func (n *Node) follow(ctx context.Context) {
 			return
 		}
 		attempt, cancel := context.WithTimeout(ctx, n.cfg.Lease.Duration)
-		answer, err := askLeader[presenceAnswer](attempt, n, methodPresence, struct{}{})
+		answer, err := askLeader[presenceAnswer](attempt, n, methodPresence, n.asReader())
 		cancel()
 		if ctx.Err() != nil {
 			return

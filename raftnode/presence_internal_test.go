@@ -41,7 +41,7 @@ func TestPresence(t *testing.T) {
 		host := leases[n].host
 		var log uint64
 		<-time.After(settle + 123*time.Millisecond) // avoids a whole second
-		first, err := f.leader().presence(t.Context())
+		first, err := f.leader().presence(t.Context(), reader{})
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -255,7 +255,7 @@ func TestNodeWhoseReplicationStandsStillSaysSo(t *testing.T) {
 func TestNodeThatReachesNoLeaderSaysSo(t *testing.T) {
 	t.Parallel()
 	for name, method := range map[string]string{"that answers": methodPresence, "that a majority confirms": methodTerm} {
-		story(t, name, 3, 3, func(t *testing.T, f *fleet) {
+		story(t, name, 5, 5, func(t *testing.T, f *fleet) { // of three, the follower itself would confirm it
 			n := f.follower()
 			<-time.After(10 * time.Second)
 			if err := n.Lags(); err != nil {
@@ -272,7 +272,7 @@ func TestNodeThatReachesNoLeaderSaysSo(t *testing.T) {
 				t.Errorf("it says %v", err)
 			}
 			if method == methodTerm {
-				if _, err := f.leader().presence(t.Context()); err == nil {
+				if _, err := f.leader().presence(t.Context(), reader{}); err == nil {
 					t.Error("a leader without a majority reports which services are up")
 				}
 			}

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"math"
+	"slices"
 	"sync"
 	"time"
 
@@ -16,10 +17,6 @@ import (
 // without a majority steps down anyway.
 const proofTimeout = time.Second
 
-// stragglers is how long the remaining voters may still answer after the result is clear.
-// Cancelling the slowest request in every round would cost a connection each time.
-const stragglers = 5 * time.Millisecond
-
 // confirmTerm proves that this node still leads in term. It asks every voter for its
 // term, and a majority must name this one: a newer leader would have needed the vote of
 // one of them. Raft's VerifyLeader proves less, because it counts non-voters.
@@ -29,8 +26,6 @@ const stragglers = 5 * time.Millisecond
 func (n *Node) confirmTerm(ctx context.Context, term uint64) error {
 	began := n.cfg.Clock()
 	question, round := n.reads.question(term, began, n.cfg.Timing.ReadLease) // must come before the look at the voters
-	ctx, cancel := context.WithTimeout(ctx, proofTimeout)
-	defer cancel()
 	_, err := n.askVoters(ctx, question, func(votes tally) {
 		if votes.withheld > votes.voters/2 {
 			n.reads.extend(round, term, began+n.shortened(question.Withhold))
@@ -40,24 +35,46 @@ func (n *Node) confirmTerm(ctx context.Context, term uint64) error {
 }
 
 // askVoters returns the answers of a majority that is in the term of the question. It calls
-// early with them before it waits for the stragglers.
+// early with them before it may have to wait for the stragglers.
 func (n *Node) askVoters(ctx context.Context, question termQuestion, early func(tally)) (tally, error) {
 	voters, err := n.voters()
 	if err != nil {
 		return tally{}, err
 	}
-	ctx, cancel := context.WithCancel(ctx)
-	defer cancel()
-	var wg sync.WaitGroup
-	votes := countTerms(n.askTerms(ctx, &wg, voters, question), question.Term, len(voters))
+	asking, cancel := context.WithTimeout(context.WithoutCancel(ctx), proofTimeout)
+	defer context.AfterFunc(ctx, cancel)()
+	open := &openQuestions{cancel: cancel}
+	votes := countTerms(n.askTerms(asking, &open.asking, voters, question), question.Term, len(voters))
 	early(votes)
-	late := time.AfterFunc(stragglers, cancel)
-	defer late.Stop()
-	wg.Wait()
+	n.stragglers.leave(open)
 	if votes.confirmed <= len(voters)/2 { //mutant:majority-of-one
 		return votes, fmt.Errorf("%d of %d voters confirm term %d: %w", votes.confirmed, len(voters), question.Term, fsm.ErrNotLeader)
 	}
 	return votes, nil
+}
+
+// reader is a node that asks the leader on behalf of reads, with its term after they began.
+type reader struct {
+	id string
+	termAnswer
+}
+
+// asReader returns the body of such a question. Earlier releases neither send nor read it.
+func (n *Node) asReader() termAnswer {
+	if n.cfg.watch.Dead() {
+		return termAnswer{}
+	}
+	return termAnswer{Term: n.raft.CurrentTerm(), Directory: n.cfg.Directory}
+}
+
+// provesWith reports whether this leader and a reader are a majority of the voters in its term.
+// That proves as much for the reads of that node as [Node.confirmTerm] would.
+func (n *Node) provesWith(r reader, term uint64) bool {
+	if r.Term != term || r.id == n.cfg.ID || n.cfg.known.Check(r.id, r.Directory) != nil { //mutant:reader-of-any-term
+		return false
+	}
+	voters, err := n.voters()
+	return err == nil && len(voters) <= 3 && slices.Contains(voters, r.id) && slices.Contains(voters, n.cfg.ID) //mutant:reader-and-leader-of-five
 }
 
 // askTerms asks each voter for its term. An answer that does not count has the term zero.

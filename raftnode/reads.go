@@ -51,7 +51,7 @@ func (n *Node) Linearize(ctx context.Context) error {
 func (n *Node) askReadIndex(ctx context.Context, _ struct{}) (uint64, error) {
 	ctx, cancel := context.WithTimeout(ctx, 2*proofTimeout)
 	defer cancel()
-	read, err := askLeader[indexAnswer](ctx, n, methodRead, struct{}{})
+	read, err := askLeader[indexAnswer](ctx, n, methodRead, n.asReader())
 	return read.Index, err
 }
 
@@ -67,13 +67,17 @@ func (n *Node) leasedIndex() (index uint64, ok bool) {
 }
 
 // readIndex returns, on the leader, the index that a linearizable read must wait for.
-func (n *Node) readIndex(ctx context.Context) (indexAnswer, error) {
+func (n *Node) readIndex(ctx context.Context, by reader) (indexAnswer, error) {
 	lead, err := n.leading()
 	if err != nil {
 		return indexAnswer{}, err
 	}
 	index, ok := n.leasedIndex()
-	if !ok {
+	switch {
+	case ok:
+	case n.provesWith(by, lead.term()):
+		index, err = n.lastCommand(n.raft.CommitIndex())
+	default:
 		index, err = n.provenIndex(ctx, lead)
 	}
 	return indexAnswer{index}, err

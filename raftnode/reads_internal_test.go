@@ -3,8 +3,10 @@ package raftnode
 import (
 	"context"
 	"errors"
+	"fmt"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -234,4 +236,65 @@ func TestLastCommand(t *testing.T) {
 			}
 		})
 	}
+}
+
+// With three voters, the leader asks nobody else on behalf of a follower's read.
+func TestG8_AReaderConfirmsTheTerm(t *testing.T) {
+	t.Parallel()
+	for voters, enough := range map[int]bool{3: true, 5: false} {
+		story(t, fmt.Sprint(voters, " voters"), voters, voters, func(t *testing.T, f *fleet) {
+			leader, follower := f.leader(), f.follower()
+			f.losing(func(_, _, method string) error {
+				if method == methodTerm {
+					return errUnreachable
+				}
+				return nil
+			})
+			<-time.After(leader.cfg.Timing.ReadLease)
+			if _, err := follower.askReadIndex(t.Context(), struct{}{}); (err == nil) != enough {
+				t.Errorf("a read without the other voters: %v", err)
+			}
+			ahead := follower.asReader()
+			ahead.Term++
+			if _, err := leader.readIndex(t.Context(), reader{follower.id, ahead}); err == nil {
+				t.Error("proven by a reader in a newer term")
+			}
+		})
+	}
+}
+
+// A proof neither waits for a slow voter, nor hangs up on it.
+func TestProofLeavesASlowVoterItsConnection(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		var slow atomic.Pointer[string]
+		var ended atomic.Pointer[error]
+		f := startAdapted(t, 3, 3, func(_ *fleet, _ *fleetNode, cfg *Config) { cfg.Asker = delaying{cfg.Asker, &slow, &ended} })
+		leader := f.leader()
+		slow.Store(&f.follower().id)
+		began := time.Now()
+		if err := leader.confirmTerm(t.Context(), leader.raft.CurrentTerm()); err != nil || time.Since(began) > 0 {
+			t.Errorf("after %v: %v", time.Since(began), err)
+		}
+		f.until("the slow question ends", func() bool { return ended.Load() != nil })
+		if err := *ended.Load(); err != nil {
+			t.Error(err)
+		}
+	})
+}
+
+// delaying holds up the questions about one node's term, and notes whether they were cancelled.
+type delaying struct {
+	Asker
+
+	node  *atomic.Pointer[string]
+	ended *atomic.Pointer[error]
+}
+
+func (d delaying) Ask(ctx context.Context, to, address, method string, body []byte) ([]byte, error) {
+	if slow := d.node.Load(); slow != nil && *slow == to && method == methodTerm {
+		<-time.After(150 * time.Millisecond)
+		d.ended.Store(new(ctx.Err()))
+	}
+	return d.Asker.Ask(ctx, to, address, method, body)
 }

@@ -59,32 +59,60 @@ func (l *Lease) ask(ctx context.Context) (uint64, error) {
 }
 
 func (l *Lease) askAlone(ctx context.Context) (uint64, error) {
-	grant, err := askLeader[indexAnswer](ctx, l.node, methodLease, l.question())
+	grant, err := askForLeases[indexAnswer](ctx, l.node, methodLease, func() any { return l.question() })
 	return grant.Index, err
 }
 
 // askLeases requests the leases of all services that wait for one, and returns the answers by
 // host.
 func (n *Node) askLeases(ctx context.Context, _ struct{}) (outcomes map[string]leaseOutcome, err error) {
-	ctx, cancel := context.WithTimeout(ctx, n.cfg.Lease.Duration/3)
+	ctx, cancel := context.WithTimeout(ctx, n.cfg.Lease.Duration/2)
 	defer cancel()
-	var questions []leaseQuestion
-	for _, l := range n.allLeases() {
-		if l.asking.Load() {
-			questions = append(questions, l.question())
-		}
-	}
+	asking := slices.DeleteFunc(slices.Clone(n.allLeases()), func(l *Lease) bool { return !l.asking.Load() })
 	outcomes = map[string]leaseOutcome{}
-	for part := range slices.Chunk(questions, maxRenewals) {
-		answers, err := askLeader[[]leaseOutcome](ctx, n, methodLeaseAll, part)
+	for part := range slices.Chunk(asking, maxRenewals) {
+		answers, err := askForLeases[[]leaseOutcome](ctx, n, methodLeaseAll, func() any { return questionsOf(part) })
 		if err != nil {
 			return nil, err
 		}
 		for i, answer := range answers[:min(len(answers), len(part))] {
-			outcomes[part[i].Host] = answer
+			outcomes[part[i].host] = answer
 		}
 	}
 	return outcomes, nil
+}
+
+func questionsOf(leases []*Lease) (all []leaseQuestion) {
+	for _, l := range leases {
+		all = append(all, l.question())
+	}
+	return all
+}
+
+// askForLeases asks the leader, and once more beside that if the answer is late. Between far sites,
+// a lost packet holds up its connection for a good part of a lease.
+func askForLeases[A any](ctx context.Context, n *Node, method string, question func() any) (A, error) {
+	var asking sync.WaitGroup
+	defer asking.Wait()
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	answers := make(chan answered[A], 2)
+	ask := func() {
+		is, err := askLeader[A](ctx, n, method, question())
+		answers <- answered[A]{is, err}
+	}
+	asking.Go(ask)
+	select {
+	case a := <-answers:
+		return a.is, a.err
+	case <-time.After(n.cfg.Lease.Duration / 5):
+		asking.Go(ask)
+	}
+	a := <-answers
+	if a.err != nil {
+		a = <-answers
+	}
+	return a.is, a.err
 }
 
 // grantAll answers methodLeaseAll. The requests are independent of each other, and share the

@@ -9,6 +9,12 @@ import (
 	"github.com/lockstep-storage/lockstep/fsm"
 )
 
+// Between far sites, a caller that waited for the round under way would lose up to a round trip.
+const (
+	slowRound    = 5 * time.Millisecond
+	roundsAtOnce = 8
+)
+
 // rounds asks one question for many callers. Each caller gets the answer to a question
 // that was asked after its call, so the answer is as fresh as one of its own. Callers with
 // different keys need different questions.
@@ -16,6 +22,7 @@ type rounds[K comparable, A any] struct {
 	ask    func(ctx context.Context, key K) (A, error)
 	kick   chan struct{}
 	gather time.Duration // how long a round waits for more callers
+	beside bool          // the next round need not wait for a slow one
 
 	mu      sync.Mutex
 	waiting []caller[K, A]
@@ -65,15 +72,28 @@ func (r *rounds[K, A]) enqueue(c caller[K, A]) bool {
 // run makes rounds until ctx ends, and then fails the callers that still wait.
 func (r *rounds[K, A]) run(ctx context.Context) {
 	defer r.close()
+	var running sync.WaitGroup
+	defer running.Wait()
+	room := make(chan struct{}, roundsAtOnce)
 	for {
 		select {
 		case <-r.kick:
-			if r.gather > 0 {
-				<-time.After(r.gather)
-			}
-			r.round(ctx)
 		case <-ctx.Done():
 			return
+		}
+		if r.gather > 0 {
+			<-time.After(r.gather)
+		}
+		room <- struct{}{} // rounds end with ctx
+		ended := make(chan struct{})
+		running.Go(func() { r.round(ctx); <-room; close(ended) })
+		var slow <-chan time.Time
+		if r.beside {
+			slow = time.After(slowRound)
+		}
+		select {
+		case <-ended:
+		case <-slow:
 		}
 	}
 }

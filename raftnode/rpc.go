@@ -122,9 +122,9 @@ func (n *Node) Answer(ctx context.Context, from, method string, body []byte) ([]
 	case methodTerm:
 		return answerTo(body, func(q termQuestion) (termAnswer, error) { return n.term(from, q), nil })
 	case methodRead:
-		return answer(n.readIndex(ctx))
+		return answerTo(body, func(is termAnswer) (indexAnswer, error) { return n.readIndex(ctx, reader{from, is}) })
 	case methodPresence:
-		return answer(n.presence(ctx))
+		return answerTo(body, func(is termAnswer) (presenceAnswer, error) { return n.presence(ctx, reader{from, is}) })
 	case methodSpace:
 		return answer(n.space(), nil)
 	case methodAutopilot:

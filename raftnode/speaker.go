@@ -27,7 +27,7 @@ func (n *Node) authorizeProposal(ctx context.Context, from string, cmd fsm.Comma
 			return behind
 		}
 		// So may one that has been replaced and does not know it yet.
-		if _, unproven := n.readIndex(ctx); unproven != nil { //mutant:replaced-leader-refuses
+		if _, unproven := n.readIndex(ctx, reader{}); unproven != nil { //mutant:replaced-leader-refuses
 			return unproven
 		}
 	}

@@ -24,7 +24,7 @@ func TestTheCheckerSees(t *testing.T) {
 	}{
 		{"disks that acknowledge what they have not synced", 15, func(o *Options) { o.Liars = true }, []string{"G13:", "G2:", "G6:", "G8:"}},
 		{"clocks that are off by more than the margin", 30, func(o *Options) { o.Drift = 0.6 }, []string{"G4:", "G3:"}},
-		{"replication that stalls after a failed answer", 3, func(o *Options) { o.InFlight = 2 }, []string{"gave up waiting for"}},
+		{"replication that stalls after a failed answer", 3, func(o *Options) { o.Sulking = true }, []string{"gave up waiting for"}},
 	} {
 		t.Run(world.name, func(t *testing.T) {
 			t.Parallel()

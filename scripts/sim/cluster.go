@@ -34,11 +34,12 @@ func lease() raftnode.LeaseTiming {
 	}
 }
 
-func timing(snapshots bool) raftnode.Timing { //nolint:revive // one of two timings
+func timing(opts Options) raftnode.Timing {
 	t := raftnode.DefaultTiming()
-	t.Heartbeat, t.Election, t.LeaderLease = 500*time.Millisecond, 500*time.Millisecond, 250*time.Millisecond
-	t.Commit, t.TrailingLogs = 50*time.Millisecond, 1
-	if snapshots {
+	if !opts.Far {
+		t.Heartbeat, t.Election, t.LeaderLease = 500*time.Millisecond, 500*time.Millisecond, 250*time.Millisecond
+	}
+	if t.TrailingLogs = 1; opts.Snapshots {
 		t.SnapshotInterval, t.SnapshotThreshold, t.TrailingLogs = time.Second, 10, 40
 	}
 	return t
@@ -61,7 +62,8 @@ type Options struct {
 	Drift     float64 // largest rate error of the nodes' clocks
 	Snapshots bool    // take snapshots often, so that nodes that were away get one
 	Liars     bool    // disks acknowledge writes before they sync, which real disks must not do
-	InFlight  int     // maximum number of unanswered replication messages; default as in the product
+	Sulking   bool    // a process that has refused entries never accepts any again
+	Far       bool    // Raft has the product's timing, and waits as long for an answer
 	Earlier   bool    // the members at the start run a release that reads only the log format before this one
 	Sites     int     // number of sites over which the members are spread
 	Stats     *Coverage
@@ -135,9 +137,6 @@ func Start(tb testing.TB, opts Options) *Cluster {
 	tb.Helper()
 	if len(opts.Clusters) == 0 {
 		opts.Clusters = []string{ClusterName}
-	}
-	if opts.InFlight == 0 {
-		opts.InFlight = raftnode.RPCsInFlight
 	}
 	began := time.Now()
 	c := &Cluster{
@@ -221,11 +220,11 @@ func (c *Cluster) end() {
 func (c *Cluster) start(m *Member) {
 	c.tb.Helper()
 	p := newProcess(m)
-	p.wire = newWire(c.net, p, c.opts.InFlight)
+	p.wire = newWire(c.net, p, c.opts)
 	files := m.disk.open(p)
 	p.directory = m.disk.directory()
 	node, err := raftnode.New(raftnode.Config{
-		ID: m.ID, Deployment: "test", Release: "test", Timing: timing(c.opts.Snapshots), Lease: lease(), Limits: limits(),
+		ID: m.ID, Deployment: "test", Release: "test", Timing: timing(c.opts), Lease: lease(), Limits: limits(),
 		Expect: m.expect, Interval: 100 * time.Millisecond, Meta: m.meta(),
 		Storage:   raftnode.Storage{Logs: files, Stable: files, Snapshots: files},
 		Transport: p.wire, Discovery: directory{c, p}, Asker: asker{c, p}, Logger: c.opts.Logger,

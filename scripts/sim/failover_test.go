@@ -318,7 +318,7 @@ func TestLeaderThatIsStoppedHandsOver(t *testing.T) {
 		began := time.Now()
 		c.Stop(leader)
 		c.Leader()
-		if took := time.Since(began); took >= timing(false).Heartbeat {
+		if took := time.Since(began); took >= timing(c.opts).Heartbeat {
 			t.Errorf("another member leads after %v, as if the leader had died", took)
 		}
 		c.Restart(leader)
@@ -337,7 +337,7 @@ func TestLeaderThatStandsStillHoldsUpNoRequest(t *testing.T) {
 		if err := c.Ask(asked, time.Minute, fsm.SetFrozen{Cluster: ClusterName, Frozen: true}); err != nil {
 			t.Error(err)
 		}
-		if took := time.Since(began); took > 10*timing(false).Election {
+		if took := time.Since(began); took > 10*timing(c.opts).Election {
 			t.Errorf("the request was answered after %v", took)
 		}
 		c.Resume(leader)
@@ -359,7 +359,7 @@ func TestLeaderThatCannotCommitStops(t *testing.T) {
 		_ = c.Ask(leader, time.Second, fsm.SetFrozen{Cluster: ClusterName, Frozen: true})
 		began := time.Now()
 		c.Stop(leader)
-		if took := time.Since(began); took > 10*timing(false).Election {
+		if took := time.Since(began); took > 10*timing(c.opts).Election {
 			t.Errorf("the leader stopped after %v", took)
 		}
 		for _, m := range c.Members {

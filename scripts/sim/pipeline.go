@@ -1,19 +1,22 @@
 package sim
 
 import (
+	"context"
 	"sync"
 	"time"
 
 	"github.com/hashicorp/raft"
+
+	"github.com/lockstep-storage/lockstep/raftnode"
 )
 
 // pipeline is a replication pipeline: it accepts the next message before the last one is
-// answered. It blocks where the pipeline of Raft's network transport blocks, so a caller
-// that does not read the answers stops it. Unlike the real one, it sends each message only
-// after the previous answer, so that the network cannot reorder them.
+// answered. Like a connection, it keeps the order of messages and answers. It blocks where the
+// pipeline of Raft's network transport blocks, so a caller that does not read the answers stops it.
 type pipeline struct {
 	wire  *wire
 	to    raft.ServerAddress
+	last  *pipelined
 	sent  chan *pipelined
 	done  chan raft.AppendFuture
 	close func()
@@ -26,20 +29,22 @@ type pipelined struct {
 	response *raft.AppendEntriesResponse
 	start    time.Time
 	err      error
+
+	handled, answered chan struct{} // closed when the follower has got it, and when it has its result
 }
 
 var _ raft.AppendPipeline = (*pipeline)(nil)
 
 // AppendEntriesPipeline implements [raft.Transport].
 func (w *wire) AppendEntriesPipeline(_ raft.ServerID, to raft.ServerAddress) (raft.AppendPipeline, error) {
-	if w.inFlight < 2 {
-		return nil, raft.ErrPipelineReplicationNotSupported
-	}
+	const buffered = raftnode.RPCsInFlightFar - 2
 	p := &pipeline{
-		wire: w, to: to, ended: make(chan struct{}),
-		sent: make(chan *pipelined, w.inFlight-2), done: make(chan raft.AppendFuture, w.inFlight-2),
+		wire: w, to: to, ended: make(chan struct{}), last: &pipelined{handled: make(chan struct{})},
+		sent: make(chan *pipelined, buffered), done: make(chan raft.AppendFuture, buffered),
 	}
+	close(p.last.handled)
 	p.close = sync.OnceFunc(func() { close(p.ended) })
+	w.net.stats.Add("pipeline: opened", 1)
 	w.net.carry(p.run)
 	return p, nil
 }
@@ -48,14 +53,8 @@ func (p *pipeline) run() {
 	for {
 		select {
 		case m := <-p.sent:
-			m.err = rpc(p.wire, p.to, m.request, nil, m.response)
-			select {
-			case p.done <- m:
-			case <-p.ended:
-				return
-			case <-p.wire.closed:
-				return
-			case <-p.wire.process.died:
+			<-m.answered
+			if !put[raft.AppendFuture](p, p.done, m) {
 				return
 			}
 		case <-p.ended:
@@ -68,17 +67,44 @@ func (p *pipeline) run() {
 	}
 }
 
-// AppendEntries implements [raft.AppendPipeline].
-func (p *pipeline) AppendEntries(a *raft.AppendEntriesRequest, r *raft.AppendEntriesResponse) (raft.AppendFuture, error) {
-	m := &pipelined{request: a, response: r, start: time.Now()}
+// put sends a value, unless the pipeline ends first.
+func put[V any](p *pipeline, to chan<- V, v V) bool {
 	select {
-	case p.sent <- m:
-		return m, nil
+	case <-p.ended:
+		return false
+	default:
+	}
+	select {
+	case to <- v:
+		return true
 	case <-p.ended:
 	case <-p.wire.closed:
 	case <-p.wire.process.died:
 	}
-	return nil, raft.ErrPipelineShutdown
+	return false
+}
+
+// AppendEntries implements [raft.AppendPipeline].
+func (p *pipeline) AppendEntries(a *raft.AppendEntriesRequest, r *raft.AppendEntriesResponse) (raft.AppendFuture, error) {
+	m := &pipelined{request: a, response: r, start: time.Now(), handled: make(chan struct{}), answered: make(chan struct{})}
+	if !put(p, p.sent, m) {
+		return nil, raft.ErrPipelineShutdown
+	}
+	before := p.last.handled
+	p.last = m
+	p.wire.net.carry(func() {
+		defer close(m.answered)
+		m.err = exchange(p.wire, p.to, p.wire.timeout, r, message{once: true, handle: func(to *process, late context.Context) (any, error) {
+			select {
+			case <-before:
+			case <-late.Done():
+				return nil, errLost
+			}
+			defer close(m.handled)
+			return p.wire.reach(late, to, a, nil)
+		}})
+	})
+	return m, nil
 }
 
 // Consumer implements [raft.AppendPipeline].

@@ -74,6 +74,7 @@ func newStory(t testing.TB, seed int64, stats *Coverage, change func(*Options)) 
 	if opts.Size == 5 && seed%2 == 0 {
 		opts.Sites = 2 + int(seed/2%3)
 	}
+	opts.Far = seed%8 == 7
 	change(&opts)
 	s := &story{
 		t: t, seed: seed, rnd: rnd, stats: stats, broken: map[*Member]func(){}, left: make(chan departure, 1),
@@ -88,6 +89,9 @@ func newStory(t testing.TB, seed int64, stats *Coverage, change func(*Options)) 
 		// Raft resends without a pause to a log that has lost entries, so messages must
 		// take time.
 		weather = weathers[1]
+	}
+	if opts.Far {
+		weather = lossy
 	}
 	s.c.net.setWeather(weather)
 	letGo := time.Duration(rnd.Int64N(int64(lease().Kill)))

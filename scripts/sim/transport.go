@@ -15,12 +15,12 @@ import (
 	"github.com/lockstep-storage/lockstep/raftnode"
 )
 
-// wire is the Raft transport of one process on the simulated network. It supports
-// pipelining if the product's transport does.
+// wire is the Raft transport of one process on the simulated network.
 type wire struct {
 	net      *network
 	process  *process
-	inFlight int // maximum number of unanswered replication messages
+	timeout  time.Duration // of a message without a snapshot
+	sulks    bool          // see [Options.Sulking]
 	consumer chan raft.RPC
 	closed   chan struct{} // closed by hangUp
 
@@ -34,8 +34,12 @@ var (
 	_ raft.WithPreVote = (*wire)(nil)
 )
 
-func newWire(net *network, p *process, inFlight int) *wire {
-	return &wire{net: net, process: p, inFlight: inFlight, consumer: make(chan raft.RPC), closed: make(chan struct{})}
+func newWire(net *network, p *process, opts Options) *wire {
+	w := &wire{net: net, process: p, timeout: rpcTimeout, sulks: opts.Sulking, consumer: make(chan raft.RPC), closed: make(chan struct{})}
+	if opts.Far {
+		w.timeout = lostTimeout
+	}
+	return w
 }
 
 // hangUp ends waits that Raft itself does not bound.
@@ -56,7 +60,9 @@ func (w *wire) refusal(a *raft.AppendEntriesRequest) *raft.AppendEntriesResponse
 	if w.refusals == 0 || len(a.Entries) == 0 {
 		return nil
 	}
-	w.refusals--
+	if !w.sulks {
+		w.refusals--
+	}
 	w.net.stats.Add("message: refused", 1)
 	return &raft.AppendEntriesResponse{Term: a.Term, LastLog: a.PrevLogEntry, NoRetryBackoff: true}
 }
@@ -71,7 +77,7 @@ const (
 
 // rpc sends a message to Raft on another node.
 func rpc[A any](w *wire, to raft.ServerAddress, command any, data io.Reader, answer *A) error {
-	timeout, once := rpcTimeout, false
+	timeout, once := w.timeout, false
 	var stream []byte
 	if data != nil {
 		timeout, once = snapshotTimeout, true
@@ -80,20 +86,29 @@ func rpc[A any](w *wire, to raft.ServerAddress, command any, data io.Reader, ans
 			return fmt.Errorf("read the snapshot: %w", err)
 		}
 	}
+	return exchange(w, to, timeout, answer, message{once: once, handle: func(p *process, late context.Context) (any, error) {
+		return w.reach(late, p, command, stream)
+	}})
+}
+
+// reach lets another process handle a message that has arrived, if the two may connect.
+func (w *wire) reach(ctx context.Context, p *process, command any, stream []byte) (any, error) {
+	if !w.process.connects(ctx, p) {
+		return nil, errDirectory
+	}
+	return p.wire.answer(ctx, command, stream)
+}
+
+func exchange[A any](w *wire, to raft.ServerAddress, timeout time.Duration, answer *A, m message) error {
 	ctx, cancel := context.WithTimeout(context.Background(), timeout)
 	defer cancel()
-	got, err := w.net.send(ctx, w.process, strings.TrimSuffix(string(to), raftPort), message{once: once, handle: func(p *process, late context.Context) (any, error) {
-		if !w.process.connects(late, p) {
-			return nil, errDirectory
-		}
-		return p.wire.answer(late, command, stream)
-	}})
+	got, err := w.net.send(ctx, w.process, strings.TrimSuffix(string(to), raftPort), m)
 	if err != nil {
 		return err
 	}
 	a, ok := got.(*A)
 	if !ok {
-		return fmt.Errorf("%T does not answer %T", got, command)
+		return fmt.Errorf("got %T, want %T", got, answer)
 	}
 	*answer = *a
 	return nil

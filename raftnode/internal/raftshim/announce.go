@@ -29,8 +29,8 @@ type progress interface {
 
 // listener is what the leader knows of one follower. It has at most one announcement on its way.
 type listener struct {
-	address raft.ServerAddress
-	last    raft.AppendEntriesRequest // names the last entry that it has, and the commit index that it was told
+	send    func(*raft.AppendEntriesRequest) // Raft's own messages find every fault
+	last    raft.AppendEntriesRequest        // names the last entry that it has, and the commit index that it was told
 	sending bool
 }
 
@@ -41,16 +41,20 @@ func (p *Transport) Announce(index uint64) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	a.wanted = max(a.wanted, index)
-	for id, f := range a.followers {
-		a.tell(id, f)
+	for _, f := range a.followers {
+		a.tell(f)
 	}
 }
 
 // accepted notes that a follower has accepted a message of Raft.
 func (a *announcer) accepted(id raft.ServerID, address raft.ServerAddress, m *raft.AppendEntriesRequest) {
-	if m.PrevLogEntry == 0 && len(m.Entries) == 0 {
-		return // a heartbeat says nothing about the log
-	}
+	a.has(id, m, func(m *raft.AppendEntriesRequest) {
+		_ = a.transport.AppendEntries(id, address, m, new(raft.AppendEntriesResponse))
+	})
+}
+
+// has notes that a follower has a message of Raft, or gets it before all that is given to send.
+func (a *announcer) has(id raft.ServerID, m *raft.AppendEntriesRequest, send func(*raft.AppendEntriesRequest)) {
 	last := *m
 	if n := len(m.Entries); n > 0 {
 		last.Entries, last.PrevLogEntry, last.PrevLogTerm = nil, m.Entries[n-1].Index, m.Entries[n-1].Term
@@ -70,29 +74,29 @@ func (a *announcer) accepted(id raft.ServerID, address raft.ServerAddress, m *ra
 		a.followers[id] = f
 	}
 	last.LeaderCommitIndex = max(last.LeaderCommitIndex, min(f.last.LeaderCommitIndex, last.PrevLogEntry))
-	f.address, f.last = address, last
-	a.tell(id, f)
+	f.send, f.last = send, last
+	a.tell(f)
 }
 
 // tell sends an announcement if one is due. The caller holds a.mu.
-func (a *announcer) tell(id raft.ServerID, f *listener) {
+func (a *announcer) tell(f *listener) {
 	if a.raft == nil || f.sending || f.last.PrevLogEntry < a.wanted || f.last.LeaderCommitIndex >= a.wanted {
 		return
 	}
 	// The commit index of a later term says nothing about the entries of this one. So the
 	// look at the term comes second.
-	m, address := f.last, f.address
+	m, send := f.last, f.send
 	m.LeaderCommitIndex = min(a.raft.CommitIndex(), m.PrevLogEntry)
 	if a.raft.State() != raft.Leader || a.raft.CurrentTerm() != m.Term { //mutant:commit-of-a-later-term-announced
 		return
 	}
 	f.last.LeaderCommitIndex, f.sending = max(m.LeaderCommitIndex, a.wanted), true
 	a.sending.Go(func() {
-		_ = a.transport.AppendEntries(id, address, &m, new(raft.AppendEntriesResponse)) // Raft's own messages find every fault
+		send(&m)
 		a.mu.Lock()
 		defer a.mu.Unlock()
 		f.sending = false
-		a.tell(id, f)
+		a.tell(f)
 	})
 }
 

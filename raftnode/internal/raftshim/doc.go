@@ -9,10 +9,11 @@
 //   - tailLog: Raft deletes the entries after a snapshot that it installs.
 //   - verifiedSnapshots: Raft keeps a snapshot before it has read it.
 //   - announcer: Raft tells followers of a commit only with the next entry, or after a pause.
+//   - pipeline: after a refusal in a pipeline, Raft may never send entries again.
 //   - handovers: a second transfer of leadership can block Raft for good.
 //   - [Logger]: Raft logs every failed attempt to reach a peer.
 //
 // Some corrections stand where they act. The package wire ties each message to the
-// connection that it came from, and sends one message at a time. The package disk repairs
-// what raft-wal leaves behind. A proof of leadership in raftnode counts only voters.
+// connection that it came from. The package disk repairs what raft-wal leaves behind. A
+// proof of leadership in raftnode counts only voters.
 package raftshim

@@ -40,6 +40,8 @@ type Transport struct {
 
 	handovers handovers
 	announcer announcer
+	distances distances
+	pipelines atomic.Int32 // that are open
 }
 
 // NewTransport wraps the transport and the stores of a Raft. The wrapper passes no

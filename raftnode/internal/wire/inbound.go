@@ -74,7 +74,7 @@ func (t *Transport) decode(conn *namedConn) {
 	from := &accepting{conn: conn, taken: make(chan struct{}, 1), ended: make(chan struct{}), addr: t.layer.advertise}
 	from.taken <- struct{}{}
 	decoder := raft.NewNetworkTransportWithConfig(&raft.NetworkTransportConfig{
-		Stream: from, MaxRPCsInFlight: RPCsInFlight, Timeout: messageTimeout,
+		Stream: from, Timeout: messageTimeout,
 		Logger: hclog.NewNullLogger(), // the other node could flood the log with undecodable messages
 	})
 	defer func() { _ = decoder.Close() }() // the connection has already ended

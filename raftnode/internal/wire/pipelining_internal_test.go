@@ -9,6 +9,7 @@ import (
 	"github.com/hashicorp/go-hclog"
 	"github.com/hashicorp/raft"
 
+	"github.com/lockstep-storage/lockstep/raftnode/internal/raftshim"
 	"github.com/lockstep-storage/lockstep/raftnode/internal/replica"
 	"github.com/lockstep-storage/lockstep/raftnode/internal/testkit"
 )
@@ -23,6 +24,14 @@ type refusing struct {
 
 // Consumer implements [raft.Transport].
 func (r *refusing) Consumer() <-chan raft.RPC { return r.consumer }
+
+// SetHeartbeatHandler implements [raft.Transport]. The node seems to be far.
+func (r *refusing) SetHeartbeatHandler(handle func(raft.RPC)) {
+	r.Transport.SetHeartbeatHandler(func(rpc raft.RPC) {
+		<-time.After(6 * time.Millisecond)
+		handle(rpc)
+	})
+}
 
 func (r *refusing) run(end <-chan struct{}) {
 	for {
@@ -61,7 +70,7 @@ func startBareRaft(t *testing.T, id raft.ServerID, trans raft.Transport) *raft.R
 	return r
 }
 
-// A follower that has rejected entries must still get them, even if the leader is sending
+// A far follower that has rejected entries must still get them, even if the leader is sending
 // other messages at that moment.
 func TestAFollowerThatRefusedEntriesUnderLoadGetsThem(t *testing.T) {
 	t.Parallel()
@@ -70,7 +79,8 @@ func TestAFollowerThatRefusedEntriesUnderLoadGetsThem(t *testing.T) {
 	end := make(chan struct{})
 	var running sync.WaitGroup
 	running.Go(func() { follows.run(end) })
-	leader := startBareRaft(t, leads.name(), leads)
+	shim := raftshim.NewTransport(leads, nil, nil, nil, nil)
+	leader := startBareRaft(t, leads.name(), shim)
 	follower := startBareRaft(t, follows.name(), follows)
 	t.Cleanup(func() { close(end); running.Wait() }) // must run before Raft shuts down, which leaves calls unanswered
 	// The leader alone is a majority, so it commits whatever the follower answers.
@@ -98,6 +108,7 @@ func TestAFollowerThatRefusedEntriesUnderLoadGetsThem(t *testing.T) {
 		})
 	}
 	for range 20 {
+		testkit.Eventually(t, shim.Far)
 		follows.left.Store(1)
 		testkit.Eventually(t, func() bool { return follows.left.Load() == 0 })
 		refused := leader.LastIndex()

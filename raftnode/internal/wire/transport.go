@@ -16,15 +16,9 @@ import (
 	"github.com/lockstep-storage/lockstep/raftnode/internal/raftshim"
 )
 
-// RPCsInFlight is how many messages with log entries a leader sends to a follower before
-// it waits for an answer.
-//
-// More than one message enables pipelining, which has a bug in hashicorp/raft v1.7.3.
-// After a failed or lost answer, no goroutine reads the answers of the pipeline, and the
-// next message waits forever. The follower then receives heartbeats but no entries until
-// the leader restarts (https://github.com/hashicorp/raft/issues/612). Pipelining was also
-// slower in our tests.
-const RPCsInFlight = 1 //mutant:replication-is-pipelined
+// RPCsInFlight is how many messages of a pipeline may lack their answer. Raft must use a pipeline
+// only through [raftshim.Transport].
+const RPCsInFlight = 128
 
 const (
 	idlePerPeer    = 3               // idle connections that the transport keeps
@@ -120,7 +114,20 @@ var (
 
 // AppendEntriesPipeline implements [raft.Transport].
 func (t *Transport) AppendEntriesPipeline(id raft.ServerID, target raft.ServerAddress) (raft.AppendPipeline, error) {
-	return t.NetworkTransport.AppendEntriesPipeline(id, t.addressOf(id, target))
+	pipe, err := t.NetworkTransport.AppendEntriesPipeline(id, t.addressOf(id, target))
+	if err != nil {
+		return nil, err
+	}
+	return pipeline{pipe}, nil
+}
+
+// pipeline divides messages like [Transport.AppendEntries].
+type pipeline struct{ raft.AppendPipeline }
+
+// AppendEntries implements [raft.AppendPipeline].
+func (p pipeline) AppendEntries(args *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse) (raft.AppendFuture, error) {
+	args.Entries = fitting(args.Entries)
+	return p.AppendPipeline.AppendEntries(args, resp)
 }
 
 // AppendEntries implements [raft.Transport]. It sends only the entries that fit into one

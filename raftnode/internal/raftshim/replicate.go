@@ -1,0 +1,124 @@
+package raftshim
+
+import (
+	"errors"
+	"sync"
+	"time"
+
+	"github.com/hashicorp/raft"
+)
+
+// Resign ends this node's heartbeats for good, so that it steps down if it leads.
+func (p *Transport) Resign() { p.resigned.Store(true) }
+
+// AppendEntries implements [raft.Transport].
+func (p *Transport) AppendEntries(id raft.ServerID, target raft.ServerAddress, args *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse) error {
+	if p.resigned.Load() {
+		return raft.ErrTransportShutdown
+	}
+	began := time.Now()
+	err := p.Transport.AppendEntries(id, target, args, resp)
+	switch {
+	case err != nil || !resp.Success:
+	case isHeartbeat(args):
+		p.distances.answered(id, time.Since(began))
+	default:
+		p.handovers.replicated(id, args)
+		p.announcer.accepted(id, target, args)
+	}
+	return err
+}
+
+// Far reports whether this node replicates to a far follower.
+func (p *Transport) Far() bool { return p.pipelines.Load() > 0 }
+
+// AppendEntriesPipeline implements [raft.Transport]. Only a far follower gets a pipeline. A near
+// one is quicker without: entries that wait for its answer share its next write.
+func (p *Transport) AppendEntriesPipeline(id raft.ServerID, target raft.ServerAddress) (raft.AppendPipeline, error) {
+	if !p.distances.far(id) { //mutant:far-follower-without-a-pipeline
+		return nil, raft.ErrPipelineReplicationNotSupported
+	}
+	inner, err := p.Transport.AppendEntriesPipeline(id, target)
+	if err != nil {
+		return nil, err
+	}
+	pipe := &pipeline{
+		inner: inner, via: p, to: id,
+		turn: make(chan struct{}, 1), accepted: make(chan raft.AppendFuture), closed: make(chan struct{}),
+	}
+	p.pipelines.Add(1)
+	pipe.reading.Go(pipe.read)
+	return pipe, nil
+}
+
+// pipeline sends entries without waiting for the answers to earlier ones.
+//
+// Raft stops reading a pipeline's answers at the first that is no success, and its sender may then
+// block for ever (https://github.com/hashicorp/raft/issues/612). So Raft gets only successes. Any
+// other answer closes the pipeline, and Raft meets the cause again in a single message.
+type pipeline struct {
+	inner    raft.AppendPipeline
+	via      *Transport
+	to       raft.ServerID
+	turn     chan struct{} // capacity one: a lock for sending, because announcements share the pipeline
+	accepted chan raft.AppendFuture
+	closed   chan struct{}
+	reading  sync.WaitGroup
+}
+
+var errNear = errors.New("the follower has turned out to be near, and needs no pipeline")
+
+// AppendEntries implements [raft.AppendPipeline].
+func (p *pipeline) AppendEntries(args *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse) (raft.AppendFuture, error) {
+	if !p.via.distances.far(p.to) {
+		return nil, errNear
+	}
+	sent, err := p.send(args, resp)
+	if err == nil {
+		// An announcement cannot overtake these entries, so it need not wait for their answer.
+		p.via.announcer.has(p.to, args, func(m *raft.AppendEntriesRequest) { _, _ = p.send(m, new(raft.AppendEntriesResponse)) })
+	}
+	return sent, err
+}
+
+func (p *pipeline) send(args *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse) (raft.AppendFuture, error) {
+	if p.via.resigned.Load() {
+		return nil, raft.ErrTransportShutdown
+	}
+	p.turn <- struct{}{}
+	defer func() { <-p.turn }()
+	return p.inner.AppendEntries(args, resp)
+}
+
+// read passes successes on to Raft, until there is another answer or Raft closes the pipeline.
+func (p *pipeline) read() {
+	defer func() { _ = p.inner.Close() }() //mutant:pipeline-outlives-a-refusal
+	for {
+		var answer raft.AppendFuture
+		select {
+		case answer = <-p.inner.Consumer():
+		case <-p.closed:
+			return
+		}
+		if answer.Error() != nil || !answer.Response().Success || answer.Response().Term > answer.Request().Term {
+			return
+		}
+		p.via.handovers.replicated(p.to, answer.Request())
+		select {
+		case p.accepted <- answer:
+		case <-p.closed:
+			return
+		}
+	}
+}
+
+// Consumer implements [raft.AppendPipeline].
+func (p *pipeline) Consumer() <-chan raft.AppendFuture { return p.accepted }
+
+// Close implements [raft.AppendPipeline]. Raft calls it once.
+func (p *pipeline) Close() error {
+	close(p.closed)
+	p.reading.Wait()
+	p.via.pipelines.Add(-1)
+	return nil
+}
