@@ -82,6 +82,11 @@ type Config struct {
 	// means 4096.
 	Connections int
 
+	// Presume lets a forced failover do without [State.Linearize]. If it reports true, the local
+	// state is as fresh as after that call, provided that Propose succeeds under the returned
+	// context. Nil means never.
+	Presume func(context.Context) (context.Context, bool)
+
 	// Local returns the host of this node's service in a cluster, or "" if the node does
 	// not serve the cluster now. Nil means that it never does.
 	Local func(cluster string) string
@@ -209,7 +214,7 @@ func (s *Server) addSurfaces() error {
 		Node: s.node, Log: s.log, Timeout: s.cfg.RequestTimeout,
 		Authenticator: s.cfg.Authenticator, Admin: s.cfg.Admin, Policies: s.cfg.Policies, Reaches: s.cfg.Reaches, Relay: s.relay,
 		WritesPerSecond: s.cfg.WritesPerSecond, WriteBurst: s.cfg.WriteBurst, Connections: s.cfg.Connections,
-		Measured: s.measured, Proxies: s.cfg.Proxies,
+		Measured: s.measured, Presume: s.cfg.Presume, Proxies: s.cfg.Proxies,
 	})
 	var err error
 	if s.cinder, err = cinder.New(kit.Config{

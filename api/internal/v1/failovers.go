@@ -52,11 +52,30 @@ func (h *Handlers) requestFailover(x *web.Exchange) error {
 	}
 	id := x.NewID("failover")
 	if !x.Repeated {
-		if err := h.startFailover(x, id, asked); err != nil {
+		if err := h.startSoon(x, id, asked); err != nil {
 			return err
 		}
 	}
 	return h.answerFailover(x, http.StatusAccepted, id)
+}
+
+// startSoon starts a failover. A forced one is in a hurry, and its checks are cheap to repeat.
+func (h *Handlers) startSoon(x *web.Exchange, id string, asked failoverRequest) error {
+	start := func() error { return h.startFailover(x, id, asked) }
+	if asked.mode() != fsm.Forced {
+		return start()
+	}
+	_, old := findFailover(x.Known(), id)
+	if x.Presume(start) == nil {
+		return nil
+	}
+	if err := x.EnsureFresh(); err != nil {
+		return err
+	}
+	if _, begun := findFailover(x.State, id); begun && !old && !x.Answered() { // the next leader has committed the first attempt
+		return nil
+	}
+	return start()
 }
 
 func (h *Handlers) startFailover(x *web.Exchange, id string, asked failoverRequest) error {
@@ -72,6 +91,7 @@ func (h *Handlers) startFailover(x *web.Exchange, id string, asked failoverReque
 	if err := h.vetoServers(x, before.Request()); err != nil {
 		return err
 	}
+	x.AskPresence()
 	err = before.Commit(cmd.Cluster)
 	if _, refused := errors.AsType[*fsm.Refusal](err); refused {
 		return before.WithOtherVetoes(err)
@@ -91,22 +111,25 @@ type failoverRequest struct {
 	Plan                 string `json:"plan_version"`
 }
 
-// command returns the command for a request. A failback is planned unless the request says
-// otherwise, because both sites should be up.
+// mode makes a failback planned unless the request says otherwise, because both sites should be up.
+func (r *failoverRequest) mode() fsm.Mode {
+	if r.Target == fsm.DefaultBackendID {
+		return cmp.Or(r.Mode, fsm.Planned)
+	}
+	return cmp.Or(r.Mode, fsm.Forced)
+}
+
+// command returns the command for a request.
 func (r *failoverRequest) command(x *web.Exchange) (fsm.RequestFailover, error) {
 	if err := x.EnsureFresh(); err != nil {
 		return fsm.RequestFailover{}, err
-	}
-	mode := fsm.Forced
-	if r.Target == fsm.DefaultBackendID {
-		mode = fsm.Planned
 	}
 	cluster, err := r.cluster(x.State)
 	if g, ok := x.State.Group(r.Group); err == nil && r.Group != "" && (!ok || g.Cluster != cluster) {
 		err = notFound("group", r.Group, fmt.Sprintf("group %q could not be found in %q", r.Group, cluster))
 	}
 	cmd := fsm.RequestFailover{
-		Cluster: cluster, Group: r.Group, Target: r.Target, Mode: cmp.Or(r.Mode, mode), Reason: r.Reason, Attached: r.Attached,
+		Cluster: cluster, Group: r.Group, Target: r.Target, Mode: r.mode(), Reason: r.Reason, Attached: r.Attached,
 	}
 	if r.Servers || r.Enable || len(r.LostHosts)+len(r.Leave) > 0 { // a plain request must fit older log formats
 		cmd.Run = &r.RunOptions
@@ -212,6 +235,7 @@ func (t viewContext) failovers(before uint64, cluster string, limit int) (views 
 // newer than index or the failover has ended, but no later than wait.
 func (h *Handlers) showFailover(x *web.Exchange) error {
 	id := x.Param("id")
+	x.AskPresence()
 	err := h.await(x, func(state *fsm.State, index uint64) bool {
 		f, ok := findFailover(state, id)
 		return !ok || f.Phase.Terminal() || f.Index > index

@@ -168,6 +168,7 @@ type viewContext struct {
 // fresh returns the context of a read. In a stale read without a leader, views show as
 // unknown which services are up.
 func (h *Handlers) fresh(x *web.Exchange) (viewContext, error) {
+	x.AskPresence()
 	if err := x.EnsureFresh(); err != nil {
 		return viewContext{}, err
 	}

@@ -80,6 +80,8 @@ type Exchange struct {
 	origin    origin
 	unchecked error // why the token could not be checked; a second try would double the wait
 
+	presence *earlyPresence // nil unless AskPresence was called
+
 	ids     identities      // from the idempotency key
 	content []byte          // the body, once read; nil before
 	raw     json.RawMessage // the body, once it has parsed as JSON

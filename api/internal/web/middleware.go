@@ -30,6 +30,9 @@ type Config struct {
 	// Reaches returns nil if a planned failover of the cluster between the sites can succeed.
 	Reaches func(ctx context.Context, cluster, from, to string) error
 
+	// Presume returns the context for [Exchange.Presume], if this node allows that. It may be nil.
+	Presume func(context.Context) (context.Context, bool)
+
 	// Measured returns the last measurements of a cluster's targets.
 	Measured func(cluster string) []preflight.Measurement
 

@@ -1,20 +1,12 @@
 package web
 
 import (
-	"context"
+	"errors"
 	"fmt"
 	"strconv"
 	"time"
 
 	"github.com/lockstep-storage/lockstep/fsm"
-)
-
-// These bound the wait for the list of services that are up. A linearizable read waits
-// long enough for an election. A stale read waits only as long as an existing leader
-// needs to answer.
-const (
-	presenceTimeout      = 2 * time.Second
-	stalePresenceTimeout = 500 * time.Millisecond
 )
 
 // Values of the query parameter consistency.
@@ -52,6 +44,30 @@ func (x *Exchange) EnsureFresh() error {
 	}
 }
 
+func (x *Exchange) stale() bool { return x.Query.Get("consistency") == stale }
+
+var errNotPresumed = errors.New("the state must be proven fresh first")
+
+// Presume calls change with the leader's own State, without the round trip that proves it fresh.
+// Change must end with a commit, which proves that instead. After an error State is unset, and only
+// another attempt with a fresh one can tell what to answer.
+func (x *Exchange) Presume(change func() error) error {
+	if x.State != nil || x.Query.Has("consistency") || x.mw.Presume == nil {
+		return errNotPresumed
+	}
+	ctx, ok := x.mw.Presume(x.Context())
+	if !ok {
+		return errNotPresumed
+	}
+	whole := x.Request
+	x.Request, x.State = whole.WithContext(ctx), x.Known()
+	err := change()
+	if x.Request = whole; err != nil {
+		x.State = nil
+	}
+	return err
+}
+
 // Refresh replaces State by one that has everything committed before the call.
 func (x *Exchange) Refresh() error {
 	if err := x.mw.Node.Linearize(x.Context()); err != nil {
@@ -67,25 +83,6 @@ func (x *Exchange) SetAge() {
 	if heard := x.mw.Node.LastContact(); !heard.IsZero() {
 		x.Header().Set("X-Lockstep-Last-Contact", max(time.Since(heard), 0).Round(time.Millisecond).String())
 	}
-}
-
-// Presence returns the services that are up. If no leader answers, a stale read
-// continues without them and known is false.
-func (x *Exchange) Presence() (up map[string]Presence, known bool, err error) {
-	timeout, mayMiss := presenceTimeout, x.Query.Get("consistency") == stale
-	if mayMiss {
-		timeout = stalePresenceTimeout
-	}
-	ctx, cancel := context.WithTimeout(x.Context(), timeout)
-	defer cancel()
-	up, err = x.mw.Node.Presence(ctx)
-	switch {
-	case err == nil:
-		return up, true, nil
-	case mayMiss:
-		return nil, false, nil
-	}
-	return nil, false, fmt.Errorf("presence: %w", err)
 }
 
 // Commit proposes a command about subject. It returns once the local state includes the

@@ -1,0 +1,66 @@
+package web
+
+import (
+	"context"
+	"fmt"
+	"time"
+)
+
+// These bound the wait for the list of services that are up. A linearizable read waits
+// long enough for an election. A stale read waits only as long as an existing leader
+// needs to answer.
+const (
+	presenceTimeout      = 2 * time.Second
+	stalePresenceTimeout = 500 * time.Millisecond
+)
+
+// earlyPresence is the question of [Exchange.AskPresence].
+type earlyPresence struct {
+	answered chan struct{} // closed once the other fields are set
+	up       map[string]Presence
+	until    time.Time // the end of its use; zero after an error
+}
+
+// AskPresence asks the question of [Exchange.Presence] in the background, so that it shares a round
+// trip with what the request does next. The answer is used for twice as long as it took. So it is
+// not much older than a new one would be on arrival.
+func (x *Exchange) AskPresence() {
+	if x.stale() {
+		return
+	}
+	ctx, cancel := context.WithTimeout(x.Context(), presenceTimeout)
+	early, node := &earlyPresence{answered: make(chan struct{})}, x.mw.Node
+	x.presence, x.held = early, append(x.held, func() { cancel(); <-early.answered })
+	go func() {
+		defer close(early.answered)
+		began := time.Now()
+		if up, err := node.Presence(ctx); err == nil {
+			early.up, early.until = up, time.Now().Add(2*time.Since(began))
+		}
+	}()
+}
+
+// Presence returns the services that are up. If no leader answers, a stale read
+// continues without them and known is false.
+func (x *Exchange) Presence() (up map[string]Presence, known bool, err error) {
+	timeout := presenceTimeout
+	if x.stale() {
+		timeout = stalePresenceTimeout
+	}
+	ctx, cancel := context.WithTimeout(x.Context(), timeout)
+	defer cancel()
+	if early := x.presence; early != nil {
+		wanted := time.Now()
+		if <-early.answered; wanted.Before(early.until) {
+			return early.up, true, nil
+		}
+	}
+	up, err = x.mw.Node.Presence(ctx)
+	switch {
+	case err == nil:
+		return up, true, nil
+	case x.stale():
+		return nil, false, nil
+	}
+	return nil, false, fmt.Errorf("presence: %w", err)
+}
