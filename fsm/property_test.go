@@ -94,6 +94,9 @@ func runHistory(t *testing.T, seed uint64) {
 		if h.m.Request != "" && g.odds(8) {
 			h.repeat(h.next(g))
 		}
+		if step%20 == 0 {
+			indexesAgree(t, h.s)
+		}
 		if t.Failed() {
 			t.Fatalf("step %d, index %d: %T%+v", step, h.m.Index, cmd, cmd)
 		}
@@ -105,6 +108,7 @@ func runHistory(t *testing.T, seed uint64) {
 	equal(t, "digest of the clone", digest(t, h.clone), h.cloned)
 	h.equalsEarlier()
 	read := restored(t, h.s) // its indexes are built anew
+	indexesAgree(t, read)
 	for cl := range h.s.Clusters() {
 		equal(t, "volumes to promote", fmt.Sprint(slices.Collect(h.s.ReplicatedVolumes(cl.Name))), fmt.Sprint(slices.Collect(read.ReplicatedVolumes(cl.Name))))
 	}

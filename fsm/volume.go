@@ -269,6 +269,7 @@ func (s *State) removeVolume(v *Volume) {
 	s.use(v.ProjectID, v.VolumeType, Usage{Volumes: -1, Gigabytes: -v.Size})
 	if old, ok := s.volumes.Delete(v.ID); ok {
 		s.byCluster.Delete(old)
+		s.indexes.replace(old, nil)
 		s.missed.Delete(childKey(v.clusterName(), v.ID))
 		s.boundVolumes.Delete(old.bound(v.ID))
 	}

@@ -116,12 +116,14 @@ func (r *record) before(other *record) bool {
 	return r.id < other.id
 }
 
-// store puts a record into both trees, and returns the one that it replaces. A volume never
+// store puts a record into all trees, and returns the one that it replaces. A volume never
 // changes its cluster.
 func (s *State) store(r *record) (old *record, replaced bool) {
 	s.byCluster.Set(r)
 	s.noteMissed(r)
-	return s.volumes.Set(r.id, r)
+	old, replaced = s.volumes.Set(r.id, r)
+	s.indexes.replace(old, r)
+	return old, replaced
 }
 
 // stored returns the volume that is stored under an id, without the fields that its

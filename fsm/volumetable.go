@@ -10,8 +10,9 @@ import (
 
 type volumeTable struct {
 	volumes      tree[string, *record]
-	volumeOrder  tree[uint64, string]   // request index -> id, oldest first
-	byCluster    recordTree             // the volumes again, by cluster and id
+	volumeOrder  tree[uint64, string] // request index -> id, oldest first
+	byCluster    recordTree           // the volumes again, by cluster and id
+	indexes      volumeIndexes
 	volumesIn    tree[string, uint64]   // cluster -> number of volumes
 	boundVolumes tree[string, struct{}] // cluster/backend id/volume id of each volume that only one site stores
 	missed       tree[string, string]   // cluster/volume id -> site, for each replicated volume that has missed a failover
@@ -39,6 +40,7 @@ func (t *volumeTable) copyFrom(s *State) {
 	t.volumes = copyOf(s.volumes)
 	t.volumeOrder = copyOf(s.volumeOrder)
 	t.byCluster = copyOfRecords(s.byCluster)
+	t.indexes = s.indexes.copy()
 	t.volumesIn = copyOf(s.volumesIn)
 	t.boundVolumes = copyOf(s.boundVolumes)
 	t.missed = copyOf(s.missed)
@@ -57,7 +59,7 @@ func (t *volumeTable) sections(s *State) []section {
 func (s *State) decodeVolumes(dec *cbor.Decoder, count uint64) error {
 	type aged struct {
 		index uint64
-		id    string
+		r     *record
 	}
 	var order []aged
 	var clusters buckets[string, []*record]
@@ -81,14 +83,17 @@ func (s *State) decodeVolumes(dec *cbor.Decoder, count uint64) error {
 		r := pack(&v)
 		s.volumes.Load(r.id, r)
 		s.indexVolume(&v, r)
-		order = append(order, aged{v.Index, v.ID})
+		order = append(order, aged{v.Index, r})
 		records, used := clusters.of(r.clusterName()), usage.of([2]string{v.ProjectID, v.VolumeType})
 		*records, *used = append(*records, r), used.plus(Usage{Volumes: 1, Gigabytes: v.Size})
 	}
 	slices.SortFunc(order, func(a, b aged) int { return cmp.Compare(a.index, b.index) })
-	for _, v := range order {
-		s.volumeOrder.Load(v.index, v.id)
+	oldestFirst := make([]*record, len(order))
+	for i, v := range order {
+		s.volumeOrder.Load(v.index, v.r.id)
+		oldestFirst[i] = v.r
 	}
+	s.indexes.load(oldestFirst)
 	for _, name := range slices.Sorted(slices.Values(clusters.keys)) {
 		for _, r := range *clusters.of(name) {
 			s.byCluster.Load(r)

@@ -1378,3 +1378,9 @@
   rule: a failed drill counts until its volumes have passed
   new: 'if s.Drillable(v.ID) && !slices.ContainsFunc(later, passes) && len(later) == 0 {'
   tests: [./fsm FailedVolumeCounts]
+
+- name: volumes-out-of-reach-not-listed
+  guarantee: G17
+  rule: a list of the volumes in error has those that a failover has left behind
+  new: 'if s.VolumeCount() > 0 {'
+  tests: [./fsm AnyHistory]

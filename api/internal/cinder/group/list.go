@@ -44,10 +44,10 @@ func groupList(x *kit.Exchange, row func(*kit.Exchange, *fsm.Group) map[string]a
 		Open: kit.OpenFilters("group"), Filters: groupFilters(x.State),
 		Sorts: map[string]func(a, b fsm.Group) int{
 			"id":                func(a, b fsm.Group) int { return cmp.Compare(a.ID, b.ID) },
-			"name":              func(a, b fsm.Group) int { return kit.CompareText(a.Name, b.Name) },
+			"name":              func(a, b fsm.Group) int { return fsm.CompareText(a.Name, b.Name) },
 			"status":            func(a, b fsm.Group) int { return cmp.Compare(a.Status, b.Status) },
 			"group_type_id":     func(a, b fsm.Group) int { return cmp.Compare(a.GroupType, b.GroupType) },
-			"availability_zone": func(a, b fsm.Group) int { return kit.CompareText(x.State.ZoneOfGroup(&a), x.State.ZoneOfGroup(&b)) },
+			"availability_zone": func(a, b fsm.Group) int { return fsm.CompareText(x.State.ZoneOfGroup(&a), x.State.ZoneOfGroup(&b)) },
 			"created_at":        func(a, b fsm.Group) int { return cmp.Compare(a.Index, b.Index) },
 			"updated_at":        func(a, b fsm.Group) int { return cmp.Compare(a.UpdatedAt, b.UpdatedAt) },
 		},

@@ -82,7 +82,7 @@ func snapshotList(x *kit.Exchange, row func(*kit.Exchange, *fsm.GroupSnapshot) m
 		},
 		Sorts: map[string]func(a, b record) int{
 			"id":            func(a, b record) int { return cmp.Compare(a.ID, b.ID) },
-			"name":          func(a, b record) int { return kit.CompareText(a.Name, b.Name) },
+			"name":          func(a, b record) int { return fsm.CompareText(a.Name, b.Name) },
 			"status":        func(a, b record) int { return cmp.Compare(a.Status, b.Status) },
 			"group_id":      func(a, b record) int { return cmp.Compare(a.GroupID, b.GroupID) },
 			"group_type_id": func(a, b record) int { return cmp.Compare(a.GroupType, b.GroupType) },

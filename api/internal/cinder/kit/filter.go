@@ -1,15 +1,12 @@
 package kit
 
 import (
-	"cmp"
 	"encoding/json"
 	"iter"
 	"runtime"
 	"slices"
 	"strings"
 	"sync"
-	"unicode"
-	"unicode/utf8"
 
 	"github.com/lockstep-storage/lockstep/api/internal/web"
 	"github.com/lockstep-storage/lockstep/fsm"
@@ -91,24 +88,11 @@ func matcher[V any](value func(V) any, want string, like bool) func(V) bool {
 			pairs, ok := wanted() //mutant:filter-parsed-for-each-record
 			return ok && hasAll(got, pairs)
 		case string:
-			return strings.EqualFold(got, want) || // as Cinder's database, which ignores case
+			return fsm.CompareText(got, want) == 0 || // as Cinder's database, which ignores case
 				like && strings.Contains(strings.ToLower(got), strings.ToLower(want))
 		}
 		return false
 	}
-}
-
-// CompareText orders texts as Cinder's database does: letters by their upper case.
-func CompareText(a, b string) int {
-	for a != "" && b != "" {
-		ra, na := utf8.DecodeRuneInString(a)
-		rb, nb := utf8.DecodeRuneInString(b)
-		if c := cmp.Compare(unicode.ToUpper(ra), unicode.ToUpper(rb)); c != 0 {
-			return c
-		}
-		a, b = a[na:], b[nb:]
-	}
-	return cmp.Compare(len(a), len(b))
 }
 
 func hasAll(pairs []fsm.KeyValue, wanted map[string]string) bool {

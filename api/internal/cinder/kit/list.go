@@ -28,7 +28,11 @@ type Lister[V any] struct {
 	Open    []string // filters that every user may use; the others are for administrators
 	Sorts   map[string]func(a, b V) int
 	Row     func(*V) any
-	wanted  func(V) bool // set by list
+
+	// InOrder has the sort keys for which an index yields the records after one, or after nil all.
+	InOrder map[string]func(after *V, reverse bool) iter.Seq[V]
+
+	wanted func(V) bool // set by list
 }
 
 // List answers with a page of records.
@@ -45,7 +49,7 @@ func List[V any](x *Exchange, p Page, l Lister[V]) error {
 		from = &v
 	}
 	l.Rows, l.wanted = During(x, l.Rows), l.Matching(p.Filters)
-	found := l.page(p, from)
+	found := l.page(x, p, from)
 	rows := make([]any, 0, len(found))
 	for i := range found {
 		rows = append(rows, l.Row(&found[i]))
@@ -109,17 +113,23 @@ func (l Lister[V]) checkFilters(x *Exchange, p *Page) error {
 // maxOffset bounds the records that a sorted list holds in memory besides its page.
 const maxOffset = 10_000
 
-// page returns the records of a page. The default order needs no sorting.
-func (l Lister[V]) page(p Page, from *V) []V {
-	if p.Orders != nil {
-		return l.sorted(p, from)
+// page returns the records of a page. Neither the default order nor that of an index needs sorting.
+func (l Lister[V]) page(x *Exchange, p Page, from *V) []V {
+	switch {
+	case p.Orders == nil && from == nil:
+		return l.first(p, l.Rows(0))
+	case p.Orders == nil:
+		return l.first(p, l.Rows(l.Index(*from)))
+	case len(p.Orders) == 1 && l.InOrder[p.Orders[0].Key] != nil:
+		rows := l.InOrder[p.Orders[0].Key](from, p.Orders[0].Desc)
+		return l.first(p, During(x, func(uint64) iter.Seq[V] { return rows })(0))
 	}
-	var before uint64
-	if from != nil {
-		before = l.Index(*from)
-	}
-	var found []V
-	for v := range l.Rows(before) {
+	return l.sorted(p, from)
+}
+
+// first returns the page at the beginning of rows.
+func (l Lister[V]) first(p Page, rows iter.Seq[V]) (found []V) {
+	for v := range rows {
 		if len(found) == p.limit {
 			break
 		}

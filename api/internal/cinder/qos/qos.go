@@ -54,7 +54,7 @@ func list(x *kit.Exchange) error {
 		},
 		Sorts: map[string]func(a, b fsm.QoS) int{
 			"id":         func(a, b fsm.QoS) int { return cmp.Compare(a.ID, b.ID) },
-			"name":       func(a, b fsm.QoS) int { return kit.CompareText(a.Name, b.Name) },
+			"name":       func(a, b fsm.QoS) int { return fsm.CompareText(a.Name, b.Name) },
 			"created_at": func(a, b fsm.QoS) int { return cmp.Compare(a.Index, b.Index) },
 			"updated_at": func(a, b fsm.QoS) int { return cmp.Compare(a.UpdatedAt, b.UpdatedAt) },
 		},

@@ -39,8 +39,8 @@ func snapshotList(x *kit.Exchange, row func(*kit.Exchange, *fsm.Snapshot) map[st
 		Open:  kit.OpenFilters("snapshot"),
 		Sorts: map[string]func(a, b fsm.Snapshot) int{
 			"id":           func(a, b fsm.Snapshot) int { return cmp.Compare(a.ID, b.ID) },
-			"name":         func(a, b fsm.Snapshot) int { return kit.CompareText(a.Name, b.Name) },
-			"display_name": func(a, b fsm.Snapshot) int { return kit.CompareText(a.Name, b.Name) },
+			"name":         func(a, b fsm.Snapshot) int { return fsm.CompareText(a.Name, b.Name) },
+			"display_name": func(a, b fsm.Snapshot) int { return fsm.CompareText(a.Name, b.Name) },
 			"status":       func(a, b fsm.Snapshot) int { return cmp.Compare(a.Status, b.Status) },
 			"volume_id":    func(a, b fsm.Snapshot) int { return cmp.Compare(a.VolumeID, b.VolumeID) },
 			"volume_size":  func(a, b fsm.Snapshot) int { return cmp.Compare(a.Size, b.Size) },

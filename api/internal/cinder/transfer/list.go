@@ -52,7 +52,7 @@ func list(x *kit.Exchange, row func(*kit.Exchange, *fsm.Transfer) map[string]any
 		return err
 	}
 	name := func(t fsm.Transfer) any { return t.Name }
-	byName := func(a, b fsm.Transfer) int { return kit.CompareText(a.Name, b.Name) }
+	byName := func(a, b fsm.Transfer) int { return fsm.CompareText(a.Name, b.Name) }
 	return kit.List(x, p, kit.Lister[fsm.Transfer]{
 		Noun: "transfers", Rows: x.State.Transfers, Get: x.State.Transfer, Missing: missing,
 		Open:  slices.Collect(maps.Keys(p.Filters)), // Horizon sends its filters for volumes here too

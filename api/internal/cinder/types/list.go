@@ -92,8 +92,8 @@ func listTypes(x *kit.Exchange) error {
 		},
 		Sorts: map[string]func(a, b listedType) int{
 			"id":          func(a, b listedType) int { return cmp.Compare(a.ID, b.ID) },
-			"name":        func(a, b listedType) int { return kit.CompareText(a.Name, b.Name) },
-			"description": func(a, b listedType) int { return kit.CompareText(a.Description, b.Description) },
+			"name":        func(a, b listedType) int { return fsm.CompareText(a.Name, b.Name) },
+			"description": func(a, b listedType) int { return fsm.CompareText(a.Description, b.Description) },
 			"is_public": func(a, b listedType) int {
 				return cmp.Compare(strconv.FormatBool(a.Private), strconv.FormatBool(b.Private))
 			},
@@ -128,7 +128,7 @@ func listGroupTypes(x *kit.Exchange) error {
 		Row:   func(t *fsm.GroupType) any { return groupTypeRow(x, t) },
 		Sorts: map[string]func(a, b fsm.GroupType) int{
 			"id":         func(a, b fsm.GroupType) int { return cmp.Compare(a.ID, b.ID) },
-			"name":       func(a, b fsm.GroupType) int { return kit.CompareText(a.Name, b.Name) },
+			"name":       func(a, b fsm.GroupType) int { return fsm.CompareText(a.Name, b.Name) },
 			"created_at": func(a, b fsm.GroupType) int { return cmp.Compare(a.Index, b.Index) },
 			"updated_at": func(a, b fsm.GroupType) int { return cmp.Compare(a.UpdatedAt, b.UpdatedAt) },
 		},

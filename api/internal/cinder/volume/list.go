@@ -75,8 +75,8 @@ func checkVolumeFilters(filters map[string]string) error {
 func volumeSorts(state *fsm.State) map[string]func(a, b fsm.Volume) int {
 	return map[string]func(a, b fsm.Volume) int{
 		"id":                func(a, b fsm.Volume) int { return cmp.Compare(a.ID, b.ID) },
-		"name":              func(a, b fsm.Volume) int { return kit.CompareText(a.Name, b.Name) },
-		"display_name":      func(a, b fsm.Volume) int { return kit.CompareText(a.Name, b.Name) },
+		"name":              func(a, b fsm.Volume) int { return fsm.CompareText(a.Name, b.Name) },
+		"display_name":      func(a, b fsm.Volume) int { return fsm.CompareText(a.Name, b.Name) },
 		"status":            func(a, b fsm.Volume) int { return cmp.Compare(a.Status, b.Status) },
 		"size":              func(a, b fsm.Volume) int { return cmp.Compare(a.Size, b.Size) },
 		"volume_type_id":    func(a, b fsm.Volume) int { return cmp.Compare(a.VolumeType, b.VolumeType) },
@@ -85,7 +85,7 @@ func volumeSorts(state *fsm.State) map[string]func(a, b fsm.Volume) int {
 		"created_at":        func(a, b fsm.Volume) int { return cmp.Compare(a.Index, b.Index) },
 		"updated_at":        func(a, b fsm.Volume) int { return cmp.Compare(a.UpdatedAt, b.UpdatedAt) },
 		"host":              func(a, b fsm.Volume) int { return cmp.Compare(a.Host, b.Host) },
-		"availability_zone": func(a, b fsm.Volume) int { return kit.CompareText(state.ZoneOf(&a), state.ZoneOf(&b)) },
+		"availability_zone": func(a, b fsm.Volume) int { return fsm.CompareText(state.ZoneOf(&a), state.ZoneOf(&b)) },
 		"project_id":        func(a, b fsm.Volume) int { return cmp.Compare(a.ProjectID, b.ProjectID) },
 		"bootable": func(a, b fsm.Volume) int {
 			return cmp.Compare(strconv.FormatBool(a.Bootable), strconv.FormatBool(b.Bootable))
@@ -123,11 +123,13 @@ func volumeList(x *kit.Exchange, row func(*kit.Exchange, *fsm.Volume) any) error
 	filters := Filters(x.State)
 	filters[kit.CreatedAt] = func(v fsm.Volume) any { return times[kit.CreatedAt].Of(v.CreatedAt) }
 	filters[kit.UpdatedAt] = func(v fsm.Volume) any { return times[kit.UpdatedAt].Of(v.UpdatedAt) }
-	return kit.List(x, p, kit.Lister[fsm.Volume]{
+	l := kit.Lister[fsm.Volume]{
 		Noun: "volumes", Rows: x.State.Volumes, Filters: filters, Sorts: volumeSorts(x.State),
 		Open: kit.OpenFilters("volume"), Get: x.State.Volume, Missing: kit.NoVolume,
 		ID:    func(v fsm.Volume) string { return v.ID },
 		Index: func(v fsm.Volume) uint64 { return v.Index },
 		Row:   func(v *fsm.Volume) any { return row(x, v) },
-	})
+	}
+	useIndexes(&l, x.State, p.Filters)
+	return kit.List(x, p, l)
 }

@@ -1,0 +1,180 @@
+package fsm
+
+import (
+	"cmp"
+	"iter"
+	"math"
+	"slices"
+	"unicode"
+	"unicode/utf8"
+
+	"github.com/tidwall/btree"
+)
+
+// VolumeField is a field by which the state finds volumes without looking at the others.
+type VolumeField uint8
+
+// The fields that have an index.
+const (
+	ByName VolumeField = iota
+	ByProject
+	ByStatus
+
+	indexedFields = iota
+)
+
+// listed is a volume in an index. It does not point to the record, so that most changes of a volume
+// need not touch the indexes.
+type listed struct {
+	text  string
+	index uint64 // see [Volume.Index]
+}
+
+func (r *record) listed() [indexedFields]listed {
+	return [...]listed{ByName: {r.name, r.index}, ByProject: {r.project, r.index}, ByStatus: {string(r.status), r.index}}
+}
+
+func (a listed) compare(b listed) int {
+	return cmp.Or(CompareText(a.text, b.text), cmp.Compare(a.index, b.index))
+}
+
+// CompareText orders texts as Cinder's database does: letters by their upper case.
+func CompareText(a, b string) int {
+	if a == b {
+		return 0
+	}
+	for a != "" && b != "" {
+		if a[0] == b[0] && a[0] < utf8.RuneSelf {
+			a, b = a[1:], b[1:]
+			continue
+		}
+		ra, na := utf8.DecodeRuneInString(a)
+		rb, nb := utf8.DecodeRuneInString(b)
+		if c := cmp.Compare(unicode.ToUpper(ra), unicode.ToUpper(rb)); c != 0 {
+			return c
+		}
+		a, b = a[na:], b[nb:]
+	}
+	return cmp.Compare(len(a), len(b))
+}
+
+// listing is one index. It is an interface for the same reason as [entries].
+type listing interface {
+	Set(v listed) (old listed, replaced bool)
+	Load(v listed) (old listed, replaced bool)
+	Delete(v listed) (listed, bool)
+	Scan(yield func(listed) bool)
+	Reverse(yield func(listed) bool)
+	Ascend(from listed, yield func(listed) bool)
+	Descend(from listed, yield func(listed) bool)
+}
+
+// volumeIndexes has an index for each [VolumeField].
+type volumeIndexes [indexedFields]listing
+
+func (all *volumeIndexes) copy() (copies volumeIndexes) {
+	for field, l := range all {
+		if tree, ok := l.(*btree.BTreeG[listed]); ok {
+			copies[field] = tree.Copy()
+		} else {
+			copies[field] = btree.NewBTreeGOptions(func(a, b listed) bool { return a.compare(b) < 0 }, btree.Options{NoLocks: true})
+		}
+	}
+	return copies
+}
+
+// replace lists a record in place of an old one. Either may be nil.
+func (all *volumeIndexes) replace(old, r *record) {
+	var was, is [indexedFields]listed
+	if old != nil {
+		was = old.listed()
+	}
+	if r != nil {
+		is = r.listed()
+	}
+	for field, l := range all {
+		if old != nil && r != nil && was[field] == is[field] {
+			continue
+		}
+		if old != nil {
+			l.Delete(was[field])
+		}
+		if r != nil {
+			l.Set(is[field])
+		}
+	}
+}
+
+// load fills empty indexes. In order, that is several times quicker than by replace.
+func (all *volumeIndexes) load(records []*record) {
+	sorted := make([]listed, len(records))
+	for field, l := range all {
+		for i, r := range records {
+			sorted[i] = r.listed()[field]
+		}
+		slices.SortFunc(sorted, listed.compare)
+		for _, v := range sorted {
+			l.Load(v)
+		}
+	}
+}
+
+// VolumesWith is like [State.Volumes], for those whose field equals a text by [CompareText].
+func (s *State) VolumesWith(field VolumeField, text string, before uint64) iter.Seq[Volume] {
+	all := s.Volumes(before)
+	if s.VolumeCount() > 0 && (field != ByStatus || CompareText(text, string(StatusError)) != 0 || s.allInReach()) { //mutant:volumes-out-of-reach-not-listed
+		all = func(yield func(Volume) bool) {
+			s.indexes[field].Descend(listed{text, cmp.Or(before, math.MaxUint64) - 1}, func(l listed) bool {
+				return CompareText(l.text, text) == 0 && s.yieldListed(l, yield)
+			})
+		}
+	}
+	return func(yield func(Volume) bool) {
+		for v := range all {
+			if (field != ByStatus || CompareText(string(v.Status), text) == 0) && !yield(v) {
+				return
+			}
+		}
+	}
+}
+
+// allInReach reports whether each volume has the status of its record. One that a failover has left
+// behind is in error, although its record does not say so.
+func (s *State) allInReach() bool {
+	for cl := range s.Clusters() {
+		if s.OutOfReach(cl.Name) > 0 {
+			return false
+		}
+		for g := range s.Moves(cl.Name, "") {
+			if g.From != cl.ActiveBackendID {
+				return false
+			}
+		}
+	}
+	return s.recordsSites()
+}
+
+// VolumesByName yields the volumes in the order of [CompareText] and then of creation, or in the
+// reverse. It begins after a volume, unless that is nil.
+func (s *State) VolumesByName(after *Volume, reverse bool) iter.Seq[Volume] {
+	return func(yield func(Volume) bool) {
+		each := func(l listed) bool { return after != nil && l.index == after.Index || s.yieldListed(l, yield) }
+		switch names := s.indexes[ByName]; {
+		case s.VolumeCount() == 0:
+		case after == nil && reverse:
+			names.Reverse(each)
+		case after == nil:
+			names.Scan(each)
+		case reverse:
+			names.Descend(listed{after.Name, after.Index}, each)
+		default:
+			names.Ascend(listed{after.Name, after.Index}, each)
+		}
+	}
+}
+
+func (s *State) yieldListed(l listed, yield func(Volume) bool) (more bool) {
+	id, _ := s.volumeOrder.Get(l.index)
+	v, ok := s.Volume(id)
+	return !ok || yield(v)
+}
