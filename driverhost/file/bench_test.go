@@ -1,6 +1,7 @@
 package file_test
 
 import (
+	"flag"
 	"fmt"
 	"os"
 	"testing"
@@ -46,6 +47,23 @@ func BenchmarkLastRoundOfWhatIsRead(b *testing.B) {
 			must(b, d.Demote(b.Context(), demote))
 			for b.Loop() {
 				must(b, d.Demote(b.Context(), demote))
+			}
+		})
+	}
+}
+
+var manyVolumes = flag.Int("volumes", 10_000, "number of volumes in BenchmarkFailoverOfMany")
+
+// Each failover finds the volumes of the one before still in place at its target.
+func BenchmarkFailoverOfMany(b *testing.B) {
+	for name, planned := range map[string]bool{"planned": true, "forced": false} {
+		b.Run(name, func(b *testing.B) {
+			d := newBackend(b, secondary).quiet()
+			req := manyReplicated(b, d, *manyVolumes)
+			req.Planned = planned
+			d.OnSync((*os.File).Sync)
+			for b.Loop() {
+				changeSides(b, d, req)
 			}
 		})
 	}

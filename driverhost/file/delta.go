@@ -47,9 +47,12 @@ func (h deltaHeader) valid() bool {
 	return h.Version == deltaVersion && isName(h.Name) && validGeometry(h.BlockSize, h.Size)
 }
 
-// deltaWriter writes a delta that is not committed yet.
+// deltaWriter writes a delta that is not committed yet. It creates the file with the first record,
+// because most volumes have not changed.
 type deltaWriter struct {
 	disk   disk
+	path   string
+	header deltaHeader
 	f      *os.File
 	buf    *bufio.Writer
 	hash   hash.Hash
@@ -59,21 +62,18 @@ type deltaWriter struct {
 	bytes  int64     // bytes of data in the records
 }
 
-func createDelta(d disk, path string, h deltaHeader) (*deltaWriter, error) {
-	line, err := json.Marshal(h)
+func (w *deltaWriter) create() error {
+	line, err := json.Marshal(w.header)
 	if err != nil {
-		return nil, err
+		return err
 	}
-	f, err := openFile(path, os.O_WRONLY|os.O_CREATE|os.O_TRUNC, 0o600)
-	if err != nil {
-		return nil, err
+	if w.f, err = openFile(w.path, os.O_WRONLY|os.O_CREATE|os.O_TRUNC, 0o600); err != nil {
+		return err
 	}
-	w := &deltaWriter{disk: d, f: f, buf: bufio.NewWriterSize(f, 1<<20), hash: sha256.New()}
+	w.buf, w.hash = bufio.NewWriterSize(w.f, 1<<20), sha256.New()
 	w.w = io.MultiWriter(w.buf, w.hash)
-	if _, err := w.w.Write(append(line, '\n')); err != nil {
-		return nil, errors.Join(err, f.Close())
-	}
-	return w, nil
+	_, err = w.w.Write(append(line, '\n'))
+	return err
 }
 
 // block adds a block. Empty data stands for zeros.
@@ -84,6 +84,11 @@ func (w *deltaWriter) block(index int64, data []byte) error {
 }
 
 func (w *deltaWriter) record(index uint64, data []byte) error {
+	if w.f == nil {
+		if err := w.create(); err != nil {
+			return err
+		}
+	}
 	var head [12]byte
 	binary.BigEndian.PutUint64(head[:], index)
 	binary.BigEndian.PutUint32(head[8:], uint32(len(data)))
@@ -94,16 +99,24 @@ func (w *deltaWriter) record(index uint64, data []byte) error {
 	return err
 }
 
-// finish writes the end record, makes the file durable and closes it.
-func (w *deltaWriter) finish() error {
-	err := w.record(deltaEnd, nil)
+// finish writes the end record unless err is set, makes the file durable and closes it.
+func (w *deltaWriter) finish(err error) (made fs.FileInfo, _ error) {
+	if err == nil {
+		err = w.record(deltaEnd, nil)
+	}
 	if err == nil {
 		_, err = w.buf.Write(w.hash.Sum(nil))
 	}
 	if err == nil {
 		err = w.buf.Flush()
 	}
-	return w.disk.closeSynced(w.f, err)
+	if err == nil {
+		made, err = w.f.Stat()
+	}
+	if w.f == nil {
+		return nil, err
+	}
+	return made, w.disk.closeSynced(w.f, err)
 }
 
 // readDelta first checks that a delta of the given length is complete. Only then does it

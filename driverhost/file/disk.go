@@ -106,14 +106,6 @@ func remove(paths ...string) error {
 	return nil
 }
 
-func exists(path string) (bool, error) {
-	_, err := lstat(path)
-	if errors.Is(err, fs.ErrNotExist) {
-		return false, nil
-	}
-	return err == nil, err
-}
-
 // listNames returns the names in a directory that keep accepts, unsorted.
 func listNames(dir string, keep func(string) bool) ([]string, error) {
 	f, err := openRead(dir)

@@ -1,30 +1,64 @@
 package file
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"io/fs"
-	"path/filepath"
 )
 
 // A site that was in use has its volumes in place. Each stays there until the source has that
 // volume too, so a volume that a failover has left behind is never touched.
 
-// displace makes the replica of a file that the target has in place. The file itself becomes the
-// replica, unless it has data of its own. Now is the source's current stamp.
-func (c *comparison) displace(ctx context.Context, now stamp) error {
-	content, own, err := c.ownData(ctx, c.name)
-	if err != nil {
-		return err
+// Files become replicas in batches, which share their syncs. A batch is full with so many files, or
+// with the sums of so many blocks.
+const (
+	batchFiles  = 512
+	batchBlocks = 1 << 14
+)
+
+// displaced is a file in place at the target, which has no data of its own.
+type displaced struct {
+	name    string
+	content blockMap
+}
+
+// displaceAll makes replicas of the files that the target has in place. Those with data of their own
+// stay there. It returns only errors that end the round.
+func (p *pair) displaceAll(ctx context.Context, names []string) error {
+	var batch []displaced
+	blocks := 0
+	for _, name := range names {
+		if _, placed := p.placed[name]; !placed || p.torn[name] != nil || p.src.lacks(name) {
+			continue
+		}
+		content, own, err := p.ownData(ctx, name)
+		if p.torn[name] = err; err == nil && !own {
+			batch, blocks = append(batch, displaced{name, content}), blocks+len(content.Sums)
+		}
+		if len(batch) == batchFiles || blocks >= batchBlocks {
+			err, batch, blocks = p.displace(ctx, batch), nil, 0
+		}
+		if ends(ctx, err) {
+			return errors.Join(err, ctx.Err())
+		}
 	}
-	if own {
-		return c.replace(ctx)
+	return p.displace(ctx, batch)
+}
+
+// displace commits one batch. It returns only errors that end the round.
+func (p *pair) displace(ctx context.Context, batch []displaced) error {
+	if len(batch) == 0 {
+		return nil
 	}
-	if err := c.commit(ctx, func() error { return c.toReplica(content) }); err != nil {
-		return err
+	err := p.commit(ctx, func() error { return p.toReplicas(batch) })
+	for _, f := range batch {
+		p.torn[f.name] = cmp.Or(p.torn[f.name], err)
 	}
-	c.present[c.name] = struct{}{}
-	return c.update(ctx, now)
+	if ends(ctx, err) {
+		return errors.Join(err, ctx.Err())
+	}
+	return nil
 }
 
 // replace copies the source anew, and sets the target's file aside when that is done. Until then,
@@ -39,30 +73,46 @@ func (c *comparison) replace(ctx context.Context) error {
 	return err
 }
 
-// toReplica moves a file from its place to the replicas. Its map and its delta are outdated, and
-// must be gone first, also after a power loss. The target's sidecar may be missing or say that
-// the file is not replicated. The caller holds the target's lock.
-func (c *comparison) toReplica(content blockMap) error {
-	m, err := c.src.readSidecar(c.name)
-	if err == nil {
-		err = c.dst.writeSidecar(m)
+// toReplicas moves files from their places to the replicas. Their maps and deltas are outdated, and
+// must be gone first, also after a power loss. The caller holds the target's lock.
+func (p *pair) toReplicas(batch []displaced) error {
+	each := func(step func(displaced) error) {
+		for _, f := range batch {
+			if p.torn[f.name] == nil {
+				p.torn[f.name] = step(f)
+			}
+		}
 	}
-	if err == nil {
-		err = remove(c.dst.blockMap(c.name), c.dst.delta(c.name))
+	each(p.forgetReplica)
+	if err := p.dst.syncDir(p.dst.file("maps"), p.dst.file("staging")); err != nil {
+		return err
 	}
-	if err == nil {
-		err = c.dst.syncDir(c.dst.file("maps"), c.dst.file("staging"))
+	each(func(f displaced) error { return rename(p.dst.place(f.name), p.dst.replica(f.name)) })
+	if err := p.dst.syncDir(p.dst.file("volumes"), p.dst.file("snapshots"), p.dst.file("replicas")); err != nil {
+		return err
 	}
+	each(func(f displaced) error {
+		delete(p.placed, f.name)
+		if p.present[f.name] = struct{}{}; len(f.content.Sums) == 0 { // see base
+			return nil
+		}
+		return p.dst.writeMap(f.name, f.content)
+	})
+	return nil
+}
+
+// forgetReplica removes what the target knows of an earlier replica of a file. The target's sidecar
+// may be missing, or say that the file is not replicated.
+func (p *pair) forgetReplica(f displaced) error {
+	m, err := p.src.readSidecar(f.name)
 	if err == nil {
-		err = rename(c.dst.place(c.name), c.dst.replica(c.name))
-	}
-	if err == nil {
-		err = c.dst.syncDir(filepath.Dir(c.dst.place(c.name)), c.dst.file("replicas"))
+		err = p.dst.writeSidecar(m)
 	}
 	if err != nil {
 		return err
 	}
-	return c.dst.writeMap(c.name, content)
+	delete(p.seen, f.name)
+	return remove(p.dst.blockMap(f.name), p.dst.delta(f.name))
 }
 
 // replaceNoted deletes the replicas of files that live on at the source without them. A file that

@@ -29,6 +29,8 @@ type Driver struct {
 	told   driverhost.FailoverCompletedRequest // the committed sites
 	groups map[string]map[string]*site         // the sites of replication groups, by group and backend id
 
+	demoted sync.Map // the last *promotion of Demote, by group, until its Failover
+
 	faults *faults
 	reader *siteReader
 	stop   context.CancelFunc

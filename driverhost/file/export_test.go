@@ -10,7 +10,7 @@ import (
 
 // Round makes one round of replication with the given token.
 func (d *Driver) Round(ctx context.Context, from, to string, token driverhost.Token) error {
-	return d.lastRound(ctx, d.sites[from], d.sites[to], token)
+	return d.roundOf(ctx, d.pair(d.sites[from], d.sites[to], token, newMemory()))
 }
 
 // ReplicateGroups makes one round of replication of all groups to a site.
@@ -30,16 +30,14 @@ func (d *Driver) LookAt(ctx context.Context, from, to string) error {
 
 // WriteDelta writes a complete delta for a replica. A nil block stands for zeros.
 func WriteDelta(path, name string, size int64, blocks map[int64][]byte) error {
-	w, err := createDelta(disk{(*os.File).Sync}, path, deltaHeader{Version: deltaVersion, Name: name, BlockSize: MinBlockSize, Size: size})
-	if err != nil {
-		return err
-	}
+	w := &deltaWriter{disk: disk{(*os.File).Sync}, path: path, header: deltaHeader{Version: deltaVersion, Name: name, BlockSize: MinBlockSize, Size: size}}
 	for index, data := range blocks {
 		if err := w.block(index, data); err != nil {
 			return err
 		}
 	}
-	return w.finish()
+	_, err := w.finish(nil)
+	return err
 }
 
 // ReadDelta decodes a delta, and reports the end of each block and the size that bounds

@@ -62,7 +62,8 @@ type promotion struct {
 	group  string
 	sites  map[string]*site
 	target *site
-	from   *site // nil if it is the target, or not one of the sites
+	from   *site   // nil if it is the target, or not one of the sites
+	read   *memory // of the planned rounds
 
 	begun    bool             // an earlier call has passed the point of no return
 	closed   bool             // this call has closed from; false if a Demote did
@@ -85,6 +86,7 @@ func (d *Driver) parts(req driverhost.FailoverRequest) (promotions, error) {
 		part := req
 		part.From, part.Target, part.Volumes, part.Others = m.From, m.Target, volumes[m.ID], others[m.ID]
 		p := &promotion{d: d, req: part, group: m.ID}
+		p.read = d.recallDemotion(p)
 		if err := p.resolve(); err != nil {
 			return nil, err
 		}

@@ -124,7 +124,18 @@ func (d *Driver) demote(ctx context.Context, p *promotion) error {
 	if err := d.fenceReopened(ctx, target, was, req.Token); err != nil {
 		return err
 	}
-	return d.plannedRound(ctx, p)
+	err = d.plannedRound(ctx, p)
+	d.demoted.Store(p.group, p)
+	return err
+}
+
+// recallDemotion returns what the Demote of a promotion has read, so that this is not read again.
+func (d *Driver) recallDemotion(p *promotion) *memory {
+	kept, _ := d.demoted.LoadAndDelete(p.group)
+	if demotion, ok := kept.(*promotion); ok && demotion.req.Token == p.req.Token && demotion.req.Target == p.req.Target {
+		return demotion.read
+	}
+	return newMemory()
 }
 
 // fenceReopened fences a target whose promotion was given up. The old site has been
@@ -141,14 +152,17 @@ func (d *Driver) fenceReopened(ctx context.Context, target *site, old siteState,
 // lastRound copies what the target lacks, and trusts the times of files to find it.
 // It waits for a running round first.
 func (d *Driver) lastRound(ctx context.Context, from, target *site, token driverhost.Token) error {
-	return d.roundOf(ctx, d.pair(from, target, token, newMemory()))
+	p := d.pair(from, target, token, newMemory())
+	p.hurried = true
+	return d.roundOf(ctx, p)
 }
 
 // plannedRound copies everything that the target lacks. It reads every file that has not
 // been read since the site was closed. A switchover that is tried again therefore
 // continues where the last attempt ended.
 func (d *Driver) plannedRound(ctx context.Context, m *promotion) error {
-	p := d.pair(m.from, m.target, m.req.Token, newMemory())
+	p := d.pair(m.from, m.target, m.req.Token, m.read)
+	p.hurried = true
 	p.last = true //mutant:planned-trusts-times
 	p.unread = make(map[string]struct{}, len(m.req.Volumes))
 	for _, v := range m.req.Volumes {

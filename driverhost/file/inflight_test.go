@@ -99,7 +99,7 @@ func TestRoundsReadLateWrites(t *testing.T) {
 	})
 }
 
-// No file changes between the two steps of a planned switchover. The second step reads
+// No file changes between two attempts at a planned switchover. The second one reads
 // only the first line of each map, however large the volume is.
 func TestPlannedFailoverSkipsMapsOfReadVolumes(t *testing.T) {
 	t.Parallel()
@@ -107,6 +107,7 @@ func TestPlannedFailoverSkipsMapsOfReadVolumes(t *testing.T) {
 	d := b.quiet()
 	v := replicated("v1")
 	create(t, d, epoch(1), v)
+	b.writeMiB(v.ID, 1, 1, 7)
 	writeLate(t, b.volume(primary, v.ID), 1, time.Now().Add(-time.Hour))
 	demote := driverhost.DemoteRequest{Token: epoch(2), ID: "p", From: primary, Target: secondary, Volumes: []driverhost.Volume{v}}
 	must(t, d.Demote(t.Context(), demote))
@@ -115,7 +116,7 @@ func TestPlannedFailoverSkipsMapsOfReadVolumes(t *testing.T) {
 	must(t, err)
 	line := data[:bytes.IndexByte(data, '\n')+1]
 	must(t, os.WriteFile(path, line, 0o600))
-	must(t, d.Demote(t.Context(), demote))
+	must(t, b.quiet().Demote(t.Context(), demote))
 	data, err = os.ReadFile(path)
 	must(t, err)
 	if !bytes.Equal(data, line) {

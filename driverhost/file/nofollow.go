@@ -18,6 +18,14 @@ var errLink = errors.New("the path contains a symbolic link, which the file driv
 // make this process read, truncate or chmod a file that only this process may access. All
 // files of a site must be opened, renamed and removed through the functions in this file.
 func openFile(path string, flag int, mode fs.FileMode) (*os.File, error) {
+	fd, err := openDescriptor(path, flag, mode)
+	if err != nil {
+		return nil, err
+	}
+	return os.NewFile(uintptr(fd), path), nil //nolint:gosec // a descriptor is not negative
+}
+
+func openDescriptor(path string, flag int, mode fs.FileMode) (int, error) {
 	how := unix.OpenHow{Flags: uint64(flag) | unix.O_CLOEXEC, Resolve: unix.RESOLVE_NO_SYMLINKS} //nolint:gosec // flags are not negative //mutant:links-followed,links-followed-but-the-last
 	if flag&os.O_CREATE != 0 {
 		how.Mode = uint64(mode.Perm())
@@ -26,13 +34,13 @@ func openFile(path string, flag int, mode fs.FileMode) (*os.File, error) {
 		fd, err := unix.Openat2(unix.AT_FDCWD, path, &how)
 		switch {
 		case err == nil:
-			return os.NewFile(uintptr(fd), path), nil //nolint:gosec // a descriptor is not negative
+			return fd, nil
 		case errors.Is(err, unix.EINTR):
 			continue
 		case errors.Is(err, unix.ELOOP):
 			err = errLink
 		}
-		return nil, &fs.PathError{Op: "open", Path: path, Err: err}
+		return 0, &fs.PathError{Op: "open", Path: path, Err: err}
 	}
 }
 
@@ -57,17 +65,37 @@ func lstat(path string) (fs.FileInfo, error) {
 	return fi, errors.Join(err, f.Close())
 }
 
-// inDir calls effect with the open directory of a path, and with the name in it.
-func inDir(op, path string, effect func(dir int, name string) error) error {
-	dir, err := openFile(filepath.Dir(path), unix.O_PATH|unix.O_DIRECTORY, 0)
+// withDescriptor calls effect with an open file. A failover does that several times for each volume,
+// and an [os.File] would cost a third more.
+func withDescriptor(path string, flag int, effect func(fd int) error) error {
+	fd, err := openDescriptor(path, flag, 0)
 	if err != nil {
 		return err
 	}
-	err = effect(int(dir.Fd()), filepath.Base(path))
+	return errors.Join(effect(fd), unix.Close(fd))
+}
+
+// about names the path in the error of a system call.
+func about(op, path string, err error) error {
 	if _, said := errors.AsType[*fs.PathError](err); err != nil && !said {
-		err = &fs.PathError{Op: op, Path: path, Err: err}
+		return &fs.PathError{Op: op, Path: path, Err: err}
 	}
-	return errors.Join(err, dir.Close())
+	return err
+}
+
+// inDir calls effect with the open directory of a path, and with the name in it.
+func inDir(op, path string, effect func(dir int, name string) error) error {
+	return withDescriptor(filepath.Dir(path), unix.O_PATH|unix.O_DIRECTORY, func(dir int) error {
+		return about(op, path, effect(dir, filepath.Base(path)))
+	})
+}
+
+func exists(path string) (bool, error) {
+	err := withDescriptor(path, unix.O_PATH|unix.O_NOFOLLOW, func(int) error { return nil })
+	if errors.Is(err, fs.ErrNotExist) {
+		return false, nil
+	}
+	return err == nil, err
 }
 
 func rename(from, to string) error {
@@ -88,9 +116,7 @@ func unlink(path string) error {
 
 // chmod changes the mode of a file. It does not block if the path is a pipe.
 func chmod(path string, mode fs.FileMode) error {
-	f, err := openFile(path, os.O_RDONLY|unix.O_NONBLOCK, 0)
-	if err != nil {
-		return err
-	}
-	return errors.Join(f.Chmod(mode), f.Close())
+	return withDescriptor(path, os.O_RDONLY|unix.O_NONBLOCK, func(fd int) error {
+		return about("chmod", path, unix.Fchmod(fd, uint32(mode.Perm())))
+	})
 }

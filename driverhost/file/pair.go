@@ -23,6 +23,7 @@ type pair struct {
 	blockSize int64
 	log       hclog.Logger
 
+	hurried bool                // a failover waits for this round
 	last    bool                // the last round of a planned switchover, which does not trust times
 	unread  map[string]struct{} // volumes of that switchover whose source was not read yet
 	srcID   string              // id of the source's directory
@@ -30,7 +31,7 @@ type pair struct {
 	missed  int                 // volumes that the promotion of the source failed for
 	present map[string]struct{} // complete replicas at the target
 	placed  map[string]struct{} // volumes and snapshots that the target has in place
-	torn    map[string]error    // replicas whose delta could not be applied, and why
+	torn    map[string]error    // why a replica cannot be updated in this round, such as a delta that cannot be applied
 	copied  int64               // data copied, in bytes
 	turn    turn
 
@@ -171,12 +172,15 @@ func (p *pair) copyAll(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	if p.placed, err = p.dst.listPlaced(); err != nil {
+	if p.placed, err = p.dst.listPlaced(); err != nil { //mutant:failback-opens-an-old-copy
 		return err
 	}
 	p.present = make(map[string]struct{}, len(present))
 	for _, name := range present {
 		p.present[name] = struct{}{}
+	}
+	if err := p.displaceAll(ctx, names); err != nil {
+		return err
 	}
 	var errs firstErrors
 	for _, name := range p.presentFirst(names) {
@@ -312,7 +316,6 @@ func (p *pair) redoAll(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	p.torn = make(map[string]error)
 	for _, file := range files {
 		name := strings.TrimSuffix(file, deltaSuffix)
 		err := p.change(ctx, func() error { return p.redo(ctx, name) })

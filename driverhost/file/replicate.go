@@ -181,7 +181,7 @@ func (s *site) justSynced(src *site, from siteState, interval time.Duration) boo
 }
 
 func (d *Driver) pair(src, dst *site, token driverhost.Token, m *memory) *pair {
-	return &pair{src: src, dst: dst, token: token, blockSize: d.cfg.BlockSize, log: d.log, memory: m}
+	return &pair{src: src, dst: dst, token: token, blockSize: d.cfg.BlockSize, log: d.log, torn: map[string]error{}, memory: m}
 }
 
 // recall clears the memory if it is about another pair, or about an earlier state of this

@@ -15,7 +15,7 @@ import (
 // zeros, in ascending order. It does not read holes. The last block may be short. visit
 // must not keep data.
 func eachBlock(ctx context.Context, f *os.File, size, blockSize int64, visit func(index int64, data []byte) error) error {
-	b := blockReader{f: f, size: size, blockSize: blockSize, buf: make([]byte, blockSize), zero: make([]byte, blockSize)}
+	b := blockReader{f: f, size: size, blockSize: blockSize}
 	for next := int64(0); next*blockSize < size; {
 		start, end, err := dataExtent(f, next*blockSize, size)
 		if err != nil || start >= size {
@@ -40,6 +40,9 @@ type blockReader struct {
 }
 
 func (b *blockReader) read(index int64, visit func(index int64, data []byte) error) error {
+	if b.buf == nil {
+		b.buf, b.zero = make([]byte, b.blockSize), make([]byte, b.blockSize)
+	}
 	block := b.buf[:min(b.blockSize, b.size-index*b.blockSize)]
 	if _, err := b.f.ReadAt(block, index*b.blockSize); err != nil {
 		return fmt.Errorf("read %s at %d: %w", b.f.Name(), index*b.blockSize, errShort(err))

@@ -36,8 +36,8 @@ func (p *pair) sync(ctx context.Context, name string) error {
 	}
 	c := comparison{pair: p, name: name, source: f}
 	switch {
-	case placed: //mutant:failback-opens-an-old-copy
-		err = c.displace(ctx, now)
+	case placed: // with data of its own, see displaceAll
+		err = c.replace(ctx)
 	case present:
 		err = c.update(ctx, now)
 	default:
@@ -121,8 +121,10 @@ type comparison struct {
 func (c *comparison) begin() error {
 	// A dirty mapped page can change without a change of the file's time. After the page
 	// is written back, its next change counts.
-	if err := c.src.sync(c.source); err != nil {
-		return err
+	if start, _, err := dataExtent(c.source, 0, maxSize); err != nil || start < maxSize {
+		if err := c.src.sync(c.source); err != nil {
+			return err
+		}
 	}
 	fi, err := c.source.Stat()
 	if err != nil {
@@ -210,7 +212,7 @@ func (c *comparison) update(ctx context.Context, now stamp) error {
 		c.next.Source = r
 		return nil
 	}
-	base, err := c.base(ctx)
+	base, stored, err := c.base(ctx)
 	if err != nil {
 		return err
 	}
@@ -221,25 +223,34 @@ func (c *comparison) update(ctx context.Context, now stamp) error {
 	if base.Compared && c.next.Size < base.Size {
 		return fmt.Errorf("source has %d bytes, less than the %d of its replica: volumes do not shrink", c.next.Size, base.Size)
 	}
-	tmp := c.staged(c.name + deltaSuffix)
-	return errors.Join(c.apply(ctx, tmp, base), remove(tmp)) // the file still exists only if it was not published
+	w := &deltaWriter{disk: c.dst.disk, path: c.staged(c.name + deltaSuffix), header: deltaHeader{
+		Version: deltaVersion, Name: c.name, BlockSize: c.blockSize, Size: c.next.Size, Source: c.next.Source,
+	}}
+	// Without changes, nothing needs space: sites that mirror each other are full at the same time,
+	// and a planned failover must still be possible then.
+	if err = c.writeChanges(ctx, w, base); err == nil && w.blocks == 0 && c.next.Size == base.Size {
+		return c.confirm(ctx, base.Source, stored)
+	}
+	if c.made, err = w.finish(err); err == nil {
+		c.copied += w.bytes
+		err = c.apply(ctx, w, base, stored)
+	}
+	return errors.Join(err, remove(w.path)) // the file still exists only if it was not published
 }
 
-// apply uses a delta to make a replica equal to the source. Base is the replica's current
-// map.
-func (c *comparison) apply(ctx context.Context, tmp string, base blockMap) error {
-	w, err := c.writeDelta(ctx, tmp, base)
-	if err != nil {
-		return err
-	}
-	if w == nil {
-		return c.confirm(ctx, base.Source)
-	}
+// apply commits a delta, and makes the replica equal to the source with it. That only updates an
+// existing map, so it stores the replica's current one first if necessary.
+func (c *comparison) apply(ctx context.Context, w *deltaWriter, base blockMap, stored bool) error {
 	return c.commit(ctx, func() error {
+		if !stored {
+			if err := c.dst.writeMap(c.name, base); err != nil {
+				return err
+			}
+		}
 		if err := c.allocate(w.fresh); err != nil { //mutant:delta-committed-without-its-space
 			return err
 		}
-		if err := c.publish(tmp, c.dst.delta(c.name)); err != nil {
+		if err := c.publish(w.path, c.dst.delta(c.name)); err != nil {
 			return err
 		}
 		return c.dst.redo(ctx, c.name)
@@ -257,20 +268,20 @@ func (c *comparison) allocate(fresh runs) error {
 	return errors.Join(allocate(f, fresh, c.blockSize, size), f.Close())
 }
 
-// base returns the current map of the replica. If there is no map, base reads the replica
-// and stores a new one, because applying a delta only updates an existing map.
-func (c *comparison) base(ctx context.Context) (blockMap, error) {
-	m, err := c.dst.readMap(c.name)
+// base returns the current map of the replica. If there is none, base reads the replica and stores a
+// new one, unless the replica has no data: that is quicker to find out again.
+func (c *comparison) base(ctx context.Context) (m blockMap, stored bool, err error) {
+	m, err = c.dst.readMap(c.name)
 	if err == nil && m.BlockSize == c.blockSize {
-		return m, nil
+		return m, true, nil
 	}
 	if errors.Is(err, errNewer) {
-		return blockMap{}, err
+		return blockMap{}, false, err
 	}
-	if m, err = c.readBlocks(ctx, c.dst.replica(c.name)); err != nil {
-		return blockMap{}, err
+	if m, err = c.readBlocks(ctx, c.dst.replica(c.name)); err != nil || len(m.Sums) == 0 {
+		return m, false, err
 	}
-	return m, c.commit(ctx, func() error { return c.dst.writeMap(c.name, m) })
+	return m, true, c.commit(ctx, func() error { return c.dst.writeMap(c.name, m) })
 }
 
 // readBlocks reads a file without a map, and returns its map.
@@ -291,17 +302,9 @@ func (p *pair) readBlocks(ctx context.Context, path string) (blockMap, error) {
 	return m, errors.Join(err, f.Close())
 }
 
-// writeDelta writes the changes that turn base into the source, and does not commit them.
-// Without changes, it returns nil and needs no space: sites that mirror each other are full
-// at the same time, and a planned failover must still be possible then.
-func (c *comparison) writeDelta(ctx context.Context, path string, base blockMap) (*deltaWriter, error) {
-	w, err := createDelta(c.dst.disk, path, deltaHeader{
-		Version: deltaVersion, Name: c.name, BlockSize: c.blockSize, Size: c.next.Size, Source: c.next.Source,
-	})
-	if err != nil {
-		return nil, err
-	}
-	err = eachBlock(ctx, c.source, c.next.Size, c.blockSize, func(index int64, data []byte) error {
+// writeChanges writes the changes that turn base into the source.
+func (c *comparison) writeChanges(ctx context.Context, w *deltaWriter, base blockMap) error {
+	err := eachBlock(ctx, c.source, c.next.Size, c.blockSize, func(index int64, data []byte) error {
 		s := sumOf(data)
 		c.next.Sums[index] = s
 		was, had := base.Sums[index]
@@ -318,23 +321,19 @@ func (c *comparison) writeDelta(ctx context.Context, path string, base blockMap)
 			err = w.block(index, nil)
 		}
 	}
-	if err == nil {
-		c.made, err = w.f.Stat()
-	}
-	if err != nil {
-		return nil, errors.Join(err, w.f.Close())
-	}
-	if w.blocks == 0 && c.next.Size == base.Size {
-		return nil, w.disk.closeSynced(w.f, nil) // tests stop an unchanged round at this sync
-	}
-	c.copied += w.bytes
-	return w, w.finish()
+	return err
 }
+
+// worthRecording is the data, in bytes, that take as long to read as a map takes to write.
+const worthRecording = 1 << 20
 
 // confirm records that the replica equals the source as it is now, if that saves a read
 // later. On a full target, the earlier record stays, which is also right.
-func (c *comparison) confirm(ctx context.Context, known reading) error {
-	if c.next.Source.stamp == (stamp{}) || c.next.Source == known {
+func (c *comparison) confirm(ctx context.Context, known reading, stored bool) error {
+	switch {
+	case c.hurried && int64(len(c.next.Sums))*c.blockSize < worthRecording:
+		return nil
+	case stored && (len(c.next.Sums) == 0 || c.next.Source.stamp == (stamp{}) || c.next.Source == known):
 		return nil
 	}
 	return c.commit(ctx, func() error {
@@ -360,9 +359,9 @@ func (c *comparison) publish(tmp, path string) error {
 
 // commit calls effect under the target's lock. It returns an error if the source or the
 // target may no longer take part in this round.
-func (c *comparison) commit(ctx context.Context, effect func() error) error {
-	return c.change(ctx, func() error {
-		if err := c.sourceHolds(); err != nil {
+func (p *pair) commit(ctx context.Context, effect func() error) error {
+	return p.change(ctx, func() error {
+		if err := p.sourceHolds(); err != nil {
 			return err
 		}
 		return effect()

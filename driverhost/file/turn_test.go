@@ -55,6 +55,7 @@ func TestRoundWithoutItsLockChangesNothing(t *testing.T) {
 			round := func(d *file.Driver) error { return d.Round(t.Context(), primary, secondary, epoch(1)) }
 			write(t, b.volume(primary, v.ID), 0, pattern(1))
 			must(t, round(fast))
+			write(t, b.volume(primary, v.ID), 0, pattern(3))
 
 			stopped, goOn := stopAt(slow, at)
 			ended := make(chan error, 1)
@@ -67,9 +68,9 @@ func TestRoundWithoutItsLockChangesNothing(t *testing.T) {
 			if err := <-ended; err == nil {
 				t.Error("the round without its lock returned no error")
 			}
-			write(t, b.volume(primary, v.ID), 0, pattern(1))
+			write(t, b.volume(primary, v.ID), 0, pattern(3))
 			must(t, round(fast))
-			checkVolume(t, b.replica(secondary, v.ID), gib, 1)
+			checkVolume(t, b.replica(secondary, v.ID), gib, 3)
 		})
 	}
 }

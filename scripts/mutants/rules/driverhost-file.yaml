@@ -318,7 +318,7 @@
 - name: failback-opens-an-old-copy
   guarantee: D9
   rule: an old copy in place at a site that follows becomes a replica
-  new: 'case placed && false:'
+  new: 'if p.placed = nil; err != nil {'
   tests: [./driverhost/file ReturnedSiteWithoutOwnData]
   quick: true
 
