@@ -50,9 +50,6 @@ func Found(check string, problem error, bad Result, text string) Finding {
 }
 
 const (
-	// dialTimeout bounds the connection to each other node.
-	dialTimeout = 2 * time.Second
-
 	// expiresSoon is how long before its end a certificate is worth a warning.
 	expiresSoon = 30 * 24 * time.Hour
 
@@ -136,23 +133,6 @@ func Ports(ctx context.Context, cfg config.Config) []Finding {
 			err = listener.Close()
 		}
 		all = append(all, Found("port", err, Broken, fmt.Sprintf("%s %s is free", port.name, port.address)))
-	}
-	return all
-}
-
-// Ways checks that the nodes in gossip.join can be reached.
-func Ways(ctx context.Context, cfg config.Config) []Finding {
-	var all []Finding
-	dialer := net.Dialer{Timeout: dialTimeout}
-	for _, address := range cfg.Gossip.Join {
-		if address == cfg.Gossip.Endpoint().Address() {
-			continue
-		}
-		conn, err := dialer.DialContext(ctx, "tcp", address)
-		if err == nil {
-			err = conn.Close()
-		}
-		all = append(all, Found("network", err, Warning, address+" answers"))
 	}
 	return all
 }

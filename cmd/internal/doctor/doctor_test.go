@@ -4,9 +4,11 @@ import (
 	"net"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/lockstep-storage/lockstep/cmd/internal/config"
 	"github.com/lockstep-storage/lockstep/cmd/internal/doctor"
+	"github.com/lockstep-storage/lockstep/raftnode"
 )
 
 func TestRedacted(t *testing.T) {
@@ -44,7 +46,7 @@ func TestPortsAndWays(t *testing.T) {
 		want  []doctor.Result
 	}{
 		"ports": {doctor.Ports(t.Context(), cfg), []doctor.Result{doctor.Broken, doctor.Sound, doctor.Sound}},
-		"ways":  {doctor.Ways(t.Context(), cfg), []doctor.Result{doctor.Sound, doctor.Warning}},
+		"ways":  {doctor.Ways(t.Context(), cfg), []doctor.Result{doctor.Sound, doctor.Warning, doctor.Sound}},
 	} {
 		if len(tc.found) != len(tc.want) {
 			t.Fatalf("%s: %v", name, tc.found)
@@ -53,6 +55,21 @@ func TestPortsAndWays(t *testing.T) {
 			if tc.found[i].Result != want {
 				t.Errorf("%s: %+v, want %s", name, tc.found[i], want)
 			}
+		}
+	}
+}
+
+func TestDistance(t *testing.T) {
+	t.Parallel()
+	cfg := config.Config{Raft: config.Raft{Timing: raftnode.DefaultTiming()}, Lease: config.Lease{Duration: raftnode.DefaultLeaseTiming().Duration}}
+	for trip, says := range map[time.Duration]string{
+		time.Millisecond:       "suits",
+		152 * time.Millisecond: "suits",
+		300 * time.Millisecond: "set raft.timing.heartbeat to 800ms, raft.timing.election to 800ms, raft.timing.leader_lease to 800ms, lease.duration to 4.4s",
+		time.Second:            "move the nodes closer",
+	} {
+		if got := doctor.Distance(cfg, trip); !strings.Contains(got.Message, says) || (got.Result == doctor.Sound) != (says == "suits") {
+			t.Errorf("%v: %+v, want %q", trip, got, says)
 		}
 	}
 }
