@@ -106,7 +106,7 @@ func askForLeases[A any](ctx context.Context, n *Node, method string, question f
 	case a := <-answers:
 		return a.is, a.err
 	case <-time.After(n.cfg.Lease.Duration / 5):
-		asking.Go(ask)
+		asking.Go(ask) //mutant:late-lease-question-not-repeated
 	}
 	a := <-answers
 	if a.err != nil {

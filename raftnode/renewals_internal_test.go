@@ -1,11 +1,13 @@
 package raftnode
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"sync"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/fxamacker/cbor/v2"
@@ -99,6 +101,34 @@ func TestRenewalsOfSeveralServices(t *testing.T) {
 		outcomes, err := leader.grantAll(t.Context(), n.id, []leaseQuestion{f.question(f.service(leader), leader.id)})
 		if err != nil || outcomes[0].Refusal == nil {
 			t.Errorf("outcomes %+v, error %v", outcomes, err)
+		}
+	})
+}
+
+// hanging never answers two of three questions for a lease.
+type hanging struct {
+	Asker
+
+	asked *atomic.Int32
+}
+
+func (h hanging) Ask(ctx context.Context, to, address, method string, body []byte) ([]byte, error) {
+	if method == methodLease && h.asked.Add(1)%3 != 0 {
+		<-ctx.Done()
+		return nil, errUnreachable
+	}
+	return h.Asker.Ask(ctx, to, address, method, body)
+}
+
+func TestTwoLostQuestionsCostNoLease(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		f := startAdapted(t, 3, 3, func(_ *fleet, _ *fleetNode, cfg *Config) { cfg.Asker = hanging{cfg.Asker, new(atomic.Int32)} })
+		_, l := leased(t, f)
+		first, _ := l.Current()
+		<-time.After(10 * fleetLease().Duration)
+		if first.Err() != nil {
+			t.Error(context.Cause(first))
 		}
 	})
 }

@@ -64,7 +64,7 @@ func (w *wire) refusal(a *raft.AppendEntriesRequest) *raft.AppendEntriesResponse
 		w.refusals--
 	}
 	w.net.stats.Add("message: refused", 1)
-	return &raft.AppendEntriesResponse{Term: a.Term, LastLog: a.PrevLogEntry, NoRetryBackoff: true}
+	return &raft.AppendEntriesResponse{Term: a.Term, LastLog: a.PrevLogEntry, NoRetryBackoff: !w.sulks}
 }
 
 // raftPort is appended to a node's name to form its Raft address.

@@ -149,3 +149,15 @@
   rule: a leader announces a commit only in the term in which the follower accepted its entries
   new: 'if a.raft.State() != raft.Leader {'
   tests: [./raftnode/internal/raftshim TestG13_Announcements]
+
+- name: pipeline-outlives-a-refusal
+  guarantee: G5
+  rule: a follower that once answered without success is still sent the next entries
+  new: 'defer func() { <-p.closed; _ = p.inner.Close() }()'
+  tests: [./scripts/sim FarSites/refus]
+
+- name: far-follower-without-a-pipeline
+  guarantee: G5
+  rule: an entry for a far follower does not wait for the answer to an earlier message
+  new: 'if true {'
+  tests: [./scripts/sim FarSites/round]

@@ -4,36 +4,6 @@
   new: 'return raft.ServerAddress(id) + nodeSeparator + configured'
   tests: [./raftnode/internal/wire DialsTheProven, ./raftnode]
 
-- name: pipeline-outlives-a-refusal
-  guarantee: G5
-  rule: a follower that once answered without success is still sent the next entries
-  new: 'defer func() { <-p.closed; _ = p.inner.Close() }()'
-  tests: [./scripts/sim FarSites/refus]
-
-- name: far-follower-without-a-pipeline
-  guarantee: G5
-  rule: an entry for a far follower does not wait for the answer to an earlier message
-  new: 'if true {'
-  tests: [./scripts/sim FarSites/round]
-
-- name: reader-of-any-term
-  guarantee: G8
-  rule: a reader confirms the leader only in the leader's term
-  new: 'if r.id == n.cfg.ID || n.cfg.known.Check(r.id, r.Directory) != nil {'
-  tests: [./raftnode G8_AReader]
-
-- name: reader-and-leader-of-five
-  guarantee: G8
-  rule: a reader and the leader prove a term only if they are a majority
-  new: 'return err == nil && slices.Contains(voters, r.id) && slices.Contains(voters, n.cfg.ID)'
-  tests: [./raftnode G8_AReader]
-
-- name: presumed-in-another-term
-  guarantee: G8
-  rule: a change that skipped the proof of its state commits only in the term of that state
-  new: 'if presumed == nil {'
-  tests: [./scripts/sim FarSites/presum]
-
 - name: strangers-hold-handshakes
   guarantee: limits
   rule: the number of unfinished handshakes with Raft is bounded, and the oldest makes room

@@ -595,3 +595,27 @@
   rule: a member's report is committed even if no other entry follows it
   new: '_ = gatherReports'
   tests: [./raftnode TestReportsShare]
+
+- name: reader-of-any-term
+  guarantee: G8
+  rule: a reader confirms the leader only in the leader's term
+  new: 'if r.id == n.cfg.ID || n.cfg.known.Check(r.id, r.Directory) != nil {'
+  tests: [./raftnode G8_AReader]
+
+- name: reader-and-leader-of-five
+  guarantee: G8
+  rule: a reader and the leader prove a term only if they are a majority
+  new: 'return err == nil && slices.Contains(voters, r.id) && slices.Contains(voters, n.cfg.ID)'
+  tests: [./raftnode G8_AReader]
+
+- name: presumed-in-another-term
+  guarantee: G8
+  rule: a change that skipped the proof of its state commits only in the term of that state
+  new: 'if presumed == nil {'
+  tests: [./scripts/sim FarSites/presum]
+
+- name: late-lease-question-not-repeated
+  guarantee: G5
+  rule: a question for a lease that hangs does not cost the lease
+  new: 'asking.Go(func() { answers <- answered[A]{err: fsm.ErrNoLeader} })'
+  tests: [./raftnode TwoLostQuestions]
