@@ -29,7 +29,7 @@ type flags struct {
 	duration                                       time.Duration
 	seed                                           int64
 	nodes                                          int
-	keep, verbose                                  bool
+	keep, verbose, far                             bool
 }
 
 func parse() (f flags, err error) {
@@ -43,6 +43,7 @@ func parse() (f flags, err error) {
 	flag.StringVar(&f.scenarios, "scenario", "all", "scenarios to run first: all, none, or names separated by commas: "+names())
 	flag.StringVar(&f.output, "o", "text", "output format: text or json")
 	flag.StringVar(&f.recheck, "recheck", "", "check the evidence that an earlier run left in this directory, without a new run")
+	flag.BoolVar(&f.far, "far", false, "put 150 ms, jitter and 1 % loss between the nodes, and give them the default timing")
 	flag.BoolVar(&f.verbose, "v", false, "print every fault")
 	flag.Parse()
 	switch {
@@ -75,7 +76,7 @@ func names() string {
 
 // options validates the flags.
 func (f flags) options() (o Options, err error) {
-	o = Options{Nodes: f.nodes, Duration: f.duration, Seed: f.seed, Verbose: f.verbose}
+	o = Options{Nodes: f.nodes, Duration: f.duration, Seed: f.seed, Verbose: f.verbose, Far: f.far}
 	if o.Kinds, err = ParseKinds(f.kinds); err != nil {
 		return o, err
 	}
@@ -125,8 +126,8 @@ func run() int {
 	}
 	show(f, report)
 	if !report.Good() {
-		fmt.Fprintf(out, "\nEverything is kept in %s.\nCheck it again: %s -recheck %s\nReplay:         %s -seed %d -duration %v -nodes %d -faults %s -scenario %s\nchaos: FAILED\n",
-			options.Dir, os.Args[0], options.Dir, os.Args[0], f.seed, f.duration, f.nodes, f.kinds, f.scenarios)
+		fmt.Fprintf(out, "\nEverything is kept in %s.\nCheck it again: %s -recheck %s\nReplay:         %s -seed %d -duration %v -nodes %d -faults %s -scenario %s -far=%t\nchaos: FAILED\n",
+			options.Dir, os.Args[0], options.Dir, os.Args[0], f.seed, f.duration, f.nodes, f.kinds, f.scenarios, f.far)
 		return 1
 	}
 	return f.tidy(options.Dir, out)

@@ -25,6 +25,7 @@ type Options struct {
 	Seed      int64
 	Kinds     []Kind     // kinds of the random faults
 	Scenarios []Scenario // to run first
+	Far       bool       // the nodes stand at far sites, and have the default timing
 	Verbose   bool       // print every fault
 }
 
@@ -40,7 +41,10 @@ func (o Options) Validate() error {
 }
 
 // lease returns a shorter lease than the default, so that more failovers fit into a run.
-func lease() raftnode.LeaseTiming {
+func (o Options) lease() raftnode.LeaseTiming {
+	if o.Far {
+		return raftnode.DefaultLeaseTiming()
+	}
 	return raftnode.LeaseTiming{
 		Duration: 1500 * time.Millisecond, Kill: 500 * time.Millisecond, Grace: 2500 * time.Millisecond, ClockError: 0.001,
 	}
@@ -57,7 +61,7 @@ func Run(ctx context.Context, o Options, out io.Writer) (*Report, error) {
 		return nil, err
 	}
 	l, err := lab.New(ctx, lab.Options{
-		Dir: o.Dir, Binary: o.Binary, Nodes: o.Nodes, Lease: lease(), PromoteDelay: promoteDelay,
+		Dir: o.Dir, Binary: o.Binary, Nodes: o.Nodes, Lease: o.lease(), PromoteDelay: promoteDelay,
 	})
 	if err != nil {
 		return nil, err
@@ -83,7 +87,7 @@ func (w *world) begin() {
 	for i, k := range w.options.Kinds {
 		kinds[i] = string(k)
 	}
-	t := lease()
+	t := w.options.lease()
 	w.seen.Run = evidence.Run{
 		Seed: w.options.Seed, Duration: w.options.Duration, Nodes: w.options.Nodes, Kinds: kinds,
 		Cluster: lab.Cluster, Start: evidence.Now(), Wall: time.Now(),
@@ -94,6 +98,9 @@ func (w *world) begin() {
 // run does the whole run, from the start of the nodes to the final state.
 func (w *world) run(ctx context.Context) (err error) {
 	w.say("%d nodes in %s, seed %d", w.options.Nodes, w.options.Dir, w.options.Seed)
+	if w.options.Far {
+		w.moveApart()
+	}
 	if err := w.startAll(ctx); err != nil {
 		return err
 	}
@@ -103,6 +110,9 @@ func (w *world) run(ctx context.Context) (err error) {
 	}
 	w.say("all nodes are ready, and %d hosts use %d volumes", len(hostsOf), len(hostsOf)*volumesPerHost)
 	quiet := w.work(ctx, hostsOf)
+	if w.options.Far {
+		w.runScenario(ctx, Scenario{"far-sites-stay-calm", stayCalm})
+	}
 	w.scenarios(ctx)
 	w.random(ctx)
 	quiet()
