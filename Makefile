@@ -107,6 +107,8 @@ MONITORING ?=
 MUTANTS ?=
 #: What model runs; see scripts/model
 MODEL ?= -suite full
+#: Further flags for chaos, such as CHAOS=-far
+CHAOS ?=
 #: Scenarios that chaos runs first
 SCENARIO ?= all
 #: Random fault histories for sim
@@ -428,7 +430,7 @@ terminal: build ## Compare what an operator sees at a terminal with the truth, t
 .PHONY: chaos
 chaos: build ## Break real processes for DURATION while clients work, and check every promise
 	go build -o bin/chaos ./scripts/chaos
-	bin/chaos -duration $(DURATION) -scenario $(SCENARIO) $(if $(SEED),-seed $(SEED))
+	bin/chaos -duration $(DURATION) -scenario $(SCENARIO) $(if $(SEED),-seed $(SEED)) $(CHAOS)
 
 .PHONY: attack
 attack: build ## Play a stranger, a holder of the gossip key, a member and a flood against real nodes
@@ -480,10 +482,11 @@ bench-follow: build ## Time until the last of 100 servers works after a failover
 	scripts/cloud/run bench -baseline '$(BASELINE)'
 
 .PHONY: bench-peers
-bench-peers: build ## Compare Lockstep with etcd and bare Raft at the same work, in ROUNDS turns; fails a fifth below the published ratios; bin/peers.md and bin/peers.json
+bench-peers: build ## Compare Lockstep with etcd and bare Raft in ROUNDS turns, then with round trips and bare files; fails a fifth below the published ratios to etcd; bin/peers.md
 	go build -C scripts/bench/peers -o $(CURDIR)/bin/etcd go.etcd.io/etcd/server/v3
 	go build -C scripts/bench/peers -o $(CURDIR)/bin/peers .
 	bin/peers -rounds $(ROUNDS) -against docs/results/peers.json
+	go test -run='^$$' -bench='FarSites|ManyFiles' -benchtime=1x -timeout=30m ./scripts/bench | tee -a bin/peers.md
 
 .PHONY: recovery
 recovery: build ## How long it takes to continue after kill -9, RUNS times each; bin/recovery.json, and the nodes' logs in bin/_artifacts

@@ -23,7 +23,7 @@ func BenchmarkFailover(b *testing.B) {
 			var took []time.Duration
 			b.ResetTimer()
 			for i := range b.N {
-				took = append(took, d.failover(b, targets[i%2]))
+				took = append(took, d.failover(b, targets[i%2], client.Forced))
 			}
 			b.StopTimer()
 			report(b, "ms-median", median(took))
@@ -35,11 +35,11 @@ func BenchmarkFailover(b *testing.B) {
 }
 
 // failover switches the cluster and returns how long it took.
-func (d *deployment) failover(b *testing.B, target string) time.Duration {
+func (d *deployment) failover(b *testing.B, target, mode string) time.Duration {
 	b.Helper()
 	began := time.Now()
 	f, err := d.client.RequestFailover(b.Context(), client.FailoverRequest{
-		Cluster: clusterName, BackendID: target, Mode: client.Forced,
+		Cluster: clusterName, BackendID: target, Mode: mode,
 	}, "")
 	for err == nil && !f.Finished() {
 		f, err = d.client.WaitFailover(b.Context(), f.ID, math.MaxUint64, 30*time.Second) // until its end

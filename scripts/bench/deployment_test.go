@@ -58,10 +58,11 @@ func (d *deployment) backends() string {
 
 // setup is what differs between the measured deployments.
 type setup struct {
-	logs     string // directory for the nodes' logs; empty: discard them
-	settings string // further lines of each configuration
-	clusters int    // each node serves all of them; zero means one
-	files    bool   // use the file driver, and not one that answers at once
+	logs     string        // directory for the nodes' logs; empty: discard them
+	settings string        // further lines of each configuration
+	clusters int           // each node serves all of them; zero means one
+	apart    time.Duration // the round trip between nodes
+	files    bool          // use the file driver, and not one that answers at once
 }
 
 func (s setup) clusterNames() []string {
@@ -93,6 +94,9 @@ func start(tb testing.TB, s setup) *deployment {
 			n.Log = filepath.Join(s.logs, n.Name+".log")
 		}
 		d.Configure(n, "deployment: bench\nbootstrap_expect: 3\n"+d.backends()+s.settings)
+		if s.apart > 0 {
+			d.moveAway(n)
+		}
 	}
 	d.Start(d.Nodes...)
 	// Keep one idle connection for each concurrent client.

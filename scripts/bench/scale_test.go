@@ -32,7 +32,7 @@ func BenchmarkSiteLoss(b *testing.B) {
 		b.Run(fmt.Sprintf("clusters=%d", clusters), func(b *testing.B) {
 			d := start(b, setup{logs: b.ArtifactDir(), clusters: clusters})
 			marker := d.restore(b, *scaleVolumes)
-			first, last := d.page(b, ""), d.page(b, "?marker="+marker)
+			first, last := d.page(b, "", 1000), d.page(b, "?marker="+marker, 1000)
 			from, to, slowest := "default", "site-b", d.commitMeanwhile(b)
 			var took []time.Duration
 			for b.Loop() {
@@ -142,8 +142,8 @@ func (d *deployment) awaitStatus(n *devcluster.Agent, wanted func(client.Status)
 	})
 }
 
-// page returns the median time for a page of 1,000 volumes in detail.
-func (d *deployment) page(b *testing.B, query string) time.Duration {
+// page returns the median time for a page of volumes in detail.
+func (d *deployment) page(b *testing.B, query string, want int) time.Duration {
 	b.Helper()
 	var took []time.Duration
 	for range 9 {
@@ -156,7 +156,7 @@ func (d *deployment) page(b *testing.B, query string) time.Duration {
 		body, err := io.ReadAll(resp.Body)
 		took = append(took, time.Since(began))
 		must(b, errors.Join(err, resp.Body.Close()))
-		if rows := bytes.Count(body, []byte(`"availability_zone"`)); rows != 1000 {
+		if rows := bytes.Count(body, []byte(`"availability_zone"`)); rows != want {
 			b.Fatalf("%s, with %d volumes", resp.Status, rows)
 		}
 	}

@@ -58,7 +58,7 @@ func startBare(ctx context.Context, dir string, started *processes) (system, err
 	}); err != nil {
 		return system{}, err
 	}
-	return system{"raft", map[work]op{
+	return system{name: "raft", ops: map[work]op{
 		commit: func(ctx context.Context, i int) error {
 			return call(ctx, http.MethodPut, fmt.Sprint(leader, "/k", i%1000), value)
 		},
@@ -102,6 +102,8 @@ func openRaft(i, base int, dir string, data raft.FSM) (*raft.Raft, error) {
 	cfg.Logger = hclog.New(&hclog.LoggerOptions{Level: hclog.Error})
 	cfg.BatchApplyCh, cfg.MaxAppendEntries = true, 256
 	cfg.SnapshotThreshold = 1 << 40
+	const heartbeat = 400 * time.Millisecond // Lockstep's, since it decides how much an idle node works
+	cfg.HeartbeatTimeout, cfg.ElectionTimeout, cfg.LeaderLeaseTimeout = heartbeat, heartbeat, heartbeat
 	log, err := wal.Open(dir)
 	if err != nil {
 		return nil, err

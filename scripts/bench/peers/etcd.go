@@ -101,7 +101,7 @@ func etcdOps(ctx context.Context, leader, follower string, all []string) (system
 			return err
 		}
 	}
-	return system{"etcd", map[work]op{
+	return system{name: "etcd", ops: map[work]op{
 		commit:       put(func(int) string { return leader }),
 		commitAtAll:  put(func(i int) string { return all[i%len(all)] }),
 		read:         get(leader),

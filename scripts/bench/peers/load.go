@@ -98,3 +98,18 @@ func (all *processes) end() error {
 	}
 	return errors.Join(errs...)
 }
+
+// pidsOf returns the ids of the nodes among some processes.
+func pidsOf(all processes) (pids []int) {
+	for _, p := range all {
+		switch p := p.(type) {
+		case *devcluster.Process:
+			pids = append(pids, p.PID())
+		case *devcluster.Cluster:
+			for _, n := range p.Nodes {
+				pids = append(pids, n.PID)
+			}
+		}
+	}
+	return pids
+}

@@ -73,7 +73,7 @@ func lockstepOps(ctx context.Context, leader, follower string, all []string) (sy
 	send := func(method, url string, body []byte) op {
 		return func(ctx context.Context, _ int) error { return call(ctx, method, url, body) }
 	}
-	return system{"lockstep", map[work]op{
+	return system{name: "lockstep", ops: map[work]op{
 		commit: send(http.MethodPut, leader+"/v3/admin/os-services/disable-log-reason", disable),
 		commitAtAll: func(ctx context.Context, i int) error {
 			return call(ctx, http.MethodPut, all[i%len(all)]+"/v3/admin/os-services/disable-log-reason", disable)

@@ -25,6 +25,7 @@ const valueSize = 255
 type system struct {
 	name string
 	ops  map[work]op // what it can do
+	pids []int       // of its nodes
 }
 
 // A starter starts a system with its data in dir, and adds its processes to started.
@@ -46,9 +47,9 @@ func main() {
 	flag.Parse()
 	table := slices.DeleteFunc(rows(), func(r row) bool { return !strings.Contains(r.String(), *only) })
 	var measured results
-	err := measured.compare(ctx, *rounds, *each, table, startEtcd(*etcd), startBare, startLockstep(*lockstep))
+	idleRow, err := measured.compare(ctx, *rounds, *each, table, startEtcd(*etcd), startBare, startLockstep(*lockstep))
 	if err == nil {
-		err = measured.write(*out)
+		err = measured.write(*out, idleRow)
 	}
 	if err == nil && *published != "" {
 		err = measured.against(*published)
@@ -65,10 +66,10 @@ func exit(err error) {
 }
 
 // compare starts all systems, and measures them in turns.
-func (all *results) compare(ctx context.Context, rounds int, each time.Duration, table []row, starters ...starter) (err error) {
+func (all *results) compare(ctx context.Context, rounds int, each time.Duration, table []row, starters ...starter) (idleRow string, err error) {
 	dir, err := os.MkdirTemp("", "lockstep-peers-")
 	if err != nil {
-		return err
+		return "", err
 	}
 	var started processes
 	defer func() {
@@ -78,12 +79,21 @@ func (all *results) compare(ctx context.Context, rounds int, each time.Duration,
 	}()
 	var systems []system
 	for i, start := range starters {
+		before := len(started)
 		s, err := start(ctx, filepath.Join(dir, fmt.Sprint(i)), &started)
 		if err != nil {
-			return fmt.Errorf("%w (the logs are in %s)", err, dir)
+			return "", fmt.Errorf("%w (the logs are in %s)", err, dir)
 		}
+		s.pids = pidsOf(started[before:])
 		systems = append(systems, s)
 	}
+	if idleRow, err = idle(ctx, systems); err != nil {
+		return "", err
+	}
+	return idleRow, all.takeTurns(ctx, rounds, each, table, systems)
+}
+
+func (all *results) takeTurns(ctx context.Context, rounds int, each time.Duration, table []row, systems []system) error {
 	for round := range rounds {
 		for _, r := range table {
 			for _, s := range systems {

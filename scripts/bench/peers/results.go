@@ -70,12 +70,13 @@ func (all *results) add(r row, system string, rate float64) {
 }
 
 // write prints the table, and writes it and the single results to dir.
-func (all *results) write(dir string) error {
+func (all *results) write(dir, idleRow string) error {
 	var table strings.Builder
 	table.WriteString("| operations per second, median | etcd | bare raft | Lockstep | Lockstep / etcd |\n|---|---|---|---|---|\n")
 	for _, r := range *all {
 		fmt.Fprintf(&table, "| %s | %s | %s | %s | %s |\n", r.row, shown(r.Rates["etcd"]), shown(r.Rates["raft"]), shown(r.Rates["lockstep"]), r.ratio())
 	}
+	table.WriteString(idleRow)
 	fmt.Print("\n", table.String())
 	raw, err := json.MarshalIndent(all, "", "  ")
 	if err != nil {

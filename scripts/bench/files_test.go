@@ -1,0 +1,69 @@
+package bench_test
+
+import (
+	"errors"
+	"fmt"
+	"os"
+	"testing"
+	"time"
+
+	"github.com/lockstep-storage/lockstep/api/client"
+)
+
+// BenchmarkManyFiles measures what grows with the empty volumes of the file driver: both kinds of
+// failover, with the old site up, and pages of the list. The baseline is the least that a failover
+// asks of the file system.
+func BenchmarkManyFiles(b *testing.B) {
+	for _, volumes := range []int{1000, 10_000} {
+		b.Run(fmt.Sprintf("volumes=%d", volumes), func(b *testing.B) {
+			d := start(b, setup{files: true, logs: b.ArtifactDir()})
+			d.fill(b, volumes)
+			for b.Loop() {
+				for _, to := range [][2]string{{"site-b", client.Planned}, {"default", client.Forced}} {
+					d.awaitReplicas(to[0])
+					report(b, "ms-"+to[1], d.failover(b, to[0], to[1]))
+				}
+			}
+			d.awaitReplicas("site-b")
+			report(b, "ms-by-name", d.page(b, "?name=v7", 1))
+			report(b, "ms-by-status", d.page(b, "?status=error", 0))
+			report(b, "ms-sorted", d.page(b, "?sort=name:asc&limit=100", 100))
+			report(b, "ms-files-baseline", d.changeFiles(b, volumes))
+		})
+	}
+}
+
+// statsAge is more than the age of a member's last measurement.
+const statsAge = 3 * time.Second
+
+// awaitReplicas waits for a complete round of replication to a site that begins after the call.
+func (d *deployment) awaitReplicas(site string) {
+	d.Helper()
+	began := time.Now()
+	d.Await(site+" follows", func() error {
+		cl, err := d.client.Cluster(d.Context(), clusterName)
+		for _, r := range cl.Replication {
+			lag, unknown := time.ParseDuration(r.Lag)
+			if r.BackendID == site && r.Healthy && unknown == nil && lag+statsAge < time.Since(began) {
+				return nil
+			}
+		}
+		return errors.Join(err, fmt.Errorf("%+v", cl.Replication))
+	})
+}
+
+// changeFiles returns how long it takes to make files read-only, and to move as many others and make
+// them writable.
+func (d *deployment) changeFiles(b *testing.B, n int) time.Duration {
+	b.Helper()
+	must(b, errors.Join(os.Mkdir(d.Path("old"), 0o700), os.Mkdir(d.Path("copies"), 0o700), os.Mkdir(d.Path("new"), 0o700)))
+	file := func(dir string, i int) string { return d.Path(dir, fmt.Sprintf("volume-%036d", i)) }
+	for i := range n {
+		must(b, errors.Join(os.WriteFile(file("old", i), nil, 0o600), os.WriteFile(file("copies", i), nil, 0o400)))
+	}
+	began := time.Now()
+	for i := range n {
+		must(b, errors.Join(os.Chmod(file("old", i), 0o400), os.Rename(file("copies", i), file("new", i)), os.Chmod(file("new", i), 0o600)))
+	}
+	return time.Since(began)
+}
