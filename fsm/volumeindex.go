@@ -2,6 +2,7 @@ package fsm
 
 import (
 	"cmp"
+	"encoding/binary"
 	"iter"
 	"math"
 	"slices"
@@ -107,16 +108,39 @@ func (all *volumeIndexes) replace(old, r *record) {
 
 // load fills empty indexes. In order, that is several times quicker than by replace.
 func (all *volumeIndexes) load(records []*record) {
-	sorted := make([]listed, len(records))
+	type keyed struct {
+		listed
+
+		start uint64
+	}
+	sorted := make([]keyed, len(records))
 	for field, l := range all {
 		for i, r := range records {
-			sorted[i] = r.listed()[field]
+			v := r.listed()[field]
+			sorted[i] = keyed{v, startOf(v.text)}
 		}
-		slices.SortFunc(sorted, listed.compare)
+		slices.SortFunc(sorted, func(a, b keyed) int {
+			if a.start != b.start {
+				return cmp.Compare(a.start, b.start)
+			}
+			return a.compare(b.listed)
+		})
 		for _, v := range sorted {
-			l.Load(v)
+			l.Load(v.listed)
 		}
 	}
+}
+
+// startOf returns a number that orders texts like [CompareText], unless they begin alike. A sort then
+// need not fetch most of them from memory.
+func startOf(text string) uint64 {
+	upper := make([]byte, 0, 8+utf8.UTFMax)
+	for _, r := range text {
+		if upper = utf8.AppendRune(upper, unicode.ToUpper(r)); len(upper) >= 8 {
+			break
+		}
+	}
+	return binary.BigEndian.Uint64(upper[:8])
 }
 
 // VolumesWith is like [State.Volumes], for those whose field equals a text by [CompareText].

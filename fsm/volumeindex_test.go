@@ -32,7 +32,9 @@ func indexesAgree(t *testing.T, s *fsm.State) {
 			equal(t, "volumes with "+text(like), idsOfVolumes(s.VolumesWith(field, text(like), like.Index+1)), idsOfVolumes(slices.Values(want)))
 		}
 	}
-	slices.SortFunc(all, func(a, b fsm.Volume) int { return cmp.Or(fsm.CompareText(a.Name, b.Name), cmp.Compare(a.Index, b.Index)) })
+	slices.SortFunc(all, func(a, b fsm.Volume) int {
+		return cmp.Or(fsm.CompareText(a.Name, b.Name), cmp.Compare(a.Index, b.Index))
+	})
 	for _, reverse := range []bool{false, true} {
 		equal(t, "volumes by name", idsOfVolumes(s.VolumesByName(nil, reverse)), idsOfVolumes(slices.Values(all)))
 		if half := len(all) / 2; half > 0 {
@@ -47,4 +49,15 @@ func TestCompareText(t *testing.T) {
 	for pair, want := range map[[2]string]int{{"data", "DATA"}: 0, {"é1", "É1"}: 0, {"a", "B"}: -1, {"_", "a"}: 1, {"ab", "A"}: 1, {"", "a"}: -1} {
 		equal(t, fmt.Sprint(pair), fsm.CompareText(pair[0], pair[1]), want)
 	}
+}
+
+func TestARestoredIndexHasTheOrderOfNames(t *testing.T) {
+	t.Parallel()
+	l := deploymentIn(t, fsm.Format)
+	for i, name := range []string{"b", "A", "a", "", "Élan", "éa", "_", "a-long-name-2", "A-LONG-NAME-1", "a-long-é", "a-long-z"} {
+		l.index++
+		v := fsm.Volume{ID: fmt.Sprint("v", i), Name: name, ProjectID: fmt.Sprint("p", i), Host: slices.Collect(l.s.Services())[0].Host, Size: 1}
+		equal(t, "creation", l.s.Apply(fsm.Meta{Index: l.index}, fsm.CreateVolume{Volume: v}), nil)
+	}
+	indexesAgree(t, restored(t, l.s))
 }
