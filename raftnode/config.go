@@ -164,8 +164,7 @@ type Timing struct {
 	ReadLease time.Duration `yaml:"read_lease"`
 }
 
-// DefaultTiming returns the timing for nodes with a few milliseconds of latency between
-// them.
+// DefaultTiming returns the timing for nodes with round trips of up to 150ms between them.
 //
 // The other nodes replace a dead leader after about twice the heartbeat. No member
 // can renew its lease meanwhile, so a healthy leader should stay. LeaderLease is therefore as

@@ -238,7 +238,7 @@ func TestLastCommand(t *testing.T) {
 	}
 }
 
-// With three voters, the leader asks nobody else on behalf of a follower's read.
+// With three voters, the leader asks no other node on behalf of a follower's read.
 func TestG8_AReaderConfirmsTheTerm(t *testing.T) {
 	t.Parallel()
 	for voters, enough := range map[int]bool{3: true, 5: false} {

@@ -22,7 +22,7 @@ type openQuestions struct {
 	cancel context.CancelFunc
 }
 
-// stragglers owns questions whose answers nobody needs.
+// stragglers owns questions whose answers no proof needs.
 type stragglers chan *openQuestions
 
 // leave takes over the questions, or else waits briefly for their end.

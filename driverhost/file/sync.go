@@ -114,6 +114,8 @@ type comparison struct {
 	source *os.File
 	next   blockMap    // map of the replica after this work
 	made   fs.FileInfo // the file that this round has written, to be committed
+
+	unmapped bool // the target does not have the replica's map, see base
 }
 
 // begin takes the stamp of the source before the source is read. A later write changes
@@ -212,7 +214,7 @@ func (c *comparison) update(ctx context.Context, now stamp) error {
 		c.next.Source = r
 		return nil
 	}
-	base, stored, err := c.base(ctx)
+	base, err := c.base(ctx)
 	if err != nil {
 		return err
 	}
@@ -229,20 +231,20 @@ func (c *comparison) update(ctx context.Context, now stamp) error {
 	// Without changes, nothing needs space: sites that mirror each other are full at the same time,
 	// and a planned failover must still be possible then.
 	if err = c.writeChanges(ctx, w, base); err == nil && w.blocks == 0 && c.next.Size == base.Size {
-		return c.confirm(ctx, base.Source, stored)
+		return c.confirm(ctx, base.Source)
 	}
 	if c.made, err = w.finish(err); err == nil {
 		c.copied += w.bytes
-		err = c.apply(ctx, w, base, stored)
+		err = c.apply(ctx, w, base)
 	}
 	return errors.Join(err, remove(w.path)) // the file still exists only if it was not published
 }
 
 // apply commits a delta, and makes the replica equal to the source with it. That only updates an
 // existing map, so it stores the replica's current one first if necessary.
-func (c *comparison) apply(ctx context.Context, w *deltaWriter, base blockMap, stored bool) error {
+func (c *comparison) apply(ctx context.Context, w *deltaWriter, base blockMap) error {
 	return c.commit(ctx, func() error {
-		if !stored {
+		if c.unmapped {
 			if err := c.dst.writeMap(c.name, base); err != nil {
 				return err
 			}
@@ -268,20 +270,21 @@ func (c *comparison) allocate(fresh runs) error {
 	return errors.Join(allocate(f, fresh, c.blockSize, size), f.Close())
 }
 
-// base returns the current map of the replica. If there is none, base reads the replica and stores a
+// base returns the current map of the replica. Without one, base reads the replica and stores a
 // new one, unless the replica has no data: that is quicker to find out again.
-func (c *comparison) base(ctx context.Context) (m blockMap, stored bool, err error) {
-	m, err = c.dst.readMap(c.name)
+func (c *comparison) base(ctx context.Context) (blockMap, error) {
+	m, err := c.dst.readMap(c.name)
 	if err == nil && m.BlockSize == c.blockSize {
-		return m, true, nil
+		return m, nil
 	}
 	if errors.Is(err, errNewer) {
-		return blockMap{}, false, err
+		return blockMap{}, err
 	}
 	if m, err = c.readBlocks(ctx, c.dst.replica(c.name)); err != nil || len(m.Sums) == 0 {
-		return m, false, err
+		c.unmapped = true
+		return m, err
 	}
-	return m, true, c.commit(ctx, func() error { return c.dst.writeMap(c.name, m) })
+	return m, c.commit(ctx, func() error { return c.dst.writeMap(c.name, m) })
 }
 
 // readBlocks reads a file without a map, and returns its map.
@@ -329,11 +332,11 @@ const worthRecording = 1 << 20
 
 // confirm records that the replica equals the source as it is now, if that saves a read
 // later. On a full target, the earlier record stays, which is also right.
-func (c *comparison) confirm(ctx context.Context, known reading, stored bool) error {
+func (c *comparison) confirm(ctx context.Context, known reading) error {
 	switch {
 	case c.hurried && int64(len(c.next.Sums))*c.blockSize < worthRecording:
 		return nil
-	case stored && (len(c.next.Sums) == 0 || c.next.Source.stamp == (stamp{}) || c.next.Source == known):
+	case !c.unmapped && (len(c.next.Sums) == 0 || c.next.Source.stamp == (stamp{}) || c.next.Source == known):
 		return nil
 	}
 	return c.commit(ctx, func() error {

@@ -42,7 +42,9 @@ func TestAForcedFailoverPresumesTheLeadersState(t *testing.T) {
 			n := apitest.NewNode(t)
 			before := n.Count()
 			c := apitest.NewClient(t, apitest.NewServer(t, n, func(cfg *api.Config) {
-				cfg.Presume = func(ctx context.Context) (context.Context, bool) { return context.WithValue(ctx, presumed{}, true), true }
+				cfg.Presume = func(ctx context.Context) (context.Context, bool) {
+					return context.WithValue(ctx, presumed{}, true), true
+				}
 				if tt.deposed {
 					cfg.Node = deposed{n}
 				}
