@@ -538,7 +538,7 @@
 - name: replaced-leader-refuses
   guarantee: G7
   rule: a leader refuses a command only once a majority has confirmed that it still leads
-  new: 'if _, unproven := n.readIndex(ctx); unproven != nil && false {'
+  new: 'if _, unproven := n.readIndex(ctx, reader{}); unproven != nil && false {'
   tests: [./raftnode TestANodeSpeaksForItselfOnly]
   quick: true
 
