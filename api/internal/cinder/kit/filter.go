@@ -88,12 +88,16 @@ func matcher[V any](value func(V) any, want string, like bool) func(V) bool {
 			pairs, ok := wanted() //mutant:filter-parsed-for-each-record
 			return ok && hasAll(got, pairs)
 		case string:
-			return fsm.CompareText(got, want) == 0 || // as Cinder's database, which ignores case
+			return sameText(got, want) ||
 				like && strings.Contains(strings.ToLower(got), strings.ToLower(want))
 		}
 		return false
 	}
 }
+
+// sameText ignores case, as Cinder's database does. Either comparison alone would take some different
+// letters for one, such as ı and i, and an index finds only what the second one does.
+func sameText(a, b string) bool { return strings.EqualFold(a, b) && fsm.CompareText(a, b) == 0 }
 
 func hasAll(pairs []fsm.KeyValue, wanted map[string]string) bool {
 	has := Metadata(pairs)

@@ -53,3 +53,13 @@ func TestLongScansTakeTurns(t *testing.T) { //nolint:paralleltest // it takes al
 		<-turns
 	}
 }
+
+func TestFiltersIgnoreOnlyTheCase(t *testing.T) {
+	t.Parallel()
+	projects := Lister[string]{Filters: map[string]func(string) any{"project_id": func(id string) any { return id }}}
+	for asked, want := range map[string]bool{"admin": true, "ADMIN": true, "admın": false, "admins": false} {
+		if got := projects.Matching(map[string]string{"project_id": asked})("admin"); got != want {
+			t.Errorf("%q matches admin: got %t, want %t", asked, got, want)
+		}
+	}
+}
