@@ -59,19 +59,8 @@ func CompareText(a, b string) int {
 	return cmp.Compare(len(a), len(b))
 }
 
-// listing is one index. It is an interface for the same reason as [entries].
-type listing interface {
-	Set(v listed) (old listed, replaced bool)
-	Load(v listed) (old listed, replaced bool)
-	Delete(v listed) (listed, bool)
-	Scan(yield func(listed) bool)
-	Reverse(yield func(listed) bool)
-	Ascend(from listed, yield func(listed) bool)
-	Descend(from listed, yield func(listed) bool)
-}
-
 // volumeIndexes has an index for each [VolumeField].
-type volumeIndexes [indexedFields]listing
+type volumeIndexes [indexedFields]ordered[listed]
 
 func (all *volumeIndexes) copy() (copies volumeIndexes) {
 	for field, l := range all {
@@ -143,22 +132,16 @@ func startOf(text string) uint64 {
 	return binary.BigEndian.Uint64(upper[:8])
 }
 
-// VolumesWith is like [State.Volumes], for those whose field equals a text by [CompareText].
+// VolumesWith is like [State.Volumes], but may leave out those whose field differs from a text by
+// [CompareText]. The caller must still compare, and so learns how many volumes were looked at.
 func (s *State) VolumesWith(field VolumeField, text string, before uint64) iter.Seq[Volume] {
-	all := s.Volumes(before)
-	if s.VolumeCount() > 0 && (field != ByStatus || CompareText(text, string(StatusError)) != 0 || s.allInReach()) { //mutant:volumes-out-of-reach-not-listed
-		all = func(yield func(Volume) bool) {
-			s.indexes[field].Descend(listed{text, cmp.Or(before, math.MaxUint64) - 1}, func(l listed) bool {
-				return CompareText(l.text, text) == 0 && s.yieldListed(l, yield)
-			})
-		}
+	if s.VolumeCount() == 0 || field == ByStatus && CompareText(text, string(StatusError)) == 0 && !s.allInReach() { //mutant:volumes-out-of-reach-not-listed
+		return s.Volumes(before)
 	}
 	return func(yield func(Volume) bool) {
-		for v := range all {
-			if (field != ByStatus || CompareText(string(v.Status), text) == 0) && !yield(v) {
-				return
-			}
-		}
+		s.indexes[field].Descend(listed{text, cmp.Or(before, math.MaxUint64) - 1}, func(l listed) bool {
+			return CompareText(l.text, text) == 0 && s.yieldListed(l, yield)
+		})
 	}
 }
 

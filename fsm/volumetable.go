@@ -11,7 +11,7 @@ import (
 type volumeTable struct {
 	volumes      tree[string, *record]
 	volumeOrder  tree[uint64, string] // request index -> id, oldest first
-	byCluster    recordTree           // the volumes again, by cluster and id
+	byCluster    ordered[*record]     // the volumes again, by cluster and id
 	indexes      volumeIndexes
 	volumesIn    tree[string, uint64]   // cluster -> number of volumes
 	boundVolumes tree[string, struct{}] // cluster/backend id/volume id of each volume that only one site stores
@@ -20,16 +20,19 @@ type volumeTable struct {
 	renamed      tree[string, string]   // name id/volume id -> volume id
 }
 
-// recordTree orders volumes by [record.before]. It is an interface for the same reason as [entries].
-type recordTree interface {
-	Set(r *record) (old *record, replaced bool)
-	Load(r *record) (old *record, replaced bool)
-	Delete(r *record) (*record, bool)
-	Ascend(from *record, yield func(*record) bool)
+// ordered is a tree of values that are their own keys. It is an interface for the same reason as [entries].
+type ordered[V any] interface {
+	Set(v V) (old V, replaced bool)
+	Load(v V) (old V, replaced bool)
+	Delete(v V) (V, bool)
+	Scan(yield func(V) bool)
+	Reverse(yield func(V) bool)
+	Ascend(from V, yield func(V) bool)
+	Descend(from V, yield func(V) bool)
 }
 
-// copyOfRecords is [copyOf] for a recordTree.
-func copyOfRecords(t recordTree) recordTree {
+// copyOfRecords is [copyOf] for volumes in the order of [record.before].
+func copyOfRecords(t ordered[*record]) ordered[*record] {
 	if records, ok := t.(*btree.BTreeG[*record]); ok {
 		return records.Copy()
 	}

@@ -1382,5 +1382,5 @@
 - name: volumes-out-of-reach-not-listed
   guarantee: G17
   rule: a list of the volumes in error has those that a failover has left behind
-  new: 'if s.VolumeCount() > 0 {'
+  new: 'if s.VolumeCount() == 0 {'
   tests: [./fsm AnyHistory]
