@@ -220,17 +220,18 @@ type declaration struct {
 	by      func(s *State, cmd Command, p Proposer) error // returns an error if the proposer may not propose the command
 	bounded bool
 
-	format   uint8 // the log format that added the command
-	extended bool  // a later format has added fields to it
+	format    uint8      // the log format that added the command
+	additions *additions // by later formats; nil if there are none
 }
 
 func grows[C Command](by func(*State, C, Proposer) error) declaration {
+	added := additionsOf(reflect.TypeFor[C](), map[reflect.Type]*additions{})
 	return declaration{
-		command: reflect.TypeFor[C](), format: 1, extended: isExtended(reflect.TypeFor[C]()),
+		command: reflect.TypeFor[C](), format: 1, additions: added,
 		decode: func(body []byte, format uint8) (Command, error) {
 			cmd, err := decodeBody[C](body, format)
 			if format < newestFormat { //mutant:newer-field-of-an-older-entry
-				dropNewer(reflect.ValueOf(&cmd), format)
+				added.dropNewer(reflect.ValueOf(&cmd), format)
 			}
 			return cmd, err
 		},

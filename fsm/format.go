@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"fmt"
 	"reflect"
-	"slices"
 
 	"github.com/lockstep-storage/lockstep/fsm/internal/build"
 )
@@ -79,57 +78,12 @@ func needs(cmd Command) (format uint8, field string) {
 	if c, ok := cmd.(FinalizeFormat); ok {
 		format = max(format, c.Format)
 	}
-	if d.extended && d.format < newestFormat {
-		eachNewer(reflect.ValueOf(cmd), d.format, func(f reflect.StructField, _ reflect.Value) {
-			if since := sinceOf(f); since > format {
-				format, field = since, snake(f.Name)
+	if d.format < newestFormat {
+		d.additions.eachNewer(reflect.ValueOf(cmd), d.format, func(f addition, _ reflect.Value) {
+			if f.since > format {
+				format, field = f.since, snake(f.name)
 			}
 		})
 	}
 	return format, field
-}
-
-// sinceOf returns the format that added a field.
-func sinceOf(field reflect.StructField) uint8 { return uint8(tagged(field.Tag, "since", 1)) }
-
-// eachNewer calls fn for every field in v that is set and that the format lacks.
-func eachNewer(v reflect.Value, format uint8, fn func(reflect.StructField, reflect.Value)) {
-	switch k := v.Kind(); {
-	case k == reflect.Pointer && !v.IsNil():
-		eachNewer(v.Elem(), format, fn)
-	case k == reflect.Slice && !isPlain(v.Type().Elem().Kind()):
-		for i := range v.Len() {
-			eachNewer(v.Index(i), format, fn)
-		}
-	case k == reflect.Struct:
-		for field, value := range v.Fields() {
-			if sinceOf(field) > format && !value.IsZero() {
-				fn(field, value)
-			}
-			eachNewer(value, format, fn)
-		}
-	}
-}
-
-// dropNewer clears the fields in v that the format lacks. An earlier release ignores them
-// in an entry of its format, so this one must, too.
-func dropNewer(v reflect.Value, format uint8) {
-	eachNewer(v, format, func(_ reflect.StructField, field reflect.Value) { field.SetZero() })
-}
-
-// isExtended reports whether a format after the first one has added a field to t. In
-// lists the types that contain t, because a type can contain itself.
-func isExtended(t reflect.Type, in ...reflect.Type) bool {
-	for t.Kind() == reflect.Pointer || t.Kind() == reflect.Slice {
-		t = t.Elem()
-	}
-	if t.Kind() != reflect.Struct || slices.Contains(in, t) {
-		return false
-	}
-	for field := range t.Fields() {
-		if sinceOf(field) > 1 || isExtended(field.Type, append(in, t)...) {
-			return true
-		}
-	}
-	return false
 }
