@@ -334,7 +334,7 @@ var sentences = map[fsm.Reason]string{
 	fsm.StepWithoutMember: `no member that is up can run step "{1}": start a node that has its program, or openstack.nova for servers, then type: lockstep run retry {2}`,
 	fsm.ListNeeded:        "a planned failover cannot stop servers without their list, so they would lose writes: retry the step, or type: lockstep run cancel {value}",
 	fsm.ServersTooMany:    "a run can have at most {1 server}: fail over without --servers, and move them with Nova",
-	fsm.ServersBehind:     "the step could not finish for {1 server}, first {2}; for the reasons, type: lockstep run show {3}",
+	fsm.ServersBehind:     "the step could not finish for {1 server}, first {2}" + SeeRun + "{3}",
 
 	// Drills and promises.
 	fsm.DrillNotFound:       `drill "{value}" could not be found; type: lockstep drills list`,
@@ -360,3 +360,6 @@ var sentences = map[fsm.Reason]string{
 	fsm.KeyReused:     "the idempotency key was used for another request: use a new one for each",
 	fsm.RefusedBefore: "the request was refused before ({code}); its reason is forgotten: use a new idempotency key to try again",
 }
+
+// SeeRun and the id of a run end a sentence whose details the run has.
+const SeeRun = "; for the reasons, type: lockstep run show "

@@ -12,6 +12,7 @@ import (
 	"github.com/lockstep-storage/lockstep/api/client/advice"
 	"github.com/lockstep-storage/lockstep/cmd/internal/cli/health"
 	"github.com/lockstep-storage/lockstep/cmd/internal/cli/term"
+	"github.com/lockstep-storage/lockstep/fsm/explain"
 )
 
 func runs() runKind {
@@ -54,7 +55,7 @@ func printRun(w *term.Screen, r client.Run) {
 		kind = r.Mode + " " + kind
 	}
 	// The reasons follow below.
-	here := strings.NewReplacer("; for the reasons, type: lockstep run show "+r.ID, "").Replace
+	here := strings.NewReplacer(explain.SeeRun+r.ID, "").Replace
 	r.Error = here(r.Error)
 	var t term.Table
 	for _, row := range [][]string{
