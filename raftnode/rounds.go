@@ -10,8 +10,10 @@ import (
 )
 
 // Between far sites, a caller that waited for the round under way would lose up to a round trip.
+// Near nodes that are slow are busy, and more rounds would only add to their work.
 const (
 	slowRound    = 5 * time.Millisecond
+	nearFor      = 10 * time.Second // after a round that was not slow
 	roundsAtOnce = 8
 )
 
@@ -75,6 +77,7 @@ func (r *rounds[K, A]) run(ctx context.Context) {
 	var running sync.WaitGroup
 	defer running.Wait()
 	room := make(chan struct{}, roundsAtOnce)
+	var quick time.Time // end of the last round that was not slow
 	for {
 		select {
 		case <-r.kick:
@@ -85,14 +88,17 @@ func (r *rounds[K, A]) run(ctx context.Context) {
 			<-time.After(r.gather)
 		}
 		room <- struct{}{} // rounds end with ctx
-		ended := make(chan struct{})
-		running.Go(func() { r.round(ctx); <-room; close(ended) })
+		began, ended := time.Now(), make(chan bool, 1)
+		running.Go(func() { got := r.round(ctx); <-room; ended <- got })
 		var slow <-chan time.Time
-		if r.beside {
+		if r.beside && began.Sub(quick) > nearFor {
 			slow = time.After(slowRound)
 		}
 		select {
-		case <-ended:
+		case got := <-ended:
+			if got && time.Since(began) < slowRound {
+				quick = time.Now()
+			}
 		case <-slow:
 		}
 	}
@@ -108,7 +114,8 @@ func (r *rounds[K, A]) close() {
 	r.waiting = nil
 }
 
-func (r *rounds[K, A]) round(ctx context.Context) {
+// round reports whether it got any answer.
+func (r *rounds[K, A]) round(ctx context.Context) (got bool) {
 	r.mu.Lock()
 	callers := r.waiting
 	r.waiting = nil
@@ -118,8 +125,9 @@ func (r *rounds[K, A]) round(ctx context.Context) {
 		a, asked := answers[c.key]
 		if !asked {
 			a.is, a.err = r.ask(ctx, c.key)
-			answers[c.key] = a
+			answers[c.key], got = a, got || a.err == nil
 		}
 		c.answer <- a
 	}
+	return got
 }
