@@ -1,6 +1,8 @@
 package file_test
 
 import (
+	"context"
+	"errors"
 	"os"
 	"path/filepath"
 	"testing"
@@ -141,4 +143,26 @@ func TestForgottenVolumeOfAGroupCanBeAdopted(t *testing.T) {
 	}
 	must(t, failure(d.ManageVolume(t.Context(), driverhost.ManageVolumeRequest{Token: epoch(1), Volume: replicated("v1"), Reference: found[0].Reference})))
 	checkVolume(t, b.volume(primary, "v1"), gib, 1)
+}
+
+// The last copy of a forced failover has little time, and reading a file in place may take all of it.
+func TestReplicasAreUpdatedBeforeFilesInPlaceAreRead(t *testing.T) {
+	t.Parallel()
+	b, d, _ := returned(t)
+	follows(t, d)
+	must(t, failure(d.CreateVolume(t.Context(), driverhost.VolumeRequest{Token: epoch(2), Volume: driverhost.Volume{ID: "v0", SizeGiB: 1, Replicated: true}})))
+	must(t, os.WriteFile(b.volume(primary, "v0"), nil, 0o400))
+	write(t, b.volume(secondary, "v1"), 0, pattern(3))
+	ctx, timeIsUp := context.WithCancel(t.Context())
+	defer timeIsUp()
+	d.OnSync(func(f *os.File) error {
+		if f.Name() == b.path(primary, "volumes") { // v0 has left its place
+			timeIsUp()
+		}
+		return nil
+	})
+	if err := d.Round(ctx, secondary, primary, epoch(2)); !errors.Is(err, context.Canceled) {
+		t.Fatalf("got %v, want the end of the round", err)
+	}
+	checkVolume(t, b.replica(primary, "v1"), gib, 3)
 }

@@ -1,7 +1,6 @@
 package file
 
 import (
-	"bufio"
 	"bytes"
 	"crypto/sha256"
 	"encoding/binary"
@@ -127,14 +126,19 @@ func decodeMap(data []byte) (blockMap, error) {
 	if err != nil {
 		return blockMap{}, err
 	}
-	if len(data) < len(line)+1+sha256.Size {
+	return h.withBlocks(data, len(line)+1)
+}
+
+// withBlocks returns the map whose file begins with this header. Its blocks follow at start.
+func (h mapHeader) withBlocks(data []byte, start int) (blockMap, error) {
+	if len(data) < start+sha256.Size {
 		return blockMap{}, errMap
 	}
 	body, tail := data[:len(data)-sha256.Size], data[len(data)-sha256.Size:]
 	if h := sha256.Sum256(body); !bytes.Equal(h[:], tail) {
 		return blockMap{}, errMap
 	}
-	records := body[len(line)+1:]
+	records := body[start:]
 	if len(records)%mapRecordSize != 0 || h.Blocks != int64(len(records)/mapRecordSize) {
 		return blockMap{}, errMap
 	}
@@ -152,13 +156,13 @@ func decodeMap(data []byte) (blockMap, error) {
 }
 
 func decodeMapHeader(line []byte) (h mapHeader, err error) {
+	if json.Unmarshal(line, &h) == nil && h.Version == mapVersion && validGeometry(h.BlockSize, h.Size) {
+		return h, nil
+	}
 	if err := checkVersion(line); err != nil {
 		return mapHeader{}, fmt.Errorf("block map: %w", err)
 	}
-	if json.Unmarshal(line, &h) != nil || h.Version != mapVersion || !validGeometry(h.BlockSize, h.Size) {
-		return mapHeader{}, errMap
-	}
-	return h, nil
+	return mapHeader{}, errMap
 }
 
 // maxSize is the maximum size of a volume in bytes: 1 EiB.
@@ -181,19 +185,22 @@ func (s *site) readMap(name string) (blockMap, error) {
 	return decodeMap(data)
 }
 
-// readMapSource returns the reading of the source that a replica equals. It reads only
-// the first line of the map, because the map of a full volume of 100 GiB has 37 MB.
-func (s *site) readMapSource(name string) (reading, error) {
-	f, err := openRead(s.blockMap(name))
+// peekMap returns the reading of the source that a replica equals. It reads only the start of the
+// map, because that of a full volume of 100 GiB has 37 MB. Whole is nil unless that was all of it.
+func (s *site) peekMap(name string) (source reading, whole *blockMap, err error) {
+	data, err := readStart(s.blockMap(name), maxHeader)
 	if err != nil {
-		return reading{}, err
+		return reading{}, nil, err
 	}
-	line, err := bufio.NewReaderSize(f, maxHeader).ReadSlice('\n')
-	if err := errors.Join(err, f.Close()); err != nil {
-		return reading{}, err
-	}
+	line, _, _ := bytes.Cut(data, []byte{'\n'})
 	h, err := decodeMapHeader(line)
-	return h.Source, err
+	if err != nil || len(data) == maxHeader {
+		return h.Source, nil, err
+	}
+	if m, err := h.withBlocks(data, len(line)+1); err == nil {
+		whole = &m
+	}
+	return h.Source, whole, nil
 }
 
 func (s *site) writeMap(name string, m blockMap) error {

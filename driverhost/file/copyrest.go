@@ -118,16 +118,19 @@ func (p *promotion) closeOld(ctx context.Context) error {
 
 // checkReplicas checks that every volume at the old site has a replica at the target.
 func (p *promotion) checkReplicas() error {
+	replicas, err := listSet(p.target.file("replicas"))
+	if err != nil {
+		return err
+	}
 	for _, v := range p.req.Volumes {
+		if _, here := replicas[volumePrefix+v.ID]; here {
+			continue
+		}
 		there, err := exists(p.from.place(volumePrefix + v.ID))
 		if err != nil {
 			return err
 		}
-		here, err := exists(p.target.replica(volumePrefix + v.ID))
-		if err != nil {
-			return err
-		}
-		if there && !here {
+		if there {
 			return fmt.Errorf("volume %s has no complete replica at %s", v.ID, p.target.id)
 		}
 	}

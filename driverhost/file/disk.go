@@ -124,3 +124,20 @@ func listNames(dir string, keep func(string) bool) ([]string, error) {
 	}
 	return names, nil
 }
+
+// listSet returns the volumes and snapshots that some directories have files of.
+func listSet(dirs ...string) (map[string]struct{}, error) {
+	var all []string
+	for _, dir := range dirs {
+		names, err := listNames(dir, isName)
+		if err != nil {
+			return nil, err
+		}
+		all = append(all, names...)
+	}
+	set := make(map[string]struct{}, len(all))
+	for _, name := range all {
+		set[name] = struct{}{}
+	}
+	return set, nil
+}

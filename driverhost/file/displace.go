@@ -132,15 +132,5 @@ func (p *pair) replaceNoted(ctx context.Context) error {
 
 // listPlaced returns the volumes and snapshots that a site has in place.
 func (s *site) listPlaced() (map[string]struct{}, error) {
-	placed := map[string]struct{}{}
-	for _, dir := range []string{"volumes", "snapshots"} {
-		names, err := listNames(s.file(dir), isName)
-		if err != nil {
-			return nil, err
-		}
-		for _, name := range names {
-			placed[name] = struct{}{}
-		}
-	}
-	return placed, nil
+	return listSet(s.file("volumes"), s.file("snapshots"))
 }

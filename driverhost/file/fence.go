@@ -241,7 +241,7 @@ func (p *pair) hadSource(name string) (bool, error) {
 	if left, err := exists(p.src.replica(name)); err != nil || left {
 		return false, err
 	}
-	r, err := p.dst.readMapSource(name)
+	r, _, err := p.dst.peekMap(name)
 	if errors.Is(err, fs.ErrNotExist) {
 		return false, nil
 	}

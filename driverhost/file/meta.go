@@ -19,17 +19,24 @@ type sidecar struct {
 }
 
 func decodeSidecar(data []byte) (sidecar, error) {
-	if err := checkVersion(data); err != nil {
-		return sidecar{}, fmt.Errorf("sidecar: %w", err)
+	var m struct {
+		sidecar
+
+		Version any `json:"version"`
 	}
-	var m sidecar
-	if err := json.Unmarshal(data, &m); err != nil {
-		return sidecar{}, fmt.Errorf("damaged sidecar: %w", err)
+	damaged := json.Unmarshal(data, &m)
+	if m.Version != nil { // a failover reads each sidecar, and most have no version
+		if err := checkVersion(data); err != nil {
+			return sidecar{}, fmt.Errorf("sidecar: %w", err)
+		}
+	}
+	if damaged != nil {
+		return sidecar{}, fmt.Errorf("damaged sidecar: %w", damaged)
 	}
 	if !isName(m.Name) || !validID(m.Volume) {
 		return sidecar{}, fmt.Errorf("damaged sidecar: name %q, volume %q", m.Name, m.Volume)
 	}
-	return m, nil
+	return m.sidecar, nil
 }
 
 func (s *site) readSidecar(name string) (sidecar, error) {

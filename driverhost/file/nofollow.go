@@ -2,10 +2,11 @@ package file
 
 import (
 	"errors"
-	"io"
 	"io/fs"
+	"math"
 	"os"
 	"path/filepath"
+	"slices"
 
 	"golang.org/x/sys/unix"
 )
@@ -46,13 +47,26 @@ func openDescriptor(path string, flag int, mode fs.FileMode) (int, error) {
 
 func openRead(path string) (*os.File, error) { return openFile(path, os.O_RDONLY, 0) }
 
-func readFile(path string) ([]byte, error) {
-	f, err := openRead(path)
-	if err != nil {
-		return nil, err
-	}
-	data, err := io.ReadAll(f)
-	return data, errors.Join(err, f.Close())
+func readFile(path string) ([]byte, error) { return readStart(path, math.MaxInt) }
+
+// readStart returns the content of a file, up to a length.
+func readStart(path string, most int) (data []byte, err error) {
+	const usual = 512 // bytes
+	err = withDescriptor(path, os.O_RDONLY, func(fd int) error {
+		for len(data) < most {
+			data = slices.Grow(data, usual)
+			n, err := unix.Read(fd, data[len(data):min(cap(data), most)])
+			if errors.Is(err, unix.EINTR) {
+				continue
+			}
+			if n <= 0 {
+				return about("read", path, err)
+			}
+			data = data[:len(data)+n]
+		}
+		return nil
+	})
+	return data, err
 }
 
 // lstat describes a file, or the symbolic link at the end of the path.
@@ -66,7 +80,7 @@ func lstat(path string) (fs.FileInfo, error) {
 }
 
 // withDescriptor calls effect with an open file. A failover does that several times for each volume,
-// and an [os.File] would cost a third more.
+// and an [os.File] would cost another system call and a finalizer.
 func withDescriptor(path string, flag int, effect func(fd int) error) error {
 	fd, err := openDescriptor(path, flag, 0)
 	if err != nil {

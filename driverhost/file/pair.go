@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
-	"slices"
 	"strings"
 	"time"
 
@@ -168,22 +167,47 @@ func (p *pair) copyAll(ctx context.Context) error {
 		return err
 	}
 	names, damaged := p.src.replicated(p.known)
-	present, err := listNames(p.dst.file("replicas"), isName)
-	if err != nil {
+	var err error
+	if p.present, err = listSet(p.dst.file("replicas")); err != nil {
 		return err
 	}
 	if p.placed, err = p.dst.listPlaced(); err != nil { //mutant:failback-opens-an-old-copy
 		return err
 	}
-	p.present = make(map[string]struct{}, len(present))
-	for _, name := range present {
-		p.present[name] = struct{}{}
-	}
-	if err := p.displaceAll(ctx, names); err != nil {
-		return err
+	// A first copy may need more space than there is, and a file in place is read whole. Neither must
+	// keep existing replicas from being updated.
+	var following, others []string
+	for _, name := range names {
+		if p.follows(name) {
+			following = append(following, name)
+		} else {
+			others = append(others, name)
+		}
 	}
 	var errs firstErrors
-	for _, name := range p.presentFirst(names) {
+	err = p.syncAll(ctx, following, &errs)
+	if err == nil {
+		err = p.displaceAll(ctx, others)
+	}
+	if err == nil {
+		err = p.syncAll(ctx, others, &errs)
+	}
+	if err != nil {
+		return err
+	}
+	return errors.Join(damaged, errors.Join(errs...), p.checkListed(names)) //mutant:unlisted-volume-counts-as-replicated
+}
+
+// follows reports whether the target has a replica, and no file in place.
+func (p *pair) follows(name string) bool {
+	_, present := p.present[name]
+	_, placed := p.placed[name]
+	return present && !placed
+}
+
+// syncAll updates some replicas. It returns an error that ends the round, and adds the others to errs.
+func (p *pair) syncAll(ctx context.Context, names []string, errs *firstErrors) error {
+	for _, name := range names {
 		err := p.torn[name]
 		if err == nil {
 			err = p.sync(ctx, name)
@@ -193,24 +217,7 @@ func (p *pair) copyAll(ctx context.Context) error {
 		}
 		errs.add("replicate", name, err)
 	}
-	return errors.Join(damaged, errors.Join(errs...), p.checkListed(names)) //mutant:unlisted-volume-counts-as-replicated
-}
-
-// presentFirst puts existing replicas before new ones. A first copy may need more space
-// than there is, and must not keep existing replicas from being updated.
-func (p *pair) presentFirst(names []string) []string {
-	slices.SortStableFunc(names, func(a, b string) int {
-		_, has := p.present[a]
-		_, other := p.present[b]
-		switch {
-		case has == other:
-			return 0
-		case has:
-			return -1
-		}
-		return 1
-	})
-	return names
+	return nil
 }
 
 // finish records at the target how the round ended.

@@ -31,7 +31,7 @@ func (p *pair) sync(ctx context.Context, name string) error {
 	_, present := p.present[name]
 	_, placed := p.placed[name]
 	now := stampOf(p.srcID, fi, time.Now())
-	if present && !placed && p.upToDate(p.seen[name], now) {
+	if p.follows(name) && p.upToDate(p.seen[name], now) {
 		return f.Close()
 	}
 	c := comparison{pair: p, name: name, source: f}
@@ -210,11 +210,12 @@ func (c *comparison) publishWhole(tmp string) error {
 // update changes the blocks of a replica that differ from the source. Now is the source's
 // current stamp.
 func (c *comparison) update(ctx context.Context, now stamp) error {
-	if r, err := c.dst.readMapSource(c.name); err == nil && c.upToDate(r, now) {
+	r, small, err := c.dst.peekMap(c.name)
+	if err == nil && c.upToDate(r, now) {
 		c.next.Source = r
 		return nil
 	}
-	base, err := c.base(ctx)
+	base, err := c.base(ctx, small)
 	if err != nil {
 		return err
 	}
@@ -272,7 +273,10 @@ func (c *comparison) allocate(fresh runs) error {
 
 // base returns the current map of the replica. Without one, base reads the replica and stores a
 // new one, unless the replica has no data: that is quicker to find out again.
-func (c *comparison) base(ctx context.Context) (blockMap, error) {
+func (c *comparison) base(ctx context.Context, known *blockMap) (blockMap, error) {
+	if known != nil && known.BlockSize == c.blockSize {
+		return *known, nil
+	}
 	m, err := c.dst.readMap(c.name)
 	if err == nil && m.BlockSize == c.blockSize {
 		return m, nil

@@ -1,7 +1,6 @@
 package file
 
 import (
-	"bytes"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -20,7 +19,7 @@ func checkVersion(object []byte) error {
 	var marked struct {
 		Version int `json:"version"`
 	}
-	if bytes.Contains(object, []byte(`"version"`)) && json.Unmarshal(object, &marked) == nil && marked.Version > siteVersion {
+	if json.Unmarshal(object, &marked) == nil && marked.Version > siteVersion {
 		return fmt.Errorf("version %d, and this release reads up to %d: %w", marked.Version, siteVersion, errNewer)
 	}
 	return nil
