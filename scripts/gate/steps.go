@@ -27,7 +27,10 @@ type step struct {
 // steps returns all steps in the order of execution: what fails soonest comes first.
 func steps() []step {
 	// Each story takes minutes, so each runs with only one of the two drivers.
-	const ceph = `ceph CEPH='-test.run="Deployment/Cinder|Missed/lockstep|GroupLeavesALostSite|Rehearsal|Volumes|DrillLeaves"'`
+	const (
+		stories = "Deployment/Cinder|GroupLeavesALostSite|Rehearsal|Volumes"
+		ceph    = `ceph CEPH='-test.run="` + stories + `|Missed/lockstep|DrillLeaves"'`
+	)
 	return []step{
 		{name: "toolchain", kind: static, args: "race-check"},
 		{name: "tidy", kind: static, args: "tidy-check"},
@@ -42,7 +45,7 @@ func steps() []step {
 		{name: "test", kind: always, args: "test"},
 		{name: "race", kind: always, args: "race"},
 
-		{name: "sim", kind: always, aside: true, args: "sim SEEDS=1000"},
+		{name: "sim", kind: always, aside: true, args: "sim SEEDS=400", whole: "sim SEEDS=1000"},
 		{name: "mutants", kind: always, aside: true, args: `mutants MUTANTS="-since $SINCE"`},
 		{name: "fuzz", kind: always, aside: true, args: "fuzz FUZZ=5s SEED=1 CHANGED=$SINCE", whole: "fuzz FUZZ=5s SEED=1"},
 		{name: "sim-race", kind: slow, aside: true, args: "sim-race"},
@@ -52,7 +55,7 @@ func steps() []step {
 		{name: "compat", kind: always, args: "compat"},
 		{name: "contract", kind: always, args: "contract"},
 		{name: "demo", kind: always, args: "demo"},
-		{name: "disaster", kind: always, args: "disaster DISASTER=-short", whole: "disaster DISASTER=-parallel=4"},
+		{name: "disaster", kind: always, args: "disaster DISASTER='-short -parallel=3'", whole: "disaster DISASTER=-parallel=4"},
 		{
 			name: "chaos", kind: always,
 			args:  "chaos DURATION=30s SEED=1 SCENARIO=sigstop-member-through-failover,sigstop-executor-in-promotion",
@@ -60,13 +63,13 @@ func steps() []step {
 		},
 
 		{name: "move", kind: slow, args: "move MOVE=-short", whole: "move"},
-		{name: "sweeps", kind: slow, args: "race-sweeps"},
+		{name: "sweeps", kind: slow, args: "race-sweeps PKG='./raftnode ./cmd/internal/agent ./driverhost/file ./driverhost/process'", whole: "race-sweeps"},
 		{name: "root", kind: slow, args: "root-test"},
 		{name: "keep", kind: slow, args: "keep"},
 		{name: "drivers", kind: slow, args: "drivers"},
 		{name: "cinder", kind: slow, args: "cinder", whole: "cinder SUITES='trixie forky'"},
 		{name: "clients", kind: slow, args: "clients CLIENTS=-short"},
-		{name: "keystone", kind: slow, args: "keystone"},
+		{name: "keystone", kind: slow, args: "keystone KEYSTONE=-short", whole: "keystone"},
 		{name: "images", kind: slow, args: "images"},
 		{name: "horizon", kind: slow, args: "horizon"},
 		{name: "tempest", kind: slow, args: "tempest TEMPEST=-short", whole: "tempest"},
@@ -79,7 +82,7 @@ func steps() []step {
 		{name: "attack", kind: slow, args: "attack ATTACK=-short"},
 		{name: "diskfaults", kind: slow, args: "diskfaults DISKFAULTS=-short"},
 		{
-			name: "ceph", kind: slow, args: ceph,
+			name: "ceph", kind: slow, args: `ceph CEPH='-test.run="` + stories + `" -test.skip=KeepImages'`,
 			whole: ceph + " SUITES='trixie forky' CEPH_trixie=-test.run=Deployment/lockstep CEPH_forky=-test.run=Deployment/Cinder",
 		},
 		{name: "install", kind: slow, args: "install-test"},
