@@ -69,6 +69,8 @@ DURATION ?= 10m
 CONTRACT ?=
 #: Flags for clients and keystone, such as CLIENTS='-short -v'
 CLIENTS ?=
+#: KEYSTONE=-short leaves out the clients
+KEYSTONE ?=
 #: Flags for tempest, such as TEMPEST='-short -run test_qos'
 TEMPEST ?=
 #: Flags for nova, such as NOVA='-run ceph:.*image -hold'
@@ -274,7 +276,9 @@ TESTCLIENTS := go test -count=1 -tags=clients -parallel=3 -timeout=15m ./scripts
 keystone: build ## Tokens of a real Keystone and the clients of its users, all installed from Debian's packages first
 	$(INSTALL) $(NEEDS_keystone)
 	scripts/keystone/run go test -count=1 -tags=keystone -run=RealKeystone -v ./api/auth
+ifeq ($(filter -short,$(KEYSTONE)),)
 	scripts/keystone/run $(TESTCLIENTS) -keystone -short $(CLIENTS)
+endif
 
 .PHONY: cinder
 cinder: build ## Hold the host of Cinder's drivers to the driver contract, a real Cinder and models of arrays; also in SUITES='trixie forky'
@@ -482,11 +486,14 @@ bench-follow: build ## Time until the last of 100 servers works after a failover
 	scripts/cloud/run bench -baseline '$(BASELINE)'
 
 .PHONY: bench-peers
-bench-peers: build ## Compare Lockstep with etcd and bare Raft in ROUNDS turns, then with round trips and bare files; fails a fifth below the published ratios to etcd; bin/peers.md
+bench-peers: build ## Compare Lockstep with etcd and bare Raft in ROUNDS turns, then with round trips, bare files, Cinder and librbd; fails a fifth below the published ratios to etcd; bin/peers.md
 	go build -C scripts/bench/peers -o $(CURDIR)/bin/etcd go.etcd.io/etcd/server/v3
 	go build -C scripts/bench/peers -o $(CURDIR)/bin/peers .
 	bin/peers -rounds $(ROUNDS) -against docs/results/peers.json
 	go test -run='^$$' -bench='FarSites|ManyFiles' -benchtime=1x -timeout=30m ./scripts/bench | tee -a bin/peers.md
+	$(INSTALL) $(NEEDS_move)
+	scripts/move/run -bin bin/lockstep -run failover -volumes 1000 | tee -a bin/peers.md
+	for bench in floor ours; do $(MAKE) ceph CEPH="-test.run=none -test.bench=Failover/$$bench -test.benchtime=1x -volumes=100" | grep "^$$bench\|preflight" | tee -a bin/peers.md; done
 
 .PHONY: recovery
 recovery: build ## How long it takes to continue after kill -9, RUNS times each; bin/recovery.json, and the nodes' logs in bin/_artifacts

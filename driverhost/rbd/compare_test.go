@@ -26,7 +26,7 @@ import (
 // BenchmarkFailover measures how long failovers take with a driver, from the call until the
 // driver has answered: first a planned one, then a forced one after the loss of the site. The
 // driver "alone" is RBDDriver as Cinder calls it, without Lockstep. "floor" is no driver: it
-// makes only the calls without which Ceph cannot fail over, and proves nothing.
+// makes only the calls without which Ceph cannot fail over, and times the proof apart.
 //
 // Each driver needs clusters of its own, because mirror daemons that still turn round the images
 // of another would delay it. So run it with make ceph-bench.
@@ -114,7 +114,12 @@ type failover func(driverhost.FailoverRequest) error
 func (l *lab) with(p program) func(string) failover {
 	return func(active string) failover {
 		d, ctx := l.open(p, active), driverhost.WithDeadline(l.Context(), hour{})
-		return func(req driverhost.FailoverRequest) error { return failOverWith(ctx, d, req) }
+		return func(req driverhost.FailoverRequest) error {
+			begin := time.Now()
+			prepare(ctx, d, req)
+			fmt.Printf("%s: the first %.1f s are the preflight\n", p.name, time.Since(begin).Seconds())
+			return failOverWith(ctx, d, req)
+		}
 	}
 }
 
@@ -153,9 +158,7 @@ func (hour) Deadline() (until time.Duration, renewed <-chan struct{}) {
 
 func failOverWith(ctx context.Context, d driverhost.Driver, req driverhost.FailoverRequest) error {
 	if req.Planned {
-		err := patient(func() error {
-			return d.Demote(ctx, driverhost.DemoteRequest{Token: req.Token, ID: req.ID, From: req.From, Target: req.Target, Volumes: req.Volumes})
-		})
+		err := patient(func() error { return d.Demote(ctx, demotion(req)) })
 		if err != nil {
 			return err
 		}
@@ -171,6 +174,21 @@ func failOverWith(ctx context.Context, d driverhost.Driver, req driverhost.Failo
 	})
 }
 
+func demotion(req driverhost.FailoverRequest) driverhost.DemoteRequest {
+	return driverhost.DemoteRequest{Token: req.Token, ID: req.ID, From: req.From, Target: req.Target, Volumes: req.Volumes}
+}
+
+// prepare does what an agent does before the failover closes the gates: it asks for the sites, and lets
+// a planned one be prepared.
+func prepare(ctx context.Context, d driverhost.Driver, req driverhost.FailoverRequest) {
+	ctx, cancel := context.WithTimeout(ctx, 2500*time.Millisecond) // as the API does
+	defer cancel()
+	_, _ = d.Sites(ctx)
+	if preparer, ok := d.(driverhost.Preparer); ok && req.Planned && d.Capabilities().Prepare {
+		_ = preparer.Prepare(ctx, demotion(req)) // the failover begins in any case
+	}
+}
+
 // floor demotes and promotes through librbd.
 func (l *lab) floor(string) failover {
 	pools := map[string]*rados.IOContext{"default": l.client("a"), target: l.client("b")}
@@ -180,13 +198,20 @@ func (l *lab) floor(string) failover {
 				return err
 			}
 		}
-		return onAll(pools[req.Target], req.Volumes, func(i *ceph.Image) error {
+		err := onAll(pools[req.Target], req.Volumes, func(i *ceph.Image) error {
 			for end := time.Now().Add(time.Minute); ; time.Sleep(100 * time.Millisecond) {
 				if err := i.MirrorPromote(!req.Planned); err == nil || time.Now().After(end) {
 					return err
 				}
 			}
 		})
+		if err != nil || !req.Planned { // after a forced one, the mirror daemon keeps the locks
+			return err
+		}
+		begin := time.Now()
+		err = onAll(pools[req.Target], req.Volumes, func(i *ceph.Image) error { return errors.Join(i.LockAcquire(ceph.LockModeExclusive), i.LockRelease()) })
+		fmt.Printf("floor: the last %.1f s prove that the images accept writes\n", time.Since(begin).Seconds())
+		return err
 	}
 }
 

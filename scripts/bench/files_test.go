@@ -11,8 +11,8 @@ import (
 )
 
 // BenchmarkManyFiles measures what grows with the empty volumes of the file driver: both kinds of
-// failover, with the old site up, and pages of the list. The baseline is the least that a failover
-// asks of the file system.
+// failover, with the old site up, pages of the list, and the idle load. The baselines are the least
+// that a failover and a round of replication ask of the file system.
 func BenchmarkManyFiles(b *testing.B) {
 	for _, volumes := range []int{1000, 10_000} {
 		b.Run(fmt.Sprintf("volumes=%d", volumes), func(b *testing.B) {
@@ -28,7 +28,9 @@ func BenchmarkManyFiles(b *testing.B) {
 			report(b, "ms-by-name", d.page(b, "?name=v7", 1))
 			report(b, "ms-by-status", d.page(b, "?status=error", 0))
 			report(b, "ms-sorted", d.page(b, "?sort=name:asc&limit=100", 100))
+			d.idle(b)
 			report(b, "ms-files-baseline", d.changeFiles(b, volumes))
+			report(b, "ms-look-baseline", d.lookAtFiles(b))
 		})
 	}
 }
@@ -64,6 +66,21 @@ func (d *deployment) changeFiles(b *testing.B, n int) time.Duration {
 	began := time.Now()
 	for i := range n {
 		must(b, errors.Join(os.Chmod(file("old", i), 0o400), os.Rename(file("copies", i), file("new", i)), os.Chmod(file("new", i), 0o600)))
+	}
+	return time.Since(began)
+}
+
+// lookAtFiles returns how long it takes to open each file that changeFiles has moved, and to read its times.
+func (d *deployment) lookAtFiles(b *testing.B) time.Duration {
+	b.Helper()
+	began := time.Now()
+	files, err := os.ReadDir(d.Path("new"))
+	must(b, err)
+	for _, file := range files {
+		f, err := os.Open(d.Path("new", file.Name()))
+		must(b, err)
+		_, err = f.Stat()
+		must(b, errors.Join(err, f.Close()))
 	}
 	return time.Since(began)
 }

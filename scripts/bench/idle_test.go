@@ -17,15 +17,22 @@ import (
 func BenchmarkIdle(b *testing.B) {
 	d := start(b, setup{files: true})
 	<-time.After(10 * time.Second) // the work of the start is over then
-	processes := d.processes(b)
-	before, began := sum(b, processes, "task/*/schedstat", `^(\d+)`), time.Now()
 	for b.Loop() {
-		<-time.After(10 * time.Second)
+		d.idle(b)
 	}
-	used := time.Duration(sum(b, processes, "task/*/schedstat", `^(\d+)`) - before)
-	b.ReportMetric(100*used.Seconds()/time.Since(began).Seconds(), "%-of-a-core")
+	processes := d.processes(b)
 	b.ReportMetric(float64(sum(b, processes, "smaps_rollup", `Pss: +(\d+)`))/1024, "MiB-PSS")
 	b.ReportMetric(float64(sum(b, processes, "smaps_rollup", `Pss_Anon: +(\d+)`))/1024, "MiB-private")
+}
+
+// idle reports the processor time of all processes over ten seconds.
+func (d *deployment) idle(b *testing.B) {
+	b.Helper()
+	processes := d.processes(b)
+	before, began := sum(b, processes, "task/*/schedstat", `^(\d+)`), time.Now()
+	<-time.After(10 * time.Second)
+	used := time.Duration(sum(b, processes, "task/*/schedstat", `^(\d+)`) - before)
+	b.ReportMetric(100*used.Seconds()/time.Since(began).Seconds(), "%-of-a-core")
 }
 
 // processes returns the ids of the agents and their drivers.

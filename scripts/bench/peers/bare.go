@@ -30,7 +30,11 @@ const bareCommand = "bare-node"
 
 // startBare starts three nodes with hashicorp/raft, its write-ahead log and a map.
 func startBare(ctx context.Context, dir string, started *processes) (system, error) {
-	base, err := freeport.Find(ctx, 6)
+	return startNodes(ctx, bareCommand, dir, started)
+}
+
+func startNodes(ctx context.Context, command, dir string, started *processes) (system, error) {
+	base, err := freeport.Find(ctx, 9)
 	if err != nil {
 		return system{}, err
 	}
@@ -41,7 +45,7 @@ func startBare(ctx context.Context, dir string, started *processes) (system, err
 	var all []string
 	for i := range 3 {
 		data := filepath.Join(dir, fmt.Sprint("n", i))
-		if err := started.run(ctx, data, self, bareCommand, strconv.Itoa(i), strconv.Itoa(base), data); err != nil {
+		if err := started.run(ctx, data, self, command, strconv.Itoa(i), strconv.Itoa(base), data); err != nil {
 			return system{}, err
 		}
 		all = append(all, fmt.Sprintf("http://127.0.0.1:%d", base+i))
@@ -67,8 +71,8 @@ func startBare(ctx context.Context, dir string, started *processes) (system, err
 	}}, nil
 }
 
-// bareNode runs one node until it gets a signal.
-func bareNode(args []string) error {
+// bareNode runs one node until it gets a signal. It calls beside, unless that is nil.
+func bareNode(args []string, beside func(ctx context.Context, i, base int, dir string) error) error {
 	if len(args) != 3 {
 		return errors.New("want a number, a port and a directory")
 	}
@@ -87,6 +91,9 @@ func bareNode(args []string) error {
 	}
 	ctx, stop := signal.NotifyContext(context.Background(), syscall.SIGTERM, os.Interrupt)
 	defer stop()
+	if beside != nil {
+		go func() { exit(beside(ctx, i, base, args[2])) }() // it ends the process
+	}
 	srv := &http.Server{Addr: fmt.Sprintf("127.0.0.1:%d", base+i), Handler: serveTable(r, data), ReadHeaderTimeout: time.Minute}
 	defer context.AfterFunc(ctx, func() { _ = srv.Close() })()
 	if err := srv.ListenAndServe(); !errors.Is(err, http.ErrServerClosed) {

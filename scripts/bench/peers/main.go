@@ -33,7 +33,10 @@ type starter func(ctx context.Context, dir string, started *processes) (system, 
 
 func main() {
 	if len(os.Args) > 1 && os.Args[1] == bareCommand {
-		exit(bareNode(os.Args[2:]))
+		exit(bareNode(os.Args[2:], nil))
+	}
+	if len(os.Args) > 1 && os.Args[1] == watchfulCommand {
+		exit(bareNode(os.Args[2:], watch))
 	}
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	defer stop()
@@ -47,7 +50,7 @@ func main() {
 	flag.Parse()
 	table := slices.DeleteFunc(rows(), func(r row) bool { return !strings.Contains(r.String(), *only) })
 	var measured results
-	idleRow, err := measured.compare(ctx, *rounds, *each, table, startEtcd(*etcd), startBare, startLockstep(*lockstep))
+	idleRow, err := measured.compare(ctx, *rounds, *each, table, startEtcd(*etcd), startBare, startWatchful, startLockstep(*lockstep))
 	if err == nil {
 		err = measured.write(*out, idleRow)
 	}
