@@ -23,6 +23,7 @@ import (
 	"github.com/lockstep-storage/lockstep/api/internal/ui"
 	v1 "github.com/lockstep-storage/lockstep/api/internal/v1"
 	"github.com/lockstep-storage/lockstep/api/internal/web"
+	"github.com/lockstep-storage/lockstep/fsm"
 	"github.com/lockstep-storage/lockstep/fsm/preflight"
 	"github.com/lockstep-storage/lockstep/internal/servers"
 	"github.com/lockstep-storage/lockstep/raftnode/connlimit"
@@ -124,6 +125,10 @@ type Config struct {
 	// alone. A nil function skips the check.
 	Reaches func(ctx context.Context, cluster, from, to string) error
 
+	// Prepare lets a driver work for a planned failover from a site, right before the command is
+	// proposed. It must return when ctx ends. It may be nil.
+	Prepare func(ctx context.Context, cmd fsm.RequestFailover, from string)
+
 	// Replication returns what a member of a cluster last measured of its replication
 	// targets, preferably the member on this node. Nil means nothing.
 	Replication func(cluster string) []Replication
@@ -214,7 +219,7 @@ func (s *Server) addSurfaces() error {
 		Node: s.node, Log: s.log, Timeout: s.cfg.RequestTimeout,
 		Authenticator: s.cfg.Authenticator, Admin: s.cfg.Admin, Policies: s.cfg.Policies, Reaches: s.cfg.Reaches, Relay: s.relay,
 		WritesPerSecond: s.cfg.WritesPerSecond, WriteBurst: s.cfg.WriteBurst, Connections: s.cfg.Connections,
-		Measured: s.measured, Presume: s.cfg.Presume, Proxies: s.cfg.Proxies,
+		Measured: s.measured, Presume: s.cfg.Presume, Prepare: s.cfg.Prepare, Proxies: s.cfg.Proxies,
 	})
 	var err error
 	if s.cinder, err = cinder.New(kit.Config{

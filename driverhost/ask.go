@@ -24,16 +24,25 @@ func (w *worker) ask(ctx context.Context, call func(context.Context, Driver, Tok
 
 // askFor is ask for any kind of call. One that changes something may be a long copy.
 func (w *worker) askFor(ctx context.Context, kind fsm.Call, call func(context.Context, Driver, Token) error) error {
-	if err := w.resting(); err != nil {
+	done, err := w.submit(ctx, kind, call)
+	if err != nil {
 		return err
+	}
+	return <-done
+}
+
+// submit hands a call to the open driver. Unless that fails, the channel gets an answer.
+func (w *worker) submit(ctx context.Context, kind fsm.Call, call func(context.Context, Driver, Token) error) (<-chan error, error) {
+	if err := w.resting(); err != nil {
+		return nil, err
 	}
 	done := make(chan error, 1)
 	select {
 	case w.requests <- request{ctx: ctx, kind: kind, call: call, done: done}:
+		return done, nil
 	case <-ctx.Done():
-		return fmt.Errorf("service %s: its driver is not open: %w", w.svc.Host, context.Cause(ctx))
+		return nil, fmt.Errorf("service %s: its driver is not open: %w", w.svc.Host, context.Cause(ctx))
 	}
-	return <-done // every received request gets an answer
 }
 
 // workerIn returns the worker of this node's service in a cluster, or [fsm.ErrNotFound].

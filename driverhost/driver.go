@@ -163,6 +163,7 @@ type Capabilities struct {
 	Inherit         bool // [Inheritor]
 	NameID          bool // every call honours [Volume].NameID; without it, the driver serves no backend that has such a volume
 	Drill           bool // [Driller]
+	Prepare         bool // [Preparer]
 }
 
 // SiteReader reports every configured site of a backend, ordered by backend id. It only

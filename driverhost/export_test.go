@@ -78,7 +78,7 @@ const connector = `{"host":"compute","initiator":"iqn"}`
 func hosting(t *testing.T) (*node, *vendor) {
 	t.Helper()
 	d, w := &vendor{driver: newDriver()}, newWorld(t)
-	d.can.Whole, d.can.Export, d.can.Tend = true, true, true
+	d.can.Whole, d.can.Export, d.can.Tend, d.can.Prepare = true, true, true, true
 	w.must(fsm.FinalizeFormat{Format: fsm.Format})
 	n := start(w, d.driver, func(cfg *driverhost.Config, svc *driverhost.Service) {
 		cfg.Sealer, svc.Open = &d.sealer, opener(d.driver, d)

@@ -88,12 +88,18 @@ func (w *worker) claim(ctx context.Context, driver Driver, task fsm.Task) (claim
 		a.claim = f.ClaimIndex
 		a.token = Token{Epoch: task.Epoch, Claim: s.Fence(f.ClaimIndex)}
 	}
-	a.volumes, a.others = divide(s.State, task.Cluster, task.Group, task.Target)
-	s.complete(a.volumes)
-	for m := range s.Moves(task.Cluster, task.Group) {
-		a.groups = append(a.groups, GroupMove{ID: m.ID, From: m.From, Target: task.Target, Group: s.group(m.ID)})
-	}
+	a.volumes, a.others, a.groups = s.moving(task.Cluster, task.Group, task.Target)
 	return a, nil
+}
+
+// moving describes what a failover of a cluster, or of one group, takes to a target and leaves behind.
+func (d describer) moving(cluster, group, target string) (volumes, others []Volume, groups []GroupMove) {
+	volumes, others = divide(d.State, cluster, group, target)
+	d.complete(volumes)
+	for m := range d.Moves(cluster, group) {
+		groups = append(groups, GroupMove{ID: m.ID, From: m.From, Target: target, Group: d.group(m.ID)})
+	}
+	return volumes, others, groups
 }
 
 // whileClaimed returns a context that ends when the claim is no longer the current one.

@@ -173,14 +173,16 @@ func (r *remote) FailoverCompleted(ctx context.Context, req driverhost.FailoverC
 
 // Demote implements [driverhost.Driver].
 func (r *remote) Demote(ctx context.Context, req driverhost.DemoteRequest) error {
-	wire := &driverpb.DemoteRequest{
-		Call: longCallWith(req.Token), Id: req.ID, From: req.From, Target: req.Target, Group: req.Group, Groups: each(req.Groups, moveToWire),
+	wire, err := demotionToWire(longCallWith(req.Token), req)
+	if err == nil {
+		_, err = r.driver.Demote(ctx, wire)
 	}
-	if err := setVolumes(wire, req.Volumes); err != nil {
-		return err
-	}
-	_, err := r.driver.Demote(ctx, wire)
 	return err
+}
+
+func demotionToWire(call *driverpb.Call, req driverhost.DemoteRequest) (*driverpb.DemoteRequest, error) {
+	wire := &driverpb.DemoteRequest{Call: call, Id: req.ID, From: req.From, Target: req.Target, Group: req.Group, Groups: each(req.Groups, moveToWire)}
+	return wire, setVolumes(wire, req.Volumes)
 }
 
 // setVolumes sets the field "volumes" of a request in its encoded form, which gRPC sends as it

@@ -126,8 +126,12 @@ func (s *server) FailoverCompleted(ctx context.Context, req *driverpb.FailoverCo
 
 // Demote implements [driverpb.DriverServer].
 func (s *server) Demote(ctx context.Context, req *driverpb.DemoteRequest) (*driverpb.Done, error) {
-	return done(s.driver.Demote(ctx, driverhost.DemoteRequest{
+	return done(s.driver.Demote(ctx, demotionOf(req)))
+}
+
+func demotionOf(req *driverpb.DemoteRequest) driverhost.DemoteRequest {
+	return driverhost.DemoteRequest{
 		Token: tokenIn(req), ID: req.GetId(), From: req.GetFrom(), Target: req.GetTarget(),
 		Volumes: each(req.GetVolumes(), volumeOf), Group: req.GetGroup(), Groups: each(req.GetGroups(), moveOf),
-	}))
+	}
 }

@@ -22,3 +22,21 @@ func (s *server) Tend(ctx context.Context, req *driverpb.TendRequest) (*driverpb
 	}
 	return done(tender.Tend(ctx, driverhost.TendRequest{Token: tokenIn(req), InUse: each(req.GetInUse(), volumeOf)}))
 }
+
+// Prepare implements [driverhost.Preparer].
+func (r *remote) Prepare(ctx context.Context, req driverhost.DemoteRequest) error {
+	wire, err := demotionToWire(callWith(req.Token), req)
+	if err == nil {
+		_, err = r.driver.Prepare(ctx, wire)
+	}
+	return err
+}
+
+// Prepare implements [driverpb.UpkeepServer].
+func (s *server) Prepare(ctx context.Context, req *driverpb.DemoteRequest) (*driverpb.Done, error) {
+	preparer, ok := s.driver.(driverhost.Preparer)
+	if !ok {
+		return done(errors.ErrUnsupported)
+	}
+	return done(preparer.Prepare(ctx, demotionOf(req)))
+}

@@ -26,57 +26,112 @@ const followWithin = time.Minute
 // already closed. What the daemon reports may be 30 s old, so Demote marks each image, and
 // waits until the mark arrives.
 func (d *Driver) Demote(ctx context.Context, req driverhost.DemoteRequest) error {
-	from, err := d.site(req.From)
+	h, err := d.handOver(ctx, req)
 	if err != nil {
-		return fmt.Errorf("%w: %w", driverhost.ErrNotBegun, err)
-	}
-	target, err := d.site(req.Target)
-	if err != nil {
-		return fmt.Errorf("%w: %w", driverhost.ErrNotBegun, err)
-	}
-	if _, err := target.connect(ctx); err != nil {
-		return fmt.Errorf("%w: %w", driverhost.ErrTargetUnreachable, err)
-	}
-	elsewhere := d.grouped(req.Volumes, req.Groups, func(m driverhost.GroupMove) bool { return m.From != req.From })
-	images := allBut(elsewhere).of(d.imagesOf(req.Volumes))
-	if err := d.awaitFollower(ctx, from, target, images, req); err != nil {
 		return err
 	}
-	return from.use(ctx, func(p *pool) error {
+	if err := h.awaitFollower(ctx); err != nil {
+		return err
+	}
+	return h.from.use(ctx, func(p *pool) error {
 		if err := p.admit(ctx, req.Token, func(r *record) { r.Open = r.Open && req.Group != "" }); err != nil {
 			return err
 		}
-		return d.demoteAll(ctx, p, images, req.ID)
+		return d.demoteAll(ctx, p, h.images, req.ID)
 	})
+}
+
+var _ driverhost.Preparer = (*Driver)(nil)
+
+// Prepare implements [driverhost.Preparer]. It sends the marks that Demote waits for.
+func (d *Driver) Prepare(ctx context.Context, req driverhost.DemoteRequest) error {
+	h, err := d.handOver(ctx, req)
+	if err == nil {
+		err = h.mark(ctx, h.images)
+	}
+	if err != nil {
+		return err
+	}
+	_, err = h.unmarked(ctx, h.images, callWithin)
+	return err
+}
+
+// handOver is the part of a planned failover before the promotion.
+type handOver struct {
+	d            *Driver
+	req          driverhost.DemoteRequest
+	from, target *site
+	images       []string // those that leave from
+}
+
+func (d *Driver) handOver(ctx context.Context, req driverhost.DemoteRequest) (h handOver, err error) {
+	elsewhere := d.grouped(req.Volumes, req.Groups, func(m driverhost.GroupMove) bool { return m.From != req.From })
+	h = handOver{d: d, req: req, images: allBut(elsewhere).of(d.imagesOf(req.Volumes))}
+	if h.from, err = d.site(req.From); err == nil {
+		h.target, err = d.site(req.Target)
+	}
+	if err != nil {
+		return h, fmt.Errorf("%w: %w", driverhost.ErrNotBegun, err)
+	}
+	if _, err := h.target.connect(ctx); err != nil {
+		return h, fmt.Errorf("%w: %w", driverhost.ErrTargetUnreachable, err)
+	}
+	return h, nil
 }
 
 // awaitFollower returns an error, and has changed nothing of importance, unless the target
 // follows with all images.
-func (d *Driver) awaitFollower(ctx context.Context, from, target *site, images []string, req driverhost.DemoteRequest) error {
-	failover := req.ID
-	err := from.use(ctx, func(p *pool) error {
-		return p.onPrimary(ctx, images, func(i *rbd.Image) error { return mark(i, failover) })
-	})
-	if err != nil {
+func (h handOver) awaitFollower(ctx context.Context) error {
+	left, _ := h.unmarked(ctx, h.images, 0) // the second look reports why
+	if err := h.mark(ctx, left); err != nil {
 		return fmt.Errorf("%w: %w", driverhost.ErrNotBegun, err)
 	}
-	err = target.use(ctx, func(p *pool) error {
-		return errors.Join(each(images, func(name string) error {
-			return p.view(name, func(i *rbd.Image) error { return arrived(i, failover) })
-		})...)
-	})
-	if err == nil && from != target {
-		err = openTwice(ctx, from, target, d.grouped(req.Volumes, req.Groups, func(m driverhost.GroupMove) bool { return m.From == req.From }))
+	_, err := h.unmarked(ctx, left, callWithin)
+	if err == nil && h.from != h.target {
+		err = openTwice(ctx, h.from, h.target, h.d.grouped(h.req.Volumes, h.req.Groups, func(m driverhost.GroupMove) bool { return m.From == h.req.From }))
 	}
 	if err == nil {
-		d.endWait(failover)
+		h.d.endWait(h.req.ID)
 		return nil
 	}
-	err = fmt.Errorf("%w: site %s does not follow: %w", driverhost.ErrNotBegun, target.id, err)
-	if d.mayWait(failover, followWithin) {
+	err = fmt.Errorf("%w: site %s does not follow: %w", driverhost.ErrNotBegun, h.target.id, err)
+	if h.d.mayWait(h.req.ID, followWithin) {
 		return driverhost.RetryAfter(time.Second, err)
 	}
 	return err
+}
+
+func (h handOver) mark(ctx context.Context, images []string) error {
+	return h.from.use(ctx, func(p *pool) error {
+		return p.onPrimary(ctx, images, func(i *rbd.Image) error { return mark(i, h.req.ID) })
+	})
+}
+
+// unmarked returns the images whose marks are not at the target after a while, and why.
+func (h handOver) unmarked(ctx context.Context, images []string, within time.Duration) (left []string, err error) {
+	left = images
+	end := time.Now().Add(within)
+	err = h.target.use(ctx, func(p *pool) error {
+		errs := each(images, func(name string) error {
+			if err := driverhost.Allowed(ctx); err != nil {
+				return err
+			}
+			return p.view(name, func(i *rbd.Image) error {
+				return retry(ctx, time.Until(end), func() (bool, error) {
+					err := arrived(i, h.req.ID)
+					return !replaced(err), err
+				})
+			})
+		})
+		left = nil
+		for i, err := range errs {
+			if err != nil {
+				left = append(left, images[i])
+			}
+		}
+		return errors.Join(errs...)
+	})
+	return left, err
 }
 
 // openTwice returns an error if an image of a group accepts writes at both sites. The target has

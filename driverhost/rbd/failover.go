@@ -304,10 +304,12 @@ func (o *poolPromotion) promote(ctx context.Context, images []string, within tim
 	end := time.Now().Add(within)
 	return each(images, func(name string) error {
 		return retry(ctx, time.Until(end), func() (bool, error) {
-			err := o.p.with(name, func(i *rbd.Image) error { return o.promoteOne(i, how) })
-			if err == nil {
-				err = o.p.with(name, prove)
-			}
+			err := o.p.with(name, func(i *rbd.Image) error {
+				if err := o.promoteOne(i, how); err != nil {
+					return err
+				}
+				return prove(i)
+			})
 			return code(err) != codeNotFound && !replaced(err) && !errors.Is(err, errIncomplete), err
 		})
 	})

@@ -139,6 +139,7 @@ func (d *broken) Capabilities() driverhost.Capabilities {
 	can := d.Driver.Capabilities()
 	can.Connect, can.Reprotect = true, true
 	can.CloneImage, can.GroupSnapshots, can.Disconnect, can.NameID = true, true, true, true
+	can.Prepare = d.Fault == "" || d.has("closes its site when it prepares")
 	return can
 }
 
@@ -282,6 +283,14 @@ func (d *broken) Demote(ctx context.Context, req driverhost.DemoteRequest) error
 		return nil
 	}
 	return d.Driver.Demote(ctx, req)
+}
+
+// Prepare has nothing to do for files.
+func (d *broken) Prepare(ctx context.Context, req driverhost.DemoteRequest) error {
+	if d.has("closes its site when it prepares") {
+		return d.Driver.Demote(ctx, req)
+	}
+	return nil
 }
 
 // CloseSite waits for the file driver, which closes an old site by itself.

@@ -158,6 +158,14 @@ func (r *run) plans(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+	req, err := r.request(ctx)
+	if err != nil {
+		return err
+	}
+	req.Planned = true
+	if err := r.prepares(ctx, req); err != nil {
+		return fmt.Errorf("prepare: %w", err)
+	}
 	const last = "written right before a planned failover"
 	if err := ifReachable(r.writes(ctx, v, last)); err != nil {
 		return err
@@ -165,11 +173,6 @@ func (r *run) plans(ctx context.Context) error {
 	if err := r.followed(ctx); err != nil {
 		return err
 	}
-	req, err := r.request(ctx)
-	if err != nil {
-		return err
-	}
-	req.Planned = true
 	if err := twice(func() error {
 		return r.driver.Demote(ctx, driverhost.DemoteRequest{Token: req.Token, ID: req.ID, From: req.From, Target: req.Target, Volumes: req.Volumes})
 	}); err != nil {
@@ -184,13 +187,42 @@ func (r *run) plans(ctx context.Context) error {
 	return r.arrive(ctx, req, last)
 }
 
+// prepares returns an error if a preparation closes the active site, or raises its token. Like an
+// agent, it ends the call soon, and accepts that it fails.
+func (r *run) prepares(ctx context.Context, req driverhost.FailoverRequest) error {
+	preparer, ok := r.driver.(driverhost.Preparer)
+	if !ok || !r.driver.Capabilities().Prepare {
+		return nil
+	}
+	before, err := r.inUse(ctx, req.From)
+	if err != nil {
+		return err
+	}
+	short, cancel := context.WithTimeout(ctx, 2*time.Second)
+	defer cancel()
+	err = preparer.Prepare(short, driverhost.DemoteRequest{Token: r.token, ID: req.ID, From: req.From, Target: req.Target, Volumes: req.Volumes})
+	if errors.Is(err, errors.ErrUnsupported) {
+		return err
+	}
+	after, err := r.inUse(ctx, req.From)
+	if err == nil && before && !after {
+		err = fmt.Errorf("the driver no longer reports site %q as in use", req.From)
+	}
+	return errors.Join(err, r.told(ctx))
+}
+
 // closed returns an error if the driver still reports a site as in use.
 func (r *run) closed(ctx context.Context, site string) error {
-	reports, err := r.driver.Sites(ctx)
-	if slices.ContainsFunc(reports, func(s driverhost.SiteReport) bool { return s.BackendID == site && s.InUse }) {
+	open, err := r.inUse(ctx, site)
+	if open {
 		return fmt.Errorf("the call has succeeded, but the driver still reports site %q as in use", site)
 	}
 	return err
+}
+
+func (r *run) inUse(ctx context.Context, site string) (bool, error) {
+	reports, err := r.driver.Sites(ctx)
+	return slices.ContainsFunc(reports, func(s driverhost.SiteReport) bool { return s.BackendID == site && s.InUse }), err
 }
 
 // followed waits until all replication targets follow the active site. A driver that leaves

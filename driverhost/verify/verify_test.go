@@ -187,6 +187,7 @@ func faults() map[string][]string {
 		"changes its identity":              {"each site has an identity of its own, and keeps it"},
 		"has one identity":                  {"each site has an identity of its own, and keeps it"},
 		"passes its password to a program":  {"no call has put a secret on a command line or into the log"},
+		"closes its site when it prepares":  {"a planned failover loses nothing"},
 		"demotes nothing":                   {"a planned failover loses nothing"},
 		"logs its password":                 {"no secret is on a command line or in the log"},
 		"has other targets; " +

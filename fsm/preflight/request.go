@@ -50,6 +50,9 @@ func sitesOf(state *fsm.State, cluster string) []string {
 // Starts reports whether the log would start a failover.
 func (r Request) Starts() bool { return r.Refused == nil && !r.Idle }
 
+// OpensRun reports whether the log would open a run, in which the failover may begin later.
+func (r Request) OpensRun() bool { return r.opensRun }
+
 // Question returns the sites about which to ask the members for [Evidence.Unreached], or
 // false if there is nothing to ask. Only a planned failover closes a site first.
 func (r Request) Question() (closes, target string, ok bool) {

@@ -1,8 +1,11 @@
 package web
 
 import (
+	"context"
 	"fmt"
 	"time"
+
+	"github.com/google/uuid"
 
 	"github.com/lockstep-storage/lockstep/fsm"
 	"github.com/lockstep-storage/lockstep/fsm/explain"
@@ -69,8 +72,27 @@ func (p *Preflight) Commit(on string) error {
 				Message: fmt.Sprintf("%s failover of %q refused, nothing was drained: %s", r.Mode, r.Cluster, explain.Error(vetoes[0])),
 			}
 		}
+		p.prepare()
 	}
 	return p.x.Commit(on, p.request.Command(p.state, p.evidence))
+}
+
+// prepareWithin bounds the preflight of a planned failover with its preparation. The Go client tries
+// another node after 5 seconds.
+const prepareWithin = 2500 * time.Millisecond
+
+// prepare gives a driver the rest of that time for what need not wait until the gates are closed.
+func (p *Preflight) prepare() {
+	cmd := p.request.RequestFailover
+	if cmd.Mode != fsm.Planned || p.x.mw.Prepare == nil {
+		return
+	}
+	if cmd.Target = p.request.To; p.request.OpensRun() {
+		cmd.ID = uuid.NewString() // what a driver finds out now is too old for a failover that begins later
+	}
+	ctx, cancel := context.WithDeadline(p.x.Context(), p.evidence.Now.Add(prepareWithin))
+	defer cancel()
+	p.x.mw.Prepare(ctx, cmd, p.request.From)
 }
 
 // WithOtherVetoes adds the other checks that fail to the log's refusal. The operator would

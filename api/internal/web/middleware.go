@@ -30,6 +30,9 @@ type Config struct {
 	// Reaches returns nil if a planned failover of the cluster between the sites can succeed.
 	Reaches func(ctx context.Context, cluster, from, to string) error
 
+	// Prepare lets a driver work for a planned failover before the gates close. It may be nil.
+	Prepare func(ctx context.Context, cmd fsm.RequestFailover, from string)
+
 	// Presume returns the context for [Exchange.Presume], if this node allows that. It may be nil.
 	Presume func(context.Context) (context.Context, bool)
 

@@ -29,6 +29,7 @@ type Members struct {
 	snapshots   question[manageableQuestion, []api.ExistingSnapshot]
 	connect     question[connectQuestion, json.RawMessage]
 	reaches     question[reachQuestion, struct{}]
+	prepare     question[driverhost.Preparation, struct{}]
 	replication question[struct{}, measurements]
 	logLevel    question[string, string]
 	handlers    map[string]handler // by method
@@ -44,6 +45,7 @@ func New(process *raftnode.Process, hosts *driverhost.Host, peers raftnode.Asker
 	m.snapshots = declare(m, "manageable_snapshots", anyNode, m.snapshotsHere)
 	m.connect = declare(m, "connect", forUsers, m.connectHere)
 	m.reaches = declare(m, "reaches", anyNode, m.reachesHere)
+	m.prepare = declare(m, "prepare", forUsers, m.prepareHere)
 	m.replication = declare(m, "replication", anyNode, m.replicationHere)
 	m.logLevel = declare(m, "log_level", forUsers, m.logLevelHere)
 	m.handlers[methodKeys] = handler{anyNode, func(_ context.Context, body []byte) ([]byte, error) { return keys.Answer(body) }}

@@ -1679,6 +1679,7 @@ type Capabilities struct {
 	Inherit         bool `protobuf:"varint,23,opt,name=inherit,proto3" json:"inherit,omitempty"`                                        // Inherit
 	NameId          bool `protobuf:"varint,24,opt,name=name_id,json=nameId,proto3" json:"name_id,omitempty"`                            // every call honours Volume.name_id; without it, the driver serves no backend that has such a volume
 	Drill           bool `protobuf:"varint,25,opt,name=drill,proto3" json:"drill,omitempty"`                                            // BeginDrill, ConnectDrill and EndDrill
+	Prepare         bool `protobuf:"varint,26,opt,name=prepare,proto3" json:"prepare,omitempty"`                                        // Prepare
 	unknownFields   protoimpl.UnknownFields
 	sizeCache       protoimpl.SizeCache
 }
@@ -1884,6 +1885,13 @@ func (x *Capabilities) GetNameId() bool {
 func (x *Capabilities) GetDrill() bool {
 	if x != nil {
 		return x.Drill
+	}
+	return false
+}
+
+func (x *Capabilities) GetPrepare() bool {
+	if x != nil {
+		return x.Prepare
 	}
 	return false
 }
@@ -6061,7 +6069,7 @@ const file_driver_proto_rawDesc = "" +
 	"\aproblem\x18\a \x01(\tR\aproblem\"o\n" +
 	"\x14ConnectDrillResponse\x125\n" +
 	"\afailure\x18\x01 \x01(\v2\x1b.lockstep.driver.v1.FailureR\afailure\x12 \n" +
-	"\vconnections\x18\x02 \x03(\fR\vconnections\"\xb2\x05\n" +
+	"\vconnections\x18\x02 \x03(\fR\vconnections\"\xcc\x05\n" +
 	"\fCapabilities\x12\x1a\n" +
 	"\bfailover\x18\x01 \x01(\bR\bfailover\x12#\n" +
 	"\ractive_active\x18\x02 \x01(\bR\factiveActive\x12\x16\n" +
@@ -6091,7 +6099,8 @@ const file_driver_proto_rawDesc = "" +
 	"disconnect\x12\x18\n" +
 	"\ainherit\x18\x17 \x01(\bR\ainherit\x12\x17\n" +
 	"\aname_id\x18\x18 \x01(\bR\x06nameId\x12\x14\n" +
-	"\x05drill\x18\x19 \x01(\bR\x05drill\"3\n" +
+	"\x05drill\x18\x19 \x01(\bR\x05drill\x12\x18\n" +
+	"\aprepare\x18\x1a \x01(\bR\aprepare\"3\n" +
 	"\x05Token\x12\x14\n" +
 	"\x05epoch\x18\x01 \x01(\x04R\x05epoch\x12\x14\n" +
 	"\x05claim\x18\x02 \x01(\x04R\x05claim\"\x8d\x01\n" +
@@ -6516,9 +6525,10 @@ const file_driver_proto_rawDesc = "" +
 	"ResyncSite\x12\x1f.lockstep.driver.v1.SiteRequest\x1a\".lockstep.driver.v1.ResyncResponse2\x9f\x01\n" +
 	"\tInventory\x12I\n" +
 	"\x04Find\x12\x1f.lockstep.driver.v1.FindRequest\x1a .lockstep.driver.v1.FindResponse\x12G\n" +
-	"\aDiscard\x12\".lockstep.driver.v1.DiscardRequest\x1a\x18.lockstep.driver.v1.Done2K\n" +
+	"\aDiscard\x12\".lockstep.driver.v1.DiscardRequest\x1a\x18.lockstep.driver.v1.Done2\x93\x01\n" +
 	"\x06Upkeep\x12A\n" +
-	"\x04Tend\x12\x1f.lockstep.driver.v1.TendRequest\x1a\x18.lockstep.driver.v1.Done2b\n" +
+	"\x04Tend\x12\x1f.lockstep.driver.v1.TendRequest\x1a\x18.lockstep.driver.v1.Done\x12F\n" +
+	"\aPrepare\x12!.lockstep.driver.v1.DemoteRequest\x1a\x18.lockstep.driver.v1.Done2b\n" +
 	"\x06Groups\x12X\n" +
 	"\vChangeGroup\x12&.lockstep.driver.v1.ChangeGroupRequest\x1a!.lockstep.driver.v1.GroupResponse2\xf9\x01\n" +
 	"\x06Images\x12R\n" +
@@ -6804,68 +6814,70 @@ var file_driver_proto_depIdxs = []int32{
 	65,  // 152: lockstep.driver.v1.Inventory.Find:input_type -> lockstep.driver.v1.FindRequest
 	64,  // 153: lockstep.driver.v1.Inventory.Discard:input_type -> lockstep.driver.v1.DiscardRequest
 	2,   // 154: lockstep.driver.v1.Upkeep.Tend:input_type -> lockstep.driver.v1.TendRequest
-	4,   // 155: lockstep.driver.v1.Groups.ChangeGroup:input_type -> lockstep.driver.v1.ChangeGroupRequest
-	7,   // 156: lockstep.driver.v1.Images.WriteImage:input_type -> lockstep.driver.v1.ImageRequest
-	7,   // 157: lockstep.driver.v1.Images.ReadImage:input_type -> lockstep.driver.v1.ImageRequest
-	7,   // 158: lockstep.driver.v1.Images.CloneImage:input_type -> lockstep.driver.v1.ImageRequest
-	48,  // 159: lockstep.driver.v1.Snapshots.RevertVolume:input_type -> lockstep.driver.v1.SnapshotRequest
-	8,   // 160: lockstep.driver.v1.Snapshots.ManageSnapshot:input_type -> lockstep.driver.v1.ManageSnapshotRequest
-	48,  // 161: lockstep.driver.v1.Snapshots.UnmanageSnapshot:input_type -> lockstep.driver.v1.SnapshotRequest
-	10,  // 162: lockstep.driver.v1.Snapshots.ManageableSnapshots:input_type -> lockstep.driver.v1.ManageableSnapshotsRequest
-	13,  // 163: lockstep.driver.v1.Snapshots.CreateGroupSnapshot:input_type -> lockstep.driver.v1.GroupSnapshotRequest
-	13,  // 164: lockstep.driver.v1.Snapshots.DeleteGroupSnapshot:input_type -> lockstep.driver.v1.GroupSnapshotRequest
-	44,  // 165: lockstep.driver.v1.Connections.DisconnectVolume:input_type -> lockstep.driver.v1.VolumeRequest
-	15,  // 166: lockstep.driver.v1.Imports.Inherit:input_type -> lockstep.driver.v1.InheritRequest
-	18,  // 167: lockstep.driver.v1.Drills.BeginDrill:input_type -> lockstep.driver.v1.DrillRequest
-	18,  // 168: lockstep.driver.v1.Drills.ConnectDrill:input_type -> lockstep.driver.v1.DrillRequest
-	18,  // 169: lockstep.driver.v1.Drills.EndDrill:input_type -> lockstep.driver.v1.DrillRequest
-	34,  // 170: lockstep.driver.v1.Driver.Open:output_type -> lockstep.driver.v1.OpenResponse
-	42,  // 171: lockstep.driver.v1.Driver.Renew:output_type -> lockstep.driver.v1.Done
-	42,  // 172: lockstep.driver.v1.Driver.Cancel:output_type -> lockstep.driver.v1.Done
-	42,  // 173: lockstep.driver.v1.Driver.Close:output_type -> lockstep.driver.v1.Done
-	61,  // 174: lockstep.driver.v1.Driver.Sites:output_type -> lockstep.driver.v1.SitesResponse
-	40,  // 175: lockstep.driver.v1.Driver.WantedLocks:output_type -> lockstep.driver.v1.WantedLocksResponse
-	42,  // 176: lockstep.driver.v1.Driver.GrantLock:output_type -> lockstep.driver.v1.Done
-	70,  // 177: lockstep.driver.v1.Driver.Stats:output_type -> lockstep.driver.v1.StatsResponse
-	42,  // 178: lockstep.driver.v1.Driver.FreezeBackend:output_type -> lockstep.driver.v1.Done
-	42,  // 179: lockstep.driver.v1.Driver.ThawBackend:output_type -> lockstep.driver.v1.Done
-	45,  // 180: lockstep.driver.v1.Driver.CreateVolume:output_type -> lockstep.driver.v1.VolumeResponse
-	42,  // 181: lockstep.driver.v1.Driver.DeleteVolume:output_type -> lockstep.driver.v1.Done
-	45,  // 182: lockstep.driver.v1.Driver.ExtendVolume:output_type -> lockstep.driver.v1.VolumeResponse
-	49,  // 183: lockstep.driver.v1.Driver.CreateSnapshot:output_type -> lockstep.driver.v1.SnapshotResponse
-	42,  // 184: lockstep.driver.v1.Driver.DeleteSnapshot:output_type -> lockstep.driver.v1.Done
-	75,  // 185: lockstep.driver.v1.Driver.Failover:output_type -> lockstep.driver.v1.FailoverResponse
-	42,  // 186: lockstep.driver.v1.Driver.FailoverCompleted:output_type -> lockstep.driver.v1.Done
-	42,  // 187: lockstep.driver.v1.Driver.Demote:output_type -> lockstep.driver.v1.Done
-	45,  // 188: lockstep.driver.v1.Driver.CreateVolumeFrom:output_type -> lockstep.driver.v1.VolumeResponse
-	51,  // 189: lockstep.driver.v1.Driver.ManageVolume:output_type -> lockstep.driver.v1.ManageVolumeResponse
-	42,  // 190: lockstep.driver.v1.Driver.UnmanageVolume:output_type -> lockstep.driver.v1.Done
-	53,  // 191: lockstep.driver.v1.Driver.ManageableVolumes:output_type -> lockstep.driver.v1.ManageableVolumesResponse
-	45,  // 192: lockstep.driver.v1.Driver.RetypeVolume:output_type -> lockstep.driver.v1.VolumeResponse
-	57,  // 193: lockstep.driver.v1.Driver.InitializeConnection:output_type -> lockstep.driver.v1.ConnectionResponse
-	42,  // 194: lockstep.driver.v1.Driver.TerminateConnection:output_type -> lockstep.driver.v1.Done
-	42,  // 195: lockstep.driver.v1.Driver.CloseSite:output_type -> lockstep.driver.v1.Done
-	59,  // 196: lockstep.driver.v1.Driver.ResyncSite:output_type -> lockstep.driver.v1.ResyncResponse
-	66,  // 197: lockstep.driver.v1.Inventory.Find:output_type -> lockstep.driver.v1.FindResponse
-	42,  // 198: lockstep.driver.v1.Inventory.Discard:output_type -> lockstep.driver.v1.Done
-	42,  // 199: lockstep.driver.v1.Upkeep.Tend:output_type -> lockstep.driver.v1.Done
-	5,   // 200: lockstep.driver.v1.Groups.ChangeGroup:output_type -> lockstep.driver.v1.GroupResponse
-	45,  // 201: lockstep.driver.v1.Images.WriteImage:output_type -> lockstep.driver.v1.VolumeResponse
-	42,  // 202: lockstep.driver.v1.Images.ReadImage:output_type -> lockstep.driver.v1.Done
-	45,  // 203: lockstep.driver.v1.Images.CloneImage:output_type -> lockstep.driver.v1.VolumeResponse
-	45,  // 204: lockstep.driver.v1.Snapshots.RevertVolume:output_type -> lockstep.driver.v1.VolumeResponse
-	9,   // 205: lockstep.driver.v1.Snapshots.ManageSnapshot:output_type -> lockstep.driver.v1.ManageSnapshotResponse
-	42,  // 206: lockstep.driver.v1.Snapshots.UnmanageSnapshot:output_type -> lockstep.driver.v1.Done
-	11,  // 207: lockstep.driver.v1.Snapshots.ManageableSnapshots:output_type -> lockstep.driver.v1.ManageableSnapshotsResponse
-	14,  // 208: lockstep.driver.v1.Snapshots.CreateGroupSnapshot:output_type -> lockstep.driver.v1.GroupSnapshotResponse
-	42,  // 209: lockstep.driver.v1.Snapshots.DeleteGroupSnapshot:output_type -> lockstep.driver.v1.Done
-	42,  // 210: lockstep.driver.v1.Connections.DisconnectVolume:output_type -> lockstep.driver.v1.Done
-	16,  // 211: lockstep.driver.v1.Imports.Inherit:output_type -> lockstep.driver.v1.InheritResponse
-	19,  // 212: lockstep.driver.v1.Drills.BeginDrill:output_type -> lockstep.driver.v1.BeginDrillResponse
-	21,  // 213: lockstep.driver.v1.Drills.ConnectDrill:output_type -> lockstep.driver.v1.ConnectDrillResponse
-	42,  // 214: lockstep.driver.v1.Drills.EndDrill:output_type -> lockstep.driver.v1.Done
-	170, // [170:215] is the sub-list for method output_type
-	125, // [125:170] is the sub-list for method input_type
+	78,  // 155: lockstep.driver.v1.Upkeep.Prepare:input_type -> lockstep.driver.v1.DemoteRequest
+	4,   // 156: lockstep.driver.v1.Groups.ChangeGroup:input_type -> lockstep.driver.v1.ChangeGroupRequest
+	7,   // 157: lockstep.driver.v1.Images.WriteImage:input_type -> lockstep.driver.v1.ImageRequest
+	7,   // 158: lockstep.driver.v1.Images.ReadImage:input_type -> lockstep.driver.v1.ImageRequest
+	7,   // 159: lockstep.driver.v1.Images.CloneImage:input_type -> lockstep.driver.v1.ImageRequest
+	48,  // 160: lockstep.driver.v1.Snapshots.RevertVolume:input_type -> lockstep.driver.v1.SnapshotRequest
+	8,   // 161: lockstep.driver.v1.Snapshots.ManageSnapshot:input_type -> lockstep.driver.v1.ManageSnapshotRequest
+	48,  // 162: lockstep.driver.v1.Snapshots.UnmanageSnapshot:input_type -> lockstep.driver.v1.SnapshotRequest
+	10,  // 163: lockstep.driver.v1.Snapshots.ManageableSnapshots:input_type -> lockstep.driver.v1.ManageableSnapshotsRequest
+	13,  // 164: lockstep.driver.v1.Snapshots.CreateGroupSnapshot:input_type -> lockstep.driver.v1.GroupSnapshotRequest
+	13,  // 165: lockstep.driver.v1.Snapshots.DeleteGroupSnapshot:input_type -> lockstep.driver.v1.GroupSnapshotRequest
+	44,  // 166: lockstep.driver.v1.Connections.DisconnectVolume:input_type -> lockstep.driver.v1.VolumeRequest
+	15,  // 167: lockstep.driver.v1.Imports.Inherit:input_type -> lockstep.driver.v1.InheritRequest
+	18,  // 168: lockstep.driver.v1.Drills.BeginDrill:input_type -> lockstep.driver.v1.DrillRequest
+	18,  // 169: lockstep.driver.v1.Drills.ConnectDrill:input_type -> lockstep.driver.v1.DrillRequest
+	18,  // 170: lockstep.driver.v1.Drills.EndDrill:input_type -> lockstep.driver.v1.DrillRequest
+	34,  // 171: lockstep.driver.v1.Driver.Open:output_type -> lockstep.driver.v1.OpenResponse
+	42,  // 172: lockstep.driver.v1.Driver.Renew:output_type -> lockstep.driver.v1.Done
+	42,  // 173: lockstep.driver.v1.Driver.Cancel:output_type -> lockstep.driver.v1.Done
+	42,  // 174: lockstep.driver.v1.Driver.Close:output_type -> lockstep.driver.v1.Done
+	61,  // 175: lockstep.driver.v1.Driver.Sites:output_type -> lockstep.driver.v1.SitesResponse
+	40,  // 176: lockstep.driver.v1.Driver.WantedLocks:output_type -> lockstep.driver.v1.WantedLocksResponse
+	42,  // 177: lockstep.driver.v1.Driver.GrantLock:output_type -> lockstep.driver.v1.Done
+	70,  // 178: lockstep.driver.v1.Driver.Stats:output_type -> lockstep.driver.v1.StatsResponse
+	42,  // 179: lockstep.driver.v1.Driver.FreezeBackend:output_type -> lockstep.driver.v1.Done
+	42,  // 180: lockstep.driver.v1.Driver.ThawBackend:output_type -> lockstep.driver.v1.Done
+	45,  // 181: lockstep.driver.v1.Driver.CreateVolume:output_type -> lockstep.driver.v1.VolumeResponse
+	42,  // 182: lockstep.driver.v1.Driver.DeleteVolume:output_type -> lockstep.driver.v1.Done
+	45,  // 183: lockstep.driver.v1.Driver.ExtendVolume:output_type -> lockstep.driver.v1.VolumeResponse
+	49,  // 184: lockstep.driver.v1.Driver.CreateSnapshot:output_type -> lockstep.driver.v1.SnapshotResponse
+	42,  // 185: lockstep.driver.v1.Driver.DeleteSnapshot:output_type -> lockstep.driver.v1.Done
+	75,  // 186: lockstep.driver.v1.Driver.Failover:output_type -> lockstep.driver.v1.FailoverResponse
+	42,  // 187: lockstep.driver.v1.Driver.FailoverCompleted:output_type -> lockstep.driver.v1.Done
+	42,  // 188: lockstep.driver.v1.Driver.Demote:output_type -> lockstep.driver.v1.Done
+	45,  // 189: lockstep.driver.v1.Driver.CreateVolumeFrom:output_type -> lockstep.driver.v1.VolumeResponse
+	51,  // 190: lockstep.driver.v1.Driver.ManageVolume:output_type -> lockstep.driver.v1.ManageVolumeResponse
+	42,  // 191: lockstep.driver.v1.Driver.UnmanageVolume:output_type -> lockstep.driver.v1.Done
+	53,  // 192: lockstep.driver.v1.Driver.ManageableVolumes:output_type -> lockstep.driver.v1.ManageableVolumesResponse
+	45,  // 193: lockstep.driver.v1.Driver.RetypeVolume:output_type -> lockstep.driver.v1.VolumeResponse
+	57,  // 194: lockstep.driver.v1.Driver.InitializeConnection:output_type -> lockstep.driver.v1.ConnectionResponse
+	42,  // 195: lockstep.driver.v1.Driver.TerminateConnection:output_type -> lockstep.driver.v1.Done
+	42,  // 196: lockstep.driver.v1.Driver.CloseSite:output_type -> lockstep.driver.v1.Done
+	59,  // 197: lockstep.driver.v1.Driver.ResyncSite:output_type -> lockstep.driver.v1.ResyncResponse
+	66,  // 198: lockstep.driver.v1.Inventory.Find:output_type -> lockstep.driver.v1.FindResponse
+	42,  // 199: lockstep.driver.v1.Inventory.Discard:output_type -> lockstep.driver.v1.Done
+	42,  // 200: lockstep.driver.v1.Upkeep.Tend:output_type -> lockstep.driver.v1.Done
+	42,  // 201: lockstep.driver.v1.Upkeep.Prepare:output_type -> lockstep.driver.v1.Done
+	5,   // 202: lockstep.driver.v1.Groups.ChangeGroup:output_type -> lockstep.driver.v1.GroupResponse
+	45,  // 203: lockstep.driver.v1.Images.WriteImage:output_type -> lockstep.driver.v1.VolumeResponse
+	42,  // 204: lockstep.driver.v1.Images.ReadImage:output_type -> lockstep.driver.v1.Done
+	45,  // 205: lockstep.driver.v1.Images.CloneImage:output_type -> lockstep.driver.v1.VolumeResponse
+	45,  // 206: lockstep.driver.v1.Snapshots.RevertVolume:output_type -> lockstep.driver.v1.VolumeResponse
+	9,   // 207: lockstep.driver.v1.Snapshots.ManageSnapshot:output_type -> lockstep.driver.v1.ManageSnapshotResponse
+	42,  // 208: lockstep.driver.v1.Snapshots.UnmanageSnapshot:output_type -> lockstep.driver.v1.Done
+	11,  // 209: lockstep.driver.v1.Snapshots.ManageableSnapshots:output_type -> lockstep.driver.v1.ManageableSnapshotsResponse
+	14,  // 210: lockstep.driver.v1.Snapshots.CreateGroupSnapshot:output_type -> lockstep.driver.v1.GroupSnapshotResponse
+	42,  // 211: lockstep.driver.v1.Snapshots.DeleteGroupSnapshot:output_type -> lockstep.driver.v1.Done
+	42,  // 212: lockstep.driver.v1.Connections.DisconnectVolume:output_type -> lockstep.driver.v1.Done
+	16,  // 213: lockstep.driver.v1.Imports.Inherit:output_type -> lockstep.driver.v1.InheritResponse
+	19,  // 214: lockstep.driver.v1.Drills.BeginDrill:output_type -> lockstep.driver.v1.BeginDrillResponse
+	21,  // 215: lockstep.driver.v1.Drills.ConnectDrill:output_type -> lockstep.driver.v1.ConnectDrillResponse
+	42,  // 216: lockstep.driver.v1.Drills.EndDrill:output_type -> lockstep.driver.v1.Done
+	171, // [171:217] is the sub-list for method output_type
+	125, // [125:171] is the sub-list for method input_type
 	125, // [125:125] is the sub-list for extension type_name
 	125, // [125:125] is the sub-list for extension extendee
 	0,   // [0:125] is the sub-list for field type_name

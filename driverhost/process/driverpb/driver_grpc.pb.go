@@ -1495,7 +1495,8 @@ var Inventory_ServiceDesc = grpc.ServiceDesc{
 }
 
 const (
-	Upkeep_Tend_FullMethodName = "/lockstep.driver.v1.Upkeep/Tend"
+	Upkeep_Tend_FullMethodName    = "/lockstep.driver.v1.Upkeep/Tend"
+	Upkeep_Prepare_FullMethodName = "/lockstep.driver.v1.Upkeep/Prepare"
 )
 
 // UpkeepClient is the client API for Upkeep service.
@@ -1507,6 +1508,11 @@ type UpkeepClient interface {
 	// Tend lets a driver do what it does periodically. The agent makes the call every few
 	// seconds while the member may work at the active site. A failover waits for its end.
 	Tend(ctx context.Context, in *TendRequest, opts ...grpc.CallOption) (*Done, error)
+	// Prepare does what it can for a planned failover while the active site still serves, so that
+	// Demote has less to do. It must close nothing, and leave the token as it is: the call has that
+	// of the present epoch. It is cancelled after about two seconds. The failover begins however the
+	// call ends. It may also never begin, or another member may execute it.
+	Prepare(ctx context.Context, in *DemoteRequest, opts ...grpc.CallOption) (*Done, error)
 }
 
 type upkeepClient struct {
@@ -1527,6 +1533,16 @@ func (c *upkeepClient) Tend(ctx context.Context, in *TendRequest, opts ...grpc.C
 	return out, nil
 }
 
+func (c *upkeepClient) Prepare(ctx context.Context, in *DemoteRequest, opts ...grpc.CallOption) (*Done, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(Done)
+	err := c.cc.Invoke(ctx, Upkeep_Prepare_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
 // UpkeepServer is the server API for Upkeep service.
 // All implementations must embed UnimplementedUpkeepServer
 // for forward compatibility.
@@ -1536,6 +1552,11 @@ type UpkeepServer interface {
 	// Tend lets a driver do what it does periodically. The agent makes the call every few
 	// seconds while the member may work at the active site. A failover waits for its end.
 	Tend(context.Context, *TendRequest) (*Done, error)
+	// Prepare does what it can for a planned failover while the active site still serves, so that
+	// Demote has less to do. It must close nothing, and leave the token as it is: the call has that
+	// of the present epoch. It is cancelled after about two seconds. The failover begins however the
+	// call ends. It may also never begin, or another member may execute it.
+	Prepare(context.Context, *DemoteRequest) (*Done, error)
 	mustEmbedUnimplementedUpkeepServer()
 }
 
@@ -1548,6 +1569,9 @@ type UnimplementedUpkeepServer struct{}
 
 func (UnimplementedUpkeepServer) Tend(context.Context, *TendRequest) (*Done, error) {
 	return nil, status.Error(codes.Unimplemented, "method Tend not implemented")
+}
+func (UnimplementedUpkeepServer) Prepare(context.Context, *DemoteRequest) (*Done, error) {
+	return nil, status.Error(codes.Unimplemented, "method Prepare not implemented")
 }
 func (UnimplementedUpkeepServer) mustEmbedUnimplementedUpkeepServer() {}
 func (UnimplementedUpkeepServer) testEmbeddedByValue()                {}
@@ -1588,6 +1612,24 @@ func _Upkeep_Tend_Handler(srv interface{}, ctx context.Context, dec func(interfa
 	return interceptor(ctx, in, info, handler)
 }
 
+func _Upkeep_Prepare_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(DemoteRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(UpkeepServer).Prepare(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: Upkeep_Prepare_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(UpkeepServer).Prepare(ctx, req.(*DemoteRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
 // Upkeep_ServiceDesc is the grpc.ServiceDesc for Upkeep service.
 // It's only intended for direct use with grpc.RegisterService,
 // and not to be introspected or modified (even as a copy)
@@ -1598,6 +1640,10 @@ var Upkeep_ServiceDesc = grpc.ServiceDesc{
 		{
 			MethodName: "Tend",
 			Handler:    _Upkeep_Tend_Handler,
+		},
+		{
+			MethodName: "Prepare",
+			Handler:    _Upkeep_Prepare_Handler,
 		},
 	},
 	Streams:  []grpc.StreamDesc{},

@@ -1,0 +1,56 @@
+package driverhost
+
+import (
+	"cmp"
+	"context"
+
+	"github.com/lockstep-storage/lockstep/fsm"
+)
+
+// Preparer is a driver with the capability Prepare.
+type Preparer interface {
+	// Prepare does what it can for a planned failover while the active site still serves, so that
+	// Demote has less to do. It must close nothing, and leave the token as it is: the request has
+	// that of the present epoch. Its context ends after about two seconds. The failover begins
+	// however the call ends. It may also never begin, or another member may execute it.
+	Prepare(ctx context.Context, req DemoteRequest) error
+}
+
+// Preparation names a planned failover that is about to be requested.
+type Preparation struct {
+	ID      string `json:"id"`
+	Cluster string `json:"cluster"`
+	Group   string `json:"group,omitempty"`
+	From    string `json:"from"`
+	Target  string `json:"target"`
+}
+
+// Prepare lets this node's driver for a cluster prepare a planned failover, if it is a [Preparer].
+// It returns when ctx ends, even if the driver does not: the drain waits for that.
+func (h *Host) Prepare(ctx context.Context, p Preparation) error {
+	w, err := h.workerIn(p.Cluster)
+	if err != nil {
+		return err
+	}
+	if err := cmp.Or(w.problem(), w.foreign()); err != nil {
+		return err
+	}
+	done, err := w.submit(ctx, fsm.CallLook, func(ctx context.Context, driver Driver, token Token) error {
+		preparer, ok := driver.(Preparer)
+		if !ok || !driver.Capabilities().Prepare {
+			return nil
+		}
+		volumes, _, groups := w.describer(ctx, driver).moving(p.Cluster, p.Group, p.Target)
+		active, _ := following(volumes)
+		return preparer.Prepare(ctx, DemoteRequest{Token: token, ID: p.ID, From: p.From, Target: p.Target, Volumes: active, Group: p.Group, Groups: groups})
+	})
+	if err != nil {
+		return err
+	}
+	select {
+	case err := <-done:
+		return err
+	case <-ctx.Done():
+		return context.Cause(ctx)
+	}
+}
