@@ -6,7 +6,6 @@ from cloud import Cloud, say
 from deployment import CLUSTER, wait
 from fill import types
 from grow import grow
-from roundtrip import import_early
 from users import User
 
 PATIENCE = 600  # seconds
@@ -34,8 +33,8 @@ def run(cloud: Cloud, volumes: int) -> None:
         assert failover["phase"] == "done" and not failover["results"]["failed"], failover
 
     theirs = seconds(in_cinder)
-    import_early(cloud)
-    cloud.operator.type("Cut over")
+    for heading in "Plan", "Start the nodes", "Import early", "Cut over":
+        cloud.operator.type(heading)
     cloud.deployment.await_serving()
     ours = seconds(in_lockstep)
     print(f"failover of {volumes} volumes: Cinder {theirs:.1f} s, Lockstep {ours:.1f} s, ratio {ours / theirs:.2f}")
