@@ -11,8 +11,8 @@ import (
 type Preparer interface {
 	// Prepare does what it can for a planned failover while the active site still serves, so that
 	// Demote has less to do. It must close nothing, and leave the token as it is: the request has
-	// that of the present epoch. Its context ends after about two seconds. The failover begins
-	// however the call ends. It may also never begin, or another member may execute it.
+	// that of the present epoch. Its context ends after about two seconds, and the drain waits for
+	// its return. An error is only logged. The failover may never begin, or another member may execute it.
 	Prepare(ctx context.Context, req DemoteRequest) error
 }
 
@@ -26,7 +26,8 @@ type Preparation struct {
 }
 
 // Prepare lets this node's driver for a cluster prepare a planned failover, if it is a [Preparer].
-// It returns when ctx ends, even if the driver does not: the drain waits for that.
+// It returns when ctx ends, even if the driver does not: the drain waits for that. It only logs the
+// driver's own error, so that no other member repeats the work.
 func (h *Host) Prepare(ctx context.Context, p Preparation) error {
 	w, err := h.workerIn(p.Cluster)
 	if err != nil {
@@ -42,7 +43,13 @@ func (h *Host) Prepare(ctx context.Context, p Preparation) error {
 		}
 		volumes, _, groups := w.describer(ctx, driver).moving(p.Cluster, p.Group, p.Target)
 		active, _ := following(volumes)
-		return preparer.Prepare(ctx, DemoteRequest{Token: token, ID: p.ID, From: p.From, Target: p.Target, Volumes: active, Group: p.Group, Groups: groups})
+		err := preparer.Prepare(ctx, DemoteRequest{Token: token, ID: p.ID, From: p.From, Target: p.Target, Volumes: active, Group: p.Group, Groups: groups})
+		if ctx.Err() != nil {
+			w.logger.Info("preparation cancelled, failover continues", "failover", p.ID)
+		} else if err != nil {
+			w.logger.Warn("preparation failed, failover continues", "failover", p.ID, "error", err)
+		}
+		return nil
 	})
 	if err != nil {
 		return err

@@ -30,6 +30,13 @@ func TestPreparation(t *testing.T) {
 		}
 		n.hears("prepare f default>site-b, 1 volumes, epoch 1")
 	})
+	bubble(t, "that fails is not passed on to another member", func(t *testing.T) {
+		n, d := hosting(t)
+		d.on("prepare", answers(errBroken))
+		if err := n.prepare(); err != nil || n.count("prepare") != 1 {
+			t.Errorf("got %v after %q", err, n.heard())
+		}
+	})
 	bubble(t, "is not made behind a closed gate", func(t *testing.T) {
 		n, _ := hosting(t)
 		n.must(fsm.RequestFailover{ID: "other", Cluster: clusterName, Target: "site-b", Mode: fsm.Forced})

@@ -14,11 +14,11 @@ type addition struct {
 	name   string
 	index  int
 	since  uint8
-	inside *additions // nil if there are none
+	inside *additions // nil for a type of the first format
 }
 
-// additionsOf returns those of a struct, or of what a pointer or a slice leads to. It is nil if there
-// are none. Known has the types that were seen, because a type can contain itself.
+// additionsOf returns those of a struct, or of what a pointer or a slice leads to. It returns nil
+// for a type of the first format. Known has the types that were seen, because a type can contain itself.
 func additionsOf(t reflect.Type, known map[reflect.Type]*additions) *additions {
 	if t = behind(t); !isExtended(t) {
 		return nil

@@ -221,7 +221,7 @@ type declaration struct {
 	bounded bool
 
 	format    uint8      // the log format that added the command
-	additions *additions // by later formats; nil if there are none
+	additions *additions // by later formats; nil without any
 }
 
 func grows[C Command](by func(*State, C, Proposer) error) declaration {

@@ -81,5 +81,5 @@ func Distance(cfg config.Config, trip time.Duration) Finding {
 	if set != nil {
 		return Finding{"distance", Warning, fmt.Sprintf("a round trip takes %v, so elections and leases may fail: on every node, set %s", trip, strings.Join(set, ", "))}
 	}
-	return Finding{"distance", Sound, "the timing suits the farthest of these nodes"}
+	return Finding{"distance", Sound, "the timing suits the farthest of these nodes, unless a proxy answers for it"}
 }

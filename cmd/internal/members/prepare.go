@@ -12,7 +12,7 @@ import (
 func (m *Members) Prepare(ctx context.Context, cmd fsm.RequestFailover, from string) {
 	p := driverhost.Preparation{ID: cmd.ID, Cluster: cmd.Cluster, Group: cmd.Group, From: from, Target: cmd.Target}
 	if _, err := m.prepare.askAny(ctx, p.Cluster, p); err != nil {
-		m.logger.Debug("failover not fully prepared", "cluster", p.Cluster, "error", err)
+		m.logger.Debug("no member has prepared the failover", "cluster", p.Cluster, "error", err)
 	}
 }
 

@@ -1510,8 +1510,8 @@ type UpkeepClient interface {
 	Tend(ctx context.Context, in *TendRequest, opts ...grpc.CallOption) (*Done, error)
 	// Prepare does what it can for a planned failover while the active site still serves, so that
 	// Demote has less to do. It must close nothing, and leave the token as it is: the call has that
-	// of the present epoch. It is cancelled after about two seconds. The failover begins however the
-	// call ends. It may also never begin, or another member may execute it.
+	// of the present epoch. It is cancelled after about two seconds, and the drain waits for its
+	// end. An error is only logged. The failover may never begin, or another member may execute it.
 	Prepare(ctx context.Context, in *DemoteRequest, opts ...grpc.CallOption) (*Done, error)
 }
 
@@ -1554,8 +1554,8 @@ type UpkeepServer interface {
 	Tend(context.Context, *TendRequest) (*Done, error)
 	// Prepare does what it can for a planned failover while the active site still serves, so that
 	// Demote has less to do. It must close nothing, and leave the token as it is: the call has that
-	// of the present epoch. It is cancelled after about two seconds. The failover begins however the
-	// call ends. It may also never begin, or another member may execute it.
+	// of the present epoch. It is cancelled after about two seconds, and the drain waits for its
+	// end. An error is only logged. The failover may never begin, or another member may execute it.
 	Prepare(context.Context, *DemoteRequest) (*Done, error)
 	mustEmbedUnimplementedUpkeepServer()
 }
