@@ -24,13 +24,14 @@ type step struct {
 	whole string
 }
 
+// Each story of Ceph takes minutes, so each runs with only one of the two drivers.
+const (
+	stories = "Deployment/Cinder|GroupLeavesALostSite|Rehearsal|Volumes"
+	ceph    = `ceph CEPH='-test.run="` + stories + `|Missed/lockstep|DrillLeaves"'`
+)
+
 // steps returns all steps in the order of execution: what fails soonest comes first.
 func steps() []step {
-	// Each story takes minutes, so each runs with only one of the two drivers.
-	const (
-		stories = "Deployment/Cinder|GroupLeavesALostSite|Rehearsal|Volumes"
-		ceph    = `ceph CEPH='-test.run="` + stories + `|Missed/lockstep|DrillLeaves"'`
-	)
 	return []step{
 		{name: "toolchain", kind: static, args: "race-check"},
 		{name: "tidy", kind: static, args: "tidy-check"},
