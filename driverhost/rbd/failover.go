@@ -304,12 +304,15 @@ func (o *poolPromotion) promote(ctx context.Context, images []string, within tim
 	end := time.Now().Add(within)
 	return each(images, func(name string) error {
 		return retry(ctx, time.Until(end), func() (bool, error) {
+			proven := false
 			err := o.p.with(name, func(i *rbd.Image) error {
-				if err := o.promoteOne(i, how); err != nil {
-					return err
-				}
-				return prove(i)
+				err := o.promoteOne(i, how)
+				proven = err == nil && prove(i) == nil
+				return err
 			})
+			if err == nil && !proven { // what was opened as a replica may stay read-only
+				err = o.p.with(name, prove)
+			}
 			return code(err) != codeNotFound && !replaced(err) && !errors.Is(err, errIncomplete), err
 		})
 	})
