@@ -13,6 +13,7 @@ import (
 // Each volume that a list looks at costs allocations, so they tell how many those are.
 func TestAPageCostsTheSameAtAnySize(t *testing.T) { //nolint:paralleltest // it counts allocations
 	n := apitest.NewNode(t)
+	n.Do(t, fsm.FinalizeFormat{Format: fsm.Format}) // older formats do not record which volumes are out of reach
 	n.Do(t, fsm.SetQuota{ProjectID: fsm.DefaultQuota, Limits: []fsm.Limit{{Resource: "volumes", Max: -1}, {Resource: "gigabytes", Max: -1}}})
 	s := apitest.NewServer(t, n)
 	create := func(project string, from, to int) {
