@@ -98,7 +98,7 @@ func TestNodeIsRecoveredThatWasOnlyCutOff(t *testing.T) {
 	}
 
 	// The two were right: the operator gives them the storage back.
-	d.Run(one, "cluster", "adopt", cluster, "--yes")
+	d.adopt(one)
 	d.allCurrent(one, two)
 	d.volume(two, "right")
 	d.has(one, before)

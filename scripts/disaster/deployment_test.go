@@ -117,6 +117,23 @@ func (d *deployment) refused(at *devcluster.Agent, code int, says string, args .
 	}
 }
 
+// adopt adopts the storage. A member may report it anew between the command's look and its commit.
+// The command then says to look again, and so it is repeated.
+func (d *deployment) adopt(at *devcluster.Agent) {
+	d.Helper()
+	d.Await("the storage is adopted", func() error {
+		code, out := d.Try(at, "cluster", "adopt", cluster, "--yes")
+		if code == 0 {
+			return nil
+		}
+		err := fmt.Errorf("exit code %d\n%s", code, out)
+		if !strings.Contains(out, "look again") {
+			return devcluster.Hopeless(err)
+		}
+		return err
+	})
+}
+
 // allCurrent waits until the services of nodes work on the committed site.
 func (d *deployment) allCurrent(nodes ...*devcluster.Agent) {
 	d.Helper()

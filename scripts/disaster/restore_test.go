@@ -59,7 +59,7 @@ func TestRestoreIntoTheRunningDeployment(t *testing.T) {
 	if code, out := d.Try(one, "volume", "create", "--size", "1", "--wait"); code == 0 {
 		t.Errorf("a volume was created before the storage was adopted:\n%s", out)
 	}
-	d.Run(one, "cluster", "adopt", cluster, "--yes")
+	d.adopt(one)
 	d.allCurrent(d.Nodes...)
 	if out := d.Run(one, "cluster", "show", cluster); !strings.Contains(out, "site-b") {
 		t.Errorf("the cluster is not on the site that has the data:\n%s", out)
