@@ -269,7 +269,7 @@
 - name: failed-volume-blocks-the-failback
   guarantee: G9
   rule: a volume that could not be promoted does not prevent a planned failback
-  new: 'if left && strings.HasPrefix(name, volumePrefix) && false {'
+  new: 'if err = fs.ErrNotExist; left && strings.HasPrefix(name, volumePrefix) {'
   tests: [./driverhost/file FailbackRestores]
   quick: true
 
