@@ -44,6 +44,20 @@ func TestPreparation(t *testing.T) {
 			t.Errorf("got %v after %q", err, n.heard())
 		}
 	})
+	bubble(t, "does not wait for a driver that has none", func(t *testing.T) {
+		d := newDriver()
+		n := start(newWorld(t), d, func(cfg *driverhost.Config, _ *driverhost.Service) { cfg.Concurrency = 1 })
+		n.lease.grant()
+		synctest.Wait()
+		release := make(chan struct{})
+		defer close(release)
+		d.on("manageable", func(context.Context) error { <-release; return nil })
+		go func() { _, _ = n.host.Manageable(t.Context(), clusterName, "", 1) }()
+		synctest.Wait()
+		if err := n.prepare(); err != nil || n.count("manageable") != 1 {
+			t.Errorf("got %v after %q", err, n.heard())
+		}
+	})
 	bubble(t, "that hangs holds up the drain, but not the request", func(t *testing.T) {
 		n, d := hosting(t)
 		release := make(chan struct{})

@@ -41,6 +41,7 @@ type worker struct {
 	ungated     atomic.Int32               // running driver calls that bypass the gate
 	driverSites atomic.Pointer[SiteReader] // of the open driver; nil without one
 	keepsGroups atomic.Bool                // a capability of the last driver that was opened
+	prepares    atomic.Bool                // likewise
 
 	slowSurveys  int           // surveys that ran out of time; only the loop of the tasks uses it
 	cancelledFor string        // the forced failover that cancelled an Open; it does not cancel the next one, which may wait for the first
@@ -214,6 +215,7 @@ func (w *worker) serve(ctx context.Context, driver Process) error {
 	defer cancel(context.Canceled)
 	w.gate.setTold(0)
 	w.keepsGroups.Store(driver.Capabilities().KeepsGroups)
+	w.prepares.Store(driver.Capabilities().Prepare)
 	w.driverSites.Store(new(SiteReader(driver.Sites)))
 	defer w.driverSites.Store(nil)
 	wg.Go(func() { w.awaitLoss(ctx, driver, cancel) })
