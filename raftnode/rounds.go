@@ -7,15 +7,12 @@ import (
 	"time"
 
 	"github.com/lockstep-storage/lockstep/fsm"
+	"github.com/lockstep-storage/lockstep/raftnode/internal/raftshim"
 )
 
 // Between far sites, a caller that waited for the round under way would lose up to a round trip.
 // Near nodes that are slow are busy, and more rounds would only add to their work.
-const (
-	slowRound    = 5 * time.Millisecond
-	nearFor      = 10 * time.Second // after a round that was not slow
-	roundsAtOnce = 8
-)
+const roundsAtOnce = 8
 
 // rounds asks one question for many callers. Each caller gets the answer to a question
 // that was asked after its call, so the answer is as fresh as one of its own. Callers with
@@ -77,7 +74,7 @@ func (r *rounds[K, A]) run(ctx context.Context) {
 	var running sync.WaitGroup
 	defer running.Wait()
 	room := make(chan struct{}, roundsAtOnce)
-	var quick time.Time // end of the last round that was not slow
+	var others raftshim.Nearness
 	for {
 		select {
 		case <-r.kick:
@@ -91,13 +88,13 @@ func (r *rounds[K, A]) run(ctx context.Context) {
 		began, ended := time.Now(), make(chan bool, 1)
 		running.Go(func() { got := r.round(ctx); <-room; ended <- got })
 		var slow <-chan time.Time
-		if r.beside && began.Sub(quick) > nearFor {
-			slow = time.After(slowRound)
+		if r.beside && !others.Near() {
+			slow = time.After(raftshim.FarAfter)
 		}
 		select {
 		case got := <-ended:
-			if got && time.Since(began) < slowRound {
-				quick = time.Now()
+			if got {
+				others.Answered(time.Since(began))
 			}
 		case <-slow:
 		}

@@ -7,11 +7,13 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"github.com/lockstep-storage/lockstep/raftnode/internal/raftshim"
 )
 
 func TestOnlyRoundsBetweenFarNodesOverlap(t *testing.T) {
 	t.Parallel()
-	const slow = 20 * slowRound
+	const slow = 20 * raftshim.FarAfter
 	for name, tc := range map[string]struct {
 		first time.Duration // of an earlier round
 		want  int32         // rounds under way at once
