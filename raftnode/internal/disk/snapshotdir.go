@@ -9,6 +9,7 @@ import (
 	"strings"
 	"sync"
 
+	"github.com/hashicorp/go-hclog"
 	"github.com/hashicorp/raft"
 )
 
@@ -75,4 +76,15 @@ func (s *spareSink) Close() error {
 func (s *spareSink) Cancel() error {
 	defer s.ended()
 	return s.SnapshotSink.Cancel()
+}
+
+// snapshotLogger is the logger of hashicorp's store. The store warns of each unfinished snapshot
+// whenever it lists them, which every probe of the disk does.
+type snapshotLogger struct{ hclog.Logger }
+
+// Warn implements [hclog.Logger].
+func (l snapshotLogger) Warn(msg string, args ...any) {
+	if msg != "found temporary snapshot" {
+		l.Logger.Warn(msg, args...)
+	}
 }

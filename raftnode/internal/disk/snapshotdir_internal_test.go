@@ -1,11 +1,13 @@
 package disk
 
 import (
+	"bytes"
 	"errors"
 	"os"
 	"path/filepath"
 	"testing"
 
+	"github.com/hashicorp/go-hclog"
 	"github.com/hashicorp/raft"
 )
 
@@ -77,4 +79,25 @@ func TestReserveStaysFreeWhileASnapshotIsWritten(t *testing.T) {
 		t.Fatal(err)
 	}
 	expect("no snapshot", true)
+}
+
+func TestSnapshotUnderWayIsNoWarning(t *testing.T) {
+	t.Parallel()
+	var warnings bytes.Buffer
+	cfg := storeConfig(t.TempDir(), LogStoreBoltDB)
+	cfg.Logger = hclog.New(&hclog.LoggerOptions{Output: &warnings, Level: hclog.Warn})
+	s, err := OpenStores(cfg)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer closeStores(t, s)
+	_, transport := raft.NewInmemTransport("")
+	sink, err := s.Snapshots.Create(1, 9, 2, raft.Configuration{}, 1, transport)
+	if err != nil {
+		t.Fatal(err)
+	}
+	_, _, err = s.probe()
+	if err := errors.Join(err, sink.Cancel()); err != nil || warnings.Len() > 0 {
+		t.Errorf("got %v, and the warnings %q", err, &warnings)
+	}
 }

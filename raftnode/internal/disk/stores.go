@@ -96,7 +96,7 @@ func OpenStores(cfg Config) (_ *Stores, err error) {
 	s.Stable = &guardedStable{StableStore: stable, path: stablePath, failed: cfg.Watch.fail}
 	s.closers = append(s.closers, stable.Close)
 
-	snapshots, err := raft.NewFileSnapshotStoreWithLogger(cfg.Dir, retainedSnapshots, cfg.Logger.Named("snapshots"))
+	snapshots, err := raft.NewFileSnapshotStoreWithLogger(cfg.Dir, retainedSnapshots, snapshotLogger{cfg.Logger.Named("snapshots")})
 	if err != nil {
 		return nil, fmt.Errorf("snapshots in %s: %w", cfg.Dir, err)
 	}
