@@ -173,9 +173,7 @@ func (r *run) plans(ctx context.Context) error {
 	if err := r.followed(ctx); err != nil {
 		return err
 	}
-	if err := twice(func() error {
-		return r.driver.Demote(ctx, driverhost.DemoteRequest{Token: req.Token, ID: req.ID, From: req.From, Target: req.Target, Volumes: req.Volumes})
-	}); err != nil {
+	if err := twice(func() error { return r.driver.Demote(ctx, demotion(req, req.Token)) }); err != nil {
 		return fmt.Errorf("demote: %w", err)
 	}
 	if err := r.closed(ctx, req.From); err != nil {
@@ -185,6 +183,10 @@ func (r *run) plans(ctx context.Context) error {
 		return err
 	}
 	return r.arrive(ctx, req, last)
+}
+
+func demotion(req driverhost.FailoverRequest, token driverhost.Token) driverhost.DemoteRequest {
+	return driverhost.DemoteRequest{Token: token, ID: req.ID, From: req.From, Target: req.Target, Volumes: req.Volumes}
 }
 
 // prepares returns an error if a preparation closes the active site, or raises its token. Like an
@@ -200,7 +202,7 @@ func (r *run) prepares(ctx context.Context, req driverhost.FailoverRequest) erro
 	}
 	short, cancel := context.WithTimeout(ctx, 2*time.Second)
 	defer cancel()
-	err = preparer.Prepare(short, driverhost.DemoteRequest{Token: r.token, ID: req.ID, From: req.From, Target: req.Target, Volumes: req.Volumes})
+	err = preparer.Prepare(short, demotion(req, r.token))
 	if errors.Is(err, errors.ErrUnsupported) {
 		return err
 	}
