@@ -154,15 +154,15 @@ func (t viewContext) cluster(cl *fsm.Cluster) clusterView {
 	return v
 }
 
-// listClusters answers GET /v1/clusters, which includes standalone services.
-func (h *Handlers) listClusters(x *web.Exchange) error {
+// allClusters is the answer to GET /v1/clusters, which includes standalone services.
+func (h *Handlers) allClusters(x *web.Exchange) (any, error) {
 	t, err := h.fresh(x)
 	if err != nil {
-		return err
+		return nil, err
 	}
 	outlook, err := t.outlooks(x)
 	if err != nil {
-		return err
+		return nil, err
 	}
 	all := []clusterView{}
 	for cl := range t.Clusters() {
@@ -170,27 +170,27 @@ func (h *Handlers) listClusters(x *web.Exchange) error {
 		outlook(&v, &cl)
 		all = append(all, v)
 	}
-	return x.JSON(http.StatusOK, map[string]any{"clusters": all})
+	return map[string]any{"clusters": all}, nil
 }
 
-// showCluster answers GET /v1/clusters/{name}. For a standalone service the name is its
+// namedCluster is the answer to GET /v1/clusters/{name}. For a standalone service the name is its
 // host.
-func (h *Handlers) showCluster(x *web.Exchange) error {
+func (h *Handlers) namedCluster(x *web.Exchange) (any, error) {
 	t, err := h.fresh(x)
 	if err != nil {
-		return err
+		return nil, err
 	}
 	cl, ok := t.Cluster(x.Param("name"))
 	if !ok {
-		return noCluster(t.State, "name", x.Param("name"))
+		return nil, noCluster(t.State, "name", x.Param("name"))
 	}
 	outlook, err := t.outlooks(x)
 	if err != nil {
-		return err
+		return nil, err
 	}
 	v := t.pastLags(t.cluster(&cl))
 	outlook(&v, &cl)
-	return x.JSON(http.StatusOK, v)
+	return v, nil
 }
 
 // adoptCluster answers POST /v1/clusters/{name}/adopt. To prevent mistakes, the body
@@ -220,7 +220,7 @@ func (h *Handlers) adoptCluster(x *web.Exchange) error {
 		return err
 	}
 	h.Log.Info("cluster adopted", "cluster", name, "site", cmd.ActiveBackendID, "epoch", cmd.Epoch, "claim", cmd.Claim, "user", x.User)
-	return h.showCluster(x)
+	return x.Show(h.namedCluster)
 }
 
 // removeCluster answers DELETE /v1/clusters/{name}.

@@ -91,7 +91,7 @@ func (h *Handlers) setPromise(x *web.Exchange) error {
 	if err := x.Commit(cmd.Cluster, cmd); err != nil {
 		return err
 	}
-	return h.showCluster(x)
+	return x.Show(h.namedCluster)
 }
 
 // spanOf is durationOf with zero for an absent field. It also takes whole days, as in 7d.

@@ -4,6 +4,7 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
+	"io"
 	"net/http"
 	"net/url"
 	"strconv"
@@ -154,7 +155,11 @@ func (x *Exchange) JSON(status int, body any) error { return x.Encode(status, Ty
 
 // Encode answers with body encoded as JSON, under a content type of its own.
 func (x *Exchange) Encode(status int, contentType string, body any) error {
-	enc := json.NewEncoder(&answer{x, status, contentType})
+	return encode(&answer{x, status, contentType}, body)
+}
+
+func encode(w io.Writer, body any) error {
+	enc := json.NewEncoder(w)
 	enc.SetEscapeHTML(false)
 	if err := enc.Encode(body); err != nil {
 		return fmt.Errorf("encode answer: %w", err)

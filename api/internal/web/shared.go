@@ -1,0 +1,58 @@
+package web
+
+import (
+	"bytes"
+	"net/http"
+	"sync/atomic"
+	"time"
+)
+
+// sharedFor bounds the age of what a shared answer shows beside the state, such as who is up.
+const sharedFor = 20 * time.Millisecond
+
+// SharedAnswer lets a burst of equal stale reads share one answer while the state stays the same.
+// The answer must not depend on the caller.
+type SharedAnswer struct{ last atomic.Pointer[encodedAnswer] }
+
+type encodedAnswer struct {
+	path, query string
+	index       uint64 // of the state
+	until       time.Time
+	body        []byte
+}
+
+// Of returns a handler that answers with what view returns, as JSON.
+func (s *SharedAnswer) Of(view func(*Exchange) (any, error)) Handler {
+	return func(x *Exchange) error {
+		if !x.stale() {
+			return x.Show(view)
+		}
+		if err := x.EnsureFresh(); err != nil {
+			return err
+		}
+		a, now := s.last.Load(), time.Now()
+		if a == nil || a.index != x.State.Index() || a.path != x.Path || a.query != x.Request.URL.RawQuery || !now.Before(a.until) {
+			shown, err := view(x)
+			if err != nil {
+				return err
+			}
+			var body bytes.Buffer
+			if err := encode(&body, shown); err != nil {
+				return err
+			}
+			a = &encodedAnswer{path: x.Path, query: x.Request.URL.RawQuery, index: x.State.Index(), until: now.Add(sharedFor), body: body.Bytes()}
+			s.last.Store(a)
+		}
+		x.Bytes(http.StatusOK, TypeJSON, a.body)
+		return nil
+	}
+}
+
+// Show answers with what view returns, as JSON.
+func (x *Exchange) Show(view func(*Exchange) (any, error)) error {
+	shown, err := view(x)
+	if err != nil {
+		return err
+	}
+	return x.JSON(http.StatusOK, shown)
+}
