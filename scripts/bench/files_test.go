@@ -28,7 +28,7 @@ func BenchmarkManyFiles(b *testing.B) {
 			report(b, "ms-by-name", d.page(b, "?name=v7", 1))
 			report(b, "ms-by-status", d.page(b, "?status=error", 0))
 			report(b, "ms-sorted", d.page(b, "?sort=name:asc&limit=100", 100))
-			d.idle(b)
+			b.ReportMetric(d.idle(b), "%-of-a-core")
 			report(b, "ms-files-baseline", d.changeFiles(b, volumes))
 			report(b, "ms-look-baseline", d.lookAtFiles(b))
 		})

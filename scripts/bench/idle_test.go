@@ -17,22 +17,24 @@ import (
 func BenchmarkIdle(b *testing.B) {
 	d := start(b, setup{files: true})
 	<-time.After(10 * time.Second) // the work of the start is over then
+	var total float64
 	for b.Loop() {
-		d.idle(b)
+		total += d.idle(b)
 	}
+	b.ReportMetric(total/float64(b.N), "%-of-a-core")
 	processes := d.processes(b)
 	b.ReportMetric(float64(sum(b, processes, "smaps_rollup", `Pss: +(\d+)`))/1024, "MiB-PSS")
 	b.ReportMetric(float64(sum(b, processes, "smaps_rollup", `Pss_Anon: +(\d+)`))/1024, "MiB-private")
 }
 
-// idle reports the processor time of all processes over ten seconds.
-func (d *deployment) idle(b *testing.B) {
+// idle returns the percentage of a core that all processes take over ten seconds.
+func (d *deployment) idle(b *testing.B) float64 {
 	b.Helper()
 	processes := d.processes(b)
 	before, began := sum(b, processes, "task/*/schedstat", `^(\d+)`), time.Now()
 	<-time.After(10 * time.Second)
 	used := time.Duration(sum(b, processes, "task/*/schedstat", `^(\d+)`) - before)
-	b.ReportMetric(100*used.Seconds()/time.Since(began).Seconds(), "%-of-a-core")
+	return 100 * used.Seconds() / time.Since(began).Seconds()
 }
 
 // processes returns the ids of the agents and their drivers.
