@@ -110,7 +110,8 @@ func (n *Node) describe(p *PeerStatus) {
 	if n.cfg.wire != nil {
 		var failure string
 		p.Dialled, failure = n.cfg.wire.Dialled(p.ID, p.Raft)
-		if !n.roster.FirstRelease(p.ID) { // such a peer is refused, so its last dial may be long ago
+		// A follower dials nobody, and no node dials a peer that it refuses. So the last dial may be long ago.
+		if outdated := p.Alive && n.raft.State() == raft.Follower || n.roster.FirstRelease(p.ID); !outdated {
 			p.Failure = cmp.Or(failure, p.Failure)
 		}
 	}
