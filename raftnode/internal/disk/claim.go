@@ -164,7 +164,7 @@ func claimDir(dir string, want identityRecord) (identityRecord, error) {
 		return identityRecord{}, fmt.Errorf("identity: %w", err)
 	default:
 		if _, err := os.Stat(filepath.Join(dir, stableFile)); err == nil {
-			return identityRecord{}, fmt.Errorf("%s is missing but %s holds the data of a node: restore the file from a backup, "+
+			return identityRecord{}, fmt.Errorf("%s is missing but %s holds the data of a node: put back a copy of that file, "+
 				"or start with an empty directory and let the node join again", path, dir)
 		}
 	}
@@ -188,7 +188,7 @@ func claimDir(dir string, want identityRecord) (identityRecord, error) {
 
 func compareIdentity(path string, content []byte, want identityRecord) (found identityRecord, err error) {
 	if err := json.Unmarshal(content, &found); err != nil {
-		return found, fmt.Errorf("%s is damaged (%w): restore it from a backup, "+
+		return found, fmt.Errorf("%s is damaged (%w): put back a copy of that file, "+
 			"or start with an empty directory and let the node join again", path, err)
 	}
 	switch {
@@ -196,7 +196,7 @@ func compareIdentity(path string, content []byte, want identityRecord) (found id
 		return found, fmt.Errorf("%s has format %d and this release reads up to %d: start a release that is at least as new as the last one",
 			path, found.Format, identityFormat)
 	case found.Format < 1 || found.Deployment == "" || found.Node == "":
-		return found, fmt.Errorf("%s is damaged (format, deployment or node is missing): restore it from a backup, "+
+		return found, fmt.Errorf("%s is damaged (format, deployment or node is missing): put back a copy of that file, "+
 			"or start with an empty directory and let the node join again", path)
 	case found.Deployment != want.Deployment:
 		return found, fmt.Errorf("%s belongs to deployment %q, the configuration says %q: correct the deployment or use another data directory",

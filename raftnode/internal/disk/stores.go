@@ -142,7 +142,7 @@ func logStorePath(cfg Config) (string, error) {
 	}
 	if exists(other) {
 		return "", fmt.Errorf("log_store %q: %s was written with log_store %q: set that, "+
-			"or remove this node from the deployment, empty its data directory and let it join again",
+			"or empty this node's data directory and let it join again",
 			cfg.LogStore, other, otherKind)
 	}
 	return asked, nil
@@ -234,8 +234,7 @@ func guardOpen(path string, err *error) func() {
 			*err = fmt.Errorf("it is cut short or damaged, and reading it crashed: %v", fault)
 		}
 		if *err != nil {
-			*err = fmt.Errorf("open %s: %w (if it is damaged, remove this node from the deployment, "+
-				"empty its data directory and let it join again)", path, *err)
+			*err = fmt.Errorf("open %s: %w (if it is damaged, empty this node's data directory and let it join again)", path, *err)
 		}
 	}
 }
@@ -249,7 +248,7 @@ func WithCure(err error) error {
 	return fmt.Errorf("%w: %s", err, cure)
 }
 
-const cure = "restore the whole data directory, or remove this node from the deployment, empty the directory and let it join again"
+const cure = "restore the node's whole data directory, or empty that and let it join again"
 
 // check compares the stores with each other. Each can be intact and still be wrong: a
 // lost file comes back empty, and a restored one is old.
