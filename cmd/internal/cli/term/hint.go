@@ -154,7 +154,7 @@ func adviceOnMissing(message, command string) string {
 		"Snapshot ": "lockstep volume snapshot list", "node ": "lockstep node list", "Group ": "openstack volume group list",
 	} {
 		if strings.HasPrefix(message, noun) && (noun != "Volume " || !strings.HasPrefix(message, "Volume type ")) {
-			return fmt.Sprintf("'%s' shows the valid names", list)
+			return fmt.Sprintf("'%s' shows the valid ids", list)
 		}
 	}
 	if strings.HasPrefix(command, "lockstep site ") {
