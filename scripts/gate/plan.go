@@ -5,6 +5,7 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"strings"
 	"text/tabwriter"
 )
 
@@ -94,12 +95,13 @@ func (g gate) cause(s step, changed []string) string {
 	return ""
 }
 
-// show prints every step with the reason why it runs, or does not.
+// show prints every step with its target of make, and the reason why it runs, or does not.
 func (g gate) show(jobs []job) {
 	w := tabwriter.NewWriter(g.out, 0, 0, 2, ' ', 0)
-	fmt.Fprintln(w, "STEP\tWHY")
+	fmt.Fprintln(w, "STEP\tTARGET\tWHY")
 	for _, j := range jobs {
-		fmt.Fprintf(w, "%s\t%s\n", j.name, j.why)
+		target, _, _ := strings.Cut(j.args, " ")
+		fmt.Fprintf(w, "%s\t%s\t%s\n", j.name, target, j.why)
 	}
 	_ = w.Flush() // a failed write to standard output cannot be reported
 }
