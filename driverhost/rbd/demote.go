@@ -107,31 +107,36 @@ func (h handOver) mark(ctx context.Context, images []string) error {
 	})
 }
 
-// unmarked returns the images whose marks are not at the target after a while, and why.
+// unmarked returns the images whose marks are not at the target after a while, and why. What Prepare
+// has seen does not count for Demote, which has another token.
 func (h handOver) unmarked(ctx context.Context, images []string, within time.Duration) (left []string, err error) {
 	left = images
 	end := time.Now().Add(within)
 	err = h.target.use(ctx, func(p *pool) error {
-		errs := each(images, func(name string) error {
-			if err := driverhost.Allowed(ctx); err != nil {
-				return err
+		return errors.Join(h.d.followed.advance(attempt{h.req.ID, h.req.Token}, images, func(unseen []string) []error {
+			errs := each(unseen, func(name string) error { return h.awaitMark(ctx, p, name, end) })
+			left = nil
+			for i, err := range errs {
+				if err != nil {
+					left = append(left, unseen[i])
+				}
 			}
-			return p.view(name, func(i *rbd.Image) error {
-				return retry(ctx, time.Until(end), func() (bool, error) {
-					err := arrived(i, h.req.ID)
-					return !replaced(err), err
-				})
-			})
-		})
-		left = nil
-		for i, err := range errs {
-			if err != nil {
-				left = append(left, images[i])
-			}
-		}
-		return errors.Join(errs...)
+			return errs
+		})...)
 	})
 	return left, err
+}
+
+func (h handOver) awaitMark(ctx context.Context, p *pool, name string, end time.Time) error {
+	if err := driverhost.Allowed(ctx); err != nil {
+		return err
+	}
+	return p.view(name, func(i *rbd.Image) error {
+		return retry(ctx, time.Until(end), func() (bool, error) {
+			err := arrived(i, h.req.ID)
+			return !replaced(err), err
+		})
+	})
 }
 
 // openTwice returns an error if an image of a group accepts writes at both sites. The target has

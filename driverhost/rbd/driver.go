@@ -25,6 +25,9 @@ type Driver struct {
 	log   hclog.Logger
 	sites map[string]*site
 
+	followed finished // images whose marks have arrived at the target
+	writable finished // images that are promoted and proven
+
 	mu      sync.Mutex
 	active  string                              // backend id of the site in use
 	told    driverhost.FailoverCompletedRequest // the last one, which has the sites of the groups

@@ -139,15 +139,15 @@ func (o *poolPromotion) takeOver(ctx context.Context) error {
 
 // planned promotes all images or none.
 func (o *poolPromotion) planned(ctx context.Context) error {
-	images := o.d.imagesOf(o.req.Volumes)
-	errs := each(images, func(name string) error {
-		return o.p.view(name, o.arrived)
+	images, this := o.d.imagesOf(o.req.Volumes), attempt{o.req.ID, o.req.Token}
+	errs := o.d.followed.advance(this, images, func(left []string) []error {
+		return each(left, func(name string) error { return o.p.view(name, o.arrived) })
 	})
 	if errors.Join(errs...) == nil {
 		if err := o.open(ctx); err != nil {
 			return err
 		}
-		errs = o.promote(ctx, images, callWithin, o.complete)
+		errs = o.d.writable.advance(this, images, func(left []string) []error { return o.promote(ctx, left, callWithin, o.complete) })
 	}
 	err := errors.Join(errs...)
 	if err != nil && (slices.ContainsFunc(errs, replaced) || driverhost.Allowed(ctx) != nil) {
@@ -157,6 +157,8 @@ func (o *poolPromotion) planned(ctx context.Context) error {
 		return driverhost.RetryAfter(time.Second, fmt.Errorf("wait for the last data: %w", err))
 	}
 	o.d.endWait(o.req.ID)
+	o.d.followed.forget()
+	o.d.writable.forget()
 	if err == nil {
 		return nil
 	}
