@@ -25,8 +25,8 @@ import (
 
 // BenchmarkFailover measures how long failovers take with a driver, from the call until the
 // driver has answered: first a planned one, then a forced one after the loss of the site. The
-// driver "alone" is RBDDriver as Cinder calls it, without Lockstep. "floor" is no driver: it
-// makes only the calls without which Ceph cannot fail over, and times the proof apart.
+// driver "alone" is RBDDriver as Cinder calls it, without Lockstep. "floor" and "safe" are no
+// drivers, but librbd alone.
 //
 // Each driver needs clusters of its own, because mirror daemons that still turn round the images
 // of another would delay it. So run it with make ceph-bench.
@@ -34,6 +34,7 @@ func BenchmarkFailover(b *testing.B) {
 	for name, opener := range map[string]func(*lab) func(string) failover{
 		"alone":  func(l *lab) func(string) failover { return l.alone },
 		"floor":  func(l *lab) func(string) failover { return l.floor },
+		"safe":   func(l *lab) func(string) failover { return l.safeFloor },
 		"hosted": func(l *lab) func(string) failover { return l.with(hosted) },
 		"ours":   func(l *lab) func(string) failover { return l.with(ours) },
 	} {
@@ -186,32 +187,6 @@ func prepare(ctx context.Context, d driverhost.Driver, req driverhost.FailoverRe
 	_, _ = d.Sites(ctx)
 	if preparer, ok := d.(driverhost.Preparer); ok && req.Planned && d.Capabilities().Prepare {
 		_ = preparer.Prepare(ctx, demotion(req)) // the failover begins in any case
-	}
-}
-
-// floor demotes and promotes through librbd.
-func (l *lab) floor(string) failover {
-	pools := map[string]*rados.IOContext{"default": l.client("a"), target: l.client("b")}
-	return func(req driverhost.FailoverRequest) error {
-		if req.Planned {
-			if err := onAll(pools[req.From], req.Volumes, (*ceph.Image).MirrorDemote); err != nil {
-				return err
-			}
-		}
-		err := onAll(pools[req.Target], req.Volumes, func(i *ceph.Image) error {
-			for end := time.Now().Add(time.Minute); ; time.Sleep(100 * time.Millisecond) {
-				if err := i.MirrorPromote(!req.Planned); err == nil || time.Now().After(end) {
-					return err
-				}
-			}
-		})
-		if err != nil || !req.Planned { // after a forced one, the mirror daemon keeps the locks
-			return err
-		}
-		begin := time.Now()
-		err = onAll(pools[req.Target], req.Volumes, func(i *ceph.Image) error { return errors.Join(i.LockAcquire(ceph.LockModeExclusive), i.LockRelease()) })
-		fmt.Printf("floor: the last %.1f s prove that the images accept writes\n", time.Since(begin).Seconds())
-		return err
 	}
 }
 
