@@ -30,49 +30,56 @@ const bareCommand = "bare-node"
 
 // startBare starts three nodes with hashicorp/raft, its write-ahead log and a map.
 func startBare(ctx context.Context, dir string, started *processes) (system, error) {
-	return startNodes(ctx, bareCommand, dir, started)
-}
-
-func startNodes(ctx context.Context, command, dir string, started *processes) (system, error) {
-	base, err := freeport.Find(ctx, 9)
-	if err != nil {
-		return system{}, err
-	}
-	self, err := os.Executable()
-	if err != nil {
-		return system{}, err
-	}
-	var all []string
-	for i := range 3 {
-		data := filepath.Join(dir, fmt.Sprint("n", i))
-		if err := started.run(ctx, data, self, command, strconv.Itoa(i), strconv.Itoa(base), data); err != nil {
-			return system{}, err
-		}
-		all = append(all, fmt.Sprintf("http://127.0.0.1:%d", base+i))
-	}
 	value := []byte(strings.Repeat("v", valueSize))
-	var leader string
-	if err := devcluster.Await(ctx, "bare Raft commits", func() error {
-		for _, leader = range all {
-			if err = call(ctx, http.MethodPut, leader+"/k1", value); err == nil {
-				return nil
-			}
-		}
-		return err
-	}); err != nil {
-		return system{}, err
-	}
+	leader, err := startNodes(ctx, bareCommand, dir, started, "/k1", value)
 	return system{name: "raft", ops: map[work]op{
 		commit: func(ctx context.Context, i int) error {
 			return call(ctx, http.MethodPut, fmt.Sprint(leader, "/k", i%1000), value)
 		},
 		read:      func(ctx context.Context, _ int) error { return call(ctx, http.MethodGet, leader+"/k1", nil) },
 		staleRead: func(ctx context.Context, _ int) error { return call(ctx, http.MethodGet, leader+"/k1?stale", nil) },
-	}}, nil
+	}}, err
 }
 
-// bareNode runs one node until it gets a signal. It calls beside, unless that is nil.
-func bareNode(args []string, beside func(ctx context.Context, i, base int, dir string) error) error {
+// startNodes starts three nodes, and returns the address of the first that accepts a PUT.
+func startNodes(ctx context.Context, command, dir string, started *processes, path string, body []byte) (leader string, err error) {
+	base, err := freeport.Find(ctx, 9)
+	if err != nil {
+		return "", err
+	}
+	self, err := os.Executable()
+	if err != nil {
+		return "", err
+	}
+	var all []string
+	for i := range 3 {
+		data := filepath.Join(dir, fmt.Sprint("n", i))
+		if err := started.run(ctx, data, self, command, strconv.Itoa(i), strconv.Itoa(base), data); err != nil {
+			return "", err
+		}
+		all = append(all, fmt.Sprintf("http://127.0.0.1:%d", base+i))
+	}
+	err = devcluster.Await(ctx, command+" commits", func() (err error) {
+		for _, leader = range all {
+			if err = call(ctx, http.MethodPut, leader+path, body); err == nil {
+				return nil
+			}
+		}
+		return err
+	})
+	return leader, err
+}
+
+// A service is what a node does with its Raft.
+type service interface {
+	raft.FSM
+
+	// serve starts the work of node i, which ends with ctx.
+	serve(ctx context.Context, r *raft.Raft, i, base int, dir string) (http.Handler, error)
+}
+
+// bareNode runs one node until it gets a signal.
+func bareNode(args []string, data service) error {
 	if len(args) != 3 {
 		return errors.New("want a number, a port and a directory")
 	}
@@ -84,17 +91,17 @@ func bareNode(args []string, beside func(ctx context.Context, i, base int, dir s
 	if err != nil {
 		return err
 	}
-	data := &table{values: map[string][]byte{}}
 	r, err := openRaft(i, base, args[2], data)
 	if err != nil {
 		return err
 	}
 	ctx, stop := signal.NotifyContext(context.Background(), syscall.SIGTERM, os.Interrupt)
 	defer stop()
-	if beside != nil {
-		go func() { exit(beside(ctx, i, base, args[2])) }() // it ends the process
+	handler, err := data.serve(ctx, r, i, base, args[2])
+	if err != nil {
+		return err
 	}
-	srv := &http.Server{Addr: fmt.Sprintf("127.0.0.1:%d", base+i), Handler: serveTable(r, data), ReadHeaderTimeout: time.Minute}
+	srv := &http.Server{Addr: fmt.Sprintf("127.0.0.1:%d", base+i), Handler: handler, ReadHeaderTimeout: time.Minute}
 	defer context.AfterFunc(ctx, func() { _ = srv.Close() })()
 	if err := srv.ListenAndServe(); !errors.Is(err, http.ErrServerClosed) {
 		return err
@@ -141,8 +148,8 @@ func openRaft(i, base int, dir string, data raft.FSM) (*raft.Raft, error) {
 	return raft.NewRaft(cfg, data, cached, log, snapshots, transport)
 }
 
-// serveTable serves PUT and GET of a key. With ?stale, a read does not ask the others.
-func serveTable(r *raft.Raft, data *table) http.Handler {
+// serve serves PUT and GET of a key. With ?stale, a read does not ask the others.
+func (t *table) serve(_ context.Context, r *raft.Raft, _, _ int, _ string) (http.Handler, error) {
 	return http.HandlerFunc(func(w http.ResponseWriter, req *http.Request) {
 		if req.Method == http.MethodPut {
 			value, err := io.ReadAll(req.Body)
@@ -160,12 +167,14 @@ func serveTable(r *raft.Raft, data *table) http.Handler {
 				return
 			}
 		}
-		_, _ = w.Write(data.get(req.URL.Path))
-	})
+		_, _ = w.Write(t.get(req.URL.Path))
+	}), nil
 }
 
-// table is the state machine: a map. It has no snapshots, because no node restarts.
+// table is the state machine: a map.
 type table struct {
+	noSnapshots
+
 	mu     sync.RWMutex
 	values map[string][]byte
 }
@@ -191,8 +200,11 @@ func (t *table) ApplyBatch(logs []*raft.Log) []any {
 // Apply implements [raft.FSM].
 func (t *table) Apply(l *raft.Log) any { return t.ApplyBatch([]*raft.Log{l})[0] }
 
+// noSnapshots is enough for a state machine, because no node restarts.
+type noSnapshots struct{}
+
 // Snapshot implements [raft.FSM].
-func (*table) Snapshot() (raft.FSMSnapshot, error) { return nil, errors.ErrUnsupported }
+func (noSnapshots) Snapshot() (raft.FSMSnapshot, error) { return nil, errors.ErrUnsupported }
 
 // Restore implements [raft.FSM].
-func (*table) Restore(io.ReadCloser) error { return errors.ErrUnsupported }
+func (noSnapshots) Restore(io.ReadCloser) error { return errors.ErrUnsupported }

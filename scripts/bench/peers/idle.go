@@ -30,8 +30,8 @@ func idle(ctx context.Context, systems []system) (string, error) {
 			share[s.name] += sign * 100 * used.Seconds() / idleFor.Seconds()
 		}
 	}
-	return fmt.Sprintf("| idle, in %% of a core | %.1f | %.1f; %.1f with gossip and a probe of the disk | %.1f | %.2f |\n",
-		share["etcd"], share["raft"], share["floor"], share["lockstep"], share["lockstep"]/share["etcd"]), nil
+	return fmt.Sprintf("| idle, in %% of a core | %.1f | %.1f | %.1f | %.1f | %.2f | %.2f |\n",
+		share["etcd"], share["raft"], share["floor"], share["lockstep"], share["floor"]/share["etcd"], share["lockstep"]/share["etcd"]), nil
 }
 
 // processorTime returns what some processes and their children have used.

@@ -55,6 +55,13 @@ func lockstepRoles(ctx context.Context, all []string) (leader, follower string, 
 	return leader, follower, err
 }
 
+// disablePath takes the request that is measured as a commit.
+const disablePath = "/v3/admin/os-services/disable-log-reason"
+
+func disabling() []byte {
+	return fmt.Appendf(nil, `{"host":"node1@files","binary":"cinder-volume","disabled_reason":%q}`, strings.Repeat("v", valueSize))
+}
+
 // lockstepOps returns the operations on a running deployment. It creates the volume that
 // they read and rename.
 func lockstepOps(ctx context.Context, leader, follower string, all []string) (system, error) {
@@ -68,15 +75,15 @@ func lockstepOps(ctx context.Context, leader, follower string, all []string) (sy
 	}
 	volume := "/v3/admin/volumes/" + created.Volume.ID
 	value := strings.Repeat("v", valueSize)
-	disable := []byte(fmt.Sprintf(`{"host":"node1@files","binary":"cinder-volume","disabled_reason":%q}`, value))
+	disable := disabling()
 	rename := []byte(fmt.Sprintf(`{"volume":{"name":%q}}`, value))
 	send := func(method, url string, body []byte) op {
 		return func(ctx context.Context, _ int) error { return call(ctx, method, url, body) }
 	}
 	return system{name: "lockstep", ops: map[work]op{
-		commit: send(http.MethodPut, leader+"/v3/admin/os-services/disable-log-reason", disable),
+		commit: send(http.MethodPut, leader+disablePath, disable),
 		commitAtAll: func(ctx context.Context, i int) error {
-			return call(ctx, http.MethodPut, all[i%len(all)]+"/v3/admin/os-services/disable-log-reason", disable)
+			return call(ctx, http.MethodPut, all[i%len(all)]+disablePath, disable)
 		},
 		renameVolume: send(http.MethodPut, leader+volume, rename),
 		read:         send(http.MethodGet, leader+volume, nil),

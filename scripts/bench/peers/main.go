@@ -6,6 +6,7 @@ package main
 
 import (
 	"context"
+	"crypto/sha256"
 	"errors"
 	"flag"
 	"fmt"
@@ -33,10 +34,10 @@ type starter func(ctx context.Context, dir string, started *processes) (system, 
 
 func main() {
 	if len(os.Args) > 1 && os.Args[1] == bareCommand {
-		exit(bareNode(os.Args[2:], nil))
+		exit(bareNode(os.Args[2:], &table{values: map[string][]byte{}}))
 	}
-	if len(os.Args) > 1 && os.Args[1] == watchfulCommand {
-		exit(bareNode(os.Args[2:], watch))
+	if len(os.Args) > 1 && os.Args[1] == floorCommand {
+		exit(bareNode(os.Args[2:], &floor{requests: map[[sha256.Size]byte]bool{}}))
 	}
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	defer stop()
@@ -50,7 +51,7 @@ func main() {
 	flag.Parse()
 	table := slices.DeleteFunc(rows(), func(r row) bool { return !strings.Contains(r.String(), *only) })
 	var measured results
-	idleRow, err := measured.compare(ctx, *rounds, *each, table, startEtcd(*etcd), startBare, startWatchful, startLockstep(*lockstep))
+	idleRow, err := measured.compare(ctx, *rounds, *each, table, startEtcd(*etcd), startBare, startFloor, startLockstep(*lockstep))
 	if err == nil {
 		err = measured.write(*out, idleRow)
 	}

@@ -24,7 +24,7 @@ func (all *results) against(path string) error {
 	var errs []error
 	for _, before := range published {
 		for _, now := range *all {
-			if was, is := before.ratios(), now.ratios(); now.row == before.row && was != nil && median(is) < tolerated*median(was) {
+			if was, is := before.ratios("lockstep"), now.ratios("lockstep"); now.row == before.row && was != nil && median(is) < tolerated*median(was) {
 				errs = append(errs, fmt.Errorf("%s: %.2f times etcd's rate, but %.2f in %s", now.row, median(is), median(was), path))
 			}
 		}

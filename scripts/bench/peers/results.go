@@ -72,9 +72,10 @@ func (all *results) add(r row, system string, rate float64) {
 // write prints the table, and writes it and the single results to dir.
 func (all *results) write(dir, idleRow string) error {
 	var table strings.Builder
-	table.WriteString("| operations per second, median | etcd | bare raft | Lockstep | Lockstep / etcd |\n|---|---|---|---|---|\n")
+	table.WriteString("| operations per second, median | etcd | bare raft | floor | Lockstep | floor / etcd | Lockstep / etcd |\n|---|---|---|---|---|---|---|\n")
 	for _, r := range *all {
-		fmt.Fprintf(&table, "| %s | %s | %s | %s | %s |\n", r.row, shown(r.Rates["etcd"]), shown(r.Rates["raft"]), shown(r.Rates["lockstep"]), r.ratio())
+		fmt.Fprintf(&table, "| %s | %s | %s | %s | %s | %s | %s |\n", r.row, shown(r.Rates["etcd"]), shown(r.Rates["raft"]), shown(r.Rates["floor"]),
+			shown(r.Rates["lockstep"]), r.ratio("floor"), r.ratio("lockstep"))
 	}
 	table.WriteString(idleRow)
 	fmt.Print("\n", table.String())
@@ -88,19 +89,19 @@ func (all *results) write(dir, idleRow string) error {
 	return os.WriteFile(filepath.Join(dir, "peers.md"), []byte(table.String()), 0o600)
 }
 
-// ratios compares Lockstep with etcd in each round, because the speed of a machine changes
+// ratios compares a system with etcd in each round, because the speed of a machine changes
 // between the rounds.
-func (r result) ratios() (ratios []float64) {
+func (r result) ratios(system string) (ratios []float64) {
 	for i, other := range r.Rates["etcd"] {
-		if mine := r.Rates["lockstep"]; i < len(mine) {
+		if mine := r.Rates[system]; i < len(mine) {
 			ratios = append(ratios, mine[i]/other)
 		}
 	}
 	return ratios
 }
 
-func (r result) ratio() string {
-	if ratios := r.ratios(); ratios != nil {
+func (r result) ratio(system string) string {
+	if ratios := r.ratios(system); ratios != nil {
 		return fmt.Sprintf("%.2f", median(ratios))
 	}
 	return "-"

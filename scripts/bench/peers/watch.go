@@ -6,22 +6,15 @@ import (
 	"io"
 	"os"
 	"path/filepath"
+	"sync/atomic"
 	"time"
 
 	"github.com/hashicorp/memberlist"
 )
 
-// watchfulCommand is [bareCommand] with what Lockstep needs to notice a lost node or a hanging disk:
-// memberlist and a synced write, at Lockstep's intervals. That is the floor of its idle load.
-const watchfulCommand = "watchful-node"
-
-func startWatchful(ctx context.Context, dir string, started *processes) (system, error) {
-	_, err := startNodes(ctx, watchfulCommand, dir, started)
-	return system{name: "floor"}, err
-}
-
-// watch gossips and writes until ctx ends.
-func watch(ctx context.Context, i, base int, dir string) error {
+// watch does what Lockstep needs to notice a lost node or a hanging disk, until ctx ends: it gossips and
+// writes at Lockstep's intervals. It sets joined once it knows all nodes.
+func watch(ctx context.Context, i, base int, dir string, joined *atomic.Bool) error {
 	const gossipPorts = 6 // after those of HTTP and Raft
 	cfg := memberlist.DefaultLANConfig()
 	cfg.Name, cfg.LogOutput, cfg.EnableCompression = fmt.Sprint(i), io.Discard, false
@@ -33,7 +26,7 @@ func watch(ctx context.Context, i, base int, dir string) error {
 	}
 	probe, err := os.Create(filepath.Join(dir, "probe"))
 	for tick := time.Tick(500 * time.Millisecond); err == nil && ctx.Err() == nil; <-tick {
-		if list.NumMembers() < 3 {
+		if joined.Store(list.NumMembers() == 3); !joined.Load() {
 			_, _ = list.Join([]string{fmt.Sprint("127.0.0.1:", base+gossipPorts)}) // the first node may not listen yet
 		}
 		if _, err = probe.WriteAt([]byte{1}, 0); err == nil {
