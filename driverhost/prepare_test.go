@@ -44,7 +44,7 @@ func TestPreparation(t *testing.T) {
 			t.Errorf("got %v after %q", err, n.heard())
 		}
 	})
-	bubble(t, "does not wait for a driver that has none", func(t *testing.T) {
+	bubble(t, "does not wait for a driver without the capability", func(t *testing.T) {
 		d := newDriver()
 		n := start(newWorld(t), d, func(cfg *driverhost.Config, _ *driverhost.Service) { cfg.Concurrency = 1 })
 		n.lease.grant()

@@ -110,7 +110,7 @@ func (n *Node) describe(p *PeerStatus) {
 	if n.cfg.wire != nil {
 		var failure string
 		p.Dialled, failure = n.cfg.wire.Dialled(p.ID, p.Raft)
-		// A follower dials nobody, and no node dials a peer that it refuses. So the last dial may be long ago.
+		// Followers do not dial, and no node dials a peer that it refuses. So the last dial may be long ago.
 		if outdated := p.Alive && n.raft.State() == raft.Follower || n.roster.FirstRelease(p.ID); !outdated {
 			p.Failure = cmp.Or(failure, p.Failure)
 		}
