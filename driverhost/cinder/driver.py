@@ -71,13 +71,14 @@ class CinderDriver(ImageCalls, snapshotcalls.SnapshotCalls, Driver):
         import groups
         import hiding
         import initiators
+        import periodic
         import records
         import surroundings
 
         self.service, self.backend, self.cluster = request.host, request.host.split("@")[-1], request.cluster
         self.pool_name, self.host = options.get("pool"), f"{request.host}#{self.backend}"
         self._pools = Pools(options.get("volume_backend_name") or self.backend, self.pool_name)
-        self._offers = Offers()
+        self._offers, self._tasks = Offers(), periodic.Tasks()
         options = surroundings.with_secrets({key: value for key, value in options.items() if key not in ("identities", "pool")})
         configuration = surroundings.configure(self.backend, options, request.directory)
         surroundings.replace_services()
@@ -365,7 +366,8 @@ class CinderDriver(ImageCalls, snapshotcalls.SnapshotCalls, Driver):
         if request.group and not kept:
             raise Failed("the storage has no record of this group, so it fails over only with its backend", pb.CODE_UNABLE_TO_FAIL_OVER)
         try:
-            updates = self._groups.fail_over(kept[0], volumes, request.target) if request.group else self._fail_over(volumes, kept, request.target)
+            with self._tasks.failing_over():
+                updates = self._groups.fail_over(kept[0], volumes, request.target) if request.group else self._fail_over(volumes, kept, request.target)
         except exception.InvalidReplicationTarget as error:
             raise Failed(str(error), pb.CODE_INVALID_REPLICATION_TARGET) from error
         log.warning("site %s may still accept writes: Cinder's drivers do not say", getattr(request, "from"))
@@ -388,7 +390,8 @@ class CinderDriver(ImageCalls, snapshotcalls.SnapshotCalls, Driver):
         site = request.active_backend_id
         if self.driver.SUPPORTS_ACTIVE_ACTIVE and site != self._site:
             try:
-                self.driver.failover_completed(self.context, self._primary() if site == "default" else site)
+                with self._tasks.failing_over():
+                    self.driver.failover_completed(self.context, self._primary() if site == "default" else site)
             except Exception:
                 allowed()
                 log.exception("the driver cannot switch to site %s, so it ends and is opened there", site)

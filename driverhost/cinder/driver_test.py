@@ -8,6 +8,7 @@ from concurrent import futures
 from unittest import mock
 
 import driver  # finds the library
+import eventlet
 import paramiko
 from cinder import context, coordination, exception, objects
 from cinder.volume import qos_specs, volume_types
@@ -23,6 +24,7 @@ import groups
 import hiding
 import home
 import inheritance
+import periodic
 import pools
 import records
 import surroundings
@@ -171,6 +173,7 @@ class Groups(unittest.TestCase):
         lease.wall.extend(lease.boottime() + 60 * 10**9)
         driver.exception, driver.records, driver.groups = exception, records, groups
         host = self.host = object.__new__(driver.CinderDriver)
+        host._tasks = periodic.Tasks()
         host.service, host._pools, host.cluster, host.driver, host.context = "node@backend", pools.Pools("pool", None), "", mock.Mock(), None
         host._groups = groups.Groups(host.driver, None, host.volume)
         self.volume = pb.Volume(id=records.NIL, size_gib=1, details={"group": self.GROUP})
@@ -197,6 +200,7 @@ class Failback(unittest.TestCase):
         ceph = object.__new__(rbd.RBDDriver)
         ceph._target_names, ceph._active_backend_id, ceph._get_target_config, ceph._set_default_secret_uuid = ["default", "b", "c"], "b", str, mock.Mock()
         host = object.__new__(driver.CinderDriver)
+        host._tasks = periodic.Tasks()
         host.driver, host._site, host.context = ceph, "b", None
         host.failover_completed(pb.FailoverCompletedRequest(active_backend_id="default"))
         self.assertEqual(ceph._active_backend_id, "default")
@@ -223,6 +227,49 @@ class Periodic(unittest.TestCase):
         self.assertEqual(runs, [])
         thread.hosting(home.run_due_tasks)()
         self.assertTrue(runs)
+
+    def member(self):
+        host = object.__new__(driver.CinderDriver)
+        host._tasks, host._site, host.context, host.driver = periodic.Tasks(), "default", None, mock.Mock()
+        return host
+
+    def start(self, task):
+        call = loopingcall.FixedIntervalLoopingCall(task)
+        call.start(0.001)
+        self.addCleanup(call.stop)
+
+    def until(self, condition):
+        with eventlet.Timeout(60):
+            while not condition():
+                home.run_due_tasks()
+
+    def test_a_run_that_has_waited_through_a_failover_starts_again(self):
+        host, looks, repairs = self.member(), [], []
+
+        def repair():
+            looks.append(host._site)
+            while host._site == "default":
+                eventlet.sleep(0.001)
+            repairs.append(looks[-1])
+        self.start(repair)
+        self.until(lambda: looks)
+        host.failover_completed(pb.FailoverCompletedRequest(active_backend_id="b"))
+        self.until(lambda: repairs)
+        self.assertEqual(repairs[0], "b")
+
+    def test_a_failover_that_waits_lets_only_its_own_tasks_run(self):
+        host, runs = self.member(), []
+
+        def fail_over(*_, **__):
+            self.start(lambda: runs.append("own"))
+            self.until(lambda: runs.count("own") > 1)
+            return "b", [], []
+        host.driver.failover = fail_over
+        self.start(lambda: runs.append("periodic"))
+        driver.records = records
+        host.failover(pb.FailoverRequest(target="b"))
+        self.assertNotIn("periodic", runs)
+        self.until(lambda: "periodic" in runs)
 
 
 class Adoption(unittest.TestCase):
