@@ -236,7 +236,7 @@ linters:
 formatters:
   enable: [gci, gofumpt]
   settings:
-    gci: {sections: [standard, default, localmodule]}
+    gci: {sections: [standard, default, prefix(github.com/lockstep-storage/lockstep)]}
     gofumpt: {extra: {group-params: true}}
 
 issues:

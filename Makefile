@@ -471,9 +471,9 @@ bench: build ## The state machine's benchmarks and those of three processes over
 	go test -run='^$$' -bench='$(BENCH)' -benchmem -count=$(COUNT) -timeout=2h ./fsm ./api ./scripts/bench | tee bin/bench.txt
 
 .PHONY: bench-check
-bench-check: ## Run the state machine's benchmarks once, on a small state, and compile the comparison with etcd
+bench-check: ## Run the state machine's benchmarks once, on a small state, and lint the comparison with etcd
 	go test -run='^$$' -bench='/volumes=1000$$' -benchtime=1x ./fsm
-	go vet -C scripts/bench/peers .
+	lint=$$($(subst tool ,tool -n ,$(LINT))); cd scripts/bench/peers; $$lint run
 
 .PHONY: bench-move
 bench-move: build ## Time and memory for the import of a Cinder with 100,000 volumes
