@@ -7,7 +7,7 @@ from typing import Any
 
 from console import Console
 from fleet import Fleet
-from lab import HERE, Lab, expect, say
+from lab import HERE, Lab, expect, say, until
 from nodes import TARGET
 from strikes import Strikes
 
@@ -24,6 +24,7 @@ class Story:
     def __init__(self, console: Console, fleet: Fleet, strikes: Strikes | None = None) -> None:
         self.lab, self.console, self.fleet, self.strikes = console.lab, console, fleet, strikes
         self.reset: set[str] = set()  # servers whose task the operator has ended
+        self.halted: set[str] = set()  # those of them that the operator then had to stop
 
     def disaster(self, fence: bool) -> str:
         """Returns the lost host. Either the fence step names it, or the operator."""
@@ -75,7 +76,7 @@ class Story:
         return run
 
     def under_kills(self, strikes: Strikes, site: str, stranded: int, *command: str) -> Any:
-        """Only a command that has met a kill may stop."""
+        """Only a command that has met a kill may stop, or the next one for a server that the reset has left in error."""
         forced, servers = site == TARGET, len(self.fleet.servers)
         actions = 2 * servers - stranded + (0 if forced else sum(s.running for s in self.fleet.servers))  # the fewest that the run needs
         strikes.plan(forced, actions * 4 // 5)
@@ -85,14 +86,24 @@ class Story:
             if code == 0:
                 expect(not strikes.due, "the run has ended before the last kill")
                 return run
-            expect(len(strikes.due) < due, f"the run has stopped without a kill:\n{self.lab.log('typed')[-3000:]}")
+            expect(len(strikes.due) < due or self.to_halt(run), f"the run has stopped without a kill:\n{self.lab.log('typed')[-3000:]}")
             self.mend(run, site)
             command = "run", "retry", run["id"], "--wait"
+
+    def to_halt(self, run: Any) -> set[str]:
+        return {s["id"] for s in run["servers"] if "openstack server stop" in s["problem"]} & (self.reset - self.halted)
+
+    def halt(self, server: str) -> None:
+        self.console.admin.must("nova", "POST", f"/servers/{server}/action", {"os-stop": None})
+        until(f"server {server} is off", lambda: self.fleet.shown()[server]["status"] == "SHUTOFF")
+        self.halted.add(server)
 
     def mend(self, run: Any, site: str) -> None:
         """Expects that a stopped run tells the truth about each server, and does what it advises."""
         followed = {s["id"] for s in run["servers"] if s["state"] == "followed"}
         self.fleet.work_at(site, [s for s in self.fleet.servers if s.id in followed], time.monotonic())
+        for broken in self.to_halt(run):
+            self.halt(broken)
         for server in run["servers"]:
             if server["state"] not in (("followed",) if run["failover"] else ("waiting", "stopped")):
                 line = f"{server['name']}: {server['state']}, {server['problem']}"
