@@ -10,28 +10,28 @@ import (
 // sharedFor bounds the age of what a shared answer shows beside the state, such as who is up.
 const sharedFor = 20 * time.Millisecond
 
-// SharedAnswer lets a burst of equal stale reads share one answer while the state stays the same.
-// The answer must not depend on the caller.
+// SharedAnswer lets a burst of stale reads without further parameters share one answer, while the
+// state stays the same. The answer must not depend on the caller.
 type SharedAnswer struct{ last atomic.Pointer[encodedAnswer] }
 
 type encodedAnswer struct {
-	path, query string
-	index       uint64 // of the state
-	until       time.Time
-	body        []byte
+	path  string
+	index uint64 // of the state
+	until time.Time
+	body  []byte
 }
 
 // Of returns a handler that answers with what view returns, as JSON.
 func (s *SharedAnswer) Of(view func(*Exchange) (any, error)) Handler {
 	return func(x *Exchange) error {
-		if !x.stale() {
+		if !x.stale() || len(x.Query) > 1 {
 			return x.Show(view)
 		}
 		if err := x.EnsureFresh(); err != nil {
 			return err
 		}
 		a, now := s.last.Load(), time.Now()
-		if a == nil || a.index != x.State.Index() || a.path != x.Path || a.query != x.Request.URL.RawQuery || !now.Before(a.until) {
+		if a == nil || a.index != x.State.Index() || a.path != x.Path || !now.Before(a.until) {
 			shown, err := view(x)
 			if err != nil {
 				return err
@@ -40,7 +40,7 @@ func (s *SharedAnswer) Of(view func(*Exchange) (any, error)) Handler {
 			if err := encode(&body, shown); err != nil {
 				return err
 			}
-			a = &encodedAnswer{path: x.Path, query: x.Request.URL.RawQuery, index: x.State.Index(), until: now.Add(sharedFor), body: body.Bytes()}
+			a = &encodedAnswer{path: x.Path, index: x.State.Index(), until: now.Add(sharedFor), body: body.Bytes()}
 			s.last.Store(a)
 		}
 		x.Bytes(http.StatusOK, TypeJSON, a.body)
