@@ -169,13 +169,19 @@ def _examine(source: Any, target: Any, name: str, snapshot: str, copy: str, foun
     found["location"] = f"{target.io.name}/{copy}"
     with rbd.Image(source.io, name, snapshot=snapshot, read_only=True) as original, rbd.Image(target.io, copy) as image:
         offsets = _sample(original)
-        differing = [at for at in offsets if image.read(at, PIECE) != original.read(at, PIECE)]
+        differing = [at for at in offsets if image.read(at, PIECE) != (want := original.read(at, PIECE)) and not _raced(source, target, name, at, want)]
         found.update(compared=len(offsets) * PIECE, equal=not differing and image.size() == original.size())
         image.write(image.read(image.size() - SECTOR, SECTOR), image.size() - SECTOR)
         image.flush()
     found["writable"] = True
     damaged = f"its replica is damaged: it differs from the volume near byte {min(differing, default=0)}: run rbd mirror image resync at the target"
     return "" if found["equal"] else damaged
+
+
+def _raced(source: Any, target: Any, name: str, at: int, want: bytes) -> bool:
+    """Say whether a write has raced with the snapshot in a piece: the volume no longer has it, or the replica has it by now."""
+    with rbd.Image(source.io, name, read_only=True) as volume, rbd.Image(target.io, name, read_only=True) as replica:
+        return volume.read(at, PIECE) != want or replica.read(at, PIECE) == want
 
 
 def _sample(image: Any) -> list[int]:

@@ -182,7 +182,7 @@ func (o *drilling) test(ctx context.Context, m *marked) error {
 		return err
 	}
 	return viewSnapshot(o.from.io, name, o.snapshot, func(source disk) error {
-		return o.to.with(copied, func(i *rbd.Image) error { return examine(ctx, i, source, &m.DrillCopy) })
+		return o.to.with(copied, func(i *rbd.Image) error { return examine(ctx, i, source, o.racerOf(name), &m.DrillCopy) })
 	})
 }
 

@@ -154,6 +154,32 @@ func TestDrillLeavesProductionAlone(t *testing.T) {
 	})
 }
 
+// No test can make a write race with a snapshot, so a rotten replica stands in for its effect.
+func TestDrillNamesNoDamageWhereAServerWrites(t *testing.T) {
+	drillers(t, func(d *drilled) {
+		all := d.filled(1)
+		d.rot(all[0])
+		writing, stop := context.WithCancel(d.Context())
+		ended := make(chan error, 1)
+		go func() {
+			ended <- onAll(d.a, all, func(i *ceph.Image) (err error) {
+				for tick := time.Tick(10 * time.Millisecond); err == nil && writing.Err() == nil; <-tick {
+					_, err = i.WriteAt([]byte(uuid.NewString()), 8192) // in the rotten piece
+					err = errors.Join(err, i.Flush())
+				}
+				return err
+			})
+		}()
+		copies, err := d.driller().BeginDrill(d.leased(), d.request(all, time.Minute))
+		stop()
+		d.must(errors.Join(err, <-ended))
+		if copies[0].Problem != "" {
+			d.Errorf("got %+v", copies[0])
+		}
+		d.end()
+	})
+}
+
 func TestDrillNamesFaultyReplicasAndPredictsTheFailover(t *testing.T) {
 	drillers(t, func(d *drilled) {
 		all, problems := d.filled(4), []string{"", "replica is damaged", "first copy is incomplete", "no longer mirrored"}

@@ -20,13 +20,33 @@ const (
 	sectorSize = 512
 )
 
+// A racer reports whether a write has raced with the snapshot in a piece that the source's snapshot
+// has as want. The snapshots of the two sites can differ there, although the replica is sound.
+type racer func(at int64, want []byte) (bool, error)
+
+// racerOf takes a piece for raced if the volume no longer has it, or if the replica has it by now.
+func (o *drilling) racerOf(name string) racer {
+	return func(at int64, want []byte) (bool, error) {
+		now := func(p *pool) (piece []byte, err error) {
+			piece = make([]byte, len(want))
+			return piece, p.view(name, func(i *rbd.Image) error { _, err := i.ReadAt(piece, at); return err })
+		}
+		volume, err := now(o.from)
+		if err != nil || !bytes.Equal(volume, want) {
+			return err == nil, err
+		}
+		replica, err := now(o.to)
+		return err == nil && bytes.Equal(replica, want), err
+	}
+}
+
 // examine compares pieces of a copy with its source, and writes to it.
-func examine(ctx context.Context, image *rbd.Image, source disk, found *driverhost.DrillCopy) error {
+func examine(ctx context.Context, image *rbd.Image, source disk, racing racer, found *driverhost.DrillCopy) error {
 	has, err := diskOf(image)
 	if err != nil {
 		return err
 	}
-	differs, err := compare(ctx, has, source, found)
+	differs, err := compare(ctx, has, source, racing, found)
 	if err != nil {
 		return fmt.Errorf("compare its copy: %w", err)
 	}
@@ -45,7 +65,7 @@ func examine(ctx context.Context, image *rbd.Image, source disk, found *driverho
 }
 
 // compare returns the offset of a piece in which two disks differ, or -1.
-func compare(ctx context.Context, has, source disk, found *driverhost.DrillCopy) (differs int64, err error) {
+func compare(ctx context.Context, has, source disk, racing racer, found *driverhost.DrillCopy) (differs int64, err error) {
 	offsets, err := source.sample(ctx)
 	if err != nil {
 		return 0, err
@@ -55,8 +75,11 @@ func compare(ctx context.Context, has, source disk, found *driverhost.DrillCopy)
 		if err := errors.Join(has.read(got, at), source.read(want, at), driverhost.Allowed(ctx)); err != nil {
 			return 0, err
 		}
-		if found.Compared += sampleSize; !bytes.Equal(got, want) {
-			return at, nil
+		if found.Compared += sampleSize; bytes.Equal(got, want) {
+			continue
+		}
+		if raced, err := racing(at, want); !raced {
+			return at, err
 		}
 	}
 	return -1, nil
