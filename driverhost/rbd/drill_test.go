@@ -159,16 +159,21 @@ func TestDrillNamesNoDamageWhereAServerWrites(t *testing.T) {
 	drillers(t, func(d *drilled) {
 		all := d.filled(1)
 		d.rot(all[0])
+		image, err := ceph.OpenImage(d.a, "volume-"+all[0].ID, ceph.NoSnapshot)
+		d.must(err)
+		write := func() error {
+			_, err := image.WriteAt([]byte(uuid.NewString()), 8192) // in the rotten piece
+			return errors.Join(err, image.Flush())
+		}
+		d.must(write()) // the server has the lock before the drill begins
 		writing, stop := context.WithCancel(d.Context())
 		ended := make(chan error, 1)
 		go func() {
-			ended <- onAll(d.a, all, func(i *ceph.Image) (err error) {
-				for tick := time.Tick(10 * time.Millisecond); err == nil && writing.Err() == nil; <-tick {
-					_, err = i.WriteAt([]byte(uuid.NewString()), 8192) // in the rotten piece
-					err = errors.Join(err, i.Flush())
-				}
-				return err
-			})
+			var err error
+			for tick := time.Tick(10 * time.Millisecond); err == nil && writing.Err() == nil; <-tick {
+				err = write()
+			}
+			ended <- errors.Join(err, image.Close())
 		}()
 		copies, err := d.driller().BeginDrill(d.leased(), d.request(all, time.Minute))
 		stop()
