@@ -36,12 +36,12 @@ func (h *Host) Prepare(ctx context.Context, p Preparation) error {
 	if err := cmp.Or(w.problem(), w.foreign()); err != nil {
 		return err
 	}
-	if !w.prepares.Load() {
+	if !w.can().Prepare {
 		return nil // the failover need not wait until the driver has time
 	}
 	done, err := w.submit(ctx, fsm.CallLook, func(ctx context.Context, driver Driver, token Token) error {
 		preparer, ok := driver.(Preparer)
-		if !ok || !driver.Capabilities().Prepare {
+		if !ok {
 			return nil
 		}
 		volumes, _, groups := w.describer(ctx, driver).moving(p.Cluster, p.Group, p.Target)

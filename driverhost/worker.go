@@ -38,10 +38,9 @@ type worker struct {
 	condition condition           // condition of the driver
 	noted     chan struct{}       // closed and replaced when condition changes
 
-	ungated     atomic.Int32               // running driver calls that bypass the gate
-	driverSites atomic.Pointer[SiteReader] // of the open driver; nil without one
-	keepsGroups atomic.Bool                // a capability of the last driver that was opened
-	prepares    atomic.Bool                // likewise
+	ungated      atomic.Int32                 // running driver calls that bypass the gate
+	driverSites  atomic.Pointer[SiteReader]   // of the open driver; nil without one
+	capabilities atomic.Pointer[Capabilities] // of the last driver that was opened; nil before the first
 
 	slowSurveys  int           // surveys that ran out of time; only the loop of the tasks uses it
 	cancelledFor string        // the forced failover that cancelled an Open; it does not cancel the next one, which may wait for the first
@@ -206,6 +205,14 @@ func (w *worker) checkTargets(named []string) error {
 	return nil
 }
 
+// can returns the capabilities of the last driver that was opened.
+func (w *worker) can() Capabilities {
+	if has := w.capabilities.Load(); has != nil {
+		return *has
+	}
+	return Capabilities{}
+}
+
 // serve makes the calls to an open driver until ctx ends, the driver is lost, or the
 // storage turns out to be foreign.
 func (w *worker) serve(ctx context.Context, driver Process) error {
@@ -214,8 +221,7 @@ func (w *worker) serve(ctx context.Context, driver Process) error {
 	defer wg.Wait()
 	defer cancel(context.Canceled)
 	w.gate.setTold(0)
-	w.keepsGroups.Store(driver.Capabilities().KeepsGroups)
-	w.prepares.Store(driver.Capabilities().Prepare)
+	w.capabilities.Store(new(driver.Capabilities()))
 	w.driverSites.Store(new(SiteReader(driver.Sites)))
 	defer w.driverSites.Store(nil)
 	wg.Go(func() { w.awaitLoss(ctx, driver, cancel) })
