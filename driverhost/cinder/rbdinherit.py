@@ -117,7 +117,9 @@ def owners(image: Any) -> set[str]:
 
 
 def silent_owners(image: Any) -> set[str]:
-    return owners(image) - {f"client.{watcher['id']}" for watcher in image.watchers_list()}
+    """Look at the owners again after the watchers, because one may just have closed the image."""
+    unheard = owners(image) - {f"client.{watcher['id']}" for watcher in image.watchers_list()}
+    return unheard & owners(image)
 
 
 def _seal(pool: Any, image: Any, mark: str) -> str:

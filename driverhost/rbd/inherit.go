@@ -197,14 +197,21 @@ func seal(image *rbd.Image, proof string) error {
 }
 
 // lockOwners returns the clients that have locked an image, by whether Ceph still hears from them.
+// A silent one had the lock both before and after the look at the watchers. Any other has only just
+// opened or closed the image.
 func lockOwners(image *rbd.Image) (answering, silent []string, err error) {
-	_, owners, err := image.ListLockers()
+	_, before, err := image.ListLockers()
 	if err != nil {
 		return nil, nil, err
 	}
 	watchers, err := image.ListWatchers()
+	if err != nil {
+		return nil, nil, err
+	}
+	_, owners, err := image.ListLockers()
 	for _, o := range owners {
-		if slices.ContainsFunc(watchers, func(w rbd.ImageWatcher) bool { return o.Client == fmt.Sprintf("client.%d", w.Id) }) {
+		watches := slices.ContainsFunc(watchers, func(w rbd.ImageWatcher) bool { return o.Client == fmt.Sprintf("client.%d", w.Id) })
+		if watches || !slices.Contains(before, o) {
 			answering = append(answering, o.Client)
 		} else {
 			silent = append(silent, o.Client)
