@@ -7,7 +7,7 @@ import (
 	"time"
 )
 
-// sharedFor bounds the age of what a shared answer shows beside the state, such as who is up.
+// sharedFor is how long an answer is reused. Who is up, and the lags, can be that much older.
 const sharedFor = 20 * time.Millisecond
 
 // SharedAnswer lets a burst of stale reads without further parameters share one answer, while the
