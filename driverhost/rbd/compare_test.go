@@ -192,8 +192,14 @@ func prepare(ctx context.Context, d driverhost.Driver, req driverhost.FailoverRe
 
 // onAll calls do for the images of volumes, sixteen at once.
 func onAll(pool *rados.IOContext, all []driverhost.Volume, do func(*ceph.Image) error) error {
+	return openAll(ceph.OpenImage, pool, all, do)
+}
+
+type opener func(pool *rados.IOContext, name, snapshot string) (*ceph.Image, error)
+
+func openAll(open opener, pool *rados.IOContext, all []driverhost.Volume, do func(*ceph.Image) error) error {
 	return eachName(all, func(name string) error {
-		image, err := ceph.OpenImage(pool, name, ceph.NoSnapshot)
+		image, err := open(pool, name, ceph.NoSnapshot)
 		if err != nil {
 			return err
 		}

@@ -113,16 +113,11 @@ func (h handOver) unmarked(ctx context.Context, images []string, within time.Dur
 	left = images
 	end := time.Now().Add(within)
 	err = h.target.use(ctx, func(p *pool) error {
-		return errors.Join(h.d.followed.advance(attempt{h.req.ID, h.req.Token}, images, func(unseen []string) []error {
-			errs := each(unseen, func(name string) error { return h.awaitMark(ctx, p, name, end) })
-			left = nil
-			for i, err := range errs {
-				if err != nil {
-					left = append(left, unseen[i])
-				}
-			}
-			return errs
-		})...)
+		var errs []error
+		left, errs = h.d.followed.advance(attempt{h.req.ID, h.req.Token}, images, func(unseen []string) []error {
+			return each(unseen, func(name string) error { return h.awaitMark(ctx, p, name, end) })
+		})
+		return errors.Join(errs...)
 	})
 	return left, err
 }

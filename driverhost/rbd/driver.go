@@ -21,9 +21,10 @@ type Driver struct {
 	driverhost.Defaults
 	naming
 
-	cfg   Config
-	log   hclog.Logger
-	sites map[string]*site
+	cfg      Config
+	log      hclog.Logger
+	sites    map[string]*site
+	lastData time.Duration // [lastDataWithin], but for tests that must not race it
 
 	followed finished // images whose marks have arrived at the target
 	writable finished // images that are promoted and proven
@@ -53,7 +54,7 @@ func Open(_ context.Context, cfg Config, req driverhost.OpenRequest) (*Driver, e
 
 func newDriver(cfg Config, sites map[string]*site, req driverhost.OpenRequest) (*Driver, error) {
 	d := &Driver{
-		naming: cfg.naming(), cfg: cfg, log: req.Logger, sites: sites, active: req.ActiveBackendID,
+		naming: cfg.naming(), cfg: cfg, log: req.Logger, sites: sites, active: req.ActiveBackendID, lastData: lastDataWithin,
 		sizes: map[string]sized{}, waits: map[string]time.Time{}, resyncs: map[string]time.Time{},
 	}
 	for id, s := range d.sites {

@@ -140,14 +140,14 @@ func (o *poolPromotion) takeOver(ctx context.Context) error {
 // planned promotes all images or none.
 func (o *poolPromotion) planned(ctx context.Context) error {
 	images, this := o.d.imagesOf(o.req.Volumes), attempt{o.req.ID, o.req.Token}
-	errs := o.d.followed.advance(this, images, func(left []string) []error {
+	_, errs := o.d.followed.advance(this, images, func(left []string) []error {
 		return each(left, func(name string) error { return o.p.view(name, o.arrived) })
 	})
 	if errors.Join(errs...) == nil {
 		if err := o.open(ctx); err != nil {
 			return err
 		}
-		errs = o.d.writable.advance(this, images, func(left []string) []error { return o.promote(ctx, left, callWithin, o.complete) })
+		_, errs = o.d.writable.advance(this, images, func(left []string) []error { return o.promote(ctx, left, callWithin, o.complete) })
 	}
 	err := errors.Join(errs...)
 	if err != nil && (slices.ContainsFunc(errs, replaced) || driverhost.Allowed(ctx) != nil) {
@@ -234,7 +234,7 @@ func (o *poolPromotion) forced(ctx context.Context) (res driverhost.FailoverResu
 // the images whose last data arrive from a closed site, and those that are primary already.
 // When a site is reopened, its servers may still use the latter, and must not be cut off.
 func (o *poolPromotion) withoutForce(ctx context.Context, images []string, old driverhost.OldSite) (left []string, err error) {
-	tried, within := images, lastDataWithin
+	tried, within := images, o.d.lastData
 	if old != driverhost.OldSiteFenced {
 		if tried, err = o.p.primary(); err != nil {
 			return nil, err

@@ -21,8 +21,9 @@ type finished struct {
 	done map[string]bool
 }
 
-// advance calls step with the images that have not taken it, and returns its error for each of them.
-func (f *finished) advance(a attempt, images []string, step func(left []string) []error) []error {
+// advance calls step with the images that have not taken it. It returns those that are still left,
+// and the errors of the step.
+func (f *finished) advance(a attempt, images []string, step func(left []string) []error) ([]string, []error) {
 	f.mu.Lock()
 	left := slices.DeleteFunc(slices.Clone(images), func(name string) bool { return f.of == a && f.done[name] })
 	f.mu.Unlock()
@@ -35,7 +36,7 @@ func (f *finished) advance(a attempt, images []string, step func(left []string) 
 	for i, err := range errs {
 		f.done[left[i]] = err == nil
 	}
-	return errs
+	return slices.DeleteFunc(left, func(name string) bool { return f.done[name] }), errs
 }
 
 func (f *finished) forget() {

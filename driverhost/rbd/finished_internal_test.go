@@ -13,7 +13,7 @@ func TestRepeatedCallTriesOnlyWhatIsLeft(t *testing.T) {
 	var f finished
 	expect := func(when string, a attempt, fails, want string) {
 		t.Helper()
-		f.advance(a, []string{"a", "b", "c"}, func(left []string) []error {
+		rest, _ := f.advance(a, []string{"a", "b", "c"}, func(left []string) []error {
 			if got := strings.Join(left, ""); got != want {
 				t.Errorf("%s: tried %q, want %q", when, got, want)
 			}
@@ -25,6 +25,9 @@ func TestRepeatedCallTriesOnlyWhatIsLeft(t *testing.T) {
 			}
 			return errs
 		})
+		if got := strings.Join(rest, ""); got != fails {
+			t.Errorf("%s: %q are left, want %q", when, got, fails)
+		}
 	}
 	first, second := attempt{"f", driverhost.Token{Epoch: 2, Claim: 1}}, attempt{"f", driverhost.Token{Epoch: 2, Claim: 2}}
 	expect("first call", first, "bc", "abc")

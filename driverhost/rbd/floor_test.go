@@ -5,7 +5,6 @@ package rbd_test
 import (
 	"errors"
 	"fmt"
-	"path/filepath"
 	"sync"
 	"time"
 
@@ -35,12 +34,7 @@ func (l *lab) floor(string) failover {
 func (l *lab) safeFloor(string) failover {
 	conns, pools := map[string]*rados.Conn{}, map[string]*rados.IOContext{}
 	for id, site := range map[string]string{"default": "a", target: "b"} {
-		conn, pool, err := connect(filepath.Join(l.dir, site))
-		if err != nil {
-			l.Fatal(err)
-		}
-		l.Cleanup(conn.Shutdown)
-		conns[id], pools[id] = conn, pool
+		conns[id], pools[id] = l.connection(site)
 	}
 	return func(req driverhost.FailoverRequest) (err error) {
 		to := pools[req.Target]
@@ -60,7 +54,7 @@ func markAndDemote(from, to *rados.IOContext, req driverhost.FailoverRequest) er
 	if err := onAll(from, req.Volumes, func(i *ceph.Image) error { return i.SetMetadata(req.ID, "sent") }); err != nil {
 		return err
 	}
-	if err := viewAll(to, req.Volumes, func(i *ceph.Image) error {
+	if err := openAll(ceph.OpenImageReadOnly, to, req.Volumes, func(i *ceph.Image) error {
 		return poll(func() error { _, err := i.GetMetadata(req.ID); return err })
 	}); err != nil {
 		return err
@@ -70,7 +64,7 @@ func markAndDemote(from, to *rados.IOContext, req driverhost.FailoverRequest) er
 
 func cutOffOwners(conn *rados.Conn, pool *rados.IOContext, all []driverhost.Volume) error {
 	var addresses sync.Map
-	err := viewAll(pool, all, func(i *ceph.Image) error {
+	err := openAll(ceph.OpenImageReadOnly, pool, all, func(i *ceph.Image) error {
 		_, owners, err := i.ListLockers()
 		for _, o := range owners {
 			addresses.Store(o.Addr, true)
@@ -96,17 +90,6 @@ func promoteAndLock(pool *rados.IOContext, name string, force bool) error {
 			promoted = poll(func() error { return i.MirrorPromote(force) }) == nil
 		}
 		return errors.Join(i.LockAcquire(ceph.LockModeExclusive), i.LockRelease(), i.Close())
-	})
-}
-
-// viewAll is onAll for images that do only reads.
-func viewAll(pool *rados.IOContext, all []driverhost.Volume, do func(*ceph.Image) error) error {
-	return eachName(all, func(name string) error {
-		image, err := ceph.OpenImageReadOnly(pool, name, ceph.NoSnapshot)
-		if err != nil {
-			return err
-		}
-		return errors.Join(do(image), image.Close())
 	})
 }
 

@@ -125,7 +125,7 @@ func TestGroupIsGathered(t *testing.T) {
 		Token: l.token(), ID: "f1", From: "default", Target: target, Volumes: members,
 		Group: group, Groups: []driverhost.GroupMove{{ID: group, From: "default", Target: target}},
 	}
-	l.failOver(d, req, driverhost.OldSiteFenced)
+	l.rehearse(d, req, driverhost.OldSiteFenced)
 	members[0].Site = target
 	sn := driverhost.Snapshot{ID: uuid.NewString(), Volume: members[0]}
 	if _, err := d.CreateSnapshot(t.Context(), driverhost.SnapshotRequest{Token: req.Token, Snapshot: sn}); err != nil {
@@ -142,7 +142,7 @@ func TestGroupIsGathered(t *testing.T) {
 	want := l.sums(b, members)
 	l.replicated(a, members, want)
 
-	l.failOver(d, driverhost.FailoverRequest{
+	l.rehearse(d, driverhost.FailoverRequest{
 		Token: l.token(), ID: "f2", From: "default", Target: "default", Volumes: all,
 		Groups: []driverhost.GroupMove{{ID: group, From: target, Target: "default"}},
 	}, "")

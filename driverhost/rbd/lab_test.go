@@ -154,12 +154,18 @@ func (l *lab) driverWith(active, options string) *rbd.Driver {
 // client returns the pool of a site as a user of volumes sees it.
 func (l *lab) client(site string) *rados.IOContext {
 	l.Helper()
+	_, io := l.connection(site)
+	return io
+}
+
+func (l *lab) connection(site string) (*rados.Conn, *rados.IOContext) {
+	l.Helper()
 	conn, io, err := connect(filepath.Join(l.dir, site))
 	if err != nil {
 		l.Fatal(err)
 	}
 	l.Cleanup(conn.Shutdown)
-	return io
+	return conn, io
 }
 
 // connect connects to the pool of the site in a folder.

@@ -101,7 +101,7 @@ func TestRehearsal(t *testing.T) {
 	before := l.blocklist("a") // of earlier tests, and of Ceph itself
 	req := driverhost.FailoverRequest{Token: l.token(), ID: "f1", From: "default", Target: target, Volumes: all}
 	begin := time.Now()
-	l.failOver(d, req, driverhost.OldSiteFenced)
+	l.rehearse(d, req, driverhost.OldSiteFenced)
 	t.Logf("forced failover: %.1f s", time.Since(begin).Seconds())
 	if got := l.sums(b, all[1:]); got != want {
 		t.Errorf("site b has\n%s\nwant\n%s", got, want)
@@ -132,10 +132,19 @@ func TestRehearsal(t *testing.T) {
 	}
 	l.writeAll(b, all, "after the site was reopened")
 	want = l.sums(b, all)
+	l.reprotect("default", target, all) // the log demands it after every forced failover
 	l.planned(d, target, "default", all)
 	if got := l.sums(l.client("a"), all); got != want {
 		t.Errorf("site a has\n%s\nwant\n%s", got, want)
 	}
+}
+
+// rehearse forces a failover from a site that works, and waits for its last data however slow
+// the mirror daemon is.
+func (l *lab) rehearse(d *rbd.Driver, req driverhost.FailoverRequest, old driverhost.OldSite) {
+	l.Helper()
+	defer d.AwaitLastData(d.AwaitLastData(time.Minute))
+	l.failOver(d, req, old)
 }
 
 // TestSnapshotMirroring fails over and back without any schedule of mirror snapshots.
