@@ -10,16 +10,12 @@ func (s *State) Concerns(cmd Command) (cluster string, only bool) {
 		return "", false
 	case ReportChecked: // the last one may make all drivers rest
 		return "", false
-	case SetQuota, AdvanceWebhook, StrikeServerEvents:
+	case SetQuota, AdvanceWebhook, StrikeServerEvents, SetServiceDisabled, EditVolume:
 		return "", true
 	case ofService:
 		return s.clusterOfService(c.service())
-	case SetServiceDisabled:
-		return s.clusterOfService(c.Host)
 	case CreateVolume:
 		return s.clusterOfService(c.Volume.Host)
-	case EditVolume:
-		return s.clusterOfVolume(c.ID)
 	case ExtendVolume:
 		return s.clusterOfVolume(c.ID)
 	case DeleteVolume:

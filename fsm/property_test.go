@@ -186,6 +186,8 @@ func (h *history) duties(except string) (all []any) {
 		}
 		task, _ := h.s.Todo(svc.Host, cl.Epoch)
 		f, _ := h.s.Unfinished(cl.Name)
+		svc.Disabled, svc.DisabledReason, svc.UpdatedAt, svc.Index = false, "", 0, 0 // only the API reads these
+		cl.Disabled, cl.DisabledReason, cl.UpdatedAt, cl.Index = false, "", 0, 0
 		all = append(all, svc, cl, task, f, h.s.Admit(svc.Host, cl.Epoch, fsm.CallVolume), h.s.Foreign(svc.Host),
 			h.s.Owed(svc.Host, 100), h.s.OwedSites(svc.Host), h.s.LocksOf(svc.Host), h.s.StepsOf(svc.Host))
 	}

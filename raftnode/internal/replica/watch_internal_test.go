@@ -18,7 +18,8 @@ func TestMembersWakeAtChangesThatConcernTheirCluster(t *testing.T) {
 		change  fsm.Command // nil: a snapshot
 		wakes   bool
 	}{
-		"its own service":                    {"n1@a", fsm.SetServiceDisabled{Host: "n1@a", Disabled: true}, true},
+		"its own service":                    {"n1@a", fsm.ReportStuck{Host: "n1@a", Stuck: true}, true},
+		"a record that only the API reads":   {"n1@a", fsm.SetServiceDisabled{Host: "n1@a", Disabled: true}, false},
 		"another member of its cluster":      {"n1@a", fsm.ReportStuck{Host: "n2@a", Stuck: true}, true},
 		"a member of another cluster":        {"n1@a", fsm.ReportStuck{Host: "n1@b", Stuck: true}, false},
 		"a command of unknown reach":         {"n1@a", fsm.SetFrozen{Cluster: "c@b", Frozen: true}, true},
