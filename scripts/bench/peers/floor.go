@@ -1,13 +1,11 @@
 package main
 
 import (
-	"bytes"
 	"context"
 	"crypto/sha256"
 	"encoding/hex"
 	"encoding/json"
 	"errors"
-	"io"
 	"net/http"
 	"os"
 	"path/filepath"
@@ -20,6 +18,7 @@ import (
 	"github.com/google/uuid"
 	"github.com/hashicorp/go-hclog"
 	"github.com/hashicorp/raft"
+	"github.com/prometheus/client_golang/prometheus"
 	"github.com/santhosh-tekuri/jsonschema/v6"
 )
 
@@ -35,8 +34,9 @@ func startFloor(ctx context.Context, dir string, started *processes) (system, er
 }
 
 // floor is bare Raft with the duties that Lockstep cannot drop, done with the same libraries and none
-// of its code. It watches nodes and disk. For a commit it checks a schema, remembers the request, and
-// writes a log line and an audit record. It has no router, access rules, metrics, leases or drivers.
+// of its code. It watches nodes and disk. A commit has deadlines and a metric, is checked against
+// Cinder's schema, and is remembered. Its answer, log line and audit record have the released fields.
+// The floor has no router, access rules, records, leases or drivers.
 type floor struct {
 	noSnapshots
 
@@ -44,30 +44,48 @@ type floor struct {
 	raft     *raft.Raft
 	schema   *jsonschema.Schema
 	log      hclog.Logger
-	audit    chan change
+	took     *prometheus.HistogramVec
+	audit    chan record
 	joined   atomic.Bool
 }
 
-// change is both an entry of the log and an audit record.
+// change is an entry of the log.
 type change struct {
-	Request  string    `cbor:"1,keyasint" json:"request"`
-	Host     string    `cbor:"2,keyasint" json:"host"`
-	Reason   string    `cbor:"3,keyasint" json:"reason"`
-	At       time.Time `cbor:"-"          json:"at"`
-	User     string    `cbor:"-"          json:"user"`
-	From     string    `cbor:"-"          json:"from"`
-	Path     string    `cbor:"-"          json:"path"`
-	Previous string    `cbor:"-"          json:"previous"`
+	Request string `cbor:"1,keyasint"`
+	Host    string `cbor:"2,keyasint"`
+	Reason  string `cbor:"3,keyasint"`
+}
+
+// record is a line of the audit file, without its hash.
+type record struct {
+	Number   int               `json:"number"`
+	Node     string            `json:"node"`
+	At       time.Time         `json:"at"`
+	Request  string            `json:"request"`
+	User     string            `json:"user"`
+	Project  string            `json:"project"`
+	Roles    []string          `json:"roles"`
+	From     string            `json:"from"`
+	Method   string            `json:"method"`
+	Path     string            `json:"path"`
+	Asked    map[string]string `json:"asked"`
+	Reason   string            `json:"reason"`
+	Status   int               `json:"status"`
+	Previous string            `json:"previous"`
 }
 
 const floorSchema = `{
-	"type": "object", "required": ["binary"], "additionalProperties": false,
+	"type": "object", "anyOf": [{"required": ["binary"]}, {"required": ["service"]}], "additionalProperties": false,
 	"properties": {
 		"binary": {"type": "string", "minLength": 1, "maxLength": 255},
-		"host": {"type": "string", "minLength": 1, "maxLength": 255, "pattern": "^[a-zA-Z0-9-._#@:/+]*$"},
+		"service": {"type": "string", "minLength": 1, "maxLength": 255},
+		"host": {"type": ["string", "null"], "minLength": 1, "maxLength": 255, "pattern": "^[a-zA-Z0-9-._#@:/+]*$"},
 		"disabled_reason": {"type": "string", "minLength": 1, "maxLength": 255}
 	}
 }`
+
+// floorTimeout bounds each wait of a request.
+const floorTimeout = 10 * time.Second
 
 func (f *floor) serve(ctx context.Context, r *raft.Raft, i, base int, dir string) (http.Handler, error) {
 	debug.SetGCPercent(1600) // the most that Lockstep allows itself under load
@@ -79,13 +97,17 @@ func (f *floor) serve(ctx context.Context, r *raft.Raft, i, base int, dir string
 	if err == nil {
 		f.schema, err = c.Compile("body.json")
 	}
-	f.raft, f.log, f.audit = r, hclog.New(nil), make(chan change, 4096)
+	f.raft, f.log, f.audit = r, hclog.New(nil), make(chan record, 4096)
+	f.took = prometheus.NewHistogramVec(prometheus.HistogramOpts{Name: "request_seconds"}, []string{"method", "route", "status"})
 	go func() { exit(watch(ctx, i, base, dir, &f.joined)) }() // both end the process
 	go func() { exit(f.writeAudit(filepath.Join(dir, "audit"))) }()
 	return http.HandlerFunc(func(w http.ResponseWriter, req *http.Request) {
+		began := time.Now()
 		if err := f.commit(w, req); err != nil {
 			http.Error(w, err.Error(), http.StatusServiceUnavailable)
+			return
 		}
+		f.took.WithLabelValues(req.Method, disablePath, "200").Observe(time.Since(began).Seconds())
 	}), err
 }
 
@@ -93,43 +115,61 @@ func (f *floor) commit(w http.ResponseWriter, req *http.Request) error {
 	if !f.joined.Load() {
 		return errors.New("gossip lacks a node")
 	}
-	raw, err := io.ReadAll(req.Body)
-	if err != nil {
+	conn, end := http.NewResponseController(w), time.Now().Add(floorTimeout)
+	if err := errors.Join(conn.SetReadDeadline(end), conn.SetWriteDeadline(end)); err != nil {
 		return err
 	}
-	doc, err := jsonschema.UnmarshalJSON(bytes.NewReader(raw))
+	doc, err := jsonschema.UnmarshalJSON(http.MaxBytesReader(w, req.Body, 1<<20))
 	if err := errors.Join(err, f.schema.Validate(doc)); err != nil {
 		return err
 	}
 	body, _ := doc.(map[string]any) // the schema has checked the types
-	c := change{Request: uuid.NewString(), At: time.Now(), User: req.Header.Get("X-Auth-Token"), From: req.RemoteAddr, Path: req.URL.Path}
+	c := change{Request: uuid.NewString()}
 	c.Host, _ = body["host"].(string)
 	c.Reason, _ = body["disabled_reason"].(string)
 	entry, err := cbor.Marshal(c)
 	if err == nil {
-		err = f.raft.Apply(entry, 10*time.Second).Error()
+		err = f.raft.Apply(entry, floorTimeout).Error()
 	}
 	if err != nil {
 		return err
 	}
-	f.log.Info("audited request", "user", c.User, "from", c.From, "path", c.Path, "asked", c.Host, "reason", c.Reason, "request", c.Request)
-	f.audit <- c
+	binary, _ := body["binary"].(string)
+	f.note(req, c, binary)
 	w.Header().Set("Content-Type", "application/json")
-	w.Header().Set("X-Openstack-Request-Id", c.Request)
-	body["status"] = "disabled"
+	w.Header().Set("Openstack-Api-Version", "volume 3.0")
+	w.Header().Set("Vary", "OpenStack-API-Version")
+	w.Header().Set("X-Compute-Request-Id", "req-"+c.Request)
+	w.Header().Set("X-Openstack-Request-Id", "req-"+c.Request)
+	body["status"], body["disabled"], body["service"] = "disabled", true, ""
 	return json.NewEncoder(w).Encode(body)
 }
 
-// writeAudit appends records, each with the hash of the one before, until a write fails.
+// note logs a change, and queues its audit record.
+func (f *floor) note(req *http.Request, c change, binary string) {
+	r := record{
+		Node: "node1", At: time.Now().UTC(), Request: c.Request, Roles: []string{"admin"}, From: req.RemoteAddr, Method: req.Method, Path: req.URL.Path,
+		Asked: map[string]string{"binary": binary, "host": c.Host}, Reason: c.Reason, Status: http.StatusOK,
+	}
+	r.User, r.Project, _ = strings.Cut(req.Header.Get("X-Auth-Token"), ":")
+	f.log.Info("audited request", "user", r.User, "roles", r.Roles, "from", r.From, "method", r.Method, "path", r.Path, "asked", "binary="+binary+" host="+c.Host,
+		"reason", r.Reason, "status", r.Status, "code", "", "failover", "", "request", r.Request, "suppressed", 0)
+	f.audit <- r
+}
+
+// writeAudit appends records, each with the hash of the one before, until a write fails or the file
+// is moved.
 func (f *floor) writeAudit(path string) error {
 	file, err := os.Create(path)
-	for previous := ""; err == nil; {
-		c := <-f.audit
-		c.Previous = previous
-		line, _ := json.Marshal(c) // texts and a time always encode
+	for n, previous := 1, ""; err == nil; n++ {
+		r := <-f.audit
+		r.Number, r.Previous = n, previous
+		line, _ := json.Marshal(r) // texts and a time always encode
 		sum := sha256.Sum256(line)
 		previous = hex.EncodeToString(sum[:])
-		_, err = file.Write(append(line, '\n'))
+		if _, err = os.Stat(path); err == nil {
+			_, err = file.Write(append(line[:len(line)-1], `,"hash":"`+previous+"\"}\n"...))
+		}
 	}
 	return err
 }

@@ -42,7 +42,7 @@ func main() {
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	defer stop()
 	rounds := flag.Int("rounds", 5, "how often each measurement is repeated")
-	each := flag.Duration("time", 3*time.Second, "length of one measurement")
+	each := flag.Duration("time", 2*time.Second, "length of one measurement")
 	out := flag.String("out", "bin", "directory for peers.json and peers.md")
 	lockstep := flag.String("lockstep", "bin/lockstep", "program to measure")
 	etcd := flag.String("etcd", "bin/etcd", "program to compare with")
