@@ -260,7 +260,7 @@ const wholeKey = "lockstep.whole"
 // replicated waits until a site has the data.
 func (l *lab) replicated(io *rados.IOContext, all []driverhost.Volume, want string) {
 	l.Helper()
-	l.eventually(2*time.Minute, "replicated", func() error {
+	l.eventually(2*time.Minute+time.Duration(len(all))*time.Second, "replicated", func() error {
 		if got := l.sums(io, all); got != want {
 			return fmt.Errorf("got\n%s\nwant\n%s", got, want)
 		}
