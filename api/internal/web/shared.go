@@ -7,7 +7,7 @@ import (
 	"time"
 )
 
-// sharedFor is how long an answer is reused. Who is up, and the lags, can be that much older.
+// sharedFor is how long an answer is reused. Its lags and its list of live members can be that much older.
 const sharedFor = 20 * time.Millisecond
 
 // SharedAnswer lets a burst of stale reads without further parameters share one answer, while the
