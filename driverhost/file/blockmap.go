@@ -8,10 +8,10 @@ import (
 	"errors"
 	"fmt"
 	"maps"
-	"os"
 	"slices"
-	"syscall"
 	"time"
+
+	"golang.org/x/sys/unix"
 )
 
 // sum identifies the content of a block. It is a SHA-256, cut to 128 bits.
@@ -68,12 +68,12 @@ func (r reading) validWhenClosed(now stamp, closed string) bool {
 
 // stampOf returns the stamp of an open file at the site. The stamp is zero if the last
 // change is so recent, or so far in the future, that the time could hide another write.
-func stampOf(siteID string, fi os.FileInfo, now time.Time) stamp {
-	st, ok := fi.Sys().(*syscall.Stat_t)
-	if !ok || now.Sub(fi.ModTime()) < settled {
+func stampOf(siteID string, stat *unix.Stat_t, now time.Time) stamp {
+	changed := time.Unix(stat.Mtim.Unix())
+	if now.Sub(changed) < settled {
 		return stamp{}
 	}
-	return stamp{Site: siteID, Inode: st.Ino, Size: fi.Size(), ModTime: fi.ModTime().UnixNano()}
+	return stamp{Site: siteID, Inode: stat.Ino, Size: stat.Size, ModTime: changed.UnixNano()}
 }
 
 // blockMap describes the content of a replica: the sums of all blocks that are not zero.

@@ -145,8 +145,6 @@ func within(dir, path string) bool {
 // snapshots come from the network.
 func validID(id string) bool {
 	const longest = 64
-	return id != "" && len(id) <= longest && !strings.ContainsFunc(id, func(r rune) bool {
-		digit, lower, upper := '0' <= r && r <= '9', 'a' <= r && r <= 'z', 'A' <= r && r <= 'Z'
-		return !digit && !lower && !upper && r != '-' && r != '_'
-	})
+	const allowed = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789-_"
+	return id != "" && len(id) <= longest && strings.TrimLeft(id, allowed) == ""
 }

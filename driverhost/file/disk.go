@@ -97,14 +97,7 @@ func (d disk) makeDirBelow(top, dir string) error {
 }
 
 // remove deletes files. A file that does not exist is not an error.
-func remove(paths ...string) error {
-	for _, path := range paths {
-		if err := unlink(path); err != nil && !errors.Is(err, fs.ErrNotExist) {
-			return err
-		}
-	}
-	return nil
-}
+func remove(paths ...string) error { return openDirs(nil).remove(paths...) }
 
 // listNames returns the names in a directory that keep accepts, unsorted.
 func listNames(dir string, keep func(string) bool) ([]string, error) {

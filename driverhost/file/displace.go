@@ -51,7 +51,9 @@ func (p *pair) displace(ctx context.Context, batch []displaced) error {
 	if len(batch) == 0 {
 		return nil
 	}
-	err := p.commit(ctx, func() error { return p.toReplicas(batch) })
+	err := p.commit(ctx, func() error {
+		return withOpenDirs(func(dirs openDirs) error { return p.toReplicas(dirs, batch) })
+	})
 	for _, f := range batch {
 		p.torn[f.name] = cmp.Or(p.torn[f.name], err)
 	}
@@ -75,7 +77,7 @@ func (c *comparison) replace(ctx context.Context) error {
 
 // toReplicas moves files from their places to the replicas. Their maps and deltas are outdated, and
 // must be gone first, also after a power loss. The caller holds the target's lock.
-func (p *pair) toReplicas(batch []displaced) error {
+func (p *pair) toReplicas(dirs openDirs, batch []displaced) error {
 	each := func(step func(displaced) error) {
 		for _, f := range batch {
 			if p.torn[f.name] == nil {
@@ -83,11 +85,11 @@ func (p *pair) toReplicas(batch []displaced) error {
 			}
 		}
 	}
-	each(p.forgetReplica)
+	each(func(f displaced) error { return p.forgetReplica(dirs, f.name) })
 	if err := p.dst.syncDir(p.dst.file("maps"), p.dst.file("staging")); err != nil {
 		return err
 	}
-	each(func(f displaced) error { return rename(p.dst.place(f.name), p.dst.replica(f.name)) })
+	each(func(f displaced) error { return dirs.rename(p.dst.place(f.name), p.dst.replica(f.name)) })
 	if err := p.dst.syncDir(p.dst.file("volumes"), p.dst.file("snapshots"), p.dst.file("replicas")); err != nil {
 		return err
 	}
@@ -103,16 +105,16 @@ func (p *pair) toReplicas(batch []displaced) error {
 
 // forgetReplica removes what the target knows of an earlier replica of a file. The target's sidecar
 // may be missing, or say that the file is not replicated.
-func (p *pair) forgetReplica(f displaced) error {
-	m, err := p.src.readSidecar(f.name)
+func (p *pair) forgetReplica(dirs openDirs, name string) error {
+	m, err := p.src.readSidecar(name)
 	if err == nil {
 		err = p.dst.writeSidecar(m)
 	}
 	if err != nil {
 		return err
 	}
-	delete(p.seen, f.name)
-	return remove(p.dst.blockMap(f.name), p.dst.delta(f.name))
+	delete(p.seen, name)
+	return dirs.remove(p.dst.blockMap(name), p.dst.delta(name))
 }
 
 // replaceNoted deletes the replicas of files that live on at the source without them. A file that

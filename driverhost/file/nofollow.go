@@ -5,7 +5,6 @@ import (
 	"io/fs"
 	"math"
 	"os"
-	"path/filepath"
 	"slices"
 
 	"golang.org/x/sys/unix"
@@ -17,7 +16,8 @@ var errLink = errors.New("the path contains a symbolic link, which the file driv
 // openFile is os.OpenFile, but follows no symbolic link in any part of the path. Other
 // users may be able to write to a site, on NFS or in import/. With a link, they could
 // make this process read, truncate or chmod a file that only this process may access. All
-// files of a site must be opened, renamed and removed through the functions in this file.
+// files of a site must be opened, renamed and removed through the functions in this file,
+// or through [openDirs].
 func openFile(path string, flag int, mode fs.FileMode) (*os.File, error) {
 	fd, err := openDescriptor(path, flag, mode)
 	if err != nil {
@@ -79,6 +79,11 @@ func lstat(path string) (fs.FileInfo, error) {
 	return fi, errors.Join(err, f.Close())
 }
 
+func fstat(f *os.File) (stat unix.Stat_t, err error) {
+	err = unix.Fstat(int(f.Fd()), &stat)
+	return stat, about("stat", f.Name(), err)
+}
+
 // withDescriptor calls effect with an open file. A failover does that several times for each volume,
 // and an [os.File] would cost another system call and a finalizer.
 func withDescriptor(path string, flag int, effect func(fd int) error) error {
@@ -97,13 +102,6 @@ func about(op, path string, err error) error {
 	return err
 }
 
-// inDir calls effect with the open directory of a path, and with the name in it.
-func inDir(op, path string, effect func(dir int, name string) error) error {
-	return withDescriptor(filepath.Dir(path), unix.O_PATH|unix.O_DIRECTORY, func(dir int) error {
-		return about(op, path, effect(dir, filepath.Base(path)))
-	})
-}
-
 func exists(path string) (bool, error) {
 	err := withDescriptor(path, unix.O_PATH|unix.O_NOFOLLOW, func(int) error { return nil })
 	if errors.Is(err, fs.ErrNotExist) {
@@ -112,20 +110,12 @@ func exists(path string) (bool, error) {
 	return err == nil, err
 }
 
-func rename(from, to string) error {
-	return inDir("rename", from, func(fromDir int, fromName string) error {
-		return inDir("rename", to, func(toDir int, toName string) error {
-			return unix.Renameat(fromDir, fromName, toDir, toName)
-		})
-	})
-}
+func rename(from, to string) error { return openDirs(nil).rename(from, to) }
+
+func unlink(path string) error { return openDirs(nil).unlink(path) }
 
 func mkdir(path string) error {
-	return inDir("mkdir", path, func(dir int, name string) error { return unix.Mkdirat(dir, name, 0o700) })
-}
-
-func unlink(path string) error {
-	return inDir("remove", path, func(dir int, name string) error { return unix.Unlinkat(dir, name, 0) })
+	return openDirs(nil).in("mkdir", path, func(dir int, name string) error { return unix.Mkdirat(dir, name, 0o700) })
 }
 
 // chmod changes the mode of a file. It does not block if the path is a pipe.

@@ -120,6 +120,25 @@ func TestNoLinkIsFollowed(t *testing.T) {
 	}
 }
 
+func TestPromotionMovesNoFileThroughALink(t *testing.T) {
+	t.Parallel()
+	for dir, files := range map[string]int{"replicas": 1, "volumes": 0} {
+		b := newBackend(t, secondary)
+		d := b.quiet()
+		req := manyReplicated(t, d, 1)
+		elsewhere := filepath.Join(t.TempDir(), dir)
+		must(t, os.Rename(b.path(secondary, dir), elsewhere))
+		byLink(t, elsewhere, b.path(secondary, dir))
+		_, err := d.Failover(t.Context(), driverhost.FailoverRequest{Token: epoch(2), ID: "f", From: primary, Target: secondary, Volumes: req.Volumes})
+		if err == nil || !strings.Contains(err.Error(), "symbolic link") {
+			t.Errorf("%s: %v, want a refusal that names the link", dir, err)
+		}
+		if found, err := os.ReadDir(elsewhere); err != nil || len(found) != files {
+			t.Errorf("%s: behind the link are %v, want %d files: %v", dir, found, files, err)
+		}
+	}
+}
+
 // A file in import/ may be replaced between its first check and its move. It is then
 // rejected and returned to import/, because the final check happens where only the
 // driver's user has access.

@@ -21,13 +21,13 @@ func (p *promotion) open(ctx context.Context) (driverhost.FailoverResult, error)
 		if st.Token != p.req.Token {
 			return p.end(e, p.fenced(st))
 		}
-		err := p.moveAll(ctx, st, &e, &res)
+		err := withOpenDirs(func(dirs openDirs) error { return p.moveAll(ctx, dirs, st, &e, &res) })
 		return p.end(e, err)
 	})
 	return res, err
 }
 
-func (p *promotion) moveAll(ctx context.Context, st siteState, e *JournalEntry, res *driverhost.FailoverResult) error {
+func (p *promotion) moveAll(ctx context.Context, dirs openDirs, st siteState, e *JournalEntry, res *driverhost.FailoverResult) error {
 	s := p.target
 	if st.Role != roleActive { //mutant:opening-not-written-before-the-moves
 		st.Role, st.Reserved, st.Follows, st.Opened, st.Closed = roleOpening, false, st.Token, st.Token, ""
@@ -38,11 +38,12 @@ func (p *promotion) moveAll(ctx context.Context, st siteState, e *JournalEntry, 
 	if err := p.dropOlder(); err != nil {
 		return err
 	}
+	res.Volumes = make([]driverhost.VolumeResult, 0, len(p.req.Volumes))
 	for _, v := range p.req.Volumes {
 		if err := driverhost.Allowed(ctx); err != nil {
 			return err
 		}
-		moved, err := s.promoteVolume(ctx, v)
+		moved, err := s.promoteVolume(ctx, dirs, v)
 		if ctx.Err() != nil {
 			return ctx.Err()
 		}
@@ -58,7 +59,7 @@ func (p *promotion) moveAll(ctx context.Context, st siteState, e *JournalEntry, 
 		}
 		res.Volumes = append(res.Volumes, r)
 	}
-	if err := p.moveSnapshots(ctx); err != nil {
+	if err := p.moveSnapshots(ctx, dirs); err != nil {
 		return err
 	}
 	st.Missed = e.Failed
@@ -68,14 +69,14 @@ func (p *promotion) moveAll(ctx context.Context, st siteState, e *JournalEntry, 
 // promoteVolume turns one replica into a volume, and reports whether it had to move the
 // file. If an extension was not replicated yet, it extends the volume to the recorded
 // size.
-func (s *site) promoteVolume(ctx context.Context, v driverhost.Volume) (moved bool, err error) {
+func (s *site) promoteVolume(ctx context.Context, dirs openDirs, v driverhost.Volume) (moved bool, err error) {
 	name := volumePrefix + v.ID
-	moved, err = s.promoteName(ctx, name)
+	moved, err = s.promoteIn(ctx, dirs, name)
 	if err != nil {
 		return moved, err
 	}
-	fi, err := lstat(s.place(name))
-	if err != nil || fi.Size() >= v.SizeGiB*gib {
+	size, err := dirs.size(s.place(name))
+	if err != nil || size >= v.SizeGiB*gib {
 		return moved, err
 	}
 	if err := chmod(s.place(name), modeWritable); err != nil {
@@ -86,13 +87,18 @@ func (s *site) promoteVolume(ctx context.Context, v driverhost.Volume) (moved bo
 
 // promoteName moves a replica into place, unless a file is already there.
 func (s *site) promoteName(ctx context.Context, name string) (moved bool, err error) {
-	if placed, err := exists(s.place(name)); err != nil || placed {
+	return s.promoteIn(ctx, nil, name)
+}
+
+// promoteIn is promoteName for one of many files.
+func (s *site) promoteIn(ctx context.Context, dirs openDirs, name string) (moved bool, err error) {
+	if _, err := dirs.size(s.place(name)); !errors.Is(err, fs.ErrNotExist) {
 		return false, err
 	}
 	if err := s.complete(ctx, name); err != nil {
 		return false, err
 	}
-	err = s.vital(func() error { return rename(s.replica(name), s.place(name)) }) //mutant:promoted-without-the-reserve
+	err = s.vital(func() error { return dirs.rename(s.replica(name), s.place(name)) }) //mutant:promoted-without-the-reserve
 	if errors.Is(err, fs.ErrNotExist) {
 		return false, fmt.Errorf("%s has no complete replica at %s", name, s.id)
 	}
@@ -111,7 +117,7 @@ func (s *site) complete(ctx context.Context, name string) error {
 
 // moveSnapshots promotes the replicas of the volumes' snapshots. An incomplete snapshot
 // does not fail the promotion.
-func (p *promotion) moveSnapshots(ctx context.Context) error {
+func (p *promotion) moveSnapshots(ctx context.Context, dirs openDirs) error {
 	names, err := listNames(p.target.file("replicas"), func(name string) bool {
 		return isName(name) && strings.HasPrefix(name, snapshotPrefix)
 	})
@@ -131,7 +137,7 @@ func (p *promotion) moveSnapshots(ctx context.Context) error {
 			continue
 		}
 		if err == nil {
-			_, err = p.target.promoteName(ctx, name)
+			_, err = p.target.promoteIn(ctx, dirs, name)
 		}
 		if err != nil {
 			p.d.log.Warn("snapshot not promoted", "failover", p.req.ID, "snapshot", name, "error", err)

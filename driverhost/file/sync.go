@@ -9,37 +9,37 @@ import (
 	"os"
 	"strings"
 	"time"
+
+	"golang.org/x/sys/unix"
 )
 
 // sync makes one replica equal to its source. It never deletes the replica of a missing
 // source, because only notes of deletions may do that. See missing.
 func (p *pair) sync(ctx context.Context, name string) error {
-	// NFS fetches the size and the times of a file when the file is opened. Without that,
-	// they may be a minute old.
-	f, err := openRead(p.src.place(name)) //mutant:trusts-cached-times
+	if p.asSeen(name) {
+		delete(p.unread, name)
+		return nil
+	}
+	f, err := openRead(p.src.place(name))
 	if errors.Is(err, fs.ErrNotExist) {
 		return p.missing(ctx, name)
 	}
 	if err != nil {
 		return err
 	}
-	fi, err := f.Stat()
+	stat, err := fstat(f)
 	if err != nil {
 		return errors.Join(err, f.Close())
 	}
 	delete(p.unread, name)
 	_, present := p.present[name]
 	_, placed := p.placed[name]
-	now := stampOf(p.srcID, fi, time.Now())
-	if p.follows(name) && p.upToDate(p.seen[name], now) {
-		return f.Close()
-	}
 	c := comparison{pair: p, name: name, source: f}
 	switch {
 	case placed: // with data of its own, see displaceAll
 		err = c.replace(ctx)
 	case present:
-		err = c.update(ctx, now)
+		err = c.update(ctx, stampOf(p.srcID, &stat, time.Now()))
 	default:
 		err = c.create(ctx)
 	}
@@ -51,6 +51,20 @@ func (p *pair) sync(ctx context.Context, name string) error {
 		p.seen[name] = c.next.Source
 	}
 	return nil
+}
+
+// asSeen reports whether a source is as an earlier round saw it, when its replica was equal. Most
+// files are, so this is most of the work of a round.
+func (p *pair) asSeen(name string) bool {
+	seen, ok := p.seen[name]
+	if !ok || !p.follows(name) {
+		return false
+	}
+	// NFS fetches the size and the times of a file when the file is opened. Without that,
+	// they may be a minute old.
+	var stat unix.Stat_t
+	err := withDescriptor(p.src.place(name), os.O_RDONLY, func(fd int) error { return unix.Fstat(fd, &stat) }) //mutant:trusts-cached-times
+	return err == nil && p.upToDate(seen, stampOf(p.srcID, &stat, time.Now()))
 }
 
 // upToDate reports whether the replica is up to date without reading the source. Now
@@ -128,14 +142,14 @@ func (c *comparison) begin() error {
 			return err
 		}
 	}
-	fi, err := c.source.Stat()
+	stat, err := fstat(c.source)
 	if err != nil {
 		return err
 	}
 	now := time.Now()
 	c.next = blockMap{
-		BlockSize: c.blockSize, Size: fi.Size(), Compared: true, Sums: make(map[int64]sum),
-		Source: reading{stamp: stampOf(c.srcID, fi, now), Read: now.UnixNano(), Closed: c.closed},
+		BlockSize: c.blockSize, Size: stat.Size, Compared: true, Sums: make(map[int64]sum),
+		Source: reading{stamp: stampOf(c.srcID, &stat, now), Read: now.UnixNano(), Closed: c.closed},
 	}
 	return nil
 }

@@ -60,11 +60,7 @@
 - name: trusts-cached-times
   guarantee: G9
   rule: a round opens a file before it trusts its size and times, which NFS caches
-  new: |
-    if fi, err := lstat(p.src.place(name)); err == nil && p.upToDate(p.seen[name], stampOf(p.srcID, fi, time.Now())) {
-      return nil
-    }
-    f, err := openRead(p.src.place(name))
+  new: 'err := unix.Stat(p.src.place(name), &stat)'
   tests: [./driverhost/file RoundsOpen]
 
 - name: locks-of-one-node-only
@@ -76,7 +72,7 @@
 - name: promoted-without-the-reserve
   guarantee: G6
   rule: a failover to a full site leaves no volume behind for want of space for its name
-  new: 'err = rename(s.replica(name), s.place(name))'
+  new: 'err = dirs.rename(s.replica(name), s.place(name))'
   tests: [./driverhost/file PromotedOnAFull]
 
 - name: unfinished-copies-kept
