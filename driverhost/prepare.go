@@ -41,7 +41,7 @@ func (h *Host) Prepare(ctx context.Context, p Preparation) error {
 	}
 	done, err := w.submit(ctx, fsm.CallLook, func(ctx context.Context, driver Driver, token Token) error {
 		preparer, ok := driver.(Preparer)
-		if !ok {
+		if !ok || !driver.Capabilities().Prepare { // it may have been replaced meanwhile
 			return nil
 		}
 		volumes, _, groups := w.describer(ctx, driver).moving(p.Cluster, p.Group, p.Target)

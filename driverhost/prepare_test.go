@@ -58,6 +58,14 @@ func TestPreparation(t *testing.T) {
 			t.Errorf("got %v after %q", err, n.heard())
 		}
 	})
+	bubble(t, "is not made by a driver that has lost the capability", func(t *testing.T) {
+		n, d := hosting(t)
+		synctest.Wait()
+		d.can.Prepare = false // the host still remembers it
+		if err := n.prepare(); err != nil || n.count("prepare") > 0 {
+			t.Errorf("got %v after %q", err, n.heard())
+		}
+	})
 	bubble(t, "that hangs holds up the drain, but not the request", func(t *testing.T) {
 		n, d := hosting(t)
 		release := make(chan struct{})
