@@ -12,7 +12,7 @@ import (
 // character, line break, change of direction and invalid byte. It leaves backslashes alone,
 // so a second call changes nothing.
 func Text(s string) string {
-	if utf8.ValidString(s) && !strings.ContainsFunc(s, steers) {
+	if plain(s) || utf8.ValidString(s) && !strings.ContainsFunc(s, steers) {
 		return s
 	}
 	var shown strings.Builder
@@ -26,6 +26,16 @@ func Text(s string) string {
 		s = s[size:]
 	}
 	return shown.String()
+}
+
+// plain reports whether s is printable ASCII, as nearly every line of a log is.
+func plain(s string) bool {
+	for i := range len(s) {
+		if s[i] < ' ' || s[i] > '~' {
+			return false
+		}
+	}
+	return true
 }
 
 // steers spares the joiners, which Persian words and emoji need.
