@@ -15,7 +15,7 @@ type disk struct {
 }
 
 // watchDisk writes to a file and syncs it twenty times a second, until the test ends.
-func (d *deployment) watchDisk(t *testing.T) *disk {
+func (d *deployment) watchDisk(t testing.TB) *disk {
 	t.Helper()
 	f, err := os.Create(d.Path("watched"))
 	if err != nil {

@@ -23,6 +23,8 @@ func BenchmarkManyFiles(b *testing.B) {
 					d.awaitReplicas(to[0])
 					report(b, "ms-"+to[1], d.failover(b, to[0], to[1]))
 				}
+				// The files of the site that was just left are no replicas yet.
+				report(b, "ms-forced-at-once", max(d.failover(b, "site-b", client.Forced), d.failover(b, "default", client.Forced)))
 			}
 			d.awaitReplicas("site-b")
 			report(b, "ms-by-name", d.page(b, "?name=v7", 1))

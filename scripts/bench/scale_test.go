@@ -33,7 +33,7 @@ func BenchmarkSiteLoss(b *testing.B) {
 			d := start(b, setup{logs: b.ArtifactDir(), clusters: clusters})
 			marker := d.restore(b, *scaleVolumes)
 			first, last := d.page(b, "", 1000), d.page(b, "?marker="+marker, 1000)
-			from, to, slowest := "default", "site-b", d.commitMeanwhile(b)
+			from, to, slowest, disk := "default", "site-b", d.commitMeanwhile(b), d.watchDisk(b)
 			var took []time.Duration
 			for b.Loop() {
 				took = append(took, d.loseSite(b, from, to))
@@ -41,6 +41,7 @@ func BenchmarkSiteLoss(b *testing.B) {
 			}
 			report(b, "ms-failover", median(took))
 			report(b, "ms-slowest-commit", slowest())
+			report(b, "ms-slowest-fsync-baseline", disk.slowest())
 			report(b, "ms-first-page", first)
 			report(b, "ms-last-page", last)
 			leader := strconv.Itoa(d.leader().PID())
