@@ -33,10 +33,11 @@ func (r *remote) Find(ctx context.Context, req driverhost.FindRequest) (driverho
 		Call: longCallWith(driverhost.Token{}), ActiveBackendId: req.ActiveBackendID,
 		Snapshots: each(req.Snapshots, snapshotToWire), Groups: groupsToWire(req.Groups),
 	}
-	if err := setVolumes(wire, req.Volumes); err != nil {
+	volumes, err := withVolumes(wire, req.Volumes)
+	if err != nil {
 		return driverhost.FindResult{}, err
 	}
-	out, err := r.driver.Find(ctx, wire)
+	out, err := r.driver.Find(ctx, wire, volumes)
 	return driverhost.FindResult{
 		Unreached: out.GetUnreached(), Groups: groupsOf(out.GetGroups()),
 		Volumes: each(out.GetVolumes(), func(v *driverpb.FoundVolume) driverhost.FoundVolume {

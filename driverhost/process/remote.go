@@ -3,10 +3,6 @@ package process
 import (
 	"context"
 	"encoding/json"
-	"fmt"
-
-	"google.golang.org/protobuf/encoding/protowire"
-	"google.golang.org/protobuf/proto"
 
 	"github.com/lockstep-storage/lockstep/driverhost"
 	"github.com/lockstep-storage/lockstep/driverhost/process/driverpb"
@@ -154,10 +150,11 @@ func (r *remote) Failover(ctx context.Context, req driverhost.FailoverRequest) (
 		Call: longCallWith(req.Token), Id: req.ID, From: req.From, Target: req.Target, Planned: req.Planned,
 		Group: req.Group, Groups: each(req.Groups, moveToWire), Identity: req.Identity, Others: each(req.Others, volumeToWire),
 	}
-	if err := setVolumes(wire, req.Volumes); err != nil {
+	volumes, err := withVolumes(wire, req.Volumes)
+	if err != nil {
 		return driverhost.FailoverResult{}, err
 	}
-	out, err := r.driver.Failover(ctx, wire)
+	out, err := r.driver.Failover(ctx, wire, volumes)
 	return driverhost.FailoverResult{Volumes: each(out.GetVolumes(), resultOf), OldSite: oldSites()[out.GetOldSite()]}, err
 }
 
@@ -173,34 +170,15 @@ func (r *remote) FailoverCompleted(ctx context.Context, req driverhost.FailoverC
 
 // Demote implements [driverhost.Driver].
 func (r *remote) Demote(ctx context.Context, req driverhost.DemoteRequest) error {
-	wire, err := demotionToWire(longCallWith(req.Token), req)
+	wire := demotionToWire(longCallWith(req.Token), req)
+	volumes, err := withVolumes(wire, req.Volumes)
 	if err == nil {
-		_, err = r.driver.Demote(ctx, wire)
+		_, err = r.driver.Demote(ctx, wire, volumes)
 	}
 	return err
 }
 
-func demotionToWire(call *driverpb.Call, req driverhost.DemoteRequest) (*driverpb.DemoteRequest, error) {
-	wire := &driverpb.DemoteRequest{Call: call, Id: req.ID, From: req.From, Target: req.Target, Group: req.Group, Groups: each(req.Groups, moveToWire)}
-	return wire, setVolumes(wire, req.Volumes)
-}
-
-// setVolumes sets the field "volumes" of a request in its encoded form, which gRPC sends as it
-// is. A message for each volume would take three times the memory of that form.
-func setVolumes(req proto.Message, volumes []driverhost.Volume) error {
-	const usualSize = 96 // in bytes
-	field := req.ProtoReflect().Descriptor().Fields().ByName("volumes").Number()
-	list := make([]byte, 0, usualSize*len(volumes))
-	var wire driverpb.Volume
-	var one []byte
-	for _, v := range volumes {
-		fillVolume(&wire, v)
-		var err error
-		if one, err = (proto.MarshalOptions{}).MarshalAppend(one[:0], &wire); err != nil {
-			return fmt.Errorf("encode volume %s: %w", v.ID, err)
-		}
-		list = protowire.AppendBytes(protowire.AppendTag(list, field, protowire.BytesType), one)
-	}
-	req.ProtoReflect().SetUnknown(list)
-	return nil
+// demotionToWire leaves the volumes to [withVolumes].
+func demotionToWire(call *driverpb.Call, req driverhost.DemoteRequest) *driverpb.DemoteRequest {
+	return &driverpb.DemoteRequest{Call: call, Id: req.ID, From: req.From, Target: req.Target, Group: req.Group, Groups: each(req.Groups, moveToWire)}
 }

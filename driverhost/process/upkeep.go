@@ -25,9 +25,10 @@ func (s *server) Tend(ctx context.Context, req *driverpb.TendRequest) (*driverpb
 
 // Prepare implements [driverhost.Preparer].
 func (r *remote) Prepare(ctx context.Context, req driverhost.DemoteRequest) error {
-	wire, err := demotionToWire(callWith(req.Token), req)
+	wire := demotionToWire(callWith(req.Token), req)
+	volumes, err := withVolumes(wire, req.Volumes)
 	if err == nil {
-		_, err = r.driver.Prepare(ctx, wire)
+		_, err = r.driver.Prepare(ctx, wire, volumes)
 	}
 	return err
 }
