@@ -360,7 +360,7 @@ ceph: ceph-programs ## The driver for Ceph RBD and Cinder's against two real clu
 
 .PHONY: ceph-bench
 ceph-bench: ## Planned and forced failovers of 100 images: RBDDriver alone, hosted by Lockstep, our driver, and Ceph's own part
-	set -e; for bench in Failover/alone Failover/hosted Failover/ours Failover/floor Failover/safe SnapshotMode; do \
+	set -e; for bench in Failover/alone Failover/hosted Failover/ours Failover/librbd Failover/floor SnapshotMode; do \
 		$(MAKE) ceph CEPH="-test.run=none -test.bench=$$bench -test.benchtime=1x -volumes=100"; done
 	$(MAKE) ceph CEPH='-test.run=Disaster -volumes=100'
 
@@ -493,7 +493,7 @@ bench-peers: build ## Compare Lockstep with etcd and bare Raft in ROUNDS turns, 
 	go test -run='^$$' -bench='FarSites|ManyFiles' -benchtime=1x -timeout=30m ./scripts/bench | tee -a bin/peers.md
 	$(INSTALL) $(NEEDS_move)
 	scripts/move/run -bin bin/lockstep -run failover -volumes 1000 | tee -a bin/peers.md
-	for bench in floor safe ours; do $(MAKE) ceph CEPH="-test.run=none -test.bench=Failover/$$bench -test.benchtime=1x -volumes=100" | grep "^$$bench\|preflight" | tee -a bin/peers.md; done
+	for bench in librbd floor ours; do $(MAKE) ceph CEPH="-test.run=none -test.bench=Failover/$$bench -test.benchtime=1x -volumes=100" | grep "^$$bench\|preflight" | tee -a bin/peers.md; done
 
 .PHONY: recovery
 recovery: build ## How long it takes to continue after kill -9, RUNS times each; bin/recovery.json, and the nodes' logs in bin/_artifacts

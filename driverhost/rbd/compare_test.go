@@ -25,16 +25,16 @@ import (
 
 // BenchmarkFailover measures how long failovers take with a driver, from the call until the
 // driver has answered: first a planned one, then a forced one after the loss of the site. The
-// driver "alone" is RBDDriver as Cinder calls it, without Lockstep. "floor" and "safe" are no
-// drivers, but librbd alone.
+// driver "alone" is RBDDriver as Cinder calls it, without Lockstep. "librbd" and "floor" are no
+// drivers, but librbd alone: with the fewest calls, and with those that safety needs.
 //
 // Each driver needs clusters of its own, because mirror daemons that still turn round the images
 // of another would delay it. So run it with make ceph-bench.
 func BenchmarkFailover(b *testing.B) {
 	for name, opener := range map[string]func(*lab) func(string) failover{
 		"alone":  func(l *lab) func(string) failover { return l.alone },
+		"librbd": func(l *lab) func(string) failover { return l.bare },
 		"floor":  func(l *lab) func(string) failover { return l.floor },
-		"safe":   func(l *lab) func(string) failover { return l.safeFloor },
 		"hosted": func(l *lab) func(string) failover { return l.with(hosted) },
 		"ours":   func(l *lab) func(string) failover { return l.with(ours) },
 	} {

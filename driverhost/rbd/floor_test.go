@@ -14,8 +14,8 @@ import (
 	"github.com/lockstep-storage/lockstep/driverhost"
 )
 
-// floor makes only the calls without which Ceph cannot fail over: it demotes and promotes.
-func (l *lab) floor(string) failover {
+// bare makes only the calls without which Ceph cannot fail over: it demotes and promotes.
+func (l *lab) bare(string) failover {
 	pools := map[string]*rados.IOContext{"default": l.client("a"), target: l.client("b")}
 	return func(req driverhost.FailoverRequest) error {
 		if req.Planned {
@@ -29,9 +29,9 @@ func (l *lab) floor(string) failover {
 	}
 }
 
-// safeFloor adds the calls without which images may lose data or stay read-only. A planned failover
+// floor adds the calls without which images may lose data or stay read-only. A planned failover
 // first sends a mark, a forced one cuts off the mirror daemon, and both take each image's lock.
-func (l *lab) safeFloor(string) failover {
+func (l *lab) floor(string) failover {
 	conns, pools := map[string]*rados.Conn{}, map[string]*rados.IOContext{}
 	for id, site := range map[string]string{"default": "a", target: "b"} {
 		conns[id], pools[id] = l.connection(site)
