@@ -99,6 +99,34 @@ func TestTheChainContinuesAcrossFilesAndRestarts(t *testing.T) {
 }
 
 // TestEveryEditIsFound removes, changes and swaps each line in turn.
+// Decisions that wait together share a write.
+func TestABurstEndsEachFileAfterTheRecordThatFillsIt(t *testing.T) {
+	t.Parallel()
+	const size, burst = 1000, 150
+	dir := t.TempDir()
+	l := audit.New(audit.Config{Node: "node1", Dir: dir, FileSize: size, Files: burst, Logger: hclog.NewNullLogger()})
+	node{Log: l}.record(1, burst)
+	ctx, cancel := context.WithCancel(t.Context())
+	cancel()
+	if err := l.Run(ctx); err != nil {
+		t.Fatal(err)
+	}
+	if report := verify(t, dir); report.Records != burst || len(report.Problems) > 0 {
+		t.Errorf("got %+v", report)
+	}
+	files, err := audit.Files(dir)
+	if err != nil {
+		t.Fatal(err)
+	}
+	for i, file := range files {
+		text, err := os.ReadFile(file)
+		lastBegins := bytes.LastIndexByte(bytes.TrimSpace(text), '\n') + 1
+		if err != nil || lastBegins >= size || len(text) < size && i < len(files)-1 {
+			t.Errorf("%s has %d bytes, and its last record begins at %d: %v", file, len(text), lastBegins, err)
+		}
+	}
+}
+
 func TestEveryEditIsFound(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()

@@ -52,6 +52,8 @@ type chain struct {
 	size   int64
 	dirty  bool   // the file has records that may not be on disk yet
 	last   Record // its number and its hash continue the chain
+
+	lines bytes.Buffer // of one write
 }
 
 // open continues after the last record in the directory. It removes a line that a crash
@@ -138,9 +140,9 @@ func (c *chain) create() error {
 	return err
 }
 
-// add appends a record. After an error the record is not in the file, and the next call
-// opens the directory again.
-func (c *chain) add(r Record) (err error) {
+// add appends records with one write, until the file is full, and returns how many. After an error
+// none of them is in the file, and the next call opens the directory again.
+func (c *chain) add(records []Record) (added int, err error) {
 	defer func() {
 		if err != nil {
 			err = errors.Join(err, c.close())
@@ -148,24 +150,29 @@ func (c *chain) add(r Record) (err error) {
 	}()
 	if c.file == nil {
 		if err := c.open(); err != nil {
-			return err
+			return 0, err
 		}
 	}
 	if c.size >= c.limit {
 		if err := errors.Join(c.close(), c.create()); err != nil {
-			return err
+			return 0, err
 		}
 	}
-	r.Number, r.Previous = c.last.Number+1, c.last.Hash
-	line, err := r.line()
-	if err != nil {
-		return err
+	c.lines.Reset()
+	last, size := &c.last, c.size
+	for ; added == 0 || added < len(records) && size < c.limit; added++ {
+		r := &records[added]
+		r.Number, r.Previous = last.Number+1, last.Hash
+		if err := r.appendTo(&c.lines); err != nil {
+			return 0, err
+		}
+		last, size = r, c.size+int64(c.lines.Len())
 	}
-	if _, err := c.file.Write(line); err != nil {
-		return errors.Join(err, c.file.Truncate(c.size)) // a full disk may have taken a part
+	if _, err := c.file.Write(c.lines.Bytes()); err != nil {
+		return 0, errors.Join(err, c.file.Truncate(c.size)) // a full disk may have taken a part
 	}
-	c.size, c.last, c.dirty = c.size+int64(len(line)), r, true
-	return nil
+	c.size, c.last, c.dirty = size, *last, true
+	return added, nil
 }
 
 func (c *chain) sync() error {

@@ -3,6 +3,7 @@ package audit
 import (
 	"cmp"
 	"context"
+	"runtime"
 	"sync/atomic"
 	"time"
 
@@ -15,6 +16,7 @@ import (
 
 const (
 	queued    = 4096            // decisions that wait for the disk
+	atOnce    = 64              // decisions that share a write
 	syncEvery = time.Second     // a loss of power costs the records of this time
 	stopLimit = 3 * time.Second // how long the end of a node waits for the disk
 )
@@ -109,18 +111,29 @@ func (l *Log) write(ctx context.Context) {
 	for ctx.Err() == nil {
 		select {
 		case d := <-l.queue:
-			w.decided(d)
+			runtime.Gosched() // under load, other requests end meanwhile
+			w.decided(l.with(d))
 		case <-tick.C:
 			w.check(w.tend())
 		case <-ctx.Done():
 		}
 	}
 	for len(l.queue) > 0 { // the API has ended, so nothing is added
-		w.decided(<-l.queue)
+		w.decided(l.with(<-l.queue))
 	}
 	w.check(cmp.Or(w.recovered(), w.freeze()))
 	w.check(w.close())
 	w.anchor("closed audit files")
+}
+
+// with returns the record of a decision, and those of the next ones in the queue.
+func (l *Log) with(first api.Decision) []Record {
+	records := make([]Record, min(1+len(l.queue), atOnce))
+	records[0].Decision = first
+	for i := 1; i < len(records); i++ {
+		records[i].Decision = <-l.queue
+	}
+	return records
 }
 
 // writer is the side of a log that may hang.
@@ -137,26 +150,40 @@ type writer struct {
 	incarnation uint64 // of the last recovery that the files are known to hold
 }
 
-func (w *writer) decided(d api.Decision) {
-	err := w.put(Record{Decision: d})
-	if err != nil {
-		w.drop(1)
+func (w *writer) decided(records []Record) {
+	for len(records) > 0 {
+		done, err := w.putSome(records)
+		if err != nil {
+			done = len(records)
+			w.drop(uint64(done))
+		}
+		w.check(err)
+		records = records[done:]
 	}
-	w.check(err)
 }
 
-// put appends a record, which counts the decisions that were dropped before it.
+// put appends one record.
 func (w *writer) put(r Record) error {
+	_, err := w.putSome([]Record{r})
+	return err
+}
+
+// putSome appends the records that go into one file, and returns how many. The first counts the
+// decisions that were dropped before it.
+func (w *writer) putSome(records []Record) (int, error) {
 	if err := w.room(); err != nil {
-		return err
+		return 0, err
 	}
 	w.letGo()
-	r.Node, r.Dropped = w.cfg.Node, w.dropped.Swap(0)
-	err := w.add(r)
-	if err != nil {
-		w.dropped.Add(r.Dropped)
+	for i := range records {
+		records[i].Node = w.cfg.Node
 	}
-	return err
+	records[0].Dropped = w.dropped.Swap(0)
+	added, err := w.add(records)
+	if err != nil {
+		w.dropped.Add(records[0].Dropped)
+	}
+	return added, err
 }
 
 // letGo closes the file if it is no longer in its place, as after logrotate. The next

@@ -43,16 +43,18 @@ type End struct {
 // the line and not what a JSON library makes of them.
 const hashField = `,"hash":"`
 
-// line returns the record as a line, and sets its hash.
-func (r *Record) line() ([]byte, error) {
+// appendTo adds the record as a line, and sets its hash.
+func (r *Record) appendTo(lines *bytes.Buffer) error {
+	const end = "\"}\n"
+	start := lines.Len()
 	r.Hash = ""
-	text, err := json.Marshal(r)
-	if err != nil {
-		return nil, fmt.Errorf("encode record: %w", err)
+	if err := json.NewEncoder(lines).Encode(r); err != nil {
+		return fmt.Errorf("encode record: %w", err)
 	}
-	text = bytes.TrimSuffix(text, []byte(hashField+`"}`))
-	r.Hash = hashOf(text)
-	return append(text, hashField+r.Hash+"\"}\n"...), nil
+	lines.Truncate(lines.Len() - len(hashField+end))
+	r.Hash = hashOf(lines.Bytes()[start:])
+	lines.WriteString(hashField + r.Hash + end)
+	return nil
 }
 
 func hashOf(text []byte) string {

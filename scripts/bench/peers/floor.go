@@ -9,6 +9,7 @@ import (
 	"net/http"
 	"os"
 	"path/filepath"
+	"runtime"
 	"runtime/debug"
 	"strings"
 	"sync/atomic"
@@ -158,17 +159,24 @@ func (f *floor) note(req *http.Request, c change, binary string) {
 }
 
 // writeAudit appends records, each with the hash of the one before, until a write fails or the file
-// is moved.
+// is moved. Those that wait share a write.
 func (f *floor) writeAudit(path string) error {
 	file, err := os.Create(path)
-	for n, previous := 1, ""; err == nil; n++ {
-		r := <-f.audit
-		r.Number, r.Previous = n, previous
-		line, _ := json.Marshal(r) // texts and a time always encode
-		sum := sha256.Sum256(line)
-		previous = hex.EncodeToString(sum[:])
+	var lines []byte
+	for number, hash := 1, ""; err == nil; lines = lines[:0] {
+		for more := true; more; more = len(f.audit) > 0 {
+			r := <-f.audit
+			if len(lines) == 0 {
+				runtime.Gosched()
+			}
+			r.Number, r.Previous = number, hash
+			line, _ := json.Marshal(r) // texts and a time always encode
+			sum := sha256.Sum256(line)
+			number, hash = number+1, hex.EncodeToString(sum[:])
+			lines = append(append(lines, line[:len(line)-1]...), `,"hash":"`+hash+"\"}\n"...)
+		}
 		if _, err = os.Stat(path); err == nil {
-			_, err = file.Write(append(line[:len(line)-1], `,"hash":"`+previous+"\"}\n"...))
+			_, err = file.Write(lines)
 		}
 	}
 	return err
