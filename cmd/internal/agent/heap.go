@@ -16,7 +16,7 @@ const (
 	leastHeap   = 4 << 20  // in bytes; Go takes a smaller heap for this large
 )
 
-// paceCollector lets the garbage of one second pile up between two collections, until ctx
+// paceCollector lets the garbage of a busy second pile up between two collections, until ctx
 // ends. An operator's GOGC takes precedence.
 func paceCollector(ctx context.Context) error {
 	if os.Getenv("GOGC") != "" {
@@ -26,7 +26,7 @@ func paceCollector(ctx context.Context) error {
 	tick := time.NewTicker(time.Second)
 	defer tick.Stop()
 	heap := []metrics.Sample{{Name: "/gc/heap/allocs:bytes"}, {Name: "/gc/heap/live:bytes"}}
-	allocated, percent := uint64(0), 100
+	allocated, busy, percent := uint64(0), uint64(0), 100
 	for {
 		select {
 		case <-tick.C:
@@ -34,7 +34,8 @@ func paceCollector(ctx context.Context) error {
 			return nil
 		}
 		metrics.Read(heap)
-		if next := garbagePercent(heap[0].Value.Uint64()-allocated, heap[1].Value.Uint64()); next != percent {
+		busy = recentPeak(busy, heap[0].Value.Uint64()-allocated)
+		if next := garbagePercent(busy, heap[1].Value.Uint64()); next != percent {
 			percent = next
 			debug.SetGCPercent(percent)
 		}
@@ -42,8 +43,15 @@ func paceCollector(ctx context.Context) error {
 	}
 }
 
+// recentPeak returns the most bytes that a node has allocated in one of the recent seconds. Load
+// comes in bursts, and the first second of each would otherwise run with the allowance of an idle
+// node. A peak fades within a minute.
+func recentPeak(before, lastSecond uint64) uint64 {
+	return min(max(before-before/16, lastSecond), mostGarbage)
+}
+
 // garbagePercent returns the GOGC for the bytes that a node allocates in a second and those
 // that it keeps. It is never below Go's default, and changes in steps of that.
 func garbagePercent(perSecond, live uint64) int {
-	return 100 * int(max(min(perSecond, mostGarbage)/max(live, leastHeap), 1))
+	return 100 * int(max(perSecond/max(live, leastHeap), 1))
 }
