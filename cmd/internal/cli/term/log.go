@@ -27,9 +27,16 @@ func (e events) Write(event []byte) (int, error) {
 	if e.json {
 		e.screen.JSON(event)
 	} else {
-		e.screen.Line(block.ReplaceAllStringFunc(strings.TrimSuffix(string(event), "\n"), inline))
+		e.screen.Line(oneLine(strings.TrimSuffix(string(event), "\n")))
 	}
 	return len(event), e.screen.Failure()
+}
+
+func oneLine(event string) string {
+	if !strings.Contains(event, "\n") { // each change that a user asks for is such an event
+		return event
+	}
+	return block.ReplaceAllStringFunc(event, inline)
 }
 
 // inline turns a block into key="value".
