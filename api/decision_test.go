@@ -88,6 +88,14 @@ func TestADecisionSaysWhoAskedForWhat(t *testing.T) {
 	}
 }
 
+func TestADecisionTakesFromTheQueryWhatTheBodyLacks(t *testing.T) {
+	t.Parallel()
+	d := newAudited(t).ask(auth.RoleReader, http.MethodPost, "/v1/failovers?cluster=a&mode=forced&force=&password=p", `{"cluster": "b", "mode": ""}`)
+	if d == nil || d.Asked.String() != "cluster=b mode=forced" {
+		t.Errorf("got %+v", d)
+	}
+}
+
 func TestADecisionSaysWhatARefusedUserWanted(t *testing.T) {
 	t.Parallel()
 	d := newAudited(t).ask(auth.RoleReader, http.MethodPost, "/v1/failovers", `{"cluster": "`+apitest.ClusterAA+`", "backend_id": "site-b"}`)

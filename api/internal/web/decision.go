@@ -122,13 +122,15 @@ func (x *Exchange) host() string {
 	return x.origin.client.String()
 }
 
-// askedFields returns the names of the fields that a decision repeats.
-func askedFields() []string {
-	return []string{
-		"accept_findings", "address", "allow_attached_volume", "attachment_id", "backend_id", "binary", "cascade", "cluster", "digest", "disabled_reason", "drill_every", "enable", "force", "format", "group", "group_type",
+// isAsked reports whether a decision repeats a field.
+func isAsked(name string) bool {
+	switch name {
+	case "accept_findings", "address", "allow_attached_volume", "attachment_id", "backend_id", "binary", "cascade", "cluster", "digest", "disabled_reason", "drill_every", "enable", "force", "format", "group", "group_type",
 		"host", "id", "keep", "leave", "level", "lost_hosts", "max_loss", "mode", "name", "new_size", "new_type", "project", "reason", "readonly", "remove_node_after", "replace", "replace_voter_after", "sample", "secondary_backend_id",
-		"server", "servers", "size", "snapshot_id", "status", "unset", "vol_type_id", "volume_id", "volume_type", "volume_uuid", "voters",
+		"server", "servers", "size", "snapshot_id", "status", "unset", "vol_type_id", "volume_id", "volume_type", "volume_uuid", "voters":
+		return true
 	}
+	return false
 }
 
 // asked returns what the query and the body ask for. It looks only at a body that a
@@ -142,12 +144,23 @@ func (x *Exchange) asked() Asked {
 	if name != "" && strings.HasSuffix(x.Route, "/action") {
 		asked["action"] = noted(name)
 	}
-	for _, name := range askedFields() {
-		if value := cmp.Or(scalar(body[name]), x.Query.Get(name)); value != "" {
-			asked[name] = noted(value)
+	for name := range x.Query {
+		if isAsked(name) {
+			asked.note(name, x.Query.Get(name))
+		}
+	}
+	for name, value := range body { // it takes precedence
+		if isAsked(name) {
+			asked.note(name, scalar(value))
 		}
 	}
 	return asked
+}
+
+func (a Asked) note(name, value string) {
+	if value != "" {
+		a[name] = noted(value)
+	}
 }
 
 // askedBody returns the fields of the body. It returns none if users choose their names,

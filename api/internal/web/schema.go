@@ -117,7 +117,7 @@ func (x *Exchange) Decode(all *Schemas, schema string, v any) error {
 // Check checks a body that was read before against a schema. Its errors repeat those of
 // Python's jsonschema, which scripts match.
 func (x *Exchange) Check(all *Schemas, schema string) error {
-	doc, err := jsonschema.UnmarshalJSON(bytes.NewReader(x.raw))
+	doc, err := x.object.document()
 	if err != nil {
 		return BadRequest(msgBody)
 	}
@@ -134,6 +134,19 @@ func (x *Exchange) Check(all *Schemas, schema string) error {
 		return cmp.Or(cmp.Compare(a.rank, b.rank), slices.Compare(a.at, b.at))
 	})
 	return found[0].fault(x.raw)
+}
+
+// document returns the object as the validator takes it. Texts need no second pass of the decoder.
+func (o Object) document() (doc map[string]any, err error) {
+	doc = make(map[string]any, len(o))
+	for name, value := range o {
+		if value[0] == '"' {
+			doc[name] = textOf(value)
+		} else if doc[name], err = jsonschema.UnmarshalJSON(bytes.NewReader(value)); err != nil {
+			return nil, err
+		}
+	}
+	return doc, nil
 }
 
 // problemAt is one violation of a schema and its location.
