@@ -76,10 +76,14 @@ func passing(err error) bool {
 
 // submit returns the leader's answer to an entry.
 func (n *Node) submit(ctx context.Context, entry []byte) (applyAnswer, error) {
-	if leader, known := n.leaderID(); known && leader != n.cfg.ID {
-		if is, _ := n.roster.Said(leader); is.TakesMany {
-			return n.forwarder.send(ctx, entry)
-		}
+	before := n.leaderTerm()
+	if before.leader == n.cfg.ID {
+		ctx, cancel := n.untilAfter(ctx, before)
+		defer cancel()
+		return n.apply(ctx, n.cfg.ID, entry)
+	}
+	if is, _ := n.roster.Said(before.leader); is.TakesMany {
+		return n.forwarder.send(ctx, entry)
 	}
 	return askLeader[applyAnswer](ctx, n, methodApply, entry)
 }
