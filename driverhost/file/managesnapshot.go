@@ -42,7 +42,7 @@ func (s *site) manageSnapshot(ctx context.Context, m sidecar) (sizeGiB int64, er
 		err = s.renameSnapshot(ctx, m)
 	}
 	if err == nil {
-		_, err = s.promoteName(ctx, m.Name)
+		_, err = s.promoteName(ctx, nil, m.Name)
 	}
 	if err == nil {
 		err = s.syncDir(s.file("snapshots"), s.file("replicas"))
@@ -61,7 +61,7 @@ func (s *site) renameSnapshot(ctx context.Context, m sidecar) error {
 	if err := s.checkOrigin(m); err != nil { //mutant:snapshot-of-another-volume-adopted
 		return err
 	}
-	if _, err := s.promoteName(ctx, m.Reference); err != nil {
+	if _, err := s.promoteName(ctx, nil, m.Reference); err != nil {
 		return err
 	}
 	if err := errors.Join(s.writeSidecar(m), s.noteReplaced(m.Reference)); err != nil {

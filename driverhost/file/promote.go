@@ -71,7 +71,7 @@ func (p *promotion) moveAll(ctx context.Context, dirs openDirs, st siteState, e 
 // size.
 func (s *site) promoteVolume(ctx context.Context, dirs openDirs, v driverhost.Volume) (moved bool, err error) {
 	name := volumePrefix + v.ID
-	moved, err = s.promoteIn(ctx, dirs, name)
+	moved, err = s.promoteName(ctx, dirs, name)
 	if err != nil {
 		return moved, err
 	}
@@ -86,12 +86,7 @@ func (s *site) promoteVolume(ctx context.Context, dirs openDirs, v driverhost.Vo
 }
 
 // promoteName moves a replica into place, unless a file is already there.
-func (s *site) promoteName(ctx context.Context, name string) (moved bool, err error) {
-	return s.promoteIn(ctx, nil, name)
-}
-
-// promoteIn is promoteName for one of many files.
-func (s *site) promoteIn(ctx context.Context, dirs openDirs, name string) (moved bool, err error) {
+func (s *site) promoteName(ctx context.Context, dirs openDirs, name string) (moved bool, err error) {
 	if _, err := dirs.size(s.place(name)); !errors.Is(err, fs.ErrNotExist) {
 		return false, err
 	}
@@ -137,7 +132,7 @@ func (p *promotion) moveSnapshots(ctx context.Context, dirs openDirs) error {
 			continue
 		}
 		if err == nil {
-			_, err = p.target.promoteIn(ctx, dirs, name)
+			_, err = p.target.promoteName(ctx, dirs, name)
 		}
 		if err != nil {
 			p.d.log.Warn("snapshot not promoted", "failover", p.req.ID, "snapshot", name, "error", err)

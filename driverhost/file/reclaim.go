@@ -68,7 +68,7 @@ func (s *site) has(name string) (bool, error) {
 // promoteOwn ensures that a volume is in place, is writable and has whole GiB. It returns
 // the size.
 func (s *site) promoteOwn(ctx context.Context, name string) (sizeGiB int64, err error) {
-	if _, err := s.promoteName(ctx, name); err != nil {
+	if _, err := s.promoteName(ctx, nil, name); err != nil {
 		return 0, err
 	}
 	fi, err := lstat(s.place(name))

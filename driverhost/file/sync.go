@@ -101,7 +101,7 @@ func (p *pair) missing(ctx context.Context, name string) error {
 		case left && err == nil && p.src.lacks(volumePrefix+m.Volume):
 			return nil // it stays at the previous site with its volume
 		case left && st.Role == roleActive: //mutant:snapshot-left-behind
-			if moved, err = p.src.promoteName(ctx, name); err != nil {
+			if moved, err = p.src.promoteName(ctx, nil, name); err != nil {
 				return err
 			}
 			return p.src.syncDir(p.src.file("snapshots"), p.src.file("replicas"))

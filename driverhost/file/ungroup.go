@@ -83,7 +83,7 @@ func (d *Driver) ungroup(ctx context.Context, s *site, name string) error {
 		return err
 	}
 	return g.exclusive(ctx, func(siteState) error {
-		if _, err := g.promoteName(ctx, name); err != nil {
+		if _, err := g.promoteName(ctx, nil, name); err != nil {
 			return err
 		}
 		// First the group ends its replication, because a round fails if a listed file is missing.
