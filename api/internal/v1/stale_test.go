@@ -19,11 +19,12 @@ func TestOnlyEqualStaleReadsShareAnAnswer(t *testing.T) {
 		between       func(*testing.T, *apitest.Node)
 		shared        bool
 	}{
-		"equal":           {first: stale, second: stale, shared: true},
-		"linearizable":    {first: cluster, second: cluster},
-		"with an outlook": {first: stale + "&outlook=true", second: stale + "&outlook=true"},
-		"another path":    {first: "/v1/clusters/solo@bb?consistency=stale", second: stale},
-		"later":           {first: stale, second: stale, between: func(*testing.T, *apitest.Node) { time.Sleep(20 * time.Millisecond) }},
+		"equal":               {first: stale, second: stale, shared: true},
+		"linearizable":        {first: cluster, second: cluster},
+		"with an outlook":     {first: stale + "&outlook=true", second: stale + "&outlook=true"},
+		"another path":        {first: "/v1/clusters/solo@bb?consistency=stale", second: stale},
+		"later":               {first: stale, second: stale, between: func(*testing.T, *apitest.Node) { time.Sleep(20 * time.Millisecond) }},
+		"after half its time": {first: stale, second: stale, between: func(*testing.T, *apitest.Node) { time.Sleep(10 * time.Millisecond) }},
 		"after a commit": {first: stale, second: stale, between: func(t *testing.T, n *apitest.Node) {
 			t.Helper()
 			n.Do(t, fsm.SetServiceDisabled{Host: member, Disabled: true})

@@ -15,10 +15,21 @@ const sharedFor = 20 * time.Millisecond
 type SharedAnswer struct{ last atomic.Pointer[encodedAnswer] }
 
 type encodedAnswer struct {
-	path  string
-	index uint64 // of the state
-	until time.Time
-	body  []byte
+	path    string
+	index   uint64 // of the state
+	made    time.Time
+	body    []byte
+	renewed atomic.Bool // a request makes the next one
+}
+
+// serves reports whether a request may reuse the answer. In the second half of its time, one request
+// may not, and makes the next. Otherwise all that come after its end would make one each.
+func (a *encodedAnswer) serves(x *Exchange, now time.Time) bool {
+	if a == nil || a.index != x.State.Index() || a.path != x.Path {
+		return false
+	}
+	age := now.Sub(a.made)
+	return age < sharedFor/2 || age < sharedFor && a.renewed.Swap(true)
 }
 
 // Of returns a handler that answers with what view returns, as JSON.
@@ -31,7 +42,7 @@ func (s *SharedAnswer) Of(view func(*Exchange) (any, error)) Handler {
 			return err
 		}
 		a, now := s.last.Load(), time.Now()
-		if a == nil || a.index != x.State.Index() || a.path != x.Path || !now.Before(a.until) {
+		if !a.serves(x, now) {
 			shown, err := view(x)
 			if err != nil {
 				return err
@@ -40,7 +51,7 @@ func (s *SharedAnswer) Of(view func(*Exchange) (any, error)) Handler {
 			if err := encode(&body, shown); err != nil {
 				return err
 			}
-			a = &encodedAnswer{path: x.Path, index: x.State.Index(), until: now.Add(sharedFor), body: body.Bytes()}
+			a = &encodedAnswer{path: x.Path, index: x.State.Index(), made: now, body: body.Bytes()}
 			s.last.Store(a)
 		}
 		x.Bytes(http.StatusOK, TypeJSON, a.body)
