@@ -135,6 +135,8 @@ RUNS ?= 20
 LEASES ?=
 #: Turns of bench-peers
 ROUNDS ?= 5
+#: Images of Ceph in bench-peers
+IMAGES ?= 100
 
 ##@ Everyday
 .PHONY: build
@@ -485,15 +487,22 @@ bench-follow: build ## Time until the last of 100 servers works after a failover
 	$(INSTALL) $(NEEDS_follow)
 	scripts/cloud/run bench -baseline '$(BASELINE)'
 
+# Shows its input, and lists the lines that match in bin/peers.md.
+results = awk -v wanted="$1" '{ print; fflush() } $$0 ~ wanted { sub(/\t.*ns\/op/, ":"); $$1 = $$1; print "- " $$0 >>"bin/peers.md" }'
+
 .PHONY: bench-peers
 bench-peers: build ## Compare Lockstep with etcd and bare Raft in ROUNDS turns, then with round trips, bare files, Cinder and librbd; fails a fifth below the published ratios to etcd; bin/peers.md
 	go build -C scripts/bench/peers -o $(CURDIR)/bin/etcd go.etcd.io/etcd/server/v3
 	go build -C scripts/bench/peers -o $(CURDIR)/bin/peers .
 	bin/peers -rounds $(ROUNDS) -against docs/results/peers.json
-	go test -run='^$$' -bench='FarSites|ManyFiles' -benchtime=1x -timeout=30m ./scripts/bench | tee -a bin/peers.md
+	printf '\n## Far sites, and many files\n\n' >>bin/peers.md
+	go test -run='^$$' -bench='FarSites|ManyFiles' -benchtime=1x -timeout=30m ./scripts/bench | $(call results,^Benchmark)
 	$(INSTALL) $(NEEDS_move)
-	scripts/move/run -bin bin/lockstep -run failover -volumes 1000 | tee -a bin/peers.md
-	for bench in librbd floor ours; do $(MAKE) ceph CEPH="-test.run=none -test.bench=Failover/$$bench -test.benchtime=1x -volumes=100" | grep "^$$bench\|preflight" | tee -a bin/peers.md; done
+	printf '\n## Beside Cinder\n\n' >>bin/peers.md
+	scripts/move/run -bin bin/lockstep -run failover -volumes 1000 | $(call results,^failover of)
+	printf '\n## With Ceph\n\n' >>bin/peers.md
+	for bench in librbd floor ours; do \
+		$(MAKE) ceph CEPH="-test.run=none -test.bench=Failover/$$bench -test.benchtime=1x -volumes=$(IMAGES)" | $(call results,^$$bench|preflight); done
 
 .PHONY: recovery
 recovery: build ## How long it takes to continue after kill -9, RUNS times each; bin/recovery.json, and the nodes' logs in bin/_artifacts

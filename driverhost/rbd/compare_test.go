@@ -104,8 +104,11 @@ func (c *contender) failOver(l *lab, do failover, to *rados.IOContext, req drive
 			readOnly++
 		}
 	}
-	fmt.Printf("%s, %d volumes, planned %v: %.1f s, %d read-only, all data there: %v, error: %v\n",
-		c.name, len(c.volumes), req.Planned, took.Seconds(), readOnly, equal, err)
+	mode := map[bool]string{true: "planned", false: "forced"}[req.Planned]
+	fmt.Printf("%s, %d volumes, %s: %.1f s, %d read-only, all data there: %v\n", c.name, len(c.volumes), mode, took.Seconds(), readOnly, equal)
+	if err != nil {
+		fmt.Printf("%s reports: %v\n", c.name, err)
+	}
 }
 
 // failover fails volumes over with a driver that is open.
@@ -118,7 +121,7 @@ func (l *lab) with(p program) func(string) failover {
 		return func(req driverhost.FailoverRequest) error {
 			begin := time.Now()
 			prepare(ctx, d, req)
-			fmt.Printf("%s: the first %.1f s are the preflight\n", p.name, time.Since(begin).Seconds())
+			fmt.Printf("%s: the preflight takes %.1f s of the next time\n", p.name, time.Since(begin).Seconds())
 			return failOverWith(ctx, d, req)
 		}
 	}

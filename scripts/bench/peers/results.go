@@ -72,6 +72,7 @@ func (all *results) add(r row, system string, rate float64) {
 // write prints the table, and writes it and the single results to dir.
 func (all *results) write(dir, idleRow string) error {
 	var table strings.Builder
+	table.WriteString("## Requests\n\nA ratio is the median of the rounds' ratios, so it can differ from that of the columns.\n\n")
 	table.WriteString("| operations per second, median | etcd | bare raft | floor | Lockstep | floor / etcd | Lockstep / etcd |\n|---|---|---|---|---|---|---|\n")
 	for _, r := range *all {
 		fmt.Fprintf(&table, "| %s | %s | %s | %s | %s | %s | %s |\n", r.row, shown(r.Rates["etcd"]), shown(r.Rates["raft"]), shown(r.Rates["floor"]),
