@@ -95,7 +95,7 @@
 - name: reason-not-recorded
   guarantee: trust
   rule: the record of a change holds the reason that the user gave
-  new: 'reason := asked["disabled_reason"]'
+  new: 'reason := cmp.Or(asked["disabled_reason"])'
   tests: [./api EveryChangeRecords]
   quick: true
 
