@@ -79,6 +79,9 @@ func TestADecisionSaysWhoAskedForWhat(t *testing.T) {
 	if d := a.ask(auth.RoleOperator, http.MethodPost, "/v1/failovers", `{"cluster": "`+apitest.ClusterAA+`", "backend_id": "site-c"}`); d == nil || d.Code != "failing_over" {
 		t.Errorf("a refused failover: %+v", d)
 	}
+	if says := `code="failing over"`; !strings.Contains(a.log.String(), says) {
+		t.Errorf("the log does not say %s:\n%s", says, a.log.String())
+	}
 	if d := a.ask(auth.RoleAdmin, http.MethodPost, "/v3/volumes/"+ourVolume+"/action", `{"os-extend": {"new_size": 3}}`); d == nil || d.Asked["action"] != "os-extend" || d.Asked["new_size"] != "3" {
 		t.Errorf("an action: %+v", d)
 	}

@@ -64,7 +64,7 @@ func (s *Server) record(x *web.Exchange) {
 		return
 	}
 	s.log.Info("audited request", "user", d.User, "roles", d.Roles, "from", d.From, "method", d.Method, "path", d.Path, "asked", d.Asked,
-		"reason", d.Reason, "status", d.Status, "code", string(d.Code), "failover", d.Failover, "request", d.Request, "suppressed", d.Suppressed)
+		"reason", d.Reason, "status", d.Status, "code", d.Code, "failover", d.Failover, "request", d.Request, "suppressed", d.Suppressed)
 	s.cfg.Audit(d)
 }
 
