@@ -98,7 +98,6 @@ func TestTheChainContinuesAcrossFilesAndRestarts(t *testing.T) {
 	}
 }
 
-// TestEveryEditIsFound removes, changes and swaps each line in turn.
 // Decisions that wait together share a write.
 func TestABurstEndsEachFileAfterTheRecordThatFillsIt(t *testing.T) {
 	t.Parallel()
@@ -127,6 +126,7 @@ func TestABurstEndsEachFileAfterTheRecordThatFillsIt(t *testing.T) {
 	}
 }
 
+// TestEveryEditIsFound removes, changes and swaps each line in turn.
 func TestEveryEditIsFound(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
