@@ -26,7 +26,8 @@ type deployment struct {
 }
 
 // found starts three nodes, and waits until all of them serve. The driver is one whose old
-// sites wait for an operator, as those of many arrays do.
+// sites wait for an operator, as those of many arrays do. Such a site has no lag, so a third one
+// follows after a failover.
 func found(t *testing.T) *deployment {
 	t.Helper()
 	pager := httptest.NewServer(http.HandlerFunc(func(http.ResponseWriter, *http.Request) {}))
@@ -54,8 +55,8 @@ backends:
   - name: files
     cluster: %[3]s
     driver: %[4]s
-    targets: [site-b]
-    options: {sites: {default: %[1]s/default, site-b: %[1]s/site-b}}
+    targets: [site-b, site-c]
+    options: {sites: {default: %[1]s/default, site-b: %[1]s/site-b, site-c: %[1]s/site-c}}
 webhooks: {pager: {url: %[5]q, secret_file: %[1]s/tls/gossip.key}}
 `, d.Dir, n.Name, cluster, driver, pager.URL))
 	}

@@ -169,6 +169,8 @@ func TestRealDeployment(t *testing.T) {
 	d.Run(d.Nodes[0], "failover", cluster, "site-b", "--enable", "--yes", "--wait")
 	p.awaitSeries("the run is done", 1, `lockstep_run{state="done"} == 1`)
 	p.awaitSeries("the old site is shown", 1, "lockstep_cluster_old_site")
+	// What was measured before the failover lasts for a moment, and must not fill a panel.
+	p.awaitSeries("each node has measured since", len(d.Nodes), `lockstep_replication_healthy{backend_id="default"}`)
 	for _, q := range queries(t) {
 		expr := strings.NewReplacer("$job", "lockstep-east", "$__rate_interval", "10s").Replace(q.expr)
 		p.awaitSeries("the panel "+q.panel+" has data", 1, expr)
