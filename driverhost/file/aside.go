@@ -7,7 +7,6 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
-	"maps"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -52,9 +51,7 @@ func (p *pair) ownData(ctx context.Context, name string) (content blockMap, own 
 	if content, err = p.readBlocks(ctx, p.dst.place(name)); err != nil || len(content.Sums) == 0 {
 		return content, false, err
 	}
-	same := func(m blockMap, err error) bool {
-		return err == nil && m.BlockSize == content.BlockSize && maps.Equal(m.Sums, content.Sums)
-	}
+	same := func(m blockMap, err error) bool { return err == nil && m.sameData(content) }
 	if same(p.src.readMap(name)) {
 		return content, false, nil
 	}

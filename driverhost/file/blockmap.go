@@ -85,6 +85,11 @@ type blockMap struct {
 	Sums      map[int64]sum
 }
 
+// sameData reports whether two files have the same data, apart from zeros at the end.
+func (m blockMap) sameData(other blockMap) bool {
+	return m.BlockSize == other.BlockSize && maps.Equal(m.Sums, other.Sums)
+}
+
 type mapHeader struct {
 	Version   int     `json:"version"`
 	BlockSize int64   `json:"block_size"`

@@ -21,6 +21,7 @@ const (
 type displaced struct {
 	name    string
 	content blockMap
+	mapped  bool // the target has that map, from before the file was promoted
 }
 
 // displaceAll makes replicas of the files that the target has in place. Those with data of their own
@@ -34,7 +35,7 @@ func (p *pair) displaceAll(ctx context.Context, names []string) error {
 		}
 		content, own, err := p.ownData(ctx, name)
 		if p.torn[name] = err; err == nil && !own {
-			batch, blocks = append(batch, displaced{name, content}), blocks+len(content.Sums)
+			batch, blocks = append(batch, displaced{name, content, p.stillMapped(name, content)}), blocks+len(content.Sums)
 		}
 		if len(batch) == batchFiles || blocks >= batchBlocks {
 			err, batch, blocks = p.displace(ctx, batch), nil, 0
@@ -44,6 +45,13 @@ func (p *pair) displaceAll(ctx context.Context, names []string) error {
 		}
 	}
 	return p.displace(ctx, batch)
+}
+
+// stillMapped reports whether the map of a file in place describes its content, as a replica of this
+// source. To replace that map would take longer than all other work on a small file.
+func (p *pair) stillMapped(name string, content blockMap) bool {
+	m, err := p.dst.readMap(name)
+	return err == nil && m.Size == content.Size && m.sameData(content) && p.ofSource(m.Source) //mutant:outdated-map-kept
 }
 
 // displace commits one batch. It returns only errors that end the round.
@@ -75,7 +83,7 @@ func (c *comparison) replace(ctx context.Context) error {
 	return err
 }
 
-// toReplicas moves files from their places to the replicas. Their maps and deltas are outdated, and
+// toReplicas moves files from their places to the replicas. Their deltas and outdated maps
 // must be gone first, also after a power loss. The caller holds the target's lock.
 func (p *pair) toReplicas(dirs openDirs, batch []displaced) error {
 	each := func(step func(displaced) error) {
@@ -85,7 +93,7 @@ func (p *pair) toReplicas(dirs openDirs, batch []displaced) error {
 			}
 		}
 	}
-	each(func(f displaced) error { return p.forgetReplica(dirs, f.name) })
+	each(func(f displaced) error { return p.forgetReplica(dirs, f) })
 	if err := p.dst.syncDir(p.dst.file("maps"), p.dst.file("staging")); err != nil {
 		return err
 	}
@@ -95,7 +103,7 @@ func (p *pair) toReplicas(dirs openDirs, batch []displaced) error {
 	}
 	each(func(f displaced) error {
 		delete(p.placed, f.name)
-		if p.present[f.name] = struct{}{}; len(f.content.Sums) == 0 { // see base
+		if p.present[f.name] = struct{}{}; f.mapped || len(f.content.Sums) == 0 { // see base
 			return nil
 		}
 		return p.dst.writeMap(f.name, f.content)
@@ -105,16 +113,19 @@ func (p *pair) toReplicas(dirs openDirs, batch []displaced) error {
 
 // forgetReplica removes what the target knows of an earlier replica of a file. The target's sidecar
 // may be missing, or say that the file is not replicated.
-func (p *pair) forgetReplica(dirs openDirs, name string) error {
-	m, err := p.src.readSidecar(name)
+func (p *pair) forgetReplica(dirs openDirs, f displaced) error {
+	m, err := p.src.readSidecar(f.name)
 	if err == nil {
 		err = p.dst.writeSidecar(m)
 	}
 	if err != nil {
 		return err
 	}
-	delete(p.seen, name)
-	return dirs.remove(p.dst.blockMap(name), p.dst.delta(name))
+	delete(p.seen, f.name)
+	if f.mapped {
+		return dirs.remove(p.dst.delta(f.name))
+	}
+	return dirs.remove(p.dst.blockMap(f.name), p.dst.delta(f.name))
 }
 
 // replaceNoted deletes the replicas of files that live on at the source without them. A file that

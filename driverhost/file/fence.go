@@ -245,5 +245,8 @@ func (p *pair) hadSource(name string) (bool, error) {
 	if errors.Is(err, fs.ErrNotExist) {
 		return false, nil
 	}
-	return err == nil && (r.Site == "" || r.Site == p.srcID), err
+	return err == nil && p.ofSource(r), err
 }
+
+// ofSource reports whether a reading may be one of this round's source.
+func (p *pair) ofSource(r reading) bool { return r.Site == "" || r.Site == p.srcID }

@@ -59,3 +59,36 @@ func TestFailoversSyncNothingForAnEmptyVolume(t *testing.T) {
 		}
 	}
 }
+
+// Until this round has ended, the next failover has to do its work too.
+func TestOldSiteFollowsWithoutASyncForEachEmptyVolume(t *testing.T) {
+	t.Parallel()
+	syncs := map[int]int{}
+	for _, volumes := range []int{2, 20} {
+		d := newBackend(t, secondary).quiet()
+		req := manyReplicated(t, d, volumes)
+		changeSides(t, d, req)
+		changeSides(t, d, req)
+		d.OnSync(func(*os.File) error { syncs[volumes]++; return nil })
+		must(t, d.Round(t.Context(), primary, secondary, req.Token))
+	}
+	if syncs[2] != syncs[20] {
+		t.Errorf("syncs by the number of volumes: %v", syncs)
+	}
+}
+
+// The secondary's map is from before its promotion, and the source has that content again.
+func TestOldSiteForgetsTheMapOfAChangedVolume(t *testing.T) {
+	t.Parallel()
+	b := newBackend(t, secondary)
+	d := b.quiet()
+	req := manyReplicated(t, d, 1)
+	write(t, b.volume(primary, "v0"), 0, pattern(1))
+	must(t, d.Round(t.Context(), primary, secondary, req.Token))
+	changeSides(t, d, req)
+	write(t, b.volume(secondary, "v0"), 0, pattern(2))
+	changeSides(t, d, req)
+	write(t, b.volume(primary, "v0"), 0, pattern(1))
+	must(t, d.Round(t.Context(), primary, secondary, req.Token))
+	checkVolume(t, b.replica(secondary, "v0"), gib, 1)
+}

@@ -359,6 +359,12 @@
   tests: [./driverhost/file TestG17_ReturnedSite]
   quick: true
 
+- name: outdated-map-kept
+  guarantee: D9
+  rule: a site that returns keeps only the maps that still describe its files
+  new: 'return err == nil && m.Size == content.Size'
+  tests: [./driverhost/file TestOldSiteForgetsTheMap]
+
 - name: later-data-discarded
   guarantee: G17
   rule: the file driver discards only the files that the mark stands for
