@@ -160,13 +160,16 @@ func (c *chain) add(records []Record) (added int, err error) {
 	}
 	c.lines.Reset()
 	last, size := &c.last, c.size
-	for ; added == 0 || added < len(records) && size < c.limit; added++ {
-		r := &records[added]
+	for i := range records {
+		r := &records[i]
 		r.Number, r.Previous = last.Number+1, last.Hash
 		if err := r.appendTo(&c.lines); err != nil {
 			return 0, err
 		}
-		last, size = r, c.size+int64(c.lines.Len())
+		added, last, size = i+1, r, c.size+int64(c.lines.Len())
+		if size >= c.limit {
+			break
+		}
 	}
 	if _, err := c.file.Write(c.lines.Bytes()); err != nil {
 		return 0, errors.Join(err, c.file.Truncate(c.size)) // a full disk may have taken a part
