@@ -487,8 +487,9 @@ bench-follow: build ## Time until the last of 100 servers works after a failover
 	$(INSTALL) $(NEEDS_follow)
 	scripts/cloud/run bench -baseline '$(BASELINE)'
 
-# Shows its input, and lists the lines that match in bin/peers.md.
-results = awk -v wanted="$1" '{ print; fflush() } $$0 ~ wanted { sub(/\t.*ns\/op/, ":"); $$1 = $$1; print "- " $$0 >>"bin/peers.md" }'
+# Shows its input, and lists the lines that match in bin/peers.md. Fails if none does.
+results = awk -v wanted="$1" '{ print; fflush() } $$0 ~ wanted { sub(/\t.*ns\/op/, ":"); $$1 = $$1; print "- " $$0 >>"bin/peers.md"; found = 1 } \
+	END { if (!found) { print "no result matches " wanted ": see the output above" >"/dev/stderr"; exit 1 } }'
 
 .PHONY: bench-peers
 bench-peers: build ## Compare Lockstep with etcd and bare Raft in ROUNDS turns, then with round trips, bare files, Cinder and librbd; fails a fifth below the published ratios to etcd; bin/peers.md
