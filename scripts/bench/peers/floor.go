@@ -35,9 +35,9 @@ func startFloor(ctx context.Context, dir string, started *processes) (system, er
 }
 
 // floor is bare Raft with the duties that Lockstep cannot drop, done with the same libraries and none
-// of its code. It watches nodes and disk. A commit has deadlines and a metric, is checked against
+// of its code. It watches nodes and disk, and renews leases. A commit has deadlines and a metric, is checked against
 // Cinder's schema, and is remembered. Its answer, log line and audit record have the released fields.
-// The floor has no router, access rules, records, leases or drivers.
+// The floor has no router, access rules, records or drivers.
 type floor struct {
 	noSnapshots
 
@@ -102,7 +102,12 @@ func (f *floor) serve(ctx context.Context, r *raft.Raft, i, base int, dir string
 	f.took = prometheus.NewHistogramVec(prometheus.HistogramOpts{Name: "request_seconds"}, []string{"method", "route", "status"})
 	go func() { exit(watch(ctx, i, base, dir, &f.joined)) }() // both end the process
 	go func() { exit(f.writeAudit(filepath.Join(dir, "audit"))) }()
+	go renewLease(ctx, r, base)
 	return http.HandlerFunc(func(w http.ResponseWriter, req *http.Request) {
+		if req.URL.Path == leasePath {
+			grantLease(w, r)
+			return
+		}
 		began := time.Now()
 		if err := f.commit(w, req); err != nil {
 			http.Error(w, err.Error(), http.StatusServiceUnavailable)
@@ -162,17 +167,14 @@ func (f *floor) note(req *http.Request, c change, binary string) {
 // is moved. Those that wait share a write.
 func (f *floor) writeAudit(path string) error {
 	file, err := os.Create(path)
-	var lines []byte
-	for number, hash := 1, ""; err == nil; lines = lines[:0] {
-		for more := true; more; more = len(f.audit) > 0 {
-			r := <-f.audit
-			if len(lines) == 0 {
-				runtime.Gosched()
-			}
+	for number, hash := 0, ""; err == nil; {
+		var lines []byte
+		for _, r := range f.waitingRecords() {
+			number++
 			r.Number, r.Previous = number, hash
 			line, _ := json.Marshal(r) // texts and a time always encode
 			sum := sha256.Sum256(line)
-			number, hash = number+1, hex.EncodeToString(sum[:])
+			hash = hex.EncodeToString(sum[:])
 			lines = append(append(lines, line[:len(line)-1]...), `,"hash":"`+hash+"\"}\n"...)
 		}
 		if _, err = os.Stat(path); err == nil {
@@ -180,6 +182,17 @@ func (f *floor) writeAudit(path string) error {
 		}
 	}
 	return err
+}
+
+// waitingRecords waits for a record, and returns it with those that follow at once.
+func (f *floor) waitingRecords() []record {
+	const most = 64 // as in Lockstep
+	all := []record{<-f.audit}
+	runtime.Gosched()
+	for len(all) < most && len(f.audit) > 0 {
+		all = append(all, <-f.audit)
+	}
+	return all
 }
 
 // ApplyBatch implements [raft.BatchingFSM].
