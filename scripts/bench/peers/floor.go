@@ -35,9 +35,9 @@ func startFloor(ctx context.Context, dir string, started *processes) (system, er
 }
 
 // floor is bare Raft with the duties that Lockstep cannot drop, done with the same libraries and none
-// of its code. It watches nodes and disk, and renews leases. A commit has deadlines and a metric, is checked against
-// Cinder's schema, and is remembered. Its answer, log line and audit record have the released fields.
-// The floor has no router, access rules, records or drivers.
+// of its code. It watches nodes and disk, and renews leases. A commit has deadlines and a metric, is
+// checked against Cinder's schema, and is remembered. Its answer, log line and audit record have the
+// released fields. The floor has no router, access rules, records or drivers.
 type floor struct {
 	noSnapshots
 
