@@ -88,12 +88,34 @@ func (b *backend) journal(site, call string) []file.JournalEntry {
 	return out
 }
 
-// away removes a site's directory, and returns a function that brings it back.
+// away is vanish between two rounds. A round that is under way would keep the files that it has
+// open, and could copy what a test writes to the lost site.
 func (b *backend) away(site string) (back func()) {
+	b.t.Helper()
+	for id := range b.cfg.Sites {
+		if path := b.path(id, "replication"); failure(os.Stat(path)) == nil {
+			defer b.lock(path)()
+		}
+	}
+	return b.vanish(site)
+}
+
+// vanish removes a site's directory, and returns a function that brings it back.
+func (b *backend) vanish(site string) (back func()) {
 	b.t.Helper()
 	dir := b.cfg.Sites[site]
 	must(b.t, os.Rename(dir, dir+"-away"))
 	return func() { must(b.t, os.Rename(dir+"-away", dir)) }
+}
+
+// lock waits for a lock of the driver, and returns the function that frees it.
+func (b *backend) lock(path string) (free func()) {
+	b.t.Helper()
+	ctx, cancel := context.WithTimeout(b.t.Context(), 30*time.Second)
+	defer cancel()
+	unlock, err := file.WaitLock(ctx, path)
+	must(b.t, err)
+	return func() { must(b.t, unlock()) }
 }
 
 // setRole gives a site the state in which a crash during a promotion leaves it.

@@ -112,7 +112,7 @@ func TestReplacedExecutorPromotesNothing(t *testing.T) {
 		ends int // number of promotions that ended at the secondary
 	}{
 		"by an executor that promotes the same site": {func(t *testing.T, b *backend, d *file.Driver) {
-			b.away(primary)
+			b.vanish(primary)
 			res, err := failover(t.Context(), d, again, secondary, replicated("v1"))
 			noneFailed(t, res, err)
 		}, 1},

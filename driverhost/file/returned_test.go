@@ -135,3 +135,29 @@ func TestFailbackRestoresAVolumeThatFailed(t *testing.T) {
 	noneFailed(t, res, err)
 	checkVolume(t, b.volume(primary, "bad"), gib, 1)
 }
+
+// A round to a third site can outlast the loss of its source, a failover and the return. It
+// then brings writes that the new site never had.
+func TestLateRoundOfTheOldSiteIsUndone(t *testing.T) {
+	t.Parallel()
+	b := newBackend(t, secondary, third)
+	late, d := b.quiet(), b.quiet()
+	v := replicated("v1")
+	create(t, d, epoch(1), v)
+	write(t, b.volume(primary, "v1"), 0, pattern(1))
+	must(t, d.Round(t.Context(), primary, secondary, epoch(1)))
+	must(t, d.Round(t.Context(), primary, third, epoch(1)))
+	write(t, b.volume(primary, "v1"), 0, pattern(2))
+	late.OnSync(func(f *os.File) error {
+		if f.Name() == b.volume(primary, "v1") {
+			defer b.vanish(primary)()
+			res, err := failover(t.Context(), d, epoch(2), secondary, v)
+			noneFailed(t, res, err)
+		}
+		return nil
+	})
+	must(t, late.Round(t.Context(), primary, third, epoch(1)))
+	checkVolume(t, b.replica(third, "v1"), gib, 2)
+	must(t, d.Round(t.Context(), secondary, third, epoch(2)))
+	checkVolume(t, b.replica(third, "v1"), gib, 1)
+}
