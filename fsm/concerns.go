@@ -1,9 +1,9 @@
 package fsm
 
 // Concerns returns the only cluster for whose members a command can change what they owe or
-// may do. It is empty if the command concerns no member. Call it before the command is applied. If
-// only is false, the command may concern every cluster, which is the answer for each command
-// that is not named here.
+// may do. It is empty if the command concerns no member, and no [State.Plan]. Call it before the
+// command is applied. If only is false, the command may concern every cluster, which is the answer
+// for each command that is not named here.
 func (s *State) Concerns(cmd Command) (cluster string, only bool) {
 	switch c := cmd.(type) {
 	case ReportSites: // a storage belongs to one cluster, so others may turn out to be foreign //mutant:sites-concern-one-cluster

@@ -177,9 +177,12 @@ func (h *history) apply(cmd fsm.Command) {
 	}
 }
 
-// duties returns all that the members outside a cluster wait for.
+// duties returns all that the members outside a cluster wait for. Without a cluster, that includes the
+// leader's plans for when all members are live, and for when they are lost.
 func (h *history) duties(except string) (all []any) {
+	members := map[string]bool{}
 	for svc := range h.s.Services() {
+		members[svc.Host] = true
 		cl, _ := h.s.Cluster(svc.ClusterName())
 		if cl.Name == except {
 			continue
@@ -190,6 +193,9 @@ func (h *history) duties(except string) (all []any) {
 		cl.Disabled, cl.DisabledReason, cl.UpdatedAt, cl.Index = false, "", 0, 0
 		all = append(all, svc, cl, task, f, h.s.Admit(svc.Host, cl.Epoch, fsm.CallVolume), h.s.Foreign(svc.Host),
 			h.s.Owed(svc.Host, 100), h.s.OwedSites(svc.Host), h.s.LocksOf(svc.Host), h.s.StepsOf(svc.Host))
+	}
+	if except == "" {
+		all = append(all, h.s.Plan(fsm.Observation{Live: members}), h.s.Plan(fsm.Observation{LeaseExpired: members}))
 	}
 	return all
 }

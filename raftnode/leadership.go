@@ -137,8 +137,8 @@ func (lead *leadership) coordinate(ctx context.Context) {
 	}
 }
 
-// step commits every command that is due now. It returns a channel that is closed at the
-// next state change, or nil after a failure, which delays the retry until the next tick.
+// step commits every command that is due now. It returns the channel of plan,
+// or nil after a failure, which delays the retry until the next tick.
 // A command that fails for one cluster does not hold up the others.
 func (lead *leadership) step(ctx context.Context) (changed <-chan struct{}) {
 	plan, changed := lead.plan()
@@ -164,17 +164,17 @@ func (lead *leadership) step(ctx context.Context) (changed <-chan struct{}) {
 	return changed
 }
 
-// plan returns the decisions that are due, and a channel that is closed at the next change.
+// plan returns the decisions that are due, and a channel that is closed when they may have changed.
 //
 // A failover's next step need not wait for reports that are on their way into the log. It follows
 // them in the log. Even if one of them is lost, what it said about its member stays true.
 func (lead *leadership) plan() (plan []fsm.Command, changed <-chan struct{}) {
 	reports := lead.node.appends.reports()
 	if reports == nil {
-		changed = lead.node.View(func(s *fsm.State) { plan = s.Plan(lead.observe(s)) })
+		changed = lead.node.replica.ViewClusters(func(s *fsm.State) { plan = s.Plan(lead.observe(s)) })
 		return plan, changed
 	}
-	changed = lead.node.View(func(*fsm.State) {})
+	changed = lead.node.replica.ViewClusters(func(*fsm.State) {})
 	s := lead.node.Clone()
 	return s.PlanAfter(reports, lead.observe(s)), changed
 }

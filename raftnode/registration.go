@@ -22,7 +22,7 @@ func (n *Node) keepRegistered(ctx context.Context) {
 			want.Gossip = self.Addr
 		}
 		var same bool
-		changed := n.View(func(s *fsm.State) {
+		changed := n.replica.ViewNodes(func(s *fsm.State) {
 			is, ok := s.Node(want.ID)
 			is.CreatedAt, is.UpdatedAt, is.Index, is.Vote, is.VoteReason = 0, 0, 0, fsm.VoteByRule, ""
 			if n.running() < is.LeaseSpan {

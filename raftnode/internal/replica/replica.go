@@ -29,7 +29,7 @@ type Replica struct {
 
 	// Readers add to watched while they hold mu for reading, and so also need watching.
 	watching sync.Mutex
-	watched  map[string]chan struct{} // by cluster; closed and removed at a change that concerns it
+	watched  map[string]chan struct{} // by topic; closed and removed at a change that concerns it
 }
 
 var _ raft.BatchingFSM = (*Replica)(nil)
@@ -79,11 +79,7 @@ func (r *Replica) apply(entry *raft.Log) error {
 		// node that received the request.
 		meta.At = fsm.TimeOf(entry.AppendedAt)
 	}
-	if cluster, only := r.state.Concerns(cmd); only {
-		r.wakeCluster(cluster)
-	} else {
-		r.wakeClusters() //mutant:members-sleep-through-a-change
-	}
+	r.wakeFor(cmd)
 	return r.state.Apply(meta, cmd)
 }
 
@@ -127,49 +123,8 @@ func (r *Replica) Restore(rc io.ReadCloser) error {
 	r.Reconfigured() //mutant:snapshot-hides-a-change-of-voters
 	r.shared.Store(nil)
 	r.wake()
-	r.wakeClusters() //mutant:members-sleep-through-a-snapshot
+	r.wakeWatchers() //mutant:members-sleep-through-a-snapshot
 	return nil
-}
-
-// wake wakes the goroutines that wait for any change. The caller holds r.mu.
-func (r *Replica) wake() {
-	close(r.changed)
-	r.changed = make(chan struct{})
-}
-
-// wakeCluster wakes the goroutines that wait in [Replica.ViewFor] for a cluster. The caller
-// holds r.mu, so they see the change even if it comes after this call.
-func (r *Replica) wakeCluster(cluster string) {
-	if changed, ok := r.watched[cluster]; ok {
-		close(changed)
-		delete(r.watched, cluster)
-	}
-}
-
-func (r *Replica) wakeClusters() {
-	for cluster := range r.watched {
-		r.wakeCluster(cluster)
-	}
-}
-
-// ViewFor is like View, but changes that concern only other clusters than that of a service
-// leave the channel open. A node with hundreds of services would otherwise wake thousands of
-// goroutines at each commit.
-func (r *Replica) ViewFor(host string, fn func(*fsm.State)) <-chan struct{} {
-	r.mu.RLock()
-	defer r.mu.RUnlock()
-	fn(r.state)
-	svc, registered := r.state.Service(host)
-	if !registered {
-		return r.changed
-	}
-	r.watching.Lock()
-	defer r.watching.Unlock()
-	cluster := svc.ClusterName()
-	if r.watched[cluster] == nil {
-		r.watched[cluster] = make(chan struct{})
-	}
-	return r.watched[cluster]
 }
 
 // View calls fn with the current state. The function must neither keep nor modify it. The

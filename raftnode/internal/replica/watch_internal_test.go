@@ -11,6 +11,25 @@ import (
 	"github.com/lockstep-storage/lockstep/raftnode/internal/testkit"
 )
 
+func withMembers(t *testing.T) (r *Replica, apply func(fsm.Command)) {
+	t.Helper()
+	r = New(hclog.NewNullLogger())
+	apply = func(cmd fsm.Command) { r.Apply(testkit.CommandEntry(t, r.Index()+1, 1, cmd)) }
+	for _, host := range []string{"n1@a", "n2@a", "n1@b"} {
+		apply(fsm.RegisterService{Host: host, Node: host[:2], Cluster: "c" + host[2:]})
+	}
+	return r, apply
+}
+
+func woke(changed <-chan struct{}) bool {
+	select {
+	case <-changed:
+		return true
+	default:
+		return false
+	}
+}
+
 func TestMembersWakeAtChangesThatConcernTheirCluster(t *testing.T) {
 	t.Parallel()
 	for name, test := range map[string]struct {
@@ -29,11 +48,7 @@ func TestMembersWakeAtChangesThatConcernTheirCluster(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			r := New(hclog.NewNullLogger())
-			apply := func(cmd fsm.Command) { r.Apply(testkit.CommandEntry(t, r.Index()+1, 1, cmd)) }
-			for _, host := range []string{"n1@a", "n2@a", "n1@b"} {
-				apply(fsm.RegisterService{Host: host, Node: host[:2], Cluster: "c" + host[2:]})
-			}
+			r, apply := withMembers(t)
 			changed := r.ViewFor(test.watcher, func(*fsm.State) {})
 			var snapshot bytes.Buffer
 			if test.change != nil {
@@ -41,15 +56,28 @@ func TestMembersWakeAtChangesThatConcernTheirCluster(t *testing.T) {
 			} else if _, err := r.Applied().WriteTo(&snapshot); err != nil || r.Restore(io.NopCloser(&snapshot)) != nil {
 				t.Fatalf("no snapshot restored: %v", err)
 			}
-			woke := false
-			select {
-			case <-changed:
-				woke = true
-			default:
-			}
-			if woke != test.wakes {
-				t.Errorf("woke: %v, want %v", woke, test.wakes)
+			if woke(changed) != test.wakes {
+				t.Errorf("woke: %v, want %v", woke(changed), test.wakes)
 			}
 		})
+	}
+}
+
+func TestWatchersOfClustersAndOfNodesSleepThroughOtherChanges(t *testing.T) {
+	t.Parallel()
+	for _, test := range []struct {
+		change          fsm.Command
+		clusters, nodes bool
+	}{
+		{fsm.SetServiceDisabled{Host: "n1@a", Disabled: true}, false, false},
+		{fsm.ReportStuck{Host: "n1@b", Stuck: true}, true, false},
+		{fsm.RemoveNode{ID: "n1"}, true, true},
+		{fsm.RegisterNode{Node: fsm.Node{ID: "n1"}}, true, true},
+	} {
+		r, apply := withMembers(t)
+		clusters, nodes := r.ViewClusters(func(*fsm.State) {}), r.ViewNodes(func(*fsm.State) {})
+		if apply(test.change); woke(clusters) != test.clusters || woke(nodes) != test.nodes {
+			t.Errorf("%T wakes: %v and %v, want %v and %v", test.change, woke(clusters), woke(nodes), test.clusters, test.nodes)
+		}
 	}
 }
