@@ -13,6 +13,7 @@ import (
 	"sync/atomic"
 	"syscall"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/hashicorp/go-hclog"
@@ -127,6 +128,31 @@ func TestABurstEndsEachFileAfterTheRecordThatFillsIt(t *testing.T) {
 }
 
 // TestEveryEditIsFound removes, changes and swaps each line in turn.
+// Only the few decisions that follow a write at once wait, and only for 10 ms.
+func TestDecisionsThatFollowEachOtherShareAWrite(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		dir := t.TempDir()
+		n := start(t, dir, 100)
+		defer n.stop()
+		written := func(after time.Duration, least, most uint64) {
+			t.Helper()
+			time.Sleep(after)
+			synctest.Wait()
+			if got := verify(t, dir).Last; got < least || got > most {
+				t.Errorf("%d records, want %d to %d", got, least, most)
+			}
+		}
+		n.record(1, 1)
+		written(0, 1, 1)
+		n.record(2, 3)
+		written(0, 1, 1)
+		written(10*time.Millisecond, 3, 3)
+		n.record(4, 200)
+		written(10*time.Millisecond, 200-64, 200)
+	})
+}
+
 func TestEveryEditIsFound(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()

@@ -3,7 +3,6 @@ package audit
 import (
 	"cmp"
 	"context"
-	"runtime"
 	"sync/atomic"
 	"time"
 
@@ -15,10 +14,11 @@ import (
 )
 
 const (
-	queued    = 4096            // decisions that wait for the disk
-	atOnce    = 64              // decisions that share a write
-	syncEvery = time.Second     // a loss of power costs the records of this time
-	stopLimit = 3 * time.Second // how long the end of a node waits for the disk
+	queued    = 4096                  // decisions that wait for the disk
+	atOnce    = 64                    // decisions that share a write
+	rest      = 10 * time.Millisecond // between two writes, so that a stream of decisions shares them
+	syncEvery = time.Second           // a loss of power costs the records of this time
+	stopLimit = 3 * time.Second       // how long the end of a node waits for the disk
 )
 
 // Config holds the parameters of a [Log]. All fields but Files, Room and State are
@@ -111,8 +111,10 @@ func (l *Log) write(ctx context.Context) {
 	for ctx.Err() == nil {
 		select {
 		case d := <-l.queue:
-			runtime.Gosched() // under load, other requests end meanwhile
 			w.decided(l.with(d))
+			if len(l.queue) < atOnce {
+				<-time.After(rest)
+			}
 		case <-tick.C:
 			w.check(w.tend())
 		case <-ctx.Done():

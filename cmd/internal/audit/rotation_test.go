@@ -39,7 +39,7 @@ func rotated(t *testing.T, dir string, rotate func(string) error, then func(node
 	go func() { ended <- l.Run(ctx) }()
 	n := node{Log: l}
 	n.record(1, 2)
-	synctest.Wait()
+	time.Sleep(100 * time.Millisecond) // the writer may rest after the first
 	before, err := audit.Tail(dir, 1)
 	if err := errors.Join(err, rotate(filepath.Join(dir, "audit-000000000001.jsonl"))); err != nil {
 		t.Fatal(err)
