@@ -58,10 +58,18 @@ type requests struct {
 	refusalOrder tree[uint64, uint64]   // index -> id
 }
 
-// generation holds the ids of one span of time.
+// generation holds the ids of one span of time. Only the newest one changes.
 type generation struct {
 	began, ended Time // ages of its first and its last id
 	ids          tree[uint64, answer]
+	filter       idFilter // of ids; nil in the newest one
+}
+
+func (g *generation) get(id uint64) (answer, bool) {
+	if g.filter != nil && !g.filter.mayHave(id) {
+		return 0, false
+	}
+	return g.ids.Get(id)
 }
 
 // refused is a refusal that is remembered with its message.
@@ -101,8 +109,9 @@ func (r *requests) copyFrom(s *State) {
 		most: from.most, ofGeneration: from.ofGeneration, clock: from.clock, age: from.age,
 		refusals: copyOf(from.refusals), refusalOrder: copyOf(from.refusalOrder),
 	}
-	for _, g := range from.generations {
-		r.generations = append(r.generations, &generation{began: g.began, ended: g.ended, ids: copyOf(g.ids)})
+	r.generations = slices.Clone(from.generations)
+	if g := from.newest(); g != nil {
+		r.generations[len(r.generations)-1] = &generation{began: g.began, ended: g.ended, ids: copyOf(g.ids)}
 	}
 }
 
@@ -110,7 +119,7 @@ func (r *requests) copyFrom(s *State) {
 func (r *requests) repeated(request string) (seen bool, refusal error) {
 	id, asked := hashed(request)
 	for _, g := range slices.Backward(r.generations) {
-		a, ok := g.ids.Get(id)
+		a, ok := g.get(id)
 		switch {
 		case !ok:
 			continue
@@ -164,15 +173,27 @@ func (r *requests) tick(at Time) {
 
 // current returns the generation that takes new ids.
 func (r *requests) current() *generation {
-	if n := len(r.generations); n > 0 {
-		if g := r.generations[n-1]; r.age-g.began < generationFor && g.ids.Len() < r.ofGeneration {
-			g.ended = r.age
-			return g
-		}
+	if g := r.newest(); g != nil && r.age-g.began < generationFor && g.ids.Len() < r.ofGeneration {
+		g.ended = r.age
+	} else {
+		r.addGeneration(r.age, r.age)
 	}
-	g := &generation{began: r.age, ended: r.age, ids: newTree[uint64, answer]()}
-	r.generations = append(r.generations, g)
-	return g
+	return r.newest()
+}
+
+// newest returns nil before the first request.
+func (r *requests) newest() *generation {
+	if len(r.generations) == 0 {
+		return nil
+	}
+	return r.generations[len(r.generations)-1]
+}
+
+func (r *requests) addGeneration(began, ended Time) {
+	if g := r.newest(); g != nil {
+		g.filter = filterOf(g.ids)
+	}
+	r.generations = append(r.generations, &generation{began: began, ended: ended, ids: newTree[uint64, answer]()})
 }
 
 // forget drops the generations that are old enough, and the oldest ones while there are
@@ -252,9 +273,9 @@ func (r *requests) restore(rec *requestsRecord) error {
 	}
 	r.clock, r.age = rec.Clock, rec.Age
 	if rec.First {
-		r.generations = append(r.generations, &generation{began: rec.Began, ended: rec.Ended, ids: newTree[uint64, answer]()})
+		r.addGeneration(rec.Began, rec.Ended)
 	}
-	g := r.generations[len(r.generations)-1]
+	g := r.newest()
 	for ids := rec.IDs; len(ids) > 0; ids = ids[idBytes:] {
 		g.ids.Set(binary.BigEndian.Uint64(ids), answer(binary.BigEndian.Uint64(ids[8:])))
 	}

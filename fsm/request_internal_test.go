@@ -9,9 +9,9 @@ import (
 )
 
 // remembers applies requests with numbered ids.
-func (r *requests) remembers(from, count int, at Time) {
+func (r *requests) remembers(from, count int) {
 	for i := from; i < from+count; i++ {
-		r.remember(Meta{Index: uint64(i), Request: fmt.Sprint("r", i), At: at}, nil)
+		r.remember(Meta{Index: uint64(i), Request: fmt.Sprint("r", i), At: 1}, nil)
 	}
 }
 
@@ -20,7 +20,7 @@ func TestRequestsAreBounded(t *testing.T) {
 	t.Parallel()
 	r := newRequests()
 	r.most, r.ofGeneration = 1000, 100
-	r.remembers(1, 5000, 1)
+	r.remembers(1, 5000)
 	count := 0
 	for _, g := range r.generations {
 		count += g.ids.Len()
@@ -37,10 +37,46 @@ func TestRequestsAreBounded(t *testing.T) {
 }
 
 // Two ids with the same number are told apart.
+func TestNewRequestsSkipOlderGenerations(t *testing.T) {
+	t.Parallel()
+	const each = 10_000
+	r := newRequests()
+	r.ofGeneration = each
+	r.remembers(1, each+1)
+	searched := 0
+	for i := range each {
+		if id, _ := hashed(fmt.Sprint("new", i)); r.generations[0].filter.mayHave(id) {
+			searched++
+		}
+	}
+	if searched > each/50 {
+		t.Errorf("%d of %d new requests need a search", searched, each)
+	}
+}
+
+// Copies share all generations but the newest.
+func TestCopiesRememberTheirOwnRequests(t *testing.T) {
+	t.Parallel()
+	s := NewState()
+	s.requests.ofGeneration = 10
+	s.requests.remembers(0, 15)
+	c := s.Clone()
+	s.requests.remembers(100, 15)
+	c.requests.remembers(200, 15)
+	for i := range 300 {
+		request, applied := fmt.Sprint("r", i), i%100 < 15
+		ofState, _ := s.Repeated(request)
+		ofCopy, _ := c.Repeated(request)
+		if ofState != (applied && i/100 != 2) || ofCopy != (applied && i/100 != 1) {
+			t.Errorf("request %d: the state knows it: %v, the copy: %v", i, ofState, ofCopy)
+		}
+	}
+}
+
 func TestRequestsWithTheSameNumberAreToldApart(t *testing.T) {
 	t.Parallel()
 	r := newRequests()
-	r.remembers(1, 1, 1)
+	r.remembers(1, 1)
 	id, asked := hashed("r1")
 	other := answer(uint64(asked) ^ 1<<8)
 	r.generations[0].ids.Set(id, other)
@@ -80,7 +116,7 @@ func BenchmarkRequests(b *testing.B) {
 		runtime.GC()
 		runtime.ReadMemStats(&before)
 		r := newRequests()
-		r.remembers(1, count, 1)
+		r.remembers(1, count)
 		runtime.GC()
 		runtime.ReadMemStats(&after)
 		b.ReportMetric(float64(after.HeapAlloc-before.HeapAlloc)/count, "B/id")
