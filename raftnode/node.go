@@ -80,7 +80,7 @@ func New(cfg Config) (*Node, error) {
 	n := &Node{
 		replica: replica.New(cfg.Logger), cfg: cfg, asker: cfg.Asker, peers: cfg.Discovery,
 		logger: cfg.Logger.With("node", cfg.ID), began: cfg.Clock(), leader: newLeaderWatch(), roster: cfg.roster,
-		cleared: make(chan struct{}), appends: newAppendQueue(),
+		cleared: make(chan struct{}),
 	}
 	n.heard = sync.OnceFunc(func() { close(n.cleared) })
 	if n.roster == nil {
@@ -97,6 +97,7 @@ func New(cfg Config) (*Node, error) {
 	n.votes = raftshim.NewVotes(cfg.Clock)
 	n.transport = raftshim.NewTransport(cfg.Transport, cfg.Storage.Logs, cfg.Storage.Snapshots, n.votes, n.isPeer)
 	n.transport.BeforeHandOver = n.endReadLease
+	n.appends = newAppendQueue(n.transport.Far)
 	hasState, err := cfg.Storage.hasState()
 	if err != nil {
 		return nil, err

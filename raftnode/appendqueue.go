@@ -1,0 +1,155 @@
+package raftnode
+
+import (
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/lockstep-storage/lockstep/fsm"
+)
+
+// appenders is how many groups of entries can be on their way through Raft. While all of them
+// are, further entries wait, and then form the next group. Raft alone would start a write and a
+// message for every few entries. With two, an entry does not wait for a single other one.
+const appenders = 2
+
+// crowd is the size of a group from which one appender is enough. A second one would only halve
+// the groups, and each group costs every node a write.
+const crowd = 8
+
+// gatherCrowd is how long that appender waits for half as many entries as such a group had. Its
+// clients are about to send their next ones.
+const gatherCrowd = time.Millisecond
+
+// farAppenders is the limit between far sites, where an entry that waits loses a round trip.
+const farAppenders = 64
+
+// appendQueue holds the entries that wait for an appender. Each has a caller that waits, which
+// bounds their number.
+type appendQueue struct {
+	far    func() bool   // whether a follower is far
+	turn   chan struct{} // capacity one: a lock that keeps the groups in order
+	report chan struct{} // capacity one: a report has begun to wait
+
+	mu       sync.Mutex
+	waiting  []*appending
+	reported []*appending   // the reports among them, and those that Raft has not answered yet
+	due      bool           // one of them must not wait for further entries
+	running  int            // appenders
+	peak     int            // size of the largest recent group; it halves with each smaller one
+	enough   chan struct{}  // ends the wait of gather; may be nil
+	requests map[string]int // number of entries that Raft has not answered yet, by request
+}
+
+func newAppendQueue(far func() bool) *appendQueue {
+	return &appendQueue{far: far, turn: make(chan struct{}, 1), report: make(chan struct{}, 1), requests: map[string]int{}}
+}
+
+// has reports whether an entry of a request is on its way into the log.
+func (q *appendQueue) has(request string) bool {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	return q.requests[request] > 0
+}
+
+// add queues an entry, and reports whether it should wait for others. Only one report of each node
+// does, because more could occupy all messages that the node may forward.
+func (q *appendQueue) add(a *appending) (waits bool) {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	waits = a.isReport() && !slices.ContainsFunc(q.waiting, func(b *appending) bool { return b.from == a.from })
+	q.waiting = append(q.waiting, a)
+	q.endGathering()
+	if q.requests[a.request]++; a.isReport() {
+		q.reported = append(q.reported, a)
+	}
+	return waits
+}
+
+// makeDue ends the wait for further entries, unless a has left already. It reports whether the
+// caller must start an appender.
+func (q *appendQueue) makeDue(a *appending) (start bool) {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	if !slices.Contains(q.waiting, a) {
+		return false
+	}
+	q.due = true
+	if start = q.running < q.most(); start {
+		q.running++
+	}
+	return start
+}
+
+// most returns how many appenders may run. The caller holds q.mu.
+func (q *appendQueue) most() int {
+	switch {
+	case q.far():
+		return farAppenders
+	case q.peak >= crowd:
+		return 1
+	}
+	return appenders
+}
+
+// gather waits briefly if the next group would be a small part of a crowd.
+func (q *appendQueue) gather() {
+	q.mu.Lock()
+	if !q.few() || q.most() > 1 || q.running > 1 {
+		q.mu.Unlock()
+		return
+	}
+	enough := make(chan struct{})
+	q.enough = enough
+	q.mu.Unlock()
+	select {
+	case <-enough:
+	case <-time.After(gatherCrowd):
+	}
+}
+
+// few reports whether entries wait, but less than half of the peak. The caller holds q.mu.
+func (q *appendQueue) few() bool { return len(q.waiting) > 0 && len(q.waiting) < q.peak/2 }
+
+// endGathering ends the wait of gather, once it has no reason any more. The caller holds q.mu.
+func (q *appendQueue) endGathering() {
+	if q.enough != nil && !q.few() {
+		close(q.enough)
+		q.enough = nil
+	}
+}
+
+// reports returns the members' reports that are not committed yet, in the order of the log.
+func (q *appendQueue) reports() (all []fsm.Command) {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	for _, a := range q.reported {
+		all = append(all, a.cmd)
+	}
+	return all
+}
+
+// take returns the next group. If it returns nil, the appender must end.
+func (q *appendQueue) take() (group []*appending) {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	if !q.due || len(q.waiting) == 0 || q.running > q.most() {
+		q.running--
+		return nil
+	}
+	group, q.waiting, q.due = q.waiting, nil, false
+	q.peak = max(q.peak/2, len(group))
+	return group
+}
+
+// withdraw removes an entry, and reports whether it was still waiting.
+func (q *appendQueue) withdraw(a *appending) bool {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	i := slices.Index(q.waiting, a)
+	if i >= 0 {
+		q.waiting = slices.Delete(q.waiting, i, i+1)
+		q.endGathering()
+	}
+	return i >= 0
+}
