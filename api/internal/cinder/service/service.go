@@ -111,20 +111,32 @@ func disableService(x *kit.Exchange, body web.Object) error {
 
 const msgNoHost = "Host field is missing."
 
+// switched is the answer to a request that enables or disables a service.
+type switched struct {
+	Binary   string `json:"binary"`
+	Disabled bool   `json:"disabled"`
+	Reason   *any   `json:"disabled_reason,omitempty"` // only for disable-log-reason, and then perhaps null
+	Host     string `json:"host"`
+	Service  string `json:"service"`
+	Status   string `json:"status"`
+}
+
 // setService enables or disables the service that the body names.
 func setService(x *kit.Exchange, body web.Object, cmd fsm.SetServiceDisabled) error {
 	if !body.Has("host") {
 		return web.BadRequest(kit.PrefixInvalid + msgNoHost)
 	}
-	answer := map[string]any{"service": body.Text("service"), "binary": body.Text("binary"), "host": body.Text("host")}
-	binary := cmp.Or(body.Text("binary"), body.Text("service"))
+	answer := switched{
+		Binary: body.Text("binary"), Host: body.Text("host"), Service: body.Text("service"), Disabled: cmd.Disabled, Status: statusWord(cmd.Disabled),
+	}
+	binary := cmp.Or(answer.Binary, answer.Service)
 	var err error
-	if cmd.Host, err = serviceOn(x, binary, body.Text("host")); err != nil {
+	if cmd.Host, err = serviceOn(x, binary, answer.Host); err != nil {
 		return err
 	}
 	if x.Param("action") == "disable-log-reason" {
 		cmd.Reason = body.Text("disabled_reason")
-		answer["disabled_reason"] = kit.OrNull(cmd.Reason)
+		answer.Reason = new(kit.OrNull(cmd.Reason))
 	}
 	err = x.Commit(cmd.Host, cmd)
 	if _, removed := web.RefusedFor(err, fsm.ErrNotFound); removed {
@@ -133,7 +145,6 @@ func setService(x *kit.Exchange, body web.Object, cmd fsm.SetServiceDisabled) er
 	if err != nil {
 		return err
 	}
-	answer["disabled"], answer["status"] = cmd.Disabled, statusWord(cmd.Disabled)
 	return x.JSON(http.StatusOK, answer)
 }
 
