@@ -161,14 +161,19 @@ func (t *table) serve(_ context.Context, r *raft.Raft, _, _ int, _ string) (http
 			}
 			return
 		}
-		if req.URL.RawQuery != "stale" {
-			if err := r.VerifyLeader().Error(); err != nil {
-				http.Error(w, err.Error(), http.StatusServiceUnavailable)
-				return
-			}
+		if req.URL.RawQuery == "stale" || confirmed(w, r) {
+			_, _ = w.Write(t.get(req.URL.Path))
 		}
-		_, _ = w.Write(t.get(req.URL.Path))
 	}), nil
+}
+
+// confirmed waits until a majority has confirmed the leader. Otherwise it answers with the error.
+func confirmed(w http.ResponseWriter, r *raft.Raft) bool {
+	err := r.VerifyLeader().Error()
+	if err != nil {
+		http.Error(w, err.Error(), http.StatusServiceUnavailable)
+	}
+	return err == nil
 }
 
 // table is the state machine: a map.

@@ -9,7 +9,6 @@ import (
 	"net/http"
 	"os"
 	"path/filepath"
-	"runtime"
 	"runtime/debug"
 	"strings"
 	"sync/atomic"
@@ -105,7 +104,7 @@ func (f *floor) serve(ctx context.Context, r *raft.Raft, i, base int, dir string
 	go renewLease(ctx, r, base)
 	return http.HandlerFunc(func(w http.ResponseWriter, req *http.Request) {
 		if req.URL.Path == leasePath {
-			grantLease(w, r)
+			confirmed(w, r)
 			return
 		}
 		began := time.Now()
@@ -163,12 +162,19 @@ func (f *floor) note(req *http.Request, c change, binary string) {
 	f.audit <- r
 }
 
+// Records share their writes as in Lockstep.
+const (
+	auditAtOnce = 64
+	auditRest   = 10 * time.Millisecond
+)
+
 // writeAudit appends records, each with the hash of the one before, until a write fails or the file
 // is moved. Those that wait share a write.
 func (f *floor) writeAudit(path string) error {
 	file, err := os.Create(path)
+	var lines []byte
 	for number, hash := 0, ""; err == nil; {
-		var lines []byte
+		lines = lines[:0]
 		for _, r := range f.waitingRecords() {
 			number++
 			r.Number, r.Previous = number, hash
@@ -180,16 +186,17 @@ func (f *floor) writeAudit(path string) error {
 		if _, err = os.Stat(path); err == nil {
 			_, err = file.Write(lines)
 		}
+		if len(f.audit) < auditAtOnce {
+			<-time.After(auditRest)
+		}
 	}
 	return err
 }
 
 // waitingRecords waits for a record, and returns it with those that follow at once.
 func (f *floor) waitingRecords() []record {
-	const most = 64 // as in Lockstep
 	all := []record{<-f.audit}
-	runtime.Gosched()
-	for len(all) < most && len(f.audit) > 0 {
+	for len(all) < auditAtOnce && len(f.audit) > 0 {
 		all = append(all, <-f.audit)
 	}
 	return all

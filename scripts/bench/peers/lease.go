@@ -29,10 +29,3 @@ func renewLease(ctx context.Context, r *raft.Raft, base int) {
 		}
 	}
 }
-
-// grantLease answers once a majority has confirmed the leader.
-func grantLease(w http.ResponseWriter, r *raft.Raft) {
-	if err := r.VerifyLeader().Error(); err != nil {
-		http.Error(w, err.Error(), http.StatusServiceUnavailable)
-	}
-}
