@@ -8,6 +8,7 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
+	"syscall"
 	"testing"
 	"time"
 
@@ -111,11 +112,10 @@ func (b *backend) vanish(site string) (back func()) {
 // lock waits for a lock of the driver, and returns the function that frees it.
 func (b *backend) lock(path string) (free func()) {
 	b.t.Helper()
-	ctx, cancel := context.WithTimeout(b.t.Context(), 30*time.Second)
-	defer cancel()
-	unlock, err := file.WaitLock(ctx, path)
+	f, err := os.OpenFile(path, os.O_RDWR, 0)
 	must(b.t, err)
-	return func() { must(b.t, unlock()) }
+	must(b.t, syscall.Flock(int(f.Fd()), syscall.LOCK_EX))
+	return func() { must(b.t, errors.Join(syscall.Flock(int(f.Fd()), syscall.LOCK_UN), f.Close())) }
 }
 
 // setRole gives a site the state in which a crash during a promotion leaves it.

@@ -28,12 +28,6 @@ func (d *Driver) LookAt(ctx context.Context, from, to string) error {
 	return err
 }
 
-// WaitLock exports waitLock.
-func WaitLock(ctx context.Context, path string) (unlock func() error, err error) {
-	l, err := waitLock(ctx, path)
-	return l.unlock, err
-}
-
 // WriteDelta writes a complete delta for a replica. A nil block stands for zeros.
 func WriteDelta(path, name string, size int64, blocks map[int64][]byte) error {
 	w := &deltaWriter{disk: disk{(*os.File).Sync}, path: path, header: deltaHeader{Version: deltaVersion, Name: name, BlockSize: MinBlockSize, Size: size}}
