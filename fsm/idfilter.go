@@ -3,8 +3,8 @@ package fsm
 import "math/bits"
 
 // idFilter is a Bloom filter of request ids, with two bytes for each. Nearly every request is new, and
-// to search all generations for it would cost more than to apply it. An id is a hash already: its
-// high bits choose a word, and its low ones three bits of that word.
+// would have to be searched in all generations. An id is a hash already: its high bits choose a word,
+// and its low ones three bits of that word.
 type idFilter []uint64
 
 func filterOf(ids tree[uint64, answer]) idFilter {

@@ -15,7 +15,7 @@ import (
 // These constants bound how long the state remembers a request id, in log time, and how
 // many ids it remembers. Fewer than 15,900 requests a second never reach the limits on
 // the number. That is the throughput of the log under the heaviest load. An id takes about
-// 25 bytes (BenchmarkRequests).
+// 25 bytes (BenchmarkRequests), and two more in a filter.
 const (
 	rememberedFor = Time(11 * time.Minute / time.Microsecond) // ten minutes, and one more for leaders whose clocks differ //mutant:requests-forgotten-early
 	generationFor = Time(2 * time.Minute / time.Microsecond)
