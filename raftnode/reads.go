@@ -80,6 +80,9 @@ func (n *Node) readIndex(ctx context.Context, by reader) (indexAnswer, error) {
 	default:
 		index, err = n.provenIndex(ctx, lead)
 	}
+	if err == nil && by.id != n.cfg.ID {
+		n.transport.Announce(index) //mutant:reader-waits-for-its-rest
+	}
 	return indexAnswer{index}, err
 }
 

@@ -35,11 +35,12 @@ type Transport struct {
 	consumer chan raft.RPC
 	isPeer   func(ctx context.Context, leader string) error
 	votes    *Votes
-	serving  atomic.Bool
+	serving  atomic.Pointer[raft.Raft] // nil until Serve runs
 	resigned atomic.Bool
 
 	handovers handovers
 	announcer announcer
+	rests     rests
 	distances distances
 	pipelines atomic.Int32 // that are open
 }
@@ -75,7 +76,7 @@ var errNotServing = errors.New("this node does not take part yet")
 // RequestVote implements [raft.Transport]. A node asks for no vote before it serves, nor
 // while it withholds its own, which every candidate counts.
 func (p *Transport) RequestVote(id raft.ServerID, target raft.ServerAddress, args *raft.RequestVoteRequest, resp *raft.RequestVoteResponse) error {
-	if !p.serving.Load() {
+	if p.serving.Load() == nil {
 		return errNotServing
 	}
 	p.votes.wait()
@@ -84,7 +85,7 @@ func (p *Transport) RequestVote(id raft.ServerID, target raft.ServerAddress, arg
 
 // RequestPreVote implements [raft.WithPreVote].
 func (p *Transport) RequestPreVote(id raft.ServerID, target raft.ServerAddress, args *raft.RequestPreVoteRequest, resp *raft.RequestPreVoteResponse) error {
-	if !p.serving.Load() {
+	if p.serving.Load() == nil {
 		return errNotServing
 	}
 	return p.WithPreVote.RequestPreVote(id, target, args, resp)
@@ -99,7 +100,7 @@ func (p *Transport) TimeoutNow(id raft.ServerID, target raft.ServerAddress, args
 // Serve passes messages on until ctx ends, one at a time like Raft itself. So while it
 // examines one message, only earlier messages can change what r has applied.
 func (p *Transport) Serve(ctx context.Context, r *raft.Raft) {
-	p.serving.Store(true)
+	p.serving.Store(r)
 	defer p.announcer.serve(r)()
 	for {
 		select {

@@ -590,6 +590,12 @@
   new: '_ = index'
   tests: [./raftnode TestFollowersLearnAtOnce]
 
+- name: reader-waits-for-its-rest
+  guarantee: G5
+  rule: a read at a resting follower does not wait for the end of the rest
+  new: '_ = index'
+  tests: [./raftnode TestARestDelays]
+
 - name: report-waits-for-ever
   guarantee: G5
   rule: a member's report is committed even if no other entry follows it
