@@ -13,10 +13,11 @@ import (
 // would fill up on an idle node, too. So the allowance follows the load.
 const (
 	mostGarbage = 64 << 20 // in bytes
+	busySeconds = 4        // whose garbage may pile up
 	leastHeap   = 4 << 20  // in bytes; Go takes a smaller heap for this large
 )
 
-// paceCollector lets the garbage of a busy second pile up between two collections, until ctx
+// paceCollector lets the garbage of a few busy seconds pile up between two collections, until ctx
 // ends. An operator's GOGC takes precedence.
 func paceCollector(ctx context.Context) error {
 	if os.Getenv("GOGC") != "" {
@@ -26,7 +27,8 @@ func paceCollector(ctx context.Context) error {
 	tick := time.NewTicker(time.Second)
 	defer tick.Stop()
 	heap := []metrics.Sample{{Name: "/gc/heap/allocs:bytes"}, {Name: "/gc/heap/live:bytes"}}
-	allocated, busy, percent := uint64(0), uint64(0), 100
+	metrics.Read(heap) // the start is no load
+	allocated, allowed, percent := heap[0].Value.Uint64(), uint64(0), 100
 	for {
 		select {
 		case <-tick.C:
@@ -34,8 +36,8 @@ func paceCollector(ctx context.Context) error {
 			return nil
 		}
 		metrics.Read(heap)
-		busy = recentPeak(busy, heap[0].Value.Uint64()-allocated)
-		if next := garbagePercent(busy, heap[1].Value.Uint64()); next != percent {
+		allowed = allowance(allowed, heap[0].Value.Uint64()-allocated)
+		if next := garbagePercent(allowed, heap[1].Value.Uint64()); next != percent {
 			percent = next
 			debug.SetGCPercent(percent)
 		}
@@ -43,15 +45,15 @@ func paceCollector(ctx context.Context) error {
 	}
 }
 
-// recentPeak returns the most bytes that a node has allocated in one of the recent seconds. Load
-// comes in bursts, and the first second of each would otherwise run with the allowance of an idle
-// node. A peak fades within a minute.
-func recentPeak(before, lastSecond uint64) uint64 {
-	return min(max(before-before/16, lastSecond), mostGarbage)
+// allowance returns how many bytes of garbage may pile up, given those that the node has allocated
+// in the last second. It fades only within five minutes, because load comes in bursts. Each would
+// otherwise begin with many collections, and take its memory from the kernel again.
+func allowance(before, lastSecond uint64) uint64 {
+	return min(max(before-before/128, busySeconds*lastSecond), mostGarbage)
 }
 
-// garbagePercent returns the GOGC for the bytes that a node allocates in a second and those
-// that it keeps. It is never below Go's default, and changes in steps of that.
-func garbagePercent(perSecond, live uint64) int {
-	return 100 * int(max(perSecond/max(live, leastHeap), 1))
+// garbagePercent returns the GOGC for an allowance and the bytes that a node keeps.
+// It is never below Go's default, and changes in steps of that.
+func garbagePercent(allowed, live uint64) int {
+	return 100 * int(max(allowed/max(live, leastHeap), 1))
 }
