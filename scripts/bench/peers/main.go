@@ -10,6 +10,7 @@ import (
 	"errors"
 	"flag"
 	"fmt"
+	"math/rand/v2"
 	"os"
 	"os/signal"
 	"path/filepath"
@@ -97,9 +98,13 @@ func (all *results) compare(ctx context.Context, rounds int, each time.Duration,
 	return idleRow, all.takeTurns(ctx, rounds, each, table, systems)
 }
 
+// takeTurns measures each row on each system once in a round. The order of the systems changes, so
+// that none always meets the disk that a certain other one has left behind.
 func (all *results) takeTurns(ctx context.Context, rounds int, each time.Duration, table []row, systems []system) error {
+	order := rand.New(rand.NewPCG(1, 1)) //nolint:gosec // every run takes the same turns
 	for round := range rounds {
 		for _, r := range table {
+			order.Shuffle(len(systems), func(i, j int) { systems[i], systems[j] = systems[j], systems[i] })
 			for _, s := range systems {
 				do := s.ops[r.Work]
 				if do == nil {
