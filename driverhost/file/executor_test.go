@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"context"
 	"fmt"
-	"os"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -133,12 +132,11 @@ func TestReplacedExecutorPromotesNothing(t *testing.T) {
 			must(t, d.Close()) // this ends only its rounds; calls still work
 			must(t, slow.Close())
 			// The executor gets as far as the last copy.
-			f, err := os.OpenFile(b.path(secondary, "replication"), os.O_RDWR, 0)
-			must(t, err)
-			must(t, unix.Flock(int(f.Fd()), unix.LOCK_EX))
+			lock := b.path(secondary, "replication")
+			free := b.lock(lock)
 			opened, err := unix.InotifyInit1(unix.IN_CLOEXEC | unix.IN_NONBLOCK)
 			must(t, err)
-			_, err = unix.InotifyAddWatch(opened, f.Name(), unix.IN_OPEN)
+			_, err = unix.InotifyAddWatch(opened, lock, unix.IN_OPEN)
 			must(t, err)
 			ended := make(chan error)
 			go func() {
@@ -151,7 +149,7 @@ func TestReplacedExecutorPromotesNothing(t *testing.T) {
 			})
 			must(t, unix.Close(opened))
 			tt.next(t, b, d)
-			must(t, f.Close())
+			free()
 			wantErr(t, <-ended, driverhost.ErrFenced)
 			_, err = failover(t.Context(), slow, epoch(2), secondary, replicated("v1"))
 			wantErr(t, err, driverhost.ErrFenced)

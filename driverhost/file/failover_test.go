@@ -7,7 +7,6 @@ import (
 	"io/fs"
 	"os"
 	"strings"
-	"syscall"
 	"testing"
 	"time"
 
@@ -164,9 +163,7 @@ func TestAbandonedFailbackRestoresNoOldData(t *testing.T) {
 	write(t, b.volume(secondary, "v1"), 0, pattern(2))
 	back()
 
-	f, err := os.OpenFile(b.path(primary, "replication"), os.O_RDWR, 0)
-	must(t, err)
-	must(t, syscall.Flock(int(f.Fd()), syscall.LOCK_EX))
+	free := b.lock(b.path(primary, "replication"))
 	ctx, cancel := context.WithCancel(t.Context())
 	ended := make(chan error)
 	go func() {
@@ -176,7 +173,7 @@ func TestAbandonedFailbackRestoresNoOldData(t *testing.T) {
 	eventually(t, "the secondary is demoted", func() bool { return len(b.journal(secondary, file.CallDemote)) == 1 })
 	cancel()
 	wantErr(t, <-ended, context.Canceled)
-	must(t, f.Close())
+	free()
 	res, err = reopen(t.Context(), d, epoch(3), secondary, primary, v)
 	noneFailed(t, res, err)
 	checkVolume(t, b.volume(secondary, "v1"), gib, 2)

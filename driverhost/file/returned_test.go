@@ -36,9 +36,7 @@ func returned(t *testing.T) (*backend, *file.Driver, driverhost.Volume) {
 func interruptedFailback(t *testing.T) (*backend, *file.Driver, driverhost.Volume) {
 	t.Helper()
 	b, d, v := returned(t)
-	lock, err := os.OpenFile(b.path(primary, "lock"), os.O_RDWR, 0)
-	must(t, err)
-	must(t, syscall.Flock(int(lock.Fd()), syscall.LOCK_EX)) // keeps the primary from being fenced
+	free := b.lock(b.path(primary, "lock")) // keeps the primary from being fenced
 	ctx, interrupt := context.WithCancel(t.Context())
 	ended := make(chan error)
 	go func() {
@@ -50,7 +48,7 @@ func interruptedFailback(t *testing.T) (*backend, *file.Driver, driverhost.Volum
 	if err := <-ended; err == nil {
 		t.Fatal("this test proves nothing: the failback was not interrupted")
 	}
-	must(t, lock.Close())
+	free()
 	return b, d, v
 }
 

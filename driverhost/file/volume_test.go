@@ -255,9 +255,7 @@ func TestWaitingForTheLockEndsWithTheContext(t *testing.T) {
 	t.Parallel()
 	b := newBackend(t)
 	d := b.open("node1", primary)
-	f, err := os.OpenFile(b.path(primary, "lock"), os.O_RDWR, 0)
-	must(t, err)
-	must(t, syscall.Flock(int(f.Fd()), syscall.LOCK_EX))
+	free := b.lock(b.path(primary, "lock"))
 	ctx, cancel := context.WithTimeout(t.Context(), 20*time.Millisecond)
 	defer cancel()
 	ended := make(chan error)
@@ -270,7 +268,7 @@ func TestWaitingForTheLockEndsWithTheContext(t *testing.T) {
 	for range 2 {
 		wantErr(t, <-ended, context.DeadlineExceeded)
 	}
-	must(t, f.Close())
+	free()
 	missing(t, b.volume(primary, "v1"))
 	create(t, d, epoch(1), replicated("v1"))
 }
