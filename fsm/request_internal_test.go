@@ -36,7 +36,6 @@ func TestRequestsAreBounded(t *testing.T) {
 	}
 }
 
-// Two ids with the same number are told apart.
 func TestNewRequestsSkipOlderGenerations(t *testing.T) {
 	t.Parallel()
 	const each = 10_000

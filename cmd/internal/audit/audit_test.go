@@ -127,7 +127,6 @@ func TestABurstEndsEachFileAfterTheRecordThatFillsIt(t *testing.T) {
 	}
 }
 
-// TestEveryEditIsFound removes, changes and swaps each line in turn.
 // Only the few decisions that follow a write at once wait, and only for 10 ms.
 func TestDecisionsThatFollowEachOtherShareAWrite(t *testing.T) {
 	t.Parallel()
@@ -153,6 +152,7 @@ func TestDecisionsThatFollowEachOtherShareAWrite(t *testing.T) {
 	})
 }
 
+// TestEveryEditIsFound removes, changes and swaps each line in turn.
 func TestEveryEditIsFound(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
