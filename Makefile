@@ -55,8 +55,6 @@ SHUFFLE ?= 1
 TESTFLAGS = -shuffle=$(SHUFFLE) -timeout=$(TIMEOUT)
 #: Time for each fuzz target
 FUZZ ?= 10s
-#: A commit: fuzz tries only the packages that have changed since
-CHANGED ?=
 #: Seed for fuzz and chaos; without one, each run is new
 SEED ?=
 #: Benchmarks to run, a regular expression
@@ -206,11 +204,11 @@ systemd-test: ## Boot a container with systemd, installed from Debian's packages
 
 ##@ Before a merge
 .PHONY: check
-check: ## What CI runs: the quick suites, and the slow ones that the changes since .ci/base concern
+check: ## What CI runs: a fixed list of about 20 minutes
 	.ci/run
 
 .PHONY: check-all
-check-all: ## Every suite once; resumes where it stopped, and then advances .ci/base; ALL=-k goes on after a failure
+check-all: ## Every suite once, for hours; resumes where it stopped; ALL=-k goes on after a failure
 	.ci/run -all $(ALL)
 
 .PHONY: needs
@@ -256,7 +254,7 @@ compat: build ## Hold this tree to the releases in scripts/compat/releases.txt: 
 
 .PHONY: fuzz
 fuzz: ## Every fuzz target, FUZZ long each
-	scripts/fuzz $(FUZZ) '$(CHANGED)' '$(SEED)' $(PKG)
+	scripts/fuzz $(FUZZ) '$(SEED)' $(PKG)
 
 .PHONY: fmt-check
 fmt-check: ## Fail if a file is not formatted
@@ -290,6 +288,7 @@ cinder: build ## Hold the host of Cinder's drivers to the driver contract, a rea
 .PHONY: clients
 clients: build ## OpenStack's own cinder and openstack, installed from Debian's packages, against three nodes
 	$(INSTALL) $(NEEDS_clients)
+	go test -count=1 -run=OpenstackSends ./cmd/internal/openrc -openstack="$$(command -v openstack)"
 	$(TESTCLIENTS) $(CLIENTS)
 
 .PHONY: images
@@ -353,7 +352,7 @@ ceph-programs: ceph-packages build
 	CGO_ENABLED=1 go test -c -tags=ceph -o bin/rbd.test ./driverhost/rbd
 	go build -o bin/ceph-lab ./scripts/ceph
 
-TESTCEPH := bin/ceph-lab bin/rbd.test -test.v -test.timeout=40m
+TESTCEPH := bin/ceph-lab bin/rbd.test -test.v -test.timeout=90m
 
 .PHONY: ceph
 ceph: ceph-programs ## The driver for Ceph RBD and Cinder's against two real clusters, and three nodes with each; also in SUITES='trixie forky'

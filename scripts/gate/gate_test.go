@@ -37,32 +37,27 @@ type checkout struct {
 func newCheckout(t *testing.T) *checkout {
 	t.Helper()
 	c := &checkout{t: t, gate: gate{
-		repo: repo(t.TempDir()), limit: time.Minute, out: t.Output(),
+		repo: repo(t.TempDir()), out: t.Output(),
 		steps: []step{
-			{name: "lint", kind: static, args: "lint"},
-			{name: "test", kind: always, args: "test", whole: "test FORM=whole"},
-			{name: "a", kind: slow, args: "a"},
-			{name: "b", kind: slow, args: "b"},
+			{name: "lint", static: true, ci: "lint"},
+			{name: "test", ci: "test", all: "test FORM=whole"},
+			{name: "a", ci: "a"},
+			{name: "b", all: "b"},
 		},
-		table: []rule{{"*.md .ci/base", ""}, {"a/", "a"}, {"b/", "b"}},
 	}}
 	c.git("init", "--quiet")
 	c.write(".gitignore", "/bin/\n")
 	c.write("Makefile", makefile)
 	c.write("a/file", "a")
 	c.commit()
-	c.write(baseFile, c.git("rev-parse", "HEAD"))
-	c.commit()
 	return c
 }
 
-func (c *checkout) git(args ...string) string {
+func (c *checkout) git(args ...string) {
 	c.t.Helper()
-	out, err := c.repo.git(c.t.Context(), args...)
-	if err != nil {
+	if _, err := c.repo.git(c.t.Context(), args...); err != nil {
 		c.t.Fatal(err)
 	}
-	return out
 }
 
 func (c *checkout) commit() {
@@ -107,39 +102,16 @@ func (c *checkout) want(o options, ran, failure string) {
 	}
 }
 
-func TestChangedPathsChooseTheSuites(t *testing.T) {
-	t.Parallel()
-	for name, tc := range map[string]struct {
-		change func(c *checkout)
-		want   string
-	}{
-		"nothing":         {func(*checkout) {}, "lint test"},
-		"a page":          {func(c *checkout) { c.write("a/README.md", ""); c.commit() }, "lint test"},
-		"a known path":    {func(c *checkout) { c.write("a/file", "new"); c.commit() }, "lint test a"},
-		"not committed":   {func(c *checkout) { c.write("a/file", "new") }, "lint test a"},
-		"not tracked":     {func(c *checkout) { c.write("b/file", "") }, "lint test b"},
-		"moved":           {func(c *checkout) { c.git("mv", "a", "b"); c.commit() }, "lint test a b"},
-		"an unknown path": {func(c *checkout) { c.write("go.mod", ""); c.commit() }, "lint test a b"},
-		"an unknown base": {func(c *checkout) { c.write(baseFile, strings.Repeat("1", 40)); c.commit() }, "lint test a b"},
-	} {
-		t.Run(name, func(t *testing.T) {
-			t.Parallel()
-			c := newCheckout(t)
-			tc.change(c)
-			c.want(options{show: true}, "", "")
-			c.want(options{}, tc.want, "")
-			if got := c.read("bin/needs"); got != tc.want {
-				t.Errorf("installed the packages of %q, want those of %q", got, tc.want)
-			}
-		})
-	}
-}
-
-func TestBaseThatWouldMoveIsRefused(t *testing.T) {
+func TestCIRunsItsListWhateverHasChanged(t *testing.T) {
 	t.Parallel()
 	c := newCheckout(t)
-	c.write(baseFile, "HEAD")
-	c.want(options{}, "", "not the full hash")
+	c.want(options{show: true}, "", "")
+	c.want(options{}, "lint test a", "")
+	c.write("b/file", "not committed")
+	c.want(options{}, "lint test a", "")
+	if got := c.read("bin/needs"); got != "lint test a" {
+		t.Errorf("installed the packages of %q, want those of the steps that ran", got)
+	}
 }
 
 func TestFirstFailureEndsTheRun(t *testing.T) {
@@ -152,7 +124,7 @@ func TestFirstFailureEndsTheRun(t *testing.T) {
 func TestFailedInstallationEndsTheRunningStep(t *testing.T) {
 	t.Parallel()
 	c := newCheckout(t)
-	c.limit, c.steps[0].args = time.Hour, "hang"
+	c.steps[0].ci = "hang"
 	c.write("bin/fail-needs", "")
 	c.want(options{}, "", "install the packages")
 }
@@ -160,58 +132,50 @@ func TestFailedInstallationEndsTheRunningStep(t *testing.T) {
 func TestStepAsideRunsBesideTheLaterOnes(t *testing.T) {
 	t.Parallel()
 	c := newCheckout(t)
-	c.steps = []step{{name: "ping", kind: always, aside: true, args: "ping"}, {name: "pong", kind: always, args: "pong"}}
+	c.steps = []step{{name: "ping", aside: true, ci: "ping", limit: time.Minute}, {name: "pong", ci: "pong"}}
 	c.want(options{}, "", "")
 
 	c.write("bin/fail-a", "")
-	c.limit, c.steps[0].args, c.steps[1].args = time.Hour, "a", "hang"
+	c.steps[0].ci, c.steps[1].ci = "a", "hang"
 	c.want(options{}, "a", "step ping")
 }
 
 func TestCheckAllRunsTheLongFormsFirst(t *testing.T) {
 	t.Parallel()
-	c := newCheckout(t)
-	c.steps[1].whole, c.steps[3].whole = "", "b FORM=whole"
-	c.want(options{all: true}, "lint b whole test a", "")
+	newCheckout(t).want(options{all: true}, "lint test whole b a", "")
 }
 
 func TestARunOfCICountsOnlyForWhatAnUnfinishedCheckAllOwes(t *testing.T) {
 	t.Parallel()
 	c, all := newCheckout(t), options{all: true}
-	c.write("a/file", "new")
-	c.commit()
 	c.want(options{}, "lint test a", "")
 	c.write("bin/fail-test", "")
 	c.want(all, "lint test whole", "step test")
 	c.remove("bin/fail-test")
 
 	c.write("b/file", "not committed")
-	c.want(options{}, "lint test a b", "")
+	c.want(options{}, "lint test a", "")
 	c.remove("b")
+	if passed, err := readProgress(c.repo); err != nil || len(passed) != 1 {
+		t.Errorf("got the passes %v, %v, want only that of lint", passed, err)
+	}
 	c.want(options{}, "lint test a", "")
 	c.want(all, "test whole b", "")
 }
 
-func TestCheckAllInPartsAdvancesTheBaseOnlyWithTheLast(t *testing.T) {
+func TestCheckAllInPartsEndsWithTheLast(t *testing.T) {
 	t.Parallel()
 	c := newCheckout(t)
-	base := c.read(baseFile)
 	c.want(options{all: true, only: []string{"b", "typo"}}, "", `no step is named "typo"`)
 	c.want(options{all: true, only: []string{"b", "test"}}, "test whole b", "")
-	if got := c.read(baseFile); got != base {
-		t.Errorf("a part moved the base to %s", got)
-	}
-	c.want(options{all: true, only: []string{"lint", "a"}}, "lint a", "")
-	if got, want := c.read(baseFile), c.git("rev-parse", "HEAD"); got != want {
-		t.Errorf("the base is %s, want %s", got, want)
-	}
+	c.want(options{all: true, only: []string{"lint", "a", "b"}}, "lint a", "")
+	c.want(options{all: true}, "lint test whole b a", "")
 }
 
 func TestStepThatHangsIsEnded(t *testing.T) {
 	t.Parallel()
 	c := newCheckout(t)
-	c.limit = 100 * time.Millisecond
-	err := c.runJob(t.Context(), job{step: step{name: "lint"}, command: "hang"}, os.Environ())
+	err := c.runJob(t.Context(), job{step: step{name: "lint", limit: 100 * time.Millisecond}, command: "hang"}, os.Environ())
 	if err == nil || !strings.Contains(err.Error(), "step lint: no end after 100ms") {
 		t.Errorf("got %v, want the time limit", err)
 	}
@@ -222,57 +186,37 @@ func TestEnvironmentDoesNotChangeTheSteps(t *testing.T) {
 	t.Setenv("MAKEFLAGS", "SEEDS=2")
 	t.Setenv("LOCKSTEP_ADDR", "production")
 	c := newCheckout(t)
-	c.steps = []step{{name: "sim", kind: always, args: "seeds"}}
+	c.steps = []step{{name: "sim", ci: "seeds"}}
 	c.want(options{}, "1000", "")
 }
 
-func TestCheckAllResumesAndThenAdvancesTheBase(t *testing.T) {
+func TestCheckAllResumesAndAfterAFixRepeatsOnlyCI(t *testing.T) {
 	t.Parallel()
 	c, all := newCheckout(t), options{all: true}
-	base := c.read(baseFile)
+	c.steps[2] = step{name: "a", all: "a"}
 	c.write("bin/fail-b", "")
 	c.want(all, "lint test whole a b", "step b")
 	c.want(all, "b", "step b")
-	if got := c.read(baseFile); got != base {
-		t.Errorf("a failed run moved the base to %s", got)
-	}
 
 	c.remove("bin/fail-b")
 	c.write("b/fix", "")
-	c.want(all, "", "b/fix is not committed")
+	c.want(all, "", "but b/fix is not committed")
 	c.commit()
 	c.want(all, "b lint test", "")
-	if got, want := c.read(baseFile), c.git("rev-parse", "HEAD"); got != want {
-		t.Errorf("the base is %s, want %s", got, want)
-	}
-
-	c.commit()
-	c.want(options{}, "lint test", "")
 	c.want(all, "lint test whole a b", "")
-}
-
-func TestCheckAllRepeatsASuiteThatAFixConcerns(t *testing.T) {
-	t.Parallel()
-	c, all := newCheckout(t), options{all: true}
-	c.write("bin/fail-b", "")
-	c.want(all, "lint test whole a b", "step b")
-	c.remove("bin/fail-b")
-	c.write("a/file", "fixed")
-	c.commit()
-	c.want(all, "b lint test a", "")
 }
 
 func TestCheckAllCountsNoPassOfAnotherTree(t *testing.T) {
 	t.Parallel()
 	c := newCheckout(t)
-	c.steps[1].whole = "edit"
+	c.steps[1].all = "edit"
 	c.want(options{all: true}, "lint", "the tree changed during step test")
 }
 
 func TestRunMayGoOnAfterAFailure(t *testing.T) {
 	t.Parallel()
 	c := newCheckout(t)
-	c.keepGoing, c.steps = true, []step{{name: "a", kind: always, args: "a"}, {name: "lint", kind: always, args: "lint"}}
+	c.keepGoing, c.steps = true, []step{{name: "a", ci: "a"}, {name: "lint", ci: "lint"}}
 	c.write("bin/fail-a", "")
 	c.want(options{}, "a lint", "Repeat it with: make a")
 }

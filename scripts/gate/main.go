@@ -1,9 +1,7 @@
 // Command gate runs the checks that a change must pass. Start it as .ci/run, make check or
 // make check-all.
 //
-// The steps depend on the commit alone. Some always run. A slow suite runs if a path that it
-// covers has changed since the commit in .ci/base, at which all suites last passed. With -all,
-// every suite runs, and .ci/base then advances.
+// CI is one fixed list of steps. With -all, every suite runs, and a run that has stopped resumes.
 //
 // It stops at the first step that fails, and exits with 1.
 package main
@@ -18,15 +16,11 @@ import (
 	"os/signal"
 	"strings"
 	"syscall"
-	"time"
 )
 
-// stepLimit ends a step that hangs.
-const stepLimit = 30 * time.Minute
-
 func main() {
-	all := flag.Bool("all", false, "run every suite, resume a run that stopped, and advance .ci/base")
-	show := flag.Bool("plan", false, "show the steps and why each is due, and run none")
+	all := flag.Bool("all", false, "run every suite, and resume a run that stopped")
+	show := flag.Bool("plan", false, "show the steps, and run none")
 	keepGoing := flag.Bool("k", false, "continue after a step has failed, and name all failed steps at the end")
 	only := flag.String("only", "", "with -all: run only these steps now, separated by commas")
 	flag.Parse()
@@ -39,7 +33,7 @@ func main() {
 		os.Exit(2)
 	}
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM, syscall.SIGHUP)
-	g := gate{repo: ".", steps: steps(), table: table(), limit: stepLimit, out: os.Stdout, keepGoing: *keepGoing}
+	g := gate{repo: ".", steps: steps(), out: os.Stdout, keepGoing: *keepGoing}
 	err := g.check(ctx, options{all: *all, show: *show, only: strings.FieldsFunc(*only, func(c rune) bool { return c == ',' })})
 	stop()
 	if err != nil {
@@ -52,9 +46,7 @@ func main() {
 type gate struct {
 	repo  repo
 	steps []step
-	table []rule
-	limit time.Duration // for one step
-	out   io.Writer     // must allow concurrent writes, like a file
+	out   io.Writer // must allow concurrent writes, like a file
 
 	keepGoing bool // a step that fails ends no other
 }
@@ -67,17 +59,10 @@ type options struct {
 
 // check plans the steps and runs them.
 func (g gate) check(ctx context.Context, o options) error {
-	base, err := g.repo.base(ctx)
-	if err != nil {
-		return err
-	}
 	if o.all {
-		return g.checkAll(ctx, base, o)
+		return g.checkAll(ctx, o)
 	}
-	jobs, err := g.plan(ctx, base)
-	if err != nil {
-		return err
-	}
+	jobs := g.plan()
 	g.show(jobs)
 	if o.show {
 		return nil
@@ -90,7 +75,7 @@ func (g gate) check(ctx context.Context, o options) error {
 	counts := err == nil && len(passed) > 0
 	return g.run(ctx, jobs, func(j job) error {
 		// An unfinished run of all suites need not repeat a step that has passed here in the form that it owes.
-		if _, repeat := passed[j.name]; !counts || j.whole != "" && !repeat {
+		if _, repeat := passed[j.name]; !counts || j.all != "" && !repeat {
 			return nil
 		}
 		return g.record(ctx, j, head)
@@ -110,8 +95,8 @@ func (g gate) record(ctx context.Context, j job, head string) error {
 	return passed.write(g.repo)
 }
 
-// checkAll runs what a run of all suites still owes, and advances the base.
-func (g gate) checkAll(ctx context.Context, base string, o options) error {
+// checkAll runs what a run of all suites still owes.
+func (g gate) checkAll(ctx context.Context, o options) error {
 	head, err := g.repo.cleanHead(ctx)
 	if err != nil {
 		return err
@@ -120,10 +105,7 @@ func (g gate) checkAll(ctx context.Context, base string, o options) error {
 	if err != nil {
 		return err
 	}
-	jobs, err := g.planAll(ctx, base, passed)
-	if err != nil {
-		return err
-	}
+	jobs := g.planAll(head, passed)
 	left, err := postpone(jobs, o.only)
 	if err != nil {
 		return err
@@ -139,9 +121,9 @@ func (g gate) checkAll(ctx context.Context, base string, o options) error {
 		fmt.Fprintf(g.out, "Steps that are still owed: %d. Resume with: make check-all\n", left)
 		return nil
 	}
-	if err := errors.Join(g.repo.setBase(head), forgetProgress(g.repo)); err != nil {
+	if err := forgetProgress(g.repo); err != nil {
 		return err
 	}
-	fmt.Fprintf(g.out, "All suites pass. %s now names %.8s: commit it.\n", baseFile, head)
+	fmt.Fprintln(g.out, "All suites have passed.")
 	return nil
 }

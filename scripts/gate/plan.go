@@ -2,10 +2,8 @@ package main
 
 import (
 	"cmp"
-	"context"
 	"fmt"
 	"slices"
-	"strings"
 	"text/tabwriter"
 )
 
@@ -14,94 +12,69 @@ type job struct {
 	step
 
 	command string // arguments of make; empty if the step is not due
-	since   string // the commit from which changes count
-	why     string // why the step is due, or is not
+	note    string // why the step is not due, or is repeated
 }
 
-// plan returns the jobs for what has changed since base.
-func (g gate) plan(ctx context.Context, base string) ([]job, error) {
-	changed, err := g.repo.changed(ctx, base)
-	if err != nil {
-		return nil, err
-	}
-	var jobs []job
+// plan returns the jobs of CI.
+func (g gate) plan() (jobs []job) {
 	for _, s := range g.steps {
-		j := job{step: s, since: base, why: fmt.Sprintf("not due: no change for it since %.8s", base)}
-		switch path := g.cause(s, changed); {
-		case s.kind != slow:
-			j.command, j.why = s.args, "always"
-		case path != "":
-			j.command, j.why = s.args, "changed: "+path
+		if s.ci != "" {
+			jobs = append(jobs, job{step: s, command: s.ci})
 		}
-		jobs = append(jobs, j)
 	}
-	return jobs, nil
+	return jobs
 }
 
-// planAll returns the jobs of a run of all suites. A step that has passed in this run is
-// repeated if the commits since then make it due, in the form that CI would run.
+// planAll returns the jobs of a run of all suites at the commit head. A step that has passed at
+// another commit is repeated only if CI has it, and in CI's form.
 //
 // Repeats come last, so that a run resumes with the step that failed. Before them come the steps
 // that CI runs whole: they are the least likely to fail, and a run of CI can settle them.
-func (g gate) planAll(ctx context.Context, base string, passed progress) ([]job, error) {
+func (g gate) planAll(head string, passed progress) []job {
 	var owed, usual, repeats []job
 	for _, s := range g.steps {
-		at, ok := passed[s.name]
-		if !ok || !g.repo.has(ctx, at) {
-			j := job{step: s, command: cmp.Or(s.whole, s.args), since: base, why: "all suites"}
-			if s.kind != static && s.whole == "" {
-				usual = append(usual, j)
-			} else {
-				owed = append(owed, j)
-			}
-			continue
+		switch at, ok := passed[s.name]; {
+		case !ok && (s.static || s.all != ""):
+			owed = append(owed, job{step: s, command: cmp.Or(s.all, s.ci)})
+		case !ok:
+			usual = append(usual, job{step: s, command: s.ci})
+		case at != head && s.ci != "":
+			repeats = append(repeats, job{step: s, command: s.ci, note: fmt.Sprintf("again, after the changes since %.8s", at)})
+		default:
+			repeats = append(repeats, job{step: s, note: fmt.Sprintf("passed at %.8s", at)})
 		}
-		changed, err := g.repo.changed(ctx, at)
-		if err != nil {
-			return nil, err
-		}
-		j := job{step: s, since: at, why: fmt.Sprintf("not due: passed at %.8s", at)}
-		if path := g.cause(s, changed); path != "" {
-			j.command, j.why = s.args, "changed since it passed: "+path
-		}
-		repeats = append(repeats, j)
 	}
-	return slices.Concat(owed, usual, repeats), nil
+	return slices.Concat(owed, usual, repeats)
 }
 
 // postpone leaves due only the named jobs, if any are named. It returns how many others were due.
 func postpone(jobs []job, only []string) (left int, err error) {
 	for _, name := range only {
 		if !slices.ContainsFunc(jobs, func(j job) bool { return j.name == name }) {
-			return 0, fmt.Errorf("no step is named %q: see .ci/run -plan", name)
+			return 0, fmt.Errorf("no step is named %q: see .ci/run -all -plan", name)
 		}
 	}
 	for i, j := range jobs {
 		if len(only) > 0 && j.command != "" && !slices.Contains(only, j.name) {
-			jobs[i].command, jobs[i].why = "", "later"
+			jobs[i].command, jobs[i].note = "", "later"
 			left++
 		}
 	}
 	return left, nil
 }
 
-// cause returns the first of the changed paths that concerns a step, or the empty string.
-func (g gate) cause(s step, changed []string) string {
-	for _, path := range changed {
-		if s.kind != slow || covers(g.table, s.name, path) {
-			return path
-		}
-	}
-	return ""
-}
-
-// show prints every step with its target of make, and the reason why it runs, or does not.
+// show prints every job with its command, or the reason why it does not run.
 func (g gate) show(jobs []job) {
 	w := tabwriter.NewWriter(g.out, 0, 0, 2, ' ', 0)
-	fmt.Fprintln(w, "STEP\tTARGET\tWHY")
 	for _, j := range jobs {
-		target, _, _ := strings.Cut(j.args, " ")
-		fmt.Fprintf(w, "%s\t%s\t%s\n", j.name, target, j.why)
+		switch {
+		case j.command == "":
+			fmt.Fprintf(w, "%s\t%s\n", j.name, j.note)
+		case j.note == "":
+			fmt.Fprintf(w, "%s\tmake %s\n", j.name, j.command)
+		default:
+			fmt.Fprintf(w, "%s\tmake %s (%s)\n", j.name, j.command, j.note)
+		}
 	}
 	_ = w.Flush() // a failed write to standard output cannot be reported
 }

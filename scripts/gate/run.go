@@ -45,7 +45,7 @@ func (g gate) run(ctx context.Context, jobs []job, passed func(job) error) error
 	var failed []error
 	var times strings.Builder
 	do := func(j job) {
-		if j.kind != static {
+		if !j.static {
 			<-installed
 		}
 		if stepCtx.Err() != nil {
@@ -113,7 +113,7 @@ func (g gate) install(ctx context.Context, jobs []job, env []string) error {
 	for _, j := range jobs {
 		names = append(names, j.name)
 	}
-	ctx, cancel := context.WithTimeout(ctx, g.limit)
+	ctx, cancel := context.WithTimeout(ctx, usualLimit)
 	defer cancel()
 	cmd := exec.CommandContext(ctx, "make", "needs", "OF="+strings.Join(names, " "))
 	cmd.Dir, cmd.Env, cmd.WaitDelay = string(g.repo), env, grace
@@ -125,7 +125,7 @@ func (g gate) install(ctx context.Context, jobs []job, env []string) error {
 
 // runJob calls make. It ends make, and all that make has started, when the time limit is reached.
 func (g gate) runJob(ctx context.Context, j job, env []string) error {
-	command := "make " + strings.ReplaceAll(j.command, "$SINCE", j.since)
+	command := "make " + j.command
 	out, shell := g.out, "exec "+command
 	if j.aside {
 		held := new(bytes.Buffer) // so that the two lanes do not mix their lines
@@ -133,7 +133,8 @@ func (g gate) runJob(ctx context.Context, j job, env []string) error {
 		out, shell = held, "exec nice -n 7 "+command
 	}
 	fmt.Fprintf(out, "\n=== %s: %s\n", j.name, command)
-	ctx, cancel := context.WithTimeoutCause(ctx, g.limit, fmt.Errorf("no end after %s", g.limit))
+	limit := cmp.Or(j.limit, usualLimit)
+	ctx, cancel := context.WithTimeoutCause(ctx, limit, fmt.Errorf("no end after %s", limit))
 	defer cancel()
 	cmd := exec.CommandContext(ctx, "sh", "-c", shell)
 	cmd.Dir, cmd.Env, cmd.Stdout, cmd.Stderr, cmd.WaitDelay = string(g.repo), env, out, out, grace

@@ -1,92 +1,80 @@
 package main
 
-// kind says when a step is due.
-type kind int
-
-const (
-	static kind = iota // always, and while Debian's packages are still being installed
-	always             // always, once the packages are there
-	slow               // if the table maps a changed path to it
-)
+import "time"
 
 // step is one call of make. The Makefile's NEEDS_name lists the packages that it needs.
 type step struct {
 	name string
-	kind kind
+	// ci are the arguments of make in CI, as a shell reads them. Without them, CI omits the step.
+	ci string
+	// all are the arguments in a run of all suites, if they differ.
+	all string
+	// static is set if the step needs no package, and so runs while they are being installed.
+	static bool
 	// aside is set if the step only computes. It then runs beside the later steps, which mostly
 	// wait for real processes, with a lower priority.
 	aside bool
-	// args are the arguments of make, as a shell reads them. $SINCE is the commit from
-	// which changes count.
-	args string
-	// whole replaces args in a run of all suites, if the suite has a longer form that takes
-	// minutes.
-	whole string
+	// limit ends the step if it hangs. Zero means usualLimit.
+	limit time.Duration
 }
 
-// Each story of Ceph takes minutes, so each runs with only one of the two drivers.
-const (
-	stories = "Deployment/Cinder|GroupLeavesALostSite|Rehearsal|Volumes"
-	ceph    = `ceph CEPH='-test.run="` + stories + `|Missed/lockstep|DrillLeaves"'`
-)
+const usualLimit = 30 * time.Minute
 
 // steps returns all steps in the order of execution: what fails soonest comes first.
 func steps() []step {
 	return []step{
-		{name: "toolchain", kind: static, args: "race-check"},
-		{name: "tidy", kind: static, args: "tidy-check"},
-		{name: "build", kind: static, args: "build"},
-		{name: "generated", kind: static, args: "generate-check"},
-		{name: "markers", kind: static, args: "mutants MUTANTS=-compile"},
-		{name: "format", kind: static, args: "fmt-check"},
-		{name: "lint", kind: static, args: "lint"},
+		{name: "toolchain", static: true, ci: "race-check"},
+		{name: "tidy", static: true, ci: "tidy-check"},
+		{name: "build", static: true, ci: "build"},
+		{name: "generated", static: true, ci: "generate-check"},
+		{name: "markers", static: true, ci: "mutants MUTANTS=-compile"},
+		{name: "format", static: true, ci: "fmt-check"},
+		{name: "lint", static: true, ci: "lint"},
+		{name: "tags", ci: "lint-tags"},
+		{name: "scripts", ci: "lint-scripts"},
+		{name: "test", ci: "test"},
+		{name: "race", ci: "race"},
 
-		{name: "tags", kind: always, args: "lint-tags"},
-		{name: "scripts", kind: always, args: "lint-scripts"},
-		{name: "test", kind: always, args: "test"},
-		{name: "race", kind: always, args: "race"},
+		{name: "sim", aside: true, ci: "sim SEEDS=400", all: "sim SEEDS=1000"},
+		{name: "fuzz", aside: true, all: "fuzz FUZZ=5s SEED=1"},
+		{name: "sim-race", aside: true, all: "sim-race"},
+		{name: "model", aside: true, all: "model MODEL='-suite short -quiet -memory 2000'"},
+		{name: "bench", aside: true, all: "bench-check"},
 
-		{name: "sim", kind: always, aside: true, args: "sim SEEDS=400", whole: "sim SEEDS=1000"},
-		{name: "mutants", kind: always, aside: true, args: `mutants MUTANTS="-since $SINCE"`},
-		{name: "fuzz", kind: always, aside: true, args: "fuzz FUZZ=5s SEED=1 CHANGED=$SINCE", whole: "fuzz FUZZ=5s SEED=1"},
-		{name: "sim-race", kind: slow, aside: true, args: "sim-race"},
-		{name: "model", kind: slow, aside: true, args: "model MODEL='-suite short -quiet -memory 2000'"},
-		{name: "bench", kind: slow, aside: true, args: "bench-check"},
+		{name: "compat", ci: "compat"},
+		{name: "contract", ci: "contract"},
+		{name: "move", ci: "move MOVE=-short", all: "move", limit: time.Hour},
+		{name: "follow", ci: "follow FOLLOW=-short", all: "follow guest", limit: time.Hour},
 
-		{name: "compat", kind: always, args: "compat"},
-		{name: "contract", kind: always, args: "contract"},
-		{name: "demo", kind: always, args: "demo"},
-		{name: "disaster", kind: always, args: "disaster DISASTER='-short -parallel=3'", whole: "disaster DISASTER=-parallel=4"},
+		{name: "demo", all: "demo"},
+		{name: "disaster", all: "disaster DISASTER=-parallel=4"},
+		{name: "chaos", all: "chaos DURATION=30s SEED=1"},
+		{name: "sweeps", all: "race-sweeps"},
+		{name: "root", all: "root-test"},
+		{name: "keep", all: "keep"},
+		{name: "drivers", all: "drivers"},
+		{name: "cinder", all: "cinder SUITES='trixie forky'", limit: time.Hour},
+		{name: "clients", all: "clients"},
+		{name: "keystone", all: "keystone"},
+		{name: "images", all: "images"},
+		{name: "horizon", all: "horizon"},
+		{name: "tempest", all: "tempest"},
+		{name: "nova", all: "nova"},
+		{name: "openapi", all: "openapi"},
+		{name: "ui", all: "ui"},
+		{name: "terminal", all: "terminal"},
+		{name: "monitoring", all: "monitoring"},
+		{name: "attack", all: "attack"},
+		{name: "recovery", all: "recovery RUNS=1"},
+		{name: "install", all: "install-test"},
+		{name: "systemd", all: "systemd-test"},
+		{name: "release", all: "release release-test VERSION=v0.0.0"},
 		{
-			name: "chaos", kind: always,
-			args:  "chaos DURATION=30s SEED=1 SCENARIO=sigstop-member-through-failover,sigstop-executor-in-promotion",
-			whole: "chaos DURATION=30s SEED=1",
+			name: "ceph", limit: 2 * time.Hour,
+			all: "ceph SUITES='trixie forky' CEPH_trixie=-test.run=Deployment/lockstep CEPH_forky=-test.run=Deployment/Cinder",
 		},
-
-		{name: "move", kind: slow, args: "move MOVE=-short", whole: "move"},
-		{name: "sweeps", kind: slow, args: "race-sweeps PKG='./raftnode ./cmd/internal/agent ./driverhost/file ./driverhost/process'", whole: "race-sweeps"},
-		{name: "root", kind: slow, args: "root-test"},
-		{name: "keep", kind: slow, args: "keep"},
-		{name: "drivers", kind: slow, args: "drivers"},
-		{name: "cinder", kind: slow, args: "cinder", whole: "cinder SUITES='trixie forky'"},
-		{name: "clients", kind: slow, args: "clients CLIENTS=-short"},
-		{name: "keystone", kind: slow, args: "keystone KEYSTONE=-short", whole: "keystone"},
-		{name: "images", kind: slow, args: "images"},
-		{name: "horizon", kind: slow, args: "horizon"},
-		{name: "tempest", kind: slow, args: "tempest TEMPEST=-short", whole: "tempest"},
-		{name: "nova", kind: slow, args: "nova NOVA=-short", whole: "nova"},
-		{name: "follow", kind: slow, args: "follow FOLLOW=-short", whole: "follow guest"},
-		{name: "openapi", kind: slow, args: "openapi"},
-		{name: "ui", kind: slow, args: "ui UI=-short", whole: "ui"},
-		{name: "terminal", kind: slow, args: "terminal TERMINAL=-short", whole: "terminal"},
-		{name: "monitoring", kind: slow, args: "monitoring"},
-		{name: "attack", kind: slow, args: "attack ATTACK=-short"},
-		{name: "diskfaults", kind: slow, args: "diskfaults DISKFAULTS=-short"},
-		{
-			name: "ceph", kind: slow, args: `ceph CEPH='-test.run="` + stories + `" -test.skip=KeepImages'`,
-			whole: ceph + " SUITES='trixie forky' CEPH_trixie=-test.run=Deployment/lockstep CEPH_forky=-test.run=Deployment/Cinder",
-		},
-		{name: "install", kind: slow, args: "install-test"},
-		{name: "systemd", kind: slow, args: "systemd-test"},
+		{name: "ceph-chaos", all: "ceph-chaos RUNS=8", limit: time.Hour}, // each fault once
+		{name: "diskfaults", all: "diskfaults", limit: 3 * time.Hour},
+		{name: "mutants", all: "mutants", limit: 5 * time.Hour},
 	}
 }

@@ -28,7 +28,6 @@ type options struct {
 	root    string
 	match   string
 	compile bool
-	since   string
 	seeds   int
 	timeout time.Duration
 	format  string
@@ -63,7 +62,6 @@ func parse(args []string) (options, error) {
 	f.StringVar(&o.root, "root", ".", "source tree to copy and break")
 	f.StringVar(&o.match, "run", "", "only the mutants whose name matches this regular expression")
 	f.BoolVar(&o.compile, "compile", false, "only check that every mutant applies and compiles")
-	f.StringVar(&o.since, "since", "", "only the few mutants that are nearest to the changes since this commit; make test must have passed")
 	f.IntVar(&o.seeds, "seeds", 200, "number of random histories that a mutant must survive")
 	f.DurationVar(&o.timeout, "timeout", 10*time.Minute, "time limit for the tests of one package")
 	f.StringVar(&o.format, "o", "table", "output: table or json")
@@ -100,15 +98,6 @@ func (o options) judge(ctx context.Context, out io.Writer) ([]result, error) {
 		fmt.Fprintf(progress, "compiling %d mutants\n", len(chosen))
 		return nil, compile(ctx, o.root, chosen)
 	}
-	if o.since != "" {
-		c, err := changesSince(ctx, o.root, o.since)
-		if err != nil {
-			return nil, err
-		}
-		touched := c.touched(chosen)
-		chosen = touched[:min(len(touched), nearest)]
-		fmt.Fprintf(progress, "the changes touch %d mutants; judging %d\n", len(touched), len(chosen))
-	}
 	return o.judgeCopy(ctx, chosen, progress)
 }
 
@@ -123,10 +112,7 @@ func (o options) judgeCopy(ctx context.Context, chosen []mutant, progress io.Wri
 	}
 	s := suite{tree: tree, seeds: o.seeds, timeout: o.timeout, out: progress}
 	var results []result
-	if o.since == "" {
-		err = s.unbroken(ctx, chosen)
-	}
-	if err == nil {
+	if err = s.unbroken(ctx, chosen); err == nil {
 		results, err = s.judgeAll(ctx, chosen)
 	}
 	return results, errors.Join(err, os.RemoveAll(tree))
