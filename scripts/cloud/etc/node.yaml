@@ -10,10 +10,6 @@ api: {listen: "127.0.0.1:$api"}
 gossip:
   listen: 127.0.0.1:$gossip
   join: ["127.0.0.1:$node1_gossip_port", "127.0.0.1:$node2_gossip_port", "127.0.0.1:$node3_gossip_port"]
-# The services keep all processors busy, which must cause no election and end no lease.
-raft:
-  listen: 127.0.0.1:$raft
-  timing: {heartbeat: 2s, election: 2s, leader_lease: 2s}
-lease: {duration: 8s}
+raft: {listen: "127.0.0.1:$raft"}
 backends: $backends
 $more
