@@ -37,7 +37,7 @@ class Console:
             return code, json.loads((self.lab.dir / "answer.json").read_text() or "null")
 
         env = {"LOCKSTEP_TOKEN": self.admin.token, "LOCKSTEP_ADDR": ",".join(map(self.lab.url, nodes.NAMES))}
-        return until("the sites to answer", accepted, 30)
+        return until("the sites to answer", accepted)
 
     def ready(self, site: str) -> None:
         until(f"{site} to be shown as ready", lambda: any(

@@ -98,4 +98,4 @@ class Mover:
             expect(code == 0 or code == REFUSED and "ask again" in printed.splitlines()[-1], f"the exit code is {code}:\n{printed[-2000:]}")
             return code == 0
 
-        until("the sites to answer", accepted, 30)
+        until("the sites to answer", accepted)
