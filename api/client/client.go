@@ -54,9 +54,9 @@ type Options struct {
 	// HTTP sends the requests. The default is a new client that keeps connections open.
 	HTTP *http.Client
 
-	// Patience bounds how long a call retries while the deployment has no leader. The
-	// context can end it earlier. The default is 10 s; a negative value tries every node
-	// once.
+	// Patience bounds how long a call retries while the deployment has no leader, or its
+	// nodes stall. The context can end it earlier. The default is 10 s; a negative value
+	// tries every node once.
 	Patience time.Duration
 
 	// Attempt bounds one node's answer to one request, on top of the wait of a blocking
@@ -157,7 +157,8 @@ type request struct {
 // do sends the request to one node after another until one answers. It decodes the
 // response into out unless out is nil. It retries after a 503 until the context or the
 // patience ends. It also retries if a node dropped the connection: the node may have
-// carried out the request, but the idempotency key makes a retry safe.
+// carried out the request, but the idempotency key makes a retry safe. Nodes that stall or
+// restart get [longestSilence].
 func (c *Client) do(ctx context.Context, r request, out any) error {
 	body, err := encode(r.body)
 	if err != nil {
@@ -168,7 +169,7 @@ func (c *Client) do(ctx context.Context, r request, out any) error {
 	}
 	deadline := time.Now().Add(c.opts.Patience)
 	var last error // the last error that came from a node
-	sent := false
+	sent, heard := false, time.Now()
 	for {
 		answer, err := c.round(ctx, r, body)
 		if err == nil {
@@ -181,14 +182,26 @@ func (c *Client) do(ctx context.Context, r request, out any) error {
 		case !ok && ctx.Err() != nil && last != nil:
 			return last
 		case ok && refused.Temporary():
-			rest, last = max(refused.RetryAfter, minPause), err
+			rest, last, heard = max(refused.RetryAfter, minPause), err, time.Now()
 		case !ok && sent: //mutant:lost-answer-is-the-end
+			rest = networkPause
+		case !ok && mayReturn(err, last, heard):
 			rest = networkPause
 		}
 		if rest < 0 || !time.Now().Add(rest).Before(deadline) || pause(ctx, rest) != nil {
 			return err
 		}
 	}
+}
+
+// longestSilence is how long a call retries while no node answers. It outlasts stalls and a
+// restart, but a command that may wait for long still reports a wrong address soon.
+const longestSilence = time.Minute
+
+// mayReturn reports whether nodes that gave no answer may only stall or restart: one was silent,
+// or one has refused this call before. heard is the time of that refusal, or the start of the call.
+func mayReturn(err, refusal error, heard time.Time) bool {
+	return (refusal != nil || errors.Is(err, errNoAnswer)) && time.Since(heard) < longestSilence
 }
 
 // lost reports whether a node closed the connection before it answered. The node may or

@@ -11,7 +11,9 @@ import (
 	"strings"
 	"sync"
 	"sync/atomic"
+	"syscall"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/lockstep-storage/lockstep/api/client"
@@ -108,6 +110,53 @@ func TestANodeThatHangsIsLeft(t *testing.T) {
 	if s, err := c.Status(t.Context()); err != nil || s.Node != "node2" || c.Address() != up {
 		t.Errorf("got %+v, %v", s, err)
 	}
+}
+
+func TestWaitsForTheOnlyNodeWhileItStalls(t *testing.T) {
+	t.Parallel()
+	var asked atomic.Int32
+	stalls := server(t, func(w http.ResponseWriter, r *http.Request) {
+		if asked.Add(1) <= 2 {
+			<-r.Context().Done()
+			return
+		}
+		answer(w, http.StatusOK, client.Status{Node: "node2"})
+	})
+	c, err := client.New([]string{gone(t), stalls}, client.Options{Attempt: 200 * time.Millisecond, Patience: time.Minute})
+	if err != nil {
+		t.Fatal(err)
+	}
+	if s, err := c.Status(t.Context()); err != nil || s.Node != "node2" {
+		t.Errorf("got %+v, %v", s, err)
+	}
+}
+
+// scripted answers the requests of a client without a network.
+type scripted func(*http.Request) (*http.Response, error)
+
+func (s scripted) RoundTrip(r *http.Request) (*http.Response, error) { return s(r) }
+
+func TestWaitsAMinuteForANodeThatHadNoLeaderAndThenEnded(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		began := time.Now()
+		node := scripted(func(*http.Request) (*http.Response, error) {
+			if time.Since(began) >= 2*time.Minute {
+				return nil, syscall.ECONNREFUSED
+			}
+			w := httptest.NewRecorder()
+			answer(w, http.StatusServiceUnavailable, map[string]any{"code": "no_leader", "detail": "no node leads"})
+			return w.Result(), nil
+		})
+		c, err := client.New(nil, client.Options{HTTP: &http.Client{Transport: node}, Patience: time.Hour})
+		if err != nil {
+			t.Fatal(err)
+		}
+		_, err = c.Status(t.Context())
+		if took := time.Since(began).Round(10 * time.Second); err == nil || took != 3*time.Minute {
+			t.Errorf("got %v after %v, want an error after 3m", err, took)
+		}
+	})
 }
 
 func TestNobodyAnswers(t *testing.T) {
