@@ -1,6 +1,7 @@
 package bench_test
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"flag"
@@ -58,6 +59,7 @@ func (d *deployment) backends() string {
 
 // setup is what differs between the measured deployments.
 type setup struct {
+	program  string        // path of lockstep; empty: that of -bin
 	logs     string        // directory for the nodes' logs; empty: discard them
 	settings string        // further lines of each configuration
 	clusters int           // each node serves all of them; zero means one
@@ -85,7 +87,7 @@ type deployment struct {
 func start(tb testing.TB, s setup) *deployment {
 	tb.Helper()
 	pace := devcluster.Pace{Every: 50 * time.Millisecond, For: 2 * time.Minute}
-	d := &deployment{Deployment: &devcluster.Deployment{TB: tb, Program: *binary, Dir: tb.TempDir(), Pace: pace}, setup: s}
+	d := &deployment{Deployment: &devcluster.Deployment{TB: tb, Program: cmp.Or(s.program, *binary), Dir: tb.TempDir(), Pace: pace}, setup: s}
 	d.Must(errors.Join(os.Mkdir(d.Path("default"), 0o700), os.Mkdir(d.Path("site-b"), 0o700)))
 	for range 3 {
 		n := d.Add("")

@@ -15,6 +15,9 @@ import (
 	"github.com/lockstep-storage/lockstep/scripts/internal/devcluster"
 )
 
+// mostTrips is how many round trips a failover may take from the leader, with all members up.
+const mostTrips = 9
+
 // BenchmarkFarSites counts the round trips of a forced failover until the client knows its end, less
 // the time that it takes on one machine. A round trip is what the same delay adds to an echo.
 func BenchmarkFarSites(b *testing.B) {
@@ -22,10 +25,15 @@ func BenchmarkFarSites(b *testing.B) {
 		b.Run(apart.String(), func(b *testing.B) {
 			near, far := start(b, setup{files: true}), start(b, setup{files: true, apart: apart})
 			trip := echoTime(b, apart)
-			leader, follower := (*deployment).leader, (*deployment).follower
+			trips := func(at func(*deployment) *devcluster.Agent) float64 {
+				return float64(far.failoversAt(b, at(far))-near.failoversAt(b, at(near))) / float64(trip)
+			}
 			for b.Loop() {
-				for name, at := range map[string]func(*deployment) *devcluster.Agent{"trips-at-the-leader": leader, "trips-at-a-follower": follower} {
-					b.ReportMetric(float64(far.failoversAt(b, at(far))-near.failoversAt(b, at(near)))/float64(trip), name)
+				atLeader, atFollower := trips((*deployment).leader), trips((*deployment).follower)
+				b.ReportMetric(atLeader, "trips-at-the-leader")
+				b.ReportMetric(atFollower, "trips-at-a-follower")
+				if atLeader > mostTrips {
+					b.Errorf("got %.1f round trips at the leader and %.1f at a follower, want at most %d at the leader", atLeader, atFollower, mostTrips)
 				}
 			}
 			report(b, "ms-round-trip", trip)

@@ -1,6 +1,7 @@
 package bench_test
 
 import (
+	"flag"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -12,29 +13,60 @@ import (
 	"github.com/lockstep-storage/lockstep/scripts/internal/devcluster"
 )
 
+var previous = flag.String("previous", "", "an earlier lockstep, whose idle nodes must take more")
+
 // BenchmarkIdle measures what three nodes with the default settings and the file driver take
-// while nothing happens. Each iteration lasts for ten seconds.
+// while nothing happens. Each iteration lasts for ten seconds. The nodes of -previous run in
+// the same seconds, as the baseline. See make bench-idle.
 func BenchmarkIdle(b *testing.B) {
-	d := start(b, setup{files: true})
-	<-time.After(10 * time.Second) // the work of the start is over then
-	var total float64
-	for b.Loop() {
-		total += d.idle(b)
+	all := []*deployment{start(b, setup{files: true})}
+	if *previous != "" {
+		all = append(all, start(b, setup{files: true, program: *previous}))
 	}
-	b.ReportMetric(total/float64(b.N), "%-of-a-core")
-	processes := d.processes(b)
-	b.ReportMetric(float64(sum(b, processes, "smaps_rollup", `Pss: +(\d+)`))/1024, "MiB-PSS")
-	b.ReportMetric(float64(sum(b, processes, "smaps_rollup", `Pss_Anon: +(\d+)`))/1024, "MiB-private")
+	<-time.After(10 * time.Second) // the work of the start is over then
+	var shares []func() float64
+	for _, d := range all {
+		shares = append(shares, d.watchProcessor(b))
+	}
+	for b.Loop() {
+		<-time.After(10 * time.Second)
+	}
+	for _, m := range []struct {
+		unit string
+		of   func(i int) float64
+	}{
+		{"%-of-a-core", func(i int) float64 { return shares[i]() }},
+		{"MiB-PSS", func(i int) float64 { return all[i].memory(b, "Pss") }},
+		{"MiB-private", func(i int) float64 { return all[i].memory(b, "Pss_Anon") }},
+	} {
+		got := m.of(0)
+		b.ReportMetric(got, m.unit)
+		if len(all) == 1 {
+			continue
+		}
+		baseline := m.of(1)
+		b.ReportMetric(baseline, m.unit+"-baseline")
+		b.Logf("%s: %.1f, baseline %.1f", m.unit, got, baseline) // a failed benchmark reports no metric
+		if got >= baseline {
+			b.Errorf("%s: want less than the baseline", m.unit)
+		}
+	}
 }
 
-// idle returns the percentage of a core that all processes take over ten seconds.
-func (d *deployment) idle(b *testing.B) float64 {
+// memory adds up a line of smaps_rollup over all processes, in MiB.
+func (d *deployment) memory(b *testing.B, line string) float64 {
+	b.Helper()
+	return float64(sum(b, d.processes(b), "smaps_rollup", line+`: +(\d+)`)) / 1024
+}
+
+// watchProcessor returns a function that gives the percentage of a core that all processes have
+// taken since.
+func (d *deployment) watchProcessor(b *testing.B) (share func() float64) {
 	b.Helper()
 	processes := d.processes(b)
-	before, began := sum(b, processes, "task/*/schedstat", `^(\d+)`), time.Now()
-	<-time.After(10 * time.Second)
-	used := time.Duration(sum(b, processes, "task/*/schedstat", `^(\d+)`) - before)
-	return 100 * used.Seconds() / time.Since(began).Seconds()
+	used := func() time.Duration { return time.Duration(sum(b, processes, "task/*/schedstat", `^(\d+)`)) }
+	before, began := used(), time.Now()
+	return func() float64 { return 100 * (used() - before).Seconds() / time.Since(began).Seconds() }
 }
 
 // processes returns the ids of the agents and their drivers.

@@ -51,54 +51,81 @@ func TestRecovery(t *testing.T) {
 	}
 }
 
-// measure fills in the results for r's lease setting.
+// beyondGrace is how much longer than the lease's grace a failover may take with a dead member.
+const beyondGrace = 3 * time.Second
+
+// recovery is one way to lose a node.
+type recovery struct {
+	name     string
+	measure  func(*deployment, *testing.T, int) time.Duration
+	failover bool // it ends with a failover, and so has a limit
+}
+
+func allRecoveries() []recovery {
+	return []recovery{
+		{"leader killed: next commit", (*deployment).nextCommit, false},
+		{"leader and executor killed right after the request: done", finish("", "", nil), true},
+		{"leader and executor killed while draining: done", finish(holdCreate, client.PhaseDraining, nil), true},
+		{"leader and executor killed in the driver's call: done", finish(holdFailover, client.PhasePromoting, nil), true},
+		{"the same, and systemd restarts the agent: done", finish(holdFailover, client.PhasePromoting, (*deployment).restart), true},
+		{"leader killed while switching: done", finish(holdCompleted, client.PhaseSwitching, nil), true},
+		{"member killed right before the request: done", (*deployment).withoutMember, true},
+	}
+}
+
+// measure fills in the results for r's lease setting. The recoveries mostly wait, so each has its
+// own deployment, and they run side by side.
 func (r *recoveries) measure(t *testing.T) {
-	d := start(t, setup{logs: t.ArtifactDir(), settings: fmt.Sprintf("log_level: debug\nlease: {duration: %s, kill: %s, grace: %s}", r.Lease, r.Kill, r.Grace)})
+	grace, err := time.ParseDuration(r.Grace)
+	if err != nil {
+		t.Fatal(err)
+	}
+	r.Recoveries = make([]distribution, len(allRecoveries()))
+	for i, of := range allRecoveries() {
+		t.Run(of.name, func(t *testing.T) {
+			t.Parallel()
+			d := start(t, setup{logs: t.ArtifactDir(), settings: fmt.Sprintf("log_level: debug\nlease: {duration: %s, kill: %s, grace: %s}", r.Lease, r.Kill, r.Grace)})
+			if i == 0 {
+				r.Baseline.FsyncMS, r.Baseline.RoundTripMS = ms(d.fsync(t)), ms(d.roundTrip(t))
+			}
+			r.Recoveries[i] = d.repeat(t, of)
+			if got, limit := r.Recoveries[i].Max, ms(grace+beyondGrace); of.failover && got > limit {
+				t.Errorf("got up to %.0f ms, want at most %.0f ms: the grace plus %v", got, limit, beyondGrace)
+			}
+		})
+	}
+}
+
+// repeat measures a recovery several times.
+func (d *deployment) repeat(t *testing.T, of recovery) distribution {
+	t.Helper()
 	disk := d.watchDisk(t)
-	if err := d.client.SetDefaultQuota(t.Context(), map[string]int64{"volumes": -1, "gigabytes": -1}); err != nil {
-		t.Fatal(err) // every run may create a volume
+	d.Must(d.client.SetDefaultQuota(t.Context(), map[string]int64{"volumes": -1, "gigabytes": -1})) // every run may create a volume
+	var runs []run
+	for i := range *recoveryRuns {
+		d.revive(t)
+		disk.slowest()
+		began := time.Now()
+		took := of.measure(d, t, i)
+		runs = append(runs, run{Began: began, MS: ms(took), FsyncMS: ms(disk.slowest())})
+		fmt.Fprintf(os.Stderr, "%s  %s: %d of %d: %.0f ms\n", began.Format(time.TimeOnly), of.name, i+1, *recoveryRuns, ms(took))
 	}
-	r.Baseline.FsyncMS, r.Baseline.RoundTripMS = ms(d.fsync(t)), ms(d.roundTrip(t))
-	for _, of := range []struct {
-		name    string
-		measure func(*testing.T, int) time.Duration
-	}{
-		{"leader killed: next commit", d.nextCommit},
-		{"leader and executor killed right after the request: done", d.finish("", "", nil)},
-		{"leader and executor killed while draining: done", d.finish(holdCreate, client.PhaseDraining, nil)},
-		{"leader and executor killed in the driver's call: done", d.finish(holdFailover, client.PhasePromoting, nil)},
-		{"the same, and systemd restarts the agent: done", d.finish(holdFailover, client.PhasePromoting, d.restart)},
-		{"leader killed while switching: done", d.finish(holdCompleted, client.PhaseSwitching, nil)},
-		{"member killed: promotion starts", d.promotion},
-	} {
-		var runs []run
-		for i := range *recoveryRuns {
-			disk.slowest()
-			began := time.Now()
-			took := of.measure(t, i)
-			runs = append(runs, run{Began: began, MS: ms(took), FsyncMS: ms(disk.slowest())})
-			fmt.Fprintf(os.Stderr, "%s  %s: %d of %d: %.0f ms\n", began.Format(time.TimeOnly), of.name, i+1, *recoveryRuns, ms(took))
-			d.revive(t)
-		}
-		r.Recoveries = append(r.Recoveries, distributionOf(of.name, runs))
-	}
+	all := distributionOf(of.name, runs)
 	for _, n := range d.Nodes {
 		log, err := os.ReadFile(n.Log)
-		if err != nil {
-			t.Fatal(err)
-		}
-		r.LostLeases += strings.Count(string(log), "lease expired, service stopped")
+		d.Must(err)
+		all.LostLeases += strings.Count(string(log), "lease expired, service stopped")
 	}
+	return all
 }
 
 // recoveries is the result, printed as text and written as JSON.
 type recoveries struct {
-	Runs       int    `json:"runs"`
-	Lease      string `json:"lease_duration"`
-	Grace      string `json:"lease_grace"`
-	Kill       string `json:"lease_kill"`
-	LostLeases int    `json:"lost_leases"` // of members that were not killed
-	Baseline   struct {
+	Runs     int    `json:"runs"`
+	Lease    string `json:"lease_duration"`
+	Grace    string `json:"lease_grace"`
+	Kill     string `json:"lease_kill"`
+	Baseline struct {
 		FsyncMS     float64 `json:"fsync_p50_ms"`
 		RoundTripMS float64 `json:"loopback_http_p50_ms"`
 	} `json:"baseline"`
@@ -122,6 +149,8 @@ type distribution struct {
 	Max    float64 `json:"max_ms"`
 	Fsync  float64 `json:"slowest_fsync_ms"` // slowest of all runs
 	Runs   []run   `json:"runs"`
+
+	LostLeases int `json:"lost_leases"` // of members that were not killed
 }
 
 func ms(d time.Duration) float64 { return float64(d.Microseconds()) / 1000 }
@@ -143,12 +172,14 @@ func (r *recoveries) print() {
 	var text strings.Builder
 	w := tabwriter.NewWriter(&text, 0, 0, 2, ' ', tabwriter.AlignRight)
 	fmt.Fprintln(w, "ms, from the kill\tmin\tmedian\tp90\tmax\tslowest fsync\t")
+	lost := 0
 	for _, d := range r.Recoveries {
+		lost += d.LostLeases
 		fmt.Fprintf(w, "%s\t%.0f\t%.0f\t%.0f\t%.0f\t%.1f\t\n", d.Name, d.Min, d.Median, d.P90, d.Max, d.Fsync)
 	}
 	_ = w.Flush() // tabwriter writes to memory
 	fmt.Printf("%d runs, lease %s, kill %s, grace %s; fsync %.2f ms, round trip over HTTP %.2f ms (medians)\n%sleases that healthy members lost: %d\n",
-		r.Runs, r.Lease, r.Kill, r.Grace, r.Baseline.FsyncMS, r.Baseline.RoundTripMS, text.String(), r.LostLeases)
+		r.Runs, r.Lease, r.Kill, r.Grace, r.Baseline.FsyncMS, r.Baseline.RoundTripMS, text.String(), lost)
 }
 
 // revive restarts the dead nodes and waits until all members serve at the primary site.
@@ -184,8 +215,8 @@ func (d *deployment) nextCommit(t *testing.T, run int) time.Duration {
 // finish returns a measurement of a failover. It kills the leader as soon as the failover
 // reaches phase, and holds the drivers in that phase until then. Then, if
 // not nil, is called with the killed node.
-func (d *deployment) finish(held, phase string, then func(*devcluster.Agent)) func(*testing.T, int) time.Duration {
-	return func(t *testing.T, run int) time.Duration {
+func finish(held, phase string, then func(*deployment, *devcluster.Agent)) func(*deployment, *testing.T, int) time.Duration {
+	return func(d *deployment, t *testing.T, run int) time.Duration {
 		t.Helper()
 		release := d.holding(t, held)
 		defer release()
@@ -199,7 +230,7 @@ func (d *deployment) finish(held, phase string, then func(*devcluster.Agent)) fu
 			killed = time.Now()
 			release()
 			if then != nil {
-				then(leader)
+				then(d, leader)
 			}
 		})
 		return time.Since(killed)
@@ -213,20 +244,13 @@ func (d *deployment) restart(node *devcluster.Agent) {
 	d.Start(node)
 }
 
-// promotion kills a follower and requests a failover at once. It measures until the
-// failover promotes the target.
-func (d *deployment) promotion(t *testing.T, _ int) time.Duration {
+// withoutMember kills a follower and requests a failover at once. It measures until that is done.
+func (d *deployment) withoutMember(t *testing.T, _ int) time.Duration {
 	t.Helper()
-	release := d.holding(t, holdFailover)
-	defer release()
 	d.Kill(d.follower())
 	killed := time.Now()
-	var took time.Duration
-	d.failOver(t, "site-b", client.PhasePromoting, func() {
-		took = time.Since(killed)
-		release()
-	})
-	return took
+	d.failOver(t, "site-b", "", nil)
+	return time.Since(killed)
 }
 
 // holding makes the drivers hold a call until the caller calls release.
@@ -253,7 +277,7 @@ func (d *deployment) create(t *testing.T, node *devcluster.Agent, run int) {
 // reaches phase, or on acceptance if phase is empty.
 func (d *deployment) failOver(t *testing.T, target, phase string, then func()) {
 	t.Helper()
-	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+	ctx, cancel := context.WithTimeout(t.Context(), d.Pace.For)
 	defer cancel()
 	f, err := d.client.RequestFailover(ctx, client.FailoverRequest{Cluster: clusterName, BackendID: target, Mode: client.Forced}, "")
 	for err == nil && phase != "" && f.Phase != phase && !f.Finished() {

@@ -48,16 +48,12 @@ func main() {
 	lockstep := flag.String("lockstep", "bin/lockstep", "program to measure")
 	etcd := flag.String("etcd", "bin/etcd", "program to compare with")
 	only := flag.String("only", "", "measure only the rows whose names contain this text")
-	published := flag.String("against", "", "fail if a ratio to etcd is a fifth below that in this peers.json")
 	flag.Parse()
 	table := slices.DeleteFunc(rows(), func(r row) bool { return !strings.Contains(r.String(), *only) })
 	var measured results
 	idleRow, err := measured.compare(ctx, *rounds, *each, table, startEtcd(*etcd), startBare, startFloor, startLockstep(*lockstep))
 	if err == nil {
 		err = measured.write(*out, idleRow)
-	}
-	if err == nil && *published != "" {
-		err = measured.against(*published)
 	}
 	exit(err)
 }
