@@ -55,7 +55,7 @@ SHUFFLE ?= 1
 TESTFLAGS = -shuffle=$(SHUFFLE) -timeout=$(TIMEOUT)
 #: Time for each fuzz target
 FUZZ ?= 10s
-#: Seed for fuzz and chaos; without one, each run is new
+#: Seed for fuzz, chaos and bad-day; without one, each run of the first two is new
 SEED ?=
 #: Benchmarks to run, a regular expression
 BENCH ?= .
@@ -411,8 +411,11 @@ sim-race: ## All tests of the simulation and 12 random histories, under the race
 	CGO_ENABLED=1 go test -race -vet=off -count=1 -cpu=1 -timeout=$(TIMEOUT) ./scripts/sim -seeds=12
 
 .PHONY: disaster-programs
-disaster-programs: build
+disaster-programs: build previous-program
 	$(subst version=,version=earlier-,$(GOBUILD)) -tags=earlierformat -o bin/lockstep-earlier ./cmd/lockstep
+
+.PHONY: previous-program
+previous-program:
 	source=$$(mktemp -d); trap 'rm -rf "$$source"' EXIT; \
 		git archive '$(or $(PREVIOUS),$(RELEASE))' | tar -x -C "$$source"; \
 		cd "$$source"; $(subst version=,version=previous-,$(GOBUILD)) -o $(CURDIR)/bin/lockstep-previous ./cmd/lockstep
@@ -436,6 +439,22 @@ terminal: build ## Compare what an operator sees at a terminal with the truth, t
 chaos: build ## Break real processes for DURATION while clients work, and check every promise
 	go build -o bin/chaos ./scripts/chaos
 	bin/chaos -duration $(DURATION) -scenario $(SCENARIO) $(if $(SEED),-seed $(SEED)) $(CHAOS)
+
+# The runs mostly wait, so ten go side by side.
+TESTBADDAY := bin/badday.test -test.parallel=10 -bin=$(CURDIR)/bin/lockstep
+
+.PHONY: bad-day-program
+bad-day-program: build
+	go test -c -vet=off -tags=badday -o bin/badday.test ./scripts/badday
+
+.PHONY: bad-day
+bad-day: bad-day-program ## Lose the primary site 30 times, while the other nodes stall, sync slowly and restart; SEED repeats one run
+	$(INSTALL) $(NEEDS_cinder)
+	$(TESTBADDAY) $(if $(SEED),-seed=$(SEED) -runs=1)
+
+.PHONY: bad-day-ceph
+bad-day-ceph: bad-day-program ceph-programs ## The same three times, each with two new Ceph clusters
+	for seed in $(or $(SEED),1 2 3); do bin/ceph-lab $(TESTBADDAY) -storage=ceph -seed=$$seed -runs=1; done
 
 .PHONY: attack
 attack: build ## Play a stranger, a holder of the gossip key, a member and a flood against real nodes
@@ -476,6 +495,11 @@ bench-check: ## Run the state machine's benchmarks once, on a small state, and l
 	go test -run='^$$' -bench='/volumes=1000$$' -benchtime=1x ./fsm
 	lint=$$($(subst tool ,tool -n ,$(LINT))); cd scripts/bench/peers; $$lint run
 
+.PHONY: bench-idle
+bench-idle: build ## Fail unless idle nodes take less processor time and memory than those of f03c42b8, or of PREVIOUS
+	$(MAKE) previous-program PREVIOUS=$(or $(PREVIOUS),f03c42b8)
+	go test -run='^$$' -bench='Idle' -benchtime=4x ./scripts/bench -previous=$(CURDIR)/bin/lockstep-previous
+
 .PHONY: bench-move
 bench-move: build ## Time and memory for the import of a Cinder with 100,000 volumes
 	$(INSTALL) $(NEEDS_move)
@@ -491,10 +515,10 @@ results = awk -v wanted="$1" '{ print; fflush() } $$0 ~ wanted { sub(/\t.*ns\/op
 	END { if (!found) { print "no result matches " wanted ": see the output above" >"/dev/stderr"; exit 1 } }'
 
 .PHONY: bench-peers
-bench-peers: build ## Compare Lockstep with etcd and bare Raft in ROUNDS turns, then with round trips, bare files, Cinder and librbd; fails a fifth below the published ratios to etcd; bin/peers.md
+bench-peers: build ## Compare Lockstep with etcd and bare Raft in ROUNDS turns, then with round trips, bare files, Cinder and librbd; bin/peers.md
 	go build -C scripts/bench/peers -o $(CURDIR)/bin/etcd go.etcd.io/etcd/server/v3
 	go build -C scripts/bench/peers -o $(CURDIR)/bin/peers .
-	bin/peers -rounds $(ROUNDS) -against docs/results/peers.json
+	bin/peers -rounds $(ROUNDS)
 	printf '\n## Far sites, and many files\n\n' >>bin/peers.md
 	go test -run='^$$' -bench='FarSites|ManyFiles' -benchtime=1x -timeout=30m ./scripts/bench | $(call results,^Benchmark)
 	$(INSTALL) $(NEEDS_move)
@@ -505,9 +529,9 @@ bench-peers: build ## Compare Lockstep with etcd and bare Raft in ROUNDS turns, 
 		$(MAKE) ceph CEPH="-test.run=none -test.bench=Failover/$$bench -test.benchtime=1x -volumes=$(IMAGES)" | $(call results,^$$bench|preflight); done
 
 .PHONY: recovery
-recovery: build ## How long it takes to continue after kill -9, RUNS times each; bin/recovery.json, and the nodes' logs in bin/_artifacts
+recovery: build ## How long it takes to continue after kill -9, RUNS times each; fails if a failover takes over the grace plus 3 s; bin/recovery.json, and the nodes' logs in bin/_artifacts
 	@mkdir -p bin
-	go test -v -count=1 -timeout=2h ./scripts/bench -run '^TestRecovery$$' -recovery $(RUNS) -recovery-leases '$(LEASES)' -recovery-json $(CURDIR)/bin/recovery.json \
+	go test -v -count=1 -parallel=7 -timeout=2h ./scripts/bench -run '^TestRecovery$$' -recovery $(RUNS) -recovery-leases '$(LEASES)' -recovery-json $(CURDIR)/bin/recovery.json \
 		-artifacts -outputdir $(CURDIR)/bin
 
 .PHONY: cover

@@ -49,6 +49,7 @@ func steps() []step {
 		{name: "demo", all: "demo"},
 		{name: "disaster", all: "disaster DISASTER=-parallel=4"},
 		{name: "chaos", all: "chaos DURATION=30s SEED=1"},
+		{name: "bad-day", all: "bad-day"},
 		{name: "sweeps", all: "race-sweeps"},
 		{name: "root", all: "root-test"},
 		{name: "keep", all: "keep"},
@@ -74,6 +75,7 @@ func steps() []step {
 			all: "ceph SUITES='trixie forky' CEPH_trixie=-test.run=Deployment/lockstep CEPH_forky=-test.run=Deployment/Cinder",
 		},
 		{name: "ceph-chaos", all: "ceph-chaos RUNS=8", limit: time.Hour}, // each fault once
+		{name: "bad-day-ceph", all: "bad-day-ceph"},
 		{name: "diskfaults", all: "diskfaults", limit: 3 * time.Hour},
 		{name: "mutants", all: "mutants", limit: 5 * time.Hour},
 	}
