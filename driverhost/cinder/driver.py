@@ -7,6 +7,7 @@ CinderDriver, which is then the driver program.
 """
 import json
 import logging
+import math
 import os
 import pathlib
 import sys
@@ -20,6 +21,7 @@ from lockstep_driver import Driver, Failed, allowed, pb, serve
 import home
 import inheritance
 import snapshotcalls
+import startup
 import turns
 from imagecalls import ImageCalls
 from offers import Offers
@@ -33,11 +35,14 @@ CALLS = """create_volume create_volume_from delete_volume extend_volume create_s
     unmanage_snapshot manageable_snapshots create_group_snapshot delete_group_snapshot disconnect_volume inherit
     begin_drill connect_drill end_drill""".split()
 
+# After the drain, only a measurement or a set-up can occupy the driver's thread. One that takes so many seconds hangs at a lost site.
+HUNG = 3
+
 
 class CinderDriver(ImageCalls, snapshotcalls.SnapshotCalls, Driver):
     name, vendor = "cinder", "OpenStack"
     concurrency = 1  # Cinder runs its drivers in one thread; many cannot be used by several
-    unqueued = ("write_image", "read_image")  # they take turns with the others, in threads of their own
+    unqueued = ("write_image", "read_image", "failover", "failover_completed")  # _scheduled makes them take turns with the others
 
     @classmethod
     def sites(cls, options):
@@ -54,12 +59,60 @@ class CinderDriver(ImageCalls, snapshotcalls.SnapshotCalls, Driver):
     def __init__(self, request, options):
         thread = home.Home()
         thread.hosting(self._load)(request, options)
-        for name in filter(lambda name: hasattr(self, name), CALLS):
-            call = hiding.in_errors(getattr(self, name))
-            if self.concurrency == 1:
-                call = turns.taking(call) if name in self.unqueued else thread.hosting(turns.taking(call))
-            setattr(self, name, call)
-        self.tend = thread.hosting(turns.taking(hiding.in_errors(self.tend)))
+        self._start(thread.hosting(hiding.in_errors(self._set_up)), request, options)
+        for name in filter(lambda name: hasattr(self, name), [*CALLS, "tend"]):
+            call = self._scheduled(name, hiding.in_errors(getattr(self, name)), thread)
+            setattr(self, name, self._after_set_up(name, call) if self._setup else call)
+
+    def _start(self, set_up, request, options):
+        """Set the driver up. One that can fail over opens without that, unless its options are wrong."""
+        self._setup = None
+        if len(self.sites(options)) == 1 or "failover" not in self.capabilities():
+            set_up()
+            return
+        self._setup = startup.SetUp(set_up)
+        self._setup.wait(startup.PATIENCE)
+        if self._setup.error and surroundings.blames_options(self._setup.error, request.used):
+            raise self._setup.error
+
+    def _scheduled(self, name, call, thread):
+        """Return a call that takes its turn. A failover does not wait for what hangs at the site that it leaves."""
+        if self.concurrency != 1 and name != "tend":
+            return call
+        patient = thread.hosting(turns.taking(call))
+
+        def switch(request):
+            if request.active_backend_id != self._site:
+                startup.reopen("a call hangs at the old site")
+            return patient(request)
+        instead = {"failover": call, "failover_completed": switch}.get(name)
+        if name in self.unqueued and not instead:
+            return turns.taking(call)  # in a thread of its own
+        return thread.hosting(turns.taking(call), HUNG, instead)
+
+    def _after_set_up(self, name, call):
+        """Return a call that needs the set-up. Only a failover does without."""
+        def fail_over(request):
+            self._setup.abandon()
+            early = self._setup.running()
+            try:
+                return call(request)
+            except Exception as error:
+                if not early or getattr(error, "codes", ()):
+                    raise
+                log.warning("failover failed before the end of the set-up, waiting for that: %s", error)
+            self._setup.wait(math.inf)
+            return call(request)
+
+        def checked(request):
+            if not self._setup.ready() and name != "stats":
+                # A driver without active/active is never told its site. Its next call shows that the failover is over.
+                told = request.active_backend_id if name == "failover_completed" else self._site
+                if self._setup.abandoned or told != self._site:
+                    startup.reopen("a failover has ended without the set-up")
+            self._setup.require(retry_after=0 if name in ("stats", "failover_completed") else 1)
+            return call(request)
+        return fail_over if name == "failover" else checked
 
     def _load(self, request, options):
         # Cinder takes seconds to load. An answer about the sites must not wait for it.
@@ -93,8 +146,11 @@ class CinderDriver(ImageCalls, snapshotcalls.SnapshotCalls, Driver):
         self._inherited = inheritance.Inheritance(self)
         if self.cluster and not self.driver.SUPPORTS_ACTIVE_ACTIVE:
             raise Failed("this driver cannot serve a cluster, because it expects no other service at its storage", pb.CODE_UNSUPPORTED)
+        self.name = type(self.driver).__name__
+
+    def _set_up(self):
         self.driver.do_setup(self.context)
-        self.name, self.version = type(self.driver).__name__, self.driver.get_version()
+        self.version = self.driver.get_version()
         self.check()
         self.driver.set_initialized()
 
@@ -177,7 +233,16 @@ class CinderDriver(ImageCalls, snapshotcalls.SnapshotCalls, Driver):
             if message.status != "creating":
                 return None
             self.driver.delete_volume(volume)
-        update = records.update(self._placed(make(volume), pool), volume, message)
+        try:
+            made = make(volume)
+        except Exception as error:
+            if first or message.status != "creating":
+                raise
+            allowed()
+            log.warning("creation of volume %s failed, removing what an earlier call may have left: %s", message.id, error)
+            looked_up(lambda: self.driver.delete_volume(volume))
+            made = make(volume)
+        update = records.update(self._placed(made, pool), volume, message)
         if size < message.size_gib:
             self.driver.extend_volume(self.volume(message, pool, size=size, **update), message.size_gib)
         return {"update": update}

@@ -12,7 +12,7 @@ import subprocess
 import tempfile
 import uuid
 
-from cinder import coordination, db, objects, rpc
+from cinder import coordination, db, exception, objects, rpc
 from cinder.common import config as global_options  # noqa: F401 - it registers them
 from cinder.db import api as database
 from cinder.volume import configuration, group_types, manager, qos_specs, volume_types
@@ -47,6 +47,15 @@ def configure(backend, options, directory=None):
             print(f"[{name}]", *lines(values), sep="\n", file=f, flush=True)
         cfg.CONF([], project="cinder", default_config_files=[f.name], default_config_dirs=[])
     return configuration.Configuration(manager.volume_backend_opts, config_group=backend)
+
+
+def blames_options(error: BaseException, used: bool) -> bool:
+    """Report whether an error of a driver's set-up means that its options are wrong.
+
+    Some drivers raise InvalidInput for an array that does not answer. So that counts only while the backend has no volumes to lose.
+    """
+    wrong = (cfg.Error, ImportError, exception.InvalidConfigurationValue, *(() if used else (exception.Invalid,)))
+    return isinstance(error, wrong) or isinstance(error.__cause__, wrong)
 
 
 def with_secrets(options):

@@ -4,8 +4,10 @@ It is as strict as a Cinder driver may be: most calls fail if they are repeated.
 one file with a name at each site, so replication is immediate.
 """
 import os
+import pathlib
 import shutil
 import subprocess
+import time
 
 from cinder import coordination, exception, interface
 from cinder.volume import configuration, driver, volume_utils
@@ -28,7 +30,18 @@ class TestDriver(driver.VolumeDriver):
         self.site = active_backend_id or "default"
 
     def check_for_setup_error(self):
-        pass
+        if not self.sites["default"]:
+            raise exception.InvalidConfigurationValue(option="test_directory", value="")
+        self.reach()
+
+    def reach(self):
+        """Look at the storage, as the drivers of vendors do. It hangs while the file DIRECTORY.hangs exists, and says so there."""
+        hangs = pathlib.Path(self.sites[self.site] + ".hangs")
+        if hangs.exists():
+            hangs.write_text("a call waits")
+        while hangs.exists():
+            time.sleep(0.1)
+        return shutil.disk_usage(self.sites[self.site])
 
     def path(self, name):
         return f"{self.sites[self.site]}/{name}"
@@ -39,7 +52,7 @@ class TestDriver(driver.VolumeDriver):
                 os.link(self.path(name), f"{directory}/{name}")
 
     def _update_volume_stats(self):
-        disk = shutil.disk_usage(self.sites[self.site])
+        disk = self.reach()
         self._stats = {"volume_backend_name": "test", "vendor_name": "Lockstep", "driver_version": self.VERSION, "storage_protocol": "file",
                        "total_capacity_gb": disk.total / GIB, "free_capacity_gb": disk.free / GIB, "replication_enabled": len(self.sites) > 1}
 

@@ -103,7 +103,13 @@ func (r *run) promote(ctx context.Context, req driverhost.FailoverRequest) error
 // must have its data and accept new data.
 func (r *run) arrive(ctx context.Context, req driverhost.FailoverRequest, before string) error {
 	r.active, r.token = req.Target, req.Token
-	if err := r.told(ctx); err != nil {
+	err := r.told(ctx)
+	if errors.Is(err, driverhost.ErrDriverLost) { // a driver may switch by ending: the agent opens the next one at the new site
+		if err = r.reopen(ctx); err == nil {
+			err = r.told(ctx)
+		}
+	}
+	if err != nil {
 		return fmt.Errorf("told the new site: %w", err)
 	}
 	if len(r.volumes) > 0 && before != "" {
@@ -363,7 +369,17 @@ func (r *run) flees(ctx context.Context) error {
 		return err
 	}
 	if err := r.promote(ctx, req); err != nil {
+		return fmt.Errorf("a failover may need only its target: %w", err)
+	}
+	if err := r.arrive(ctx, req, ""); err != nil {
 		return err
 	}
-	return r.arrive(ctx, req, "")
+	v := r.newVolume(1)
+	v.Replicated = false // no site could follow
+	update, err := r.driver.CreateVolume(ctx, driverhost.VolumeRequest{Token: r.token, Volume: v})
+	if err != nil {
+		return fmt.Errorf("create a volume at the new site: %w", err)
+	}
+	r.keep(&v, update)
+	return r.driver.DeleteVolume(ctx, driverhost.VolumeRequest{Token: r.token, Volume: v})
 }

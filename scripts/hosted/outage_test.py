@@ -1,0 +1,83 @@
+#!/usr/bin/python3
+"""A hosted driver whose site is lost: it fails over, or recovers when the site returns.
+
+It needs bin/lockstep, or the program that LOCKSTEP names.
+"""
+import pathlib
+import tempfile
+import unittest
+
+from deployment import CLUSTER, Deployment, Node, Record, hosted, wait
+
+
+class Outage(unittest.TestCase):
+    def deploy(self, **changes: str) -> Node:
+        directory = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory(prefix="outage")))
+        self.primary, self.target = directory / "a", directory / "b"
+        self.primary.mkdir()
+        self.target.mkdir()
+        options = {"volume_driver": "testdriver.TestDriver", "test_directory": str(self.primary),
+                   "replication_device": [{"backend_id": "site-b", "directory": str(self.target)}], **changes}
+        self.deployment = self.enterContext(Deployment(directory, {"n1": hosted(options)}))
+        self.node = self.deployment.nodes["n1"]
+        return self.node
+
+    def begin(self) -> Node:
+        node = self.deploy()
+        self.deployment.await_serving()
+        self.kind = node.create_type("replicated", {"replication_enabled": "<is> True"})
+        self.create(self.primary)
+        return node
+
+    def create(self, site: pathlib.Path) -> None:
+        self.deployment.await_serving()
+        wait("the backend has a pool", lambda: self.node.call("GET", "/v3/scheduler-stats/get_pools")["pools"])
+        self.assertTrue((site / f"volume-{self.node.create_volume(self.kind)}").exists())
+
+    def await_error(self, words: str) -> None:
+        def members() -> list[Record]:
+            return [member for cluster in self.node.call("GET", "/v1/clusters")["clusters"] for member in cluster["members"]]
+        wait(f"the member's error has {words!r}", lambda: any(one["state"] == "error" and words in str(one) for one in members()), 120)
+
+    def flee(self) -> None:
+        failover = self.node.fail_over("site-b")
+        self.assertEqual((failover["phase"], failover["attempt"]), ("done", 1), self.deployment.logs())
+        self.deployment.await_serving()
+        self.node.call("PUT", "/v3/clusters/enable", {"name": CLUSTER})
+        self.create(self.target)
+
+    def test_a_cold_start_recovers_with_the_site_or_fails_over(self) -> None:
+        node, away = self.begin(), self.primary.with_suffix(".away")
+        for returns in True, False:
+            node.kill()
+            self.primary.rename(away)
+            node.start()
+            self.await_error("set-up has failed: [Errno 2]")
+            if returns:
+                away.rename(self.primary)
+                self.create(self.primary)
+        self.flee()
+
+    def test_a_set_up_that_hangs_does_not_stop_a_failover(self) -> None:
+        node = self.begin()
+        node.kill()
+        self.primary.with_suffix(".hangs").touch()
+        node.start()
+        self.await_error("set-up has not ended")
+        self.flee()
+
+    def test_a_measurement_that_hangs_does_not_stop_a_failover(self) -> None:
+        self.begin()
+        hangs = self.primary.with_suffix(".hangs")
+        hangs.touch()
+        wait("the driver hangs", hangs.read_text)
+        self.flee()
+        self.assertNotIn("killing a driver", self.node.log.read_text())
+
+    def test_a_driver_with_wrong_options_does_not_open(self) -> None:
+        self.deploy(test_directory="")
+        self.await_error("open driver: InvalidConfigurationValue")
+
+
+if __name__ == "__main__":
+    unittest.main()
