@@ -380,6 +380,7 @@ func (r *run) flees(ctx context.Context) error {
 	if err != nil {
 		return fmt.Errorf("create a volume at the new site: %w", err)
 	}
-	r.keep(&v, update)
+	note(&v, update)
+	v.Status = "available"
 	return r.driver.DeleteVolume(ctx, driverhost.VolumeRequest{Token: r.token, Volume: v})
 }
