@@ -250,7 +250,7 @@ root-test: ## The tests that mount file systems or change owners; needs root
 .PHONY: compat
 compat: build ## Hold this tree to the releases in scripts/compat/releases.txt: stored data, commands, APIs and drivers
 	$(INSTALL) $(NEEDS_compat)
-	go test -count=1 -tags=compat -parallel=4 -timeout=10m ./scripts/compat -bin=$(CURDIR)/bin/lockstep -dir=$(CURDIR)/bin/compat $(COMPAT)
+	go test -count=1 -tags=compat -parallel=4 -timeout=20m ./scripts/compat -bin=$(CURDIR)/bin/lockstep -dir=$(CURDIR)/bin/compat $(COMPAT)
 
 .PHONY: fuzz
 fuzz: ## Every fuzz target, FUZZ long each

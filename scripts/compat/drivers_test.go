@@ -38,8 +38,7 @@ func TestReleasedDriversWork(t *testing.T) {
 				d.thereAndBack()
 				if name != "file" { // the example's old site waits for an operator
 					d.failOver(secondary, "forced")
-					_, metrics := documentedMetrics(t, r)
-					d.keeps("metrics of old sites", metrics, d.metrics)
+					d.keeps("metrics of old sites", documentedMetrics(t, r, ofOldSites), d.metrics)
 				}
 			})
 		}

@@ -42,31 +42,42 @@ func (d *deployment) metrics() (offer, error) {
 	return o, nil
 }
 
-// documentedMetrics returns the metrics that a release lists, if it has such a page. That of old
-// sites stands apart, because the file driver never leaves a site waiting.
-func documentedMetrics(t *testing.T, r version) (usual, ofOldSites offer) {
+// The nodes of these tests lack some metrics. Those must at least stay on the page.
+func TestDocumentedMetricsStay(t *testing.T) {
+	compare(t, func(t *testing.T, v version) offer { return documentedMetrics(t, v, func(string) bool { return true }) }, rolling)
+}
+
+// ofOldSites matches a metric that the file driver lacks, because it never leaves a site waiting.
+func ofOldSites(name string) bool { return name == "lockstep_cluster_old_site" }
+
+// usual matches the metrics of a deployment with the file driver and without Nova.
+func usual(name string) bool {
+	return !ofOldSites(name) && !strings.HasPrefix(name, "lockstep_servers_")
+}
+
+// documentedMetrics returns the wanted metrics that a version lists, if it has such a page.
+func documentedMetrics(t *testing.T, r version, wanted func(name string) bool) offer {
 	t.Helper()
-	usual, ofOldSites = offer{}, offer{}
+	o := offer{}
 	page, err := os.ReadFile(filepath.Join(r.source, "docs/reference/metrics.md"))
 	if errors.Is(err, fs.ErrNotExist) {
 		page, err = os.ReadFile(filepath.Join(r.source, "docs/metrics.md")) // its place in 94e01b46
 	}
 	if errors.Is(err, fs.ErrNotExist) {
-		return usual, ofOldSites
+		return o
 	}
 	must(t, err)
 	for _, row := range metricRow.FindAllStringSubmatch(string(page), -1) {
-		o := usual
-		if row[1] == "lockstep_cluster_old_site" {
-			o = ofOldSites
+		if !wanted(row[1]) {
+			continue
 		}
 		o.add("%s, %s", row[1], row[2])
 		for _, label := range regexp.MustCompile(`\w+`).FindAllString(row[3], -1) {
 			o.add("%s, label %s", row[1], label)
 		}
 	}
-	if len(usual) == 0 {
+	if len(o) == 0 {
 		t.Fatal("found no metric in metrics.md: mend this check")
 	}
-	return usual, ofOldSites
+	return o
 }

@@ -130,8 +130,7 @@ func (d *filled) look() sight {
 		routes:  d.note("routes", d.routes),
 		metrics: d.note("metrics", d.metrics),
 	}
-	usual, _ := documentedMetrics(d.T, d.release)
-	maps.Copy(s.metrics, usual)
+	maps.Copy(s.metrics, documentedMetrics(d.T, d.release, usual))
 	return s
 }
 
