@@ -210,6 +210,8 @@ var commands = [...]declaration{
 	123: bounded(aUser[AbandonDrill]).since(3),
 	124: bounded(aUser[SetPromise]).since(3),
 	125: bounded(theService[ReportPromise]).since(3),
+
+	126: bounded(theLeader[ExpireRequest]).since(4),
 }
 
 // declaration defines the rules for one type of command. The zero value is the strictest:

@@ -203,7 +203,7 @@ func TestDrillWithoutAMemberFailsAndStillCleansUp(t *testing.T) {
 	l := drillable(t)
 	l.do(askDrill("d", fsm.DrillOptions{}))
 	l.assignSteps(n1, n2)
-	l.now += 60 * second
+	l.now += 180 * second
 	l.assignSteps(n1, n2)
 	equal(t, "reason", l.lastDrill().Error.Reason, fsm.DrillWithoutMember)
 	l.runsStep("forecast")

@@ -55,7 +55,7 @@ func ExampleState_Plan() {
 	fmt.Printf("%+v\n", s.Plan(leader)[0])
 	// Output:
 	// 0
-	// {Failover:f1 Attempt:0 ClaimIndex:0 Executor:node2@files Term:1}
+	// {Failover:f1 Attempt:0 ClaimIndex:0 Executor:node2@files Term:1 LeaseLost:false}
 }
 
 func ExampleState_Todo() {

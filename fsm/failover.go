@@ -109,6 +109,16 @@ type Failover struct {
 	Attempts    []Attempt `cbor:"32,keyasint,omitempty" json:"attempts,omitempty"`     // the last ones
 
 	Contact Contact `cbor:"33,keyasint,omitzero" json:"contact,omitzero" since:"3"`
+
+	// LeaseLost says that this attempt has ended only because its executor's lease expired. Lapsed
+	// counts the earlier attempts that did. They do not count towards [Limits.Attempts].
+	LeaseLost bool   `cbor:"34,keyasint,omitempty" json:"lease_lost,omitempty" since:"4"`
+	Lapsed    uint64 `cbor:"35,keyasint,omitempty" json:"lapsed,omitempty" since:"4"`
+
+	// AskedTerm is the term of the request's log entry. InTime says that a member's report has proven
+	// that the entry was committed within [RequestLifetime].
+	AskedTerm uint64 `cbor:"36,keyasint,omitempty" json:"asked_term,omitempty" since:"4"`
+	InTime    bool   `cbor:"37,keyasint,omitempty" json:"in_time,omitempty" since:"4"`
 }
 
 // Contact is the last measurement before a failover in which the old site still worked. It tells

@@ -77,6 +77,7 @@ func (c RequestFailover) record(s *State, cl *Cluster, m Meta) *Failover {
 		ID: c.ID, Cluster: cl.Name, Group: c.Group, From: c.from(s, cl), Target: c.target(s), Mode: c.Mode,
 		Reason: c.Reason, RequestedBy: c.RequestedBy, Phase: Draining, Contact: c.Contact,
 		RequestedAt: m.At, StepAt: m.At, RequestedIn: m.Index, PreviousStatus: cl.ReplicationStatus,
+		AskedTerm: s.askedIn(m),
 	}
 }
 
@@ -212,15 +213,20 @@ func (c AbortFailover) apply(s *State, m Meta) error {
 	case !f.abortable():
 		return refuseField(ErrConflict, FailoverMayHavePromoted, "failover", c.ID, f.Phase, f.Target)
 	}
+	s.abort(f, f.Error, m)
+	return nil
+}
+
+// abort ends f, which must be abortable, and opens the gates again.
+func (s *State) abort(f *Failover, why *Refusal, m Meta) {
 	next := new(*f)
 	next.replaced(nil, m)
-	next.Phase, next.FinishedAt = Aborted, m.At
+	next.Phase, next.FinishedAt, next.Error = Aborted, m.At, why
 	old, _ := s.clusters.Get(f.Cluster)
 	cl := new(*old)
 	cl.ReplicationStatus = f.PreviousStatus
 	s.putCluster(cl, m)
 	s.putFailover(next, m)
-	return nil
 }
 
 // abortable reports whether f can be aborted: it is under way, and no attempt can have

@@ -18,7 +18,7 @@ var update = flag.Bool("update", false, "rewrite the golden files, except those 
 
 // closedFormat is the newest format that a release has written. Raise it with the release
 // that first writes a newer one.
-const closedFormat = 2
+const closedFormat = 3
 
 // openNext says what to do about a change that a closed format cannot take.
 var openNext = fmt.Sprintf("formats up to %d are closed: open format %d, see DESIGN.md", closedFormat, closedFormat+1)
@@ -56,6 +56,9 @@ func (l *log) everything(format uint8) {
 		l.offers()
 		l.follows()
 		l.drills()
+	}
+	if format > 3 {
+		l.outlasts()
 	}
 	l.leavesUnfinished(format)
 }
@@ -250,6 +253,22 @@ func (l *log) copies() {
 	l.replicationGroup("g4", "gv2", "gv3")
 	l.done(groupSnapshot(l.s, "gs1", "g4"), groupSnapshot(l.s, "gs2", "g4"), fsm.ResetGroupSnapshot{ID: "gs2", Status: fsm.StatusError}, fsm.DeleteGroupSnapshot{ID: "gs2"})
 	l.done(groupCopy(l.s, "g5", "gs1"))
+}
+
+// outlasts lets a request expire, and a failover survive the loss of a lease.
+func (l *log) outlasts() {
+	l.ask("expired", "site-c")
+	l.do(fsm.MemberDrained{Failover: "expired", Host: n1}, fsm.ExpireRequest{ID: "expired", Term: l.term})
+	l.claimed("lapsed", "site-c")
+	l.do(l.lapsed("lapsed"))
+	l.do(fsm.Assign{Failover: "lapsed", Attempt: 1, ClaimIndex: l.failover("lapsed").ClaimIndex, Executor: n2, Term: l.term, LeaseLost: true})
+	l.claim("lapsed")
+	l.do(l.completed("lapsed", 0))
+	l.tell()
+	l.do(fsm.FinishFailover{Failover: "lapsed", Attempt: 2, Term: l.term})
+	l.settle()
+	l.failsOver("returned", "site-b")
+	l.settle()
 }
 
 // offers applies every command that gives types and volumes to projects.

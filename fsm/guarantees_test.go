@@ -67,14 +67,15 @@ func TestG2_OneSwitchPerEpochAndEpochsOnlyGrow(t *testing.T) {
 func TestG5_EveryFailoverEnds(t *testing.T) {
 	t.Parallel()
 	for name, tc := range map[string]struct {
-		drains, claims, ends bool
-		live                 []string
-		want                 fsm.Phase
+		drains, claims, ends, lapses bool
+		live                         []string
+		want                         fsm.Phase
 	}{
 		"no member ever comes back":                  {want: fsm.Failed},
 		"members never drain and lose their lease":   {live: []string{n2}, want: fsm.Failed},
 		"every attempt ends with an unknown outcome": {drains: true, claims: true, ends: true, live: []string{n1, n2, n3}, want: fsm.Failed},
 		"every executor hangs in the call":           {drains: true, claims: true, live: []string{n1, n2, n3}, want: fsm.Failed},
+		"every attempt loses its lease":              {drains: true, claims: true, lapses: true, live: []string{n1, n2, n3}, want: fsm.Failed},
 		"no executor ever claims":                    {drains: true, live: []string{n1, n2, n3}, want: fsm.Failed},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -96,6 +97,8 @@ func TestG5_EveryFailoverEnds(t *testing.T) {
 					l.claim("f1")
 				case f.Phase == fsm.Promoting && tc.ends && !f.Ended:
 					l.do(l.ended("f1"))
+				case f.Phase == fsm.Promoting && tc.lapses && !f.Ended:
+					l.do(l.lapsed("f1"))
 				}
 				o := l.sees()
 				for _, host := range []string{n1, n2, n3} {

@@ -246,6 +246,12 @@ func (l *log) driverRefuses(id string, refusal fsm.DriverRefusal) fsm.FailoverRe
 	return fsm.FailoverRefused{Failover: id, Attempt: f.Attempt, ClaimIndex: f.ClaimIndex, Refusal: refusal, Error: "array says no"}
 }
 
+func (l *log) lapsed(id string) fsm.AttemptEnded {
+	end := l.ended(id)
+	end.LeaseLost = true
+	return end
+}
+
 func (l *log) ended(id string) fsm.AttemptEnded {
 	f := l.failover(id)
 	return fsm.AttemptEnded{Failover: id, Attempt: f.Attempt, ClaimIndex: f.ClaimIndex, Error: "connection lost"}

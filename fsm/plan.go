@@ -14,7 +14,7 @@ type Limits struct {
 	Promote  time.Duration // for the executor's driver call to return
 	Switch   time.Duration // for a member to be told of the new site
 	Backoff  time.Duration // before the second attempt; doubles with each attempt, up to 16 times
-	Attempts uint64        // before the failover fails
+	Attempts uint64        // that may fail before the failover does; a lost lease is no failure
 }
 
 // DefaultLimits returns limits that are generous to drivers and still bound a failover
@@ -35,6 +35,10 @@ type Observation struct {
 	Live         map[string]bool // hosts that hold a lease, as far as the leader knows
 	LeaseExpired map[string]bool // hosts that cannot hold a lease any more
 	Limits       Limits
+
+	// Late holds the ids of the failovers and runs whose requests the leader's node applied after
+	// [RequestLifetime].
+	Late map[string]bool
 }
 
 // lasted returns for how long the leader has seen the current step of f. It avoids
@@ -87,6 +91,9 @@ func (s *State) PlanAfter(reports []Command, o Observation) []Command {
 }
 
 func (s *State) planCluster(cl *Cluster, o Observation) Command {
+	if cmd := s.planExpiry(cl, o); cmd != nil {
+		return cmd
+	}
 	if f, ok := s.unfinished(cl.Name); ok {
 		if cmd := s.planFailover(cl, f, o); cmd != nil {
 			return cmd
@@ -137,22 +144,62 @@ func (f *Failover) draining(o Observation) bool {
 
 // promoting reports whether the current attempt needs no successor yet: its executor is
 // at work, or the backoff after its end has not passed. After attempts that changed
-// nothing, the next member starts at once.
+// nothing, and after a lost lease, the next member starts at once.
 func (f *Failover) promoting(o Observation) bool {
 	switch {
-	case f.Ended && !f.Unknown:
+	case f.Ended && (!f.Unknown || f.LeaseLost):
 		return false
 	case f.Ended:
 		lasted := o.lasted(f)
-		return lasted >= 0 && lasted < o.Limits.backoff(f.Attempt)
+		return lasted >= 0 && lasted < o.Limits.backoff(f.Attempt-f.Lapsed)
 	}
 	return !o.LeaseExpired[f.Executor] //mutant:silent-executor-replaced
 }
 
-// claimPatience is how long an executor has to claim its attempt. It doubles with each
-// attempt that passed unclaimed, up to 64 times. A healthy executor must be able to claim
-// even where every commit is slow.
-const claimPatience = time.Second
+// claim returns how long an executor has to claim its attempt. The time doubles with each attempt
+// that passed unclaimed, up to eight times. A healthy executor must be able to claim even where
+// every commit is slow.
+func (l Limits) claim(unclaimed uint64) time.Duration { return l.Drain / 2 << min(unclaimed, 3) }
+
+// absence returns how long the leader waits for a member when none can do the work. That covers the
+// restart of a node and its driver while every commit is slow.
+func (l Limits) absence() time.Duration { return 2 * (l.Drain + l.Switch) }
+
+// lapsesPerAttempt times [Limits.Attempts] is how many lost leases a failover forgives. Later ones
+// count as failed attempts, so that a member that keeps losing its lease cannot prevent the end (G5).
+const lapsesPerAttempt = 8
+
+// interrupted reports whether the executor has claimed this attempt, and no result of its driver has
+// ended it.
+func (f *Failover) interrupted() bool { return f.ClaimIndex != 0 && (!f.Ended || f.LeaseLost) }
+
+// forgives reports whether the attempt that the leader is about to replace lost only its lease. A call
+// that has used up its time also loses its lease, see [State.Overdue], and that is a failure.
+func (s *State) forgives(f *Failover, o Observation) bool {
+	inTime := o.lasted(f) < o.Limits.Promote                                                           //mutant:hung-promotion-is-forgiven
+	return s.format >= 4 && f.interrupted() && inTime && f.Lapsed/lapsesPerAttempt < o.Limits.Attempts //mutant:lapses-without-end
+}
+
+// awaitsMember reports whether a failover without an able member still waits for one. An interrupted
+// attempt first keeps the time of its call, because the leader does not know when its executor left.
+func (f *Failover) awaitsMember(o Observation) bool {
+	wait := o.Limits.absence()
+	if f.interrupted() {
+		wait += o.Limits.Promote
+	}
+	return o.lasted(f) < wait
+}
+
+// mayGetTurn reports whether a member that has not had its turn at f may still hold a lease. A new
+// leader, for example, has not heard from every member yet.
+func (s *State) mayGetTurn(f *Failover, o Observation) bool {
+	for svc := range s.Members(f.Cluster) {
+		if !o.Live[svc.Host] && !o.LeaseExpired[svc.Host] && svc.hasTarget(f.Target) && !slices.Contains(f.NotBegun, svc.Host) {
+			return true
+		}
+	}
+	return false
+}
 
 // passesOn reports whether an unclaimed attempt goes to another member. It does if the
 // executor's driver is broken, or if the executor is late and another member is able. The
@@ -167,7 +214,7 @@ func (s *State) passesOn(cl *Cluster, f *Failover, o Observation) bool {
 	another := slices.ContainsFunc(s.able(cl, f, o), func(v Service) bool {
 		return v.Host != f.Executor && (f.mayHavePromoted() || !slices.Contains(f.NotBegun, v.Host))
 	})
-	return another && o.lasted(f) >= claimPatience<<min(f.Unclaimed, 6)
+	return another && o.lasted(f) >= o.Limits.claim(f.Unclaimed)
 }
 
 // backoff returns how long to wait after an attempt has ended.
@@ -183,8 +230,9 @@ func (s *State) planAssign(cl *Cluster, f *Failover, o Observation) Command {
 		return nil // the results of the previous switch are settled first
 	}
 	giveUp := GiveUp{Failover: f.ID, Attempt: f.Attempt, ClaimIndex: f.ClaimIndex, Term: o.Term}
+	forgiven := s.forgives(f, o)
 	switch {
-	case f.Attempt-f.Unclaimed >= o.Limits.Attempts: //mutant:attempts-without-end
+	case !forgiven && f.Attempt-f.Unclaimed-f.Lapsed >= o.Limits.Attempts: //mutant:attempts-without-end
 		giveUp.Error = refuse(ErrConflict, AttemptsFailed, f.Attempt-f.Unclaimed).because(f.Error)
 		return giveUp
 	case f.Unclaimed >= o.Limits.Attempts:
@@ -194,7 +242,7 @@ func (s *State) planAssign(cl *Cluster, f *Failover, o Observation) Command {
 	able := s.able(cl, f, o)
 	if len(able) == 0 {
 		giveUp.Error = s.NoExecutor(cl.Name, f.Target)
-		if giveUp.Error == nil && o.lasted(f) < o.Limits.Drain+o.Limits.Switch { //mutant:foreign-members-are-awaited
+		if giveUp.Error == nil && f.awaitsMember(o) { //mutant:foreign-members-are-awaited
 			return nil // a member may return
 		}
 		giveUp.Error = cmp.Or(giveUp.Error, s.whyNoExecutor(f, o))
@@ -203,13 +251,16 @@ func (s *State) planAssign(cl *Cluster, f *Failover, o Observation) Command {
 	if !f.mayHavePromoted() { // each member gets one turn
 		able = slices.DeleteFunc(able, func(v Service) bool { return slices.Contains(f.NotBegun, v.Host) })
 	}
+	if len(able) == 0 && s.mayGetTurn(f, o) && f.awaitsMember(o) {
+		return nil
+	}
 	if len(able) == 0 {
 		giveUp.Error = refuse(ErrConflict, NoMemberBegan, strings.Join(f.NotBegun, ", ")).because(f.Error)
 		return giveUp
 	}
 	return Assign{
 		Failover: f.ID, Attempt: f.Attempt, ClaimIndex: f.ClaimIndex, Term: o.Term,
-		Executor: f.executor(able, o),
+		Executor: f.executor(able, o), LeaseLost: forgiven,
 	}
 }
 

@@ -77,6 +77,7 @@ func (l *log) entries(arg string) map[string]func() {
 		"claimed":        func() { l.claim("f1") },
 		"promoting":      l.promotes,
 		"attempt-ended":  func() { l.do(l.ended("f1")) },
+		"lease-lost":     func() { l.do(l.lapsed("f1")) },
 		"attempts-ended": func() { n, _ := strconv.Atoi(arg); l.attempts(n) },
 		"nothing-begun":  func() { l.nothingBegun(arg) },
 		"switched":       func() { l.committed("f1", "site-b") },

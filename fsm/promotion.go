@@ -19,6 +19,9 @@ type Assign struct {
 	ClaimIndex uint64 `cbor:"3,keyasint,omitempty"` // as the leader saw it
 	Executor   string `cbor:"4,keyasint"`
 	Term       uint64 `cbor:"5,keyasint"`
+
+	// LeaseLost says that the replaced attempt lost only its lease, and does not count as failed.
+	LeaseLost bool `cbor:"6,keyasint,omitempty" json:",omitempty" since:"4"`
 }
 
 func (c Assign) apply(s *State, m Meta) error {
@@ -46,8 +49,10 @@ func (c Assign) apply(s *State, m Meta) error {
 	next.Unknown = f.mayHavePromoted() //mutant:replaced-attempt-forgotten
 	if f.Phase == Promoting && f.ClaimIndex == 0 && !f.Ended {
 		next.Unclaimed++ //mutant:unclaimed-attempts-use-up-the-tries
+	} else if c.LeaseLost && f.Phase == Promoting {
+		next.Lapsed++ //mutant:lapses-use-up-the-tries
 	}
-	next.ClaimIndex, next.Ended = 0, false
+	next.ClaimIndex, next.Ended, next.LeaseLost = 0, false, false
 	next.begin(m)
 	s.putFailover(next, m)
 	return nil
@@ -266,6 +271,10 @@ type AttemptEnded struct {
 	ClaimIndex uint64 `cbor:"3,keyasint"`
 	Error      string `cbor:"4,keyasint,omitempty" chars:"4096"`
 	NotBegun   bool   `cbor:"5,keyasint,omitempty"`
+
+	// LeaseLost says that the call ended only because the executor's lease expired. The next attempt
+	// then starts without a back-off, and the executor has not used its turn.
+	LeaseLost bool `cbor:"6,keyasint,omitempty" json:",omitempty" since:"4"`
 }
 
 func (c AttemptEnded) attempt() (failover string, attempt uint64) { return c.Failover, c.Attempt }
@@ -276,10 +285,15 @@ func (c AttemptEnded) apply(s *State, m Meta) error {
 		return err
 	}
 	next := new(*f)
-	next.Ended, next.Error, next.StepAt = true, driverError(c.Error), m.At
+	next.Ended, next.Error, next.LeaseLost = true, driverError(c.Error), c.LeaseLost
+	if !c.LeaseLost { // otherwise the leader must still see whether the call had used up its time
+		next.StepAt = m.At
+	}
+	if c.NotBegun && !c.LeaseLost {
+		next.NotBegun = append(slices.Clip(f.NotBegun), f.Executor)
+	}
 	if c.NotBegun {
 		next.end(AttemptNotBegun, next.Error, m)
-		next.NotBegun = append(slices.Clip(f.NotBegun), f.Executor)
 	} else { //mutant:nothing-begun-counts-as-unknown
 		next.Unknown = true
 	}
@@ -343,6 +357,7 @@ func (c MemberDrained) apply(s *State, m Meta) error {
 	}
 	next := new(*f)
 	next.setMember(c.Host, MemberStateDrained, nil, m)
+	next.noteDrain(m)
 	s.putFailover(next, m)
 	return nil
 }

@@ -103,6 +103,8 @@ const (
 	// Why the leader gave up a failover, and why a member did not follow one.
 	AttemptsFailed    Reason = "attempts_failed"
 	AttemptsUnclaimed Reason = "attempts_unclaimed"
+	RequestExpired    Reason = "request_expired"
+	RequestDelayed    Reason = "request_delayed"
 	NoMemberBegan     Reason = "no_member_began"
 	NoMemberWorks     Reason = "no_member_works"
 	NoMemberHasTarget Reason = "no_member_has_target"

@@ -71,6 +71,9 @@ type Run struct {
 	Index       uint64 `cbor:"23,keyasint,omitempty" json:"index,omitempty"`        // log index of its last change
 
 	Drill *Drill `cbor:"24,keyasint,omitempty" json:"drill,omitempty"` // exactly with RunDrill
+
+	// AskedTerm is the term of the request's log entry, until the leader decides about a step. See [State.Pending].
+	AskedTerm uint64 `cbor:"25,keyasint,omitempty" json:"asked_term,omitempty" since:"4"`
 }
 
 // Frozen returns the run without its index, and whether it has ended. Then it never changes again.

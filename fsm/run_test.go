@@ -259,11 +259,11 @@ func TestStepDoesNotWaitForEver(t *testing.T) {
 	l := inRun(t, fsm.Planned)
 	l.assignSteps(n1, n2)
 	l.runIs("running, flush due")
-	l.now += 30 * second
+	l.now += 180 * second
 	l.term++ // a new leader waits anew
 	l.assignSteps(n1, n2)
 	l.runIs("running, flush due")
-	l.now += 30 * second
+	l.now += 180 * second
 	l.assignSteps(n1, n2)
 	l.runIs("stopped, flush failed")
 	for range 2 {
@@ -350,7 +350,7 @@ func TestMemberHasTimeToClaimItsStep(t *testing.T) {
 	t.Parallel()
 	l := inRun(t, fsm.Planned)
 	l.assignSteps()
-	l.now += 29 * second
+	l.now += 179 * second
 	l.assignSteps()
 	equal(t, "attempt", l.lastRun().Steps[0].Attempt, 1)
 	l.now += second

@@ -50,6 +50,7 @@ func (c RetryRun) apply(s *State, m Meta) error {
 			}
 		}
 	}
+	s.askAgain(r, m)
 	s.putRun(r, m)
 	return nil
 }
@@ -80,6 +81,7 @@ func (c SkipStep) apply(s *State, m Meta) error {
 			st.SkippedBy = c.By
 		}
 	}
+	s.askAgain(r, m)
 	s.putRun(r, m)
 	return nil
 }

@@ -148,6 +148,7 @@ func (s *State) supersede(cluster, by string, m Meta) {
 
 func (s *State) addRun(r *Run, m Meta) {
 	r.State, r.RequestedAt, r.RequestedIn = RunRunning, m.At, m.Index
+	r.AskedTerm = s.askedIn(m)
 	if r.Options.Servers {
 		r.Servers = s.UnfinishedServers(r.Cluster, r.Kind, m.At)
 	}

@@ -5,8 +5,13 @@ import (
 	"time"
 )
 
-// stepPatience is how long a step waits for a member that can run it, and for that member's claim.
-const stepPatience = 30 * time.Second
+const (
+	// stepPatience is the least time that a step waits for a member that can run it, and for that
+	// member's claim. With the default limits it waits longer, see [Limits.absence].
+	stepPatience = 30 * time.Second
+	// longestStepPause bounds the pause before the next attempt at a step that is repeated.
+	longestStepPause = 5 * time.Minute
+)
 
 // AssignStep ends the attempt that the leader saw, and gives the step to a member. Without one the
 // step is due again, or fails with Error. It loses against a claim that the leader has not seen.
@@ -38,6 +43,7 @@ func (c AssignStep) apply(s *State, m Meta) error {
 		st.Attempts = append(slices.Clip(kept), StepAttempt{Number: st.Attempt, Host: c.To, AssignedAt: m.At})
 	}
 	st.SeenTerm, st.SeenAt = c.Term, c.Now
+	r.AskedTerm = 0 //mutant:run-at-work-expires
 	s.putRun(r, m)
 	return nil
 }
@@ -83,7 +89,7 @@ func (s *State) planStep(r *Run, i int, o Observation) Command {
 
 // late reports whether the leader has waited long enough for a step, or does not know since when.
 func (st *Step) late(o Observation) bool {
-	return st.SeenTerm != o.Term || o.Now.Sub(st.SeenAt) >= stepPatience
+	return st.SeenTerm != o.Term || o.Now.Sub(st.SeenAt) >= max(stepPatience, o.Limits.absence())
 }
 
 // hasItsMember reports whether a member works on a step, or may still claim it.
@@ -99,7 +105,7 @@ func (st *Step) repeats() bool { return st.Kind.patient() && st.State == StepDue
 // pauses reports whether the last attempt at a step has failed too recently for the next.
 func (st *Step) pauses(o Observation) bool {
 	failed := len(st.Attempts) > 0 && st.Attempts[len(st.Attempts)-1].End == StepEndFailed
-	return failed && st.SeenTerm == o.Term && o.Now.Sub(st.SeenAt) < min(time.Second<<min(st.Tries, 9), 10*stepPatience)
+	return failed && st.SeenTerm == o.Term && o.Now.Sub(st.SeenAt) < min(time.Second<<min(st.Tries, 9), longestStepPause)
 }
 
 // cannotRun returns why no member has run a step. The usual reasons advise a retry, which drills lack.

@@ -4,7 +4,7 @@ import "time"
 
 // Time is a wall-clock time in microseconds since the Unix epoch. It comes from the node
 // that accepted a request, and is mostly for people. Only the pacing of retries and drills,
-// and the expiry of remembered request ids depend on it.
+// and the expiry of requests and their ids depend on it.
 type Time int64
 
 // TimeOf converts t and drops any fraction of a microsecond.

@@ -238,6 +238,7 @@ func (lead *leadership) observe(s *fsm.State) fsm.Observation {
 	now := lead.node.cfg.Clock()
 	o := lead.paceAll(s, now)
 	o.Term, o.Node, o.Live, o.LeaseExpired = lead.term(), lead.node.cfg.ID, map[string]bool{}, map[string]bool{}
+	o.Late = lead.node.replica.Late()
 	for svc := range s.Services() {
 		o.Live[svc.Host] = lead.live(svc.Host, now)
 		o.LeaseExpired[svc.Host] = lead.gone(svc.Host, spanOf(s, svc.Node), now)

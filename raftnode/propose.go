@@ -58,6 +58,7 @@ func (n *Node) insist(ctx context.Context, entry []byte) (done applyAnswer, err 
 	inTransit := false
 	err = n.retry(ctx, func() (err error) {
 		done, err = n.submit(ctx, entry)
+		entry = restamped(ctx, entry, err)
 		_, answered := errors.AsType[fsm.Code](err)
 		inTransit = inTransit || err != nil && !answered
 		return err
@@ -152,6 +153,9 @@ func (n *Node) apply(ctx context.Context, from string, entry []byte) (applyAnswe
 	}
 	if err := n.roomFor(cmd); err != nil {
 		return n.unlessRepeated(ctx, meta.Request, err) //mutant:repeat-refused-for-space
+	}
+	if err := n.refuseDelayed(meta, cmd); err != nil {
+		return applyAnswer{}, err
 	}
 	if entry, err = n.inFormat(entry, meta, cmd); err != nil {
 		return applyAnswer{}, err

@@ -111,6 +111,8 @@ var sentences = map[fsm.Reason]string{
 	// Why the leader gave up a failover, and why a member did not follow one.
 	fsm.AttemptsFailed:    "gave up after {1 attempt}",
 	fsm.AttemptsUnclaimed: "gave up after {1 attempt} that no executor claimed",
+	fsm.RequestExpired:    "the request has expired, because no majority confirmed it within {1} s: ask again if you still want it",
+	fsm.RequestDelayed:    "the request took too long to reach the leader: ask again",
 	fsm.NoMemberBegan:     "no live member could begin ({1})",
 	fsm.NoMemberWorks:     `no live member can promote "{1}": {2}`,
 	fsm.NoMemberHasTarget: `no live member is configured with "{1}"`,

@@ -27,6 +27,8 @@ type Replica struct {
 	since   Amount                    // log since the last snapshot
 	logger  hclog.Logger
 
+	late atomic.Pointer[map[string]bool] // see Late
+
 	// Readers add to watched while they hold mu for reading, and so also need watching.
 	watching sync.Mutex
 	watched  map[string]chan struct{} // by topic; closed and removed at a change that concerns it
@@ -80,6 +82,9 @@ func (r *Replica) apply(entry *raft.Log) error {
 		meta.At = fsm.TimeOf(entry.AppendedAt)
 	}
 	r.wakeFor(cmd)
+	if id, ok := r.state.Expiring(cmd); ok {
+		return r.applyRequest(meta, cmd, id)
+	}
 	return r.state.Apply(meta, cmd)
 }
 

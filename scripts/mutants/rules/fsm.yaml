@@ -262,7 +262,7 @@
 - name: attempts-without-end
   guarantee: G5
   rule: a failover ends after a limited number of attempts
-  new: 'case f.Attempt-f.Unclaimed >= 1000*o.Limits.Attempts:'
+  new: 'case !forgiven && f.Attempt-f.Unclaimed >= 1000*o.Limits.Attempts:'
   tests: [./fsm TestG5_EveryFailoverEnds, ./fsm, ./scripts/sim]
   quick: true
 
@@ -1006,7 +1006,7 @@
 - name: foreign-members-are-awaited
   guarantee: G5
   rule: a failover ends at once if no member of the cluster belongs to the storage at the target
-  new: 'if o.lasted(f) < o.Limits.Drain+o.Limits.Switch {'
+  new: 'if f.awaitsMember(o) {'
   tests: [./fsm EndsAtOnce]
   quick: true
 
@@ -1384,3 +1384,57 @@
   rule: a list of the volumes in error has those that a failover has left behind
   new: 'if s.VolumeCount() == 0 {'
   tests: [./fsm AnyHistory]
+
+- name: lapses-use-up-the-tries
+  guarantee: G5
+  rule: an attempt that lost only its lease does not count as failed
+  new: 'next.Lapsed += 0'
+  tests: [./fsm LostLease]
+
+- name: hung-promotion-is-forgiven
+  guarantee: G5
+  rule: a call that has used up its time counts as failed, although it loses its lease
+  new: 'inTime := true'
+  tests: [./fsm LostLease]
+
+- name: lapses-without-end
+  guarantee: G5
+  rule: a failover forgives a limited number of lost leases
+  new: 'return s.format >= 4 && f.interrupted() && inTime'
+  tests: [./fsm TestG5_EveryFailoverEnds]
+
+- name: late-request-begins
+  guarantee: G20
+  rule: the leader ends a request that was committed late
+  new: 'if term != 0 && o.Late[id] && f.InTime {'
+  tests: [./fsm G20]
+
+- name: drained-failover-expires
+  guarantee: G20
+  rule: a failover that members began to drain in time continues after any outage
+  new: 'if term != 0 && o.Late[id] && f.ID == id {'
+  tests: [./fsm G20]
+
+- name: late-drain-saves-a-request
+  guarantee: G20
+  rule: a report that comes late itself proves nothing about the request
+  new: 'if f.AskedTerm != 0 {'
+  tests: [./fsm G20]
+
+- name: promotion-expires
+  guarantee: G20
+  rule: a run whose failover has had an executor does not expire
+  new: 'case isRun && r.State == RunRunning && r.Outcome == "":'
+  tests: [./fsm G20]
+
+- name: run-at-work-expires
+  guarantee: G20
+  rule: a run with an assigned step does not expire
+  new: 'r.AskedTerm += 0'
+  tests: [./fsm G20]
+
+- name: delayed-request-appended
+  guarantee: G20
+  rule: the leader appends no request that has waited on its way
+  new: 'if _, expires := s.Expiring(cmd); !expires || m.At != 0 {'
+  tests: [./raftnode G20]
