@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"net/http"
 	"os"
+	"slices"
 	"strconv"
 	"strings"
 	"testing"
@@ -115,6 +116,22 @@ func (d *filled) addRecords() {
 		"/v3/types", "/v3/group_types", "/v3/groups/" + group + "?list_volume=true", "/v3/volumes/detail", "/v3/snapshots/detail",
 		"/v3/attachments/" + attachment, "/v3/os-quota-sets/admin?usage=true", "/v3/os-quota-class-sets/default",
 	}
+	if !slices.Contains([]string{"df4a9ef", "94e01b46"}, d.release.name) {
+		d.addFormat3()
+	}
+}
+
+// addFormat3 adds records that came with log format 3.
+func (d *filled) addFormat3() {
+	d.Helper()
+	private := text(d.do(http.MethodPost, "/v3/types", object{"volume_type": object{"name": "private", "os-volume-type-access:is_public": false}}), "volume_type", "id")
+	d.do(http.MethodPost, "/v3/types/"+private+"/action", object{"addProjectAccess": object{"project": "shop"}})
+	qos := text(d.do(http.MethodPost, "/v3/qos-specs", object{"qos_specs": object{"name": "slow", "total_iops_sec": "500"}}), "qos_specs", "id")
+	d.do(http.MethodGet, "/v3/qos-specs/"+qos+"/associate?vol_type_id="+private, nil)
+	offered := d.create("volume", replicated("offered"))
+	d.do(http.MethodPost, "/v3/volume-transfers", object{"transfer": object{"volume_id": offered, "name": "to the shop"}})
+	d.stored = append(d.stored,
+		"/v3/types/"+private+"/os-volume-type-access", "/v3/qos-specs", "/v3/qos-specs/"+qos+"/associations", "/v3/volume-transfers/detail")
 }
 
 // failToFailOver requests a failover while the target has a file in place of its replicas.
