@@ -69,7 +69,6 @@ func (n *Node) hurry(a *appending) {
 // appendWaiting gives Raft one group after the other, until no entry is due.
 func (n *Node) appendWaiting() {
 	for {
-		n.appends.gather()
 		n.appends.turn <- struct{}{}
 		group := n.appends.take()
 		futures := make([]raft.ApplyFuture, len(group))

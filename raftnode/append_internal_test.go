@@ -60,50 +60,6 @@ func TestEntriesWaitForAnAppender(t *testing.T) {
 	})
 }
 
-// Two entries go through Raft side by side. After a crowd, entries wait for each other instead, but
-// not for long, and not for ever after.
-func TestCrowdSharesItsWrites(t *testing.T) {
-	t.Parallel()
-	synctest.Test(t, func(t *testing.T) {
-		q := newAppendQueue(func() bool { return false })
-		arrive := func(entries int) (started int) {
-			for range entries {
-				a := &appending{}
-				if q.add(a); q.makeDue(a) {
-					started++
-				}
-			}
-			return started
-		}
-		next := func(entries int, after time.Duration) {
-			t.Helper()
-			began := time.Now()
-			q.gather()
-			if group := q.take(); len(group) != entries || time.Since(began) != after {
-				t.Errorf("%d entries after %v, want %d after %v", len(group), time.Since(began), entries, after)
-			}
-		}
-		if started := arrive(4 * crowd); started != appenders {
-			t.Errorf("%d appenders, want %d", started, appenders)
-		}
-		next(4*crowd, 0)
-		arrive(1)
-		next(0, 0) // the second appender ends
-		time.AfterFunc(gatherCrowd/2, func() { arrive(2*crowd - 1) })
-		next(2*crowd, gatherCrowd/2)
-		for range 2 {
-			if arrive(1) > 0 {
-				t.Error("a second appender has started in a crowd")
-			}
-			next(1, gatherCrowd)
-		}
-		if arrive(1) == 0 {
-			t.Error("no second appender after the crowd")
-		}
-		next(1, 0)
-	})
-}
-
 // A member's report waits for those of the others, and the leader's decision follows the last
 // one at once. A report that no other follows is committed, too.
 func TestReportsShareTheirRoundWithTheDecision(t *testing.T) {

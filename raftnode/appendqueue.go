@@ -3,7 +3,6 @@ package raftnode
 import (
 	"slices"
 	"sync"
-	"time"
 
 	"github.com/lockstep-storage/lockstep/fsm"
 )
@@ -12,14 +11,6 @@ import (
 // are, further entries wait, and then form the next group. Raft alone would start a write and a
 // message for every few entries. With two, an entry does not wait for a single other one.
 const appenders = 2
-
-// crowd is the size of a group from which one appender is enough. A second one would only halve
-// the groups, and each group costs every node a write.
-const crowd = 8
-
-// gatherCrowd is how long that appender waits for half as many entries as such a group had. Its
-// clients are about to send their next ones.
-const gatherCrowd = time.Millisecond
 
 // farAppenders is the limit between far sites, where an entry that waits loses a round trip.
 const farAppenders = 64
@@ -36,8 +27,6 @@ type appendQueue struct {
 	reported []*appending   // the reports among them, and those that Raft has not answered yet
 	due      bool           // one of them must not wait for further entries
 	running  int            // appenders
-	peak     int            // size of the largest recent group; it halves with each smaller one
-	enough   chan struct{}  // ends the wait of gather; may be nil
 	requests map[string]int // number of entries that Raft has not answered yet, by request
 }
 
@@ -59,7 +48,6 @@ func (q *appendQueue) add(a *appending) (waits bool) {
 	defer q.mu.Unlock()
 	waits = a.isReport() && !slices.ContainsFunc(q.waiting, func(b *appending) bool { return b.from == a.from })
 	q.waiting = append(q.waiting, a)
-	q.endGathering()
 	if q.requests[a.request]++; a.isReport() {
 		q.reported = append(q.reported, a)
 	}
@@ -83,40 +71,10 @@ func (q *appendQueue) makeDue(a *appending) (start bool) {
 
 // most returns how many appenders may run. The caller holds q.mu.
 func (q *appendQueue) most() int {
-	switch {
-	case q.far():
+	if q.far() {
 		return farAppenders
-	case q.peak >= crowd:
-		return 1
 	}
 	return appenders
-}
-
-// gather waits briefly if the next group would be a small part of a crowd.
-func (q *appendQueue) gather() {
-	q.mu.Lock()
-	if !q.few() || q.most() > 1 || q.running > 1 {
-		q.mu.Unlock()
-		return
-	}
-	enough := make(chan struct{})
-	q.enough = enough
-	q.mu.Unlock()
-	select {
-	case <-enough:
-	case <-time.After(gatherCrowd):
-	}
-}
-
-// few reports whether entries wait, but less than half of the peak. The caller holds q.mu.
-func (q *appendQueue) few() bool { return len(q.waiting) > 0 && len(q.waiting) < q.peak/2 }
-
-// endGathering ends the wait of gather, once it has no reason any more. The caller holds q.mu.
-func (q *appendQueue) endGathering() {
-	if q.enough != nil && !q.few() {
-		close(q.enough)
-		q.enough = nil
-	}
 }
 
 // reports returns the members' reports that are not committed yet, in the order of the log.
@@ -138,7 +96,6 @@ func (q *appendQueue) take() (group []*appending) {
 		return nil
 	}
 	group, q.waiting, q.due = q.waiting, nil, false
-	q.peak = max(q.peak/2, len(group))
 	return group
 }
 
@@ -149,7 +106,6 @@ func (q *appendQueue) withdraw(a *appending) bool {
 	i := slices.Index(q.waiting, a)
 	if i >= 0 {
 		q.waiting = slices.Delete(q.waiting, i, i+1)
-		q.endGathering()
 	}
 	return i >= 0
 }

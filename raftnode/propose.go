@@ -52,9 +52,6 @@ func (n *Node) Propose(ctx context.Context, request string, cmd fsm.Command) (ui
 // insist submits an entry until a leader answers. An attempt without an answer may still arrive
 // when the reason for a refusal has passed, so the outcome is then unknown.
 func (n *Node) insist(ctx context.Context, entry []byte) (done applyAnswer, err error) {
-	if lead, ok := ctx.Value(presumedKey{}).(*leadership); ok {
-		return n.applyAs(ctx, lead, entry)
-	}
 	inTransit := false
 	err = n.retry(ctx, func() (err error) {
 		done, err = n.submit(ctx, entry)

@@ -111,22 +111,4 @@ func TestFarSites(t *testing.T) {
 			t.Errorf("term %d, after %d", now, term)
 		}
 	})
-	farStory(t, "a presumed change commits only in the term of its state", func(t *testing.T, c *Cluster) {
-		leader := c.Leader()
-		if _, ok := c.Follower().Node.Presume(t.Context()); ok {
-			t.Error("a follower presumes")
-		}
-		ctx, cancel := context.WithTimeout(t.Context(), 5*time.Minute)
-		defer cancel()
-		presumed, ok := leader.Node.Presume(ctx)
-		if _, err := leader.Node.Propose(presumed, "", note(1)); !ok || err != nil {
-			t.Fatalf("presumed %v: %v", ok, err)
-		}
-		for _, next := range []*Member{c.Follower(), leader} {
-			c.Eventually(next.ID+" leads", func() bool { _ = next.Node.TransferLeadership(ctx, next.ID); return next.Node.Leads() })
-			if _, err := leader.Node.Propose(presumed, "", note(2)); err == nil {
-				t.Errorf("committed under %s", next.ID)
-			}
-		}
-	})
 }

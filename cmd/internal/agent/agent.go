@@ -172,7 +172,7 @@ func newServer(cfg config.Config, release string, node *apiNode, secure *securit
 	registry.MustRegister(kept.webhooks.Metrics()...)
 	glance, attachment := known.cloud.forAPI()
 	return api.New(api.Config{
-		Node: node, Logger: logger, Deployment: cfg.Deployment, Version: release, Presume: node.Presume, Prepare: ask.Prepare,
+		Node: node, Logger: logger, Deployment: cfg.Deployment, Version: release, Prepare: ask.Prepare,
 		Local: func(cluster string) string {
 			host, _ := hosts.Serves(cluster)
 			return host

@@ -35,9 +35,8 @@ type listener struct {
 }
 
 // Announce tells each follower that the entry at index is committed, as soon as it has the
-// entry, and ends their rests. It does not wait, and does not repeat a message that is lost.
+// entry. It does not wait, and does not repeat a message that is lost.
 func (p *Transport) Announce(index uint64) {
-	p.rests.end() //mutant:follower-rests-while-it-waits
 	a := &p.announcer
 	a.mu.Lock()
 	defer a.mu.Unlock()

@@ -9,7 +9,6 @@
 //   - tailLog: Raft deletes the entries after a snapshot that it installs.
 //   - verifiedSnapshots: Raft keeps a snapshot before it has read it.
 //   - announcer: Raft tells followers of a commit only with the next entry, or after a pause.
-//   - rests: Raft sends each entry to every follower at once, although a majority is enough.
 //   - pipeline: after a refusal in a pipeline, Raft may never send entries again.
 //   - handovers: a second transfer of leadership can block Raft for good.
 //   - [Logger]: Raft logs every failed attempt to reach a peer.

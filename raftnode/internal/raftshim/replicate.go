@@ -16,10 +16,6 @@ func (p *Transport) AppendEntries(id raft.ServerID, target raft.ServerAddress, a
 	if p.resigned.Load() {
 		return raft.ErrTransportShutdown
 	}
-	rest := func() {}
-	if r := p.serving.Load(); r != nil {
-		rest = p.rests.after(args, r)
-	}
 	began := time.Now()
 	err := p.Transport.AppendEntries(id, target, args, resp)
 	switch {
@@ -29,7 +25,6 @@ func (p *Transport) AppendEntries(id raft.ServerID, target raft.ServerAddress, a
 	default:
 		p.handovers.replicated(id, args)
 		p.announcer.accepted(id, target, args)
-		rest()
 	}
 	return err
 }

@@ -40,7 +40,6 @@ type Transport struct {
 
 	handovers handovers
 	announcer announcer
-	rests     rests
 	distances distances
 	pipelines atomic.Int32 // that are open
 }

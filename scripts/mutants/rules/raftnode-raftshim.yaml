@@ -150,24 +150,6 @@
   new: 'if a.raft.State() != raft.Leader {'
   tests: [./raftnode/internal/raftshim TestG13_Announcements]
 
-- name: majority-rests
-  guarantee: G5
-  rule: a follower that a commit needs does not rest
-  new: 'if false {'
-  tests: [./raftnode TestAFollowerThatNoCommitNeeds]
-
-- name: follower-rests-while-it-catches-up
-  guarantee: G5
-  rule: a follower rests only once it has been sent the whole log
-  new: 'if len(m.Entries) == 0 {'
-  tests: [./raftnode/internal/raftshim TestOnlyAFollower]
-
-- name: follower-rests-while-it-waits
-  guarantee: G5
-  rule: a follower that waits for a commit is sent its entries at once
-  new: '_ = index'
-  tests: [./raftnode TestARestDelays]
-
 - name: pipeline-outlives-a-refusal
   guarantee: G5
   rule: a follower that once answered without success is still sent the next entries

@@ -590,12 +590,6 @@
   new: '_ = index'
   tests: [./raftnode TestFollowersLearnAtOnce]
 
-- name: reader-waits-for-its-rest
-  guarantee: G5
-  rule: a read at a resting follower does not wait for the end of the rest
-  new: '_ = index'
-  tests: [./raftnode TestARestDelays]
-
 - name: report-waits-for-ever
   guarantee: G5
   rule: a member's report is committed even if no other entry follows it
@@ -613,12 +607,6 @@
   rule: a reader and the leader prove a term only if they are a majority
   new: 'return err == nil && slices.Contains(voters, r.id) && slices.Contains(voters, n.cfg.ID)'
   tests: [./raftnode G8_AReader]
-
-- name: presumed-in-another-term
-  guarantee: G8
-  rule: a change that skipped the proof of its state commits only in the term of that state
-  new: 'if presumed == nil {'
-  tests: [./scripts/sim FarSites/presum]
 
 - name: late-lease-question-not-repeated
   guarantee: G5
