@@ -61,27 +61,34 @@ func (m *tailMark) lower(index uint64) error {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	m.last = min(m.last, index)
-	return m.sync()
+	if err := m.put(); err != nil {
+		return err
+	}
+	return m.file.Sync()
 }
 
 // write saves the mark. It always overwrites the same block of the file, so it needs no
-// new disk space later.
+// new disk space later. Entries do not wait for its sync.
 func (m *tailMark) write() error {
 	m.mu.Lock()
-	defer m.mu.Unlock()
-	return m.sync()
+	err := m.put()
+	file := m.file
+	m.mu.Unlock()
+	if err != nil {
+		return err
+	}
+	return file.Sync()
 }
 
-func (m *tailMark) sync() (err error) {
+// put writes the mark without a sync. The caller holds m.mu.
+func (m *tailMark) put() (err error) {
 	if m.file == nil {
 		if m.file, err = os.OpenFile(m.path, os.O_CREATE|os.O_WRONLY, 0o600); err != nil {
 			return err
 		}
 	}
-	if _, err := fmt.Fprintf(&writerAt{m.file}, "%020d\n", m.last); err != nil {
-		return err
-	}
-	return m.file.Sync()
+	_, err = fmt.Fprintf(&writerAt{m.file}, "%020d\n", m.last)
+	return err
 }
 
 func (m *tailMark) close() error {

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -16,14 +17,17 @@ const (
 	// probeEvery is how often the node tests whether the disk still writes. Each test
 	// costs one small fsync, which is negligible.
 	probeEvery = 500 * time.Millisecond
-	// silentAfter is how long a probe may take before the node mutes itself. A healthy
-	// but busy disk needs tenths of a second. A longer limit would let all leases expire,
-	// because a leader that cannot write renews none.
-	silentAfter = 2 * time.Second
-	// stuckAfter is how long a disk may hang before the process ends. The kernel gives a
-	// command to a local disk 30 seconds before it tries to recover the device. A disk
-	// that takes longer needs an operator or a restart.
-	stuckAfter = 30 * time.Second
+	// slowSync is how long a sync must take to count as slow, and slowProbes how often in a
+	// row. A probe that has taken overdueSync counts at once.
+	slowSync    = 100 * time.Millisecond
+	slowProbes  = 3
+	overdueSync = 2 * time.Second
+	// silentAfter is how long a probe may take before the node mutes itself. A busy disk
+	// needs seconds. The others must still have time to elect a leader before the leases end.
+	silentAfter = 10 * time.Second
+	// stuckAfter is how long a disk may hang before the process ends. That leaves the kernel
+	// time to recover the device, or to find another path to it.
+	stuckAfter = 2 * time.Minute
 	// watchEvery is how often the watchdog checks the current probe.
 	watchEvery = 100 * time.Millisecond
 
@@ -54,9 +58,10 @@ func (e *Error) Unwrap() error { return e.Err }
 // Status describes the disk with the data directory.
 type Status struct {
 	Dir          string
-	StalledSince time.Time // when the current hang began; zero while the disk answers
-	Free         uint64    // free bytes at the last answer
-	Reserve      uint64    // free bytes below which the deployment rejects new data
+	StalledSince time.Time     // when the current hang began; zero while the disk answers
+	SlowSync     time.Duration // how long a sync takes; zero unless that is slow
+	Free         uint64        // free bytes at the last answer
+	Reserve      uint64        // free bytes below which the deployment rejects new data
 }
 
 // Watch regularly tests whether the disk still writes. Raft does not notice a hanging
@@ -66,11 +71,16 @@ type Status struct {
 // When a probe takes too long, the node mutes its Raft transport, and the others elect a
 // new leader. Until the disk answers, this node also grants no leases, confirms no terms
 // and accepts no commands. Afterwards it finds the newer term.
+//
+// A node that the last majority needs neither mutes itself nor ends, because the others could
+// do nothing without it.
 type Watch struct {
 	// Probe writes to the disk. It returns the free space, and how much of it to keep.
 	Probe func() (free, keep uint64, err error)
 	// Mute cuts the connections to the other nodes until unmute is called.
 	Mute, Unmute func()
+	// Spare reports whether the other voters are a majority without this node.
+	Spare func() bool
 	// Logged is how many bytes of log there are since the last snapshot.
 	Logged atomic.Uint64
 
@@ -79,14 +89,17 @@ type Watch struct {
 	failed chan struct{} // closed by fail
 	tick   *time.Ticker  // runs only during a probe
 
-	mu     sync.Mutex
-	began  time.Time     // start of the current probe; zero between probes
-	looked time.Time     // last look at the current probe
-	waited time.Duration // how long the current probe has taken, without times when this process was stopped
-	since  time.Time     // start of the overdue probe; zero without one
-	free   uint64
-	keep   uint64 // bytes of it to keep free
-	err    error  // why the process must end
+	mu      sync.Mutex
+	began   time.Time     // start of the current probe; zero between probes
+	looked  time.Time     // last look at the current probe
+	waited  time.Duration // how long the current probe has taken, without times when this process was stopped
+	since   time.Time     // start of the overdue probe; zero without one
+	muted   bool
+	closing bool                      // the probes have ended, and the process closes its files
+	took    [slowProbes]time.Duration // by the last probes
+	free    uint64
+	keep    uint64 // bytes of it to keep free
+	err     error  // why the process must end
 }
 
 // NewWatch returns a watch of the disk with dir. The disk counts as healthy until Run and
@@ -94,7 +107,8 @@ type Watch struct {
 func NewWatch(dir string, logger hclog.Logger) *Watch {
 	return &Watch{
 		Probe: func() (free, keep uint64, err error) { return 0, 0, nil }, Mute: func() {}, Unmute: func() {},
-		dir: dir, logger: logger.Named("disk").With("dir", dir), failed: make(chan struct{}), tick: time.NewTicker(watchEvery),
+		Spare: func() bool { return true },
+		dir:   dir, logger: logger.Named("disk").With("dir", dir), failed: make(chan struct{}), tick: time.NewTicker(watchEvery),
 	}
 }
 
@@ -117,30 +131,31 @@ func (w *Watch) RunProbes(ctx context.Context) {
 	tick := time.NewTicker(probeEvery)
 	defer tick.Stop()
 	for {
-		w.begin()
+		w.begin(false)
 		w.answered(w.Probe())
 		select {
 		case <-tick.C:
 		case <-w.failed:
 			return // a probe also takes space, which the next process may need
 		case <-ctx.Done():
-			w.begin()
+			w.begin(true)
 			return
 		}
 	}
 }
 
 // begin records the start of a disk operation.
-func (w *Watch) begin() {
+func (w *Watch) begin(closing bool) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	w.began, w.looked, w.waited = time.Now(), time.Now(), 0
+	w.began, w.looked, w.waited, w.closing = time.Now(), time.Now(), 0, closing
 	w.tick.Reset(watchEvery)
 }
 
 // look adds the time since the last look to the current probe, and reacts if the probe
 // takes too long.
 func (w *Watch) look(now time.Time) {
+	spare := w.Spare()
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	if w.began.IsZero() {
@@ -149,14 +164,29 @@ func (w *Watch) look(now time.Time) {
 	// While this process was stopped, it did not wait for the disk.
 	w.waited += min(now.Sub(w.looked), 2*watchEvery) //mutant:stopped-process-blames-its-disk
 	w.looked = now
-	if w.waited >= silentAfter && w.since.IsZero() {
-		w.since = w.began
-		w.logger.Error("disk not responding, node silenced",
-			"for", now.Sub(w.began).Round(time.Millisecond))
-		w.Mute()
+	if w.waited < silentAfter {
+		return
 	}
-	if w.waited >= stuckAfter {
+	if w.since.IsZero() {
+		w.since = w.began
+		w.logger.Error("disk not responding", "for", now.Sub(w.began).Round(time.Millisecond))
+	}
+	w.mute(spare) //mutant:slow-node-leaves-the-last-majority
+	if w.waited >= stuckAfter && (spare || w.closing) {
 		w.failLocked(fmt.Errorf("the disk has not answered for %v", now.Sub(w.began).Round(time.Second)))
+	}
+}
+
+// mute takes the node out of the deployment, or lets it take part again. The caller holds w.mu.
+func (w *Watch) mute(muted bool) {
+	if w.muted == muted || w.err != nil {
+		return
+	}
+	if w.muted = muted; muted {
+		w.logger.Error("node silenced until its disk responds")
+		w.Mute()
+	} else {
+		w.Unmute()
 	}
 }
 
@@ -175,10 +205,12 @@ func (w *Watch) answered(free, keep uint64, err error) {
 		return
 	}
 	w.free, w.keep = free, keep
+	copy(w.took[1:], w.took[:])
+	w.took[0] = took
 	if !w.since.IsZero() {
 		w.since = time.Time{}
 		w.logger.Warn("disk responding again", "after", took.Round(time.Millisecond))
-		w.Unmute()
+		w.mute(false)
 	}
 }
 
@@ -198,15 +230,15 @@ func (w *Watch) failLocked(err error) {
 	close(w.failed)
 }
 
-// Dead reports whether this node must not make promises, because its disk hangs or has
-// failed.
+// Dead reports whether this node must not make promises, because its disk has failed, or hangs
+// while the others can do without it.
 func (w *Watch) Dead() bool {
 	if w == nil {
 		return false // a node without files
 	}
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	return w.err != nil || !w.since.IsZero()
+	return w.err != nil || w.muted
 }
 
 // Failed returns a channel that is closed when the process must end.
@@ -226,7 +258,14 @@ func (w *Watch) Status() Status {
 	}
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	return Status{Dir: w.dir, StalledSince: w.since, Free: w.free, Reserve: w.keep}
+	is := Status{Dir: w.dir, StalledSince: w.since, Free: w.free, Reserve: w.keep}
+	if usual := slices.Min(w.took[:]); usual >= slowSync {
+		is.SlowSync = usual
+	}
+	if !w.began.IsZero() && w.waited >= overdueSync {
+		is.SlowSync = max(is.SlowSync, w.waited)
+	}
+	return is
 }
 
 // freeSpace returns how many bytes an unprivileged process can still write in dir.

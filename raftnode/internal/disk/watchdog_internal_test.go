@@ -3,8 +3,10 @@ package disk
 import (
 	"context"
 	"errors"
+	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -82,6 +84,46 @@ func TestStalledDiskSilencesTheNode(t *testing.T) {
 		}
 		if said := w.said(); len(said) != 2 || !said[0] || said[1] {
 			t.Errorf("silence was asked for: %v", said)
+		}
+	})
+}
+
+func TestNodeThatTheLastMajorityNeedsStays(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		w := newWatched()
+		var spare atomic.Bool
+		w.Spare = spare.Load
+		ctx, cancel := context.WithCancel(t.Context())
+		defer cancel()
+		go w.run(ctx)
+		defer w.gate.Close()()
+		pause(silentAfter + time.Second)
+		if w.Dead() || w.Status().StalledSince.IsZero() {
+			t.Errorf("silent: %v, %+v", w.Dead(), w.Status())
+		}
+		spare.Store(true)
+		if pause(time.Second); !w.Dead() {
+			t.Error("it stays although the others can do without it")
+		}
+		spare.Store(false)
+		if pause(2 * stuckAfter); w.Dead() || !slices.Equal(w.said(), []bool{true, false}) {
+			t.Errorf("it has not returned to the last majority: %v, %v", w.said(), w.Failure())
+		}
+	})
+}
+
+func TestOnlySeveralSlowSyncsMakeASlowDisk(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		w := newWatched()
+		const ms = time.Millisecond
+		for i, probe := range []struct{ took, slow time.Duration }{{ms, 0}, {900 * ms, 0}, {200 * ms, 0}, {300 * ms, 200 * ms}, {ms, 0}} {
+			w.begin(false)
+			pause(probe.took)
+			if w.answered(1<<30, 0, nil); w.Status().SlowSync != probe.slow {
+				t.Errorf("after probe %d: got %v, want %v", i, w.Status().SlowSync, probe.slow)
+			}
 		}
 	})
 }

@@ -106,3 +106,9 @@
   rule: a damaged entry keeps the node from starting with an error, and not with a panic
   new: 'if fault := error(nil); fault != nil {'
   tests: [./raftnode/internal/disk WithoutAPanic]
+
+- name: slow-node-leaves-the-last-majority
+  guarantee: G5
+  rule: a node that the last majority needs does not mute itself
+  new: 'w.mute(true)'
+  tests: [./raftnode/internal/disk LastMajority]
