@@ -12,6 +12,7 @@ import (
 	"github.com/lockstep-storage/lockstep/fsm"
 	"github.com/lockstep-storage/lockstep/raftnode/internal/disk"
 	"github.com/lockstep-storage/lockstep/raftnode/internal/identity"
+	"github.com/lockstep-storage/lockstep/raftnode/internal/lease"
 	"github.com/lockstep-storage/lockstep/raftnode/internal/raftshim"
 	"github.com/lockstep-storage/lockstep/raftnode/internal/roster"
 	"github.com/lockstep-storage/lockstep/raftnode/internal/wire"
@@ -73,7 +74,7 @@ type Config struct {
 }
 
 func (c Config) validate() error {
-	errs := []error{identity.ValidateName("node", c.ID), identity.ValidateName("deployment", c.Deployment), c.Timing.validate(), c.Lease.validate()}
+	errs := []error{identity.ValidateName("node", c.ID), identity.ValidateName("deployment", c.Deployment), c.Timing.validate(), lease.Validate(c.Lease)}
 	if c.Discovery == nil || c.Asker == nil || c.Transport == nil || c.Logger == nil {
 		errs = append(errs, errors.New("discovery, asker, transport and logger are required"))
 	}
@@ -140,10 +141,11 @@ type Timing struct {
 	// Heartbeat is how long a follower waits for a message from the leader before it
 	// becomes a candidate. Raft randomly waits up to twice as long. 50ms to 1m.
 	Heartbeat time.Duration `yaml:"heartbeat"`
-	// Election is how long a candidate waits for votes. Heartbeat to 1m.
+	// Election is how long a candidate waits for votes at first. Slow disks and failed
+	// elections lengthen it. Heartbeat to 1m.
 	Election time.Duration `yaml:"election"`
 	// LeaderLease is how long a leader keeps leading without an answer from a majority.
-	// 10ms to Heartbeat.
+	// 10ms to 1m.
 	LeaderLease time.Duration `yaml:"leader_lease"`
 	// Commit is how soon followers learn that the last entry is committed if no other
 	// entry follows. Raft randomly waits up to twice as long. 1ms to 1s.
@@ -164,24 +166,22 @@ type Timing struct {
 	ReadLease time.Duration `yaml:"read_lease"`
 }
 
-// DefaultTiming returns the timing for nodes with round trips of up to 150ms between them.
+// DefaultTiming returns a timing for round trips of up to 300ms, syncs of up to 3s, and nodes
+// that stall for 10s.
 //
-// The other nodes replace a dead leader after about twice the heartbeat. No member
-// can renew its lease meanwhile, so a healthy leader should stay. LeaderLease is therefore as
-// long as Heartbeat. A value of 200ms was too short for a leader with one live follower on a
-// machine that stalled for a quarter of a second.
+// The other nodes replace a dead leader after one to three heartbeats. A leader whose followers
+// stall stays for LeaderLease, because an election on slow disks takes longer than a lease.
 //
-// Commit has Raft's default of 50ms. The leader announces each commit itself, so it matters
-// only after a lost message. With 250ms an idle node works a fifth less, but such a loss then
-// stalls a failover for up to half a second.
+// The leader announces each commit itself, so Commit matters only after a lost message. It stays
+// below half of [QuickTiming]'s heartbeat, because followers with that timing live on it.
 //
 // MaxAppendEntries counts entries, and one entry can have 1 MiB.
 func DefaultTiming() Timing {
 	return Timing{
-		Heartbeat:         400 * time.Millisecond,
-		Election:          400 * time.Millisecond,
-		LeaderLease:       400 * time.Millisecond,
-		Commit:            50 * time.Millisecond,
+		Heartbeat:         2 * time.Second,
+		Election:          2 * time.Second,
+		LeaderLease:       12 * time.Second,
+		Commit:            150 * time.Millisecond,
 		SnapshotInterval:  30 * time.Second,
 		SnapshotThreshold: 16384,
 		TrailingLogs:      16384,
@@ -190,12 +190,28 @@ func DefaultTiming() Timing {
 	}
 }
 
+// QuickTiming returns a timing for tests and demonstrations on one machine. It replaces a dead
+// leader within a second, and a stall of half a second causes an election.
+func QuickTiming() Timing {
+	t := DefaultTiming()
+	t.Heartbeat, t.Election, t.LeaderLease, t.Commit = 400*time.Millisecond, 400*time.Millisecond, 400*time.Millisecond, 50*time.Millisecond
+	return t
+}
+
+// answerWithin returns how long another node has for an answer that needs no disk. With the
+// defaults, that includes a new connection with TLS over the longest round trip.
+func (t Timing) answerWithin() time.Duration { return max(time.Second, t.LeaderLease/3) }
+
+// commitWithin returns how long one attempt to commit an entry may take. With the defaults, the
+// entry may wait behind two others on the slowest disks.
+func (t Timing) commitWithin() time.Duration { return 8 * t.answerWithin() }
+
 // validate returns all errors, with the field names of the configuration file.
 func (t Timing) validate() error {
 	return errors.Join(
 		within("heartbeat", t.Heartbeat, 50*time.Millisecond, time.Minute),
 		within("election", t.Election, t.Heartbeat, time.Minute),
-		within("leader_lease", t.LeaderLease, 10*time.Millisecond, t.Heartbeat),
+		within("leader_lease", t.LeaderLease, 10*time.Millisecond, time.Minute),
 		within("commit", t.Commit, time.Millisecond, time.Second),
 		within("snapshot_interval", t.SnapshotInterval, time.Second, 24*time.Hour),
 		within("snapshot_threshold", t.SnapshotThreshold, 1, 1<<32),
@@ -220,7 +236,7 @@ func raftConfig(id string, timing Timing, logger hclog.Logger) *raft.Config {
 	cfg.LocalID = raft.ServerID(id)
 	cfg.HeartbeatTimeout = timing.Heartbeat
 	cfg.ElectionTimeout = timing.Election
-	cfg.LeaderLeaseTimeout = timing.LeaderLease
+	cfg.LeaderLeaseTimeout = min(timing.LeaderLease, timing.Heartbeat) // the transport adds the rest
 	cfg.CommitTimeout = timing.Commit
 	cfg.SnapshotInterval = timing.SnapshotInterval
 	cfg.SnapshotThreshold = timing.SnapshotThreshold

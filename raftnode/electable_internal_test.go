@@ -45,7 +45,7 @@ func TestTheFirstNodeJoinsAgain(t *testing.T) {
 	t.Parallel()
 	s := &site{tb: t, api: map[string]*Process{}}
 	a, stop := s.run(t.TempDir(), "a", disk.LogStoreWAL, 1)
-	for i := range 2 * DefaultTiming().MaxAppendEntries { // the others are not in its first message
+	for i := range 2 * QuickTiming().MaxAppendEntries { // the others are not in its first message
 		commit(t, a, fmt.Sprint("p", i))
 	}
 	b, _ := s.run(t.TempDir(), "b", disk.LogStoreWAL, 0, a.gossip.Addr())

@@ -48,7 +48,7 @@ func firstAtSeeds(ctx context.Context, place Place, cfg Config) error {
 	var first []string
 	var wg sync.WaitGroup
 	ask := func(p identity.Peer) {
-		ctx, cancel := context.WithTimeout(ctx, 2*meetTimeout)
+		ctx, cancel := context.WithTimeout(ctx, 2*cfg.Timing.answerWithin())
 		defer cancel()
 		if _, err := askWho(ctx, cfg.Asker, p.ID, p.Meta.API, nil); errors.Is(err, identity.ErrFirstRelease) {
 			mu.Lock()

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"sync"
-	"time"
 
 	"github.com/lockstep-storage/lockstep/fsm"
 )
@@ -18,8 +17,6 @@ const (
 	// and one answer for each.
 	maxForwarded   = 64
 	forwardedBytes = 512 << 10
-	// forwardTimeout is how long a message may take. Its senders can give up earlier.
-	forwardTimeout = 10 * time.Second
 )
 
 // forwarder sends the commands of a follower to the leader. A message costs both nodes much
@@ -96,7 +93,7 @@ func (f *forwarder) with(first forwarded) []forwarded {
 
 // forward sends entries to the leader and passes on its answers.
 func (f *forwarder) forward(ctx context.Context, all []forwarded) {
-	ctx, cancel := context.WithTimeout(ctx, forwardTimeout)
+	ctx, cancel := context.WithTimeout(ctx, f.node.cfg.Timing.commitWithin()) // the senders can give up earlier
 	defer cancel()
 	if len(all) == 1 {
 		is, err := askLeader[applyAnswer](ctx, f.node, methodApply, all[0].entry)

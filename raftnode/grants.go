@@ -3,166 +3,23 @@ package raftnode
 import (
 	"context"
 	"fmt"
-	"maps"
 	"time"
 
 	"github.com/lockstep-storage/lockstep/fsm"
+	"github.com/lockstep-storage/lockstep/raftnode/internal/lease"
 )
-
-// grant is the leader's record of the leases of one service. All times are on the node's
-// clock, except seen.
-type grant struct {
-	current time.Duration // when the last granted lease expires
-	seen    fsm.Time      // wall-clock time of the request for that lease
-	expiry  time.Duration // when the last call that any lease permits must have ended, including leases that may not have been granted
-	index   uint64        // log index that the member must apply before the last lease takes effect
-}
-
-// note records a possible grant before the leader makes it, and reports whether the
-// leader may make it. It never shortens an earlier wait.
-func (lead *leadership) note(host string, span, now time.Duration) bool {
-	lead.mu.Lock()
-	defer lead.mu.Unlock()
-	if lead.blocked[host] > 0 || lead.withheld[host] { //mutant:leases-of-the-unable-go-on
-		return false
-	}
-	g := lead.grants[host]
-	g.expiry = max(g.expiry, now+lead.node.cfg.Lease.graceFor(span)) //mutant:grace-too-short,longer-lease-under-the-own-grace
-	lead.grants[host] = g
-	return true
-}
-
-// granted records a lease that expires at until. The lease takes effect once its member
-// has applied the log up to index.
-func (lead *leadership) granted(host string, until time.Duration, seen fsm.Time, index uint64) {
-	lead.mu.Lock()
-	defer lead.mu.Unlock()
-	g := lead.grants[host]
-	g.index = max(g.index, index)
-	if until > g.current {
-		g.current, g.seen = until, seen
-	}
-	lead.grants[host] = g
-	lead.leased = wake(lead.leased)
-}
-
-// refused extends the wait for a member that has asked in vain. It is in touch, so it can report
-// a driver that survives the end of its lease, and the leader gives it time for that.
-func (lead *leadership) refused(host string) {
-	lead.mu.Lock()
-	defer lead.mu.Unlock()
-	if g := lead.grants[host]; g.current != 0 {
-		g.expiry = max(g.expiry, g.current+lead.node.cfg.Lease.Grace) //mutant:no-time-to-report-a-stuck-driver
-		lead.grants[host] = g
-	}
-}
-
-// succeed takes over the waits of this node's last leadership, if that had the previous
-// term. No other leader can have granted a lease in between, so the wait for unknown leases
-// need not start again.
-//
-// It must come after the barrier. A grant that the last leadership notes later is never
-// made, because a majority has left its term.
-func (lead *leadership) succeed(last *leadership) {
-	if last == nil || !last.ready() || last.term()+1 != lead.term() { //mutant:grants-kept-over-another-term
-		return
-	}
-	noted := last.noted()
-	lead.mu.Lock()
-	defer lead.mu.Unlock()
-	lead.inherited = last.inherited // constant since last was ready
-	for host, g := range noted {
-		lead.grants[host] = grant{expiry: g.expiry} //mutant:own-grants-forgotten
-	}
-}
-
-// stalled returns the log index that the last lease required, if the member has still not
-// applied it, and otherwise zero. The member had the whole lease to do so.
-func (lead *leadership) stalled(q leaseQuestion) uint64 {
-	lead.mu.Lock()
-	defer lead.mu.Unlock()
-	if g := lead.grants[q.Host]; q.Applied < g.index {
-		return g.index
-	}
-	return 0
-}
-
-// nextGrant returns a channel that is closed when the leader grants the next lease.
-func (lead *leadership) nextGrant() <-chan struct{} {
-	lead.mu.Lock()
-	defer lead.mu.Unlock()
-	return lead.leased
-}
-
-// heardOf reports whether this leader has granted the service a lease.
-func (lead *leadership) heardOf(host string) bool {
-	lead.mu.Lock()
-	defer lead.mu.Unlock()
-	return lead.grants[host].current != 0
-}
-
-// blockLeases stops granting leases to a service, and reports false if the service may
-// still hold one. Otherwise the leader could grant a lease between this check and the
-// commit of a decision that relies on it. Each successful call needs its own
-// unblockLeases.
-func (lead *leadership) blockLeases(host string, span, now time.Duration) bool {
-	lead.mu.Lock()
-	defer lead.mu.Unlock()
-	if now < lead.wait(host, span) {
-		return false
-	}
-	lead.blocked[host]++
-	return true
-}
 
 // withhold stops granting leases to members that cannot work and whose operations the
 // plan moves to another member. Their current leases then expire, which the move waits
 // for. It lasts until the plan no longer contains the move.
 func (lead *leadership) withhold(plan []fsm.Command) {
-	lead.mu.Lock()
-	defer lead.mu.Unlock()
-	withheld := map[string]bool{}
+	moved := map[string]bool{}
 	for _, cmd := range plan {
-		if move, ok := cmd.(fsm.MoveOperations); ok && (move.Unable || lead.withheld[move.From]) {
-			withheld[move.From] = true
+		if move, ok := cmd.(fsm.MoveOperations); ok {
+			moved[move.From] = move.Unable
 		}
 	}
-	lead.withheld = withheld
-}
-
-// unblockLeases undoes one blockLeases.
-func (lead *leadership) unblockLeases(host string) {
-	lead.mu.Lock()
-	defer lead.mu.Unlock()
-	if lead.blocked[host]--; lead.blocked[host] == 0 {
-		delete(lead.blocked, host)
-	}
-}
-
-// live reports whether a service holds an unexpired lease that this leader granted.
-func (lead *leadership) live(host string, now time.Duration) bool {
-	lead.mu.Lock()
-	defer lead.mu.Unlock()
-	return now < lead.grants[host].current
-}
-
-// gone reports whether every call that a lease permitted the service must have ended. The
-// span is that of the leases of the service's node.
-func (lead *leadership) gone(host string, span, now time.Duration) bool {
-	lead.mu.Lock()
-	defer lead.mu.Unlock()
-	return now >= lead.wait(host, span)
-}
-
-// wait returns when the last call under any lease of the service must have ended. The
-// caller holds lead.mu.
-//
-// An earlier leader may have granted a lease even to a service that this leader has never
-// heard from. Those leases may be long over. Members still get time to ask this leader for a
-// new one, or to report that they are stuck.
-func (lead *leadership) wait(host string, span time.Duration) time.Duration {
-	earlier := lead.inherited + lead.node.cfg.Lease.graceFor(span)                        //mutant:new-leader-does-not-wait,longer-leases-of-before
-	return max(earlier, lead.grants[host].expiry, lead.since+lead.node.cfg.Lease.Grace/3) //mutant:no-time-to-ask-a-new-leader
+	lead.leases.Withhold(moved)
 }
 
 // givenUpIn returns for how long at most a failover still waits for a service, or zero. A
@@ -174,34 +31,14 @@ func (lead *leadership) givenUpIn(s *fsm.State, svc *fsm.Service, o fsm.Observat
 	if _, seen := o.FirstSeen[f.ID]; phase == "" || !seen {
 		return 0
 	}
-	lead.mu.Lock()
-	defer lead.mu.Unlock()
-	left, lease := max(left, 0), max(lead.wait(svc.Host, spanOf(s, svc.Node))-now, 0)
-	switch live := now < lead.grants[svc.Host].current; {
+	left, gone := max(left, 0), max(lead.leases.GoneAt(svc.Host, spanOf(s, svc.Node))-now, 0)
+	switch {
 	case phase == fsm.Switching:
-		return min(left, lease)
-	case live:
-		return left + lease + spanOf(s, svc.Node) // it will ask in vain, see refused
+		return min(left, gone)
+	case lead.leases.Live(svc.Host, now):
+		return left + gone + lease.ToReport(lead.node.cfg.Lease) // it will ask in vain
 	}
-	return lease
-}
-
-// noted returns a copy of all grants, by service.
-func (lead *leadership) noted() map[string]grant {
-	lead.mu.Lock()
-	defer lead.mu.Unlock()
-	return maps.Clone(lead.grants)
-}
-
-// forget drops the grants of services that are no longer registered, once all calls under
-// them must have ended.
-func (lead *leadership) forget(registered map[string]bool, now time.Duration) {
-	lead.mu.Lock()
-	defer lead.mu.Unlock()
-	maps.DeleteFunc(lead.grants, func(host string, g grant) bool {
-		_, ok := registered[host]
-		return !ok && now >= g.expiry //mutant:grants-remembered-for-ever
-	})
+	return gone
 }
 
 // spanOf returns the span of the leases of a node's services, or zero if the node has not
@@ -214,8 +51,7 @@ func spanOf(s *fsm.State, node string) time.Duration {
 // running returns a lower bound of how long this process has run. No earlier run of the
 // node can have requested a lease within that time.
 func (n *Node) running() time.Duration {
-	t := n.cfg.Lease
-	return max(time.Duration(float64(n.cfg.Clock()-n.began)*(1-t.ClockError))-t.Lateness, 0)
+	return max(lease.Shortened(n.cfg.Lease, n.cfg.Clock()-n.began)-n.cfg.Lease.Lateness, 0)
 }
 
 // grant answers a lease request. It returns the log index that the node must apply before
@@ -225,19 +61,40 @@ func (n *Node) grant(ctx context.Context, q leaseQuestion) (uint64, error) {
 	if err != nil {
 		return 0, err
 	}
-	now, seen := n.cfg.Clock(), fsm.TimeOf(time.Now())
+	now, seen := n.cfg.Clock(), time.Now()
 	// The order matters: the leader notes the grant before it reads the commit index. A
 	// plan that did not see the grant is therefore committed at or before that index.
 	if err := n.admitLease(q, lead, now); err != nil {
-		lead.refused(q.Host)
+		lead.leases.Refuse(q.Host)
 		return 0, err
 	}
+	defer n.requests.Add(q.Host)() // so that the proof names the service //mutant:proof-names-no-service
 	index, err := n.provenIndex(ctx, lead)
 	if err != nil {
 		return 0, err
 	}
-	lead.granted(q.Host, now+q.Duration, seen, index)
+	lead.leases.Grant(q.Host, lease.Granted{Until: now + q.Duration, Asked: seen}, index)
 	return index, nil
+}
+
+// takeBack answers a node that gives the lease of one of its services back.
+func (n *Node) takeBack(from string, r leaseReturn) error {
+	lead, err := n.leading()
+	if err != nil {
+		return err
+	}
+	if r.Term != lead.term() { // a later process of the node may have a lease of another leader //mutant:return-of-another-term
+		return fsm.ErrNotLeader
+	}
+	svc, ok := n.Applied().Service(r.Host)
+	if !ok {
+		return nil
+	}
+	if err := requireSelf(from, svc.Node); err != nil { //mutant:lease-returned-by-another-node
+		return err
+	}
+	lead.leases.Return(r.Host, r.Holder)
+	return nil
 }
 
 // admitLease notes a grant, or returns why the service gets no lease now.
@@ -245,13 +102,13 @@ func (n *Node) admitLease(q leaseQuestion, lead *leadership, now time.Duration) 
 	if err := n.mayLease(q, lead); err != nil {
 		return err
 	}
-	if index := lead.stalled(q); index > 0 { //mutant:lease-while-replication-stands-still
+	if index := lead.leases.Stalled(q.Host, q.Applied); index > 0 { //mutant:lease-while-replication-stands-still
 		return &fsm.Refusal{
 			Code: fsm.ErrBehind, Field: "host", Value: q.Host,
 			Message: fmt.Sprintf("node %q has applied the log up to entry %d and needs entry %d: its replication stands still", q.Node, q.Applied, index),
 		}
 	}
-	if !lead.note(q.Host, q.span(), now) {
+	if !lead.leases.Note(q.Host, q.Holder, q.span(), now) {
 		return refuseLease(q.Host, "the service was lost, and what follows from that is being committed: it is deleted, or what it owes goes to another member")
 	}
 	return nil

@@ -30,11 +30,11 @@ func TestLeaderThatWinsTheNextTermKeepsItsGrants(t *testing.T) {
 		if err != nil || lead.term() != term+1 {
 			t.Fatalf("leads in term %d after %d: %v", leader.raft.CurrentTerm(), term, err)
 		}
-		ends := max(granted+fleetLease().Grace, lead.leadingSince()+fleetLease().Grace/3)
-		if lead.gone(host, fleetLease().Span(), ends-1) {
+		ends := max(granted+fleetLease().Grace, lead.leases.Since()+fleetLease().Grace/3)
+		if lead.leases.Gone(host, fleetLease().Span(), ends-1) {
 			t.Error("the member is gone before the grace of its last lease has passed")
 		}
-		if !lead.gone(host, fleetLease().Span(), ends) {
+		if !lead.leases.Gone(host, fleetLease().Span(), ends) {
 			t.Error("the leader waits beyond the grace of the last lease")
 		}
 	})
@@ -53,7 +53,7 @@ func TestLeaderThatWinsTheNextTermKeepsItsGrants(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if lead.gone(host, fleetLease().Span(), granted+fleetLease().Span()) {
+		if lead.leases.Gone(host, fleetLease().Span(), granted+fleetLease().Span()) {
 			t.Error("the member is gone while it may hold the other leader's lease")
 		}
 	})
@@ -77,7 +77,7 @@ func TestMemberThatAsksInVainHasTimeToReport(t *testing.T) {
 			}
 		}
 		ends := granted + lease.Duration + lease.Grace
-		if lead := leader.leadership; lead.gone(host, lease.Span(), ends-1) || !lead.gone(host, lease.Span(), ends) {
+		if lead := leader.leadership; lead.leases.Gone(host, lease.Span(), ends-1) || !lead.leases.Gone(host, lease.Span(), ends) {
 			t.Errorf("it is not gone exactly %v after its last grant", ends-granted)
 		}
 	})

@@ -86,7 +86,7 @@ func TestLeaderWhoseStoreHangs(t *testing.T) {
 		}
 		f.until("another leads", func() bool { n := f.leader(); return n != nil && n != old })
 		f.propose(f.leader(), newcomer("while-it-hangs"))
-		if took := time.Since(hung); took > 7*time.Second {
+		if took := time.Since(hung); took > 15*time.Second {
 			t.Errorf("the next commit came after %v", took)
 		}
 		if _, err := old.leading(); err == nil || old.Status().Leader == old.id || old.Status().Disk.StalledSince.IsZero() {

@@ -88,7 +88,7 @@ func startAdapted(tb testing.TB, size, expect int, adapt func(*fleet, *fleetNode
 }
 
 func (f *fleet) config(n *fleetNode) Config {
-	timing := DefaultTiming()
+	timing := QuickTiming()
 	timing.TrailingLogs = 1
 	return Config{
 		ID: n.id, Deployment: "test", Timing: timing, Lease: n.lease, Limits: fsm.DefaultLimits(),

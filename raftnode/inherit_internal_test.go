@@ -5,7 +5,10 @@ import (
 	"testing"
 	"time"
 
+	"github.com/fxamacker/cbor/v2"
 	"github.com/hashicorp/raft"
+
+	"github.com/lockstep-storage/lockstep/raftnode/internal/lease"
 )
 
 // lastGrant has the leader grant a lease that only the backers confirm, some time after all
@@ -56,11 +59,37 @@ func TestNewLeaderWaitsFromTheLastLease(t *testing.T) {
 		old, others := f.leader(), f.followers()
 		host, ended := f.lastGrant(others[0], others[1])
 		lead := f.succeeds(old, others[0], others[1])
-		if lead.gone(host, span, ended) {
+		if lead.leases.Gone(host, span, ended) {
 			t.Error("the member is gone while its calls may run")
 		}
-		if most := max(ended-span+grace, lead.leadingSince()+grace/3) + 50*time.Millisecond; !lead.gone(host, span, most) {
+		if most := max(ended-span+grace, lead.leases.Since()+grace/3) + 50*time.Millisecond; !lead.leases.Gone(host, span, most) {
 			t.Error("the wait counts from the election")
+		}
+	})
+	story(t, "of that member, however recent those of others are", 3, 3, func(t *testing.T, f *fleet) {
+		old, others := f.leader(), f.followers()
+		dead := f.service(others[0])
+		if _, err := old.grant(t.Context(), f.question(dead, others[0].id)); err != nil {
+			t.Fatal(err)
+		}
+		f.lastGrant(others[0], others[1])
+		if lead := f.succeeds(old, others[0], others[1]); !lead.leases.Gone(dead, span, lead.leases.Since()+grace/3) {
+			t.Error("a lease that has long expired costs another wait")
+		}
+	})
+	story(t, "that a voter of an earlier release has confirmed", 3, 3, func(t *testing.T, f *fleet) {
+		old, others := f.leader(), f.followers()
+		host, ended := f.lastGrant(others[0], others[1])
+		f.tamper(func(_, _, method string, answer []byte) ([]byte, error) {
+			var a termAnswer
+			if method != methodTerm || cbor.Unmarshal(answer, &a) != nil {
+				return answer, nil
+			}
+			a.Leases = nil
+			return answerOf(a)
+		})
+		if f.succeeds(old, others[0], others[1]).leases.Gone(host, span, ended) {
+			t.Error("the member is gone while its calls may run")
 		}
 	})
 	story(t, "that a voter has confirmed before it restarted", 3, 3, func(t *testing.T, f *fleet) {
@@ -68,7 +97,7 @@ func TestNewLeaderWaitsFromTheLastLease(t *testing.T) {
 		host, ended := f.lastGrant(others[0], others[1])
 		f.kill(others[1])
 		f.start(others[1])
-		if f.succeeds(old, others[0], others[1]).gone(host, span, ended) {
+		if f.succeeds(old, others[0], others[1]).leases.Gone(host, span, ended) {
 			t.Error("the member is gone while its calls may run")
 		}
 	})
@@ -85,7 +114,7 @@ func TestNewLeaderWaitsFromTheLastLease(t *testing.T) {
 		f.kill(others[1])
 		f.kill(old)
 		f.until("the last voter leads", heir.Leads)
-		if heir.leadership.gone(host, span, ended) {
+		if heir.leadership.leases.Gone(host, span, ended) {
 			t.Error("the member is gone while its calls may run")
 		}
 	})
@@ -100,17 +129,17 @@ func TestNewLeaderWaitsFromTheLastLease(t *testing.T) {
 		})
 		<-time.After(grace)
 		lead := f.succeeds(old, others[0], others[1])
-		if lead.gone("h", span, lead.leadingSince()+grace/3-1) {
+		if lead.leases.Gone("h", span, lead.leases.Since()+grace/3-1) {
 			t.Error("a member is gone before it could ask")
 		}
 	})
 	story(t, "even if the clock of a voter is fast", 3, 3, func(t *testing.T, f *fleet) {
 		old, others := f.leader(), f.followers()
 		others[1].clock.run(0, fleetLease().ClockError)
-		f.lastGrant(others[0], others[1])
+		host, _ := f.lastGrant(others[0], others[1])
 		confirmed := time.Now()
 		f.succeeds(old, others[0], others[1])
-		if quiet := others[1].confirm().Quiet; quiet > time.Since(confirmed)+stragglersGet/10 {
+		if quiet := others[1].confirm(termQuestion{For: lease.Purpose{Named: true}, Inherits: true}).Leases.Hosts[host]; quiet == 0 || quiet > time.Since(confirmed)+stragglersGet/10 {
 			t.Errorf("it claims %v after %v", quiet, time.Since(confirmed))
 		}
 	})

@@ -32,12 +32,12 @@ type committed struct {
 
 // saveCommitted saves how much this node knows to be committed. The index may be lost or too
 // low, so a failure only costs readers the newest changes.
-func (n *Node) saveCommitted(now time.Time) {
-	c, commit := &n.committed, n.raft.CommitIndex() //mutant:shown-before-committed
-	if commit <= max(c.saved, c.before) || now.Sub(c.savedAt) < committedEvery {
+func (n *Node) saveCommitted() {
+	c, commit := &n.committed, n.raft.CommitIndex()                                                                  //mutant:shown-before-committed
+	if commit <= max(c.saved, c.before) || time.Since(c.savedAt) < committedEvery+20*n.cfg.watch.Status().SlowSync { // a vote would wait for this write
 		return
 	}
-	c.saved, c.savedAt = commit, now
+	c.saved, c.savedAt = commit, time.Now()
 	if err := n.cfg.Storage.Stable.SetUint64([]byte(keyCommitted), commit); err != nil {
 		n.logger.Warn("committed index not saved", "error", err)
 	}

@@ -13,6 +13,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/lockstep-storage/lockstep/fsm"
+	"github.com/lockstep-storage/lockstep/raftnode/internal/lease"
 )
 
 // leadership holds what this node knows as the leader of one term, above all which leases
@@ -27,18 +28,11 @@ type leadership struct {
 	changing chan struct{} // capacity one: a lock for changes of the Raft configuration
 	adding   chan struct{} // capacity one: a lock for the search for a new node
 
-	// One mutex guards all that follows, because the decisions about a lease compare these
-	// fields with each other. It is never held while this node waits for anything.
-	mu        sync.Mutex
-	number    uint64           // the term; set before caught is closed, like inherited and since
-	inherited time.Duration    // after this, no other leader has granted a lease; on the node's clock, like all times here
-	since     time.Duration    // when caught was closed
-	grants    map[string]grant // by service
-	leased    chan struct{}    // closed and replaced when a lease is granted
-	blocked   map[string]int   // by service: number of pending decisions that rely on its having no lease
-	steps     map[string]step  // of unfinished failovers, by id
+	leases *lease.Grants
 
-	withheld map[string]bool // services whose leases the leader lets expire, see withhold
+	mu     sync.Mutex      // never held while this node waits for anything
+	number uint64          // the term; set before caught is closed
+	steps  map[string]step // of unfinished failovers, by id
 
 	pending pendingFormat
 }
@@ -47,7 +41,7 @@ func newLeadership(n *Node) *leadership {
 	return &leadership{
 		node: n, caught: make(chan struct{}), logger: n.logger.Named("coordinator"),
 		changing: make(chan struct{}, 1), adding: make(chan struct{}, 1),
-		grants: map[string]grant{}, leased: make(chan struct{}), blocked: map[string]int{}, steps: map[string]step{},
+		leases: lease.NewGrants(n.cfg.Lease), steps: map[string]step{},
 	}
 }
 
@@ -82,8 +76,9 @@ func (lead *leadership) awaitBarrier(ctx context.Context) bool {
 		elected := lead.node.cfg.Clock() // must come after the check of the state
 		if leads && lead.node.commitsIn(ctx, term) == nil && lead.found(ctx) == nil {
 			inherited := lead.node.inherited(ctx, term, elected)
+			lead.leases.Begin(lead.node.cfg.Clock(), inherited) //mutant:wait-counts-from-an-earlier-term
 			lead.mu.Lock()
-			lead.number, lead.inherited, lead.since = term, inherited, lead.node.cfg.Clock() //mutant:wait-counts-from-an-earlier-term
+			lead.number = term
 			lead.mu.Unlock()
 			lead.succeed(last)
 			close(lead.caught)
@@ -107,13 +102,6 @@ func (lead *leadership) ready() bool {
 	default:
 		return false
 	}
-}
-
-// leadingSince returns when this leader had caught up and began to work.
-func (lead *leadership) leadingSince() time.Duration {
-	lead.mu.Lock()
-	defer lead.mu.Unlock()
-	return lead.since
 }
 
 func (lead *leadership) term() uint64 {
@@ -148,7 +136,7 @@ func (lead *leadership) step(ctx context.Context) (changed <-chan struct{}) {
 		var deciding sync.WaitGroup
 		for _, cmd := range part {
 			deciding.Go(func() {
-				attempt, cancel := context.WithTimeout(ctx, 5*time.Second)
+				attempt, cancel := context.WithTimeout(ctx, lead.node.cfg.Timing.commitWithin())
 				defer cancel()
 				if err := lead.decide(attempt, cmd); err != nil {
 					lead.logger.Debug("step not committed", "step", fmt.Sprintf("%T", cmd), "error", err)
@@ -205,7 +193,7 @@ func (lead *leadership) decide(ctx context.Context, cmd fsm.Command) error {
 		svc, _ := s.Service(from)
 		span = spanOf(s, svc.Node)
 	})
-	if !lead.blockLeases(from, span, lead.node.cfg.Clock()) {
+	if !lead.leases.Block(from, span, lead.node.cfg.Clock()) {
 		return refuseLease(from, "the service may hold a lease")
 	}
 	return lead.decideBlocked(ctx, "", from, cmd)
@@ -218,7 +206,7 @@ func (lead *leadership) decideBlocked(ctx context.Context, request, host string,
 	_, err := runDetached(ctx, lead.node, func() (struct{}, error) {
 		err := lead.node.proposeFor(context.WithoutCancel(ctx), request, cmd)
 		if decided(err) { //mutant:readmitted-before-the-deletion-is-decided
-			lead.unblockLeases(host)
+			lead.leases.Unblock(host)
 		}
 		return struct{}{}, err
 	})
@@ -240,9 +228,9 @@ func (lead *leadership) observe(s *fsm.State) fsm.Observation {
 	o.Term, o.Node, o.Live, o.LeaseExpired = lead.term(), lead.node.cfg.ID, map[string]bool{}, map[string]bool{}
 	o.Late = lead.node.replica.Late()
 	for svc := range s.Services() {
-		o.Live[svc.Host] = lead.live(svc.Host, now)
-		o.LeaseExpired[svc.Host] = lead.gone(svc.Host, spanOf(s, svc.Node), now)
+		o.Live[svc.Host] = lead.leases.Live(svc.Host, now)
+		o.LeaseExpired[svc.Host] = lead.leases.Gone(svc.Host, spanOf(s, svc.Node), now)
 	}
-	lead.forget(o.Live, now)
+	lead.leases.Forget(o.Live, now)
 	return o
 }

@@ -88,7 +88,7 @@ func TestWhatIsMovedIsOwedByNobodyWithALease(t *testing.T) {
 		if err := lead.decide(t.Context(), move); !errors.Is(err, fsm.ErrNotLeader) {
 			t.Fatalf("decide = %v, want %v", err, fsm.ErrNotLeader)
 		}
-		if lead.note(lost, 0, leader.clock.now()) {
+		if lead.leases.Note(lost, 0, 0, leader.clock.now()) {
 			t.Error("a lease was granted, and the next leader may commit what rests on there being none")
 		}
 	})
@@ -220,54 +220,13 @@ func TestRemoveService(t *testing.T) {
 	})
 }
 
-func TestLeadership(t *testing.T) {
+func TestLeadershipBeginsAfterTheBarrier(t *testing.T) {
 	t.Parallel()
-	synctest.Test(t, func(t *testing.T) {
-		lease := fleetLease()
-		const began = time.Hour
-		node := &Node{cfg: Config{Lease: lease, Clock: func() time.Duration { return began }}, logger: hclog.NewNullLogger()}
-		lead := newLeadership(node)
-		lead.inherited = began
-		at := func(d time.Duration) time.Duration { return began + d }
-
-		if lead.gone("h", 0, at(lease.Grace-1)) || !lead.gone("h", 0, at(lease.Grace)) {
-			t.Error("somebody never heard of is gone before the new leader's wait, or not after it")
-		}
-		lead.note("h", 0, at(time.Second))
-		if lead.gone("h", 0, at(lease.Grace+time.Second-1)) || !lead.gone("h", 0, at(lease.Grace+time.Second)) {
-			t.Error("a grant holds for the grace, from when it was made")
-		}
-		lead.note("h", 0, at(-time.Hour)) // recorded late, after a faster request
-		if lead.gone("h", 0, at(lease.Grace+time.Second-1)) {
-			t.Error("a grant has shortened an earlier wait")
-		}
-		if lead.note("k", 0, at(0)); lead.live("k", at(0)) {
-			t.Error("live before the lease was granted")
-		}
-		lead.granted("k", at(2), fsm.TimeOf(time.Now()), 0)
-		lead.granted("k", at(1), fsm.TimeOf(time.Now()), 0) // granted late, after a faster request
-		if !lead.live("k", at(1)) || lead.live("k", at(2)) || lead.live("l", at(0)) {
-			t.Error("only services with a current lease are live")
-		}
-		if lead.blockLeases("h", 0, at(lease.Grace)) {
-			t.Error("blocked though it may hold a lease")
-		}
-		if !lead.blockLeases("h", 0, at(lease.Grace+time.Second)) || lead.note("h", 0, at(lease.Grace+time.Second)) {
-			t.Error("a service that is about to be deleted, or to owe nothing, is granted a lease")
-		}
-		lead.blockLeases("h", 0, at(lease.Grace+time.Second))
-		if lead.unblockLeases("h"); lead.note("h", 0, at(lease.Grace+time.Second)) {
-			t.Error("a service that is deleted twice is granted a lease before the second answer")
-		}
-		if lead.unblockLeases("h"); !lead.note("h", 0, at(lease.Grace+2*time.Second)) {
-			t.Error("a service that was not deleted is refused for ever")
-		}
-
-		node.leadership = lead
-		if _, err := node.leading(); !errors.Is(err, fsm.ErrNotLeader) {
-			t.Errorf("a leader that has not caught up answers %v", err)
-		}
-	})
+	node := &Node{cfg: Config{Lease: fleetLease()}, logger: hclog.NewNullLogger()}
+	node.leadership = newLeadership(node)
+	if _, err := node.leading(); !errors.Is(err, fsm.ErrNotLeader) {
+		t.Errorf("a leader that has not caught up answers %v", err)
+	}
 }
 
 // What a leader knew in one term must not count in its next term.
@@ -309,7 +268,7 @@ func TestWaitCountsFromTheTermThatIsLed(t *testing.T) {
 		if !late.awaitBarrier(t.Context()) || late.term() != n.raft.CurrentTerm() {
 			t.Fatalf("it leads in term %d, and Raft is in term %d", late.term(), n.raft.CurrentTerm())
 		}
-		if late.gone(host, 0, between+fleetLease().Grace-1) {
+		if late.leases.Gone(host, 0, between+fleetLease().Grace-1) {
 			t.Error("a member is gone before the leases of the other leader have run out")
 		}
 	})

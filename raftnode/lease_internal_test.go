@@ -222,8 +222,7 @@ func TestGrant(t *testing.T) {
 		var noted atomic.Bool
 		f.losing(func(_, _, method string) error {
 			if lead, err := leader.leading(); err == nil && method == methodTerm {
-				_, known := lead.noted()[host]
-				noted.Store(known)
+				noted.Store(!lead.leases.Gone(host, 0, leader.cfg.Clock()+leader.cfg.Lease.Grace-1))
 				return errUnreachable
 			}
 			return nil
@@ -232,7 +231,7 @@ func TestGrant(t *testing.T) {
 			t.Error("granted though no voter confirms the term")
 		}
 		lead, _ := leader.leading()
-		if !noted.Load() || lead == nil || lead.gone(host, 0, leader.cfg.Clock()+leader.cfg.Lease.Grace-time.Second) {
+		if !noted.Load() || lead == nil || lead.leases.Gone(host, 0, leader.cfg.Clock()+leader.cfg.Lease.Grace-time.Second) {
 			t.Errorf("noted %v before the proof", noted.Load())
 		}
 	})

@@ -20,8 +20,6 @@ const (
 	// meetEvery is how often a node checks which other nodes it must ask for their
 	// identity.
 	meetEvery = 250 * time.Millisecond
-	// meetTimeout is the time limit for one question.
-	meetTimeout = time.Second
 	// strangersPerRound limits how many nodes outside the Raft configuration are asked
 	// per round, because anyone with the gossip key can invent names.
 	strangersPerRound = 8
@@ -32,14 +30,23 @@ const (
 func (n *Node) meet(ctx context.Context, expelled func()) {
 	tick := time.NewTicker(max(n.cfg.Interval, meetEvery))
 	defer tick.Stop()
+	met := make(chan struct{}, 1)
+	var saving sync.WaitGroup
+	saving.Go(func() { // a slow disk must not hold up the questions
+		for range met {
+			n.roster.Save()
+			n.saveCommitted()
+		}
+	})
+	defer saving.Wait()
+	defer close(met)
 	for {
 		servers := n.meetDue(ctx)
 		if n.outnumbered(servers) {
 			expelled()
 			return
 		}
-		n.roster.Save()
-		n.saveCommitted(time.Now())
+		notify(met)
 		later := n.leftBehind(servers)
 		if later == "" && (n.settled(servers) || n.running() >= hearFor) {
 			n.heard()
@@ -151,7 +158,7 @@ func (n *Node) meetOne(ctx context.Context, hint identity.Peer) {
 // gossip, from its last proof and from its registration. An answer with the known data
 // directory identifies the node. Other answers under the same name then do not matter.
 func (n *Node) introducedBy(ctx context.Context, hint identity.Peer) roster.Meeting {
-	ctx, cancel := context.WithTimeout(ctx, meetTimeout)
+	ctx, cancel := context.WithTimeout(ctx, n.cfg.Timing.answerWithin())
 	defer cancel()
 	addresses := n.apiAddresses(hint)
 	answers := make([]roster.Answer, len(addresses))
@@ -214,7 +221,7 @@ func (n *Node) introduce() roster.Introduction {
 	if own := n.space(); own.short() {
 		i.Short = own.String()
 	}
-	i.Finalized = n.finalized()
+	i.Finalized, i.SlowSync = n.finalized(), n.cfg.watch.Status().SlowSync
 	if lead, err := n.leading(); err == nil {
 		i.Finalizes = lead.finalizesIn()
 	}

@@ -168,7 +168,7 @@ type sightings struct {
 // caughtUp asks all non-voters in parallel how far they have applied the log, and returns
 // those that follow this leader and keep up.
 func (n *Node) caughtUp(ctx context.Context, servers []raft.Server) (current []raft.ServerID) {
-	ctx, cancel := context.WithTimeout(ctx, time.Second)
+	ctx, cancel := context.WithTimeout(ctx, n.cfg.Timing.answerWithin())
 	defer cancel()
 	commit := n.raft.CommitIndex()
 	keepsUp := make([]bool, len(servers))

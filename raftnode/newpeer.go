@@ -6,7 +6,6 @@ import (
 	"slices"
 	"sync"
 	"sync/atomic"
-	"time"
 
 	"github.com/hashicorp/raft"
 
@@ -29,7 +28,7 @@ type peerQuestion struct {
 // until the leader confirms the membership, the node rejects the entries, and the leader
 // retries.
 func (n *Node) isPeer(ctx context.Context, leader string) error {
-	ctx, cancel := context.WithTimeout(ctx, time.Second)
+	ctx, cancel := context.WithTimeout(ctx, n.cfg.Timing.commitWithin())
 	defer cancel()
 	if n.disowned(ctx, leader) {
 		return fmt.Errorf("most other nodes say that node %q is not a voter: %w", leader, fsm.ErrNotLeader)
@@ -43,7 +42,7 @@ func (n *Node) isPeer(ctx context.Context, leader string) error {
 // it could otherwise start the empty log of a new node, and the deployment would then
 // refuse that node.
 func (n *Node) disowned(ctx context.Context, leader string) bool {
-	ctx, cancel := context.WithTimeout(ctx, vouchTimeout)
+	ctx, cancel := context.WithTimeout(ctx, n.cfg.Timing.answerWithin()/2)
 	defer cancel()
 	var confirm, deny atomic.Int32
 	var wg sync.WaitGroup

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/hashicorp/go-hclog"
@@ -13,6 +14,7 @@ import (
 
 	"github.com/lockstep-storage/lockstep/fsm"
 	"github.com/lockstep-storage/lockstep/raftnode/internal/disk"
+	"github.com/lockstep-storage/lockstep/raftnode/internal/lease"
 	"github.com/lockstep-storage/lockstep/raftnode/internal/membership"
 	"github.com/lockstep-storage/lockstep/raftnode/internal/raftshim"
 	"github.com/lockstep-storage/lockstep/raftnode/internal/replica"
@@ -33,7 +35,8 @@ type Node struct {
 	presences *rounds[struct{}, map[string]Presence]
 	renewals  *rounds[struct{}, map[string]leaseOutcome]
 	reads     readLease
-	confirmed confirmations
+	confirmed *lease.Confirmations
+	requests  lease.Requests // for leases, at the leader
 	forwarder *forwarder
 	votes     *raftshim.Votes
 	transport *raftshim.Transport
@@ -49,7 +52,8 @@ type Node struct {
 	cleared   chan struct{} // closed once the peers say that this node is not left behind
 	metLeader bool          // a leader that has worked for a while has answered; only meet uses it
 
-	stragglers stragglers
+	stragglers   stragglers
+	reconfigured atomic.Int64 // when the voters may last have changed, on cfg.Clock
 
 	mu         sync.Mutex
 	leadership *leadership // nil unless this node leads
@@ -97,6 +101,7 @@ func New(cfg Config) (*Node, error) {
 	n.votes = raftshim.NewVotes(cfg.Clock)
 	n.transport = raftshim.NewTransport(cfg.Transport, cfg.Storage.Logs, cfg.Storage.Snapshots, n.votes, n.isPeer)
 	n.transport.BeforeHandOver = n.endReadLease
+	n.transport.Heartbeat, n.transport.Excuse = cfg.Timing.Heartbeat, cfg.Timing.LeaderLease-cfg.Timing.Heartbeat
 	n.appends = newAppendQueue(n.transport.Far)
 	hasState, err := cfg.Storage.hasState()
 	if err != nil {
@@ -151,7 +156,7 @@ func (n *Node) Run(ctx context.Context) error {
 	var tasks sync.WaitGroup
 	for _, task := range []func(context.Context){
 		n.prover.run, n.stragglers.run, n.readers.run, n.presences.run, n.renewals.run, n.forwarder.run,
-		n.bootstrap, n.awaitElectable, n.keepRegistered, n.announceState, n.follow, n.snapshotByBytes,
+		n.bootstrap, n.paceElections, n.keepRegistered, n.announceState, n.follow, n.snapshotByBytes,
 	} {
 		tasks.Go(func() { task(ctx) })
 	}
@@ -162,6 +167,7 @@ func (n *Node) Run(ctx context.Context) error {
 	n.Leave(ctx)
 	tasks.Wait()
 	n.awaitAnswers()
+	defer n.transport.Wait()
 	if err := n.raft.Shutdown().Error(); err != nil {
 		return fmt.Errorf("stop raft: %w", err)
 	}

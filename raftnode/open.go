@@ -140,6 +140,7 @@ func Open(ctx context.Context, place Place, cfg Config) (_ *Process, err error) 
 		}
 	}
 	p.started.Store(p.Node)
+	p.watch.Spare = p.spare
 	p.wire.Guard.Asks(electorate{p.Node})
 	return p, nil
 }
@@ -204,7 +205,7 @@ func (p *Process) openGossip(place Place, cfg *Config, wary bool) error {
 	p.gossip, err = gossip.New(gossip.Config{
 		Bind: place.Gossip, Advertise: place.GossipAdv, Node: cfg.ID, Meta: cfg.Meta, Seeds: place.Seeds,
 		Known: p.knownGossip, Member: p.hasRegistered, OfNode: p.HasAddress,
-		Keys: place.GossipKeys, Refused: place.GossipRefused, Wary: wary, Logger: cfg.Logger,
+		Keys: place.GossipKeys, Refused: place.GossipRefused, Wary: wary, ProbeEvery: cfg.Timing.Heartbeat / 2, Logger: cfg.Logger,
 	})
 	cfg.Discovery = p.gossip
 	return err

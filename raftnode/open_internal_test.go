@@ -57,7 +57,7 @@ func (s siteAsker) Ask(ctx context.Context, _, address, method string, body []by
 }
 
 func (s *site) open(dir, id, logStore, deployment string, expect int, seeds ...string) (*Process, error) {
-	timing := DefaultTiming()
+	timing := QuickTiming()
 	timing.Heartbeat, timing.Election = time.Second, time.Second // long enough for a machine that also runs other tests
 	s.mu.Lock()
 	listen := cmp.Or(s.raft[id], "127.0.0.1:0")
@@ -65,7 +65,7 @@ func (s *site) open(dir, id, logStore, deployment string, expect int, seeds ...s
 	return Open(s.tb.Context(), Place{
 		Dir: dir, LogStore: logStore, Raft: listen, Gossip: "127.0.0.1:0", API: id + ":80", Seeds: seeds,
 	}, Config{
-		ID: id, Deployment: deployment, Release: "v1", Timing: timing, Lease: DefaultLeaseTiming(), Limits: fsm.DefaultLimits(),
+		ID: id, Deployment: deployment, Release: "v1", Timing: timing, Lease: QuickLeaseTiming(), Limits: fsm.DefaultLimits(),
 		Expect: expect, Asker: siteAsker{s, id}, Logger: hclog.NewNullLogger(),
 	})
 }

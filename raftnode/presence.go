@@ -43,16 +43,16 @@ func (n *Node) Presence(ctx context.Context) (seen map[string]Presence, err erro
 
 // askPresence asks the leader, which may be this node, for all callers that wait.
 func (n *Node) askPresence(ctx context.Context, _ struct{}) (map[string]Presence, error) {
-	ctx, cancel := context.WithTimeout(ctx, 2*proofTimeout)
+	ctx, cancel := context.WithTimeout(ctx, 2*n.cfg.Timing.answerWithin())
 	defer cancel()
 	answer, err := askLeader[presenceAnswer](ctx, n, methodPresence, n.asReader())
 	return answer.Seen, err
 }
 
-// settle is how long a new leader waits for lease requests before it reports a service as
+// settle returns how long a new leader waits for lease requests before it reports a service as
 // down. Members send one as soon as they learn of the leader. A service without a request
 // in that time has no lease, or cannot reach the leader.
-const settle = 300 * time.Millisecond
+func (t Timing) settle() time.Duration { return max(300*time.Millisecond, t.Heartbeat/2) }
 
 // presence answers for the leader. It fails if no majority confirms this leader, because
 // another leader may have granted leases in the meantime.
@@ -68,13 +68,13 @@ func (n *Node) presence(ctx context.Context, by reader) (presenceAnswer, error) 
 	if err != nil {
 		return presenceAnswer{}, err
 	}
-	seen, before, granted, now := map[string]Presence{}, n.remembered(), lead.noted(), n.cfg.Clock()
+	seen, before, now := map[string]Presence{}, n.remembered(), n.cfg.Clock()
 	n.View(func(s *fsm.State) {
 		o := lead.paced(now)
 		for svc := range s.Services() { // drops services that are no longer registered
-			g := granted[svc.Host]
+			g, _ := lead.leases.Last(svc.Host)
 			seen[svc.Host] = Presence{
-				Up: now < g.current, LastSeen: max(g.seen, before[svc.Host].LastSeen), GivenUpIn: lead.givenUpIn(s, &svc, o, now),
+				Up: now < g.Until, LastSeen: max(fsm.TimeOf(g.Asked), before[svc.Host].LastSeen), GivenUpIn: lead.givenUpIn(s, &svc, o, now),
 			}
 		}
 	})
@@ -84,21 +84,22 @@ func (n *Node) presence(ctx context.Context, by reader) (presenceAnswer, error) 
 // settled waits until this leader has granted every service a lease, but no longer than
 // settle after it began to lead.
 func (lead *leadership) settled(ctx context.Context) error {
-	left := lead.node.cfg.left(lead.leadingSince() + settle)
+	left := lead.node.cfg.left(lead.leases.Since() + lead.node.cfg.Timing.settle())
 	if left == 0 {
 		return nil
 	}
 	late := time.NewTimer(left)
 	defer late.Stop()
 	for {
-		granted := lead.nextGrant()
-		missing := false
+		var granted <-chan struct{}
 		lead.node.View(func(s *fsm.State) {
 			for svc := range s.Services() {
-				missing = missing || !lead.heardOf(svc.Host)
+				if g, next := lead.leases.Last(svc.Host); g.Asked.IsZero() {
+					granted = next
+				}
 			}
 		})
-		if !missing {
+		if granted == nil {
 			return nil
 		}
 		select {
@@ -116,7 +117,8 @@ func (lead *leadership) settled(ctx context.Context) error {
 // node keeps up with the leader. The results only inform operators.
 func (n *Node) follow(ctx context.Context) {
 	var kept keepingUp
-	tick := time.NewTicker(n.cfg.Lease.Duration)
+	round := min(n.cfg.Lease.Duration, 7*time.Second) // long enough for two slow syncs
+	tick := time.NewTicker(round)
 	defer tick.Stop()
 	for {
 		select {
@@ -124,7 +126,7 @@ func (n *Node) follow(ctx context.Context) {
 		case <-ctx.Done():
 			return
 		}
-		attempt, cancel := context.WithTimeout(ctx, n.cfg.Lease.Duration)
+		attempt, cancel := context.WithTimeout(ctx, round)
 		answer, err := askLeader[presenceAnswer](attempt, n, methodPresence, n.asReader())
 		cancel()
 		if ctx.Err() != nil {

@@ -40,7 +40,7 @@ func TestPresence(t *testing.T) {
 		n := f.follower()
 		host := leases[n].host
 		var log uint64
-		<-time.After(settle + 123*time.Millisecond) // avoids a whole second
+		<-time.After(QuickTiming().settle() + 123*time.Millisecond) // avoids a whole second
 		first, err := f.leader().presence(t.Context(), reader{})
 		if err != nil {
 			t.Fatal(err)
@@ -165,7 +165,10 @@ func TestPresenceForgetsServicesThatAreRemoved(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		f.until("nothing is remembered of it", func() bool { return len(lead.noted()) == 0 && len(n.remembered()) == 0 })
+		f.until("nothing is remembered of it", func() bool {
+			last, _ := lead.leases.Last(host)
+			return last.Until == 0 && len(n.remembered()) == 0
+		})
 	})
 }
 
@@ -184,7 +187,7 @@ func TestPresenceCountsGrantedLeasesOnly(t *testing.T) {
 			t.Fatal("granted though no voter confirms the term")
 		}
 		f.losing(nil)
-		<-time.After(settle)
+		<-time.After(QuickTiming().settle())
 		if seen, err := leader.Presence(t.Context()); err != nil || seen[host].Up {
 			t.Errorf("it is %+v, %v", seen[host], err)
 		}
@@ -241,7 +244,7 @@ func TestNodeWhoseReplicationStandsStillSaysSo(t *testing.T) {
 			t.Errorf("its service is shown as %+v, %v", seen[l.host], err)
 		}
 		lead, err := f.leader().leading()
-		if err != nil || !lead.gone(l.host, 0, f.leader().cfg.Clock()) {
+		if err != nil || !lead.leases.Gone(l.host, 0, f.leader().cfg.Clock()) {
 			t.Errorf("its service is not gone: %v", err)
 		}
 		victim.Store(nil)

@@ -1,21 +1,17 @@
 package raftnode
 
 import (
+	"cmp"
 	"context"
 	"fmt"
-	"math"
 	"slices"
 	"sync"
-	"time"
 
 	"github.com/hashicorp/raft"
 
 	"github.com/lockstep-storage/lockstep/fsm"
+	"github.com/lockstep-storage/lockstep/raftnode/internal/lease"
 )
-
-// proofTimeout is how long voters have to confirm a term. After about that time, a leader
-// without a majority steps down anyway.
-const proofTimeout = time.Second
 
 // confirmTerm proves that this node still leads in term. It asks every voter for its
 // term, and a majority must name this one: a newer leader would have needed the vote of
@@ -26,9 +22,10 @@ const proofTimeout = time.Second
 func (n *Node) confirmTerm(ctx context.Context, term uint64) error {
 	began := n.cfg.Clock()
 	question, round := n.reads.question(term, began, n.cfg.Timing.ReadLease) // must come before the look at the voters
+	question.For = n.requests.Purpose()
 	_, err := n.askVoters(ctx, question, func(votes tally) {
 		if votes.withheld > votes.voters/2 {
-			n.reads.extend(round, term, began+n.shortened(question.Withhold))
+			n.reads.extend(round, term, began+lease.Shortened(n.cfg.Lease, question.Withhold))
 		}
 	})
 	return err
@@ -41,7 +38,7 @@ func (n *Node) askVoters(ctx context.Context, question termQuestion, early func(
 	if err != nil {
 		return tally{}, err
 	}
-	asking, cancel := context.WithTimeout(context.WithoutCancel(ctx), proofTimeout)
+	asking, cancel := context.WithTimeout(context.WithoutCancel(ctx), n.cfg.Timing.answerWithin())
 	defer context.AfterFunc(ctx, cancel)()
 	open := &openQuestions{cancel: cancel}
 	votes := countTerms(n.askTerms(asking, &open.asking, voters, question), question.Term, len(voters))
@@ -82,7 +79,7 @@ func (n *Node) askTerms(ctx context.Context, wg *sync.WaitGroup, voters []string
 	answers := make(chan termAnswer, len(voters))
 	for _, id := range voters {
 		if id == n.cfg.ID {
-			answers <- n.ownTerm()
+			answers <- n.ownTerm(question)
 			continue
 		}
 		wg.Go(func() {
@@ -100,12 +97,12 @@ func (n *Node) askTerms(ctx context.Context, wg *sync.WaitGroup, voters []string
 type tally struct {
 	voters, confirmed int
 	withheld          int           // of those that confirm it
-	quiet             time.Duration // for which none of them has confirmed an earlier term
+	quiet             []lease.Quiet // of each of them
 }
 
 // countTerms returns as soon as a majority has confirmed a term, or no longer can.
 func countTerms(answers <-chan termAnswer, term uint64, voters int) tally {
-	t := tally{voters: voters, quiet: math.MaxInt64}
+	t := tally{voters: voters}
 	for denied := 0; t.confirmed <= voters/2 && denied < (voters+1)/2; {
 		a := <-answers
 		if a.Term != term {
@@ -113,7 +110,7 @@ func countTerms(answers <-chan termAnswer, term uint64, voters int) tally {
 			continue
 		}
 		t.confirmed++
-		t.quiet = min(t.quiet, max(a.Quiet, 0)) //mutant:longest-quiet-counts
+		t.quiet = append(t.quiet, *cmp.Or(a.Leases, &lease.Quiet{All: a.Quiet}))
 		if a.Withheld {
 			t.withheld++
 		}

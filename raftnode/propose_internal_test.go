@@ -200,8 +200,7 @@ func TestLeaderThatIsStoppedIsGivenUp(t *testing.T) {
 		"presence": func(ctx context.Context, n *fleetNode) error { _, err := n.Presence(ctx); return err },
 		"lease": func(ctx context.Context, n *fleetNode) error {
 			l := n.NewLease(n.id+"@aa", "c@aa")
-			l.timing.Duration = time.Hour // renew waits for a third of it
-			if err := l.renew(ctx, n.clock.now()); !errors.Is(err, context.Canceled) {
+			if err := l.renew(ctx); !errors.Is(err, context.Canceled) {
 				return err
 			}
 			return nil

@@ -79,12 +79,6 @@ func (n *Node) endReadLease() {
 	<-time.After(n.cfg.left(asked + n.lengthened(span) + span/4)) // the question took some time to arrive //mutant:hands-over-during-a-read-lease
 }
 
-// shortened returns how much of a span has passed for certain on every clock when it has
-// passed on this one.
-func (n *Node) shortened(span time.Duration) time.Duration {
-	return time.Duration(float64(span) * (1 - n.cfg.Lease.ClockError))
-}
-
 // lengthened returns the time after which a span has passed on every clock.
 func (n *Node) lengthened(span time.Duration) time.Duration {
 	return time.Duration(math.Ceil(float64(span) * (1 + n.cfg.Lease.ClockError)))
@@ -92,11 +86,11 @@ func (n *Node) lengthened(span time.Duration) time.Duration {
 
 // ownTerm returns a leader's answer to its own question. The term is 0 if its disk hangs: it
 // may be unable to save a later one.
-func (n *Node) ownTerm() termAnswer {
+func (n *Node) ownTerm(q termQuestion) termAnswer {
 	if n.cfg.watch.Dead() {
 		return termAnswer{}
 	}
-	a := n.confirm()
+	a := n.confirm(q)
 	a.Withheld = true // its own vote needs no promise: with it, its term would change
 	return a
 }
@@ -106,7 +100,7 @@ func (n *Node) ownTerm() termAnswer {
 func (n *Node) term(from string, q termQuestion) termAnswer {
 	_, leader := n.raft.LeaderWithID()
 	withheld := q.Withhold > 0 && leader == raft.ServerID(from) && q.Term == n.raft.CurrentTerm() && n.votes.Withhold(n.lengthened(q.Withhold)) //mutant:promise-to-a-stranger
-	a := n.confirm()
+	a := n.confirm(q)
 	a.Directory, a.Withheld = n.cfg.Directory, withheld
 	return a
 }

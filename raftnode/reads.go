@@ -55,7 +55,7 @@ func (*Node) Presume(ctx context.Context) (_ context.Context, ok bool) { return 
 // askReadIndex asks the leader, which may be this node, for the index that a linearizable
 // read must wait for.
 func (n *Node) askReadIndex(ctx context.Context, _ struct{}) (uint64, error) {
-	ctx, cancel := context.WithTimeout(ctx, 2*proofTimeout)
+	ctx, cancel := context.WithTimeout(ctx, 2*n.cfg.Timing.answerWithin())
 	defer cancel()
 	read, err := askLeader[indexAnswer](ctx, n, methodRead, n.asReader())
 	return read.Index, err

@@ -56,7 +56,7 @@ func (n *Node) recordStart() bool {
 // register submits this node's registration. It returns the last warning that it logged,
 // so that the next call does not repeat it.
 func (n *Node) register(ctx context.Context, as fsm.Node, logged string) string {
-	ctx, cancel := context.WithTimeout(ctx, 5*time.Second)
+	ctx, cancel := context.WithTimeout(ctx, n.cfg.Timing.commitWithin())
 	defer cancel()
 	_, err := n.Propose(ctx, "", fsm.RegisterNode{Node: as, Running: n.running()})
 	if err == nil {

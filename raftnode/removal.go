@@ -191,11 +191,11 @@ func (n *Node) deleteServices(ctx context.Context, lead *leadership, id string) 
 	})
 	unblock = func() {
 		for _, host := range blocked {
-			lead.unblockLeases(host)
+			lead.leases.Unblock(host)
 		}
 	}
 	for _, host := range hosts {
-		if now := n.cfg.Clock(); !lead.blockLeases(host, span, now) {
+		if now := n.cfg.Clock(); !lead.leases.Block(host, span, now) {
 			return unblock, lead.mayServe(ctx, host, id, span, now)
 		}
 		blocked = append(blocked, host) //mutant:lease-during-a-removal
@@ -210,11 +210,11 @@ func (n *Node) deleteServices(ctx context.Context, lead *leadership, id string) 
 
 // deleteLost removes a service whose node was lost for good.
 func (n *Node) deleteLost(ctx context.Context, lead *leadership, host, node string, span time.Duration) error {
-	if now := n.cfg.Clock(); !lead.blockLeases(host, span, now) {
+	if now := n.cfg.Clock(); !lead.leases.Block(host, span, now) {
 		return lead.mayServe(ctx, host, node, span, now)
 	}
 	if err := n.clearStuck(ctx, host); err != nil {
-		lead.unblockLeases(host) //mutant:locked-out-though-not-deleted
+		lead.leases.Unblock(host) //mutant:locked-out-though-not-deleted
 		return err
 	}
 	return lead.decideBlocked(ctx, "", host, fsm.DeleteService{Host: host, Term: lead.term(), Lost: true})
@@ -274,7 +274,7 @@ func (n *Node) removeService(ctx context.Context, q removalQuestion) error {
 	case svc.Host == "":
 		return &fsm.Refusal{Code: fsm.ErrNotFound, Field: "host", Value: q.Host, Message: fmt.Sprintf("service %q could not be found", q.Host)}
 	}
-	if now := n.cfg.Clock(); !lead.blockLeases(q.Host, span, now) { //mutant:service-removed-under-a-lease
+	if now := n.cfg.Clock(); !lead.leases.Block(q.Host, span, now) { //mutant:service-removed-under-a-lease
 		return lead.mayServe(ctx, q.Host, svc.Node, span, now)
 	}
 	return lead.decideBlocked(ctx, q.Request, q.Host, fsm.DeleteService{Host: q.Host, Term: lead.term(), Registered: q.Registered})
@@ -284,12 +284,10 @@ func (n *Node) removeService(ctx context.Context, q removalQuestion) error {
 // lease of a node that was just stopped is still current, so the leader asks the node: an
 // operator cannot stop it twice.
 func (lead *leadership) mayServe(ctx context.Context, host, node string, span, now time.Duration) error {
-	if lead.live(host, now) && lead.node.answers(ctx, node) == nil {
+	if lead.leases.Live(host, now) && lead.node.answers(ctx, node) == nil {
 		return refuseLease(host, fmt.Sprintf(
 			"service %q holds a lease: take its backend out of the configuration of node %q, or stop that node, and try again", host, node))
 	}
-	lead.mu.Lock()
-	left := lead.wait(host, span) - now
-	lead.mu.Unlock()
+	left := lead.leases.GoneAt(host, span) - now
 	return refuseLease(host, fmt.Sprintf("service %q may still hold a lease: try again in %v", host, max(left, time.Second).Round(time.Second)))
 }

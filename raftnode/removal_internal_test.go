@@ -178,7 +178,7 @@ func TestRemovePeer(t *testing.T) {
 		if err := leader.removePeer(t.Context(), nodeRemoval{RemoveNode: fsm.RemoveNode{ID: n.id}}); !errors.Is(err, fsm.ErrNotLeader) {
 			t.Fatalf("removePeer = %v, want %v", err, fsm.ErrNotLeader)
 		}
-		if lead.note(host, 0, leader.clock.now()) {
+		if lead.leases.Note(host, 0, 0, leader.clock.now()) {
 			t.Error("a lease was granted, and the next leader may commit the deletion")
 		}
 	})

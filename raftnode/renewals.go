@@ -9,11 +9,12 @@ import (
 	"time"
 
 	"github.com/lockstep-storage/lockstep/fsm"
+	"github.com/lockstep-storage/lockstep/raftnode/internal/lease"
 )
 
 const (
 	// gatherRenewals is how long a node with several services waits for all of them to ask.
-	// Their timers fire together, see nextRenewal.
+	// Their timers fire together.
 	gatherRenewals = time.Millisecond
 	// maxRenewals limits the leases in one question.
 	maxRenewals = 512
@@ -23,14 +24,6 @@ const (
 type leaseOutcome struct {
 	Index   uint64       `cbor:"1,keyasint"` // that the node must apply before the lease takes effect
 	Refusal *fsm.Refusal `cbor:"2,keyasint,omitempty"`
-}
-
-// nextRenewal returns when to renew a lease that was requested at asked: at most a fifth of
-// its duration later, and at the same time as all other leases of this node. The rest of the
-// lease has to outlast an election.
-func (n *Node) nextRenewal(asked time.Duration) time.Duration {
-	every := n.cfg.Lease.Duration / 5
-	return asked + every - (asked-n.began)%every
 }
 
 // ask requests the lease, and returns the index that this node must apply before it takes
@@ -105,7 +98,7 @@ func askForLeases[A any](ctx context.Context, n *Node, method string, question f
 	select {
 	case a := <-answers:
 		return a.is, a.err
-	case <-time.After(n.cfg.Lease.Duration / 5):
+	case <-time.After(lease.Renewal(n.cfg.Lease)):
 		asking.Go(ask) //mutant:late-lease-question-not-repeated
 	}
 	a := <-answers

@@ -66,7 +66,7 @@ func TestRenewalsOfSeveralServices(t *testing.T) {
 		n := f.follower()
 		sound, misplaced := manyLeases(t, f, n), runLease(t, f, n, "moved", "other")
 		<-time.After(fleetLease().Duration)
-		if err := misplaced.whyRefused(); holds(misplaced) || !errors.Is(err, fsm.ErrConflict) || !holds(sound[0]) {
+		if err := misplaced.holder.Refused(); holds(misplaced) || !errors.Is(err, fsm.ErrConflict) || !holds(sound[0]) {
 			t.Errorf("the misplaced service holds a lease: %v, refused: %v; the other one holds a lease: %v", holds(misplaced), err, holds(sound[0]))
 		}
 	})

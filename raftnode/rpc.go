@@ -8,6 +8,7 @@ import (
 	"github.com/fxamacker/cbor/v2"
 
 	"github.com/lockstep-storage/lockstep/fsm"
+	"github.com/lockstep-storage/lockstep/raftnode/internal/lease"
 	"github.com/lockstep-storage/lockstep/raftnode/internal/roster"
 )
 
@@ -18,6 +19,7 @@ const (
 	methodApplyAll      = "apply-all"      // commit several commands
 	methodLease         = "lease"          // grant a service a lease
 	methodLeaseAll      = "lease-all"      // grant several services a lease
+	methodGiveBack      = "give-back"      // end the wait for a service that has stopped
 	methodTerm          = "term"           // which Raft term is this node in?
 	methodRead          = "read"           // which index must a linearizable read wait for?
 	methodPresence      = "presence"       // which services hold leases?
@@ -52,6 +54,14 @@ type leaseQuestion struct {
 	ClockError float64       `cbor:"5,keyasint,omitempty"`
 	Cluster    string        `cbor:"6,keyasint,omitempty"` // the cluster in the service's configuration
 	Applied    uint64        `cbor:"7,keyasint,omitempty"` // how far the member's node has applied the log
+	Holder     uint64        `cbor:"8,keyasint,omitempty"` // identifies the process that asks; 0 from earlier releases
+}
+
+// leaseReturn gives a lease back to the leader of a term.
+type leaseReturn struct {
+	Host   string `cbor:"1,keyasint"`
+	Holder uint64 `cbor:"2,keyasint"`
+	Term   uint64 `cbor:"3,keyasint"`
 }
 
 func (q leaseQuestion) span() time.Duration {
@@ -60,7 +70,7 @@ func (q leaseQuestion) span() time.Duration {
 
 // check rejects durations that make no lease.
 func (q leaseQuestion) check() error {
-	if q.Duration > 0 && q.Kill >= 0 && q.ClockError >= 0 && q.ClockError <= maxClockError {
+	if q.Duration > 0 && q.Kill >= 0 && q.ClockError >= 0 && q.ClockError <= lease.MaxClockError {
 		return nil
 	}
 	return &fsm.Refusal{
@@ -85,6 +95,8 @@ type appliedAnswer struct {
 type termQuestion struct {
 	Term     uint64        `cbor:"1,keyasint,omitempty"`
 	Withhold time.Duration `cbor:"2,keyasint,omitempty"`
+	For      lease.Purpose `cbor:"3,keyasint,omitzero"`
+	Inherits bool          `cbor:"4,keyasint,omitempty"` // a new leader wants to know about earlier leases
 }
 
 // termAnswer contains a node's Raft term, and its data directory. The directory shows
@@ -94,6 +106,7 @@ type termAnswer struct {
 	Directory fsm.Directory `cbor:"2,keyasint"`
 	Withheld  bool          `cbor:"3,keyasint,omitempty"` // it withholds its vote for that time
 	Quiet     time.Duration `cbor:"4,keyasint,omitempty"` // it has confirmed no earlier term for at least this long
+	Leases    *lease.Quiet  `cbor:"5,keyasint,omitempty"` // the same by service, if the leader inherits; nil from earlier releases
 }
 
 // Answer answers a question from another node. The name of that node, from, comes from
@@ -119,6 +132,8 @@ func (n *Node) Answer(ctx context.Context, from, method string, body []byte) ([]
 		return answerTo(body, func(q leaseQuestion) (indexAnswer, error) { return n.grantTo(ctx, from, q) })
 	case methodLeaseAll:
 		return answerTo(body, func(all []leaseQuestion) ([]leaseOutcome, error) { return n.grantAll(ctx, from, all) })
+	case methodGiveBack:
+		return answerTo(body, func(r leaseReturn) (struct{}, error) { return struct{}{}, n.takeBack(from, r) })
 	case methodTerm:
 		return answerTo(body, func(q termQuestion) (termAnswer, error) { return n.term(from, q), nil })
 	case methodRead:

@@ -106,7 +106,7 @@ func (lead *leadership) askForSpace(ctx context.Context) (roomy []raft.Server, e
 	if err != nil {
 		return nil, err
 	}
-	ctx, cancel := context.WithTimeout(ctx, proofTimeout)
+	ctx, cancel := context.WithTimeout(ctx, lead.node.cfg.Timing.answerWithin())
 	defer cancel()
 	short := map[string]spaceAnswer{} // without this node, which checks its own space directly
 	voters := 0

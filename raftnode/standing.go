@@ -13,9 +13,7 @@ import (
 )
 
 const (
-	// vouchTimeout is how long the voters have to answer whether a node is a voter.
-	vouchTimeout = 500 * time.Millisecond
-	// vouchedFor and deniedFor are how long this node relies on their answer. A confirmed
+	// vouchedFor and deniedFor are how long this node relies on the voters' answer. A confirmed
 	// leader soon brings the log, which settles the question. A rejected node may try
 	// again and again, so its answer is kept as well.
 	vouchedFor = 30 * time.Second
@@ -95,7 +93,7 @@ func (n *Node) vouch(ctx context.Context, node string, servers []raft.Server) bo
 // testified asks the known voters about another node. It believes the answer of the voter
 // that has applied the most, if that voter has applied the log up to an index.
 func (n *Node) testified(ctx context.Context, node string, servers []raft.Server, upTo uint64, method string, question any) bool {
-	ctx, cancel := context.WithTimeout(ctx, vouchTimeout)
+	ctx, cancel := context.WithTimeout(ctx, n.cfg.Timing.answerWithin()/2)
 	defer cancel()
 	answers := make([]testimony, len(servers))
 	var wg sync.WaitGroup

@@ -257,7 +257,7 @@ func TestANodeSpeaksForItselfOnly(t *testing.T) {
 			fsm.EndOperation{Host: host},
 			fsm.Claim{Failover: "f1", Host: host},
 		} {
-			<-time.After(settle) // lets the leader write the barrier after the last commit
+			<-time.After(QuickTiming().settle()) // lets the leader write the barrier after the last commit
 			before := leader.raft.LastIndex()
 			for from, want := range map[string]error{other: fsm.ErrInvalid, "stranger": fsm.ErrNoLeader, "": fsm.ErrNoLeader} {
 				if err := say(from, cmd); !errors.Is(err, want) || leader.raft.LastIndex() != before {
@@ -346,7 +346,7 @@ func TestALeaderChecksTheBoundsOfWhatOthersEncode(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		<-time.After(settle) // lets the leader write the barrier after the last commit
+		<-time.After(QuickTiming().settle()) // lets the leader write the barrier after the last commit
 		before := leader.raft.LastIndex()
 		_, err = leader.Answer(t.Context(), other.id, methodApply, append([]byte{fsm.Format, abort, 0xa0}, body...))
 		if !errors.Is(err, fsm.ErrInvalid) || leader.raft.LastIndex() != before {

@@ -77,6 +77,7 @@ type PeerStatus struct {
 	End         LogEnd // of its log
 	Release     string
 	Format      int
+	SlowSync    time.Duration // how long a sync of its disk takes; 0 unless that is slow
 }
 
 // Peers returns the nodes in the Raft configuration, sorted by id.
@@ -123,6 +124,9 @@ func (n *Node) describe(p *PeerStatus) {
 	}
 	if said.Short != "" {
 		p.Failure = cmp.Or(p.Failure, "its disk runs full: "+said.Short)
+	}
+	if p.Alive {
+		p.SlowSync = max(said.SlowSync, 0)
 	}
 	p.API, _ = n.addressOf(p.ID)
 	p.End, p.Release, p.Format = said.Log, said.Meta.Version, said.Meta.Format

@@ -12,6 +12,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/lockstep-storage/lockstep/fsm"
+	"github.com/lockstep-storage/lockstep/raftnode/internal/lease"
 	"github.com/lockstep-storage/lockstep/raftnode/internal/testkit"
 )
 
@@ -182,7 +183,7 @@ func TestLeaseBetweenNodesConfiguredDifferently(t *testing.T) {
 		if _, err := leader.grant(t.Context(), n.NewLease(host, "c@aa").question()); err != nil {
 			t.Fatal(err)
 		}
-		if lead := leader.leadership; lead.gone(host, longLease().Span(), granted+longLease().Span()) {
+		if lead := leader.leadership; lead.leases.Gone(host, longLease().Span(), granted+longLease().Span()) {
 			t.Error("the member is gone while its calls may run")
 		}
 	})
@@ -281,7 +282,7 @@ func TestTimingNamesEachFieldThatIsOutOfRange(t *testing.T) {
 	for field, change := range map[string]func(*Timing){
 		"heartbeat":          func(t *Timing) { t.Heartbeat, t.LeaderLease = 10*time.Millisecond, 10*time.Millisecond },
 		"election":           func(t *Timing) { t.Election = t.Heartbeat - 1 },
-		"leader_lease":       func(t *Timing) { t.LeaderLease = t.Heartbeat + 1 },
+		"leader_lease":       func(t *Timing) { t.LeaderLease = time.Minute + 1 },
 		"commit":             func(t *Timing) { t.Commit = 0 },
 		"snapshot_interval":  func(t *Timing) { t.SnapshotInterval = time.Millisecond },
 		"snapshot_threshold": func(t *Timing) { t.SnapshotThreshold = 0 },
@@ -337,6 +338,7 @@ func TestLeaseTimingIsSafe(t *testing.T) {
 		want string // part of the error; empty if the timing is safe
 	}{
 		"the default":              {in: DefaultLeaseTiming()},
+		"the quick one":            {in: QuickLeaseTiming()},
 		"just long enough":         {in: LeaseTiming{Duration: 3 * s, Kill: 2 * s, Grace: 5 * s}},
 		"a nanosecond too short":   {in: LeaseTiming{Duration: 3 * s, Kill: 2 * s, Grace: 5*s - 1}, want: "grace"},
 		"lateness not counted":     {in: LeaseTiming{Duration: 3 * s, Kill: 2 * s, Grace: 5 * s, Lateness: ms}, want: "grace"},
@@ -350,7 +352,7 @@ func TestLeaseTimingIsSafe(t *testing.T) {
 		"a clock that is no clock": {in: LeaseTiming{Duration: s, Grace: 9 * s, ClockError: 0.2}, want: "clock_error"},
 	}
 	for name, test := range tests {
-		err := test.in.validate()
+		err := lease.Validate(test.in)
 		if (err == nil) != (test.want == "") || err != nil && !strings.Contains(err.Error(), test.want) {
 			t.Errorf("%s: %v, want %q", name, err, test.want)
 		}

@@ -127,7 +127,7 @@ func TestOneMemberAtATimeIsJudged(t *testing.T) {
 		"the same operation, while the first call cannot be ended": {host: "b", work: "creation of v", late: true},
 	}
 	for name, test := range tests {
-		a := newArray("c", newLeases(now), NewCoverage())
+		a := newArray("c", newLeases(now, lease().Duration), NewCoverage())
 		first := "creation of v"
 		if test.work == "" {
 			first = ""
@@ -144,7 +144,7 @@ func TestOneMemberAtATimeIsJudged(t *testing.T) {
 // below the greater token of a promotion that was refused before the recovery.
 func TestRefusedPromotionHidesARecovery(t *testing.T) {
 	t.Parallel()
-	a := newArray("c", newLeases(func() time.Duration { return 0 }), NewCoverage())
+	a := newArray("c", newLeases(func() time.Duration { return 0 }, lease().Duration), NewCoverage())
 	a.tokens.seen[a.promoted] = driverhost.Token{Epoch: 2, Claim: 94}
 	a.tokens.shown[1] = driverhost.Token{Epoch: 1, Claim: 1000}
 	d := &driver{array: a, host: "a", agent: &process{in: &incarnation{}}, found: map[uint64]uint64{}}
@@ -173,7 +173,7 @@ func TestDeploymentLeftBehindIsJudged(t *testing.T) {
 		"a volume call after such a promotion":         {kind: promoteCall, claim: looked, then: volumeCall},
 	}
 	for name, test := range tests {
-		a := newArray("c", newLeases(now), NewCoverage())
+		a := newArray("c", newLeases(now, lease().Duration), NewCoverage())
 		a.tokens.shown[1] = driverhost.Token{Epoch: 2, Claim: 1000}
 		left := &process{in: &incarnation{}}
 		d := &driver{array: a, host: "a", agent: left, found: map[uint64]uint64{1: looked}}
@@ -199,7 +199,7 @@ func TestOnlyASurveyMayPromoteBesideAnotherMember(t *testing.T) {
 		"a survey of the same one":   {host: "a", survey: true, wrong: true},
 		"a survey of another member": {host: "b", survey: true},
 	} {
-		a := newArray("c", newLeases(func() time.Duration { return 0 }), NewCoverage())
+		a := newArray("c", newLeases(func() time.Duration { return 0 }, lease().Duration), NewCoverage())
 		d := &driver{array: a, agent: &process{in: &incarnation{}}}
 		a.inFlight[&call{driver: d, host: "a", kind: volumeCall, epoch: 3}] = struct{}{}
 		a.g3SingleSite(&call{driver: d, host: test.host, kind: promoteCall, epoch: 5, survey: test.survey})

@@ -26,7 +26,7 @@ import (
 // ClusterName is the cluster that all members serve.
 const ClusterName = "mycluster@aa"
 
-// lease returns the members' lease timing, proportional to the default.
+// lease returns the members' lease timing, which is short so that many faults outlast it.
 func lease() raftnode.LeaseTiming {
 	return raftnode.LeaseTiming{
 		Duration: 1500 * time.Millisecond, Kill: 500 * time.Millisecond, Grace: 2200 * time.Millisecond,
@@ -34,10 +34,21 @@ func lease() raftnode.LeaseTiming {
 	}
 }
 
+// settings returns what a node's configuration says about times.
+func settings(opts Options) (raftnode.Timing, raftnode.LeaseTiming, fsm.Limits) {
+	if opts.Defaults {
+		return raftnode.DefaultTiming(), raftnode.DefaultLeaseTiming(), fsm.DefaultLimits()
+	}
+	return timing(opts), lease(), limits()
+}
+
 func timing(opts Options) raftnode.Timing {
-	t := raftnode.DefaultTiming()
+	t := raftnode.QuickTiming()
 	if !opts.Far {
 		t.Heartbeat, t.Election, t.LeaderLease = 500*time.Millisecond, 500*time.Millisecond, 250*time.Millisecond
+	}
+	if opts.Seed%4 == 1 { // as with the defaults, a leader waits longer for its followers than they wait for it
+		t.LeaderLease = 2 * t.Heartbeat
 	}
 	if t.TrailingLogs = 1; opts.Snapshots {
 		t.SnapshotInterval, t.SnapshotThreshold, t.TrailingLogs = time.Second, 10, 40
@@ -63,7 +74,8 @@ type Options struct {
 	Snapshots bool    // take snapshots often, so that nodes that were away get one
 	Liars     bool    // disks acknowledge writes before they sync, which real disks must not do
 	Sulking   bool    // a process that has refused entries never accepts any again
-	Far       bool    // Raft has the product's timing, and waits as long for an answer
+	Far       bool    // Raft has the product's quick timing, and waits as long for an answer
+	Defaults  bool    // the nodes have the product's default settings, and their disks sync twice for a vote
 	Earlier   bool    // the members at the start run a release that reads only the log format before this one
 	Sites     int     // number of sites over which the members are spread
 	Stats     *Coverage
@@ -143,8 +155,11 @@ func Start(tb testing.TB, opts Options) *Cluster {
 		tb: tb, opts: opts, began: began, cut: map[string]bool{}, Arrays: map[string]*Array{},
 		rnd: rand.New(rand.NewPCG(opts.Seed, 2)), //nolint:gosec // a seed must reproduce the run
 	}
-	c.net = newNetwork(opts.Seed, opts.Stats, c.now)
-	c.leases = newLeases(c.now)
+	if c.net = newNetwork(opts.Seed, opts.Stats, c.now); opts.Defaults {
+		c.net.works = time.Minute
+	}
+	_, leaseTiming, _ := settings(opts)
+	c.leases = newLeases(c.now, leaseTiming.Duration)
 	for _, name := range opts.Clusters {
 		if c.Arrays[name] = newArray(name, c.leases, opts.Stats); opts.drills {
 			c.Arrays[name].copies = map[string]bool{}
@@ -180,7 +195,7 @@ func (c *Cluster) add(id string, expect int) *Member {
 	if c.opts.Sites > 0 {
 		m.site = fmt.Sprint("room", len(c.everyone())%c.opts.Sites)
 	}
-	m.disk.liar, m.disk.stats = c.opts.Liars, c.opts.Stats
+	m.disk.liar, m.disk.bolt, m.disk.stats = c.opts.Liars, c.opts.Defaults, c.opts.Stats
 	m.disk.now, m.disk.judge = c.now, c.leases
 	m.disk.fatal = func(p *process) { c.kill(m, p) }
 	m.disk.wall = func() time.Duration { return time.Duration(m.wall.Load()) }
@@ -214,7 +229,7 @@ func (c *Cluster) end() {
 		a.processes.Wait()
 	}
 	c.net.end()
-	<-time.After(answerTimeout) // Raft does not wait for a transfer of leadership that gets no answer
+	<-time.After(c.net.works) // Raft does not wait for a transfer of leadership that gets no answer
 }
 
 func (c *Cluster) start(m *Member) {
@@ -223,8 +238,9 @@ func (c *Cluster) start(m *Member) {
 	p.wire = newWire(c.net, p, c.opts)
 	files := m.disk.open(p)
 	p.directory = m.disk.directory()
+	raftTiming, leaseTiming, failoverLimits := settings(c.opts)
 	node, err := raftnode.New(raftnode.Config{
-		ID: m.ID, Deployment: "test", Release: "test", Timing: timing(c.opts), Lease: lease(), Limits: limits(),
+		ID: m.ID, Deployment: "test", Release: "test", Timing: raftTiming, Lease: leaseTiming, Limits: failoverLimits,
 		Expect: m.expect, Interval: 100 * time.Millisecond, Meta: m.meta(),
 		Storage:   raftnode.Storage{Logs: files, Stable: files, Snapshots: files},
 		Transport: p.wire, Discovery: directory{c, p}, Asker: asker{c, p}, Logger: c.opts.Logger,

@@ -44,6 +44,8 @@ type disk struct {
 	// liar makes the disk acknowledge entries before it syncs them, so that a crash loses
 	// recent ones. Real disks must not do that, and the checker must detect it.
 	liar bool
+
+	bolt bool // a term or a vote takes two syncs, as in bbolt
 }
 
 // content is the data on a disk.

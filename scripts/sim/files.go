@@ -159,6 +159,11 @@ func (f files) DeleteRange(from, to uint64) error {
 
 // Set implements [raft.StableStore].
 func (f files) Set(key, value []byte) error {
+	if f.bolt {
+		if err := f.do(0, func(int) {}); err != nil {
+			return err
+		}
+	}
 	return f.do(1, func(n int) {
 		if n == 1 {
 			f.content.keys[string(key)] = string(value)

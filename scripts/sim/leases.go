@@ -14,7 +14,8 @@ import (
 // request. A node sends its request to the leader as a message. A leader that asks itself
 // still needs the other nodes to confirm its term, and asks them later.
 type leases struct {
-	now func() time.Duration
+	now      func() time.Duration
+	duration time.Duration
 
 	mu     sync.Mutex
 	asked  map[string]time.Duration // by host: time of the request for the latest granted lease
@@ -22,8 +23,8 @@ type leases struct {
 	alone  map[string]time.Duration // by node: since when it is the only voter, and so confirms its term without a message
 }
 
-func newLeases(now func() time.Duration) *leases {
-	return &leases{now: now, asked: map[string]time.Duration{}, proven: map[string]time.Duration{}, alone: map[string]time.Duration{}}
+func newLeases(now func() time.Duration, duration time.Duration) *leases {
+	return &leases{now: now, duration: duration, asked: map[string]time.Duration{}, proven: map[string]time.Duration{}, alone: map[string]time.Duration{}}
 }
 
 // heard records that a node received the answer to a request that it sent at asked.
@@ -80,7 +81,7 @@ func (l *leases) left(node, host string) time.Duration {
 	if _, alone := l.alone[node]; alone {
 		from = l.now()
 	}
-	longest := time.Duration(float64(lease().Duration) / (1 - lease().ClockError))
+	longest := time.Duration(float64(l.duration) / (1 - lease().ClockError))
 	return from + longest + time.Millisecond - l.now()
 }
 

@@ -32,6 +32,7 @@ type Weather func(rnd *rand.Rand) (wait time.Duration, lost, twice bool)
 // direction only.
 type network struct {
 	seed    uint64
+	works   time.Duration  // how long a node works on a message; default answerTimeout
 	flying  sync.WaitGroup // running couriers
 	letters chan func()    // deliveries for an idle courier
 	closed  chan struct{}  // closed when no courier waits for deliveries any more
@@ -49,7 +50,7 @@ type network struct {
 
 func newNetwork(seed uint64, stats *Coverage, now func() time.Duration) *network {
 	return &network{
-		seed: seed, stats: stats, cuts: map[link]bool{}, sides: map[string]int{}, links: map[link]*rand.Rand{}, running: map[string]*process{},
+		seed: seed, works: answerTimeout, stats: stats, cuts: map[link]bool{}, sides: map[string]int{}, links: map[link]*rand.Rand{}, running: map[string]*process{},
 		now: now, joined: map[string]time.Duration{},
 		letters: make(chan func()), closed: make(chan struct{}),
 	}
@@ -123,7 +124,7 @@ func (n *network) drain() {
 	n.mu.Lock()
 	left := max(n.arrives-n.now(), 0)
 	n.mu.Unlock()
-	<-time.After(left + answerTimeout)
+	<-time.After(left + n.works)
 }
 
 func (n *network) process(id string) *process {
@@ -283,7 +284,7 @@ func (n *network) deliver(from *process, id string, m message, wait time.Duratio
 		n.lose(replies)
 		return
 	}
-	late, cancel := context.WithTimeout(context.Background(), answerTimeout)
+	late, cancel := context.WithTimeout(context.Background(), n.works)
 	defer cancel()
 	answer, err := m.handle(to, late)
 	if !to.runs() {

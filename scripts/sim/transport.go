@@ -36,7 +36,7 @@ var (
 
 func newWire(net *network, p *process, opts Options) *wire {
 	w := &wire{net: net, process: p, timeout: rpcTimeout, sulks: opts.Sulking, consumer: make(chan raft.RPC), closed: make(chan struct{})}
-	if opts.Far {
+	if opts.Far || opts.Defaults {
 		w.timeout = lostTimeout
 	}
 	return w

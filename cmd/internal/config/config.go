@@ -191,16 +191,33 @@ type Lease struct {
 }
 
 // Timing returns the lease configuration in the form that the node uses. The default grace grows
-// with the other fields, so that an operator can change one of them alone.
+// with the other fields and keeps its margin, so that an operator can change one of them alone.
 func (l Lease) Timing() raftnode.LeaseTiming {
 	t := raftnode.DefaultLeaseTiming()
+	margin := t.Grace - leastGrace(t)
 	t.Duration, t.Kill, t.ClockError = l.Duration, l.Kill, l.ClockError
 	if l.Grace == t.Grace {
-		t.Grace = max(t.Grace, leastGrace(t))
+		t.Grace = max(t.Grace, leastGrace(t)+margin)
 	} else {
 		t.Grace = l.Grace
 	}
 	return t
+}
+
+// fitTiming lets the defaults give way to shorter times that a file sets. Earlier releases had
+// shorter defaults, and their files must stay valid.
+func (c *Config) fitTiming(set func(key string) bool) {
+	if t := &c.Raft.Timing; !set("raft.timing.heartbeat") {
+		t.Heartbeat = min(t.Heartbeat, max(t.Election, raftnode.QuickTiming().Heartbeat))
+	}
+	quick := raftnode.QuickLeaseTiming()
+	short := func() bool { t := c.Lease.Timing(); return t.Grace < leastGrace(t) }
+	if !set("lease.duration") && short() {
+		c.Lease.Duration = quick.Duration
+	}
+	if !set("lease.kill") && short() {
+		c.Lease.Kill = quick.Kill
+	}
 }
 
 // leastGrace returns the shortest grace, in whole milliseconds, that covers the other fields.

@@ -100,10 +100,10 @@ raft:
   advertise: ""             # host:port for other nodes; default: listen
   log_store: wal            # wal or boltdb; boltdb is slower
   timing:                   # similar on all nodes
-    heartbeat: 400ms        # a follower without contact to the leader becomes a candidate after once to twice this time; 50ms to 1m
-    election: 400ms         # how long a candidate waits for votes; heartbeat to 1m
-    leader_lease: 400ms     # a leader without a majority steps down after this time; 10ms to heartbeat
-    commit: 50ms            # the leader repeats a lost message after once to twice this; 1ms to 1s
+    heartbeat: 2s           # a follower without contact to the leader becomes a candidate after once to three times this; 50ms to 1m
+    election: 2s            # how long a candidate waits for votes; slow disks and failed elections lengthen it; heartbeat to 1m
+    leader_lease: 12s       # a leader without a majority steps down after this time; 10ms to 1m
+    commit: 150ms           # the leader repeats a lost message after once to twice this; 1ms to 1s
     snapshot_interval: 30s  # how often a node checks whether to take a snapshot; 1s to 24h
     snapshot_threshold: 16384 # log entries after which it takes one, or 64 MiB of log; 1 to 4294967296
     trailing_logs: 16384    # log entries to keep after a snapshot, for nodes that were down; 1000 to 4294967296
@@ -117,12 +117,12 @@ gossip:
     - 127.0.0.1:9788
     - 127.0.0.1:9798
 
-# How long a service keeps serving without contact to the leader. A failover waits that
-# long for a lost node. If elections take over a second, raise the duration.
+# How long a service keeps serving without contact to the leader. A failover waits for
+# the grace of a lost node. The defaults outlast a stall of 10s and the election after it.
 lease:
-  duration: 2.2s            # lifetime of a lease; the service stops when it expires; 100ms to 1m
-  kill: 500ms               # maximum time to end the service's running calls; 10ms to 1m
-  grace: 2.85s              # when the leader considers a silent service down; at least duration and kill, plus the clock error; the default grows with them
+  duration: 20s             # lifetime of a lease; the service stops when it expires; 100ms to 1m
+  kill: 2s                  # maximum time to end the service's running calls; 10ms to 1m
+  grace: 25s                # when the leader considers a silent service down; at least duration and kill, plus the clock error; the default grows with them
   clock_error: 0.001        # largest rate error of a clock; 0.001 is 1 ms per second; 0 to 0.1
 
 # Time limits of a failover.

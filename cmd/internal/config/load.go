@@ -68,6 +68,7 @@ func Parse(path string, content []byte) (Config, error) {
 			return Config{}, err
 		}
 	}
+	cfg.fitTiming(func(key string) bool { return nodeAt(root, key) != nil })
 	cfg.keepIdentity(path, root)
 	cfg.warnOfNames(path, root)
 	var all []error

@@ -209,7 +209,7 @@ func (v *validation) timing(c Config) {
 	t := c.Raft.Timing
 	v.duration(section+"heartbeat", t.Heartbeat, 50*time.Millisecond, time.Minute)
 	v.duration(section+"election", t.Election, t.Heartbeat, time.Minute)
-	v.duration(section+"leader_lease", t.LeaderLease, 10*time.Millisecond, t.Heartbeat)
+	v.duration(section+"leader_lease", t.LeaderLease, 10*time.Millisecond, time.Minute)
 	v.duration(section+"commit", t.Commit, time.Millisecond, time.Second)
 	v.duration(section+"snapshot_interval", t.SnapshotInterval, time.Second, 24*time.Hour)
 	v.between(section+"max_append_entries", t.MaxAppendEntries, 1, 1024)

@@ -222,7 +222,9 @@ voters: 7
 tls: {ca: {{.TLS.CA}}, cert: {{.TLS.Cert}}, key: {{.TLS.Key}}}
 {{- end}}
 api: {listen: "{{.API}}"}
-raft: {listen: "{{.Raft}}"}
+# A quick timing for one machine. Real deployments need the defaults.
+raft: {listen: "{{.Raft}}", timing: {heartbeat: 400ms, election: 400ms, leader_lease: 400ms, commit: 50ms}}
+lease: {duration: 2.2s, kill: 500ms, grace: 2.85s}
 gossip:
   listen: "{{.Gossip}}"
 {{- if .TLS}}

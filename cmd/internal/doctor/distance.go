@@ -8,20 +8,17 @@ import (
 	"time"
 
 	"github.com/lockstep-storage/lockstep/cmd/internal/config"
-	"github.com/lockstep-storage/lockstep/raftnode"
 )
 
 const (
 	// dialTimeout bounds each connection to another node.
 	dialTimeout = 2 * time.Second
 
-	// defaultsReach is the longest round trip for which the default timing is meant.
-	defaultsReach = 150 * time.Millisecond
-	// farthest is that for any timing. Nodes have a second to connect, which takes three round trips with TLS.
+	// farthest is the longest round trip for which the default timing is meant.
 	farthest = 300 * time.Millisecond
 )
 
-// Ways checks that the nodes in gossip.join can be reached, and that the timing suits the farthest.
+// Ways checks that the nodes in gossip.join can be reached, and are near enough.
 func Ways(ctx context.Context, cfg config.Config) []Finding {
 	var all []Finding
 	var longest time.Duration
@@ -34,7 +31,7 @@ func Ways(ctx context.Context, cfg config.Config) []Finding {
 		longest = max(longest, trip)
 	}
 	if longest > 0 {
-		all = append(all, Distance(cfg, longest))
+		all = append(all, Distance(longest))
 	}
 	return all
 }
@@ -56,30 +53,34 @@ func roundTrip(ctx context.Context, address string) (time.Duration, error) {
 	return shortest, nil
 }
 
-// Distance judges whether the timing suits a round trip between nodes. Beyond the reach of the
-// defaults, each of them must grow in proportion.
-func Distance(cfg config.Config, trip time.Duration) Finding {
-	trip = trip.Round(10 * time.Millisecond)
-	if trip > farthest {
-		return Finding{"distance", Warning, fmt.Sprintf("a round trip takes %v, and no timing works well beyond %v: move the nodes closer", trip, farthest)}
+// Distance judges the round trip to the farthest node.
+func Distance(trip time.Duration) Finding {
+	if trip = trip.Round(10 * time.Millisecond); trip > farthest {
+		return Finding{"distance", Warning, fmt.Sprintf("a round trip takes %v, and Lockstep is tested up to %v: move the nodes closer", trip, farthest)}
 	}
-	has, raft := cfg.Raft.Timing, raftnode.DefaultTiming()
-	var set []string
+	return Finding{"distance", Sound, fmt.Sprintf("the farthest of these nodes is within %v, unless a proxy answers for it", farthest)}
+}
+
+// Patience warns of a timing that is shorter than the default, because a stall or a slow disk then
+// stops services.
+func Patience(cfg config.Config) []Finding {
+	has, usual := cfg.Raft.Timing, config.Default()
+	var short []string
 	for _, s := range []struct {
 		key       string
 		is, usual time.Duration
 	}{
-		{"raft.timing.heartbeat", has.Heartbeat, raft.Heartbeat},
-		{"raft.timing.election", has.Election, raft.Election},
-		{"raft.timing.leader_lease", has.LeaderLease, raft.LeaderLease},
-		{"lease.duration", cfg.Lease.Duration, raftnode.DefaultLeaseTiming().Duration},
+		{"raft.timing.heartbeat", has.Heartbeat, usual.Raft.Timing.Heartbeat},
+		{"raft.timing.election", has.Election, usual.Raft.Timing.Election},
+		{"raft.timing.leader_lease", has.LeaderLease, usual.Raft.Timing.LeaderLease},
+		{"lease.duration", cfg.Lease.Duration, usual.Lease.Duration},
 	} {
-		if needed := time.Duration(float64(s.usual) * float64(trip) / float64(defaultsReach)).Round(100 * time.Millisecond); s.is < needed {
-			set = append(set, fmt.Sprintf("%s to %v", s.key, needed))
+		if s.is < s.usual {
+			short = append(short, fmt.Sprintf("%s is %v (default %v)", s.key, s.is, s.usual))
 		}
 	}
-	if set != nil {
-		return Finding{"distance", Warning, fmt.Sprintf("a round trip takes %v, so elections and leases may fail: on every node, set %s", trip, strings.Join(set, ", "))}
+	if short == nil {
+		return nil
 	}
-	return Finding{"distance", Sound, "the timing suits the farthest of these nodes, unless a proxy answers for it"}
+	return []Finding{{"timing", Warning, strings.Join(short, ", ") + ", so a stall or a slow disk may stop services: remove raft.timing and lease from the configuration"}}
 }

@@ -61,15 +61,21 @@ func TestPortsAndWays(t *testing.T) {
 
 func TestDistance(t *testing.T) {
 	t.Parallel()
-	cfg := config.Config{Raft: config.Raft{Timing: raftnode.DefaultTiming()}, Lease: config.Lease{Duration: raftnode.DefaultLeaseTiming().Duration}}
-	for trip, says := range map[time.Duration]string{
-		time.Millisecond:       "suits",
-		152 * time.Millisecond: "suits",
-		300 * time.Millisecond: "set raft.timing.heartbeat to 800ms, raft.timing.election to 800ms, raft.timing.leader_lease to 800ms, lease.duration to 4.4s",
-		time.Second:            "move the nodes closer",
-	} {
-		if got := doctor.Distance(cfg, trip); !strings.Contains(got.Message, says) || (got.Result == doctor.Sound) != (says == "suits") {
+	for trip, says := range map[time.Duration]string{time.Millisecond: "within", 302 * time.Millisecond: "within", time.Second: "move the nodes closer"} {
+		if got := doctor.Distance(trip); !strings.Contains(got.Message, says) || (got.Result == doctor.Sound) != (says == "within") {
 			t.Errorf("%v: %+v, want %q", trip, got, says)
 		}
+	}
+}
+
+func TestTimingOfAnEarlierReleaseIsAWarning(t *testing.T) {
+	t.Parallel()
+	cfg := config.Default()
+	if got := doctor.Patience(cfg); got != nil {
+		t.Errorf("the defaults: %+v", got)
+	}
+	cfg.Lease.Duration = raftnode.QuickLeaseTiming().Duration
+	if got := doctor.Patience(cfg); len(got) != 1 || got[0].Result != doctor.Warning || !strings.HasPrefix(got[0].Message, "lease.duration is 2.2s (default 20s), so") {
+		t.Errorf("got %+v", got)
 	}
 }

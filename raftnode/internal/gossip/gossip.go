@@ -68,6 +68,10 @@ type Config struct {
 	Refused   func(connlimit.Reason) // called for every stream that is rejected or displaced; optional
 	Wary      bool                   // make sure that a node does not run the release df4a9ef before joining it
 	Logger    hclog.Logger
+
+	// ProbeEvery is the time between two probes of other nodes, at least 300ms. A node has half
+	// of it to answer.
+	ProbeEvery time.Duration
 }
 
 // List tells which nodes exist, where they are, and whether they seem to be alive. All of
@@ -152,8 +156,8 @@ func memberlistConfig(cfg Config, view *delegate) (*memberlist.Config, error) {
 	}
 	c.EnableCompression = false // checkPacket rejects compressed messages
 	c.TCPTimeout = dialTimeout
-	c.ProbeInterval = 300 * time.Millisecond
-	c.ProbeTimeout = 150 * time.Millisecond
+	c.ProbeInterval = max(cfg.ProbeEvery, 300*time.Millisecond)
+	c.ProbeTimeout = c.ProbeInterval / 2
 	c.SuspicionMult = 3
 	c.GossipInterval = 200 * time.Millisecond // probes carry news, too
 	// The full exchange repairs what lost messages have missed, such as a node's new

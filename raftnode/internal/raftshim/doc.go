@@ -9,6 +9,9 @@
 //   - tailLog: Raft deletes the entries after a snapshot that it installs.
 //   - verifiedSnapshots: Raft keeps a snapshot before it has read it.
 //   - announcer: Raft tells followers of a commit only with the next entry, or after a pause.
+//   - campaign: Raft asks for each vote once per election timeout.
+//   - heartbeats: Raft's leader steps down as soon as its followers would replace it, even if
+//     they cannot.
 //   - pipeline: after a refusal in a pipeline, Raft may never send entries again.
 //   - handovers: a second transfer of leadership can block Raft for good.
 //   - [Logger]: Raft logs every failed attempt to reach a peer.

@@ -95,7 +95,7 @@ func (l *Logger) forget(now time.Time) {
 func peerOf(args []any) string {
 	for i := 0; i+1 < len(args); i += 2 {
 		switch args[i] {
-		case "peer", "server-id", "target":
+		case "peer", "server-id", "target", "from", "candidate":
 			return fmt.Sprint(args[i+1])
 		}
 	}

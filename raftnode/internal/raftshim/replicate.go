@@ -16,6 +16,14 @@ func (p *Transport) AppendEntries(id raft.ServerID, target raft.ServerAddress, a
 	if p.resigned.Load() {
 		return raft.ErrTransportShutdown
 	}
+	if isHeartbeat(args) && p.Excuse > 0 {
+		return p.patientHeartbeat(id, target, args, resp)
+	}
+	return p.send(id, target, args, resp)
+}
+
+// send sends a message of Raft, and notes what the answer tells about the follower.
+func (p *Transport) send(id raft.ServerID, target raft.ServerAddress, args *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse) error {
 	began := time.Now()
 	err := p.Transport.AppendEntries(id, target, args, resp)
 	switch {

@@ -2,9 +2,9 @@ package raftshim
 
 import (
 	"context"
-	"errors"
 	"io"
 	"sync/atomic"
+	"time"
 
 	"github.com/hashicorp/raft"
 )
@@ -31,17 +31,23 @@ type Transport struct {
 	// BeforeHandOver is called before this node makes another one the leader.
 	BeforeHandOver func()
 
+	Heartbeat time.Duration // Raft's heartbeat timeout; default 1s
+	Excuse    time.Duration // for how long a silent follower still counts as in contact, see heartbeats
+
 	tail     *tailLog // the same as logs
 	consumer chan raft.RPC
 	isPeer   func(ctx context.Context, leader string) error
 	votes    *Votes
 	serving  atomic.Pointer[raft.Raft] // nil until Serve runs
+	stopped  chan struct{}             // closed when Serve ends
 	resigned atomic.Bool
 
-	handovers handovers
-	announcer announcer
-	distances distances
-	pipelines atomic.Int32 // that are open
+	campaign   campaign
+	heartbeats heartbeats
+	handovers  handovers
+	announcer  announcer
+	distances  distances
+	pipelines  atomic.Int32 // that are open
 }
 
 // NewTransport wraps the transport and the stores of a Raft. The wrapper passes no
@@ -52,7 +58,7 @@ func NewTransport(t raft.Transport, logs raft.LogStore, snapshots raft.SnapshotS
 	p := &Transport{
 		Transport: t, Logs: tail, Snapshots: &verifiedSnapshots{snapshots, &tail.installing},
 		tail: tail, consumer: make(chan raft.RPC), isPeer: isPeer, votes: votes, BeforeHandOver: func() {},
-		announcer: announcer{transport: t},
+		announcer: announcer{transport: t}, stopped: make(chan struct{}), Heartbeat: time.Second,
 	}
 	p.WithPreVote, _ = t.(raft.WithPreVote)
 	return p
@@ -69,27 +75,6 @@ func (p *Transport) Close() error {
 	return nil
 }
 
-// errNotServing is the answer to a candidate whose node does not take part yet.
-var errNotServing = errors.New("this node does not take part yet")
-
-// RequestVote implements [raft.Transport]. A node asks for no vote before it serves, nor
-// while it withholds its own, which every candidate counts.
-func (p *Transport) RequestVote(id raft.ServerID, target raft.ServerAddress, args *raft.RequestVoteRequest, resp *raft.RequestVoteResponse) error {
-	if p.serving.Load() == nil {
-		return errNotServing
-	}
-	p.votes.wait()
-	return p.Transport.RequestVote(id, target, args, resp)
-}
-
-// RequestPreVote implements [raft.WithPreVote].
-func (p *Transport) RequestPreVote(id raft.ServerID, target raft.ServerAddress, args *raft.RequestPreVoteRequest, resp *raft.RequestPreVoteResponse) error {
-	if p.serving.Load() == nil {
-		return errNotServing
-	}
-	return p.WithPreVote.RequestPreVote(id, target, args, resp)
-}
-
 // TimeoutNow implements [raft.Transport]. Raft sends it to hand leadership over.
 func (p *Transport) TimeoutNow(id raft.ServerID, target raft.ServerAddress, args *raft.TimeoutNowRequest, resp *raft.TimeoutNowResponse) error {
 	p.BeforeHandOver()
@@ -100,6 +85,7 @@ func (p *Transport) TimeoutNow(id raft.ServerID, target raft.ServerAddress, args
 // examines one message, only earlier messages can change what r has applied.
 func (p *Transport) Serve(ctx context.Context, r *raft.Raft) {
 	p.serving.Store(r)
+	defer close(p.stopped)
 	defer p.announcer.serve(r)()
 	for {
 		select {
@@ -144,6 +130,7 @@ func (p *Transport) pass(ctx context.Context, rpc raft.RPC, r *raft.Raft) {
 		passed.Command = p.append(entries, r)
 	}
 	if answer, answered := p.hand(ctx, passed); answered {
+		p.campaign.answered(answer.Response, p.Heartbeat, r.ReloadableConfig().ElectionTimeout)
 		rpc.RespChan <- answer
 	}
 }

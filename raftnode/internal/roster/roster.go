@@ -41,6 +41,8 @@ type Introduction struct {
 
 	TakesMany bool `cbor:"13,keyasint,omitempty"` // its release takes several commands in one message
 
+	SlowSync time.Duration `cbor:"14,keyasint,omitempty"` // how long a sync of its disk takes; 0 unless that is slow
+
 	Finalized uint8         `cbor:"11,keyasint,omitempty"` // log format of the deployment; 0: from a release that reads only the first
 	Finalizes time.Duration `cbor:"12,keyasint,omitempty"` // when this leader finalizes the next format by itself; 0: it does not
 }

@@ -23,7 +23,7 @@ const (
 	// handshake.
 	handshakeMagic = "LOCKSTEP/2"
 	// handshakeTimeout limits connecting, and separately the handshake.
-	handshakeTimeout = 2 * time.Second
+	handshakeTimeout = 4 * time.Second
 	// refusalLogInterval is how often this node logs rejected connections, because any
 	// machine can cause them.
 	refusalLogInterval = 10 * time.Second

@@ -161,3 +161,15 @@
   rule: an entry for a far follower does not wait for the answer to an earlier message
   new: 'if true {'
   tests: [./scripts/sim FarSites/round]
+
+- name: vote-asked-once
+  guarantee: G5
+  rule: a candidate repeats its request until the voter has decided
+  new: 'if current() || term > 0 {'
+  tests: [./raftnode ElectionsSucceed]
+
+- name: silent-follower-excused-for-ever
+  guarantee: G15
+  rule: a leader without a majority steps down
+  new: 'excused := p.Excuse > 0'
+  tests: [./raftnode FollowerThatItNeeds]

@@ -1,98 +1,8 @@
-- name: new-leader-does-not-wait
-  guarantee: G3, G16
-  rule: a new leader counts no member as gone before earlier grants have run out
-  new: 'earlier := lead.inherited + min(0, span)'
-  tests: ['./raftnode Lease|Grant|Leadership|NewLeader|G4_|G8_|G15|Prove|Proof', ./raftnode, ./scripts/sim]
-
-- name: grants-kept-over-another-term
-  guarantee: G3, G16
-  rule: a leader keeps its grants only if it also led in the previous term
-  new: 'if last == nil || !last.ready() {'
-  tests: [./raftnode KeepsItsGrants]
-
-- name: own-grants-forgotten
-  guarantee: G3, G16
-  rule: a leader that succeeds itself still waits for the leases that it has granted
-  new: 'lead.grants[host] = grant{expiry: min(g.expiry, 0)}'
-  tests: [./raftnode KeepsItsGrants]
-
-- name: longer-leases-of-before
-  guarantee: G3
-  rule: a new leader waits for the longest lease that an earlier one may have granted
-  new: 'earlier := lead.inherited + lead.node.cfg.Lease.graceFor(min(0, span))'
-  tests: ['./raftnode Lease|Grant|Leadership|NewLeader|G4_|G8_|G15|Prove|Proof', ./raftnode, ./scripts/sim]
-
-- name: grace-too-short
-  guarantee: G3, G16
-  rule: a member counts as gone only when its lease and its calls must have ended
-  new: 'g.expiry = max(g.expiry, now+span/3)'
-  tests: ['./raftnode Lease|Grant|Leadership|NewLeader|G4_|G8_|G15|Prove|Proof', ./raftnode, ./scripts/sim]
-
-- name: longer-lease-under-the-own-grace
-  guarantee: G3
-  rule: a leader waits for a lease that outlasts its own grace
-  new: 'g.expiry = max(g.expiry, now+lead.node.cfg.Lease.graceFor(min(0, span)))'
-  tests: [./raftnode ConfiguredDifferently]
-
 - name: lease-beyond-the-registered-span
   guarantee: G3
   rule: a lease is granted only if the next leader would wait for it
   new: 'case registered < 0:'
   tests: [./raftnode ConfiguredDifferently]
-
-- name: confirmation-not-recorded
-  guarantee: G3, G16
-  rule: a voter records when it has confirmed a term
-  new: '_ = now'
-  tests: [./raftnode NewLeader]
-
-- name: restart-forgets-confirmations
-  guarantee: G3, G16
-  rule: a voter that has restarted may have confirmed a term until then
-  new: 'n.confirmed.last, n.confirmed.earlier = n.began-time.Hour, n.began-time.Hour'
-  tests: [./raftnode NewLeader]
-
-- name: quiet-by-a-fast-clock
-  guarantee: G3, G16
-  rule: a voter allows for the error of its clock when it says how long ago that was
-  new: 'return termAnswer{Term: term, Quiet: now - c.earlier}'
-  tests: [./raftnode NewLeader]
-
-- name: longest-quiet-counts
-  guarantee: G3, G16
-  rule: the latest confirmation among a majority counts
-  new: 't.quiet = max(t.quiet%math.MaxInt64, a.Quiet)'
-  tests: [./raftnode NewLeader]
-
-- name: voters-not-asked-for-the-last-lease
-  guarantee: G3, G16
-  rule: a new leader waits from the last confirmation of an earlier term
-  new: 'confirmed := n.cfg.Clock() - 2*votes.quiet'
-  tests: [./raftnode NewLeader]
-
-- name: earlier-voters-forgotten
-  guarantee: G3, G16
-  rule: a new leader waits from the last change of the voters
-  new: 'return min(elected, confirmed)'
-  tests: [./raftnode NewLeader]
-
-- name: no-time-to-ask-a-new-leader
-  guarantee: G5
-  rule: members have time to ask a new leader before they count as gone
-  new: 'return max(earlier, lead.grants[host].expiry)'
-  tests: [./raftnode NewLeader]
-
-- name: no-time-to-report-a-stuck-driver
-  guarantee: G3
-  rule: a member that asks for a lease in vain has time to report a stuck driver
-  new: 'g.expiry = max(g.expiry, g.current)'
-  tests: [./raftnode AsksInVain]
-
-- name: inequality-not-checked
-  guarantee: G3
-  rule: a configuration whose grace is too short is refused
-  new: 'if least := t.LeastGrace(t.Span()); t.Grace <= 0 {'
-  tests: ['./raftnode Lease|Grant|Leadership|NewLeader|G4_|G8_|G15|Prove|Proof', ./raftnode]
 
 - name: grants-before-its-barrier
   guarantee: G3
@@ -193,18 +103,6 @@
   new: 'if lead == nil || n.cfg.watch.Dead() || !lead.ready() || n.raft.State() != raft.Leader {'
   tests: [./raftnode LeadershipOfAnOlderTerm]
 
-- name: lease-from-the-answer
-  guarantee: G4
-  rule: a lease counts from before it was asked for
-  new: 'l.extend(max(asked, l.node.cfg.Clock()) + l.timing.Duration)'
-  tests: ['./raftnode Lease|Grant|Leadership|NewLeader|G4_|G8_|G15|Prove|Proof', ./raftnode, ./scripts/sim]
-
-- name: lease-before-applied
-  guarantee: G3, G10
-  rule: a lease counts once what the leader had committed is applied
-  new: 'if err := l.node.Wait(ctx, min(index, 1)); err != nil {'
-  tests: ['./raftnode Lease|Grant|Leadership|NewLeader|G4_|G8_|G15|Prove|Proof', ./raftnode, ./scripts/sim]
-
 - name: lease-without-an-answer
   guarantee: G4
   rule: of several leases, only those that the leader's answer names are renewed
@@ -218,22 +116,6 @@
   new: 'case false:'
   tests: [./raftnode Renewals]
   quick: true
-
-- name: lease-does-not-lapse
-  guarantee: G4, G15
-  rule: a lease ends at its deadline
-  new: 'if l.held != nil && now >= l.deadline+l.timing.Grace {'
-  tests: ['./raftnode Lease|Grant|Leadership|NewLeader|G4_|G8_|G15|Prove|Proof', ./raftnode, ./scripts/sim]
-
-- name: lease-revived-after-a-sleep
-  guarantee: G4
-  rule: an answer does not revive a lease that expired while the machine slept
-  tests: [./raftnode G4_Lease]
-
-- name: lease-outlives-a-sleep
-  guarantee: G4
-  rule: a lease that expired while the machine slept has ended for the next caller, whatever its timer says
-  tests: [./raftnode G4_Lease]
 
 - name: bounds-not-checked-at-the-leader
   guarantee: limits
@@ -277,7 +159,7 @@
 - name: service-removed-under-a-lease
   guarantee: G4
   rule: a service that may hold a lease is not removed
-  new: 'if now := n.cfg.Clock(); !lead.blockLeases(q.Host, span, now) && q.Registered == 0 {'
+  new: 'if now := n.cfg.Clock(); !lead.leases.Block(q.Host, span, now) && q.Registered == 0 {'
   tests: [./raftnode RemoveService]
   quick: true
 
@@ -305,12 +187,6 @@
   new: 'return now.Sub(e.since) >= expelledAfter'
   tests: [./raftnode OneRefusal]
 
-- name: lease-while-replication-stands-still
-  guarantee: G4
-  rule: a member that has not applied the log up to its last lease gets no new one
-  new: 'if index := lead.stalled(q); index > 0 && q.Duration == 0 {'
-  tests: [./raftnode ReplicationStands]
-
 - name: presence-unproven
   guarantee: G15
   rule: a leader that no majority confirms does not report which services are up
@@ -329,13 +205,6 @@
   new: 'if n.refusedBy(servers, time.Time{}) == nil {'
   tests: [./raftnode OneRefusal]
 
-- name: leases-of-the-unable-go-on
-  guarantee: G16
-  rule: operations of a member that cannot work are moved once its leases have run out
-  new: 'if lead.blocked[host] > 0 {'
-  tests: [./raftnode WhatIsMoved]
-  quick: true
-
 - name: stopped-leader-is-waited-for
   guarantee: G5
   rule: a question to a leader ends when another one is known
@@ -348,13 +217,6 @@
   rule: the proof counts a voter only with the data directory that Raft accepts
   new: 'if err != nil {'
   tests: [./raftnode KnownDirectories]
-  quick: true
-
-- name: wait-counts-from-an-earlier-term
-  guarantee: G3, G16
-  rule: a new leader's wait counts from a moment at which it led in this term
-  new: 'lead.number, lead.inherited, lead.since = term, inherited-time.Minute, lead.node.cfg.Clock()'
-  tests: [./raftnode TermThatIsLed]
   quick: true
 
 - name: probe-outlives-the-lock
@@ -488,12 +350,6 @@
   new: 'if fsm.CodeOf(err) == fsm.ErrNotFinalized {'
   tests: [./raftnode Speaks]
 
-- name: grants-remembered-for-ever
-  guarantee: limits
-  rule: a leader forgets the leases of a service that is removed
-  new: 'return !ok && now >= g.expiry && host == ""'
-  tests: [./raftnode PresenceForgets]
-
 - name: half-the-voters-suffice
   guarantee: G13, G15
   rule: a voter is not removed if only half of the others are up
@@ -503,7 +359,7 @@
 - name: lease-during-a-removal
   guarantee: G4
   rule: the services of a node that is being removed get no lease, even if it registers them again
-  new: 'lead.unblockLeases(host)'
+  new: 'lead.leases.Unblock(host)'
   tests: [./raftnode TestRemovePeer]
   quick: true
 
@@ -613,3 +469,58 @@
   rule: a question for a lease that hangs does not cost the lease
   new: 'asking.Go(func() { answers <- answered[A]{err: fsm.ErrNoLeader} })'
   tests: [./raftnode TwoLostQuestions]
+
+- name: grants-kept-over-another-term
+  guarantee: G3, G16
+  rule: a leader keeps its grants only if it also led in the previous term
+  new: 'if last != nil && last.ready() {'
+  tests: [./raftnode KeepsItsGrants]
+
+- name: lease-before-applied
+  guarantee: G3, G10
+  rule: a lease counts once what the leader had committed is applied
+  new: 'return l.node.Wait(ctx, min(index, 1))'
+  tests: ['./raftnode Lease|Grant|Leadership|NewLeader|G4_|G8_|G15|Prove|Proof', ./raftnode, ./scripts/sim]
+
+- name: lease-while-replication-stands-still
+  guarantee: G4
+  rule: a member that has not applied the log up to its last lease gets no new one
+  new: 'if index := lead.leases.Stalled(q.Host, q.Applied); index > 0 && q.Duration == 0 {'
+  tests: [./raftnode ReplicationStands]
+
+- name: wait-counts-from-an-earlier-term
+  guarantee: G3, G16
+  rule: a new leader's wait counts from a moment at which it led in this term
+  new: '_ = inherited'
+  tests: [./raftnode TermThatIsLed]
+  quick: true
+
+- name: proof-names-no-service
+  guarantee: G3
+  rule: the proof for a lease names its service to the voters
+  new: '_ = q.Host'
+  tests: [./raftnode NewLeader]
+
+- name: return-of-another-term
+  guarantee: G3
+  rule: a lease is given back only to the leader that its holder knew
+  new: 'if r.Term == 0 {'
+  tests: [./raftnode GivenBack]
+
+- name: lease-returned-by-another-node
+  guarantee: G3
+  rule: a node gives back only the leases of its own services
+  new: 'if err := requireSelf(from, svc.Node); err != nil && from == "" {'
+  tests: [./raftnode GivenBack]
+
+- name: election-ignores-the-disks
+  guarantee: G5
+  rule: a candidate waits as long as the disks need
+  new: 'timeout := configured + min(sync, 0)'
+  tests: [./raftnode Election]
+
+- name: election-timeout-stays
+  guarantee: G5
+  rule: the election timeout grows after each failure
+  new: 'return min(timeout<<min(failed, 0), raftshim.LongestElection)'
+  tests: [./raftnode Election]

@@ -51,6 +51,7 @@ func examine(a *term.App, cmd *cobra.Command, file, bundle string) error {
 		findings = append(findings, doctor.Files(cfg)...)
 		findings = append(findings, doctor.Clock())
 		findings = append(findings, doctor.Ways(cmd.Context(), cfg)...)
+		findings = append(findings, doctor.Patience(cfg)...)
 		seen, err = ownHealth(a, cmd, cfg)
 		if missing := (*client.Error)(nil); err != nil && !errors.As(err, &missing) {
 			findings = append(findings, doctor.Finding{Check: "agent", Result: doctor.Broken, Message: "it does not answer: " + err.Error()})

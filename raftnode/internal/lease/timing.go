@@ -1,4 +1,4 @@
-package raftnode
+package lease
 
 import (
 	"fmt"
@@ -6,10 +6,10 @@ import (
 	"time"
 )
 
-// LeaseTiming sets how long members may serve without hearing from the leader, and how
+// Timing sets how long members may serve without hearing from the leader, and how
 // long the leader waits before it treats a member as gone. Nodes may have different
 // settings: a leader waits longer for a member whose leases outlast its own grace.
-type LeaseTiming struct {
+type Timing struct {
 	Duration   time.Duration `yaml:"duration"`    // L: length of a lease, counted from before the request
 	Kill       time.Duration `yaml:"kill"`        // K: time from a lease's end until all its calls have ended
 	Grace      time.Duration `yaml:"grace"`       // G: time from a grant until the member counts as gone
@@ -17,45 +17,53 @@ type LeaseTiming struct {
 	Lateness   time.Duration `yaml:"lateness"`    // q: how late a timer may fire
 }
 
-// DefaultLeaseTiming returns timings that are safe for clocks with a rate error of up to
-// 0.001.
-func DefaultLeaseTiming() LeaseTiming {
-	return LeaseTiming{
-		Duration: 2200 * time.Millisecond, Kill: 500 * time.Millisecond, Grace: 2850 * time.Millisecond,
-		ClockError: 0.001, Lateness: 100 * time.Millisecond,
-	}
-}
-
-// maxClockError is the largest accepted rate error. Every real clock is far better.
-const maxClockError = 0.1
+// MaxClockError is the largest accepted rate error. Every real clock is far better.
+const MaxClockError = 0.1
 
 // Span returns the longest time that calls may run under a lease, counted from the
 // request on a perfect clock. It is (L+K)/(1-rho), because the member's clock may be
 // slow.
-func (t LeaseTiming) Span() time.Duration {
+func (t Timing) Span() time.Duration {
 	return time.Duration(math.Ceil(float64(t.Duration+t.Kill) / (1 - t.ClockError)))
 }
 
 // LeastGrace returns how long a leader must wait on its own clock, which may be fast,
 // until a span is certainly over. It is span (1+rho) + q/(1-rho).
 //
-// The grace must be at least the LeastGrace of [LeaseTiming.Span]. That is the inequality
+// The grace must be at least the LeastGrace of [Timing.Span]. That is the inequality
 // on which every lease relies: G(1-rho) >= (L+K)(1+rho)+q.
-func (t LeaseTiming) LeastGrace(span time.Duration) time.Duration {
+func (t Timing) LeastGrace(span time.Duration) time.Duration {
 	return time.Duration(math.Ceil(float64(span)*(1+t.ClockError) + float64(t.Lateness)/(1-t.ClockError)))
 }
 
 // graceFor returns how long a leader waits for a member whose leases have a span.
-func (t LeaseTiming) graceFor(span time.Duration) time.Duration {
+func (t Timing) graceFor(span time.Duration) time.Duration {
 	return max(t.Grace, t.LeastGrace(span))
 }
 
-func (t LeaseTiming) validate() error {
+// toAsk returns how long a new leader lets members ask or report before it counts them as gone.
+func (t Timing) toAsk() time.Duration { return min(t.Grace/3, 2*time.Second) }
+
+// ToReport returns how long after its lease a member that is in touch may report a stuck driver.
+func ToReport(t Timing) time.Duration { return min(t.Grace, t.Kill+3*time.Second) }
+
+// Renewal returns the time between two requests of a holder. The rest of the lease has to outlast
+// a stall and an election.
+func Renewal(t Timing) time.Duration { return min(t.Duration/5, time.Second) }
+
+// Shortened returns how much of a span has passed for certain on every clock when it has
+// passed on this one.
+func Shortened(t Timing, span time.Duration) time.Duration {
+	return time.Duration(float64(span) * (1 - t.ClockError))
+}
+
+// Validate returns an error unless the grace covers the lease.
+func Validate(t Timing) error {
 	if t.Duration <= 0 || t.Kill < 0 || t.Lateness < 0 {
 		return fmt.Errorf("lease: duration %v must be positive, kill %v and lateness %v must not be negative", t.Duration, t.Kill, t.Lateness)
 	}
-	if !(t.ClockError >= 0 && t.ClockError <= maxClockError) {
-		return fmt.Errorf("lease: clock_error %v must be between 0 and %v", t.ClockError, maxClockError)
+	if !(t.ClockError >= 0 && t.ClockError <= MaxClockError) {
+		return fmt.Errorf("lease: clock_error %v must be between 0 and %v", t.ClockError, MaxClockError)
 	}
 	if least := t.LeastGrace(t.Span()); t.Grace < least { //mutant:inequality-not-checked
 		return fmt.Errorf("lease: grace %v is too short: a member may serve for %v (duration + kill, with clock_error and lateness)", t.Grace, least)

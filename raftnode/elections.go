@@ -1,0 +1,68 @@
+package raftnode
+
+import (
+	"context"
+	"time"
+
+	"github.com/lockstep-storage/lockstep/raftnode/internal/raftshim"
+)
+
+// syncsPerElection is how many syncs an election takes in a row. The candidate and then a voter
+// each write the term, and two parts of the vote. Each write takes two syncs.
+const syncsPerElection = 12
+
+// paceElections keeps the election timeout long enough until ctx ends. It starts from what
+// the disks are known to need, and doubles with each term that passes without a leader.
+func (n *Node) paceElections(ctx context.Context) {
+	n.awaitElectable(ctx)
+	tick := time.NewTicker(n.cfg.Timing.Heartbeat / 4)
+	defer tick.Stop()
+	led, current := n.raft.CurrentTerm(), n.cfg.Timing.Election
+	for {
+		if now := n.leaderTerm(); now.leader != "" {
+			led = now.term
+		}
+		timeout := electionTimeout(n.cfg.Timing.Election, n.slowestSync(), n.raft.CurrentTerm()-led)
+		if timeout != current && !n.joining() {
+			current = timeout
+			timing := n.raft.ReloadableConfig()
+			timing.ElectionTimeout = max(timeout, timing.HeartbeatTimeout)
+			if err := n.raft.ReloadConfig(timing); err != nil {
+				n.logger.Error("election timeout not changed", "timeout", timeout, "error", err)
+			}
+		}
+		select {
+		case <-tick.C:
+		case <-ctx.Done():
+			return
+		}
+	}
+}
+
+// electionTimeout returns how long a candidate waits for votes after some terms without a leader.
+func electionTimeout(configured, sync time.Duration, failed uint64) time.Duration {
+	timeout := configured + syncsPerElection*min(sync, raftshim.LongestElection) //mutant:election-ignores-the-disks
+	return min(timeout<<min(failed, 12), raftshim.LongestElection)               //mutant:election-timeout-stays
+}
+
+// slowestSync returns how long a sync takes on the slowest disk of the nodes that answer.
+func (n *Node) slowestSync() time.Duration {
+	slowest := n.cfg.watch.Status().SlowSync
+	for _, p := range n.roster.Answering() {
+		said, _ := n.roster.Said(p.ID)
+		slowest = max(slowest, said.SlowSync)
+	}
+	return slowest
+}
+
+// spare reports whether the other voters that answer are a majority without this node.
+func (n *Node) spare() bool {
+	voters, err := n.voters()
+	others := 0
+	for _, id := range voters {
+		if alive, _, _ := n.roster.Reached(id); alive && id != n.cfg.ID {
+			others++
+		}
+	}
+	return err == nil && others > len(voters)/2
+}

@@ -1,0 +1,144 @@
+package lease
+
+import (
+	"maps"
+	"slices"
+	"sync"
+	"time"
+)
+
+// A voter records up to maxHosts services by name. Further ones count for all services, which
+// only makes the next leader wait longer.
+const (
+	maxHosts    = 4096
+	maxHostName = 512 // bytes
+)
+
+// Confirmations records when a voter last confirmed a term, and for whose leases. A leader grants
+// a lease only after a majority has confirmed its term. So the records of any majority tell the
+// next leader when the last lease of each service can have been granted.
+type Confirmations struct {
+	timing Timing
+
+	mu      sync.Mutex
+	term    uint64
+	last    time.Duration
+	earlier time.Duration            // last, for all terms before term
+	anyone  time.Duration            // last, for questions that named no services
+	hosts   map[string]time.Duration // last, by service
+}
+
+// NewConfirmations begins the record with the start of a node, because an earlier run may have
+// confirmed a term until then.
+func NewConfirmations(timing Timing, began time.Duration) *Confirmations {
+	return &Confirmations{timing: timing, last: began, earlier: began, anyone: began, hosts: map[string]time.Duration{}} //mutant:restart-forgets-confirmations
+}
+
+// Purpose says whose leases a leader may grant with a confirmation. The zero value, which earlier
+// releases send, stands for those of any service.
+type Purpose struct {
+	Named bool     `cbor:"1,keyasint,omitempty"` // only those of Hosts
+	Hosts []string `cbor:"2,keyasint,omitempty"`
+}
+
+// Confirm records that this voter tells a leader its term. It calls look for the term and the
+// time, so that no confirmation of an earlier term is recorded later. It also returns for how long
+// it has confirmed no earlier term, for leaders that ask for nothing more.
+func (c *Confirmations) Confirm(p Purpose, look func() (term uint64, now time.Duration)) (term uint64, quiet time.Duration) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	term, now := look()
+	if term != c.term {
+		c.term, c.earlier = term, c.last
+	}
+	c.last = now
+	if !p.Named || len(p.Hosts) > maxHosts || slices.ContainsFunc(p.Hosts, func(h string) bool { return len(h) > maxHostName }) {
+		c.anyone = now //mutant:earlier-leader-confirmed-for-no-service
+		return term, Shortened(c.timing, now-c.earlier)
+	}
+	for _, host := range p.Hosts {
+		c.hosts[host] = now //mutant:confirmation-not-recorded
+	}
+	if len(c.hosts) > maxHosts {
+		c.anyone = now
+		clear(c.hosts)
+	}
+	return term, Shortened(c.timing, now-c.earlier)
+}
+
+// Quiet returns for how long this voter has confirmed no term for the lease of each service.
+func (c *Confirmations) Quiet(now time.Duration) Quiet {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	since := func(at time.Duration) time.Duration { return Shortened(c.timing, now-at) } //mutant:quiet-by-a-fast-clock
+	q := Quiet{All: since(c.anyone), Hosts: map[string]time.Duration{}}
+	for host, at := range c.hosts {
+		q.Hosts[host] = since(at)
+	}
+	return q
+}
+
+// Quiet says for how long at least a voter has confirmed no term for leases.
+type Quiet struct {
+	All   time.Duration            `cbor:"1,keyasint,omitempty"`
+	Hosts map[string]time.Duration `cbor:"2,keyasint,omitempty"` // where that is shorter
+}
+
+// Inherited says after which time no earlier leader has granted a service a lease.
+type Inherited struct {
+	all   time.Duration
+	hosts map[string]time.Duration // where that is later
+}
+
+// InheritedAt returns the same time for all services.
+func InheritedAt(at time.Duration) Inherited { return Inherited{all: at} }
+
+// Inherit returns what the answers of a majority prove, which have arrived by now. Other voters may
+// have confirmed a term until reconfigured. No earlier leader has granted a lease since elected.
+func Inherit(majority []Quiet, now, reconfigured, elected time.Duration) Inherited {
+	i := Inherited{all: min(reconfigured, elected), hosts: map[string]time.Duration{}}       //mutant:earlier-voters-forgotten
+	at := func(quiet time.Duration) time.Duration { return min(now-max(quiet, 0), elected) } //mutant:voters-not-asked-for-the-last-lease
+	for _, q := range majority {
+		i.all = max(i.all, at(q.All))
+		for host, quiet := range q.Hosts {
+			i.hosts[host] = max(i.hosts[host], at(quiet)) //mutant:longest-quiet-counts
+		}
+	}
+	return i
+}
+
+func (i Inherited) last(host string) time.Duration { return max(i.all, i.hosts[host]) }
+
+// Requests holds the services whose requests wait for a proof of the leader's term. The zero
+// value is empty.
+type Requests struct {
+	mu      sync.Mutex
+	waiting map[string]int
+}
+
+// Add adds a request until the caller calls done.
+func (r *Requests) Add(host string) (done func()) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if r.waiting == nil {
+		r.waiting = map[string]int{}
+	}
+	r.waiting[host]++
+	return func() {
+		r.mu.Lock()
+		defer r.mu.Unlock()
+		if r.waiting[host]--; r.waiting[host] == 0 {
+			delete(r.waiting, host)
+		}
+	}
+}
+
+// Purpose returns that of a proof which begins now.
+func (r *Requests) Purpose() Purpose {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if len(r.waiting) > maxHosts {
+		return Purpose{}
+	}
+	return Purpose{Named: true, Hosts: slices.Collect(maps.Keys(r.waiting))}
+}

@@ -1,0 +1,125 @@
+package raftshim
+
+import (
+	"errors"
+	"math/rand/v2"
+	"sync"
+	"time"
+
+	"github.com/hashicorp/raft"
+)
+
+// LongestElection is the longest time that a node gives an election.
+const LongestElection = 2 * time.Minute
+
+// campaign lets a candidate outlast slow disks.
+//
+// Raft asks each voter once per election timeout. But a vote takes three synced writes on each
+// side, so on slow disks it needs a timeout of many seconds. With such a timeout, one lost or
+// refused request would cost as long. So a candidate repeats its request until the voter grants
+// it or the round is over. And a node that has just supported another candidate gives it time.
+type campaign struct {
+	mu     sync.Mutex
+	rounds map[raft.ServerID]uint64 // counts the requests that Raft has made of each voter
+	aside  time.Time                // until then this node begins no election
+}
+
+// errNotServing is the answer to a candidate whose node does not take part yet.
+var errNotServing = errors.New("this node does not take part yet")
+
+// errStoodAside ends a pre-vote of a node that waits for another candidate.
+var errStoodAside = errors.New("this node supports another candidate")
+
+// RequestVote implements [raft.Transport]. A node asks for no vote before it serves, nor
+// while it withholds its own, which every candidate counts.
+func (p *Transport) RequestVote(id raft.ServerID, target raft.ServerAddress, args *raft.RequestVoteRequest, resp *raft.RequestVoteResponse) error {
+	return p.canvass(id, args.Term, func() (decided bool, err error) {
+		p.votes.wait()
+		*resp = raft.RequestVoteResponse{}
+		err = p.Transport.RequestVote(id, target, args, resp)
+		return err == nil && (resp.Granted || resp.Term > args.Term), err
+	})
+}
+
+// RequestPreVote implements [raft.WithPreVote]. Its request names the term after the current one.
+func (p *Transport) RequestPreVote(id raft.ServerID, target raft.ServerAddress, args *raft.RequestPreVoteRequest, resp *raft.RequestPreVoteResponse) error {
+	return p.canvass(id, args.Term-1, func() (decided bool, err error) {
+		if p.campaign.standsAside() {
+			return false, errStoodAside
+		}
+		*resp = raft.RequestPreVoteResponse{}
+		if err := p.WithPreVote.RequestPreVote(id, target, args, resp); err != nil {
+			return false, err
+		}
+		if resp.Granted && p.campaign.standsAside() { // two requests have crossed, and both candidates would vote for themselves
+			return false, errStoodAside
+		}
+		return resp.Granted || resp.Term > args.Term, nil
+	})
+}
+
+// canvass asks a voter until it has decided, or until this node's round as a candidate in term
+// is over. It returns the error of the last attempt.
+func (p *Transport) canvass(id raft.ServerID, term uint64, ask func() (decided bool, err error)) error {
+	r := p.serving.Load()
+	if r == nil {
+		return errNotServing
+	}
+	current := p.campaign.begin(id)
+	for {
+		decided, err := ask()
+		if decided {
+			return err
+		}
+		select {
+		case <-time.After(p.Heartbeat/4 + rand.N(p.Heartbeat/4+1)):
+		case <-p.stopped:
+			return err
+		}
+		if !current() || r.State() != raft.Candidate || r.CurrentTerm() != term { //mutant:vote-asked-once
+			return err
+		}
+	}
+}
+
+// begin notes a request of Raft. The result reports whether it is still the latest to that voter.
+func (c *campaign) begin(id raft.ServerID) (current func() bool) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.rounds == nil {
+		c.rounds = map[raft.ServerID]uint64{}
+	}
+	c.rounds[id]++
+	round := c.rounds[id]
+	return func() bool {
+		c.mu.Lock()
+		defer c.mu.Unlock()
+		return c.rounds[id] == round
+	}
+}
+
+func (c *campaign) standsAside() bool {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return time.Now().Before(c.aside)
+}
+
+// answered notes this node's answer to a message. The election timeout is that of this node.
+func (c *campaign) answered(answer any, heartbeat, election time.Duration) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	switch a := answer.(type) {
+	case *raft.RequestPreVoteResponse:
+		if until := time.Now().Add(heartbeat / 2); a.Granted && until.After(c.aside) {
+			c.aside = until
+		}
+	case *raft.RequestVoteResponse:
+		if a.Granted { // the candidate may still be writing its own vote
+			c.aside = time.Now().Add(min(election, LongestElection))
+		}
+	case *raft.AppendEntriesResponse:
+		if a.Success {
+			c.aside = time.Time{}
+		}
+	}
+}
