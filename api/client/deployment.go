@@ -89,6 +89,9 @@ type Peer struct {
 	// Vote says whether a voter can vote: able, silent, emptied or incompatible. It is empty for
 	// a non-voter, and if the answering node's release does not report it.
 	Vote string `json:"vote,omitempty"`
+
+	// SlowSync is how long a sync of the node's disk takes. It is empty below 100ms.
+	SlowSync string `json:"slow_sync,omitempty"`
 }
 
 // Peers returns the nodes of the deployment.

@@ -383,6 +383,7 @@ components:
         leader: boolean
         alive: boolean
         last_contact: duration
+        slow_sync?: {is: duration, description: How long a sync of the node's disk takes. It is absent below 100ms.}
         last_term: {is: number, description: Term of the last entry in the node's log.}
         last_index: {is: number, description: Index of that entry. It may be uncommitted.}
         version: text

@@ -102,6 +102,8 @@ func (q Quorum) Node(p client.Peer) Sentence {
 		return say(Bad, "does not answer")
 	case vote == preflight.Emptied:
 		return say(Bad, "lost its data")
+	case slowSync(p) >= troublingSync:
+		return say(Warn, "has a slow disk").with("A sync takes " + p.SlowSync + ".")
 	case p.Leader:
 		return say(Good, "leads")
 	case vote == preflight.CanVote:
@@ -123,6 +125,9 @@ func (q Quorum) NoLeader() Sentence {
 		return say(Bad, "%s has not joined a deployment yet.", node).with(q.status.NotStarted)
 	case q.Voters == 0:
 		return say(Bad, "%s does not belong to the deployment yet.", node).with("Ask another node.")
+	case q.Holds() && q.slowDisks(0) != "":
+		return say(Busy, "There is no leader yet: %s, which is enough.", votes.Text).
+			with("An election may take minutes, because " + q.slowDisks(0) + ".")
 	case q.Holds():
 		return say(Busy, "There is no leader yet: %s, which is enough.", votes.Text).
 			with("An election takes a few seconds. If it takes longer, the nodes do not all reach each other.")
@@ -130,8 +135,37 @@ func (q Quorum) NoLeader() Sentence {
 	return say(Bad, "There is no leader: %s, and %s.", votes.Text, votes.More)
 }
 
-// Steps returns how to bring the missing voters back, and then how to do without them.
-func (q Quorum) Steps() (steps []Step) {
+// troublingSync is the length of a sync from which operators notice a slow disk in every change.
+const troublingSync = 500 * time.Millisecond
+
+// slowSync returns how long a sync of a node's disk takes, or zero unless that is slow.
+func slowSync(p client.Peer) time.Duration {
+	took, _ := time.ParseDuration(p.SlowSync)
+	return took
+}
+
+// slowDisks names the slow disks whose syncs take at least some time. It is empty without any.
+func (q Quorum) slowDisks(least time.Duration) string {
+	var slow []string
+	for _, p := range q.peers {
+		if took := slowSync(p); took > 0 && took >= least {
+			slow = append(slow, fmt.Sprintf("the disk of %s is slow (a sync takes %v)", p.ID, took))
+		}
+	}
+	return strings.Join(slow, ", and ")
+}
+
+// Steps returns how to bring the missing voters back, then how to do without them, and then
+// what to do about slow disks.
+func (q Quorum) Steps() []Step {
+	steps := q.voterSteps()
+	if slow := q.slowDisks(troublingSync); slow != "" {
+		steps = append(steps, Step{Level: Warn, Problem: slow + ", which can delay changes and elections", Action: "take other load off the disk under data_dir, and leave the agent running"})
+	}
+	return steps
+}
+
+func (q Quorum) voterSteps() (steps []Step) {
 	silent, lacking := q.nodes(preflight.Silent), -q.votes.Margin()
 	switch {
 	case q.status.Expelled || q.Voters == 0 && q.status.NotStarted == "": // NoLeader says to ask another node

@@ -114,3 +114,19 @@ func TestAnEmptiedNodeRefersToAnother(t *testing.T) {
 		t.Errorf("%q, with the steps %v", q.Count().Text, steps)
 	}
 }
+
+func TestASlowDiskIsNamedInPlaceOfTheNetwork(t *testing.T) {
+	t.Parallel()
+	for took, level := range map[string]advice.Level{"200ms": advice.Good, "2.5s": advice.Warn} {
+		slow := voting("b", 9)
+		slow.SlowSync = took
+		q := advice.QuorumOf(client.Status{Node: "a"}, []client.Peer{voting("a", 9), slow, voting("c", 9)})
+		named := "the disk of b is slow (a sync takes " + took + ")"
+		if more := q.NoLeader().More; !strings.Contains(more, named) || strings.Contains(more, "reach") {
+			t.Errorf("without a leader: %s", more)
+		}
+		if steps := lines(q.Steps()); q.Node(slow).Level != level || strings.Contains(steps, named) != (level == advice.Warn) {
+			t.Errorf("at %s: %+v, and the steps %q", took, q.Node(slow), steps)
+		}
+	}
+}

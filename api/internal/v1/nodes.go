@@ -76,6 +76,7 @@ type Peer struct {
 	LastIndex   uint64    // index of that entry
 	Release     string
 	Format      uint8
+	SlowSync    time.Duration // how long a sync of its disk takes; 0 unless that is slow
 }
 
 // Nodes returns the peers as a preflight sees them.
@@ -101,6 +102,9 @@ func (h *Handlers) listPeers(x *web.Exchange) error {
 		}
 		if p.Voter {
 			v.Suffrage, v.Vote = "voter", string(votes.Of(p.ID))
+		}
+		if p.SlowSync > 0 {
+			v.SlowSync = p.SlowSync.Round(10 * time.Millisecond).String()
 		}
 		if !p.LastContact.IsZero() {
 			v.LastContact = max(time.Since(p.LastContact), 0).Round(time.Millisecond).String()
