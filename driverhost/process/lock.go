@@ -49,6 +49,13 @@ func waitLock(ctx context.Context, path string) (*os.File, error) {
 	}
 }
 
+// Ended reports whether no process holds a lock file: neither a driver, nor anything that it
+// started. It returns false if it cannot tell.
+func Ended(path string) bool {
+	f, _ := tryLock(path)
+	return f != nil && f.Close() == nil
+}
+
 // Holders returns the ids of the processes that have a lock file open: a driver and
 // everything that it started. It finds only processes that this user may inspect.
 func Holders(path string) (pids []int) {

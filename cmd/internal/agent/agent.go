@@ -71,7 +71,11 @@ func Run(ctx context.Context, cfg config.Config, release string, drivers Drivers
 	secure.addTo(parts, append(secure.sources(process), known.sources...), logger)
 	parts.add("events", newObserver(process, node.members, kept.webhooks, logger).Run)
 	parts.add("nova", openstack.NewSender(known.cloud.nova, serverEvents{process}, logger.Named("nova")).Run)
-	parts.add("drivers", func(ctx context.Context) error { hosts.Run(ctx); return nil })
+	parts.add("drivers", func(ctx context.Context) error {
+		hosts.Run(ctx)
+		held.giveBack(context.WithoutCancel(ctx), cfg, logger) // the steps have ended before
+		return nil
+	})
 	parts.add("steps", newRunners(cfg, node, held, known.cloud.compute(), logger.Named("steps")).run)
 	parts.add("leadership", func(ctx context.Context) error {
 		<-ctx.Done()

@@ -66,7 +66,7 @@ func Process(cfg config.Config, backend config.Backend, command []string) (drive
 		Command: command, Kill: cfg.Lease.Kill,
 		ReadOptions: func() ([]byte, error) { return Options(backend) },
 		Secret:      slices.Sorted(maps.Keys(backend.Secrets)),
-		Lock:        filepath.Join(cfg.DataDir, "drivers", url.PathEscape(backend.Name)+".lock"),
+		Lock:        lockOf(cfg, backend.Name),
 	}
 	open, err := process.New(processes)
 	if err != nil {
@@ -74,4 +74,9 @@ func Process(cfg config.Config, backend config.Backend, command []string) (drive
 	}
 	sites, err := process.NewReader(processes)
 	return driverhost.Backend{Open: open, Sites: sites, Targets: targets}, err
+}
+
+// lockOf returns the file that the processes of a backend's driver hold.
+func lockOf(cfg config.Config, backend string) string {
+	return filepath.Join(cfg.DataDir, "drivers", url.PathEscape(backend)+".lock")
 }

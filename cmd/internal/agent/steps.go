@@ -14,19 +14,7 @@ import (
 	"github.com/lockstep-storage/lockstep/internal/drills"
 	"github.com/lockstep-storage/lockstep/internal/servers"
 	"github.com/lockstep-storage/lockstep/internal/steps"
-	"github.com/lockstep-storage/lockstep/raftnode"
 )
-
-// leases holds the lease of each backend, by its name. A backend's driver and steps share it.
-type leases map[string]*raftnode.Lease
-
-func newLeases(cfg config.Config, process *raftnode.Process) leases {
-	all := leases{}
-	for _, backend := range cfg.Backends {
-		all[backend.Name] = process.NewLease(backend.Host(cfg.Node), backend.Cluster)
-	}
-	return all
-}
 
 // runners run the steps of a node, one for each backend.
 type runners []*steps.Member
