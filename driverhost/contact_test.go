@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/lockstep-storage/lockstep/driverhost"
+	"github.com/lockstep-storage/lockstep/fsm"
 )
 
 // measuring is a driver whose measurement a test sets.
@@ -87,4 +88,47 @@ func TestLateMeasurementOfALostSiteDoesNotBlameTheNewOne(t *testing.T) {
 			t.Errorf("%d more reports about the new site", more)
 		}
 	})
+}
+
+func TestContactSurvivesARestart(t *testing.T) {
+	for name, c := range map[string]struct {
+		noticed, switched bool          // before the restart: the site was lost; the cluster had another epoch
+		now               time.Duration // what the target says after the restart
+		least, most       time.Duration // of the lag; zero for no contact
+	}{
+		"the loss was noticed":              {noticed: true, now: -1, least: time.Second, most: time.Second},
+		"the site may have gone on":         {now: -1, least: time.Hour, most: time.Hour + time.Minute},
+		"the target knows what it has":      {now: 10 * time.Minute, least: 10 * time.Minute, most: 10 * time.Minute},
+		"the site has returned meanwhile":   {noticed: true, now: 10 * time.Minute, least: 10 * time.Minute, most: 10 * time.Minute},
+		"the cluster has left the old site": {noticed: true, switched: true, now: -1},
+	} {
+		bubble(t, name, func(t *testing.T) {
+			w, path, lost := newWorld(t), t.TempDir()+"/contact", errors.New("the site is lost")
+			d := &measuring{driver: newDriver()}
+			run := func(m measurement) *node {
+				d.next.Store(&m)
+				n := start(w, d.driver, func(cfg *driverhost.Config, svc *driverhost.Service) {
+					cfg.StatsEvery, svc.Open, svc.ContactFile = 2*time.Second, opener(d.driver, d), path
+				})
+				n.lease.grant()
+				time.Sleep(5 * time.Second)
+				return n
+			}
+			n := run(measurement{lag: time.Second})
+			if c.noticed {
+				d.next.Store(&measurement{lag: -1, problem: lost})
+				time.Sleep(5 * time.Second)
+			}
+			n.stop()
+			if c.switched {
+				w.must(fsm.RegisterService{Host: otherHost, Node: "n2", Cluster: clusterName, Targets: []string{"site-b", "site-c"}})
+				w.switchTo("f")
+			}
+			time.Sleep(time.Hour)
+			got := run(measurement{lag: c.now, problem: lost}).host.Replication(clusterName)[0].Contact
+			if lag := time.Duration(got.LagMS) * time.Millisecond; lag < c.least || lag > c.most || got.Down != (c.most > 0) {
+				t.Errorf("got %+v, want a lag of %s to %s", got, c.least, c.most)
+			}
+		})
+	}
 }

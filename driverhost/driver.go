@@ -164,6 +164,7 @@ type Capabilities struct {
 	NameID          bool // every call honours [Volume].NameID; without it, the driver serves no backend that has such a volume
 	Drill           bool // [Driller]
 	Prepare         bool // [Preparer]
+	Idles           bool // outside its calls, the driver works only through [Background]; its process then outlives a lease while it is idle
 }
 
 // SiteReader reports every configured site of a backend, ordered by backend id. It only
@@ -172,7 +173,7 @@ type Capabilities struct {
 // If a site does not answer, SiteReader must report it with an Error within 2 seconds. A
 // lost site must not hide the other sites, nor keep a service from starting during a
 // disaster. A planned failover is rejected before the drain unless some member's reader
-// returns the identity of the target.
+// returns the identity of the target. A site that is [Awaited] gets [SlowSite] instead.
 type SiteReader func(ctx context.Context) ([]SiteReport, error)
 
 // Backend is a configured driver that is not open.
@@ -183,8 +184,8 @@ type Backend struct {
 }
 
 // Opener opens a driver. The new driver knows nothing that an earlier one was told. An
-// opener must work while the primary site is lost, because services must be able to start
-// during a disaster.
+// opener must work while the site in use is lost, because services must be able to start
+// during a disaster. The driver must then fail over with its target alone.
 type Opener func(ctx context.Context, req OpenRequest) (Process, error)
 
 // Process is an open driver. It can end by itself, for example if it crashes. What it was

@@ -100,8 +100,8 @@ func (w *worker) credentials(ctx context.Context, s *fsm.State, c Connection) (s
 	return data, nil
 }
 
-// keepWithin is how long a member tries to commit a late answer, which delays a drain.
-const keepWithin = 2 * time.Second
+// keepWithin is how long a member tries to commit a late answer. It covers slow syncs, and delays a drain.
+const keepWithin = 10 * time.Second
 
 // keepExport commits what the driver has reported. The storage has the new passwords even if the
 // client has given up.

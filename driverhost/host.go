@@ -64,6 +64,10 @@ type Service struct {
 	Open    Opener
 	Sites   SiteReader
 	Lease   Lease
+
+	// ContactFile keeps the last measurement in which the active site worked over a restart. Empty
+	// keeps it in memory only.
+	ContactFile string
 }
 
 // Config configures a host. Fields without a default are required.

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/lockstep-storage/lockstep/fsm"
@@ -18,36 +19,16 @@ const hungAfter = 2 * time.Second
 // service reports an error. The call continues, and its success clears the error.
 const answerWithin = 10 * time.Second //mutant:hung-start-shown-as-current
 
-// wakeWithin is how long a driver may take to open during a move. An operator then watches all
-// drivers load at once, and no user's request waits for them.
+// wakeWithin is how long a driver may take to load on a busy node. No forced failover ends an Open
+// sooner, once the member can drain. During a move, the service reports no error sooner: an operator
+// then watches all drivers load at once, and no user's request waits for them.
 const wakeWithin = time.Minute
 
 // errNoAnswer means that a driver does not return from a call to its storage.
 var errNoAnswer = errors.New("the storage does not answer")
 
-// after runs act after d, unless the caller calls stop first. stop waits for an act that
-// is running.
-func after(d time.Duration, act func()) (stop func()) {
-	stopped := make(chan struct{})
-	var wg sync.WaitGroup
-	wg.Go(func() {
-		timer := time.NewTimer(d)
-		defer timer.Stop()
-		select {
-		case <-timer.C:
-			act()
-		case <-stopped:
-		}
-	})
-	return func() {
-		close(stopped)
-		wg.Wait()
-	}
-}
-
-// openDriver opens a driver, and reports an Open that takes long. It ends an Open that
-// holds up a forced failover, or whose site the cluster has left. Such an Open may
-// never return from a lost site.
+// openDriver opens a driver, and reports an Open that takes long. It ends an Open whose site the
+// cluster has left, or that holds up a forced failover. Such an Open may never return from a lost site.
 func (w *worker) openDriver(ctx context.Context, req OpenRequest) (Process, error) {
 	patience := answerWithin
 	if w.cfg.State.Applied().Moving() != nil {
@@ -58,16 +39,33 @@ func (w *worker) openDriver(ctx context.Context, req OpenRequest) (Process, erro
 	var wg sync.WaitGroup
 	defer wg.Wait()
 	defer cancel(context.Canceled)
+	// Opening passes no gate, so a member drains as soon as the earlier driver is gone. A driver that
+	// takes long to load then need not begin again.
+	var alone atomic.Bool
+	req.OnAlone = func() {
+		alone.Store(true)
+		w.noteStuck(false)
+		wg.Go(func() { w.drainWhileOpening(ctx) })
+	}
+	began := time.Now()
 	wg.Go(func() {
 		failover := ""
-		wanted, stop := w.while(ctx, func(s *fsm.State) bool {
+		current, stopCurrent := w.while(ctx, func(s *fsm.State) bool { return tokenOf(s, w.svc.Host).Epoch == req.Token.Epoch })
+		defer stopCurrent()
+		wanted, stop := w.while(current, func(s *fsm.State) bool {
 			if f, drains := w.forcedDrainIn(s); drains && f != w.cancelledFor {
 				failover = f
 			}
-			return failover == "" && tokenOf(s, w.svc.Host).Epoch == req.Token.Epoch
+			return failover == ""
 		})
-		defer stop()
 		<-wanted.Done()
+		stop()
+		if alone.Load() {
+			select {
+			case <-time.After(time.Until(began.Add(wakeWithin))):
+			case <-current.Done():
+			}
+		}
 		select {
 		case <-time.After(hungAfter):
 			w.cancelledFor = failover
@@ -76,6 +74,22 @@ func (w *worker) openDriver(ctx context.Context, req OpenRequest) (Process, erro
 		}
 	})
 	return w.svc.Open(ctx, req)
+}
+
+// drainWhileOpening reports each drain that is due, until ctx ends. No earlier driver may be left.
+func (w *worker) drainWhileOpening(ctx context.Context) {
+	pause := newBackoff(w.cfg.Retry)
+	for ctx.Err() == nil {
+		task, due, changed := w.nextTask()
+		if due && task.Kind == fsm.TaskDrain && w.drain(ctx, task) != nil {
+			pause.wait(ctx)
+			continue
+		}
+		select {
+		case <-changed:
+		case <-ctx.Done():
+		}
+	}
 }
 
 // killHung kills the driver's process if one of its calls holds up the drain of a forced
@@ -134,10 +148,10 @@ func (w *worker) drainsWithin(ctx context.Context, f string) bool {
 		return owed && now == f
 	})
 	defer stop()
-	timer := time.NewTimer(hungAfter)
-	defer timer.Stop()
+	hung := make(chan struct{})
+	defer after(hungAfter, func() { close(hung) })()
 	select {
-	case <-timer.C:
+	case <-hung:
 		return false
 	case <-wanted.Done():
 		return true

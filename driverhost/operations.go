@@ -175,6 +175,9 @@ func (w *worker) callAdmitted(ctx context.Context, driver Process, op fsm.Operat
 		res.done, res.failure = call(admitted, w.describer(admitted, driver), token)
 	}
 	cancelled := context.Cause(admitted)
+	if lostOnlyLease(admitted, res.failure) { //mutant:lapse-counts-as-a-loss
+		cancelled = ErrLeaseEnded
+	}
 	leave()
 	if errors.Is(res.failure, ErrDriverLost) && (cancelled == nil || errors.Is(cancelled, ErrDriverLost)) {
 		w.noteLoss(op.ID)
@@ -190,7 +193,7 @@ func interrupted(failure, cancelled error) error {
 		return failure
 	case failure != nil && cancelled != nil:
 		return cancelled
-	case errors.Is(failure, ErrFenced), errors.Is(failure, ErrLeaseEnded): // the driver may notice the end of the lease first
+	case errors.Is(failure, ErrFenced):
 		return failure
 	}
 	return nil

@@ -16,7 +16,7 @@ import (
 // reportOutcome reports how an attempt ended: the target is promoted, the driver guarantees
 // that nothing is promoted, or the outcome is unknown.
 func (w *worker) reportOutcome(ctx context.Context, a claimedAttempt, out outcome) error {
-	ctx, stop := outliveDriver(ctx, out.err) //mutant:lost-driver-cancels-the-report
+	ctx, stop := w.outliveDriver(ctx, out.err) //mutant:lost-driver-cancels-the-report
 	defer stop()
 	switch {
 	case out.err == nil:
@@ -29,14 +29,13 @@ func (w *worker) reportOutcome(ctx context.Context, a claimedAttempt, out outcom
 		event = "promotion not begun"
 	}
 	w.logger.Warn(event, "failover", a.task.Failover, "attempt", a.task.Attempt, "error", out.err)
-	return w.endAttempt(ctx, a, out.err)
+	return w.endAttempt(ctx, a, out)
 }
 
-// outliveDriver returns a context that ends with ctx, but two seconds later if the driver is
-// lost. Without its report, this member would repeat the attempt, and no other would
-// get its turn. The time is short, because the agent may be stopping. It may not be enough for
-// the results of very many volumes.
-func outliveDriver(ctx context.Context, failure error) (_ context.Context, stop func()) {
+// outliveDriver returns a context that ends with ctx, but later if the driver is lost. Without its
+// report, this member would repeat the attempt, and no other would get its turn. An agent that is
+// stopping waits only two seconds.
+func (w *worker) outliveDriver(ctx context.Context, failure error) (_ context.Context, stop func()) {
 	if cause := context.Cause(ctx); cause != nil && !errors.Is(cause, ErrDriverLost) {
 		return ctx, func() {}
 	}
@@ -49,6 +48,11 @@ func outliveDriver(ctx context.Context, failure error) (_ context.Context, stop 
 		case <-longer.Done():
 		}
 		if errors.Is(failure, ErrDriverLost) || errors.Is(context.Cause(ctx), ErrDriverLost) {
+			select {
+			case <-time.After(reportTimeout):
+			case <-w.stopped:
+			case <-longer.Done():
+			}
 			select {
 			case <-time.After(2 * time.Second):
 			case <-longer.Done():
@@ -94,10 +98,10 @@ func (w *worker) reportRefusal(ctx context.Context, a claimedAttempt, out outcom
 }
 
 // endAttempt reports an attempt without a result.
-func (w *worker) endAttempt(ctx context.Context, a claimedAttempt, failure error) error {
+func (w *worker) endAttempt(ctx context.Context, a claimedAttempt, out outcome) error {
 	return w.report(ctx, fsm.AttemptEnded{
 		Failover: a.task.Failover, Attempt: a.task.Attempt, ClaimIndex: a.claim,
-		NotBegun: errors.Is(failure, ErrNotBegun), Error: text(failure.Error()),
+		NotBegun: errors.Is(out.err, ErrNotBegun), Error: text(out.err.Error()), LeaseLost: out.lapsed,
 	})
 }
 
@@ -120,7 +124,7 @@ func (w *worker) complete(ctx context.Context, a claimedAttempt, out outcome) er
 		if err := w.stageAll(ctx, a, round); err != nil {
 			w.logger.Error("promotion results not staged", "failover", a.task.Failover, "error", err)
 			if code := fsm.CodeOf(err); code == fsm.ErrTooLarge || code == fsm.ErrInvalid {
-				return w.endAttempt(ctx, a, err)
+				return w.endAttempt(ctx, a, outcome{err: err})
 			}
 			return err
 		}

@@ -26,6 +26,7 @@ type claimedAttempt struct {
 type outcome struct {
 	result   FailoverResult
 	err      error
+	lapsed   bool             // the call failed when its lease ended, and the log format can say so
 	reopened bool             // the driver promoted nothing, and opened the old site again under the same claim
 	oldSite  fsm.OldSiteState // state of the site that was left; empty if none was
 }
@@ -55,6 +56,14 @@ func (w *worker) promote(ctx context.Context, driver Driver, task fsm.Task) erro
 	defer forget()
 	if err := w.mayCall(claimed, a); err != nil {
 		return err
+	}
+	if w.unreachable(sites, task.Target) { // it may only be slow. The claim came first, so the leader waits.
+		if sites, err = w.verifySites(WithAwaited(claimed, []string{task.Target}), driver); err != nil { //mutant:slow-target-taken-for-lost
+			return err
+		}
+		if err := w.mayCall(claimed, a); err != nil {
+			return err
+		}
 	}
 	out := outcome{err: ErrTargetUnreachable}
 	if !w.unreachable(sites, task.Target) { //mutant:hung-target-promoted
@@ -137,7 +146,11 @@ func (w *worker) execute(ctx context.Context, driver Driver, a claimedAttempt) o
 		out.result.Volumes = append(out.result.Volumes, stayed(a.others)...)
 		w.findSnapshots(ctx, driver, a, out.result)
 	}
-	if lost := w.mayCall(ctx, a); lost != nil && errors.Is(out.err, ErrNotBegun) && !out.reopened {
+	out.lapsed = !out.reopened && lostOnlyLease(ctx, out.err) && w.supports(fsm.AttemptEnded{LeaseLost: true}) //mutant:lapse-fails-the-attempt
+	switch lost := w.mayCall(ctx, a); {
+	case out.lapsed && refuses(out.err): // nothing is promoted, but the driver may agree under the next lease
+		out.err = fmt.Errorf("%w: %s", ErrNotBegun, out.err.Error())
+	case !out.lapsed && lost != nil && errors.Is(out.err, ErrNotBegun) && !out.reopened:
 		// Drop the error's type: the lost lease stopped the call, not the target. The same
 		// member may succeed under its next lease.
 		out.err = errors.New(errors.Join(lost, out.err).Error())

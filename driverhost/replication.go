@@ -62,11 +62,10 @@ func (w *worker) contactOf(target TargetStats) fsm.Contact {
 	if w.contact == nil {
 		return fsm.Contact{}
 	}
-	i := slices.IndexFunc(w.contact.Targets, func(t TargetStats) bool { return t.BackendID == target.BackendID })
-	if i < 0 { // it was the active site then
+	lag, measured := w.contact.Lags[target.BackendID]
+	if !measured { // it was the active site then
 		return fsm.Contact{}
 	}
-	lag := w.contact.Targets[i].Lag
 	if lag < 0 { // the target was away then, and the lag has only grown since
 		lag = target.Lag
 	}

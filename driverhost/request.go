@@ -155,6 +155,9 @@ type OpenRequest struct {
 	// survive SIGKILL, and with false when they are gone.
 	OnStuck func(stuck bool)
 
+	// OnAlone, if not nil, is called once no process of an earlier driver is left.
+	OnAlone func()
+
 	// Lock waits until this member holds a lock that excludes the others of its cluster, or
 	// until ctx ends. The opener may call it only once no process of an earlier driver is
 	// left. It calls unlock when the driver has released the lock, or has ended. Nil grants

@@ -13,8 +13,8 @@ import (
 	"github.com/lockstep-storage/lockstep/fsm/explain"
 )
 
-// sitesTimeout bounds one read of the sites.
-const sitesTimeout = 15 * time.Second
+// sitesTimeout bounds one read of the sites, which may include the start of a process on a busy node.
+const sitesTimeout = time.Minute
 
 // errForeign means that a member must not work, because its storage or its registration
 // belongs to another cluster.

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"sync"
 	"time"
 
 	"github.com/lockstep-storage/lockstep/fsm"
@@ -20,7 +19,7 @@ func (w *worker) measure(ctx context.Context, driver Driver) {
 	for {
 		told := w.gate.lastTold()
 		err := w.measureOnce(ctx, driver)
-		if err != nil && ctx.Err() == nil {
+		if err != nil && ctx.Err() == nil && !errors.Is(err, ErrLeaseEnded) {
 			err = w.reportUnusable(ctx, told, err)
 		}
 		if err == nil {
@@ -41,27 +40,33 @@ func (w *worker) measure(ctx context.Context, driver Driver) {
 	}
 }
 
-// measureOnce stores the stats, and returns why the active site is unusable, or nil.
+// measureOnce stores the stats, and returns why the active site is unusable, or nil. A measurement
+// that has lost its lease says nothing about the site, and returns [ErrLeaseEnded].
 func (w *worker) measureOnce(ctx context.Context, driver Driver) error {
+	held, _ := w.svc.Lease.Current()
+	if held == nil {
+		return ErrLeaseEnded
+	}
 	told := w.gate.lastTold()
-	attempt, cancel := context.WithTimeout(ctx, 10*w.cfg.StatsEvery)
-	var wg sync.WaitGroup
-	defer wg.Wait()
-	defer cancel()
-	wg.Go(func() { // a driver that hangs in its storage ignores its context
-		<-attempt.Done()
-		if errors.Is(attempt.Err(), context.DeadlineExceeded) && ctx.Err() == nil {
-			if err := w.reportUnusable(ctx, told, errNoAnswer); err != nil {
-				w.logger.Debug("unresponsive storage not reported", "error", err)
-			}
+	attempt, end := withLease(ctx, held, w.svc.Lease)
+	defer end(context.Canceled)
+	stop := after(10*w.cfg.StatsEvery, func() { // a driver that hangs in its storage ignores its context
+		end(errNoAnswer)
+		w.noteStats(&Stats{At: time.Now()}, told, errNoAnswer)
+		if err := w.reportUnusable(ctx, told, errNoAnswer); err != nil {
+			w.logger.Debug("unresponsive storage not reported", "error", err)
 		}
 	})
 	stats, err := driver.Stats(attempt)
+	stop()
+	if lostOnlyLease(attempt, err) { //mutant:lapse-blames-the-site
+		return ErrLeaseEnded
+	}
 	if stats.At.IsZero() { // a driver whose active site is lost may measure only the targets
 		stats.At = time.Now()
 	}
-	if err == nil || len(stats.Targets) > 0 {
-		w.noteStats(&stats, err)
+	if err == nil || len(stats.Targets) > 0 || ctx.Err() == nil && !errors.Is(err, ErrDriverLost) {
+		w.noteStats(&stats, told, err)
 	}
 	w.noteAbilities(driver, &stats, err)
 	if err != nil {
@@ -70,13 +75,23 @@ func (w *worker) measureOnce(ctx context.Context, driver Driver) error {
 	return nil
 }
 
-// noteStats keeps a measurement. The problem is that of the active site.
-func (w *worker) noteStats(stats *Stats, problem error) {
+// noteStats keeps a measurement of a driver that was told an epoch, or 0. The problem is that of
+// the active site.
+func (w *worker) noteStats(stats *Stats, told uint64, problem error) {
+	var contact *keptContact
+	w.state.View(func(s *fsm.State) { contact = w.contactIn(s, stats) })
+	if problem == nil && told != contact.Token.Epoch {
+		contact.Token = Token{} // the driver may have measured a site that the cluster has left
+	}
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	w.stats = stats
-	if w.down = problem != nil; !w.down {
-		w.contact = stats
+	w.noteContact(contact, stats, problem)
+	w.down = problem != nil
+	switch {
+	case problem == nil || len(stats.Targets) > 0:
+		w.stats = stats
+	case w.stats == nil && w.contact != nil: // the contact of an earlier agent is all that is known
+		w.stats = w.contact.stats()
 	}
 	for _, target := range stats.Targets {
 		if w.past[target.BackendID] == nil {
@@ -120,7 +135,7 @@ func (w *worker) lastStats() (Stats, bool) {
 func (w *worker) forgetStats() {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	w.stats, w.contact, w.sites = nil, nil, nil
+	w.stats, w.contact, w.restored, w.sites = nil, nil, nil, nil
 	clear(w.past)
 }
 

@@ -70,7 +70,9 @@ func (w *worker) switchTo(ctx context.Context, driver Driver, task fsm.Task) err
 func (w *worker) measureTold(ctx context.Context, driver Driver) error {
 	ctx, cancel := context.WithTimeout(ctx, hungAfter)
 	defer cancel()
-	if err := w.measureOnce(ctx, driver); ctx.Err() == nil {
+	w.ungated.Add(1) // the next drain cannot begin before the call returns
+	defer w.ungated.Add(-1)
+	if err := w.measureOnce(ctx, driver); ctx.Err() == nil && !errors.Is(err, ErrLeaseEnded) {
 		w.awaitAbilities(ctx)
 		return err
 	}
@@ -96,6 +98,9 @@ func (w *worker) tellSite(ctx context.Context, driver Driver, s *fsm.State, task
 			Token: Token{Epoch: task.Epoch, Claim: task.Claim}, ActiveBackendID: task.Target, Identity: w.identity(task.Target), //mutant:failback-without-a-name
 			Groups: groupsElsewhere(s, task), Inherited: s.Move().Phase == fsm.MoveChecking,
 		})
+	}
+	if lostOnlyLease(ctx, problem) {
+		return nil, ErrLeaseEnded
 	}
 	return problem, context.Cause(ctx) //mutant:told-although-cancelled
 }

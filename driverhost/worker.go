@@ -27,7 +27,6 @@ type worker struct {
 
 	mu        sync.Mutex
 	stats     *Stats
-	contact   *Stats              // the last ones without an error
 	down      bool                // stats came with an error
 	past      map[string]*pastLag // by target
 	sites     []SiteReport        // the sites as last read, together with stats
@@ -38,6 +37,12 @@ type worker struct {
 	condition condition           // condition of the driver
 	noted     chan struct{}       // closed and replaced when condition changes
 
+	contact     *keptContact  // the last stats without an error; under mu, like the next two
+	restored    *keptContact  // those of an earlier agent, until the first measurement
+	contactKept time.Time     // when contact was last due to be written
+	contactDue  chan struct{} // capacity one
+
+	stopped      <-chan struct{}              // closed when the worker must end
 	ungated      atomic.Int32                 // running driver calls that bypass the gate
 	driverSites  atomic.Pointer[SiteReader]   // of the open driver; nil without one
 	capabilities atomic.Pointer[Capabilities] // of the last driver that was opened; nil before the first
@@ -55,7 +60,7 @@ func newWorker(cfg Config, svc Service, starts starts) *worker {
 	return &worker{
 		svc: svc, cfg: cfg, starts: starts, state: view{cfg.State, svc.Host}, gate: newGate(svc.Host, cfg.State, svc.Lease),
 		logger: cfg.Logger.With("service", svc.Host), lost: map[uint64]int{}, past: map[string]*pastLag{}, suspect: make(chan struct{}, 1),
-		suspectCopy: make(chan struct{}, 1), requests: make(chan request), noted: make(chan struct{}), condition: condition{locks: map[uint64]string{}},
+		suspectCopy: make(chan struct{}, 1), contactDue: make(chan struct{}, 1), requests: make(chan request), noted: make(chan struct{}), condition: condition{locks: map[uint64]string{}},
 	}
 }
 
@@ -65,6 +70,11 @@ func (w *worker) run(ctx context.Context) {
 	var wg sync.WaitGroup
 	defer wg.Wait()
 	defer cancel()
+	w.stopped = ctx.Done()
+	if w.svc.ContactFile != "" {
+		w.restoreContact()
+		wg.Go(func() { w.writeContacts(ctx) })
+	}
 	wg.Go(func() { w.register(ctx) })
 	wg.Go(func() { w.gate.watch(ctx) })
 	wg.Go(func() { w.logProgress(ctx) })

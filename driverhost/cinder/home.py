@@ -12,7 +12,7 @@ from concurrent import futures
 from typing import Any
 
 import turns
-from lockstep_driver import allowed, carried
+from lockstep_driver import allowed, carried, passive
 
 
 class Home:
@@ -20,7 +20,8 @@ class Home:
 
     def __init__(self) -> None:
         self._thread = futures.ThreadPoolExecutor(1, "cinder")
-        self._id = self._thread.submit(threading.get_ident).result()
+        with passive():  # it works only for callers, which count
+            self._id = self._thread.submit(threading.get_ident).result()
 
     def hosting(self, work: Callable[..., Any], patience: float = math.inf, instead: Callable[..., Any] | None = None) -> Callable[..., Any]:
         """Return a function that does the work at home, as part of its caller's call.

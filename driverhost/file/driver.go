@@ -85,7 +85,7 @@ func (d *Driver) About() driverhost.About {
 func (d *Driver) Capabilities() driverhost.Capabilities {
 	return driverhost.Capabilities{
 		Failover: true, ActiveActive: true, Demote: true, Groups: true, Copy: true, Manage: true, Retype: true, Find: true, Discard: true,
-		Images: true, Revert: true, ManageSnapshots: true, Inherit: true, Drill: true, Connect: d.cfg.exported(),
+		Images: true, Revert: true, ManageSnapshots: true, Inherit: true, Drill: true, Connect: d.cfg.exported(), Idles: true,
 	}
 }
 
@@ -122,6 +122,7 @@ func (d *Driver) call(ctx context.Context, token driverhost.Token, e JournalEntr
 }
 
 func (d *Driver) callAt(ctx context.Context, s *site, token driverhost.Token, e JournalEntry, effect func(s *site) error) error {
+	defer s.storage.need()()
 	return s.exclusive(ctx, func(st siteState) error {
 		err := s.enter(st, token)
 		if err == nil {

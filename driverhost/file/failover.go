@@ -26,6 +26,9 @@ import (
 // backend. Step 3 begins only after all of them have passed step 2.
 func (d *Driver) Failover(ctx context.Context, req driverhost.FailoverRequest) (driverhost.FailoverResult, error) {
 	var res driverhost.FailoverResult
+	if target, ok := d.sites[req.Target]; ok {
+		defer target.storage.need()()
+	}
 	if err := d.checkTarget(req); err != nil {
 		return res, fmt.Errorf("fail over to %s: %w", req.Target, err)
 	}

@@ -74,6 +74,43 @@ func TestSiteInUseThatHangsIsLost(t *testing.T) {
 	})
 }
 
+// A target whose reads take longer than those of a lost site is still promoted.
+func TestSlowTargetIsPromoted(t *testing.T) {
+	t.Parallel()
+	b := newBackend(t, secondary)
+	d := b.open("n1", primary)
+	v := replicated("v")
+	create(t, d, epoch(1), v)
+	b.synced(d, secondary)
+	must(t, d.Close())
+	slowly := func(call func()) {
+		path := b.path(secondary, "token")
+		token, err := os.ReadFile(path)
+		must(t, errors.Join(err, os.Rename(path, path+".away"), syscall.Mkfifo(path, 0o600)))
+		fifo, err := os.OpenFile(path, os.O_RDWR, 0)
+		must(t, err)
+		ended := make(chan struct{})
+		go func() {
+			defer close(ended)
+			call()
+		}()
+		time.Sleep(3 * time.Second) // the storage's delay
+		_, err = fifo.Write(token)
+		must(t, errors.Join(err, os.Rename(path+".away", path), fifo.Close()))
+		<-ended
+	}
+	slowly(func() {
+		if sites, err := d.Sites(driverhost.WithAwaited(t.Context(), []string{secondary})); err != nil || sites[1].Identity == "" {
+			t.Errorf("sites: %+v, %v", sites, err)
+		}
+	})
+	slowly(func() {
+		if _, err := failover(t.Context(), d, epoch(2), secondary, v); err != nil {
+			t.Error(err)
+		}
+	})
+}
+
 // The site that does not answer may be the active one. An empty primary must not become
 // active instead.
 func TestNoBackendIsCreatedAgainWhileASiteHangs(t *testing.T) {

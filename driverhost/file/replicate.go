@@ -54,22 +54,28 @@ func newMemory() *memory {
 // replicateTo keeps dst up to date whenever another site is active. All members do this,
 // and the replication lock admits one at a time.
 func (d *Driver) replicateTo(ctx context.Context, dst *site) {
-	log := d.log.With("site", dst.id)
 	m, ofGroups := newMemory(), map[string]*memory{}
 	for {
 		started := time.Now()
-		err := errors.Join(d.replicateOnce(ctx, dst, m), d.replicateGroups(ctx, dst, ofGroups))
-		if ctx.Err() != nil {
-			return
-		}
-		if news := d.faults.set(dst.id, err); news && err != nil {
-			log.Warn("replication failed", "error", err)
-		} else if news {
-			log.Info("replication recovered")
+		if leased, done, err := driverhost.Background(ctx); err == nil {
+			err = errors.Join(d.replicateOnce(leased, dst, m), d.replicateGroups(leased, dst, ofGroups))
+			if driverhost.Allowed(leased) == nil { // a round that lost its lease says nothing about the target
+				d.noteRound(dst, err)
+			}
+			done()
 		}
 		if sleep(ctx, d.cfg.ReplicationInterval-time.Since(started)) != nil {
 			return
 		}
+	}
+}
+
+// noteRound records how a round ended, and logs a change.
+func (d *Driver) noteRound(dst *site, err error) {
+	if news := d.faults.set(dst.id, err); news && err != nil {
+		d.log.Warn("replication failed", "site", dst.id, "error", err)
+	} else if news {
+		d.log.Info("replication recovered", "site", dst.id)
 	}
 }
 

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -29,27 +30,45 @@ type storage struct {
 	mu sync.Mutex
 	id string // empty: any identity
 
-	reading chan struct{} // capacity one; the running read holds it
-	silent  atomic.Bool   // the running read has taken too long
+	turn   chan struct{} // capacity one; the running read has taken its element
+	silent atomic.Bool   // the running read has taken too long
+	needed atomic.Int32  // running calls that cannot do without this storage
 }
 
-func newStorage() *storage { return &storage{reading: make(chan struct{}, 1)} }
+// need gives reads [driverhost.SlowSite] instead of answerWithin, until the caller calls done.
+func (s *storage) need() (done func()) {
+	s.needed.Add(1)
+	return func() { s.needed.Add(-1) }
+}
 
-// ask returns what read returns, or errNoAnswer after answerWithin. A read that hangs
-// keeps one goroutine until the kernel releases it. Meanwhile, further reads fail at
-// once.
-func (s *storage) ask(read func() (siteState, error)) (st siteState, err error) {
-	timer := time.NewTimer(answerWithin)
-	defer timer.Stop()
-	select {
-	case s.reading <- struct{}{}:
-	default:
-		if s.silent.Load() {
-			return st, errNoAnswer
-		}
+// await reports whether a read has ended in time. A stall of this process does not count: the
+// read has stalled with it.
+func (s *storage) await(ended <-chan struct{}) bool {
+	const step = answerWithin / 4
+	for waited := time.Duration(0); waited < answerWithin || s.needed.Load() > 0 && waited < driverhost.SlowSite; waited += step { //mutant:hung-site-is-waited-for
 		select {
-		case s.reading <- struct{}{}:
-		case <-timer.C:
+		case <-ended:
+			return true
+		case <-time.After(step):
+		}
+	}
+	return false
+}
+
+func newStorage() *storage {
+	s := &storage{turn: make(chan struct{}, 1)}
+	s.turn <- struct{}{}
+	return s
+}
+
+// ask returns what read returns, or errNoAnswer if that takes too long. A read that hangs
+// keeps one goroutine until the kernel releases it. Meanwhile, further reads fail at
+// once, unless the storage is needed.
+func (s *storage) ask(read func() (siteState, error)) (st siteState, err error) {
+	select {
+	case <-s.turn:
+	default:
+		if s.silent.Load() && s.needed.Load() == 0 || !s.await(s.turn) {
 			return st, errNoAnswer
 		}
 	}
@@ -59,17 +78,14 @@ func (s *storage) ask(read func() (siteState, error)) (st siteState, err error) 
 	go func() {
 		got, failure = read()
 		s.silent.Store(false)
-		<-s.reading
+		s.turn <- struct{}{}
 		close(answered)
 	}()
-	timer.Reset(answerWithin) //mutant:hung-site-is-waited-for
-	select {
-	case <-answered:
-		return got, failure
-	case <-timer.C:
+	if !s.await(answered) {
 		s.silent.Store(true)
 		return st, errNoAnswer
 	}
+	return got, failure
 }
 
 func (s *storage) bind(identity string) {
@@ -127,7 +143,7 @@ func (l *siteReader) read(ctx context.Context, sites map[string]*site, ids []str
 		begun[i] = l.begin(sites[id])
 	}
 	for i, id := range ids {
-		if begun[i].answers(ctx) {
+		if begun[i].answers(ctx, slices.Contains(driverhost.Awaited(ctx), id)) {
 			reports[i] = begun[i].report
 		} else {
 			reports[i] = driverhost.SiteReport{BackendID: id, Error: fmt.Sprintf("site %s: %s does not answer", id, sites[id].dir)}
@@ -156,9 +172,14 @@ func (l *siteReader) begin(s *site) *siteRead {
 }
 
 // answers reports whether the read ends in time. After a timeout, it does not wait for
-// the same read again, because an executor must claim its attempt soon.
-func (k *siteRead) answers(ctx context.Context) bool {
-	ctx, cancel := context.WithDeadline(ctx, k.began.Add(answerWithin))
+// the same read again, because an executor must claim its attempt soon. An awaited site is
+// the exception.
+func (k *siteRead) answers(ctx context.Context, awaited bool) bool {
+	latest := k.began.Add(answerWithin)
+	if awaited {
+		latest = time.Now().Add(driverhost.SlowSite)
+	}
+	ctx, cancel := context.WithDeadline(ctx, latest)
 	defer cancel()
 	select {
 	case <-k.ended:

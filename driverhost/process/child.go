@@ -7,6 +7,7 @@ import (
 	"io"
 	"os"
 	"os/exec"
+	"regexp"
 	"strconv"
 	"sync"
 	"syscall"
@@ -175,6 +176,20 @@ func (c *child) running() error {
 	default:
 		return nil
 	}
+}
+
+// pendingSignals finds the signals of a process as a whole, in what the kernel says about it.
+var pendingSignals = regexp.MustCompile(`(?m)^ShdPnd:\s+([0-9a-f]{16})$`)
+
+// dying reports whether the process has got SIGKILL and is still there, perhaps stuck.
+func (c *child) dying() bool {
+	status, _ := os.ReadFile("/proc/" + strconv.Itoa(c.cmd.Process.Pid) + "/status") // empty once it is reaped
+	found := pendingSignals.FindSubmatch(status)
+	if found == nil {
+		return false
+	}
+	mask, _ := strconv.ParseUint(string(found[1]), 16, 64) // the pattern admits only numbers
+	return mask&(1<<(unix.SIGKILL-1)) != 0
 }
 
 // awaitExit waits until the exit of a process is noticed that has closed its connections.

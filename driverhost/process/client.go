@@ -41,8 +41,11 @@ type Config struct {
 	ReadOptions func() ([]byte, error) `json:"-"`
 
 	// StartTimeout bounds the time from the start of the process to its first answer. The
-	// default is 10s.
+	// default is a minute, because a busy or stalled node takes long.
 	StartTimeout time.Duration
+
+	// EndIdle ends even an idle driver after its lease, as it would end with a running call.
+	EndIdle bool
 }
 
 // The schedule within K, counted from the end of the lease. Calls are cancelled at 0.
@@ -75,7 +78,7 @@ func (c *Config) check() error {
 		return fmt.Errorf("kill: %v is not greater than 0", c.Kill)
 	}
 	if c.StartTimeout <= 0 {
-		c.StartTimeout = 10 * time.Second
+		c.StartTimeout = time.Minute
 	}
 	if err := os.MkdirAll(filepath.Dir(c.Lock), 0o700); err != nil {
 		return fmt.Errorf("directory of the lock: %w", err)
@@ -95,6 +98,8 @@ type remote struct {
 	sockets string // directory of the driver's socket
 	driver  services
 	calls   atomic.Uint64
+	working atomic.Int64 // running calls that may change the storage
+	idles   atomic.Bool  // the driver is open, and has the capability
 
 	about        driverhost.About        // as reported at Open
 	capabilities driverhost.Capabilities // as reported at Open
@@ -126,6 +131,9 @@ func (c Config) open(ctx context.Context, req driverhost.OpenRequest) (driverhos
 	lock, err := c.awaitPredecessor(ctx, logger, req.OnStuck)
 	if err != nil {
 		return nil, err
+	}
+	if req.OnAlone != nil {
+		req.OnAlone()
 	}
 	if err := c.readOptions(); err != nil {
 		return nil, c.markIfNothingLeft(errors.Join(err, lock.Close()))
@@ -161,9 +169,10 @@ func (r *remote) open(ctx context.Context, req driverhost.OpenRequest) error {
 	out, err := r.driver.Open(ctx, &driverpb.OpenRequest{
 		Call: callWith(req.Token), Node: req.Node, Host: req.Host, Cluster: req.Cluster, ActiveBackendId: req.ActiveBackendID,
 		Options: r.cfg.Options, KillAfter: int64(r.cfg.killAfter()), LogLevel: r.logger.GetLevel().String(), Identities: req.Identities, Used: req.Used,
-		Directory: utf8Of(r.cfg.Lock + ".files"),
+		Directory: utf8Of(r.cfg.Lock + ".files"), MayIdle: !r.cfg.EndIdle,
 	})
 	r.about, r.capabilities = aboutOf(out.GetAbout()), capabilitiesOf(out.GetCapabilities())
+	r.idles.Store(r.capabilities.Idles && !r.cfg.EndIdle)
 	return err
 }
 

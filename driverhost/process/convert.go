@@ -342,7 +342,7 @@ func capabilitiesToWire(c driverhost.Capabilities) *driverpb.Capabilities {
 		Connect: c.Connect, Reprotect: c.Reprotect, Known: c.Known, Find: c.Find, Discard: c.Discard, Whole: c.Whole, Export: c.Export, Tend: c.Tend,
 		KeepsGroups: c.KeepsGroups, Images: c.Images, CloneImage: c.CloneImage, Revert: c.Revert,
 		ManageSnapshots: c.ManageSnapshots, GroupSnapshots: c.GroupSnapshots, Disconnect: c.Disconnect, Inherit: c.Inherit, NameId: c.NameID, Drill: c.Drill,
-		Prepare: c.Prepare,
+		Prepare: c.Prepare, Idles: c.Idles,
 	}
 }
 
@@ -353,7 +353,7 @@ func capabilitiesOf(c *driverpb.Capabilities) driverhost.Capabilities {
 		Find: c.GetFind(), Discard: c.GetDiscard(), Whole: c.GetWhole(), Export: c.GetExport(), Tend: c.GetTend(), KeepsGroups: c.GetKeepsGroups(),
 		Images: c.GetImages(), CloneImage: c.GetCloneImage(), Revert: c.GetRevert(),
 		ManageSnapshots: c.GetManageSnapshots(), GroupSnapshots: c.GetGroupSnapshots(), Disconnect: c.GetDisconnect(),
-		Inherit: c.GetInherit(), NameID: c.GetNameId(), Drill: c.GetDrill(), Prepare: c.GetPrepare(),
+		Inherit: c.GetInherit(), NameID: c.GetNameId(), Drill: c.GetDrill(), Prepare: c.GetPrepare(), Idles: c.GetIdles(),
 	}
 }
 

@@ -123,9 +123,9 @@ func TestDriverDiesWithItsAgent(t *testing.T) {
 	}
 }
 
-func startAgent(t *testing.T, dir, volume string) *exec.Cmd {
+func startAgent(t *testing.T, dir, volume string, options ...string) *exec.Cmd {
 	t.Helper()
-	cmd := exec.CommandContext(context.Background(), os.Args[0], "agent", dir, volume)
+	cmd := exec.CommandContext(context.Background(), os.Args[0], append([]string{"agent", dir, volume}, options...)...)
 	cmd.Stderr = os.Stderr
 	if err := cmd.Start(); err != nil {
 		t.Fatal(err)

@@ -40,12 +40,24 @@ func newKillTimer() (*killTimer, error) {
 // earlier setting.
 func (t *killTimer) arm(at time.Duration) error {
 	spec := unix.ItimerSpec{Value: unix.NsecToTimespec(int64(at))} //mutant:process-outlives-its-deadline
+	return t.set(spec)
+}
+
+// clear stops the timer.
+func (t *killTimer) clear() error { return t.set(unix.ItimerSpec{}) }
+
+func (t *killTimer) set(spec unix.ItimerSpec) error {
 	_, _, errno := unix.Syscall6(unix.SYS_TIMER_SETTIME, uintptr(t.id), unix.TIMER_ABSTIME,
 		uintptr(unsafe.Pointer(&spec)), 0, 0, 0)
 	if errno != 0 {
 		return fmt.Errorf("timer_settime: %w", errno)
 	}
 	return nil
+}
+
+// hasChildren reports whether this process has started one that it has not waited for.
+func hasChildren() bool {
+	return !errors.Is(unix.Waitid(unix.P_ALL, 0, nil, unix.WEXITED|unix.WNOHANG|unix.WNOWAIT, nil), unix.ECHILD)
 }
 
 // lifeline is the read end of a pipe whose write end only the agent has. The agent never

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"os"
 	"path"
+	"slices"
 	"time"
 
 	"github.com/hashicorp/go-hclog"
@@ -18,59 +19,101 @@ import (
 	"github.com/lockstep-storage/lockstep/driverhost/process/driverpb"
 )
 
-// guard ends the process after its lease ended. The process also does that by itself (see
-// wall). guard covers drivers that violate the contract, and processes that a driver
-// started.
+// guard ends the process after its lease, unless the driver is idle. The process also does that
+// by itself (see wall). guard covers drivers that violate the contract, and processes that a
+// driver started.
 func (r *remote) guard() {
-	var end time.Duration // end of the lease
-	asked := false
+	var end time.Duration // of the lease
 	for {
 		until, renewed := r.lease.Deadline()
 		now, err := driverhost.BootTime()
-		if err != nil {
+		switch {
+		case err != nil:
 			r.logger.Error("clock unavailable, ending the driver", "error", err)
-			r.child.signal(unix.SIGKILL)
+			r.Kill()
 			return
-		}
-		if until > 0 {
+		case now >= end && r.child.dying(): // its own timer has fired while the agent was stopped
+			r.Kill()
+			return
+		case until > now:
 			end = until
-		} else {
-			end = min(end, now) // the lease expired or was given up
+			r.await(renewed, until-now)
+		case now >= end && r.idles.Load():
+			// Count from now: the answers of calls that ended during a stall may still be on their way.
+			r.endAfterLease(now, now, renewed, r.busy)
+		default: // if the lease was given up, the process still has its deadline, and may begin more work
+			end = min(end, now)
+			r.endAfterLease(end, now, renewed, func() bool { return true })
 		}
-		next := end + r.cfg.termAfter()
-		if now >= next {
-			if !asked {
-				r.child.signal(unix.SIGTERM)
-			}
-			asked, next = true, end+r.cfg.killAfter()
-		}
-		if now >= next {
-			r.child.signal(unix.SIGKILL)
+		if r.child.running() != nil {
 			return
 		}
-		timer := time.NewTimer(next - now)
-		select {
-		case <-renewed:
-		case <-timer.C:
-		case <-r.child.exited:
-			timer.Stop()
-			return
-		}
-		timer.Stop()
 	}
 }
 
+// endAfterLease signals a process that is busy after its lease. It returns when the deadline changes
+// or the process has exited.
+func (r *remote) endAfterLease(end, now time.Duration, renewed <-chan struct{}, busy func() bool) {
+	if !r.await(renewed, end+r.cfg.termAfter()-now) {
+		return
+	}
+	if busy() {
+		r.child.signal(unix.SIGTERM)
+	}
+	if !r.await(renewed, min(end+r.cfg.killAfter()-now, r.cfg.killAfter()-r.cfg.termAfter())) {
+		return
+	}
+	if busy() || r.child.dying() {
+		r.Kill()
+	}
+	select {
+	case <-renewed:
+	case <-r.child.exited:
+	}
+}
+
+// await reports whether d has passed before the deadline changed or the process exited.
+func (r *remote) await(renewed <-chan struct{}, d time.Duration) bool {
+	timer := time.NewTimer(d)
+	defer timer.Stop()
+	select {
+	case <-timer.C:
+		return true
+	case <-renewed:
+	case <-r.child.exited:
+	}
+	return false
+}
+
+// busy reports whether the agent knows of work of the driver: a call, or a process that it has started.
+func (r *remote) busy() bool {
+	return r.working.Load() > 0 || slices.ContainsFunc(Holders(r.cfg.Lock), func(pid int) bool { return pid != r.child.cmd.Process.Pid }) //mutant:idle-driver-keeps-its-daemon
+}
+
+// changes reports whether a call that needs a lease may change the storage. A measurement may hang
+// at a lost site, and must not cost the driver that the failover needs. No drain waits for it either.
+func changes(method string) bool { return method != driverpb.Driver_Stats_FullMethodName }
+
 // renewals forwards every renewal of the lease, and the current log level. If a renewal
-// does not arrive, the process keeps its old deadline.
+// does not arrive, the process keeps its old deadline. An idle process has no timer that would
+// end it then, so renewals kills one that has stopped answering for a whole lease.
 func (r *remote) renewals() {
+	var known time.Duration // the last deadline that the process has confirmed
+	missed := 0             // one miss proves nothing: the whole node may have stalled
 	for {
 		until, renewed := r.lease.Deadline()
 		if until > 0 {
 			ctx, cancel := context.WithTimeout(r.alive, r.cfg.Kill)
 			_, err := r.driver.Renew(ctx, &driverpb.RenewRequest{Deadline: int64(until), LogLevel: r.logger.GetLevel().String()})
 			cancel()
-			if err != nil && r.alive.Err() == nil {
+			if missed++; err == nil {
+				known, missed = until, 0
+			} else if r.alive.Err() == nil {
 				r.logger.Debug("lease renewal not delivered to the driver", "error", err)
+			}
+			if now, _ := driverhost.BootTime(); missed > 1 && now > known && r.idles.Load() && r.child.running() == nil { //mutant:frozen-driver-lives-on
+				r.logger.Warn("killing a driver that does not answer", "pid", r.child.cmd.Process.Pid)
+				r.Kill()
 			}
 		}
 		select {
@@ -139,7 +182,7 @@ func (r *remote) intercept(ctx context.Context, method string, req, response any
 		var err error
 		if leased, ok := req.(request); ok {
 			leased.GetCall().First = first
-			err = r.call(ctx, leased.GetCall(), ask)
+			err = r.call(ctx, leased.GetCall(), changes(method), ask)
 		} else {
 			err = ask(ctx)
 		}
@@ -172,7 +215,11 @@ func sleep(ctx context.Context, pause time.Duration) bool {
 
 // call makes one call under the lease. When ctx ends, it tells the driver to cancel the
 // call, and keeps waiting.
-func (r *remote) call(ctx context.Context, call *driverpb.Call, invoke func(context.Context) error) error {
+func (r *remote) call(ctx context.Context, call *driverpb.Call, works bool, invoke func(context.Context) error) error {
+	if works {
+		r.working.Add(1)
+		defer r.working.Add(-1)
+	}
 	lease := driverhost.DeadlineOf(ctx)
 	if lease == nil {
 		lease = r.lease

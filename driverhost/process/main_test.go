@@ -36,7 +36,7 @@ func TestMain(m *testing.M) {
 			os.Exit(1)
 		}
 	case "agent":
-		runAgent(os.Args[2], os.Args[3])
+		runAgent(os.Args[2], os.Args[3], strings.Join(os.Args[4:], ""))
 	case "garbage":
 		fmt.Println(strings.Repeat("no driver at all ", 10_000))
 		select {} // like a program that waits for input
@@ -65,6 +65,9 @@ type testOptions struct {
 	Refuse  string `json:"refuse"`  // error that Open returns
 	Hang    bool   `json:"hang"`    // Open never returns
 	Crash   bool   `json:"crash"`   // Open ends the process
+
+	Idles     bool `json:"idles"`      // declare that capability
+	StatsHang bool `json:"stats_hang"` // Stats never returns
 }
 
 // tested is a driver whose behaviour depends on the id of the volume.
@@ -74,10 +77,14 @@ type tested struct {
 	mu   sync.Mutex
 
 	turns int
+	begin func() error // background work that never ends
 }
 
-func openTested(_ context.Context, req driverhost.OpenRequest, options []byte) (driverhost.Driver, error) {
-	d := &tested{log: req.Logger}
+func openTested(ctx context.Context, req driverhost.OpenRequest, options []byte) (driverhost.Driver, error) {
+	d := &tested{log: req.Logger, begin: func() error {
+		_, _, err := driverhost.Background(context.WithoutCancel(ctx))
+		return err
+	}}
 	if err := json.Unmarshal(options, &d.opts); err != nil {
 		return nil, err
 	}
@@ -155,6 +162,11 @@ func (d *tested) CreateVolume(ctx context.Context, req driverhost.VolumeRequest)
 			d.note("request")
 			time.Sleep(time.Millisecond)
 		}
+	case "background":
+		return driverhost.VolumeUpdate{}, d.begin()
+	case "daemon": // starts a process that is not its child
+		pid, err := exec.CommandContext(ctx, "sh", "-c", "sleep 3600 >/dev/null 2>&1 & printf $!").Output()
+		return driverhost.VolumeUpdate{ProviderID: new(string(pid))}, err
 	case "crash":
 		os.Exit(7)
 	case "start": // starts a process, then ignores everything
@@ -237,6 +249,10 @@ func sitesOfTested(_ context.Context, options []byte) ([]driverhost.SiteReport, 
 }
 
 func (d *tested) Stats(context.Context) (driverhost.Stats, error) {
+	if d.opts.StatsHang {
+		d.note("stats")
+		select {}
+	}
 	return driverhost.Stats{
 		At: time.Unix(1, 2), TotalCapacityGiB: 3,
 		Targets: []driverhost.TargetStats{{BackendID: "site-b", Lag: -1, Error: "not \xff copied"}},
@@ -249,7 +265,7 @@ func (d *tested) Close() error {
 }
 
 func (d *tested) Capabilities() driverhost.Capabilities {
-	return driverhost.Capabilities{Failover: !d.opts.Lacks, Demote: !d.opts.Lacks, Copy: !d.opts.Lacks}
+	return driverhost.Capabilities{Failover: !d.opts.Lacks, Demote: !d.opts.Lacks, Copy: !d.opts.Lacks, Idles: d.opts.Idles}
 }
 
 func (d *tested) About() driverhost.About {
@@ -343,8 +359,8 @@ const killAfter = 800 * time.Millisecond
 
 // runAgent runs an agent with one driver and one call in progress. It renews a lease of
 // two seconds for as long as it runs.
-func runAgent(dir, volume string) {
-	open, err := process.New(config(dir, ""))
+func runAgent(dir, volume, options string) {
+	open, err := process.New(config(dir, options))
 	if err == nil {
 		var d driverhost.Driver
 		l := leased(2 * time.Second)

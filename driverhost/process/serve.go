@@ -41,7 +41,7 @@ var errNotStarted = errors.New("do not run a driver by hand: the agent starts it
 
 // Serve serves a driver to the agent that started this process, until the agent closes it
 // or ctx ends. Call it once, at the start of main. The kernel kills the process as soon as
-// the agent dies, and some time after a lease expired.
+// the agent dies, and some time after a lease expired, unless the driver idles.
 func Serve(ctx context.Context, open Open, sites Sites) error {
 	h := handshake()
 	if os.Getenv(h.MagicCookieKey) != h.MagicCookieValue {

@@ -58,7 +58,7 @@ type request interface{ GetCall() *driverpb.Call }
 // intercept admits every request that needs a lease, before a method of the server handles
 // it. A gRPC status means that the driver was not called. The driver's own errors are in
 // the responses.
-func (s *server) intercept(ctx context.Context, req any, _ *grpc.UnaryServerInfo, handle grpc.UnaryHandler) (any, error) {
+func (s *server) intercept(ctx context.Context, req any, info *grpc.UnaryServerInfo, handle grpc.UnaryHandler) (any, error) {
 	r, ok := req.(request)
 	if !ok {
 		return handle(ctx, req)
@@ -76,6 +76,13 @@ func (s *server) intercept(ctx context.Context, req any, _ *grpc.UnaryServerInfo
 	}
 	if _, opens := req.(*driverpb.OpenRequest); !opens && !s.isOpen() {
 		return nil, status.Error(codes.FailedPrecondition, "the driver is not open")
+	}
+	if changes(info.FullMethod) {
+		rest, err := s.wall.work(lease)
+		if err != nil {
+			return nil, status.Error(codes.DeadlineExceeded, err.Error())
+		}
+		defer rest()
 	}
 	ctx, done, err := s.begin(ctx, lease, call.GetId())
 	if err != nil {
@@ -146,7 +153,11 @@ func (s *server) Open(ctx context.Context, req *driverpb.OpenRequest) (*driverpb
 	s.mu.Lock()
 	s.driver = driver
 	s.mu.Unlock()
-	return &driverpb.OpenResponse{Capabilities: capabilitiesToWire(driver.Capabilities()), About: aboutToWire(driver.About())}, nil
+	can := driver.Capabilities()
+	if can.Idles = can.Idles && req.GetMayIdle(); can.Idles {
+		s.wall.idle()
+	}
+	return &driverpb.OpenResponse{Capabilities: capabilitiesToWire(can), About: aboutToWire(driver.About())}, nil
 }
 
 // Renew implements [driverpb.DriverServer]. A deadline that passed in transit is not an

@@ -15,7 +15,7 @@ import (
 )
 
 // readTimeout bounds one read of the sites, including the start of its process.
-const readTimeout = 10 * time.Second
+const readTimeout = time.Minute
 
 // NewReader returns a reader for the sites of a backend. Each read starts a process that
 // opens no driver and needs no lease. The reader has its own lock, so it works while a
@@ -65,7 +65,7 @@ func (b brief) Deadline() (until time.Duration, renewed <-chan struct{}) {
 }
 
 func readSites(ctx context.Context, driver driverpb.DriverClient, options []byte) ([]driverhost.SiteReport, error) {
-	out, err := driver.Sites(ctx, &driverpb.SitesRequest{Options: options})
+	out, err := driver.Sites(ctx, &driverpb.SitesRequest{Options: options, Awaited: driverhost.Awaited(ctx)})
 	if status.Code(err) == codes.Unimplemented {
 		// The handshake is the same in both protocols. Sites is the first call to a program, and
 		// the only safe one: the other messages of df4a9ef have fields with other meanings.
@@ -86,7 +86,7 @@ func readSites(ctx context.Context, driver driverpb.DriverClient, options []byte
 
 // Sites implements [driverpb.DriverServer].
 func (s *server) Sites(ctx context.Context, req *driverpb.SitesRequest) (*driverpb.SitesResponse, error) {
-	reports, err := s.sites(ctx, req.GetOptions())
+	reports, err := s.sites(driverhost.WithAwaited(ctx, req.GetAwaited()), req.GetOptions())
 	return &driverpb.SitesResponse{Failure: failureOf(err), Sites: each(reports, func(r driverhost.SiteReport) *driverpb.Site {
 		return &driverpb.Site{
 			BackendId: utf8Of(r.BackendID), Identity: utf8Of(r.Identity), Token: tokenToWire(r.Token),

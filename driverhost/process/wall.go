@@ -12,7 +12,7 @@ import (
 )
 
 // wall stops the work of a driver's process after its lease. It cancels calls at the
-// deadline, and makes the kernel kill the process some time later.
+// deadline, and makes the kernel kill the process some time later, unless it is idle.
 type wall struct {
 	logger hclog.Logger
 
@@ -20,9 +20,14 @@ type wall struct {
 	after time.Duration // time from the deadline to the kill; 0 while no driver is open
 	timer *killTimer
 	grant *grant // the latest lease
+	idles bool   // the timer runs only while the process works
+	works int    // running calls and background work
 }
 
-var _ driverhost.Deadline = (*wall)(nil)
+var _ interface {
+	driverhost.Deadline
+	driverhost.Worksite
+} = (*wall)(nil)
 
 func newWall(logger hclog.Logger) (*wall, error) {
 	timer, err := newKillTimer()
@@ -67,8 +72,65 @@ func (w *wall) open(after time.Duration) error {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	w.after = after
-	until := w.deadline()
-	return w.timer.arm(max(until, 1) + after)
+	return w.arm()
+}
+
+// idle lets the process outlive its lease from now on, whenever it does no work.
+func (w *wall) idle() {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	w.idles = true
+}
+
+// arm sets the kill timer for the latest lease, or clears it. The caller holds w.mu.
+func (w *wall) arm() error {
+	switch {
+	case w.after == 0:
+		return nil
+	case w.idles && w.works == 0 && !hasChildren(): //mutant:working-driver-taken-for-idle
+		return w.timer.clear()
+	case w.grant == nil:
+		return w.timer.arm(w.after)
+	}
+	return w.timer.arm(w.grant.end() + w.after)
+}
+
+// work sets the kill timer until the caller calls done. It fails if the lease g has ended.
+func (w *wall) work(g *grant) (done func(), err error) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	if now, err := driverhost.BootTime(); err != nil || g != w.grant || w.deadline() <= now {
+		return nil, errors.Join(driverhost.ErrLeaseEnded, err)
+	}
+	w.works++
+	if err := w.arm(); err != nil {
+		w.works--
+		return nil, err
+	}
+	return func() {
+		w.mu.Lock()
+		defer w.mu.Unlock()
+		w.works--
+		_ = w.arm() // a timer that stays set only ends an idle process
+	}, nil
+}
+
+// Begin implements [driverhost.Worksite].
+func (w *wall) Begin(ctx context.Context) (leased context.Context, done func(), err error) {
+	w.mu.Lock()
+	g := w.grant
+	w.mu.Unlock()
+	rest, err := w.work(g)
+	if err != nil {
+		return nil, nil, err
+	}
+	leased, cancel := context.WithCancelCause(driverhost.WithDeadline(ctx, g))
+	stop := context.AfterFunc(g.ctx, func() { cancel(driverhost.ErrLeaseEnded) })
+	return leased, func() {
+		stop()
+		cancel(context.Canceled)
+		rest()
+	}, nil
 }
 
 // extend extends the lease to until and returns it. An expired lease stays expired: extend
@@ -89,9 +151,7 @@ func (w *wall) extend(until time.Duration) (*grant, error) {
 	}
 	if until > held { //mutant:older-renewal-shortens-the-lease
 		w.grant.move(until)
-		if w.after > 0 {
-			err = w.timer.arm(until + w.after) //mutant:renewal-does-not-reach-the-kernel
-		}
+		err = w.arm() //mutant:renewal-does-not-reach-the-kernel
 	}
 	return w.grant, err
 }
@@ -136,11 +196,16 @@ func (g *grant) move(until time.Duration) {
 	g.until = until
 }
 
+// end returns the last deadline, even if it has passed.
+func (g *grant) end() time.Duration {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	return g.until
+}
+
 // lapse ends the lease if it has expired, and otherwise resets the timer.
 func (w *wall) lapse(g *grant) {
-	g.mu.Lock()
-	until := g.until
-	g.mu.Unlock()
+	until := g.end()
 	now, err := driverhost.BootTime()
 	if err == nil && now < until {
 		g.expire.Reset(until - now)

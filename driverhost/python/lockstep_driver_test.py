@@ -6,6 +6,7 @@ import logging
 import multiprocessing
 import os
 import subprocess
+import sys
 import tempfile
 import threading
 import time
@@ -24,6 +25,33 @@ def inherited():
 def wait_until(deadline):
     while lease.boottime() < deadline:
         time.sleep(0.01)
+
+
+IDLER = """
+import subprocess, sys, threading, time
+from lockstep_driver import lease
+lease.begin()
+wall = lease.wall
+wall.idles = True
+wall.count_threads([])
+with wall.call(1, held := wall.extend(lease.boottime() + 3600 * 10**9)):
+    wall.open(1)
+    exec(sys.argv[1])
+held.until = 0  # the lease is over
+with wall.call(2, held, changes=False):
+    pass
+time.sleep(1)
+"""
+
+
+class Idling(unittest.TestCase):
+    def test_only_a_process_without_work_outlives_its_lease(self) -> None:
+        thread = "threading.Thread(target=time.sleep, args=[60], daemon=True).start()"
+        for name, left, status in (("nothing", "", 0), ("a passive thread", f"with lease.passive(): {thread}", 0), ("a thread", thread, -9),
+                                   ("a program", "p = subprocess.Popen(['cat'], stdin=subprocess.PIPE)", -9),
+                                   ("a call", "c = wall.call(3, held); c.__enter__()", -9)):
+            with self.subTest(name):
+                self.assertEqual(subprocess.run([sys.executable, "-c", IDLER, left], cwd=os.path.dirname(os.path.abspath(__file__))).returncode, status)
 
 
 class Leases(unittest.TestCase):

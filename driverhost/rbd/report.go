@@ -25,14 +25,18 @@ func (d *Driver) Sites(ctx context.Context) ([]driverhost.SiteReport, error) {
 
 // reports reads all sites at once.
 func reports(ctx context.Context, sites map[string]*site) []driverhost.SiteReport {
-	ctx, cancel := context.WithTimeoutCause(ctx, answerWithin, errNoAnswer)
-	defer cancel()
 	ids := slices.Sorted(maps.Keys(sites))
 	all := make([]driverhost.SiteReport, len(ids))
 	var wg sync.WaitGroup
 	for i, id := range ids {
 		wg.Go(func() {
-			r, err := sites[id].report(ctx)
+			awaited, within := slices.Contains(driverhost.Awaited(ctx), id), answerWithin
+			if awaited {
+				within = driverhost.SlowSite
+			}
+			ctx, cancel := context.WithTimeoutCause(ctx, within, errNoAnswer)
+			defer cancel()
+			r, err := sites[id].report(ctx, awaited)
 			if err != nil {
 				r = driverhost.SiteReport{Error: err.Error()}
 			}
@@ -54,15 +58,15 @@ func answers(ctx context.Context, s *site) error {
 
 // report returns what the site says about itself. While an earlier question is overdue, it
 // returns an error at once. That saves a failover the wait for a lost site, and keeps
-// questions from piling up.
-func (s *site) report(ctx context.Context) (driverhost.SiteReport, error) {
+// questions from piling up. A site that a failover awaits is asked anyway.
+func (s *site) report(ctx context.Context, awaited bool) (driverhost.SiteReport, error) {
 	s.mu.Lock()
 	first, overdue := s.asked.IsZero(), s.overdue()
 	if first {
 		s.asked = time.Now()
 	}
 	s.mu.Unlock()
-	if overdue {
+	if overdue && !awaited {
 		return driverhost.SiteReport{}, errNoAnswer
 	}
 	return ask(ctx, func() (r driverhost.SiteReport, err error) {

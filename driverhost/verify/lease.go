@@ -7,8 +7,11 @@ import (
 	"github.com/lockstep-storage/lockstep/driverhost"
 )
 
-// term is how long a lease lasts without renewal. It is that of an agent by default.
+// term is how long a lease lasts without renewal in the checks that wait for its end.
 const term = 3 * time.Second
+
+// longTerm is that of the other checks, which a busy machine must not fail.
+const longTerm = 20 * time.Second
 
 // lease is the lease of the kit's service. It renews itself while it is held.
 type lease struct {

@@ -222,6 +222,7 @@ type order struct {
 
 func (r *run) startAgent(ctx context.Context, lease time.Duration) (*agent, error) {
 	o := order{Driver: r.Driver, Lease: lease}
+	o.Driver.EndIdle = true // the kit cannot make a call hang
 	o.Open.Cluster, o.Open.ActiveBackendID, o.Open.Token = r.Cluster, r.active, r.token
 	var err error
 	if o.Open.Identities, err = r.identities(ctx); err != nil {

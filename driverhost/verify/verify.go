@@ -117,7 +117,7 @@ func Run(ctx context.Context, cfg Config) ([]Result, error) {
 
 // runChosen makes the checks that choose returns for each group.
 func runChosen(ctx context.Context, cfg Config, choose func([]check) []check) ([]Result, error) {
-	r := &run{Config: cfg, lease: newLease(term), token: driverhost.Token{Epoch: 1, Claim: 1}, active: primary}
+	r := &run{Config: cfg, lease: newLease(longTerm), token: driverhost.Token{Epoch: 1, Claim: 1}, active: primary}
 	r.spy = &spy{secrets: process.Secrets(cfg.Driver.Options, cfg.Driver.Secret)}
 	cfg.Driver.KeepLog = true // the spy is its only reader
 	var err error

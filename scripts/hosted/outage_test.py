@@ -4,26 +4,28 @@
 It needs bin/lockstep, or the program that LOCKSTEP names.
 """
 import pathlib
+import signal
 import tempfile
+import time
 import unittest
 
 from deployment import CLUSTER, Deployment, Node, Record, hosted, wait
 
 
 class Outage(unittest.TestCase):
-    def deploy(self, **changes: str) -> Node:
+    def deploy(self, settings: Record, **changes: str) -> Node:
         directory = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory(prefix="outage")))
         self.primary, self.target = directory / "a", directory / "b"
         self.primary.mkdir()
         self.target.mkdir()
         options = {"volume_driver": "testdriver.TestDriver", "test_directory": str(self.primary),
                    "replication_device": [{"backend_id": "site-b", "directory": str(self.target)}], **changes}
-        self.deployment = self.enterContext(Deployment(directory, {"n1": hosted(options)}))
+        self.deployment = self.enterContext(Deployment(directory, {"n1": hosted(options)}, **settings))
         self.node = self.deployment.nodes["n1"]
         return self.node
 
-    def begin(self) -> Node:
-        node = self.deploy()
+    def begin(self, **settings: Record) -> Node:
+        node = self.deploy(settings)
         self.deployment.await_serving()
         self.kind = node.create_type("replicated", {"replication_enabled": "<is> True"})
         self.create(self.primary)
@@ -74,8 +76,21 @@ class Outage(unittest.TestCase):
         self.flee()
         self.assertNotIn("killing a driver", self.node.log.read_text())
 
+    def test_an_idle_driver_outlives_its_lease(self) -> None:
+        """Its measurement hangs, so no periodic task can be running when the agent stops."""
+        node, hangs = self.begin(lease={"duration": "8s"}), self.primary.with_suffix(".hangs")
+        hangs.touch()
+        wait("the driver hangs", hangs.read_text)
+        assert node.process
+        node.process.send_signal(signal.SIGSTOP)
+        time.sleep(12)  # the stall
+        node.process.send_signal(signal.SIGCONT)
+        hangs.unlink()
+        self.create(self.primary)
+        self.assertNotIn("reopening", node.log.read_text(), self.deployment.logs())
+
     def test_a_driver_with_wrong_options_does_not_open(self) -> None:
-        self.deploy(test_directory="")
+        self.deploy({}, test_directory="")
         self.await_error("open driver: InvalidConfigurationValue")
 
 

@@ -130,6 +130,7 @@ func newHosts(cfg config.Config, process *raftnode.Process, held leases, drivers
 		services = append(services, driverhost.Service{
 			Host: host, Node: cfg.Node, Cluster: backend.Cluster, Targets: driver.Targets, Zones: zones(backend),
 			Open: driver.Open, Sites: driver.Sites, Lease: held[backend.Name],
+			ContactFile: driverFile(cfg, backend.Name, ".contact"),
 		})
 	}
 	return driverhost.New(driverhost.Config{

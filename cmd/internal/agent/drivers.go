@@ -77,6 +77,9 @@ func Process(cfg config.Config, backend config.Backend, command []string) (drive
 }
 
 // lockOf returns the file that the processes of a backend's driver hold.
-func lockOf(cfg config.Config, backend string) string {
-	return filepath.Join(cfg.DataDir, "drivers", url.PathEscape(backend)+".lock")
+func lockOf(cfg config.Config, backend string) string { return driverFile(cfg, backend, ".lock") }
+
+// driverFile returns the path of a backend's file in the data directory.
+func driverFile(cfg config.Config, backend, suffix string) string {
+	return filepath.Join(cfg.DataDir, "drivers", url.PathEscape(backend)+suffix)
 }

@@ -49,6 +49,11 @@
 //
 // A later deadline does not revive a lease that has ended: calls from before stay cancelled.
 //
+// A process with the capability idles clears the timer while it is idle, and then serves under
+// the next lease. It is idle if it holds no lock, has no child process, does no work in the
+// background, and runs no call with a deadline except Stats. It sets the timer again before it
+// checks the deadline for new work.
+//
 // # The lock
 //
 // File descriptor 3 holds the lock on the service. The process keeps it open until it ends,
@@ -1680,6 +1685,7 @@ type Capabilities struct {
 	NameId          bool `protobuf:"varint,24,opt,name=name_id,json=nameId,proto3" json:"name_id,omitempty"`                            // every call honours Volume.name_id; without it, the driver serves no backend that has such a volume
 	Drill           bool `protobuf:"varint,25,opt,name=drill,proto3" json:"drill,omitempty"`                                            // BeginDrill, ConnectDrill and EndDrill
 	Prepare         bool `protobuf:"varint,26,opt,name=prepare,proto3" json:"prepare,omitempty"`                                        // Prepare
+	Idles           bool `protobuf:"varint,27,opt,name=idles,proto3" json:"idles,omitempty"`                                            // the process outlives its lease while it is idle; only if OpenRequest.may_idle is set
 	unknownFields   protoimpl.UnknownFields
 	sizeCache       protoimpl.SizeCache
 }
@@ -1892,6 +1898,13 @@ func (x *Capabilities) GetDrill() bool {
 func (x *Capabilities) GetPrepare() bool {
 	if x != nil {
 		return x.Prepare
+	}
+	return false
+}
+
+func (x *Capabilities) GetIdles() bool {
+	if x != nil {
+		return x.Idles
 	}
 	return false
 }
@@ -2887,8 +2900,9 @@ type OpenRequest struct {
 	// cluster's site is bound to. The driver must not use other storage at such a
 	// site, and must never initialise the site again.
 	Identities    map[string]string `protobuf:"bytes,9,rep,name=identities,proto3" json:"identities,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"`
-	Used          bool              `protobuf:"varint,10,opt,name=used,proto3" json:"used,omitempty"`          // the backend has volumes
-	Directory     string            `protobuf:"bytes,11,opt,name=directory,proto3" json:"directory,omitempty"` // for small files of the driver's own, which last as long as the node's data; the driver creates it
+	Used          bool              `protobuf:"varint,10,opt,name=used,proto3" json:"used,omitempty"`                      // the backend has volumes
+	Directory     string            `protobuf:"bytes,11,opt,name=directory,proto3" json:"directory,omitempty"`             // for small files of the driver's own, which last as long as the node's data; the driver creates it
+	MayIdle       bool              `protobuf:"varint,12,opt,name=may_idle,json=mayIdle,proto3" json:"may_idle,omitempty"` // the agent knows the capability idles
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2998,6 +3012,13 @@ func (x *OpenRequest) GetDirectory() string {
 		return x.Directory
 	}
 	return ""
+}
+
+func (x *OpenRequest) GetMayIdle() bool {
+	if x != nil {
+		return x.MayIdle
+	}
+	return false
 }
 
 type OpenResponse struct {
@@ -4539,8 +4560,10 @@ func (x *ResyncResponse) GetNote() string {
 }
 
 type SitesRequest struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	Options       []byte                 `protobuf:"bytes,1,opt,name=options,proto3" json:"options,omitempty"` // as in OpenRequest
+	state   protoimpl.MessageState `protogen:"open.v1"`
+	Options []byte                 `protobuf:"bytes,1,opt,name=options,proto3" json:"options,omitempty"` // as in OpenRequest
+	// A failover cannot do without these sites. Each gets 15 seconds to answer instead of 2.
+	Awaited       []string `protobuf:"bytes,2,rep,name=awaited,proto3" json:"awaited,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -4578,6 +4601,13 @@ func (*SitesRequest) Descriptor() ([]byte, []int) {
 func (x *SitesRequest) GetOptions() []byte {
 	if x != nil {
 		return x.Options
+	}
+	return nil
+}
+
+func (x *SitesRequest) GetAwaited() []string {
+	if x != nil {
+		return x.Awaited
 	}
 	return nil
 }
@@ -6069,7 +6099,7 @@ const file_driver_proto_rawDesc = "" +
 	"\aproblem\x18\a \x01(\tR\aproblem\"o\n" +
 	"\x14ConnectDrillResponse\x125\n" +
 	"\afailure\x18\x01 \x01(\v2\x1b.lockstep.driver.v1.FailureR\afailure\x12 \n" +
-	"\vconnections\x18\x02 \x03(\fR\vconnections\"\xcc\x05\n" +
+	"\vconnections\x18\x02 \x03(\fR\vconnections\"\xe2\x05\n" +
 	"\fCapabilities\x12\x1a\n" +
 	"\bfailover\x18\x01 \x01(\bR\bfailover\x12#\n" +
 	"\ractive_active\x18\x02 \x01(\bR\factiveActive\x12\x16\n" +
@@ -6100,7 +6130,8 @@ const file_driver_proto_rawDesc = "" +
 	"\ainherit\x18\x17 \x01(\bR\ainherit\x12\x17\n" +
 	"\aname_id\x18\x18 \x01(\bR\x06nameId\x12\x14\n" +
 	"\x05drill\x18\x19 \x01(\bR\x05drill\x12\x18\n" +
-	"\aprepare\x18\x1a \x01(\bR\aprepare\"3\n" +
+	"\aprepare\x18\x1a \x01(\bR\aprepare\x12\x14\n" +
+	"\x05idles\x18\x1b \x01(\bR\x05idles\"3\n" +
 	"\x05Token\x12\x14\n" +
 	"\x05epoch\x18\x01 \x01(\x04R\x05epoch\x12\x14\n" +
 	"\x05claim\x18\x02 \x01(\x04R\x05claim\"\x8d\x01\n" +
@@ -6229,7 +6260,7 @@ const file_driver_proto_rawDesc = "" +
 	"providerId\x88\x01\x01\x120\n" +
 	"\x11provider_location\x18\x02 \x01(\tH\x01R\x10providerLocation\x88\x01\x01B\x0e\n" +
 	"\f_provider_idB\x14\n" +
-	"\x12_provider_location\"\xc1\x03\n" +
+	"\x12_provider_location\"\xdc\x03\n" +
 	"\vOpenRequest\x12,\n" +
 	"\x04call\x18\x01 \x01(\v2\x18.lockstep.driver.v1.CallR\x04call\x12\x12\n" +
 	"\x04node\x18\x02 \x01(\tR\x04node\x12\x12\n" +
@@ -6245,7 +6276,8 @@ const file_driver_proto_rawDesc = "" +
 	"identities\x12\x12\n" +
 	"\x04used\x18\n" +
 	" \x01(\bR\x04used\x12\x1c\n" +
-	"\tdirectory\x18\v \x01(\tR\tdirectory\x1a=\n" +
+	"\tdirectory\x18\v \x01(\tR\tdirectory\x12\x19\n" +
+	"\bmay_idle\x18\f \x01(\bR\amayIdle\x1a=\n" +
 	"\x0fIdentitiesEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
 	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\xbc\x01\n" +
@@ -6355,9 +6387,10 @@ const file_driver_proto_rawDesc = "" +
 	"\x0eResyncResponse\x125\n" +
 	"\afailure\x18\x01 \x01(\v2\x1b.lockstep.driver.v1.FailureR\afailure\x12\x12\n" +
 	"\x04left\x18\x02 \x01(\x04R\x04left\x12\x12\n" +
-	"\x04note\x18\x03 \x01(\tR\x04note\"(\n" +
+	"\x04note\x18\x03 \x01(\tR\x04note\"B\n" +
 	"\fSitesRequest\x12\x18\n" +
-	"\aoptions\x18\x01 \x01(\fR\aoptions\"v\n" +
+	"\aoptions\x18\x01 \x01(\fR\aoptions\x12\x18\n" +
+	"\aawaited\x18\x02 \x03(\tR\aawaited\"v\n" +
 	"\rSitesResponse\x125\n" +
 	"\afailure\x18\x01 \x01(\v2\x1b.lockstep.driver.v1.FailureR\afailure\x12.\n" +
 	"\x05sites\x18\x02 \x03(\v2\x18.lockstep.driver.v1.SiteR\x05sites\"\x9b\x02\n" +

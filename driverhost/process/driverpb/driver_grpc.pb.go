@@ -49,6 +49,11 @@
 //
 // A later deadline does not revive a lease that has ended: calls from before stay cancelled.
 //
+// A process with the capability idles clears the timer while it is idle, and then serves under
+// the next lease. It is idle if it holds no lock, has no child process, does no work in the
+// background, and runs no call with a deadline except Stats. It sets the timer again before it
+// checks the deadline for new work.
+//
 // # The lock
 //
 // File descriptor 3 holds the lock on the service. The process keeps it open until it ends,
@@ -135,7 +140,8 @@ const (
 // Driver is a storage driver of one service.
 type DriverClient interface {
 	// Open is the first call, and the agent makes it once. It must work while the
-	// primary site is lost, because services must be able to start during a disaster.
+	// site in use is lost, because services must be able to start during a disaster.
+	// So must a Failover that follows: it may need only its target.
 	Open(ctx context.Context, in *OpenRequest, opts ...grpc.CallOption) (*OpenResponse, error)
 	// Renew moves the deadline, several times during a lease. It also announces a
 	// change of the agent's log level.
@@ -159,8 +165,8 @@ type DriverClient interface {
 	//
 	// WantedLocks answers as soon as the driver wants other locks than in the version that
 	// the agent knows. A lock that is missing in the answer is released. All locks are
-	// released when the driver's processes have ended, which is kill_after after the
-	// deadline at the latest.
+	// released when the driver's processes have ended. With a lock, that is kill_after
+	// after the deadline at the latest.
 	WantedLocks(ctx context.Context, in *WantedLocksRequest, opts ...grpc.CallOption) (*WantedLocksResponse, error)
 	GrantLock(ctx context.Context, in *GrantLockRequest, opts ...grpc.CallOption) (*Done, error)
 	// Stats measures the backend from this service's point of view.
@@ -521,7 +527,8 @@ func (c *driverClient) ResyncSite(ctx context.Context, in *SiteRequest, opts ...
 // Driver is a storage driver of one service.
 type DriverServer interface {
 	// Open is the first call, and the agent makes it once. It must work while the
-	// primary site is lost, because services must be able to start during a disaster.
+	// site in use is lost, because services must be able to start during a disaster.
+	// So must a Failover that follows: it may need only its target.
 	Open(context.Context, *OpenRequest) (*OpenResponse, error)
 	// Renew moves the deadline, several times during a lease. It also announces a
 	// change of the agent's log level.
@@ -545,8 +552,8 @@ type DriverServer interface {
 	//
 	// WantedLocks answers as soon as the driver wants other locks than in the version that
 	// the agent knows. A lock that is missing in the answer is released. All locks are
-	// released when the driver's processes have ended, which is kill_after after the
-	// deadline at the latest.
+	// released when the driver's processes have ended. With a lock, that is kill_after
+	// after the deadline at the latest.
 	WantedLocks(context.Context, *WantedLocksRequest) (*WantedLocksResponse, error)
 	GrantLock(context.Context, *GrantLockRequest) (*Done, error)
 	// Stats measures the backend from this service's point of view.

@@ -1,6 +1,7 @@
 """How long a driver may work: calls, their lease, and what ends them."""
 import contextlib
 import ctypes
+import os
 import signal
 import subprocess
 import sys
@@ -90,6 +91,24 @@ def boottime():
     return time.clock_gettime_ns(time.CLOCK_BOOTTIME)
 
 
+@contextlib.contextmanager
+def passive():
+    """Start threads that never change the storage outside a call. They do not keep the process from being idle."""
+    before, _thread.passive = getattr(_thread, "passive", False), True
+    try:
+        yield
+    finally:
+        _thread.passive = before
+
+
+def has_children():
+    try:
+        os.waitid(os.P_ALL, 0, os.WEXITED | os.WNOHANG | os.WNOWAIT)
+    except ChildProcessError:
+        return False
+    return True
+
+
 def lease_ended():
     return Failed("the lease has ended", pb.CODE_LEASE_ENDED)
 
@@ -151,19 +170,55 @@ class KillTimer:
 
 
 class Wall:
-    """Ends the calls with the lease, and the process some time later."""
+    """Ends the calls with the lease, and the process some time later, unless it is idle."""
 
     def __init__(self):
         self.lease = Lease(0)
         self._timer, self._kill_after = KillTimer(), 0
         self._calls, self._changed = {}, threading.Condition()
+        self.idles, self._works, self._threads = False, 0, []  # the threads are those of the driver's own
         threading.Thread(target=self._watch, daemon=True).start()
 
     def open(self, kill_after):
         """Arm the timer. Renewals may have arrived earlier."""
         with self._changed:
             self._kill_after = kill_after
-            self._timer.arm(max(self.lease.until, 1) + kill_after)
+            self._arm()
+
+    def _arm(self):
+        """Set the timer for the latest lease, or clear it."""
+        self._threads = [thread for thread in self._threads if thread.is_alive()]
+        if self._kill_after:
+            idle = self.idles and not self._works and not self._threads and not has_children()
+            self._timer.arm(0 if idle else max(self.lease.until, 1) + self._kill_after)
+
+    @contextlib.contextmanager
+    def working(self):
+        """Keep the timer set meanwhile."""
+        with self._changed:
+            self._works += 1
+            self._arm()
+        try:
+            yield
+        finally:
+            with self._changed:
+                self._works -= 1
+                self._arm()
+
+    def count_threads(self, earlier):
+        """Count the earlier threads as work while they live, and all that start outside passive from now on."""
+        start = threading.Thread.start
+
+        def counted(thread):
+            if getattr(_thread, "passive", False):
+                return start(thread)
+            with self.working():
+                start(thread)
+                with self._changed:
+                    self._threads.append(thread)
+        with self._changed:
+            self._threads += earlier
+        threading.Thread.start = counted
 
     def extend(self, until):
         """Return the lease, or None if the new deadline has passed."""
@@ -175,8 +230,7 @@ class Wall:
                 self._end_calls()
                 self.lease = Lease(until)
             self.lease.until = max(self.lease.until, until)
-            if self._kill_after:
-                self._timer.arm(self.lease.until + self._kill_after)
+            self._arm()
             self._changed.notify()
             return self.lease
 
@@ -186,17 +240,19 @@ class Wall:
             return self.lease if self.lease.began < deadline and boottime() < self.lease.until else None
 
     @contextlib.contextmanager
-    def call(self, id, lease):
-        """Run a call of the driver in this thread."""
+    def call(self, id, lease, changes=True):
+        """Run a call of the driver in this thread. One that changes nothing may outlive the lease."""
         call = _thread.call = Call(lease)
         with self._changed:
             self._calls[id] = call
         try:
-            yield
+            with self.working() if changes else contextlib.nullcontext():
+                yield
         finally:
             _thread.call = None
             with self._changed:
                 del self._calls[id]
+                self._arm()
 
     def cancel(self, id):
         with self._changed:
@@ -214,6 +270,7 @@ class Wall:
                 left = self.lease.until - boottime()
                 if left <= 0:
                     self._end_calls()
+                    self._arm()
                 self._changed.wait(left / 1e9 if left > 0 else None)
 
 

@@ -6,6 +6,7 @@ import threading
 import time
 
 from . import driver_pb2 as pb
+from . import lease
 from .lease import Failed, allowed
 
 LONGEST_NAME = 255  # characters
@@ -23,7 +24,8 @@ def lock(name, timeout=None):
     id = wishes.add(name)
     try:
         wishes.wait(id, timeout)
-        yield
+        with lease.wall.working():  # the leader frees the lock after the lease
+            yield
     finally:
         wishes.remove(id)
 

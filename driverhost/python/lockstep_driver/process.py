@@ -22,6 +22,7 @@ MAX_MESSAGE = 1 << 30  # bytes; a failover may name a million volumes
 
 def serve(driver_class):
     """Serve a driver until the agent closes it."""
+    earlier = [thread for thread in threading.enumerate() if thread is not threading.current_thread()]
     os.umask(0o077)
     resource.setrlimit(resource.RLIMIT_CORE, (0, 0))  # a core dump would hold the secrets of the options
     die_with_agent()
@@ -37,6 +38,7 @@ def serve(driver_class):
     path = os.path.join(os.environ["PLUGIN_UNIX_SOCKET_DIR"], "driver.sock")
     server.add_secure_port("unix:" + path, secrets)
     server.start()
+    lease.wall.count_threads(earlier)
     with handshake:
         print(f"1|1|unix|{path}|grpc|{certificate}", file=handshake)
     service.closed.wait()
@@ -55,7 +57,8 @@ class ThreadPerCall(futures.ThreadPoolExecutor):
                 future.set_result(work(*args, **kwargs))
             except BaseException as error:  # the server looks at it
                 future.set_exception(error)
-        threading.Thread(target=run, daemon=True).start()
+        with lease.passive():
+            threading.Thread(target=run, daemon=True).start()
         return future
 
 

@@ -17,6 +17,7 @@ from . import lease, locks, logs, opening
 from .lease import Failed
 
 SITE_TIMEOUT = 1.5  # seconds; the agent wants an answer within 2, even if a site is lost
+SLOW_SITE = 15  # seconds, for a site that a failover awaits
 
 log = logging.getLogger("driver")
 
@@ -109,7 +110,7 @@ class Service(grpc.GenericRpcHandler):
             held = lease.wall.since(request.call.deadline)
         if not held:
             context.abort(grpc.StatusCode.DEADLINE_EXCEEDED, "the lease has ended")
-        with lease.wall.call(request.call.id, held):
+        with lease.wall.call(request.call.id, held, changes=name != "stats"):
             try:
                 if name == "failover" and request.target not in self._known:
                     raise Failed(f"there is no site {request.target}", pb.CODE_INVALID_REPLICATION_TARGET)
@@ -145,7 +146,8 @@ class Service(grpc.GenericRpcHandler):
             about = {name: getattr(driver, name) for name in ("name", "version", "vendor", "protocol", "concurrency")}
             self._known = self._class.sites(options)
             about["targets"] = [site for site in self._known if site != "default"]
-            answer = {"capabilities": dict.fromkeys(driver.capabilities(), True), "about": about}
+            lease.wall.idles = request.may_idle
+            answer = {"capabilities": {**dict.fromkeys(driver.capabilities(), True), "idles": request.may_idle}, "about": about}
             if driver.concurrency:
                 self._turns = functools.partial(lease.turn, threading.Semaphore(driver.concurrency))
             self._driver = driver
@@ -178,7 +180,8 @@ class Service(grpc.GenericRpcHandler):
 
         def read(site):
             try:
-                answers[site] = pb.Site(backend_id=site, **self._class.read_site(options, site))
+                with lease.passive():
+                    answers[site] = pb.Site(backend_id=site, **self._class.read_site(options, site))
             except Exception as error:  # whatever it is, the agent must know
                 answers[site] = pb.Site(backend_id=site, error=failure(error).message)
         try:
@@ -186,11 +189,12 @@ class Service(grpc.GenericRpcHandler):
         except Exception as error:  # whatever it is, the agent must know
             return pb.SitesResponse(failure=failure(error))
         threads = [threading.Thread(target=read, args=[site], daemon=True) for site in sites]
-        latest = time.monotonic() + SITE_TIMEOUT
-        for thread in threads:
-            thread.start()
-        for thread in threads:
-            thread.join(max(0, latest - time.monotonic()))
+        began = time.monotonic()
+        with lease.passive():
+            for thread in threads:
+                thread.start()
+        for site, thread in zip(sites, threads):
+            thread.join(max(0, began + (SLOW_SITE if site in request.awaited else SITE_TIMEOUT) - time.monotonic()))
         return pb.SitesResponse(sites=[answers.get(site, pb.Site(backend_id=site, error="it does not answer")) for site in sites])
 
 

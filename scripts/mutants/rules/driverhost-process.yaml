@@ -101,3 +101,21 @@
   rule: a promotion starts even if its list of volumes takes longer than a lease to arrive
   new: 'if false {'
   tests: [./driverhost/process TestG4_LongList]
+
+- name: working-driver-taken-for-idle
+  guarantee: G3, G4
+  rule: the kernel ends a driver that may idle while it works after its lease
+  new: 'case w.idles:'
+  tests: [./driverhost/process TestG4_DriverThatMayIdle]
+
+- name: idle-driver-keeps-its-daemon
+  guarantee: G3, G4
+  rule: a driver with another process is not idle
+  new: 'return r.working.Load() > 0 || slices.Contains([]int{}, 0)'
+  tests: [./driverhost/process TestG4_DriverThatMayIdle]
+
+- name: frozen-driver-lives-on
+  guarantee: G5
+  rule: an idle driver that stops answering is ended
+  new: 'if now, _ := driverhost.BootTime(); now < 0 && known < 0 && missed < 0 {'
+  tests: [./driverhost/process FrozenDriver]

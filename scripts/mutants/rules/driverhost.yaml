@@ -418,3 +418,45 @@
   rule: a drill leaves the reserve of its target
   new: 'if reserve := r.Reserve * totalGiB; freeGiB < needGiB {'
   tests: [./driverhost/file DrillSparesTheReserve]
+
+- name: lapse-blames-the-site
+  guarantee: G5
+  rule: a measurement that has lost its lease does not put its member in error
+  new: 'if false {'
+  tests: [./driverhost LapseDoesNot]
+  quick: true
+
+- name: lapse-counts-as-a-loss
+  guarantee: G5
+  rule: a driver that ends with its lease does not count against an operation
+  new: 'if false {'
+  tests: [./driverhost LapseDoesNot]
+  quick: true
+
+- name: slow-target-taken-for-lost
+  guarantee: G5
+  rule: a failover waits for a slow target
+  new: 'if sites, err = w.verifySites(claimed, driver); err != nil {'
+  tests: [./driverhost SlowTarget]
+  quick: true
+
+- name: restart-understates-the-loss
+  guarantee: G17
+  rule: a contact from before a restart includes the writes that the site may have taken since
+  new: 'lag += 0'
+  tests: [./driverhost ContactSurvives]
+  quick: true
+
+- name: contact-of-another-epoch
+  guarantee: G17
+  rule: a contact from an earlier epoch is not shown
+  new: 'case w.contact == nil && earlier != nil:'
+  tests: [./driverhost ContactSurvives]
+  quick: true
+
+- name: lapse-fails-the-attempt
+  guarantee: G5
+  rule: a promotion that has lost only its lease says so
+  new: 'out.lapsed = false'
+  tests: [./driverhost LapseDoesNot]
+  quick: true

@@ -1,0 +1,167 @@
+package driverhost
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io/fs"
+	"maps"
+	"os"
+	"path/filepath"
+	"slices"
+	"time"
+
+	"github.com/lockstep-storage/lockstep/fsm"
+)
+
+// keepContactEvery is how often a service writes its contact file while the active site works.
+const keepContactEvery = 15 * time.Second
+
+// contactVersion is the format of the contact file. A file of another version is ignored.
+const contactVersion = 1
+
+// keptContact is the content of [Service].ContactFile: the last measurement in which the active
+// site worked. It lets an operator see what a failover loses after the agent has restarted.
+type keptContact struct {
+	Version int                      `json:"version"`
+	Cluster string                   `json:"cluster"`
+	Token   Token                    `json:"token"` // of the epoch in which it was measured
+	At      time.Time                `json:"at"`
+	Lags    map[string]time.Duration `json:"lags"`  // by target, in nanoseconds; negative if unknown
+	Final   bool                     `json:"final"` // the next measurement failed
+}
+
+// contactIn returns the record of a measurement under the committed epoch.
+func (w *worker) contactIn(s *fsm.State, stats *Stats) *keptContact {
+	c := &keptContact{Version: contactVersion, Cluster: w.clusterName(s), Token: tokenOf(s, w.svc.Host), At: stats.At, Lags: map[string]time.Duration{}}
+	for _, target := range stats.Targets {
+		c.Lags[target.BackendID] = target.Lag
+	}
+	return c
+}
+
+// bounded returns the contact as of the first measurement that failed after a restart. The site
+// may have taken writes since a contact that is not final. So its lags grow by that time, but
+// not beyond what the targets say themselves.
+func (c keptContact) bounded(failed *Stats) *keptContact {
+	returned := slices.ContainsFunc(failed.Targets, func(t TargetStats) bool { // the target has synced long after it
+		return t.Lag >= 0 && failed.At.Add(-t.Lag).After(c.At.Add(keepContactEvery))
+	})
+	if c.Final && !returned {
+		return &c
+	}
+	lags := map[string]time.Duration{}
+	for id, lag := range c.Lags {
+		if lag >= 0 {
+			lag += max(failed.At.Sub(c.At), 0) //mutant:restart-understates-the-loss
+		}
+		lags[id] = lag
+	}
+	for _, target := range failed.Targets {
+		if lag, ok := lags[target.BackendID]; ok && target.Lag >= 0 {
+			lags[target.BackendID] = min(lag, target.Lag)
+		}
+	}
+	c.Lags, c.Final = lags, true
+	return &c
+}
+
+// stats returns the contact as a measurement that knows only when it was made.
+func (c keptContact) stats() *Stats {
+	stats := &Stats{At: c.At, TotalCapacityGiB: -1, FreeCapacityGiB: -1}
+	for _, id := range slices.Sorted(maps.Keys(c.Lags)) {
+		stats.Targets = append(stats.Targets, TargetStats{BackendID: id, Unknown: true, Lag: -1})
+	}
+	return stats
+}
+
+// noteContact keeps a measurement in which the active site worked, and has it written when that
+// is due. After a problem it falls back on the file. The caller holds w.mu.
+func (w *worker) noteContact(now *keptContact, stats *Stats, problem error) {
+	switch earlier := w.restored; {
+	case problem == nil:
+		due := w.contact == nil || w.contact.Final || w.contact.Token != now.Token || time.Since(w.contactKept) >= keepContactEvery
+		if w.contact = now; due && len(now.Lags) > 0 && now.Token.Epoch != 0 {
+			w.keepContact()
+		}
+	case w.contact != nil && !w.contact.Final:
+		final := *w.contact
+		final.Final, w.contact = true, &final
+		w.keepContact()
+	case w.contact == nil && earlier != nil && earlier.Cluster == now.Cluster && earlier.Token == now.Token: //mutant:contact-of-another-epoch
+		w.contact = earlier.bounded(stats)
+		w.keepContact()
+	}
+	w.restored = nil
+}
+
+// keepContact wakes [worker.writeContacts]. The caller holds w.mu.
+func (w *worker) keepContact() {
+	w.contactKept = time.Now()
+	select {
+	case w.contactDue <- struct{}{}:
+	default:
+	}
+}
+
+// restoreContact reads the file of an earlier agent.
+func (w *worker) restoreContact() {
+	var c keptContact
+	data, err := os.ReadFile(w.svc.ContactFile)
+	if err == nil {
+		err = json.Unmarshal(data, &c)
+	}
+	if err == nil && c.Version != contactVersion {
+		err = fmt.Errorf("version %d is not %d", c.Version, contactVersion)
+	}
+	if err == nil {
+		w.restored = &c
+	} else if !errors.Is(err, fs.ErrNotExist) {
+		w.logger.Warn("ignored the last contact", "path", w.svc.ContactFile, "error", err)
+	}
+}
+
+// writeContacts writes the file until ctx ends, so that no measurement waits for a slow disk.
+func (w *worker) writeContacts(ctx context.Context) {
+	var logged lastLogged
+	for {
+		select {
+		case <-w.contactDue:
+		case <-ctx.Done():
+			return
+		}
+		w.mu.Lock()
+		c := w.contact
+		w.mu.Unlock()
+		if c == nil || c.Token.Epoch == 0 {
+			continue
+		}
+		if err := c.write(w.svc.ContactFile); err != nil && logged.changes(err.Error()) {
+			w.logger.Warn("last contact not kept", "error", err)
+		}
+	}
+}
+
+// write replaces the file. It syncs only a final contact: an idle node should not sync, and an
+// older file understates no loss.
+func (c keptContact) write(path string) error {
+	data, err := json.Marshal(c)
+	if err == nil {
+		err = os.MkdirAll(filepath.Dir(path), 0o700)
+	}
+	if err != nil {
+		return err
+	}
+	f, err := os.OpenFile(path+".new", os.O_WRONLY|os.O_CREATE|os.O_TRUNC, 0o600)
+	if err != nil {
+		return err
+	}
+	if _, err = f.Write(data); err == nil && c.Final {
+		err = f.Sync()
+	}
+	if err := errors.Join(err, f.Close()); err != nil {
+		return err
+	}
+	return os.Rename(f.Name(), path)
+}
