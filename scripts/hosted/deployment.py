@@ -196,14 +196,13 @@ class Deployment:
         self.stack.close()
 
     def configuration(self, name: str, listen: dict[str, dict[str, str]]) -> Record:
-        """The timing is slow, so that a busy machine does not cost a lease or the leader."""
         backend, own = self.backends[name], listen[name]
         return {
             "node": name, "deployment": "hosted", "data_dir": str(self.directory / name), "bootstrap_expect": len(listen),
             "api": {"listen": own["api"]},
-            "raft": {"listen": own["raft"], "timing": {"heartbeat": "1500ms", "election": "1500ms", "leader_lease": "1500ms"}},
+            "raft": {"listen": own["raft"]},
             "gossip": {"listen": own["gossip"], "join": [theirs["gossip"] for theirs in listen.values() if theirs is not own]},
-            "lease": {"duration": "8s"}, "failover": {"attempts": 2}, "backends": [backend] if backend else [], **self.settings}
+            "failover": {"attempts": 2}, "backends": [backend] if backend else [], **self.settings}
 
     def members(self) -> list[Node]:
         """Return the nodes that have a backend and should be running."""
