@@ -13,15 +13,13 @@ log = logging.getLogger(__name__)
 
 
 class SlowArray(testdriver.TestDriver):
+    """Like its base, it looks at the array in use when it starts."""
+
     def directory(self, site: str) -> pathlib.Path:
         """Return the directory of a site."""
         if not os.path.isdir(self.sites[site]):
             raise exception.VolumeBackendAPIException(data=f"the array of site {site} does not answer")
         return pathlib.Path(self.sites[site]).parent
-
-    def check_for_setup_error(self) -> None:
-        """Look at the array in use, as the drivers of vendors do."""
-        self.directory(self.site)
 
     def share(self, name: str) -> None:
         for site in self.sites.keys() - {self.site}:
