@@ -305,6 +305,9 @@ func (c *Client) open(ctx context.Context, base string, body []byte, r request) 
 		return resp.Body, nil
 	}
 	defer resp.Body.Close()
+	if ctx.Err() != nil { // a quick node may answer the hang-up itself, which refuses nothing
+		return nil, asked(base, context.Cause(ctx))
+	}
 	answer, err := readAnswer(base, resp.Body)
 	if err != nil {
 		return nil, err

@@ -159,6 +159,31 @@ func TestWaitsAMinuteForANodeThatHadNoLeaderAndThenEnded(t *testing.T) {
 	})
 }
 
+func TestTheAnswerToItsOwnHangUpIsNoRefusal(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		first := true
+		node := scripted(func(r *http.Request) (*http.Response, error) {
+			w := httptest.NewRecorder()
+			if first {
+				first = false
+				<-r.Context().Done()
+				w.WriteHeader(499)
+			} else {
+				answer(w, http.StatusAccepted, client.Failover{ID: "f1"})
+			}
+			return w.Result(), nil
+		})
+		c, err := client.New(nil, client.Options{HTTP: &http.Client{Transport: node}})
+		if err != nil {
+			t.Fatal(err)
+		}
+		if f, err := c.RequestFailover(t.Context(), client.FailoverRequest{Cluster: "c@b"}, ""); err != nil || f.ID != "f1" {
+			t.Errorf("got %+v, %v", f, err)
+		}
+	})
+}
+
 func TestNobodyAnswers(t *testing.T) {
 	t.Parallel()
 	_, err := newClient(t, gone(t), gone(t)).Status(t.Context())
