@@ -58,6 +58,10 @@ type Config struct {
 	// machine sleeps. Default BootTime.
 	Clock func() time.Duration
 
+	// WallClock tells the age of a request, see [fsm.RequestLifetime]. It must be the clock with which
+	// Raft stamps its entries. Default time.Now.
+	WallClock func() time.Time
+
 	Storage   Storage
 	Transport raft.Transport
 	Discovery Discovery

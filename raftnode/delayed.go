@@ -11,7 +11,7 @@ import (
 
 // refuseDelayed applies [fsm.State.RefuseDelayed] with this leader's clock.
 func (n *Node) refuseDelayed(meta fsm.Meta, cmd fsm.Command) (err error) {
-	n.View(func(s *fsm.State) { err = s.RefuseDelayed(meta, cmd, fsm.TimeOf(time.Now())) })
+	n.View(func(s *fsm.State) { err = s.RefuseDelayed(meta, cmd, fsm.TimeOf(n.cfg.WallClock())) })
 	return err
 }
 

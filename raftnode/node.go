@@ -75,6 +75,9 @@ func New(cfg Config) (*Node, error) {
 	if cfg.snapshotBytes == 0 {
 		cfg.snapshotBytes = snapshotBytes
 	}
+	if cfg.WallClock == nil {
+		cfg.WallClock = time.Now
+	}
 	if cfg.Clock == nil {
 		if _, err := bootTime(); err != nil {
 			return nil, err
@@ -86,6 +89,7 @@ func New(cfg Config) (*Node, error) {
 		logger: cfg.Logger.With("node", cfg.ID), began: cfg.Clock(), leader: newLeaderWatch(), roster: cfg.roster,
 		cleared: make(chan struct{}),
 	}
+	n.replica.WallClock = cfg.WallClock
 	n.heard = sync.OnceFunc(func() { close(n.cleared) })
 	if n.roster == nil {
 		n.roster = roster.New()

@@ -29,7 +29,7 @@ const (
 // [*fsm.Refusal]. After a lost answer Propose submits the command again, so cmd must be a
 // compare-and-set or carry a request id.
 func (n *Node) Propose(ctx context.Context, request string, cmd fsm.Command) (uint64, error) {
-	entry, err := fsm.Encode(fsm.Meta{Request: request, At: fsm.TimeOf(time.Now())}, cmd)
+	entry, err := fsm.Encode(fsm.Meta{Request: request, At: fsm.TimeOf(n.cfg.WallClock())}, cmd)
 	if err != nil {
 		return 0, err
 	}
@@ -219,7 +219,7 @@ func (n *Node) propose(ctx context.Context, cmd fsm.Command) error {
 
 // proposeFor is like propose, for a client's request with an ID.
 func (n *Node) proposeFor(ctx context.Context, request string, cmd fsm.Command) error {
-	entry, err := fsm.Encode(fsm.Meta{Request: request, At: fsm.TimeOf(time.Now())}, cmd) //mutant:removal-forgets-its-request
+	entry, err := fsm.Encode(fsm.Meta{Request: request, At: fsm.TimeOf(n.cfg.WallClock())}, cmd) //mutant:removal-forgets-its-request
 	if err != nil {
 		return err
 	}

@@ -244,7 +244,7 @@ func (c *Cluster) start(m *Member) {
 		Expect: m.expect, Interval: 100 * time.Millisecond, Meta: m.meta(),
 		Storage:   raftnode.Storage{Logs: files, Stable: files, Snapshots: files},
 		Transport: p.wire, Discovery: directory{c, p}, Asker: asker{c, p}, Logger: c.opts.Logger,
-		Clock: m.clock, Directory: p.directory, Site: m.site,
+		Clock: m.clock, WallClock: func() time.Time { return time.Now().Add(m.disk.wall()) }, Directory: p.directory, Site: m.site,
 		Registered: func() error { return m.disk.registered(p.directory) },
 	})
 	if err != nil {

@@ -95,11 +95,7 @@ func (o *oracle) g6NobodySeesHalf(node string, index uint64, cl fsm.Cluster) {
 // g7OneEffect checks that a repeated request changes nothing.
 func (o *oracle) g7OneEffect(request string, s *step) {
 	if !s.repeats {
-		first := effect{index: s.index, by: o.now(), refusal: s.refused}
-		if s.index > o.shown {
-			first.from = first.by - time.Microsecond // the first process shows it at this very moment
-		}
-		o.requests[request] = first
+		o.requests[request] = o.effectAt(s)
 		return
 	}
 	o.stats.Add("checked: requests committed twice", 1)

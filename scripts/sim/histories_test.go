@@ -174,7 +174,7 @@ func (r *runner) judge(t *testing.T, seed int64, s *story) {
 // it began with. It returns the first result that is not linearizable, if there is one.
 func (r *runner) linearizable(t *testing.T, all []*incarnation) (result history.Result) {
 	for _, in := range all {
-		operations := in.History.Operations()
+		operations := append(in.History.Operations(), in.oracle.expiries()...)
 		r.stats.Add("checked: client operations", len(operations))
 		result = history.CheckFrom(in.from, operations, 20*time.Second)
 		if result.Verdict != history.Linearizable {

@@ -11,6 +11,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/lockstep-storage/lockstep/fsm"
+	"github.com/lockstep-storage/lockstep/scripts/internal/history"
 )
 
 // oracle checks everything that is committed. It applies each committed entry to its own
@@ -32,6 +33,7 @@ type oracle struct {
 	was        map[string][]fsm.Cluster // by cluster: every version, ordered by index
 	promised   []promise                // requests that clients were told are committed
 	ended      map[string]fsm.Phase     // failovers that have ended
+	expired    []history.Operation      // the leader's aborts of requests that came late
 	violations []string
 	continued  bool // it began with a copy of an earlier deployment
 	left       bool // a recovery has left this deployment behind
@@ -160,6 +162,30 @@ func (o *oracle) effectOf(request string) (e effect, committed bool) {
 	return e, committed
 }
 
+// noteExpiry records the end of a late request as the abort that clients see. The caller holds o.mu.
+func (o *oracle) noteExpiry(id string, s *step) {
+	if _, began := s.after.Failover(id); began {
+		e := o.effectAt(s)
+		o.expired = append(o.expired, history.Operation{Request: history.Request{Kind: history.AbortFailover, ID: id}, Begin: e.from, End: e.by})
+	}
+}
+
+// expiries returns what noteExpiry has recorded.
+func (o *oracle) expiries() []history.Operation {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	return slices.Clone(o.expired)
+}
+
+// effectAt returns when a step that is learned now was committed. The caller holds o.mu.
+func (o *oracle) effectAt(s *step) effect {
+	e := effect{index: s.index, by: o.now(), refusal: s.refused}
+	if s.index > o.shown {
+		e.from = e.by - time.Microsecond // the first process shows it at this very moment
+	}
+	return e
+}
+
 // promise records that a client was told that its request is committed at index.
 func (o *oracle) promise(index uint64, request, what string) {
 	o.mu.Lock()
@@ -180,6 +206,9 @@ func (o *oracle) commit(e *raft.Log) {
 	_, step.repeats = o.requests[meta.Request]
 	if meta.Request != "" {
 		o.g7OneEffect(meta.Request, &step)
+	}
+	if expiry, ok := cmd.(fsm.ExpireRequest); ok && refused == nil {
+		o.noteExpiry(expiry.ID, &step)
 	}
 	if _, claims := cmd.(fsm.Claim); claims {
 		o.moments.claimed(e.Index)

@@ -2,7 +2,6 @@ package replica
 
 import (
 	"maps"
-	"time"
 
 	"github.com/lockstep-storage/lockstep/fsm"
 )
@@ -25,7 +24,7 @@ func (r *Replica) applyRequest(meta fsm.Meta, cmd fsm.Command, id string) error 
 	}
 	late := map[string]bool{}
 	maps.Copy(late, r.Late())
-	late[id] = time.Since(meta.At.Time()) > fsm.RequestLifetime
+	late[id] = r.WallClock().Sub(meta.At.Time()) > fsm.RequestLifetime
 	maps.DeleteFunc(late, func(id string, is bool) bool { return !is || !r.state.Pending(id) })
 	r.late.Store(&late)
 	return nil

@@ -6,6 +6,7 @@ import (
 	"io"
 	"sync"
 	"sync/atomic"
+	"time"
 
 	"github.com/hashicorp/go-hclog"
 	"github.com/hashicorp/raft"
@@ -19,6 +20,8 @@ type Replica struct {
 	// Reconfigured is called when the replica applies a change of Raft's configuration, or a
 	// snapshot, which may hold one. Set it before Raft starts.
 	Reconfigured func()
+	// WallClock tells whether a request comes late. Set it before Raft starts.
+	WallClock func() time.Time
 
 	mu      sync.RWMutex
 	state   *fsm.State
@@ -39,7 +42,7 @@ var _ raft.BatchingFSM = (*Replica)(nil)
 // New returns a replica with an empty state.
 func New(logger hclog.Logger) *Replica {
 	return &Replica{
-		Reconfigured: func() {}, state: fsm.NewState(), changed: make(chan struct{}), watched: map[string]chan struct{}{}, logger: logger,
+		Reconfigured: func() {}, WallClock: time.Now, state: fsm.NewState(), changed: make(chan struct{}), watched: map[string]chan struct{}{}, logger: logger,
 	}
 }
 
