@@ -127,28 +127,46 @@ func TestABurstEndsEachFileAfterTheRecordThatFillsIt(t *testing.T) {
 	}
 }
 
-// Only the few decisions that follow a write at once wait, and only for 10 ms.
-func TestDecisionsThatFollowEachOtherShareAWrite(t *testing.T) {
+func TestARecordIsInItsFileBeforeTheAnswer(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		dir := t.TempDir()
 		n := start(t, dir, 100)
 		defer n.stop()
-		written := func(after time.Duration, least, most uint64) {
-			t.Helper()
-			time.Sleep(after)
-			synctest.Wait()
-			if got := verify(t, dir).Last; got < least || got > most {
-				t.Errorf("%d records, want %d to %d", got, least, most)
+		for i := 1; i <= 20; i++ {
+			n.record(i, i)
+			if got := verify(t, dir); got.Records != i || got.Unclosed {
+				t.Fatalf("after %d decisions: %+v", i, got)
 			}
 		}
-		n.record(1, 1)
-		written(0, 1, 1)
-		n.record(2, 3)
-		written(0, 1, 1)
-		written(10*time.Millisecond, 3, 3)
-		n.record(4, 200)
-		written(10*time.Millisecond, 200-64, 200)
+	})
+}
+
+// A copy of the directory of a running node is what a crash would leave.
+func TestVerifySaysWhereACrashMayHaveLostRecords(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		dir, crashed := t.TempDir(), t.TempDir()
+		n := start(t, dir, 100)
+		n.record(1, 3)
+		if err := os.CopyFS(crashed, os.DirFS(dir)); err != nil {
+			t.Fatal(err)
+		}
+		n.stop()
+		if got := verify(t, dir); got.Unclosed || got.Unclean != nil {
+			t.Errorf("after a stop: %+v", got)
+		}
+		if got := verify(t, crashed); !got.Unclosed {
+			t.Errorf("after the crash: %+v", got)
+		}
+		for range 2 {
+			n = start(t, crashed, 100)
+			n.record(4, 4)
+			n.stop()
+		}
+		if got := verify(t, crashed); got.Unclosed || !slices.Equal(got.Unclean, []uint64{4}) || got.Last != 6 || len(got.Problems) > 0 {
+			t.Errorf("after two restarts: %+v", got)
+		}
 	})
 }
 
@@ -355,7 +373,7 @@ func TestRecordsLeaveSpaceForFailovers(t *testing.T) {
 		}
 	}
 	last, err := audit.Tail(dir, 10)
-	if err != nil || len(last) != 1 || last[0].User != "second" || last[0].Dropped != 1 {
+	if err != nil || len(last) != 2 || !last[0].Unclean() || last[1].User != "second" || last[1].Dropped != 1 {
 		t.Errorf("got %+v, %v", last, err)
 	}
 }

@@ -53,6 +53,9 @@ type chain struct {
 	dirty  bool   // the file has records that may not be on disk yet
 	last   Record // its number and its hash continue the chain
 
+	newNames bool       // the directory has files that may not be on disk yet
+	syncing  chan error // has the result of the sync in the background; nil without one
+
 	lines bytes.Buffer // of one write
 }
 
@@ -132,6 +135,7 @@ func (c *chain) create() error {
 	if err := c.use(filepath.Join(c.dir, fmt.Sprintf(nameFrom, c.last.Number+1))); err != nil {
 		return err
 	}
+	c.newNames = true
 	files, err := Files(c.dir)
 	for len(files) > c.keep && err == nil {
 		err = os.Remove(files[0])
@@ -178,19 +182,59 @@ func (c *chain) add(records []Record) (added int, err error) {
 	return added, nil
 }
 
-func (c *chain) sync() error {
-	if !c.dirty {
-		return nil
+// beginSync puts the file on disk in the background, so that a slow sync delays no write. It returns
+// the error of the previous sync.
+func (c *chain) beginSync() (err error) {
+	if c.syncing != nil {
+		select {
+		case err = <-c.syncing:
+			c.syncing = nil
+		default:
+			return nil
+		}
 	}
-	c.dirty = false
-	return c.file.Sync()
+	if c.file != nil && (c.dirty || c.newNames) {
+		done, sync := make(chan error, 1), c.nextSync()
+		c.syncing = done
+		go func() { done <- sync() }()
+	}
+	return err
 }
 
-func (c *chain) close() error {
+// nextSync returns a function that puts all that was written so far on disk.
+func (c *chain) nextSync() func() error {
+	file, records, names := c.file, c.dirty, c.newNames
+	c.dirty, c.newNames = false, false
+	return func() (err error) {
+		if names {
+			err = syncDir(c.dir)
+		}
+		if records {
+			err = errors.Join(err, file.Sync())
+		}
+		return err
+	}
+}
+
+func syncDir(path string) error {
+	dir, err := os.Open(path)
+	if errors.Is(err, os.ErrNotExist) { // the next record creates it again
+		return nil
+	}
+	if err != nil {
+		return err
+	}
+	return errors.Join(dir.Sync(), dir.Close())
+}
+
+func (c *chain) close() (err error) {
 	if c.file == nil {
 		return nil
 	}
-	err := errors.Join(c.sync(), c.file.Close())
+	if c.syncing != nil {
+		err, c.syncing = <-c.syncing, nil
+	}
+	err = errors.Join(err, c.nextSync()(), c.file.Close())
 	c.file = nil
 	return err
 }

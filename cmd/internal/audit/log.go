@@ -3,6 +3,7 @@ package audit
 import (
 	"cmp"
 	"context"
+	"os"
 	"sync/atomic"
 	"time"
 
@@ -14,11 +15,11 @@ import (
 )
 
 const (
-	queued    = 4096                  // decisions that wait for the disk
-	atOnce    = 64                    // decisions that share a write
-	rest      = 10 * time.Millisecond // between two writes, so that a stream of decisions shares them
-	syncEvery = time.Second           // a loss of power costs the records of this time
-	stopLimit = 3 * time.Second       // how long the end of a node waits for the disk
+	queued    = 4096                   // decisions that wait for the disk
+	atOnce    = 64                     // decisions that share a write
+	patience  = 500 * time.Millisecond // how long a request waits for the write of its record
+	syncEvery = time.Second            // a loss of power costs the records of this time, and of a sync
+	stopLimit = 3 * time.Second        // how long the end of a node waits for the disk
 )
 
 // Config holds the parameters of a [Log]. All fields but Files, Room and State are
@@ -38,19 +39,39 @@ type Config struct {
 	State func() *fsm.State
 }
 
-// Log writes decisions to files. A disk that hangs or is full delays no request: the log
-// then drops decisions, and counts them.
+// Log writes decisions to files. A disk that hangs delays only the first requests, and only
+// briefly. The log then queues decisions. If the queue or the disk is full, it drops and counts them.
 type Log struct {
 	cfg     Config
-	queue   chan api.Decision
-	dropped atomic.Uint64 // since the last record
+	queue   chan *waiting
+	overdue atomic.Pointer[waiting] // the last one that a request has stopped waiting for
+	dropped atomic.Uint64           // since the last record
 	total   prometheus.Counter
 	chained prometheus.Gauge
 }
 
+// waiting is a decision in the queue.
+type waiting struct {
+	api.Decision
+	done chan struct{} // closed once it is written or dropped
+}
+
+// hangs reports whether w is still in the queue, or in a write. It is false for nil.
+func (w *waiting) hangs() bool {
+	if w == nil {
+		return false
+	}
+	select {
+	case <-w.done:
+		return false
+	default:
+		return true
+	}
+}
+
 // New returns a log. It writes only while [Log.Run] runs.
 func New(cfg Config) *Log {
-	return &Log{cfg: cfg, queue: make(chan api.Decision, queued), total: prometheus.NewCounter(prometheus.CounterOpts{
+	return &Log{cfg: cfg, queue: make(chan *waiting, queued), total: prometheus.NewCounter(prometheus.CounterOpts{
 		Name: "lockstep_audit_dropped_total", Help: "Decisions that are missing in the audit files, because the disk did not take them.",
 	}), chained: prometheus.NewGauge(prometheus.GaugeOpts{
 		Name: "lockstep_audit_chain_records", Help: "Number of the last record in the audit files. It falls only if files were removed or replaced.",
@@ -63,15 +84,28 @@ func (l *Log) Dropped() prometheus.Collector { return l.total }
 // Chained returns the metric that shows how long the chain of records is.
 func (l *Log) Chained() prometheus.Collector { return l.chained }
 
-// Record queues a decision. It never blocks.
+// Record returns once a decision is in a file, where it survives the process. It waits for half a
+// second at most, and not at all while an earlier decision has taken longer.
 func (l *Log) Record(d api.Decision) {
 	if l.cfg.Files == 0 {
 		return
 	}
+	w := &waiting{Decision: d, done: make(chan struct{})}
 	select {
-	case l.queue <- d:
+	case l.queue <- w:
 	default:
 		l.drop(1)
+		return
+	}
+	if l.overdue.Load().hangs() {
+		return
+	}
+	timer := time.NewTimer(patience)
+	defer timer.Stop()
+	select {
+	case <-w.done:
+	case <-timer.C:
+		l.overdue.Store(w)
 	}
 }
 
@@ -105,16 +139,13 @@ func (l *Log) Run(ctx context.Context) error {
 
 func (l *Log) write(ctx context.Context) {
 	w := &writer{Log: l, chain: chain{dir: l.cfg.Dir, limit: l.cfg.FileSize, keep: l.cfg.Files}}
-	w.check(w.open())
+	w.check(cmp.Or(w.open(), w.mark()))
 	tick := time.NewTicker(syncEvery)
 	defer tick.Stop()
 	for ctx.Err() == nil {
 		select {
 		case d := <-l.queue:
 			w.decided(l.with(d))
-			if len(l.queue) < atOnce {
-				<-time.After(rest)
-			}
 		case <-tick.C:
 			w.check(w.tend())
 		case <-ctx.Done():
@@ -124,18 +155,17 @@ func (l *Log) write(ctx context.Context) {
 		w.decided(l.with(<-l.queue))
 	}
 	w.check(cmp.Or(w.recovered(), w.freeze()))
-	w.check(w.close())
+	w.check(w.unmark(w.close()))
 	w.anchor("closed audit files")
 }
 
-// with returns the record of a decision, and those of the next ones in the queue.
-func (l *Log) with(first api.Decision) []Record {
-	records := make([]Record, min(1+len(l.queue), atOnce))
-	records[0].Decision = first
-	for i := 1; i < len(records); i++ {
-		records[i].Decision = <-l.queue
+// with returns a decision and the next ones in the queue.
+func (l *Log) with(first *waiting) []*waiting {
+	all := []*waiting{first}
+	for len(all) < atOnce && len(l.queue) > 0 {
+		all = append(all, <-l.queue)
 	}
-	return records
+	return all
 }
 
 // writer is the side of a log that may hang.
@@ -148,11 +178,16 @@ type writer struct {
 	failing bool
 	named   string // file that anchor has logged
 	frozen  map[ended]bool
+	marked  *os.File // see markName
 
 	incarnation uint64 // of the last recovery that the files are known to hold
 }
 
-func (w *writer) decided(records []Record) {
+func (w *writer) decided(all []*waiting) {
+	records := make([]Record, len(all))
+	for i, one := range all {
+		records[i].Decision = one.Decision
+	}
 	for len(records) > 0 {
 		done, err := w.putSome(records)
 		if err != nil {
@@ -161,6 +196,9 @@ func (w *writer) decided(records []Record) {
 		}
 		w.check(err)
 		records = records[done:]
+	}
+	for _, one := range all {
+		close(one.done)
 	}
 }
 
@@ -209,13 +247,13 @@ func (w *writer) room() error {
 	return w.full
 }
 
-// tend puts the last records on disk, or looks whether the disk works again.
+// tend begins to put the last records on disk, or looks whether the disk works again.
 func (w *writer) tend() error {
 	w.letGo()
 	if w.file == nil {
 		return cmp.Or(w.room(), w.open())
 	}
-	return cmp.Or(w.recovered(), w.freeze(), w.sync(), w.room())
+	return cmp.Or(w.mark(), w.recovered(), w.freeze(), w.beginSync(), w.room())
 }
 
 // check logs when the files begin to fail, and when they work again.

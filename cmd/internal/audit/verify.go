@@ -20,6 +20,11 @@ type Report struct {
 	LastHash string    `json:"last_hash"` // the node's log must name no later record
 	Dropped  uint64    `json:"dropped"`   // decisions that the node could not write
 	Problems []Problem `json:"problems"`
+
+	// Unclean has the numbers of the records that follow a crash. Unclosed says that the node has
+	// crashed after the last record. At these places, records may be missing.
+	Unclean  []uint64 `json:"unclean,omitempty"`
+	Unclosed bool     `json:"unclosed,omitempty"`
 }
 
 // Problem is a place where the records are not as the node wrote them.
@@ -55,7 +60,7 @@ func Verify(dir string) (Report, error) {
 		v.begin(path)
 		err = errors.Join(err, read(path, v.line))
 	}
-	report.Files = len(files)
+	report.Files, report.Unclosed = len(files), abandoned(dir)
 	return report, err
 }
 
@@ -107,6 +112,9 @@ func (v *verifier) line(text []byte) {
 	}
 	if v.First == 0 {
 		v.First = r.Number
+	}
+	if r.Unclean() {
+		v.Unclean = append(v.Unclean, r.Number)
 	}
 	v.Last, v.LastHash, v.Dropped = r.Number, r.Hash, v.Dropped+r.Dropped
 	v.after = []link{{number: r.Number, hash: r.Hash}}

@@ -58,6 +58,9 @@ func auditTail(a *term.App, path string, lines int) error {
 			if r.Ended != nil {
 				asked, answer = "end of failover "+r.Ended.Failover, string(r.Ended.Phase)
 			}
+			if r.Unclean() {
+				answer = "records may be missing"
+			}
 			if r.Outcome != nil {
 				asked, answer = r.Outcome.Subject(), r.Outcome.State
 			}
@@ -103,6 +106,12 @@ func (v verified) print(w *term.Screen) {
 	}
 	if v.Dropped > 0 {
 		w.Printf("The node could not write %s. Its log has them.\n", term.Count(v.Dropped, "record"))
+	}
+	for _, number := range v.Unclean {
+		w.Printf("Records may be missing before record %d: the node had stopped without closing its files. Look in its log.\n", number)
+	}
+	if v.Unclosed {
+		w.Line("The last records may be missing: the node has stopped without closing its files. Look in its log.")
 	}
 	if v.Records == 0 {
 		w.Printf("no records in %s\n", term.Count(v.Files, "file"))
