@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"time"
 
 	"github.com/lockstep-storage/lockstep/fsm"
 	"github.com/lockstep-storage/lockstep/internal/visible"
@@ -97,8 +98,11 @@ func (m *Member) do(ctx context.Context, task fsm.StepTask) (Result, error) {
 // report keeps a result through the loss of the quorum, so that the step need not run again. An
 // agent that stops still tries once.
 func (m *Member) report(ctx context.Context, end fsm.EndStep) error {
+	lasting, cancel := context.WithCancel(context.WithoutCancel(ctx))
+	defer cancel()
+	defer context.AfterFunc(ctx, func() { time.AfterFunc(stopTimeout, cancel) })()
 	for {
-		err := m.commit(context.WithoutCancel(ctx), end)
+		err := m.commit(lasting, end)
 		if err == nil || errors.Is(err, fsm.ErrStale) || !pause(ctx) {
 			return err
 		}

@@ -16,8 +16,11 @@ import (
 const (
 	// retryAfter is the pause after a command that was not committed.
 	retryAfter = 250 * time.Millisecond
-	// commitTimeout bounds one try to commit a command, and so the wait of an agent that stops.
-	commitTimeout = 3 * time.Second
+	// commitTimeout bounds one try to commit a command. It outlasts slow disks, because a claim that
+	// commits after its timeout wastes the attempt.
+	commitTimeout = time.Minute
+	// stopTimeout is how long an agent that stops still waits for the commit of a report.
+	stopTimeout = 3 * time.Second
 )
 
 // Log is the replicated log, as a node sees it.

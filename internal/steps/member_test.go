@@ -101,3 +101,16 @@ func TestOnlyAChangedOfferIsAnnounced(t *testing.T) {
 		})
 	})
 }
+
+func TestASlowCommitWastesNoAttempt(t *testing.T) {
+	t.Parallel()
+	assigned(t, func(w *world) {
+		w.network(func(commit func() error) error {
+			time.Sleep(22 * time.Second)
+			return commit()
+		})
+		w.grant()
+		w.expect(fsm.StepRunning, 1)
+		w.network(nil)
+	})
+}

@@ -2,6 +2,7 @@ package steps_test
 
 import (
 	"context"
+	"errors"
 	"slices"
 	"sync"
 	"testing"
@@ -122,7 +123,7 @@ func (w *world) Propose(ctx context.Context, _ string, cmd fsm.Command) (uint64,
 	case ctx.Err() != nil:
 		return 0, fsm.ErrNoLeader
 	case carry != nil:
-		return 0, carry(func() error { return w.apply(cmd) })
+		return 0, errors.Join(carry(func() error { return w.apply(cmd) }), ctx.Err())
 	}
 	return 0, w.apply(cmd)
 }

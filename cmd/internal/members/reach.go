@@ -11,8 +11,8 @@ import (
 )
 
 const (
-	// reachTimeout is how long all members together may take to answer.
-	reachTimeout = 8 * time.Second
+	// reachTimeout is how long all members together may take to answer. It outlasts the stall of one.
+	reachTimeout = 15 * time.Second
 
 	// othersTimeout is how long the others may take once one member reaches the site. A
 	// driver reports an unreachable site within 2 seconds.

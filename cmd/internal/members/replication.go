@@ -88,7 +88,7 @@ func (m *Members) Borrow(ctx context.Context) {
 
 // measurementsOf returns the measurements of a node, or none if it does not answer.
 func (m *Members) measurementsOf(ctx context.Context, p raftnode.PeerStatus) measurements {
-	ctx, cancel := context.WithTimeout(ctx, time.Second)
+	ctx, cancel := context.WithTimeout(ctx, 2*time.Second) // a new connection takes three round trips
 	defer cancel()
 	answer, _ := m.replication.ask(ctx, p, struct{}{})
 	return answer

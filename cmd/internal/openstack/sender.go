@@ -22,7 +22,7 @@ const (
 	// expiry is the age at which an event that fails is given up.
 	expiry = 24 * time.Hour
 	// strikeTimeout bounds the commit of that entry.
-	strikeTimeout = 5 * time.Second
+	strikeTimeout = 30 * time.Second
 )
 
 // Log is the replicated log, as a node sees it.

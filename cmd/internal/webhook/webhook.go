@@ -30,7 +30,7 @@ const (
 	// recorded. The state keeps many more.
 	maxSkipped = 1024
 	// recordTimeout bounds the commit of a position.
-	recordTimeout = 5 * time.Second
+	recordTimeout = 30 * time.Second
 	// firstPause and longestPause are the pauses after a failure. They double.
 	firstPause   = time.Second
 	longestPause = time.Minute
