@@ -23,10 +23,10 @@ const (
 	headerDeployment = "X-Lockstep-Deployment"
 	headerNode       = "X-Lockstep-Node" // name of the calling node, used if nodes have no certificates
 	peerPath         = "/internal/v1/"
-	maxPeerBody      = 2 << 20 // limit of a request or an answer, in bytes
-	peerDial         = time.Second
-	maxForwarding    = 64 // connections per node for forwarded user requests
-	maxAsking        = 16 // connections per node for leases and the like, which users must not delay
+	maxPeerBody      = 2 << 20         // limit of a request or an answer, in bytes
+	peerDial         = 5 * time.Second // for a connection, and again for its handshake; a far peer may be busy, or lose a packet
+	maxForwarding    = 64              // connections per node for forwarded user requests
+	maxAsking        = 16              // connections per node for leases and the like, which users must not delay
 	typeBinary       = "application/octet-stream"
 )
 

@@ -18,6 +18,7 @@ import (
 func (s *Server) serve(w http.ResponseWriter, r *http.Request) {
 	x := s.web.Exchange(w, r)
 	start := time.Now()
+	x.OnAnswer = func() { s.record(x) } // first, so that a crash loses no record of a request that was answered
 	defer x.Release()
 	defer func() {
 		if p := recover(); p != nil {
@@ -27,7 +28,9 @@ func (s *Server) serve(w http.ResponseWriter, r *http.Request) {
 		if s.log.IsDebug() {
 			s.log.Debug("answered", "method", r.Method, "path", r.URL.Path, "status", x.Status, "request", x.ID, "took", time.Since(start))
 		}
-		s.record(x)
+		if x.Status == 0 {
+			s.record(x)
+		}
 	}()
 	if r.ContentLength != 0 {
 		// The read deadline keeps a slow client from holding a handler or the connection
@@ -85,7 +88,7 @@ const statusClientGone = 499
 
 // refuse answers with an error in the format of the surface that the client called.
 func (s *Server) refuse(x *web.Exchange, err error) {
-	f := web.FaultOf(err)
+	f := x.Fault(err)
 	x.Refused = f.Code
 	if f.Code == web.CodeTooMany {
 		s.metrics.tooMany.Inc()

@@ -83,9 +83,9 @@ type Config struct {
 	// means 4096.
 	Connections int
 
-	// Presume lets a forced failover do without [State.Linearize]. If it reports true, the local
-	// state is as fresh as after that call, provided that Propose succeeds under the returned
-	// context. Nil means never.
+	// Presume is ignored: every failover is checked against a state that a majority has confirmed.
+	//
+	// Deprecated: Leave it nil.
 	Presume func(context.Context) (context.Context, bool)
 
 	// Local returns the host of this node's service in a cluster, or "" if the node does
@@ -150,7 +150,7 @@ type Config struct {
 	LogLevel func(ctx context.Context, node string, set hclog.Level) (hclog.Level, error)
 
 	// Audit records the answer to a user who asked for a change, or whom the node refused.
-	// It must not block. Nil means that only Logger gets it.
+	// The answer waits for it, so it must return soon. Nil means that only Logger gets it.
 	Audit func(Decision)
 
 	// Ready returns why the node is not ready. If nil, the server derives it from the
@@ -219,7 +219,7 @@ func (s *Server) addSurfaces() error {
 		Node: s.node, Log: s.log, Timeout: s.cfg.RequestTimeout,
 		Authenticator: s.cfg.Authenticator, Admin: s.cfg.Admin, Policies: s.cfg.Policies, Reaches: s.cfg.Reaches, Relay: s.relay,
 		WritesPerSecond: s.cfg.WritesPerSecond, WriteBurst: s.cfg.WriteBurst, Connections: s.cfg.Connections,
-		Measured: s.measured, Presume: s.cfg.Presume, Prepare: s.cfg.Prepare, Proxies: s.cfg.Proxies,
+		Measured: s.measured, Prepare: s.cfg.Prepare, Proxies: s.cfg.Proxies,
 	})
 	var err error
 	if s.cinder, err = cinder.New(kit.Config{

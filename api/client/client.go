@@ -61,7 +61,8 @@ type Options struct {
 
 	// Attempt bounds one node's answer to one request, on top of the wait of a blocking
 	// read. After that the client tries the next node. A context with little time left
-	// shortens it, so that every node gets a turn. The default is 5 s.
+	// shortens it, so that every node gets a turn. It doubles with each round that
+	// gets no answer, up to eight times, because commits may be slow. The default is 5 s.
 	Attempt time.Duration
 }
 
@@ -152,6 +153,7 @@ type request struct {
 	header http.Header
 	key    string        // idempotency key of a change; empty for a new one
 	wait   time.Duration // wait of a blocking read
+	silent int           // rounds so far in which a node ran out of time
 }
 
 // do sends the request to one node after another until one answers. It decodes the
@@ -176,6 +178,9 @@ func (c *Client) do(ctx context.Context, r request, out any) error {
 			return decode(answer, out)
 		}
 		sent = sent || lost(err)
+		if errors.Is(err, errNoAnswer) {
+			r.silent++
+		}
 		rest := time.Duration(-1)
 		refused, ok := errors.AsType[*Error](err)
 		switch {
@@ -185,7 +190,7 @@ func (c *Client) do(ctx context.Context, r request, out any) error {
 			rest, last, heard = max(refused.RetryAfter, minPause), err, time.Now()
 		case !ok && sent: //mutant:lost-answer-is-the-end
 			rest = networkPause
-		case !ok && mayReturn(err, last, heard):
+		case !ok && mayReturn(r, last, heard):
 			rest = networkPause
 		}
 		if rest < 0 || !time.Now().Add(rest).Before(deadline) || pause(ctx, rest) != nil {
@@ -200,8 +205,8 @@ const longestSilence = time.Minute
 
 // mayReturn reports whether nodes that gave no answer may only stall or restart: one was silent,
 // or one has refused this call before. heard is the time of that refusal, or the start of the call.
-func mayReturn(err, refusal error, heard time.Time) bool {
-	return (refusal != nil || errors.Is(err, errNoAnswer)) && time.Since(heard) < longestSilence
+func mayReturn(r request, refusal error, heard time.Time) bool {
+	return (refusal != nil || r.silent > 0) && time.Since(heard) < longestSilence
 }
 
 // lost reports whether a node closed the connection before it answered. The node may or
@@ -272,7 +277,7 @@ const leastAttempt = 500 * time.Millisecond
 
 // limit returns how long one node may take, given the number of nodes left to try.
 func (c *Client) limit(ctx context.Context, r request, left int) time.Duration {
-	limit := c.opts.Attempt + r.wait
+	limit := c.opts.Attempt<<min(r.silent, 3) + r.wait
 	if end, ok := ctx.Deadline(); ok {
 		limit = min(limit, max(time.Until(end)/time.Duration(left), leastAttempt))
 	}

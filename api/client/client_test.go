@@ -476,3 +476,28 @@ func TestAVolumeTypeThatExistsIsFine(t *testing.T) {
 		t.Error(err)
 	}
 }
+
+// slowNode answers each request after a time, unless its client leaves.
+type slowNode time.Duration
+
+func (d slowNode) RoundTrip(r *http.Request) (*http.Response, error) {
+	select {
+	case <-time.After(time.Duration(d)):
+		return &http.Response{StatusCode: http.StatusAccepted, Body: io.NopCloser(strings.NewReader(`{"id":"f1"}`))}, nil
+	case <-r.Context().Done():
+		return nil, context.Cause(r.Context())
+	}
+}
+
+func TestAttemptsGrowUntilASlowCommitFits(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		c, err := client.New(nil, client.Options{HTTP: &http.Client{Transport: slowNode(22 * time.Second)}, Patience: 15 * time.Minute})
+		if err != nil {
+			t.Fatal(err)
+		}
+		if f, err := c.RequestFailover(t.Context(), client.FailoverRequest{Cluster: "c"}, ""); err != nil || f.ID != "f1" {
+			t.Errorf("got %+v, %v", f, err)
+		}
+	})
+}

@@ -164,6 +164,9 @@ type Cluster struct {
 	// HeldGroup is set if the cluster is held only because the failover of this group has failed.
 	HeldGroup GroupSite `json:"held_group,omitzero"`
 
+	// HeldTarget is the target of the failover that has left the cluster held, if that was forced.
+	HeldTarget string `json:"held_target,omitempty"`
+
 	Name              string          `json:"name"`
 	Binary            string          `json:"binary"`
 	Epoch             uint64          `json:"epoch"`

@@ -331,6 +331,7 @@ components:
         unreached: {is: sites, description: "If the storage is ahead of the log: sites that no live member has found. One of them may be the site in use."}
         held: {is: boolean, description: "A failed failover may have promoted volumes. The cluster stays closed until another failover succeeds."}
         held_group?: {is: group_site, description: "The group whose failed failover holds the cluster. A failover of that group alone ends the hold."}
+        held_target?: {type: string, description: "The target of the failover that has left the cluster held, if that was forced."}
         error: {is: text, description: "Why the storage is unusable until an operator decides; empty if it is usable."}
         shown: {is: text, description: "Site in use, epoch and claim of a storage that is ahead of the log. A request to adopt it must repeat this text. Otherwise empty."}
         sites: [storage_site]

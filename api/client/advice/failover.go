@@ -16,7 +16,7 @@ func Failover(f client.Failover) Sentence {
 	case !f.Finished():
 		return say(Busy, "%s is switching to %s: %s.", f.Subject(), f.Target, Phase(f, f.Phase)).with(awaited(f))
 	case f.Phase == client.PhaseAborted:
-		return say(Warn, "The failover was aborted: %s stayed on %s.", f.Subject(), f.From)
+		return say(Warn, "The failover was aborted: %s stayed on %s.", f.Subject(), f.From).with(f.Error)
 	case f.Phase == client.PhaseFailed && f.Unknown:
 		return say(Bad, "The failover failed: %s may have been promoted, so %s serves no site.", f.Target, f.Subject()).with(f.Error)
 	case f.Phase == client.PhaseFailed:

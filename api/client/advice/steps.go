@@ -75,11 +75,27 @@ func release(cl client.Cluster) Step {
 	if g := cl.HeldGroup; g.ID != "" {
 		site, whose, only = g.Site, " of a group", " --group "+g.ID
 	}
+	site = refuge(cl, site)
 	return Step{
 		Level: Bad, Problem: fmt.Sprintf("%s is held: a failed failover%s may have promoted another site, so no member serves", cl.Name, whose),
 		Command: fmt.Sprintf("lockstep failover %s SITE%s", cl.Name, only), Note: "with the site whose data you want to keep, such as " + site,
 		Failover: &client.FailoverRequest{Cluster: cl.Name, Group: cl.HeldGroup.ID, BackendID: site, Mode: client.Forced},
 	}
+}
+
+// refuge returns the site to propose for a held cluster. A forced failover presumed the old site lost,
+// so its target comes first. A site that is known not to answer comes last.
+func refuge(cl client.Cluster, old string) string {
+	answers := func(name string) bool {
+		return name != "" && !slices.ContainsFunc(cl.Outlook, func(o client.Outlook) bool {
+			return o.BackendID == name && (o.State == client.SiteLost || o.State == client.SiteAway)
+		})
+	}
+	sites := append([]string{cl.HeldTarget, old}, SiteNames(cl)...)
+	if i := slices.IndexFunc(sites, answers); i >= 0 {
+		return sites[i]
+	}
+	return cmp.Or(cl.HeldTarget, old)
 }
 
 // leave returns the step for a cluster that cannot work at its site.

@@ -32,6 +32,8 @@ func TestWhatAClusterNeedsNext(t *testing.T) {
 	t.Parallel()
 	const down, lost = "c is down: none of its 2 members works at default", "c is down: site default is lost\n"
 	const maybeLost = down + "\nfix what the members report or, if default is lost: lockstep failover c site-b"
+	const held = "c is held: a failed failover may have promoted another site, so no member serves\n" +
+		"lockstep failover c SITE, with the site whose data you want to keep, such as "
 	working, failing := members(client.StateCurrent), members(client.StateError, client.StateError)
 	for name, tc := range map[string]struct {
 		is       client.Cluster
@@ -74,6 +76,16 @@ func TestWhatAClusterNeedsNext(t *testing.T) {
 			client.Cluster{Members: working, Disabled: true, DisabledReason: "failover-error"}, "lockstep cluster enable c, to let it take new volumes at default", "",
 		},
 		"frozen": {client.Cluster{Members: working, Frozen: true, Disabled: true, DisabledReason: "frozen"}, "lockstep thaw c, to end the freeze when the work is over", ""},
+		"held by a forced failover": {
+			client.Cluster{Members: working, Held: true, HeldTarget: "site-c", Outlook: outlook(client.SiteWorking, client.SiteUnknown, client.SiteUnknown)}, held + "site-c", "site-c forced",
+		},
+		"held, and the target does not answer": {
+			client.Cluster{Members: working, Held: true, HeldTarget: "site-b", Outlook: outlook(client.SiteWorking, client.SiteAway)},
+			held + "default\nsite-b does not answer, so c cannot fail over to it\nmake site-b reachable again", "default forced",
+		},
+		"held by a planned failover, and the old site is lost": {
+			client.Cluster{Members: failing, Held: true, Outlook: outlook(client.SiteLost, client.SiteStandby)}, held + "site-b", "site-b forced",
+		},
 		"held by a group": {
 			client.Cluster{Members: working, Held: true, HeldGroup: client.GroupSite{ID: "g", Site: "site-b"}},
 			"c is held: a failed failover of a group may have promoted another site, so no member serves\n" +

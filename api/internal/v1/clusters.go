@@ -56,6 +56,7 @@ type clusterView struct {
 	NotReady          []string              `json:"not_ready"` // targets to which it could not fail over when a member last looked
 	Held              bool                  `json:"held"`
 	HeldGroup         client.GroupSite      `json:"held_group,omitzero"`
+	HeldTarget        string                `json:"held_target,omitempty"`
 	Error             string                `json:"error"`     // why the storage is unusable until an operator decides
 	Shown             string                `json:"shown"`     // what an adoption must repeat: site in use, epoch and claim of the storage; empty unless the storage is ahead
 	Unreached         []string              `json:"unreached"` // sites that no live member has found; empty unless the storage is ahead
@@ -132,6 +133,7 @@ func (t viewContext) cluster(cl *fsm.Cluster) clusterView {
 	if r, ok := t.LastRun(cl.Name); ok {
 		v.Run = new(runView(&r))
 	}
+	v.HeldTarget = t.heldTarget(cl)
 	if g, ok := t.Group(cl.HeldGroup); ok {
 		for at := range t.Moves(cl.Name, g.ID) {
 			v.HeldGroup = client.GroupSite{ID: g.ID, Name: g.Name, Site: at.From}
@@ -232,4 +234,21 @@ func (h *Handlers) removeCluster(x *web.Exchange) error {
 	h.Log.Info("cluster removed", "cluster", name, "user", x.User)
 	x.WriteHeader(http.StatusNoContent)
 	return nil
+}
+
+// heldTarget returns the target of the forced failover that has left a cluster held, or "".
+func (t viewContext) heldTarget(cl *fsm.Cluster) string {
+	if !cl.Held {
+		return ""
+	}
+	for f := range t.Failovers(0) {
+		if f.Cluster != cl.Name || f.Phase != fsm.Failed || !f.Unknown {
+			continue
+		}
+		if f.Mode == fsm.Forced {
+			return f.Target
+		}
+		break
+	}
+	return ""
 }

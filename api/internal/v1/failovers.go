@@ -50,32 +50,14 @@ func (h *Handlers) requestFailover(x *web.Exchange) error {
 		x.OnlyLooks()
 		return h.planFailover(x, asked)
 	}
+	x.MayBegin()
 	id := x.NewID("failover")
 	if !x.Repeated {
-		if err := h.startSoon(x, id, asked); err != nil {
+		if err := h.startFailover(x, id, asked); err != nil {
 			return err
 		}
 	}
 	return h.answerFailover(x, http.StatusAccepted, id)
-}
-
-// startSoon starts a failover. A forced one is in a hurry, and its checks are cheap to repeat.
-func (h *Handlers) startSoon(x *web.Exchange, id string, asked failoverRequest) error {
-	start := func() error { return h.startFailover(x, id, asked) }
-	if asked.mode() != fsm.Forced {
-		return start()
-	}
-	_, old := findFailover(x.Known(), id)
-	if x.Presume(start) == nil {
-		return nil
-	}
-	if err := x.EnsureFresh(); err != nil {
-		return err
-	}
-	if _, begun := findFailover(x.State, id); begun && !old && !x.Answered() { // the next leader has committed the first attempt
-		return nil
-	}
-	return start()
 }
 
 func (h *Handlers) startFailover(x *web.Exchange, id string, asked failoverRequest) error {

@@ -127,8 +127,8 @@ func (h *Handlers) Routes() []web.Route {
 		{Method: post, Path: "/v1/failovers", Access: web.Needs("lockstep:failovers:create"), Handle: h.requestFailover},
 		{Method: get, Path: "/v1/failovers/:id", Access: web.Needs("lockstep:failovers:get"), Waits: true, Handle: h.showFailover},
 		{Method: post, Path: "/v1/failovers/:id/abort", Access: web.Needs("lockstep:failovers:abort"), Handle: h.abortFailover},
-		{Method: get, Path: "/v1/clusters", Access: web.Needs("lockstep:clusters:get"), Handle: new(web.SharedAnswer).Of(h.allClusters)},
-		{Method: get, Path: "/v1/clusters/:name", Access: web.Needs("lockstep:clusters:get"), Handle: new(web.SharedAnswer).Of(h.namedCluster)},
+		{Method: get, Path: "/v1/clusters", Access: web.Needs("lockstep:clusters:get"), Handle: shown(h.allClusters)},
+		{Method: get, Path: "/v1/clusters/:name", Access: web.Needs("lockstep:clusters:get"), Handle: shown(h.namedCluster)},
 		{Method: post, Path: "/v1/clusters/:name/adopt", Access: web.Needs("lockstep:clusters:adopt"), Handle: h.adoptCluster},
 		{Method: post, Path: "/v1/clusters/:name/reprotect", Access: web.Needs("lockstep:clusters:reprotect"), Handle: h.reprotect},
 		{Method: del, Path: "/v1/clusters/:name", Access: web.Needs("lockstep:clusters:remove"), Done: gone, Handle: h.removeCluster},
@@ -199,4 +199,9 @@ func timeOf(t fsm.Time) *time.Time {
 	}
 	at := t.Time()
 	return &at
+}
+
+// shown returns a handler that answers with what view returns.
+func shown(view func(*web.Exchange) (any, error)) web.Handler {
+	return func(x *web.Exchange) error { return x.Show(view) }
 }

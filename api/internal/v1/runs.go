@@ -60,6 +60,7 @@ func (h *Handlers) followServers(x *web.Exchange) error {
 	if err := x.Decode(h.schemas, "run_request", &asked); err != nil {
 		return err
 	}
+	x.MayBegin()
 	id := x.NewID("run")
 	if x.Repeated {
 		return answerRun(x, http.StatusAccepted, id)

@@ -77,6 +77,9 @@ type Exchange struct {
 	MaxBody   int64 // size limit of the request's body in bytes
 	NeedsType bool  // a body without a content type counts as missing
 
+	// OnAnswer is called once Status is set, before the client can get any part of the response. It may be nil.
+	OnAnswer func()
+
 	mw        *Middleware
 	origin    origin
 	unchecked error // why the token could not be checked; a second try would double the wait
@@ -97,6 +100,7 @@ type Exchange struct {
 	held   []func()       // releases what the request holds of the shared budgets
 	wrote  bool           // a command of the request is committed
 	passed bool           // a nested request asks for the change, and gives the decision
+	begins bool           // see MayBegin
 	looks  bool           // see OnlyLooks
 	onLook func()         // tells the outer exchange; nil without one
 }
@@ -127,17 +131,23 @@ func (x *Exchange) Within(limit time.Duration, do func() error) error {
 
 // WriteHeader implements [http.ResponseWriter].
 func (x *Exchange) WriteHeader(status int) {
-	if x.Status == 0 {
-		x.Status = status
-	}
+	x.settle(status)
 	x.ResponseWriter.WriteHeader(status)
+}
+
+// settle sets the status of the response, unless it has one.
+func (x *Exchange) settle(status int) {
+	if x.Status != 0 {
+		return
+	}
+	if x.Status = status; x.OnAnswer != nil {
+		x.OnAnswer()
+	}
 }
 
 // Write implements [http.ResponseWriter]. It drops the body of a response to HEAD.
 func (x *Exchange) Write(p []byte) (int, error) {
-	if x.Status == 0 {
-		x.Status = http.StatusOK
-	}
+	x.settle(http.StatusOK)
 	if x.Request.Method == http.MethodHead {
 		return len(p), nil
 	}
@@ -152,6 +162,15 @@ func (x *Exchange) LimitWrite() {
 
 // JSON answers with body encoded as JSON.
 func (x *Exchange) JSON(status int, body any) error { return x.Encode(status, TypeJSON, body) }
+
+// Show answers with what view returns, as JSON.
+func (x *Exchange) Show(view func(*Exchange) (any, error)) error {
+	shown, err := view(x)
+	if err != nil {
+		return err
+	}
+	return x.JSON(http.StatusOK, shown)
+}
 
 // Encode answers with body encoded as JSON, under a content type of its own.
 func (x *Exchange) Encode(status int, contentType string, body any) error {

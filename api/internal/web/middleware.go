@@ -33,9 +33,6 @@ type Config struct {
 	// Prepare lets a driver work for a planned failover before the gates close. It may be nil.
 	Prepare func(ctx context.Context, cmd fsm.RequestFailover, from string)
 
-	// Presume returns the context for [Exchange.Presume], if this node allows that. It may be nil.
-	Presume func(context.Context) (context.Context, bool)
-
 	// Measured returns the last measurements of a cluster's targets.
 	Measured func(cluster string) []preflight.Measurement
 

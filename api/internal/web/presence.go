@@ -6,11 +6,12 @@ import (
 	"time"
 )
 
-// These bound the wait for the list of services that are up. A linearizable read waits
-// long enough for an election. A stale read waits only as long as an existing leader
-// needs to answer.
+// These bound the wait for the list of services that are up. A linearizable read outlasts a
+// stall of the leader. The answer to a committed change does not need the list, and a stale
+// read waits only as long as an existing leader needs to answer.
 const (
-	presenceTimeout      = 2 * time.Second
+	presenceTimeout      = 15 * time.Second
+	briefPresenceTimeout = 2 * time.Second
 	stalePresenceTimeout = 500 * time.Millisecond
 )
 
@@ -28,7 +29,7 @@ func (x *Exchange) AskPresence() {
 	if x.stale() {
 		return
 	}
-	ctx, cancel := context.WithTimeout(x.Context(), presenceTimeout)
+	ctx, cancel := context.WithTimeout(x.Context(), briefPresenceTimeout)
 	early, node := &earlyPresence{answered: make(chan struct{})}, x.mw.Node
 	x.presence, x.held = early, append(x.held, func() { cancel(); <-early.answered })
 	go func() {
@@ -44,6 +45,9 @@ func (x *Exchange) AskPresence() {
 // continues without them and known is false.
 func (x *Exchange) Presence() (up map[string]Presence, known bool, err error) {
 	timeout := presenceTimeout
+	if x.wrote || x.Repeated {
+		timeout = briefPresenceTimeout
+	}
 	if x.stale() {
 		timeout = stalePresenceTimeout
 	}

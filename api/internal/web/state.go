@@ -1,7 +1,6 @@
 package web
 
 import (
-	"errors"
 	"fmt"
 	"strconv"
 	"time"
@@ -46,28 +45,6 @@ func (x *Exchange) EnsureFresh() error {
 
 func (x *Exchange) stale() bool { return x.Query.Get("consistency") == stale }
 
-var errNotPresumed = errors.New("the state must be proven fresh first")
-
-// Presume calls change with the leader's own State, without the round trip that proves it fresh.
-// Change must end with a commit, which proves that instead. After an error State is unset, and only
-// another attempt with a fresh one can tell what to answer.
-func (x *Exchange) Presume(change func() error) error {
-	if x.State != nil || x.Query.Has("consistency") || x.mw.Presume == nil {
-		return errNotPresumed
-	}
-	ctx, ok := x.mw.Presume(x.Context())
-	if !ok {
-		return errNotPresumed
-	}
-	whole := x.Request
-	x.Request, x.State = whole.WithContext(ctx), x.Known()
-	err := change()
-	if x.Request = whole; err != nil {
-		x.State = nil
-	}
-	return err
-}
-
 // Refresh replaces State by one that has everything committed before the call.
 func (x *Exchange) Refresh() error {
 	if err := x.mw.Node.Linearize(x.Context()); err != nil {
@@ -89,6 +66,9 @@ func (x *Exchange) SetAge() {
 // result, and State then shows it.
 func (x *Exchange) Commit(subject string, cmd fsm.Command) error {
 	done, err := x.repeated()
+	if !done && err == nil {
+		err = x.refuseAbandoned(cmd)
+	}
 	if !done && err == nil {
 		_, err = x.mw.Node.Propose(x.Context(), x.ids.request(x.Step), cmd)
 	}

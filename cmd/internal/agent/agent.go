@@ -7,7 +7,6 @@ import (
 	"errors"
 	"fmt"
 	"net"
-	"time"
 
 	"github.com/hashicorp/go-hclog"
 	"github.com/prometheus/client_golang/prometheus"
@@ -97,10 +96,6 @@ func firstParts(node *apiNode, logger hclog.Logger) *lifecycle {
 	return parts
 }
 
-// requestTimeout is how long a request waits for a leader before the API answers with
-// 503. It is long enough for several elections, and shorter than most clients' timeouts.
-const requestTimeout = 10 * time.Second
-
 func openNode(ctx context.Context, cfg config.Config, release string, peers raftnode.Asker, secure *security, bounded *connections, logger hclog.Logger) (*raftnode.Process, error) {
 	return raftnode.Open(ctx, raftnode.Place{
 		Dir: cfg.DataDir, LogStore: cfg.Raft.LogStore,
@@ -183,7 +178,7 @@ func newServer(cfg config.Config, release string, node *apiNode, secure *securit
 			return host
 		},
 		Manageable: ask.Manageable, Connect: ask.Connect, Reaches: ask.Reaches, Replication: ask.Replication, Space: ask.Space, LogLevel: ask.LogLevel, Audit: kept.decisions.Record,
-		Keys: kept.keys.IDs, Sealer: kept.keys, Ready: node.ready, Metrics: registry, RequestTimeout: requestTimeout, Certificates: secure.forAPI(), Peers: node.peers,
+		Keys: kept.keys.IDs, Sealer: kept.keys, Ready: node.ready, Metrics: registry, Certificates: secure.forAPI(), Peers: node.peers,
 		WritesPerSecond: cfg.Limits.WritesPerSecond, WriteBurst: cfg.Limits.WriteBurst, Connections: bounded.api.Total,
 		Authenticator: known.authenticator, Admin: known.admin, Policies: known.policies.Load, Proxies: cfg.API.Proxies(),
 		Glance: glance, NovaAttachment: attachment, Compute: known.cloud.compute(), DefaultZone: cfg.OpenStack.DefaultZone, ManageableSnapshots: ask.ManageableSnapshots,

@@ -141,3 +141,9 @@
   rule: a second token of an ordinary user does not open the guard of attachments
   new: 'if false {'
   tests: [./api/internal/cinder/attachment IsGuarded]
+
+- name: abandoned-request-proposed
+  guarantee: G20
+  rule: a node proposes no failover for a client that has left
+  new: 'if c := x.Conn(); x.Context().Err() != nil && c != nil {'
+  tests: [./api G20]

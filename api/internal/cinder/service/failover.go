@@ -75,6 +75,7 @@ func setFrozen(x *kit.Exchange, body web.Object, cmd fsm.SetFrozen) error {
 // site is forced, as in Cinder. A failback is planned because both sites should be up;
 // /v1 can force it.
 func failOver(x *kit.Exchange, body web.Object) error {
+	x.MayBegin()
 	id := x.NewID("failover")
 	if x.Repeated {
 		x.AnswerFailover(id)

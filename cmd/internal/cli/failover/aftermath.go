@@ -51,8 +51,14 @@ func printWhereLeft(w *term.Screen, cl client.Cluster, f client.Failover) {
 		site, only = f.From, " --group "+f.Group
 	}
 	if cl.Held {
-		w.Printf("%[1]s is held: site %[2]s may have been promoted, so no member serves\n"+
-			"to use %[3]s again, type: lockstep failover %[1]s %[3]s%[4]s\n", cl.Name, f.Target, site, only)
+		w.Printf("%s is held: site %s may have been promoted, so no member serves\n", cl.Name, f.Target)
+		leaves := f.Mode == client.Forced && f.Target != site
+		if leaves {
+			w.Printf("to finish the failover, type: lockstep failover %s %s%s\n", cl.Name, f.Target, only)
+		}
+		if !leaves || !slices.ContainsFunc(advice.Sites(cl), func(s advice.Site) bool { return s.Name == site && s.Lost }) {
+			w.Printf("to use %[2]s again, type: lockstep failover %[1]s %[2]s%[3]s\n", cl.Name, site, only)
+		}
 		return
 	}
 	w.Printf("%s works at %s as before\nto check %s again, type: lockstep failover %s %[3]s%[5]s --plan\n", f.Subject(), site, f.Target, cl.Name, only)

@@ -119,11 +119,7 @@ func requestFailover(a *term.App, cmd *cobra.Command, name string, f failoverFla
 		return err
 	}
 	defer cancel()
-	var record client.Failover
-	err = clusterOrHost(name, func(cluster, host string) error {
-		record, err = c.RequestRun(ctx, f.request(cluster, host), f.key)
-		return err
-	})
+	record, err := f.send(ctx, a, c, name)
 	if err != nil {
 		return err
 	}

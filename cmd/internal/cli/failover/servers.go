@@ -99,7 +99,11 @@ func serversFollow(a *term.App, cmd *cobra.Command, cluster string, f failoverFl
 		return err
 	}
 	defer cancel()
-	r, err := c.FollowServers(ctx, f.following(cluster), "")
+	var r client.Run
+	err = asking(ctx, a, c, f.wait, func() (err error) {
+		r, err = c.FollowServers(ctx, f.following(cluster), "")
+		return err
+	})
 	if err != nil {
 		return err
 	}

@@ -205,7 +205,13 @@ func carryOut(a *term.App, cmd *cobra.Command, moves []*move, f failoverFlags) e
 	}
 	defer cancel()
 	first, later := turns(moves)
-	inParallel(requestsAtOnce, first, func(m *move) { m.request(ctx, c) })
+	_ = asking(ctx, a, c, f.wait, func() error { // each move keeps its own error
+		inParallel(requestsAtOnce, first, func(m *move) { m.request(ctx, c) })
+		if i := slices.IndexFunc(first, func(m *move) bool { return client.Passing(m.err) }); i >= 0 {
+			return first[i].err
+		}
+		return nil
+	})
 	for _, m := range later {
 		m.after.watch(ctx, c, newJournal(a.Err, time.Now()))
 		m.request(ctx, c)

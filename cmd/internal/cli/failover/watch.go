@@ -85,7 +85,11 @@ func duration(f client.Failover) string {
 func verdict(f client.Failover) error {
 	switch {
 	case f.Phase == client.PhaseAborted:
-		return fmt.Errorf("failover %s was aborted: %s stayed on %s", f.ID, f.Subject(), f.From)
+		stayed := fmt.Errorf("failover %s was aborted: %s stayed on %s", f.ID, f.Subject(), f.From)
+		if f.Error != "" {
+			return fmt.Errorf("%w: %s", stayed, f.Error)
+		}
+		return stayed
 	case f.Phase == client.PhaseFailed:
 		return fmt.Errorf("failover %s failed: %s", f.ID, cmp.Or(f.Error, "no reason was given"))
 	case f.Partial():

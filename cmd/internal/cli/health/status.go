@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"strconv"
 	"strings"
+	"time"
 
 	"github.com/spf13/cobra"
 
@@ -98,10 +99,10 @@ func noteAge(a *term.App, h *health, err error) {
 	h.NotCurrent = h.without.Error()
 }
 
-// upToDate reads the clusters through the leader. It uses a third of the timeout, which
-// leaves time to fall back to a stale read.
+// upToDate reads the clusters through the leader. It waits 3 seconds at most, and leaves
+// time to fall back to a stale read.
 func upToDate(ctx context.Context, a *term.App, c *client.Client, h *health) error {
-	ctx, cancel := context.WithTimeout(ctx, a.TimeoutOr(term.CallTimeout)/3)
+	ctx, cancel := context.WithTimeout(ctx, min(a.TimeoutOr(term.CallTimeout)/3, 3*time.Second))
 	defer cancel()
 	clusters, err := c.AllClusters(ctx, client.Linearizable)
 	h.Membership = term.NotNil(clusters)

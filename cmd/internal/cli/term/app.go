@@ -32,6 +32,9 @@ type App struct {
 	Stale    bool          // the user wants what the node that answers knows
 	Outdated *Leaderless   // why the output may be old; nil if it is current
 
+	// Caveat follows the error of the command, whatever turns out to be its cause.
+	Caveat string
+
 	started   bool // the command line was valid; a later error is not a usage error
 	caCert    string
 	tokenFile string
@@ -51,7 +54,7 @@ func (a *App) Bind(root *cobra.Command) {
 	flags.StringVar(&a.caCert, "cacert", "",
 		"PEM file of the CA that signed the nodes' certificates (default $"+caVariable+" or the system's CAs)")
 	flags.StringVarP(&a.Output, "output", "o", FormatTable, "output format: table, json or yaml")
-	flags.DurationVar(&a.Timeout, "timeout", 0, "time limit for the whole command (default 10s, with --wait 15m)")
+	flags.DurationVar(&a.Timeout, "timeout", 0, "time limit for the whole command (default 30s, with --wait 15m)")
 	refuseRepeats(root)
 }
 
@@ -93,7 +96,9 @@ func (a *App) Finish(ctx context.Context, cmd *cobra.Command, err error) int {
 	if _, blamed := errors.AsType[*client.UnreachableError](err); blamed && ExitCode(err) == ExitError && errors.Is(ctx.Err(), context.Canceled) {
 		err = errors.New("interrupted before a node answered: the request may still take effect, so look before you repeat it")
 	}
-	err = a.diagnose(ctx, err)
+	if err = a.diagnose(ctx, err); a.Caveat != "" {
+		err = errors.Join(err, errors.New(a.Caveat))
+	}
 	a.explain(err, cmd.CommandPath())
 	return ExitCode(err)
 }

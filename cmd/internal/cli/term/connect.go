@@ -21,9 +21,9 @@ const AddressVariable = "LOCKSTEP_ADDR"
 // caVariable is the environment variable that names the CA certificate of the nodes.
 const caVariable = "LOCKSTEP_CACERT"
 
-// The time limits of commands without --timeout.
+// The time limits of commands without --timeout. A call outlasts a stall and a commit on slow disks.
 const (
-	CallTimeout = 10 * time.Second
+	CallTimeout = 30 * time.Second
 	WaitTimeout = 15 * time.Minute
 )
 

@@ -1,0 +1,41 @@
+package web
+
+import (
+	"fmt"
+	"time"
+
+	"github.com/lockstep-storage/lockstep/fsm"
+)
+
+// MayBegin notes that the request can begin a failover or a run, see [Exchange.Fault].
+func (x *Exchange) MayBegin() { x.begins = true }
+
+// Fault is like [FaultOf]. If a failover or run may begin although its request got no answer from a
+// leader, the fault says until when.
+func (x *Exchange) Fault(err error) Fault {
+	f := FaultOf(err)
+	if !x.begins || f.Message != msgNoLeader {
+		return f
+	}
+	when := "until " + time.Now().Add(fsm.RequestLifetime+time.Second).UTC().Format(time.RFC3339) + ", and then the request expires"
+	if _, expires := x.Known().Expiring(fsm.RequestFailover{ID: x.ID}); !expires {
+		when = "whenever a majority returns, because requests expire only from log format 4 on"
+	}
+	f.Message = fmt.Sprintf("No leader could be reached in time. The failover or run may still begin %s. "+
+		"Look with 'lockstep status', or repeat the request with the same Idempotency-Key.", when)
+	return f
+}
+
+// refuseAbandoned keeps a command that can begin a failover or a run out of the log if its client has
+// left. The request may have waited for minutes in the socket of a stalled node, and net/http notices
+// the end of a connection only in the background.
+func (x *Exchange) refuseAbandoned(cmd fsm.Command) error {
+	if id, _ := x.Known().Expiring(cmd); id == "" {
+		return nil
+	}
+	x.MayBegin()
+	if c := x.Conn(); x.Context().Err() != nil || c != nil && hungUp(c.Conn) { //mutant:abandoned-request-proposed
+		return fmt.Errorf("%w: the client has left, or its time is up", fsm.ErrNoLeader)
+	}
+	return nil
+}
