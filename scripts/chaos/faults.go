@@ -15,6 +15,7 @@ import (
 
 	"github.com/lockstep-storage/lockstep/scripts/chaos/evidence"
 	"github.com/lockstep-storage/lockstep/scripts/chaos/lab"
+	"github.com/lockstep-storage/lockstep/scripts/internal/slowdisk"
 )
 
 // perform injects the scheduled faults with breakIt, and returns when all of them are
@@ -107,6 +108,8 @@ func (w *world) inject(ctx context.Context, p planned) (undo, error) {
 		return w.eachDisk(p, (*lab.Disk).Fill, (*lab.Disk).Free)
 	case DiskStall:
 		return w.eachDisk(p, (*lab.Disk).Stall, (*lab.Disk).Go)
+	case SlowDisk:
+		return w.slowDisks(p)
 	case EmptyDisk:
 		return w.emptyDisk(ctx, p)
 	case OldDisk:
@@ -175,6 +178,12 @@ func (w *world) others(nodes []int) (others []int) {
 	return others
 }
 
+// delay returns the least time that a delayed packet takes. The most is twice that.
+func (p planned) delay() time.Duration {
+	const longest = 400 * time.Millisecond
+	return 5*time.Millisecond + time.Duration(p.amount*p.amount*float64(longest))
+}
+
 func (w *world) network(p planned) undo {
 	others := w.others(p.nodes)
 	all := slices.Concat(p.nodes, others)
@@ -186,8 +195,7 @@ func (w *world) network(p planned) undo {
 	case Deaf:
 		rules = rules[1:]
 	case Delay:
-		const longest = 400 * time.Millisecond
-		late := 5*time.Millisecond + time.Duration(p.amount*p.amount*float64(longest))
+		late := p.delay()
 		rules = []lab.Rule{{From: p.nodes, To: all, Delay: late}, {From: all, To: p.nodes, Delay: late}}
 	case Loss:
 		const most = 0.4
@@ -226,6 +234,33 @@ func (w *world) eachDisk(p planned, begin, end func(*lab.Disk) error) (undo, err
 		if err := begin(w.node(n).Disk); err != nil {
 			return back, err
 		}
+	}
+	return back, nil
+}
+
+// slowDisks delays the syncs of nodes. The repair fails if none was delayed.
+func (w *world) slowDisks(p planned) (undo, error) {
+	disks, err := slowdisk.Watch()
+	if err != nil {
+		return nothing, err
+	}
+	var ends []func() int
+	back := func(context.Context) error {
+		delayed := 0
+		for _, end := range ends {
+			delayed += end()
+		}
+		if delayed == 0 {
+			return errors.New("no sync was delayed")
+		}
+		return nil
+	}
+	for _, n := range p.nodes {
+		end, err := disks.Slow(w.node(n).Disk.Dir, time.Duration(p.amount*float64(slowestSync)))
+		if err != nil {
+			return back, err
+		}
+		ends = append(ends, end)
 	}
 	return back, nil
 }

@@ -28,7 +28,7 @@ type flags struct {
 	binary, dir, kinds, scenarios, output, recheck string
 	duration                                       time.Duration
 	seed                                           int64
-	nodes                                          int
+	nodes, slow                                    int
 	keep, verbose, far                             bool
 }
 
@@ -36,7 +36,8 @@ func parse() (f flags, err error) {
 	flag.StringVar(&f.binary, "bin", "bin/lockstep", "the lockstep to break")
 	flag.StringVar(&f.dir, "dir", "", "empty directory for everything (default: a new one, removed after a good run)")
 	flag.BoolVar(&f.keep, "keep", false, "do not remove the directory after a good run")
-	flag.DurationVar(&f.duration, "duration", 2*time.Minute, "how long to inject random faults; 0s runs only the scenarios")
+	flag.DurationVar(&f.duration, "duration", 2*time.Minute, "how long to inject random faults; 0s omits them")
+	flag.IntVar(&f.slow, "slow", 2, "rounds at the end, with the default timing, in which stalls, slow disks and delays may fail nothing")
 	flag.Int64Var(&f.seed, "seed", 0, "seed of the random faults (default: a new one each time)")
 	flag.IntVar(&f.nodes, "nodes", 5, "agents, 3 to 9")
 	flag.StringVar(&f.kinds, "faults", "all", "kinds of random faults, separated by commas: "+kinds())
@@ -76,7 +77,7 @@ func names() string {
 
 // options validates the flags.
 func (f flags) options() (o Options, err error) {
-	o = Options{Nodes: f.nodes, Duration: f.duration, Seed: f.seed, Verbose: f.verbose, Far: f.far}
+	o = Options{Nodes: f.nodes, Duration: f.duration, Slow: f.slow, Seed: f.seed, Verbose: f.verbose, Far: f.far}
 	if o.Kinds, err = ParseKinds(f.kinds); err != nil {
 		return o, err
 	}
@@ -126,8 +127,8 @@ func run() int {
 	}
 	show(f, report)
 	if !report.Good() {
-		fmt.Fprintf(out, "\nEverything is kept in %s.\nCheck it again: %s -recheck %s\nReplay:         %s -seed %d -duration %v -nodes %d -faults %s -scenario %s -far=%t\nchaos: FAILED\n",
-			options.Dir, os.Args[0], options.Dir, os.Args[0], f.seed, f.duration, f.nodes, f.kinds, f.scenarios, f.far)
+		fmt.Fprintf(out, "\nEverything is kept in %s.\nCheck it again: %s -recheck %s\nReplay:         %s -seed %d -duration %v -slow %d -nodes %d -faults %s -scenario %s -far=%t\nchaos: FAILED\n",
+			options.Dir, os.Args[0], options.Dir, os.Args[0], f.seed, f.duration, f.slow, f.nodes, f.kinds, f.scenarios, f.far)
 		return 1
 	}
 	return f.tidy(options.Dir, out)

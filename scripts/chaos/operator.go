@@ -78,13 +78,17 @@ func (o *operator) failover(ctx context.Context) {
 func (w *world) requestFailover(ctx context.Context, r client.FailoverRequest) (client.Failover, error) {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), 15*time.Second)
 	defer cancel()
+	return w.requestFailoverAt(ctx, w.all, r)
+}
+
+func (w *world) requestFailoverAt(ctx context.Context, at *client.Client, r client.FailoverRequest) (client.Failover, error) {
 	op := history.Operation{
 		Client:  operatorID,
 		Request: history.Request{Kind: history.RequestFailover, Cluster: lab.Cluster, Target: r.BackendID},
 		Note:    r.Mode,
 	}
 	begin := evidence.Now()
-	f, err := w.all.RequestFailover(ctx, r, uuid.NewString())
+	f, err := at.RequestFailover(ctx, r, uuid.NewString())
 	op.Request.ID, op.Answer = f.ID, answer(err)
 	if err != nil {
 		op.Note += ": " + err.Error()

@@ -27,6 +27,7 @@ type Report struct {
 	Data       map[string]int            `json:"data"`       // reads and writes of hosts, by outcome
 	Failovers  map[string]Times          `json:"failovers"`  // by mode and phase
 	Scenarios  []ScenarioResult          `json:"scenarios,omitempty"`
+	Tasks      []evidence.Task           `json:"tasks,omitempty"` // of the slow rounds
 	Journal    map[string]int            `json:"journal"`         // driver calls, by outcome
 	Exits      []evidence.Exit           `json:"exits,omitempty"` // of agents that ended on their own
 	Converged  time.Duration             `json:"converged"`
@@ -112,7 +113,7 @@ func Recheck(dir string) (*Report, error) {
 func judge(e *evidence.Evidence, whole bool) *Report { //nolint:revive // the flag says whether the run was complete
 	r := &Report{
 		Run: e.Run, Faults: map[string]int{}, Impossible: map[string]string{}, Operations: map[string]map[string]int{},
-		Data: map[string]int{}, Journal: map[string]int{}, Failovers: failovers(e), Converged: e.Final.Took, Exits: e.Exits,
+		Data: map[string]int{}, Journal: map[string]int{}, Failovers: failovers(e), Converged: e.Final.Took, Exits: e.Exits, Tasks: e.Tasks,
 	}
 	for _, f := range e.Faults {
 		r.Faults[f.Kind]++
@@ -217,6 +218,9 @@ func (r *Report) Print(out io.Writer) {
 	for _, key := range slices.Sorted(maps.Keys(r.Failovers)) {
 		f := r.Failovers[key]
 		fmt.Fprintf(t, "failovers %s\t%d, median %v, most %v\n", key, f.Count, f.Median.Round(time.Millisecond), f.Most.Round(time.Millisecond))
+	}
+	for _, task := range r.Tasks {
+		fmt.Fprintf(t, "slow round %d: %s\t%v %s\n", task.Round, task.Kind, task.Took().Round(time.Second), task.Error)
 	}
 	fmt.Fprintf(t, "agents that ended on their own\t%d, each a violation unless a fault demands it\n", len(r.Exits))
 	fmt.Fprintf(t, "converged after\t%v\n", r.Converged.Round(time.Millisecond))

@@ -14,6 +14,7 @@ import (
 	"github.com/lockstep-storage/lockstep/raftnode"
 	"github.com/lockstep-storage/lockstep/scripts/chaos/evidence"
 	"github.com/lockstep-storage/lockstep/scripts/chaos/lab"
+	"github.com/lockstep-storage/lockstep/scripts/internal/slowdisk"
 )
 
 // Options configures a run.
@@ -22,6 +23,7 @@ type Options struct {
 	Binary    string        // path of lockstep
 	Nodes     int           // 3 to 9
 	Duration  time.Duration // duration of the random faults; 0: run only the scenarios
+	Slow      int           // rounds with the default timing, in which slowness may fail nothing
 	Seed      int64
 	Kinds     []Kind     // kinds of the random faults
 	Scenarios []Scenario // to run first
@@ -36,6 +38,8 @@ func (o Options) Validate() error {
 		return fmt.Errorf("nodes: %d: 3 to 9 are allowed", o.Nodes)
 	case o.Duration < 0:
 		return fmt.Errorf("duration: %v is less than zero", o.Duration)
+	case o.Slow < 0:
+		return fmt.Errorf("slow: %d is less than zero", o.Slow)
 	}
 	return nil
 }
@@ -50,6 +54,14 @@ func (o Options) lease() raftnode.LeaseTiming {
 	}
 }
 
+// quick returns the timing of the scenarios and the random faults, or nil for the default.
+func (o Options) quick() *lab.Quick {
+	if o.Far {
+		return nil
+	}
+	return &lab.Quick{Raft: raftnode.QuickTiming(), Lease: o.lease()}
+}
+
 // promoteDelay delays every promotion, so that random faults hit some. No check depends on it:
 // a scenario holds the promotion that it breaks.
 const promoteDelay = 300 * time.Millisecond
@@ -60,8 +72,9 @@ func Run(ctx context.Context, o Options, out io.Writer) (*Report, error) {
 	if err := os.MkdirAll(filepath.Join(o.Dir, "sites"), 0o750); err != nil {
 		return nil, err
 	}
+	_, _ = slowdisk.Watch() // before any agent starts; the faults that need it report its error
 	l, err := lab.New(ctx, lab.Options{
-		Dir: o.Dir, Binary: o.Binary, Nodes: o.Nodes, Lease: o.lease(), PromoteDelay: promoteDelay,
+		Dir: o.Dir, Binary: o.Binary, Nodes: o.Nodes, Quick: o.quick(), PromoteDelay: promoteDelay,
 	})
 	if err != nil {
 		return nil, err
@@ -89,7 +102,7 @@ func (w *world) begin() {
 	}
 	t := w.options.lease()
 	w.seen.Run = evidence.Run{
-		Seed: w.options.Seed, Duration: w.options.Duration, Nodes: w.options.Nodes, Kinds: kinds,
+		Seed: w.options.Seed, Duration: w.options.Duration, Slow: w.options.Slow, Nodes: w.options.Nodes, Kinds: kinds,
 		Cluster: lab.Cluster, Start: evidence.Now(), Wall: time.Now(),
 		Grace: t.Grace, Wind: t.Duration + t.Kill,
 	}
@@ -115,6 +128,7 @@ func (w *world) run(ctx context.Context) (err error) {
 	}
 	w.scenarios(ctx)
 	w.random(ctx)
+	w.slowRounds(ctx)
 	quiet()
 	if ctx.Err() != nil {
 		return fmt.Errorf("interrupted: %w", context.Cause(ctx))
@@ -198,7 +212,7 @@ func (w *world) work(ctx context.Context, all []*host) (quiet func()) {
 		wg.Go(func() { h.run(ctx) })
 	}
 	wg.Go(func() { w.watchRounds(ctx) })
-	wg.Go(func() { w.progress(ctx) })
+	wg.Go(func() { w.tell(ctx) })
 	return func() {
 		stop()
 		wg.Wait()
@@ -230,11 +244,11 @@ func (w *world) random(ctx context.Context) {
 	wg.Wait()
 }
 
-// progressEvery is the interval between progress messages.
-const progressEvery = 5 * time.Second
+// tellEvery is the interval between the lines that count what has happened.
+const tellEvery = 5 * time.Second
 
-func (w *world) progress(ctx context.Context) {
-	for wait(ctx, progressEvery) {
+func (w *world) tell(ctx context.Context) {
+	for wait(ctx, tellEvery) {
 		w.mu.Lock()
 		operations, accesses, faults, active := len(w.seen.Operations), len(w.seen.Data), len(w.seen.Faults), w.active
 		found := len(w.seen.Asserted)

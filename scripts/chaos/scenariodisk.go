@@ -22,7 +22,7 @@ func stallLeader(ctx context.Context, w *world) error {
 	}
 	mend := w.breakIt(ctx, planned{kind: DiskStall, nodes: []int{victim}}, "disk-stall-of-leader")
 	defer mend()
-	const takeOver = 20 * time.Second
+	const takeOver = 40 * time.Second // the watchdog alone waits for 10 s
 	err = await(ctx, takeOver, func(ctx context.Context) error {
 		status, err := w.nodes[victim%len(w.nodes)].Status(ctx)
 		if err != nil {
@@ -87,7 +87,7 @@ func losePowerOfAll(ctx context.Context, w *world) error {
 		return err
 	}
 	mend()
-	f, err = w.awaitFailover(ctx, f.ID, doneWithin)
+	f, err = w.awaitFailover(ctx, f.ID, w.doneWithin())
 	if err != nil {
 		return err
 	}
@@ -107,7 +107,7 @@ func loseQuorum(ctx context.Context, w *world) error {
 	for _, n := range w.lab.Nodes[:len(w.lab.Nodes)/2+1] {
 		nodes = append(nodes, n.ID)
 	}
-	const gone = 6 * time.Second
+	gone := w.seen.Run.Wind + 4*time.Second
 	mend := w.breakIt(ctx, planned{kind: Kill, nodes: nodes, lasts: gone}, "quorum-lost")
 	from := evidence.Now() + int64(w.seen.Run.Wind+slack)
 	wait(ctx, gone)

@@ -135,9 +135,9 @@ func (w *world) target(ctx context.Context) (string, error) {
 	return lab.Sites()[0], nil
 }
 
-// doneWithin is how long a failover may take when one node is lost: an election, the wait
+// doneWithin returns how long a failover may take when one node is lost: an election, the wait
 // of a new leader, and a promotion.
-const doneWithin = 40 * time.Second
+func (w *world) doneWithin() time.Duration { return 40*time.Second + w.seen.Run.Grace }
 
 // through returns a scenario that breaks a node before a failover and repairs it
 // afterwards. Once the promotion has started, the node must make no driver call from the
@@ -157,7 +157,7 @@ func through(kind Kind, pick func(context.Context, *world) (int, error)) func(co
 		answer := w.breakIt(ctx, planned{kind: SiteStall}, string(kind))
 		w.ownWork(ctx, victim)
 		mend := w.breakIt(ctx, planned{kind: kind, nodes: []int{victim}}, string(kind))
-		f, err := w.settle(ctx, site, client.Forced, doneWithin)
+		f, err := w.settle(ctx, site, client.Forced, w.doneWithin())
 		answer()
 		mend()
 		if err != nil {
@@ -186,7 +186,7 @@ func within(kind Kind) func(context.Context, *world) error {
 		}
 		victim, err := w.number(f.Executor)
 		if err == nil {
-			f, err = w.awaitFailover(ctx, f.ID, doneWithin)
+			f, err = w.awaitFailover(ctx, f.ID, w.doneWithin())
 		}
 		mend()
 		if err != nil {

@@ -16,29 +16,30 @@ type Kind string
 
 // The kinds of faults.
 const (
-	Kill       Kind = "kill"        // SIGKILL to the agent, with a later restart
-	Stop       Kind = "stop"        // SIGSTOP to the agent, and SIGCONT later
-	Pause      Kind = "pause"       // SIGSTOP to the agent and its drivers, like a suspended machine
-	StopDriver Kind = "stop-driver" // SIGSTOP to the driver processes only
-	KillDriver Kind = "kill-driver" // SIGKILL to the driver processes only
-	Partition  Kind = "partition"   // no traffic between the nodes and the others
-	OneWay     Kind = "one-way"     // the others receive nothing from the nodes
-	Deaf       Kind = "deaf"        // the nodes receive nothing from the others
-	Delay      Kind = "delay"       // delayed traffic to and from the nodes
-	Loss       Kind = "loss"        // packet loss to and from the nodes
-	DiskFull   Kind = "disk-full"   // no free space on the disk
-	DiskStall  Kind = "disk-stall"  // writes to the disk hang
-	EmptyDisk  Kind = "empty-disk"  // the node restarts with an empty disk
-	OldDisk    Kind = "old-disk"    // the node restarts with an old copy of its disk
-	PowerLoss  Kind = "power-loss"  // the node restarts with only the data that had reached its disk
-	SiteStall  Kind = "site-stall"  // the active site answers no driver and no host, and their calls wait
+	Kill       Kind = "kill"            // SIGKILL to the agent, with a later restart
+	Stop       Kind = "stop"            // SIGSTOP to the agent, and SIGCONT later
+	Pause      Kind = "pause"           // SIGSTOP to the agent and its drivers, like a suspended machine
+	StopDriver Kind = "stop-driver"     // SIGSTOP to the driver processes only
+	KillDriver Kind = "kill-driver"     // SIGKILL to the driver processes only
+	Partition  Kind = "partition"       // no traffic between the nodes and the others
+	OneWay     Kind = "one-way"         // the others receive nothing from the nodes
+	Deaf       Kind = "deaf"            // the nodes receive nothing from the others
+	Delay      Kind = "delay"           // delayed traffic to and from the nodes
+	Loss       Kind = "loss"            // packet loss to and from the nodes
+	DiskFull   Kind = "disk-full"       // no free space on the disk
+	DiskStall  Kind = "disk-stall"      // writes to the disk hang
+	SlowDisk   Kind = evidence.SlowDisk // each sync takes up to 3 s
+	EmptyDisk  Kind = "empty-disk"      // the node restarts with an empty disk
+	OldDisk    Kind = "old-disk"        // the node restarts with an old copy of its disk
+	PowerLoss  Kind = "power-loss"      // the node restarts with only the data that had reached its disk
+	SiteStall  Kind = "site-stall"      // the active site answers no driver and no host, and their calls wait
 )
 
 // Kinds returns all kinds of faults.
 func Kinds() []Kind {
 	return []Kind{
 		Kill, Stop, Pause, StopDriver, KillDriver, Partition, OneWay, Deaf, Delay, Loss,
-		DiskFull, DiskStall, EmptyDisk, OldDisk, PowerLoss, SiteStall,
+		DiskFull, DiskStall, SlowDisk, EmptyDisk, OldDisk, PowerLoss, SiteStall,
 	}
 }
 
@@ -62,7 +63,7 @@ func ParseKinds(list string) ([]Kind, error) {
 // takesAway reports whether a node with this fault may be unavailable to the others.
 func (k Kind) takesAway() bool {
 	switch k {
-	case Kill, Stop, Pause, Partition, OneWay, Deaf, DiskFull, DiskStall, EmptyDisk, OldDisk, PowerLoss:
+	case Kill, Stop, Pause, Partition, OneWay, Deaf, DiskFull, DiskStall, SlowDisk, EmptyDisk, OldDisk, PowerLoss:
 		return true
 	case StopDriver, KillDriver, Delay, Loss, SiteStall:
 	}
@@ -89,7 +90,7 @@ type planned struct {
 	nodes  []int // numbers from 1
 	at     time.Duration
 	lasts  time.Duration
-	amount float64 // for a loss, the fraction; for a delay, its size
+	amount float64 // for a loss, the fraction; for a delay or a slow disk, its size
 }
 
 func (p planned) end() time.Duration { return p.at + p.lasts }
@@ -136,7 +137,7 @@ func draw(rnd *rand.Rand, kinds []Kind, nodes int, at time.Duration) planned {
 	p := planned{kind: kinds[rnd.IntN(len(kinds))], at: at, lasts: between(rnd, time.Second, 9*time.Second), amount: rnd.Float64()}
 	many := 1
 	switch p.kind {
-	case Kill, Stop, Pause, Partition, PowerLoss:
+	case Kill, Stop, Pause, Partition, SlowDisk, PowerLoss:
 		many += rnd.IntN(2)
 	case Delay, Loss:
 		many += rnd.IntN(nodes)

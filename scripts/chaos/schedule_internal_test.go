@@ -125,3 +125,10 @@ func TestSlots(t *testing.T) {
 		}
 	}
 }
+
+func TestSlowRoundsHaveThePromisedRoundTrip(t *testing.T) {
+	t.Parallel()
+	if longest := 4 * (planned{amount: farthest}).delay(); longest > 300*time.Millisecond || longest < 295*time.Millisecond {
+		t.Errorf("the longest round trip takes %v, want just under 300ms", longest)
+	}
+}

@@ -24,6 +24,7 @@ type world struct {
 	out     io.Writer
 	nodes   []*client.Client // one client for each node, without retries
 	all     *client.Client   // a client for all nodes, with retries
+	patient *client.Client   // the same, for slow nodes
 
 	mu      sync.Mutex
 	seen    evidence.Evidence
@@ -57,6 +58,9 @@ func newWorld(l *lab.Lab, o Options, out io.Writer) (*world, error) {
 		w.nodes = append(w.nodes, c)
 	}
 	var err error
+	if w.patient, err = client.New(addrs, client.Options{HTTP: onceOnly(), Patience: evidence.TaskWithin}); err != nil {
+		return nil, err
+	}
 	w.all, err = client.New(addrs, client.Options{HTTP: onceOnly(), Patience: 20 * time.Second, Attempt: attempt})
 	return w, err
 }

@@ -28,7 +28,7 @@ func (v *Verdict) add(check, where, format string, args ...any) {
 func (e *Evidence) Check() Verdict {
 	var v Verdict
 	for _, check := range []func(*Verdict){
-		e.checkJournals, e.checkData, e.checkFailovers, e.checkMembers, e.checkVolumes, e.checkStale, e.checkLogs,
+		e.checkJournals, e.checkData, e.checkFailovers, e.checkMembers, e.checkVolumes, e.checkStale, e.checkLogs, e.checkProgress,
 	} {
 		check(&v)
 	}

@@ -28,6 +28,7 @@ type Evidence struct {
 	Stale      []StaleRead
 	Data       []Access
 	Rounds     []Round
+	Tasks      []Task
 	Asserted   []Violation // violations that were detected during the run
 	Final      Final
 	Journals   map[string][]file.JournalEntry // by site
@@ -38,6 +39,7 @@ type Evidence struct {
 type Run struct {
 	Seed     int64         `json:"seed"`
 	Duration time.Duration `json:"duration"` // duration of the random faults
+	Slow     int           `json:"slow"`     // number of rounds that judge progress
 	Nodes    int           `json:"nodes"`
 	Kinds    []string      `json:"kinds"` // kinds of faults
 	Cluster  string        `json:"cluster"`
@@ -153,7 +155,7 @@ func (e *Evidence) parts() map[string]any {
 	return map[string]any{
 		"run.json": &e.Run, "faults.json": &e.Faults, "operations.json": &e.Operations, "stale.json": &e.Stale,
 		"data.json": &e.Data, "rounds.json": &e.Rounds, "asserted.json": &e.Asserted, "final.json": &e.Final,
-		"exits.json": &e.Exits,
+		"exits.json": &e.Exits, "tasks.json": &e.Tasks,
 	}
 }
 

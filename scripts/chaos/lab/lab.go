@@ -27,11 +27,17 @@ func Sites() []string { return []string{"default", "site-b", "site-c"} }
 
 // Options configures a lab.
 type Options struct {
-	Dir          string               // existing directory for all files
-	Binary       string               // absolute path of lockstep
-	Nodes        int                  // at least 1
-	Lease        raftnode.LeaseTiming // lease settings of every node
-	PromoteDelay time.Duration        // delay of every promotion, so that random faults hit some
+	Dir          string        // existing directory for all files
+	Binary       string        // absolute path of lockstep
+	Nodes        int           // at least 1
+	Quick        *Quick        // nil: the nodes have the default timing
+	PromoteDelay time.Duration // delay of every promotion, so that random faults hit some
+}
+
+// Quick is a timing that lets short faults outlast a lease.
+type Quick struct {
+	Raft  raftnode.Timing
+	Lease raftnode.LeaseTiming
 }
 
 // Lab is a deployment with means to break it.
@@ -91,12 +97,21 @@ insecure: true
 api: {listen: "{{index .Listen 0}}"}
 raft:
   listen: "{{index .Listen 1}}"
-  timing: {snapshot_interval: 5s, snapshot_threshold: 512, trailing_logs: 1000}
+  timing:
+    snapshot_interval: 5s
+    snapshot_threshold: 512
+    trailing_logs: 1000
+{{- with .Quick}}
+    heartbeat: {{.Raft.Heartbeat}}
+    election: {{.Raft.Election}}
+    leader_lease: {{.Raft.LeaderLease}}
+    commit: {{.Raft.Commit}}
+lease: {duration: {{.Lease.Duration}}, kill: {{.Lease.Kill}}, grace: {{.Lease.Grace}}, clock_error: {{.Lease.ClockError}}}
+failover: {drain: 8s, promote: 20s, switch: 10s}
+{{- end}}
 gossip:
   listen: "{{index .Listen 2}}"
   join: [{{range $i, $a := .Join}}{{if $i}}, {{end}}"{{$a}}"{{end}}]
-lease: {duration: {{.Lease.Duration}}, kill: {{.Lease.Kill}}, grace: {{.Lease.Grace}}, clock_error: {{.Lease.ClockError}}}
-failover: {drain: 8s, promote: 20s, switch: 10s}
 backends:
   - name: {{.Backend}}
     cluster: {{.Cluster}}
@@ -132,13 +147,24 @@ func (l *Lab) WriteConfig(n *Node, expect int) error {
 	var text bytes.Buffer
 	err = tmpl.Execute(&text, map[string]any{
 		"Node": n.Name, "Deployment": Deployment, "Data": strconv.Quote(n.Disk.Data()), "Expect": expect,
-		"Listen": listen, "Join": join, "Lease": l.options.Lease, "Backend": Backend, "Cluster": Cluster,
+		"Listen": listen, "Join": join, "Quick": l.options.Quick, "Backend": Backend, "Cluster": Cluster,
 		"Sites": sites, "PromoteDelay": l.options.PromoteDelay,
 	})
 	if err != nil {
 		return fmt.Errorf("template: %w", err)
 	}
 	return os.WriteFile(n.Config(), text.Bytes(), 0o600)
+}
+
+// UseDefaults gives every node the default timing from its next start.
+func (l *Lab) UseDefaults() error {
+	l.options.Quick = nil
+	for _, n := range l.Nodes {
+		if err := l.WriteConfig(n, l.options.Nodes); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // Close ends all processes and unmounts all disks, whatever their state.
