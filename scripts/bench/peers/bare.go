@@ -116,7 +116,7 @@ func openRaft(i, base int, dir string, data raft.FSM) (*raft.Raft, error) {
 	cfg.Logger = hclog.New(&hclog.LoggerOptions{Level: hclog.Error})
 	cfg.BatchApplyCh, cfg.MaxAppendEntries = true, 256
 	cfg.SnapshotThreshold = 1 << 40
-	const heartbeat = 400 * time.Millisecond // Lockstep's, since it decides how much an idle node works
+	const heartbeat = 400 * time.Millisecond // that of lockstep dev, since it decides how much an idle node works
 	cfg.HeartbeatTimeout, cfg.ElectionTimeout, cfg.LeaderLeaseTimeout = heartbeat, heartbeat, heartbeat
 	log, err := wal.Open(dir)
 	if err != nil {

@@ -12,7 +12,7 @@ import (
 
 const (
 	leasePath  = "/lease"
-	renewEvery = 440 * time.Millisecond // a fifth of Lockstep's lease
+	renewEvery = 440 * time.Millisecond // a fifth of the lease of lockstep dev
 )
 
 // renewLease sends the messages that a member's lease needs, until ctx ends. Nothing depends on
