@@ -240,7 +240,7 @@ func TestANodeSpeaksForItselfOnly(t *testing.T) {
 		i := slices.IndexFunc(f.nodes, func(n *fleetNode) bool { return n != owner && n != leader })
 		other := f.nodes[i].id
 		say := func(from string, cmd fsm.Command) error {
-			entry, err := fsm.Encode(fsm.Meta{}, cmd)
+			entry, err := fsm.Encode(fsm.Meta{At: fsm.TimeOf(time.Now())}, cmd)
 			if err != nil {
 				t.Fatal(err)
 			}
