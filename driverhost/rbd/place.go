@@ -8,30 +8,11 @@ import (
 	"fmt"
 	"maps"
 	"time"
-
-	"github.com/lockstep-storage/lockstep/driverhost"
 )
 
 // placesObject is the object in a pool whose map has the place of each group. It is apart from
 // the site's record, which stays as released programs read it.
 const placesObject = "lockstep.groups"
-
-// placeVersion is the newest version of a place that this release reads. A place without the
-// field "version" has version 1.
-const placeVersion = 1
-
-// place is where the last failover that a site knows of has left a group.
-type place struct {
-	Version int              `json:"version,omitempty"`
-	Site    string           `json:"site"`
-	Token   driverhost.Token `json:"token"`            // of that failover
-	Images  []string         `json:"images,omitempty"` // whose newest data were at Site then
-
-	// Only the site that the group has left has the following.
-
-	Aside     []string  `json:"aside,omitempty"`    // images with data of their own, which do not follow Site
-	Discarded time.Time `json:"discarded,omitzero"` // when such images were last asked to start again
-}
 
 // places has the places of groups by their ids.
 type places map[string]place
@@ -44,15 +25,9 @@ func (p *pool) places() (places, error) {
 	}
 	all := make(places, len(raw))
 	for group, value := range raw {
-		var one place
-		err := json.Unmarshal(value, &one)
-		if one.Version > placeVersion {
-			err = fmt.Errorf("version %d, and this release reads up to %d: a newer release wrote it: upgrade this node", one.Version, placeVersion)
-		}
-		if err != nil {
+		if all[group], err = decodePlace(value); err != nil {
 			return nil, fmt.Errorf("read the place of group %s: %w", group, err)
 		}
-		all[group] = one
 	}
 	return all, nil
 }
