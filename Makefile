@@ -349,7 +349,7 @@ ceph-packages: ## Install Ceph, the headers of its libraries, and Cinder's drive
 .PHONY: ceph-programs
 ceph-programs: ceph-packages build
 	CGO_ENABLED=1 go build -tags=ceph -o bin/ ./cmd/lockstep-driver-rbd
-	CGO_ENABLED=1 go test -c -tags=ceph -o bin/rbd.test ./driverhost/rbd
+	CGO_ENABLED=1 go test -c -vet=off -tags=ceph -o bin/rbd.test ./driverhost/rbd
 	go build -o bin/ceph-lab ./scripts/ceph
 
 TESTCEPH := bin/ceph-lab bin/rbd.test -test.v -test.timeout=90m

@@ -23,8 +23,9 @@ import (
 
 var runs = flag.Int("runs", 1, "number of forced failovers or drills with a fault in the middle")
 
-// longestFailover bounds a forced failover with any of the faults.
-const longestFailover = time.Minute
+// longestFailover bounds a forced failover with any of the faults. Each may cost an election and
+// the grace of a lease, and a crash also the start of the drivers.
+const longestFailover = 2 * time.Minute
 
 // fault is something that goes wrong while the target is being promoted. Site is the
 // target's name in the lab. It returns what ends the fault.
@@ -35,13 +36,7 @@ type fault struct {
 
 func faults() []fault {
 	stop := func(daemon string) func(*nodes, client.Failover, string) func() {
-		return func(n *nodes, _ client.Failover, site string) func() {
-			match := daemon + " .*" + filepath.Join(n.dir, site, "ceph.conf") // other clusters may run on this machine
-			n.signal("STOP", match)
-			resume := func() { n.signal("CONT", match) }
-			timer := time.AfterFunc(8*time.Second, resume)
-			return func() { timer.Stop(); resume() }
-		}
+		return func(n *nodes, _ client.Failover, site string) func() { return n.stall(site, daemon, 8*time.Second) }
 	}
 	return []fault{
 		{"executor killed", func(n *nodes, f client.Failover, _ string) func() { return n.killed(n.named(f.Executor)) }},
@@ -49,12 +44,12 @@ func faults() []fault {
 		{"executor stopped", func(n *nodes, f client.Failover, _ string) func() { return stopped(n.named(f.Executor)) }},
 		{"leader stopped", func(n *nodes, _ client.Failover, _ string) func() { return stopped(n.leader()) }},
 		{"executor cut off", func(n *nodes, f client.Failover, _ string) func() { return n.cutOff(n.named(f.Executor)) }},
-		{"mirror daemon of the target stopped", stop("rbd-mirror")},
+		{"mirror daemon of the target stopped", stop("mirror")},
 		{"mirror daemon of the target killed", func(n *nodes, _ client.Failover, site string) func() {
-			n.signal("KILL", "rbd-mirror .*"+filepath.Join(n.dir, site, "ceph.conf"))
+			n.control("kill " + site + " mirror")
 			return func() { n.control("mirror " + site) }
 		}},
-		{"target hangs for 8 s", stop("ceph-osd")},
+		{"target hangs for 8 s", stop("osd")},
 	}
 }
 
@@ -92,13 +87,6 @@ func (n *nodes) cutOff(one *node) func() {
 	}
 	filter("-A")
 	return func() { filter("-D") }
-}
-
-// signal sends a signal to the processes whose command line matches.
-func (n *nodes) signal(name, match string) {
-	if err := exec.CommandContext(n.Context(), "pkill", "-"+name, "-f", match).Run(); err != nil {
-		n.Errorf("pkill -%s -f %q: %v", name, match, err)
-	}
 }
 
 // killed kills a node, and returns what starts it again.

@@ -15,6 +15,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 
@@ -118,6 +119,19 @@ func (l *lab) control(request string) {
 		l.Fatal(err)
 	}
 	l.Logf("%s: %.1f s", request, time.Since(begin).Seconds())
+}
+
+// stall stops a daemon of a site for a while, and returns what lets it continue sooner.
+func (l *lab) stall(site, daemon string, duration time.Duration) (end func()) {
+	l.Helper()
+	l.control("stop " + site + " " + daemon)
+	resume := sync.OnceFunc(func() {
+		if err := control(context.WithoutCancel(l.Context()), l.dir, "continue "+site+" "+daemon); err != nil {
+			l.Error(err)
+		}
+	})
+	timer := time.AfterFunc(duration, resume)
+	return func() { timer.Stop(); resume() }
 }
 
 func control(ctx context.Context, dir, request string) error {

@@ -143,6 +143,19 @@ func (s *site) restartMirror() error {
 	return s.start("mirror")
 }
 
+// signal stops, continues or kills the daemon of a kind.
+func (s *site) signal(kind, action string) error {
+	signal, ok := map[string]syscall.Signal{"stop": syscall.SIGSTOP, "continue": syscall.SIGCONT, "kill": syscall.SIGKILL}[action]
+	if !ok {
+		return fmt.Errorf("unknown request %q for a daemon: want stop, continue or kill", action)
+	}
+	i := slices.IndexFunc(s.daemons, func(d *daemon) bool { return d.kind == kind })
+	if i < 0 {
+		return fmt.Errorf("site %s has no daemon %q: want mon, mgr, osd or mirror of a site that runs", s.name, kind)
+	}
+	return s.daemons[i].cmd.Process.Signal(signal)
+}
+
 // kill ends all daemons of the site with SIGKILL, as a loss of power does.
 func (s *site) kill() {
 	for _, d := range s.daemons {

@@ -11,7 +11,8 @@
 //	a/admin.keyring       key of the user admin
 //	control               a Unix socket: "kill a" ends all daemons of a site with SIGKILL,
 //	                      "start a" starts them again, and "mirror a" starts a new
-//	                      rbd-mirror; the answer is "ok" or an error
+//	                      rbd-mirror; "stop a osd", "continue a osd" and "kill a mirror"
+//	                      signal one daemon; the answer is "ok" or an error
 //
 // It replaces a mirror daemon that hangs. Without a command, the clusters run until an
 // interrupt. If they do not start, it shows the Ceph command that failed, its output, and the

@@ -191,10 +191,13 @@ func (p *pair) obey(ctx context.Context, words []string) error {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	sites := map[string]*site{"a": p.a, "b": p.b}
-	if len(words) != 2 || sites[words[1]] == nil {
-		return fmt.Errorf("unknown request %q: want kill, start or mirror, and a or b", words)
+	if len(words) < 2 || len(words) > 3 || sites[words[1]] == nil {
+		return fmt.Errorf("unknown request %q: want an action, a or b, and optionally a daemon", words)
 	}
 	s := sites[words[1]]
+	if len(words) == 3 {
+		return s.signal(words[2], words[0])
+	}
 	switch words[0] {
 	case "kill":
 		s.kill()
