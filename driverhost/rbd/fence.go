@@ -13,8 +13,8 @@ import (
 )
 
 // fenceWithin bounds the attempt to close the old site in a forced failover, if the site
-// answers at all.
-const fenceWithin = 10 * time.Second
+// answers at all. It outlasts a stall, because a site that stays open takes writes that are lost.
+const fenceWithin = 30 * time.Second
 
 // CloseSite implements [driverhost.Driver]. The images of a site that returns after a forced
 // failover are still primary, and Ceph does not close them. A group that works at the site stays

@@ -139,6 +139,24 @@ func TestRehearsal(t *testing.T) {
 	}
 }
 
+// TestSlowOldSiteIsClosed forces a failover from a site whose monitor stalls. The site answers,
+// but cannot blocklist its clients meanwhile.
+func TestSlowOldSiteIsClosed(t *testing.T) {
+	l := newLab(t)
+	a, b := l.client("a"), l.client("b")
+	d, token := l.primary()
+	all := volumes(1)
+	l.create(d, token, all)
+	l.writeAll(a, all, "first")
+	l.replicated(b, all, l.sums(a, all))
+	user := l.server("a", all[0])
+
+	defer l.stall("a", "mon", 12*time.Second)()
+	l.failOver(d, driverhost.FailoverRequest{Token: l.token(), ID: "f1", From: "default", Target: target, Volumes: all}, driverhost.OldSiteFenced)
+	l.eventually(time.Minute, "server at the old site cut off", user.cutOff)
+	l.writeAll(b, all, "after the failover")
+}
+
 // rehearse forces a failover from a site that works, and waits for its last data however slow
 // the mirror daemon is.
 func (l *lab) rehearse(d *rbd.Driver, req driverhost.FailoverRequest, old driverhost.OldSite) {
