@@ -44,9 +44,12 @@ func (o Options) Validate() error {
 	return nil
 }
 
+// patient reports whether the nodes have the default timing from the start.
+func (o Options) patient() bool { return o.Far || o.Duration == 0 && len(o.Scenarios) == 0 }
+
 // lease returns a shorter lease than the default, so that more failovers fit into a run.
 func (o Options) lease() raftnode.LeaseTiming {
-	if o.Far {
+	if o.patient() {
 		return raftnode.DefaultLeaseTiming()
 	}
 	return raftnode.LeaseTiming{
@@ -56,7 +59,7 @@ func (o Options) lease() raftnode.LeaseTiming {
 
 // quick returns the timing of the scenarios and the random faults, or nil for the default.
 func (o Options) quick() *lab.Quick {
-	if o.Far {
+	if o.patient() {
 		return nil
 	}
 	return &lab.Quick{Raft: raftnode.QuickTiming(), Lease: o.lease()}

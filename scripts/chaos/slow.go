@@ -33,7 +33,7 @@ func (w *world) slowRounds(ctx context.Context) {
 	}
 	w.say("%d slow rounds with the default timing", w.options.Slow)
 	err := w.converge(ctx)
-	if err == nil && w.options.quick() != nil {
+	if err == nil && !w.options.patient() {
 		err = w.useDefaults(ctx)
 	}
 	for round := 1; err == nil && round <= w.options.Slow; round++ {
