@@ -11,6 +11,7 @@ import (
 	"io"
 	"maps"
 	"net/http"
+	"net/http/httptrace"
 	"net/url"
 	"strconv"
 	"strings"
@@ -171,7 +172,8 @@ func (c *Client) do(ctx context.Context, r request, out any) error {
 	}
 	deadline := time.Now().Add(c.opts.Patience)
 	var last error // the last error that came from a node
-	sent, heard := false, time.Now()
+	sent := false
+	ctx, life := watchLife(ctx)
 	for {
 		answer, err := c.round(ctx, r, body)
 		if err == nil {
@@ -187,10 +189,11 @@ func (c *Client) do(ctx context.Context, r request, out any) error {
 		case !ok && ctx.Err() != nil && last != nil:
 			return last
 		case ok && refused.Temporary():
-			rest, last, heard = max(refused.RetryAfter, minPause), err, time.Now()
+			rest, last = max(refused.RetryAfter, minPause), err
+			life.seen()
 		case !ok && sent: //mutant:lost-answer-is-the-end
 			rest = networkPause
-		case !ok && mayReturn(r, last, heard):
+		case !ok && mayReturn(r, last, life):
 			rest = networkPause
 		}
 		if rest < 0 || !time.Now().Add(rest).Before(deadline) || pause(ctx, rest) != nil {
@@ -199,14 +202,29 @@ func (c *Client) do(ctx context.Context, r request, out any) error {
 	}
 }
 
-// longestSilence is how long a call retries while no node answers. It outlasts stalls and a
+// longestSilence is how long a call retries while no node takes a connection. It outlasts stalls and a
 // restart, but a command that may wait for long still reports a wrong address soon.
 const longestSilence = time.Minute
 
 // mayReturn reports whether nodes that gave no answer may only stall or restart: one was silent,
-// or one has refused this call before. heard is the time of that refusal, or the start of the call.
-func mayReturn(r request, refusal error, heard time.Time) bool {
-	return (refusal != nil || r.silent > 0) && time.Since(heard) < longestSilence
+// or one has refused this call before.
+func mayReturn(r request, refusal error, life *signOfLife) bool {
+	return (refusal != nil || r.silent > 0) && time.Since(*life.at.Load()) < longestSilence
+}
+
+// signOfLife is when a call began, or a node last refused it or took its connection. A node
+// without a leader may hold a request for longer than an attempt lasts.
+type signOfLife struct{ at atomic.Pointer[time.Time] }
+
+func (s *signOfLife) seen() {
+	now := time.Now()
+	s.at.Store(&now)
+}
+
+func watchLife(ctx context.Context) (context.Context, *signOfLife) {
+	life := &signOfLife{}
+	life.seen()
+	return httptrace.WithClientTrace(ctx, &httptrace.ClientTrace{GotConn: func(httptrace.GotConnInfo) { life.seen() }}), life
 }
 
 // lost reports whether a node closed the connection before it answered. The node may or

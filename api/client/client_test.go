@@ -7,6 +7,7 @@ import (
 	"io"
 	"net/http"
 	"net/http/httptest"
+	"net/http/httptrace"
 	"slices"
 	"strings"
 	"sync"
@@ -175,6 +176,30 @@ func TestTheAnswerToItsOwnHangUpIsNoRefusal(t *testing.T) {
 			return w.Result(), nil
 		})
 		c, err := client.New(nil, client.Options{HTTP: &http.Client{Transport: node}})
+		if err != nil {
+			t.Fatal(err)
+		}
+		if f, err := c.RequestFailover(t.Context(), client.FailoverRequest{Cluster: "c@b"}, ""); err != nil || f.ID != "f1" {
+			t.Errorf("got %+v, %v", f, err)
+		}
+	})
+}
+
+func TestWaitsBeyondAMinuteForANodeThatHoldsTheRequest(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		elected := time.Now().Add(5 * time.Minute)
+		node := scripted(func(r *http.Request) (*http.Response, error) {
+			httptrace.ContextClientTrace(r.Context()).GotConn(httptrace.GotConnInfo{})
+			if time.Now().Before(elected) {
+				<-r.Context().Done()
+				return nil, context.Cause(r.Context())
+			}
+			w := httptest.NewRecorder()
+			answer(w, http.StatusAccepted, client.Failover{ID: "f1"})
+			return w.Result(), nil
+		})
+		c, err := client.New(nil, client.Options{HTTP: &http.Client{Transport: node}, Patience: time.Hour})
 		if err != nil {
 			t.Fatal(err)
 		}
