@@ -2,6 +2,7 @@
 
 A check returns what an operator must mend, or nothing. After an exception, the agent asks again.
 """
+import time
 from collections.abc import Callable
 from concurrent import futures
 from typing import Any
@@ -117,9 +118,15 @@ def owners(image: Any) -> set[str]:
 
 
 def silent_owners(image: Any) -> set[str]:
-    """Look at the owners again after the watchers, because one may just have closed the image."""
-    unheard = owners(image) - {f"client.{watcher['id']}" for watcher in image.watchers_list()}
-    return unheard & owners(image)
+    """Look three times, because a client such as rbd-mirror may open and close the image again and again."""
+    unheard = owners(image)
+    for pause in 0, 0.5, 0.5:
+        if not unheard:
+            break
+        time.sleep(pause)
+        unheard -= {f"client.{watcher['id']}" for watcher in image.watchers_list()}
+        unheard &= owners(image)
+    return unheard
 
 
 def _seal(pool: Any, image: Any, mark: str) -> str:

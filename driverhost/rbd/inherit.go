@@ -197,9 +197,21 @@ func seal(image *rbd.Image, proof string) error {
 }
 
 // lockOwners returns the clients that have locked an image, by whether Ceph still hears from them.
-// A silent one had the lock both before and after the look at the watchers. Any other has only just
-// opened or closed the image.
+// One look can mistake a client that opens and closes the image again and again, as rbd-mirror
+// does before a first copy. So an owner counts as silent only if every look finds one.
 func lockOwners(image *rbd.Image) (answering, silent []string, err error) {
+	const looks, pause = 3, 500 * time.Millisecond
+	for look := 1; ; look++ {
+		if answering, silent, err = lockOwnersNow(image); err != nil || len(silent) == 0 || look == looks {
+			return answering, silent, err
+		}
+		time.Sleep(pause)
+	}
+}
+
+// lockOwnersNow is one look. A silent owner had the lock both before and after the list of the
+// watchers. Any other has only just opened or closed the image.
+func lockOwnersNow(image *rbd.Image) (answering, silent []string, err error) {
 	_, before, err := image.ListLockers()
 	if err != nil {
 		return nil, nil, err
