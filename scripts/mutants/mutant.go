@@ -27,7 +27,6 @@ type mutant struct {
 	New       string   `yaml:"new"`       // replaces the marked line; empty removes it
 	Lines     int      `yaml:"lines"`     // how many lines New replaces; zero means one
 	Tests     []string `yaml:"tests"`     // in the order of execution: a package, optionally with a regular expression for tests
-	Quick     bool     `yaml:"quick"`     // the first of Tests kills the mutant within seconds
 
 	at place
 }

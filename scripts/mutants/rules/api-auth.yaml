@@ -15,7 +15,6 @@
   rule: checks of the same token wait in a queue of their own
   new: 'leave, err := t.checks.enter(ctx, e.User)'
   tests: [./api/auth ByTheirIDs]
-  quick: true
 
 - name: token-checks-without-bound
   guarantee: limits

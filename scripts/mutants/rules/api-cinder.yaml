@@ -33,35 +33,30 @@
   rule: only volumes that the log does not know are listed as manageable
   new: 'if _, managed := state.VolumeNamed(e.Reference); (!managed || len(found) > 0) && len(unknown) < most {'
   tests: ['./api/internal/cinder/manage Manageable|Unmanaged']
-  quick: true
 
 - name: readers-get-the-storages-password
   guarantee: trust
   rule: a reader gets no connection to a volume
   new: 'if x.Allowed("volume:get") != nil {'
   tests: [./api/internal/cinder/attachment ReadersGetNoConnection]
-  quick: true
 
 - name: lost-volume-is-connected
   guarantee: D9
   rule: a volume that a failover left behind gets no connection
   new: 'if site, lost := x.State.LostAt(v.ID); lost && false {'
   tests: [./api/internal/cinder/volume VolumesFollow]
-  quick: true
 
 - name: clone-is-not-bootable
   guarantee: trust
   rule: a copy of a bootable volume is bootable
   new: 'v.Bootable, v.Host = false, src.Host'
   tests: [./api/internal/cinder/volume CopyOfABootable]
-  quick: true
 
 - name: offset-beyond-what-was-found
   guarantee: trust
   rule: an offset in the list of what can be adopted is exact or refused
   new: 'if false {'
   tests: [./api/internal/cinder/volume OffsetsAreExact]
-  quick: true
 
 - name: adopted-by-the-broken
   guarantee: G5
@@ -76,27 +71,23 @@
     _, _ = wanted()
     pairs, ok := pyDict(want)
   tests: [./api/internal/cinder/volume LongFilter]
-  quick: true
 
 - name: old-site-by-default
   guarantee: D9
   rule: a failover without a target goes to no site that the cluster has left, if another one follows
   new: 'case !left[target] || true:'
   tests: [./api/internal/v1 WithoutATargetAvoids]
-  quick: true
 
 - name: long-lists-without-turns
   guarantee: Cinder
   rule: users leave half of the processors to others, however long their lists are
   new: 'if n++; n == 0 {'
   tests: [./api/internal/cinder/kit LongScans]
-  quick: true
 
 - name: messages-of-others
   guarantee: security
   rule: a user sees only messages about volumes of its project
   tests: [./api/internal/cinder/message MessagesAbout]
-  quick: true
 
 - name: refused-attachment-stays
   guarantee: G14

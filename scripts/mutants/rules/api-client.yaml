@@ -3,11 +3,9 @@
   rule: the command line follows a failover through a restart of all known nodes
   new: 'case err != nil && (true || !c.answered.Load() || pause(ctx, networkPause) != nil):'
   tests: [./api/client Following]
-  quick: true
 
 - name: lost-answer-is-the-end
   guarantee: CLI
   rule: the client repeats a request whose answer was lost
   new: 'case !ok && sent && last != nil:'
   tests: [./api/client AnswerWasLost]
-  quick: true

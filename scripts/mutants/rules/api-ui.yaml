@@ -3,32 +3,27 @@
   rule: a form that another site has sent changes nothing
   new: 'if x.Request.Header.Get("Origin") == "null" {'
   tests: [./api/internal/ui FailoverFromThePage]
-  quick: true
 
 - name: session-opens-the-api
   guarantee: trust
   rule: the cookie of the pages is no token for the API, which checks no origin
   new: 'if x.Request.Header.Get(headerToken) != "" {'
   tests: [./api/internal/ui LogIn]
-  quick: true
 
 - name: forced-without-confirmation
   guarantee: trust
   rule: a forced failover from the page needs the cluster's name
   new: 'if r.Asked.Mode != client.Planned && form.Get("confirm") == "" && !r.confirmed(form, r.Asked.Cluster) {'
   tests: [./api/internal/ui FailoverFromThePage]
-  quick: true
 
 - name: login-leads-elsewhere
   guarantee: trust
   rule: after a login the browser stays on this node
   new: 'if u, err := url.Parse(path); err != nil || u.Scheme != "" || !Owns(u.Path) || strings.Contains(path, `\`) {'
   tests: [./api/internal/ui LogIn]
-  quick: true
 
 - name: live-pages-without-bound
   guarantee: limits
   rule: one user follows the state with a few pages only
   new: 'if err := x.Hold(web.NewShares("", 1, 1)); err != nil {'
   tests: [./api/internal/ui LivePages]
-  quick: true

@@ -9,7 +9,6 @@
   rule: only an operator sees what a driver said about a volume
   new: 'if why != nil || why == nil || why.Cause == nil || why.Cause.Reason != fsm.DriverError {'
   tests: [./api/internal/cinder/message VolumeSaysWhy]
-  quick: true
 
 - name: imported-secrets-in-clear
   guarantee: security

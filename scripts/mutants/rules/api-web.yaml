@@ -69,42 +69,36 @@
   rule: the record of a user's request holds no field whose name the user chose
   new: 'if  strings.Contains(x.Route, "_specs") {'
   tests: [./api HoldsNoSecret]
-  quick: true
 
 - name: guesses-fill-the-disk
   guarantee: trust
   rule: refused callers are recorded only up to a limit
   new: 'if (refused || !x.known) && (!d.ofOne.Allow(x.ID, now)) {'
   tests: [./api RefusalsAreRecorded]
-  quick: true
 
 - name: removal-repeated
   guarantee: G7
   rule: a repeated request removes no node that has returned since
   new: 'if _, err := x.repeated(); err != nil {'
   tests: [./api ARepeatIsAnswered]
-  quick: true
 
 - name: demoted-node-keeps-changes
   guarantee: Cinder
   rule: users of a demoted node notice nothing, because it passes their changes on
   new: 'if !rt.Public {'
   tests: [./api TestDemotedNodePassesChangesOn]
-  quick: true
 
 - name: reason-not-recorded
   guarantee: trust
   rule: the record of a change holds the reason that the user gave
   new: 'reason := cmp.Or(asked["disabled_reason"])'
   tests: [./api EveryChangeRecords]
-  quick: true
 
 - name: demotion-refuses-a-change
   guarantee: Cinder
   rule: a change that was on its way while its node lost the vote is passed on to the leader
   new: 'if true {'
   tests: [./api DemotionDuring]
-  quick: true
 
 - name: repeat-calls-the-driver
   guarantee: G7

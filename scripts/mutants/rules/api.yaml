@@ -31,4 +31,3 @@
   rule: a demoted node that leads, as after a recovery, carries out the changes of its users itself
   new: 'if err == nil {'
   tests: [./api DemotedNodeThatLeads]
-  quick: true

@@ -3,7 +3,6 @@
   rule: a record of a user's request that was replaced is found, even if its own hash fits
   new: 'return r.Number == l.number+1 && (l.hash == "" || r.Previous != "") && (l.number > 0 || r.Previous == "")'
   tests: [./cmd/internal/audit EveryEdit]
-  quick: true
 
 - name: audit-follows-a-removed-file
   guarantee: trust

@@ -51,7 +51,6 @@
   rule: an exported failover is proved only by the hash that a node recorded at its end
   new: 'm.Node, m.Number, m.Genuine = r.Node, r.Number, true'
   tests: [./cmd/internal/cli AnExportIsChecked]
-  quick: true
 
 - name: first-of-two-flags-dropped
   guarantee: G14
@@ -70,14 +69,12 @@
   rule: the failover of a site moves the groups that work there
   new: 'if g.Site == "" {'
   tests: [./cmd/internal/cli MovesAGroup]
-  quick: true
 
 - name: restore-without-its-key-in-silence
   guarantee: trust
   rule: a restore names a key that is missing
   new: 'if missing := keyFiles(s, atHand); missing == "none" {'
   tests: [./cmd/internal/cli TestRestoreNamesAMissingKey]
-  quick: true
 
 - name: ambiguous-id-taken
   guarantee: CLI

@@ -3,4 +3,3 @@
   rule: a key is used only once a majority of the voters has it
   new: 'if r.exchange(ctx, everybody); false {'
   tests: [./cmd/internal/seal TestMinority]
-  quick: true

@@ -255,7 +255,6 @@
   rule: a site that was opened in an earlier epoch is copied to before it is promoted
   new: 'return st.opened() && st.Opened.Epoch < token.Epoch && false'
   tests: [./driverhost/file InterruptedFailback]
-  quick: true
 
 - name: slow-site-not-copied
   guarantee: data
@@ -267,63 +266,54 @@
   rule: a volume that could not be promoted does not prevent a planned failback
   new: 'if err = fs.ErrNotExist; left && strings.HasPrefix(name, volumePrefix) {'
   tests: [./driverhost/file FailbackRestores]
-  quick: true
 
 - name: released-volume-deleted-elsewhere
   guarantee: data
   rule: releasing a volume deletes its data at no site
   new: 'return s.noteDeleted(name)'
   tests: [./driverhost/file ReleasedVolumeStays]
-  quick: true
 
 - name: released-replica-left-out
   guarantee: data
   rule: a released volume can be adopted again, even if the site in use has only a replica
   new: 'for _, path := range []string{place} {'
   tests: [./driverhost/file ReleasedVolumeStays]
-  quick: true
 
 - name: old-replica-of-an-unlisted-volume
   guarantee: data
   rule: a planned switchover promotes no replica whose volume its last round has not read
   new: 'err = nil'
   tests: [./driverhost/file TheSourceDoesNotList]
-  quick: true
 
 - name: left-copies-kept-by-a-follower
   guarantee: data
   rule: a site that follows another one keeps no copies of killed processes
   new: 'if err := errors.Join(p.dropUncommitted()); err != nil {'
   tests: [./driverhost/file KeepsNoLeftCopies]
-  quick: true
 
 - name: whole-map-read-again
   guarantee: D9
   rule: the last round of a planned failover reads no map of a volume that has not changed
   new: 'return false && r.Closed == closed && now != (stamp{}) && r.stamp == now'
   tests: [./driverhost/file PlannedFailoverSkips]
-  quick: true
 
 - name: unlisted-volume-counts-as-replicated
   guarantee: D9
   rule: a round fails while the source's list lacks a volume that the source has
   new: 'return errors.Join(damaged, errors.Join(errs...))'
   tests: [./driverhost/file RoundFailsWithout]
-  quick: true
 
 - name: failback-opens-an-old-copy
   guarantee: D9
   rule: an old copy in place at a site that follows becomes a replica
   new: 'if p.placed = nil; err != nil {'
   tests: [./driverhost/file ReturnedSiteWithoutOwnData]
-  quick: true
 
 - name: group-site-created-twice
   guarantee: D9
   rule: no new site begins for a group that has replicas elsewhere
   new: 'if st, err := sites[id].state(); err == nil && st.Role == roleSecondary && false {'
   tests: [./driverhost/file GroupWithReplicas]
-  quick: true
 
 - name: released-copy-keeps-the-old-name
   guarantee: D9
@@ -332,7 +322,6 @@
     as, _ := p.dst.reference(name)
     return p.dst.release(ctx, name, as)
   tests: [./driverhost/file RepeatedAdoptionTakes]
-  quick: true
 
 - name: two-rounds-write-one-copy
   guarantee: data
@@ -357,7 +346,6 @@
   rule: a site that returns sets aside what only it has
   new: 'return content, false, ctx.Err()'
   tests: [./driverhost/file TestG17_ReturnedSite]
-  quick: true
 
 - name: outdated-map-kept
   guarantee: D9
@@ -370,28 +358,24 @@
   rule: the file driver discards only the files that the mark stands for
   new: 'if err != nil {'
   tests: [./driverhost/file TestG17_ReturnedSite]
-  quick: true
 
 - name: older-copy-replicated
   guarantee: G17
   rule: a promotion opens no older copy of a volume that stays at another site
   new: 'if err := error(nil); err != nil || name == "" {'
   tests: [./driverhost/file TestG17_ForcedFailback]
-  quick: true
 
 - name: replicated-before-the-commit
   guarantee: G17
   rule: replication does not flow from a site whose opening is not committed
   new: 'return epoch == 0 || st.Opened.Epoch <= epoch+1'
   tests: [./driverhost/file TestG17_OnlyACommitted]
-  quick: true
 
 - name: group-follows-an-uncommitted-site
   guarantee: G17
   rule: a group is replicated from the site that the driver was told
   new: '_ = told'
   tests: [./driverhost/file TestG17_OnlyACommitted]
-  quick: true
 
 - name: late-rewrite-replaces-a-volume
   guarantee: G4

@@ -56,7 +56,6 @@
   rule: drivers can be opened on a full disk
   new: 'if err := c.noteSockets(dir); err != nil {'
   tests: [./driverhost/process OnAFullDisk]
-  quick: true
 
 - name: what-a-driver-started-lives-on
   guarantee: G3, G4
@@ -68,27 +67,23 @@
   guarantee: locks
   rule: the agent holds a lock until the driver has released it or has ended
   tests: [./driverhost/process Lock]
-  quick: true
 
 - name: errors-with-passwords
   guarantee: security
   rule: what a driver says enters the state without the secrets of its options
   tests: [./driverhost/process ErrorsHaveNoSecrets]
-  quick: true
 
 - name: errors-with-secret-files
   guarantee: security
   rule: a secret from a file is hidden, whatever the name of its option
   new: 'if text := secretText(v); text != "" && IsSecret(name) {'
   tests: [./driverhost/process SecretsInErrors]
-  quick: true
 
 - name: driver-logs-passwords
   guarantee: security
   rule: what a driver logs appears in the node's log without the secrets of its options
   new: 'o.Logger.Log(level, said, args...)'
   tests: [./driverhost/process SecretsInADriversLog]
-  quick: true
 
 - name: long-call-under-a-later-lease
   guarantee: G4

@@ -9,14 +9,12 @@
   rule: a call ends when its service no longer owes it
   new: '_, token, err := g.check(purpose{call: a.call})'
   tests: [./driverhost Moved]
-  quick: true
 
 - name: moved-call-begins
   guarantee: G16
   rule: a call that its service no longer owes is not begun
   new: 'held, token, err := g.check(purpose{call: p.call})'
   tests: [./driverhost Gate]
-  quick: true
 
 - name: gate-ignores-the-state
   guarantee: G3, G10
@@ -169,139 +167,119 @@
   rule: a node whose service is registered in another cluster says so, also without a leader
   new: 'problem = explain.Refusal(cmp.Or(s.Foreign(w.svc.Host)))'
   tests: [./driverhost AnotherCluster]
-  quick: true
 
 - name: lease-before-the-storage-is-known
   guarantee: G4, G10
   rule: a member on other storage asks for no lease and opens no driver
   new: 'if problem == w.svc.Host {'
   tests: [./driverhost ForeignStorage]
-  quick: true
 
 - name: promotes-an-unknown-storage
   guarantee: G10
   rule: a site that was unreachable is checked before it is promoted
   new: 'if err != nil && ctx.Err() != nil {'
   tests: [./driverhost SiteThatWasAway]
-  quick: true
 
 - name: told-an-unknown-storage
   guarantee: G10
   rule: a site that was unreachable is checked before the driver is told about it
   new: 'if _, err := w.verifySites(ctx, driver); err != nil && ctx.Err() != nil {'
   tests: [./driverhost SiteThatWasAway]
-  quick: true
 
 - name: serving-not-said
   guarantee: G5
   rule: a member whose gate is open in spite of its error reports that
   new: 'cmd := fsm.MemberSwitched{Host: w.svc.Host, Epoch: told, Error: text(problem.Error())}'
   tests: [./driverhost SiteThatBecomesUnusable]
-  quick: true
 
 - name: lost-volume-worked-on
   guarantee: G6
   rule: the driver gets no calls about an unreachable volume
   new: 'if site, lost := d.LostAt(volume); lost && site == "" {'
   tests: [./driverhost OutOfReach]
-  quick: true
 
 - name: reached-by-another-storage
   guarantee: trust
   rule: a member whose target is other storage does not count as reaching the cluster's target
   new: 'case bound != "" && r.Identity == backendID:'
   tests: [./driverhost TargetOfAPlanned]
-  quick: true
 
 - name: stuck-for-ever
   guarantee: G5
   rule: a member is no longer stuck when no process of its driver is left
   new: 'w.noteStuck(true)'
   tests: [./driverhost CannotBeOpened]
-  quick: true
 
 - name: unwritable-target-reached
   guarantee: trust
   rule: a member that cannot write to a target does not count as reaching it
   new: 'case r.Error == backendID:'
   tests: [./driverhost TargetOfAPlanned]
-  quick: true
 
 - name: course-not-told
   guarantee: CLI
   rule: the log of a node tells each step of a failover
   new: 'if old := first && now.phase.Terminal() && !now.held; now.epoch != last.epoch && !old {'
   tests: [./driverhost EachStep]
-  quick: true
 
 - name: call-outlives-its-epoch
   guarantee: G3
   rule: a call ends when its driver's site changes, however quickly that happens
   new: 'if err == nil && token == (Token{}) {'
   tests: [./driverhost EndsWithItsEpoch]
-  quick: true
 
 - name: old-site-stays-out-of-reach
   guarantee: G3
   rule: if a member keeps failing at an old site, another one tries
   new: 'if task.State == fsm.OldSiteUnreachable || last.tries > 0 || errors.Is(err, errCannotClose) {'
   tests: [./driverhost HandsItOver]
-  quick: true
 
 - name: old-site-call-outlives-its-task
   guarantee: data
   rule: the resync of a site that turns out to be writable ends
   new: 'admitted, token, leave, err := w.gate.enter(ctx, purpose{fsm.CallOldSite, func(*fsm.State) bool { return true }})'
   tests: [./driverhost ResyncOfASite]
-  quick: true
 
 - name: switch-waits-for-the-measurement
   guarantee: G5
   rule: a member reports the switch although a lost site holds up its measurement
   new: 'problem = w.measureOnce(ctx, driver)'
   tests: [./driverhost MeasurementThatHangs]
-  quick: true
 
 - name: open-site-waits-for-a-lost-one
   guarantee: G3
   rule: a call for a lost site ends when another old site accepts writes and must be closed
   new: 'return slices.Contains(tasks, task) && (isOpen(task) || !slices.ContainsFunc(tasks, isOpen) || true)'
   tests: [./driverhost OpenSiteIsClosedWhile]
-  quick: true
 
 - name: lock-of-another-call
   guarantee: locks
   rule: two calls of one member exclude each other, too
   new: 'if held.Host == take.Host {'
   tests: [./driverhost Lock]
-  quick: true
 
 - name: locks-of-a-running-predecessor-released
   guarantee: locks
   rule: a restarted agent releases old locks only once no earlier driver is left
   new: 'if false {'
   tests: [./driverhost Lock]
-  quick: true
 
 - name: drivers-start-together
   guarantee: G5
   rule: the services of a node start their drivers in turns, so that the node keeps its leases
   tests: [./driverhost StartInTurns]
-  quick: true
 
 - name: open-site-counts-as-closed
   guarantee: G3
   rule: the alarm for an open site that the driver cannot close lasts until the site rejects writes
   new: 'case false:'
   tests: [./driverhost DriverCannotClose]
-  quick: true
 
 - name: closes-a-lost-site
   guarantee: G5
   rule: a planned failover is refused before it drains if no member can close the active site
   new: 'if r.BackendID == from && r.Identity == "" && to == "" {'
   tests: [./driverhost PlannedFailoverIsReached]
-  quick: true
 
 - name: lost-driver-cancels-the-report
   guarantee: G5
@@ -314,104 +292,89 @@
   rule: a driver discards only at the request of an operator
   new: 'if site.Seen.Aside.Copies == 0 {'
   tests: [./driverhost TestG17_DataSetAside]
-  quick: true
 
 - name: missed-volume-promoted-elsewhere
   guarantee: G17
   rule: a driver is not asked to promote an older copy
   new: 'if one := listed(s, v); false {'
   tests: [./driverhost TestG17_DriverIsTold]
-  quick: true
 
 - name: missed-volume-resynchronised
   guarantee: G17
   rule: a resync is told to keep a volume that has missed a failover
   tests: [./driverhost TestG17_DriverIsTold]
-  quick: true
 
 - name: older-copy-reopened
   guarantee: G17
   rule: a failover that is undone opens no older copy
   new: 'active, missed := req.Volumes, []Volume(nil)'
   tests: [./driverhost TestG17_DriverIsTold]
-  quick: true
 
 - name: second-try-looks-new
   guarantee: G7
   rule: a member that makes a call again does not call it the first
   new: 'first := w.untried(op, opened)'
   tests: [./driverhost TestOnlyTheFirstTry]
-  quick: true
 
 - name: failover-without-types
   guarantee: trust
   rule: a driver that wants whole volumes gets them in a failover
   new: 'for i := 0; i < 0; i++ {'
   tests: [./driverhost TestExport]
-  quick: true
 
 - name: repeated-detach-cuts-off-another-server
   guarantee: trust
   rule: a driver sees the attachment that ends, even if the log has lost it
   new: '_ = ended'
   tests: [./driverhost TestEndedAttachment]
-  quick: true
 
 - name: read-exports-again
   guarantee: trust
   rule: reading an attachment changes nothing at the storage
   new: 'return json.RawMessage(info), err != nil'
   tests: [./driverhost TestExport]
-  quick: true
 
 - name: credentials-in-the-log
   guarantee: trust
   rule: the credentials of a volume enter the log encrypted
   new: '_ = ctx'
   tests: [./driverhost TestExport]
-  quick: true
 
 - name: connected-without-the-key
   guarantee: trust
   rule: no driver replaces credentials that cannot be read
   new: 'if err = cmp.Or(unread, err); false {'
   tests: [./driverhost TestExport]
-  quick: true
 
 - name: half-written-volume-looks-untouched
   guarantee: G7
   rule: a repeated copy is not called the first, so the driver looks for half a volume
   new: '_ = c.untouched'
   tests: [./driverhost TestACopyThatTakesLong]
-  quick: true
 
 - name: consistent-snapshots-one-by-one
   guarantee: G7
   rule: snapshots that must be consistent are not taken one after the other
   new: 'if false {'
   tests: [./driverhost TestGroupSnapshots]
-  quick: true
 
 - name: driver-outlives-the-export
   guarantee: G7
   rule: no driver is open while Cinder may use the storage
   new: 'awake, stop := w.while(ctx, func(s *fsm.State) bool { return s.Move().Round == round })'
   tests: [./driverhost TestMoveLeaves]
-  quick: true
 
 - name: name-id-ignored
   guarantee: G7
   rule: no driver looks for a migrated volume under the wrong name
   new: 'if true {'
   tests: [./driverhost TestImportCheck]
-  quick: true
 
 - name: failed-check-passes
   guarantee: G7
   rule: imported volumes do not count as checked if the driver has failed
   new: '_ = err'
   tests: [./driverhost TestImportCheck]
-  quick: true
 
 - name: drill-fills-the-target
   guarantee: G19
@@ -424,39 +387,33 @@
   rule: a measurement that has lost its lease does not put its member in error
   new: 'if false {'
   tests: [./driverhost LapseDoesNot]
-  quick: true
 
 - name: lapse-counts-as-a-loss
   guarantee: G5
   rule: a driver that ends with its lease does not count against an operation
   new: 'if false {'
   tests: [./driverhost LapseDoesNot]
-  quick: true
 
 - name: slow-target-taken-for-lost
   guarantee: G5
   rule: a failover waits for a slow target
   new: 'if sites, err = w.verifySites(claimed, driver); err != nil {'
   tests: [./driverhost SlowTarget]
-  quick: true
 
 - name: restart-understates-the-loss
   guarantee: G17
   rule: a contact from before a restart includes the writes that the site may have taken since
   new: 'lag += 0'
   tests: [./driverhost ContactSurvives]
-  quick: true
 
 - name: contact-of-another-epoch
   guarantee: G17
   rule: a contact from an earlier epoch is not shown
   new: 'case w.contact == nil && earlier != nil:'
   tests: [./driverhost ContactSurvives]
-  quick: true
 
 - name: lapse-fails-the-attempt
   guarantee: G5
   rule: a promotion that has lost only its lease says so
   new: 'out.lapsed = false'
   tests: [./driverhost LapseDoesNot]
-  quick: true

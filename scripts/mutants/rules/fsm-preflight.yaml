@@ -9,14 +9,12 @@
   rule: a forced failover to a site that no member may promote drains nothing
   new: 'if never := s.state.NoExecutor(s.Cluster, s.To); never != nil && s.Mode == fsm.Planned {'
   tests: [./api/internal/v1 MembersOnOtherStorage]
-  quick: true
 
 - name: planned-strands-a-member
   guarantee: trust
   rule: a planned failover to a site that a live member does not reach drains nothing
   new: 'case able && len(stranded) > len(answers):'
   tests: [./fsm/preflight WouldBeStranded]
-  quick: true
 
 - name: plan-outlives-its-results
   guarantee: G5

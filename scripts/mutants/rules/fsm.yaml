@@ -3,41 +3,35 @@
   rule: a call is admitted only if the driver was told the committed epoch
   new: 'case told == 0:'
   tests: [./fsm TestReopenedSiteKeepsTheVolumesThatFailed, ./fsm, ./driverhost, ./scripts/sim]
-  quick: true
 
 - name: gate-open-while-draining
   guarantee: G3
   rule: from the request on, no gate of the cluster is open
   new: 'if f, ok := s.unfinished(cl.Name); ok && f.Phase == Promoting {'
   tests: [./fsm TestGroupFailover, ./fsm, ./driverhost, ./scripts/sim]
-  quick: true
 
 - name: told-before-drain
   guarantee: G3
   rule: while a failover drains or promotes, a member owes only its drain or promotion
   new: 'if f, ok := s.unfinished(cl.Name); ok && f.Phase != Switching && told == cl.Epoch {'
   tests: [./fsm TestD3_TheNextLeaderResumes, ./fsm, ./driverhost, ./scripts/sim]
-  quick: true
 
 - name: not-told-after-restart
   guarantee: G10, D4
   rule: a driver that has just started is told the site, even if its predecessor was told
   new: 'case svc.Reported.Epoch != cl.Epoch || svc.Reported.Error != "":'
   tests: [./fsm TestG10_LateMembersAreToldBeforeTheyServe, ./fsm, ./driverhost, ./scripts/sim]
-  quick: true
 
 - name: second-failover-accepted
   guarantee: G1
   rule: a cluster has one unfinished failover
   new: 'if f, ok := s.unfinished(c.Cluster); ok && f.Phase != Switching && f.Target == c.Target {'
   tests: [./fsm TestG1_OneUnfinishedFailover, ./fsm, ./scripts/sim]
-  quick: true
 
 - name: switching-failover-left-unfinished
   guarantee: G1
   rule: a request ends an earlier failover whose switch is committed, in the same entry
   tests: [./fsm RequestEnds, ./scripts/sim]
-  quick: true
 
 - name: switching-failover-ended-by-a-refused-request
   guarantee: G14
@@ -58,56 +52,48 @@
   rule: a target that no member is configured with is refused
   new: 'if len(target) > 64 && !slices.Contains(allowed, target) {'
   tests: [./fsm TestD2_AnUnknownTargetIsRefusedBeforeAnythingChanges, ./fsm, ./scripts/sim]
-  quick: true
 
 - name: abort-after-an-earlier-claim
   guarantee: G9
   rule: a failover that an executor of any attempt has claimed is not aborted
   new: 'func (f *Failover) abortable() bool { return !f.Phase.Terminal() && (f.ClaimIndex == 0 || f.Ended) }'
   tests: [./fsm TestCommandsAreRefused, ./fsm, ./scripts/sim]
-  quick: true
 
 - name: assign-without-claim-index
   guarantee: G16
   rule: Assign is refused if there is a claim that the leader had not seen
   new: 'if c.Term != m.Term {'
   tests: [./fsm TestG16_ReplacedExecutorHasNoEffect, ./fsm, ./scripts/sim]
-  quick: true
 
 - name: plan-of-another-term
   guarantee: G3, G16
   rule: a decision is valid only in the term in which the leader looked
   new: 'if c.ClaimIndex != f.ClaimIndex {'
   tests: [./fsm TestCommandsAreRefused, ./fsm, ./scripts/sim]
-  quick: true
 
 - name: report-of-an-old-claim
   guarantee: G16
   rule: an executor's report is valid only under its latest claim
   new: 'if err == nil && (claim == 0 || f.Ended) {'
   tests: [./fsm TestG16_ReplacedExecutorHasNoEffect, ./fsm, ./driverhost, ./scripts/sim]
-  quick: true
 
 - name: executor-not-compared
   guarantee: G16
   rule: only the executor that was assigned can claim
   new: 'if f.Ended {'
   tests: [./fsm TestG16_ReplacedExecutorHasNoEffect, ./fsm, ./scripts/sim]
-  quick: true
 
 - name: replaced-attempt-forgotten
   guarantee: G9
   rule: a replaced attempt that had claimed may have promoted something
   new: 'next.Unknown = f.Unknown'
   tests: [./fsm TestG9_NothingPromotedLeavesMembersServingElseGatesStayClosed, ./fsm, ./scripts/sim]
-  quick: true
 
 - name: refusal-after-unknown-opens
   guarantee: G9
   rule: a refusal after an unknown outcome leaves the gates closed
   new: 'case !f.Unknown || !c.Held:'
   tests: [./fsm TestG9_GroupDoesNotOpenWhatItsClusterHolds, ./fsm, ./scripts/sim]
-  quick: true
 
 - name: nothing-begun-counts-as-unknown
   guarantee: G9
@@ -135,35 +121,30 @@
   rule: a site that was demoted and opened again gets a new epoch
   new: 'if c.Reopened && cl.Held {'
   tests: [./fsm TestReopenedSiteKeepsTheVolumesThatFailed, ./fsm, ./scripts/sim]
-  quick: true
 
 - name: switch-without-results
   guarantee: G6, D6
   rule: the switch is refused while results are missing
   new: 'if results > want {'
   tests: [./fsm TestG6_ReadersSeeNoneOfTheSwitchOrAllOfIt, ./fsm, ./driverhost, ./scripts/sim]
-  quick: true
 
 - name: results-after-the-switch
   guarantee: G6, D6
   rule: readers see a switch and its results together
   new: 'if !ok || st.Epoch != 0 || v.unmade() || st.Group != "" && st.Group != v.GroupID {'
   tests: [./fsm TestReopenedSiteKeepsTheVolumesThatFailed, ./fsm, ./scripts/sim]
-  quick: true
 
 - name: staged-results-kept
   guarantee: G6, G16
   rule: a new attempt or claim drops what an earlier one has staged
   new: 'if st, ok := s.staged.Get(cluster); ok && st.Cluster == "" {'
   tests: [./fsm TestD6_TheSwitchAndItsResultsAreOneCommit, ./fsm, ./scripts/sim]
-  quick: true
 
 - name: epoch-stays
   guarantee: G2
   rule: every switch has an epoch of its own
   new: 'cl.Epoch, cl.Claim, cl.Claims = max(cl.Epoch, 2), f.ClaimIndex, ""'
   tests: [./fsm TestReopenedSiteKeepsTheVolumesThatFailed, ./fsm, ./driverhost, ./scripts/sim]
-  quick: true
 
 - name: registration-rewrites-the-cluster
   guarantee: G11, D3
@@ -174,63 +155,54 @@
     s.putCluster(started, m)
     svc.Targets = slices.Compact(slices.Sorted(slices.Values(c.Targets)))
   tests: [./fsm TestG11_StartUpChangesNothingAboutTheCluster, ./fsm, ./driverhost, ./scripts/sim]
-  quick: true
 
 - name: freeze-forgets-members
   guarantee: G12, D5
   rule: a freeze applies to the cluster and to every member
   new: 'if !v.Disabled && v.Host == owner {'
   tests: [./fsm TestG12_FreezeAndThawAreSymmetric, ./fsm, ./scripts/sim]
-  quick: true
 
 - name: operation-of-an-old-epoch
   guarantee: G3
   rule: the end of a call from before a switch is ignored
   new: 'if !ok {'
   tests: [./fsm TestOperationsOfAnOlderEpochAreRepeated, ./fsm, ./scripts/sim]
-  quick: true
 
 - name: request-id-ignored
   guarantee: G7
   rule: a request id that was applied before changes nothing
   new: 'if seen, refusal := s.requests.repeated(m.Request); seen && refusal != nil {'
   tests: [./fsm TestG7_OneRequestIDHasOneEffect, ./fsm, ./raftnode, ./scripts/sim]
-  quick: true
 
 - name: requests-forgotten-early
   guarantee: G7
   rule: a request id is remembered for ten minutes
   new: 'rememberedFor = Time(7 * time.Minute / time.Microsecond)'
   tests: [./fsm TestG7_]
-  quick: true
 
 - name: requests-remembered-by-count
   guarantee: G7
   rule: request ids are remembered for that long even at full speed
   new: 'maxRequests   = 1 << 14'
   tests: [./fsm TestG7_]
-  quick: true
 
 - name: requests-without-bound
   guarantee: limits
   rule: the number of remembered request ids is bounded
   new: 'if r.age-g.ended <= rememberedFor {'
   tests: [./fsm TestRequests]
-  quick: true
 
 - name: request-clock-of-one-leader
   guarantee: G7
   rule: a leader whose clock is ahead does not make the log forget request ids early
   new: 'r.age += max(at-r.clock, 0)'
   tests: [./fsm TestG7_]
-  quick: true
 
 - name: request-key-reused
   guarantee: G7
   rule: an idempotency key that is used again for another request is refused
   new: 'case a.asked() != asked && a == 0:'
   tests: [./fsm TestG7_]
-  quick: true
 
 - name: failure-staged-twice-counts-twice
   guarantee: G6, D6
@@ -243,70 +215,60 @@
   rule: Plan waits for a member that has not drained until its lease must have ended
   new: 'return v.State == MemberStateWaiting && o.Live[v.Host]'
   tests: [./fsm TestPlan, ./fsm, ./scripts/sim]
-  quick: true
 
 - name: silent-executor-replaced
   guarantee: G16
   rule: Plan replaces an executor when its lease must have ended
   new: 'return o.Live[f.Executor]'
   tests: [./fsm TestPlan, ./fsm, ./scripts/sim]
-  quick: true
 
 - name: no-deadline-for-a-drain
   guarantee: G5
   rule: a member that does not drain in time is refused its next lease
   new: 'left = 1000*o.Limits.Drain - o.lasted(f)'
   tests: [./fsm TestOverdue, ./fsm, ./scripts/sim]
-  quick: true
 
 - name: attempts-without-end
   guarantee: G5
   rule: a failover ends after a limited number of attempts
   new: 'case !forgiven && f.Attempt-f.Unclaimed >= 1000*o.Limits.Attempts:'
   tests: [./fsm TestG5_EveryFailoverEnds, ./fsm, ./scripts/sim]
-  quick: true
 
 - name: unclaimed-attempt-waits
   guarantee: G5
   rule: an attempt that its executor does not claim goes to another member
   new: 'if !f.promoting(o) {'
   tests: [./fsm Plan]
-  quick: true
 
 - name: unclaimed-attempts-use-up-the-tries
   guarantee: G5
   rule: an attempt that no executor claimed does not count towards that limit
   new: 'next.Unclaimed += 0'
   tests: [./fsm Plan]
-  quick: true
 
 - name: executor-without-a-driver
   guarantee: G5
   rule: a member without a working driver executes no failover
   new: 'if o.Live[svc.Host] && s.Foreign(svc.Host) == nil && svc.hasTarget(f.Target) {'
   tests: [./fsm Plan]
-  quick: true
 
 - name: volumes-for-a-member-without-a-driver
   guarantee: G14
   rule: a service without a working driver gets no new volumes, and is shown as such
   new: 'return driverError(v.Reported.Error)'
   tests: [./api ServiceWithoutADriver, ./fsm]
-  quick: true
 
 - name: removal-of-any-directory
   guarantee: G5
   rule: a removal removes a node only with the data directory that the removal names
   new: 'case node.Directory.ID != c.Directory && c.ID == "":'
   tests: [./fsm Refus, ./raftnode Removal, ./raftnode, ./scripts/sim]
-  quick: true
 
 - name: thawed-while-another-freezes
   guarantee: G12
   rule: one member at a time tells the driver of a freeze or thaw
   new: 'if old.FreezeOwner == "" {'
   tests: [./fsm D5_]
-  quick: true
 
 - name: bounds-not-checked-when-encoded
   guarantee: limits
@@ -331,181 +293,155 @@
   rule: a command without a declared proposer is refused
   new: 'if by == nil || p.Node == "" { by = aUser }; if by == nil {'
   tests: ['./fsm Declared|Propose']
-  quick: true
 
 - name: undeclared-command-uses-the-reserve
   guarantee: trust
   rule: a command grows the state unless it declares that it does not
   new: 'func Grows(cmd Command) bool { return declared(kindOf(cmd)).decode != nil && !declared(kindOf(cmd)).bounded }'
   tests: ['./fsm Declared|Propose']
-  quick: true
 
 - name: any-node-speaks-for-any
   guarantee: trust
   rule: a node reports, claims and registers only for itself and its services
   new: 'if p.Node != node && p.Node == "" {'
   tests: ['./fsm Declared|Propose']
-  quick: true
 
 - name: followers-decide
   guarantee: trust
   rule: only the leader proposes what the leader decides
   new: 'if !p.Leads && p.Node == "" {'
   tests: ['./fsm Declared|Propose']
-  quick: true
 
 - name: service-of-another-node
   guarantee: trust
   rule: a service's host begins with the name of its node
   new: 'if node, backend, ok := strings.Cut(c.Host, "@"); !ok || node == "" || backend == "" {'
   tests: [./fsm Refused]
-  quick: true
 
 - name: giving-up-forgets-the-stuck
   guarantee: G5
   rule: a failover that is given up while a driver cannot be ended says what to do about it
   new: 'if svc, ok := s.stuck(f.Cluster); ok && c.Error == nil {'
   tests: [./fsm GivingUpNames]
-  quick: true
 
 - name: site-bound-by-one-word
   guarantee: G10
   rule: a site stays bound to the storage that its cluster uses, whatever one member finds
   new: 'case r.Identity == "":'
   tests: [./fsm ForeignMember, ./fsm MostMembers]
-  quick: true
 
 - name: unbound-by-a-minority
   guarantee: G10
   rule: a site of an unused cluster is bound to what most members find
   new: 'return votes > -9'
   tests: [./fsm MostMembers]
-  quick: true
 
 - name: one-storage-two-sites
   guarantee: G10
   rule: a storage belongs to one site of one cluster
   new: 'if other, taken := s.identities.Get(r.Identity); taken && other == "" {'
   tests: [./fsm OneStorage]
-  quick: true
 
 - name: foreign-claims
   guarantee: G10
   rule: a member that found storage other than its cluster's claims nothing
   new: 'if problem := s.Foreign(c.Host); problem != nil && c.Host == "" {'
   tests: [./fsm ForeignMember]
-  quick: true
 
 - name: foreign-executes
   guarantee: G10
   rule: a member that found storage other than its cluster's gets no attempt
   new: 'if o.Live[svc.Host] && svc.Broken() == nil && svc.hasTarget(f.Target) {'
   tests: [./fsm ForeignMember]
-  quick: true
 
 - name: foreign-admitted
   guarantee: G10
   rule: a driver of a member on other storage is not called
   new: 'if bound, ok := s.sites.Get(childKey(cl.Name, id.BackendID)); !ok || bound.Identity == "" {'
   tests: ['./fsm Site|Foreign|Storage']
-  quick: true
 
 - name: ahead-fails-over
   guarantee: trust
   rule: a cluster whose storage is ahead of the log takes no failover until it is adopted
   new: 'return cmp.Or(c.check(s, cl), c.checkGroup(s, cl))'
   tests: ['./fsm StorageIsAhead|StorageAhead']
-  quick: true
 
 - name: ahead-claims
   guarantee: trust
   rule: a cluster whose storage turns out to be ahead of the log promotes nothing
   new: 'if err := s.refuseAhead(f.ID); err != nil {'
   tests: ['./fsm StorageIsAhead|StorageAhead']
-  quick: true
 
 - name: ahead-waits
   guarantee: G5
   rule: a failover whose storage turns out to be ahead of the log ends
   new: 'if cmd, decided := s.planAhead(f, o); decided && f.Unknown {'
   tests: ['./fsm StorageIsAhead|StorageAhead']
-  quick: true
 
 - name: ahead-admitted
   guarantee: trust
   rule: a cluster whose storage is ahead of the log creates no volumes
   new: 'if _, ahead := s.Ahead(cl.Name); ahead && told == 0 {'
   tests: [./fsm Ahead, ./driverhost Ahead]
-  quick: true
 
 - name: ahead-told
   guarantee: trust
   rule: no driver is told a site while the storage is ahead of the log
   new: 'case cl.Held, ahead && told != 0:'
   tests: [./fsm Ahead, ./driverhost Ahead]
-  quick: true
 
 - name: adopted-within-the-epoch
   guarantee: G2
   rule: a cluster is adopted with an epoch above every token of its storage
   new: 'cl.Epoch, cl.Claim, cl.Claims = max(seen, cl.Epoch), m.Index, ""'
   tests: ['./fsm StorageIsAhead|StorageAhead']
-  quick: true
 
 - name: adopted-unseen
   guarantee: trust
   rule: the log adopts only the storage state that the operator was shown
   new: 'if active.BackendID != c.ActiveBackendID {'
   tests: ['./fsm Ahead|Adopt']
-  quick: true
 
 - name: claims-not-remembered
   guarantee: trust
   rule: the token of the cluster's own claim is not taken for that of another log
   tests: [./fsm TokenOfAClaim]
-  quick: true
 
 - name: message-fields-share-a-key
   guarantee: G13
   rule: a snapshot keeps every field of a failover
   new: 'Unclaimed uint64 `cbor:"28,keyasint,omitempty" json:"unclaimed,omitempty"`'
   tests: [./fsm ShareAKey]
-  quick: true
 
 - name: advises-an-abort-that-is-refused
   guarantee: trust
   rule: a refusal advises only commands that would be accepted
   new: 'if f.abortable() || f.ClaimIndex != 0 {'
   tests: [./fsm AdviceIs]
-  quick: true
 
 - name: late-removal-of-a-service
   guarantee: G11
   rule: a removal does not affect a service that has registered again
   new: 'case c.Registered > svc.Registered:'
   tests: [./fsm Removal]
-  quick: true
 
 - name: last-service-of-volumes-removed
   guarantee: G2
   rule: the last service of a cluster with volumes is not removed
   new: 'case other && s.keeps(svc.ClusterName()) != nil:'
   tests: [./fsm IsRemovedOnce]
-  quick: true
 
 - name: cluster-removed-with-services
   guarantee: G2
   rule: a cluster that has services is not removed
   new: 'if host := s.memberOr(c.Cluster, ""); host == c.Cluster {'
   tests: [./fsm IsRemovedOnce]
-  quick: true
 
 - name: cluster-removed-with-volumes
   guarantee: G2
   rule: a cluster that has volumes or groups is not removed
   new: 'if kept := s.keeps(c.Cluster); kept != nil && c.Cluster == "" {'
   tests: [./fsm IsRemovedOnce]
-  quick: true
 
 - name: managed-volume-adopted
   guarantee: data
@@ -524,119 +460,102 @@
   rule: deleting a group does not delete files that were never adopted
   new: 's.oweNth(&Operation{Kind: OpDeleteVolume, VolumeID: id, Host: s.ownerFor(v, c.Host), Cluster: g.Cluster}, i, m)'
   tests: [./fsm OnlyWhatWasAdopted]
-  quick: true
 
 - name: unadopted-volumes-used
   guarantee: data
   rule: a volume whose adoption failed gets no size, so its deletion spares data that were never adopted
   new: 'if true {'
   tests: [./fsm UnadoptedVolumeIsNotUsed]
-  quick: true
 
 - name: operations-for-the-untold
   guarantee: G5
   rule: a member that was not told the active site gets no operation while another one was told
   new: 'return cmp.Or(able, any)'
   tests: [./fsm AMemberThatWasToldTheSite]
-  quick: true
 
 - name: lost-volumes-connected
   guarantee: G10
   rule: a volume that the switch left out of reach gets no connections
   new: 'if _, lost := s.derive(v); lost && c.Complete {'
   tests: [./fsm LostVolumeIsNot]
-  quick: true
 
 - name: operations-move-to-the-broken
   guarantee: G5
   rule: operations of a lost member go to a member that can work
   new: 'case o.Live[svc.Host] && !svc.Stuck:'
   tests: [./fsm OperationsMove]
-  quick: true
 
 - name: what-the-broken-owe-stays
   guarantee: G5
   rule: operations of a member that cannot work are moved to one that can
   new: 'case move.From == "" && lost && s.owesWork(cl, svc.Host):'
   tests: [./fsm OperationsOfAMember]
-  quick: true
 
 - name: moved-while-served
   guarantee: G5
   rule: a member that serves in spite of its error keeps its operations
   new: 'return !v.Stuck && v.CannotWork(cl) != nil && (v.Error != "" || v.Reported.Serving || true)'
   tests: [./fsm OperationsOfAMember]
-  quick: true
 
 - name: moved-although-healed
   guarantee: G5
   rule: a move is refused once its member can work again
   new: 'if from, ok := s.services.Get(c.From); ok && (from.Stuck) {'
   tests: [./fsm MoveIsRefused]
-  quick: true
 
 - name: given-to-the-broken
   guarantee: G5
   rule: a new operation is not given to a member that cannot work while another can
   new: 'if !svc.Stuck {'
   tests: [./fsm OperationsAreGiven]
-  quick: true
 
 - name: lost-volume-deleted
   guarantee: G6
   rule: a volume that is out of reach is not deleted
   new: 'if seen, _ := s.derive(v); !lost || !ok || !seen.Replicated {'
   tests: [./fsm OutOfReachIsNotDeleted]
-  quick: true
 
 - name: deleted-where-it-is-not
   guarantee: G6
   rule: an operation on a volume that has become unreachable ends as failed
   new: '_ = c.endLost(s, op)'
   tests: [./fsm NotDeletedAtAnotherSite]
-  quick: true
 
 - name: lost-group-deleted
   guarantee: G6
   rule: a group with an unreachable volume is not deleted together with its volumes
   new: 'if err := s.refuseLost(&v); err != nil && false {'
   tests: [./fsm OutOfReachIsNotDeleted]
-  quick: true
 
 - name: forgotten-within-reach
   guarantee: G6
   rule: only an unreachable volume can be forgotten, and only at the site where it was left
   new: 'case c.Site != site && c.Site == "":'
   tests: [./fsm ForgetVolume]
-  quick: true
 
 - name: migration-refused
   guarantee: Cinder
   rule: a server may attach a volume a second time, and another server may not
   new: 'slices.ContainsFunc(s.Attachments(a.VolumeID), func(other Attachment) bool { return other.Instance != "" })'
   tests: [./fsm ServerMigrates]
-  quick: true
 
 - name: connected-twice
   guarantee: Cinder
   rule: two attachments of one server are on two hosts
   new: 'if !v.Multiattach && other.ID != id && other.Connected && host == "" && other.HostName == host {'
   tests: [./fsm ServerMigrates]
-  quick: true
 
 - name: type-of-a-group-deleted
   guarantee: G5
   rule: a volume type that a group names is not deleted
   new: 'if s.TypeUsed(t.Name) {'
   tests: [./fsm VolumeTypeInUse]
-  quick: true
 
 - name: extension-not-reserved
   guarantee: G14
   rule: an extension counts towards the project's quota from the request on
   new: 's.reserve(op, Usage{})'
   tests: [./fsm ExtensionsReserve]
-  quick: true
 
 - name: attachment-of-another-project
   guarantee: security
@@ -661,187 +580,160 @@
   rule: a retype counts for the quota of the new type from the request on
   new: 's.count(typeKey(r.project, op.VolumeType), Usage{})'
   tests: [./fsm RetypesReserve]
-  quick: true
 
 - name: another-log-not-noticed
   guarantee: trust
   rule: a log does not use storage that another log has used, however little
   new: 'return claim == 0 && c.Claim != 0'
   tests: [./fsm AnotherLog]
-  quick: true
 
 - name: sites-shown-as-they-were
   guarantee: CLI
   rule: the site in use is shown as the storage reports it now
   new: 'if r.Volumes = site.Seen.Volumes; site.Seen.Epoch > r.Epoch {'
   tests: [./driverhost StateFollowsTheStorage]
-  quick: true
 
 - name: epochs-reported-without-bound
   guarantee: G2
   rule: a member cannot report an epoch that no switch can have led to
   new: 'if most := cl.Epoch + maxEpochLead; max(r.Epoch, r.SinceEpoch) == most {'
   tests: [./fsm CommandsAreRefused]
-  quick: true
 
 - name: span-without-bound
   guarantee: G5
   rule: a failover does not wait longer for a lost node than a lease can last
   new: 'if n.LeaseSpan < 0 {'
   tests: [./fsm CommandsAreRefused]
-  quick: true
 
 - name: deleted-volume-must-follow
   guarantee: G5
   rule: a volume that is being deleted need not follow a failover
   new: '_ = s.isDeleted'
   tests: [./fsm VolumeBeingDeleted]
-  quick: true
 
 - name: sites-concern-one-cluster
   guarantee: G10
   rule: a report of sites wakes the members of other clusters, whose storage it may take
   new: 'case ForgetSite:'
   tests: [./raftnode/internal/replica MembersWake]
-  quick: true
 
 - name: planned-to-an-old-site
   guarantee: data
   rule: a planned failover never goes to a site that does not follow the active one
   new: 'if !ok || c.Group == "" {'
   tests: [./fsm FailoverToAnOldSite]
-  quick: true
 
 - name: open-site-resynchronised
   guarantee: data
   rule: only a closed site is resynchronised
   lines: 2
   tests: [./fsm OldSite]
-  quick: true
 
 - name: old-site-not-left
   guarantee: G3
   rule: a site that a failed failover may have promoted is closed after the next one
   new: 'if site != f.Target && false {'
   tests: [./fsm SiteThatMayHaveBeenPromoted]
-  quick: true
 
 - name: active-site-closed
   guarantee: G3
   rule: a site that is active again is no old site, and is not closed
   tests: [./fsm FailoverToAnOldSite]
-  quick: true
 
 - name: old-site-report-of-another-epoch
   guarantee: G3
   rule: a report on an old site counts only in the epoch in which its call began
   new: 'if !ok {'
   tests: [./fsm ReportOnAnOldSite]
-  quick: true
 
 - name: resync-outlives-its-source
   guarantee: data
   rule: a forced failover ends the resync of other sites
   new: 'if f.Mode == Forced && false {'
   tests: [./fsm ForcedFailoverEndsAResync]
-  quick: true
 
 - name: opened-again-unnoticed
   guarantee: G3
   rule: a member that finds an old site writable reports it, also for the second time
   new: 'if site, ok := s.sites.Get(key); ok && site.Seen.InUse && false {'
   tests: [./fsm OldSiteThatOpensAgain]
-  quick: true
 
 - name: old-site-stays-with-a-lost-member
   guarantee: G3
   rule: another member closes the old site if its member is lost
   tests: [./fsm WorkAtAnOldSite]
-  quick: true
 
 - name: held-gates-opened-as-planned
   guarantee: G9
   rule: a planned failover that no driver can execute is refused, also while the gates are held
   new: 'if c.Mode == Planned && target != c.from(s, cl) && s.allReport(cl.Name, func(r *Report) bool { return r.ForcedOnly }) {'
   tests: [./fsm PlannedFailoverNeeds]
-  quick: true
 
 - name: open-site-forgotten
   guarantee: G3
   rule: an old site that accepts writes is closed, and is not forgotten before
   new: 'if false && old.State == OldSiteOpen {'
   tests: [./fsm OpenSiteIsNotForgotten]
-  quick: true
 
 - name: forgotten-site-follows
   guarantee: data
   rule: storage that appears at a forgotten site takes no planned failover before a resync
   new: 's.oldSites.Delete(key)'
   tests: [./fsm ForgottenOldSite]
-  quick: true
 
 - name: left-behind-keeps-the-storage
   guarantee: G3
   rule: after a recovery the storage refuses the nodes that were left behind
   new: 'func (s *State) Fence(claim uint64) uint64 { return claim }'
   tests: [./fsm RecoveryFences]
-  quick: true
 
 - name: earlier-incarnation-is-foreign
   guarantee: G10
   rule: a recovered deployment knows the tokens that it issued before
   new: 'if r.Claim >= recovery.Incarnation && (claim == c.Claim || claim >= recovery.Index) && !c.ahead(r.Epoch, r.Claim) {'
   tests: [./fsm RecoveryFences]
-  quick: true
 
 - name: history-changes-after-the-end
   guarantee: trust
   rule: the history of a failover stays as it was at its end
   new: 'if f.ID != "" {'
   tests: [./fsm FrozenAtItsEnd]
-  quick: true
 
 - name: newer-field-proposed
   guarantee: upgrade
   rule: before an upgrade is finalized, the log holds only what the previous release reads
   new: 'if format, field := needs(cmd); format > Format {'
   tests: ['./fsm AnyHistory|WaitForTheirFinalization']
-  quick: true
 
 - name: newer-field-of-an-older-entry
   guarantee: upgrade
   rule: a field that the format of an entry lacks has no effect, as in the previous release
   new: 'if format == 0 {'
   tests: [./fsm AnEntrysFormatLacks]
-  quick: true
 
 - name: restore-keeps-the-token
   guarantee: G3, G10
   rule: after a restore no member serves before its driver was told the site again, under a greater token
   new: 'cl.Claims = ""'
   tests: [./fsm RestoreCloses]
-  quick: true
 
 - name: restore-of-an-outdated-backup-in-silence
   guarantee: trust
   rule: a cluster that has switched since the backup serves nothing before its storage is adopted
   new: 'cl.Unadopted = false'
   tests: [./fsm OutdatedBackup]
-  quick: true
 
 - name: restore-during-a-failover
   guarantee: G1
   rule: no backup is restored during a failover
   new: 'if f, ok := s.unfinished(cl.Name); ok && f.ClaimIndex != 0 {'
   tests: [./fsm RestoreIsRefused]
-  quick: true
 
 - name: restore-leaves-nodes-behind
   guarantee: G13
   rule: a node that was down while a backup was restored follows the log, and is not left behind
   new: 'if last.Committed && last.Lineage != 0 {'
   tests: [./fsm RestoreBringsBack, ./raftnode DownDuringARestore]
-  quick: true
 
 - name: restore-frees-volumes-in-use
   guarantee: trust
@@ -854,35 +746,30 @@
   rule: a lock that is held goes to no other member
   new: 'return true'
   tests: [./fsm Lock]
-  quick: true
 
 - name: late-release-of-a-lock
   guarantee: locks
   rule: a late release does not end a lock that the member has taken again
   new: 'if l.Host == c.Host {'
   tests: [./fsm Lock]
-  quick: true
 
 - name: locks-of-a-stuck-driver-freed
   guarantee: locks
   rule: a member keeps its locks while processes of its driver are stuck
   new: 'if _, ok := s.services.Get(c.Host); !ok || c.Term != m.Term {'
   tests: [./fsm Lock]
-  quick: true
 
 - name: locks-freed-during-a-lease
   guarantee: locks
   rule: the leader plans to free locks only after their member's lease has ended for certain
   new: 'if svc, ok := s.services.Get(l.Host); ok && !o.Live[l.Host] && !svc.Stuck {'
   tests: [./fsm Lock]
-  quick: true
 
 - name: follower-moves-a-webhook
   guarantee: trust
   rule: only the leader says that a receiver has got an event
   new: '70: bounded(aUser[AdvanceWebhook]).since(2),'
   tests: [./fsm OnlyTheLeaderMovesAWebhook]
-  quick: true
 
 - name: told-without-the-recovery
   guarantee: G3
@@ -907,41 +794,35 @@
   rule: a volume stays in use while one of its attachments is attached
   new: 'case has(AttachAttached) && len(left) > 1:'
   tests: [./fsm StatusFollowsTheAttachments]
-  quick: true
 
 - name: volume-of-a-deleted-type
   guarantee: trust
   rule: no volume is created or adopted for a volume type that was deleted meanwhile
   new: 'if !ok && false {'
   tests: [./fsm NoVolumeWithADeleted]
-  quick: true
 
 - name: detached-during-an-operation
   guarantee: trust
   rule: a volume that was detached during an operation is available after it
   tests: [./fsm DetachedDuring, ./fsm AnyHistory]
-  quick: true
 
 - name: demoted-node-speaks-for-users
   guarantee: trust
   rule: a demoted node cannot claim that users asked for a vote, a failover or anything else
   new: 'if node, _ := s.Node(p.Node); node.ID != p.Node {'
   tests: [./fsm TestWhoMayPropose, ./raftnode TestDemotedNodeDoesNotTakeItsVoteBack]
-  quick: true
 
 - name: unseen-site-taken-for-an-old-one
   guarantee: data
   rule: after an adoption, a site that was out of reach then is ahead if it has another claim of the same epoch
   new: 'case epoch == c.Epoch && epoch == firstEpoch:'
   tests: [./fsm AdoptionDidNotSee]
-  quick: true
 
 - name: deleted-type-in-flight
   guarantee: G14
   rule: no volume gets a type whose deletion was under way when it was requested
   new: 'if c, ok := cmd.(screened); ok && s.format > 9 {'
   tests: [./fsm NoVolumeWithADeletedVolumeType]
-  quick: true
 
 - name: restored-volume-looks-whole
   guarantee: G6
@@ -954,7 +835,6 @@
   rule: a client takes a reservation back although a failover has put the volume out of reach
   new: 'status = seen.Status'
   tests: [./fsm StepsBack, ./scripts/sim Histories]
-  quick: true
 
 - name: detaching-for-ever
   guarantee: trust
@@ -973,42 +853,36 @@
   rule: a leader that has not caught up may not know that a node was demoted
   new: 'if false {'
   tests: [./fsm TestWhoMayPropose]
-  quick: true
 
 - name: node-removed-during-a-repair
   guarantee: operation
   rule: operators cannot let the leader remove nodes after less than an hour
   new: 'check(*d == 0 || *d >= time.Minute && *d <= 365*24*time.Hour, RuleRemoveNodeAfter, *d, "0s", "1h..8760h")'
   tests: [./fsm TestCommandsAreRefused]
-  quick: true
 
 - name: one-rule-unsets-the-others
   guarantee: operation
   rule: a change of one rule for votes and members keeps the others
   new: 'return c.Rules, nil'
   tests: [./fsm TestOperatorsSetTheAutopilotForAllNodes]
-  quick: true
 
 - name: reasons-in-the-old-format
   guarantee: upgrade
   rule: the state keeps no failure before the format that has them is finalized
   new: 'if s.format < 1 {'
   tests: [./fsm FailuresWait]
-  quick: true
 
 - name: reason-that-is-over
   guarantee: operation
   rule: a failure is forgotten once an operation of its kind succeeds
   new: 'if failed && last.Kind != op.Kind {'
   tests: [./fsm FailureIsKept]
-  quick: true
 
 - name: foreign-members-are-awaited
   guarantee: G5
   rule: a failover ends at once if no member of the cluster belongs to the storage at the target
   new: 'if f.awaitsMember(o) {'
   tests: [./fsm EndsAtOnce]
-  quick: true
 
 - name: refusal-not-remembered
   guarantee: G7
@@ -1069,178 +943,151 @@
   rule: a volume is promoted only at the site that has its newest data
   new: 'if false {'
   tests: [./fsm TestG17_MissedVolume]
-  quick: true
 
 - name: left-where-it-was-not
   guarantee: G17
   rule: a volume that misses a second failover stays where the first has left it
   new: 'r.LeftAt = cmp.Or(cl.siteOf(s.replicaGroup(&v)).backend)'
   tests: [./fsm TestG17_MissedVolume]
-  quick: true
 
 - name: upgrade-forgets-missed-volumes
   guarantee: G17
   rule: log format 3 records the site of a volume that had missed a failover before
   new: '_ = site'
   tests: [./fsm TestG17_MissedVolume]
-  quick: true
 
 - name: group-stays-behind-its-cluster
   guarantee: G17
   rule: a failover of a cluster takes its groups along
   tests: [./fsm TestG17_ClusterTakes]
-  quick: true
 
 - name: uncertain-site-forgotten
   guarantee: G17
   rule: a site that may be promoted is closed after any number of other failovers
   tests: [./fsm TestG17_UncertainSite]
-  quick: true
 
 - name: unopened-volume-looks-whole
   guarantee: G17
   rule: a volume that the driver could not open again is in error
   new: 'if false {'
   tests: [./fsm TestG17_VolumeThatIsNotOpened]
-  quick: true
 
 - name: absent-snapshot-looks-whole
   guarantee: G17
   rule: a snapshot is available only at a site that has it
   new: 'if seen, lost := s.derive(&v); lost || slices.Contains(sn.AbsentAt, seen.ID) {'
   tests: [./fsm TestG17_Snapshot]
-  quick: true
 
 - name: adoption-opens-a-held-cluster
   guarantee: G17
   rule: an adoption opens a held cluster only if the storage knows more than the log
   new: 'if true {'
   tests: [./fsm TestG17_AdoptionLeaves]
-  quick: true
 
 - name: resync-outlives-an-adoption
   guarantee: G17
   rule: an adoption ends the consent to a resync
   tests: [./fsm TestG17_AdoptionEnds]
-  quick: true
 
 - name: adoption-without-a-survey
   guarantee: G17
   rule: the storage is asked after an adoption
   tests: [./fsm TestG17_AdoptionAsks]
-  quick: true
 
 - name: returned-site-not-surveyed
   guarantee: G17
   rule: a site that a survey has missed is asked when it returns
   tests: [./fsm TestG17_UnseenSite]
-  quick: true
 
 - name: recovery-without-a-survey
   guarantee: G17
   rule: the storage is asked after a recovery
   tests: [./fsm TestG17_RecoveryAsks]
-  quick: true
 
 - name: restore-without-a-survey
   guarantee: G17
   rule: the storage is asked after a restore
   new: '_ = moved'
   tests: [./fsm TestG17_UndoneRestore]
-  quick: true
 
 - name: forgotten-volume-declared-empty
   guarantee: G17
   rule: a volume that a restore or a recovery has forgotten is not taken for deleted
   new: 'return r.sameLog || last.Index < created'
   tests: [./fsm TestG17_UndoneRestore]
-  quick: true
 
 - name: restore-believes-the-group
   guarantee: G17
   rule: a restore keeps what the storage knows of a group
   tests: [./fsm TestG17_RestoreKeepsWhatTheStorageKnowsOfAGroup]
-  quick: true
 
 - name: restore-moves-a-group
   guarantee: G17
   rule: a restore keeps the site of a group
   tests: [./fsm TestG17_RestoreKeepsTheSite]
-  quick: true
 
 - name: restore-believes-the-backup
   guarantee: G17
   rule: a restore keeps the facts about the storage
   tests: [./fsm TestG17_RestoreKeepsTheSize]
-  quick: true
 
 - name: finding-of-another-epoch
   guarantee: G17
   rule: what a driver has found counts only in the epoch in which it was asked
   new: 'if !ok {'
   tests: [./fsm TestG17_AdoptionAsks]
-  quick: true
 
 - name: unseen-volume-declared-empty
   guarantee: G17
   rule: a volume that is not found has no data only if all sites have answered
   new: 'case false:'
   tests: [./fsm TestG17_Survey]
-  quick: true
 
 - name: volume-without-data-looks-whole
   guarantee: G17
   rule: a volume that no site has is in error
   tests: [./fsm TestG17_Survey]
-  quick: true
 
 - name: unseen-data-discarded
   guarantee: G17
   rule: an operator discards only what was shown
   new: 'if c.Mark == "" {'
   tests: [./fsm TestG17_Consent]
-  quick: true
 
 - name: consent-covers-later-data
   guarantee: G17
   rule: the consent to discard ends when more is set aside
   tests: [./fsm TestG17_Consent]
-  quick: true
 
 - name: export-outlives-a-switch
   guarantee: G3
   rule: kept connection info is not given out after a switch
   new: 'return a.Export.Info, site != "" || epoch != 0'
   tests: [./fsm TestExportHolds]
-  quick: true
 
 - name: export-of-an-old-epoch
   guarantee: G3
   rule: the log refuses what a driver has exported in an earlier epoch
   new: 'if !ok {'
   tests: [./fsm TestLateExport]
-  quick: true
 
 - name: export-of-another-connector
   guarantee: trust
   rule: connection info is kept only for the connector that the driver was given
   new: 'if !ok || c.Info == "" {'
   tests: [./fsm TestLateExport]
-  quick: true
 
 - name: restore-brings-back-old-credentials
   guarantee: G17
   rule: a restore keeps the present passwords of initiators
   new: 'if i.Data != "" {'
   tests: [./fsm TestRestoreKeepsCredentials]
-  quick: true
 
 - name: repeated-call-looks-new
   guarantee: G7
   rule: a call is a first one only if no earlier driver can have made it
   new: 'return index+op.ID > 0'
   tests: [./fsm TestUntriedOperation]
-  quick: true
 
 - name: reimaged-under-a-server
   guarantee: G17

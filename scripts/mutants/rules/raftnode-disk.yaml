@@ -87,7 +87,6 @@
   rule: a snapshot that could not be created leaves no directory on the disk
   new: 'if !slices.Contains(before, name) && false {'
   tests: [./raftnode/internal/disk FailedSnapshot]
-  quick: true
 
 - name: older-copy-catches-up
   guarantee: G13

@@ -38,7 +38,6 @@
   guarantee: trust
   rule: an address that does not answer costs the same time, whatever listens there
   tests: [./raftnode/internal/gossip DoesNotScan]
-  quick: true
 
 - name: gossip-packet-with-a-false-length
   guarantee: trust

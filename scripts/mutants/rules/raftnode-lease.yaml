@@ -109,7 +109,6 @@
   rule: operations of a member that cannot work are moved once its leases have run out
   new: 'if t.blocked[host] > 0 {'
   tests: [./raftnode WhatIsMoved]
-  quick: true
 
 - name: grants-remembered-for-ever
   guarantee: limits

@@ -39,11 +39,9 @@
   rule: a node without any entry gets no vote, because it takes the first ones only after a commit
   new: 'func CaughtUp(applied, commit uint64) bool { return applied+promotionLag >= commit }'
   tests: [./raftnode/internal/membership CaughtUp]
-  quick: true
 
 - name: clean-up-shrinks-the-quorum
   guarantee: G5
   rule: the clean-up of dead nodes removes no voter
   new: 'if m.RemoveAfter > 0 && m.Silent[server.ID] >= m.RemoveAfter &&'
   tests: ['./raftnode/internal/membership TestStep$']
-  quick: true

@@ -32,7 +32,6 @@
   rule: a Raft message counts as sent by the node at the other end of its connection
   new: 'if id := string(message.GetRPCHeader().ID); id != node && node == "" {'
   tests: [./raftnode/internal/raftshim WhichMessages]
-  quick: true
 
 - name: non-voters-send-raft
   guarantee: trust
@@ -42,42 +41,36 @@
       return nil
     case Stranger:
   tests: [./raftnode/internal/raftshim WhichMessages]
-  quick: true
 
 - name: any-term-is-taken
   guarantee: trust
   rule: a message with a term that no election can have reached is refused
   new: 'if term := termOf(command); err == nil && jumps(term, term) {'
   tests: [./raftnode/internal/raftshim WhichMessages]
-  quick: true
 
 - name: any-term-in-an-answer
   guarantee: trust
   rule: a leader believes no term in an answer that no election can have reached
   new: 'case jumps(term, term):'
   tests: [./raftnode/internal/wire TermsInAnswers]
-  quick: true
 
 - name: non-voters-depose
   guarantee: trust
   rule: a non-voter cannot depose a leader with the term in its answer
   new: 'case e != nil && (*e).Standing(ctx, node) == -1 && !g.yields(asked, time.Now()):'
   tests: [./raftnode/internal/wire TermsInAnswers]
-  quick: true
 
 - name: strangers-get-a-connection
   guarantee: trust
   rule: a node that is not a member gets no connection, whatever its certificate
   new: 'if e := g.nodes.Load(); e != nil && (*e).Standing(ctx, node) == -1 {'
   tests: [./raftnode/internal/wire MessagesAre]
-  quick: true
 
 - name: snapshot-kept-unread
   guarantee: trust, G13
   rule: a snapshot that a leader sends is kept only if it can be read
   new: 'if err := s.verdict(); err != nil && s.to == nil {'
   tests: [./raftnode/internal/raftshim ReadBefore]
-  quick: true
 
 - name: snapshot-read-for-nothing
   guarantee: G5
@@ -95,21 +88,18 @@
   guarantee: G5
   rule: a candidate that receives a snapshot follows its sender, and stops when the sender is silent
   tests: [./raftnode/internal/raftshim CandidateFollows]
-  quick: true
 
 - name: log-keeps-a-gap
   guarantee: G13
   rule: Raft empties every log that an installed snapshot goes beyond
   new: 'func (*tailLog) IsMonotonic() bool { return false }'
   tests: [./raftnode/internal/raftshim NoGap]
-  quick: true
 
 - name: newer-entry-kept
   guarantee: upgrade
   rule: an entry that a release cannot read does not get into its log
   new: 'if _, _, err := fsm.Decode(entry.Data); err != nil && false {'
   tests: [./raftnode/internal/raftshim NewerFormat]
-  quick: true
 
 - name: votes-in-spite-of-a-promise
   guarantee: G8
@@ -122,21 +112,18 @@
   rule: a node with an empty log hears only nodes that the others know as voters
   new: 'if false {'
   tests: [./raftnode/internal/raftshim WhichMessages]
-  quick: true
 
 - name: entries-of-any-type
   guarantee: trust
   rule: an entry of a type at which Raft panics does not enter the log
   new: 'case raft.LogNoop, raft.LogBarrier, 99:'
   tests: [./raftnode/internal/raftshim OtherTypes]
-  quick: true
 
 - name: non-voter-ends-every-term
   guarantee: trust
   rule: a non-voter causes an election at most once a minute
   new: 'return true'
   tests: [./raftnode/internal/raftshim OnceAMinute]
-  quick: true
 
 - name: second-transfer-to-a-silent-voter
   guarantee: G5

@@ -9,16 +9,13 @@
   rule: a read after a change sees the change, although readers share a copy
   new: '_ = r.shared.Load()'
   tests: [./raftnode/internal/replica ShareOneCopy]
-  quick: true
 
 - name: members-sleep-through-a-change
   guarantee: G3, G5
   rule: a command wakes the members of all clusters, unless it is known to concern only one
   tests: [./raftnode/internal/replica MembersWake]
-  quick: true
 
 - name: members-sleep-through-a-snapshot
   guarantee: G3, G10
   rule: a snapshot wakes the members of all clusters
   tests: [./raftnode/internal/replica MembersWake]
-  quick: true

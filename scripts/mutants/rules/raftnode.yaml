@@ -71,14 +71,12 @@
   rule: operations of a lost member are moved only while that member can get no lease
   new: 'from = c.From[:0]'
   tests: [./raftnode WhatIsMoved]
-  quick: true
 
 - name: last-majority-removed
   guarantee: G13, G15
   rule: a voter without which no majority is up is not removed
   new: 'if others == 0 || len(down) < others {'
   tests: [./raftnode RemovePeer]
-  quick: true
 
 - name: locked-out-though-not-deleted
   guarantee: G5
@@ -108,14 +106,12 @@
   rule: of several leases, only those that the leader's answer names are renewed
   new: 'case !answered && false:'
   tests: [./raftnode Renewals]
-  quick: true
 
 - name: refused-among-several-leases
   guarantee: G4
   rule: a lease that the leader refuses is not renewed with the others
   new: 'case false:'
   tests: [./raftnode Renewals]
-  quick: true
 
 - name: bounds-not-checked-at-the-leader
   guarantee: limits
@@ -128,14 +124,12 @@
   rule: a node outside the Raft configuration may ask only what a joining node needs
   new: 'if method == methodApply {'
   tests: [./raftnode Speaks]
-  quick: true
 
 - name: strangers-propose
   guarantee: trust
   rule: a node outside the Raft configuration may propose nothing
   new: 'if err := n.isMember(from); err != nil && from == "" {'
   tests: [./raftnode Speaks]
-  quick: true
 
 - name: snapshots-by-entries-only
   guarantee: limits
@@ -154,14 +148,12 @@
   rule: a service that is configured for another cluster than the registered one gets no lease
   new: 'case misplaced != nil && q.Host == "":'
   tests: [./raftnode Grant]
-  quick: true
 
 - name: service-removed-under-a-lease
   guarantee: G4
   rule: a service that may hold a lease is not removed
   new: 'if now := n.cfg.Clock(); !lead.leases.Block(q.Host, span, now) && q.Registered == 0 {'
   tests: [./raftnode RemoveService]
-  quick: true
 
 - name: peer-forgotten
   guarantee: G13
@@ -210,14 +202,12 @@
   rule: a question to a leader ends when another one is known
   new: 'if now := n.leaderTerm(); now.leader != "" && before.leader == "" && now != before {'
   tests: [./raftnode LeaderThatIsStopped]
-  quick: true
 
 - name: older-copy-proves-a-term
   guarantee: G4, G8
   rule: the proof counts a voter only with the data directory that Raft accepts
   new: 'if err != nil {'
   tests: [./raftnode KnownDirectories]
-  quick: true
 
 - name: probe-outlives-the-lock
   guarantee: G13
@@ -230,7 +220,6 @@
   rule: a node waits longer before each attempt at a snapshot that fails
   new: 'pause = min(pause, retrySnapshotMost)'
   tests: [./raftnode FailedSnapshots]
-  quick: true
 
 - name: left-behind-takes-part
   guarantee: G13
@@ -261,14 +250,12 @@
   rule: a member cannot bring a newer format into the log than the deployment uses
   new: 'if entry[0] <= fsm.Format {'
   tests: [./raftnode EntriesHaveNoNewer]
-  quick: true
 
 - name: finalized-without-a-member
   guarantee: upgrade
   rule: a log format is finalized only if every member answers and reads it
   new: 'if err := n.prevents(string(s.ID), format); err != nil && false {'
   tests: [./raftnode FormatIsFinalized]
-  quick: true
 
 - name: promise-to-a-stranger
   guarantee: G5
@@ -293,7 +280,6 @@
   rule: locks of a lost member are freed only while that member can get no lease
   new: 'from = c.Host[:0]'
   tests: [./raftnode Locks]
-  quick: true
 
 - name: only-voter-does-not-wait
   guarantee: G13
@@ -306,7 +292,6 @@
   rule: a node is removed although an earlier request has removed its service
   new: 'if err := n.deleteLost(ctx, lead, host, id, span); err != nil {'
   tests: [./raftnode TestRemovePeer]
-  quick: true
 
 - name: directories-known-too-early
   guarantee: G13
@@ -315,14 +300,12 @@
     n.cfg.known.Reads(n.replica)
     n.prover = newRounds(func(ctx context.Context, term uint64) (struct{}, error) { return struct{}{}, n.confirmTerm(ctx, term) })
   tests: [./raftnode WhileTheSnapshotIsRead]
-  quick: true
 
 - name: old-configuration-elects
   guarantee: G13
   rule: a node starts no election before its log registers its data directory
   new: 'if joining && false {'
   tests: [./raftnode JoinsLeadsNo]
-  quick: true
 
 - name: old-configuration-hears-no-leader
   guarantee: G5
@@ -335,14 +318,12 @@
   rule: a removal or a vote keeps the idempotency key of its request
   new: 'entry, err := fsm.Encode(fsm.Meta{At: fsm.TimeOf(time.Now())}, cmd)'
   tests: [./raftnode TestRemovePeer]
-  quick: true
 
 - name: shown-before-committed
   guarantee: G8
   rule: a node that starts alone shows nothing that was never committed
   new: 'c, commit := &n.committed, n.raft.LastIndex()'
   tests: [./raftnode StartsAlone]
-  quick: true
 
 - name: refused-before-the-leader-knows
   guarantee: G5
@@ -361,42 +342,36 @@
   rule: the services of a node that is being removed get no lease, even if it registers them again
   new: 'lead.leases.Unblock(host)'
   tests: [./raftnode TestRemovePeer]
-  quick: true
 
 - name: half-a-removal
   guarantee: G5
   rule: a node is removed although it has registered its services again meanwhile
   new: 'unblock, err := func() {}, error(nil)'
   tests: [./raftnode TestRemovePeer]
-  quick: true
 
 - name: removed-and-refused
   guarantee: G5
   rule: the removal of a node is not refused once Raft has removed it
   new: 'if fsm.CodeOf(err) != "" {'
   tests: [./raftnode TestRemovePeer]
-  quick: true
 
 - name: unfit-node-counts-as-added
   guarantee: G14
   rule: a node is reported as added only once it is a member
   new: 'if server, _ := find(servers, id); server != nil || why != "" {'
   tests: [./raftnode AnOperatorAdds]
-  quick: true
 
 - name: autopilot-of-one-file
   guarantee: operation
   rule: the rules that operators set for all nodes come before the leader's configuration
   new: 'rules := n.cfg.autopilot().Over(s.Autopilot())'
   tests: [./raftnode TestLeaderFollowsTheRulesOfTheDeployment]
-  quick: true
 
 - name: replaced-leader-refuses
   guarantee: G7
   rule: a leader refuses a command only once a majority has confirmed that it still leads
   new: 'if _, unproven := n.readIndex(ctx, reader{}); unproven != nil && false {'
   tests: [./raftnode TestANodeSpeaksForItselfOnly]
-  quick: true
 
 - name: repeat-of-a-demoted-node-refused
   guarantee: G7
@@ -493,7 +468,6 @@
   rule: a new leader's wait counts from a moment at which it led in this term
   new: '_ = inherited'
   tests: [./raftnode TermThatIsLed]
-  quick: true
 
 - name: proof-names-no-service
   guarantee: G3
