@@ -18,8 +18,8 @@ const (
 )
 
 // TaskWithin is how long a task may take. A failover needs a lease's grace and about ten commits,
-// and a commit can wait for four syncs of 3 s.
-const TaskWithin = 4 * time.Minute
+// and a commit can wait for four syncs of 3 s. Each stall may add an election of over a minute.
+const TaskWithin = 8 * time.Minute
 
 // SlowDisk is the kind of the fault that delays syncs.
 const SlowDisk = "slow-disk"
