@@ -174,6 +174,9 @@ func (r *recoveries) print() {
 	fmt.Fprintln(w, "ms, from the kill\tmin\tmedian\tp90\tmax\tslowest fsync\t")
 	lost := 0
 	for _, d := range r.Recoveries {
+		if d.Runs == nil { // it has failed, or -run has left it out
+			continue
+		}
 		lost += d.LostLeases
 		fmt.Fprintf(w, "%s\t%.0f\t%.0f\t%.0f\t%.0f\t%.1f\t\n", d.Name, d.Min, d.Median, d.P90, d.Max, d.Fsync)
 	}

@@ -72,6 +72,8 @@ type record struct {
 	Reason   string            `json:"reason"`
 	Status   int               `json:"status"`
 	Previous string            `json:"previous"`
+
+	written chan struct{} // closed after the write
 }
 
 const floorSchema = `{
@@ -150,7 +152,7 @@ func (f *floor) commit(w http.ResponseWriter, req *http.Request) error {
 	return json.NewEncoder(w).Encode(body)
 }
 
-// note logs a change, and queues its audit record.
+// note logs a change, and waits until its audit record is written.
 func (f *floor) note(req *http.Request, c change, binary string) {
 	r := record{
 		Node: "node1", At: time.Now().UTC(), Request: c.Request, Roles: []string{"admin"}, From: req.RemoteAddr, Method: req.Method, Path: req.URL.Path,
@@ -159,14 +161,13 @@ func (f *floor) note(req *http.Request, c change, binary string) {
 	r.User, r.Project, _ = strings.Cut(req.Header.Get("X-Auth-Token"), ":")
 	f.log.Info("audited request", "user", r.User, "roles", r.Roles, "from", r.From, "method", r.Method, "path", r.Path, "asked", "binary="+binary+" host="+c.Host,
 		"reason", r.Reason, "status", r.Status, "code", "", "failover", "", "request", r.Request, "suppressed", 0)
+	r.written = make(chan struct{})
 	f.audit <- r
+	<-r.written // a failed write ends the process
 }
 
-// Records share their writes as in Lockstep.
-const (
-	auditAtOnce = 64
-	auditRest   = 10 * time.Millisecond
-)
+// auditAtOnce is how many records may share a write, as in Lockstep.
+const auditAtOnce = 64
 
 // writeAudit appends records, each with the hash of the one before, until a write fails or the file
 // is moved. Those that wait share a write.
@@ -175,7 +176,8 @@ func (f *floor) writeAudit(path string) error {
 	var lines []byte
 	for number, hash := 0, ""; err == nil; {
 		lines = lines[:0]
-		for _, r := range f.waitingRecords() {
+		records := f.waitingRecords()
+		for _, r := range records {
 			number++
 			r.Number, r.Previous = number, hash
 			line, _ := json.Marshal(r) // texts and a time always encode
@@ -186,8 +188,8 @@ func (f *floor) writeAudit(path string) error {
 		if _, err = os.Stat(path); err == nil {
 			_, err = file.Write(lines)
 		}
-		if len(f.audit) < auditAtOnce {
-			<-time.After(auditRest)
+		for _, r := range records {
+			close(r.written)
 		}
 	}
 	return err
