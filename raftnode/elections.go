@@ -4,6 +4,8 @@ import (
 	"context"
 	"time"
 
+	"github.com/hashicorp/raft"
+
 	"github.com/lockstep-storage/lockstep/raftnode/internal/raftshim"
 )
 
@@ -23,11 +25,9 @@ func (n *Node) paceElections(ctx context.Context) {
 			led = now.term
 		}
 		timeout := electionTimeout(n.cfg.Timing.Election, n.slowestSync(), n.raft.CurrentTerm()-led)
-		if timeout != current && !n.joining() {
+		if !n.joining() && (timeout > current || timeout < current && n.raft.State() != raft.Candidate) {
 			current = timeout
-			timing := n.raft.ReloadableConfig()
-			timing.ElectionTimeout = max(timeout, timing.HeartbeatTimeout)
-			if err := n.raft.ReloadConfig(timing); err != nil {
+			if err := n.setElectionTimeout(timeout); err != nil {
 				n.logger.Error("election timeout not changed", "timeout", timeout, "error", err)
 			}
 		}
@@ -37,6 +37,21 @@ func (n *Node) paceElections(ctx context.Context) {
 			return
 		}
 	}
+}
+
+// setElectionTimeout also applies to the round that is under way, because disks may turn slow just
+// when the leader is lost. A candidate reads its timeout again only after the heartbeat has shrunk.
+func (n *Node) setElectionTimeout(timeout time.Duration) error {
+	timing := n.raft.ReloadableConfig()
+	timing.ElectionTimeout = max(timeout, timing.HeartbeatTimeout)
+	if n.raft.State() == raft.Candidate && timing.ElectionTimeout > timing.HeartbeatTimeout {
+		longer := timing
+		longer.HeartbeatTimeout++
+		if err := n.raft.ReloadConfig(longer); err != nil {
+			return err
+		}
+	}
+	return n.raft.ReloadConfig(timing)
 }
 
 // electionTimeout returns how long a candidate waits for votes after some terms without a leader.

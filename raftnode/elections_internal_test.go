@@ -72,15 +72,17 @@ func TestElectionsSucceedOnSlowDisks(t *testing.T) {
 		sync   time.Duration
 		slow   int // of the two survivors
 		probes bool
+		since  time.Duration // how long before the loss the disks turn slow
 		within time.Duration
 	}{
-		{200 * time.Millisecond, 1, true, 20 * time.Second},
-		{100 * time.Millisecond, 2, true, 20 * time.Second},
-		{3 * time.Second, 1, true, 2 * time.Minute},
-		{3 * time.Second, 2, true, 3 * time.Minute},
-		{time.Second, 2, false, 3 * time.Minute},
+		{200 * time.Millisecond, 1, true, 15 * time.Second, 20 * time.Second},
+		{100 * time.Millisecond, 2, true, 15 * time.Second, 20 * time.Second},
+		{3 * time.Second, 1, true, 15 * time.Second, 2 * time.Minute},
+		{3 * time.Second, 2, true, 15 * time.Second, 3 * time.Minute},
+		{3 * time.Second, 2, true, 0, 3 * time.Minute},
+		{time.Second, 2, false, 0, 3 * time.Minute},
 	} {
-		t.Run(fmt.Sprintf("%d at %v, measured %v", test.slow, test.sync, test.probes), func(t *testing.T) {
+		t.Run(fmt.Sprintf("%d at %v since %v, measured %v", test.slow, test.sync, test.since, test.probes), func(t *testing.T) {
 			t.Parallel()
 			synctest.Test(t, func(t *testing.T) {
 				f, syncs := patientFleet(t, test.probes)
@@ -88,7 +90,7 @@ func TestElectionsSucceedOnSlowDisks(t *testing.T) {
 				for _, n := range f.followers()[:test.slow] {
 					syncs[n].Store(int64(test.sync))
 				}
-				<-time.After(15 * time.Second)
+				<-time.After(test.since)
 				survivor := f.follower()
 				f.isolate(old)
 				began := time.Now()

@@ -20,9 +20,23 @@ const LongestElection = 2 * time.Minute
 // it or the round is over. And a node that has just supported another candidate gives it time.
 type campaign struct {
 	mu     sync.Mutex
-	rounds map[raft.ServerID]uint64 // counts the requests that Raft has made of each voter
-	aside  time.Time                // until then this node begins no election
+	latest map[raft.ServerID]*request // of Raft to each voter
+	aside  time.Time                  // until then this node begins no election
 }
+
+// request is one call of Raft for a vote or a pre-vote.
+type request struct {
+	term uint64 // the candidate's current one
+	pre  bool
+}
+
+// before reports whether a request belongs to an earlier round. A pre-vote follows the vote of its term.
+func (r request) before(other request) bool {
+	return r.term < other.term || r.term == other.term && !r.pre && other.pre
+}
+
+// errRoundOver ends a request whose candidate has given up while it wrote its own vote.
+var errRoundOver = errors.New("the election has timed out")
 
 // errNotServing is the answer to a candidate whose node does not take part yet.
 var errNotServing = errors.New("this node does not take part yet")
@@ -33,7 +47,7 @@ var errStoodAside = errors.New("this node supports another candidate")
 // RequestVote implements [raft.Transport]. A node asks for no vote before it serves, nor
 // while it withholds its own, which every candidate counts.
 func (p *Transport) RequestVote(id raft.ServerID, target raft.ServerAddress, args *raft.RequestVoteRequest, resp *raft.RequestVoteResponse) error {
-	return p.canvass(id, args.Term, func() (decided bool, err error) {
+	return p.canvass(id, &request{term: args.Term}, func() (decided bool, err error) {
 		p.votes.wait()
 		*resp = raft.RequestVoteResponse{}
 		err = p.Transport.RequestVote(id, target, args, resp)
@@ -43,7 +57,7 @@ func (p *Transport) RequestVote(id raft.ServerID, target raft.ServerAddress, arg
 
 // RequestPreVote implements [raft.WithPreVote]. Its request names the term after the current one.
 func (p *Transport) RequestPreVote(id raft.ServerID, target raft.ServerAddress, args *raft.RequestPreVoteRequest, resp *raft.RequestPreVoteResponse) error {
-	return p.canvass(id, args.Term-1, func() (decided bool, err error) {
+	return p.canvass(id, &request{term: args.Term - 1, pre: true}, func() (decided bool, err error) {
 		if p.campaign.standsAside() {
 			return false, errStoodAside
 		}
@@ -58,14 +72,16 @@ func (p *Transport) RequestPreVote(id raft.ServerID, target raft.ServerAddress, 
 	})
 }
 
-// canvass asks a voter until it has decided, or until this node's round as a candidate in term
+// canvass asks a voter until it has decided, or until this node's round as a candidate
 // is over. It returns the error of the last attempt.
-func (p *Transport) canvass(id raft.ServerID, term uint64, ask func() (decided bool, err error)) error {
+func (p *Transport) canvass(id raft.ServerID, asked *request, ask func() (decided bool, err error)) error {
 	r := p.serving.Load()
 	if r == nil {
 		return errNotServing
 	}
-	current := p.campaign.begin(id)
+	if !p.campaign.begin(id, asked) {
+		return errRoundOver
+	}
 	for {
 		decided, err := ask()
 		if decided {
@@ -76,25 +92,44 @@ func (p *Transport) canvass(id raft.ServerID, term uint64, ask func() (decided b
 		case <-p.stopped:
 			return err
 		}
-		if !current() || r.State() != raft.Candidate || r.CurrentTerm() != term { //mutant:vote-asked-once
+		if !p.campaign.isLatest(id, asked) || r.State() != raft.Candidate || r.CurrentTerm() != asked.term { //mutant:vote-asked-once
 			return err
 		}
 	}
 }
 
-// begin notes a request of Raft. The result reports whether it is still the latest to that voter.
-func (c *campaign) begin(id raft.ServerID) (current func() bool) {
+// begin notes a request of Raft, unless one of a later round has overtaken it. Each has its own goroutine.
+func (c *campaign) begin(id raft.ServerID, asked *request) bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if c.rounds == nil {
-		c.rounds = map[raft.ServerID]uint64{}
+	if c.latest == nil {
+		c.latest = map[raft.ServerID]*request{}
 	}
-	c.rounds[id]++
-	round := c.rounds[id]
-	return func() bool {
-		c.mu.Lock()
-		defer c.mu.Unlock()
-		return c.rounds[id] == round
+	if last := c.latest[id]; last != nil && asked.before(*last) {
+		return false
+	}
+	c.latest[id] = asked
+	return true
+}
+
+func (c *campaign) isLatest(id raft.ServerID, asked *request) bool {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return c.latest[id] == asked
+}
+
+// denyRival takes back a pre-vote for the term in which this node collects votes itself. Raft grants
+// it, and the rival would then split the vote.
+func (c *campaign) denyRival(command, answer any, r *raft.Raft) {
+	asked, _ := command.(*raft.RequestPreVoteRequest)
+	granted, _ := answer.(*raft.RequestPreVoteResponse)
+	if asked == nil || granted == nil || r.State() != raft.Candidate || asked.Term != r.CurrentTerm() {
+		return
+	}
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if last := c.latest[raft.ServerID(asked.ID)]; last == nil || *last != (request{term: asked.Term, pre: true}) { // or it has given up
+		granted.Granted = false
 	}
 }
 

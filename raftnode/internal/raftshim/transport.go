@@ -130,6 +130,7 @@ func (p *Transport) pass(ctx context.Context, rpc raft.RPC, r *raft.Raft) {
 		passed.Command = p.append(entries, r)
 	}
 	if answer, answered := p.hand(ctx, passed); answered {
+		p.campaign.denyRival(rpc.Command, answer.Response, r)
 		p.campaign.answered(answer.Response, p.Heartbeat, r.ReloadableConfig().ElectionTimeout)
 		rpc.RespChan <- answer
 	}

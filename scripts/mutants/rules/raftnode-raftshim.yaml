@@ -152,7 +152,7 @@
 - name: vote-asked-once
   guarantee: G5
   rule: a candidate repeats its request until the voter has decided
-  new: 'if current() || term > 0 {'
+  new: 'if r != nil {'
   tests: [./raftnode ElectionsSucceed]
 
 - name: silent-follower-excused-for-ever
