@@ -157,6 +157,14 @@ type request struct {
 	silent int           // rounds so far in which a node ran out of time
 }
 
+// withKey gives a change an idempotency key, unless it has one.
+func (r request) withKey() request {
+	if r.key == "" && r.method != http.MethodGet {
+		r.key = uuid.NewString()
+	}
+	return r
+}
+
 // do sends the request to one node after another until one answers. It decodes the
 // response into out unless out is nil. It retries after a 503 until the context or the
 // patience ends. It also retries if a node dropped the connection: the node may have
@@ -167,9 +175,7 @@ func (c *Client) do(ctx context.Context, r request, out any) error {
 	if err != nil {
 		return err
 	}
-	if r.key == "" && r.method != http.MethodGet {
-		r.key = uuid.NewString()
-	}
+	r = r.withKey()
 	deadline := time.Now().Add(c.opts.Patience)
 	var last error // the last error that came from a node
 	sent := false
@@ -191,9 +197,11 @@ func (c *Client) do(ctx context.Context, r request, out any) error {
 		case ok && refused.Temporary():
 			rest, last = max(refused.RetryAfter, minPause), err
 			life.seen()
-		case !ok && sent: //mutant:lost-answer-is-the-end
+		case ok:
+			return err
+		case sent: //mutant:lost-answer-is-the-end
 			rest = networkPause
-		case !ok && mayReturn(r, last, life):
+		case mayReturn(r, last, life):
 			rest = networkPause
 		}
 		if rest < 0 || !time.Now().Add(rest).Before(deadline) || pause(ctx, rest) != nil {

@@ -7,5 +7,5 @@
 - name: lost-answer-is-the-end
   guarantee: CLI
   rule: the client repeats a request whose answer was lost
-  new: 'case !ok && sent && last != nil:'
+  new: 'case sent && last != nil:'
   tests: [./api/client AnswerWasLost]
