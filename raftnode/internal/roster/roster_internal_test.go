@@ -112,7 +112,7 @@ func TestAnswersKeepEveryField(t *testing.T) {
 	sent := Answer{
 		Introduction: Introduction{
 			Node: "node2", Meta: identity.Meta{Deployment: "east"}, Start: 3, Nonce: "n", Short: "1 MiB free", Log: LogEnd{Term: 2, Index: 9}, Follows: "m", Proven: true,
-			TakesMany: true, Finalized: 2, Finalizes: time.Hour,
+			TakesMany: true, SlowSync: time.Second, Finalized: 2, Finalizes: time.Hour,
 		},
 		Refuses: "it was removed", Leads: true,
 	}
