@@ -34,7 +34,11 @@ func TestDriverFailsAtEveryPoint(t *testing.T) {
 			}
 			t.Run(kind+"/"+mode, func(t *testing.T) {
 				t.Parallel()
-				d := setup{driver: driver}.found(t)
+				s := setup{driver: driver}
+				if kind == "stop" { // each point waits for the end of a lease
+					s.settings = "lease: {duration: 3s, kill: 1s, grace: 4.2s}\n"
+				}
+				d := s.found(t)
 				d.volume(d.Nodes[0], kept)
 				at := first
 				for s := (sweep{d, "default", "site-b"}); s.hits(kind, mode, at); at += step {

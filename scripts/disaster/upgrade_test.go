@@ -150,15 +150,19 @@ func TestUpgradeAndRollback(t *testing.T) {
 		d.refused(one, 3, "install the new release", finalize...)
 	})
 
-	refusedFor := func(why string) { // a request that only the newest format has
-		if err := d.client(one).DiscardAside(d.Context(), cluster, "site-b", "mark"); err == nil || !strings.Contains(err.Error(), why) {
-			t.Errorf("got %v, want a refusal with %q", err, why)
-		}
+	finalized := func(want uint8) {
+		d.Await(fmt.Sprint("format ", want, " is the finalized one"), func() error {
+			is, err := d.client(one).Upgrade(d.Context())
+			if err == nil && is.Finalized != want {
+				err = fmt.Errorf("it is format %d", is.Finalized)
+			}
+			return err
+		})
 	}
-	refusedFor("lockstep upgrade finalize")
+	finalized(fsm.Format - 1)
 	d.AwaitOutput(one, 0, "can be finalized", "upgrade", "status") // the leader may not have heard yet that the last node is back
 	d.Run(one, finalize...)
-	refusedFor("has set other data aside")
+	finalized(fsm.Format)
 	writes.end()
 	d.agree(writes.types)
 
