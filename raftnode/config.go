@@ -1,6 +1,7 @@
 package raftnode
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -86,6 +87,20 @@ func (c Config) validate() error {
 		errs = append(errs, errors.New("storage for logs, votes and snapshots is required"))
 	}
 	return errors.Join(errs...)
+}
+
+// setDefaults fills the fields that have a default. It fails if the machine lacks the clock.
+func (c *Config) setDefaults() error {
+	c.Interval, c.snapshotBytes = cmp.Or(c.Interval, 100*time.Millisecond), cmp.Or(c.snapshotBytes, snapshotBytes)
+	if c.WallClock == nil {
+		c.WallClock = time.Now
+	}
+	if c.Clock != nil {
+		return nil
+	}
+	c.Clock = BootTime
+	_, err := bootTime()
+	return err
 }
 
 // Storage holds the three stores that Raft writes to. Their contents must survive a crash

@@ -33,12 +33,12 @@ func (s slowVotes) SetUint64(key []byte, value uint64) error {
 
 // patientFleet starts three nodes with the default timing, and returns how long each one's syncs take.
 // Without probes, the nodes do not know that.
-func patientFleet(t *testing.T, probes bool) (*fleet, map[*fleetNode]*atomic.Int64) {
+func patientFleet(t *testing.T, probes bool) (*fleet, map[*fleetNode]*atomic.Int64) { //nolint:revive // one of two kinds of fleet
 	t.Helper()
 	syncs := map[*fleetNode]*atomic.Int64{}
 	ctx, cancel := context.WithCancel(t.Context())
 	var watching sync.WaitGroup
-	f := startAdapted(t, 3, 3, func(f *fleet, n *fleetNode, cfg *Config) {
+	f := startAdapted(t, 3, 3, func(_ *fleet, n *fleetNode, cfg *Config) {
 		takes := new(atomic.Int64)
 		syncs[n], cfg.Timing, cfg.Lease = takes, DefaultTiming(), DefaultLeaseTiming()
 		cfg.Storage.Logs, cfg.Storage.Stable = slowLog{n.store, takes}, slowVotes{n.store, takes}
@@ -141,7 +141,7 @@ func TestLeaderWaitsForTheFollowerThatItNeeds(t *testing.T) {
 
 func TestOnlyANodeThatNoMajorityNeedsIsSpare(t *testing.T) {
 	t.Parallel()
-	story(t, "of three", 3, 3, func(t *testing.T, f *fleet) {
+	story(t, "of three", 3, 3, func(_ *testing.T, f *fleet) {
 		leader := f.leader()
 		f.until("the others can do without it", leader.spare)
 		f.kill(f.follower())

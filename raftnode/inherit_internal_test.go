@@ -82,8 +82,11 @@ func TestNewLeaderWaitsFromTheLastLease(t *testing.T) {
 		host, ended := f.lastGrant(others[0], others[1])
 		f.tamper(func(_, _, method string, answer []byte) ([]byte, error) {
 			var a termAnswer
-			if method != methodTerm || cbor.Unmarshal(answer, &a) != nil {
+			if method != methodTerm {
 				return answer, nil
+			}
+			if err := cbor.Unmarshal(answer, &a); err != nil {
+				return nil, err
 			}
 			a.Leases = nil
 			return answerOf(a)

@@ -30,23 +30,15 @@ const (
 func (n *Node) meet(ctx context.Context, expelled func()) {
 	tick := time.NewTicker(max(n.cfg.Interval, meetEvery))
 	defer tick.Stop()
-	met := make(chan struct{}, 1)
-	var saving sync.WaitGroup
-	saving.Go(func() { // a slow disk must not hold up the questions
-		for range met {
-			n.roster.Save()
-			n.saveCommitted()
-		}
-	})
-	defer saving.Wait()
-	defer close(met)
+	save, stop := n.saver()
+	defer stop()
 	for {
 		servers := n.meetDue(ctx)
 		if n.outnumbered(servers) {
 			expelled()
 			return
 		}
-		notify(met)
+		save()
 		later := n.leftBehind(servers)
 		if later == "" && (n.settled(servers) || n.running() >= hearFor) {
 			n.heard()
@@ -64,6 +56,20 @@ func (n *Node) meet(ctx context.Context, expelled func()) {
 			return
 		}
 	}
+}
+
+// saver returns a function that has the roster and the commit index saved in the background, so
+// that a slow disk holds up no question. stop waits for the last save.
+func (n *Node) saver() (save, stop func()) {
+	due := make(chan struct{}, 1)
+	var saving sync.WaitGroup
+	saving.Go(func() {
+		for range due {
+			n.roster.Save()
+			n.saveCommitted()
+		}
+	})
+	return func() { notify(due) }, func() { close(due); saving.Wait() }
 }
 
 // meetDue asks all peers that are due and a limited number of other nodes. It returns the

@@ -69,20 +69,8 @@ func New(cfg Config) (*Node, error) {
 	if err := cfg.validate(); err != nil {
 		return nil, err
 	}
-	if cfg.Interval == 0 {
-		cfg.Interval = 100 * time.Millisecond
-	}
-	if cfg.snapshotBytes == 0 {
-		cfg.snapshotBytes = snapshotBytes
-	}
-	if cfg.WallClock == nil {
-		cfg.WallClock = time.Now
-	}
-	if cfg.Clock == nil {
-		if _, err := bootTime(); err != nil {
-			return nil, err
-		}
-		cfg.Clock = BootTime
+	if err := cfg.setDefaults(); err != nil {
+		return nil, err
 	}
 	n := &Node{
 		replica: replica.New(cfg.Logger), cfg: cfg, asker: cfg.Asker, peers: cfg.Discovery,

@@ -116,10 +116,10 @@ func longLease() LeaseTiming {
 }
 
 // with restarts a node with another lease timing.
-func (f *fleet) with(n *fleetNode, lease LeaseTiming) {
+func (f *fleet) with(n *fleetNode, timing LeaseTiming) {
 	f.tb.Helper()
 	f.kill(n)
-	n.lease = lease
+	n.lease = timing
 	f.start(n)
 	f.until("a leader", func() bool { return f.leader() != nil })
 }

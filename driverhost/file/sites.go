@@ -143,7 +143,7 @@ func (l *siteReader) read(ctx context.Context, sites map[string]*site, ids []str
 		begun[i] = l.begin(sites[id])
 	}
 	for i, id := range ids {
-		if begun[i].answers(ctx, slices.Contains(driverhost.Awaited(ctx), id)) {
+		if begun[i].answers(ctx, id) {
 			reports[i] = begun[i].report
 		} else {
 			reports[i] = driverhost.SiteReport{BackendID: id, Error: fmt.Sprintf("site %s: %s does not answer", id, sites[id].dir)}
@@ -171,12 +171,12 @@ func (l *siteReader) begin(s *site) *siteRead {
 	return k
 }
 
-// answers reports whether the read ends in time. After a timeout, it does not wait for
+// answers reports whether the read of a site ends in time. After a timeout, it does not wait for
 // the same read again, because an executor must claim its attempt soon. An awaited site is
 // the exception.
-func (k *siteRead) answers(ctx context.Context, awaited bool) bool {
+func (k *siteRead) answers(ctx context.Context, site string) bool {
 	latest := k.began.Add(answerWithin)
-	if awaited {
+	if slices.Contains(driverhost.Awaited(ctx), site) {
 		latest = time.Now().Add(driverhost.SlowSite)
 	}
 	ctx, cancel := context.WithDeadline(ctx, latest)

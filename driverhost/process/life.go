@@ -215,7 +215,7 @@ func sleep(ctx context.Context, pause time.Duration) bool {
 
 // call makes one call under the lease. When ctx ends, it tells the driver to cancel the
 // call, and keeps waiting.
-func (r *remote) call(ctx context.Context, call *driverpb.Call, works bool, invoke func(context.Context) error) error {
+func (r *remote) call(ctx context.Context, call *driverpb.Call, works bool, invoke func(context.Context) error) error { //nolint:revive // only Stats does no work
 	if works {
 		r.working.Add(1)
 		defer r.working.Add(-1)

@@ -178,7 +178,7 @@ func (w *Watch) look(now time.Time) {
 }
 
 // mute takes the node out of the deployment, or lets it take part again. The caller holds w.mu.
-func (w *Watch) mute(muted bool) {
+func (w *Watch) mute(muted bool) { //nolint:revive // the flag is the state to reach
 	if w.muted == muted || w.err != nil {
 		return
 	}
