@@ -205,7 +205,7 @@ func lockOwners(image *rbd.Image) (answering, silent []string, err error) {
 		if answering, silent, err = lockOwnersNow(image); err != nil || len(silent) == 0 || look == looks {
 			return answering, silent, err
 		}
-		time.Sleep(pause)
+		time.Sleep(pause) //nolint:forbidigo // a second in all, between calls of librbd that cannot be cancelled either
 	}
 }
 

@@ -30,13 +30,13 @@ func reports(ctx context.Context, sites map[string]*site) []driverhost.SiteRepor
 	var wg sync.WaitGroup
 	for i, id := range ids {
 		wg.Go(func() {
-			awaited, within := slices.Contains(driverhost.Awaited(ctx), id), answerWithin
-			if awaited {
+			within := answerWithin
+			if sites[id].awaited(ctx) {
 				within = driverhost.SlowSite
 			}
 			ctx, cancel := context.WithTimeoutCause(ctx, within, errNoAnswer)
 			defer cancel()
-			r, err := sites[id].report(ctx, awaited)
+			r, err := sites[id].report(ctx)
 			if err != nil {
 				r = driverhost.SiteReport{Error: err.Error()}
 			}
@@ -56,17 +56,22 @@ func answers(ctx context.Context, s *site) error {
 	return nil
 }
 
+// awaited reports whether a failover cannot do without the site.
+func (s *site) awaited(ctx context.Context) bool {
+	return slices.Contains(driverhost.Awaited(ctx), s.id)
+}
+
 // report returns what the site says about itself. While an earlier question is overdue, it
 // returns an error at once. That saves a failover the wait for a lost site, and keeps
 // questions from piling up. A site that a failover awaits is asked anyway.
-func (s *site) report(ctx context.Context, awaited bool) (driverhost.SiteReport, error) {
+func (s *site) report(ctx context.Context) (driverhost.SiteReport, error) {
 	s.mu.Lock()
 	first, overdue := s.asked.IsZero(), s.overdue()
 	if first {
 		s.asked = time.Now()
 	}
 	s.mu.Unlock()
-	if overdue && !awaited {
+	if overdue && !s.awaited(ctx) {
 		return driverhost.SiteReport{}, errNoAnswer
 	}
 	return ask(ctx, func() (r driverhost.SiteReport, err error) {
