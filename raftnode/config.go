@@ -13,7 +13,6 @@ import (
 	"github.com/lockstep-storage/lockstep/fsm"
 	"github.com/lockstep-storage/lockstep/raftnode/internal/disk"
 	"github.com/lockstep-storage/lockstep/raftnode/internal/identity"
-	"github.com/lockstep-storage/lockstep/raftnode/internal/lease"
 	"github.com/lockstep-storage/lockstep/raftnode/internal/raftshim"
 	"github.com/lockstep-storage/lockstep/raftnode/internal/roster"
 	"github.com/lockstep-storage/lockstep/raftnode/internal/wire"
@@ -79,7 +78,7 @@ type Config struct {
 }
 
 func (c Config) validate() error {
-	errs := []error{identity.ValidateName("node", c.ID), identity.ValidateName("deployment", c.Deployment), c.Timing.validate(), lease.Validate(c.Lease)}
+	errs := []error{identity.ValidateName("node", c.ID), identity.ValidateName("deployment", c.Deployment), c.Timing.validate(), c.Lease.rules().Validate()}
 	if c.Discovery == nil || c.Asker == nil || c.Transport == nil || c.Logger == nil {
 		errs = append(errs, errors.New("discovery, asker, transport and logger are required"))
 	}

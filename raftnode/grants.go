@@ -36,7 +36,7 @@ func (lead *leadership) givenUpIn(s *fsm.State, svc *fsm.Service, o fsm.Observat
 	case phase == fsm.Switching:
 		return min(left, gone)
 	case lead.leases.Live(svc.Host, now):
-		return left + gone + lease.ToReport(lead.node.cfg.Lease) // it will ask in vain
+		return left + gone + lead.node.cfg.Lease.rules().ToReport() // it will ask in vain
 	}
 	return gone
 }
@@ -51,7 +51,7 @@ func spanOf(s *fsm.State, node string) time.Duration {
 // running returns a lower bound of how long this process has run. No earlier run of the
 // node can have requested a lease within that time.
 func (n *Node) running() time.Duration {
-	return max(lease.Shortened(n.cfg.Lease, n.cfg.Clock()-n.began)-n.cfg.Lease.Lateness, 0)
+	return max(n.cfg.Lease.rules().Shortened(n.cfg.Clock()-n.began)-n.cfg.Lease.Lateness, 0)
 }
 
 // grant answers a lease request. It returns the log index that the node must apply before

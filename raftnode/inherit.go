@@ -9,7 +9,7 @@ import (
 
 // recordConfirmations begins the record from which a later leader learns how long to wait.
 func (n *Node) recordConfirmations() {
-	n.confirmed = lease.NewConfirmations(n.cfg.Lease, n.began)
+	n.confirmed = lease.NewConfirmations(n.cfg.Lease.rules(), n.began)
 	n.replica.Reconfigured = func() { n.reconfigured.Store(int64(n.cfg.Clock())) }
 }
 

@@ -41,7 +41,7 @@ func newLeadership(n *Node) *leadership {
 	return &leadership{
 		node: n, caught: make(chan struct{}), logger: n.logger.Named("coordinator"),
 		changing: make(chan struct{}, 1), adding: make(chan struct{}, 1),
-		leases: lease.NewGrants(n.cfg.Lease), steps: map[string]step{},
+		leases: lease.NewGrants(n.cfg.Lease.rules()), steps: map[string]step{},
 	}
 }
 

@@ -11,28 +11,6 @@ import (
 	"github.com/lockstep-storage/lockstep/raftnode/internal/lease"
 )
 
-// LeaseTiming sets how long members may serve without hearing from the leader (Duration), how long
-// their calls take to end (Kill), and how long the leader waits before it treats a member as gone
-// (Grace). Nodes may have different settings: a leader waits longer for a member whose leases
-// outlast its own grace.
-type LeaseTiming = lease.Timing
-
-// DefaultLeaseTiming returns a lease that outlasts a stall of 10s and the election after it. It is
-// safe for clocks with a rate error of up to 0.001.
-func DefaultLeaseTiming() LeaseTiming {
-	return LeaseTiming{
-		Duration: 20 * time.Second, Kill: 2 * time.Second, Grace: 25 * time.Second,
-		ClockError: 0.001, Lateness: 100 * time.Millisecond,
-	}
-}
-
-// QuickLeaseTiming returns the lease that suits [QuickTiming]. A stall of two seconds ends it.
-func QuickLeaseTiming() LeaseTiming {
-	t := DefaultLeaseTiming()
-	t.Duration, t.Kill, t.Grace = 2200*time.Millisecond, 500*time.Millisecond, 2850*time.Millisecond
-	return t
-}
-
 // Lease is the permission of one service to serve, as seen by the service's node. The
 // node renews it every second, or every fifth of a short duration. The duration counts from the
 // moment before the request, so a slow answer never extends the lease. A grant takes effect only
@@ -50,7 +28,7 @@ type Lease struct {
 func (n *Node) NewLease(host, cluster string) *Lease {
 	l := &Lease{node: n, host: host, cluster: cluster}
 	l.holder = lease.NewHolder(lease.Config{
-		Timing: n.cfg.Lease, Clock: n.cfg.Clock, Began: n.began, Ask: l.renew, UnderLeader: n.underLeader,
+		Timing: n.cfg.Lease.rules(), Clock: n.cfg.Clock, Began: n.began, Ask: l.renew, UnderLeader: n.underLeader,
 		Logger: n.logger.Named("lease").With("service", host),
 	})
 	n.mu.Lock()

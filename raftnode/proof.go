@@ -25,7 +25,7 @@ func (n *Node) confirmTerm(ctx context.Context, term uint64) error {
 	question.For = n.requests.Purpose()
 	_, err := n.askVoters(ctx, question, func(votes tally) {
 		if votes.withheld > votes.voters/2 {
-			n.reads.extend(round, term, began+lease.Shortened(n.cfg.Lease, question.Withhold))
+			n.reads.extend(round, term, began+n.cfg.Lease.rules().Shortened(question.Withhold))
 		}
 	})
 	return err

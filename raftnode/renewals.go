@@ -9,7 +9,6 @@ import (
 	"time"
 
 	"github.com/lockstep-storage/lockstep/fsm"
-	"github.com/lockstep-storage/lockstep/raftnode/internal/lease"
 )
 
 const (
@@ -98,7 +97,7 @@ func askForLeases[A any](ctx context.Context, n *Node, method string, question f
 	select {
 	case a := <-answers:
 		return a.is, a.err
-	case <-time.After(lease.Renewal(n.cfg.Lease)):
+	case <-time.After(n.cfg.Lease.rules().Renewal()):
 		asking.Go(ask) //mutant:late-lease-question-not-repeated
 	}
 	a := <-answers

@@ -12,7 +12,6 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/lockstep-storage/lockstep/fsm"
-	"github.com/lockstep-storage/lockstep/raftnode/internal/lease"
 	"github.com/lockstep-storage/lockstep/raftnode/internal/testkit"
 )
 
@@ -352,7 +351,7 @@ func TestLeaseTimingIsSafe(t *testing.T) {
 		"a clock that is no clock": {in: LeaseTiming{Duration: s, Grace: 9 * s, ClockError: 0.2}, want: "clock_error"},
 	}
 	for name, test := range tests {
-		err := lease.Validate(test.in)
+		err := test.in.rules().Validate()
 		if (err == nil) != (test.want == "") || err != nil && !strings.Contains(err.Error(), test.want) {
 			t.Errorf("%s: %v, want %q", name, err, test.want)
 		}

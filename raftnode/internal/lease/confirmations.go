@@ -54,7 +54,7 @@ func (c *Confirmations) Confirm(p Purpose, look func() (term uint64, now time.Du
 	c.last = now
 	if !p.Named || len(p.Hosts) > maxHosts || slices.ContainsFunc(p.Hosts, func(h string) bool { return len(h) > maxHostName }) {
 		c.anyone = now //mutant:earlier-leader-confirmed-for-no-service
-		return term, Shortened(c.timing, now-c.earlier)
+		return term, c.timing.Shortened(now - c.earlier)
 	}
 	for _, host := range p.Hosts {
 		c.hosts[host] = now //mutant:confirmation-not-recorded
@@ -63,14 +63,14 @@ func (c *Confirmations) Confirm(p Purpose, look func() (term uint64, now time.Du
 		c.anyone = now
 		clear(c.hosts)
 	}
-	return term, Shortened(c.timing, now-c.earlier)
+	return term, c.timing.Shortened(now - c.earlier)
 }
 
 // Quiet returns for how long this voter has confirmed no term for the lease of each service.
 func (c *Confirmations) Quiet(now time.Duration) Quiet {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	since := func(at time.Duration) time.Duration { return Shortened(c.timing, now-at) } //mutant:quiet-by-a-fast-clock
+	since := func(at time.Duration) time.Duration { return c.timing.Shortened(now - at) } //mutant:quiet-by-a-fast-clock
 	q := Quiet{All: since(c.anyone), Hosts: map[string]time.Duration{}}
 	for host, at := range c.hosts {
 		q.Hosts[host] = since(at)

@@ -114,7 +114,7 @@ func (t *Grants) Refuse(host string) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	if g := t.grants[host]; g.Until != 0 {
-		g.expiry = max(g.expiry, g.Until+ToReport(t.timing)) //mutant:no-time-to-report-a-stuck-driver
+		g.expiry = max(g.expiry, g.Until+t.timing.ToReport()) //mutant:no-time-to-report-a-stuck-driver
 		t.grants[host] = g
 	}
 }

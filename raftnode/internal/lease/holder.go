@@ -83,7 +83,7 @@ func (l *Holder) Refused() error {
 // Run keeps the lease renewed until ctx ends, and then releases it.
 func (l *Holder) Run(ctx context.Context) {
 	defer l.giveUp()
-	every := Renewal(l.cfg.Timing)
+	every := l.cfg.Timing.Renewal()
 	for ctx.Err() == nil {
 		leader, cancel := l.cfg.UnderLeader(ctx)
 		l.expire() // its own timer may be late: while the machine sleeps, timers stand still //mutant:lease-outlives-a-sleep

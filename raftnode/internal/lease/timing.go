@@ -6,15 +6,11 @@ import (
 	"time"
 )
 
-// Timing sets how long members may serve without hearing from the leader, and how
-// long the leader waits before it treats a member as gone. Nodes may have different
-// settings: a leader waits longer for a member whose leases outlast its own grace.
+// Timing is raftnode.LeaseTiming, which describes the fields.
 type Timing struct {
-	Duration   time.Duration `yaml:"duration"`    // L: length of a lease, counted from before the request
-	Kill       time.Duration `yaml:"kill"`        // K: time from a lease's end until all its calls have ended
-	Grace      time.Duration `yaml:"grace"`       // G: time from a grant until the member counts as gone
-	ClockError float64       `yaml:"clock_error"` // rho: largest rate error of a clock, as a fraction
-	Lateness   time.Duration `yaml:"lateness"`    // q: how late a timer may fire
+	Duration, Kill, Grace time.Duration // L, K and G
+	ClockError            float64       // rho
+	Lateness              time.Duration // q
 }
 
 // MaxClockError is the largest accepted rate error. Every real clock is far better.
@@ -45,20 +41,20 @@ func (t Timing) graceFor(span time.Duration) time.Duration {
 func (t Timing) toAsk() time.Duration { return min(t.Grace/3, 2*time.Second) }
 
 // ToReport returns how long after its lease a member that is in touch may report a stuck driver.
-func ToReport(t Timing) time.Duration { return min(t.Grace, t.Kill+3*time.Second) }
+func (t Timing) ToReport() time.Duration { return min(t.Grace, t.Kill+3*time.Second) }
 
 // Renewal returns the time between two requests of a holder. The rest of the lease has to outlast
 // a stall and an election.
-func Renewal(t Timing) time.Duration { return min(t.Duration/5, time.Second) }
+func (t Timing) Renewal() time.Duration { return min(t.Duration/5, time.Second) }
 
 // Shortened returns how much of a span has passed for certain on every clock when it has
 // passed on this one.
-func Shortened(t Timing, span time.Duration) time.Duration {
+func (t Timing) Shortened(span time.Duration) time.Duration {
 	return time.Duration(float64(span) * (1 - t.ClockError))
 }
 
 // Validate returns an error unless the grace covers the lease.
-func Validate(t Timing) error {
+func (t Timing) Validate() error {
 	if t.Duration <= 0 || t.Kill < 0 || t.Lateness < 0 {
 		return fmt.Errorf("lease: duration %v must be positive, kill %v and lateness %v must not be negative", t.Duration, t.Kill, t.Lateness)
 	}
