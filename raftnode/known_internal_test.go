@@ -15,6 +15,8 @@ func TestNodeThatStartsAloneShowsWhatWasCommitted(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		f := startFleet(t, 3, 3)
 		n := f.leader()
+		f.service(n)
+		f.propose(n, fsm.RequestFailover{ID: "f", Cluster: "c@aa", Target: "site-b", Mode: fsm.Forced}) // its apply reads a clock
 		f.propose(n, newcomer("committed"))
 		<-time.After(2 * committedEvery)
 		f.isolate(n)

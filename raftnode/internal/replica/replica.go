@@ -173,7 +173,7 @@ func (r *Replica) Ahead(logs raft.LogStore, index uint64) (*fsm.State, error) {
 	if err != nil {
 		return nil, err
 	}
-	ahead := &Replica{state: r.Clone(), logger: r.logger}
+	ahead := &Replica{WallClock: r.WallClock, state: r.Clone(), logger: r.logger}
 	for i := max(first, ahead.state.Index()+1); i <= index; i++ {
 		var entry raft.Log
 		if err := logs.GetLog(i, &entry); err != nil {
