@@ -157,12 +157,15 @@ func (q Quorum) slowDisks(least time.Duration) string {
 
 // Steps returns how to bring the missing voters back, then how to do without them, and then
 // what to do about slow disks.
-func (q Quorum) Steps() []Step {
-	steps := q.voterSteps()
-	if slow := q.slowDisks(troublingSync); slow != "" {
-		steps = append(steps, Step{Level: Warn, Problem: slow + ", which can delay changes and elections", Action: "take other load off the disk under data_dir, and leave the agent running"})
+func (q Quorum) Steps() []Step { return append(q.voterSteps(), q.Slow()...) }
+
+// Slow returns the step for slow disks, or nil without any.
+func (q Quorum) Slow() []Step {
+	slow := q.slowDisks(troublingSync)
+	if slow == "" {
+		return nil
 	}
-	return steps
+	return []Step{{Level: Warn, Problem: slow + ", which can delay changes and elections", Action: "take other load off the disk under data_dir, and leave the agent running"}}
 }
 
 func (q Quorum) voterSteps() (steps []Step) {

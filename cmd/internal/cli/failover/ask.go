@@ -27,7 +27,13 @@ func asking(ctx context.Context, a *term.App, c *client.Client, wait bool, ask f
 
 // noteUnknown adds the expiry of a request to the command's error, unless the request has certainly failed.
 func noteUnknown(a *term.App, err error, begin time.Time) {
-	_, answered := errors.AsType[*client.Error](err)
+	refusal, answered := errors.AsType[*client.Error](err)
+	if answered && strings.Contains(refusal.Message, "may still begin whenever") { // it does not expire
+		return
+	}
+	if answered { // the node knows only the time of its own attempt
+		refusal.Message, _, _ = strings.Cut(refusal.Message, " The failover or run may still begin until")
+	}
 	cut := errors.Is(err, context.DeadlineExceeded) || errors.Is(err, term.ErrDeadline) || errors.Is(err, context.Canceled)
 	unsent := !answered && !cut && time.Since(begin) < time.Second // the client retries if a node may have got the request
 	if client.Passing(err) && !unsent {

@@ -22,6 +22,7 @@ type outage struct {
 	begin   time.Time
 	lasts   time.Duration
 	refuses bool
+	says    string // of the expiry
 	first   string // key
 }
 
@@ -33,7 +34,7 @@ func (o *outage) RoundTrip(r *http.Request) (*http.Response, error) {
 	case o.refuses:
 		return nil, syscall.ECONNREFUSED
 	case time.Since(o.begin) < o.lasts:
-		status, body = http.StatusServiceUnavailable, `{"code":"no_leader"}`
+		status, body = http.StatusServiceUnavailable, `{"code":"no_leader","detail":"No leader. The failover or run may still begin `+cmp.Or(o.says, "until noon")+`."}`
 	case key == o.first:
 		body = `{"id":"first","phase":"draining"}`
 	case r.Method == http.MethodGet:
@@ -52,6 +53,7 @@ func TestARequestOutlastsAnOutageOrSaysWhenItExpires(t *testing.T) {
 		"a minute":        {node: outage{lasts: time.Minute}, id: "first"},
 		"three minutes":   {node: outage{lasts: 3 * time.Minute}, id: "second"},
 		"for ever":        {node: outage{lasts: time.Hour}, caveat: true},
+		"before format 4": {node: outage{lasts: time.Hour, says: "whenever a majority returns"}},
 		"a wrong address": {node: outage{refuses: true}},
 	} {
 		synctest.Test(t, func(t *testing.T) {
@@ -64,7 +66,7 @@ func TestARequestOutlastsAnOutageOrSaysWhenItExpires(t *testing.T) {
 			defer cancel()
 			a := &term.App{Err: term.NewScreen(io.Discard)}
 			got, err := new(failoverFlags).send(ctx, a, c, "c")
-			if got.ID != tc.id || (a.Caveat != "") != tc.caveat {
+			if got.ID != tc.id || (a.Caveat != "") != tc.caveat || err != nil && strings.Contains(err.Error(), "until noon") {
 				t.Errorf("%s: got %q, %v, %q", name, got.ID, err, a.Caveat)
 			}
 		})

@@ -106,6 +106,9 @@ func (l *lines) show(f client.Failover, elapsed time.Duration) {
 			continue
 		}
 		l.states[m.Host] = state
+		if f.Phase == client.PhaseDraining && m.State == client.MemberWaiting && m.Up != nil && !*m.Up {
+			state += ": the failover continues when its lease has surely ended"
+		}
 		l.w.Printf("%s  %s  %s\n", at, m.Host, state)
 	}
 }

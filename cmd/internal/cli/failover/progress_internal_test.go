@@ -119,6 +119,18 @@ func TestLinesShowOnlyChanges(t *testing.T) {
 	}
 }
 
+func TestLinesExplainTheWaitForALostMemberOnce(t *testing.T) {
+	t.Parallel()
+	var out bytes.Buffer
+	l := &lines{w: term.NewScreen(&out), states: map[string]string{}}
+	f := client.Failover{Phase: client.PhaseDraining, Members: []client.FailoverMember{{Host: "a@b", State: client.MemberWaiting, Up: new(false)}}}
+	l.show(f, 0)
+	l.show(f, time.Second)
+	if got := out.String(); strings.Count(got, "a@b  waiting (down): the failover continues when its lease") != 1 {
+		t.Errorf("got\n%s", got)
+	}
+}
+
 // A failover of the whole cluster would also move the groups that are at other sites.
 func TestAFailedGroupIsToldToMoveAlone(t *testing.T) {
 	t.Parallel()

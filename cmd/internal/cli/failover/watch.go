@@ -159,7 +159,7 @@ func whyNoLeader(ctx context.Context, c *client.Client) []string {
 	if client.Passing(err) {
 		return []string{"No node answers.", "next: start the agents, or name other nodes with --addr"}
 	}
-	if err != nil || s.Leader != "" {
+	if err != nil || s.Leader != "" && s.FailureTolerance >= 0 { // a leader outlasts its majority for a while
 		return nil
 	}
 	peers, err := c.Peers(ctx)

@@ -9,6 +9,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"net/http"
 	"os"
 	"path"
 	"slices"
@@ -108,6 +109,9 @@ func ownHealth(a *term.App, cmd *cobra.Command, cfg config.Config) (*health, err
 
 // diagnosis says what the agent of a node knows about itself and the deployment.
 func diagnosis(node string, h *health, refused error) []doctor.Finding {
+	if answer, ok := errors.AsType[*client.Error](refused); ok && answer.Status >= http.StatusInternalServerError {
+		return []doctor.Finding{{Check: "agent", Result: doctor.Broken, Message: "it is up, but fails: " + refused.Error() + " Its log has the cause."}}
+	}
 	if refused != nil {
 		return []doctor.Finding{{Check: "agent", Result: doctor.Warning, Message: "it is up, but refuses this user: " + refused.Error()}}
 	}
@@ -128,6 +132,9 @@ func diagnosis(node string, h *health, refused error) []doctor.Finding {
 		if p.Error != "" {
 			all = append(all, doctor.Finding{Check: "node", Result: doctor.Warning, Message: p.ID + ": " + p.Error})
 		}
+	}
+	if slow := advice.QuorumOf(h.Status, h.Peers).Slow(); slow != nil {
+		all = append(all, doctor.Finding{Check: "disk", Result: doctor.Warning, Message: slow[0].Problem + ": " + slow[0].Action})
 	}
 	all = append(all, servicesOn(node, h.Membership)...)
 	if h.Move != "" { // no driver measures the sites

@@ -42,3 +42,14 @@ func TestDoctorNamesAMoveInPlaceOfUnmeasuredSites(t *testing.T) {
 		t.Errorf("got %v", got)
 	}
 }
+
+func TestDoctorNamesASlowDiskAndAFailingAgent(t *testing.T) {
+	t.Parallel()
+	got := diagnosis("n1", &health{Peers: []client.Peer{{ID: "n1", Alive: true, SlowSync: "2s"}}}, nil)
+	if !slices.ContainsFunc(got, func(f doctor.Finding) bool { return f.Check == "disk" && f.Result == doctor.Warning }) {
+		t.Errorf("with a slow disk: %v", got)
+	}
+	if doctor.Failed(diagnosis("n1", nil, &client.Error{Status: 500})) == "" || doctor.Failed(diagnosis("n1", nil, &client.Error{Status: 403})) != "" {
+		t.Error("only an agent that fails is broken, and not one that refuses the user")
+	}
+}
