@@ -21,7 +21,8 @@ const answerWithin = 10 * time.Second //mutant:hung-start-shown-as-current
 
 // wakeWithin is how long a driver may take to load on a busy node. No forced failover ends an Open
 // sooner, once the member can drain. During a move, the service reports no error sooner: an operator
-// then watches all drivers load at once, and no user's request waits for them.
+// then watches all drivers load at once, and no user's request waits for them. Nor does it while
+// members are told of a switch, because the failover would end without it.
 const wakeWithin = time.Minute
 
 // errNoAnswer means that a driver does not return from a call to its storage.
@@ -31,7 +32,8 @@ var errNoAnswer = errors.New("the storage does not answer")
 // cluster has left, or that holds up a forced failover. Such an Open may never return from a lost site.
 func (w *worker) openDriver(ctx context.Context, req OpenRequest) (Process, error) {
 	patience := answerWithin
-	if w.cfg.State.Applied().Moving() != nil {
+	s := w.cfg.State.Applied()
+	if f, _ := s.Unfinished(w.clusterName(s)); s.Moving() != nil || f.Phase == fsm.Switching {
 		patience = wakeWithin
 	}
 	defer after(patience, func() { w.noteProblem(errNoAnswer.Error()) })()

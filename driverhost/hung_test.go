@@ -144,3 +144,47 @@ func TestMeasurementThatHangsDoesNotHoldUpTheSwitch(t *testing.T) {
 		}
 	})
 }
+
+// A hosted driver that has failed over without its set-up ends when it is told the site, and takes
+// long to load again. The failover must wait for it.
+func TestDriverThatReopensAtTheSwitchIsNoError(t *testing.T) {
+	t.Parallel()
+	reopening := func(t *testing.T, again func(context.Context) error) *node {
+		d := newDriver()
+		lost := make(chan struct{})
+		n := start(newWorld(t), d, func(_ *driverhost.Config, svc *driverhost.Service) {
+			svc.Open = func(ctx context.Context, req driverhost.OpenRequest) (driverhost.Process, error) {
+				lost = make(chan struct{})
+				return opener(d, process{driver: d, lost: lost})(ctx, req)
+			}
+		})
+		n.must(fsm.RegisterService{Host: otherHost, Node: "n2", Cluster: clusterName, Targets: []string{"site-b", "site-c"}})
+		n.lease.grant()
+		synctest.Wait()
+		n.on("open", func(context.Context) error { time.Sleep(30 * time.Second); return nil })
+		n.on("completed", func(context.Context) error {
+			n.on("completed", again)
+			ended := lost
+			time.AfterFunc(time.Millisecond, func() { close(ended) })
+			return driverhost.ErrDriverLost
+		})
+		n.switchTo("f")
+		for range 29 {
+			if time.Sleep(time.Second); n.self().Error != "" || n.self().Reported.Error != "" {
+				t.Fatalf("the member reports %+v", n.self())
+			}
+		}
+		time.Sleep(10 * time.Second)
+		return n
+	}
+	bubble(t, "once", func(t *testing.T) {
+		if n := reopening(t, nil); !n.serves() {
+			t.Errorf("the driver got the calls %q", n.heard())
+		}
+	})
+	bubble(t, "but not twice", func(t *testing.T) {
+		if n := reopening(t, answers(driverhost.ErrDriverLost)); n.self().Reported.Error == "" {
+			t.Error("a driver that ends at every switch is not reported")
+		}
+	})
+}

@@ -102,6 +102,10 @@ func (w *worker) tellSite(ctx context.Context, driver Driver, s *fsm.State, task
 	if lostOnlyLease(ctx, problem) {
 		return nil, ErrLeaseEnded
 	}
+	if errors.Is(problem, ErrDriverLost) && w.endedAt != task.Epoch { // a driver may end in order to be opened at the new site
+		w.endedAt = task.Epoch
+		return nil, problem
+	}
 	return problem, context.Cause(ctx) //mutant:told-although-cancelled
 }
 

@@ -48,6 +48,7 @@ type worker struct {
 	capabilities atomic.Pointer[Capabilities] // of the last driver that was opened; nil before the first
 
 	slowSurveys  int           // surveys that ran out of time; only the loop of the tasks uses it
+	endedAt      uint64        // the epoch in which a driver last ended while it was told its site; likewise
 	cancelledFor string        // the forced failover that cancelled an Open; it does not cancel the next one, which may wait for the first
 	requests     chan request  // from callers of the host, for the open driver
 	suspect      chan struct{} // capacity one: serialises operations that have ended a driver process

@@ -248,7 +248,7 @@ func (r *remote) call(ctx context.Context, call *driverpb.Call, works bool, invo
 	if code == codes.DeadlineExceeded { // the call came too late, and the driver did nothing
 		return driverhost.ErrLeaseEnded
 	}
-	if code == codes.Unavailable { // the process has probably exited
+	if code == codes.Unavailable || r.alive.Err() != nil { // the process has probably exited
 		r.child.awaitExit()
 	} else {
 		r.logger.Error("driver broke its contract, killing it", "pid", r.child.cmd.Process.Pid, "error", err)
