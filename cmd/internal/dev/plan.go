@@ -21,6 +21,7 @@ import (
 	"github.com/lockstep-storage/lockstep/api/client"
 	"github.com/lockstep-storage/lockstep/cmd/internal/atomicfile"
 	"github.com/lockstep-storage/lockstep/cmd/internal/config"
+	"github.com/lockstep-storage/lockstep/raftnode"
 )
 
 // File is the content of DIR/dev.json.
@@ -223,8 +224,8 @@ tls: {ca: {{.TLS.CA}}, cert: {{.TLS.Cert}}, key: {{.TLS.Key}}}
 {{- end}}
 api: {listen: "{{.API}}"}
 # A quick timing for one machine. Real deployments need the defaults.
-raft: {listen: "{{.Raft}}", timing: {heartbeat: 400ms, election: 400ms, leader_lease: 400ms, commit: 50ms}}
-lease: {duration: 2.2s, kill: 500ms, grace: 2.85s}
+raft: {listen: "{{.Raft}}", timing: { {{- with timing}}heartbeat: {{.Heartbeat}}, election: {{.Election}}, leader_lease: {{.LeaderLease}}, commit: {{.Commit}}{{end -}} }}
+lease: { {{- with lease}}duration: {{.Duration}}, kill: {{.Kill}}, grace: {{.Grace}}{{end -}} }
 gossip:
   listen: "{{.Gossip}}"
 {{- if .TLS}}
@@ -246,7 +247,7 @@ backends:
 
 // writeConfigs writes the configuration of each node.
 func (p *plan) writeConfigs(deployment string) error {
-	tmpl, err := template.New("config").Parse(configTemplate)
+	tmpl, err := template.New("config").Funcs(template.FuncMap{"timing": raftnode.QuickTiming, "lease": raftnode.QuickLeaseTiming}).Parse(configTemplate)
 	if err != nil {
 		return fmt.Errorf("template: %w", err)
 	}
