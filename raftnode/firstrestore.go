@@ -9,6 +9,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/lockstep-storage/lockstep/raftnode/internal/disk"
+	"github.com/lockstep-storage/lockstep/raftnode/internal/raftshim"
 	"github.com/lockstep-storage/lockstep/raftnode/internal/replica"
 )
 
@@ -41,7 +42,7 @@ func (f *firstRestore) Restore(snapshot io.ReadCloser) error {
 func (n *Node) startRaft(settings *raft.Config) (err error) {
 	state := &firstRestore{Replica: n.replica}
 	defer state.started.Store(true)
-	n.raft, err = raft.NewRaft(settings, state, n.transport.Logs, n.cfg.Storage.Stable, n.transport.Snapshots, n.transport)
+	n.raft, err = raft.NewRaft(settings, state, n.transport.Logs, raftshim.ChangesOnly{StableStore: n.cfg.Storage.Stable}, n.transport.Snapshots, n.transport)
 	switch {
 	case err == nil:
 		return nil

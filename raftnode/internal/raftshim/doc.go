@@ -12,6 +12,8 @@
 //   - campaign: Raft asks for each vote once per election timeout.
 //   - heartbeats: Raft's leader steps down as soon as its followers would replace it, even if
 //     they cannot.
+//   - [Transport.SetHeartbeatHandler]: Raft changes its term and role beside its main loop.
+//   - [ChangesOnly]: Raft writes a term again that has not changed.
 //   - pipeline: after a refusal in a pipeline, Raft may never send entries again.
 //   - handovers: a second transfer of leadership can block Raft for good.
 //   - [Logger]: Raft logs every failed attempt to reach a peer.

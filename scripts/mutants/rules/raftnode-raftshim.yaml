@@ -160,3 +160,9 @@
   rule: a leader without a majority steps down
   new: 'excused := p.Excuse > 0'
   tests: [./raftnode FollowerThatItNeeds]
+
+- name: term-written-beside-the-main-loop
+  guarantee: G5
+  rule: only Raft's main loop changes the term
+  new: 'if !ok || r == nil || heartbeat.Term == 0 {'
+  tests: [./raftnode/internal/raftshim SlowNodeForgets]
