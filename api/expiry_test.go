@@ -42,6 +42,41 @@ func TestG20_TheErrorSaysUntilWhenAFailoverMayBegin(t *testing.T) {
 	}
 }
 
+func TestG20_FieldsNameOnlyAnExpiryThatHolds(t *testing.T) {
+	t.Parallel()
+	for _, finalized := range []bool{false, true} {
+		synctest.Test(t, func(t *testing.T) {
+			n := apitest.NewNode(t)
+			if finalized {
+				n.Do(t, fsm.FinalizeFormat{Format: fsm.Format})
+			}
+			c := apitest.NewClient(t, apitest.NewServer(t, n))
+			n.LoseLeader()
+			for field, got := range map[string]apitest.Answer{
+				"expires_in":         c.Do(http.MethodPost, "/v1/failovers", map[string]any{"cluster": apitest.ClusterAA, "backend_id": "site-b"}),
+				"requests_expire_in": c.Do(http.MethodGet, "/v1/status", nil),
+			} {
+				if strings.Contains(string(got.Body), `"`+field+`":"1m31s"`) != finalized {
+					t.Errorf("%s, finalized %t: %s", field, finalized, got.Body)
+				}
+			}
+		})
+	}
+}
+
+func TestG20_AFailoverSaysThatItHasExpired(t *testing.T) {
+	t.Parallel()
+	n := apitest.NewNode(t)
+	n.Do(t, fsm.FinalizeFormat{Format: fsm.Format})
+	c := apitest.NewClient(t, apitest.NewServer(t, n))
+	id := fmt.Sprint(c.Do(http.MethodPost, "/v1/failovers", map[string]any{"cluster": apitest.ClusterAA, "backend_id": "site-b"}).At(t, "id"))
+	f, _ := n.Known().Failover(id)
+	n.Do(t, fsm.ExpireRequest{ID: id, Term: f.AskedTerm})
+	if got := c.Do(http.MethodGet, "/v1/failovers/"+id, nil); !strings.Contains(string(got.Body), `"expired":true`) {
+		t.Errorf("got %s", got.Body)
+	}
+}
+
 // slowReader hides the end of a connection from net/http, as a busy processor does for a moment.
 type slowReader struct {
 	*net.TCPConn

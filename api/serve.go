@@ -122,7 +122,7 @@ func (s *Server) refuse(x *web.Exchange, err error) {
 	}
 	_ = x.Encode(f.Status, "application/problem+json", problem{
 		Type: "about:blank", Title: http.StatusText(f.Status), Status: f.Status, Detail: f.Message,
-		Code: f.Code, Field: f.Field, Value: f.Value, Allowed: f.Allowed,
+		Code: f.Code, Field: f.Field, Value: f.Value, Allowed: f.Allowed, ExpiresIn: f.ExpiresIn,
 	})
 }
 
@@ -136,4 +136,6 @@ type problem struct {
 	Field   string   `json:"field,omitempty"`
 	Value   string   `json:"value,omitempty"`
 	Allowed []string `json:"allowed,omitempty"`
+
+	ExpiresIn string `json:"expires_in,omitempty"`
 }

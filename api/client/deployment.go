@@ -32,6 +32,10 @@ type Status struct {
 	Keys                []string `json:"keys,omitempty"` // ids of the node's keys for the secrets of drivers
 	Move                string   `json:"move,omitempty"` // MoveImporting, MoveChecking or MovePaused; empty while the deployment serves
 
+	// RequestsExpireIn is how long a failover or run may still begin after its caller has given up.
+	// It is empty if requests do not expire.
+	RequestsExpireIn string `json:"requests_expire_in,omitempty"`
+
 	Recovered Recovery `json:"recovered,omitzero"` // zero if the deployment was never recovered
 	Quorum    Quorum   `json:"quorum,omitzero"`    // zero if the node's release does not report it
 }

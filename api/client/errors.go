@@ -39,6 +39,7 @@ type Error struct {
 	Allowed    []string      // valid values
 	Message    string        // reason for people
 	RetryAfter time.Duration // when to retry; 0 if the node did not say
+	ExpiresIn  time.Duration // how long the failover or run may still begin; 0 if the node named no limit
 }
 
 // Error implements error.
@@ -95,6 +96,8 @@ type problem struct {
 	Field   string   `json:"field"`
 	Value   any      `json:"value"`
 	Allowed []string `json:"allowed"`
+
+	ExpiresIn string `json:"expires_in"`
 }
 
 // newError parses a refusal in the format of /v1 or of Cinder. Cinder's has a single
@@ -107,6 +110,7 @@ func newError(resp *http.Response, body []byte) *Error {
 	var p problem
 	if json.Unmarshal(body, &p) == nil && (p.Code != "" || p.Detail != "" || p.Title != "") {
 		e.Code, e.Field, e.Allowed, e.Message = p.Code, p.Field, p.Allowed, p.Detail
+		e.ExpiresIn, _ = time.ParseDuration(p.ExpiresIn) // 0 if absent
 		if p.Value != nil {
 			e.Value = fmt.Sprint(p.Value)
 		}

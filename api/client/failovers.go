@@ -40,6 +40,9 @@ type Failover struct {
 	// failed so, no member serves until another one succeeds.
 	Unknown bool `json:"unknown"`
 
+	// Expired reports that the leader aborted the failover because its request was committed late.
+	Expired bool `json:"expired,omitempty"`
+
 	// Contact is zero if no member knew one.
 	Contact Contact `json:"last_contact,omitzero"`
 

@@ -243,6 +243,7 @@ components:
           record: {voters: number, able: {is: number, description: Voters that can vote.}, needed: {is: number, description: Votes that elect a leader.}}
         ready: boolean
         not_ready: {is: text, description: Reason; empty if the node is ready.}
+        requests_expire_in?: {is: duration, description: "How long a failover or run may still begin after its caller has given up. Absent before log format 4."}
         not_started: {is: text, description: "Why the deployment has not started, and what to do. Empty once this node has joined it."}
         expelled: {is: boolean, description: The other nodes reject this one. It will stop soon.}
         refused_peers:

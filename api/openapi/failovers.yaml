@@ -84,6 +84,7 @@ components:
         index: number
         attempts: [failover_attempt]
         unknown: {type: boolean, description: "Some attempt may have promoted the target. If such a failover fails, no member serves until another one succeeds."}
+        expired?: {is: boolean, description: The leader aborted the failover because its request was committed late.}
         last_contact?:
           description: The last measurement before the request in which the old site worked. Absent if no member knew one.
           record:

@@ -150,6 +150,7 @@ components:
         field?: text
         value?: text
         allowed?: [text]
+        expires_in?: {is: duration, description: "With `no_leader`: how long the failover or run may still begin. Absent if the request does not expire."}
     problem_code:
       type: string
       enum: [invalid, not_found, exists, conflict, stale, failing_over, frozen, disabled, held, behind, foreign_storage, storage_ahead, not_leader, no_leader, too_large, no_space, over_quota, internal, key_reused, not_finalized, moving,

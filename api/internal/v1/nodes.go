@@ -37,6 +37,9 @@ func (h *Handlers) showStatus(x *web.Exchange) error {
 		"applied_index": st.AppliedIndex, "commit_index": st.CommitIndex, "failure_tolerance": st.Tolerance, "ready": notReady == "", "not_ready": notReady, "disk": st.Disk, "expelled": st.Expelled, "refused_peers": append([]web.RefusedPeer{}, st.Refused...),
 		"not_started": st.NotStarted, "clusters": clusters, "services": services, "volumes": state.VolumeCount(), "unfinished_failovers": unfinished,
 	}
+	if left, expires := x.Expiry(); expires {
+		answer["requests_expire_in"] = left.String()
+	}
 	if !st.LastContact.IsZero() {
 		answer["last_contact"] = max(time.Since(st.LastContact), 0).Round(time.Millisecond).String()
 	}

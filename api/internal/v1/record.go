@@ -68,6 +68,8 @@ type failoverView struct {
 	Attempts []failoverAttempt `json:"attempts"` // the last ones
 	Unknown  bool              `json:"unknown"`  // some attempt may have promoted the target
 
+	Expired bool `json:"expired,omitempty"` // it was aborted because its request was committed late
+
 	Contact client.Contact `json:"last_contact,omitzero"` // absent if no member knew one
 
 	// Record is the frozen part of a failover that has ended, see [Record]. Lists and events
@@ -103,7 +105,7 @@ func (t viewContext) failover(f *fsm.Failover) failoverView {
 		Executor: f.Executor, Reason: f.Reason, RequestedBy: f.RequestedBy, Error: explain.Refusal(f.Error),
 		RequestedAt: timeOf(f.RequestedAt), PromotingAt: timeOf(f.PromotingAt), SwitchedAt: timeOf(f.SwitchedAt), FinishedAt: timeOf(f.FinishedAt), Epoch: f.Epoch,
 		Results: failoverResults{Staged: f.Results, Failed: f.FailedCount, Volumes: []failedVolume{}, Unreplicated: f.Unreplicated}, Members: []failoverMember{}, Index: f.Index,
-		Attempts: []failoverAttempt{}, Unknown: f.Unknown,
+		Attempts: []failoverAttempt{}, Unknown: f.Unknown, Expired: f.Error != nil && f.Error.Reason == fsm.RequestExpired,
 		Contact: client.Contact{At: f.Contact.At.Time(), Down: f.Contact.Down},
 	}
 	if r, ok := t.Run(f.ID); ok {

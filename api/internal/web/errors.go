@@ -30,6 +30,8 @@ type Fault struct {
 	Field   string
 	Value   string
 	Allowed []string
+
+	ExpiresIn string // a duration; see [Exchange.Fault]
 }
 
 // Error implements error.

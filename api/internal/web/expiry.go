@@ -10,6 +10,13 @@ import (
 // MayBegin notes that the request can begin a failover or a run, see [Exchange.Fault].
 func (x *Exchange) MayBegin() { x.begins = true }
 
+// Expiry returns how long a failover or run may still begin after its caller has given up. It adds a
+// second, because times are shown without fractions. Before log format 4, no request expires.
+func (x *Exchange) Expiry() (left time.Duration, expires bool) {
+	_, expires = x.Known().Expiring(fsm.RequestFailover{ID: x.ID})
+	return fsm.RequestLifetime + time.Second, expires
+}
+
 // Fault is like [FaultOf]. If a failover or run may begin although its request got no answer from a
 // leader, the fault says until when.
 func (x *Exchange) Fault(err error) Fault {
@@ -17,9 +24,10 @@ func (x *Exchange) Fault(err error) Fault {
 	if !x.begins || f.Message != msgNoLeader {
 		return f
 	}
-	when := "until " + time.Now().Add(fsm.RequestLifetime+time.Second).UTC().Format(time.RFC3339) + ", and then the request expires"
-	if _, expires := x.Known().Expiring(fsm.RequestFailover{ID: x.ID}); !expires {
-		when = "whenever a majority returns, because requests expire only from log format 4 on"
+	when := "whenever a majority returns, because requests expire only from log format 4 on"
+	if left, expires := x.Expiry(); expires {
+		f.ExpiresIn = left.String()
+		when = "until " + time.Now().Add(left).UTC().Format(time.RFC3339) + ", and then the request expires"
 	}
 	f.Message = fmt.Sprintf("No leader could be reached in time. The failover or run may still begin %s. "+
 		"Look with 'lockstep status', or repeat the request with the same Idempotency-Key.", when)
@@ -30,10 +38,13 @@ func (x *Exchange) Fault(err error) Fault {
 // left. The request may have waited for minutes in the socket of a stalled node, and net/http notices
 // the end of a connection only in the background.
 func (x *Exchange) refuseAbandoned(cmd fsm.Command) error {
-	if id, _ := x.Known().Expiring(cmd); id == "" {
+	id, _ := x.Known().Expiring(cmd)
+	if id == "" {
 		return nil
 	}
-	x.MayBegin()
+	if r, ok := x.Known().Run(id); !ok || r.Kind == fsm.RunFailover && r.Failover == "" { // a later retry or skip does not expire
+		x.MayBegin()
+	}
 	if c := x.Conn(); x.Context().Err() != nil || c != nil && hungUp(c.Conn) { //mutant:abandoned-request-proposed
 		return fmt.Errorf("%w: the client has left, or its time is up", fsm.ErrNoLeader)
 	}

@@ -3,7 +3,6 @@ package failover
 import (
 	"context"
 	"errors"
-	"strings"
 	"time"
 
 	"github.com/lockstep-storage/lockstep/api/client"
@@ -21,24 +20,42 @@ func asking(ctx context.Context, a *term.App, c *client.Client, wait bool, ask f
 	} else {
 		err = ask()
 	}
-	noteUnknown(a, err, begin)
+	noteUnknown(ctx, a, c, err, begin)
 	return err
 }
 
 // noteUnknown adds the expiry of a request to the command's error, unless the request has certainly failed.
-func noteUnknown(a *term.App, err error, begin time.Time) {
+func noteUnknown(ctx context.Context, a *term.App, c *client.Client, err error, begin time.Time) {
 	refusal, answered := errors.AsType[*client.Error](err)
-	if answered && strings.Contains(refusal.Message, "may still begin whenever") { // it does not expire
-		return
-	}
-	if answered { // the node knows only the time of its own attempt
-		refusal.Message, _, _ = strings.Cut(refusal.Message, " The failover or run may still begin until")
-	}
 	cut := errors.Is(err, context.DeadlineExceeded) || errors.Is(err, term.ErrDeadline) || errors.Is(err, context.Canceled)
 	unsent := !answered && !cut && time.Since(begin) < time.Second // the client retries if a node may have got the request
-	if client.Passing(err) && !unsent {
-		a.Caveat = "the request may still take effect until " + term.Clock(time.Now().Add(fsm.RequestLifetime+time.Second)) + ", and then it expires"
+	if !client.Passing(err) || unsent {
+		return
 	}
+	var left time.Duration
+	if answered && refusal.ExpiresIn > 0 {
+		left = refusal.ExpiresIn
+		refusal.Message = "No leader could be reached in time." // the node names the time of its own attempt, which may not be the last
+	} else {
+		left = askExpiry(ctx, c)
+	}
+	a.Caveat = "the request may still take effect, and no node says that it expires: look with 'lockstep status'"
+	if left > 0 {
+		a.Caveat = "the request may still take effect until " + term.Clock(time.Now().Add(left)) + ", and then it expires"
+	}
+}
+
+// askExpiry returns how long an abandoned request may still take effect, or 0 if no node names a limit.
+// It needs no leader, and asks even if the command's time is up.
+func askExpiry(ctx context.Context, c *client.Client) time.Duration {
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), term.Probe)
+	defer cancel()
+	s, err := c.Status(ctx)
+	if err != nil {
+		return 0
+	}
+	left, _ := time.ParseDuration(s.RequestsExpireIn) // 0 if absent
+	return left
 }
 
 // expiryWait is how long a leader on slow disks may take to end a request that it has committed late.
@@ -50,7 +67,7 @@ func hasExpired(ctx context.Context, c *client.Client, f client.Failover) bool {
 	defer cancel()
 	for now, err := range c.FollowFailover(ctx, f.ID) {
 		if err != nil || now.Phase != client.PhaseDraining && now.Phase != client.PhasePreparing {
-			return err == nil && strings.Contains(now.Error, "the request has expired")
+			return err == nil && now.Expired
 		}
 	}
 	return false

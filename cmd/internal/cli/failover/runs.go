@@ -30,8 +30,8 @@ func runCommand(a *term.App) *cobra.Command {
 		kind.watchCommand(a, "Show the progress of a run until it ends or stops", term.WaitTimeout),
 	)
 	all.AddCommand(steerCommands(a, kind,
-		&steering{verb: "retry", short: "Repeat the failed steps of a run", call: (*client.Client).RetryRun},
-		&steering{verb: "skip", short: "Continue a run without its first failed step", call: (*client.Client).SkipStep, stakes: advice.Skipping},
+		&steering{verb: "retry", short: "Repeat the failed steps of a run", call: (*client.Client).RetryRun, resumes: true},
+		&steering{verb: "skip", short: "Continue a run without its first failed step", call: (*client.Client).SkipStep, stakes: advice.Skipping, resumes: true},
 		&steering{verb: "cancel", short: "Give up the remaining steps of a run", call: (*client.Client).CancelRun, stakes: advice.Cancelling, wanted: errCancelled},
 	)...)
 	all.Long = `A run is the steps around a failover: your own programs, and those that make servers

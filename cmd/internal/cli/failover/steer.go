@@ -18,6 +18,7 @@ type steering struct {
 	call        func(*client.Client, context.Context, string) (client.Run, error)
 	stakes      func(client.Run) string // nil if the command asks nothing
 	wanted      error                   // an outcome that is no failure of this command
+	resumes     bool                    // the run continues, so its failover may begin
 
 	kind    runKind
 	wait    bool
@@ -49,7 +50,7 @@ func (s *steering) steer(a *term.App, cmd *cobra.Command, id string) error {
 		return err
 	}
 	defer cancel()
-	if r, err = s.call(c, ctx, r.ID); err != nil {
+	if r, err = s.send(ctx, a, c, r); err != nil {
 		return err
 	}
 	if !s.wait {
@@ -59,6 +60,18 @@ func (s *steering) steer(a *term.App, cmd *cobra.Command, id string) error {
 		return err
 	}
 	return nil
+}
+
+// send makes the request. Only a request that can begin the run's failover expires.
+func (s *steering) send(ctx context.Context, a *term.App, c *client.Client, r client.Run) (changed client.Run, err error) {
+	if !s.resumes || r.Kind != client.KindFailover || r.Failover != "" {
+		return s.call(c, ctx, r.ID)
+	}
+	err = asking(ctx, a, c, s.wait, func() (err error) {
+		changed, err = s.call(c, ctx, r.ID)
+		return err
+	})
+	return changed, err
 }
 
 // confirmed returns a run once the user has accepted the consequences. It has a time limit of its
