@@ -119,6 +119,10 @@ type Config struct {
 	// names one. Empty means any.
 	DefaultZone string
 
+	// Recalled returns the last contacts that restarted members have on disk. A preflight uses them
+	// while no member of the cluster has measured. It may be nil.
+	Recalled func(cluster string) []Replication
+
 	// Reaches returns nil if some member of the cluster can execute a planned failover
 	// from one site to the other, and every live member can follow it there. Otherwise the
 	// error names the members, the reasons and what to do. An empty from checks the target
@@ -210,7 +214,11 @@ func New(cfg Config) (*Server, error) {
 }
 
 func (s *Server) measured(cluster string) []preflight.Measurement {
-	return v1.Measurements(s.cfg.Replication(cluster))
+	known := s.cfg.Replication(cluster)
+	if len(known) == 0 && s.cfg.Recalled != nil {
+		known = s.cfg.Recalled(cluster)
+	}
+	return v1.Measurements(known)
 }
 
 // addSurfaces creates the handlers of every surface and collects their routes.

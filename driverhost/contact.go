@@ -116,10 +116,37 @@ func (w *worker) restoreContact() {
 		err = fmt.Errorf("version %d is not %d", c.Version, contactVersion)
 	}
 	if err == nil {
+		w.mu.Lock()
+		defer w.mu.Unlock()
 		w.restored = &c
 	} else if !errors.Is(err, fs.ErrNotExist) {
 		w.logger.Warn("ignored the last contact", "path", w.svc.ContactFile, "error", err)
 	}
+}
+
+// Recalled returns the last contact that an earlier agent has left on disk, until this node's service
+// in a cluster has measured. Each result has only a target, a host and a contact.
+func (h *Host) Recalled(cluster string) (all []Replication) {
+	w, err := h.workerIn(cluster)
+	if err != nil {
+		return nil
+	}
+	var token Token
+	w.state.View(func(s *fsm.State) { token = tokenOf(s, w.svc.Host) })
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	if w.restored == nil || w.restored.Cluster != cluster || w.restored.Token != token {
+		return nil
+	}
+	c := w.restored.bounded(&Stats{At: time.Now()})
+	for _, target := range c.stats().Targets {
+		all = append(all, Replication{TargetStats: target, Host: w.svc.Host, Contact: contactAt(c.At, c.Lags[target.BackendID])})
+	}
+	return all
+}
+
+func contactAt(at time.Time, lag time.Duration) fsm.Contact {
+	return fsm.Contact{At: fsm.TimeOf(at), LagKnown: lag >= 0, LagMS: max(lag, 0).Milliseconds()}
 }
 
 // writeContacts writes the file until ctx ends, so that no measurement waits for a slow disk.

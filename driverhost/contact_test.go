@@ -125,6 +125,12 @@ func TestContactSurvivesARestart(t *testing.T) {
 				w.switchTo("f")
 			}
 			time.Sleep(time.Hour)
+			n = start(w, d.driver, func(_ *driverhost.Config, svc *driverhost.Service) { svc.ContactFile = path })
+			synctest.Wait() // without a lease, no driver opens
+			if got := n.host.Recalled(clusterName); (got == nil) != c.switched || got != nil && (got[0].Contact.LagMS == 1000) != c.noticed {
+				t.Errorf("before a driver is open: %+v", got)
+			}
+			n.stop()
 			got := run(measurement{lag: c.now, problem: lost}).host.Replication(clusterName)[0].Contact
 			if lag := time.Duration(got.LagMS) * time.Millisecond; lag < c.least || lag > c.most || got.Down != (c.most > 0) {
 				t.Errorf("got %+v, want a lag of %s to %s", got, c.least, c.most)

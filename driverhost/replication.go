@@ -69,5 +69,7 @@ func (w *worker) contactOf(target TargetStats) fsm.Contact {
 	if lag < 0 { // the target was away then, and the lag has only grown since
 		lag = target.Lag
 	}
-	return fsm.Contact{At: fsm.TimeOf(w.contact.At), LagKnown: lag >= 0, LagMS: max(lag, 0).Milliseconds(), Down: w.down}
+	c := contactAt(w.contact.At, lag)
+	c.Down = w.down
+	return c
 }

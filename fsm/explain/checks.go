@@ -79,6 +79,10 @@ func replication(r preflight.Replication, mode fsm.Mode) Words {
 	lag := Lag(r.Lag)
 	w := Words{Value: cmp.Or(lag, "unknown"), Threshold: fmt.Sprint("follows, less than ", preflight.LongLag, " behind"), MeasuredAt: r.At}
 	switch lacks, _ := r.Lacks(); {
+	case (r.Health == preflight.Unmeasured || r.Health == preflight.Stale) && r.Contact.LagKnown:
+		w.MeasuredAt = r.Contact.At.Time()
+		w.Message = fmt.Sprintf("no member has a recent measurement; the target was up to %s behind at the last contact: a forced failover may lose those writes, and any since",
+			Lag(time.Duration(r.Contact.LagMS)*time.Millisecond))
 	case r.Health == preflight.Unmeasured:
 		w.Message = "no member has measured the target yet, so it is unknown what would be lost"
 	case r.Health == preflight.Stale:

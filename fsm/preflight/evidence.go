@@ -33,6 +33,9 @@ type Measurement struct {
 	// Contact is the last measurement in which the site in use worked.
 	Contact fsm.Contact
 
+	// Recalled says that the member has restarted, and knows only the Contact from its disk.
+	Recalled bool
+
 	// SourceAnswers tells a site in use that is only unusable, such as a full one, from a lost one.
 	SourceAnswers bool
 

@@ -46,7 +46,7 @@ func (e Evidence) replicationTo(target string) Replication {
 	m, measured := e.measurement(target)
 	r := Replication{Measurement: m, Health: Follows, Age: e.Now.Sub(m.At)}
 	switch {
-	case !measured:
+	case !measured, m.Recalled:
 		r.Health = Unmeasured
 	case e.stale(m):
 		r.Health = Stale

@@ -270,3 +270,17 @@ func TestRequestWithAPlanAsksTheMembersOnce(t *testing.T) {
 		t.Errorf("got %d %s after %d questions", got.Status, got.Body, asked)
 	}
 }
+
+func TestPlanNamesTheContactThatARestartedMemberRecalls(t *testing.T) {
+	t.Parallel()
+	c := apitest.NewClient(t, apitest.NewServer(t, apitest.NewNode(t), func(cfg *api.Config) {
+		cfg.Replication = nil
+		cfg.Recalled = func(string) []api.Replication {
+			return []api.Replication{{BackendID: "site-b", Lag: -1, Recalled: true, Contact: fsm.Contact{At: fsm.TimeOf(time.Now()), LagKnown: true, LagMS: 4200}}}
+		}
+	}))
+	got := c.Do(http.MethodPost, "/v1/failovers?dry_run=true", obj{"cluster": apitest.ClusterAA, "backend_id": "site-b"})
+	if !strings.Contains(string(got.Body), "up to 4.2s behind at the last contact") {
+		t.Errorf("got %s", got.Body)
+	}
+}

@@ -14,6 +14,7 @@ import (
 type measurements struct {
 	Now       time.Time                    `json:"now"` // on the clock that dates them
 	ByCluster map[string][]api.Replication `json:"by_cluster"`
+	Recalled  map[string][]api.Replication `json:"recalled,omitempty"` // see [Members.Recalled]
 }
 
 // borrowed holds the measurements of other nodes, for the clusters that this one has not
@@ -21,6 +22,7 @@ type measurements struct {
 type borrowed struct {
 	mu        sync.Mutex
 	byCluster map[string][]api.Replication
+	recalled  map[string][]api.Replication
 }
 
 // Replication returns the last measurements of a cluster's targets: those of this node's
@@ -50,11 +52,31 @@ func (m *Members) Measured(cluster string) []api.Replication {
 	return all
 }
 
+// Recalled returns the last contact that a restarted member of a cluster has on its disk: that of
+// this node's service, or else that of another member.
+func (m *Members) Recalled(cluster string) []api.Replication {
+	if own := m.recalledHere(cluster); own != nil {
+		return own
+	}
+	m.borrowed.mu.Lock()
+	defer m.borrowed.mu.Unlock()
+	return m.borrowed.recalled[cluster]
+}
+
+func (m *Members) recalledHere(cluster string) (all []api.Replication) {
+	for _, r := range m.hosts.Recalled(cluster) {
+		all = append(all, api.Replication{BackendID: r.BackendID, Host: r.Host, Lag: -1, Contact: r.Contact, Recalled: true})
+	}
+	return all
+}
+
 func (m *Members) replicationHere(context.Context, struct{}) (measurements, error) {
-	answer := measurements{Now: time.Now(), ByCluster: map[string][]api.Replication{}}
+	answer := measurements{Now: time.Now(), ByCluster: map[string][]api.Replication{}, Recalled: map[string][]api.Replication{}}
 	for cl := range m.process.Applied().Clusters() {
 		if own := m.Measured(cl.Name); own != nil {
 			answer.ByCluster[cl.Name] = own
+		} else if kept := m.recalledHere(cl.Name); kept != nil {
+			answer.Recalled[cl.Name] = kept
 		}
 	}
 	return answer, nil
@@ -64,7 +86,7 @@ func (m *Members) replicationHere(context.Context, struct{}) (measurements, erro
 // once. If no member of a cluster answers, its last measurements stay, and grow old.
 func (m *Members) Borrow(ctx context.Context) {
 	state, answers := m.process.Applied(), map[string]measurements{}
-	next := map[string][]api.Replication{}
+	next, recalled := map[string][]api.Replication{}, map[string][]api.Replication{}
 	for cl := range state.Clusters() {
 		if m.Measured(cl.Name) != nil || len(state.Targets(cl.Name)) == 0 {
 			continue
@@ -79,11 +101,14 @@ func (m *Members) Borrow(ctx context.Context) {
 				next[cl.Name] = found
 				break
 			}
+			if kept := madeBy(p.ID, answers[p.ID].Recalled[cl.Name]); len(kept) > 0 {
+				recalled[cl.Name] = kept
+			}
 		}
 	}
 	m.borrowed.mu.Lock()
 	defer m.borrowed.mu.Unlock()
-	m.borrowed.byCluster = next
+	m.borrowed.byCluster, m.borrowed.recalled = next, recalled
 }
 
 // measurementsOf returns the measurements of a node, or none if it does not answer.
@@ -96,9 +121,14 @@ func (m *Members) measurementsOf(ctx context.Context, p raftnode.PeerStatus) mea
 
 // of returns a node's measurements of a cluster, dated by this node's clock.
 func (m measurements) of(cluster, node string) []api.Replication {
-	found := slices.DeleteFunc(m.ByCluster[cluster], func(r api.Replication) bool { return !r.By(node) })
+	found := madeBy(node, m.ByCluster[cluster])
 	for i, skew := 0, time.Since(m.Now); i < len(found); i++ {
 		found[i].At, found[i].ObservedAt = found[i].At.Add(skew), found[i].ObservedAt.Add(skew)
 	}
 	return found
+}
+
+// madeBy drops the measurements that a node reports in the name of another.
+func madeBy(node string, all []api.Replication) []api.Replication {
+	return slices.DeleteFunc(all, func(r api.Replication) bool { return !r.By(node) })
 }

@@ -147,3 +147,16 @@ func TestAFailedGroupIsToldToMoveAlone(t *testing.T) {
 		}
 	}
 }
+
+func TestTheEndOfAForcedFailoverNamesTheLoss(t *testing.T) {
+	t.Parallel()
+	for mode, want := range map[string]bool{client.Forced: true, client.Planned: false} {
+		var out bytes.Buffer
+		printEnd(term.NewScreen(&out), client.Failover{
+			From: "default", Target: "site-b", Mode: mode, Phase: client.PhaseDone, Attempt: 1, Epoch: 2, Contact: client.Contact{Lag: "4.2s"},
+		})
+		if strings.Contains(out.String(), "lost: up to 4.2s") != want {
+			t.Errorf("%s: %s", mode, &out)
+		}
+	}
+}

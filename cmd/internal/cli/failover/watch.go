@@ -66,10 +66,22 @@ func printEnd(w *term.Screen, f client.Failover) {
 		when = fmt.Sprintf(", at %s, after %s", term.Clock(f.FinishedAt), took)
 	}
 	w.Printf("%s switched to %s, epoch %d%s\n", f.Subject(), f.Target, f.Epoch, when)
+	printLoss(w, f)
 	for _, m := range f.Members {
 		if !m.Stayed() && m.State != client.MemberSwitched {
 			w.Printf("%s is down; it follows before it serves again\n", m.Host)
 		}
+	}
+}
+
+// printLoss says which writes a forced failover has left behind. A user who passes --yes sees no plan.
+func printLoss(w *term.Screen, f client.Failover) {
+	switch {
+	case f.Mode != client.Forced || f.From == f.Target:
+	case f.Contact.Lag == "":
+		w.Printf("lost: the writes that %s had not replicated; the amount is unknown\n", f.From)
+	default:
+		w.Printf("lost: up to %s of writes before %s, and any since at %s\n", f.Contact.Lag, term.Clock(f.Contact.At), f.From)
 	}
 }
 
