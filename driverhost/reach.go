@@ -5,13 +5,14 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/lockstep-storage/lockstep/fsm"
 )
 
-// reachTimeout bounds the check of a planned failover's target. A [SiteReader] needs at
-// most 2 seconds.
+// reachTimeout bounds the check of a failover's target. A [SiteReader] needs at most 2 seconds.
+// A planned failover adds [SlowSite], because the check can refuse it.
 const reachTimeout = 5 * time.Second
 
 // Reaches returns why this node's service in a cluster could not execute a planned
@@ -19,6 +20,7 @@ const reachTimeout = 5 * time.Second
 // can write the storage that the cluster has at the target, and can read that of the site
 // to close. An empty name of the latter skips its check. It returns [fsm.ErrNotFound] if
 // the node has no service in the cluster. [OutOfReach] tells which site is the reason.
+// It waits for the sites of [WithAwaited], unless they have been unreachable for [SlowSite] already.
 func (h *Host) Reaches(ctx context.Context, cluster, from, to string) error {
 	w, err := h.workerIn(cluster)
 	if err != nil {
@@ -27,7 +29,11 @@ func (h *Host) Reaches(ctx context.Context, cluster, from, to string) error {
 	if err := cmp.Or(w.problem(), w.foreign()); err != nil {
 		return err
 	}
-	ctx, cancel := context.WithTimeout(ctx, reachTimeout)
+	limit := reachTimeout
+	if from != "" {
+		limit += SlowSite
+	}
+	ctx, cancel := context.WithTimeout(WithAwaited(ctx, slices.DeleteFunc(Awaited(ctx), w.longAway)), limit)
 	defer cancel()
 	found, err := w.sitesNow(ctx)
 	if err != nil {
@@ -42,6 +48,14 @@ func (h *Host) Reaches(ctx context.Context, cluster, from, to string) error {
 		}
 	}
 	return nil
+}
+
+// longAway reports whether a site has been unreachable for longer than a stall lasts.
+func (w *worker) longAway(backendID string) bool {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	since, away := w.awaySince[backendID]
+	return away && time.Since(since) > SlowSite
 }
 
 // sitesNow reads the sites with the open driver, if there is one. The service's own reader

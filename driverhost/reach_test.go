@@ -103,3 +103,35 @@ func TestReplicationIsMeasured(t *testing.T) {
 		}
 	})
 }
+
+// slowSites is a driver that finds site-b only if it waits for ten seconds.
+type slowSites struct{ *driver }
+
+func (d slowSites) Sites(ctx context.Context) ([]driverhost.SiteReport, error) {
+	if len(driverhost.Awaited(ctx)) == 0 {
+		return d.driver.Sites(ctx)
+	}
+	select {
+	case <-time.After(10 * time.Second):
+		return []driverhost.SiteReport{{BackendID: "site-b", Identity: "B"}}, nil
+	case <-ctx.Done():
+		return nil, ctx.Err()
+	}
+}
+
+func TestPreflightAwaitsASiteUnlessItIsLongAway(t *testing.T) {
+	for away, reached := range map[time.Duration]bool{5 * time.Second: true, time.Minute: false} {
+		bubble(t, away.String(), func(t *testing.T) {
+			d := newDriver()
+			d.has("A", "")
+			n := start(bound(t), d, func(cfg *driverhost.Config, svc *driverhost.Service) {
+				cfg.StatsEvery, svc.Open = 2*time.Second, opener(d, slowSites{d})
+			})
+			n.lease.grant()
+			time.Sleep(away)
+			if err := n.host.Reaches(driverhost.WithAwaited(t.Context(), []string{"site-b"}), clusterName, "default", "site-b"); (err == nil) != reached {
+				t.Errorf("got %v", err)
+			}
+		})
+	}
+}

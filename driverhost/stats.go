@@ -1,6 +1,7 @@
 package driverhost
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -143,4 +144,11 @@ func (w *worker) noteSites(found []SiteReport) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	w.sites, w.outdated = found, false
+	away := map[string]time.Time{}
+	for _, r := range found {
+		if r.Identity == "" {
+			away[r.BackendID] = cmp.Or(w.awaySince[r.BackendID], time.Now())
+		}
+	}
+	w.awaySince = away
 }

@@ -42,6 +42,8 @@ type worker struct {
 	contactKept time.Time     // when contact was last due to be written
 	contactDue  chan struct{} // capacity one
 
+	awaySince map[string]time.Time // by unreachable site, when a measurement first missed it; under mu
+
 	stopped      <-chan struct{}              // closed when the worker must end
 	ungated      atomic.Int32                 // running driver calls that bypass the gate
 	driverSites  atomic.Pointer[SiteReader]   // of the open driver; nil without one

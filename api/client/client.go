@@ -64,6 +64,7 @@ type Options struct {
 	// read. After that the client tries the next node. A context with little time left
 	// shortens it, so that every node gets a turn. It doubles with each round that
 	// gets no answer, up to eight times, because commits may be slow. The default is 5 s.
+	// A planned failover and its plan get at least 18 s, because the node may wait for a site.
 	Attempt time.Duration
 }
 
@@ -154,6 +155,7 @@ type request struct {
 	header http.Header
 	key    string        // idempotency key of a change; empty for a new one
 	wait   time.Duration // wait of a blocking read
+	needs  time.Duration // how long a healthy node may take, so that a shorter attempt would be in vain
 	silent int           // rounds so far in which a node ran out of time
 }
 
@@ -304,8 +306,12 @@ const leastAttempt = 500 * time.Millisecond
 // limit returns how long one node may take, given the number of nodes left to try.
 func (c *Client) limit(ctx context.Context, r request, left int) time.Duration {
 	limit := c.opts.Attempt<<min(r.silent, 3) + r.wait
-	if end, ok := ctx.Deadline(); ok {
+	end, ends := ctx.Deadline()
+	if ends {
 		limit = min(limit, max(time.Until(end)/time.Duration(left), leastAttempt))
+	}
+	if !ends || time.Until(end) > r.needs {
+		limit = max(limit, r.needs)
 	}
 	return limit
 }

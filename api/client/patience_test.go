@@ -136,3 +136,26 @@ func TestAttemptsGrowUntilASlowCommitFits(t *testing.T) {
 		}
 	})
 }
+
+func TestWaitsForThePreflightOfAPlannedFailover(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		node := scripted(func(r *http.Request) (*http.Response, error) {
+			select {
+			case <-time.After(15 * time.Second):
+				return &http.Response{StatusCode: http.StatusOK, Body: io.NopCloser(strings.NewReader("{}"))}, nil
+			case <-r.Context().Done():
+				return nil, context.Cause(r.Context())
+			}
+		})
+		c, err := client.New([]string{"n1", "n2", "n3"}, client.Options{HTTP: &http.Client{Transport: node}})
+		if err != nil {
+			t.Fatal(err)
+		}
+		ctx, cancel := context.WithTimeout(t.Context(), 30*time.Second)
+		defer cancel()
+		if _, err := c.RequestFailover(ctx, client.FailoverRequest{Mode: client.Planned}, ""); err != nil {
+			t.Error(err)
+		}
+	})
+}

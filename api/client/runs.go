@@ -130,9 +130,21 @@ type RunRequest struct {
 	RunOptions
 }
 
+func (r RunRequest) planned() bool {
+	return r.Mode == Planned || r.Mode == "" && r.BackendID == "default"
+}
+
+// preflightTime covers the 15 s for which a node waits for a stalled site before it refuses a planned failover.
+func (r RunRequest) preflightTime() time.Duration {
+	if r.planned() {
+		return 18 * time.Second
+	}
+	return 0
+}
+
 // PlanRun is [Client.PlanFailover] with the options of a run.
 func (c *Client) PlanRun(ctx context.Context, r RunRequest) (Plan, error) {
-	dry := request{method: http.MethodPost, path: "/v1/failovers", query: given("dry_run", "true"), body: r}
+	dry := request{method: http.MethodPost, path: "/v1/failovers", query: given("dry_run", "true"), body: r, needs: r.preflightTime()}
 	if r.Servers {
 		dry.wait = novaWait
 	}
@@ -141,8 +153,8 @@ func (c *Client) PlanRun(ctx context.Context, r RunRequest) (Plan, error) {
 
 // RequestRun is [Client.RequestFailover] with the options of a run. [Failover.Run] names the run.
 func (c *Client) RequestRun(ctx context.Context, r RunRequest, key string) (Failover, error) {
-	start := request{method: http.MethodPost, path: "/v1/failovers", body: r, key: key}
-	if r.Servers && (r.Mode == Planned || r.Mode == "" && r.BackendID == "default") {
+	start := request{method: http.MethodPost, path: "/v1/failovers", body: r, key: key, needs: r.preflightTime()}
+	if r.Servers && r.planned() {
 		start.wait = novaWait
 	}
 	return ask[Failover](ctx, c, start)

@@ -77,8 +77,8 @@ func (p *Preflight) Commit(on string) error {
 	return p.x.Commit(on, p.request.Command(p.state, p.evidence))
 }
 
-// prepareWithin bounds the preflight of a planned failover with its preparation. The Go client first
-// tries another node after 5 seconds.
+// prepareWithin bounds the preflight of a planned failover with its preparation. A Go client of an
+// earlier release tries another node after 5 seconds.
 const prepareWithin = 2500 * time.Millisecond
 
 // prepare gives a driver the rest of that time for what need not wait until the gates are closed.

@@ -11,7 +11,8 @@ import (
 )
 
 const (
-	// reachTimeout is how long all members together may take to answer. It outlasts the stall of one.
+	// reachTimeout is how long all members together may take to answer. It outlasts the stall of one,
+	// or that of a site.
 	reachTimeout = 15 * time.Second
 
 	// othersTimeout is how long the others may take once one member reaches the site. A
@@ -25,33 +26,59 @@ type reachQuestion struct {
 	Cluster string `json:"cluster"`
 	Site    string `json:"site"`
 	From    string `json:"from,omitempty"`
+
+	Awaited []string `json:"awaited,omitempty"` // see [driverhost.Awaited]
 }
 
 // Reaches returns why a planned failover from one site to another should not begin: no
 // member of the cluster could execute it, or it would strand a member that does not reach
 // the target. Without a site to leave, it looks at the target alone.
 func (m *Members) Reaches(ctx context.Context, cluster, from, to string) error {
-	ctx, cancel := context.WithTimeout(ctx, reachTimeout)
-	defer cancel()
 	peers, err := m.others(cluster)
 	if err != nil {
 		return err
 	}
-	answers := make([]preflight.Answer, len(peers)+1)
-	var wg sync.WaitGroup
-	ask := func(i int, node string, reaches func() error) {
-		wg.Go(func() {
-			answers[i] = answerOf(node, reaches(), from, to)
-			if answers[i].Err == nil {
-				time.AfterFunc(othersTimeout, cancel)
-			}
-		})
-	}
-	ask(0, m.node, func() error { return m.hosts.Reaches(ctx, cluster, from, to) })
-	for i, p := range peers {
-		ask(i+1, p.ID, func() error {
-			_, err := m.reaches.ask(ctx, p, reachQuestion{cluster, to, from})
+	all := []reacher{{m.node, func(ctx context.Context) error { return m.hosts.Reaches(ctx, cluster, from, to) }}}
+	for _, p := range peers {
+		all = append(all, reacher{p.ID, func(ctx context.Context) error {
+			_, err := m.reaches.ask(ctx, p, reachQuestion{cluster, to, from, driverhost.Awaited(ctx)})
 			return err
+		}})
+	}
+	return judgeReach(ctx, all, from, to)
+}
+
+// reacher asks one node whether its member reaches the sites.
+type reacher struct {
+	node    string
+	reaches func(context.Context) error
+}
+
+// judgeReach asks all nodes. Before it refuses a planned failover, it asks those that missed a site to
+// wait for it. The quick round comes first, because it tells a stranded member from a node that is down.
+func judgeReach(ctx context.Context, all []reacher, from, to string) error {
+	ctx, cancel := context.WithTimeout(ctx, reachTimeout)
+	defer cancel()
+	quick, enough := context.WithCancel(ctx)
+	defer enough()
+	answers := make([]preflight.Answer, len(all))
+	var wg sync.WaitGroup
+	for i, r := range all {
+		wg.Go(func() {
+			answers[i] = answerOf(r.node, r.reaches(quick), from, to)
+			if missed := answers[i].Site; from != "" && missed != "" {
+				patient := quick // one member is enough to close a site
+				if missed == to {
+					patient = ctx
+				}
+				again := answerOf(r.node, r.reaches(driverhost.WithAwaited(patient, []string{from, to})), from, to)
+				if again.Err == nil || again.Site != "" {
+					answers[i] = again
+				}
+			}
+			if answers[i].Err == nil {
+				time.AfterFunc(othersTimeout, enough)
+			}
 		})
 	}
 	wg.Wait()
@@ -71,7 +98,7 @@ func answerOf(node string, err error, sites ...string) preflight.Answer {
 // reachesHere answers another node. It returns a refusal, so that the user sees the driver's
 // message.
 func (m *Members) reachesHere(ctx context.Context, q reachQuestion) (struct{}, error) {
-	err := m.hosts.Reaches(ctx, q.Cluster, q.From, q.Site)
+	err := m.hosts.Reaches(driverhost.WithAwaited(ctx, q.Awaited), q.Cluster, q.From, q.Site)
 	if err != nil && !driverhost.OutOfReach(err, q.Site) && !driverhost.OutOfReach(err, q.From) {
 		err = &fsm.Refusal{Code: fsm.ErrConflict, Message: err.Error()}
 	}
