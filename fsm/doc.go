@@ -12,4 +12,31 @@
 //
 // [State.Admit] decides whether the state allows a driver call. [State.Owed] lists the
 // volume operations that a service owes.
+//
+// # The failover
+//
+// Five files tell it, in this order:
+//
+//	failover_request.go    an operator asks, and all gates close
+//	failover_plan.go       the leader decides each next step
+//	failover_promotion.go  the members drain, and one claims the promotion
+//	failover_switch.go     FailoverCompleted switches the site, and each member reports
+//	failover_todo.go       what each member owes meanwhile
+//
+// # Layers
+//
+// The name of a file begins with its layer. From the lowest:
+//
+//	log_       what all records need: formats, tables, refusals, request ids
+//	member_    nodes, services, clusters and their sites
+//	volume_    Cinder's records, and the operations on them
+//	failover_  the switch, and the sites that it leaves
+//	run_       steps around a failover, servers, drills and promises
+//	repair_    restores, recoveries, adoptions and removals
+//	import_    the move from Cinder, and back
+//	state_     what spans all layers: Apply, Plan, the commands, entries and snapshots
+//
+// A layer uses no function, field or constant of a higher one, although its records may carry a
+// higher record. Every layer may use state.go, the calls upward in joints.go, and the files old_*.go,
+// by which logs of earlier formats replay. layers_test.go enforces that.
 package fsm

@@ -1,7 +1,5 @@
 package fsm
 
-import "unique"
-
 // State is the replicated state of a deployment. Records are immutable: a change replaces
 // a record and never edits it in place. The trees are copy-on-write, so [State.Clone]
 // takes the same short time at any size. They are ordered, so no result depends on the
@@ -45,15 +43,6 @@ type State struct {
 	runTable
 	operationTable
 	requests requests
-}
-
-// table declares one kind of record. It is a struct with the tree of these records and the
-// indexes that follow from them.
-type table interface {
-	// copyFrom makes the table a copy of the one in s, with which it shares no mutable memory.
-	copyFrom(s *State)
-	// sections says how a snapshot holds the records. The table is a part of s.
-	sections(s *State) []section
 }
 
 // onRestore says what [RestoreBackup] does with a table.
@@ -129,23 +118,4 @@ func (s *State) Clone() *State {
 		t.copyFrom(s)
 	}
 	return c
-}
-
-// Index returns the log index of the last command applied.
-func (s *State) Index() uint64 { return s.index }
-
-// KeyValue is one entry of a record's metadata.
-type KeyValue struct {
-	Key   string `cbor:"1,keyasint"`
-	Value string `cbor:"2,keyasint"`
-	Null  bool   `cbor:"3,keyasint,omitempty"` // the value is null, which Cinder accepts for extra specs
-}
-
-// intern returns the shared copy of a string that many records hold, such as a host.
-// Without it, a million volumes would keep a million copies.
-func intern(v string) string {
-	if v == "" {
-		return ""
-	}
-	return unique.Make(v).Value()
 }

@@ -869,7 +869,7 @@
 - name: reasons-in-the-old-format
   guarantee: upgrade
   rule: the state keeps no failure before the format that has them is finalized
-  new: 'if s.format < 1 {'
+  new: 'if false {'
   tests: [./fsm FailuresWait]
 
 - name: reason-that-is-over
@@ -1247,7 +1247,7 @@
 - name: lapses-without-end
   guarantee: G5
   rule: a failover forgives a limited number of lost leases
-  new: 'return s.format >= 4 && f.interrupted() && inTime'
+  new: 'return s.has(forgivesLapses) && f.interrupted() && inTime'
   tests: [./fsm TestG5_EveryFailoverEnds]
 
 - name: late-request-begins

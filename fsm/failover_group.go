@@ -1,0 +1,82 @@
+package fsm
+
+import "iter"
+
+// PromotedVolumes yields the volumes that a failover promotes, by id: those of the given
+// group, or all replicated volumes of the cluster.
+func (s *State) PromotedVolumes(cluster, group string) iter.Seq[Volume] {
+	if group == "" {
+		return s.ReplicatedVolumes(cluster)
+	}
+	return func(yield func(Volume) bool) {
+		for _, id := range s.GroupVolumes(group) {
+			v, ok := s.Volume(id)
+			if ok && v.Replicated && !v.unmade() && !yield(v) {
+				return
+			}
+		}
+	}
+}
+
+// checkGroup rejects the failover of a group that does not exist or cannot fail over. A
+// pending operation on a volume does not matter, because the member makes it at the new
+// site.
+func (c RequestFailover) checkGroup(s *State, cl *Cluster) error {
+	if c.Group == "" {
+		return nil
+	}
+	g, ok := s.groups.Get(c.Group)
+	if !ok || g.Cluster != cl.Name {
+		return noGroup(c.Group)
+	}
+	if cl.Held && cl.HeldGroup != g.ID {
+		return s.serves(cl)
+	}
+	replication := []string{"enabled", "failed-over"}
+	if s.groupReplication(g) == ReplicationError { // like a cluster, a group may retry a failed failover
+		replication = append(replication, "error")
+	}
+	if err := s.checkReplicated(g, "failover", []string{"available"}, replication); err != nil {
+		return err
+	}
+	for _, id := range s.GroupVolumes(g.ID) {
+		v, _ := s.stored(id)
+		switch {
+		case v.Status != StatusAvailable && v.Status != StatusInUse && !v.busy():
+			return refuseField(ErrConflict, GroupedVolumeStatus, "volume_id", id, v.Status)
+		case v.Status == StatusInUse && !c.Attached:
+			return refuseField(ErrConflict, GroupedVolumeAttached, "volume_id", id)
+		}
+	}
+	return nil
+}
+
+// from returns the site that a failover leaves.
+func (c RequestFailover) from(s *State, cl *Cluster) string {
+	if g, ok := s.groups.Get(c.Group); ok {
+		return cl.siteOf(g).backend
+	}
+	return cl.ActiveBackendID
+}
+
+// gatherGroups makes all groups follow their cluster, whose failover has taken them along.
+func (s *State) gatherGroups(cluster string) {
+	var away []Group
+	for g := range values(s.groups) {
+		if g.Cluster == cluster && g.Switch.Own {
+			away = append(away, g)
+		}
+	}
+	for _, g := range away {
+		g.Switch = GroupSwitch{} //mutant:group-stays-behind-its-cluster
+		s.groups.Set(g.ID, &g)
+	}
+}
+
+// failGroup records that the failover of a group alone failed.
+func (s *State) failGroup(f *Failover, cl *Cluster, m Meta) {
+	if g, err := s.editGroup(f.Group); err == nil {
+		g.Switch.FailedEpoch = cl.siteOf(g).epoch
+		s.putGroup(g, m)
+	}
+}

@@ -1,0 +1,61 @@
+package fsm
+
+import (
+	"cmp"
+	"iter"
+)
+
+// A replicated volume that misses a failover has its newest data at one site only, like an
+// unreplicated one. Its record names that site in BackendID, until a failover to that site has
+// promoted it. A copy at any other site is older, so no other failover may promote it (G17).
+
+// missedBy yields the id and the site of each volume that f would promote if it had not missed
+// an earlier failover.
+func (s *State) missedBy(f *Failover) iter.Seq2[string, string] {
+	return func(yield func(id, site string) bool) {
+		eachChild(s.missed, f.Cluster, func(key, site string) bool {
+			v, _ := s.stored(key[len(f.Cluster)+1:])
+			return v.unmade() || f.Group != "" && f.Group != v.GroupID || yield(v.ID, site)
+		})
+	}
+}
+
+// reopensMissed reports whether a failover to the site in use has work to do there: a volume
+// that an earlier one could not open.
+func (s *State) reopensMissed(f *Failover) bool {
+	for _, site := range s.missedBy(f) {
+		if site == f.Target && f.Mode == Forced {
+			return true
+		}
+	}
+	return false
+}
+
+// placed returns a result with the site at which it leaves its volume. Whatever a driver says, a
+// volume has failed if its newest data are at another site than the target.
+func (s *State) placed(f *Failover, r VolumeResult) VolumeResult {
+	r.LeftAt = ""
+	v, ok := s.stored(r.VolumeID)
+	cl, known := s.clusters.Get(f.Cluster)
+	if !s.has(recordsSites) || !ok || !known || !v.Replicated {
+		return r
+	}
+	if v.BackendID != "" && v.BackendID != f.Target && !r.Failed { //mutant:older-copy-promoted
+		r = VolumeResult{VolumeID: v.ID, Failed: true}
+	}
+	if r.Failed {
+		r.LeftAt = cmp.Or(v.BackendID, cl.siteOf(s.replicaGroup(&v)).backend) //mutant:left-where-it-was-not
+	}
+	return r
+}
+
+// stageMissed adds the missing results of volumes that had missed a failover. A driver may
+// omit the volumes that it has promoted, and is not asked for the others.
+func (s *State) stageMissed(f *Failover, m Meta) {
+	for id := range s.missedBy(f) {
+		st := s.stageOf(f, m)
+		if _, reported := st.results.Get(id); !reported {
+			st.add(s.placed(f, VolumeResult{VolumeID: id}))
+		}
+	}
+}

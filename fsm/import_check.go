@@ -1,0 +1,221 @@
+package fsm
+
+import (
+	"iter"
+	"slices"
+	"strings"
+)
+
+// ImportCheck is the duty to compare the imported volumes of a cluster with its storage, and to make
+// their replicas promotable. Its progress is in the log, so another member can continue it.
+type ImportCheck struct {
+	Cluster    string       `cbor:"1,keyasint"`
+	Owner      string       `cbor:"2,keyasint,omitempty"` // the member that owes it; the first member if this one has left
+	Round      uint64       `cbor:"3,keyasint"`           // see [Move]
+	After      string       `cbor:"4,keyasint,omitempty"` // id of the last volume that is done
+	Checked    uint64       `cbor:"5,keyasint,omitempty"` // volumes that are done
+	Total      uint64       `cbor:"6,keyasint,omitempty"`
+	OutOfReach uint64       `cbor:"7,keyasint,omitempty"` // of Checked: skipped, because Cinder's failover left them behind
+	Findings   uint64       `cbor:"8,keyasint,omitempty"`
+	Unchecked  string       `cbor:"9,keyasint,omitempty"`  // what the driver cannot check
+	Error      string       `cbor:"10,keyasint,omitempty"` // why the last try failed
+	OldSite    OldSiteState `cbor:"11,keyasint,omitempty"` // of the primary site, if Cinder has left it
+	Done       bool         `cbor:"12,keyasint,omitempty"`
+}
+
+// FindingKind says what is wrong with a volume or a snapshot. It is empty if only a text says so.
+type FindingKind string
+
+// The kinds of findings.
+const (
+	FindingMissing      FindingKind = "missing"       // the storage lacks it
+	FindingSize         FindingKind = "size"          // it has another size there
+	FindingNotFollowing FindingKind = "not_following" // a failover would leave it behind
+)
+
+// Finding is a difference between an imported record and the storage.
+type Finding struct {
+	VolumeID   string      `cbor:"1,keyasint,omitempty"` // for a snapshot, the state sets it
+	SnapshotID string      `cbor:"2,keyasint,omitempty"`
+	Kind       FindingKind `cbor:"3,keyasint,omitempty"`
+	Detail     string      `cbor:"4,keyasint,omitempty"`
+}
+
+func (f *Finding) key() string { return childKey(f.VolumeID, f.SnapshotID) }
+
+// maxFindings is how many findings the state keeps, and one entry accepts. It counts all.
+const maxFindings = 10_000
+
+// ImportChecks yields the checks of the present round, by cluster.
+func (s *State) ImportChecks() iter.Seq[ImportCheck] { return values(s.checks) }
+
+// Findings yields up to 10,000 findings of the present round, by volume.
+func (s *State) Findings() iter.Seq[Finding] { return values(s.findings) }
+
+func (s *State) forgetChecks() {
+	s.checks, s.findings = newTree[string, *ImportCheck](), newTree[string, *Finding]()
+}
+
+// unchecked returns a cluster whose check has not ended, if there is one.
+func (s *State) unchecked() string {
+	for check := range s.ImportChecks() {
+		if !check.Done {
+			return check.Cluster
+		}
+	}
+	return ""
+}
+
+// checkOf returns a copy of the check that a member owes.
+func (s *State) checkOf(host string) (ImportCheck, bool) {
+	cluster, _ := s.clusterOfService(host)
+	check, ok := deref(s.checks.Get(cluster))
+	return check, ok && !check.Done && s.memberOr(cluster, check.Owner) == host
+}
+
+// moveCheck hands a check to another member of its cluster.
+func (s *State) moveCheck(from, to string) {
+	if check, owed := s.checkOf(from); owed {
+		check.Owner = to
+		s.checks.Set(check.Cluster, &check)
+	}
+}
+
+// CheckBatch is the next part of an [ImportCheck]. It leaves out what the storage need not have or
+// cannot reach, so it may be empty.
+type CheckBatch struct {
+	Volumes   []Volume
+	Snapshots []Snapshot    // of these volumes
+	Report    ReportChecked // to propose, with what the driver has found
+}
+
+// OwedCheck returns what a member must check next. The batch ends with the volume by which it
+// reaches limit records.
+func (s *State) OwedCheck(host string, limit int) (b CheckBatch, owed bool) {
+	check, owed := s.checkOf(host)
+	if !owed {
+		return b, false
+	}
+	b.Report = ReportChecked{Host: host, Round: check.Round, After: check.After, Last: check.After, Done: true}
+	s.byCluster.Ascend(&record{cluster: check.Cluster, id: check.After + "\x00"}, func(r *record) bool {
+		if r.clusterName() != check.Cluster {
+			return false
+		}
+		if b.Report.Done = limit > 0; b.Report.Done {
+			limit -= b.add(s, new(r.unpack()))
+		}
+		return b.Report.Done
+	})
+	return b, true
+}
+
+// add adds a volume with its snapshots, and returns how many records it has looked at.
+func (b *CheckBatch) add(s *State, v *Volume) (records int) {
+	b.Report.Last = v.ID
+	b.Report.Checked++
+	seen, lost := s.derive(v)
+	if lost {
+		b.Report.OutOfReach++
+	}
+	if lost || v.unmade() {
+		return 1
+	}
+	b.Volumes = append(b.Volumes, seen)
+	eachChild(s.snapshotsOf, v.ID, func(key string, _ struct{}) bool {
+		if sn, _ := s.Snapshot(key[len(v.ID)+1:]); sn.Whole {
+			b.Snapshots = append(b.Snapshots, sn)
+		}
+		records++
+		return true
+	})
+	return records + 1
+}
+
+// ReportChecked reports on a [CheckBatch]. The state rejects it unless the member still owes
+// that batch, so nothing counts twice.
+type ReportChecked struct {
+	Host       string `cbor:"1,keyasint"`
+	Round      uint64 `cbor:"2,keyasint"`
+	After      string `cbor:"3,keyasint,omitempty"` // id of the volume before the batch
+	Last       string `cbor:"4,keyasint,omitempty"` // id of its last volume
+	Checked    uint64 `cbor:"5,keyasint,omitempty"`
+	OutOfReach uint64 `cbor:"6,keyasint,omitempty"`
+	Done       bool   `cbor:"7,keyasint,omitempty"` // it is the last batch
+
+	Findings  []Finding    `cbor:"8,keyasint,omitempty" items:"2000"`
+	Unchecked string       `cbor:"9,keyasint,omitempty" chars:"4096"`  // as in [ImportCheck]
+	OldSite   OldSiteState `cbor:"10,keyasint,omitempty"`              // with Done; as in [FailoverCompleted]
+	Error     string       `cbor:"11,keyasint,omitempty" chars:"4096"` // the batch was not checked: it passes to the next member
+}
+
+func (c ReportChecked) service() string { return c.Host }
+
+func (c ReportChecked) apply(s *State, m Meta) error {
+	check, owed := s.checkOf(c.Host)
+	if !owed || check.Round != c.Round || check.After != c.After {
+		return overtaken()
+	}
+	if check.Error = c.Error; c.Error != "" {
+		check.Owner = s.memberAfter(check.Cluster, c.Host)
+	} else {
+		check.After, check.Done, check.OldSite = c.Last, c.Done, c.OldSite
+		check.noteUnchecked(c.Unchecked)
+		check.Checked += c.Checked
+		check.OutOfReach += c.OutOfReach
+		for _, f := range c.Findings {
+			s.addFinding(&check, f)
+		}
+	}
+	s.checks.Set(check.Cluster, &check)
+	s.touchCluster(check.Cluster, m)
+	return nil
+}
+
+// noteUnchecked adds what a batch says and no earlier one has said, until that fills a screen.
+func (c *ImportCheck) noteUnchecked(more string) {
+	const separator, enough = "; ", 2000
+	for part := range strings.SplitSeq(more, separator) {
+		if len(c.Unchecked) < enough && !strings.Contains(c.Unchecked, part) {
+			c.Unchecked = strings.TrimPrefix(c.Unchecked+separator+part, separator)
+		}
+	}
+}
+
+// addFinding counts the first finding about a record of the check's cluster.
+func (s *State) addFinding(check *ImportCheck, f Finding) {
+	if sn, ok := s.snapshots.Get(f.SnapshotID); ok {
+		f.VolumeID = sn.VolumeID
+	}
+	cluster, _ := s.clusterOfVolume(f.VolumeID)
+	if _, repeated := s.findings.Get(f.key()); repeated || cluster != check.Cluster {
+		return
+	}
+	if check.Findings++; s.findings.Len() < maxFindings {
+		s.findings.Set(f.key(), &f)
+	}
+}
+
+// accept makes a record say what was found. No replica of such a volume is known to be promotable,
+// so it counts as unreplicated: a preflight names it, and a failover leaves it at its site.
+func (s *State) accept(f Finding, m Meta) {
+	v, seen, err := s.editVolume(f.VolumeID)
+	if err != nil {
+		return
+	}
+	if sn, ok := deref(s.snapshots.Get(f.SnapshotID)); ok {
+		if f.Kind == FindingMissing || f.Kind == "" {
+			sn.AbsentAt = append(slices.Clip(sn.AbsentAt), seen.Site)
+			s.putSnapshot(&sn, m)
+		}
+		return
+	}
+	v.Replicated, v.BackendID = false, seen.Site
+	if f.Kind == FindingMissing {
+		v.Status, v.Nominal = StatusError, true
+	}
+	s.putVolume(v, m)
+	for _, a := range s.Attachments(v.ID) {
+		a.SiteEpoch, a.Export.SiteEpoch = 0, 0 // its connection is as good as before, see reach
+		s.putAttachment(&a)
+	}
+}

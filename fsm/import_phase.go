@@ -1,0 +1,39 @@
+package fsm
+
+import "slices"
+
+// moveTable holds what an import needs until it is opened.
+type moveTable struct {
+	backends tree[string, *Backend]     // by cluster
+	checks   tree[string, *ImportCheck] // by cluster
+	findings tree[string, *Finding]     // volume id/snapshot id
+}
+
+func (t *moveTable) copyFrom(s *State) {
+	t.backends = copyOf(s.backends)
+	t.checks = copyOf(s.checks)
+	t.findings = copyOf(s.findings)
+}
+
+func (t *moveTable) sections(*State) []section {
+	return []section{
+		sectionOf(33, t.backends, func(b *Backend) { t.backends.Set(b.Cluster, b) }),
+		sectionOf(34, t.checks, func(c *ImportCheck) { t.checks.Set(c.Cluster, c) }),
+		sectionOf(35, t.findings, func(f *Finding) { t.findings.Set(f.key(), f) }),
+	}
+}
+
+// enter begins a phase. Every cluster counts as changed, so that its watchers look again.
+func (s *State) enter(phase MovePhase, by string, m Meta) {
+	what := string(phase)
+	if phase == "" {
+		what = EventServing
+	}
+	for _, cl := range slices.Collect(values(s.clusters)) {
+		s.putCluster(&cl, m)
+		if phase != s.move.Phase {
+			s.addEvent(Event{Kind: KindCluster, What: what, Cluster: cl.Name}, m)
+		}
+	}
+	s.move.Phase, s.move.By, s.move.At, s.move.Index = phase, by, m.At, m.Index
+}

@@ -1,0 +1,156 @@
+package fsm
+
+import (
+	"bytes"
+	"cmp"
+	"io"
+	"reflect"
+)
+
+// A layer uses only the layers below it, see doc.go. Where it must ask or tell a higher one, it
+// calls a joint in this file.
+
+// needs returns the oldest format that expresses cmd. If a field needs that format, it also
+// returns the field's name in the API.
+func needs(cmd Command) (format uint8, field string) {
+	d := declared(kindOf(cmd))
+	format = d.format
+	if c, ok := cmd.(FinalizeFormat); ok {
+		format = max(format, c.Format)
+	}
+	if d.format < newestFormat {
+		d.additions.eachNewer(reflect.ValueOf(cmd), d.format, func(f addition, _ reflect.Value) {
+			if f.since > format {
+				format, field = f.since, snake(f.name)
+			}
+		})
+	}
+	return format, field
+}
+
+// checkRecordBounds checks the record of an import, which has bounds of its own.
+func checkRecordBounds(v reflect.Value) error {
+	r, _ := reflect.TypeAssert[Record](v)
+	return r.checkBounds()
+}
+
+// firstRegistration lets the first member of a new deployment make it wait for an import.
+func (s *State) firstRegistration(c RegisterService, m Meta) {
+	if c.AwaitImport && s.clusters.Len() == 0 && s.move == (Move{}) {
+		s.awaitImport(m)
+	}
+}
+
+// siteFound says that a member has reached a site, which may be an old one.
+func (s *State) siteFound(site *Site, svc *Service, m Meta) {
+	s.foundAgain(site.Cluster, site.BackendID, svc.Host, m) //mutant:forgotten-site-follows
+	if site.Seen.InUse {
+		s.foundOpen(site.Cluster, site.BackendID, svc.Host, m)
+	}
+}
+
+// sitesReported says that the state has all of a member's report on the sites of its cluster.
+func (s *State) sitesReported(cluster string, m Meta) { s.passFormerTokens(cluster, m) }
+
+// storesData reports whether a cluster has volumes or groups.
+func (s *State) storesData(cluster string) bool {
+	return s.VolumesIn(cluster) > 0 || s.hasGroups(cluster)
+}
+
+// removable returns why a service cannot be removed, or nil. It does not look for a
+// failover.
+func (s *State) removable(svc *Service) *Refusal {
+	return DeleteService{Host: svc.Host, Registered: svc.Registered}.unused(s, svc)
+}
+
+// serves rejects a request for new work while its cluster cannot do it.
+func (s *State) serves(cl *Cluster) error {
+	if f, ok := s.unfinished(cl.Name); ok && f.Phase != Switching {
+		return failingOver(f)
+	}
+	if err := s.refuseAhead(cl.Name); err != nil {
+		return err
+	}
+	switch {
+	case cl.Held:
+		return refuseField(ErrHeld, ClusterHeld, "cluster", cl.Name)
+	case cl.Frozen:
+		return refuseField(ErrFrozen, ClusterFrozen, "cluster", cl.Name)
+	}
+	return nil
+}
+
+// promotion returns the id of the failover that promotes a cluster's volumes now, if any.
+func (s *State) promotion(cluster string) (failover string, ok bool) {
+	f, _ := deref(s.unfinished(cluster))
+	return f.ID, f.Phase == Promoting
+}
+
+// failsOverAlone reports whether a failover of only this group is before its switch.
+func (s *State) failsOverAlone(g *Group) bool {
+	f, ok := s.unfinished(g.Cluster)
+	return ok && f.Group == g.ID && f.Phase != Switching
+}
+
+// withRun admits a new request. It begins the failover, or the run that will.
+func (c RequestFailover) withRun(s *State, cl *Cluster, m Meta) error {
+	if old, ok := s.runs.Get(c.ID); ok {
+		return c.repeats(old)
+	}
+	if err := cmp.Or(c.admit(s, cl), s.checkRun(c)); err != nil {
+		return err
+	}
+	c.open(s, cl, m) //mutant:switching-failover-ended-by-a-refused-request
+	return nil
+}
+
+// cancelRun aborts a failover that has no record, because its run has not come to it.
+func (c AbortFailover) cancelRun(s *State, m Meta) error {
+	if r, _ := s.Run(c.ID); r.Kind != RunFailover {
+		return refuseField(ErrNotFound, FailoverNotFound, "failover", c.ID)
+	}
+	return CancelRun{ID: c.ID}.apply(s, m)
+}
+
+// Resting reports whether drivers must leave the storage alone, because Cinder may be using it.
+// That includes a check that has ended with findings: the operator may give up there.
+func (s *State) Resting() bool {
+	if s.move.Phase == MoveChecking {
+		return s.findings.Len() > 0 && s.unchecked() == ""
+	}
+	return s.move.Phase == MoveImporting || s.move.Phase == MoveExported
+}
+
+// voidChecks takes an import back to before its finish, if it is being checked.
+func (s *State) voidChecks(m Meta) {
+	if s.move.Phase == MoveChecking {
+		s.forgetChecks()
+		s.enter(MoveImporting, "", m)
+	}
+}
+
+// refuseMoving rejects a command that must wait until the deployment serves. A command that is
+// not named here must.
+func (s *State) refuseMoving(cmd Command) error {
+	if s.move.Phase == "" {
+		return nil
+	}
+	switch cmd.(type) {
+	case ImportRecords, FinishImport, OpenImport, BeginExport, EndExport, CancelExport,
+		RegisterNode, RemoveNode, SetVote, SetAutopilot, FinalizeFormat, RecordRequest,
+		RegisterService, DeleteService, RemoveCluster, ForgetSite, ofService,
+		SettleResults, MoveOperations, FreeLocks, ReportQuorum, AdvanceWebhook, StrikeServerEvents:
+		return nil
+	}
+	return s.Moving() //mutant:writes-during-a-move
+}
+
+// uploaded reads the state backup whose parts are in s. It has records of every layer.
+func (s *State) uploaded() (deployment string, from *State, err error) {
+	var parts []io.Reader
+	for part := range values(s.parts) {
+		parts = append(parts, bytes.NewReader(part.Part))
+	}
+	about, from, err := ReadBackup(io.MultiReader(parts...))
+	return about.Deployment, from, err
+}

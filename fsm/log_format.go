@@ -1,0 +1,71 @@
+package fsm
+
+import (
+	"cmp"
+	"fmt"
+	"reflect"
+
+	"github.com/lockstep-storage/lockstep/fsm/internal/build"
+)
+
+// newestFormat is the newest log format that this source knows. To add a command or a
+// field after a release, raise it, and name the new format where the command or field is
+// declared: in the table of commands, or in the tag "since" of the field.
+const newestFormat uint8 = 4
+
+// Format is the newest log and snapshot format that this build reads. What it writes is in
+// the format that the deployment has finalized, see [State.Format].
+const Format = newestFormat - build.FormatsBehind
+
+// FormatError is the error for a log entry or a snapshot in a format that this build does
+// not read.
+type FormatError struct {
+	Found uint8
+	Reads uint8 // the newest format that this build reads
+}
+
+// Error implements error.
+func (e *FormatError) Error() string {
+	return fmt.Sprintf("log format %d is newer than format %d, the newest that this release reads: start the release that the other nodes run", e.Found, e.Reads)
+}
+
+// Unwrap makes errors.Is(err, ErrInvalid) true.
+func (*FormatError) Unwrap() error { return ErrInvalid }
+
+// Format returns the finalized format. Every node of the deployment reads it, and the log
+// contains no newer one. So an earlier release can continue with the same data directory
+// if it reads this format.
+func (s *State) Format() uint8 { return s.format }
+
+// Supports returns an error if cmd, or a field that it uses, is newer than the finalized
+// format.
+func (s *State) Supports(cmd Command) error {
+	if _, raises := cmd.(FinalizeFormat); raises {
+		return nil
+	}
+	if format, field := needs(cmd); format > s.format { //mutant:newer-field-proposed
+		what := cmp.Or(field, reflect.TypeOf(cmd).Name())
+		return refuseField(ErrNotFinalized, FormatNotFinalized, field, "", what, format, s.format)
+	}
+	return nil
+}
+
+// FinalizeFormat allows commands and fields of a newer format. The leader proposes it once
+// every node reads that format. A release that does not read it stops at this entry.
+type FinalizeFormat struct {
+	Format uint8 `cbor:"1,keyasint"`
+}
+
+func (c FinalizeFormat) apply(s *State, m Meta) error {
+	if c.Format <= s.format {
+		return refuseField(ErrStale, FormatFinalized, "format", c.Format, s.format)
+	}
+	if c.Format < 3 || s.has(recordsSites) {
+		s.format = c.Format
+		return nil
+	}
+	s.recordSites(m)
+	s.format = c.Format
+	s.placeStaged()
+	return nil
+}

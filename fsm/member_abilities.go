@@ -1,0 +1,91 @@
+package fsm
+
+import "slices"
+
+// DefaultZone is the availability zone of a backend that names none.
+const DefaultZone = "nova"
+
+// MaxCapabilities is how many capabilities a member may report. Each text has up to 255 characters.
+const MaxCapabilities = 512
+
+// Abilities says what a member offers. It is in the log so that all nodes place volumes alike.
+type Abilities struct {
+	Capabilities []KeyValue `cbor:"1,keyasint,omitempty" items:"512"` // by Cinder's names; a key may have several values
+	Zones        []KeyValue `cbor:"2,keyasint,omitempty"`             // by backend id; other sites have that of the primary
+
+	// The optional calls of its driver.
+	Images          bool `cbor:"3,keyasint,omitempty"`
+	Revert          bool `cbor:"4,keyasint,omitempty"`
+	ManageSnapshots bool `cbor:"5,keyasint,omitempty"`
+	GroupSnapshots  bool `cbor:"6,keyasint,omitempty"` // of one instant
+	Drill           bool `cbor:"7,keyasint,omitempty"`
+}
+
+// Equal reports whether two reports say the same. Either may be nil.
+func (a *Abilities) Equal(b *Abilities) bool {
+	if a == nil || b == nil {
+		return a == b
+	}
+	return slices.Equal(a.Capabilities, b.Capabilities) && slices.Equal(a.Zones, b.Zones) &&
+		a.Images == b.Images && a.Revert == b.Revert && a.ManageSnapshots == b.ManageSnapshots && a.GroupSnapshots == b.GroupSnapshots &&
+		a.Drill == b.Drill
+}
+
+// ReportAbilities replaces what a member offers. Repeating the command is harmless.
+type ReportAbilities struct {
+	Host      string    `cbor:"1,keyasint"`
+	Abilities Abilities `cbor:"2,keyasint"`
+}
+
+func (c ReportAbilities) service() string { return c.Host }
+
+func (c ReportAbilities) apply(s *State, m Meta) error {
+	svc, ok := s.Service(c.Host)
+	if !ok {
+		return serviceNotFound(c.Host)
+	}
+	if !svc.Abilities.Equal(&c.Abilities) {
+		svc.Abilities, svc.AbilitiesIndex = &c.Abilities, m.Index
+		s.putService(&svc, m)
+	}
+	return nil
+}
+
+// Abilities returns what a cluster offers, if a member has reported it. The newest report gives the
+// capabilities and zones, so a lost member cannot keep old ones. An optional call must be in every
+// report, because any member may come to owe it.
+func (s *State) Abilities(cluster string) (all Abilities, reported bool) {
+	var newest uint64
+	for svc := range s.Members(cluster) {
+		a := svc.Abilities
+		if a == nil {
+			continue
+		}
+		if !reported {
+			all, reported = *a, true
+		}
+		if svc.AbilitiesIndex > newest {
+			all.Capabilities, all.Zones, newest = a.Capabilities, a.Zones, svc.AbilitiesIndex
+		}
+		all.Images, all.Revert = all.Images && a.Images, all.Revert && a.Revert
+		all.ManageSnapshots, all.GroupSnapshots = all.ManageSnapshots && a.ManageSnapshots, all.GroupSnapshots && a.GroupSnapshots
+		all.Drill = all.Drill || a.Drill // the steps of a drill go only to members that can
+	}
+	return all, reported
+}
+
+// Zone returns the availability zone of a cluster's site, or of its active site if site is empty.
+func (s *State) Zone(cluster, site string) string {
+	if cl, ok := s.clusters.Get(cluster); ok && site == "" {
+		site = cl.ActiveBackendID
+	}
+	offered, _ := s.Abilities(cluster)
+	for _, wanted := range [...]string{site, DefaultBackendID} {
+		for _, zone := range offered.Zones {
+			if zone.Key == wanted && zone.Value != "" {
+				return zone.Value
+			}
+		}
+	}
+	return DefaultZone
+}

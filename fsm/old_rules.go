@@ -1,0 +1,47 @@
+package fsm
+
+// rule is a behaviour that older logs lack, and must replay without. Its value is the log format
+// that brought it. To read today's rules, take each [State.has] as true.
+type rule uint8
+
+// The rules. Those of format 1 came after the release df4a9ef, see old_format1.go.
+const (
+	remembersClaims     rule = 1 // a cluster lists the claims of its epoch
+	blamesStuckDriver   rule = 1 // a failover that is given up names a stuck driver
+	namesBrokenDriver   rule = 1 // a silent member's error says that it has no driver
+	closesMemberList    rule = 1 // a failover that has ended lists no further member
+	keepsAttempts       rule = 1 // a failover keeps its attempts and reports
+	succeedsSwitch      rule = 1 // a request need not wait until all members have switched
+	excusesDeleted      rule = 1 // a volume that is being deleted cannot miss a failover
+	ordersFreezes       rule = 1 // the member that owes a freeze also gets the thaw
+	stepsBackOutOfReach rule = 1 // an attach or detach can be called off while its volume is out of reach
+	migratesServers     rule = 1 // a server can attach its volume a second time
+	followsAttachments  rule = 1 // the remaining attachments decide the status
+	checksInUse         rule = 1 // only an attached volume can be set to in-use
+	prefersAbleMembers  rule = 1 // operations go to a member that can work
+	marksUncreated      rule = 1 // no failover promotes a volume whose creation has failed
+	reservesQuota       rule = 1 // an operation reserves the quota that it will use
+	sparesLostVolumes   rule = 1 // no member works on a volume that is out of reach
+	retypesMultiattach  rule = 1 // a retype changes how many servers can use the volume
+	keepsUsedTypes      rule = 1 // a type in use cannot be deleted
+
+	keepsEvents       rule = 2 // for webhooks
+	keepsFailures     rule = 2 // the state knows why a volume is in error
+	givesUpHarmlessly rule = 2 // a failover that no member has begun leaves the cluster as it was
+	hasOneLayout      rule = 2 // see old_format1.go
+	namesUnreplicated rule = 2 // a failover names the volumes that it leaves behind
+	distrustsForeign  rule = 2 // a foreign member binds no site
+
+	recordsSites          rule = 3 // records say where the newest data are; see old_format2.go
+	detachesOutOfReach    rule = 3 // a server can leave a volume that is out of reach
+	keepsStrayAttachments rule = 3 // a server may leave attachments behind
+	ordersBatches         rule = 3 // one entry can create several records
+	resetsGroupsFreely    rule = 3 // an administrator can set a group to creating or updating
+	tellsServers          rule = 3 // Nova hears of the end of an operation
+
+	forgivesLapses  rule = 4 // an attempt that lost only its lease has not failed
+	expiresRequests rule = 4 // G20
+)
+
+// has reports whether a rule applies.
+func (s *State) has(r rule) bool { return r == 1 && !s.oldRules() || r > 1 && s.format >= uint8(r) }

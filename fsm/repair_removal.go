@@ -1,0 +1,180 @@
+package fsm
+
+import (
+	"slices"
+	"strings"
+)
+
+// DeleteService forgets a service. The state rejects it during a failover of the
+// service's cluster, and while anything depends on the service. For a lost node, see
+// [DeleteService.Lost]. Only the leader knows whether the service's lease has expired. It
+// proposes the command after that, with the term in which it looked.
+//
+// The removal of the last member also removes the cluster, unless the cluster has volumes
+// or groups, or has ever switched. In that case, it keeps its site and its epoch for
+// future members (G2).
+type DeleteService struct {
+	Host string `cbor:"1,keyasint"`
+	Term uint64 `cbor:"2,keyasint"`
+
+	// Registered is the [Service.Registered] of the service to remove. A late removal
+	// therefore spares a service that has been registered again.
+	Registered uint64 `cbor:"3,keyasint,omitempty"`
+
+	// Lost says that the service's node is removed for good. Operations that no other
+	// member can take over end with an error. The volumes of the last member stay.
+	Lost bool `cbor:"4,keyasint,omitempty"`
+}
+
+func (c DeleteService) apply(s *State, m Meta) error {
+	svc, ok := s.services.Get(c.Host)
+	if !ok {
+		return serviceNotFound(c.Host)
+	}
+	if c.Term != m.Term {
+		return overtaken()
+	}
+	cluster := svc.ClusterName()
+	if f, ok := s.unfinished(cluster); ok {
+		return failingOver(f)
+	}
+	if err := c.unused(s, svc); err != nil {
+		return err
+	}
+	s.abandon(c.Host, m)
+	s.dropLocks(c.Host)
+	s.services.Delete(c.Host)
+	s.members.Delete(childKey(cluster, c.Host))
+	if cl, ok := s.clusters.Get(cluster); ok && cl.Epoch == 1 && !cl.Held && s.keeps(cluster) == nil && s.memberOr(cluster, "") == "" {
+		s.forgetCluster(cluster)
+	}
+	return nil
+}
+
+// unused rejects the removal of a service on which something depends.
+func (c DeleteService) unused(s *State, svc *Service) *Refusal {
+	other := s.hasOther(svc.ClusterName(), c.Host)
+	switch {
+	case s.owesAny(c.Host) && (other || !c.Lost):
+		return refuseField(ErrConflict, ServiceOwesOperations, "host", c.Host)
+	case c.Lost:
+		return nil
+	case c.Registered != svc.Registered && svc.Registered != 0: //mutant:late-removal-of-a-service
+		return refuseField(ErrConflict, ServiceRegisteredAgain, "host", c.Host)
+	case svc.Stuck:
+		return svc.StuckReason()
+	case !other && s.keeps(svc.ClusterName()) != nil: //mutant:last-service-of-volumes-removed
+		return refuseField(ErrConflict, ServiceIsLast, "host", c.Host).because(s.keeps(svc.ClusterName()))
+	}
+	return nil
+}
+
+// RemoveCluster forgets a cluster, its site, its epoch, and the bindings of its sites to
+// storage. The state rejects it while the cluster has a service, a volume, a group or an
+// unfinished failover. Its last failovers stay in the history.
+type RemoveCluster struct {
+	Cluster string `cbor:"1,keyasint"`
+}
+
+func (c RemoveCluster) apply(s *State, m Meta) error {
+	if _, ok := s.clusters.Get(c.Cluster); !ok {
+		return clusterNotFound(c.Cluster)
+	}
+	if f, ok := s.unfinished(c.Cluster); ok {
+		return failingOver(f)
+	}
+	if host := s.memberOr(c.Cluster, ""); host != "" { //mutant:cluster-removed-with-services
+		svc, _ := s.services.Get(host)
+		if err := s.removable(svc); err != nil {
+			return err
+		}
+		return refuseField(ErrConflict, ClusterHasService, "cluster", c.Cluster, host, svc.Node)
+	}
+	if kept := s.keeps(c.Cluster); kept != nil { //mutant:cluster-removed-with-volumes
+		return kept
+	}
+	s.forgetCluster(c.Cluster)
+	s.voidChecks(m) // it would come back without its imported site
+	return nil
+}
+
+// keeps returns why a cluster must stay: its volumes or its groups. It returns nil if the
+// cluster has neither.
+func (s *State) keeps(cluster string) *Refusal {
+	switch volumes := s.VolumesIn(cluster); {
+	case volumes > 0:
+		return refuseField(ErrConflict, ClusterHasVolumes, "cluster", cluster, volumes)
+	case s.hasGroups(cluster):
+		return refuseField(ErrConflict, ClusterHasGroups, "cluster", cluster)
+	}
+	return nil
+}
+
+// forgetCluster forgets a cluster that nothing depends on.
+func (s *State) forgetCluster(cluster string) {
+	s.clusters.Delete(cluster)
+	s.unbindAll(cluster)
+	s.forgetOldSites(cluster)
+	s.forgetInitiators(cluster)
+	s.forgetRuns(cluster)
+}
+
+// ForgetSite removes the binding of a site whose storage was replaced, so that the next
+// report binds the site again. Nothing is due any more at an old site, see [OldSite]. But if
+// a member finds storage there again, it closes it, because that storage does not follow the
+// active site. The state rejects the command for the active site while a member works on it,
+// and for an old site that accepts writes.
+type ForgetSite struct {
+	Cluster   string `cbor:"1,keyasint"`
+	BackendID string `cbor:"2,keyasint"`
+}
+
+func (c ForgetSite) apply(s *State, m Meta) error {
+	cl, ok := s.clusters.Get(c.Cluster)
+	if !ok {
+		return clusterNotFound(c.Cluster)
+	}
+	key := childKey(c.Cluster, c.BackendID)
+	site, ok := s.sites.Get(key)
+	old, left := s.oldSites.Get(key)
+	if !ok && !left {
+		var bound []string
+		for site := range s.Sites(c.Cluster) {
+			bound = append(bound, site.BackendID)
+		}
+		return refuseField(ErrNotFound, SiteNotBound, "backend_id", c.BackendID, c.Cluster).allowing(bound...)
+	}
+	if f, ok := s.unfinished(c.Cluster); ok {
+		return failingOver(f)
+	}
+	if left && old.State == OldSiteOpen { //mutant:open-site-forgotten
+		return old.unprotected() // its storage is still there, and nothing else would close it
+	}
+	if ok && c.BackendID == cl.ActiveBackendID {
+		if err := s.refuseUsers(site); err != nil {
+			return err
+		}
+	}
+	s.unbind(key)
+	if left {
+		s.putOldSite(&OldSite{Cluster: c.Cluster, BackendID: old.BackendID, State: OldSiteForgotten, LeftAt: old.LeftAt}, m)
+	}
+	return nil
+}
+
+// refuseUsers returns a refusal if members work on the storage of an active site.
+func (s *State) refuseUsers(site *Site) error {
+	var users []string
+	for svc := range s.Members(site.Cluster) {
+		if svc.found(site.BackendID) == site.Identity {
+			users = append(users, svc.Host)
+		}
+	}
+	if len(users) == 0 {
+		return nil
+	}
+	if err := s.refuseAhead(site.Cluster); err != nil {
+		return err // no failover is possible before an operator adopts the storage
+	}
+	return refuseField(ErrConflict, SiteInUse, "backend_id", site.BackendID, site.Cluster, strings.Join(slices.Sorted(slices.Values(users)), ", "))
+}

@@ -1,0 +1,266 @@
+package fsm
+
+import (
+	"cmp"
+	"slices"
+	"strings"
+)
+
+// Awaits reports whether the return of a site makes another survey due.
+func (sv Survey) Awaits(site string) bool {
+	return slices.Contains(strings.Split(sv.Unseen, "\n"), site)
+}
+
+// askSurvey makes a survey due. From is empty unless the storage has moved from that site. The
+// cluster must be a copy.
+func (s *State) askSurvey(cl *Cluster, from string, index uint64) {
+	if s.has(recordsSites) && !s.move.Phase.inward() && s.storesData(cl.Name) {
+		from = cmp.Or(cl.Survey.From, from)
+		cl.Survey = Survey{AskedIn: index, Moved: from != "", From: from}
+	}
+}
+
+// GroupFound says at which site the storage has a replication group open.
+type GroupFound struct {
+	ID   string `cbor:"1,keyasint"`
+	Site string `cbor:"2,keyasint,omitempty"` // empty: at none of the sites that answer
+}
+
+// VolumeFound says where the storage has the newest data of a volume.
+type VolumeFound struct {
+	VolumeUpdate
+
+	ID         string `cbor:"1,keyasint"`
+	Site       string `cbor:"2,keyasint,omitempty"` // empty: at none of the sites that answer
+	Closed     bool   `cbor:"3,keyasint,omitempty"` // only a failover to Site makes it writable
+	Size       int64  `cbor:"4,keyasint,omitempty"` // GiB; 0 if the driver does not know
+	Replicated *bool  `cbor:"5,keyasint,omitempty"` // nil if the driver does not know
+}
+
+// SnapshotFound says whether a site has a snapshot.
+type SnapshotFound struct {
+	ID     string `cbor:"1,keyasint"`
+	Site   string `cbor:"2,keyasint"`
+	Absent bool   `cbor:"3,keyasint,omitempty"`
+}
+
+// ReportFound corrects records by what a member has found on the storage. A survey takes as many
+// of these commands as it needs, the groups first. Without a survey it only names snapshots.
+type ReportFound struct {
+	Host      string          `cbor:"1,keyasint"`
+	Epoch     uint64          `cbor:"2,keyasint"`           // under which the driver was asked
+	Survey    uint64          `cbor:"3,keyasint,omitempty"` // see [Survey.AskedIn]
+	Unreached []string        `cbor:"4,keyasint,omitempty"` // sites that did not answer
+	Groups    []GroupFound    `cbor:"5,keyasint,omitempty" items:"2000"`
+	Volumes   []VolumeFound   `cbor:"6,keyasint,omitempty" items:"2000"`
+	Snapshots []SnapshotFound `cbor:"7,keyasint,omitempty" items:"2000"`
+	Done      bool            `cbor:"8,keyasint,omitempty"` // the survey ends
+	Returned  string          `cbor:"9,keyasint,omitempty"` // a site that answers again, see [Survey.Awaits]
+}
+
+func (c ReportFound) service() string { return c.Host }
+
+func (c ReportFound) apply(s *State, m Meta) error {
+	cl, err := c.cluster(s)
+	if err != nil {
+		return err
+	}
+	for _, found := range c.Groups {
+		if g, changed := c.group(s, cl, found, m); changed {
+			s.putGroup(g, m)
+		}
+	}
+	for _, found := range c.Volumes {
+		if v, changed := c.volume(s, cl, found); changed {
+			s.putFound(v, m)
+		}
+	}
+	for _, found := range c.Snapshots {
+		if sn, changed := s.foundSnapshot(cl, found); changed {
+			s.putSnapshot(sn, m)
+		}
+	}
+	c.advance(s, new(*cl), m)
+	return nil
+}
+
+// advance ends the survey of a cluster, or makes the next one due. The cluster must be a copy.
+func (c ReportFound) advance(s *State, cl *Cluster, m Meta) {
+	switch {
+	case c.Done:
+		cl.Survey = Survey{Unseen: strings.Join(c.Unreached, "\n")}
+	case c.Returned != "" && cl.Survey.Awaits(c.Returned):
+		cl.Survey = Survey{}
+		s.askSurvey(cl, "", m.Index) //mutant:returned-site-not-surveyed
+	default:
+		return
+	}
+	s.putCluster(cl, m)
+}
+
+// cluster returns the cluster of the report, unless the storage may have changed since.
+func (c ReportFound) cluster(s *State) (*Cluster, error) {
+	svc, ok := s.services.Get(c.Host)
+	if !ok {
+		return nil, serviceNotFound(c.Host)
+	}
+	cl, ok := s.clusters.Get(svc.ClusterName())
+	if !ok || cl.Epoch != c.Epoch { //mutant:finding-of-another-epoch
+		return nil, refuse(ErrStale, EpochNotCommitted, c.Epoch)
+	}
+	if c.Survey == 0 && !c.Done && len(c.Groups)+len(c.Volumes) == 0 {
+		return cl, nil
+	}
+	if f, ok := s.unfinished(cl.Name); c.Survey == 0 || c.Survey != cl.Survey.AskedIn || cl.Held || ok && f.Phase != Switching {
+		return nil, overtaken()
+	}
+	return cl, nil
+}
+
+// News returns a report without the findings that would change nothing.
+func (s *State) News(c ReportFound) ReportFound {
+	cl, err := c.cluster(s)
+	if err != nil {
+		return c // the state will refuse it
+	}
+	c.Groups = changing(c.Groups, func(f GroupFound) (*Group, bool) { return c.group(s, cl, f, Meta{}) })
+	c.Volumes = changing(c.Volumes, func(f VolumeFound) (*Volume, bool) { return c.volume(s, cl, f) })
+	c.Snapshots = changing(c.Snapshots, func(f SnapshotFound) (*Snapshot, bool) { return s.foundSnapshot(cl, f) })
+	return c
+}
+
+func changing[F, R any](findings []F, correct func(F) (R, bool)) (news []F) {
+	for _, f := range findings {
+		if _, changed := correct(f); changed {
+			news = append(news, f)
+		}
+	}
+	return news
+}
+
+// unseen returns the site that must have what was not found: the first of the likely ones
+// that did not answer, or else any that did not. It is empty if all have answered.
+func (c ReportFound) unseen(likely ...string) string {
+	for _, site := range slices.Concat(likely, c.Unreached) {
+		if slices.Contains(c.Unreached, site) {
+			return site
+		}
+	}
+	return ""
+}
+
+// group returns the corrected record of a group.
+func (c ReportFound) group(s *State, cl *Cluster, found GroupFound, m Meta) (_ *Group, changed bool) {
+	g, err := s.editGroup(found.ID)
+	if err != nil || g.Cluster != cl.Name || !g.Replicated {
+		return nil, false
+	}
+	was := cl.siteOf(g).backend
+	site := cmp.Or(found.Site, c.unseen(was, cl.Survey.From), was)
+	if site == was || !cl.Survey.Moved && slices.Contains(c.Unreached, was) { // the site that answers may have been left open
+		return nil, false
+	}
+	g.Switch = GroupSwitch{BackendID: intern(site), Epoch: cl.Epoch, At: m.At, Own: true}
+	return g, true
+}
+
+// volume returns the corrected record of a volume. An operation that is owed decides by itself.
+func (c ReportFound) volume(s *State, cl *Cluster, found VolumeFound) (_ *Volume, changed bool) {
+	v, _, err := s.editVolume(found.ID)
+	if err != nil || v.clusterName() != cl.Name || v.busy() || v.unadopted() {
+		return nil, false
+	}
+	was, active := v.facts(), cl.siteOf(s.replicaGroup(v)).backend
+	elsewhere := c.unseen(v.BackendID, cl.Survey.From)
+	switch {
+	case slices.Contains(c.Unreached, active), v.Uncreated && (found.Site == "" || s.refusedByDriver(v.ID, "") || s.failedInCinder(v)):
+	case !cl.Survey.Moved && c.older(v, found, active):
+	case found.Site != "":
+		v.takeFound(found, active)
+	case elsewhere != "": //mutant:unseen-volume-declared-empty
+		v.BackendID = intern(elsewhere)
+	default:
+		v.loseData()
+	}
+	return v, v.facts() != was
+}
+
+// older reports whether the driver found an older copy of a volume that only one site has. If
+// that site had an unreplicated volume, the driver would prefer it to a closed copy, and to any
+// copy if the site is active.
+func (c ReportFound) older(v *Volume, found VolumeFound, active string) bool {
+	if v.BackendID == "" || found.Site == "" || found.Site == v.BackendID {
+		return false
+	}
+	return v.Replicated || slices.Contains(c.Unreached, v.BackendID) || !found.Closed && v.BackendID != active
+}
+
+// takeFound gives a volume what the storage says about it. Active is the site that it follows.
+func (v *Volume) takeFound(found VolumeFound, active string) {
+	if v.Uncreated {
+		v.Status, v.Uncreated, v.Nominal = StatusAvailable, false, false
+		if v.Partial { //mutant:half-copied-volume-found-whole
+			v.Status = StatusError
+		}
+	}
+	if found.Size > 0 {
+		v.Size = found.Size
+	}
+	if found.Replicated != nil {
+		v.Replicated = *found.Replicated
+	}
+	v.BackendID = intern(found.Site)
+	if v.Replicated && found.Site == active && !found.Closed {
+		v.BackendID, v.FailedEpoch = "", 0
+	}
+	v.update(found.VolumeUpdate)
+}
+
+// loseData records that no site has the data of a volume.
+func (v *Volume) loseData() {
+	v.Copying = false
+	v.Status, v.Uncreated, v.Nominal, v.BackendID, v.FailedEpoch = StatusError, true, false, "", 0 //mutant:volume-without-data-looks-whole
+}
+
+// putFound stores a volume whose status was corrected, and keeps it in use for its servers.
+func (s *State) putFound(v *Volume, m Meta) {
+	if v.Status == StatusAvailable && s.attached(v.ID) {
+		v.Status = StatusInUse
+		s.followAttachments(v)
+	}
+	if f, ok := s.failureOf(v.ID, ""); ok && f.Why.Reason == OperationAbandoned {
+		s.forgetFailure(v.ID, "")
+	}
+	s.putVolume(v, m)
+}
+
+// refusedByDriver reports whether a driver has failed to create a volume or a snapshot. What the
+// storage has under that name may then be incomplete.
+func (s *State) refusedByDriver(volume, snapshot string) bool {
+	f, ok := s.failureOf(volume, snapshot)
+	return ok && f.Why.Reason != OperationAbandoned && (f.Kind == OpCreateVolume || f.Kind == OpCreateSnapshot)
+}
+
+// failedInCinder is like refusedByDriver for a volume that was imported as uncreated.
+func (s *State) failedInCinder(v *Volume) bool {
+	return v.Nominal && s.move.Imported && v.Index < firstOwnPlace
+}
+
+// foundSnapshot returns the corrected record of a snapshot.
+func (s *State) foundSnapshot(cl *Cluster, found SnapshotFound) (_ *Snapshot, changed bool) {
+	old, ok := s.snapshots.Get(found.ID)
+	if !ok || old.busy() || old.Reference != "" || len(old.AbsentAt) >= maxSites && found.Absent {
+		return nil, false
+	}
+	if cluster, _ := s.clusterOfVolume(old.VolumeID); cluster != cl.Name {
+		return nil, false
+	}
+	sn := new(*old)
+	sn.AbsentAt = slices.DeleteFunc(slices.Clone(old.AbsentAt), func(site string) bool { return site == found.Site })
+	if found.Absent {
+		sn.AbsentAt = append(sn.AbsentAt, intern(found.Site))
+	} else if _, failed := s.failureOf(sn.VolumeID, sn.ID); sn.Status == StatusError && !sn.Nominal && !failed {
+		sn.Status = StatusAvailable // a restore took it for deleted
+	}
+	return sn, sn.Status != old.Status || len(sn.AbsentAt) != len(old.AbsentAt)
+}

@@ -1,0 +1,258 @@
+package fsm
+
+import (
+	"cmp"
+	"slices"
+	"time"
+)
+
+// fenceLasts is for how long after a failover its dead hosts pass to a run that follows it. Later,
+// somebody may have powered them on again.
+const fenceLasts = time.Hour
+
+// serversLast is for how long the servers that a run has given up pass to the run of another switch.
+const serversLast = 24 * time.Hour
+
+// PlannedSteps returns the steps of the run that a request would open now, or nil if it would open none.
+func (s *State) PlannedSteps(c RequestFailover) []Step {
+	cl, ok := s.clusters.Get(c.Cluster)
+	if !ok || c.Group != "" {
+		return nil
+	}
+	o := c.options(s, cl)
+	programs := func(kind StepKind) []Step {
+		if c.idle(s, cl) || kind == StepFence && c.target(s) == cl.ActiveBackendID { // it would fence the target
+			return nil
+		}
+		return s.programs(cl.Name, kind)
+	}
+	failover := []Step{builtIn(StepFailover)}
+	steps := slices.Concat(failover, programs(StepFence), o.steps(StepList))
+	if c.Mode == Planned && !c.idle(s, cl) {
+		steps = slices.Concat(programs(StepBefore), o.steps(StepList, StepStop), failover)
+	}
+	if steps = slices.Concat(steps, programs(StepAfter), o.steps(StepMove, StepEnable)); len(steps) == 1 {
+		return nil
+	}
+	return steps
+}
+
+// steps returns those of some built-in steps that the options ask for.
+func (o RunOptions) steps(kinds ...StepKind) (steps []Step) {
+	for _, kind := range kinds {
+		if o.Servers && kind.needsNova() || o.Enable && kind == StepEnable {
+			steps = append(steps, builtIn(kind))
+		}
+	}
+	return steps
+}
+
+// idle reports whether the failover would be done at once, because its target is in use.
+func (c RequestFailover) idle(s *State, cl *Cluster) bool {
+	return s.switchesNothing(c.record(s, cl, Meta{}), cl)
+}
+
+// overrides reports whether the request supersedes any open run.
+func (c RequestFailover) overrides(s *State, cl *Cluster) bool {
+	return c.Mode == Forced && !c.idle(s, cl)
+}
+
+// options returns what the request asks for. If it overrides a run that is at work on servers, it
+// takes these over unasked: nothing else would start them again.
+func (c RequestFailover) options(s *State, cl *Cluster) RunOptions {
+	o, _ := deref(c.Run, true)
+	if open, _ := s.OpenRun(cl.Name); !o.Servers && open.Options.Servers && !open.yields() && c.overrides(s, cl) {
+		o.Servers, o.Leave = true, open.Options.Leave
+	}
+	return o
+}
+
+// checkRun returns why the state would refuse a request because of its run, or of an open one.
+func (s *State) checkRun(c RequestFailover) error {
+	cl, ok := s.clusters.Get(c.Cluster)
+	o, _ := deref(c.Run, true)
+	asks := o.Servers || o.Enable
+	switch {
+	case !o.Servers && len(o.LostHosts)+len(o.Leave) > 0:
+		return refuse(ErrInvalid, RunWithoutServers)
+	case c.Group != "" && asks:
+		return refuseField(ErrInvalid, RunOfGroup, "group", c.Group)
+	case !ok, c.Group != "", !asks && c.idle(s, cl), c.overrides(s, cl):
+		return nil
+	}
+	return s.admitRun(cl.Name, o)
+}
+
+func (s *State) admitRun(cluster string, o RunOptions) error {
+	if open, ok := s.OpenRun(cluster); ok && !open.yields() {
+		return open.inTheWay()
+	}
+	if o.Servers && !s.HasNova(cluster) {
+		return refuseField(ErrConflict, RunWithoutNova, "cluster", cluster)
+	}
+	return nil
+}
+
+func (r *Run) inTheWay() error {
+	if r.Drill != nil {
+		return refuseField(ErrConflict, DrillOpen, "cluster", r.Cluster, r.ID)
+	}
+	return refuseField(ErrConflict, RunOpen, "cluster", r.Cluster, r.ID, r.State)
+}
+
+// yields reports whether any new run may supersede r: it has stopped after its switch, and owes no
+// program but a fence.
+func (r *Run) yields() bool {
+	return r.State == RunStopped && !slices.ContainsFunc(r.Steps, func(st Step) bool {
+		return (st.Kind == StepFailover || st.Kind == StepAfter) && !st.State.passed()
+	})
+}
+
+// open begins an admitted failover, or the run that will.
+func (c RequestFailover) open(s *State, cl *Cluster, m Meta) {
+	if !c.idle(s, cl) { //mutant:drill-outlives-a-failover
+		s.cutDrill(cl.Name, RunSuperseded, refuse(ErrConflict, DrillTakenOver, c.ID), m)
+	}
+	steps := s.PlannedSteps(c)
+	if steps == nil {
+		if c.Group == "" && !c.idle(s, cl) {
+			s.supersede(cl.Name, c.ID, m)
+		}
+		c.begin(s, cl, m)
+		return
+	}
+	r := &Run{
+		ID: c.ID, Cluster: cl.Name, Kind: RunFailover, From: cl.ActiveBackendID, Target: c.target(s), Mode: c.Mode,
+		Reason: c.Reason, RequestedBy: c.RequestedBy, Options: c.options(s, cl), Contact: c.Contact, Steps: steps,
+	}
+	if c.idle(s, cl) {
+		r.Mode = Forced // as in a run that follows
+	}
+	if open, ok := s.OpenRun(cl.Name); ok {
+		f, _ := s.Failover(open.Failover)
+		r.Halted = open.Halted && f.SwitchedAt == 0
+	}
+	if steps[0].Kind == StepFailover {
+		r.Failover = r.ID
+		steps[0].enter(StepRunning, nil, m)
+		c.begin(s, cl, m)
+	}
+	s.addRun(r, m)
+}
+
+func (s *State) supersede(cluster, by string, m Meta) {
+	if open, ok := s.OpenRun(cluster); ok {
+		s.abandonRun(open, RunSuperseded, refuse(ErrConflict, RunTakenOver, by), m)
+	}
+}
+
+func (s *State) addRun(r *Run, m Meta) {
+	r.State, r.RequestedAt, r.RequestedIn = RunRunning, m.At, m.Index
+	r.AskedTerm = s.askedIn(m)
+	if r.Options.Servers {
+		r.Servers = s.UnfinishedServers(r.Cluster, r.Kind, m.At)
+	}
+	s.supersede(r.Cluster, r.ID, m)
+	s.putRun(r, m)
+	s.trimRuns(r.Cluster)
+}
+
+// UnfinishedServers returns the servers that a new run would take over from the last one that had any.
+func (s *State) UnfinishedServers(cluster string, kind RunKind, now Time) []RunServer {
+	next := &Run{Kind: kind, RequestedAt: now}
+	cl, _ := s.Cluster(cluster)
+	if f, ok := s.switchOf(cluster, cl.SiteEpoch); ok {
+		next.Failover = f.ID
+	}
+	for r := range s.Runs(0) {
+		if r.Cluster == cluster && r.Options.Servers {
+			return r.bequeath(next)
+		}
+	}
+	return nil
+}
+
+// bequeath returns the servers that r has not settled. Once it has given up, users may start and
+// stop them. So it passes on only those that it has touched, and to another switch not for long.
+func (r *Run) bequeath(next *Run) (servers []RunServer) {
+	atWork := !r.State.Terminal() && !r.yields()
+	valid := next.Kind == RunFollow && next.Failover == r.Failover ||
+		slices.ContainsFunc(r.Steps, func(st Step) bool { return st.Kind.needsNova() && next.RequestedAt.Sub(st.ChangedAt) < serversLast })
+	for _, v := range r.Servers {
+		if !v.State.Settled() && (atWork || valid && v.touched()) {
+			servers = append(servers, v.again())
+		}
+	}
+	return servers
+}
+
+func (v RunServer) touched() bool {
+	return v.Sent != "" || v.State != ServerWaiting && v.State != ServerBlocked
+}
+
+// FollowServers opens a run that moves servers to the site that a cluster uses. Repeating it with
+// the same id is harmless. The state rejects it during a failover, while the gates are held, and
+// while a run is open, unless that has stopped with only fences and servers left.
+type FollowServers struct {
+	ID          string     `cbor:"1,keyasint,omitempty"`
+	Cluster     string     `cbor:"2,keyasint,omitempty"`
+	Options     RunOptions `cbor:"3,keyasint,omitempty"` // Servers is implied
+	Reason      string     `cbor:"4,keyasint,omitempty"`
+	RequestedBy string     `cbor:"5,keyasint,omitempty"`
+}
+
+func (c FollowServers) apply(s *State, m Meta) error {
+	if old, ok := s.runs.Get(c.ID); ok && old.Kind == RunFollow && old.Cluster == c.Cluster {
+		return nil
+	}
+	cl, ok := s.clusters.Get(c.Cluster)
+	if !ok {
+		return refuseField(ErrNotFound, ClusterOrHostNotFound, "cluster", c.Cluster)
+	}
+	c.Options.Servers = true
+	if err := cmp.Or(s.refuseRun(c.ID, cl), s.refuseAhead(cl.Name), s.admitRun(cl.Name, c.Options)); err != nil {
+		return err
+	}
+	r := &Run{
+		ID: c.ID, Cluster: cl.Name, Kind: RunFollow, Target: cl.ActiveBackendID, Mode: Forced,
+		Reason: c.Reason, RequestedBy: c.RequestedBy, Options: c.Options,
+	}
+	open, _ := s.OpenRun(cl.Name)
+	if f, ok := s.switchOf(cl.Name, cl.SiteEpoch); ok {
+		r.Failover, r.From, r.Contact = f.ID, f.From, f.Contact
+		if open.Failover == f.ID && m.At.Sub(f.RequestedAt).Abs() < fenceLasts {
+			r.Fenced = open.Fenced
+		}
+	}
+	if st := open.step(StepEnable); st != nil && st.State == StepWaiting {
+		r.Options.Enable = true
+	}
+	r.Steps = r.Options.steps(StepList, StepMove, StepEnable)
+	s.addRun(r, m)
+	return nil
+}
+
+// refuseRun returns why no run without a failover of its own can open with an id.
+func (s *State) refuseRun(id string, cl *Cluster) error {
+	_, isRun := s.runs.Get(id)
+	_, isFailover := s.failovers.Get(id)
+	switch f, unfinished := s.unfinished(cl.Name); {
+	case id == "" || len(id) > 64:
+		return refuseField(ErrInvalid, FailoverIDInvalid, "id", id)
+	case isRun || isFailover:
+		return refuseField(ErrConflict, FailoverDiffers, "id", id)
+	case unfinished:
+		return failingOver(f)
+	case cl.Held:
+		return refuseField(ErrHeld, ClusterHeld, "cluster", cl.Name)
+	}
+	return nil
+}
+
+// repeats returns an error unless the request is the one that opened a run.
+func (c RequestFailover) repeats(r *Run) error {
+	if r.Kind == RunFailover && r.Cluster == c.Cluster && c.Group == "" && (r.Target == c.Target || c.Target == "") && r.Mode == c.Mode {
+		return nil
+	}
+	return refuseField(ErrConflict, FailoverDiffers, "id", c.ID)
+}

@@ -1,0 +1,73 @@
+package fsm
+
+// Plan returns the commands that the leader should commit next, at most one per cluster.
+// Each is a compare-and-set on the state that led to it. Plan returns nothing if no
+// decision is due, so the leader can call it at any time.
+func (s *State) Plan(o Observation) []Command {
+	var cmds []Command
+	s.clusters.Scan(func(_ string, cl *Cluster) bool {
+		if cmd := s.planCluster(cl, o); cmd != nil {
+			cmds = append(cmds, cmd)
+		}
+		return true
+	})
+	return cmds
+}
+
+// PlanAfter is like Plan, but it also ends the phases that wait only for some reports of members.
+// The log must get these before the decisions. All other decisions ignore the reports.
+// PlanAfter changes s, which must be a copy.
+func (s *State) PlanAfter(reports []Command, o Observation) []Command {
+	var cmds []Command
+	var waiting []*Cluster
+	s.clusters.Scan(func(_ string, cl *Cluster) bool {
+		if cmd := s.planCluster(cl, o); cmd != nil {
+			cmds = append(cmds, cmd)
+		} else if f, ok := s.unfinished(cl.Name); ok && f.Phase != Promoting {
+			waiting = append(waiting, cl)
+		}
+		return true
+	})
+	for _, report := range reports {
+		_ = report.apply(s, Meta{Index: s.index, Term: o.Term}) // the log will reject the same ones
+	}
+	for _, cl := range waiting {
+		switch cmd := s.planCluster(cl, o); cmd.(type) {
+		case Assign, FinishFailover: //mutant:any-decision-before-its-reports
+			cmds = append(cmds, cmd)
+		}
+	}
+	return cmds
+}
+
+func (s *State) planCluster(cl *Cluster, o Observation) Command {
+	if cmd := s.planExpiry(cl, o); cmd != nil {
+		return cmd
+	}
+	if f, ok := s.unfinished(cl.Name); ok {
+		if cmd := s.planFailover(cl, f, o); cmd != nil {
+			return cmd
+		}
+	}
+	if st, ok := s.staged.Get(cl.Name); ok && st.Epoch != 0 {
+		return SettleResults{Cluster: cl.Name, Epoch: st.Epoch, Term: o.Term}
+	}
+	if cmd := s.planFree(cl, o); cmd != nil {
+		return cmd
+	}
+	if cmd := s.planRuns(cl, o); cmd != nil {
+		return cmd
+	}
+	return s.planMove(cl, o)
+}
+
+// planFree frees the locks of a lost member.
+func (s *State) planFree(cl *Cluster, o Observation) (cmd Command) {
+	eachChild(s.locks, cl.Name, func(_ string, l *Lock) bool {
+		if svc, ok := s.services.Get(l.Host); ok && o.LeaseExpired[l.Host] && !svc.Stuck { //mutant:locks-freed-during-a-lease
+			cmd = FreeLocks{Host: l.Host, Term: o.Term}
+		}
+		return cmd == nil
+	})
+	return cmd
+}

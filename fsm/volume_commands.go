@@ -1,0 +1,286 @@
+package fsm
+
+import (
+	"cmp"
+	"slices"
+)
+
+// CreateVolume requests a new volume. Host owes the driver call.
+type CreateVolume struct {
+	Volume Volume `cbor:"1,keyasint"`
+
+	Image Image `cbor:"2,keyasint,omitzero" json:",omitzero" since:"3"` // to fill it with, if it has no other source
+}
+
+func (c CreateVolume) apply(s *State, m Meta) error {
+	v, err := c.admit(s, m)
+	if err != nil {
+		return err
+	}
+	s.addVolume(&v)
+	s.owe(&Operation{Kind: OpCreateVolume, VolumeID: v.ID, Host: v.Host, Cluster: v.clusterName(), Image: c.Image}, m)
+	return nil
+}
+
+// admit returns the first record of the volume, or why it cannot be created.
+func (c CreateVolume) admit(s *State, m Meta) (v Volume, err error) {
+	v = c.Volume
+	v.Reference = ""
+	if err := cmp.Or(v.checkNew(), s.admitVolume(&v, m)); err != nil {
+		return v, err
+	}
+	if v.Partial = c.Image.ID != ""; v.Partial && cmp.Or(v.SnapshotID, v.SourceVolumeID) != "" {
+		return v, refuseField(ErrInvalid, SeveralSources, "image_id", c.Image.ID)
+	}
+	v.ImageMetadata, err = setProperties(nil, c.Volume.ImageMetadata)
+	s.inheritImage(&v)
+	return v, cmp.Or(err, s.joinGroup(&v), s.checkSource(&v), s.checkQuota(&v, Usage{Volumes: 1, Gigabytes: v.Size}))
+}
+
+func (v *Volume) checkNew() error {
+	if err := checkName("id", v.ID); err != nil {
+		return err
+	}
+	if v.Size < 1 {
+		return refuseField(ErrInvalid, VolumeSizeInvalid, "size", v.Size)
+	}
+	return nil
+}
+
+// screen rejects a volume type that was deleted, renamed or changed after the request was checked.
+func (c CreateVolume) screen(s *State) error { return s.screenType(&c.Volume) }
+
+// screenType rejects a new volume of a type that does not exist. A later type of the same
+// name would otherwise take the volume over, with another meaning.
+func (s *State) screenType(v *Volume) error {
+	if _, repeated := s.volumes.Get(v.ID); repeated || v.VolumeType == "" {
+		return nil
+	}
+	t, ok := s.TypeNamed(v.VolumeType)
+	if !ok { //mutant:volume-of-a-deleted-type
+		return refuseField(ErrNotFound, VolumeTypeNotFound, "volume_type", v.VolumeType)
+	}
+	if t.Replicated() && !v.Replicated { // a failover would leave it behind //mutant:unreplicated-volume-of-a-replicated-type
+		return refuseField(ErrConflict, VolumeTypeChanged, "volume_type", v.VolumeType)
+	}
+	return nil
+}
+
+// admitVolume rejects a new volume that its host cannot take now, and fills in the
+// initial fields of an accepted one.
+func (s *State) admitVolume(v *Volume, m Meta) error {
+	if _, ok := s.volumes.Get(v.ID); ok {
+		return refuseField(ErrExists, VolumeExists, "id", v.ID)
+	}
+	if err := s.newRule(s.refuseAdopting(v.ID)); err != nil {
+		return err
+	}
+	svc, ok := s.services.Get(v.Host)
+	if !ok {
+		return serviceNotFound(v.Host)
+	}
+	cl, _ := s.clusters.Get(svc.ClusterName())
+	if err := s.serves(cl); err != nil {
+		return err
+	}
+	if err := cl.enabled(); err != nil {
+		return err
+	}
+	v.Host, v.Cluster, v.Status = svc.Host, svc.Cluster, StatusCreating
+	v.ProjectID, v.UserID, v.VolumeType = intern(v.ProjectID), intern(v.UserID), intern(v.VolumeType)
+	v.BackendID, v.FailedEpoch, v.PreviousStatus, v.Nominal = "", 0, "", false
+	v.CreatedAt, v.UpdatedAt, v.Index = m.At, 0, s.nextIn(s.volumeOrder, m)
+	v.ImageMetadata, v.Copying, v.Partial = nil, false, false
+	v.ReplicationStatus, v.MigrationStatus, v.AdminMetadata = "", "", nil
+	v.NameID, v.Origin = "", VolumeOrigin{}
+	return nil
+}
+
+// enabled rejects new volumes, copies and extensions while a cluster is disabled.
+func (c *Cluster) enabled() error {
+	if !c.Disabled {
+		return nil
+	}
+	return refuseField(ErrDisabled, ClusterDisabled, "cluster", c.Name, c.DisabledReason)
+}
+
+// ownerFor returns the member that should do work on a volume: the requested one, else
+// the one that created the volume, else any. It skips a member that cannot work if
+// another one can, and one that was not told the active site yet if another one was.
+func (s *State) ownerFor(v *Volume, asked string) string {
+	if !s.has(prefersAbleMembers) {
+		return s.oldOwnerFor(v, asked)
+	}
+	cl, ok := s.clusters.Get(v.clusterName())
+	if !ok {
+		return ""
+	}
+	told, able, any := "", "", ""
+	consider := func(svc *Service) {
+		any = cmp.Or(any, svc.Host)
+		if svc.CannotWork(cl) == nil { //mutant:given-to-the-broken
+			able = cmp.Or(able, svc.Host)
+			if svc.Reported.Epoch == cl.Epoch {
+				told = cmp.Or(told, svc.Host)
+			}
+		}
+	}
+	for _, host := range [...]string{asked, v.Host} {
+		if svc, ok := s.services.Get(host); ok && svc.ClusterName() == cl.Name {
+			consider(svc)
+		}
+	}
+	for svc := range s.Members(cl.Name) {
+		if told != "" {
+			break
+		}
+		consider(&svc)
+	}
+	return cmp.Or(told, able, any) //mutant:operations-for-the-untold
+}
+
+func noVolume(id string) error {
+	return refuseField(ErrNotFound, VolumeNotFound, "volume_id", id)
+}
+
+// DeleteVolume requests the deletion of a volume. Host is the member that should do it.
+// The state rejects it for a volume that is attached or has snapshots, unless Force or
+// Cascade allows that.
+type DeleteVolume struct {
+	ID      string `cbor:"1,keyasint"`
+	Host    string `cbor:"2,keyasint,omitempty"`
+	Cascade bool   `cbor:"3,keyasint,omitempty"` // delete its snapshots too
+	Force   bool   `cbor:"4,keyasint,omitempty"` // allow any status, unless a member owes an operation
+}
+
+// maxCascade is how many snapshots one command deletes at most.
+const maxCascade = 1000
+
+func (c DeleteVolume) apply(s *State, m Meta) error {
+	v, seen, err := s.editVolume(c.ID)
+	if err != nil {
+		return err
+	}
+	if seen.busy() || !c.Force && (!seen.Status.deletable() || s.attached(c.ID)) {
+		return statusRefusal(seen.Status, StatusAvailable, StatusError, StatusErrorDeleting, StatusErrorExtending)
+	}
+	if err := s.refuseLost(v); err != nil {
+		return err
+	}
+	if v.GroupID != "" {
+		return inGroup(v)
+	}
+	if v.unplaced() {
+		s.dropWith(&Operation{}, v)
+		return nil
+	}
+	snapshots, err := s.cascade(c)
+	if err != nil {
+		return err
+	}
+	return s.begin(v, StatusDeleting, &Operation{Kind: v.deletion(), Host: s.ownerFor(v, c.Host), Snapshots: snapshots}, m)
+}
+
+// deletable reports whether a volume of this status can be deleted.
+func (st VolumeStatus) deletable() bool {
+	return slices.Contains([]VolumeStatus{
+		StatusAvailable, StatusError, StatusErrorDeleting, StatusErrorExtending, StatusErrorManaging, StatusErrorRestoring,
+	}, st)
+}
+
+// cascade returns the snapshots that are deleted with a volume.
+func (s *State) cascade(c DeleteVolume) ([]string, error) {
+	ids, busy := s.snapshotsIn(c.ID)
+	switch {
+	case len(ids) == 0:
+		return nil, nil
+	case !c.Cascade:
+		return nil, refuseField(ErrConflict, VolumeHasSnapshots, "volume_id", c.ID)
+	case busy:
+		return nil, refuseField(ErrConflict, SnapshotBusy, "volume_id", c.ID)
+	case len(ids) > maxCascade:
+		return nil, refuseField(ErrTooLarge, TooManySnapshots, "volume_id", c.ID, maxCascade)
+	}
+	for _, id := range ids {
+		sn, _ := deref(s.snapshots.Get(id))
+		if err := cmp.Or(sn.refuseGrouped(), sn.refuseUnadopted()); err != nil {
+			return nil, err
+		}
+	}
+	return ids, nil
+}
+
+// snapshotsIn returns the ids of a volume's snapshots, and whether a member owes an
+// operation on one of them. It returns at most maxCascade+1 ids.
+func (s *State) snapshotsIn(volume string) (ids []string, busy bool) {
+	eachChild(s.snapshotsOf, volume, func(key string, _ struct{}) bool {
+		id := key[len(volume)+1:]
+		sn, ok := s.snapshots.Get(id)
+		busy = busy || ok && sn.busy()
+		ids = append(ids, id)
+		return len(ids) <= maxCascade
+	})
+	return ids, busy
+}
+
+// ExtendVolume requests the extension of a volume to Size GiB.
+type ExtendVolume struct {
+	ID    string `cbor:"1,keyasint"`
+	Size  int64  `cbor:"2,keyasint"`
+	Host  string `cbor:"3,keyasint,omitempty"`
+	InUse bool   `cbor:"4,keyasint,omitempty"` // allow it while the volume is in use
+}
+
+func (c ExtendVolume) apply(s *State, m Meta) error {
+	v, seen, err := s.editVolume(c.ID)
+	if err != nil {
+		return err
+	}
+	if seen.Status != StatusAvailable && (seen.Status != StatusInUse || !c.InUse) {
+		return statusRefusal(seen.Status, StatusAvailable)
+	}
+	if err := s.newRule(v.refuseUnadopted()); err != nil {
+		return err
+	}
+	if c.Size <= v.Size {
+		return refuseField(ErrInvalid, VolumeSizeNotGreater, "new_size", c.Size, v.Size)
+	}
+	if err := s.checkQuota(v, Usage{Gigabytes: c.Size - v.Size}); err != nil {
+		return err
+	}
+	if cl, ok := s.clusters.Get(v.clusterName()); ok {
+		if err := cl.enabled(); err != nil {
+			return err
+		}
+	}
+	return s.begin(v, StatusExtending, &Operation{Kind: OpExtendVolume, Size: c.Size, Reserved: Usage{Gigabytes: c.Size - v.Size}, Host: s.ownerFor(v, c.Host)}, m)
+}
+
+// begin sets the status of a volume and records the operation that a member now owes.
+func (s *State) begin(v *Volume, status VolumeStatus, op *Operation, m Meta) error {
+	cl, ok := s.clusters.Get(v.clusterName())
+	if !ok || op.Host == "" {
+		return refuseField(ErrConflict, NoServiceLeft, "volume_id", v.ID, v.clusterName())
+	}
+	if err := s.serves(cl); err != nil {
+		return err
+	}
+	v.PreviousStatus, v.Status, v.Nominal = v.Status, status, false
+	op.VolumeID, op.Cluster = v.ID, cl.Name
+	s.putVolume(v, m)
+	s.owe(op, m)
+	return nil
+}
+
+func statusRefusal(is VolumeStatus, allowed ...VolumeStatus) error {
+	r := refuseField(ErrConflict, VolumeStatusInvalid, "status", is)
+	for _, status := range allowed {
+		r.Allowed = append(r.Allowed, string(status))
+	}
+	return r
+}
+
+// busyRefusal rejects a change that the end of an operation would contradict.
+func busyRefusal(is VolumeStatus) error {
+	return refuseField(ErrConflict, VolumeStatusBusy, "status", is)
+}

@@ -1,0 +1,180 @@
+package fsm
+
+import (
+	"cmp"
+	"iter"
+	"strings"
+)
+
+// LostAt returns the site where a volume was left, if its services cannot reach it since
+// the last switch. An unreplicated volume stays at the site that stores it. A volume
+// whose promotion failed stays at the last site where it was in use.
+func (s *State) LostAt(id string) (site string, lost bool) {
+	v, ok := s.stored(id)
+	if !ok {
+		return "", false
+	}
+	return s.lostAt(&v)
+}
+
+func (s *State) lostAt(v *Volume) (site string, lost bool) {
+	if !s.has(sparesLostVolumes) {
+		return "", false
+	}
+	seen, lost := s.derive(v)
+	if lost && seen.Replicated && seen.BackendID == "" {
+		return s.leftInHistory(&seen), true
+	}
+	return seen.Site, lost
+}
+
+// refuseLost refuses to delete a volume, or its snapshots, while the volume is out of
+// reach. The data would stay at the other site without any record of it. If the cluster
+// cannot serve, refuseLost returns that error instead, because the commands that it
+// suggests would fail.
+func (s *State) refuseLost(v *Volume) error {
+	site, lost := s.lostAt(v)
+	cl, ok := s.clusters.Get(v.clusterName())
+	if !lost || !ok { //mutant:lost-volume-deleted
+		return nil
+	}
+	if err := s.serves(cl); err != nil {
+		return err
+	}
+	return refuseField(ErrConflict, VolumeLeft, "site", site, v.ID)
+}
+
+// ForgetVolume forgets a volume that is out of reach, with its snapshots, and leaves its
+// data on the storage. An operator uses it if the volume's site will not come back.
+type ForgetVolume struct {
+	ID   string `cbor:"1,keyasint"`
+	Site string `cbor:"2,keyasint"` // site where the volume was left; the state rejects any other one
+}
+
+func (c ForgetVolume) apply(s *State, _ Meta) error {
+	v, seen, err := s.editVolume(c.ID)
+	if err != nil {
+		return err
+	}
+	if cl, ok := s.clusters.Get(v.clusterName()); ok {
+		if err := s.serves(cl); err != nil {
+			return err
+		}
+	}
+	site, lost := s.lostAt(v)
+	snapshots, busy := s.snapshotsIn(v.ID)
+	switch {
+	case !lost:
+		return refuseField(ErrConflict, VolumeWithinReach, "volume_id", v.ID)
+	case c.Site != site: //mutant:forgotten-within-reach
+		return refuseField(ErrConflict, VolumeLeftElsewhere, "site", c.Site, v.ID, site).allowing(site)
+	case seen.busy() || busy:
+		return refuseField(ErrConflict, VolumeBusy, "volume_id", v.ID)
+	case s.attached(v.ID):
+		return refuseField(ErrConflict, VolumeAttached, "volume_id", v.ID)
+	case len(snapshots) > maxCascade:
+		return refuseField(ErrTooLarge, TooManySnapshots, "volume_id", v.ID, maxCascade)
+	}
+	s.dropWith(&Operation{Snapshots: snapshots}, v)
+	return nil
+}
+
+// endLost turns the end of an operation into a failure if a switch has put the volume out
+// of reach meanwhile. The driver worked at the active site, where the volume is not.
+func (c EndOperation) endLost(s *State, op *Operation) EndOperation {
+	for _, id := range s.worksOn(op) {
+		if _, lost := s.LostAt(id); lost {
+			c.Error, c.Update = cmp.Or(c.Error, "out of reach"), VolumeUpdate{} // the text is part of the log's format
+		}
+	}
+	return c
+}
+
+// FailedVolume is a volume that did not follow a failover.
+type FailedVolume struct {
+	ID     string `cbor:"1,keyasint" json:"id"`
+	Reason string `cbor:"2,keyasint,omitempty" json:"reason,omitempty"` // the driver's message
+}
+
+// Missed reports whether a replicated volume is out of reach because it has missed a failover.
+// [State.LostAt] says where it is.
+func (v *Volume) Missed() bool { return v.ReplicationStatus == ReplicationFailoverError }
+
+// noteMissed keeps the index of the volumes that have missed a failover.
+func (s *State) noteMissed(r *record) {
+	switch {
+	case r.replicated && r.backend != "":
+		s.missed.Set(childKey(r.clusterName(), r.id), r.backend)
+	case s.missed.Len() > 0:
+		s.missed.Delete(childKey(r.clusterName(), r.id))
+	}
+}
+
+// countMissed returns how many volumes of a cluster have missed a failover.
+func (s *State) countMissed(cluster string) (n uint64) {
+	missed := func(id string) bool { v, ok := s.Volume(id); return ok && v.Missed() }
+	eachChild(s.missed, cluster, func(key, _ string) bool {
+		if missed(key[len(cluster)+1:]) {
+			n++
+		}
+		return true
+	})
+	if st, ok := s.staged.Get(cluster); ok && st.Epoch != 0 && st.Failed > 0 { // not settled yet
+		st.results.Scan(func(id string, r VolumeResult) bool {
+			if _, counted := s.missed.Get(childKey(cluster, id)); r.Failed && !counted && missed(id) {
+				n++
+			}
+			return true
+		})
+	}
+	return n
+}
+
+// bound returns the key of a volume among those that only one site stores.
+func (r *record) bound(id string) string {
+	return childKey(childKey(r.clusterName(), r.backend), id)
+}
+
+// noteBound notes that only one site stores a volume, if that is so.
+func (s *State) noteBound(id string, r *record) {
+	if !r.replicated && r.backend != "" {
+		s.boundVolumes.Set(r.bound(id), struct{}{})
+	}
+}
+
+// LeftBehind yields the unreplicated volumes that stay at other sites when the whole
+// cluster switches to a site.
+func (s *State) LeftBehind(cluster, site string) iter.Seq[FailedVolume] {
+	all, here := childKey(cluster, ""), childKey(childKey(cluster, site), "")
+	return func(yield func(FailedVolume) bool) {
+		more := true
+		each := func(key string, _ struct{}) bool {
+			if !strings.HasPrefix(key, all) || strings.HasPrefix(key, here) {
+				return false
+			}
+			at, id, _ := strings.Cut(key[len(all):], "/")
+			more = yield(FailedVolume{ID: id, Reason: "its type is not replicated, so it stays at " + at})
+			return more
+		}
+		s.boundVolumes.Ascend(all, each) // up to those at the site, which may be many
+		if more {
+			s.boundVolumes.Ascend(here[:len(here)-1]+"0", each) // the character after "/"
+		}
+	}
+}
+
+// OutOfReach returns how many volumes of a cluster were left at other sites, because a failover
+// failed for them or their type is not replicated.
+func (s *State) OutOfReach(cluster string) (volumes uint64) {
+	cl, ok := s.clusters.Get(cluster)
+	if !ok {
+		return 0
+	}
+	for range s.LeftBehind(cluster, cl.ActiveBackendID) {
+		volumes++
+	}
+	if s.has(recordsSites) {
+		return volumes + s.countMissed(cluster)
+	}
+	return volumes + s.missedInHistory(cl)
+}

@@ -1,0 +1,84 @@
+package fsm
+
+// RetypeVolume changes the type of a volume and leaves the volume where it is.
+type RetypeVolume struct {
+	ID   string `cbor:"1,keyasint"`
+	Type string `cbor:"2,keyasint"` // id or name of the new type
+	Host string `cbor:"3,keyasint,omitempty"`
+}
+
+func (c RetypeVolume) apply(s *State, m Meta) error {
+	v, seen, err := s.editVolume(c.ID)
+	if err != nil {
+		return err
+	}
+	t, ok := s.TypeNamed(c.Type)
+	if !ok {
+		return refuseField(ErrNotFound, VolumeTypeNotFound, "new_type", c.Type)
+	}
+	if t.Multiattach() != v.Multiattach && seen.Status != StatusAvailable && s.has(retypesMultiattach) { //mutant:multiattach-changed-in-use
+		return refuseField(ErrConflict, MultiattachFixed, "multiattach", seen.Status).allowing(string(StatusAvailable))
+	}
+	if seen.busy() || seen.Status != StatusAvailable && seen.Status != StatusInUse {
+		return statusRefusal(seen.Status, StatusAvailable, StatusInUse)
+	}
+	if s.hasType(v, &t) {
+		return refuseField(ErrConflict, VolumeTypeUnchanged, "new_type", c.Type, v.ID, t.Name)
+	}
+	if t.Replicated() && len(s.Targets(v.clusterName())) == 0 {
+		return refuseField(ErrConflict, NoReplicationTarget, "new_type", c.Type, v.clusterName())
+	}
+	snapshots, busy := s.snapshotsIn(v.ID)
+	switch {
+	case s.newRule(v.refuseUnadopted()) != nil:
+		return v.refuseUnadopted()
+	case v.GroupID != "":
+		return inGroup(v)
+	case busy:
+		return refuseField(ErrConflict, SnapshotBusy, "volume_id", v.ID)
+	case len(snapshots) > maxCascade:
+		return refuseField(ErrTooLarge, TooManySnapshots, "volume_id", v.ID, maxCascade)
+	}
+	reserved, err := s.checkTypeQuota(v, t.Name)
+	if err != nil {
+		return err
+	}
+	if cl, ok := s.clusters.Get(v.clusterName()); ok {
+		if err := cl.enabled(); err != nil {
+			return err
+		}
+	}
+	return s.begin(v, StatusRetyping, &Operation{
+		Kind: OpRetypeVolume, Host: s.ownerFor(v, c.Host), Snapshots: snapshots, Reserved: reserved, VolumeType: t.Name, Replicated: t.Replicated(), Multiattach: t.Multiattach(),
+	}, m)
+}
+
+// endRetype gives a volume its new type if the driver succeeded, and otherwise leaves the
+// volume unchanged.
+func (c EndOperation) endRetype(s *State, op *Operation, v *Volume, before VolumeStatus, cl *Cluster) {
+	v.Status = before
+	if c.Error != "" {
+		return
+	}
+	s.retype(v, op.VolumeType)
+	v.Replicated, v.Multiattach = op.Replicated, op.Multiattach
+	v.BackendID, v.FailedEpoch = "", 0
+	if !v.Replicated {
+		v.BackendID = intern(cl.ActiveBackendID)
+	}
+}
+
+// hasType reports whether a volume has a type already. A survey may have found that the storage
+// does not replicate it as the type says.
+func (s *State) hasType(v *Volume, t *VolumeType) bool {
+	return t.Name == v.VolumeType && (t.Replicated() == v.Replicated || !s.has(recordsSites))
+}
+
+// retype gives a volume another type, and moves its usage there. The caller stores the volume.
+func (s *State) retype(v *Volume, name string) {
+	s.eachUse(v, func(project string, u Usage) {
+		s.count(typeKey(project, v.VolumeType), u.negative())
+		s.count(typeKey(project, name), u)
+	})
+	v.VolumeType = intern(name)
+}

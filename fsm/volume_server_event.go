@@ -1,0 +1,91 @@
+package fsm
+
+import "slices"
+
+// ServerEvent is news about a volume that Nova must get. The entry that ends the operation records
+// it, so no crash loses it.
+type ServerEvent struct {
+	Number   uint64 `cbor:"1,keyasint"` // grows with each event
+	Name     string `cbor:"2,keyasint"` // volume-extended or volume-reimaged
+	Server   string `cbor:"3,keyasint"`
+	VolumeID string `cbor:"4,keyasint"`
+	Failed   bool   `cbor:"5,keyasint,omitempty"`
+	At       Time   `cbor:"6,keyasint,omitempty"`
+}
+
+const (
+	volumeExtended = "volume-extended"
+	volumeReimaged = "volume-reimaged"
+)
+
+// maxServerEvents bounds the events that wait for Nova. Beyond it, the oldest are dropped.
+const maxServerEvents = 4096
+
+type serverEventTable struct {
+	serverEvents tree[uint64, *ServerEvent]
+}
+
+func (t *serverEventTable) copyFrom(s *State) { t.serverEvents = copyOf(s.serverEvents) }
+
+func (t *serverEventTable) sections(*State) []section {
+	return []section{sectionOf(31, t.serverEvents, func(e *ServerEvent) { t.serverEvents.Set(e.Number, e) })}
+}
+
+// ServerEvents returns the oldest events that Nova has not got, up to limit.
+func (s *State) ServerEvents(limit int) (owed []ServerEvent) {
+	for e := range values(s.serverEvents) {
+		if len(owed) >= limit {
+			break
+		}
+		owed = append(owed, e)
+	}
+	return owed
+}
+
+// tellServers owes the end of an operation to each server of its volume, if Nova acts on it.
+func (c EndOperation) tellServers(s *State, op *Operation, m Meta) {
+	e := ServerEvent{VolumeID: op.VolumeID, Failed: c.Error != "", At: m.At}
+	switch {
+	case op.Kind == OpReimageVolume:
+		e.Name = volumeReimaged
+	case op.Kind == OpExtendVolume && !e.Failed && s.has(tellsServers):
+		e.Name = volumeExtended
+	default:
+		return
+	}
+	var told []string
+	for _, a := range s.Attachments(op.VolumeID) {
+		if a.Instance == "" || slices.Contains(told, a.Instance) {
+			continue
+		}
+		told = append(told, a.Instance)
+		newest, _, _ := s.serverEvents.Max()
+		e.Number, e.Server = max(m.Index<<failureBits, newest+1), a.Instance
+		s.serverEvents.Set(e.Number, new(e))
+		if s.serverEvents.Len() > maxServerEvents {
+			s.serverEvents.PopMin()
+		}
+	}
+}
+
+// withdrawReimaged drops the news of a volume's earlier reimages. Nova would take them for the end
+// of the next one, and boot a half-written disk.
+func (s *State) withdrawReimaged(volume string) {
+	for _, e := range slices.Collect(values(s.serverEvents)) {
+		if e.VolumeID == volume && e.Name == volumeReimaged {
+			s.serverEvents.Delete(e.Number)
+		}
+	}
+}
+
+// StrikeServerEvents drops events that Nova has got, or will never take.
+type StrikeServerEvents struct {
+	Numbers []uint64 `cbor:"1,keyasint"`
+}
+
+func (c StrikeServerEvents) apply(s *State, _ Meta) error { //nolint:unparam // as all commands
+	for _, number := range c.Numbers {
+		s.serverEvents.Delete(number)
+	}
+	return nil
+}

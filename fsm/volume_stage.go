@@ -1,0 +1,99 @@
+package fsm
+
+import "github.com/fxamacker/cbor/v2"
+
+// VolumeResult records what a failover did to one volume. Only volumes that differ from
+// the rest have one.
+type VolumeResult struct {
+	VolumeID string `cbor:"1,keyasint"`
+	Failed   bool   `cbor:"2,keyasint,omitempty"`           // the driver's update said error or failover-error
+	LeftAt   string `cbor:"3,keyasint,omitempty" since:"3"` // with Failed: where its newest data stay; the state sets it
+	VolumeUpdate
+}
+
+// stage holds the results of a failover. They are invisible until the switch is
+// committed. From then on, readers see them in each volume, while [SettleResults] moves
+// them into the volumes' records in batches. The commit of the switch therefore takes the
+// same short time for one volume and for a million.
+type stage struct {
+	Failover string         `cbor:"1,keyasint"`
+	Cluster  string         `cbor:"2,keyasint"`
+	Epoch    uint64         `cbor:"3,keyasint,omitempty"` // epoch of the committed switch; 0 before it
+	Failed   uint64         `cbor:"4,keyasint,omitempty"` // number of results with Failed set
+	At       Time           `cbor:"5,keyasint,omitempty"`
+	Group    string         `cbor:"6,keyasint,omitempty"` // the only group whose results count; empty if all count
+	Named    []FailedVolume `cbor:"7,keyasint,omitempty"` // the first volumes that failed
+	results  tree[string, VolumeResult]
+}
+
+// clone returns a copy of st that the caller may change.
+func (st *stage) clone() *stage {
+	next := new(*st)
+	next.results = copyOf(st.results)
+	return next
+}
+
+type stageTable struct {
+	staged tree[string, *stage] // by cluster
+}
+
+// copyFrom copies each stage, because results are added to it in place.
+func (t *stageTable) copyFrom(s *State) {
+	t.staged = newTree[string, *stage]()
+	s.staged.Scan(func(cluster string, st *stage) bool { t.staged.Set(cluster, st.clone()); return true })
+}
+
+func (t *stageTable) sections(*State) []section {
+	results := section{number: 6, write: t.writeResults, read: readEach(t.restoreResult)}
+	t.staged.Scan(func(_ string, st *stage) bool { results.count += st.results.Len(); return true })
+	return []section{sectionOf(5, t.staged, func(v *stage) { t.staged.Set(v.Cluster, v.clone()) }), results}
+}
+
+func (t *stageTable) writeResults(enc *cbor.Encoder) (err error) {
+	t.staged.Scan(func(cluster string, st *stage) bool {
+		err = writeEach(st.results, func(r VolumeResult) any { return stagedResult{cluster, r} })(enc)
+		return err == nil
+	})
+	return err
+}
+
+func (t *stageTable) restoreResult(v *stagedResult) {
+	if st, ok := t.staged.Get(v.Cluster); ok {
+		st.results.Set(v.Result.VolumeID, v.Result)
+	}
+}
+
+// stagedResult is a result in a snapshot.
+type stagedResult struct {
+	Cluster string       `cbor:"1,keyasint"`
+	Result  VolumeResult `cbor:"2,keyasint"`
+}
+
+// merged returns the record of a volume with its result from a committed switch, if that
+// is not settled yet. A volume that is not on the storage has no result, because nothing
+// was promoted.
+func (s *State) merged(v *Volume) Volume {
+	out := *v
+	st, ok := s.staged.Get(v.clusterName())
+	if !ok || st.Epoch == 0 || v.unmade() || st.Group != "" && st.Group != v.GroupID { //mutant:results-after-the-switch
+		return out
+	}
+	if r, ok := st.results.Get(v.ID); ok {
+		out.update(r.VolumeUpdate)
+		if s.has(recordsSites) && out.Replicated {
+			out.BackendID, out.FailedEpoch = intern(r.LeftAt), 0
+		}
+		if r.Failed {
+			out.FailedEpoch = st.Epoch
+		}
+		out.UpdatedAt = max(out.UpdatedAt, st.At)
+	}
+	return out
+}
+
+// dropResult drops the committed result of a volume whose record includes it.
+func (s *State) dropResult(v *Volume) {
+	if st, ok := s.staged.Get(v.clusterName()); ok && st.Epoch != 0 {
+		st.results.Delete(v.ID)
+	}
+}

@@ -1,0 +1,235 @@
+package fsm
+
+import (
+	"iter"
+	"slices"
+	"strings"
+)
+
+// VolumeType is a kind of volume that users choose from. One whose extra spec
+// replication_enabled is "<is> True" makes replicated volumes.
+type VolumeType struct {
+	ID          string     `cbor:"1,keyasint"`
+	Name        string     `cbor:"2,keyasint"`
+	Description string     `cbor:"3,keyasint,omitempty"`
+	Private     bool       `cbor:"4,keyasint,omitempty"`
+	ExtraSpecs  []KeyValue `cbor:"5,keyasint,omitempty"` // by key
+	CreatedAt   Time       `cbor:"6,keyasint,omitempty"`
+	UpdatedAt   Time       `cbor:"7,keyasint,omitempty"`
+}
+
+// Replicated reports whether volumes of the type are replicated.
+func (t *VolumeType) Replicated() bool { return t.is("replication_enabled") }
+
+// Multiattach reports whether several servers can use a volume of the type at a time.
+func (t *VolumeType) Multiattach() bool { return t.is("multiattach") }
+
+// is reports whether an extra spec requests a capability.
+func (t *VolumeType) is(key string) bool {
+	at, ok := findPair(t.ExtraSpecs, key)
+	return ok && strings.EqualFold(strings.TrimSpace(t.ExtraSpecs[at].Value), "<is> true")
+}
+
+type volumeTypeTable struct {
+	volumeTypes tree[string, *VolumeType] // by id
+}
+
+func (t *volumeTypeTable) copyFrom(s *State) { t.volumeTypes = copyOf(s.volumeTypes) }
+
+func (t *volumeTypeTable) sections(*State) []section {
+	return []section{sectionOf(7, t.volumeTypes, func(v *VolumeType) { t.volumeTypes.Set(v.ID, v) })}
+}
+
+// VolumeTypes yields all volume types by id.
+func (s *State) VolumeTypes() iter.Seq[VolumeType] { return values(s.volumeTypes) }
+
+// VolumeType returns the volume type with the given id or name.
+func (s *State) VolumeType(idOrName string) (VolumeType, bool) {
+	if t, ok := s.volumeTypes.Get(idOrName); ok {
+		return *t, true
+	}
+	for t := range s.VolumeTypes() {
+		if t.Name == idOrName {
+			return t, true
+		}
+	}
+	return VolumeType{}, false
+}
+
+// CreateVolumeType adds a volume type. Its name must be new.
+type CreateVolumeType struct {
+	Type VolumeType `cbor:"1,keyasint"`
+}
+
+func (c CreateVolumeType) apply(s *State, m Meta) error {
+	t := c.Type
+	if t.ID == "" || t.Name == "" || len(t.Name) > 255 {
+		return refuseField(ErrInvalid, VolumeTypeNameInvalid, "name", t.Name)
+	}
+	if _, taken := s.VolumeType(t.Name); taken {
+		return refuseField(ErrExists, VolumeTypeExists, "name", t.Name)
+	}
+	if _, taken := s.volumeTypes.Get(t.ID); taken {
+		return refuseField(ErrExists, VolumeTypeExists, "id", t.ID)
+	}
+	t.CreatedAt = m.At
+	s.volumeTypes.Set(t.ID, &t)
+	return nil
+}
+
+// DeleteVolumeType removes a volume type that no volume has, no group may use, and no project
+// has as its default.
+type DeleteVolumeType struct {
+	ID string `cbor:"1,keyasint"`
+}
+
+func (c DeleteVolumeType) apply(s *State, _ Meta) error {
+	t, ok := s.volumeTypes.Get(c.ID)
+	if !ok {
+		return refuseField(ErrNotFound, VolumeTypeNotFound, "id", c.ID)
+	}
+	if (s.TypeUsed(t.Name) || s.typeNamedByGroup(t)) && s.has(keepsUsedTypes) { //mutant:type-of-a-group-deleted
+		return refuseField(ErrConflict, VolumeTypeInUse, "volume_type_id", c.ID)
+	}
+	if err := s.refuseDefault(c.ID); err != nil {
+		return err
+	}
+	for _, project := range s.TypeProjects(c.ID) {
+		s.grants.Delete(childKey(c.ID, project))
+	}
+	if q, ok := s.QoSOfType(c.ID); ok {
+		s.disassociate(&q, c.ID)
+	}
+	if d, ok := s.defaults.Get(DefaultQuota); ok && d.TypeID == c.ID {
+		s.defaults.Delete(DefaultQuota)
+	}
+	s.volumeTypes.Delete(c.ID)
+	return nil
+}
+
+// SetExtraSpecs sets extra specs of a volume type that no volume has, and drops one.
+type SetExtraSpecs struct {
+	ID   string     `cbor:"1,keyasint"`
+	Set  []KeyValue `cbor:"2,keyasint,omitempty"`
+	Drop string     `cbor:"3,keyasint,omitempty"`
+}
+
+func (c SetExtraSpecs) apply(s *State, m Meta) error {
+	old, ok := s.volumeTypes.Get(c.ID)
+	if !ok {
+		return refuseField(ErrNotFound, VolumeTypeNotFound, "id", c.ID)
+	}
+	t := new(*old)
+	t.ExtraSpecs = setPairs(t.ExtraSpecs, c.Set)
+	if c.Drop != "" {
+		at, ok := findPair(t.ExtraSpecs, c.Drop)
+		if !ok {
+			return refuseField(ErrNotFound, ExtraSpecNotFound, "key", c.Drop, c.ID)
+		}
+		t.ExtraSpecs = slices.Delete(t.ExtraSpecs, at, at+1)
+	}
+	if len(t.ExtraSpecs) > maxMetadata {
+		return refuseField(ErrTooLarge, TooManyItems, "extra_specs", len(t.ExtraSpecs), maxMetadata)
+	}
+	t.UpdatedAt = m.At
+	s.volumeTypes.Set(t.ID, t)
+	return nil
+}
+
+// screen rejects a change of a type that a volume has got since the request was checked. The
+// volume would lack what its type promises.
+func (c SetExtraSpecs) screen(s *State) error {
+	if t, ok := s.volumeTypes.Get(c.ID); ok && s.TypeUsed(t.Name) { //mutant:specs-of-a-used-type-changed
+		return refuseField(ErrConflict, VolumeTypeInUse, "volume_type_id", c.ID)
+	}
+	return nil
+}
+
+// EditVolumeType changes the name and the description of a volume type. A type in use
+// keeps its name, because its volumes store that name.
+type EditVolumeType struct {
+	ID          string  `cbor:"1,keyasint"`
+	Name        *string `cbor:"2,keyasint,omitempty"`
+	Description *string `cbor:"3,keyasint,omitempty"`
+	Private     *bool   `cbor:"4,keyasint,omitempty"`
+}
+
+func (c EditVolumeType) apply(s *State, m Meta) error {
+	old, ok := s.volumeTypes.Get(c.ID)
+	if !ok {
+		return refuseField(ErrNotFound, VolumeTypeNotFound, "id", c.ID)
+	}
+	t := new(*old)
+	if c.Name != nil && *c.Name != t.Name {
+		if *c.Name == "" || len(*c.Name) > 255 {
+			return refuseField(ErrInvalid, VolumeTypeNameInvalid, "name", *c.Name)
+		}
+		if _, taken := s.VolumeType(*c.Name); taken {
+			return refuseField(ErrExists, VolumeTypeExists, "name", *c.Name)
+		}
+		if s.TypeUsed(t.Name) {
+			return refuseField(ErrConflict, VolumeTypeNameFixed, "name", t.Name)
+		}
+		t.Name = *c.Name
+	}
+	if c.Description != nil {
+		t.Description = *c.Description
+	}
+	if c.Private != nil {
+		t.Private = *c.Private
+	}
+	t.UpdatedAt = m.At
+	s.volumeTypes.Set(t.ID, t)
+	return nil
+}
+
+// TypeUsed reports whether a volume has a type, or is about to get it. It reads the usage
+// of projects, which is faster than a scan of all volumes.
+func (s *State) TypeUsed(name string) bool {
+	used, key := false, typeKey("", name)
+	s.usage.Scan(func(k string, u Usage) bool {
+		used = u.Volumes > 0 && strings.HasSuffix(k, key)
+		return !used
+	})
+	s.operations.Scan(func(_ uint64, op *Operation) bool {
+		used = used || op.Kind == OpRetypeVolume && op.VolumeType == name && s.has(keepsUsedTypes)
+		return !used
+	})
+	return used
+}
+
+// typeNamedByGroup reports whether a group may have volumes of a type. Without all of its
+// types, a group cannot fail over.
+func (s *State) typeNamedByGroup(t *VolumeType) bool {
+	for g := range values(s.groups) {
+		if slices.Contains(g.VolumeTypes, t.ID) {
+			return true
+		}
+	}
+	return false
+}
+
+// TypeNamed returns a volume type. It also knows the default type, which exists although
+// no user created it.
+func (s *State) TypeNamed(idOrName string) (VolumeType, bool) {
+	if t, ok := s.VolumeType(idOrName); ok || idOrName != DefaultTypeName && idOrName != DefaultTypeID {
+		return t, ok
+	}
+	return VolumeType{ID: DefaultTypeID, Name: DefaultTypeName}, true
+}
+
+// typeWithID is [State.TypeNamed] for commands that take no name.
+func (s *State) typeWithID(id string) (VolumeType, error) {
+	t, ok := s.TypeNamed(id)
+	if !ok || t.ID != id {
+		return t, refuseField(ErrNotFound, VolumeTypeNotFound, "id", id)
+	}
+	return t, nil
+}
+
+// The default type is that of every volume that was created without one. It exists unless an
+// administrator creates a type with its name.
+const (
+	DefaultTypeName = "__DEFAULT__"
+	DefaultTypeID   = "d3fa0170-0000-4000-8000-10c557e90000"
+)
