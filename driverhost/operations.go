@@ -167,7 +167,7 @@ func (w *worker) callAdmitted(ctx context.Context, driver Process, op fsm.Operat
 	if err != nil {
 		return result{}, err
 	}
-	if copiesImage(op) || op.Kind == fsm.OpRevertVolume {
+	if op.Long() {
 		defer w.watchCopy(admitted, driver)()
 	}
 	res := result{token: token, failure: errPoison}

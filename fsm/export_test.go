@@ -1,5 +1,7 @@
 package fsm
 
+import "reflect"
+
 // DecodeEarlier decodes an entry like the previous release, which reads no entry of the
 // newest format.
 func DecodeEarlier(entry []byte) (Meta, Command, error) { return decode(entry, newestFormat-1) }
@@ -10,3 +12,14 @@ const (
 	MaxGroupVolumes = maxGroupVolumes
 	MaxLimits       = maxLimits
 )
+
+// OperationKinds returns the declared kinds, with the statuses that announce them.
+func OperationKinds() map[OperationKind]VolumeStatus {
+	all := map[OperationKind]VolumeStatus{}
+	for k := range OperationKind(255) {
+		if r := k.rules(); !reflect.ValueOf(r).IsZero() {
+			all[k] = r.status
+		}
+	}
+	return all
+}

@@ -255,6 +255,7 @@ const (
 	VolumeElsewhere    Reason = "volume_elsewhere"
 	VolumeNotOpened    Reason = "volume_not_opened"
 	SnapshotAbsent     Reason = "snapshot_absent"
+	OperationFailed    Reason = "operation_failed"
 	FailureUnknown     Reason = "failure_unknown"
 	ReimageFailed      Reason = "reimage_failed"
 	UploadFailed       Reason = "upload_failed"

@@ -37,7 +37,7 @@ const (
 	keepsStrayAttachments rule = 3 // a server may leave attachments behind
 	ordersBatches         rule = 3 // one entry can create several records
 	resetsGroupsFreely    rule = 3 // an administrator can set a group to creating or updating
-	tellsServers          rule = 3 // Nova hears of the end of an operation
+	tellsServers          rule = 3 // Nova hears of an extension
 
 	forgivesLapses  rule = 4 // an attempt that lost only its lease has not failed
 	expiresRequests rule = 4 // G20

@@ -207,16 +207,17 @@ func (r *restoration) keepSnapshot(sn *Snapshot) {
 // the backup have ended: a driver that made such a call again could delete what was written since.
 func (r *restoration) keepOperations() {
 	for op := range values(r.now.operations) {
-		v, _ := r.stored(op.VolumeID)
-		owed := v.busy()
-		if op.snapshot() != "" {
+		var owed bool
+		switch op.Kind.rules().on {
+		case aVolume:
+			v, _ := r.stored(op.VolumeID)
+			owed = v.busy()
+		case aSnapshot:
 			sn, ok := r.snapshots.Get(op.SnapshotID)
 			owed = ok && sn.busy()
-		}
-		if op.GroupID != "" {
+		case aGroup:
 			_, owed = r.groups.Get(op.GroupID) // it has its present status
-		}
-		if op.GroupSnapshotID != "" {
+		case aGroupSnapshot:
 			_, owed = r.groupSnapshots.Get(op.GroupSnapshotID)
 		}
 		if owed {

@@ -104,43 +104,20 @@ func (c *Cluster) enabled() error {
 	return refuseField(ErrDisabled, ClusterDisabled, "cluster", c.Name, c.DisabledReason)
 }
 
-// ownerFor returns the member that should do work on a volume: the requested one, else
-// the one that created the volume, else any. It skips a member that cannot work if
-// another one can, and one that was not told the active site yet if another one was.
-func (s *State) ownerFor(v *Volume, asked string) string {
-	if !s.has(prefersAbleMembers) {
-		return s.oldOwnerFor(v, asked)
-	}
-	cl, ok := s.clusters.Get(v.clusterName())
-	if !ok {
-		return ""
-	}
-	told, able, any := "", "", ""
-	consider := func(svc *Service) {
-		any = cmp.Or(any, svc.Host)
-		if svc.CannotWork(cl) == nil { //mutant:given-to-the-broken
-			able = cmp.Or(able, svc.Host)
-			if svc.Reported.Epoch == cl.Epoch {
-				told = cmp.Or(told, svc.Host)
-			}
-		}
-	}
-	for _, host := range [...]string{asked, v.Host} {
-		if svc, ok := s.services.Get(host); ok && svc.ClusterName() == cl.Name {
-			consider(svc)
-		}
-	}
-	for svc := range s.Members(cl.Name) {
-		if told != "" {
-			break
-		}
-		consider(&svc)
-	}
-	return cmp.Or(told, able, any) //mutant:operations-for-the-untold
-}
-
 func noVolume(id string) error {
 	return refuseField(ErrNotFound, VolumeNotFound, "volume_id", id)
+}
+
+func endCreate(e *ending) {
+	e.storedHere()
+	if e.why != nil {
+		e.v.Uncreated = e.has(marksUncreated) //mutant:failed-creation-promoted
+		return
+	}
+	e.v.Status = StatusAvailable
+	if e.v.Partial { // it has its image now
+		e.v.Partial, e.v.Bootable = false, true
+	}
 }
 
 // DeleteVolume requests the deletion of a volume. Host is the member that should do it.
@@ -178,7 +155,7 @@ func (c DeleteVolume) apply(s *State, m Meta) error {
 	if err != nil {
 		return err
 	}
-	return s.begin(v, StatusDeleting, &Operation{Kind: v.deletion(), Host: s.ownerFor(v, c.Host), Snapshots: snapshots}, m)
+	return s.beginAs(v, StatusDeleting, &Operation{Kind: v.deletion(), Host: s.ownerFor(v, c.Host), Snapshots: snapshots}, m)
 }
 
 // deletable reports whether a volume of this status can be deleted.
@@ -253,23 +230,7 @@ func (c ExtendVolume) apply(s *State, m Meta) error {
 			return err
 		}
 	}
-	return s.begin(v, StatusExtending, &Operation{Kind: OpExtendVolume, Size: c.Size, Reserved: Usage{Gigabytes: c.Size - v.Size}, Host: s.ownerFor(v, c.Host)}, m)
-}
-
-// begin sets the status of a volume and records the operation that a member now owes.
-func (s *State) begin(v *Volume, status VolumeStatus, op *Operation, m Meta) error {
-	cl, ok := s.clusters.Get(v.clusterName())
-	if !ok || op.Host == "" {
-		return refuseField(ErrConflict, NoServiceLeft, "volume_id", v.ID, v.clusterName())
-	}
-	if err := s.serves(cl); err != nil {
-		return err
-	}
-	v.PreviousStatus, v.Status, v.Nominal = v.Status, status, false
-	op.VolumeID, op.Cluster = v.ID, cl.Name
-	s.putVolume(v, m)
-	s.owe(op, m)
-	return nil
+	return s.begin(v, &Operation{Kind: OpExtendVolume, Size: c.Size, Reserved: Usage{Gigabytes: c.Size - v.Size}, Host: s.ownerFor(v, c.Host)}, m)
 }
 
 func statusRefusal(is VolumeStatus, allowed ...VolumeStatus) error {
@@ -283,4 +244,13 @@ func statusRefusal(is VolumeStatus, allowed ...VolumeStatus) error {
 // busyRefusal rejects a change that the end of an operation would contradict.
 func busyRefusal(is VolumeStatus) error {
 	return refuseField(ErrConflict, VolumeStatusBusy, "status", is)
+}
+
+func endExtend(e *ending) {
+	if e.why == nil {
+		if e.v.Size = e.op.Size; e.v.Status != StatusInUse {
+			e.v.Status = StatusAvailable
+		}
+	}
+	e.followAttachments(e.v) // the volume may have been detached meanwhile //mutant:detached-during-an-operation
 }

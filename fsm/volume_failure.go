@@ -1,6 +1,7 @@
 package fsm
 
 import (
+	"cmp"
 	"iter"
 	"strings"
 )
@@ -90,34 +91,6 @@ func (s *State) Failures(before uint64) iter.Seq[Failure] {
 // failed reports whether this status says that something went wrong.
 func (st VolumeStatus) failed() bool { return strings.HasPrefix(string(st), string(StatusError)) }
 
-// Refusal returns the failure as a refusal that names the operation. Its cause is the reason.
-func (f *Failure) Refusal() *Refusal {
-	reason := FailureUnknown
-	switch f.Kind {
-	case OpCreateVolume, OpCreateSnapshot:
-		reason = CreationFailed
-	case OpDeleteVolume, OpDeleteSnapshot:
-		reason = DeletionFailed
-	case OpExtendVolume:
-		reason = ExtensionFailed
-	case OpManageVolume, OpManageSnapshot:
-		reason = AdoptionFailed
-	case OpUnmanageVolume, OpUnmanageSnapshot:
-		reason = ReleaseFailed
-	case OpRetypeVolume:
-		reason = RetypeFailed
-	case OpReimageVolume:
-		reason = ReimageFailed
-	case OpUploadVolume:
-		reason = UploadFailed
-	case OpRevertVolume:
-		reason = RevertFailed
-	case OpCreateGroupSnapshot, OpDeleteGroupSnapshot: // each of their snapshots has the failure
-	case OpCreateGroup, OpUpdateGroup, OpReplicateGroup, OpDeleteGroup: // only their status shows a failure
-	}
-	return refuse(ErrConflict, reason).because(f.Why)
-}
-
 // DismissFailure takes a failure out of the messages for users. It still tells operators why its
 // volume or snapshot is in error. A failure that is over already needs no change.
 type DismissFailure struct {
@@ -130,4 +103,9 @@ func (c DismissFailure) apply(s *State, _ Meta) error { //nolint:unparam // as e
 		s.putFailure(&f)
 	}
 	return nil
+}
+
+// Refusal returns the failure as a refusal that names the operation. Its cause is the reason.
+func (f *Failure) Refusal() *Refusal {
+	return refuse(ErrConflict, cmp.Or(f.Kind.rules().failure, OperationFailed)).because(f.Why)
 }

@@ -85,11 +85,10 @@ func (s *State) volumeGone(v *Volume) {
 	}
 }
 
-// volumeStays ends the deletion of a group after the deletion of one of its volumes
-// failed.
-func (s *State) volumeStays(v *Volume, m Meta) {
-	if g, err := s.editGroup(v.GroupID); err == nil && g.Status == GroupDeleting {
+// volumeStays ends the deletion of a group after the deletion of one of its volumes failed.
+func volumeStays(e *ending) {
+	if g, err := e.editGroup(e.v.GroupID); err == nil && g.Status == GroupDeleting {
 		g.Status = GroupErrorDeleting
-		s.putGroup(g, m)
+		e.putGroup(g, e.m)
 	}
 }

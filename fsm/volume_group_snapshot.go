@@ -208,17 +208,14 @@ func (c EndOperation) endGroupSnapshot(s *State, op *Operation, m Meta) {
 	}
 	kind := OpCreateSnapshot
 	switch {
-	case op.Kind == OpDeleteGroupSnapshot && c.Error == "":
+	case op.is(removes) && c.Error == "":
 		s.dropGroupSnapshot(&gs)
 		s.dropSnapshots(gs.Snapshots)
 		return
-	case op.Kind == OpDeleteGroupSnapshot:
-		gs.Status, kind = StatusErrorDeleting, OpDeleteSnapshot
-	case c.Error != "":
-		gs.Status = StatusError
-	default:
-		gs.Status = StatusAvailable
+	case op.is(removes):
+		kind = OpDeleteSnapshot
 	}
+	gs.Status = op.statusAfter(c.why(), StatusAvailable)
 	s.putGroupSnapshot(&gs, m)
 	updates := map[string]VolumeUpdate{}
 	reported, _ := deref(c.Snapshots, true)

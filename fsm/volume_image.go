@@ -49,7 +49,7 @@ func (c ReimageVolume) apply(s *State, m Meta) error {
 		return err
 	}
 	op := &Operation{Kind: OpReimageVolume, Host: s.ownerFor(v, c.Host), Image: c.Image, ImageMetadata: metadata}
-	if err := s.beginOverwrite(v, StatusDownloading, op, m); err != nil {
+	if err := s.beginOverwrite(v, op, m); err != nil {
 		return err
 	}
 	s.withdrawReimaged(v.ID)
@@ -82,6 +82,5 @@ func (c UploadVolume) apply(s *State, m Meta) error {
 	if err := cmp.Or(err, c.Check(s), checkName("image_id", c.Image.ID)); err != nil {
 		return err
 	}
-	v.Copying = true
-	return s.begin(v, StatusUploading, &Operation{Kind: OpUploadVolume, Host: s.ownerFor(v, c.Host), Image: c.Image}, m)
+	return s.begin(v, &Operation{Kind: OpUploadVolume, Host: s.ownerFor(v, c.Host), Image: c.Image}, m)
 }

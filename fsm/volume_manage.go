@@ -51,17 +51,12 @@ func (c ManageVolume) screen(s *State) error { return s.screenType(&c.Volume) }
 // endManage turns an adopted volume into an ordinary one. If the adoption failed, or
 // exceeds the project's quota, the volume stays in error with size zero. Deleting it then
 // gives back anything that the driver took, and deletes no data.
-func (c EndOperation) endManage(s *State, v *Volume, cl *Cluster) (why *Refusal) {
-	v.FailedEpoch = 0
-	if why = c.adoption(s, v); why != nil {
-		v.Status = StatusError
-		return why
+func endManage(e *ending) {
+	e.v.Status, e.v.FailedEpoch = StatusError, 0
+	if e.why = e.report.adoption(e.State, e.v); e.why == nil {
+		e.v.Status, e.v.Size = StatusAvailable, e.report.Size
+		e.storedHere()
 	}
-	v.Status, v.Size = StatusAvailable, c.Size
-	if !v.Replicated {
-		v.BackendID = intern(cl.ActiveBackendID)
-	}
-	return nil
 }
 
 // adoption returns why an adoption failed, or nil if it succeeded.
@@ -109,7 +104,7 @@ func (c UnmanageVolume) apply(s *State, m Meta) error {
 	if _, err := s.cascade(DeleteVolume{ID: c.ID}); err != nil {
 		return err
 	}
-	return s.begin(v, StatusUnmanaging, &Operation{Kind: OpUnmanageVolume, Host: s.ownerFor(v, c.Host)}, m) //mutant:release-deletes
+	return s.begin(v, &Operation{Kind: OpUnmanageVolume, Host: s.ownerFor(v, c.Host)}, m) //mutant:release-deletes
 }
 
 // volumePrefix begins the name of a volume on its storage, and the volume's id follows.

@@ -1,31 +1,9 @@
 package fsm
 
-import "iter"
-
-// OperationKind is the kind of driver call that an operation needs.
-type OperationKind uint8
-
-// The operations. Values are stored: append only.
-const (
-	OpCreateVolume OperationKind = iota + 1
-	OpDeleteVolume
-	OpExtendVolume
-	OpCreateSnapshot
-	OpDeleteSnapshot
-	OpManageVolume
-	OpUnmanageVolume
-	OpRetypeVolume
-	OpCreateGroup
-	OpUpdateGroup
-	OpReplicateGroup
-	OpDeleteGroup
-	OpReimageVolume
-	OpUploadVolume
-	OpRevertVolume
-	OpManageSnapshot
-	OpUnmanageSnapshot
-	OpCreateGroupSnapshot
-	OpDeleteGroupSnapshot
+import (
+	"cmp"
+	"iter"
+	"slices"
 )
 
 // Operation is one driver call on a volume, snapshot or group that a member owes. It stays in
@@ -83,9 +61,9 @@ func (s *State) worksOn(op *Operation) (volumes []string) {
 	return volumes
 }
 
-// snapshot returns the snapshot that an operation changes, if any. A revert only reads its own.
+// snapshot returns the snapshot that an operation changes, if any.
 func (op *Operation) snapshot() string {
-	if op.Kind == OpRevertVolume {
+	if op.Kind.rules().on != aSnapshot {
 		return ""
 	}
 	return op.SnapshotID
@@ -173,185 +151,80 @@ func (s *State) Owes(host string, operation uint64) bool {
 	return ok && op.Host == host
 }
 
-// EndOperation reports how the driver call of an operation ended. Epoch is the epoch
-// under which the call began. If a switch was committed since, the report is void and the
-// member repeats the operation at the new site. A report during a promotion is void too,
-// because the executor may already have listed the volumes.
-type EndOperation struct {
-	Operation uint64       `cbor:"1,keyasint"`
-	Host      string       `cbor:"2,keyasint"`
-	Epoch     uint64       `cbor:"3,keyasint"`
-	Error     string       `cbor:"4,keyasint,omitempty" chars:"4096"`
-	Update    VolumeUpdate `cbor:"5,keyasint,omitempty"`
-	Size      int64        `cbor:"6,keyasint,omitempty"` // size of an adopted volume or snapshot in GiB
+// maxMoved bounds the operations that one command moves, so that every apply is short.
+const maxMoved = 1000
 
-	Replicating bool `cbor:"7,keyasint,omitempty" json:",omitempty" since:"3"` // the storage has enabled the replication of a group
-
-	// Snapshots are those of a group snapshot. The pointer keeps the command comparable.
-	Snapshots *[]SnapshotUpdate `cbor:"8,keyasint,omitempty" json:",omitempty" since:"3" items:"1000"`
+// begin records an operation that a member now owes, and gives its volume the status that announces it.
+func (s *State) begin(v *Volume, op *Operation, m Meta) error {
+	return s.beginAs(v, op.Kind.rules().status, op, m)
 }
 
-func (c EndOperation) service() string { return c.Host }
-
-func (c EndOperation) apply(s *State, m Meta) error {
-	op, ok := s.operations.Get(c.Operation)
-	if !ok || op.Host != c.Host {
-		return refuse(ErrStale, OperationNotOwed, c.Host, c.Operation)
+func (s *State) beginAs(v *Volume, status VolumeStatus, op *Operation, m Meta) error {
+	cl, ok := s.clusters.Get(v.clusterName())
+	if !ok || op.Host == "" {
+		return refuseField(ErrConflict, NoServiceLeft, "volume_id", v.ID, v.clusterName())
 	}
-	cl, ok := s.clusters.Get(op.Cluster)
-	if !ok || cl.Epoch != c.Epoch { //mutant:operation-of-an-old-epoch
-		return refuse(ErrStale, OperationOutdated, c.Operation, c.Epoch)
+	if err := s.serves(cl); err != nil {
+		return err
 	}
-	if failover, ok := s.promotion(op.Cluster); ok {
-		return refuse(ErrStale, OperationDuringPromotion, c.Operation, failover)
-	}
-	s.dropOperation(op)
-	c.end(s, op, cl, m)
+	v.PreviousStatus, v.Status, v.Nominal = v.Status, status, false
+	v.Copying = !v.busy() || v.Copying // not every status tells
+	op.VolumeID, op.Cluster = v.ID, cl.Name
+	s.putVolume(v, m)
+	s.owe(op, m)
 	return nil
 }
 
-// end commits the end of an operation that the member no longer owes.
-func (c EndOperation) end(s *State, op *Operation, cl *Cluster, m Meta) {
-	c = c.endLost(s, op) //mutant:deleted-where-it-is-not
-	switch op.Kind {
-	case OpCreateVolume, OpDeleteVolume, OpExtendVolume, OpManageVolume, OpUnmanageVolume, OpRetypeVolume, OpReimageVolume, OpUploadVolume, OpRevertVolume:
-		c.endVolume(s, op, cl, m)
-		c.tellServers(s, op, m)
-	case OpCreateGroupSnapshot, OpDeleteGroupSnapshot:
-		c.endGroupSnapshot(s, op, m)
-	case OpCreateSnapshot, OpDeleteSnapshot, OpManageSnapshot, OpUnmanageSnapshot:
-		c.endSnapshot(s, op, m)
-	case OpCreateGroup, OpUpdateGroup, OpReplicateGroup, OpDeleteGroup:
-		c.endGroup(s, op, cl, m)
+// ownerFor returns the member that should do work on a volume: the requested one, else
+// the one that created the volume, else any. It skips a member that cannot work if
+// another one can, and one that was not told the active site yet if another one was.
+func (s *State) ownerFor(v *Volume, asked string) string {
+	if !s.has(prefersAbleMembers) {
+		return s.oldOwnerFor(v, asked)
 	}
-}
-
-func (c EndOperation) endVolume(s *State, op *Operation, cl *Cluster, m Meta) {
-	v, _, err := s.editVolume(op.VolumeID)
-	if err != nil {
-		return
-	}
-	before, why := v.PreviousStatus, c.why()
-	v.PreviousStatus, v.Copying = "", false
-	switch op.Kind { //nolint:exhaustive // only those on volumes come here
-	case OpDeleteVolume, OpUnmanageVolume:
-		if c.Error == "" {
-			s.dropWith(op, v)
-			return
-		}
-		v.Status = StatusErrorDeleting
-		s.volumeStays(v, m)
-	case OpExtendVolume:
-		c.endExtend(op, v, before)
-		s.followAttachments(v) // the volume may have been detached meanwhile //mutant:detached-during-an-operation
-	case OpRetypeVolume:
-		c.endRetype(s, op, v, before, cl)
-		s.followAttachments(v)
-	case OpManageVolume:
-		why = c.endManage(s, v, cl)
-	case OpReimageVolume, OpRevertVolume:
-		c.endOverwrite(s, op, v)
-	case OpUploadVolume:
-		v.Status = before
-		s.followAttachments(v)
-	case OpCreateVolume:
-		c.endCreate(v, cl)
-		v.Uncreated = v.Uncreated && s.has(marksUncreated)
-	}
-	v.update(c.Update)
-	s.putVolume(v, m)
-	s.noteEnd(op, why, m)
-	s.settleCopy(v.GroupID, m)
-}
-
-// why returns why the operation failed, or nil if it succeeded. An end that no member has
-// reported is the state's own decision.
-func (c EndOperation) why() *Refusal {
-	if c.Error != "" && c.Operation == 0 {
-		return refuse(ErrConflict, OperationAbandoned)
-	}
-	return driverError(c.Error)
-}
-
-func (c EndOperation) endCreate(v *Volume, cl *Cluster) {
-	v.Status = StatusAvailable
-	if c.Error != "" {
-		v.Status, v.Uncreated = StatusError, true //mutant:failed-creation-promoted
-	} else if v.Partial { // it has its image now
-		v.Partial, v.Bootable = false, true
-	}
-	v.FailedEpoch = 0
-	if !v.Replicated {
-		v.BackendID = intern(cl.ActiveBackendID)
-	}
-}
-
-func (c EndOperation) endExtend(op *Operation, v *Volume, before VolumeStatus) {
-	switch {
-	case c.Error != "":
-		v.Status = StatusErrorExtending
-	case before == StatusInUse:
-		v.Status, v.Size = StatusInUse, op.Size
-	default:
-		v.Status, v.Size = StatusAvailable, op.Size
-	}
-}
-
-// dropWith drops a deleted volume, its attachments, and the snapshots that were deleted
-// with it.
-func (s *State) dropWith(op *Operation, v *Volume) {
-	for _, id := range op.Snapshots {
-		if sn, ok := s.snapshots.Get(id); ok && sn.VolumeID == v.ID {
-			s.dropSnapshot(sn)
-		}
-	}
-	s.dropAttachments(v.ID)
-	s.dropVolume(v)
-}
-
-func (c EndOperation) endSnapshot(s *State, op *Operation, m Meta) {
-	old, ok := s.snapshots.Get(op.SnapshotID)
+	cl, ok := s.clusters.Get(v.clusterName())
 	if !ok {
-		return
+		return ""
 	}
-	sn := new(*old)
-	sn.Nominal = false
-	why, removes := c.why(), op.Kind == OpDeleteSnapshot || op.Kind == OpUnmanageSnapshot
-	if op.Kind == OpManageSnapshot && why == nil {
-		why = c.adoptSnapshot(s, sn)
-	}
-	switch {
-	case removes && why == nil:
-		s.dropSnapshot(sn)
-		return
-	case removes:
-		sn.Status = StatusErrorDeleting
-	case why != nil:
-		sn.Status = StatusError
-	default:
-		sn.Status = StatusAvailable
-	}
-	c.Update.set(&sn.ProviderID, c.Update.ProviderID, FieldProviderID)
-	c.Update.set(&sn.ProviderLocation, c.Update.ProviderLocation, FieldProviderLocation)
-	s.putSnapshot(sn, m)
-	s.noteEnd(op, why, m)
-}
-
-// abandon ends with an error every operation of a service that no other member can do.
-func (s *State) abandon(host string, m Meta) {
-	for s.owesAny(host) {
-		for _, op := range s.Owed(host, maxMoved) {
-			s.abandonOperation(&op, m)
+	told, able, any := "", "", ""
+	consider := func(svc *Service) {
+		any = cmp.Or(any, svc.Host)
+		if svc.CannotWork(cl) == nil { //mutant:given-to-the-broken
+			able = cmp.Or(able, svc.Host)
+			if svc.Reported.Epoch == cl.Epoch {
+				told = cmp.Or(told, svc.Host)
+			}
 		}
 	}
-}
-
-func (s *State) abandonOperation(op *Operation, m Meta) {
-	s.dropOperation(op)
-	if cl, ok := s.clusters.Get(op.Cluster); ok {
-		EndOperation{Error: "abandoned"}.end(s, op, cl, m)
+	for _, host := range [...]string{asked, v.Host} {
+		if svc, ok := s.services.Get(host); ok && svc.ClusterName() == cl.Name {
+			consider(svc)
+		}
 	}
+	for svc := range s.Members(cl.Name) {
+		if told != "" {
+			break
+		}
+		consider(&svc)
+	}
+	return cmp.Or(told, able, any) //mutant:operations-for-the-untold
 }
 
-// maxMoved bounds the operations that one command moves, so that every apply is short.
-const maxMoved = 1000
+// beingRead reports whether a member owes a clone of a volume, or work on one of its snapshots.
+func (s *State) beingRead(volume string) bool {
+	for op := range values(s.operations) {
+		made := []string{op.VolumeID}
+		if op.Kind == OpCreateGroup {
+			made = s.GroupVolumes(op.GroupID)
+		}
+		for _, id := range made {
+			if v, _ := s.stored(id); v.SourceVolumeID == volume && v.Status == StatusCreating {
+				return true
+			}
+		}
+		if slices.Contains(s.worksOn(&op), volume) {
+			return true
+		}
+	}
+	return false
+}

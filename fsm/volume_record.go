@@ -83,7 +83,7 @@ type Volume struct {
 	ProviderData string `cbor:"35,keyasint,omitempty" json:",omitempty" since:"3" chars:"4096"` // whatever else its driver keeps
 
 	ImageMetadata []Property `cbor:"36,keyasint,omitempty" json:",omitempty" since:"3"` // by key
-	Copying       bool       `cbor:"37,keyasint,omitempty" json:",omitempty" since:"3"` // a member owes a reimage, an upload or a revert
+	Copying       bool       `cbor:"37,keyasint,omitempty" json:",omitempty" since:"3"` // a member owes an operation that its status does not prove, such as a revert
 	Partial       bool       `cbor:"38,keyasint,omitempty" json:",omitempty" since:"3"` // a copy into it has not succeeded, so its data may be a mixture
 
 	NameID string       `cbor:"39,keyasint,omitempty" json:",omitempty" since:"3"` // takes the id's place in its name on the storage, after Cinder has migrated it

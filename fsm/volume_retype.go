@@ -48,24 +48,9 @@ func (c RetypeVolume) apply(s *State, m Meta) error {
 			return err
 		}
 	}
-	return s.begin(v, StatusRetyping, &Operation{
+	return s.begin(v, &Operation{
 		Kind: OpRetypeVolume, Host: s.ownerFor(v, c.Host), Snapshots: snapshots, Reserved: reserved, VolumeType: t.Name, Replicated: t.Replicated(), Multiattach: t.Multiattach(),
 	}, m)
-}
-
-// endRetype gives a volume its new type if the driver succeeded, and otherwise leaves the
-// volume unchanged.
-func (c EndOperation) endRetype(s *State, op *Operation, v *Volume, before VolumeStatus, cl *Cluster) {
-	v.Status = before
-	if c.Error != "" {
-		return
-	}
-	s.retype(v, op.VolumeType)
-	v.Replicated, v.Multiattach = op.Replicated, op.Multiattach
-	v.BackendID, v.FailedEpoch = "", 0
-	if !v.Replicated {
-		v.BackendID = intern(cl.ActiveBackendID)
-	}
 }
 
 // hasType reports whether a volume has a type already. A survey may have found that the storage
@@ -81,4 +66,13 @@ func (s *State) retype(v *Volume, name string) {
 		s.count(typeKey(project, name), u)
 	})
 	v.VolumeType = intern(name)
+}
+
+func endRetype(e *ending) {
+	if e.why == nil {
+		e.retype(e.v, e.op.VolumeType)
+		e.v.Replicated, e.v.Multiattach, e.v.BackendID = e.op.Replicated, e.op.Multiattach, ""
+		e.storedHere()
+	}
+	e.followAttachments(e.v)
 }

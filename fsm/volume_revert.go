@@ -26,7 +26,7 @@ func (c RevertVolume) apply(s *State, m Meta) error {
 	if err := sn.CheckSource(); err != nil {
 		return err
 	}
-	return s.beginOverwrite(v, StatusReverting, &Operation{Kind: OpRevertVolume, SnapshotID: sn.ID, Host: s.ownerFor(v, c.Host)}, m)
+	return s.beginOverwrite(v, &Operation{Kind: OpRevertVolume, SnapshotID: sn.ID, Host: s.ownerFor(v, c.Host)}, m)
 }
 
 // reverting reports whether a member owes a revert of the volume.

@@ -44,13 +44,8 @@ func (s *State) ServerEvents(limit int) (owed []ServerEvent) {
 
 // tellServers owes the end of an operation to each server of its volume, if Nova acts on it.
 func (c EndOperation) tellServers(s *State, op *Operation, m Meta) {
-	e := ServerEvent{VolumeID: op.VolumeID, Failed: c.Error != "", At: m.At}
-	switch {
-	case op.Kind == OpReimageVolume:
-		e.Name = volumeReimaged
-	case op.Kind == OpExtendVolume && !e.Failed && s.has(tellsServers):
-		e.Name = volumeExtended
-	default:
+	e := ServerEvent{Name: op.Kind.rules().tells, VolumeID: op.VolumeID, Failed: c.Error != "", At: m.At}
+	if e.Name == "" || e.Name == volumeExtended && (e.Failed || !s.has(tellsServers)) {
 		return
 	}
 	var told []string

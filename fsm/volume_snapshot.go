@@ -160,10 +160,10 @@ type DeleteSnapshot struct {
 	Force bool `cbor:"3,keyasint,omitempty" json:",omitempty" since:"3"` // allow any status, unless a member owes an operation
 }
 
-func (c DeleteSnapshot) apply(s *State, m Meta) error { return c.begin(s, StatusDeleting, m) }
+func (c DeleteSnapshot) apply(s *State, m Meta) error { return c.begin(s, OpDeleteSnapshot, m) }
 
-// begin owes the deletion or the release of the snapshot, as the status says.
-func (c DeleteSnapshot) begin(s *State, status VolumeStatus, m Meta) error {
+// begin owes the deletion or the release of the snapshot.
+func (c DeleteSnapshot) begin(s *State, kind OperationKind, m Meta) error {
 	seen, ok := s.Snapshot(c.ID)
 	if !ok {
 		return noSnapshot(c.ID)
@@ -175,10 +175,10 @@ func (c DeleteSnapshot) begin(s *State, status VolumeStatus, m Meta) error {
 	if err := cmp.Or(seen.refuseGrouped(), err); err != nil {
 		return err
 	}
-	if status == StatusUnmanaging || seen.Reference != "" { //mutant:unadopted-snapshot-deleted
+	if op.Kind = kind; seen.Reference != "" { //mutant:unadopted-snapshot-deleted
 		op.Kind = OpUnmanageSnapshot
 	}
-	s.announce(c.ID, status, m)
+	s.announce(c.ID, kind.rules().status, m)
 	s.owe(op, m)
 	return nil
 }

@@ -68,7 +68,7 @@ type UnmanageSnapshot struct {
 }
 
 func (c UnmanageSnapshot) apply(s *State, m Meta) error {
-	return DeleteSnapshot{ID: c.ID, Host: c.Host}.begin(s, StatusUnmanaging, m)
+	return DeleteSnapshot{ID: c.ID, Host: c.Host}.begin(s, OpUnmanageSnapshot, m)
 }
 
 // refuseUnadopted rejects the use of a snapshot whose adoption never finished. Its data are not

@@ -266,6 +266,7 @@ var sentences = map[fsm.Reason]string{
 	fsm.FailureUnknown:     "an operation failed before log format 2 was finalized, which keeps the reason: search the logs of all nodes for its id",
 	fsm.ReimageFailed:      "replacing its data by an image failed",
 	fsm.UploadFailed:       "its upload as an image failed",
+	fsm.OperationFailed:    "its last operation failed",
 	fsm.RevertFailed:       "its revert to a snapshot failed",
 	fsm.NoValidBackend:     "no backend can take it: {1}",
 	fsm.CopyUnfinished:     "a copy into it was under way in the state that was restored, and may not have ended: check its data, then reset its status or delete it",

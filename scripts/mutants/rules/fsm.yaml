@@ -113,7 +113,6 @@
 - name: failed-creation-promoted
   guarantee: G6
   rule: a volume whose creation has failed is not promoted
-  new: 'v.Status = StatusError'
   tests: [./fsm NeverCreated]
 
 - name: reopened-under-the-same-epoch
@@ -845,7 +844,7 @@
 - name: release-deletes
   guarantee: data
   rule: the data of a released volume stays on the storage
-  new: 'return s.begin(v, StatusUnmanaging, &Operation{Kind: OpDeleteVolume, Host: s.ownerFor(v, c.Host)}, m)'
+  new: 'return s.beginAs(v, StatusUnmanaging, &Operation{Kind: OpDeleteVolume, Host: s.ownerFor(v, c.Host)}, m)'
   tests: [./scripts/sim Histories]
 
 - name: new-leader-trusts-a-demoted-node
@@ -1110,7 +1109,7 @@
 - name: half-overwritten-looks-whole
   guarantee: G17
   rule: a failed overwrite leaves the volume in error
-  new: 'v.Status = StatusAvailable'
+  new: 'if why == nil || op.is(harmless) || op.Long() {'
   tests: [./fsm HalfOverwritten]
 
 - name: recovery-overwrites-again
@@ -1133,7 +1132,7 @@
 - name: unadopted-snapshot-deleted
   guarantee: G17
   rule: the deletion of a failed adoption leaves the data
-  new: 'if status == StatusUnmanaging {'
+  new: 'if op.Kind = kind; false {'
   tests: [./fsm SnapshotAdoption]
 
 - name: copy-of-other-volumes

@@ -26,7 +26,7 @@ type message struct {
 // event returns the number and the text of a message. Those with digits are Cinder's.
 // Cinder has no messages about the others.
 func (m message) event() (id, text string) {
-	switch m.Kind {
+	switch m.Kind { //nolint:exhaustive // the other kinds have the general message, or leave no failure
 	case fsm.OpCreateVolume:
 		if m.Why.Reason == fsm.NoValidBackend {
 			return "VOLUME_VOLUME_001_003", "schedule allocate volume:Could not find any available weighted backend."
@@ -59,7 +59,6 @@ func (m message) event() (id, text string) {
 		return "VOLUME_VOLUME_SNAPSHOT_MANAGE_FAILED", "manage snapshot:The existing snapshot could not be adopted."
 	case fsm.OpUnmanageSnapshot:
 		return "VOLUME_VOLUME_SNAPSHOT_UNMANAGE_FAILED", "unmanage snapshot:Driver failed to release the snapshot."
-	case fsm.OpCreateGroup, fsm.OpUpdateGroup, fsm.OpReplicateGroup, fsm.OpDeleteGroup: // they leave no message
 	}
 	return "VOLUME_VOLUME_UNKNOWN", "unknown action:An unknown error occurred."
 }

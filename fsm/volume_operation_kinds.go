@@ -1,0 +1,118 @@
+package fsm
+
+import "cmp"
+
+// OperationKind is the kind of driver call that an operation needs.
+type OperationKind uint8
+
+// The operations. Values are stored: append only.
+const (
+	OpCreateVolume OperationKind = iota + 1
+	OpDeleteVolume
+	OpExtendVolume
+	OpCreateSnapshot
+	OpDeleteSnapshot
+	OpManageVolume
+	OpUnmanageVolume
+	OpRetypeVolume
+	OpCreateGroup
+	OpUpdateGroup
+	OpReplicateGroup
+	OpDeleteGroup
+	OpReimageVolume
+	OpUploadVolume
+	OpRevertVolume
+	OpManageSnapshot
+	OpUnmanageSnapshot
+	OpCreateGroupSnapshot
+	OpDeleteGroupSnapshot
+)
+
+// operationRules declares a kind of operation. The zero value of each field is the careful one.
+//
+// Four rules hold for every kind. After a crash or a switch, a member repeats the call. A restore
+// keeps an operation while its record announces it. An export waits for all operations. And no copy
+// overwrites a volume that an operation names or clones, see [State.beingRead].
+type operationRules struct {
+	on      subject
+	is      traits
+	status  VolumeStatus // announces it on a volume or snapshot
+	failed  VolumeStatus // is left by a failure; default: error
+	failure Reason       // names it in that failure; default: OperationFailed
+	tells   string       // the event that Nova gets at its end, if any
+
+	// end changes the volume after the call. The volume has its earlier status again, or the failed
+	// one. By default, it only follows the attachments that have ended meanwhile.
+	end func(*ending)
+}
+
+// subject is the kind of record that an operation changes.
+type subject uint8
+
+const (
+	aVolume subject = iota // a snapshot that the operation names is only read
+	aSnapshot
+	aGroup
+	aGroupSnapshot
+)
+
+// traits is a set of the liberties that a kind of operation has.
+type traits uint8
+
+const (
+	quick      traits = 1 << iota // see [Operation.Long]
+	repeatable                    // even after its end, so a recovery need not fail it
+	harmless                      // a failure leaves the status as it was
+	removes                       // its success drops the record
+
+	plain = quick | repeatable
+)
+
+// rules returns the declaration of k. TestEveryKindOfOperation takes each kind through a crash, a
+// failover and a restore.
+func (k OperationKind) rules() operationRules {
+	all := [...]operationRules{
+		OpCreateVolume:   {is: plain, status: StatusCreating, failure: CreationFailed, end: endCreate},
+		OpDeleteVolume:   {is: plain | removes, status: StatusDeleting, failed: StatusErrorDeleting, failure: DeletionFailed, end: volumeStays},
+		OpExtendVolume:   {is: plain, status: StatusExtending, failed: StatusErrorExtending, failure: ExtensionFailed, end: endExtend, tells: volumeExtended},
+		OpManageVolume:   {is: plain, status: StatusCreating, failure: AdoptionFailed, end: endManage},
+		OpUnmanageVolume: {is: plain | removes, status: StatusUnmanaging, failed: StatusErrorDeleting, failure: ReleaseFailed, end: volumeStays},
+		OpRetypeVolume:   {is: plain | harmless, status: StatusRetyping, failure: RetypeFailed, end: endRetype},
+		OpReimageVolume:  {status: StatusDownloading, failure: ReimageFailed, end: endOverwrite, tells: volumeReimaged},
+		OpUploadVolume:   {is: harmless, status: StatusUploading, failure: UploadFailed},
+		OpRevertVolume:   {status: StatusReverting, failure: RevertFailed, end: endOverwrite},
+
+		OpCreateSnapshot:   {on: aSnapshot, is: plain, status: StatusCreating, failure: CreationFailed},
+		OpDeleteSnapshot:   {on: aSnapshot, is: plain | removes, status: StatusDeleting, failed: StatusErrorDeleting, failure: DeletionFailed},
+		OpManageSnapshot:   {on: aSnapshot, is: plain, status: StatusCreating, failure: AdoptionFailed},
+		OpUnmanageSnapshot: {on: aSnapshot, is: plain | removes, status: StatusUnmanaging, failed: StatusErrorDeleting, failure: ReleaseFailed},
+
+		OpCreateGroup:    {on: aGroup, is: plain},
+		OpUpdateGroup:    {on: aGroup, is: plain},
+		OpReplicateGroup: {on: aGroup, is: plain},
+		OpDeleteGroup:    {on: aGroup, is: plain | removes},
+
+		OpCreateGroupSnapshot: {on: aGroupSnapshot, is: plain},
+		OpDeleteGroupSnapshot: {on: aGroupSnapshot, is: plain | removes, failed: StatusErrorDeleting},
+	}
+	if int(k) >= len(all) {
+		return operationRules{}
+	}
+	return all[k]
+}
+
+// is reports whether an operation has a trait. One that copies an image is never plain.
+func (op *Operation) is(t traits) bool {
+	return op.Kind.rules().is&t != 0 && (op.Image.ID == "" || t&plain == 0)
+}
+
+// Long reports whether the driver's call may take as long as a copy of the volume.
+func (op *Operation) Long() bool { return !op.is(quick) }
+
+// statusAfter returns the status of a record after the call, given the one after a success.
+func (op *Operation) statusAfter(why *Refusal, sound VolumeStatus) VolumeStatus {
+	if why == nil || op.is(harmless) { //mutant:half-overwritten-looks-whole
+		return sound
+	}
+	return cmp.Or(op.Kind.rules().failed, StatusError)
+}
