@@ -15,7 +15,7 @@ import (
 	"testing"
 )
 
-// layerOf returns the height of a file's layer, as doc.go lists them. A shared file has none.
+// layerOf returns the height of a file's layer, as doc.go lists them. It is -1 for a shared file.
 func layerOf(file string) (height int, shared bool) {
 	prefix, _, _ := strings.Cut(file, "_")
 	return slices.Index([]string{"log", "member", "volume", "failover", "run", "repair", "import", "state"}, prefix),
@@ -47,6 +47,7 @@ func checkedSource(t *testing.T) (*token.FileSet, *types.Package, map[*ast.Ident
 	set := token.NewFileSet()
 	names, _ := filepath.Glob("*.go") // the pattern is valid
 	var files []*ast.File
+	list := []string{"list", "-export", "-f", "{{.ImportPath}}\n{{.Export}}"}
 	for _, name := range slices.DeleteFunc(names, func(name string) bool { return strings.HasSuffix(name, "_test.go") }) {
 		if height, shared := layerOf(name); height < 0 && !shared {
 			t.Fatalf("%s is in no layer: begin its name with one of those in doc.go", name)
@@ -56,8 +57,11 @@ func checkedSource(t *testing.T) (*token.FileSet, *types.Package, map[*ast.Ident
 			t.Fatal(err)
 		}
 		files = append(files, file)
+		for _, imported := range file.Imports {
+			list = append(list, strings.Trim(imported.Path.Value, `"`))
+		}
 	}
-	listed, err := exec.CommandContext(t.Context(), "go", "list", "-deps", "-export", "-f", "{{.ImportPath}}\n{{.Export}}").Output()
+	listed, err := exec.CommandContext(t.Context(), "go", list...).Output()
 	if err != nil {
 		t.Fatal(err)
 	}
