@@ -146,18 +146,9 @@ build: ## Build bin/lockstep
 test: ## The tests of all Go packages
 	go test -vet=off -p=4 $(TESTFLAGS) $(PKG)
 
-# The only program that needs cgo, for Ceph's own libraries.
-.PHONY: driver-rbd
-driver-rbd: ## Build bin/lockstep-driver-rbd, which needs librbd-dev and a C compiler
-	CGO_ENABLED=1 $(GOBUILD) -tags=ceph -o $(BIN)/ ./cmd/lockstep-driver-rbd
-
-.PHONY: demo
-demo: build ## Three nodes, real files, kill -9, failover and failback, in a minute
-	go run ./scripts/demo -bin bin/lockstep
-
-.PHONY: contract
-contract: build ## Replay what a running Cinder was asked, and compare the answers
-	go test -count=1 -tags=contract -timeout=5m ./scripts/contract -bin=$(CURDIR)/bin/lockstep $(CONTRACT)
+.PHONY: race
+race: ## The tests under the race detector, except long searches
+	scripts/race-test '$(TESTFLAGS)' $(PKG)
 
 .PHONY: lint
 lint: ## Static checks of Go and of prose
@@ -175,52 +166,33 @@ PROTO    := driverhost/process/driverpb/driver.proto
 generate: ## Generated code, from its sources
 	$(PROTOGEN) $(PROTO) driverhost/python/lockstep_driver
 
-##@ Packages
-.PHONY: packages
-packages: ## Packages for Debian and RPM of this machine's kind, in bin/packages
-	scripts/packages/build '$(VERSION)' "$$(go env GOARCH)" bin/packages deb rpm
+.PHONY: demo
+demo: build ## Three nodes, real files, kill -9, failover and failback, in a minute
+	go run ./scripts/demo -bin bin/lockstep
 
-.PHONY: packages-rbd
-packages-rbd: ## Packages of the Ceph driver for this machine's distribution, in bin/packages; needs librbd-dev
-	scripts/packages/build-rbd '$(VERSION)' bin/packages deb rpm
-
-.PHONY: release
-release: ## Programs and packages of VERSION for amd64 and arm64, with checksums, in bin/release
-	scripts/packages/release '$(VERSION)'
-
-.PHONY: release-test
-release-test: ## After make release: install and start the RPM, and run the agent in the container image
-	$(INSTALL) rpm=rpm buildah=buildah
-	scripts/packages/release-test
-
-.PHONY: install-test
-install-test: ## Install, start, upgrade, remove and purge the package with dpkg, in a root of its own
-	scripts/packages/test
-
-.PHONY: systemd-test
-systemd-test: ## Boot a container with systemd, installed from Debian's packages, and run the package's unit there
-	$(INSTALL) $(NEEDS_systemd)
-	scripts/packages/systemd-test
-
-##@ Before a merge
 .PHONY: check
 check: ## What CI runs: a fixed list of about 20 minutes
 	.ci/run
 
-.PHONY: check-all
-check-all: ## Every suite once, for hours; resumes where it stopped; ALL=-k goes on after a failure
-	.ci/run -all $(ALL)
+.PHONY: clean
+clean: ## Remove what was built
+	rm -rf bin
 
-.PHONY: needs
-needs: ## Install Debian's packages for some steps of check, as in make needs OF='ui ceph'
-	$(INSTALL) $(sort $(foreach step,$(OF),$(NEEDS_$(step))))
+.PHONY: help
+help: ## These targets; make help-all adds the suites and their variables
+	@$(MAKE) help-all | sed -n '2,/^$$/p'
+	@echo 'To test or lint one package: make test lint PKG=./fsm'
 
-# The race detector needs a C compiler with its headers, and not every platform
-# has it. Building the one package that needs all of that asks Go itself.
-.PHONY: race-check
-race-check: ## Fail if the race detector does not work here
-	CGO_ENABLED=1 go build -race runtime/cgo
+.PHONY: help-all
+help-all:
+	@awk 'BEGIN { FS = ":.*## " } \
+		/^##@ / { printf "\n%s\n", substr($$0, 5) } \
+		/^[a-z-]+:.*## / { printf "  %-14s %s\n", $$1, $$2 } \
+		/^#: / { says = substr($$0, 4) } \
+		/^[A-Za-z_]+ \?=/ && says { split($$0, a, / \?= ?/); vars = vars sprintf("  %-14s %s%s\n", a[1], says, a[2] == "" ? "" : " (default " a[2] ")"); says = "" } \
+		END { printf "\nVariables, as in make fuzz FUZZ=1m\n%s", vars }' $(MAKEFILE_LIST)
 
+##@ Parts of check
 # Only the Ceph driver needs cgo, so the linter must be built without it.
 .PHONY: lint-tags
 lint-tags: ## Static checks of the Go files that lint does not see: the Ceph driver, and the earlier log format
@@ -234,9 +206,113 @@ lint-scripts: ## Lint new Python and shell files, and check the types of new Pyt
 	scripts/lint/test
 	scripts/lint/run
 
-.PHONY: race
-race: ## The tests under the race detector, except long searches
-	scripts/race-test '$(TESTFLAGS)' $(PKG)
+.PHONY: sim
+sim: ## SEEDS random fault histories of whole deployments, or as many as fit into FOR
+	@mkdir -p bin/sim
+	go test -c -o bin/sim/sim.test ./scripts/sim
+	cd bin/sim && ./sim.test -test.timeout=0 -test.run='Histories|LostMajority' -returns=$$(($(SEEDS) / 20)) -seeds=$(SEEDS) $(if $(FOR),-for=$(FOR)) -first=$(FIRST) -events=$(EVENTS) -evidence=.
+
+.PHONY: compat
+compat: build ## Hold this tree to the releases in scripts/compat/releases.txt: stored data, commands, APIs and drivers
+	$(INSTALL) $(NEEDS_compat)
+	go test -count=1 -tags=compat -parallel=4 -timeout=20m ./scripts/compat -bin=$(CURDIR)/bin/lockstep -dir=$(CURDIR)/bin/compat $(COMPAT)
+
+.PHONY: contract
+contract: build ## Replay what a running Cinder was asked, and compare the answers
+	go test -count=1 -tags=contract -timeout=5m ./scripts/contract -bin=$(CURDIR)/bin/lockstep $(CONTRACT)
+
+.PHONY: needs
+needs: ## Install Debian's packages for some steps of check, as in make needs OF='ui ceph'
+	$(INSTALL) $(sort $(foreach step,$(OF),$(NEEDS_$(step))))
+
+# The race detector needs a C compiler with its headers, and not every platform
+# has it. Building the one package that needs all of that asks Go itself.
+.PHONY: race-check
+race-check:
+	CGO_ENABLED=1 go build -race runtime/cgo
+
+.PHONY: fmt-check
+fmt-check:
+	$(LINT) fmt --diff $(PKG)
+
+.PHONY: generate-check
+generate-check:
+	$(PROTOGEN) -check $(PROTO) driverhost/python/lockstep_driver
+
+.PHONY: tidy-check
+tidy-check:
+	go mod tidy -diff
+
+##@ Faults
+.PHONY: check-all
+check-all: ## Every suite once, for hours; resumes where it stopped; ALL=-k goes on after a failure
+	.ci/run -all $(ALL)
+
+.PHONY: chaos
+chaos: build ## Break real processes for DURATION while clients work, and check every promise
+	go build -o bin/chaos ./scripts/chaos
+	bin/chaos -duration $(DURATION) -scenario $(SCENARIO) $(if $(SEED),-seed $(SEED)) $(CHAOS)
+
+# The runs mostly wait, so ten go side by side.
+TESTBADDAY := bin/badday.test -test.parallel=10 -bin=$(CURDIR)/bin/lockstep
+
+.PHONY: bad-day-program
+bad-day-program: build
+	go test -c -vet=off -tags=badday -o bin/badday.test ./scripts/badday
+
+.PHONY: bad-day
+bad-day: bad-day-program ## Lose the primary site 30 times, while the other nodes stall, sync slowly and restart; SEED repeats one run
+	$(INSTALL) $(NEEDS_cinder)
+	$(TESTBADDAY) $(if $(SEED),-seed=$(SEED) -runs=1)
+
+.PHONY: bad-day-ceph
+bad-day-ceph: bad-day-program ceph-programs ## The same three times, each with two new Ceph clusters
+	for seed in $(or $(SEED),1 2 3); do bin/ceph-lab $(TESTBADDAY) -storage=ceph -seed=$$seed -runs=1; done
+
+.PHONY: disaster-programs
+disaster-programs: build previous-program
+	$(subst version=,version=earlier-,$(GOBUILD)) -tags=earlierformat -o bin/lockstep-earlier ./cmd/lockstep
+
+.PHONY: previous-program
+previous-program:
+	source=$$(mktemp -d); trap 'rm -rf "$$source"' EXIT; \
+		git archive '$(or $(PREVIOUS),$(RELEASE))' | tar -x -C "$$source"; \
+		cd "$$source"; $(subst version=,version=previous-,$(GOBUILD)) -o $(CURDIR)/bin/lockstep-previous ./cmd/lockstep
+
+.PHONY: disaster
+disaster: disaster-programs ## Lose disks, nodes and the whole deployment, and bring it back with the commands of docs/runbooks.md; upgrade and roll back
+	$(INSTALL) $(NEEDS_disaster)
+	go test -count=1 -tags=disaster -timeout=25m -v ./scripts/disaster -bin=$(CURDIR)/bin/lockstep -earlier=$(or $(EARLIER),$(CURDIR)/bin/lockstep-earlier) -previous=$(CURDIR)/bin/lockstep-previous $(DISASTER)
+
+.PHONY: keep
+keep: build ## Random histories of writes, lost sites and restores, simulated and on an agent: the newest bytes must survive
+	$(INSTALL) $(NEEDS_keep)
+	go test -count=1 -tags=keep -parallel=6 -timeout=0 ./scripts/keep -bin=$(CURDIR)/bin/lockstep $(KEEP)
+
+.PHONY: diskfaults
+diskfaults: ## Kill the file driver, or fail its system call, at each change of a file
+	$(INSTALL) $(NEEDS_diskfaults)
+	go test -count=1 -tags=diskfaults -timeout=0 ./scripts/diskfaults $(DISKFAULTS)
+
+.PHONY: attack
+attack: build ## Play a stranger, a holder of the gossip key, a member and a flood against real nodes
+	go test -count=1 -tags=attack -timeout=12m ./scripts/attack -bin=$(CURDIR)/bin/lockstep $(ATTACK)
+
+.PHONY: model
+model: ## Search every state of the failover protocol for a broken guarantee
+	go run ./scripts/model $(MODEL)
+
+.PHONY: mutants
+mutants: ## Break one safety rule after the other in a copy of the source: the tests must notice
+	go run ./scripts/mutants $(MUTANTS)
+
+.PHONY: fuzz
+fuzz: ## Every fuzz target, FUZZ long each
+	scripts/fuzz $(FUZZ) '$(SEED)' $(PKG)
+
+.PHONY: sim-race
+sim-race: ## All tests of the simulation and 12 random histories, under the race detector
+	CGO_ENABLED=1 go test -race -vet=off -count=1 -cpu=1 -timeout=$(TIMEOUT) ./scripts/sim -seeds=12
 
 .PHONY: race-sweeps
 race-sweeps: ## The long tests with goroutines that make race leaves out, under the race detector
@@ -247,28 +323,46 @@ root-test: ## The tests that mount file systems or change owners; needs root
 	$(INSTALL) $(NEEDS_root)
 	scripts/root-test
 
-.PHONY: compat
-compat: build ## Hold this tree to the releases in scripts/compat/releases.txt: stored data, commands, APIs and drivers
-	$(INSTALL) $(NEEDS_compat)
-	go test -count=1 -tags=compat -parallel=4 -timeout=20m ./scripts/compat -bin=$(CURDIR)/bin/lockstep -dir=$(CURDIR)/bin/compat $(COMPAT)
+##@ Drivers
+# The file driver checks the kit, too: it is known to be sound.
+.PHONY: drivers
+drivers: build ## Check the file driver and the example in Python against the driver contract
+	$(INSTALL) $(NEEDS_drivers)
+	/usr/bin/python3 driverhost/python/lockstep_driver_test.py
+	scripts/drivers bin/lockstep file example
 
-.PHONY: fuzz
-fuzz: ## Every fuzz target, FUZZ long each
-	scripts/fuzz $(FUZZ) '$(SEED)' $(PKG)
+.PHONY: cinder
+cinder: build ## Hold the host of Cinder's drivers to the driver contract, a real Cinder and models of arrays; also in SUITES='trixie forky'
+	$(INSTALL) $(NEEDS_cinder)
+	scripts/hosted/run $(SUITES)
 
-.PHONY: fmt-check
-fmt-check: ## Fail if a file is not formatted
-	$(LINT) fmt --diff $(PKG)
+# Programs that are built with this machine's librbd also load with the newer one of a root.
+.PHONY: ceph-programs
+ceph-programs: build
+	$(INSTALL) $(NEEDS_ceph)
+	CGO_ENABLED=1 go build -tags=ceph -o bin/ ./cmd/lockstep-driver-rbd
+	CGO_ENABLED=1 go test -c -vet=off -tags=ceph -o bin/rbd.test ./driverhost/rbd
+	go build -o bin/ceph-lab ./scripts/ceph
 
-.PHONY: generate-check
-generate-check: ## Fail if generated code is not current
-	$(PROTOGEN) -check $(PROTO) driverhost/python/lockstep_driver
+TESTCEPH := bin/ceph-lab bin/rbd.test -test.v -test.timeout=90m
 
-.PHONY: tidy-check
-tidy-check: ## Fail if go.mod or go.sum is not tidy
-	go mod tidy -diff
+.PHONY: ceph
+ceph: ceph-programs ## The driver for Ceph RBD and Cinder's against two real clusters, and three nodes with each; also in SUITES='trixie forky'
+	$(TESTCEPH) $(CEPH)
+	$(foreach suite,$(SUITES),scripts/hosted/root $(suite)-ceph $(TESTCEPH) $(CEPH_$(suite));)
 
-##@ Now and then
+.PHONY: ceph-chaos
+ceph-chaos: ## RUNS forced failovers between the two Ceph clusters, each with a fault in the middle
+	$(MAKE) ceph CEPH='-test.run=Chaos -runs=$(RUNS) -test.timeout=0'
+
+.PHONY: ceph-drills
+ceph-drills: ## Drills of faulty replicas and RUNS killed ones; then drills of 100 images beside Ceph's own part
+	$(MAKE) ceph CEPH='-test.run="DrillNames|NodesDrill"'
+	$(MAKE) ceph CEPH='-test.run=KilledDrills/lockstep -runs=$(RUNS)'
+	set -e; for bench in lockstep snapshot Cinder; do \
+		$(MAKE) ceph CEPH="-test.run=none -test.bench=Drill/$$bench -test.benchtime=1x -volumes=100"; done
+
+##@ OpenStack
 # Three commands at a time, since each Python client occupies a whole processor.
 TESTCLIENTS := go test -count=1 -tags=clients -parallel=3 -timeout=15m ./scripts/clients -bin=$(CURDIR)/bin/lockstep
 
@@ -279,11 +373,6 @@ keystone: build ## Tokens of a real Keystone and the clients of its users, all i
 ifeq ($(filter -short,$(KEYSTONE)),)
 	scripts/keystone/run $(TESTCLIENTS) -keystone -short $(CLIENTS)
 endif
-
-.PHONY: cinder
-cinder: build ## Hold the host of Cinder's drivers to the driver contract, a real Cinder and models of arrays; also in SUITES='trixie forky'
-	$(INSTALL) $(NEEDS_cinder)
-	scripts/hosted/run $(SUITES)
 
 .PHONY: clients
 clients: build ## OpenStack's own cinder and openstack, installed from Debian's packages, against three nodes
@@ -305,6 +394,11 @@ tempest: build ## OpenStack's own tests of the volume API, in a small cloud, bef
 nova: ceph-programs ## A real Nova and Glance use volumes in files and in Ceph, also through a crash and a failover
 	$(INSTALL) $(NEEDS_nova)
 	bin/ceph-lab scripts/cloud/run nova $(NOVA)
+
+.PHONY: horizon
+horizon: build ## Horizon's real pages list, create, extend and snapshot volumes
+	$(INSTALL) $(NEEDS_horizon)
+	scripts/cloud/run horizon
 
 TESTBACK := go test -count=1 -tags=move -timeout=20m ./cmd/internal/move/back
 
@@ -336,136 +430,29 @@ guest: ceph-programs ## A real QEMU guest under libvirt follows a failover and a
 	$(INSTALL) $(NEEDS_nova) /usr/share/doc/qemu-block-extra=qemu-block-extra /usr/sbin/libvirtd=libvirt-daemon virsh=libvirt-clients as=binutils
 	bin/ceph-lab scripts/cloud/run guest
 
-.PHONY: horizon
-horizon: build ## Horizon's real pages list, create, extend and snapshot volumes
-	$(INSTALL) $(NEEDS_horizon)
-	scripts/cloud/run horizon
-
-.PHONY: ceph-packages
-ceph-packages: ## Install Ceph, the headers of its libraries, and Cinder's drivers from Debian's packages
-	$(INSTALL) $(NEEDS_ceph)
-
-# Programs that are built with this machine's librbd also load with the newer one of a root.
-.PHONY: ceph-programs
-ceph-programs: ceph-packages build
-	CGO_ENABLED=1 go build -tags=ceph -o bin/ ./cmd/lockstep-driver-rbd
-	CGO_ENABLED=1 go test -c -vet=off -tags=ceph -o bin/rbd.test ./driverhost/rbd
-	go build -o bin/ceph-lab ./scripts/ceph
-
-TESTCEPH := bin/ceph-lab bin/rbd.test -test.v -test.timeout=90m
-
-.PHONY: ceph
-ceph: ceph-programs ## The driver for Ceph RBD and Cinder's against two real clusters, and three nodes with each; also in SUITES='trixie forky'
-	$(TESTCEPH) $(CEPH)
-	$(foreach suite,$(SUITES),scripts/hosted/root $(suite)-ceph $(TESTCEPH) $(CEPH_$(suite));)
-
-.PHONY: ceph-bench
-ceph-bench: ## Planned and forced failovers of 100 images: RBDDriver alone, hosted by Lockstep, our driver, and Ceph's own part
-	set -e; for bench in Failover/alone Failover/hosted Failover/ours Failover/librbd Failover/floor SnapshotMode; do \
-		$(MAKE) ceph CEPH="-test.run=none -test.bench=$$bench -test.benchtime=1x -volumes=100"; done
-	$(MAKE) ceph CEPH='-test.run=Disaster -volumes=100'
-
-.PHONY: ceph-drills
-ceph-drills: ## Drills of faulty replicas and RUNS killed ones; then drills of 100 images beside Ceph's own part
-	$(MAKE) ceph CEPH='-test.run="DrillNames|NodesDrill"'
-	$(MAKE) ceph CEPH='-test.run=KilledDrills/lockstep -runs=$(RUNS)'
-	set -e; for bench in lockstep snapshot Cinder; do \
-		$(MAKE) ceph CEPH="-test.run=none -test.bench=Drill/$$bench -test.benchtime=1x -volumes=100"; done
-
-.PHONY: ceph-chaos
-ceph-chaos: ## RUNS forced failovers between the two Ceph clusters, each with a fault in the middle
-	$(MAKE) ceph CEPH='-test.run=Chaos -runs=$(RUNS) -test.timeout=0'
-
-.PHONY: ui-packages
-ui-packages: ## Install Chromium and npm from Debian's packages, and what drives the browser from npm
-	$(INSTALL) $(NEEDS_ui)
-	@mkdir -p bin/ui
-	cp scripts/ui/package.json scripts/ui/package-lock.json bin/ui
-	npm ci --prefix bin/ui --ignore-scripts --no-audit --no-fund --silent
-
-.PHONY: ui
-ui: ui-packages build ## The web pages of three nodes in a real browser; screenshots in bin/ui
-	cp scripts/ui/story.mjs bin/ui
-	go test -count=1 -tags=ui -timeout=5m -v ./scripts/ui -bin=$(CURDIR)/bin/lockstep -dir=$(CURDIR)/bin/ui $(UI)
-
-.PHONY: openapi-packages
-openapi-packages: ## Install npm from Debian's packages, and what reads the description of the API from npm
-	$(INSTALL) $(NEEDS_openapi)
-	@mkdir -p bin/openapi
-	cp -r scripts/openapi/. bin/openapi
-	rm bin/openapi/openapi_test.go # or it would be a package of this module
-	npm ci --prefix bin/openapi --ignore-scripts --no-audit --no-fund --silent
-
-.PHONY: openapi
-openapi: openapi-packages build ## Lint the description of the API, and call a node with clients that are generated from it
-	go test -count=1 -tags=openapi -timeout=8m ./scripts/openapi -bin=$(CURDIR)/bin/lockstep -dir=$(CURDIR)/bin/openapi
-
-.PHONY: sim
-sim: ## SEEDS random fault histories of whole deployments, or as many as fit into FOR
-	@mkdir -p bin/sim
-	go test -c -o bin/sim/sim.test ./scripts/sim
-	cd bin/sim && ./sim.test -test.timeout=0 -test.run='Histories|LostMajority' -returns=$$(($(SEEDS) / 20)) -seeds=$(SEEDS) $(if $(FOR),-for=$(FOR)) -first=$(FIRST) -events=$(EVENTS) -evidence=.
-
-.PHONY: sim-race
-sim-race: ## All tests of the simulation and 12 random histories, under the race detector
-	CGO_ENABLED=1 go test -race -vet=off -count=1 -cpu=1 -timeout=$(TIMEOUT) ./scripts/sim -seeds=12
-
-.PHONY: disaster-programs
-disaster-programs: build previous-program
-	$(subst version=,version=earlier-,$(GOBUILD)) -tags=earlierformat -o bin/lockstep-earlier ./cmd/lockstep
-
-.PHONY: previous-program
-previous-program:
-	source=$$(mktemp -d); trap 'rm -rf "$$source"' EXIT; \
-		git archive '$(or $(PREVIOUS),$(RELEASE))' | tar -x -C "$$source"; \
-		cd "$$source"; $(subst version=,version=previous-,$(GOBUILD)) -o $(CURDIR)/bin/lockstep-previous ./cmd/lockstep
-
-.PHONY: disaster
-disaster: disaster-programs ## Lose disks, nodes and the whole deployment, and bring it back with the commands of docs/runbooks.md; upgrade and roll back
-	$(INSTALL) $(NEEDS_disaster)
-	go test -count=1 -tags=disaster -timeout=25m -v ./scripts/disaster -bin=$(CURDIR)/bin/lockstep -earlier=$(or $(EARLIER),$(CURDIR)/bin/lockstep-earlier) -previous=$(CURDIR)/bin/lockstep-previous $(DISASTER)
-
-.PHONY: keep
-keep: build ## Random histories of writes, lost sites and restores, simulated and on an agent: the newest bytes must survive
-	$(INSTALL) $(NEEDS_keep)
-	go test -count=1 -tags=keep -parallel=6 -timeout=0 ./scripts/keep -bin=$(CURDIR)/bin/lockstep $(KEEP)
-
+##@ Screens and monitoring
 .PHONY: terminal
 terminal: build ## Compare what an operator sees at a terminal with the truth, through seven disasters
 	$(INSTALL) $(NEEDS_terminal)
 	go test -count=1 -tags=terminal -timeout=10m ./scripts/terminal -bin=$(CURDIR)/bin/lockstep $(TERMINAL)
 
-.PHONY: chaos
-chaos: build ## Break real processes for DURATION while clients work, and check every promise
-	go build -o bin/chaos ./scripts/chaos
-	bin/chaos -duration $(DURATION) -scenario $(SCENARIO) $(if $(SEED),-seed $(SEED)) $(CHAOS)
+.PHONY: ui
+ui: build ## The web pages of three nodes in a real browser; screenshots in bin/ui
+	$(INSTALL) $(NEEDS_ui)
+	@mkdir -p bin/ui
+	cp scripts/ui/package.json scripts/ui/package-lock.json bin/ui
+	npm ci --prefix bin/ui --ignore-scripts --no-audit --no-fund --silent
+	cp scripts/ui/story.mjs bin/ui
+	go test -count=1 -tags=ui -timeout=5m -v ./scripts/ui -bin=$(CURDIR)/bin/lockstep -dir=$(CURDIR)/bin/ui $(UI)
 
-# The runs mostly wait, so ten go side by side.
-TESTBADDAY := bin/badday.test -test.parallel=10 -bin=$(CURDIR)/bin/lockstep
-
-.PHONY: bad-day-program
-bad-day-program: build
-	go test -c -vet=off -tags=badday -o bin/badday.test ./scripts/badday
-
-.PHONY: bad-day
-bad-day: bad-day-program ## Lose the primary site 30 times, while the other nodes stall, sync slowly and restart; SEED repeats one run
-	$(INSTALL) $(NEEDS_cinder)
-	$(TESTBADDAY) $(if $(SEED),-seed=$(SEED) -runs=1)
-
-.PHONY: bad-day-ceph
-bad-day-ceph: bad-day-program ceph-programs ## The same three times, each with two new Ceph clusters
-	for seed in $(or $(SEED),1 2 3); do bin/ceph-lab $(TESTBADDAY) -storage=ceph -seed=$$seed -runs=1; done
-
-.PHONY: attack
-attack: build ## Play a stranger, a holder of the gossip key, a member and a flood against real nodes
-	go test -count=1 -tags=attack -timeout=12m ./scripts/attack -bin=$(CURDIR)/bin/lockstep $(ATTACK)
-
-# The file driver checks the kit, too: it is known to be sound.
-.PHONY: drivers
-drivers: build ## Check the file driver and the example in Python against the driver contract
-	$(INSTALL) $(NEEDS_drivers)
-	/usr/bin/python3 driverhost/python/lockstep_driver_test.py
-	scripts/drivers bin/lockstep file example
+.PHONY: openapi
+openapi: build ## Lint the description of the API, and call a node with clients that are generated from it
+	$(INSTALL) $(NEEDS_openapi)
+	@mkdir -p bin/openapi
+	cp -r scripts/openapi/. bin/openapi
+	rm bin/openapi/openapi_test.go # or it would be a package of this module
+	npm ci --prefix bin/openapi --ignore-scripts --no-audit --no-fund --silent
+	go test -count=1 -tags=openapi -timeout=8m ./scripts/openapi -bin=$(CURDIR)/bin/lockstep -dir=$(CURDIR)/bin/openapi
 
 .PHONY: monitoring
 monitoring: build ## Test the alert rules and the dashboard, with a Prometheus that watches three nodes
@@ -473,19 +460,7 @@ monitoring: build ## Test the alert rules and the dashboard, with a Prometheus t
 	promtool test rules scripts/monitoring/rules_test.yaml
 	go test -count=1 -tags=monitoring -timeout=5m ./scripts/monitoring -bin=$(CURDIR)/bin/lockstep $(MONITORING)
 
-.PHONY: diskfaults
-diskfaults: ## Kill the file driver, or fail its system call, at each change of a file
-	$(INSTALL) $(NEEDS_diskfaults)
-	go test -count=1 -tags=diskfaults -timeout=0 ./scripts/diskfaults $(DISKFAULTS)
-
-.PHONY: model
-model: ## Search every state of the failover protocol for a broken guarantee
-	go run ./scripts/model $(MODEL)
-
-.PHONY: mutants
-mutants: ## Break one safety rule after the other in a copy of the source: the tests must notice
-	go run ./scripts/mutants $(MUTANTS)
-
+##@ Measurements
 .PHONY: bench
 bench: build ## The state machine's benchmarks and those of three processes over HTTP
 	go test -run='^$$' -bench='$(BENCH)' -benchmem -count=$(COUNT) -timeout=2h ./fsm ./api ./scripts/bench | tee bin/bench.txt
@@ -528,6 +503,12 @@ bench-peers: build ## Compare Lockstep with etcd and bare Raft in ROUNDS turns, 
 	for bench in librbd floor ours; do \
 		$(MAKE) ceph CEPH="-test.run=none -test.bench=Failover/$$bench -test.benchtime=1x -volumes=$(IMAGES)" | $(call results,^$$bench|preflight); done
 
+.PHONY: ceph-bench
+ceph-bench: ## Planned and forced failovers of 100 images: RBDDriver alone, hosted by Lockstep, our driver, and Ceph's own part
+	set -e; for bench in Failover/alone Failover/hosted Failover/ours Failover/librbd Failover/floor SnapshotMode; do \
+		$(MAKE) ceph CEPH="-test.run=none -test.bench=$$bench -test.benchtime=1x -volumes=100"; done
+	$(MAKE) ceph CEPH='-test.run=Disaster -volumes=100'
+
 .PHONY: recovery
 recovery: build ## How long it takes to continue after kill -9, RUNS times each; fails if a failover takes over the grace plus 3 s; bin/recovery.json, and the nodes' logs in bin/_artifacts
 	@mkdir -p bin
@@ -544,15 +525,34 @@ cover: ## Coverage of all packages by all tests
 vuln: ## Known vulnerabilities (asks the Go vulnerability database)
 	go tool -modfile=scripts/tools/go.mod govulncheck $(PKG)
 
-.PHONY: clean
-clean: ## Remove what was built
-	rm -rf bin
+##@ Packages
+# The only program that needs cgo, for Ceph's own libraries.
+.PHONY: driver-rbd
+driver-rbd: ## Build bin/lockstep-driver-rbd, which needs librbd-dev and a C compiler
+	CGO_ENABLED=1 $(GOBUILD) -tags=ceph -o $(BIN)/ ./cmd/lockstep-driver-rbd
 
-.PHONY: help
-help: ## Say what there is
-	@awk 'BEGIN { FS = ":.*## " } \
-		/^##@ / { printf "\n%s\n", substr($$0, 5) } \
-		/^[a-z-]+:.*## / { printf "  %-14s %s\n", $$1, $$2 } \
-		/^#: / { says = substr($$0, 4) } \
-		/^[A-Za-z_]+ \?= / && says { split($$0, a, / \?= /); vars = vars sprintf("  %-14s %s (now %s)\n", a[1], says, ENVIRON[a[1]] == "" ? a[2] : ENVIRON[a[1]]); says = "" } \
-		END { printf "\nVariables, as in make fuzz FUZZ=1m\n%s", vars }' $(MAKEFILE_LIST)
+.PHONY: packages
+packages: ## Packages for Debian and RPM of this machine's kind, in bin/packages
+	scripts/packages/build '$(VERSION)' "$$(go env GOARCH)" bin/packages deb rpm
+
+.PHONY: packages-rbd
+packages-rbd: ## Packages of the Ceph driver for this machine's distribution, in bin/packages; needs librbd-dev
+	scripts/packages/build-rbd '$(VERSION)' bin/packages deb rpm
+
+.PHONY: release
+release: ## Programs and packages of VERSION for amd64 and arm64, with checksums, in bin/release
+	scripts/packages/release '$(VERSION)'
+
+.PHONY: release-test
+release-test: ## After make release: install and start the RPM, and run the agent in the container image
+	$(INSTALL) rpm=rpm buildah=buildah
+	scripts/packages/release-test
+
+.PHONY: install-test
+install-test: ## Install, start, upgrade, remove and purge the package with dpkg, in a root of its own
+	scripts/packages/test
+
+.PHONY: systemd-test
+systemd-test: ## Boot a container with systemd, installed from Debian's packages, and run the package's unit there
+	$(INSTALL) $(NEEDS_systemd)
+	scripts/packages/systemd-test
