@@ -151,13 +151,17 @@ linters:
             - {pkg: github.com/lockstep-storage/lockstep/api/internal/cinder, desc: "resources share only kit, volume and snapshot"}
         files:
           list-mode: strict
-          files: ["**/internal/userfile/**", "**/internal/yamlfile/**", "!$test"]
+          files: ["**/api/userfile/**", "**/api/visible/**", "**/api/yamlfile/**", "!$test"]
           allow:
             - $gostd
             - github.com/goccy/go-yaml
-            - github.com/lockstep-storage/lockstep/internal/userfile
+            - github.com/lockstep-storage/lockstep/api/userfile
         runs: # the simulation runs them, too
-          files: ["**/internal/servers/**", "**/internal/steps/**", "!$test"]
+          list-mode: lax
+          files: ["**/api/servers/**", "**/cmd/internal/steps/**", "!$test"]
+          allow:
+            - github.com/lockstep-storage/lockstep/api/servers
+            - github.com/lockstep-storage/lockstep/api/visible
           deny:
             - {pkg: github.com/lockstep-storage/lockstep/api, desc: "take an interface"}
             - {pkg: github.com/lockstep-storage/lockstep/driverhost, desc: "take an interface"}

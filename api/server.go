@@ -23,9 +23,9 @@ import (
 	"github.com/lockstep-storage/lockstep/api/internal/ui"
 	v1 "github.com/lockstep-storage/lockstep/api/internal/v1"
 	"github.com/lockstep-storage/lockstep/api/internal/web"
+	"github.com/lockstep-storage/lockstep/api/servers"
 	"github.com/lockstep-storage/lockstep/fsm"
 	"github.com/lockstep-storage/lockstep/fsm/preflight"
-	"github.com/lockstep-storage/lockstep/internal/servers"
 	"github.com/lockstep-storage/lockstep/raftnode/connlimit"
 )
 

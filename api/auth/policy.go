@@ -9,7 +9,7 @@ import (
 
 	"github.com/goccy/go-yaml"
 
-	"github.com/lockstep-storage/lockstep/internal/yamlfile"
+	"github.com/lockstep-storage/lockstep/api/yamlfile"
 )
 
 // Policies that do not belong to a single route.

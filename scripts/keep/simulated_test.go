@@ -12,11 +12,10 @@ import (
 
 	"github.com/hashicorp/go-hclog"
 
+	"github.com/lockstep-storage/lockstep/cmd/agenttest"
 	"github.com/lockstep-storage/lockstep/driverhost"
 	"github.com/lockstep-storage/lockstep/driverhost/file"
 	"github.com/lockstep-storage/lockstep/fsm"
-	"github.com/lockstep-storage/lockstep/internal/drills"
-	stepping "github.com/lockstep-storage/lockstep/internal/steps"
 )
 
 // interval is the simulated time between two rounds of replication, and between two measurements.
@@ -112,9 +111,9 @@ func (d *simulation) start() {
 		if err != nil {
 			d.t.Fatal(err)
 		}
-		member := stepping.Member{
+		member := agenttest.StepMember{
 			Host: host, Log: d, Lease: endless{ctx}, Offer: func() fsm.Offer { return fsm.Offer{} },
-			Drill: (&drills.Runner{Log: d, Storage: h}).Do, Logger: hclog.NewNullLogger(),
+			Drill: (&agenttest.DrillRunner{Log: d, Storage: h}).Do, Logger: hclog.NewNullLogger(),
 		}
 		running.Go(func() { h.Run(ctx) })
 		running.Go(func() { member.Run(ctx) })

@@ -5,9 +5,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/lockstep-storage/lockstep/cmd/agenttest"
 	"github.com/lockstep-storage/lockstep/fsm"
-	"github.com/lockstep-storage/lockstep/internal/drills"
-	"github.com/lockstep-storage/lockstep/internal/steps"
 )
 
 // TestDrillHistories is TestRunHistories with an operator who mostly drills.
@@ -24,9 +23,9 @@ func TestDrillHistories(t *testing.T) {
 }
 
 // drillSteps returns the product's runner of drills for a process.
-func (r *runStory) drillSteps(p *process) func(context.Context, fsm.StepTask) (steps.Result, error) {
-	runner := drills.Runner{Log: p.peer, Storage: p.hosts, Compute: novaLink{r, p}}
-	runner.Program = func(ctx context.Context, task fsm.StepTask, _ []drills.Copy) (steps.Result, error) {
+func (r *runStory) drillSteps(p *process) func(context.Context, fsm.StepTask) (agenttest.StepResult, error) {
+	runner := agenttest.DrillRunner{Log: p.peer, Storage: p.hosts, Compute: novaLink{r, p}}
+	runner.Program = func(ctx context.Context, task fsm.StepTask, _ []agenttest.DrillCopy) (agenttest.StepResult, error) {
 		return r.program(ctx, p, task)
 	}
 	return runner.Do

@@ -6,9 +6,9 @@ import (
 	"slices"
 	"time"
 
+	"github.com/lockstep-storage/lockstep/api/servers"
+	"github.com/lockstep-storage/lockstep/cmd/agenttest"
 	"github.com/lockstep-storage/lockstep/fsm"
-	"github.com/lockstep-storage/lockstep/internal/servers"
-	"github.com/lockstep-storage/lockstep/internal/steps"
 )
 
 var offer = fsm.Offer{Nova: true, Steps: []fsm.StepOffer{
@@ -29,11 +29,11 @@ type attempt struct {
 // runSteps runs the product's loop and mover in a process.
 func (r *runStory) runSteps(ctx context.Context, p *process) {
 	mover := servers.Mover{Compute: novaLink{r, p}, Log: p.peer}
-	member := steps.Member{
+	member := agenttest.StepMember{
 		Host: p.services[0].Host, Lease: p.services[0].Lease, Log: p.peer, Logger: r.logger.With("node", p.node),
 		Offer: func() fsm.Offer { return offer },
 		Drill: r.drillSteps(p),
-		Program: func(ctx context.Context, task fsm.StepTask) (steps.Result, error) {
+		Program: func(ctx context.Context, task fsm.StepTask) (agenttest.StepResult, error) {
 			defer r.alone(&attempt{task, p.lives})()
 			return r.program(ctx, p, task)
 		},
@@ -67,7 +67,7 @@ func (r *runStory) alone(a *attempt) (end func()) {
 
 // program is an operator's program. It never ends during a failover, so one that waited for it
 // would not end either.
-func (r *runStory) program(ctx context.Context, p *process, task fsm.StepTask) (steps.Result, error) {
+func (r *runStory) program(ctx context.Context, p *process, task fsm.StepTask) (agenttest.StepResult, error) {
 	takes := 200 * time.Millisecond
 	if r.unlucky(8) {
 		takes = 3 * lease().Grace
@@ -77,16 +77,16 @@ func (r *runStory) program(ctx context.Context, p *process, task fsm.StepTask) (
 		case <-time.After(takes):
 		case <-ctx.Done():
 			<-time.After(killAfter())
-			return steps.Result{}, ctx.Err()
+			return agenttest.StepResult{}, ctx.Err()
 		}
 	}
 	if r.unlucky(8) {
-		return steps.Result{Fenced: []string{"c2"}}, errors.New("exit status 1") // that host lives
+		return agenttest.StepResult{Fenced: []string{"c2"}}, errors.New("exit status 1") // that host lives
 	}
 	if task.Kind == fsm.StepFence {
-		return steps.Result{Fenced: r.lostHosts()}, nil
+		return agenttest.StepResult{Fenced: r.lostHosts()}, nil
 	}
-	return steps.Result{}, nil
+	return agenttest.StepResult{}, nil
 }
 
 // unlucky reports true once in n times, until the faults are repaired. Any goroutine may call it.

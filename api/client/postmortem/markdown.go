@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/lockstep-storage/lockstep/api/client"
-	"github.com/lockstep-storage/lockstep/internal/visible"
+	"github.com/lockstep-storage/lockstep/api/visible"
 )
 
 // WriteMarkdown writes the report as a Markdown page.

@@ -7,7 +7,7 @@ import (
 	"fmt"
 
 	"github.com/lockstep-storage/lockstep/api/client"
-	"github.com/lockstep-storage/lockstep/internal/visible"
+	"github.com/lockstep-storage/lockstep/api/visible"
 )
 
 // These begin the records on a page. A record is one line, so it cannot end its block.

@@ -8,7 +8,7 @@ import (
 
 	"github.com/lockstep-storage/lockstep/api/client/advice"
 	"github.com/lockstep-storage/lockstep/api/internal/web"
-	"github.com/lockstep-storage/lockstep/internal/visible"
+	"github.com/lockstep-storage/lockstep/api/visible"
 )
 
 // parse reads the templates of a page; a later file overrides an earlier one. It joins their

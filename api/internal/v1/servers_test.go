@@ -12,9 +12,9 @@ import (
 	"github.com/lockstep-storage/lockstep/api"
 	"github.com/lockstep-storage/lockstep/api/client"
 	"github.com/lockstep-storage/lockstep/api/internal/apitest"
+	"github.com/lockstep-storage/lockstep/api/servers"
+	"github.com/lockstep-storage/lockstep/api/servers/novatest"
 	"github.com/lockstep-storage/lockstep/fsm"
-	"github.com/lockstep-storage/lockstep/internal/servers"
-	"github.com/lockstep-storage/lockstep/internal/servers/novatest"
 )
 
 // withNova returns a node with two servers on the host c1. Only the volume of web is replicated.

@@ -7,7 +7,7 @@ import (
 	"unicode"
 	"unicode/utf8"
 
-	"github.com/lockstep-storage/lockstep/internal/userfile"
+	"github.com/lockstep-storage/lockstep/api/userfile"
 )
 
 // The sections that Cinder gives a meaning of their own.

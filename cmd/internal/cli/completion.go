@@ -14,11 +14,11 @@ import (
 
 	"github.com/lockstep-storage/lockstep/api/client"
 	"github.com/lockstep-storage/lockstep/api/client/advice"
+	"github.com/lockstep-storage/lockstep/api/visible"
 	"github.com/lockstep-storage/lockstep/cmd/internal/cli/failover"
 	"github.com/lockstep-storage/lockstep/cmd/internal/cli/nodes"
 	"github.com/lockstep-storage/lockstep/cmd/internal/cli/term"
 	"github.com/lockstep-storage/lockstep/cmd/internal/config"
-	"github.com/lockstep-storage/lockstep/internal/visible"
 )
 
 // completionTimeout bounds how long a shell waits for the names that a node knows.

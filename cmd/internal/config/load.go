@@ -14,9 +14,9 @@ import (
 	"github.com/goccy/go-yaml/ast"
 	"github.com/goccy/go-yaml/token"
 
+	"github.com/lockstep-storage/lockstep/api/userfile"
+	"github.com/lockstep-storage/lockstep/api/yamlfile"
 	"github.com/lockstep-storage/lockstep/driverhost/file"
-	"github.com/lockstep-storage/lockstep/internal/userfile"
-	"github.com/lockstep-storage/lockstep/internal/yamlfile"
 )
 
 // maxMessage bounds the message of an [Error], in characters. It may repeat a value.

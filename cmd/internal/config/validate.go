@@ -13,8 +13,8 @@ import (
 
 	"github.com/goccy/go-yaml"
 
+	"github.com/lockstep-storage/lockstep/api/yamlfile"
 	"github.com/lockstep-storage/lockstep/fsm"
-	"github.com/lockstep-storage/lockstep/internal/yamlfile"
 )
 
 // DriverFile is the name of the built-in driver.

@@ -18,10 +18,10 @@ import (
 	"github.com/goccy/go-yaml"
 	"golang.org/x/sys/unix"
 
+	"github.com/lockstep-storage/lockstep/api/yamlfile"
 	"github.com/lockstep-storage/lockstep/cmd/internal/agent"
 	"github.com/lockstep-storage/lockstep/cmd/internal/config"
 	"github.com/lockstep-storage/lockstep/cmd/internal/tlsfiles"
-	"github.com/lockstep-storage/lockstep/internal/yamlfile"
 )
 
 // Result says how bad a finding is.

@@ -9,7 +9,7 @@ import (
 	"net/url"
 	"time"
 
-	"github.com/lockstep-storage/lockstep/internal/servers"
+	"github.com/lockstep-storage/lockstep/api/servers"
 )
 
 const (

@@ -7,8 +7,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/lockstep-storage/lockstep/api/servers"
 	"github.com/lockstep-storage/lockstep/cmd/internal/openstack"
-	"github.com/lockstep-storage/lockstep/internal/servers"
 )
 
 func TestServersAreReadFromAllPagesWithTheirLocalDisks(t *testing.T) {

@@ -1,8 +1,8 @@
 package program
 
 import (
+	"github.com/lockstep-storage/lockstep/cmd/internal/drills"
 	"github.com/lockstep-storage/lockstep/fsm"
-	"github.com/lockstep-storage/lockstep/internal/drills"
 )
 
 // input is what the program of a step reads. Operators' programs rely on these names, and on lists

@@ -6,7 +6,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/lockstep-storage/lockstep/internal/steps"
+	"github.com/lockstep-storage/lockstep/cmd/internal/steps"
 )
 
 const (

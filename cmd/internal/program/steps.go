@@ -10,9 +10,9 @@ import (
 	"slices"
 
 	"github.com/lockstep-storage/lockstep/cmd/internal/config"
+	"github.com/lockstep-storage/lockstep/cmd/internal/drills"
+	"github.com/lockstep-storage/lockstep/cmd/internal/steps"
 	"github.com/lockstep-storage/lockstep/fsm"
-	"github.com/lockstep-storage/lockstep/internal/drills"
-	"github.com/lockstep-storage/lockstep/internal/steps"
 )
 
 // Steps are the programs that a node runs for one cluster.

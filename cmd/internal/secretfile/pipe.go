@@ -6,7 +6,7 @@ import (
 	"regexp"
 	"syscall"
 
-	"github.com/lockstep-storage/lockstep/internal/userfile"
+	"github.com/lockstep-storage/lockstep/api/userfile"
 )
 
 // descriptor matches the names of this process's open files, which no other user can replace.
@@ -30,7 +30,7 @@ func ReadOnce(path string) ([]byte, error) {
 		return nil, err
 	}
 	defer func() { _ = f.Close() }() // reading leaves nothing to flush
-	return userfile.ReadOpen(f, userfile.MaxText)
+	return userfile.ReadStream(f.Name(), f, userfile.MaxText)
 }
 
 // ReadTextOnce is [ReadText] for the files that [ReadOnce] takes.

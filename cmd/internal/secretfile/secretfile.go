@@ -13,7 +13,7 @@ import (
 	"syscall"
 	"unicode/utf8"
 
-	"github.com/lockstep-storage/lockstep/internal/userfile"
+	"github.com/lockstep-storage/lockstep/api/userfile"
 )
 
 // maxLinks bounds the symbolic links on the way to a file, as Linux does.
@@ -47,7 +47,7 @@ func Read(path string) ([]byte, error) {
 	if err := checkFile(resolved, info); err != nil {
 		return nil, err
 	}
-	return userfile.ReadOpen(f, userfile.MaxText)
+	return userfile.ReadStream(f.Name(), f, userfile.MaxText)
 }
 
 // ReadText is [Read] for a file that holds one password or token. It returns the text in

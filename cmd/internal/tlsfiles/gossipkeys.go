@@ -6,8 +6,8 @@ import (
 	"encoding/base64"
 	"fmt"
 
+	"github.com/lockstep-storage/lockstep/api/userfile"
 	"github.com/lockstep-storage/lockstep/cmd/internal/secretfile"
-	"github.com/lockstep-storage/lockstep/internal/userfile"
 )
 
 // gossipKeySize selects AES-256.

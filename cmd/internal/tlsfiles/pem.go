@@ -7,8 +7,8 @@ import (
 	"fmt"
 	"strings"
 
+	"github.com/lockstep-storage/lockstep/api/userfile"
 	"github.com/lockstep-storage/lockstep/cmd/internal/secretfile"
-	"github.com/lockstep-storage/lockstep/internal/userfile"
 )
 
 // pemBegin starts the first line of a PEM block.

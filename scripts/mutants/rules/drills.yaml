@@ -2,4 +2,4 @@
   guarantee: G19
   rule: a replica that is older than promised fails a drill
   new: 'case false:'
-  tests: [./internal/drills OnlyACompleteResultPasses]
+  tests: [./cmd/internal/drills OnlyACompleteResultPasses]

@@ -3,10 +3,10 @@ package backup
 import (
 	"fmt"
 
+	"github.com/lockstep-storage/lockstep/api/userfile"
 	"github.com/lockstep-storage/lockstep/cmd/internal/cli/term"
 	"github.com/lockstep-storage/lockstep/cmd/internal/snapshotfile"
 	"github.com/lockstep-storage/lockstep/fsm"
-	"github.com/lockstep-storage/lockstep/internal/userfile"
 )
 
 func printBackup(w *term.Screen, about fsm.Backup, s *fsm.State) {

@@ -19,11 +19,11 @@ import (
 
 	"github.com/lockstep-storage/lockstep/api/client"
 	"github.com/lockstep-storage/lockstep/api/client/advice"
+	"github.com/lockstep-storage/lockstep/api/userfile"
 	"github.com/lockstep-storage/lockstep/cmd/internal/cli/term"
 	"github.com/lockstep-storage/lockstep/cmd/internal/config"
 	"github.com/lockstep-storage/lockstep/cmd/internal/doctor"
 	"github.com/lockstep-storage/lockstep/cmd/internal/tlsfiles"
-	"github.com/lockstep-storage/lockstep/internal/userfile"
 )
 
 func doctorCommand(a *term.App) *cobra.Command {

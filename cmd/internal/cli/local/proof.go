@@ -12,9 +12,9 @@ import (
 	"github.com/lockstep-storage/lockstep/api/client"
 	"github.com/lockstep-storage/lockstep/api/client/advice"
 	"github.com/lockstep-storage/lockstep/api/client/postmortem"
+	"github.com/lockstep-storage/lockstep/api/userfile"
 	"github.com/lockstep-storage/lockstep/cmd/internal/audit"
 	"github.com/lockstep-storage/lockstep/cmd/internal/cli/term"
-	"github.com/lockstep-storage/lockstep/internal/userfile"
 )
 
 // match says whether a record of an export is the one in a node's audit files.

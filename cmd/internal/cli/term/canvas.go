@@ -5,7 +5,7 @@ import (
 	"os"
 	"strings"
 
-	"github.com/lockstep-storage/lockstep/internal/visible"
+	"github.com/lockstep-storage/lockstep/api/visible"
 )
 
 // Colour is the escape sequence that begins a colour.

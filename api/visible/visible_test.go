@@ -5,7 +5,7 @@ import (
 	"encoding/json"
 	"testing"
 
-	"github.com/lockstep-storage/lockstep/internal/visible"
+	"github.com/lockstep-storage/lockstep/api/visible"
 )
 
 func TestOnlyWhatSteersAScreenIsEscaped(t *testing.T) {

@@ -9,7 +9,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/lockstep-storage/lockstep/internal/yamlfile"
+	"github.com/lockstep-storage/lockstep/api/yamlfile"
 )
 
 type target struct {

@@ -10,8 +10,8 @@ import (
 	"strings"
 	"time"
 
+	"github.com/lockstep-storage/lockstep/api/servers"
 	"github.com/lockstep-storage/lockstep/fsm"
-	"github.com/lockstep-storage/lockstep/internal/servers"
 )
 
 // novaPatience bounds the list of all servers.

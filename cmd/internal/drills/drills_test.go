@@ -9,12 +9,12 @@ import (
 	"testing"
 	"time"
 
+	"github.com/lockstep-storage/lockstep/api/servers"
+	"github.com/lockstep-storage/lockstep/api/servers/novatest"
+	"github.com/lockstep-storage/lockstep/cmd/internal/drills"
 	"github.com/lockstep-storage/lockstep/driverhost"
 	"github.com/lockstep-storage/lockstep/fsm"
 	"github.com/lockstep-storage/lockstep/fsm/preflight"
-	"github.com/lockstep-storage/lockstep/internal/drills"
-	"github.com/lockstep-storage/lockstep/internal/servers"
-	"github.com/lockstep-storage/lockstep/internal/servers/novatest"
 )
 
 func TestOnlyACompleteResultPasses(t *testing.T) {

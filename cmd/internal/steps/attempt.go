@@ -6,8 +6,8 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/lockstep-storage/lockstep/api/visible"
 	"github.com/lockstep-storage/lockstep/fsm"
-	"github.com/lockstep-storage/lockstep/internal/visible"
 )
 
 // maxMessage is how many characters of a message the log takes.

@@ -7,8 +7,8 @@ import (
 	"slices"
 	"time"
 
+	"github.com/lockstep-storage/lockstep/api/servers"
 	"github.com/lockstep-storage/lockstep/fsm"
-	"github.com/lockstep-storage/lockstep/internal/servers"
 )
 
 // rule returns the task of an action, and the states that allow it.

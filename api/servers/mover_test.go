@@ -8,9 +8,9 @@ import (
 	"testing"
 	"time"
 
+	"github.com/lockstep-storage/lockstep/api/servers"
+	"github.com/lockstep-storage/lockstep/api/servers/novatest"
 	"github.com/lockstep-storage/lockstep/fsm"
-	"github.com/lockstep-storage/lockstep/internal/servers"
-	"github.com/lockstep-storage/lockstep/internal/servers/novatest"
 )
 
 func TestEachServerGetsTheWayThatFits(t *testing.T) {

@@ -31,15 +31,11 @@ func Read(path string, limit int64) ([]byte, error) {
 		return nil, err
 	}
 	defer func() { _ = f.Close() }() // reading leaves nothing to flush
-	return ReadOpen(f, limit)
+	return ReadStream(path, f, limit)
 }
 
-// ReadOpen is [Read] for an open file. It refuses a regular file by its size, without
-// reading it. It stops reading a pipe or a device at the limit.
-func ReadOpen(f *os.File, limit int64) ([]byte, error) { return ReadStream(f.Name(), f, limit) }
-
-// ReadStream is [ReadOpen] for a reader that may be no file, such as standard input. The
-// name is for the error.
+// ReadStream is [Read] for an open file or standard input. It refuses a regular file by its size,
+// without reading it. It stops reading a pipe or a device at the limit. The name is for the error.
 func ReadStream(name string, r io.Reader, limit int64) ([]byte, error) {
 	var size int64
 	if f, ok := r.(fs.File); ok {

@@ -17,7 +17,7 @@ import (
 	"github.com/goccy/go-yaml/scanner"
 	"github.com/goccy/go-yaml/token"
 
-	"github.com/lockstep-storage/lockstep/internal/userfile"
+	"github.com/lockstep-storage/lockstep/api/userfile"
 )
 
 // Error is a mistake that this package finds. It quotes no text that may be a secret. All

@@ -7,7 +7,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/lockstep-storage/lockstep/internal/userfile"
+	"github.com/lockstep-storage/lockstep/api/userfile"
 )
 
 func TestReadEndsAtTheLimit(t *testing.T) {
