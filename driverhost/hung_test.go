@@ -188,3 +188,21 @@ func TestDriverThatReopensAtTheSwitchIsNoError(t *testing.T) {
 		}
 	})
 }
+
+// An error would end the failover without this member.
+func TestSiteThatStallsAtTheSwitchIsNoError(t *testing.T) {
+	t.Parallel()
+	bubble(t, "for 12 seconds", func(t *testing.T) {
+		n := member(t)
+		n.on("completed", func(context.Context) error { time.Sleep(12 * time.Second); return nil })
+		n.promote(fsm.Planned)
+		for range 13 {
+			if time.Sleep(time.Second); n.self().Reported.Error != "" {
+				t.Fatalf("the member reports %+v", n.self().Reported)
+			}
+		}
+		if !n.serves() {
+			t.Errorf("the driver got the calls %q", n.heard())
+		}
+	})
+}

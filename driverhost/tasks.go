@@ -83,7 +83,11 @@ func (w *worker) measureTold(ctx context.Context, driver Driver) error {
 // error means that the driver was not asked, or may not have acted on the call. A driver
 // that takes long is reported meanwhile, because it may never return from a lost site.
 func (w *worker) tellSite(ctx context.Context, driver Driver, s *fsm.State, task fsm.Task, report fsm.MemberSwitched) (problem, err error) {
-	defer after(answerWithin, func() {
+	patience := answerWithin
+	if f, _ := s.Unfinished(task.Cluster); f.Phase == fsm.Switching {
+		patience = SlowSite // after an error, the failover would end without this member
+	}
+	defer after(patience, func() {
 		if err := w.reportProblem(ctx, report, errNoAnswer); err != nil {
 			w.logger.Debug("unresponsive storage not reported", "error", err)
 		}

@@ -122,7 +122,7 @@ func (d *Driver) call(ctx context.Context, token driverhost.Token, e JournalEntr
 }
 
 func (d *Driver) callAt(ctx context.Context, s *site, token driverhost.Token, e JournalEntry, effect func(s *site) error) error {
-	defer s.storage.need()()
+	defer d.need(s.id)()
 	return s.exclusive(ctx, func(st siteState) error {
 		err := s.enter(st, token)
 		if err == nil {

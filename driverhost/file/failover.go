@@ -26,8 +26,9 @@ import (
 // backend. Step 3 begins only after all of them have passed step 2.
 func (d *Driver) Failover(ctx context.Context, req driverhost.FailoverRequest) (driverhost.FailoverResult, error) {
 	var res driverhost.FailoverResult
-	if target, ok := d.sites[req.Target]; ok {
-		defer target.storage.need()()
+	defer d.need(req.Target)()
+	if req.Planned {
+		defer d.need(sources(req.From, req.Groups)...)()
 	}
 	if err := d.checkTarget(req); err != nil {
 		return res, fmt.Errorf("fail over to %s: %w", req.Target, err)
@@ -40,6 +41,15 @@ func (d *Driver) Failover(ctx context.Context, req driverhost.FailoverRequest) (
 		return driverhost.FailoverResult{}, fmt.Errorf("fail over to %s: %w", req.Target, err)
 	}
 	return res, nil
+}
+
+// sources returns the sites that a failover leaves.
+func sources(from string, groups []driverhost.GroupMove) []string {
+	ids := []string{from}
+	for _, m := range groups {
+		ids = append(ids, m.From)
+	}
+	return ids
 }
 
 // checkTarget rejects a target whose storage is not the one that the cluster is bound to.

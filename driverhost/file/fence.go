@@ -60,6 +60,7 @@ func (d *Driver) Demote(ctx context.Context, req driverhost.DemoteRequest) error
 			return fmt.Errorf("demote: %w", err)
 		}
 	}
+	defer d.need(append(sources(req.From, req.Groups), req.Target)...)()
 	parts, err := d.parts(driverhost.FailoverRequest{
 		Token: req.Token, ID: req.ID, From: req.From, Target: req.Target, Volumes: req.Volumes, Group: req.Group, Groups: req.Groups,
 	})

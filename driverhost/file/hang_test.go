@@ -31,6 +31,11 @@ func (b *backend) hangs(site string) {
 // take.
 func soon(t *testing.T, what string, call func()) {
 	t.Helper()
+	endsWithin(t, 10*time.Second, what, call)
+}
+
+func endsWithin(t *testing.T, limit time.Duration, what string, call func()) {
+	t.Helper()
 	ended := make(chan struct{})
 	go func() {
 		defer close(ended)
@@ -38,7 +43,7 @@ func soon(t *testing.T, what string, call func()) {
 	}()
 	select {
 	case <-ended:
-	case <-time.After(10 * time.Second):
+	case <-time.After(limit):
 		t.Errorf("%s hangs with the site", what)
 	}
 }
@@ -51,12 +56,6 @@ func TestSiteInUseThatHangsIsLost(t *testing.T) {
 	create(t, d, epoch(1), v)
 	b.synced(d, secondary)
 	b.hangs(primary)
-	soon(t, "a planned switchover", func() {
-		err := d.Demote(t.Context(), driverhost.DemoteRequest{Token: epoch(2), ID: "f1", From: primary, Target: secondary})
-		if !errors.Is(err, driverhost.ErrNotBegun) {
-			t.Errorf("demote: %v", err)
-		}
-	})
 	soon(t, "a forced failover", func() {
 		res, err := failover(t.Context(), d, epoch(2), secondary, v)
 		noneFailed(t, res, err)
@@ -74,6 +73,67 @@ func TestSiteInUseThatHangsIsLost(t *testing.T) {
 	})
 }
 
+// slowly makes a call while the reads of a site take longer than those of a lost site may.
+func (b *backend) slowly(site string, call func()) {
+	b.t.Helper()
+	path := b.path(site, "token")
+	token, err := os.ReadFile(path)
+	must(b.t, errors.Join(err, os.Rename(path, path+".away"), syscall.Mkfifo(path, 0o600)))
+	fifo, err := os.OpenFile(path, os.O_RDWR, 0)
+	must(b.t, err)
+	ended := make(chan struct{})
+	go func() {
+		defer close(ended)
+		call()
+	}()
+	time.Sleep(3 * time.Second) // the storage's delay
+	_, err = fifo.Write(token)
+	must(b.t, errors.Join(err, os.Rename(path+".away", path), fifo.Close()))
+	<-ended
+}
+
+func TestSiteThatHangsIsNotDemoted(t *testing.T) {
+	t.Parallel()
+	b := newBackend(t, secondary)
+	d := b.open("n1", primary)
+	must(t, d.Close())
+	b.hangs(primary)
+	endsWithin(t, 2*driverhost.SlowSite, "a planned switchover", func() {
+		err := d.Demote(t.Context(), driverhost.DemoteRequest{Token: epoch(2), ID: "f1", From: primary, Target: secondary})
+		if !errors.Is(err, driverhost.ErrNotBegun) {
+			t.Errorf("demote: %v", err)
+		}
+	})
+}
+
+func TestPlannedFailoverWaitsForBothSites(t *testing.T) {
+	t.Parallel()
+	for _, slow := range []string{primary, secondary} {
+		t.Run(slow, func(t *testing.T) {
+			t.Parallel()
+			b := newBackend(t, secondary)
+			d := b.open("n1", primary)
+			volumes := []driverhost.Volume{replicated("v")}
+			create(t, d, epoch(1), volumes[0])
+			must(t, d.Close())
+			var err error
+			b.slowly(slow, func() {
+				err = d.Demote(t.Context(), driverhost.DemoteRequest{Token: epoch(2), ID: "f1", From: primary, Target: secondary, Volumes: volumes})
+			})
+			must(t, err)
+			var res driverhost.FailoverResult
+			b.slowly(slow, func() {
+				res, err = d.Failover(t.Context(), driverhost.FailoverRequest{Token: epoch(2), ID: "f1", From: primary, Target: secondary, Volumes: volumes, Planned: true})
+			})
+			noneFailed(t, res, err)
+			b.slowly(slow, func() {
+				err = d.FailoverCompleted(t.Context(), driverhost.FailoverCompletedRequest{Token: epoch(2), ActiveBackendID: secondary})
+			})
+			must(t, err)
+		})
+	}
+}
+
 // A target whose reads take longer than those of a lost site is still promoted.
 func TestSlowTargetIsPromoted(t *testing.T) {
 	t.Parallel()
@@ -83,28 +143,12 @@ func TestSlowTargetIsPromoted(t *testing.T) {
 	create(t, d, epoch(1), v)
 	b.synced(d, secondary)
 	must(t, d.Close())
-	slowly := func(call func()) {
-		path := b.path(secondary, "token")
-		token, err := os.ReadFile(path)
-		must(t, errors.Join(err, os.Rename(path, path+".away"), syscall.Mkfifo(path, 0o600)))
-		fifo, err := os.OpenFile(path, os.O_RDWR, 0)
-		must(t, err)
-		ended := make(chan struct{})
-		go func() {
-			defer close(ended)
-			call()
-		}()
-		time.Sleep(3 * time.Second) // the storage's delay
-		_, err = fifo.Write(token)
-		must(t, errors.Join(err, os.Rename(path+".away", path), fifo.Close()))
-		<-ended
-	}
-	slowly(func() {
+	b.slowly(secondary, func() {
 		if sites, err := d.Sites(driverhost.WithAwaited(t.Context(), []string{secondary})); err != nil || sites[1].Identity == "" {
 			t.Errorf("sites: %+v, %v", sites, err)
 		}
 	})
-	slowly(func() {
+	b.slowly(secondary, func() {
 		if _, err := failover(t.Context(), d, epoch(2), secondary, v); err != nil {
 			t.Error(err)
 		}

@@ -22,6 +22,9 @@ func (d *Driver) FailoverCompleted(ctx context.Context, req driverhost.FailoverC
 	if req.Identity != "" {
 		s.storage.bind(req.Identity)
 	}
+	if s != d.current() { // waiting for the site in use would delay the failover that leaves it
+		defer d.need(s.id)()
+	}
 	if _, err := s.state(); errors.Is(err, errNoAnswer) {
 		return err
 	}

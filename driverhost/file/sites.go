@@ -35,10 +35,18 @@ type storage struct {
 	needed atomic.Int32  // running calls that cannot do without this storage
 }
 
-// need gives reads [driverhost.SlowSite] instead of answerWithin, until the caller calls done.
-func (s *storage) need() (done func()) {
-	s.needed.Add(1)
-	return func() { s.needed.Add(-1) }
+// need gives reads of some sites [driverhost.SlowSite] instead of answerWithin, until the caller
+// calls done. It skips unknown ids.
+func (d *Driver) need(ids ...string) (done func()) {
+	add := func(calls int32) {
+		for _, id := range ids {
+			if s, ok := d.sites[id]; ok {
+				s.storage.needed.Add(calls)
+			}
+		}
+	}
+	add(1)
+	return func() { add(-1) }
 }
 
 // await reports whether a read has ended in time. A stall of this process does not count: the
