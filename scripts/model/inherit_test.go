@@ -5,7 +5,7 @@ import (
 	"testing"
 )
 
-// heirs is a state of four nodes around one request of one service (raftnode/inherit.go). Node 0 leads
+// heirs is a state of four nodes around one request of one service (raftnode/lease_inherit.go). Node 0 leads
 // in term 1, may change the voters, and grants the lease once a majority has confirmed its
 // term. Another node wins term 2, and asks from when it must wait for such leases. Times
 // matter only as before or after the arrival of the request. Sets of nodes are bits.

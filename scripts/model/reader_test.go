@@ -6,7 +6,7 @@ import (
 )
 
 // witnessed is a state in which node 0 leads in term 1, and node 1 asks it on behalf of a read
-// (provesWith in raftnode/proof.go). Any majority may elect a leader of term 2.
+// (provesWith in raftnode/leader_proof.go). Any majority may elect a leader of term 2.
 type witnessed struct {
 	newer    uint8 // the voters in term 2
 	begun    bool  // the read

@@ -6,7 +6,7 @@ import (
 )
 
 // readers is a state of three voters, of which node 0 leads in term 1 and answers reads
-// under a lease (raftnode/readlease.go). Another node may become the leader of term 2.
+// under a lease (raftnode/read_lease.go). Another node may become the leader of term 2.
 type readers struct {
 	now       uint8
 	newer     [3]bool  // the node is in term 2
