@@ -5,4 +5,17 @@
 // end (drain). The worker of the executor claims the attempt and makes its driver promote
 // the target. After the switch is committed, every worker tells its driver the new site
 // and reports. Workers receive no messages about a failover: they watch the state.
+//
+// # Subjects
+//
+// The name of a file begins with its subject:
+//
+//	driver     the contract of a driver: calls, requests, errors and deadlines
+//	host       the services of this node
+//	worker     one service: its driver's life, its gate and its reports
+//	failover_  preflight, promotion, switch, and drills
+//	site_      the storage behind each site, and the sites that a failover has left
+//	volume_    operations on volumes, snapshots and groups, and connections
+//	health_    measurements, replication lag, and the driver's condition
+//	import_    the move from Cinder
 package driverhost

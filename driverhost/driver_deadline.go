@@ -83,3 +83,15 @@ func (l unbroken) Deadline() (until time.Duration, renewed <-chan struct{}) {
 	}
 	return until, renewed
 }
+
+// leaseEnded reports whether the lease of a driver call has expired. It reads the lease's clock,
+// because the timer that ends the call's context may be late in a process that was stopped.
+func leaseEnded(call context.Context) bool {
+	until, _ := DeadlineOf(call).Deadline()
+	return until == 0
+}
+
+// lostOnlyLease reports whether a failed call ended because its lease did.
+func lostOnlyLease(call context.Context, failure error) bool {
+	return failure != nil && (errors.Is(failure, ErrLeaseEnded) || leaseEnded(call))
+}

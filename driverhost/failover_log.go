@@ -29,10 +29,7 @@ func (w *worker) logProgress(ctx context.Context) {
 			w.logChange(last, now)
 		}
 		last, first = now, false
-		select {
-		case <-changed:
-		case <-ctx.Done():
-		}
+		receive(ctx, changed)
 	}
 }
 

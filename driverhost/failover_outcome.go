@@ -43,20 +43,14 @@ func (w *worker) outliveDriver(ctx context.Context, failure error) (_ context.Co
 	var wg sync.WaitGroup
 	wg.Go(func() {
 		defer cancel()
-		select {
-		case <-ctx.Done():
-		case <-longer.Done():
-		}
+		receive(longer, ctx.Done())
 		if errors.Is(failure, ErrDriverLost) || errors.Is(context.Cause(ctx), ErrDriverLost) {
 			select {
 			case <-time.After(reportTimeout):
 			case <-w.stopped:
 			case <-longer.Done():
 			}
-			select {
-			case <-time.After(2 * time.Second):
-			case <-longer.Done():
-			}
+			receive(longer, time.After(2*time.Second))
 		}
 	})
 	return longer, func() {

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"time"
 
 	"github.com/lockstep-storage/lockstep/fsm"
 )
@@ -137,62 +136,4 @@ func (w *worker) reportProblem(ctx context.Context, report fsm.MemberSwitched, p
 		return nil
 	}
 	return w.report(ctx, report)
-}
-
-// freeze tells the driver that the backend's management is frozen, or thawed.
-func (w *worker) freeze(ctx context.Context, driver Driver, task fsm.Task) error {
-	wanted, stop := w.whileDue(ctx, task)
-	defer stop()
-	if _, err := w.awaitLease(wanted); err != nil {
-		return err
-	}
-	admitted, token, leave, err := w.gate.enter(wanted, purpose{fsm.CallFreeze, w.isDue(task)})
-	if err != nil {
-		return err
-	}
-	call := driver.ThawBackend
-	if task.Kind == fsm.TaskFreeze {
-		call = driver.FreezeBackend
-	}
-	err = call(admitted, token)
-	leave()
-	if err != nil {
-		return err
-	}
-	return w.report(ctx, fsm.FreezeReported{Cluster: task.Cluster, Host: w.svc.Host, Frozen: task.Kind == fsm.TaskFreeze})
-}
-
-// reportTimeout bounds one attempt to commit a report. After that, the worker checks the
-// state again.
-const reportTimeout = 30 * time.Second
-
-// report commits a report. It uses the worker's context, because the commit itself ends
-// the task's context. A stale report is not an error: the state then shows which task is
-// due instead.
-func (w *worker) report(ctx context.Context, cmd fsm.Command) error {
-	attempt, cancel := context.WithTimeout(ctx, reportTimeout)
-	defer cancel()
-	_, err := w.cfg.Proposer.Propose(attempt, "", cmd)
-	if errors.Is(err, fsm.ErrStale) {
-		w.logger.Debug("report superseded", "error", err)
-		return nil
-	}
-	return err
-}
-
-// reportList commits a report with a list. If that is too large for one log entry, it splits it.
-func reportList[T any](ctx context.Context, w *worker, list []T, report func([]T) fsm.Command) error {
-	err := w.report(ctx, report(list))
-	if half := len(list) / 2; half > 0 && errors.Is(err, fsm.ErrTooLarge) {
-		if err = reportList(ctx, w, list[:half], report); err == nil {
-			err = reportList(ctx, w, list[half:], report)
-		}
-	}
-	return err
-}
-
-// supports reports whether the finalized log format has a command, with the fields that are set.
-func (w *worker) supports(cmd fsm.Command) (ok bool) {
-	w.state.View(func(s *fsm.State) { ok = s.Supports(cmd) == nil })
-	return ok
 }

@@ -59,10 +59,8 @@ func (w *worker) awaitAbilities(ctx context.Context) {
 	w.mu.Lock()
 	now := w.condition
 	w.mu.Unlock()
-	owed, stop := w.while(ctx, func(s *fsm.State) bool {
+	w.until(ctx, func(s *fsm.State) bool {
 		svc, _ := s.Service(w.svc.Host)
-		return now.owedAbilities(s, &svc) != nil
+		return now.owedAbilities(s, &svc) == nil
 	})
-	defer stop()
-	<-owed.Done()
 }

@@ -143,10 +143,7 @@ func (w *worker) waitWithoutDriver(ctx context.Context, d time.Duration) {
 				<-ctx.Done()
 			}
 		}
-		select {
-		case <-changed:
-		case <-ctx.Done():
-		}
+		receive(ctx, changed)
 	}
 }
 

@@ -152,12 +152,7 @@ func contactAt(at time.Time, lag time.Duration) fsm.Contact {
 // writeContacts writes the file until ctx ends, so that no measurement waits for a slow disk.
 func (w *worker) writeContacts(ctx context.Context) {
 	var logged lastLogged
-	for {
-		select {
-		case <-w.contactDue:
-		case <-ctx.Done():
-			return
-		}
+	for receive(ctx, w.contactDue) {
 		w.mu.Lock()
 		c := w.contact
 		w.mu.Unlock()

@@ -33,9 +33,7 @@ func (w *worker) measure(ctx context.Context, driver Driver) {
 		if err != nil {
 			w.logger.Debug("storage measurement failed", "error", err)
 		}
-		select {
-		case <-tick.C:
-		case <-ctx.Done():
+		if !receive(ctx, tick.C) {
 			return
 		}
 	}

@@ -172,3 +172,14 @@ func (h *Host) Stats() map[string]Stats {
 	}
 	return all
 }
+
+// workerIn returns the worker of this node's service in a cluster, or [fsm.ErrNotFound].
+func (h *Host) workerIn(cluster string) (*worker, error) {
+	for _, w := range h.workers {
+		svc := fsm.Service{Host: w.svc.Host, Cluster: w.svc.Cluster}
+		if svc.ClusterName() == cluster {
+			return w, nil
+		}
+	}
+	return nil, fmt.Errorf("cluster %s has no service here: %w", cluster, fsm.ErrNotFound)
+}

@@ -26,7 +26,8 @@ func (w *worker) checkImport(ctx context.Context, driver Process) {
 	pause := newBackoff(w.cfg.Retry)
 	var logged lastLogged
 	for ctx.Err() == nil {
-		w.awaitCheck(ctx)
+		w.until(ctx, w.owesCheck)
+		w.gate.await(ctx, fsm.CallLook, w.owesCheck)
 		err := w.checkBatch(ctx, driver)
 		if err == nil || ctx.Err() != nil {
 			pause.reset()
@@ -43,13 +44,6 @@ func (w *worker) checkImport(ctx context.Context, driver Process) {
 func (w *worker) owesCheck(s *fsm.State) bool {
 	_, owed := s.OwedCheck(w.svc.Host, 0)
 	return owed && s.Move().Round == w.round.Load()
-}
-
-func (w *worker) awaitCheck(ctx context.Context) {
-	idle, stop := w.while(ctx, func(s *fsm.State) bool { return !w.owesCheck(s) })
-	defer stop()
-	<-idle.Done()
-	w.gate.await(ctx, fsm.CallLook, w.owesCheck)
 }
 
 // checkBatch checks the next batch and reports. After a driver's error, another member tries it.

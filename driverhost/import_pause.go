@@ -16,9 +16,7 @@ func (w *worker) rest(ctx context.Context) {
 	w.logger.Info("leaving the storage to Cinder")
 	w.noteProblem("")
 	w.forgetStats()
-	resting, stop := w.while(ctx, (*fsm.State).Resting)
-	defer stop()
-	<-resting.Done()
+	w.until(ctx, func(s *fsm.State) bool { return !s.Resting() })
 }
 
 // resting returns why no driver may be open, or nil.

@@ -38,10 +38,7 @@ func (w *worker) reprotect(ctx context.Context, driver Driver) {
 		}
 		if len(tasks) == 0 {
 			clear(failing)
-			select {
-			case <-changed:
-			case <-ctx.Done():
-			}
+			receive(ctx, changed)
 			continue
 		}
 		for _, task := range tasks {

@@ -224,13 +224,3 @@ func (w *worker) reportFound(ctx context.Context, req FindRequest, found FindRes
 		reportChunks(ctx, w, news.Snapshots, func(part []fsm.SnapshotFound) fsm.Command { c := report; c.Snapshots = part; return c }),
 	)
 }
-
-// reportChunks commits a list of any length, in reports that each take a part.
-func reportChunks[T any](ctx context.Context, w *worker, list []T, report func([]T) fsm.Command) error {
-	for chunk := range slices.Chunk(list, stageChunk) {
-		if err := reportList(ctx, w, chunk, report); err != nil {
-			return err
-		}
-	}
-	return nil
-}

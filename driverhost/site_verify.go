@@ -79,12 +79,6 @@ func (w *worker) logAhead() {
 	}
 }
 
-// clusterName returns the name of the cluster in which the state has this service.
-func (w *worker) clusterName(s *fsm.State) string {
-	svc, _ := s.Service(w.svc.Host)
-	return svc.ClusterName()
-}
-
 // foreign returns why this member must not use its storage, or nil. The service may be
 // registered in another cluster, or the storage may belong to one.
 func (w *worker) foreign() error {
@@ -103,10 +97,7 @@ func (w *worker) foreign() error {
 func (w *worker) awaitStorage(ctx context.Context) {
 	pause := newBackoff(w.cfg.Retry)
 	var logged lastLogged
-	for ctx.Err() == nil {
-		if !w.awaitRegistered(ctx) {
-			return
-		}
+	for w.until(ctx, w.registered) && ctx.Err() == nil {
 		err := w.checkStorage(ctx)
 		if err == nil {
 			return
@@ -128,8 +119,7 @@ func (w *worker) awaitStorage(ctx context.Context) {
 // bound to.
 func (w *worker) identity(backendID string) (identity string) {
 	w.state.View(func(s *fsm.State) {
-		svc, _ := s.Service(w.svc.Host)
-		site, _ := s.Site(svc.ClusterName(), backendID)
+		site, _ := s.Site(w.clusterName(s), backendID)
 		identity = site.Identity
 	})
 	return identity

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"slices"
-	"strings"
 
 	"github.com/lockstep-storage/lockstep/fsm"
 )
@@ -144,10 +143,4 @@ func (d describer) snapshots(ids []string) []Snapshot {
 		out = append(out, d.snapshot(id))
 	}
 	return out
-}
-
-// label prepares a short text of a driver for the log, which takes up to 255 characters.
-func label(text string) string {
-	const longest = 255 // bytes, so certainly no more characters
-	return strings.ToValidUTF8(text[:min(len(text), longest)], "")
 }

@@ -84,9 +84,7 @@ func (c *imageCopy) persist(ctx context.Context) error {
 		case time.Since(since) >= awaitImages:
 			return fmt.Errorf("gave up after %v: %w", awaitImages, err)
 		}
-		select {
-		case <-time.After(max(least, pause.next())):
-		case <-ctx.Done():
+		if !receive(ctx, time.After(max(least, pause.next()))) {
 			return context.Cause(ctx)
 		}
 	}

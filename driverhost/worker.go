@@ -274,10 +274,7 @@ func (w *worker) doTasks(ctx context.Context, driver Driver) error {
 			last, logged = task, ""
 		}
 		if !due {
-			select {
-			case <-changed:
-			case <-ctx.Done():
-			}
+			receive(ctx, changed)
 			continue
 		}
 		err := w.do(ctx, driver, task)
@@ -343,45 +340,31 @@ func (w *worker) isDue(task fsm.Task) func(*fsm.State) bool {
 	}
 }
 
-// errSuperseded is the cause of a call's end when the state no longer wants it.
-var errSuperseded = errors.New("superseded by a later decision")
-
-// while returns a context that ends when holds returns false for the state.
-func (w *worker) while(ctx context.Context, holds func(*fsm.State) bool) (context.Context, func()) {
-	ctx, cancel := context.WithCancelCause(ctx)
-	var wg sync.WaitGroup
-	wg.Go(func() {
-		for {
-			var still bool
-			changed := w.state.View(func(s *fsm.State) { still = holds(s) })
-			if !still {
-				cancel(errSuperseded)
-				return
-			}
-			select {
-			case <-changed:
-			case <-ctx.Done():
-				return
-			}
-		}
-	})
-	return ctx, func() {
-		cancel(context.Canceled)
-		wg.Wait()
+// freeze tells the driver that the backend's management is frozen, or thawed.
+func (w *worker) freeze(ctx context.Context, driver Driver, task fsm.Task) error {
+	wanted, stop := w.whileDue(ctx, task)
+	defer stop()
+	if _, err := w.awaitLease(wanted); err != nil {
+		return err
 	}
+	admitted, token, leave, err := w.gate.enter(wanted, purpose{fsm.CallFreeze, w.isDue(task)})
+	if err != nil {
+		return err
+	}
+	call := driver.ThawBackend
+	if task.Kind == fsm.TaskFreeze {
+		call = driver.FreezeBackend
+	}
+	err = call(admitted, token)
+	leave()
+	if err != nil {
+		return err
+	}
+	return w.report(ctx, fsm.FreezeReported{Cluster: task.Cluster, Host: w.svc.Host, Frozen: task.Kind == fsm.TaskFreeze})
 }
 
-// awaitLease waits for a lease and returns its context.
-func (w *worker) awaitLease(ctx context.Context) (context.Context, error) {
-	for {
-		held, changed := w.svc.Lease.Current()
-		if held != nil {
-			return held, nil
-		}
-		select {
-		case <-changed:
-		case <-ctx.Done():
-			return nil, context.Cause(ctx)
-		}
-	}
+// clusterName returns the name of the cluster in which the state has this service.
+func (w *worker) clusterName(s *fsm.State) string {
+	svc, _ := s.Service(w.svc.Host)
+	return svc.ClusterName()
 }

@@ -183,9 +183,7 @@ func (g *gate) awaitIdle(ctx context.Context) error {
 		if n == 0 {
 			return nil
 		}
-		select {
-		case <-changed:
-		case <-ctx.Done():
+		if !receive(ctx, changed) {
 			return context.Cause(ctx)
 		}
 	}

@@ -54,19 +54,14 @@ func (w *worker) openDriver(ctx context.Context, req OpenRequest) (Process, erro
 		failover := ""
 		current, stopCurrent := w.while(ctx, func(s *fsm.State) bool { return tokenOf(s, w.svc.Host).Epoch == req.Token.Epoch })
 		defer stopCurrent()
-		wanted, stop := w.while(current, func(s *fsm.State) bool {
+		w.until(current, func(s *fsm.State) bool {
 			if f, drains := w.forcedDrainIn(s); drains && f != w.cancelledFor {
 				failover = f
 			}
-			return failover == ""
+			return failover != ""
 		})
-		<-wanted.Done()
-		stop()
 		if alone.Load() {
-			select {
-			case <-time.After(time.Until(began.Add(wakeWithin))):
-			case <-current.Done():
-			}
+			receive(current, time.After(time.Until(began.Add(wakeWithin))))
 		}
 		select {
 		case <-time.After(hungAfter):
@@ -87,25 +82,19 @@ func (w *worker) drainWhileOpening(ctx context.Context) {
 			pause.wait(ctx)
 			continue
 		}
-		select {
-		case <-changed:
-		case <-ctx.Done():
-		}
+		receive(ctx, changed)
 	}
 }
 
 // killHung kills the driver's process if one of its calls holds up the drain of a forced
 // failover. It returns after the kill, or when ctx ends.
 func (w *worker) killHung(ctx context.Context, driver Process) {
-	for ctx.Err() == nil {
-		f, owed, changed := w.forcedDrain()
-		if !owed {
-			select {
-			case <-changed:
-			case <-ctx.Done():
-			}
-			continue
-		}
+	var f string
+	drains := func(s *fsm.State) (owed bool) {
+		f, owed = w.forcedDrainIn(s)
+		return owed
+	}
+	for ctx.Err() == nil && w.until(ctx, drains) {
 		if !w.drainsWithin(ctx, f) && w.busy() {
 			w.logger.Warn("killing a driver that delays a forced failover", "failover", f, "after", hungAfter)
 			driver.Kill()
@@ -152,20 +141,10 @@ func (w *worker) drainsWithin(ctx context.Context, f string) bool {
 	defer stop()
 	hung := make(chan struct{})
 	defer after(hungAfter, func() { close(hung) })()
-	select {
-	case <-hung:
-		return false
-	case <-wanted.Done():
-		return true
-	}
+	return !receive(wanted, hung)
 }
 
-// forcedDrain returns the forced failover that waits for this service to drain.
-func (w *worker) forcedDrain() (f string, owed bool, changed <-chan struct{}) {
-	changed = w.state.View(func(s *fsm.State) { f, owed = w.forcedDrainIn(s) })
-	return f, owed, changed
-}
-
+// forcedDrainIn returns the forced failover that waits for this service to drain.
 func (w *worker) forcedDrainIn(s *fsm.State) (f string, owed bool) {
 	task, owed := s.Todo(w.svc.Host, 0)
 	if !owed || task.Kind != fsm.TaskDrain {

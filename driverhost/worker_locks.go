@@ -21,19 +21,15 @@ func (w *worker) lock(ctx context.Context, name string) (unlock func(), err erro
 	}
 	w.note(func(c *condition) { c.alone, c.locks[take.Ticket] = true, name })
 	unlock = func() { w.note(func(c *condition) { delete(c.locks, take.Ticket) }) }
-	for {
-		var held fsm.Lock
-		changed := w.state.View(func(s *fsm.State) { held, _ = s.Lock(w.clusterName(s), name) })
-		if held.Host == take.Host && held.Ticket == take.Ticket { //mutant:lock-of-another-call
-			return unlock, nil
-		}
-		select {
-		case <-changed:
-		case <-ctx.Done():
-			unlock()
-			return nil, fmt.Errorf("wait for lock %q: %w", name, context.Cause(ctx))
-		}
+	granted := func(s *fsm.State) bool {
+		held, _ := s.Lock(w.clusterName(s), name)
+		return held.Host == take.Host && held.Ticket == take.Ticket //mutant:lock-of-another-call
 	}
+	if !w.until(ctx, granted) {
+		unlock()
+		return nil, fmt.Errorf("wait for lock %q: %w", name, context.Cause(ctx))
+	}
+	return unlock, nil
 }
 
 // owedForLocks returns the next command that puts the member into the queues of the locks that

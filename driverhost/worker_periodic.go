@@ -40,12 +40,7 @@ func (w *worker) tend(ctx context.Context, driver Driver) {
 	defer tick.Stop()
 	serving := func(s *fsm.State) bool { return s.Moving() == nil }
 	var logged lastLogged
-	for used := w.usedVolumes(); ; {
-		select {
-		case <-tick.C:
-		case <-ctx.Done():
-			return
-		}
+	for used := w.usedVolumes(); receive(ctx, tick.C); {
 		admitted, token, leave, err := w.gate.enter(ctx, purpose{fsm.CallLook, serving}) // so that none reaches the old site during a failover
 		if err != nil {
 			continue

@@ -20,15 +20,13 @@ func (w *worker) register(ctx context.Context) {
 	want.AwaitImport = w.cfg.AwaitImport
 	var logged lastLogged
 	for ctx.Err() == nil {
-		registered, changed := w.registered()
+		var registered bool
+		changed := w.state.View(func(s *fsm.State) { registered = w.registered(s) })
 		if registered {
 			pause.reset()
 			logged = ""
 			w.noteRefused("")
-			select {
-			case <-changed:
-			case <-ctx.Done():
-			}
+			receive(ctx, changed)
 			continue
 		}
 		attempt, cancel := context.WithTimeout(ctx, reportTimeout)
@@ -49,29 +47,10 @@ func (w *worker) register(ctx context.Context) {
 }
 
 // registered reports whether the state matches the configuration of this service.
-func (w *worker) registered() (registered bool, changed <-chan struct{}) {
+func (w *worker) registered(s *fsm.State) bool {
 	targets := slices.Compact(slices.Sorted(slices.Values(w.svc.Targets)))
-	changed = w.state.View(func(s *fsm.State) {
-		svc, ok := s.Service(w.svc.Host)
-		registered = ok && svc.Node == w.svc.Node && svc.Cluster == w.svc.Cluster && slices.Equal(svc.Targets, targets)
-	})
-	return registered, changed
-}
-
-// awaitRegistered waits until the service is registered. It returns false if ctx ends
-// first.
-func (w *worker) awaitRegistered(ctx context.Context) bool {
-	for ctx.Err() == nil {
-		registered, changed := w.registered()
-		if registered {
-			return true
-		}
-		select {
-		case <-changed:
-		case <-ctx.Done():
-		}
-	}
-	return false
+	svc, ok := s.Service(w.svc.Host)
+	return ok && svc.Node == w.svc.Node && svc.Cluster == w.svc.Cluster && slices.Equal(svc.Targets, targets)
 }
 
 // refusedAs returns why a registration needs an operator, or "" if a retry may help.

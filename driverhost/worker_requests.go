@@ -45,17 +45,6 @@ func (w *worker) submit(ctx context.Context, kind fsm.Call, call func(context.Co
 	}
 }
 
-// workerIn returns the worker of this node's service in a cluster, or [fsm.ErrNotFound].
-func (h *Host) workerIn(cluster string) (*worker, error) {
-	for _, w := range h.workers {
-		svc := fsm.Service{Host: w.svc.Host, Cluster: w.svc.Cluster}
-		if svc.ClusterName() == cluster {
-			return w, nil
-		}
-	}
-	return nil, fmt.Errorf("cluster %s has no service here: %w", cluster, fsm.ErrNotFound)
-}
-
 // answerRequests forwards requests to the driver, several at once, until ctx ends.
 func (w *worker) answerRequests(ctx context.Context, driver Process) {
 	var wg sync.WaitGroup

@@ -2,9 +2,7 @@ package driverhost
 
 import (
 	"context"
-	"strings"
 	"time"
-	"unicode/utf8"
 )
 
 // backoff returns the pauses between retries. They double from first up to 32 times first.
@@ -24,12 +22,7 @@ func (b *backoff) next() time.Duration {
 }
 
 func (b *backoff) wait(ctx context.Context) {
-	timer := time.NewTimer(b.next())
-	defer timer.Stop()
-	select {
-	case <-timer.C:
-	case <-ctx.Done():
-	}
+	receive(ctx, time.After(b.next()))
 }
 
 // lastLogged is the error that a retrying loop logged last. The loop logs an error only
@@ -41,18 +34,4 @@ func (l *lastLogged) changes(problem string) bool {
 	same := string(*l) == problem
 	*l = lastLogged(problem)
 	return !same
-}
-
-// maxText bounds a driver's text in a log entry, in bytes.
-const maxText = 1000
-
-// text prepares a driver's text for a log entry, which needs valid UTF-8 of limited
-// length; file names, for example, may be invalid. It joins lines into one, because a
-// table shows the text in a cell.
-func text(words string) string {
-	words = strings.ToValidUTF8(strings.ReplaceAll(words, "\n", "; "), string(utf8.RuneError))
-	if len(words) <= maxText {
-		return words
-	}
-	return strings.ToValidUTF8(words[:maxText], "") + "..."
 }

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io/fs"
 
 	"github.com/lockstep-storage/lockstep/driverhost"
 )
@@ -13,15 +12,15 @@ import (
 
 // groupedAt returns the names of the volumes that groups have at a site, each with its group.
 func (d *Driver) groupedAt(s *site) (map[string]string, error) {
-	groups, err := listNames(s.file(groupsDir), validID)
-	if err != nil && !errors.Is(err, fs.ErrNotExist) {
+	groups, err := listOptional(s.file(groupsDir), validID)
+	if err != nil {
 		return nil, err
 	}
 	grouped := map[string]string{}
 	for _, group := range groups {
 		for _, dir := range []string{"volumes", "replicas"} {
-			names, err := listNames(s.file(groupsDir, group, dir), isOwn)
-			if err != nil && !errors.Is(err, fs.ErrNotExist) {
+			names, err := listOptional(s.file(groupsDir, group, dir), isOwn)
+			if err != nil {
 				return nil, err
 			}
 			for _, name := range names {

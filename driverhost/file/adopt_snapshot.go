@@ -22,8 +22,7 @@ func (d *Driver) ManageSnapshot(ctx context.Context, req driverhost.ManageSnapsh
 	}
 	m := snapshotSidecar(req.Snapshot)
 	m.Reference = req.Reference
-	e := d.entry(CallManageSnapshot, req.Token)
-	e.Volume, e.Snapshot = m.Volume, req.Snapshot.ID
+	e := d.snapshotEntry(CallManageSnapshot, req.Token, req.Snapshot)
 	err = d.onVolume(ctx, req.Snapshot.Volume, req.Token, e, func(s *site) (err error) {
 		did.SizeGiB, err = s.manageSnapshot(ctx, m)
 		return err
@@ -92,8 +91,7 @@ func (d *Driver) UnmanageSnapshot(ctx context.Context, req driverhost.SnapshotRe
 	if err := checkSnapshot(req); err != nil {
 		return err
 	}
-	e := d.entry(CallUnmanageSnapshot, req.Token)
-	e.Volume, e.Snapshot = req.Snapshot.Volume.ID, req.Snapshot.ID
+	e := d.snapshotEntry(CallUnmanageSnapshot, req.Token, req.Snapshot)
 	err := d.onVolume(ctx, req.Snapshot.Volume, req.Token, e, func(s *site) error { return s.dropSidecar(snapshotPrefix + req.Snapshot.ID) })
 	if err != nil {
 		return fmt.Errorf("release snapshot %s: %w", req.Snapshot.ID, err)

@@ -39,8 +39,7 @@ func (d *Driver) ManageVolume(ctx context.Context, req driverhost.ManageVolumeRe
 	if err := checkID("volume", req.Volume.ID); err != nil {
 		return did, err
 	}
-	e := d.entry(CallManageVolume, req.Token)
-	e.Volume = req.Volume.ID
+	e := d.volumeEntry(CallManageVolume, req.Token, req.Volume)
 	err = d.call(ctx, req.Token, e, func(s *site) (err error) {
 		if err := d.ungroup(ctx, s, req.Reference); err != nil {
 			return err
@@ -125,10 +124,7 @@ func ownerOf(fi fs.FileInfo) int {
 // giveBackAll returns files to import/ whose adoption a crash has interrupted. The caller
 // holds the site's lock, so no other call is adopting them.
 func (s *site) giveBackAll() error {
-	names, err := listNames(s.file(adoptingDir), isName)
-	if errors.Is(err, fs.ErrNotExist) {
-		return nil
-	}
+	names, err := listOptional(s.file(adoptingDir), isName)
 	for _, name := range names {
 		err = errors.Join(err, s.giveBack(name))
 	}
@@ -250,8 +246,7 @@ func (d *Driver) UnmanageVolume(ctx context.Context, req driverhost.VolumeReques
 	if err := checkID("volume", req.Volume.ID); err != nil {
 		return err
 	}
-	e := d.entry(CallUnmanageVolume, req.Token)
-	e.Volume = req.Volume.ID
+	e := d.volumeEntry(CallUnmanageVolume, req.Token, req.Volume)
 	err := d.call(ctx, req.Token, e, func(s *site) error {
 		name := volumePrefix + req.Volume.ID
 		as, err := s.reference(name)
@@ -322,8 +317,8 @@ func (s *site) moveToImport(path, as string) error {
 // that site.
 func (d *Driver) ManageableVolumes(ctx context.Context, req driverhost.ManageableRequest) ([]driverhost.Manageable, error) {
 	s := d.current()
-	imports, err := listNames(s.file(importDir), func(name string) bool { return checkReference(name) == nil })
-	if err != nil && !errors.Is(err, fs.ErrNotExist) { // the site may be older than import/
+	imports, err := listOptional(s.file(importDir), func(name string) bool { return checkReference(name) == nil }) // the site may be older than import/
+	if err != nil {
 		return nil, fmt.Errorf("site %s: %w", s.id, err)
 	}
 	own, err := s.ownNames()

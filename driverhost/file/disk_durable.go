@@ -5,6 +5,7 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"slices"
 
 	"github.com/lockstep-storage/lockstep/driverhost"
 )
@@ -109,13 +110,16 @@ func listNames(dir string, keep func(string) bool) ([]string, error) {
 	if err := errors.Join(err, f.Close()); err != nil {
 		return nil, err
 	}
-	var names []string
-	for _, name := range all {
-		if keep(name) {
-			names = append(names, name)
-		}
+	return slices.DeleteFunc(all, func(name string) bool { return !keep(name) }), nil
+}
+
+// listOptional is listNames for a directory that does not exist before its first use.
+func listOptional(dir string, keep func(string) bool) ([]string, error) {
+	names, err := listNames(dir, keep)
+	if errors.Is(err, fs.ErrNotExist) {
+		return nil, nil
 	}
-	return names, nil
+	return names, err
 }
 
 // listSet returns the volumes and snapshots that some directories have files of.
@@ -133,4 +137,35 @@ func listSet(dirs ...string) (map[string]struct{}, error) {
 		set[name] = struct{}{}
 	}
 	return set, nil
+}
+
+func (d disk) closeCreated(f *os.File, err error) error {
+	if err != nil {
+		return err
+	}
+	return d.closeSynced(f, nil)
+}
+
+// publish renames a finished file to its final name, and makes that durable.
+func (d disk) publish(tmp, path string) error {
+	if err := rename(tmp, path); err != nil {
+		return err
+	}
+	return d.syncDir(filepath.Dir(path))
+}
+
+// growFile extends a file to at least size bytes.
+func (d disk) growFile(path string, size int64) error {
+	f, err := openFile(path, os.O_WRONLY, 0)
+	if err != nil {
+		return err
+	}
+	fi, err := f.Stat()
+	if err == nil && fi.Size() >= size {
+		return f.Close()
+	}
+	if err == nil {
+		err = f.Truncate(size)
+	}
+	return d.closeSynced(f, err)
 }

@@ -191,3 +191,5 @@ func space(f *os.File, need int64) error {
 	}
 	return nil
 }
+
+func full(err error) bool { return errors.Is(err, syscall.ENOSPC) || errors.Is(err, syscall.EDQUOT) }

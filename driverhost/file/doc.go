@@ -36,4 +36,16 @@
 // explains what follows from that.
 //
 // The package needs Linux.
+//
+// # Subjects
+//
+// The name of a file begins with its subject:
+//
+//	driver    configuration, and the frame of every call
+//	volume    volumes, snapshots and images at the active site
+//	adopt_    adopting and releasing files
+//	replica_  the rounds of replication
+//	failover  demotion, promotion and drills
+//	site      a site's layout, token, journal and reports
+//	disk_     files that survive power loss, a full disk and hostile links
 package file

@@ -110,11 +110,6 @@ func (d *Driver) current() *site {
 	return d.sites[d.told.ActiveBackendID]
 }
 
-// entry returns the journal entry for a call of this driver.
-func (d *Driver) entry(call string, token driverhost.Token) JournalEntry {
-	return JournalEntry{Node: d.node, Host: d.host, Epoch: token.Epoch, Claim: token.Claim, Call: call}
-}
-
 // call makes one mutating call at the active site. It checks the token, takes effect and
 // writes the journal line under one hold of the site's lock.
 func (d *Driver) call(ctx context.Context, token driverhost.Token, e JournalEntry, effect func(s *site) error) error {
@@ -128,11 +123,7 @@ func (d *Driver) callAt(ctx context.Context, s *site, token driverhost.Token, e 
 		if err == nil {
 			err = effect(s)
 		}
-		e.Outcome = outcome(err)
-		if jerr := s.record(e); jerr != nil {
-			return errors.Join(err, jerr)
-		}
-		return err
+		return s.conclude(e, err)
 	})
 }
 

@@ -23,7 +23,7 @@ func (p *promotion) begin(ctx context.Context) error {
 	touched := false
 	err := p.target.exclusive(ctx, func(st siteState) (err error) {
 		touched, err = p.raiseToken(st, old)
-		return p.end(p.entry(PhaseStart), err)
+		return p.target.conclude(p.entry(CallPromote, PhaseStart), err)
 	})
 	if err != nil && !touched { //mutant:begun-reported-as-not-begun
 		return notBegun(err)
@@ -79,20 +79,10 @@ func notBegun(err error) error {
 	return fmt.Errorf("%w: %w", driverhost.ErrTargetUnreachable, err)
 }
 
-func (p *promotion) entry(phase string) JournalEntry {
-	e := p.d.entry(CallPromote, p.req.Token)
+func (p *promotion) entry(call, phase string) JournalEntry {
+	e := p.d.entry(call, p.req.Token)
 	e.Failover, e.Phase = p.req.ID, phase
 	return e
-}
-
-// end writes a line with the outcome to the target's journal, and returns err. The caller
-// holds the target's lock.
-func (p *promotion) end(e JournalEntry, err error) error {
-	e.Outcome = outcome(err)
-	if jerr := p.target.record(e); jerr != nil {
-		return errors.Join(err, jerr)
-	}
-	return err
 }
 
 func (p *promotion) fenced(st siteState) error {

@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"io/fs"
 	"os"
-	"syscall"
 
 	"github.com/lockstep-storage/lockstep/driverhost"
 )
@@ -68,17 +67,6 @@ func (s *site) prove(ctx context.Context, token driverhost.Token) error {
 	}
 	return err
 }
-
-// notSetUp says what to do about a directory without a site. The driver does not create the
-// directory of a site that is added to a backend: it cannot tell it from a missing mount.
-func (s *site) notSetUp(err error) error {
-	if _, missing := lstat(s.dir); errors.Is(missing, fs.ErrNotExist) {
-		return fmt.Errorf("%w: no site is set up in %s, which does not exist: mount its file system, or create the directory if the site is new", err, s.dir)
-	}
-	return fmt.Errorf("%w: no site is set up in %s: mount its file system or, if its storage was replaced, type lockstep site forget and restart the agents", err, s.dir)
-}
-
-func full(err error) bool { return errors.Is(err, syscall.ENOSPC) || errors.Is(err, syscall.EDQUOT) }
 
 // probeSize is the size of the test file. It is one block, so that a file system without
 // a free block rejects it.

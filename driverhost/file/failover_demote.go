@@ -5,28 +5,9 @@ import (
 	"crypto/rand"
 	"errors"
 	"fmt"
-	"io/fs"
-	"maps"
-	"slices"
 
 	"github.com/lockstep-storage/lockstep/driverhost"
 )
-
-// fence raises the token of a site and, if the site is open, makes it reject writes. It
-// returns the state from before.
-func (d *Driver) fence(ctx context.Context, s *site, e JournalEntry, token driverhost.Token) (was siteState, err error) {
-	err = s.exclusive(ctx, func(st siteState) error {
-		was = st
-		return d.fenceLocked(s, st, e, token)
-	})
-	return was, err
-}
-
-func (d *Driver) fenceLocked(s *site, st siteState, e JournalEntry, token driverhost.Token) error {
-	err := s.demote(st, token)
-	e.Outcome = outcome(err)
-	return errors.Join(err, s.record(e))
-}
 
 // demote raises the token of a site, and closes the site if it is open. It stores the
 // token first. From then on, the site rejects every call with a lower token, even if
@@ -96,8 +77,7 @@ func (d *Driver) demote(ctx context.Context, p *promotion) error {
 	if unreachable == nil { //mutant:demoted-for-an-unwritable-target
 		unreachable = target.writable()
 	}
-	e := d.entry(CallDemote, req.Token)
-	e.Failover = req.ID
+	e := p.entry(CallDemote, "")
 	var was siteState
 	touched := false
 	err := from.exclusive(ctx, func(st siteState) error {
@@ -109,7 +89,7 @@ func (d *Driver) demote(ctx context.Context, p *promotion) error {
 			return fmt.Errorf("%w: %w", driverhost.ErrTargetUnreachable, unreachable)
 		}
 		st.Failover = req.ID
-		err := d.fenceLocked(from, st, e, req.Token)
+		err := from.conclude(e, from.demote(st, req.Token))
 		touched = !unchangedBy(err)
 		return err
 	})
@@ -146,108 +126,6 @@ func (d *Driver) fenceReopened(ctx context.Context, target *site, old siteState,
 		if !st.staleTo(old) && !st.leftOpen(token) {
 			return nil
 		}
-		return d.fenceLocked(target, st, d.entry(CallFence, token), token)
+		return target.conclude(d.entry(CallFence, token), target.demote(st, token))
 	})
 }
-
-// lastRound copies what the target lacks, and trusts the times of files to find it.
-// It waits for a running round first.
-func (d *Driver) lastRound(ctx context.Context, from, target *site, token driverhost.Token) error {
-	p := d.pair(from, target, token, newMemory())
-	p.hurried = true
-	return d.roundOf(ctx, p)
-}
-
-// plannedRound copies everything that the target lacks. It reads every file that has not
-// been read since the site was closed. A switchover that is tried again therefore
-// continues where the last attempt ended.
-func (d *Driver) plannedRound(ctx context.Context, m *promotion) error {
-	p := d.pair(m.from, m.target, m.req.Token, m.read)
-	p.hurried = true
-	p.last = true //mutant:planned-trusts-times
-	p.unread = make(map[string]struct{}, len(m.req.Volumes))
-	for _, v := range m.req.Volumes {
-		if !v.Missed {
-			p.unread[volumePrefix+v.ID] = struct{}{}
-		}
-	}
-	return d.roundOf(ctx, p)
-}
-
-func (d *Driver) roundOf(ctx context.Context, p *pair) error {
-	l, err := waitLock(ctx, p.dst.file("replication"))
-	if err != nil {
-		return err
-	}
-	return errors.Join(p.round(ctx), l.unlock())
-}
-
-// checkListed returns an error if the target has a replica of a file that meta/ at the source
-// does not list. No round copies what is written to that file.
-func (p *pair) checkListed(listed []string) error {
-	unlisted := maps.Clone(p.present)
-	for _, name := range listed {
-		delete(unlisted, name)
-	}
-	var errs firstErrors
-	for _, name := range slices.Sorted(maps.Keys(unlisted)) {
-		known, err := exists(p.src.file("meta", name)) // first, because a deletion removes it last
-		if err == nil && !known {
-			var here bool
-			if here, err = exists(p.src.place(name)); here {
-				err = p.unlisted()
-			}
-		}
-		errs.add("replicate", name, err)
-	}
-	return errors.Join(errs...)
-}
-
-func (p *pair) unlisted() error {
-	return fmt.Errorf("its replica at %s is old, because %s does not list it as replicated: mount the missing file system", p.dst.id, p.src.file("meta"))
-}
-
-// checkUnread returns an error if the target has an old replica of a volume that a planned
-// switchover would promote. The round copies what meta/ at the source lists. If meta/ is not
-// mounted, or lacks the volume, the round does not copy the volume's last writes.
-func (p *pair) checkUnread() error {
-	var errs firstErrors
-	missed := 0
-	for _, name := range slices.Sorted(maps.Keys(p.unread)) {
-		if !p.holds(name) {
-			continue
-		}
-		was, err := p.hadSource(name)
-		if err == nil && !was {
-			// A hidden volume leaves the same traces, if the target has followed only since.
-			missed++
-			was = missed > p.missed //mutant:hidden-volume-taken-for-a-missed-one
-		}
-		if err == nil && was {
-			err = p.unlisted()
-		}
-		errs.add("replicate", name, err)
-	}
-	return errors.Join(errs...)
-}
-
-// hadSource reports whether the source has or had a volume of which the target has a
-// replica. It did not if an earlier failover could not promote the volume there. The
-// target's replica is then the volume from before that failover.
-func (p *pair) hadSource(name string) (bool, error) {
-	here, err := exists(p.src.place(name))
-	if err != nil || here {
-		return here, err
-	}
-	if left, err := exists(p.src.replica(name)); err != nil || left {
-		return false, err
-	}
-	r, _, err := p.dst.peekMap(name)
-	if errors.Is(err, fs.ErrNotExist) {
-		return false, nil
-	}
-	return err == nil && p.ofSource(r), err
-}
-
-// ofSource reports whether a reading may be one of this round's source.
-func (p *pair) ofSource(r reading) bool { return r.Site == "" || r.Site == p.srcID }

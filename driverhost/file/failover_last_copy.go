@@ -53,9 +53,8 @@ func (p *promotion) fenceOthers(ctx context.Context) error {
 		s := p.sites[id]
 		st, err := s.state()
 		if err == nil && (s == p.from || st.opened() || st.Reserved) {
-			e := p.d.entry(CallFence, p.req.Token)
-			e.Failover = p.req.ID
-			_, err = p.d.fence(ctx, s, e, p.req.Token)
+			e := p.entry(CallFence, "")
+			err = s.exclusive(ctx, func(st siteState) error { return s.conclude(e, s.demote(st, p.req.Token)) })
 		} else if s != p.from {
 			err = nil
 		}
@@ -110,9 +109,8 @@ func (p *promotion) closeOld(ctx context.Context) error {
 			return fmt.Errorf("site %s is %s, not in use", p.from.id, st.Role)
 		}
 		p.closed = true
-		e := p.d.entry(CallDemote, p.req.Token)
-		e.Failover = p.req.ID
-		return p.d.fenceLocked(p.from, st, e, st.Token)
+		e := p.entry(CallDemote, "")
+		return p.from.conclude(e, p.from.demote(st, st.Token))
 	})
 }
 
@@ -153,7 +151,7 @@ func (p *promotion) undo(ctx context.Context) error {
 		if err := p.target.writeState(st); err != nil {
 			return err
 		}
-		e := p.entry(PhaseEnd)
+		e := p.entry(CallPromote, PhaseEnd)
 		e.Outcome = outcome(driverhost.ErrUnableToFailOver)
 		return p.target.record(e)
 	})
@@ -168,4 +166,36 @@ func (p *promotion) reopenOld(st siteState) error {
 	}
 	st.Role, st.Closed = roleActive, ""
 	return p.from.writeState(st)
+}
+
+// lastRound copies what the target lacks, and trusts the times of files to find it.
+// It waits for a running round first.
+func (d *Driver) lastRound(ctx context.Context, from, target *site, token driverhost.Token) error {
+	p := d.pair(from, target, token, newMemory())
+	p.hurried = true
+	return d.roundOf(ctx, p)
+}
+
+// plannedRound copies everything that the target lacks. It reads every file that has not
+// been read since the site was closed. A switchover that is tried again therefore
+// continues where the last attempt ended.
+func (d *Driver) plannedRound(ctx context.Context, m *promotion) error {
+	p := d.pair(m.from, m.target, m.req.Token, m.read)
+	p.hurried = true
+	p.last = true //mutant:planned-trusts-times
+	p.unread = make(map[string]struct{}, len(m.req.Volumes))
+	for _, v := range m.req.Volumes {
+		if !v.Missed {
+			p.unread[volumePrefix+v.ID] = struct{}{}
+		}
+	}
+	return d.roundOf(ctx, p)
+}
+
+func (d *Driver) roundOf(ctx context.Context, p *pair) error {
+	l, err := waitLock(ctx, p.dst.file("replication"))
+	if err != nil {
+		return err
+	}
+	return errors.Join(p.round(ctx), l.unlock())
 }

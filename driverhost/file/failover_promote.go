@@ -17,12 +17,12 @@ import (
 func (p *promotion) open(ctx context.Context) (driverhost.FailoverResult, error) {
 	var res driverhost.FailoverResult
 	err := p.target.exclusive(ctx, func(st siteState) error {
-		e := p.entry(PhaseEnd)
+		e := p.entry(CallPromote, PhaseEnd)
 		if st.Token != p.req.Token {
-			return p.end(e, p.fenced(st))
+			return p.target.conclude(e, p.fenced(st))
 		}
 		err := withOpenDirs(func(dirs openDirs) error { return p.moveAll(ctx, dirs, st, &e, &res) })
-		return p.end(e, err)
+		return p.target.conclude(e, err)
 	})
 	return res, err
 }

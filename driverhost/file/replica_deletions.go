@@ -3,7 +3,6 @@ package file
 import (
 	"context"
 	"errors"
-	"io/fs"
 	"os"
 )
 
@@ -70,10 +69,7 @@ func (p *pair) releaseNoted(ctx context.Context) error {
 func (p *pair) repeatNoted(ctx context.Context, kind, what string, repeat func(name string) error) error {
 	var names []string
 	err := p.src.exclusive(ctx, func(siteState) (err error) {
-		names, err = listNames(p.src.file(kind, p.dst.id), isName)
-		if errors.Is(err, fs.ErrNotExist) {
-			return nil // there was never such a note
-		}
+		names, err = listOptional(p.src.file(kind, p.dst.id), isName)
 		return err
 	})
 	if err != nil {

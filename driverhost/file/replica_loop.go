@@ -172,7 +172,7 @@ func (d *Driver) fenceStale(ctx context.Context, s *site, later siteState) error
 		if !st.staleTo(later) {
 			return nil
 		}
-		return d.fenceLocked(s, st, d.entry(CallFence, later.Token), later.Token)
+		return s.conclude(d.entry(CallFence, later.Token), s.demote(st, later.Token))
 	})
 }
 

@@ -242,3 +242,12 @@ const (
 	modeWritable fs.FileMode = 0o600
 	modeReadOnly fs.FileMode = 0o400
 )
+
+// notSetUp says what to do about a directory without a site. The driver does not create the
+// directory of a site that is added to a backend: it cannot tell it from a missing mount.
+func (s *site) notSetUp(err error) error {
+	if _, missing := lstat(s.dir); errors.Is(missing, fs.ErrNotExist) {
+		return fmt.Errorf("%w: no site is set up in %s, which does not exist: mount its file system, or create the directory if the site is new", err, s.dir)
+	}
+	return fmt.Errorf("%w: no site is set up in %s: mount its file system or, if its storage was replaced, type lockstep site forget and restart the agents", err, s.dir)
+}

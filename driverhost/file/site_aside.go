@@ -4,9 +4,7 @@ import (
 	"context"
 	"crypto/sha256"
 	"encoding/hex"
-	"errors"
 	"fmt"
-	"io/fs"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -90,8 +88,8 @@ func (s *site) dropSidecar(name string) error {
 
 // aside returns the files that a site and its groups have set aside, in order.
 func (s *site) aside() (paths []string, err error) {
-	groups, err := listNames(s.file(groupsDir), validID)
-	if err != nil && !errors.Is(err, fs.ErrNotExist) {
+	groups, err := listOptional(s.file(groupsDir), validID)
+	if err != nil {
 		return nil, err
 	}
 	dirs := []string{s.file(asideDir)}
@@ -99,8 +97,8 @@ func (s *site) aside() (paths []string, err error) {
 		dirs = append(dirs, s.file(groupsDir, id, asideDir))
 	}
 	for _, dir := range dirs {
-		names, err := listNames(dir, func(file string) bool { name, _, _ := strings.Cut(file, "."); return isName(name) })
-		if err != nil && !errors.Is(err, fs.ErrNotExist) {
+		names, err := listOptional(dir, func(file string) bool { name, _, _ := strings.Cut(file, "."); return isName(name) })
+		if err != nil {
 			return nil, err
 		}
 		for _, name := range names {

@@ -9,8 +9,6 @@ import (
 	"strings"
 	"time"
 
-	"golang.org/x/sys/unix"
-
 	"github.com/lockstep-storage/lockstep/driverhost"
 )
 
@@ -80,14 +78,20 @@ func outcome(err error) string {
 	return strings.ToValidUTF8(text[:min(len(text), longest)], "")
 }
 
+// conclude writes a line with the outcome of a call, and returns err. The caller holds the site's lock.
+func (s *site) conclude(e JournalEntry, err error) error {
+	e.Outcome = outcome(err)
+	return errors.Join(err, s.record(e))
+}
+
 // record appends one line with a single write, under the site's lock. It does not sync. A
 // power loss may cost the last lines, but never changes their order.
 func (s *site) record(e JournalEntry) error {
-	var ts unix.Timespec
-	if err := unix.ClockGettime(unix.CLOCK_BOOTTIME, &ts); err != nil {
+	now, err := driverhost.BootTime()
+	if err != nil {
 		return fmt.Errorf("journal: %w", err)
 	}
-	e.Wall, e.MonoNS = time.Now().UTC(), ts.Nano()
+	e.Wall, e.MonoNS = time.Now().UTC(), now.Nanoseconds()
 	line, err := json.Marshal(e)
 	if err != nil {
 		return fmt.Errorf("journal: %w", err)
@@ -149,4 +153,21 @@ func decodeJournal(data []byte) []JournalEntry {
 		}
 	}
 	return entries
+}
+
+// entry returns the journal entry for a call of this driver.
+func (d *Driver) entry(call string, token driverhost.Token) JournalEntry {
+	return JournalEntry{Node: d.node, Host: d.host, Epoch: token.Epoch, Claim: token.Claim, Call: call}
+}
+
+func (d *Driver) volumeEntry(call string, token driverhost.Token, v driverhost.Volume) JournalEntry {
+	e := d.entry(call, token)
+	e.Volume = v.ID
+	return e
+}
+
+func (d *Driver) snapshotEntry(call string, token driverhost.Token, sn driverhost.Snapshot) JournalEntry {
+	e := d.volumeEntry(call, token, sn.Volume)
+	e.Snapshot = sn.ID
+	return e
 }

@@ -5,8 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
-	"os"
-	"path/filepath"
 
 	"github.com/lockstep-storage/lockstep/driverhost"
 )
@@ -21,8 +19,7 @@ func (d *Driver) CreateVolume(ctx context.Context, req driverhost.VolumeRequest)
 	if err := errors.Join(checkID("volume", v.ID), checkSize(v.SizeGiB)); err != nil {
 		return driverhost.VolumeUpdate{}, err
 	}
-	e := d.entry(CallCreateVolume, req.Token)
-	e.Volume = v.ID
+	e := d.volumeEntry(CallCreateVolume, req.Token, v)
 	var up driverhost.VolumeUpdate
 	s, err := d.siteToCreate(ctx, v, req.Token)
 	if err == nil {
@@ -43,8 +40,7 @@ func (d *Driver) DeleteVolume(ctx context.Context, req driverhost.VolumeRequest)
 	if err := checkID("volume", v.ID); err != nil {
 		return err
 	}
-	e := d.entry(CallDeleteVolume, req.Token)
-	e.Volume = v.ID
+	e := d.volumeEntry(CallDeleteVolume, req.Token, v)
 	err := d.onVolume(ctx, v, req.Token, e, func(s *site) error { return s.discard(volumeSidecar(v)) })
 	if err != nil {
 		return fmt.Errorf("delete volume %s: %w", v.ID, err)
@@ -58,8 +54,7 @@ func (d *Driver) ExtendVolume(ctx context.Context, req driverhost.ExtendVolumeRe
 	if err := errors.Join(checkID("volume", v.ID), checkSize(req.NewSizeGiB)); err != nil {
 		return driverhost.VolumeUpdate{}, err
 	}
-	e := d.entry(CallExtendVolume, req.Token)
-	e.Volume = v.ID
+	e := d.volumeEntry(CallExtendVolume, req.Token, v)
 	err := d.onVolume(ctx, v, req.Token, e, func(s *site) error {
 		return s.growFile(s.place(volumePrefix+v.ID), req.NewSizeGiB*gib)
 	})
@@ -106,35 +101,4 @@ func (s *site) createVolume(v driverhost.Volume) error {
 		return errors.Join(err, remove(path+tmpSuffix))
 	}
 	return s.publish(path+tmpSuffix, path)
-}
-
-func (d disk) closeCreated(f *os.File, err error) error {
-	if err != nil {
-		return err
-	}
-	return d.closeSynced(f, nil)
-}
-
-// publish renames a finished file to its final name, and makes that durable.
-func (d disk) publish(tmp, path string) error {
-	if err := rename(tmp, path); err != nil {
-		return err
-	}
-	return d.syncDir(filepath.Dir(path))
-}
-
-// growFile extends a file to at least size bytes.
-func (d disk) growFile(path string, size int64) error {
-	f, err := openFile(path, os.O_WRONLY, 0)
-	if err != nil {
-		return err
-	}
-	fi, err := f.Stat()
-	if err == nil && fi.Size() >= size {
-		return f.Close()
-	}
-	if err == nil {
-		err = f.Truncate(size)
-	}
-	return d.closeSynced(f, err)
 }

@@ -27,8 +27,7 @@ func (d *Driver) CreateVolumeFrom(ctx context.Context, req driverhost.CopyReques
 	}
 	draft, failed := s.stageCopy(ctx, req.Token, name, from.place(source))
 	defer draft.discard()
-	e := d.entry(CallCreateVolume, req.Token)
-	e.Volume = v.ID
+	e := d.volumeEntry(CallCreateVolume, req.Token, v)
 	err = d.callAt(ctx, s, req.Token, e, func(s *site) error {
 		if failed == nil && draft != nil {
 			failed = s.fitCopy(draft.Name(), v.SizeGiB*gib)

@@ -74,10 +74,7 @@ func (s *site) newDraft(name string) (*draft, error) {
 // dropLeftDrafts removes the drafts of processes that were killed. The caller holds the
 // site's lock.
 func (s *site) dropLeftDrafts() error {
-	names, err := listNames(s.file(copyingDir), func(string) bool { return true })
-	if errors.Is(err, fs.ErrNotExist) {
-		return nil
-	}
+	names, err := listOptional(s.file(copyingDir), func(string) bool { return true })
 	for _, name := range names { //mutant:left-copies-kept
 		path := s.file(copyingDir, name)
 		l, lockErr := tryLock(path)

@@ -15,8 +15,7 @@ func (d *Driver) WriteImage(ctx context.Context, req driverhost.ImageRequest) (d
 	if err := errors.Join(checkID("volume", v.ID), checkSize(v.SizeGiB)); err != nil {
 		return driverhost.VolumeUpdate{}, err
 	}
-	e := d.entry(CallWriteImage, req.Token)
-	e.Volume = v.ID
+	e := d.volumeEntry(CallWriteImage, req.Token, v)
 	s, err := d.siteToCreate(ctx, v, req.Token)
 	if err == nil {
 		// The agent's own file is not a part of a site, so its path may have links.

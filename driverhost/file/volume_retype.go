@@ -22,8 +22,7 @@ func (d *Driver) RetypeVolume(ctx context.Context, req driverhost.RetypeVolumeRe
 	if err != nil {
 		return none, err
 	}
-	e := d.entry(CallRetypeVolume, req.Token)
-	e.Volume = req.Volume.ID
+	e := d.volumeEntry(CallRetypeVolume, req.Token, req.Volume)
 	err = d.call(ctx, req.Token, e, func(s *site) error {
 		if here, err := exists(s.place(names[0])); err != nil || !here {
 			return errors.Join(err, fmt.Errorf("%s is not at site %s", names[0], s.id))

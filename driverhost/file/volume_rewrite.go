@@ -15,8 +15,7 @@ func (d *Driver) RevertVolume(ctx context.Context, req driverhost.SnapshotReques
 	if err := errors.Join(checkSnapshot(req), checkSize(v.SizeGiB)); err != nil {
 		return driverhost.VolumeUpdate{}, err
 	}
-	e := d.entry(CallRevertVolume, req.Token)
-	e.Volume, e.Snapshot = v.ID, req.Snapshot.ID
+	e := d.snapshotEntry(CallRevertVolume, req.Token, req.Snapshot)
 	s, err := d.siteFor(v)
 	if err == nil {
 		err = d.rewrite(ctx, s, req.Token, e, v, func(dst *os.File) error {

@@ -28,8 +28,7 @@ func (d *Driver) createSnapshot(ctx context.Context, req driverhost.SnapshotRequ
 	}
 	draft, failed := s.stageCopy(ctx, req.Token, name, s.place(volumePrefix+req.Snapshot.Volume.ID))
 	defer draft.discard()
-	e := d.entry(CallCreateSnapshot, req.Token)
-	e.Volume, e.Snapshot = req.Snapshot.Volume.ID, req.Snapshot.ID
+	e := d.snapshotEntry(CallCreateSnapshot, req.Token, req.Snapshot)
 	return d.callAt(ctx, s, req.Token, e, func(s *site) error {
 		if failed != nil {
 			return failed
@@ -46,8 +45,7 @@ func (d *Driver) DeleteSnapshot(ctx context.Context, req driverhost.SnapshotRequ
 	if err := checkSnapshot(req); err != nil {
 		return err
 	}
-	e := d.entry(CallDeleteSnapshot, req.Token)
-	e.Volume, e.Snapshot = req.Snapshot.Volume.ID, req.Snapshot.ID
+	e := d.snapshotEntry(CallDeleteSnapshot, req.Token, req.Snapshot)
 	err := d.onVolume(ctx, req.Snapshot.Volume, req.Token, e, func(s *site) error { return s.discard(snapshotSidecar(req.Snapshot)) })
 	if err != nil {
 		return fmt.Errorf("delete snapshot %s: %w", req.Snapshot.ID, err)

@@ -269,3 +269,18 @@ func (r *remote) notStarted(err error) error {
 	closed := r.Close()
 	return errors.Join(r.said.explain(err, r.censor), closed)
 }
+
+// services are the gRPC services of a driver's process.
+type services struct {
+	driverpb.DriverClient
+	driverpb.InventoryClient
+	driverpb.UpkeepClient
+	driverpb.GroupsClient
+	driverpb.ImagesClient
+	driverpb.SnapshotsClient
+	driverpb.ConnectionsClient
+	driverpb.ImportsClient
+	driverpb.DrillsClient
+
+	conn *grpc.ClientConn
+}

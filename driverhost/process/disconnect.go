@@ -2,7 +2,6 @@ package process
 
 import (
 	"context"
-	"errors"
 
 	"github.com/lockstep-storage/lockstep/driverhost"
 	"github.com/lockstep-storage/lockstep/driverhost/process/driverpb"
@@ -16,9 +15,5 @@ func (r *remote) DisconnectVolume(ctx context.Context, req driverhost.VolumeRequ
 
 // DisconnectVolume implements [driverpb.ConnectionsServer].
 func (s *server) DisconnectVolume(ctx context.Context, req *driverpb.VolumeRequest) (*driverpb.Done, error) {
-	disconnecter, ok := s.driver.(driverhost.Disconnecter)
-	if !ok {
-		return done(errors.ErrUnsupported)
-	}
-	return done(disconnecter.DisconnectVolume(ctx, volumeRequestOf(req)))
+	return optionalDone(ctx, s.driver, driverhost.Disconnecter.DisconnectVolume, volumeRequestOf(req))
 }

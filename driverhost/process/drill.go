@@ -3,7 +3,6 @@ package process
 import (
 	"context"
 	"encoding/json"
-	"errors"
 	"time"
 
 	"github.com/lockstep-storage/lockstep/driverhost"
@@ -23,11 +22,7 @@ func (r *remote) BeginDrill(ctx context.Context, req driverhost.DrillRequest) ([
 
 // BeginDrill implements [driverpb.DrillsServer].
 func (s *server) BeginDrill(ctx context.Context, req *driverpb.DrillRequest) (*driverpb.BeginDrillResponse, error) {
-	driller, ok := s.driver.(driverhost.Driller)
-	if !ok {
-		return &driverpb.BeginDrillResponse{Failure: failureOf(errors.ErrUnsupported)}, nil
-	}
-	copies, err := driller.BeginDrill(ctx, drillOf(req))
+	copies, err := optional(ctx, s.driver, driverhost.Driller.BeginDrill, drillOf(req))
 	return &driverpb.BeginDrillResponse{Failure: failureOf(err), Copies: each(copies, func(c driverhost.DrillCopy) *driverpb.DrillCopy {
 		return &driverpb.DrillCopy{
 			Follows: c.Follows, Location: utf8Of(c.Location), Writable: c.Writable, Equal: c.Equal,
@@ -44,11 +39,7 @@ func (r *remote) ConnectDrill(ctx context.Context, req driverhost.DrillRequest) 
 
 // ConnectDrill implements [driverpb.DrillsServer].
 func (s *server) ConnectDrill(ctx context.Context, req *driverpb.DrillRequest) (*driverpb.ConnectDrillResponse, error) {
-	driller, ok := s.driver.(driverhost.Driller)
-	if !ok {
-		return &driverpb.ConnectDrillResponse{Failure: failureOf(errors.ErrUnsupported)}, nil
-	}
-	all, err := driller.ConnectDrill(ctx, drillOf(req))
+	all, err := optional(ctx, s.driver, driverhost.Driller.ConnectDrill, drillOf(req))
 	return &driverpb.ConnectDrillResponse{Failure: failureOf(err), Connections: each(all, func(info json.RawMessage) []byte { return info })}, nil
 }
 
@@ -60,11 +51,7 @@ func (r *remote) EndDrill(ctx context.Context, req driverhost.DrillRequest) erro
 
 // EndDrill implements [driverpb.DrillsServer].
 func (s *server) EndDrill(ctx context.Context, req *driverpb.DrillRequest) (*driverpb.Done, error) {
-	driller, ok := s.driver.(driverhost.Driller)
-	if !ok {
-		return done(errors.ErrUnsupported)
-	}
-	return done(driller.EndDrill(ctx, drillOf(req)))
+	return optionalDone(ctx, s.driver, driverhost.Driller.EndDrill, drillOf(req))
 }
 
 func drillToWire(req driverhost.DrillRequest) *driverpb.DrillRequest {

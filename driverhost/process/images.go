@@ -2,7 +2,6 @@ package process
 
 import (
 	"context"
-	"errors"
 
 	"github.com/lockstep-storage/lockstep/driverhost"
 	"github.com/lockstep-storage/lockstep/driverhost/process/driverpb"
@@ -16,11 +15,7 @@ func (r *remote) WriteImage(ctx context.Context, req driverhost.ImageRequest) (d
 
 // WriteImage implements [driverpb.ImagesServer].
 func (s *server) WriteImage(ctx context.Context, req *driverpb.ImageRequest) (*driverpb.VolumeResponse, error) {
-	copier, ok := s.driver.(driverhost.ImageCopier)
-	if !ok {
-		return updated(driverhost.VolumeUpdate{}, errors.ErrUnsupported)
-	}
-	return updated(copier.WriteImage(ctx, imageRequestOf(req)))
+	return updated(optional(ctx, s.driver, driverhost.ImageCopier.WriteImage, imageRequestOf(req)))
 }
 
 // ReadImage implements [driverhost.ImageCopier].
@@ -31,11 +26,7 @@ func (r *remote) ReadImage(ctx context.Context, req driverhost.ImageRequest) err
 
 // ReadImage implements [driverpb.ImagesServer].
 func (s *server) ReadImage(ctx context.Context, req *driverpb.ImageRequest) (*driverpb.Done, error) {
-	copier, ok := s.driver.(driverhost.ImageCopier)
-	if !ok {
-		return done(errors.ErrUnsupported)
-	}
-	return done(copier.ReadImage(ctx, imageRequestOf(req)))
+	return optionalDone(ctx, s.driver, driverhost.ImageCopier.ReadImage, imageRequestOf(req))
 }
 
 // CloneImage implements [driverhost.ImageCloner].
@@ -46,11 +37,7 @@ func (r *remote) CloneImage(ctx context.Context, req driverhost.ImageRequest) (d
 
 // CloneImage implements [driverpb.ImagesServer].
 func (s *server) CloneImage(ctx context.Context, req *driverpb.ImageRequest) (*driverpb.VolumeResponse, error) {
-	cloner, ok := s.driver.(driverhost.ImageCloner)
-	if !ok {
-		return updated(driverhost.VolumeUpdate{}, errors.ErrUnsupported)
-	}
-	return updated(cloner.CloneImage(ctx, imageRequestOf(req)))
+	return updated(optional(ctx, s.driver, driverhost.ImageCloner.CloneImage, imageRequestOf(req)))
 }
 
 func imageRequestToWire(req driverhost.ImageRequest) *driverpb.ImageRequest {

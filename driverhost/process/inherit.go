@@ -2,7 +2,6 @@ package process
 
 import (
 	"context"
-	"errors"
 
 	"github.com/lockstep-storage/lockstep/driverhost"
 	"github.com/lockstep-storage/lockstep/driverhost/process/driverpb"
@@ -20,11 +19,7 @@ func (r *remote) Inherit(ctx context.Context, req driverhost.InheritRequest) ([]
 
 // Inherit implements [driverpb.ImportsServer].
 func (s *server) Inherit(ctx context.Context, req *driverpb.InheritRequest) (*driverpb.InheritResponse, error) {
-	inheritor, ok := s.driver.(driverhost.Inheritor)
-	if !ok {
-		return &driverpb.InheritResponse{Failure: failureOf(errors.ErrUnsupported)}, nil
-	}
-	flaws, err := inheritor.Inherit(ctx, driverhost.InheritRequest{
+	flaws, err := optional(ctx, s.driver, driverhost.Inheritor.Inherit, driverhost.InheritRequest{
 		Token: tokenIn(req), Volumes: each(req.GetVolumes(), volumeOf), Snapshots: each(req.GetSnapshots(), snapshotOf),
 	})
 	return &driverpb.InheritResponse{Failure: failureOf(err), Flaws: each(flaws, func(f driverhost.Flaw) *driverpb.Flaw {

@@ -2,30 +2,12 @@ package process
 
 import (
 	"context"
-	"errors"
 	"maps"
 	"slices"
-
-	"google.golang.org/grpc"
 
 	"github.com/lockstep-storage/lockstep/driverhost"
 	"github.com/lockstep-storage/lockstep/driverhost/process/driverpb"
 )
-
-// services are the gRPC services of a driver's process.
-type services struct {
-	driverpb.DriverClient
-	driverpb.InventoryClient
-	driverpb.UpkeepClient
-	driverpb.GroupsClient
-	driverpb.ImagesClient
-	driverpb.SnapshotsClient
-	driverpb.ConnectionsClient
-	driverpb.ImportsClient
-	driverpb.DrillsClient
-
-	conn *grpc.ClientConn
-}
 
 // Find implements [driverhost.Finder].
 func (r *remote) Find(ctx context.Context, req driverhost.FindRequest) (driverhost.FindResult, error) {
@@ -53,11 +35,7 @@ func (r *remote) Find(ctx context.Context, req driverhost.FindRequest) (driverho
 
 // Find implements [driverpb.InventoryServer].
 func (s *server) Find(ctx context.Context, req *driverpb.FindRequest) (*driverpb.FindResponse, error) {
-	finder, ok := s.driver.(driverhost.Finder)
-	if !ok {
-		return &driverpb.FindResponse{Failure: failureOf(errors.ErrUnsupported)}, nil
-	}
-	found, err := finder.Find(ctx, driverhost.FindRequest{
+	found, err := optional(ctx, s.driver, driverhost.Finder.Find, driverhost.FindRequest{
 		ActiveBackendID: req.GetActiveBackendId(), Groups: groupsOf(req.GetGroups()),
 		Volumes: each(req.GetVolumes(), volumeOf), Snapshots: each(req.GetSnapshots(), snapshotOf),
 	})
@@ -82,11 +60,7 @@ func (r *remote) Discard(ctx context.Context, req driverhost.DiscardRequest) err
 
 // Discard implements [driverpb.InventoryServer].
 func (s *server) Discard(ctx context.Context, req *driverpb.DiscardRequest) (*driverpb.Done, error) {
-	discarder, ok := s.driver.(driverhost.Discarder)
-	if !ok {
-		return done(errors.ErrUnsupported)
-	}
-	return done(discarder.Discard(ctx, driverhost.DiscardRequest{BackendID: req.GetBackendId(), Mark: req.GetMark()}))
+	return optionalDone(ctx, s.driver, driverhost.Discarder.Discard, driverhost.DiscardRequest{BackendID: req.GetBackendId(), Mark: req.GetMark()})
 }
 
 func groupsToWire(groups driverhost.GroupSites) []*driverpb.GroupSite {

@@ -2,6 +2,7 @@ package process
 
 import (
 	"context"
+	"errors"
 
 	"github.com/lockstep-storage/lockstep/driverhost"
 	"github.com/lockstep-storage/lockstep/driverhost/process/driverpb"
@@ -11,6 +12,22 @@ func done(err error) (*driverpb.Done, error) { return &driverpb.Done{Failure: fa
 
 func updated(u driverhost.VolumeUpdate, err error) (*driverpb.VolumeResponse, error) {
 	return &driverpb.VolumeResponse{Failure: failureOf(err), Update: updateToWire(u)}, nil
+}
+
+// optional calls a method of an interface that a driver may lack, or returns [errors.ErrUnsupported].
+func optional[D, Q, A any](ctx context.Context, driver driverhost.Driver, method func(D, context.Context, Q) (A, error), req Q) (none A, _ error) {
+	if able, ok := driver.(D); ok {
+		return method(able, ctx, req)
+	}
+	return none, errors.ErrUnsupported
+}
+
+// optionalDone is optional for a method without a result.
+func optionalDone[D, Q any](ctx context.Context, driver driverhost.Driver, method func(D, context.Context, Q) error, req Q) (*driverpb.Done, error) {
+	if able, ok := driver.(D); ok {
+		return done(method(able, ctx, req))
+	}
+	return done(errors.ErrUnsupported)
 }
 
 // Stats implements [driverpb.DriverServer].

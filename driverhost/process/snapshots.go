@@ -2,7 +2,6 @@ package process
 
 import (
 	"context"
-	"errors"
 
 	"github.com/lockstep-storage/lockstep/driverhost"
 	"github.com/lockstep-storage/lockstep/driverhost/process/driverpb"
@@ -16,11 +15,7 @@ func (r *remote) RevertVolume(ctx context.Context, req driverhost.SnapshotReques
 
 // RevertVolume implements [driverpb.SnapshotsServer].
 func (s *server) RevertVolume(ctx context.Context, req *driverpb.SnapshotRequest) (*driverpb.VolumeResponse, error) {
-	reverter, ok := s.driver.(driverhost.Reverter)
-	if !ok {
-		return updated(driverhost.VolumeUpdate{}, errors.ErrUnsupported)
-	}
-	return updated(reverter.RevertVolume(ctx, snapshotRequestOf(req)))
+	return updated(optional(ctx, s.driver, driverhost.Reverter.RevertVolume, snapshotRequestOf(req)))
 }
 
 // ManageSnapshot implements [driverhost.SnapshotAdopter].
@@ -33,11 +28,7 @@ func (r *remote) ManageSnapshot(ctx context.Context, req driverhost.ManageSnapsh
 
 // ManageSnapshot implements [driverpb.SnapshotsServer].
 func (s *server) ManageSnapshot(ctx context.Context, req *driverpb.ManageSnapshotRequest) (*driverpb.ManageSnapshotResponse, error) {
-	adopter, ok := s.driver.(driverhost.SnapshotAdopter)
-	if !ok {
-		return &driverpb.ManageSnapshotResponse{Failure: failureOf(errors.ErrUnsupported)}, nil
-	}
-	out, err := adopter.ManageSnapshot(ctx, driverhost.ManageSnapshotRequest{
+	out, err := optional(ctx, s.driver, driverhost.SnapshotAdopter.ManageSnapshot, driverhost.ManageSnapshotRequest{
 		Token: tokenIn(req), Snapshot: snapshotOf(req.GetSnapshot()), Reference: req.GetReference(),
 	})
 	return &driverpb.ManageSnapshotResponse{Failure: failureOf(err), Update: snapshotUpdateToWire(out.SnapshotUpdate), SizeGib: out.SizeGiB}, nil
@@ -51,11 +42,7 @@ func (r *remote) UnmanageSnapshot(ctx context.Context, req driverhost.SnapshotRe
 
 // UnmanageSnapshot implements [driverpb.SnapshotsServer].
 func (s *server) UnmanageSnapshot(ctx context.Context, req *driverpb.SnapshotRequest) (*driverpb.Done, error) {
-	adopter, ok := s.driver.(driverhost.SnapshotAdopter)
-	if !ok {
-		return done(errors.ErrUnsupported)
-	}
-	return done(adopter.UnmanageSnapshot(ctx, snapshotRequestOf(req)))
+	return optionalDone(ctx, s.driver, driverhost.SnapshotAdopter.UnmanageSnapshot, snapshotRequestOf(req))
 }
 
 // ManageableSnapshots implements [driverhost.SnapshotAdopter].
@@ -70,11 +57,7 @@ func (r *remote) ManageableSnapshots(ctx context.Context, req driverhost.Managea
 
 // ManageableSnapshots implements [driverpb.SnapshotsServer].
 func (s *server) ManageableSnapshots(ctx context.Context, req *driverpb.ManageableSnapshotsRequest) (*driverpb.ManageableSnapshotsResponse, error) {
-	adopter, ok := s.driver.(driverhost.SnapshotAdopter)
-	if !ok {
-		return &driverpb.ManageableSnapshotsResponse{Failure: failureOf(errors.ErrUnsupported)}, nil
-	}
-	found, err := adopter.ManageableSnapshots(ctx, driverhost.ManageableSnapshotsRequest{
+	found, err := optional(ctx, s.driver, driverhost.SnapshotAdopter.ManageableSnapshots, driverhost.ManageableSnapshotsRequest{
 		After: req.GetAfter(), Limit: int(req.GetLimit()), Known: each(req.GetKnown(), snapshotOf),
 	})
 	wire := each(found, func(m driverhost.ManageableSnapshot) *driverpb.ManageableSnapshot {
@@ -91,11 +74,7 @@ func (r *remote) CreateGroupSnapshot(ctx context.Context, req driverhost.GroupSn
 
 // CreateGroupSnapshot implements [driverpb.SnapshotsServer].
 func (s *server) CreateGroupSnapshot(ctx context.Context, req *driverpb.GroupSnapshotRequest) (*driverpb.GroupSnapshotResponse, error) {
-	snapshotter, ok := s.driver.(driverhost.GroupSnapshotter)
-	if !ok {
-		return &driverpb.GroupSnapshotResponse{Failure: failureOf(errors.ErrUnsupported)}, nil
-	}
-	updates, err := snapshotter.CreateGroupSnapshot(ctx, groupSnapshotOf(req))
+	updates, err := optional(ctx, s.driver, driverhost.GroupSnapshotter.CreateGroupSnapshot, groupSnapshotOf(req))
 	return &driverpb.GroupSnapshotResponse{Failure: failureOf(err), Updates: eachValue(updates, snapshotUpdateToWire)}, nil
 }
 
@@ -107,11 +86,7 @@ func (r *remote) DeleteGroupSnapshot(ctx context.Context, req driverhost.GroupSn
 
 // DeleteGroupSnapshot implements [driverpb.SnapshotsServer].
 func (s *server) DeleteGroupSnapshot(ctx context.Context, req *driverpb.GroupSnapshotRequest) (*driverpb.Done, error) {
-	snapshotter, ok := s.driver.(driverhost.GroupSnapshotter)
-	if !ok {
-		return done(errors.ErrUnsupported)
-	}
-	return done(snapshotter.DeleteGroupSnapshot(ctx, groupSnapshotOf(req)))
+	return optionalDone(ctx, s.driver, driverhost.GroupSnapshotter.DeleteGroupSnapshot, groupSnapshotOf(req))
 }
 
 func groupSnapshotToWire(req driverhost.GroupSnapshotRequest) *driverpb.GroupSnapshotRequest {

@@ -2,7 +2,6 @@ package process
 
 import (
 	"context"
-	"errors"
 
 	"github.com/lockstep-storage/lockstep/driverhost"
 	"github.com/lockstep-storage/lockstep/driverhost/process/driverpb"
@@ -16,11 +15,7 @@ func (r *remote) Tend(ctx context.Context, req driverhost.TendRequest) error {
 
 // Tend implements [driverpb.UpkeepServer].
 func (s *server) Tend(ctx context.Context, req *driverpb.TendRequest) (*driverpb.Done, error) {
-	tender, ok := s.driver.(driverhost.Tender)
-	if !ok {
-		return done(errors.ErrUnsupported)
-	}
-	return done(tender.Tend(ctx, driverhost.TendRequest{Token: tokenIn(req), InUse: each(req.GetInUse(), volumeOf)}))
+	return optionalDone(ctx, s.driver, driverhost.Tender.Tend, driverhost.TendRequest{Token: tokenIn(req), InUse: each(req.GetInUse(), volumeOf)})
 }
 
 // Prepare implements [driverhost.Preparer].
@@ -35,9 +30,5 @@ func (r *remote) Prepare(ctx context.Context, req driverhost.DemoteRequest) erro
 
 // Prepare implements [driverpb.UpkeepServer].
 func (s *server) Prepare(ctx context.Context, req *driverpb.DemoteRequest) (*driverpb.Done, error) {
-	preparer, ok := s.driver.(driverhost.Preparer)
-	if !ok {
-		return done(errors.ErrUnsupported)
-	}
-	return done(preparer.Prepare(ctx, demotionOf(req)))
+	return optionalDone(ctx, s.driver, driverhost.Preparer.Prepare, demotionOf(req))
 }

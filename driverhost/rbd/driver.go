@@ -24,7 +24,7 @@ type Driver struct {
 	cfg      Config
 	log      hclog.Logger
 	sites    map[string]*site
-	lastData time.Duration // is [lastDataWithin]; tests that need all data to arrive raise it
+	lastData time.Duration // [lastDataWithin], unless a test needs all data to arrive
 
 	followed finished // images whose marks have arrived at the target
 	writable finished // images that are promoted and proven

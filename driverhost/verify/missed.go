@@ -33,7 +33,7 @@ func (r *run) keepsMissed(ctx context.Context) error {
 		return err
 	}
 	if req.Planned = can.Demote; req.Planned {
-		if err := r.driver.Demote(ctx, driverhost.DemoteRequest{Token: req.Token, ID: req.ID, From: req.From, Target: req.Target, Volumes: req.Volumes}); err != nil {
+		if err := r.driver.Demote(ctx, demotion(req, req.Token)); err != nil {
 			return fmt.Errorf("demote: %w", err)
 		}
 	}

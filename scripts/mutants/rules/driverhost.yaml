@@ -255,7 +255,7 @@
 - name: lock-of-another-call
   guarantee: locks
   rule: two calls of one member exclude each other, too
-  new: 'if held.Host == take.Host {'
+  new: 'return held.Host == take.Host'
   tests: [./driverhost Lock]
 
 - name: locks-of-a-running-predecessor-released

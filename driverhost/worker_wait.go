@@ -1,0 +1,84 @@
+package driverhost
+
+import (
+	"context"
+	"errors"
+	"sync"
+	"time"
+
+	"github.com/lockstep-storage/lockstep/fsm"
+)
+
+// receive waits for a channel. It returns false if ctx ends first.
+func receive[T any](ctx context.Context, ch <-chan T) bool {
+	select {
+	case <-ch:
+		return true
+	case <-ctx.Done():
+		return false
+	}
+}
+
+// until waits for a state for which holds returns true. It returns false if ctx ends first.
+func (w *worker) until(ctx context.Context, holds func(*fsm.State) bool) (reached bool) {
+	for {
+		changed := w.state.View(func(s *fsm.State) { reached = holds(s) })
+		if reached || !receive(ctx, changed) {
+			return reached
+		}
+	}
+}
+
+// errSuperseded is the cause of a call's end when the state no longer wants it.
+var errSuperseded = errors.New("superseded by a later decision")
+
+// while returns a context that ends when holds returns false for the state.
+func (w *worker) while(ctx context.Context, holds func(*fsm.State) bool) (context.Context, func()) {
+	ctx, cancel := context.WithCancelCause(ctx)
+	var wg sync.WaitGroup
+	wg.Go(func() {
+		if w.until(ctx, func(s *fsm.State) bool { return !holds(s) }) {
+			cancel(errSuperseded)
+		}
+	})
+	return ctx, func() {
+		cancel(context.Canceled)
+		wg.Wait()
+	}
+}
+
+// awaitLease waits for a lease and returns its context.
+func (w *worker) awaitLease(ctx context.Context) (context.Context, error) {
+	for {
+		held, changed := w.svc.Lease.Current()
+		if held != nil {
+			return held, nil
+		}
+		if !receive(ctx, changed) {
+			return nil, context.Cause(ctx)
+		}
+	}
+}
+
+// after runs act once this process has run for d, unless the caller calls stop first. It counts
+// in steps, so a stall costs one step: whatever it waits for has probably stalled, too. stop
+// waits for an act that is running.
+func after(d time.Duration, act func()) (stop func()) {
+	const steps = 10
+	stopped := make(chan struct{})
+	var wg sync.WaitGroup
+	wg.Go(func() {
+		for range steps {
+			select {
+			case <-time.After(d / steps):
+			case <-stopped:
+				return
+			}
+		}
+		act()
+	})
+	return func() {
+		close(stopped)
+		wg.Wait()
+	}
+}
