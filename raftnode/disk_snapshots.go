@@ -26,12 +26,7 @@ const (
 // ends. After a failure it waits longer before each attempt.
 func (n *Node) snapshotByBytes(ctx context.Context) {
 	pause := retrySnapshot
-	for {
-		select {
-		case <-time.After(pause):
-		case <-ctx.Done():
-			return
-		}
+	for receive(ctx, time.After(pause)) {
 		since := n.replica.Unsaved()
 		if n.cfg.watch != nil {
 			n.cfg.watch.Logged.Store(uint64(since.Bytes)) //nolint:gosec // a size is not negative

@@ -78,12 +78,7 @@ func (lead *leadership) watchSpace(ctx context.Context) {
 	tick := time.NewTicker(spaceEvery)
 	defer tick.Stop()
 	var tried time.Time
-	for {
-		select {
-		case <-tick.C:
-		case <-ctx.Done():
-			return
-		}
+	for receive(ctx, tick.C) {
 		roomy, err := lead.askForSpace(ctx)
 		if err != nil || !lead.node.space().short() || len(roomy) == 0 || time.Since(tried) < handOverEvery {
 			continue

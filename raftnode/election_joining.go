@@ -62,9 +62,7 @@ func (n *Node) awaitElectable(ctx context.Context) {
 			n.startElections()
 			return
 		}
-		select {
-		case <-tick.C:
-		case <-ctx.Done():
+		if !receive(ctx, tick.C) {
 			return
 		}
 	}

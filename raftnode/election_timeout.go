@@ -31,9 +31,7 @@ func (n *Node) paceElections(ctx context.Context) {
 				n.logger.Error("election timeout not changed", "timeout", timeout, "error", err)
 			}
 		}
-		select {
-		case <-tick.C:
-		case <-ctx.Done():
+		if !receive(ctx, tick.C) {
 			return
 		}
 	}

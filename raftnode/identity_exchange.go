@@ -50,9 +50,7 @@ func (n *Node) meet(ctx context.Context, expelled func()) {
 			expelled()
 			return
 		}
-		select {
-		case <-tick.C:
-		case <-ctx.Done():
+		if !receive(ctx, tick.C) {
 			return
 		}
 	}

@@ -85,12 +85,7 @@ func (lead *leadership) awaitBarrier(ctx context.Context) bool {
 			lead.logger.Info("leading", "term", term)
 			return true
 		}
-		pause := time.NewTimer(lead.node.cfg.Interval)
-		select {
-		case <-pause.C:
-		case <-ctx.Done():
-		}
-		pause.Stop()
+		receive(ctx, time.After(lead.node.cfg.Interval))
 	}
 	return false
 }

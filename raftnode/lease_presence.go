@@ -120,12 +120,7 @@ func (n *Node) follow(ctx context.Context) {
 	round := min(n.cfg.Lease.Duration, 7*time.Second) // long enough for two slow syncs
 	tick := time.NewTicker(round)
 	defer tick.Stop()
-	for {
-		select {
-		case <-tick.C:
-		case <-ctx.Done():
-			return
-		}
+	for receive(ctx, tick.C) {
 		attempt, cancel := context.WithTimeout(ctx, round)
 		answer, err := askLeader[presenceAnswer](attempt, n, methodPresence, n.asReader())
 		cancel()

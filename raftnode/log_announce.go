@@ -34,17 +34,13 @@ func (n *Node) announceQuiet(ctx context.Context) {
 	for {
 		changed := n.View(func(*fsm.State) {})
 		index := n.raft.CommitIndex()
-		select {
-		case <-time.After(quietAfter):
-		case <-ctx.Done():
+		if !receive(ctx, time.After(quietAfter)) {
 			return
 		}
 		if n.raft.LastIndex() == index {
 			n.transport.Announce(index) //mutant:quiet-commit-not-announced
 		}
-		select {
-		case <-changed:
-		case <-ctx.Done():
+		if !receive(ctx, changed) {
 			return
 		}
 	}

@@ -98,11 +98,3 @@ func (n *Node) appended(a *appending) {
 		delete(q.requests, a.request)
 	}
 }
-
-// notify wakes the goroutine that waits on a channel of capacity one, now or when it next looks.
-func notify(ch chan<- struct{}) {
-	select {
-	case ch <- struct{}{}:
-	default:
-	}
-}

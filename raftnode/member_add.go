@@ -101,9 +101,7 @@ func (lead *leadership) awaitMember(ctx context.Context, id string) error {
 		if final {
 			return refuseNode(id, "node %q cannot join: %s", id, why)
 		}
-		select {
-		case <-tick.C:
-		case <-ctx.Done():
+		if !receive(ctx, tick.C) {
 			return refuseNode(id, "node %q was found, but has not joined: %s", id, why)
 		}
 	}

@@ -24,12 +24,7 @@ func (lead *leadership) watchMembers(ctx context.Context) {
 	defer tick.Stop()
 	var seen sightings
 	logged := map[raft.ServerID]string{}
-	for {
-		select {
-		case <-tick.C:
-		case <-ctx.Done():
-			return
-		}
+	for receive(ctx, tick.C) {
 		_ = lead.change(ctx, func() error { // reconcileMembers logs its errors, and the next tick retries
 			lead.node.reconcileMembers(ctx, &seen, logged)
 			return nil

@@ -35,13 +35,11 @@ func (n *Node) keepRegistered(ctx context.Context) {
 			changed = nil // retry after a pause: an immediate answer would otherwise cause a busy loop
 		}
 		record()
-		pause := time.NewTimer(10 * n.cfg.Interval)
 		select {
 		case <-changed:
-		case <-pause.C:
+		case <-time.After(10 * n.cfg.Interval):
 		case <-ctx.Done():
 		}
-		pause.Stop()
 	}
 }
 

@@ -108,11 +108,7 @@ func (n *Node) forgetRemoved(ctx context.Context, lead *leadership, removal node
 		if fsm.CodeOf(err) != fsm.ErrConflict { //mutant:removed-and-refused
 			return err
 		}
-		pause := time.NewTimer(n.cfg.Interval)
-		select {
-		case <-pause.C:
-		case <-ctx.Done():
-			pause.Stop()
+		if !receive(ctx, time.After(n.cfg.Interval)) {
 			return fmt.Errorf("%w: node %q is removed, and its services may still hold a lease: %w", fsm.ErrNoLeader, removal.ID, context.Cause(ctx))
 		}
 	}
@@ -248,10 +244,7 @@ func (n *Node) RemoveService(ctx context.Context, request, host string) error {
 		svc, _ := s.Service(host)
 		q.Registered = svc.Registered
 	})
-	return n.retry(ctx, func() error {
-		_, err := askLeader[struct{}](ctx, n, methodRemoveService, q)
-		return err
-	})
+	return n.tellLeader(ctx, methodRemoveService, q)
 }
 
 // removeService removes a service if this node leads. If the named registration is

@@ -27,10 +27,7 @@ func (n *Node) SetVote(ctx context.Context, request string, wish fsm.SetVote) er
 	if err := errors.Join(fsm.Check(fsm.Meta{}, wish), n.supports(ctx, wish)); err != nil {
 		return err
 	}
-	return n.retry(ctx, func() error {
-		_, err := askLeader[struct{}](ctx, n, methodVote, voteWish{wish, request})
-		return err
-	})
+	return n.tellLeader(ctx, methodVote, voteWish{wish, request})
 }
 
 // setVote checks and commits the wish of an operator if this node leads.
@@ -64,10 +61,7 @@ func (n *Node) setVote(ctx context.Context, wish voteWish) error {
 
 // TransferLeadership makes a voter the leader. It returns once that node leads.
 func (n *Node) TransferLeadership(ctx context.Context, id string) error {
-	return n.retry(ctx, func() error {
-		_, err := askLeader[struct{}](ctx, n, methodLead, id)
-		return err
-	})
+	return n.tellLeader(ctx, methodLead, id)
 }
 
 // yield transfers the leadership to a voter. It returns nil only on that voter itself,

@@ -284,9 +284,7 @@ func (n *Node) bootstrap(ctx context.Context) {
 			n.logger.Info("deployment started", "deployment", n.cfg.Deployment, "servers", len(decision.Servers))
 			return
 		}
-		select {
-		case <-tick.C:
-		case <-ctx.Done():
+		if !receive(ctx, tick.C) {
 			return
 		}
 	}
@@ -326,9 +324,7 @@ func (n *Node) announceState(ctx context.Context) {
 	tick := time.NewTicker(n.cfg.Interval)
 	defer tick.Stop()
 	for n.raft.LastIndex() == 0 {
-		select {
-		case <-tick.C:
-		case <-ctx.Done():
+		if !receive(ctx, tick.C) {
 			return
 		}
 	}

@@ -6,6 +6,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"github.com/lockstep-storage/lockstep/fsm"
 	"github.com/lockstep-storage/lockstep/raftnode/internal/disk"
 )
 
@@ -37,3 +38,5 @@ func (e *DataError) Error() string { return fmt.Sprintf("data directory %s: %v",
 
 // Unwrap returns the underlying problem.
 func (e *DataError) Unwrap() error { return e.Err }
+
+func errStops() error { return fmt.Errorf("this node stops: %w", fsm.ErrNotLeader) }

@@ -219,6 +219,14 @@ func askLeader[A any](ctx context.Context, n *Node, method string, question any)
 	return ask[A](ctx, n, id, method, question)
 }
 
+// tellLeader sends a request whose answer is empty. It retries through elections.
+func (n *Node) tellLeader(ctx context.Context, method string, request any) error {
+	return n.retry(ctx, func() error {
+		_, err := askLeader[struct{}](ctx, n, method, request)
+		return err
+	})
+}
+
 // ask sends a question to a node and decodes the answer. It sends a []byte, which is an
 // encoded log entry, without encoding it again.
 func ask[A any](ctx context.Context, n *Node, id, method string, question any) (A, error) {

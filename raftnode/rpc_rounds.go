@@ -6,7 +6,6 @@ import (
 	"sync"
 	"time"
 
-	"github.com/lockstep-storage/lockstep/fsm"
 	"github.com/lockstep-storage/lockstep/raftnode/internal/raftshim"
 )
 
@@ -57,8 +56,6 @@ func (r *rounds[K, A]) get(ctx context.Context, key K) (answer A, err error) {
 	}
 }
 
-func errStops() error { return fmt.Errorf("this node stops: %w", fsm.ErrNotLeader) }
-
 func (r *rounds[K, A]) enqueue(c caller[K, A]) bool {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -75,12 +72,7 @@ func (r *rounds[K, A]) run(ctx context.Context) {
 	defer running.Wait()
 	room := make(chan struct{}, roundsAtOnce)
 	var others raftshim.Nearness
-	for {
-		select {
-		case <-r.kick:
-		case <-ctx.Done():
-			return
-		}
+	for receive(ctx, r.kick) {
 		if r.gather > 0 {
 			<-time.After(r.gather)
 		}

@@ -116,3 +116,21 @@ func asNotLeader(err error) error {
 	}
 	return err
 }
+
+// receive waits for a channel. It returns false if ctx ends first.
+func receive[T any](ctx context.Context, ch <-chan T) bool {
+	select {
+	case <-ch:
+		return true
+	case <-ctx.Done():
+		return false
+	}
+}
+
+// notify wakes the goroutine that waits on a channel of capacity one, now or when it next looks.
+func notify(ch chan<- struct{}) {
+	select {
+	case ch <- struct{}{}:
+	default:
+	}
+}
