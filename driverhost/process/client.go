@@ -95,7 +95,7 @@ type remote struct {
 	censor  censor
 	child   *child
 	plugin  *plugin.Client
-	sockets string // directory of the driver's socket
+	sockets socketDir
 	driver  services
 	calls   atomic.Uint64
 	working atomic.Int64 // running calls that may change the storage
@@ -212,7 +212,7 @@ func (c Config) awaitPredecessor(ctx context.Context, logger hclog.Logger, repor
 
 // start starts the process and connects to it.
 func (r *remote) start(ctx context.Context, lock *os.File, report func(stuck bool)) error {
-	sockets, err := r.cfg.makeSockets()
+	sockets, err := makeSockets()
 	if err != nil {
 		return errors.Join(fmt.Errorf("directory of the driver's socket: %w", err), lock.Close())
 	}
@@ -221,7 +221,7 @@ func (r *remote) start(ctx context.Context, lock *os.File, report func(stuck boo
 	r.plugin = plugin.NewClient(&plugin.ClientConfig{
 		HandshakeConfig: handshake(), Plugins: plugin.PluginSet{pluginName: &grpcPlugin{}},
 		AllowedProtocols: []plugin.Protocol{plugin.ProtocolGRPC}, StartTimeout: r.cfg.StartTimeout,
-		AutoMTLS: true, UnixSocketConfig: &plugin.UnixSocketConfig{TempDir: sockets}, //mutant:driver-without-certificates
+		AutoMTLS: true, UnixSocketConfig: &plugin.UnixSocketConfig{TempDir: sockets.Name()}, //mutant:driver-without-certificates
 		Logger: quiet{Logger: hclog.NewNullLogger(), driver: r.overhear()}, SkipHostEnv: true,
 		GRPCDialOptions: []grpc.DialOption{
 			grpc.WithDefaultCallOptions(grpc.MaxCallRecvMsgSize(maxMessage)), grpc.WithUnaryInterceptor(r.intercept),
@@ -240,7 +240,7 @@ func (r *remote) start(ctx context.Context, lock *os.File, report func(stuck boo
 	stop()
 	if r.child == nil {
 		_ = lock.Close() // closes the lock if the process was never started; otherwise it is closed already
-		return errors.Join(fmt.Errorf("start %s: %w", r.cfg.Command[0], err), os.RemoveAll(sockets))
+		return errors.Join(fmt.Errorf("start %s: %w", r.cfg.Command[0], err), sockets.remove())
 	}
 	alive, dead := context.WithCancel(context.WithoutCancel(ctx))
 	r.alive = alive

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"os"
 	"path"
 	"slices"
 	"time"
@@ -152,7 +151,7 @@ func (r *remote) Close() error {
 	cut.Stop()
 	_ = r.child.closePipes()
 	r.wg.Wait()
-	return errors.Join(err, os.RemoveAll(r.sockets))
+	return errors.Join(err, r.sockets.remove())
 }
 
 func (r *remote) closeDriver() error {

@@ -4,29 +4,30 @@ import (
 	"crypto/rand"
 	"errors"
 	"fmt"
-	"io"
+	"io/fs"
 	"os"
 	"path/filepath"
 	"strings"
-	"syscall"
+
+	"golang.org/x/sys/unix"
 )
 
-// socketsPrefix is the prefix of the directory for a driver's socket.
-const socketsPrefix = "lockstep-driver-"
+// socketsPrefix is the prefix of the directory for a driver's socket. It differs from that of
+// earlier releases, whose directories are in use without a lock.
+const socketsPrefix = "lockstep-socket-"
 
-// makeSockets creates the private directory for the socket of one process. The directory
-// is not beside the lock, because the path of a socket is short. A note beside the lock
-// names the directory before it exists, so that the next agent can remove it after a
-// crash. The caller must hold the lock, which proves that no process uses an old
-// directory.
-func (c Config) makeSockets() (dir string, err error) {
-	c.removeLeftSockets()
-	for _, parent := range []string{os.TempDir(), inMemory} {
-		if dir, err = c.makeSocketsIn(parent); err == nil {
-			return dir, nil
+// socketDir is the private directory for the socket of one process. It is not in the data directory,
+// because the path of a socket is short. Its agent holds a lock on it, which ends with that agent.
+type socketDir struct{ *os.File }
+
+// makeSockets creates a directory, and removes those that killed agents have left beside it.
+func makeSockets() (dir socketDir, err error) {
+	for _, parent := range []string{os.TempDir(), inMemory} { //mutant:full-disk-keeps-drivers-closed
+		if dir, err = makeSocketsIn(parent); err == nil {
+			break
 		}
 	}
-	return "", err
+	return dir, err
 }
 
 // inMemory is a directory that needs no disk. It takes the socket when the temporary
@@ -38,56 +39,62 @@ const inMemory = "/dev/shm"
 // "/plugin-dir4294967295/plugin4294967295" to the directory.
 const maxSocketsParent = 107 - len("/"+socketsPrefix+"0123456789ABCDEF/plugin-dir4294967295/plugin4294967295")
 
-func (c Config) makeSocketsIn(parent string) (dir string, err error) {
+func makeSocketsIn(parent string) (socketDir, error) {
 	if !filepath.IsAbs(parent) || len(parent) > maxSocketsParent {
-		return "", fmt.Errorf("temporary directory %q: must be an absolute path of at most %d bytes", parent, maxSocketsParent)
+		return socketDir{}, fmt.Errorf("temporary directory %q: must be an absolute path of at most %d bytes", parent, maxSocketsParent)
 	}
-	dir = filepath.Join(parent, socketsPrefix+rand.Text()[:16])
-	if err := c.noteSockets(dir); err != nil && !isFull(err) { //mutant:full-disk-keeps-drivers-closed
-		return "", err
+	removeLeftSockets(parent) //mutant:sockets-left
+	// Until it is locked, another agent can take a new directory for a leftover.
+	for {
+		path := filepath.Join(parent, socketsPrefix+rand.Text()[:16])
+		if err := os.Mkdir(path, 0o700); err != nil {
+			return socketDir{}, err
+		}
+		if dir, err := lockSockets(path); !errors.Is(err, fs.ErrNotExist) && !errors.Is(err, unix.EWOULDBLOCK) {
+			return dir, err
+		}
 	}
-	return dir, os.Mkdir(dir, 0o700)
 }
 
-func isFull(err error) bool { return errors.Is(err, syscall.ENOSPC) || errors.Is(err, syscall.EDQUOT) }
-
-// noteSockets overwrites the note in place, which needs no new disk space. A full disk
-// must not keep a driver from opening, since a failover needs it. Without a note, a crash
-// leaves the directory behind.
-func (c Config) noteSockets(dir string) error {
-	f, err := os.OpenFile(c.socketsNote(), os.O_WRONLY|os.O_CREATE, 0o600)
+// lockSockets locks a directory without waiting. It must belong to this user, because any user can
+// create such a name in the temporary directory.
+func lockSockets(path string) (socketDir, error) {
+	f, err := os.OpenFile(path, os.O_RDONLY|unix.O_DIRECTORY|unix.O_NOFOLLOW, 0)
 	if err != nil {
-		return err
+		return socketDir{}, err
 	}
-	_, err = f.WriteAt(append([]byte(dir), '\n'), 0)
-	return errors.Join(err, f.Close())
+	var st unix.Stat_t
+	if err = unix.Flock(int(f.Fd()), unix.LOCK_EX|unix.LOCK_NB); err == nil { //mutant:sockets-of-others-removed
+		err = unix.Fstat(int(f.Fd()), &st)
+	}
+	if err == nil && int(st.Uid) != os.Geteuid() {
+		err = fs.ErrPermission
+	}
+	if err == nil {
+		_, err = os.Lstat(path) // the previous holder may have removed it
+	}
+	if err != nil {
+		return socketDir{}, errors.Join(fmt.Errorf("lock %s: %w", path, err), f.Close())
+	}
+	return socketDir{f}, nil
 }
 
-func (c Config) socketsNote() string { return c.Lock + ".sockets" }
+// remove follows no link. It may be called again.
+func (d socketDir) remove() error {
+	err := os.RemoveAll(d.Name())
+	_ = d.Close() // the second close only returns an error
+	return err
+}
 
-// removeLeftSockets removes the socket directory of an earlier process, if it still
-// belongs to this user. Another user may have created a directory of the same name in the
-// temporary directory. A directory that cannot be removed stays, because it must not keep
-// the driver from opening.
-func (c Config) removeLeftSockets() {
-	f, err := os.Open(c.socketsNote())
-	if err != nil {
-		return
+// removeLeftSockets ignores errors, because a leftover must not keep a driver from opening.
+func removeLeftSockets(parent string) {
+	entries, _ := os.ReadDir(parent)
+	for _, entry := range entries {
+		if !strings.HasPrefix(entry.Name(), socketsPrefix) {
+			continue
+		}
+		if left, err := lockSockets(filepath.Join(parent, entry.Name())); err == nil {
+			_ = left.remove()
+		}
 	}
-	noted, err := io.ReadAll(io.LimitReader(f, 4<<10))
-	if errors.Join(err, f.Close()) != nil {
-		return
-	}
-	dir, _, _ := strings.Cut(string(noted), "\n") // the rest belongs to an older, longer note
-	if !filepath.IsAbs(dir) || !strings.HasPrefix(filepath.Base(dir), socketsPrefix) {
-		return // the note is truncated or not ours
-	}
-	info, err := os.Lstat(dir)
-	if err != nil {
-		return
-	}
-	if st, ok := info.Sys().(*syscall.Stat_t); !ok || !info.IsDir() || int(st.Uid) != os.Geteuid() { //mutant:sockets-of-others-removed
-		return
-	}
-	_ = os.RemoveAll(dir) // follows no link //mutant:sockets-left
 }

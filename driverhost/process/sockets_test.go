@@ -15,15 +15,25 @@ import (
 	"github.com/lockstep-storage/lockstep/driverhost/process"
 )
 
-// sockets returns the socket directory that the note of the service in dir names.
-func sockets(t *testing.T, dir string) string {
+// ownTemp gives a test its own temporary directory, in which no other agent removes sockets.
+func ownTemp(t *testing.T) {
 	t.Helper()
-	noted, err := os.ReadFile(filepath.Join(dir, "drivers", "lock.sockets"))
+	temp, err := os.MkdirTemp("/tmp", "") //nolint:usetesting // the path of t.TempDir is too long for a socket
 	if err != nil {
 		t.Fatal(err)
 	}
-	name, _, _ := strings.Cut(string(noted), "\n")
-	return name
+	t.Cleanup(func() { _ = os.RemoveAll(temp) })
+	t.Setenv("TMPDIR", temp)
+}
+
+// sockets returns the only socket directory in the temporary directory.
+func sockets(t *testing.T) string {
+	t.Helper()
+	found, err := filepath.Glob(filepath.Join(os.TempDir(), "lockstep-*"))
+	if err != nil || len(found) != 1 {
+		t.Fatalf("socket directories: %q, %v", found, err)
+	}
+	return found[0]
 }
 
 func isThere(t *testing.T, path string) bool {
@@ -36,32 +46,29 @@ func isThere(t *testing.T, path string) bool {
 }
 
 // A driver's socket is in a private directory. If an agent is killed, the next agent
-// removes that directory, and nothing else.
+// removes that directory, even if it has another data directory.
 func TestSocketsOfAKilledAgentAreRemoved(t *testing.T) {
-	t.Parallel()
+	ownTemp(t)
 	dir := t.TempDir()
 	agent := startAgent(t, dir, "busy")
 	driver := await(t, dir, "begin busy")
-	left := sockets(t, dir)
+	left := sockets(t)
 	if info, err := os.Lstat(left); err != nil || !info.IsDir() || info.Mode().Perm() != 0o700 {
 		t.Fatalf("%s: %v, %v", left, info, err)
 	}
-	beside := left + "x"
-	if err := os.Mkdir(beside, 0o700); err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() { _ = os.RemoveAll(beside) })
 	if err := agent.Process.Kill(); err != nil {
 		t.Fatal(err)
 	}
+	_ = agent.Wait() // returns the signal
 	eventually(t, "the end of the process", func() bool { return gone(driver.pid) })
 	if !isThere(t, left) {
 		t.Fatal("no directory was left: this test proves nothing")
 	}
+	dir = t.TempDir()
 	d, _ := opened(t, config(dir, ""), leased(ample), nil)
-	next := sockets(t, dir)
-	if isThere(t, left) || !isThere(t, next) || !isThere(t, beside) {
-		t.Errorf("sockets of the killed driver %v, of the next %v, of another %v", isThere(t, left), isThere(t, next), isThere(t, beside))
+	next := sockets(t)
+	if isThere(t, left) {
+		t.Errorf("the next agent kept %s", left)
 	}
 	if err := create(t.Context(), d, "second"); err != nil {
 		t.Fatal(err)
@@ -76,51 +83,26 @@ func TestSocketsOfAKilledAgentAreRemoved(t *testing.T) {
 	}
 }
 
-// The next agent removes the directory in a note only if this package created it and it
-// belongs to this user.
+// An agent removes only the directories of its own user that this package has created and left.
 func TestSocketsOfOthersStay(t *testing.T) {
-	t.Parallel()
-	for name, lay := range map[string]func(t *testing.T, temp string) string{
-		"another name": func(t *testing.T, temp string) string {
-			other := filepath.Join(temp, "keep")
-			if err := os.Mkdir(other, 0o700); err != nil {
-				t.Fatal(err)
-			}
-			return other
-		},
-		"a link": func(t *testing.T, temp string) string {
-			link := filepath.Join(temp, "lockstep-driver-LINK")
-			if err := os.Symlink(t.TempDir(), link); err != nil {
-				t.Fatal(err)
-			}
-			return link
-		},
-	} {
-		t.Run(name, func(t *testing.T) {
-			t.Parallel()
-			dir := t.TempDir()
-			other := lay(t, t.TempDir())
-			if err := errors.Join(os.Mkdir(filepath.Join(dir, "drivers"), 0o700),
-				os.WriteFile(filepath.Join(dir, "drivers", "lock.sockets"), []byte(other), 0o600)); err != nil {
-				t.Fatal(err)
-			}
-			opened(t, config(dir, ""), leased(ample), nil)
-			if !isThere(t, other) {
-				t.Errorf("the driver removed %s", other)
-			}
-		})
+	ownTemp(t)
+	opened(t, config(t.TempDir(), ""), leased(ample), nil)
+	running := sockets(t)
+	link, unlocked := running+"LINK", filepath.Join(os.TempDir(), "lockstep-driver-EARLIER")
+	stay := []string{running, link, unlocked}
+	err := errors.Join(os.Symlink(t.TempDir(), link), os.Mkdir(unlocked, 0o700))
+	if foreign := running + "FOREIGN"; os.Geteuid() == 0 {
+		stay, err = append(stay, foreign), errors.Join(err, os.Mkdir(foreign, 0o700), os.Chown(foreign, 1, 1))
 	}
-}
-
-// A full disk must not keep a driver from opening, because a failover may need it.
-func TestDriverOpensOnAFullDisk(t *testing.T) {
-	t.Parallel()
-	dir := t.TempDir()
-	note := filepath.Join(dir, "drivers", "lock.sockets")
-	if err := errors.Join(os.Mkdir(filepath.Join(dir, "drivers"), 0o700), os.Symlink("/dev/full", note)); err != nil {
+	if err != nil {
 		t.Fatal(err)
 	}
-	opened(t, config(dir, ""), leased(ample), nil)
+	opened(t, config(t.TempDir(), ""), leased(ample), nil)
+	for _, other := range stay {
+		if !isThere(t, other) {
+			t.Errorf("the agent removed %s", other)
+		}
+	}
 }
 
 // A driver opens although TMPDIR is wrong.
@@ -143,31 +125,21 @@ func TestDriverOpensWithoutATemporaryDirectory(t *testing.T) {
 			return dir
 		},
 	} {
-		t.Run(name, func(t *testing.T) { opensWithout(t, temp(t)) })
+		t.Run(name, func(t *testing.T) {
+			dir := t.TempDir()
+			t.Setenv("TMPDIR", temp(t))
+			opened(t, config(dir, ""), leased(ample), nil)
+		})
 	}
-}
-
-// opensWithout opens a driver whose temporary directory is unusable. The directory that an
-// earlier driver left there cannot be removed either.
-func opensWithout(t *testing.T, unusable string) {
-	t.Helper()
-	dir := t.TempDir()
-	t.Setenv("TMPDIR", unusable)
-	left := filepath.Join(unusable, "lockstep-driver-LEFT")
-	if err := errors.Join(os.Mkdir(filepath.Join(dir, "drivers"), 0o700),
-		os.WriteFile(filepath.Join(dir, "drivers", "lock.sockets"), []byte(left), 0o600)); err != nil {
-		t.Fatal(err)
-	}
-	opened(t, config(dir, ""), leased(ample), nil)
 }
 
 // A driver answers only its own agent. The socket uses TLS, with a certificate that each
 // side has created for the other.
 func TestSocketAnswersOnlyItsAgent(t *testing.T) {
-	t.Parallel()
+	ownTemp(t)
 	dir := t.TempDir()
 	opened(t, config(dir, ""), leased(ample), nil)
-	found, err := filepath.Glob(filepath.Join(sockets(t, dir), "*", "plugin*"))
+	found, err := filepath.Glob(filepath.Join(sockets(t), "*", "plugin*"))
 	if err != nil || len(found) != 1 {
 		t.Fatalf("%v, %v", found, err)
 	}

@@ -36,26 +36,26 @@
 - name: driver-without-certificates
   guarantee: trust
   rule: an agent and a driver talk only after both have proved who they are
-  new: 'AutoMTLS: false, UnixSocketConfig: &plugin.UnixSocketConfig{TempDir: sockets},'
+  new: 'AutoMTLS: false, UnixSocketConfig: &plugin.UnixSocketConfig{TempDir: sockets.Name()},'
   tests: ['./driverhost/process Socket|WithoutItsCert']
 
 - name: sockets-left
   guarantee: trust
   rule: the next agent removes the sockets of an agent that was killed
-  new: 'return'
+  new: '_ = parent'
   tests: [./driverhost/process SocketsOfAKilled]
 
 - name: sockets-of-others-removed
   guarantee: trust
   rule: an agent removes only leftover directories of its own user
-  new: 'if st, ok := info.Sys().(*syscall.Stat_t); !ok || st == nil {'
+  new: 'if err = unix.Flock(int(f.Fd()), unix.LOCK_SH|unix.LOCK_NB); err == nil {'
   tests: [./driverhost/process SocketsOfOthers]
 
 - name: full-disk-keeps-drivers-closed
   guarantee: G5
   rule: drivers can be opened on a full disk
-  new: 'if err := c.noteSockets(dir); err != nil {'
-  tests: [./driverhost/process OnAFullDisk]
+  new: 'for _, parent := range []string{os.TempDir()} {'
+  tests: [./driverhost/process WithoutATemporaryDirectory]
 
 - name: what-a-driver-started-lives-on
   guarantee: G3, G4
