@@ -184,6 +184,12 @@ class Groups(unittest.TestCase):
         self.assertEqual([call[0] for call in self.host.driver.method_calls], ["update_group", "remove_export", "delete_volume"])
         self.assertIsNone(self.host.driver.delete_volume.call_args.args[0].group_id)
 
+    def test_a_group_does_not_replicate_without_the_driver(self):
+        self.host.driver.enable_replication.side_effect = self.host.driver.update_group.side_effect = NotImplementedError
+        self.host.change_group(pb.ChangeGroupRequest(change="update", group=self.GROUP))
+        with self.assertRaisesRegex(Failed, "enable_replication"):
+            self.host.change_group(pb.ChangeGroupRequest(change="replicate", group=self.GROUP))
+
     def test_an_error_in_an_update_fails_the_call(self):
         self.host.driver.update_group.return_value = None, [{"id": records.NIL, "status": "error"}], None
         with self.assertRaisesRegex(Failed, "update_group"):

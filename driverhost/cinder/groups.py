@@ -1,11 +1,11 @@
-"""Makes Cinder's calls for groups. A driver may lack any of them: the group is then only a list."""
+"""Makes Cinder's calls for groups. If a driver lacks them, a group is only a list, and cannot replicate."""
 import json
 import logging
 from collections.abc import Callable, Iterable
 from typing import Any
 
 import records
-from lockstep_driver import Failed, allowed
+from lockstep_driver import Failed, allowed, pb
 
 log = logging.getLogger("driver")
 
@@ -63,7 +63,9 @@ class Groups:
         """Return what the driver reports about the group."""
         try:
             answer = getattr(self._driver, name)(self._context, *args, **kwargs)
-        except NotImplementedError:
+        except NotImplementedError as error:
+            if name == "enable_replication":  # the group would look protected
+                raise Failed("the driver cannot replicate a group: it lacks enable_replication", pb.CODE_UNSUPPORTED) from error
             return {}
         reported, *updates = answer if isinstance(answer, tuple) else (answer,)
         check(name, [reported, *(one for some in updates for one in some or [])])
