@@ -34,12 +34,7 @@ func DefaultPolicies() *Policies { return &Policies{rules: defaults()} }
 
 // PolicyNames returns the names of all policies, sorted.
 func PolicyNames() []string {
-	var names []string
-	for name := range defaults() {
-		names = append(names, name)
-	}
-	slices.Sort(names)
-	return names
+	return slices.Sorted(maps.Keys(defaults()))
 }
 
 // Known reports whether a policy exists.

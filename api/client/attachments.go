@@ -54,11 +54,8 @@ func (c *Client) attachments(ctx context.Context, query url.Values) iter.Seq2[At
 
 // Connection returns how the server of an attachment reaches the volume at its current site.
 func (c *Client) Connection(ctx context.Context, attachment string) (json.RawMessage, error) {
-	var answer struct {
-		Attachment struct {
-			Info json.RawMessage `json:"connection_info"`
-		} `json:"attachment"`
-	}
-	err := c.do(ctx, request{method: http.MethodGet, path: "/v3/attachments/" + url.PathEscape(attachment)}, &answer)
-	return answer.Attachment.Info, err
+	answer, err := askField[struct {
+		Info json.RawMessage `json:"connection_info"`
+	}](ctx, c, "attachment", request{method: http.MethodGet, path: "/v3/attachments/" + url.PathEscape(attachment)})
+	return answer.Info, err
 }

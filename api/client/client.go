@@ -91,10 +91,10 @@ func New(addrs []string, opts Options) (*Client, error) {
 		}
 		c.addrs = append(c.addrs, base)
 	}
-	defaultTo(&c.opts.Project, "admin")
-	defaultTo(&c.opts.User, "admin")
-	defaultTo(&c.opts.Patience, 10*time.Second)
-	defaultTo(&c.opts.Attempt, 5*time.Second)
+	c.opts.Project = cmp.Or(c.opts.Project, "admin")
+	c.opts.User = cmp.Or(c.opts.User, "admin")
+	c.opts.Patience = cmp.Or(c.opts.Patience, 10*time.Second)
+	c.opts.Attempt = cmp.Or(c.opts.Attempt, 5*time.Second)
 	if c.opts.HTTP == nil {
 		c.opts.HTTP = &http.Client{Transport: &http.Transport{
 			MaxIdleConnsPerHost: 16, IdleConnTimeout: time.Minute, ResponseHeaderTimeout: 0,
@@ -102,13 +102,6 @@ func New(addrs []string, opts Options) (*Client, error) {
 		}}
 	}
 	return c, nil
-}
-
-func defaultTo[T comparable](field *T, value T) {
-	var zero T
-	if *field == zero {
-		*field = value
-	}
 }
 
 // baseURL completes an address. Without a scheme and a port, the port is that of

@@ -2,6 +2,7 @@ package client
 
 import (
 	"bytes"
+	"cmp"
 	"crypto/tls"
 	"encoding/json"
 	"errors"
@@ -114,7 +115,7 @@ func newError(resp *http.Response, body []byte) *Error {
 		if p.Value != nil {
 			e.Value = fmt.Sprint(p.Value)
 		}
-		defaultTo(&e.Message, p.Title)
+		e.Message = cmp.Or(e.Message, p.Title)
 		return e
 	}
 	var fault map[string]struct {

@@ -66,9 +66,7 @@ type SnapshotProblem struct {
 
 // VolumeProblem returns why a volume is in error, or why the last operation on it failed.
 func (c *Client) VolumeProblem(ctx context.Context, id string) (VolumeProblem, error) {
-	var p VolumeProblem
-	err := c.do(ctx, request{method: http.MethodGet, path: "/v1/volumes/" + segment(id)}, &p)
-	return p, err
+	return ask[VolumeProblem](ctx, c, request{method: http.MethodGet, path: "/v1/volumes/" + segment(id)})
 }
 
 // ForgetVolume removes a volume that is unreachable at a site, and its snapshots, from

@@ -5,6 +5,7 @@ package explain
 
 import (
 	"errors"
+	"fmt"
 	"regexp"
 	"strconv"
 	"strings"
@@ -89,4 +90,12 @@ func fact(r *fsm.Refusal, name string) string {
 		return "1 " + noun
 	}
 	return r.Args[n-1]
+}
+
+// Count formats a number with a noun that takes an s in the plural.
+func Count[N int | uint64](n N, noun string) string {
+	if n == 1 {
+		return "1 " + noun
+	}
+	return fmt.Sprintf("%d %ss", n, noun)
 }

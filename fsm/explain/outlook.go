@@ -54,17 +54,10 @@ func Loss(l preflight.Loss) string {
 		parts[0] += " before contact was lost, and any since"
 	}
 	if l.Unreplicated > 0 {
-		parts = append(parts, countVolumes(l.Unreplicated)+" whose type is not replicated")
+		parts = append(parts, Count(l.Unreplicated, "volume")+" whose type is not replicated")
 	}
 	if l.Uncopied > 0 {
-		parts = append(parts, "up to "+countVolumes(l.Uncopied)+" created since the last sync")
+		parts = append(parts, "up to "+Count(l.Uncopied, "volume")+" created since the last sync")
 	}
 	return strings.Join(parts, ", and ")
-}
-
-func countVolumes(n int) string {
-	if n == 1 {
-		return "1 volume"
-	}
-	return fmt.Sprintf("%d volumes", n)
 }

@@ -91,11 +91,3 @@ func join(separator, a, b string) string {
 	}
 	return a + separator + b
 }
-
-// count formats a number with a noun that takes an s in the plural.
-func count[N int | uint64](n N, noun string) string {
-	if n == 1 {
-		return "1 " + noun
-	}
-	return fmt.Sprintf("%d %ss", n, noun)
-}

@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"github.com/lockstep-storage/lockstep/api/client"
+	"github.com/lockstep-storage/lockstep/fsm/explain"
 )
 
 // Cluster says whether a cluster works. It presumes a leader, and no running failover.
@@ -27,7 +28,7 @@ func Cluster(cl client.Cluster) Sentence {
 	case serving == 0 || lost(cl):
 		return say(Bad, "%s.", whyDown(cl))
 	case serving < all:
-		return say(Warn, "%s works on %s, with %d of %s.", cl.Name, cl.ActiveBackendID, serving, count(all, "member"))
+		return say(Warn, "%s works on %s, with %d of %s.", cl.Name, cl.ActiveBackendID, serving, explain.Count(all, "member"))
 	case all == 1:
 		return say(Good, "%s works on %s.", cl.Name, cl.ActiveBackendID)
 	}
@@ -38,7 +39,7 @@ func whyDown(cl client.Cluster) string {
 	if lost(cl) {
 		return fmt.Sprintf("%s is down: site %s is lost", cl.Name, cl.ActiveBackendID)
 	}
-	return fmt.Sprintf("%s is down: none of its %s works at %s", cl.Name, count(len(cl.Members), "member"), cl.ActiveBackendID)
+	return fmt.Sprintf("%s is down: none of its %s works at %s", cl.Name, explain.Count(len(cl.Members), "member"), cl.ActiveBackendID)
 }
 
 // Member says the state of a member in words.

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/lockstep-storage/lockstep/api/client"
+	"github.com/lockstep-storage/lockstep/fsm/explain"
 )
 
 // drill is [Run] for a drill.
@@ -16,9 +17,9 @@ func drill(r client.Run) Sentence {
 	case DrillFailed(r):
 		return say(Bad, "%s has failed at step %s.", name, failedTest(r)).with(r.Error)
 	case d.Passed && d.StayingVolumes.Count+d.StayingServers.Count > 0:
-		return say(Warn, "%s has passed with %s, but %s would stay behind.", name, count(d.Tested, "volume"), Staying(d))
+		return say(Warn, "%s has passed with %s, but %s would stay behind.", name, explain.Count(d.Tested, "volume"), Staying(d))
 	case d.Passed:
-		return say(Good, "%s has passed with %s.", name, count(d.Tested, "volume"))
+		return say(Good, "%s has passed with %s.", name, explain.Count(d.Tested, "volume"))
 	case r.Finished() || r.Error != "" || r.CancelledBy != "":
 		return say(Warn, "%s was cancelled, and proves nothing.", name).with(r.Error)
 	}
@@ -47,7 +48,7 @@ func DrillProgress(d *client.Drill) string {
 	if d.Chosen == 0 {
 		return ""
 	}
-	text := fmt.Sprintf("%d of %s tested", d.Tested, count(d.Chosen, "volume"))
+	text := fmt.Sprintf("%d of %s tested", d.Tested, explain.Count(d.Chosen, "volume"))
 	if d.Failed > 0 {
 		text += fmt.Sprintf(", %d failed", d.Failed)
 	}
@@ -57,10 +58,10 @@ func DrillProgress(d *client.Drill) string {
 // Staying counts what a forced failover would leave behind. It is empty if that is nothing.
 func Staying(d *client.Drill) (text string) {
 	if n := d.StayingVolumes.Count; n > 0 {
-		text = count(n, "volume")
+		text = explain.Count(n, "volume")
 	}
 	if n := d.StayingServers.Count; n > 0 {
-		text = join(" and ", text, count(n, "server"))
+		text = join(" and ", text, explain.Count(n, "server"))
 	}
 	return text
 }
@@ -69,7 +70,7 @@ func Staying(d *client.Drill) (text string) {
 func DrillScope(o client.DrillOptions) string {
 	text := "all replicated volumes"
 	if o.Sample > 0 {
-		text = "a sample of " + count(o.Sample, "replicated volume")
+		text = "a sample of " + explain.Count(o.Sample, "replicated volume")
 	}
 	if o.Group != "" {
 		text += " in group " + o.Group

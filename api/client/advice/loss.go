@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/lockstep-storage/lockstep/api/client"
+	"github.com/lockstep-storage/lockstep/fsm/explain"
 )
 
 // Loss is what the loss of one site would leave of the deployment. Its JSON is the output of
@@ -129,7 +130,7 @@ func lostWith(site, place string, cl client.Cluster) bool {
 func (l Loss) Problems() string {
 	var all []string
 	if !l.Majority {
-		all = append(all, fmt.Sprintf("no leader: %d of %s left, %d needed", l.Left, count(l.Voters, "voter"), l.needed))
+		all = append(all, fmt.Sprintf("no leader: %d of %s left, %d needed", l.Left, explain.Count(l.Voters, "voter"), l.needed))
 	}
 	for _, cl := range l.Clusters {
 		if cl.Problem != "" {

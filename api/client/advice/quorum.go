@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/lockstep-storage/lockstep/api/client"
+	"github.com/lockstep-storage/lockstep/fsm/explain"
 	"github.com/lockstep-storage/lockstep/fsm/preflight"
 )
 
@@ -74,7 +75,7 @@ func (q Quorum) Count() Sentence {
 	if q.Voters == 0 {
 		return say(Warn, "no voter is known yet")
 	}
-	s := say(Good, "%d of %s can vote", q.Up, count(q.Voters, "voter"))
+	s := say(Good, "%d of %s can vote", q.Up, explain.Count(q.Voters, "voter"))
 	margin := q.votes.Margin()
 	if q.status.Node != "" && !q.FirstRelease() { // only the node knows whether a returned voter's data directory counts yet
 		margin = min(margin, max(q.status.FailureTolerance, 0))

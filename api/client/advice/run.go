@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/lockstep-storage/lockstep/api/client"
+	"github.com/lockstep-storage/lockstep/fsm/explain"
 )
 
 // Run says how far a run is, or how it has ended.
@@ -29,7 +30,7 @@ func Run(r client.Run) Sentence {
 	}
 	took := Duration(r.FinishedAt.Sub(r.RequestedAt))
 	if n := Unfollowed(r); n > 0 {
-		return say(Warn, "%s ended after %s, but %s did not follow.", name, took, count(n, "server"))
+		return say(Warn, "%s ended after %s, but %s did not follow.", name, took, explain.Count(n, "server"))
 	}
 	if slices.ContainsFunc(StepsIn(r, client.StepSkipped), func(s client.RunStep) bool { return s.Stage == client.StageMove }) {
 		return say(Warn, "%s ended after %s, but the move of its servers was skipped.", name, took)
@@ -95,7 +96,7 @@ func RunSteps(r client.Run) []Step {
 		return stoppedRun(r)
 	case n > 0 && r.State != client.RunSuperseded:
 		return []Step{{
-			Level: Warn, Problem: fmt.Sprintf("the last run of %s ended with %s that may not work", r.Cluster, count(n, "server")),
+			Level: Warn, Problem: fmt.Sprintf("the last run of %s ended with %s that may not work", r.Cluster, explain.Count(n, "server")),
 			Command: followAgain(r) + " --wait", Note: "to check and repair the servers",
 		}}
 	}
@@ -140,7 +141,7 @@ func Following(cl client.Cluster) []Step {
 		return steps
 	}
 	return []Step{{
-		Level: Warn, Problem: fmt.Sprintf("%s has %s at an old site, and no reboot changes that", cl.Name, count(cl.StaleAttachments, "attachment")),
+		Level: Warn, Problem: fmt.Sprintf("%s has %s at an old site, and no reboot changes that", cl.Name, explain.Count(cl.StaleAttachments, "attachment")),
 		Command: "lockstep servers follow " + cl.Name + " --wait", Note: "to connect Nova's servers to " + cl.ActiveBackendID,
 	}}
 }

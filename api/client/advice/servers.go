@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"github.com/lockstep-storage/lockstep/api/client"
+	"github.com/lockstep-storage/lockstep/fsm/explain"
 )
 
 // Servers counts the servers of a run by their state, as in "18 followed, 2 failed".
@@ -74,7 +75,7 @@ func ServerPlan(p client.ServerPlan) Sentence {
 		return say(Good, "No server of Nova uses %s.", p.Cluster)
 	}
 	n := outlooks(p)
-	level, text := Good, fmt.Sprintf("%d of %s would follow", n[client.ServerFollows], count(len(p.Servers), "server"))
+	level, text := Good, fmt.Sprintf("%d of %s would follow", n[client.ServerFollows], explain.Count(len(p.Servers), "server"))
 	for _, other := range []string{client.ServerCurrent, client.ServerLeft, client.ServerBlocked} {
 		if n[other] > 0 {
 			text += fmt.Sprintf(", %d %s", n[other], other)
@@ -117,7 +118,7 @@ func ServerPlanSteps(p client.ServerPlan) (steps []Step) {
 	}
 	if n := len(p.Others); n > 0 {
 		steps = append(steps, Step{
-			Level: Warn, Problem: "Nova does not know " + count(n, "other consumer") + " of these volumes",
+			Level: Warn, Problem: "Nova does not know " + explain.Count(n, "other consumer") + " of these volumes",
 			Command: "lockstep attachment list --stale -o json", Note: "to get the new connections after a failover",
 		})
 	}

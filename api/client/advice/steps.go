@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"github.com/lockstep-storage/lockstep/api/client"
+	"github.com/lockstep-storage/lockstep/fsm/explain"
 	"github.com/lockstep-storage/lockstep/fsm/preflight"
 )
 
@@ -173,7 +174,7 @@ func leftBehind(cl client.Cluster) []Step {
 		return nil
 	}
 	s := Step{
-		Level: Warn, Problem: fmt.Sprintf("%s of %s stayed at another site, out of reach", count(cl.OutOfReach, "volume"), cl.Name),
+		Level: Warn, Problem: fmt.Sprintf("%s of %s stayed at another site, out of reach", explain.Count(cl.OutOfReach, "volume"), cl.Name),
 		Command: "lockstep failovers show " + cl.LastFailover, Note: "to see what the last failover left behind",
 	}
 	if cl.LastFailover == "" || cl.Failover != "" {

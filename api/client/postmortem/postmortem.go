@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/lockstep-storage/lockstep/api/client"
+	"github.com/lockstep-storage/lockstep/fsm/explain"
 )
 
 // Report is a document to file after a failover.
@@ -86,12 +87,12 @@ func (r record) followed() string {
 			switched++
 		}
 	}
-	text := fmt.Sprintf("%d of %s followed", switched, count(len(r.Members), "member"))
+	text := fmt.Sprintf("%d of %s followed", switched, explain.Count(len(r.Members), "member"))
 	if r.SwitchedAt.IsZero() {
 		return text + " so far."
 	}
 	if r.Results.Failed > 0 {
-		return fmt.Sprintf("%s, and %s did not.", text, count(r.Results.Failed, "volume"))
+		return fmt.Sprintf("%s, and %s did not.", text, explain.Count(r.Results.Failed, "volume"))
 	}
 	return text + ", and so did every replicated volume."
 }
@@ -123,10 +124,10 @@ func (r record) lost(servers []client.RunServer) []string {
 			"the metric lockstep_replication_lag_seconds before the request shows how old they can be.", r.From, r.Target))
 	}
 	if r.Results.Failed > 0 {
-		lost = append(lost, fmt.Sprintf("%s did not follow, and cannot be used at %s.", count(r.Results.Failed, "volume"), r.Target))
+		lost = append(lost, fmt.Sprintf("%s did not follow, and cannot be used at %s.", explain.Count(r.Results.Failed, "volume"), r.Target))
 	}
 	if r.Results.Unreplicated > 0 {
-		lost = append(lost, fmt.Sprintf("%s without replication stayed at another site.", count(r.Results.Unreplicated, "volume")))
+		lost = append(lost, fmt.Sprintf("%s without replication stayed at another site.", explain.Count(r.Results.Unreplicated, "volume")))
 	}
 	if r.Contact.Down {
 		lost = append(lost, fmt.Sprintf("Time: the cluster had been down since %s UTC, for %s before the request.",
@@ -161,11 +162,4 @@ func stateOf(m client.FailoverMember) string {
 		return client.MemberWaiting
 	}
 	return m.Reports[len(m.Reports)-1].State
-}
-
-func count[N int | uint64](n N, noun string) string {
-	if n == 1 {
-		return "1 " + noun
-	}
-	return fmt.Sprintf("%d %ss", n, noun)
 }

@@ -10,6 +10,7 @@ import (
 
 	"github.com/lockstep-storage/lockstep/api/client"
 	"github.com/lockstep-storage/lockstep/api/client/advice"
+	"github.com/lockstep-storage/lockstep/fsm/explain"
 )
 
 // servers returns what became of each server in all runs, by name.
@@ -94,7 +95,7 @@ func (r record) began() time.Time {
 func (r record) lostByServers(servers []client.RunServer) []string {
 	lost := r.downtime(servers)
 	if n := behind(servers); n > 0 && !r.SwitchedAt.IsZero() {
-		lost = append(lost, fmt.Sprintf("%s did not follow so far, and may have lost writes.", count(n, "server")))
+		lost = append(lost, fmt.Sprintf("%s did not follow so far, and may have lost writes.", explain.Count(n, "server")))
 	}
 	return lost
 }

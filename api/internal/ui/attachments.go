@@ -7,6 +7,7 @@ import (
 	"github.com/lockstep-storage/lockstep/api/client"
 	"github.com/lockstep-storage/lockstep/api/client/advice"
 	"github.com/lockstep-storage/lockstep/api/internal/web"
+	"github.com/lockstep-storage/lockstep/fsm/explain"
 )
 
 // connections is the content of the page with the connections that lead to an old site.
@@ -37,5 +38,5 @@ func lead(n int) string {
 	if n == maxStale {
 		return fmt.Sprintf("%d connections or more lead", n)
 	}
-	return count(n, "connection") + verb(n, " leads", " lead")
+	return explain.Count(n, "connection") + verb(n, " leads", " lead")
 }

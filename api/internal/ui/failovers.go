@@ -11,6 +11,7 @@ import (
 	"github.com/lockstep-storage/lockstep/api/client/advice"
 	"github.com/lockstep-storage/lockstep/api/client/postmortem"
 	"github.com/lockstep-storage/lockstep/api/internal/web"
+	"github.com/lockstep-storage/lockstep/fsm/explain"
 )
 
 // maxHistory is the number of failovers that the history shows.
@@ -38,7 +39,7 @@ func showFailovers(x *web.Exchange, l *look) (sheet, error) {
 	case len(past.Failovers) == 0:
 		s.Say = advice.Sentence{Level: advice.Good, Text: "No cluster has failed over yet."}
 	case len(l.running) > 0:
-		s.Say = advice.Sentence{Level: advice.Busy, Text: count(len(l.running), "failover") + verb(len(l.running), " is", " are") + " under way."}
+		s.Say = advice.Sentence{Level: advice.Busy, Text: explain.Count(len(l.running), "failover") + verb(len(l.running), " is", " are") + " under way."}
 	default:
 		s.Say = advice.Sentence{Level: advice.Good, Text: "No failover is under way.", More: "The last one: " + past.Failovers[0].Say.Text}
 	}

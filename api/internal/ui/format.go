@@ -49,14 +49,6 @@ func heard(contact string) string {
 // exact formats a time that was measured, to a hundredth of a second.
 func exact(d time.Duration) string { return fmt.Sprintf("%.2f\u00a0s", max(d, 0).Seconds()) }
 
-// count formats a number with its noun.
-func count(n int, noun string) string {
-	if n == 1 {
-		return "1 " + noun
-	}
-	return fmt.Sprintf("%d %ss", n, noun)
-}
-
 func verb(n int, one, more string) string {
 	if n == 1 {
 		return one

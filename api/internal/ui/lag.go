@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/lockstep-storage/lockstep/api/client"
+	"github.com/lockstep-storage/lockstep/fsm/explain"
 )
 
 // lagChart shows how far a site was behind in each minute of the last hour.
@@ -61,9 +62,9 @@ func chartOf(name string, past []string) lagChart {
 	}
 	top := topOf(most)
 	c := lagChart{Name: name, Top: rounded(top), Half: rounded(top / 2)}
-	c.Says = fmt.Sprintf("at most %s behind in the last %s", rounded(most), count(len(past), "minute"))
+	c.Says = fmt.Sprintf("at most %s behind in the last %s", rounded(most), explain.Count(len(past), "minute"))
 	if unknown == len(past) {
-		c.Says = "lag unknown in the last " + count(len(past), "minute")
+		c.Says = "lag unknown in the last " + explain.Count(len(past), "minute")
 	} else if unknown > 0 {
 		c.Says += fmt.Sprintf(", and unknown in %d of them", unknown)
 	}

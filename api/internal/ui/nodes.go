@@ -7,6 +7,7 @@ import (
 	"github.com/lockstep-storage/lockstep/api/client"
 	"github.com/lockstep-storage/lockstep/api/client/advice"
 	"github.com/lockstep-storage/lockstep/api/internal/web"
+	"github.com/lockstep-storage/lockstep/fsm/explain"
 )
 
 // location is a site of nodes, and what its loss would mean.
@@ -42,7 +43,7 @@ func showNodes(_ *web.Exchange, l *look) (sheet, error) {
 	if len(fatal) > 0 {
 		say = advice.Sentence{Level: advice.Warn, Text: fmt.Sprintf("Not everything survives the loss of %s.", strings.Join(fatal, " or "))}
 	}
-	say.More = fmt.Sprintf("%s leads. A leader needs %d of %s.", l.status.Leader, l.quorum.Needed, count(l.quorum.Voters, "voter"))
+	say.More = fmt.Sprintf("%s leads. A leader needs %d of %s.", l.status.Leader, l.quorum.Needed, explain.Count(l.quorum.Voters, "voter"))
 	if !l.led {
 		say = l.withoutLeader()
 	}

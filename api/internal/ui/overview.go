@@ -7,6 +7,7 @@ import (
 
 	"github.com/lockstep-storage/lockstep/api/client/advice"
 	"github.com/lockstep-storage/lockstep/api/internal/web"
+	"github.com/lockstep-storage/lockstep/fsm/explain"
 )
 
 // overview is the content of the first page.
@@ -72,7 +73,7 @@ func (l *look) summary(cards []card) advice.Sentence {
 		return troubled[0].Say
 	case len(running) == 1:
 		s, others := running[0].Say, len(troubled)-1
-		s.More = fmt.Sprintf("%s of %d %s a look, too.", count(others, "other cluster"), len(cards), verb(others, "needs", "need"))
+		s.More = fmt.Sprintf("%s of %d %s a look, too.", explain.Count(others, "other cluster"), len(cards), verb(others, "needs", "need"))
 		return s
 	case len(troubled) > 1:
 		return advice.Sentence{Level: troubled[0].Say.Level, Text: fmt.Sprintf("%d of %d clusters need a look.", len(troubled), len(cards))}

@@ -9,6 +9,7 @@ import (
 	"github.com/lockstep-storage/lockstep/api/client"
 	"github.com/lockstep-storage/lockstep/api/client/advice"
 	"github.com/lockstep-storage/lockstep/fsm"
+	"github.com/lockstep-storage/lockstep/fsm/explain"
 )
 
 // place is a site in the picture of a cluster, with the members that last reported it.
@@ -43,7 +44,7 @@ func placeOf(cl client.Cluster, s advice.Site) place {
 		p.Details = append(p.Details, "primary site")
 	}
 	if s.InUse {
-		p.Details = append(p.Details, fmt.Sprintf("epoch %d", cl.Epoch), count(int(cl.Volumes-min(cl.OutOfReach, cl.Volumes)), "volume")) //nolint:gosec // at most a few million
+		p.Details = append(p.Details, fmt.Sprintf("epoch %d", cl.Epoch), explain.Count(int(cl.Volumes-min(cl.OutOfReach, cl.Volumes)), "volume")) //nolint:gosec // at most a few million
 	} else if r := s.Measured; r != nil {
 		p.Details = append(p.Details, fmt.Sprintf("measured %s by %s", ago(r.Age), r.SeenBy))
 	}

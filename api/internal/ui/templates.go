@@ -9,6 +9,7 @@ import (
 	"github.com/lockstep-storage/lockstep/api/client/advice"
 	"github.com/lockstep-storage/lockstep/api/internal/web"
 	"github.com/lockstep-storage/lockstep/api/visible"
+	"github.com/lockstep-storage/lockstep/fsm/explain"
 )
 
 // parse reads the templates of a page; a later file overrides an earlier one. It joins their
@@ -53,7 +54,7 @@ func (h *Handlers) functions() template.FuncMap {
 		"clock":      func(t time.Time) string { return t.UTC().Format(time.TimeOnly) },
 		"date":       func(t time.Time) string { return t.UTC().Format("2 Jan 2006, 15:04:05") },
 		"iso":        func(t time.Time) string { return t.UTC().Format(time.RFC3339Nano) },
-		"count":      count,
+		"count":      explain.Count[int],
 		"checkLevel": checkLevel,
 		"ago":        ago,
 		"after":      strings.TrimPrefix,

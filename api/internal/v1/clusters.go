@@ -13,15 +13,9 @@ import (
 	"github.com/lockstep-storage/lockstep/fsm/preflight"
 )
 
-// site identifies the backend in use in one epoch of a cluster.
-type site struct {
-	Epoch           uint64 `json:"epoch"`
-	ActiveBackendID string `json:"active_backend_id"`
-}
-
 // reportedSite is the last site that a member reported for its driver.
 type reportedSite struct {
-	site
+	client.Site
 	Error string     `json:"error"`
 	At    *time.Time `json:"at"`
 }
@@ -33,7 +27,7 @@ type memberView struct {
 	Up             *bool               `json:"up"` // null if no leader answered
 	Disabled       bool                `json:"disabled"`
 	DisabledReason string              `json:"disabled_reason"`
-	Committed      site                `json:"committed"`
+	Committed      client.Site         `json:"committed"`
 	Reported       reportedSite        `json:"reported"`
 	State          preflight.Condition `json:"state"`
 	Error          string              `json:"error"` // why the member cannot work; empty if it can
@@ -89,9 +83,9 @@ func (t viewContext) isUp(host string) *bool {
 func (t viewContext) member(cl *fsm.Cluster, svc *fsm.Service) memberView {
 	m := memberView{
 		Host: svc.Host, Node: svc.Node, Up: t.isUp(svc.Host), Disabled: svc.Disabled, DisabledReason: svc.DisabledReason,
-		Committed: site{Epoch: cl.Epoch, ActiveBackendID: cl.ActiveBackendID},
+		Committed: client.Site{Epoch: cl.Epoch, ActiveBackendID: cl.ActiveBackendID},
 		Reported: reportedSite{
-			site:  site{Epoch: svc.Reported.Epoch, ActiveBackendID: svc.Reported.ActiveBackendID},
+			Site:  client.Site{Epoch: svc.Reported.Epoch, ActiveBackendID: svc.Reported.ActiveBackendID},
 			Error: svc.Reported.Error, At: timeOf(svc.Reported.At),
 		},
 		State: preflight.ConditionOf(t.State, cl, svc, t.live), Error: web.ProblemOf(t.State, cl, svc),

@@ -13,7 +13,7 @@ import (
 // failoverMember is the progress of one cluster member in a failover.
 type failoverMember struct {
 	Host string `json:"host"`
-	site
+	client.Site
 	State fsm.MemberState `json:"state"`
 	Error string          `json:"error"`
 	At    *time.Time      `json:"at"`
@@ -43,27 +43,27 @@ type failoverAttempt struct {
 
 // failoverView is a failover as /v1 shows it.
 type failoverView struct {
-	ID          string           `json:"id"`
-	Cluster     string           `json:"cluster,omitempty"`
-	Host        string           `json:"host,omitempty"`  // set instead of Cluster for a standalone service
-	Group       string           `json:"group,omitempty"` // set if only this group of the cluster fails over
-	Target      string           `json:"target"`
-	From        string           `json:"from"`
-	Mode        fsm.Mode         `json:"mode"`
-	Phase       fsm.Phase        `json:"phase"`
-	Attempt     uint64           `json:"attempt"`
-	Executor    string           `json:"executor"`
-	Reason      string           `json:"reason"`
-	RequestedBy string           `json:"requested_by"`
-	Error       string           `json:"error"`
-	RequestedAt *time.Time       `json:"requested_at"`
-	PromotingAt *time.Time       `json:"promoting_at"`
-	SwitchedAt  *time.Time       `json:"switched_at"`
-	FinishedAt  *time.Time       `json:"finished_at"`
-	Epoch       uint64           `json:"epoch"`
-	Results     failoverResults  `json:"results"`
-	Members     []failoverMember `json:"members"`
-	Index       uint64           `json:"index"`
+	ID          string                 `json:"id"`
+	Cluster     string                 `json:"cluster,omitempty"`
+	Host        string                 `json:"host,omitempty"`  // set instead of Cluster for a standalone service
+	Group       string                 `json:"group,omitempty"` // set if only this group of the cluster fails over
+	Target      string                 `json:"target"`
+	From        string                 `json:"from"`
+	Mode        fsm.Mode               `json:"mode"`
+	Phase       fsm.Phase              `json:"phase"`
+	Attempt     uint64                 `json:"attempt"`
+	Executor    string                 `json:"executor"`
+	Reason      string                 `json:"reason"`
+	RequestedBy string                 `json:"requested_by"`
+	Error       string                 `json:"error"`
+	RequestedAt *time.Time             `json:"requested_at"`
+	PromotingAt *time.Time             `json:"promoting_at"`
+	SwitchedAt  *time.Time             `json:"switched_at"`
+	FinishedAt  *time.Time             `json:"finished_at"`
+	Epoch       uint64                 `json:"epoch"`
+	Results     client.FailoverResults `json:"results"`
+	Members     []failoverMember       `json:"members"`
+	Index       uint64                 `json:"index"`
 
 	Attempts []failoverAttempt `json:"attempts"` // the last ones
 	Unknown  bool              `json:"unknown"`  // some attempt may have promoted the target
@@ -84,27 +84,12 @@ type failoverView struct {
 	Runs []client.Run `json:"runs,omitempty"` // lists and events leave them out
 }
 
-// failoverResults counts the volumes that reported a result of their own.
-type failoverResults struct {
-	Staged  uint64         `json:"staged"`
-	Failed  uint64         `json:"failed"`
-	Volumes []failedVolume `json:"volumes"` // the first ones that did not follow
-
-	Unreplicated uint64 `json:"unreplicated"` // volumes left at another site because their type is not replicated
-}
-
-// failedVolume is a volume that did not follow a failover.
-type failedVolume struct {
-	ID     string `json:"id"`
-	Reason string `json:"reason"`
-}
-
 func (t viewContext) failover(f *fsm.Failover) failoverView {
 	v := failoverView{
 		ID: f.ID, Cluster: f.Cluster, Group: f.Group, Target: f.Target, From: f.From, Mode: f.Mode, Phase: f.Phase, Attempt: f.Attempt,
 		Executor: f.Executor, Reason: f.Reason, RequestedBy: f.RequestedBy, Error: explain.Refusal(f.Error),
 		RequestedAt: timeOf(f.RequestedAt), PromotingAt: timeOf(f.PromotingAt), SwitchedAt: timeOf(f.SwitchedAt), FinishedAt: timeOf(f.FinishedAt), Epoch: f.Epoch,
-		Results: failoverResults{Staged: f.Results, Failed: f.FailedCount, Volumes: []failedVolume{}, Unreplicated: f.Unreplicated}, Members: []failoverMember{}, Index: f.Index,
+		Results: client.FailoverResults{Staged: f.Results, Failed: f.FailedCount, Volumes: []client.FailedVolume{}, Unreplicated: f.Unreplicated}, Members: []failoverMember{}, Index: f.Index,
 		Attempts: []failoverAttempt{}, Unknown: f.Unknown, Expired: f.Error != nil && f.Error.Reason == fsm.RequestExpired,
 		Contact: client.Contact{At: f.Contact.At.Time(), Down: f.Contact.Down},
 	}
@@ -118,7 +103,7 @@ func (t viewContext) failover(f *fsm.Failover) failoverView {
 		v.Cluster, v.Host = "", f.Cluster
 	}
 	for _, failed := range f.NamedFailed {
-		v.Results.Volumes = append(v.Results.Volumes, failedVolume(failed))
+		v.Results.Volumes = append(v.Results.Volumes, client.FailedVolume{ID: failed.ID, Reason: failed.Reason})
 	}
 	for _, a := range f.Attempts {
 		v.Attempts = append(v.Attempts, failoverAttempt{
@@ -136,7 +121,7 @@ func (t viewContext) follower(m *fsm.Member) failoverMember {
 	svc, _ := t.Service(m.Host)
 	v := failoverMember{
 		Host: m.Host, State: m.State, Error: explain.Refusal(m.Error), At: timeOf(m.At), Up: t.isUp(m.Host),
-		site: site{Epoch: svc.Reported.Epoch, ActiveBackendID: svc.Reported.ActiveBackendID}, Reports: []memberReport{},
+		Site: client.Site{Epoch: svc.Reported.Epoch, ActiveBackendID: svc.Reported.ActiveBackendID}, Reports: []memberReport{},
 	}
 	for _, r := range m.Reports {
 		v.Reports = append(v.Reports, memberReport{State: r.State, At: timeOf(r.At), Error: explain.Refusal(r.Error)})

@@ -6,6 +6,8 @@ import (
 	"runtime/debug"
 	"runtime/metrics"
 	"time"
+
+	"github.com/lockstep-storage/lockstep/cmd/internal/ticks"
 )
 
 // Go collects once there is as much garbage as live data. A small node has only a few MiB of
@@ -24,17 +26,10 @@ func paceCollector(ctx context.Context) error {
 		<-ctx.Done()
 		return nil
 	}
-	tick := time.NewTicker(time.Second)
-	defer tick.Stop()
 	heap := []metrics.Sample{{Name: "/gc/heap/allocs:bytes"}, {Name: "/gc/heap/live:bytes"}}
 	metrics.Read(heap) // the start is no load
 	allocated, allowed, percent := heap[0].Value.Uint64(), uint64(0), 100
-	for {
-		select {
-		case <-tick.C:
-		case <-ctx.Done():
-			return nil
-		}
+	for range ticks.Every(ctx, time.Second) {
 		metrics.Read(heap)
 		allowed = allowance(allowed, heap[0].Value.Uint64()-allocated)
 		if next := garbagePercent(allowed, heap[1].Value.Uint64()); next != percent {
@@ -43,6 +38,7 @@ func paceCollector(ctx context.Context) error {
 		}
 		allocated = heap[0].Value.Uint64()
 	}
+	return nil
 }
 
 // allowance returns how many bytes of garbage may pile up, given those that the node has allocated

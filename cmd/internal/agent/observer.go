@@ -11,6 +11,7 @@ import (
 	"github.com/lockstep-storage/lockstep/api"
 	"github.com/lockstep-storage/lockstep/cmd/internal/drills"
 	"github.com/lockstep-storage/lockstep/cmd/internal/members"
+	"github.com/lockstep-storage/lockstep/cmd/internal/ticks"
 	"github.com/lockstep-storage/lockstep/cmd/internal/webhook"
 	"github.com/lockstep-storage/lockstep/fsm"
 	"github.com/lockstep-storage/lockstep/fsm/preflight"
@@ -46,17 +47,11 @@ func (o *observer) Run(ctx context.Context) error {
 	var telling sync.WaitGroup
 	telling.Go(func() { o.webhooks.Run(ctx) })
 	defer telling.Wait()
-	tick := time.NewTicker(observeEvery)
-	defer tick.Stop()
-	for {
-		select {
-		case <-tick.C:
-		case <-ctx.Done():
-			return nil
-		}
+	for range ticks.Every(ctx, observeEvery) {
 		o.look(ctx)
 		o.borrow(ctx)
 	}
+	return nil
 }
 
 // look reports every change that the last look has found, too.

@@ -16,6 +16,7 @@ import (
 	"github.com/lockstep-storage/lockstep/cmd/internal/atomicfile"
 	"github.com/lockstep-storage/lockstep/cmd/internal/config"
 	"github.com/lockstep-storage/lockstep/cmd/internal/snapshotfile"
+	"github.com/lockstep-storage/lockstep/cmd/internal/ticks"
 	"github.com/lockstep-storage/lockstep/fsm"
 )
 
@@ -58,14 +59,7 @@ func (s *snapshots) Run(ctx context.Context) error {
 		<-ctx.Done()
 		return nil
 	}
-	tick := time.NewTicker(min(s.Every, time.Minute))
-	defer tick.Stop()
-	for {
-		select {
-		case <-tick.C:
-		case <-ctx.Done():
-			return nil
-		}
+	for range ticks.Every(ctx, min(s.Every, time.Minute)) {
 		done := make(chan struct{})
 		go func() {
 			defer close(done)
@@ -83,6 +77,7 @@ func (s *snapshots) Run(ctx context.Context) error {
 			return nil
 		}
 	}
+	return nil
 }
 
 // keep saves a snapshot if one is due and something has changed, and removes old ones.

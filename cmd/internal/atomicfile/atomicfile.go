@@ -43,3 +43,12 @@ func Write(path string, content []byte) error {
 		return err
 	})
 }
+
+// SyncDir puts the names in a directory on disk, so that a new file survives a loss of power.
+func SyncDir(path string) error {
+	dir, err := os.Open(path)
+	if err != nil {
+		return err
+	}
+	return errors.Join(dir.Sync(), dir.Close())
+}

@@ -7,6 +7,8 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+
+	"github.com/lockstep-storage/lockstep/cmd/internal/atomicfile"
 )
 
 // pattern matches the files of a directory. Each name holds the number of the file's first
@@ -207,24 +209,15 @@ func (c *chain) nextSync() func() error {
 	c.dirty, c.newNames = false, false
 	return func() (err error) {
 		if names {
-			err = syncDir(c.dir)
+			if err = atomicfile.SyncDir(c.dir); errors.Is(err, os.ErrNotExist) {
+				err = nil // the next record creates it again
+			}
 		}
 		if records {
 			err = errors.Join(err, file.Sync())
 		}
 		return err
 	}
-}
-
-func syncDir(path string) error {
-	dir, err := os.Open(path)
-	if errors.Is(err, os.ErrNotExist) { // the next record creates it again
-		return nil
-	}
-	if err != nil {
-		return err
-	}
-	return errors.Join(dir.Sync(), dir.Close())
 }
 
 func (c *chain) close() (err error) {

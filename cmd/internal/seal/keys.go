@@ -149,13 +149,5 @@ func writeKey(dir string, k key) error {
 	if err := atomicfile.Write(filepath.Join(dir, File(k.id())), []byte(k.text()+"\n")); err != nil {
 		return err
 	}
-	return errors.Join(syncDir(dir), syncDir(filepath.Dir(dir)))
-}
-
-func syncDir(path string) error {
-	dir, err := os.Open(path)
-	if err != nil {
-		return err
-	}
-	return errors.Join(dir.Sync(), dir.Close())
+	return errors.Join(atomicfile.SyncDir(dir), atomicfile.SyncDir(filepath.Dir(dir)))
 }

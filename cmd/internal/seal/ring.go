@@ -11,6 +11,8 @@ import (
 	"time"
 
 	"github.com/hashicorp/go-hclog"
+
+	"github.com/lockstep-storage/lockstep/cmd/internal/ticks"
 )
 
 const (
@@ -171,14 +173,7 @@ func (r *Ring) lookFor(ctx context.Context, id string) {
 
 // Run hands the keys to nodes that lack some, until ctx ends.
 func (r *Ring) Run(ctx context.Context) error {
-	tick := time.NewTicker(shareEvery)
-	defer tick.Stop()
-	for {
-		select {
-		case <-tick.C:
-		case <-ctx.Done():
-			return nil
-		}
+	for range ticks.Every(ctx, shareEvery) {
 		r.load()
 		if keys := len(r.IDs()); keys > 0 {
 			r.exchanging.Lock()
@@ -186,6 +181,7 @@ func (r *Ring) Run(ctx context.Context) error {
 			r.exchanging.Unlock()
 		}
 	}
+	return nil
 }
 
 func everybody(Peer) bool { return true }

@@ -15,6 +15,7 @@ import (
 	"go.opentelemetry.io/otel/trace"
 
 	"github.com/lockstep-storage/lockstep/cmd/internal/config"
+	"github.com/lockstep-storage/lockstep/cmd/internal/ticks"
 	"github.com/lockstep-storage/lockstep/fsm"
 )
 
@@ -75,15 +76,8 @@ func (t *Tracing) Run(ctx context.Context) error {
 // follow records each failover that ends while this node leads. Those that ended before a
 // time were recorded by an earlier process.
 func (t *Tracing) follow(ctx context.Context, since fsm.Time) {
-	tick := time.NewTicker(look)
-	defer tick.Stop()
 	var seen uint64 // number of an event
-	for {
-		select {
-		case <-tick.C:
-		case <-ctx.Done():
-			return
-		}
+	for range ticks.Every(ctx, look) {
 		var ended []fsm.Failover
 		ended, seen = t.ended(seen, since)
 		if t.log.Leads() {

@@ -16,12 +16,8 @@ func listAttachments(x *kit.Exchange) error {
 }
 
 func attachmentList(x *kit.Exchange, row func(*kit.Exchange, *fsm.Attachment) map[string]any) error {
-	p, err := x.Page()
+	p, err := x.UncountedPage()
 	if err != nil {
-		return err
-	}
-	p.Uncounted(x)
-	if err := x.EnsureFresh(); err != nil {
 		return err
 	}
 	text := func(get func(*fsm.Attachment) string) func(fsm.Attachment) any {
@@ -44,9 +40,7 @@ func attachmentList(x *kit.Exchange, row func(*kit.Exchange, *fsm.Attachment) ma
 			"instance_uuid": text(func(a *fsm.Attachment) string { return a.Instance }),
 		},
 		Sorts: map[string]func(a, b fsm.Attachment) int{
-			"id":         func(a, b fsm.Attachment) int { return cmp.Compare(a.ID, b.ID) },
-			"created_at": func(a, b fsm.Attachment) int { return cmp.Compare(a.Index, b.Index) },
-			"volume_id":  func(a, b fsm.Attachment) int { return cmp.Compare(a.VolumeID, b.VolumeID) },
+			"volume_id": func(a, b fsm.Attachment) int { return cmp.Compare(a.VolumeID, b.VolumeID) },
 		},
 	})
 }

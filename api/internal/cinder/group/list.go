@@ -28,27 +28,21 @@ func listGroups(x *kit.Exchange) error {
 }
 
 func groupList(x *kit.Exchange, row func(*kit.Exchange, *fsm.Group) map[string]any) error {
-	p, err := x.Page()
+	p, err := x.UncountedPage()
 	if err != nil {
 		return err
 	}
 	delete(p.Filters, "list_volume")
-	p.Uncounted(x)
-	if err := x.EnsureFresh(); err != nil {
-		return err
-	}
 	return kit.List(x, p, kit.Lister[fsm.Group]{
 		Noun: "groups", Links: "group_links", Rows: x.State.Groups, Get: x.State.Group, Missing: kit.NoGroup,
 		ID: func(g fsm.Group) string { return g.ID }, Index: func(g fsm.Group) uint64 { return g.Index },
 		Row:  func(g *fsm.Group) any { return row(x, g) },
 		Open: kit.OpenFilters("group"), Filters: groupFilters(x.State),
 		Sorts: map[string]func(a, b fsm.Group) int{
-			"id":                func(a, b fsm.Group) int { return cmp.Compare(a.ID, b.ID) },
 			"name":              func(a, b fsm.Group) int { return fsm.CompareText(a.Name, b.Name) },
 			"status":            func(a, b fsm.Group) int { return cmp.Compare(a.Status, b.Status) },
 			"group_type_id":     func(a, b fsm.Group) int { return cmp.Compare(a.GroupType, b.GroupType) },
 			"availability_zone": func(a, b fsm.Group) int { return fsm.CompareText(x.State.ZoneOfGroup(&a), x.State.ZoneOfGroup(&b)) },
-			"created_at":        func(a, b fsm.Group) int { return cmp.Compare(a.Index, b.Index) },
 			"updated_at":        func(a, b fsm.Group) int { return cmp.Compare(a.UpdatedAt, b.UpdatedAt) },
 		},
 	})

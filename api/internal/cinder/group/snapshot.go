@@ -55,12 +55,8 @@ func snapshotList(x *kit.Exchange, row func(*kit.Exchange, *fsm.GroupSnapshot) m
 	if x.Version < withSnapshotPages { // Cinder ignores all parameters
 		clear(x.Query)
 	}
-	p, err := x.Page()
+	p, err := x.UncountedPage()
 	if err != nil {
-		return err
-	}
-	p.Uncounted(x)
-	if err := x.EnsureFresh(); err != nil {
 		return err
 	}
 	type record = fsm.GroupSnapshot
@@ -81,12 +77,10 @@ func snapshotList(x *kit.Exchange, row func(*kit.Exchange, *fsm.GroupSnapshot) m
 			"user_id":       func(gs record) any { return gs.UserID },
 		},
 		Sorts: map[string]func(a, b record) int{
-			"id":            func(a, b record) int { return cmp.Compare(a.ID, b.ID) },
 			"name":          func(a, b record) int { return fsm.CompareText(a.Name, b.Name) },
 			"status":        func(a, b record) int { return cmp.Compare(a.Status, b.Status) },
 			"group_id":      func(a, b record) int { return cmp.Compare(a.GroupID, b.GroupID) },
 			"group_type_id": func(a, b record) int { return cmp.Compare(a.GroupType, b.GroupType) },
-			"created_at":    func(a, b record) int { return cmp.Compare(a.Index, b.Index) },
 			"updated_at":    func(a, b record) int { return cmp.Compare(a.UpdatedAt, b.UpdatedAt) },
 		},
 	})

@@ -25,8 +25,8 @@ type Lister[V any] struct {
 	ID      func(V) string
 	Index   func(V) uint64 // increases with the time of creation
 	Filters map[string]func(V) any
-	Open    []string // filters that every user may use; the others are for administrators
-	Sorts   map[string]func(a, b V) int
+	Open    []string                    // filters that every user may use; the others are for administrators
+	Sorts   map[string]func(a, b V) int // "id" and "created_at" default to the orders of ID and Index
 	Row     func(*V) any
 
 	// InOrder has the sort keys for which an index yields the records after one, or after nil all.
@@ -37,6 +37,12 @@ type Lister[V any] struct {
 
 // List answers with a page of records.
 func List[V any](x *Exchange, p Page, l Lister[V]) error {
+	sorts := map[string]func(a, b V) int{
+		"id":         func(a, b V) int { return cmp.Compare(l.ID(a), l.ID(b)) },
+		"created_at": func(a, b V) int { return cmp.Compare(l.Index(a), l.Index(b)) },
+	}
+	maps.Copy(sorts, l.Sorts)
+	l.Sorts = sorts
 	if err := l.check(x, &p); err != nil {
 		return err
 	}

@@ -48,12 +48,18 @@ func (x *Exchange) Page() (Page, error) {
 	return p, x.filter(&p)
 }
 
-// Uncounted treats with_count as an unknown filter in lists that cannot count.
-func (p *Page) Uncounted(x *Exchange) {
+// UncountedPage is [Exchange.Page] for a list that cannot count, where Cinder treats with_count as
+// an unknown filter. It also makes the state fresh.
+func (x *Exchange) UncountedPage() (Page, error) {
+	p, err := x.Page()
+	if err != nil {
+		return p, err
+	}
 	p.Count = false
 	if x.Query.Has("with_count") {
 		p.Filters["with_count"] = x.Query.Get("with_count")
 	}
+	return p, x.EnsureFresh()
 }
 
 // filter parses the filters of a list. The caller's project replaces any other, unless an

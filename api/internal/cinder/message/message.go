@@ -130,12 +130,8 @@ func listMessages(x *kit.Exchange) error {
 	if x.Version < withMessagePages {
 		maps.DeleteFunc(x.Query, func(name string, _ []string) bool { return name != "consistency" })
 	}
-	p, err := x.Page()
+	p, err := x.UncountedPage()
 	if err != nil {
-		return err
-	}
-	p.Uncounted(x)
-	if err := x.EnsureFresh(); err != nil {
 		return err
 	}
 	return kit.List(x, p, kit.Lister[message]{
@@ -157,8 +153,6 @@ func listMessages(x *kit.Exchange) error {
 			"project_id":    func(m message) any { return m.project }, //mutant:messages-of-others
 		},
 		Sorts: map[string]func(a, b message) int{
-			"id":            func(a, b message) int { return cmp.Compare(a.id(), b.id()) },
-			"created_at":    func(a, b message) int { return cmp.Compare(a.Number, b.Number) },
 			"resource_uuid": func(a, b message) int { return cmp.Compare(a.VolumeID+a.SnapshotID, b.VolumeID+b.SnapshotID) },
 		},
 	})

@@ -30,15 +30,11 @@ func row(q *fsm.QoS) any {
 
 // list answers GET qos-specs, newest first.
 func list(x *kit.Exchange) error {
-	p, err := x.Page()
+	p, err := x.UncountedPage()
 	if err != nil {
 		return err
 	}
 	delete(p.Filters, "project_id") // they belong to no project
-	p.Uncounted(x)
-	if err := x.EnsureFresh(); err != nil {
-		return err
-	}
 	return kit.List(x, p, kit.Lister[fsm.QoS]{
 		Noun: "qos_specs", Get: x.State.QoS, Missing: missing, Row: row, Open: []string{"id", "name", "consumer"},
 		Rows: func(before uint64) iter.Seq[fsm.QoS] {
@@ -53,9 +49,7 @@ func list(x *kit.Exchange) error {
 			"consumer": func(q fsm.QoS) any { return string(q.Consumer) },
 		},
 		Sorts: map[string]func(a, b fsm.QoS) int{
-			"id":         func(a, b fsm.QoS) int { return cmp.Compare(a.ID, b.ID) },
 			"name":       func(a, b fsm.QoS) int { return fsm.CompareText(a.Name, b.Name) },
-			"created_at": func(a, b fsm.QoS) int { return cmp.Compare(a.Index, b.Index) },
 			"updated_at": func(a, b fsm.QoS) int { return cmp.Compare(a.UpdatedAt, b.UpdatedAt) },
 		},
 	})

@@ -38,13 +38,11 @@ func snapshotList(x *kit.Exchange, row func(*kit.Exchange, *fsm.Snapshot) map[st
 		Row:   func(sn *fsm.Snapshot) any { return row(x, sn) },
 		Open:  kit.OpenFilters("snapshot"),
 		Sorts: map[string]func(a, b fsm.Snapshot) int{
-			"id":           func(a, b fsm.Snapshot) int { return cmp.Compare(a.ID, b.ID) },
 			"name":         func(a, b fsm.Snapshot) int { return fsm.CompareText(a.Name, b.Name) },
 			"display_name": func(a, b fsm.Snapshot) int { return fsm.CompareText(a.Name, b.Name) },
 			"status":       func(a, b fsm.Snapshot) int { return cmp.Compare(a.Status, b.Status) },
 			"volume_id":    func(a, b fsm.Snapshot) int { return cmp.Compare(a.VolumeID, b.VolumeID) },
 			"volume_size":  func(a, b fsm.Snapshot) int { return cmp.Compare(a.Size, b.Size) },
-			"created_at":   func(a, b fsm.Snapshot) int { return cmp.Compare(a.Index, b.Index) },
 			"updated_at":   func(a, b fsm.Snapshot) int { return cmp.Compare(a.UpdatedAt, b.UpdatedAt) },
 		},
 		Filters: map[string]func(fsm.Snapshot) any{

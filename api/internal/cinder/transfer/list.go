@@ -40,16 +40,12 @@ func show(x *kit.Exchange) error {
 }
 
 func list(x *kit.Exchange, row func(*kit.Exchange, *fsm.Transfer) map[string]any) error {
-	p, err := x.Page()
+	p, err := x.UncountedPage()
 	if err != nil {
 		return err
 	}
-	p.Uncounted(x)
 	if !inNewer(x, withPages) {
 		p.Orders = []kit.Order{{Key: "created_at"}}
-	}
-	if err := x.EnsureFresh(); err != nil {
-		return err
 	}
 	name := func(t fsm.Transfer) any { return t.Name }
 	byName := func(a, b fsm.Transfer) int { return fsm.CompareText(a.Name, b.Name) }
@@ -67,9 +63,7 @@ func list(x *kit.Exchange, row func(*kit.Exchange, *fsm.Transfer) map[string]any
 		},
 		Sorts: map[string]func(a, b fsm.Transfer) int{
 			"name": byName, "display_name": byName,
-			"id":         func(a, b fsm.Transfer) int { return cmp.Compare(a.ID, b.ID) },
-			"volume_id":  func(a, b fsm.Transfer) int { return cmp.Compare(a.VolumeID, b.VolumeID) },
-			"created_at": func(a, b fsm.Transfer) int { return cmp.Compare(a.Index, b.Index) },
+			"volume_id": func(a, b fsm.Transfer) int { return cmp.Compare(a.VolumeID, b.VolumeID) },
 		},
 	})
 }

@@ -63,16 +63,12 @@ func listTypes(x *kit.Exchange) error {
 	if err != nil {
 		return err
 	}
-	p, err := x.Page()
+	p, err := x.UncountedPage()
 	if err != nil {
 		return err
 	}
 	delete(p.Filters, "is_public")
 	delete(p.Filters, "project_id") // types belong to no project
-	p.Uncounted(x)
-	if err := x.EnsureFresh(); err != nil {
-		return err
-	}
 	all := listedTypes(kit.AllTypes(x.State))
 	// A private type also counts as public for the projects that may use it.
 	listed := func(t *fsm.VolumeType) bool { return wanted(t.Private) || wanted(!x.State.TypeOpenTo(t, x.Project)) }
@@ -91,13 +87,11 @@ func listTypes(x *kit.Exchange) error {
 			"extra_specs": func(t listedType) any { return seenSpecs(x, &t.VolumeType) },
 		},
 		Sorts: map[string]func(a, b listedType) int{
-			"id":          func(a, b listedType) int { return cmp.Compare(a.ID, b.ID) },
 			"name":        func(a, b listedType) int { return fsm.CompareText(a.Name, b.Name) },
 			"description": func(a, b listedType) int { return fsm.CompareText(a.Description, b.Description) },
 			"is_public": func(a, b listedType) int {
 				return cmp.Compare(strconv.FormatBool(a.Private), strconv.FormatBool(b.Private))
 			},
-			"created_at": func(a, b listedType) int { return cmp.Compare(a.at, b.at) },
 			"updated_at": func(a, b listedType) int { return cmp.Compare(a.UpdatedAt, b.UpdatedAt) },
 		},
 	})
@@ -127,9 +121,7 @@ func listGroupTypes(x *kit.Exchange) error {
 		Index: func(t fsm.GroupType) uint64 { return t.Index },
 		Row:   func(t *fsm.GroupType) any { return groupTypeRow(x, t) },
 		Sorts: map[string]func(a, b fsm.GroupType) int{
-			"id":         func(a, b fsm.GroupType) int { return cmp.Compare(a.ID, b.ID) },
 			"name":       func(a, b fsm.GroupType) int { return fsm.CompareText(a.Name, b.Name) },
-			"created_at": func(a, b fsm.GroupType) int { return cmp.Compare(a.Index, b.Index) },
 			"updated_at": func(a, b fsm.GroupType) int { return cmp.Compare(a.UpdatedAt, b.UpdatedAt) },
 		},
 	})

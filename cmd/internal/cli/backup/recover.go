@@ -23,6 +23,7 @@ import (
 	"github.com/lockstep-storage/lockstep/cmd/internal/cli/term"
 	"github.com/lockstep-storage/lockstep/cmd/internal/config"
 	"github.com/lockstep-storage/lockstep/fsm"
+	"github.com/lockstep-storage/lockstep/fsm/explain"
 	"github.com/lockstep-storage/lockstep/raftnode"
 )
 
@@ -171,7 +172,7 @@ func printCopy(a *term.App, cfg config.Config, c *raftnode.Copy, others []raftno
 			unfinished++
 		}
 	}
-	a.Err.Printf("%s holds %s and %s.\n\n", cfg.Node, contents(c.State), term.Count(unfinished, "unfinished failover"))
+	a.Err.Printf("%s holds %s and %s.\n\n", cfg.Node, contents(c.State), explain.Count(unfinished, "unfinished failover"))
 	t := term.Table{Header: []string{"NODE", "VOTES", "TERM", "LAST ENTRY", "LAST HEARD", "ANSWER"}}
 	t.Add(cfg.Node, term.YesNo(slices.Contains(c.Voters, cfg.Node)), fmt.Sprint(c.End.Term), fmt.Sprint(c.End.Index), "", "this node, stopped")
 	for _, o := range others {
@@ -227,7 +228,7 @@ func recoverable(node string, c *raftnode.Copy, others []raftnode.Survivor) erro
 		}
 	}
 	if 2*up > len(c.Voters) {
-		return fmt.Errorf("a majority of the %s is there: start the agent of %s, and they elect a leader", term.Count(len(c.Voters), "voter"), node)
+		return fmt.Errorf("a majority of the %s is there: start the agent of %s, and they elect a leader", explain.Count(len(c.Voters), "voter"), node)
 	}
 	return nil
 }

@@ -166,7 +166,7 @@ func compareStates(w *term.Screen, about fsm.Backup, then *fsm.State, current fs
 		}
 		is := cl.ActiveBackendID
 		if then.Origin() == now.Origin() {
-			is += ", " + term.Count(failoversSince(now, cl.Name, about.Index), "failover") + " since"
+			is += ", " + explain.Count(failoversSince(now, cl.Name, about.Index), "failover") + " since"
 		}
 		t.Add("site of "+cl.Name, was.ActiveBackendID, is)
 		if fsm.SwitchedSince(then, now, cl.Name) {
@@ -222,5 +222,5 @@ func volumesOnlyIn(one, other *fsm.State) string {
 	case n > shown:
 		names = append(names, fmt.Sprintf("and %d more", n-shown))
 	}
-	return term.Count(n, "volume") + " (" + strings.Join(names, ", ") + ")"
+	return explain.Count(n, "volume") + " (" + strings.Join(names, ", ") + ")"
 }

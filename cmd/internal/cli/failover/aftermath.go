@@ -10,6 +10,7 @@ import (
 	"github.com/lockstep-storage/lockstep/api/client/advice"
 	"github.com/lockstep-storage/lockstep/cmd/internal/cli/health"
 	"github.com/lockstep-storage/lockstep/cmd/internal/cli/term"
+	"github.com/lockstep-storage/lockstep/fsm/explain"
 )
 
 // showSites ends the output of a failover with the state of each old site. If the failover
@@ -68,7 +69,7 @@ func printWhereLeft(w *term.Screen, cl client.Cluster, f client.Failover) {
 func showStayed(ctx context.Context, a *term.App, c *client.Client, f client.Failover) {
 	const most = 5
 	if n := f.Results.Unreplicated; n > 0 {
-		a.Err.Printf("%s without replication stayed on another site, and cannot be used until a failover back to it\n", term.Count(n, "volume"))
+		a.Err.Printf("%s without replication stayed on another site, and cannot be used until a failover back to it\n", explain.Count(n, "volume"))
 	}
 	first := slices.Clone(f.Results.Volumes[:min(len(f.Results.Volumes), most)])
 	c.NameVolumes(ctx, first)
@@ -95,6 +96,6 @@ func showStaleAttachments(ctx context.Context, a *term.App, c *client.Client) {
 		}
 	}
 	if n > 0 {
-		a.Err.Printf("still connected to an old site: %s%s; to list them, type: lockstep attachment list --stale\n", term.Count(n, "attachment"), more)
+		a.Err.Printf("still connected to an old site: %s%s; to list them, type: lockstep attachment list --stale\n", explain.Count(n, "attachment"), more)
 	}
 }

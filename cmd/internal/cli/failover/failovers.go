@@ -16,6 +16,7 @@ import (
 	"github.com/lockstep-storage/lockstep/api/client/postmortem"
 	"github.com/lockstep-storage/lockstep/cmd/internal/cli/backup"
 	"github.com/lockstep-storage/lockstep/cmd/internal/cli/term"
+	"github.com/lockstep-storage/lockstep/fsm/explain"
 )
 
 func failoversCommand(a *term.App) *cobra.Command {
@@ -30,12 +31,16 @@ func failoversCommand(a *term.App) *cobra.Command {
 	all := term.Parent("failovers", "List, show, export, abort and watch failovers", a.MayBeStale(list),
 		a.MayBeStale(&cobra.Command{
 			Use: "show ID", Short: "Show a failover and the state of each member", Args: term.Arguments("ID"),
-			RunE: func(cmd *cobra.Command, args []string) error { return failoverShow(a, cmd, args[0]) },
+			RunE: a.Reading(func(ctx context.Context, c *client.Client, args []string) error {
+				return failoverShow(ctx, a, c, args[0])
+			}),
 		}),
 		failoverExportCommand(a),
 		a.TakesReason(&cobra.Command{
 			Use: "abort ID", Short: "Abort a failover that has not promoted anything yet", Args: term.Arguments("ID"),
-			RunE: func(cmd *cobra.Command, args []string) error { return failoverAbort(a, cmd, args[0]) },
+			RunE: a.Asking(func(ctx context.Context, c *client.Client, args []string) error {
+				return failoverAbort(ctx, a, c, args[0])
+			}),
 		}),
 		&cobra.Command{
 			Use: "watch ID", Short: "Wait for the end of a failover and show its progress", Args: term.Arguments("ID"),
@@ -109,18 +114,13 @@ func failoverList(a *term.App, cmd *cobra.Command, cluster string, limit int) er
 	return a.Show(list, func(w *term.Screen) {
 		t := term.Table{Header: []string{"ID", "CLUSTER", "FROM", "TO", "MODE", "PHASE", "REQUESTED", "TOOK"}}
 		for _, f := range list {
-			t.Add(f.ID, f.Subject(), f.From, f.Target, f.Mode, f.Phase, term.Clock(f.RequestedAt), duration(f))
+			t.Add(f.ID, f.Subject(), f.From, f.Target, f.Mode, f.Phase, term.Clock(f.RequestedAt), lasted(f.RequestedAt, f.FinishedAt))
 		}
 		term.PrintWithErrors(w, t, list, func(f client.Failover) (string, string) { return f.ID, f.Error })
 	})
 }
 
-func failoverShow(a *term.App, cmd *cobra.Command, id string) error {
-	c, ctx, cancel, err := a.Reader(cmd)
-	if err != nil {
-		return err
-	}
-	defer cancel()
+func failoverShow(ctx context.Context, a *term.App, c *client.Client, id string) error {
 	f, err := named(ctx, c, id)
 	if err != nil {
 		return err
@@ -139,7 +139,7 @@ func printFailover(w *term.Screen, f client.Failover) {
 	t.Add("attempt", fmt.Sprint(f.Attempt))
 	t.Add("executor", f.Executor)
 	t.Add("epoch", fmt.Sprint(f.Epoch))
-	stayed := term.Count(f.Results.NotFollowed(), "volume")
+	stayed := explain.Count(f.Results.NotFollowed(), "volume")
 	if n := f.Results.Unreplicated; n > 0 {
 		stayed += fmt.Sprintf(", %d of them without replication", n)
 	}
@@ -180,13 +180,9 @@ func printFailed(w *term.Screen, r client.FailoverResults) {
 	w.Table(volumes)
 }
 
-func failoverAbort(a *term.App, cmd *cobra.Command, id string) error {
-	c, ctx, cancel, err := a.Client(cmd)
+func failoverAbort(ctx context.Context, a *term.App, c *client.Client, id string) error {
+	id, err := fullID(ctx, c, id, term.ToChange)
 	if err != nil {
-		return err
-	}
-	defer cancel()
-	if id, err = fullID(ctx, c, id, term.ToChange); err != nil {
 		return err
 	}
 	f, err := c.AbortFailover(ctx, id)

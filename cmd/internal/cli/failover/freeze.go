@@ -15,18 +15,18 @@ import (
 func freezeCommand(a *term.App) *cobra.Command {
 	return a.TakesReason(&cobra.Command{
 		Use: "freeze CLUSTER|MEMBER", Short: "Reject changes to the volumes of a cluster", Args: term.Arguments("CLUSTER|MEMBER"),
-		RunE: func(cmd *cobra.Command, args []string) error {
-			return setFrozen(a, cmd, args[0], "frozen", true, (*client.Client).Freeze)
-		},
+		RunE: a.Asking(func(ctx context.Context, c *client.Client, args []string) error {
+			return setFrozen(ctx, a, c, args[0], "frozen", true, (*client.Client).Freeze)
+		}),
 	})
 }
 
 func thawCommand(a *term.App) *cobra.Command {
 	return a.TakesReason(&cobra.Command{
 		Use: "thaw CLUSTER|MEMBER", Short: "Accept changes to the volumes of a cluster again", Args: term.Arguments("CLUSTER|MEMBER"),
-		RunE: func(cmd *cobra.Command, args []string) error {
-			return setFrozen(a, cmd, args[0], "thawed", false, (*client.Client).Thaw)
-		},
+		RunE: a.Asking(func(ctx context.Context, c *client.Client, args []string) error {
+			return setFrozen(ctx, a, c, args[0], "thawed", false, (*client.Client).Thaw)
+		}),
 	})
 }
 
@@ -34,13 +34,8 @@ func thawCommand(a *term.App) *cobra.Command {
 // an operator who repeats the command, the cluster is as requested.
 //
 //nolint:revive // the flag is the wanted state
-func setFrozen(a *term.App, cmd *cobra.Command, name, done string, frozen bool, set func(*client.Client, context.Context, client.Subject) error) error {
-	c, ctx, cancel, err := a.Client(cmd)
-	if err != nil {
-		return err
-	}
-	defer cancel()
-	err = clusterOrHost(name, func(cluster, host string) error {
+func setFrozen(ctx context.Context, a *term.App, c *client.Client, name, done string, frozen bool, set func(*client.Client, context.Context, client.Subject) error) error {
+	err := clusterOrHost(name, func(cluster, host string) error {
 		return set(c, ctx, client.Subject{Cluster: cluster, Host: host})
 	})
 	refused, repeated := errors.AsType[*client.Error](err)

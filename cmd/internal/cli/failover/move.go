@@ -14,6 +14,7 @@ import (
 	"github.com/lockstep-storage/lockstep/api/client"
 	"github.com/lockstep-storage/lockstep/api/client/advice"
 	"github.com/lockstep-storage/lockstep/cmd/internal/cli/term"
+	"github.com/lockstep-storage/lockstep/fsm/explain"
 )
 
 // Results of a move, besides the final phases of a failover.
@@ -219,7 +220,7 @@ func (m *move) settle() {
 		m.Next = "lockstep cluster enable " + m.Cluster
 	}
 	if n := f.Results.Unreplicated; n > 0 && m.Why == "" {
-		m.Why = fmt.Sprintf("%s without replication stayed: lockstep failovers show %s", term.Count(n, "volume"), f.ID)
+		m.Why = fmt.Sprintf("%s without replication stayed: lockstep failovers show %s", explain.Count(n, "volume"), f.ID)
 	}
 }
 
@@ -281,7 +282,7 @@ func (m *move) findings() (all []string) {
 		}
 	}
 	if working > 0 && m.Mode == client.Forced && m.Group == "" {
-		all = append(all, fmt.Sprintf("site %s works, by the last report of %s", m.From, term.Count(working, "member")))
+		all = append(all, fmt.Sprintf("site %s works, by the last report of %s", m.From, explain.Count(working, "member")))
 	}
 	for _, c := range m.Plan.Checks {
 		switch {
@@ -354,5 +355,5 @@ func verdictOf(moves []*move) error {
 	for _, result := range slices.Sorted(maps.Keys(results)) {
 		parts = append(parts, fmt.Sprintf("%d %s", results[result], result))
 	}
-	return term.Exit(order[worst], fmt.Errorf("%d of %s not done: %s", bad, term.Count(len(moves), "cluster"), strings.Join(parts, ", ")))
+	return term.Exit(order[worst], fmt.Errorf("%d of %s not done: %s", bad, explain.Count(len(moves), "cluster"), strings.Join(parts, ", ")))
 }

@@ -16,15 +16,11 @@ func promiseCommand(a *term.App) *cobra.Command {
 	return term.Parent("promise", "Say how much a cluster may lose, and how often to drill", promiseSetCommand(a),
 		a.MayBeStale(&cobra.Command{
 			Use: "show CLUSTER", Short: "Show the promise of a cluster, and whether its sites keep it", Args: term.Arguments("CLUSTER"),
-			RunE: func(cmd *cobra.Command, args []string) error {
-				return health.ReadCluster(a, cmd, args[0], func(_ context.Context, _ *client.Client, cl client.Cluster) error { return showPromise(a, cl) })
-			},
+			RunE: health.ReadCluster(a, func(_ context.Context, _ *client.Client, cl client.Cluster) error { return showPromise(a, cl) }),
 		}),
 		a.TakesReason(&cobra.Command{
 			Use: "remove CLUSTER", Short: "Promise nothing, and start no more drills", Args: term.Arguments("CLUSTER"),
-			RunE: func(cmd *cobra.Command, args []string) error {
-				return changePromise(a, cmd, args[0], func(client.Terms) client.Terms { return client.Terms{} })
-			},
+			RunE: changePromise(a, func(client.Terms) client.Terms { return client.Terms{} }),
 		}),
 	)
 }
@@ -42,12 +38,12 @@ shows in status, in the plan of a failover, in the metrics and to webhooks.`,
 			if asked == (client.Terms{}) && !sampled {
 				return term.Usage("give --max-loss, --drill-every or --sample")
 			}
-			return changePromise(a, cmd, args[0], func(was client.Terms) client.Terms {
+			return changePromise(a, func(was client.Terms) client.Terms {
 				if sampled || asked.DrillEvery == "0" {
 					was.Sample = asked.Sample
 				}
 				return client.Terms{MaxLoss: cmp.Or(asked.MaxLoss, was.MaxLoss), DrillEvery: cmp.Or(asked.DrillEvery, was.DrillEvery), Sample: was.Sample}
-			})
+			})(cmd, args)
 		},
 	}
 	cmd.Flags().StringVar(&asked.MaxLoss, "max-loss", "", "the longest span of writes that a forced failover may lose, such as 5m")
@@ -56,20 +52,17 @@ shows in status, in the plan of a failover, in the metrics and to webhooks.`,
 	return a.TakesReason(cmd)
 }
 
-func changePromise(a *term.App, cmd *cobra.Command, name string, change func(client.Terms) client.Terms) error {
-	c, ctx, cancel, err := a.Client(cmd)
-	if err != nil {
-		return err
-	}
-	defer cancel()
-	cl, err := c.Cluster(ctx, name)
-	if err != nil {
-		return err
-	}
-	if cl, err = c.SetPromise(ctx, name, change(promiseOf(cl).Terms)); err != nil {
-		return err
-	}
-	return showPromise(a, cl)
+func changePromise(a *term.App, change func(client.Terms) client.Terms) func(*cobra.Command, []string) error {
+	return a.Asking(func(ctx context.Context, c *client.Client, args []string) error {
+		cl, err := c.Cluster(ctx, args[0])
+		if err != nil {
+			return err
+		}
+		if cl, err = c.SetPromise(ctx, args[0], change(promiseOf(cl).Terms)); err != nil {
+			return err
+		}
+		return showPromise(a, cl)
+	})
 }
 
 func promiseOf(cl client.Cluster) client.Promise {

@@ -88,33 +88,17 @@ func (k runKind) listCommand(a *term.App, show func(*term.Screen, []client.Run))
 	var cluster string
 	cmd := &cobra.Command{
 		Use: "list", Short: "List " + k.noun + "s, newest first", Args: cobra.NoArgs,
-		RunE: func(cmd *cobra.Command, _ []string) error {
-			list, err := k.all(a, cmd, cluster)
+		RunE: a.Reading(func(ctx context.Context, c *client.Client, _ []string) error {
+			list, err := term.Collect(k.list(c, ctx, cluster))
+			if err == nil && cluster != "" && len(list) == 0 { // the name may be misspelled
+				_, err = c.Cluster(ctx, cluster)
+			}
 			if err != nil {
 				return err
 			}
 			return a.Show(list, func(w *term.Screen) { show(w, list) })
-		},
+		}),
 	}
 	cmd.Flags().StringVar(&cluster, "cluster", "", "list only the "+k.noun+"s of this cluster")
 	return a.MayBeStale(cmd)
-}
-
-func (k runKind) all(a *term.App, cmd *cobra.Command, cluster string) ([]client.Run, error) {
-	c, ctx, cancel, err := a.Reader(cmd)
-	if err != nil {
-		return nil, err
-	}
-	defer cancel()
-	list := []client.Run{}
-	for r, err := range k.list(c, ctx, cluster) {
-		if err != nil {
-			return nil, err
-		}
-		list = append(list, r)
-	}
-	if cluster != "" && len(list) == 0 { // the name may be misspelled
-		_, err = c.Cluster(ctx, cluster)
-	}
-	return list, err
 }

@@ -11,6 +11,7 @@ import (
 	"github.com/lockstep-storage/lockstep/api/client/advice"
 	"github.com/lockstep-storage/lockstep/cmd/internal/cli/health"
 	"github.com/lockstep-storage/lockstep/cmd/internal/cli/term"
+	"github.com/lockstep-storage/lockstep/fsm/explain"
 )
 
 // journal follows a run, and prints a line for each change. A picture could not hold all servers.
@@ -143,7 +144,7 @@ func runVerdict(r client.Run) error {
 	case r.State == client.RunFailed:
 		return fmt.Errorf("run %s failed: %s", r.ID, cmp.Or(r.Error, "no reason was given"))
 	case n > 0:
-		return term.Exit(code, fmt.Errorf("%s may not work: see lockstep run show %s", term.Count(n, "server"), r.ID))
+		return term.Exit(code, fmt.Errorf("%s may not work: see lockstep run show %s", explain.Count(n, "server"), r.ID))
 	case r.State == client.RunStopped:
 		return term.Exit(code, fmt.Errorf("a step has failed: see lockstep run show %s", r.ID))
 	case r.State == client.RunCancelled:

@@ -16,6 +16,7 @@ import (
 	"github.com/lockstep-storage/lockstep/api/client/advice"
 	"github.com/lockstep-storage/lockstep/cmd/internal/cli/health"
 	"github.com/lockstep-storage/lockstep/cmd/internal/cli/term"
+	"github.com/lockstep-storage/lockstep/fsm/explain"
 )
 
 const (
@@ -182,7 +183,7 @@ func confirmMoves(a *term.App, site string, moves []*move, f failoverFlags) erro
 	warning, needed := advice.ServerStakes(f.run), f.run.Servers && a.CanAsk()
 	if f.mode == client.Forced {
 		needed = true
-		warning = append(warning, fmt.Sprintf("A forced failover of %s presumes site %s lost:", term.Count(due, "cluster"), site),
+		warning = append(warning, fmt.Sprintf("A forced failover of %s presumes site %s lost:", explain.Count(due, "cluster"), site),
 			"what has not been replicated yet stays behind.")
 	}
 	if f.consent == (term.Consent{}) && (!needed || due == 0) {

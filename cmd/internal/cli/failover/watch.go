@@ -13,6 +13,8 @@ import (
 	"github.com/lockstep-storage/lockstep/api/client"
 	"github.com/lockstep-storage/lockstep/api/client/advice"
 	"github.com/lockstep-storage/lockstep/cmd/internal/cli/term"
+	"github.com/lockstep-storage/lockstep/cmd/internal/ticks"
+	"github.com/lockstep-storage/lockstep/fsm/explain"
 )
 
 // watch shows a failover until it ends, and returns the outcome as an error with an exit
@@ -62,7 +64,7 @@ func printEnd(w *term.Screen, f client.Failover) {
 		return
 	}
 	when := ""
-	if took := duration(f); took != "" {
+	if took := lasted(f.RequestedAt, f.FinishedAt); took != "" {
 		when = fmt.Sprintf(", at %s, after %s", term.Clock(f.FinishedAt), took)
 	}
 	w.Printf("%s switched to %s, epoch %d%s\n", f.Subject(), f.Target, f.Epoch, when)
@@ -83,14 +85,6 @@ func printLoss(w *term.Screen, f client.Failover) {
 	default:
 		w.Printf("lost: up to %s of writes before %s, and any since at %s\n", f.Contact.Lag, term.Clock(f.Contact.At), f.From)
 	}
-}
-
-// duration returns how long a failover took, or "" if it has not ended.
-func duration(f client.Failover) string {
-	if f.FinishedAt.IsZero() {
-		return ""
-	}
-	return advice.Duration(f.FinishedAt.Sub(f.RequestedAt))
 }
 
 // verdict returns an error for a failover that ended anything but completely.
@@ -114,7 +108,7 @@ func verdict(f client.Failover) error {
 func laggards(f client.Failover) string {
 	var parts []string
 	if f.Results.Failed > 0 {
-		parts = append(parts, term.Count(f.Results.Failed, "volume")+firstFailed(f))
+		parts = append(parts, explain.Count(f.Results.Failed, "volume")+firstFailed(f))
 	}
 	for _, m := range f.Members {
 		if m.Stayed() {
@@ -139,15 +133,8 @@ func watchingLeader(ctx context.Context, c *client.Client, warn func(reason []st
 	ctx, cancel := context.WithCancel(ctx)
 	var wg sync.WaitGroup
 	wg.Go(func() {
-		ticker := time.NewTicker(leaderCheck)
-		defer ticker.Stop()
 		var last []string
-		for {
-			select {
-			case <-ticker.C:
-			case <-ctx.Done():
-				return
-			}
+		for range ticks.Every(ctx, leaderCheck) {
 			if now := whyNoLeader(ctx, c); !slices.Equal(now, last) && ctx.Err() == nil {
 				last = now
 				warn(now)

@@ -18,19 +18,15 @@ func clusterCommand(a *term.App) *cobra.Command {
 	return term.Parent("cluster", "List, show, enable, disable, adopt and remove clusters",
 		a.MayBeStale(&cobra.Command{
 			Use: "list", Short: "List the clusters", Args: cobra.NoArgs,
-			RunE: func(cmd *cobra.Command, _ []string) error { return clusterList(a, cmd) },
+			RunE: a.Reading(func(ctx context.Context, c *client.Client, _ []string) error { return clusterList(ctx, a, c) }),
 		}),
 		a.MayBeStale(&cobra.Command{
 			Use: "show CLUSTER", Short: "Show a cluster's committed state and its members' reports", Args: term.Arguments("CLUSTER"),
-			RunE: func(cmd *cobra.Command, args []string) error { return clusterShow(a, cmd, args[0]) },
+			RunE: clusterShow(a),
 		}),
 		a.TakesReason(&cobra.Command{
 			Use: "enable CLUSTER", Short: "Let a cluster take new volumes, snapshots and extensions", Args: term.Arguments("CLUSTER"),
-			RunE: func(cmd *cobra.Command, args []string) error {
-				return a.Change(cmd, "enabled "+args[0], func(c *client.Client) error {
-					return c.EnableCluster(cmd.Context(), args[0])
-				})
-			},
+			RunE: a.Changing("enabled %s", (*client.Client).EnableCluster),
 		}),
 		clusterDisableCommand(a),
 		clusterAdoptCommand(a),
@@ -42,22 +38,15 @@ func clusterDisableCommand(a *term.App) *cobra.Command {
 	var reason string
 	cmd := &cobra.Command{
 		Use: "disable CLUSTER", Short: "Give a cluster no new volumes, snapshots or extensions", Args: term.Arguments("CLUSTER"),
-		RunE: func(cmd *cobra.Command, args []string) error {
-			return a.Change(cmd, "disabled "+args[0], func(c *client.Client) error {
-				return c.DisableCluster(cmd.Context(), args[0], reason)
-			})
-		},
+		RunE: a.Changing("disabled %s", func(c *client.Client, ctx context.Context, name string) error {
+			return c.DisableCluster(ctx, name, reason)
+		}),
 	}
 	cmd.Flags().StringVar(&reason, "reason", "", "reason to record")
 	return cmd
 }
 
-func clusterList(a *term.App, cmd *cobra.Command) error {
-	c, ctx, cancel, err := a.Reader(cmd)
-	if err != nil {
-		return err
-	}
-	defer cancel()
+func clusterList(ctx context.Context, a *term.App, c *client.Client) error {
 	clusters, err := c.Clusters(ctx)
 	if err != nil {
 		return err
@@ -72,22 +61,19 @@ func clusterList(a *term.App, cmd *cobra.Command) error {
 	})
 }
 
-// ReadCluster asks for a cluster, and calls show while the client may still be used.
-func ReadCluster(a *term.App, cmd *cobra.Command, name string, show func(context.Context, *client.Client, client.Cluster) error) error {
-	c, ctx, cancel, err := a.Reader(cmd)
-	if err != nil {
-		return err
-	}
-	defer cancel()
-	cl, err := c.Cluster(ctx, name)
-	if err != nil {
-		return err
-	}
-	return show(ctx, c, cl)
+// ReadCluster returns a command's RunE, which reads the cluster of its first argument for show.
+func ReadCluster(a *term.App, show func(context.Context, *client.Client, client.Cluster) error) func(*cobra.Command, []string) error {
+	return a.Reading(func(ctx context.Context, c *client.Client, args []string) error {
+		cl, err := c.Cluster(ctx, args[0])
+		if err != nil {
+			return err
+		}
+		return show(ctx, c, cl)
+	})
 }
 
-func clusterShow(a *term.App, cmd *cobra.Command, name string) error {
-	return ReadCluster(a, cmd, name, func(ctx context.Context, c *client.Client, cl client.Cluster) error {
+func clusterShow(a *term.App) func(*cobra.Command, []string) error {
+	return ReadCluster(a, func(ctx context.Context, c *client.Client, cl client.Cluster) error {
 		return a.Show(cl, func(w *term.Screen) {
 			q, _ := askQuorum(ctx, c) // if a policy hides the nodes, the cluster's own steps remain
 			printCluster(w, cl, q)
@@ -155,19 +141,14 @@ func clusterAdoptCommand(a *term.App) *cobra.Command {
 	var ok term.Consent
 	cmd := &cobra.Command{
 		Use: "adopt CLUSTER", Short: "Adopt the state of storage that is ahead of the log", Args: term.Arguments("CLUSTER"),
-		RunE: func(cmd *cobra.Command, args []string) error { return adopt(a, cmd, args[0], ok) },
+		RunE: a.Asking(func(ctx context.Context, c *client.Client, args []string) error { return adopt(ctx, a, c, args[0], ok) }),
 	}
 	ok.Register(cmd)
 	return a.TakesReason(cmd)
 }
 
 // adopt shows what the storage reports, and commits it after a confirmation.
-func adopt(a *term.App, cmd *cobra.Command, name string, ok term.Consent) error {
-	c, ctx, cancel, err := a.Client(cmd)
-	if err != nil {
-		return err
-	}
-	defer cancel()
+func adopt(ctx context.Context, a *term.App, c *client.Client, name string, ok term.Consent) error {
 	cl, err := c.Cluster(ctx, name)
 	if err != nil {
 		return err

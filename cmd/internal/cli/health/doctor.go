@@ -4,7 +4,6 @@ import (
 	"archive/tar"
 	"cmp"
 	"compress/gzip"
-	"context"
 	"crypto/tls"
 	"encoding/json"
 	"errors"
@@ -98,9 +97,7 @@ func ownHealth(a *term.App, cmd *cobra.Command, cfg config.Config) (*health, err
 		return nil, err
 	}
 	defer cancel()
-	cmd.SetContext(ctx)
-	defer cmd.SetContext(context.WithoutCancel(ctx))
-	h, err := gatherHealth(a, cmd, c)
+	h, err := gatherHealth(ctx, a, c)
 	if err != nil {
 		return nil, err
 	}

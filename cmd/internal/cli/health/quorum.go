@@ -1,6 +1,7 @@
 package health
 
 import (
+	"context"
 	"fmt"
 	"slices"
 	"strings"
@@ -11,6 +12,7 @@ import (
 	"github.com/lockstep-storage/lockstep/api/client/advice"
 	"github.com/lockstep-storage/lockstep/cmd/internal/cli/nodes"
 	"github.com/lockstep-storage/lockstep/cmd/internal/cli/term"
+	"github.com/lockstep-storage/lockstep/fsm/explain"
 )
 
 func quorumCommand(a *term.App) *cobra.Command {
@@ -20,14 +22,14 @@ func quorumCommand(a *term.App) *cobra.Command {
 		Long: `Tell whether a leader, and for each cluster a member and its storage, would remain
 without a site. The site is the name in the nodes' configuration, or the name of a
 node. Nothing is changed. If something would stop, the exit code is 9.`,
-		RunE: func(cmd *cobra.Command, _ []string) error { return simulateLoss(a, cmd, site) },
+		RunE: a.Reading(func(ctx context.Context, c *client.Client, _ []string) error { return simulateLoss(ctx, a, c, site) }),
 	}
 	simulate.Flags().StringVar(&site, "lose", "", "site or node to lose (required)")
 	_ = simulate.MarkFlagRequired("lose") // the flag exists
 	return term.Parent("quorum", "Show what the loss of each site would stop",
 		a.MayBeStale(&cobra.Command{
 			Use: "show", Short: "Show what the loss of each site would stop", Args: cobra.NoArgs,
-			RunE: func(cmd *cobra.Command, _ []string) error { return quorumShow(a, cmd) },
+			RunE: a.Reading(func(ctx context.Context, c *client.Client, _ []string) error { return quorumShow(ctx, a, c) }),
 		}),
 		simulate,
 	)
@@ -41,12 +43,7 @@ func printRules(w *term.Screen, r client.AutopilotRules) {
 	w.Printf("\nvoters                  at most %d\nspares take over votes  after %s\ndead nodes are removed  %s\n", r.Voters, r.ReplaceVoterAfter, when)
 }
 
-func quorumShow(a *term.App, cmd *cobra.Command) error {
-	c, ctx, cancel, err := a.Reader(cmd)
-	if err != nil {
-		return err
-	}
-	defer cancel()
+func quorumShow(ctx context.Context, a *term.App, c *client.Client) error {
 	clusters, err := c.AllClusters(ctx, client.Linearizable)
 	if err != nil {
 		return err
@@ -76,12 +73,7 @@ func quorumShow(a *term.App, cmd *cobra.Command) error {
 	})
 }
 
-func simulateLoss(a *term.App, cmd *cobra.Command, site string) error {
-	c, ctx, cancel, err := a.Reader(cmd)
-	if err != nil {
-		return err
-	}
-	defer cancel()
+func simulateLoss(ctx context.Context, a *term.App, c *client.Client, site string) error {
 	clusters, err := c.AllClusters(ctx, client.Linearizable)
 	if err != nil {
 		return err
@@ -103,7 +95,7 @@ func simulateLoss(a *term.App, cmd *cobra.Command, site string) error {
 		for _, cl := range l.Clusters {
 			t.Add(cl.Name, strings.Join(cl.Members, ","), strings.Join(cl.Storage, ","), cl.Problem)
 		}
-		w.Printf("%d of %s left without %s, and a leader needs %d.\n\n", l.Left, term.Count(l.Voters, "voter"), site, q.Needed)
+		w.Printf("%d of %s left without %s, and a leader needs %d.\n\n", l.Left, explain.Count(l.Voters, "voter"), site, q.Needed)
 		w.Table(t)
 	})
 	if err != nil || l.Survives {

@@ -2,6 +2,7 @@ package health
 
 import (
 	"cmp"
+	"context"
 	"fmt"
 	"slices"
 
@@ -16,7 +17,7 @@ func siteCommand(a *term.App) *cobra.Command {
 	return term.Parent("site", "List and forget the storage of each site",
 		a.MayBeStale(&cobra.Command{
 			Use: "list", Short: "List the storage bound to each site", Args: cobra.NoArgs,
-			RunE: func(cmd *cobra.Command, _ []string) error { return siteList(a, cmd) },
+			RunE: a.Reading(func(ctx context.Context, c *client.Client, _ []string) error { return siteList(ctx, a, c) }),
 		}),
 		siteForgetCommand(a),
 	)
@@ -31,22 +32,17 @@ func siteForgetCommand(a *term.App) *cobra.Command {
 			if err := a.Confirm(ok, args[1], "forgetting a site", warning); err != nil {
 				return err
 			}
-			done := "forgot site " + args[1] + " of " + args[0] + ": restart the agent of each member with the new storage; the first one binds the site anew"
-			return a.Change(cmd, done, func(c *client.Client) error {
-				return c.ForgetSite(cmd.Context(), args[0], args[1])
-			})
+			done := "forgot site " + args[1] + " of %s: restart the agent of each member with the new storage; the first one binds the site anew"
+			return a.Changing(done, func(c *client.Client, ctx context.Context, cluster string) error {
+				return c.ForgetSite(ctx, cluster, args[1])
+			})(cmd, args)
 		},
 	}
 	ok.Register(cmd)
 	return a.TakesReason(cmd)
 }
 
-func siteList(a *term.App, cmd *cobra.Command) error {
-	c, ctx, cancel, err := a.Reader(cmd)
-	if err != nil {
-		return err
-	}
-	defer cancel()
+func siteList(ctx context.Context, a *term.App, c *client.Client) error {
 	clusters, err := c.AllClusters(ctx, client.Linearizable)
 	if err != nil {
 		return err

@@ -34,14 +34,8 @@ type health struct {
 func statusCommand(a *term.App) *cobra.Command {
 	return a.MayBeStale(&cobra.Command{
 		Use: "status", Short: "Show the health of the deployment", Args: cobra.NoArgs,
-		RunE: func(cmd *cobra.Command, _ []string) error {
-			c, ctx, cancel, err := a.Client(cmd)
-			if err != nil {
-				return err
-			}
-			defer cancel()
-			cmd.SetContext(ctx)
-			h, err := gatherHealth(a, cmd, c)
+		RunE: a.Asking(func(ctx context.Context, c *client.Client, _ []string) error {
+			h, err := gatherHealth(ctx, a, c)
 			if err != nil {
 				return err
 			}
@@ -49,14 +43,13 @@ func statusCommand(a *term.App) *cobra.Command {
 				return err
 			}
 			return h.without.Exit()
-		},
+		}),
 	})
 }
 
 // gatherHealth collects the status of the node that answers. If that node cannot reach a
 // leader, the result holds the node's own, possibly stale, state and says why.
-func gatherHealth(a *term.App, cmd *cobra.Command, c *client.Client) (health, error) {
-	ctx := cmd.Context()
+func gatherHealth(ctx context.Context, a *term.App, c *client.Client) (health, error) {
 	h := health{Failovers: []client.Failover{}}
 	var err error
 	if h.Status, err = c.Status(ctx); err != nil {

@@ -8,6 +8,7 @@ import (
 
 	"github.com/lockstep-storage/lockstep/cmd/internal/audit"
 	"github.com/lockstep-storage/lockstep/cmd/internal/cli/term"
+	"github.com/lockstep-storage/lockstep/fsm/explain"
 )
 
 func auditCommand(a *term.App) *cobra.Command {
@@ -92,7 +93,7 @@ func auditVerify(a *term.App, dir, export string) error {
 		return err
 	}
 	if len(report.Problems) > 0 {
-		return fmt.Errorf("%s: the records are not as the node wrote them: %s", dir, term.Count(len(report.Problems), "problem"))
+		return fmt.Errorf("%s: the records are not as the node wrote them: %s", dir, explain.Count(len(report.Problems), "problem"))
 	}
 	if out.Export == nil {
 		return nil
@@ -105,7 +106,7 @@ func (v verified) print(w *term.Screen) {
 		w.Line(p.String())
 	}
 	if v.Dropped > 0 {
-		w.Printf("The node could not write %s. Its log has them.\n", term.Count(v.Dropped, "record"))
+		w.Printf("The node could not write %s. Its log has them.\n", explain.Count(v.Dropped, "record"))
 	}
 	for _, number := range v.Unclean {
 		w.Printf("Records may be missing before record %d: the node had stopped without closing its files. Look in its log.\n", number)
@@ -114,10 +115,10 @@ func (v verified) print(w *term.Screen) {
 		w.Line("The last records may be missing: the node has stopped without closing its files. Look in its log.")
 	}
 	if v.Records == 0 {
-		w.Printf("no records in %s\n", term.Count(v.Files, "file"))
+		w.Printf("no records in %s\n", explain.Count(v.Files, "file"))
 		return
 	}
-	w.Printf("%s in %s: %d to %d, last hash %s\n", term.Count(v.Records, "record"), term.Count(v.Files, "file"), v.First, v.Last, v.LastHash)
+	w.Printf("%s in %s: %d to %d, last hash %s\n", explain.Count(v.Records, "record"), explain.Count(v.Files, "file"), v.First, v.Last, v.LastHash)
 	if v.Export != nil && v.Export.Genuine {
 		v.Export.print(w)
 	}

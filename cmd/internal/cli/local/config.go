@@ -11,6 +11,7 @@ import (
 	"github.com/lockstep-storage/lockstep/cmd/internal/agent"
 	"github.com/lockstep-storage/lockstep/cmd/internal/cli/term"
 	"github.com/lockstep-storage/lockstep/cmd/internal/config"
+	"github.com/lockstep-storage/lockstep/fsm/explain"
 )
 
 func configCommand(a *term.App) *cobra.Command {
@@ -33,7 +34,7 @@ the files must belong to that user or to root.`,
 				}
 				v := validated{Valid: true, File: args[0], Node: cfg.Node, Deployment: cfg.Deployment, Backends: len(cfg.Backends)}
 				return a.Show(v, func(w *term.Screen) {
-					w.Printf("%s is valid: node %s of deployment %s, %s\n", v.File, v.Node, v.Deployment, term.Count(v.Backends, "backend"))
+					w.Printf("%s is valid: node %s of deployment %s, %s\n", v.File, v.Node, v.Deployment, explain.Count(v.Backends, "backend"))
 				})
 			},
 		},

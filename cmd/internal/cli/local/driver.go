@@ -20,6 +20,7 @@ import (
 	"github.com/lockstep-storage/lockstep/driverhost/file"
 	"github.com/lockstep-storage/lockstep/driverhost/process"
 	"github.com/lockstep-storage/lockstep/driverhost/verify"
+	"github.com/lockstep-storage/lockstep/fsm/explain"
 	"github.com/lockstep-storage/lockstep/raftnode"
 )
 
@@ -150,7 +151,7 @@ func confirmVerify(ctx context.Context, a *term.App, c term.Consent, cfg config.
 	if err != nil || volumes == 0 {
 		return nil //nolint:nilerr // the checks show what is wrong
 	}
-	warning := fmt.Sprintf("The storage of backend %s holds %s. The checks may fail them over and lose them.", backend, term.Count(volumes, "volume"))
+	warning := fmt.Sprintf("The storage of backend %s holds %s. The checks may fail them over and lose them.", backend, explain.Count(volumes, "volume"))
 	return a.Confirm(c, backend, "checking a driver on storage with volumes", warning)
 }
 
@@ -211,7 +212,7 @@ func showVerified(a *term.App, results []verify.Result) error {
 	for _, r := range results {
 		counts[r.Outcome]++
 	}
-	summary := fmt.Sprintf("%s: %d passed, %d failed, %d skipped", term.Count(len(results), "check"), counts[verify.Passed], counts[verify.Failed], counts[verify.Skipped])
+	summary := fmt.Sprintf("%s: %d passed, %d failed, %d skipped", explain.Count(len(results), "check"), counts[verify.Passed], counts[verify.Failed], counts[verify.Skipped])
 	err := a.Show(results, func(w *term.Screen) {
 		w.Printf("\n%s\n", summary)
 	})

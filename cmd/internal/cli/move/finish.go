@@ -11,6 +11,7 @@ import (
 
 	"github.com/lockstep-storage/lockstep/api/client"
 	"github.com/lockstep-storage/lockstep/cmd/internal/cli/term"
+	"github.com/lockstep-storage/lockstep/fsm/explain"
 )
 
 // freshFor is how long a dump can finish an import. An older one may be from a rehearsal, and
@@ -85,7 +86,7 @@ func (f finish) confirm(consent term.Consent) error {
 		return refused("this dump of %s is over an hour old, and Cinder may have run since: read the stopped Cinder again", term.Clock(f.source.At))
 	}
 	return f.app.Confirm(consent, f.status.Deployment, "finishing an import",
-		fmt.Sprintf("Deployment %s takes over %s, as Cinder had them at %s.", f.status.Deployment, term.Count(f.summary.Volumes, "volume"), term.Clock(f.source.At)),
+		fmt.Sprintf("Deployment %s takes over %s, as Cinder had them at %s.", f.status.Deployment, explain.Count(f.summary.Volumes, "volume"), term.Clock(f.source.At)),
 		"Cinder must not have run since then, and must stay stopped.")
 }
 
@@ -168,5 +169,5 @@ func (f finish) report() error {
 		return err
 	}
 	return fmt.Errorf("the deployment stays shut because of %s: mend the storage or Cinder and repeat this with a new dump, add --accept-findings, or stop the nodes and start Cinder",
-		term.Count(len(f.summary.Findings), "finding"))
+		explain.Count(len(f.summary.Findings), "finding"))
 }

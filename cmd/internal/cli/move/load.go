@@ -10,6 +10,7 @@ import (
 	"github.com/lockstep-storage/lockstep/cmd/internal/cli/term"
 	"github.com/lockstep-storage/lockstep/cmd/internal/move/convert"
 	"github.com/lockstep-storage/lockstep/cmd/internal/move/plan"
+	"github.com/lockstep-storage/lockstep/fsm/explain"
 )
 
 // loaded is a dump that was found whole, as records.
@@ -63,5 +64,5 @@ func obstructed(obstacles []plan.Finding) error {
 		codes = append(codes, string(f.Code))
 	}
 	return term.Exit(term.ExitRefused, fmt.Errorf("the move has %s (%s), and nothing has changed: follow each remedy, then make a new dump",
-		term.Count(len(codes), "obstacle"), strings.Join(codes, ", ")))
+		explain.Count(len(codes), "obstacle"), strings.Join(codes, ", ")))
 }

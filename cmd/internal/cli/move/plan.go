@@ -10,6 +10,7 @@ import (
 	"github.com/lockstep-storage/lockstep/cmd/internal/cli/term"
 	"github.com/lockstep-storage/lockstep/cmd/internal/move/plan"
 	"github.com/lockstep-storage/lockstep/fsm"
+	"github.com/lockstep-storage/lockstep/fsm/explain"
 )
 
 // showPlan prints the plan of a dump. Only what stops an early pass is an error, because most
@@ -116,15 +117,15 @@ func planContents(p *plan.Plan) string {
 	var counts []string
 	for _, kind := range []fsm.RecordKind{fsm.RecordVolume, fsm.RecordSnapshot, fsm.RecordAttachment} {
 		n := p.Records[string(kind)]
-		counts, others = append(counts, term.Count(n, string(kind))), others-n
+		counts, others = append(counts, explain.Count(n, string(kind))), others-n
 	}
-	text := fmt.Sprintf("Cinder (%s) at %s. To move: %s and %s.", p.Release, term.Clock(p.At), strings.Join(counts, ", "), term.Count(others, "other record"))
+	text := fmt.Sprintf("Cinder (%s) at %s. To move: %s and %s.", p.Release, term.Clock(p.At), strings.Join(counts, ", "), explain.Count(others, "other record"))
 	unplaced := p.Records[string(fsm.RecordVolume)]
 	for _, b := range p.Backends {
 		unplaced -= b.Volumes
 	}
 	if unplaced > 0 {
-		text += fmt.Sprintf(" %s never reached a backend.", term.Count(unplaced, "volume"))
+		text += fmt.Sprintf(" %s never reached a backend.", explain.Count(unplaced, "volume"))
 	}
 	return text
 }

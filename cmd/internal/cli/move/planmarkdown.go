@@ -5,6 +5,7 @@ import (
 
 	"github.com/lockstep-storage/lockstep/cmd/internal/cli/term"
 	"github.com/lockstep-storage/lockstep/cmd/internal/move/plan"
+	"github.com/lockstep-storage/lockstep/fsm/explain"
 )
 
 // printMarkdown prints a plan for a ticket. It has no table, because a bar ends a cell even inside code.
@@ -12,7 +13,7 @@ func printMarkdown(w *term.Screen, p *plan.Plan) {
 	w.Printf("# Moving from Cinder to Lockstep\n\n**%s**\n\n%s\n\n## Backends\n\n", planVerdict(p), planContents(p))
 	for _, b := range p.Backends {
 		w.Printf("- %s becomes the cluster %s, at site %s: %s, %s\n",
-			codeSpan(b.Cinder), codeSpan(b.Cluster), codeSpan(b.Site), term.Count(b.Services, "service"), term.Count(b.Volumes, "volume"))
+			codeSpan(b.Cinder), codeSpan(b.Cluster), codeSpan(b.Site), explain.Count(b.Services, "service"), explain.Count(b.Volumes, "volume"))
 	}
 	for _, c := range chaptersOf(p.Findings) {
 		w.Printf("\n## %s\n", c.title)

@@ -8,6 +8,7 @@ import (
 	"github.com/lockstep-storage/lockstep/api/client"
 	"github.com/lockstep-storage/lockstep/cmd/internal/cli/term"
 	"github.com/lockstep-storage/lockstep/fsm"
+	"github.com/lockstep-storage/lockstep/fsm/explain"
 )
 
 // findingsShown is how many findings a table lists.
@@ -87,11 +88,11 @@ func (s *summary) print(w *term.Screen) {
 		t.Add(k.Kind, strconv.Itoa(k.Added), strconv.Itoa(k.Updated), strconv.Itoa(k.Dropped), strconv.Itoa(k.Unchanged))
 	}
 	w.Table(t)
-	w.Printf("\n%s, digest %.16s\n", term.Count(s.Records, "record"), s.Digest)
+	w.Printf("\n%s, digest %.16s\n", explain.Count(s.Records, "record"), s.Digest)
 	for _, c := range s.Checks {
-		w.Say(fmt.Sprintf("%s: %s at the storage.", c.Cluster, term.Count(c.Findings, "finding")))
+		w.Say(fmt.Sprintf("%s: %s at the storage.", c.Cluster, explain.Count(c.Findings, "finding")))
 		if c.OutOfReach > 0 {
-			w.Say(fmt.Sprintf("%s: not checked: %s that a failover has left at another site", c.Cluster, term.Count(c.OutOfReach, "volume")))
+			w.Say(fmt.Sprintf("%s: not checked: %s that a failover has left at another site", c.Cluster, explain.Count(c.OutOfReach, "volume")))
 		}
 		if c.Unchecked != "" {
 			w.Say(fmt.Sprintf("%s: not checked: %s", c.Cluster, c.Unchecked))

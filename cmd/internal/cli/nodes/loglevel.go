@@ -1,6 +1,7 @@
 package nodes
 
 import (
+	"context"
 	"fmt"
 	"slices"
 	"strings"
@@ -16,7 +17,7 @@ func logLevelCommand(a *term.App) *cobra.Command {
 	var server string
 	list := &cobra.Command{
 		Use: "list", Short: "List the log levels of the nodes", Args: cobra.NoArgs,
-		RunE: func(cmd *cobra.Command, _ []string) error { return logLevelList(a, cmd, server) },
+		RunE: a.Reading(func(ctx context.Context, c *client.Client, _ []string) error { return logLevelList(ctx, a, c, server) }),
 	}
 	set := &cobra.Command{
 		Use: "set LEVEL", Short: "Set the log level of the nodes until they restart", Args: term.Arguments("LEVEL"),
@@ -28,9 +29,9 @@ configuration again.`,
 			if !slices.Contains(config.LogLevels(), level) {
 				return term.Usage("LEVEL %q: must be one of %s", args[0], strings.Join(config.LogLevels(), ", "))
 			}
-			return a.Change(cmd, "set to "+level, func(c *client.Client) error {
-				return c.SetLogLevel(cmd.Context(), strings.ToUpper(level), server)
-			})
+			return a.Changing("set to "+level, func(c *client.Client, ctx context.Context, _ string) error {
+				return c.SetLogLevel(ctx, strings.ToUpper(level), server)
+			})(cmd, args)
 		},
 	}
 	for _, cmd := range []*cobra.Command{list, set} {
@@ -40,12 +41,7 @@ configuration again.`,
 	return term.Parent("log-level", "List and set the log levels of the nodes", list, a.TakesReason(set))
 }
 
-func logLevelList(a *term.App, cmd *cobra.Command, server string) error {
-	c, ctx, cancel, err := a.Reader(cmd)
-	if err != nil {
-		return err
-	}
-	defer cancel()
+func logLevelList(ctx context.Context, a *term.App, c *client.Client, server string) error {
 	levels, err := c.LogLevels(ctx, server)
 	if err != nil {
 		return err

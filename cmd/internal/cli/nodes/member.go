@@ -2,6 +2,7 @@ package nodes
 
 import (
 	"cmp"
+	"context"
 
 	"github.com/spf13/cobra"
 
@@ -13,37 +14,26 @@ func memberCommand(a *term.App) *cobra.Command {
 	var reason string
 	disable := &cobra.Command{
 		Use: "disable MEMBER", Short: "Give a member no new volumes", Args: term.Arguments("MEMBER"),
-		RunE: func(cmd *cobra.Command, args []string) error {
-			return a.Change(cmd, "disabled "+args[0], func(c *client.Client) error {
-				return c.DisableService(cmd.Context(), args[0], reason)
-			})
-		},
+		RunE: a.Changing("disabled %s", func(c *client.Client, ctx context.Context, name string) error {
+			return c.DisableService(ctx, name, reason)
+		}),
 	}
 	disable.Flags().StringVar(&reason, "reason", "", "reason to record")
 	return term.Parent("member", "List, enable, disable and remove members of clusters",
 		a.MayBeStale(&cobra.Command{
 			Use: "list", Short: "List the members of all clusters", Args: cobra.NoArgs,
-			RunE: func(cmd *cobra.Command, _ []string) error { return memberList(a, cmd) },
+			RunE: a.Reading(func(ctx context.Context, c *client.Client, _ []string) error { return memberList(ctx, a, c) }),
 		}),
 		a.TakesReason(&cobra.Command{
 			Use: "enable MEMBER", Short: "Let a member take new volumes", Args: term.Arguments("MEMBER"),
-			RunE: func(cmd *cobra.Command, args []string) error {
-				return a.Change(cmd, "enabled "+args[0], func(c *client.Client) error {
-					return c.EnableService(cmd.Context(), args[0])
-				})
-			},
+			RunE: a.Changing("enabled %s", (*client.Client).EnableService),
 		}),
 		disable,
 		memberRemoveCommand(a),
 	)
 }
 
-func memberList(a *term.App, cmd *cobra.Command) error {
-	c, ctx, cancel, err := a.Reader(cmd)
-	if err != nil {
-		return err
-	}
-	defer cancel()
+func memberList(ctx context.Context, a *term.App, c *client.Client) error {
 	services, err := c.Services(ctx)
 	if err != nil {
 		return err

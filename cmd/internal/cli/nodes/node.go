@@ -2,6 +2,7 @@ package nodes
 
 import (
 	"cmp"
+	"context"
 	"fmt"
 	"slices"
 	"time"
@@ -17,7 +18,7 @@ func nodeCommand(a *term.App) *cobra.Command {
 	return term.Parent("node", "List, add and remove nodes, move votes and leadership",
 		a.MayBeStale(&cobra.Command{
 			Use: "list", Short: "List the nodes", Args: cobra.NoArgs,
-			RunE: func(cmd *cobra.Command, _ []string) error { return nodeList(a, cmd) },
+			RunE: a.Reading(func(ctx context.Context, c *client.Client, _ []string) error { return nodeList(ctx, a, c) }),
 		}),
 		nodeAddCommand(a),
 		nodeTransferCommand(a),
@@ -55,12 +56,7 @@ Nodes that find each other by gossip need no such command.`,
 // waits until that has joined.
 const addTimeout = time.Minute
 
-func nodeList(a *term.App, cmd *cobra.Command) error {
-	c, ctx, cancel, err := a.Reader(cmd)
-	if err != nil {
-		return err
-	}
-	defer cancel()
+func nodeList(ctx context.Context, a *term.App, c *client.Client) error {
 	peers, err := c.Peers(ctx)
 	if err != nil {
 		return err
@@ -113,7 +109,7 @@ one, it needs --yes only if the node still answers.`,
 			if err := confirmPeerRemoval(a, cmd, ok, args[0]); err != nil {
 				return err
 			}
-			return a.Change(cmd, "removed "+args[0], func(c *client.Client) error { return c.RemovePeer(cmd.Context(), args[0]) })
+			return a.Changing("removed %s", (*client.Client).RemovePeer)(cmd, args)
 		},
 	}
 	ok.Register(cmd)

@@ -1,6 +1,7 @@
 package nodes
 
 import (
+	"context"
 	"fmt"
 	"slices"
 	"strconv"
@@ -20,18 +21,13 @@ func operatorCommand(a *term.App) *cobra.Command {
 		Use: "get", Short: "Show the rules for votes and nodes", Args: cobra.NoArgs,
 		Long: `Show by which rules the leader changes the votes and nodes, and where each rule comes
 from: operators have set it for all nodes, or the configuration of the leading node has it.`,
-		RunE: func(cmd *cobra.Command, _ []string) error {
-			c, ctx, cancel, err := a.Reader(cmd)
-			if err != nil {
-				return err
-			}
-			defer cancel()
+		RunE: a.Reading(func(ctx context.Context, c *client.Client, _ []string) error {
 			rules, err := c.Autopilot(ctx)
 			if err != nil {
 				return err
 			}
 			return showAutopilot(a, rules)
-		},
+		}),
 	}
 	return term.Parent("operator", "Manage how the nodes run together",
 		term.Parent("autopilot", "Show and set the rules for votes and nodes", get, autopilotSetCommand(a)))

@@ -1,6 +1,7 @@
 package nodes
 
 import (
+	"context"
 	"fmt"
 	"slices"
 
@@ -14,18 +15,13 @@ func upgradeCommand(a *term.App) *cobra.Command {
 	return term.Parent("upgrade", "Show and finalize an upgrade of the nodes",
 		a.MayBeStale(&cobra.Command{
 			Use: "status", Short: "Show what each node reads, and what can be finalized", Args: cobra.NoArgs,
-			RunE: func(cmd *cobra.Command, _ []string) error {
-				c, ctx, cancel, err := a.Reader(cmd)
-				if err != nil {
-					return err
-				}
-				defer cancel()
+			RunE: a.Reading(func(ctx context.Context, c *client.Client, _ []string) error {
 				u, err := c.Upgrade(ctx)
 				if err != nil {
 					return err
 				}
 				return a.Show(u, func(w *term.Screen) { printUpgrade(w, u) })
-			},
+			}),
 		}),
 		upgradeFinalizeCommand(a),
 	)
@@ -41,12 +37,7 @@ new release adds.
 Afterwards the previous release cannot be started any more. Run this once you are sure
 that you will not return to it.`,
 		Args: cobra.NoArgs,
-		RunE: func(cmd *cobra.Command, _ []string) error {
-			c, ctx, cancel, err := a.Client(cmd)
-			if err != nil {
-				return err
-			}
-			defer cancel()
+		RunE: a.Asking(func(ctx context.Context, c *client.Client, _ []string) error {
 			u, err := c.Upgrade(ctx)
 			if err != nil {
 				return err
@@ -62,7 +53,7 @@ that you will not return to it.`,
 				return err
 			}
 			return a.Done("log format %d is finalized", u.Finalized)
-		},
+		}),
 	}
 	ok.Register(cmd)
 	return a.TakesReason(cmd)

@@ -14,23 +14,19 @@ import (
 	"github.com/lockstep-storage/lockstep/api/client"
 	"github.com/lockstep-storage/lockstep/api/client/advice"
 	"github.com/lockstep-storage/lockstep/cmd/internal/cli/term"
+	"github.com/lockstep-storage/lockstep/fsm/explain"
 )
 
 func nodePromoteCommand(a *term.App) *cobra.Command {
 	return a.TakesReason(&cobra.Command{
 		Use: "promote NODE", Short: "Make a node a preferred voter", Args: term.Arguments("NODE"),
-		RunE: func(cmd *cobra.Command, args []string) error {
-			c, ctx, cancel, err := a.Client(cmd)
-			if err != nil {
-				return err
-			}
-			defer cancel()
+		RunE: a.Asking(func(ctx context.Context, c *client.Client, args []string) error {
 			if err := c.PromotePeer(ctx, args[0]); err != nil {
 				return err
 			}
 			p, _ := awaitVotes(ctx, c, args[0], func(p client.Peer, _ int) bool { return p.Suffrage == voter || !p.Alive })
 			return a.Report(promoted(p)...)
-		},
+		}),
 	})
 }
 
@@ -51,12 +47,7 @@ func promoted(p client.Peer) []string {
 func nodeDemoteCommand(a *term.App) *cobra.Command {
 	return a.TakesReason(&cobra.Command{
 		Use: "demote NODE", Short: "Take the vote of a node, for example before maintenance", Args: term.Arguments("NODE"),
-		RunE: func(cmd *cobra.Command, args []string) error {
-			c, ctx, cancel, err := a.Client(cmd)
-			if err != nil {
-				return err
-			}
-			defer cancel()
+		RunE: a.Asking(func(ctx context.Context, c *client.Client, args []string) error {
 			before, err := c.Status(ctx)
 			if err != nil {
 				return err
@@ -68,7 +59,7 @@ func nodeDemoteCommand(a *term.App) *cobra.Command {
 				return p.Suffrage != voter && tolerance >= before.FailureTolerance
 			})
 			return a.Report(demoted(p, before.FailureTolerance, tolerance)...)
-		},
+		}),
 	})
 }
 
@@ -80,7 +71,7 @@ func demoted(p client.Peer, before, after int) []string {
 		text = p.ID + " loses its vote as soon as the others can do without it"
 	}
 	if after < before {
-		return []string{text, fmt.Sprintf("warning: the deployment survives the loss of %s now, instead of %d", term.Count(max(after, 0), "voter"), before)}
+		return []string{text, fmt.Sprintf("warning: the deployment survives the loss of %s now, instead of %d", explain.Count(max(after, 0), "voter"), before)}
 	}
 	return []string{text}
 }
@@ -117,14 +108,10 @@ func awaitVotes(ctx context.Context, c *client.Client, id string, moved func(p c
 func nodeTransferCommand(a *term.App) *cobra.Command {
 	return a.TakesReason(&cobra.Command{
 		Use: "transfer [NODE]", Short: "Make another voter the leader", Args: term.Arguments("[NODE]"),
-		RunE: func(cmd *cobra.Command, args []string) error {
-			c, ctx, cancel, err := a.Client(cmd)
-			if err != nil {
-				return err
-			}
-			defer cancel()
+		RunE: a.Asking(func(ctx context.Context, c *client.Client, args []string) error {
 			next := strings.Join(args, "")
 			if next == "" {
+				var err error
 				if next, err = successor(ctx, c); err != nil {
 					return err
 				}
@@ -133,7 +120,7 @@ func nodeTransferCommand(a *term.App) *cobra.Command {
 				return err
 			}
 			return a.Done("%s leads", next)
-		},
+		}),
 	})
 }
 

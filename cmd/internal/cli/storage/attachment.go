@@ -34,12 +34,9 @@ func attachmentList(a *term.App, cmd *cobra.Command, stale bool) error {
 	if stale {
 		wanted = c.StaleAttachments(ctx)
 	}
-	list := []client.Attachment{}
-	for at, err := range wanted {
-		if err != nil {
-			return err
-		}
-		list = append(list, at)
+	list, err := term.Collect(wanted)
+	if err != nil {
+		return err
 	}
 	if stale && a.Output == term.FormatJSON {
 		for i := range list {

@@ -13,18 +13,15 @@ import (
 	"github.com/lockstep-storage/lockstep/cmd/internal/cli/term"
 )
 
-// onVolume finds a volume and passes it to fn, which changes it.
-func onVolume(a *term.App, cmd *cobra.Command, name string, fn func(context.Context, *client.Client, client.Volume) error) error {
-	c, ctx, cancel, err := a.Client(cmd)
-	if err != nil {
-		return err
-	}
-	defer cancel()
-	v, err := findVolume(ctx, c, name, term.ToChange)
-	if err != nil {
-		return err
-	}
-	return fn(ctx, c, v)
+// onVolume returns a command's RunE, which finds the volume of its first argument for fn to change.
+func onVolume(a *term.App, fn func(context.Context, *client.Client, client.Volume) error) func(*cobra.Command, []string) error {
+	return a.Asking(func(ctx context.Context, c *client.Client, args []string) error {
+		v, err := findVolume(ctx, c, args[0], term.ToChange)
+		if err != nil {
+			return err
+		}
+		return fn(ctx, c, v)
+	})
 }
 
 // findVolume finds a volume by its id, or else by its name, or else by the start of its id.

@@ -23,14 +23,9 @@ func quotaCommand(a *term.App) *cobra.Command {
 			Use: "show PROJECT", Short: "Show how much a project has, and may have", Args: term.Arguments("PROJECT"),
 			Long: "Show how much a project has, and may have. The table omits volume types that the project does not\n" +
 				"use and that have no limit.",
-			RunE: func(cmd *cobra.Command, args []string) error {
-				c, ctx, cancel, err := a.Reader(cmd)
-				if err != nil {
-					return err
-				}
-				defer cancel()
+			RunE: a.Reading(func(ctx context.Context, c *client.Client, args []string) error {
 				return showQuotas(ctx, a, c, args[0])
-			},
+			}),
 		}),
 		a.TakesReason(&cobra.Command{
 			Use: "set PROJECT RESOURCE=LIMIT...", Short: "Set limits of a project",
@@ -45,11 +40,7 @@ the project has of that type.`,
 		}),
 		a.TakesReason(&cobra.Command{
 			Use: "reset PROJECT", Short: "Give a project the default limits again", Args: term.Arguments("PROJECT"),
-			RunE: func(cmd *cobra.Command, args []string) error {
-				return a.Change(cmd, "project "+args[0]+" has the default limits", func(c *client.Client) error {
-					return c.ResetQuota(cmd.Context(), args[0])
-				})
-			},
+			RunE: a.Changing("project %s has the default limits", (*client.Client).ResetQuota),
 		}),
 	)
 }

@@ -16,11 +16,13 @@ func SnapshotCommands(a *term.App) []*cobra.Command {
 		snapshotCreateCommand(a),
 		a.MayBeStale(&cobra.Command{
 			Use: "list", Short: "List the snapshots, newest first", Args: cobra.NoArgs,
-			RunE: func(cmd *cobra.Command, _ []string) error { return snapshotList(a, cmd) },
+			RunE: a.Reading(func(ctx context.Context, c *client.Client, _ []string) error { return snapshotList(ctx, a, c) }),
 		}),
 		a.TakesReason(&cobra.Command{
 			Use: "delete ID", Short: "Delete a snapshot", Args: term.Arguments("ID"),
-			RunE: func(cmd *cobra.Command, args []string) error { return snapshotDelete(a, cmd, args[0]) },
+			RunE: a.Asking(func(ctx context.Context, c *client.Client, args []string) error {
+				return snapshotDelete(ctx, a, c, args[0])
+			}),
 		}),
 	}
 }
@@ -30,38 +32,32 @@ func snapshotCreateCommand(a *term.App) *cobra.Command {
 	var wait bool
 	cmd := &cobra.Command{
 		Use: "create VOLUME", Short: "Take a snapshot of a volume, by id or name", Args: term.Arguments("VOLUME"),
-		RunE: func(cmd *cobra.Command, args []string) error {
-			return onVolume(a, cmd, args[0], func(ctx context.Context, c *client.Client, v client.Volume) error {
-				s, err := c.CreateSnapshot(ctx, v.ID, name)
-				if err == nil && wait {
-					err = term.AwaitStatus(ctx, "snapshot "+s.ID, "creating", func() (string, error) {
-						next, err := c.Snapshot(ctx, s.ID)
-						if err == nil {
-							s = next
-							err = checkEnd(ctx, c, v.ID, s.ID, s.Status)
-						}
-						return s.Status, err
-					})
-				}
-				if err != nil {
-					return err
-				}
-				return a.Show(s, func(w *term.Screen) { printSnapshots(w, []client.Snapshot{s}) })
-			})
-		},
+		RunE: onVolume(a, func(ctx context.Context, c *client.Client, v client.Volume) error {
+			s, err := c.CreateSnapshot(ctx, v.ID, name)
+			if err == nil && wait {
+				err = term.AwaitStatus(ctx, "snapshot "+s.ID, "creating", func() (string, error) {
+					next, err := c.Snapshot(ctx, s.ID)
+					if err == nil {
+						s = next
+						err = checkEnd(ctx, c, v.ID, s.ID, s.Status)
+					}
+					return s.Status, err
+				})
+			}
+			if err != nil {
+				return err
+			}
+			return a.Show(s, func(w *term.Screen) { printSnapshots(w, []client.Snapshot{s}) })
+		}),
 	}
 	cmd.Flags().StringVar(&name, "name", "", "display name")
 	cmd.Flags().BoolVar(&wait, "wait", false, "wait until the snapshot is available")
 	return a.TakesReason(cmd)
 }
 
-func snapshotDelete(a *term.App, cmd *cobra.Command, id string) error {
-	c, ctx, cancel, err := a.Client(cmd)
+func snapshotDelete(ctx context.Context, a *term.App, c *client.Client, id string) error {
+	id, err := term.FindID("snapshot", id, term.ToChange, c.Snapshots(ctx), func(s client.Snapshot) string { return s.ID })
 	if err != nil {
-		return err
-	}
-	defer cancel()
-	if id, err = term.FindID("snapshot", id, term.ToChange, c.Snapshots(ctx), func(s client.Snapshot) string { return s.ID }); err != nil {
 		return err
 	}
 	if err := c.DeleteSnapshot(ctx, id); err != nil {
@@ -70,18 +66,10 @@ func snapshotDelete(a *term.App, cmd *cobra.Command, id string) error {
 	return a.Done("deleting %s", id)
 }
 
-func snapshotList(a *term.App, cmd *cobra.Command) error {
-	c, ctx, cancel, err := a.Reader(cmd)
+func snapshotList(ctx context.Context, a *term.App, c *client.Client) error {
+	list, err := term.Collect(c.Snapshots(ctx))
 	if err != nil {
 		return err
-	}
-	defer cancel()
-	list := []client.Snapshot{}
-	for s, err := range c.Snapshots(ctx) {
-		if err != nil {
-			return err
-		}
-		list = append(list, s)
 	}
 	return a.Show(list, func(w *term.Screen) { printSnapshots(w, list) })
 }

@@ -2,6 +2,7 @@ package storage
 
 import (
 	"cmp"
+	"context"
 	"maps"
 	"slices"
 	"strings"
@@ -16,7 +17,7 @@ func volumeTypeCommand(a *term.App) *cobra.Command {
 	return term.Parent("type", "List and create volume types",
 		a.MayBeStale(&cobra.Command{
 			Use: "list", Short: "List the volume types, newest first", Args: cobra.NoArgs,
-			RunE: func(cmd *cobra.Command, _ []string) error { return typeList(a, cmd) },
+			RunE: a.Reading(func(ctx context.Context, c *client.Client, _ []string) error { return typeList(ctx, a, c) }),
 		}),
 		typeCreateCommand(a),
 	)
@@ -28,40 +29,27 @@ func typeCreateCommand(a *term.App) *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "create NAME", Short: "Create a volume type", Args: term.Arguments("NAME"),
 		Example: "  lockstep type create replicated --replicated",
-		RunE: func(cmd *cobra.Command, args []string) error {
+		RunE: a.Asking(func(ctx context.Context, c *client.Client, args []string) error {
 			r.Name = args[0]
 			if replicated {
 				r.ExtraSpecs = map[string]string{client.SpecReplicated: client.SpecYes}
 			}
-			c, ctx, cancel, err := a.Client(cmd)
-			if err != nil {
-				return err
-			}
-			defer cancel()
 			t, err := c.CreateVolumeType(ctx, r)
 			if err != nil {
 				return err
 			}
 			return a.Show(t, func(w *term.Screen) { printTypes(w, []client.VolumeType{t}) })
-		},
+		}),
 	}
 	cmd.Flags().BoolVar(&replicated, "replicated", false, "replicate volumes of this type: "+client.SpecReplicated+"='"+client.SpecYes+"'")
 	cmd.Flags().StringVar(&r.Description, "description", "", "free text")
 	return a.TakesReason(cmd)
 }
 
-func typeList(a *term.App, cmd *cobra.Command) error {
-	c, ctx, cancel, err := a.Reader(cmd)
+func typeList(ctx context.Context, a *term.App, c *client.Client) error {
+	list, err := term.Collect(c.VolumeTypes(ctx))
 	if err != nil {
 		return err
-	}
-	defer cancel()
-	list := []client.VolumeType{}
-	for t, err := range c.VolumeTypes(ctx) {
-		if err != nil {
-			return err
-		}
-		list = append(list, t)
 	}
 	return a.Show(list, func(w *term.Screen) { printTypes(w, list) })
 }

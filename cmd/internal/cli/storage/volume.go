@@ -18,11 +18,13 @@ func volumeCommand(a *term.App) *cobra.Command {
 		volumeCreateCommand(a),
 		a.MayBeStale(&cobra.Command{
 			Use: "list", Short: "List the volumes, newest first", Args: cobra.NoArgs,
-			RunE: func(cmd *cobra.Command, _ []string) error { return volumeList(a, cmd) },
+			RunE: a.Reading(func(ctx context.Context, c *client.Client, _ []string) error { return volumeList(ctx, a, c) }),
 		}),
 		a.MayBeStale(&cobra.Command{
 			Use: "show VOLUME", Short: "Show a volume, and why it is in error", Args: term.Arguments("VOLUME"),
-			RunE: func(cmd *cobra.Command, args []string) error { return volumeShow(a, cmd, args[0]) },
+			RunE: a.Reading(func(ctx context.Context, c *client.Client, args []string) error {
+				return volumeShow(ctx, a, c, args[0])
+			}),
 		}),
 		volumeDeleteCommand(a),
 		volumeForgetCommand(a),
@@ -72,21 +74,19 @@ func volumeDeleteCommand(a *term.App) *cobra.Command {
 	var wait bool
 	cmd := &cobra.Command{
 		Use: "delete VOLUME", Short: "Delete a volume, by id or name", Args: term.Arguments("VOLUME"),
-		RunE: func(cmd *cobra.Command, args []string) error {
-			return onVolume(a, cmd, args[0], func(ctx context.Context, c *client.Client, v client.Volume) error {
-				if err := c.DeleteVolume(ctx, v.ID); err != nil {
+		RunE: onVolume(a, func(ctx context.Context, c *client.Client, v client.Volume) error {
+			if err := c.DeleteVolume(ctx, v.ID); err != nil {
+				return err
+			}
+			if wait {
+				_, err := awaitVolume(ctx, c, v, "deleting")
+				if refused, ok := errors.AsType[*client.Error](err); !ok || refused.Code != client.CodeNotFound {
 					return err
 				}
-				if wait {
-					_, err := awaitVolume(ctx, c, v, "deleting")
-					if refused, ok := errors.AsType[*client.Error](err); !ok || refused.Code != client.CodeNotFound {
-						return err
-					}
-					return a.Done("deleted %s", v.ID)
-				}
-				return a.Done("deleting %s", v.ID)
-			})
-		},
+				return a.Done("deleted %s", v.ID)
+			}
+			return a.Done("deleting %s", v.ID)
+		}),
 	}
 	cmd.Flags().BoolVar(&wait, "wait", false, "wait until the volume is deleted")
 	return a.TakesReason(cmd)
@@ -103,12 +103,12 @@ func volumeForgetCommand(a *term.App) *cobra.Command {
 			if err := a.Confirm(ok, args[0], "forgetting a volume", warning); err != nil {
 				return err
 			}
-			return onVolume(a, cmd, args[0], func(ctx context.Context, c *client.Client, v client.Volume) error {
+			return onVolume(a, func(ctx context.Context, c *client.Client, v client.Volume) error {
 				if err := c.ForgetVolume(ctx, v.ID, args[1]); err != nil {
 					return err
 				}
 				return a.Done("forgot %s, which is left at %s", v.ID, args[1])
-			})
+			})(cmd, args)
 		},
 	}
 	ok.Register(cmd)
@@ -124,7 +124,7 @@ func volumeExtendCommand(a *term.App) *cobra.Command {
 			if err != nil || size < 1 {
 				return term.Usage("size %q: must be a whole number of GiB", args[1])
 			}
-			return onVolume(a, cmd, args[0], func(ctx context.Context, c *client.Client, v client.Volume) error {
+			return onVolume(a, func(ctx context.Context, c *client.Client, v client.Volume) error {
 				if err := c.ExtendVolume(ctx, v.ID, size); err != nil {
 					return err
 				}
@@ -135,25 +135,17 @@ func volumeExtendCommand(a *term.App) *cobra.Command {
 					return a.Done("extended %s to %d GiB", v.ID, v.Size)
 				}
 				return a.Done("extending %s to %d GiB", v.ID, size)
-			})
+			})(cmd, args)
 		},
 	}
 	cmd.Flags().BoolVar(&wait, "wait", false, "wait until the volume has the new size")
 	return a.TakesReason(cmd)
 }
 
-func volumeList(a *term.App, cmd *cobra.Command) error {
-	c, ctx, cancel, err := a.Reader(cmd)
+func volumeList(ctx context.Context, a *term.App, c *client.Client) error {
+	list, err := term.Collect(c.Volumes(ctx))
 	if err != nil {
 		return err
-	}
-	defer cancel()
-	list := []client.Volume{}
-	for v, err := range c.Volumes(ctx) {
-		if err != nil {
-			return err
-		}
-		list = append(list, v)
 	}
 	return a.Show(list, func(w *term.Screen) {
 		t := term.Table{Header: []string{"ID", "NAME", "STATUS", "GIB", "TYPE", "REPLICATION", "CLUSTER", "HOST"}}
@@ -199,12 +191,7 @@ func awaitVolume(ctx context.Context, c *client.Client, v client.Volume, passing
 	return v, err
 }
 
-func volumeShow(a *term.App, cmd *cobra.Command, name string) error {
-	c, ctx, cancel, err := a.Reader(cmd)
-	if err != nil {
-		return err
-	}
-	defer cancel()
+func volumeShow(ctx context.Context, a *term.App, c *client.Client, name string) error {
 	v, err := findVolume(ctx, c, name, term.ToRead)
 	if err != nil {
 		return err

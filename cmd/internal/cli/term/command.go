@@ -37,18 +37,35 @@ func Parent(name, short string, children ...*cobra.Command) *cobra.Command {
 	return cmd
 }
 
-// Change runs a call that changes something and returns no body, then prints done.
-func (a *App) Change(cmd *cobra.Command, done string, call func(*client.Client) error) error {
-	c, ctx, cancel, err := a.Client(cmd)
-	if err != nil {
-		return err
+// Call is the work of a command that asks the deployment. Its context ends with the command's timeout.
+type Call func(ctx context.Context, c *client.Client, args []string) error
+
+// Asking returns a command's RunE, which makes a call with [App.Client].
+func (a *App) Asking(call Call) func(*cobra.Command, []string) error { return call.with(a.Client) }
+
+// Reading returns a command's RunE, which makes a call with [App.Reader].
+func (a *App) Reading(call Call) func(*cobra.Command, []string) error { return call.with(a.Reader) }
+
+func (call Call) with(connect func(*cobra.Command) (*client.Client, context.Context, context.CancelFunc, error)) func(*cobra.Command, []string) error {
+	return func(cmd *cobra.Command, args []string) error {
+		c, ctx, cancel, err := connect(cmd)
+		if err != nil {
+			return err
+		}
+		defer cancel()
+		return call(ctx, c, args)
 	}
-	defer cancel()
-	cmd.SetContext(ctx)
-	if err := call(c); err != nil {
-		return err
-	}
-	return a.Report(done)
+}
+
+// Changing returns a command's RunE, which changes the object that its first argument names. Then it
+// prints done, with that name in place of %s.
+func (a *App) Changing(done string, change func(*client.Client, context.Context, string) error) func(*cobra.Command, []string) error {
+	return a.Asking(func(ctx context.Context, c *client.Client, args []string) error {
+		if err := change(c, ctx, args[0]); err != nil {
+			return err
+		}
+		return a.Report(strings.Replace(done, "%s", args[0], 1))
+	})
 }
 
 // Removal returns a command that permanently removes one object after a confirmation.
@@ -61,7 +78,7 @@ func (a *App) Removal(use, short, action, warning string, remove func(*client.Cl
 			if err := a.Confirm(ok, args[0], action, fmt.Sprintf(warning, args[0])); err != nil {
 				return err
 			}
-			return a.Change(cmd, "removed "+args[0], func(c *client.Client) error { return remove(c, cmd.Context(), args[0]) })
+			return a.Changing("removed %s", remove)(cmd, args)
 		},
 	}
 	ok.Register(cmd)

@@ -4,15 +4,9 @@ import (
 	"fmt"
 	"strings"
 	"time"
-)
 
-// Count formats a number with a noun that takes an s in the plural.
-func Count[N int | uint64](n N, noun string) string {
-	if n == 1 {
-		return "1 " + noun
-	}
-	return fmt.Sprintf("%d %ss", n, noun)
-}
+	"github.com/lockstep-storage/lockstep/fsm/explain"
+)
 
 // YesNo formats a truth value.
 func YesNo(yes bool) string { //nolint:revive // it formats a value
@@ -51,5 +45,5 @@ func EpochAt(epoch uint64, backendID string) string { return fmt.Sprintf("%d:%s"
 
 // Holds counts the contents of a deployment.
 func Holds(clusters, services, volumes int) string {
-	return strings.Join([]string{Count(clusters, "cluster"), Count(services, "member"), Count(volumes, "volume")}, ", ")
+	return strings.Join([]string{explain.Count(clusters, "cluster"), explain.Count(services, "member"), explain.Count(volumes, "volume")}, ", ")
 }

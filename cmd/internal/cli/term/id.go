@@ -6,6 +6,8 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+
+	"github.com/lockstep-storage/lockstep/fsm/explain"
 )
 
 // The fewest characters of an id that a command takes. A change needs more, because a
@@ -30,7 +32,7 @@ func FullID(noun, typed string, least int, ids []string) (string, error) {
 		if n > shown {
 			found = append(found[:shown], fmt.Sprintf("and %d more", n-shown))
 		}
-		return "", Exit(ExitRefused, fmt.Errorf("the ids of %s begin with %q: name one of %s", Count(n, noun), typed, strings.Join(found, ", ")))
+		return "", Exit(ExitRefused, fmt.Errorf("the ids of %s begin with %q: name one of %s", explain.Count(n, noun), typed, strings.Join(found, ", ")))
 	case len(typed) < least: //mutant:mistyped-name-taken-for-an-id
 		return "", Exit(ExitRefused, fmt.Errorf("%q is too short for a change: if you mean %s %s, type at least %d characters of its id", typed, noun, found[0], least))
 	}

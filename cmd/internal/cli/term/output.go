@@ -3,6 +3,7 @@ package term
 import (
 	"encoding/json"
 	"fmt"
+	"iter"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -84,4 +85,16 @@ func NotNil[T any](list []T) []T {
 		return []T{}
 	}
 	return list
+}
+
+// Collect returns all records of a list, or its error. An empty list is not nil, as with [NotNil].
+func Collect[T any](records iter.Seq2[T, error]) ([]T, error) {
+	list := []T{}
+	for record, err := range records {
+		if err != nil {
+			return nil, err
+		}
+		list = append(list, record)
+	}
+	return list, nil
 }

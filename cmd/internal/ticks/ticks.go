@@ -1,0 +1,26 @@
+// Package ticks paces the loops that repeat until their context ends.
+package ticks
+
+import (
+	"context"
+	"iter"
+	"time"
+)
+
+// Every yields after each interval, until ctx ends. A slow loop misses ticks, as with [time.Ticker].
+func Every(ctx context.Context, interval time.Duration) iter.Seq[time.Time] {
+	return func(yield func(time.Time) bool) {
+		tick := time.NewTicker(interval)
+		defer tick.Stop()
+		for {
+			select {
+			case now := <-tick.C:
+				if !yield(now) {
+					return
+				}
+			case <-ctx.Done():
+				return
+			}
+		}
+	}
+}
