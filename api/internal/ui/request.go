@@ -24,8 +24,11 @@ type request struct {
 	Plan  client.Plan
 }
 
-// planTime bounds the wait for a plan. Without a leader, the form comes without one.
-const planTime = 3 * time.Second
+// How long the form waits for a plan. Without a leader, it comes without one.
+const (
+	planGlance   = 3 * time.Second
+	planPatience = 20 * time.Second // the members may take 15 s to try both sites of a planned failover
+)
 
 // newRequest answers GET /ui/clusters/{name}/failover.
 func (h *Handlers) newRequest(x *web.Exchange) error {
@@ -53,9 +56,9 @@ func (h *Handlers) askRequest(x *web.Exchange, r request, status int) error {
 	if cl.Nova && status == http.StatusOK && !x.Query.Has("chosen") { // as the advised command has them
 		r.Asked.Servers, r.Asked.Enable = true, true
 	}
-	r.Plan, err = h.plan(x, r.Asked)
+	r.Plan, err = h.plan(x, l, r.Asked)
 	if err != nil && r.Asked.Servers { // a slow Nova must not hide the checks of the storage
-		r.Plan, err = h.plan(x, client.RunRequest{FailoverRequest: r.Asked.FailoverRequest})
+		r.Plan, err = h.plan(x, l, client.RunRequest{FailoverRequest: r.Asked.FailoverRequest})
 	}
 	if err != nil && r.Problem == "" {
 		r.NoPlan = faultOf(err).Error()
@@ -83,14 +86,22 @@ func (r *request) preselect() {
 }
 
 // plan returns what a failover would do.
-func (h *Handlers) plan(x *web.Exchange, asked client.RunRequest) (client.Plan, error) {
+func (h *Handlers) plan(x *web.Exchange, l *look, asked client.RunRequest) (client.Plan, error) {
 	c, _, err := h.connect(x)
 	if err != nil {
 		return client.Plan{}, err
 	}
-	ctx, cancel := context.WithTimeout(x.Context(), planTime)
+	limit := planGlance
+	if l.led && asked.Mode == client.Planned && !asked.Servers {
+		limit = planPatience
+	}
+	ctx, cancel := context.WithTimeout(x.Context(), limit)
 	defer cancel()
-	return c.PlanRun(ctx, asked)
+	p, err := c.PlanRun(ctx, asked)
+	if asked.Servers && !p.Possible && ctx.Err() != nil { // a check that was cut short has failed, but might pass
+		return client.Plan{}, ctx.Err()
+	}
+	return p, err
 }
 
 // sendRequest answers POST /ui/clusters/{name}/failover. Like the command line, it asks for

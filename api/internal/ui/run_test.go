@@ -3,6 +3,7 @@ package ui_test
 import (
 	"bytes"
 	"context"
+	"errors"
 	"fmt"
 	"net/http"
 	"net/url"
@@ -10,6 +11,7 @@ import (
 	"regexp"
 	"testing"
 	"testing/synctest"
+	"time"
 
 	"github.com/lockstep-storage/lockstep/api"
 	"github.com/lockstep-storage/lockstep/api/auth"
@@ -136,4 +138,25 @@ func TestTheFormHasItsChecksWhileNovaHangs(t *testing.T) {
 		wantText(t, b.open(clusterPage+"/failover?mode=forced", nil), "<b>quorum</b>", "This plan lacks the servers")
 		wantText(t, b.open(clusterPage+"/servers", nil), "check Nova")
 	})
+}
+
+func TestTheFormWaitsForASlowPlannedPreflight(t *testing.T) {
+	t.Parallel()
+	for _, query := range []string{"", "&servers=on"} {
+		synctest.Test(t, func(t *testing.T) {
+			n, _ := cloud(t)
+			b := newBrowser(t, apitest.NewServer(t, n, func(c *api.Config) {
+				c.RequestTimeout = 0 // the default
+				c.Reaches = func(ctx context.Context, _, _, _ string) error {
+					select {
+					case <-time.After(15 * time.Second):
+						return errors.New("the late answer")
+					case <-ctx.Done():
+						return ctx.Err()
+					}
+				}
+			}).Handler())
+			wantText(t, b.open(clusterPage+"/failover?mode=planned&chosen=1"+query, nil), "<b>quorum</b>", "the late answer")
+		})
+	}
 }
