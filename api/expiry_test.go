@@ -64,6 +64,26 @@ func TestG20_FieldsNameOnlyAnExpiryThatHolds(t *testing.T) {
 	}
 }
 
+func TestG20_ARetryNamesNoExpiryOnceTheFailoverHasBegun(t *testing.T) {
+	t.Parallel()
+	for step, expires := range map[fsm.StepKind]bool{fsm.StepBefore: true, fsm.StepAfter: false} {
+		synctest.Test(t, func(t *testing.T) {
+			n := apitest.NewNode(t)
+			n.Offer(t, fsm.StepOffer{Name: "mail", Kind: step})
+			n.Do(t, fsm.RequestFailover{ID: "r1", Cluster: apitest.ClusterAA, Target: "site-b", Mode: fsm.Planned})
+			c := apitest.NewClient(t, apitest.NewServer(t, n))
+			n.LoseLeader()
+			got := c.Do(http.MethodPost, "/v1/runs/r1/retry", nil)
+			apitest.WantStatus(t, got, http.StatusServiceUnavailable)
+			for _, text := range []string{"expires_in", "may still begin"} {
+				if strings.Contains(string(got.Body), text) != expires {
+					t.Errorf("a step %s the failover: %s", step, got.Body)
+				}
+			}
+		})
+	}
+}
+
 func TestG20_AFailoverSaysThatItHasExpired(t *testing.T) {
 	t.Parallel()
 	n := apitest.NewNode(t)

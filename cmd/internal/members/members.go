@@ -17,10 +17,20 @@ import (
 	"github.com/lockstep-storage/lockstep/raftnode"
 )
 
+// deployment is what the questions need of a [raftnode.Process].
+type deployment interface {
+	Applied() *fsm.State
+	View(fn func(*fsm.State)) <-chan struct{}
+	Peers() ([]raftnode.PeerStatus, error)
+	MayAsk(node string) error
+	SpeaksForUsers(node string) error
+	Answer(ctx context.Context, from, method string, body []byte) ([]byte, error)
+}
+
 // Members is one node's end of the questions.
 type Members struct {
 	node    string
-	process *raftnode.Process
+	process deployment
 	hosts   *driverhost.Host
 	peers   raftnode.Asker
 	logger  hclog.Logger
