@@ -99,6 +99,7 @@ func TestMistakes(t *testing.T) {
 	}{
 		"empty":                               {"", 0, []string{"config example"}},
 		"not a mapping":                       {"just words", 1, nil},
+		"text for a section":                  {minimal + "openstack:\n  staging: /tmp\n", 6, []string{"staging", "keys and values"}},
 		"broken syntax":                       {"node: [1\n", 1, nil},
 		"unknown key":                         {minimal + "sitte: s1\n", 5, []string{`unknown field "sitte": did you mean "site"?`}},
 		"quite unknown key":                   {minimal + "gossip:\n  peers: [h]\n", 6, []string{"peers", "must be one of advertise, join, key_file, listen"}},

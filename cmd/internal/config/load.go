@@ -149,6 +149,9 @@ func located(path string, root ast.Node, err error) error {
 	if wrong, ok := errors.AsType[*yaml.TypeError](err); ok {
 		return newError(path, mistyped(wrong), wrong.Token)
 	}
+	if wrong, ok := errors.AsType[*yaml.UnexpectedNodeTypeError](err); ok && wrong.Expected == ast.MappingType && wrong.Token != nil {
+		return newError(path, keyBefore(wrong.Token)+"keys and values are needed here, as in 'lockstep config example'", wrong.Token)
+	}
 	if unknown, ok := errors.AsType[*yaml.UnknownFieldError](err); ok {
 		return newError(path, unknownKey(root, unknown), unknown.Token)
 	}
@@ -171,10 +174,7 @@ func mistyped(wrong *yaml.TypeError) string {
 	if where == nil {
 		return wrong.GetMessage()
 	}
-	key := ""
-	if colon := where.Prev; colon != nil && colon.Type == token.MappingValueType && colon.Prev != nil {
-		key = colon.Prev.Value + ": "
-	}
+	key := keyBefore(where)
 	allowed := map[reflect.Kind]string{
 		reflect.Int: "a whole number", reflect.Int64: "a whole number", reflect.Uint64: "a whole number",
 		reflect.Float64: "a number", reflect.Bool: "true or false", reflect.String: "text",
@@ -189,6 +189,14 @@ func mistyped(wrong *yaml.TypeError) string {
 		return key + "a list is not allowed: " + allowed
 	}
 	return fmt.Sprintf("%s%q is not allowed: %s", key, where.Value, allowed)
+}
+
+// keyBefore returns the key of a value with its colon, or "" if it has no key.
+func keyBefore(value *token.Token) string {
+	if colon := value.Prev; colon != nil && colon.Type == token.MappingValueType && colon.Prev != nil {
+		return colon.Prev.Value + ": "
+	}
+	return ""
 }
 
 func newError(path, message string, where *token.Token) *Error {

@@ -62,6 +62,8 @@ func (s *Settings) explain(err error) error {
 	answer, answered := errors.AsType[gophercloud.ErrUnexpectedResponseCode](err)
 	_, untrusted := errors.AsType[x509.UnknownAuthorityError](err)
 	switch {
+	case answered && answer.Actual == http.StatusUnauthorized && strings.HasSuffix(s.value("password"), "\r"):
+		return fmt.Errorf("the server at %s answered 401, and %s ends with a carriage return: save its file with Unix line ends", s.name("auth_url"), s.name("password"))
 	case answered && answer.Actual == http.StatusUnauthorized:
 		return fmt.Errorf("the server at %s answered 401: it refuses this login of type %s, or its scope", s.name("auth_url"), s.authType())
 	case answered:

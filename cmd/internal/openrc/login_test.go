@@ -233,6 +233,7 @@ func TestAFailedLoginNamesTheCauseAndNoSecret(t *testing.T) {
 		"OS_TRUST_ID and a project":                   {env: boss + " OS_TRUST_ID=t1"},
 		"OS_AUTH_URL must be a URL":                   {env: ann + " OS_AUTH_URL=ann:hunter2@%"},
 		"carriage return":                             {env: ann + " OS_AUTH_URL=URL\r"},
+		"OS_PASSWORD ends with a carriage return":     {env: ann + " OS_PASSWORD=hunter2\r"},
 		"OS_CACERT: open":                             {env: ann + " OS_CACERT=HOME/none.pem"},
 		"OS_CERT and its key":                         {env: ann + " OS_CERT=HOME/none.pem"},
 		"encrypted with a passphrase": {ann + " OS_CERT=HOME/key.pem", map[string]string{
