@@ -50,16 +50,10 @@ func (l link) next() bool { return l.Rel == "next" }
 
 // cinderList yields all records of one of Cinder's lists. Links is the field that announces
 // the next page, which begins after the ID of the last record.
-// Each of switches is a parameter of the query that is set to true.
-func cinderList[T any](ctx context.Context, c *Client, path, noun, links string, id func(T) string, switches ...string) iter.Seq2[T, error] {
+// Filters are pairs of name and value, as for [given].
+func cinderList[T any](ctx context.Context, c *Client, path, noun, links string, id func(T) string, filters ...string) iter.Seq2[T, error] {
 	return pages(func(marker string) (page []T, next string, err error) {
-		query := url.Values{"limit": {pageSize}}
-		for _, name := range switches {
-			query.Set(name, "true")
-		}
-		if marker != "" {
-			query.Set("marker", marker)
-		}
+		query := given(append([]string{"limit", pageSize, "marker", marker}, filters...)...)
 		answer, err := ask[fields](ctx, c, request{method: http.MethodGet, path: path, query: query})
 		if err != nil {
 			return nil, "", err

@@ -16,6 +16,7 @@ type Volume struct {
 	ReplicationStatus string            `json:"replication_status,omitempty"`
 	ClusterName       string            `json:"cluster_name,omitempty"`
 	Host              string            `json:"os-vol-host-attr:host,omitempty"`
+	Project           string            `json:"os-vol-tenant-attr:tenant_id,omitempty"` // empty unless the caller may see it
 	Metadata          map[string]string `json:"metadata,omitempty"`
 	CreatedAt         string            `json:"created_at,omitempty"`
 	UpdatedAt         string            `json:"updated_at,omitempty"`
@@ -45,7 +46,20 @@ func (c *Client) Volume(ctx context.Context, id string) (Volume, error) {
 
 // Volumes yields all volumes, newest first. An error is the last value that it yields.
 func (c *Client) Volumes(ctx context.Context) iter.Seq2[Volume, error] {
-	return cinderList(ctx, c, "/v3/volumes/detail", "volumes", "volumes_links", func(r Volume) string { return r.ID })
+	return c.VolumesWith(ctx, VolumeFilter{})
+}
+
+// VolumeFilter selects volumes, and ignores case. An empty field selects all.
+type VolumeFilter struct{ Name, Status string }
+
+// VolumesWith is like [Client.Volumes] for those that a filter selects.
+func (c *Client) VolumesWith(ctx context.Context, f VolumeFilter) iter.Seq2[Volume, error] {
+	return cinderList(ctx, c, "/v3/volumes/detail", "volumes", "volumes_links", func(r Volume) string { return r.ID }, "name", f.Name, "status", f.Status)
+}
+
+// RenameVolume changes the display name of a volume.
+func (c *Client) RenameVolume(ctx context.Context, id, name string) error {
+	return c.do(ctx, request{method: http.MethodPut, path: "/v3/volumes/" + segment(id), body: map[string]any{"volume": map[string]string{"name": name}}}, nil)
 }
 
 // VolumeProblem says why a volume, or a snapshot of it, is in error.

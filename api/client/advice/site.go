@@ -125,6 +125,9 @@ func (s Site) asTarget(o client.Outlook) Site {
 	}
 	if o.Loss.Message != "" {
 		s.Ready.More = "a forced failover loses " + o.Loss.Message
+		if o.State == client.SiteBehind && o.Planned.Possible { // as for a moment after each planned failover, which has lost no write
+			s.Ready.More = "until this site has synced, " + s.Ready.More + "; a planned one syncs first"
+		}
 	}
 	return s
 }

@@ -2,6 +2,7 @@ package cli_test
 
 import (
 	"encoding/json"
+	"fmt"
 	"net/http"
 	"net/http/httptest"
 	"strings"
@@ -49,5 +50,19 @@ func TestEveryConfirmationIsSkippedWithYes(t *testing.T) {
 	}
 	if code, stdout, stderr := run(t, s.URL, "cluster", "adopt", "dev@files", "--yes"); code != term.ExitDone || !strings.Contains(stdout, "adopted dev@files") {
 		t.Errorf("exit code %d: %s%s", code, stdout, stderr)
+	}
+}
+
+func TestAGroupIsConfirmedAsItWasTyped(t *testing.T) {
+	t.Parallel()
+	const group = "4eced89d-35d6-4e54-8510-6556139e31bb"
+	s := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+		fmt.Fprintf(w, `{"id": "f1", "phase": "draining", "groups": [{"id": %q}]}`, group)
+	}))
+	t.Cleanup(s.Close)
+	for confirm, want := range map[string]int{group: term.ExitDone, group[:8]: term.ExitDone, group[:4]: term.ExitUsage, "": term.ExitUsage} {
+		if code, _, stderr := run(t, s.URL, "failover", "dev@files", "site-b", "--group", group[:8], "--confirm", confirm); code != want {
+			t.Errorf("--confirm %q: exit code %d, want %d: %s", confirm, code, want, stderr)
+		}
 	}
 }

@@ -201,3 +201,27 @@ func TestEveryReaderSaysThatThereIsNoLeader(t *testing.T) {
 		t.Errorf("only %d commands found", found)
 	}
 }
+
+func TestStatusJustAfterAPlannedFailover(t *testing.T) {
+	t.Parallel()
+	cl := client.Cluster{
+		Name: "dev@files", ActiveBackendID: "site-b", ReplicationStatus: "failed-over", Targets: []string{"site-b"},
+		Outlook: []client.Outlook{{
+			BackendID: "default", State: client.SiteBehind, Planned: client.Prospect{Possible: true}, Loss: client.Loss{Message: "some writes"},
+		}},
+	}
+	s := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		answer := map[string]any{"leader": "node1"}
+		if r.URL.Path == "/v1/clusters" {
+			answer["clusters"] = []client.Cluster{cl}
+		}
+		_ = json.NewEncoder(w).Encode(answer)
+	}))
+	t.Cleanup(s.Close)
+	_, stdout, stderr := run(t, s.URL, "status")
+	for _, want := range []string{"failed-over, enabled", "until this site has synced, a forced failover loses some writes; a planned one syncs first"} {
+		if !strings.Contains(stdout, want) {
+			t.Errorf("want %q in\n%s%s", want, stdout, stderr)
+		}
+	}
+}

@@ -18,20 +18,29 @@ const (
 	farthest = 300 * time.Millisecond
 )
 
-// Ways checks that the nodes in gossip.join can be reached, and are near enough.
-func Ways(ctx context.Context, cfg config.Config) []Finding {
+// Ways checks that the nodes in gossip.join can be reached, and are near enough. Names has the
+// known nodes by their addresses.
+func Ways(ctx context.Context, cfg config.Config, names map[string]string) []Finding {
 	var all []Finding
 	var longest time.Duration
+	var remote string
 	for _, address := range cfg.Gossip.Join {
 		if address == cfg.Gossip.Endpoint().Address() {
 			continue
 		}
 		trip, err := roundTrip(ctx, address)
-		all = append(all, Found("network", err, Warning, fmt.Sprintf("%s answers in %v", address, trip.Round(100*time.Microsecond))))
-		longest = max(longest, trip)
+		if name := names[address]; name != "" && err != nil {
+			err = fmt.Errorf("%s: %w", name, err)
+		} else if name != "" {
+			address = name + " at " + address
+		}
+		all = append(all, Found("network", err, Warning, fmt.Sprintf("%s answers in %v", address, trip.Round(10*time.Microsecond))))
+		if trip > longest {
+			longest, remote = trip, address
+		}
 	}
 	if longest > 0 {
-		all = append(all, Distance(longest))
+		all = append(all, Distance(remote, longest))
 	}
 	return all
 }
@@ -54,11 +63,12 @@ func roundTrip(ctx context.Context, address string) (time.Duration, error) {
 }
 
 // Distance judges the round trip to the farthest node.
-func Distance(trip time.Duration) Finding {
-	if trip = trip.Round(10 * time.Millisecond); trip > farthest {
-		return Finding{"distance", Warning, fmt.Sprintf("a round trip takes %v, and Lockstep is tested up to %v: move the nodes closer", trip, farthest)}
+func Distance(node string, trip time.Duration) Finding {
+	takes := fmt.Sprintf("a round trip to %s takes %v", node, trip.Round(10*time.Microsecond))
+	if trip.Round(10*time.Millisecond) > farthest {
+		return Finding{"distance", Warning, fmt.Sprintf("%s, and Lockstep is tested up to %v: move the nodes closer", takes, farthest)}
 	}
-	return Finding{"distance", Sound, fmt.Sprintf("the farthest of these nodes is within %v, unless a proxy answers for it", farthest)}
+	return Finding{"distance", Sound, fmt.Sprintf("%s: the farthest node is within %v, unless a proxy answers for it", takes, farthest)}
 }
 
 // Patience warns of a timing that is shorter than the default, because a stall or a slow disk then

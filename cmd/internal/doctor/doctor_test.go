@@ -46,7 +46,7 @@ func TestPortsAndWays(t *testing.T) {
 		want  []doctor.Result
 	}{
 		"ports": {doctor.Ports(t.Context(), cfg), []doctor.Result{doctor.Broken, doctor.Sound, doctor.Sound}},
-		"ways":  {doctor.Ways(t.Context(), cfg), []doctor.Result{doctor.Sound, doctor.Warning, doctor.Sound}},
+		"ways":  {doctor.Ways(t.Context(), cfg, nil), []doctor.Result{doctor.Sound, doctor.Warning, doctor.Sound}},
 	} {
 		if len(tc.found) != len(tc.want) {
 			t.Fatalf("%s: %v", name, tc.found)
@@ -57,12 +57,18 @@ func TestPortsAndWays(t *testing.T) {
 			}
 		}
 	}
+	ways := doctor.Ways(t.Context(), cfg, map[string]string{taken: "node2", "127.0.0.1:1": "node3"})
+	for i, want := range []string{"node2 at " + taken + " answers in", "node3", "node2 at " + taken + " takes"} {
+		if !strings.Contains(ways[i].Message, want) {
+			t.Errorf("got %q, want %q", ways[i].Message, want)
+		}
+	}
 }
 
 func TestDistance(t *testing.T) {
 	t.Parallel()
 	for trip, says := range map[time.Duration]string{time.Millisecond: "within", 302 * time.Millisecond: "within", time.Second: "move the nodes closer"} {
-		if got := doctor.Distance(trip); !strings.Contains(got.Message, says) || (got.Result == doctor.Sound) != (says == "within") {
+		if got := doctor.Distance("node2", trip); !strings.Contains(got.Message, says) || (got.Result == doctor.Sound) != (says == "within") {
 			t.Errorf("%v: %+v, want %q", trip, got, says)
 		}
 	}

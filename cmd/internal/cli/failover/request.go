@@ -92,7 +92,9 @@ func (f *failoverFlags) findGroup(a *term.App, cmd *cobra.Command) error {
 		return err
 	}
 	defer cancel()
-	f.group, err = term.FindID("group", f.group, term.ToChange, c.Groups(ctx), func(g client.Group) string { return g.ID })
+	id, err := term.FindID("group", f.group, term.ToChange, c.Groups(ctx), func(g client.Group) string { return g.ID })
+	f.consent.Expand(f.group, id)
+	f.group = id
 	return err
 }
 

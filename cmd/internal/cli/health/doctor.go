@@ -50,9 +50,9 @@ func examine(a *term.App, cmd *cobra.Command, file, bundle string) error {
 	if err == nil {
 		findings = append(findings, doctor.Files(cfg)...)
 		findings = append(findings, doctor.Clock())
-		findings = append(findings, doctor.Ways(cmd.Context(), cfg)...)
-		findings = append(findings, doctor.Patience(cfg)...)
 		seen, err = ownHealth(a, cmd, cfg)
+		findings = append(findings, doctor.Ways(cmd.Context(), cfg, gossipNames(seen))...)
+		findings = append(findings, doctor.Patience(cfg)...)
 		if missing := (*client.Error)(nil); err != nil && !errors.As(err, &missing) {
 			findings = append(findings, doctor.Finding{Check: "agent", Result: doctor.Broken, Message: "it does not answer: " + err.Error()})
 			findings = append(findings, doctor.Ports(cmd.Context(), cfg)...)
@@ -72,6 +72,17 @@ func examine(a *term.App, cmd *cobra.Command, file, bundle string) error {
 		return fmt.Errorf("%s: these checks failed: %s", file, failed)
 	}
 	return nil
+}
+
+// gossipNames returns the nodes' names by their gossip addresses. Only a running agent knows them.
+func gossipNames(h *health) map[string]string {
+	names := map[string]string{}
+	if h != nil {
+		for _, p := range h.Peers {
+			names[p.Gossip] = p.ID
+		}
+	}
+	return names
 }
 
 func printFindings(w *term.Screen, findings []doctor.Finding) {

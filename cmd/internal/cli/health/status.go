@@ -196,6 +196,8 @@ func remarks(cl client.Cluster) string {
 	text := ""
 	if cl.Disabled {
 		text += ", " + term.WithReason("disabled", cl.DisabledReason)
+	} else if cl.ReplicationStatus == "failed-over" { // a failover disables it, so operators ask
+		text += ", enabled"
 	}
 	if cl.Frozen {
 		text += ", frozen"

@@ -16,10 +16,7 @@ import (
 func volumeCommand(a *term.App) *cobra.Command {
 	return term.Parent("volume", "Create, list, show, extend, snapshot, delete and forget volumes",
 		volumeCreateCommand(a),
-		a.MayBeStale(&cobra.Command{
-			Use: "list", Short: "List the volumes, newest first", Args: cobra.NoArgs,
-			RunE: a.Reading(func(ctx context.Context, c *client.Client, _ []string) error { return volumeList(ctx, a, c) }),
-		}),
+		volumeListCommand(a),
 		a.MayBeStale(&cobra.Command{
 			Use: "show VOLUME", Short: "Show a volume, and why it is in error", Args: term.Arguments("VOLUME"),
 			RunE: a.Reading(func(ctx context.Context, c *client.Client, args []string) error {
@@ -29,6 +26,7 @@ func volumeCommand(a *term.App) *cobra.Command {
 		volumeDeleteCommand(a),
 		volumeForgetCommand(a),
 		volumeExtendCommand(a),
+		volumeRenameCommand(a),
 		term.Parent("snapshot", "Create, list and delete snapshots of volumes", SnapshotCommands(a)...),
 	)
 }
@@ -142,8 +140,33 @@ func volumeExtendCommand(a *term.App) *cobra.Command {
 	return a.TakesReason(cmd)
 }
 
-func volumeList(ctx context.Context, a *term.App, c *client.Client) error {
-	list, err := term.Collect(c.Volumes(ctx))
+func volumeRenameCommand(a *term.App) *cobra.Command {
+	return a.TakesReason(&cobra.Command{
+		Use: "rename VOLUME NAME", Short: "Give a volume another name", Args: term.Arguments("VOLUME", "NAME"),
+		RunE: func(cmd *cobra.Command, args []string) error {
+			return onVolume(a, func(ctx context.Context, c *client.Client, v client.Volume) error {
+				if err := c.RenameVolume(ctx, v.ID, args[1]); err != nil {
+					return err
+				}
+				return a.Done("renamed %s to %s", v.ID, args[1])
+			})(cmd, args)
+		},
+	})
+}
+
+func volumeListCommand(a *term.App) *cobra.Command {
+	var filter client.VolumeFilter
+	cmd := &cobra.Command{
+		Use: "list", Short: "List the volumes, newest first", Args: cobra.NoArgs,
+		RunE: a.Reading(func(ctx context.Context, c *client.Client, _ []string) error { return volumeList(ctx, a, c, filter) }),
+	}
+	cmd.Flags().StringVar(&filter.Name, "name", "", "list only the volumes with this name")
+	cmd.Flags().StringVar(&filter.Status, "status", "", "list only the volumes in this status, such as error or in-use")
+	return a.MayBeStale(cmd)
+}
+
+func volumeList(ctx context.Context, a *term.App, c *client.Client, filter client.VolumeFilter) error {
+	list, err := term.Collect(c.VolumesWith(ctx, filter))
 	if err != nil {
 		return err
 	}
@@ -167,6 +190,9 @@ func printVolume(w *term.Screen, v client.Volume, reason string) {
 	t.Add("status", v.Status)
 	if reason != "" {
 		t.Add("reason", reason)
+	}
+	if v.Project != "" {
+		t.Add("project", v.Project)
 	}
 	t.Add("size", fmt.Sprintf("%d GiB", v.Size))
 	t.Add("type", v.VolumeType)

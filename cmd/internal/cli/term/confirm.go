@@ -22,6 +22,13 @@ func (c *Consent) Register(cmd *cobra.Command) {
 	cmd.Flags().StringVar(&c.name, "confirm", "", "answer the confirmation prompt with this name")
 }
 
+// Expand lets --confirm name an object by the shortened id that the user has typed for it.
+func (c *Consent) Expand(typed, id string) {
+	if c.name == typed {
+		c.name = id
+	}
+}
+
 // Confirm makes the user type the name of the object that an action affects, unless the flags
 // say that it is not needed. Each warning is a line before the question.
 func (a *App) Confirm(c Consent, name, action string, warning ...string) error {
