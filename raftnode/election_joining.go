@@ -3,10 +3,7 @@ package raftnode
 import (
 	"context"
 	"fmt"
-	"slices"
 	"time"
-
-	"github.com/hashicorp/raft"
 )
 
 // A node with a new data directory gets the log from its beginning. There, its name can be
@@ -97,8 +94,5 @@ func (n *Node) electable() bool {
 func (n *Node) founds() bool {
 	leader, _ := n.leaderID()
 	first := n.firstServers()
-	has := func(id string) bool {
-		return slices.ContainsFunc(first, func(s raft.Server) bool { return string(s.ID) == id })
-	}
-	return has(n.cfg.ID) && has(leader)
+	return hasServer(first, n.cfg.ID) && hasServer(first, leader)
 }

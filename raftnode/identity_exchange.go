@@ -208,11 +208,8 @@ func (n *Node) registeredAPI(id string) (address string) {
 	if n.mayRunFirst(id) { // gossip has no address of such a node, and the log may not be applied yet
 		return identity.APIAddress(n.cfg.known.Registration(id).API)
 	}
-	n.View(func(s *fsm.State) {
-		node, _ := s.Node(id)
-		address = identity.APIAddress(node.API)
-	})
-	return address
+	node, _ := n.registration(id)
+	return identity.APIAddress(node.API)
 }
 
 // introduce returns this node's identity.
@@ -238,4 +235,22 @@ func (n *Node) logEnd() LogEnd {
 	term, _ := strconv.ParseUint(is["last_log_term"], 10, 64)
 	index, _ := strconv.ParseUint(is["last_log_index"], 10, 64)
 	return LogEnd{Term: term, Index: index}
+}
+
+// meetVoters asks all voters but this node and the one to leave out who they are.
+func (n *Node) meetVoters(ctx context.Context, servers []raft.Server, leave string) {
+	n.meetAll(ctx, slices.DeleteFunc(slices.Clone(servers), func(s raft.Server) bool {
+		return s.Suffrage != raft.Voter || string(s.ID) == leave
+	}))
+}
+
+// meetAll asks all servers but this node who they are.
+func (n *Node) meetAll(ctx context.Context, servers []raft.Server) {
+	var wg sync.WaitGroup
+	for _, server := range servers {
+		if id := string(server.ID); id != n.cfg.ID {
+			wg.Go(func() { n.meetNow(ctx, id) })
+		}
+	}
+	wg.Wait()
 }

@@ -48,7 +48,7 @@ func (n *Node) refusal(node string, is fsm.Directory) string {
 		return ""
 	}
 	known := n.cfg.known.Of(node)
-	if !known.Left() && !slices.ContainsFunc(servers, func(s raft.Server) bool { return string(s.ID) == node }) {
+	if !known.Left() && !hasServer(servers, node) {
 		return fmt.Sprintf("node %q is not a member of deployment %q: it was removed, or has not joined yet", node, n.cfg.Deployment)
 	}
 	if err := n.cfg.known.Check(node, is); err != nil {

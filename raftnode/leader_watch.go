@@ -72,16 +72,11 @@ func (w *leaderWatch) run(ctx context.Context, r *raft.Raft) {
 	})
 	r.RegisterObserver(observer)
 	defer r.DeregisterObserver(observer)
-	for {
-		select {
-		case <-seen:
-			w.mu.Lock()
-			for call := range w.calls {
-				(*call)()
-			}
-			w.mu.Unlock()
-		case <-ctx.Done():
-			return
+	for receive(ctx, seen) {
+		w.mu.Lock()
+		for call := range w.calls {
+			(*call)()
 		}
+		w.mu.Unlock()
 	}
 }

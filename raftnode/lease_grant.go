@@ -48,12 +48,6 @@ func spanOf(s *fsm.State, node string) time.Duration {
 	return registered.LeaseSpan
 }
 
-// running returns a lower bound of how long this process has run. No earlier run of the
-// node can have requested a lease within that time.
-func (n *Node) running() time.Duration {
-	return max(n.cfg.Lease.rules().Shortened(n.cfg.Clock()-n.began)-n.cfg.Lease.Lateness, 0)
-}
-
 // grant answers a lease request. It returns the log index that the node must apply before
 // the lease takes effect.
 func (n *Node) grant(ctx context.Context, q leaseQuestion) (uint64, error) {

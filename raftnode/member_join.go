@@ -74,9 +74,8 @@ func (n *Node) committedPeer(ctx context.Context, q peerQuestion) error {
 	if err != nil {
 		return err
 	}
-	var known fsm.Node
-	n.View(func(s *fsm.State) { known, _ = s.Node(q.Node) })
-	isPeer := slices.ContainsFunc(servers, func(s raft.Server) bool { return string(s.ID) == q.Node })
+	known, _ := n.registration(q.Node)
+	isPeer := hasServer(servers, q.Node)
 	if !isPeer || identity.OtherDirectory(known.Directory.ID, q.Directory) {
 		return &fsm.Refusal{
 			Code: fsm.ErrConflict, Field: "node", Value: q.Node,

@@ -91,24 +91,6 @@ func (n *Node) reconcileMembers(ctx context.Context, seen *sightings, logged map
 	n.logger.Info("membership changed", "change", action.Change, "peer", action.Server.ID, "address", action.Server.Address)
 }
 
-// meetVoters asks all voters but this node and the one to leave out who they are.
-func (n *Node) meetVoters(ctx context.Context, servers []raft.Server, leave string) {
-	n.meetAll(ctx, slices.DeleteFunc(slices.Clone(servers), func(s raft.Server) bool {
-		return s.Suffrage != raft.Voter || string(s.ID) == leave
-	}))
-}
-
-// meetAll asks all servers but this node who they are.
-func (n *Node) meetAll(ctx context.Context, servers []raft.Server) {
-	var wg sync.WaitGroup
-	for _, server := range servers {
-		if id := string(server.ID); id != n.cfg.ID {
-			wg.Go(func() { n.meetNow(ctx, id) })
-		}
-	}
-	wg.Wait()
-}
-
 // observeMembers collects the input for [membership.Step].
 func (n *Node) observeMembers(ctx context.Context, seen *sightings) (membership.Input, error) {
 	servers, err := n.servers()
@@ -226,9 +208,7 @@ func (n *Node) changeMembers(ctx context.Context, action membership.Action) erro
 // first. If the removal then fails, the server still counts as never heard, and the
 // leader tries again.
 func (n *Node) forget(ctx context.Context, id raft.ServerID) error {
-	var node fsm.Node
-	var registered bool
-	n.View(func(s *fsm.State) { node, registered = s.Node(string(id)) })
+	node, registered := n.registration(string(id))
 	if registered {
 		if err := n.propose(ctx, fsm.RemoveNode{ID: node.ID, Directory: node.Directory.ID}); err != nil {
 			return err
@@ -245,9 +225,7 @@ func (n *Node) renew(ctx context.Context, id string) error {
 	if !ok {
 		return fmt.Errorf("node %q does not say which data directory it has: %w", id, fsm.ErrNotFound)
 	}
-	var node fsm.Node
-	var registered bool
-	n.View(func(s *fsm.State) { node, registered = s.Node(id) })
+	node, registered := n.registration(id)
 	lost := node.Directory.ID
 	if registered && lost == claim.Meta.Directory {
 		return nil

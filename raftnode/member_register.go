@@ -46,8 +46,7 @@ func (n *Node) keepRegistered(ctx context.Context) {
 // recordStart tells the disk if this start is registered, and reports whether it has. A failed
 // write is not logged: the checks of the disk and of its space report the cause.
 func (n *Node) recordStart() bool {
-	var is fsm.Node
-	n.View(func(s *fsm.State) { is, _ = s.Node(n.cfg.ID) })
+	is, _ := n.registration(n.cfg.ID)
 	return is.Directory == n.cfg.Directory && n.cfg.Registered() == nil //mutant:start-never-counts
 }
 
@@ -66,4 +65,10 @@ func (n *Node) register(ctx context.Context, as fsm.Node, logged string) string 
 	}
 	n.logger.Debug("node not registered yet", "error", err)
 	return logged
+}
+
+// registration returns the record of a node in the applied state.
+func (n *Node) registration(id string) (node fsm.Node, ok bool) {
+	n.View(func(s *fsm.State) { node, ok = s.Node(id) })
+	return node, ok
 }

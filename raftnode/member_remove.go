@@ -26,11 +26,8 @@ type nodeRemoval struct {
 // the node after it has returned with another directory. The ID of the client's request may
 // be empty.
 func (n *Node) RemovePeer(ctx context.Context, request, id string) error {
-	removal := nodeRemoval{RemoveNode: fsm.RemoveNode{ID: id}, Request: request}
-	n.View(func(s *fsm.State) {
-		node, _ := s.Node(id)
-		removal.Directory = node.Directory.ID
-	})
+	node, _ := n.registration(id)
+	removal := nodeRemoval{RemoveNode: fsm.RemoveNode{ID: id, Directory: node.Directory.ID}, Request: request}
 	asked := false
 	return n.retry(ctx, func() error {
 		_, err := askLeader[struct{}](ctx, n, methodRemove, removal)
@@ -127,7 +124,7 @@ func (n *Node) removable(removal fsm.RemoveNode) (registered bool, err error) {
 	if failed != nil {
 		return false, failed
 	}
-	if slices.ContainsFunc(servers, func(s raft.Server) bool { return string(s.ID) == removal.ID }) {
+	if hasServer(servers, removal.ID) {
 		return false, nil
 	}
 	return false, err

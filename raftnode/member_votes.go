@@ -137,3 +137,8 @@ func notAPeer(id string) error {
 func refuseNode(id, format string, args ...any) error {
 	return &fsm.Refusal{Code: fsm.ErrConflict, Field: "node", Value: id, Message: fmt.Sprintf(format, args...)}
 }
+
+func hasServer(servers []raft.Server, id string) bool {
+	server, _ := find(servers, id)
+	return server != nil
+}

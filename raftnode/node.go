@@ -134,10 +134,8 @@ func (n *Node) Run(ctx context.Context) error {
 	messages, stop := context.WithCancel(context.WithoutCancel(ctx))
 	var serving sync.WaitGroup
 	serving.Go(func() {
-		select {
-		case <-n.cleared:
+		if receive(messages, n.cleared) {
 			n.transport.Serve(messages, n.raft)
-		case <-messages.Done():
 		}
 	})
 	defer serving.Wait()

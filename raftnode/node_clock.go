@@ -26,3 +26,9 @@ func bootTime() (time.Duration, error) {
 // while the machine sleeps, but the clock of the leases does not. So code that a timer
 // wakes must read the clock, and wait again if it is early.
 func (c Config) left(at time.Duration) time.Duration { return max(at-c.Clock(), 0) }
+
+// running returns a lower bound of how long this process has run. No earlier run of the
+// node can have requested a lease within that time.
+func (n *Node) running() time.Duration {
+	return max(n.cfg.Lease.rules().Shortened(n.cfg.Clock()-n.began)-n.cfg.Lease.Lateness, 0)
+}

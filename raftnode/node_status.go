@@ -135,8 +135,7 @@ func (n *Node) describe(p *PeerStatus) {
 
 // standsAndWaits returns the site of a peer, and why it does not vote.
 func (n *Node) standsAndWaits(p PeerStatus, follows string) (site, noVote string) {
-	var node fsm.Node
-	n.View(func(s *fsm.State) { node, _ = s.Node(p.ID) })
+	node, _ := n.registration(p.ID)
 	switch {
 	case p.Voter:
 		return node.Site, ""

@@ -66,19 +66,15 @@ func runDetached[A any](ctx context.Context, n *Node, ask func() (A, error)) (an
 	if !n.asked.begin() {
 		return answer, asNotLeader(raft.ErrRaftShutdown)
 	}
-	type outcome struct {
-		answer A
-		err    error
-	}
-	answered := make(chan outcome, 1)
+	outcome := make(chan answered[A], 1)
 	go func() {
 		defer n.asked.asked.Done()
 		answer, err := ask()
-		answered <- outcome{answer, err}
+		outcome <- answered[A]{answer, err}
 	}()
 	select {
-	case o := <-answered:
-		return o.answer, o.err
+	case o := <-outcome:
+		return o.is, o.err
 	case <-ctx.Done():
 		return answer, fmt.Errorf("%w: raft has not answered: %w", fsm.ErrNoLeader, context.Cause(ctx))
 	}

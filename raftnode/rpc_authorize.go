@@ -4,9 +4,6 @@ import (
 	"cmp"
 	"context"
 	"fmt"
-	"slices"
-
-	"github.com/hashicorp/raft"
 
 	"github.com/lockstep-storage/lockstep/fsm"
 )
@@ -80,7 +77,7 @@ func (n *Node) isMember(id string) error {
 	if err != nil {
 		return err
 	}
-	if slices.ContainsFunc(servers, func(s raft.Server) bool { return string(s.ID) == id }) {
+	if hasServer(servers, id) {
 		return nil
 	}
 	return &fsm.Refusal{

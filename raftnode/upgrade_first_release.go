@@ -88,13 +88,7 @@ func (n *Node) firstInLog(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	var wg sync.WaitGroup
-	for _, s := range servers {
-		if id := string(s.ID); id != n.cfg.ID && n.mayRunFirst(id) {
-			wg.Go(func() { n.meetNow(ctx, id) })
-		}
-	}
-	wg.Wait()
+	n.meetAll(ctx, slices.DeleteFunc(slices.Clone(servers), func(s raft.Server) bool { return !n.mayRunFirst(string(s.ID)) }))
 	if first := n.firstAmong(servers); len(first) > 0 {
 		return &firstReleaseError{first}
 	}

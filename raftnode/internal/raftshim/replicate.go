@@ -8,9 +8,6 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// Resign ends this node's heartbeats for good, so that it steps down if it leads.
-func (p *Transport) Resign() { p.resigned.Store(true) }
-
 // AppendEntries implements [raft.Transport].
 func (p *Transport) AppendEntries(id raft.ServerID, target raft.ServerAddress, args *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse) error {
 	if p.resigned.Load() {

@@ -221,3 +221,6 @@ func dropBefore(first uint64, m *raft.AppendEntriesRequest) {
 		m.PrevLogEntry, m.PrevLogTerm = 0, 0
 	}
 }
+
+// Resign ends this node's heartbeats for good, so that it steps down if it leads.
+func (p *Transport) Resign() { p.resigned.Store(true) }
