@@ -194,14 +194,7 @@ func (c *child) dying() bool {
 
 // awaitExit waits until the exit of a process is noticed that has closed its connections.
 // It returns soon even if the process continues.
-func (c *child) awaitExit() {
-	timer := time.NewTimer(time.Second)
-	defer timer.Stop()
-	select {
-	case <-c.exited:
-	case <-timer.C:
-	}
-}
+func (c *child) awaitExit() { closedWithin(c.exited, time.Second) }
 
 // cause returns how the process exited if it did so by itself, and otherwise err. The same
 // exit gives many errors, for example with the name of a socket. The worker reports every
@@ -219,20 +212,13 @@ func (c *child) oversee(patience time.Duration, report func(stuck bool)) {
 	case <-c.exited:
 	case <-c.killed:
 	}
-	timer := time.NewTimer(patience)
-	defer timer.Stop()
-	select {
-	case <-c.gone:
+	if closedWithin(c.gone, patience) {
 		return
-	case <-timer.C:
 	}
 	report(true) // at once: the leader must learn of it before it counts the member as gone
 	defer report(false)
-	timer.Reset(slowExit)
-	select {
-	case <-c.gone:
+	if closedWithin(c.gone, slowExit) {
 		return
-	case <-timer.C:
 	}
 	c.logger.Error("driver processes cannot be killed, power the node off if they do not end",
 		"pid", c.cmd.Process.Pid, "pids", Holders(c.path))

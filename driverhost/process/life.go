@@ -138,11 +138,7 @@ func (r *remote) Close() error {
 	}
 	_ = r.child.lifeline.Close() // the second close only returns an error
 	r.child.signal(unix.SIGKILL)
-	timer := time.NewTimer(max(r.cfg.Kill, slowExit))
-	defer timer.Stop()
-	select {
-	case <-r.child.gone:
-	case <-timer.C:
+	if !closedWithin(r.child.gone, max(r.cfg.Kill, slowExit)) {
 		return errors.Join(err, fmt.Errorf("driver process %d does not end", r.child.cmd.Process.Pid))
 	}
 	// A process that released the lock may still hold the pipes open.
@@ -202,12 +198,15 @@ func (r *remote) intercept(ctx context.Context, method string, req, response any
 // sleep waits between two calls, and reports whether ctx still holds then.
 func sleep(ctx context.Context, pause time.Duration) bool {
 	const shortest, longest = 10 * time.Millisecond, time.Minute
-	timer := time.NewTimer(min(max(pause, shortest), longest))
-	defer timer.Stop()
+	return !closedWithin(ctx.Done(), min(max(pause, shortest), longest))
+}
+
+// closedWithin reports whether a channel is closed before d has passed.
+func closedWithin(ch <-chan struct{}, d time.Duration) bool {
 	select {
-	case <-timer.C:
+	case <-ch:
 		return true
-	case <-ctx.Done():
+	case <-time.After(d):
 		return false
 	}
 }
@@ -267,11 +266,7 @@ func (r *remote) cancel(id uint64, longest time.Duration, ended <-chan struct{})
 		if err != nil {
 			r.logger.Debug("call not cancelled yet", "error", err)
 		}
-		timer := time.NewTimer(pause)
-		select {
-		case <-timer.C:
-		case <-ended:
-			timer.Stop()
+		if closedWithin(ended, pause) {
 			return
 		}
 	}

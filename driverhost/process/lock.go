@@ -39,11 +39,7 @@ func waitLock(ctx context.Context, path string) (*os.File, error) {
 		if f != nil || err != nil {
 			return f, err
 		}
-		timer := time.NewTimer(pause)
-		select {
-		case <-timer.C:
-		case <-ctx.Done():
-			timer.Stop()
+		if closedWithin(ctx.Done(), pause) {
 			return nil, context.Cause(ctx)
 		}
 	}

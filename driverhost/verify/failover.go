@@ -25,8 +25,8 @@ func (r *run) failoverChecks() []check {
 	}
 	return []check{
 		{"the driver is told the active site, twice", fails(r.told)},
-		{"an unknown target is refused, and the active site still works", fails(r.refusesTarget)},
-		{"a planned failover loses nothing", r.targeted(can.Demote, "demote", r.plans)},
+		{"an unknown target is refused, and the active site still works", fails(r.withFirst(r.refusesTarget))},
+		{"a planned failover loses nothing", r.targeted(can.Demote, "demote", r.withFirst(r.plans))},
 		{"a call with an older token is refused", fails(r.refusesOldToken)},
 		follows("a planned failover"),
 		{"a forced failover survives the death of its process", fails(r.killed)},
@@ -36,7 +36,7 @@ func (r *run) failoverChecks() []check {
 		{"10,000 volumes that the storage lacks do not end a failover", fails(r.lacksVolumes)},
 		follows("a failover with missing volumes"),
 		{"a volume that misses a failover survives the resync, and returns with a failback", fails(r.keepsMissed)},
-		{"volumes are found where they are", r.needs(can.Find, "find", r.finds)},
+		{"volumes are found where they are", r.needs(can.Find, "find", r.withFirst(r.finds))},
 	}
 }
 
@@ -134,11 +134,7 @@ func (r *run) arrive(ctx context.Context, req driverhost.FailoverRequest, before
 	return errors.Join(errs...)
 }
 
-func (r *run) refusesTarget(ctx context.Context) error {
-	v, err := r.first()
-	if err != nil {
-		return err
-	}
+func (r *run) refusesTarget(ctx context.Context, v *driverhost.Volume) error {
 	req, err := r.request(ctx)
 	if err != nil {
 		return err
@@ -159,11 +155,7 @@ func ifReachable(err error) error {
 	return err
 }
 
-func (r *run) plans(ctx context.Context) error {
-	v, err := r.first()
-	if err != nil {
-		return err
-	}
+func (r *run) plans(ctx context.Context, v *driverhost.Volume) error {
 	req, err := r.request(ctx)
 	if err != nil {
 		return err

@@ -75,11 +75,7 @@ func (r *run) miss(ctx context.Context, v *driverhost.Volume) error {
 }
 
 // finds asks for a volume that exists, as a record that is out of date, and for one that does not.
-func (r *run) finds(ctx context.Context) error {
-	v, err := r.first()
-	if err != nil {
-		return err
-	}
+func (r *run) finds(ctx context.Context, v *driverhost.Volume) error {
 	finder, ok := r.driver.(driverhost.Finder)
 	if !ok {
 		return errors.New("the driver has the capability find, but no method Find")

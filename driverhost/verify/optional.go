@@ -19,11 +19,11 @@ func (r *run) optionalChecks() []check {
 	can := r.driver.Capabilities()
 	return []check{
 		{"a volume of a snapshot has its data, and may be larger", r.needs(can.Copy, "copy", r.copiesSnapshot)},
-		{"a volume of a volume has its data, and may be larger", r.needs(can.Copy, "copy", r.copiesVolume)},
+		{"a volume of a volume has its data, and may be larger", r.needs(can.Copy, "copy", r.withFirst(r.copiesVolume))},
 		{"a volume is unmanaged and adopted again, each twice", r.needs(can.Manage, "manage", r.adopts)},
 		{"an unknown reference is not adopted", r.needs(can.Manage, "manage", r.refusesReference)},
-		{"a volume stops and starts replication, each twice", r.targeted(can.Retype, "retype", r.retypes)},
-		{"a server is connected and disconnected, each twice", r.needs(can.Connect, "connect", r.connects)},
+		{"a volume stops and starts replication, each twice", r.targeted(can.Retype, "retype", r.withFirst(r.retypes))},
+		{"a server is connected and disconnected, each twice", r.needs(can.Connect, "connect", r.withFirst(r.connects))},
 	}
 }
 
@@ -44,11 +44,7 @@ func (r *run) copiesSnapshot(ctx context.Context) error {
 	return r.copies(ctx, driverhost.CopyRequest{Snapshot: r.snapshot}, r.snapshot.SizeGiB)
 }
 
-func (r *run) copiesVolume(ctx context.Context) error {
-	v, err := r.first()
-	if err != nil {
-		return err
-	}
+func (r *run) copiesVolume(ctx context.Context, v *driverhost.Volume) error {
 	return r.copies(ctx, driverhost.CopyRequest{Source: v}, v.SizeGiB)
 }
 
@@ -146,11 +142,7 @@ func (r *run) refusesReference(ctx context.Context) error {
 	return nil
 }
 
-func (r *run) retypes(ctx context.Context) error {
-	v, err := r.first()
-	if err != nil {
-		return err
-	}
+func (r *run) retypes(ctx context.Context, v *driverhost.Volume) error {
 	for _, replicated := range []bool{false, true} {
 		req := driverhost.RetypeVolumeRequest{Token: r.token, Volume: *v, Replicated: replicated, Type: driverhost.VolumeType{Name: "verify"}}
 		if r.snapshot != nil {
@@ -171,13 +163,9 @@ func (r *run) retypes(ctx context.Context) error {
 	return nil
 }
 
-func (r *run) connects(ctx context.Context) error {
-	v, err := r.first()
-	if err != nil {
-		return err
-	}
+func (r *run) connects(ctx context.Context, v *driverhost.Volume) error {
 	req := r.connection(v)
-	err = twice(func() error {
+	err := twice(func() error {
 		info, err := r.initialize(ctx, &req)
 		if err != nil {
 			return err

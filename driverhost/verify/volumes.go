@@ -25,12 +25,12 @@ const (
 func (r *run) volumeChecks() []check {
 	return []check{
 		{"a volume is created, and again", r.creates},
-		{"a volume keeps what was written to it", r.keepsData},
-		{"a volume is extended, and again", r.extends},
+		{"a volume keeps what was written to it", r.withFirst(r.keepsData)},
+		{"a volume is extended, and again", r.withFirst(r.extends)},
 		{"16 volumes are created at once while the lease is renewed", r.createsMany},
 		{"a call after the end of the lease does nothing", r.refusesLateCalls},
 		{"a cancelled call returns", r.cancels},
-		{"a snapshot is created, and again", r.snapshots},
+		{"a snapshot is created, and again", r.withFirst(r.snapshots)},
 		{"the measurement has every target", r.measures},
 		{"the backend is frozen and thawed, each twice", r.freezes},
 	}
@@ -89,12 +89,14 @@ func set(field, value *string) {
 	}
 }
 
-// first returns the volume that most checks use.
-func (r *run) first() (*driverhost.Volume, error) {
-	if len(r.volumes) == 0 {
-		return nil, skip("there is no volume")
+// withFirst gives a check the volume that most checks use, or skips it.
+func (r *run) withFirst(run func(context.Context, *driverhost.Volume) error) func(context.Context) error {
+	return func(ctx context.Context) error {
+		if len(r.volumes) == 0 {
+			return skip("there is no volume")
+		}
+		return run(ctx, &r.volumes[0])
 	}
-	return &r.volumes[0], nil
 }
 
 func (r *run) creates(ctx context.Context) error {
@@ -102,11 +104,7 @@ func (r *run) creates(ctx context.Context) error {
 	return twice(func() error { return r.create(ctx, &v) })
 }
 
-func (r *run) keepsData(ctx context.Context) error {
-	v, err := r.first()
-	if err != nil {
-		return err
-	}
+func (r *run) keepsData(ctx context.Context, v *driverhost.Volume) error {
 	return r.writes(ctx, v, created)
 }
 
@@ -147,13 +145,9 @@ func (r *run) measuresSize(ctx context.Context, v *driverhost.Volume) error {
 	})
 }
 
-func (r *run) extends(ctx context.Context) error {
-	v, err := r.first()
-	if err != nil {
-		return err
-	}
+func (r *run) extends(ctx context.Context, v *driverhost.Volume) error {
 	req := driverhost.ExtendVolumeRequest{Token: r.token, Volume: *v, NewSizeGiB: v.SizeGiB + 1}
-	err = twice(func() error {
+	err := twice(func() error {
 		update, err := r.driver.ExtendVolume(ctx, req)
 		if err == nil {
 			r.keep(v, update)
@@ -227,11 +221,7 @@ func (r *run) cancelAfter(ctx context.Context, delay time.Duration) (inTime bool
 	return inTime, r.driver.DeleteVolume(ctx, driverhost.VolumeRequest{Token: r.token, Volume: v}) // it may exist or not
 }
 
-func (r *run) snapshots(ctx context.Context) error {
-	v, err := r.first()
-	if err != nil {
-		return err
-	}
+func (r *run) snapshots(ctx context.Context, v *driverhost.Volume) error {
 	sn := newSnapshot(v)
 	return twice(func() error {
 		update, err := r.driver.CreateSnapshot(ctx, driverhost.SnapshotRequest{Token: r.token, Snapshot: sn})

@@ -25,7 +25,7 @@
 - name: hung-site-is-waited-for
   guarantee: G5
   rule: the file driver counts a site that does not answer as lost
-  new: 'for waited := time.Duration(0); waited < time.Hour; waited += step {'
+  new: 'for waited := time.Duration(0); waited < 240*driverhost.SlowSite; waited += step {'
   tests: [./driverhost/file Hangs]
 
 - name: hung-site-taken-for-none
