@@ -45,7 +45,7 @@ func makeSocketsIn(parent string) (socketDir, error) {
 	}
 	removeLeftSockets(parent) //mutant:sockets-left
 	// Until it is locked, another agent can take a new directory for a leftover.
-	for {
+	for range 16 {
 		path := filepath.Join(parent, socketsPrefix+rand.Text()[:16])
 		if err := os.Mkdir(path, 0o700); err != nil {
 			return socketDir{}, err
@@ -54,6 +54,7 @@ func makeSocketsIn(parent string) (socketDir, error) {
 			return dir, err
 		}
 	}
+	return socketDir{}, fmt.Errorf("temporary directory %q: another process removes each new directory", parent)
 }
 
 // lockSockets locks a directory without waiting. It must belong to this user, because any user can

@@ -47,7 +47,7 @@
 
 - name: sockets-of-others-removed
   guarantee: trust
-  rule: an agent removes only leftover directories of its own user
+  rule: an agent removes no directory that another agent uses
   new: 'if err = unix.Flock(int(f.Fd()), unix.LOCK_SH|unix.LOCK_NB); err == nil {'
   tests: [./driverhost/process SocketsOfOthers]
 
