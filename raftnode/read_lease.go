@@ -10,7 +10,7 @@ import (
 
 // readLease is a leader's right to answer linearizable reads without asking the voters.
 // A majority of them has promised to withhold their votes until it ends, so no newer leader
-// can have committed anything before that. docs/design.md has the argument.
+// can have committed anything before that. docs/design/leases.md has the argument.
 //
 // It serves reads alone. Whether a service gets a lease is proven each time.
 type readLease struct {

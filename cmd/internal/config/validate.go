@@ -224,7 +224,7 @@ func (v *validation) timing(c Config) {
 }
 
 // lease checks that the grace is long enough: a service has stopped for certain when the
-// leader considers it down. docs/design.md has the proof.
+// leader considers it down. docs/design/leases.md has the proof.
 func (v *validation) lease(l Lease) {
 	v.duration("lease.duration", l.Duration, 100*time.Millisecond, time.Minute)
 	v.duration("lease.kill", l.Kill, 10*time.Millisecond, time.Minute)
