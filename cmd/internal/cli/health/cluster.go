@@ -110,7 +110,7 @@ func printCluster(w *term.Screen, cl client.Cluster, q advice.Quorum) {
 }
 
 func printMembers(w *term.Screen, cl client.Cluster) {
-	t := term.Table{Header: []string{"MEMBER", "UP", "STATE", "COMMITTED", "REPORTED", "LAST CHANGE", "STATUS"}}
+	t := term.Table{Header: []string{"MEMBER", "UP", "STATE", "COMMITTED", "REPORTED", "LAST REPORT", "STATUS"}}
 	for _, m := range cl.Members {
 		reported, since := "", ""
 		if m.Age != "" {
