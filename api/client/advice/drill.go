@@ -17,13 +17,23 @@ func drill(r client.Run) Sentence {
 	case DrillFailed(r):
 		return say(Bad, "%s has failed at step %s.", name, failedTest(r)).with(r.Error)
 	case d.Passed && d.StayingVolumes.Count+d.StayingServers.Count > 0:
-		return say(Warn, "%s has passed with %s, but %s would stay behind.", name, explain.Count(d.Tested, "volume"), Staying(d))
+		return say(Warn, "%s has passed with %s, but %s would stay behind.", name, explain.Count(d.Tested, "volume"), Staying(d)).with(keptLess(r))
 	case d.Passed:
-		return say(Good, "%s has passed with %s.", name, explain.Count(d.Tested, "volume"))
+		return say(Good, "%s has passed with %s.", name, explain.Count(d.Tested, "volume")).with(keptLess(r))
 	case r.Finished() || r.Error != "" || r.CancelledBy != "":
 		return say(Warn, "%s was cancelled, and proves nothing.", name).with(r.Error)
 	}
 	return say(Busy, "%s is %s.", name, underWay(r)).with(DrillProgress(d))
+}
+
+// keptLess explains why the copies of a passed drill are missing before their time, if they are.
+func keptLess(r client.Run) string {
+	for _, s := range StepsIn(r, client.StepCancelled) {
+		if s.Stage == client.StageKeep {
+			return "a failover, a restore or an operator has ended its --keep early"
+		}
+	}
+	return ""
 }
 
 // DrillFailed reports whether a test of a drill has failed.
