@@ -15,6 +15,7 @@ func TestVolumesAreFilteredRenamedAndShownWithTheirProject(t *testing.T) {
 	t.Parallel()
 	for line, want := range map[string]struct{ request, output string }{
 		"volume list --name a&b --status error": {"GET /v3/volumes/detail?limit=500&name=a%26b&status=error", "db"},
+		"volume list --status in_use":           {"status=in_use", `Check the spelling of "in_use"`},
 		"volume rename db ledger":               {"PUT /v3/volumes/v1 " + `{"volume":{"name":"ledger"}}`, "renamed v1 to ledger"},
 		"volume show db":                        {"GET /v1/volumes/v1", "shop"},
 	} {
@@ -22,6 +23,10 @@ func TestVolumesAreFilteredRenamedAndShownWithTheirProject(t *testing.T) {
 		s := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 			body, _ := io.ReadAll(r.Body)
 			fmt.Fprintf(&asked, "%s %s %s\n", r.Method, r.URL, body)
+			if r.FormValue("status") == "in_use" {
+				fmt.Fprint(w, `{"volumes": []}`)
+				return
+			}
 			fmt.Fprint(w, `{"volumes": [{"id": "v1", "name": "db", "os-vol-tenant-attr:tenant_id": "shop"}]}`)
 		}))
 		code, stdout, stderr := run(t, s.URL, strings.Fields(line)...)

@@ -176,6 +176,9 @@ func volumeList(ctx context.Context, a *term.App, c *client.Client, filter clien
 			t.Add(v.ID, v.Name, v.Status, strconv.FormatInt(v.Size, 10), v.VolumeType, v.ReplicationStatus, v.ClusterName, v.Host)
 		}
 		w.Table(t)
+		if len(list) == 0 && filter.Status != "" { // no error, because an import may bring any status
+			w.Say(fmt.Sprintf("No volume matches. Check the spelling of %q: statuses read like in-use or error_deleting.", filter.Status))
+		}
 		if i := slices.IndexFunc(list, func(v client.Volume) bool { return inError(v.Status) }); i >= 0 {
 			w.Say(fmt.Sprintf("To see why a volume is in error: lockstep volume show %s", list[i].ID))
 		}
