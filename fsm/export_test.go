@@ -23,3 +23,6 @@ func OperationKinds() map[OperationKind]VolumeStatus {
 	}
 	return all
 }
+
+// Repeatable reports whether an operation is declared to outlast a recovery.
+func Repeatable(op *Operation) bool { return op.is(repeatable) }

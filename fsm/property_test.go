@@ -332,6 +332,6 @@ func TestHistoriesReachEverything(t *testing.T) {
 		}
 	}
 	if wanted = unreached(); len(wanted) > 0 {
-		t.Errorf("no history reaches %q", wanted)
+		t.Errorf("no history reaches %q: add each to a generator, as in property_generator_cloud_test.go", wanted)
 	}
 }

@@ -2,6 +2,7 @@ package fsm_test
 
 import (
 	"fmt"
+	"go/types"
 	"slices"
 	"testing"
 
@@ -56,6 +57,16 @@ func TestEveryKindOfOperation(t *testing.T) {
 			})
 		}
 	}
+}
+
+func TestEveryKindOfOperationIsDeclared(t *testing.T) {
+	t.Parallel()
+	_, pkg, _ := checkedSource(t)
+	constants := slices.DeleteFunc(pkg.Scope().Names(), func(name string) bool {
+		c, ok := pkg.Scope().Lookup(name).(*types.Const)
+		return !ok || c.Type().String() != "fsm.OperationKind"
+	})
+	equal(t, "lines in OperationKind.rules", len(fsm.OperationKinds()), len(constants))
 }
 
 // owing is a log in which node1 owes one operation.
@@ -172,5 +183,5 @@ func (o *owing) failCall() {
 func (o *owing) recover() {
 	o.s, _ = fsm.Recover(o.s, fsm.Recovery{Node: "node1", Index: o.index + 1, At: o.now}, fsm.Directory{})
 	copies := slices.Contains([]fsm.OperationKind{fsm.OpReimageVolume, fsm.OpUploadVolume, fsm.OpRevertVolume}, o.op.Kind)
-	equal(o.tb, "it is repeated", o.s.Owes(n1, o.op.ID), !copies && !o.op.Long())
+	equal(o.tb, "it is repeated", o.s.Owes(n1, o.op.ID), !copies && fsm.Repeatable(&o.op))
 }

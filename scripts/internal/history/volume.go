@@ -1,6 +1,10 @@
 package history
 
-import "github.com/lockstep-storage/lockstep/fsm"
+import (
+	"slices"
+
+	"github.com/lockstep-storage/lockstep/fsm"
+)
 
 // volume is a volume or a snapshot. The zero value is one that does not exist.
 type volume struct {
@@ -13,17 +17,13 @@ func (v volume) exists() bool { return v.status != "" }
 
 // next completes the pending driver call, with success or with an error.
 func (v volume) next() []state {
-	switch v.status {
+	switch v.status { //nolint:exhaustive // the clients of a history cause no other call
 	case fsm.StatusCreating:
 		return []state{volume{status: fsm.StatusAvailable, size: v.size}, volume{status: fsm.StatusError, size: v.size}}
 	case fsm.StatusExtending:
 		return []state{volume{status: fsm.StatusAvailable, size: v.grows}, volume{status: fsm.StatusErrorExtending, size: v.size}}
 	case fsm.StatusDeleting:
 		return []state{volume{}, volume{status: fsm.StatusErrorDeleting, size: v.size}}
-	case fsm.StatusAvailable, fsm.StatusInUse, fsm.StatusError, fsm.StatusErrorDeleting, fsm.StatusErrorExtending,
-		fsm.StatusReserved, fsm.StatusAttaching, fsm.StatusDetaching, fsm.StatusMaintenance,
-		fsm.StatusRetyping, fsm.StatusUnmanaging, fsm.StatusErrorManaging, fsm.StatusErrorRestoring,
-		fsm.StatusDownloading, fsm.StatusUploading, fsm.StatusReverting, fsm.StatusRestoring, fsm.StatusAwaitingTransfer:
 	}
 	return nil
 }
@@ -45,15 +45,7 @@ func (v volume) accept(r Request, a Answer) (state, bool) {
 
 // settled reports whether v exists and no driver call is pending for it.
 func (v volume) settled() bool {
-	switch v.status {
-	case fsm.StatusAvailable, fsm.StatusError, fsm.StatusErrorDeleting, fsm.StatusErrorExtending:
-		return true
-	case fsm.StatusCreating, fsm.StatusInUse, fsm.StatusExtending, fsm.StatusDeleting,
-		fsm.StatusReserved, fsm.StatusAttaching, fsm.StatusDetaching, fsm.StatusMaintenance,
-		fsm.StatusRetyping, fsm.StatusUnmanaging, fsm.StatusErrorManaging, fsm.StatusErrorRestoring,
-		fsm.StatusDownloading, fsm.StatusUploading, fsm.StatusReverting, fsm.StatusRestoring, fsm.StatusAwaitingTransfer:
-	}
-	return false
+	return slices.Contains([]fsm.VolumeStatus{fsm.StatusAvailable, fsm.StatusError, fsm.StatusErrorDeleting, fsm.StatusErrorExtending}, v.status)
 }
 
 // seenAs reports whether a reader may see v as a describes. A reader sees the status error
