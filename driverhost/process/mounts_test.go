@@ -24,7 +24,8 @@ func TestDriverOpensWithABadTemporaryDisk(t *testing.T) {
 					t.Error(err)
 				}
 			})
-			opensWithout(t, dir)
+			t.Setenv("TMPDIR", dir)
+			opened(t, config(t.TempDir(), ""), leased(ample), nil)
 		})
 	}
 }
