@@ -54,8 +54,24 @@ type reacher struct {
 	reaches func(context.Context) error
 }
 
-// judgeReach asks all nodes. Before it refuses a planned failover, it asks those that missed a site to
-// wait for it. The quick round comes first, because it tells a stranded member from a node that is down.
+// answer asks the node, and asks it to wait for a site that a planned failover would miss. The quick
+// question comes first, because it tells a stranded member from a node that is down.
+func (r reacher) answer(patient, quick context.Context, from, to string) preflight.Answer {
+	first := answerOf(r.node, r.reaches(quick), from, to)
+	if from == "" || first.Site == "" {
+		return first
+	}
+	if first.Site != to {
+		patient = quick // one member is enough to close a site
+	}
+	again := answerOf(r.node, r.reaches(driverhost.WithAwaited(patient, []string{from, to})), from, to)
+	if again.Err != nil && again.Site == "" {
+		return first
+	}
+	return again
+}
+
+// judgeReach asks all nodes at once.
 func judgeReach(ctx context.Context, all []reacher, from, to string) error {
 	ctx, cancel := context.WithTimeout(ctx, reachTimeout)
 	defer cancel()
@@ -65,17 +81,7 @@ func judgeReach(ctx context.Context, all []reacher, from, to string) error {
 	var wg sync.WaitGroup
 	for i, r := range all {
 		wg.Go(func() {
-			answers[i] = answerOf(r.node, r.reaches(quick), from, to)
-			if missed := answers[i].Site; from != "" && missed != "" {
-				patient := quick // one member is enough to close a site
-				if missed == to {
-					patient = ctx
-				}
-				again := answerOf(r.node, r.reaches(driverhost.WithAwaited(patient, []string{from, to})), from, to)
-				if again.Err == nil || again.Site != "" {
-					answers[i] = again
-				}
-			}
+			answers[i] = r.answer(ctx, quick, from, to)
 			if answers[i].Err == nil {
 				time.AfterFunc(othersTimeout, enough)
 			}

@@ -76,13 +76,13 @@ func (t *Tracing) Run(ctx context.Context) error {
 // follow records each failover that ends while this node leads. Those that ended before a
 // time were recorded by an earlier process.
 func (t *Tracing) follow(ctx context.Context, since fsm.Time) {
-	var seen uint64 // number of an event
-	for range ticks.Every(ctx, look) {
+	var seen uint64                    // number of an event
+	for range ticks.Every(ctx, look) { //nolint:contextcheck // the context of a span only names its parent
 		var ended []fsm.Failover
 		ended, seen = t.ended(seen, since)
 		if t.log.Leads() {
 			for _, f := range ended {
-				t.failover(&f) //nolint:contextcheck // the context of a span only names its parent
+				t.failover(&f)
 			}
 		}
 	}
