@@ -677,7 +677,7 @@
 - name: forgotten-site-follows
   guarantee: data
   rule: storage that appears at a forgotten site takes no planned failover before a resync
-  new: 's.oldSites.Delete(key)'
+  new: 's.oldSites.Delete(childKey(site.Cluster, site.BackendID))'
   tests: [./fsm ForgottenOldSite]
 
 - name: left-behind-keeps-the-storage
