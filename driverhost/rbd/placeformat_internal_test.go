@@ -1,7 +1,7 @@
 package rbd
 
 import (
-	"os"
+	_ "embed"
 	"reflect"
 	"strings"
 	"testing"
@@ -10,18 +10,19 @@ import (
 	"github.com/lockstep-storage/lockstep/driverhost"
 )
 
-// The driver of f03c42b8 wrote the file into a real pool, in a forced failover of a group.
+// The driver of f03c42b8 wrote the file into a real pool, in a forced failover of a group. It is
+// embedded, because make ceph runs the tests from another directory.
+//
+//go:embed testdata/f03c42b8/place.json
+var releasedPlace []byte
+
 func TestReleasedPlaceStaysReadable(t *testing.T) {
 	t.Parallel()
-	raw, err := os.ReadFile("testdata/f03c42b8/place.json")
-	if err != nil {
-		t.Fatal(err)
-	}
 	want := place{
 		Site: "site-b", Token: driverhost.Token{Epoch: 2, Claim: 39},
 		Images: []string{"volume-2dd28044-df0e-4607-94a6-85f509b85a38", "volume-e2f275a8-dd28-47ab-9a67-3ff040400308"},
 	}
-	if got, err := decodePlace(raw); err != nil || !reflect.DeepEqual(got, want) {
+	if got, err := decodePlace(releasedPlace); err != nil || !reflect.DeepEqual(got, want) {
 		t.Errorf("got %+v, %v, want %+v", got, err, want)
 	}
 }
