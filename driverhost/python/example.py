@@ -91,12 +91,14 @@ class Site:
     def copy(self, token, source, target, size=0):
         """Copy a file into this site. It appears only when it is complete."""
         written = os.stat(source).st_mtime_ns
+        if time.time_ns() - written < 2e9:  # a later write may have the same time, so the next round must copy again
+            written -= 1
         with tempfile.TemporaryDirectory(dir=self.path) as folder:
             part = folder + "/part"
             run("cp", source, part)
             if size:  # new content for a volume, so it has a new time
                 os.truncate(part, size)
-            elif time.time_ns() - written > 2e9:  # a later write may have the same time as a recent one
+            else:
                 os.utime(part, ns=(written, written))
             run("sync", part)
             with self.change(token):

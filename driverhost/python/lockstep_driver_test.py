@@ -5,13 +5,16 @@ import json
 import logging
 import multiprocessing
 import os
+import pathlib
 import subprocess
 import sys
 import tempfile
 import threading
 import time
 import unittest
+from unittest import mock
 
+import example
 from lockstep_driver import Driver, Failed, allowed, lease, opening, pb, process, run, service
 
 SECOND = 10**9
@@ -215,6 +218,26 @@ class Options(unittest.TestCase):
     def test_a_number_keeps_its_digits(self):
         version = json.loads("2.10", parse_float=service._Typed)
         self.assertEqual((version, str(version), f"{version}"), (2.1, "2.10", "2.10"))
+
+
+class Example(unittest.TestCase):
+    def test_a_write_in_the_tick_of_a_copy_is_replicated(self):
+        with tempfile.TemporaryDirectory() as folder, mock.patch.object(example, "allowed"):
+            volume, site = pathlib.Path(folder, "volumes/v"), example.Site(folder + "/site")
+            volume.parent.mkdir()
+            volume.write_text("old")
+            site.create("copies")
+
+            def run(*args):
+                subprocess.run(args, check=True)
+                if args[0] == "cp" and volume.read_text() == "old":
+                    volume.write_text("new")
+                    os.utime(volume, ns=(0, os.stat(args[2]).st_mtime_ns))
+
+            with mock.patch.object(example, "run", run):
+                for _ in range(2):
+                    site.mirror((1, 1), volume.parent, trust_times=True)
+            self.assertEqual(pathlib.Path(site.path, "copies/v").read_text(), "new")
 
 
 if __name__ == "__main__":
