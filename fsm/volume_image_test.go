@@ -96,6 +96,7 @@ func TestHalfOverwrittenVolumeStaysInError(t *testing.T) {
 	saved := backup(t, l.s)
 	l.do(serverAt("a", "v", fsm.AttachReserved), reimage("v", "i"))
 	l.failOp()
+	equal(t, "after a failure", l.boots("v"), "error []")
 	l.conflict(fsm.UpdateAttachment{ID: "a", Complete: true}, fsm.VolumeInError)
 	l.do(fsm.ResetVolume{ID: "v", Status: fsm.StatusError}, fsm.DeleteAttachments{VolumeID: "v", Force: true})
 	l.do(l.upload(saved))
