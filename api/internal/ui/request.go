@@ -98,8 +98,9 @@ func (h *Handlers) plan(x *web.Exchange, l *look, asked client.RunRequest) (clie
 	ctx, cancel := context.WithTimeout(x.Context(), limit)
 	defer cancel()
 	p, err := c.PlanRun(ctx, asked)
-	if asked.Servers && !p.Possible && ctx.Err() != nil { // a check that was cut short has failed, but might pass
-		return client.Plan{}, ctx.Err()
+	// A check that was cut short has failed, but might pass. The client's timer can fire before that of ctx.
+	if end, _ := ctx.Deadline(); asked.Servers && !p.Possible && !time.Now().Before(end) {
+		return client.Plan{}, context.DeadlineExceeded
 	}
 	return p, err
 }
