@@ -32,7 +32,11 @@ func (h *Handlers) parse(paths ...string) (*template.Template, error) {
 // markup, but they would let a user's text reverse a sentence or end an event of the stream.
 func (h *Handlers) fill(x *web.Exchange, page, part string, data any) (string, error) {
 	var text strings.Builder
-	if err := h.pages[page].ExecuteTemplate(&text, part, data); err != nil {
+	parsed, err := h.pages[page]()
+	if err == nil {
+		err = parsed.ExecuteTemplate(&text, part, data)
+	}
+	if err != nil {
 		return "", fmt.Errorf("page %s: %w", page, err)
 	}
 	return below(x.Prefix(), visible.Text(text.String())), nil

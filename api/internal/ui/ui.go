@@ -8,6 +8,7 @@ import (
 	"net/http"
 	"slices"
 	"strings"
+	"sync"
 
 	"github.com/lockstep-storage/lockstep/api/auth"
 	"github.com/lockstep-storage/lockstep/api/client"
@@ -43,22 +44,22 @@ const (
 type Handlers struct {
 	Config
 
-	pages  map[string]*template.Template // by name
-	assets map[string]asset              // by file name
+	pages  map[string]func() (*template.Template, error) // by name; parsed at first use, because most nodes show no page
+	assets map[string]asset                              // by file name
 	live   *web.Shares
 }
 
 // New returns the handlers. An error means a bug in the templates.
 func New(cfg Config) (*Handlers, error) {
-	h := &Handlers{Config: cfg, pages: map[string]*template.Template{}, live: web.NewShares("live pages", maxLive, maxLiveOfOne)}
+	h := &Handlers{Config: cfg, pages: map[string]func() (*template.Template, error){}, live: web.NewShares("live pages", maxLive, maxLiveOfOne)}
 	var err error
 	if h.assets, err = readAssets(); err != nil {
 		return nil, fmt.Errorf("assets of the pages: %w", err)
 	}
 	for _, name := range append(names(views()), "refused", "request", "servers") {
-		if h.pages[name], err = h.parse("shared/page", "shared/cluster", "shared/servers", name); err != nil {
-			return nil, fmt.Errorf("templates of page %s: %w", name, err)
-		}
+		h.pages[name] = sync.OnceValues(func() (*template.Template, error) {
+			return h.parse("shared/page", "shared/cluster", "shared/servers", name)
+		})
 	}
 	return h, nil
 }
