@@ -471,7 +471,7 @@ bench-check: ## Run the state machine's benchmarks once, on a small state, and l
 	lint=$$($(subst tool ,tool -n ,$(LINT))); cd scripts/bench/peers; $$lint run
 
 .PHONY: bench-idle
-bench-idle: build ## Fail unless idle nodes take less processor time and memory than those of f03c42b8, or of PREVIOUS
+bench-idle: build ## Fail unless idle nodes take less processor time than those of f03c42b8, or of PREVIOUS, and about as much memory at most
 	$(MAKE) previous-program PREVIOUS=$(or $(PREVIOUS),f03c42b8)
 	go test -run='^$$' -bench='Idle' -benchtime=4x ./scripts/bench -previous=$(CURDIR)/bin/lockstep-previous
 

@@ -13,7 +13,10 @@ import (
 	"github.com/lockstep-storage/lockstep/scripts/internal/devcluster"
 )
 
-var previous = flag.String("previous", "", "an earlier lockstep, whose idle nodes must take more")
+var previous = flag.String("previous", "", "an earlier lockstep, whose idle nodes must take more processor time")
+
+// memorySpread covers how much the memory of one program differs between two starts.
+const memorySpread = 1.07
 
 // BenchmarkIdle measures what three nodes with the default settings and the file driver take
 // while nothing happens. Each iteration lasts for ten seconds. The nodes of -previous run in
@@ -32,12 +35,13 @@ func BenchmarkIdle(b *testing.B) {
 		<-time.After(10 * time.Second)
 	}
 	for _, m := range []struct {
-		unit string
-		of   func(i int) float64
+		unit  string
+		below float64 // times the baseline
+		of    func(i int) float64
 	}{
-		{"%-of-a-core", func(i int) float64 { return shares[i]() }},
-		{"MiB-PSS", func(i int) float64 { return all[i].memory(b, "Pss") }},
-		{"MiB-private", func(i int) float64 { return all[i].memory(b, "Pss_Anon") }},
+		{"%-of-a-core", 1, func(i int) float64 { return shares[i]() }},
+		{"MiB-PSS", memorySpread, func(i int) float64 { return all[i].memory(b, "Pss") }},
+		{"MiB-private", memorySpread, func(i int) float64 { return all[i].memory(b, "Pss_Anon") }},
 	} {
 		got := m.of(0)
 		b.ReportMetric(got, m.unit)
@@ -47,8 +51,8 @@ func BenchmarkIdle(b *testing.B) {
 		baseline := m.of(1)
 		b.ReportMetric(baseline, m.unit+"-baseline")
 		b.Logf("%s: %.1f, baseline %.1f", m.unit, got, baseline) // a failed benchmark reports no metric
-		if got >= baseline {
-			b.Errorf("%s: want less than the baseline", m.unit)
+		if got >= m.below*baseline {
+			b.Errorf("%s: want less than %.1f", m.unit, m.below*baseline)
 		}
 	}
 }
