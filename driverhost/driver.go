@@ -165,6 +165,9 @@ type Capabilities struct {
 	Drill           bool // [Driller]
 	Prepare         bool // [Preparer]
 	Idles           bool // outside its calls, the driver works only through [Background]; its process then outlives a lease while it is idle
+	Ancestry        bool // replication overwrites only a known ancestor of its source, and a planned failover promotes only what is known to equal it
+	Settle          bool // [Settler]
+	Rescue          bool // [Rescuer]
 }
 
 // SiteReader reports every configured site of a backend, ordered by backend id. It only

@@ -46,6 +46,9 @@ type Volume struct {
 	// Rewriting says that a reimage or a revert of it has not ended, and is repeated after a
 	// failover. Only then may a replica be promoted that has a part of the new content.
 	Rewriting bool
+	// Suspect says that a drill has found its replica at the target of this failover faulty. With the
+	// capability Ancestry, a planned failover compares all of it, and mends it or refuses.
+	Suspect bool
 	// NameID is the UUID in the storage's name for it, if that is not its ID. Only a volume that
 	// Cinder has migrated has one. Results still name the ID.
 	NameID string
@@ -391,7 +394,9 @@ type Stats struct {
 	FreeCapacityGiB  float64       // less than 0 if unknown
 	ProvisionedGiB   float64       // sum of the sizes of all volumes; 0 if unknown
 	Thin             bool          // volumes take up only the space that was written
-	Targets          []TargetStats // one for each replication target
+	Targets          []TargetStats // one for each replication target, about all volumes at the active site
+	Groups           []TargetStats // for each replication group that is at another site, one for each site that must follow it
+	Strays           []Stray       // with the capability Settle
 
 	// Offers are what extra specs are matched against: Cinder's capabilities, such as
 	// volume_backend_name or QoS_support. A spec must match one of the values of its key. Booleans
@@ -403,6 +408,7 @@ type Stats struct {
 // TargetStats describes how closely a replication target follows the active site.
 type TargetStats struct {
 	BackendID string
+	Group     string        // only in [Stats].Groups
 	Healthy   bool          // the target follows the active site
 	Unknown   bool          // the driver could not find out whether the target is healthy
 	LastSync  time.Time     // last time at which the target had all data; zero if never

@@ -281,6 +281,7 @@ type services struct {
 	driverpb.ConnectionsClient
 	driverpb.ImportsClient
 	driverpb.DrillsClient
+	driverpb.CopiesClient
 
 	conn *grpc.ClientConn
 }

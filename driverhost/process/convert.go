@@ -147,7 +147,7 @@ func fillVolume(wire *driverpb.Volume, v driverhost.Volume) {
 	*wire = driverpb.Volume{
 		Id: utf8Of(v.ID), Name: utf8Of(v.Name), SizeGib: v.SizeGiB, Replicated: v.Replicated, ProviderId: utf8Of(v.ProviderID),
 		ProviderLocation: utf8Of(v.ProviderLocation), ReplicationDriverData: utf8Of(v.ReplicationDriverData),
-		Group: utf8Of(v.Group), Site: utf8Of(v.Site), Missed: v.Missed, Rewriting: v.Rewriting, NameId: utf8Of(v.NameID),
+		Group: utf8Of(v.Group), Site: utf8Of(v.Site), Missed: v.Missed, Rewriting: v.Rewriting, Suspect: v.Suspect, NameId: utf8Of(v.NameID),
 		Type: typeToWire(v.Type), Metadata: v.Metadata, Multiattach: v.Multiattach, Status: v.Status, Details: detailsToWire(v.Details),
 	}
 }
@@ -175,7 +175,7 @@ func volumeOf(v *driverpb.Volume) driverhost.Volume {
 	return driverhost.Volume{
 		ID: v.GetId(), Name: v.GetName(), SizeGiB: v.GetSizeGib(), Replicated: v.GetReplicated(), ProviderID: v.GetProviderId(),
 		ProviderLocation: v.GetProviderLocation(), ReplicationDriverData: v.GetReplicationDriverData(),
-		Group: v.GetGroup(), Site: v.GetSite(), Missed: v.GetMissed(), Rewriting: v.GetRewriting(), NameID: v.GetNameId(),
+		Group: v.GetGroup(), Site: v.GetSite(), Missed: v.GetMissed(), Rewriting: v.GetRewriting(), Suspect: v.GetSuspect(), NameID: v.GetNameId(),
 		Type: typeOf(v.GetType()), Metadata: v.GetMetadata(), Multiattach: v.GetMultiattach(), Status: v.GetStatus(), Details: detailsOf(v.GetDetails()),
 	}
 }
@@ -342,7 +342,7 @@ func capabilitiesToWire(c driverhost.Capabilities) *driverpb.Capabilities {
 		Connect: c.Connect, Reprotect: c.Reprotect, Known: c.Known, Find: c.Find, Discard: c.Discard, Whole: c.Whole, Export: c.Export, Tend: c.Tend,
 		KeepsGroups: c.KeepsGroups, Images: c.Images, CloneImage: c.CloneImage, Revert: c.Revert,
 		ManageSnapshots: c.ManageSnapshots, GroupSnapshots: c.GroupSnapshots, Disconnect: c.Disconnect, Inherit: c.Inherit, NameId: c.NameID, Drill: c.Drill,
-		Prepare: c.Prepare, Idles: c.Idles,
+		Prepare: c.Prepare, Idles: c.Idles, Ancestry: c.Ancestry, Settle: c.Settle, Rescue: c.Rescue,
 	}
 }
 
@@ -354,6 +354,7 @@ func capabilitiesOf(c *driverpb.Capabilities) driverhost.Capabilities {
 		Images: c.GetImages(), CloneImage: c.GetCloneImage(), Revert: c.GetRevert(),
 		ManageSnapshots: c.GetManageSnapshots(), GroupSnapshots: c.GetGroupSnapshots(), Disconnect: c.GetDisconnect(),
 		Inherit: c.GetInherit(), NameID: c.GetNameId(), Drill: c.GetDrill(), Prepare: c.GetPrepare(), Idles: c.GetIdles(),
+		Ancestry: c.GetAncestry(), Settle: c.GetSettle(), Rescue: c.GetRescue(),
 	}
 }
 

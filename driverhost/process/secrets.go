@@ -120,7 +120,7 @@ func (c censor) response(response any) {
 		for _, offer := range r.GetOffers() {
 			offer.Values = each(offer.GetValues(), c.Replace)
 		}
-		for _, t := range r.GetTargets() {
+		for _, t := range slices.Concat(r.GetTargets(), r.GetGroups()) {
 			t.Error = c.Replace(t.GetError())
 		}
 	case *driverpb.SitesResponse:

@@ -117,6 +117,7 @@ func (p *grpcPlugin) GRPCServer(_ *plugin.GRPCBroker, s *grpc.Server) error {
 	driverpb.RegisterConnectionsServer(s, p.server)
 	driverpb.RegisterImportsServer(s, p.server)
 	driverpb.RegisterDrillsServer(s, p.server)
+	driverpb.RegisterCopiesServer(s, p.server)
 	return nil
 }
 
@@ -125,6 +126,6 @@ func (p *grpcPlugin) GRPCClient(_ context.Context, _ *plugin.GRPCBroker, conn *g
 	return services{
 		driverpb.NewDriverClient(conn), driverpb.NewInventoryClient(conn), driverpb.NewUpkeepClient(conn), driverpb.NewGroupsClient(conn),
 		driverpb.NewImagesClient(conn), driverpb.NewSnapshotsClient(conn), driverpb.NewConnectionsClient(conn), driverpb.NewImportsClient(conn),
-		driverpb.NewDrillsClient(conn), conn,
+		driverpb.NewDrillsClient(conn), driverpb.NewCopiesClient(conn), conn,
 	}, nil
 }

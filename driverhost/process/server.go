@@ -26,6 +26,7 @@ type server struct {
 	driverpb.UnimplementedConnectionsServer
 	driverpb.UnimplementedImportsServer
 	driverpb.UnimplementedDrillsServer
+	driverpb.UnimplementedCopiesServer
 
 	open   Open
 	sites  Sites

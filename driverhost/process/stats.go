@@ -11,12 +11,10 @@ func statsToWire(s driverhost.Stats, problem error) *driverpb.StatsResponse {
 	return &driverpb.StatsResponse{
 		Problem: failureOf(problem), At: nanos(s.At), TotalCapacityGib: s.TotalCapacityGiB, FreeCapacityGib: s.FreeCapacityGiB,
 		ProvisionedCapacityGib: s.ProvisionedGiB, Thin: s.Thin,
-		Offers: eachValue(s.Offers, func(values []string) *driverpb.Offer { return &driverpb.Offer{Values: each(values, utf8Of)} }),
-		Targets: each(s.Targets, func(t driverhost.TargetStats) *driverpb.TargetStats {
-			return &driverpb.TargetStats{
-				BackendId: utf8Of(t.BackendID), Healthy: t.Healthy, LastSync: nanos(t.LastSync), Lag: int64(t.Lag), Error: utf8Of(t.Error),
-				Unknown: t.Unknown, ObservedAt: nanos(t.ObservedAt), Volumes: t.Volumes, Unhealthy: t.Unhealthy,
-			}
+		Offers:  eachValue(s.Offers, func(values []string) *driverpb.Offer { return &driverpb.Offer{Values: each(values, utf8Of)} }),
+		Targets: each(s.Targets, targetToWire), Groups: each(s.Groups, targetToWire),
+		Strays: each(s.Strays, func(v driverhost.Stray) *driverpb.Stray {
+			return &driverpb.Stray{StorageId: utf8Of(v.StorageID), OpenAt: utf8Of(v.OpenAt), Twice: v.Twice}
 		}),
 	}
 }
@@ -25,12 +23,24 @@ func statsOf(r *driverpb.StatsResponse) driverhost.Stats {
 	return driverhost.Stats{
 		At: timeOf(r.GetAt()), TotalCapacityGiB: r.GetTotalCapacityGib(), FreeCapacityGiB: r.GetFreeCapacityGib(),
 		ProvisionedGiB: r.GetProvisionedCapacityGib(), Thin: r.GetThin(), Offers: eachValue(r.GetOffers(), (*driverpb.Offer).GetValues),
-		Targets: each(r.GetTargets(), func(t *driverpb.TargetStats) driverhost.TargetStats {
-			return driverhost.TargetStats{
-				BackendID: t.GetBackendId(), Healthy: t.GetHealthy(), LastSync: timeOf(t.GetLastSync()),
-				Lag: time.Duration(t.GetLag()), Error: t.GetError(),
-				Unknown: t.GetUnknown(), ObservedAt: timeOf(t.GetObservedAt()), Volumes: t.GetVolumes(), Unhealthy: t.GetUnhealthy(),
-			}
+		Targets: each(r.GetTargets(), targetOf), Groups: each(r.GetGroups(), targetOf),
+		Strays: each(r.GetStrays(), func(v *driverpb.Stray) driverhost.Stray {
+			return driverhost.Stray{StorageID: v.GetStorageId(), OpenAt: v.GetOpenAt(), Twice: v.GetTwice()}
 		}),
+	}
+}
+
+func targetToWire(t driverhost.TargetStats) *driverpb.TargetStats {
+	return &driverpb.TargetStats{
+		BackendId: utf8Of(t.BackendID), Group: utf8Of(t.Group), Healthy: t.Healthy, LastSync: nanos(t.LastSync), Lag: int64(t.Lag), Error: utf8Of(t.Error),
+		Unknown: t.Unknown, ObservedAt: nanos(t.ObservedAt), Volumes: t.Volumes, Unhealthy: t.Unhealthy,
+	}
+}
+
+func targetOf(t *driverpb.TargetStats) driverhost.TargetStats {
+	return driverhost.TargetStats{
+		BackendID: t.GetBackendId(), Group: t.GetGroup(), Healthy: t.GetHealthy(), LastSync: timeOf(t.GetLastSync()),
+		Lag: time.Duration(t.GetLag()), Error: t.GetError(),
+		Unknown: t.GetUnknown(), ObservedAt: timeOf(t.GetObservedAt()), Volumes: t.GetVolumes(), Unhealthy: t.GetUnhealthy(),
 	}
 }

@@ -2696,3 +2696,203 @@ var Drills_ServiceDesc = grpc.ServiceDesc{
 	Streams:  []grpc.StreamDesc{},
 	Metadata: "driver.proto",
 }
+
+const (
+	Copies_SettleVolume_FullMethodName = "/lockstep.driver.v1.Copies/SettleVolume"
+	Copies_LostWrites_FullMethodName   = "/lockstep.driver.v1.Copies/LostWrites"
+	Copies_RescueVolume_FullMethodName = "/lockstep.driver.v1.Copies/RescueVolume"
+)
+
+// CopiesClient is the client API for Copies service.
+//
+// For semantics around ctx use and closing/ending streaming RPCs, please refer to https://pkg.go.dev/google.golang.org/grpc/?tab=doc#ClientConn.NewStream.
+//
+// Copies is served beside Driver, too.
+type CopiesClient interface {
+	// SettleVolume opens a stray at its site, and nowhere else, because an operator has asked for
+	// that. It brings the writes of the other site along. If both sites have writes of their own,
+	// the volume keeps those of its site, and the other copy is set aside. It succeeds for a volume
+	// that is no stray.
+	SettleVolume(ctx context.Context, in *VolumeRequest, opts ...grpc.CallOption) (*Done, error)
+	// LostWrites lists the copies at a site that may have writes which their volumes lack: all that
+	// ResyncSite or Discard would delete there. It changes nothing, and fails while the site does
+	// not answer, or has not been compared yet.
+	LostWrites(ctx context.Context, in *LostWritesRequest, opts ...grpc.CallOption) (*LostWritesResponse, error)
+	// RescueVolume is like CreateVolumeFrom, with a listed copy as its source. That copy stays as it
+	// is. Any other reference fails with NOT_FOUND.
+	RescueVolume(ctx context.Context, in *RescueRequest, opts ...grpc.CallOption) (*VolumeResponse, error)
+}
+
+type copiesClient struct {
+	cc grpc.ClientConnInterface
+}
+
+func NewCopiesClient(cc grpc.ClientConnInterface) CopiesClient {
+	return &copiesClient{cc}
+}
+
+func (c *copiesClient) SettleVolume(ctx context.Context, in *VolumeRequest, opts ...grpc.CallOption) (*Done, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(Done)
+	err := c.cc.Invoke(ctx, Copies_SettleVolume_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
+func (c *copiesClient) LostWrites(ctx context.Context, in *LostWritesRequest, opts ...grpc.CallOption) (*LostWritesResponse, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(LostWritesResponse)
+	err := c.cc.Invoke(ctx, Copies_LostWrites_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
+func (c *copiesClient) RescueVolume(ctx context.Context, in *RescueRequest, opts ...grpc.CallOption) (*VolumeResponse, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(VolumeResponse)
+	err := c.cc.Invoke(ctx, Copies_RescueVolume_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
+// CopiesServer is the server API for Copies service.
+// All implementations must embed UnimplementedCopiesServer
+// for forward compatibility.
+//
+// Copies is served beside Driver, too.
+type CopiesServer interface {
+	// SettleVolume opens a stray at its site, and nowhere else, because an operator has asked for
+	// that. It brings the writes of the other site along. If both sites have writes of their own,
+	// the volume keeps those of its site, and the other copy is set aside. It succeeds for a volume
+	// that is no stray.
+	SettleVolume(context.Context, *VolumeRequest) (*Done, error)
+	// LostWrites lists the copies at a site that may have writes which their volumes lack: all that
+	// ResyncSite or Discard would delete there. It changes nothing, and fails while the site does
+	// not answer, or has not been compared yet.
+	LostWrites(context.Context, *LostWritesRequest) (*LostWritesResponse, error)
+	// RescueVolume is like CreateVolumeFrom, with a listed copy as its source. That copy stays as it
+	// is. Any other reference fails with NOT_FOUND.
+	RescueVolume(context.Context, *RescueRequest) (*VolumeResponse, error)
+	mustEmbedUnimplementedCopiesServer()
+}
+
+// UnimplementedCopiesServer must be embedded to have
+// forward compatible implementations.
+//
+// NOTE: this should be embedded by value instead of pointer to avoid a nil
+// pointer dereference when methods are called.
+type UnimplementedCopiesServer struct{}
+
+func (UnimplementedCopiesServer) SettleVolume(context.Context, *VolumeRequest) (*Done, error) {
+	return nil, status.Error(codes.Unimplemented, "method SettleVolume not implemented")
+}
+func (UnimplementedCopiesServer) LostWrites(context.Context, *LostWritesRequest) (*LostWritesResponse, error) {
+	return nil, status.Error(codes.Unimplemented, "method LostWrites not implemented")
+}
+func (UnimplementedCopiesServer) RescueVolume(context.Context, *RescueRequest) (*VolumeResponse, error) {
+	return nil, status.Error(codes.Unimplemented, "method RescueVolume not implemented")
+}
+func (UnimplementedCopiesServer) mustEmbedUnimplementedCopiesServer() {}
+func (UnimplementedCopiesServer) testEmbeddedByValue()                {}
+
+// UnsafeCopiesServer may be embedded to opt out of forward compatibility for this service.
+// Use of this interface is not recommended, as added methods to CopiesServer will
+// result in compilation errors.
+type UnsafeCopiesServer interface {
+	mustEmbedUnimplementedCopiesServer()
+}
+
+func RegisterCopiesServer(s grpc.ServiceRegistrar, srv CopiesServer) {
+	// If the following call panics, it indicates UnimplementedCopiesServer was
+	// embedded by pointer and is nil.  This will cause panics if an
+	// unimplemented method is ever invoked, so we test this at initialization
+	// time to prevent it from happening at runtime later due to I/O.
+	if t, ok := srv.(interface{ testEmbeddedByValue() }); ok {
+		t.testEmbeddedByValue()
+	}
+	s.RegisterService(&Copies_ServiceDesc, srv)
+}
+
+func _Copies_SettleVolume_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(VolumeRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(CopiesServer).SettleVolume(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: Copies_SettleVolume_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(CopiesServer).SettleVolume(ctx, req.(*VolumeRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
+func _Copies_LostWrites_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(LostWritesRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(CopiesServer).LostWrites(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: Copies_LostWrites_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(CopiesServer).LostWrites(ctx, req.(*LostWritesRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
+func _Copies_RescueVolume_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(RescueRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(CopiesServer).RescueVolume(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: Copies_RescueVolume_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(CopiesServer).RescueVolume(ctx, req.(*RescueRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
+// Copies_ServiceDesc is the grpc.ServiceDesc for Copies service.
+// It's only intended for direct use with grpc.RegisterService,
+// and not to be introspected or modified (even as a copy)
+var Copies_ServiceDesc = grpc.ServiceDesc{
+	ServiceName: "lockstep.driver.v1.Copies",
+	HandlerType: (*CopiesServer)(nil),
+	Methods: []grpc.MethodDesc{
+		{
+			MethodName: "SettleVolume",
+			Handler:    _Copies_SettleVolume_Handler,
+		},
+		{
+			MethodName: "LostWrites",
+			Handler:    _Copies_LostWrites_Handler,
+		},
+		{
+			MethodName: "RescueVolume",
+			Handler:    _Copies_RescueVolume_Handler,
+		},
+	},
+	Streams:  []grpc.StreamDesc{},
+	Metadata: "driver.proto",
+}
