@@ -117,6 +117,50 @@ class Lists(unittest.TestCase):
         self.assertEqual(listed, ["a", "b", "c", "é"])
 
 
+class Copies(unittest.TestCase):
+    class Keeper(Driver):
+        def group_targets(self):
+            return [{"backend_id": "default", "group": "g"}]
+
+        def stats(self, request):
+            return {"strays": [{"storage_id": "v", "open_at": "site-b"}]}
+
+        def lost_writes(self, request):
+            return {"copies": [{"reference": name} for name in "cab"]}
+
+        def rescue_volume(self, request):
+            return {"update": {"provider_id": request.reference}}
+
+        def settle_volume(self, request):
+            raise Failed(request.volume.id, retry_after=1)
+
+    def setUp(self):
+        lease.begin()
+        self.service = service.Service(self.Keeper)
+        self.driver = self.service._driver = self.Keeper(None, {})
+
+    def call(self, method, request):
+        request.call.id, request.call.deadline = 1, lease.boottime() + 60 * SECOND
+        return self.service.service(mock.Mock(method="/lockstep.driver.v1." + method)).unary_unary(request, None)
+
+    def test_methods_declare_no_capability(self):
+        self.assertEqual(self.driver.capabilities(), [])
+        self.driver.inventory = ["ancestry", "settle", "rescue"]
+        self.assertEqual(self.driver.capabilities(), ["ancestry", "settle", "rescue"])
+
+    def test_calls_reach_the_driver(self):
+        page = self.call("Copies/LostWrites", pb.LostWritesRequest(after="a", limit=1))
+        self.assertEqual([copy.reference for copy in page.copies], ["b"])
+        self.assertEqual(self.call("Copies/RescueVolume", pb.RescueRequest(reference="b")).update.provider_id, "b")
+        self.assertEqual(self.call("Copies/SettleVolume", pb.VolumeRequest(volume={"id": "v"})).failure.retry_after, SECOND)
+        self.assertEqual(self.call("Driver/Stats", pb.BackendRequest()).strays[0].open_at, "site-b")
+
+    def test_groups_are_measured_while_the_active_site_is_lost(self):
+        with mock.patch.object(self.driver, "stats", side_effect=Failed("lost")):
+            stats = self.call("Driver/Stats", pb.BackendRequest())
+        self.assertEqual((stats.problem.message, [target.group for target in stats.groups]), ("lost", ["g"]))
+
+
 class Sites(unittest.TestCase):
     def test_a_lost_site_does_not_hide_the_others(self):
         answers = threading.Event()

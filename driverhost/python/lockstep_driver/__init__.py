@@ -37,7 +37,7 @@ class Driver:
     name = version = vendor = protocol = ""  # see About in driver.proto
     concurrency = 0  # how many calls may run at a time; 0: any number
     unqueued = ()  # methods that concurrency does not count, such as a long write_image
-    inventory = ()  # which of the methods find and discard are calls of the service Inventory
+    inventory = ()  # capabilities that no method implies: find, discard, ancestry, settle, rescue
     groups = False  # whether failover and demote honour replication groups
 
     def __init__(self, request, options):
@@ -55,6 +55,10 @@ class Driver:
 
     def targets(self):
         """Return the fields of TargetStats for each replication target. They are part of Stats."""
+        return []
+
+    def group_targets(self):
+        """Like targets, for each replication group that is at another site. Each entry names its group."""
         return []
 
     def freeze_backend(self, request):

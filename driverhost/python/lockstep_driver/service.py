@@ -98,6 +98,8 @@ class Service(grpc.GenericRpcHandler):
                 method = functools.partial(paged, method)
             elif call == "ManageableSnapshots":
                 method = functools.partial(paged, method, field="snapshots", entry=pb.ManageableSnapshot)
+            elif call == "LostWrites":
+                method = functools.partial(paged, method, field="copies", entry=pb.LostCopy)
             return self._call(name, method, request, response, context)
         return handle
 
@@ -126,6 +128,7 @@ class Service(grpc.GenericRpcHandler):
         answer = {}
         try:
             answer["targets"] = self._driver.targets()
+            answer["groups"] = self._driver.group_targets()
             answer.update(self._driver.stats(request))
         except Exception as error:  # whatever it is, the agent must know
             answer["problem"] = failure(error)
