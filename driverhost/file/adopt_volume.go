@@ -176,6 +176,9 @@ func (s *site) checkImport(name string) error {
 // owner. It extends the file to whole GiB, and returns that size.
 func (s *site) seize(path string) (sizeGiB int64, err error) {
 	f, fi, err := openFit(path, os.O_RDWR)
+	if errors.Is(err, fs.ErrPermission) {
+		f, fi, err = openProtected(path)
+	}
 	if err != nil {
 		return 0, err
 	}
@@ -190,6 +193,18 @@ func (s *site) seize(path string) (sizeGiB int64, err error) {
 		err = f.Truncate(sizeGiB * gib)
 	}
 	return sizeGiB, s.closeSynced(f, err)
+}
+
+// openProtected opens a read-only file for writing, such as one that was set aside.
+func openProtected(path string) (*os.File, fs.FileInfo, error) {
+	f, _, err := openFit(path, os.O_RDONLY)
+	if err != nil {
+		return nil, nil, err
+	}
+	if err := errors.Join(f.Chmod(modeVolume), f.Close()); err != nil {
+		return nil, nil, fmt.Errorf("its mode makes it read-only: %w: give it to uid %d with chown", err, os.Geteuid())
+	}
+	return openFit(path, os.O_RDWR)
 }
 
 // openFit opens a file that may become a volume. It follows no link and does not block on
@@ -282,7 +297,7 @@ func (s *site) release(ctx context.Context, name, as string) error {
 			return err
 		}
 	}
-	if err := remove(place+tmpSuffix, s.blockMap(name), s.blockMap(name)+tmpSuffix, meta, meta+tmpSuffix); err != nil {
+	if err := remove(place+tmpSuffix, s.file(sealsDir, name), s.blockMap(name), s.blockMap(name)+tmpSuffix, meta, meta+tmpSuffix); err != nil {
 		return err
 	}
 	return s.syncDir(s.file("meta"))

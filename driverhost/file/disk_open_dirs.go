@@ -63,7 +63,11 @@ func (o openDirs) remove(paths ...string) error {
 
 // size returns the length of a file, or of the symbolic link at the end of the path.
 func (o openDirs) size(path string) (int64, error) {
-	var stat unix.Stat_t
-	err := o.in("stat", path, func(dir int, name string) error { return unix.Fstatat(dir, name, &stat, unix.AT_SYMLINK_NOFOLLOW) })
+	stat, err := o.stat(path)
 	return stat.Size, err
+}
+
+func (o openDirs) stat(path string) (stat unix.Stat_t, err error) {
+	err = o.in("stat", path, func(dir int, name string) error { return unix.Fstatat(dir, name, &stat, unix.AT_SYMLINK_NOFOLLOW) })
+	return stat, err
 }

@@ -19,6 +19,11 @@
 //	released/<site>/ notes of releases, likewise
 //	replicas/        complete copies that replication brought, not in use
 //	maps/            the block checksums of each replica
+//	seals/           which file matched each map, and where its data come from
+//	doubted          rewritten when a drill finds a damaged replica
+//	reopened         the tokens under which the site was opened again
+//	aside/           copies with data of their own, until an operator discards them
+//	held/            former volumes that a process still has open for writing
 //	staging/         unfinished copies, and deltas to apply
 //	drills/          writable copies of replicas, until their drill ends
 //	replication      lock: one process at a time replicates to this site

@@ -6,6 +6,8 @@ import (
 	"fmt"
 	"os"
 	"sync"
+	"sync/atomic"
+	"time"
 
 	"github.com/hashicorp/go-hclog"
 
@@ -30,6 +32,8 @@ type Driver struct {
 	groups map[string]map[string]*site         // the sites of replication groups, by group and backend id
 
 	demoted sync.Map // the last *promotion of Demote, by group, until its Failover
+
+	nextSearch atomic.Pointer[time.Time] // for strays
 
 	faults *faults
 	reader *siteReader
@@ -86,6 +90,7 @@ func (d *Driver) Capabilities() driverhost.Capabilities {
 	return driverhost.Capabilities{
 		Failover: true, ActiveActive: true, Demote: true, Groups: true, Copy: true, Manage: true, Retype: true, Find: true, Discard: true,
 		Images: true, Revert: true, ManageSnapshots: true, Inherit: true, Drill: true, Connect: d.cfg.exported(), Idles: true,
+		Ancestry: true, Settle: true, Rescue: true,
 	}
 }
 

@@ -125,3 +125,13 @@ func SiteState(dir string) (string, driverhost.Token, error) {
 	st, err := (&site{dir: dir}).readState()
 	return string(st.Role), st.Token, err
 }
+
+// Reseal hides a change of a replica from its seal, as a disk does that rots.
+func (d *Driver) Reseal(site, name string) (err error) {
+	s := d.sites[site]
+	l := s.readSeal(name)
+	if l.Replica, _, err = look(s.replica(name)); err != nil {
+		return err
+	}
+	return s.writeSeal(name, l)
+}

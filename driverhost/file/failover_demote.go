@@ -89,7 +89,7 @@ func (d *Driver) demote(ctx context.Context, p *promotion) error {
 			return fmt.Errorf("%w: %w", driverhost.ErrTargetUnreachable, unreachable)
 		}
 		st.Failover = req.ID
-		err := from.conclude(e, from.demote(st, req.Token))
+		err := from.conclude(e, p.closeFrom(st, req.Token))
 		touched = !unchangedBy(err)
 		return err
 	})
@@ -108,6 +108,26 @@ func (d *Driver) demote(ctx context.Context, p *promotion) error {
 	err = d.plannedRound(ctx, p)
 	d.demoted.Store(p.group, p)
 	return err
+}
+
+// closeFrom demotes the old site of a planned switchover. That changes the state of each volume, so
+// it notes the states before and after, for those whose seals may save a reading.
+func (p *promotion) closeFrom(st siteState, token driverhost.Token) error {
+	names, _ := listOptional(p.target.file(sealsDir), isOwn) // after any error here, the file is read
+	before := make([]fileState, len(names))
+	for i, name := range names {
+		before[i], _, _ = look(p.from.place(name))
+	}
+	if err := p.from.demote(st, token); err != nil {
+		return err
+	}
+	p.read.beforeClosing = make(map[fileState]fileState, len(names))
+	for i, name := range names {
+		if after, _, err := look(p.from.place(name)); err == nil && after.unwrittenSince(before[i]) && after.Size == before[i].Size {
+			p.read.beforeClosing[after] = before[i]
+		}
+	}
+	return nil
 }
 
 // recallDemotion returns what the Demote of a promotion has read, so that this is not read again.

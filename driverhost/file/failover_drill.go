@@ -105,7 +105,7 @@ func (o *drilling) copyFrom(ctx context.Context, holder *site) (reading, error) 
 	o.Follows = true
 	sums, err := holder.readMap(o.name())
 	if err != nil {
-		return reading{}, fmt.Errorf("its replica cannot be compared: %w", err)
+		return reading{}, errors.Join(fmt.Errorf("its replica cannot be compared: %w", err), holder.doubt(o.name()))
 	}
 	path := o.target.file(drillsDir, o.req.NameOf(o.volume))
 	if err := errors.Join(o.target.makeDir(filepath.Dir(path)), remove(path), o.fits(sums)); err != nil {
@@ -120,7 +120,7 @@ func (o *drilling) copyFrom(ctx context.Context, holder *site) (reading, error) 
 		err = o.examine(ctx, f, sums)
 	}
 	if errors.Is(err, errDamaged) {
-		err = fmt.Errorf("%w: remove %s, and it is copied anew", err, holder.replica(o.name()))
+		err = errors.Join(fmt.Errorf("%w: replication now copies it anew, so drill again", err), holder.doubt(o.name()))
 	}
 	return sums.Source, errors.Join(err, f.Close())
 }
@@ -149,11 +149,12 @@ func (o *drilling) examine(ctx context.Context, f *os.File, sums blockMap) error
 		return err
 	}
 	o.Equal, o.Compared = equal && found == len(sums.Sums), fi.Size() //mutant:damaged-replica-passes
-	if err := o.target.rewriteStart(f); err != nil {
-		return fmt.Errorf("its copy accepts no write: %w", err)
-	}
-	if o.Writable = true; !o.Equal {
+	err = o.target.rewriteStart(f)
+	if o.Writable = err == nil; !o.Equal {
 		return errDamaged
+	}
+	if err != nil {
+		return fmt.Errorf("its copy accepts no write: %w", err)
 	}
 	return nil
 }

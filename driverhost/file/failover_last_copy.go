@@ -72,7 +72,7 @@ func (p *promotion) lastCopy(ctx context.Context) error {
 	if st.Role != roleDemoted {
 		return fmt.Errorf("site %s is %s, not in use", p.from.id, st.Role)
 	}
-	return p.d.lastRound(ctx, p.from, p.target, p.req.Token)
+	return p.d.roundOf(ctx, p.lastPair(newMemory()))
 }
 
 // handOver closes the old site and copies all of its data, or undoes everything.
@@ -110,7 +110,7 @@ func (p *promotion) closeOld(ctx context.Context) error {
 		}
 		p.closed = true
 		e := p.entry(CallDemote, "")
-		return p.from.conclude(e, p.from.demote(st, st.Token))
+		return p.from.conclude(e, p.closeFrom(st, st.Token))
 	})
 }
 
@@ -168,20 +168,23 @@ func (p *promotion) reopenOld(st siteState) error {
 	return p.from.writeState(st)
 }
 
-// lastRound copies what the target lacks, and trusts the times of files to find it.
-// It waits for a running round first.
-func (d *Driver) lastRound(ctx context.Context, from, target *site, token driverhost.Token) error {
-	p := d.pair(from, target, token, newMemory())
-	p.hurried = true
-	return d.roundOf(ctx, p)
+// lastPair returns a round for which the failover waits.
+func (p *promotion) lastPair(m *memory) *pair {
+	round := p.d.pair(p.from, p.target, p.req.Token, m)
+	round.hurried, round.suspect = true, map[string]bool{}
+	for _, v := range p.req.Volumes {
+		if v.Suspect {
+			round.suspect[volumePrefix+v.ID] = true
+		}
+	}
+	return round
 }
 
 // plannedRound copies everything that the target lacks. It reads every file that has not
-// been read since the site was closed. A switchover that is tried again therefore
+// been read at rest, or since the site was closed. A switchover that is tried again therefore
 // continues where the last attempt ended.
 func (d *Driver) plannedRound(ctx context.Context, m *promotion) error {
-	p := d.pair(m.from, m.target, m.req.Token, m.read)
-	p.hurried = true
+	p := m.lastPair(m.read)
 	p.last = true //mutant:planned-trusts-times
 	p.unread = make(map[string]struct{}, len(m.req.Volumes))
 	for _, v := range m.req.Volumes {

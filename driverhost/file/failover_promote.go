@@ -21,7 +21,10 @@ func (p *promotion) open(ctx context.Context) (driverhost.FailoverResult, error)
 		if st.Token != p.req.Token {
 			return p.target.conclude(e, p.fenced(st))
 		}
-		err := withOpenDirs(func(dirs openDirs) error { return p.moveAll(ctx, dirs, st, &e, &res) })
+		err := p.target.noteReopening(st)
+		if err == nil {
+			err = withOpenDirs(func(dirs openDirs) error { return p.moveAll(ctx, dirs, st, &e, &res) })
+		}
 		return p.target.conclude(e, err)
 	})
 	return res, err
@@ -91,6 +94,9 @@ func (s *site) promoteName(ctx context.Context, dirs openDirs, name string) (mov
 		return false, err
 	}
 	if err := s.complete(ctx, name); err != nil {
+		return false, err
+	}
+	if err := s.checkSeal(dirs, name); err != nil {
 		return false, err
 	}
 	err = s.vital(func() error { return dirs.rename(s.replica(name), s.place(name)) }) //mutant:promoted-without-the-reserve

@@ -2,8 +2,10 @@ package file
 
 import (
 	"bytes"
+	"context"
 	"crypto/sha256"
 	"encoding/binary"
+	"encoding/hex"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -90,6 +92,21 @@ func (m blockMap) sameData(other blockMap) bool {
 	return m.BlockSize == other.BlockSize && maps.Equal(m.Sums, other.Sums)
 }
 
+// digest is equal for maps with the same data.
+func (m blockMap) digest() string {
+	s := sumOf(m.appendBlocks(nil))
+	return hex.EncodeToString(s[:])
+}
+
+func (m blockMap) appendBlocks(out []byte) []byte {
+	for _, index := range slices.Sorted(maps.Keys(m.Sums)) {
+		out = binary.BigEndian.AppendUint64(out, uint64(index))
+		s := m.Sums[index]
+		out = append(out, s[:]...)
+	}
+	return out
+}
+
 type mapHeader struct {
 	Version   int     `json:"version"`
 	BlockSize int64   `json:"block_size"`
@@ -116,11 +133,7 @@ func (m blockMap) encode() ([]byte, error) {
 		return nil, err
 	}
 	out := slices.Grow(append(header, '\n'), len(m.Sums)*mapRecordSize+sha256.Size)
-	for _, index := range slices.Sorted(maps.Keys(m.Sums)) {
-		out = binary.BigEndian.AppendUint64(out, uint64(index))
-		s := m.Sums[index]
-		out = append(out, s[:]...)
-	}
+	out = m.appendBlocks(out)
 	h := sha256.Sum256(out)
 	return append(out, h[:]...), nil
 }
@@ -220,4 +233,22 @@ func (s *site) writeMap(name string, m blockMap) error {
 func (m *blockMap) resize(size int64) {
 	m.Size = size
 	maps.DeleteFunc(m.Sums, func(index int64, _ sum) bool { return index >= blocksOf(size, m.BlockSize) })
+}
+
+// readBlocks reads a file, and returns its map.
+func readBlocks(ctx context.Context, path string, blockSize int64) (blockMap, error) {
+	f, err := openRead(path)
+	if err != nil {
+		return blockMap{}, err
+	}
+	m := blockMap{BlockSize: blockSize, Sums: make(map[int64]sum)}
+	fi, err := f.Stat()
+	if err == nil {
+		m.Size = fi.Size()
+		err = eachBlock(ctx, f, m.Size, m.BlockSize, func(index int64, data []byte) error {
+			m.Sums[index] = sumOf(data)
+			return nil
+		})
+	}
+	return m, errors.Join(err, f.Close())
 }

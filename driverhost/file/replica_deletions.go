@@ -42,6 +42,13 @@ func (s *site) note(kind, name string) error {
 	return nil
 }
 
+// noted reports whether a peer has yet to delete its copy of a file.
+func (s *site) noted(peer, name string) bool {
+	deleted, _ := exists(s.file(deletedDir, peer, name))
+	replaced, _ := exists(s.file(replacedDir, peer, name))
+	return deleted || replaced
+}
+
 func (s *site) withdrawNotes(name string) error {
 	for _, peer := range s.peers {
 		if err := remove(s.file(deletedDir, peer, name), s.file(replacedDir, peer, name), s.file(releasedDir, peer, name)); err != nil {
@@ -53,7 +60,22 @@ func (s *site) withdrawNotes(name string) error {
 
 // deleteNoted deletes the replicas of deleted volumes.
 func (p *pair) deleteNoted(ctx context.Context) error {
-	return p.repeatNoted(ctx, deletedDir, "delete the replica of", p.dst.drop)
+	return p.dropNoted(ctx, deletedDir)
+}
+
+// replaceNoted deletes the replicas of files that live on at the source without them.
+func (p *pair) replaceNoted(ctx context.Context) error {
+	return p.dropNoted(ctx, replacedDir)
+}
+
+// dropNoted spares the data that only the target has, because no user has seen and deleted those.
+func (p *pair) dropNoted(ctx context.Context, kind string) error {
+	return p.repeatNoted(ctx, kind, "delete the replica of", func(name string) error {
+		if err := errors.Join(p.keepOwn(ctx, name, p.dst.place(name)), p.keepOwn(ctx, name, p.dst.replica(name))); err != nil {
+			return err
+		}
+		return p.dst.drop(name)
+	})
 }
 
 // releaseNoted moves the replicas of released volumes to import/.
@@ -84,9 +106,17 @@ func (p *pair) repeatNoted(ctx context.Context, kind, what string, repeat func(n
 		delete(p.seen, name)
 		delete(p.known, name)
 		if err == nil {
-			err = remove(p.src.file(kind, p.dst.id, name))
+			err = p.src.exclusive(ctx, func(siteState) error { return p.src.dropNote(kind, p.dst.id, name) })
 		}
 		errs.add(what, name, err)
 	}
 	return errors.Join(errs...)
+}
+
+// dropNote removes a note that a peer has repeated. The caller holds the site's lock.
+func (s *site) dropNote(kind, peer, name string) error {
+	if err := s.dropSeal(name, peer); err != nil {
+		return err
+	}
+	return remove(s.file(kind, peer, name))
 }

@@ -9,7 +9,7 @@ import (
 	"github.com/lockstep-storage/lockstep/driverhost"
 )
 
-// faults holds the last error of this driver at each target. The text is empty if all is
+// faults holds the last error of this driver at each target, by its directory. The text is empty if all is
 // well.
 type faults struct {
 	mu   sync.Mutex
@@ -45,10 +45,15 @@ type memory struct {
 	seen     map[string]reading // readings of sources whose replica is equal
 	known    map[string]bool    // whether a name is replicated
 	retyped  string             // content of the source's note on retypes when known was filled
+	doubted  string             // likewise for seen, and the target's note on drills
+
+	// Only for a planned switchover:
+	sound         map[string]fileState    // replicas that it has found equal
+	beforeClosing map[fileState]fileState // the states of sources before their mode changed, by those after
 }
 
 func newMemory() *memory {
-	return &memory{seen: make(map[string]reading), known: make(map[string]bool)}
+	return &memory{seen: make(map[string]reading), known: make(map[string]bool), sound: make(map[string]fileState)}
 }
 
 // replicateTo keeps dst up to date whenever another site is active. All members do this,
@@ -58,10 +63,8 @@ func (d *Driver) replicateTo(ctx context.Context, dst *site) {
 	for {
 		started := time.Now()
 		if leased, done, err := driverhost.Background(ctx); err == nil {
-			err = errors.Join(d.replicateOnce(leased, dst, m), d.replicateGroups(leased, dst, ofGroups))
-			if driverhost.Allowed(leased) == nil { // a round that lost its lease says nothing about the target
-				d.noteRound(dst, err)
-			}
+			d.noteRound(leased, dst, d.replicateOnce(leased, dst, m))
+			_ = d.replicateGroups(leased, dst, ofGroups) // it notes the round of each group
 			done()
 		}
 		if sleep(ctx, d.cfg.ReplicationInterval-time.Since(started)) != nil {
@@ -71,11 +74,14 @@ func (d *Driver) replicateTo(ctx context.Context, dst *site) {
 }
 
 // noteRound records how a round ended, and logs a change.
-func (d *Driver) noteRound(dst *site, err error) {
-	if news := d.faults.set(dst.id, err); news && err != nil {
-		d.log.Warn("replication failed", "site", dst.id, "error", err)
+func (d *Driver) noteRound(ctx context.Context, dst *site, err error) {
+	if driverhost.Allowed(ctx) != nil {
+		return // a round that lost its lease says nothing about the target
+	}
+	if news := d.faults.set(dst.dir, err); news && err != nil {
+		d.log.Warn("replication failed", "site", dst.id, "dir", dst.dir, "error", err)
 	} else if news {
-		d.log.Info("replication recovered", "site", dst.id)
+		d.log.Info("replication recovered", "site", dst.id, "dir", dst.dir)
 	}
 }
 
@@ -137,6 +143,8 @@ func (d *Driver) compareSites(ctx context.Context, src, dst *site, sites map[str
 		return from, to, err
 	}
 	switch {
+	case from.Role == roleActive && !from.Token.Less(to.Token) && siteSeen{dst, to}.openedByHand():
+		err = dst.followAgain(ctx)
 	case to.staleTo(from):
 		err = d.fenceStale(ctx, dst, from)
 	case from.staleTo(to):
@@ -187,7 +195,7 @@ func (s *site) justSynced(src *site, from siteState, interval time.Duration) boo
 }
 
 func (d *Driver) pair(src, dst *site, token driverhost.Token, m *memory) *pair {
-	return &pair{src: src, dst: dst, token: token, blockSize: d.cfg.BlockSize, log: d.log, torn: map[string]error{}, memory: m}
+	return &pair{src: src, dst: dst, token: token, blockSize: d.cfg.BlockSize, log: d.log, torn: map[string]error{}, open: map[string]bool{}, memory: m}
 }
 
 // recall clears the memory if it is about another pair, or about an earlier state of this

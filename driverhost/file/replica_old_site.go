@@ -4,7 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"io/fs"
+	"fmt"
 )
 
 // A site that was in use has its volumes in place. Each stays there until the source has that
@@ -19,13 +19,13 @@ const (
 
 // displaced is a file in place at the target, which has no data of its own.
 type displaced struct {
-	name    string
-	content blockMap
-	mapped  bool // the target has that map, from before the file was promoted
+	examined
+
+	mapped bool // the target has that map, from before the file was promoted
 }
 
-// displaceAll makes replicas of the files that the target has in place. Those with data of their own
-// stay there. It returns only errors that end the round.
+// displaceAll makes replicas of the files that the target has in place. Those with data of their own,
+// or with a writer, stay there. It returns only errors that end the round.
 func (p *pair) displaceAll(ctx context.Context, names []string) error {
 	var batch []displaced
 	blocks := 0
@@ -33,9 +33,9 @@ func (p *pair) displaceAll(ctx context.Context, names []string) error {
 		if _, placed := p.placed[name]; !placed || p.torn[name] != nil || p.src.lacks(name) {
 			continue
 		}
-		content, own, err := p.ownData(ctx, name)
-		if p.torn[name] = err; err == nil && !own {
-			batch, blocks = append(batch, displaced{name, content, p.stillMapped(name, content)}), blocks+len(content.Sums)
+		e, fit, err := p.fitsAsReplica(ctx, name)
+		if p.torn[name] = err; err == nil && fit {
+			batch, blocks = append(batch, displaced{e, p.stillMapped(name, e.content)}), blocks+len(e.content.Sums)
 		}
 		if len(batch) == batchFiles || blocks >= batchBlocks {
 			err, batch, blocks = p.displace(ctx, batch), nil, 0
@@ -45,6 +45,36 @@ func (p *pair) displaceAll(ctx context.Context, names []string) error {
 		}
 	}
 	return p.displace(ctx, batch)
+}
+
+// fitsAsReplica reads a file that the target has in place, and reports whether it may become the
+// replica, with the seal that it returns. The first change of that replica judges it again.
+func (p *pair) fitsAsReplica(ctx context.Context, name string) (e examined, fit bool, err error) {
+	path := p.dst.place(name)
+	if p.dstSeen.tookOver(p.srcSeen, name) { //mutant:stray-replicated-over
+		return e, false, fmt.Errorf("it was opened by hand at site %s: see lockstep status for how to settle it", p.dst.id)
+	}
+	if _, both := p.present[name]; both {
+		err = p.commit(ctx, func() error { return p.keepOwn(ctx, name, p.dst.replica(name)) })
+	}
+	if p.open[name] = hasWriter(path); err != nil || p.open[name] { //mutant:open-file-becomes-a-replica
+		return e, false, err
+	}
+	e.name = name
+	if err := e.examine(ctx, path, p.blockSize); err != nil || len(e.content.Sums) == 0 {
+		return e, true, err
+	}
+	digest := e.content.digest()
+	if e.seal = p.dst.readSeal(name); !e.seal.describes(digest) {
+		e.seal = seal{History: []version{{Digest: digest}}}
+	}
+	if p.ancestor(e, p.originOf(name)) {
+		return e, true, nil
+	}
+	o, err := p.readOrigin(ctx, name)
+	fit = p.ancestor(e, o) //mutant:own-data-overwritten
+	e.seal = seal{Line: o.line, History: []version{{Digest: digest}}}
+	return e, fit, err
 }
 
 // stillMapped reports whether the map of a file in place describes its content, as a replica of this
@@ -71,14 +101,32 @@ func (p *pair) displace(ctx context.Context, batch []displaced) error {
 	return nil
 }
 
+// replacePlaced copies the source anew, because the target's file in place cannot become the replica.
+func (c *comparison) replacePlaced(ctx context.Context) error {
+	path := c.dst.place(c.name)
+	if !c.open[c.name] {
+		return c.replace(ctx, path)
+	}
+	if err := c.old.examine(ctx, path, c.blockSize); err != nil {
+		return err
+	}
+	return c.create(ctx, func() error {
+		if c.ancestor(c.old, c.origin) {
+			return c.dst.hold(c.old)
+		}
+		return c.dst.setAside(c.name)
+	})
+}
+
 // replace copies the source anew, and sets the target's file aside when that is done. Until then,
 // a forced failover finds the old file. On a full target it goes aside at once, because only
 // there can an operator discard it.
-func (c *comparison) replace(ctx context.Context) error {
-	c.log.Warn("setting aside data that only the old site has", "site", c.dst.id, "name", c.name, "dir", c.dst.file(asideDir))
-	err := c.create(ctx)
+func (c *comparison) replace(ctx context.Context, path string) error {
+	c.log.Warn("setting aside data that only this site has", "site", c.dst.id, "name", c.name, "dir", c.dst.file(asideDir))
+	aside := func() error { return c.dst.moveAside(c.name, path) }
+	err := c.create(ctx, aside)
 	if full(err) {
-		err = errors.Join(err, c.commit(ctx, func() error { return c.dst.setAside(c.name) }))
+		err = errors.Join(err, c.commit(ctx, aside))
 	}
 	return err
 }
@@ -103,12 +151,26 @@ func (p *pair) toReplicas(dirs openDirs, batch []displaced) error {
 	}
 	each(func(f displaced) error {
 		delete(p.placed, f.name)
-		if p.present[f.name] = struct{}{}; f.mapped || len(f.content.Sums) == 0 { // see base
-			return nil
+		if p.present[f.name] = struct{}{}; len(f.content.Sums) == 0 { // that is quicker to find out again
+			return dirs.remove(p.dst.file(sealsDir, f.name))
 		}
-		return p.dst.writeMap(f.name, f.content)
+		return p.describeDisplaced(f)
 	})
 	return nil
+}
+
+// describeDisplaced gives a new replica its seal and its map.
+func (p *pair) describeDisplaced(f displaced) error {
+	now, _, err := look(p.dst.replica(f.name))
+	if err != nil {
+		return err
+	}
+	f.seal.Replica, f.seal.Source = f.state, fileState{}
+	f.seal.Replica.Changed = now.Changed // by the rename; a write since the reading shows in the other time
+	if err := p.dst.writeSeal(f.name, f.seal); err != nil || f.mapped {
+		return err
+	}
+	return p.dst.writeMap(f.name, f.content)
 }
 
 // forgetReplica removes what the target knows of an earlier replica of a file. The target's sidecar
@@ -126,21 +188,6 @@ func (p *pair) forgetReplica(dirs openDirs, f displaced) error {
 		return dirs.remove(p.dst.delta(f.name))
 	}
 	return dirs.remove(p.dst.blockMap(f.name), p.dst.delta(f.name))
-}
-
-// replaceNoted deletes the replicas of files that live on at the source without them. A file that
-// the target has in place may have data of its own, which no user has deleted.
-func (p *pair) replaceNoted(ctx context.Context) error {
-	return p.repeatNoted(ctx, replacedDir, "delete the replica of", func(name string) error {
-		_, own, err := p.ownData(ctx, name)
-		if own && err == nil {
-			err = p.dst.setAside(name)
-		}
-		if err != nil && !errors.Is(err, fs.ErrNotExist) {
-			return err
-		}
-		return p.dst.drop(name)
-	})
 }
 
 // listPlaced returns the volumes and snapshots that a site has in place.

@@ -23,7 +23,7 @@ type pair struct {
 	log       hclog.Logger
 
 	hurried bool                // a failover waits for this round
-	last    bool                // the last round of a planned switchover, which does not trust times
+	last    bool                // the last round of a planned switchover
 	unread  map[string]struct{} // volumes of that switchover whose source was not read yet
 	srcID   string              // id of the source's directory
 	closed  string              // id of the source's closing; empty if it is open
@@ -33,6 +33,12 @@ type pair struct {
 	torn    map[string]error    // why a replica cannot be updated in this round, such as a delta that cannot be applied
 	copied  int64               // data copied, in bytes
 	turn    turn
+
+	srcSeen, dstSeen siteSeen         // at the start of the round
+	since            driverhost.Token // see [site.inUseSince]
+	caughtUp         bool             // the target's last round was complete, and from this source since then
+	suspect          map[string]bool  // replicas that must be read whole
+	open             map[string]bool  // files in place at the target that have a writer
 
 	*memory
 }
@@ -84,7 +90,7 @@ func (p *pair) round(ctx context.Context) error {
 	// Deletions come first, because on a full target they free the space for all that
 	// follows.
 	err := p.deleteNoted(ctx) //mutant:full-target-deletions-last
-	for _, step := range []func(context.Context) error{p.replaceNoted, p.releaseNoted, p.redoAll, p.copyAll} {
+	for _, step := range []func(context.Context) error{p.replaceNoted, p.releaseNoted, p.redoAll, p.reviewHeld, p.copyAll} {
 		if ends(ctx, err) {
 			break
 		}
@@ -107,6 +113,9 @@ func (p *pair) prepare(ctx context.Context) error {
 		return err
 	}
 	p.srcID, p.closed, p.missed = src.ID, src.Closed, src.Missed
+	if p.since, err = p.src.inUseSince(src); err != nil {
+		return err
+	}
 	return p.dst.exclusive(ctx, func(st siteState) error {
 		if err := st.admitReplica(p.dst.id, p.token); err != nil {
 			return err
@@ -118,6 +127,7 @@ func (p *pair) prepare(ctx context.Context) error {
 		if err := p.turn.read(p.dst, last.Round); err != nil {
 			return err
 		}
+		p.caughtUp = last.Source == p.src.id && last.Error == "" && !last.Token.Less(p.since)
 		return p.follow(src, st)
 	})
 }
@@ -130,8 +140,13 @@ func (p *pair) follow(src, st siteState) error {
 	}
 	was := st
 	if st.Role == roleDemoted {
+		// A crash may have interrupted the demotion, and a writable file would count as a stray.
+		if err := p.dst.setMode(modeReadOnly); err != nil {
+			return err
+		}
 		st.Role = roleSecondary
 	}
+	p.srcSeen, p.dstSeen = siteSeen{p.src, src}, siteSeen{p.dst, st}
 	if st.Follows.Less(p.token) {
 		st.Follows = p.token
 	}
@@ -163,7 +178,7 @@ func (p *pair) sourceHolds() error {
 
 // copyAll updates all replicas. An error with one replica does not stop the others.
 func (p *pair) copyAll(ctx context.Context) error {
-	if err := p.recallRetypes(); err != nil {
+	if err := p.recallNotes(); err != nil {
 		return err
 	}
 	names, damaged := p.src.replicated(p.known)
@@ -244,16 +259,19 @@ func (p *pair) finish(ctx context.Context, started time.Time, failed error) erro
 	})
 }
 
-// recallRetypes forgets which names are replicated if that may have changed.
-func (p *pair) recallRetypes() error {
-	note, err := p.src.retypes()
+// recallNotes forgets which names are replicated, and which replicas are equal, if that may have changed.
+func (p *pair) recallNotes() error {
+	note, err := p.src.readNote("retyped")
 	if err != nil {
 		return err
 	}
 	if note != p.retyped {
 		p.known, p.retyped = make(map[string]bool), note
 	}
-	return nil
+	if note, err = p.dst.readNote(doubtedFile); err == nil && note != p.doubted {
+		p.seen, p.doubted = make(map[string]reading), note
+	}
+	return err
 }
 
 // replicated lists the volumes and snapshots of a site that must be replicated. Damaged
@@ -344,6 +362,9 @@ func (p *pair) redo(ctx context.Context, name string) error {
 		return err
 	}
 	p.log.Error("copying a damaged replica again", "site", p.dst.id, "replica", name, "error", err)
+	if err := p.keepOwn(ctx, name, p.dst.replica(name)); err != nil {
+		return err
+	}
 	return remove(p.dst.blockMap(name), p.dst.replica(name), p.dst.delta(name))
 }
 

@@ -34,17 +34,23 @@ func (p *pair) sync(ctx context.Context, name string) error {
 	delete(p.unread, name)
 	_, present := p.present[name]
 	_, placed := p.placed[name]
-	c := comparison{pair: p, name: name, source: f}
+	c := comparison{pair: p, name: name, source: f, old: examined{name: name, seal: p.dst.readSeal(name)}}
+	if p.suspect[name] { //mutant:suspect-not-compared
+		c.old.seal.Doubted = true
+	}
 	switch {
-	case placed: // with data of its own, see displaceAll
-		err = c.replace(ctx)
+	case placed:
+		err = c.replacePlaced(ctx)
 	case present:
-		err = c.update(ctx, stampOf(p.srcID, &stat, time.Now()))
+		err = c.update(ctx, &stat)
 	default:
-		err = c.create(ctx)
+		err = c.create(ctx, func() error { return p.dst.setAside(name) }) // a person may have put one there since
 	}
 	if err := errors.Join(err, f.Close()); err != nil {
 		return err
+	}
+	if p.last {
+		p.sound[name] = c.sealed.Replica
 	}
 	delete(p.seen, name)
 	if c.next.Source.stamp != (stamp{}) {
@@ -57,8 +63,13 @@ func (p *pair) sync(ctx context.Context, name string) error {
 // files are, so this is most of the work of a round.
 func (p *pair) asSeen(name string) bool {
 	seen, ok := p.seen[name]
-	if !ok || !p.follows(name) {
+	if !ok || !p.follows(name) || p.suspect[name] {
 		return false
+	}
+	if p.last {
+		if now, _, err := look(p.dst.replica(name)); err != nil || now != p.sound[name] {
+			return false
+		}
 	}
 	// NFS fetches the size and the times of a file when the file is opened. Without that,
 	// they may be a minute old.
@@ -129,6 +140,12 @@ type comparison struct {
 	next   blockMap    // map of the replica after this work
 	made   fs.FileInfo // the file that this round has written, to be committed
 
+	old    examined  // the replica before this work
+	origin origin    // of the source, once it is read
+	opened fileState // of the source, before it was read
+	rests  bool      // the source was at rest then
+	sealed seal      // of the replica after this work
+
 	unmapped bool // the target does not have the replica's map, see base
 }
 
@@ -137,7 +154,9 @@ type comparison struct {
 func (c *comparison) begin() error {
 	// A dirty mapped page can change without a change of the file's time. After the page
 	// is written back, its next change counts.
-	if start, _, err := dataExtent(c.source, 0, maxSize); err != nil || start < maxSize {
+	start, _, err := dataExtent(c.source, 0, maxSize)
+	hasData := err != nil || start < maxSize
+	if hasData {
 		if err := c.src.sync(c.source); err != nil {
 			return err
 		}
@@ -146,6 +165,8 @@ func (c *comparison) begin() error {
 	if err != nil {
 		return err
 	}
+	c.opened = stateFrom(&stat)
+	c.rests = hasData && atRest(c.source, c.opened)
 	now := time.Now()
 	c.next = blockMap{
 		BlockSize: c.blockSize, Size: stat.Size, Compared: true, Sums: make(map[int64]sum),
@@ -154,22 +175,62 @@ func (c *comparison) begin() error {
 	return nil
 }
 
+// end follows the reading of the source, and prepares the seal of its copy.
+func (c *comparison) end() error {
+	c.sealed = seal{}
+	if m := c.old.recorded; len(c.next.Sums) == 0 && m != nil && len(m.Sums) == 0 {
+		return nil
+	}
+	stat, err := fstat(c.source)
+	if err != nil {
+		return err
+	}
+	now := stateFrom(&stat)
+	if c.origin, err = c.originAfter(c.name, c.next, now); err != nil || len(c.next.Sums) == 0 {
+		return err
+	}
+	v := version{Digest: c.next.digest(), Line: c.origin.line, Before: c.opened.Changed}
+	if c.rests {
+		c.sealed.Source = c.opened
+		v.Before++ // the write of that instant has ended, too
+	}
+	c.sealed.Line, c.sealed.Until, c.sealed.History = v.Line, now.Changed, c.origin.promoted.followedBy(v)
+	return nil
+}
+
+// announce comes before a replica gets the data of another line, or is replaced. After a crash, its
+// old seal would pass them off as others.
+func (c *comparison) announce() error {
+	if !c.sealed.exists() && !c.old.seal.exists() {
+		return nil
+	}
+	return c.dst.commitSeal(c.name, seal{Line: c.origin.line, Doubted: true})
+}
+
+// sealWritten seals a replica that this round has just written, under the target's lock.
+func (c *comparison) sealWritten() (err error) {
+	if c.sealed.Replica, _, err = look(c.dst.replica(c.name)); err != nil {
+		return err
+	}
+	return c.dst.writeSeal(c.name, c.sealed)
+}
+
 // staged returns a new name for a file that will be committed. No two rounds share a
 // name, so no round can commit a file that another round is still writing.
 func (c *comparison) staged(name string) string {
 	return c.dst.file("staging", name+"."+rand.Text()+tmpSuffix) //mutant:two-rounds-write-one-copy
 }
 
-// create makes a replica that does not exist yet. It writes the copy to another name and
-// commits it with a rename.
-func (c *comparison) create(ctx context.Context) error {
+// create makes a new replica. It writes the copy to another name and commits it with a rename.
+// Right before that, makeWay saves what the target has in its stead.
+func (c *comparison) create(ctx context.Context, makeWay func() error) error {
 	if err := c.begin(); err != nil {
 		return err
 	}
 	tmp := c.staged(c.name)
 	err := c.copyWhole(ctx, tmp)
 	if err == nil { //mutant:part-of-a-copy-left
-		err = c.commit(ctx, func() error { return c.publishWhole(tmp) })
+		err = c.commit(ctx, func() error { return c.publishWhole(tmp, makeWay) })
 	}
 	return errors.Join(err, remove(tmp)) // the file still exists only if it was not published
 }
@@ -188,7 +249,7 @@ func (c *comparison) copyWhole(ctx context.Context, tmp string) error {
 		return err
 	})
 	if err == nil {
-		err = dst.Chmod(modeReadOnly)
+		err = errors.Join(c.end(), dst.Chmod(modeReadOnly))
 	}
 	if err == nil {
 		c.made, err = dst.Stat()
@@ -197,7 +258,7 @@ func (c *comparison) copyWhole(ctx context.Context, tmp string) error {
 }
 
 // publishWhole turns a copy into the replica, unless its volume was deleted meanwhile.
-func (c *comparison) publishWhole(tmp string) error {
+func (c *comparison) publishWhole(tmp string, makeWay func() error) error {
 	m, err := c.src.readSidecar(c.name)
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil
@@ -208,162 +269,20 @@ func (c *comparison) publishWhole(tmp string) error {
 	if err := c.dst.writeSidecar(m); err != nil {
 		return err
 	}
-	// The map of an earlier replica must not outlive that replica.
-	if err := remove(c.dst.blockMap(c.name), c.dst.delta(c.name)); err != nil {
+	if err := makeWay(); err != nil {
 		return err
 	}
-	if err := c.dst.setAside(c.name); err != nil { // see replace
+	if err := errors.Join(c.announce(), remove(c.dst.delta(c.name))); err != nil {
+		return err
+	}
+	// The map comes first, because the data of a replica without one could be anybody's.
+	if err := c.dst.writeMap(c.name, c.next); err != nil {
 		return err
 	}
 	if err := c.publish(tmp, c.dst.replica(c.name)); err != nil {
 		return err
 	}
-	return c.dst.writeMap(c.name, c.next)
-}
-
-// update changes the blocks of a replica that differ from the source. Now is the source's
-// current stamp.
-func (c *comparison) update(ctx context.Context, now stamp) error {
-	r, small, err := c.dst.peekMap(c.name)
-	if err == nil && c.upToDate(r, now) {
-		c.next.Source = r
-		return nil
-	}
-	base, err := c.base(ctx, small)
-	if err != nil {
-		return err
-	}
-	if err := c.begin(); err != nil {
-		return err
-	}
-	// A replica that was never compared may be an old volume of any size.
-	if base.Compared && c.next.Size < base.Size {
-		return fmt.Errorf("source has %d bytes, less than the %d of its replica: volumes do not shrink", c.next.Size, base.Size)
-	}
-	w := &deltaWriter{disk: c.dst.disk, path: c.staged(c.name + deltaSuffix), header: deltaHeader{
-		Version: deltaVersion, Name: c.name, BlockSize: c.blockSize, Size: c.next.Size, Source: c.next.Source,
-	}}
-	// Without changes, nothing needs space: sites that mirror each other are full at the same time,
-	// and a planned failover must still be possible then.
-	if err = c.writeChanges(ctx, w, base); err == nil && w.blocks == 0 && c.next.Size == base.Size {
-		return c.confirm(ctx, base.Source)
-	}
-	if c.made, err = w.finish(err); err == nil {
-		c.copied += w.bytes
-		err = c.apply(ctx, w, base)
-	}
-	return errors.Join(err, remove(w.path)) // the file still exists only if it was not published
-}
-
-// apply commits a delta, and makes the replica equal to the source with it. That only updates an
-// existing map, so it stores the replica's current one first if necessary.
-func (c *comparison) apply(ctx context.Context, w *deltaWriter, base blockMap) error {
-	return c.commit(ctx, func() error {
-		if c.unmapped {
-			if err := c.dst.writeMap(c.name, base); err != nil {
-				return err
-			}
-		}
-		if err := c.allocate(w.fresh); err != nil { //mutant:delta-committed-without-its-space
-			return err
-		}
-		if err := c.publish(w.path, c.dst.delta(c.name)); err != nil {
-			return err
-		}
-		return c.dst.redo(ctx, c.name)
-	})
-}
-
-// allocate reserves the space that a delta needs in its replica, and checks that the map
-// also fits. If a committed delta cannot be applied, its replica is torn.
-func (c *comparison) allocate(fresh runs) error {
-	f, err := openReplica(c.dst.replica(c.name))
-	if err != nil {
-		return err
-	}
-	size := int64(len(c.next.Sums))*int64(mapRecordSize) + maxHeader
-	return errors.Join(allocate(f, fresh, c.blockSize, size), f.Close())
-}
-
-// base returns the current map of the replica. Without one, base reads the replica and stores a
-// new one, unless the replica has no data: that is quicker to find out again.
-func (c *comparison) base(ctx context.Context, known *blockMap) (blockMap, error) {
-	if known != nil && known.BlockSize == c.blockSize {
-		return *known, nil
-	}
-	m, err := c.dst.readMap(c.name)
-	if err == nil && m.BlockSize == c.blockSize {
-		return m, nil
-	}
-	if errors.Is(err, errNewer) {
-		return blockMap{}, err
-	}
-	if m, err = c.readBlocks(ctx, c.dst.replica(c.name)); err != nil || len(m.Sums) == 0 {
-		c.unmapped = true
-		return m, err
-	}
-	return m, c.commit(ctx, func() error { return c.dst.writeMap(c.name, m) })
-}
-
-// readBlocks reads a file without a map, and returns its map.
-func (p *pair) readBlocks(ctx context.Context, path string) (blockMap, error) {
-	f, err := openRead(path)
-	if err != nil {
-		return blockMap{}, err
-	}
-	m := blockMap{BlockSize: p.blockSize, Sums: make(map[int64]sum)}
-	fi, err := f.Stat()
-	if err == nil {
-		m.Size = fi.Size()
-		err = eachBlock(ctx, f, m.Size, m.BlockSize, func(index int64, data []byte) error {
-			m.Sums[index] = sumOf(data)
-			return nil
-		})
-	}
-	return m, errors.Join(err, f.Close())
-}
-
-// writeChanges writes the changes that turn base into the source.
-func (c *comparison) writeChanges(ctx context.Context, w *deltaWriter, base blockMap) error {
-	err := eachBlock(ctx, c.source, c.next.Size, c.blockSize, func(index int64, data []byte) error {
-		s := sumOf(data)
-		c.next.Sums[index] = s
-		was, had := base.Sums[index]
-		if was == s {
-			return nil
-		}
-		if !had {
-			w.fresh.add(index)
-		}
-		return w.block(index, data)
-	})
-	for index := range base.Sums {
-		if _, ok := c.next.Sums[index]; err == nil && !ok && index < blocksOf(c.next.Size, c.blockSize) {
-			err = w.block(index, nil)
-		}
-	}
-	return err
-}
-
-// worthRecording is the data, in bytes, that take as long to read as a map takes to write.
-const worthRecording = 1 << 20
-
-// confirm records that the replica equals the source as it is now, if that saves a read
-// later. On a full target, the earlier record stays, which is also right.
-func (c *comparison) confirm(ctx context.Context, known reading) error {
-	switch {
-	case c.hurried && int64(len(c.next.Sums))*c.blockSize < worthRecording:
-		return nil
-	case !c.unmapped && (len(c.next.Sums) == 0 || c.next.Source.stamp == (stamp{}) || c.next.Source == known):
-		return nil
-	}
-	return c.commit(ctx, func() error {
-		err := c.dst.writeMap(c.name, c.next)
-		if full(err) && unchangedBy(err) {
-			return nil
-		}
-		return err
-	})
+	return c.sealWritten()
 }
 
 // publish renames tmp to path, but only if tmp is the file that this round has written.

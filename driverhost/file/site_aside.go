@@ -13,13 +13,16 @@ import (
 	"github.com/lockstep-storage/lockstep/driverhost"
 )
 
-// asideDir holds the files that a site had in place, with data that no other site has, when
+// asideDir holds the copies that were not known to be ancestors of their sources when
 // replication was about to replace them. Only Discard deletes them.
 const asideDir = "aside"
 
 // setAside moves a file that is in place to aside/, if there is one. The caller holds the lock.
-func (s *site) setAside(name string) error {
-	if here, err := exists(s.place(name)); err != nil || !here {
+func (s *site) setAside(name string) error { return s.moveAside(name, s.place(name)) }
+
+// moveAside is setAside for the copy at any path.
+func (s *site) moveAside(name, path string) error {
+	if here, err := exists(path); err != nil || !here {
 		return err
 	}
 	var to string
@@ -30,31 +33,30 @@ func (s *site) setAside(name string) error {
 			return err
 		}
 	}
+	return s.moveVital(path, to)
+}
+
+// moveVital moves a file for good, also on a full file system, and creates its new directory.
+func (s *site) moveVital(path, to string) error {
 	err := s.vital(func() error {
-		if err := s.makeDir(s.file(asideDir)); err != nil {
+		if err := s.makeDir(filepath.Dir(to)); err != nil {
 			return err
 		}
-		return rename(s.place(name), to)
+		return rename(path, to)
 	})
 	if err != nil {
 		return err
 	}
-	return s.syncDir(s.file(asideDir), filepath.Dir(s.place(name)))
+	return s.syncDir(filepath.Dir(to), filepath.Dir(path))
 }
 
-// ownData reads a file that the target has in place, and reports whether it holds data that the
-// source never had. It does not if it equals the source as it is, or as it was promoted: the map
-// of a replica outlives its promotion.
-func (p *pair) ownData(ctx context.Context, name string) (content blockMap, own bool, err error) {
-	if content, err = p.readBlocks(ctx, p.dst.place(name)); err != nil || len(content.Sums) == 0 {
-		return content, false, err
-	}
-	same := func(m blockMap, err error) bool { return err == nil && m.sameData(content) }
-	if same(p.src.readMap(name)) {
-		return content, false, nil
-	}
-	return content, !same(p.readBlocks(ctx, p.src.place(name))), ctx.Err() //mutant:own-data-overwritten
+// originalOf returns the volume or snapshot of a file in aside/ or held/.
+func originalOf(file string) string {
+	name, _, _ := strings.Cut(file, ".")
+	return name
 }
+
+func isCopy(file string) bool { return isName(originalOf(file)) }
 
 // dropOlder sets aside what the target of a promotion has in place of volumes whose newest data
 // are elsewhere. Replication would carry these files there. The caller holds the target's lock.
@@ -97,7 +99,7 @@ func (s *site) aside() (paths []string, err error) {
 		dirs = append(dirs, s.file(groupsDir, id, asideDir))
 	}
 	for _, dir := range dirs {
-		names, err := listOptional(dir, func(file string) bool { name, _, _ := strings.Cut(file, "."); return isName(name) })
+		names, err := listOptional(dir, isCopy)
 		if err != nil {
 			return nil, err
 		}
@@ -136,8 +138,7 @@ func originals(paths []string) string {
 	const named = 10 // with the rest of the sentence, they must fit into a log entry
 	var names []string
 	for _, path := range paths {
-		name, _, _ := strings.Cut(filepath.Base(path), ".")
-		names = append(names, name)
+		names = append(names, originalOf(filepath.Base(path)))
 	}
 	slices.Sort(names)
 	if names = slices.Compact(names); len(names) > named {

@@ -123,6 +123,25 @@ func (d *Driver) knownGroups() []string {
 	return slices.Sorted(maps.Keys(known))
 }
 
+// part is the backend or one of its groups.
+type part struct {
+	group string // empty for the backend
+	home  string // its committed site
+	sites map[string]*site
+}
+
+// committedParts returns the backend, and then each group whose site is known.
+func (d *Driver) committedParts() []part {
+	parts := []part{{home: d.current().id, sites: d.sites}}
+	for _, group := range d.knownGroups() {
+		sites, invalid := d.sitesOf(group)
+		if home, err := d.siteOfGroup(group); invalid == nil && err == nil && sites[home] != nil {
+			parts = append(parts, part{group, home, sites})
+		}
+	}
+	return parts
+}
+
 // replicateGroups updates the sites that groups have at dst. The source is the group's committed
 // site. The storage cannot tell which that is: a failover that has failed may have opened another.
 func (d *Driver) replicateGroups(ctx context.Context, dst *site, memories map[string]*memory) error {
@@ -136,7 +155,12 @@ func (d *Driver) replicateGroups(ctx context.Context, dst *site, memories map[st
 			m = newMemory()
 			memories[group] = m
 		}
-		if err := d.replicateGroup(ctx, group, dst.id, m); err != nil {
+		sites, err := d.sitesOf(group)
+		if err == nil {
+			err = d.replicateGroup(ctx, group, sites, dst.id, m)
+			d.noteRound(ctx, sites[dst.id], err)
+		}
+		if err != nil {
 			errs = append(errs, fmt.Errorf("group %s: %w", group, err))
 		}
 	}
@@ -159,11 +183,7 @@ func (d *Driver) siteOfGroup(group string) (string, error) {
 	return openOf(sites), nil
 }
 
-func (d *Driver) replicateGroup(ctx context.Context, group, target string, m *memory) error {
-	sites, err := d.sitesOf(group)
-	if err != nil {
-		return err
-	}
+func (d *Driver) replicateGroup(ctx context.Context, group string, sites map[string]*site, target string, m *memory) error {
 	source, err := d.siteOfGroup(group)
 	if err != nil {
 		return err

@@ -46,6 +46,7 @@ const (
 	CallWriteImage       = "write_image"
 	CallManageSnapshot   = "manage_snapshot"
 	CallUnmanageSnapshot = "unmanage_snapshot"
+	CallSettleVolume     = "settle_volume"
 	CallFreeze           = "freeze"
 	CallThaw             = "thaw"
 	CallPromote          = "promote"

@@ -15,11 +15,29 @@ import (
 // Stats measures the file system of the active site, and how closely every other site
 // follows it. An error concerns the active site. Stats then still returns the targets,
 // because that is when they matter.
-func (d *Driver) Stats(_ context.Context) (driverhost.Stats, error) {
-	s := d.current()
+func (d *Driver) Stats(ctx context.Context) (driverhost.Stats, error) {
+	parts := d.committedParts()
+	s := d.sites[parts[0].home]
 	out := driverhost.Stats{At: time.Now(), Offers: map[string][]string{"thin_provisioning_support": {"True"}, "multiattach": {"True"}}}
 	for _, id := range s.peers {
 		out.Targets = append(out.Targets, d.targetStats(s, d.sites[id], out.At))
+	}
+	for _, p := range parts[1:] {
+		if p.home == s.id {
+			d.includeGroup(&out, p)
+			continue
+		}
+		for _, id := range p.sites[p.home].peers {
+			t := d.targetStats(p.sites[p.home], p.sites[id], out.At)
+			t.Group = p.group
+			out.Groups = append(out.Groups, t)
+		}
+	}
+	out.Strays = d.strays(ctx, parts)
+	if s.storage.silent.Load() { // Statfs would hang, too
+		if _, err := s.state(); err != nil {
+			return out, err
+		}
 	}
 	var fs unix.Statfs_t
 	if err := unix.Statfs(s.dir, &fs); err != nil {
@@ -32,6 +50,30 @@ func (d *Driver) Stats(_ context.Context) (driverhost.Stats, error) {
 	out.TotalCapacityGiB = float64(fs.Blocks) * float64(fs.Bsize) / gib
 	out.FreeCapacityGiB = float64(fs.Bavail) * float64(fs.Bsize) / gib
 	return out, s.usable(&fs)
+}
+
+// includeGroup makes each target as bad as it is for a group at the active site. Until its first
+// round has ended, a group counts like a new volume, and delays the next round of the backend.
+func (d *Driver) includeGroup(out *driverhost.Stats, p part) {
+	src := p.sites[p.home]
+	if st, err := src.state(); err == nil && st.Role != roleActive {
+		return // a failover is under way, or has omitted a deleted group
+	}
+	for i := range out.Targets {
+		t := &out.Targets[i]
+		dst := p.sites[t.BackendID]
+		r, _ := d.readTarget(src, dst) // the round has the same error
+		if r.Tried.IsZero() && d.faults.get(dst.dir) == "" {
+			continue
+		}
+		g := d.targetStats(src, dst, out.At)
+		if !r.Tried.IsZero() && g.LastSync.Before(t.LastSync) {
+			t.LastSync, t.Lag = g.LastSync, g.Lag
+		}
+		if t.Healthy && !g.Healthy {
+			t.Healthy, t.Error = false, fmt.Sprintf("group %s: %s", p.group, g.Error)
+		}
+	}
 }
 
 // usable returns why the active site cannot be used. It does not write to the site.
@@ -83,7 +125,7 @@ func (d *Driver) targetStats(src, dst *site, now time.Time) driverhost.TargetSta
 	if err == nil && !r.Started.IsZero() {
 		t.LastSync, t.Lag = r.Started, max(0, now.Sub(r.Started))
 	}
-	switch fault := d.faults.get(dst.id); {
+	switch fault := d.faults.get(dst.dir); {
 	case err != nil:
 		t.Error = err.Error()
 	case r.Error != "":

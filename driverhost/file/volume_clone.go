@@ -20,15 +20,23 @@ func (d *Driver) CreateVolumeFrom(ctx context.Context, req driverhost.CopyReques
 	if err := errors.Join(err, checkID("volume", v.ID), checkSize(v.SizeGiB)); err != nil {
 		return driverhost.VolumeUpdate{}, err
 	}
-	name := volumePrefix + v.ID
 	s, from, err := d.copySites(ctx, req)
+	if err == nil {
+		err = d.createCopy(ctx, s, req.Token, v, from.place(source))
+	}
 	if err != nil {
 		return driverhost.VolumeUpdate{}, fmt.Errorf("create volume %s of %s: %w", v.ID, source, err)
 	}
-	draft, failed := s.stageCopy(ctx, req.Token, name, from.place(source))
+	return s.update(v), nil
+}
+
+// createCopy creates a volume from the file at a path, unless the volume exists.
+func (d *Driver) createCopy(ctx context.Context, s *site, token driverhost.Token, v driverhost.Volume, source string) error {
+	name := volumePrefix + v.ID
+	draft, failed := s.stageCopy(ctx, token, name, source)
 	defer draft.discard()
-	e := d.volumeEntry(CallCreateVolume, req.Token, v)
-	err = d.callAt(ctx, s, req.Token, e, func(s *site) error {
+	e := d.volumeEntry(CallCreateVolume, token, v)
+	return d.callAt(ctx, s, token, e, func(s *site) error {
 		if failed == nil && draft != nil {
 			failed = s.fitCopy(draft.Name(), v.SizeGiB*gib)
 		}
@@ -40,10 +48,6 @@ func (d *Driver) CreateVolumeFrom(ctx context.Context, req driverhost.CopyReques
 		}
 		return s.publishDraft(draft, name, modeVolume)
 	})
-	if err != nil {
-		return driverhost.VolumeUpdate{}, fmt.Errorf("create volume %s of %s: %w", v.ID, source, err)
-	}
-	return s.update(v), nil
 }
 
 // copySites returns the site that gets the copy, and the site of its source. Both are in

@@ -16,6 +16,9 @@ func (d *Driver) InitializeConnection(ctx context.Context, req driverhost.Connec
 		return d.Defaults.InitializeConnection(ctx, req)
 	}
 	s, path, err := d.locate(req.Volume, req.Token)
+	if err == nil && s.accessTo(nil, volumePrefix+req.Volume.ID) == readOnly { //mutant:read-only-file-connected
+		err = fmt.Errorf("%s is read-only: see lockstep status for how to settle it", path)
+	}
 	if err != nil {
 		return nil, fmt.Errorf("connect volume %s: %w", req.Volume.ID, err)
 	}

@@ -72,10 +72,9 @@ func (s *site) noteRetype() error {
 	return s.replaceFile(s.file("retyped"), []byte(rand.Text()+"\n"))
 }
 
-// retypes returns a text that changes with every noteRetype. It is empty before the first
-// one.
-func (s *site) retypes() (string, error) {
-	note, err := readFile(s.file("retyped"))
+// readNote returns a small file of the site, which is empty before its first use.
+func (s *site) readNote(file string) (string, error) {
+	note, err := readStart(s.file(file), maxHeader)
 	if errors.Is(err, fs.ErrNotExist) {
 		return "", nil
 	}

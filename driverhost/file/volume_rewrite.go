@@ -31,6 +31,18 @@ func (d *Driver) RevertVolume(ctx context.Context, req driverhost.SnapshotReques
 // rewrite gives a volume the bytes that fill writes, and zeros after them. It fills a draft and
 // renames it, so a crash and a round of replication find all old bytes or all new ones.
 func (d *Driver) rewrite(ctx context.Context, s *site, token driverhost.Token, e JournalEntry, v driverhost.Volume, fill func(*os.File) error) error {
+	f, failed := s.fillDraft(ctx, token, v, fill)
+	defer f.discard()
+	return d.callAt(ctx, s, token, e, func(s *site) error {
+		if failed != nil {
+			return failed
+		}
+		return s.replaceVolume(f, v)
+	})
+}
+
+// fillDraft returns a durable draft of the volume's size. The caller discards it, also after an error.
+func (s *site) fillDraft(ctx context.Context, token driverhost.Token, v driverhost.Volume, fill func(*os.File) error) (*draft, error) {
 	var f *draft
 	failed := s.exclusive(ctx, func(st siteState) (err error) {
 		if err = s.enter(st, token); err == nil {
@@ -38,19 +50,13 @@ func (d *Driver) rewrite(ctx context.Context, s *site, token driverhost.Token, e
 		}
 		return err
 	})
-	defer f.discard()
 	if failed == nil {
 		failed = fill(f.File)
 	}
 	if failed == nil {
 		failed = errors.Join(s.fitCopy(f.Name(), v.SizeGiB*gib), s.sync(f.File))
 	}
-	return d.callAt(ctx, s, token, e, func(s *site) error {
-		if failed != nil {
-			return failed
-		}
-		return s.replaceVolume(f, v)
-	})
+	return f, failed
 }
 
 // replaceVolume moves a draft into the place of a volume. The caller holds the site's lock.

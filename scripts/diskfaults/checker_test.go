@@ -166,6 +166,9 @@ func checkInStep(dir string, s state) error {
 // or snapshot.
 func (s state) leftover(path string) bool {
 	dir, name := filepath.Base(filepath.Dir(path)), filepath.Base(path)
+	if dir == "aside" {
+		return lost().check(path) != nil
+	}
 	_, volume := s.files["volumes/"+name]
 	_, snapshot := s.files["snapshots/"+name]
 	named := dir != "import" && (strings.HasPrefix(name, "volume-") || strings.HasPrefix(name, "snapshot-"))

@@ -46,6 +46,9 @@ func prepare(ctx context.Context, dir string) error {
 	for i, st := range story() {
 		s := before(i)
 		var err error
+		if st.byHand != nil {
+			err = st.byHand(filepath.Join(scene(dir, i), s.other()))
+		}
 		for path, c := range st.writes {
 			err = errors.Join(err, c.write(filepath.Join(scene(dir, i), s.site, path)))
 		}

@@ -62,6 +62,7 @@ func (s state) other() string {
 type step struct {
 	name   string
 	writes files
+	byHand func(other string) error // changes the directory of the site that follows, before the call
 	call   func(ctx context.Context, d *file.Driver, s state) error
 	makes  files // files that the call promises; no call deletes a file
 	moves  bool  // the call is a failover, with its own token
@@ -70,7 +71,7 @@ type step struct {
 
 // story returns steps that cover every kind of call.
 func story() []step {
-	return []step{
+	return append([]step{
 		{name: "create in a new backend", call: create("v1"), makes: files{"volumes/volume-v1": {1, 0}}},
 		{name: "create", call: create("v2"), makes: files{"volumes/volume-v2": {1, 0}}},
 		{name: "replicate", writes: files{"volumes/volume-v1": {1, 1}, "volumes/volume-v2": {1, 2}}, call: replicate, rounds: true},
@@ -106,7 +107,49 @@ func story() []step {
 		{name: "unmanage", call: func(ctx context.Context, d *file.Driver, s state) error {
 			return d.UnmanageVolume(ctx, driverhost.VolumeRequest{Token: s.token, Volume: volume("v4", 1)})
 		}, makes: files{"volumes/volume-v4": {}, "import/lun": {1, 9}}},
+	}, copies()...)
+}
+
+// lost is the content that only the site which follows has, and which must reach aside/.
+func lost() content { return content{1, 11} }
+
+// copies returns the steps that deal with copies which a person has changed.
+func copies() []step {
+	return []step{
+		{name: "create another", call: create("v5"), makes: files{"volumes/volume-v5": {1, 0}}},
+		{name: "set aside", byHand: func(other string) error {
+			path := filepath.Join(other, "replicas/volume-v3")
+			return errors.Join(os.Chmod(path, 0o600), lost().write(path))
+		}, writes: files{"volumes/volume-v3": {1, 10}}, call: func(ctx context.Context, d *file.Driver, s state) error {
+			if err := replicate(ctx, d, s); err != nil {
+				return err
+			}
+			_, err := onlyLost(ctx, d, s)
+			return err
+		}, rounds: true},
+		{name: "rescue", call: func(ctx context.Context, d *file.Driver, s state) error {
+			reference, err := onlyLost(ctx, d, s)
+			if err == nil {
+				_, err = d.RescueVolume(ctx, driverhost.RescueRequest{Token: s.token, Volume: volume("v6", 1), BackendID: s.other(), Reference: reference})
+			}
+			return err
+		}, makes: files{"volumes/volume-v6": lost()}},
+		{name: "settle", byHand: func(other string) error {
+			path := filepath.Join(other, "volumes/volume-v5")
+			return errors.Join(os.Rename(filepath.Join(other, "replicas/volume-v5"), path), os.Chmod(path, 0o600), content{1, 12}.write(path))
+		}, call: func(ctx context.Context, d *file.Driver, s state) error {
+			return d.SettleVolume(ctx, driverhost.VolumeRequest{Token: s.token, Volume: volume("v5", 1)})
+		}, makes: files{"volumes/volume-v5": {1, 12}}},
 	}
+}
+
+// onlyLost returns the reference of the one copy that must be set aside.
+func onlyLost(ctx context.Context, d *file.Driver, s state) (string, error) {
+	all, err := d.LostWrites(ctx, driverhost.LostWritesRequest{BackendID: s.other(), Limit: 2})
+	if len(all) != 1 {
+		return "", errors.Join(err, fmt.Errorf("%d copies are set aside, want 1", len(all)))
+	}
+	return all[0].Reference, nil
 }
 
 func create(id string) func(context.Context, *file.Driver, state) error {

@@ -228,7 +228,7 @@
 
 - name: planned-trusts-times
   guarantee: G9
-  rule: a planned switchover reads every file that was not read since the site was closed
+  rule: a planned switchover reads every file that was not read at rest, or since the site was closed
   new: 'p.last = false'
   tests: [./driverhost/file LateWrites]
 
@@ -344,7 +344,7 @@
 - name: own-data-overwritten
   guarantee: G17
   rule: a site that returns sets aside what only it has
-  new: 'return content, false, ctx.Err()'
+  new: 'fit = true'
   tests: [./driverhost/file TestG17_ReturnedSite]
 
 - name: outdated-map-kept
@@ -394,3 +394,105 @@
   rule: a drill compares each block of a copy
   new: 'o.Equal, o.Compared = found == len(sums.Sums), fi.Size()'
   tests: [./driverhost/file DrillNamesAFaultyReplica]
+
+- name: writer-taken-for-rest
+  guarantee: G17
+  rule: a planned failover reads a file that had a writer at its last reading
+  new: 'case some && !known:'
+  tests: [./driverhost/file WritesWithoutATime]
+
+- name: restored-time-trusted
+  guarantee: G17
+  rule: a planned failover finds a write whose time was restored
+  new: 'return c.last && now.unwrittenSince(c.old.seal.Source)'
+  tests: [./driverhost/file WritesWithoutATime]
+
+- name: touched-replica-trusted
+  guarantee: G17
+  rule: a seal covers the ctime of its replica
+  new: 'return !l.Doubted && now.unwrittenSince(l.Replica)'
+  tests: [./driverhost/file DamagedReplicaCosts]
+
+- name: damaged-replica-keeps-its-ancestors
+  guarantee: G17
+  rule: a promotion breaks a seal that does not match
+  new: 'if name != "" {'
+  tests: [./driverhost/file DamagedReplicaCosts]
+
+- name: rotten-source-keeps-its-ancestors
+  guarantee: G17
+  rule: a promoted file that differs without a write overwrites no copy
+  new: 'if name == "" {'
+  tests: [./driverhost/file DamagedReplicaCosts]
+
+- name: planned-promotes-by-the-map
+  guarantee: G17
+  rule: a planned failover examines the replica, and not only its map
+  new: 'if c.unmapped || c.old.seal.Doubted || c.old.seal.Line != c.sealed.Line {'
+  tests: [./driverhost/file DamagedReplicaCosts]
+
+- name: suspect-not-compared
+  guarantee: G17
+  rule: a planned failover reads a suspect replica whole
+  new: 'if name == "" {'
+  tests: [./driverhost/file DamagedReplicaCosts]
+
+- name: late-write-taken-for-damage
+  guarantee: G17
+  rule: a replica that was written to is set aside
+  new: 'if e.altered() {'
+  tests: [./driverhost/file WriterThroughASwitch]
+
+- name: newer-replica-overwritten
+  guarantee: G17
+  rule: a third site keeps a replica that is newer than the promoted one
+  new: 'behind := true'
+  tests: [./driverhost/file ThirdSiteSetsAside]
+
+- name: note-deletes-own-data
+  guarantee: G17
+  rule: a deletion or a retype spares data that only the target has
+  new: 'case name == "":'
+  tests: [./driverhost/file ThirdSiteSetsAside]
+
+- name: held-writes-deleted
+  guarantee: G17
+  rule: writes to a former volume are set aside
+  new: 'if name != "" {'
+  tests: [./driverhost/file WriterThroughASwitch]
+
+- name: open-file-becomes-a-replica
+  guarantee: G17
+  rule: a file with a writer does not become a replica
+  new: 'if err != nil {'
+  tests: [./driverhost/file WriterThroughASwitch]
+
+- name: stray-replicated-over
+  guarantee: G17
+  rule: replication leaves a file alone that was opened by hand
+  new: 'if name == "" {'
+  tests: [./driverhost/file StrayIsReported]
+
+- name: old-site-taken-for-a-stray
+  guarantee: G17
+  rule: a site that a forced failover has left has no strays
+  new: 'if !isOwn(name) {'
+  tests: [./driverhost/file OrdinaryFailovers]
+
+- name: settling-overwrites-own-writes
+  guarantee: G17
+  rule: settling keeps the writes of both sites
+  new: 'bring := gone || own && !damaged'
+  tests: [./driverhost/file StrayIsReported]
+
+- name: read-only-file-connected
+  guarantee: G17
+  rule: no connection leads to a read-only file
+  new: 'if err == nil && path == "" {'
+  tests: [./driverhost/file StrayIsReported]
+
+- name: any-file-rescued
+  guarantee: G17
+  rule: only a listed copy can be rescued
+  new: 'if slices.Contains(references, "") {'
+  tests: [./driverhost/file LostWritesBecome]

@@ -1,0 +1,188 @@
+package file
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io/fs"
+	"slices"
+
+	"github.com/lockstep-storage/lockstep/driverhost"
+)
+
+const reopenedFile = "reopened"
+
+// reopening is a range of tokens under which a site was opened, without following another in between.
+type reopening struct {
+	First driverhost.Token `json:"first"`
+	Last  driverhost.Token `json:"last"`
+}
+
+// inUseSince returns the token since which only users have changed the site's volumes.
+func (s *site) inUseSince(st siteState) (driverhost.Token, error) {
+	note, err := s.readNote(reopenedFile)
+	var r reopening
+	if note != "" && json.Unmarshal([]byte(note), &r) == nil && !r.Last.Less(st.Opened) {
+		return r.First, nil
+	}
+	return st.Opened, err
+}
+
+// noteReopening comes before a site is opened under its token. The caller holds its lock.
+func (s *site) noteReopening(st siteState) error {
+	if st.Role == roleSecondary || st.Opened == st.Token {
+		return nil
+	}
+	first, err := s.inUseSince(st)
+	if err != nil {
+		return err
+	}
+	data, err := json.Marshal(reopening{First: first, Last: st.Token})
+	if err != nil {
+		return err
+	}
+	return s.replaceVital(s.file(reopenedFile), append(data, '\n'))
+}
+
+// origin is what a round knows about the descent of a source.
+type origin struct {
+	promoted seal      // of the replica that the source was
+	line     string    // names the source, for as long as each of its states descends from the earlier ones
+	content  *blockMap // nil unless the source was read
+	inode    uint64    // likewise
+}
+
+func (p *pair) originOf(name string) origin {
+	l := p.src.readSeal(name)
+	if l.exists() && !p.src.lacksReplica(name) {
+		l = seal{} // that replica was not promoted
+	}
+	return origin{promoted: l, line: fmt.Sprintf("%s.%d.%d.%s", p.srcID, p.since.Epoch, p.since.Claim, l.Fork)}
+}
+
+// originAfter is originOf for a source that was just read, and then had this state. If it differs
+// from its seal without a write, it was damaged when it was promoted, and has no ancestors.
+func (p *pair) originAfter(name string, content blockMap, state fileState) (o origin, err error) {
+	o = p.originOf(name)
+	o.content, o.inode = &content, state.Inode
+	if state.unwrittenSince(o.promoted.Replica) && !o.promoted.describes(content.digest()) { //mutant:rotten-source-keeps-its-ancestors
+		p.log.Error("promoted file is damaged", "site", p.src.id, "name", name)
+		o.promoted, err = seal{}, p.src.breakSeal(name)
+	}
+	return o, err
+}
+
+// readOrigin reads a source, unless it is gone.
+func (p *pair) readOrigin(ctx context.Context, name string) (origin, error) {
+	content, err := readBlocks(ctx, p.src.place(name), p.blockSize)
+	if errors.Is(err, fs.ErrNotExist) {
+		return p.originOf(name), nil
+	}
+	state, _, gone := look(p.src.place(name))
+	if err := errors.Join(err, gone); err != nil {
+		return origin{}, err
+	}
+	return p.originAfter(name, content, state)
+}
+
+// examined is a copy of a volume or a snapshot, with what it really holds.
+type examined struct {
+	name     string
+	seal     seal
+	recorded *blockMap // what replication has put there; nil if unknown
+	state    fileState // before it was read
+	content  blockMap
+}
+
+// examine finds out what the copy at a path holds. It reads it, unless it has a map and an intact seal.
+func (e *examined) examine(ctx context.Context, path string, blockSize int64) (err error) {
+	if e.recorded != nil {
+		blockSize = e.recorded.BlockSize
+	}
+	var hole bool
+	switch e.state, hole, err = look(path); {
+	case err != nil:
+	case hole:
+		e.content = blockMap{BlockSize: blockSize, Size: e.state.Size}
+	case e.recorded != nil && e.seal.intact(e.state):
+		e.content = *e.recorded
+	default:
+		e.content, err = readBlocks(ctx, path, blockSize)
+	}
+	return err
+}
+
+// altered reports whether the copy differs from its map.
+func (e *examined) altered() bool {
+	return e.recorded != nil && (e.content.Size != e.recorded.Size || !e.content.sameData(*e.recorded))
+}
+
+// ancestor reports whether a copy is known to have no write that its source never had. Only such a
+// copy may be overwritten or deleted.
+func (p *pair) ancestor(e examined, o origin) bool {
+	if e.altered() && e.state.unwrittenSince(e.seal.Replica) { //mutant:late-write-taken-for-damage
+		e.content = *e.recorded // damage is no write
+	}
+	if len(e.content.Sums) == 0 || o.content != nil && o.content.sameData(e.content) {
+		return true
+	}
+	if o.content != nil && isSnapshot(e.name) {
+		return false // a snapshot never changes, so one of the two is damaged
+	}
+	digest := e.content.digest()
+	sealed := e.seal.describes(digest)
+	if sealed && o.line != "" && e.seal.Line == o.line || p.copiedFrom(e, o) {
+		return true
+	}
+	return slices.ContainsFunc(o.promoted.History, func(v version) bool {
+		behind := 0 < e.seal.Until && e.seal.Until < v.Before //mutant:newer-replica-overwritten
+		return v.Digest == digest || sealed && v.Line == e.seal.Line && behind
+	})
+}
+
+// copiedFrom reports whether the map of a replica shows that it follows this source. That counts
+// after a crash has left its seal behind, and for the replicas of a release without seals.
+func (p *pair) copiedFrom(e examined, o origin) bool {
+	switch {
+	case e.recorded == nil || e.altered() || !p.ofSource(e.recorded.Source):
+		return false
+	case e.seal.Line != "" || len(e.seal.History) > 0 || o.promoted.Fork != "":
+		return e.seal.Line == o.line
+	}
+	return p.caughtUp || o.inode != 0 && e.recorded.Source.Inode == o.inode
+}
+
+// keepOwn sets aside the target's copy at a path, unless it is an ancestor of its source. The caller
+// holds the target's lock, and is about to remove that copy.
+func (p *pair) keepOwn(ctx context.Context, name, path string) error {
+	e := examined{name: name, seal: p.dst.readSeal(name)}
+	if m, err := p.dst.readMap(name); err == nil && path == p.dst.replica(name) {
+		e.recorded = &m
+	}
+	open := path == p.dst.place(name) && hasWriter(path)
+	if err := e.examine(ctx, path, p.blockSize); errors.Is(err, fs.ErrNotExist) || errors.Is(err, errLink) {
+		return nil
+	} else if err != nil {
+		return err
+	}
+	o := p.originOf(name)
+	if torn, _ := exists(p.dst.delta(name)); torn && e.recorded != nil {
+		if e.content = *e.recorded; !p.copiedFrom(e, o) { // only its line tells what the delta holds
+			return p.dst.moveAside(name, path)
+		}
+	}
+	var err error
+	if e.seal.Line != o.line {
+		o, err = p.readOrigin(ctx, name)
+	}
+	switch {
+	case err != nil:
+		return err
+	case !p.ancestor(e, o): //mutant:note-deletes-own-data
+		return p.dst.moveAside(name, path)
+	case open:
+		return p.dst.hold(e)
+	}
+	return nil
+}

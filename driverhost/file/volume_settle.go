@@ -1,0 +1,176 @@
+package file
+
+import (
+	"context"
+	"crypto/rand"
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"slices"
+
+	"github.com/lockstep-storage/lockstep/driverhost"
+)
+
+var _ driverhost.Settler = (*Driver)(nil)
+
+// SettleVolume implements [driverhost.Settler]. It closes the other site's file only after its
+// writes are safe, so a crash leaves a stray, and the call can be repeated.
+func (d *Driver) SettleVolume(ctx context.Context, req driverhost.VolumeRequest) error {
+	v := req.Volume
+	home, err := d.siteFor(v)
+	if err := errors.Join(err, checkID("volume", v.ID), checkSize(v.SizeGiB)); err != nil {
+		return err
+	}
+	s := settling{d: d, req: req, name: volumePrefix + v.ID, entry: d.volumeEntry(CallSettleVolume, req.Token, v)}
+	sites, err := d.sitesOf(v.Group)
+	if err == nil {
+		s.layout, err = layoutOf(sites, home.id)
+	}
+	if err == nil {
+		err = s.run(ctx)
+	}
+	if err != nil {
+		return fmt.Errorf("settle volume %s: %w", v.ID, err)
+	}
+	return nil
+}
+
+// settling is one call of SettleVolume.
+type settling struct {
+	layout
+
+	d     *Driver
+	req   driverhost.VolumeRequest
+	name  string
+	entry JournalEntry
+}
+
+func (s *settling) run(ctx context.Context) error {
+	if _, is := s.stray(s.name); !is {
+		return s.d.callAt(ctx, s.home.site, s.req.Token, s.entry, func(*site) error { return nil })
+	}
+	open := slices.DeleteFunc(slices.Clone(s.others), func(other siteSeen) bool { return !other.tookOver(s.home, s.name) })
+	if len(open) == 0 && s.home.lacks(s.name) && s.home.lacksReplica(s.name) {
+		return fmt.Errorf("%s is missing: put it back, or move a replica into volumes/ of its site, and try again", s.home.place(s.name))
+	}
+	if err := s.restoreRoles(ctx); err != nil {
+		return err
+	}
+	for _, other := range open {
+		if err := s.takeBack(ctx, other.site); err != nil {
+			return err
+		}
+	}
+	return s.d.callAt(ctx, s.home.site, s.req.Token, s.entry, func(home *site) error {
+		_, err := home.promoteOwn(ctx, s.name)
+		return err
+	})
+}
+
+// restoreRoles undoes edits of the token files, and puts back a volume that was moved among the replicas.
+func (s *settling) restoreRoles(ctx context.Context) error {
+	for _, at := range append(s.others, s.home) {
+		if s.req.Token.Less(at.st.Token) && (at.st.opened() || at.site == s.home.site) {
+			return at.st.admit(at.id, s.req.Token)
+		}
+	}
+	for _, other := range s.others {
+		if err := other.followAgain(ctx); err != nil {
+			return err
+		}
+	}
+	return s.home.exclusive(ctx, func(st siteState) (err error) {
+		if st.closedByHand() && !s.req.Token.Less(st.Token) {
+			st.Role = roleActive
+			err = s.home.writeState(st)
+		}
+		if err == nil {
+			err = s.home.enter(st, s.req.Token)
+		}
+		if err == nil && !s.home.lacksReplica(s.name) {
+			_, err = s.home.promoteName(ctx, nil, s.name)
+		}
+		return err
+	})
+}
+
+// followAgain makes a site secondary that was made active by hand. It leaves the files as they are.
+func (s *site) followAgain(ctx context.Context) error {
+	return s.exclusive(ctx, func(st siteState) error {
+		if !(siteSeen{s, st}).openedByHand() {
+			return nil
+		}
+		st.Role = roleSecondary
+		return s.writeState(st)
+	})
+}
+
+// takeBack closes the volume at another site. Replication then treats that file like any other in place.
+func (s *settling) takeBack(ctx context.Context, other *site) error {
+	base, err := other.readMap(s.name) // what both had in common
+	if err != nil {
+		base = blockMap{BlockSize: s.d.cfg.BlockSize}
+	}
+	ours, theirs := examined{name: s.name}, examined{name: s.name, seal: other.readSeal(s.name)}
+	err = ours.examine(ctx, s.home.place(s.name), base.BlockSize)
+	gone := errors.Is(err, fs.ErrNotExist)
+	if err == nil || gone {
+		err = theirs.examine(ctx, other.place(s.name), base.BlockSize)
+	}
+	if err != nil {
+		return err
+	}
+	own := !theirs.content.sameData(base) && !theirs.content.sameData(ours.content)
+	damaged := theirs.state.unwrittenSince(theirs.seal.Replica) || theirs.state.Size < base.Size
+	bring := gone || own && !damaged && ours.content.sameData(base) //mutant:settling-overwrites-own-writes
+	if own && damaged {
+		theirs.seal = seal{}
+	}
+	if bring {
+		if err := s.bring(ctx, other, ours, theirs); err != nil {
+			return err
+		}
+	}
+	return other.exclusive(ctx, func(st siteState) error { return s.closeAt(siteSeen{other, st}, own && !bring) })
+}
+
+func (s *settling) closeAt(other siteSeen, aside bool) error {
+	if err := other.st.admitReplica(other.id, s.req.Token); err != nil || other.lacks(s.name) {
+		return err
+	}
+	if err := chmod(other.place(s.name), modeReadOnly); err != nil {
+		return err
+	}
+	if aside {
+		return other.setAside(s.name)
+	}
+	return other.closeCreated(openRead(other.place(s.name)))
+}
+
+// bring replaces the volume with the other site's file. That begins a new line, because a third
+// site may have writes of the old one.
+func (s *settling) bring(ctx context.Context, other *site, ours, theirs examined) error {
+	v := s.req.Volume
+	f, err := s.home.fillDraft(ctx, s.req.Token, v, func(dst *os.File) error { return copyFile(ctx, dst, openRead, other.place(s.name)) })
+	defer f.discard()
+	if err != nil {
+		return err
+	}
+	return s.d.callAt(ctx, s.home.site, s.req.Token, s.entry, func(home *site) error {
+		path := home.place(s.name)
+		now, _, _ := look(path)
+		moved := theirs.state.Inode == theirs.seal.Replica.Inode || len(ours.content.Sums) == 0 // a copy may be of any age
+		var err error
+		if now != ours.state || !moved || hasWriter(path) {
+			err = home.setAside(s.name)
+		}
+		if err == nil {
+			err = home.commitSeal(s.name, seal{Fork: rand.Text(), History: theirs.seal.followedBy(version{Digest: theirs.content.digest()})})
+		}
+		if err != nil {
+			return err
+		}
+		return home.publish(f.Name(), path)
+	})
+}
