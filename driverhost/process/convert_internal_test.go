@@ -20,11 +20,15 @@ func TestTheWireLosesNoField(t *testing.T) {
 		reflect.ValueOf(&can).Elem().Field(i).SetBool(true)
 		same(capabilitiesOf(capabilitiesToWire(can)), can)
 	}
-	stats := driverhost.Stats{Offers: map[string][]string{"tier": {"fast", "slow"}}}
+	stats := driverhost.Stats{
+		Offers: map[string][]string{"tier": {"fast", "slow"}},
+		Groups: []driverhost.TargetStats{{BackendID: "default", Group: "g", Lag: 3, Volumes: 2, Unhealthy: 1}},
+		Strays: []driverhost.Stray{{StorageID: "v", OpenAt: "site-b", Twice: true}},
+	}
 	same(statsOf(statsToWire(stats, nil)), stats)
 	req := driverhost.ImageRequest{
 		Token: driverhost.Token{Epoch: 1, Claim: 2}, Replace: true, Path: "/raw", Locations: []string{"rbd://i"},
-		Volume: driverhost.Volume{ID: "v", Rewriting: true, Type: driverhost.VolumeType{Name: "gold", QoS: map[string]string{"maxIOPS": "9"}}},
+		Volume: driverhost.Volume{ID: "v", Rewriting: true, Suspect: true, Type: driverhost.VolumeType{Name: "gold", QoS: map[string]string{"maxIOPS": "9"}}},
 		Image:  driverhost.Image{ID: "i", DiskFormat: "raw", ContainerFormat: "bare", Size: 3, HashAlgorithm: "sha512", Hash: "ab", Checksum: "cd"},
 	}
 	same(imageRequestOf(imageRequestToWire(req)), req)
