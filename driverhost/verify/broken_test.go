@@ -241,6 +241,9 @@ func (d *broken) RetypeVolume(ctx context.Context, req driverhost.RetypeVolumeRe
 }
 
 func (d *broken) InitializeConnection(_ context.Context, req driverhost.ConnectionRequest) (json.RawMessage, error) {
+	if isStray(req.Volume.ProviderLocation) && !d.has("connects strays") {
+		return nil, fs.ErrPermission
+	}
 	return json.Marshal(map[string]any{"driver_volume_type": "local", "data": map[string]string{"device_path": req.Volume.ProviderLocation}})
 }
 
@@ -262,12 +265,17 @@ func (d *broken) Failover(ctx context.Context, req driverhost.FailoverRequest) (
 	switch {
 	case d.has("takes any target") && req.Target == "no-such-site":
 		return driverhost.FailoverResult{}, nil
+	case d.has(failedOver) && suspect(req.Volumes) != "": // the other sound driver mends the replica
+		return driverhost.FailoverResult{}, driverhost.ErrUnableToFailOver
 	case d.has("cannot continue a failover") && repeated:
 		return driverhost.FailoverResult{}, fs.ErrExist
 	case d.has("fails over at most a thousand volumes") && len(req.Volumes) > 1000:
 		return driverhost.FailoverResult{}, fs.ErrNotExist
 	}
 	res, err := d.Driver.Failover(ctx, req)
+	if id := suspect(req.Volumes); id != "" && d.has("promotes damage") {
+		err = errors.Join(err, scribble(d.config().Sites[req.Target]+"/volumes/volume-"+id))
+	}
 	if d.has("promotes volumes that stay read-only") {
 		for i := range res.Volumes {
 			if path := res.Volumes[i].ProviderLocation; path != nil {
@@ -323,6 +331,10 @@ func (d *broken) Find(ctx context.Context, req driverhost.FindRequest) (driverho
 func (d *broken) Stats(ctx context.Context) (driverhost.Stats, error) {
 	stats, err := d.Driver.Stats(ctx)
 	switch {
+	case d.has("sees strays everywhere"):
+		stats.Strays = d.allAsStrays()
+	case d.has("measures no group"):
+		stats.Groups = nil
 	case d.has("measures no target"):
 		stats.Targets = nil
 	case d.has("does not notice a lost site"):

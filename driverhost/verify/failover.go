@@ -29,6 +29,7 @@ func (r *run) failoverChecks() []check {
 		{"a planned failover loses nothing", r.targeted(can.Demote, "demote", r.withFirst(r.plans))},
 		{"a call with an older token is refused", fails(r.refusesOldToken)},
 		follows("a planned failover"),
+		{"sound storage has no strays, and settling a volume harms nothing", r.targeted(can.Settle, "settle", r.withFirst(r.settlesSound))},
 		{"a forced failover survives the death of its process", fails(r.killed)},
 		follows("a forced failover"),
 		{"the driver opens and fails over while the active site is down", fails(r.loses)},
@@ -63,7 +64,7 @@ func (r *run) told(ctx context.Context) error {
 	}
 	return twice(func() error {
 		return r.driver.FailoverCompleted(ctx, driverhost.FailoverCompletedRequest{
-			Token: r.token, ActiveBackendID: r.active, Identity: identities[r.active],
+			Token: r.token, ActiveBackendID: r.active, Identity: identities[r.active], Groups: r.groups,
 		})
 	})
 }
@@ -99,10 +100,8 @@ func (r *run) promote(ctx context.Context, req driverhost.FailoverRequest) error
 	return nil
 }
 
-// arrive ends a failover as a committed switch would: the driver is told, and every volume
-// must have its data and accept new data.
-func (r *run) arrive(ctx context.Context, req driverhost.FailoverRequest, before string) error {
-	r.active, r.token = req.Target, req.Token
+// switched tells the driver of a switch.
+func (r *run) switched(ctx context.Context) error {
 	err := r.told(ctx)
 	if errors.Is(err, driverhost.ErrDriverLost) { // a driver may switch by ending: the agent opens the next one at the new site
 		if err = r.reopen(ctx); err == nil {
@@ -111,6 +110,16 @@ func (r *run) arrive(ctx context.Context, req driverhost.FailoverRequest, before
 	}
 	if err != nil {
 		return fmt.Errorf("told the new site: %w", err)
+	}
+	return nil
+}
+
+// arrive ends a failover as a committed switch would: the driver is told, and every volume
+// must have its data and accept new data.
+func (r *run) arrive(ctx context.Context, req driverhost.FailoverRequest, before string) error {
+	r.active, r.token = req.Target, req.Token
+	if err := r.switched(ctx); err != nil {
+		return err
 	}
 	if len(r.volumes) > 0 && before != "" {
 		if err := ifReachable(r.holds(ctx, &r.volumes[0], before)); err != nil {
@@ -184,7 +193,7 @@ func (r *run) plans(ctx context.Context, v *driverhost.Volume) error {
 }
 
 func demotion(req driverhost.FailoverRequest, token driverhost.Token) driverhost.DemoteRequest {
-	return driverhost.DemoteRequest{Token: token, ID: req.ID, From: req.From, Target: req.Target, Volumes: req.Volumes}
+	return driverhost.DemoteRequest{Token: token, ID: req.ID, From: req.From, Target: req.Target, Volumes: req.Volumes, Group: req.Group, Groups: req.Groups}
 }
 
 // prepares returns an error if a preparation closes the active site, or raises its token. Like an
@@ -307,10 +316,13 @@ func (r *run) killed(ctx context.Context) error {
 }
 
 // reprotects closes the site that is not active, and copies the active one to it.
-func (r *run) reprotects(ctx context.Context) error { return r.reprotectsBeside(ctx, nil) }
+func (r *run) reprotects(ctx context.Context) error {
+	return r.reprotectsBeside(ctx, nil, func(context.Context) {})
+}
 
-// reprotectsBeside is like reprotects. The other volumes must stay as they are.
-func (r *run) reprotectsBeside(ctx context.Context, others []driverhost.Volume) error {
+// reprotectsBeside is like reprotects. The other volumes must stay as they are. It calls closed
+// before the resync.
+func (r *run) reprotectsBeside(ctx context.Context, others []driverhost.Volume, closed func(context.Context)) error {
 	identities, err := r.identities(ctx)
 	if err != nil {
 		return err
@@ -324,6 +336,7 @@ func (r *run) reprotectsBeside(ctx context.Context, others []driverhost.Volume) 
 	if err := r.closed(ctx, req.BackendID); err != nil {
 		return fmt.Errorf("close: %w", err)
 	}
+	closed(ctx)
 	ticker := time.NewTicker(time.Second)
 	defer ticker.Stop()
 	for {

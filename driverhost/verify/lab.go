@@ -9,6 +9,7 @@ import (
 	"io"
 	"os"
 	"os/exec"
+	"slices"
 	"strconv"
 	"strings"
 )
@@ -24,6 +25,14 @@ import (
 //
 // The environment variable LOCKSTEP_CONNECTION has the connection info of the volume. The
 // last three are needed only for volumes that are not files or devices of this machine.
+//
+// More checks are made for a program that asks for them:
+//
+//	extras          print some of the words close, damage and groups
+//	close SITE ID   make a volume refuse writes, as an administrator of the storage would
+//	damage SITE ID  change the first bytes of a volume's replica, as a bad disk would
+//
+// The word groups allows a failover of a replication group.
 //
 // Without a program, the checks that need it are skipped.
 type Lab string
@@ -43,6 +52,12 @@ func (l Lab) run(ctx context.Context, connection json.RawMessage, in []byte, arg
 		return nil, fmt.Errorf("%s %s: %w", l, strings.Join(args, " "), err)
 	}
 	return out, nil
+}
+
+// offers reports whether the program has an extra. One that fails does not know the question.
+func (l Lab) offers(ctx context.Context, extra string) bool {
+	out, err := l.run(ctx, nil, nil, "extras")
+	return err == nil && slices.Contains(strings.Fields(string(out)), extra)
 }
 
 // local returns the path of a volume that is a file or a device of this machine, and

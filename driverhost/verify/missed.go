@@ -19,20 +19,14 @@ func (r *run) keepsMissed(ctx context.Context) error {
 		return err
 	}
 	v.Missed, v.Site = true, r.other()
-	can := r.driver.Capabilities()
-	if can.Reprotect {
-		if err := r.reprotectsBeside(ctx, []driverhost.Volume{v}); err != nil {
-			return err
-		}
-	}
-	if err := r.followed(ctx); err != nil {
+	if err := r.recovers(ctx, &v); err != nil {
 		return err
 	}
 	req, err := r.request(ctx)
 	if err != nil {
 		return err
 	}
-	if req.Planned = can.Demote; req.Planned {
+	if req.Planned = r.driver.Capabilities().Demote; req.Planned {
 		if err := r.driver.Demote(ctx, demotion(req, req.Token)); err != nil {
 			return fmt.Errorf("demote: %w", err)
 		}
@@ -47,6 +41,25 @@ func (r *run) keepsMissed(ctx context.Context) error {
 	return r.arrive(ctx, req, onlyHere)
 }
 
+// recovers makes all sites follow again. It looks for the lost write at each as late as the contract
+// keeps it there.
+func (r *run) recovers(ctx context.Context, missed *driverhost.Volume) error {
+	resyncs := r.driver.Capabilities().Reprotect
+	if resyncs {
+		if err := r.reprotectsBeside(ctx, []driverhost.Volume{*missed}, r.seekAtOld); err != nil {
+			return err
+		}
+	}
+	if err := r.followed(ctx); err != nil {
+		return err
+	}
+	if !resyncs {
+		r.seekAtOld(ctx)
+	}
+	r.seekAtThird(ctx)
+	return nil
+}
+
 // miss creates a volume while the target is down, and fails over while the old site is. Both
 // are up again afterwards.
 func (r *run) miss(ctx context.Context, v *driverhost.Volume) error {
@@ -59,7 +72,7 @@ func (r *run) miss(ctx context.Context, v *driverhost.Volume) error {
 	}
 	if err = r.create(ctx, v); err == nil {
 		r.volumes = r.volumes[:len(r.volumes)-1] // it cannot follow
-		err = r.writes(ctx, v, onlyHere)
+		err = errors.Join(r.writes(ctx, v, onlyHere), r.writeToLose(ctx))
 	}
 	if err != nil {
 		return errors.Join(err, targetUp())

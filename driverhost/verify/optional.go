@@ -109,15 +109,22 @@ func (r *run) adopts(ctx context.Context) error {
 	})
 }
 
-// manageable lists what could be adopted, in small pages.
-func (r *run) manageable(ctx context.Context) (all []driverhost.Manageable, err error) {
-	const limit = 2
+// manageable lists what could be adopted.
+func (r *run) manageable(ctx context.Context) ([]driverhost.Manageable, error) {
 	var known []driverhost.Volume
 	if r.driver.Capabilities().Known {
 		known = r.volumes
 	}
+	return paged(func(m driverhost.Manageable) string { return m.Reference }, func(after string, limit int) ([]driverhost.Manageable, error) {
+		return r.driver.ManageableVolumes(ctx, driverhost.ManageableRequest{After: after, Limit: limit, Known: known})
+	})
+}
+
+// paged reads a list in small pages, and checks their size and order.
+func paged[T any](reference func(T) string, list func(after string, limit int) ([]T, error)) (all []T, err error) {
+	const limit = 2
 	for after := ""; ; {
-		page, err := r.driver.ManageableVolumes(ctx, driverhost.ManageableRequest{After: after, Limit: limit, Known: known})
+		page, err := list(after, limit)
 		if err != nil || len(page) == 0 {
 			return all, err
 		}
@@ -125,10 +132,10 @@ func (r *run) manageable(ctx context.Context) (all []driverhost.Manageable, err 
 			return nil, fmt.Errorf("a list of at most %d references has %d", limit, len(page))
 		}
 		for _, m := range page {
-			if m.Reference <= after {
-				return nil, fmt.Errorf("the list has %q after %q: it must be ordered by reference", m.Reference, after)
+			if reference(m) <= after {
+				return nil, fmt.Errorf("the list has %q after %q: it must be ordered by reference", reference(m), after)
 			}
-			after = m.Reference
+			after = reference(m)
 		}
 		all = append(all, page...)
 	}

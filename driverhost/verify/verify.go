@@ -11,6 +11,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/hashicorp/go-hclog"
@@ -81,7 +82,9 @@ type run struct {
 	driver driverhost.Process // nil before the driver is open and after it was closed
 	lease  *lease
 	token  driverhost.Token
-	active string // the active site
+	active string                 // the active site
+	groups *driverhost.GroupSites // nil until a group has failed over alone
+	loss   loss
 
 	initiatorData string // what an exporter has reported for the kit's connector
 
@@ -137,7 +140,7 @@ func runChosen(ctx context.Context, cfg Config, choose func([]check) []check) ([
 	r.group(ctx, "volumes", choose(r.volumeChecks()))
 	r.group(ctx, "volumes", choose(r.optionalChecks()))
 	r.group(ctx, "volumes", choose(r.scratchChecks()))
-	r.group(ctx, "failover", choose(r.reopening(r.failoverChecks())))
+	r.group(ctx, "failover", choose(r.reopening(slices.Concat(r.failoverChecks(), r.lossChecks(), r.extraChecks()))))
 	r.group(ctx, "volumes", choose(r.reopening(r.deletions())))
 	r.group(ctx, "process", choose(r.endings()))
 	return r.all, nil
@@ -286,6 +289,23 @@ func twice(call func() error) error {
 		return fmt.Errorf("the repeated call failed: %w", err)
 	}
 	return nil
+}
+
+// within repeats a try until it succeeds, and returns its last error after a while.
+func within(ctx context.Context, patience time.Duration, try func() error) error {
+	ctx, cancel := context.WithTimeout(ctx, patience)
+	defer cancel()
+	for {
+		err := try()
+		if err == nil {
+			return nil
+		}
+		select {
+		case <-time.After(200 * time.Millisecond):
+		case <-ctx.Done():
+			return err
+		}
+	}
 }
 
 // wantError returns an error unless err wraps one of the errors that a rule allows.

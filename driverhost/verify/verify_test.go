@@ -59,6 +59,9 @@ func (o options) config() file.Config {
 	cfg := file.DefaultConfig()
 	cfg.ReplicationInterval = 100 * time.Millisecond
 	cfg.Sites = map[string]string{"default": filepath.Join(o.Dir, "default", "site"), "site-b": filepath.Join(o.Dir, "site-b", "site")}
+	if o.Fault == "" || o.has("overwrites the third site") {
+		cfg.Sites["site-c"] = filepath.Join(o.Dir, "site-c", "site")
+	}
 	return cfg
 }
 
@@ -70,7 +73,15 @@ func decode(raw []byte) (o options, err error) {
 func lab(t *testing.T, dir string) verify.Lab {
 	t.Helper()
 	path := filepath.Join(dir, "lab")
-	script := "#!/bin/sh\ncd " + dir + "\ncase $1 in\ndown) mv $2 $2.down ;;\nup) mv $2.down $2 ;;\nesac\n"
+	script := "#!/bin/sh\ncd " + dir + `
+case $1 in
+down) mv $2 $2.down ;;
+up) mv $2.down $2 ;;
+extras) echo close damage groups ;;
+close) chmod a-w $2/site/volumes/volume-$3 ;;
+damage) chmod u+w $2/site/replicas/volume-$3 && printf garbage 1<>$2/site/replicas/volume-$3 ;;
+esac
+`
 	if err := os.WriteFile(path, []byte(script), 0o700); err != nil {
 		t.Fatal(err)
 	}
@@ -85,7 +96,7 @@ func check(t *testing.T, fault string, rules ...string) (all, failed []verify.Re
 	if fault == "" || strings.Contains(fault, "password") { // the search for it reads all of /proc, again and again
 		o.Password = "correct horse"
 	}
-	for _, site := range []string{"default", "site-b"} {
+	for site := range o.config().Sites {
 		if err := os.Mkdir(filepath.Join(o.Dir, site), 0o700); err != nil {
 			t.Fatal(err)
 		}
@@ -252,6 +263,16 @@ func faults() map[string][]string {
 		"deletes a volume that stayed; finds nothing": {
 			"a volume that misses a failover survives the resync, and returns with a failback",
 			"volumes are found where they are",
+		},
+		"sees strays everywhere":  {"sound storage has no strays, and settling a volume harms nothing"},
+		"settles with older data": {"sound storage has no strays, and settling a volume harms nothing"},
+		"rescues empty volumes; overwrites the third site; connects strays; promotes damage; measures no group": {
+			"a write that only the old site has is listed and rescued, twice",
+			"a reference that is not listed is not rescued",
+			"newer data at a third site survive a forced failover",
+			"a volume that was closed by hand is reported, not connected, and settled",
+			"a planned failover mends a damaged replica, or refuses",
+			"the measurement has a group that is at another site",
 		},
 		"deletes snapshots only once; " +
 			"deletes volumes only once; " +
