@@ -16,6 +16,9 @@ func (c DiscardAside) apply(s *State, m Meta) error {
 	if c.Mark == "" || site.Seen.Aside.Mark != c.Mark { //mutant:unseen-data-discarded
 		return refuseField(ErrStale, AsideDiffers, "set_aside", c.Mark, c.BackendID, c.Cluster)
 	}
+	if err := s.refuseRescuing(c.Cluster, c.BackendID); err != nil {
+		return err
+	}
 	site.Discard, site.Index = true, m.Index
 	s.restoreSite(&site)
 	s.touchCluster(c.Cluster, m)

@@ -36,13 +36,26 @@ func (c RequestFailover) checkGroup(s *State, cl *Cluster) error {
 	if s.groupReplication(g) == ReplicationError { // like a cluster, a group may retry a failed failover
 		replication = append(replication, "error")
 	}
-	if err := s.checkReplicated(g, "failover", []string{"available"}, replication); err != nil {
+	statuses := []string{"available"}
+	if c.forces(s) && g.Status != GroupDeleting && g.Status != GroupCreating {
+		statuses = []string{string(g.Status)}
+	}
+	if err := s.checkReplicated(g, "failover", statuses, replication); err != nil {
 		return err
 	}
+	return c.checkVolumes(s, g)
+}
+
+// forces reports whether the failover of a group ignores the statuses that its users can cause.
+func (c RequestFailover) forces(s *State) bool {
+	return c.Mode == Forced && s.has(forcesAnyGroup) //mutant:tenant-blocks-a-forced-failover
+}
+
+func (c RequestFailover) checkVolumes(s *State, g *Group) error {
 	for _, id := range s.GroupVolumes(g.ID) {
 		v, _ := s.stored(id)
 		switch {
-		case v.Status != StatusAvailable && v.Status != StatusInUse && !v.busy():
+		case v.Status != StatusAvailable && v.Status != StatusInUse && !v.busy() && !c.forces(s):
 			return refuseField(ErrConflict, GroupedVolumeStatus, "volume_id", id, v.Status)
 		case v.Status == StatusInUse && !c.Attached:
 			return refuseField(ErrConflict, GroupedVolumeAttached, "volume_id", id)

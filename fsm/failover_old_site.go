@@ -352,6 +352,9 @@ func (c ReprotectSite) apply(s *State, m Meta) error {
 	case old.State != OldSiteClosed: //mutant:open-site-resynchronised
 		return old.unprotected()
 	}
+	if err := s.refuseRescuing(c.Cluster, old.BackendID); err != nil {
+		return err
+	}
 	next := new(*old)
 	next.State, next.AskedIn, next.AskedBy = OldSiteResyncing, m.Index, c.AskedBy
 	s.putOldSite(next, m)

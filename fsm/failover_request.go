@@ -55,7 +55,7 @@ func (c RequestFailover) admit(s *State, cl *Cluster) error {
 	if f, ok := s.unfinished(c.Cluster); ok && !s.has(succeedsSwitch) {
 		return failingOver(f)
 	}
-	return cmp.Or(s.refuseAhead(cl.Name), c.check(s, cl), c.checkGroup(s, cl)) //mutant:ahead-fails-over
+	return cmp.Or(s.refuseAhead(cl.Name), c.check(s, cl), c.checkGroup(s, cl), c.checkSuspects(s)) //mutant:ahead-fails-over
 }
 
 func (c RequestFailover) record(s *State, cl *Cluster, m Meta) *Failover {
@@ -175,4 +175,16 @@ func (s *State) askedIn(m Meta) uint64 {
 		return 0
 	}
 	return m.Term
+}
+
+// checkSuspects rejects a planned failover to replicas that a drill has found faulty, unless the
+// driver mends them first.
+func (c RequestFailover) checkSuspects(s *State) error {
+	if can, _ := s.Abilities(c.Cluster); c.Mode != Planned || can.Ancestry { //mutant:suspect-promoted-by-plan
+		return nil
+	}
+	for f := range s.Suspects(c.Cluster, c.Group, c.target(s)) {
+		return refuseField(ErrConflict, ReplicaSuspect, "backend_id", f.Site, c.Cluster, f.VolumeID, f.Drill)
+	}
+	return nil
 }

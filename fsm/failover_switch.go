@@ -28,6 +28,9 @@ func (c FailoverCompleted) apply(s *State, m Meta) error {
 	if err := s.checkStaged(f.Cluster, c.Results); err != nil {
 		return err
 	}
+	if f.Mode == Planned {
+		s.acquit(s.Suspects(f.Cluster, f.Group, f.Target))
+	}
 	s.stageMissed(f, m)
 	next, cl := s.copies(f)
 	next.Phase, next.StepAt, next.SwitchedAt, next.Error = Switching, m.At, m.At, nil

@@ -59,6 +59,7 @@ func (l *log) everything(format uint8) {
 	}
 	if format > 3 {
 		l.outlasts()
+		l.done(rescueAs("rescued"), fsm.SettleVolumes{Cluster: dev, Volumes: []string{"rescued"}})
 	}
 	l.leavesUnfinished(format)
 }

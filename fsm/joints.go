@@ -80,6 +80,13 @@ func (s *State) serves(cl *Cluster) error {
 	return nil
 }
 
+// givenUp reports whether an operator has asked to discard what only a site has.
+func (s *State) givenUp(cluster, backendID string) bool {
+	old, _ := deref(s.oldSite(cluster, backendID))
+	site, _ := s.Site(cluster, backendID)
+	return old.State == OldSiteResyncing || site.Discard
+}
+
 // promotion returns the id of the failover that promotes a cluster's volumes now, if any.
 func (s *State) promotion(cluster string) (failover string, ok bool) {
 	f, _ := deref(s.unfinished(cluster))

@@ -331,6 +331,14 @@ const (
 	ServersTooMany    Reason = "servers_too_many"
 	ServersBehind     Reason = "servers_behind"
 
+	// Copies.
+	VolumeSwitched    Reason = "volume_switched"
+	ReplicaSuspect    Reason = "replica_suspect"
+	LostWritesGivenUp Reason = "lost_writes_given_up"
+	RescueUnderWay    Reason = "rescue_under_way"
+	SettlingFailed    Reason = "settling_failed"
+	OwnerNotRecorded  Reason = "owner_not_recorded"
+
 	// Drills and promises.
 	DrillNotFound       Reason = "drill_not_found"
 	DrillOpen           Reason = "drill_open"

@@ -19,6 +19,9 @@ type Abilities struct {
 	ManageSnapshots bool `cbor:"5,keyasint,omitempty"`
 	GroupSnapshots  bool `cbor:"6,keyasint,omitempty"` // of one instant
 	Drill           bool `cbor:"7,keyasint,omitempty"`
+
+	Ancestry bool `cbor:"8,keyasint,omitempty" json:",omitempty" since:"4"` // it can tell whether a replica equals or precedes its source
+	Owners   bool `cbor:"9,keyasint,omitempty" json:",omitempty" since:"4"` // the storage keeps the owner of a volume
 }
 
 // Equal reports whether two reports say the same. Either may be nil.
@@ -28,7 +31,7 @@ func (a *Abilities) Equal(b *Abilities) bool {
 	}
 	return slices.Equal(a.Capabilities, b.Capabilities) && slices.Equal(a.Zones, b.Zones) &&
 		a.Images == b.Images && a.Revert == b.Revert && a.ManageSnapshots == b.ManageSnapshots && a.GroupSnapshots == b.GroupSnapshots &&
-		a.Drill == b.Drill
+		a.Drill == b.Drill && a.Ancestry == b.Ancestry && a.Owners == b.Owners
 }
 
 // ReportAbilities replaces what a member offers. Repeating the command is harmless.
@@ -69,6 +72,7 @@ func (s *State) Abilities(cluster string) (all Abilities, reported bool) {
 		}
 		all.Images, all.Revert = all.Images && a.Images, all.Revert && a.Revert
 		all.ManageSnapshots, all.GroupSnapshots = all.ManageSnapshots && a.ManageSnapshots, all.GroupSnapshots && a.GroupSnapshots
+		all.Ancestry, all.Owners = all.Ancestry && a.Ancestry, all.Owners && a.Owners
 		all.Drill = all.Drill || a.Drill // the steps of a drill go only to members that can
 	}
 	return all, reported

@@ -39,8 +39,12 @@ const (
 	resetsGroupsFreely    rule = 3 // an administrator can set a group to creating or updating
 	tellsServers          rule = 3 // Nova hears of an extension
 
-	forgivesLapses  rule = 4 // an attempt that lost only its lease has not failed
-	expiresRequests rule = 4 // G20
+	forgivesLapses   rule = 4 // an attempt that lost only its lease has not failed
+	expiresRequests  rule = 4 // G20
+	holdsSources     rule = 4 // an operation holds what it reads; see old_format3.go
+	remembersOwners  rule = 4 // the owner of a record outlives it
+	forcesAnyGroup   rule = 4 // no status that users can cause prevents a forced failover of a group
+	drillsEachVolume rule = 4 // findings stay with volumes, groups at other sites are drilled, and drills take turns
 )
 
 // has reports whether a rule applies.

@@ -239,6 +239,7 @@ func (h *history) checkOperations() {
 				}
 			}
 			switch _, ofGroup := h.s.Group(op.GroupID); {
+			case op.Kind == fsm.OpSettleVolume, op.Kind == fsm.OpRecordOwner: // no status announces them
 			case op.GroupSnapshotID != "":
 				owed["group snapshot "+op.GroupSnapshotID]++
 			case op.SnapshotID != "" && op.Kind != fsm.OpRevertVolume:

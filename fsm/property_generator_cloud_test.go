@@ -36,7 +36,9 @@ func (g *generator) copies(s *fsm.State) fsm.Command {
 		fsm.UpdateSnapshotStatus{ID: g.snapOf(s), Status: fsm.StatusAvailable, Progress: "9%"},
 		fsm.CreateAttachment{Attachment: fsm.Attachment{ID: fmt.Sprint("a", g.rng.IntN(9)), VolumeID: id, Instance: "server"}},
 		fsm.DeleteAttachments{VolumeID: id, Force: true},
-		fsm.ReportAbilities{Host: host, Abilities: fsm.Abilities{Images: g.odds(2)}},
+		fsm.ReportAbilities{Host: host, Abilities: fsm.Abilities{Images: g.odds(2), Owners: s.Format() > 3}},
+		rescueAs(g.volume()),
+		fsm.SettleVolumes{Cluster: dev, Volumes: []string{id}},
 		fsm.StrikeServerEvents{Numbers: []uint64{pick(g, append(s.ServerEvents(2), fsm.ServerEvent{})...).Number}},
 	)
 }

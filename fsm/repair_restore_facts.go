@@ -63,6 +63,7 @@ func (s *State) restoreUsers(from *State, m Meta) {
 	s.restoreInitiators(from)
 	r.dropReplacedAttachments()
 	s.keepAttachments(r.now.attachments, m)
+	r.keepOwners(from)
 	for _, cl := range slices.Collect(values(s.clusters)) {
 		r.survey(&cl, from)
 	}
@@ -121,7 +122,7 @@ func (r *restoration) keepVolume(v *Volume) {
 		r.keepMember(v.ID, v.GroupID, is.GroupID)
 	}
 	if exists {
-		r.keepOwner(&is)
+		r.takeAway(v.ID, owner{is.ProjectID, is.UserID}, is.GroupID, r.m)
 	}
 }
 
@@ -219,6 +220,8 @@ func (r *restoration) keepOperations() {
 			_, owed = r.groups.Get(op.GroupID) // it has its present status
 		case aGroupSnapshot:
 			_, owed = r.groupSnapshots.Get(op.GroupSnapshotID)
+		case theStorage:
+			_, owed = r.volumes.Get(op.VolumeID)
 		}
 		if owed {
 			r.keepSource(&op)
@@ -235,45 +238,5 @@ func (r *restoration) keepSource(op *Operation) {
 	if _, saved := r.snapshots.Get(op.SnapshotID); exists && !saved {
 		sn.GroupSnapshotID, sn.Index = "", r.nextIn(r.snapshotOrder, r.m)
 		r.addSnapshot(&sn)
-	}
-}
-
-// keepOwner leaves a volume with the project that has accepted it since the backup. That project
-// may have written to it, so the earlier one gets back neither the volume nor a way to it.
-func (r *restoration) keepOwner(is *Volume) {
-	v, _ := r.stored(is.ID)
-	if v.ProjectID == is.ProjectID { //mutant:restore-undoes-a-transfer
-		return
-	}
-	r.giveVolume(&v, owner{is.ProjectID, is.UserID})
-	r.dropAttachments(v.ID)
-	r.followAttachments(&v)
-	if v.GroupID != is.GroupID {
-		r.volumesOfGroup.Delete(childKey(v.GroupID, v.ID))
-		v.GroupID = ""
-	}
-	r.putVolume(&v, r.m)
-}
-
-// keepTransfers replaces the transfers of the backup by the present ones, so that no key comes
-// back that was used or withdrawn. Snapshots keep their present owners too.
-func (r *restoration) keepTransfers() {
-	for _, saved := range slices.Collect(values(r.transfers)) {
-		r.dropTransfer(saved.VolumeID)
-		if _, exists := r.now.volumes.Get(saved.VolumeID); !exists { // the others have their present status
-			v, _ := r.stored(saved.VolumeID)
-			v.Status = StatusAvailable
-			r.putVolume(&v, r.m)
-		}
-	}
-	for t := range values(r.now.transfers) {
-		if v, _ := r.stored(t.VolumeID); v.Status == StatusAwaitingTransfer {
-			r.putTransfer(&t)
-		}
-	}
-	for is := range values(r.now.snapshots) {
-		if sn, ok := r.snapshots.Get(is.ID); ok && sn.ProjectID != is.ProjectID {
-			r.giveSnapshot(is.ID, owner{is.ProjectID, is.UserID}, r.m)
-		}
 	}
 }

@@ -56,6 +56,8 @@ type ReportFound struct {
 	Snapshots []SnapshotFound `cbor:"7,keyasint,omitempty" items:"2000"`
 	Done      bool            `cbor:"8,keyasint,omitempty"` // the survey ends
 	Returned  string          `cbor:"9,keyasint,omitempty"` // a site that answers again, see [Survey.Awaits]
+
+	Owners []Owner `cbor:"10,keyasint,omitempty" json:",omitempty" since:"4" items:"2000"` // of volumes, as the storage has kept them
 }
 
 func (c ReportFound) service() string { return c.Host }
@@ -68,6 +70,11 @@ func (c ReportFound) apply(s *State, m Meta) error {
 	for _, found := range c.Groups {
 		if g, changed := c.group(s, cl, found, m); changed {
 			s.putGroup(g, m)
+		}
+	}
+	for _, found := range c.Owners {
+		if of, _ := s.clusterOfVolume(found.ID); of == cl.Name && s.learnOwner(found) {
+			s.enforceOwner(found, m) //mutant:owner-at-the-storage-ignored
 		}
 	}
 	for _, found := range c.Volumes {
@@ -108,7 +115,7 @@ func (c ReportFound) cluster(s *State) (*Cluster, error) {
 	if !ok || cl.Epoch != c.Epoch { //mutant:finding-of-another-epoch
 		return nil, refuse(ErrStale, EpochNotCommitted, c.Epoch)
 	}
-	if c.Survey == 0 && !c.Done && len(c.Groups)+len(c.Volumes) == 0 {
+	if c.Survey == 0 && !c.Done && len(c.Groups)+len(c.Volumes)+len(c.Owners) == 0 {
 		return cl, nil
 	}
 	if f, ok := s.unfinished(cl.Name); c.Survey == 0 || c.Survey != cl.Survey.AskedIn || cl.Held || ok && f.Phase != Switching {
@@ -125,6 +132,7 @@ func (s *State) News(c ReportFound) ReportFound {
 	}
 	c.Groups = changing(c.Groups, func(f GroupFound) (*Group, bool) { return c.group(s, cl, f, Meta{}) })
 	c.Volumes = changing(c.Volumes, func(f VolumeFound) (*Volume, bool) { return c.volume(s, cl, f) })
+	c.Owners = changing(c.Owners, func(f Owner) (Owner, bool) { known, _ := s.Owner(f.ID); return f, f.Since > known.Since })
 	c.Snapshots = changing(c.Snapshots, func(f SnapshotFound) (*Snapshot, bool) { return s.foundSnapshot(cl, f) })
 	return c
 }

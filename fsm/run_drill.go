@@ -136,16 +136,6 @@ func (s *State) Drills(cluster string) iter.Seq[Run] {
 	}
 }
 
-// OpenDrill returns the drill of a cluster that has not ended. There is at most one.
-func (s *State) OpenDrill(cluster string) (Run, bool) {
-	for r := range values(s.liveRuns) {
-		if r.Cluster == cluster && r.Drill != nil {
-			return r, true
-		}
-	}
-	return Run{}, false
-}
-
 // DrillScope divides the volumes that options name: those whose replica a failover to a site would
 // promote, and those that stay behind in any case. It ignores the sample, and looks at every volume
 // of the cluster.

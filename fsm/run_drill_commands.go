@@ -50,7 +50,7 @@ func (s *State) AdmitDrill(c RequestDrill) (target string, err error) {
 	if !ok {
 		return "", refuseField(ErrNotFound, ClusterOrHostNotFound, "cluster", c.Cluster)
 	}
-	if target, err = s.drillTarget(cl, c.Target); err != nil {
+	if target, err = c.target(s, cl); err != nil {
 		return "", err
 	}
 	if moving := s.Moving(); moving != nil {
@@ -59,21 +59,36 @@ func (s *State) AdmitDrill(c RequestDrill) (target string, err error) {
 	return target, cmp.Or(c.check(s), s.refuseRun(c.ID, cl), s.refuseAhead(cl.Name), s.refuseDrill(cl, target))
 }
 
-// Standbys returns the sites of a cluster that are not in use, the primary first.
+// Standbys returns the sites of a cluster that have replicas, the primary first. The site in use is
+// one of them while a group works at another.
 func (s *State) Standbys(cl *Cluster) []string {
-	return slices.DeleteFunc(append([]string{DefaultBackendID}, s.Targets(cl.Name)...), func(id string) bool { return id == cl.ActiveBackendID })
+	for g := range s.Moves(cl.Name, "") {
+		if g.From != cl.ActiveBackendID && s.has(drillsEachVolume) && len(s.GroupVolumes(g.ID)) > 0 {
+			return s.sitesBut(cl, "")
+		}
+	}
+	return s.sitesBut(cl, cl.ActiveBackendID)
 }
 
-func (s *State) drillTarget(cl *Cluster, asked string) (string, error) {
-	switch all := s.Standbys(cl); {
-	case len(all) == 0:
-		return "", refuseField(ErrInvalid, DrillWithoutTarget, "cluster", cl.Name)
-	case asked == "" && len(all) == 1:
-		return all[0], nil
-	case !slices.Contains(all, asked):
-		return "", refuseField(ErrInvalid, DrillTargetInvalid, "backend_id", asked, cl.Name).allowing(all...)
+func (s *State) sitesBut(cl *Cluster, site string) []string {
+	return slices.DeleteFunc(append([]string{DefaultBackendID}, s.Targets(cl.Name)...), func(id string) bool { return id == site })
+}
+
+func (c RequestDrill) target(s *State, cl *Cluster) (string, error) {
+	allowed, usual := s.Standbys(cl), s.sitesBut(cl, cl.ActiveBackendID)
+	if g, ok := s.groups.Get(c.Options.Group); ok && s.has(drillsEachVolume) {
+		allowed = s.sitesBut(cl, cl.siteOf(g).backend)
+		usual = allowed
 	}
-	return asked, nil
+	switch {
+	case len(allowed) == 0:
+		return "", refuseField(ErrInvalid, DrillWithoutTarget, "cluster", cl.Name)
+	case c.Target == "" && len(usual) == 1:
+		return usual[0], nil
+	case !slices.Contains(allowed, c.Target):
+		return "", refuseField(ErrInvalid, DrillTargetInvalid, "backend_id", c.Target, cl.Name).allowing(allowed...)
+	}
+	return c.Target, nil
 }
 
 func (c RequestDrill) check(s *State) error {
@@ -86,11 +101,8 @@ func (c RequestDrill) check(s *State) error {
 
 // refuseDrill returns why no drill to a site can begin now.
 func (s *State) refuseDrill(cl *Cluster, target string) error {
-	if err := s.refuseUnable(cl.Name, target); err != nil {
+	if err := cmp.Or(s.refuseUnable(cl.Name, target), s.refuseBeside(cl.Name, target)); err != nil {
 		return err
-	}
-	if r, ok := s.OpenDrill(cl.Name); ok {
-		return r.inTheWay()
 	}
 	if r, ok := s.OpenRun(cl.Name); ok {
 		return r.inTheWay()
@@ -121,7 +133,7 @@ func (s *State) trimDrills(cl *Cluster) {
 		deciding = append(deciding, st.Passed, st.Failed)
 	}
 	for i, r := range slices.Collect(s.Drills(cl.Name)) {
-		if i >= maxRuns && !slices.Contains(deciding, r.ID) {
+		if i >= maxRuns && r.State.Terminal() && !slices.Contains(deciding, r.ID) {
 			s.dropRun(&r)
 		}
 	}
@@ -202,7 +214,22 @@ func (c ReportDrill) apply(s *State, m Meta) error {
 	}
 	r.Drill = d
 	s.putRun(r, m)
+	if st.Kind == StepCopy && s.has(drillsEachVolume) {
+		s.judgeReplicas(r, c.Volumes)
+	}
 	return nil
+}
+
+// judgeReplicas keeps the findings of a drill with their volumes. A replica that is only old is no suspect.
+func (s *State) judgeReplicas(r *Run, found []DrilledVolume) {
+	for _, v := range found {
+		f := &Suspect{VolumeID: v.ID, Site: r.Target, Drill: r.ID, Problem: v.Problem}
+		if v.Problem == "" || v.Equal {
+			s.suspects.Delete(f.key())
+		} else if of, _ := s.clusterOfVolume(v.ID); of == r.Cluster {
+			s.suspects.Set(f.key(), f) //mutant:finding-forgotten
+		}
+	}
 }
 
 func (was Stragglers) with(more Stragglers) Stragglers {

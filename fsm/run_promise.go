@@ -90,7 +90,7 @@ type Standing struct {
 // drillAgainAfter is how soon a drill that has not passed is repeated, unless drills are more frequent.
 const drillAgainAfter = time.Hour
 
-// Standings returns the standing of each site of a cluster that is not in use.
+// Standings returns the standing of each of [State.Standbys].
 func (s *State) Standings(cl *Cluster) (all []Standing) {
 	for _, target := range s.Standbys(cl) {
 		all = append(all, s.Standing(cl, target))
@@ -101,7 +101,12 @@ func (s *State) Standings(cl *Cluster) (all []Standing) {
 // Standing returns that of one site.
 func (s *State) Standing(cl *Cluster, target string) Standing {
 	st, p := Standing{Target: target}, cl.Promise
-	drills := slices.DeleteFunc(slices.Collect(s.Drills(cl.Name)), func(r Run) bool { return r.Target != target || r.From != cl.ActiveBackendID })
+	for f := range s.Suspects(cl.Name, "", target) {
+		if s.Drillable(f.VolumeID) {
+			st.Failed, st.Suspects = f.Drill, append(st.Suspects, f.VolumeID)
+		}
+	}
+	drills, since := s.drillsThatCount(cl, target)
 	var tried Time
 	for i, r := range slices.Backward(drills) {
 		if r.Outcome == RunFailed {
@@ -116,11 +121,28 @@ func (s *State) Standing(cl *Cluster, target string) Standing {
 			st.Passed, st.PassedAt = r.ID, r.RequestedAt
 		}
 	}
+	st.Suspects = union(st.Suspects, nil)
 	if p.Every != 0 {
-		due := max(st.PassedAt.add(p.Every), p.SetAt, cl.SwitchedAt)
+		due := max(st.PassedAt.add(p.Every), p.SetAt, cl.SwitchedAt, since)
 		st.DueAt, st.OverdueAt = max(due, tried.add(min(p.Every, drillAgainAfter))), due.add(min(p.Every, DrillLasts))
 	}
 	return st
+}
+
+// drillsThatCount returns the drills of a site since the last switch of the cluster or of a group,
+// newest first, and the time of that switch. Earlier drills have tested other replicas.
+func (s *State) drillsThatCount(cl *Cluster, target string) (drills []Run, since Time) {
+	if s.has(drillsEachVolume) {
+		since = cl.SwitchedAt //mutant:drill-outlives-two-failovers
+		for at := range s.Moves(cl.Name, "") {
+			if g, _ := s.groups.Get(at.ID); at.From != target {
+				since = max(since, g.Switch.At)
+			}
+		}
+	}
+	return slices.DeleteFunc(slices.Collect(s.Drills(cl.Name)), func(r Run) bool {
+		return r.Target != target || r.From != cl.ActiveBackendID || since != 0 && r.RequestedAt < since
+	}), since
 }
 
 // mended reports whether later drills have made up for one that has failed, and returns the volumes

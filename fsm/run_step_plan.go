@@ -29,7 +29,7 @@ func (c AssignStep) apply(s *State, m Meta) error {
 	if err != nil {
 		return err
 	}
-	if c.Term != m.Term || !c.State.active() {
+	if c.Term != m.Term || !c.State.active() || s.awaitsTurn(r, st) {
 		return overtaken()
 	}
 	st.enter(StepDue, nil, m)
@@ -63,7 +63,7 @@ func (s *State) planRuns(cl *Cluster, o Observation) Command {
 func (s *State) planStep(r *Run, i int, o Observation) Command {
 	st := &r.Steps[i]
 	timed, late := st.SeenTerm == o.Term, st.late(o)
-	if !st.State.active() || st.Kind == StepFailover || s.hasItsMember(st, o) {
+	if !st.State.active() || st.Kind == StepFailover || s.hasItsMember(st, o) || s.awaitsTurn(r, st) {
 		return nil
 	}
 	cmd := AssignStep{Task: r.task(i), State: st.State, Term: o.Term, Now: o.Now}

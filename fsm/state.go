@@ -41,6 +41,8 @@ type State struct {
 	serverEventTable
 	moveTable
 	runTable
+	ownerTable
+	suspectTable
 	operationTable
 	requests requests
 }
@@ -88,6 +90,8 @@ func (s *State) tables(yield func(table, onRestore) bool) {
 		{&s.serverEventTable, stays},
 		{&s.moveTable, stays},
 		{&s.runTable, stays},
+		{&s.ownerTable, stays},
+		{&s.suspectTable, stays},
 		{&s.operationTable, fromBackup},
 		{&s.requests, stays},
 	} {

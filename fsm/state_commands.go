@@ -145,6 +145,8 @@ var commands = [...]declaration{
 	125: bounded(theService[ReportPromise]).since(3),
 
 	126: bounded(theLeader[ExpireRequest]).since(4),
+	127: grows(aUser[RescueVolume]).since(4),
+	128: bounded(aUser[SettleVolumes]).since(4),
 }
 
 // declaration defines the rules for one type of command. The zero value is the strictest:

@@ -69,6 +69,15 @@ func (s *State) screenType(v *Volume) error {
 // admitVolume rejects a new volume that its host cannot take now, and fills in the
 // initial fields of an accepted one.
 func (s *State) admitVolume(v *Volume, m Meta) error {
+	if err := s.placeVolume(v, m); err != nil {
+		return err
+	}
+	cl, _ := s.clusters.Get(v.clusterName())
+	return cl.enabled()
+}
+
+// placeVolume is admitVolume, also for a cluster that is disabled.
+func (s *State) placeVolume(v *Volume, m Meta) error {
 	if _, ok := s.volumes.Get(v.ID); ok {
 		return refuseField(ErrExists, VolumeExists, "id", v.ID)
 	}
@@ -81,9 +90,6 @@ func (s *State) admitVolume(v *Volume, m Meta) error {
 	}
 	cl, _ := s.clusters.Get(svc.ClusterName())
 	if err := s.serves(cl); err != nil {
-		return err
-	}
-	if err := cl.enabled(); err != nil {
 		return err
 	}
 	v.Host, v.Cluster, v.Status = svc.Host, svc.Cluster, StatusCreating

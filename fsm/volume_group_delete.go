@@ -16,7 +16,7 @@ func (c DeleteGroup) apply(s *State, m Meta) error {
 		return err
 	}
 	volumes := s.GroupVolumes(g.ID)
-	if err := cmp.Or(s.refuseSource(g), c.check(s, g, volumes)); err != nil {
+	if err := cmp.Or(s.refuseSource(g), c.check(s, g, volumes), s.refuseHeld("volume_id", volumes...)); err != nil {
 		return err
 	}
 	if len(volumes) == 0 {

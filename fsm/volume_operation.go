@@ -3,7 +3,6 @@ package fsm
 import (
 	"cmp"
 	"iter"
-	"slices"
 )
 
 // Operation is one driver call on a volume, snapshot or group that a member owes. It stays in
@@ -32,16 +31,20 @@ type Operation struct {
 	Image           Image      `cbor:"17,keyasint,omitzero" json:",omitzero" since:"3"`   // that fills the volume, or is filled from it
 	ImageMetadata   []Property `cbor:"18,keyasint,omitempty" json:",omitempty" since:"3"` // that a reimage will give the volume
 	GroupSnapshotID string     `cbor:"19,keyasint,omitempty" json:",omitempty" since:"3"` // with Snapshots, in place of VolumeID
+
+	Lost LostCopy `cbor:"20,keyasint,omitzero" json:",omitzero" since:"4"` // that fills a new volume
 }
 
 type operationTable struct {
 	operations tree[uint64, *Operation]
-	owed       tree[string, uint64] // host/operation -> operation
+	owed       tree[string, uint64]     // host/operation -> operation
+	readers    tree[uint64, *Operation] // those that hold something
 }
 
 func (t *operationTable) copyFrom(s *State) {
 	t.operations = copyOf(s.operations)
 	t.owed = copyOf(s.owed)
+	t.readers = copyOf(s.readers)
 }
 
 func (t *operationTable) sections(s *State) []section {
@@ -95,6 +98,9 @@ func (s *State) putOperation(op *Operation) {
 		op.asOld(s)
 	}
 	s.operations.Set(op.ID, op)
+	if len(s.reads(op)) > 0 {
+		s.readers.Set(op.ID, op)
+	}
 	s.owed.Set(childKey(op.Host, indexKey(op.ID)), op.ID)
 	s.reserve(op, op.Reserved) //mutant:extension-not-reserved
 }
@@ -115,6 +121,7 @@ func (s *State) reserve(op *Operation, d Usage) {
 func (s *State) dropOperation(op *Operation) {
 	s.reserve(op, op.Reserved.negative())
 	s.operations.Delete(op.ID)
+	s.readers.Delete(op.ID)
 	s.owed.Delete(childKey(op.Host, indexKey(op.ID)))
 }
 
@@ -167,6 +174,9 @@ func (s *State) beginAs(v *Volume, status VolumeStatus, op *Operation, m Meta) e
 	if err := s.serves(cl); err != nil {
 		return err
 	}
+	if err := s.refuseBesideReaders(v.ID, op); err != nil {
+		return err
+	}
 	v.PreviousStatus, v.Status, v.Nominal = v.Status, status, false
 	v.Copying = !v.busy() || v.Copying // not every status tells
 	op.VolumeID, op.Cluster = v.ID, cl.Name
@@ -208,23 +218,4 @@ func (s *State) ownerFor(v *Volume, asked string) string {
 		consider(&svc)
 	}
 	return cmp.Or(told, able, any) //mutant:operations-for-the-untold
-}
-
-// beingRead reports whether a member owes a clone of a volume, or work on one of its snapshots.
-func (s *State) beingRead(volume string) bool {
-	for op := range values(s.operations) {
-		made := []string{op.VolumeID}
-		if op.Kind == OpCreateGroup {
-			made = s.GroupVolumes(op.GroupID)
-		}
-		for _, id := range made {
-			if v, _ := s.stored(id); v.SourceVolumeID == volume && v.Status == StatusCreating {
-				return true
-			}
-		}
-		if slices.Contains(s.worksOn(&op), volume) {
-			return true
-		}
-	}
-	return false
 }

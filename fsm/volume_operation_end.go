@@ -52,6 +52,10 @@ func (c EndOperation) end(s *State, op *Operation, cl *Cluster, m Meta) {
 		c.endGroup(s, op, cl, m)
 	case aGroupSnapshot:
 		c.endGroupSnapshot(s, op, m)
+	case theStorage:
+		if _, exists := s.volumes.Get(op.VolumeID); exists {
+			s.noteEnd(op, c.why(), m)
+		}
 	}
 }
 

@@ -26,15 +26,18 @@ const (
 	OpUnmanageSnapshot
 	OpCreateGroupSnapshot
 	OpDeleteGroupSnapshot
+	OpSettleVolume
+	OpRecordOwner
 )
 
-// operationRules declares a kind of operation. The zero value of each field is the careful one.
+// operationRules declares a kind of operation. Except for reads, the zero value of each field is the careful one.
 //
 // Four rules hold for every kind. After a crash or a switch, a member repeats the call. A restore
-// keeps an operation while its record announces it. An export waits for all operations. And no copy
-// overwrites a volume that an operation names or clones, see [State.beingRead].
+// keeps an operation while its record announces it. An export waits for all operations. And it holds
+// what it reads, see [State.refuseHeld].
 type operationRules struct {
 	on      subject
+	reads   input
 	is      traits
 	status  VolumeStatus // announces it on a volume or snapshot
 	failed  VolumeStatus // is left by a failure; default: error
@@ -54,6 +57,17 @@ const (
 	aSnapshot
 	aGroup
 	aGroupSnapshot
+	theStorage // it names a volume, whose record and status stay as they are
+)
+
+// input is what an operation reads, beside the record whose status announces it.
+type input uint8
+
+const (
+	nothingElse input = iota
+	itsSources        // of the volumes that it creates
+	itsVolumes        // that it names, or whose snapshots it takes
+	itsSnapshot
 )
 
 // traits is a set of the liberties that a kind of operation has.
@@ -64,6 +78,8 @@ const (
 	repeatable                    // even after its end, so a recovery need not fail it
 	harmless                      // a failure leaves the status as it was
 	removes                       // its success drops the record
+	shares                        // it changes no data, so it may begin on a volume that another operation reads
+	appends                       // it only adds to the data, which disturbs only a copy of fixed size
 
 	plain = quick | repeatable
 )
@@ -72,28 +88,31 @@ const (
 // failover and a restore.
 func (k OperationKind) rules() operationRules {
 	all := [...]operationRules{
-		OpCreateVolume:   {is: plain, status: StatusCreating, failure: CreationFailed, end: endCreate},
+		OpCreateVolume:   {reads: itsSources, is: plain, status: StatusCreating, failure: CreationFailed, end: endCreate},
 		OpDeleteVolume:   {is: plain | removes, status: StatusDeleting, failed: StatusErrorDeleting, failure: DeletionFailed, end: volumeStays},
-		OpExtendVolume:   {is: plain, status: StatusExtending, failed: StatusErrorExtending, failure: ExtensionFailed, end: endExtend, tells: volumeExtended},
+		OpExtendVolume:   {is: plain | appends, status: StatusExtending, failed: StatusErrorExtending, failure: ExtensionFailed, end: endExtend, tells: volumeExtended},
 		OpManageVolume:   {is: plain, status: StatusCreating, failure: AdoptionFailed, end: endManage},
 		OpUnmanageVolume: {is: plain | removes, status: StatusUnmanaging, failed: StatusErrorDeleting, failure: ReleaseFailed, end: volumeStays},
 		OpRetypeVolume:   {is: plain | harmless, status: StatusRetyping, failure: RetypeFailed, end: endRetype},
 		OpReimageVolume:  {status: StatusDownloading, failure: ReimageFailed, end: endOverwrite, tells: volumeReimaged},
-		OpUploadVolume:   {is: harmless, status: StatusUploading, failure: UploadFailed},
-		OpRevertVolume:   {status: StatusReverting, failure: RevertFailed, end: endOverwrite},
+		OpUploadVolume:   {is: harmless | shares, status: StatusUploading, failure: UploadFailed},
+		OpRevertVolume:   {reads: itsSnapshot, status: StatusReverting, failure: RevertFailed, end: endOverwrite},
 
-		OpCreateSnapshot:   {on: aSnapshot, is: plain, status: StatusCreating, failure: CreationFailed},
+		OpCreateSnapshot:   {on: aSnapshot, reads: itsVolumes, is: plain, status: StatusCreating, failure: CreationFailed},
 		OpDeleteSnapshot:   {on: aSnapshot, is: plain | removes, status: StatusDeleting, failed: StatusErrorDeleting, failure: DeletionFailed},
-		OpManageSnapshot:   {on: aSnapshot, is: plain, status: StatusCreating, failure: AdoptionFailed},
+		OpManageSnapshot:   {on: aSnapshot, reads: itsVolumes, is: plain, status: StatusCreating, failure: AdoptionFailed},
 		OpUnmanageSnapshot: {on: aSnapshot, is: plain | removes, status: StatusUnmanaging, failed: StatusErrorDeleting, failure: ReleaseFailed},
 
-		OpCreateGroup:    {on: aGroup, is: plain},
+		OpCreateGroup:    {on: aGroup, reads: itsSources, is: plain},
 		OpUpdateGroup:    {on: aGroup, is: plain},
 		OpReplicateGroup: {on: aGroup, is: plain},
 		OpDeleteGroup:    {on: aGroup, is: plain | removes},
 
-		OpCreateGroupSnapshot: {on: aGroupSnapshot, is: plain},
+		OpCreateGroupSnapshot: {on: aGroupSnapshot, reads: itsVolumes, is: plain},
 		OpDeleteGroupSnapshot: {on: aGroupSnapshot, is: plain | removes, failed: StatusErrorDeleting},
+
+		OpSettleVolume: {on: theStorage, reads: itsVolumes, failure: SettlingFailed},
+		OpRecordOwner:  {on: theStorage, is: plain, failure: OwnerNotRecorded},
 	}
 	if int(k) >= len(all) {
 		return operationRules{}
@@ -107,7 +126,7 @@ func (op *Operation) is(t traits) bool {
 }
 
 // Long reports whether the driver's call may take as long as a copy of the volume.
-func (op *Operation) Long() bool { return !op.is(quick) }
+func (op *Operation) Long() bool { return !op.is(quick) || op.Lost.Site != "" }
 
 // statusAfter returns the status of a record after the call, given the one after a success.
 func (op *Operation) statusAfter(why *Refusal, sound VolumeStatus) VolumeStatus {

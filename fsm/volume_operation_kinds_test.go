@@ -31,6 +31,8 @@ func requestFor(s *fsm.State, kind fsm.OperationKind) fsm.Command {
 		fsm.OpDeleteGroup:         fsm.DeleteGroup{ID: "empty"},
 		fsm.OpCreateGroupSnapshot: groupSnapshot(s, "new", "g1"),
 		fsm.OpDeleteGroupSnapshot: fsm.DeleteGroupSnapshot{ID: "gs"},
+		fsm.OpSettleVolume:        fsm.SettleVolumes{Cluster: dev, Volumes: []string{"v", "v"}},
+		fsm.OpRecordOwner:         takenBy("new"),
 	}[kind]
 }
 
@@ -98,6 +100,9 @@ func owe(t *testing.T, kind fsm.OperationKind) *owing {
 	t.Helper()
 	o := &owing{log: stocked(t)}
 	o.earlier = o.s.Clone()
+	if kind == fsm.OpRecordOwner {
+		o.do(fsm.ReportAbilities{Host: n1, Abilities: fsm.Abilities{Owners: true}}, offerOf(o.vol("v").ProjectID))
+	}
 	request := requestFor(o.s, kind)
 	if request == nil {
 		t.Fatal("no command asks for this kind: add one to requestFor")

@@ -68,7 +68,7 @@ func (c ForgetVolume) apply(s *State, _ Meta) error {
 		return refuseField(ErrConflict, VolumeWithinReach, "volume_id", v.ID)
 	case c.Site != site: //mutant:forgotten-within-reach
 		return refuseField(ErrConflict, VolumeLeftElsewhere, "site", c.Site, v.ID, site).allowing(site)
-	case seen.busy() || busy:
+	case seen.busy() || busy || s.refuseHeld("", append(snapshots, v.ID)...) != nil:
 		return refuseField(ErrConflict, VolumeBusy, "volume_id", v.ID)
 	case s.attached(v.ID):
 		return refuseField(ErrConflict, VolumeAttached, "volume_id", v.ID)

@@ -11,7 +11,7 @@ func (s *State) beginOverwrite(v *Volume, op *Operation, m Meta) error {
 		return refuseField(ErrConflict, VolumeLost, "volume_id", v.ID)
 	case v.unmade():
 		return refuseField(ErrConflict, VolumeNotCreated, "volume_id", v.ID)
-	case s.beingRead(v.ID): //mutant:overwritten-while-copied
+	case s.workedOn(v.ID), s.oldCloned(v.ID): //mutant:overwritten-while-copied
 		return refuseField(ErrConflict, SourceBeingCopied, "volume_id", v.ID)
 	}
 	v.Partial = true

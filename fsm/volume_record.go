@@ -245,6 +245,7 @@ func (s *State) putVolume(v *Volume, m Meta) {
 func (s *State) dropVolume(v *Volume) {
 	s.dropResult(v)
 	s.dropTransfer(v.ID)
+	s.acquit(slices.Values(s.SuspectsOf(v.ID)))
 	s.volumeGone(v)
 	s.removeVolume(v)
 }
@@ -322,3 +323,7 @@ func (s *State) clusterOfVolume(id string) (string, bool) {
 
 // ZoneOf returns the zone of the site that has a volume, as [State.Volume] returned it.
 func (s *State) ZoneOf(v *Volume) string { return s.Zone(v.clusterName(), v.Site) }
+
+// Follows reports whether a volume, as [State.Volume] returns it, must be open at its site and have
+// a replica at each other one.
+func (v *Volume) Follows() bool { return v.Replicated && !v.unmade() && !v.Missed() }

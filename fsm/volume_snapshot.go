@@ -198,7 +198,8 @@ func (s *State) snapshotRemoval(id, asked string) (*Operation, error) {
 	if !ok || host == "" {
 		return nil, refuseField(ErrConflict, NoServiceLeft, "snapshot_id", id, v.clusterName())
 	}
-	return &Operation{Kind: OpDeleteSnapshot, VolumeID: v.ID, SnapshotID: id, Host: host, Cluster: cl.Name}, cmp.Or(s.serves(cl), s.refuseLost(&v))
+	return &Operation{Kind: OpDeleteSnapshot, VolumeID: v.ID, SnapshotID: id, Host: host, Cluster: cl.Name},
+		cmp.Or(s.serves(cl), s.refuseLost(&v), s.refuseHeld("snapshot_id", id))
 }
 
 // announce gives a snapshot the status of an operation that a member owes.

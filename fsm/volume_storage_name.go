@@ -17,6 +17,12 @@ func (s *State) VolumeNamed(reference string) (id string, managed bool) {
 	return id, id != ""
 }
 
+// VolumeStoredAs returns the volume that the storage knows by a UUID: its id, or its name id.
+func (s *State) VolumeStoredAs(uuid string) (Volume, bool) {
+	id, _ := s.VolumeNamed(volumePrefix + uuid)
+	return s.Volume(id)
+}
+
 // SnapshotNamedBy returns the snapshot whose name on the storage is reference, if it has a record.
 func (s *State) SnapshotNamedBy(reference string) (id string, managed bool) {
 	const prefix = "snapshot-" // drivers may put a volume or an underscore before it

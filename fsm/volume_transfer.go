@@ -144,7 +144,7 @@ func (c DeleteTransfer) apply(s *State, m Meta) error {
 }
 
 // AcceptTransfer gives a volume and its snapshots to a project whose quota has room for them.
-// The proposer has checked the key. The storage takes no part.
+// The proposer has checked the key. The state rejects it while a copy for the earlier owner reads the volume.
 type AcceptTransfer struct {
 	ID        string `cbor:"1,keyasint"`
 	ProjectID string `cbor:"2,keyasint"`
@@ -158,14 +158,17 @@ func (c AcceptTransfer) apply(s *State, m Meta) error {
 	}
 	return s.editVolumeWith(t.VolumeID, m, func(v, seen *Volume) error {
 		snapshots, err := s.transferred(t, seen, StatusAwaitingTransfer)
-		if err := cmp.Or(err, c.checkQuota(s, v, snapshots)); err != nil {
+		if err := cmp.Or(err, c.checkQuota(s, v, snapshots), s.refuseHeld("volume_id", v.ID)); err != nil {
 			return err
 		}
 		to := owner{c.ProjectID, c.UserID}
 		for _, sn := range snapshots {
 			s.giveSnapshot(sn.ID, to, m)
+			s.changeHands(sn.ID, to, m)
 		}
 		s.giveVolume(v, to)
+		s.changeHands(v.ID, to, m)
+		s.tellOwner(v, m)
 		v.Status = StatusAvailable
 		return nil
 	})
@@ -182,23 +185,4 @@ func (c AcceptTransfer) checkQuota(s *State, v *Volume, snapshots []Snapshot) er
 	}
 	arriving := &Volume{ProjectID: c.ProjectID, VolumeType: v.VolumeType}
 	return cmp.Or(s.checkQuota(arriving, alone), s.checkQuota(arriving, all))
-}
-
-type owner struct{ project, user string }
-
-// giveVolume gives a volume another owner, and moves its usage there. The caller stores the volume.
-func (s *State) giveVolume(v *Volume, to owner) {
-	u := Usage{Volumes: 1, Gigabytes: v.Size}
-	s.use(v.ProjectID, v.VolumeType, u.negative())
-	s.use(to.project, v.VolumeType, u)
-	v.ProjectID, v.UserID = intern(to.project), intern(to.user)
-}
-
-func (s *State) giveSnapshot(id string, to owner, m Meta) {
-	sn, _ := deref(s.snapshots.Get(id))
-	u := Usage{Snapshots: 1, Gigabytes: sn.Size}
-	s.use(sn.ProjectID, s.typeOf(&sn), u.negative())
-	s.use(to.project, s.typeOf(&sn), u)
-	sn.ProjectID, sn.UserID = intern(to.project), intern(to.user)
-	s.putSnapshot(&sn, m)
 }

@@ -29,7 +29,13 @@ func Finding(found preflight.Finding, mode fsm.Mode) Words {
 	case preflight.Reach:
 		return reach(f)
 	case preflight.Replication:
-		return replication(f, mode)
+		w := replication(f, mode)
+		if g := f.Group; g.ID != "" {
+			w.Message = fmt.Sprintf("group %s at %s: %s", cmp.Or(g.Name, g.ID), g.Site, w.Message)
+		}
+		return w
+	case preflight.Copies:
+		return copies(f, mode)
 	case preflight.Members:
 		return members(f)
 	case preflight.Volumes:

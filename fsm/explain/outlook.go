@@ -59,5 +59,8 @@ func Loss(l preflight.Loss) string {
 	if l.Uncopied > 0 {
 		parts = append(parts, "up to "+Count(l.Uncopied, "volume")+" created since the last sync")
 	}
+	if l.Newer != "" {
+		parts[len(parts)-1] += "; " + l.Newer + " has newer data"
+	}
 	return strings.Join(parts, ", and ")
 }

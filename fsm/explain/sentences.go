@@ -339,6 +339,14 @@ var sentences = map[fsm.Reason]string{
 	fsm.ServersTooMany:    "a run can have at most {1 server}: fail over without --servers, and move them with Nova",
 	fsm.ServersBehind:     "the step could not finish for {1 server}, first {2}" + SeeRun + "{3}",
 
+	// Copies.
+	fsm.VolumeSwitched:    "volume {value} was switched at the storage, and gets no connection until an operator types: lockstep cluster settle",
+	fsm.ReplicaSuspect:    "drill {3} has found the replica of volume {2} at {value} faulty, and the driver cannot mend it: copy it anew at the storage, then type: lockstep drill {1} {value} --wait",
+	fsm.LostWritesGivenUp: "an operator has given up what only site {value} of {1} had, and it is being discarded",
+	fsm.RescueUnderWay:    "a new volume is being filled with what only site {value} of {1} has: try again when it is available",
+	fsm.SettlingFailed:    "it could not be brought back to its site",
+	fsm.OwnerNotRecorded:  "the storage has not recorded its new owner, so only a state backup from after the transfer knows it",
+
 	// Drills and promises.
 	fsm.DrillNotFound:       `drill "{value}" could not be found; type: lockstep drills list`,
 	fsm.DrillOpen:           `drill {1} of "{value}" must end first; type: lockstep drills show {1}`,

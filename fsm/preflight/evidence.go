@@ -41,6 +41,11 @@ type Measurement struct {
 
 	// Past is the longest lag in each of the last minutes, the newest last; negative if unknown.
 	Past []time.Duration
+
+	// These are about the whole cluster, so only one of its measurements has them.
+	Groups     []GroupMeasurement
+	Strays     []Stray // at most [fsm.MaxSettled]
+	MoreStrays int     // that the list leaves out
 }
 
 // staleAfter is the age at which a measurement no longer counts. A member measures every two

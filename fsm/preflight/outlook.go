@@ -95,6 +95,7 @@ type Loss struct {
 	SourceLost   bool          // Writes ends at the last contact; a site that is only cut off takes more
 	Unreplicated int           // as in [Volumes]
 	Uncopied     int           // as in [Volumes], but 0 while the target keeps catching up
+	Newer        string        // as in [Copies]
 }
 
 // Loss returns what a forced failover to the site would lose. It counts volumes, so it costs
@@ -103,6 +104,7 @@ func (o Outlook) Loss() (l Loss) {
 	r := o.forced.target()
 	l.Writes, l.At = r.Lacks()
 	l.SourceLost = r.SourceLost
+	l.Newer, _ = o.forced.newer()
 	if !r.stalled() {
 		l.Unreplicated = o.forced.countLeftBehind()
 		return l

@@ -26,6 +26,7 @@ func rules(r Request) (due []rule) {
 		{name: "quorum", find: subject.quorum},
 		{name: "reach", ofTarget: true, find: subject.reach, veto: subject.outOfReach},
 		{name: "replication", ofTarget: true, find: subject.replication},
+		{name: "copies", ofTarget: true, find: subject.copies},
 		{name: "members", find: subject.members},
 		{name: "volumes", ofTarget: true, find: subject.volumes},
 		{name: "attachments", ofTarget: true, find: subject.attachments},

@@ -19,11 +19,11 @@ type Pledge struct {
 func (p Pledge) warns() bool { return len(p.Breaches) > 0 }
 func (Pledge) stake() string { return "" }
 
-// Pledges judges each site of a cluster that is not in use. Of the evidence it needs the time and
+// Pledges judges each site of a cluster that has replicas. Of the evidence it needs the time and
 // the measurements.
 func Pledges(state *fsm.State, cl *fsm.Cluster, e Evidence) (all []Pledge) {
 	for _, st := range state.Standings(cl) {
-		r := e.replicationTo(st.Target)
+		r := e.protection(state, cl, "", st.Target)
 		p := Pledge{Promise: cl.Promise, Standing: st, Cluster: cl.Name, Lag: r.Lag}
 		measured := r.Health != Unmeasured && r.Health != Stale
 		if p.MaxLoss > 0 && measured && (r.Lag > p.MaxLoss || r.Lag < 0 && r.Health == Broken) {
@@ -32,7 +32,7 @@ func Pledges(state *fsm.State, cl *fsm.Cluster, e Evidence) (all []Pledge) {
 		if st.Failed != "" {
 			p.Breaches = append(p.Breaches, fsm.BreachFailed)
 		}
-		if st.OverdueAt != 0 && fsm.TimeOf(e.Now) >= st.OverdueAt && Replicates(state, cl.Name) {
+		if st.OverdueAt != 0 && fsm.TimeOf(e.Now) >= st.OverdueAt && ReplicatesTo(state, cl.Name, st.Target) {
 			p.Breaches = append(p.Breaches, fsm.BreachOverdue)
 		}
 		all = append(all, p)
@@ -41,9 +41,14 @@ func Pledges(state *fsm.State, cl *fsm.Cluster, e Evidence) (all []Pledge) {
 }
 
 // Replicates reports whether a cluster has a volume that a drill could test.
-func Replicates(state *fsm.State, cluster string) bool {
-	for range state.ReplicatedVolumes(cluster) {
-		return true
+func Replicates(state *fsm.State, cluster string) bool { return ReplicatesTo(state, cluster, "") }
+
+// ReplicatesTo is like [Replicates], for a drill of one site.
+func ReplicatesTo(state *fsm.State, cluster, site string) bool {
+	for v := range state.ReplicatedVolumes(cluster) {
+		if v.Site != site {
+			return true
+		}
 	}
 	return false
 }
@@ -64,5 +69,5 @@ func (s subject) promise() Finding {
 			return p
 		}
 	}
-	return Pledge{} // a group returns to the site in use
+	return Pledge{} // an empty group returns to the site in use
 }

@@ -28,6 +28,7 @@ type Replication struct {
 	Health     Health
 	Age        time.Duration // of the measurement
 	SourceLost bool          // no member reaches the site in use
+	Group      Group         // zero unless this is about a group at another site
 }
 
 func (r Replication) warns() bool { return r.Health != Follows || r.Lag < 0 || r.Lag >= LongLag }
@@ -37,16 +38,24 @@ func (s subject) replication() Finding { return s.target() }
 
 func (s subject) target() Replication {
 	cl, _ := s.state.Cluster(s.Cluster)
-	r := s.replicationTo(s.To)
-	r.SourceLost = s.siteInUse(s.state, &cl).State == SiteLost
+	r := s.protection(s.state, &cl, s.Group, s.To)
+	r.SourceLost = r.Group.ID == "" && s.siteInUse(s.state, &cl).State == SiteLost
 	return r
 }
 
 func (e Evidence) replicationTo(target string) Replication {
 	m, measured := e.measurement(target)
+	r := e.judge(m)
+	if !measured {
+		r.Health = Unmeasured
+	}
+	return r
+}
+
+func (e Evidence) judge(m Measurement) Replication {
 	r := Replication{Measurement: m, Health: Follows, Age: e.Now.Sub(m.At)}
 	switch {
-	case !measured, m.Recalled:
+	case m.Recalled:
 		r.Health = Unmeasured
 	case e.stale(m):
 		r.Health = Stale

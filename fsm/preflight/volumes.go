@@ -1,6 +1,7 @@
 package preflight
 
 import (
+	"cmp"
 	"fmt"
 	"iter"
 
@@ -44,12 +45,13 @@ func (s subject) volumes() Finding { return s.countVolumes() }
 func (s subject) countVolumes() Volumes {
 	cl, _ := s.state.Cluster(s.Cluster)
 	target := s.target()
+	from := cmp.Or(target.Group.Site, cl.ActiveBackendID)
 	found := Volumes{Unreplicated: s.countLeftBehind(), TakenAlong: s.takenAlong(&cl), stalled: target.stalled()}
 	for v := range s.state.PromotedVolumes(s.Cluster, s.Group) {
 		switch {
 		case s.missed(&v):
 			found.Missed++
-		case s.Mode == fsm.Forced && v.Site == cl.ActiveBackendID && target.mayLack(&v): // members measure only from that site
+		case s.Mode == fsm.Forced && v.Site == from && target.mayLack(&v):
 			found.Uncopied++
 		default:
 			found.Follow++

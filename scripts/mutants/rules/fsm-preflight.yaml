@@ -21,3 +21,15 @@
   rule: a plan's version changes with what the failover would leave behind
   new: 'facts = fmt.Appendln(facts, c.Name, c.Result)'
   tests: [./api/internal/v1 PlanVersionCovers]
+
+- name: group-elsewhere-not-judged
+  guarantee: trust
+  rule: a group at another site counts for lag and promise
+  new: 'if first && false {'
+  tests: ['./fsm/preflight GroupAtAnotherSite']
+
+- name: newer-site-not-named
+  guarantee: G17
+  rule: the plan names a site with newer data
+  new: 'if ahead && false {'
+  tests: ['./fsm/preflight AgainstTheCopies']

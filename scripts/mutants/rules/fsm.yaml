@@ -362,7 +362,7 @@
 - name: ahead-fails-over
   guarantee: trust
   rule: a cluster whose storage is ahead of the log takes no failover until it is adopted
-  new: 'return cmp.Or(c.check(s, cl), c.checkGroup(s, cl))'
+  new: 'return cmp.Or(c.check(s, cl), c.checkGroup(s, cl), c.checkSuspects(s))'
   tests: ['./fsm StorageIsAhead|StorageAhead']
 
 - name: ahead-claims
@@ -1144,7 +1144,7 @@
 - name: restore-undoes-a-transfer
   guarantee: security
   rule: a restore does not give a transferred volume back
-  new: 'if true {'
+  new: 'if !ok || ok {'
   tests: [./fsm TestTransferIsNotUndone]
 
 - name: writes-during-a-move
@@ -1284,3 +1284,63 @@
   rule: the leader appends no request that has waited on its way
   new: 'if _, expires := s.Expiring(cmd); !expires || m.At != 0 {'
   tests: [./raftnode G20]
+
+- name: source-not-held
+  guarantee: G17
+  rule: an unfinished operation holds what it reads
+  new: 'if slices.Contains(ids, id+"x") && !yield(id, 0) {'
+  tests: ['./fsm HoldsWhatItReads']
+
+- name: earlier-owner-wins
+  guarantee: security
+  rule: the latest owner counts
+  new: 'if !s.has(remembersOwners) {'
+  tests: ['./fsm OwnerOutlives']
+
+- name: forgotten-transfer-undone
+  guarantee: security
+  rule: a second restore does not undo a transfer
+  new: '_ = o'
+  tests: ['./fsm OwnerOutlives']
+
+- name: owner-at-the-storage-ignored
+  guarantee: security
+  rule: the storage corrects the owner in a lost log
+  new: 'continue'
+  tests: ['./fsm OwnerAtTheStorage']
+
+- name: rescue-beside-a-resync
+  guarantee: G17
+  rule: a copy that is being overwritten is not rescued
+  new: 'if false {'
+  tests: ['./fsm RescueHolds']
+
+- name: clean-up-beside-another-drill
+  guarantee: G19
+  rule: the drills of a cluster take turns
+  new: 'if other.ID == "" {'
+  tests: ['./fsm TakesTurns']
+
+- name: tenant-blocks-a-forced-failover
+  guarantee: G5
+  rule: no request of a tenant blocks the forced failover of a group
+  new: 'return false'
+  tests: ['./fsm NoTenantBlocks']
+
+- name: finding-forgotten
+  guarantee: G17
+  rule: the finding of a drill stays with its volume
+  new: 'continue'
+  tests: ['./fsm FindingStays']
+
+- name: drill-outlives-two-failovers
+  guarantee: trust
+  rule: a drill counts only until the next switch
+  new: 'since = 0'
+  tests: ['./fsm BeforeTwoFailovers']
+
+- name: suspect-promoted-by-plan
+  guarantee: G17
+  rule: a planned failover promotes no faulty replica
+  new: 'if true {'
+  tests: ['./fsm FindingStays']

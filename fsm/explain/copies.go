@@ -1,0 +1,62 @@
+package explain
+
+import (
+	"cmp"
+	"fmt"
+	"strconv"
+	"strings"
+
+	"github.com/lockstep-storage/lockstep/fsm"
+	"github.com/lockstep-storage/lockstep/fsm/preflight"
+)
+
+func copies(c preflight.Copies, mode fsm.Mode) Words {
+	var doubts []string
+	switch {
+	case c.Newer == "":
+	case c.NewerBy < 0:
+		doubts = append(doubts, fmt.Sprintf("%[1]s may have newer data, because the target's age is unknown: consider a failover to %[1]s", c.Newer))
+	default:
+		doubts = append(doubts, fmt.Sprintf("%[1]s has data that are %[2]s newer: to keep them in use, fail over to %[1]s", c.Newer, Lag(c.NewerBy)))
+	}
+	if len(c.Suspects) > 0 {
+		doubts = append(doubts, suspects(c, mode))
+	}
+	if c.Strays > 0 {
+		doubts = append(doubts, fmt.Sprintf("someone has switched %s at the storage; to undo that, type: lockstep cluster settle %s", Count(c.Strays, "volume"), c.Cluster))
+	}
+	if !c.Ancestry {
+		doubts = append(doubts, "the storage cannot tell whether a replica is damaged or newer than its source, so replication may overwrite a better copy")
+	}
+	return Words{Value: strconv.Itoa(len(doubts)), Threshold: "0 doubts", Message: cmp.Or(strings.Join(doubts, "; "), "none is known to be faulty, or newer elsewhere")}
+}
+
+func suspects(c preflight.Copies, mode fsm.Mode) string {
+	found := fmt.Sprintf("a drill has found the replica of %s faulty, first %s", Count(len(c.Suspects), "volume"), c.Suspects[0].VolumeID)
+	switch {
+	case mode == fsm.Forced:
+		return found + ": a forced failover may promote it as it is"
+	case c.Ancestry:
+		return found + ": the driver reads all of it, and mends it or refuses"
+	}
+	return found
+}
+
+// Stray says which sites accept writes to a volume that someone has switched.
+func Stray(s preflight.Stray) string {
+	switch {
+	case s.Twice:
+		return fmt.Sprintf("is writable at both %s and %s", s.Site, s.OpenAt)
+	case s.OpenAt == "":
+		return "is not writable at " + s.Site
+	}
+	return fmt.Sprintf("is writable at %s, not at %s", s.OpenAt, s.Site)
+}
+
+// Suspect says what a drill's finding means for a volume that works at a site.
+func Suspect(f fsm.Suspect, site string) string {
+	if f.Site == site {
+		return fmt.Sprintf("a forced failover has promoted its replica at %s, which drill %s had found faulty: check its data", f.Site, f.Drill)
+	}
+	return fmt.Sprintf("drill %s has found its replica at %s faulty, and that has passed no drill since", f.Drill, f.Site)
+}

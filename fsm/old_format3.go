@@ -1,0 +1,17 @@
+package fsm
+
+// oldCloned reports whether a member owes a clone of a volume, in a log without holdsSources. There
+// it keeps only a reimage and a revert away.
+func (s *State) oldCloned(volume string) bool {
+	if s.has(holdsSources) {
+		return false
+	}
+	for op := range values(s.operations) {
+		for _, id := range s.creates(&op) {
+			if v, _ := s.stored(id); v.SourceVolumeID == volume && v.Status == StatusCreating {
+				return true
+			}
+		}
+	}
+	return false
+}

@@ -1,0 +1,91 @@
+package preflight
+
+import (
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/lockstep-storage/lockstep/fsm"
+)
+
+// Stray is a volume that someone has switched at the storage.
+type Stray struct {
+	VolumeID string
+	Site     string // where it should be open
+	OpenAt   string // the other site that accepts writes to it, if any
+	Twice    bool   // its own site does, too
+}
+
+// Strays returns the strays that a member has last seen, and their number, which may be greater. It
+// leaves out those that a failover has moved since.
+func (e Evidence) Strays(state *fsm.State) (named []Stray, count int) {
+	for _, m := range e.Measured {
+		for _, stray := range m.Strays {
+			if v, _ := state.Volume(stray.VolumeID); v.Site == stray.Site {
+				named = append(named, stray)
+			}
+		}
+		if len(named) > 0 {
+			return named, len(named) + m.MoreStrays
+		}
+	}
+	return nil, 0
+}
+
+// Copies tells what speaks against the copies at the target.
+type Copies struct {
+	Cluster  string
+	Newer    string        // a third site with newer data, if a forced failover would pass one over
+	NewerBy  time.Duration // negative if the target's lag is unknown
+	Suspects []fsm.Suspect
+	Strays   int
+	Ancestry bool // the driver can tell whether a replica equals or precedes its source
+}
+
+func (c Copies) warns() bool {
+	return c.Newer != "" || len(c.Suspects) > 0 || c.Strays > 0 || !c.Ancestry
+}
+func (c Copies) stake() string { return fmt.Sprint(c.Newer, len(c.Suspects), c.Strays) }
+
+func (s subject) copies() Finding {
+	can, _ := s.state.Abilities(s.Cluster)
+	c := Copies{Cluster: s.Cluster, Suspects: slices.Collect(s.state.Suspects(s.Cluster, s.Group, s.To)), Ancestry: can.Ancestry}
+	c.Newer, c.NewerBy = s.newer()
+	_, c.Strays = s.Strays(s.state)
+	return c
+}
+
+// leastLead is how much newer a site must be. Replication reaches no two sites at one instant.
+const leastLead = 2 * time.Second
+
+// newer returns the site that is furthest ahead of the target. While the target keeps catching up,
+// the sites only take turns at being ahead.
+func (s subject) newer() (site string, by time.Duration) {
+	target := s.target()
+	if s.Mode != fsm.Forced || !target.SourceLost && !target.stalled() && target.Lag < LongLag {
+		return "", 0
+	}
+	var least time.Duration
+	for _, id := range sitesOf(s.state, s.Cluster) {
+		other := s
+		other.To = id
+		lag := other.target().age()
+		ahead := lag >= 0 && (target.age() < 0 || target.age()-lag >= leastLead)
+		if id != s.From && ahead && (site == "" || lag < least) { //mutant:newer-site-not-named
+			site, least = id, lag
+		}
+	}
+	if site == "" {
+		return "", 0
+	}
+	return site, target.age() - least
+}
+
+// age returns how old the data of a site were when it was measured, or a negative span. For a site
+// that does not tell, it counts from the last contact.
+func (r Replication) age() time.Duration {
+	if r.Lag < 0 && r.Contact.LagKnown && !r.Recalled {
+		return r.At.Sub(r.Contact.At.Time()) + time.Duration(r.Contact.LagMS)*time.Millisecond
+	}
+	return r.Lag
+}

@@ -1,0 +1,71 @@
+package fsm
+
+import "slices"
+
+// keepOwners gives each record to the last owner that either state knows of. It notes the owners of
+// the records that the backup lacks, because a later restore may bring them back.
+func (r *restoration) keepOwners(from *State) {
+	r.now.volumes.Scan(func(id string, is *record) bool {
+		if _, saved := r.volumes.Get(id); !saved {
+			r.learnOwner(Owner{ID: id, ProjectID: is.project, UserID: is.unpack().UserID})
+		}
+		return true
+	})
+	for is := range values(r.now.snapshots) {
+		if _, saved := r.snapshots.Get(is.ID); !saved {
+			r.learnOwner(Owner{ID: is.ID, ProjectID: is.ProjectID, UserID: is.UserID})
+		}
+	}
+	for saved := range values(from.owners) {
+		if saved.Since != 0 {
+			r.learnOwner(saved)
+		}
+	}
+	for o := range values(r.owners) {
+		r.enforceOwner(o, r.m) //mutant:forgotten-transfer-undone
+	}
+}
+
+// enforceOwner corrects a record that has an earlier owner, and ends what that one has asked for.
+// A copy that was repeated now would have the data of the later owner.
+func (s *State) enforceOwner(o Owner, m Meta) {
+	to := owner{o.ProjectID, o.UserID}
+	if sn, ok := s.snapshots.Get(o.ID); ok && sn.ProjectID != o.ProjectID {
+		s.giveSnapshot(o.ID, to, m)
+	}
+	if v, ok := s.volumes.Get(o.ID); !ok || v.project == o.ProjectID {
+		return
+	}
+	for _, op := range slices.Collect(values(s.operations)) {
+		if op.VolumeID == o.ID || slices.Contains(s.reads(&op), o.ID) {
+			s.abandonOperation(&op, m)
+		}
+	}
+	if offer, ok := s.transferOf.Get(o.ID); ok {
+		_ = DeleteTransfer{ID: offer.ID}.apply(s, m) // it exists
+	}
+	s.takeAway(o.ID, to, "", m)
+}
+
+// keepTransfers replaces the transfers of the backup by the present ones, so that no key comes
+// back that was used or withdrawn. Snapshots keep their present owners too.
+func (r *restoration) keepTransfers() {
+	for _, saved := range slices.Collect(values(r.transfers)) {
+		r.dropTransfer(saved.VolumeID)
+		if _, exists := r.now.volumes.Get(saved.VolumeID); !exists { // the others have their present status
+			v, _ := r.stored(saved.VolumeID)
+			v.Status = StatusAvailable
+			r.putVolume(&v, r.m)
+		}
+	}
+	for t := range values(r.now.transfers) {
+		if v, _ := r.stored(t.VolumeID); v.Status == StatusAwaitingTransfer {
+			r.putTransfer(&t)
+		}
+	}
+	for is := range values(r.now.snapshots) {
+		if sn, ok := r.snapshots.Get(is.ID); ok && sn.ProjectID != is.ProjectID {
+			r.giveSnapshot(is.ID, owner{is.ProjectID, is.UserID}, r.m)
+		}
+	}
+}

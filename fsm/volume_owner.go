@@ -1,0 +1,82 @@
+package fsm
+
+// Owner says who has got a volume or a snapshot last. It outlives that record and every restore,
+// because an old backup may bring the record back while some site still has the data.
+type Owner struct {
+	ID        string `cbor:"1,keyasint,omitempty"` // of the volume or snapshot
+	ProjectID string `cbor:"2,keyasint,omitempty"`
+	UserID    string `cbor:"3,keyasint,omitempty"`
+	Since     Time   `cbor:"4,keyasint,omitempty"` // grows with each transfer; 0 if only a restore has noted the owner
+}
+
+type ownerTable struct {
+	owners tree[string, *Owner]
+}
+
+func (t *ownerTable) copyFrom(s *State) { t.owners = copyOf(s.owners) }
+
+func (t *ownerTable) sections(*State) []section {
+	return []section{sectionOf(37, t.owners, func(o *Owner) { t.owners.Set(o.ID, o) })}
+}
+
+// Owner returns the last owner of a volume or a snapshot that was transferred, or that a restore
+// has forgotten.
+func (s *State) Owner(id string) (Owner, bool) { return deref(s.owners.Get(id)) }
+
+// learnOwner records an owner, unless the state knows a later one. It reports whether it has.
+func (s *State) learnOwner(o Owner) bool {
+	if known, ok := s.Owner(o.ID); ok && known.Since >= o.Since || !s.has(remembersOwners) { //mutant:earlier-owner-wins
+		return false
+	}
+	s.owners.Set(o.ID, &o)
+	return true
+}
+
+// changeHands records a transfer. It is the latest one, whatever the leader's clock says.
+func (s *State) changeHands(id string, to owner, m Meta) {
+	last, _ := s.Owner(id)
+	s.learnOwner(Owner{ID: id, ProjectID: to.project, UserID: to.user, Since: max(m.At, last.Since+1)})
+}
+
+// tellOwner has the storage keep a volume's new owner. Only the storage knows it once all nodes are lost.
+func (s *State) tellOwner(v *Volume, m Meta) {
+	if can, _ := s.Abilities(v.clusterName()); can.Owners {
+		s.owe(&Operation{Kind: OpRecordOwner, VolumeID: v.ID, Cluster: v.clusterName(), Host: s.ownerFor(v, "")}, m)
+	}
+}
+
+// takeAway gives a restored volume to its later owner. That project may have written to it, so
+// the earlier one keeps no way to it. The volume leaves any group but the given one.
+func (s *State) takeAway(id string, to owner, group string, m Meta) {
+	v, ok := s.stored(id)
+	if !ok || v.ProjectID == to.project { //mutant:restore-undoes-a-transfer
+		return
+	}
+	s.giveVolume(&v, to)
+	s.dropAttachments(id)
+	s.followAttachments(&v)
+	if v.GroupID != group {
+		s.volumesOfGroup.Delete(childKey(v.GroupID, id))
+		v.GroupID = ""
+	}
+	s.putVolume(&v, m)
+}
+
+type owner struct{ project, user string }
+
+// giveVolume gives a volume another owner, and moves its usage there. The caller stores the volume.
+func (s *State) giveVolume(v *Volume, to owner) {
+	u := Usage{Volumes: 1, Gigabytes: v.Size}
+	s.use(v.ProjectID, v.VolumeType, u.negative())
+	s.use(to.project, v.VolumeType, u)
+	v.ProjectID, v.UserID = intern(to.project), intern(to.user)
+}
+
+func (s *State) giveSnapshot(id string, to owner, m Meta) {
+	sn, _ := deref(s.snapshots.Get(id))
+	u := Usage{Snapshots: 1, Gigabytes: sn.Size}
+	s.use(sn.ProjectID, s.typeOf(&sn), u.negative())
+	s.use(to.project, s.typeOf(&sn), u)
+	sn.ProjectID, sn.UserID = intern(to.project), intern(to.user)
+	s.putSnapshot(&sn, m)
+}

@@ -1,0 +1,42 @@
+package fsm
+
+import "cmp"
+
+// LostCopy names data that only a site has which a failover has left.
+type LostCopy struct {
+	Site      string `cbor:"1,keyasint,omitempty"`
+	Reference string `cbor:"2,keyasint,omitempty"` // the driver's name for them
+}
+
+// RescueVolume requests a new volume with the content of a lost copy. The site keeps that copy until
+// the volume has it. Data come first, so neither a full quota nor a disabled cluster prevents it.
+type RescueVolume struct {
+	Volume Volume   `cbor:"1,keyasint"` // with its Cluster, or the host of a standalone service there
+	From   LostCopy `cbor:"2,keyasint"`
+}
+
+func (c RescueVolume) apply(s *State, m Meta) (err error) {
+	v := c.Volume
+	v.Reference, v.SnapshotID, v.SourceVolumeID, v.GroupID = "", "", "", ""
+	v.Host = s.ownerFor(&v, "")
+	if err := cmp.Or(v.checkNew(), checkName("backend_id", c.From.Site), s.screenType(&v), s.placeVolume(&v, m)); err != nil {
+		return err
+	}
+	if s.givenUp(v.clusterName(), c.From.Site) { //mutant:rescue-beside-a-resync
+		return refuseField(ErrConflict, LostWritesGivenUp, "backend_id", c.From.Site, v.clusterName())
+	}
+	if v.ImageMetadata, err = setProperties(nil, c.Volume.ImageMetadata); err != nil {
+		return err
+	}
+	s.addVolume(&v)
+	s.owe(&Operation{Kind: OpCreateVolume, VolumeID: v.ID, Host: v.Host, Cluster: v.clusterName(), Lost: c.From}, m)
+	return nil
+}
+
+// refuseRescuing returns an error while a new volume needs what only a site has.
+func (s *State) refuseRescuing(cluster, site string) error {
+	if s.refuseHeld("", childKey(cluster, site)) != nil {
+		return refuseField(ErrConflict, RescueUnderWay, "backend_id", site, cluster)
+	}
+	return nil
+}
