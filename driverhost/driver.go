@@ -168,6 +168,7 @@ type Capabilities struct {
 	Ancestry        bool // replication overwrites only a known ancestor of its source, and a planned failover promotes only what is known to equal it
 	Settle          bool // [Settler]
 	Rescue          bool // [Rescuer]
+	Owners          bool // [OwnerKeeper]
 }
 
 // SiteReader reports every configured site of a backend, ordered by backend id. It only

@@ -59,3 +59,25 @@ type RescueRequest struct {
 	BackendID string // the site of the copy
 	Reference string
 }
+
+// OwnerKeeper is a driver with the capability Owners. It must be a [Finder], too.
+type OwnerKeeper interface {
+	// RecordOwner keeps the owner of a transferred volume at the storage, unless that has a later
+	// one. Find returns it, also after a failover, but not for a copy of the volume. So a state
+	// backup from before the transfer cannot give the data back. It succeeds if the volume is gone.
+	RecordOwner(ctx context.Context, req OwnerRequest) error
+}
+
+// Owner is the project and the user that have accepted a volume.
+type Owner struct {
+	ProjectID string `json:"project_id"`
+	UserID    string `json:"user_id"`
+	Since     int64  `json:"since"` // greater than 0, and grows with each transfer
+}
+
+// OwnerRequest are the parameters for recording an owner.
+type OwnerRequest struct {
+	Token  Token
+	Volume Volume
+	Owner  Owner
+}

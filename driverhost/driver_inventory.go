@@ -35,6 +35,7 @@ type FoundVolume struct {
 	Closed     bool   // only a failover to Site makes it writable
 	SizeGiB    int64  // 0 if unknown
 	Replicated *bool  // nil if unknown
+	Owner      Owner  // zero unless an [OwnerKeeper] has recorded one
 }
 
 // FoundSnapshot says whether the site of a snapshot's volume has the snapshot.

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 
 	"github.com/google/uuid"
 
@@ -105,6 +106,11 @@ func (w *worker) claim(ctx context.Context, driver Driver, task fsm.Task) (claim
 func (d describer) moving(cluster, group, target string) (volumes, others []Volume, groups []GroupMove) {
 	volumes, others = divide(d.State, cluster, group, target)
 	d.complete(volumes)
+	for f := range d.Suspects(cluster, group, target) {
+		if i, ok := slices.BinarySearchFunc(volumes, f.VolumeID, func(v Volume, id string) int { return strings.Compare(v.ID, id) }); ok {
+			volumes[i].Suspect = true
+		}
+	}
 	for m := range d.Moves(cluster, group) {
 		groups = append(groups, GroupMove{ID: m.ID, From: m.From, Target: target, Group: d.group(m.ID)})
 	}

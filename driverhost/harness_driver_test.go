@@ -27,6 +27,7 @@ type driver struct {
 	most    int    // maximum number of concurrent calls so far
 	flying  int
 	sites   []driverhost.SiteReport
+	strays  []driverhost.Stray
 	left    []uint64           // volumes left after each further call to resync
 	lists   []string           // the volumes in each promotion and resync
 	tokens  []driverhost.Token // tokens of the promotions
@@ -137,12 +138,12 @@ func (d *driver) Sites(context.Context) ([]driverhost.SiteReport, error) {
 
 func (d *driver) Stats(ctx context.Context) (driverhost.Stats, error) {
 	d.mu.Lock()
-	stats := d.answer["stats"]
+	stats, strays := d.answer["stats"], d.strays
 	d.mu.Unlock()
 	if stats != nil {
 		return driverhost.Stats{}, stats(ctx)
 	}
-	return driverhost.Stats{At: time.Now(), TotalCapacityGiB: 7, Targets: []driverhost.TargetStats{{BackendID: "site-b", Healthy: true, Lag: time.Second}}}, nil
+	return driverhost.Stats{At: time.Now(), TotalCapacityGiB: 7, Strays: strays, Targets: []driverhost.TargetStats{{BackendID: "site-b", Healthy: true, Lag: time.Second}}}, nil
 }
 
 func (d *driver) Close() error { return d.call(context.Background(), "close", "") }

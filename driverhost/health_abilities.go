@@ -23,6 +23,9 @@ func (w *worker) noteAbilities(driver Driver, stats *Stats, problem error) {
 		now.Zones = append(now.Zones, fsm.KeyValue{Key: site, Value: w.svc.Zones[site]})
 	}
 	w.state.View(func(s *fsm.State) {
+		if s.Supports(fsm.ReportAbilities{Abilities: fsm.Abilities{Ancestry: true}}) == nil {
+			now.Ancestry, now.Owners = can.Ancestry, can.Owners
+		}
 		if svc, _ := s.Service(w.svc.Host); problem != nil && svc.Abilities != nil {
 			now.Capabilities = svc.Abilities.Capabilities
 		}

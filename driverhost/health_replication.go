@@ -1,6 +1,7 @@
 package driverhost
 
 import (
+	"cmp"
 	"slices"
 	"time"
 
@@ -23,6 +24,10 @@ type Replication struct {
 	// Past is the longest lag in each of the last minutes, up to an hour, the newest last. It
 	// is negative for a minute in which the lag was unknown.
 	Past []time.Duration
+
+	// Groups and Switched are about the whole backend, so only its first target has them.
+	Groups   []TargetStats
+	Switched []Switched
 }
 
 // Replication returns the last measurements by this node's service in a cluster. It is
@@ -40,10 +45,16 @@ func (h *Host) Replication(cluster string) []Replication {
 	all := make([]Replication, len(w.stats.Targets))
 	for i, target := range w.stats.Targets {
 		lost := slices.ContainsFunc(w.sites, func(r SiteReport) bool { return r.BackendID == target.BackendID && r.Identity == "" })
+		if len(w.switched) > 0 {
+			target.Healthy, target.Unknown, target.Error = false, false, cmp.Or(target.Error, "volumes were switched at the storage")
+		}
 		all[i] = Replication{TargetStats: target, Host: w.svc.Host, At: w.stats.At, Reachable: !lost, Contact: w.contactOf(target), SourceAnswers: w.sourceAnswers()}
 		if past := w.past[target.BackendID]; past != nil {
 			all[i].Past = slices.Clone(past.most)
 		}
+	}
+	if len(all) > 0 {
+		all[0].Groups, all[0].Switched = w.stats.Groups, w.switched
 	}
 	return all
 }

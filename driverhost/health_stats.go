@@ -78,14 +78,18 @@ func (w *worker) measureOnce(ctx context.Context, driver Driver) error {
 // the active site.
 func (w *worker) noteStats(stats *Stats, told uint64, problem error) {
 	var contact *keptContact
-	w.state.View(func(s *fsm.State) { contact = w.contactIn(s, stats) })
+	var switched []Switched
+	w.state.View(func(s *fsm.State) { contact, switched = w.contactIn(s, stats), w.switchedOf(s, stats.Strays, told) })
 	if problem == nil && told != contact.Token.Epoch {
 		contact.Token = Token{} // the driver may have measured a site that the cluster has left
 	}
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	w.noteContact(contact, stats, problem)
-	w.down = problem != nil
+	if len(switched) > 0 && len(w.switched) == 0 {
+		w.logger.Error("volumes were switched at the storage", "volumes", len(switched), "first", switched[0].VolumeID)
+	}
+	w.down, w.switched = problem != nil, switched
 	switch {
 	case problem == nil || len(stats.Targets) > 0:
 		w.stats = stats
@@ -134,7 +138,7 @@ func (w *worker) lastStats() (Stats, bool) {
 func (w *worker) forgetStats() {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	w.stats, w.contact, w.restored, w.sites = nil, nil, nil, nil
+	w.stats, w.contact, w.restored, w.sites, w.switched = nil, nil, nil, nil, nil
 	clear(w.past)
 }
 

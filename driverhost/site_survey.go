@@ -207,6 +207,9 @@ func (w *worker) reportFound(ctx context.Context, req FindRequest, found FindRes
 		all.Volumes = append(all.Volumes, fsm.VolumeFound{
 			ID: v.ID, Site: v.Site, Closed: v.Closed, Size: v.SizeGiB, Replicated: v.Replicated, VolumeUpdate: update,
 		})
+		if o := v.Owner; o.Since > 0 && w.supports(fsm.ReportFound{Owners: []fsm.Owner{{}}}) {
+			all.Owners = append(all.Owners, fsm.Owner{ID: v.ID, ProjectID: label(o.ProjectID), UserID: label(o.UserID), Since: fsm.Time(o.Since)})
+		}
 	}
 	sites := make(map[string]string, len(req.Snapshots))
 	for _, sn := range req.Snapshots {
@@ -220,6 +223,7 @@ func (w *worker) reportFound(ctx context.Context, req FindRequest, found FindRes
 	news := w.cfg.State.Applied().News(all)
 	return errors.Join(
 		reportChunks(ctx, w, news.Groups, func(part []fsm.GroupFound) fsm.Command { c := report; c.Groups = part; return c }),
+		reportChunks(ctx, w, news.Owners, func(part []fsm.Owner) fsm.Command { c := report; c.Owners = part; return c }),
 		reportChunks(ctx, w, news.Volumes, func(part []fsm.VolumeFound) fsm.Command { c := report; c.Volumes = part; return c }),
 		reportChunks(ctx, w, news.Snapshots, func(part []fsm.SnapshotFound) fsm.Command { c := report; c.Snapshots = part; return c }),
 	)

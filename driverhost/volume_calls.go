@@ -50,7 +50,7 @@ func callVolume(ctx context.Context, driver Driver, s describer, op fsm.Operatio
 	volume := VolumeRequest{Token: token, Volume: s.volume(v)}
 	switch op.Kind {
 	case fsm.OpCreateVolume:
-		did.VolumeUpdate, err = createVolume(ctx, driver, s, &v, volume)
+		did.VolumeUpdate, err = createVolume(ctx, driver, s, op, volume)
 		return did, err
 	case fsm.OpDeleteVolume:
 		return did, deleteVolume(ctx, driver, s.snapshots(op.Snapshots), volume)
@@ -73,6 +73,10 @@ func callVolume(ctx context.Context, driver Driver, s describer, op fsm.Operatio
 		return did, err
 	case fsm.OpManageSnapshot, fsm.OpUnmanageSnapshot:
 		return adoptSnapshot(ctx, driver, s, op, token)
+	case fsm.OpSettleVolume:
+		return did, settle(ctx, driver, volume)
+	case fsm.OpRecordOwner:
+		return did, recordOwner(ctx, driver, s, volume)
 	case fsm.OpReimageVolume, fsm.OpUploadVolume: // see imageCopy
 	case fsm.OpCreateGroup, fsm.OpUpdateGroup, fsm.OpReplicateGroup, fsm.OpDeleteGroup, fsm.OpCreateGroupSnapshot, fsm.OpDeleteGroupSnapshot: // not of a volume
 	}
@@ -80,19 +84,26 @@ func callVolume(ctx context.Context, driver Driver, s describer, op fsm.Operatio
 }
 
 // createVolume creates an empty volume or a copy.
-func createVolume(ctx context.Context, driver Driver, s describer, v *fsm.Volume, req VolumeRequest) (VolumeUpdate, error) {
-	from := CopyRequest{Token: req.Token, Volume: req.Volume}
+func createVolume(ctx context.Context, driver Driver, s describer, op fsm.Operation, req VolumeRequest) (VolumeUpdate, error) {
+	v, _ := s.Volume(op.VolumeID)
+	from, source := CopyRequest{Token: req.Token, Volume: req.Volume}, v.SourceVolumeID
 	switch {
+	case op.Lost.Site != "":
+		return rescue(ctx, driver, RescueRequest{Token: req.Token, Volume: req.Volume, BackendID: op.Lost.Site, Reference: op.Lost.Reference})
 	case v.SnapshotID != "":
 		from.Snapshot = new(s.snapshot(v.SnapshotID))
-	case v.SourceVolumeID != "":
-		source, _ := s.Volume(v.SourceVolumeID)
-		from.Source = new(s.volume(source))
+		source = from.Snapshot.Volume.ID
+	case source != "":
+		original, _ := s.Volume(source)
+		from.Source = new(s.volume(original))
 	default:
 		return driver.CreateVolume(ctx, req)
 	}
 	if !driver.Capabilities().Copy {
 		return VolumeUpdate{}, errors.New("the driver cannot copy volumes")
+	}
+	if err := s.inReach(source); err != nil {
+		return VolumeUpdate{}, err
 	}
 	return driver.CreateVolumeFrom(ctx, from)
 }
@@ -142,4 +153,30 @@ func deleteSnapshots(ctx context.Context, driver Driver, snapshots []Snapshot, t
 		}
 	}
 	return nil
+}
+
+// offered returns the calls of a capability, if the driver declares it.
+func offered[T any](driver Driver, declared bool, capability string) (T, error) { //nolint:revive // declared is data
+	calls, ok := driver.(T)
+	if !ok || !declared {
+		return calls, fmt.Errorf("the driver lacks the capability %s: use the storage's own tools", capability)
+	}
+	return calls, nil
+}
+
+func settle(ctx context.Context, driver Driver, req VolumeRequest) error {
+	settler, err := offered[Settler](driver, driver.Capabilities().Settle, "settle")
+	if err != nil {
+		return err
+	}
+	return settler.SettleVolume(ctx, req)
+}
+
+func recordOwner(ctx context.Context, driver Driver, s describer, req VolumeRequest) error {
+	keeper, err := offered[OwnerKeeper](driver, driver.Capabilities().Owners, "owners")
+	if _, exists := s.Volume(req.Volume.ID); err != nil || !exists {
+		return err
+	}
+	o, _ := s.Owner(req.Volume.ID)
+	return keeper.RecordOwner(ctx, OwnerRequest{Token: req.Token, Volume: req.Volume, Owner: Owner{ProjectID: o.ProjectID, UserID: o.UserID, Since: int64(o.Since)}})
 }

@@ -50,6 +50,9 @@ func (h *Host) Connect(ctx context.Context, cluster string, c Connection) (info 
 }
 
 func (w *worker) connect(ctx context.Context, driver Driver, token Token, c Connection) (json.RawMessage, error) {
+	if err := w.refuseSwitched(c.VolumeID); err != nil && !c.Ends {
+		return nil, err
+	}
 	if info, ok := w.exported(ctx, c); ok {
 		return info, nil
 	}

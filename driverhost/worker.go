@@ -30,6 +30,7 @@ type worker struct {
 	down      bool                // stats came with an error
 	past      map[string]*pastLag // by target
 	sites     []SiteReport        // the sites as last read, together with stats
+	switched  []Switched          // of the last measurement
 	outdated  bool                // the active site has failed since sites was read
 	ahead     lastLogged          // why the storage is ahead of the log
 	lost      map[uint64]int      // by operation: number of driver processes that ended during its calls

@@ -53,3 +53,27 @@ func (s *server) RescueVolume(ctx context.Context, req *driverpb.RescueRequest) 
 	})
 	return &driverpb.VolumeResponse{Failure: failureOf(err), Update: updateToWire(update)}, nil
 }
+
+// RecordOwner implements [driverhost.OwnerKeeper].
+func (r *remote) RecordOwner(ctx context.Context, req driverhost.OwnerRequest) error {
+	_, err := r.driver.RecordOwner(ctx, &driverpb.OwnerRequest{Call: callWith(req.Token), Volume: volumeToWire(req.Volume), Owner: ownerToWire(req.Owner)})
+	return err
+}
+
+// RecordOwner implements [driverpb.CopiesServer].
+func (s *server) RecordOwner(ctx context.Context, req *driverpb.OwnerRequest) (*driverpb.Done, error) {
+	return optionalDone(ctx, s.driver, driverhost.OwnerKeeper.RecordOwner, driverhost.OwnerRequest{
+		Token: tokenIn(req), Volume: volumeOf(req.GetVolume()), Owner: ownerOf(req.GetOwner()),
+	})
+}
+
+func ownerToWire(o driverhost.Owner) *driverpb.Owner {
+	if o.Since == 0 {
+		return nil
+	}
+	return &driverpb.Owner{ProjectId: utf8Of(o.ProjectID), UserId: utf8Of(o.UserID), Since: o.Since}
+}
+
+func ownerOf(o *driverpb.Owner) driverhost.Owner {
+	return driverhost.Owner{ProjectID: o.GetProjectId(), UserID: o.GetUserId(), Since: o.GetSince()}
+}

@@ -25,6 +25,7 @@ func (r *remote) Find(ctx context.Context, req driverhost.FindRequest) (driverho
 		Volumes: each(out.GetVolumes(), func(v *driverpb.FoundVolume) driverhost.FoundVolume {
 			return driverhost.FoundVolume{
 				ID: v.GetId(), Site: v.GetSite(), Closed: v.GetClosed(), SizeGiB: v.GetSizeGib(), Replicated: v.Replicated, VolumeUpdate: updateOf(v.GetUpdate()),
+				Owner: ownerOf(v.GetOwner()),
 			}
 		}),
 		Snapshots: each(out.GetSnapshots(), func(sn *driverpb.FoundSnapshot) driverhost.FoundSnapshot {
@@ -44,6 +45,7 @@ func (s *server) Find(ctx context.Context, req *driverpb.FindRequest) (*driverpb
 		Volumes: each(found.Volumes, func(v driverhost.FoundVolume) *driverpb.FoundVolume {
 			return &driverpb.FoundVolume{
 				Id: utf8Of(v.ID), Site: utf8Of(v.Site), Closed: v.Closed, SizeGib: v.SizeGiB, Replicated: v.Replicated, Update: updateToWire(v.VolumeUpdate),
+				Owner: ownerToWire(v.Owner),
 			}
 		}),
 		Snapshots: each(found.Snapshots, func(sn driverhost.FoundSnapshot) *driverpb.FoundSnapshot {

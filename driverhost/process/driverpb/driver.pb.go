@@ -1653,6 +1653,126 @@ func (x *ConnectDrillResponse) GetConnections() [][]byte {
 	return nil
 }
 
+type Owner struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	ProjectId     string                 `protobuf:"bytes,1,opt,name=project_id,json=projectId,proto3" json:"project_id,omitempty"`
+	UserId        string                 `protobuf:"bytes,2,opt,name=user_id,json=userId,proto3" json:"user_id,omitempty"`
+	Since         int64                  `protobuf:"varint,3,opt,name=since,proto3" json:"since,omitempty"` // greater than 0, and grows with each transfer
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Owner) Reset() {
+	*x = Owner{}
+	mi := &file_driver_proto_msgTypes[20]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Owner) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Owner) ProtoMessage() {}
+
+func (x *Owner) ProtoReflect() protoreflect.Message {
+	mi := &file_driver_proto_msgTypes[20]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Owner.ProtoReflect.Descriptor instead.
+func (*Owner) Descriptor() ([]byte, []int) {
+	return file_driver_proto_rawDescGZIP(), []int{20}
+}
+
+func (x *Owner) GetProjectId() string {
+	if x != nil {
+		return x.ProjectId
+	}
+	return ""
+}
+
+func (x *Owner) GetUserId() string {
+	if x != nil {
+		return x.UserId
+	}
+	return ""
+}
+
+func (x *Owner) GetSince() int64 {
+	if x != nil {
+		return x.Since
+	}
+	return 0
+}
+
+type OwnerRequest struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Call          *Call                  `protobuf:"bytes,1,opt,name=call,proto3" json:"call,omitempty"`
+	Volume        *Volume                `protobuf:"bytes,2,opt,name=volume,proto3" json:"volume,omitempty"`
+	Owner         *Owner                 `protobuf:"bytes,3,opt,name=owner,proto3" json:"owner,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *OwnerRequest) Reset() {
+	*x = OwnerRequest{}
+	mi := &file_driver_proto_msgTypes[21]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *OwnerRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*OwnerRequest) ProtoMessage() {}
+
+func (x *OwnerRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_driver_proto_msgTypes[21]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use OwnerRequest.ProtoReflect.Descriptor instead.
+func (*OwnerRequest) Descriptor() ([]byte, []int) {
+	return file_driver_proto_rawDescGZIP(), []int{21}
+}
+
+func (x *OwnerRequest) GetCall() *Call {
+	if x != nil {
+		return x.Call
+	}
+	return nil
+}
+
+func (x *OwnerRequest) GetVolume() *Volume {
+	if x != nil {
+		return x.Volume
+	}
+	return nil
+}
+
+func (x *OwnerRequest) GetOwner() *Owner {
+	if x != nil {
+		return x.Owner
+	}
+	return nil
+}
+
 // Stray is a replicated volume that the storage has open elsewhere than the driver was told, or
 // nowhere. The agent ignores one that it does not know, or that a failover has left behind.
 type Stray struct {
@@ -1666,7 +1786,7 @@ type Stray struct {
 
 func (x *Stray) Reset() {
 	*x = Stray{}
-	mi := &file_driver_proto_msgTypes[20]
+	mi := &file_driver_proto_msgTypes[22]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1678,7 +1798,7 @@ func (x *Stray) String() string {
 func (*Stray) ProtoMessage() {}
 
 func (x *Stray) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[20]
+	mi := &file_driver_proto_msgTypes[22]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1691,7 +1811,7 @@ func (x *Stray) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Stray.ProtoReflect.Descriptor instead.
 func (*Stray) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{20}
+	return file_driver_proto_rawDescGZIP(), []int{22}
 }
 
 func (x *Stray) GetStorageId() string {
@@ -1728,7 +1848,7 @@ type LostWritesRequest struct {
 
 func (x *LostWritesRequest) Reset() {
 	*x = LostWritesRequest{}
-	mi := &file_driver_proto_msgTypes[21]
+	mi := &file_driver_proto_msgTypes[23]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1740,7 +1860,7 @@ func (x *LostWritesRequest) String() string {
 func (*LostWritesRequest) ProtoMessage() {}
 
 func (x *LostWritesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[21]
+	mi := &file_driver_proto_msgTypes[23]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1753,7 +1873,7 @@ func (x *LostWritesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LostWritesRequest.ProtoReflect.Descriptor instead.
 func (*LostWritesRequest) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{21}
+	return file_driver_proto_rawDescGZIP(), []int{23}
 }
 
 func (x *LostWritesRequest) GetCall() *Call {
@@ -1794,7 +1914,7 @@ type LostWritesResponse struct {
 
 func (x *LostWritesResponse) Reset() {
 	*x = LostWritesResponse{}
-	mi := &file_driver_proto_msgTypes[22]
+	mi := &file_driver_proto_msgTypes[24]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1806,7 +1926,7 @@ func (x *LostWritesResponse) String() string {
 func (*LostWritesResponse) ProtoMessage() {}
 
 func (x *LostWritesResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[22]
+	mi := &file_driver_proto_msgTypes[24]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1819,7 +1939,7 @@ func (x *LostWritesResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LostWritesResponse.ProtoReflect.Descriptor instead.
 func (*LostWritesResponse) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{22}
+	return file_driver_proto_rawDescGZIP(), []int{24}
 }
 
 func (x *LostWritesResponse) GetFailure() *Failure {
@@ -1849,7 +1969,7 @@ type LostCopy struct {
 
 func (x *LostCopy) Reset() {
 	*x = LostCopy{}
-	mi := &file_driver_proto_msgTypes[23]
+	mi := &file_driver_proto_msgTypes[25]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1861,7 +1981,7 @@ func (x *LostCopy) String() string {
 func (*LostCopy) ProtoMessage() {}
 
 func (x *LostCopy) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[23]
+	mi := &file_driver_proto_msgTypes[25]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1874,7 +1994,7 @@ func (x *LostCopy) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LostCopy.ProtoReflect.Descriptor instead.
 func (*LostCopy) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{23}
+	return file_driver_proto_rawDescGZIP(), []int{25}
 }
 
 func (x *LostCopy) GetReference() string {
@@ -1917,7 +2037,7 @@ type RescueRequest struct {
 
 func (x *RescueRequest) Reset() {
 	*x = RescueRequest{}
-	mi := &file_driver_proto_msgTypes[24]
+	mi := &file_driver_proto_msgTypes[26]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1929,7 +2049,7 @@ func (x *RescueRequest) String() string {
 func (*RescueRequest) ProtoMessage() {}
 
 func (x *RescueRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[24]
+	mi := &file_driver_proto_msgTypes[26]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1942,7 +2062,7 @@ func (x *RescueRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RescueRequest.ProtoReflect.Descriptor instead.
 func (*RescueRequest) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{24}
+	return file_driver_proto_rawDescGZIP(), []int{26}
 }
 
 func (x *RescueRequest) GetCall() *Call {
@@ -2009,13 +2129,14 @@ type Capabilities struct {
 	Ancestry        bool `protobuf:"varint,28,opt,name=ancestry,proto3" json:"ancestry,omitempty"`                                      // replication overwrites only a known ancestor of its source, and a planned failover promotes only what is known to equal it
 	Settle          bool `protobuf:"varint,29,opt,name=settle,proto3" json:"settle,omitempty"`                                          // SettleVolume; Stats reports a stray within 45 seconds, and InitializeConnection refuses a copy that accepts no writes
 	Rescue          bool `protobuf:"varint,30,opt,name=rescue,proto3" json:"rescue,omitempty"`                                          // LostWrites and RescueVolume
+	Owners          bool `protobuf:"varint,31,opt,name=owners,proto3" json:"owners,omitempty"`                                          // RecordOwner; needs find
 	unknownFields   protoimpl.UnknownFields
 	sizeCache       protoimpl.SizeCache
 }
 
 func (x *Capabilities) Reset() {
 	*x = Capabilities{}
-	mi := &file_driver_proto_msgTypes[25]
+	mi := &file_driver_proto_msgTypes[27]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2027,7 +2148,7 @@ func (x *Capabilities) String() string {
 func (*Capabilities) ProtoMessage() {}
 
 func (x *Capabilities) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[25]
+	mi := &file_driver_proto_msgTypes[27]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2040,7 +2161,7 @@ func (x *Capabilities) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Capabilities.ProtoReflect.Descriptor instead.
 func (*Capabilities) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{25}
+	return file_driver_proto_rawDescGZIP(), []int{27}
 }
 
 func (x *Capabilities) GetFailover() bool {
@@ -2253,6 +2374,13 @@ func (x *Capabilities) GetRescue() bool {
 	return false
 }
 
+func (x *Capabilities) GetOwners() bool {
+	if x != nil {
+		return x.Owners
+	}
+	return false
+}
+
 // Token is the fencing token of a call. Tokens are ordered by epoch, then by claim.
 // Storage that can remember a token rejects calls with a lower token than it has seen,
 // with the code FENCED.
@@ -2266,7 +2394,7 @@ type Token struct {
 
 func (x *Token) Reset() {
 	*x = Token{}
-	mi := &file_driver_proto_msgTypes[26]
+	mi := &file_driver_proto_msgTypes[28]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2278,7 +2406,7 @@ func (x *Token) String() string {
 func (*Token) ProtoMessage() {}
 
 func (x *Token) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[26]
+	mi := &file_driver_proto_msgTypes[28]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2291,7 +2419,7 @@ func (x *Token) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Token.ProtoReflect.Descriptor instead.
 func (*Token) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{26}
+	return file_driver_proto_rawDescGZIP(), []int{28}
 }
 
 func (x *Token) GetEpoch() uint64 {
@@ -2328,7 +2456,7 @@ type Call struct {
 
 func (x *Call) Reset() {
 	*x = Call{}
-	mi := &file_driver_proto_msgTypes[27]
+	mi := &file_driver_proto_msgTypes[29]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2340,7 +2468,7 @@ func (x *Call) String() string {
 func (*Call) ProtoMessage() {}
 
 func (x *Call) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[27]
+	mi := &file_driver_proto_msgTypes[29]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2353,7 +2481,7 @@ func (x *Call) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Call.ProtoReflect.Descriptor instead.
 func (*Call) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{27}
+	return file_driver_proto_rawDescGZIP(), []int{29}
 }
 
 func (x *Call) GetId() uint64 {
@@ -2403,7 +2531,7 @@ type Failure struct {
 
 func (x *Failure) Reset() {
 	*x = Failure{}
-	mi := &file_driver_proto_msgTypes[28]
+	mi := &file_driver_proto_msgTypes[30]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2415,7 +2543,7 @@ func (x *Failure) String() string {
 func (*Failure) ProtoMessage() {}
 
 func (x *Failure) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[28]
+	mi := &file_driver_proto_msgTypes[30]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2428,7 +2556,7 @@ func (x *Failure) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Failure.ProtoReflect.Descriptor instead.
 func (*Failure) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{28}
+	return file_driver_proto_rawDescGZIP(), []int{30}
 }
 
 func (x *Failure) GetCodes() []Code {
@@ -2465,7 +2593,7 @@ type VolumeType struct {
 
 func (x *VolumeType) Reset() {
 	*x = VolumeType{}
-	mi := &file_driver_proto_msgTypes[29]
+	mi := &file_driver_proto_msgTypes[31]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2477,7 +2605,7 @@ func (x *VolumeType) String() string {
 func (*VolumeType) ProtoMessage() {}
 
 func (x *VolumeType) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[29]
+	mi := &file_driver_proto_msgTypes[31]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2490,7 +2618,7 @@ func (x *VolumeType) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use VolumeType.ProtoReflect.Descriptor instead.
 func (*VolumeType) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{29}
+	return file_driver_proto_rawDescGZIP(), []int{31}
 }
 
 func (x *VolumeType) GetId() string {
@@ -2555,7 +2683,7 @@ type Volume struct {
 
 func (x *Volume) Reset() {
 	*x = Volume{}
-	mi := &file_driver_proto_msgTypes[30]
+	mi := &file_driver_proto_msgTypes[32]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2567,7 +2695,7 @@ func (x *Volume) String() string {
 func (*Volume) ProtoMessage() {}
 
 func (x *Volume) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[30]
+	mi := &file_driver_proto_msgTypes[32]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2580,7 +2708,7 @@ func (x *Volume) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Volume.ProtoReflect.Descriptor instead.
 func (*Volume) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{30}
+	return file_driver_proto_rawDescGZIP(), []int{32}
 }
 
 func (x *Volume) GetId() string {
@@ -2735,7 +2863,7 @@ type Details struct {
 
 func (x *Details) Reset() {
 	*x = Details{}
-	mi := &file_driver_proto_msgTypes[31]
+	mi := &file_driver_proto_msgTypes[33]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2747,7 +2875,7 @@ func (x *Details) String() string {
 func (*Details) ProtoMessage() {}
 
 func (x *Details) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[31]
+	mi := &file_driver_proto_msgTypes[33]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2760,7 +2888,7 @@ func (x *Details) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Details.ProtoReflect.Descriptor instead.
 func (*Details) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{31}
+	return file_driver_proto_rawDescGZIP(), []int{33}
 }
 
 func (x *Details) GetProjectId() string {
@@ -2902,7 +3030,7 @@ type Attachment struct {
 
 func (x *Attachment) Reset() {
 	*x = Attachment{}
-	mi := &file_driver_proto_msgTypes[32]
+	mi := &file_driver_proto_msgTypes[34]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2914,7 +3042,7 @@ func (x *Attachment) String() string {
 func (*Attachment) ProtoMessage() {}
 
 func (x *Attachment) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[32]
+	mi := &file_driver_proto_msgTypes[34]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2927,7 +3055,7 @@ func (x *Attachment) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Attachment.ProtoReflect.Descriptor instead.
 func (*Attachment) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{32}
+	return file_driver_proto_rawDescGZIP(), []int{34}
 }
 
 func (x *Attachment) GetId() string {
@@ -3024,7 +3152,7 @@ type VolumeUpdate struct {
 
 func (x *VolumeUpdate) Reset() {
 	*x = VolumeUpdate{}
-	mi := &file_driver_proto_msgTypes[33]
+	mi := &file_driver_proto_msgTypes[35]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3036,7 +3164,7 @@ func (x *VolumeUpdate) String() string {
 func (*VolumeUpdate) ProtoMessage() {}
 
 func (x *VolumeUpdate) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[33]
+	mi := &file_driver_proto_msgTypes[35]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3049,7 +3177,7 @@ func (x *VolumeUpdate) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use VolumeUpdate.ProtoReflect.Descriptor instead.
 func (*VolumeUpdate) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{33}
+	return file_driver_proto_rawDescGZIP(), []int{35}
 }
 
 func (x *VolumeUpdate) GetProviderId() string {
@@ -3110,7 +3238,7 @@ type Snapshot struct {
 
 func (x *Snapshot) Reset() {
 	*x = Snapshot{}
-	mi := &file_driver_proto_msgTypes[34]
+	mi := &file_driver_proto_msgTypes[36]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3122,7 +3250,7 @@ func (x *Snapshot) String() string {
 func (*Snapshot) ProtoMessage() {}
 
 func (x *Snapshot) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[34]
+	mi := &file_driver_proto_msgTypes[36]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3135,7 +3263,7 @@ func (x *Snapshot) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Snapshot.ProtoReflect.Descriptor instead.
 func (*Snapshot) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{34}
+	return file_driver_proto_rawDescGZIP(), []int{36}
 }
 
 func (x *Snapshot) GetId() string {
@@ -3198,7 +3326,7 @@ type SnapshotUpdate struct {
 
 func (x *SnapshotUpdate) Reset() {
 	*x = SnapshotUpdate{}
-	mi := &file_driver_proto_msgTypes[35]
+	mi := &file_driver_proto_msgTypes[37]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3210,7 +3338,7 @@ func (x *SnapshotUpdate) String() string {
 func (*SnapshotUpdate) ProtoMessage() {}
 
 func (x *SnapshotUpdate) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[35]
+	mi := &file_driver_proto_msgTypes[37]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3223,7 +3351,7 @@ func (x *SnapshotUpdate) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SnapshotUpdate.ProtoReflect.Descriptor instead.
 func (*SnapshotUpdate) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{35}
+	return file_driver_proto_rawDescGZIP(), []int{37}
 }
 
 func (x *SnapshotUpdate) GetProviderId() string {
@@ -3263,7 +3391,7 @@ type OpenRequest struct {
 
 func (x *OpenRequest) Reset() {
 	*x = OpenRequest{}
-	mi := &file_driver_proto_msgTypes[36]
+	mi := &file_driver_proto_msgTypes[38]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3275,7 +3403,7 @@ func (x *OpenRequest) String() string {
 func (*OpenRequest) ProtoMessage() {}
 
 func (x *OpenRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[36]
+	mi := &file_driver_proto_msgTypes[38]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3288,7 +3416,7 @@ func (x *OpenRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use OpenRequest.ProtoReflect.Descriptor instead.
 func (*OpenRequest) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{36}
+	return file_driver_proto_rawDescGZIP(), []int{38}
 }
 
 func (x *OpenRequest) GetCall() *Call {
@@ -3386,7 +3514,7 @@ type OpenResponse struct {
 
 func (x *OpenResponse) Reset() {
 	*x = OpenResponse{}
-	mi := &file_driver_proto_msgTypes[37]
+	mi := &file_driver_proto_msgTypes[39]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3398,7 +3526,7 @@ func (x *OpenResponse) String() string {
 func (*OpenResponse) ProtoMessage() {}
 
 func (x *OpenResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[37]
+	mi := &file_driver_proto_msgTypes[39]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3411,7 +3539,7 @@ func (x *OpenResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use OpenResponse.ProtoReflect.Descriptor instead.
 func (*OpenResponse) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{37}
+	return file_driver_proto_rawDescGZIP(), []int{39}
 }
 
 func (x *OpenResponse) GetFailure() *Failure {
@@ -3450,7 +3578,7 @@ type About struct {
 
 func (x *About) Reset() {
 	*x = About{}
-	mi := &file_driver_proto_msgTypes[38]
+	mi := &file_driver_proto_msgTypes[40]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3462,7 +3590,7 @@ func (x *About) String() string {
 func (*About) ProtoMessage() {}
 
 func (x *About) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[38]
+	mi := &file_driver_proto_msgTypes[40]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3475,7 +3603,7 @@ func (x *About) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use About.ProtoReflect.Descriptor instead.
 func (*About) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{38}
+	return file_driver_proto_rawDescGZIP(), []int{40}
 }
 
 func (x *About) GetName() string {
@@ -3530,7 +3658,7 @@ type RenewRequest struct {
 
 func (x *RenewRequest) Reset() {
 	*x = RenewRequest{}
-	mi := &file_driver_proto_msgTypes[39]
+	mi := &file_driver_proto_msgTypes[41]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3542,7 +3670,7 @@ func (x *RenewRequest) String() string {
 func (*RenewRequest) ProtoMessage() {}
 
 func (x *RenewRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[39]
+	mi := &file_driver_proto_msgTypes[41]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3555,7 +3683,7 @@ func (x *RenewRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RenewRequest.ProtoReflect.Descriptor instead.
 func (*RenewRequest) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{39}
+	return file_driver_proto_rawDescGZIP(), []int{41}
 }
 
 func (x *RenewRequest) GetDeadline() int64 {
@@ -3581,7 +3709,7 @@ type CancelRequest struct {
 
 func (x *CancelRequest) Reset() {
 	*x = CancelRequest{}
-	mi := &file_driver_proto_msgTypes[40]
+	mi := &file_driver_proto_msgTypes[42]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3593,7 +3721,7 @@ func (x *CancelRequest) String() string {
 func (*CancelRequest) ProtoMessage() {}
 
 func (x *CancelRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[40]
+	mi := &file_driver_proto_msgTypes[42]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3606,7 +3734,7 @@ func (x *CancelRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CancelRequest.ProtoReflect.Descriptor instead.
 func (*CancelRequest) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{40}
+	return file_driver_proto_rawDescGZIP(), []int{42}
 }
 
 func (x *CancelRequest) GetId() uint64 {
@@ -3624,7 +3752,7 @@ type CloseRequest struct {
 
 func (x *CloseRequest) Reset() {
 	*x = CloseRequest{}
-	mi := &file_driver_proto_msgTypes[41]
+	mi := &file_driver_proto_msgTypes[43]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3636,7 +3764,7 @@ func (x *CloseRequest) String() string {
 func (*CloseRequest) ProtoMessage() {}
 
 func (x *CloseRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[41]
+	mi := &file_driver_proto_msgTypes[43]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3649,7 +3777,7 @@ func (x *CloseRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CloseRequest.ProtoReflect.Descriptor instead.
 func (*CloseRequest) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{41}
+	return file_driver_proto_rawDescGZIP(), []int{43}
 }
 
 type WantedLocksRequest struct {
@@ -3661,7 +3789,7 @@ type WantedLocksRequest struct {
 
 func (x *WantedLocksRequest) Reset() {
 	*x = WantedLocksRequest{}
-	mi := &file_driver_proto_msgTypes[42]
+	mi := &file_driver_proto_msgTypes[44]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3673,7 +3801,7 @@ func (x *WantedLocksRequest) String() string {
 func (*WantedLocksRequest) ProtoMessage() {}
 
 func (x *WantedLocksRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[42]
+	mi := &file_driver_proto_msgTypes[44]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3686,7 +3814,7 @@ func (x *WantedLocksRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WantedLocksRequest.ProtoReflect.Descriptor instead.
 func (*WantedLocksRequest) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{42}
+	return file_driver_proto_rawDescGZIP(), []int{44}
 }
 
 func (x *WantedLocksRequest) GetVersion() uint64 {
@@ -3708,7 +3836,7 @@ type WantedLocksResponse struct {
 
 func (x *WantedLocksResponse) Reset() {
 	*x = WantedLocksResponse{}
-	mi := &file_driver_proto_msgTypes[43]
+	mi := &file_driver_proto_msgTypes[45]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3720,7 +3848,7 @@ func (x *WantedLocksResponse) String() string {
 func (*WantedLocksResponse) ProtoMessage() {}
 
 func (x *WantedLocksResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[43]
+	mi := &file_driver_proto_msgTypes[45]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3733,7 +3861,7 @@ func (x *WantedLocksResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WantedLocksResponse.ProtoReflect.Descriptor instead.
 func (*WantedLocksResponse) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{43}
+	return file_driver_proto_rawDescGZIP(), []int{45}
 }
 
 func (x *WantedLocksResponse) GetVersion() uint64 {
@@ -3760,7 +3888,7 @@ type GrantLockRequest struct {
 
 func (x *GrantLockRequest) Reset() {
 	*x = GrantLockRequest{}
-	mi := &file_driver_proto_msgTypes[44]
+	mi := &file_driver_proto_msgTypes[46]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3772,7 +3900,7 @@ func (x *GrantLockRequest) String() string {
 func (*GrantLockRequest) ProtoMessage() {}
 
 func (x *GrantLockRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[44]
+	mi := &file_driver_proto_msgTypes[46]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3785,7 +3913,7 @@ func (x *GrantLockRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GrantLockRequest.ProtoReflect.Descriptor instead.
 func (*GrantLockRequest) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{44}
+	return file_driver_proto_rawDescGZIP(), []int{46}
 }
 
 func (x *GrantLockRequest) GetId() uint64 {
@@ -3812,7 +3940,7 @@ type Done struct {
 
 func (x *Done) Reset() {
 	*x = Done{}
-	mi := &file_driver_proto_msgTypes[45]
+	mi := &file_driver_proto_msgTypes[47]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3824,7 +3952,7 @@ func (x *Done) String() string {
 func (*Done) ProtoMessage() {}
 
 func (x *Done) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[45]
+	mi := &file_driver_proto_msgTypes[47]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3837,7 +3965,7 @@ func (x *Done) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Done.ProtoReflect.Descriptor instead.
 func (*Done) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{45}
+	return file_driver_proto_rawDescGZIP(), []int{47}
 }
 
 func (x *Done) GetFailure() *Failure {
@@ -3857,7 +3985,7 @@ type BackendRequest struct {
 
 func (x *BackendRequest) Reset() {
 	*x = BackendRequest{}
-	mi := &file_driver_proto_msgTypes[46]
+	mi := &file_driver_proto_msgTypes[48]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3869,7 +3997,7 @@ func (x *BackendRequest) String() string {
 func (*BackendRequest) ProtoMessage() {}
 
 func (x *BackendRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[46]
+	mi := &file_driver_proto_msgTypes[48]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3882,7 +4010,7 @@ func (x *BackendRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BackendRequest.ProtoReflect.Descriptor instead.
 func (*BackendRequest) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{46}
+	return file_driver_proto_rawDescGZIP(), []int{48}
 }
 
 func (x *BackendRequest) GetCall() *Call {
@@ -3902,7 +4030,7 @@ type VolumeRequest struct {
 
 func (x *VolumeRequest) Reset() {
 	*x = VolumeRequest{}
-	mi := &file_driver_proto_msgTypes[47]
+	mi := &file_driver_proto_msgTypes[49]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3914,7 +4042,7 @@ func (x *VolumeRequest) String() string {
 func (*VolumeRequest) ProtoMessage() {}
 
 func (x *VolumeRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[47]
+	mi := &file_driver_proto_msgTypes[49]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3927,7 +4055,7 @@ func (x *VolumeRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use VolumeRequest.ProtoReflect.Descriptor instead.
 func (*VolumeRequest) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{47}
+	return file_driver_proto_rawDescGZIP(), []int{49}
 }
 
 func (x *VolumeRequest) GetCall() *Call {
@@ -3954,7 +4082,7 @@ type VolumeResponse struct {
 
 func (x *VolumeResponse) Reset() {
 	*x = VolumeResponse{}
-	mi := &file_driver_proto_msgTypes[48]
+	mi := &file_driver_proto_msgTypes[50]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3966,7 +4094,7 @@ func (x *VolumeResponse) String() string {
 func (*VolumeResponse) ProtoMessage() {}
 
 func (x *VolumeResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[48]
+	mi := &file_driver_proto_msgTypes[50]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3979,7 +4107,7 @@ func (x *VolumeResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use VolumeResponse.ProtoReflect.Descriptor instead.
 func (*VolumeResponse) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{48}
+	return file_driver_proto_rawDescGZIP(), []int{50}
 }
 
 func (x *VolumeResponse) GetFailure() *Failure {
@@ -4009,7 +4137,7 @@ type CopyRequest struct {
 
 func (x *CopyRequest) Reset() {
 	*x = CopyRequest{}
-	mi := &file_driver_proto_msgTypes[49]
+	mi := &file_driver_proto_msgTypes[51]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4021,7 +4149,7 @@ func (x *CopyRequest) String() string {
 func (*CopyRequest) ProtoMessage() {}
 
 func (x *CopyRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[49]
+	mi := &file_driver_proto_msgTypes[51]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4034,7 +4162,7 @@ func (x *CopyRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CopyRequest.ProtoReflect.Descriptor instead.
 func (*CopyRequest) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{49}
+	return file_driver_proto_rawDescGZIP(), []int{51}
 }
 
 func (x *CopyRequest) GetCall() *Call {
@@ -4076,7 +4204,7 @@ type ExtendVolumeRequest struct {
 
 func (x *ExtendVolumeRequest) Reset() {
 	*x = ExtendVolumeRequest{}
-	mi := &file_driver_proto_msgTypes[50]
+	mi := &file_driver_proto_msgTypes[52]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4088,7 +4216,7 @@ func (x *ExtendVolumeRequest) String() string {
 func (*ExtendVolumeRequest) ProtoMessage() {}
 
 func (x *ExtendVolumeRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[50]
+	mi := &file_driver_proto_msgTypes[52]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4101,7 +4229,7 @@ func (x *ExtendVolumeRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ExtendVolumeRequest.ProtoReflect.Descriptor instead.
 func (*ExtendVolumeRequest) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{50}
+	return file_driver_proto_rawDescGZIP(), []int{52}
 }
 
 func (x *ExtendVolumeRequest) GetCall() *Call {
@@ -4135,7 +4263,7 @@ type SnapshotRequest struct {
 
 func (x *SnapshotRequest) Reset() {
 	*x = SnapshotRequest{}
-	mi := &file_driver_proto_msgTypes[51]
+	mi := &file_driver_proto_msgTypes[53]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4147,7 +4275,7 @@ func (x *SnapshotRequest) String() string {
 func (*SnapshotRequest) ProtoMessage() {}
 
 func (x *SnapshotRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[51]
+	mi := &file_driver_proto_msgTypes[53]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4160,7 +4288,7 @@ func (x *SnapshotRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SnapshotRequest.ProtoReflect.Descriptor instead.
 func (*SnapshotRequest) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{51}
+	return file_driver_proto_rawDescGZIP(), []int{53}
 }
 
 func (x *SnapshotRequest) GetCall() *Call {
@@ -4187,7 +4315,7 @@ type SnapshotResponse struct {
 
 func (x *SnapshotResponse) Reset() {
 	*x = SnapshotResponse{}
-	mi := &file_driver_proto_msgTypes[52]
+	mi := &file_driver_proto_msgTypes[54]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4199,7 +4327,7 @@ func (x *SnapshotResponse) String() string {
 func (*SnapshotResponse) ProtoMessage() {}
 
 func (x *SnapshotResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[52]
+	mi := &file_driver_proto_msgTypes[54]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4212,7 +4340,7 @@ func (x *SnapshotResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SnapshotResponse.ProtoReflect.Descriptor instead.
 func (*SnapshotResponse) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{52}
+	return file_driver_proto_rawDescGZIP(), []int{54}
 }
 
 func (x *SnapshotResponse) GetFailure() *Failure {
@@ -4240,7 +4368,7 @@ type ManageVolumeRequest struct {
 
 func (x *ManageVolumeRequest) Reset() {
 	*x = ManageVolumeRequest{}
-	mi := &file_driver_proto_msgTypes[53]
+	mi := &file_driver_proto_msgTypes[55]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4252,7 +4380,7 @@ func (x *ManageVolumeRequest) String() string {
 func (*ManageVolumeRequest) ProtoMessage() {}
 
 func (x *ManageVolumeRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[53]
+	mi := &file_driver_proto_msgTypes[55]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4265,7 +4393,7 @@ func (x *ManageVolumeRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ManageVolumeRequest.ProtoReflect.Descriptor instead.
 func (*ManageVolumeRequest) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{53}
+	return file_driver_proto_rawDescGZIP(), []int{55}
 }
 
 func (x *ManageVolumeRequest) GetCall() *Call {
@@ -4300,7 +4428,7 @@ type ManageVolumeResponse struct {
 
 func (x *ManageVolumeResponse) Reset() {
 	*x = ManageVolumeResponse{}
-	mi := &file_driver_proto_msgTypes[54]
+	mi := &file_driver_proto_msgTypes[56]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4312,7 +4440,7 @@ func (x *ManageVolumeResponse) String() string {
 func (*ManageVolumeResponse) ProtoMessage() {}
 
 func (x *ManageVolumeResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[54]
+	mi := &file_driver_proto_msgTypes[56]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4325,7 +4453,7 @@ func (x *ManageVolumeResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ManageVolumeResponse.ProtoReflect.Descriptor instead.
 func (*ManageVolumeResponse) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{54}
+	return file_driver_proto_rawDescGZIP(), []int{56}
 }
 
 func (x *ManageVolumeResponse) GetFailure() *Failure {
@@ -4364,7 +4492,7 @@ type ManageableVolumesRequest struct {
 
 func (x *ManageableVolumesRequest) Reset() {
 	*x = ManageableVolumesRequest{}
-	mi := &file_driver_proto_msgTypes[55]
+	mi := &file_driver_proto_msgTypes[57]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4376,7 +4504,7 @@ func (x *ManageableVolumesRequest) String() string {
 func (*ManageableVolumesRequest) ProtoMessage() {}
 
 func (x *ManageableVolumesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[55]
+	mi := &file_driver_proto_msgTypes[57]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4389,7 +4517,7 @@ func (x *ManageableVolumesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ManageableVolumesRequest.ProtoReflect.Descriptor instead.
 func (*ManageableVolumesRequest) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{55}
+	return file_driver_proto_rawDescGZIP(), []int{57}
 }
 
 func (x *ManageableVolumesRequest) GetCall() *Call {
@@ -4430,7 +4558,7 @@ type ManageableVolumesResponse struct {
 
 func (x *ManageableVolumesResponse) Reset() {
 	*x = ManageableVolumesResponse{}
-	mi := &file_driver_proto_msgTypes[56]
+	mi := &file_driver_proto_msgTypes[58]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4442,7 +4570,7 @@ func (x *ManageableVolumesResponse) String() string {
 func (*ManageableVolumesResponse) ProtoMessage() {}
 
 func (x *ManageableVolumesResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[56]
+	mi := &file_driver_proto_msgTypes[58]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4455,7 +4583,7 @@ func (x *ManageableVolumesResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ManageableVolumesResponse.ProtoReflect.Descriptor instead.
 func (*ManageableVolumesResponse) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{56}
+	return file_driver_proto_rawDescGZIP(), []int{58}
 }
 
 func (x *ManageableVolumesResponse) GetFailure() *Failure {
@@ -4484,7 +4612,7 @@ type ManageableVolume struct {
 
 func (x *ManageableVolume) Reset() {
 	*x = ManageableVolume{}
-	mi := &file_driver_proto_msgTypes[57]
+	mi := &file_driver_proto_msgTypes[59]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4496,7 +4624,7 @@ func (x *ManageableVolume) String() string {
 func (*ManageableVolume) ProtoMessage() {}
 
 func (x *ManageableVolume) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[57]
+	mi := &file_driver_proto_msgTypes[59]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4509,7 +4637,7 @@ func (x *ManageableVolume) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ManageableVolume.ProtoReflect.Descriptor instead.
 func (*ManageableVolume) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{57}
+	return file_driver_proto_rawDescGZIP(), []int{59}
 }
 
 func (x *ManageableVolume) GetReference() string {
@@ -4546,7 +4674,7 @@ type RetypeVolumeRequest struct {
 
 func (x *RetypeVolumeRequest) Reset() {
 	*x = RetypeVolumeRequest{}
-	mi := &file_driver_proto_msgTypes[58]
+	mi := &file_driver_proto_msgTypes[60]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4558,7 +4686,7 @@ func (x *RetypeVolumeRequest) String() string {
 func (*RetypeVolumeRequest) ProtoMessage() {}
 
 func (x *RetypeVolumeRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[58]
+	mi := &file_driver_proto_msgTypes[60]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4571,7 +4699,7 @@ func (x *RetypeVolumeRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RetypeVolumeRequest.ProtoReflect.Descriptor instead.
 func (*RetypeVolumeRequest) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{58}
+	return file_driver_proto_rawDescGZIP(), []int{60}
 }
 
 func (x *RetypeVolumeRequest) GetCall() *Call {
@@ -4624,7 +4752,7 @@ type ConnectionRequest struct {
 
 func (x *ConnectionRequest) Reset() {
 	*x = ConnectionRequest{}
-	mi := &file_driver_proto_msgTypes[59]
+	mi := &file_driver_proto_msgTypes[61]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4636,7 +4764,7 @@ func (x *ConnectionRequest) String() string {
 func (*ConnectionRequest) ProtoMessage() {}
 
 func (x *ConnectionRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[59]
+	mi := &file_driver_proto_msgTypes[61]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4649,7 +4777,7 @@ func (x *ConnectionRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ConnectionRequest.ProtoReflect.Descriptor instead.
 func (*ConnectionRequest) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{59}
+	return file_driver_proto_rawDescGZIP(), []int{61}
 }
 
 func (x *ConnectionRequest) GetCall() *Call {
@@ -4709,7 +4837,7 @@ type ConnectionResponse struct {
 
 func (x *ConnectionResponse) Reset() {
 	*x = ConnectionResponse{}
-	mi := &file_driver_proto_msgTypes[60]
+	mi := &file_driver_proto_msgTypes[62]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4721,7 +4849,7 @@ func (x *ConnectionResponse) String() string {
 func (*ConnectionResponse) ProtoMessage() {}
 
 func (x *ConnectionResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[60]
+	mi := &file_driver_proto_msgTypes[62]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4734,7 +4862,7 @@ func (x *ConnectionResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ConnectionResponse.ProtoReflect.Descriptor instead.
 func (*ConnectionResponse) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{60}
+	return file_driver_proto_rawDescGZIP(), []int{62}
 }
 
 func (x *ConnectionResponse) GetFailure() *Failure {
@@ -4783,7 +4911,7 @@ type SiteRequest struct {
 
 func (x *SiteRequest) Reset() {
 	*x = SiteRequest{}
-	mi := &file_driver_proto_msgTypes[61]
+	mi := &file_driver_proto_msgTypes[63]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4795,7 +4923,7 @@ func (x *SiteRequest) String() string {
 func (*SiteRequest) ProtoMessage() {}
 
 func (x *SiteRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[61]
+	mi := &file_driver_proto_msgTypes[63]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4808,7 +4936,7 @@ func (x *SiteRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SiteRequest.ProtoReflect.Descriptor instead.
 func (*SiteRequest) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{61}
+	return file_driver_proto_rawDescGZIP(), []int{63}
 }
 
 func (x *SiteRequest) GetCall() *Call {
@@ -4864,7 +4992,7 @@ type ResyncResponse struct {
 
 func (x *ResyncResponse) Reset() {
 	*x = ResyncResponse{}
-	mi := &file_driver_proto_msgTypes[62]
+	mi := &file_driver_proto_msgTypes[64]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4876,7 +5004,7 @@ func (x *ResyncResponse) String() string {
 func (*ResyncResponse) ProtoMessage() {}
 
 func (x *ResyncResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[62]
+	mi := &file_driver_proto_msgTypes[64]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4889,7 +5017,7 @@ func (x *ResyncResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ResyncResponse.ProtoReflect.Descriptor instead.
 func (*ResyncResponse) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{62}
+	return file_driver_proto_rawDescGZIP(), []int{64}
 }
 
 func (x *ResyncResponse) GetFailure() *Failure {
@@ -4924,7 +5052,7 @@ type SitesRequest struct {
 
 func (x *SitesRequest) Reset() {
 	*x = SitesRequest{}
-	mi := &file_driver_proto_msgTypes[63]
+	mi := &file_driver_proto_msgTypes[65]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4936,7 +5064,7 @@ func (x *SitesRequest) String() string {
 func (*SitesRequest) ProtoMessage() {}
 
 func (x *SitesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[63]
+	mi := &file_driver_proto_msgTypes[65]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4949,7 +5077,7 @@ func (x *SitesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SitesRequest.ProtoReflect.Descriptor instead.
 func (*SitesRequest) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{63}
+	return file_driver_proto_rawDescGZIP(), []int{65}
 }
 
 func (x *SitesRequest) GetOptions() []byte {
@@ -4976,7 +5104,7 @@ type SitesResponse struct {
 
 func (x *SitesResponse) Reset() {
 	*x = SitesResponse{}
-	mi := &file_driver_proto_msgTypes[64]
+	mi := &file_driver_proto_msgTypes[66]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4988,7 +5116,7 @@ func (x *SitesResponse) String() string {
 func (*SitesResponse) ProtoMessage() {}
 
 func (x *SitesResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[64]
+	mi := &file_driver_proto_msgTypes[66]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5001,7 +5129,7 @@ func (x *SitesResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SitesResponse.ProtoReflect.Descriptor instead.
 func (*SitesResponse) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{64}
+	return file_driver_proto_rawDescGZIP(), []int{66}
 }
 
 func (x *SitesResponse) GetFailure() *Failure {
@@ -5039,7 +5167,7 @@ type Site struct {
 
 func (x *Site) Reset() {
 	*x = Site{}
-	mi := &file_driver_proto_msgTypes[65]
+	mi := &file_driver_proto_msgTypes[67]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5051,7 +5179,7 @@ func (x *Site) String() string {
 func (*Site) ProtoMessage() {}
 
 func (x *Site) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[65]
+	mi := &file_driver_proto_msgTypes[67]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5064,7 +5192,7 @@ func (x *Site) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Site.ProtoReflect.Descriptor instead.
 func (*Site) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{65}
+	return file_driver_proto_rawDescGZIP(), []int{67}
 }
 
 func (x *Site) GetBackendId() string {
@@ -5135,7 +5263,7 @@ type Aside struct {
 
 func (x *Aside) Reset() {
 	*x = Aside{}
-	mi := &file_driver_proto_msgTypes[66]
+	mi := &file_driver_proto_msgTypes[68]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5147,7 +5275,7 @@ func (x *Aside) String() string {
 func (*Aside) ProtoMessage() {}
 
 func (x *Aside) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[66]
+	mi := &file_driver_proto_msgTypes[68]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5160,7 +5288,7 @@ func (x *Aside) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Aside.ProtoReflect.Descriptor instead.
 func (*Aside) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{66}
+	return file_driver_proto_rawDescGZIP(), []int{68}
 }
 
 func (x *Aside) GetCopies() uint64 {
@@ -5195,7 +5323,7 @@ type DiscardRequest struct {
 
 func (x *DiscardRequest) Reset() {
 	*x = DiscardRequest{}
-	mi := &file_driver_proto_msgTypes[67]
+	mi := &file_driver_proto_msgTypes[69]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5207,7 +5335,7 @@ func (x *DiscardRequest) String() string {
 func (*DiscardRequest) ProtoMessage() {}
 
 func (x *DiscardRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[67]
+	mi := &file_driver_proto_msgTypes[69]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5220,7 +5348,7 @@ func (x *DiscardRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DiscardRequest.ProtoReflect.Descriptor instead.
 func (*DiscardRequest) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{67}
+	return file_driver_proto_rawDescGZIP(), []int{69}
 }
 
 func (x *DiscardRequest) GetCall() *Call {
@@ -5258,7 +5386,7 @@ type FindRequest struct {
 
 func (x *FindRequest) Reset() {
 	*x = FindRequest{}
-	mi := &file_driver_proto_msgTypes[68]
+	mi := &file_driver_proto_msgTypes[70]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5270,7 +5398,7 @@ func (x *FindRequest) String() string {
 func (*FindRequest) ProtoMessage() {}
 
 func (x *FindRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[68]
+	mi := &file_driver_proto_msgTypes[70]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5283,7 +5411,7 @@ func (x *FindRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FindRequest.ProtoReflect.Descriptor instead.
 func (*FindRequest) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{68}
+	return file_driver_proto_rawDescGZIP(), []int{70}
 }
 
 func (x *FindRequest) GetCall() *Call {
@@ -5335,7 +5463,7 @@ type FindResponse struct {
 
 func (x *FindResponse) Reset() {
 	*x = FindResponse{}
-	mi := &file_driver_proto_msgTypes[69]
+	mi := &file_driver_proto_msgTypes[71]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5347,7 +5475,7 @@ func (x *FindResponse) String() string {
 func (*FindResponse) ProtoMessage() {}
 
 func (x *FindResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[69]
+	mi := &file_driver_proto_msgTypes[71]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5360,7 +5488,7 @@ func (x *FindResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FindResponse.ProtoReflect.Descriptor instead.
 func (*FindResponse) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{69}
+	return file_driver_proto_rawDescGZIP(), []int{71}
 }
 
 func (x *FindResponse) GetFailure() *Failure {
@@ -5408,7 +5536,7 @@ type GroupSite struct {
 
 func (x *GroupSite) Reset() {
 	*x = GroupSite{}
-	mi := &file_driver_proto_msgTypes[70]
+	mi := &file_driver_proto_msgTypes[72]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5420,7 +5548,7 @@ func (x *GroupSite) String() string {
 func (*GroupSite) ProtoMessage() {}
 
 func (x *GroupSite) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[70]
+	mi := &file_driver_proto_msgTypes[72]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5433,7 +5561,7 @@ func (x *GroupSite) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GroupSite.ProtoReflect.Descriptor instead.
 func (*GroupSite) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{70}
+	return file_driver_proto_rawDescGZIP(), []int{72}
 }
 
 func (x *GroupSite) GetId() string {
@@ -5458,13 +5586,14 @@ type FoundVolume struct {
 	SizeGib       int64                  `protobuf:"varint,4,opt,name=size_gib,json=sizeGib,proto3" json:"size_gib,omitempty"` // 0: unknown
 	Replicated    *bool                  `protobuf:"varint,5,opt,name=replicated,proto3,oneof" json:"replicated,omitempty"`    // absent: unknown
 	Update        *VolumeUpdate          `protobuf:"bytes,6,opt,name=update,proto3" json:"update,omitempty"`                   // as for a volume at that site
+	Owner         *Owner                 `protobuf:"bytes,7,opt,name=owner,proto3" json:"owner,omitempty"`                     // absent unless RecordOwner has kept one
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *FoundVolume) Reset() {
 	*x = FoundVolume{}
-	mi := &file_driver_proto_msgTypes[71]
+	mi := &file_driver_proto_msgTypes[73]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5476,7 +5605,7 @@ func (x *FoundVolume) String() string {
 func (*FoundVolume) ProtoMessage() {}
 
 func (x *FoundVolume) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[71]
+	mi := &file_driver_proto_msgTypes[73]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5489,7 +5618,7 @@ func (x *FoundVolume) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FoundVolume.ProtoReflect.Descriptor instead.
 func (*FoundVolume) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{71}
+	return file_driver_proto_rawDescGZIP(), []int{73}
 }
 
 func (x *FoundVolume) GetId() string {
@@ -5534,6 +5663,13 @@ func (x *FoundVolume) GetUpdate() *VolumeUpdate {
 	return nil
 }
 
+func (x *FoundVolume) GetOwner() *Owner {
+	if x != nil {
+		return x.Owner
+	}
+	return nil
+}
+
 type FoundSnapshot struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Id            string                 `protobuf:"bytes,1,opt,name=id,proto3" json:"id,omitempty"`
@@ -5544,7 +5680,7 @@ type FoundSnapshot struct {
 
 func (x *FoundSnapshot) Reset() {
 	*x = FoundSnapshot{}
-	mi := &file_driver_proto_msgTypes[72]
+	mi := &file_driver_proto_msgTypes[74]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5556,7 +5692,7 @@ func (x *FoundSnapshot) String() string {
 func (*FoundSnapshot) ProtoMessage() {}
 
 func (x *FoundSnapshot) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[72]
+	mi := &file_driver_proto_msgTypes[74]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5569,7 +5705,7 @@ func (x *FoundSnapshot) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FoundSnapshot.ProtoReflect.Descriptor instead.
 func (*FoundSnapshot) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{72}
+	return file_driver_proto_rawDescGZIP(), []int{74}
 }
 
 func (x *FoundSnapshot) GetId() string {
@@ -5611,7 +5747,7 @@ type StatsResponse struct {
 
 func (x *StatsResponse) Reset() {
 	*x = StatsResponse{}
-	mi := &file_driver_proto_msgTypes[73]
+	mi := &file_driver_proto_msgTypes[75]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5623,7 +5759,7 @@ func (x *StatsResponse) String() string {
 func (*StatsResponse) ProtoMessage() {}
 
 func (x *StatsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[73]
+	mi := &file_driver_proto_msgTypes[75]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5636,7 +5772,7 @@ func (x *StatsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StatsResponse.ProtoReflect.Descriptor instead.
 func (*StatsResponse) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{73}
+	return file_driver_proto_rawDescGZIP(), []int{75}
 }
 
 func (x *StatsResponse) GetProblem() *Failure {
@@ -5718,7 +5854,7 @@ type Offer struct {
 
 func (x *Offer) Reset() {
 	*x = Offer{}
-	mi := &file_driver_proto_msgTypes[74]
+	mi := &file_driver_proto_msgTypes[76]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5730,7 +5866,7 @@ func (x *Offer) String() string {
 func (*Offer) ProtoMessage() {}
 
 func (x *Offer) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[74]
+	mi := &file_driver_proto_msgTypes[76]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5743,7 +5879,7 @@ func (x *Offer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Offer.ProtoReflect.Descriptor instead.
 func (*Offer) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{74}
+	return file_driver_proto_rawDescGZIP(), []int{76}
 }
 
 func (x *Offer) GetValues() []string {
@@ -5771,7 +5907,7 @@ type TargetStats struct {
 
 func (x *TargetStats) Reset() {
 	*x = TargetStats{}
-	mi := &file_driver_proto_msgTypes[75]
+	mi := &file_driver_proto_msgTypes[77]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5783,7 +5919,7 @@ func (x *TargetStats) String() string {
 func (*TargetStats) ProtoMessage() {}
 
 func (x *TargetStats) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[75]
+	mi := &file_driver_proto_msgTypes[77]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5796,7 +5932,7 @@ func (x *TargetStats) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TargetStats.ProtoReflect.Descriptor instead.
 func (*TargetStats) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{75}
+	return file_driver_proto_rawDescGZIP(), []int{77}
 }
 
 func (x *TargetStats) GetBackendId() string {
@@ -5894,7 +6030,7 @@ type FailoverRequest struct {
 
 func (x *FailoverRequest) Reset() {
 	*x = FailoverRequest{}
-	mi := &file_driver_proto_msgTypes[76]
+	mi := &file_driver_proto_msgTypes[78]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5906,7 +6042,7 @@ func (x *FailoverRequest) String() string {
 func (*FailoverRequest) ProtoMessage() {}
 
 func (x *FailoverRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[76]
+	mi := &file_driver_proto_msgTypes[78]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5919,7 +6055,7 @@ func (x *FailoverRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FailoverRequest.ProtoReflect.Descriptor instead.
 func (*FailoverRequest) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{76}
+	return file_driver_proto_rawDescGZIP(), []int{78}
 }
 
 func (x *FailoverRequest) GetCall() *Call {
@@ -6005,7 +6141,7 @@ type GroupMove struct {
 
 func (x *GroupMove) Reset() {
 	*x = GroupMove{}
-	mi := &file_driver_proto_msgTypes[77]
+	mi := &file_driver_proto_msgTypes[79]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6017,7 +6153,7 @@ func (x *GroupMove) String() string {
 func (*GroupMove) ProtoMessage() {}
 
 func (x *GroupMove) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[77]
+	mi := &file_driver_proto_msgTypes[79]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6030,7 +6166,7 @@ func (x *GroupMove) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GroupMove.ProtoReflect.Descriptor instead.
 func (*GroupMove) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{77}
+	return file_driver_proto_rawDescGZIP(), []int{79}
 }
 
 func (x *GroupMove) GetId() string {
@@ -6072,7 +6208,7 @@ type FailoverResponse struct {
 
 func (x *FailoverResponse) Reset() {
 	*x = FailoverResponse{}
-	mi := &file_driver_proto_msgTypes[78]
+	mi := &file_driver_proto_msgTypes[80]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6084,7 +6220,7 @@ func (x *FailoverResponse) String() string {
 func (*FailoverResponse) ProtoMessage() {}
 
 func (x *FailoverResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[78]
+	mi := &file_driver_proto_msgTypes[80]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6097,7 +6233,7 @@ func (x *FailoverResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FailoverResponse.ProtoReflect.Descriptor instead.
 func (*FailoverResponse) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{78}
+	return file_driver_proto_rawDescGZIP(), []int{80}
 }
 
 func (x *FailoverResponse) GetFailure() *Failure {
@@ -6134,7 +6270,7 @@ type VolumeResult struct {
 
 func (x *VolumeResult) Reset() {
 	*x = VolumeResult{}
-	mi := &file_driver_proto_msgTypes[79]
+	mi := &file_driver_proto_msgTypes[81]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6146,7 +6282,7 @@ func (x *VolumeResult) String() string {
 func (*VolumeResult) ProtoMessage() {}
 
 func (x *VolumeResult) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[79]
+	mi := &file_driver_proto_msgTypes[81]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6159,7 +6295,7 @@ func (x *VolumeResult) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use VolumeResult.ProtoReflect.Descriptor instead.
 func (*VolumeResult) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{79}
+	return file_driver_proto_rawDescGZIP(), []int{81}
 }
 
 func (x *VolumeResult) GetVolumeId() string {
@@ -6207,7 +6343,7 @@ type FailoverCompletedRequest struct {
 
 func (x *FailoverCompletedRequest) Reset() {
 	*x = FailoverCompletedRequest{}
-	mi := &file_driver_proto_msgTypes[80]
+	mi := &file_driver_proto_msgTypes[82]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6219,7 +6355,7 @@ func (x *FailoverCompletedRequest) String() string {
 func (*FailoverCompletedRequest) ProtoMessage() {}
 
 func (x *FailoverCompletedRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[80]
+	mi := &file_driver_proto_msgTypes[82]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6232,7 +6368,7 @@ func (x *FailoverCompletedRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FailoverCompletedRequest.ProtoReflect.Descriptor instead.
 func (*FailoverCompletedRequest) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{80}
+	return file_driver_proto_rawDescGZIP(), []int{82}
 }
 
 func (x *FailoverCompletedRequest) GetCall() *Call {
@@ -6286,7 +6422,7 @@ type DemoteRequest struct {
 
 func (x *DemoteRequest) Reset() {
 	*x = DemoteRequest{}
-	mi := &file_driver_proto_msgTypes[81]
+	mi := &file_driver_proto_msgTypes[83]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6298,7 +6434,7 @@ func (x *DemoteRequest) String() string {
 func (*DemoteRequest) ProtoMessage() {}
 
 func (x *DemoteRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[81]
+	mi := &file_driver_proto_msgTypes[83]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6311,7 +6447,7 @@ func (x *DemoteRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DemoteRequest.ProtoReflect.Descriptor instead.
 func (*DemoteRequest) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{81}
+	return file_driver_proto_rawDescGZIP(), []int{83}
 }
 
 func (x *DemoteRequest) GetCall() *Call {
@@ -6479,6 +6615,15 @@ const file_driver_proto_rawDesc = "" +
 	"\x14ConnectDrillResponse\x125\n" +
 	"\afailure\x18\x01 \x01(\v2\x1b.lockstep.driver.v1.FailureR\afailure\x12 \n" +
 	"\vconnections\x18\x02 \x03(\fR\vconnections\"U\n" +
+	"\x05Owner\x12\x1d\n" +
+	"\n" +
+	"project_id\x18\x01 \x01(\tR\tprojectId\x12\x17\n" +
+	"\auser_id\x18\x02 \x01(\tR\x06userId\x12\x14\n" +
+	"\x05since\x18\x03 \x01(\x03R\x05since\"\xa1\x01\n" +
+	"\fOwnerRequest\x12,\n" +
+	"\x04call\x18\x01 \x01(\v2\x18.lockstep.driver.v1.CallR\x04call\x122\n" +
+	"\x06volume\x18\x02 \x01(\v2\x1a.lockstep.driver.v1.VolumeR\x06volume\x12/\n" +
+	"\x05owner\x18\x03 \x01(\v2\x19.lockstep.driver.v1.OwnerR\x05owner\"U\n" +
 	"\x05Stray\x12\x1d\n" +
 	"\n" +
 	"storage_id\x18\x01 \x01(\tR\tstorageId\x12\x17\n" +
@@ -6505,7 +6650,7 @@ const file_driver_proto_rawDesc = "" +
 	"\x06volume\x18\x02 \x01(\v2\x1a.lockstep.driver.v1.VolumeR\x06volume\x12\x1d\n" +
 	"\n" +
 	"backend_id\x18\x03 \x01(\tR\tbackendId\x12\x1c\n" +
-	"\treference\x18\x04 \x01(\tR\treference\"\xae\x06\n" +
+	"\treference\x18\x04 \x01(\tR\treference\"\xc6\x06\n" +
 	"\fCapabilities\x12\x1a\n" +
 	"\bfailover\x18\x01 \x01(\bR\bfailover\x12#\n" +
 	"\ractive_active\x18\x02 \x01(\bR\factiveActive\x12\x16\n" +
@@ -6540,7 +6685,8 @@ const file_driver_proto_rawDesc = "" +
 	"\x05idles\x18\x1b \x01(\bR\x05idles\x12\x1a\n" +
 	"\bancestry\x18\x1c \x01(\bR\bancestry\x12\x16\n" +
 	"\x06settle\x18\x1d \x01(\bR\x06settle\x12\x16\n" +
-	"\x06rescue\x18\x1e \x01(\bR\x06rescue\"3\n" +
+	"\x06rescue\x18\x1e \x01(\bR\x06rescue\x12\x16\n" +
+	"\x06owners\x18\x1f \x01(\bR\x06owners\"3\n" +
 	"\x05Token\x12\x14\n" +
 	"\x05epoch\x18\x01 \x01(\x04R\x05epoch\x12\x14\n" +
 	"\x05claim\x18\x02 \x01(\x04R\x05claim\"\x8d\x01\n" +
@@ -6837,7 +6983,7 @@ const file_driver_proto_rawDesc = "" +
 	"\x06groups\x18\x05 \x03(\v2\x1d.lockstep.driver.v1.GroupSiteR\x06groups\"/\n" +
 	"\tGroupSite\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x12\n" +
-	"\x04site\x18\x02 \x01(\tR\x04site\"\xd2\x01\n" +
+	"\x04site\x18\x02 \x01(\tR\x04site\"\x83\x02\n" +
 	"\vFoundVolume\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x12\n" +
 	"\x04site\x18\x02 \x01(\tR\x04site\x12\x16\n" +
@@ -6846,7 +6992,8 @@ const file_driver_proto_rawDesc = "" +
 	"\n" +
 	"replicated\x18\x05 \x01(\bH\x00R\n" +
 	"replicated\x88\x01\x01\x128\n" +
-	"\x06update\x18\x06 \x01(\v2 .lockstep.driver.v1.VolumeUpdateR\x06updateB\r\n" +
+	"\x06update\x18\x06 \x01(\v2 .lockstep.driver.v1.VolumeUpdateR\x06update\x12/\n" +
+	"\x05owner\x18\a \x01(\v2\x19.lockstep.driver.v1.OwnerR\x05ownerB\r\n" +
 	"\v_replicated\"7\n" +
 	"\rFoundSnapshot\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x16\n" +
@@ -7000,12 +7147,13 @@ const file_driver_proto_rawDesc = "" +
 	"\n" +
 	"BeginDrill\x12 .lockstep.driver.v1.DrillRequest\x1a&.lockstep.driver.v1.BeginDrillResponse\x12Z\n" +
 	"\fConnectDrill\x12 .lockstep.driver.v1.DrillRequest\x1a(.lockstep.driver.v1.ConnectDrillResponse\x12F\n" +
-	"\bEndDrill\x12 .lockstep.driver.v1.DrillRequest\x1a\x18.lockstep.driver.v1.Done2\x89\x02\n" +
+	"\bEndDrill\x12 .lockstep.driver.v1.DrillRequest\x1a\x18.lockstep.driver.v1.Done2\xd4\x02\n" +
 	"\x06Copies\x12K\n" +
 	"\fSettleVolume\x12!.lockstep.driver.v1.VolumeRequest\x1a\x18.lockstep.driver.v1.Done\x12[\n" +
 	"\n" +
 	"LostWrites\x12%.lockstep.driver.v1.LostWritesRequest\x1a&.lockstep.driver.v1.LostWritesResponse\x12U\n" +
-	"\fRescueVolume\x12!.lockstep.driver.v1.RescueRequest\x1a\".lockstep.driver.v1.VolumeResponseBBZ@github.com/lockstep-storage/lockstep/driverhost/process/driverpbb\x06proto3"
+	"\fRescueVolume\x12!.lockstep.driver.v1.RescueRequest\x1a\".lockstep.driver.v1.VolumeResponse\x12I\n" +
+	"\vRecordOwner\x12 .lockstep.driver.v1.OwnerRequest\x1a\x18.lockstep.driver.v1.DoneBBZ@github.com/lockstep-storage/lockstep/driverhost/process/driverpbb\x06proto3"
 
 var (
 	file_driver_proto_rawDescOnce sync.Once
@@ -7020,7 +7168,7 @@ func file_driver_proto_rawDescGZIP() []byte {
 }
 
 var file_driver_proto_enumTypes = make([]protoimpl.EnumInfo, 2)
-var file_driver_proto_msgTypes = make([]protoimpl.MessageInfo, 91)
+var file_driver_proto_msgTypes = make([]protoimpl.MessageInfo, 93)
 var file_driver_proto_goTypes = []any{
 	(Code)(0),                           // 0: lockstep.driver.v1.Code
 	(OldSite)(0),                        // 1: lockstep.driver.v1.OldSite
@@ -7044,314 +7192,322 @@ var file_driver_proto_goTypes = []any{
 	(*BeginDrillResponse)(nil),          // 19: lockstep.driver.v1.BeginDrillResponse
 	(*DrillCopy)(nil),                   // 20: lockstep.driver.v1.DrillCopy
 	(*ConnectDrillResponse)(nil),        // 21: lockstep.driver.v1.ConnectDrillResponse
-	(*Stray)(nil),                       // 22: lockstep.driver.v1.Stray
-	(*LostWritesRequest)(nil),           // 23: lockstep.driver.v1.LostWritesRequest
-	(*LostWritesResponse)(nil),          // 24: lockstep.driver.v1.LostWritesResponse
-	(*LostCopy)(nil),                    // 25: lockstep.driver.v1.LostCopy
-	(*RescueRequest)(nil),               // 26: lockstep.driver.v1.RescueRequest
-	(*Capabilities)(nil),                // 27: lockstep.driver.v1.Capabilities
-	(*Token)(nil),                       // 28: lockstep.driver.v1.Token
-	(*Call)(nil),                        // 29: lockstep.driver.v1.Call
-	(*Failure)(nil),                     // 30: lockstep.driver.v1.Failure
-	(*VolumeType)(nil),                  // 31: lockstep.driver.v1.VolumeType
-	(*Volume)(nil),                      // 32: lockstep.driver.v1.Volume
-	(*Details)(nil),                     // 33: lockstep.driver.v1.Details
-	(*Attachment)(nil),                  // 34: lockstep.driver.v1.Attachment
-	(*VolumeUpdate)(nil),                // 35: lockstep.driver.v1.VolumeUpdate
-	(*Snapshot)(nil),                    // 36: lockstep.driver.v1.Snapshot
-	(*SnapshotUpdate)(nil),              // 37: lockstep.driver.v1.SnapshotUpdate
-	(*OpenRequest)(nil),                 // 38: lockstep.driver.v1.OpenRequest
-	(*OpenResponse)(nil),                // 39: lockstep.driver.v1.OpenResponse
-	(*About)(nil),                       // 40: lockstep.driver.v1.About
-	(*RenewRequest)(nil),                // 41: lockstep.driver.v1.RenewRequest
-	(*CancelRequest)(nil),               // 42: lockstep.driver.v1.CancelRequest
-	(*CloseRequest)(nil),                // 43: lockstep.driver.v1.CloseRequest
-	(*WantedLocksRequest)(nil),          // 44: lockstep.driver.v1.WantedLocksRequest
-	(*WantedLocksResponse)(nil),         // 45: lockstep.driver.v1.WantedLocksResponse
-	(*GrantLockRequest)(nil),            // 46: lockstep.driver.v1.GrantLockRequest
-	(*Done)(nil),                        // 47: lockstep.driver.v1.Done
-	(*BackendRequest)(nil),              // 48: lockstep.driver.v1.BackendRequest
-	(*VolumeRequest)(nil),               // 49: lockstep.driver.v1.VolumeRequest
-	(*VolumeResponse)(nil),              // 50: lockstep.driver.v1.VolumeResponse
-	(*CopyRequest)(nil),                 // 51: lockstep.driver.v1.CopyRequest
-	(*ExtendVolumeRequest)(nil),         // 52: lockstep.driver.v1.ExtendVolumeRequest
-	(*SnapshotRequest)(nil),             // 53: lockstep.driver.v1.SnapshotRequest
-	(*SnapshotResponse)(nil),            // 54: lockstep.driver.v1.SnapshotResponse
-	(*ManageVolumeRequest)(nil),         // 55: lockstep.driver.v1.ManageVolumeRequest
-	(*ManageVolumeResponse)(nil),        // 56: lockstep.driver.v1.ManageVolumeResponse
-	(*ManageableVolumesRequest)(nil),    // 57: lockstep.driver.v1.ManageableVolumesRequest
-	(*ManageableVolumesResponse)(nil),   // 58: lockstep.driver.v1.ManageableVolumesResponse
-	(*ManageableVolume)(nil),            // 59: lockstep.driver.v1.ManageableVolume
-	(*RetypeVolumeRequest)(nil),         // 60: lockstep.driver.v1.RetypeVolumeRequest
-	(*ConnectionRequest)(nil),           // 61: lockstep.driver.v1.ConnectionRequest
-	(*ConnectionResponse)(nil),          // 62: lockstep.driver.v1.ConnectionResponse
-	(*SiteRequest)(nil),                 // 63: lockstep.driver.v1.SiteRequest
-	(*ResyncResponse)(nil),              // 64: lockstep.driver.v1.ResyncResponse
-	(*SitesRequest)(nil),                // 65: lockstep.driver.v1.SitesRequest
-	(*SitesResponse)(nil),               // 66: lockstep.driver.v1.SitesResponse
-	(*Site)(nil),                        // 67: lockstep.driver.v1.Site
-	(*Aside)(nil),                       // 68: lockstep.driver.v1.Aside
-	(*DiscardRequest)(nil),              // 69: lockstep.driver.v1.DiscardRequest
-	(*FindRequest)(nil),                 // 70: lockstep.driver.v1.FindRequest
-	(*FindResponse)(nil),                // 71: lockstep.driver.v1.FindResponse
-	(*GroupSite)(nil),                   // 72: lockstep.driver.v1.GroupSite
-	(*FoundVolume)(nil),                 // 73: lockstep.driver.v1.FoundVolume
-	(*FoundSnapshot)(nil),               // 74: lockstep.driver.v1.FoundSnapshot
-	(*StatsResponse)(nil),               // 75: lockstep.driver.v1.StatsResponse
-	(*Offer)(nil),                       // 76: lockstep.driver.v1.Offer
-	(*TargetStats)(nil),                 // 77: lockstep.driver.v1.TargetStats
-	(*FailoverRequest)(nil),             // 78: lockstep.driver.v1.FailoverRequest
-	(*GroupMove)(nil),                   // 79: lockstep.driver.v1.GroupMove
-	(*FailoverResponse)(nil),            // 80: lockstep.driver.v1.FailoverResponse
-	(*VolumeResult)(nil),                // 81: lockstep.driver.v1.VolumeResult
-	(*FailoverCompletedRequest)(nil),    // 82: lockstep.driver.v1.FailoverCompletedRequest
-	(*DemoteRequest)(nil),               // 83: lockstep.driver.v1.DemoteRequest
-	nil,                                 // 84: lockstep.driver.v1.GroupSnapshotResponse.UpdatesEntry
-	nil,                                 // 85: lockstep.driver.v1.VolumeType.ExtraSpecsEntry
-	nil,                                 // 86: lockstep.driver.v1.VolumeType.QosEntry
-	nil,                                 // 87: lockstep.driver.v1.Volume.MetadataEntry
-	nil,                                 // 88: lockstep.driver.v1.Details.MetadataEntry
-	nil,                                 // 89: lockstep.driver.v1.Details.AdminMetadataEntry
-	nil,                                 // 90: lockstep.driver.v1.OpenRequest.IdentitiesEntry
-	nil,                                 // 91: lockstep.driver.v1.WantedLocksResponse.LocksEntry
-	nil,                                 // 92: lockstep.driver.v1.StatsResponse.OffersEntry
+	(*Owner)(nil),                       // 22: lockstep.driver.v1.Owner
+	(*OwnerRequest)(nil),                // 23: lockstep.driver.v1.OwnerRequest
+	(*Stray)(nil),                       // 24: lockstep.driver.v1.Stray
+	(*LostWritesRequest)(nil),           // 25: lockstep.driver.v1.LostWritesRequest
+	(*LostWritesResponse)(nil),          // 26: lockstep.driver.v1.LostWritesResponse
+	(*LostCopy)(nil),                    // 27: lockstep.driver.v1.LostCopy
+	(*RescueRequest)(nil),               // 28: lockstep.driver.v1.RescueRequest
+	(*Capabilities)(nil),                // 29: lockstep.driver.v1.Capabilities
+	(*Token)(nil),                       // 30: lockstep.driver.v1.Token
+	(*Call)(nil),                        // 31: lockstep.driver.v1.Call
+	(*Failure)(nil),                     // 32: lockstep.driver.v1.Failure
+	(*VolumeType)(nil),                  // 33: lockstep.driver.v1.VolumeType
+	(*Volume)(nil),                      // 34: lockstep.driver.v1.Volume
+	(*Details)(nil),                     // 35: lockstep.driver.v1.Details
+	(*Attachment)(nil),                  // 36: lockstep.driver.v1.Attachment
+	(*VolumeUpdate)(nil),                // 37: lockstep.driver.v1.VolumeUpdate
+	(*Snapshot)(nil),                    // 38: lockstep.driver.v1.Snapshot
+	(*SnapshotUpdate)(nil),              // 39: lockstep.driver.v1.SnapshotUpdate
+	(*OpenRequest)(nil),                 // 40: lockstep.driver.v1.OpenRequest
+	(*OpenResponse)(nil),                // 41: lockstep.driver.v1.OpenResponse
+	(*About)(nil),                       // 42: lockstep.driver.v1.About
+	(*RenewRequest)(nil),                // 43: lockstep.driver.v1.RenewRequest
+	(*CancelRequest)(nil),               // 44: lockstep.driver.v1.CancelRequest
+	(*CloseRequest)(nil),                // 45: lockstep.driver.v1.CloseRequest
+	(*WantedLocksRequest)(nil),          // 46: lockstep.driver.v1.WantedLocksRequest
+	(*WantedLocksResponse)(nil),         // 47: lockstep.driver.v1.WantedLocksResponse
+	(*GrantLockRequest)(nil),            // 48: lockstep.driver.v1.GrantLockRequest
+	(*Done)(nil),                        // 49: lockstep.driver.v1.Done
+	(*BackendRequest)(nil),              // 50: lockstep.driver.v1.BackendRequest
+	(*VolumeRequest)(nil),               // 51: lockstep.driver.v1.VolumeRequest
+	(*VolumeResponse)(nil),              // 52: lockstep.driver.v1.VolumeResponse
+	(*CopyRequest)(nil),                 // 53: lockstep.driver.v1.CopyRequest
+	(*ExtendVolumeRequest)(nil),         // 54: lockstep.driver.v1.ExtendVolumeRequest
+	(*SnapshotRequest)(nil),             // 55: lockstep.driver.v1.SnapshotRequest
+	(*SnapshotResponse)(nil),            // 56: lockstep.driver.v1.SnapshotResponse
+	(*ManageVolumeRequest)(nil),         // 57: lockstep.driver.v1.ManageVolumeRequest
+	(*ManageVolumeResponse)(nil),        // 58: lockstep.driver.v1.ManageVolumeResponse
+	(*ManageableVolumesRequest)(nil),    // 59: lockstep.driver.v1.ManageableVolumesRequest
+	(*ManageableVolumesResponse)(nil),   // 60: lockstep.driver.v1.ManageableVolumesResponse
+	(*ManageableVolume)(nil),            // 61: lockstep.driver.v1.ManageableVolume
+	(*RetypeVolumeRequest)(nil),         // 62: lockstep.driver.v1.RetypeVolumeRequest
+	(*ConnectionRequest)(nil),           // 63: lockstep.driver.v1.ConnectionRequest
+	(*ConnectionResponse)(nil),          // 64: lockstep.driver.v1.ConnectionResponse
+	(*SiteRequest)(nil),                 // 65: lockstep.driver.v1.SiteRequest
+	(*ResyncResponse)(nil),              // 66: lockstep.driver.v1.ResyncResponse
+	(*SitesRequest)(nil),                // 67: lockstep.driver.v1.SitesRequest
+	(*SitesResponse)(nil),               // 68: lockstep.driver.v1.SitesResponse
+	(*Site)(nil),                        // 69: lockstep.driver.v1.Site
+	(*Aside)(nil),                       // 70: lockstep.driver.v1.Aside
+	(*DiscardRequest)(nil),              // 71: lockstep.driver.v1.DiscardRequest
+	(*FindRequest)(nil),                 // 72: lockstep.driver.v1.FindRequest
+	(*FindResponse)(nil),                // 73: lockstep.driver.v1.FindResponse
+	(*GroupSite)(nil),                   // 74: lockstep.driver.v1.GroupSite
+	(*FoundVolume)(nil),                 // 75: lockstep.driver.v1.FoundVolume
+	(*FoundSnapshot)(nil),               // 76: lockstep.driver.v1.FoundSnapshot
+	(*StatsResponse)(nil),               // 77: lockstep.driver.v1.StatsResponse
+	(*Offer)(nil),                       // 78: lockstep.driver.v1.Offer
+	(*TargetStats)(nil),                 // 79: lockstep.driver.v1.TargetStats
+	(*FailoverRequest)(nil),             // 80: lockstep.driver.v1.FailoverRequest
+	(*GroupMove)(nil),                   // 81: lockstep.driver.v1.GroupMove
+	(*FailoverResponse)(nil),            // 82: lockstep.driver.v1.FailoverResponse
+	(*VolumeResult)(nil),                // 83: lockstep.driver.v1.VolumeResult
+	(*FailoverCompletedRequest)(nil),    // 84: lockstep.driver.v1.FailoverCompletedRequest
+	(*DemoteRequest)(nil),               // 85: lockstep.driver.v1.DemoteRequest
+	nil,                                 // 86: lockstep.driver.v1.GroupSnapshotResponse.UpdatesEntry
+	nil,                                 // 87: lockstep.driver.v1.VolumeType.ExtraSpecsEntry
+	nil,                                 // 88: lockstep.driver.v1.VolumeType.QosEntry
+	nil,                                 // 89: lockstep.driver.v1.Volume.MetadataEntry
+	nil,                                 // 90: lockstep.driver.v1.Details.MetadataEntry
+	nil,                                 // 91: lockstep.driver.v1.Details.AdminMetadataEntry
+	nil,                                 // 92: lockstep.driver.v1.OpenRequest.IdentitiesEntry
+	nil,                                 // 93: lockstep.driver.v1.WantedLocksResponse.LocksEntry
+	nil,                                 // 94: lockstep.driver.v1.StatsResponse.OffersEntry
 }
 var file_driver_proto_depIdxs = []int32{
-	29,  // 0: lockstep.driver.v1.TendRequest.call:type_name -> lockstep.driver.v1.Call
-	32,  // 1: lockstep.driver.v1.TendRequest.in_use:type_name -> lockstep.driver.v1.Volume
-	31,  // 2: lockstep.driver.v1.Group.type:type_name -> lockstep.driver.v1.VolumeType
-	31,  // 3: lockstep.driver.v1.Group.volume_types:type_name -> lockstep.driver.v1.VolumeType
-	29,  // 4: lockstep.driver.v1.ChangeGroupRequest.call:type_name -> lockstep.driver.v1.Call
+	31,  // 0: lockstep.driver.v1.TendRequest.call:type_name -> lockstep.driver.v1.Call
+	34,  // 1: lockstep.driver.v1.TendRequest.in_use:type_name -> lockstep.driver.v1.Volume
+	33,  // 2: lockstep.driver.v1.Group.type:type_name -> lockstep.driver.v1.VolumeType
+	33,  // 3: lockstep.driver.v1.Group.volume_types:type_name -> lockstep.driver.v1.VolumeType
+	31,  // 4: lockstep.driver.v1.ChangeGroupRequest.call:type_name -> lockstep.driver.v1.Call
 	3,   // 5: lockstep.driver.v1.ChangeGroupRequest.group:type_name -> lockstep.driver.v1.Group
-	32,  // 6: lockstep.driver.v1.ChangeGroupRequest.volumes:type_name -> lockstep.driver.v1.Volume
-	32,  // 7: lockstep.driver.v1.ChangeGroupRequest.removed:type_name -> lockstep.driver.v1.Volume
-	30,  // 8: lockstep.driver.v1.GroupResponse.failure:type_name -> lockstep.driver.v1.Failure
-	29,  // 9: lockstep.driver.v1.ImageRequest.call:type_name -> lockstep.driver.v1.Call
-	32,  // 10: lockstep.driver.v1.ImageRequest.volume:type_name -> lockstep.driver.v1.Volume
+	34,  // 6: lockstep.driver.v1.ChangeGroupRequest.volumes:type_name -> lockstep.driver.v1.Volume
+	34,  // 7: lockstep.driver.v1.ChangeGroupRequest.removed:type_name -> lockstep.driver.v1.Volume
+	32,  // 8: lockstep.driver.v1.GroupResponse.failure:type_name -> lockstep.driver.v1.Failure
+	31,  // 9: lockstep.driver.v1.ImageRequest.call:type_name -> lockstep.driver.v1.Call
+	34,  // 10: lockstep.driver.v1.ImageRequest.volume:type_name -> lockstep.driver.v1.Volume
 	6,   // 11: lockstep.driver.v1.ImageRequest.image:type_name -> lockstep.driver.v1.Image
-	29,  // 12: lockstep.driver.v1.ManageSnapshotRequest.call:type_name -> lockstep.driver.v1.Call
-	36,  // 13: lockstep.driver.v1.ManageSnapshotRequest.snapshot:type_name -> lockstep.driver.v1.Snapshot
-	30,  // 14: lockstep.driver.v1.ManageSnapshotResponse.failure:type_name -> lockstep.driver.v1.Failure
-	37,  // 15: lockstep.driver.v1.ManageSnapshotResponse.update:type_name -> lockstep.driver.v1.SnapshotUpdate
-	29,  // 16: lockstep.driver.v1.ManageableSnapshotsRequest.call:type_name -> lockstep.driver.v1.Call
-	36,  // 17: lockstep.driver.v1.ManageableSnapshotsRequest.known:type_name -> lockstep.driver.v1.Snapshot
-	30,  // 18: lockstep.driver.v1.ManageableSnapshotsResponse.failure:type_name -> lockstep.driver.v1.Failure
+	31,  // 12: lockstep.driver.v1.ManageSnapshotRequest.call:type_name -> lockstep.driver.v1.Call
+	38,  // 13: lockstep.driver.v1.ManageSnapshotRequest.snapshot:type_name -> lockstep.driver.v1.Snapshot
+	32,  // 14: lockstep.driver.v1.ManageSnapshotResponse.failure:type_name -> lockstep.driver.v1.Failure
+	39,  // 15: lockstep.driver.v1.ManageSnapshotResponse.update:type_name -> lockstep.driver.v1.SnapshotUpdate
+	31,  // 16: lockstep.driver.v1.ManageableSnapshotsRequest.call:type_name -> lockstep.driver.v1.Call
+	38,  // 17: lockstep.driver.v1.ManageableSnapshotsRequest.known:type_name -> lockstep.driver.v1.Snapshot
+	32,  // 18: lockstep.driver.v1.ManageableSnapshotsResponse.failure:type_name -> lockstep.driver.v1.Failure
 	12,  // 19: lockstep.driver.v1.ManageableSnapshotsResponse.snapshots:type_name -> lockstep.driver.v1.ManageableSnapshot
-	29,  // 20: lockstep.driver.v1.GroupSnapshotRequest.call:type_name -> lockstep.driver.v1.Call
+	31,  // 20: lockstep.driver.v1.GroupSnapshotRequest.call:type_name -> lockstep.driver.v1.Call
 	3,   // 21: lockstep.driver.v1.GroupSnapshotRequest.group:type_name -> lockstep.driver.v1.Group
-	36,  // 22: lockstep.driver.v1.GroupSnapshotRequest.snapshots:type_name -> lockstep.driver.v1.Snapshot
-	30,  // 23: lockstep.driver.v1.GroupSnapshotResponse.failure:type_name -> lockstep.driver.v1.Failure
-	84,  // 24: lockstep.driver.v1.GroupSnapshotResponse.updates:type_name -> lockstep.driver.v1.GroupSnapshotResponse.UpdatesEntry
-	29,  // 25: lockstep.driver.v1.InheritRequest.call:type_name -> lockstep.driver.v1.Call
-	32,  // 26: lockstep.driver.v1.InheritRequest.volumes:type_name -> lockstep.driver.v1.Volume
-	36,  // 27: lockstep.driver.v1.InheritRequest.snapshots:type_name -> lockstep.driver.v1.Snapshot
-	30,  // 28: lockstep.driver.v1.InheritResponse.failure:type_name -> lockstep.driver.v1.Failure
+	38,  // 22: lockstep.driver.v1.GroupSnapshotRequest.snapshots:type_name -> lockstep.driver.v1.Snapshot
+	32,  // 23: lockstep.driver.v1.GroupSnapshotResponse.failure:type_name -> lockstep.driver.v1.Failure
+	86,  // 24: lockstep.driver.v1.GroupSnapshotResponse.updates:type_name -> lockstep.driver.v1.GroupSnapshotResponse.UpdatesEntry
+	31,  // 25: lockstep.driver.v1.InheritRequest.call:type_name -> lockstep.driver.v1.Call
+	34,  // 26: lockstep.driver.v1.InheritRequest.volumes:type_name -> lockstep.driver.v1.Volume
+	38,  // 27: lockstep.driver.v1.InheritRequest.snapshots:type_name -> lockstep.driver.v1.Snapshot
+	32,  // 28: lockstep.driver.v1.InheritResponse.failure:type_name -> lockstep.driver.v1.Failure
 	17,  // 29: lockstep.driver.v1.InheritResponse.flaws:type_name -> lockstep.driver.v1.Flaw
-	29,  // 30: lockstep.driver.v1.DrillRequest.call:type_name -> lockstep.driver.v1.Call
-	32,  // 31: lockstep.driver.v1.DrillRequest.volumes:type_name -> lockstep.driver.v1.Volume
-	30,  // 32: lockstep.driver.v1.BeginDrillResponse.failure:type_name -> lockstep.driver.v1.Failure
+	31,  // 30: lockstep.driver.v1.DrillRequest.call:type_name -> lockstep.driver.v1.Call
+	34,  // 31: lockstep.driver.v1.DrillRequest.volumes:type_name -> lockstep.driver.v1.Volume
+	32,  // 32: lockstep.driver.v1.BeginDrillResponse.failure:type_name -> lockstep.driver.v1.Failure
 	20,  // 33: lockstep.driver.v1.BeginDrillResponse.copies:type_name -> lockstep.driver.v1.DrillCopy
-	30,  // 34: lockstep.driver.v1.ConnectDrillResponse.failure:type_name -> lockstep.driver.v1.Failure
-	29,  // 35: lockstep.driver.v1.LostWritesRequest.call:type_name -> lockstep.driver.v1.Call
-	30,  // 36: lockstep.driver.v1.LostWritesResponse.failure:type_name -> lockstep.driver.v1.Failure
-	25,  // 37: lockstep.driver.v1.LostWritesResponse.copies:type_name -> lockstep.driver.v1.LostCopy
-	29,  // 38: lockstep.driver.v1.RescueRequest.call:type_name -> lockstep.driver.v1.Call
-	32,  // 39: lockstep.driver.v1.RescueRequest.volume:type_name -> lockstep.driver.v1.Volume
-	28,  // 40: lockstep.driver.v1.Call.token:type_name -> lockstep.driver.v1.Token
-	0,   // 41: lockstep.driver.v1.Failure.codes:type_name -> lockstep.driver.v1.Code
-	85,  // 42: lockstep.driver.v1.VolumeType.extra_specs:type_name -> lockstep.driver.v1.VolumeType.ExtraSpecsEntry
-	86,  // 43: lockstep.driver.v1.VolumeType.qos:type_name -> lockstep.driver.v1.VolumeType.QosEntry
-	31,  // 44: lockstep.driver.v1.Volume.type:type_name -> lockstep.driver.v1.VolumeType
-	87,  // 45: lockstep.driver.v1.Volume.metadata:type_name -> lockstep.driver.v1.Volume.MetadataEntry
-	33,  // 46: lockstep.driver.v1.Volume.details:type_name -> lockstep.driver.v1.Details
-	88,  // 47: lockstep.driver.v1.Details.metadata:type_name -> lockstep.driver.v1.Details.MetadataEntry
-	89,  // 48: lockstep.driver.v1.Details.admin_metadata:type_name -> lockstep.driver.v1.Details.AdminMetadataEntry
-	34,  // 49: lockstep.driver.v1.Details.attachments:type_name -> lockstep.driver.v1.Attachment
-	3,   // 50: lockstep.driver.v1.Details.group:type_name -> lockstep.driver.v1.Group
-	32,  // 51: lockstep.driver.v1.Snapshot.volume:type_name -> lockstep.driver.v1.Volume
-	33,  // 52: lockstep.driver.v1.Snapshot.details:type_name -> lockstep.driver.v1.Details
-	29,  // 53: lockstep.driver.v1.OpenRequest.call:type_name -> lockstep.driver.v1.Call
-	90,  // 54: lockstep.driver.v1.OpenRequest.identities:type_name -> lockstep.driver.v1.OpenRequest.IdentitiesEntry
-	30,  // 55: lockstep.driver.v1.OpenResponse.failure:type_name -> lockstep.driver.v1.Failure
-	27,  // 56: lockstep.driver.v1.OpenResponse.capabilities:type_name -> lockstep.driver.v1.Capabilities
-	40,  // 57: lockstep.driver.v1.OpenResponse.about:type_name -> lockstep.driver.v1.About
-	91,  // 58: lockstep.driver.v1.WantedLocksResponse.locks:type_name -> lockstep.driver.v1.WantedLocksResponse.LocksEntry
-	30,  // 59: lockstep.driver.v1.GrantLockRequest.failure:type_name -> lockstep.driver.v1.Failure
-	30,  // 60: lockstep.driver.v1.Done.failure:type_name -> lockstep.driver.v1.Failure
-	29,  // 61: lockstep.driver.v1.BackendRequest.call:type_name -> lockstep.driver.v1.Call
-	29,  // 62: lockstep.driver.v1.VolumeRequest.call:type_name -> lockstep.driver.v1.Call
-	32,  // 63: lockstep.driver.v1.VolumeRequest.volume:type_name -> lockstep.driver.v1.Volume
-	30,  // 64: lockstep.driver.v1.VolumeResponse.failure:type_name -> lockstep.driver.v1.Failure
-	35,  // 65: lockstep.driver.v1.VolumeResponse.update:type_name -> lockstep.driver.v1.VolumeUpdate
-	29,  // 66: lockstep.driver.v1.CopyRequest.call:type_name -> lockstep.driver.v1.Call
-	32,  // 67: lockstep.driver.v1.CopyRequest.volume:type_name -> lockstep.driver.v1.Volume
-	32,  // 68: lockstep.driver.v1.CopyRequest.source_volume:type_name -> lockstep.driver.v1.Volume
-	36,  // 69: lockstep.driver.v1.CopyRequest.source_snapshot:type_name -> lockstep.driver.v1.Snapshot
-	29,  // 70: lockstep.driver.v1.ExtendVolumeRequest.call:type_name -> lockstep.driver.v1.Call
-	32,  // 71: lockstep.driver.v1.ExtendVolumeRequest.volume:type_name -> lockstep.driver.v1.Volume
-	29,  // 72: lockstep.driver.v1.SnapshotRequest.call:type_name -> lockstep.driver.v1.Call
-	36,  // 73: lockstep.driver.v1.SnapshotRequest.snapshot:type_name -> lockstep.driver.v1.Snapshot
-	30,  // 74: lockstep.driver.v1.SnapshotResponse.failure:type_name -> lockstep.driver.v1.Failure
-	37,  // 75: lockstep.driver.v1.SnapshotResponse.update:type_name -> lockstep.driver.v1.SnapshotUpdate
-	29,  // 76: lockstep.driver.v1.ManageVolumeRequest.call:type_name -> lockstep.driver.v1.Call
-	32,  // 77: lockstep.driver.v1.ManageVolumeRequest.volume:type_name -> lockstep.driver.v1.Volume
-	30,  // 78: lockstep.driver.v1.ManageVolumeResponse.failure:type_name -> lockstep.driver.v1.Failure
-	35,  // 79: lockstep.driver.v1.ManageVolumeResponse.update:type_name -> lockstep.driver.v1.VolumeUpdate
-	29,  // 80: lockstep.driver.v1.ManageableVolumesRequest.call:type_name -> lockstep.driver.v1.Call
-	32,  // 81: lockstep.driver.v1.ManageableVolumesRequest.known:type_name -> lockstep.driver.v1.Volume
-	30,  // 82: lockstep.driver.v1.ManageableVolumesResponse.failure:type_name -> lockstep.driver.v1.Failure
-	59,  // 83: lockstep.driver.v1.ManageableVolumesResponse.volumes:type_name -> lockstep.driver.v1.ManageableVolume
-	29,  // 84: lockstep.driver.v1.RetypeVolumeRequest.call:type_name -> lockstep.driver.v1.Call
-	32,  // 85: lockstep.driver.v1.RetypeVolumeRequest.volume:type_name -> lockstep.driver.v1.Volume
-	31,  // 86: lockstep.driver.v1.RetypeVolumeRequest.type:type_name -> lockstep.driver.v1.VolumeType
-	36,  // 87: lockstep.driver.v1.RetypeVolumeRequest.snapshots:type_name -> lockstep.driver.v1.Snapshot
-	29,  // 88: lockstep.driver.v1.ConnectionRequest.call:type_name -> lockstep.driver.v1.Call
-	32,  // 89: lockstep.driver.v1.ConnectionRequest.volume:type_name -> lockstep.driver.v1.Volume
-	30,  // 90: lockstep.driver.v1.ConnectionResponse.failure:type_name -> lockstep.driver.v1.Failure
-	35,  // 91: lockstep.driver.v1.ConnectionResponse.update:type_name -> lockstep.driver.v1.VolumeUpdate
-	29,  // 92: lockstep.driver.v1.SiteRequest.call:type_name -> lockstep.driver.v1.Call
-	32,  // 93: lockstep.driver.v1.SiteRequest.volumes:type_name -> lockstep.driver.v1.Volume
-	32,  // 94: lockstep.driver.v1.SiteRequest.others:type_name -> lockstep.driver.v1.Volume
-	30,  // 95: lockstep.driver.v1.ResyncResponse.failure:type_name -> lockstep.driver.v1.Failure
-	30,  // 96: lockstep.driver.v1.SitesResponse.failure:type_name -> lockstep.driver.v1.Failure
-	67,  // 97: lockstep.driver.v1.SitesResponse.sites:type_name -> lockstep.driver.v1.Site
-	28,  // 98: lockstep.driver.v1.Site.token:type_name -> lockstep.driver.v1.Token
-	28,  // 99: lockstep.driver.v1.Site.since:type_name -> lockstep.driver.v1.Token
-	68,  // 100: lockstep.driver.v1.Site.aside:type_name -> lockstep.driver.v1.Aside
-	29,  // 101: lockstep.driver.v1.DiscardRequest.call:type_name -> lockstep.driver.v1.Call
-	29,  // 102: lockstep.driver.v1.FindRequest.call:type_name -> lockstep.driver.v1.Call
-	32,  // 103: lockstep.driver.v1.FindRequest.volumes:type_name -> lockstep.driver.v1.Volume
-	36,  // 104: lockstep.driver.v1.FindRequest.snapshots:type_name -> lockstep.driver.v1.Snapshot
-	72,  // 105: lockstep.driver.v1.FindRequest.groups:type_name -> lockstep.driver.v1.GroupSite
-	30,  // 106: lockstep.driver.v1.FindResponse.failure:type_name -> lockstep.driver.v1.Failure
-	73,  // 107: lockstep.driver.v1.FindResponse.volumes:type_name -> lockstep.driver.v1.FoundVolume
-	74,  // 108: lockstep.driver.v1.FindResponse.snapshots:type_name -> lockstep.driver.v1.FoundSnapshot
-	72,  // 109: lockstep.driver.v1.FindResponse.groups:type_name -> lockstep.driver.v1.GroupSite
-	35,  // 110: lockstep.driver.v1.FoundVolume.update:type_name -> lockstep.driver.v1.VolumeUpdate
-	30,  // 111: lockstep.driver.v1.StatsResponse.problem:type_name -> lockstep.driver.v1.Failure
-	77,  // 112: lockstep.driver.v1.StatsResponse.targets:type_name -> lockstep.driver.v1.TargetStats
-	92,  // 113: lockstep.driver.v1.StatsResponse.offers:type_name -> lockstep.driver.v1.StatsResponse.OffersEntry
-	77,  // 114: lockstep.driver.v1.StatsResponse.groups:type_name -> lockstep.driver.v1.TargetStats
-	22,  // 115: lockstep.driver.v1.StatsResponse.strays:type_name -> lockstep.driver.v1.Stray
-	29,  // 116: lockstep.driver.v1.FailoverRequest.call:type_name -> lockstep.driver.v1.Call
-	32,  // 117: lockstep.driver.v1.FailoverRequest.volumes:type_name -> lockstep.driver.v1.Volume
-	79,  // 118: lockstep.driver.v1.FailoverRequest.groups:type_name -> lockstep.driver.v1.GroupMove
-	32,  // 119: lockstep.driver.v1.FailoverRequest.others:type_name -> lockstep.driver.v1.Volume
-	3,   // 120: lockstep.driver.v1.GroupMove.group:type_name -> lockstep.driver.v1.Group
-	30,  // 121: lockstep.driver.v1.FailoverResponse.failure:type_name -> lockstep.driver.v1.Failure
-	81,  // 122: lockstep.driver.v1.FailoverResponse.volumes:type_name -> lockstep.driver.v1.VolumeResult
-	1,   // 123: lockstep.driver.v1.FailoverResponse.old_site:type_name -> lockstep.driver.v1.OldSite
-	35,  // 124: lockstep.driver.v1.VolumeResult.update:type_name -> lockstep.driver.v1.VolumeUpdate
-	29,  // 125: lockstep.driver.v1.FailoverCompletedRequest.call:type_name -> lockstep.driver.v1.Call
-	72,  // 126: lockstep.driver.v1.FailoverCompletedRequest.groups:type_name -> lockstep.driver.v1.GroupSite
-	29,  // 127: lockstep.driver.v1.DemoteRequest.call:type_name -> lockstep.driver.v1.Call
-	32,  // 128: lockstep.driver.v1.DemoteRequest.volumes:type_name -> lockstep.driver.v1.Volume
-	79,  // 129: lockstep.driver.v1.DemoteRequest.groups:type_name -> lockstep.driver.v1.GroupMove
-	37,  // 130: lockstep.driver.v1.GroupSnapshotResponse.UpdatesEntry.value:type_name -> lockstep.driver.v1.SnapshotUpdate
-	76,  // 131: lockstep.driver.v1.StatsResponse.OffersEntry.value:type_name -> lockstep.driver.v1.Offer
-	38,  // 132: lockstep.driver.v1.Driver.Open:input_type -> lockstep.driver.v1.OpenRequest
-	41,  // 133: lockstep.driver.v1.Driver.Renew:input_type -> lockstep.driver.v1.RenewRequest
-	42,  // 134: lockstep.driver.v1.Driver.Cancel:input_type -> lockstep.driver.v1.CancelRequest
-	43,  // 135: lockstep.driver.v1.Driver.Close:input_type -> lockstep.driver.v1.CloseRequest
-	65,  // 136: lockstep.driver.v1.Driver.Sites:input_type -> lockstep.driver.v1.SitesRequest
-	44,  // 137: lockstep.driver.v1.Driver.WantedLocks:input_type -> lockstep.driver.v1.WantedLocksRequest
-	46,  // 138: lockstep.driver.v1.Driver.GrantLock:input_type -> lockstep.driver.v1.GrantLockRequest
-	48,  // 139: lockstep.driver.v1.Driver.Stats:input_type -> lockstep.driver.v1.BackendRequest
-	48,  // 140: lockstep.driver.v1.Driver.FreezeBackend:input_type -> lockstep.driver.v1.BackendRequest
-	48,  // 141: lockstep.driver.v1.Driver.ThawBackend:input_type -> lockstep.driver.v1.BackendRequest
-	49,  // 142: lockstep.driver.v1.Driver.CreateVolume:input_type -> lockstep.driver.v1.VolumeRequest
-	49,  // 143: lockstep.driver.v1.Driver.DeleteVolume:input_type -> lockstep.driver.v1.VolumeRequest
-	52,  // 144: lockstep.driver.v1.Driver.ExtendVolume:input_type -> lockstep.driver.v1.ExtendVolumeRequest
-	53,  // 145: lockstep.driver.v1.Driver.CreateSnapshot:input_type -> lockstep.driver.v1.SnapshotRequest
-	53,  // 146: lockstep.driver.v1.Driver.DeleteSnapshot:input_type -> lockstep.driver.v1.SnapshotRequest
-	78,  // 147: lockstep.driver.v1.Driver.Failover:input_type -> lockstep.driver.v1.FailoverRequest
-	82,  // 148: lockstep.driver.v1.Driver.FailoverCompleted:input_type -> lockstep.driver.v1.FailoverCompletedRequest
-	83,  // 149: lockstep.driver.v1.Driver.Demote:input_type -> lockstep.driver.v1.DemoteRequest
-	51,  // 150: lockstep.driver.v1.Driver.CreateVolumeFrom:input_type -> lockstep.driver.v1.CopyRequest
-	55,  // 151: lockstep.driver.v1.Driver.ManageVolume:input_type -> lockstep.driver.v1.ManageVolumeRequest
-	49,  // 152: lockstep.driver.v1.Driver.UnmanageVolume:input_type -> lockstep.driver.v1.VolumeRequest
-	57,  // 153: lockstep.driver.v1.Driver.ManageableVolumes:input_type -> lockstep.driver.v1.ManageableVolumesRequest
-	60,  // 154: lockstep.driver.v1.Driver.RetypeVolume:input_type -> lockstep.driver.v1.RetypeVolumeRequest
-	61,  // 155: lockstep.driver.v1.Driver.InitializeConnection:input_type -> lockstep.driver.v1.ConnectionRequest
-	61,  // 156: lockstep.driver.v1.Driver.TerminateConnection:input_type -> lockstep.driver.v1.ConnectionRequest
-	63,  // 157: lockstep.driver.v1.Driver.CloseSite:input_type -> lockstep.driver.v1.SiteRequest
-	63,  // 158: lockstep.driver.v1.Driver.ResyncSite:input_type -> lockstep.driver.v1.SiteRequest
-	70,  // 159: lockstep.driver.v1.Inventory.Find:input_type -> lockstep.driver.v1.FindRequest
-	69,  // 160: lockstep.driver.v1.Inventory.Discard:input_type -> lockstep.driver.v1.DiscardRequest
-	2,   // 161: lockstep.driver.v1.Upkeep.Tend:input_type -> lockstep.driver.v1.TendRequest
-	83,  // 162: lockstep.driver.v1.Upkeep.Prepare:input_type -> lockstep.driver.v1.DemoteRequest
-	4,   // 163: lockstep.driver.v1.Groups.ChangeGroup:input_type -> lockstep.driver.v1.ChangeGroupRequest
-	7,   // 164: lockstep.driver.v1.Images.WriteImage:input_type -> lockstep.driver.v1.ImageRequest
-	7,   // 165: lockstep.driver.v1.Images.ReadImage:input_type -> lockstep.driver.v1.ImageRequest
-	7,   // 166: lockstep.driver.v1.Images.CloneImage:input_type -> lockstep.driver.v1.ImageRequest
-	53,  // 167: lockstep.driver.v1.Snapshots.RevertVolume:input_type -> lockstep.driver.v1.SnapshotRequest
-	8,   // 168: lockstep.driver.v1.Snapshots.ManageSnapshot:input_type -> lockstep.driver.v1.ManageSnapshotRequest
-	53,  // 169: lockstep.driver.v1.Snapshots.UnmanageSnapshot:input_type -> lockstep.driver.v1.SnapshotRequest
-	10,  // 170: lockstep.driver.v1.Snapshots.ManageableSnapshots:input_type -> lockstep.driver.v1.ManageableSnapshotsRequest
-	13,  // 171: lockstep.driver.v1.Snapshots.CreateGroupSnapshot:input_type -> lockstep.driver.v1.GroupSnapshotRequest
-	13,  // 172: lockstep.driver.v1.Snapshots.DeleteGroupSnapshot:input_type -> lockstep.driver.v1.GroupSnapshotRequest
-	49,  // 173: lockstep.driver.v1.Connections.DisconnectVolume:input_type -> lockstep.driver.v1.VolumeRequest
-	15,  // 174: lockstep.driver.v1.Imports.Inherit:input_type -> lockstep.driver.v1.InheritRequest
-	18,  // 175: lockstep.driver.v1.Drills.BeginDrill:input_type -> lockstep.driver.v1.DrillRequest
-	18,  // 176: lockstep.driver.v1.Drills.ConnectDrill:input_type -> lockstep.driver.v1.DrillRequest
-	18,  // 177: lockstep.driver.v1.Drills.EndDrill:input_type -> lockstep.driver.v1.DrillRequest
-	49,  // 178: lockstep.driver.v1.Copies.SettleVolume:input_type -> lockstep.driver.v1.VolumeRequest
-	23,  // 179: lockstep.driver.v1.Copies.LostWrites:input_type -> lockstep.driver.v1.LostWritesRequest
-	26,  // 180: lockstep.driver.v1.Copies.RescueVolume:input_type -> lockstep.driver.v1.RescueRequest
-	39,  // 181: lockstep.driver.v1.Driver.Open:output_type -> lockstep.driver.v1.OpenResponse
-	47,  // 182: lockstep.driver.v1.Driver.Renew:output_type -> lockstep.driver.v1.Done
-	47,  // 183: lockstep.driver.v1.Driver.Cancel:output_type -> lockstep.driver.v1.Done
-	47,  // 184: lockstep.driver.v1.Driver.Close:output_type -> lockstep.driver.v1.Done
-	66,  // 185: lockstep.driver.v1.Driver.Sites:output_type -> lockstep.driver.v1.SitesResponse
-	45,  // 186: lockstep.driver.v1.Driver.WantedLocks:output_type -> lockstep.driver.v1.WantedLocksResponse
-	47,  // 187: lockstep.driver.v1.Driver.GrantLock:output_type -> lockstep.driver.v1.Done
-	75,  // 188: lockstep.driver.v1.Driver.Stats:output_type -> lockstep.driver.v1.StatsResponse
-	47,  // 189: lockstep.driver.v1.Driver.FreezeBackend:output_type -> lockstep.driver.v1.Done
-	47,  // 190: lockstep.driver.v1.Driver.ThawBackend:output_type -> lockstep.driver.v1.Done
-	50,  // 191: lockstep.driver.v1.Driver.CreateVolume:output_type -> lockstep.driver.v1.VolumeResponse
-	47,  // 192: lockstep.driver.v1.Driver.DeleteVolume:output_type -> lockstep.driver.v1.Done
-	50,  // 193: lockstep.driver.v1.Driver.ExtendVolume:output_type -> lockstep.driver.v1.VolumeResponse
-	54,  // 194: lockstep.driver.v1.Driver.CreateSnapshot:output_type -> lockstep.driver.v1.SnapshotResponse
-	47,  // 195: lockstep.driver.v1.Driver.DeleteSnapshot:output_type -> lockstep.driver.v1.Done
-	80,  // 196: lockstep.driver.v1.Driver.Failover:output_type -> lockstep.driver.v1.FailoverResponse
-	47,  // 197: lockstep.driver.v1.Driver.FailoverCompleted:output_type -> lockstep.driver.v1.Done
-	47,  // 198: lockstep.driver.v1.Driver.Demote:output_type -> lockstep.driver.v1.Done
-	50,  // 199: lockstep.driver.v1.Driver.CreateVolumeFrom:output_type -> lockstep.driver.v1.VolumeResponse
-	56,  // 200: lockstep.driver.v1.Driver.ManageVolume:output_type -> lockstep.driver.v1.ManageVolumeResponse
-	47,  // 201: lockstep.driver.v1.Driver.UnmanageVolume:output_type -> lockstep.driver.v1.Done
-	58,  // 202: lockstep.driver.v1.Driver.ManageableVolumes:output_type -> lockstep.driver.v1.ManageableVolumesResponse
-	50,  // 203: lockstep.driver.v1.Driver.RetypeVolume:output_type -> lockstep.driver.v1.VolumeResponse
-	62,  // 204: lockstep.driver.v1.Driver.InitializeConnection:output_type -> lockstep.driver.v1.ConnectionResponse
-	47,  // 205: lockstep.driver.v1.Driver.TerminateConnection:output_type -> lockstep.driver.v1.Done
-	47,  // 206: lockstep.driver.v1.Driver.CloseSite:output_type -> lockstep.driver.v1.Done
-	64,  // 207: lockstep.driver.v1.Driver.ResyncSite:output_type -> lockstep.driver.v1.ResyncResponse
-	71,  // 208: lockstep.driver.v1.Inventory.Find:output_type -> lockstep.driver.v1.FindResponse
-	47,  // 209: lockstep.driver.v1.Inventory.Discard:output_type -> lockstep.driver.v1.Done
-	47,  // 210: lockstep.driver.v1.Upkeep.Tend:output_type -> lockstep.driver.v1.Done
-	47,  // 211: lockstep.driver.v1.Upkeep.Prepare:output_type -> lockstep.driver.v1.Done
-	5,   // 212: lockstep.driver.v1.Groups.ChangeGroup:output_type -> lockstep.driver.v1.GroupResponse
-	50,  // 213: lockstep.driver.v1.Images.WriteImage:output_type -> lockstep.driver.v1.VolumeResponse
-	47,  // 214: lockstep.driver.v1.Images.ReadImage:output_type -> lockstep.driver.v1.Done
-	50,  // 215: lockstep.driver.v1.Images.CloneImage:output_type -> lockstep.driver.v1.VolumeResponse
-	50,  // 216: lockstep.driver.v1.Snapshots.RevertVolume:output_type -> lockstep.driver.v1.VolumeResponse
-	9,   // 217: lockstep.driver.v1.Snapshots.ManageSnapshot:output_type -> lockstep.driver.v1.ManageSnapshotResponse
-	47,  // 218: lockstep.driver.v1.Snapshots.UnmanageSnapshot:output_type -> lockstep.driver.v1.Done
-	11,  // 219: lockstep.driver.v1.Snapshots.ManageableSnapshots:output_type -> lockstep.driver.v1.ManageableSnapshotsResponse
-	14,  // 220: lockstep.driver.v1.Snapshots.CreateGroupSnapshot:output_type -> lockstep.driver.v1.GroupSnapshotResponse
-	47,  // 221: lockstep.driver.v1.Snapshots.DeleteGroupSnapshot:output_type -> lockstep.driver.v1.Done
-	47,  // 222: lockstep.driver.v1.Connections.DisconnectVolume:output_type -> lockstep.driver.v1.Done
-	16,  // 223: lockstep.driver.v1.Imports.Inherit:output_type -> lockstep.driver.v1.InheritResponse
-	19,  // 224: lockstep.driver.v1.Drills.BeginDrill:output_type -> lockstep.driver.v1.BeginDrillResponse
-	21,  // 225: lockstep.driver.v1.Drills.ConnectDrill:output_type -> lockstep.driver.v1.ConnectDrillResponse
-	47,  // 226: lockstep.driver.v1.Drills.EndDrill:output_type -> lockstep.driver.v1.Done
-	47,  // 227: lockstep.driver.v1.Copies.SettleVolume:output_type -> lockstep.driver.v1.Done
-	24,  // 228: lockstep.driver.v1.Copies.LostWrites:output_type -> lockstep.driver.v1.LostWritesResponse
-	50,  // 229: lockstep.driver.v1.Copies.RescueVolume:output_type -> lockstep.driver.v1.VolumeResponse
-	181, // [181:230] is the sub-list for method output_type
-	132, // [132:181] is the sub-list for method input_type
-	132, // [132:132] is the sub-list for extension type_name
-	132, // [132:132] is the sub-list for extension extendee
-	0,   // [0:132] is the sub-list for field type_name
+	32,  // 34: lockstep.driver.v1.ConnectDrillResponse.failure:type_name -> lockstep.driver.v1.Failure
+	31,  // 35: lockstep.driver.v1.OwnerRequest.call:type_name -> lockstep.driver.v1.Call
+	34,  // 36: lockstep.driver.v1.OwnerRequest.volume:type_name -> lockstep.driver.v1.Volume
+	22,  // 37: lockstep.driver.v1.OwnerRequest.owner:type_name -> lockstep.driver.v1.Owner
+	31,  // 38: lockstep.driver.v1.LostWritesRequest.call:type_name -> lockstep.driver.v1.Call
+	32,  // 39: lockstep.driver.v1.LostWritesResponse.failure:type_name -> lockstep.driver.v1.Failure
+	27,  // 40: lockstep.driver.v1.LostWritesResponse.copies:type_name -> lockstep.driver.v1.LostCopy
+	31,  // 41: lockstep.driver.v1.RescueRequest.call:type_name -> lockstep.driver.v1.Call
+	34,  // 42: lockstep.driver.v1.RescueRequest.volume:type_name -> lockstep.driver.v1.Volume
+	30,  // 43: lockstep.driver.v1.Call.token:type_name -> lockstep.driver.v1.Token
+	0,   // 44: lockstep.driver.v1.Failure.codes:type_name -> lockstep.driver.v1.Code
+	87,  // 45: lockstep.driver.v1.VolumeType.extra_specs:type_name -> lockstep.driver.v1.VolumeType.ExtraSpecsEntry
+	88,  // 46: lockstep.driver.v1.VolumeType.qos:type_name -> lockstep.driver.v1.VolumeType.QosEntry
+	33,  // 47: lockstep.driver.v1.Volume.type:type_name -> lockstep.driver.v1.VolumeType
+	89,  // 48: lockstep.driver.v1.Volume.metadata:type_name -> lockstep.driver.v1.Volume.MetadataEntry
+	35,  // 49: lockstep.driver.v1.Volume.details:type_name -> lockstep.driver.v1.Details
+	90,  // 50: lockstep.driver.v1.Details.metadata:type_name -> lockstep.driver.v1.Details.MetadataEntry
+	91,  // 51: lockstep.driver.v1.Details.admin_metadata:type_name -> lockstep.driver.v1.Details.AdminMetadataEntry
+	36,  // 52: lockstep.driver.v1.Details.attachments:type_name -> lockstep.driver.v1.Attachment
+	3,   // 53: lockstep.driver.v1.Details.group:type_name -> lockstep.driver.v1.Group
+	34,  // 54: lockstep.driver.v1.Snapshot.volume:type_name -> lockstep.driver.v1.Volume
+	35,  // 55: lockstep.driver.v1.Snapshot.details:type_name -> lockstep.driver.v1.Details
+	31,  // 56: lockstep.driver.v1.OpenRequest.call:type_name -> lockstep.driver.v1.Call
+	92,  // 57: lockstep.driver.v1.OpenRequest.identities:type_name -> lockstep.driver.v1.OpenRequest.IdentitiesEntry
+	32,  // 58: lockstep.driver.v1.OpenResponse.failure:type_name -> lockstep.driver.v1.Failure
+	29,  // 59: lockstep.driver.v1.OpenResponse.capabilities:type_name -> lockstep.driver.v1.Capabilities
+	42,  // 60: lockstep.driver.v1.OpenResponse.about:type_name -> lockstep.driver.v1.About
+	93,  // 61: lockstep.driver.v1.WantedLocksResponse.locks:type_name -> lockstep.driver.v1.WantedLocksResponse.LocksEntry
+	32,  // 62: lockstep.driver.v1.GrantLockRequest.failure:type_name -> lockstep.driver.v1.Failure
+	32,  // 63: lockstep.driver.v1.Done.failure:type_name -> lockstep.driver.v1.Failure
+	31,  // 64: lockstep.driver.v1.BackendRequest.call:type_name -> lockstep.driver.v1.Call
+	31,  // 65: lockstep.driver.v1.VolumeRequest.call:type_name -> lockstep.driver.v1.Call
+	34,  // 66: lockstep.driver.v1.VolumeRequest.volume:type_name -> lockstep.driver.v1.Volume
+	32,  // 67: lockstep.driver.v1.VolumeResponse.failure:type_name -> lockstep.driver.v1.Failure
+	37,  // 68: lockstep.driver.v1.VolumeResponse.update:type_name -> lockstep.driver.v1.VolumeUpdate
+	31,  // 69: lockstep.driver.v1.CopyRequest.call:type_name -> lockstep.driver.v1.Call
+	34,  // 70: lockstep.driver.v1.CopyRequest.volume:type_name -> lockstep.driver.v1.Volume
+	34,  // 71: lockstep.driver.v1.CopyRequest.source_volume:type_name -> lockstep.driver.v1.Volume
+	38,  // 72: lockstep.driver.v1.CopyRequest.source_snapshot:type_name -> lockstep.driver.v1.Snapshot
+	31,  // 73: lockstep.driver.v1.ExtendVolumeRequest.call:type_name -> lockstep.driver.v1.Call
+	34,  // 74: lockstep.driver.v1.ExtendVolumeRequest.volume:type_name -> lockstep.driver.v1.Volume
+	31,  // 75: lockstep.driver.v1.SnapshotRequest.call:type_name -> lockstep.driver.v1.Call
+	38,  // 76: lockstep.driver.v1.SnapshotRequest.snapshot:type_name -> lockstep.driver.v1.Snapshot
+	32,  // 77: lockstep.driver.v1.SnapshotResponse.failure:type_name -> lockstep.driver.v1.Failure
+	39,  // 78: lockstep.driver.v1.SnapshotResponse.update:type_name -> lockstep.driver.v1.SnapshotUpdate
+	31,  // 79: lockstep.driver.v1.ManageVolumeRequest.call:type_name -> lockstep.driver.v1.Call
+	34,  // 80: lockstep.driver.v1.ManageVolumeRequest.volume:type_name -> lockstep.driver.v1.Volume
+	32,  // 81: lockstep.driver.v1.ManageVolumeResponse.failure:type_name -> lockstep.driver.v1.Failure
+	37,  // 82: lockstep.driver.v1.ManageVolumeResponse.update:type_name -> lockstep.driver.v1.VolumeUpdate
+	31,  // 83: lockstep.driver.v1.ManageableVolumesRequest.call:type_name -> lockstep.driver.v1.Call
+	34,  // 84: lockstep.driver.v1.ManageableVolumesRequest.known:type_name -> lockstep.driver.v1.Volume
+	32,  // 85: lockstep.driver.v1.ManageableVolumesResponse.failure:type_name -> lockstep.driver.v1.Failure
+	61,  // 86: lockstep.driver.v1.ManageableVolumesResponse.volumes:type_name -> lockstep.driver.v1.ManageableVolume
+	31,  // 87: lockstep.driver.v1.RetypeVolumeRequest.call:type_name -> lockstep.driver.v1.Call
+	34,  // 88: lockstep.driver.v1.RetypeVolumeRequest.volume:type_name -> lockstep.driver.v1.Volume
+	33,  // 89: lockstep.driver.v1.RetypeVolumeRequest.type:type_name -> lockstep.driver.v1.VolumeType
+	38,  // 90: lockstep.driver.v1.RetypeVolumeRequest.snapshots:type_name -> lockstep.driver.v1.Snapshot
+	31,  // 91: lockstep.driver.v1.ConnectionRequest.call:type_name -> lockstep.driver.v1.Call
+	34,  // 92: lockstep.driver.v1.ConnectionRequest.volume:type_name -> lockstep.driver.v1.Volume
+	32,  // 93: lockstep.driver.v1.ConnectionResponse.failure:type_name -> lockstep.driver.v1.Failure
+	37,  // 94: lockstep.driver.v1.ConnectionResponse.update:type_name -> lockstep.driver.v1.VolumeUpdate
+	31,  // 95: lockstep.driver.v1.SiteRequest.call:type_name -> lockstep.driver.v1.Call
+	34,  // 96: lockstep.driver.v1.SiteRequest.volumes:type_name -> lockstep.driver.v1.Volume
+	34,  // 97: lockstep.driver.v1.SiteRequest.others:type_name -> lockstep.driver.v1.Volume
+	32,  // 98: lockstep.driver.v1.ResyncResponse.failure:type_name -> lockstep.driver.v1.Failure
+	32,  // 99: lockstep.driver.v1.SitesResponse.failure:type_name -> lockstep.driver.v1.Failure
+	69,  // 100: lockstep.driver.v1.SitesResponse.sites:type_name -> lockstep.driver.v1.Site
+	30,  // 101: lockstep.driver.v1.Site.token:type_name -> lockstep.driver.v1.Token
+	30,  // 102: lockstep.driver.v1.Site.since:type_name -> lockstep.driver.v1.Token
+	70,  // 103: lockstep.driver.v1.Site.aside:type_name -> lockstep.driver.v1.Aside
+	31,  // 104: lockstep.driver.v1.DiscardRequest.call:type_name -> lockstep.driver.v1.Call
+	31,  // 105: lockstep.driver.v1.FindRequest.call:type_name -> lockstep.driver.v1.Call
+	34,  // 106: lockstep.driver.v1.FindRequest.volumes:type_name -> lockstep.driver.v1.Volume
+	38,  // 107: lockstep.driver.v1.FindRequest.snapshots:type_name -> lockstep.driver.v1.Snapshot
+	74,  // 108: lockstep.driver.v1.FindRequest.groups:type_name -> lockstep.driver.v1.GroupSite
+	32,  // 109: lockstep.driver.v1.FindResponse.failure:type_name -> lockstep.driver.v1.Failure
+	75,  // 110: lockstep.driver.v1.FindResponse.volumes:type_name -> lockstep.driver.v1.FoundVolume
+	76,  // 111: lockstep.driver.v1.FindResponse.snapshots:type_name -> lockstep.driver.v1.FoundSnapshot
+	74,  // 112: lockstep.driver.v1.FindResponse.groups:type_name -> lockstep.driver.v1.GroupSite
+	37,  // 113: lockstep.driver.v1.FoundVolume.update:type_name -> lockstep.driver.v1.VolumeUpdate
+	22,  // 114: lockstep.driver.v1.FoundVolume.owner:type_name -> lockstep.driver.v1.Owner
+	32,  // 115: lockstep.driver.v1.StatsResponse.problem:type_name -> lockstep.driver.v1.Failure
+	79,  // 116: lockstep.driver.v1.StatsResponse.targets:type_name -> lockstep.driver.v1.TargetStats
+	94,  // 117: lockstep.driver.v1.StatsResponse.offers:type_name -> lockstep.driver.v1.StatsResponse.OffersEntry
+	79,  // 118: lockstep.driver.v1.StatsResponse.groups:type_name -> lockstep.driver.v1.TargetStats
+	24,  // 119: lockstep.driver.v1.StatsResponse.strays:type_name -> lockstep.driver.v1.Stray
+	31,  // 120: lockstep.driver.v1.FailoverRequest.call:type_name -> lockstep.driver.v1.Call
+	34,  // 121: lockstep.driver.v1.FailoverRequest.volumes:type_name -> lockstep.driver.v1.Volume
+	81,  // 122: lockstep.driver.v1.FailoverRequest.groups:type_name -> lockstep.driver.v1.GroupMove
+	34,  // 123: lockstep.driver.v1.FailoverRequest.others:type_name -> lockstep.driver.v1.Volume
+	3,   // 124: lockstep.driver.v1.GroupMove.group:type_name -> lockstep.driver.v1.Group
+	32,  // 125: lockstep.driver.v1.FailoverResponse.failure:type_name -> lockstep.driver.v1.Failure
+	83,  // 126: lockstep.driver.v1.FailoverResponse.volumes:type_name -> lockstep.driver.v1.VolumeResult
+	1,   // 127: lockstep.driver.v1.FailoverResponse.old_site:type_name -> lockstep.driver.v1.OldSite
+	37,  // 128: lockstep.driver.v1.VolumeResult.update:type_name -> lockstep.driver.v1.VolumeUpdate
+	31,  // 129: lockstep.driver.v1.FailoverCompletedRequest.call:type_name -> lockstep.driver.v1.Call
+	74,  // 130: lockstep.driver.v1.FailoverCompletedRequest.groups:type_name -> lockstep.driver.v1.GroupSite
+	31,  // 131: lockstep.driver.v1.DemoteRequest.call:type_name -> lockstep.driver.v1.Call
+	34,  // 132: lockstep.driver.v1.DemoteRequest.volumes:type_name -> lockstep.driver.v1.Volume
+	81,  // 133: lockstep.driver.v1.DemoteRequest.groups:type_name -> lockstep.driver.v1.GroupMove
+	39,  // 134: lockstep.driver.v1.GroupSnapshotResponse.UpdatesEntry.value:type_name -> lockstep.driver.v1.SnapshotUpdate
+	78,  // 135: lockstep.driver.v1.StatsResponse.OffersEntry.value:type_name -> lockstep.driver.v1.Offer
+	40,  // 136: lockstep.driver.v1.Driver.Open:input_type -> lockstep.driver.v1.OpenRequest
+	43,  // 137: lockstep.driver.v1.Driver.Renew:input_type -> lockstep.driver.v1.RenewRequest
+	44,  // 138: lockstep.driver.v1.Driver.Cancel:input_type -> lockstep.driver.v1.CancelRequest
+	45,  // 139: lockstep.driver.v1.Driver.Close:input_type -> lockstep.driver.v1.CloseRequest
+	67,  // 140: lockstep.driver.v1.Driver.Sites:input_type -> lockstep.driver.v1.SitesRequest
+	46,  // 141: lockstep.driver.v1.Driver.WantedLocks:input_type -> lockstep.driver.v1.WantedLocksRequest
+	48,  // 142: lockstep.driver.v1.Driver.GrantLock:input_type -> lockstep.driver.v1.GrantLockRequest
+	50,  // 143: lockstep.driver.v1.Driver.Stats:input_type -> lockstep.driver.v1.BackendRequest
+	50,  // 144: lockstep.driver.v1.Driver.FreezeBackend:input_type -> lockstep.driver.v1.BackendRequest
+	50,  // 145: lockstep.driver.v1.Driver.ThawBackend:input_type -> lockstep.driver.v1.BackendRequest
+	51,  // 146: lockstep.driver.v1.Driver.CreateVolume:input_type -> lockstep.driver.v1.VolumeRequest
+	51,  // 147: lockstep.driver.v1.Driver.DeleteVolume:input_type -> lockstep.driver.v1.VolumeRequest
+	54,  // 148: lockstep.driver.v1.Driver.ExtendVolume:input_type -> lockstep.driver.v1.ExtendVolumeRequest
+	55,  // 149: lockstep.driver.v1.Driver.CreateSnapshot:input_type -> lockstep.driver.v1.SnapshotRequest
+	55,  // 150: lockstep.driver.v1.Driver.DeleteSnapshot:input_type -> lockstep.driver.v1.SnapshotRequest
+	80,  // 151: lockstep.driver.v1.Driver.Failover:input_type -> lockstep.driver.v1.FailoverRequest
+	84,  // 152: lockstep.driver.v1.Driver.FailoverCompleted:input_type -> lockstep.driver.v1.FailoverCompletedRequest
+	85,  // 153: lockstep.driver.v1.Driver.Demote:input_type -> lockstep.driver.v1.DemoteRequest
+	53,  // 154: lockstep.driver.v1.Driver.CreateVolumeFrom:input_type -> lockstep.driver.v1.CopyRequest
+	57,  // 155: lockstep.driver.v1.Driver.ManageVolume:input_type -> lockstep.driver.v1.ManageVolumeRequest
+	51,  // 156: lockstep.driver.v1.Driver.UnmanageVolume:input_type -> lockstep.driver.v1.VolumeRequest
+	59,  // 157: lockstep.driver.v1.Driver.ManageableVolumes:input_type -> lockstep.driver.v1.ManageableVolumesRequest
+	62,  // 158: lockstep.driver.v1.Driver.RetypeVolume:input_type -> lockstep.driver.v1.RetypeVolumeRequest
+	63,  // 159: lockstep.driver.v1.Driver.InitializeConnection:input_type -> lockstep.driver.v1.ConnectionRequest
+	63,  // 160: lockstep.driver.v1.Driver.TerminateConnection:input_type -> lockstep.driver.v1.ConnectionRequest
+	65,  // 161: lockstep.driver.v1.Driver.CloseSite:input_type -> lockstep.driver.v1.SiteRequest
+	65,  // 162: lockstep.driver.v1.Driver.ResyncSite:input_type -> lockstep.driver.v1.SiteRequest
+	72,  // 163: lockstep.driver.v1.Inventory.Find:input_type -> lockstep.driver.v1.FindRequest
+	71,  // 164: lockstep.driver.v1.Inventory.Discard:input_type -> lockstep.driver.v1.DiscardRequest
+	2,   // 165: lockstep.driver.v1.Upkeep.Tend:input_type -> lockstep.driver.v1.TendRequest
+	85,  // 166: lockstep.driver.v1.Upkeep.Prepare:input_type -> lockstep.driver.v1.DemoteRequest
+	4,   // 167: lockstep.driver.v1.Groups.ChangeGroup:input_type -> lockstep.driver.v1.ChangeGroupRequest
+	7,   // 168: lockstep.driver.v1.Images.WriteImage:input_type -> lockstep.driver.v1.ImageRequest
+	7,   // 169: lockstep.driver.v1.Images.ReadImage:input_type -> lockstep.driver.v1.ImageRequest
+	7,   // 170: lockstep.driver.v1.Images.CloneImage:input_type -> lockstep.driver.v1.ImageRequest
+	55,  // 171: lockstep.driver.v1.Snapshots.RevertVolume:input_type -> lockstep.driver.v1.SnapshotRequest
+	8,   // 172: lockstep.driver.v1.Snapshots.ManageSnapshot:input_type -> lockstep.driver.v1.ManageSnapshotRequest
+	55,  // 173: lockstep.driver.v1.Snapshots.UnmanageSnapshot:input_type -> lockstep.driver.v1.SnapshotRequest
+	10,  // 174: lockstep.driver.v1.Snapshots.ManageableSnapshots:input_type -> lockstep.driver.v1.ManageableSnapshotsRequest
+	13,  // 175: lockstep.driver.v1.Snapshots.CreateGroupSnapshot:input_type -> lockstep.driver.v1.GroupSnapshotRequest
+	13,  // 176: lockstep.driver.v1.Snapshots.DeleteGroupSnapshot:input_type -> lockstep.driver.v1.GroupSnapshotRequest
+	51,  // 177: lockstep.driver.v1.Connections.DisconnectVolume:input_type -> lockstep.driver.v1.VolumeRequest
+	15,  // 178: lockstep.driver.v1.Imports.Inherit:input_type -> lockstep.driver.v1.InheritRequest
+	18,  // 179: lockstep.driver.v1.Drills.BeginDrill:input_type -> lockstep.driver.v1.DrillRequest
+	18,  // 180: lockstep.driver.v1.Drills.ConnectDrill:input_type -> lockstep.driver.v1.DrillRequest
+	18,  // 181: lockstep.driver.v1.Drills.EndDrill:input_type -> lockstep.driver.v1.DrillRequest
+	51,  // 182: lockstep.driver.v1.Copies.SettleVolume:input_type -> lockstep.driver.v1.VolumeRequest
+	25,  // 183: lockstep.driver.v1.Copies.LostWrites:input_type -> lockstep.driver.v1.LostWritesRequest
+	28,  // 184: lockstep.driver.v1.Copies.RescueVolume:input_type -> lockstep.driver.v1.RescueRequest
+	23,  // 185: lockstep.driver.v1.Copies.RecordOwner:input_type -> lockstep.driver.v1.OwnerRequest
+	41,  // 186: lockstep.driver.v1.Driver.Open:output_type -> lockstep.driver.v1.OpenResponse
+	49,  // 187: lockstep.driver.v1.Driver.Renew:output_type -> lockstep.driver.v1.Done
+	49,  // 188: lockstep.driver.v1.Driver.Cancel:output_type -> lockstep.driver.v1.Done
+	49,  // 189: lockstep.driver.v1.Driver.Close:output_type -> lockstep.driver.v1.Done
+	68,  // 190: lockstep.driver.v1.Driver.Sites:output_type -> lockstep.driver.v1.SitesResponse
+	47,  // 191: lockstep.driver.v1.Driver.WantedLocks:output_type -> lockstep.driver.v1.WantedLocksResponse
+	49,  // 192: lockstep.driver.v1.Driver.GrantLock:output_type -> lockstep.driver.v1.Done
+	77,  // 193: lockstep.driver.v1.Driver.Stats:output_type -> lockstep.driver.v1.StatsResponse
+	49,  // 194: lockstep.driver.v1.Driver.FreezeBackend:output_type -> lockstep.driver.v1.Done
+	49,  // 195: lockstep.driver.v1.Driver.ThawBackend:output_type -> lockstep.driver.v1.Done
+	52,  // 196: lockstep.driver.v1.Driver.CreateVolume:output_type -> lockstep.driver.v1.VolumeResponse
+	49,  // 197: lockstep.driver.v1.Driver.DeleteVolume:output_type -> lockstep.driver.v1.Done
+	52,  // 198: lockstep.driver.v1.Driver.ExtendVolume:output_type -> lockstep.driver.v1.VolumeResponse
+	56,  // 199: lockstep.driver.v1.Driver.CreateSnapshot:output_type -> lockstep.driver.v1.SnapshotResponse
+	49,  // 200: lockstep.driver.v1.Driver.DeleteSnapshot:output_type -> lockstep.driver.v1.Done
+	82,  // 201: lockstep.driver.v1.Driver.Failover:output_type -> lockstep.driver.v1.FailoverResponse
+	49,  // 202: lockstep.driver.v1.Driver.FailoverCompleted:output_type -> lockstep.driver.v1.Done
+	49,  // 203: lockstep.driver.v1.Driver.Demote:output_type -> lockstep.driver.v1.Done
+	52,  // 204: lockstep.driver.v1.Driver.CreateVolumeFrom:output_type -> lockstep.driver.v1.VolumeResponse
+	58,  // 205: lockstep.driver.v1.Driver.ManageVolume:output_type -> lockstep.driver.v1.ManageVolumeResponse
+	49,  // 206: lockstep.driver.v1.Driver.UnmanageVolume:output_type -> lockstep.driver.v1.Done
+	60,  // 207: lockstep.driver.v1.Driver.ManageableVolumes:output_type -> lockstep.driver.v1.ManageableVolumesResponse
+	52,  // 208: lockstep.driver.v1.Driver.RetypeVolume:output_type -> lockstep.driver.v1.VolumeResponse
+	64,  // 209: lockstep.driver.v1.Driver.InitializeConnection:output_type -> lockstep.driver.v1.ConnectionResponse
+	49,  // 210: lockstep.driver.v1.Driver.TerminateConnection:output_type -> lockstep.driver.v1.Done
+	49,  // 211: lockstep.driver.v1.Driver.CloseSite:output_type -> lockstep.driver.v1.Done
+	66,  // 212: lockstep.driver.v1.Driver.ResyncSite:output_type -> lockstep.driver.v1.ResyncResponse
+	73,  // 213: lockstep.driver.v1.Inventory.Find:output_type -> lockstep.driver.v1.FindResponse
+	49,  // 214: lockstep.driver.v1.Inventory.Discard:output_type -> lockstep.driver.v1.Done
+	49,  // 215: lockstep.driver.v1.Upkeep.Tend:output_type -> lockstep.driver.v1.Done
+	49,  // 216: lockstep.driver.v1.Upkeep.Prepare:output_type -> lockstep.driver.v1.Done
+	5,   // 217: lockstep.driver.v1.Groups.ChangeGroup:output_type -> lockstep.driver.v1.GroupResponse
+	52,  // 218: lockstep.driver.v1.Images.WriteImage:output_type -> lockstep.driver.v1.VolumeResponse
+	49,  // 219: lockstep.driver.v1.Images.ReadImage:output_type -> lockstep.driver.v1.Done
+	52,  // 220: lockstep.driver.v1.Images.CloneImage:output_type -> lockstep.driver.v1.VolumeResponse
+	52,  // 221: lockstep.driver.v1.Snapshots.RevertVolume:output_type -> lockstep.driver.v1.VolumeResponse
+	9,   // 222: lockstep.driver.v1.Snapshots.ManageSnapshot:output_type -> lockstep.driver.v1.ManageSnapshotResponse
+	49,  // 223: lockstep.driver.v1.Snapshots.UnmanageSnapshot:output_type -> lockstep.driver.v1.Done
+	11,  // 224: lockstep.driver.v1.Snapshots.ManageableSnapshots:output_type -> lockstep.driver.v1.ManageableSnapshotsResponse
+	14,  // 225: lockstep.driver.v1.Snapshots.CreateGroupSnapshot:output_type -> lockstep.driver.v1.GroupSnapshotResponse
+	49,  // 226: lockstep.driver.v1.Snapshots.DeleteGroupSnapshot:output_type -> lockstep.driver.v1.Done
+	49,  // 227: lockstep.driver.v1.Connections.DisconnectVolume:output_type -> lockstep.driver.v1.Done
+	16,  // 228: lockstep.driver.v1.Imports.Inherit:output_type -> lockstep.driver.v1.InheritResponse
+	19,  // 229: lockstep.driver.v1.Drills.BeginDrill:output_type -> lockstep.driver.v1.BeginDrillResponse
+	21,  // 230: lockstep.driver.v1.Drills.ConnectDrill:output_type -> lockstep.driver.v1.ConnectDrillResponse
+	49,  // 231: lockstep.driver.v1.Drills.EndDrill:output_type -> lockstep.driver.v1.Done
+	49,  // 232: lockstep.driver.v1.Copies.SettleVolume:output_type -> lockstep.driver.v1.Done
+	26,  // 233: lockstep.driver.v1.Copies.LostWrites:output_type -> lockstep.driver.v1.LostWritesResponse
+	52,  // 234: lockstep.driver.v1.Copies.RescueVolume:output_type -> lockstep.driver.v1.VolumeResponse
+	49,  // 235: lockstep.driver.v1.Copies.RecordOwner:output_type -> lockstep.driver.v1.Done
+	186, // [186:236] is the sub-list for method output_type
+	136, // [136:186] is the sub-list for method input_type
+	136, // [136:136] is the sub-list for extension type_name
+	136, // [136:136] is the sub-list for extension extendee
+	0,   // [0:136] is the sub-list for field type_name
 }
 
 func init() { file_driver_proto_init() }
@@ -7360,16 +7516,16 @@ func file_driver_proto_init() {
 		return
 	}
 	file_driver_proto_msgTypes[3].OneofWrappers = []any{}
-	file_driver_proto_msgTypes[33].OneofWrappers = []any{}
 	file_driver_proto_msgTypes[35].OneofWrappers = []any{}
-	file_driver_proto_msgTypes[71].OneofWrappers = []any{}
+	file_driver_proto_msgTypes[37].OneofWrappers = []any{}
+	file_driver_proto_msgTypes[73].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_driver_proto_rawDesc), len(file_driver_proto_rawDesc)),
 			NumEnums:      2,
-			NumMessages:   91,
+			NumMessages:   93,
 			NumExtensions: 0,
 			NumServices:   10,
 		},

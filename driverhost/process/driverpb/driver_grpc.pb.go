@@ -2701,6 +2701,7 @@ const (
 	Copies_SettleVolume_FullMethodName = "/lockstep.driver.v1.Copies/SettleVolume"
 	Copies_LostWrites_FullMethodName   = "/lockstep.driver.v1.Copies/LostWrites"
 	Copies_RescueVolume_FullMethodName = "/lockstep.driver.v1.Copies/RescueVolume"
+	Copies_RecordOwner_FullMethodName  = "/lockstep.driver.v1.Copies/RecordOwner"
 )
 
 // CopiesClient is the client API for Copies service.
@@ -2721,6 +2722,10 @@ type CopiesClient interface {
 	// RescueVolume is like CreateVolumeFrom, with a listed copy as its source. That copy stays as it
 	// is. Any other reference fails with NOT_FOUND.
 	RescueVolume(ctx context.Context, in *RescueRequest, opts ...grpc.CallOption) (*VolumeResponse, error)
+	// RecordOwner keeps the owner of a transferred volume at the storage, unless that has a later one.
+	// Find returns it, also after a failover, but not for a copy of the volume. So a state backup from
+	// before the transfer cannot give the data back. It succeeds if the volume is gone.
+	RecordOwner(ctx context.Context, in *OwnerRequest, opts ...grpc.CallOption) (*Done, error)
 }
 
 type copiesClient struct {
@@ -2761,6 +2766,16 @@ func (c *copiesClient) RescueVolume(ctx context.Context, in *RescueRequest, opts
 	return out, nil
 }
 
+func (c *copiesClient) RecordOwner(ctx context.Context, in *OwnerRequest, opts ...grpc.CallOption) (*Done, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(Done)
+	err := c.cc.Invoke(ctx, Copies_RecordOwner_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
 // CopiesServer is the server API for Copies service.
 // All implementations must embed UnimplementedCopiesServer
 // for forward compatibility.
@@ -2779,6 +2794,10 @@ type CopiesServer interface {
 	// RescueVolume is like CreateVolumeFrom, with a listed copy as its source. That copy stays as it
 	// is. Any other reference fails with NOT_FOUND.
 	RescueVolume(context.Context, *RescueRequest) (*VolumeResponse, error)
+	// RecordOwner keeps the owner of a transferred volume at the storage, unless that has a later one.
+	// Find returns it, also after a failover, but not for a copy of the volume. So a state backup from
+	// before the transfer cannot give the data back. It succeeds if the volume is gone.
+	RecordOwner(context.Context, *OwnerRequest) (*Done, error)
 	mustEmbedUnimplementedCopiesServer()
 }
 
@@ -2797,6 +2816,9 @@ func (UnimplementedCopiesServer) LostWrites(context.Context, *LostWritesRequest)
 }
 func (UnimplementedCopiesServer) RescueVolume(context.Context, *RescueRequest) (*VolumeResponse, error) {
 	return nil, status.Error(codes.Unimplemented, "method RescueVolume not implemented")
+}
+func (UnimplementedCopiesServer) RecordOwner(context.Context, *OwnerRequest) (*Done, error) {
+	return nil, status.Error(codes.Unimplemented, "method RecordOwner not implemented")
 }
 func (UnimplementedCopiesServer) mustEmbedUnimplementedCopiesServer() {}
 func (UnimplementedCopiesServer) testEmbeddedByValue()                {}
@@ -2873,6 +2895,24 @@ func _Copies_RescueVolume_Handler(srv interface{}, ctx context.Context, dec func
 	return interceptor(ctx, in, info, handler)
 }
 
+func _Copies_RecordOwner_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(OwnerRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(CopiesServer).RecordOwner(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: Copies_RecordOwner_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(CopiesServer).RecordOwner(ctx, req.(*OwnerRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
 // Copies_ServiceDesc is the grpc.ServiceDesc for Copies service.
 // It's only intended for direct use with grpc.RegisterService,
 // and not to be introspected or modified (even as a copy)
@@ -2891,6 +2931,10 @@ var Copies_ServiceDesc = grpc.ServiceDesc{
 		{
 			MethodName: "RescueVolume",
 			Handler:    _Copies_RescueVolume_Handler,
+		},
+		{
+			MethodName: "RecordOwner",
+			Handler:    _Copies_RecordOwner_Handler,
 		},
 	},
 	Streams:  []grpc.StreamDesc{},

@@ -1,0 +1,34 @@
+package driverhost
+
+import (
+	"context"
+	"fmt"
+)
+
+// LostWrites lists a page of the copies that only one site of a cluster has.
+func (h *Host) LostWrites(ctx context.Context, cluster string, req LostWritesRequest) (found []LostCopy, err error) {
+	w, err := h.workerIn(cluster)
+	if err != nil {
+		return nil, err
+	}
+	err = w.ask(ctx, func(ctx context.Context, driver Driver, _ Token) error {
+		rescuer, err := offered[Rescuer](driver, driver.Capabilities().Rescue, "rescue")
+		if err != nil {
+			return err
+		}
+		found, err = rescuer.LostWrites(ctx, req)
+		if err == nil && (len(found) > req.Limit || len(found) > 0 && found[0].Reference <= req.After) {
+			err = fmt.Errorf("the driver returned %d copies from %q when asked for %d after %q", len(found), found[0].Reference, req.Limit, req.After)
+		}
+		return err
+	})
+	return found, err
+}
+
+func rescue(ctx context.Context, driver Driver, req RescueRequest) (VolumeUpdate, error) {
+	rescuer, err := offered[Rescuer](driver, driver.Capabilities().Rescue, "rescue")
+	if err != nil {
+		return VolumeUpdate{}, err
+	}
+	return rescuer.RescueVolume(ctx, req)
+}
