@@ -156,6 +156,7 @@ func (c *snapshotCollector) clusters(out chan<- prometheus.Metric, state *fsm.St
 				"cluster", cl.Name, "backend_id", old.BackendID, "state", string(old.State))
 		}
 		c.targets(out, state, &cl)
+		c.protection(out, state, &cl)
 		c.lastRun(out, state, cl.Name)
 		c.promise(out, state, &cl)
 		counts := map[preflight.Condition]int{}
@@ -195,6 +196,19 @@ func (c *snapshotCollector) targets(out chan<- prometheus.Metric, state *fsm.Sta
 	}
 }
 
+// protection sends what the targets do not tell: switched volumes, and groups at other sites.
+func (c *snapshotCollector) protection(out chan<- prometheus.Metric, state *fsm.State, cl *fsm.Cluster) {
+	e := c.exchange.Evidence(cl.Name, c.live)
+	_, strays := e.Strays(state)
+	gauge(out, "lockstep_cluster_stray_volumes", "Volumes that someone has switched at the storage.", float64(strays), "cluster", cl.Name)
+	broken, lag := 0.0, 0.0
+	for _, r := range preflight.GroupReplications(state, cl, e) {
+		broken, lag = broken+oneIf(r.Health == preflight.Broken), max(lag, r.Lag.Seconds())
+	}
+	gauge(out, "lockstep_group_replications_broken", "Pairs of a group that works at another site than its cluster, and a site that does not follow it.", broken, "cluster", cl.Name)
+	gauge(out, "lockstep_group_lag_seconds", "Longest known lag of a group that works at another site than its cluster; 0 without one.", lag, "cluster", cl.Name)
+}
+
 func (c *snapshotCollector) failovers(out chan<- prometheus.Metric, state *fsm.State) {
 	counts := map[fsm.Phase]int{}
 	for f := range state.Failovers(0) {
@@ -221,8 +235,8 @@ func (c *snapshotCollector) lastRun(out chan<- prometheus.Metric, state *fsm.Sta
 
 // promise sends whether the sites of a cluster keep its promise, and what its drills have shown.
 func (c *snapshotCollector) promise(out chan<- prometheus.Metric, state *fsm.State, cl *fsm.Cluster) {
-	open, _ := state.OpenDrill(cl.Name)
-	gauge(out, "lockstep_drill_clean_up_failing", "1 while a drill of the cluster cannot remove its copies.", oneIf(open.CleanUpError() != nil), "cluster", cl.Name)
+	failing := slices.ContainsFunc(state.OpenDrills(cl.Name), func(r fsm.Run) bool { return r.CleanUpError() != nil })
+	gauge(out, "lockstep_drill_clean_up_failing", "1 while a drill of the cluster cannot remove its copies.", oneIf(failing), "cluster", cl.Name)
 	gauge(out, "lockstep_promise_max_loss_seconds", "The longest span of writes that a forced failover may lose; 0 if nothing is promised.", cl.Promise.MaxLoss.Seconds(), "cluster", cl.Name)
 	for _, p := range preflight.Pledges(state, cl, c.exchange.Evidence(cl.Name, c.live)) {
 		gauge(out, "lockstep_drill_passed_timestamp_seconds", "Unix time of the last drill of the site that has passed with as many volumes as promised; 0 if none has.",

@@ -71,6 +71,9 @@ type (
 	// Replication is a member's last measurement of one replication target.
 	Replication = v1.Replication
 
+	// LostCopy is a copy with data that only one site has.
+	LostCopy = v1.LostCopy
+
 	// Existing is a volume on a cluster's storage that an operator could adopt.
 	Existing = cinder.Existing
 	// Connection names a server that uses a volume, or wants to.

@@ -100,6 +100,9 @@ type Config struct {
 	// ManageableSnapshots is like Manageable, for snapshots.
 	ManageableSnapshots func(ctx context.Context, cluster, after string, limit int) ([]ExistingSnapshot, error)
 
+	// LostWrites is like Manageable, for the copies that only one site has.
+	LostWrites func(ctx context.Context, cluster, site, after string, limit int) ([]LostCopy, error)
+
 	// Connect makes the driver of a cluster connect a server to a volume, and returns how
 	// to reach it. Nil means that no driver does that.
 	Connect func(ctx context.Context, cluster string, c Connection) (json.RawMessage, error)
@@ -246,6 +249,7 @@ func (s *Server) addSurfaces() error {
 	if s.v1, err = v1.New(v1.Config{
 		Node: s.node, Log: s.log, Deployment: s.cfg.Deployment, Version: s.cfg.Version, Timeout: s.cfg.RequestTimeout, Compute: s.cfg.Compute,
 		Ready: s.whyNotReady, Replication: s.cfg.Replication, Keys: s.cfg.Keys, Sealer: s.cfg.Sealer, ConnectionInfo: s.cinder.ConnectionInfo,
+		LostWrites: s.cfg.LostWrites,
 	}); err != nil {
 		return err
 	}
@@ -271,6 +275,9 @@ func (cfg *Config) setDefaults() {
 	}
 	if cfg.ManageableSnapshots == nil {
 		cfg.ManageableSnapshots = func(context.Context, string, string, int) ([]ExistingSnapshot, error) { return nil, nil }
+	}
+	if cfg.LostWrites == nil {
+		cfg.LostWrites = func(context.Context, string, string, string, int) ([]LostCopy, error) { return nil, nil }
 	}
 	if cfg.Keys == nil {
 		cfg.Keys = func() []string { return nil }

@@ -204,6 +204,11 @@ type Cluster struct {
 	Promise *Promise `json:"promise,omitempty"` // nil if it has neither a promise nor a drill
 	Drill   *Run     `json:"drill,omitempty"`   // the newest one, without its volumes
 
+	Cleaning []Run `json:"cleaning,omitempty"` // earlier drills that still cannot clean up
+
+	Strays           *Strays            `json:"strays,omitempty"`
+	GroupReplication []GroupReplication `json:"group_replication,omitempty"` // of Groups
+
 	StaleAttachments int `json:"stale_attachments,omitempty"` // of servers; counted only with Outlook and Nova
 }
 

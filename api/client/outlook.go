@@ -35,9 +35,10 @@ type Prospect struct {
 
 // Loss is what a forced failover would lose.
 type Loss struct {
-	Lag      string    `json:"lag"`         // how far the site was behind when the site in use last worked; empty if unknown
-	At       time.Time `json:"at,omitzero"` // time of that measurement
-	Stay     int       `json:"stay"`        // volumes that stay behind, because their type is not replicated
-	Uncopied int       `json:"uncopied"`    // volumes created since the last sync; 0 while the site keeps catching up
-	Message  string    `json:"message"`     // all of that as the object of "loses"
+	Lag      string    `json:"lag"`             // how far the site was behind when the site in use last worked; empty if unknown
+	At       time.Time `json:"at,omitzero"`     // time of that measurement
+	Stay     int       `json:"stay"`            // volumes that stay behind, because their type is not replicated
+	Uncopied int       `json:"uncopied"`        // volumes created since the last sync; 0 while the site keeps catching up
+	Newer    string    `json:"newer,omitempty"` // a third site that has newer data
+	Message  string    `json:"message"`         // all of that as the object of "loses"
 }

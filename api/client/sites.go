@@ -52,8 +52,9 @@ type OldSite struct {
 
 // States of an old site.
 const (
-	OldSiteOpen      = "open"      // it accepts writes beside the active site
-	OldSiteResyncing = "resyncing" // it follows the active site again, as an operator asked
+	OldSiteUnreachable = "unreachable" // it may accept writes when it returns
+	OldSiteOpen        = "open"        // it accepts writes beside the active site
+	OldSiteResyncing   = "resyncing"   // it follows the active site again, as an operator asked
 )
 
 // Reprotect makes a closed old site follow the active one again. What only the old site

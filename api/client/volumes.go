@@ -66,8 +66,9 @@ func (c *Client) RenameVolume(ctx context.Context, id, name string) error {
 type VolumeProblem struct {
 	ID        string            `json:"id"`
 	Status    string            `json:"status"`
-	Reason    string            `json:"reason"`    // empty if nothing is wrong; only operators see what the driver said
-	Snapshots []SnapshotProblem `json:"snapshots"` // those in error
+	Reason    string            `json:"reason"`           // empty if nothing is wrong; only operators see what the driver said
+	Snapshots []SnapshotProblem `json:"snapshots"`        // those in error
+	Doubts    []string          `json:"doubts,omitempty"` // what is wrong with its copies, whatever its status
 }
 
 // SnapshotProblem says why a snapshot is in error.

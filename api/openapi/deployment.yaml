@@ -35,6 +35,23 @@ paths:
         that still has this mark.
       body: {record: {backend_id?: short_text, set_aside?: short_text}}
       answers: {202: cluster_truth}
+  /v1/clusters/{name}/settle:
+    post:
+      summary: Bring back volumes that were switched at the storage
+      description: Takes ids from the cluster's `strays`, which also show the progress. No data are discarded.
+      body: {record: {volumes: [short_text]}}
+      answers: {204: }
+  /v1/clusters/{name}/sites/{site}/lost-writes:
+    get:
+      summary: List the copies that only this site has
+      description: A request to reprotect the site discards them. It fails while the site does not answer.
+      query: [marker]
+      answers: {200: {record: {copies: [lost_copy], next: {is: text, description: "Marker of the next page; empty at the end."}}}}
+    post:
+      summary: Turn a listed copy into a new volume
+      description: The volume has the project and the type of the original. Only an administrator may name another project.
+      body: {record: {reference: short_text, name?: short_text, project_id?: short_text}}
+      answers: {202: {record: {volume_id: uuid}}}
   /v1/clusters/{name}/sites/{site}:
     delete:
       summary: Allow a site to bind to a new storage
@@ -285,6 +302,28 @@ components:
         discarding: {is: boolean, description: An operator has given them up.}
         message: {is: text, description: "What that means, and what to do."}
     group_site: {record: {id: text, name: text, site: text}}
+    group_protection:
+      record: {group: group_site, backend_id: text, health: {type: string, enum: [follows, broken, untold, stale, unmeasured]}, lag: text, error: text}
+    stray:
+      record:
+        id: text
+        name: text
+        site: {is: text, description: Where it should be writable.}
+        open_at: {is: text, description: "The other site at which it is, if any."}
+        twice: {is: boolean, description: It is writable at both.}
+        message: text
+        settling: {is: boolean, description: A member is bringing it back.}
+        error: {is: text, description: Why that has failed.}
+    lost_copy:
+      record:
+        backend_id: text
+        reference: text
+        id: {is: text, description: Of the volume or snapshot.}
+        kind: {type: string, enum: [volume, snapshot, ""], description: Empty if that has no record any more.}
+        name: text
+        project_id: {is: text, description: Empty if it is not certain whose the data are.}
+        size: number
+        written_at?: instant
     old_site:
       record:
         backend_id: text
@@ -310,6 +349,7 @@ components:
         loss?:
           description: What a forced failover would lose. Absent unless one can work.
           record:
+            newer?: {is: text, description: A third site that has newer data.}
             lag: {is: text, description: How far the site was behind when the site in use last worked. Empty if unknown.}
             at?: {type: string, format: date-time, description: Time of that measurement.}
             stay: {is: number, description: "Volumes that stay behind, because their type is not replicated."}
@@ -339,6 +379,9 @@ components:
         run?: {is: run, description: "The newest run, without its servers."}
         promise?: {is: promise, description: Absent if the cluster has neither a promise nor a drill.}
         drill?: {is: run, description: "The newest drill, without its volumes."}
+        cleaning?: {is: [run], description: Earlier drills that still cannot clean up.}
+        strays?: {record: {count: number, volumes: [stray]}, description: Volumes that someone has switched at the storage. It names the first 1000.}
+        group_replication?: {is: [group_protection], description: How each site follows each of `groups`.}
         nova?: {is: boolean, description: A member can make servers follow.}
         stale_attachments?: {is: number, description: Attachments of servers that lead to an old site. Counted only with `outlook` and `nova`.}
         last_failover?: {is: text, description: "ID of the latest failover, which may have ended."}
@@ -357,6 +400,7 @@ components:
         status: text
         reason: {is: text, description: Empty if nothing is wrong.}
         snapshots: {is: [snapshot_problem], description: "Its snapshots that are in error, at most 1000. Empty while the volume is out of reach, because that explains them all."}
+        doubts?: {is: [text], description: "What is wrong with its copies, whatever its status."}
     snapshot_problem: {record: {id: uuid, name: text, status: text, reason: text}}
     attachment_site:
       record:

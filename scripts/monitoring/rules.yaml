@@ -146,6 +146,26 @@ groups:
         annotations:
           summary: "Cluster {{ $labels.cluster }} could not fail over to {{ $labels.backend_id }} now. An operator sees why with lockstep failover --plan."
           runbook_url: https://github.com/lockstep-storage/lockstep/blob/main/docs/failover.md#fail-over
+      - alert: LockstepSwitchedByHand
+        expr: max by (job, cluster) (lockstep_cluster_stray_volumes) > 0
+        labels: {severity: critical}
+        annotations:
+          summary: "Volumes of cluster {{ $labels.cluster }} were switched at the storage, and get no connections. Type lockstep cluster settle."
+          runbook_url: https://github.com/lockstep-storage/lockstep/blob/main/docs/runbooks.md#a-volume-was-switched-at-the-storage
+      - alert: LockstepGroupUnprotected
+        expr: max by (job, cluster) (lockstep_group_replications_broken) > 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "A group of cluster {{ $labels.cluster }} works at another site, and is not replicated from there."
+          runbook_url: https://github.com/lockstep-storage/lockstep/blob/main/docs/operating.md#before-a-site-is-lost
+      - alert: LockstepGroupLagHigh
+        expr: max by (job, cluster) (lockstep_group_lag_seconds) > 300
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "A group of cluster {{ $labels.cluster }} works at another site, and its replicas are over 5 minutes behind."
+          runbook_url: https://github.com/lockstep-storage/lockstep/blob/main/docs/operating.md#before-a-site-is-lost
       - alert: LockstepLagHigh
         expr: min by (job, cluster, backend_id) (lockstep_replication_lag_seconds) > 300
         for: 5m

@@ -434,6 +434,45 @@ tests:
             exp_annotations:
               summary: "Node node1:9776 cannot ask Nova about the servers of cluster prod@files. Its log says why."
               runbook_url: https://github.com/lockstep-storage/lockstep/blob/main/docs/runbooks.md#servers-cannot-follow
+  - name: LockstepSwitchedByHand
+    interval: 1m
+    input_series:
+      - {series: 'lockstep_cluster_stray_volumes{cluster="prod@files", instance="node1:9776", job="lockstep"}', values: '0+0x10 1+0x80'}
+    alert_rule_test:
+      - {eval_time: 10m, alertname: LockstepSwitchedByHand}
+      - eval_time: 11m
+        alertname: LockstepSwitchedByHand
+        exp_alerts:
+          - exp_labels: {severity: critical, job: lockstep, cluster: prod@files}
+            exp_annotations:
+              summary: "Volumes of cluster prod@files were switched at the storage, and get no connections. Type lockstep cluster settle."
+              runbook_url: https://github.com/lockstep-storage/lockstep/blob/main/docs/runbooks.md#a-volume-was-switched-at-the-storage
+  - name: LockstepGroupUnprotected
+    interval: 1m
+    input_series:
+      - {series: 'lockstep_group_replications_broken{cluster="prod@files", instance="node1:9776", job="lockstep"}', values: '0+0x10 1+0x80'}
+    alert_rule_test:
+      - {eval_time: 15m, alertname: LockstepGroupUnprotected}
+      - eval_time: 17m
+        alertname: LockstepGroupUnprotected
+        exp_alerts:
+          - exp_labels: {severity: warning, job: lockstep, cluster: prod@files}
+            exp_annotations:
+              summary: "A group of cluster prod@files works at another site, and is not replicated from there."
+              runbook_url: https://github.com/lockstep-storage/lockstep/blob/main/docs/operating.md#before-a-site-is-lost
+  - name: LockstepGroupLagHigh
+    interval: 1m
+    input_series:
+      - {series: 'lockstep_group_lag_seconds{cluster="prod@files", instance="node1:9776", job="lockstep"}', values: '0+0x10 400+0x80'}
+    alert_rule_test:
+      - {eval_time: 15m, alertname: LockstepGroupLagHigh}
+      - eval_time: 17m
+        alertname: LockstepGroupLagHigh
+        exp_alerts:
+          - exp_labels: {severity: warning, job: lockstep, cluster: prod@files}
+            exp_annotations:
+              summary: "A group of cluster prod@files works at another site, and its replicas are over 5 minutes behind."
+              runbook_url: https://github.com/lockstep-storage/lockstep/blob/main/docs/operating.md#before-a-site-is-lost
   - name: LockstepPromiseBroken
     interval: 1m
     input_series:

@@ -189,7 +189,7 @@ func Drilling(cl client.Cluster) (steps []Step) {
 	for _, site := range cl.Promise.Sites {
 		for _, b := range site.Breaches {
 			s := Step{Level: Warn, Problem: b.Message, Action: "find out why replication is behind", Command: "lockstep cluster show " + cl.Name}
-			switch open := cl.Drill != nil && !cl.Drill.Finished(); {
+			switch open := cl.Drill != nil && !cl.Drill.Finished() && (cl.Drill.Drill.CleanUpError == "" || cl.Drill.Target == site.BackendID); {
 			case b.Kind == client.BreachFailed:
 				s.Action, s.Command = "see why, fix that, and drill again", "lockstep drills show "+site.Failed
 			case b.Kind == client.BreachOverdue && open:
@@ -199,6 +199,9 @@ func Drilling(cl client.Cluster) (steps []Step) {
 			}
 			steps = append(steps, s)
 		}
+	}
+	for _, r := range cl.Cleaning {
+		steps = append(steps, drillSteps(r)...)
 	}
 	if cl.Drill != nil {
 		steps = append(steps, drillSteps(*cl.Drill)...)

@@ -24,6 +24,7 @@ type Site struct {
 	WhyNot string // why no failover to the site can work; empty if one can, or if the node does not say
 
 	Lag   string // how far the site is behind the last write; empty if unknown
+	Newer string // a third site that has newer data
 	Error string // the driver's words for a problem of this target
 
 	Measured *client.Replication // nil if the answering node knows no measurement
@@ -123,7 +124,7 @@ func (s Site) asTarget(o client.Outlook) Site {
 	} else if s.Measured != nil {
 		s.Lag, s.Error = s.Measured.Lag, s.Measured.Error
 	}
-	if o.Loss.Message != "" {
+	if s.Newer = o.Loss.Newer; o.Loss.Message != "" {
 		s.Ready.More = "a forced failover loses " + o.Loss.Message
 		if o.State == client.SiteBehind && o.Planned.Possible { // as for a moment after each planned failover, which has lost no write
 			s.Ready.More = "until this site has synced, " + s.Ready.More + "; a planned one syncs first"

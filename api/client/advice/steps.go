@@ -32,11 +32,11 @@ func Steps(cl client.Cluster, peers []client.Peer) []Step {
 	if cl.Move != "" { // each other command would be refused
 		return slices.Concat(stuck(cl), []Step{moving(cl)}, membersDown(cl, peers))
 	}
-	steps := slices.Concat(stuck(cl), outage(cl), stranded(cl))
+	steps := slices.Concat(stuck(cl), outage(cl), switched(cl), stranded(cl))
 	if len(steps) == 0 && cl.Failover == "" {
 		steps = restrictions(cl)
 	}
-	return slices.Concat(steps, Following(cl), leftBehind(cl), targetsAway(cl), membersDown(cl, peers), Drilling(cl))
+	return slices.Concat(steps, Following(cl), leftBehind(cl), targetsAway(cl), groupsBehind(cl), membersDown(cl, peers), Drilling(cl))
 }
 
 // stuck returns the steps for members whose drivers may still write. They prevent a failover.
@@ -125,13 +125,14 @@ func leave(cl client.Cluster) Step {
 	return s
 }
 
-// Target returns the best site to which a cluster can fail over now. It ignores the lag, which
-// would change the advice from one look to the next.
+// Target returns the best site to which a cluster can fail over now. It ignores a small lead,
+// which would change the advice from one look to the next.
 func Target(cl client.Cluster) (Site, bool) {
 	sites := Sites(cl)
 	for _, suits := range []func(Site) bool{
 		func(s Site) bool { return s.Mode == client.Planned && s.Level == Good },
 		func(s Site) bool { return s.Mode == client.Planned },
+		func(s Site) bool { return s.Mode == client.Forced && s.Level == Good && s.Newer == "" },
 		func(s Site) bool { return s.Mode == client.Forced && s.Level == Good },
 		func(s Site) bool { return s.Mode == client.Forced },
 	} {

@@ -65,6 +65,9 @@ func NewServer(t testing.TB, n *Node, opts ...func(*api.Config)) *api.Server {
 	t.Helper()
 	cfg := api.Config{
 		Node: n, Deployment: Deployment, Version: "v1", RequestTimeout: 10 * time.Second, Glance: &Glance{},
+		LostWrites: func(context.Context, string, string, string, int) ([]api.LostCopy, error) {
+			return []api.LostCopy{{Reference: "lost", StorageID: "deleted", SizeGiB: 1}}, nil
+		},
 		Local: func(cluster string) string {
 			if cluster == ClusterAA {
 				return "vol2@aa"

@@ -14,9 +14,10 @@ type card struct {
 
 	Say      advice.Sentence
 	Faults   []advice.Fault
-	Active   place   // the committed site
-	Others   []place // where it could go
-	Failover *story  // the unfinished one
+	Away     []advice.Sentence // how the groups at other sites are protected
+	Active   place             // the committed site
+	Others   []place           // where it could go
+	Failover *story            // the unfinished one
 
 	Lags []lagChart // only on the cluster's own page
 }
@@ -30,6 +31,9 @@ func (l *look) card(cl client.Cluster) card {
 	}
 	if !l.led {
 		c.Say = advice.Sentence{Level: advice.Warn, Text: fmt.Sprintf("%s was on %s.", cl.Name, cl.ActiveBackendID)}
+	}
+	for _, r := range cl.GroupReplication {
+		c.Away = append(c.Away, advice.Group(r))
 	}
 	for _, s := range advice.Sites(cl) {
 		p := placeOf(cl, s)

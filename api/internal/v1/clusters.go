@@ -36,40 +36,43 @@ type memberView struct {
 
 // clusterView is a cluster as /v1 shows it.
 type clusterView struct {
-	Name              string                `json:"name"`
-	Binary            string                `json:"binary"`
-	Single            bool                  `json:"single,omitempty"` // a standalone service
-	Move              string                `json:"move,omitempty"`
-	Epoch             uint64                `json:"epoch"`
-	ActiveBackendID   string                `json:"active_backend_id"`
-	ReplicationStatus fsm.ReplicationStatus `json:"replication_status"`
-	Frozen            bool                  `json:"frozen"`
-	Disabled          bool                  `json:"disabled"`
-	DisabledReason    string                `json:"disabled_reason"`
-	Targets           []string              `json:"targets"`
-	NotReady          []string              `json:"not_ready"` // targets to which it could not fail over when a member last looked
-	Held              bool                  `json:"held"`
-	HeldGroup         client.GroupSite      `json:"held_group,omitzero"`
-	HeldTarget        string                `json:"held_target,omitempty"`
-	Error             string                `json:"error"`     // why the storage is unusable until an operator decides
-	Shown             string                `json:"shown"`     // what an adoption must repeat: site in use, epoch and claim of the storage; empty unless the storage is ahead
-	Unreached         []string              `json:"unreached"` // sites that no live member has found; empty unless the storage is ahead
-	Sites             []siteView            `json:"sites"`
-	OldSites          []oldSiteView         `json:"old_sites"`    // sites that failovers have left, and that do not follow the active one yet
-	Replication       []client.Replication  `json:"replication"`  // the last measurement, preferably by the member on this node; empty without one
-	Volumes           uint64                `json:"volumes"`      // volumes in the replicated state
-	OutOfReach        uint64                `json:"out_of_reach"` // those that failovers have left at other sites
-	Groups            []client.GroupSite    `json:"groups"`       // replication groups that work at another site
-	Failover          string                `json:"failover"`     // ID of the unfinished failover
-	LastFailover      string                `json:"last_failover,omitempty"`
-	Run               *client.Run           `json:"run,omitempty"` // the newest one
-	Promise           *client.Promise       `json:"promise,omitempty"`
-	Drill             *client.Run           `json:"drill,omitempty"` // the newest one
-	Nova              bool                  `json:"nova,omitempty"`
-	Members           []memberView          `json:"members"`
-	StaleAttachments  int                   `json:"stale_attachments,omitempty"`
-	Outlook           []client.Outlook      `json:"outlook,omitempty"`
-	Index             uint64                `json:"index"`
+	Name              string                    `json:"name"`
+	Binary            string                    `json:"binary"`
+	Single            bool                      `json:"single,omitempty"` // a standalone service
+	Move              string                    `json:"move,omitempty"`
+	Epoch             uint64                    `json:"epoch"`
+	ActiveBackendID   string                    `json:"active_backend_id"`
+	ReplicationStatus fsm.ReplicationStatus     `json:"replication_status"`
+	Frozen            bool                      `json:"frozen"`
+	Disabled          bool                      `json:"disabled"`
+	DisabledReason    string                    `json:"disabled_reason"`
+	Targets           []string                  `json:"targets"`
+	NotReady          []string                  `json:"not_ready"` // targets to which it could not fail over when a member last looked
+	Held              bool                      `json:"held"`
+	HeldGroup         client.GroupSite          `json:"held_group,omitzero"`
+	HeldTarget        string                    `json:"held_target,omitempty"`
+	Error             string                    `json:"error"`     // why the storage is unusable until an operator decides
+	Shown             string                    `json:"shown"`     // what an adoption must repeat: site in use, epoch and claim of the storage; empty unless the storage is ahead
+	Unreached         []string                  `json:"unreached"` // sites that no live member has found; empty unless the storage is ahead
+	Sites             []siteView                `json:"sites"`
+	OldSites          []oldSiteView             `json:"old_sites"`    // sites that failovers have left, and that do not follow the active one yet
+	Replication       []client.Replication      `json:"replication"`  // the last measurement, preferably by the member on this node; empty without one
+	Volumes           uint64                    `json:"volumes"`      // volumes in the replicated state
+	OutOfReach        uint64                    `json:"out_of_reach"` // those that failovers have left at other sites
+	Groups            []client.GroupSite        `json:"groups"`       // replication groups that work at another site
+	Failover          string                    `json:"failover"`     // ID of the unfinished failover
+	LastFailover      string                    `json:"last_failover,omitempty"`
+	Run               *client.Run               `json:"run,omitempty"` // the newest one
+	Promise           *client.Promise           `json:"promise,omitempty"`
+	Drill             *client.Run               `json:"drill,omitempty"` // the newest one
+	Cleaning          []client.Run              `json:"cleaning,omitempty"`
+	Strays            *client.Strays            `json:"strays,omitempty"`
+	GroupReplication  []client.GroupReplication `json:"group_replication,omitempty"`
+	Nova              bool                      `json:"nova,omitempty"`
+	Members           []memberView              `json:"members"`
+	StaleAttachments  int                       `json:"stale_attachments,omitempty"`
+	Outlook           []client.Outlook          `json:"outlook,omitempty"`
+	Index             uint64                    `json:"index"`
 }
 
 func (t viewContext) isUp(host string) *bool {
@@ -124,6 +127,12 @@ func (t viewContext) cluster(cl *fsm.Cluster) clusterView {
 	}
 	v.Groups, v.Move, v.Nova = t.groupsElsewhere(cl), movePhase(t.State), t.HasNova(cl.Name)
 	v.Promise, v.Drill = t.promise(cl), t.lastDrill(cl.Name)
+	for _, r := range t.OpenDrills(cl.Name) {
+		if r.ID != v.Drill.ID {
+			v.Cleaning = append(v.Cleaning, runView(&r))
+		}
+	}
+	v.Strays, v.GroupReplication = t.strays(cl.Name), t.groupReplication(cl)
 	if r, ok := t.LastRun(cl.Name); ok {
 		v.Run = new(runView(&r))
 	}

@@ -54,12 +54,11 @@ func (t viewContext) promise(cl *fsm.Cluster) *client.Promise {
 	if !preflight.Vouched(t.State, cl.Name) {
 		return nil
 	}
-	e := preflight.Evidence{Now: t.now, Measured: Measurements(t.replication(cl.Name))}
 	v := &client.Promise{
 		Terms: client.Terms{MaxLoss: explain.Span(cl.Promise.MaxLoss), DrillEvery: explain.Span(cl.Promise.Every), Sample: cl.Promise.Sample},
 		SetBy: cl.Promise.SetBy, SetAt: cl.Promise.SetAt.Time(), Sites: []client.Standing{},
 	}
-	for _, p := range preflight.Pledges(t.State, cl, e) {
+	for _, p := range preflight.Pledges(t.State, cl, t.measured(cl.Name)) {
 		site := client.Standing{BackendID: p.Target, Passed: p.Passed, PassedAt: p.PassedAt.Time(), Failed: p.Failed, NextAt: p.DueAt.Time()}
 		for _, b := range p.Breaches {
 			site.Breaches = append(site.Breaches, client.Breach{Kind: string(b), Message: explain.Breach(p, b)})

@@ -82,6 +82,9 @@ type Config struct {
 	// Replication returns what a member of a cluster last measured of its replication
 	// targets, preferably the member on this node.
 	Replication func(cluster string) []Replication
+
+	// LostWrites returns the first copies after a reference that only one site has.
+	LostWrites func(ctx context.Context, cluster, site, after string, limit int) ([]LostCopy, error)
 }
 
 // Handlers answer the requests of /v1.
@@ -131,6 +134,9 @@ func (h *Handlers) Routes() []web.Route {
 		{Method: get, Path: "/v1/clusters/:name", Access: web.Needs("lockstep:clusters:get"), Handle: shown(h.namedCluster)},
 		{Method: post, Path: "/v1/clusters/:name/adopt", Access: web.Needs("lockstep:clusters:adopt"), Handle: h.adoptCluster},
 		{Method: post, Path: "/v1/clusters/:name/reprotect", Access: web.Needs("lockstep:clusters:reprotect"), Handle: h.reprotect},
+		{Method: post, Path: "/v1/clusters/:name/settle", Access: web.Needs("lockstep:clusters:settle"), Done: gone, Handle: h.settle},
+		{Method: get, Path: "/v1/clusters/:name/sites/:site/lost-writes", Access: web.Needs("lockstep:lost_writes:get"), Handle: shown(h.listLostWrites)},
+		{Method: post, Path: "/v1/clusters/:name/sites/:site/lost-writes", Access: web.Needs("lockstep:lost_writes:rescue"), Handle: h.rescue},
 		{Method: del, Path: "/v1/clusters/:name", Access: web.Needs("lockstep:clusters:remove"), Done: gone, Handle: h.removeCluster},
 		{Method: del, Path: "/v1/clusters/:name/sites/:site", Access: web.Needs("lockstep:sites:forget"), Done: gone, Handle: h.forgetSite},
 		{Method: del, Path: "/v1/services/:host", Access: web.Needs("lockstep:services:remove"), Handle: h.removeService},

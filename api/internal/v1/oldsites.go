@@ -38,7 +38,7 @@ func meaningOf(old fsm.OldSite) string {
 	case fsm.OldSiteOpen:
 		return fmt.Sprintf("site %s is back and still writable: the cluster closes it if its driver can", old.BackendID)
 	case fsm.OldSiteClosed:
-		return fmt.Sprintf("site %s is closed and does not follow; to discard what only it has, type: lockstep reprotect %s %s", old.BackendID, old.Cluster, old.BackendID)
+		return fmt.Sprintf("site %[1]s is closed and does not follow; see what only it has with lockstep lost-writes list %[2]s; to discard that, type: lockstep reprotect %[2]s %[1]s", old.BackendID, old.Cluster)
 	case fsm.OldSiteResyncing:
 		text := fmt.Sprintf("site %s is resyncing", old.BackendID)
 		if old.Remaining > 0 {

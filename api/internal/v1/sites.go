@@ -35,7 +35,7 @@ func asideOf(s fsm.Site) client.Aside {
 	if is.Copies == 0 {
 		return client.Aside{}
 	}
-	next := fmt.Sprintf("save what you need, then type: lockstep reprotect %s %s", s.Cluster, s.BackendID)
+	next := fmt.Sprintf("rescue what you need from lockstep lost-writes list %[1]s, then type: lockstep reprotect %[1]s %[2]s", s.Cluster, s.BackendID)
 	if s.Discard {
 		next = "they are being discarded"
 	}

@@ -22,6 +22,7 @@ func (h *Handlers) showVolume(x *web.Exchange) error {
 		return notFound("id", id, fmt.Sprintf("volume %q could not be found", web.Cut(id)))
 	}
 	view := client.VolumeProblem{ID: v.ID, Status: string(v.Status), Reason: tell(x, x.State.VolumeProblem(id)), Snapshots: []client.SnapshotProblem{}}
+	view.Doubts = doubts(x, &v)
 	for p := range x.State.SnapshotProblems(id) {
 		if len(view.Snapshots) == web.MaxLimit {
 			break

@@ -1,8 +1,10 @@
 package web
 
 import (
+	"cmp"
 	"context"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/google/uuid"
@@ -106,4 +108,13 @@ func (p *Preflight) WithOtherVetoes(refused error) error {
 		fault.Message += "; also, " + explain.Error(veto)
 	}
 	return &fault
+}
+
+// Stray returns how a volume was switched at the storage, if a member has seen that.
+func (x *Exchange) Stray(v *fsm.Volume) (preflight.Stray, bool) {
+	all, _ := x.Evidence(cmp.Or(v.Cluster, v.Host), nil).Strays(x.State)
+	if i := slices.IndexFunc(all, func(s preflight.Stray) bool { return s.VolumeID == v.ID }); i >= 0 {
+		return all[i], true
+	}
+	return preflight.Stray{}, false
 }

@@ -4,6 +4,7 @@ import (
 	"encoding/json"
 	"net/http"
 	"net/http/httptest"
+	"slices"
 	"strings"
 	"testing"
 
@@ -11,8 +12,8 @@ import (
 	"github.com/lockstep-storage/lockstep/cmd/internal/cli/term"
 )
 
-// resyncing serves a cluster whose old sites change with each look. It records which site
-// was requested.
+// resyncing serves a cluster whose old sites change with each look, once one was requested or while
+// it is unreachable. It records the request, unless it comes too early.
 func resyncing(t *testing.T, active string, looks ...[]client.OldSite) (addr string, asked *string) {
 	t.Helper()
 	asked = new(string)
@@ -22,13 +23,16 @@ func resyncing(t *testing.T, active string, looks ...[]client.OldSite) (addr str
 				BackendID string `json:"backend_id"`
 			}
 			_ = json.NewDecoder(r.Body).Decode(&body)
-			*asked = body.BackendID
+			if looks[0][0].State != "unreachable" {
+				*asked = body.BackendID
+			}
+			looks = looks[min(1, len(looks)-1):]
 			w.WriteHeader(http.StatusAccepted)
 			_ = json.NewEncoder(w).Encode(client.Cluster{})
 			return
 		}
 		_ = json.NewEncoder(w).Encode(client.Cluster{Name: "dev@files", ActiveBackendID: active, OldSites: looks[0]})
-		if len(looks) > 1 {
+		if len(looks) > 1 && (*asked != "" || looks[0][0].State == "unreachable") {
 			looks = looks[1:]
 		}
 	}))
@@ -55,6 +59,10 @@ func TestReprotectFollowsTheResync(t *testing.T) {
 			[][]client.OldSite{closed, half, half, old("resyncing", "volumes left: 1"), nil},
 			term.ExitDone,
 			[]string{"volumes left: 7", "volumes left: 1", "site default of dev@files follows site-b again"},
+		},
+		"from before the site is closed": {
+			"reprotect dev@files -y --wait", "site-b", append(slices.Repeat([][]client.OldSite{old("unreachable", "it is away")}, 5), closed, nil), term.ExitDone,
+			[]string{"waiting: it is away", "follows site-b again"},
 		},
 		"without waiting": {"reprotect dev@files default -y", "site-b", [][]client.OldSite{half}, term.ExitDone, []string{"lockstep cluster show dev@files"}},
 		"opened again": {

@@ -18,10 +18,12 @@ func Due(state *fsm.State, host string, cl *fsm.Cluster, e preflight.Evidence) (
 	}
 	var next *preflight.Pledge
 	pledges := preflight.Pledges(state, cl, e)
-	inUse := preflight.Pledge{Standing: fsm.Standing{Target: cl.ActiveBackendID}} // a failover to a site ends its breaches
-	for _, p := range append(pledges, inUse) {
+	if !slices.Contains(state.Standbys(cl), cl.ActiveBackendID) { // a failover to a site ends its breaches
+		pledges = append(pledges, preflight.Pledge{Standing: fsm.Standing{Target: cl.ActiveBackendID}})
+	}
+	for _, p := range pledges {
 		cmds = append(cmds, changes(host, cl, p)...)
-		if p.DueAt != 0 && p.DueAt <= fsm.TimeOf(e.Now) && (next == nil || p.DueAt < next.DueAt) && admitted(state, p) {
+		if p.DueAt != 0 && p.DueAt <= fsm.TimeOf(e.Now) && (next == nil || p.DueAt < next.DueAt) && admitted(state, p, e) {
 			next = &p
 		}
 	}
@@ -44,7 +46,10 @@ func changes(host string, cl *fsm.Cluster, p preflight.Pledge) (cmds []fsm.Comma
 	return cmds
 }
 
-func admitted(state *fsm.State, p preflight.Pledge) bool {
+// admitted reports whether a drill could begin. One of an absent site would show nothing new, and
+// could not clean up.
+func admitted(state *fsm.State, p preflight.Pledge, e preflight.Evidence) bool {
+	absent := slices.ContainsFunc(e.Measured, func(m preflight.Measurement) bool { return m.BackendID == p.Target && !m.Reachable })
 	_, err := state.AdmitDrill(fsm.RequestDrill{ID: "due", Cluster: p.Cluster, Target: p.Target})
-	return err == nil && preflight.Replicates(state, p.Cluster)
+	return err == nil && !absent && preflight.ReplicatesTo(state, p.Cluster, p.Target)
 }

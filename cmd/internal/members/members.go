@@ -37,6 +37,7 @@ type Members struct {
 
 	manageable  question[manageableQuestion, []api.Existing]
 	snapshots   question[manageableQuestion, []api.ExistingSnapshot]
+	lost        question[lostQuestion, []api.LostCopy]
 	connect     question[connectQuestion, json.RawMessage]
 	reaches     question[reachQuestion, struct{}]
 	prepare     question[driverhost.Preparation, struct{}]
@@ -53,6 +54,7 @@ func New(process *raftnode.Process, hosts *driverhost.Host, peers raftnode.Asker
 	m := &Members{node: process.Status().Node, process: process, hosts: hosts, peers: peers, logger: logger, handlers: map[string]handler{}}
 	m.manageable = declare(m, "manageable", anyNode, m.manageableHere)
 	m.snapshots = declare(m, "manageable_snapshots", anyNode, m.snapshotsHere)
+	m.lost = declare(m, "lost_writes", anyNode, m.lostHere)
 	m.connect = declare(m, "connect", forUsers, m.connectHere)
 	m.reaches = declare(m, "reaches", anyNode, m.reachesHere)
 	m.prepare = declare(m, "prepare", forUsers, m.prepareHere)

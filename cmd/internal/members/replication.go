@@ -7,6 +7,9 @@ import (
 	"time"
 
 	"github.com/lockstep-storage/lockstep/api"
+	"github.com/lockstep-storage/lockstep/driverhost"
+	"github.com/lockstep-storage/lockstep/fsm"
+	"github.com/lockstep-storage/lockstep/fsm/preflight"
 	"github.com/lockstep-storage/lockstep/raftnode"
 )
 
@@ -47,9 +50,24 @@ func (m *Members) Measured(cluster string) []api.Replication {
 		all = append(all, api.Replication{
 			BackendID: r.BackendID, Host: r.Host, At: r.At, Reachable: r.Reachable, Healthy: r.Healthy, Lag: r.Lag, Error: r.Error, ObservedAt: observed, Past: r.Past,
 			Contact: r.Contact, SourceAnswers: r.SourceAnswers, Untold: r.Unknown && r.Reachable && r.Error == "",
+			Groups: groupsOf(r.Groups), Strays: straysOf(r.Switched), MoreStrays: max(len(r.Switched)-fsm.MaxSettled, 0),
 		})
 	}
 	return all
+}
+
+func groupsOf(stats []driverhost.TargetStats) (all []preflight.GroupMeasurement) {
+	for _, t := range stats {
+		all = append(all, preflight.GroupMeasurement{Group: t.Group, BackendID: t.BackendID, Healthy: t.Healthy, Untold: t.Unknown && t.Error == "", Lag: t.Lag, Error: t.Error})
+	}
+	return all
+}
+
+func straysOf(switched []driverhost.Switched) (first []preflight.Stray) {
+	for _, s := range switched[:min(len(switched), fsm.MaxSettled)] {
+		first = append(first, preflight.Stray{VolumeID: s.VolumeID, Site: s.Site, OpenAt: s.OpenAt, Twice: s.Twice})
+	}
+	return first
 }
 
 // Recalled returns the last contact that a restarted member of a cluster has on its disk: that of

@@ -136,3 +136,9 @@
   rule: a server of Nova stays listed while Nova has its old connection
   new: 'return err != nil && used != ""'
   tests: [./api/internal/cinder/attachment StaysStale]
+
+- name: stray-is-attached
+  guarantee: data
+  rule: a volume that was switched by hand gets no connection
+  new: 'if false {'
+  tests: ['./api/internal/v1 SwitchedVolume']

@@ -21,3 +21,15 @@
   rule: Nova can neither delay nor refuse a forced failover
   new: 'return movesServers(r) && r.Starts() && h.Compute != nil'
   tests: [./api/internal/v1 NeedsNova]
+
+- name: lost-writes-follow-a-transfer
+  guarantee: security
+  rule: lost writes do not go to a later owner
+  new: 'if false {'
+  tests: ['./api/internal/v1 LostWritesGo']
+
+- name: operator-gives-data-away
+  guarantee: security
+  rule: only an administrator gives lost writes to another project
+  new: 'if err := x.Allowed("lockstep:lost_writes:rescue"); err != nil {'
+  tests: ['./api/internal/v1 LostWritesGo']

@@ -44,3 +44,6 @@
 - {request: "GET /v1/runs/{run}?index=1&wait=1ms"}
 - {request: "GET /v1/runs"}
 - {request: "GET /v1/events?index=0"}
+- {request: "POST /v1/clusters/mycluster@aa/settle", body: '{"volumes": ["{broken}"]}'}
+- {request: "GET /v1/clusters/mycluster@aa/sites/site-b/lost-writes"}
+- {request: "POST /v1/clusters/mycluster@aa/sites/site-b/lost-writes", body: '{"reference": "lost", "project_id": "p"}'}

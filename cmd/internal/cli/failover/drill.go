@@ -31,8 +31,9 @@ func drillCommand(a *term.App) *cobra.Command {
 drill steps on them, and remove them again. Servers keep working, and no data of theirs
 change. A failover cancels the drill.
 
-SITE is needed only if the cluster has several that are not in use. With --wait, the exit
-code is 0 only if the drill has passed.`,
+SITE is needed only if the cluster has several that are not in use. For a group that has
+failed over alone, give --group, or name the site in use. With --wait, the exit code is 0
+only if the drill has passed.`,
 		Example: "  lockstep drill prod@ceph --wait\n  lockstep drill prod@ceph site-b --sample 20 --keep 2h --wait",
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if slices.Contains([]string{"list", "show", "export", "watch", "cancel", "abandon"}, args[0]) {

@@ -24,12 +24,17 @@ if the cluster has left only one.
 
 This discards what only that site has: the writes that were not replicated before the
 failover. The cluster closes the site first, without a request. Volumes that
-stayed at the site are kept.
+stayed at the site are kept. To save writes first, see 'lockstep lost-writes'.
 
 A site of the file driver follows by itself, and sets such writes aside. This deletes them.`,
 		Example: "  lockstep reprotect prod@files default --wait",
 		Args:    term.Arguments("CLUSTER", "[SITE]"),
 		RunE: func(cmd *cobra.Command, args []string) error {
+			if wait {
+				if follows, err := awaitReturn(a, cmd, args[0], strings.Join(args[1:], "")); follows || err != nil {
+					return err
+				}
+			}
 			cl, site, err := oldSiteOf(a, cmd, args)
 			if err != nil {
 				return err
@@ -38,6 +43,7 @@ A site of the file driver follows by itself, and sets such writes aside. This de
 				return discardAside(a, cmd, cl.Name, site, aside, ok)
 			}
 			warning := []string{fmt.Sprintf("This makes site %s of %s follow the active site again, and discards what only %s has.", site, args[0], site)}
+			warning = append(warning, "To see and save that first, type: lockstep lost-writes list "+cl.Name)
 			if cl.OutOfReach > 0 {
 				warning = append(warning, "It keeps the volumes that stayed there, unless the driver fails 'lockstep driver verify'.")
 			}
@@ -47,7 +53,7 @@ A site of the file driver follows by itself, and sets such writes aside. This de
 			return requestResync(a, cmd, args[0], site, wait)
 		},
 	}
-	cmd.Flags().BoolVar(&wait, "wait", false, "wait until the site follows completely, and show the progress")
+	cmd.Flags().BoolVar(&wait, "wait", false, "wait until the site is back, is closed and follows completely, and show the progress")
 	ok.Register(cmd)
 	return a.TakesReason(cmd)
 }
@@ -139,6 +145,11 @@ func requestResync(a *term.App, cmd *cobra.Command, cluster, site string, wait b
 		return err
 	}
 	defer cancel()
+	if wait {
+		if err := awaitSite(ctx, a, c, cluster, func(cl client.Cluster) string { return unclosed(cl, site) }); err != nil {
+			return err
+		}
+	}
 	if _, err := c.Reprotect(ctx, cluster, site, ""); err != nil {
 		return err
 	}

@@ -15,7 +15,7 @@ import (
 )
 
 func clusterCommand(a *term.App) *cobra.Command {
-	return term.Parent("cluster", "List, show, enable, disable, adopt and remove clusters",
+	return term.Parent("cluster", "List, show, enable, disable, adopt, settle and remove clusters",
 		a.MayBeStale(&cobra.Command{
 			Use: "list", Short: "List the clusters", Args: cobra.NoArgs,
 			RunE: a.Reading(func(ctx context.Context, c *client.Client, _ []string) error { return clusterList(ctx, a, c) }),
@@ -30,6 +30,7 @@ func clusterCommand(a *term.App) *cobra.Command {
 		}),
 		clusterDisableCommand(a),
 		clusterAdoptCommand(a),
+		clusterSettleCommand(a),
 		clusterRemoveCommand(a),
 	)
 }

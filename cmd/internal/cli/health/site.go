@@ -102,4 +102,8 @@ func printSites(w *term.Screen, cl client.Cluster) {
 	}
 	w.Blank()
 	term.PrintWithErrors(w, t, notes, func(n note) (string, string) { return n.site, n.text })
+	for _, r := range cl.GroupReplication {
+		said := advice.Group(r)
+		w.Say(term.WithReason(said.Text, said.More))
+	}
 }

@@ -9,5 +9,8 @@ import (
 
 // Commands returns the commands of this package, each in its group of the help.
 func Commands(a *term.App) []*cobra.Command {
-	return term.Under(term.GroupVolumes, volumeTypeCommand(a), volumeCommand(a), attachmentCommand(a), quotaCommand(a))
+	return append(
+		term.Under(term.GroupVolumes, volumeTypeCommand(a), volumeCommand(a), attachmentCommand(a), quotaCommand(a)),
+		term.Under(term.GroupRepair, lostWritesCommand(a))...,
+	)
 }

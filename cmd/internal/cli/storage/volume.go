@@ -234,9 +234,13 @@ func volumeShow(ctx context.Context, a *term.App, c *client.Client, name string)
 
 		Reason    string                   `json:"reason"`
 		Snapshots []client.SnapshotProblem `json:"snapshots_in_error"`
-	}{v, p.Reason, append([]client.SnapshotProblem{}, p.Snapshots...)}
+		Doubts    []string                 `json:"doubts,omitempty"`
+	}{v, p.Reason, append([]client.SnapshotProblem{}, p.Snapshots...), p.Doubts}
 	return a.Show(document, func(w *term.Screen) {
 		printVolume(w, v, p.Reason)
+		for _, doubt := range p.Doubts {
+			w.Say("warning: " + doubt)
+		}
 		for _, s := range p.Snapshots {
 			w.Say(fmt.Sprintf("snapshot %s is in status %s: %s", s.ID, s.Status, s.Reason))
 		}

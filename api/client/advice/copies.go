@@ -1,0 +1,43 @@
+package advice
+
+import (
+	"cmp"
+	"fmt"
+
+	"github.com/lockstep-storage/lockstep/api/client"
+	"github.com/lockstep-storage/lockstep/fsm/explain"
+	"github.com/lockstep-storage/lockstep/fsm/preflight"
+)
+
+// switched returns the step for volumes that someone has switched at the storage.
+func switched(cl client.Cluster) []Step {
+	if cl.Strays == nil {
+		return nil
+	}
+	first := cl.Strays.Volumes[0]
+	return []Step{{
+		Level: Bad, Command: "lockstep cluster settle " + cl.Name + " --wait", Note: "to undo that and keep the newest data",
+		Problem: fmt.Sprintf("someone has switched %s of %s at the storage: %s %s", explain.Count(cl.Strays.Count, "volume"), cl.Name, cmp.Or(first.Name, first.ID), first.Message),
+	}}
+}
+
+// Group says how a site follows a group that works at another site than its cluster.
+func Group(r client.GroupReplication) Sentence {
+	group := fmt.Sprintf("group %s at %s", cmp.Or(r.Group.Name, r.Group.ID), r.Group.Site)
+	switch {
+	case r.Health == string(preflight.Broken):
+		return say(Warn, "%s does not follow %s", r.BackendID, group).with(r.Error)
+	case r.Health != string(preflight.Follows):
+		return say(Unknown, "no member can tell whether %s follows %s", r.BackendID, group)
+	}
+	return say(Good, "%s follows %s", r.BackendID, group).with("lag " + cmp.Or(r.Lag, "unknown"))
+}
+
+func groupsBehind(cl client.Cluster) (steps []Step) {
+	for _, r := range cl.GroupReplication {
+		if said := Group(r); said.Level == Warn {
+			steps = append(steps, Step{Level: Warn, Problem: said.Text, Action: "find out why", Command: "lockstep cluster show " + cl.Name})
+		}
+	}
+	return steps
+}

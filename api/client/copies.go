@@ -1,0 +1,88 @@
+package client
+
+import (
+	"context"
+	"net/http"
+	"net/url"
+	"time"
+)
+
+// Strays are volumes that someone has switched at the storage. They get no new connections.
+type Strays struct {
+	Count   int     `json:"count"`
+	Volumes []Stray `json:"volumes"` // the first 1,000
+}
+
+// Stray is one of [Strays].
+type Stray struct {
+	ID       string `json:"id"`
+	Name     string `json:"name"`
+	Site     string `json:"site"`     // where it should be writable
+	OpenAt   string `json:"open_at"`  // the other site at which it is, if any
+	Twice    bool   `json:"twice"`    // it is writable at both
+	Message  string `json:"message"`  // all of that, as the words after its name
+	Settling bool   `json:"settling"` // a member is bringing it back
+	Error    string `json:"error"`    // why that has failed
+}
+
+// GroupReplication says how a site follows a group that works at another site than its cluster.
+type GroupReplication struct {
+	Group     GroupSite `json:"group"`
+	BackendID string    `json:"backend_id"`
+	Health    string    `json:"health"` // follows, broken, untold, stale or unmeasured
+	Lag       string    `json:"lag"`    // empty if unknown
+	Error     string    `json:"error"`
+}
+
+// Settle brings strays back to their site, with their newest data. It ignores other volumes.
+func (c *Client) Settle(ctx context.Context, cluster string, volumes []string) error {
+	return c.do(ctx, request{method: http.MethodPost, path: "/v1/clusters/" + segment(cluster) + "/settle", body: map[string]any{"volumes": volumes}}, nil)
+}
+
+// LostCopy is a copy of a volume or a snapshot with data that only one site has.
+type LostCopy struct {
+	BackendID string    `json:"backend_id"`
+	Reference string    `json:"reference"` // the driver's name for it
+	ID        string    `json:"id"`        // of the volume or snapshot
+	Kind      string    `json:"kind"`      // volume or snapshot; empty if that has no record any more
+	Name      string    `json:"name"`
+	ProjectID string    `json:"project_id"` // empty if it is not certain whose the data are
+	Size      int64     `json:"size"`       // GiB
+	WrittenAt time.Time `json:"written_at,omitzero"`
+}
+
+// LostWrites is a page of the copies at one site.
+type LostWrites struct {
+	Copies []LostCopy `json:"copies"`
+	Next   string     `json:"next"` // marker of the next page; empty at the end
+}
+
+// RescueRequest asks for a new volume with the content of a [LostCopy].
+type RescueRequest struct {
+	Reference string `json:"reference"`
+	Name      string `json:"name,omitempty"`       // default: that of the original, and "-rescued"
+	ProjectID string `json:"project_id,omitempty"` // only an administrator may name another than the copy's
+}
+
+func lostWritesPath(cluster, site string) string {
+	return "/v1/clusters/" + segment(cluster) + "/sites/" + segment(site) + "/lost-writes"
+}
+
+// LostWrites lists all copies that [Client.Reprotect] or [Client.DiscardAside] would delete at a site.
+func (c *Client) LostWrites(ctx context.Context, cluster, site string) (all []LostCopy, err error) {
+	for marker := ""; ; {
+		page, err := ask[LostWrites](ctx, c, request{method: http.MethodGet, path: lostWritesPath(cluster, site), query: url.Values{"marker": {marker}}})
+		if all = append(all, page.Copies...); err != nil || page.Next <= marker {
+			return all, err
+		}
+		marker = page.Next
+	}
+}
+
+// Rescue returns the id of the new volume, which is still being created.
+func (c *Client) Rescue(ctx context.Context, cluster, site string, r RescueRequest) (id string, err error) {
+	made, err := ask[struct {
+		ID string `json:"volume_id"`
+	}](ctx, c, request{method: http.MethodPost, path: lostWritesPath(cluster, site), body: r})
+	return made.ID, err
+}

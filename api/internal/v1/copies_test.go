@@ -1,0 +1,80 @@
+package v1_test
+
+import (
+	"context"
+	"net/http"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/lockstep-storage/lockstep/api"
+	"github.com/lockstep-storage/lockstep/api/internal/apitest"
+	"github.com/lockstep-storage/lockstep/fsm"
+	"github.com/lockstep-storage/lockstep/fsm/preflight"
+)
+
+const ledger = "4eced89d-35d6-4e54-8510-6556139e31bb"
+
+func nodeWithLedger(t *testing.T) *apitest.Node {
+	t.Helper()
+	n := apitest.NewNode(t)
+	n.Do(t, fsm.FinalizeFormat{Format: fsm.Format},
+		fsm.CreateVolume{Volume: fsm.Volume{ID: ledger, Name: "db", ProjectID: "owner", Size: 1, Host: "vol1@aa", Replicated: true}})
+	n.Locate(t)
+	return n
+}
+
+func TestSwitchedVolumeIsShownEverywhereAndNotConnected(t *testing.T) {
+	t.Parallel()
+	n := nodeWithLedger(t)
+	c := apitest.NewClient(t, apitest.NewServer(t, n, func(cfg *api.Config) {
+		cfg.Replication = func(string) []api.Replication {
+			return []api.Replication{{BackendID: "site-b", At: time.Now(), Strays: []preflight.Stray{{VolumeID: ledger, Site: "default", OpenAt: "site-b"}}}}
+		}
+	}))
+	const cluster = "/v1/clusters/" + apitest.ClusterAA
+	for path, want := range map[string]string{
+		cluster: "is writable at site-b, not at default", "/v1/volumes/" + ledger: "someone has switched it",
+		"/ui/": "lockstep cluster settle", "/metrics": `lockstep_cluster_stray_volumes{cluster="mycluster@aa"} 1`,
+	} {
+		if got := c.Do(http.MethodGet, path, nil); !strings.Contains(string(got.Body), want) {
+			t.Errorf("%s lacks %q: %s", path, want, got.Body)
+		}
+	}
+	for path, body := range map[string]obj{
+		"/v3/attachments":                   {"attachment": obj{"volume_uuid": ledger, "instance_uuid": ledger, "connector": obj{"host": "h"}}},
+		"/v3/volumes/" + ledger + "/action": {"os-initialize_connection": obj{"connector": obj{"host": "h"}}},
+	} {
+		if got := c.Do(http.MethodPost, path, body); !strings.Contains(string(got.Body), "lockstep cluster settle") {
+			t.Errorf("%s: %s", path, got.Body)
+		}
+	}
+	apitest.WantStatus(t, c.Do(http.MethodPost, cluster+"/settle", obj{"volumes": []string{ledger}}), http.StatusNoContent)
+	n.End(t, fsm.EndOperation{Error: "the daemon is down"})
+	if got := c.Do(http.MethodGet, cluster, nil); !strings.Contains(string(got.Body), "the daemon is down") {
+		t.Errorf("after a failure: %s", got.Body)
+	}
+}
+
+func TestLostWritesGoToTheirOwnProject(t *testing.T) {
+	t.Parallel()
+	n := nodeWithLedger(t)
+	c := apitest.NewClient(t, apitest.NewServer(t, n, func(cfg *api.Config) {
+		cfg.Authenticator = apitest.EveryRole()
+		cfg.LostWrites = func(context.Context, string, string, string, int) ([]api.LostCopy, error) {
+			return []api.LostCopy{{Reference: "lost", StorageID: ledger, SizeGiB: 3}}, nil
+		}
+	}))
+	rescue := func(role string, asked obj) apitest.Answer {
+		return c.With("X-Auth-Token", role).Do(http.MethodPost, "/v1/clusters/"+apitest.ClusterAA+"/sites/site-b/lost-writes", asked)
+	}
+	id, _ := rescue("operator", obj{"reference": "lost"}).At(t, "volume_id").(string)
+	if v, _ := n.Known().Volume(id); v.ProjectID != "owner" || v.Name != "db-rescued" || v.Size != 3 {
+		t.Errorf("got %+v", v)
+	}
+	apitest.WantStatus(t, rescue("operator", obj{"reference": "unlisted"}), http.StatusNotFound)
+	apitest.WantStatus(t, rescue("operator", obj{"reference": "lost", "project_id": "mine"}), http.StatusForbidden)
+	n.Do(t, fsm.CreateTransfer{Transfer: fsm.Transfer{ID: "t", VolumeID: ledger, ProjectID: "owner"}}, fsm.AcceptTransfer{ID: "t", ProjectID: "taker"})
+	apitest.WantStatus(t, rescue("operator", obj{"reference": "lost"}), http.StatusBadRequest)
+	apitest.WantStatus(t, rescue("admin", obj{"reference": "lost", "project_id": "owner"}), http.StatusAccepted)
+}

@@ -1,0 +1,114 @@
+package v1
+
+import (
+	"cmp"
+	"fmt"
+	"net/http"
+	"slices"
+	"time"
+	"unicode/utf8"
+
+	"github.com/lockstep-storage/lockstep/api/client"
+	"github.com/lockstep-storage/lockstep/api/internal/web"
+	"github.com/lockstep-storage/lockstep/fsm"
+)
+
+// LostCopy is a copy with data that only one site has, as its driver describes it.
+type LostCopy struct {
+	Reference string    `json:"reference"`
+	StorageID string    `json:"storage_id"` // of the volume or snapshot
+	SizeGiB   int64     `json:"size_gib"`
+	WrittenAt time.Time `json:"written_at,omitzero"`
+}
+
+// lostAfter asks a driver for a page of the copies at the site of a request.
+func (h *Handlers) lostAfter(x *web.Exchange, after string) ([]LostCopy, error) {
+	cluster, site := x.Param("name"), x.Param("site")
+	if err := knownCluster(x, cluster); err != nil {
+		return nil, err
+	}
+	if sites := append([]string{fsm.DefaultBackendID}, x.State.Targets(cluster)...); !slices.Contains(sites, site) {
+		return nil, web.FieldFault("site", site, fmt.Sprintf("%s has no site %q", cluster, web.Cut(site)), sites...)
+	}
+	return h.LostWrites(x.Context(), cluster, site, after, web.MaxLimit)
+}
+
+// listLostWrites answers GET /v1/clusters/{name}/sites/{site}/lost-writes.
+func (h *Handlers) listLostWrites(x *web.Exchange) (any, error) {
+	found, err := h.lostAfter(x, x.Request.URL.Query().Get("marker"))
+	page := client.LostWrites{Copies: []client.LostCopy{}}
+	for _, c := range found {
+		view, _ := describeLost(x.State, c)
+		view.BackendID = x.Param("site")
+		page.Copies, page.Next = append(page.Copies, view), c.Reference
+	}
+	return page, err
+}
+
+// describeLost returns what the log knows of a copy, and the record of its volume, which may be zero.
+func describeLost(state *fsm.State, c LostCopy) (client.LostCopy, fsm.Volume) {
+	view := client.LostCopy{Reference: c.Reference, ID: c.StorageID, Size: c.SizeGiB, WrittenAt: c.WrittenAt}
+	v, isVolume := state.VolumeStoredAs(c.StorageID)
+	if sn, isSnapshot := state.Snapshot(c.StorageID); isSnapshot {
+		v, _ = state.Volume(sn.VolumeID)
+		view.Kind, view.Name, view.ProjectID, v.UserID = "snapshot", sn.Name, sn.ProjectID, sn.UserID
+	} else if isVolume {
+		view.Kind, view.ID, view.Name, view.ProjectID = "volume", v.ID, v.Name, v.ProjectID
+	}
+	if o, known := state.Owner(view.ID); known {
+		view.ProjectID = o.ProjectID
+		if o.Since != 0 && !c.WrittenAt.After(o.Since.Time()) { // the earlier owner has not given these writes away //mutant:lost-writes-follow-a-transfer
+			view.ProjectID = ""
+		}
+	}
+	return view, v
+}
+
+// rescue answers POST /v1/clusters/{name}/sites/{site}/lost-writes.
+func (h *Handlers) rescue(x *web.Exchange) error {
+	var asked client.RescueRequest
+	if err := x.Decode(h.schemas, "lost_writes_rescue", &asked); err != nil {
+		return err
+	}
+	id := x.NewID("volume")
+	if !x.Repeated {
+		v, err := h.rescued(x, asked)
+		if err != nil {
+			return err
+		}
+		v.ID = id
+		if err := x.Commit(id, fsm.RescueVolume{Volume: v, From: fsm.LostCopy{Site: x.Param("site"), Reference: asked.Reference}}); err != nil {
+			return err
+		}
+	}
+	return x.JSON(http.StatusAccepted, map[string]string{"volume_id": id})
+}
+
+// rescued returns the new volume for a lost copy, which is like its original.
+func (h *Handlers) rescued(x *web.Exchange, asked client.RescueRequest) (fsm.Volume, error) {
+	_, last := utf8.DecodeLastRuneInString(asked.Reference)
+	found, err := h.lostAfter(x, asked.Reference[:len(asked.Reference)-last])
+	i := slices.IndexFunc(found, func(c LostCopy) bool { return c.Reference == asked.Reference })
+	if err != nil || i < 0 {
+		return fsm.Volume{}, cmp.Or(err, notFound("reference", asked.Reference,
+			fmt.Sprintf("site %s has no lost copy %q; type: lockstep lost-writes list %s", x.Param("site"), web.Cut(asked.Reference), x.Param("name"))))
+	}
+	lost, original := describeLost(x.State, found[i])
+	project := cmp.Or(asked.ProjectID, lost.ProjectID)
+	if project == "" {
+		return fsm.Volume{}, web.FieldFault("project_id", "", fmt.Sprintf("%s was deleted or transferred, so an administrator must say whose these data are: add --project", lost.ID))
+	}
+	if project != lost.ProjectID {
+		if err := x.Allowed("lockstep:lost_writes:give"); err != nil { //mutant:operator-gives-data-away
+			return fsm.Volume{}, err
+		}
+		original.UserID = x.User
+	}
+	t, _ := x.State.TypeNamed(cmp.Or(original.VolumeType, fsm.DefaultTypeName))
+	return fsm.Volume{
+		Cluster: x.Param("name"), ProjectID: project, UserID: cmp.Or(original.UserID, x.User), Size: lost.Size,
+		Name:        cmp.Or(asked.Name, fmt.Sprintf("%.240s-rescued", cmp.Or(lost.Name, lost.ID))),
+		Description: fmt.Sprintf("%.100s as site %.100s had it", lost.ID, x.Param("site")),
+		VolumeType:  t.Name, Replicated: t.Replicated(), Multiattach: t.Multiattach(), Bootable: original.Bootable, ImageMetadata: original.ImageMetadata,
+	}, nil
+}

@@ -1,0 +1,71 @@
+package failover
+
+import (
+	"context"
+	"fmt"
+	"slices"
+
+	"github.com/spf13/cobra"
+
+	"github.com/lockstep-storage/lockstep/api/client"
+	"github.com/lockstep-storage/lockstep/cmd/internal/cli/term"
+)
+
+// awaitSite waits until nothing is pending for a cluster, and says each thing that it waits for.
+func awaitSite(ctx context.Context, a *term.App, c *client.Client, cluster string, pending func(client.Cluster) string) error {
+	var said string
+	err := term.AwaitStatus(ctx, cluster, "pending", func() (string, error) {
+		cl, err := c.Cluster(ctx, cluster)
+		now := pending(cl)
+		if err != nil || now == "" {
+			return "", err
+		}
+		if now != said {
+			a.Err.Say("waiting: " + now)
+		}
+		said = now
+		return "pending", nil
+	})
+	if err != nil && said != "" && ctx.Err() != nil {
+		return term.Exit(term.ExitRefused, fmt.Errorf("%s; nothing was requested, so repeat this command", said))
+	}
+	return err
+}
+
+// unclosed says why an old site cannot be resynchronised yet, or nothing.
+func unclosed(cl client.Cluster, site string) string {
+	for _, old := range cl.OldSites {
+		if old.BackendID == site && (old.State == client.OldSiteOpen || old.State == client.OldSiteUnreachable) {
+			return old.Message
+		}
+	}
+	return ""
+}
+
+// awaitReturn waits for a site that follows by itself when it returns, or for all of them. Only then
+// is it known what they have set aside. It reports whether it has waited, and nothing is left to do.
+func awaitReturn(a *term.App, cmd *cobra.Command, cluster, site string) (follows bool, err error) {
+	c, ctx, cancel, err := a.ClientToWait(cmd, true)
+	if err != nil {
+		return false, err
+	}
+	defer cancel()
+	meant := func(id string) bool { return site == "" || id == site }
+	var awaited string
+	err = awaitSite(ctx, a, c, cluster, func(cl client.Cluster) string {
+		i := slices.IndexFunc(cl.Replication, func(r client.Replication) bool { return meant(r.BackendID) && !r.Healthy && !r.Untold })
+		switch {
+		case cl.LastFailover == "":
+		case slices.ContainsFunc(dueSites(cl), meant):
+			awaited = ""
+		case i >= 0:
+			awaited = cl.Replication[i].BackendID
+			return "site " + awaited + " does not follow yet"
+		}
+		return ""
+	})
+	if err != nil || awaited == "" {
+		return false, err
+	}
+	return true, a.Done("site %s of %s follows again, and nothing was discarded", awaited, cluster)
+}

@@ -1,0 +1,110 @@
+package health
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"slices"
+
+	"github.com/spf13/cobra"
+
+	"github.com/lockstep-storage/lockstep/api/client"
+	"github.com/lockstep-storage/lockstep/cmd/internal/cli/term"
+	"github.com/lockstep-storage/lockstep/fsm/explain"
+)
+
+func clusterSettleCommand(a *term.App) *cobra.Command {
+	s := settling{App: a}
+	cmd := &cobra.Command{
+		Use: "settle CLUSTER", Short: "Bring back volumes that were switched at the storage", Args: term.Arguments("CLUSTER"),
+		Long: `Make each volume that someone has promoted or demoted by hand writable at its own site again,
+and only there. It keeps the writes that it took at the other site. If both sites took writes,
+those of the other site are set aside: see 'lockstep lost-writes list'.
+
+To keep the volumes at the other site instead, fail the cluster over to it.`,
+		Example: "  lockstep cluster settle prod@ceph --wait",
+		RunE: func(cmd *cobra.Command, args []string) error {
+			if err := a.Asking(s.confirm)(cmd, args); err != nil {
+				return err
+			}
+			c, ctx, cancel, err := a.ClientToWait(cmd, s.wait)
+			if err != nil {
+				return err
+			}
+			defer cancel()
+			return s.run(ctx, c, args[0])
+		},
+	}
+	cmd.Flags().BoolVar(&s.wait, "wait", false, "wait until the volumes are back, and show the progress")
+	s.consent.Register(cmd)
+	return a.TakesReason(cmd)
+}
+
+// settling is one run of the command.
+type settling struct {
+	*term.App
+
+	consent term.Consent
+	wait    bool
+	volumes []string // ids of those that the user has confirmed
+}
+
+func (s *settling) confirm(ctx context.Context, c *client.Client, args []string) error {
+	cl, err := c.Cluster(ctx, args[0])
+	if err != nil {
+		return err
+	}
+	if cl.Strays == nil {
+		return term.Exit(term.ExitRefused, fmt.Errorf("no volume of %s is known to be switched at the storage: after a switch, wait a minute", cl.Name))
+	}
+	for _, v := range cl.Strays.Volumes {
+		s.volumes = append(s.volumes, v.ID)
+		s.Err.Printf("%s %s\n", term.WithReason(v.ID, v.Name), v.Message)
+	}
+	if more := cl.Strays.Count - len(s.volumes); more > 0 {
+		s.Err.Printf("%d more need another run of this command\n", more)
+	}
+	return s.Confirm(s.consent, cl.Name, "settling volumes", "Servers that use these volumes at the other site lose them. No data are discarded.")
+}
+
+func (s *settling) run(ctx context.Context, c *client.Client, cluster string) error {
+	if err := c.Settle(ctx, cluster, s.volumes); err != nil {
+		return err
+	}
+	count := explain.Count(len(s.volumes), "volume")
+	if !s.wait {
+		return s.Done("settling %s; to see when that is done, type: lockstep cluster show %s", count, cluster)
+	}
+	var failure error
+	shown := 0
+	err := term.AwaitStatus(ctx, cluster, "settling", func() (string, error) {
+		cl, err := c.Cluster(ctx, cluster)
+		var left int
+		if left, failure = s.left(cl.Strays); left == 0 {
+			return "", err
+		}
+		if left != shown {
+			s.Err.Printf("volumes left: %d\n", left)
+		}
+		shown = left
+		return "settling", nil
+	})
+	if err := cmp.Or(err, failure); err != nil {
+		return err
+	}
+	return s.Done("settled %s of %s", count, cluster)
+}
+
+// left counts the confirmed volumes that may still come back, and returns why another one has not.
+func (s *settling) left(strays *client.Strays) (count int, failure error) {
+	for _, v := range cmp.Or(strays, &client.Strays{}).Volumes {
+		switch {
+		case !slices.Contains(s.volumes, v.ID):
+		case v.Error != "":
+			failure = fmt.Errorf("volume %s: %s", v.ID, v.Error)
+		default:
+			count++
+		}
+	}
+	return count, failure
+}

@@ -1,0 +1,125 @@
+package storage
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"github.com/lockstep-storage/lockstep/api/client"
+	"github.com/lockstep-storage/lockstep/api/client/advice"
+	"github.com/lockstep-storage/lockstep/cmd/internal/cli/term"
+)
+
+func lostWritesCommand(a *term.App) *cobra.Command {
+	return term.Parent("lost-writes", "Get back what only a returned site has",
+		&cobra.Command{
+			Use: "list CLUSTER [SITE]", Short: "List the copies that reprotect would discard", Args: term.Arguments("CLUSTER", "[SITE]"),
+			RunE: a.Reading(func(ctx context.Context, c *client.Client, args []string) error {
+				all, err := lostCopies(ctx, c, args[0], strings.Join(args[1:], ""))
+				if err != nil && len(all) == 0 {
+					return err
+				}
+				return errors.Join(a.Show(term.NotNil(all), func(w *term.Screen) { printLost(w, args[0], all) }), err)
+			}),
+		},
+		rescueCommand(a),
+	)
+}
+
+// lostCopies lists one site, or all of them. A site that cannot tell does not hide the others.
+func lostCopies(ctx context.Context, c *client.Client, cluster, site string) (all []client.LostCopy, err error) {
+	sites := []string{site}
+	if site == "" {
+		cl, err := c.Cluster(ctx, cluster)
+		if err != nil {
+			return nil, err
+		}
+		sites = advice.SiteNames(cl)
+	}
+	for _, site := range sites {
+		found, failed := c.LostWrites(ctx, cluster, site)
+		if all = append(all, found...); failed != nil && err == nil {
+			err = fmt.Errorf("site %s cannot be listed now: %w", site, failed)
+		}
+	}
+	return all, err
+}
+
+func printLost(w *term.Screen, cluster string, all []client.LostCopy) {
+	if len(all) == 0 {
+		w.Say("no copy has lost writes")
+		return
+	}
+	t := term.Table{Header: []string{"SITE", "OF", "ID", "NAME", "PROJECT", "GIB", "LAST WRITE"}}
+	for _, c := range all {
+		t.Add(c.BackendID, cmp.Or(c.Kind, "deleted"), c.ID, c.Name, cmp.Or(c.ProjectID, "unknown"), strconv.FormatInt(c.Size, 10), term.Clock(c.WrittenAt))
+	}
+	w.Table(t)
+	w.Printf("next: lockstep lost-writes rescue %s NAME --wait\n", cluster)
+}
+
+func rescueCommand(a *term.App) *cobra.Command {
+	var r client.RescueRequest
+	var site string
+	var wait bool
+	cmd := &cobra.Command{
+		Use: "rescue CLUSTER VOLUME", Short: "Turn a listed copy into a new volume", Args: term.Arguments("CLUSTER", "VOLUME"),
+		Long: `Copy what a returned site has of a volume into a new volume of the same project and type.
+VOLUME is a name, an id or a reference from 'lockstep lost-writes list'. The volume in use
+stays as it is. The new one counts for the project's quota, and may exceed it.`,
+		Example: "  lockstep lost-writes rescue prod@ceph db --wait",
+		RunE: func(cmd *cobra.Command, args []string) error {
+			c, ctx, cancel, err := a.ClientToWait(cmd, wait)
+			if err != nil {
+				return err
+			}
+			defer cancel()
+			lost, err := findLost(ctx, c, args[0], site, args[1])
+			if err != nil {
+				return err
+			}
+			r.Reference = lost.Reference
+			id, err := c.Rescue(ctx, args[0], lost.BackendID, r)
+			if err != nil {
+				return err
+			}
+			a.Err.Printf("copying %d GiB from site %s into volume %s\n", lost.Size, lost.BackendID, id)
+			v, err := awaitVolume(ctx, c, client.Volume{ID: id}, map[bool]string{true: "creating"}[wait])
+			if err != nil {
+				return err
+			}
+			return a.Show(v, func(w *term.Screen) { printVolume(w, v, "") })
+		},
+	}
+	flags := cmd.Flags()
+	flags.StringVar(&site, "site", "", "the site of the copy, if several have one")
+	flags.StringVar(&r.Name, "name", "", "name of the new volume; default: NAME-rescued")
+	flags.StringVar(&r.ProjectID, "project", "", "id of the project that gets it, if the list knows none; for administrators")
+	flags.BoolVar(&wait, "wait", false, "wait until the new volume is available")
+	return a.TakesReason(cmd)
+}
+
+// findLost returns the one copy that a user means.
+func findLost(ctx context.Context, c *client.Client, cluster, site, name string) (client.LostCopy, error) {
+	all, err := lostCopies(ctx, c, cluster, site)
+	all = slices.DeleteFunc(all, func(c client.LostCopy) bool {
+		return name == "" || c.Reference != name && c.ID != name && c.Name != name
+	})
+	switch len(all) {
+	case 0:
+		return client.LostCopy{}, cmp.Or(err, term.Exit(term.ExitRefused, fmt.Errorf("no site has lost writes of %q; type: lockstep lost-writes list %s", name, cluster)))
+	case 1:
+		return all[0], nil
+	}
+	var choices []string
+	for _, c := range all {
+		choices = append(choices, c.Reference+" --site "+c.BackendID)
+	}
+	return client.LostCopy{}, term.Usage("%d copies match %q: name one of %s", len(all), name, strings.Join(choices, ", "))
+}
