@@ -16,7 +16,7 @@ func TestStray(t *testing.T) {
 			d.mu.Lock()
 			d.strays = []driverhost.Stray{{StorageID: id, OpenAt: "site-b"}}
 			d.mu.Unlock()
-			time.Sleep(10 * time.Second)
+			time.Sleep(time.Hour)
 			_, err := n.connect("a")
 			if r := n.host.Replication(clusterName)[0]; errors.Is(err, fsm.ErrConflict) != (id == "v") || r.Healthy == (id == "v") {
 				t.Errorf("with the stray %s: got %v, and %+v", id, err, r)
