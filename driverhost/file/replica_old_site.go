@@ -123,9 +123,14 @@ func (c *comparison) replacePlaced(ctx context.Context) error {
 // there can an operator discard it.
 func (c *comparison) replace(ctx context.Context, path string) error {
 	c.log.Warn("setting aside data that only this site has", "site", c.dst.id, "name", c.name, "dir", c.dst.file(asideDir))
-	aside := func() error { return c.dst.moveAside(c.name, path) }
+	moved := false // from then on, the path may lead to the new replica
+	aside := func() error {
+		err := c.dst.moveAside(c.name, path)
+		moved = err == nil
+		return err
+	}
 	err := c.create(ctx, aside)
-	if full(err) {
+	if full(err) && !moved {
 		err = errors.Join(err, c.commit(ctx, aside))
 	}
 	return err

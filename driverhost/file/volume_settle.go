@@ -68,7 +68,7 @@ func (s *settling) run(ctx context.Context) error {
 	})
 }
 
-// restoreRoles undoes edits of the token files, and puts back a volume that was moved among the replicas.
+// restoreRoles undoes edits of the token files.
 func (s *settling) restoreRoles(ctx context.Context) error {
 	for _, at := range append(s.others, s.home) {
 		if s.req.Token.Less(at.st.Token) && (at.st.opened() || at.site == s.home.site) {
@@ -80,6 +80,11 @@ func (s *settling) restoreRoles(ctx context.Context) error {
 			return err
 		}
 	}
+	return s.restoreHome(ctx)
+}
+
+// restoreHome makes the volume's site active, and puts back a volume that was moved among its replicas.
+func (s *settling) restoreHome(ctx context.Context) error {
 	return s.home.exclusive(ctx, func(st siteState) (err error) {
 		if st.closedByHand() && !s.req.Token.Less(st.Token) {
 			st.Role = roleActive
