@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"io/fs"
-	"maps"
 	"slices"
 	"strings"
 	"time"
@@ -53,10 +52,15 @@ func (s siteSeen) openedByHand() bool {
 	return followed
 }
 
+// follower reports whether the driver has last left the site secondary.
+func (s siteSeen) follower() bool {
+	return s.st.Role == roleSecondary || s.openedByHand() //mutant:old-site-taken-for-a-stray
+}
+
 // tookOver reports whether a person has put a volume in place at this site, which should follow home.
 // The files that a failover leaves are read-only before their site is secondary.
 func (s siteSeen) tookOver(home siteSeen, name string) bool {
-	if !isOwn(name) || s.st.Role != roleSecondary && !s.openedByHand() { //mutant:old-site-taken-for-a-stray
+	if !isOwn(name) || !s.follower() {
 		return false
 	}
 	here := s.accessTo(nil, name)
@@ -114,18 +118,29 @@ func (l layout) stray(name string) (found driverhost.Stray, is bool) {
 	return found, err == nil && m.Replicated
 }
 
+// writableElsewhere returns the volumes that a follower has in place, and writable.
+func (l layout) writableElsewhere(dirs openDirs) map[string]bool {
+	found := map[string]bool{}
+	for _, s := range l.others {
+		if !s.follower() {
+			continue
+		}
+		names, _ := listNames(s.file("volumes"), isOwn)
+		for _, name := range names {
+			found[name] = found[name] || s.accessTo(dirs, name) == readWrite
+		}
+	}
+	return found
+}
+
 // candidates returns the volumes that may be strays, and how many the site has.
 func (l layout) candidates() (names []string, volumes int) {
 	names, _ = listNames(l.home.file("meta"), isOwn) // replication reports a directory that cannot be read
 	volumes = len(names)
-	elsewhere := map[string]struct{}{}
-	for _, s := range l.others {
-		placed, _ := listSet(s.file("volumes"))
-		maps.Copy(elsewhere, placed)
-	}
 	_ = withOpenDirs(func(dirs openDirs) error {
+		elsewhere := l.writableElsewhere(dirs)
 		names = slices.DeleteFunc(names, func(name string) bool {
-			if _, placed := elsewhere[name]; !placed && l.home.st.Role == roleActive && l.home.accessTo(dirs, name) == readWrite {
+			if !elsewhere[name] && l.home.st.Role == roleActive && l.home.accessTo(dirs, name) == readWrite {
 				return true
 			}
 			_, is := l.stray(name)

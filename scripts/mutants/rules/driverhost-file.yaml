@@ -476,7 +476,7 @@
 - name: old-site-taken-for-a-stray
   guarantee: G17
   rule: a site that a forced failover has left has no strays
-  new: 'if !isOwn(name) {'
+  new: 'return true'
   tests: [./driverhost/file OrdinaryFailovers]
 
 - name: settling-overwrites-own-writes
