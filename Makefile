@@ -131,6 +131,8 @@ RELEASE := $(shell awk '!/^\#/ && NF { last = $$1 } END { print last }' scripts/
 RUNS ?= 20
 #: Lease settings that recovery compares with the default, such as LEASES='2s/1s/3500ms'
 LEASES ?=
+#: Volumes in bench-files
+FILES ?= 10000
 #: Turns of bench-peers
 ROUNDS ?= 5
 #: Images of Ceph in bench-peers
@@ -474,6 +476,11 @@ bench-check: ## Run the state machine's benchmarks once, on a small state, and l
 bench-idle: build ## Fail unless idle nodes take less processor time than those of f03c42b8, or of PREVIOUS, and about as much memory at most
 	$(MAKE) previous-program PREVIOUS=$(or $(PREVIOUS),f03c42b8)
 	go test -run='^$$' -bench='Idle' -benchtime=4x ./scripts/bench -previous=$(CURDIR)/bin/lockstep-previous
+
+.PHONY: bench-files
+bench-files: build ## Fail if a planned failover of FILES files takes over 1.5 times as long as with f03c42b8, or with PREVIOUS
+	$(MAKE) previous-program PREVIOUS=$(or $(PREVIOUS),f03c42b8)
+	go test -run='^$$' -bench='PlannedFiles' -benchtime=3x -timeout=1h ./scripts/bench -files=$(FILES) -previous=$(CURDIR)/bin/lockstep-previous
 
 .PHONY: bench-move
 bench-move: build ## Time and memory for the import of a Cinder with 100,000 volumes

@@ -2,8 +2,10 @@ package bench_test
 
 import (
 	"errors"
+	"flag"
 	"fmt"
 	"os"
+	"slices"
 	"testing"
 	"time"
 
@@ -36,6 +38,38 @@ func BenchmarkManyFiles(b *testing.B) {
 			report(b, "ms-files-baseline", d.changeFiles(b, volumes))
 			report(b, "ms-look-baseline", d.lookAtFiles(b))
 		})
+	}
+}
+
+var fileCount = flag.Int("files", 10_000, "volumes in BenchmarkPlannedFiles")
+
+// BenchmarkPlannedFiles compares planned failovers of empty files with those of -previous. The two
+// deployments take turns. See make bench-files.
+func BenchmarkPlannedFiles(b *testing.B) {
+	const atMost = 1.5 // times the baseline
+	if *previous == "" {
+		b.Skip("needs -previous")
+	}
+	all := []*deployment{start(b, setup{files: true}), start(b, setup{files: true, program: *previous})}
+	for _, d := range all {
+		d.fill(b, *fileCount)
+	}
+	took, next := make([][]time.Duration, len(all)), []string{"site-b", "site-b"}
+	for b.Loop() {
+		for _, from := range []string{"default", "site-b"} {
+			for i, d := range all {
+				all[1-i].awaitReplicas(next[1-i]) // or the work after its failover would count here
+				d.awaitReplicas(next[i])
+				took[i], next[i] = append(took[i], d.failover(b, next[i], client.Planned)), from
+			}
+		}
+	}
+	middle := func(i int) time.Duration { return slices.Sorted(slices.Values(took[i]))[len(took[i])/2] }
+	report(b, "ms-planned", middle(0))
+	report(b, "ms-planned-baseline", middle(1))
+	b.Logf("%v, baseline %v", took[0], took[1]) // a failed benchmark reports no metric
+	if ratio := float64(middle(0)) / float64(middle(1)); ratio > atMost {
+		b.Errorf("%.2f times the baseline, want at most %.1f", ratio, atMost)
 	}
 }
 

@@ -13,7 +13,7 @@ import (
 	"github.com/lockstep-storage/lockstep/scripts/internal/devcluster"
 )
 
-var previous = flag.String("previous", "", "an earlier lockstep, whose idle nodes must take more processor time")
+var previous = flag.String("previous", "", "an earlier lockstep, as the baseline")
 
 // memorySpread covers how much the memory of one program differs between two starts.
 const memorySpread = 1.07
