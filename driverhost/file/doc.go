@@ -22,6 +22,7 @@
 //	seals/           which file matched each map, and where its data come from
 //	doubted          rewritten when a drill finds a damaged replica
 //	reopened         the tokens under which the site was opened again
+//	owners/          the new owner of each transferred volume
 //	aside/           copies with data of their own, until an operator discards them
 //	held/            former volumes that a process still has open for writing
 //	staging/         unfinished copies, and deltas to apply

@@ -90,7 +90,7 @@ func (d *Driver) Capabilities() driverhost.Capabilities {
 	return driverhost.Capabilities{
 		Failover: true, ActiveActive: true, Demote: true, Groups: true, Copy: true, Manage: true, Retype: true, Find: true, Discard: true,
 		Images: true, Revert: true, ManageSnapshots: true, Inherit: true, Drill: true, Connect: d.cfg.exported(), Idles: true,
-		Ancestry: true, Settle: true, Rescue: true,
+		Ancestry: true, Settle: true, Rescue: true, Owners: true,
 	}
 }
 

@@ -90,7 +90,7 @@ func (p *pair) round(ctx context.Context) error {
 	// Deletions come first, because on a full target they free the space for all that
 	// follows.
 	err := p.deleteNoted(ctx) //mutant:full-target-deletions-last
-	for _, step := range []func(context.Context) error{p.replaceNoted, p.releaseNoted, p.redoAll, p.reviewHeld, p.copyAll} {
+	for _, step := range []func(context.Context) error{p.copyOwners, p.replaceNoted, p.releaseNoted, p.redoAll, p.reviewHeld, p.copyAll} {
 		if ends(ctx, err) {
 			break
 		}

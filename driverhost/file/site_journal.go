@@ -47,6 +47,7 @@ const (
 	CallManageSnapshot   = "manage_snapshot"
 	CallUnmanageSnapshot = "unmanage_snapshot"
 	CallSettleVolume     = "settle_volume"
+	CallRecordOwner      = "record_owner"
 	CallFreeze           = "freeze"
 	CallThaw             = "thaw"
 	CallPromote          = "promote"

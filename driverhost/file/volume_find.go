@@ -50,7 +50,7 @@ func (d *Driver) Find(ctx context.Context, req driverhost.FindRequest) (driverho
 	}
 	var err error
 	res.Snapshots, err = d.findSnapshots(ctx, req.Snapshots)
-	return res, err
+	return res, errors.Join(err, s.addOwners(res.Volumes))
 }
 
 // unreached returns the sites that do not answer.

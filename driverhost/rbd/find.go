@@ -3,6 +3,7 @@
 package rbd
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"slices"
@@ -94,7 +95,8 @@ func (d *Driver) findVolumes(ctx context.Context, req driverhost.FindRequest) (r
 	}
 	known, err := d.measure(ctx, sizes)
 	for i, v := range req.Volumes {
-		res.Volumes[i].SizeGiB = known[d.imageOf(v)]
+		is := known[d.imageOf(v)]
+		res.Volumes[i].SizeGiB, res.Volumes[i].Owner = is.SizeGiB, is.Owner
 	}
 	return res, err
 }
@@ -144,19 +146,20 @@ func (p *pool) hold(site string, held map[string][]holding) error {
 	return err
 }
 
-// measure returns the sizes in GiB of images, which are given by site.
-func (d *Driver) measure(ctx context.Context, images map[string][]string) (map[string]int64, error) {
-	sizes := map[string]int64{}
+// measure returns the size and the owner of images, which are given by site.
+func (d *Driver) measure(ctx context.Context, images map[string][]string) (map[string]driverhost.FoundVolume, error) {
+	found := map[string]driverhost.FoundVolume{}
 	for site, names := range images {
 		err := d.viewEach(ctx, site, names, func(i *rbd.Image) (keep func(), err error) {
 			size, err := i.GetSize()
-			return func() { sizes[i.GetName()] = wholeGiB(size) }, err
+			owner, unread := ownerOf(i)
+			return func() { found[i.GetName()] = driverhost.FoundVolume{SizeGiB: wholeGiB(size), Owner: owner} }, cmp.Or(err, unread)
 		})
 		if err != nil {
 			return nil, err
 		}
 	}
-	return sizes, nil
+	return found, nil
 }
 
 // findSnapshots looks at the active site, or at that of the volume's group.

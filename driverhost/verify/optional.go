@@ -23,6 +23,7 @@ func (r *run) optionalChecks() []check {
 		{"a volume is unmanaged and adopted again, each twice", r.needs(can.Manage, "manage", r.adopts)},
 		{"an unknown reference is not adopted", r.needs(can.Manage, "manage", r.refusesReference)},
 		{"a volume stops and starts replication, each twice", r.targeted(can.Retype, "retype", r.withFirst(r.retypes))},
+		{"an owner is recorded twice, and then an earlier one", r.needs(can.Owners, "owners", r.withFirst(r.recordsOwners))},
 		{"a server is connected and disconnected, each twice", r.needs(can.Connect, "connect", r.withFirst(r.connects))},
 	}
 }
