@@ -6,11 +6,14 @@ import (
 	"github.com/lockstep-storage/lockstep/fsm"
 )
 
-// ask makes a request and waits for its end. It reports whether the request was accepted.
+// ask makes a request and waits for its end, unless the storage stalls.
+// It reports whether the request was accepted.
 func (h *history) ask(cmd fsm.Command) (id string, accepted bool) {
 	id, err := h.do(cmd)
 	h.tell("%T%v %s: %v", cmd, cmd, id, err)
-	h.settle()
+	if !h.stalled {
+		h.settle()
+	}
 	return id, err == nil
 }
 
@@ -24,15 +27,25 @@ func (h *history) image() fsm.Image {
 
 func (h *history) reimage() {
 	if v, ok := h.usable(); ok && h.images != nil {
-		image := h.image()
-		h.overwrite(v.ID, fsm.ReimageVolume{ID: v.ID, Image: image}, h.images.number(image.ID))
+		h.reimageVolume(v.ID)
 	}
+}
+
+func (h *history) reimageVolume(id string) {
+	image := h.image()
+	h.overwrite(id, fsm.ReimageVolume{ID: id, Image: image}, h.images.number(image.ID))
 }
 
 func (h *history) revert() {
 	if sn, ok := h.usableSnapshot(); ok {
-		h.overwrite(sn.VolumeID, fsm.RevertVolume{ID: sn.VolumeID, SnapshotID: sn.ID}, h.snapshots[sn.ID])
+		h.revertTo(&sn)
 	}
+}
+
+func (h *history) revertTo(sn *fsm.Snapshot) {
+	known := h.volumes[sn.VolumeID]
+	known.spare = append(known.spare, h.snapshots[sn.ID]) // an outdated replica may have that number, too
+	h.overwrite(sn.VolumeID, fsm.RevertVolume{ID: sn.VolumeID, SnapshotID: sn.ID}, h.snapshots[sn.ID])
 }
 
 // overwrite makes a request that gives a volume a number.
@@ -75,15 +88,6 @@ func (h *history) readopt() {
 	h.snapshots[id] = h.snapshots[sn.ID]
 	if adopted, _ := h.state().Snapshot(id); adopted.Status != fsm.StatusAvailable {
 		h.fail("adoption: the released snapshot %s is %q as %s", sn.ID, adopted.Status, id)
-	}
-}
-
-// transfer offers a volume, or accepts an offer that may have seen failovers and restores.
-func (h *history) transfer() {
-	if offer, ok := pick(h, slices.Collect(h.state().Transfers(0))); ok {
-		h.ask(fsm.AcceptTransfer{ID: offer.ID, ProjectID: h.newID()})
-	} else if v, ok := h.usable(); ok {
-		h.ask(fsm.CreateTransfer{Transfer: fsm.Transfer{ID: h.newID(), VolumeID: v.ID, ProjectID: v.ProjectID}})
 	}
 }
 

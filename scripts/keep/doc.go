@@ -1,6 +1,6 @@
 // Package keep checks the guarantee G17 of docs/design.md against the bytes on the storage.
 // Random histories write numbered data to volumes, copy, revert and transfer them, lose sites,
-// fail over, drill and restore backups.
+// damage replicas, write to old sites, fail over, drill and restore backups.
 // After each step, the newest data must still exist, and a volume must be as it is shown.
 //
 // TestSimulated runs the state machine, the workers and the file driver in one process and in

@@ -19,14 +19,25 @@ func (h *history) drill() {
 		h.tell("cancel the drill: %v", err)
 		return
 	}
-	if len(h.lost) > 0 || h.blind || !h.serves(s) {
+	cl, _ := s.Cluster(cluster)
+	if h.serves(s) {
+		h.drillAt(s.Standbys(&cl)[h.drills.IntN(2)])
+	}
+}
+
+func (h *history) drillAt(target string) {
+	s := h.state()
+	if len(h.lost) > 0 || h.blind {
 		return
 	}
-	cl, _ := s.Cluster(cluster)
-	target := s.Standbys(&cl)[h.drills.IntN(2)]
 	id, err := h.do(fsm.RequestDrill{ID: fmt.Sprint("drill", s.Index()), Cluster: cluster, Target: target, Options: fsm.DrillOptions{Keep: fsm.MaxKeep}})
 	var r fsm.Run
-	if err == nil && h.await(func(s *fsm.State) bool { r, _ = s.Run(id); return r.KeptUntil() != 0 }) {
+	rests := func(s *fsm.State) bool {
+		r, _ = s.Run(id)
+		_, open := s.OpenDrill(cluster)
+		return r.KeptUntil() != 0 || !open
+	}
+	if err == nil && h.await(rests) && r.KeptUntil() != 0 {
 		for _, v := range r.Drill.Volumes {
 			if v.Copied {
 				h.must(writeNumber(v.Location, scribble))

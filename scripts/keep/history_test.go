@@ -37,6 +37,8 @@ type deployment interface {
 	// failOver makes a request. If crash is not nil, it ends the executor once the target may be
 	// open, and calls crash before another takes over.
 	failOver(cmd fsm.RequestFailover, crash func()) (id string, err error)
+	// reboot crashes all nodes, and calls meanwhile before they start again.
+	reboot(meanwhile func())
 	// restore restores a backup through the log, and refound after the loss of all nodes.
 	restore(backup []byte) error
 	refound(backup []byte)
@@ -50,15 +52,24 @@ type history struct {
 
 	rng     *rand.Rand
 	drills  *rand.Rand // decides when a drill comes between two steps
-	full    bool       // the driver has groups, retypes and adopts snapshots
+	full    bool       // the driver has groups and ancestry, clones, retypes and adopts snapshots
 	images  *images    // nil without an image service
 	told    []string
-	backups [][]byte
+	backups []backup
+	stalled bool // the calls of the driver wait
 
 	writes    int
 	volumes   map[string]*volume
 	snapshots map[string]int // the number in each
 	seen      []copyOf
+
+	before     []copyOf // at the last check
+	lostBefore map[string]bool
+	late       map[int]int // the number that each write at an old site has replaced
+
+	takers  []string       // projects that have accepted a transfer, in that order
+	logged  []string       // those whose transfer was not lost with a log
+	authors map[int]string // the project that wrote each number
 
 	// blind says that a log was restored without a view of all sites, or beside a promotion that was
 	// not committed. The operator may then have chosen a site with older data.
@@ -98,15 +109,19 @@ func pick[T any](h *history, from []T) (one T, ok bool) {
 func newHistory(t *testing.T, seed uint64, d deployment, s *storage) *history {
 	t.Helper()
 	chance := func(stream uint64) *rand.Rand { return rand.New(rand.NewPCG(seed, stream)) } //nolint:gosec // it must repeat
-	return &history{T: t, deployment: d, storage: s, rng: chance(0), drills: chance(1), volumes: map[string]*volume{}, snapshots: map[string]int{}}
+	return &history{
+		T: t, deployment: d, storage: s, rng: chance(0), drills: chance(1),
+		volumes: map[string]*volume{}, snapshots: map[string]int{}, authors: map[int]string{}, late: map[int]int{},
+	}
 }
 
-func (h *history) run() {
+// moves returns the steps of a history, each as often as its weight says.
+func (h *history) moves() (weighted []func()) {
 	moves := []struct {
 		weight int
 		make   func()
 	}{
-		{4, h.create},
+		{4, func() { h.create() }},
 		{6, h.write},
 		{3, h.rest},
 		{1, h.extend},
@@ -127,11 +142,25 @@ func (h *history) run() {
 		{2, h.restoreSome},
 		{1, h.refoundSome},
 		{3, h.reprotect},
+		{3, h.clone},
+		{2, h.damage},
+		{2, h.writeLate},
+		{2, h.fleeToOlder},
+		{1, h.undoTransfer},
 	}
-	var weighted []func()
 	for _, m := range moves {
 		weighted = append(weighted, slices.Repeat([]func(){m.make}, m.weight)...)
 	}
+	return weighted
+}
+
+func (h *history) settleAndCheck() {
+	h.settle()
+	h.check()
+}
+
+func (h *history) run() {
+	weighted := h.moves()
 	h.settle()
 	for range *steps {
 		step, _ := pick(h, weighted)
@@ -140,8 +169,7 @@ func (h *history) run() {
 			h.drill()
 		}
 		if step(); len(h.told) > before {
-			h.settle()
-			h.check()
+			h.settleAndCheck()
 		}
 	}
 	for len(h.lost) > 0 {

@@ -40,6 +40,11 @@ func (h *history) move() {
 	if h.lost[from] || cl.Held || h.rng.IntN(5) == 0 {
 		cmd.Mode = fsm.Forced
 	}
+	h.moveBy(cmd)
+}
+
+func (h *history) moveBy(cmd fsm.RequestFailover) {
+	before := h.state()
 	calm := h.calm(before)
 	crash, how := h.crash(cmd.Target)
 	id, err := h.failOver(cmd, crash)
@@ -75,20 +80,28 @@ func (h *history) crash(target string) (crash func(), how string) {
 	return nil, ""
 }
 
+// backup is a saved state, with the transfers that its log knew.
+type backup struct {
+	data   []byte
+	logged []string
+}
+
 func (h *history) save() {
-	var backup bytes.Buffer
-	h.must(fsm.WriteBackup(&backup, fsm.Backup{Deployment: name}, h.state()))
-	h.backups = append(h.backups, backup.Bytes())
+	var data bytes.Buffer
+	h.must(fsm.WriteBackup(&data, fsm.Backup{Deployment: name}, h.state()))
+	h.backups = append(h.backups, backup{data.Bytes(), slices.Clone(h.logged)})
 	h.tell("save backup %d", len(h.backups))
 }
 
 func (h *history) restoreSome() {
-	if len(h.backups) == 0 {
-		return
+	if len(h.backups) > 0 {
+		h.restoreBackup(h.rng.IntN(len(h.backups)))
 	}
-	n := h.rng.IntN(len(h.backups))
+}
+
+func (h *history) restoreBackup(n int) {
 	h.save() // as the command advises
-	err := h.restore(h.backups[n])
+	err := h.restore(h.backups[n].data)
 	h.blind = h.blind || len(h.lost) > 0
 	h.tell("restore backup %d: %v", n+1, err)
 }
@@ -100,7 +113,10 @@ func (h *history) refoundSome() {
 	n := h.rng.IntN(len(h.backups))
 	cl, _ := h.state().Cluster(cluster)
 	h.blind = h.blind || len(h.lost) > 0 || cl.Held
-	h.refound(h.backups[n])
+	if can, _ := h.state().Abilities(cluster); !can.Owners {
+		h.logged = slices.Clone(h.backups[n].logged)
+	}
+	h.refound(h.backups[n].data)
 	h.refounded = true
 	h.tell("all nodes lost, found again from backup %d", n+1)
 }

@@ -16,6 +16,7 @@ type volume struct {
 	current int   // the number that a server must read
 	older   bool  // a forced failover may have brought back other data since current was read
 	owed    []int // numbers that no user has overwritten and no operator has given up
+	spare   []int // numbers of which a copy at a lost site is enough
 	deleted bool
 }
 
@@ -25,10 +26,18 @@ func (v *volume) wrote(number int) {
 	v.current = number
 }
 
+// wroteBeside notes a write to a copy that is no longer the volume.
+func (v *volume) wroteBeside(replaced, number int) {
+	v.owed = append(slices.DeleteFunc(v.owed, func(n int) bool { return n == replaced && n != v.current }), number)
+}
+
 // check fails the history unless the rule holds.
 func (h *history) check() {
 	s := h.state()
 	h.checkKept()
+	if h.full {
+		h.checkSpared()
+	}
 	h.checkScribbles()
 	if !h.serves(s) {
 		return
@@ -58,6 +67,7 @@ func (h *history) exists(is func(copyOf) bool) bool {
 // checkKept checks that the newest data of every volume exist.
 func (h *history) checkKept() {
 	h.seen = h.copies()
+	h.notePromoted()
 	for _, id := range slices.Sorted(maps.Keys(h.volumes)) {
 		for _, number := range h.volumes[id].owed {
 			if !h.exists(func(c copyOf) bool { return c.id == id && c.number == number }) {
@@ -104,6 +114,7 @@ func (h *history) checkShown(v *fsm.Volume) {
 	}
 	number, err := readNumber(v.ProviderLocation)
 	h.must(err)
+	h.checkOwner(v, number)
 	if number != known.current && !known.older && !known.deleted && !h.blind {
 		h.fail("older: volume %s has write %d, want %d", v.ID, number, known.current)
 	}
@@ -133,6 +144,7 @@ func (h *history) giveUp(s *fsm.State, site, folder string) {
 		if !ok || c.site != site || c.folder != folder {
 			continue
 		}
+		known.spare = append(known.spare, c.number)
 		_, recorded := s.Volume(c.id)
 		if c.number == known.current && recorded && !known.older && !h.blind {
 			continue

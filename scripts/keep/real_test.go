@@ -4,12 +4,14 @@ package keep_test
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
 	"flag"
 	"fmt"
 	"io"
+	"maps"
 	"net/http"
 	"os"
 	"os/exec"
@@ -38,7 +40,7 @@ func TestReal(t *testing.T) {
 	for seed := *first; seed < *first+*histories; seed++ {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			t.Parallel()
-			sites := storageOf(t)
+			sites := storageIn(t, "/var/tmp") // on tmpfs, a planned failover would skip no file
 			a := &agent{t: t, sites: sites, keys: map[string]string{}, driver: "file", options: "options: {replication_interval: 300ms, ", round: 700 * time.Millisecond}
 			if seed%3 == 0 {
 				a.driver, a.options, a.round = example, "targets: [site-b, site-c], options: {", 2500*time.Millisecond
@@ -63,6 +65,7 @@ type agent struct {
 	api       string
 	client    *client.Client
 	process   *exec.Cmd
+	project   string // of requests, unless it is the first
 	groupType string
 	keys      map[string]string // of transfers, by id
 }
@@ -153,7 +156,7 @@ func (a *agent) send(method, path, body string) (id string, err error) {
 	defer cancel()
 	req, err := http.NewRequestWithContext(ctx, method, "http://"+a.api+"/v3/"+path, bytes.NewBufferString(body))
 	a.must(err)
-	req.Header = http.Header{"X-Auth-Token": {"admin:p"}, "Content-Type": {"application/json"}, "Openstack-Api-Version": {"volume 3.70"}}
+	req.Header = http.Header{"X-Auth-Token": {"admin:" + cmp.Or(a.project, "p")}, "Content-Type": {"application/json"}, "Openstack-Api-Version": {"volume 3.70"}}
 	res, err := http.DefaultClient.Do(req)
 	a.must(err)
 	text, err := io.ReadAll(res.Body)
@@ -176,21 +179,34 @@ func (a *agent) post(path, format string, args ...any) (id string, err error) {
 	return a.send(http.MethodPost, path, fmt.Sprintf(format, args...))
 }
 
+// as returns the agent for the requests of a project.
+func (a *agent) as(project string) *agent {
+	other := *a
+	other.project = project
+	return &other
+}
+
+func (a *agent) create(v *fsm.Volume) (id string, err error) {
+	fields := map[string]any{"size": v.Size, "volume_type": v.VolumeType, "group_id": v.GroupID, "source_volid": v.SourceVolumeID, "snapshot_id": v.SnapshotID}
+	maps.DeleteFunc(fields, func(_ string, value any) bool { return value == "" })
+	body, err := json.Marshal(fields)
+	a.must(err)
+	return a.as(v.ProjectID).post("volumes", `{"volume": %s}`, body)
+}
+
 func (a *agent) do(cmd fsm.Command) (id string, err error) {
 	ctx := a.t.Context()
 	switch c := cmd.(type) {
 	case fsm.CreateVolume:
-		group := ""
-		if c.Volume.GroupID != "" {
-			group = fmt.Sprintf(`, "group_id": %q`, c.Volume.GroupID)
-		}
-		return a.post("volumes", `{"volume": {"size": 1, "volume_type": %q%s}}`, c.Volume.VolumeType, group)
+		return a.create(&c.Volume)
 	case fsm.CreateGroup:
 		return a.post("groups", `{"group": {"group_type": %q, "volume_types": ["replicated"]}}`, a.groupType)
 	case fsm.SetGroupReplication:
 		return a.post("groups/"+c.ID+"/action", `{"enable_replication": {}}`)
 	case fsm.CreateSnapshot:
-		return a.post("snapshots", `{"snapshot": {"volume_id": %q}}`, c.Snapshot.VolumeID)
+		return a.as(c.Snapshot.ProjectID).post("snapshots", `{"snapshot": {"volume_id": %q}}`, c.Snapshot.VolumeID)
+	case fsm.DeleteSnapshot:
+		return a.send(http.MethodDelete, "snapshots/"+c.ID, "")
 	case fsm.RevertVolume:
 		return a.post("volumes/"+c.ID+"/action", `{"revert": {"snapshot_id": %q}}`, c.SnapshotID)
 	case fsm.UnmanageSnapshot:
@@ -205,9 +221,9 @@ func (a *agent) do(cmd fsm.Command) (id string, err error) {
 		}
 		return a.post("groups/action", `{"create-from-src": {"source_group_id": %q}}`, c.Group.SourceGroupID)
 	case fsm.CreateTransfer:
-		return a.post("volume-transfers", `{"transfer": {"volume_id": %q}}`, c.Transfer.VolumeID)
+		return a.as(c.Transfer.ProjectID).post("volume-transfers", `{"transfer": {"volume_id": %q}}`, c.Transfer.VolumeID)
 	case fsm.AcceptTransfer:
-		return a.post("volume-transfers/"+c.ID+"/accept", `{"accept": {"auth_key": %q}}`, a.keys[c.ID])
+		return a.as(c.ProjectID).post("volume-transfers/"+c.ID+"/accept", `{"accept": {"auth_key": %q}}`, a.keys[c.ID])
 	case fsm.RetypeVolume:
 		return a.post("volumes/"+c.ID+"/action", `{"os-retype": {"new_type": %q}}`, c.Type)
 	case fsm.ExtendVolume:
@@ -239,9 +255,7 @@ func (a *agent) failOver(cmd fsm.RequestFailover, crash func()) (string, error) 
 	f, err := a.client.RequestFailover(ctx, client.FailoverRequest{Cluster: cluster, Group: cmd.Group, BackendID: cmd.Target, Mode: string(cmd.Mode)}, "")
 	for err == nil && crash != nil && !f.Finished() {
 		if slices.ContainsFunc(f.Attempts, func(one client.Attempt) bool { return one.ClaimIndex != 0 }) {
-			a.kill()
-			crash()
-			a.restart()
+			a.reboot(crash)
 			break
 		}
 		f, err = a.client.WaitFailover(ctx, f.ID, f.Index, time.Second)
@@ -260,6 +274,12 @@ func (a *agent) restart() {
 		svc, _ := s.Service("node1@files")
 		return ahead || moving || cl.Held || a.sites.lost[cl.ActiveBackendID] || svc.Reported.At > began
 	})
+}
+
+func (a *agent) reboot(meanwhile func()) {
+	a.kill()
+	meanwhile()
+	a.restart()
 }
 
 func (a *agent) restore(backup []byte) error {

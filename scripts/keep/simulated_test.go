@@ -5,6 +5,7 @@ import (
 	"context"
 	"fmt"
 	"os"
+	"runtime/debug"
 	"sync"
 	"testing"
 	"testing/synctest"
@@ -21,12 +22,18 @@ import (
 // interval is the simulated time between two rounds of replication, and between two measurements.
 const interval = time.Minute
 
+// TestMain trades memory for time: the heap is tiny, and each copy takes buffers of 2 MiB.
+func TestMain(m *testing.M) {
+	debug.SetGCPercent(800)
+	m.Run()
+}
+
 func TestSimulated(t *testing.T) {
 	t.Parallel()
 	for seed := *first; seed < *first+*histories; seed++ {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			t.Parallel()
-			sites := storageOf(t)
+			sites := storageIn(t, "/dev/shm") // a sync costs nothing there
 			synctest.Test(t, func(t *testing.T) {
 				d := simulate(t, sites, 1+int(seed%4)/3)
 				defer d.stop()
@@ -38,10 +45,10 @@ func TestSimulated(t *testing.T) {
 	}
 }
 
-// storageOf returns new sites in memory, where a sync costs nothing.
-func storageOf(t *testing.T) *storage {
+// storageIn returns new sites below a directory.
+func storageIn(t *testing.T, parent string) *storage {
 	t.Helper()
-	dir, err := os.MkdirTemp("/dev/shm", "lockstep-keep-") //nolint:usetesting // it must be in memory
+	dir, err := os.MkdirTemp(parent, "lockstep-keep-") //nolint:usetesting // the file system matters
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -203,6 +210,8 @@ func (d *simulation) do(cmd fsm.Command) (id string, err error) {
 		id = c.GroupSnapshot.ID
 	case fsm.CopyGroup:
 		id = c.Group.ID
+	case fsm.CreateTransfer:
+		id = c.Transfer.ID
 	case fsm.RequestDrill:
 		id = c.ID
 	}
@@ -238,6 +247,13 @@ func (d *simulation) failOver(cmd fsm.RequestFailover, crash func()) (string, er
 	_, err := d.do(cmd)
 	d.await(func(s *fsm.State) bool { _, moving := s.Unfinished(cluster); return !moving })
 	return cmd.ID, err
+}
+
+func (d *simulation) reboot(meanwhile func()) {
+	synctest.Wait()
+	d.stop()
+	meanwhile()
+	d.start()
 }
 
 func (d *simulation) restore(backup []byte) error {

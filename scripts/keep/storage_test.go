@@ -2,7 +2,7 @@ package keep_test
 
 import (
 	"errors"
-	"io"
+	"fmt"
 	"io/fs"
 	"maps"
 	"os"
@@ -10,7 +10,9 @@ import (
 	"regexp"
 	"slices"
 	"strconv"
-	"strings"
+	"time"
+
+	"golang.org/x/sys/unix"
 )
 
 // sites are the backend ids of every history.
@@ -65,8 +67,30 @@ func writeNumber(path string, n int) error {
 	if err != nil {
 		return err
 	}
-	_, err = f.WriteString(strings.Repeat("0", numberSize-len(strconv.Itoa(n))) + strconv.Itoa(n))
-	return errors.Join(err, f.Close())
+	return errors.Join(putNumber(f, n), f.Close())
+}
+
+func putNumber(f *os.File, n int) error {
+	_, err := f.WriteAt(fmt.Appendf(nil, "%0*d", numberSize, n), 0)
+	return err
+}
+
+// spoil writes as a bad disk does: the file keeps its mode and its time.
+func spoil(path string, n int) error {
+	was, err := os.Stat(path)
+	if err != nil {
+		return err
+	}
+	return errors.Join(os.Chmod(path, 0o600), writeNumber(path, n), os.Chmod(path, was.Mode()), os.Chtimes(path, time.Time{}, was.ModTime()))
+}
+
+// lockSite takes the lock that each call of the file driver needs at the site of a volume's file.
+func lockSite(volume string) (unlock func() error, err error) {
+	f, err := os.Open(filepath.Join(volume, "../../lock"))
+	if err != nil {
+		return nil, err
+	}
+	return f.Close, unix.Flock(int(f.Fd()), unix.LOCK_EX)
 }
 
 // readNumber returns the number of the last write to a file, or 0 before the first write.
@@ -75,10 +99,15 @@ func readNumber(path string) (int, error) {
 	if err != nil {
 		return 0, err
 	}
-	head := make([]byte, numberSize)
-	_, err = io.ReadFull(f, head)
-	n, _ := strconv.Atoi(string(head)) // zero bytes are no number
+	n, err := numberIn(f)
 	return n, errors.Join(err, f.Close())
+}
+
+func numberIn(f *os.File) (int, error) {
+	head := make([]byte, numberSize)
+	_, err := f.ReadAt(head, 0)
+	n, _ := strconv.Atoi(string(head)) // zero bytes are no number
+	return n, err
 }
 
 // copyOf is a file that holds a volume or a snapshot.
@@ -87,14 +116,18 @@ type copyOf struct {
 	folder   string // such as volumes, replicas or aside
 	snapshot bool
 	number   int
+	path     string
 }
 
-// fileName matches the files of both drivers.
-var fileName = regexp.MustCompile(`^(?:volume-|(?:[0-9a-f-]{36}\.)?(snapshot-))?([0-9a-f-]{36})(?:\.\d+T\d+Z\.\d+)?$`)
+func (c copyOf) String() string { return fmt.Sprintf("\n  %s has %d", c.path, c.number) }
+
+// fileName matches the files of both drivers, also those that are set aside or held.
+var fileName = regexp.MustCompile(`^(?:volume-|(?:[0-9a-f-]{36}\.)?(snapshot-))?([0-9a-f-]{36})(?:\.\d+T\d+Z\.\d+|\.\d+\.\d+\.[0-9a-f]+)?$`)
 
 // copies returns all files of volumes and snapshots, also those at lost sites. It misses a file
 // that a driver moves meanwhile.
 func (s *storage) copies() (all []copyOf) {
+	skipped := []string{"meta", "maps", "seals", "staging", "copying", "import", "drills", "deleted", "released", "replaced", "reserve.files"}
 	for _, site := range sites() {
 		root := s.mount(site)
 		if s.lost[site] {
@@ -104,12 +137,12 @@ func (s *storage) copies() (all []copyOf) {
 			if err != nil {
 				return nil //nolint:nilerr // it was moved
 			}
-			if e.IsDir() && slices.Contains([]string{"meta", "maps", "staging", "deleted", "replaced", "reserve.files"}, e.Name()) {
+			if e.IsDir() && slices.Contains(skipped, e.Name()) {
 				return filepath.SkipDir
 			}
 			if m := fileName.FindStringSubmatch(e.Name()); m != nil && !e.IsDir() {
 				n, _ := readNumber(path)
-				all = append(all, copyOf{id: m[2], site: site, folder: filepath.Base(filepath.Dir(path)), snapshot: m[1] != "", number: n})
+				all = append(all, copyOf{id: m[2], site: site, folder: filepath.Base(filepath.Dir(path)), snapshot: m[1] != "", number: n, path: path})
 			}
 			return nil
 		})

@@ -27,10 +27,11 @@ func (h *history) enabled(s *fsm.State) bool {
 	return h.serves(s)
 }
 
-func (h *history) create() {
+// create returns the id of a new volume, or "".
+func (h *history) create() string {
 	s := h.state()
 	if !h.enabled(s) {
-		return
+		return ""
 	}
 	v := fsm.Volume{ID: h.newID(), Size: 1, VolumeType: "replicated", Replicated: true}
 	switch kind := h.rng.IntN(6); {
@@ -38,7 +39,7 @@ func (h *history) create() {
 		v.VolumeType, v.Replicated = "plain", false
 	case kind <= 2 && h.full:
 		if v.GroupID = h.group(s); v.GroupID == "" {
-			return
+			return ""
 		}
 	}
 	cmd, known := fsm.CreateVolume{Volume: v}, &volume{}
@@ -54,6 +55,7 @@ func (h *history) create() {
 	if v, _ = h.state().Volume(id); v.Status == fsm.StatusAvailable && known.current == 0 {
 		h.writeTo(&v)
 	}
+	return id
 }
 
 // group returns a replication group that is within reach, or a new one.
@@ -83,6 +85,7 @@ func (h *history) writeTo(v *fsm.Volume) {
 	h.writes++
 	h.must(writeNumber(v.ProviderLocation, h.writes))
 	h.volumes[v.ID].wrote(h.writes)
+	h.authors[h.writes] = v.ProjectID
 	h.tell("write %d to %s at %s", h.writes, v.ID, v.Site)
 }
 
@@ -108,7 +111,7 @@ func (h *history) retype() {
 
 func (h *history) snapshot() {
 	if v, ok := h.usable(); ok {
-		id, err := h.do(fsm.CreateSnapshot{Snapshot: fsm.Snapshot{ID: h.newID(), VolumeID: v.ID}})
+		id, err := h.do(fsm.CreateSnapshot{Snapshot: fsm.Snapshot{ID: h.newID(), VolumeID: v.ID, ProjectID: v.ProjectID}})
 		h.snapshots[id] = h.volumes[v.ID].current
 		h.tell("snapshot %s of %s: %v", id, v.ID, err)
 	}
@@ -116,10 +119,14 @@ func (h *history) snapshot() {
 
 func (h *history) remove() {
 	if v, ok := h.usable(); ok {
-		_, err := h.do(fsm.DeleteVolume{ID: v.ID, Cascade: true})
-		if err == nil {
-			*h.volumes[v.ID] = volume{deleted: true}
-		}
-		h.tell("delete %s: %v", v.ID, err)
+		h.removeVolume(v.ID)
 	}
+}
+
+func (h *history) removeVolume(id string) {
+	_, err := h.do(fsm.DeleteVolume{ID: id, Cascade: true})
+	if err == nil {
+		*h.volumes[id] = volume{deleted: true}
+	}
+	h.tell("delete %s: %v", id, err)
 }
