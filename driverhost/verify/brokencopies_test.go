@@ -63,3 +63,10 @@ func suspect(volumes []driverhost.Volume) string {
 	}
 	return ""
 }
+
+func (d *broken) RecordOwner(ctx context.Context, req driverhost.OwnerRequest) error {
+	if d.has("believes the last call about an owner") && req.Owner.Since == 1 {
+		req.Owner.Since = 100
+	}
+	return errors.Join(d.once("records an owner only once", "owner "+req.Volume.ID), d.Driver.RecordOwner(ctx, req))
+}

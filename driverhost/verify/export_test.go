@@ -10,7 +10,7 @@ import (
 func RunGroupsOf(ctx context.Context, cfg Config, rules []string) ([]Result, error) {
 	basics := []string{
 		"a volume is created, and again", "a volume keeps what was written to it",
-		"a volume of a volume has its data, and may be larger",
+		"a volume of a volume has its data, and may be larger", "an owner is recorded twice, and then an earlier one",
 		"a snapshot is created, and again", "a snapshot is deleted, and again",
 	}
 	return runChosen(ctx, cfg, func(group []check) []check {

@@ -29,6 +29,7 @@ func (r *run) failoverChecks() []check {
 		{"a planned failover loses nothing", r.targeted(can.Demote, "demote", r.withFirst(r.plans))},
 		{"a call with an older token is refused", fails(r.refusesOldToken)},
 		follows("a planned failover"),
+		{"the last owner of a volume is found at the active site", r.needs(can.Owners, "owners", r.findsOwner)},
 		{"sound storage has no strays, and settling a volume harms nothing", r.targeted(can.Settle, "settle", r.withFirst(r.settlesSound))},
 		{"a forced failover survives the death of its process", fails(r.killed)},
 		follows("a forced failover"),

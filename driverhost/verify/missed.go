@@ -106,8 +106,6 @@ func (r *run) finds(ctx context.Context, v *driverhost.Volume) error {
 	is := found[v.ID]
 	set(&old.ProviderLocation, is.ProviderLocation)
 	switch {
-	case r.driver.Capabilities().Owners && is.Owner != lastOwner():
-		return fmt.Errorf("the volume is found with the owner %+v, not with the last one, %+v", is.Owner, lastOwner())
 	case found[absent.ID].Site != "":
 		return fmt.Errorf("a volume that was never created is found at site %q", found[absent.ID].Site)
 	case is.Site != r.active || is.Closed:

@@ -87,6 +87,7 @@ type run struct {
 	loss   loss
 
 	initiatorData string // what an exporter has reported for the kit's connector
+	transferred   string // the volume whose owner was recorded
 
 	identified map[string]string // identities of all sites; nil until each has one
 

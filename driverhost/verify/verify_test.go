@@ -261,11 +261,14 @@ func faults() map[string][]string {
 		"does not notice a lost site":           {"the driver opens and fails over while the active site is down"},
 		"fails over at most a thousand volumes": {"10,000 volumes that the storage lacks do not end a failover"},
 		"deletes a volume that stayed; finds nothing": {
+			"the last owner of a volume is found at the active site",
 			"a volume that misses a failover survives the resync, and returns with a failback",
 			"volumes are found where they are",
 		},
-		"sees strays everywhere":  {"sound storage has no strays, and settling a volume harms nothing"},
-		"settles with older data": {"sound storage has no strays, and settling a volume harms nothing"},
+		"records an owner only once":            {"an owner is recorded twice, and then an earlier one"},
+		"believes the last call about an owner": {"the last owner of a volume is found at the active site"},
+		"sees strays everywhere":                {"sound storage has no strays, and settling a volume harms nothing"},
+		"settles with older data":               {"sound storage has no strays, and settling a volume harms nothing"},
 		"rescues empty volumes; overwrites the third site; connects strays; promotes damage; measures no group": {
 			"a write that only the old site has is listed and rescued, twice",
 			"a reference that is not listed is not rescued",
