@@ -33,7 +33,7 @@ CALLS = """create_volume create_volume_from delete_volume extend_volume create_s
     unmanage_volume manageable_volumes initialize_connection terminate_connection stats freeze_backend thaw_backend failover
     failover_completed demote close_site resync_site change_group write_image read_image clone_image revert_volume manage_snapshot
     unmanage_snapshot manageable_snapshots create_group_snapshot delete_group_snapshot disconnect_volume inherit
-    begin_drill connect_drill end_drill""".split()
+    begin_drill connect_drill end_drill settle_volume lost_writes rescue_volume discard""".split()
 
 # After the drain, only a measurement or a set-up can occupy the driver's thread. One that takes so many seconds hangs at a lost site.
 HUNG = 3

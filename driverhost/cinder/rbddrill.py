@@ -11,6 +11,7 @@ from typing import Any, TypeVar
 import rados
 import rbd
 
+import rbdroster
 from imagecalls import GIB
 from lockstep_driver import Failed, allowed, carried, copy_name, fits, pause, pb
 from rbdinherit import SILENT, SPLIT, owners, silent_owners
@@ -59,7 +60,7 @@ def end(active: Any, other: Any | None, request: Any) -> None:
     left |= _ledger(pools[0])
     images, until = sorted(set(left.values()) - {""}), time.monotonic() + request.within / 1e9
     for pool in pools:
-        _each([name for name in rbd.RBD().list(pool.io) if left.get(name)], lambda name: _remove(pool, name))
+        _each([name for name in rbd.RBD().list(pool.io) if left.get(name)], lambda name: remove_copy(pool, name))
     for pool in pools:
         ours, replicas = _enter(pool, {}), {name for name, image in pool.images().items() if not image["primary"]}
         _each([name for name in images if name not in replicas], lambda name: _unmark(pool, name, ours))
@@ -106,17 +107,7 @@ def _space(pool: Any) -> tuple[float, float]:
 
 
 def _ledger(pool: Any) -> dict[str, str]:
-    left: dict[str, str] = {}
-    with contextlib.suppress(rados.ObjectNotFound):
-        while True:
-            with rados.ReadOpCtx() as op:
-                entries, _ = pool.io.get_omap_vals(op, max(left, default=""), "", 1000)
-                pool.io.operate_read_op(op, LEDGER)
-                page = {name: (image or b"").decode() for name, image in entries}
-            if not page:
-                break
-            left |= page
-    return left
+    return rbdroster.entries(pool, LEDGER)
 
 
 def _enter(pool: Any, more: dict[str, str]) -> set[str]:
@@ -162,7 +153,7 @@ def _received(target: Any, volume: Any, snapshot: str, found: Copy) -> str:
 
 def _examine(source: Any, target: Any, name: str, snapshot: str, copy: str, found: Copy) -> str:
     """Clone the snapshot of a replica, compare pieces with the source, and write to the clone."""
-    _remove(target, copy)  # of an earlier attempt
+    remove_copy(target, copy)  # of an earlier attempt
     with rbd.Image(target.io, name, read_only=True) as replica:
         features = replica.features() & ~(rbd.RBD_FEATURE_JOURNALING | rbd.RBD_FEATURE_OPERATIONS)
     rbd.RBD().clone(target.io, name, snapshot, target.io, copy, features=features)
@@ -194,7 +185,7 @@ def _sample(image: Any) -> list[int]:
     return [0] + [min(random.choice(used) + random.randrange(0, OBJECT, PIECE), size - PIECE) for _ in range(SAMPLES if used else 0)]
 
 
-def _remove(pool: Any, name: str) -> None:
+def remove_copy(pool: Any, name: str) -> None:
     """Remove a copy, with the snapshots that a test has taken of it."""
     def attempt() -> str:
         try:

@@ -14,14 +14,17 @@ import rados
 import rbd
 
 from driver import CinderDriver, log  # first, because it finds lockstep_driver
+import rbdaside
 import rbdclones
 import rbddrill
 import rbdimages
 import rbdinherit
+import rbdroster
+import rbdsettle
 import siterecord
-from lockstep_driver import Failed, allowed, copy_name, pause, pb, serve
+from lockstep_driver import Failed, allowed, copy_name, pause, pb, serve, token
 from rbdnames import image_of
-from rbdpool import Pool, arrived, flatten, follows, mark, prove, whole
+from rbdpool import INCOMING, Pool, arrived, flatten, follows, mark, prove, whole
 
 
 def admitted(name):
@@ -45,10 +48,12 @@ class RBD(CinderDriver):
         with Pool(options, backend_id) as pool:
             record, _ = siterecord.read(pool.io)
             since = {"since": record["since"]} if record["open"] else {}
-            return {"identity": pool.identity, "volumes": len(rbd.RBD().list(pool.io)), "token": record["token"], "in_use": record["open"], **since}
+            names = rbd.RBD().list(pool.io)
+            return {"identity": pool.identity, "volumes": len(names), "token": record["token"], "in_use": record["open"], "aside": rbdaside.report(names), **since}
 
     def __init__(self, request, options):
         self.closed = set()  # images that the active site has not promoted, which no target can follow
+        self.measured, self.seen, self.epoch, self.enrolled = [], {}, 0, False
         self.sealed = {}  # for each target, the ids of the replicas that a forced failover would promote
         self.options, self.identities, self.waits, self.resyncs = options, dict(request.identities), {}, {}
         super().__init__(request, options)
@@ -85,23 +90,83 @@ class RBD(CinderDriver):
 
     def stats(self, request):
         with self.pool() as pool:  # RBDDriver would wait for a lost site for minutes
-            self.closed = {name for name, image in pool.images().items() if not image["primary"]}
-            return super().stats(request)
+            epoch, here = self.epoch, rbdroster.look(pool)
+            self.closed = {name for name, image in here.images.items() if not image["primary"]}
+            strays = rbdroster.strays(here, self.seen, epoch)
+            return {**super().stats(request), "strays": strays, "targets": [rbdroster.with_strays(one, strays) for one in self.measured]}
+
+    def others(self):
+        return [site for site in self.sites(self.options) if site != self.active]
+
+    def site(self, backend_id):
+        if backend_id not in self.sites(self.options):
+            raise Failed(f"{backend_id!r} is not one of the sites {self.sites(self.options)}", pb.CODE_INVALID_REPLICATION_TARGET)
+        return Pool(self.options, backend_id, self.identities.get(backend_id, ""))
 
     def targets(self):
-        return [self.target(site) for site in self.sites(self.options) if site != self.active]
+        self.seen = {}
+        self.measured = [self.target(site) for site in self.others()]
+        return self.measured
 
     def target(self, site):
         try:
-            with Pool(self.options, site, patience=2) as pool:
-                images = {name: state for name, state in pool.images().items() if name not in self.closed}
+            with Pool(self.options, site, patience=2, timeout=3) as pool:
+                self.seen[site] = there = rbdroster.look(pool)
+                images = {name: state for name, state in there.images.items() if name not in self.closed}
                 following = {name: state["id"] for name, state in images.items() if follows(state)}
                 unsealed = rbdinherit.unsealed(pool, [name for name, id in following.items() if id not in self.sealed.get(site, ())])
-        except (Failed, rbd.Error) as error:
+        except (Failed, rados.Error, rbd.Error) as error:
             return {"backend_id": site, "lag": -1, "error": str(error)}
         behind = {name: state["description"] for name, state in images.items() if not follows(state)} | unsealed
         self.sealed[site] = {id for name, id in following.items() if name not in unsealed}
         return {"backend_id": site, "lag": -1, "healthy": not behind, "volumes": len(images), "unhealthy": len(behind), "error": first(behind) if behind else ""}
+
+    def tend(self, request):
+        """List the images that Cinder or an earlier release has opened."""
+        super().tend(request)
+        if not self.enrolled:
+            with self.pool() as pool:
+                here = rbdroster.look(pool)
+                rbdroster.enrol(pool, [name for name, image in here.images.items() if image["primary"] and name not in here.roster])
+            self.enrolled = True
+
+    def initialize_connection(self, request):
+        with self.pool() as pool:
+            state = rbdaside.mirroring(pool, image_of(request.volume))
+        if state and state["state"] == rbd.RBD_MIRROR_IMAGE_ENABLED and not state["primary"]:
+            raise Failed(f"{image_of(request.volume)} is read-only at site {self.active}: {rbdroster.STRAY}")
+        return super().initialize_connection(request)
+
+    def settle_volume(self, request):
+        if request.volume.replicated and not request.volume.missed:
+            with self.pool() as home, self.site(self.others()[0]) as other:
+                home.admit(request)
+                other.admit(request)
+                rbdsettle.settle(home, other, image_of(request.volume))
+
+    def lost_writes(self, request):
+        with self.site(request.backend_id) as old, self.pool() as active:
+            page = [name for name in rbdaside.lost(old, active) if name > request.after][:request.limit]
+            return {"copies": [rbdaside.describe(old, name) for name in page]}
+
+    def rescue_volume(self, request):
+        with self.pool() as pool:
+            pool.admit(request)
+            if not rbdaside.mirroring(pool, image_of(request.volume)):  # or an earlier call has copied it
+                with self.site(request.backend_id) as old:
+                    rbdaside.rescue(old, pool, request, self.driver.configuration.rbd_store_chunk_size)
+            plain = unreplicated(request.volume)
+            if image_of(plain) in pool.images():  # RBDDriver needs the lost answer to stop the replication
+                return {"update": {"replication_driver_data": self.driver._dumps({"had_exclusive_lock": True, "had_journaling": False})}}
+            if request.volume.replicated:
+                pool.seal(plain)
+            plain.ClearField("type")  # so RBDDriver gives the image all that its type asks for
+            plain.multiattach = False
+            return super().retype_volume(pb.RetypeVolumeRequest(volume=plain, type=request.volume.type, replicated=request.volume.replicated))
+
+    def discard(self, request):
+        with self.site(request.backend_id) as pool:
+            rbdaside.discard(pool, request.mark)
 
     def create_volume(self, request):
         with self.pool() as pool:
@@ -138,10 +203,11 @@ class RBD(CinderDriver):
         with self.pool() as pool:
             pool.admit(request)
             temporary = f"{image_of(wanted)}.clone_snap"  # RBDDriver takes it to copy a volume
+            rbdimages.drop_incoming(pool, wanted)
             pool.drop(request.source_volume, temporary)  # an earlier attempt may have left it
             answer = super().create_volume_from(copy)
             if answer:
-                with rbd.Image(pool.io, image_of(wanted)) as image:
+                with rbdimages.incoming(pool, wanted) as image:
                     flatten(image)
                 pool.drop(request.source_volume, temporary)
                 if wanted.replicated:
@@ -159,6 +225,7 @@ class RBD(CinderDriver):
                 if image_of(request.volume) in rbd.RBD().list(pool.io):
                     raise
                 log.warning("source of the deleted clone %s stays: %s", image_of(request.volume), error)
+            rbdroster.withdraw(pool, [image_of(request.volume)])
 
     def delete_snapshot(self, request):
         with self.pool() as pool:
@@ -169,7 +236,7 @@ class RBD(CinderDriver):
     def inherit(self, request):
         import records  # it loads Cinder
         records.forget()  # tend is not called during the check
-        volumes, targets = self.names(request), [site for site in self.sites(self.options) if site != self.active]
+        volumes, targets = self.names(request), self.others()
         snapshots = {f"{image_of(one.volume)}@{self.snapshot(one).name}": one for one in request.snapshots}
         with self.pool() as pool:
             pool.admit(request)
@@ -272,7 +339,8 @@ class RBD(CinderDriver):
             return {"update": {"replication_driver_data": ""}}
 
     def capabilities(self):
-        return super().capabilities() - {"known", "export", "disconnect"}  # images have the names that the log expects, and a connection changes nothing
+        copies = {"ancestry", "settle", "rescue", "discard"} if len(self.sites(self.options)) == 2 else set()
+        return copies | super().capabilities() - {"known", "export", "disconnect"}  # images have the names that the log expects, and a connection changes nothing
 
     def manageable_volumes(self, request):
         """Return one page. RBDDriver describes all images for that, and starts a program for each."""
@@ -296,6 +364,7 @@ class RBD(CinderDriver):
             if behind:
                 again = 1 if self.may_wait(f"{failover} demote") else 0
                 raise Failed(f"site {request.target} does not follow: {first(behind)}", pb.CODE_NOT_BEGUN, retry_after=again)
+            rbdsettle.require_equal(active, target, request)
             active.admit(request, opens=False)
             active.close(names, failover)
 
@@ -309,6 +378,7 @@ class RBD(CinderDriver):
             if not request.planned:
                 old, failed = self.force(request, target, {name: names[name] for name in there})
                 failed.update({name: "the site lacks the volume" for name in names if name not in there})
+                rbdroster.enrol(target, set(names) - set(failed))
                 return {"old_site": old, "volumes": [{"volume_id": names[name].id, "failed": True, "error": str(failed[name])} for name in failed]}
             missed = [name for name in names if names[name].missed]
             moved = [name for name in names if not names[name].missed]
@@ -317,6 +387,7 @@ class RBD(CinderDriver):
                 target.admit(request, opens=True)
                 behind = {**target.complete(moved, request.id), **target.complete(missed, None)}
             if not behind:
+                rbdroster.enrol(target, names)
                 return {"old_site": pb.OLD_SITE_FENCED}
             if self.may_wait(request.id):
                 raise Failed(f"wait for the last data: {first(behind)}", retry_after=1)
@@ -373,6 +444,7 @@ class RBD(CinderDriver):
                 if pool:
                     rbdinherit.note_site(pool, request, one == site)
         super().failover_completed(request)
+        self.epoch, self.enrolled, self.seen = token(request)[0], False, {}
 
     def close_site(self, request):
         with Pool(self.options, request.backend_id, request.identity) as old:
@@ -388,6 +460,12 @@ class RBD(CinderDriver):
             for name in active.earlier([name for name in images if name not in keep]):  # the failover has left it behind
                 log.warning("keeping %s, an image that the log does not know", name)
                 keep.add(name)
+            there = set(rbd.RBD().list(old.io))
+            for name in there & {INCOMING + volume.id for volume in [*request.volumes, *request.others]}:
+                rbddrill.remove_copy(old, name)
+            for name in there & in_use & set(self.names(request)):
+                if not follows(copies.get(name)) and rbdaside.is_namesake(old, active, name):
+                    rbddrill.remove_copy(old, rbdaside.set_aside(old, name))
             for pool, found in (old, copies), (active, images):  # volumes may have been deleted meanwhile
                 pool.remove([name for name, image in found.items() if not image["primary"] and name not in keep])
             return {"left": old.follow(in_use & set(self.names(request)), self.resyncs), "note": "rbd-mirror copies the images"}

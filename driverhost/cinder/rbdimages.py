@@ -33,6 +33,20 @@ def overwrite(image: Any, path: str) -> None:
     image.flush()
 
 
+def differences(has: Any, wanted: Any) -> Iterator[tuple[int, bytes]]:
+    """Yield the blocks of an image that differ in another one, which is not smaller. It reads no common hole."""
+    for span in range(0, wanted.size(), GIB):
+        allowed()
+        used: set[int] = set()
+        for image in has, wanted:
+            image.diff_iterate(span, min(GIB, wanted.size() - span), None, lambda at, length, _: used.update(range(at - at % BLOCK, at + length, BLOCK)))
+        for at in sorted(used):
+            allowed()
+            block = wanted.read(at, BLOCK)
+            if has.read(at, len(block)) != block:
+                yield at, block
+
+
 def detach(image: Any) -> None:
     """Flatten a clone, but not for longer than the call may run."""
     def progress(*_: int) -> int:

@@ -16,6 +16,12 @@ def is_volume(image: str) -> bool:
     return bool(re.fullmatch(UUID.join(map(re.escape, _template().split("%s"))), image))
 
 
+def storage_id(image: str) -> str:
+    """Return the UUID in the name of a volume's image."""
+    prefix, suffix = _template().split("%s")
+    return image.removeprefix(prefix).removesuffix(suffix)
+
+
 def _template() -> str:
     from oslo_config import cfg  # an answer about the sites must not wait for it
     return cfg.CONF.volume_name_template

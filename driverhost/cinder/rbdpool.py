@@ -8,6 +8,7 @@ from concurrent import futures
 import rados
 import rbd
 
+import rbdroster
 import siterecord
 from lockstep_driver import Failed, allowed, pb, token
 from rbdnames import image_of, is_volume
@@ -24,13 +25,13 @@ UNREPORTED = {"up": False, "state": rbd.MIRROR_IMAGE_STATUS_STATE_UNKNOWN, "desc
 class Pool:
     """A connection to the volumes of one site."""
 
-    def __init__(self, options, backend_id, identity="", patience=5, within=math.inf):
+    def __init__(self, options, backend_id, identity="", patience=5, within=math.inf, timeout=10):
         """Connect within the seconds of patience. Work on images fails once the seconds of within have passed."""
         self.end = time.monotonic() + within
         devices = {device["backend_id"]: device for device in options.get("replication_device", [])}
         default = {"conf": options.get("rbd_ceph_conf", ""), "user": options.get("rbd_user")}
         site = {"conf": f"/etc/ceph/{backend_id}.conf", "user": default["user"] or "cinder", **devices[backend_id]} if backend_id in devices else default
-        limits = {"client_mount_timeout": str(patience), "rados_mon_op_timeout": "10", "rados_osd_op_timeout": "10"}
+        limits = {"client_mount_timeout": str(patience), "rados_mon_op_timeout": str(timeout), "rados_osd_op_timeout": str(timeout)}
         name = backend_id if backend_id in devices else options.get("rbd_cluster_name", "ceph")  # Ceph finds the keyring by it
         self.cluster = rados.Rados(rados_id=site["user"], clustername=name, conffile=site["conf"], conf=limits)
         try:
@@ -107,6 +108,7 @@ class Pool:
                 image.mirror_image_demote()
         for name, error in self.each(names, demote).items():
             raise Failed(f"close {name}: {error}")
+        rbdroster.withdraw(self, names)
 
     def shut(self, request, failover=""):
         """Make the whole site reject lower tokens and writes, also those of clients that do not answer."""
@@ -115,6 +117,7 @@ class Pool:
         self.cut(names, AT_OLD_SITE)
         self.cluster.conf_set("rbd_blocklist_on_break_lock", "false")  # or a demotion replaces an entry with one that ends after an hour
         self.close(names, failover)
+        rbdroster.withdraw(self, rbdroster.read(self))
 
     def complete(self, names, failover):
         """Promote images that have all data. Return why others do not accept writes.
@@ -178,6 +181,7 @@ class Pool:
         """Set the metadata by which the other site knows that its first copy is complete."""
         with rbd.Image(self.io, image_of(volume)) as image:
             image.metadata_set(WHOLE, "true")
+        rbdroster.enrol(self, [image_of(volume)])
 
     def drop(self, volume, snapshot):
         """Remove a snapshot that no copy needs any more."""

@@ -68,13 +68,18 @@ func (d disk) noteUsed(span int64, used map[int64]bool) error {
 // overwrite turns what w has into what is wanted. It writes only the blocks that differ, so holes
 // stay, and a repeated call skips what is done. Unlike a flatten or a rollback, it can be cancelled.
 func overwrite(ctx context.Context, w io.WriterAt, has, wanted disk) error {
+	return differences(ctx, has, wanted, func(block []byte, at int64) error { _, err := w.WriteAt(block, at); return err })
+}
+
+// differences calls found with each block of wanted that differs. It reads no common hole.
+func differences(ctx context.Context, has, wanted disk, found func(block []byte, at int64) error) error {
 	size := max(has.size, wanted.size)
 	old, fresh := make([]byte, blockSize), make([]byte, blockSize)
-	copyBlock := func(at int64) error {
+	compareBlock := func(at int64) error {
 		n := min(blockSize, size-at)
 		err := errors.Join(has.read(old[:n], at), wanted.read(fresh[:n], at), driverhost.Allowed(ctx))
 		if err == nil && !bytes.Equal(old[:n], fresh[:n]) {
-			_, err = w.WriteAt(fresh[:n], at)
+			err = found(fresh[:n], at)
 		}
 		return err
 	}
@@ -84,7 +89,7 @@ func overwrite(ctx context.Context, w io.WriterAt, has, wanted disk) error {
 			return err
 		}
 		for _, at := range slices.Sorted(maps.Keys(used)) {
-			if err := copyBlock(at); err != nil {
+			if err := compareBlock(at); err != nil {
 				return err
 			}
 		}

@@ -50,7 +50,7 @@ func (d *Driver) InitializeConnection(ctx context.Context, req driverhost.Connec
 func (s *site) connection(ctx context.Context, name, volumeID string) (json.RawMessage, error) {
 	return ask(ctx, func() (info json.RawMessage, err error) {
 		err = s.use(ctx, func(p *pool) error {
-			if err := p.view(name, func(*rbd.Image) error { return nil }); err != nil {
+			if err := p.view(name, s.acceptsWrites); err != nil {
 				return err
 			}
 			data := connectionData{
@@ -71,6 +71,14 @@ func (s *site) connection(ctx context.Context, name, volumeID string) (json.RawM
 		})
 		return info, err
 	})
+}
+
+func (s *site) acceptsWrites(image *rbd.Image) error {
+	info, err := image.GetMirrorImageInfo()
+	if err == nil && info.State == rbd.MirrorImageEnabled && !info.Primary {
+		return fmt.Errorf("%s is read-only at site %s: %w", image.GetName(), s.id, errStray)
+	}
+	return err
 }
 
 // TerminateConnection implements [driverhost.Driver]. There is nothing to take away.

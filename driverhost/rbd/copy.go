@@ -57,30 +57,53 @@ func (d *Driver) CreateVolumeFrom(ctx context.Context, req driverhost.CopyReques
 
 // copy makes a volume from a snapshot, or completes what an earlier attempt has begun.
 func (d *Driver) copy(ctx context.Context, p *pool, source driverhost.Volume, snapshot string, v driverhost.Volume) error {
-	var cloned string
-	err := p.view(d.imageOf(v), func(i *rbd.Image) (err error) {
-		cloned, err = i.GetMetadata(clonedKey)
-		return err
-	})
-	if code(err) == codeNotFound || err == nil && cloned != v.ID { // a clone inherits the key of its source
-		err = clone(ctx, p, d.imageOf(source), snapshot, d.imageOf(v))
+	cloned, err := p.isCloned(d.imageOf(v), v)
+	if err == nil && !cloned {
+		err = p.cloneIncoming(ctx, d.imageOf(source), snapshot, v)
 	}
 	if err != nil {
 		return err
 	}
 	return p.with(d.imageOf(v), func(i *rbd.Image) error {
-		if cloned != v.ID {
-			if err := i.SetMetadata(clonedKey, v.ID); err != nil {
-				return fmt.Errorf("mark %s as cloned: %w", i.GetName(), err)
-			}
-		}
-		if err := flatten(ctx, i); err != nil {
+		if err := flatten(ctx, i); err != nil { // an earlier release has cloned under the volume's name
 			return err
 		}
 		if err := grow(ctx, i, v.SizeGiB); err != nil {
 			return err
 		}
-		return errors.Join(dropLimits(i, source.Type, v.Type), d.conform(ctx, i, v))
+		return errors.Join(dropLimits(i, source.Type, v.Type), d.conform(ctx, p, i, v))
+	})
+}
+
+func (p *pool) isCloned(name string, v driverhost.Volume) (bool, error) {
+	var of string
+	err := p.view(name, func(i *rbd.Image) (err error) {
+		of, err = i.GetMetadata(clonedKey)
+		return err
+	})
+	if code(err) == codeNotFound {
+		return false, nil
+	}
+	return of == v.ID, err // a clone inherits the key of its source
+}
+
+// cloneIncoming copies a snapshot under another name than the volume's, see [incomingPrefix].
+func (p *pool) cloneIncoming(ctx context.Context, source, snapshot string, v driverhost.Volume) error {
+	if err := p.remove(ctx, p.imageOf(v), forgetWithin); err != nil && code(err) != codeNotFound {
+		return fmt.Errorf("remove the incomplete clone %s: %w", p.imageOf(v), err)
+	}
+	cloned, err := p.isCloned(incomingPrefix+v.ID, v)
+	if err == nil && !cloned {
+		err = clone(ctx, p, source, snapshot, incomingPrefix+v.ID)
+	}
+	if err != nil {
+		return err
+	}
+	return p.finishIncoming(ctx, v, func(i *rbd.Image) error {
+		if err := i.SetMetadata(clonedKey, v.ID); err != nil {
+			return fmt.Errorf("mark %s as cloned: %w", i.GetName(), err)
+		}
+		return flatten(ctx, i)
 	})
 }
 

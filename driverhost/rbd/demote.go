@@ -33,6 +33,12 @@ func (d *Driver) Demote(ctx context.Context, req driverhost.DemoteRequest) error
 	if err := h.awaitFollower(ctx); err != nil {
 		return err
 	}
+	if err = h.refuseDiverged(ctx); err == nil {
+		err = h.compareSuspects(ctx)
+	}
+	if err != nil {
+		return fmt.Errorf("%w: %w", driverhost.ErrNotBegun, err)
+	}
 	return h.from.use(ctx, func(p *pool) error {
 		if err := p.admit(ctx, req.Token, func(r *record) { r.Open = r.Open && req.Group != "" }); err != nil {
 			return err
@@ -87,9 +93,6 @@ func (h handOver) awaitFollower(ctx context.Context) error {
 		return fmt.Errorf("%w: %w", driverhost.ErrNotBegun, err)
 	}
 	_, err := h.unmarked(ctx, left, callWithin)
-	if err == nil && h.from != h.target {
-		err = openTwice(ctx, h.from, h.target, h.d.grouped(h.req.Volumes, h.req.Groups, func(m driverhost.GroupMove) bool { return m.From == h.req.From }))
-	}
 	if err == nil {
 		h.d.endWait(h.req.ID)
 		return nil
@@ -134,24 +137,25 @@ func (h handOver) awaitMark(ctx context.Context, p *pool, name string, end time.
 	})
 }
 
-// openTwice returns an error if an image of a group accepts writes at both sites. The target has
-// then returned with older data, and Tend has not closed it yet. Failover would take the image for
-// promoted. The log cannot refuse that, because a group leaves no old site in it.
-func openTwice(ctx context.Context, from, target *site, images []string) error {
-	for _, s := range []*site{target, from} {
-		if len(images) == 0 {
-			return nil
-		}
-		all, err := s.images(ctx)
-		if err != nil {
-			return err
-		}
-		images = scope(func(name string) bool { return all[name].primary }).of(images)
+// refuseDiverged returns an error if an image is open at the target without all data of the old
+// site. Failover would take it for promoted. It was forced open by hand, or its group has left the
+// target, which Tend has not closed yet.
+func (h handOver) refuseDiverged(ctx context.Context) error {
+	if h.from == h.target {
+		return nil
 	}
-	if len(images) > 0 {
-		return fmt.Errorf("%s is still open there, with older data", images[0])
+	there, err := h.target.images(ctx)
+	open := scope(func(name string) bool { return there[name].primary }).of(h.images)
+	if err != nil || len(open) == 0 {
+		return err
 	}
-	return nil
+	from := h.from.look(ctx)
+	for _, name := range open {
+		if _, listed := from.roster[name]; from.images[name].primary || listed && from.images[name].split() {
+			return fmt.Errorf("%s is open at site %s, and may lack writes of site %s: run lockstep cluster settle", name, h.target.id, h.from.id)
+		}
+	}
+	return from.err
 }
 
 // markKey is the key in an image's metadata for the last failover that has closed the image,
@@ -163,9 +167,14 @@ func mark(image *rbd.Image, failover string) error {
 	if was, err := image.GetMetadata(markKey); err == nil && was == failover {
 		return nil
 	}
+	return send(image, markKey, failover)
+}
+
+// send sets metadata of an image, which reach the replica after all earlier writes.
+func send(image *rbd.Image, key, value string) error {
 	mode, err := modeOf(image)
 	if err == nil {
-		err = image.SetMetadata(markKey, failover)
+		err = image.SetMetadata(key, value)
 	}
 	if err == nil && mode == Snapshot {
 		_, err = image.CreateMirrorSnapshot() // or the mark waits for the next one on the schedule
@@ -194,7 +203,7 @@ func arrived(image *rbd.Image, failover string) error {
 // demoteAll makes images read-only for everybody but the mirror daemon. The failover is empty
 // if no promotion follows.
 func (d *Driver) demoteAll(ctx context.Context, p *pool, images []string, failover string) error {
-	return p.onPrimary(ctx, images, func(i *rbd.Image) error {
+	err := p.onPrimary(ctx, images, func(i *rbd.Image) error {
 		if was, _ := i.GetMetadata(markKey); failover != "" && was != failover {
 			if err := i.SetMetadata(markKey, failover); err != nil {
 				return err
@@ -202,6 +211,10 @@ func (d *Driver) demoteAll(ctx context.Context, p *pool, images []string, failov
 		}
 		return i.MirrorDemote()
 	})
+	if err != nil {
+		return err
+	}
+	return p.withdraw(images...)
 }
 
 // onPrimary calls do for those of the images that accept writes.

@@ -59,14 +59,18 @@ func (d *Driver) BeginDrill(ctx context.Context, req driverhost.DrillRequest) (c
 	if err != nil {
 		return nil, err
 	}
-	if target == d.current() {
+	var some driverhost.Volume // of two sites, all volumes are at the same one
+	if len(req.Volumes) > 0 {
+		some = req.Volumes[0]
+	}
+	if source, _ := d.siteOf(some); source == target {
 		return nil, fmt.Errorf("%w: site %s is in use", driverhost.ErrInvalidReplicationTarget, target.id)
 	}
 	if _, err := target.connect(ctx); err != nil {
 		return nil, fmt.Errorf("%w: %w", driverhost.ErrTargetUnreachable, err)
 	}
 	o := &drilling{naming: d.naming, req: req, snapshot: drillPrefix + rand.Text()}
-	err = d.change(ctx, req.Token, driverhost.Volume{}, func(from *pool) error {
+	err = d.change(ctx, req.Token, some, func(from *pool) error {
 		return target.use(ctx, func(to *pool) error {
 			o.from, o.to = from, to
 			if err := cmp.Or(to.is(target.bound()), o.fits(target)); err != nil {

@@ -25,18 +25,7 @@ const ledgerObject = "lockstep.drill"
 // made, so a clean-up needs no search, and removes nothing of a user's.
 type ledger map[string]string
 
-func (p *pool) ledger() (ledger, error) {
-	const atOnce = 1000
-	raw, err := p.io.GetAllOmapValues(ledgerObject, "", "", atOnce)
-	if err != nil && code(err) != codeNotFound {
-		return nil, fmt.Errorf("read what drills have left: %w", err)
-	}
-	all := make(ledger, len(raw))
-	for name, image := range raw {
-		all[name] = string(image)
-	}
-	return all, nil
-}
+func (p *pool) ledger() (ledger, error) { return p.entries(ledgerObject) }
 
 // enter adds entries and this connection to the ledger, and returns all of it.
 func (p *pool) enter(more ledger) (ledger, error) {
@@ -154,7 +143,7 @@ func sweep(ctx context.Context, left ledger, pools ...*pool) error {
 		if err != nil {
 			return fmt.Errorf("list the images: %w", err)
 		}
-		if err := cmp.Or(each(only(copies).of(there), func(name string) error { return p.removeCopy(ctx, name) })...); err != nil {
+		if err := p.removeAll(ctx, only(copies).of(there)); err != nil {
 			return err
 		}
 	}
@@ -182,6 +171,10 @@ func (p *pool) unmarkAll(ctx context.Context, images []string) error {
 		}
 	}
 	return cmp.Or(each(allBut(replicas).of(images), func(name string) error { return p.unmark(ctx, name, own) })...)
+}
+
+func (p *pool) removeAll(ctx context.Context, copies []string) error {
+	return cmp.Or(each(copies, func(name string) error { return p.removeCopy(ctx, name) })...)
 }
 
 // removeCopy also removes the snapshots that a test has taken of a copy.

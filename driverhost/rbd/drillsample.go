@@ -17,7 +17,6 @@ import (
 const (
 	sampleSize = 64 << 10 // bytes in one piece
 	samples    = 8        // pieces at random places, beside the first
-	sectorSize = 512
 )
 
 // A racer reports whether a write has raced with the snapshot in a piece that the source's snapshot

@@ -9,6 +9,7 @@ import (
 	"maps"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/hashicorp/go-hclog"
@@ -26,13 +27,14 @@ type Driver struct {
 	sites    map[string]*site
 	lastData time.Duration // [lastDataWithin], unless a test needs all data to arrive
 
-	followed finished // images whose marks have arrived at the target
-	writable finished // images that are promoted and proven
+	followed finished    // images whose marks have arrived at the target
+	writable finished    // images that are promoted and proven
+	enrolled atomic.Bool // enrolEarlier is done
 
 	mu      sync.Mutex
 	active  string                              // backend id of the site in use
 	told    driverhost.FailoverCompletedRequest // the last one, which has the sites of the groups
-	synced  time.Time                           // last time at which Stats found no image behind
+	synced  map[string]time.Time                // last time at which Stats found no image behind, by group; "" is the site in use
 	sizes   map[string]sized                    // last known sizes of the images at the site in use
 	waits   map[string]time.Time                // when planned failovers and imports began to wait for their data, by id
 	resyncs map[string]time.Time                // when images were last asked to start again, by name
@@ -55,7 +57,7 @@ func Open(_ context.Context, cfg Config, req driverhost.OpenRequest) (*Driver, e
 func newDriver(cfg Config, sites map[string]*site, req driverhost.OpenRequest) (*Driver, error) {
 	d := &Driver{
 		naming: cfg.naming(), cfg: cfg, log: req.Logger, sites: sites, active: req.ActiveBackendID, lastData: lastDataWithin,
-		sizes: map[string]sized{}, waits: map[string]time.Time{}, resyncs: map[string]time.Time{},
+		synced: map[string]time.Time{}, sizes: map[string]sized{}, waits: map[string]time.Time{}, resyncs: map[string]time.Time{},
 	}
 	for id, s := range d.sites {
 		s.bind(req.Identities[id])
@@ -90,7 +92,7 @@ func (*Driver) Capabilities() driverhost.Capabilities {
 	return driverhost.Capabilities{
 		Failover: true, ActiveActive: true, Demote: true, Copy: true, Manage: true, Retype: true, Connect: true, Reprotect: true, Find: true,
 		Groups: true, Tend: true, Discard: true, Images: true, CloneImage: true, Revert: true, ManageSnapshots: true, Inherit: true, NameID: true, Drill: true,
-		Prepare: true,
+		Prepare: true, Ancestry: true, Settle: true, Rescue: true,
 	}
 }
 
@@ -115,6 +117,12 @@ func (d *Driver) current() *site {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	return d.sites[d.active]
+}
+
+func (d *Driver) lastTold() driverhost.FailoverCompletedRequest {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	return d.told
 }
 
 // change calls do with the site of a volume, after the site has admitted the token.
@@ -156,6 +164,8 @@ func (d *Driver) FailoverCompleted(ctx context.Context, req driverhost.FailoverC
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	d.active, d.told = s.id, req
+	d.enrolled.Store(false)
+	maps.DeleteFunc(d.synced, func(group string, _ time.Time) bool { return group != "" && req.SiteOf(group) == s.id })
 	return nil
 }
 

@@ -6,6 +6,7 @@ import (
 	"bytes"
 	"encoding/json"
 	"fmt"
+	"io"
 	"net/http"
 	"os"
 	"path/filepath"
@@ -72,9 +73,7 @@ func (n *nodes) leadsTo(site string, v driverhost.Volume) {
 			} `json:"connection_info"`
 		} `json:"attachment"`
 	}
-	n.ask(http.MethodPost, "attachments", map[string]any{"attachment": map[string]any{
-		"volume_uuid": v.ID, "instance_uuid": uuid.NewString(), "connector": map[string]any{"host": "compute1"},
-	}}, &made)
+	n.ask(http.MethodPost, "attachments", attachmentOf(v), &made)
 	conf, err := os.ReadFile(filepath.Join(n.dir, poolsOf[site], "ceph.conf"))
 	if err != nil {
 		n.Fatal(err)
@@ -89,6 +88,19 @@ func (n *nodes) leadsTo(site string, v driverhost.Volume) {
 
 // ask makes a request of Cinder's API.
 func (n *nodes) ask(method, path string, body, answer any) {
+	n.Helper()
+	status, raw := n.send(method, path, body)
+	if status != http.StatusOK && status != http.StatusAccepted {
+		n.Fatalf("%s %s: %d %s", method, path, status, raw)
+	}
+	if answer != nil {
+		if err := json.Unmarshal(raw, answer); err != nil {
+			n.Fatal(err)
+		}
+	}
+}
+
+func (n *nodes) send(method, path string, body any) (status int, answer []byte) {
 	n.Helper()
 	raw, err := json.Marshal(body)
 	if err != nil {
@@ -106,12 +118,12 @@ func (n *nodes) ask(method, path string, body, answer any) {
 		n.Fatal(err)
 	}
 	defer res.Body.Close()
-	if res.StatusCode != http.StatusOK && res.StatusCode != http.StatusAccepted {
-		n.Fatalf("%s %s: %s", method, path, res.Status)
+	if answer, err = io.ReadAll(res.Body); err != nil {
+		n.Fatal(err)
 	}
-	if answer != nil {
-		if err := json.NewDecoder(res.Body).Decode(answer); err != nil {
-			n.Fatal(err)
-		}
-	}
+	return res.StatusCode, answer
+}
+
+func attachmentOf(v driverhost.Volume) object {
+	return object{"attachment": object{"volume_uuid": v.ID, "instance_uuid": uuid.NewString(), "connector": object{"host": "compute1"}}}
 }

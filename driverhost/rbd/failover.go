@@ -66,6 +66,9 @@ func (d *Driver) Failover(ctx context.Context, req driverhost.FailoverRequest) (
 		} else {
 			res, err = o.forced(ctx)
 		}
+		if err == nil {
+			err = o.enrolPromoted(res.Volumes)
+		}
 		if err != nil {
 			return err
 		}
@@ -103,10 +106,11 @@ func (o *poolPromotion) begin(ctx context.Context) error {
 }
 
 // refusal returns why a forced failover must not begin. If it has begun, images may be promoted.
+// The target may lack all volumes of a group, because a tenant may have just created them.
 func (o *poolPromotion) refusal(ctx context.Context, begun bool) error {
 	images, err := o.existing()
 	switch {
-	case err == nil && len(o.req.Volumes) > 0 && len(images) == 0:
+	case err == nil && o.req.Group == "" && len(o.req.Volumes) > 0 && len(images) == 0:
 		return fmt.Errorf("%w: site %s lacks all volumes", driverhost.ErrUnableToFailOver, o.req.Target)
 	case err != nil || begun:
 		return err
@@ -269,6 +273,14 @@ func (n naming) results(volumes []driverhost.Volume, failed map[string]error) []
 		}
 	}
 	return all
+}
+
+func failedIn(results []driverhost.VolumeResult) map[string]bool {
+	failed := map[string]bool{}
+	for _, r := range results {
+		failed[r.VolumeID] = r.Failed
+	}
+	return failed
 }
 
 // open notes that the target accepts writes from now on. A group alone does not open a site.

@@ -7,6 +7,8 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"maps"
+	"slices"
 	"time"
 
 	"github.com/lockstep-storage/lockstep/driverhost"
@@ -63,17 +65,31 @@ func (d *Driver) fence(ctx context.Context, s *site, c closing) error {
 			return err
 		}
 		open = c.images.of(open)
-		if err := d.cutClients(ctx, p, open, atOldSite); err != nil {
+		if err := d.withoutClients(ctx, p, open, func() error { return d.demoteAll(ctx, p, open, c.failover) }); err != nil {
 			return err
 		}
-		// A demotion would blocklist the owner of a lock again, for only an hour. With another
-		// rbd_blocklist_expire_seconds, Ceph 16 breaks no lock at all.
-		const again = "rbd_blocklist_on_break_lock"
-		if err := p.conn.SetConfigOption(again, "false"); err != nil {
-			return fmt.Errorf("set %s: %w", again, err)
+		listed, err := p.roster() // those that were demoted already
+		if err != nil {
+			return err
 		}
-		return errors.Join(d.demoteAll(ctx, p, open, c.failover), p.conn.SetConfigOption(again, "true"))
+		return p.withdraw(c.images.of(slices.Collect(maps.Keys(listed)))...)
 	})
+}
+
+// withoutClients cuts off the clients of images for good, and then calls do, which may break their locks.
+func (d *Driver) withoutClients(ctx context.Context, p *pool, images []string, do func() error) error {
+	if err := d.cutClients(ctx, p, images, atOldSite); err != nil {
+		return err
+	}
+	// Ceph would blocklist the owner of a lock again, for only an hour. With another
+	// rbd_blocklist_expire_seconds, Ceph 16 breaks no lock at all.
+	const again = "rbd_blocklist_on_break_lock"
+	p.breaking.Lock()
+	defer p.breaking.Unlock()
+	if err := p.conn.SetConfigOption(again, "false"); err != nil {
+		return fmt.Errorf("set %s: %w", again, err)
+	}
+	return errors.Join(do(), p.conn.SetConfigOption(again, "true"))
 }
 
 // fenceSoon is fence for a site that may be lost. It returns after [fenceWithin] even if the

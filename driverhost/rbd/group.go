@@ -137,11 +137,7 @@ func (o *poolPromotion) refuseOutdated(ctx context.Context) error {
 // notePlaces records at the target where the failover has left the groups. It is the last step,
 // so that it names only volumes that were proved to accept writes.
 func (o *poolPromotion) notePlaces(ctx context.Context, results []driverhost.VolumeResult) error {
-	failed := map[string]bool{}
-	for _, r := range results {
-		failed[r.VolumeID] = r.Failed
-	}
-	images := map[string][]string{}
+	failed, images := failedIn(results), map[string][]string{}
 	for _, v := range o.all {
 		if !failed[v.ID] {
 			images[v.Group] = append(images[v.Group], o.d.imageOf(v))

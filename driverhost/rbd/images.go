@@ -3,6 +3,7 @@
 package rbd
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -90,23 +91,33 @@ func (d *Driver) receive(ctx context.Context, p *pool, req driverhost.ImageReque
 	if err := p.view(d.imageOf(v), func(*rbd.Image) error { return nil }); req.Replace || code(err) != codeNotFound {
 		return d.rewrite(ctx, p, v, source)
 	}
+	return d.createFilled(ctx, p, v, func(i *rbd.Image) error { return fill(ctx, i, source) })
+}
+
+// createFilled creates a volume that gets its name only after write has succeeded.
+func (d *Driver) createFilled(ctx context.Context, p *pool, v driverhost.Volume, write func(*rbd.Image) error) error {
 	if err := feasible(v); err != nil {
 		return err
 	}
+	if err := p.create(incomingPrefix+v.ID, v.SizeGiB); err != nil {
+		return err
+	}
+	if err := p.finishIncoming(ctx, v, write); err != nil {
+		return err
+	}
+	return p.with(d.imageOf(v), func(i *rbd.Image) error { return d.conform(ctx, p, i, v) })
+}
+
+// finishIncoming gives a new volume its data, and then its name.
+func (p *pool) finishIncoming(ctx context.Context, v driverhost.Volume, write func(*rbd.Image) error) error {
 	incoming := incomingPrefix + v.ID
-	if err := p.create(incoming, v.SizeGiB); err != nil {
+	if err := cmp.Or(p.with(incoming, write), driverhost.Allowed(ctx)); err != nil {
 		return err
 	}
-	if err := p.with(incoming, func(i *rbd.Image) error { return fill(ctx, i, source) }); err != nil {
-		return err
-	}
-	if err := driverhost.Allowed(ctx); err != nil {
-		return err
-	}
-	if err := rbd.GetImage(p.io, incoming).Rename(d.imageOf(v)); err != nil {
+	if err := rbd.GetImage(p.io, incoming).Rename(p.imageOf(v)); err != nil {
 		return fmt.Errorf("rename %s: %w", incoming, err)
 	}
-	return p.with(d.imageOf(v), func(i *rbd.Image) error { return d.conform(ctx, i, v) })
+	return nil
 }
 
 // rewrite replaces the bytes of a volume by ordinary writes, which both modes of mirroring carry.
@@ -119,7 +130,7 @@ func (d *Driver) rewrite(ctx context.Context, p *pool, v driverhost.Volume, sour
 		if err := fill(ctx, i, source); err != nil {
 			return err
 		}
-		return d.conform(ctx, i, v)
+		return d.conform(ctx, p, i, v)
 	})
 }
 

@@ -44,7 +44,7 @@ func (d *Driver) ManageVolume(ctx context.Context, req driverhost.ManageVolumeRe
 			if err := grow(ctx, i, managed.SizeGiB); err != nil {
 				return err
 			}
-			return d.conform(ctx, i, req.Volume)
+			return d.conform(ctx, p, i, req.Volume)
 		})
 	})
 	return managed, err
@@ -97,7 +97,7 @@ func (d *Driver) UnmanageVolume(ctx context.Context, req driverhost.VolumeReques
 			if before, err := i.GetMetadata(nameKey); err == nil && !d.isVolume(before) {
 				was = before
 			}
-			return d.mirror(ctx, i, released)
+			return d.mirror(ctx, p, i, released)
 		})
 		if code(err) == codeNotFound {
 			return nil
@@ -189,7 +189,7 @@ func (d *Driver) RetypeVolume(ctx context.Context, req driverhost.RetypeVolumeRe
 			return err
 		}
 		return p.with(d.imageOf(v), func(i *rbd.Image) error {
-			if err := d.conform(ctx, i, v); err != nil {
+			if err := d.conform(ctx, p, i, v); err != nil {
 				return err
 			}
 			return dropLimits(i, req.Volume.Type, v.Type)

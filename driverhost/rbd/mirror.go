@@ -28,7 +28,7 @@ const rewriting = "rewriting"
 // mirror starts or stops the mirroring of a volume's image, as its type wants. It fails if
 // the image is a copy that no failover has promoted. A creation can find one that is repeated
 // after a failover, and nothing could write to such a volume.
-func (d *Driver) mirror(ctx context.Context, image *rbd.Image, v driverhost.Volume) error {
+func (d *Driver) mirror(ctx context.Context, p *pool, image *rbd.Image, v driverhost.Volume) error {
 	info, err := image.GetMirrorImageInfo()
 	if err != nil {
 		return fmt.Errorf("read the mirroring of %s: %w", image.GetName(), err)
@@ -49,7 +49,7 @@ func (d *Driver) mirror(ctx context.Context, image *rbd.Image, v driverhost.Volu
 	if err != nil {
 		return fmt.Errorf("change the mirroring of %s: %w", image.GetName(), err)
 	}
-	return nil
+	return p.list(v)
 }
 
 // replicate starts the mirroring of an image unless it runs. Asked is the mode that the volume's
@@ -70,6 +70,18 @@ func (d *Driver) replicate(ctx context.Context, image *rbd.Image, has, asked Mir
 		_, err = image.CreateMirrorSnapshot() // or the key waits for the next one on the schedule
 	}
 	return err
+}
+
+// mirroring returns the state of an image's mirroring.
+func (p *pool) mirroring(name string) (state rbd.MirrorImageInfo, err error) {
+	err = p.view(name, func(i *rbd.Image) error {
+		info, err := i.GetMirrorImageInfo()
+		if err == nil {
+			state = *info
+		}
+		return err
+	})
+	return state, err
 }
 
 // modeOf returns how an image is mirrored, or "" if it is not.
@@ -199,4 +211,10 @@ func (m mirrored) here() (status rbd.SiteMirrorImageStatus, ok bool) {
 func (m mirrored) follows() bool {
 	s, ok := m.here()
 	return ok && s.Up && s.State == rbd.MirrorImageStatusStateReplaying
+}
+
+// split reports whether this site has data that the other one does not descend from.
+func (m mirrored) split() bool {
+	s, ok := m.here()
+	return ok && s.State == rbd.MirrorImageStatusStateError && strings.Contains(s.Description, "split-brain")
 }

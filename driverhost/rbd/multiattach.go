@@ -27,11 +27,11 @@ func feasible(v driverhost.Volume) error {
 
 // conform gives an image the limits, mirroring and features that its volume's type wants. Several
 // writers would pass an exclusive lock back and forth, so a multiattach volume loses it.
-func (d *Driver) conform(ctx context.Context, image *rbd.Image, v driverhost.Volume) error {
+func (d *Driver) conform(ctx context.Context, p *pool, image *rbd.Image, v driverhost.Volume) error {
 	if err := setLimits(image, v.Type); err != nil {
 		return err
 	}
-	if err := d.mirror(ctx, image, v); err != nil || !v.Multiattach || v.Replicated {
+	if err := d.mirror(ctx, p, image, v); err != nil || !v.Multiattach || v.Replicated {
 		return err
 	}
 	has, err := image.GetFeatures()

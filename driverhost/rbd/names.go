@@ -25,9 +25,15 @@ func (n naming) imagesOf(volumes []driverhost.Volume) []string {
 
 // isVolume reports whether an image has the name of a volume. One that Cinder has deleted and
 // kept for its clones has not, so no failover or resync touches it.
-func (n naming) isVolume(image string) bool {
+func (n naming) isVolume(image string) bool { return n.storageID(image) != "" }
+
+// storageID returns the UUID in the name of a volume's image, or "" for any other name.
+func (n naming) storageID(image string) string {
 	prefix, suffix, _ := strings.Cut(n.volume, "%s")
 	id, begins := strings.CutPrefix(image, prefix)
 	id, ends := strings.CutSuffix(id, suffix)
-	return begins && ends && uuid.Validate(id) == nil
+	if !begins || !ends || uuid.Validate(id) != nil {
+		return ""
+	}
+	return id
 }

@@ -51,7 +51,7 @@ func (l *lab) startNodes(driver program) *nodes {
 	for _, site := range poolsOf {
 		// The tokens of other tests are from the future of a new deployment.
 		pool := l.client(site)
-		for _, record := range []string{"lockstep", "lockstep.groups"} {
+		for _, record := range []string{"lockstep", "lockstep.groups", "lockstep.open"} {
 			if err := pool.Delete(record); err != nil && !errors.Is(err, rados.ErrNotFound) {
 				l.Fatal(err)
 			}
@@ -209,9 +209,15 @@ func deployment(t *testing.T, driver program) {
 	l.writeAll(a, all, "before the disaster")
 	want := l.sums(a, all)
 	l.replicated(b, all, want)
+	n.settlesASwitch(a, b, all[1:2])
+	want = l.sums(a, all)
 	unknown, kept := l.unknown(a, b)
 
-	l.control("kill a")
+	var lost string
+	l.loseSiteAfter(func() {
+		l.writeAll(a, all[2:3], "lost in the disaster")
+		lost = l.sums(a, all[2:3])
+	})
 	n.failOverWith(target, crash())
 	n.available(all)
 	n.leadsTo(target, all[0])
@@ -230,8 +236,12 @@ func deployment(t *testing.T, driver program) {
 	want = l.sums(b, all)
 
 	l.control("start a")
-	n.reprotectSite("default", all)
+	rescued := n.rescue(all[1])
+	l.has(b, rescued, lost)
+	l.closed("a", all)
+	n.succeeds("reprotect", clusterName, "--yes", "--wait")
 	l.replicated(a, all, want)
+	l.replicated(a, rescued, lost)
 	if _, err := sizeOf(a, deleted); !errors.Is(err, ceph.ErrNotFound) {
 		t.Errorf("open an image that was deleted at the other site: got %v, want %v", err, ceph.ErrNotFound)
 	}

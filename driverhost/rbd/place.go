@@ -34,6 +34,9 @@ func (p *pool) places() (places, error) {
 
 // note replaces the places of some groups in one step.
 func (p *pool) note(some places) (err error) {
+	if len(some) == 0 {
+		return nil
+	}
 	raw := make(map[string][]byte, len(some))
 	for group, one := range some {
 		if raw[group], err = json.Marshal(one); err != nil {

@@ -107,7 +107,7 @@ func (s *site) read(ctx context.Context) (r driverhost.SiteReport, err error) {
 		if err != nil {
 			return err
 		}
-		names, err := p.volumes()
+		names, aside, err := p.contents()
 		if err != nil {
 			return err
 		}
@@ -115,7 +115,7 @@ func (s *site) read(ctx context.Context) (r driverhost.SiteReport, err error) {
 		if err != nil {
 			return err
 		}
-		r.Volumes, r.Aside = uint64(len(names)), groups.aside()
+		r.Volumes, r.Aside = uint64(len(names)), groups.aside(aside)
 		r.Identity, r.Token, r.InUse = p.identity, rec.Token, rec.Open
 		if rec.Open {
 			r.Since = rec.Since

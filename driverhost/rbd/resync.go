@@ -58,10 +58,42 @@ func (d *Driver) ResyncSite(ctx context.Context, req driverhost.SiteRequest) (le
 		// A volume that did not follow the failover has nothing to follow here.
 		volumes = slices.DeleteFunc(volumes, func(name string) bool { return !slices.Contains(inUse, name) })
 		volumes = allBut(d.groupsAt(s.id, req.Volumes)).of(volumes) // nor has a group that works here
-		left, err = d.follow(ctx, p, all, volumes)
+		if err = d.removeInterrupted(ctx, p, active, req, all, volumes); err == nil {
+			left, err = d.follow(ctx, p, all, volumes)
+		}
 		return err
 	})
 	return left, err
+}
+
+// removeInterrupted removes what creations have left at the old site before they were repeated at the active one.
+func (d *Driver) removeInterrupted(ctx context.Context, old *pool, active *site, req driverhost.SiteRequest, all []mirrored, volumes []string) error {
+	there, err := rbd.GetImageNames(old.io)
+	if err != nil {
+		return fmt.Errorf("list the images: %w", err)
+	}
+	var unfinished, replicas []string
+	for _, v := range slices.Concat(req.Volumes, req.Others) {
+		unfinished = append(unfinished, incomingPrefix+v.ID)
+	}
+	for _, one := range all {
+		if one.primary || one.follows() || one.split() {
+			replicas = append(replicas, one.name)
+		}
+	}
+	return active.use(ctx, func(home *pool) error {
+		errs := each(allBut(replicas).of(only(volumes).of(there)), func(name string) error {
+			if !old.isNamesake(name, home) {
+				return nil
+			}
+			aside, err := d.setAside(ctx, old, name)
+			if err != nil {
+				return err
+			}
+			return old.removeCopy(ctx, aside)
+		})
+		return errors.Join(append(errs, old.removeAll(ctx, only(unfinished).of(there)))...)
+	})
 }
 
 // kept returns the images that accept writes at the active site, and those that the failover
@@ -114,12 +146,17 @@ func stranded(ctx context.Context, active *site, others []string) (found []strin
 
 // createdAfter reports whether an image is surely younger than t. In doubt, it is not.
 func (p *pool) createdAfter(name string, t time.Time) bool {
+	created, err := p.created(name)
+	return err == nil && created.Unix() > t.Unix()
+}
+
+func (p *pool) created(name string) (time.Time, error) {
 	var created rbd.Timespec
 	err := p.view(name, func(i *rbd.Image) (err error) {
 		created, err = i.GetCreateTimestamp()
 		return err
 	})
-	return err == nil && created.Sec > t.Unix()
+	return time.Unix(created.Sec, 0), err
 }
 
 // follow starts what is needed to make images follow the active site, and returns what is left.

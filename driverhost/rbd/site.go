@@ -42,6 +42,7 @@ type pool struct {
 	conn     *rados.Conn
 	io       *rados.IOContext
 	identity string
+	breaking sync.Mutex // held while conn breaks locks without a blocklist
 }
 
 // dial is an attempt to connect.

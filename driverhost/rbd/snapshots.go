@@ -55,7 +55,7 @@ func (d *Driver) ManageSnapshot(ctx context.Context, req driverhost.ManageSnapsh
 			if err := i.GetSnapshot(name).Unprotect(); err != nil && code(err) != codeInvalid {
 				d.log.Warn("adopted snapshot stays protected", "snapshot", name, "error", err)
 			}
-			return errors.Join(p.protect(i, name), d.mirror(ctx, i, v)) // or the name waits for the next mirror snapshot
+			return errors.Join(p.protect(i, name), d.mirror(ctx, p, i, v)) // or the name waits for the next mirror snapshot
 		})
 	})
 	return managed, err

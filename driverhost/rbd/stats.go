@@ -10,6 +10,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"sync"
 	"time"
 
 	"github.com/ceph/go-ceph/rbd"
@@ -17,29 +18,62 @@ import (
 	"github.com/lockstep-storage/lockstep/driverhost"
 )
 
-// Stats implements [driverhost.Driver]. What it says about the targets comes from the site
-// in use. The mirror daemons report there every 30 s.
+// Stats implements [driverhost.Driver]. What it says about a replica comes from the site of its
+// volume. The mirror daemons report there every 30 s.
 func (d *Driver) Stats(ctx context.Context) (driverhost.Stats, error) {
-	s := d.current()
-	stats, err := ask(ctx, func() (stats driverhost.Stats, err error) {
-		stats.At, stats.Thin, stats.Offers = time.Now(), true, d.offers()
-		err = s.use(ctx, func(p *pool) error {
-			if err := p.capacity(s.cfg.Pool, &stats); err != nil {
-				return err
-			}
-			stats.ProvisionedGiB, err = d.provisioned(p)
-			if err == nil {
-				stats.Targets = d.targets(s, d.progress(p))
-			}
-			return err
-		})
-		return stats, err
-	})
+	told, s := d.lastTold(), d.current()
+	other := d.otherThan(s.id)
+	var there sight
+	var wg sync.WaitGroup
+	if other != nil {
+		wg.Go(func() { there = other.glance(ctx) })
+	}
+	m, err := ask(ctx, func() (measured, error) { return d.measureSite(ctx, s) })
+	wg.Wait()
 	if err != nil {
 		err = fmt.Errorf("stats of site %s: %w", s.id, err)
-		stats = driverhost.Stats{At: time.Now(), Targets: d.targets(s, progress{unknown: true, problem: err})}
+		m = measured{stats: driverhost.Stats{At: time.Now()}, here: sight{site: s.id, err: err}}
 	}
-	return stats, err
+	if other == nil {
+		return m.stats, err
+	}
+	strays, away := d.strays(m.here, there, told), d.strays(there, m.here, told)
+	lives := func(name string) bool { return !there.standing(name, told).due }
+	m.stats.Targets = []driverhost.TargetStats{d.target(other.id, "", m.here.progress(lives, strays, m.unsealed))}
+	for _, group := range slices.Sorted(maps.Keys(*cmp.Or(told.Groups, &driverhost.GroupSites{}))) {
+		if told.SiteOf(group) == other.id {
+			member := func(name string) bool { return there.roster[name] == group }
+			m.stats.Groups = append(m.stats.Groups, d.target(s.id, group, there.progress(member, away, only(nil))))
+		}
+	}
+	maps.Copy(strays, away)
+	for _, name := range slices.Sorted(maps.Keys(strays)) {
+		m.stats.Strays = append(m.stats.Strays, strays[name])
+	}
+	return m.stats, err
+}
+
+// measured is what Stats reads at the site in use.
+type measured struct {
+	stats    driverhost.Stats
+	here     sight
+	unsealed scope
+}
+
+func (d *Driver) measureSite(ctx context.Context, s *site) (m measured, err error) {
+	m.stats = driverhost.Stats{At: time.Now(), Thin: true, Offers: d.offers()}
+	err = s.use(ctx, func(p *pool) error {
+		if err := p.capacity(s.cfg.Pool, &m.stats); err != nil {
+			return err
+		}
+		if m.stats.ProvisionedGiB, err = d.provisioned(p); err != nil {
+			return err
+		}
+		m.here = s.look(ctx)
+		m.unsealed = d.unsealed(p, m.here.images)
+		return nil
+	})
+	return m, err
 }
 
 // offers returns what volume types may ask for. Cinder's drivers spell the support of QoS in two ways.
@@ -55,54 +89,51 @@ func (d *Driver) offers() map[string][]string {
 type progress struct {
 	volumes, broken uint64    // number of mirrored images, and of those that the other site does not follow
 	behind          bool      // the other site lacks data of an image
-	unknown         bool      // the site in use does not tell
+	unknown         bool      // the site of the volumes does not tell
 	problem         error     // why an image is not mirrored any more, or why that is unknown
 	reported        time.Time // the oldest report about an image
 	synced          time.Time // the other site has all writes before this time, unless it is behind
 }
 
-// targets describes the replication target.
-func (d *Driver) targets(active *site, has progress) (all []driverhost.TargetStats) {
+// target describes how a site follows a group, or the site in use.
+func (d *Driver) target(site, group string, has progress) driverhost.TargetStats {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	now := time.Now()
 	if !has.behind && has.problem == nil {
-		d.synced = cmp.Or(has.synced, now)
+		d.synced[group] = cmp.Or(has.synced, now)
 	}
-	for _, id := range slices.Sorted(maps.Keys(d.sites)) {
-		if id == active.id {
-			continue
-		}
-		t := driverhost.TargetStats{
-			BackendID: id, Healthy: has.problem == nil, Unknown: has.unknown, LastSync: d.synced, Lag: -1,
-			ObservedAt: has.reported, Volumes: has.volumes, Unhealthy: has.broken,
-		}
-		if !d.synced.IsZero() {
-			t.Lag = max(0, now.Sub(d.synced))
-		}
-		if has.problem != nil {
-			t.Error = has.problem.Error()
-		}
-		all = append(all, t)
+	t := driverhost.TargetStats{
+		BackendID: site, Group: group, Healthy: has.problem == nil, Unknown: has.unknown, LastSync: d.synced[group], Lag: -1,
+		ObservedAt: has.reported, Volumes: has.volumes, Unhealthy: has.broken,
 	}
-	return all
+	if !t.LastSync.IsZero() {
+		t.Lag = max(0, now.Sub(t.LastSync))
+	}
+	if has.problem != nil {
+		t.Error = has.problem.Error()
+	}
+	return t
 }
 
-// progress reads what the mirror daemon of the other site reports.
-func (d *Driver) progress(p *pool) (has progress) {
-	all, err := p.mirrored()
-	if err != nil {
-		return progress{unknown: true, problem: err}
+// progress sums up what the mirror daemon of the other site reports about some images.
+func (v sight) progress(chosen scope, strays map[string]driverhost.Stray, unsealed scope) (has progress) {
+	if v.err != nil {
+		return progress{unknown: true, problem: v.err}
 	}
 	var first error
-	unsealed := d.unsealed(p, all)
-	for _, one := range all {
-		if !one.primary {
+	for _, name := range chosen.of(slices.Sorted(maps.Keys(v.images))) {
+		one := v.images[name]
+		_, stray := strays[name]
+		if !one.primary && !stray {
 			continue
 		}
 		has.volumes++
 		synced, reported, err := progressOf(one.sites)
-		if err == nil && unsealed(one.name) {
+		switch {
+		case stray:
+			err, first = errStray, nil // it matters most
+		case err == nil && unsealed(name):
 			err = errUnsealed
 		}
 		has.behind = has.behind || synced.IsZero()
@@ -122,7 +153,7 @@ var errUnsealed = errors.New("a forced failover would leave it behind: set its m
 
 // unsealed returns the primary images that lack wholeKey. It opens only those that were last
 // seen without it.
-func (d *Driver) unsealed(p *pool, all []mirrored) scope {
+func (d *Driver) unsealed(p *pool, all map[string]mirrored) scope {
 	var doubtful, lacking []string
 	d.mu.Lock()
 	for _, one := range all {

@@ -26,7 +26,7 @@ func (d *Driver) Tend(ctx context.Context, req driverhost.TendRequest) error {
 			errs = append(errs, fmt.Errorf("groups that have left site %s: %w", s.id, err))
 		}
 	}
-	return errors.Join(errs...)
+	return errors.Join(append(errs, d.enrolEarlier(ctx))...)
 }
 
 // tendSite first only reads, and gives that up when ctx ends. It waits for its changes, so that
@@ -37,7 +37,7 @@ func (d *Driver) tendSite(ctx context.Context, s *site, token driverhost.Token) 
 		return nil //nolint:nilerr // Sites reports a lost site
 	}
 	due, err := ask(ctx, func() (chores, error) { return d.choresAt(ctx, s, home) })
-	if err != nil || len(due.open)+len(due.changed) == 0 {
+	if err != nil || len(due.open)+len(due.namesakes)+len(due.changed) == 0 {
 		return err
 	}
 	return s.use(ctx, func(p *pool) error {
@@ -81,8 +81,9 @@ func (s *site) images(ctx context.Context) (map[string]mirrored, error) {
 
 // chores is what is due at a site for the groups that have left it.
 type chores struct {
-	open    []string // images that still accept writes
-	changed places
+	open      []string // images that still accept writes
+	namesakes []string // of volumes that the groups have got since
+	changed   places
 }
 
 // left returns the groups that have left s for home, with the places that s should have, and
@@ -95,9 +96,7 @@ func (d *Driver) left(ctx context.Context, s, home *site) (gone, here places, er
 	if err != nil {
 		return nil, nil, err
 	}
-	d.mu.Lock()
-	told := d.told
-	d.mu.Unlock()
+	told := d.lastTold()
 	gone = places{}
 	for group, one := range newest(here, there) {
 		if one.Site == home.id && told.Groups != nil && told.SiteOf(group) == home.id {
@@ -122,20 +121,50 @@ func (d *Driver) choresAt(ctx context.Context, s, home *site) (due chores, err e
 	if len(gone) == 0 {
 		return due, nil
 	}
-	old, err := s.images(ctx)
-	if err != nil {
-		return due, err
+	old := s.look(ctx)
+	if old.err != nil {
+		return due, old.err
 	}
 	for group, now := range gone {
-		due.open = append(due.open, scope(func(name string) bool { return old[name].primary }).of(now.Images)...)
-		if now.Aside, err = diverged(ctx, home, old, now); err != nil {
+		due.open = append(due.open, old.unclosed(group, now)...)
+		if now.Aside, err = diverged(ctx, home, old.images, now); err != nil {
 			return due, err
 		}
 		if was := here[group]; was.Token != now.Token || !slices.Equal(was.Aside, now.Aside) {
 			due.changed[group] = now
 		}
 	}
-	return due, nil
+	due.namesakes, err = old.namesakes(ctx, s, home, gone)
+	return due, err
+}
+
+// unclosed returns the images that Lockstep has left open for a group that is elsewhere now. One
+// that was promoted by hand after its closing is a stray, and may have the newest data.
+func (v sight) unclosed(group string, now place) []string {
+	var open []string
+	if v.places[group].Token != now.Token {
+		open = scope(func(name string) bool { return v.images[name].primary }).of(now.Images)
+	}
+	for name, of := range v.roster {
+		if of == group {
+			open = append(open, name)
+		}
+	}
+	return open
+}
+
+// namesakes returns the images at s that are in the way of the replicas of groups.
+func (v sight) namesakes(ctx context.Context, s, home *site, gone places) (found []string, err error) {
+	err = both(ctx, s, home, func(old, p *pool) error {
+		listed, err := p.roster()
+		for name, group := range listed {
+			if now, ok := gone[group]; ok && !v.images[name].follows() && !slices.Contains(now.Images, name) && old.isNamesake(name, p) {
+				found = append(found, name)
+			}
+		}
+		return err
+	})
+	return found, err
 }
 
 // diverged returns the closed images of a group that do not follow the volumes at home.
@@ -160,12 +189,17 @@ func (d *Driver) doChores(ctx context.Context, s, home *site, token driverhost.T
 			return err
 		}
 	}
-	if len(due.changed) == 0 {
+	if len(due.changed)+len(due.namesakes) == 0 {
 		return nil
 	}
 	return s.use(ctx, func(p *pool) error {
 		if err := p.admit(ctx, token, nil); err != nil {
 			return err
+		}
+		for _, name := range due.namesakes {
+			if _, err := d.setAside(ctx, p, name); err != nil {
+				return err
+			}
 		}
 		return p.note(due.changed)
 	})

@@ -21,13 +21,18 @@ const features = rbd.FeatureLayering | rbd.FeatureExclusiveLock | rbd.FeatureObj
 
 // volumes returns the names of the images that are volumes, in order.
 func (p *pool) volumes() ([]string, error) {
+	names, _, err := p.contents()
+	return names, err
+}
+
+// contents also returns those of the images that are set aside.
+func (p *pool) contents() (volumes, aside []string, err error) {
 	names, err := rbd.GetImageNames(p.io)
 	if err != nil {
-		return nil, fmt.Errorf("list the images: %w", err)
+		return nil, nil, fmt.Errorf("list the images: %w", err)
 	}
-	names = slices.DeleteFunc(names, func(name string) bool { return !p.isVolume(name) })
 	slices.Sort(names)
-	return names, nil
+	return scope(p.isVolume).of(names), scope(p.isAside).of(names), nil
 }
 
 // with opens an image, and closes it after do.
@@ -60,7 +65,7 @@ func (d *Driver) CreateVolume(ctx context.Context, req driverhost.VolumeRequest)
 		if err := p.create(name, req.Volume.SizeGiB); err != nil {
 			return err
 		}
-		return p.with(name, func(i *rbd.Image) error { return d.conform(ctx, i, req.Volume) })
+		return p.with(name, func(i *rbd.Image) error { return d.conform(ctx, p, i, req.Volume) })
 	})
 	return driverhost.VolumeUpdate{ProviderID: &name}, err
 }
@@ -98,6 +103,9 @@ func (d *Driver) DeleteVolume(ctx context.Context, req driverhost.VolumeRequest)
 	return d.change(ctx, req.Token, req.Volume, func(p *pool) error {
 		err := d.removeVolume(ctx, p, req.Volume)
 		if err == nil || code(err) == codeNotFound {
+			err = p.withdraw(name)
+		}
+		if err == nil {
 			err = p.remove(ctx, incomingPrefix+req.Volume.ID, forgetWithin)
 		}
 		switch code(err) {
@@ -152,7 +160,7 @@ func (d *Driver) dropHidden(ctx context.Context, p *pool, v driverhost.Volume) e
 		if err := errors.Join(p.separate(ctx, i), dropSnapshots(i, isDrills)); err != nil {
 			return err
 		}
-		if err := d.mirror(ctx, i, v); err != nil {
+		if err := d.mirror(ctx, p, i, v); err != nil {
 			return err
 		}
 		return dropSnapshots(i, isSyncPoint)

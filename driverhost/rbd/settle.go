@@ -1,0 +1,137 @@
+//go:build ceph
+
+package rbd
+
+import (
+	"cmp"
+	"context"
+	"crypto/rand"
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/ceph/go-ceph/rbd"
+
+	"github.com/lockstep-storage/lockstep/driverhost"
+)
+
+// settleWithin bounds each wait for the mirror daemons, which may have to turn round first.
+const settleWithin = 2 * time.Minute
+
+var _ driverhost.Settler = (*Driver)(nil)
+
+// settling is one call of SettleVolume.
+type settling struct {
+	d           *Driver
+	home, other *pool
+	name        string
+}
+
+// SettleVolume implements [driverhost.Settler]. It is a planned failover of one image, unless the
+// two sites have diverged. Each step follows from the state of the images, so any member can continue.
+func (d *Driver) SettleVolume(ctx context.Context, req driverhost.VolumeRequest) error {
+	home, err := d.siteOf(req.Volume)
+	if err != nil {
+		return err
+	}
+	other := d.otherThan(home.id)
+	if other == nil || !req.Volume.Replicated || req.Volume.Missed {
+		return nil
+	}
+	if err := retry(ctx, callWithin, func() (bool, error) { return true, answers(ctx, other) }); err != nil {
+		return fmt.Errorf("site %s may have newer data: %w: bring it back, then run lockstep cluster settle", other.id, err)
+	}
+	return both(ctx, home, other, func(here, there *pool) error {
+		for _, p := range []*pool{here, there} {
+			if err := p.admit(ctx, req.Token, nil); err != nil {
+				return err
+			}
+		}
+		return settling{d: d, home: here, other: there, name: d.imageOf(req.Volume)}.run(ctx)
+	})
+}
+
+func (s settling) run(ctx context.Context) error {
+	here, err := s.home.mirroring(s.name)
+	if err != nil || here.State != rbd.MirrorImageEnabled {
+		return cmp.Or(err, errNotMirrored)
+	}
+	if !here.Primary {
+		if err := s.fetch(ctx); err != nil {
+			return err
+		}
+	}
+	there, err := s.other.mirroring(s.name)
+	switch {
+	case code(err) == codeNotFound:
+		return nil
+	case err != nil || !there.Primary && !s.other.isNamesake(s.name, s.home):
+		return err
+	}
+	_, err = s.d.setAside(ctx, s.other, s.name)
+	return err
+}
+
+// fetch opens the image at home. The other one stays open only if the two have diverged.
+func (s settling) fetch(ctx context.Context) error {
+	there, err := s.other.mirroring(s.name)
+	if err != nil && code(err) != codeNotFound {
+		return err
+	}
+	if there.Primary {
+		err = catchUp(ctx, s.other, s.home, s.name)
+		if errors.Is(err, errDiverged) {
+			return s.promote(ctx, true)
+		}
+		if err == nil {
+			err = s.d.demoteAll(ctx, s.other, []string{s.name}, "")
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return s.promote(ctx, false)
+}
+
+// promote waits until the last demotion has arrived, unless it is forced.
+func (s settling) promote(ctx context.Context, force bool) error {
+	o := poolPromotion{d: s.d, p: s.home}
+	err := o.promote(ctx, []string{s.name}, settleWithin, func(i *rbd.Image) error {
+		if err := whole(i, true); err != nil {
+			return err
+		}
+		return i.MirrorPromote(force)
+	})[0]
+	if err != nil {
+		return fmt.Errorf("%w: see rbd mirror image status", err)
+	}
+	return nil
+}
+
+// probeKey is the key in an image's metadata for a random value, whose arrival shows that the replica has caught up.
+const probeKey = "lockstep.probe"
+
+var errDiverged = errors.New("the two sites have diverged")
+
+// catchUp waits until a replica has all that its source has now.
+func catchUp(ctx context.Context, source, replica *pool, name string) error {
+	probe := rand.Text()
+	if err := source.onPrimary(ctx, []string{name}, func(i *rbd.Image) error { return send(i, probeKey, probe) }); err != nil {
+		return err
+	}
+	err := replica.view(name, func(i *rbd.Image) error {
+		return retry(ctx, settleWithin, func() (bool, error) {
+			if has, err := i.GetMetadata(probeKey); has == probe || replaced(err) {
+				return false, err
+			}
+			if status, err := i.GetGlobalMirrorStatus(); err == nil && (mirrored{sites: status.SiteStatuses}).split() {
+				return false, errDiverged
+			}
+			return true, errors.New("its last writes have not arrived")
+		})
+	})
+	if err != nil {
+		return fmt.Errorf("%s: %w: see rbd mirror image status", name, err)
+	}
+	return nil
+}
