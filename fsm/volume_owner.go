@@ -1,6 +1,6 @@
 package fsm
 
-// Owner says who has got a volume or a snapshot last. It outlives that record and every restore,
+// Owner is the last owner of a volume or a snapshot. It outlives that record and every restore,
 // because an old backup may bring the record back while some site still has the data.
 type Owner struct {
 	ID        string `cbor:"1,keyasint,omitempty"` // of the volume or snapshot

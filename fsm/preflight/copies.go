@@ -32,7 +32,7 @@ func (e Evidence) Strays(state *fsm.State) (named []Stray, count int) {
 	return nil, 0
 }
 
-// Copies tells what speaks against the copies at the target.
+// Copies tells what may be wrong with the copies at the target.
 type Copies struct {
 	Cluster  string
 	Newer    string        // a third site with newer data, if a forced failover would pass one over

@@ -33,7 +33,7 @@ func (s *scene) forcedPlanSays(group, target, want string) {
 	}
 }
 
-func TestPlanNamesWhatSpeaksAgainstTheCopies(t *testing.T) {
+func TestPlanNamesItsDoubtsAboutTheCopies(t *testing.T) {
 	t.Parallel()
 	for want, spoil := range map[string]func(*scene){
 		"copies ok": func(s *scene) { s.target.Lag = time.Minute }, // it is only waiting for its turn

@@ -32,4 +32,4 @@
   guarantee: G17
   rule: the plan names a site with newer data
   new: 'if ahead && false {'
-  tests: ['./fsm/preflight AgainstTheCopies']
+  tests: ['./fsm/preflight AboutTheCopies']

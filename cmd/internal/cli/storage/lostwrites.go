@@ -19,7 +19,7 @@ import (
 func lostWritesCommand(a *term.App) *cobra.Command {
 	return term.Parent("lost-writes", "Get back what only a returned site has",
 		&cobra.Command{
-			Use: "list CLUSTER [SITE]", Short: "List the copies that reprotect would discard", Args: term.Arguments("CLUSTER", "[SITE]"),
+			Use: "list CLUSTER [SITE]", Short: "List the copies whose data only one site may have", Args: term.Arguments("CLUSTER", "[SITE]"),
 			RunE: a.Reading(func(ctx context.Context, c *client.Client, args []string) error {
 				all, err := lostCopies(ctx, c, args[0], strings.Join(args[1:], ""))
 				if err != nil && len(all) == 0 {
@@ -58,7 +58,7 @@ func printLost(w *term.Screen, cluster string, all []client.LostCopy) {
 	}
 	t := term.Table{Header: []string{"SITE", "OF", "ID", "NAME", "PROJECT", "GIB", "LAST WRITE"}}
 	for _, c := range all {
-		t.Add(c.BackendID, cmp.Or(c.Kind, "deleted"), c.ID, c.Name, cmp.Or(c.ProjectID, "unknown"), strconv.FormatInt(c.Size, 10), term.Clock(c.WrittenAt))
+		t.Add(c.BackendID, cmp.Or(c.Kind, "no record"), c.ID, c.Name, cmp.Or(c.ProjectID, "unknown"), strconv.FormatInt(c.Size, 10), term.Clock(c.WrittenAt))
 	}
 	w.Table(t)
 	w.Printf("next: lockstep lost-writes rescue %s NAME --wait\n", cluster)
