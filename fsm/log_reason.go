@@ -332,6 +332,7 @@ const (
 	ServersBehind     Reason = "servers_behind"
 
 	// Copies.
+	VolumeNotSurveyed Reason = "volume_not_surveyed"
 	VolumeSwitched    Reason = "volume_switched"
 	ReplicaSuspect    Reason = "replica_suspect"
 	LostWritesGivenUp Reason = "lost_writes_given_up"

@@ -53,7 +53,7 @@ func callReader(call reflect.Value, given ...string) {
 		switch in {
 		case reflect.TypeFor[string]():
 			arg.SetString(given[0])
-			given = given[1:]
+			given = append(given[1:], "site-b")
 		case reflect.TypeFor[int]():
 			arg.SetInt(100)
 		case reflect.TypeFor[io.Writer]():

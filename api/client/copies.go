@@ -34,7 +34,7 @@ type GroupReplication struct {
 	Error     string    `json:"error"`
 }
 
-// Settle brings strays back to their site, with their newest data. It ignores other volumes.
+// Settle brings strays back to their site, and discards no data. It ignores other volumes.
 func (c *Client) Settle(ctx context.Context, cluster string, volumes []string) error {
 	return c.do(ctx, request{method: http.MethodPost, path: "/v1/clusters/" + segment(cluster) + "/settle", body: map[string]any{"volumes": volumes}}, nil)
 }
@@ -61,7 +61,7 @@ type LostWrites struct {
 type RescueRequest struct {
 	Reference string `json:"reference"`
 	Name      string `json:"name,omitempty"`       // default: that of the original, and "-rescued"
-	ProjectID string `json:"project_id,omitempty"` // only an administrator may name another than the copy's
+	ProjectID string `json:"project_id,omitempty"` // for a copy without one; only administrators may set it
 }
 
 func lostWritesPath(cluster, site string) string {

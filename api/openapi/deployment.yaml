@@ -49,7 +49,7 @@ paths:
       answers: {200: {record: {copies: [lost_copy], next: {is: text, description: "Marker of the next page; empty at the end."}}}}
     post:
       summary: Turn a listed copy into a new volume
-      description: The volume has the project and the type of the original. Only an administrator may name another project.
+      description: The volume has the project and the type of the original. If the list knows no project, an administrator must name one.
       body: {record: {reference: short_text, name?: short_text, project_id?: short_text}}
       answers: {202: {record: {volume_id: uuid}}}
   /v1/clusters/{name}/sites/{site}:

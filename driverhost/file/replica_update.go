@@ -177,11 +177,10 @@ func (c *comparison) confirm(ctx context.Context, known reading) error {
 		}
 		c.sealed.Replica = c.old.state
 	}
-	remap := c.savesReading(known)
-	if !remap && (!c.sealed.exists() && !c.old.seal.exists() || reflect.DeepEqual(c.sealed, c.old.seal)) {
+	if !c.savesReading(known) && (!c.sealed.exists() && !c.old.seal.exists() || reflect.DeepEqual(c.sealed, c.old.seal)) {
 		return nil
 	}
-	return c.commit(ctx, func() error { return c.record(remap) })
+	return c.commit(ctx, func() error { return c.record(known) })
 }
 
 // savesReading reports whether a new map of an unchanged replica saves a read later.
@@ -194,9 +193,9 @@ func (c *comparison) savesReading(known reading) bool {
 
 // record notes that the replica equals the source as it is now. On a full target, the earlier map
 // stays, which is also right.
-func (c *comparison) record(remap bool) error {
+func (c *comparison) record(known reading) error {
 	c.keepDoubt()
-	if err := c.dst.writeSeal(c.name, c.sealed); err != nil || !remap {
+	if err := c.dst.writeSeal(c.name, c.sealed); err != nil || !c.savesReading(known) {
 		return err
 	}
 	if err := c.dst.writeMap(c.name, c.next); !full(err) || !unchangedBy(err) {

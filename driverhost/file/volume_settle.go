@@ -137,18 +137,20 @@ func (s *settling) takeBack(ctx context.Context, other *site) error {
 			return err
 		}
 	}
-	return other.exclusive(ctx, func(st siteState) error { return s.closeAt(siteSeen{other, st}, own && !bring) })
+	return other.exclusive(ctx, func(st siteState) error {
+		if err := s.closeAt(siteSeen{other, st}); err != nil || !own || bring {
+			return err
+		}
+		return other.setAside(s.name)
+	})
 }
 
-func (s *settling) closeAt(other siteSeen, aside bool) error {
+func (s *settling) closeAt(other siteSeen) error {
 	if err := other.st.admitReplica(other.id, s.req.Token); err != nil || other.lacks(s.name) {
 		return err
 	}
 	if err := chmod(other.place(s.name), modeReadOnly); err != nil {
 		return err
-	}
-	if aside {
-		return other.setAside(s.name)
 	}
 	return other.closeCreated(openRead(other.place(s.name)))
 }

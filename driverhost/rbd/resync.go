@@ -38,32 +38,38 @@ func (d *Driver) ResyncSite(ctx context.Context, req driverhost.SiteRequest) (le
 		if err := p.rejoin(ctx, req.Token, active); err != nil {
 			return err
 		}
-		all, err := p.mirrored() // before those of the active site, which may get new ones
-		if err != nil {
-			return err
-		}
-		volumes := d.imagesOf(req.Volumes)
-		inUse, unknown, err := d.kept(ctx, active, slices.Concat(volumes, d.imagesOf(req.Others)))
-		if err != nil {
-			return err
-		}
-		others, err := stranded(ctx, active, d.imagesOf(req.Others))
-		if err != nil {
-			return err
-		}
-		keep := slices.Concat(inUse, volumes, others, unknown)
-		if err := d.removeOthers(ctx, p, active, all, keep); err != nil {
-			return err
-		}
-		// A volume that did not follow the failover has nothing to follow here.
-		volumes = slices.DeleteFunc(volumes, func(name string) bool { return !slices.Contains(inUse, name) })
-		volumes = allBut(d.groupsAt(s.id, req.Volumes)).of(volumes) // nor has a group that works here
-		if err = d.removeInterrupted(ctx, p, active, req, all, volumes); err == nil {
-			left, err = d.follow(ctx, p, all, volumes)
-		}
+		left, err = d.resync(ctx, p, active, req)
 		return err
 	})
 	return left, err
+}
+
+// resync is one round of ResyncSite, at the pool of the old site.
+func (d *Driver) resync(ctx context.Context, p *pool, active *site, req driverhost.SiteRequest) (left driverhost.Resync, err error) {
+	all, err := p.mirrored() // before those of the active site, which may get new ones
+	if err != nil {
+		return left, err
+	}
+	volumes := d.imagesOf(req.Volumes)
+	inUse, unknown, err := d.kept(ctx, active, slices.Concat(volumes, d.imagesOf(req.Others)))
+	if err != nil {
+		return left, err
+	}
+	others, err := stranded(ctx, active, d.imagesOf(req.Others))
+	if err != nil {
+		return left, err
+	}
+	keep := slices.Concat(inUse, volumes, others, unknown)
+	if err := d.removeOthers(ctx, p, active, all, keep); err != nil {
+		return left, err
+	}
+	// A volume that did not follow the failover has nothing to follow here.
+	volumes = slices.DeleteFunc(volumes, func(name string) bool { return !slices.Contains(inUse, name) })
+	volumes = allBut(d.groupsAt(req.BackendID, req.Volumes)).of(volumes) // nor has a group that works here
+	if err := d.removeInterrupted(ctx, p, active, req, all, volumes); err != nil {
+		return left, err
+	}
+	return d.follow(ctx, p, all, volumes)
 }
 
 // removeInterrupted removes what creations have left at the old site before they were repeated at the active one.

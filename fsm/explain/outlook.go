@@ -33,6 +33,7 @@ func obstacle(o preflight.Obstacle) string {
 		preflight.ErrNotFollowing: "it does not follow",
 		preflight.ErrAhead:        "the storage of the cluster is ahead of the log",
 		preflight.ErrHeld:         "the cluster is held",
+		preflight.ErrSwitched:     "volumes were switched at the storage: first type lockstep cluster settle CLUSTER",
 	}[o]
 }
 

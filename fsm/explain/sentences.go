@@ -78,7 +78,7 @@ var sentences = map[fsm.Reason]string{
 	fsm.SiteForgotten:   `site "{value}" of "{1}" was forgotten, and no storage there follows the active site: connect its new storage and restart the members; they close it, and then say how it can follow: lockstep cluster show {1}`,
 	fsm.SiteActive:      `site "{value}" of "{1}" is the active one: other sites follow it`,
 	fsm.SiteProtected:   `no failover has left site "{value}" of "{1}": there is nothing to resynchronise`,
-	fsm.SitesProtected:  `no failover has left a site of "{value}" that must be resynchronised`,
+	fsm.SitesProtected:  `no site of "{value}" is known to have data of its own: for one that is still away, add --wait`,
 	fsm.OldSiteNotNamed: `"{1}" has {2} old sites: name one of {allowed}`,
 
 	// Failovers.
@@ -340,7 +340,8 @@ var sentences = map[fsm.Reason]string{
 	fsm.ServersBehind:     "the step could not finish for {1 server}, first {2}" + SeeRun + "{3}",
 
 	// Copies.
-	fsm.VolumeSwitched:    "volume {value} was switched at the storage, and gets no connection until an operator types: lockstep cluster settle",
+	fsm.VolumeNotSurveyed: "the record of volume {value} has yet to be compared with the storage: try again soon, or ask an operator",
+	fsm.VolumeSwitched:    "volume {value} was switched at the storage, and gets no connection until an operator types: lockstep cluster settle CLUSTER",
 	fsm.ReplicaSuspect:    "drill {3} has found the replica of volume {2} at {value} faulty, and the driver cannot mend it: copy it anew at the storage, then type: lockstep drill {1} {value} --wait",
 	fsm.LostWritesGivenUp: "an operator has given up what only site {value} of {1} had, and it is being discarded",
 	fsm.RescueUnderWay:    "a new volume is being filled with what only site {value} of {1} has: try again when it is available",
@@ -352,7 +353,7 @@ var sentences = map[fsm.Reason]string{
 	fsm.DrillOpen:           `drill {1} of "{value}" must end first; type: lockstep drills show {1}`,
 	fsm.DrillUnsupported:    `the driver of "{value}" cannot make copies for a drill: ask its vendor for the capability drill, or test with a planned failover`,
 	fsm.DrillWithoutTarget:  `"{value}" has no replication target: configure one for its backend first`,
-	fsm.DrillTargetInvalid:  `a drill of {1} needs a site that is not in use: name {any}, not "{value}"`,
+	fsm.DrillTargetInvalid:  `a drill of {1} needs a site that has replicas: name {any}, not "{value}"`,
 	fsm.DrillGroupUnknown:   `{1} has no group "{value}": take its id from: openstack volume group list`,
 	fsm.DrillOfAnOldSite:    "a failover has left site {value}, and it does not follow yet; type: lockstep reprotect {1}",
 	fsm.DrillWhileFrozen:    `"{value}" is frozen, and a drill would change its storage; type: lockstep thaw {value}`,

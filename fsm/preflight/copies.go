@@ -55,6 +55,17 @@ func (s subject) copies() Finding {
 	return c
 }
 
+// unsettled vetoes a planned failover of a stray, whose sites may both have writes of their own.
+func (s subject) unsettled() error {
+	strays, _ := s.Strays(s.state)
+	for _, stray := range strays {
+		if v, _ := s.state.Volume(stray.VolumeID); s.Group == "" || v.ReplicaGroup == s.Group {
+			return ErrSwitched
+		}
+	}
+	return nil
+}
+
 // leastLead is how much newer a site must be. Replication reaches no two sites at one instant.
 const leastLead = 2 * time.Second
 

@@ -1,6 +1,7 @@
 package preflight_test
 
 import (
+	"errors"
 	"slices"
 	"strings"
 	"testing"
@@ -79,5 +80,15 @@ func TestGroupAtAnotherSiteCountsForPlanAndPromise(t *testing.T) {
 	}
 	if !slices.Equal(broken, []string{"default", "site-c"}) {
 		t.Errorf("the promise is broken at %v", broken)
+	}
+}
+
+func TestStrayPreventsOnlyAPlannedFailover(t *testing.T) {
+	t.Parallel()
+	s := newScene(t)
+	s.create(fsm.Volume{ID: "v", Replicated: true})
+	s.target.Strays = []preflight.Stray{{VolumeID: "v", Site: "default", OpenAt: "site-b", Twice: true}}
+	if _, target := s.survey(); !errors.Is(target.Planned, preflight.ErrSwitched) || target.Forced != nil || s.plan(fsm.Planned).Possible {
+		t.Errorf("planned: %v, forced: %v", target.Planned, target.Forced)
 	}
 }

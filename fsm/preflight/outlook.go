@@ -19,6 +19,7 @@ const (
 	ErrNotFollowing Obstacle = "not following"
 	ErrAhead        Obstacle = "storage ahead"
 	ErrHeld         Obstacle = "held"
+	ErrSwitched     Obstacle = "switched by hand"
 )
 
 // Error implements the error interface. Package explain has the sentence for people.

@@ -26,7 +26,7 @@ func rules(r Request) (due []rule) {
 		{name: "quorum", find: subject.quorum},
 		{name: "reach", ofTarget: true, find: subject.reach, veto: subject.outOfReach},
 		{name: "replication", ofTarget: true, find: subject.replication},
-		{name: "copies", ofTarget: true, find: subject.copies},
+		{name: "copies", ofTarget: true, find: subject.copies, veto: subject.unsettled},
 		{name: "members", find: subject.members},
 		{name: "volumes", ofTarget: true, find: subject.volumes},
 		{name: "attachments", ofTarget: true, find: subject.attachments},
@@ -111,7 +111,7 @@ func Judge(state *fsm.State, r Request, e Evidence) Plan {
 }
 
 // Vetoes returns the reason of each check that [Judge] would fail, the log's refusal first.
-// Of the evidence it needs only Unreached, and that only if [Request.NeedsAnswers].
+// Of the evidence it needs only Unreached and Measured, and those only if [Request.NeedsAnswers].
 func Vetoes(state *fsm.State, r Request, e Evidence) (reasons []error) {
 	for _, due := range rules(r) {
 		if err := due.vetoes(subject{state, r, e}); err != nil {
@@ -129,7 +129,7 @@ func (c rule) vetoes(s subject) error {
 	}
 	var gathered Evidence
 	if s.NeedsAnswers() {
-		gathered.Unreached = s.Unreached
+		gathered.Unreached, gathered.Measured = s.Unreached, s.Measured
 	}
 	return c.veto(subject{s.state, s.Request, gathered})
 }

@@ -29,6 +29,8 @@ func Cluster(cl client.Cluster) Sentence {
 		return say(Bad, "%s.", whyDown(cl))
 	case cl.Strays != nil:
 		return say(Bad, "%s was switched at the storage: %s cannot be attached.", cl.Name, explain.Count(cl.Strays.Count, "volume"))
+	case len(cl.Stranded()) > 0:
+		return say(Bad, "%s.", stranded(cl)[0].Problem)
 	case serving < all:
 		return say(Warn, "%s works on %s, with %d of %s.", cl.Name, cl.ActiveBackendID, serving, explain.Count(all, "member"))
 	case all == 1:

@@ -3,20 +3,21 @@ package advice
 import (
 	"cmp"
 	"fmt"
+	"slices"
 
 	"github.com/lockstep-storage/lockstep/api/client"
 	"github.com/lockstep-storage/lockstep/fsm/explain"
 	"github.com/lockstep-storage/lockstep/fsm/preflight"
 )
 
-// switched returns the step for volumes that someone has switched at the storage.
-func switched(cl client.Cluster) []Step {
+// Strays returns the step for volumes that someone has switched at the storage.
+func Strays(cl client.Cluster) []Step {
 	if cl.Strays == nil {
 		return nil
 	}
 	first := cl.Strays.Volumes[0]
 	return []Step{{
-		Level: Bad, Command: "lockstep cluster settle " + cl.Name + " --wait", Note: "to undo that and keep the newest data",
+		Level: Bad, Command: "lockstep cluster settle " + cl.Name + " --wait", Note: "to undo that; no data are discarded",
 		Problem: fmt.Sprintf("someone has switched %s of %s at the storage: %s %s", explain.Count(cl.Strays.Count, "volume"), cl.Name, cmp.Or(first.Name, first.ID), first.Message),
 	}}
 }
@@ -35,7 +36,7 @@ func Group(r client.GroupReplication) Sentence {
 
 func groupsBehind(cl client.Cluster) (steps []Step) {
 	for _, r := range cl.GroupReplication {
-		if said := Group(r); said.Level == Warn {
+		if said := Group(r); said.Level == Warn && !slices.Contains(cl.Stranded(), r.Group) {
 			steps = append(steps, Step{Level: Warn, Problem: said.Text, Action: "find out why", Command: "lockstep cluster show " + cl.Name})
 		}
 	}

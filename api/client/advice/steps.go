@@ -32,7 +32,7 @@ func Steps(cl client.Cluster, peers []client.Peer) []Step {
 	if cl.Move != "" { // each other command would be refused
 		return slices.Concat(stuck(cl), []Step{moving(cl)}, membersDown(cl, peers))
 	}
-	steps := slices.Concat(stuck(cl), outage(cl), switched(cl), stranded(cl))
+	steps := slices.Concat(stuck(cl), outage(cl), Strays(cl), stranded(cl))
 	if len(steps) == 0 && cl.Failover == "" {
 		steps = restrictions(cl)
 	}

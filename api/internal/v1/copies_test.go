@@ -2,6 +2,7 @@ package v1_test
 
 import (
 	"context"
+	"fmt"
 	"net/http"
 	"strings"
 	"testing"
@@ -74,7 +75,28 @@ func TestLostWritesGoToTheirOwnProject(t *testing.T) {
 	}
 	apitest.WantStatus(t, rescue("operator", obj{"reference": "unlisted"}), http.StatusNotFound)
 	apitest.WantStatus(t, rescue("operator", obj{"reference": "lost", "project_id": "mine"}), http.StatusForbidden)
+	apitest.WantStatus(t, rescue("admin", obj{"reference": "lost", "project_id": "mine"}), http.StatusBadRequest)
 	n.Do(t, fsm.CreateTransfer{Transfer: fsm.Transfer{ID: "t", VolumeID: ledger, ProjectID: "owner"}}, fsm.AcceptTransfer{ID: "t", ProjectID: "taker"})
 	apitest.WantStatus(t, rescue("operator", obj{"reference": "lost"}), http.StatusBadRequest)
 	apitest.WantStatus(t, rescue("admin", obj{"reference": "lost", "project_id": "owner"}), http.StatusAccepted)
+}
+
+func TestUserGetsNoPathBeforeTheStorageHasNamedTheOwner(t *testing.T) {
+	t.Parallel()
+	n := nodeWithLedger(t)
+	people := apitest.People{"user": {User: "user", Project: "owner", Roles: []string{"member"}}}
+	c := apitest.NewClient(t, apitest.NewServer(t, n, func(cfg *api.Config) { cfg.Authenticator = people })).With("X-Auth-Token", "user")
+	connect := func() apitest.Answer {
+		return c.Do(http.MethodPost, "/v3/volumes/"+ledger+"/action", obj{"os-initialize_connection": obj{"connector": obj{"host": "h"}}})
+	}
+	apitest.WantStatus(t, connect(), http.StatusOK)
+	n.Do(t, fsm.ReportSites{Host: "vol1@aa", Sites: []fsm.SiteReport{{BackendID: "default", Identity: "A", Epoch: 9, Claim: 3, InUse: true}}},
+		fsm.AdoptCluster{Cluster: apitest.ClusterAA, ActiveBackendID: "default", Epoch: 9, Claim: 3})
+	offer := c.Do(http.MethodPost, "/v3/volume-transfers", obj{"transfer": obj{"volume_id": ledger}})
+	accepted := c.Do(http.MethodPost, fmt.Sprintf("/v3/volume-transfers/%s/accept", offer.At(t, "transfer", "id")), obj{"accept": obj{"auth_key": offer.At(t, "transfer", "auth_key")}})
+	for _, got := range []apitest.Answer{connect(), accepted} {
+		if !strings.Contains(string(got.Body), "compared with the storage") {
+			t.Errorf("got %s", got.Body)
+		}
+	}
 }

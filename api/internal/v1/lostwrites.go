@@ -102,7 +102,9 @@ func (h *Handlers) rescued(x *web.Exchange, asked client.RescueRequest) (fsm.Vol
 		if err := x.Allowed("lockstep:lost_writes:give"); err != nil { //mutant:operator-gives-data-away
 			return fsm.Volume{}, err
 		}
-		original.UserID = x.User
+		if original.UserID = x.User; lost.ProjectID != "" {
+			return fsm.Volume{}, web.FieldFault("project_id", project, fmt.Sprintf("these data belong to project %s: omit --project", lost.ProjectID))
+		}
 	}
 	t, _ := x.State.TypeNamed(cmp.Or(original.VolumeType, fsm.DefaultTypeName))
 	return fsm.Volume{

@@ -1344,3 +1344,9 @@
   rule: a planned failover promotes no faulty replica
   new: 'if true {'
   tests: ['./fsm FindingStays']
+
+- name: served-before-the-survey
+  guarantee: security
+  rule: a user gets no path before the storage has named the owner
+  new: 'if cluster == "" {'
+  tests: ['./api/internal/v1 UserGetsNoPath']

@@ -18,7 +18,7 @@ func initializeConnection(x *kit.Exchange, v *fsm.Volume, args web.Object) error
 	if v.ProviderLocation == "" && !connects(x, v) {
 		return web.BadRequest("Invalid volume: Volume %s is nowhere yet: its status is %s.", v.ID, v.Status)
 	}
-	if err := cmp.Or(x.Serving(), refuseStray(x, v)); err != nil {
+	if err := cmp.Or(x.Serving(), refuseUncertain(x, v)); err != nil {
 		return err
 	}
 	c := kit.Connection{VolumeID: v.ID, Connector: args["connector"], ReadOnly: readOnly(v)}

@@ -86,7 +86,7 @@ func connectorOf(asked web.Object) (web.Object, error) {
 func connect(x *kit.Exchange, a *fsm.Attachment, connector web.Object, def string) error {
 	mode := cmp.Or(connector.Text("mode"), a.Mode, def)
 	v, _ := x.State.Volume(a.VolumeID)
-	if err := refuseStray(x, &v); err != nil {
+	if err := refuseUncertain(x, &v); err != nil {
 		return err
 	}
 	cmd := fsm.UpdateAttachment{ID: a.ID, HostName: connector.Text("host"), Mountpoint: cmp.Or(connector.Text("mountpoint"), "na"), Mode: mode}

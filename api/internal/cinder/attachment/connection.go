@@ -24,12 +24,16 @@ func connects(x *kit.Exchange, v *fsm.Volume) bool {
 	return x.State.Connects(cmp.Or(v.Cluster, v.Host))
 }
 
-// refuseStray returns an error for a volume whose connection might lead to the wrong side.
-func refuseStray(x *kit.Exchange, v *fsm.Volume) error {
+// refuseUncertain returns an error for a volume whose connection might lead to the wrong side, or to
+// the data of a later owner.
+func refuseUncertain(x *kit.Exchange, v *fsm.Volume) error {
 	if _, switched := x.Stray(v); switched { //mutant:stray-is-attached
 		return fsm.RefuseSwitched(v.ID)
 	}
-	return nil
+	if x.Admin {
+		return nil
+	}
+	return x.State.RefuseUnsurveyed(v.ID)
 }
 
 // connectionInfo returns how a server reaches a volume at the site in use. Without the help
@@ -84,13 +88,13 @@ func ConnectionInfo(x *kit.Exchange, a *fsm.Attachment) (info map[string]any, er
 func needsDriver(x *kit.Exchange, a *fsm.Attachment) (fsm.Volume, bool) {
 	v, ok := x.State.Volume(a.VolumeID)
 	_, lost := x.State.LostAt(a.VolumeID) // no driver reaches it, but Nova must still see the attachment
-	return v, ok && !lost && a.Connected && connects(x, &v) && refuseStray(x, &v) == nil
+	return v, ok && !lost && a.Connected && connects(x, &v) && refuseUncertain(x, &v) == nil
 }
 
 // localInfo returns the connection_info of an attachment that needs no driver, or nil.
 func localInfo(x *kit.Exchange, a *fsm.Attachment) map[string]any {
 	v, ok := x.State.Volume(a.VolumeID)
-	if !ok || !a.Connected || connects(x, &v) || refuseStray(x, &v) != nil {
+	if !ok || !a.Connected || connects(x, &v) || refuseUncertain(x, &v) != nil {
 		return nil
 	}
 	info := localConnection(x, &v, accessMode(kit.Connection{ReadOnly: readOnly(&v)})) // Cinder shows the attachment's own mode only as attach_mode

@@ -85,6 +85,9 @@ func accept(x *kit.Exchange) error {
 	if !opens(&t, web.PyStr(body.Sub("accept")["auth_key"])) { //mutant:transfer-without-its-key
 		return web.BadRequest("Invalid auth key: Attempt to transfer %s with invalid auth key.", t.ID)
 	}
+	if err := x.State.RefuseUnsurveyed(t.VolumeID); err != nil {
+		return err
+	}
 	if err := x.Create(t.ID, fsm.AcceptTransfer{ID: t.ID, ProjectID: x.Project, UserID: x.User}); err != nil {
 		return refusal(err)
 	}

@@ -71,7 +71,7 @@ func deleteVolume(x *kit.Exchange) error {
 // for a volume in use.
 func DeletionFault(x *kit.Exchange, err error, v *fsm.Volume, busy string) error {
 	r, ok := web.RefusedFor(err, fsm.ErrConflict)
-	if ok && r.Field == "site" {
+	if ok && (r.Field == "site" || r.Reason == fsm.SourceBeingCopied) {
 		return web.BadRequest("Invalid volume: %s", explain.Refusal(r))
 	}
 	if ok && served(x, v) {

@@ -104,6 +104,11 @@ func targetOf(cl client.Cluster, to string) (string, error) {
 		problem = fmt.Sprintf("it has no site %s, only %s", to, list)
 	case to == "" && len(others) > 1:
 		problem = "it has several other sites, name one with --to: " + list
+		for _, s := range advice.Sites(cl) {
+			if s.Newer != "" {
+				problem += fmt.Sprintf("; %s has newer data than %s", s.Newer, s.Name)
+			}
+		}
 	default:
 		return cmp.Or(to, others[0]), nil
 	}

@@ -10,6 +10,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/lockstep-storage/lockstep/api/client"
+	"github.com/lockstep-storage/lockstep/api/client/advice"
 	"github.com/lockstep-storage/lockstep/cmd/internal/cli/term"
 )
 
@@ -71,10 +72,12 @@ func oldSiteOf(a *term.App, cmd *cobra.Command, args []string) (cl client.Cluste
 	}
 	sites := dueSites(cl)
 	switch {
+	case len(args) == 2 && !slices.Contains(advice.SiteNames(cl), args[1]) && !slices.Contains(sites, args[1]):
+		return cl, "", term.Exit(term.ExitRefused, fmt.Errorf("%s has no site %q: name one of %s", args[0], args[1], strings.Join(advice.SiteNames(cl), ", ")))
 	case len(args) == 2:
 		return cl, args[1], nil
 	case len(sites) == 0:
-		return cl, "", term.Exit(term.ExitRefused, fmt.Errorf("no failover has left a site of %s that must be resynchronised", args[0]))
+		return cl, "", term.Exit(term.ExitRefused, fmt.Errorf("no site of %s is known to have data of its own: for one that is still away, add --wait", args[0]))
 	case len(sites) == 1:
 		return cl, sites[0], nil
 	}
@@ -104,7 +107,7 @@ func asideAt(cl client.Cluster, site string) client.Aside {
 // discardAside names what a site has set aside, and has it deleted after a confirmation.
 func discardAside(a *term.App, cmd *cobra.Command, cluster, site string, aside client.Aside, ok term.Consent) error {
 	warning := fmt.Sprintf("This deletes what site %s of %s has set aside (copies: %d, %s).", site, cluster, aside.Copies, aside.Where)
-	if err := a.Confirm(ok, cluster, "discarding what only the old site has", warning, "No other site has these data."); err != nil {
+	if err := a.Confirm(ok, cluster, "discarding what only the old site has", warning, "No other site has these data. If a damaged replica was promoted, they are the sound copy."); err != nil {
 		return err
 	}
 	wait, _ := cmd.Flags().GetBool("wait") // the command has the flag

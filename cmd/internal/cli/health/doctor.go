@@ -159,6 +159,9 @@ func diagnosis(node string, h *health, refused error) []doctor.Finding {
 // sitesOf returns a finding for each site of a cluster. A target with a problem is only a
 // warning, because the node works without it.
 func sitesOf(cl client.Cluster) (all []doctor.Finding) {
+	for _, s := range advice.Strays(cl) {
+		all = append(all, doctor.Finding{Check: "site", Result: doctor.Broken, Message: s.Problem + "; type: " + s.Command})
+	}
 	for _, s := range advice.Sites(cl) {
 		f := doctor.Finding{Check: "site", Result: doctor.Sound, Message: term.WithReason(fmt.Sprintf("%s of %s is %s", s.Name, cl.Name, s.State), s.Error)}
 		if s.Level != advice.Good {

@@ -21,7 +21,7 @@ func clusterSettleCommand(a *term.App) *cobra.Command {
 and only there. It keeps the writes that it took at the other site. If both sites took writes,
 those of the other site are set aside: see 'lockstep lost-writes list'.
 
-To keep the volumes at the other site instead, fail the cluster over to it.`,
+To work at the other site, make a planned failover afterwards.`,
 		Example: "  lockstep cluster settle prod@ceph --wait",
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if err := a.Asking(s.confirm)(cmd, args); err != nil {
@@ -92,6 +92,7 @@ func (s *settling) run(ctx context.Context, c *client.Client, cluster string) er
 	if err := cmp.Or(err, failure); err != nil {
 		return err
 	}
+	s.Err.Say("if both sites took writes, those of the other one are set aside; to see them, type: lockstep lost-writes list " + cluster)
 	return s.Done("settled %s of %s", count, cluster)
 }
 

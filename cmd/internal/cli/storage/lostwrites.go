@@ -14,6 +14,7 @@ import (
 	"github.com/lockstep-storage/lockstep/api/client"
 	"github.com/lockstep-storage/lockstep/api/client/advice"
 	"github.com/lockstep-storage/lockstep/cmd/internal/cli/term"
+	"github.com/lockstep-storage/lockstep/fsm/explain"
 )
 
 func lostWritesCommand(a *term.App) *cobra.Command {
@@ -24,6 +25,9 @@ func lostWritesCommand(a *term.App) *cobra.Command {
 				all, err := lostCopies(ctx, c, args[0], strings.Join(args[1:], ""))
 				if err != nil && len(all) == 0 {
 					return err
+				}
+				if cl, _ := c.Cluster(ctx, args[0]); cl.OutOfReach > 0 {
+					a.Err.Say(explain.Count(cl.OutOfReach, "volume") + " stayed at another site as a whole: reprotect keeps such volumes, and they return with a failover to that site")
 				}
 				return errors.Join(a.Show(term.NotNil(all), func(w *term.Screen) { printLost(w, args[0], all) }), err)
 			}),
@@ -113,7 +117,8 @@ func findLost(ctx context.Context, c *client.Client, cluster, site, name string)
 	})
 	switch len(all) {
 	case 0:
-		return client.LostCopy{}, cmp.Or(err, term.Exit(term.ExitRefused, fmt.Errorf("no site has lost writes of %q; type: lockstep lost-writes list %s", name, cluster)))
+		return client.LostCopy{}, cmp.Or(err, term.Exit(term.ExitRefused,
+			fmt.Errorf("%q is not among the lost writes of %s; type: lockstep lost-writes list %s", name, cmp.Or(site, "any site"), cluster)))
 	case 1:
 		return all[0], nil
 	}
