@@ -108,7 +108,7 @@ func (r *run) measuresGroup(ctx context.Context) error {
 	}
 	stats, err := r.driver.Stats(ctx)
 	if slices.ContainsFunc(stats.Groups, func(t driverhost.TargetStats) bool { return t.Group == v.Group && t.BackendID == r.active }) {
-		return nil
+		return r.followed(ctx) // until then, the old copy counts as a volume of the active site
 	}
 	return cmp.Or(err, fmt.Errorf("site %q must follow group %s, and the measurement of groups is %+v", r.active, v.Group, stats.Groups))
 }

@@ -235,7 +235,7 @@ func (r *run) inUse(ctx context.Context, site string) (bool, error) {
 	return slices.ContainsFunc(reports, func(s driverhost.SiteReport) bool { return s.BackendID == site && s.InUse }), err
 }
 
-// followed waits until all replication targets follow the active site. A driver that leaves
+// followed waits until all replication targets follow the active site and its groups. A driver that leaves
 // replication to the storage may never know that.
 func (r *run) followed(ctx context.Context) error {
 	ticker := time.NewTicker(time.Second)
@@ -243,7 +243,8 @@ func (r *run) followed(ctx context.Context) error {
 	knows := r.driver.Capabilities().Reprotect
 	for {
 		stats, err := r.driver.Stats(ctx)
-		behind := slices.IndexFunc(stats.Targets, func(t driverhost.TargetStats) bool { return !t.Healthy && (knows || !t.Unknown) })
+		all := slices.Concat(stats.Targets, stats.Groups)
+		behind := slices.IndexFunc(all, func(t driverhost.TargetStats) bool { return !t.Healthy && (knows || !t.Unknown) })
 		if err == nil && behind < 0 {
 			return nil
 		}
@@ -251,7 +252,7 @@ func (r *run) followed(ctx context.Context) error {
 		case <-ticker.C:
 		case <-ctx.Done():
 			if err == nil {
-				err = fmt.Errorf("site %q does not follow: %s", stats.Targets[behind].BackendID, stats.Targets[behind].Error)
+				err = fmt.Errorf("site %q does not follow: %s", all[behind].BackendID, all[behind].Error)
 			}
 			return err
 		}
