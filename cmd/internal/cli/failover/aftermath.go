@@ -5,6 +5,7 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"time"
 
 	"github.com/lockstep-storage/lockstep/api/client"
 	"github.com/lockstep-storage/lockstep/api/client/advice"
@@ -22,6 +23,9 @@ func showSites(ctx context.Context, a *term.App, c *client.Client, f client.Fail
 	}
 	name := cmp.Or(f.Cluster, f.Host)
 	cl, err := c.Cluster(ctx, name)
+	if failed && err == nil {
+		cl = awaitReopening(ctx, c, cl)
+	}
 	switch {
 	case err != nil:
 		a.Err.Printf("the state of the sites is unknown (%s); to see it, type: lockstep cluster show %s\n", err, name)
@@ -43,6 +47,23 @@ func showSites(ctx context.Context, a *term.App, c *client.Client, f client.Fail
 	default:
 		printWhereLeft(a.Err, cl, f)
 	}
+}
+
+// awaitReopening gives the members a moment to return to the old site, so that the cluster is not called down.
+func awaitReopening(ctx context.Context, c *client.Client, cl client.Cluster) client.Cluster {
+	ctx, cancel := context.WithTimeout(ctx, 3*time.Second)
+	defer cancel()
+	_ = term.AwaitStatus(ctx, cl.Name, client.StateBehind, func() (string, error) { // the last answer counts
+		if cl.Held || !slices.ContainsFunc(cl.Members, func(m client.ClusterMember) bool { return m.State == client.StateBehind }) {
+			return "", nil
+		}
+		now, err := c.Cluster(ctx, cl.Name)
+		if err == nil {
+			cl = now
+		}
+		return client.StateBehind, err
+	})
+	return cl
 }
 
 // printWhereLeft says where a failed failover has left its cluster or group.

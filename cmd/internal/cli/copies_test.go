@@ -1,0 +1,71 @@
+package cli_test
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"io"
+	"os"
+	"path/filepath"
+	"strconv"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/lockstep-storage/lockstep/api/client"
+	"github.com/lockstep-storage/lockstep/cmd/internal/cli/term"
+)
+
+// A file appears beside a volume, at the other site. The commands keep its bytes until reprotect.
+func TestWritesOfASwitchByHandAreSettledAndRescued(t *testing.T) { //nolint:paralleltest // it starts an agent and drivers of its own
+	dir := t.TempDir()
+	path, addr := soleNode(t, dir)
+	must := func(errs ...error) {
+		t.Helper()
+		if err := errors.Join(errs...); err != nil {
+			t.Fatal(err)
+		}
+	}
+	must(os.Mkdir(filepath.Join(dir, "site-a"), 0o700), os.Mkdir(filepath.Join(dir, "site-b"), 0o700))
+	startAgent(t, path, addr)
+	says := func(want, line string) string { t.Helper(); return untilItSays(t, want, line+" --addr "+addr) }
+	fileOf := func(shown string) string {
+		var v client.Volume
+		must(json.Unmarshal([]byte(shown), &v))
+		return "volume-" + v.ID
+	}
+	says("", "type create replicated --replicated")
+	db := fileOf(says("available", "volume create --size 1 --type replicated --name db --wait -o json"))
+	says("", "drill prod@files --yes --wait")
+	home, other := filepath.Join(dir, "site-a/volumes"), filepath.Join(dir, "site-b/volumes")
+	must(os.WriteFile(filepath.Join(other, db), []byte("by hand"), 0o600))
+
+	says("db is writable at both default and site-b", "status")
+	says("settled 1 volume", "cluster settle prod@files --yes --wait")
+	says(" db ", "lost-writes list prod@files")
+	rescued, err := os.Open(filepath.Join(home, fileOf(says("db-rescued", "lost-writes rescue prod@files db --wait -o json"))))
+	must(err)
+	start, err := io.ReadAll(io.LimitReader(rescued, 7))
+	if must(err, rescued.Close()); string(start) != "by hand" {
+		t.Errorf("the new volume begins with %q", start)
+	}
+	says("has discarded", "reprotect prod@files --yes --wait")
+	says("no copy has lost writes", "lost-writes list prod@files")
+}
+
+// untilItSays repeats a command until it succeeds and prints a text.
+func untilItSays(t *testing.T, want, line string) (stdout string) {
+	t.Helper()
+	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+	defer cancel()
+	var stderr string
+	err := term.AwaitStatus(ctx, line, "false", func() (string, error) {
+		var code int
+		code, stdout, stderr = runs(t, strings.Fields(line)...)
+		return strconv.FormatBool(code == 0 && strings.Contains(stdout, want)), nil
+	})
+	if err != nil {
+		t.Fatalf("%s: got %s%s, want %q", line, stdout, stderr, want)
+	}
+	return stdout
+}
