@@ -316,7 +316,7 @@ class RBD(CinderDriver):
             pool.admit(request)
             rbd.Image(pool.io, image_of(volume), snapshot=self.snapshot(request.snapshot).name, read_only=True).close()  # it must exist
             with rbdimages.rewriting(pool, volume):
-                answer = super().revert_volume(request)
+                answer = rbdimages.with_free_lock(pool, volume, lambda: super(RBD, self).revert_volume(request))
                 super().extend_volume(pb.ExtendVolumeRequest(call={"first": True}, volume=volume, new_size_gib=volume.size_gib))
         return answer
 

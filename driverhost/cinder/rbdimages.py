@@ -3,7 +3,7 @@ import contextlib
 import errno
 import os
 import urllib.parse
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from typing import Any
 
 import rados
@@ -12,7 +12,7 @@ import rbd
 from imagecalls import BLOCK, GIB
 from lockstep_driver import Failed, allowed, carried
 from rbdnames import image_of
-from rbdpool import INCOMING, REWRITING, WHOLE
+from rbdpool import INCOMING, REWRITING, WHOLE, prove
 
 
 def overwrite(image: Any, path: str) -> None:
@@ -98,3 +98,14 @@ def rewriting(pool: Any, volume: Any) -> Iterator[None]:
         image.metadata_set(WHOLE, REWRITING)
     yield
     pool.seal(volume)
+
+
+def with_free_lock(pool: Any, volume: Any, roll_back: Callable[[], Any]) -> Any:
+    """Roll a volume back. That asks no other client for the image's lock, which rbd-mirror takes during a first copy."""
+    for _ in range(5):
+        with contextlib.suppress(rbd.ReadOnlyImage):
+            return roll_back()
+        allowed()
+        with rbd.Image(pool.io, image_of(volume)) as image:
+            prove(image)
+    return roll_back()

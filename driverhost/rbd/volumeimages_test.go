@@ -151,7 +151,12 @@ func (m *imaged) change(ctx context.Context) {
 	}
 	m.reimage(ctx, m.reverted, 5<<20)
 	m.arrive(ctx)
-	m.must(m.d.RevertVolume(ctx, driverhost.SnapshotRequest{Token: m.token(), Snapshot: snapshot}))
+	m.must(nil, onAll(m.client("a"), []driverhost.Volume{m.reverted}, func(i *ceph.Image) error {
+		_, locked := i.WriteAt([]byte("keeps the lock, as rbd-mirror may"), 0)
+		flushed := i.Flush()
+		_, err := m.d.RevertVolume(ctx, driverhost.SnapshotRequest{Token: m.token(), Snapshot: snapshot})
+		return errors.Join(locked, flushed, err)
+	}))
 	m.want[m.reverted.ID] = before
 	m.reimage(ctx, m.reimaged, 1000)
 
