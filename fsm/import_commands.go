@@ -207,6 +207,7 @@ func (c OpenImport) apply(s *State, m Meta) error {
 	}
 	empty(&s.moveTable)
 	s.move.Imported = true
+	s.learnOwner(Owner{ID: allImported, Since: m.At})
 	s.enter("", c.By, m)
 	return nil
 }

@@ -50,3 +50,16 @@ func TestOwnerAtTheStorageCorrectsALostLog(t *testing.T) {
 	equal(t, "the earlier owner's clone", l.vol("clone").Status, fsm.StatusError)
 	l.refused(takenBy("old"), fsm.ErrNotFound)
 }
+
+func TestOwnerInCinderOverrulesThatOfAnEarlierDeployment(t *testing.T) {
+	t.Parallel()
+	l := importedAt(t, "default")
+	for _, c := range []struct {
+		since fsm.Time
+		want  string
+	}{{l.now - hour, l.vol("c-plain").ProjectID}, {l.now + hour, "found"}} {
+		l.do(l.upload(backup(t, l.s)))
+		l.survey(fsm.ReportFound{Owners: []fsm.Owner{{ID: "c-plain", ProjectID: "found", Since: c.since}}})
+		equal(t, "owner", l.vol("c-plain").ProjectID, c.want)
+	}
+}

@@ -73,7 +73,8 @@ func (c ReportFound) apply(s *State, m Meta) error {
 		}
 	}
 	for _, found := range c.Owners {
-		if of, _ := s.clusterOfVolume(found.ID); of == cl.Name && s.learnOwner(found) {
+		if of, _ := s.clusterOfVolume(found.ID); of == cl.Name && s.ownerIsNews(found) {
+			s.learnOwner(found)
 			s.enforceOwner(found, m) //mutant:owner-at-the-storage-ignored
 		}
 	}
@@ -132,7 +133,7 @@ func (s *State) News(c ReportFound) ReportFound {
 	}
 	c.Groups = changing(c.Groups, func(f GroupFound) (*Group, bool) { return c.group(s, cl, f, Meta{}) })
 	c.Volumes = changing(c.Volumes, func(f VolumeFound) (*Volume, bool) { return c.volume(s, cl, f) })
-	c.Owners = changing(c.Owners, func(f Owner) (Owner, bool) { known, _ := s.Owner(f.ID); return f, f.Since > known.Since })
+	c.Owners = changing(c.Owners, func(f Owner) (Owner, bool) { return f, s.ownerIsNews(f) })
 	c.Snapshots = changing(c.Snapshots, func(f SnapshotFound) (*Snapshot, bool) { return s.foundSnapshot(cl, f) })
 	return c
 }

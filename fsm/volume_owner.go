@@ -9,6 +9,10 @@ type Owner struct {
 	Since     Time   `cbor:"4,keyasint,omitempty"` // grows with each transfer; 0 if only a restore has noted the owner
 }
 
+// allImported is the id of the entry that has the time of an import. Cinder records no transfer at
+// the storage, so its owners overrule what an earlier deployment has recorded there.
+const allImported = "/imported"
+
 type ownerTable struct {
 	owners tree[string, *Owner]
 }
@@ -23,13 +27,19 @@ func (t *ownerTable) sections(*State) []section {
 // has forgotten.
 func (s *State) Owner(id string) (Owner, bool) { return deref(s.owners.Get(id)) }
 
-// learnOwner records an owner, unless the state knows a later one. It reports whether it has.
-func (s *State) learnOwner(o Owner) bool {
+// learnOwner records an owner, unless the state knows a later one.
+func (s *State) learnOwner(o Owner) {
 	if known, ok := s.Owner(o.ID); ok && known.Since >= o.Since || !s.has(remembersOwners) { //mutant:earlier-owner-wins
-		return false
+		return
 	}
 	s.owners.Set(o.ID, &o)
-	return true
+}
+
+// ownerIsNews reports whether the storage names a later owner of a volume than the state knows.
+func (s *State) ownerIsNews(found Owner) bool {
+	known, _ := s.Owner(found.ID)
+	imported, _ := s.Owner(allImported)
+	return found.Since > max(known.Since, imported.Since) //mutant:transfer-in-cinder-undone
 }
 
 // changeHands records a transfer. It is the latest one, whatever the leader's clock says.

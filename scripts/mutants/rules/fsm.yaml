@@ -1350,3 +1350,9 @@
   rule: a user gets no path before the storage has named the owner
   new: 'if cluster == "" {'
   tests: ['./api/internal/v1 UserGetsNoPath']
+
+- name: transfer-in-cinder-undone
+  guarantee: security
+  rule: an owner from before an import does not count
+  new: 'return found.Since > min(known.Since, imported.Since)'
+  tests: ['./fsm OwnerInCinder']
