@@ -150,6 +150,16 @@ func TestG17_AdoptionAsksTheStorage(t *testing.T) {
 	equal(t, "volume of the group", l.at("grouped"), "available at site-c")
 }
 
+func TestG17_AdoptionTakesTheOpenSiteWithTheGreaterToken(t *testing.T) {
+	t.Parallel()
+	l := newDeployment(t)
+	l.do(fsm.ReportSites{Host: n1, Sites: []fsm.SiteReport{
+		{BackendID: "default", Identity: "A", Epoch: 1, InUse: true}, {BackendID: "site-b", Identity: "B", Epoch: 9, InUse: true},
+	}})
+	l.adoptsWhatIsShown()
+	equal(t, "site", l.cluster(dev).ActiveBackendID, "site-b")
+}
+
 func TestG17_UnseenSiteIsAskedWhenItReturns(t *testing.T) {
 	t.Parallel()
 	l := newDeployment(t)

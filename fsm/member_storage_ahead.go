@@ -132,11 +132,17 @@ func (s *State) InUse(cluster string) (last Site, ok bool) {
 		}
 	}
 	for site := range s.Sites(cluster) {
-		since := SiteReport{Epoch: site.Seen.SinceEpoch, Claim: site.Seen.SinceClaim}
-		before := SiteReport{Epoch: last.Seen.SinceEpoch, Claim: last.Seen.SinceClaim}
-		if site.Seen.InUse && (!ok || since.above(before)) {
+		if site.Seen.InUse && (!ok || s.openedLater(site.Seen, last.Seen)) {
 			last, ok = site, true
 		}
 	}
 	return last, ok
+}
+
+// openedLater reports whether a site was opened after another. If the driver does not say since
+// when they are open, the greater token tells.
+func (s *State) openedLater(site, other SiteReport) bool {
+	since := SiteReport{Epoch: site.SinceEpoch, Claim: site.SinceClaim}
+	before := SiteReport{Epoch: other.SinceEpoch, Claim: other.SinceClaim}
+	return since.above(before) || since == before && s.has(adoptsByToken) && site.above(other) //mutant:first-open-site-adopted
 }

@@ -1356,3 +1356,9 @@
   rule: an owner from before an import does not count
   new: 'return found.Since > min(known.Since, imported.Since)'
   tests: ['./fsm OwnerInCinder']
+
+- name: first-open-site-adopted
+  guarantee: G17
+  rule: an adoption takes the open site with the greater token
+  new: 'return since.above(before)'
+  tests: ['./fsm AdoptionTakesTheOpenSite']
