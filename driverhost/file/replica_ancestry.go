@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"io/fs"
 	"slices"
+	"strings"
 
 	"github.com/lockstep-storage/lockstep/driverhost"
 )
@@ -135,10 +136,22 @@ func (p *pair) ancestor(e examined, o origin) bool {
 	if sealed && o.line != "" && e.seal.Line == o.line || p.copiedFrom(e, o) {
 		return true
 	}
-	return slices.ContainsFunc(o.promoted.History, func(v version) bool {
+	return slices.ContainsFunc(p.sinceParting(e, o.promoted.History), func(v version) bool {
 		behind := 0 < e.seal.Until && e.seal.Until < v.Before //mutant:newer-replica-overwritten
 		return v.Digest == digest || sealed && v.Line == e.seal.Line && behind
 	})
+}
+
+// sinceParting returns the end of a history, from the last line that a copy has been on. If the copy
+// equals an earlier version, a user has brought that back, which is a write.
+func (p *pair) sinceParting(e examined, history []version) []version {
+	for i, v := range slices.Backward(history) {
+		shared := func(own version) bool { return own.Line != "" && own.Line == v.Line }
+		if strings.HasPrefix(v.Line, p.dstID+".") || slices.ContainsFunc(e.seal.History, shared) {
+			return history[i:]
+		}
+	}
+	return history
 }
 
 // copiedFrom reports whether the map of a replica shows that it follows this source. That counts

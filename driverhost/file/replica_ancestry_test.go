@@ -57,6 +57,18 @@ func TestG17_ThirdSiteSetsAsideOnlyANewerReplica(t *testing.T) {
 	})
 }
 
+func TestG17_ReturnToEarlierDataIsAWrite(t *testing.T) {
+	t.Parallel()
+	s := newStory(t)
+	s.plan(secondary)
+	s.put(2, primary, third)
+	s.put(1, third)
+	s.force(primary)
+	s.round(secondary, third)
+	s.wantAside(secondary, 1)
+	s.wantAside(third, 1)
+}
+
 func TestOrdinaryFailoversSetNothingAside(t *testing.T) {
 	t.Parallel()
 	s := newStory(t)

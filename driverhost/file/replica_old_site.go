@@ -65,10 +65,10 @@ func (p *pair) fitsAsReplica(ctx context.Context, name string) (e examined, fit 
 		return e, true, err
 	}
 	digest := e.content.digest()
-	if e.seal = p.dst.readSeal(name); !e.seal.describes(digest) {
-		e.seal = seal{History: []version{{Digest: digest}}}
-	}
-	if p.ancestor(e, p.originOf(name)) {
+	if e.seal = p.dst.readSeal(name); p.ancestor(e, p.originOf(name)) {
+		if !e.seal.describes(digest) {
+			e.seal = seal{History: []version{{Digest: digest}}}
+		}
 		return e, true, nil
 	}
 	o, err := p.readOrigin(ctx, name)

@@ -26,6 +26,7 @@ type pair struct {
 	last    bool                // the last round of a planned switchover
 	unread  map[string]struct{} // volumes of that switchover whose source was not read yet
 	srcID   string              // id of the source's directory
+	dstID   string              // id of the target's directory
 	closed  string              // id of the source's closing; empty if it is open
 	missed  int                 // volumes that the promotion of the source failed for
 	present map[string]struct{} // complete replicas at the target
@@ -127,6 +128,7 @@ func (p *pair) prepare(ctx context.Context) error {
 		if err := p.turn.read(p.dst, last.Round); err != nil {
 			return err
 		}
+		p.dstID = st.ID
 		p.caughtUp = last.Source == p.src.id && last.Error == "" && !last.Token.Less(p.since)
 		return p.follow(src, st)
 	})
