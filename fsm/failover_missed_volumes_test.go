@@ -160,6 +160,19 @@ func TestG17_AdoptionTakesTheOpenSiteWithTheGreaterToken(t *testing.T) {
 	equal(t, "site", l.cluster(dev).ActiveBackendID, "site-b")
 }
 
+func TestAdoptedSiteThatReturnsClosedHoldsItsCluster(t *testing.T) {
+	t.Parallel()
+	for _, open := range []bool{true, false} {
+		l := newDeployment(t)
+		l.do(fsm.ReportSites{Host: n1, Sites: []fsm.SiteReport{
+			{BackendID: "default", Identity: "A", Epoch: 1, InUse: true}, {BackendID: "site-b", Identity: "B", Epoch: 9},
+		}})
+		l.adoptsWhatIsShown()
+		l.do(fsm.ReportSites{Host: n1, More: true, Sites: []fsm.SiteReport{{BackendID: "default", Identity: "A", Epoch: 8, InUse: open}}})
+		equal(t, "held", l.cluster(dev).Held, !open)
+	}
+}
+
 func TestG17_UnseenSiteIsAskedWhenItReturns(t *testing.T) {
 	t.Parallel()
 	l := newDeployment(t)

@@ -49,6 +49,9 @@ func (s *State) siteFound(site *Site, svc *Service, m Meta) {
 	}
 }
 
+// siteClosed says that a site was closed since its last report.
+func (s *State) siteClosed(site *Site, m Meta) { s.retractAdoption(site.Cluster, site.BackendID, m) }
+
 // sitesReported says that the state has all of a member's report on the sites of its cluster.
 func (s *State) sitesReported(cluster string, m Meta) { s.passFormerTokens(cluster, m) }
 

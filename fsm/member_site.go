@@ -214,6 +214,9 @@ func (s *State) bind(svc *Service, r SiteReport, m Meta) {
 	}
 	s.unbind(key)
 	site.Discard = site.Discard && site.Seen.Aside.Mark == r.Aside.Mark //mutant:consent-covers-later-data
+	if site.Seen.InUse && !r.InUse && r.above(site.Seen) {
+		s.siteClosed(site, m)
+	}
 	site.Seen, site.Reporter, site.SeenAt, site.Index = r, svc.Host, m.At, m.Index
 	s.restoreSite(site)
 	s.siteFound(site, svc, m)

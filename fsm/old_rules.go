@@ -43,6 +43,7 @@ const (
 	expiresRequests  rule = 4 // G20
 	holdsSources     rule = 4 // an operation holds what it reads; see old_format3.go
 	remembersOwners  rule = 4 // the owner of a record outlives it
+	retractsAdoption rule = 4 // a cluster is held if its adopted site turns out to be closed
 	adoptsByToken    rule = 4 // of open sites that do not say since when, the one with the greater token is in use
 	forcesAnyGroup   rule = 4 // no status that users can cause prevents a forced failover of a group
 	drillsEachVolume rule = 4 // findings stay with volumes, groups at other sites are drilled, and drills take turns

@@ -59,3 +59,14 @@ func (s *State) adopt(cl *Cluster, active string, seen uint64, m Meta) {
 		s.disable(cl, ReasonFailoverError, m)
 	}
 }
+
+// retractAdoption holds a cluster whose adopted site turns out to be closed. That site was out of
+// reach, and the report that called it open came from a backup.
+func (s *State) retractAdoption(cluster, closed string, m Meta) {
+	cl, _ := s.Cluster(cluster)
+	_, moving := s.unfinished(cluster)
+	if s.has(retractsAdoption) && cl.adopted() && cl.ActiveBackendID == closed && cl.Claims == "" && !moving {
+		s.adopt(&cl, "", cl.Epoch, m)
+		s.putCluster(&cl, m)
+	}
+}
