@@ -60,7 +60,8 @@ func (h *history) endDrills() {
 		h.drill()
 		closed := func(s *fsm.State) bool { _, open = s.OpenDrill(cluster); return !open }
 		if h.await(closed); !h.await(closed) { // a clean-up that has failed pauses for as long as one wait
-			h.fail("stuck: the drill does not end")
+			r, _ := h.state().OpenDrill(cluster)
+			h.fail("stuck: the drill does not end: %v", r.CleanUpError())
 		}
 	}
 	if _, open := h.state().OpenDrill(cluster); !open && !h.refounded {

@@ -116,6 +116,9 @@ func (h *history) refoundSome() {
 	if can, _ := h.state().Abilities(cluster); !can.Owners {
 		h.logged = slices.Clone(h.backups[n].logged)
 	}
+	h.logged = slices.DeleteFunc(h.logged, func(project string) bool {
+		return !slices.Contains(h.backups[n].logged, project) && h.onlyLostSitesName(project)
+	})
 	h.refound(h.backups[n].data)
 	h.refounded = true
 	h.tell("all nodes lost, found again from backup %d", n+1)

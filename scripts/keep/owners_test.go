@@ -1,7 +1,10 @@
 package keep_test
 
 import (
+	"os"
+	"path/filepath"
 	"slices"
+	"strings"
 
 	"github.com/lockstep-storage/lockstep/fsm"
 )
@@ -62,4 +65,18 @@ func (h *history) checkOwner(v *fsm.Volume, number int) {
 	if slices.Contains(h.logged, author) && slices.Index(h.takers, author) > slices.Index(h.takers, v.ProjectID) {
 		h.fail("disclosed: project %q owns volume %s, with write %d of the later owner %s", v.ProjectID, v.ID, number, author)
 	}
+}
+
+// onlyLostSitesName reports whether a site has recorded an owner, and was lost before it replicated that.
+func (h *history) onlyLostSitesName(project string) (named bool) {
+	records, _ := filepath.Glob(filepath.Join(h.path("*"), "owners", "*"))
+	for _, path := range records {
+		if data, _ := os.ReadFile(path); !strings.Contains(string(data), project) {
+			continue
+		}
+		if named = strings.Contains(path, ".lost/"); !named {
+			break
+		}
+	}
+	return named
 }
