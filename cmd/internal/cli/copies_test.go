@@ -41,6 +41,7 @@ func TestWritesOfASwitchByHandAreSettledAndRescued(t *testing.T) { //nolint:para
 	must(os.WriteFile(filepath.Join(other, db), []byte("by hand"), 0o600))
 
 	says("db is writable at both default and site-b", "status")
+	says("lockstep cluster settle prod@files", "volume list")
 	says("settled 1 volume", "cluster settle prod@files --yes --wait")
 	says(" db ", "lost-writes list prod@files")
 	rescued, err := os.Open(filepath.Join(home, fileOf(says("db-rescued", "lost-writes rescue prod@files db --wait -o json"))))

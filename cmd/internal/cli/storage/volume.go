@@ -1,15 +1,19 @@
 package storage
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"slices"
 	"strconv"
+	"strings"
 
 	"github.com/spf13/cobra"
 
 	"github.com/lockstep-storage/lockstep/api/client"
+	"github.com/lockstep-storage/lockstep/api/client/advice"
+	"github.com/lockstep-storage/lockstep/cmd/internal/cli/health"
 	"github.com/lockstep-storage/lockstep/cmd/internal/cli/term"
 )
 
@@ -182,7 +186,23 @@ func volumeList(ctx context.Context, a *term.App, c *client.Client, filter clien
 		if i := slices.IndexFunc(list, func(v client.Volume) bool { return inError(v.Status) }); i >= 0 {
 			w.Say(fmt.Sprintf("To see why a volume is in error: lockstep volume show %s", list[i].ID))
 		}
+		printStrays(ctx, w, c, list)
 	})
+}
+
+// printStrays says what was switched at the storage of some volumes. Their status does not show it.
+func printStrays(ctx context.Context, w *term.Screen, c *client.Client, list []client.Volume) {
+	asked := map[string]bool{"": true}
+	for _, v := range list {
+		name, _, _ := strings.Cut(cmp.Or(v.ClusterName, v.Host), "#")
+		if asked[name] {
+			continue
+		}
+		asked[name] = true
+		if cl, err := c.Cluster(ctx, name); err == nil { // not every user may see clusters
+			health.PrintSteps(w, advice.Strays(cl))
+		}
+	}
 }
 
 // printVolume prints a volume, with the reason of its status if there is one.
