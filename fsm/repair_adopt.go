@@ -65,7 +65,7 @@ func (s *State) adopt(cl *Cluster, active string, seen uint64, m Meta) {
 func (s *State) retractAdoption(cluster, closed string, m Meta) {
 	cl, _ := s.Cluster(cluster)
 	_, moving := s.unfinished(cluster)
-	if s.has(retractsAdoption) && cl.adopted() && cl.ActiveBackendID == closed && cl.Claims == "" && !moving {
+	if s.has(retractsAdoption) && cl.adopted() && cl.ActiveBackendID == closed && cl.Claims == "" && !moving { //mutant:closed-site-stays-adopted
 		s.adopt(&cl, "", cl.Epoch, m)
 		s.putCluster(&cl, m)
 	}

@@ -71,11 +71,12 @@ func TestOverwriteSparesDataThatAreNeeded(t *testing.T) {
 		fsm.VolumeStatusInvalid: {fsm.UploadVolume{ID: "v", Image: fsm.Image{ID: "i"}}},
 		fsm.VolumeAttached:      {serverAt("a", "v", fsm.AttachAttached), fsm.ResetVolume{ID: "v", Status: fsm.StatusAvailable}},
 	} {
-		l := newDeployment(t)
-		l.snapshots()
-		l.do(arrange...)
-		l.conflict(reimage("v", "i"), reason)
-		l.conflict(revert, reason)
+		for _, l := range []*log{deploymentIn(t, 3), newDeployment(t)} {
+			l.snapshots()
+			l.do(arrange...)
+			l.conflict(reimage("v", "i"), reason)
+			l.conflict(revert, reason)
+		}
 	}
 	l := newDeployment(t)
 	l.snapshots()

@@ -147,7 +147,7 @@ func (p *pair) ancestor(e examined, o origin) bool {
 func (p *pair) sinceParting(e examined, history []version) []version {
 	for i, v := range slices.Backward(history) {
 		shared := func(own version) bool { return own.Line != "" && own.Line == v.Line }
-		if strings.HasPrefix(v.Line, p.dstID+".") || slices.ContainsFunc(e.seal.History, shared) {
+		if strings.HasPrefix(v.Line, p.dstID+".") || slices.ContainsFunc(e.seal.History, shared) { //mutant:reverted-copy-overwritten
 			return history[i:]
 		}
 	}

@@ -496,3 +496,9 @@
   rule: only a listed copy can be rescued
   new: 'if slices.Contains(references, "") {'
   tests: [./driverhost/file LostWritesBecome]
+
+- name: reverted-copy-overwritten
+  guarantee: G17
+  rule: a return to earlier data is a write
+  new: 'if false && strings.HasPrefix(v.Line, p.dstID) && shared(v) {'
+  tests: [./driverhost/file ReturnToEarlierData]

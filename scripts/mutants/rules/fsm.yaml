@@ -1362,3 +1362,9 @@
   rule: an adoption takes the open site with the greater token
   new: 'return since.above(before)'
   tests: ['./fsm AdoptionTakesTheOpenSite']
+
+- name: closed-site-stays-adopted
+  guarantee: trust
+  rule: a cluster whose adopted site returns closed is held
+  new: 'if false && moving {'
+  tests: [./fsm AdoptedSiteThatReturnsClosed]
