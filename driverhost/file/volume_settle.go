@@ -113,12 +113,9 @@ func (s *site) followAgain(ctx context.Context) error {
 
 // takeBack closes the volume at another site. Replication then treats that file like any other in place.
 func (s *settling) takeBack(ctx context.Context, other *site) error {
-	base, err := other.readMap(s.name) // what both had in common
-	if err != nil {
-		base = blockMap{BlockSize: s.d.cfg.BlockSize}
-	}
+	base := s.inCommon(other)
 	ours, theirs := examined{name: s.name}, examined{name: s.name, seal: other.readSeal(s.name)}
-	err = ours.examine(ctx, s.home.place(s.name), base.BlockSize)
+	err := ours.examine(ctx, s.home.place(s.name), base.BlockSize)
 	gone := errors.Is(err, fs.ErrNotExist)
 	if err == nil || gone {
 		err = theirs.examine(ctx, other.place(s.name), base.BlockSize)
@@ -143,6 +140,14 @@ func (s *settling) takeBack(ctx context.Context, other *site) error {
 		}
 		return other.setAside(s.name)
 	})
+}
+
+// inCommon returns what the volume held when it was last replicated to a site, or an empty map.
+func (s *settling) inCommon(other *site) blockMap {
+	if base, err := other.readMap(s.name); err == nil {
+		return base
+	}
+	return blockMap{BlockSize: s.d.cfg.BlockSize}
 }
 
 func (s *settling) closeAt(other siteSeen) error {
