@@ -349,6 +349,11 @@ class RBD(CinderDriver):
             found = pool.manageable(page)
             return {"volumes": [{"reference": name, **found[name]} for name in page if name in found]}
 
+    def manageable_snapshots(self, request: pb.ManageableSnapshotsRequest) -> dict:
+        """Leave out the snapshots that mirroring needs, which Cinder calls safe to adopt."""
+        found = super().manageable_snapshots(request)["snapshots"]
+        return {"snapshots": [one for one in found if not one["reference"].startswith((".rbd-mirror.", ".mirror."))]}
+
     def names(self, request):
         return {image_of(volume): volume for volume in request.volumes}
 

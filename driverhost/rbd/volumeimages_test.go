@@ -138,6 +138,25 @@ func (m *imaged) fsid(site string) string {
 	return fsid
 }
 
+func TestSnapshotsOfMirroringAreNotOffered(t *testing.T) {
+	withEach(t, func(t *testing.T, driver program) {
+		t.Helper()
+		m, ctx := newLab(t).imaged(driver, rbd.Journal), driverhost.WithDeadline(t.Context(), hour{})
+		image := "volume-" + m.cloned.ID
+		m.tool("rbd", "create", "--size=1G", "volumes/"+image)
+		defer m.tool("rbd", "rm", "volumes/"+image)
+		defer m.tool("rbd", "snap", "purge", "volumes/"+image)
+		for _, name := range []string{".rbd-mirror.first-copy", "by-hand"} {
+			m.tool("rbd", "snap", "create", "volumes/"+image+"@"+name)
+		}
+		listed, err := m.d.ManageableSnapshots(ctx, driverhost.ManageableSnapshotsRequest{Limit: 1000})
+		listed = slices.DeleteFunc(listed, func(s driverhost.ManageableSnapshot) bool { return s.Source != image })
+		if len(listed) != 1 || listed[0].Reference != "by-hand" {
+			t.Errorf("got %v, %v; want only by-hand", listed, err)
+		}
+	})
+}
+
 // change replaces data that the other site has already.
 func (m *imaged) change(ctx context.Context) {
 	before, snapshot := m.want[m.reverted.ID], driverhost.Snapshot{ID: uuid.NewString(), SizeGiB: 1, Volume: m.reverted}

@@ -96,7 +96,7 @@ func (r *run) releaseSnapshot(ctx context.Context, adopter driverhost.SnapshotAd
 		return slices.Contains(before, reference) && !strings.Contains(reference, req.Snapshot.ID) // some drivers list managed snapshots, too
 	})
 	if len(found) != 1 {
-		return "", fmt.Errorf("after one snapshot was unmanaged, %d more can be adopted", len(found))
+		return "", fmt.Errorf("after one snapshot was unmanaged, %d more can be adopted: %q", len(found), found)
 	}
 	return found[0], nil
 }
