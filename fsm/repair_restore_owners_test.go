@@ -51,6 +51,17 @@ func TestOwnerAtTheStorageCorrectsALostLog(t *testing.T) {
 	l.refused(takenBy("old"), fsm.ErrNotFound)
 }
 
+func TestCorrectedOwnerKeepsTheResultOfAFailover(t *testing.T) {
+	t.Parallel()
+	l := newDeployment(t)
+	l.volume("v", true)
+	l.do(l.upload(backup(t, l.s)))
+	l.committed("f1", "site-b", fsm.VolumeResult{VolumeID: "v", VolumeUpdate: fsm.VolumeUpdate{ProviderLocation: "at site-b"}})
+	l.survey(fsm.ReportFound{Owners: []fsm.Owner{{ID: "v", ProjectID: "new", Since: 1}}})
+	equal(t, "owner", l.vol("v").ProjectID, "new")
+	equal(t, "location", l.vol("v").ProviderLocation, "at site-b")
+}
+
 func TestOwnerInCinderOverrulesThatOfAnEarlierDeployment(t *testing.T) {
 	t.Parallel()
 	l := importedAt(t, "default")

@@ -58,18 +58,18 @@ func (s *State) tellOwner(v *Volume, m Meta) {
 // takeAway gives a restored volume to its later owner. That project may have written to it, so
 // the earlier one keeps no way to it. The volume leaves any group but the given one.
 func (s *State) takeAway(id string, to owner, group string, m Meta) {
-	v, ok := s.stored(id)
-	if !ok || v.ProjectID == to.project { //mutant:restore-undoes-a-transfer
+	v, _, err := s.editVolume(id)
+	if err != nil || v.ProjectID == to.project { //mutant:restore-undoes-a-transfer
 		return
 	}
-	s.giveVolume(&v, to)
+	s.giveVolume(v, to)
 	s.dropAttachments(id)
-	s.followAttachments(&v)
+	s.followAttachments(v)
 	if v.GroupID != group {
 		s.volumesOfGroup.Delete(childKey(v.GroupID, id))
 		v.GroupID = ""
 	}
-	s.putVolume(&v, m)
+	s.putVolume(v, m)
 }
 
 type owner struct{ project, user string }

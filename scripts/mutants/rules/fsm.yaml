@@ -1144,7 +1144,7 @@
 - name: restore-undoes-a-transfer
   guarantee: security
   rule: a restore does not give a transferred volume back
-  new: 'if !ok || ok {'
+  new: 'if err != nil || v != nil {'
   tests: [./fsm TestTransferIsNotUndone]
 
 - name: writes-during-a-move
