@@ -36,3 +36,31 @@ func TestVolumesAreFilteredRenamedAndShownWithTheirProject(t *testing.T) {
 		}
 	}
 }
+
+func TestVolumeListSaysWhenItCannotLookForStrays(t *testing.T) {
+	t.Parallel()
+	for _, tc := range []struct {
+		status int
+		body   string
+		warns  bool
+	}{
+		{http.StatusForbidden, `{"code": "forbidden"}`, false},
+		{http.StatusNotFound, `{"code": "not_found"}`, false},
+		{http.StatusNotFound, `{"code": "not_found", "field": "cluster"}`, true},
+		{http.StatusInternalServerError, "", true},
+		{http.StatusOK, "{", true},
+	} {
+		s := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+			if r.URL.Path == "/v1/clusters/prod@files" {
+				http.Error(w, tc.body, tc.status)
+				return
+			}
+			fmt.Fprint(w, `{"leader": "node1", "volumes": [{"id": "v1", "name": "ledger", "cluster_name": "prod@files"}]}`)
+		}))
+		t.Cleanup(s.Close)
+		code, out, errs := run(t, s.URL, "volume", "list")
+		if code != term.ExitDone || !strings.Contains(out, "ledger") || strings.Contains(out, "lockstep cluster show prod@files") != tc.warns {
+			t.Errorf("%+v: exit code %d, %s%s", tc, code, out, errs)
+		}
+	}
+}

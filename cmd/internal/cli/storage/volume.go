@@ -199,10 +199,20 @@ func printStrays(ctx context.Context, w *term.Screen, c *client.Client, list []c
 			continue
 		}
 		asked[name] = true
-		if cl, err := c.Cluster(ctx, name); err == nil { // not every user may see clusters
+		switch cl, err := c.Cluster(ctx, name); {
+		case err == nil:
 			health.PrintSteps(w, advice.Strays(cl))
+		case !hidesClusters(err):
+			w.Say(fmt.Sprintf("Cannot tell whether volumes of %[1]s were switched at the storage: %[2]v. To look again: lockstep cluster show %[1]s", name, err))
 		}
 	}
+}
+
+// hidesClusters reports whether the user may not see clusters, or the node lacks the route. The
+// refusal of an unknown cluster names a field.
+func hidesClusters(err error) bool {
+	refused, ok := errors.AsType[*client.Error](err)
+	return ok && (refused.Code == client.CodeForbidden || refused.Code == client.CodeNotFound && refused.Field == "")
 }
 
 // printVolume prints a volume, with the reason of its status if there is one.
