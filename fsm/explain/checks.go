@@ -180,7 +180,7 @@ func steps(s preflight.Steps) Words {
 		parts = append(parts, fmt.Sprintf("no member that is up can run %s: start a node that has the program, or openstack.nova for servers", strings.Join(s.Unable, ", ")))
 	}
 	if len(s.Missing) > 0 {
-		parts = append(parts, fmt.Sprintf("a program is missing on %s: install it there", strings.Join(s.Missing, ", ")))
+		parts = append(parts, fmt.Sprintf("a program is missing on %s, or cannot start: to see why, read the log there, or type there: lockstep config validate CONFIG", strings.Join(s.Missing, ", ")))
 	}
 	return Words{Value: strconv.Itoa(len(s.Names) - len(s.Unable)), Threshold: fmt.Sprint("all ", len(s.Names)), Message: strings.Join(parts, "; ")}
 }

@@ -1,6 +1,7 @@
 package agent
 
 import (
+	"context"
 	"fmt"
 	"maps"
 	"net/url"
@@ -8,6 +9,7 @@ import (
 	"slices"
 
 	"github.com/lockstep-storage/lockstep/cmd/internal/config"
+	"github.com/lockstep-storage/lockstep/cmd/internal/program"
 	"github.com/lockstep-storage/lockstep/cmd/internal/secretfile"
 	"github.com/lockstep-storage/lockstep/driverhost"
 	"github.com/lockstep-storage/lockstep/driverhost/process"
@@ -73,7 +75,28 @@ func Process(cfg config.Config, backend config.Backend, command []string) (drive
 		return driverhost.Backend{}, err
 	}
 	sites, err := process.NewReader(processes)
-	return driverhost.Backend{Open: open, Sites: sites, Targets: targets}, err
+	return driverhost.Backend{
+		Targets: targets,
+		Open: func(ctx context.Context, req driverhost.OpenRequest) (driverhost.Process, error) {
+			driver, err := open(ctx, req)
+			return driver, withCause(command[0], err)
+		},
+		Sites: func(ctx context.Context) ([]driverhost.SiteReport, error) {
+			reports, err := sites(ctx)
+			return reports, withCause(command[0], err)
+		},
+	}, err
+}
+
+// withCause adds to an error why the driver's program cannot start, if its file shows that.
+func withCause(path string, err error) error {
+	if err == nil {
+		return nil
+	}
+	if cause := program.Startable(path); cause != nil {
+		return fmt.Errorf("%w: %w", err, cause)
+	}
+	return err
 }
 
 // lockOf returns the file that the processes of a backend's driver hold.

@@ -1,15 +1,18 @@
 package agent_test
 
 import (
+	"fmt"
 	"os"
 	"path/filepath"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/goccy/go-yaml"
 
 	"github.com/lockstep-storage/lockstep/cmd/internal/agent"
 	"github.com/lockstep-storage/lockstep/cmd/internal/config"
+	"github.com/lockstep-storage/lockstep/driverhost"
 )
 
 func TestOptionsHaveTheSecrets(t *testing.T) {
@@ -39,6 +42,30 @@ func TestOptionsHaveTheSecrets(t *testing.T) {
 		got, err := agent.Options(b)
 		if string(got) != tt.want || (err == nil) != (tt.err == "") || err != nil && !strings.Contains(err.Error(), tt.err) {
 			t.Errorf("%s: got %s, %v; want %s, %s", tt.backend, got, err, tt.want, tt.err)
+		}
+	}
+}
+
+func TestDriverAndWebhookThatCannotStartNameTheCause(t *testing.T) {
+	t.Parallel()
+	path := filepath.Join(t.TempDir(), "program")
+	if err := os.WriteFile(path, []byte("#!/bin/sh\r\n"), 0o700); err != nil {
+		t.Fatal(err)
+	}
+	cfg := config.Config{DataDir: t.TempDir(), Backends: []config.Backend{{Name: "array", Driver: path}}, Webhooks: map[string]config.Webhook{"mail": {Exec: path}}}
+	cfg.Lease.Kill = time.Second
+	if err := agent.CheckFiles(cfg); strings.Count(fmt.Sprint(err), "CRLF") != 2 {
+		t.Errorf("got %v, want the cause for both", err)
+	}
+	backend, err := agent.Process(cfg, cfg.Backends[0], []string{path})
+	if err != nil {
+		t.Fatalf("the node would not start: %v", err)
+	}
+	_, errOpen := backend.Open(t.Context(), driverhost.OpenRequest{})
+	_, errSites := backend.Sites(t.Context())
+	for _, err := range []error{errOpen, errSites} {
+		if !strings.Contains(fmt.Sprint(err), "CRLF") {
+			t.Errorf("got %v, want the cause", err)
 		}
 	}
 }

@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"net"
 	"os"
-	"os/exec"
 	"os/signal"
 	"syscall"
 	"time"
@@ -70,7 +69,7 @@ func CheckFiles(cfg config.Config) error {
 		if backend.Driver == config.DriverFile {
 			continue
 		}
-		if _, err := exec.LookPath(backend.Driver); err != nil {
+		if err := program.Startable(backend.Driver); err != nil {
 			errs = append(errs, fmt.Errorf("backend %s: driver: %w", backend.Name, err))
 		}
 	}

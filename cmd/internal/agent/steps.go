@@ -21,15 +21,13 @@ type runners []*steps.Member
 
 // newRunners accepts missing programs: a node must start without them.
 func newRunners(cfg config.Config, node *apiNode, held leases, compute servers.Compute, logger hclog.Logger) (all runners) {
-	if err := program.Check(cfg.Steps); err != nil {
-		logger.Warn("this node cannot run all steps", "error", err)
-	}
 	for _, backend := range cfg.Backends {
 		host := backend.Host(cfg.Node)
 		programs := program.Steps{Deployment: cfg.Deployment, Node: cfg.Node, List: cfg.StepsOf(backend.Cluster), State: node.Applied}
+		offers := programs.Offers(logger.With("service", host))
 		member := &steps.Member{
 			Host: host, Log: node, Lease: held[backend.Name], Program: programs.Run, Logger: logger.With("service", host),
-			Offer: func() fsm.Offer { return fsm.Offer{Steps: programs.Offer(), Nova: compute != nil} },
+			Offer: func() fsm.Offer { return fsm.Offer{Steps: offers(), Nova: compute != nil} },
 		}
 		member.Drill = (&drills.Runner{Log: node, Storage: node.hosts, Compute: compute, Program: programs.RunOn}).Do
 		if compute != nil {

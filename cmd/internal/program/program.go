@@ -51,7 +51,7 @@ func (c Command) Run(ctx context.Context) error {
 		if named, ok := errors.AsType[*os.PathError](err); ok {
 			err = named.Err // the replicated log holds no path
 		}
-		return fmt.Errorf("start the program: %w", err)
+		return c.explain(fmt.Errorf("start the program: %w", err))
 	}
 	if err := leash.tie(cmd.Process.Pid); err != nil {
 		cancel()
@@ -63,8 +63,16 @@ func (c Command) Run(ctx context.Context) error {
 	case ctx.Err() != nil:
 		return context.Cause(ctx)
 	default:
-		return err
+		return c.explain(err) // env and shells start, and only then reject the #! line
 	}
+}
+
+// explain replaces an error if the program's file shows its cause.
+func (c Command) explain(err error) error {
+	if _, cause := diagnose(c.Path); cause != nil {
+		return fmt.Errorf("start the program: %w", cause)
+	}
+	return err
 }
 
 func (c Command) wait(cmd *exec.Cmd) error {

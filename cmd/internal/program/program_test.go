@@ -48,9 +48,9 @@ func TestErrorsHoldNeitherPathNorOutput(t *testing.T) {
 	slow := script("sleep 100", nil)
 	slow.Timeout = time.Millisecond
 	for want, cmd := range map[string]program.Command{
-		"exit status 3":                                script("echo hunter2; echo hunter2 >&2; exit 3", nil),
-		"the program has not ended within 1ms":         slow,
-		"start the program: no such file or directory": {Path: filepath.Join(t.TempDir(), "gone"), Timeout: time.Hour},
+		"exit status 3":                        script("echo hunter2; echo hunter2 >&2; exit 3", nil),
+		"the program has not ended within 1ms": slow,
+		"start the program: no such file or directory: install the program": {Path: filepath.Join(t.TempDir(), "gone"), Timeout: time.Hour},
 	} {
 		if err := cmd.Run(t.Context()); fmt.Sprint(err) != want {
 			t.Errorf("got %v, want %s", err, want)

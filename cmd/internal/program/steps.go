@@ -6,8 +6,9 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"os/exec"
 	"slices"
+
+	"github.com/hashicorp/go-hclog"
 
 	"github.com/lockstep-storage/lockstep/cmd/internal/config"
 	"github.com/lockstep-storage/lockstep/cmd/internal/drills"
@@ -26,19 +27,28 @@ type Steps struct {
 func Check(list []config.Step) error {
 	var errs []error
 	for i, step := range list {
-		if _, err := exec.LookPath(step.Exec); err != nil {
-			errs = append(errs, fmt.Errorf("steps[%d].%w: install the program, and let the agent's user execute it", i, err)) // it begins with "exec: "
+		if err := Startable(step.Exec); err != nil {
+			errs = append(errs, fmt.Errorf("steps[%d].exec: step %s cannot start: %w", i, step.Name, err))
 		}
 	}
 	return errors.Join(errs...)
 }
 
-// Offer returns the steps as the log may know them.
-func (s Steps) Offer() (offers []fsm.StepOffer) {
-	for i, step := range s.List {
-		offers = append(offers, fsm.StepOffer{Name: step.Name, Kind: fsm.StepKind(step.When), Missing: Check(s.List[i:i+1]) != nil})
+// Offers returns a function for one goroutine, which checks the steps and returns them as the log may
+// know them. It logs each new fault, because an operator's shell may not see what the agent sees.
+func (s Steps) Offers(logger hclog.Logger) func() []fsm.StepOffer {
+	last := make([]string, len(s.List))
+	return func() (offers []fsm.StepOffer) {
+		for i, step := range s.List {
+			err := Startable(step.Exec)
+			if err != nil && err.Error() != last[i] {
+				logger.Warn("this node cannot run all steps", "step", step.Name, "error", err)
+			}
+			last[i] = fmt.Sprint(err)
+			offers = append(offers, fsm.StepOffer{Name: step.Name, Kind: fsm.StepKind(step.When), Missing: err != nil})
+		}
+		return offers
 	}
-	return offers
 }
 
 // Run runs the program that the configuration has for a task.
@@ -59,5 +69,8 @@ func (s Steps) RunOn(ctx context.Context, task fsm.StepTask, copies []drills.Cop
 	var out output
 	err = Command{Path: s.List[i].Exec, Input: append(line, '\n'), Output: &out, Timeout: s.List[i].EndsAfter()}.Run(ctx)
 	out.endLine()
+	if task.Kind == fsm.StepFence {
+		out.reportUnclear()
+	}
 	return out.result, cmp.Or(err, out.err)
 }

@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"maps"
 	"math/rand/v2"
-	"os/exec"
 	"slices"
 	"sync"
 	"time"
@@ -15,6 +14,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/lockstep-storage/lockstep/cmd/internal/config"
+	"github.com/lockstep-storage/lockstep/cmd/internal/program"
 	"github.com/lockstep-storage/lockstep/fsm"
 	"github.com/lockstep-storage/lockstep/fsm/explain"
 )
@@ -103,8 +103,8 @@ func Check(webhooks map[string]config.Webhook) error {
 
 func check(w config.Webhook) []error {
 	if w.Exec != "" {
-		if _, err := exec.LookPath(w.Exec); err != nil {
-			return []error{err} // it begins with "exec: "
+		if err := program.Startable(w.Exec); err != nil {
+			return []error{fmt.Errorf("exec: %w", err)}
 		}
 		return nil
 	}

@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"maps"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -16,6 +15,7 @@ import (
 	"github.com/lockstep-storage/lockstep/cmd/internal/agent"
 	"github.com/lockstep-storage/lockstep/cmd/internal/cli/term"
 	"github.com/lockstep-storage/lockstep/cmd/internal/config"
+	"github.com/lockstep-storage/lockstep/cmd/internal/program"
 	"github.com/lockstep-storage/lockstep/driverhost"
 	"github.com/lockstep-storage/lockstep/driverhost/file"
 	"github.com/lockstep-storage/lockstep/driverhost/process"
@@ -180,8 +180,12 @@ func (v verification) checks(cfg config.Config, backend config.Backend, dir stri
 	if err != nil {
 		return verify.Config{}, err
 	}
-	if _, err := exec.LookPath(v.lab); v.lab != "" && err != nil {
+	if err := program.Startable(v.lab); v.lab != "" && err != nil {
 		return verify.Config{}, term.Usage("--lab %q: must be a program: %v", v.lab, errors.Unwrap(err))
+	}
+	command := agent.Command(lockstep, backend)
+	if err := program.Startable(command[0]); err != nil {
+		return verify.Config{}, fmt.Errorf("backend %s: driver: %w", backend.Name, err)
 	}
 	options, err := agent.Options(backend)
 	if err != nil {
@@ -189,7 +193,7 @@ func (v verification) checks(cfg config.Config, backend config.Backend, dir stri
 	}
 	return verify.Config{
 		Driver: process.Config{
-			Command: agent.Command(lockstep, backend), Options: options, Kill: cfg.Lease.Kill, Lock: filepath.Join(dir, "driver.lock"),
+			Command: command, Options: options, Kill: cfg.Lease.Kill, Lock: filepath.Join(dir, "driver.lock"),
 			Secret: slices.Sorted(maps.Keys(backend.Secrets)),
 		},
 		Cluster: backend.Cluster, Target: v.target, Lab: verify.Lab(v.lab), Agent: []string{lockstep, "driver", agentOfVerify},
