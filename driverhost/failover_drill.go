@@ -102,6 +102,15 @@ func (h *Host) ConnectDrill(ctx context.Context, d Drill) (all []json.RawMessage
 	return all, err
 }
 
+// connectTwin is [Host.Connect] for the disk of a twin. Only a call of the drill learns the volume's id.
+func (h *Host) connectTwin(ctx context.Context, c *fsm.TwinCopy) (json.RawMessage, error) {
+	all, err := h.ConnectDrill(ctx, Drill{ID: c.Run.ID, Cluster: c.Run.Cluster, Target: c.Run.Target, Volumes: []string{c.Volume}})
+	if err != nil {
+		return nil, err
+	}
+	return all[0], nil
+}
+
 // EndDrill makes the driver remove what drills have left.
 func (h *Host) EndDrill(ctx context.Context, d Drill) error {
 	return h.drill(ctx, d, func(ctx context.Context, driver Driller, req DrillRequest) error { return driver.EndDrill(ctx, req) })

@@ -34,6 +34,9 @@ func (h *Host) Connect(ctx context.Context, cluster string, c Connection) (info 
 	if err != nil {
 		return nil, err
 	}
+	if disk, ok := w.cfg.State.Applied().TwinCopy(c.VolumeID); ok {
+		return h.connectTwin(ctx, &disk) //mutant:twin-connected-to-the-volume
+	}
 	if w.resting() != nil { // nothing switches, so kept info needs no gate
 		if kept, ok := w.exported(ctx, c); ok {
 			return kept, nil

@@ -58,6 +58,7 @@ func (l *log) everything(format uint8) {
 		l.drills()
 	}
 	if format > 3 {
+		l.bootsTwin()
 		l.outlasts()
 		l.done(rescueAs("rescued"), fsm.SettleVolumes{Cluster: dev, Volumes: []string{"rescued"}})
 	}

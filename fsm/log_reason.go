@@ -355,6 +355,10 @@ const (
 	DrillTakenOver      Reason = "drill_taken_over"
 	DrillRestored       Reason = "drill_restored"
 	DrillNotCleaning    Reason = "drill_not_cleaning"
+	DrillWithoutNova    Reason = "drill_without_nova"
+	DrillTwinsFailed    Reason = "drill_twins_failed"
+	TwinCopyClosed      Reason = "twin_copy_closed"
+	TwinCopyTaken       Reason = "twin_copy_taken"
 	SampleWithoutDrills Reason = "sample_without_drills"
 
 	// Autopilot.

@@ -12,19 +12,23 @@ func (g *generator) drill(s *fsm.State) fsm.Command {
 	g.made++
 	id := fmt.Sprint("d", g.made)
 	r, _ := s.OpenDrill(dev)
+	var boot *fsm.Boot
+	if s.Format() > 3 && s.HasNova(dev) {
+		boot = pick(g, nil, oneTwin(), oneTwin())
+	}
 	return pick[fsm.Command](g, canDrill(g.host()), canDrill(n1),
-		fsm.RequestDrill{ID: id, Cluster: dev, Target: g.target(), Options: fsm.DrillOptions{Keep: pick(g, 0, time.Hour)}},
+		fsm.RequestDrill{ID: id, Cluster: dev, Target: g.target(), Options: fsm.DrillOptions{Keep: pick(g, 0, time.Hour)}, Boot: boot},
 		fsm.ScheduleDrill{Host: g.host(), ID: id, Target: g.target()},
 		fsm.SetPromise{Cluster: g.clusterName(), Promise: fsm.Promise{Every: pick(g, 0, time.Minute, time.Minute)}},
 		fsm.ReportPromise{Host: g.host(), BackendID: g.target(), Breach: pick(g, fsm.Breaches()...), Broken: g.odds(2)},
-		fsm.CancelRun{ID: r.ID}, fsm.AbandonDrill{ID: r.ID},
+		fsm.CancelRun{ID: r.ID}, fsm.AbandonDrill{ID: r.ID}, reserveTwin,
 	)
 }
 
 // checkDrills checks G19.
 func (h *history) checkDrills() {
 	h.Helper()
-	open := 0
+	testing := 0
 	for r := range h.s.Drills(dev) {
 		active := 0
 		for _, st := range r.Steps {
@@ -37,10 +41,12 @@ func (h *history) checkDrills() {
 			equal(h, "active steps of a drill that has ended", active, 0)
 			continue
 		}
-		open++
+		if r.Steps[len(r.Steps)-1].State == fsm.StepWaiting { // one that cannot clean up may stay open
+			testing++
+		}
 		_, failingOver := h.s.Unfinished(dev)
 		equal(h, "a drill continues beside a failover", failingOver && !r.Drill.Cut, false)
 		equal(h, "active steps of an open drill", active, 1)
 	}
-	equal(h, "two open drills", open > 1, false)
+	equal(h, "two drills test at once", testing > 1, false)
 }

@@ -41,8 +41,10 @@ func (g *generator) work(owed fsm.OwedStep) fsm.Command {
 	switch {
 	case !owed.Claimed:
 		return fsm.ClaimStep{Task: task}
-	case task.Kind.OfDrill() && g.odds(3):
-		return fsm.ReportDrill{Task: task, Volumes: []fsm.DrilledVolume{{ID: g.volume(), Problem: pick(g, "", "", "damaged")}}}
+	case task.Kind == fsm.StepBoot && !g.odds(3):
+		return pick[fsm.Command](g, reserveTwin, fsm.ReportDrill{Task: task, Twin: fsm.TwinNews{Server: "db", Started: true, Ready: g.odds(2)}})
+	case task.Kind.OfDrill() && g.odds(2):
+		return fsm.ReportDrill{Task: task, Volumes: []fsm.DrilledVolume{{ID: g.volume(), Problem: pick(g, "", "", "damaged")}, {ID: "v", Copied: true}}}
 	case g.odds(3):
 		state := pick(g, fsm.ServerWaiting, fsm.ServerStopped, fsm.ServerFollowed, fsm.ServerFailed)
 		return fsm.ReportServers{Task: task, Servers: []fsm.RunServer{{ID: pick(g, "a", "b"), State: state, Running: g.odds(2)}}}

@@ -39,6 +39,11 @@ type Drill struct {
 	// What a forced failover would leave behind.
 	StayingVolumes Stragglers `cbor:"7,keyasint,omitzero" json:"staying_volumes,omitzero"`
 	StayingServers Stragglers `cbor:"8,keyasint,omitzero" json:"staying_servers,omitzero"`
+
+	UnknownServers Stragglers `cbor:"9,keyasint,omitzero" json:"unknown_servers,omitzero" since:"4"` // they may follow or not
+	Warnings       []string   `cbor:"10,keyasint,omitempty" json:"warnings,omitempty" since:"4"`     // what else could spoil a failover
+
+	Boot *Boot `cbor:"11,keyasint,omitempty" json:"boot,omitempty" since:"4"`
 }
 
 // DrilledVolume is what a drill has found out about one volume.

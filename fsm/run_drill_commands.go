@@ -17,6 +17,7 @@ type RequestDrill struct {
 	Options     DrillOptions `cbor:"4,keyasint,omitempty"`
 	Reason      string       `cbor:"5,keyasint,omitempty"`
 	RequestedBy string       `cbor:"6,keyasint,omitempty"`
+	Boot        *Boot        `cbor:"7,keyasint,omitempty" since:"4"`
 }
 
 func (c RequestDrill) apply(s *State, m Meta) error { return c.open(s, Drill{}, m) }
@@ -30,8 +31,12 @@ func (c RequestDrill) open(s *State, d Drill, m Meta) error {
 		return err
 	}
 	cl, _ := s.clusters.Get(c.Cluster)
-	d.Asked, d.MaxLoss = c.Options, cl.Promise.MaxLoss
-	steps := append([]Step{builtIn(StepCopy), builtIn(StepForecast)}, s.programs(cl.Name, StepDrill)...)
+	d.Asked, d.MaxLoss, d.Boot = c.Options, cl.Promise.MaxLoss, c.Boot
+	steps := []Step{builtIn(StepCopy), builtIn(StepForecast)}
+	if c.Boot != nil { // after the forecast, because twins take room at the target
+		steps = append(steps, builtIn(StepBoot))
+	}
+	steps = append(steps, s.programs(cl.Name, StepDrill)...)
 	if c.Options.Keep > 0 {
 		steps = append(steps, builtIn(StepKeep))
 	}
@@ -96,7 +101,7 @@ func (c RequestDrill) check(s *State) error {
 	if g, ok := s.groups.Get(o.Group); o.Group != "" && (!ok || g.Cluster != c.Cluster) {
 		return refuseField(ErrNotFound, DrillGroupUnknown, "group", o.Group, c.Cluster)
 	}
-	return cmp.Or(checkSample(o.Sample), checkSpan("keep", o.Keep, time.Second, MaxKeep))
+	return cmp.Or(checkSample(o.Sample), checkSpan("keep", o.Keep, time.Second, MaxKeep), c.Boot.check(s, c.Cluster))
 }
 
 // refuseDrill returns why no drill to a site can begin now.
@@ -191,6 +196,11 @@ type ReportDrill struct {
 	// Of the forecast.
 	StayingVolumes Stragglers `cbor:"4,keyasint,omitzero"`
 	StayingServers Stragglers `cbor:"5,keyasint,omitzero"`
+	UnknownServers Stragglers `cbor:"6,keyasint,omitzero" since:"4"`
+	Warnings       []string   `cbor:"7,keyasint,omitempty" since:"4"`
+
+	// Of the step that boots.
+	Twin TwinNews `cbor:"8,keyasint,omitzero" since:"4"`
 }
 
 func (c ReportDrill) service() string { return c.Task.Host }
@@ -200,14 +210,22 @@ func (c ReportDrill) apply(s *State, m Meta) error {
 	if err != nil {
 		return err
 	}
-	if st.Kind != StepCopy && st.Kind != StepForecast || !r.wants(st) {
+	if r.Drill == nil {
 		return c.Task.stale()
 	}
 	d := new(*r.Drill)
-	if st.Kind == StepCopy {
+	switch {
+	case !r.wants(st):
+		return c.Task.stale()
+	case st.Kind == StepCopy:
 		d.Chosen, d.Volumes = c.Chosen, merged(d.Volumes, c.Volumes, func(v DrilledVolume) string { return v.ID })
-	} else {
+	case st.Kind == StepForecast:
 		d.StayingVolumes, d.StayingServers = d.StayingVolumes.with(c.StayingVolumes), d.StayingServers.with(c.StayingServers)
+		d.UnknownServers, d.Warnings = d.UnknownServers.with(c.UnknownServers), c.Warnings
+	case st.Kind == StepBoot:
+		d.Boot = d.Boot.with(c.Twin, m)
+	default:
+		return c.Task.stale()
 	}
 	if len(d.Volumes) > MaxDrilled {
 		return refuse(ErrTooLarge, DrillTooLarge, len(d.Volumes), MaxDrilled)

@@ -138,6 +138,9 @@ func (r *Run) unmet(kind StepKind) *Refusal {
 	if kind == StepCopy {
 		return r.Drill.unmet()
 	}
+	if kind == StepBoot {
+		return r.Drill.Boot.unmet()
+	}
 	var behind []string
 	for _, v := range r.Servers {
 		failed := v.State == ServerFailed

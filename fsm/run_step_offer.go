@@ -30,6 +30,9 @@ func (s *State) runsStep(svc *Service, r *Run, st *Step) bool {
 	if st.Kind == StepKeep || st.Kind == StepForecast {
 		return true
 	}
+	if st.Kind == StepBoot || st.Kind == StepClean && r.Drill.Boot != nil {
+		return svc.Offer.Nova && svc.drills(r.Target) // also behind a closed gate: a failover needs the room of the twins
+	}
 	if r.Drill != nil && !s.canDrill(svc, r.Target) {
 		return false
 	}

@@ -147,6 +147,7 @@ var commands = [...]declaration{
 	126: bounded(theLeader[ExpireRequest]).since(4),
 	127: grows(aUser[RescueVolume]).since(4),
 	128: bounded(aUser[SettleVolumes]).since(4),
+	129: bounded(aUser[ReserveTwin]).since(4),
 }
 
 // declaration defines the rules for one type of command. The zero value is the strictest:

@@ -27,7 +27,42 @@ type Drill struct {
 	Volumes        []DrilledVolume `json:"volumes,omitempty"` // those that have failed first
 	StayingVolumes Stragglers      `json:"staying_volumes"`
 	StayingServers Stragglers      `json:"staying_servers"`
+	UnknownServers Stragglers      `json:"unknown_servers"` // they may follow or not
+
+	// Warnings name what else could spoil a failover, and what the forecast could not find out.
+	Warnings []string `json:"warnings,omitempty"`
+
+	Boot  *DrillBoot `json:"boot,omitempty"` // as asked, with the servers' ids
+	Twins []Twin     `json:"twins,omitempty"`
 }
+
+// DrillBoot asks a drill to start twins of servers at its target, from the copies of their volumes.
+type DrillBoot struct {
+	Servers []string `json:"servers"`           // up to 32 ids, or names that only one server has
+	Network string   `json:"network,omitempty"` // id of an isolated network; empty: no network
+	Expect  string   `json:"expect,omitempty"`  // regular expression that each console must match
+	Timeout string   `json:"timeout,omitempty"` // empty: 10m
+}
+
+// Twin is a server that a drill boots. Its times count from when Nova took the request.
+type Twin struct {
+	Server       string `json:"server"` // id of the original
+	Name         string `json:"name"`   // of the original
+	ID           string `json:"id"`     // in Nova; empty until Nova takes the request
+	Host         string `json:"host"`
+	State        string `json:"state"`         // one of the Twin constants
+	StartedAfter string `json:"started_after"` // empty unless Nova has shown it as active
+	ReadyAfter   string `json:"ready_after"`   // empty unless its console has matched
+	Problem      string `json:"problem"`
+}
+
+// States of a [Twin]. It keeps the last one after the clean-up.
+const (
+	TwinUnstarted = "unstarted"
+	TwinStarted   = "started" // says nothing about its guest
+	TwinReady     = "ready"   // its console has matched
+	TwinFailed    = "failed"
+)
 
 // DrillOptions says which volumes a drill copies, and for how long.
 type DrillOptions struct {
@@ -71,6 +106,8 @@ type DrillRequest struct {
 	Cluster   string `json:"cluster"`              // or the host of a standalone service
 	BackendID string `json:"backend_id,omitempty"` // empty selects the only site that is not in use
 	Reason    string `json:"reason,omitempty"`
+
+	Boot *DrillBoot `json:"boot,omitempty"`
 }
 
 // RequestDrill starts a drill. The key works as in [Client.RequestFailover].
@@ -109,6 +146,7 @@ type Standing struct {
 	BackendID string    `json:"backend_id"`
 	Passed    string    `json:"passed"` // id of the last drill that has passed with as many volumes as promised
 	PassedAt  time.Time `json:"passed_at,omitzero"`
+	Caveat    string    `json:"caveat,omitempty"` // why a failover may not bring everything back, by that drill
 	Failed    string    `json:"failed"`           // id of the last drill that has failed, unless later ones have passed what failed in it
 	NextAt    time.Time `json:"next_at,omitzero"` // when a drill starts by itself
 	Breaches  []Breach  `json:"breaches,omitempty"`

@@ -98,9 +98,10 @@ const (
 	StageStart    = "start" // starts the stopped servers where they were
 	StageEnable   = "enable"
 
-	// Those of a drill. The third runs a program of the operator.
+	// Those of a drill. StageDrill runs a program of the operator.
 	StageCopy     = "copy"
 	StageForecast = "forecast"
+	StageBoot     = "boot"
 	StageDrill    = "drill"
 	StageKeep     = "keep"
 	StageClean    = "clean"

@@ -44,6 +44,21 @@ components:
         volumes?: {is: [drilled_volume], description: Those that have failed come first. Lists and events leave them out.}
         staying_volumes: stragglers
         staying_servers: stragglers
+        unknown_servers: stragglers
+        warnings?: {is: [text], description: "What else could spoil a failover, and what the forecast could not find out."}
+        boot?: {record: {servers: [text], network?: text, expect?: text, timeout?: duration}}
+        twins?: [twin]
+    twin:
+      description: A server that a drill boots from the copies. Its times count from when Nova took the request.
+      record:
+        server: {is: text, description: ID of the original.}
+        name: {is: text, description: Of the original.}
+        id: {is: text, description: In Nova. Empty until Nova takes the request.}
+        host: text
+        state: {type: string, enum: [unstarted, started, ready, failed], description: Only `ready` says something about the guest.}
+        started_after: {is: duration, description: Empty unless Nova has shown it as active.}
+        ready_after: {is: duration, description: Empty unless its console has matched.}
+        problem: text
     drilled_volume:
       record:
         id: text
@@ -57,7 +72,7 @@ components:
         age: {is: duration, description: "How far its replica was behind, at most. Empty if unknown."}
         problem: {is: text, description: Empty exactly if it has passed.}
     stragglers:
-      description: What a forced failover would leave behind.
+      description: What a forced failover would or might leave behind.
       record:
         count: number
         named?: {is: [straggler], description: "The first 1,000. Lists and events leave them out."}
@@ -75,6 +90,7 @@ components:
         backend_id: text
         passed: {is: text, description: ID of the last drill that has passed with as many volumes as promised.}
         passed_at?: instant
+        caveat?: {is: text, description: "Why a failover may not bring everything back, by that drill."}
         failed: {is: text, description: "ID of the last drill that has failed, unless later ones have passed what failed in it."}
         next_at?: {is: instant, description: When a drill starts by itself.}
         breaches?: [breach]

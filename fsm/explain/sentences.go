@@ -363,6 +363,10 @@ var sentences = map[fsm.Reason]string{
 	fsm.DrillTakenOver:      "failover {1} has ended it",
 	fsm.DrillRestored:       "the state was restored or recovered, or the storage adopted, during the drill",
 	fsm.DrillNotCleaning:    "drill {value} is not cleaning up; type: lockstep drills show {value}",
+	fsm.DrillWithoutNova:    `no member of "{value}" can boot servers: set openstack.nova in the configuration of its nodes`,
+	fsm.DrillTwinsFailed:    "{1 twin} did not pass, first that of {2}: {3}",
+	fsm.TwinCopyClosed:      "drill {1} has no copy of volume {value} to give now; type: lockstep drills show {1}",
+	fsm.TwinCopyTaken:       "volume {value} is a copy for one twin in a drill: attach another volume",
 	fsm.SampleWithoutDrills: "a sample counts only for drills that run by themselves: add --drill-every",
 
 	// Autopilot.

@@ -1,6 +1,8 @@
 """A hypervisor whose guests open each connection and write numbered blocks. They die with their host.
 
 It reads writers.json. Each boot leaves a log for each disk, whose first line is the connection.
+A server whose image has the property lab_boots really starts from its first volume, and its console is its serial port.
+The console of any other is the log of its last disk.
 """
 import json
 import subprocess
@@ -14,22 +16,32 @@ import hypervisor
 from lab import python
 
 SHUTDOWN = 10  # seconds after which a guest whose disk hangs is killed
+ID = 36  # characters of a volume's id, with which the name of a drill's copy ends too
 
 
 class Driver(hypervisor.Driver):
     def __init__(self, *args: Any, **named: Any) -> None:
         super().__init__(*args, **named)
         self.guests: dict[str, list[subprocess.Popen[bytes]]] = {}
+        self.consoles: dict[str, Path] = {}
 
     def boot(self, instance: Any) -> None:
         settings = json.loads(Path("writers.json").read_text())
-        for disk in hypervisor.load(instance)["disks"].values():
-            connection = json.dumps({**disk["data"], "volume_id": disk["serial"]})
+        disks, more = list(hypervisor.load(instance)["disks"].values()), {}
+        if "image_lab_boots" in instance.system_metadata:
+            more = {"root": disks.pop(0)["data"], "console": f"{Path.cwd()}/serial-{time.monotonic_ns()}"}
+        for disk in disks:
+            connection = json.dumps({**disk["data"], "volume_id": disk["data"]["name"][-ID:], **more})
             keyring = settings["keyrings"].get(disk["data"].get("secret_uuid"), "")
             command = ["setpriv", "--pdeathsig=KILL", *map(str, python(settings["writer"], connection, keyring, settings["pause"]))]
             with open(f"{settings['logs']}/{disk['serial']}-{time.monotonic_ns():020}.log", "a") as log:
                 print(connection, file=log, flush=True)
                 self.guests.setdefault(instance.uuid, []).append(subprocess.Popen(command, stdout=log, stderr=log))
+                self.consoles[instance.uuid] = Path(more.get("console", log.name))
+
+    def get_console_output(self, context: Any, instance: Any) -> bytes:
+        path = self.consoles[instance.uuid]
+        return path.read_bytes() if path.exists() else b""
 
     def halt(self, instance: Any) -> None:
         processes, end = self.guests.pop(instance.uuid, []), time.monotonic() + SHUTDOWN

@@ -16,8 +16,8 @@ func drill(r client.Run) Sentence {
 	switch {
 	case DrillFailed(r):
 		return say(Bad, "%s has failed at step %s.", name, failedTest(r)).with(r.Error)
-	case d.Passed && d.StayingVolumes.Count+d.StayingServers.Count > 0:
-		return say(Warn, "%s has passed with %s, but %s would stay behind.", name, explain.Count(d.Tested, "volume"), Staying(d)).with(keptLess(r))
+	case d.Passed && Caveat(d) != "":
+		return say(Warn, "%s has passed with %s, but %s.", name, explain.Count(d.Tested, "volume"), Caveat(d)).with(keptLess(r))
 	case d.Passed:
 		return say(Good, "%s has passed with %s.", name, explain.Count(d.Tested, "volume")).with(keptLess(r))
 	case r.Finished() || r.Error != "" || r.CancelledBy != "":
@@ -76,6 +76,25 @@ func Staying(d *client.Drill) (text string) {
 	return text
 }
 
+// Caveat says why a failover may not bring everything back, although a drill has passed. It has the
+// cause of the first warning, and is empty if the drill has found no reason.
+func Caveat(d *client.Drill) (text string) {
+	if staying := Staying(d); staying != "" {
+		text = staying + " would stay behind"
+	}
+	if n := d.UnknownServers.Count; n > 0 {
+		text = join(", and ", text, "the outlook of "+explain.Count(n, "server")+" is unknown")
+	}
+	if len(d.Warnings) > 0 {
+		cause, _, _ := strings.Cut(d.Warnings[0], ": ")
+		text = join(", and ", text, cause)
+	}
+	if more := len(d.Warnings) - 1; more > 0 {
+		text += ", with " + explain.Count(more, "more warning")
+	}
+	return text
+}
+
 // DrillScope says which volumes a drill is about.
 func DrillScope(o client.DrillOptions) string {
 	text := "all replicated volumes"
@@ -93,15 +112,21 @@ func DrillScope(o client.DrillOptions) string {
 
 // Leftovers says what has become of the copies of a drill.
 func Leftovers(r client.Run) Sentence {
+	things := "copies"
+	if r.Drill.Boot != nil {
+		things = "twins and copies"
+	}
 	switch clean := r.Steps[len(r.Steps)-1]; {
+	case clean.State == client.StepDone && r.Drill.Boot != nil:
+		return say(Good, "No twin, no copy and no snapshot of it is left.")
 	case clean.State == client.StepDone:
 		return say(Good, "No copy and no snapshot of it is left.")
 	case clean.State == client.StepSkipped:
-		return say(Warn, "Its clean-up was abandoned by %s: copies and snapshots may be left until the next drill.", clean.SkippedBy)
+		return say(Warn, "Its clean-up was abandoned by %s: %s and snapshots may be left until the next drill.", clean.SkippedBy, things)
 	case r.Drill.CleanUpError != "":
 		return say(Warn, "Its clean-up has failed so far, and is repeated.").with(r.Drill.CleanUpError)
 	case !r.Drill.KeptUntil.IsZero():
-		return say(Busy, "Its copies stay until %s.", minute(r.Drill.KeptUntil))
+		return say(Busy, "Its %s stay until %s.", things, minute(r.Drill.KeptUntil))
 	}
 	return say(Busy, "It has not cleaned up yet.")
 }
@@ -133,6 +158,9 @@ func DrillStakes(r client.DrillRequest) []string {
 		fmt.Sprintf("This copies %s of %s at %s, and runs your drill steps on the copies.", DrillScope(r.DrillOptions), r.Cluster, r.BackendID),
 		"Servers keep working. The storage gets more load, and may take a snapshot of each volume.",
 	}
+	if r.Boot != nil {
+		lines = append(lines, bootStakes(r.Boot))
+	}
 	if r.Keep != "" {
 		lines = append(lines, "The copies stay for "+r.Keep+", and hold the data of their volumes. No other drill starts before they are gone.")
 	}
@@ -141,9 +169,13 @@ func DrillStakes(r client.DrillRequest) []string {
 
 // NotProved returns what even a drill that has passed leaves open.
 func NotProved() []string {
+	return notProved("That the old site can be fenced, and that servers start at the target.")
+}
+
+func notProved(ofServers string) []string {
 	return []string{
 		"That the promotion works: a drill copies replicas, and promotes none.",
-		"That the old site can be fenced, and that servers start at the target.",
+		ofServers,
 		"That the copies show one instant across volumes, or that an application can use them, unless your own steps test that.",
 		"That the replicas have writes newer than their age, or that bytes outside a sample are equal.",
 	}
@@ -169,6 +201,9 @@ func Drilled(s client.Standing) Sentence {
 	said := say(Unknown, "not drilled")
 	if s.Passed != "" {
 		said = say(Good, "drill passed on %s", minute(s.PassedAt))
+	}
+	if s.Caveat != "" {
+		said = say(Warn, "%s, but %s", said.Text, s.Caveat)
 	}
 	if s.Failed != "" {
 		said = say(Bad, "drill failed")

@@ -174,6 +174,8 @@ func Skipping(r client.Run) string {
 // Cancelling warns of what happens if a run is cancelled now.
 func Cancelling(r client.Run) string {
 	switch failed, _ := Culprit(r); {
+	case r.Drill != nil && r.Drill.Boot != nil:
+		return "Its twins and copies are removed, with all that they have written."
 	case r.Drill != nil:
 		return "Its copies are removed, with all that tests have written to them."
 	case failed.Stage == client.StageStart:

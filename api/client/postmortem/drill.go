@@ -29,9 +29,10 @@ func NewDrill(r client.Run) DrillReport {
 	return DrillReport{
 		Title: fmt.Sprintf("Drill of %s at %s on %s", r.Cluster, r.Target, r.RequestedAt.UTC().Format(time.DateOnly)),
 		Summary: slices.DeleteFunc([]string{
-			sentence(advice.Run(r)), strings.TrimRight(because(asked, r.Reason), ".") + ".", oldest(r.Drill), forecast(r), sentence(advice.Leftovers(r)),
+			sentence(advice.Run(r)), strings.TrimRight(because(asked, r.Reason), ".") + ".",
+			oldest(r.Drill), advice.Booted(r), forecast(r), sentence(advice.Leftovers(r)),
 		}, func(s string) bool { return s == "" }),
-		NotProved: advice.NotProved(), Drill: r,
+		NotProved: advice.NotProvedBy(r), Drill: r,
 	}
 }
 
@@ -63,6 +64,8 @@ func forecast(r client.Run) string {
 		return "It has not found out what would stay behind."
 	case staying != "":
 		return "A forced failover would leave " + staying + " behind."
+	case advice.Caveat(r.Drill) != "":
+		return "It cannot tell that a forced failover would bring everything back."
 	}
 	return "It has found nothing that a forced failover would leave behind."
 }
@@ -72,10 +75,12 @@ func (r DrillReport) WriteMarkdown(w io.Writer) error {
 	var page strings.Builder
 	d := r.Drill.Drill
 	fmt.Fprintf(&page, "# %s\n\n%s\n", plain(r.Title), plain(strings.Join(r.Summary, " ")))
+	writeList(&page, "Warnings", d.Warnings)
 	page.WriteString("\n## Steps\n\n| step | state | took | details |\n|---|---|---:|---|\n")
 	for _, s := range r.Drill.Steps {
 		writeRow(&page, s.Name, s.State, advice.Took(s), advice.RunStep(s).More)
 	}
+	writeTwins(&page, d.Twins)
 	if len(d.Volumes) > 0 {
 		page.WriteString("\n## Volumes\n\n| volume | name | follows | copied | writable | equal | bytes compared | age | problem |\n|---|---|---|---|---|---|---:|---:|---|\n")
 	}
@@ -83,23 +88,39 @@ func (r DrillReport) WriteMarkdown(w io.Writer) error {
 	for _, v := range d.Volumes {
 		writeRow(&page, v.ID, v.Name, yes[v.Follows], yes[v.Copied], yes[v.Writable], yes[v.Equal], fmt.Sprint(v.Compared), v.Age, v.Problem)
 	}
-	writeStragglers(&page, "Volumes", d.StayingVolumes)
-	writeStragglers(&page, "Servers", d.StayingServers)
-	page.WriteString("\n## What a drill does not prove\n\n")
-	for _, line := range r.NotProved {
-		fmt.Fprintf(&page, "- %s\n", plain(line))
-	}
+	writeStragglers(&page, "Volumes that would stay behind", d.StayingVolumes)
+	writeStragglers(&page, "Servers that would stay behind", d.StayingServers)
+	writeStragglers(&page, "Servers whose outlook is unknown", d.UnknownServers)
+	writeList(&page, "What a drill does not prove", r.NotProved)
 	fmt.Fprintf(&page, "\nDrill `%s`.\n", r.Drill.ID)
 	writeRecords(&page, block(runFence, r.Drill.Record))
 	_, err := io.WriteString(w, page.String())
 	return err
 }
 
-func writeStragglers(page *strings.Builder, kind string, all client.Stragglers) {
+func writeList(page *strings.Builder, title string, lines []string) {
+	if len(lines) > 0 {
+		fmt.Fprintf(page, "\n## %s\n\n", title)
+	}
+	for _, line := range lines {
+		fmt.Fprintf(page, "- %s\n", plain(line))
+	}
+}
+
+func writeTwins(page *strings.Builder, all []client.Twin) {
+	if len(all) > 0 {
+		page.WriteString("\n## Twins\n\n| of server | name | twin | host | state | started after | console matched after | problem |\n|---|---|---|---|---|---:|---:|---|\n")
+	}
+	for _, t := range all {
+		writeRow(page, t.Server, t.Name, t.ID, t.Host, t.State, t.StartedAfter, t.ReadyAfter, t.Problem)
+	}
+}
+
+func writeStragglers(page *strings.Builder, title string, all client.Stragglers) {
 	if all.Count == 0 {
 		return
 	}
-	fmt.Fprintf(page, "\n## %s that would stay behind\n\n| id | name | why |\n|---|---|---|\n", kind)
+	fmt.Fprintf(page, "\n## %s\n\n| id | name | why |\n|---|---|---|\n", title)
 	for _, s := range all.Named {
 		writeRow(page, s.ID, s.Name, s.Why)
 	}

@@ -28,3 +28,27 @@ func TestADrillIsReadAndEndedOnThePage(t *testing.T) {
 		wantNoText(t, b.open("/ui/drills/d1", nil), "Remove the copies")
 	})
 }
+
+func TestAReportClaimsOnlyWhatItsTwinsHaveShown(t *testing.T) {
+	t.Parallel()
+	for expect, want := range map[string]string{"": "no pattern and no step has checked", "login": "1 console matched"} {
+		synctest.Test(t, func(t *testing.T) {
+			n, b := cloud(t)
+			n.Drillable(t)
+			n.Do(t, fsm.AnnounceSteps{Host: "vol1@aa", Offer: fsm.Offer{Nova: true}}, fsm.RequestDrill{ID: "d", Cluster: apitest.ClusterAA, Target: "site-b", Boot: &fsm.Boot{
+				Expect: expect, Within: time.Minute, Twins: []fsm.Twin{{Server: "db", Disks: []fsm.TwinDisk{{ID: "copy", Volume: "drilled"}}}},
+			}})
+			task := n.ClaimStep(t)
+			n.Do(t, fsm.ReportDrill{Task: task, Volumes: []fsm.DrilledVolume{{ID: "drilled", Copied: true}}}, fsm.EndStep{Task: task})
+			task, unknown := n.ClaimStep(t), fsm.Stragglers{Count: 1, Named: []fsm.Straggler{{ID: "gpu", Why: "it uses a device"}}}
+			n.Do(t, fsm.ReportDrill{Task: task, UnknownServers: unknown, Warnings: []string{"no fence: mend it"}}, fsm.EndStep{Task: task})
+			task = n.ClaimStep(t)
+			n.Do(t, fsm.ReserveTwin{Disk: "copy", Instance: "second"})
+			time.Sleep(7 * time.Second)
+			n.Do(t, fsm.ReportDrill{Task: task, Twin: fsm.TwinNews{Server: "db", Host: "compute3", Started: true, Ready: expect != ""}}, fsm.EndStep{Task: task})
+			for _, page := range []string{"/ui/drills/d", "/ui/drills/d/report.md"} {
+				wantText(t, b.open(page, nil), want, "started 1 of 1 twin without a network", "compute3", " 7s", "it uses a device", "mend it", "cannot tell")
+			}
+		})
+	}
+}

@@ -80,6 +80,7 @@ func (h *Handlers) functions() template.FuncMap {
 		"plannedRows": plannedRows,
 		"terms":       advice.Terms,
 		"drilled":     advice.Drilled,
+		"twin":        advice.Twin,
 		"drillResult": advice.DrillResult,
 	}
 }

@@ -46,6 +46,11 @@ func (h *Handlers) requestDrill(x *web.Exchange) error {
 	if err := checkScope(x.State, cmd); err != nil {
 		return err
 	}
+	if asked.Boot != nil {
+		if cmd.Boot, err = h.bootOf(x, cmd, asked.Boot); err != nil {
+			return err
+		}
+	}
 	return commitRun(x, id, cmd)
 }
 

@@ -1,7 +1,11 @@
 package v1
 
 import (
+	"slices"
+	"time"
+
 	"github.com/lockstep-storage/lockstep/api/client"
+	"github.com/lockstep-storage/lockstep/api/client/advice"
 	"github.com/lockstep-storage/lockstep/fsm"
 	"github.com/lockstep-storage/lockstep/fsm/explain"
 	"github.com/lockstep-storage/lockstep/fsm/preflight"
@@ -16,6 +20,43 @@ func drillView(r *fsm.Run) *client.Drill {
 		Chosen: d.Chosen, Tested: len(d.Volumes), Failed: len(d.Failed()), KeptUntil: r.KeptUntil().Time(), CleanUpError: explain.Refusal(r.CleanUpError()),
 	}
 	v.StayingVolumes.Count, v.StayingServers.Count = d.StayingVolumes.Count, d.StayingServers.Count
+	v.UnknownServers.Count, v.Warnings = d.UnknownServers.Count, drillWarnings(r)
+	if b := d.Boot; b != nil {
+		v.Boot = &client.DrillBoot{Network: b.Network, Expect: b.Expect, Timeout: explain.Span(b.Within)}
+		for _, t := range b.Twins {
+			v.Boot.Servers, v.Twins = append(v.Boot.Servers, t.Server), append(v.Twins, twinView(t))
+		}
+	}
+	return v
+}
+
+// drillWarnings includes the message of the forecast, where log format 3 keeps them.
+func drillWarnings(r *fsm.Run) []string {
+	all := slices.Clone(r.Drill.Warnings)
+	for _, st := range r.Steps {
+		switch {
+		case st.Kind != fsm.StepForecast:
+		case st.Message != "":
+			all = append(all, st.Message)
+		case st.State != fsm.StepDone && r.Passed():
+			all = append(all, "it has no forecast")
+		}
+	}
+	return all
+}
+
+func twinView(t fsm.Twin) client.Twin {
+	v := client.Twin{Server: t.Server, Name: t.Name, ID: t.ID, Host: t.Host, State: client.TwinUnstarted, Problem: t.Problem}
+	after := func(at fsm.Time) string { return max(at.Sub(t.ReservedAt), 0).Round(100 * time.Millisecond).String() }
+	if t.StartedAt != 0 {
+		v.State, v.StartedAfter = client.TwinStarted, after(t.StartedAt)
+	}
+	if t.ReadyAt != 0 {
+		v.State, v.ReadyAfter = client.TwinReady, after(t.ReadyAt)
+	}
+	if t.Problem != "" {
+		v.State = client.TwinFailed
+	}
 	return v
 }
 
@@ -32,6 +73,7 @@ func addFindings(v *client.Drill, d *fsm.Drill) {
 		}
 	}
 	v.StayingVolumes.Named, v.StayingServers.Named = namedIn(d.StayingVolumes), namedIn(d.StayingServers)
+	v.UnknownServers.Named = namedIn(d.UnknownServers)
 }
 
 func namedIn(all fsm.Stragglers) (named []client.Straggler) {
@@ -60,6 +102,9 @@ func (t viewContext) promise(cl *fsm.Cluster) *client.Promise {
 	}
 	for _, p := range preflight.Pledges(t.State, cl, t.measured(cl.Name)) {
 		site := client.Standing{BackendID: p.Target, Passed: p.Passed, PassedAt: p.PassedAt.Time(), Failed: p.Failed, NextAt: p.DueAt.Time()}
+		if r, ok := t.Run(p.Passed); ok {
+			site.Caveat = advice.Caveat(drillView(&r))
+		}
 		for _, b := range p.Breaches {
 			site.Breaches = append(site.Breaches, client.Breach{Kind: string(b), Message: explain.Breach(p, b)})
 		}

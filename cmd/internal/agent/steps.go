@@ -29,7 +29,8 @@ func newRunners(cfg config.Config, node *apiNode, held leases, compute servers.C
 			Host: host, Log: node, Lease: held[backend.Name], Program: programs.Run, Logger: logger.With("service", host),
 			Offer: func() fsm.Offer { return fsm.Offer{Steps: offers(), Nova: compute != nil} },
 		}
-		member.Drill = (&drills.Runner{Log: node, Storage: node.hosts, Compute: compute, Program: programs.RunOn}).Do
+		twins, _ := compute.(drills.Nova)
+		member.Drill = (&drills.Runner{Log: node, Storage: node.hosts, Compute: compute, Nova: twins, Program: programs.RunOn}).Do
 		if compute != nil {
 			member.Servers = (&servers.Mover{Compute: compute, Log: node, Disconnect: node.disconnect}).Do
 		}

@@ -2,6 +2,7 @@ package drills
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"crypto/sha256"
 	"errors"
@@ -39,16 +40,25 @@ func (a *attempt) copyAll(ctx context.Context) error {
 	return nil
 }
 
-// due returns the volumes that are still to be copied. Each drill has another sample, and each of
-// its attempts the same. It begins with the volumes that have failed before.
-func (a *attempt) due() []string {
+// due returns the volumes that are still to be copied. Those of twins come first, whatever the scope.
+func (a *attempt) due() (ids []string) {
+	for _, t := range a.run.Drill.Twins() {
+		for _, disk := range t.Disks {
+			if _, done := a.run.Drill.Finding(disk.Volume); !done && !slices.Contains(ids, disk.Volume) {
+				ids = append(ids, disk.Volume)
+			}
+		}
+	}
+	return append(ids, a.sample(ids)...)
+}
+
+// sample returns the volumes to copy beside some. Each drill has another sample, and each of its
+// attempts the same. It begins with the volumes that have failed before.
+func (a *attempt) sample(beside []string) []string {
 	d, state := a.run.Drill, a.Log.Applied()
 	ids, _ := state.DrillScope(a.run.Cluster, a.run.Target, d.Asked)
-	ids = slices.DeleteFunc(ids, func(id string) bool { _, done := d.Finding(id); return done })
-	room := fsm.MaxDrilled - len(d.Volumes)
-	if d.Asked.Sample > 0 {
-		room = max(d.Asked.Sample-len(d.Volumes), 0)
-	}
+	ids = slices.DeleteFunc(ids, func(id string) bool { _, done := d.Finding(id); return done || slices.Contains(beside, id) })
+	room := max(cmp.Or(d.Asked.Sample, fsm.MaxDrilled)-len(d.Volumes)-len(beside), 0)
 	if len(ids) <= room {
 		return ids
 	}

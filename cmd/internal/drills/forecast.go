@@ -3,7 +3,6 @@ package drills
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"maps"
 	"slices"
@@ -12,6 +11,7 @@ import (
 
 	"github.com/lockstep-storage/lockstep/api/servers"
 	"github.com/lockstep-storage/lockstep/fsm"
+	"github.com/lockstep-storage/lockstep/fsm/explain"
 )
 
 // novaPatience bounds the list of all servers.
@@ -20,32 +20,80 @@ const novaPatience = 5 * time.Minute
 // stragglers holds volumes or servers by id.
 type stragglers map[string]fsm.Straggler
 
-// forecast names what a forced failover would leave behind. The message says what it could not find out.
+// outlook is what a forced failover would or might leave behind.
+type outlook struct {
+	volumes, servers, unknown stragglers
+	warnings                  []string // each has its cause before the first colon
+}
+
+// forecast reports the outlook after the loss of the site in use, with its compute hosts.
 func (a *attempt) forecast(ctx context.Context) (message string, err error) {
 	state := a.Log.Applied()
 	replicated, staying := state.DrillScope(a.run.Cluster, a.run.Target, a.run.Drill.Asked)
-	volumes, cut := a.stayingVolumes(state, staying), stragglers{}
-	for _, id := range slices.Sorted(maps.Keys(volumes)) {
+	o := outlook{volumes: a.stayingVolumes(state, staying), servers: stragglers{}, unknown: stragglers{}}
+	for server, volume := range usersOf(state, slices.Sorted(maps.Keys(o.volumes))) {
+		o.servers[server] = fsm.Straggler{ID: short(server), Why: "its volume " + volume + " stays behind"}
+	}
+	if users := usersOf(state, slices.Concat(replicated, staying)); len(users) > 0 {
+		plan, err := a.askNova(ctx, state)
+		if err != nil {
+			o.warnings = append(o.warnings, short("Nova could not be asked about "+explain.Count(len(users), "server")+": "+err.Error()))
+		}
+		o.add(plan, users)
+	}
+	o.warnings = append(o.warnings, missingSteps(state, a.run.Cluster)...)
+	if state.Supports(fsm.ReportDrill{Warnings: []string{""}}) != nil { // log format 3 has only the message
+		if len(o.unknown) > 0 {
+			o.warnings = append(o.warnings, "the outlook of "+explain.Count(len(o.unknown), "server")+" is unknown: see lockstep servers list")
+		}
+		message, o.warnings, o.unknown = strings.Join(o.warnings, "; "), nil, nil
+	}
+	return message, cmp.Or(a.reportOutlook(ctx, o), ctx.Err())
+}
+
+func (a *attempt) reportOutlook(ctx context.Context, o outlook) error {
+	volumes, staying, unknown := o.volumes.named(), o.servers.named(), o.unknown.named()
+	for at := 0; at < max(len(volumes), len(staying), len(unknown), 1); at += fsm.MaxDrillBatch {
+		err := a.report(ctx, fsm.ReportDrill{
+			StayingVolumes: fsm.Stragglers{Count: len(o.volumes), Named: batchAt(volumes, at)},
+			StayingServers: fsm.Stragglers{Count: len(o.servers), Named: batchAt(staying, at)},
+			UnknownServers: fsm.Stragglers{Count: len(o.unknown), Named: batchAt(unknown, at)},
+			Warnings:       o.warnings[:min(len(o.warnings), fsm.MaxDrillBatch)],
+		})
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// usersOf returns the servers that use some volumes, each with one of these.
+func usersOf(state *fsm.State, volumes []string) map[string]string {
+	users := map[string]string{}
+	for _, id := range volumes {
 		for _, at := range state.Attachments(id) {
-			if server := strings.ToLower(at.Instance); server != "" {
-				cut[server] = fsm.Straggler{ID: short(server), Why: "its volume " + id + " stays behind"}
+			if at.Instance != "" {
+				users[strings.ToLower(at.Instance)] = id
 			}
 		}
 	}
-	if err := a.askNova(ctx, state, slices.Concat(replicated, staying), cut); err != nil {
-		message = "only attachments tell which servers would stay, because " + err.Error()
-	}
-	named, ofServers := volumes.named(), cut.named()
-	for at := 0; at < max(len(named), len(ofServers)); at += fsm.MaxDrillBatch {
-		err := a.report(ctx, fsm.ReportDrill{
-			StayingVolumes: fsm.Stragglers{Count: len(volumes), Named: batchAt(named, at)},
-			StayingServers: fsm.Stragglers{Count: len(cut), Named: batchAt(ofServers, at)},
-		})
-		if err != nil {
-			return "", err
+	return users
+}
+
+// missingSteps names the steps of a failover that some member cannot start. It may be the only one to survive.
+func missingSteps(state *fsm.State, cluster string) (warnings []string) {
+	nodes := map[string][]string{}
+	for svc := range state.Members(cluster) {
+		for _, st := range svc.Offer.Steps {
+			if name := fmt.Sprintf("the %s step %s", st.Kind, st.Name); st.Missing && st.Kind != fsm.StepDrill {
+				nodes[name] = append(nodes[name], svc.Node)
+			}
 		}
 	}
-	return message, ctx.Err()
+	for _, name := range slices.Sorted(maps.Keys(nodes)) {
+		warnings = append(warnings, short(name+" cannot start on "+strings.Join(nodes[name], ", ")+": for the cause, type lockstep config validate there"))
+	}
+	return warnings
 }
 
 func (a *attempt) stayingVolumes(state *fsm.State, staying []string) stragglers {
@@ -67,28 +115,27 @@ func (a *attempt) stayingVolumes(state *fsm.State, staying []string) stragglers 
 	return all
 }
 
-// askNova adds the servers of some volumes that cannot follow, and the names of the others.
-func (a *attempt) askNova(ctx context.Context, state *fsm.State, volumes []string, cut stragglers) error {
+func (a *attempt) askNova(ctx context.Context, state *fsm.State) (servers.Plan, error) {
 	if a.Compute == nil {
-		return errors.New("openstack.nova is not configured")
+		return servers.Plan{}, errNoNova
 	}
 	ctx, cancel := context.WithTimeout(ctx, novaPatience)
 	defer cancel()
-	plan, err := servers.Look(ctx, a.Compute, state, servers.Question{Cluster: a.run.Cluster, Target: a.run.Target, Forced: true})
-	if err != nil {
-		return fmt.Errorf("the question to Nova has failed: %w", err)
-	}
-	slices.Sort(volumes)
+	return servers.Look(ctx, a.Compute, state, servers.Question{Cluster: a.run.Cluster, Target: a.run.Target, Forced: true})
+}
+
+// add takes what a plan says about some servers.
+func (o *outlook) add(plan servers.Plan, users map[string]string) {
 	for _, s := range plan.Servers {
-		known, stays := cut[s.ID]
-		if s.Outlook == servers.Blocked && slices.ContainsFunc(s.Volumes, func(id string) bool { _, ok := slices.BinarySearch(volumes, id); return ok }) {
-			known.Why, stays = cmp.Or(known.Why, s.Obstacles[0].Message), true
-		}
-		if stays {
-			cut[s.ID] = fsm.Straggler{ID: s.ID, Name: short(s.Name), Why: short(known.Why)}
+		because := func(why string) fsm.Straggler { return fsm.Straggler{ID: s.ID, Name: short(s.Name), Why: short(why)} }
+		switch known, stays := o.servers[s.ID]; {
+		case stays:
+			o.servers[s.ID] = because(known.Why)
+		case users[s.ID] == "":
+		case s.Outlook == servers.Blocked:
+			o.servers[s.ID] = because(s.Obstacles[0].Message)
 		}
 	}
-	return nil
 }
 
 // named returns as many as the log keeps.

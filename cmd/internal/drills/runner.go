@@ -9,6 +9,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"sync/atomic"
 	"time"
 
 	"github.com/lockstep-storage/lockstep/api/servers"
@@ -47,6 +48,7 @@ type Runner struct {
 	Log     servers.Log
 	Storage Storage
 	Compute servers.Compute // nil without Nova
+	Nova    Nova            // likewise
 	Program func(context.Context, fsm.StepTask, []Copy) (steps.Result, error)
 }
 
@@ -60,10 +62,11 @@ func (r *Runner) Do(ctx context.Context, task fsm.StepTask) (steps.Result, error
 	}
 	a := &attempt{Runner: r, task: task, run: run}
 	if task.Kind == fsm.StepClean {
-		return steps.Result{}, r.Storage.EndDrill(ctx, a.call(nil, cleanPatience))
+		message, err := a.clean(ctx)
+		return steps.Result{Message: message}, err
 	}
 	if task.Kind == fsm.StepKeep {
-		return steps.Result{}, a.keep(ctx)
+		return steps.Result{}, pause(ctx, left(run.Steps[task.Step].StartedAt, run.Drill.Asked.Keep))
 	}
 	ctx, cancel := context.WithTimeoutCause(ctx, left(run.RequestedAt, fsm.DrillLasts), errExpired)
 	defer cancel()
@@ -85,7 +88,7 @@ type attempt struct {
 
 	task     fsm.StepTask
 	run      fsm.Run // when the attempt began
-	requests int
+	requests atomic.Int64
 }
 
 func (a *attempt) test(ctx context.Context) (result steps.Result, err error) {
@@ -95,6 +98,9 @@ func (a *attempt) test(ctx context.Context) (result steps.Result, err error) {
 	if a.task.Kind == fsm.StepCopy {
 		return result, a.copyAll(ctx)
 	}
+	if a.task.Kind == fsm.StepBoot {
+		return result, a.bootAll(ctx)
+	}
 	result.Message, err = a.forecast(ctx)
 	return result, err
 }
@@ -103,9 +109,9 @@ func (a *attempt) call(volumes []string, within time.Duration) driverhost.Drill 
 	return driverhost.Drill{ID: a.run.ID, Cluster: a.run.Cluster, Target: a.run.Target, Volumes: volumes, Within: within}
 }
 
-func (a *attempt) keep(ctx context.Context) error {
+func pause(ctx context.Context, span time.Duration) error {
 	select {
-	case <-time.After(left(a.run.Steps[a.task.Step].StartedAt, a.run.Drill.Asked.Keep)):
+	case <-time.After(span):
 		return nil
 	case <-ctx.Done():
 		return ctx.Err()
@@ -132,10 +138,10 @@ func (a *attempt) program(ctx context.Context) (steps.Result, error) {
 
 // report has a request id, so that a late copy of it cannot undo a newer one.
 func (a *attempt) report(ctx context.Context, c fsm.ReportDrill) error {
-	c.Task, a.requests = a.task, a.requests+1
+	c.Task = a.task
 	ctx, cancel := context.WithTimeout(ctx, commitTimeout)
 	defer cancel()
-	if _, err := a.Log.Propose(ctx, fmt.Sprintf("drill/%d/%d/%d/%d", a.run.RequestedIn, a.task.Step, a.task.Attempt, a.requests), c); err != nil {
+	if _, err := a.Log.Propose(ctx, fmt.Sprintf("drill/%d/%d/%d/%d", a.run.RequestedIn, a.task.Step, a.task.Attempt, a.requests.Add(1)), c); err != nil {
 		return fmt.Errorf("record the findings: %w", cmp.Or(context.Cause(ctx), err))
 	}
 	return nil

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"strconv"
+	"sync"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -24,6 +25,9 @@ var errCrash = errors.New("the member has crashed")
 type world struct {
 	*testing.T
 
+	interrupt func() // ends the attempt that runs
+
+	mu     sync.Mutex
 	state  *fsm.State
 	runner drills.Runner
 	before func(context.Context) error // may fail a call that copies
@@ -36,13 +40,18 @@ type world struct {
 // inWorld begins with the replicated volumes v0, v1 and so on.
 func inWorld(t *testing.T, volumes int, test func(*world)) {
 	t.Helper()
+	inWorldOf(t, fsm.Format, volumes, test)
+}
+
+func inWorldOf(t *testing.T, format uint8, volumes int, test func(*world)) {
+	t.Helper()
 	synctest.Test(t, func(t *testing.T) {
 		w := &world{T: t, state: fsm.NewState(), spoil: map[string]func(*driverhost.DrillCopy){}}
 		w.runner = drills.Runner{Log: w, Storage: w, Program: func(_ context.Context, _ fsm.StepTask, all []drills.Copy) (steps.Result, error) {
 			w.given = all
 			return steps.Result{}, nil
 		}}
-		w.do(fsm.FinalizeFormat{Format: fsm.Format},
+		w.do(fsm.FinalizeFormat{Format: format},
 			fsm.RegisterService{Host: member, Node: "n1", Cluster: cluster, Targets: []string{"site-b"}},
 			fsm.MemberSwitched{Host: member, Epoch: 1, ActiveBackendID: "default"},
 			fsm.ReportAbilities{Host: member, Abilities: fsm.Abilities{Drill: true}})
@@ -53,9 +62,18 @@ func inWorld(t *testing.T, volumes int, test func(*world)) {
 	})
 }
 
-func (w *world) Applied() *fsm.State { return w.state.Clone() }
+func (w *world) Applied() *fsm.State {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	return w.state.Clone()
+}
 
 func (w *world) Propose(_ context.Context, request string, cmd fsm.Command) (uint64, error) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	if err := w.state.Supports(cmd); err != nil {
+		return 0, err
+	}
 	m := fsm.Meta{Index: w.state.Index() + 1, Term: 1, At: fsm.TimeOf(time.Now()), Request: request}
 	return m.Index, errors.Join(fsm.Check(m, cmd), w.state.Apply(m, cmd))
 }
@@ -83,11 +101,17 @@ func (w *world) drill(o fsm.DrillOptions) fsm.Run {
 func (w *world) finish() fsm.Run {
 	r, _ := w.state.OpenDrill(cluster)
 	for i := 0; i < 20 && !r.State.Terminal(); i++ {
-		w.do(w.state.Plan(fsm.Observation{Term: 1, Live: map[string]bool{member: true}, Limits: fsm.DefaultLimits()})...)
+		w.do(w.state.Plan(fsm.Observation{Term: 1, Now: fsm.Time(i) * fsm.Time(time.Hour), Live: map[string]bool{member: true}, Limits: fsm.DefaultLimits()})...)
 		for _, owed := range w.state.StepsOf(member) {
 			w.do(fsm.ClaimStep{Task: owed.Task})
-			_, err := w.runner.Do(w.Context(), owed.Task)
-			w.do(fsm.EndStep{Task: owed.Task, Failed: err != nil, Interrupted: errors.Is(err, errCrash), Message: fmt.Sprint(err)})
+			ctx, cancel := context.WithCancel(w.Context())
+			w.interrupt = cancel
+			result, err := w.runner.Do(ctx, owed.Task)
+			if err != nil {
+				result.Message = err.Error()
+			}
+			w.do(fsm.EndStep{Task: owed.Task, Failed: err != nil, Interrupted: errors.Is(err, errCrash) || ctx.Err() != nil, Message: result.Message})
+			cancel()
 		}
 		r, _ = w.state.Run(r.ID)
 	}

@@ -24,6 +24,26 @@ type input struct {
 	Volumes     []string      `json:"volumes"`
 	Attachments []attachment  `json:"attachments"`
 	Copies      []drills.Copy `json:"copies,omitempty"` // only in a drill
+	Twins       []twin        `json:"twins,omitempty"`  // only in a drill that boots servers
+}
+
+type twin struct {
+	ID      string   `json:"id"`
+	Host    string   `json:"host"`
+	Server  string   `json:"server"`  // id of the original
+	Name    string   `json:"name"`    // of the original
+	Volumes []string `json:"volumes"` // whose copies it has open
+}
+
+func twinsOf(d *fsm.Drill) (all []twin) {
+	for _, t := range d.Twins() {
+		one := twin{ID: t.ID, Host: t.Host, Server: t.Server, Name: t.Name}
+		for _, disk := range t.Disks {
+			one.Volumes = append(one.Volumes, disk.Volume)
+		}
+		all = append(all, one)
+	}
+	return all
 }
 
 type attachment struct {
@@ -41,7 +61,7 @@ func (s Steps) input(task fsm.StepTask, copies []drills.Copy) input {
 	in := input{
 		Deployment: s.Deployment, Node: s.Node, Run: task.Run, Step: task.Name, When: task.Kind, Attempt: task.Attempt,
 		Cluster: run.Cluster, Failover: run.Failover, Forced: run.Mode == fsm.Forced, From: run.From, To: run.Target, Epoch: cluster.Epoch,
-		LostHosts: append([]string{}, run.DeadHosts()...), Volumes: []string{}, Attachments: []attachment{}, Copies: copies,
+		LostHosts: append([]string{}, run.DeadHosts()...), Volumes: []string{}, Attachments: []attachment{}, Copies: copies, Twins: twinsOf(run.Drill),
 	}
 	attached := func(volume string) {
 		for _, a := range state.Attachments(volume) {

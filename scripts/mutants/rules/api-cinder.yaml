@@ -142,3 +142,27 @@
   rule: a volume that was switched by hand gets no connection
   new: 'if false {'
   tests: ['./api/internal/v1 SwitchedVolume']
+
+- name: tenant-reaches-a-copy
+  guarantee: G19
+  rule: only administrators see the disk of a twin
+  new: 'if false {'
+  tests: [./api/internal/cinder/attachment G19]
+
+- name: real-server-becomes-a-twin
+  guarantee: G19
+  rule: a server with a real volume gets no copy
+  new: 'if false {'
+  tests: [./api/internal/cinder/attachment G19]
+
+- name: twin-gets-a-real-volume
+  guarantee: G19
+  rule: a twin cannot attach a real volume
+  new: 'if false {'
+  tests: [./api/internal/cinder/attachment G19]
+
+- name: twin-learns-the-real-volume
+  guarantee: G19
+  rule: the connection of a twin gives Nova no id of a real volume
+  new: '_ = c.ID'
+  tests: [./api/internal/cinder/attachment G19]

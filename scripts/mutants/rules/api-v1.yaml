@@ -33,3 +33,9 @@
   rule: only an administrator gives lost writes to another project
   new: 'if err := x.Allowed("lockstep:lost_writes:rescue"); err != nil {'
   tests: ['./api/internal/v1 LostWritesGo']
+
+- name: twin-beside-its-original
+  guarantee: G19
+  rule: a twin gets no network of its original
+  new: 'if len(used) < 0 {'
+  tests: [./api/internal/v1 OnlySoundTwins]

@@ -417,3 +417,9 @@
   rule: a promotion that has lost only its lease says so
   new: 'out.lapsed = false'
   tests: [./driverhost LapseDoesNot]
+
+- name: twin-connected-to-the-volume
+  guarantee: G19
+  rule: the disk of a twin leads to the copy
+  new: 'c.VolumeID = disk.Volume'
+  tests: [./driverhost DiskOfATwin]

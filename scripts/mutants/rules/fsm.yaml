@@ -1368,3 +1368,15 @@
   rule: a cluster whose adopted site returns closed is held
   new: 'if false && moving {'
   tests: [./fsm AdoptedSiteThatReturnsClosed]
+
+- name: twin-begins-after-the-clean-up
+  guarantee: G19
+  rule: no twin is created once its drill cleans up
+  new: 'if !found.Copied {'
+  tests: [./fsm ACopyServesOneTwin]
+
+- name: copy-for-a-second-server
+  guarantee: G19
+  rule: the disks of a twin go to one server
+  new: 'if false {'
+  tests: [./fsm ACopyServesOneTwin]

@@ -57,6 +57,9 @@ func attachVolume(x *kit.Exchange, v *fsm.Volume, args web.Object) error {
 	if args.Has("mode") {
 		a.Mode = args.Text("mode")
 	}
+	if err := refuseTwin(x, a); err != nil {
+		return err
+	}
 	err := x.Create(a.ID, fsm.CreateAttachment{Attachment: a})
 	if r, ok := web.RefusedFor(err, fsm.ErrConflict); ok {
 		return web.BadRequest("Invalid volume: status of %s must be available or attaching to attach, not %s.", v.ID, r.Value)

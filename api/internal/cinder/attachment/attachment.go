@@ -130,6 +130,17 @@ func createAttachment(x *kit.Exchange) error {
 		ID: x.NewID("attachment"), VolumeID: asked.Text("volume_uuid"), Instance: asked.Text("instance_uuid"), Mode: asked.Text("mode"),
 		Status: fsm.AttachReserved,
 	}
+	if err := x.EnsureFresh(); err != nil {
+		return err
+	}
+	if c, ok := x.TwinCopy(a.VolumeID); ok {
+		return reserveTwin(x, &c, a.Instance)
+	}
+	return attach(x, a, connector)
+}
+
+// attach commits a new attachment, with its connector if it has one, and answers the request.
+func attach(x *kit.Exchange, a fsm.Attachment, connector web.Object) error {
 	if !x.Repeated {
 		if err := reserve(x, a); err != nil {
 			return err
@@ -165,6 +176,9 @@ func unreserve(x *kit.Exchange, a fsm.Attachment, refused error) error {
 func reserve(x *kit.Exchange, a fsm.Attachment) error {
 	v, err := x.Volume(a.VolumeID)
 	if err != nil {
+		return err
+	}
+	if err := refuseTwin(x, a); err != nil {
 		return err
 	}
 	_, lost := x.State.LostAt(v.ID)
@@ -205,6 +219,12 @@ func updateAttachment(x *kit.Exchange) error {
 
 // completeAttachment answers os-complete.
 func completeAttachment(x *kit.Exchange, _ web.Object) error {
+	if err := x.EnsureFresh(); err != nil {
+		return err
+	}
+	if _, ok := x.TwinCopy(x.Param("id")); ok {
+		return x.Unchanged(http.StatusNoContent)
+	}
 	a, err := findAttachment(x)
 	if err != nil {
 		return err

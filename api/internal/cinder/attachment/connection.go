@@ -39,26 +39,31 @@ func refuseUncertain(x *kit.Exchange, v *fsm.Volume) error {
 // connectionInfo returns how a server reaches a volume at the site in use. Without the help
 // of a driver, the location is enough.
 func connectionInfo(x *kit.Exchange, v *fsm.Volume, c kit.Connection) (protocol string, data map[string]any, err error) {
-	mode := accessMode(c)
 	if !connects(x, v) {
-		return kit.LocalProtocol, localConnection(x, v, mode), nil
+		return kit.LocalProtocol, localConnection(x, v, accessMode(c)), nil
 	}
-	info, err := x.Connect(x.Context(), cmp.Or(v.Cluster, v.Host), c)
+	protocol, data, err = askDriver(x, cmp.Or(v.Cluster, v.Host), c)
+	if limits := limitsOf(x.State, v); limits != nil && err == nil {
+		data["qos_specs"] = limits
+	}
+	return protocol, data, err
+}
+
+// askDriver returns the connection that a cluster's driver gives, with the fields that Cinder adds.
+func askDriver(x *kit.Exchange, cluster string, c kit.Connection) (protocol string, data map[string]any, err error) {
+	info, err := x.Connect(x.Context(), cluster, c)
 	if err != nil {
-		return "", nil, fmt.Errorf("connect volume %s: %w", v.ID, err)
+		return "", nil, fmt.Errorf("connect volume %s: %w", c.VolumeID, err)
 	}
 	var answer struct {
 		Type string         `json:"driver_volume_type"`
 		Data map[string]any `json:"data"`
 	}
 	if err := json.Unmarshal(info, &answer); err != nil {
-		return "", nil, fmt.Errorf("connect volume %s: connection info is not JSON", v.ID) // it may hold secrets
+		return "", nil, fmt.Errorf("connect volume %s: connection info is not JSON", c.VolumeID) // it may hold secrets
 	}
-	data = map[string]any{"qos_specs": nil, "access_mode": mode, "encrypted": false, "cacheable": false}
+	data = map[string]any{"qos_specs": nil, "access_mode": accessMode(c), "encrypted": false, "cacheable": false}
 	maps.Copy(data, answer.Data)
-	if limits := limitsOf(x.State, v); limits != nil {
-		data["qos_specs"] = limits
-	}
 	return answer.Type, data, nil
 }
 

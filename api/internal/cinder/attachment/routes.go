@@ -27,9 +27,9 @@ func Resource() kit.Resource {
 	return kit.Resource{Files: files, Routes: []kit.Route{
 		{Method: get, Path: "/v3/attachments", Since: withAttachments, Access: web.Needs("volume:get_all"), Handle: listAttachments},
 		{Method: post, Path: "/v3/attachments", Since: withAttachments, Access: web.Needs("volume:attachment_create"), Handle: createAttachment},
-		{Method: get, Path: "/v3/attachments/:id", Since: withAttachments, Access: kit.RecordOr("volume:get", "volume:get_all"), Acts: true, Handle: showAttachment},
-		{Method: put, Path: "/v3/attachments/:id", Since: withAttachments, Access: web.Needs("volume:attachment_update"), Handle: updateAttachment},
-		{Method: del, Path: "/v3/attachments/:id", Since: withAttachments, Access: web.Needs("volume:attachment_delete"), Handle: deleteAttachment},
+		{Method: get, Path: "/v3/attachments/:id", Since: withAttachments, Access: kit.RecordOr("volume:get", "volume:get_all"), Acts: true, Handle: orTwin(showAttachment, connectTwin)},
+		{Method: put, Path: "/v3/attachments/:id", Since: withAttachments, Access: web.Needs("volume:attachment_update"), Handle: orTwin(updateAttachment, updateTwin)},
+		{Method: del, Path: "/v3/attachments/:id", Since: withAttachments, Access: web.Needs("volume:attachment_delete"), Handle: orTwin(deleteAttachment, releaseTwin)},
 		{Method: post, Path: "/v3/attachments/:id/action", Since: withAttachComplete, Done: http.StatusNoContent},
 	}, Actions: []kit.Action{
 		{Of: "attachments", Name: "os-complete", Policy: "volume:attachment_complete", Handle: completeAttachment},

@@ -85,6 +85,15 @@ func (x *Exchange) Volume(id string) (fsm.Volume, error) {
 	return Find(x, id, (*fsm.State).Volume, func(v fsm.Volume) string { return v.ProjectID }, NoVolume)
 }
 
+// TwinCopy finds the disk of a drill's twin in State. Only administrators see one, such as the
+// account in whose name Nova boots the twin.
+func (x *Exchange) TwinCopy(id string) (fsm.TwinCopy, bool) {
+	if !x.Admin { //mutant:tenant-reaches-a-copy
+		return fsm.TwinCopy{}, false
+	}
+	return x.State.TwinCopy(id)
+}
+
 // The reserved group type is Cinder's leftover from the migration of consistency groups.
 // Clients can list it but not use it.
 const (

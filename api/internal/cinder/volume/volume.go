@@ -30,7 +30,7 @@ func showVolume(x *kit.Exchange) error {
 	case "summary":
 		return summarizeVolumes(x)
 	}
-	v, err := x.Volume(id)
+	v, err := volumeOrCopy(x, id)
 	if err != nil {
 		return err
 	}

@@ -25,16 +25,21 @@ var errNotPassed = errors.New("has not passed")
 func drillCommand(a *term.App) *cobra.Command {
 	var f failoverFlags
 	var o client.DrillOptions
+	var boot client.DrillBoot
 	cmd := &cobra.Command{
 		Use: "drill CLUSTER [SITE]", Short: "Prove that the other site would work, without a failover", Args: term.Arguments("CLUSTER", "[SITE]"),
 		Long: `Make writable copies of the replicas at SITE, compare each with its volume, run your own
 drill steps on them, and remove them again. Servers keep working, and no data of theirs
 change. A failover cancels the drill.
 
+With --boot, Nova also starts twins of those servers at SITE from the copies, without a
+network. --boot-expect or your drill steps judge whether their guests work.
+
 SITE is needed only if the cluster has several that are not in use. For a group that has
 failed over alone, give --group, or name the site in use. With --wait, the exit code is 0
 only if the drill has passed.`,
-		Example: "  lockstep drill prod@ceph --wait\n  lockstep drill prod@ceph site-b --sample 20 --keep 2h --wait",
+		Example: "  lockstep drill prod@ceph --wait\n  lockstep drill prod@ceph site-b --sample 20 --keep 2h --wait\n" +
+			"  lockstep drill prod@ceph --boot db,web --boot-expect login: --wait",
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if slices.Contains([]string{"list", "show", "export", "watch", "cancel", "abandon"}, args[0]) {
 				return term.Usage("%q is no cluster: type lockstep drills %s", args[0], strings.Join(args, " "))
@@ -46,14 +51,24 @@ only if the drill has passed.`,
 				return err
 			}
 			o.Group = f.group
-			return requestDrill(a, cmd, client.DrillRequest{DrillOptions: o, Cluster: args[0], BackendID: strings.Join(args[1:], ""), Reason: f.reason}, f)
+			asked := client.DrillRequest{DrillOptions: o, Cluster: args[0], BackendID: strings.Join(args[1:], ""), Reason: f.reason}
+			if len(boot.Servers) > 0 {
+				asked.Boot = &boot
+			} else if slices.ContainsFunc([]string{"boot", "boot-network", "boot-expect", "boot-timeout"}, cmd.Flags().Changed) {
+				return term.Usage("no server to boot: name one with --boot SERVER")
+			}
+			return requestDrill(a, cmd, asked, f)
 		},
 	}
 	flags := cmd.Flags()
 	flags.StringVar(&o.Project, "project", "", "copy only the volumes of the project with this id")
 	flags.StringVar(&f.group, "group", "", "copy only the volumes of the group with this id")
 	flags.IntVar(&o.Sample, "sample", 0, "copy at most so many volumes, others each time")
-	flags.StringVar(&o.Keep, "keep", "", "leave the copies for a manual test, for a time such as 2h")
+	flags.StringVar(&o.Keep, "keep", "", "leave the copies and twins for a manual test, for a time such as 2h")
+	flags.StringSliceVar(&boot.Servers, "boot", nil, "start twins of these servers from the copies, by id or unique name")
+	flags.StringVar(&boot.Network, "boot-network", "", "give the twins a port in the isolated network with this id")
+	flags.StringVar(&boot.Expect, "boot-expect", "", "regular expression that the console of each twin must match")
+	flags.StringVar(&boot.Timeout, "boot-timeout", "", "how long the twins may take (default 10m)")
 	flags.StringVar(&f.reason, "reason", "", "reason to record")
 	flags.StringVar(&f.key, "idempotency-key", "", "key that makes a repeated command safe: the same key requests only one drill")
 	flags.BoolVar(&f.wait, "wait", false, "wait until the drill has ended or keeps its copies, and show its report")
@@ -118,6 +133,11 @@ func (j *journal) awaitDrill(ctx context.Context, c *client.Client, id string) e
 		}
 		if progress := advice.DrillProgress(r.Drill); progress != "" {
 			j.say(r, "volumes", "volumes", advice.Sentence{Text: progress})
+		}
+		for _, t := range r.Drill.Twins {
+			if t.State != client.TwinUnstarted {
+				j.say(r, "twin "+t.Server, "twin of "+t.Name, advice.Twin(t))
+			}
 		}
 		if j.note(r); !r.Drill.KeptUntil.IsZero() || r.Drill.CleanUpError != "" {
 			break

@@ -1,6 +1,7 @@
 package failover
 
 import (
+	"cmp"
 	"fmt"
 	"math"
 
@@ -44,12 +45,22 @@ func printDrills(w *term.Screen, list []client.Run) {
 	t := term.Table{Header: []string{"ID", "CLUSTER", "AT", "RESULT", "VOLUMES", "REQUESTED", "TOOK"}}
 	for _, r := range list {
 		result := advice.DrillResult(r)
+		if caveatOf(r) != "" {
+			result += " with warnings"
+		}
 		if !r.Finished() && result != client.RunRunning {
 			result = term.WithReason(result, "not cleaned up")
 		}
 		t.Add(r.ID, r.Cluster, r.Target, result, fmt.Sprint(r.Drill.Tested), term.Clock(r.RequestedAt), lasted(r.RequestedAt, r.FinishedAt))
 	}
-	term.PrintWithErrors(w, t, list, func(r client.Run) (string, string) { return r.ID, r.Error })
+	term.PrintWithErrors(w, t, list, func(r client.Run) (string, string) { return r.ID, cmp.Or(r.Error, caveatOf(r)) })
+}
+
+func caveatOf(r client.Run) string {
+	if !r.Drill.Passed {
+		return ""
+	}
+	return advice.Caveat(r.Drill)
 }
 
 // printDrill ends with the result, because long tables scroll away. Each has at most so many rows.
@@ -61,14 +72,19 @@ func printDrill(w *term.Screen, r client.Run, rows int) {
 	}
 	w.Table(steps)
 	printDrilled(w, r, rows)
-	printStragglers(w, "VOLUME", r.Drill.StayingVolumes, rows)
-	printStragglers(w, "SERVER", r.Drill.StayingServers, rows)
+	printTwins(w, r)
+	printStragglers(w, "VOLUME THAT WOULD STAY BEHIND", r.Drill.StayingVolumes, rows)
+	printStragglers(w, "SERVER THAT WOULD STAY BEHIND", r.Drill.StayingServers, rows)
+	printStragglers(w, "SERVER WHOSE OUTLOOK IS UNKNOWN", r.Drill.UnknownServers, rows)
 	w.Blank()
 	w.Line("A drill does not prove:")
 	for _, line := range report.NotProved {
 		w.Say("- " + line)
 	}
 	w.Blank()
+	for _, line := range r.Drill.Warnings {
+		w.Say("Warning: " + line)
+	}
 	for _, line := range report.Summary {
 		w.Say(line)
 	}
@@ -102,11 +118,24 @@ func printDrilled(w *term.Screen, r client.Run, rows int) {
 	}
 }
 
-func printStragglers(w *term.Screen, kind string, all client.Stragglers, rows int) {
+func printTwins(w *term.Screen, r client.Run) {
+	all := r.Drill.Twins
+	if len(all) == 0 {
+		return
+	}
+	t := term.Table{Header: []string{"TWIN", "OF", "HOST", "STATE", "STARTED", "MATCHED"}}
+	for _, v := range all {
+		t.Add(v.ID, v.Name, v.Host, v.State, v.StartedAfter, v.ReadyAfter)
+	}
+	w.Blank()
+	term.PrintWithErrors(w, t, all, func(v client.Twin) (string, string) { return "twin of " + v.Name, v.Problem })
+}
+
+func printStragglers(w *term.Screen, title string, all client.Stragglers, rows int) {
 	if all.Count == 0 {
 		return
 	}
-	t, shown := term.Table{Header: []string{kind + " THAT WOULD STAY BEHIND", "NAME", "WHY"}}, all.Named[:min(len(all.Named), rows)]
+	t, shown := term.Table{Header: []string{title, "NAME", "WHY"}}, all.Named[:min(len(all.Named), rows)]
 	for _, s := range shown {
 		t.Add(s.ID, s.Name, s.Why)
 	}

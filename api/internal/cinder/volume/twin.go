@@ -1,0 +1,28 @@
+package volume
+
+import (
+	"github.com/lockstep-storage/lockstep/api/internal/cinder/kit"
+	"github.com/lockstep-storage/lockstep/fsm"
+)
+
+// volumeOrCopy returns a volume, or the disk of a drill's twin as a volume at the drill's target.
+// That has the image metadata of the original, from which Nova takes the firmware and the buses.
+func volumeOrCopy(x *kit.Exchange, id string) (fsm.Volume, error) {
+	if err := x.EnsureFresh(); err != nil {
+		return fsm.Volume{}, err
+	}
+	c, ok := x.TwinCopy(id)
+	if !ok {
+		return x.Volume(id)
+	}
+	of, _ := x.State.Volume(c.Volume) // a copy outlives its volume
+	v := fsm.Volume{
+		ID: c.ID, Name: "drill-" + c.Volume, Status: fsm.StatusAvailable, ProjectID: x.Project, CreatedAt: c.Run.RequestedAt,
+		Cluster: c.Run.Cluster, Site: c.Run.Target, Bootable: true,
+		Host: of.Host, Size: of.Size, VolumeType: of.VolumeType, Multiattach: of.Multiattach, ImageMetadata: of.ImageMetadata,
+	}
+	if c.Twin.ID != "" {
+		v.Status = fsm.StatusInUse
+	}
+	return v, nil
+}

@@ -1,0 +1,156 @@
+package v1
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"net/http"
+	"regexp"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/google/uuid"
+
+	"github.com/lockstep-storage/lockstep/api/client"
+	"github.com/lockstep-storage/lockstep/api/internal/web"
+	"github.com/lockstep-storage/lockstep/api/servers"
+	"github.com/lockstep-storage/lockstep/fsm"
+)
+
+// usualBootTimeout is how long twins have to pass, unless the request says otherwise.
+const usualBootTimeout = 10 * time.Minute
+
+// originals is a Nova that can describe the servers of which a drill boots twins.
+type originals interface {
+	servers.Compute
+	// TwinOf returns the name, the flavor and the volumes of a server. It has no disks unless its root is a volume.
+	TwinOf(ctx context.Context, server string) (fsm.Twin, error)
+	// Networks returns the ids of the networks in which a server has a port.
+	Networks(ctx context.Context, server string) ([]string, error)
+}
+
+// bootOf asks Nova about the servers of a request, so that a mistake is refused and fails no drill.
+func (h *Handlers) bootOf(x *web.Exchange, cmd fsm.RequestDrill, asked *client.DrillBoot) (boot *fsm.Boot, err error) {
+	if cmd.Boot, err = bootTerms(asked); err != nil {
+		return nil, err
+	}
+	target, err := x.State.AdmitDrill(cmd)
+	if err = cmp.Or(x.State.Supports(cmd), err); err != nil {
+		return nil, fmt.Errorf("drill %s: %w", cmd.Cluster, err)
+	}
+	nova, ok := h.Compute.(originals)
+	if !ok {
+		return nil, web.NewFault(http.StatusConflict, "this node cannot ask Nova: set openstack.nova in its configuration, or ask another node")
+	}
+	ctx, cancel := context.WithTimeout(x.Context(), novaPatience)
+	defer cancel()
+	c := twinChoice{nova: nova, cmd: cmd, list: sync.OnceValues(func() ([]servers.Server, error) {
+		all, _, err := nova.Servers(ctx, time.Time{})
+		return all, err
+	})}
+	c.replicated, _ = x.State.DrillScope(cmd.Cluster, target, fsm.DrillOptions{})
+	for _, name := range asked.Servers {
+		if err := c.add(ctx, name); err != nil {
+			return nil, err
+		}
+	}
+	return cmd.Boot, nil
+}
+
+func bootTerms(asked *client.DrillBoot) (*fsm.Boot, error) {
+	within, err := spanOf("boot.timeout", asked.Timeout)
+	if err != nil {
+		return nil, err
+	}
+	boot := &fsm.Boot{Expect: asked.Expect, Within: cmp.Or(within, usualBootTimeout)}
+	switch pattern, err := regexp.Compile(asked.Expect); {
+	case err != nil:
+		return nil, web.BadRequest("--boot-expect: %v: give a regular expression, such as login:", err)
+	case asked.Expect != "" && pattern.MatchString(""):
+		return nil, web.BadRequest("--boot-expect %q matches an empty console: give text that the guest prints, such as login:", web.Cut(asked.Expect))
+	}
+	if asked.Network != "" {
+		id, err := uuid.Parse(asked.Network)
+		if err != nil {
+			return nil, web.BadRequest("--boot-network %q is not an id: take it from: openstack network list", web.Cut(asked.Network))
+		}
+		boot.Network = id.String()
+	}
+	return boot, nil
+}
+
+// twinChoice adds twins to a request.
+type twinChoice struct {
+	nova       originals
+	list       func() ([]servers.Server, error)
+	cmd        fsm.RequestDrill
+	replicated []string // the volumes that the drill could copy
+}
+
+func (c twinChoice) add(ctx context.Context, name string) error {
+	id, err := c.find(ctx, name)
+	if err != nil || slices.ContainsFunc(c.cmd.Boot.Twins, func(t fsm.Twin) bool { return t.Server == id }) {
+		return err
+	}
+	twin, err := c.nova.TwinOf(ctx, id)
+	if err != nil {
+		return undescribed(name, err)
+	}
+	if len(twin.Disks) == 0 {
+		return web.BadRequest("--boot %q has a local root disk, of which a drill has no copy: name a server that boots from a volume", web.Cut(name))
+	}
+	for i, d := range twin.Disks {
+		if !slices.Contains(c.replicated, d.Volume) {
+			return web.BadRequest("--boot %q has the volume %s, which %s does not replicate to that site: name a server whose volumes all have a replica there",
+				web.Cut(name), d.Volume, c.cmd.Cluster)
+		}
+		twin.Disks[i].ID = uuid.NewString()
+	}
+	c.cmd.Boot.Twins = append(c.cmd.Boot.Twins, twin)
+	return c.checkNetwork(ctx, name, id)
+}
+
+// find returns the id of a server. An id wins, because any tenant can choose any name.
+func (c twinChoice) find(ctx context.Context, name string) (string, error) {
+	if id, err := uuid.Parse(name); err == nil {
+		s, err := c.nova.Server(ctx, id.String())
+		if err != nil {
+			return "", undescribed(name, err)
+		}
+		if s.State != servers.Deleted {
+			return s.ID, nil
+		}
+	}
+	all, err := c.list()
+	if err != nil {
+		return "", undescribed(name, err)
+	}
+	named := slices.DeleteFunc(slices.Clone(all), func(s servers.Server) bool { return s.Name != name })
+	if len(named) != 1 {
+		return "", web.BadRequest("--boot %q matches %d servers: take the id from: lockstep servers list %s", web.Cut(name), len(named), c.cmd.Cluster)
+	}
+	return named[0].ID, nil
+}
+
+func (c twinChoice) checkNetwork(ctx context.Context, name, id string) error {
+	if c.cmd.Boot.Network == "" {
+		return nil
+	}
+	used, err := c.nova.Networks(ctx, id)
+	if err != nil {
+		return undescribed(name, err)
+	}
+	if slices.Contains(used, c.cmd.Boot.Network) { //mutant:twin-beside-its-original
+		return web.BadRequest("--boot-network %s is a network of server %q, and its twin would act as that server: name an isolated network, or none",
+			c.cmd.Boot.Network, web.Cut(name))
+	}
+	return nil
+}
+
+func undescribed(name string, err error) error {
+	return &web.Fault{
+		Status: http.StatusServiceUnavailable, Code: client.CodeNova,
+		Message: fmt.Sprintf("Nova did not describe server %q (%s): check Nova and openstack.nova; in a large cloud, give its id", web.Cut(name), web.Cut(err.Error())),
+	}
+}

@@ -1,0 +1,47 @@
+package cli_test
+
+import (
+	"encoding/json"
+	"io"
+	"net/http"
+	"net/http/httptest"
+	"strings"
+	"testing"
+
+	"github.com/lockstep-storage/lockstep/api/client"
+)
+
+func TestADrillShowsItsTwinsAndWarnings(t *testing.T) {
+	t.Parallel()
+	r := runOf("done", "copy:done forecast:done boot:done clean:done")
+	r.Drill = &client.Drill{
+		Passed: true, Tested: 2, Warnings: []string{"the fence cannot start: mend it"}, Boot: &client.DrillBoot{Expect: "a,b"},
+		Twins: []client.Twin{{ID: "t1", Name: "db", Host: "compute3", State: client.TwinReady, StartedAfter: "4s", ReadyAfter: "31s"}},
+	}
+	s := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, req *http.Request) {
+		var answer any = r
+		const want = `"boot":{"servers":["db","web"],"network":"n","expect":"a,b","timeout":"1m"}`
+		if body, _ := io.ReadAll(req.Body); req.Method == http.MethodPost && !strings.Contains(string(body), want) {
+			t.Errorf("it asks for %s", body)
+		}
+		if req.Method == http.MethodGet && req.URL.Path == "/v1/drills" {
+			answer = map[string]any{"drills": []client.Run{r}}
+		}
+		_ = json.NewEncoder(w).Encode(answer)
+	}))
+	defer s.Close()
+	for line, wants := range map[string][]string{
+		"drill dev@files -y --wait --boot db,web --boot-network n --boot-expect a,b --boot-timeout 1m": {
+			"t1 db compute3 ready 4s 31s", "Warning: the fence cannot start: mend it", "2 volumes, but the fence cannot start.", "No twin, no copy",
+		},
+		"drill dev@files -y --boot-expect a": {"name one with --boot"},
+		"drills list":                        {"passed with warnings", "the fence cannot start"},
+	} {
+		_, stdout, stderr := run(t, s.URL, strings.Fields(line)...)
+		for _, want := range wants {
+			if !strings.Contains(strings.Join(strings.Fields(stdout+stderr), " "), want) {
+				t.Errorf("%s lacks %q:\n%s%s", line, want, stdout, stderr)
+			}
+		}
+	}
+}

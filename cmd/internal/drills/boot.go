@@ -1,0 +1,185 @@
+package drills
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"regexp"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/lockstep-storage/lockstep/api/servers"
+	"github.com/lockstep-storage/lockstep/fsm"
+	"github.com/lockstep-storage/lockstep/fsm/explain"
+)
+
+const (
+	// lookEvery is the pause between two questions about a twin, and so the precision of its times.
+	lookEvery = time.Second
+	// orderEvery is the pause before an order with an unknown outcome is repeated.
+	orderEvery = 10 * time.Second
+
+	// The metadata of a twin.
+	keyCluster, keyDrill, keyOriginal = "lockstep:twin_cluster", "lockstep:twin_drill", "lockstep:twin_of"
+)
+
+var errNoNova = errors.New("this node cannot ask Nova: set openstack.nova on all nodes")
+
+// Nova is the part of Nova that twins need. Each call has a deadline of its own.
+type Nova interface {
+	// Boot asks for a server in the node's own project. After an error other than
+	// [servers.ErrRefused], the server may still come.
+	Boot(ctx context.Context, o Order) error
+	// Server is [servers.Compute.Server].
+	Server(ctx context.Context, id string) (servers.Server, error)
+	// Console returns the end of what a server has printed.
+	Console(ctx context.Context, id string) (string, error)
+	// Twins lists some of the servers that Boot has made for a cluster, and none of another project.
+	Twins(ctx context.Context, cluster string) ([]servers.Server, error)
+	// Delete begins to delete a server, unless Nova does not know it.
+	Delete(ctx context.Context, id string) error
+}
+
+// Order describes a twin to Nova.
+type Order struct {
+	Cluster, Name, Flavor string
+	Zone, Host            string   // empty: any
+	Network               string   // empty: none
+	Disks                 []string // ids of volumes, the root first
+	Metadata              map[string]string
+}
+
+// bootAll boots the twins at once, and reports how far each gets. The log judges them.
+func (a *attempt) bootAll(ctx context.Context) error {
+	if a.Nova == nil {
+		return errNoNova
+	}
+	boot := a.run.Drill.Boot
+	expect, err := regexp.Compile(boot.Expect)
+	if err != nil {
+		return fmt.Errorf("--boot-expect: %w", err)
+	}
+	orders, err := a.orders(ctx)
+	if err != nil {
+		return err
+	}
+	var all sync.WaitGroup
+	errs := make([]error, len(orders))
+	for i, order := range orders {
+		all.Go(func() { errs[i] = (&booting{attempt: a, index: i, order: order, expect: expect}).watch(ctx) })
+	}
+	all.Wait()
+	return cmp.Or(errs...)
+}
+
+// orders returns the order for each twin.
+func (a *attempt) orders(ctx context.Context) (all []Order, err error) {
+	hosts, err := a.Compute.Hosts(ctx)
+	if err != nil {
+		return nil, fmt.Errorf("list the compute hosts: %w", err)
+	}
+	zone := a.Log.Applied().Zone(a.run.Cluster, a.run.Target)
+	if !slices.ContainsFunc(hosts, func(h servers.Host) bool { return h.Zone == zone }) {
+		zone = "" // only volumes have it
+	}
+	for _, t := range a.run.Drill.Twins() {
+		o := Order{
+			Cluster: a.run.Cluster, Name: fmt.Sprintf("drill-%.8s-%.200s", a.run.ID, t.Name), Flavor: t.Flavor, Zone: zone, Network: a.run.Drill.Boot.Network,
+			Metadata: map[string]string{keyCluster: a.run.Cluster, keyDrill: a.run.ID, keyOriginal: t.Server},
+		}
+		for _, d := range t.Disks {
+			o.Disks = append(o.Disks, d.ID) //mutant:twin-boots-from-the-volume
+		}
+		all = append(all, o)
+	}
+	return all, nil
+}
+
+// booting is one twin on its way.
+type booting struct {
+	*attempt
+
+	index     int
+	order     Order
+	expect    *regexp.Regexp
+	orderedAt time.Time
+	answer    error // to the last order
+}
+
+// watch returns once the twin has passed or failed.
+func (b *booting) watch(ctx context.Context) error {
+	boot := b.run.Drill.Boot
+	until := time.Now().Add(left(b.run.Steps[b.task.Step].StartedAt, boot.Within))
+	for {
+		run, _ := b.Log.Applied().Run(b.run.ID)
+		if run.Drill == nil {
+			return fmt.Errorf("drill %s: %w", b.run.ID, fsm.ErrStale)
+		}
+		twin := run.Drill.Twins()[b.index]
+		if boot.Passes(twin) || twin.Problem != "" {
+			return nil
+		}
+		news, waiting := b.look(ctx, twin)
+		if waiting != nil && time.Now().After(until) {
+			news.Problem = fmt.Sprintf("after %s, %v", explain.Span(boot.Within), waiting)
+		}
+		if err := b.tell(ctx, twin, news); err != nil {
+			return err
+		}
+	}
+}
+
+// tell reports news, or else pauses.
+func (b *booting) tell(ctx context.Context, twin fsm.Twin, news fsm.TwinNews) error {
+	if news == (fsm.TwinNews{}) || ctx.Err() != nil { // an interruption is no fault of the twin
+		return pause(ctx, lookEvery)
+	}
+	news.Server, news.Host, news.Problem = twin.Server, short(news.Host), short(news.Problem)
+	return b.report(ctx, fsm.ReportDrill{Twin: news})
+}
+
+// look returns news of the twin, or else what it waits for.
+func (b *booting) look(ctx context.Context, twin fsm.Twin) (news fsm.TwinNews, waiting error) {
+	s := servers.Server{State: servers.Deleted}
+	if twin.ID != "" {
+		if s, waiting = b.Nova.Server(ctx, twin.ID); waiting != nil {
+			return news, waiting
+		}
+	}
+	switch {
+	case s.State == servers.Deleted && twin.StartedAt == 0:
+		return b.ask(ctx, twin)
+	case s.State == servers.Broken:
+		return fsm.TwinNews{Host: s.Host, Problem: "Nova could not start it: " + cmp.Or(s.Fault, "see the log of Nova")}, nil
+	case s.State == servers.Deleted, s.State == servers.Stopped:
+		return fsm.TwinNews{Problem: "it was " + s.State + " before it had passed: drill with --keep, and read its console"}, nil
+	case s.State != servers.Active:
+		return news, fmt.Errorf("it is still %s: raise --boot-timeout, or see the log of Nova", s.State)
+	case twin.StartedAt == 0:
+		return fsm.TwinNews{Host: s.Host, Started: true}, nil
+	}
+	printed, err := b.Nova.Console(ctx, twin.ID)
+	if err != nil {
+		return news, fmt.Errorf("its console cannot be read: %w", err)
+	}
+	if !b.expect.MatchString(printed) { // the text stays out of the log, because it belongs to a tenant
+		return news, fmt.Errorf("the %d bytes on its console do not match: drill with --keep, and read them with: openstack console log show", len(printed))
+	}
+	return fsm.TwinNews{Ready: true}, nil
+}
+
+// ask orders a twin that Nova does not show. A repeat is safe, see [fsm.ReserveTwin]. A refusal counts
+// only after a pause, because its cause may be an earlier order that has just won.
+func (b *booting) ask(ctx context.Context, twin fsm.Twin) (news fsm.TwinNews, waiting error) {
+	switch {
+	case time.Since(b.orderedAt) < orderEvery:
+	case errors.Is(b.answer, servers.ErrRefused):
+		return fsm.TwinNews{Problem: b.answer.Error()}, nil
+	case twin.ID == "":
+		b.answer = b.Nova.Boot(ctx, b.order)
+		b.orderedAt = time.Now()
+	}
+	return news, cmp.Or(b.answer, errors.New("it does not exist: see the log of Nova"))
+}

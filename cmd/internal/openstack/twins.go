@@ -1,0 +1,131 @@
+package openstack
+
+import (
+	"cmp"
+	"context"
+	"crypto/sha256"
+	"fmt"
+	"net/http"
+	"net/url"
+	"slices"
+
+	"github.com/lockstep-storage/lockstep/api/servers"
+	"github.com/lockstep-storage/lockstep/cmd/internal/drills"
+	"github.com/lockstep-storage/lockstep/fsm"
+)
+
+const (
+	// withFlavorID is the last microversion that shows the id of a server's flavor.
+	withFlavorID = "2.46"
+	// withChosenHost is the first in which a new server can name a host that the scheduler still checks.
+	withChosenHost = "2.74"
+)
+
+var _ drills.Nova = (*Nova)(nil)
+
+// TwinOf returns the name, the flavor and the volumes of a server. It has no disks unless its root is a volume.
+func (n *Nova) TwinOf(ctx context.Context, server string) (fsm.Twin, error) {
+	type attached struct{ VolumeID, Device string }
+	var found struct {
+		Server struct {
+			Name   string
+			Flavor struct{ ID string }
+			Root   string `json:"OS-EXT-SRV-ATTR:root_device_name"`
+		}
+		VolumeAttachments []attached
+	}
+	for _, part := range []string{"", "/os-volume_attachments"} {
+		r := request{method: http.MethodGet, path: "/servers/" + url.PathEscape(server) + part, microversion: withFlavorID}
+		if err := n.service.ask(ctx, r, &found); err != nil {
+			return fsm.Twin{}, classify(err)
+		}
+	}
+	twin, all := fsm.Twin{Server: server, Name: found.Server.Name, Flavor: found.Server.Flavor.ID}, found.VolumeAttachments
+	slices.SortFunc(all, func(a, b attached) int { // vdz precedes vdaa
+		return cmp.Or(cmp.Compare(len(a.Device), len(b.Device)), cmp.Compare(a.Device, b.Device))
+	})
+	if root := slices.IndexFunc(all, func(a attached) bool { return a.Device == found.Server.Root }); root >= 0 {
+		for _, a := range slices.Concat(all[root:root+1], all[:root], all[root+1:]) {
+			twin.Disks = append(twin.Disks, fsm.TwinDisk{Volume: a.VolumeID})
+		}
+	}
+	return twin, nil
+}
+
+// Networks returns the ids of the networks in which a server has a port.
+func (n *Nova) Networks(ctx context.Context, server string) (ids []string, err error) {
+	var found struct {
+		InterfaceAttachments []struct {
+			Network string `json:"net_id"`
+		}
+	}
+	_, err = n.read(ctx, "/servers/"+url.PathEscape(server)+"/os-interface", &found)
+	for _, port := range found.InterfaceAttachments {
+		ids = append(ids, port.Network)
+	}
+	return ids, err
+}
+
+// twinTag lets Nova list the twins of a cluster. A tag is too short for the cluster's name.
+func twinTag(cluster string) string {
+	return fmt.Sprintf("lockstep-twin-%.8x", sha256.Sum256([]byte(cluster)))
+}
+
+// Boot implements [drills.Nova].
+func (n *Nova) Boot(ctx context.Context, o drills.Order) error {
+	var disks []any
+	for i, id := range o.Disks {
+		disk := map[string]any{"uuid": id, "source_type": "volume", "destination_type": "volume", "boot_index": -1}
+		if i == 0 {
+			disk["boot_index"] = 0
+		}
+		disks = append(disks, disk)
+	}
+	server := map[string]any{
+		"name": o.Name, "flavorRef": o.Flavor, "block_device_mapping_v2": disks, "metadata": o.Metadata, "tags": []string{twinTag(o.Cluster)},
+		"networks": "none", //mutant:twin-on-any-network
+	}
+	if o.Network != "" {
+		server["networks"] = []any{map[string]string{"uuid": o.Network}}
+	}
+	for key, value := range map[string]string{"availability_zone": o.Zone, "host": o.Host} {
+		if value != "" {
+			server[key] = value
+		}
+	}
+	err := n.service.ask(ctx, request{method: http.MethodPost, path: "/servers", microversion: withChosenHost, json: map[string]any{"server": server}}, nil)
+	if Final(err) { // classify would blame the account's role for a full quota
+		return fmt.Errorf("%w: %w", servers.ErrRefused, err)
+	}
+	return err
+}
+
+// Twins implements [drills.Nova].
+func (n *Nova) Twins(ctx context.Context, cluster string) (some []servers.Server, err error) {
+	var page struct{ Servers []novaServer }
+	query := url.Values{"tags": {twinTag(cluster)}, "limit": {"50"}} //mutant:twins-of-all-projects
+	_, err = n.read(ctx, "/servers/detail?"+query.Encode(), &page)
+	for _, s := range page.Servers {
+		some = append(some, s.server())
+	}
+	return some, err
+}
+
+// Console implements [drills.Nova].
+func (n *Nova) Console(ctx context.Context, server string) (string, error) {
+	var found struct{ Output string }
+	err := n.service.ask(ctx, twinAction(server, "os-getConsoleOutput", struct{}{}), &found)
+	return found.Output, err
+}
+
+// Delete implements [drills.Nova]. A plain deletion would wait for Nova's reclaim_instance_interval.
+func (n *Nova) Delete(ctx context.Context, server string) error {
+	if err := n.service.ask(ctx, twinAction(server, "forceDelete", nil), nil); !unknownToNova(err) {
+		return err
+	}
+	return nil
+}
+
+func twinAction(server, name string, args any) request {
+	return request{method: http.MethodPost, path: "/servers/" + url.PathEscape(server) + "/action", microversion: computeVersion, json: map[string]any{name: args}}
+}
