@@ -1,0 +1,64 @@
+package room
+
+import "slices"
+
+// choice weighs the hosts for one wish.
+type choice struct {
+	*Wish
+
+	all, one Amounts
+	rules    []rule
+	group    Group
+	members  map[string]int // of the group, by host
+	counted  string         // the host on which members has the server itself
+}
+
+// choose returns the best host that fits. Among equals that is the one with the most free memory, as in Nova.
+func (l *Ledger) choose(w *Wish, shunned []*host) (best *host, lack Lack) {
+	need := w.Flavor.Need()
+	c := choice{
+		Wish: w, all: l.counted(need.Plus(w.Along)), one: l.counted(need), rules: rules(w, l.byName[w.From]),
+		group: l.Group(w.Server), members: l.members[l.groups[w.Server]], counted: l.hostOf(w.Server),
+	}
+	var least [4]int64
+	for _, h := range l.hosts {
+		rank := w.Rank(h.name)
+		if rank < 0 {
+			continue
+		}
+		cost := [4]int64{int64(slices.Index(shunned, h)), int64(rank), int64(c.crowding(h)), -h.Free[MemoryMB]}
+		if best != nil && slices.Compare(cost[:], least[:]) >= 0 {
+			continue
+		}
+		lacks := c.lacks(h)
+		if lack = max(lack, lacks); lacks == Nothing {
+			best, least = h, cost
+		}
+	}
+	return best, lack
+}
+
+func (c *choice) lacks(h *host) Lack {
+	switch {
+	case h.name == c.Holds:
+	case !h.holds(c.all, c.one):
+		return NoRoom
+	case slices.ContainsFunc(c.rules, func(suits rule) bool { return !suits(h) }):
+		return NoMatch
+	case c.group.Policy == AntiAffinity && c.crowding(h) >= max(c.group.PerHost, 1): //mutant:anti-affinity-ignored
+		return NoPlace
+	}
+	return Nothing
+}
+
+// crowding counts the other members of the server's group on a host. It is negative if they attract.
+func (c *choice) crowding(h *host) int {
+	n := c.members[h.name]
+	if n > 0 && h.name == c.counted {
+		n--
+	}
+	if c.group.Policy == SoftAffinity {
+		return -n
+	}
+	return n
+}
