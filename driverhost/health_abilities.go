@@ -24,7 +24,7 @@ func (w *worker) noteAbilities(driver Driver, stats *Stats, problem error) {
 	}
 	w.state.View(func(s *fsm.State) {
 		if s.Supports(fsm.ReportAbilities{Abilities: fsm.Abilities{Ancestry: true}}) == nil {
-			now.Ancestry, now.Owners = can.Ancestry, can.Owners
+			now.Ancestry, now.Owners, now.ComputeHosts = can.Ancestry, can.Owners, offersOf(w.svc.ComputeHosts)
 		}
 		if svc, _ := s.Service(w.svc.Host); problem != nil && svc.Abilities != nil {
 			now.Capabilities = svc.Abilities.Capabilities
@@ -33,7 +33,7 @@ func (w *worker) noteAbilities(driver Driver, stats *Stats, problem error) {
 	w.note(func(c *condition) { c.abilities = now })
 }
 
-// offersOf returns a driver's offers in a fixed order, without those that the log cannot take.
+// offersOf returns what a driver or its sites offer in a fixed order, without those that the log cannot take.
 func offersOf(offers map[string][]string) (pairs []fsm.KeyValue) {
 	room := maxOfferBytes
 	for _, key := range slices.Sorted(maps.Keys(offers)) {

@@ -68,6 +68,9 @@ type Service struct {
 	// ContactFile keeps the last measurement in which the active site worked over a restart. Empty
 	// keeps it in memory only.
 	ContactFile string
+
+	// ComputeHosts has, by backend id, the zones and aggregates of Nova that are at a site. It may be empty.
+	ComputeHosts map[string][]string
 }
 
 // Config configures a host. Fields without a default are required.

@@ -72,7 +72,7 @@ func bounds() map[string]int {
 		"EndOperation.Snapshots": fsm.MaxGroupVolumes, "Copies": fsm.MaxGroupVolumes, "Capabilities": fsm.MaxCapabilities, "Property.Value": 64 << 10, "Why": 4096,
 		"Put": fsm.MaxImportBatch, "ImportRecords.Drop": fsm.MaxImportBatch, "RecordKey.ID": 511, "QoS.Types": 1000, "GroupSnapshot.Snapshots": fsm.MaxGroupVolumes,
 		"Initiator.Data": 4096, "Findings": 2000, "Unchecked": 4096,
-		"LostHosts": 1000, "Leave": 1000, "Fenced": 1000, "Offer.Steps": 16, "RunServer.Problem": 1024, "EndStep.Message": 1024,
+		"LostHosts": 1000, "With": 1000, "Leave": 1000, "Fenced": 1000, "Offer.Steps": 16, "RunServer.Problem": 1024, "EndStep.Message": 1024,
 		"ReportDrill.Volumes": fsm.MaxDrillBatch, "Straggler.Why": 255, "Twins": fsm.MaxTwins,
 		"Owners": fsm.MaxStagedResults, "LostCopy.Reference": 255, "SettleVolumes.Volumes": fsm.MaxSettled,
 		"Silent": 1000, "Add": fsm.MaxGroupVolumes, "Remove": fsm.MaxGroupVolumes, "Limits": fsm.MaxLimits, "Part": fsm.MaxBackupPart,

@@ -22,6 +22,9 @@ type Abilities struct {
 
 	Ancestry bool `cbor:"8,keyasint,omitempty" json:",omitempty" since:"4"` // it can tell whether a replica equals or precedes its source
 	Owners   bool `cbor:"9,keyasint,omitempty" json:",omitempty" since:"4"` // the storage keeps the owner of a volume
+
+	// ComputeHosts has, by backend id, the zones and aggregates of Nova that are at a site. A key may have several values.
+	ComputeHosts []KeyValue `cbor:"10,keyasint,omitempty" json:",omitempty" since:"4"`
 }
 
 // Equal reports whether two reports say the same. Either may be nil.
@@ -31,7 +34,7 @@ func (a *Abilities) Equal(b *Abilities) bool {
 	}
 	return slices.Equal(a.Capabilities, b.Capabilities) && slices.Equal(a.Zones, b.Zones) &&
 		a.Images == b.Images && a.Revert == b.Revert && a.ManageSnapshots == b.ManageSnapshots && a.GroupSnapshots == b.GroupSnapshots &&
-		a.Drill == b.Drill && a.Ancestry == b.Ancestry && a.Owners == b.Owners
+		a.Drill == b.Drill && a.Ancestry == b.Ancestry && a.Owners == b.Owners && slices.Equal(a.ComputeHosts, b.ComputeHosts)
 }
 
 // ReportAbilities replaces what a member offers. Repeating the command is harmless.
@@ -68,7 +71,7 @@ func (s *State) Abilities(cluster string) (all Abilities, reported bool) {
 			all, reported = *a, true
 		}
 		if svc.AbilitiesIndex > newest {
-			all.Capabilities, all.Zones, newest = a.Capabilities, a.Zones, svc.AbilitiesIndex
+			all.Capabilities, all.Zones, all.ComputeHosts, newest = a.Capabilities, a.Zones, a.ComputeHosts, svc.AbilitiesIndex
 		}
 		all.Images, all.Revert = all.Images && a.Images, all.Revert && a.Revert
 		all.ManageSnapshots, all.GroupSnapshots = all.ManageSnapshots && a.ManageSnapshots, all.GroupSnapshots && a.GroupSnapshots
@@ -92,4 +95,15 @@ func (s *State) Zone(cluster, site string) string {
 		}
 	}
 	return DefaultZone
+}
+
+// ComputeHosts returns the zones and aggregates of Nova that a cluster's configuration puts at a site.
+func (s *State) ComputeHosts(cluster, site string) (names []string) {
+	offered, _ := s.Abilities(cluster)
+	for _, at := range offered.ComputeHosts {
+		if at.Key == site {
+			names = append(names, at.Value)
+		}
+	}
+	return names
 }

@@ -75,7 +75,7 @@ func (r *Run) derivedState() RunState {
 			return RunRunning
 		}
 		failed = failed || st.State == StepFailed && r.wants(st) && r.Drill == nil // a drill waits for no operator
-		waiting = waiting || st.State == StepWaiting && r.inTurn(i)                // for a superseded run
+		waiting = waiting || st.State == StepWaiting && r.inTurn(i)                // for a superseded run, or for another mover
 	}
 	switch {
 	case waiting:
@@ -99,7 +99,7 @@ func (s *State) mayBegin(r *Run, i int) bool {
 			return false
 		}
 	}
-	return r.inTurn(i)
+	return r.inTurn(i) && (r.Steps[i].Kind != StepMove || !s.awaitsMover(r)) //mutant:two-runs-move-one-server
 }
 
 func (r *Run) inTurn(i int) bool {

@@ -73,7 +73,7 @@ func (s *State) checkRun(c RequestFailover) error {
 	o, _ := deref(c.Run, true)
 	asks := o.Servers || o.Enable
 	switch {
-	case !o.Servers && len(o.LostHosts)+len(o.Leave) > 0:
+	case !o.Servers && (len(o.LostHosts)+len(o.Leave)+len(o.With) > 0 || o.HostsOff):
 		return refuse(ErrInvalid, RunWithoutServers)
 	case c.Group != "" && asks:
 		return refuseField(ErrInvalid, RunOfGroup, "group", c.Group)
@@ -223,6 +223,9 @@ func (c FollowServers) apply(s *State, m Meta) error {
 		if open.Failover == f.ID && m.At.Sub(f.RequestedAt).Abs() < fenceLasts {
 			r.Fenced = open.Fenced
 		}
+	}
+	if open.Failover == r.Failover {
+		r.Options.With = open.Options.With // their servers still share the room
 	}
 	if st := open.step(StepEnable); st != nil && st.State == StepWaiting {
 		r.Options.Enable = true

@@ -37,6 +37,11 @@ type RunOptions struct {
 	Enable    bool     `cbor:"2,keyasint,omitempty" json:"enable,omitempty"`                  // enable the cluster at the end
 	LostHosts []string `cbor:"3,keyasint,omitempty" json:"lost_hosts,omitempty" items:"1000"` // compute hosts that are off, by the operator's word
 	Leave     []string `cbor:"4,keyasint,omitempty" json:"leave,omitempty" items:"1000"`      // servers that the run must not touch
+
+	// HostsOff is the operator's word that all compute hosts of the site that is left are off.
+	HostsOff bool `cbor:"5,keyasint,omitempty" json:"hosts_off,omitempty" since:"4"`
+	// With names the other clusters that leave the site at the same time, each by a request of its own.
+	With []string `cbor:"6,keyasint,omitempty" json:"with,omitempty" items:"1000" since:"4"`
 }
 
 // Run records ordered steps around a failover, after one, or of a drill. Audit files hold the hash
@@ -83,7 +88,7 @@ func (r *Run) Frozen() (Run, bool) {
 	return frozen, r.State.Terminal()
 }
 
-// DeadHosts returns the only compute hosts that may be evacuated, sorted.
+// DeadHosts returns the compute hosts that may be evacuated, sorted. Only [RunOptions.HostsOff] adds others.
 func (r *Run) DeadHosts() []string { return union(r.Options.LostHosts, r.Fenced) }
 
 func union(a, b []string) []string {

@@ -51,8 +51,8 @@ type RunServer struct {
 	ID       string      `cbor:"1,keyasint,omitempty" json:"id,omitempty"`
 	Name     string      `cbor:"2,keyasint,omitempty" json:"name,omitempty"`
 	Project  string      `cbor:"3,keyasint,omitempty" json:"project,omitempty"`
-	Host     string      `cbor:"4,keyasint,omitempty" json:"host,omitempty"` // its compute host when it was listed
-	NewHost  string      `cbor:"5,keyasint,omitempty" json:"new_host,omitempty"`
+	Host     string      `cbor:"4,keyasint,omitempty" json:"host,omitempty"`     // its compute host when it was listed
+	NewHost  string      `cbor:"5,keyasint,omitempty" json:"new_host,omitempty"` // where it was sent, and at last where it is
 	Priority int64       `cbor:"6,keyasint,omitempty" json:"priority,omitempty"`
 	Running  bool        `cbor:"7,keyasint,omitempty" json:"running,omitempty"` // it ran before any run touched it
 	Way      ServerWay   `cbor:"8,keyasint,omitempty" json:"way,omitempty"`
@@ -62,6 +62,23 @@ type RunServer struct {
 	Mark     string      `cbor:"12,keyasint,omitempty" json:"mark,omitempty"`                 // the newest of Nova's records of the server before that action
 	Problem  string      `cbor:"13,keyasint,omitempty" json:"problem,omitempty" chars:"1024"` // cause and remedy
 	EndedAt  Time        `cbor:"14,keyasint,omitempty" json:"ended_at,omitempty"`             // when its state became terminal; the log sets it
+
+	// LostZone is the zone out of which it is being evacuated. See [State.ShownZone].
+	LostZone string `cbor:"15,keyasint,omitempty" json:"lost_zone,omitempty" since:"4"`
+	// VolumeRoot says that it boots from a volume, although Nova shows an image. A failed move loses the attachment that tells.
+	VolumeRoot bool `cbor:"16,keyasint,omitempty" json:"volume_root,omitempty" since:"4"`
+}
+
+// Server returns the record of a server in the run.
+func (r *Run) Server(id string) (RunServer, bool) {
+	if at, ok := r.findServer(id); ok {
+		return r.Servers[at], true
+	}
+	return RunServer{}, false
+}
+
+func (r *Run) findServer(id string) (int, bool) {
+	return slices.BinarySearchFunc(r.Servers, id, func(e RunServer, id string) int { return strings.Compare(e.ID, id) })
 }
 
 // Count returns how many servers are in one of the states.
@@ -88,6 +105,10 @@ func (v RunServer) again() RunServer {
 type ReportServers struct {
 	Task    StepTask    `cbor:"1,keyasint,omitempty"`
 	Servers []RunServer `cbor:"2,keyasint,omitempty"`
+
+	// For names another run whose servers a move has taken along. Unless that [State.Shares] them,
+	// the report has no effect, which the member must check before it acts.
+	For string `cbor:"3,keyasint,omitempty" json:",omitempty" since:"4"`
 }
 
 func (c ReportServers) service() string { return c.Task.Host }
@@ -100,9 +121,16 @@ func (c ReportServers) apply(s *State, m Meta) error {
 	if !st.Kind.needsNova() || !r.wants(st) {
 		return c.Task.stale()
 	}
+	if c.For != "" {
+		if st.Kind != StepMove || !s.Shares(c.For) { //mutant:ended-run-gets-a-report
+			return nil
+		}
+		other, _ := s.runs.Get(c.For)
+		r = other.edit()
+	}
 	r.Servers = slices.Clone(r.Servers)
 	for _, v := range c.Servers {
-		at, known := slices.BinarySearchFunc(r.Servers, v.ID, func(e RunServer, id string) int { return strings.Compare(e.ID, id) })
+		at, known := r.findServer(v.ID)
 		switch {
 		case known:
 		case len(r.Servers) >= MaxServers:

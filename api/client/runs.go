@@ -3,8 +3,10 @@ package client
 import (
 	"context"
 	"encoding/json"
+	"errors"
 	"iter"
 	"net/http"
+	"strings"
 	"time"
 )
 
@@ -123,6 +125,8 @@ type RunOptions struct {
 	Enable    bool     `json:"enable,omitempty"`     // the cluster is enabled at the target
 	LostHosts []string `json:"lost_hosts,omitempty"` // compute hosts that are surely powered off
 	Leave     []string `json:"leave,omitempty"`      // servers that are not touched
+	HostsOff  bool     `json:"hosts_off,omitempty"`  // all compute hosts of the site that is left are surely powered off
+	With      []string `json:"with,omitempty"`       // the other clusters that leave the site now, each by a request of its own
 }
 
 // RunRequest is a failover with the options of its run.
@@ -149,7 +153,7 @@ func (c *Client) PlanRun(ctx context.Context, r RunRequest) (Plan, error) {
 	if r.Servers {
 		dry.wait = novaWait
 	}
-	return ask[Plan](ctx, c, dry)
+	return askRun[Plan](ctx, c, dry, r)
 }
 
 // RequestRun is [Client.RequestFailover] with the options of a run. [Failover.Run] names the run.
@@ -158,7 +162,18 @@ func (c *Client) RequestRun(ctx context.Context, r RunRequest, key string) (Fail
 	if r.Servers && r.planned() {
 		start.wait = novaWait
 	}
-	return ask[Failover](ctx, c, start)
+	return askRun[Failover](ctx, c, start, r)
+}
+
+// askRun does without [RunOptions.With] if the node is too old for it: a site must fail over during an upgrade too.
+func askRun[T any](ctx context.Context, c *Client, req request, r RunRequest) (T, error) {
+	answer, err := ask[T](ctx, c, req)
+	if refused, ok := errors.AsType[*Error](err); ok && len(r.With) > 0 && refused.Status == http.StatusBadRequest && strings.Contains(refused.Message, "'with'") {
+		r.With = nil
+		req.body = r
+		return ask[T](ctx, c, req)
+	}
+	return answer, err
 }
 
 // Run returns one run, with its servers.

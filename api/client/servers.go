@@ -43,8 +43,11 @@ const (
 	ServerRestarted = "restarted" // where it was, because the failover did not happen
 )
 
-// ServerFollows is the outlook of a server that would follow.
-const ServerFollows = "follows"
+// Outlooks of a server that are no states.
+const (
+	ServerFollows = "follows"
+	ServerUnknown = "unknown" // a run would try it
+)
 
 // ServerPlan says which servers would follow their volumes, and how.
 type ServerPlan struct {
@@ -57,6 +60,11 @@ type ServerPlan struct {
 	UnknownHosts []string `json:"unknown_hosts,omitempty"` // named as lost, but unknown to Nova
 	UnknownLeave []string `json:"unknown_leave,omitempty"` // named to be left, but not among Servers
 	Others       []string `json:"others,omitempty"`        // consumers that Nova does not know
+
+	From        string       `json:"from,omitempty"`         // the site that the servers leave
+	With        []string     `json:"with,omitempty"`         // the other clusters that the plan takes along
+	AssumedLost []string     `json:"assumed_lost,omitempty"` // the hosts of that site, if none was named as lost
+	Warnings    []ServerNote `json:"warnings,omitempty"`
 }
 
 // PlannedServer is what would happen to one server.
@@ -70,9 +78,11 @@ type PlannedServer struct {
 	Running   bool         `json:"running"`
 	Volumes   []string     `json:"volumes,omitempty"`
 	Way       string       `json:"way"`     // as in [RunServer]
-	Outlook   string       `json:"outlook"` // ServerFollows, ServerCurrent, ServerLeft or ServerBlocked
+	Outlook   string       `json:"outlook"` // ServerFollows, ServerUnknown, ServerCurrent, ServerLeft or ServerBlocked
 	Obstacles []ServerNote `json:"obstacles,omitempty"`
 	Losses    []ServerNote `json:"losses,omitempty"`
+	Doubts    []ServerNote `json:"doubts,omitempty"`   // why it is ServerUnknown
+	NewHost   string       `json:"new_host,omitempty"` // empty if Nova's scheduler would choose
 }
 
 // ServerNote is one reason why a server cannot follow, or one thing that it would lose.
@@ -87,6 +97,7 @@ type FollowRequest struct {
 	LostHosts []string `json:"lost_hosts,omitempty"` // as in [RunOptions]
 	Leave     []string `json:"leave,omitempty"`
 	Reason    string   `json:"reason,omitempty"`
+	HostsOff  bool     `json:"hosts_off,omitempty"`
 }
 
 // PlanServers returns what would happen to the servers in a failover with that target and mode,
@@ -95,10 +106,16 @@ type FollowRequest struct {
 func (c *Client) PlanServers(ctx context.Context, r FollowRequest, target, mode string) (ServerPlan, error) {
 	query := given("cluster", r.Cluster, "backend_id", target, "mode", mode)
 	query["lost_hosts"], query["leave"] = r.LostHosts, r.Leave
-	return ask[ServerPlan](ctx, c, request{method: http.MethodGet, path: "/v1/servers/plan", query: query, wait: novaWait})
+	if r.HostsOff {
+		query.Set("hosts_off", "true")
+	}
+	return ask[ServerPlan](ctx, c, request{method: http.MethodGet, path: "/v1/servers/plan", query: query, wait: ServerListTime})
 }
 
-// novaWait is the extra time for a request that makes the node ask Nova.
+// ServerListTime is how long a node waits for Nova in [Client.PlanServers]. A large cloud needs minutes.
+const ServerListTime = 4 * time.Minute
+
+// novaWait is the extra time for another request that makes the node ask Nova.
 const novaWait = 20 * time.Second
 
 // FollowServers starts a run that moves servers to the site that their volumes are at. The key

@@ -41,8 +41,8 @@ paths:
   /v1/servers/plan:
     get:
       summary: Show which servers would follow, and how
-      description: With `backend_id` or `mode`, the plan is for such a failover. Without them, it is for the site in use.
-      query: [servers_cluster, servers_target, servers_mode, lost_hosts, leave, consistency]
+      description: With `backend_id` or `mode`, the plan is for such a failover of the whole site. Without them, it is for the site in use.
+      query: [servers_cluster, servers_target, servers_mode, lost_hosts, hosts_off, leave, consistency]
       answers: {200: server_plan}
 components:
   schemas:
@@ -58,7 +58,7 @@ components:
         failover: {is: text, description: "ID of its failover once that has begun, or of the one that its servers follow."}
         target: text
         mode: mode
-        asked: {record: {servers?: boolean, enable?: boolean, lost_hosts?: [text], leave?: [text]}}
+        asked: {record: {servers?: boolean, enable?: boolean, lost_hosts?: [text], leave?: [text], hosts_off?: boolean, with?: [text]}}
         reason: text
         requested_by: text
         cancelled_by: text
@@ -121,6 +121,10 @@ components:
         unknown_hosts?: {is: [text], description: "Named as lost, but unknown to Nova."}
         unknown_leave?: {is: [text], description: "Names in `leave` that match no server, or several."}
         others?: {is: [text], description: Consumers that Nova does not know.}
+        from?: {is: text, description: The site that the servers leave.}
+        with?: {is: [text], description: The other clusters that the plan takes along.}
+        assumed_lost?: {is: [text], description: "The hosts of that site, if none was named as lost."}
+        warnings?: [server_note]
     planned_server:
       record:
         id: text
@@ -132,7 +136,9 @@ components:
         running: boolean
         volumes?: [text]
         way: server_way
-        outlook: {type: string, enum: [follows, current, left, blocked]}
+        outlook: {type: string, enum: [follows, unknown, current, left, blocked]}
         obstacles?: [server_note]
+        new_host?: {is: text, description: Absent if the scheduler of Nova would choose.}
+        doubts?: {is: [server_note], description: Why its outlook is unknown.}
         losses?: [server_note]
     server_note: {record: {code: text, message: text}}

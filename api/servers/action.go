@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
@@ -41,6 +42,22 @@ func (w *work) prepare(ctx context.Context, t *trip, during fsm.ServerState, nex
 	case err == nil && action != "":
 		t.Problem = ""
 		t.due, t.State, t.Sent, t.SentAt = action, during, string(action), fsm.TimeOf(time.Now())
+		w.aim(t)
+	}
+}
+
+// aim notes where the due action takes a server. After a failure it tries another host.
+func (w *work) aim(t *trip) {
+	if t.LostZone = ""; !t.due.places() {
+		return
+	}
+	if t.to.Host != "" && t.tries[t.due] > 0 {
+		w.ledger.Shun(t.ID)
+		w.admit(t)
+	}
+	t.NewHost = t.to.Host
+	if t.due == Evacuate && t.crosses {
+		t.LostZone = w.hosts.byName[t.server.Host].Zone
 	}
 }
 
@@ -60,8 +77,8 @@ func (w *work) decide(ctx context.Context, t *trip, next goal) (Action, error) {
 		t.Problem = "its host " + t.server.Host + " is named as lost, and must miss a heartbeat first"
 		return "", nil // the name may be wrong, or the host on again: two guests would share the disks
 	}
-	if err := w.contested(t); err != nil || w.busy(t) {
-		return "", err
+	if w.busy(t) {
+		return "", nil
 	}
 	if changed, err := w.tidy(ctx, t); err != nil || changed {
 		return "", err
@@ -98,6 +115,8 @@ func shows(s *Server, action Action) bool {
 	case Start, Unshelve:
 		return s.State == Active
 	case Shelve:
+		return s.State == Offloaded || s.State == Shelved
+	case Offload:
 		return s.State == Offloaded
 	case Migrate:
 		return s.State == Resized
@@ -131,8 +150,9 @@ func (w *work) send(ctx context.Context, t *trip, next goal) {
 	if t.due = ""; action == "" || ctx.Err() != nil {
 		return
 	}
-	// Before the commit, this node may not have known the attachments that Nova had completed.
-	if next(t) != action {
+	// Before the commit, this node may not have known the attachments that Nova had completed,
+	// or what has become of other runs.
+	if t.done || w.held(t).why != "" || !slices.Equal(t.sharers, w.sharers(t)) || next(t) != action {
 		t.SentAt = 0
 		return
 	}
@@ -141,7 +161,7 @@ func (w *work) send(ctx context.Context, t *trip, next goal) {
 		t.fail(fmt.Sprintf("%s has failed %d times", action, maxTries))
 		return
 	}
-	t.trouble = w.Compute.Act(ctx, t.ID, action)
+	t.trouble = w.act(ctx, t, action)
 	t.sent, t.read = time.Now(), time.Time{}
 	switch {
 	case errors.Is(t.trouble, ErrNotNow):
@@ -158,8 +178,16 @@ func (w *work) send(ctx context.Context, t *trip, next goal) {
 	}
 }
 
+func (w *work) act(ctx context.Context, t *trip, action Action) error {
+	placer, ok := w.Compute.(Placer)
+	if !ok || !action.places() || t.to.Host == "" {
+		return w.Compute.Act(ctx, t.ID, action)
+	}
+	return placer.Place(ctx, t.ID, action, t.to)
+}
+
 func (t *trip) overdue() bool {
-	if t.server.LocalDisk && t.server.Task == "resize_migrating" {
+	if t.server.LocalDisk && slices.Contains([]string{"resize_migrating", "shelving_image_pending_upload", "shelving_image_uploading", "spawning"}, t.server.Task) {
 		return time.Since(t.progress) > copyPatience
 	}
 	return time.Since(t.progress) > patience

@@ -14,7 +14,10 @@ func (w *work) verify(ctx context.Context, t *trip) error {
 	if err != nil {
 		return err
 	}
-	for _, volume := range w.disks(&t.server).ids {
+	for _, volume := range t.server.Volumes {
+		if v, _ := w.state.Volume(volume); w.routes[clusterOf(&v)] == nil {
+			continue
+		}
 		if a, ok := w.state.Attachment(used[volume]); !ok || !complete(a) || w.stale(a) {
 			return fmt.Errorf("it does not use the current attachment of volume %s", volume)
 		}

@@ -34,19 +34,21 @@ func inCloud(t *testing.T, test func(*testing.T, *cloud)) {
 	t.Helper()
 	synctest.Test(t, func(t *testing.T) {
 		c := &cloud{t: t, state: fsm.NewState()}
-		c.Nova = novatest.New(func(cmd fsm.Command) error {
-			if c.reject != nil && c.reject(cmd) {
-				return fsm.ErrNoLeader
-			}
-			_, err := c.Propose(t.Context(), "", cmd)
-			return err
-		}, "a", "b", "c")
+		c.Nova = novatest.New(c.answerNova, "a", "b", "c")
 		c.do(fsm.FinalizeFormat{Format: fsm.Format},
 			fsm.RegisterService{Host: member, Node: "n1", Cluster: cluster, Targets: []string{"site-b"}},
 			fsm.MemberSwitched{Host: member, Epoch: 1, ActiveBackendID: "default"},
 			fsm.AnnounceSteps{Host: member, Offer: fsm.Offer{Nova: true}})
 		test(t, c)
 	})
+}
+
+func (c *cloud) answerNova(cmd fsm.Command) error {
+	if c.reject != nil && c.reject(cmd) {
+		return fsm.ErrNoLeader
+	}
+	_, err := c.Propose(c.t.Context(), "", cmd)
+	return err
 }
 
 func (c *cloud) Applied() *fsm.State {
@@ -122,13 +124,17 @@ func (c *cloud) run(want fsm.RunState, cmds ...fsm.Command) {
 	}
 }
 
-func (c *cloud) step() {
-	if f, ok := c.Applied().Unfinished(cluster); ok {
-		c.do(fsm.MemberDrained{Failover: f.ID, Host: member}, fsm.Assign{Failover: f.ID, Executor: member, Term: 1},
-			fsm.Claim{Failover: f.ID, Attempt: 1, Host: member})
-		c.do(fsm.FailoverCompleted{Failover: f.ID, Attempt: 1, ClaimIndex: c.Applied().Index()},
-			fsm.MemberSwitched{Host: member, Epoch: 2, ActiveBackendID: f.Target})
+func (c *cloud) completeFailover(name, host string) {
+	if f, ok := c.Applied().Unfinished(name); ok {
+		c.do(fsm.MemberDrained{Failover: f.ID, Host: host}, fsm.Assign{Failover: f.ID, Executor: host, Term: 1})
+		cl, _ := c.Applied().Cluster(name)
+		claim, _ := c.Propose(c.t.Context(), "", fsm.Claim{Failover: f.ID, Attempt: 1, Host: host}) // a refusal fails the next command
+		c.do(fsm.FailoverCompleted{Failover: f.ID, Attempt: 1, ClaimIndex: claim}, fsm.MemberSwitched{Host: host, Epoch: cl.Epoch + 1, ActiveBackendID: f.Target})
 	}
+}
+
+func (c *cloud) step() {
+	c.completeFailover(cluster, member)
 	c.do(c.Applied().Plan(fsm.Observation{Term: 1, Node: "n1", Now: fsm.TimeOf(time.Now()), Limits: fsm.DefaultLimits(), Live: map[string]bool{member: true}})...)
 	for _, owed := range c.Applied().StepsOf(member) {
 		c.do(fsm.ClaimStep{Task: owed.Task})

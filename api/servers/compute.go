@@ -9,6 +9,8 @@ import (
 	"errors"
 	"sync"
 	"time"
+
+	"github.com/lockstep-storage/lockstep/api/servers/room"
 )
 
 // Compute is the part of Nova that servers need to follow. Each call has a deadline of its own.
@@ -30,6 +32,25 @@ type Compute interface {
 	Act(ctx context.Context, server string, action Action) error
 }
 
+// Placer is a [Compute] that shows where there is room, and takes a destination. Without one, sites
+// have no hosts, and Nova's scheduler chooses alone.
+type Placer interface {
+	// Aggregates lists the aggregates of hosts.
+	Aggregates(ctx context.Context) ([]room.Aggregate, error)
+	// Groups lists the server groups of all projects.
+	Groups(ctx context.Context) ([]room.Group, error)
+	// Capacity asks Placement. It is nil after an error.
+	Capacity(ctx context.Context) (*room.Capacity, error)
+	// Place is Act for Evacuate, Migrate and Unshelve. Unshelve moves a pin to the new zone, but makes none.
+	Place(ctx context.Context, server string, action Action, to Destination) error
+}
+
+// Destination is where a server is to go.
+type Destination struct {
+	Host, Zone string
+	Force      bool // an evacuation may bypass Nova's scheduler, which keeps a pinned server in its zone
+}
+
 // These errors of a [Compute] prove that a request has no effect.
 var (
 	ErrRefused = errors.New("refused")
@@ -44,16 +65,24 @@ const (
 	Stop     Action = "os-stop"
 	Start    Action = "os-start"
 	Shelve   Action = "shelve"
+	Offload  Action = "shelveOffload"
 	Unshelve Action = "unshelve"
 	Migrate  Action = "migrate"
 	Confirm  Action = "confirmResize"
 	Evacuate Action = "evacuate"
 )
 
+// places reports whether an action puts a server on a host.
+func (a Action) places() bool { return a == Evacuate || a == Migrate || a == Unshelve }
+
+// shelving reports whether an action belongs to the way shelve.
+func (a Action) shelving() bool { return a == Shelve || a == Offload || a == Unshelve }
+
 // The values of Nova's vm_state that matter here.
 const (
 	Active    = "active"
 	Stopped   = "stopped"
+	Shelved   = "shelved"
 	Offloaded = "shelved_offloaded"
 	Resized   = "resized"
 	Broken    = "error"
@@ -72,13 +101,18 @@ type Server struct {
 	Metadata          map[string]string
 	Volumes           []string
 	PoweredOn         bool
-	LocalDisk         bool // a root or ephemeral disk that is not a volume
+	LocalDisk         bool   // it has an ephemeral disk, or an image, which is its root disk unless a volume is at RootDevice
+	RootDevice        string // as in /dev/vda
+	Flavor            room.Flavor
 	Locked, TPM       bool
 }
 
 func (s *Server) running() bool {
 	return s.State == Active && s.Task != "powering-off" && s.Task != "shelving" || s.State == Broken && s.PoweredOn
 }
+
+// shelves reports whether a server keeps its data when it is shelved. A local root disk goes through Glance.
+func (s *Server) shelves() bool { return s.Flavor.EphemeralGB == 0 } //mutant:ephemeral-disk-shelved
 
 // Host is a compute host as Nova shows it.
 type Host struct {

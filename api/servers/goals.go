@@ -11,8 +11,9 @@ const verify Action = "verify"
 
 // admit judges a server again, and ends it unless it is to follow.
 func (w *work) admit(t *trip) bool {
-	v := w.verdict(&t.server, t.RunServer)
-	t.note(&v)
+	v := w.examine(&t.server, t.RunServer)
+	w.conclude(v)
+	t.note(v)
 	switch v.Outlook {
 	case Current:
 		t.end(fsm.ServerCurrent, "")
@@ -24,8 +25,11 @@ func (w *work) admit(t *trip) bool {
 	return !t.done
 }
 
-func (t *trip) note(v *Verdict) {
-	t.Running, t.Way = v.Running, fsm.ServerWay(v.Way)
+func (t *trip) note(c *candidate) {
+	t.Running, t.Way, t.VolumeRoot = c.Running, fsm.ServerWay(c.Way), c.server.LocalDisk && !c.localRoot
+	// Nova cannot force a server that has more than its host in Placement.
+	force := c.crosses && !slices.ContainsFunc(c.Doubts, func(n Note) bool { return n.Code == "devices" })
+	t.to, t.crosses = Destination{Host: c.NewHost, Zone: c.NewZone, Force: force}, c.crosses
 }
 
 // stop is the goal before a planned failover: no guest writes.
@@ -46,8 +50,8 @@ func (w *work) stop(t *trip) Action {
 
 // restart is the goal if that failover does not happen.
 func (w *work) restart(t *trip) Action {
-	switch s, d := &t.server, w.disks(&t.server); {
-	case s.State != Offloaded && (d.outdated || d.incomplete):
+	switch s, d := &t.server, w.disks(&t.server, &t.RunServer); {
+	case s.State != Offloaded && !d.fresh():
 		t.end(fsm.ServerFailed, "it has not followed an earlier failover, and the guest may be off: cancel this run, and run `lockstep servers follow "+w.Cluster+"`")
 	case w.lost(s.Host) || w.down(s.Host):
 		t.end(fsm.ServerFailed, "its host "+s.Host+" is down: bring it back, and run `openstack server start "+t.ID+"`")
@@ -65,30 +69,47 @@ func (w *work) restart(t *trip) Action {
 
 // move is the goal after a failover: new connections, and a guest if there was one.
 func (w *work) move(t *trip) Action {
-	s := &t.server
-	d := w.disks(s)
-	if t.Sent != "" && !d.outdated && !d.incomplete && w.hosts.byName[s.Host].Up && !w.lost(s.Host) {
+	if w.arrived(w.examine(&t.server, t.RunServer)) {
 		return t.settle()
 	}
-	if !w.admit(t) || w.awaits(s.Host) {
+	if t.pinned() {
+		t.Way = fsm.WayShelve
+	}
+	if !w.admit(t) || w.awaits(t.server.Host) {
 		return ""
 	}
-	action := Action(t.Way)
-	switch {
-	case s.State == Offloaded && !t.Running:
-		t.end(fsm.ServerCurrent, "")
-		return ""
-	case s.State == Offloaded:
-		action = Unshelve
-	case s.State == Resized:
-		return Confirm
-	case s.State == Broken && action != Evacuate: // Nova neither shelves nor migrates it
-		return Stop
+	action := t.onward()
+	unproven := func(h Host) bool {
+		return (t.to.Host == "" || t.to.Host == h.Name) && (w.awaits(h.Name) || w.doubted(h.Name))
 	}
-	if action != Shelve && w.hosts.offers(func(h Host) bool { return w.awaits(h.Name) || w.doubted(h.Name) }) {
-		return "" // the scheduler might choose a dead host
+	if action.places() && w.hosts.offers(unproven) {
+		return "" // it might go to a dead host
 	}
 	return action
+}
+
+// pinned reports whether a migration to another zone has come to nothing. Only an unshelve can move a pin.
+func (t *trip) pinned() bool {
+	s := &t.server
+	return t.crosses && Action(t.Sent) == Migrate && t.tries[Migrate] > 0 && (s.State == Active || s.State == Stopped)
+}
+
+// onward returns the next action on the way of a server.
+func (t *trip) onward() Action {
+	switch state := t.server.State; {
+	case state == Offloaded && !t.Running && !Action(t.Sent).shelving():
+		t.end(fsm.ServerCurrent, "")
+		return ""
+	case state == Offloaded:
+		return Unshelve
+	case state == Shelved:
+		return Offload
+	case state == Resized:
+		return Confirm
+	case state == Broken && t.Way != fsm.WayEvacuate: // Nova neither shelves nor migrates it
+		return Stop
+	}
+	return Action(t.Way)
 }
 
 // settle returns what a server still needs once it has its new connections.
@@ -96,7 +117,8 @@ func (t *trip) settle() Action {
 	switch state, sent := t.server.State, Action(t.Sent); {
 	case state == Resized && (sent == Migrate || sent == Confirm):
 		return Confirm
-	case state == Broken, state == Active && !t.Running && t.evacuated(): // an evacuation boots a server that is in error
+	case state == Broken, state == Active && !t.Running && (t.evacuated() || t.Way == fsm.WayShelve): //mutant:stopped-server-left-running
+		// An unshelve boots every server, and an evacuation one that is in error.
 		return Stop
 	case state == Stopped && t.Running:
 		return Start
@@ -109,7 +131,13 @@ func (t *trip) settle() Action {
 // awaits reports whether a host must show life before it gets work, which would hang if it is dead.
 // A list of the lost hosts spares that wait, unless it is visibly wrong.
 func (w *work) awaits(host string) bool {
-	wrong := func(name string) bool { return w.hosts.alive[name] || w.hosts.byName[name].Name == "" }
-	named := len(w.LostHosts) > 0 && !slices.ContainsFunc(w.LostHosts, wrong)
-	return w.Forced && !named && !w.lost(host) && w.hosts.silent(host)
+	if !w.Forced || w.lost(host) || !w.hosts.silent(host) {
+		return false
+	}
+	for name := range w.dead {
+		if w.hosts.alive[name] || w.hosts.byName[name].Name == "" {
+			return true
+		}
+	}
+	return len(w.dead) == 0
 }

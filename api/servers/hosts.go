@@ -58,3 +58,12 @@ func (h *hosts) offers(matches func(Host) bool) bool {
 	}
 	return false
 }
+
+// zoned reports whether the hosts are in more than one zone.
+func (h *hosts) zoned() bool {
+	zones := map[string]bool{}
+	for _, host := range h.byName {
+		zones[host.Zone] = true
+	}
+	return len(zones) > 1
+}

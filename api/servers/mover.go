@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 	"time"
 
@@ -37,9 +38,16 @@ func (m *Mover) Do(ctx context.Context, task fsm.StepTask) error {
 		return fmt.Errorf("run %s: %w", task.Run, fsm.ErrStale)
 	}
 	w := &work{Mover: m, task: task, run: run, since: declared(&run, task)}
-	w.Question = Question{Cluster: run.Cluster, Forced: run.Mode == fsm.Forced, LostHosts: run.DeadHosts(), Leave: run.Options.Leave}
+	w.Survey = &Survey{nova: m.Compute}
+	w.Question = Question{
+		Cluster: run.Cluster, Forced: run.Mode == fsm.Forced, LostHosts: run.DeadHosts(), Leave: run.Options.Leave,
+		HostsOff: run.Options.HostsOff, With: run.Options.With,
+	}
 	if task.Kind == fsm.StepList || task.Kind == fsm.StepStop {
 		w.Target = run.Target
+	}
+	if task.Kind == fsm.StepStart {
+		w.With, w.HostsOff = nil, false // the site was not left
 	}
 	if err := w.insist(ctx, w.list); err != nil {
 		return err
@@ -51,7 +59,10 @@ func (m *Mover) Do(ctx context.Context, task fsm.StepTask) error {
 	if err := w.save(ctx); err != nil {
 		return err
 	}
-	w.keep(func(t *trip) bool { return t.State != fsm.ServerFollowed })
+	// At the first attempt, a server that has failed has just had its tries in another run.
+	w.keep(func(t *trip) bool {
+		return t.State != fsm.ServerFollowed && (t.State != fsm.ServerFailed || task.Attempt > 1)
+	})
 	if task.Kind == fsm.StepMove {
 		return w.moveAll(ctx)
 	}
@@ -76,46 +87,57 @@ func declared(run *fsm.Run, task fsm.StepTask) time.Time {
 	return at.Time()
 }
 
-func byID(records []fsm.RunServer) map[string]fsm.RunServer {
-	all := make(map[string]fsm.RunServer, len(records))
-	for _, r := range records {
-		all[r.ID] = r
-	}
-	return all
-}
-
-// list finds the servers. Each step does so, because tenants attach volumes during a run.
+// list finds the servers. Each step does so, because tenants attach volumes during a run. A move
+// also borrows those of the other clusters that leave the site, so that all go by one order.
 func (w *work) list(ctx context.Context) error {
-	if err := w.hosts.read(ctx, w.Compute, w.since); err != nil {
-		return err
-	}
-	records := byID(w.run.Servers)
-	found, at, err := find(ctx, w.Compute, consumers(w.Log.Applied(), w.Cluster, records))
-	if err != nil {
+	if err := w.read(ctx, w.since); err != nil {
 		return err
 	}
 	w.refresh()
-	w.cursor, w.listed, w.byID = at, w.plan(found, records), map[string]*trip{}
-	for _, s := range found {
-		t := &trip{RunServer: records[s.ID], saved: records[s.ID], tries: map[Action]int{}}
-		t.see(s)
-		if w.byID[s.ID] = t; s.State == Deleted && t.ID != "" {
-			w.trips = append(w.trips, t)
+	listed, all, err := w.plan(ctx, w.recorded)
+	if err != nil {
+		return err
+	}
+	w.cursor, w.listed, w.byID = w.at, listed, map[string]*trip{}
+	for _, id := range listed.Others {
+		if _, recorded := w.run.Server(id); recorded {
+			w.add(w.servers[id])
 		}
 	}
-	for _, v := range w.listed.Servers {
-		t := w.byID[v.ID]
-		if t.ID == "" || w.task.Kind == fsm.StepList { // no verdict is final before the fence and the switch
-			t.ID, t.Name, t.Project, t.Host, t.Priority, t.State = v.ID, v.Name, v.Project, v.Host, v.Priority, fsm.ServerWaiting
-			t.note(&v)
+	for _, c := range all {
+		if c.borrowed && w.task.Kind != fsm.StepMove {
+			continue
 		}
-		w.trips = append(w.trips, t)
+		t := w.add(c.server)
+		if t.borrowed = c.borrowed; t.ID == "" || w.task.Kind == fsm.StepList { // no verdict is final before the fence and the switch
+			t.ID, t.Name, t.Project, t.Host, t.Priority, t.State = c.ID, c.Name, c.Project, c.origin(), c.Priority, fsm.ServerWaiting
+			t.note(c)
+		}
 	}
 	return nil
 }
 
+func (w *work) recorded(cluster string) []fsm.RunServer {
+	if cluster == w.Cluster {
+		return w.run.Servers
+	}
+	other, _ := w.state.OpenRun(cluster)
+	return other.Servers
+}
+
+func (w *work) add(s *Server) *trip {
+	record, _ := w.run.Server(s.ID)
+	t := &trip{RunServer: record, saved: record, tries: map[Action]int{}}
+	t.see(*s)
+	w.trips, w.byID[s.ID] = append(w.trips, t), t
+	return t
+}
+
 func (w *work) keep(wanted func(*trip) bool) {
-	w.trips = slices.DeleteFunc(w.trips, func(t *trip) bool { return !wanted(t) })
+	for _, t := range w.trips {
+		t.done = !wanted(t)
+	}
+	w.trips = slices.DeleteFunc(w.trips, func(t *trip) bool { return t.done })
 }
 
 func (w *work) moveAll(ctx context.Context) error {
@@ -126,13 +148,13 @@ func (w *work) moveAll(ctx context.Context) error {
 		return err
 	}
 	// A fence may also name machines that are not compute hosts.
-	return Plan{UnknownHosts: w.hosts.unknown(w.run.Options.LostHosts), UnknownLeave: w.listed.UnknownLeave}.Mistake()
+	return Plan{UnknownHosts: w.hosts.unknown(w.run.Options.LostHosts), UnknownLeave: w.listed.UnknownLeave, NoSite: w.listed.NoSite}.Mistake()
 }
 
 // forceDown lets Nova evacuate the lost hosts that have missed a heartbeat, and keeps its scheduler
 // from them. Nova itself would wait a minute.
 func (w *work) forceDown(ctx context.Context) error {
-	for _, name := range w.LostHosts {
+	for _, name := range w.dead.sorted() {
 		if host := w.hosts.byName[name]; host.Up && w.hosts.missed[name] && !w.hosts.alive[name] {
 			if err := w.Compute.ForceDown(ctx, host); err != nil {
 				return fmt.Errorf("force host %s down: %w", name, err)
@@ -144,42 +166,44 @@ func (w *work) forceDown(ctx context.Context) error {
 	return nil
 }
 
-// contested returns an error while another cluster of a server's volumes switches, or has an older
-// run that may act on the server.
-func (w *work) contested(t *trip) error {
-	for _, id := range t.server.Volumes {
-		v, _ := w.state.Volume(id)
-		if f, switching := w.state.Unfinished(clusterOf(&v)); switching {
-			return fmt.Errorf("failover %s of cluster %s has not ended", f.ID, f.Cluster)
-		}
-		other, open := w.state.OpenRun(clusterOf(&v))
-		if !open || !other.Options.Servers || other.RequestedIn >= w.run.RequestedIn {
-			continue
-		}
-		if !slices.ContainsFunc(other.Servers, func(s fsm.RunServer) bool { return s.ID == t.ID && s.State.Settled() }) {
-			return fmt.Errorf("run %s of cluster %s has not finished with it", other.ID, other.Cluster)
-		}
-	}
-	return nil
-}
-
 func (w *work) refresh() { w.state = w.Log.Applied() }
 
-// save commits the records that have changed.
+// save commits the records that have changed. Other runs that list a server learn what is sent for it.
 func (w *work) save(ctx context.Context) error {
-	var changed []fsm.RunServer
+	changed := map[string][]fsm.RunServer{} // by [fsm.ReportServers.For]
 	for _, t := range w.trips {
-		if t.RunServer != t.saved {
-			changed, t.saved = append(changed, t.RunServer), t.RunServer
+		if t.RunServer == t.saved {
+			continue
+		}
+		if t.saved = t.RunServer; !t.borrowed {
+			changed[""] = append(changed[""], t.RunServer)
+		}
+		for _, run := range t.sharers {
+			if t.Sent != "" {
+				changed[run] = append(changed[run], t.RunServer)
+			}
 		}
 	}
-	for some := range slices.Chunk(changed, batch) {
-		if err := w.propose(ctx, fsm.ReportServers{Task: w.task, Servers: some}); err != nil {
-			return fmt.Errorf("record servers: %w", err)
+	for _, run := range slices.Backward(slices.Sorted(maps.Keys(changed))) { // its own last: after a crash, that one is read
+		for some := range slices.Chunk(changed[run], batch) {
+			if err := w.propose(ctx, w.report(run, some)); err != nil {
+				return fmt.Errorf("record servers: %w", err)
+			}
 		}
 	}
 	w.refresh()
 	return ctx.Err()
+}
+
+// report omits what the log cannot take before an upgrade is finalized.
+func (w *work) report(run string, records []fsm.RunServer) fsm.Command {
+	cmd := fsm.ReportServers{Task: w.task, Servers: records, For: run}
+	if w.state.Supports(cmd) != nil {
+		for i := range records {
+			records[i].LostZone, records[i].VolumeRoot = "", false
+		}
+	}
+	return cmd
 }
 
 // propose repeats a command under one request id, so that a late copy cannot undo a newer report.

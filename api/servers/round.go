@@ -55,6 +55,12 @@ type trip struct {
 	due      Action // to be sent in this round
 	trouble  error  // of the last call that failed
 	done     bool
+
+	to       Destination // as last judged; zero if Nova's scheduler chooses
+	crosses  bool        // that is in another zone
+	borrowed bool        // only other runs list it
+	sharers  []string    // the other runs that get its record
+	parked   time.Time   // since when something else holds it
 }
 
 func (t *trip) see(s Server) {
@@ -68,14 +74,17 @@ func (t *trip) end(state fsm.ServerState, problem string) {
 	t.State, t.Problem, t.done = state, fmt.Sprintf("%.1000s", problem), true
 }
 
+// awaited reports whether the step must continue for a server. One that is borrowed and parked can wait for its own run.
+func (t *trip) awaited() bool { return !t.done && (!t.borrowed || t.parked.IsZero()) }
+
 // A goal says what a server needs next. It returns "" if the server has to wait, or has ended.
 type goal func(*trip) Action
 
 // pursue runs rounds until all servers have ended.
 func (w *work) pursue(ctx context.Context, during fsm.ServerState, next goal) error {
 	for {
-		turn := w.turn()
 		w.refresh()
+		turn := w.turn()
 		each(turn, func(t *trip) { w.prepare(ctx, t, during, next) })
 		if err := w.save(ctx); err != nil {
 			return err
@@ -84,7 +93,7 @@ func (w *work) pursue(ctx context.Context, during fsm.ServerState, next goal) er
 		if err := w.save(ctx); err != nil {
 			return err
 		}
-		if len(w.turn()) == 0 {
+		if !slices.ContainsFunc(w.trips, (*trip).awaited) {
 			return nil
 		}
 		turn = slices.DeleteFunc(turn, func(t *trip) bool { return t.done })
@@ -100,7 +109,7 @@ func (w *work) pursue(ctx context.Context, during fsm.ServerState, next goal) er
 // turn returns the servers that are under way, and the next ones for which there is room.
 func (w *work) turn() (turn []*trip) {
 	for _, t := range w.trips {
-		if !t.done && len(turn) < atOnce {
+		if !t.done && len(turn) < atOnce && !w.park(t) {
 			turn = append(turn, t)
 		}
 	}

@@ -109,13 +109,13 @@ func stoppedRun(r client.Run) []Step {
 		Action: "fix the cause, then try again", Command: "lockstep run retry " + r.ID + " --wait",
 	}}
 	failed, _ := Culprit(r)
-	if replaceable(r) && (r.Counts[client.ServerBlocked] > 0 || failed.Stage == client.StageList) { // a retry cannot change the options
+	if replaceable(r) && !r.Asked.HostsOff && (r.Counts[client.ServerBlocked] > 0 || failed.Stage == client.StageList) { // a retry cannot change the options
 		steps = append(steps, Step{
 			Level: Warn, Action: "or, if a compute host is lost and you know that it is powered off",
 			Command: followAgain(r) + " --lost-host HOST --wait",
 		})
 	}
-	if replaceable(r) && r.Counts[client.ServerBlocked] > 0 && len(r.Asked.LostHosts) > 0 {
+	if replaceable(r) && r.Counts[client.ServerBlocked] > 0 && len(LostHosts(r.Asked)) > 0 {
 		steps = append(steps, Step{Level: Warn, Action: "or, if no host with a blocked server is lost after all", Command: followAgain(r) + " --wait"})
 	}
 	if Switched(r) || failed.Stage != client.StageList { // a planned failover needs its list
@@ -149,11 +149,16 @@ func Following(cl client.Cluster) []Step {
 // followAgain returns the command for a new run that leaves the same servers alone. It names no
 // lost host, because that may be on again. It quotes the names, which tenants choose.
 func followAgain(r client.Run) string {
-	words := []string{"lockstep servers follow", r.Cluster}
-	for _, name := range r.Asked.Leave {
-		words = append(words, "--leave", "'"+strings.ReplaceAll(name, "'", `'\''`)+"'")
+	return "lockstep servers follow " + r.Cluster + LeaveFlags(r.Asked)
+}
+
+// LeaveFlags spells for a shell the servers that a run leaves. Each flag begins with a space.
+func LeaveFlags(o client.RunOptions) string {
+	var flags strings.Builder
+	for _, name := range o.Leave {
+		flags.WriteString(" --leave '" + strings.ReplaceAll(name, "'", `'\''`) + "'")
 	}
-	return strings.Join(words, " ")
+	return flags.String()
 }
 
 // Skipping warns of what happens if a run continues without its first failed step.

@@ -2,6 +2,7 @@ package advice
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/lockstep-storage/lockstep/api/client"
@@ -56,16 +57,16 @@ func Server(s client.RunServer) Sentence {
 	return Sentence{Level: level, Text: s.State, More: more}
 }
 
-// PlannedServer says in one word what would become of a server. More has its obstacles, or else its losses.
+// PlannedServer says in one word what would become of a server. More has its obstacles or doubts, or else its losses.
 func PlannedServer(s client.PlannedServer) Sentence {
-	notes, more := s.Obstacles, ""
+	notes, more := slices.Concat(s.Obstacles, s.Doubts), ""
 	if len(notes) == 0 {
 		notes = s.Losses
 	}
 	for _, n := range notes {
 		more = join("; ", more, n.Message)
 	}
-	levels := map[string]Level{client.ServerFollows: Good, client.ServerCurrent: Good, client.ServerLeft: Warn, client.ServerBlocked: Bad}
+	levels := map[string]Level{client.ServerFollows: Good, client.ServerCurrent: Good, client.ServerUnknown: Warn, client.ServerLeft: Warn, client.ServerBlocked: Bad}
 	return Sentence{Level: levels[s.Outlook], Text: s.Outlook, More: more}
 }
 
@@ -76,15 +77,33 @@ func ServerPlan(p client.ServerPlan) Sentence {
 	}
 	n := outlooks(p)
 	level, text := Good, fmt.Sprintf("%d of %s would follow", n[client.ServerFollows], explain.Count(len(p.Servers), "server"))
-	for _, other := range []string{client.ServerCurrent, client.ServerLeft, client.ServerBlocked} {
+	for _, other := range []string{client.ServerCurrent, client.ServerUnknown, client.ServerLeft, client.ServerBlocked} {
 		if n[other] > 0 {
 			text += fmt.Sprintf(", %d %s", n[other], other)
 		}
 	}
-	if n[client.ServerLeft]+n[client.ServerBlocked] > 0 {
+	if n[client.ServerUnknown]+n[client.ServerLeft]+n[client.ServerBlocked]+len(p.Warnings) > 0 {
 		level = Warn
 	}
-	return say(level, "%s.", text)
+	return Sentence{Level: level, Text: text + ".", More: assumptions(p)}
+}
+
+// assumptions says what a plan takes for granted, and which command does just that.
+func assumptions(p client.ServerPlan) string {
+	if p.Target == "" || len(p.With)+len(p.AssumedLost) == 0 {
+		return ""
+	}
+	text, command := "", "lockstep failover "+p.Cluster+" "+p.Target+" --servers"
+	if len(p.With) > 0 {
+		text, command = "a failover together with "+strings.Join(p.With, ", "), "lockstep failover --site "+p.From+" --servers"
+	}
+	if n := len(p.AssumedLost); n > 0 {
+		text, command = join(", and ", text, fmt.Sprintf("the loss of %s at %s", explain.Count(n, "compute host"), p.From)), command+" --hosts-off"
+	}
+	if p.Mode == client.Planned {
+		command += " --mode planned"
+	}
+	return fmt.Sprintf("That assumes %s, as in: %s", text, command)
 }
 
 func outlooks(p client.ServerPlan) map[string]int {
@@ -116,6 +135,10 @@ func ServerPlanSteps(p client.ServerPlan) (steps []Step) {
 			Level: Bad, Problem: "a blocked server prevents a planned failover", Action: "remove its obstacles, or add --leave SERVER, which may then lose writes",
 		})
 	}
+	for _, w := range p.Warnings {
+		at := max(strings.LastIndex(w.Message, ": "), 0) // a name before it may have a colon
+		steps = append(steps, Step{Level: Warn, Problem: w.Message[:at], Action: strings.TrimPrefix(w.Message[at:], ": ")})
+	}
 	if n := len(p.Others); n > 0 {
 		steps = append(steps, Step{
 			Level: Warn, Problem: "Nova does not know " + explain.Count(n, "other consumer") + " of these volumes",
@@ -130,6 +153,9 @@ func ServerStakes(o client.RunOptions) (lines []string) {
 	if o.Servers {
 		lines = append(lines, "Each running server that follows is stopped, and boots again.")
 	}
+	if o.HostsOff {
+		lines = append(lines, "All compute hosts of the site that is left must be powered off, or their servers run twice.")
+	}
 	if len(o.LostHosts) > 0 {
 		lines = append(lines, "These hosts must be powered off, or their servers run twice: "+strings.Join(o.LostHosts, ", ")+".")
 	}
@@ -137,4 +163,12 @@ func ServerStakes(o client.RunOptions) (lines []string) {
 		lines = append(lines, "These servers keep their old connections, and may lose writes: "+strings.Join(o.Leave, ", ")+".")
 	}
 	return lines
+}
+
+// LostHosts lists the hosts that an operator has named as lost.
+func LostHosts(o client.RunOptions) []string {
+	if o.HostsOff {
+		return append([]string{"all of the old site"}, o.LostHosts...)
+	}
+	return o.LostHosts
 }

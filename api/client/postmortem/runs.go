@@ -131,7 +131,7 @@ func writeRun(page *strings.Builder, run client.Run) {
 	for _, named := range []struct {
 		as    string
 		names []string
-	}{{"Hosts named as lost", run.Asked.LostHosts}, {"Hosts fenced", run.FencedHosts}, {"Servers to leave", run.Asked.Leave}} {
+	}{{"Hosts named as lost", advice.LostHosts(run.Asked)}, {"Hosts fenced", run.FencedHosts}, {"Servers to leave", run.Asked.Leave}} {
 		if len(named.names) > 0 {
 			sentences = append(sentences, fmt.Sprintf("%s: %s.", named.as, strings.Join(named.names, ", ")))
 		}

@@ -22,6 +22,7 @@ const maxServers = 200
 type serverRow struct {
 	ID, Name, Host, Way string
 	Say                 advice.Sentence
+	To                  string // the host that a plan gives it
 	After               string // from the request to its end
 }
 
@@ -52,7 +53,7 @@ func movedRows(r client.Run) serverRows {
 func plannedRows(p client.ServerPlan) serverRows {
 	var all []serverRow
 	for _, s := range p.Servers {
-		all = append(all, serverRow{ID: s.ID, Name: s.Name, Host: s.Host, Way: s.Way, Say: advice.PlannedServer(s)})
+		all = append(all, serverRow{ID: s.ID, Name: s.Name, Host: s.Host, Way: s.Way, To: s.NewHost, Say: advice.PlannedServer(s)})
 	}
 	return urgentFirst(all)
 }
@@ -61,7 +62,7 @@ func plannedRows(p client.ServerPlan) serverRows {
 func optionsOf(form url.Values) client.RunOptions {
 	o := client.RunOptions{Servers: form.Has("servers"), Enable: form.Has("enable")}
 	if o.Servers {
-		o.LostHosts, o.Leave = split(form.Get("lost_hosts")), split(form.Get("leave"))
+		o.LostHosts, o.Leave, o.HostsOff = split(form.Get("lost_hosts")), split(form.Get("leave")), form.Has("hosts_off")
 	}
 	return o
 }
@@ -86,7 +87,10 @@ type following struct {
 }
 
 func followRequest(x *web.Exchange, form url.Values) client.FollowRequest {
-	return client.FollowRequest{Cluster: x.Param("name"), LostHosts: split(form.Get("lost_hosts")), Leave: split(form.Get("leave")), Reason: form.Get("reason")}
+	return client.FollowRequest{
+		Cluster: x.Param("name"), LostHosts: split(form.Get("lost_hosts")), Leave: split(form.Get("leave")), HostsOff: form.Has("hosts_off"),
+		Reason: form.Get("reason"),
+	}
 }
 
 // showServers answers GET /ui/clusters/{name}/servers.

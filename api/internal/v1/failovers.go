@@ -113,7 +113,15 @@ func (r *failoverRequest) command(x *web.Exchange) (fsm.RequestFailover, error) 
 	cmd := fsm.RequestFailover{
 		Cluster: cluster, Group: r.Group, Target: r.Target, Mode: r.mode(), Reason: r.Reason, Attached: r.Attached,
 	}
-	if r.Servers || r.Enable || len(r.LostHosts)+len(r.Leave) > 0 { // a plain request must fit older log formats
+	for _, name := range r.With {
+		if _, ok := x.State.Cluster(name); !ok {
+			err = cmp.Or(err, noCluster(x.State, "with", name))
+		}
+	}
+	if x.State.Supports(fsm.FollowServers{Options: fsm.RunOptions{With: r.With}}) != nil {
+		r.With = nil // a site must fail over during an upgrade too
+	}
+	if r.Servers || r.Enable || r.HostsOff || len(r.LostHosts)+len(r.Leave)+len(r.With) > 0 { // a plain request must fit older log formats
 		cmd.Run = &r.RunOptions
 		err = cmp.Or(err, x.State.Supports(cmd)) // or a dry run would call it possible
 	}

@@ -7,7 +7,6 @@ import (
 
 	"github.com/lockstep-storage/lockstep/api/client"
 	"github.com/lockstep-storage/lockstep/api/internal/web"
-	"github.com/lockstep-storage/lockstep/api/servers"
 	"github.com/lockstep-storage/lockstep/fsm"
 )
 
@@ -68,17 +67,15 @@ func (h *Handlers) followServers(x *web.Exchange) error {
 	if err := knownCluster(x, asked.Cluster); err != nil {
 		return err
 	}
-	if len(asked.LostHosts)+len(asked.Leave) > 0 {
+	o := fsm.RunOptions{LostHosts: asked.LostHosts, Leave: asked.Leave, HostsOff: asked.HostsOff}
+	if o.HostsOff || len(o.LostHosts)+len(o.Leave) > 0 {
 		// If Nova does not answer here, the run checks the names.
-		p, _ := h.look(x, servers.Question{Cluster: asked.Cluster, Forced: true, LostHosts: asked.LostHosts, Leave: asked.Leave}, novaGlance)
+		p, _ := h.look(x, following(asked.Cluster, o), novaGlance)
 		if err := p.Mistake(); err != nil {
 			return web.BadRequest("%v", err)
 		}
 	}
-	return commitRun(x, id, fsm.FollowServers{
-		ID: id, Cluster: asked.Cluster, Options: fsm.RunOptions{LostHosts: asked.LostHosts, Leave: asked.Leave},
-		Reason: asked.Reason, RequestedBy: x.User,
-	})
+	return commitRun(x, id, fsm.FollowServers{ID: id, Cluster: asked.Cluster, Options: o, Reason: asked.Reason, RequestedBy: x.User})
 }
 
 func retryRun(x *web.Exchange) error {

@@ -65,8 +65,12 @@ func stepView(st *fsm.Step) client.RunStep {
 }
 
 func serverView(s *fsm.RunServer) client.RunServer {
+	arrivedOn := ""
+	if s.State == fsm.ServerFollowed {
+		arrivedOn = s.NewHost
+	}
 	return client.RunServer{
-		ID: s.ID, Name: s.Name, Project: s.Project, Host: s.Host, NewHost: s.NewHost, Priority: s.Priority,
+		ID: s.ID, Name: s.Name, Project: s.Project, Host: s.Host, NewHost: arrivedOn, Priority: s.Priority,
 		Running: s.Running, Way: string(s.Way), State: string(s.State), Problem: s.Problem, EndedAt: s.EndedAt.Time(),
 	}
 }

@@ -1,10 +1,13 @@
 package v1
 
 import (
+	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"net/http"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/lockstep-storage/lockstep/api/client"
@@ -28,6 +31,10 @@ func (h *Handlers) look(x *web.Exchange, q servers.Question, limit time.Duration
 	ctx, cancel := context.WithTimeout(x.Context(), limit)
 	defer cancel()
 	p, err := servers.Look(ctx, h.Compute, x.State, q)
+	if errors.Is(err, servers.ErrSlow) && limit < client.ServerListTime {
+		return servers.Plan{}, fmt.Errorf("the run will check the servers; Nova did not tell in %s, because %w: to see them first, run `lockstep servers list %s %s`",
+			limit, servers.ErrSlow, q.Cluster, q.Target)
+	}
 	if err != nil {
 		return servers.Plan{}, &web.Fault{
 			Status: http.StatusServiceUnavailable, Code: client.CodeNova,
@@ -37,11 +44,16 @@ func (h *Handlers) look(x *web.Exchange, q servers.Question, limit time.Duration
 	return p, nil
 }
 
+// following returns the question for servers that follow to the site in use.
+func following(cluster string, o fsm.RunOptions) servers.Question {
+	return servers.Question{Cluster: cluster, Forced: true, LostHosts: o.LostHosts, Leave: o.Leave, HostsOff: o.HostsOff, With: o.With}
+}
+
 // questionOf returns what a failover means for servers. Without a switch they only follow.
-func questionOf(r preflight.Request, lost, leave []string) servers.Question {
-	q := servers.Question{Cluster: r.Cluster, Target: r.To, Forced: r.Mode == fsm.Forced, LostHosts: lost, Leave: leave}
-	if r.Idle {
-		q.Target, q.Forced = "", true
+func questionOf(r preflight.Request, o fsm.RunOptions) servers.Question {
+	q := following(r.Cluster, o)
+	if !r.Idle {
+		q.Target, q.Forced = r.To, r.Mode == fsm.Forced
 	}
 	return q
 }
@@ -52,7 +64,7 @@ func (h *Handlers) planServers(x *web.Exchange) error {
 	if err != nil {
 		return err
 	}
-	p, err := h.look(x, q, novaPatience)
+	p, err := h.look(x, q, client.ServerListTime)
 	if err != nil {
 		return err
 	}
@@ -62,8 +74,10 @@ func (h *Handlers) planServers(x *web.Exchange) error {
 // question reads the query of planServers. The failover need not be possible now.
 func question(x *web.Exchange) (servers.Question, error) {
 	asked := failoverRequest{Cluster: x.Query.Get("cluster"), Target: x.Query.Get("backend_id"), Mode: fsm.Mode(x.Query.Get("mode"))}
-	q := servers.Question{Cluster: asked.Cluster, Forced: true, LostHosts: x.Query["lost_hosts"], Leave: x.Query["leave"]}
-	if err := knownCluster(x, q.Cluster); err != nil || asked.Target == "" && asked.Mode == "" {
+	off, err := x.Flag("hosts_off")
+	o := fsm.RunOptions{LostHosts: x.Query["lost_hosts"], Leave: x.Query["leave"], HostsOff: off}
+	q := following(asked.Cluster, o)
+	if err := cmp.Or(err, knownCluster(x, q.Cluster)); err != nil || asked.Target == "" && asked.Mode == "" {
 		return q, err
 	}
 	cmd, err := asked.command(x)
@@ -75,7 +89,9 @@ func question(x *web.Exchange) (servers.Question, error) {
 	if !known || r.Mode != fsm.Forced && r.Mode != fsm.Planned {
 		return q, r.Refused
 	}
-	return questionOf(r, q.LostHosts, q.Leave), nil
+	q = questionOf(r, o)
+	q.SiteLost = !r.Idle
+	return q, nil
 }
 
 // knownCluster returns an error unless fresh state has a cluster.
@@ -115,35 +131,52 @@ func (h *Handlers) vetoServers(x *web.Exchange, r preflight.Request) error {
 // checkServers returns the check of a request's servers, and their plan if Nova has answered.
 func (h *Handlers) checkServers(x *web.Exchange, r preflight.Request) (checkView, *client.ServerPlan) {
 	c := checkView{Name: "servers", Result: preflight.Warning, Value: "unknown", Threshold: "all can follow", MeasuredAt: new(time.Now())}
-	q, limit := questionOf(r, r.Run.LostHosts, r.Run.Leave), novaGlance
+	q, limit := questionOf(r, *r.Run), novaGlance
 	if h.novaDecides(r) {
 		c.Result, limit = preflight.Failed, novaPatience
 	}
 	p, err := h.look(x, q, limit)
+	if errors.Is(err, servers.ErrSlow) { // a large cloud; the run stops no server before its own list
+		c.Result = preflight.Warning
+	}
 	if err != nil {
 		c.Message = err.Error()
 		return c, nil
 	}
-	count := map[string]int{}
-	for _, v := range p.Servers {
-		count[v.Outlook]++
-	}
-	c.Value = fmt.Sprintf("%d of %d follow", count[servers.Follows], len(p.Servers)-count[servers.Current])
-	switch err := p.Refusal(); {
+	c.Value = fmt.Sprintf("%d of %d follow", p.Count(servers.Follows), len(p.Servers)-p.Count(servers.Current))
+	switch err, caveats := p.Refusal(), caveatsOf(p, x.State.PlannedSteps(r.RequestFailover)); {
 	case err != nil:
 		c.Message = err.Error()
-	case count[servers.Left] > 0:
-		c.Result, c.Message = preflight.Warning, c.Value+"; a server that is left behind may lose writes"
+	case len(caveats) > 0:
+		c.Result, c.Message = preflight.Warning, c.Value+"; "+strings.Join(caveats, "; ")
 	default:
 		c.Result, c.Message = preflight.Passed, c.Value
 	}
 	return c, serverPlan(q, p)
 }
 
+// caveatsOf names what keeps a plan from passing, although no server is blocked.
+func caveatsOf(p servers.Plan, steps []fsm.Step) (all []string) {
+	if p.Count(servers.Left) > 0 {
+		all = append(all, "a server that is left behind may lose writes")
+	}
+	if n := p.Count(servers.Unknown); n > 0 {
+		all = append(all, fmt.Sprintf("%d unknown", n))
+	}
+	if len(p.AssumedLost) > 0 && !slices.ContainsFunc(steps, func(st fsm.Step) bool { return st.Kind == fsm.StepFence }) {
+		all = append(all, "if the hosts of "+p.From+" are lost, power them off and add --hosts-off")
+	}
+	for _, w := range p.Warnings {
+		all = append(all, w.Message)
+	}
+	return all
+}
+
 func serverPlan(q servers.Question, p servers.Plan) *client.ServerPlan {
 	shown := &client.ServerPlan{
 		Cluster: q.Cluster, Target: q.Target, Mode: client.Planned, Servers: []client.PlannedServer{},
 		DownHosts: p.DownHosts, UnknownHosts: p.UnknownHosts, UnknownLeave: p.UnknownLeave, Others: p.Others,
+		From: p.From, With: p.With, AssumedLost: p.AssumedLost, Warnings: notes(p.Warnings),
 	}
 	if q.Forced {
 		shown.Mode = client.Forced
@@ -152,6 +185,7 @@ func serverPlan(q servers.Question, p servers.Plan) *client.ServerPlan {
 		shown.Servers = append(shown.Servers, client.PlannedServer{
 			ID: v.ID, Name: v.Name, Project: v.Project, Host: v.Host, Status: v.Status, Priority: v.Priority, Running: v.Running,
 			Volumes: v.Volumes, Way: v.Way, Outlook: v.Outlook, Obstacles: notes(v.Obstacles), Losses: notes(v.Losses),
+			Doubts: notes(v.Doubts), NewHost: v.NewHost,
 		})
 	}
 	return shown

@@ -126,7 +126,7 @@ func (x *Exchange) host() string {
 func isAsked(name string) bool {
 	switch name {
 	case "accept_findings", "address", "allow_attached_volume", "attachment_id", "backend_id", "binary", "cascade", "cluster", "digest", "disabled_reason", "drill_every", "enable", "force", "format", "group", "group_type",
-		"host", "id", "keep", "leave", "level", "lost_hosts", "max_loss", "mode", "name", "new_size", "new_type", "project", "reason", "readonly", "remove_node_after", "replace", "replace_voter_after", "sample", "secondary_backend_id",
+		"host", "hosts_off", "id", "keep", "leave", "level", "lost_hosts", "max_loss", "mode", "name", "new_size", "new_type", "project", "reason", "readonly", "remove_node_after", "replace", "replace_voter_after", "sample", "secondary_backend_id",
 		"server", "servers", "size", "snapshot_id", "status", "unset", "vol_type_id", "volume_id", "volume_type", "volume_uuid", "voters":
 		return true
 	}

@@ -16,6 +16,9 @@ import (
 // Nova's defaults for the time between heartbeats, and until a silent host is down.
 const heartbeat, downAfter = 10 * time.Second, time.Minute
 
+// VolumeDevice is where volumes are attached. A server with that root device boots from one.
+const VolumeDevice = "/dev/vdb"
+
 // Nova implements [servers.Compute]. It has no goroutine: each call first ends the tasks that are due.
 type Nova struct {
 	// Takes is the duration of a task.
@@ -38,6 +41,7 @@ type Guest struct {
 	servers.Server
 
 	Uses     map[string]string // attachments by volume
+	Pin      string            // the zone in which it was created; only [Sites] respects it
 	Accepted []servers.Action
 	Harm     []string // evacuations that overlapped, left a live host, or erased a disk
 
@@ -85,6 +89,12 @@ func (n *Nova) Edit(id string, do func(*Guest)) {
 func (n *Nova) Kill(name string) {
 	defer n.enter()()
 	n.host(name).died = time.Now()
+}
+
+// Revive powers a host on, and tells Nova that it is up.
+func (n *Nova) Revive(name string) {
+	defer n.enter()()
+	*n.host(name) = host{name: name}
 }
 
 func (n *Nova) host(name string) *host {

@@ -20,6 +20,8 @@ func rule(action servers.Action) (task string, from []string) {
 		return "powering-on", []string{servers.Stopped}
 	case servers.Shelve:
 		return "shelving", []string{servers.Active, servers.Stopped}
+	case servers.Offload:
+		return "shelving_offloading", []string{servers.Shelved}
 	case servers.Unshelve:
 		return "unshelving", []string{servers.Offloaded}
 	case servers.Migrate:
@@ -35,7 +37,10 @@ func rule(action servers.Action) (task string, from []string) {
 // Act implements [servers.Compute]. Like Nova, it accepts an evacuation during any task.
 func (n *Nova) Act(ctx context.Context, id string, action servers.Action) error {
 	defer n.enter()()
-	g := n.guest(id)
+	return n.begin(ctx, n.guest(id), action)
+}
+
+func (n *Nova) begin(ctx context.Context, g *Guest, action servers.Action) error {
 	task, from := rule(action)
 	switch home := n.host(g.Host); {
 	case ctx.Err() != nil:
@@ -45,7 +50,7 @@ func (n *Nova) Act(ctx context.Context, id string, action servers.Action) error 
 	case action == servers.Evacuate && home.up():
 		return fmt.Errorf("%w: host %s is in use", servers.ErrRefused, g.Host)
 	case action == servers.Evacuate:
-		if g.action == action || home.died.IsZero() || g.LocalDisk {
+		if g.action == action || home.died.IsZero() || g.localDisk() {
 			g.Harm = append(g.Harm, fmt.Sprintf("evacuated during %q; live host: %t; local disk: %t", g.action, home.died.IsZero(), g.LocalDisk))
 		}
 		g.evacuation = servers.Evacuation{ID: n.newID()}
@@ -81,10 +86,8 @@ func (n *Nova) finish(g *Guest) {
 		if g.State = servers.Stopped; g.PoweredOn {
 			g.State = servers.Active
 		}
-	case servers.Shelve: // a failure keeps the state, without a guest
-		if g.PoweredOn = false; n.reserve(g) == nil {
-			g.State, g.Host = servers.Offloaded, ""
-		}
+	case servers.Shelve, servers.Offload:
+		n.shelve(g)
 	case servers.Unshelve:
 		if n.connect(g, g.worker.name) == nil {
 			g.State, g.Host, g.PoweredOn = servers.Active, g.worker.name, true
@@ -92,6 +95,22 @@ func (n *Nova) finish(g *Guest) {
 	case servers.Migrate, servers.Evacuate:
 		n.arrive(g, action)
 	}
+}
+
+// shelve leaves a local root disk on its host until it is asked again. A failure keeps the state, without a guest.
+func (n *Nova) shelve(g *Guest) {
+	if g.PoweredOn = false; g.Flavor.EphemeralGB > 0 {
+		g.Harm = append(g.Harm, "shelved with an ephemeral disk")
+	}
+	if g.localDisk() && g.State != servers.Shelved {
+		g.State = servers.Shelved
+	} else if n.reserve(g) == nil {
+		g.State, g.Host = servers.Offloaded, ""
+	}
+}
+
+func (g *Guest) localDisk() bool {
+	return g.LocalDisk && g.RootDevice != VolumeDevice || g.Flavor.EphemeralGB > 0
 }
 
 func (n *Nova) arrive(g *Guest, action servers.Action) {
@@ -135,7 +154,7 @@ func (n *Nova) connect(g *Guest, to string) error {
 		return errors.New("no valid host")
 	}
 	for _, volume := range g.Volumes {
-		if err := n.commit(fsm.UpdateAttachment{ID: g.Uses[volume], HostName: to}); err != nil {
+		if err := n.commit(fsm.UpdateAttachment{ID: g.Uses[volume], HostName: to, Mountpoint: VolumeDevice}); err != nil {
 			return err
 		}
 		err := n.commit(fsm.UpdateAttachment{ID: g.Uses[volume], Complete: true})

@@ -124,7 +124,7 @@ func newHosts(cfg config.Config, process *raftnode.Process, held leases, drivers
 		host := backend.Host(cfg.Node)
 		services = append(services, driverhost.Service{
 			Host: host, Node: cfg.Node, Cluster: backend.Cluster, Targets: driver.Targets, Zones: zones(backend),
-			Open: driver.Open, Sites: driver.Sites, Lease: held[backend.Name],
+			Open: driver.Open, Sites: driver.Sites, Lease: held[backend.Name], ComputeHosts: backend.ComputeHosts,
 			ContactFile: driverFile(cfg, backend.Name, ".contact"),
 		})
 	}

@@ -51,7 +51,10 @@ func openCloud(cfg config.Config, authenticator auth.Authenticator) (c cloud, er
 			return cloud{}, fmt.Errorf("openstack.ca: %w", err)
 		}
 	}
-	services := openstack.Cloud{Session: keystone.Session, Region: o.Region, Interface: o.Interface, Transport: openstack.NewTransport(roots, stalledAfter)}
+	services := openstack.Cloud{
+		Session: keystone.Session, Region: o.Region, Interface: o.Interface, Placement: endpoint(o.Placement),
+		Transport: openstack.NewTransport(roots, stalledAfter),
+	}
 	if o.Glance != "" {
 		c.glance = openstack.NewGlance(services, endpoint(o.Glance))
 	}

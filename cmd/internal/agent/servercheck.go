@@ -60,7 +60,8 @@ func (c *serverCheck) Run(ctx context.Context) error {
 func (c *serverCheck) check(ctx context.Context) (found []prometheus.Metric) {
 	ctx, cancel := context.WithTimeout(ctx, checkServersLimit)
 	defer cancel()
-	state, nova := c.state(), &listedOnce{Compute: c.nova}
+	state := c.state()
+	ask := sync.OnceValues(func() (*servers.Survey, error) { return servers.Ask(ctx, c.nova) })
 	for cl := range state.Clusters() {
 		member := slices.ContainsFunc(slices.Collect(state.Members(cl.Name)), func(s fsm.Service) bool { return s.Node == c.node })
 		if run, _ := state.OpenRun(cl.Name); !member || run.State == fsm.RunRunning {
@@ -68,49 +69,32 @@ func (c *serverCheck) check(ctx context.Context) (found []prometheus.Metric) {
 		}
 		for _, target := range append([]string{fsm.DefaultBackendID}, state.Targets(cl.Name)...) {
 			if target != cl.ActiveBackendID {
-				found = append(found, c.judge(ctx, nova, state, servers.Question{Cluster: cl.Name, Target: target, Forced: true})...)
+				found = append(found, c.judge(ctx, ask, state, servers.Question{Cluster: cl.Name, Target: target, Forced: true, SiteLost: true})...)
 			}
 		}
 	}
 	return found
 }
 
-func (c *serverCheck) judge(ctx context.Context, nova servers.Compute, state *fsm.State, q servers.Question) []prometheus.Metric {
+func (c *serverCheck) judge(ctx context.Context, ask func() (*servers.Survey, error), state *fsm.State, q servers.Question) []prometheus.Metric {
 	gauge := func(name, help string, value int) prometheus.Metric {
 		desc := prometheus.NewDesc("lockstep_servers_"+name, help, []string{"cluster", "backend_id"}, nil)
 		return prometheus.MustNewConstMetric(desc, prometheus.GaugeValue, float64(value), q.Cluster, q.Target)
 	}
 	const failed = "1 if the last check got no answer from Nova."
-	plan, err := servers.Look(ctx, nova, state, q)
+	var plan servers.Plan
+	survey, err := ask()
+	if err == nil {
+		plan, err = survey.Look(ctx, state, q)
+	}
 	if err != nil {
 		c.logger.Warn("servers not checked", "cluster", q.Cluster, "error", err)
 		return []prometheus.Metric{gauge("check_failed", failed, 1)}
 	}
-	blocked := 0
-	for _, s := range plan.Servers {
-		if s.Outlook == servers.Blocked {
-			blocked++
-		}
-	}
 	return []prometheus.Metric{
 		gauge("check_failed", failed, 0),
 		gauge("checked", "Servers of Nova that use volumes of the cluster.", len(plan.Servers)),
-		gauge("blocked", "Servers that could not follow a forced failover to the site.", blocked),
+		gauge("blocked", "Servers that could not follow a forced failover to the site.", plan.Count(servers.Blocked)),
+		gauge("unknown", "Servers of which nobody can tell whether they would follow.", plan.Count(servers.Unknown)),
 	}
-}
-
-// listedOnce lets all questions of one check share a list of the servers.
-type listedOnce struct {
-	servers.Compute
-
-	once sync.Once
-	all  []servers.Server
-	at   time.Time
-	err  error
-}
-
-// Servers implements [servers.Compute].
-func (l *listedOnce) Servers(ctx context.Context, since time.Time) ([]servers.Server, time.Time, error) {
-	l.once.Do(func() { l.all, l.at, l.err = l.Compute.Servers(ctx, since) })
-	return l.all, l.at, l.err
 }

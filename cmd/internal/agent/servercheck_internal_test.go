@@ -64,7 +64,7 @@ func TestServersAreCheckedOnOrdinaryDays(t *testing.T) {
 		page, err := os.ReadFile("../../../docs/reference/metrics.md")
 		must(err)
 
-		for _, want := range []string{"", " blocked b=1 c=1 check_failed b=0 c=0 checked b=3 c=3", " check_failed b=1 c=1"} {
+		for _, want := range []string{"", " blocked b=1 c=1 check_failed b=0 c=0 checked b=3 c=3 unknown b=0 c=0", " check_failed b=1 c=1"} {
 			families, err := registry.Gather()
 			must(err)
 			var got strings.Builder

@@ -276,6 +276,9 @@ type Backend struct {
 
 	Zone        string            `yaml:"availability_zone"` // empty: nova
 	TargetZones map[string]string `yaml:"target_zones"`      // of the targets that are not in Zone
+
+	// ComputeHosts has, by site, the zones and aggregates of Nova that are there. Default: the zone of the site.
+	ComputeHosts map[string][]string `yaml:"compute_hosts"`
 }
 
 // ReplicationTargets returns the backend ids that the backend can fail over to.

@@ -78,6 +78,7 @@ auth:
 openstack:
   glance: ""                # catalog, or a URL as in https://glance.example.org:9292; default: no images
   nova: ""                  # catalog, or a URL as in https://nova.example.org:8774/v2.1; default: no Nova
+  placement: ""             # a URL as in https://placement.example.org:8778; default: from the catalog
   region: ""                # in Keystone's catalog; set it if there are several
   interface: internal       # in Keystone's catalog: internal, public or admin
   ca: ""                    # CA of their certificates; default: as for Keystone
@@ -183,6 +184,7 @@ backends:
     targets: []
     availability_zone: nova # of its volumes; the same on all nodes of a cluster
     target_zones: {}        # targets that are in another zone, as in site-b: az2; volumes take it in a failover
+    compute_hosts: {}       # zones or aggregates of Nova at each site, as in default: [rack1, rack2]; default: the zone of the site
     secrets: {}             # further options, with the files that hold their values, as in password: /etc/lockstep/array; chmod 600
     options:                # passed to the driver; these are the file driver's
       sites:                # directory of each backend id; "default" is the primary, the others are replication targets

@@ -7,6 +7,7 @@ import (
 	"net/url"
 	"path/filepath"
 	"slices"
+	"strconv"
 	"strings"
 	"unicode"
 )
@@ -19,6 +20,7 @@ const FromCatalog = "catalog"
 type OpenStack struct {
 	Glance      string  `yaml:"glance"`                    // FromCatalog or a URL; empty: no images
 	Nova        string  `yaml:"nova"`                      // FromCatalog or a URL; empty: no Nova
+	Placement   string  `yaml:"placement"`                 // a URL; empty or FromCatalog: that of the catalog
 	Region      string  `yaml:"region"`                    // in the catalog; empty: any
 	Interface   string  `yaml:"interface"`                 // in the catalog
 	CA          string  `yaml:"ca"`                        // CA of their certificates; empty: as for Keystone
@@ -40,8 +42,10 @@ func (c Config) StagingDir() string {
 
 // ValidZone reports whether a name may be that of an availability zone. A volume type separates
 // zones by commas, and a colon separates a zone from a host.
-func ValidZone(name string) bool {
-	strange := func(r rune) bool { return r == ',' || r == ':' || !unicode.IsPrint(r) }
+func ValidZone(name string) bool { return validInNova(name) && !strings.ContainsAny(name, ",:") }
+
+func validInNova(name string) bool {
+	strange := func(r rune) bool { return !unicode.IsPrint(r) }
 	return name != "" && len(name) <= maxName && name == strings.TrimSpace(name) && !strings.ContainsFunc(name, strange)
 }
 
@@ -55,6 +59,7 @@ func (v *validation) openStack(c Config) {
 	o := c.OpenStack
 	v.service("openstack.glance", o.Glance, "https://glance.example.org:9292", c.Auth)
 	v.service("openstack.nova", o.Nova, "https://nova.example.org:8774/v2.1", c.Auth)
+	v.service("openstack.placement", o.Placement, "https://placement.example.org:8778", c.Auth)
 	v.choice("openstack.interface", o.Interface)
 	if o.DefaultZone != "" {
 		v.zone("openstack.default_availability_zone", o.DefaultZone)
@@ -88,4 +93,24 @@ func (v *validation) zones(field string, b Backend) {
 		v.check(slices.Contains(targets, target), at, target, "a replication target of the backend, which has "+cmp.Or(strings.Join(targets, ", "), "none"))
 		v.zone(at, b.TargetZones[target])
 	}
+	v.computeHosts(field+".compute_hosts", b.ComputeHosts, append([]string{"default"}, targets...))
+}
+
+// maxHostSets is how many zones and aggregates the log takes for one backend.
+const maxHostSets = 128
+
+// computeHosts wants all sites or none: the zone that stands in for a missing one may hold every host.
+func (v *validation) computeHosts(field string, bySite map[string][]string, sites []string) {
+	names := 0
+	for _, site := range slices.Sorted(maps.Keys(bySite)) {
+		v.check(slices.Contains(sites, site), field+"."+site, site, "a site of the backend, which has "+strings.Join(sites, ", "))
+		for _, name := range bySite[site] {
+			names++
+			v.check(validInNova(name), field+"."+site, name, fmt.Sprintf("the name of a zone or an aggregate: 1 to %d bytes", maxName))
+		}
+	}
+	for _, site := range sites {
+		v.check(len(bySite) == 0 || len(bySite[site]) > 0, field+"."+site, "", "the zones or aggregates whose hosts use this site, as in [az1]")
+	}
+	v.check(names <= maxHostSets, field, strconv.Itoa(names)+" names", fmt.Sprintf("up to %d: put the hosts of a site into one aggregate", maxHostSets))
 }

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/lockstep-storage/lockstep/api/servers"
+	"github.com/lockstep-storage/lockstep/api/servers/room"
 )
 
 const (
@@ -32,22 +33,25 @@ type novaServer struct {
 	State            string `json:"OS-EXT-STS:vm_state"`
 	Task             string `json:"OS-EXT-STS:task_state"`
 	Power            int    `json:"OS-EXT-STS:power_state"`
+	RootDevice       string `json:"OS-EXT-SRV-ATTR:root_device_name"`
 	Locked           bool
 	Image            any // "" if it boots from a volume
 	Metadata         map[string]string
 	Fault            struct{ Message string }
 	Volumes          []struct{ ID string } `json:"os-extended-volumes:volumes_attached"`
 	Flavor           struct {
-		Ephemeral int
-		Specs     map[string]string `json:"extra_specs"`
+		VCPUs, RAM, Disk, Ephemeral, Swap int64
+		Specs                             map[string]string `json:"extra_specs"`
 	}
 }
 
 func (s *novaServer) server() servers.Server {
+	f := &s.Flavor
 	out := servers.Server{
 		ID: s.ID, Name: s.Name, Project: s.Project, Host: s.Host, Zone: s.Zone, Status: s.Status, State: s.State, Task: s.Task,
 		Fault: s.Fault.Message, Metadata: s.Metadata, PoweredOn: s.Power == 1, Locked: s.Locked,
-		LocalDisk: s.Image != "" || s.Flavor.Ephemeral > 0, TPM: s.Flavor.Specs["hw:tpm_version"] != "",
+		LocalDisk: s.Image != "" || s.Flavor.Ephemeral > 0, TPM: s.Flavor.Specs["hw:tpm_version"] != "", RootDevice: s.RootDevice,
+		Flavor: room.Flavor{CPUs: f.VCPUs, MemoryMB: f.RAM, RootGB: f.Disk, EphemeralGB: f.Ephemeral, SwapMB: f.Swap, Specs: f.Specs},
 	}
 	for _, v := range s.Volumes {
 		out.Volumes = append(out.Volumes, v.ID)
@@ -102,7 +106,7 @@ func (n *Nova) Servers(ctx context.Context, since time.Time) (all []servers.Serv
 			return all, began, nil
 		}
 	}
-	return nil, began, fmt.Errorf("the list has more than %d pages: check openstack.nova", maxPages)
+	return nil, began, errEndless
 }
 
 // Server implements [servers.Compute].
@@ -170,13 +174,4 @@ func (n *Nova) Hosts(ctx context.Context) ([]servers.Host, error) {
 func (n *Nova) ForceDown(ctx context.Context, host servers.Host) error {
 	path, body := "/os-services/"+url.PathEscape(host.ID), map[string]bool{"forced_down": true}
 	return classify(n.service.ask(ctx, request{method: http.MethodPut, path: path, microversion: computeVersion, json: body}, nil))
-}
-
-// Act implements [servers.Compute].
-func (n *Nova) Act(ctx context.Context, server string, action servers.Action) error {
-	path, body := "/servers/"+url.PathEscape(server)+"/action", map[servers.Action]any{action: nil}
-	if action == servers.Evacuate {
-		body[action] = struct{}{}
-	}
-	return classify(n.service.ask(ctx, request{method: http.MethodPost, path: path, microversion: computeVersion, json: body}, nil))
 }

@@ -13,12 +13,15 @@ import (
 // errUnwanted means that Nova will never take an event.
 var errUnwanted = errors.New("the event is of no use to Nova")
 
-// Nova is the compute service.
-type Nova struct{ service service }
+// Nova is the compute service, with its Placement.
+type Nova struct{ service, placement service }
 
 // NewNova returns a client of the Nova at endpoint, or of the catalog's if that is empty.
 func NewNova(cloud Cloud, endpoint string) *Nova {
-	return &Nova{service{Cloud: cloud, name: "Nova", kind: "compute", version: "/v2.1", url: endpoint}}
+	return &Nova{
+		service:   service{Cloud: cloud, name: "Nova", kind: "compute", version: "/v2.1", url: endpoint},
+		placement: service{Cloud: cloud, name: "Placement", kind: "placement", url: cloud.Placement},
+	}
 }
 
 // Attachment returns the id of the attachment by which a server uses a volume, or "" if Nova itself

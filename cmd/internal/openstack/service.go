@@ -1,4 +1,4 @@
-// Package openstack talks to the other services of a cloud: Glance and Nova.
+// Package openstack talks to the other services of a cloud: Glance, Nova and Placement.
 //
 // gophercloud logs in. The requests are made here, because it cannot send a user's token beside
 // the node's, bound an answer, or state the length of an upload.
@@ -6,6 +6,7 @@ package openstack
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"encoding/json"
 	"fmt"
@@ -29,6 +30,7 @@ type Cloud struct {
 	Session   func(context.Context) (*gophercloud.ProviderClient, error) // of the node's own account
 	Region    string                                                     // in the catalog; empty: any
 	Interface string                                                     // in the catalog
+	Placement string                                                     // its URL; empty: from the catalog
 	Transport http.RoundTripper                                          // see NewTransport
 }
 
@@ -49,6 +51,7 @@ type request struct {
 	user         *string           // the token of the user in whose name the node asks; nil: in its own
 	json         any               // the body, or nil
 	data         *io.SectionReader // in place of json
+	limit        int64             // of the answer, in bytes; 0: maxAnswer
 	date         *time.Time        // gets the time of the answer, if the service tells it
 }
 
@@ -64,7 +67,7 @@ func (s *service) ask(ctx context.Context, r request, into any) error {
 	if into == nil {
 		return nil
 	}
-	if err := json.NewDecoder(io.LimitReader(body, maxAnswer)).Decode(into); err != nil {
+	if err := json.NewDecoder(io.LimitReader(body, cmp.Or(r.limit, maxAnswer))).Decode(into); err != nil {
 		return fmt.Errorf("read the answer of %s: %w: check %s", s.name, err, s.key())
 	}
 	return nil

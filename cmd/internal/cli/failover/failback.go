@@ -9,14 +9,16 @@ import (
 
 func failbackCommand(a *term.App) *cobra.Command {
 	f := failoverFlags{target: "default"}
+	var s siteFlags
 	var forced bool
 	cmd := &cobra.Command{
 		Use:   "failback CLUSTER|MEMBER",
 		Short: "Switch a cluster back to the primary site",
 		Long: `Switch a cluster, or a standalone member, back to its primary site. Unless
 forced, the failback first replicates all data back. It is rejected while data would
-be lost.`,
-		Args: term.Arguments("CLUSTER|MEMBER"),
+be lost. With --servers, each server returns to the zone that it came from.`,
+		Example: "  lockstep failback prod@files --wait\n  lockstep failback --site site-b --servers --wait",
+		Args:    siteOr("CLUSTER|MEMBER"),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if forced && cmd.Flags().Changed("mode") && f.mode != client.Forced {
 				return term.Usage("--forced and --mode %s: must not be both", f.mode)
@@ -24,10 +26,14 @@ be lost.`,
 			if forced {
 				f.mode = client.Forced
 			}
+			if cmd.Flags().Changed("site") {
+				return failoverSite(a, cmd, s, f)
+			}
 			return requestFailover(a, cmd, args[0], f)
 		},
 	}
 	f.register(cmd, client.Planned)
+	s.register(cmd)
 	cmd.Flags().BoolVar(&forced, "forced", false, "the same as --mode forced")
 	return cmd
 }

@@ -22,7 +22,8 @@ replicated. A planned failover first drains, syncs and demotes the site in use, 
 loses no data.
 
 Nova's servers keep their old connections, even through a reboot. --servers moves them
-too. It evacuates only the compute hosts that --lost-host or a fence step names.
+too. It evacuates only the compute hosts that --lost-host, --hosts-off or a fence step
+names.
 
 With --site, the command switches every cluster that works at a site: to the only other
 site of the cluster, or to the one in --to. The site is a name in the column SITE of
@@ -30,17 +31,18 @@ site of the cluster, or to the one in --to. The site is a name in the column SIT
 site "default" at different places, leave out those that still work with --except.
 
 The command shows the failed preflight checks, and asks once. If one is refused,
-the others continue. You can repeat the command at any time: it follows the failovers
-that are under way, and starts none twice. The worst outcome decides the exit code.`,
+the others continue, unless a planned failover would tear a server's volumes apart.
+You can repeat the command at any time: it follows the failovers that are under way,
+and starts none twice. The worst outcome decides the exit code.`,
 		Example: `  lockstep failover prod@files site-b --wait
   lockstep failover prod@files site-b --servers --lost-host compute1 --enable --wait
   lockstep failover prod@files site-b --mode planned --reason 'power maintenance'
   lockstep failover prod@files site-b --plan
-  lockstep failover --site default --wait`,
-		Args: s.arguments,
+  lockstep failover --site default --servers --hosts-off --enable --wait`,
+		Args: siteOr("CLUSTER|MEMBER", "[SITE]"),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			switch {
-			case s.site != "":
+			case cmd.Flags().Changed("site"):
 				return failoverSite(a, cmd, s, f)
 			case len(args) == 2 && f.target != "" && f.target != args[1]:
 				return term.Usage("two targets: %q and --to %q", args[1], f.target)

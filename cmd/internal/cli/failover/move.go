@@ -55,7 +55,7 @@ type move struct {
 	code    int             // exit code
 }
 
-// look finds out where the cluster can go, and runs the preflight checks. If a failover
+// look finds out where the cluster can go. If a failover
 // from the site is under way, look adopts it, unless its steps would delay a forced one.
 func (m *move) look(ctx context.Context, c *client.Client, to string) {
 	if id := underWay(m.before); id != "" {
@@ -67,13 +67,9 @@ func (m *move) look(ctx context.Context, c *client.Client, to string) {
 			return
 		}
 	}
-	if m.before.ActiveBackendID != m.From {
-		return
+	if m.before.ActiveBackendID == m.From {
+		m.To, m.err = targetOf(m.before, to)
 	}
-	if m.To, m.err = targetOf(m.before, to); m.err != nil {
-		return
-	}
-	m.plan(ctx, c)
 }
 
 // underWay returns the ID of a cluster's failover if that or its run has not ended.
@@ -86,6 +82,9 @@ func underWay(cl client.Cluster) string {
 
 // plan runs the preflight checks.
 func (m *move) plan(ctx context.Context, c *client.Client) {
+	if !m.due() {
+		return
+	}
 	if p, err := c.PlanRun(ctx, m.asked()); err == nil {
 		m.Plan = &p
 	}
@@ -264,6 +263,10 @@ func (m *move) runFlags() (flags string) {
 	if len(m.options.LostHosts) > 0 {
 		flags += " --lost-host " + strings.Join(m.options.LostHosts, ",")
 	}
+	if m.options.HostsOff {
+		flags += " --hosts-off"
+	}
+	flags += advice.LeaveFlags(m.options)
 	if m.options.Enable {
 		flags += " --enable"
 	}
@@ -323,6 +326,7 @@ func printMoves(w *term.Screen, moves []*move) {
 			t.Add(" ", " ", " ", " ", text)
 		}
 	}
+	printSiteServers(w, moves)
 	w.Table(t)
 	if len(shared) > 0 {
 		w.Line("", "against each failover:")
@@ -338,6 +342,7 @@ func printResults(w *term.Screen, moves []*move) {
 	for _, m := range moves {
 		t.Add(m.subject(), m.To, m.Result, m.Next, m.Why)
 	}
+	printSiteOutcome(w, moves)
 	w.Table(t)
 }
 

@@ -66,7 +66,7 @@ func confirmPlanned(a *term.App, cmd *cobra.Command, name string, f failoverFlag
 		warning = append(warning, "The volumes that stay lose no data, but cannot be used until a failover back.")
 	}
 	refused := p.Version != "" && !p.Possible // the request will say why
-	if f.consent == (term.Consent{}) && (!a.CanAsk() || refused || len(warning) == 0) {
+	if f.consent == (term.Consent{}) && (!a.CanAsk() && !f.run.HostsOff || refused || len(warning) == 0) {
 		return nil
 	}
 	showStakes(a, p)

@@ -2,6 +2,7 @@ package failover
 
 import (
 	"cmp"
+	"context"
 	"fmt"
 	"slices"
 	"strings"
@@ -18,6 +19,9 @@ import (
 // novaTimeout is the usual time limit of a command that makes a node ask Nova.
 const novaTimeout = 45 * time.Second
 
+// listTimeout takes its place if the command cannot do without the list of all servers.
+const listTimeout = client.ServerListTime + novaTimeout
+
 func serversCommand(a *term.App) *cobra.Command {
 	return term.Parent("servers", "Make Nova's servers follow their volumes to another site", serversListCommand(a), serversFollowCommand(a))
 }
@@ -27,17 +31,18 @@ func serversListCommand(a *term.App) *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "list CLUSTER [SITE]", Short: "Show which servers would follow, how, and what they would lose",
 		Long: `Ask Nova about the servers that use a cluster, and show what "lockstep servers follow"
-would do now. With SITE or --mode, show what a failover would do to them.`,
+would do now. With SITE or --mode, show what a failover of the whole site would do to
+them. A forced one assumes that its compute hosts are lost, unless --lost-host names some.`,
 		Example: "  lockstep servers list prod@ceph\n  lockstep servers list prod@ceph site-b --mode planned",
 		Args:    term.Arguments("CLUSTER", "[SITE]"),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			a.Timeout = a.TimeoutOr(novaTimeout)
+			a.Timeout = a.TimeoutOr(listTimeout)
 			c, ctx, cancel, err := a.Reader(cmd)
 			if err != nil {
 				return err
 			}
 			defer cancel()
-			p, err := c.PlanServers(ctx, f.following(args[0]), strings.Join(args[1:], ""), f.mode)
+			p, err := planServers(ctx, a, c, f.following(args[0]), strings.Join(args[1:], ""), f.mode)
 			if err != nil {
 				return err
 			}
@@ -47,6 +52,20 @@ would do now. With SITE or --mode, show what a failover would do to them.`,
 	cmd.Flags().StringVar(&f.mode, "mode", "", "mode of that failover: forced (the default) or planned")
 	f.registerServers(cmd)
 	return cmd
+}
+
+// planServers says what it waits for, if that takes long.
+func planServers(ctx context.Context, a *term.App, c *client.Client, r client.FollowRequest, target, mode string) (client.ServerPlan, error) {
+	said := make(chan struct{})
+	slow := time.AfterFunc(5*time.Second, func() {
+		defer close(said)
+		a.Err.Line("waiting for Nova's list of all servers; a large cloud needs minutes")
+	})
+	p, err := c.PlanServers(ctx, r, target, mode)
+	if !slow.Stop() {
+		<-said
+	}
+	return p, err
 }
 
 func serversFollowCommand(a *term.App) *cobra.Command {
@@ -69,22 +88,23 @@ server that has followed.`,
 
 func (f *failoverFlags) registerServers(cmd *cobra.Command) {
 	cmd.Flags().StringSliceVar(&f.run.LostHosts, "lost-host", nil, "compute hosts that you know to be powered off, so that their servers are evacuated")
+	cmd.Flags().BoolVar(&f.run.HostsOff, "hosts-off", false, "like --lost-host, for all compute hosts of the site that is left")
 	cmd.Flags().StringSliceVar(&f.run.Leave, "leave", nil, "servers not to touch, by id or name; they may lose writes")
 }
 
 func (f *failoverFlags) following(cluster string) client.FollowRequest {
-	return client.FollowRequest{Cluster: cluster, LostHosts: f.run.LostHosts, Leave: f.run.Leave, Reason: f.reason}
+	return client.FollowRequest{Cluster: cluster, LostHosts: f.run.LostHosts, HostsOff: f.run.HostsOff, Leave: f.run.Leave, Reason: f.reason}
 }
 
 func serversFollow(a *term.App, cmd *cobra.Command, cluster string, f failoverFlags) error {
 	f.run.Servers = true
 	if f.asks(a) {
-		c, ctx, cancel, err := a.ClientFor(cmd, novaTimeout)
+		c, ctx, cancel, err := a.ClientFor(cmd, listTimeout)
 		if err != nil {
 			return err
 		}
 		defer cancel()
-		p, err := c.PlanServers(ctx, f.following(cluster), "", "")
+		p, err := planServers(ctx, a, c, f.following(cluster), "", "")
 		if err != nil {
 			return err
 		}
@@ -117,11 +137,17 @@ func serversFollow(a *term.App, cmd *cobra.Command, cluster string, f failoverFl
 // printServerPlan ends with the obstacles and their remedies, because a long table scrolls away.
 func printServerPlan(w *term.Screen, p client.ServerPlan) {
 	t := term.Table{Header: []string{"SERVER", "NAME", "HOST", "STATUS", "PRIORITY", "OUTLOOK"}}
-	var losses, obstacles notes
+	var losses, doubts, obstacles notes
 	for _, s := range p.Servers {
+		if s.NewHost != "" {
+			s.Way += " to " + s.NewHost
+		}
 		t.Add(s.ID, s.Name, s.Host, s.Status, fmt.Sprint(s.Priority), term.WithReason(s.Outlook, s.Way))
 		for _, n := range s.Losses {
 			losses.add(cmp.Or(s.Name, s.ID), n.Message)
+		}
+		for _, n := range s.Doubts {
+			doubts.add(cmp.Or(s.Name, s.ID), "unknown: "+n.Message)
 		}
 		for _, n := range s.Obstacles {
 			obstacles.add(cmp.Or(s.Name, s.ID), "cannot follow: "+n.Message)
@@ -132,8 +158,13 @@ func printServerPlan(w *term.Screen, p client.ServerPlan) {
 		w.Blank()
 	}
 	losses.print(w)
+	doubts.print(w)
 	obstacles.print(w)
-	w.Say(advice.ServerPlan(p).Text)
+	sum := advice.ServerPlan(p)
+	w.Say(sum.Text)
+	if sum.More != "" {
+		w.Line(sum.More)
+	}
 	health.PrintSteps(w, advice.ServerPlanSteps(p))
 }
 

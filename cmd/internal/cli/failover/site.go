@@ -38,19 +38,25 @@ func (s *siteFlags) register(cmd *cobra.Command) {
 	cmd.Flags().StringSliceVar(&s.except, "except", nil, "with --site: clusters to leave where they are, comma-separated")
 }
 
-// arguments checks the arguments of a failover. Without --site they name the cluster.
-func (*siteFlags) arguments(cmd *cobra.Command, args []string) error {
-	flags := cmd.Flags()
-	if !flags.Changed("site") {
-		if flags.Changed("priority") || flags.Changed("except") {
+// siteOr checks the arguments of a failover. Without --site they name the cluster.
+func siteOr(names ...string) cobra.PositionalArgs {
+	return func(cmd *cobra.Command, args []string) error {
+		switch flags := cmd.Flags(); {
+		case flags.Changed("site"):
+			return siteAlone(cmd, args)
+		case flags.Changed("priority") || flags.Changed("except"):
 			return errors.New("--priority and --except need --site")
 		}
-		return term.Arguments("CLUSTER|MEMBER", "[SITE]")(cmd, args)
+		return term.Arguments(names...)(cmd, args)
 	}
+}
+
+func siteAlone(cmd *cobra.Command, args []string) error {
+	flags := cmd.Flags()
 	if len(args) > 0 {
 		return fmt.Errorf("unexpected argument %q: --site selects the clusters, and --to their target", args[0])
 	}
-	for _, other := range []string{"group", "allow-attached", "idempotency-key", "plan-version", "leave"} {
+	for _, other := range []string{"group", "allow-attached", "idempotency-key", "plan-version"} {
 		if flags.Changed(other) {
 			return fmt.Errorf("--site and --%s: must not be both", other)
 		}
@@ -90,6 +96,9 @@ func failoverSite(a *term.App, cmd *cobra.Command, s siteFlags, f failoverFlags)
 	}
 	printMoves(a.Err, moves)
 	a.Err.Blank()
+	if err := vetoMoves(moves); err != nil {
+		return err
+	}
 	if err := confirmMoves(a, s.site, moves, f); err != nil {
 		return err
 	}
@@ -126,14 +135,16 @@ func movesFrom(a *term.App, cmd *cobra.Command, s siteFlags, f failoverFlags) ([
 	}
 	inParallel(looksAtOnce, moves, func(m *move) { m.look(ctx, c, f.target) })
 	moves = slices.DeleteFunc(moves, func(m *move) bool { return m.begun.ID == "" && m.before.ActiveBackendID != s.site })
-	moves = append(moves, groupMoves(ctx, c, clusters, moves, s, f)...)
+	joinMoves(moves)
+	moves = append(moves, groupMoves(clusters, moves, s, f)...)
+	inParallel(looksAtOnce, moves, func(m *move) { m.plan(ctx, c) })
 	slices.SortStableFunc(moves, func(x, y *move) int { return rank(s.priority, x.Cluster) - rank(s.priority, y.Cluster) })
 	return moves, nil
 }
 
 // groupMoves returns the failovers of the groups that work at a site without their cluster. They
 // join the cluster, unless the user names a target.
-func groupMoves(ctx context.Context, c *client.Client, clusters []client.Cluster, whole []*move, s siteFlags, f failoverFlags) (moves []*move) {
+func groupMoves(clusters []client.Cluster, whole []*move, s siteFlags, f failoverFlags) (moves []*move) {
 	for _, cl := range clusters {
 		if slices.Contains(s.except, cl.Name) || slices.ContainsFunc(whole, func(m *move) bool { return m.Cluster == cl.Name }) {
 			continue
@@ -144,7 +155,6 @@ func groupMoves(ctx context.Context, c *client.Client, clusters []client.Cluster
 			}
 		}
 	}
-	inParallel(looksAtOnce, moves, func(m *move) { m.plan(ctx, c) })
 	return moves
 }
 
@@ -180,7 +190,7 @@ func confirmMoves(a *term.App, site string, moves []*move, f failoverFlags) erro
 			due++
 		}
 	}
-	warning, needed := advice.ServerStakes(f.run), f.run.Servers && a.CanAsk()
+	warning, needed := advice.ServerStakes(f.run), f.run.Servers && a.CanAsk() || f.run.HostsOff
 	if f.mode == client.Forced {
 		needed = true
 		warning = append(warning, fmt.Sprintf("A forced failover of %s presumes site %s lost:", explain.Count(due, "cluster"), site),
@@ -189,7 +199,7 @@ func confirmMoves(a *term.App, site string, moves []*move, f failoverFlags) erro
 	if f.consent == (term.Consent{}) && (!needed || due == 0) {
 		return nil
 	}
-	return a.Confirm(f.consent, site, "a forced failover", warning...)
+	return a.Confirm(f.consent, site, "a "+f.mode+" failover", warning...)
 }
 
 // carryOut requests the failovers and, with --wait, follows them to their end. All are

@@ -1,0 +1,96 @@
+package novatest
+
+import (
+	"context"
+	"slices"
+
+	"github.com/lockstep-storage/lockstep/api/servers"
+	"github.com/lockstep-storage/lockstep/api/servers/room"
+)
+
+// Sites is a [Nova] that also implements [servers.Placer]. It checks each destination as the real one does.
+type Sites struct {
+	*Nova
+
+	Zones          map[string]string // by host
+	MemoryMB       map[string]int64  // by host
+	HostAggregates []room.Aggregate
+	ServerGroups   []room.Group
+	NoPlacement    error
+}
+
+// Hosts implements [servers.Compute].
+func (s *Sites) Hosts(ctx context.Context) ([]servers.Host, error) {
+	all, err := s.Nova.Hosts(ctx)
+	for i := range all {
+		all[i].Zone = s.Zones[all[i].Name]
+	}
+	return all, err
+}
+
+// Aggregates implements [servers.Placer].
+func (s *Sites) Aggregates(ctx context.Context) ([]room.Aggregate, error) {
+	return s.HostAggregates, ctx.Err()
+}
+
+// Groups implements [servers.Placer].
+func (s *Sites) Groups(ctx context.Context) ([]room.Group, error) { return s.ServerGroups, ctx.Err() }
+
+// Capacity implements [servers.Placer]. Only memory is scarce.
+func (s *Sites) Capacity(context.Context) (*room.Capacity, error) {
+	defer s.enter()()
+	if s.NoPlacement != nil {
+		return nil, s.NoPlacement
+	}
+	const plenty = 1 << 20
+	c := &room.Capacity{Hosts: map[string]room.Stock{}}
+	for _, h := range s.hosts {
+		c.Hosts[h.name] = room.Stock{Free: room.Amounts{plenty, 0, s.free(h), plenty}, Largest: room.Amounts{plenty, 0, plenty, plenty}}
+	}
+	return c, nil
+}
+
+func (s *Sites) free(h *host) int64 {
+	free := s.MemoryMB[h.name]
+	for _, g := range s.guests {
+		if g.claims(h) {
+			free -= g.Flavor.MemoryMB
+		}
+	}
+	return free
+}
+
+func (g *Guest) claims(h *host) bool { return g.Host == h.name || g.action != "" && g.worker == h }
+
+// Place implements [servers.Placer]. A migration or an unshelve without a valid host changes nothing.
+func (s *Sites) Place(ctx context.Context, id string, action servers.Action, to servers.Destination) error {
+	defer s.enter()()
+	g, h := s.guest(id), s.host(to.Host)
+	fits := h.up() && s.free(h) >= g.Flavor.MemoryMB && s.groupAllows(g, h)
+	if err := s.begin(ctx, g, action); err != nil {
+		return err
+	}
+	if action == servers.Unshelve && g.Pin != "" {
+		g.Pin = to.Zone
+	}
+	switch {
+	case fits && (g.Pin == "" || g.Pin == s.Zones[h.name] || action == servers.Evacuate && to.Force):
+		g.worker = h
+	case action == servers.Evacuate:
+		g.worker = &host{}
+	default:
+		g.action, g.Task = "", ""
+	}
+	return nil
+}
+
+func (s *Sites) groupAllows(g *Guest, h *host) bool {
+	i := slices.IndexFunc(s.ServerGroups, func(group room.Group) bool { return slices.Contains(group.Members, g.ID) })
+	if i < 0 {
+		return true
+	}
+	group := s.ServerGroups[i]
+	there := slices.ContainsFunc(group.Members, func(id string) bool { return id != g.ID && s.guest(id).claims(h) })
+	placed := slices.ContainsFunc(group.Members, func(id string) bool { return id != g.ID && s.guest(id).Host != "" })
+	return (group.Policy != room.AntiAffinity || !there) && (group.Policy != room.Affinity || there || !placed)
+}

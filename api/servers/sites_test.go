@@ -1,0 +1,292 @@
+package servers_test
+
+import (
+	"fmt"
+	"io"
+	"maps"
+	"math/rand/v2"
+	"slices"
+	"strings"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/lockstep-storage/lockstep/api/servers"
+	"github.com/lockstep-storage/lockstep/api/servers/novatest"
+	"github.com/lockstep-storage/lockstep/api/servers/room"
+	"github.com/lockstep-storage/lockstep/fsm"
+)
+
+func TestEveryKindOfServerOutlivesItsSiteAsForecast(t *testing.T) {
+	atTwoSites(t, func(t *testing.T, s *twoSites) {
+		cases := map[string][2]string{
+			"plain":      {"follows", "followed active az2/ [evacuate]"},
+			"pinned":     {"follows", "followed active az2/az1 [evacuate]"},
+			"pinned-off": {"follows", "followed stopped az2/az1 [evacuate]"},
+			"image":      {"follows", "followed active az2/ [evacuate]"},
+			"second":     {"follows", "followed active az2/ [evacuate]"},
+			"both":       {"follows", "followed active az2/ [evacuate]"},
+			"b1-pinned":  {"follows", "followed active az2/az2 [shelve unshelve]"},
+			"numa":       {"unknown specs", "followed active az2/ [evacuate]"},
+			"local":      {"blocked local_disk", "blocked active az1/ []"},
+			"ephemeral":  {"blocked local_disk", "blocked active az1/ []"},
+			"apart":      {"blocked anti_affinity", "blocked active az1/ []"},
+			"a2-first":   {"follows", "followed active az2/ [evacuate]"},
+			"near":       {"blocked affinity", "blocked active az1/ []"},
+			"near-too":   {"blocked affinity", "blocked active az1/ []"},
+		}
+		s.add(slices.Sorted(maps.Keys(cases))...)
+		s.ServerGroups = []room.Group{
+			{ID: "1", Policy: room.AntiAffinity, Members: []string{"apart", "a2-first", "b1-pinned"}},
+			{ID: "2", Policy: room.Affinity, Members: []string{"near", "near-too"}},
+		}
+		forecast := s.forecast(fsm.Forced)
+		s.lose()
+		s.failOver("site-b", fsm.Forced)
+		for id, want := range cases {
+			if s.want(id, want[1]); forecast[id] != want[0] {
+				t.Errorf("%s: the forecast was %q, want %q", id, forecast[id], want[0])
+			}
+		}
+		s.ServerGroups = nil
+		s.log.do(fsm.RetryRun{ID: "1"})
+		s.play(nil)
+		s.want("near", "followed active az2/ [evacuate]")
+		s.want("both", "followed active az2/ []")
+	})
+}
+
+func TestAPlannedFailoverEmptiesTheSiteAndAFailbackBringsAllHome(t *testing.T) {
+	atTwoSites(t, func(t *testing.T, s *twoSites) {
+		cases := map[string]string{
+			"plain":        "active ZONE/ [os-stop shelve unshelve]",
+			"a2-pinned":    "active ZONE/ZONE [os-stop shelve unshelve]",
+			"second":       "active ZONE/ [os-stop shelve unshelve]",
+			"both":         "active ZONE/ [os-stop shelve unshelve]",
+			"image":        "active ZONE/ [os-stop shelve unshelve]",
+			"off":          "stopped ZONE/ [migrate confirmResize]",
+			"pinned-off":   "stopped ZONE/ZONE [migrate shelve unshelve os-stop]",
+			"ephemeral":    "active ZONE/ [os-stop migrate confirmResize os-start]",
+			"pinned-local": "active ZONE/ZONE [os-stop migrate shelve shelveOffload unshelve]",
+			"near":         "active ZONE/ [os-stop shelve unshelve]",
+			"near-local":   "active ZONE/ [os-stop shelve shelveOffload unshelve]",
+			"b1-pinned":    "active az2/az2 [os-stop shelve unshelve]",
+		}
+		s.add(slices.Sorted(maps.Keys(cases))...)
+		s.ServerGroups = []room.Group{{ID: "1", Policy: room.Affinity, Members: []string{"near", "near-local"}}}
+		for _, to := range [][2]string{{"site-b", "az2"}, {"default", "az1"}} {
+			s.failOver(to[0], fsm.Planned)
+			for id, want := range cases {
+				s.want(id, "followed "+strings.ReplaceAll(want, "ZONE", to[1]))
+			}
+		}
+		for id := range cases {
+			if now, _ := s.Server(t.Context(), id); now.Host != described(id).Host {
+				t.Errorf("%s is on %s, want its old host", id, now.Host)
+			}
+		}
+	})
+}
+
+func TestAFailbackReturnsEachPinToItsZoneOfTheSite(t *testing.T) {
+	atTwoSites(t, func(_ *testing.T, s *twoSites) {
+		s.Zones["a2"] = "az3"
+		s.HostAggregates = []room.Aggregate{{Name: "hall", Hosts: []string{"a1", "a2"}}}
+		s.configure(fsm.Abilities{ComputeHosts: bySite("hall", "az2")})
+		s.add("pinned", "a2-pinned-off")
+		s.lose()
+		s.failOver("site-b", fsm.Forced)
+		s.Revive("a1")
+		s.failOver("default", fsm.Planned)
+		s.want("pinned", "waiting active az2/az1 [evacuate]")
+		s.Revive("a2")
+		s.log.do(fsm.RetryRun{ID: "3"})
+		s.play(nil)
+		s.want("pinned", "followed active az1/az1 [os-stop shelve unshelve]")
+		s.want("a2-pinned-off", "followed stopped az3/az3 [evacuate migrate confirmResize]")
+	})
+}
+
+func TestAnEphemeralDiskIsNeverShelved(t *testing.T) {
+	atTwoSites(t, func(t *testing.T, s *twoSites) {
+		s.add("pinned-ephemeral")
+		if got := s.forecast(fsm.Planned)["pinned-ephemeral"]; got != "unknown pin" {
+			t.Errorf("the forecast is %q", got)
+		}
+		s.failOver("site-b", fsm.Planned)
+		s.want("pinned-ephemeral", "failed stopped az1/az1 [os-stop migrate migrate migrate]")
+	})
+}
+
+func TestASmallTargetKeepsItsRoomForThePriorityOfASlowCluster(t *testing.T) {
+	atTwoSites(t, func(_ *testing.T, s *twoSites) {
+		s.add("a-off", "both-first", "plain", "second-first")
+		s.MemoryMB["b1"], s.MemoryMB["b2"], s.stalled = 2, 1, second
+		s.lose()
+		s.request(cluster, "site-b", fsm.Forced, second)
+		s.request(second, "site-b", fsm.Forced, cluster)
+		s.play(func(passed time.Duration) {
+			if passed == 6*time.Minute {
+				s.want("plain", "followed active az2/ [evacuate]")
+				s.want("both-first", "waiting active az1/ []")
+				s.stalled = ""
+			}
+		})
+		s.want("both-first", "followed active az2/ [evacuate]")
+		s.want("second-first", "followed active az2/ [evacuate]")
+		s.want("a-off", "blocked stopped az1/ []")
+	})
+}
+
+func TestAServerFollowsWithTheLastOfItsClusters(t *testing.T) {
+	for _, with := range [][]string{nil, {second}} { // in the second case, the other request is lost
+		atTwoSites(t, func(_ *testing.T, s *twoSites) {
+			s.add("both", "second")
+			s.lose()
+			s.request(cluster, "site-b", fsm.Forced, with...)
+			s.play(nil)
+			s.log.want("both", "blocked active []", "east@more, which is still at default")
+			s.want("second", " active az1/ []")
+			s.request(second, "site-b", fsm.Forced)
+			s.play(nil)
+			s.want("both", "followed active az2/ [evacuate]")
+		})
+	}
+}
+
+func TestAServerThatAnotherRunHasStoppedRunsAgain(t *testing.T) {
+	atTwoSites(t, func(_ *testing.T, s *twoSites) {
+		s.add("both")
+		s.stalled = cluster
+		s.request(cluster, "site-b", fsm.Planned, second)
+		s.request(second, "site-b", fsm.Planned, cluster)
+		s.play(func(passed time.Duration) {
+			if passed == time.Minute {
+				s.stalled = ""
+			}
+		})
+		s.want("both", "followed active az2/ [os-stop shelve unshelve]")
+	})
+}
+
+func TestG18_NoHostOfASiteIsEvacuatedWithoutAWordOrWhileItLives(t *testing.T) {
+	atTwoSites(t, func(_ *testing.T, s *twoSites) {
+		s.add("plain", "a2")
+		s.Kill("a1")
+		s.Edit("a2", func(g *novatest.Guest) { g.Locked = true })
+		s.log.do(losing())
+		s.play(nil)
+		s.log.want("plain", "blocked active []", "--hosts-off")
+		s.Edit("a2", func(g *novatest.Guest) { g.Locked = false })
+		s.log.do(fsm.FollowServers{ID: "again", Cluster: cluster, Options: fsm.RunOptions{HostsOff: true}})
+		s.play(nil)
+		s.want("plain", "followed active az2/ [evacuate]")
+		s.log.want("a2", "blocked active []", "sends heartbeats")
+	})
+}
+
+func TestAVolumeKeepsItsZoneUntilItsServerIsEvacuated(t *testing.T) {
+	atTwoSites(t, func(t *testing.T, s *twoSites) {
+		var zones []string
+		s.before = func(id string, _ servers.Action) {
+			v, _ := s.log.Applied().Volume(id + secondMember)
+			zones = append(zones, s.log.Applied().ShownZone(&v))
+		}
+		s.add("second")
+		s.lose()
+		s.failOver("site-b", fsm.Forced)
+		if s.before("second", ""); fmt.Sprint(zones) != "[az1 az2]" {
+			t.Errorf("got %s during and after", zones)
+		}
+	})
+}
+
+func TestAServerEndsAsItWasAlthoughAnAttemptAtTheOtherSiteFails(t *testing.T) {
+	for _, mode := range []fsm.Mode{fsm.Forced, fsm.Planned} {
+		for _, id := range []string{"pinned-off", "off", "pinned-image", "image-off"} {
+			for call := range 4 {
+				atTwoSites(t, func(t *testing.T, s *twoSites) {
+					if s.add(id); mode == fsm.Forced {
+						s.lose()
+					}
+					calls := 0
+					s.log.reject = func(fsm.Command) bool { calls++; return calls == call+1 }
+					s.failOver("site-b", mode)
+					if got := s.outcome(id); !strings.HasPrefix(got, "followed "+described(id).State+" az2") || !strings.HasSuffix(got, "]") {
+						t.Errorf("%s, %s, call %d: got %s; %s", mode, id, call, got, s.log.record(id).Problem)
+					}
+				})
+			}
+		}
+	}
+}
+
+func TestWhatCannotBeKnownIsUnknown(t *testing.T) {
+	for want, change := range map[string]func(*twoSites){
+		"unknown capacity []":                       func(s *twoSites) { s.NoPlacement = io.EOF },
+		"unknown no_sites [no_sites]":               func(s *twoSites) { s.configure(fsm.Abilities{}) },
+		"follows [no_sites]":                        func(s *twoSites) { clear(s.Zones) },
+		"follows []":                                func(s *twoSites) { s.configure(fsm.Abilities{ComputeHosts: bySite("az1", "az1")}) },
+		"blocked no_host [compute_hosts]":           func(s *twoSites) { s.configure(fsm.Abilities{ComputeHosts: bySite("az1", "typo")}) },
+		"unknown no_sites [compute_hosts no_sites]": func(s *twoSites) { s.configure(fsm.Abilities{ComputeHosts: bySite("typo", "az2")}) },
+		"unknown zone []": func(s *twoSites) {
+			s.configure(fsm.Abilities{Zones: bySite("az1", "az1"), ComputeHosts: bySite("az1", "az2")})
+		},
+		"follows [no_volumes]": func(s *twoSites) { _ = s.Add(described("bare")) },
+	} {
+		atTwoSites(t, func(t *testing.T, s *twoSites) {
+			s.add("plain")
+			change(s)
+			var warnings []string
+			for _, n := range s.look(servers.Question{Forced: true}).Warnings {
+				warnings = append(warnings, n.Code)
+			}
+			if got := fmt.Sprint(s.forecast(fsm.Forced)["plain"], " ", warnings); got != want {
+				t.Errorf("got %s, want %s", got, want)
+			}
+		})
+	}
+}
+
+// populate adds random servers and groups, and leaves the target room for some of them.
+func (s *twoSites) populate(r *rand.Rand) {
+	s.MemoryMB["b1"], s.MemoryMB["b2"] = r.Int64N(25), r.Int64N(25)
+	s.ServerGroups = []room.Group{{ID: "apart", Policy: room.AntiAffinity}, {ID: "near", Policy: room.Affinity}}
+	for n := range 14 {
+		words := slices.DeleteFunc(strings.Fields("a2 off image large first second both pinned"), func(string) bool { return r.IntN(3) > 0 })
+		id := strings.Join(append(words, fmt.Sprint(n)), "-")
+		s.add(id)
+		g := &s.ServerGroups[n%2]
+		beside := slices.ContainsFunc(g.Members, func(other string) bool { return described(other).Host == described(id).Host })
+		if r.IntN(2) == 0 && (len(g.Members) == 0 || beside == (g.Policy == room.Affinity)) {
+			g.Members = append(g.Members, id)
+		}
+	}
+}
+
+func TestTheForecastIsTheOutcomeThroughCrashes(t *testing.T) {
+	for seed := range uint64(60) {
+		atTwoSites(t, func(t *testing.T, s *twoSites) {
+			r := rand.New(rand.NewPCG(seed, 0))
+			s.populate(r)
+			mode, forecast := fsm.Planned, s.forecast(fsm.Planned)
+			if strings.Contains(fmt.Sprint(forecast), "blocked") {
+				mode, forecast = fsm.Forced, s.forecast(fsm.Forced)
+				s.lose()
+			}
+			var actions atomic.Int64
+			every := 4 + r.Int64N(12)
+			s.crashes = func() bool { return actions.Add(1)%every == 0 }
+			s.failOver("site-b", mode)
+			for id, outlook := range forecast {
+				want := "blocked " + described(id).State + " az1"
+				if outlook == servers.Follows {
+					want = "followed " + described(id).State + " az2"
+				}
+				if got := s.outcome(id); !strings.HasPrefix(got, want) || strings.Count(got, "evacuate")+strings.Count(got, "unshelve") > 1 {
+					t.Errorf("seed %d, %s, %s: got %s after the forecast %s; %s", seed, mode, id, got, outlook, s.log.record(id).Problem)
+				}
+			}
+		})
+	}
+}

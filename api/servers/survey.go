@@ -1,0 +1,125 @@
+package servers
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/lockstep-storage/lockstep/api/servers/room"
+)
+
+// ErrSlow means that Nova answers, but its lists take longer than the caller waits.
+var ErrSlow = errors.New("its lists take long")
+
+// Survey is what Nova and Placement have said at one time. Several questions can share it, one after another.
+type Survey struct {
+	nova    Compute
+	hosts   hosts
+	servers map[string]*Server
+	at      time.Time // by Nova's clock
+
+	// Only with a Placer:
+	cloud      *room.Cloud
+	noCapacity error // why cloud lacks it
+}
+
+// Ask lists the hosts, the servers and the room of a cloud.
+func Ask(ctx context.Context, nova Compute) (*Survey, error) {
+	v := &Survey{nova: nova}
+	return v, v.read(ctx, time.Now())
+}
+
+// read asks for everything at once, because the list of servers alone may take a minute.
+// Heartbeats count from since.
+func (v *Survey) read(ctx context.Context, since time.Time) error {
+	if err := v.hosts.read(ctx, v.nova, since); err != nil {
+		return err
+	}
+	var calls sync.WaitGroup
+	var noLayout error
+	if placer, ok := v.nova.(Placer); ok {
+		v.cloud = &room.Cloud{Hosts: slices.Collect(maps.Keys(v.hosts.byName)), HostOf: v.hostOf}
+		calls.Go(func() { v.cloud.Capacity, v.noCapacity = placer.Capacity(ctx) })
+		calls.Go(func() { noLayout = v.readLayout(ctx, placer) })
+	}
+	err := v.readServers(ctx)
+	calls.Wait()
+	if err = cmp.Or(err, noLayout); err != nil && errors.Is(ctx.Err(), context.DeadlineExceeded) {
+		return fmt.Errorf("%w: %w", ErrSlow, err)
+	}
+	return err
+}
+
+func (v *Survey) readLayout(ctx context.Context, placer Placer) (err error) {
+	if v.cloud.Aggregates, err = placer.Aggregates(ctx); err != nil {
+		return fmt.Errorf("list aggregates: %w", err)
+	}
+	if v.cloud.Groups, err = placer.Groups(ctx); err != nil {
+		return fmt.Errorf("list server groups: %w", err)
+	}
+	return nil
+}
+
+func (v *Survey) readServers(ctx context.Context) error {
+	listed, at, err := v.nova.Servers(ctx, time.Time{})
+	if err != nil {
+		return fmt.Errorf("list servers: %w", err)
+	}
+	v.at, v.servers = at, make(map[string]*Server, len(listed))
+	for i := range listed {
+		v.servers[listed[i].ID] = &listed[i]
+	}
+	return nil
+}
+
+func (v *Survey) hostOf(id string) string {
+	if s, ok := v.servers[id]; ok {
+		return s.Host
+	}
+	return ""
+}
+
+// find returns a server for each id. Nova's list silently omits a cell that is down, so only the
+// answer for a single server proves that it does not exist.
+func (v *Survey) find(ctx context.Context, ids []string) (found []*Server, err error) {
+	var missing []*Server
+	for _, id := range ids {
+		if v.servers[id] == nil {
+			v.servers[id] = &Server{ID: id, State: unknown, Status: "UNKNOWN"}
+			missing = append(missing, v.servers[id])
+		}
+		found = append(found, v.servers[id])
+	}
+	each(missing, func(s *Server) {
+		if got, err := v.nova.Server(ctx, s.ID); err == nil {
+			*s = got
+		}
+	})
+	return found, ctx.Err()
+}
+
+// hostsIn returns the compute hosts of zones and aggregates, and the names that have none.
+func (v *Survey) hostsIn(names []string) (all hostSet, empty []string) {
+	all = hostSet{}
+	for _, name := range names {
+		var listed []string
+		if i := slices.IndexFunc(v.cloud.Aggregates, func(a room.Aggregate) bool { return a.Name == name }); i >= 0 {
+			listed = v.cloud.Aggregates[i].Hosts
+		}
+		found := false
+		for _, h := range v.hosts.byName {
+			if h.Zone == name || slices.Contains(listed, h.Name) {
+				all[h.Name], found = true, true
+			}
+		}
+		if !found {
+			empty = append(empty, name)
+		}
+	}
+	return all, empty
+}

@@ -1,0 +1,59 @@
+package openstack
+
+import (
+	"context"
+	"net/http"
+	"net/url"
+	"strings"
+
+	"github.com/lockstep-storage/lockstep/api/servers"
+)
+
+// Act implements [servers.Compute].
+func (n *Nova) Act(ctx context.Context, server string, action servers.Action) error {
+	var fields map[string]any
+	if action == servers.Evacuate {
+		fields = map[string]any{}
+	}
+	return n.act(ctx, server, action, computeVersion, fields)
+}
+
+// Place implements [servers.Placer].
+func (n *Nova) Place(ctx context.Context, server string, action servers.Action, to servers.Destination) error {
+	if action == servers.Unshelve {
+		return n.unshelve(ctx, server, to)
+	}
+	fields := map[string]any{"host": to.Host}
+	if action == servers.Evacuate && to.Force && !n.mayEnter(ctx, server, to.Zone) {
+		fields["force"] = true
+	}
+	return n.act(ctx, server, action, computeVersion, fields)
+}
+
+// mayEnter reports whether Nova shows that no pin keeps a server from a zone. It can from 2.96.
+func (n *Nova) mayEnter(ctx context.Context, server, zone string) bool {
+	var found struct {
+		Server struct {
+			Pin string `json:"pinned_availability_zone"`
+		}
+	}
+	err := n.service.ask(ctx, request{method: http.MethodGet, path: "/servers/" + url.PathEscape(server), microversion: "2.96"}, &found)
+	return err == nil && (found.Server.Pin == "" || found.Server.Pin == zone)
+}
+
+// unshelve names the zone only if it must, because that pins the server.
+func (n *Nova) unshelve(ctx context.Context, server string, to servers.Destination) error {
+	err := n.act(ctx, server, servers.Unshelve, "2.91", map[string]any{"host": to.Host})
+	switch status := Status(err); {
+	case status == http.StatusConflict && strings.Contains(err.Error(), "availability zone"):
+		return n.act(ctx, server, servers.Unshelve, "2.91", map[string]any{"host": to.Host, "availability_zone": to.Zone})
+	case status == http.StatusNotAcceptable: // this Nova takes no host
+		return n.act(ctx, server, servers.Unshelve, "2.77", map[string]any{"availability_zone": to.Zone})
+	}
+	return err
+}
+
+func (n *Nova) act(ctx context.Context, server string, action servers.Action, version string, fields map[string]any) error {
+	path, body := "/servers/"+url.PathEscape(server)+"/action", map[servers.Action]any{action: fields}
+	return classify(n.service.ask(ctx, request{method: http.MethodPost, path: path, microversion: version, json: body}, nil))
+}
