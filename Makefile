@@ -465,7 +465,7 @@ monitoring: build ## Test the alert rules and the dashboard, with a Prometheus t
 ##@ Measurements
 .PHONY: bench
 bench: build ## The state machine's benchmarks and those of three processes over HTTP
-	go test -run='^$$' -bench='$(BENCH)' -benchmem -count=$(COUNT) -timeout=2h ./fsm ./api ./scripts/bench | tee bin/bench.txt
+	go test -run='^$$' -bench='$(BENCH)' -benchmem -count=$(COUNT) -timeout=2h ./fsm ./api ./cmd/internal/openstack ./scripts/bench | tee bin/bench.txt
 
 .PHONY: bench-check
 bench-check: ## Run the state machine's benchmarks once, on a small state, and lint the comparison with etcd

@@ -14,7 +14,7 @@ type choice struct {
 }
 
 // choose returns the best host that fits. Among equals that is the one with the most free memory, as in Nova.
-func (l *Ledger) choose(w *Wish, shunned []*host) (best *host, lack Lack) {
+func (l *Ledger) choose(w *Wish, shunned map[*host]int64) (best *host, lack Lack) {
 	need := w.Flavor.Need()
 	c := choice{
 		Wish: w, all: l.counted(need.Plus(w.Along)), one: l.counted(need), rules: rules(w, l.byName[w.From]),
@@ -26,7 +26,7 @@ func (l *Ledger) choose(w *Wish, shunned []*host) (best *host, lack Lack) {
 		if rank < 0 {
 			continue
 		}
-		cost := [4]int64{int64(slices.Index(shunned, h)), int64(rank), int64(c.crowding(h)), -h.Free[MemoryMB]}
+		cost := [4]int64{shunned[h], int64(rank), int64(c.crowding(h)), -h.Free[MemoryMB]}
 		if best != nil && slices.Compare(cost[:], least[:]) >= 0 {
 			continue
 		}

@@ -45,8 +45,8 @@ type Ledger struct {
 type grant struct {
 	host    *host // nil: none at present
 	took    Amounts
-	joined  bool // it was added to the members on the host
-	shunned []*host
+	joined  bool            // it was added to the members on the host
+	shunned map[*host]int64 // how often
 }
 
 // New returns a ledger in which nothing is given out.
@@ -93,7 +93,7 @@ func (l *Ledger) Give(w Wish) (string, Lack) {
 	defer l.mu.Unlock()
 	g, again := l.grants[w.Server]
 	if !again {
-		g = &grant{}
+		g = &grant{shunned: map[*host]int64{}}
 		l.grants[w.Server] = g
 	}
 	if g.host != nil && w.Rank(g.host.name) >= 0 {
@@ -114,7 +114,7 @@ func (l *Ledger) Shun(server string) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if g, ok := l.grants[server]; ok && g.host != nil {
-		g.shunned = append(g.shunned, g.host)
+		g.shunned[g.host]++
 		l.takeBack(server, g)
 	}
 }
