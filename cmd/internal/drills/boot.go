@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"regexp"
-	"slices"
 	"sync"
 	"time"
 
@@ -20,9 +19,6 @@ const (
 	lookEvery = time.Second
 	// orderEvery is the pause before an order with an unknown outcome is repeated.
 	orderEvery = 10 * time.Second
-
-	// The metadata of a twin.
-	keyCluster, keyDrill, keyOriginal = "lockstep:twin_cluster", "lockstep:twin_drill", "lockstep:twin_of"
 )
 
 var errNoNova = errors.New("this node cannot ask Nova: set openstack.nova on all nodes")
@@ -40,15 +36,6 @@ type Nova interface {
 	Twins(ctx context.Context, cluster string) ([]servers.Server, error)
 	// Delete begins to delete a server, unless Nova does not know it.
 	Delete(ctx context.Context, id string) error
-}
-
-// Order describes a twin to Nova.
-type Order struct {
-	Cluster, Name, Flavor string
-	Zone, Host            string   // empty: any
-	Network               string   // empty: none
-	Disks                 []string // ids of volumes, the root first
-	Metadata              map[string]string
 }
 
 // bootAll boots the twins at once, and reports how far each gets. The log judges them.
@@ -72,29 +59,6 @@ func (a *attempt) bootAll(ctx context.Context) error {
 	}
 	all.Wait()
 	return cmp.Or(errs...)
-}
-
-// orders returns the order for each twin.
-func (a *attempt) orders(ctx context.Context) (all []Order, err error) {
-	hosts, err := a.Compute.Hosts(ctx)
-	if err != nil {
-		return nil, fmt.Errorf("list the compute hosts: %w", err)
-	}
-	zone := a.Log.Applied().Zone(a.run.Cluster, a.run.Target)
-	if !slices.ContainsFunc(hosts, func(h servers.Host) bool { return h.Zone == zone }) {
-		zone = "" // only volumes have it
-	}
-	for _, t := range a.run.Drill.Twins() {
-		o := Order{
-			Cluster: a.run.Cluster, Name: fmt.Sprintf("drill-%.8s-%.200s", a.run.ID, t.Name), Flavor: t.Flavor, Zone: zone, Network: a.run.Drill.Boot.Network,
-			Metadata: map[string]string{keyCluster: a.run.Cluster, keyDrill: a.run.ID, keyOriginal: t.Server},
-		}
-		for _, d := range t.Disks {
-			o.Disks = append(o.Disks, d.ID) //mutant:twin-boots-from-the-volume
-		}
-		all = append(all, o)
-	}
-	return all, nil
 }
 
 // booting is one twin on its way.

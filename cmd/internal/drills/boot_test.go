@@ -31,6 +31,31 @@ func TestTwinsBootFromTheirCopiesAndAreTimed(t *testing.T) {
 	}
 }
 
+func TestTwinsStartAtTheTarget(t *testing.T) {
+	t.Parallel()
+	for want, tt := range map[string]struct {
+		able   fsm.Abilities
+		places int64
+	}{
+		"done : :":         {fsm.Abilities{}, 2},
+		"done az2: az2:":   {fsm.Abilities{Zones: perSite("az1", "az2")}, 2},
+		"done az2:b az2:b": {fsm.Abilities{ComputeHosts: perSite("east", "west")}, 2},
+		"failed":           {fsm.Abilities{ComputeHosts: perSite("east", "west")}, 1},
+	} {
+		inWorld(t, 3, func(w *world) {
+			n := w.withNova()
+			w.withSites(tt.able, tt.places)
+			got := []string{string(w.boot("").State)}
+			for _, g := range n.guests {
+				got = append(got, g.Zone+":"+g.Host)
+			}
+			if strings.Join(got, " ") != want {
+				w.Errorf("got %q, want %q", got, want)
+			}
+		})
+	}
+}
+
 func failing(call string, err error) func(*nova) {
 	return func(n *nova) { n.hook = func(name string) error { return map[string]error{call: err}[name] } }
 }

@@ -30,7 +30,7 @@ type outlook struct {
 func (a *attempt) forecast(ctx context.Context) (message string, err error) {
 	state := a.Log.Applied()
 	replicated, staying := state.DrillScope(a.run.Cluster, a.run.Target, a.run.Drill.Asked)
-	o := outlook{volumes: a.stayingVolumes(state, staying), servers: stragglers{}, unknown: stragglers{}}
+	o := outlook{volumes: a.stayingVolumes(state, staying), servers: stragglers{}, unknown: stragglers{}, warnings: missingSteps(state, a.run.Cluster)}
 	for server, volume := range usersOf(state, slices.Sorted(maps.Keys(o.volumes))) {
 		o.servers[server] = fsm.Straggler{ID: short(server), Why: "its volume " + volume + " stays behind"}
 	}
@@ -41,7 +41,6 @@ func (a *attempt) forecast(ctx context.Context) (message string, err error) {
 		}
 		o.add(plan, users)
 	}
-	o.warnings = append(o.warnings, missingSteps(state, a.run.Cluster)...)
 	if state.Supports(fsm.ReportDrill{Warnings: []string{""}}) != nil { // log format 3 has only the message
 		if len(o.unknown) > 0 {
 			o.warnings = append(o.warnings, "the outlook of "+explain.Count(len(o.unknown), "server")+" is unknown: see lockstep servers list")
@@ -121,11 +120,14 @@ func (a *attempt) askNova(ctx context.Context, state *fsm.State) (servers.Plan, 
 	}
 	ctx, cancel := context.WithTimeout(ctx, novaPatience)
 	defer cancel()
-	return servers.Look(ctx, a.Compute, state, servers.Question{Cluster: a.run.Cluster, Target: a.run.Target, Forced: true})
+	return servers.Look(ctx, a.Compute, state, servers.Question{Cluster: a.run.Cluster, Target: a.run.Target, Forced: true, SiteLost: true})
 }
 
 // add takes what a plan says about some servers.
 func (o *outlook) add(plan servers.Plan, users map[string]string) {
+	for _, note := range plan.Warnings {
+		o.warnings = append(o.warnings, short(note.Message))
+	}
 	for _, s := range plan.Servers {
 		because := func(why string) fsm.Straggler { return fsm.Straggler{ID: s.ID, Name: short(s.Name), Why: short(why)} }
 		switch known, stays := o.servers[s.ID]; {
@@ -134,6 +136,8 @@ func (o *outlook) add(plan servers.Plan, users map[string]string) {
 		case users[s.ID] == "":
 		case s.Outlook == servers.Blocked:
 			o.servers[s.ID] = because(s.Obstacles[0].Message)
+		case s.Outlook == servers.Unknown:
+			o.unknown[s.ID] = because(s.Doubts[0].Message)
 		}
 	}
 }
