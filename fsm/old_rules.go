@@ -46,7 +46,7 @@ const (
 	retractsAdoption rule = 4 // a cluster is held if its adopted site turns out to be closed
 	adoptsByToken    rule = 4 // of open sites that do not say since when, the one with the greater token is in use
 	forcesAnyGroup   rule = 4 // no status that users can cause prevents a forced failover of a group
-	movesTogether    rule = 4 // one run at a time moves the servers that several share
+	movesTogether    rule = 4 // one run at a time moves the servers that several share; a repeated request keeps the fence
 	drillsEachVolume rule = 4 // findings stay with volumes, groups at other sites are drilled, and drills take turns
 )
 

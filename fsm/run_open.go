@@ -127,6 +127,9 @@ func (c RequestFailover) open(s *State, cl *Cluster, m Meta) {
 	}
 	if c.idle(s, cl) {
 		r.Mode = Forced // as in a run that follows
+		if open, _ := s.OpenRun(cl.Name); s.has(movesTogether) && open.yields() && s.fenceHolds(cl, m) {
+			r.Fenced = open.Fenced
+		}
 	}
 	if open, ok := s.OpenRun(cl.Name); ok {
 		f, _ := s.Failover(open.Failover)
@@ -220,19 +223,22 @@ func (c FollowServers) apply(s *State, m Meta) error {
 	open, _ := s.OpenRun(cl.Name)
 	if f, ok := s.switchOf(cl.Name, cl.SiteEpoch); ok {
 		r.Failover, r.From, r.Contact = f.ID, f.From, f.Contact
-		if open.Failover == f.ID && m.At.Sub(f.RequestedAt).Abs() < fenceLasts {
+		if open.Failover == f.ID && s.fenceHolds(cl, m) {
 			r.Fenced = open.Fenced
 		}
 	}
-	if open.Failover == r.Failover {
-		r.Options.With = open.Options.With // their servers still share the room
-	}
+	r.Options.With = open.Options.With // their servers still share the room
 	if st := open.step(StepEnable); st != nil && st.State == StepWaiting {
 		r.Options.Enable = true
 	}
 	r.Steps = r.Options.steps(StepList, StepMove, StepEnable)
 	s.addRun(r, m)
 	return nil
+}
+
+func (s *State) fenceHolds(cl *Cluster, m Meta) bool {
+	f, ok := s.switchOf(cl.Name, cl.SiteEpoch)
+	return ok && m.At.Sub(f.RequestedAt).Abs() < fenceLasts
 }
 
 // refuseRun returns why no run without a failover of its own can open with an id.

@@ -1,9 +1,6 @@
 package fsm
 
-import (
-	"slices"
-	"strings"
-)
+import "strings"
 
 // PreviousSite returns the site that a cluster used before the present one, or "" if the history does not tell.
 func (s *State) PreviousSite(cluster string) string {
@@ -14,18 +11,15 @@ func (s *State) PreviousSite(cluster string) string {
 	return ""
 }
 
-// Homes returns, by server, the compute hosts from which runs took servers when some clusters last
-// left their primary site. It knows only the runs that the history keeps.
-func (s *State) Homes(clusters []string) map[string]string {
-	homes, left := map[string]string{}, map[string]string{} // left: by cluster, that failover
-	for r := range s.Runs(0) {
-		if r.From != DefaultBackendID || r.Target == r.From || r.Failover == "" || !slices.Contains(clusters, r.Cluster) {
+// Homes returns, by server, the compute hosts from which runs have taken servers since a cluster last
+// left its primary site. It knows only what the history keeps.
+func (s *State) Homes(cluster string) map[string]string {
+	homes := map[string]string{}
+	left, ok := s.departure(cluster)
+	for r := range s.Runs(0) { // the oldest has the last word
+		if !ok || r.Cluster != cluster || r.Target != left.Target || r.Failover != left.ID && r.RequestedAt < left.RequestedAt {
 			continue
 		}
-		if id, ok := left[r.Cluster]; ok && id != r.Failover {
-			continue
-		}
-		left[r.Cluster] = r.Failover
 		for _, v := range r.Servers {
 			if v.Sent != "" && v.Host != "" {
 				homes[v.ID] = v.Host
@@ -33,6 +27,16 @@ func (s *State) Homes(clusters []string) map[string]string {
 		}
 	}
 	return homes
+}
+
+// departure returns the last failover that took a whole cluster from its primary site.
+func (s *State) departure(cluster string) (Failover, bool) {
+	for f := range s.Failovers(0) {
+		if f.Cluster == cluster && f.Group == "" && f.From == DefaultBackendID && f.Target != f.From && f.SwitchedAt != 0 {
+			return f, true
+		}
+	}
+	return Failover{}, false
 }
 
 // ShownZone returns the zone in which Cinder's API shows a volume. While a run evacuates its server

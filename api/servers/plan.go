@@ -91,7 +91,7 @@ func (v *Survey) Look(ctx context.Context, state *fsm.State, q Question) (Plan, 
 	kind := fsm.RunFailover
 	if q.Target == "" {
 		open, _ := state.OpenRun(q.Cluster)
-		kind, q.With = fsm.RunFollow, open.Options.With
+		kind, q.With = fsm.RunFollow, slices.Concat(q.With, open.Options.With)
 	}
 	j := judge{Question: q, Survey: v, state: state, forecast: true}
 	p, _, err := j.plan(ctx, func(cluster string) []fsm.RunServer {

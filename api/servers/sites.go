@@ -51,7 +51,7 @@ type atlas struct {
 
 // chart draws the atlas, and decides which hosts are lost.
 func (j *judge) chart() {
-	j.atlas = atlas{hostsAt: map[site]hostSet{}, routes: map[string]*route{}}
+	j.atlas = atlas{hostsAt: map[site]hostSet{}, routes: map[string]*route{}, homes: map[string]string{}}
 	j.locateSites()
 	from := j.active(j.Cluster)
 	to := cmp.Or(j.Target, from)
@@ -68,9 +68,6 @@ func (j *judge) chart() {
 		case j.SiteLost && own.leaves(j.hostsAt[site{cl.Name, cl.ActiveBackendID}]):
 			j.addRoute(cl.Name, cl.ActiveBackendID, j.targetOf(cl.Name, cl.ActiveBackendID, own))
 		}
-	}
-	if to == fsm.DefaultBackendID {
-		j.homes = j.state.Homes(slices.Collect(maps.Keys(j.routes)))
 	}
 	j.blind = j.cloud != nil && j.assumes() && !own.sited() && (len(j.state.ComputeHosts(j.Cluster, from)) == 0 || len(j.warnings) > 0)
 	j.zoned = j.hosts.zoned()
@@ -137,6 +134,9 @@ func (j *judge) addRoute(cluster, from, to string) *route {
 		if maps.DeleteFunc(r.away, func(name string, _ bool) bool { return target[name] }); r.sited() {
 			r.target = target
 		}
+	}
+	if to == fsm.DefaultBackendID {
+		maps.Copy(j.homes, j.state.Homes(cluster))
 	}
 	if to != "" || cluster == j.Cluster {
 		j.routes[cluster] = r

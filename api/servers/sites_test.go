@@ -157,15 +157,18 @@ func TestAServerFollowsWithTheLastOfItsClusters(t *testing.T) {
 func TestAServerThatAnotherRunHasStoppedRunsAgain(t *testing.T) {
 	atTwoSites(t, func(_ *testing.T, s *twoSites) {
 		s.add("both")
+		s.configure(fsm.Abilities{}) // so that one cluster may go alone
 		s.stalled = cluster
-		s.request(cluster, "site-b", fsm.Planned, second)
-		s.request(second, "site-b", fsm.Planned, cluster)
+		s.request(cluster, "site-b", fsm.Planned)
 		s.play(func(passed time.Duration) {
+			if passed == 30*time.Second {
+				s.request(second, "site-b", fsm.Planned)
+			}
 			if passed == time.Minute {
 				s.stalled = ""
 			}
 		})
-		s.want("both", "followed active az2/ [os-stop shelve unshelve]")
+		s.want("both", "followed active az1/ [os-stop shelve unshelve]")
 	})
 }
 
@@ -289,4 +292,50 @@ func TestTheForecastIsTheOutcomeThroughCrashes(t *testing.T) {
 			}
 		})
 	}
+}
+
+func TestARepeatedRequestMovesTheRestAndTheyFindHome(t *testing.T) {
+	atTwoSites(t, func(t *testing.T, s *twoSites) {
+		s.add("a2", "a2-second-first")
+		s.MemoryMB["b1"], s.MemoryMB["b2"] = 0, 0
+		s.lose()
+		s.failOver("site-b", fsm.Forced)
+		for _, id := range []string{"a2-second-first", "a2"} {
+			s.want("a2", "blocked active az1/ []")
+			s.MemoryMB["b1"]++
+			s.failOver("site-b", fsm.Forced)
+			s.want(id, "followed active az2/ [evacuate]")
+		}
+		s.Revive("a1")
+		s.Revive("a2")
+		if got := s.look(servers.Question{Target: "default"}).Servers[0].NewHost; got != "a2" {
+			t.Errorf("it would return to %q", got)
+		}
+	})
+}
+
+func TestG18_OneRunAtATimeMovesAndACancelledOneLendsNoServer(t *testing.T) {
+	atTwoSites(t, func(t *testing.T, s *twoSites) {
+		s.add("plain", "second")
+		s.lose()
+		s.request(cluster, "site-b", fsm.Forced, second)
+		s.request(second, "site-b", fsm.Forced, cluster)
+		s.play(func(passed time.Duration) {
+			if passed != 5*time.Second { // the hosts have not missed a heartbeat yet
+				return
+			}
+			owed := slices.Concat(s.log.Applied().StepsOf(member), s.log.Applied().StepsOf(secondMember))
+			if len(owed) != 1 {
+				t.Fatalf("got the steps %+v, want one move", owed)
+			}
+			other := map[string]string{"1": "2", "2": "1"}[owed[0].Task.Run]
+			s.log.do(fsm.CancelRun{ID: other})
+			r, _ := s.log.Applied().Run(other)
+			s.log.do(fsm.ReportServers{Task: owed[0].Task, For: other, Servers: []fsm.RunServer{{ID: r.Servers[0].ID, State: fsm.ServerMoving}}})
+		})
+		got := []string{s.outcome("plain"), s.outcome("second")}
+		if slices.Sort(got); !slices.Equal(got, []string{"followed active az2/ [evacuate]", "waiting active az1/ []"}) {
+			t.Errorf("got %q", got)
+		}
+	})
 }

@@ -203,6 +203,13 @@ groups:
         annotations:
           summary: "Cluster {{ $labels.cluster }} has servers that could not follow a failover: {{ $value }}. lockstep servers list {{ $labels.cluster }} --mode forced says why."
           runbook_url: https://github.com/lockstep-storage/lockstep/blob/main/docs/runbooks.md#servers-cannot-follow
+      - alert: LockstepServersUnknown
+        expr: 'max by (job, cluster) (lockstep_servers_unknown / lockstep_servers_checked) > 0.5'
+        for: 35m
+        labels: {severity: warning}
+        annotations:
+          summary: "Nobody can tell for most servers of cluster {{ $labels.cluster }} whether they would follow a failover. lockstep servers list {{ $labels.cluster }} --mode forced says why."
+          runbook_url: https://github.com/lockstep-storage/lockstep/blob/main/docs/runbooks.md#servers-cannot-follow
       - alert: LockstepServersUnchecked
         expr: 'max by (job, instance, cluster) (lockstep_servers_check_failed) == 1'
         for: 35m

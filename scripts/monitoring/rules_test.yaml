@@ -421,6 +421,20 @@ tests:
             exp_annotations:
               summary: "Cluster prod@files has servers that could not follow a failover: 2. lockstep servers list prod@files --mode forced says why."
               runbook_url: https://github.com/lockstep-storage/lockstep/blob/main/docs/runbooks.md#servers-cannot-follow
+  - name: LockstepServersUnknown
+    interval: 1m
+    input_series:
+      - {series: 'lockstep_servers_unknown{backend_id="site-b", cluster="prod@files", instance="node1:9776", job="lockstep"}', values: '1+0x10 9+0x80'}
+      - {series: 'lockstep_servers_checked{backend_id="site-b", cluster="prod@files", instance="node1:9776", job="lockstep"}', values: '10+0x90'}
+    alert_rule_test:
+      - {eval_time: 45m, alertname: LockstepServersUnknown}
+      - eval_time: 47m
+        alertname: LockstepServersUnknown
+        exp_alerts:
+          - exp_labels: {severity: warning, job: lockstep, cluster: prod@files}
+            exp_annotations:
+              summary: "Nobody can tell for most servers of cluster prod@files whether they would follow a failover. lockstep servers list prod@files --mode forced says why."
+              runbook_url: https://github.com/lockstep-storage/lockstep/blob/main/docs/runbooks.md#servers-cannot-follow
   - name: LockstepServersUnchecked
     interval: 1m
     input_series:

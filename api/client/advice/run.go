@@ -146,6 +146,15 @@ func Following(cl client.Cluster) []Step {
 	}}
 }
 
+// ServersWait reports whether a cluster has servers that a new run could make follow its last switch.
+func ServersWait(cl client.Cluster) bool {
+	r := *cmp.Or(cl.Run, &client.Run{State: client.RunDone})
+	if r.Finished() {
+		return cl.StaleAttachments+Unfollowed(r) > 0 && cl.Failover == "" && !cl.Held
+	}
+	return r.State == client.RunStopped && replaceable(r)
+}
+
 // followAgain returns the command for a new run that leaves the same servers alone. It names no
 // lost host, because that may be on again. It quotes the names, which tenants choose.
 func followAgain(r client.Run) string {

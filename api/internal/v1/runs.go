@@ -20,7 +20,7 @@ func (h *Handlers) runRoutes() []web.Route {
 		{Method: post, Path: "/v1/runs/:id/retry", Access: update, Handle: retryRun},
 		{Method: post, Path: "/v1/runs/:id/skip", Access: update, Handle: skipStep},
 		{Method: post, Path: "/v1/runs/:id/cancel", Access: update, Handle: cancelRun},
-		{Method: get, Path: "/v1/servers/plan", Access: web.Needs("lockstep:servers:get"), Handle: h.planServers},
+		{Method: get, Path: "/v1/servers/plan", Access: web.Needs("lockstep:servers:get"), Handle: h.planServers, Waits: true},
 	}
 }
 

@@ -60,7 +60,11 @@ func questionOf(r preflight.Request, o fsm.RunOptions) servers.Question {
 
 // planServers answers GET /v1/servers/plan.
 func (h *Handlers) planServers(x *web.Exchange) error {
-	q, err := question(x)
+	var q servers.Question
+	err := x.Within(h.Timeout, func() (err error) {
+		q, err = question(x)
+		return err
+	})
 	if err != nil {
 		return err
 	}
@@ -133,7 +137,7 @@ func (h *Handlers) checkServers(x *web.Exchange, r preflight.Request) (checkView
 	c := checkView{Name: "servers", Result: preflight.Warning, Value: "unknown", Threshold: "all can follow", MeasuredAt: new(time.Now())}
 	q, limit := questionOf(r, *r.Run), novaGlance
 	if h.novaDecides(r) {
-		c.Result, limit = preflight.Failed, novaPatience
+		c.Result, limit = preflight.Failed, min(novaPatience, h.Timeout*2/3) // the commit needs the rest
 	}
 	p, err := h.look(x, q, limit)
 	if errors.Is(err, servers.ErrSlow) { // a large cloud; the run stops no server before its own list

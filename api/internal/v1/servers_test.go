@@ -120,6 +120,8 @@ func TestMistakesAboutServersAreRefusedByName(t *testing.T) {
 		{"GET /v1/servers/plan?cluster=typo", nil, 404},
 		{"GET /v1/servers/plan?cluster=mycluster@aa&backend_id=typo", nil, 400},
 		{"GET /v1/servers/plan?cluster=mycluster@aa&backend_id=site-b&mode=typo", nil, 400},
+		{"GET /v1/servers/plan?cluster=mycluster@aa&hosts_off=typo", nil, 400},
+		{"POST /v1/failovers", obj{"cluster": apitest.ClusterAA, "backend_id": "site-b", "servers": true, "with": []string{"typo"}}, 404},
 		{"GET /v1/runs/typo", nil, 404},
 		{"POST /v1/runs/typo/retry", nil, 404},
 		{"POST /v1/runs", obj{"cluster": "typo"}, 404},
@@ -131,4 +133,33 @@ func TestMistakesAboutServersAreRefusedByName(t *testing.T) {
 			t.Errorf("%v: got %d %s", tt, got.Status, got.Body)
 		}
 	}
+}
+
+// vastNova answers, but never ends its list of servers.
+type vastNova struct{ servers.Compute }
+
+func (vastNova) Servers(ctx context.Context, since time.Time) ([]servers.Server, time.Time, error) {
+	<-ctx.Done()
+	return nil, since, ctx.Err()
+}
+
+func TestALongListOfServersIsLeftToTheRun(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		n := apitest.NewNode(t)
+		n.Offer(t)
+		c := goClient(t, apitest.NewServer(t, n, func(cfg *api.Config) { cfg.Compute = vastNova{novatest.New(nil)} }))
+		r := toSiteB(client.Planned, client.RunOptions{Servers: true})
+		began := time.Now()
+		if _, err := c.PlanServers(t.Context(), client.FollowRequest{Cluster: apitest.ClusterAA}, "", ""); time.Since(began) != client.ServerListTime {
+			t.Errorf("the list has ended after %s with %v", time.Since(began), err)
+		}
+		checks := must(c.PlanRun(t.Context(), r)).Checks
+		if got := checks[len(checks)-1]; got.Result != "warning" || got.Value != "unknown" || !strings.Contains(got.Message, "servers list") {
+			t.Errorf("got the check %+v", got)
+		}
+		if f, err := c.RequestRun(t.Context(), r, ""); f.Phase != client.PhasePreparing {
+			t.Errorf("got %q, %v; want a run that lists first", f.Phase, err)
+		}
+	})
 }

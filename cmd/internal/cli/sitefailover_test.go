@@ -22,11 +22,13 @@ type burning struct {
 	clusters []client.Cluster
 	ends     map[string]client.Failover // how the failovers end; the others are refused
 	shown    func(client.Cluster) client.Cluster
-	accept   func() // runs before the answer to each request; may be nil
+	servers  *client.ServerPlan // in every plan
+	accept   func()             // runs before the answer to each request; may be nil
 
 	mu    sync.Mutex
 	asked []client.FailoverRequest
 	keys  []string
+	runs  map[string]client.RunOptions // by cluster; nil: they are not noted
 }
 
 // atDefault returns a cluster that works at the site default, and its other sites.
@@ -55,16 +57,25 @@ func (b *burning) serve(t *testing.T) (addr string) {
 	mux.HandleFunc("GET /v1/failovers/{id}", func(w http.ResponseWriter, r *http.Request) {
 		says(w, http.StatusOK, b.ends[r.PathValue("id")])
 	})
+	mux.HandleFunc("GET /v1/failovers", func(w http.ResponseWriter, r *http.Request) {
+		says(w, http.StatusOK, map[string]any{"failovers": []client.Failover{b.ends[r.URL.Query().Get("cluster")]}})
+	})
 	mux.HandleFunc("POST /v1/failovers", func(w http.ResponseWriter, r *http.Request) {
-		var asked client.FailoverRequest
-		_ = json.NewDecoder(r.Body).Decode(&asked)
+		var whole client.RunRequest
+		_ = json.NewDecoder(r.Body).Decode(&whole)
+		asked := whole.FailoverRequest
 		end, possible := b.ends[asked.Cluster]
 		if r.URL.Query().Get("dry_run") == "true" {
-			says(w, http.StatusOK, planFor(asked, possible))
+			p := planFor(asked, possible)
+			p.Servers = b.servers
+			says(w, http.StatusOK, p)
 			return
 		}
 		b.mu.Lock()
 		b.asked, b.keys = append(b.asked, asked), append(b.keys, r.Header.Get("Idempotency-Key"))
+		if b.runs != nil {
+			b.runs[asked.Cluster] = whole.RunOptions
+		}
 		b.mu.Unlock()
 		if b.accept != nil {
 			b.accept()

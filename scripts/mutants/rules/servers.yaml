@@ -21,3 +21,87 @@
   rule: no evacuation erases a local disk
   new: 'if false {'
   tests: [./api/servers EachServerGets]
+
+- name: room-given-twice
+  guarantee: G18
+  rule: a host gets no more servers than it has room for
+  new: 'return true'
+  tests: [./api/servers/room NovasRules]
+
+- name: host-of-another-project
+  guarantee: G18
+  rule: no server is forced onto a host that is kept for other projects
+  new: 'return len(kept) >= 0'
+  tests: [./api/servers/room NovasRules]
+
+- name: anti-affinity-ignored
+  guarantee: G18
+  rule: members of an anti-affinity group get different hosts
+  new: 'case false:'
+  tests: [./api/servers/room NovasRules]
+
+- name: site-evacuated-without-a-word
+  guarantee: G18
+  rule: the hosts of a site are lost only at the word of an operator
+  new: 'if j.Forced {'
+  tests: [./api/servers G18_NoHostOfASite]
+
+- name: server-leaves-its-other-volume
+  guarantee: G18
+  rule: no server leaves the site at which one of its volumes stays
+  new: 'if false {'
+  tests: [./api/servers LastOfItsClusters]
+
+- name: server-moves-before-its-other-cluster
+  guarantee: G18
+  rule: a server waits until all its clusters have switched
+  new: 'if h := w.heldBy(t, &v); h.final {'
+  tests: [./api/servers SlowCluster]
+
+- name: any-volume-is-the-root
+  guarantee: G18
+  rule: a data volume does not hide a local root disk
+  new: 'if len(held) > 0 {'
+  tests: [./api/servers EveryKindOfServer]
+
+- name: ephemeral-disk-shelved
+  guarantee: G18
+  rule: no shelve erases an ephemeral disk
+  new: 'func (s *Server) shelves() bool { return true }'
+  tests: [./api/servers NeverShelved]
+
+- name: server-stays-at-the-old-site
+  guarantee: G18
+  rule: a planned failover empties the site
+  new: 'return func(string) bool { return true }'
+  tests: [./api/servers EmptiesTheSite]
+
+- name: stopped-by-another-run-stays-off
+  guarantee: G18
+  rule: a server that one run has stopped is started by the other
+  new: '_ = other'
+  tests: [./api/servers AnotherRunHasStopped]
+
+- name: stopped-server-left-running
+  guarantee: G18
+  rule: a stopped server is stopped again after an unshelve
+  new: 'case state == Broken, state == Active && !t.Running && t.evacuated():'
+  tests: [./api/servers EmptiesTheSite]
+
+- name: doubt-counts-as-following
+  guarantee: G18
+  rule: what cannot be known is not promised
+  new: 'if false {'
+  tests: [./api/servers CannotBeKnown]
+
+- name: two-runs-move-one-server
+  guarantee: G18
+  rule: one run at a time moves the servers of a site
+  new: 'return r.inTurn(i)'
+  tests: [./api/servers G18_OneRun]
+
+- name: ended-run-gets-a-report
+  guarantee: G18
+  rule: a run that has ended gets no record from another
+  new: 'if st.Kind != StepMove {'
+  tests: [./api/servers G18_OneRun]

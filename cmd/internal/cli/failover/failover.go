@@ -33,7 +33,8 @@ site "default" at different places, leave out those that still work with --excep
 The command shows the failed preflight checks, and asks once. If one is refused,
 the others continue, unless a planned failover would tear a server's volumes apart.
 You can repeat the command at any time: it follows the failovers that are under way,
-and starts none twice. The worst outcome decides the exit code.`,
+starts none twice, and moves the servers that have stayed behind. The worst outcome
+decides the exit code.`,
 		Example: `  lockstep failover prod@files site-b --wait
   lockstep failover prod@files site-b --servers --lost-host compute1 --enable --wait
   lockstep failover prod@files site-b --mode planned --reason 'power maintenance'

@@ -48,6 +48,7 @@ type move struct {
 
 	reason  string
 	options client.RunOptions
+	resumes bool            // it has left the site, and only its servers are to follow
 	after   *move           // of the same cluster; it must end first
 	before  client.Cluster  // when the user decided
 	begun   client.Failover // without an ID if none has begun
@@ -58,6 +59,9 @@ type move struct {
 // look finds out where the cluster can go. If a failover
 // from the site is under way, look adopts it, unless its steps would delay a forced one.
 func (m *move) look(ctx context.Context, c *client.Client, to string) {
+	if m.resume(ctx, c) {
+		return
+	}
 	if id := underWay(m.before); id != "" {
 		f, err := c.Failover(ctx, id)
 		overtaken := f.Phase == client.PhasePreparing && m.Mode == client.Forced //mutant:site-failover-waits-for-a-step
@@ -158,6 +162,9 @@ func (m *move) request(ctx context.Context, c *client.Client) {
 // when the user repeats the command has no second effect, but a failover that has failed
 // can be repeated.
 func (m *move) key(index uint64) string {
+	if m.resumes && m.before.Run != nil { // the cluster does not change
+		index = m.before.Run.Index
+	}
 	return uuid.NewSHA1(uuid.NameSpaceURL, fmt.Appendf(nil, "lockstep site failover %q %d", []string{m.Cluster + m.Group, m.To, m.Mode, m.reason}, index)).String()
 }
 
@@ -271,79 +278,6 @@ func (m *move) runFlags() (flags string) {
 		flags += " --enable"
 	}
 	return flags
-}
-
-// findings lists the failed preflight checks, and what a forced one would lose.
-func (m *move) findings() (all []string) {
-	switch {
-	case m.begun.ID != "":
-		return []string{fmt.Sprintf("failover %s is %s already", m.begun.ID, m.begun.Phase)}
-	case m.err != nil:
-		return []string{"impossible: " + m.err.Error()}
-	case m.Plan == nil:
-		return []string{"unknown: no node has checked it in time"}
-	}
-	working := 0
-	for _, member := range m.before.Members {
-		if member.State == client.StateCurrent {
-			working++
-		}
-	}
-	if working > 0 && m.Mode == client.Forced && m.Group == "" {
-		all = append(all, fmt.Sprintf("site %s works, by the last report of %s", m.From, explain.Count(working, "member")))
-	}
-	for _, c := range m.Plan.Checks {
-		switch {
-		case c.Result == checkFailed:
-			all = append(all, "it would be refused: "+c.Message)
-		case c.Result != checkPassed || c.Name == "replication" && m.Mode == client.Forced:
-			all = append(all, c.Name+": "+c.Message)
-		}
-	}
-	return all
-}
-
-// sharedFindings returns the failed preflight checks of several planned failovers.
-func sharedFindings(moves []*move) []string {
-	planned := slices.DeleteFunc(slices.Clone(moves), func(m *move) bool { return m.Plan == nil })
-	if len(planned) < 2 {
-		return nil
-	}
-	return slices.DeleteFunc(planned[0].findings(), func(text string) bool {
-		return slices.ContainsFunc(planned, func(m *move) bool { return !slices.Contains(m.findings(), text) })
-	})
-}
-
-// printMoves prints what would happen, with a line for each finding. The findings that all
-// plans share follow the table.
-func printMoves(w *term.Screen, moves []*move) {
-	shared := sharedFindings(moves)
-	t := term.Table{Header: []string{"CLUSTER", "FROM", "TO", "MODE", "PROBLEMS"}}
-	for _, m := range moves {
-		own := slices.DeleteFunc(m.findings(), func(text string) bool { return slices.Contains(shared, text) })
-		t.Add(m.subject(), m.From, m.To, m.Mode, strings.Join(own[:min(len(own), 1)], ""))
-		for _, text := range own[min(len(own), 1):] {
-			t.Add(" ", " ", " ", " ", text)
-		}
-	}
-	printSiteServers(w, moves)
-	w.Table(t)
-	if len(shared) > 0 {
-		w.Line("", "against each failover:")
-	}
-	for _, text := range shared {
-		w.Line("  " + text)
-	}
-}
-
-// printResults prints how each failover went, and what to type next.
-func printResults(w *term.Screen, moves []*move) {
-	t := term.Table{Header: []string{"CLUSTER", "TO", "RESULT", "NEXT COMMAND", "WHY"}}
-	for _, m := range moves {
-		t.Add(m.subject(), m.To, m.Result, m.Next, m.Why)
-	}
-	printSiteOutcome(w, moves)
-	w.Table(t)
 }
 
 // verdictOf returns an error with the worst exit code of all moves. It is worse if a

@@ -126,7 +126,7 @@ func movesFrom(a *term.App, cmd *cobra.Command, s siteFlags, f failoverFlags) ([
 	moves := []*move{}
 	for _, cl := range clusters {
 		names, known = append(names, cl.Name), append(known, advice.SiteNames(cl)...)
-		if (cl.ActiveBackendID == s.site || underWay(cl) != "") && !slices.Contains(s.except, cl.Name) {
+		if (cl.ActiveBackendID == s.site || underWay(cl) != "" || f.run.Servers && advice.ServersWait(cl)) && !slices.Contains(s.except, cl.Name) {
 			moves = append(moves, &move{Cluster: cl.Name, From: s.site, Mode: f.mode, reason: f.reason, options: f.run, before: cl})
 		}
 	}
@@ -134,7 +134,7 @@ func movesFrom(a *term.App, cmd *cobra.Command, s siteFlags, f failoverFlags) ([
 		return nil, err
 	}
 	inParallel(looksAtOnce, moves, func(m *move) { m.look(ctx, c, f.target) })
-	moves = slices.DeleteFunc(moves, func(m *move) bool { return m.begun.ID == "" && m.before.ActiveBackendID != s.site })
+	moves = slices.DeleteFunc(moves, func(m *move) bool { return m.begun.ID == "" && !m.resumes && m.before.ActiveBackendID != s.site })
 	joinMoves(moves)
 	moves = append(moves, groupMoves(clusters, moves, s, f)...)
 	inParallel(looksAtOnce, moves, func(m *move) { m.plan(ctx, c) })
@@ -184,19 +184,18 @@ func rank(list []string, name string) int {
 
 // confirmMoves asks once for all failovers that are not under way yet, if they are forced or stop servers.
 func confirmMoves(a *term.App, site string, moves []*move, f failoverFlags) error {
-	due := 0
+	due, switching := slices.ContainsFunc(moves, (*move).due), 0
 	for _, m := range moves {
-		if m.due() {
-			due++
+		if m.due() && !m.resumes {
+			switching++
 		}
 	}
-	warning, needed := advice.ServerStakes(f.run), f.run.Servers && a.CanAsk() || f.run.HostsOff
-	if f.mode == client.Forced {
-		needed = true
-		warning = append(warning, fmt.Sprintf("A forced failover of %s presumes site %s lost:", explain.Count(due, "cluster"), site),
+	warning, needed := advice.ServerStakes(f.run), f.run.Servers && a.CanAsk() || f.run.HostsOff || f.mode == client.Forced
+	if f.mode == client.Forced && switching > 0 {
+		warning = append(warning, fmt.Sprintf("A forced failover of %s presumes site %s lost:", explain.Count(switching, "cluster"), site),
 			"what has not been replicated yet stays behind.")
 	}
-	if f.consent == (term.Consent{}) && (!needed || due == 0) {
+	if f.consent == (term.Consent{}) && (!needed || !due) {
 		return nil
 	}
 	return a.Confirm(f.consent, site, "a "+f.mode+" failover", warning...)

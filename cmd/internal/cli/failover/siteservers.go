@@ -2,9 +2,9 @@ package failover
 
 import (
 	"cmp"
+	"context"
 	"fmt"
 	"slices"
-	"strings"
 
 	"github.com/lockstep-storage/lockstep/api/client"
 	"github.com/lockstep-storage/lockstep/api/client/advice"
@@ -20,6 +20,35 @@ func joinMoves(moves []*move) {
 			}
 		}
 	}
+}
+
+// resume reports whether a cluster has left the site, and its servers are still to follow. A request
+// for the site in use then moves only them, with the flags of this command.
+func (m *move) resume(ctx context.Context, c *client.Client) bool {
+	cl := m.before
+	stays := cl.ActiveBackendID == m.From || slices.ContainsFunc(cl.Groups, func(g client.GroupSite) bool { return g.Site == m.From })
+	if !m.options.Servers || stays || cameFrom(ctx, c, cl.Name) != m.From {
+		return false
+	}
+	if !advice.ServersWait(cl) { // an earlier command may have resumed it
+		f, err := c.Failover(ctx, underWay(cl))
+		if err != nil || !advice.Unneeded(f) {
+			return false
+		}
+		m.begun = f
+	}
+	m.resumes, m.To = true, cl.ActiveBackendID
+	return true
+}
+
+// cameFrom returns the site that a cluster has left last, or "" if that is unknown.
+func cameFrom(ctx context.Context, c *client.Client, cluster string) string {
+	for f, err := range c.Failovers(ctx, cluster) {
+		if err != nil || f.Phase == client.PhaseDone && f.Group == "" && f.From != f.Target {
+			return f.From
+		}
+	}
+	return ""
 }
 
 func (m *move) plannedServers() []client.PlannedServer {
@@ -47,52 +76,4 @@ func vetoMoves(moves []*move) error {
 		}
 	}
 	return nil
-}
-
-// printSiteServers prints the servers of all plans as one. It prints none if a plan lacks them, or the sum would mislead.
-func printSiteServers(w *term.Screen, moves []*move) {
-	var all client.ServerPlan
-	seen := map[string]bool{}
-	for _, m := range moves {
-		if !m.options.Servers || m.err != nil {
-			continue
-		}
-		if m.Plan == nil || m.Plan.Servers == nil {
-			return
-		}
-		for _, s := range m.plannedServers() {
-			if !seen[s.ID] {
-				all.Servers, seen[s.ID] = append(all.Servers, s), true
-			}
-		}
-	}
-	if len(all.Servers) > 0 {
-		slices.SortStableFunc(all.Servers, func(a, b client.PlannedServer) int { return cmp.Compare(b.Priority, a.Priority) })
-		printServerPlan(w, all)
-		w.Blank()
-	}
-}
-
-// printSiteOutcome counts the servers of all runs, each once, and names those that have a problem.
-func printSiteOutcome(w *term.Screen, moves []*move) {
-	var all []client.RunServer
-	for _, m := range moves {
-		if m.Run != nil {
-			all = append(all, m.Run.Servers...)
-		}
-	}
-	slices.SortFunc(all, func(a, b client.RunServer) int {
-		return cmp.Or(strings.Compare(a.ID, b.ID), b.EndedAt.Compare(a.EndedAt))
-	})
-	var problems notes
-	sum := client.Run{Counts: map[string]int{}}
-	for _, s := range slices.CompactFunc(all, func(a, b client.RunServer) bool { return a.ID == b.ID }) {
-		if sum.Counts[s.State]++; s.Problem != "" {
-			problems.add(cmp.Or(s.Name, s.ID), s.State+", "+s.Problem)
-		}
-	}
-	if len(all) > 0 {
-		problems.print(w)
-		w.Line("servers: "+advice.Servers(sum), "")
-	}
 }

@@ -1,0 +1,55 @@
+package cli_test
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+
+	"github.com/lockstep-storage/lockstep/api/client"
+	"github.com/lockstep-storage/lockstep/cmd/internal/cli/term"
+)
+
+func TestTheServersOfASiteAreAskedForTogether(t *testing.T) {
+	t.Parallel()
+	left := func(from string, r client.Run) func(*burning) {
+		return func(b *burning) {
+			f := b.ends["b"]
+			f.From, b.clusters[1].ActiveBackendID, b.clusters[1].Run = from, "site-b", &r
+			b.ends["b"] = f
+		}
+	}
+	stopped := runOf("stopped", "failover:done move:failed", "blocked")
+	const both, alone = "map[a:true [b] b:true [a]]", "map[a:true []]"
+	for _, tt := range []struct {
+		change            func(*burning)
+		flags, asks, says string
+		code              int
+	}{
+		{func(*burning) {}, "--hosts-off -y", both, "1 of 1 server would follow", 0},
+		{func(*burning) {}, "--hosts-off --mode planned", "map[]", "needs --yes", term.ExitUsage},
+		{func(b *burning) { delete(b.ends, "b") }, "--mode planned", "map[]", `nothing was stopped: server "db" uses a, and also b`, term.ExitRefused},
+		{func(b *burning) { delete(b.ends, "b") }, "--hosts-off -y", both, "--servers --hosts-off --plan", term.ExitRefused},
+		{left("default", stopped), "--hosts-off -y", both, "only its servers follow", 0},
+		{left("site-c", stopped), "--hosts-off -y", alone, "", 0},
+		{left("default", runOf("done", "failover:done move:done", "followed")), "--hosts-off -y", alone, "", 0},
+	} {
+		b := &burning{
+			ends: map[string]client.Failover{}, runs: map[string]client.RunOptions{},
+			servers: &client.ServerPlan{Servers: []client.PlannedServer{{ID: "s", Name: "db", Outlook: client.ServerFollows}}},
+		}
+		for _, name := range []string{"a", "b"} {
+			b.clusters = append(b.clusters, atDefault(name, "site-b"))
+			b.ends[name] = client.Failover{ID: name, Cluster: name, From: "default", Target: "site-b", Phase: client.PhaseDone}
+		}
+		tt.change(b)
+		code, stdout, stderr := run(t, b.serve(t), strings.Fields("failover --site default --servers "+tt.flags)...)
+		b.take() // the requests have ended
+		asked := map[string]string{}
+		for name, o := range b.runs {
+			asked[name] = fmt.Sprint(o.HostsOff, o.With)
+		}
+		if code != tt.code || fmt.Sprint(asked) != tt.asks || !strings.Contains(stdout+stderr, tt.says) {
+			t.Errorf("%s: exit code %d after %v; want %d, %s and %q\n%s%s", tt.flags, code, asked, tt.code, tt.asks, tt.says, stdout, stderr)
+		}
+	}
+}
