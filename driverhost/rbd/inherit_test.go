@@ -266,7 +266,6 @@ func TestCinderHasForcedAFailover(t *testing.T) {
 		e.eventually(5*time.Minute, "old site follows", func() error {
 			left, err := d.ResyncSite(ctx, old)
 			if left.Left > 0 {
-				time.Sleep(time.Second)
 				return fmt.Errorf("%d volumes are left", left.Left)
 			}
 			return err

@@ -282,7 +282,8 @@ func (l *lab) replicated(io *rados.IOContext, all []driverhost.Volume, want stri
 	})
 }
 
-// eventually waits until holds returns no error.
+// eventually waits until holds returns no error. It asks less often as time passes, because the
+// questions take processor time from Ceph.
 func (l *lab) eventually(within time.Duration, what string, holds func() error) {
 	l.Helper()
 	begin := time.Now()
@@ -295,7 +296,7 @@ func (l *lab) eventually(within time.Duration, what string, holds func() error) 
 		if time.Since(begin) > within {
 			l.Fatalf("%s: not within %v: %v", what, within, err)
 		}
-		time.Sleep(50 * time.Millisecond)
+		time.Sleep(min(max(time.Since(begin)/20, 50*time.Millisecond), time.Second))
 	}
 }
 

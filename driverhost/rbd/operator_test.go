@@ -42,7 +42,6 @@ func (n *nodes) shows(within time.Duration, text string, args ...string) {
 	n.eventually(within, strings.Join(args, " "), func() error {
 		out, err := n.command(args...)
 		if !strings.Contains(strings.Join(strings.Fields(out), " "), text) {
-			time.Sleep(time.Second)
 			return fmt.Errorf("got %s, %w; want %q", out, err, text)
 		}
 		n.Log(out)

@@ -178,7 +178,6 @@ func (d *drilled) resyncs(old driverhost.SiteRequest) {
 	d.Helper()
 	d.eventually(3*time.Minute, "resynced", func() error {
 		if progress, err := d.driver.ResyncSite(d.leased(), old); err != nil || progress.Left > 0 {
-			time.Sleep(time.Second)
 			return fmt.Errorf("got %+v, %w", progress, err)
 		}
 		return nil
@@ -222,7 +221,6 @@ func TestTenantsBlockNoGroup(t *testing.T) {
 			return err
 		}
 		if lost := d.lost("default"); lost[busy[0].ID] == "" || lost[clones[1].ID] == "" || lost[clones[2].ID] == "" {
-			time.Sleep(time.Second)
 			return fmt.Errorf("got %v", lost)
 		}
 		return nil

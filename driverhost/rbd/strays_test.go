@@ -187,7 +187,6 @@ func TestGroupAwayIsWatched(t *testing.T) {
 		tend()
 		got := d.hasStrays(all).Groups
 		if len(got) != 1 || got[0].Group != group || got[0].BackendID != "default" || !got[0].Healthy || got[0].Volumes != 2 || got[0].Lag < 0 {
-			time.Sleep(time.Second)
 			return fmt.Errorf("got %+v", got)
 		}
 		return nil
