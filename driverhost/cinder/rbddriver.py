@@ -23,7 +23,7 @@ import rbdroster
 import rbdsettle
 import siterecord
 from lockstep_driver import Failed, allowed, copy_name, pause, pb, serve, token
-from rbdnames import image_of
+from rbdnames import image_of, is_internal
 from rbdpool import INCOMING, Pool, arrived, flatten, follows, mark, prove, whole
 
 
@@ -40,8 +40,7 @@ class RBD(CinderDriver):
     concurrency = 0  # RBDDriver opens a connection for each call
 
     extend_volume, read_image, unmanage_volume = map(admitted, ("extend_volume", "read_image", "unmanage_volume"))
-    manage_snapshot, unmanage_snapshot = map(admitted, ("manage_snapshot", "unmanage_snapshot"))
-    create_snapshot = admitted("create_snapshot")
+    create_snapshot, unmanage_snapshot = map(admitted, ("create_snapshot", "unmanage_snapshot"))
 
     @classmethod
     def read_site(cls, options, backend_id):
@@ -151,7 +150,7 @@ class RBD(CinderDriver):
 
     def rescue_volume(self, request):
         with self.pool() as pool:
-            pool.admit(request)
+            self._admit_new(pool, request)
             if not rbdaside.mirroring(pool, image_of(request.volume)):  # or an earlier call has copied it
                 with self.site(request.backend_id) as old:
                     rbdaside.rescue(old, pool, request, self.driver.configuration.rbd_store_chunk_size)
@@ -168,9 +167,27 @@ class RBD(CinderDriver):
         with self.site(request.backend_id) as pool:
             rbdaside.discard(pool, request.mark)
 
+    def _admit_new(self, pool, request):
+        """Admit a call that may create its volume, and make way for it by the steps of driverhost/rbd/repeated.go."""
+        pool.admit(request)
+        name = image_of(request.volume)
+        replica = request.volume.replicated and request.volume.status == "creating" and rbdaside.mirroring(pool, name)
+        if not replica or replica["state"] == rbd.RBD_MIRROR_IMAGE_DISABLED or replica["primary"]:
+            return
+        rbdaside.set_aside(pool, name)
+        for site in self.others():
+            try:
+                with self.site(site) as old:
+                    if rbdaside.mirroring(old, name).get("global_id") == replica["global_id"]:
+                        old.admit(request)
+                        rbdaside.set_aside(old, name)
+            except (Failed, rados.Error, rbd.Error) as error:
+                allowed()
+                log.warning("image %s of an interrupted creation stays at site %s: %s", name, site, error)
+
     def create_volume(self, request):
         with self.pool() as pool:
-            pool.admit(request)
+            self._admit_new(pool, request)
             answer = super().create_volume(request)
             if request.volume.replicated:
                 pool.seal(request.volume)
@@ -201,7 +218,7 @@ class RBD(CinderDriver):
         copy.CopyFrom(request)
         copy.volume.CopyFrom(unreplicated(wanted))
         with self.pool() as pool:
-            pool.admit(request)
+            self._admit_new(pool, request)
             temporary = f"{image_of(wanted)}.clone_snap"  # RBDDriver takes it to copy a volume
             rbdimages.drop_incoming(pool, wanted)
             pool.drop(request.source_volume, temporary)  # an earlier attempt may have left it
@@ -283,7 +300,7 @@ class RBD(CinderDriver):
 
     def write_image(self, request):
         with self.pool() as pool:
-            pool.admit(request)
+            self._admit_new(pool, request)
             if not request.replace:
                 return self._receive(pool, request, lambda new: self._create_anew(new, self.driver.create_volume),
                                      lambda image: rbdimages.overwrite(image, request.path))
@@ -293,7 +310,7 @@ class RBD(CinderDriver):
 
     def clone_image(self, request):
         with self.pool() as pool:
-            pool.admit(request)
+            self._admit_new(pool, request)
             request.locations[:] = [url for url in request.locations if rbdimages.holds(pool, url, request.image)]
             return self._receive(pool, request, super().clone_image, rbdimages.detach)
 
@@ -350,9 +367,14 @@ class RBD(CinderDriver):
             return {"volumes": [{"reference": name, **found[name]} for name in page if name in found]}
 
     def manageable_snapshots(self, request: pb.ManageableSnapshotsRequest) -> dict:
-        """Leave out the snapshots that mirroring needs, which Cinder calls safe to adopt."""
+        """Leave out the snapshots that mirroring, drills and copies need, which Cinder calls safe to adopt."""
         found = super().manageable_snapshots(request)["snapshots"]
-        return {"snapshots": [one for one in found if not one["reference"].startswith((".rbd-mirror.", ".mirror."))]}
+        return {"snapshots": [one for one in found if not is_internal(one["reference"])]}
+
+    def manage_snapshot(self, request: pb.ManageSnapshotRequest) -> dict:
+        if is_internal(request.reference):
+            raise Failed(f"snapshot {request.reference!r} belongs to mirroring, a drill or a copy: choose a manageable one", pb.CODE_NOT_FOUND)
+        return admitted("manage_snapshot")(self, request)
 
     def names(self, request):
         return {image_of(volume): volume for volume in request.volumes}

@@ -16,6 +16,11 @@ def is_volume(image: str) -> bool:
     return bool(re.fullmatch(UUID.join(map(re.escape, _template().split("%s"))), image))
 
 
+def is_internal(snapshot: str) -> bool:
+    """Report whether Ceph, Cinder or a driver has taken a snapshot for its own use, like userSnapshots in driverhost/rbd."""
+    return snapshot.startswith((".rbd-mirror.", ".mirror.", DRILL, "copy-")) or bool(re.search(r"\.clone_snap$|^backup\..*\.snap\.", snapshot))
+
+
 def storage_id(image: str) -> str:
     """Return the UUID in the name of a volume's image."""
     prefix, suffix = _template().split("%s")

@@ -33,7 +33,7 @@ func (d *Driver) CreateVolumeFrom(ctx context.Context, req driverhost.CopyReques
 		return driverhost.VolumeUpdate{}, err
 	}
 	name := d.imageOf(req.Volume)
-	err := d.change(ctx, req.Token, req.Volume, func(p *pool) error {
+	err := d.changeNew(ctx, req.Token, req.Volume, func(p *pool) error {
 		if req.Snapshot != nil {
 			return d.copy(ctx, p, req.Snapshot.Volume, d.snapshotOf(*req.Snapshot), req.Volume)
 		}

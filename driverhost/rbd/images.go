@@ -32,7 +32,7 @@ func (d *Driver) WriteImage(ctx context.Context, req driverhost.ImageRequest) (d
 	if err != nil {
 		return driverhost.VolumeUpdate{}, err
 	}
-	return driverhost.VolumeUpdate{ProviderID: new(d.imageOf(req.Volume))}, d.change(ctx, req.Token, req.Volume, func(p *pool) error {
+	return driverhost.VolumeUpdate{ProviderID: new(d.imageOf(req.Volume))}, d.changeNew(ctx, req.Token, req.Volume, func(p *pool) error {
 		return d.receive(ctx, p, req, disk{file, info.Size()})
 	})
 }
@@ -40,7 +40,7 @@ func (d *Driver) WriteImage(ctx context.Context, req driverhost.ImageRequest) (d
 // CloneImage implements [driverhost.ImageCloner]. The volume shares no data with the image,
 // because Ceph could not mirror it then.
 func (d *Driver) CloneImage(ctx context.Context, req driverhost.ImageRequest) (driverhost.VolumeUpdate, error) {
-	return driverhost.VolumeUpdate{ProviderID: new(d.imageOf(req.Volume))}, d.change(ctx, req.Token, req.Volume, func(p *pool) error {
+	return driverhost.VolumeUpdate{ProviderID: new(d.imageOf(req.Volume))}, d.changeNew(ctx, req.Token, req.Volume, func(p *pool) error {
 		for _, location := range req.Locations {
 			found := false
 			err := p.viewLocation(location, req.Image, func(source disk) error {

@@ -26,8 +26,7 @@ const wholeKey = "lockstep.whole"
 const rewriting = "rewriting"
 
 // mirror starts or stops the mirroring of a volume's image, as its type wants. It fails if
-// the image is a copy that no failover has promoted. A creation can find one that is repeated
-// after a failover, and nothing could write to such a volume.
+// the image is a copy that no failover has promoted.
 func (d *Driver) mirror(ctx context.Context, p *pool, image *rbd.Image, v driverhost.Volume) error {
 	info, err := image.GetMirrorImageInfo()
 	if err != nil {

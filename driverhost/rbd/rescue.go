@@ -92,7 +92,7 @@ func (d *Driver) RescueVolume(ctx context.Context, req driverhost.RescueRequest)
 	if err != nil {
 		return driverhost.VolumeUpdate{}, err
 	}
-	return driverhost.VolumeUpdate{ProviderID: &name}, d.change(ctx, req.Token, v, func(p *pool) error {
+	return driverhost.VolumeUpdate{ProviderID: &name}, d.changeNew(ctx, req.Token, v, func(p *pool) error {
 		if err := p.with(name, func(i *rbd.Image) error { return d.conform(ctx, p, i, v) }); code(err) != codeNotFound {
 			return err // an earlier call has copied it
 		}

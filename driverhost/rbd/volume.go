@@ -61,7 +61,7 @@ func (d *Driver) CreateVolume(ctx context.Context, req driverhost.VolumeRequest)
 		return driverhost.VolumeUpdate{}, err
 	}
 	name := d.imageOf(req.Volume)
-	err := d.change(ctx, req.Token, req.Volume, func(p *pool) error {
+	err := d.changeNew(ctx, req.Token, req.Volume, func(p *pool) error {
 		if err := p.create(name, req.Volume.SizeGiB); err != nil {
 			return err
 		}

@@ -8,6 +8,7 @@ import (
 	"crypto/rand"
 	"errors"
 	"fmt"
+	"io/fs"
 	"os"
 	"path/filepath"
 	"slices"
@@ -138,7 +139,7 @@ func (m *imaged) fsid(site string) string {
 	return fsid
 }
 
-func TestSnapshotsOfMirroringAreNotOffered(t *testing.T) {
+func TestSnapshotsOfMirroringAndDrillsCannotBeAdopted(t *testing.T) {
 	withEach(t, func(t *testing.T, driver program) {
 		t.Helper()
 		m, ctx := newLab(t).imaged(driver, rbd.Journal), driverhost.WithDeadline(t.Context(), hour{})
@@ -146,8 +147,13 @@ func TestSnapshotsOfMirroringAreNotOffered(t *testing.T) {
 		m.tool("rbd", "create", "--size=1G", "volumes/"+image)
 		defer m.tool("rbd", "rm", "volumes/"+image)
 		defer m.tool("rbd", "snap", "purge", "volumes/"+image)
-		for _, name := range []string{".rbd-mirror.first-copy", "by-hand"} {
+		m.tool("rbd", "snap", "create", "volumes/"+image+"@by-hand")
+		for _, name := range []string{".rbd-mirror.first-copy", "lockstep-drill-1", "copy-1", "volume-1.clone_snap", "backup.1.snap.2"} {
 			m.tool("rbd", "snap", "create", "volumes/"+image+"@"+name)
+			req := driverhost.ManageSnapshotRequest{Token: m.token(), Snapshot: driverhost.Snapshot{ID: uuid.NewString(), Volume: m.cloned}, Reference: name}
+			if _, err := m.d.ManageSnapshot(ctx, req); !errors.Is(err, fs.ErrNotExist) {
+				t.Errorf("adopt %s: got %v, want %v", name, err, fs.ErrNotExist)
+			}
 		}
 		listed, err := m.d.ManageableSnapshots(ctx, driverhost.ManageableSnapshotsRequest{Limit: 1000})
 		listed = slices.DeleteFunc(listed, func(s driverhost.ManageableSnapshot) bool { return s.Source != image })
