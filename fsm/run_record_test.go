@@ -233,6 +233,9 @@ func TestG18_OnlyASuccessfulFenceNamesDeadHosts(t *testing.T) {
 		l.now += wait
 		l.do(fsm.FollowServers{ID: "r", Cluster: dev})
 		equal(t, "dead in the next run", fmt.Sprint(new(l.lastRun()).DeadHosts()), inherited)
+		l.failsStep("list")
+		l.do(withServers("repeated", "site-b", fsm.Forced))
+		equal(t, "dead after a repeated request", fmt.Sprint(new(l.lastRun()).DeadHosts()), inherited)
 	}
 }
 

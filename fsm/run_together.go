@@ -2,7 +2,7 @@ package fsm
 
 import "slices"
 
-// Reached reports whether no earlier step holds up the run's step of a kind. That is true if it has none.
+// Reached reports whether no earlier step holds up the run's step of a kind. That is true without such a step.
 func (r *Run) Reached(kind StepKind) bool {
 	i := slices.IndexFunc(r.Steps, func(st Step) bool { return st.Kind == kind })
 	return i < 0 || r.inTurn(i)

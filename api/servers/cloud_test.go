@@ -32,10 +32,15 @@ type cloud struct {
 
 func inCloud(t *testing.T, test func(*testing.T, *cloud)) {
 	t.Helper()
+	inCloudOf(t, fsm.Format, test)
+}
+
+func inCloudOf(t *testing.T, format uint8, test func(*testing.T, *cloud)) {
+	t.Helper()
 	synctest.Test(t, func(t *testing.T) {
 		c := &cloud{t: t, state: fsm.NewState()}
 		c.Nova = novatest.New(c.answerNova, "a", "b", "c")
-		c.do(fsm.FinalizeFormat{Format: fsm.Format},
+		c.do(fsm.FinalizeFormat{Format: format},
 			fsm.RegisterService{Host: member, Node: "n1", Cluster: cluster, Targets: []string{"site-b"}},
 			fsm.MemberSwitched{Host: member, Epoch: 1, ActiveBackendID: "default"},
 			fsm.AnnounceSteps{Host: member, Offer: fsm.Offer{Nova: true}})
@@ -62,6 +67,9 @@ func (c *cloud) Propose(ctx context.Context, request string, cmd fsm.Command) (u
 	defer c.mu.Unlock()
 	if ctx.Err() != nil {
 		return 0, fsm.ErrNoLeader
+	}
+	if err := c.state.Supports(cmd); err != nil {
+		return 0, err
 	}
 	m := fsm.Meta{Index: c.state.Index() + 1, Term: 1, At: fsm.TimeOf(time.Now()), Request: request}
 	return m.Index, c.state.Apply(m, cmd)

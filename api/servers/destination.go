@@ -175,7 +175,7 @@ func (j *judge) lacking(c *candidate, lack room.Lack) Note {
 	return Note{"no_host", hosts + " is up and enabled: start one, and run `openstack compute service set --enable --up HOST nova-compute`"}
 }
 
-// doubts names what nobody can tell before Nova has tried to put a server on a host.
+// doubts names what stays unknown until Nova has tried to put a server on a host.
 func (j *judge) doubts(c *candidate, host string) (all []Note) {
 	const try = ": try it with a planned failover"
 	f := c.flavor()

@@ -1,10 +1,6 @@
 package servers
 
-import (
-	"slices"
-
-	"github.com/lockstep-storage/lockstep/fsm"
-)
+import "github.com/lockstep-storage/lockstep/fsm"
 
 // verify is what a server needs when it seems to have followed. It is never sent.
 const verify Action = "verify"
@@ -28,7 +24,7 @@ func (w *work) admit(t *trip) bool {
 func (t *trip) note(c *candidate) {
 	t.Running, t.Way, t.VolumeRoot = c.Running, fsm.ServerWay(c.Way), c.server.LocalDisk && !c.localRoot
 	// Nova cannot force a server that has more than its host in Placement.
-	force := c.crosses && !slices.ContainsFunc(c.Doubts, func(n Note) bool { return n.Code == "devices" })
+	force := c.crosses && !has(c.Doubts, "devices")
 	t.to, t.crosses = Destination{Host: c.NewHost, Zone: c.NewZone, Force: force}, c.crosses
 }
 

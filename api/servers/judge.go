@@ -33,6 +33,7 @@ type judge struct {
 	dead      hostSet               // LostHosts, and those of the site if they count
 	left      []string              // Leave, as ids
 	ledger    *room.Ledger          // nil without a Placer
+	twins     []string              // of drills, if a server of the plan has no room
 	shelvable map[string]*candidate // the servers of the plan that could be shelved
 }
 

@@ -4,15 +4,18 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"maps"
 	"slices"
 	"time"
 
 	"github.com/lockstep-storage/lockstep/fsm"
 )
 
-// batch bounds the servers in one entry of the log.
-const batch = 64
+const (
+	// placementPatience is how long a move waits for Placement, before it does without the room.
+	placementPatience = 20 * time.Second
+	// twinPatience is how long servers without room wait for a drill to delete its twins.
+	twinPatience = 2 * time.Minute
+)
 
 // Log is the replicated log.
 type Log interface {
@@ -37,7 +40,7 @@ func (m *Mover) Do(ctx context.Context, task fsm.StepTask) error {
 	if !ok {
 		return fmt.Errorf("run %s: %w", task.Run, fsm.ErrStale)
 	}
-	w := &work{Mover: m, task: task, run: run, since: declared(&run, task)}
+	w := &work{Mover: m, task: task, run: run, began: time.Now(), since: declared(&run, task)}
 	w.Survey = &Survey{nova: m.Compute}
 	w.Question = Question{
 		Cluster: run.Cluster, Forced: run.Mode == fsm.Forced, LostHosts: run.DeadHosts(), Leave: run.Options.Leave,
@@ -93,12 +96,15 @@ func (w *work) list(ctx context.Context) error {
 	if err := w.read(ctx, w.since); err != nil {
 		return err
 	}
+	if w.noCapacity != nil && w.task.Kind == fsm.StepMove && !errors.Is(w.noCapacity, ErrRefused) && time.Since(w.began) < placementPatience {
+		return w.noCapacity
+	}
 	w.refresh()
 	listed, all, err := w.plan(ctx, w.recorded)
 	if err != nil {
 		return err
 	}
-	w.cursor, w.listed, w.byID = w.at, listed, map[string]*trip{}
+	w.cursor, w.listed, w.byID, w.trips = w.at, listed, map[string]*trip{}, nil
 	for _, id := range listed.Others {
 		if _, recorded := w.run.Server(id); recorded {
 			w.add(w.servers[id])
@@ -147,8 +153,34 @@ func (w *work) moveAll(ctx context.Context) error {
 	if err := w.pursue(ctx, fsm.ServerMoving, w.move); err != nil {
 		return err
 	}
+	if err := w.succeedTwins(ctx); err != nil {
+		return err
+	}
 	// A fence may also name machines that are not compute hosts.
 	return Plan{UnknownHosts: w.hosts.unknown(w.run.Options.LostHosts), UnknownLeave: w.listed.UnknownLeave, NoSite: w.listed.NoSite}.Mistake()
+}
+
+// succeedTwins gives the room of a drill's twins to the servers that have found none. The failover
+// has ended that drill, but no other server has waited for its clean-up.
+func (w *work) succeedTwins(ctx context.Context) error {
+	if len(w.twins) == 0 {
+		return nil
+	}
+	exists := func(id string) bool {
+		s, err := w.Compute.Server(ctx, id)
+		return err != nil || s.State != Deleted
+	}
+	for began := time.Now(); time.Since(began) < twinPatience && slices.ContainsFunc(w.twins, exists); {
+		if err := pause(ctx, time.Second); err != nil {
+			return err
+		}
+	}
+	w.run, _ = w.state.Run(w.run.ID)
+	if err := w.insist(ctx, w.list); err != nil {
+		return err
+	}
+	w.keep(func(t *trip) bool { return t.borrowed || t.State == fsm.ServerBlocked })
+	return w.pursue(ctx, fsm.ServerMoving, w.move)
 }
 
 // forceDown lets Nova evacuate the lost hosts that have missed a heartbeat, and keeps its scheduler
@@ -164,58 +196,4 @@ func (w *work) forceDown(ctx context.Context) error {
 		}
 	}
 	return nil
-}
-
-func (w *work) refresh() { w.state = w.Log.Applied() }
-
-// save commits the records that have changed. Other runs that list a server learn what is sent for it.
-func (w *work) save(ctx context.Context) error {
-	changed := map[string][]fsm.RunServer{} // by [fsm.ReportServers.For]
-	for _, t := range w.trips {
-		if t.RunServer == t.saved {
-			continue
-		}
-		if t.saved = t.RunServer; !t.borrowed {
-			changed[""] = append(changed[""], t.RunServer)
-		}
-		for _, run := range t.sharers {
-			if t.Sent != "" {
-				changed[run] = append(changed[run], t.RunServer)
-			}
-		}
-	}
-	for _, run := range slices.Backward(slices.Sorted(maps.Keys(changed))) { // its own last: after a crash, that one is read
-		for some := range slices.Chunk(changed[run], batch) {
-			if err := w.propose(ctx, w.report(run, some)); err != nil {
-				return fmt.Errorf("record servers: %w", err)
-			}
-		}
-	}
-	w.refresh()
-	return ctx.Err()
-}
-
-// report omits what the log cannot take before an upgrade is finalized.
-func (w *work) report(run string, records []fsm.RunServer) fsm.Command {
-	cmd := fsm.ReportServers{Task: w.task, Servers: records, For: run}
-	if w.state.Supports(cmd) != nil {
-		for i := range records {
-			records[i].LostZone, records[i].VolumeRoot = "", false
-		}
-	}
-	return cmd
-}
-
-// propose repeats a command under one request id, so that a late copy cannot undo a newer report.
-func (w *work) propose(ctx context.Context, cmd fsm.Command) error {
-	request := fmt.Sprintf("servers/%d/%d/%d/%d", w.run.RequestedIn, w.task.Step, w.task.Attempt, w.requests.Add(1))
-	ctx, cancel := context.WithTimeout(ctx, patience)
-	defer cancel()
-	for {
-		_, err := w.Log.Propose(ctx, request, cmd)
-		_, refused := errors.AsType[*fsm.Refusal](err)
-		if err == nil || refused && !errors.Is(err, fsm.ErrNoLeader) || pause(ctx, minPause) != nil {
-			return err
-		}
-	}
 }

@@ -37,6 +37,7 @@ type work struct {
 	listed   Plan
 	requests atomic.Uint64
 	byID     map[string]*trip
+	began    time.Time
 	since    time.Time // heartbeats count from here
 	trips    []*trip   // in the order of priority
 	cursor   time.Time // Nova's time at the last list

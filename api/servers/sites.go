@@ -44,7 +44,7 @@ type atlas struct {
 	hostsAt  map[site]hostSet
 	routes   map[string]*route // by cluster
 	homes    map[string]string // by server: its host before it left the primary site
-	blind    bool              // a forecast lacks the hosts of the site, and nobody has said that it has none
+	blind    bool              // a forecast lacks the hosts of the site, and compute_hosts does not say that the sites share theirs
 	zoned    bool              // Nova has several zones
 	warnings []Note
 }
@@ -84,7 +84,7 @@ func (j *judge) countLost() {
 	}
 }
 
-// assumes reports whether the question takes the hosts of a site for lost, although nobody has said so.
+// assumes reports whether the question takes the hosts of a site for lost, although no operator has said so.
 func (j *judge) assumes() bool {
 	return j.forecast && j.Forced && j.Target != "" && !j.HostsOff && len(j.LostHosts) == 0
 }

@@ -103,7 +103,7 @@ func (v *Survey) find(ctx context.Context, ids []string) (found []*Server, err e
 	return found, ctx.Err()
 }
 
-// hostsIn returns the compute hosts of zones and aggregates, and the names that have none.
+// hostsIn returns the compute hosts of zones and aggregates, and the names without a host.
 func (v *Survey) hostsIn(names []string) (all hostSet, empty []string) {
 	all = hostSet{}
 	for _, name := range names {

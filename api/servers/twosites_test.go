@@ -32,7 +32,12 @@ type crashKey struct{}
 
 func atTwoSites(t *testing.T, test func(*testing.T, *twoSites)) {
 	t.Helper()
-	inCloud(t, func(t *testing.T, c *cloud) {
+	atTwoSitesOf(t, fsm.Format, test)
+}
+
+func atTwoSitesOf(t *testing.T, format uint8, test func(*testing.T, *twoSites)) {
+	t.Helper()
+	inCloudOf(t, format, func(t *testing.T, c *cloud) {
 		c.Nova = novatest.New(c.answerNova, "a1", "a2", "b1", "b2")
 		s := &twoSites{log: c, Sites: &novatest.Sites{
 			Nova: c.Nova, Zones: map[string]string{"a1": "az1", "a2": "az1", "b1": "az2", "b2": "az2"},
@@ -135,7 +140,7 @@ func (s *twoSites) failOver(target string, mode fsm.Mode) {
 func (s *twoSites) play(meanwhile func(passed time.Duration)) {
 	var steps sync.WaitGroup
 	defer steps.Wait()
-	running := func(r fsm.Run) bool { return r.State == fsm.RunRunning }
+	running := func(r fsm.Run) bool { return r.State == fsm.RunRunning && r.Drill == nil }
 	for began := time.Now(); slices.ContainsFunc(slices.Collect(s.log.Applied().Runs(0)), running); time.Sleep(100 * time.Millisecond) {
 		if time.Since(began) > 2*time.Hour {
 			s.log.t.Fatal("the runs do not end")
@@ -145,7 +150,7 @@ func (s *twoSites) play(meanwhile func(passed time.Duration)) {
 		}
 		s.lead()
 		for _, owed := range slices.Concat(s.log.Applied().StepsOf(member), s.log.Applied().StepsOf(secondMember)) {
-			if r, _ := s.log.Applied().Run(owed.Task.Run); r.Steps[owed.Task.Step].State == fsm.StepAssigned {
+			if r, _ := s.log.Applied().Run(owed.Task.Run); !owed.Claimed && r.Drill == nil {
 				s.log.do(fsm.ClaimStep{Task: owed.Task})
 				steps.Go(func() { s.work(owed.Task) })
 			}

@@ -208,7 +208,7 @@ groups:
         for: 35m
         labels: {severity: warning}
         annotations:
-          summary: "Nobody can tell for most servers of cluster {{ $labels.cluster }} whether they would follow a failover. lockstep servers list {{ $labels.cluster }} --mode forced says why."
+          summary: "It is unknown for most servers of cluster {{ $labels.cluster }} whether they would follow a failover. lockstep servers list {{ $labels.cluster }} --mode forced says why."
           runbook_url: https://github.com/lockstep-storage/lockstep/blob/main/docs/runbooks.md#servers-cannot-follow
       - alert: LockstepServersUnchecked
         expr: 'max by (job, instance, cluster) (lockstep_servers_check_failed) == 1'

@@ -433,7 +433,7 @@ tests:
         exp_alerts:
           - exp_labels: {severity: warning, job: lockstep, cluster: prod@files}
             exp_annotations:
-              summary: "Nobody can tell for most servers of cluster prod@files whether they would follow a failover. lockstep servers list prod@files --mode forced says why."
+              summary: "It is unknown for most servers of cluster prod@files whether they would follow a failover. lockstep servers list prod@files --mode forced says why."
               runbook_url: https://github.com/lockstep-storage/lockstep/blob/main/docs/runbooks.md#servers-cannot-follow
   - name: LockstepServersUnchecked
     interval: 1m

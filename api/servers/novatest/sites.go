@@ -53,7 +53,7 @@ func (s *Sites) Capacity(context.Context) (*room.Capacity, error) {
 func (s *Sites) free(h *host) int64 {
 	free := s.MemoryMB[h.name]
 	for _, g := range s.guests {
-		if g.claims(h) {
+		if g.claims(h) && g.State != servers.Deleted {
 			free -= g.Flavor.MemoryMB
 		}
 	}

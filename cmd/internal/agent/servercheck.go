@@ -95,6 +95,6 @@ func (c *serverCheck) judge(ctx context.Context, ask func() (*servers.Survey, er
 		gauge("check_failed", failed, 0),
 		gauge("checked", "Servers of Nova that use volumes of the cluster.", len(plan.Servers)),
 		gauge("blocked", "Servers that could not follow a forced failover to the site.", plan.Count(servers.Blocked)),
-		gauge("unknown", "Servers of which nobody can tell whether they would follow.", plan.Count(servers.Unknown)),
+		gauge("unknown", "Servers for which it is unknown whether they would follow.", plan.Count(servers.Unknown)),
 	}
 }

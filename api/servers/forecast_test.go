@@ -1,0 +1,126 @@
+package servers_test
+
+import (
+	"fmt"
+	"io"
+	"math/rand/v2"
+	"slices"
+	"strings"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/lockstep-storage/lockstep/api/servers"
+	"github.com/lockstep-storage/lockstep/api/servers/novatest"
+	"github.com/lockstep-storage/lockstep/api/servers/room"
+	"github.com/lockstep-storage/lockstep/fsm"
+)
+
+func TestWhatCannotBeKnownIsUnknown(t *testing.T) {
+	for want, change := range map[string]func(*twoSites){
+		"unknown capacity []":                       func(s *twoSites) { s.NoPlacement = io.EOF },
+		"unknown no_sites [no_sites]":               func(s *twoSites) { s.configure(fsm.Abilities{}) },
+		"follows [no_sites]":                        func(s *twoSites) { clear(s.Zones) },
+		"follows []":                                func(s *twoSites) { s.configure(fsm.Abilities{ComputeHosts: bySite("az1", "az1")}) },
+		"blocked no_host [compute_hosts]":           func(s *twoSites) { s.configure(fsm.Abilities{ComputeHosts: bySite("az1", "typo")}) },
+		"unknown no_sites [compute_hosts no_sites]": func(s *twoSites) { s.configure(fsm.Abilities{ComputeHosts: bySite("typo", "az2")}) },
+		"unknown zone []": func(s *twoSites) {
+			s.configure(fsm.Abilities{Zones: bySite("az1", "az1"), ComputeHosts: bySite("az1", "az2")})
+		},
+		"follows [no_volumes]": func(s *twoSites) { _ = s.Add(described("bare")) },
+	} {
+		atTwoSites(t, func(t *testing.T, s *twoSites) {
+			s.add("plain")
+			change(s)
+			var warnings []string
+			for _, n := range s.look(servers.Question{Forced: true}).Warnings {
+				warnings = append(warnings, n.Code)
+			}
+			if got := fmt.Sprint(s.forecast(fsm.Forced)["plain"], " ", warnings); got != want {
+				t.Errorf("got %s, want %s", got, want)
+			}
+		})
+	}
+}
+
+// populate adds random servers and groups, and leaves the target room for some of them.
+func (s *twoSites) populate(r *rand.Rand) {
+	s.MemoryMB["b1"], s.MemoryMB["b2"] = r.Int64N(25), r.Int64N(25)
+	s.ServerGroups = []room.Group{{ID: "apart", Policy: room.AntiAffinity}, {ID: "near", Policy: room.Affinity}}
+	for n := range 14 {
+		words := slices.DeleteFunc(strings.Fields("a2 off image large first second both pinned"), func(string) bool { return r.IntN(3) > 0 })
+		id := strings.Join(append(words, fmt.Sprint(n)), "-")
+		s.add(id)
+		g := &s.ServerGroups[n%2]
+		beside := slices.ContainsFunc(g.Members, func(other string) bool { return described(other).Host == described(id).Host })
+		if r.IntN(2) == 0 && (len(g.Members) == 0 || beside == (g.Policy == room.Affinity)) {
+			g.Members = append(g.Members, id)
+		}
+	}
+}
+
+func TestTheForecastIsTheOutcomeThroughCrashes(t *testing.T) {
+	for seed := range uint64(60) {
+		atTwoSites(t, func(t *testing.T, s *twoSites) {
+			r := rand.New(rand.NewPCG(seed, 0))
+			s.populate(r)
+			mode, forecast := fsm.Planned, s.forecast(fsm.Planned)
+			if strings.Contains(fmt.Sprint(forecast), "blocked") {
+				mode, forecast = fsm.Forced, s.forecast(fsm.Forced)
+				s.lose()
+			}
+			var actions atomic.Int64
+			every := 4 + r.Int64N(12)
+			s.crashes = func() bool { return actions.Add(1)%every == 0 }
+			s.failOver("site-b", mode)
+			for id, outlook := range forecast {
+				want := "blocked " + described(id).State + " az1"
+				if outlook == servers.Follows {
+					want = "followed " + described(id).State + " az2"
+				}
+				if got := s.outcome(id); !strings.HasPrefix(got, want) || strings.Count(got, "evacuate")+strings.Count(got, "unshelve") > 1 {
+					t.Errorf("seed %d, %s, %s: got %s after the forecast %s; %s", seed, mode, id, got, outlook, s.log.record(id).Problem)
+				}
+			}
+		})
+	}
+}
+
+func TestAMoveWaitsForPlacementButNotForLong(t *testing.T) {
+	for back, want := range map[time.Duration]string{10 * time.Second: "blocked active az1/ []", time.Hour: "failed error az1/ [evacuate evacuate evacuate]"} {
+		atTwoSites(t, func(_ *testing.T, s *twoSites) {
+			s.add("first", "large")
+			s.MemoryMB["b1"], s.MemoryMB["b2"], s.NoPlacement = 1, 0, io.EOF
+			s.lose()
+			s.request(cluster, "site-b", fsm.Forced)
+			s.play(func(passed time.Duration) {
+				if passed == back {
+					s.Edit("", func(*novatest.Guest) { s.NoPlacement = nil })
+				}
+			})
+			s.want("first", "followed active az2/ [evacuate]")
+			s.want("large", want)
+		})
+	}
+}
+
+func TestServersGetTheRoomOfADrillsTwins(t *testing.T) {
+	atTwoSites(t, func(t *testing.T, s *twoSites) {
+		s.add("first", "plain")
+		s.MemoryMB["b1"], s.MemoryMB["b2"] = 2, 0
+		s.configure(fsm.Abilities{Zones: bySite("az1", "az2"), Drill: true})
+		s.log.do(fsm.RequestDrill{ID: "drill", Cluster: cluster, Boot: &fsm.Boot{Within: time.Minute, Twins: []fsm.Twin{{Server: "first", ID: "b1-twin"}}}})
+		if err := s.Add(described("b1-twin")); err != nil || !strings.Contains(fmt.Sprint(s.look(servers.Question{Forced: true}).Warnings), "twins") {
+			t.Errorf("the plan does not name the twins: %v", err)
+		}
+		s.lose()
+		s.request(cluster, "site-b", fsm.Forced)
+		s.play(func(passed time.Duration) {
+			if passed == time.Minute {
+				s.want("first", "followed active az2/ [evacuate]")
+				s.Edit("b1-twin", func(g *novatest.Guest) { g.State = servers.Deleted })
+			}
+		})
+		s.want("plain", "followed active az2/ [evacuate]")
+	})
+}
