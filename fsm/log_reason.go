@@ -318,6 +318,7 @@ const (
 	RunEnded          Reason = "run_ended"
 	RunNotStopped     Reason = "run_not_stopped"
 	RunOfGroup        Reason = "run_of_group"
+	RunWithoutPartner Reason = "run_without_partner"
 	RunWithoutServers Reason = "run_without_servers"
 	RunWithoutNova    Reason = "run_without_nova"
 	RunWithoutSwitch  Reason = "run_without_switch"

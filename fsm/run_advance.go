@@ -1,6 +1,7 @@
 package fsm
 
 import (
+	"cmp"
 	"errors"
 	"slices"
 )
@@ -37,7 +38,7 @@ func (s *State) advance(r *Run, m Meta) bool {
 			st.enter(StepSkipped, r.CleanUpError(), m)
 		case !r.wants(st) && !st.busy() && (st.State == StepWaiting || st.State.active()):
 			st.enter(StepCancelled, nil, m)
-		case st.State == StepWaiting && s.mayBegin(r, i):
+		case st.State == StepWaiting && s.mayBegin(r, i, m):
 			s.beginStep(r, st, m)
 		default:
 			continue
@@ -75,7 +76,7 @@ func (r *Run) derivedState() RunState {
 			return RunRunning
 		}
 		failed = failed || st.State == StepFailed && r.wants(st) && r.Drill == nil // a drill waits for no operator
-		waiting = waiting || st.State == StepWaiting && r.inTurn(i)                // for a superseded run, or for another mover
+		waiting = waiting || st.State == StepWaiting && r.inTurn(i)                // for a superseded run, or for that of another cluster
 	}
 	switch {
 	case waiting:
@@ -90,7 +91,7 @@ func (r *Run) derivedState() RunState {
 
 // mayBegin reports whether a step is in turn, and no member still works for a superseded run.
 // Nothing waits for a drill.
-func (s *State) mayBegin(r *Run, i int) bool {
+func (s *State) mayBegin(r *Run, i int, m Meta) bool {
 	for old := range values(s.liveRuns) {
 		if old.Drill != nil { //mutant:run-waits-for-a-drill
 			continue
@@ -98,6 +99,9 @@ func (s *State) mayBegin(r *Run, i int) bool {
 		if old.Cluster == r.Cluster && old.RequestedIn < r.RequestedIn { //mutant:step-beside-a-superseded-run
 			return false
 		}
+	}
+	if r.Steps[i].Kind == StepFailover {
+		return r.inTurn(i) && !s.awaitsPartners(r, m)
 	}
 	return r.inTurn(i) && (r.Steps[i].Kind != StepMove || !s.awaitsMover(r)) //mutant:two-runs-move-one-server
 }
@@ -143,7 +147,7 @@ func (s *State) beginFailoverStep(r *Run, st *Step, m Meta) {
 		ID: r.ID, Cluster: r.Cluster, Target: r.Target, Mode: r.Mode, Reason: r.Reason, RequestedBy: r.RequestedBy, Contact: r.Contact,
 	}
 	cl, _ := s.clusters.Get(r.Cluster)
-	if err := request.admit(s, cl); err != nil {
+	if err := cmp.Or(request.admit(s, cl), s.refuseAlone(r)); err != nil {
 		why, _ := errors.AsType[*Refusal](err)
 		r.fail(st, why, m)
 		return

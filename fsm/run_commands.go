@@ -39,6 +39,16 @@ func (c RetryRun) apply(s *State, m Meta) error {
 	if err != nil {
 		return err
 	}
+	for _, other := range s.partners(r) { // one alone would stop again, because the others are not ready
+		if other.State == RunStopped && other.Outcome == "" && r.Outcome == "" && other.Failover == "" && slices.Contains(other.Options.With, r.Cluster) {
+			c.retry(s, other.edit(), m)
+		}
+	}
+	c.retry(s, r, m)
+	return nil
+}
+
+func (c RetryRun) retry(s *State, r *Run, m Meta) {
 	for _, i := range r.FailedSteps() {
 		st := &r.Steps[i]
 		st.enter(StepWaiting, nil, m)
@@ -52,7 +62,6 @@ func (c RetryRun) apply(s *State, m Meta) error {
 	}
 	s.askAgain(r, m)
 	s.putRun(r, m)
-	return nil
 }
 
 // SkipStep lets a stopped run continue without its first failed step. Without a list no server

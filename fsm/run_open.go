@@ -127,9 +127,7 @@ func (c RequestFailover) open(s *State, cl *Cluster, m Meta) {
 	}
 	if c.idle(s, cl) {
 		r.Mode = Forced // as in a run that follows
-		if open, _ := s.OpenRun(cl.Name); s.has(movesTogether) && open.yields() && s.fenceHolds(cl, m) {
-			r.Fenced = open.Fenced
-		}
+		s.inherit(r, cl, m)
 	}
 	if open, ok := s.OpenRun(cl.Name); ok {
 		f, _ := s.Failover(open.Failover)
@@ -227,13 +225,24 @@ func (c FollowServers) apply(s *State, m Meta) error {
 			r.Fenced = open.Fenced
 		}
 	}
-	r.Options.With = open.Options.With // their servers still share the room
+	s.inherit(r, cl, m)
 	if st := open.step(StepEnable); st != nil && st.State == StepWaiting {
 		r.Options.Enable = true
 	}
 	r.Steps = r.Options.steps(StepList, StepMove, StepEnable)
 	s.addRun(r, m)
 	return nil
+}
+
+// inherit gives a run without a switch the clusters and the fence of the stopped run that it replaces.
+func (s *State) inherit(r *Run, cl *Cluster, m Meta) {
+	open, _ := s.OpenRun(cl.Name)
+	if !s.has(movesTogether) || !open.yields() || !r.Options.Servers {
+		return
+	}
+	if r.Options.With = union(r.Options.With, open.Options.With); s.fenceHolds(cl, m) {
+		r.Fenced = open.Fenced
+	}
 }
 
 func (s *State) fenceHolds(cl *Cluster, m Meta) bool {

@@ -34,6 +34,48 @@ func (s *State) awaitsMover(r *Run) bool {
 }
 
 func (r *Run) overlaps(other *Run) bool {
-	return slices.Contains(r.Options.With, other.Cluster) || slices.Contains(other.Options.With, r.Cluster) ||
-		slices.ContainsFunc(r.Servers, func(v RunServer) bool { _, both := other.Server(v.ID); return both })
+	return slices.Contains(r.Options.With, other.Cluster) || slices.Contains(other.Options.With, r.Cluster) || r.sharesServer(other)
+}
+
+// sharesServer reports whether another run lists a server that r has not settled.
+func (r *Run) sharesServer(other *Run) bool {
+	return slices.ContainsFunc(r.Servers, func(v RunServer) bool { _, both := other.Server(v.ID); return both && !v.State.Settled() })
+}
+
+// partners returns the last runs of the clusters that a planned run must not leave behind: they were
+// to come along, share a server with it, and have not begun to switch.
+func (s *State) partners(r *Run) (all []Run) {
+	if r.Mode != Planned || r.Failover != "" {
+		return nil
+	}
+	for _, name := range r.Options.With {
+		cl, _ := s.Cluster(name)
+		_, switching := s.unfinished(name)
+		if other, _ := s.LastRun(name); name != r.Cluster && cl.ActiveBackendID == r.From && !switching && r.sharesServer(&other) {
+			all = append(all, other)
+		}
+	}
+	return all
+}
+
+func (r *Run) stalled() bool {
+	return r.State.Terminal() || r.Outcome != "" || len(r.FailedSteps()) > 0
+}
+
+// awaitsPartners reports whether a planned run must wait with its switch until others have stopped
+// their servers. They then switch in successive entries, because the history orders failovers by their index.
+func (s *State) awaitsPartners(r *Run, m Meta) bool {
+	_, taken := s.failoverOrder.Get(m.Index)
+	return taken && s.has(movesTogether) ||
+		slices.ContainsFunc(s.partners(r), func(other Run) bool { return !other.stalled() && !other.Reached(StepFailover) })
+}
+
+// refuseAlone returns why a planned switch would leave a server with volumes at two sites.
+func (s *State) refuseAlone(r *Run) error {
+	for _, other := range s.partners(r) {
+		if other.stalled() { //mutant:planned-switch-tears-a-server
+			return refuse(ErrConflict, RunWithoutPartner, other.Cluster, other.ID)
+		}
+	}
+	return nil
 }

@@ -150,9 +150,8 @@ func (w *work) send(ctx context.Context, t *trip, next goal) {
 	if t.due = ""; action == "" || ctx.Err() != nil {
 		return
 	}
-	// Before the commit, this node may not have known the attachments that Nova had completed,
-	// or what has become of other runs.
-	if t.done || w.held(t).why != "" || !slices.Equal(t.sharers, w.sharers(t)) || next(t) != action {
+	// Before the commit, this node may not have known the attachments that Nova had completed.
+	if next(t) != action {
 		t.SentAt = 0
 		return
 	}

@@ -5,10 +5,8 @@ import (
 	"fmt"
 	"maps"
 	"slices"
-	"strings"
 
 	"github.com/lockstep-storage/lockstep/api/servers/room"
-	"github.com/lockstep-storage/lockstep/fsm"
 )
 
 // The ranks of a host for a server, from the best.
@@ -29,22 +27,35 @@ func (j *judge) direct(c *candidate) {
 		c.Obstacles = append(c.Obstacles, *obstacle)
 		return
 	}
-	name, lack := j.ledger.Give(wish)
-	if lack != room.Nothing && c.way == Migrate && c.server.shelves() { // then it may keep its host
-		c.way = Shelve
-		name, lack = j.ledger.Give(wish)
+	name, lack := j.give(c, wish)
+	if lack != room.Nothing && !c.route.sited() {
+		c.anyZone = true
+		name, lack = j.give(c, wish)
 	}
 	if lack != room.Nothing {
 		c.Obstacles = append(c.Obstacles, j.lacking(c, lack))
 		return
 	}
 	host := j.hosts.byName[name]
-	if c.crosses = host.Zone != j.zoneOf(c); c.crosses || c.route.sited() || wish.Server != c.ID {
+	switch c.crosses = host.Zone != j.zoneOf(c); {
+	case c.anyZone && c.way != Evacuate: // no site says that its pin may change
+		c.crosses = false
+		c.Doubts = append(c.Doubts, Note{"pin", "only another zone has room, which Nova refuses if it is pinned to " + j.zoneOf(c) + ": make room there"})
+	case c.crosses || c.route.sited() || wish.Server != c.ID:
 		c.NewHost, c.NewZone = host.Name, host.Zone
 	}
 	if name != c.Host {
 		c.Doubts = append(c.Doubts, j.doubts(c, name)...)
 	}
+}
+
+func (j *judge) give(c *candidate, wish room.Wish) (string, room.Lack) {
+	name, lack := j.ledger.Give(wish)
+	if lack != room.Nothing && c.way == Migrate && c.server.shelves() { // then it may keep its host
+		c.way = Shelve
+		return j.ledger.Give(wish)
+	}
+	return name, lack
 }
 
 // origin returns the host on which a server is, or last was.
@@ -112,8 +123,8 @@ func (j *judge) region(c *candidate) func(string) bool {
 	in := func(name, zone string) bool { return j.hosts.byName[name].Zone == zone }
 	switch home, known := j.hosts.byName[j.homes[c.ID]]; {
 	case !r.sited():
-		return func(string) bool { return true }
-	case known && !j.Forced: // any other zone would change its pin
+		return func(name string) bool { return c.anyZone || in(name, j.zoneOf(c)) }
+	case known && (!j.Forced || c.way != Evacuate && home.Up && !j.lost(home.Name)): // any other zone would change its pin
 		return func(name string) bool {
 			return r.away[name] == r.away[home.Name] && r.target[name] == r.target[home.Name] && in(name, home.Zone)
 		}
@@ -173,30 +184,4 @@ func (j *judge) lacking(c *candidate, lack room.Lack) Note {
 	case room.NoHost, room.Nothing:
 	}
 	return Note{"no_host", hosts + " is up and enabled: start one, and run `openstack compute service set --enable --up HOST nova-compute`"}
-}
-
-// doubts names what stays unknown until Nova has tried to put a server on a host.
-func (j *judge) doubts(c *candidate, host string) (all []Note) {
-	const try = ": try it with a planned failover"
-	f := c.flavor()
-	switch capacity := j.cloud.Capacity; {
-	case capacity == nil:
-		all = append(all, Note{"capacity", fmt.Sprintf("Placement did not tell whether there is room: %.400v", j.noCapacity)})
-	case capacity.Nested[c.ID]:
-		all = append(all, Note{"devices", "it uses a device of its host, and only Nova's scheduler can find another" + try})
-	case capacity.Hosts[host].SharedDisk && f.Need()[room.DiskGB] > 0:
-		all = append(all, Note{"devices", "its local disks come from shared storage, and only Nova's scheduler can claim that" + try})
-	}
-	if keys := room.Unjudged(f.Specs); len(keys) > 0 {
-		all = append(all, Note{"specs", fmt.Sprintf("only Nova can tell whether a host meets its %.200s%s", strings.Join(keys, ", "), try)})
-	}
-	if c.crosses && !c.server.shelves() {
-		all = append(all, Note{"pin", "its ephemeral disk allows only a migration, which Nova refuses if it was created in zone " + j.zoneOf(c) +
-			": ask its owner, or leave it behind"})
-	}
-	if c.crosses && c.route.zone == j.zoneOf(c) && c.route.zone != fsm.DefaultZone {
-		all = append(all, Note{"zone", "its volumes stay in zone " + c.route.zone + ", which Nova refuses with cross_az_attach = false: " +
-			"set target_zones of the backend"})
-	}
-	return all
 }

@@ -20,6 +20,7 @@ type disks struct {
 	localRoot  bool           // its root disk is no volume
 	image      []fsm.Property // of its root volume
 	obstacles  []Note
+	doubts     []Note
 }
 
 // fresh reports whether the server has all the connections that it needs.
@@ -46,11 +47,21 @@ func (j *judge) disks(s *Server, record *fsm.RunServer) disks {
 	}
 	d.route = cmp.Or(d.route, j.routes[j.Cluster])
 	for _, v := range others {
-		if d.route.away[s.Host] && d.route.leaves(j.hostsAt[site{clusterOf(&v), v.Site}]) && !j.switching(clusterOf(&v)) { //mutant:server-leaves-its-other-volume
-			d.obstacles = append(d.obstacles, unswitched(&v))
-		}
+		j.addUnmoved(&d, s, &v)
 	}
 	return d
+}
+
+// addUnmoved judges a volume of a cluster that is not part of the question.
+func (j *judge) addUnmoved(d *disks, s *Server, v *fsm.Volume) {
+	cluster, departs := clusterOf(v), d.route.away[s.Host]
+	switch at, known := j.hostsAt[site{cluster, v.Site}]; {
+	case j.switching(cluster):
+	case departs && d.route.leaves(at), slices.Contains(j.With, cluster): //mutant:server-leaves-its-other-volume
+		d.obstacles = append(d.obstacles, unswitched(v))
+	case departs && !known:
+		d.doubts = append(d.doubts, Note{"other_cluster", "it also uses cluster " + cluster + ", which may be at the same site: set compute_hosts of its backend"})
+	}
 }
 
 func (j *judge) addVolume(d *disks, s *Server, v *fsm.Volume) {

@@ -18,6 +18,10 @@ import (
 
 func TestWhatCannotBeKnownIsUnknown(t *testing.T) {
 	for want, change := range map[string]func(*twoSites){
+		"unknown groups []": func(s *twoSites) { s.NoGroups = io.EOF },
+		"unknown specs []": func(s *twoSites) {
+			s.HostAggregates = []room.Aggregate{{Hosts: []string{"a1"}, Metadata: map[string]string{"filter_tenant_id": "plain"}}}
+		},
 		"unknown capacity []":                       func(s *twoSites) { s.NoPlacement = io.EOF },
 		"unknown no_sites [no_sites]":               func(s *twoSites) { s.configure(fsm.Abilities{}) },
 		"follows [no_sites]":                        func(s *twoSites) { clear(s.Zones) },
@@ -122,5 +126,18 @@ func TestServersGetTheRoomOfADrillsTwins(t *testing.T) {
 			}
 		})
 		s.want("plain", "followed active az2/ [evacuate]")
+	})
+}
+
+func TestAVolumeAtAnUnknownSiteIsADoubt(t *testing.T) {
+	atTwoSites(t, func(t *testing.T, s *twoSites) {
+		const lvm = "n1@lvm"
+		s.add("plain")
+		s.log.do(fsm.RegisterService{Host: lvm, Node: "n1", Cluster: "east@lvm"}, fsm.MemberSwitched{Host: lvm, Epoch: 1, ActiveBackendID: "default"},
+			fsm.CreateVolume{Volume: fsm.Volume{ID: "scratch", Host: lvm, ProjectID: "plain", Size: 1}})
+		s.Edit("plain", func(g *novatest.Guest) { g.Volumes = append(g.Volumes, "scratch") })
+		if got := s.forecast(fsm.Forced)["plain"]; got != "unknown other_cluster" {
+			t.Error(got)
+		}
 	})
 }

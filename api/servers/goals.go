@@ -23,9 +23,7 @@ func (w *work) admit(t *trip) bool {
 
 func (t *trip) note(c *candidate) {
 	t.Running, t.Way, t.VolumeRoot = c.Running, fsm.ServerWay(c.Way), c.server.LocalDisk && !c.localRoot
-	// Nova cannot force a server that has more than its host in Placement.
-	force := c.crosses && !has(c.Doubts, "devices")
-	t.to, t.crosses = Destination{Host: c.NewHost, Zone: c.NewZone, Force: force}, c.crosses
+	t.to, t.crosses = Destination{Host: c.NewHost, Zone: c.NewZone, Force: c.crosses}, c.crosses
 }
 
 // stop is the goal before a planned failover: no guest writes.
@@ -47,6 +45,8 @@ func (w *work) stop(t *trip) Action {
 // restart is the goal if that failover does not happen.
 func (w *work) restart(t *trip) Action {
 	switch s, d := &t.server, w.disks(&t.server, &t.RunServer); {
+	case s.State != Offloaded && d.stale && !d.outdated:
+		t.end(fsm.ServerFailed, "its other cluster has switched, so it stays off: cancel this run, and repeat the failover, or fail that cluster back")
 	case s.State != Offloaded && !d.fresh():
 		t.end(fsm.ServerFailed, "it has not followed an earlier failover, and the guest may be off: cancel this run, and run `lockstep servers follow "+w.Cluster+"`")
 	case w.lost(s.Host) || w.down(s.Host):

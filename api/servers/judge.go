@@ -30,6 +30,7 @@ type judge struct {
 
 	state     *fsm.State
 	forecast  bool                  // nothing will be done
+	early     bool                  // requests for the clusters in With may still arrive
 	dead      hostSet               // LostHosts, and those of the site if they count
 	left      []string              // Leave, as ids
 	ledger    *room.Ledger          // nil without a Placer
@@ -46,6 +47,7 @@ type candidate struct {
 	record   fsm.RunServer // zero unless a run has listed it
 	way      Action
 	borrowed bool // it uses only other clusters of the question
+	anyZone  bool // its own zone has no place for it; only if the sites have no hosts
 	crosses  bool // it goes to another zone
 }
 
@@ -107,6 +109,7 @@ func (j *judge) conclude(c *candidate) {
 		c.Outlook = Blocked
 		return
 	}
+	c.Doubts = append(c.Doubts, c.doubts...)
 	if j.blind && j.zoned {
 		c.Doubts = append(c.Doubts, unsited())
 	}

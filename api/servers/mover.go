@@ -1,6 +1,7 @@
 package servers
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -11,7 +12,7 @@ import (
 )
 
 const (
-	// placementPatience is how long a move waits for Placement, before it does without the room.
+	// placementPatience is how long a move waits for Placement and the server groups, before it does without.
 	placementPatience = 20 * time.Second
 	// twinPatience is how long servers without room wait for a drill to delete its twins.
 	twinPatience = 2 * time.Minute
@@ -41,6 +42,7 @@ func (m *Mover) Do(ctx context.Context, task fsm.StepTask) error {
 		return fmt.Errorf("run %s: %w", task.Run, fsm.ErrStale)
 	}
 	w := &work{Mover: m, task: task, run: run, began: time.Now(), since: declared(&run, task)}
+	w.early = run.Kind == fsm.RunFailover && time.Since(run.RequestedAt.Time()) < companyDue
 	w.Survey = &Survey{nova: m.Compute}
 	w.Question = Question{
 		Cluster: run.Cluster, Forced: run.Mode == fsm.Forced, LostHosts: run.DeadHosts(), Leave: run.Options.Leave,
@@ -75,6 +77,13 @@ func (m *Mover) Do(ctx context.Context, task fsm.StepTask) error {
 	if task.Kind == fsm.StepList {
 		return nil
 	}
+	return w.stopAll(ctx)
+}
+
+func (w *work) stopAll(ctx context.Context) error {
+	if err := w.muster(ctx); err != nil {
+		return err
+	}
 	slices.Reverse(w.trips) // the most important run longest
 	return w.pursue(ctx, fsm.ServerStopping, w.stop)
 }
@@ -96,8 +105,9 @@ func (w *work) list(ctx context.Context) error {
 	if err := w.read(ctx, w.since); err != nil {
 		return err
 	}
-	if w.noCapacity != nil && w.task.Kind == fsm.StepMove && !errors.Is(w.noCapacity, ErrRefused) && time.Since(w.began) < placementPatience {
-		return w.noCapacity
+	missing := cmp.Or(w.noCapacity, w.noGroups)
+	if missing != nil && w.task.Kind == fsm.StepMove && !errors.Is(missing, ErrRefused) && time.Since(w.began) < placementPatience {
+		return missing
 	}
 	w.refresh()
 	listed, all, err := w.plan(ctx, w.recorded)

@@ -1,6 +1,8 @@
 package servers
 
 import (
+	"cmp"
+	"context"
 	"fmt"
 	"slices"
 	"time"
@@ -69,7 +71,10 @@ func (w *work) heldBy(t *trip, v *fsm.Volume) hold {
 	run, open := w.state.OpenRun(cluster)
 	record, _ := run.Server(t.ID)
 	busy := hold{why: fmt.Sprintf("run %s of cluster %s has not finished with it", run.ID, cluster)}
+	preparing := open && run.Mode == fsm.Planned && run.Failover == ""
 	switch r, asked := w.routes[cluster]; {
+	case preparing && kind == fsm.StepMove && (t.State == fsm.ServerMoving || !asked && run.State == fsm.RunStopped):
+		// That run waits for this move, or for an operator.
 	case open && run.Outcome == "" && !run.Reached(kind):
 		return hold{fmt.Sprintf("run %s of its other cluster %s is not ready for it: see `lockstep run show %[1]s`", run.ID, cluster), run.State == fsm.RunStopped}
 	case run.Moves() && kind == fsm.StepMove && run.RequestedIn < w.run.RequestedIn && !record.State.Settled(),
@@ -82,6 +87,29 @@ func (w *work) heldBy(t *trip, v *fsm.Volume) hold {
 		return hold{unswitched(v).Message, last.RequestedIn > w.run.RequestedIn || time.Since(w.run.RequestedAt.Time()) > companyDue}
 	}
 	return hold{}
+}
+
+// muster waits until no other cluster holds a server, so that none is stopped in vain.
+func (w *work) muster(ctx context.Context) error {
+	for _, t := range w.trips {
+		for h := w.held(t); h.why != ""; h = w.held(t) {
+			if h.final || time.Since(w.began) > companyPatience {
+				return fmt.Errorf("%s cannot follow: %s", several(cmp.Or(t.Name, t.ID), 1), h.why)
+			}
+			if err := pause(ctx, minPause); err != nil {
+				return err
+			}
+			w.refresh()
+		}
+	}
+	return nil
+}
+
+// withhold calls off an intent if other runs have changed before its commit.
+func (w *work) withhold(t *trip) {
+	if t.due != "" && (t.done || w.held(t).why != "" || !slices.Equal(t.sharers, w.sharers(t))) {
+		t.due, t.SentAt = "", 0
+	}
 }
 
 // park reports whether a server sits this round out, and ends it if that would be for good.

@@ -90,6 +90,9 @@ func (w *work) pursue(ctx context.Context, during fsm.ServerState, next goal) er
 		if err := w.save(ctx); err != nil {
 			return err
 		}
+		for _, t := range turn {
+			w.withhold(t)
+		}
 		each(turn, func(t *trip) { w.send(ctx, t, next) })
 		if err := w.save(ctx); err != nil {
 			return err

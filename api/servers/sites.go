@@ -62,7 +62,7 @@ func (j *judge) chart() {
 	for cl := range j.state.Clusters() {
 		switch {
 		case cl.Name == j.Cluster:
-		case j.forecast && j.Target == "" && cl.ActiveBackendID == from && !j.switching(cl.Name): // it was to come along, and did not
+		case !j.early && j.Target == "" && cl.ActiveBackendID == from && !j.switching(cl.Name): // it was to come along, and did not
 		case slices.Contains(j.With, cl.Name):
 			j.addRoute(cl.Name, from, j.targetOf(cl.Name, from, own))
 		case j.SiteLost && own.leaves(j.hostsAt[site{cl.Name, cl.ActiveBackendID}]):

@@ -278,3 +278,27 @@ func TestASiteFailsOverBeforeAnUpgradeIsFinalized(t *testing.T) {
 		s.want("both-pinned-image", "followed+current active az2/az1 [evacuate]")
 	})
 }
+
+func TestWithoutSitesNoPinChanges(t *testing.T) {
+	atTwoSites(t, func(_ *testing.T, s *twoSites) {
+		s.configure(fsm.Abilities{})
+		s.add("pinned-off", "pinned-local")
+		s.MemoryMB["a2"] = 0
+		s.failOver("site-b", fsm.Planned)
+		s.begins("pinned-off", "followed stopped az1/az1")
+		s.begins("pinned-local", "followed active az1/az1")
+	})
+}
+
+func TestARepeatedFailbackKeepsThePins(t *testing.T) {
+	atTwoSites(t, func(_ *testing.T, s *twoSites) {
+		s.add("b1-pinned")
+		s.failOver("site-b", fsm.Planned)
+		s.request(cluster, "default", fsm.Planned)
+		s.play(func(time.Duration) { s.lock("b1-pinned", s.log.record("b1-pinned").State == fsm.ServerStopped) })
+		s.lock("b1-pinned", false)
+		s.request(cluster, "default", fsm.Planned)
+		s.play(nil)
+		s.begins("b1-pinned", "followed active az2/az2")
+	})
+}

@@ -24,8 +24,8 @@ type Survey struct {
 	at      time.Time // by Nova's clock
 
 	// Only with a Placer:
-	cloud      *room.Cloud
-	noCapacity error // why cloud lacks it
+	cloud                *room.Cloud
+	noCapacity, noGroups error // why cloud lacks them; one dead cell fails the list of groups
 }
 
 // Ask lists the hosts, the servers and the room of a cloud.
@@ -45,22 +45,20 @@ func (v *Survey) read(ctx context.Context, since time.Time) error {
 	if placer, ok := v.nova.(Placer); ok {
 		v.cloud = &room.Cloud{Hosts: slices.Collect(maps.Keys(v.hosts.byName)), HostOf: v.hostOf}
 		calls.Go(func() { v.cloud.Capacity, v.noCapacity = placer.Capacity(ctx) })
-		calls.Go(func() { noLayout = v.readLayout(ctx, placer) })
+		calls.Go(func() { v.cloud.Groups, v.noGroups = placer.Groups(ctx) })
+		calls.Go(func() { noLayout = v.readAggregates(ctx, placer) })
 	}
 	err := v.readServers(ctx)
 	calls.Wait()
-	if err = cmp.Or(err, noLayout); err != nil && errors.Is(ctx.Err(), context.DeadlineExceeded) {
+	if err = cmp.Or(err, noLayout, ctx.Err()); err != nil && errors.Is(ctx.Err(), context.DeadlineExceeded) {
 		return fmt.Errorf("%w: %w", ErrSlow, err)
 	}
 	return err
 }
 
-func (v *Survey) readLayout(ctx context.Context, placer Placer) (err error) {
+func (v *Survey) readAggregates(ctx context.Context, placer Placer) (err error) {
 	if v.cloud.Aggregates, err = placer.Aggregates(ctx); err != nil {
 		return fmt.Errorf("list aggregates: %w", err)
-	}
-	if v.cloud.Groups, err = placer.Groups(ctx); err != nil {
-		return fmt.Errorf("list server groups: %w", err)
 	}
 	return nil
 }

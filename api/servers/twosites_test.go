@@ -225,3 +225,14 @@ func (s *twoSites) want(id, want string) {
 		s.log.t.Errorf("%s: got %s, want %s; %s", id, got, want, s.log.record(id).Problem)
 	}
 }
+
+func (s *twoSites) begins(id, want string) {
+	s.log.t.Helper()
+	if got := s.outcome(id); !strings.HasPrefix(got, want) {
+		s.log.t.Errorf("%s: got %s, want %s; %s", id, got, want, s.log.record(id).Problem)
+	}
+}
+
+func (s *twoSites) lock(id string, locked bool) {
+	s.Edit(id, func(g *novatest.Guest) { g.Locked = locked })
+}

@@ -326,6 +326,7 @@ var sentences = map[fsm.Reason]string{
 	fsm.RunEnded:          "run {value} has ended, and is {1}; type: lockstep run show {value}",
 	fsm.RunNotStopped:     "run {value} is {1}, and has not stopped at a failed step; type: lockstep run show {value}",
 	fsm.RunOfGroup:        `only the failover of a whole cluster can move servers or enable it: ask for group "{value}" without that`,
+	fsm.RunWithoutPartner: "cluster {1} shares a server with this one, and cannot switch now: mend what lockstep run show {2} names, cancel that run, and repeat the failover",
 	fsm.RunWithoutServers: "lost hosts and servers to leave count only if servers follow: add --servers",
 	fsm.RunWithoutNova:    `no member of "{value}" can move servers: set openstack.nova in the configuration of its nodes`,
 	fsm.RunWithoutSwitch:  "the failover has ended as {1}",

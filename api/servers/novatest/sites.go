@@ -1,6 +1,7 @@
 package novatest
 
 import (
+	"cmp"
 	"context"
 	"slices"
 
@@ -16,6 +17,7 @@ type Sites struct {
 	MemoryMB       map[string]int64  // by host
 	HostAggregates []room.Aggregate
 	ServerGroups   []room.Group
+	NoGroups       error
 	NoPlacement    error
 }
 
@@ -34,7 +36,9 @@ func (s *Sites) Aggregates(ctx context.Context) ([]room.Aggregate, error) {
 }
 
 // Groups implements [servers.Placer].
-func (s *Sites) Groups(ctx context.Context) ([]room.Group, error) { return s.ServerGroups, ctx.Err() }
+func (s *Sites) Groups(ctx context.Context) ([]room.Group, error) {
+	return s.ServerGroups, cmp.Or(s.NoGroups, ctx.Err())
+}
 
 // Capacity implements [servers.Placer]. Only memory is scarce.
 func (s *Sites) Capacity(context.Context) (*room.Capacity, error) {

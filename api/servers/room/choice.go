@@ -20,13 +20,14 @@ func (l *Ledger) choose(w *Wish, shunned map[*host]int64) (best *host, lack Lack
 		Wish: w, all: l.counted(need.Plus(w.Along)), one: l.counted(need), rules: rules(w, l.byName[w.From]),
 		group: l.Group(w.Server), members: l.members[l.groups[w.Server]], counted: l.hostOf(w.Server),
 	}
-	var least [4]int64
+	var least [5]int64
 	for _, h := range l.hosts {
 		rank := w.Rank(h.name)
 		if rank < 0 {
 			continue
 		}
-		cost := [4]int64{shunned[h], int64(rank), int64(c.crowding(h)), -h.Free[MemoryMB]}
+		kept := min(len(h.metadata[tenantKey]), 1) // if such a host suits, it is for this project
+		cost := [5]int64{shunned[h], int64(rank), int64(-kept), int64(c.crowding(h)), -h.Free[MemoryMB]}
 		if best != nil && slices.Compare(cost[:], least[:]) >= 0 {
 			continue
 		}

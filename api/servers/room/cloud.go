@@ -52,6 +52,8 @@ type Capacity struct {
 	Hosts map[string]Stock // by name; one that is missing is full
 	// Nested holds the servers that also use a device of their host, such as a GPU or the bandwidth of a port.
 	Nested map[string]bool
+	// Evacuated holds those that still have room on a host from which they were evacuated.
+	Evacuated map[string]bool
 }
 
 // Stock is what one host can still give.

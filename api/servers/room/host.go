@@ -18,12 +18,16 @@ type host struct {
 	name     string
 	measured bool                // Stock is known
 	metadata map[string][]string // of its aggregates
+	demands  []string            // the traits that its aggregates require of each server
 }
 
 func (h *host) join(a Aggregate) {
 	for key, values := range a.Metadata {
 		if strings.HasPrefix(key, tenantKey) {
 			key = tenantKey
+		}
+		if strings.HasPrefix(key, "trait:") && values == "required" {
+			h.demands = append(h.demands, key)
 		}
 		for value := range strings.SplitSeq(values, ",") {
 			h.metadata[key] = append(h.metadata[key], strings.TrimSpace(value))
@@ -53,6 +57,9 @@ func rules(w *Wish, present *host) (all []rule) {
 	filter(func(h *host) bool {
 		kept := h.metadata[tenantKey]
 		return kept == nil || slices.Contains(kept, w.Project) //mutant:host-of-another-project
+	})
+	filter(func(h *host) bool {
+		return !slices.ContainsFunc(h.demands, func(trait string) bool { return w.Flavor.Specs[trait] != "required" })
 	})
 	for key, value := range w.Flavor.Specs {
 		switch scope, name, scoped := strings.Cut(key, ":"); {

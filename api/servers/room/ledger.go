@@ -87,6 +87,12 @@ func (l *Ledger) Group(server string) Group {
 	return Group{}
 }
 
+// Kept reports whether a host is only for some projects.
+func (l *Ledger) Kept(name string) bool {
+	h, ok := l.byName[name]
+	return ok && h.metadata[tenantKey] != nil
+}
+
 // Give returns the host of a server. That stays the same for as long as Rank allows it, and it is not shunned.
 func (l *Ledger) Give(w Wish) (string, Lack) {
 	l.mu.Lock()

@@ -116,6 +116,7 @@ func TestCommandsAskForWhatWasTypedAndConfirmed(t *testing.T) {
 		{runOf("cancelled", "stop:failed failover:cancelled", "stopped"), "run cancel f1 -y --wait", "/f1/cancel", "1 server may not work", term.ExitError},
 		{unswitched, "failovers watch f1", "", "without a switch to site-b", term.ExitError},
 		{stopped, "failover --site default -y --servers --wait", "", "lockstep run show f1", term.ExitPartly},
+		{runOf("running", "failover:done move:running"), "failover --site default -y --servers --hosts-off", "", "keeps its own flags", 0},
 		{unswitched, "failover --site default -y --servers --lost-host a", `"servers":true,"lost_hosts":["a"]`, "lockstep run watch f1", 0},
 	} {
 		addr, changes := nodeWithRun(t, try.run)

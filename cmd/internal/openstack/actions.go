@@ -24,7 +24,7 @@ func (n *Nova) Place(ctx context.Context, server string, action servers.Action, 
 		return n.unshelve(ctx, server, to)
 	}
 	fields := map[string]any{"host": to.Host}
-	if action == servers.Evacuate && to.Force && !n.mayEnter(ctx, server, to.Zone) {
+	if action == servers.Evacuate && to.Force && !n.mayEnter(ctx, server, to.Zone) && !n.scattered(ctx, server) {
 		fields["force"] = true
 	}
 	return n.act(ctx, server, action, computeVersion, fields)

@@ -14,7 +14,7 @@ func TestOnlyAPinMakesAMoveNameAZoneOrBypassTheScheduler(t *testing.T) {
 	const pinned = `{"conflictingRequest": {"message": "Host \"b1\" is not in the availability zone \"az1\"."}}`
 	for _, tt := range []struct {
 		action      servers.Action
-		status      int // of the first request
+		status      int // of the first request, and of all that read
 		answer, ask string
 	}{
 		{servers.Unshelve, 202, "", `2.91 {"unshelve":{"host":"b1"}}`},
@@ -24,16 +24,19 @@ func TestOnlyAPinMakesAMoveNameAZoneOrBypassTheScheduler(t *testing.T) {
 		{servers.Evacuate, 406, "", `2.59 {"evacuate":{"force":true,"host":"b1"}}`},
 		{servers.Evacuate, 200, `{"server": {"pinned_availability_zone": "az1"}}`, `2.59 {"evacuate":{"force":true,"host":"b1"}}`},
 		{servers.Evacuate, 200, `{"server": {"pinned_availability_zone": null}}`, `2.59 {"evacuate":{"host":"b1"}}`},
+		{servers.Evacuate, 200, `{"server": {"pinned_availability_zone": "az1"}, "allocations": {"a": {}, "b": {}}}`, `2.59 {"evacuate":{"host":"b1"}}`},
 		{servers.Migrate, 202, "", `2.59 {"migrate":{"host":"b1"}}`},
 	} {
 		last := ""
-		nova := openstack.NewNova(cloudOf(answers(func(r *http.Request, body string) (int, string) {
-			first := last == ""
+		cloud := cloudOf(answers(func(r *http.Request, body string) (int, string) {
+			first := last == "" || r.Method == http.MethodGet
 			if last = strings.TrimPrefix(r.Header.Get("OpenStack-API-Version"), "compute ") + " " + body; first {
 				return tt.status, tt.answer
 			}
 			return http.StatusAccepted, ""
-		})), somewhere)
+		}))
+		cloud.Placement = somewhere
+		nova := openstack.NewNova(cloud, somewhere)
 		if err := nova.Place(t.Context(), "s", tt.action, servers.Destination{Host: "b1", Zone: "az2", Force: true}); last != tt.ask {
 			t.Errorf("after %d %s: asked %s, %v; want %s", tt.status, tt.answer, last, err, tt.ask)
 		}

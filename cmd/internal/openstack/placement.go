@@ -53,6 +53,9 @@ func (n *Nova) Capacity(ctx context.Context) (*room.Capacity, error) {
 	if c.Nested, err = n.usersOfDevices(ctx, found.Providers); err != nil {
 		return nil, err
 	}
+	if c.Evacuated, err = n.evacuated(ctx); err != nil {
+		return nil, fmt.Errorf("list evacuations: %w", err)
+	}
 	return c, nil
 }
 
@@ -92,6 +95,28 @@ func (n *Nova) usersOfDevices(ctx context.Context, providers map[string]provider
 		}
 	}
 	return users, nil
+}
+
+// evacuated returns the servers whose old host has not cleaned up yet. At this microversion the list has no pages.
+func (n *Nova) evacuated(ctx context.Context) (map[string]bool, error) {
+	var found struct {
+		Migrations []struct {
+			Server string `json:"instance_uuid"`
+		}
+	}
+	r := request{method: http.MethodGet, path: "/os-migrations?migration_type=evacuation&status=done", microversion: "2.58", limit: maxCandidates}
+	err := n.service.ask(ctx, r, &found)
+	all := map[string]bool{}
+	for _, m := range found.Migrations {
+		all[m.Server] = true
+	}
+	return all, classify(err)
+}
+
+// scattered reports whether several providers have something of a server. Nova cannot force such a one.
+func (n *Nova) scattered(ctx context.Context, server string) bool {
+	var found struct{ Allocations map[string]struct{} }
+	return n.askPlacement(ctx, "/allocations/"+url.PathEscape(server), &found) == nil && len(found.Allocations) > 1
 }
 
 func (n *Nova) askPlacement(ctx context.Context, path string, into any) error {

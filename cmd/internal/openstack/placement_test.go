@@ -31,9 +31,10 @@ func TestCapacityIsNamedByHostAndKnowsWhoUsesDevices(t *testing.T) {
 			"gpu": {"resources": {"VGPU": {"capacity": 2, "used": 1}}, "parent_provider_uuid": "2"}}}`,
 		"limit=200":       `{"hypervisors": [{"id": "1", "service": {"host": "full"}}], "hypervisors_links": [{}]}`,
 		"marker=1":        `{"hypervisors": [{"id": "2", "service": {"host": "b1"}, "vcpus": 8, "memory_mb": 100}]}`,
+		"status=done":     `{"migrations": [{"instance_uuid": "e"}]}`,
 		"gpu/allocations": `{"allocations": {"s": {"resources": {"VGPU": 1}}}}`,
 	}).Capacity(t.Context())
-	if want := "&{map[b1:{[30 0 140 0] [8 0 100 0] true [T]}] map[s:true]}"; err != nil || fmt.Sprint(got) != want {
+	if want := "&{map[b1:{[30 0 140 0] [8 0 100 0] true [T]}] map[s:true] map[e:true]}"; err != nil || fmt.Sprint(got) != want {
 		t.Errorf("got %v, %v; want %s", got, err, want)
 	}
 	if got, err := novaWith(nil).Capacity(t.Context()); err == nil {

@@ -49,7 +49,7 @@
 - name: server-leaves-its-other-volume
   guarantee: G18
   rule: no server leaves the site at which one of its volumes stays
-  new: 'if false {'
+  new: 'case len(at) < 0:'
   tests: [./api/servers LastOfItsClusters]
 
 - name: server-moves-before-its-other-cluster
@@ -105,3 +105,9 @@
   rule: a run that has ended gets no record from another
   new: 'if st.Kind != StepMove {'
   tests: [./api/servers G18_OneRun]
+
+- name: planned-switch-tears-a-server
+  guarantee: G18
+  rule: no planned switch begins if another cluster of its servers cannot follow
+  new: 'if false {'
+  tests: [./api/servers ItsPartnerCannotStop]

@@ -77,3 +77,10 @@ func vetoMoves(moves []*move) error {
 	}
 	return nil
 }
+
+// asksMore reports whether this command says something about servers that the cluster's open run was not told.
+func (m *move) asksMore() bool {
+	r, o := m.before.Run, m.options
+	return r != nil && !r.Finished() && o.Servers &&
+		(!r.Asked.Servers || !slices.Equal(advice.LostHosts(o), advice.LostHosts(r.Asked)) || !slices.Equal(o.Leave, r.Asked.Leave))
+}
