@@ -75,7 +75,7 @@ TEMPEST ?=
 NOVA ?=
 #: MOVE=-short leaves out newer Cinders, the cloud and Ceph; -hold keeps the cloud
 MOVE ?=
-#: FOLLOW=-short takes files and few servers; -hold keeps the cloud
+#: FOLLOW=-short is what CI runs; -run chooses parts; -hold keeps the cloud
 FOLLOW ?=
 #: A command that moves servers, with which bench-follow compares
 BASELINE ?=
@@ -418,7 +418,7 @@ ifeq ($(filter -short,$(MOVE)),)
 endif
 
 .PHONY: follow
-follow: build ## The servers of a real Nova follow a failover and a failback between two Ceph clusters, also through kills
+follow: build ## The servers of a real Nova follow failovers and failbacks, in two zones and in one, also through kills
 	$(INSTALL) $(NEEDS_follow)
 ifeq ($(filter -short,$(FOLLOW)),)
 	$(MAKE) ceph-programs

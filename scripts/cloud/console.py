@@ -1,4 +1,4 @@
-"""The operator of one cluster: types commands, loses a site with a compute host, and brings both back."""
+"""The operator of one cluster: types commands, loses a site with compute hosts, and brings both back."""
 import json
 import subprocess
 from collections.abc import Callable
@@ -43,20 +43,23 @@ class Console:
         until(f"{site} to be shown as ready", lambda: any(
             target["backend_id"] == site and target["healthy"] for target in self.cluster()["replication"]), 2 * PATIENCE)
 
-    def lose(self, host: str) -> None:
-        """Kills the primary site and a compute host with its guests. Nova is not told."""
-        say(f"kill -9 of {host}")
-        self.lab.kill(host)
+    def lose(self, *hosts: str) -> None:
+        """Kills the primary site, and compute hosts with their guests. Nova is not told."""
+        for host in hosts:
+            say(f"kill -9 of {host}")
+            self.lab.kill(host)
         self.backend.control("kill", "default")
 
-    def repair(self, host: str) -> None:
+    def repair(self, *hosts: str) -> None:
         """Brings back what was lost, and waits until the primary site follows."""
-        self.lab.revive(host)
+        for host in hosts:
+            self.lab.revive(host)
         self.backend.control("start", "default")
         if isinstance(self.backend, nodes.Ceph):  # the file driver resumes by itself
             until("the old site to be closed", lambda: [old["state"] for old in self.cluster()["old_sites"]] == ["closed"])
             self.type("reprotect", self.name, "default", "--yes", "--wait")
-        self.admit(host)
+        for host in hosts:
+            self.admit(host)
         self.ready("default")
 
     def admit(self, host: str) -> None:

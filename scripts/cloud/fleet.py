@@ -4,7 +4,7 @@ import re
 import time
 from collections import Counter
 from concurrent.futures import ThreadPoolExecutor
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from itertools import pairwise
 from pathlib import Path
 from typing import Any
@@ -21,22 +21,29 @@ HOST = "OS-EXT-SRV-ATTR:host"
 AT_ONCE = 10
 
 
-def start(lab: Lab, backends: list[nodes.Backend], pause: float, writer: str = "write_disk.py") -> User:
+def start(lab: Lab, backends: list[nodes.Backend], pause: float, writer: str = "write_disk.py",
+          hosts: int = len(HOSTS), hypervisor: str = "hypervisor_writing") -> User:
     """Starts a cloud whose guests write a block to each disk, with that many seconds between."""
     keyrings = {cluster.get_fsid(): f"{b.sites[site]}/lockstep.keyring"
                 for b in backends if isinstance(b, nodes.Ceph) for site, cluster in b.clusters.items()}
     (lab.logs / "disks").mkdir()
     (lab.dir / "writers.json").write_text(json.dumps({"logs": str(lab.logs / "disks"), "writer": writer, "pause": pause, "keyrings": keyrings}))
-    return services.start(lab, backends, len(HOSTS), "hypervisor_writing")
+    return services.start(lab, backends, hosts, hypervisor)
 
 
 @dataclass
 class Server:
-    id: str
     name: str
-    volumes: list[str]
-    running: bool
-    local_root: bool
+    first_host: str
+    backends: list[nodes.Backend]  # one for each volume
+    running: bool = True
+    local_root: bool = False
+    image_ref: bool = False  # beside its boot volume
+    zone: str | None = None
+    group: str = ""
+    priority: int = 0
+    id: str = ""
+    volumes: list[str] = field(default_factory=list)
 
 
 class Boot:
@@ -52,23 +59,37 @@ class Boot:
 
 
 class Fleet:
-    def __init__(self, lab: Lab, backend: nodes.Backend, count: int, mixed: bool) -> None:
+    def __init__(self, lab: Lab, backend: nodes.Backend, count: int = 0, mixed: bool = False) -> None:
         """Spreads the servers over the hosts. If mixed, the first has a local root disk, and the next two are stopped."""
         self.lab, self.backend, self.tenant = lab, backend, Tenant(lab, backend)
         self.arrived: dict[tuple[str, int], int] = {}  # by volume and number of its boot: the blocks that a lost site had passed on
-        self.servers = list(ThreadPoolExecutor(AT_ONCE).map(lambda n: self.create(n, mixed), range(count)))
-        self.volumes = [volume for server in self.servers for volume in server.volumes]
-        say(f"{count} servers have written to {len(self.volumes)} volumes")
+        self.tenants = {backend: self.tenant}
+        self.servers: list[Server] = []
+        self.volumes: list[str] = []
+        self.backend_of: dict[str, nodes.Backend] = {}  # by volume
+        if count:
+            self.add([Server(f"server{n}", HOSTS[n % len(HOSTS)], [backend] * (2 if n % 4 == 3 else 1),
+                             running=not (mixed and n in (1, 2)), local_root=mixed and n == 0) for n in range(count)])
 
-    def create(self, n: int, mixed: bool) -> Server:
-        t, name, local_root, running = self.tenant, f"server{n}", mixed and n == 0, not (mixed and n in (1, 2))
-        volumes = [t.volume(volume_type=t.replicated) for _ in range(2 if n % 4 == 3 else 1)]
-        t.change(volumes[0], "os-set_bootable", bootable=True)
-        server = t.server(disk(volumes[0], -1 if local_root else 0), *map(disk, volumes[1:]), host=HOSTS[n % len(HOSTS)], name=name)
-        until(f"{name} to write", lambda: all(boot and boot[0].flushes for boot in map(self.boots, volumes)))
-        if not running:
-            t.act(server, "os-stop", then="SHUTOFF")
-        return Server(server, name, volumes, running, local_root)
+    def add(self, servers: list[Server]) -> None:
+        """Creates the servers, and fills in their ids and volumes."""
+        for backend in {backend for server in servers for backend in server.backends} - set(self.tenants):
+            self.tenants[backend] = Tenant(self.lab, backend)
+        list(ThreadPoolExecutor(AT_ONCE).map(self.create, servers))
+        self.servers += servers
+        self.volumes += [volume for server in servers for volume in server.volumes]
+        say(f"{len(self.servers)} servers have written to {len(self.volumes)} volumes")
+
+    def create(self, s: Server) -> None:
+        t = self.tenant
+        s.volumes = [t.volume(volume_type=self.tenants[backend].replicated) for backend in s.backends]
+        self.backend_of.update(zip(s.volumes, s.backends))
+        t.change(s.volumes[0], "os-set_bootable", bootable=True)
+        s.id = t.server(disk(s.volumes[0], -1 if s.local_root else 0), *map(disk, s.volumes[1:]), host=s.first_host, name=s.name, group=s.group,
+                        availability_zone=s.zone, imageRef=s.image_ref and t.image, metadata=s.priority and {"lockstep:priority": str(s.priority)})
+        until(f"{s.name} to write", lambda: all(boot and boot[0].flushes for boot in map(self.boots, s.volumes)))
+        if not s.running:
+            t.act(s.id, "os-stop", then="SHUTOFF")
 
     def delete(self) -> None:
         def one(server: Server) -> None:
@@ -106,15 +127,15 @@ class Fleet:
 
     def boots(self, volume: str) -> list[Boot]:
         """Returns those that have read the disk, oldest first."""
-        boots = [Boot(self.backend, log) for log in sorted(self.lab.logs.glob(f"disks/{volume}-*"))]
+        boots = [Boot(self.backend_of[volume], log) for log in sorted(self.lab.logs.glob(f"disks/{volume}-*"))]
         expect(not any("is missing" in boot.printed for boot in boots), f"a guest has found a gap in volume {volume}")
         return [boot for boot in boots if boot.found >= 0]
 
     def await_replicas(self) -> None:
         """Waits until the target has all that is acknowledged now. Only the later blocks of the present boots may ever be lost."""
         for volume, boots in [(volume, self.boots(volume)) for volume in self.volumes]:
-            until(f"the replica of {volume}", lambda: self.backend.replicated(volume))
-            writers.arrive(self.backend, volume, boots[-1].blocks, nodes.TARGET)
+            until(f"the replica of {volume}", lambda: self.backend_of[volume].replicated(volume))
+            writers.arrive(self.backend_of[volume], volume, boots[-1].blocks, nodes.TARGET)
             self.arrived[volume, len(boots) - 1] = boots[-1].blocks
 
     def work_at(self, site: str, servers: list[Server], since: float) -> float:
@@ -125,7 +146,7 @@ class Fleet:
             expect(state == ("ACTIVE" if server.running else "SHUTOFF", None), f"{server.name} is {state}")
             self.tenant.uses(server.id, *server.volumes)
             for volume, connection in self.tenant.disks(server.id).items():
-                expect(self.backend.site(connection["data"]) == site, f"{server.name} has {volume} at another site than {site}")
+                expect(self.backend_of[volume].site(connection["data"]) == site, f"{server.name} has {volume} at another site than {site}")
                 if server.running:
                     until(f"{server.name} to write at {site}", lambda: any(
                         boot.site == site and at > since for boot in self.boots(volume) for _, at in boot.flushes[-1:]))
@@ -144,5 +165,5 @@ class Fleet:
             expect(least <= new.found <= old.blocks + 1, f"{volume} had {new.found} blocks at {new.site}, not {least} to {old.blocks}")
         times = [at for boot in boots for _, at in boot.flushes]
         expect(times == sorted(times), f"two guests have written to {volume} at once")
-        stored = writers.stored(self.backend, volume, site)
+        stored = writers.stored(self.backend_of[volume], volume, site)
         expect(stored >= boots[-1].blocks, f"{volume} has {stored} of {boots[-1].blocks} blocks at {site}")

@@ -1,6 +1,7 @@
 """A hypervisor that runs nothing. It notes in guests/SERVER.json which disks a guest has open,
 at the moments at which Nova's driver for libvirt opens them."""
 import json
+import time
 from pathlib import Path
 from typing import Any
 
@@ -8,6 +9,7 @@ from nova.compute import power_state
 from nova.virt import driver, fake
 
 GUESTS = Path("guests")
+SLOW = 60  # seconds for which the file guests/SERVER.slow can delay a guest
 
 
 def load(instance: Any) -> Any:
@@ -32,6 +34,9 @@ class Driver(fake.FakeDriver):
         return "127.0.0.1"
 
     def spawn(self, context: Any, instance: Any, *args: Any, **named: Any) -> None:
+        end = time.monotonic() + SLOW
+        while (GUESTS / f"{instance.uuid}.slow").exists() and time.monotonic() < end:
+            time.sleep(0.2)
         super().spawn(context, instance, *args, **named)
         self.open_all(instance, named.get("block_device_info"))
 

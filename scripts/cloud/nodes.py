@@ -18,6 +18,9 @@ class Backend(Protocol):
     def config(self) -> dict[str, object]:
         """Returns the driver and its options."""
 
+    def address(self, site: str) -> str:
+        """Returns the export or the secret by which a connection names a site."""
+
     def site(self, connection: Any) -> str:
         """Returns the site to which the data of a connection lead."""
 
@@ -35,14 +38,17 @@ class Backend(Protocol):
 
 
 class Files:
-    def __init__(self, lab: Lab, name: str) -> None:
-        self.name, self.sites = name, {site: lab.dir / name / site for site in ("default", TARGET)}
+    def __init__(self, lab: Lab, name: str, **keys: object) -> None:
+        self.name, self.keys, self.sites = name, keys, {site: lab.dir / name / site for site in ("default", TARGET)}
         self.exports = {site: f"127.0.0.1:{path}" for site, path in self.sites.items()}
         for path in self.sites.values():
             path.mkdir(parents=True)
 
     def config(self) -> dict[str, object]:
-        return {"driver": "file", "options": {"sites": self.sites, "exports": self.exports}}
+        return {"driver": "file", "options": {"sites": self.sites, "exports": self.exports}, **self.keys}
+
+    def address(self, site: str) -> str:
+        return self.exports[site]
 
     def site(self, connection: Any) -> str:
         return next(site for site, export in self.exports.items() if export == connection["export"])
@@ -70,10 +76,10 @@ class Files:
 class Ceph:
     name = "ceph"
 
-    def __init__(self, lab: Lab) -> None:
+    def __init__(self, lab: Lab, **keys: object) -> None:
         import rados  # only this backend needs Ceph's packages
         import rbd
-        self.lab, self.rbd, self.sites = lab, rbd, {"default": f"{lab.ceph}/a", TARGET: f"{lab.ceph}/b"}
+        self.lab, self.keys, self.rbd, self.sites = lab, keys, rbd, {"default": f"{lab.ceph}/a", TARGET: f"{lab.ceph}/b"}
         self.clusters = {site: rados.Rados(conffile=f"{path}/ceph.conf") for site, path in self.sites.items()}
         for cluster in self.clusters.values():
             cluster.connect()
@@ -81,7 +87,10 @@ class Ceph:
     def config(self) -> dict[str, object]:
         sites = {site: {"conf": f"{path}/ceph.conf", "keyring": f"{path}/lockstep.keyring", "user": "lockstep", "pool": POOL}
                  for site, path in self.sites.items()}
-        return {"driver": self.lab.programs / "lockstep-driver-rbd", "targets": [TARGET], "options": {"sites": sites}}
+        return {"driver": self.lab.programs / "lockstep-driver-rbd", "targets": [TARGET], "options": {"sites": sites}, **self.keys}
+
+    def address(self, site: str) -> str:
+        return self.clusters[site].get_fsid()
 
     def site(self, connection: Any) -> str:
         return next(site for site, cluster in self.clusters.items() if cluster.get_fsid() == connection["secret_uuid"])

@@ -14,9 +14,11 @@ def start(lab: Lab, backends: list[nodes.Backend], computes: int, hypervisor: st
     say("starting Keystone, Glance, Placement and Nova")
     lab.values["account"] = lab.render("account.conf").read_text()
     lab.values["common"] = lab.render("common.conf").read_text()
+    lab.values.setdefault("cross_az_attach", True)
+    lab.values.setdefault("store", "rbd" if lab.ceph else "file")
     for name in "openrc", "paste.ini", "placement.conf", "nova.conf":
         lab.render(name)
-    lab.render("glance.conf", store="rbd" if lab.ceph else "file", ceph=lab.ceph)
+    lab.render("glance.conf", ceph=lab.ceph)
     lab.start("keystone", HERE.parent / "keystone/run", "sleep", "infinity", KEYSTONE_PASSWORD=lab.password, KEYSTONE_CACHE="true",
               KEYSTONE_PORTS=f"{lab.port('keystone')} {lab.port('brief_keystone')}", KEYSTONE_SHORT_SECONDS="3")
     lab.start("nginx", "nginx", "-e", "stderr", "-p", lab.dir, "-c", lab.render("nginx.conf"))

@@ -6,12 +6,12 @@ from collections import Counter
 from typing import Any
 
 from console import Console
-from fleet import Fleet
+from fleet import Fleet, Server
 from lab import HERE, Lab, expect, say, until
 from nodes import TARGET
 from strikes import Strikes
 
-STOPPED = 1, 4  # exit codes of a run that has stopped before and after the switch
+FAILED, PARTLY = 1, 4  # exit codes of a run that has stopped before and after the switch
 
 
 def configure_steps(lab: Lab) -> None:
@@ -20,11 +20,19 @@ def configure_steps(lab: Lab) -> None:
     lab.values["more_configuration"] = "steps: " + json.dumps(steps)
 
 
+def runs_in(answer: Any) -> dict[str, Any]:
+    """Returns the runs in the answer of a command for a cluster or a site, by id."""
+    runs = [move.get("run") for move in answer["clusters"]] if "clusters" in answer else [answer]
+    expect(runs and all(runs), f"a cluster has no run: {answer}")
+    return {run["id"]: run for run in runs}
+
+
 class Story:
     def __init__(self, console: Console, fleet: Fleet, strikes: Strikes | None = None) -> None:
         self.lab, self.console, self.fleet, self.strikes = console.lab, console, fleet, strikes
         self.reset: set[str] = set()  # servers whose task the operator has ended
         self.halted: set[str] = set()  # those of them that the operator then had to stop
+        self.blocked: set[str] = set()  # servers that cannot follow now
 
     def disaster(self, fence: bool) -> str:
         """Returns the lost host. Either the fence step names it, or the operator."""
@@ -33,8 +41,7 @@ class Story:
         self.console.ready(TARGET)
         (self.lab.dir / "powered-off").write_text(host + "\n" if fence else "")
         self.console.lose(host)
-        run = self.switch(TARGET, stranded, "failover", self.console.name, TARGET, *([] if fence else ["--lost-host", host]))
-        self.has_run(run, "fence", "after")
+        run, = self.switch(TARGET, stranded, "failover", self.console.name, TARGET, *([] if fence else ["--lost-host", host]))
         if not self.strikes:
             ways = {s.id: "evacuate" if s.id in stranded else "shelve" if s.running and not s.local_root else "migrate" for s in self.fleet.servers}
             expect({s["id"]: s["way"] for s in run["servers"]} == ways, f"the ways are not {ways}: {run['servers']}")
@@ -43,7 +50,7 @@ class Story:
         return host
 
     def fail_back(self) -> None:
-        self.has_run(self.switch("default", set(), "failback", self.console.name), "before", "after")
+        self.switch("default", set(), "failback", self.console.name)
         say("ok   the failback has lost no block")
 
     def nothing_is_left(self) -> None:
@@ -58,37 +65,62 @@ class Story:
         ran = tuple(call["when"] for call in calls if call["run"] == run["id"])
         expect((tuple(dict.fromkeys(ran)) if self.strikes else ran) == stages, f"the operator's steps were {ran}, not {stages}")
 
-    def switch(self, site: str, stranded: set[str], *command: str) -> Any:
-        """Types the one command, and expects that all servers work at the site. Returns the run."""
+    def following(self) -> list[Server]:
+        return [server for server in self.fleet.servers if server.id not in self.blocked]
+
+    def complete(self, run: Any) -> bool:
+        """Reports whether a run has moved all servers that can follow. It must stop if it has others."""
+        states = {s["id"]: s["state"] for s in run["servers"]}
+        return (states == {server: "blocked" if server in self.blocked else "followed" for server in states}
+                and run["state"] == ("stopped" if self.blocked & set(states) else "done"))
+
+    def switch(self, site: str, stranded: set[str], *command: str) -> list[Any]:
+        """Types the one command, and expects that the servers work at the site. Only a forced failover has stranded ones. Returns the runs."""
         earlier, began = self.fleet.evacuations(self.reset), time.monotonic()
         command += "--servers", "--enable", "--yes", "--wait"
-        run = self.under_kills(self.strikes, site, len(stranded), *command) if self.strikes else self.console.type(*command)[1]
+        if self.strikes:
+            runs = self.under_kills(self.strikes, site, len(stranded), *command)
+        else:
+            runs = list(runs_in(self.console.type(*command, codes=(PARTLY if self.blocked else 0,))[1]).values())
         extra = self.fleet.evacuations(self.reset) - earlier - Counter(stranded)
         expect(not extra, f"these servers were evacuated twice, or from a host that lives: {list(extra)}")
-        expect({s["id"] for s in run["servers"]} == {s.id for s in self.fleet.servers}, f"the run lists other servers: {run['servers']}")
-        expect(run["state"] == "done" and all(s["state"] == "followed" for s in run["servers"]), f"the run is {run}")
-        last = self.fleet.go_on_at(site)
-        stale = self.console.get("/v1/attachments?stale=true")["attachments"]
-        expect(not stale, f"attachments are stale: {stale}")
-        expect(not self.console.cluster()["disabled"], "the cluster is disabled")
-        ways = ", ".join(f"{count} by {way}" for way, count in sorted(Counter(s["way"] for s in run["servers"]).items()))
-        say(f"ok   all servers are at {site} ({ways}); the last has written after {last - began:.0f} s")
-        return run
+        self.have_followed(site, runs, began)
+        for run in runs:
+            self.has_run(run, "fence" if stranded else "before", "after")
+        return runs
 
-    def under_kills(self, strikes: Strikes, site: str, stranded: int, *command: str) -> Any:
+    def have_followed(self, site: str, runs: list[Any], began: float) -> None:
+        for run in runs:
+            users = {s.id for s in self.fleet.servers if any(run["cluster"] == f"lab@{backend.name}" for backend in s.backends)}
+            expect({s["id"] for s in run["servers"]} == users, f"the run lists other servers: {run['servers']}")
+            expect(self.complete(run), f"the run of {run['cluster']} is {run['state']}: {[(s['name'], s['state'], s['problem']) for s in run['servers']]}")
+            expect(not self.console.get(f"/v1/clusters/{run['cluster']}")["disabled"], f"{run['cluster']} is disabled")
+        last = self.fleet.work_at(site, self.following(), time.monotonic())
+        stale = self.console.get("/v1/attachments?stale=true")["attachments"]
+        behind = [volume for s in self.fleet.servers if s.id in self.blocked for volume in s.volumes]
+        expect(sorted(a["volume_id"] for a in stale) == sorted(behind), f"the stale attachments are not those of {behind}: {stale}")
+        taken = {s["id"]: s["way"] for run in runs for s in run["servers"] if s["id"] not in self.blocked}
+        ways = ", ".join(f"{count} by {way}" for way, count in sorted(Counter(taken.values()).items()))
+        say(f"ok   {len(taken)} of {len(self.fleet.servers)} servers are at {site} ({ways}); the last has written after {last - began:.0f} s")
+
+    def under_kills(self, strikes: Strikes, site: str, stranded: int, *first: str) -> list[Any]:
         """Only a command that has met a kill may stop, or the next one for a server that the reset has left in error."""
-        forced, servers = site == TARGET, len(self.fleet.servers)
-        actions = 2 * servers - stranded + (0 if forced else sum(s.running for s in self.fleet.servers))  # the fewest that the run needs
-        strikes.plan(forced, actions * 4 // 5)
-        while True:
+        forced, servers = stranded > 0, self.following()
+        actions = 2 * len(servers) - stranded + (0 if forced else sum(s.running for s in servers))  # the fewest that the runs need
+        strikes.plan(actions * 4 // 5)
+        runs: dict[str, Any] = {}
+        commands = [first]
+        while commands:
             due = len(strikes.due)
-            code, run = self.console.type(*command, codes=(0, *STOPPED), meanwhile=strikes.during)
-            if code == 0:
-                expect(not strikes.due, "the run has ended before the last kill")
-                return run
-            expect(len(strikes.due) < due or self.to_halt(run), f"the run has stopped without a kill:\n{self.lab.log('typed')[-3000:]}")
-            self.mend(run, site)
-            command = "run", "retry", run["id"], "--wait"
+            for command in commands:
+                runs |= runs_in(self.console.type(*command, codes=(0, FAILED, PARTLY), meanwhile=strikes.during)[1])
+            stopped = [run for run in runs.values() if not self.complete(run)]
+            expect(len(strikes.due) < due or all(map(self.to_halt, stopped)), f"a run has stopped without a kill:\n{self.lab.log('typed')[-3000:]}")
+            for run in stopped:
+                self.mend(run, site)
+            commands = [("run", "retry", run["id"], "--wait") for run in stopped]
+        expect(not strikes.due, "the run has ended before the last kill")
+        return list(runs.values())
 
     def to_halt(self, run: Any) -> set[str]:
         return {s["id"] for s in run["servers"] if "openstack server stop" in s["problem"]} & (self.reset - self.halted)

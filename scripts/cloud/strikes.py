@@ -10,16 +10,19 @@ from user import answers
 
 
 class Strikes:
-    def __init__(self, console: Console, seed: int) -> None:
-        self.console, self.lab, self.random, self.seed = console, console.lab, random.Random(seed), seed
+    def __init__(self, console: Console, seed: int, slow: str, nova: bool) -> None:
+        """The slow server arrives only after the last kill, so that the run of the console's cluster lasts until then."""
+        self.console, self.lab, self.random, self.kills_nova = console, console.lab, random.Random(seed), nova
+        self.delay = self.lab.dir / "guests" / f"{slow}.slow"
         self.due: list[tuple[int, Callable[[], None]]] = []
 
-    def plan(self, forced: bool, span: int) -> None:
+    def plan(self, span: int) -> None:
         """A moment is a count of actions at Nova, up to span, and a short delay, so it lies within the run on any machine."""
         kills: list[Callable[[], None]] = [self.leader]
-        if self.seed % 2 == forced:  # only in one of the two runs, since a task that it leaves costs five minutes
+        if self.kills_nova:
             kills.insert(self.random.randrange(2), self.nova)
         kills.append(self.member)  # last, since its successor may find all work done
+        self.delay.touch()
         now = self.actions()
         self.due = list(zip(sorted(now + self.random.randint(1, span) for _ in kills), kills))
 
@@ -30,6 +33,8 @@ class Strikes:
                 time.sleep(self.random.random() / 2)
                 self.due.pop(0)[1]()
             time.sleep(0.1)
+        if not self.due:
+            self.delay.unlink(missing_ok=True)
         self.lab.wait("Nova", lambda: answers(self.lab.url("nova")))
 
     def actions(self) -> int:

@@ -72,13 +72,13 @@ class Tenant:
     def attachments(self, volume: str) -> list[str]:
         return [a["id"] for a in self.user.get("cinder", f"/attachments?volume_id={volume}")["attachments"]]
 
-    def server(self, *disks: Disk, image: str = "", host: str = "", name: str = "story") -> str:
-        fields: dict[str, object] = {"name": name, "flavorRef": FLAVOR, "networks": "none", "host": host}
+    def server(self, *disks: Disk, image: str = "", host: str = "", name: str = "story", group: str = "", **more: object) -> str:
+        fields: dict[str, object] = {"name": name, "flavorRef": FLAVOR, "networks": "none", "host": host, **more}
         if all(d["boot_index"] != 0 for d in disks):
             fields["imageRef"] = image or self.image
             disks = disks and (disk(self.image, 0, source_type="image", destination_type="local"), *disks)
         fields["block_device_mapping_v2"] = disks
-        body = {"server": {key: value for key, value in fields.items() if value}}
+        body = {"server": {key: value for key, value in fields.items() if value}, "os:scheduler_hints": {"group": group} if group else {}}
         server = (self.admin if host else self.user).must("nova", "POST", "/servers", body)["server"]["id"]
         self.server_is(server, "ACTIVE")
         return server

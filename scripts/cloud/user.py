@@ -6,7 +6,7 @@ import requests
 from lab import PATIENCE, Lab, expect
 
 PATHS = {"keystone": "/v3", "nova": "/v2.1", "cinder": "/v3"}
-VERSIONS = {"nova": "compute 2.93", "cinder": "volume 3.70", "placement": "placement 1.10"}
+VERSIONS = {"nova": "compute 2.93", "cinder": "volume 3.70", "placement": "placement 1.26"}
 
 
 def endpoint(lab: Lab, service: str) -> str:
