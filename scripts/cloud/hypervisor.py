@@ -17,7 +17,11 @@ def load(instance: Any) -> Any:
     return json.loads(path.read_text()) if path.exists() else {"host": None, "disks": {}}
 
 
-class Driver(fake.FakeDriver):
+# Since Nova 27, a compute must keep the id of its node when it starts again.
+Base: Any = getattr(fake, "FakeDriverWithoutFakeNodes", fake.FakeDriver)
+
+
+class Driver(Base):
     capabilities = dict(fake.FakeDriver.capabilities, supports_bfv_rescue=True)
 
     def note(self, instance: Any, **changes: object) -> None:
@@ -40,7 +44,7 @@ class Driver(fake.FakeDriver):
         super().spawn(context, instance, *args, **named)
         self.open_all(instance, named.get("block_device_info"))
 
-    def power_on(self, context: Any, instance: Any, network_info: Any, block_device_info: Any = None, accel_info: Any = None) -> None:
+    def power_on(self, context: Any, instance: Any, network_info: Any, block_device_info: Any = None, *_: Any, **__: Any) -> None:
         self.instances[instance.uuid] = fake.FakeInstance(instance.name, power_state.RUNNING, instance.uuid)
         self.open_all(instance, block_device_info)
 
@@ -51,7 +55,7 @@ class Driver(fake.FakeDriver):
     def reboot(self, context: Any, instance: Any, network_info: Any, reboot_type: str, block_device_info: Any = None, **_: Any) -> None:
         self.power_on(context, instance, network_info, block_device_info if reboot_type == "HARD" else None)
 
-    def rescue(self, context: Any, instance: Any, network_info: Any, image_meta: Any, rescue_password: str, block_device_info: Any) -> None:
+    def rescue(self, context: Any, instance: Any, network_info: Any, image_meta: Any, rescue_password: str, block_device_info: Any, *_: Any) -> None:
         self.open_all(instance, block_device_info)
 
     def finish_revert_migration(self, context: Any, instance: Any, network_info: Any, migration: Any,

@@ -5,7 +5,7 @@ Loading takes seconds, so all begin at once, and then wait for a file that tells
 import nova.monkey_patch  # first, since it patches the standard library
 
 import gc
-import importlib
+import importlib.util
 import os
 import sys
 import threading
@@ -56,6 +56,8 @@ def compute() -> None:
     objects.register_all()
     from nova.cmd.compute import main
 
+    if importlib.util.find_spec("nova.virt.node"):  # the computes share a folder
+        setattr(importlib.import_module("nova.virt.node"), "COMPUTE_ID_FILE", f"{host}.id")
     sys.modules[nova.__name__ + ".virt.lab"] = importlib.import_module(os.environ["HYPERVISOR"])  # where compute_driver is looked for
     until("the conductor", Path("start-compute").exists, 5 * PATIENCE)
     gc.freeze()
