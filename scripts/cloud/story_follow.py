@@ -3,6 +3,7 @@ import json
 import shutil
 import time
 from collections import Counter
+from collections.abc import Iterable
 from typing import Any
 
 from console import Console
@@ -109,8 +110,8 @@ class Story:
         actions = 2 * len(servers) - stranded + (0 if forced else sum(s.running for s in servers))  # the fewest that the runs need
         strikes.plan(actions * 4 // 5)
         runs: dict[str, Any] = {}
-        commands = [first]
-        while commands:
+        commands: Iterable[tuple[str, ...]] = [first]
+        while not runs or not all(map(self.complete, runs.values())):
             due = len(strikes.due)
             for command in commands:
                 runs |= runs_in(self.console.type(*command, codes=(0, FAILED, PARTLY), meanwhile=strikes.during)[1])
@@ -118,9 +119,14 @@ class Story:
             expect(len(strikes.due) < due or all(map(self.to_halt, stopped)), f"a run has stopped without a kill:\n{self.lab.log('typed')[-3000:]}")
             for run in stopped:
                 self.mend(run, site)
-            commands = [("run", "retry", run["id"], "--wait") for run in stopped]
+            commands = map(self.resuming, stopped)
         expect(not strikes.due, "the run has ended before the last kill")
         return list(runs.values())
+
+    def resuming(self, run: Any) -> tuple[str, ...]:
+        """Returns the command for a run that had stopped. The retry of another may just have continued it."""
+        stopped = self.console.get(f"/v1/runs/{run['id']}")["state"] == "stopped"
+        return ("run", "retry", run["id"], "--wait") if stopped else ("run", "watch", run["id"])
 
     def to_halt(self, run: Any) -> set[str]:
         return {s["id"] for s in run["servers"] if "openstack server stop" in s["problem"]} & (self.reset - self.halted)

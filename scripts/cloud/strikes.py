@@ -11,7 +11,7 @@ from user import answers
 
 class Strikes:
     def __init__(self, console: Console, seed: int, slow: str, nova: bool) -> None:
-        """The slow server arrives only after the last kill, so that the run of the console's cluster lasts until then."""
+        """The slow server arrives only after the last kill, so that its run lasts until then."""
         self.console, self.lab, self.random, self.kills_nova = console, console.lab, random.Random(seed), nova
         self.delay = self.lab.dir / "guests" / f"{slow}.slow"
         self.due: list[tuple[int, Callable[[], None]]] = []
@@ -54,11 +54,15 @@ class Strikes:
         self.revive(node)
 
     def member(self) -> None:
-        """It stays dead until it has lost the step."""
-        def running() -> list[Any]:
-            return [s for s in self.console.cluster()["run"]["steps"] if s["state"] == "running" and s["executor"] and s["stage"] != "failover"]
+        """It stays dead until it has lost the step. The run of either cluster may be the one that moves the servers."""
+        def clusters() -> list[Any]:
+            return [self.console.get(f"/v1/clusters/{name}") for name in names]
 
-        members = {member["host"]: member["node"] for member in self.console.cluster()["members"]}
+        def running() -> list[Any]:
+            return [s for c in clusters() for s in c["run"]["steps"] if s["state"] == "running" and s["executor"] and s["stage"] != "failover"]
+
+        names = [cluster["name"] for cluster in self.console.get("/v1/clusters")["clusters"]]
+        members = {member["host"]: member["node"] for cluster in clusters() for member in cluster["members"]}
         step = until("a step to run", running)[0]
         self.kill(members[step["executor"]], f"which runs the step {step['name']}")
         until("the member to lose its step", lambda: all(s["executor"] != step["executor"] for s in running()))
