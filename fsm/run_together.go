@@ -33,6 +33,21 @@ func (s *State) awaitsMover(r *Run) bool {
 	return false
 }
 
+// runAwaitsAnother reports whether a step is in turn, and has not begun because of another run.
+func (s *State) runAwaitsAnother() bool {
+	if s.liveRuns.Len() == 0 { // spares each entry the iterator
+		return false
+	}
+	for r := range values(s.liveRuns) {
+		for i := range r.Steps {
+			if r.Steps[i].State == StepWaiting && r.inTurn(i) {
+				return true
+			}
+		}
+	}
+	return false
+}
+
 func (r *Run) overlaps(other *Run) bool {
 	return slices.Contains(r.Options.With, other.Cluster) || slices.Contains(other.Options.With, r.Cluster) || r.sharesServer(other)
 }

@@ -610,6 +610,12 @@
   new: '_ = s.isDeleted'
   tests: [./fsm VolumeBeingDeleted]
 
+- name: members-sleep-through-their-turn
+  guarantee: G5
+  rule: the members of a cluster wake when an entry of another cluster begins their failover
+  new: 'if false {'
+  tests: [./fsm PartnersWake]
+
 - name: sites-concern-one-cluster
   guarantee: G10
   rule: a report of sites wakes the members of other clusters, whose storage it may take
