@@ -25,7 +25,7 @@ func (j *judge) losses(c *candidate) (all []Note) {
 	return slices.Concat(all, j.crossing(c), j.cautions(c))
 }
 
-// crossing names what the way to another zone means for a pinned server. Nova's lists do not show who is.
+// crossing names what the way to another zone means for a pinned server. Nova's lists do not show pins.
 func (j *judge) crossing(c *candidate) []Note {
 	pinned := "if it is pinned to zone " + j.zoneOf(c)
 	switch {
