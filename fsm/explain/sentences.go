@@ -335,7 +335,7 @@ var sentences = map[fsm.Reason]string{
 	fsm.StepError:         "{1}",
 	fsm.StepMovedOn:       `step "{1}" of run {2} has moved on`,
 	fsm.StepAttemptsLost:  "{1 attempt} ended without a result: see why the members lose their leases, then type: lockstep run retry {2}",
-	fsm.StepWithoutMember: `no member that is up can run step "{1}": start a node that has its program, or openstack.nova for servers, then type: lockstep run retry {2}`,
+	fsm.StepWithoutMember: `no member that is up can run step "{1}": mend what lockstep doctor says about its program, or start a node that has it, or openstack.nova for servers, then type: lockstep run retry {2}`,
 	fsm.ListNeeded:        "a planned failover cannot stop servers without their list, so they would lose writes: retry the step, or type: lockstep run cancel {value}",
 	fsm.ServersTooMany:    "a run can have at most {1 server}: fail over without --servers, and move them with Nova",
 	fsm.ServersBehind:     "the step could not finish for {1 server}, first {2}" + SeeRun + "{3}",

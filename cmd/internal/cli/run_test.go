@@ -117,6 +117,7 @@ func TestCommandsAskForWhatWasTypedAndConfirmed(t *testing.T) {
 		{unswitched, "failovers watch f1", "", "without a switch to site-b", term.ExitError},
 		{stopped, "failover --site default -y --servers --wait", "", "lockstep run show f1", term.ExitPartly},
 		{runOf("running", "failover:done move:running"), "failover --site default -y --servers --hosts-off", "", "keeps its own flags", 0},
+		{stopped, "failover --site default -y", "", "only shows why; to try again: lockstep run retry f1", 0},
 		{unswitched, "failover --site default -y --servers --lost-host a", `"servers":true,"lost_hosts":["a"]`, "lockstep run watch f1", 0},
 	} {
 		addr, changes := nodeWithRun(t, try.run)

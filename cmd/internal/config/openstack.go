@@ -106,7 +106,7 @@ func (v *validation) computeHosts(field string, bySite map[string][]string, site
 		v.check(slices.Contains(sites, site), field+"."+site, site, "a site of the backend, which has "+strings.Join(sites, ", "))
 		for _, name := range bySite[site] {
 			names++
-			v.check(validInNova(name), field+"."+site, name, fmt.Sprintf("the name of a zone or an aggregate: 1 to %d bytes", maxName))
+			v.check(validInNova(name), field+"."+site, name, fmt.Sprintf("the name of a zone or an aggregate: 1 to %d bytes, without spaces around it", maxName))
 		}
 	}
 	for _, site := range sites {

@@ -22,6 +22,11 @@ func TestTheKeysOfACloudAreChecked(t *testing.T) {
 		{"api: {trusted_proxies: [balancer]}", "api.trusted_proxies[0]"},
 		{backend + "    availability_zone: a,b", "backends[0].availability_zone"},
 		{backend + "    target_zones: {default: az2}", "which has site-b"},
+		{backend + "    compute_hosts: {default: [rack 1, 'a:b'], site-b: [az2]}", ""},
+		{backend + "    compute_hosts: {default: [a]}", "compute_hosts.site-b"},
+		{backend + "    compute_hosts: {default: [a], site-b: [b], site-c: [c]}", "which has default, site-b"},
+		{backend + "    compute_hosts: {default: a, site-b: [b]}", "default: a list is needed"},
+		{keystone + "openstack: {placement: 'https://u:hidden@n'}", "openstack.placement: the value is not allowed"},
 	} {
 		_, err := config.Parse("n.yaml", []byte(minimal+tc.keys))
 		if (err == nil) != (tc.refused == "") || err != nil && !strings.Contains(err.Error(), tc.refused) {

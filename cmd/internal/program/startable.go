@@ -36,6 +36,8 @@ var (
 	errInterpreter = errors.New("the interpreter in the #! line is missing or not executable: install it, or give its full path")
 	errNotInPath   = errors.New("env does not find the interpreter of the #! line in PATH: install it, or give its full path")
 	errEnvWords    = errors.New("env takes the rest of the #! line as one name: write env -S")
+	errShellWords  = errors.New("the shell takes the rest of the #! line as one option: put the options into a line that begins with set")
+	errArguments   = errors.New("no such file, and a program gets no arguments: put the command into a script")
 	errForeign     = errors.New("the file is not a binary for this machine: install one for linux/" + runtime.GOARCH)
 	errLoader      = errors.New("the binary needs a dynamic loader that is missing: install a build for this distribution")
 )
@@ -43,6 +45,8 @@ var (
 var (
 	// takesCRLF matches the #! lines that work with Windows line ends.
 	takesCRLF = regexp.MustCompile(`^(\S*/(perl|ruby)\S* +-|\S*/env +-S *(perl|ruby|python|node))[^\r]*\r$`)
+	// shellWords matches the #! lines that give a shell several words, as in bash -euo pipefail.
+	shellWords = regexp.MustCompile(`^\S*/(ba|da)?sh\s+-\S+\s+\S`)
 	// envCommand finds the program in the argument of env, unless options or variables come first.
 	envCommand = regexp.MustCompile(`^(-S\s*)?([\w/][\w/.+-]*)(\s|$)`)
 )
@@ -62,12 +66,15 @@ func Startable(path string) error {
 
 // diagnose is [Startable] with an error that has no path. Needs is the interpreter that is missing, if any.
 func diagnose(path string) (needs string, err error) {
+	first, _, several := strings.Cut(path, " ")
 	path, err = exec.LookPath(path)
 	switch {
 	case errors.Is(err, fs.ErrPermission):
 		return "", errDenied
 	case errors.Is(err, unix.EISDIR):
 		return "", errIrregular
+	case err != nil && several && isExecutable(first):
+		return "", errArguments
 	case err != nil:
 		return "", errAbsent
 	}
@@ -117,6 +124,8 @@ func diagnoseScript(line string) (needs string, err error) {
 		return "", errNoShebang
 	case !isExecutable(interpreter):
 		return interpreter, errInterpreter
+	case shellWords.MatchString(line):
+		return "", errShellWords
 	case filepath.Base(interpreter) == "env":
 		return diagnoseEnv(strings.TrimSpace(argument))
 	}

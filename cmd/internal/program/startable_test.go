@@ -34,6 +34,7 @@ func TestCheckAndStartNameTheSameCause(t *testing.T) {
 		"missing or not executable": {"#!/hunter2/sh\n", "#!sh\n", "#!/bin\n"},
 		"env does not find":         {"#!/usr/bin/env hunter2\n", "#!/usr/bin/env -S hunter2 -e\n"},
 		"write env -S":              {"#!/usr/bin/env sh -e\n"},
+		"as one option":             {"#!/bin/bash -euo pipefail\n", "#!/bin/sh -e -u\n"},
 		"is empty":                  {""},
 		"for this machine":          {binary[:18] + "\x4b\x00" + binary[20:], "\xcf\xfa\xed\xfe\x0c\x00\x00\x01"}, // VAX and macOS
 		"dynamic loader":            {strings.Replace(binary, "/ld-", "/no-", 1)},
@@ -56,7 +57,8 @@ func TestCheckNamesWhatIsNoProgram(t *testing.T) {
 		t.Fatal(err)
 	}
 	for path, want := range map[string]string{
-		fifo: "not a regular file", t.TempDir(): "not a regular file", "./steps.go": "permission denied", install(t, "#!/no/sh\n"): `needs "/no/sh"`,
+		"/bin/sh --all": "no arguments",
+		fifo:            "not a regular file", t.TempDir(): "not a regular file", "./steps.go": "permission denied", install(t, "#!/no/sh\n"): `needs "/no/sh"`,
 	} {
 		if err := program.Startable(path); !strings.Contains(fmt.Sprint(err), want) {
 			t.Errorf("got %v, want %s", err, want)

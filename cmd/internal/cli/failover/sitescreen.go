@@ -15,6 +15,8 @@ import (
 // findings lists the failed preflight checks, and what a forced one would lose.
 func (m *move) findings() (all []string) {
 	switch {
+	case m.begun.ID != "" && m.before.Run != nil && m.before.Run.State == client.RunStopped:
+		return []string{"its run has stopped, and this command only shows why; to try again: lockstep run retry " + m.before.Run.ID}
 	case m.begun.ID != "" && m.asksMore():
 		return []string{"its run is open, and keeps its own flags: repeat this command when that has stopped, or after: lockstep run cancel " + m.before.Run.ID}
 	case m.begun.ID != "":
