@@ -89,6 +89,8 @@ func diagnose(path string) (needs string, err error) {
 	switch head, err := io.ReadAll(io.LimitReader(file, headSize)); {
 	case err != nil:
 		return "", nil // the next read may succeed
+	case registered(os.DirFS(formatsDir), path, head):
+		return "", nil
 	case bytes.HasPrefix(head, []byte(elf.ELFMAG)):
 		return diagnoseBinary(file)
 	case bytes.HasPrefix(head, []byte("#!")):
