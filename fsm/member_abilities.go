@@ -107,3 +107,14 @@ func (s *State) ComputeHosts(cluster, site string) (names []string) {
 	}
 	return names
 }
+
+// SitesHaveHosts reports whether a cluster's configuration gives its sites different compute hosts.
+func (s *State) SitesHaveHosts(cluster string) bool {
+	primary := s.ComputeHosts(cluster, DefaultBackendID)
+	return slices.ContainsFunc(s.Targets(cluster), func(site string) bool {
+		if len(primary) == 0 {
+			return s.Zone(cluster, site) != s.Zone(cluster, DefaultBackendID)
+		}
+		return !slices.Equal(s.ComputeHosts(cluster, site), primary)
+	})
+}

@@ -383,6 +383,7 @@ components:
         strays?: {record: {count: number, volumes: [stray]}, description: Volumes that someone has switched at the storage. It names the first 1000.}
         group_replication?: {is: [group_protection], description: How each site follows each of `groups`.}
         nova?: {is: boolean, description: A member can make servers follow.}
+        site_hosts?: {is: boolean, description: Its sites have compute hosts of their own.}
         stale_attachments?: {is: number, description: Attachments of servers that lead to an old site. Counted only with `outlook` and `nova`.}
         last_failover?: {is: text, description: "ID of the latest failover, which may have ended."}
         outlook?: {is: [site_outlook], description: "One for each site, the primary first. Only with `outlook=true`."}

@@ -133,6 +133,7 @@ func unswitched(v *fsm.Volume) Note {
 	if !v.Replicated {
 		return staysBehind(v)
 	}
-	return Note{"other_cluster", fmt.Sprintf("it also uses cluster %s, which is still at %s: fail all clusters of that site over, with --site %[2]s --servers",
+	return Note{"other_cluster", fmt.Sprintf("it also uses cluster %s, which is still at %s: fail all clusters of that site over, with --site %[2]s --servers, "+
+		"and --hosts-off if its hosts are powered off",
 		clusterOf(v), v.Site)}
 }

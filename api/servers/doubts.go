@@ -3,6 +3,7 @@ package servers
 import (
 	"fmt"
 	"strings"
+	"time"
 
 	"github.com/lockstep-storage/lockstep/api/servers/room"
 	"github.com/lockstep-storage/lockstep/fsm"
@@ -41,4 +42,17 @@ func (j *judge) doubts(c *candidate, host string) (all []Note) {
 			"set target_zones of the backend"})
 	}
 	return all
+}
+
+// unheard doubts a host of the old site that Nova still calls up, but that may have died with it.
+func (j *judge) unheard(c *candidate) []Note {
+	if j.Target != "" || !c.route.away[c.Host] || j.lost(c.Host) {
+		return nil
+	}
+	cl, _ := j.state.Cluster(j.Cluster)
+	f, _ := j.state.Failover(cl.Failover)
+	if !j.hosts.missed[c.Host] && (f.Mode != fsm.Forced || j.hosts.byName[c.Host].Silent < time.Since(f.RequestedAt.Time())-rounding) {
+		return nil
+	}
+	return []Note{{"host_silent", "its host " + c.Host + " has sent no heartbeat lately: if the hosts of " + c.route.from + " are powered off, give --hosts-off"}}
 }

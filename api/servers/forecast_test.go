@@ -141,3 +141,19 @@ func TestAVolumeAtAnUnknownSiteIsADoubt(t *testing.T) {
 		}
 	})
 }
+
+func TestAfterAForcedFailoverTheOldHostsMustShowLife(t *testing.T) {
+	atTwoSites(t, func(t *testing.T, s *twoSites) {
+		s.add("a1", "a2")
+		s.Kill("a1")
+		s.log.do(fsm.RequestFailover{ID: "f", Cluster: cluster, Mode: fsm.Forced})
+		s.lead()
+		for _, want := range []string{"unknown unknown", "unknown follows", "blocked follows"} {
+			p, err := servers.Look(t.Context(), s, s.log.Applied(), servers.Question{Cluster: cluster, Forced: true})
+			if err != nil || p.Servers[0].Outlook+" "+p.Servers[1].Outlook != want {
+				t.Errorf("got %+v, %v; want %s", p.Servers, err, want)
+			}
+			time.Sleep(35 * time.Second)
+		}
+	})
+}

@@ -109,7 +109,7 @@ func (j *judge) conclude(c *candidate) {
 		c.Outlook = Blocked
 		return
 	}
-	c.Doubts = append(c.Doubts, c.doubts...)
+	c.Doubts = slices.Concat(c.Doubts, c.doubts, j.unheard(c))
 	if j.blind && j.zoned {
 		c.Doubts = append(c.Doubts, unsited())
 	}

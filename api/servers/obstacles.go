@@ -51,13 +51,20 @@ func (j *judge) hostObstacles(c *candidate) (all []Note) {
 		all = append(all, Note{"host_down", "its host " + s.Host + " " + text})
 	}
 	if c.local(s) && (way == Evacuate || j.down(s.Host)) { //mutant:local-disk-evacuated
-		all = append(all, Note{"local_disk", "an evacuation would erase its local disk: bring its host back, " +
-			"or make sure that it is powered off and accept the loss with `openstack server evacuate " + s.ID + "`"})
+		all = append(all, j.localDisk(s))
 	}
 	if j.ledger == nil && !j.hosts.offers(func(h Host) bool { return j.takes(h, c) }) {
 		all = append(all, Note{"no_host", "no other compute host is up and enabled: start or enable one"})
 	}
 	return all
+}
+
+func (j *judge) localDisk(s *Server) Note {
+	if j.assumes() && j.hosts.byName[s.Host].Up {
+		return Note{"local_disk", "its local disk would be lost with its host: create it anew with all its disks on replicated volumes"}
+	}
+	return Note{"local_disk", "an evacuation would erase its local disk: bring its host back, " +
+		"or make sure that it is powered off and accept the loss with `openstack server evacuate " + s.ID + "`"}
 }
 
 func (j *judge) takes(h Host, c *candidate) bool {

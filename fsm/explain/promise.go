@@ -48,7 +48,7 @@ func promise(p preflight.Pledge) Words {
 	switch {
 	case len(parts) > 0:
 	case p.Passed != "":
-		parts = []string{"a drill passed on " + day(p.PassedAt)}
+		parts = []string{"the volumes passed a drill on " + day(p.PassedAt)}
 	default:
 		parts = []string{"no promise is broken, but no drill of all volumes has passed yet"}
 	}

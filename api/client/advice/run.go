@@ -137,6 +137,18 @@ func replaceable(r client.Run) bool {
 // Following returns what the newest run of a cluster needs, or else what its servers do.
 func Following(cl client.Cluster) []Step {
 	r := *cmp.Or(cl.Run, &client.Run{Cluster: cl.Name})
+	steps := following(cl, r)
+	if len(steps) == 0 || !cl.SiteHosts || !ServersWait(cl) || r.Asked.HostsOff || len(cl.OldSites) != 1 {
+		return steps
+	}
+	old := cl.OldSites[0].BackendID
+	return slices.Insert(steps, 1, Step{
+		Level: Warn, Action: "or, if you know that all compute hosts of " + old + " are powered off",
+		Command: "lockstep failover --site " + old + " --servers --hosts-off" + LeaveFlags(r.Asked) + " --enable --wait",
+	})
+}
+
+func following(cl client.Cluster, r client.Run) []Step {
 	if steps := RunSteps(r); len(steps) > 0 || cl.StaleAttachments == 0 || cl.Failover != "" || cl.Held {
 		return steps
 	}

@@ -64,7 +64,7 @@ func outage(cl client.Cluster) []Step {
 	case cl.Held:
 		return []Step{release(cl)}
 	case cl.Down() || lost(cl):
-		return []Step{leave(cl)}
+		return withHosts(cl, leave(cl))
 	}
 	return nil
 }
@@ -123,6 +123,17 @@ func leave(cl client.Cluster) Step {
 		s.Action = fmt.Sprintf("fix what the members report or, if %s is lost", cl.ActiveBackendID)
 	}
 	return s
+}
+
+// withHosts adds to a forced failover the command for a site whose compute hosts are lost too.
+func withHosts(cl client.Cluster, s Step) []Step {
+	if !cl.SiteHosts || s.Failover == nil || s.Failover.Mode == client.Planned {
+		return []Step{s}
+	}
+	return []Step{s, {
+		Level: Bad, Action: "or, if the whole site is lost and you know that its compute hosts are powered off",
+		Command: "lockstep failover --site " + cl.ActiveBackendID + " --servers --hosts-off --enable --wait",
+	}}
 }
 
 // Target returns the best site to which a cluster can fail over now. It ignores a small lead,

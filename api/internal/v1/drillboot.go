@@ -102,7 +102,7 @@ func (c twinChoice) add(ctx context.Context, name string) error {
 	}
 	for i, d := range twin.Disks {
 		if !slices.Contains(c.replicated, d.Volume) {
-			return web.BadRequest("--boot %q has the volume %s, which %s does not replicate to that site: name a server whose volumes all have a replica there",
+			return web.BadRequest("--boot %q has the volume %s, which %s does not replicate to that site: name a server whose volumes are all replicated, and in this cluster",
 				web.Cut(name), d.Volume, c.cmd.Cluster)
 		}
 		twin.Disks[i].ID = uuid.NewString()

@@ -118,6 +118,8 @@ func TestCommandsAskForWhatWasTypedAndConfirmed(t *testing.T) {
 		{stopped, "failover --site default -y --servers --wait", "", "lockstep run show f1", term.ExitPartly},
 		{runOf("running", "failover:done move:running"), "failover --site default -y --servers --hosts-off", "", "keeps its own flags", 0},
 		{stopped, "failover --site default -y", "", "only shows why; to try again: lockstep run retry f1", 0},
+		{ended, "failback --site default", "", "must be the site to leave", term.ExitUsage},
+		{ended, "failover --site site-b -y --enable", "", "--enable has had no effect", 0},
 		{unswitched, "failover --site default -y --servers --lost-host a", `"servers":true,"lost_hosts":["a"]`, "lockstep run watch f1", 0},
 	} {
 		addr, changes := nodeWithRun(t, try.run)

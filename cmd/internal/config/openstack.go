@@ -60,6 +60,7 @@ func (v *validation) openStack(c Config) {
 	v.service("openstack.glance", o.Glance, "https://glance.example.org:9292", c.Auth)
 	v.service("openstack.nova", o.Nova, "https://nova.example.org:8774/v2.1", c.Auth)
 	v.service("openstack.placement", o.Placement, "https://placement.example.org:8778", c.Auth)
+	v.checkSecret(o.Placement == "" || o.Nova != "", "openstack.placement", "leave it out, or also set openstack.nova")
 	v.choice("openstack.interface", o.Interface)
 	if o.DefaultZone != "" {
 		v.zone("openstack.default_availability_zone", o.DefaultZone)

@@ -26,7 +26,8 @@ func TestTheKeysOfACloudAreChecked(t *testing.T) {
 		{backend + "    compute_hosts: {default: [a]}", "compute_hosts.site-b"},
 		{backend + "    compute_hosts: {default: [a], site-b: [b], site-c: [c]}", "which has default, site-b"},
 		{backend + "    compute_hosts: {default: a, site-b: [b]}", "default: a list is needed"},
-		{keystone + "openstack: {placement: 'https://u:hidden@n'}", "openstack.placement: the value is not allowed"},
+		{keystone + "openstack: {placement: catalog}", "also set openstack.nova"},
+		{keystone + "openstack: {nova: catalog, placement: 'https://u:hidden@n'}", "openstack.placement: the value is not allowed"},
 	} {
 		_, err := config.Parse("n.yaml", []byte(minimal+tc.keys))
 		if (err == nil) != (tc.refused == "") || err != nil && !strings.Contains(err.Error(), tc.refused) {

@@ -26,6 +26,9 @@ be lost. With --servers, each server returns to the zone that it came from.`,
 			if forced {
 				f.mode = client.Forced
 			}
+			if s.site == f.target {
+				return term.Usage("--site %s: must be the site to leave, from the column SITE of 'lockstep cluster list'", s.site)
+			}
 			if cmd.Flags().Changed("site") {
 				return failoverSite(a, cmd, s, f)
 			}

@@ -84,6 +84,9 @@ func failoverSite(a *term.App, cmd *cobra.Command, s siteFlags, f failoverFlags)
 	case len(moves) == 0:
 		return a.Show(report, func(w *term.Screen) {
 			w.Printf("no cluster works at %s: there is nothing to fail over\n", s.site)
+			if f.run.Enable {
+				w.Line("--enable has had no effect; to see which clusters need it, type: lockstep status")
+			}
 		})
 	case f.plan:
 		for _, m := range moves {
