@@ -116,6 +116,9 @@ func (t *trip) settle() Action {
 	case state == Broken, state == Active && !t.Running && (t.evacuated() || t.Way == fsm.WayShelve): //mutant:stopped-server-left-running
 		// An unshelve boots every server, and an evacuation one that is in error.
 		return Stop
+	case state == Active && !t.server.PoweredOn && t.Way == fsm.WayMigrate:
+		// After a failed attempt Nova knows no power state, and then calls a server active without starting it.
+		return Stop
 	case state == Stopped && t.Running:
 		return Start
 	case state == Active, state == Stopped:

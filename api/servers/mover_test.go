@@ -174,6 +174,26 @@ func TestAServerFollowsAlthoughOneOfNovasCallsFails(t *testing.T) {
 	}
 }
 
+func TestAMigratedServerThatOnlySeemsActiveGetsItsPowerStateBack(t *testing.T) {
+	for state, want := range map[string]string{
+		servers.Stopped: "followed stopped [migrate os-stop]",
+		servers.Active:  "followed active [migrate os-stop os-start]",
+	} {
+		inCloud(t, func(_ *testing.T, c *cloud) {
+			c.add(servers.Server{ID: "s", State: state, LocalDisk: true})
+			c.onAct = func(action servers.Action, deliver func() error) error {
+				if action != servers.Confirm {
+					return deliver()
+				}
+				c.Edit("s", func(g *novatest.Guest) { g.State, g.PoweredOn = servers.Active, false })
+				return nil
+			}
+			c.run(fsm.RunDone, losing())
+			c.want("s", want)
+		})
+	}
+}
+
 func TestAServerWithoutAGuestFailsByNameAndALaterRunStartsIt(t *testing.T) {
 	inCloud(t, func(_ *testing.T, c *cloud) {
 		c.add(servers.Server{ID: "s"}, servers.Server{ID: "stuck", Task: "shelving"})
