@@ -201,7 +201,8 @@ type Cluster struct {
 	Run  *Run `json:"run,omitempty"`  // the newest one, without its servers
 	Nova bool `json:"nova,omitempty"` // a member can make servers follow
 
-	SiteHosts bool `json:"site_hosts,omitempty"` // with Nova: its sites have compute hosts of their own
+	SiteHosts    bool   `json:"site_hosts,omitempty"`    // with Nova: its sites have compute hosts of their own
+	PreviousSite string `json:"previous_site,omitempty"` // with Nova: the site that it has left last, if the history tells
 
 	Promise *Promise `json:"promise,omitempty"` // nil if it has neither a promise nor a drill
 	Drill   *Run     `json:"drill,omitempty"`   // the newest one, without its volumes

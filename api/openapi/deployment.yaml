@@ -384,6 +384,7 @@ components:
         group_replication?: {is: [group_protection], description: How each site follows each of `groups`.}
         nova?: {is: boolean, description: A member can make servers follow.}
         site_hosts?: {is: boolean, description: Its sites have compute hosts of their own.}
+        previous_site?: {is: text, description: The site that it has left last. Only with Nova.}
         stale_attachments?: {is: number, description: Attachments of servers that lead to an old site. Counted only with `outlook` and `nova`.}
         last_failover?: {is: text, description: "ID of the latest failover, which may have ended."}
         outlook?: {is: [site_outlook], description: "One for each site, the primary first. Only with `outlook=true`."}

@@ -23,12 +23,12 @@ func Look(ctx context.Context, nova Compute, state *fsm.State, q Question) (Plan
 
 // Look is like the function [Look]. It asks Nova only about servers that its list has omitted.
 func (v *Survey) Look(ctx context.Context, state *fsm.State, q Question) (Plan, error) {
-	kind := fsm.RunFailover
+	kind, early := fsm.RunFailover, len(q.With) > 0
 	if q.Target == "" {
 		open, _ := state.OpenRun(q.Cluster)
 		kind, q.With = fsm.RunFollow, slices.Concat(q.With, open.Options.With)
 	}
-	j := judge{Question: q, Survey: v, state: state, forecast: true}
+	j := judge{Question: q, Survey: v, state: state, forecast: true, early: early}
 	p, _, err := j.plan(ctx, func(cluster string) []fsm.RunServer {
 		return state.UnfinishedServers(cluster, kind, fsm.TimeOf(time.Now()))
 	})

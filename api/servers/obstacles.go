@@ -44,7 +44,7 @@ func (j *judge) hostObstacles(c *candidate) (all []Note) {
 		return []Note{{"host_alive", "its host " + s.Host + " was named as lost, but sends heartbeats: power it off and retry, or " + keep}}
 	}
 	if j.down(s.Host) {
-		text := "is down: make sure that it is powered off, and give " + flag
+		text := "is down: bring it back, or make sure that it is powered off and give " + flag
 		if forced {
 			text = "is forced down: if it works, " + lift + "; if it is powered off, give " + flag
 		}

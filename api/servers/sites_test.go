@@ -137,13 +137,17 @@ func TestASmallTargetKeepsItsRoomForThePriorityOfASlowCluster(t *testing.T) {
 
 func TestAServerFollowsWithTheLastOfItsClusters(t *testing.T) {
 	for _, with := range [][]string{nil, {second}} { // in the second case, the other request is lost
-		atTwoSites(t, func(_ *testing.T, s *twoSites) {
+		atTwoSites(t, func(t *testing.T, s *twoSites) {
 			s.add("both", "second")
 			s.lose()
 			s.request(cluster, "site-b", fsm.Forced, with...)
 			s.play(nil)
 			s.log.want("both", "blocked active []", "east@more, which is still at default")
 			s.want("second", " active az1/ []")
+			p, err := servers.Look(t.Context(), s, s.log.Applied(), servers.Question{Cluster: cluster, Forced: true, HostsOff: true, With: []string{second}})
+			if err != nil || p.Count(servers.Follows) != 1 {
+				t.Errorf("together with the other cluster: got %+v, %v", p, err)
+			}
 			s.request(second, "site-b", fsm.Forced)
 			s.play(nil)
 			s.want("both", "followed active az2/ [evacuate]")

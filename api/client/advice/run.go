@@ -138,10 +138,10 @@ func replaceable(r client.Run) bool {
 func Following(cl client.Cluster) []Step {
 	r := *cmp.Or(cl.Run, &client.Run{Cluster: cl.Name})
 	steps := following(cl, r)
-	if len(steps) == 0 || !cl.SiteHosts || !ServersWait(cl) || r.Asked.HostsOff || len(cl.OldSites) != 1 {
+	if len(steps) == 0 || !cl.SiteHosts || !ServersWait(cl) || r.Asked.HostsOff || cl.PreviousSite == "" {
 		return steps
 	}
-	old := cl.OldSites[0].BackendID
+	old := cl.PreviousSite
 	return slices.Insert(steps, 1, Step{
 		Level: Warn, Action: "or, if you know that all compute hosts of " + old + " are powered off",
 		Command: "lockstep failover --site " + old + " --servers --hosts-off" + LeaveFlags(r.Asked) + " --enable --wait",

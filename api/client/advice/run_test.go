@@ -75,7 +75,7 @@ func TestASiteWithHostsIsAdvisedAsAWhole(t *testing.T) {
 	t.Parallel()
 	down := client.Cluster{Name: "c", ActiveBackendID: "default", Targets: []string{"site-b"}, Nova: true, SiteHosts: true, Members: members(client.StateError)}
 	left := down
-	left.ActiveBackendID, left.StaleAttachments, left.OldSites = "site-b", 1, []client.OldSite{{BackendID: "default"}}
+	left.ActiveBackendID, left.StaleAttachments, left.PreviousSite = "site-b", 1, "default"
 	for _, steps := range [][]advice.Step{advice.Steps(down, nil), advice.Following(left)} {
 		if len(steps) < 2 || steps[1].Command != "lockstep failover --site default --servers --hosts-off --enable --wait" {
 			t.Errorf("got %+v", steps)

@@ -70,6 +70,7 @@ type clusterView struct {
 	GroupReplication  []client.GroupReplication `json:"group_replication,omitempty"`
 	Nova              bool                      `json:"nova,omitempty"`
 	SiteHosts         bool                      `json:"site_hosts,omitempty"`
+	PreviousSite      string                    `json:"previous_site,omitempty"`
 	Members           []memberView              `json:"members"`
 	StaleAttachments  int                       `json:"stale_attachments,omitempty"`
 	Outlook           []client.Outlook          `json:"outlook,omitempty"`
@@ -127,7 +128,9 @@ func (t viewContext) cluster(cl *fsm.Cluster) clusterView {
 		Sites: sitesOf(t.State, cl), OldSites: oldSitesOf(t.State, cl.Name), Replication: t.replicationOf(cl.Name), Volumes: t.VolumesIn(cl.Name), OutOfReach: t.OutOfReach(cl.Name), Members: []memberView{}, Index: cl.Index,
 	}
 	v.Groups, v.Move, v.Nova = t.groupsElsewhere(cl), movePhase(t.State), t.HasNova(cl.Name)
-	v.SiteHosts = v.Nova && t.SitesHaveHosts(cl.Name)
+	if v.Nova {
+		v.SiteHosts, v.PreviousSite = t.SitesHaveHosts(cl.Name), t.PreviousSite(cl.Name)
+	}
 	v.Promise, v.Drill = t.promise(cl), t.lastDrill(cl.Name)
 	for _, r := range t.OpenDrills(cl.Name) {
 		if r.ID != v.Drill.ID {

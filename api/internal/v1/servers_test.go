@@ -103,7 +103,7 @@ func TestThePlanOfServersAnswersItsQuestion(t *testing.T) {
 	n.Finish(t, "")
 	want("", "", "follows shelve")
 	got := apitest.NewClient(t, s).Do(http.MethodGet, "/v1/clusters/mycluster@aa?outlook=true", nil)
-	if got.At(t, "stale_attachments") != 1.0 || got.At(t, "run", "id") != id || got.At(t, "nova") != true {
+	if got.At(t, "stale_attachments") != 1.0 || got.At(t, "run", "id") != id || got.At(t, "nova") != true || got.At(t, "previous_site") != "default" {
 		t.Errorf("got %s, want Nova, the run and one stale attachment", got.Body)
 	}
 }

@@ -57,9 +57,6 @@ func (b *burning) serve(t *testing.T) (addr string) {
 	mux.HandleFunc("GET /v1/failovers/{id}", func(w http.ResponseWriter, r *http.Request) {
 		says(w, http.StatusOK, b.ends[r.PathValue("id")])
 	})
-	mux.HandleFunc("GET /v1/failovers", func(w http.ResponseWriter, r *http.Request) {
-		says(w, http.StatusOK, map[string]any{"failovers": []client.Failover{b.ends[r.URL.Query().Get("cluster")]}})
-	})
 	mux.HandleFunc("POST /v1/failovers", func(w http.ResponseWriter, r *http.Request) {
 		var whole client.RunRequest
 		_ = json.NewDecoder(r.Body).Decode(&whole)

@@ -13,9 +13,7 @@ func TestTheServersOfASiteAreAskedForTogether(t *testing.T) {
 	t.Parallel()
 	left := func(from string, r client.Run) func(*burning) {
 		return func(b *burning) {
-			f := b.ends["b"]
-			f.From, b.clusters[1].ActiveBackendID, b.clusters[1].Run = from, "site-b", &r
-			b.ends["b"] = f
+			b.clusters[1].PreviousSite, b.clusters[1].ActiveBackendID, b.clusters[1].Run = from, "site-b", &r
 		}
 	}
 	stopped := runOf("stopped", "failover:done move:failed", "blocked")
@@ -28,8 +26,9 @@ func TestTheServersOfASiteAreAskedForTogether(t *testing.T) {
 		{func(*burning) {}, "--hosts-off -y", both, "1 of 1 server would follow", 0},
 		{func(*burning) {}, "--hosts-off --mode planned", "map[]", "needs --yes", term.ExitUsage},
 		{func(b *burning) { delete(b.ends, "b") }, "--mode planned", "map[]", `nothing was stopped: server "db" uses a, and also b`, term.ExitRefused},
-		{func(b *burning) { delete(b.ends, "b") }, "--hosts-off -y", both, "--servers --hosts-off --plan", term.ExitRefused},
+		{func(b *burning) { delete(b.ends, "b") }, "--hosts-off -y", both, "--site default --to site-b --servers --hosts-off --plan", term.ExitRefused},
 		{left("default", stopped), "--hosts-off -y", both, "only its servers follow", 0},
+		{func(b *burning) { b.servers.Target, b.servers.AssumedLost = "site-b", []string{"c1"} }, "--plan", "map[]", "assumes the loss of 1 compute host", 0},
 		{left("site-c", stopped), "--hosts-off -y", alone, "", 0},
 		{left("default", runOf("done", "failover:done move:done", "followed")), "--hosts-off -y", alone, "", 0},
 	} {

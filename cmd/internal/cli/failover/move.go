@@ -47,6 +47,7 @@ type move struct {
 	Run  *client.Run  `json:"run,omitempty"`  // only with --wait, and if the failover has one
 
 	reason  string
+	except  string // that flag of the command, with a space before it
 	options client.RunOptions
 	resumes bool            // it has left the site, and only its servers are to follow
 	after   *move           // of the same cluster; it must end first
@@ -250,9 +251,12 @@ func (m *move) settleWithout() {
 	}
 }
 
-// alone returns the command that fails over only this cluster.
+// alone returns the command that fails over only this cluster, unless its servers move with those of others.
 func (m *move) alone() string {
 	command := "lockstep failover " + m.Cluster + " " + m.To
+	if len(m.options.With) > 0 {
+		command = "lockstep failover --site " + m.From + " --to " + m.To + m.except
+	}
 	if m.Group != "" {
 		command += " --group " + m.Group + " --allow-attached"
 	}

@@ -38,6 +38,13 @@ func (s *siteFlags) register(cmd *cobra.Command) {
 	cmd.Flags().StringSliceVar(&s.except, "except", nil, "with --site: clusters to leave where they are, comma-separated")
 }
 
+func (s *siteFlags) exceptFlag() string {
+	if len(s.except) == 0 {
+		return ""
+	}
+	return " --except " + strings.Join(s.except, ",")
+}
+
 // siteOr checks the arguments of a failover. Without --site they name the cluster.
 func siteOr(names ...string) cobra.PositionalArgs {
 	return func(cmd *cobra.Command, args []string) error {
@@ -130,7 +137,7 @@ func movesFrom(a *term.App, cmd *cobra.Command, s siteFlags, f failoverFlags) ([
 	for _, cl := range clusters {
 		names, known = append(names, cl.Name), append(known, advice.SiteNames(cl)...)
 		if (cl.ActiveBackendID == s.site || underWay(cl) != "" || f.run.Servers && advice.ServersWait(cl)) && !slices.Contains(s.except, cl.Name) {
-			moves = append(moves, &move{Cluster: cl.Name, From: s.site, Mode: f.mode, reason: f.reason, options: f.run, before: cl})
+			moves = append(moves, &move{Cluster: cl.Name, From: s.site, Mode: f.mode, reason: f.reason, options: f.run, except: s.exceptFlag(), before: cl})
 		}
 	}
 	if err := s.validate(names, known); err != nil {

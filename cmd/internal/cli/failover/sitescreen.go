@@ -50,7 +50,7 @@ func (m *move) findings() (all []string) {
 
 // sharedFindings returns the failed preflight checks of several planned failovers.
 func sharedFindings(moves []*move) []string {
-	planned := slices.DeleteFunc(slices.Clone(moves), func(m *move) bool { return m.Plan == nil })
+	planned := slices.DeleteFunc(slices.Clone(moves), func(m *move) bool { return m.Plan == nil || m.resumes })
 	if len(planned) < 2 {
 		return nil
 	}
@@ -101,6 +101,9 @@ func printSiteServers(w *term.Screen, moves []*move) {
 		}
 		if m.Plan == nil || m.Plan.Servers == nil {
 			return
+		}
+		if p := m.Plan.Servers; len(p.AssumedLost) > 0 {
+			all.Cluster, all.From, all.Target, all.With, all.AssumedLost = p.Cluster, p.From, p.Target, p.With, p.AssumedLost
 		}
 		for _, s := range m.plannedServers() {
 			if !seen[s.ID] {

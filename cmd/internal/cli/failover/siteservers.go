@@ -27,7 +27,7 @@ func joinMoves(moves []*move) {
 func (m *move) resume(ctx context.Context, c *client.Client) bool {
 	cl := m.before
 	stays := cl.ActiveBackendID == m.From || slices.ContainsFunc(cl.Groups, func(g client.GroupSite) bool { return g.Site == m.From })
-	if !m.options.Servers || stays || cameFrom(ctx, c, cl.Name) != m.From {
+	if !m.options.Servers || stays || cl.PreviousSite != m.From {
 		return false
 	}
 	if !advice.ServersWait(cl) { // an earlier command may have resumed it
@@ -39,16 +39,6 @@ func (m *move) resume(ctx context.Context, c *client.Client) bool {
 	}
 	m.resumes, m.To = true, cl.ActiveBackendID
 	return true
-}
-
-// cameFrom returns the site that a cluster has left last, or "" if that is unknown.
-func cameFrom(ctx context.Context, c *client.Client, cluster string) string {
-	for f, err := range c.Failovers(ctx, cluster) {
-		if err != nil || f.Phase == client.PhaseDone && f.Group == "" && f.From != f.Target {
-			return f.From
-		}
-	}
-	return ""
 }
 
 func (m *move) plannedServers() []client.PlannedServer {
