@@ -58,7 +58,7 @@ func (j *judge) addUnmoved(d *disks, s *Server, v *fsm.Volume) {
 	switch at, known := j.hostsAt[site{cluster, v.Site}]; {
 	case j.switching(cluster):
 	case departs && d.route.leaves(at), slices.Contains(j.With, cluster): //mutant:server-leaves-its-other-volume
-		d.obstacles = append(d.obstacles, unswitched(v))
+		d.obstacles = append(d.obstacles, j.unswitched(v))
 	case departs && !known:
 		d.doubts = append(d.doubts, Note{"other_cluster", "it also uses cluster " + cluster + ", which may be at the same site: set compute_hosts of its backend"})
 	}
@@ -129,11 +129,14 @@ func staysBehind(v *fsm.Volume) Note {
 	return Note{"unreplicated", fmt.Sprintf("volume %s is not replicated, and stays at %s: detach it, or retype it while that site is active", v.ID, v.Site)}
 }
 
-func unswitched(v *fsm.Volume) Note {
+func (j *judge) unswitched(v *fsm.Volume) Note {
 	if !v.Replicated {
 		return staysBehind(v)
 	}
-	return Note{"other_cluster", fmt.Sprintf("it also uses cluster %s, which is still at %s: fail all clusters of that site over, with --site %[2]s --servers, "+
-		"and --hosts-off if its hosts are powered off",
-		clusterOf(v), v.Site)}
+	flags := " --mode planned"
+	if j.Forced {
+		flags = ", and --hosts-off if its hosts are powered off"
+	}
+	return Note{"other_cluster", fmt.Sprintf("it also uses cluster %s, which is still at %s: fail all clusters of that site over, with --site %[2]s --servers%s",
+		clusterOf(v), v.Site, flags)}
 }

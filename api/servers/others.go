@@ -84,7 +84,7 @@ func (w *work) heldBy(t *trip, v *fsm.Volume) hold {
 		return hold{why: "the failover of its other cluster " + cluster + " has not ended"}
 	case asked && kind != fsm.StepStart && !w.switching(cluster) && w.active(cluster) != r.to:
 		last, _ := w.state.LastRun(cluster)
-		return hold{unswitched(v).Message, last.RequestedIn > w.run.RequestedIn || time.Since(w.run.RequestedAt.Time()) > companyDue}
+		return hold{w.unswitched(v).Message, last.RequestedIn > w.run.RequestedIn || time.Since(w.run.RequestedAt.Time()) > companyDue}
 	}
 	return hold{}
 }
