@@ -4,9 +4,9 @@ import json
 from pathlib import Path
 from typing import Any
 
-from nova.compute import power_state, task_states
+from nova.compute import task_states
 from nova.image import glance
-from nova.virt import driver, fake
+from nova.virt import driver
 
 import hypervisor
 import hypervisor_writing
@@ -26,11 +26,6 @@ class Driver(hypervisor_writing.Driver):
         """Every way to move a server ends here, so it counts the arrivals."""
         super().spawn(context, instance, *args, **named)
         self.note(instance, arrivals=hypervisor.load(instance).get("arrivals", 0) + 1)
-
-    def power_off(self, instance: Any, timeout: int = 0, retry_interval: int = 0) -> None:
-        """A host that has returned still knows its guests, as libvirt does."""
-        self.instances.setdefault(instance.uuid, fake.FakeInstance(instance.name, power_state.SHUTDOWN, instance.uuid))
-        super().power_off(instance)
 
     def snapshot(self, context: Any, instance: Any, image_id: str, update_task_state: Any) -> None:
         update_task_state(task_state=task_states.IMAGE_UPLOADING)
