@@ -29,6 +29,7 @@ func TestTheServersOfASiteAreAskedForTogether(t *testing.T) {
 		{func(b *burning) { delete(b.ends, "b") }, "--hosts-off -y", both, "--site default --to site-b --servers --hosts-off --plan", term.ExitRefused},
 		{left("default", stopped), "--hosts-off -y", both, "only its servers follow", 0},
 		{func(b *burning) { b.servers.Target, b.servers.AssumedLost = "site-b", []string{"c1"} }, "--plan", "map[]", "assumes the loss of 1 compute host", 0},
+		{func(b *burning) { b.clusters[0].Targets = []string{"x", "y"} }, "--except b --mode planned", "map[]", "--site default --except b --to SITE --mode planned", term.ExitRefused},
 		{left("site-c", stopped), "--hosts-off -y", alone, "", 0},
 		{left("default", runOf("done", "failover:done move:done", "followed")), "--hosts-off -y", alone, "", 0},
 	} {

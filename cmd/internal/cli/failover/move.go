@@ -241,33 +241,36 @@ func (m *move) settleWithout() {
 	m.Result, m.Why, m.code = resultRefused, m.err.Error(), term.ExitCode(m.err)
 	switch {
 	case m.To == "" && len(advice.SiteNames(m.before)) > 2:
-		m.Next = "lockstep failover --site " + m.From + " --to SITE" + m.runFlags()
+		m.Next = m.siteCommand() + " --to SITE" + m.runFlags()
 	case m.To == "":
 		m.Next = "lockstep cluster show " + m.Cluster
 	case m.code == term.ExitRefused:
 		m.Next = m.alone() + " --plan"
 	default:
-		m.Result, m.Next = resultUnknown, "lockstep failover --site "+m.From+m.runFlags()
+		m.Result, m.Next = resultUnknown, m.siteCommand()+m.runFlags()
 	}
 }
+
+// siteCommand begins a repeated command, which must spare the same clusters.
+func (m *move) siteCommand() string { return "lockstep failover --site " + m.From + m.except }
 
 // alone returns the command that fails over only this cluster, unless its servers move with those of others.
 func (m *move) alone() string {
 	command := "lockstep failover " + m.Cluster + " " + m.To
 	if len(m.options.With) > 0 {
-		command = "lockstep failover --site " + m.From + " --to " + m.To + m.except
+		command = m.siteCommand() + " --to " + m.To
 	}
 	if m.Group != "" {
 		command += " --group " + m.Group + " --allow-attached"
 	}
-	if m.Mode != client.Forced {
-		command += " --mode " + m.Mode
-	}
 	return command + m.runFlags()
 }
 
-// runFlags spells the options of the run, which a repeated command must not drop.
+// runFlags spells the mode and the options of the run, which a repeated command must not drop.
 func (m *move) runFlags() (flags string) {
+	if m.Mode != client.Forced {
+		flags += " --mode " + m.Mode
+	}
 	if m.options.Servers {
 		flags += " --servers"
 	}

@@ -161,7 +161,10 @@ func groupMoves(clusters []client.Cluster, whole []*move, s siteFlags, f failove
 		}
 		for _, g := range cl.Groups {
 			if g.Site == s.site { //mutant:site-failover-overlooks-groups
-				moves = append(moves, &move{Cluster: cl.Name, Group: g.ID, From: s.site, To: cmp.Or(f.target, cl.ActiveBackendID), Mode: f.mode, reason: f.reason, before: cl})
+				moves = append(moves, &move{
+					Cluster: cl.Name, Group: g.ID, From: s.site, To: cmp.Or(f.target, cl.ActiveBackendID), Mode: f.mode,
+					reason: f.reason, except: s.exceptFlag(), before: cl,
+				})
 			}
 		}
 	}
