@@ -114,7 +114,7 @@ func (w *work) list(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	w.cursor, w.listed, w.byID, w.trips = w.at, listed, map[string]*trip{}, nil
+	w.listed, w.byID, w.trips = listed, map[string]*trip{}, nil
 	for _, id := range listed.Others {
 		if _, recorded := w.run.Server(id); recorded {
 			w.add(w.servers[id])

@@ -40,7 +40,6 @@ type work struct {
 	began    time.Time
 	since    time.Time // heartbeats count from here
 	trips    []*trip   // in the order of priority
-	cursor   time.Time // Nova's time at the last list
 }
 
 // trip is one server within an attempt.
@@ -130,11 +129,11 @@ func (w *work) poll(ctx context.Context) error {
 			return err
 		}
 	}
-	changed, at, err := w.Compute.Servers(ctx, w.cursor.Add(-overlap))
+	changed, at, err := w.Compute.Servers(ctx, w.at.Add(-overlap))
 	if err != nil {
 		return fmt.Errorf("list servers: %w", err)
 	}
-	w.cursor = at
+	w.at = at
 	for _, s := range changed {
 		if t, ok := w.byID[s.ID]; ok {
 			t.see(s)

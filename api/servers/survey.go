@@ -21,7 +21,7 @@ type Survey struct {
 	nova    Compute
 	hosts   hosts
 	servers map[string]*Server
-	at      time.Time // by Nova's clock
+	at      time.Time // of the last list, by Nova's clock
 
 	// Only with a Placer:
 	cloud                *room.Cloud

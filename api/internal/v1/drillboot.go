@@ -41,7 +41,7 @@ func (h *Handlers) bootOf(x *web.Exchange, cmd fsm.RequestDrill, asked *client.D
 	}
 	nova, ok := h.Compute.(originals)
 	if !ok {
-		return nil, web.NewFault(http.StatusConflict, "this node cannot ask Nova: set openstack.nova in its configuration, or ask another node")
+		return nil, noNova()
 	}
 	ctx, cancel := context.WithTimeout(x.Context(), novaPatience)
 	defer cancel()

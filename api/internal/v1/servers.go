@@ -23,10 +23,14 @@ const (
 	novaGlance   = 3 * time.Second // if the request can do without the answer
 )
 
+func noNova() error {
+	return web.NewFault(http.StatusConflict, "this node cannot ask Nova: set openstack.nova in its configuration, or ask another node")
+}
+
 // look asks Nova what would happen to the servers.
 func (h *Handlers) look(x *web.Exchange, q servers.Question, limit time.Duration) (servers.Plan, error) {
 	if h.Compute == nil {
-		return servers.Plan{}, web.NewFault(http.StatusConflict, "this node cannot ask Nova: set openstack.nova in its configuration, or ask another node")
+		return servers.Plan{}, noNova()
 	}
 	ctx, cancel := context.WithTimeout(x.Context(), limit)
 	defer cancel()

@@ -54,6 +54,10 @@ func (n *Nova) unshelve(ctx context.Context, server string, to servers.Destinati
 }
 
 func (n *Nova) act(ctx context.Context, server string, action servers.Action, version string, fields map[string]any) error {
+	return classify(n.service.ask(ctx, serverAction(server, action, version, fields), nil))
+}
+
+func serverAction(server string, action servers.Action, version string, fields any) request {
 	path, body := "/servers/"+url.PathEscape(server)+"/action", map[servers.Action]any{action: fields}
-	return classify(n.service.ask(ctx, request{method: http.MethodPost, path: path, microversion: version, json: body}, nil))
+	return request{method: http.MethodPost, path: path, microversion: version, json: body}
 }

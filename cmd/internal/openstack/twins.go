@@ -114,18 +114,14 @@ func (n *Nova) Twins(ctx context.Context, cluster string) (some []servers.Server
 // Console implements [drills.Nova].
 func (n *Nova) Console(ctx context.Context, server string) (string, error) {
 	var found struct{ Output string }
-	err := n.service.ask(ctx, twinAction(server, "os-getConsoleOutput", struct{}{}), &found)
+	err := n.service.ask(ctx, serverAction(server, "os-getConsoleOutput", computeVersion, struct{}{}), &found)
 	return found.Output, err
 }
 
 // Delete implements [drills.Nova]. A plain deletion would wait for Nova's reclaim_instance_interval.
 func (n *Nova) Delete(ctx context.Context, server string) error {
-	if err := n.service.ask(ctx, twinAction(server, "forceDelete", nil), nil); !unknownToNova(err) {
+	if err := n.service.ask(ctx, serverAction(server, "forceDelete", computeVersion, nil), nil); !unknownToNova(err) {
 		return err
 	}
 	return nil
-}
-
-func twinAction(server, name string, args any) request {
-	return request{method: http.MethodPost, path: "/servers/" + url.PathEscape(server) + "/action", microversion: computeVersion, json: map[string]any{name: args}}
 }
