@@ -46,6 +46,8 @@ type Step struct {
 
 	// Failover is the failover that Command requests. Its Cluster may name a standalone service.
 	Failover *client.FailoverRequest
+
+	Task Task // what any other Command does
 }
 
 // String returns the remedy in one line, or "" for a problem without a remedy.

@@ -1,0 +1,24 @@
+package advice
+
+// Task is what the command of a [Step] does, for a screen that offers a form in its place. It is
+// zero for a command without a form.
+type Task struct {
+	Kind    TaskKind
+	Cluster string // may name a standalone service; empty for [TaskSiteFailover]
+	Site    string // see the kinds
+}
+
+// TaskKind names a form.
+type TaskKind string
+
+// The kinds of a [Task].
+const (
+	TaskSiteFailover TaskKind = "site-failover" // all clusters and groups leave Site
+	TaskServers      TaskKind = "servers"       // Nova's servers follow
+	TaskEnable       TaskKind = "enable"
+	TaskLostWrites   TaskKind = "lost-writes" // list and rescue what only Site has
+	TaskReprotect    TaskKind = "reprotect"   // discard what only Site has, so that it follows
+	TaskFailback     TaskKind = "failback"    // planned, to Site
+	TaskDrill        TaskKind = "drill"       // at Site
+	TaskPromise      TaskKind = "promise"
+)
