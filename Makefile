@@ -473,12 +473,12 @@ bench-check: ## Run the state machine's benchmarks once, on a small state, and l
 	lint=$$($(subst tool ,tool -n ,$(LINT))); cd scripts/bench/peers; $$lint run
 
 .PHONY: bench-idle
-bench-idle: build ## Fail unless idle nodes take less processor time than those of f03c42b8, or of PREVIOUS, and about as much memory at most
+bench-idle: build ## Fail unless idle nodes take less processor time than those of 0.3.0, or of PREVIOUS, and about as much memory at most
 	$(MAKE) previous-program PREVIOUS=$(or $(PREVIOUS),f03c42b8)
 	go test -run='^$$' -bench='Idle' -benchtime=4x ./scripts/bench -previous=$(CURDIR)/bin/lockstep-previous
 
 .PHONY: bench-files
-bench-files: build ## Fail if a planned failover of FILES files takes over 1.5 times as long as with f03c42b8, or with PREVIOUS
+bench-files: build ## Fail if a planned failover of FILES files takes over 1.5 times as long as with 0.3.0, or with PREVIOUS
 	$(MAKE) previous-program PREVIOUS=$(or $(PREVIOUS),f03c42b8)
 	go test -run='^$$' -bench='PlannedFiles' -benchtime=3x -timeout=1h ./scripts/bench -files=$(FILES) -previous=$(CURDIR)/bin/lockstep-previous
 
