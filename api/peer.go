@@ -105,6 +105,9 @@ func (s *Server) peerOf(r *http.Request) (string, error) {
 
 // PeerClient sends requests to other nodes of the deployment.
 type PeerClient struct {
+	// Dial opens the connections. You may replace it before the first request.
+	Dial func(ctx context.Context, network, address string) (net.Conn, error)
+
 	deployment   string
 	node         string // name of this node
 	certificates Certificates
@@ -123,7 +126,7 @@ type peerUse struct {
 // NewPeerClient returns a client for requests from node to its peers. It uses TLS unless
 // certificates is nil.
 func NewPeerClient(deployment, node string, certificates Certificates) *PeerClient {
-	return &PeerClient{deployment: deployment, node: node, certificates: certificates, nodes: make(map[peerUse]*http.Client)}
+	return &PeerClient{Dial: new(net.Dialer).DialContext, deployment: deployment, node: node, certificates: certificates, nodes: make(map[peerUse]*http.Client)}
 }
 
 // forwards reports whether a method carries a user's request, as opposed to the
@@ -145,7 +148,7 @@ func (c *PeerClient) client(node, method string) *http.Client {
 			most = maxForwarding
 		}
 		transport := &http.Transport{
-			DialContext:         (&net.Dialer{Timeout: peerDial}).DialContext,
+			DialContext:         c.dial,
 			TLSHandshakeTimeout: peerDial,
 			MaxConnsPerHost:     most, // each costs a file descriptor on both nodes
 			MaxIdleConnsPerHost: most,
@@ -158,6 +161,12 @@ func (c *PeerClient) client(node, method string) *http.Client {
 		c.nodes[use] = client
 	}
 	return client
+}
+
+func (c *PeerClient) dial(ctx context.Context, network, address string) (net.Conn, error) {
+	ctx, cancel := context.WithTimeout(ctx, peerDial)
+	defer cancel()
+	return c.Dial(ctx, network, address)
 }
 
 // base returns the base URL of a node's API.

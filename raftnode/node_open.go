@@ -44,6 +44,7 @@ type Place struct {
 	GossipAdv string // ip:port that others use; default: the listening address
 	API       string // host:port at which others reach the API
 	Seeds     []string
+	Names     Names // nil: the system's resolver
 	// GossipKeys decrypt gossip; the first one also encrypts what this node sends. Each
 	// key has 16, 24 or 32 bytes. Without keys, gossip is unencrypted. See
 	// [Process.SetGossipKeys].
@@ -182,7 +183,7 @@ func (p *Process) listen(ctx context.Context, place Place, cfg *Config) (err err
 	place.Limits.Known = p.known.HasAddress
 	p.wire, err = wire.Listen(ctx, wire.Config{
 		Bind: place.Raft, Advertise: place.RaftAddr, Deployment: cfg.Deployment, Node: cfg.ID, Directory: cfg.Directory, Known: p.known.Check,
-		Vet: p.vetPeer, Proven: cfg.roster.RaftAddress, Peers: place.Certificates, Limits: place.Limits, Logger: cfg.Logger,
+		Vet: p.vetPeer, Proven: cfg.roster.RaftAddress, Peers: place.Certificates, Dialer: place.Names, Limits: place.Limits, Logger: cfg.Logger,
 	})
 	if err != nil {
 		return err
@@ -203,7 +204,7 @@ func (p *Process) openGossip(place Place, cfg *Config, wary bool) error {
 		Version: cfg.Release, Expect: cfg.Expect, HasState: hasState, Directory: cfg.Directory.ID,
 	}
 	p.gossip, err = gossip.New(gossip.Config{
-		Bind: place.Gossip, Advertise: place.GossipAdv, Node: cfg.ID, Meta: cfg.Meta, Seeds: place.Seeds,
+		Bind: place.Gossip, Advertise: place.GossipAdv, Node: cfg.ID, Meta: cfg.Meta, Seeds: place.Seeds, Resolver: place.Names,
 		Known: p.knownGossip, Member: p.hasRegistered, OfNode: p.HasAddress,
 		Keys: place.GossipKeys, Refused: place.GossipRefused, Wary: wary, ProbeEvery: cfg.Timing.Heartbeat / 2, Logger: cfg.Logger,
 	})

@@ -6,7 +6,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"net"
 
 	"github.com/hashicorp/go-hclog"
 	"github.com/prometheus/client_golang/prometheus"
@@ -39,30 +38,34 @@ func Run(ctx context.Context, cfg config.Config, release string, drivers Drivers
 	if err != nil {
 		return err
 	}
-	listener, err := new(net.ListenConfig).Listen(ctx, "tcp", cfg.API.Listen)
+	at, err := openNetwork(ctx, cfg, secure, logger)
+	if err != nil {
+		return err
+	}
+	listener, err := at.own.ListenAPI(ctx)
 	if err != nil {
 		return fmt.Errorf("api: listen on %s: %w", cfg.API.Listen, err)
 	}
 	defer func() { _ = listener.Close() }() // the server closes it, too, if it was started
 
 	logger.Info("starting", "version", release, "node", cfg.Node, "deployment", cfg.Deployment, "data_dir", cfg.DataDir,
-		"api", listener.Addr(), "raft", cfg.Raft.Listen, "gossip", cfg.Gossip.Listen)
-	peers := api.NewPeerClient(cfg.Deployment, cfg.Node, secure.forAPI())
-	process, err := openNode(ctx, cfg, release, peers, secure, bounded, logger)
+		"api", listener.Addr(), "raft", at.own.Raft, "gossip", at.own.Gossip)
+	process, err := openNode(ctx, cfg, release, at, secure, bounded, logger)
 	if err != nil {
 		return err
 	}
-	kept, held := newRecords(cfg, release, process, peers, known.cloud, logger), newLeases(cfg, process)
+	kept, held := newRecords(cfg, release, process, at.peers, known.cloud, logger), newLeases(cfg, process)
 	hosts, err := newHosts(cfg, process, held, drivers, known.cloud.images(cfg, logger), kept, logger)
 	if err != nil {
 		return errors.Join(err, process.Close())
 	}
-	node := &apiNode{Process: process, hosts: hosts, peers: peers, members: members.New(process, hosts, peers, kept.keys, logger)}
+	node := &apiNode{Process: process, hosts: hosts, peers: at.peers, members: members.New(process, hosts, at.peers, kept.keys, logger)}
 	server, err := newServer(cfg, release, node, secure, known, bounded, kept, logger) //nolint:contextcheck // requests bring their own contexts
 	if err != nil {
 		return errors.Join(err, process.Close())
 	}
 	parts := firstParts(node, logger)
+	parts.add("names", at.remember(cfg, process))
 	kept.addTo(parts) // so they end after the API
 	parts.add("api", func(ctx context.Context) error {
 		return server.Serve(ctx, secure.listener(bounded.listener(listener, process, cfg.API.Proxies())))
@@ -96,19 +99,19 @@ func firstParts(node *apiNode, logger hclog.Logger) *lifecycle {
 	return parts
 }
 
-func openNode(ctx context.Context, cfg config.Config, release string, peers raftnode.Asker, secure *security, bounded *connections, logger hclog.Logger) (*raftnode.Process, error) {
+func openNode(ctx context.Context, cfg config.Config, release string, at network, secure *security, bounded *connections, logger hclog.Logger) (*raftnode.Process, error) {
 	return raftnode.Open(ctx, raftnode.Place{
 		Dir: cfg.DataDir, LogStore: cfg.Raft.LogStore,
-		Raft: cfg.Raft.Listen, RaftAddr: cfg.Raft.Advertise,
-		Gossip: cfg.Gossip.Listen, GossipAdv: cfg.Gossip.Advertise,
-		API: cfg.API.Endpoint().Address(), Seeds: cfg.Gossip.Join,
+		Raft: at.own.Raft, RaftAddr: cfg.Raft.Advertise,
+		Gossip: at.own.Gossip, GossipAdv: at.own.GossipAdvertise,
+		API: cfg.API.Endpoint().Address(), Seeds: cfg.Gossip.Join, Names: at.names,
 		Certificates: secure.forRaft(), GossipKeys: secure.gossipKeys, Limits: bounded.forRaft(),
 		GossipRefused: bounded.refusal(portGossip),
 	}, raftnode.Config{
 		ID: cfg.Node, Deployment: cfg.Deployment, Release: release,
 		Timing: cfg.Raft.Timing, Lease: cfg.Lease.Timing(), Limits: cfg.Failover.Limits(),
 		Site: cfg.Site, VoterLimit: cfg.Voters, ReplaceAfter: cfg.ReplaceVoter, RemoveAfter: cfg.RemoveNode, FinalizeAfter: cfg.FinalizeAfter, Expect: cfg.BootstrapExpect,
-		Asker: peers, Logger: logger,
+		Asker: at.peers, Logger: logger,
 	})
 }
 

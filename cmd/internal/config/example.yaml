@@ -111,8 +111,8 @@ raft:
     max_append_entries: 64  # maximum number of log entries in one message; 1 to 1024
     read_lease: 20ms        # how long a leader answers reads without asking the others again; 0 to 100ms; 0: ask for each read
 gossip:
-  listen: 127.0.0.1:9778    # TCP and UDP; an IP address, not a name
-  advertise: ""             # IP address and port for other nodes; default: listen
+  listen: 127.0.0.1:9778    # TCP and UDP
+  advertise: ""             # host:port for other nodes; default: listen
   key_file: ""              # keys that encrypt gossip, required with tls, as in /etc/lockstep/gossip.key; chmod 600
   join:                     # gossip addresses of some nodes of the deployment
     - 127.0.0.1:9788

@@ -62,6 +62,9 @@ func Parse(path string, content []byte) (Config, error) {
 	if err := decode(root, &cfg); err != nil {
 		return Config{}, cmp.Or(ofCinder(path, content), located(path, root, err))
 	}
+	if missing := cfg.takeEnvironment(path); len(missing) > 0 {
+		return Config{}, allLocated(path, root, missing)
+	}
 	cfg.LogLevel = LogLevel(cfg.LogLevel)
 	for _, dir := range []*string{&cfg.DataDir, &cfg.Audit.Directory, &cfg.Snapshots.Directory, &cfg.OpenStack.Staging.Directory} {
 		if *dir, err = beside(path, *dir); err != nil {
@@ -71,11 +74,15 @@ func Parse(path string, content []byte) (Config, error) {
 	cfg.fitTiming(func(key string) bool { return nodeAt(root, key) != nil })
 	cfg.keepIdentity(path, root)
 	cfg.warnOfNames(path, root)
+	return cfg, allLocated(path, root, cfg.problems())
+}
+
+func allLocated(path string, root ast.Node, problems []error) error {
 	var all []error
-	for _, problem := range cfg.problems() {
+	for _, problem := range problems {
 		all = append(all, located(path, root, problem))
 	}
-	return cfg, errors.Join(all...)
+	return errors.Join(all...)
 }
 
 // cinderLine matches a line that a cinder.conf has, and no file in YAML.

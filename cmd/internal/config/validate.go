@@ -66,8 +66,6 @@ func (c Config) problems() []error {
 	v.endpoint("api", c.API.Endpoint())
 	v.endpoint("raft", c.Raft.Endpoint())
 	v.endpoint("gossip", c.Gossip.Endpoint())
-	v.gossipAddress("gossip.listen", c.Gossip.Listen)
-	v.gossipAddress("gossip.advertise", c.Gossip.Advertise)
 	v.security(c)
 	v.distinct(c)
 	v.choice("raft.log_store", c.Raft.LogStore)
@@ -161,20 +159,16 @@ func (v *validation) duration(field string, value, least, most time.Duration) {
 }
 
 func (v *validation) address(field, value string) bool {
+	if strings.Contains(value, "$") {
+		v.check(false, field, value, "host:port, with ${NAME} for an environment variable")
+		return false
+	}
 	host, port, err := net.SplitHostPort(value)
 	n, errPort := strconv.ParseUint(port, 10, 16)
 	ok := err == nil && host != "" && errPort == nil && n > 0
 	section, _, _ := strings.Cut(field, ".")
 	v.check(ok, field, value, "host:port, as in 192.0.2.7:"+cmp.Or(map[string]string{"raft": "9777", "gossip": "9778"}[section], "9776"))
 	return ok
-}
-
-// gossipAddress rejects host names. Gossip carries IP addresses, so a node would keep
-// announcing the address that its name had at the start, even after the name changed.
-func (v *validation) gossipAddress(field, value string) {
-	host, _, err := net.SplitHostPort(value)
-	v.check(err != nil || net.ParseIP(host) != nil, field, value,
-		"an IP address and a port, as in 192.0.2.7:9778: gossip carries addresses, not names")
 }
 
 func (v *validation) endpoint(section string, e Endpoint) {

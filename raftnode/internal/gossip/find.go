@@ -26,7 +26,7 @@ func (g *List) Find(ctx context.Context, address string) (node string, err error
 	defer cancel()
 	started := time.Now()
 	for attempt := 0; time.Since(started) < findFor-joinAtMost && ctx.Err() == nil; attempt++ {
-		addrs := resolve(ctx, address)
+		addrs := g.resolve(ctx, address)
 		if node := g.at(addrs); node != "" {
 			return node, nil
 		}

@@ -61,6 +61,7 @@ type Config struct {
 	Node      string                 // the name of this node
 	Meta      identity.Meta          // what this node tells the others about itself
 	Seeds     []string               // host:port of some other nodes; the node's own address is ignored
+	Resolver  Resolver               // of the seeds' names; default: the system's
 	Known     func() []string        // returns further addresses, from the replicated state; optional
 	Member    func(node string) bool // reports whether a node is registered; default: no node is
 	Keys      [][]byte               // decrypt gossip; the first one also encrypts; none: plain text
@@ -74,6 +75,11 @@ type Config struct {
 	ProbeEvery time.Duration
 }
 
+// Resolver returns the IP addresses of a host, as a [net.Resolver] does.
+type Resolver interface {
+	LookupHost(ctx context.Context, host string) ([]string, error)
+}
+
 // List tells which nodes exist, where they are, and whether they seem to be alive. All of
 // this is a hint: no guarantee may depend on it.
 type List struct {
@@ -81,6 +87,7 @@ type List struct {
 	delegate *delegate
 	addr     string // ip:port that the others use
 	seeds    []string
+	resolver Resolver
 	known    func() []string
 	wary     bool
 	logger   hclog.Logger
@@ -101,10 +108,11 @@ func New(cfg Config) (*List, error) {
 		return nil, err
 	}
 	g := &List{
-		seeds:  slices.Clone(cfg.Seeds),
-		known:  cfg.Known,
-		wary:   cfg.Wary,
-		logger: cfg.Logger.Named("gossip"),
+		seeds:    slices.Clone(cfg.Seeds),
+		resolver: cmp.Or[Resolver](cfg.Resolver, net.DefaultResolver),
+		known:    cfg.Known,
+		wary:     cfg.Wary,
+		logger:   cfg.Logger.Named("gossip"),
 	}
 	g.problem.Store(new(string))
 	if g.known == nil {
@@ -297,7 +305,7 @@ func (g *List) missing(ctx context.Context) []string {
 	}
 	var missing []string
 	for _, name := range wanted {
-		for _, addr := range resolve(ctx, name) {
+		for _, addr := range g.resolve(ctx, name) {
 			if !alive[addr] && !slices.Contains(missing, addr) {
 				missing = append(missing, addr)
 			}
@@ -309,14 +317,14 @@ func (g *List) missing(ctx context.Context) []string {
 // resolve returns the ip:port pairs of a host:port, because peers are listed by IP
 // address. It returns a name that it cannot resolve unchanged, so that Join reports the
 // error.
-func resolve(ctx context.Context, name string) []string {
+func (g *List) resolve(ctx context.Context, name string) []string {
 	host, port, err := net.SplitHostPort(name)
 	if err != nil {
 		return []string{name}
 	}
 	ctx, cancel := context.WithTimeout(ctx, dialTimeout)
 	defer cancel()
-	ips, err := net.DefaultResolver.LookupHost(ctx, host)
+	ips, err := g.resolver.LookupHost(ctx, host)
 	if err != nil || len(ips) == 0 {
 		return []string{name}
 	}

@@ -1,6 +1,7 @@
 package wire
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -29,9 +30,15 @@ const (
 	refusalLogInterval = 10 * time.Second
 )
 
+// Dialer opens connections, as a [net.Dialer] does.
+type Dialer interface {
+	DialContext(ctx context.Context, network, address string) (net.Conn, error)
+}
+
 // streamLayer provides TCP or TLS connections on which both sides first identify their
 // node and deployment. Raft itself does not check identities.
 type streamLayer struct {
+	dialer    Dialer
 	own       hello
 	known     func(node string, is fsm.Directory) error
 	vet       func(ctx context.Context, node string) error
@@ -70,6 +77,7 @@ func newStreamLayer(ctx context.Context, cfg Config) (*streamLayer, error) {
 	l := &streamLayer{
 		own:       hello{deployment: cfg.Deployment, node: cfg.Node, directory: identity.DirectoryText(cfg.Directory)},
 		known:     cfg.Known,
+		dialer:    cmp.Or[Dialer](cfg.Dialer, new(net.Dialer)),
 		vet:       cfg.Vet,
 		peers:     cfg.Peers,
 		dials:     newDials(cfg.Proven),
@@ -180,8 +188,9 @@ func (l *streamLayer) Dial(target raft.ServerAddress, timeout time.Duration) (ne
 func (l *streamLayer) dial(node, address string, timeout time.Duration) (net.Conn, error) {
 	// The timeout from Raft is for a whole message. A peer that does not answer at all
 	// should be retried sooner.
-	dialer := net.Dialer{Timeout: min(timeout, handshakeTimeout)}
-	raw, err := dialer.DialContext(l.ctx, "tcp", address)
+	dialing, cancel := context.WithTimeout(l.ctx, min(timeout, handshakeTimeout))
+	defer cancel()
+	raw, err := l.dialer.DialContext(dialing, "tcp", address)
 	if err != nil {
 		return nil, err
 	}

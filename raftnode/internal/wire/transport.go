@@ -38,6 +38,7 @@ type Config struct {
 	Node       string                                    // the name of this node
 	Peers      Certificates                              // TLS certificates of the nodes; nil: plain TCP
 	Limits     connlimit.Config                          // limits on incoming connections; default: those for 4096 descriptors
+	Dialer     Dialer                                    // default: a [net.Dialer]
 	Logger     hclog.Logger
 }
 

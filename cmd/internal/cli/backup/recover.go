@@ -79,9 +79,9 @@ func loadStopped(path string) (config.Config, error) {
 }
 
 // openCopy opens the data directory of a stopped node.
-func openCopy(a *term.App, cfg config.Config) (*raftnode.Copy, error) {
+func openCopy(ctx context.Context, a *term.App, cfg config.Config) (*raftnode.Copy, error) {
 	_ = unix.Umask(0o077) // the Raft library creates files readable by everyone
-	return agent.OpenCopy(cfg, a.Err.Logger(hclog.LoggerOptions{Level: hclog.Warn}))
+	return agent.OpenCopy(ctx, cfg, a.Err.Logger(hclog.LoggerOptions{Level: hclog.Warn}))
 }
 
 // checkUser rejects a data directory of another user. Its agent could not open the files
@@ -121,7 +121,7 @@ func recoverFrom(ctx context.Context, a *term.App, path string, f recoverFlags) 
 	if _, err := os.Stat(filepath.Join(cfg.DataDir, "identity.json")); errors.Is(err, fs.ErrNotExist) {
 		return empty // opening the directory would create it
 	}
-	c, err := openCopy(a, cfg)
+	c, err := openCopy(ctx, a, cfg)
 	if err != nil {
 		return err
 	}

@@ -63,7 +63,7 @@ func restoreStopped(ctx context.Context, a *term.App, path, config string, f rec
 		return term.Exit(term.ExitRefused, fmt.Errorf("the backup is of deployment %q, and %s configures %q: "+
 			"two deployments must not work on the same storage", about.Deployment, config, cfg.Deployment))
 	}
-	c, err := openCopy(a, cfg)
+	c, err := openCopy(ctx, a, cfg)
 	if err != nil {
 		return err
 	}
