@@ -90,6 +90,9 @@ func (a *App) ClientFor(cmd *cobra.Command, usual time.Duration) (*client.Client
 		return nil, nil, nil, err
 	}
 	ctx, cancel := context.WithTimeoutCause(cmd.Context(), limit, ErrDeadline)
+	if len(a.Addrs) > 1 {
+		a.Addrs = c.PreferAwake(ctx)
+	}
 	return c, ctx, cancel, nil
 }
 
