@@ -72,6 +72,7 @@ id to its first 8 characters, or to 4 if the command only reads.`,
 	root.AddCommand(slices.Concat(health.Commands(a), failover.Commands(a), storage.Commands(a), nodes.Commands(a), backup.Commands(a), local.Commands(a), move.Commands(a))...)
 	root.AddCommand(term.ExitCodesTopic())
 	root.AddCommand(formerCommands(a)...)
+	shortenHelp(a, root)
 	a.Bind(root)
 	complete(a, root)
 	return root
