@@ -10,7 +10,7 @@ export GOFLAGS     := $(shell go env GOFLAGS) -trimpath -buildvcs=false
 
 # The version is stamped here and not by Go's own look at the repository, which
 # fails the build where git distrusts the owner of a mounted checkout.
-VERSION := $(shell git describe --tags --always --dirty 2>/dev/null || echo dev)
+VERSION := $(shell scripts/packages/version)
 GOBUILD := go build -ldflags '-s -w -X main.version=$(VERSION)'
 BIN     := bin
 LINT    := go tool -modfile=scripts/tools/go.mod golangci-lint
@@ -32,6 +32,7 @@ NEEDS_openapi    := npm=npm
 NEEDS_ui         := chromium=chromium npm=npm
 NEEDS_terminal   := tmux=tmux
 NEEDS_monitoring := $(PYTHON_DRIVER) promtool=prometheus
+NEEDS_install    := $(NEEDS_tags) rpm=rpm
 NEEDS_root       := mkfs.ext4=e2fsprogs
 NEEDS_diskfaults := strace=strace mkfs.xfs=xfsprogs
 NEEDS_ceph       := $(NEEDS_tags) $(NEEDS_cinder) ceph-mon=ceph-mon ceph-mgr=ceph-mgr ceph-osd=ceph-osd rbd-mirror=rbd-mirror rbd=ceph-common iptables=iptables
@@ -557,6 +558,8 @@ release-test: ## After make release: install and start the RPM, and run the agen
 
 .PHONY: install-test
 install-test: ## Install, start, upgrade, remove and purge the package with dpkg, in a root of its own
+	$(INSTALL) $(NEEDS_install)
+	scripts/packages/version-test
 	scripts/packages/test
 
 .PHONY: systemd-test

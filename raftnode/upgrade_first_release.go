@@ -24,7 +24,7 @@ type firstReleaseError struct{ nodes []string }
 
 // Error implements error.
 func (e *firstReleaseError) Error() string {
-	return fmt.Sprintf("the release df4a9ef runs on %s, and all nodes must stop for this upgrade: "+
+	return fmt.Sprintf("the release 0.1.0 runs on %s, and all nodes must stop for this upgrade: "+
 		"stop every agent, and then start each with this release; see docs/upgrade.md", strings.Join(e.nodes, ", "))
 }
 

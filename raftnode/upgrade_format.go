@@ -98,7 +98,7 @@ func (n *Node) metaOf(id string) identity.Meta {
 // prevents returns why a format cannot be finalized because of a member, or nil.
 func (n *Node) prevents(id string, format uint8) error {
 	if n.roster.FirstRelease(id) {
-		return refuseNode(id, "node %q runs release df4a9ef: stop it, install the new release, and start it again", id)
+		return refuseNode(id, "node %q runs release 0.1.0: stop it, install the new release, and start it again", id)
 	}
 	if alive, _, _ := n.roster.Reached(id); !alive && id != n.cfg.ID {
 		return refuseNode(id, "node %q does not answer, so it is not known whether it reads log format %d: start it, or remove it with 'lockstep node remove %s'", id, format, id)

@@ -12,7 +12,7 @@ import (
 	"github.com/lockstep-storage/lockstep/cmd/internal/cli"
 )
 
-var version = "dev" // set by the linker
+var version string // the linker may set it, in place of the version of the source
 
 func main() { os.Exit(run()) }
 

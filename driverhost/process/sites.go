@@ -69,7 +69,7 @@ func readSites(ctx context.Context, driver driverpb.DriverClient, options []byte
 	if status.Code(err) == codes.Unimplemented {
 		// The handshake is the same in both protocols. Sites is the first call to a program, and
 		// the only safe one: the other messages of df4a9ef have fields with other meanings.
-		return nil, fmt.Errorf("%w: it lacks the call Sites, like a program for the release df4a9ef: "+
+		return nil, fmt.Errorf("%w: it lacks the call Sites, like a program for the release 0.1.0: "+
 			"change it as docs/upgrade.md says, and restart the agent", driverhost.ErrProtocol)
 	}
 	if err != nil {

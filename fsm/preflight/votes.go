@@ -26,8 +26,11 @@ const (
 	Incompatible Vote = "incompatible" // it runs [FirstRelease]
 )
 
-// FirstRelease is the release whose nodes do not work with later ones.
-const FirstRelease = "df4a9ef"
+// The release whose nodes do not work with later ones.
+const (
+	FirstVersion = "0.1.0"   // its name for people
+	FirstRelease = "df4a9ef" // its commit, by which nodes report it
+)
 
 // Voter is a node that has a vote in the Raft configuration.
 type Voter struct {

@@ -54,7 +54,7 @@ func votesOf(peers []client.Peer) preflight.Votes {
 func (q Quorum) absence(p client.Peer) string {
 	switch q.votes.Of(p.ID) {
 	case preflight.Incompatible:
-		return "runs the release " + preflight.FirstRelease + ", and all nodes must stop for this upgrade"
+		return "runs the release " + preflight.FirstVersion + ", and all nodes must stop for this upgrade"
 	case preflight.Emptied:
 		return "answers, but its data directory was emptied, so it has lost its vote"
 	case preflight.Silent:
@@ -98,7 +98,7 @@ func (q Quorum) Count() Sentence {
 func (q Quorum) Node(p client.Peer) Sentence {
 	switch vote := q.votes.Of(p.ID); {
 	case vote == preflight.Incompatible:
-		return say(Bad, "runs %s", preflight.FirstRelease)
+		return say(Bad, "runs %s", preflight.FirstVersion)
 	case !p.Alive:
 		return say(Bad, "does not answer")
 	case vote == preflight.Emptied:

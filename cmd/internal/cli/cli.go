@@ -17,6 +17,7 @@ import (
 	"github.com/lockstep-storage/lockstep/cmd/internal/cli/nodes"
 	"github.com/lockstep-storage/lockstep/cmd/internal/cli/storage"
 	"github.com/lockstep-storage/lockstep/cmd/internal/cli/term"
+	"github.com/lockstep-storage/lockstep/cmd/internal/version"
 )
 
 // Process is the part of the operating system's process that a command uses. Tests replace
@@ -78,11 +79,11 @@ id to its first 8 characters, or to 4 if the command only reads.`,
 	return root
 }
 
-// release returns the version set by the linker, or else the version of the Go module.
+// release returns the version set by the linker, or else that of the source.
 func release(linked string) string {
-	info, ok := debug.ReadBuildInfo()
-	if linked == "dev" && ok && info.Main.Version != "" && info.Main.Version != "(devel)" {
-		return info.Main.Version
+	if linked != "" {
+		return linked
 	}
-	return linked
+	info, _ := debug.ReadBuildInfo()
+	return version.Of(info)
 }

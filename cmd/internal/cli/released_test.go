@@ -72,6 +72,7 @@ func TestStatusAdvisesNoRecoveryAmongNodesOfTheFirstRelease(t *testing.T) {
 		_, stdout, stderr := run(t, s.URL, "status")
 		s.Close()
 		if !strings.Contains(stdout, "all nodes must stop") || !strings.Contains(stdout, "1 of 3 voters") || strings.Contains(stdout, "recover") ||
+			!strings.Contains(stdout, "release 0.1.0") ||
 			!strings.Contains(stdout, "next: start every agent with the same release") {
 			t.Errorf("%s: %s%s", name, stdout, stderr)
 		}

@@ -10,7 +10,7 @@ import (
 	"github.com/lockstep-storage/lockstep/raftnode"
 )
 
-// Releases up to 94e01b46 respelled a name that looks like a number: 007 became 7. The data
+// Releases up to 0.2.0 respelled a name that looks like a number: 007 became 7. The data
 // of a node that they started has the respelled name.
 
 // Warnings returns what the operator should change in a valid file, each as path:line: text.
@@ -92,6 +92,6 @@ func (c *Config) kept(path string, r respelled) {
 }
 
 func (c *Config) doubt(path string, r respelled) {
-	c.warnings = append(c.warnings, fmt.Sprintf("%[1]s:%[2]d: %[3]s: releases up to 94e01b46 read %[4]s as %[5]s. "+
+	c.warnings = append(c.warnings, fmt.Sprintf("%[1]s:%[2]d: %[3]s: releases up to 0.2.0 read %[4]s as %[5]s. "+
 		"If the deployment has run with one of them, write %[5]q; otherwise write %[4]q", path, r.line, r.field, r.typed, r.was))
 }

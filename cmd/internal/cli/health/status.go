@@ -115,7 +115,7 @@ func printSummary(w *term.Screen, h health, q advice.Quorum) {
 		t.Add("not ready", notReady(h))
 	}
 	if q.FirstRelease() {
-		t.Add("upgrade", "all nodes must stop to leave the release "+preflight.FirstRelease+": see docs/upgrade.md")
+		t.Add("upgrade", "all nodes must stop to leave the release "+preflight.FirstVersion+": see docs/upgrade.md")
 	} else if h.without == nil { // otherwise printVoters says more
 		t.Add("quorum", q.Count().Text)
 		t.Add("voters", q.Count().More)
