@@ -2,6 +2,7 @@ package client
 
 import (
 	"context"
+	"fmt"
 	"net/http"
 	"net/url"
 	"time"
@@ -77,6 +78,18 @@ func (c *Client) LostWrites(ctx context.Context, cluster, site string) (all []Lo
 		}
 		marker = page.Next
 	}
+}
+
+// LostWritesAt is [Client.LostWrites] for several sites. One that cannot tell does not hide the
+// others, so there may be copies beside the error.
+func (c *Client) LostWritesAt(ctx context.Context, cluster string, sites []string) (all []LostCopy, err error) {
+	for _, site := range sites {
+		found, failed := c.LostWrites(ctx, cluster, site)
+		if all = append(all, found...); failed != nil && err == nil {
+			err = fmt.Errorf("site %s cannot be listed now: %w", site, failed)
+		}
+	}
+	return all, err
 }
 
 // Rescue returns the id of the new volume, which is still being created.

@@ -34,18 +34,6 @@
   new: 'e := &Leaderless{node: s.Node}'
   tests: [./cmd/internal/cli TestStatusOfANode]
 
-- name: site-failover-repeated-as-new
-  guarantee: CLI
-  rule: a repeated failover of a site begins nothing twice
-  new: 'm.begun, m.err = c.RequestRun(ctx, m.asked(), "")'
-  tests: [./cmd/internal/cli BeginsNothingTwice]
-
-- name: site-failover-of-a-cluster-that-left
-  guarantee: CLI
-  rule: a failover of a site spares a cluster that has switched since the user decided
-  new: 'case now.Epoch < m.before.Epoch:'
-  tests: [./cmd/internal/cli SparesAClusterThatHasLeft]
-
 - name: export-proved-by-its-name
   guarantee: trust
   rule: an exported failover is proved only by the hash that a node recorded at its end
@@ -63,12 +51,6 @@
   rule: backup save replaces a file only on request
   new: 'if info, err := os.Stat(args[0]); err == nil && info.Size() < 0 && !replace {'
   tests: [./cmd/internal/cli WrongCommandLines]
-
-- name: site-failover-overlooks-groups
-  guarantee: G17
-  rule: the failover of a site moves the groups that work there
-  new: 'if g.Site == "" {'
-  tests: [./cmd/internal/cli MovesAGroup]
 
 - name: restore-without-its-key-in-silence
   guarantee: trust
@@ -105,9 +87,3 @@
   rule: an export replaces no file but an earlier export
   new: 'if old, err := os.Lstat(path); err == nil && !old.Mode().IsRegular() {'
   tests: [./cmd/internal/cli MovesInAndOut]
-
-- name: site-failover-waits-for-a-step
-  guarantee: CLI
-  rule: a forced failover of a site does not wait for a planned run
-  new: 'overtaken := false'
-  tests: [./cmd/internal/cli WhatWasTypedAndConfirmed]

@@ -40,16 +40,13 @@ A site of the file driver follows by itself, and sets such writes aside. This de
 			if err != nil {
 				return err
 			}
-			if aside := asideAt(cl, site); aside.Copies > 0 && !slices.ContainsFunc(cl.OldSites, func(o client.OldSite) bool { return o.BackendID == site }) {
-				return discardAside(a, cmd, cl.Name, site, aside, ok)
-			}
-			warning := []string{fmt.Sprintf("This makes site %s of %s follow the active site again, and discards what only %s has.", site, args[0], site)}
-			warning = append(warning, "To see and save that first, type: lockstep lost-writes list "+cl.Name)
-			if cl.OutOfReach > 0 {
-				warning = append(warning, "It keeps the volumes that stayed there, unless the driver fails 'lockstep driver verify'.")
-			}
+			discard := advice.DiscardAt(cl, site)
+			warning := slices.Insert(discard.Stakes, 1, "To see and save that first, type: lockstep lost-writes list "+cl.Name)
 			if err := a.Confirm(ok, args[0], "discarding what only the old site has", warning...); err != nil {
 				return err
+			}
+			if discard.Aside != nil {
+				return discardAside(a, cmd, cl.Name, site, *discard.Aside)
 			}
 			return requestResync(a, cmd, args[0], site, wait)
 		},
@@ -70,7 +67,7 @@ func oldSiteOf(a *term.App, cmd *cobra.Command, args []string) (cl client.Cluste
 	if cl, err = c.Cluster(ctx, args[0]); err != nil {
 		return cl, "", err
 	}
-	sites := dueSites(cl)
+	sites := advice.DueSites(cl)
 	switch {
 	case len(args) == 2 && !slices.Contains(advice.SiteNames(cl), args[1]) && !slices.Contains(sites, args[1]):
 		return cl, "", term.Exit(term.ExitRefused, fmt.Errorf("%s has no site %q: name one of %s", args[0], args[1], strings.Join(advice.SiteNames(cl), ", ")))
@@ -84,32 +81,8 @@ func oldSiteOf(a *term.App, cmd *cobra.Command, args []string) (cl client.Cluste
 	return cl, "", term.Usage("%s has left %d sites: name one of %s", args[0], len(sites), strings.Join(sites, ", "))
 }
 
-// dueSites returns the sites that have data of their own: old ones, and those with data set aside.
-func dueSites(cl client.Cluster) (sites []string) {
-	for _, old := range cl.OldSites {
-		sites = append(sites, old.BackendID)
-	}
-	for _, s := range cl.Sites {
-		if s.Aside.Copies > 0 && !slices.Contains(sites, s.BackendID) {
-			sites = append(sites, s.BackendID)
-		}
-	}
-	return sites
-}
-
-func asideAt(cl client.Cluster, site string) client.Aside {
-	if i := slices.IndexFunc(cl.Sites, func(s client.StorageSite) bool { return s.BackendID == site }); i >= 0 {
-		return cl.Sites[i].Aside
-	}
-	return client.Aside{}
-}
-
-// discardAside names what a site has set aside, and has it deleted after a confirmation.
-func discardAside(a *term.App, cmd *cobra.Command, cluster, site string, aside client.Aside, ok term.Consent) error {
-	warning := fmt.Sprintf("This deletes what site %s of %s has set aside (copies: %d, %s).", site, cluster, aside.Copies, aside.Where)
-	if err := a.Confirm(ok, cluster, "discarding what only the old site has", warning, "No other site has these data. If a damaged replica was promoted, they are the sound copy."); err != nil {
-		return err
-	}
+// discardAside has a site delete what it has set aside.
+func discardAside(a *term.App, cmd *cobra.Command, cluster, site string, aside client.Aside) error {
 	wait, _ := cmd.Flags().GetBool("wait") // the command has the flag
 	c, ctx, cancel, err := a.ClientToWait(cmd, wait)
 	if err != nil {
@@ -125,7 +98,7 @@ func discardAside(a *term.App, cmd *cobra.Command, cluster, site string, aside c
 	const discarding = "discarding"
 	err = term.AwaitStatus(ctx, "site "+site+" of "+cluster, discarding, func() (string, error) {
 		cl, err := c.Cluster(ctx, cluster)
-		if aside = asideAt(cl, site); aside.Discarding {
+		if aside = advice.AsideAt(cl, site); aside.Discarding {
 			return discarding, err
 		}
 		return "", err
@@ -149,7 +122,7 @@ func requestResync(a *term.App, cmd *cobra.Command, cluster, site string, wait b
 	}
 	defer cancel()
 	if wait {
-		if err := awaitSite(ctx, a, c, cluster, func(cl client.Cluster) string { return unclosed(cl, site) }); err != nil {
+		if err := awaitSite(ctx, a, c, cluster, func(cl client.Cluster) string { return advice.Unclosed(cl, site) }); err != nil {
 			return err
 		}
 	}

@@ -8,6 +8,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/lockstep-storage/lockstep/api/client"
+	"github.com/lockstep-storage/lockstep/api/client/advice"
 	"github.com/lockstep-storage/lockstep/cmd/internal/cli/term"
 )
 
@@ -32,16 +33,6 @@ func awaitSite(ctx context.Context, a *term.App, c *client.Client, cluster strin
 	return err
 }
 
-// unclosed says why an old site cannot be resynchronised yet, or nothing.
-func unclosed(cl client.Cluster, site string) string {
-	for _, old := range cl.OldSites {
-		if old.BackendID == site && (old.State == client.OldSiteOpen || old.State == client.OldSiteUnreachable) {
-			return old.Message
-		}
-	}
-	return ""
-}
-
 // awaitReturn waits for a site that follows by itself when it returns, or for all of them. Only then
 // is it known what they have set aside. It reports whether it has waited, and nothing is left to do.
 func awaitReturn(a *term.App, cmd *cobra.Command, cluster, site string) (follows bool, err error) {
@@ -56,7 +47,7 @@ func awaitReturn(a *term.App, cmd *cobra.Command, cluster, site string) (follows
 		i := slices.IndexFunc(cl.Replication, func(r client.Replication) bool { return meant(r.BackendID) && !r.Healthy && !r.Untold })
 		switch {
 		case cl.LastFailover == "":
-		case slices.ContainsFunc(dueSites(cl), meant):
+		case slices.ContainsFunc(advice.DueSites(cl), meant):
 			awaited = ""
 		case i >= 0:
 			awaited = cl.Replication[i].BackendID

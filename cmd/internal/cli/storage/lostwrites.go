@@ -14,7 +14,6 @@ import (
 	"github.com/lockstep-storage/lockstep/api/client"
 	"github.com/lockstep-storage/lockstep/api/client/advice"
 	"github.com/lockstep-storage/lockstep/cmd/internal/cli/term"
-	"github.com/lockstep-storage/lockstep/fsm/explain"
 )
 
 func lostWritesCommand(a *term.App) *cobra.Command {
@@ -27,7 +26,7 @@ func lostWritesCommand(a *term.App) *cobra.Command {
 					return err
 				}
 				if cl, _ := c.Cluster(ctx, args[0]); cl.OutOfReach > 0 {
-					a.Err.Say(explain.Count(cl.OutOfReach, "volume") + " stayed at another site as a whole: reprotect keeps such volumes, and they return with a failover to that site")
+					a.Err.Say(advice.StayedWhole(cl))
 				}
 				return errors.Join(a.Show(term.NotNil(all), func(w *term.Screen) { printLost(w, args[0], all) }), err)
 			}),
@@ -36,8 +35,8 @@ func lostWritesCommand(a *term.App) *cobra.Command {
 	)
 }
 
-// lostCopies lists one site, or all of them. A site that cannot tell does not hide the others.
-func lostCopies(ctx context.Context, c *client.Client, cluster, site string) (all []client.LostCopy, err error) {
+// lostCopies lists one site, or all of them.
+func lostCopies(ctx context.Context, c *client.Client, cluster, site string) ([]client.LostCopy, error) {
 	sites := []string{site}
 	if site == "" {
 		cl, err := c.Cluster(ctx, cluster)
@@ -46,13 +45,7 @@ func lostCopies(ctx context.Context, c *client.Client, cluster, site string) (al
 		}
 		sites = advice.SiteNames(cl)
 	}
-	for _, site := range sites {
-		found, failed := c.LostWrites(ctx, cluster, site)
-		if all = append(all, found...); failed != nil && err == nil {
-			err = fmt.Errorf("site %s cannot be listed now: %w", site, failed)
-		}
-	}
-	return all, err
+	return c.LostWritesAt(ctx, cluster, sites)
 }
 
 func printLost(w *term.Screen, cluster string, all []client.LostCopy) {

@@ -1,0 +1,50 @@
+package departure
+
+import (
+	"slices"
+	"strings"
+)
+
+// Cause is a reason why some moves fail.
+type Cause struct {
+	Subjects []string
+	Text     string // has CLUSTER where their own texts differ in the cluster's name
+
+	general string
+}
+
+// String names the moves and their cause.
+func (c Cause) String() string { return strings.Join(c.Subjects, ", ") + ": " + c.Text }
+
+// Causes collects the reasons of moves, so that a screen can say each one once.
+type Causes []Cause
+
+// Add notes the reason of a move, unless it is empty.
+func (all *Causes) Add(m *Move, text string) {
+	if text == "" {
+		return
+	}
+	i := all.index(m, text)
+	if i < 0 {
+		i, *all = len(*all), append(*all, Cause{Text: text, general: m.general(text)})
+	}
+	c := &(*all)[i]
+	if c.Subjects = append(c.Subjects, m.Subject()); c.Text != text {
+		c.Text = c.general
+	}
+}
+
+// Common returns the causes of more than one move.
+func (all *Causes) Common() Causes {
+	return slices.DeleteFunc(slices.Clone(*all), func(c Cause) bool { return len(c.Subjects) < 2 })
+}
+
+// Has reports whether the reason of a move is among the causes.
+func (all *Causes) Has(m *Move, text string) bool { return all.index(m, text) >= 0 }
+
+func (all *Causes) index(m *Move, text string) int {
+	general := m.general(text)
+	return slices.IndexFunc(*all, func(c Cause) bool { return c.Text == text || c.general == general })
+}
+
+func (m *Move) general(text string) string { return strings.ReplaceAll(text, m.Cluster, "CLUSTER") }

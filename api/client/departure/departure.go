@@ -1,0 +1,140 @@
+// Package departure fails over all clusters and groups that work at one site. The log knows only
+// failovers of single clusters. This package decides which ones to request, to where, and in which order.
+//
+// A caller takes [Order.Moves], runs [Moves.Check], shows [Moves.Findings], and obeys [Moves.Veto].
+// After a confirmation it calls [Moves.Request] and [Moves.RequestRest]. It may repeat all that at any time.
+//
+// The package is public only because the terminal and the web page import it. Its API may change in any release.
+package departure
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/lockstep-storage/lockstep/api/client"
+	"github.com/lockstep-storage/lockstep/api/client/advice"
+	"github.com/lockstep-storage/lockstep/fsm/explain"
+)
+
+// Order is what an operator asks for.
+type Order struct {
+	Site     string // to leave
+	Target   string // empty: the only other site of each cluster
+	Mode     string
+	Reason   string
+	Options  client.RunOptions
+	Priority []string // clusters that go first
+	Except   []string // clusters that stay
+
+	// Key identifies one confirmation. An order that is sent again with it repeats no failover,
+	// not even one that has failed. It may be empty.
+	Key string
+}
+
+// NameError means that an [Order] has a name that the deployment lacks.
+type NameError struct {
+	Field, Value string
+	Kind         string // what the value must be
+	Known        []string
+}
+
+// Error implements error. It begins with the field.
+func (e *NameError) Error() string {
+	return fmt.Sprintf("%s %q: must be %s, one of %s", e.Field, e.Value, e.Kind, strings.Join(e.Known, ", "))
+}
+
+// Moves are the failovers that empty a site, in the order of their requests.
+type Moves []*Move
+
+// Moves returns the failovers of an order, given all clusters. It changes nothing. The error is a [NameError].
+func (o Order) Moves(ctx context.Context, c *client.Client, clusters []client.Cluster) (moves Moves, _ error) {
+	if err := o.Validate(clusters); err != nil {
+		return nil, err
+	}
+	for _, cl := range clusters {
+		if (cl.ActiveBackendID == o.Site || underWay(cl) != "" || o.Options.Servers && advice.ServersWait(cl)) && !slices.Contains(o.Except, cl.Name) {
+			moves = append(moves, &Move{Cluster: cl.Name, From: o.Site, Mode: o.Mode, Options: o.Options, Before: cl, order: o})
+		}
+	}
+	moves.inParallel(looksAtOnce, func(m *Move) { m.look(ctx, c, o.Target) })
+	moves = slices.DeleteFunc(moves, func(m *Move) bool { return m.Begun.ID == "" && !m.resumes && m.Before.ActiveBackendID != o.Site })
+	moves.join()
+	moves = append(moves, o.groupMoves(clusters, moves)...)
+	slices.SortStableFunc(moves, func(x, y *Move) int { return rank(o.Priority, x.Cluster) - rank(o.Priority, y.Cluster) })
+	return moves, nil
+}
+
+// groupMoves returns the failovers of the groups that work at a site without their cluster. They
+// join the cluster, unless the user names a target.
+func (o Order) groupMoves(clusters []client.Cluster, whole Moves) (moves Moves) {
+	for _, cl := range clusters {
+		if slices.Contains(o.Except, cl.Name) || slices.ContainsFunc(whole, func(m *Move) bool { return m.Cluster == cl.Name }) {
+			continue
+		}
+		for _, g := range cl.Groups {
+			if g.Site == o.Site { //mutant:site-failover-overlooks-groups
+				moves = append(moves, &Move{Cluster: cl.Name, Group: g.ID, From: o.Site, To: cmp.Or(o.Target, cl.ActiveBackendID), Mode: o.Mode, Before: cl, order: o})
+			}
+		}
+	}
+	return moves
+}
+
+// Validate returns a [NameError] for a site or a cluster that the deployment does not have.
+func (o Order) Validate(clusters []client.Cluster) error {
+	if sites := Sites(clusters); !slices.Contains(sites, o.Site) {
+		return &NameError{Field: "site", Value: o.Site, Kind: "the site of a cluster", Known: sites}
+	}
+	var known []string
+	for _, cl := range clusters {
+		known = append(known, cl.Name)
+	}
+	for field, names := range map[string][]string{"priority": o.Priority, "except": o.Except} {
+		for _, name := range names {
+			if !slices.Contains(known, name) {
+				return &NameError{Field: field, Value: name, Kind: "a cluster", Known: known}
+			}
+		}
+	}
+	return nil
+}
+
+// Sites returns the names of the sites of some clusters, sorted.
+func Sites(clusters []client.Cluster) (sites []string) {
+	for _, cl := range clusters {
+		sites = append(sites, advice.SiteNames(cl)...)
+	}
+	slices.Sort(sites)
+	return slices.Compact(sites)
+}
+
+// WorksAt reports whether a cluster, or one of its groups, uses a site.
+func WorksAt(cl client.Cluster, site string) bool {
+	return cl.ActiveBackendID == site || slices.ContainsFunc(cl.Groups, func(g client.GroupSite) bool { return g.Site == site })
+}
+
+// rank returns the place of a name in a list. The names that it lacks come last.
+func rank(list []string, name string) int {
+	if i := slices.Index(list, name); i >= 0 {
+		return i
+	}
+	return len(list)
+}
+
+// Stakes returns what an operator must know before confirming the moves of an order.
+func (o Order) Stakes(moves Moves) []string {
+	lines, switching := advice.ServerStakes(o.Options), 0
+	for _, m := range moves {
+		if m.Due() && !m.resumes {
+			switching++
+		}
+	}
+	if o.Mode == client.Forced && switching > 0 {
+		lines = append(lines, fmt.Sprintf("A forced failover of %s presumes site %s lost:", explain.Count(switching, "cluster"), o.Site),
+			"what has not been replicated yet stays behind.")
+	}
+	return lines
+}
