@@ -20,7 +20,7 @@ INSTALL          := scripts/debian-install
 PYTHON_LIBRARIES := /usr/lib/python3/dist-packages
 PYTHON_DRIVER    := $(PYTHON_LIBRARIES)/grpc=python3-grpcio $(PYTHON_LIBRARIES)/google/protobuf=python3-protobuf openssl=openssl
 NEEDS_tags       := /usr/include/rbd/librbd.h=librbd-dev /usr/include/rados/librados.h=librados-dev
-NEEDS_scripts    := /usr/bin/flake8=flake8 /usr/bin/mypy=mypy shellcheck=shellcheck
+NEEDS_scripts    := /usr/bin/flake8=flake8 /usr/bin/mypy=mypy shellcheck=shellcheck npm=npm
 NEEDS_compat     := $(PYTHON_DRIVER)
 NEEDS_disaster   := $(PYTHON_DRIVER)
 NEEDS_keep       := $(PYTHON_DRIVER)
@@ -204,10 +204,11 @@ lint-tags: ## Static checks of the Go files that lint does not see: the Ceph dri
 	lint=$$($(subst tool ,tool -n ,$(LINT))); CGO_ENABLED=1 $$lint run --build-tags=ceph ./driverhost/rbd ./cmd/lockstep-driver-rbd
 
 .PHONY: lint-scripts
-lint-scripts: ## Lint new Python and shell files, and check the types of new Python source
+lint-scripts: ## Lint JavaScript, new Python and shell files, and check the types of new Python source
 	$(INSTALL) $(NEEDS_scripts)
 	scripts/lint/test
 	scripts/lint/run
+	scripts/lint/javascript
 
 .PHONY: sim
 sim: ## SEEDS random fault histories of whole deployments, or as many as fit into FOR
@@ -442,11 +443,9 @@ terminal: build ## Compare what an operator sees at a terminal with the truth, t
 .PHONY: ui
 ui: build ## The web pages of three nodes in a real browser; screenshots in bin/ui
 	$(INSTALL) $(NEEDS_ui)
-	@mkdir -p bin/ui
-	cp scripts/ui/package.json scripts/ui/package-lock.json bin/ui
-	npm ci --prefix bin/ui --ignore-scripts --no-audit --no-fund --silent
-	cp scripts/ui/story.mjs bin/ui
-	go test -count=1 -tags=ui -timeout=5m -v ./scripts/ui -bin=$(CURDIR)/bin/lockstep -dir=$(CURDIR)/bin/ui $(UI)
+	scripts/ui/install
+	cp scripts/ui/*.mjs bin/ui
+	go test -count=1 -tags=ui -timeout=10m -v ./scripts/ui -bin=$(CURDIR)/bin/lockstep -dir=$(CURDIR)/bin/ui $(UI)
 
 .PHONY: openapi
 openapi: build ## Lint the description of the API, and call a node with clients that are generated from it

@@ -94,14 +94,14 @@ func start(t *testing.T) (*devcluster.Cluster, map[string]string) {
 	return devcluster.StartTest(t, *binary, filepath.Join(state, "dev"), append(withUsers, "--tls")...), tokens
 }
 
-// restart starts a killed node with a setting, which replaces the line of its key.
+// restart starts a killed node with a setting, which replaces the lines of its key.
 func restart(t *testing.T, n devcluster.Node, setting string) {
 	t.Helper()
 	path := n.Argv[len(n.Argv)-1]
 	config, err := os.ReadFile(path)
 	if err == nil {
 		key, _, _ := strings.Cut(setting, ":")
-		config = regexp.MustCompile("(?m)^"+key+":.*\n").ReplaceAll(config, nil)
+		config = regexp.MustCompile("(?m)^"+key+":.*\n( .*\n)*").ReplaceAll(config, nil)
 		err = os.WriteFile(path, append(config, setting+"\n"...), 0o600)
 	}
 	if err != nil {

@@ -21,11 +21,12 @@ import (
 
 // Order is what an operator asks for.
 type Order struct {
+	client.RunOptions
+
 	Site     string // to leave
 	Target   string // empty: the only other site of each cluster
 	Mode     string
 	Reason   string
-	Options  client.RunOptions
 	Priority []string // clusters that go first
 	Except   []string // clusters that stay
 
@@ -55,8 +56,8 @@ func (o Order) Moves(ctx context.Context, c *client.Client, clusters []client.Cl
 		return nil, err
 	}
 	for _, cl := range clusters {
-		if (cl.ActiveBackendID == o.Site || underWay(cl) != "" || o.Options.Servers && advice.ServersWait(cl)) && !slices.Contains(o.Except, cl.Name) {
-			moves = append(moves, &Move{Cluster: cl.Name, From: o.Site, Mode: o.Mode, Options: o.Options, Before: cl, order: o})
+		if (cl.ActiveBackendID == o.Site || underWay(cl) != "" || o.Servers && advice.ServersWait(cl)) && !slices.Contains(o.Except, cl.Name) {
+			moves = append(moves, &Move{Cluster: cl.Name, From: o.Site, Mode: o.Mode, Options: o.RunOptions, Before: cl, order: o})
 		}
 	}
 	moves.inParallel(looksAtOnce, func(m *Move) { m.look(ctx, c, o.Target) })
@@ -126,7 +127,7 @@ func rank(list []string, name string) int {
 
 // Stakes returns what an operator must know before confirming the moves of an order.
 func (o Order) Stakes(moves Moves) []string {
-	lines, switching := advice.ServerStakes(o.Options), 0
+	lines, switching := advice.ServerStakes(o.RunOptions), 0
 	for _, m := range moves {
 		if m.Due() && !m.resumes {
 			switching++

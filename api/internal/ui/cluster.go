@@ -67,5 +67,29 @@ func showCluster(x *web.Exchange, l *look) (sheet, error) {
 	if !l.led {
 		say = l.withoutLeader()
 	}
-	return sheet{Title: cl.Name, Here: root, Say: say, Next: l.next(cl), Body: c}, nil
+	s := sheet{Title: cl.Name, Here: root, Say: say, Next: l.next(cl), Body: c}
+	if c.Failover == nil && len(c.Others) > 0 {
+		s.offer(l.button("Fail over", mayFailOver, clusterPath(cl.Name)+"/failover"))
+		for _, t := range tasksOf(cl) {
+			s.offer(l.taskButton(t))
+		}
+	}
+	return s, nil
+}
+
+// tasksOf returns what a user may want to do with a cluster, even if it is not the next step.
+func tasksOf(cl client.Cluster) (all []advice.Task) {
+	add := func(kind advice.TaskKind, site string) {
+		all = append(all, advice.Task{Kind: kind, Cluster: cl.Name, Site: site})
+	}
+	due := advice.DueSites(cl)
+	if len(due) > 0 {
+		add(advice.TaskLostWrites, "")
+	}
+	for _, site := range due {
+		add(advice.TaskReprotect, site)
+	}
+	add(advice.TaskDrill, "")
+	add(advice.TaskPromise, "")
+	return all
 }

@@ -16,10 +16,11 @@ const maxDrilled = 200
 type drilled struct {
 	client.Run
 
-	Report    postmortem.DrillReport
-	Volumes   []client.DrilledVolume
-	More      int
-	MayCancel bool
+	Report     postmortem.DrillReport
+	Volumes    []client.DrilledVolume
+	More       int
+	MayCancel  bool
+	MayAbandon bool
 }
 
 func readDrill(x *web.Exchange, c *client.Client) (client.Run, error) {
@@ -42,11 +43,41 @@ func showDrill(x *web.Exchange, l *look) (sheet, error) {
 	cleans := r.Steps[len(r.Steps)-1].State != client.StepWaiting
 	s := sheet{Title: "Drill of " + r.Cluster, Here: root, Say: advice.Run(r), Body: drilled{
 		Run: r, Report: postmortem.NewDrill(r), Volumes: r.Drill.Volumes[:n], More: len(r.Drill.Volumes) - n,
-		MayCancel: !cleans && x.Allowed("lockstep:runs:update") == nil,
+		MayCancel:  !cleans && x.Allowed("lockstep:runs:update") == nil,
+		MayAbandon: r.Drill.CleanUpError != "" && x.Allowed("lockstep:runs:update") == nil,
 	}}
 	if !r.Finished() && !l.led {
 		s.Say, s.Next = l.withoutLeader(), l.next()
 	}
+	return s, nil
+}
+
+// drills is the content of the page with the drills of a cluster.
+type drills struct {
+	Newest []client.Run
+	More   bool // there are older ones
+}
+
+func showDrills(x *web.Exchange, l *look) (sheet, error) {
+	cl, err := l.cluster(x.Param("name"))
+	if err != nil {
+		return sheet{}, err
+	}
+	var past drills
+	for r, err := range l.api.Drills(x.Context(), cl.Name) {
+		if err != nil {
+			return sheet{}, faultOf(err)
+		}
+		if past.More = len(past.Newest) == maxHistory; past.More {
+			break
+		}
+		past.Newest = append(past.Newest, r)
+	}
+	s := sheet{Title: "Drills of " + cl.Name, Here: root, Say: advice.Sentence{Level: advice.Warn, Text: cl.Name + " has had no drill yet."}, Body: past}
+	if len(past.Newest) > 0 {
+		s.Say = advice.Run(past.Newest[0])
+	}
+	s.offer(l.taskButton(advice.Task{Kind: advice.TaskDrill, Cluster: cl.Name}))
 	return s, nil
 }
 

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"io"
 	"net/http"
+	"sync/atomic"
 	"time"
 
 	"github.com/lockstep-storage/lockstep/api/client"
@@ -19,15 +20,20 @@ const patience = time.Minute
 // transport carries the requests of a client to a handler of this process.
 type transport struct {
 	handler http.Handler
-	contact time.Duration // time since the node heard from a leader, by its last answer; negative if unknown
+	key     string       // replaces the idempotency keys of the client, unless it is empty
+	contact atomic.Int64 // nanoseconds since the node heard from a leader, by its last answer; negative if unknown
 }
 
 // RoundTrip implements [http.RoundTripper].
 func (t *transport) RoundTrip(r *http.Request) (*http.Response, error) {
+	if t.key != "" {
+		r = r.Clone(r.Context())
+		r.Header.Set("Idempotency-Key", t.key)
+	}
 	a := &answer{header: http.Header{}}
 	t.handler.ServeHTTP(a, r)
 	if since, err := time.ParseDuration(a.header.Get("X-Lockstep-Last-Contact")); err == nil {
-		t.contact = since
+		t.contact.Store(int64(since))
 	}
 	return &http.Response{
 		StatusCode: a.status, Header: a.header, Body: io.NopCloser(&a.body), Request: r,
@@ -60,8 +66,14 @@ func (a *answer) Write(p []byte) (int, error) {
 
 // connect returns a client that asks this node as the caller of x.
 func (h *Handlers) connect(x *web.Exchange) (*client.Client, *transport, error) {
-	t := &transport{handler: h.Inside(x), contact: -1}
-	c, err := client.New([]string{"http://this-node"}, client.Options{HTTP: &http.Client{Transport: t}, Patience: -1, Attempt: patience})
+	return h.connectFor(x, "", "")
+}
+
+// connectFor is like connect, for the one change that a form asks for.
+func (h *Handlers) connectFor(x *web.Exchange, key, reason string) (*client.Client, *transport, error) {
+	t := &transport{handler: h.Inside(x), key: key}
+	t.contact.Store(-1)
+	c, err := client.New([]string{"http://this-node"}, client.Options{HTTP: &http.Client{Transport: t}, Patience: -1, Attempt: patience, Reason: reason})
 	return c, t, err
 }
 

@@ -16,6 +16,7 @@ import (
 // no leader: it says so, and shows the node's own state.
 type look struct {
 	api      *client.Client
+	allowed  func(policies ...string) error
 	at       time.Time
 	silent   time.Duration // since the node heard from a leader; negative if unknown
 	status   client.Status
@@ -47,11 +48,11 @@ func (h *Handlers) look(x *web.Exchange, m *memory) (*look, error) {
 		return nil, err
 	}
 	ctx := x.Context()
-	l := &look{api: c.Stale(), at: time.Now(), running: map[string]client.Failover{}}
+	l := &look{api: c.Stale(), allowed: x.Allowed, at: time.Now(), running: map[string]client.Failover{}}
 	if l.status, err = l.api.Status(ctx); err != nil {
 		return nil, faultOf(err)
 	}
-	l.silent = t.contact
+	l.silent = time.Duration(t.contact.Load())
 	if l.peers, err = l.api.Peers(ctx); err != nil {
 		return nil, faultOf(err)
 	}

@@ -1,6 +1,7 @@
 package ui
 
 import (
+	"cmp"
 	"slices"
 
 	"github.com/lockstep-storage/lockstep/api/client"
@@ -12,19 +13,17 @@ type step struct {
 	advice.Step
 
 	Link   string  // a page with the details
-	Button *button // nil unless the form can do what the command does
-}
-
-// button leads to the form for a failover, with the target and the mode filled in.
-type button struct {
-	Cluster string
-	To      advice.Site
+	Button *button // nil unless a form can do what the command does
 }
 
 // next returns what the deployment and some of its clusters need from an operator.
 func (l *look) next(clusters ...client.Cluster) (all []step) {
 	for _, s := range l.quorum.Next(clusters...) {
-		all = append(all, step{Step: s, Button: l.buttonFor(s.Failover)})
+		b := cmp.Or(l.taskButton(s.Task), l.failoverButton(s.Failover))
+		if b != nil {
+			b.Main = len(buttonsOf(all)) == 0
+		}
+		all = append(all, step{Step: s, Button: b})
 	}
 	for _, cl := range clusters {
 		for _, old := range advice.OldSites(cl) {
@@ -40,19 +39,4 @@ func (l *look) next(clusters ...client.Cluster) (all []step) {
 		all = append(all, step{Step: advice.Step{Level: advice.Warn, Problem: problem}, Link: root + "/attachments"})
 	}
 	return all
-}
-
-// buttonFor returns the button for a failover, or nil. The form moves only whole clusters, and
-// only to another site.
-func (l *look) buttonFor(f *client.FailoverRequest) *button {
-	if f == nil || f.Group != "" {
-		return nil
-	}
-	cl, _ := l.cluster(f.Cluster) // the advice is about one of l.clusters
-	for _, s := range advice.Sites(cl) {
-		if s.Name == f.BackendID && !s.InUse {
-			return &button{Cluster: cl.Name, To: s}
-		}
-	}
-	return nil
 }

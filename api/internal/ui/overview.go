@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"github.com/lockstep-storage/lockstep/api/client/advice"
+	"github.com/lockstep-storage/lockstep/api/client/departure"
 	"github.com/lockstep-storage/lockstep/api/internal/web"
 	"github.com/lockstep-storage/lockstep/fsm/explain"
 )
@@ -42,6 +43,11 @@ func showOverview(_ *web.Exchange, l *look) (sheet, error) {
 	}
 	slices.SortStableFunc(o.Cards, func(a, b card) int { return cmp.Compare(urgency(a.Say.Level), urgency(b.Say.Level)) })
 	s := sheet{Title: "Clusters", Here: root, Say: l.summary(o.Cards), Next: l.next(l.clusters...)}
+	for _, site := range departure.Sites(l.clusters) {
+		if len(l.clustersAt(site)) > 1 && len(l.running) == 0 {
+			s.offer(l.leaveButton(site))
+		}
+	}
 	o.divide()
 	s.Body = o
 	return s, nil
@@ -76,7 +82,7 @@ func (l *look) summary(cards []card) advice.Sentence {
 		s.More = fmt.Sprintf("%s of %d %s a look, too.", explain.Count(others, "other cluster"), len(cards), verb(others, "needs", "need"))
 		return s
 	case len(troubled) > 1:
-		return advice.Sentence{Level: troubled[0].Say.Level, Text: fmt.Sprintf("%d of %d clusters need a look.", len(troubled), len(cards))}
+		return cmp.Or(advice.LostSite(l.clusters), advice.Sentence{Level: troubled[0].Say.Level, Text: fmt.Sprintf("%d of %d clusters need a look.", len(troubled), len(cards))})
 	case len(cards) == 1:
 		return cards[0].Say
 	}

@@ -12,18 +12,24 @@ import (
 
 // sheet is what a page shows.
 type sheet struct {
-	Title string
-	Here  string          // path of the entry in the navigation
-	Say   advice.Sentence // what is true
-	Next  []step          // what to do next
-	Body  any
+	Title   string
+	Here    string          // path of the entry in the navigation
+	Say     advice.Sentence // what is true
+	Next    []step          // what to do next
+	Buttons []button        // what else a user can do
+	Body    any
 
 	frame // set by render
 }
 
-// HasButton reports whether a next step leads to the form for a failover.
-func (s sheet) HasButton() bool {
-	return slices.ContainsFunc(s.Next, func(n step) bool { return n.Button != nil })
+// Denied returns the policies for whose lack a button of the page is disabled.
+func (s sheet) Denied() (policies []string) {
+	for _, b := range slices.Concat(s.Buttons, buttonsOf(s.Next)) {
+		if b.Denied != "" && !slices.Contains(policies, b.Denied) {
+			policies = append(policies, b.Denied)
+		}
+	}
+	return policies
 }
 
 // frame is what all pages show around their content.
@@ -62,7 +68,7 @@ func (l *look) frameOf(x *web.Exchange) frame {
 	_, err := x.Request.Cookie(cookieName)
 	return frame{
 		Node: l.status.Node, Release: l.status.Version, At: l.at, Quorum: l.quorum.Count(), User: x.User, LogOut: err == nil,
-		MayAct: x.Allowed("lockstep:failovers:create") == nil, Others: l.doors(x), Stream: root + "/live" + x.Request.URL.EscapedPath()[len(root):],
+		MayAct: x.Allowed(mayFailOver) == nil, Others: l.doors(x), Stream: root + "/live" + x.Request.URL.EscapedPath()[len(root):],
 	}
 }
 
@@ -78,6 +84,13 @@ func (h *Handlers) showView(x *web.Exchange, v view) error {
 	}
 	s.frame = l.frameOf(x)
 	return h.render(x, http.StatusOK, v.name, s)
+}
+
+// renderForm answers with a page that is not live, because new content would disturb a user who fills it in.
+func (h *Handlers) renderForm(x *web.Exchange, l *look, status int, name string, s sheet) error {
+	s.Here, s.frame = root, l.frameOf(x)
+	s.Stream = ""
+	return h.render(x, status, name, s)
 }
 
 // render answers with a page from a template.

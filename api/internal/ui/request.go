@@ -63,26 +63,29 @@ func (h *Handlers) askRequest(x *web.Exchange, r request, status int) error {
 	if err != nil && r.Problem == "" {
 		r.NoPlan = faultOf(err).Error()
 	}
-	s := sheet{Title: "Fail over " + cl.Name, Here: root, Say: advice.Sentence{Level: advice.Busy, Text: fmt.Sprintf("Where should %s work?", cl.Name), More: r.Say.Text}, Body: r}
-	s.frame = l.frameOf(x)
-	s.Stream = "" // new content would disturb somebody who fills in the form
-	return h.render(x, status, "request", s)
+	s := sheet{Title: "Fail over " + cl.Name, Say: advice.Sentence{Level: advice.Busy, Text: fmt.Sprintf("Where should %s work?", cl.Name), More: r.Say.Text}, Body: r}
+	return h.renderForm(x, l, status, "request", s)
 }
 
 // preselect fills in what the user has not chosen: the best target, and the mode that can work
 // there. If no failover can work, it chooses the planned one, which loses no data.
 func (r *request) preselect() {
-	best, _ := advice.Target(r.Cluster)
-	if best.Name == "" && len(r.Others) > 0 {
-		best = r.Others[0].Site
-	}
-	r.Asked.Cluster, r.Asked.BackendID = r.Name, cmp.Or(r.Asked.BackendID, best.Name)
+	r.Asked.Cluster, r.Asked.BackendID = r.Name, cmp.Or(r.Asked.BackendID, r.likelyTarget())
 	for _, p := range r.Others {
 		if p.Name == r.Asked.BackendID {
 			r.Asked.Mode = cmp.Or(r.Asked.Mode, p.Mode)
 		}
 	}
 	r.Asked.Mode = cmp.Or(r.Asked.Mode, client.Planned)
+}
+
+// likelyTarget returns the best target, or the first one if none is ready.
+func (c card) likelyTarget() string {
+	best, ok := advice.Target(c.Cluster)
+	if !ok && len(c.Others) > 0 {
+		return c.Others[0].Name
+	}
+	return best.Name
 }
 
 // plan returns what a failover would do.
@@ -98,11 +101,17 @@ func (h *Handlers) plan(x *web.Exchange, l *look, asked client.RunRequest) (clie
 	ctx, cancel := context.WithTimeout(x.Context(), limit)
 	defer cancel()
 	p, err := c.PlanRun(ctx, asked)
-	// A check that was cut short has failed, but might pass. The client's timer can fire before that of ctx.
-	if end, _ := ctx.Deadline(); asked.Servers && !p.Possible && !time.Now().Before(end) {
+	// A check that was cut short has failed, but might pass.
+	if asked.Servers && !p.Possible && overdue(ctx) {
 		return client.Plan{}, context.DeadlineExceeded
 	}
 	return p, err
+}
+
+// overdue reports whether the deadline of ctx has passed. The client's timer can fire before that of ctx.
+func overdue(ctx context.Context) bool {
+	end, _ := ctx.Deadline()
+	return !time.Now().Before(end)
 }
 
 // sendRequest answers POST /ui/clusters/{name}/failover. Like the command line, it asks for

@@ -12,7 +12,7 @@ import (
 	"github.com/lockstep-storage/lockstep/api/client"
 )
 
-// sending is the state of a form that begins a failover or a run.
+// sending is the state of a form that changes something.
 type sending struct {
 	Key     string // so that a form that is sent twice makes one request
 	Problem string // why the last attempt was refused
@@ -21,11 +21,24 @@ type sending struct {
 
 // confirmed reports whether the user has typed a name, and otherwise asks for it.
 func (s *sending) confirmed(form url.Values, name string) bool {
-	if strings.TrimSpace(form.Get("confirm")) == name {
-		return true
+	err := confirm(form, name)
+	if err != nil {
+		s.Problem = err.Error()
 	}
-	s.Problem = fmt.Sprintf("Not confirmed, so nothing was done: type %s below.", name)
-	return false
+	return err == nil
+}
+
+// confirm returns an objection unless the user has typed a name.
+func confirm(form url.Values, name string) error {
+	if strings.TrimSpace(form.Get("confirm")) == name {
+		return nil
+	}
+	return objection(http.StatusBadRequest, "Not confirmed, so nothing was done: type %s below.", name)
+}
+
+// objection returns a refusal of the page itself, which a form shows like one of the API.
+func objection(status int, format string, args ...any) error {
+	return &client.Error{Status: status, Message: fmt.Sprintf(format, args...)}
 }
 
 // refused prepares the form for another attempt, or returns an error if that cannot help.

@@ -119,10 +119,9 @@ func (h *Handlers) askFollow(x *web.Exchange, f following, status int) error {
 	if f.Plan, err = l.api.PlanServers(x.Context(), f.Asked, target, f.Mode); err != nil {
 		f.NoPlan = faultOf(err).Error()
 	}
-	f.MayFollow = f.Mode == "" && x.Allowed("lockstep:runs:create") == nil
-	s := sheet{Title: "Servers of " + cl.Name, Here: root, Say: advice.Sentence{Level: advice.Busy, Text: question}, Body: f, frame: l.frameOf(x)}
-	s.Stream = "" // each look asks Nova
-	return h.render(x, status, "servers", s)
+	f.MayFollow = f.Mode == "" && x.Allowed(mayFollow) == nil
+	s := sheet{Title: "Servers of " + cl.Name, Say: advice.Sentence{Level: advice.Busy, Text: question}, Body: f}
+	return h.renderForm(x, l, status, "servers", s)
 }
 
 // sendFollow answers POST /ui/clusters/{name}/servers. It restarts servers, so it asks for the

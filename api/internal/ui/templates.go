@@ -80,6 +80,8 @@ func (h *Handlers) functions() template.FuncMap {
 		"plannedRows": plannedRows,
 		"terms":       advice.Terms,
 		"drilled":     advice.Drilled,
+		"copyValue":   copyValue,
+		"stayedWhole": advice.StayedWhole,
 		"twin":        advice.Twin,
 		"drillResult": advice.DrillResult,
 	}

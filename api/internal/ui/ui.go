@@ -56,9 +56,13 @@ func New(cfg Config) (*Handlers, error) {
 	if h.assets, err = readAssets(); err != nil {
 		return nil, fmt.Errorf("assets of the pages: %w", err)
 	}
-	for _, name := range append(names(views()), "refused", "request", "servers") {
+	pages := append(names(views()), "refused", "request", "servers", "forms/site")
+	for _, f := range forms() {
+		pages = append(pages, f.template())
+	}
+	for _, name := range pages {
 		h.pages[name] = sync.OnceValues(func() (*template.Template, error) {
-			return h.parse("shared/page", "shared/cluster", "shared/servers", name)
+			return h.parse("shared/page", "shared/cluster", "shared/servers", "shared/form", name)
 		})
 	}
 	return h, nil
@@ -91,6 +95,9 @@ func views() []view {
 		{name: "failover", path: "/failovers/:id", show: showFailover},
 		{name: "run", path: "/runs/:id", policies: []string{"lockstep:runs:get"}, show: showRun},
 		{name: "drill", path: "/drills/:id", policies: []string{"lockstep:runs:get"}, show: showDrill},
+		{name: "drills", path: "/clusters/:name/drills", policies: []string{"lockstep:runs:get"}, show: showDrills},
+		{name: "rescue", path: "/clusters/:name/rescues/:id", policies: []string{mayListLost}, show: showRescue},
+		{name: "site", path: "/sites/:site", show: showSite},
 		{name: "nodes", path: "/nodes", show: showNodes},
 		{name: "attachments", path: "/attachments", policies: []string{"lockstep:attachments:get"}, show: showAttachments},
 	}
@@ -102,21 +109,31 @@ func (h *Handlers) Routes() []web.Route {
 	const get, post = http.MethodGet, http.MethodPost
 	look := []string{"lockstep:status", "lockstep:clusters:get", "lockstep:peers:get", "lockstep:failovers:get"}
 	with := func(more ...string) web.Access { return web.Needs(slices.Concat(look, more)...) }
-	request, steer := with("lockstep:failovers:create"), web.Needs("lockstep:runs:get", "lockstep:runs:update")
+	request, steer := with(mayFailOver), web.Needs("lockstep:runs:get", "lockstep:runs:update")
 	routes := []web.Route{
 		{Method: get, Path: root + "/assets/:file", Access: web.Anyone(), Handle: h.showAsset},
 		{Method: post, Path: root + "/login", Access: web.Anyone(), Handle: change(h.logIn)},
 		{Method: post, Path: root + "/logout", Access: web.Anyone(), Handle: change(h.logOut)},
 		{Method: get, Path: root + "/clusters/:name/failover", Access: request, Handle: h.newRequest},
 		{Method: post, Path: root + "/clusters/:name/failover", Access: request, Handle: change(h.sendRequest)},
+		{Method: get, Path: root + "/sites/:site/failover", Access: request, Handle: h.openSite},
+		{Method: post, Path: root + "/sites/:site/failover", Access: request, Handle: change(h.sendSite)},
+		{Method: post, Path: root + "/drills/:id/abandon", Access: steer, Handle: h.steer((*client.Client).AbandonDrill)},
 		{Method: post, Path: root + "/failovers/:id/abort", Access: web.Needs("lockstep:failovers:abort"), Handle: change(h.abort)},
 		{Method: get, Path: root + "/failovers/:id/postmortem.md", Access: web.Needs("lockstep:failovers:get"), Handle: h.export},
 		{Method: get, Path: root + "/drills/:id/report.md", Access: web.Needs("lockstep:runs:get"), Handle: h.exportDrill},
 		{Method: get, Path: root + "/clusters/:name/servers", Access: with("lockstep:servers:get"), Waits: true, Handle: h.showServers},
-		{Method: post, Path: root + "/clusters/:name/servers", Access: with("lockstep:runs:create"), Handle: change(h.sendFollow)},
+		{Method: post, Path: root + "/clusters/:name/servers", Access: with(mayFollow), Handle: change(h.sendFollow)},
 		{Method: post, Path: root + "/runs/:id/retry", Access: steer, Handle: h.steer((*client.Client).RetryRun)},
 		{Method: post, Path: root + "/runs/:id/skip", Access: steer, Handle: h.steer((*client.Client).SkipStep)},
 		{Method: post, Path: root + "/runs/:id/cancel", Access: steer, Handle: h.steer((*client.Client).CancelRun)},
+	}
+	for _, f := range forms() {
+		path := root + "/clusters/:name/" + f.name
+		routes = append(routes,
+			web.Route{Method: get, Path: path, Access: with(f.toOpen), Handle: h.openForm(f)},
+			web.Route{Method: post, Path: path, Access: with(f.toSend), Handle: h.sendForm(f)},
+		)
 	}
 	for _, v := range views() {
 		access := with(v.policies...)

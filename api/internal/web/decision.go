@@ -80,7 +80,7 @@ func NewDecisions() *Decisions {
 // whose nested one has a record.
 func (d *Decisions) Of(x *Exchange, now time.Time) (Decision, bool) {
 	refused := slices.Contains([]int{http.StatusUnauthorized, http.StatusForbidden, http.StatusTooManyRequests}, x.Status)
-	if x.FromNode || x.passed || (x.reads() && !x.wrote || x.looks) && (!refused || x.Status == http.StatusTooManyRequests) {
+	if x.FromNode || x.passed.Load() > 0 || (x.reads() && !x.wrote || x.looks) && (!refused || x.Status == http.StatusTooManyRequests) {
 		return Decision{}, false
 	}
 	if (refused || !x.known) && (!d.ofOne.Allow(x.address(), now) || !d.all.Allow("", now)) { //mutant:guesses-fill-the-disk

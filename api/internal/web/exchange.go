@@ -8,6 +8,7 @@ import (
 	"net/http"
 	"net/url"
 	"strconv"
+	"sync/atomic"
 	"time"
 
 	"github.com/google/uuid"
@@ -99,7 +100,7 @@ type Exchange struct {
 	bodies *Shares        // byte budget that the body counts against
 	held   []func()       // releases what the request holds of the shared budgets
 	wrote  bool           // a command of the request is committed
-	passed bool           // a nested request asks for the change, and gives the decision
+	passed atomic.Int32   // nested requests that ask for a change, and give the decision
 	begins bool           // see MayBegin
 	looks  bool           // see OnlyLooks
 	onLook func()         // tells the outer exchange; nil without one

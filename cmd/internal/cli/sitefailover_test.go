@@ -201,6 +201,16 @@ func TestFailoverOfASite(t *testing.T) {
 	}
 }
 
+func TestARefusedSiteNamesItsCauseOnce(t *testing.T) {
+	t.Parallel()
+	for _, flag := range []string{"--plan", "--yes"} {
+		code, stdout, _ := run(t, mixed().only("broken good half").serve(t), "failover", "--site", "default", "--to", "north", flag)
+		if code != term.ExitRefused || strings.Count(stdout, "it has no site north") != 1 || !strings.Contains(stdout, "broken, good, half: ") {
+			t.Errorf("%s: exit code %d:\n%s", flag, code, stdout)
+		}
+	}
+}
+
 // The golden files hold the table that an operator decides by, and the last report.
 func TestGoldenFailoverOfASite(t *testing.T) {
 	t.Parallel()

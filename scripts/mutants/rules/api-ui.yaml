@@ -27,3 +27,33 @@
   rule: one user follows the state with a few pages only
   new: 'if err := x.Hold(web.NewShares("", 1, 1)); err != nil {'
   tests: [./api/internal/ui LivePages]
+
+- name: abandoned-site-is-requested
+  guarantee: G20
+  rule: the page requests no failover for a browser that has left before
+  new: 'if false {'
+  tests: [./api/internal/ui ABrowserThatHasLeft]
+
+- name: site-without-confirmation
+  guarantee: G17
+  rule: a forced failover of a site needs its name
+  new: 'if err := confirm(form, o.Site); err != nil && o.Servers {'
+  tests: [./api/internal/ui FormsRefuse]
+
+- name: old-form-moves-a-site
+  guarantee: G17
+  rule: a confirmation covers only the clusters that the plan has shown
+  new: 'if false {'
+  tests: [./api/internal/ui AnOldFormOfASite]
+
+- name: page-discards-without-consent
+  guarantee: G17
+  rule: the page discards nothing without the cluster's name
+  new: 'if err := confirm(e.Values, cl.Name); false {'
+  tests: [./api/internal/ui FormsRefuse]
+
+- name: old-form-discards-new-writes
+  guarantee: G17
+  rule: the page discards only what it has shown
+  new: 'if false {'
+  tests: [./api/internal/ui OnlyWhatWasShown]

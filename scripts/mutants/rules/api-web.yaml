@@ -141,3 +141,9 @@
   rule: a node proposes no failover for a client that has left
   new: 'if c := x.Conn(); x.Context().Err() != nil && c != nil {'
   tests: [./api G20]
+
+- name: closed-tab-halves-a-site
+  guarantee: CLI
+  rule: the page requests all failovers of a site, even if the browser leaves
+  new: 'x.Request = whole.WithContext(context.WithoutCancel(whole.Context()))'
+  tests: [./api/internal/ui AClosedTab]

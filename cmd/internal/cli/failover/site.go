@@ -66,7 +66,7 @@ func failoverSite(a *term.App, cmd *cobra.Command, s siteFlags, f failoverFlags)
 	if err := f.validate(); err != nil {
 		return err
 	}
-	order := departure.Order{Site: s.site, Target: f.target, Mode: f.mode, Reason: f.reason, Options: f.run, Priority: s.priority, Except: s.except}
+	order := departure.Order{Site: s.site, Target: f.target, Mode: f.mode, Reason: f.reason, RunOptions: f.run, Priority: s.priority, Except: s.except}
 	plan, err := planSite(a, cmd, order, f.callLimit())
 	if err != nil {
 		return err
@@ -131,7 +131,7 @@ func confirmMoves(a *term.App, o departure.Order, moves departure.Moves, consent
 	if err := moves.Veto(); err != nil {
 		return term.Exit(term.ExitRefused, err)
 	}
-	needed := o.Options.Servers && a.CanAsk() || o.Options.HostsOff || o.Mode == client.Forced
+	needed := o.Servers && a.CanAsk() || o.HostsOff || o.Mode == client.Forced
 	if consent == (term.Consent{}) && (!needed || !slices.ContainsFunc(moves, (*departure.Move).Due)) {
 		return nil
 	}

@@ -1,0 +1,58 @@
+package ui
+
+import (
+	"cmp"
+	"context"
+	"net/http"
+	"net/url"
+
+	"github.com/lockstep-storage/lockstep/api/client"
+	"github.com/lockstep-storage/lockstep/api/client/advice"
+)
+
+// drilling is the content of the form that starts a drill.
+type drilling struct {
+	Sites  []place
+	Chosen string
+	Stakes []string
+}
+
+func drillRequest(e *entry) (r client.DrillRequest, err error) {
+	r = client.DrillRequest{
+		Cluster: e.Cluster.Name, BackendID: e.Text("site"), Reason: e.Text("reason"),
+		DrillOptions: client.DrillOptions{Project: e.Text("project"), Group: e.Text("group"), Keep: e.Text("keep")},
+	}
+	boot := client.DrillBoot{Servers: split(e.Text("boot")), Network: e.Text("boot_network"), Expect: e.Text("boot_expect")}
+	if len(boot.Servers) > 0 {
+		r.Boot = &boot
+	} else if boot.Network+boot.Expect != "" {
+		return r, objection(http.StatusBadRequest, "There is no server to boot: name one, or empty the other fields of the twins.")
+	}
+	r.Sample, err = e.sample()
+	return r, err
+}
+
+func askDrill(_ context.Context, l *look, e *entry) sheet {
+	r, err := drillRequest(e)
+	if err != nil && e.Problem == "" {
+		e.NoPlan = err.Error()
+	}
+	c := l.card(e.Cluster)
+	r.BackendID = cmp.Or(r.BackendID, c.likelyTarget())
+	d := drilling{Sites: c.Others, Chosen: r.BackendID, Stakes: advice.DrillStakes(r)}
+	if len(c.Groups) > 0 { // their replicas are at the cluster's site
+		d.Sites = append(d.Sites, c.Active)
+	}
+	s := question("Drill "+c.Name, "Would the replicas of %s work?", c.Name)
+	s.Say.More, s.Body = "A drill tests copies of them, without a failover.", d
+	return s
+}
+
+func sendDrill(ctx context.Context, c *client.Client, e *entry) (string, error) {
+	asked, err := drillRequest(e)
+	if err := cmp.Or(err, confirm(e.Values, asked.Cluster)); err != nil {
+		return "", err
+	}
+	r, err := c.RequestDrill(ctx, asked, e.Key)
+	return root + "/drills/" + url.PathEscape(r.ID), err
+}

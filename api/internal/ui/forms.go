@@ -1,0 +1,120 @@
+package ui
+
+import (
+	"context"
+	"fmt"
+	"net/http"
+	"net/url"
+	"strconv"
+	"strings"
+
+	"github.com/google/uuid"
+
+	"github.com/lockstep-storage/lockstep/api/client"
+	"github.com/lockstep-storage/lockstep/api/client/advice"
+	"github.com/lockstep-storage/lockstep/api/internal/web"
+)
+
+// form asks for one change of a cluster.
+type form struct {
+	name           string // of its template, and the end of its path
+	toOpen, toSend string // policies
+
+	// show returns the page. Its Body becomes [entry.Own].
+	show func(ctx context.Context, l *look, e *entry) sheet
+
+	// send makes the change, and returns the page that shows its outcome. A [client.Error] brings the form back.
+	send func(ctx context.Context, c *client.Client, e *entry) (path string, err error)
+}
+
+func forms() []form {
+	return []form{
+		{name: "enable", toOpen: mayEnable, toSend: mayEnable, show: askEnable, send: sendEnable},
+		{name: "lost-writes", toOpen: mayListLost, toSend: mayRescue, show: askRescue, send: sendRescue},
+		{name: "reprotect", toOpen: mayReprotect, toSend: mayReprotect, show: askReprotect, send: sendReprotect},
+		{name: "drill", toOpen: mayDrill, toSend: mayDrill, show: askDrill, send: sendDrill},
+		{name: "promise", toOpen: mayPromise, toSend: mayPromise, show: askPromise, send: sendPromise},
+	}
+}
+
+func (f form) template() string { return "forms/" + f.name }
+
+// entry is a form with what its user has filled in.
+type entry struct {
+	sending
+
+	Cluster client.Cluster
+	Values  url.Values
+	Own     any // what only this form shows
+}
+
+// Back returns the path of the cluster's page.
+func (e *entry) Back() string { return clusterPath(e.Cluster.Name) }
+
+// Text returns the content of a field.
+func (e *entry) Text(field string) string { return strings.TrimSpace(e.Values.Get(field)) }
+
+// sample returns the number of volumes that a drill copies, or 0 for all.
+func (e *entry) sample() (int, error) {
+	text := e.Text("sample")
+	if text == "" {
+		return 0, nil
+	}
+	n, err := strconv.Atoi(text)
+	if err != nil || n < 1 {
+		return 0, objection(http.StatusBadRequest, "The sample %q must be a number from 1 on. Leave it empty for all volumes.", web.Cut(text))
+	}
+	return n, nil
+}
+
+// question returns a page whose headline asks.
+func question(title, format string, args ...any) sheet {
+	return sheet{Title: title, Say: advice.Sentence{Level: advice.Busy, Text: fmt.Sprintf(format, args...)}}
+}
+
+// openForm returns the handler of GET /ui/clusters/{name}/{form}.
+func (h *Handlers) openForm(f form) web.Handler {
+	return func(x *web.Exchange) error {
+		return h.ask(x, f, &entry{sending: sending{Key: uuid.NewString()}, Values: x.Query}, http.StatusOK)
+	}
+}
+
+func (h *Handlers) ask(x *web.Exchange, f form, e *entry, status int) error {
+	l, err := h.look(x, &memory{})
+	if err != nil {
+		return err
+	}
+	if e.Cluster, err = l.cluster(x.Param("name")); err != nil {
+		return err
+	}
+	s := f.show(x.Context(), l, e)
+	e.Own, s.Body = s.Body, e
+	return h.renderForm(x, l, status, f.template(), s)
+}
+
+// sendForm returns the handler of POST /ui/clusters/{name}/{form}.
+func (h *Handlers) sendForm(f form) web.Handler {
+	return change(func(x *web.Exchange, values url.Values) error {
+		e := &entry{sending: sending{Key: values.Get("key")}, Values: values}
+		path, err := h.submit(x, f, e)
+		if err == nil {
+			return redirect(x, path)
+		}
+		status, err := e.refused(err)
+		if err != nil {
+			return err
+		}
+		return h.ask(x, f, e, status)
+	})
+}
+
+func (h *Handlers) submit(x *web.Exchange, f form, e *entry) (path string, err error) {
+	c, _, err := h.connectFor(x, e.Key, e.Text("reason"))
+	if err != nil {
+		return "", err
+	}
+	if e.Cluster, err = c.Cluster(x.Context(), x.Param("name")); err != nil {
+		return "", err
+	}
+	return f.send(x.Context(), c, e)
+}

@@ -1,0 +1,73 @@
+package ui
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"net/http"
+	"net/url"
+	"slices"
+	"strings"
+
+	"github.com/lockstep-storage/lockstep/api/client"
+	"github.com/lockstep-storage/lockstep/api/client/advice"
+	"github.com/lockstep-storage/lockstep/api/internal/web"
+)
+
+// discarding is the content of the form that reprotects a site.
+type discarding struct {
+	advice.Discard
+
+	Site   string
+	Seen   string // see [atStake]
+	Wait   string // why the site cannot be reprotected yet
+	Lost   lostList
+	Rescue *button
+}
+
+// atStake changes whenever the reprotection of a site would discard other data than before.
+func atStake(cl client.Cluster, site string) string {
+	if aside := advice.DiscardAt(cl, site).Aside; aside != nil {
+		return "aside " + url.QueryEscape(aside.Mark)
+	}
+	return fmt.Sprintf("epoch %d, closed %t", cl.Epoch, advice.Unclosed(cl, site) == "")
+}
+
+func askReprotect(ctx context.Context, l *look, e *entry) sheet {
+	cl, site, due := e.Cluster, e.Text("site"), advice.DueSites(e.Cluster)
+	if site == "" && len(due) > 0 {
+		site = due[0]
+	}
+	if !slices.Contains(due, site) {
+		return question("Reprotect "+cl.Name, "%s is not known to have anything to discard at %s.", cl.Name, cmp.Or(web.Cut(site), "any site"))
+	}
+	d := discarding{Discard: advice.DiscardAt(cl, site), Site: site, Seen: atStake(cl, site), Wait: advice.Unclosed(cl, site)}
+	if d.Wait == "" {
+		d.Lost = l.lostAt(ctx, cl.Name, []string{site}, "")
+		d.Rescue = l.taskButton(advice.Task{Kind: advice.TaskLostWrites, Cluster: cl.Name, Site: site})
+	}
+	s := question("Reprotect "+cl.Name, "Discard what only site %s of %s has?", site, cl.Name)
+	s.Say.Level, s.Body = advice.Warn, d
+	return s
+}
+
+func sendReprotect(ctx context.Context, c *client.Client, e *entry) (string, error) {
+	cl, site := e.Cluster, e.Text("site")
+	if err := confirm(e.Values, cl.Name); err != nil { //mutant:page-discards-without-consent
+		return "", err
+	}
+	if sites := advice.SiteNames(cl); !slices.Contains(advice.DueSites(cl), site) {
+		if !slices.Contains(sites, site) {
+			return "", objection(http.StatusBadRequest, "%s has no site %q, only %s.", cl.Name, web.Cut(site), strings.Join(sites, ", "))
+		}
+		return e.Back(), nil // as when the form is sent twice
+	}
+	if e.Text("seen") != atStake(cl, site) { //mutant:old-form-discards-new-writes
+		return "", objection(http.StatusConflict, "Site %s has changed since the page showed it, so nothing was discarded. Look at it again.", site)
+	}
+	if aside := advice.DiscardAt(cl, site).Aside; aside != nil {
+		return e.Back(), c.DiscardAside(ctx, cl.Name, site, aside.Mark)
+	}
+	_, err := c.Reprotect(ctx, cl.Name, site, e.Key)
+	return e.Back(), err
+}

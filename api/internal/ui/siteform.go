@@ -1,0 +1,244 @@
+package ui
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"net/http"
+	"net/url"
+	"slices"
+	"time"
+
+	"github.com/google/uuid"
+
+	"github.com/lockstep-storage/lockstep/api/client"
+	"github.com/lockstep-storage/lockstep/api/client/advice"
+	"github.com/lockstep-storage/lockstep/api/client/departure"
+	"github.com/lockstep-storage/lockstep/api/internal/web"
+	"github.com/lockstep-storage/lockstep/fsm/explain"
+)
+
+const (
+	// siteGlance is how long the form of a site waits for a plan, with the servers and then without.
+	siteGlance = 8 * time.Second
+
+	// siteTime bounds the requests for the failovers of one site.
+	siteTime = 5 * time.Minute
+)
+
+// leaving is the form that fails over a whole site.
+type leaving struct {
+	sending
+
+	Asked     departure.Order
+	Clusters  []client.Cluster // that work at the site
+	Targets   []string         // "" stands for the only other site of each cluster
+	Nova      bool
+	Moves     departure.Moves
+	NoServers bool             // Nova was too slow for the plan
+	Refusals  departure.Causes // of the last attempt
+}
+
+// Back returns the path of the site's page.
+func (f *leaving) Back() string { return sitePath(f.Asked.Site) }
+
+// Leaves reports whether the user has left a cluster out.
+func (f *leaving) Leaves(cluster string) bool { return slices.Contains(f.Asked.Except, cluster) }
+
+// Seen names a move as the plan shows it. The confirmation covers no other.
+func (*leaving) Seen(m *departure.Move) string {
+	return url.QueryEscape(fmt.Sprint(m.Before.Epoch, " ", m.Cluster, " ", m.Group))
+}
+
+// Verdict says in a word what would become of a move.
+func (*leaving) Verdict(m *departure.Move) advice.Sentence {
+	switch _, refused := m.Obstacle(); {
+	case refused:
+		return advice.Sentence{Level: advice.Bad, Text: "refused"}
+	case !m.Due():
+		return advice.Sentence{Level: advice.Busy, Text: "begun"}
+	case m.Checked == nil:
+		return advice.Sentence{Text: "unchecked"}
+	}
+	return advice.Sentence{Level: advice.Good, Text: "possible"}
+}
+
+func orderOf(x *web.Exchange, form url.Values) departure.Order {
+	return departure.Order{
+		Site: x.Param("site"), Target: form.Get("target"), Mode: form.Get("mode"), Reason: form.Get("reason"), RunOptions: optionsOf(form),
+		Priority: split(form.Get("priority")), Except: form["except"], Key: form.Get("key"),
+	}
+}
+
+// openSite answers GET /ui/sites/{site}/failover.
+func (h *Handlers) openSite(x *web.Exchange) error {
+	return h.askSite(x, &leaving{sending: sending{Key: uuid.NewString()}, Asked: orderOf(x, x.Query)}, http.StatusOK)
+}
+
+// askSite answers with the form, and with what the failovers would do.
+func (h *Handlers) askSite(x *web.Exchange, f *leaving, status int) error {
+	l, err := h.look(x, &memory{})
+	if err != nil {
+		return err
+	}
+	site := f.Asked.Site
+	if err := l.knownSite(site); err != nil {
+		return err
+	}
+	c, _, err := h.connect(x)
+	if err != nil {
+		return err
+	}
+	if proposed := f.survey(l); status == http.StatusOK && !x.Query.Has("chosen") {
+		f.Asked.Target = cmp.Or(f.Asked.Target, proposed)
+		f.Asked.Servers, f.Asked.Enable = f.Nova, f.Nova // as the advised command has them
+	}
+	if f.Moves, err = f.Asked.Moves(x.Context(), l.api, l.clusters); err != nil {
+		f.NoPlan = capital(err.Error())
+	}
+	f.check(x.Context(), c, l)
+	s := question("Fail over "+site, "Where should the clusters of %s work?", site)
+	s.Say.More, s.Body = advice.LostSite(f.Clusters).Text, f
+	return h.renderForm(x, l, status, "forms/site", s)
+}
+
+// survey finds what the form can offer, and returns the target to propose.
+func (f *leaving) survey(l *look) (target string) {
+	site := f.Asked.Site
+	f.Clusters = l.clustersAt(site)
+	f.Nova = slices.ContainsFunc(l.clusters, func(cl client.Cluster) bool {
+		return cl.Nova && (cl.ActiveBackendID == site || cl.PreviousSite == site)
+	})
+	f.Targets = slices.DeleteFunc(departure.Sites(f.Clusters), func(name string) bool { return name == site })
+	if f.Asked.Mode != client.Planned && f.Asked.Mode != client.Forced {
+		f.Asked.Mode = advice.LeavingMode(l.clusters, site)
+	}
+	switch groups := slices.ContainsFunc(f.Clusters, func(cl client.Cluster) bool { return cl.ActiveBackendID != site }); {
+	case len(f.Targets) == 1:
+		target = f.Targets[0]
+	case !groups:
+		target = advice.CommonTarget(f.Clusters)
+	}
+	if target == "" {
+		f.Targets = slices.Insert(f.Targets, 0, "")
+	}
+	return target
+}
+
+// check runs the preflight checks. A slow Nova must not hide those of the storage.
+func (f *leaving) check(ctx context.Context, c *client.Client, l *look) {
+	within := func(limit time.Duration) bool {
+		ctx, cancel := context.WithTimeout(ctx, limit)
+		defer cancel()
+		f.Moves.Check(ctx, c)
+		return !overdue(ctx)
+	}
+	limit := siteGlance
+	if !l.led {
+		limit = planGlance
+	}
+	if f.Asked.Servers {
+		if f.NoServers = !within(limit); !f.NoServers {
+			return
+		}
+		for _, m := range f.Moves {
+			m.Options, m.Checked = client.RunOptions{}, nil
+		}
+	}
+	if l.led && f.Asked.Mode == client.Planned {
+		limit = planPatience
+	}
+	within(limit)
+}
+
+// sendSite answers POST /ui/sites/{site}/failover. Once it has begun to request failovers, it
+// requests them all, even if the browser leaves.
+func (h *Handlers) sendSite(x *web.Exchange, form url.Values) error {
+	f := &leaving{sending: sending{Key: form.Get("key")}, Asked: orderOf(x, form)}
+	c, _, err := h.connect(x)
+	if err != nil {
+		return err
+	}
+	return x.Outlast(client.ServerListTime+siteTime+2*patience, func(left func() bool) error {
+		err := f.agree(x.Context(), c, form)
+		if left() { //mutant:abandoned-site-is-requested
+			return web.NewFault(http.StatusRequestTimeout, "The browser has left, so nothing was done.")
+		}
+		if err == nil {
+			err = f.request(x.Context(), c)
+		}
+		if err == nil {
+			return redirect(x, f.Back())
+		}
+		status, err := f.refused(err)
+		if err != nil {
+			return err
+		}
+		return h.askSite(x, f, status)
+	})
+}
+
+// agree finds the moves, and makes sure that they are those that the user has seen and confirmed.
+func (f *leaving) agree(ctx context.Context, c *client.Client, form url.Values) error {
+	o := f.Asked
+	if o.Mode != client.Planned && o.Mode != client.Forced {
+		return objection(http.StatusBadRequest, "The mode %q must be planned or forced.", web.Cut(o.Mode))
+	}
+	if err := confirm(form, o.Site); err != nil && (o.Mode == client.Forced || o.Servers) { //mutant:site-without-confirmation
+		return err
+	}
+	ctx, cancel := context.WithTimeout(ctx, client.ServerListTime+patience)
+	defer cancel()
+	clusters, err := c.AllClusters(ctx, client.Linearizable)
+	if err != nil {
+		return err
+	}
+	if f.Moves, err = o.Moves(ctx, c, clusters); err != nil {
+		return objection(http.StatusBadRequest, "Nothing was done: %s.", err)
+	}
+	for _, m := range f.Moves {
+		if m.Due() && !slices.Contains(form["seen"], f.Seen(m)) { //mutant:old-form-moves-a-site
+			return objection(http.StatusConflict, "%s is not as the plan showed it, so nothing was done. Read the plan again.", m.Subject())
+		}
+	}
+	if o.Mode == client.Planned && o.Servers { // nothing else gets a veto, and a forced failover must not wait for Nova
+		f.Moves.Check(ctx, c)
+	}
+	if err := f.Moves.Veto(); err != nil {
+		return objection(http.StatusConflict, "%s.", capital(err.Error()))
+	}
+	return nil
+}
+
+// request requests all failovers, and returns an objection unless each has begun.
+func (f *leaving) request(ctx context.Context, c *client.Client) error {
+	ctx, cancel := context.WithTimeout(ctx, siteTime)
+	defer cancel()
+	status := http.StatusConflict
+	if f.Moves.Request(ctx, c) != nil {
+		status = http.StatusServiceUnavailable
+	}
+	f.Moves.RequestRest(ctx, c, func(m *departure.Move) {
+		for now := range c.FollowFailover(ctx, m.Begun.ID) { // after an error, the next request says what is wrong
+			m.Begun.Phase = now.Phase
+		}
+	})
+	begun := len(f.Moves)
+	for _, m := range f.Moves {
+		if m.Err != nil && !hasLeft(ctx, c, m) {
+			begun--
+			f.Refusals.Add(m, m.Err.Error())
+		}
+	}
+	if len(f.Refusals) == 0 {
+		return nil
+	}
+	f.Key = uuid.NewString() // the log would repeat its refusals, and a failover that has begun is not requested again
+	return objection(status, "Begun: %d of %s.", begun, explain.Count(len(f.Moves), "failover"))
+}
+
+// hasLeft reports whether a cluster is where a move would lead, as after the first of two clicks.
+func hasLeft(ctx context.Context, c *client.Client, m *departure.Move) bool {
+	cl, err := c.Stale().Cluster(ctx, m.Cluster)
+	return err == nil && m.Before.ActiveBackendID == m.From && cl.ActiveBackendID == m.To
+}
