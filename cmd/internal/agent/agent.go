@@ -100,7 +100,7 @@ func firstParts(node *apiNode, logger hclog.Logger) *lifecycle {
 }
 
 func openNode(ctx context.Context, cfg config.Config, release string, at network, secure *security, bounded *connections, logger hclog.Logger) (*raftnode.Process, error) {
-	return raftnode.Open(ctx, raftnode.Place{
+	process, err := raftnode.Open(ctx, raftnode.Place{
 		Dir: cfg.DataDir, LogStore: cfg.Raft.LogStore,
 		Raft: at.own.Raft, RaftAddr: cfg.Raft.Advertise,
 		Gossip: at.own.Gossip, GossipAdv: at.own.GossipAdvertise,
@@ -113,6 +113,13 @@ func openNode(ctx context.Context, cfg config.Config, release string, at network
 		Site: cfg.Site, VoterLimit: cfg.Voters, ReplaceAfter: cfg.ReplaceVoter, RemoveAfter: cfg.RemoveNode, FinalizeAfter: cfg.FinalizeAfter, Expect: cfg.BootstrapExpect,
 		Asker: at.peers, Logger: logger,
 	})
+	if err != nil {
+		return nil, err
+	}
+	if err := secure.firstKey.Store(cfg.DataDir); err != nil { // only now is the directory known to be this node's
+		return nil, errors.Join(fmt.Errorf("store %s: %w", seal.FirstFile, err), process.Close())
+	}
+	return process, nil
 }
 
 // newHosts prepares the drivers of all backends. It opens none of them, because a driver

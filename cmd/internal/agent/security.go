@@ -18,6 +18,7 @@ import (
 	"github.com/lockstep-storage/lockstep/cmd/internal/config"
 	"github.com/lockstep-storage/lockstep/cmd/internal/program"
 	"github.com/lockstep-storage/lockstep/cmd/internal/reload"
+	"github.com/lockstep-storage/lockstep/cmd/internal/seal"
 	"github.com/lockstep-storage/lockstep/cmd/internal/tlsfiles"
 	"github.com/lockstep-storage/lockstep/cmd/internal/webhook"
 	"github.com/lockstep-storage/lockstep/raftnode"
@@ -28,6 +29,7 @@ type security struct {
 	certificates *tlsfiles.Certificates // nil: TLS is off
 	gossipFile   string
 	gossipKeys   [][]byte
+	firstKey     seal.First
 	logger       hclog.Logger
 	failed       *prometheus.GaugeVec // 1 for files whose last reload failed
 }
@@ -40,14 +42,15 @@ func openSecurity(cfg config.Config, logger hclog.Logger) (*security, error) {
 	if !cfg.TLS.On() {
 		return s, nil
 	}
-	var errCertificates, errKeys error
+	var errCertificates, errKeys, errFirst error
 	s.certificates, errCertificates = tlsfiles.Open(tlsfiles.Paths{
 		CA: cfg.TLS.CA, Cert: cfg.TLS.Cert, Key: cfg.TLS.Key, APICert: cfg.API.Cert, APIKey: cfg.API.Key,
 	}, cfg.Deployment, cfg.Node)
 	if s.gossipKeys, errKeys = tlsfiles.ReadGossipKeys(s.gossipFile); errKeys != nil {
 		errKeys = fmt.Errorf("gossip.key_file: %w", errKeys)
 	}
-	return s, errors.Join(errCertificates, errKeys)
+	s.firstKey, errFirst = seal.ReadFirst(cfg.TLS.Key)
+	return s, errors.Join(errCertificates, errKeys, errFirst)
 }
 
 // CheckFiles reads the files that cfg names, as [Run] does at its start, and looks for the

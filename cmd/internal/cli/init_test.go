@@ -116,27 +116,83 @@ func TestInitThatFailsLeavesNoFile(t *testing.T) {
 		t.Fatal(err)
 	}
 	for args, want := range map[string]string{
-		"":                             "NAME=HOST is missing",
-		"192.0.2.1":                    "must be NAME=HOST[:PORT][@SITE]",
-		"../a=192.0.2.1":               `name "../a"`,
-		"a=192.0.2.1@..":               `site ".."`,
-		"tls=192.0.2.1":                "choose another name",
-		"a=192.0.2.1:65534":            "must be 1 to 65533",
-		"a=192.0.2.256":                "must be one IP address",
-		"a=0.0.0.0":                    "other nodes cannot reach",
-		"a=192.0.2.1 a=192.0.2.2":      `two nodes are called "a"`,
-		"a=192.0.2.1 b=192.0.2.1:1":    "its own machine",
-		"a=192.0.2.1 b=127.0.1.1":      "cannot reach each other",
-		"a=127.0.0.1 b=127.0.0.1:9778": "would share ports",
-		"a=192.0.2.1@paris":            `must be called "default"`,
-		"a=192.0.2.1 --witness b":      `--witness "b"`,
-		"a=192.0.2.1 --witness a":      "no node would serve",
-		"a=192.0.2.1 --user a:b":       `user "a:b"`,
-		"a=192.0.2.1":                  "chmod go-w",
+		"":                               "NAME=HOST is missing",
+		"192.0.2.1":                      "must be NAME=HOST[:PORT][@SITE]",
+		"../a=192.0.2.1":                 `name "../a"`,
+		"a=192.0.2.1@..":                 `site ".."`,
+		"tls=192.0.2.1":                  "choose another name",
+		"a=192.0.2.1:65534":              "must be 1 to 65533",
+		"a=192.0.2.256":                  "must be one IP address",
+		"a=-x":                           "must be one IP address",
+		"a=192.0.2.1 --ceph b=192.0.2.2": `pool "b=192.0.2.2"`,
+		"a=192.0.2.1 --add":              "name the directory that",
+		"a=0.0.0.0":                      "other nodes cannot reach",
+		"a=192.0.2.1 a=192.0.2.2":        `two nodes are called "a"`,
+		"a=192.0.2.1 b=192.0.2.1:1":      "its own machine",
+		"a=192.0.2.1 b=127.0.1.1":        "cannot reach each other",
+		"a=127.0.0.1 b=127.0.0.1:9778":   "would share ports",
+		"a=192.0.2.1@paris":              `must be called "default"`,
+		"a=192.0.2.1 --witness b":        `--witness "b"`,
+		"a=192.0.2.1 --witness a":        "no node would serve",
+		"a=192.0.2.1 --user a:b":         `user "a:b"`,
+		"a=192.0.2.1":                    "chmod go-w",
 	} {
 		code, _, stderr := runs(t, append([]string{"init", dir}, strings.Fields(args)...)...)
-		if left, _ := os.ReadDir(dir); code == term.ExitDone || !strings.Contains(stderr, want) || len(left) > 0 {
+		if left, _ := os.ReadDir(dir); code == term.ExitDone || !strings.Contains(stderr, want) || strings.Contains(stderr, "--dir") || len(left) > 0 {
 			t.Errorf("%s: exit code %d, left %v, and %q; want %q", args, code, left, stderr, want)
 		}
+	}
+}
+
+func textOf(t *testing.T, path ...string) string {
+	t.Helper()
+	text, err := os.ReadFile(filepath.Join(path...))
+	if err != nil {
+		t.Fatal(err)
+	}
+	return string(text)
+}
+
+func TestInitWorksWhereTheGroupMayWrite(t *testing.T) {
+	t.Parallel()
+	for _, below := range []string{"", "prod"} {
+		dir := t.TempDir()
+		if err := os.Chmod(dir, 0o775); err != nil {
+			t.Fatal(err)
+		}
+		dir = filepath.Join(dir, below)
+		initIn(t, dir, "a=127.0.0.1")
+		initIn(t, dir, "--add 007=127.0.0.2 --witness 007")
+		if err := os.RemoveAll(filepath.Join(dir, "a")); err != nil { // the added node must not need it
+			t.Fatal(err)
+		}
+		if _, stdout, stderr := runs(t, "config", "validate", filepath.Join(dir, "007", "lockstep.yaml")); !strings.Contains(stdout, "0 backends") || stderr != "" {
+			t.Error(stdout, stderr)
+		}
+	}
+}
+
+func TestInitAddsANodeWithTheSettingsOfAnother(t *testing.T) {
+	t.Parallel()
+	dir := t.TempDir()
+	initIn(t, dir, "a=192.0.2.1@default b=192.0.2.2@paris c=192.0.2.3@rome --witness c --ceph volumes")
+	edited := "\ufeff" + strings.ReplaceAll(textOf(t, dir, "b", "lockstep.yaml")+"voters: 5\n", "\n", "\r\n")
+	if err := os.WriteFile(filepath.Join(dir, "b", "lockstep.yaml"), []byte(edited), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	initIn(t, dir, "--add d=192.0.2.4@paris")
+	d := configOf(t, dir, "d")
+	got := fmt.Sprintln(d.Voters, d.BootstrapExpect, d.TLS.Key, d.Raft.Listen, d.Gossip.Join[0], d.Snapshots.Directory, d.Backends[0].Cluster, d.Backends[0].Targets)
+	if want := "5 0 /etc/lockstep/d-key.pem 192.0.2.4:9777 192.0.2.1:9778 /var/lib/lockstep-backups prod@ceph [paris]\n"; got != want {
+		t.Errorf("got %swant %s", got, want)
+	}
+	if keys, _ := filepath.Glob(filepath.Join(dir, "d", "*-key.pem")); len(keys) != 1 || textOf(t, dir, "d", "secrets.key") != textOf(t, dir, "a", "secrets.key") {
+		t.Errorf("it has %q, want its own key and the deployment's secrets.key", keys)
+	}
+	if want := "ADDR=192.0.2.2:9776,192.0.2.4:9776,192.0.2.3:9776,192.0.2.1:9776\n"; !strings.Contains(textOf(t, dir, "operator.env"), want) {
+		t.Errorf("operator.env lacks %s", want)
+	}
+	if code, _, stderr := runs(t, "init", dir, "--add", "d=192.0.2.5"); code != term.ExitUsage || !strings.Contains(stderr, "first remove "+dir+"/d") {
+		t.Errorf("a name in use: exit code %d: %s", code, stderr)
 	}
 }

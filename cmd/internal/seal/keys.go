@@ -1,6 +1,6 @@
 // Package seal encrypts the secrets that drivers report, such as CHAP passwords. Its keys are
-// files in the data directories, so neither the log nor a snapshot reveals a secret. The first
-// node that needs a key makes one, and hands it to the others.
+// files in the data directories, so neither the log nor a snapshot reveals a secret. Without a
+// [FirstFile], the first node that needs a key makes one, and hands it to the others.
 package seal
 
 import (
@@ -137,9 +137,13 @@ func readKey(path string) (key, error) {
 	text, err := io.ReadAll(io.LimitReader(f, 4*keySize))
 	k, ok := parseKey(string(text))
 	if err == nil && !ok {
-		err = fmt.Errorf("%s is not a key of %d hex digits: copy it again", path, 2*keySize)
+		err = notAKey(path)
 	}
 	return k, err
+}
+
+func notAKey(path string) error {
+	return fmt.Errorf("%s is not a key of %d hex digits: copy it again", path, 2*keySize)
 }
 
 func writeKey(dir string, k key) error {

@@ -98,8 +98,9 @@ func resolve(path string) (string, error) {
 		return "", err
 	}
 	at, steps, links := "/", split(path), 0
+	var passed way
 	for len(steps) > 0 {
-		if err := checkDir(at); err != nil {
+		if err := passed.enter(at); err != nil {
 			return "", err
 		}
 		next := filepath.Join(at, steps[0]) // for "..", this is the parent directory
@@ -111,6 +112,8 @@ func resolve(path string) (string, error) {
 		case target == "":
 			at = next
 			continue
+		case passed.shared != nil:
+			return "", passed.shared
 		case filepath.IsAbs(target):
 			at = "/"
 		}
@@ -119,7 +122,7 @@ func resolve(path string) (string, error) {
 		}
 		steps = append(split(target), steps...)
 	}
-	return at, nil
+	return at, passed.shared
 }
 
 // linked returns the target of a symbolic link, or "" if path is not a link.
@@ -143,9 +146,18 @@ func split(path string) []string {
 	return strings.FieldsFunc(path, func(r rune) bool { return r == '/' })
 }
 
-// checkDir rejects a directory in which another user could rename files. With the sticky
+// way is what the directories on the way to a file have shown.
+//
+// With umask 002, a user's group may write to all of the user's directories. That is tolerated
+// above a directory that only its owner can enter. The group can move that one, but can neither
+// change its content nor make another with the same owner.
+type way struct {
+	shared error // of a directory that its group may write to, until a private one follows
+}
+
+// enter rejects a directory in which another user could rename files. With the sticky
 // bit, as in /tmp, users can rename only their own files.
-func checkDir(path string) error {
+func (w *way) enter(path string) error {
 	info, err := os.Lstat(path)
 	if err != nil {
 		return err
@@ -156,8 +168,15 @@ func checkDir(path string) error {
 	if err := checkOwner(path, info); err != nil {
 		return err
 	}
+	mode := info.Mode().Perm()
+	if mode&0o077 == 0 {
+		w.shared = nil
+	}
 	if info.Mode().Perm()&0o022 != 0 && info.Mode()&fs.ModeSticky == 0 { //mutant:loose-directory-of-a-secret
-		return fmt.Errorf("other users may replace files in the directory %s, which has mode %04o: run 'chmod go-w %s'", path, info.Mode().Perm(), path)
+		w.shared = fmt.Errorf("other users may replace files in the directory %s, which has mode %04o: run 'chmod go-w %s'", path, mode, path)
+		if mode&0o002 != 0 {
+			return w.shared
+		}
 	}
 	return nil
 }

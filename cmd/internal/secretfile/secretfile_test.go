@@ -63,6 +63,7 @@ func TestAFileInALooseDirectoryIsRefused(t *testing.T) {
 		dir, path := place(t)
 		below := filepath.Join(dir, "loose", "below")
 		must(t, os.MkdirAll(below, 0o700))
+		must(t, os.Chmod(below, 0o750))
 		inside, fromElsewhere := filepath.Join(below, "secret"), filepath.Join(dir, "to-loose")
 		must(t, os.Rename(path, inside))
 		must(t, os.Symlink(inside, fromElsewhere))
@@ -74,6 +75,18 @@ func TestAFileInALooseDirectoryIsRefused(t *testing.T) {
 			if _, err := secretfile.Read(bad); err == nil || !strings.Contains(err.Error(), "chmod go-w "+filepath.Join(dir, "loose")) {
 				t.Errorf("mode %04o: %s: %v", mode, bad, err)
 			}
+		}
+	}
+}
+
+func TestOnlyTheGroupMayWriteAboveAPrivateDirectory(t *testing.T) {
+	t.Parallel()
+	dir, path := place(t)
+	must(t, os.Chmod(dir, 0o700))
+	for mode, want := range map[fs.FileMode]bool{0o775: true, 0o777: false, 0o702: false} {
+		must(t, os.Chmod(filepath.Dir(dir), mode))
+		if _, err := secretfile.Read(path); (err == nil) != want {
+			t.Errorf("mode %04o: %v", mode, err)
 		}
 	}
 }

@@ -7,15 +7,28 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+
+	"github.com/lockstep-storage/lockstep/fsm"
 )
+
+// cephDriver is where its package installs the driver for Ceph.
+const cephDriver = "/usr/libexec/lockstep/lockstep-driver-rbd"
+
+// installed returns the path under which a node finds a file of its folder.
+func (d *Deployment) installed(n Node, name string) string {
+	if d.Local {
+		return filepath.Join(d.dir, n.Name, name)
+	}
+	return filepath.Join(ConfigDir, name)
+}
 
 // configuration returns the file of a node. It has only the keys that differ from the defaults.
 func (d *Deployment) configuration(n Node) []byte {
-	home, data := ConfigDir, dataDir
+	data, backups := dataDir, BackupDir
 	if d.Local {
-		home, data = filepath.Join(d.dir, n.Name), "data"
+		data, backups = "data", "backups"
 	}
-	in := func(name string) string { return filepath.Join(home, name) }
+	in := func(name string) string { return d.installed(n, name) }
 	var text []byte
 	line := func(format string, values ...any) { text = fmt.Appendf(text, format+"\n", values...) }
 
@@ -31,22 +44,52 @@ func (d *Deployment) configuration(n Node) []byte {
 		line("site: %q", n.Site)
 	}
 	line("data_dir: %q", data)
+	line("snapshots: {directory: %q}", backups)
 	if slices.Contains(founders, n) {
 		line("bootstrap_expect: %d", len(founders))
 	}
-	line("tls: {ca: %q, cert: %q, key: %q}", in("ca.pem"), in(n.Name+".pem"), in(n.Name+"-key.pem"))
+	line("tls: {ca: %q, cert: %q, key: %q}", in(caFile), in(n.Name+".pem"), in(n.Name+"-key.pem"))
 	line("auth: {mode: tokens, tokens: %q}", in(tokensFile))
 	line("api: {listen: %q}", n.api())
 	line("raft: {listen: %q}", n.raft())
 	line("gossip: {listen: %q, key_file: %q, join: [%s]}", n.gossip(), in("gossip.key"), strings.Join(join, ", "))
-	if n.Witness {
-		return text
+	switch {
+	case n.Witness:
+	case d.CephPool != "":
+		line("backends:\n%s", d.cephBackend())
+	default:
+		line("backends:\n%s", d.fileBackend())
 	}
+	return text
+}
+
+func (d *Deployment) fileBackend() string {
 	var sites []string
 	for _, site := range slices.Sorted(maps.Keys(d.Storage)) {
 		sites = append(sites, fmt.Sprintf("%q: %q", site, d.Storage[site]))
 	}
-	line("backends:\n  - name: files\n    cluster: prod@files\n    driver: file")
-	line("    options: {sites: {%s}}", strings.Join(sites, ", "))
-	return text
+	return fmt.Sprintf(`  - name: files
+    cluster: prod@files
+    driver: file
+    options: {sites: {%s}}`, strings.Join(sites, ", "))
 }
+
+func (d *Deployment) cephBackend() string {
+	var targets, sites []string
+	for _, site := range slices.Sorted(maps.Keys(d.Storage)) {
+		if site != fsm.DefaultBackendID {
+			targets = append(targets, strconv.Quote(site))
+		}
+		sites = append(sites, fmt.Sprintf("\n        %q: {conf: %q, keyring: %q, user: lockstep, pool: %q}", site, d.Storage[site], CephKeyring(site), d.CephPool))
+	}
+	return fmt.Sprintf(`  - name: ceph
+    cluster: prod@ceph
+    driver: %s
+    targets: [%s]
+    options:
+      mirroring: journal
+      sites:%s`, cephDriver, strings.Join(targets, ", "), strings.Join(sites, ""))
+}
+
+// CephKeyring returns where a node finds its key for the Ceph cluster of a site.
+func CephKeyring(site string) string { return filepath.Join(cephDir, site+".keyring") }

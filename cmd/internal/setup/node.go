@@ -1,38 +1,36 @@
 package setup
 
 import (
-	"context"
 	"errors"
 	"fmt"
 	"math"
 	"net"
-	"net/netip"
 	"strconv"
 	"strings"
-	"time"
+
+	"github.com/lockstep-storage/lockstep/cmd/internal/tlsfiles"
 )
 
 const (
-	defaultPort   = 9776
-	portsOfANode  = 3 // the API's, Raft's and gossip's, in a row
-	lookupTimeout = 10 * time.Second
+	defaultPort  = 9776
+	portsOfANode = 3 // the API's, Raft's and gossip's, in a row
 )
 
-// Node is a node of a new deployment.
+// Node is a node whose folder is written.
 type Node struct {
 	Name    string `json:"name"`
-	Address string `json:"address"` // host:port by which users reach the API
-	Site    string `json:"site"`    // may be empty
-	Witness bool   `json:"witness"` // it has no backend
-	Config  string `json:"config"`  // path of its configuration
+	Address string `json:"address"`         // host:port by which users reach the API
+	Site    string `json:"site"`            // may be empty
+	Witness bool   `json:"witness"`         // it has no backend
+	Config  string `json:"config"`          // path of its configuration
+	Model   string `json:"model,omitempty"` // of an added node: the node whose settings it has
 
 	host string
-	ip   netip.Addr
 	port uint16
 }
 
 // parseNode reads NAME=HOST[:PORT][@SITE].
-func parseNode(ctx context.Context, text string) (Node, error) {
+func parseNode(text string) (Node, error) {
 	name, place, _ := strings.Cut(text, "=")
 	address, site, sited := strings.Cut(place, "@")
 	if name == "" || address == "" || sited && site == "" {
@@ -47,52 +45,48 @@ func parseNode(ctx context.Context, text string) (Node, error) {
 		}
 		n.host, n.port = host, uint16(number)
 	}
-	n.Address = net.JoinHostPort(n.host, strconv.Itoa(int(n.port)))
+	n.Address = n.api()
 	var err error
-	n.ip, err = resolve(ctx, n.host)
+	n.host, err = canonical(n.host)
 	return n, err
 }
 
-// resolve returns the address of a host, since gossip carries no names. It prefers IPv4.
-func resolve(ctx context.Context, host string) (netip.Addr, error) {
-	if net.ParseIP(host) == nil && (strings.Trim(host, "0123456789.") == "" || strings.ContainsAny(host, ":,/ ")) {
-		return netip.Addr{}, fmt.Errorf("host %q: must be one IP address or host name", host)
+// canonical returns the one spelling of a host. It looks no name up: only the nodes must resolve it.
+func canonical(host string) (string, error) {
+	if strings.EqualFold(host, "localhost") {
+		return "127.0.0.1", nil
 	}
-	ctx, cancel := context.WithTimeout(ctx, lookupTimeout)
-	defer cancel()
-	all, err := net.DefaultResolver.LookupNetIP(ctx, "ip", host)
-	if err != nil {
-		return netip.Addr{}, fmt.Errorf("%w: give the node's IP address", err)
-	}
-	var ip netip.Addr
-	for _, found := range all {
-		if found = found.Unmap(); !ip.IsValid() || found.Less(ip) {
-			ip = found
+	if ip := net.ParseIP(host); ip != nil {
+		if !ip.IsGlobalUnicast() && !ip.IsLoopback() {
+			return "", fmt.Errorf("other nodes cannot reach %s: give the node's own address", host)
 		}
+		return ip.String(), nil
 	}
-	if !ip.IsGlobalUnicast() && !ip.IsLoopback() {
-		return netip.Addr{}, fmt.Errorf("other nodes cannot reach %s: give the node's own address", host)
+	if !tlsfiles.IsHostName(host) || strings.HasPrefix(host, "*") || strings.Trim(host, "0123456789.") == "" {
+		return "", fmt.Errorf("host %q: must be one IP address or host name", host)
 	}
-	return ip, nil
+	return strings.ToLower(host), nil
 }
 
-func (n Node) api() string    { return netip.AddrPortFrom(n.ip, n.port).String() }
-func (n Node) raft() string   { return netip.AddrPortFrom(n.ip, n.port+1).String() }
-func (n Node) gossip() string { return netip.AddrPortFrom(n.ip, n.port+2).String() }
+func (n Node) at(port uint16) string { return net.JoinHostPort(n.host, strconv.Itoa(int(port))) }
+func (n Node) api() string           { return n.at(n.port) }
+func (n Node) raft() string          { return n.at(n.port + 1) }
+func (n Node) gossip() string        { return n.at(n.port + 2) }
+func (n Node) local() bool           { return net.ParseIP(n.host).IsLoopback() }
 
 // conflict says why two nodes cannot belong to one deployment.
 func (n Node) conflict(o Node) error {
 	switch {
 	case n.Name == o.Name:
 		return fmt.Errorf("two nodes are called %q: give each its own name", n.Name)
-	case n.ip.IsLoopback() != o.ip.IsLoopback():
-		return fmt.Errorf("%s at %s and %s at %s cannot reach each other: give loopback addresses to all nodes or to none", n.Name, n.ip, o.Name, o.ip)
-	case n.ip != o.ip:
+	case n.local() != o.local():
+		return fmt.Errorf("%s at %s and %s at %s cannot reach each other: give loopback addresses to all nodes or to none", n.Name, n.host, o.Name, o.host)
+	case n.host != o.host:
 		return nil
-	case !n.ip.IsLoopback():
-		return fmt.Errorf("%s and %s are both at %s: give each its own machine, or use loopback addresses for a trial", n.Name, o.Name, n.ip)
+	case !n.local():
+		return fmt.Errorf("%s and %s are both at %s: give each its own machine, or use loopback addresses for a trial", n.Name, o.Name, n.host)
 	case max(n.port, o.port)-min(n.port, o.port) < portsOfANode:
-		return fmt.Errorf("%s and %s would share ports of %s: give them other addresses, or ports at least %d apart", n.Name, o.Name, n.ip, portsOfANode)
+		return fmt.Errorf("%s and %s would share ports of %s: give them other addresses, or ports at least %d apart", n.Name, o.Name, n.host, portsOfANode)
 	}
 	return nil
 }

@@ -1,10 +1,9 @@
-// Package setup makes the files of a new deployment: a folder for each node, the
-// certificate authority, and the operator's environment.
+// Package setup makes the files of a deployment: a folder for each node, the certificate
+// authority, and the operator's environment. Later it adds nodes, and renews their certificates.
 package setup
 
 import (
 	"cmp"
-	"context"
 	"errors"
 	"fmt"
 	"path/filepath"
@@ -26,10 +25,19 @@ const (
 	envFile      = "operator.env"
 )
 
+// The names in a node's folder, beside its certificate and keys.
+const (
+	configFile = "lockstep.yaml"
+	caFile     = "ca.pem"
+	tokensFile = "tokens.yaml"
+)
+
 // The directories of a node that the package has installed.
 const (
 	ConfigDir  = "/etc/lockstep"
 	dataDir    = "/var/lib/lockstep"
+	BackupDir  = "/var/lib/lockstep-backups" // it survives when an operator empties dataDir
+	cephDir    = "/etc/ceph"
 	storageDir = "/srv/lockstep"
 )
 
@@ -40,13 +48,15 @@ type Options struct {
 	User      string   // of the administrator's token
 	Nodes     []string // each as NAME=HOST[:PORT][@SITE]
 	Witnesses []string // names of the nodes without a backend
+	CephPool  string   // empty: the nodes get the file driver
 }
 
 // Deployment is a checked plan. Its exported fields hold no secret.
 type Deployment struct {
 	Name      string            `json:"deployment"`
 	Nodes     []Node            `json:"nodes"`
-	Storage   map[string]string `json:"storage"`   // directory of each site
+	Storage   map[string]string `json:"storage"` // of each site: its directory, or its ceph.conf
+	CephPool  string            `json:"ceph_pool,omitempty"`
 	Authority string            `json:"authority"` // directory of the CA and its key
 	Env       string            `json:"env"`       // file with the operator's variables
 	// Local is set if all nodes have loopback addresses. Each then runs from its folder.
@@ -58,26 +68,17 @@ type Deployment struct {
 }
 
 // Plan checks the options, and writes nothing.
-func Plan(ctx context.Context, o Options) (*Deployment, error) {
-	dir, err := filepath.Abs(o.Dir)
+func Plan(o Options) (*Deployment, error) {
+	d, err := newDeployment(o)
 	if err != nil {
 		return nil, err
-	}
-	d := &Deployment{
-		Name: cmp.Or(o.Name, filepath.Base(dir)), dir: dir,
-		Authority: filepath.Join(o.Dir, authorityDir), Env: filepath.Join(o.Dir, envFile),
 	}
 	if err := tlsfiles.CheckName("deployment", d.Name); err != nil {
 		return nil, fmt.Errorf("%w: choose a name with --deployment", err)
 	}
-	for _, text := range o.Nodes {
-		if err := d.add(ctx, text, o); err != nil {
-			return nil, fmt.Errorf("node %q: %w", text, err)
-		}
-	}
-	for _, name := range o.Witnesses {
-		if !slices.ContainsFunc(d.Nodes, func(n Node) bool { return n.Name == name }) {
-			return nil, fmt.Errorf("--witness %q: must be the name of one of the nodes", name)
+	if o.CephPool != "" {
+		if err := tlsfiles.CheckName("--ceph: pool", o.CephPool); err != nil {
+			return nil, err
 		}
 	}
 	if err := d.placeStorage(); err != nil {
@@ -89,8 +90,31 @@ func Plan(ctx context.Context, o Options) (*Deployment, error) {
 	return d, nil
 }
 
-func (d *Deployment) add(ctx context.Context, text string, o Options) error {
-	n, err := parseNode(ctx, text)
+// newDeployment returns a plan with the nodes of the options.
+func newDeployment(o Options) (*Deployment, error) {
+	dir, err := filepath.Abs(o.Dir)
+	if err != nil {
+		return nil, err
+	}
+	d := &Deployment{
+		Name: cmp.Or(o.Name, filepath.Base(dir)), CephPool: o.CephPool, Storage: map[string]string{}, dir: dir,
+		Authority: filepath.Join(o.Dir, authorityDir), Env: filepath.Join(o.Dir, envFile),
+	}
+	for _, text := range o.Nodes {
+		if err := d.add(text, o); err != nil {
+			return nil, fmt.Errorf("node %q: %w", text, err)
+		}
+	}
+	for _, name := range o.Witnesses {
+		if !slices.ContainsFunc(d.Nodes, func(n Node) bool { return n.Name == name }) {
+			return nil, fmt.Errorf("--witness %q: must be the name of one of the nodes", name)
+		}
+	}
+	return d, nil
+}
+
+func (d *Deployment) add(text string, o Options) error {
+	n, err := parseNode(text)
 	if err != nil {
 		return err
 	}
@@ -105,12 +129,12 @@ func (d *Deployment) add(ctx context.Context, text string, o Options) error {
 			return err
 		}
 	}
-	n.Witness, n.Config = slices.Contains(o.Witnesses, n.Name), filepath.Join(o.Dir, n.Name, "lockstep.yaml")
-	d.Nodes, d.Local = append(d.Nodes, n), n.ip.IsLoopback()
+	n.Witness, n.Config = slices.Contains(o.Witnesses, n.Name), filepath.Join(o.Dir, n.Name, configFile)
+	d.Nodes, d.Local = append(d.Nodes, n), n.local()
 	return nil
 }
 
-// placeStorage gives each site with a member a directory. The storage has the name of its
+// placeStorage gives each site with a member its storage. The storage has the name of its
 // site, so that the screens can tell which clusters the loss of a site concerns.
 func (d *Deployment) placeStorage() error {
 	var sites []string
@@ -131,9 +155,11 @@ func (d *Deployment) placeStorage() error {
 	if d.Local {
 		root = filepath.Join(d.dir, sitesDir)
 	}
-	d.Storage = map[string]string{}
 	for _, site := range sites {
 		d.Storage[site] = filepath.Join(root, site)
+		if d.CephPool != "" {
+			d.Storage[site] = filepath.Join(cephDir, site+".conf")
+		}
 	}
 	return nil
 }

@@ -6,16 +6,13 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
-	"regexp"
-	"strings"
 	"syscall"
 
 	"github.com/lockstep-storage/lockstep/cmd/internal/config"
+	"github.com/lockstep-storage/lockstep/cmd/internal/seal"
 	"github.com/lockstep-storage/lockstep/cmd/internal/secretfile"
 	"github.com/lockstep-storage/lockstep/cmd/internal/tlsfiles"
 )
-
-const tokensFile = "tokens.yaml"
 
 // Write creates the files in a directory that is new or empty. If it fails, it removes them.
 func (d *Deployment) Write() error {
@@ -25,25 +22,45 @@ func (d *Deployment) Write() error {
 		}
 	}
 	if present, err := os.ReadDir(d.dir); len(present) > 0 || errors.Is(err, syscall.ENOTDIR) {
-		return fmt.Errorf("%s is in use, and this command never overwrites a file: name a new or empty directory", d.dir)
+		return fmt.Errorf("%s is in use, and this command never overwrites a file: name a new or empty directory, or add nodes with --add", d.dir)
 	}
 	if err := os.MkdirAll(d.dir, 0o700); err != nil {
 		return err
 	}
-	w := writer{Deployment: d}
-	err := w.all()
-	if err != nil {
-		for _, dir := range w.made {
-			err = errors.Join(err, os.RemoveAll(dir))
-		}
+	if err := closeToGroup(d.dir); err != nil {
+		return err
 	}
-	return err
+	w := writer{Deployment: d}
+	return w.undoAfter(w.all())
+}
+
+// closeToGroup makes a directory private that the user has made with umask 002. The group could
+// otherwise replace the operator's environment, which is a script.
+func closeToGroup(dir string) error {
+	info, err := os.Stat(dir)
+	if err != nil || info.Mode().Perm()&0o022 != 0o020 {
+		return err
+	}
+	if err := os.Chmod(dir, 0o700); err != nil {
+		return fmt.Errorf("%w: name a new directory in it", err)
+	}
+	return nil
 }
 
 // writer remembers its directories, so that a failure removes no others.
 type writer struct {
 	*Deployment
 	made []string
+}
+
+// undoAfter removes what was written, unless err is nil.
+func (w *writer) undoAfter(err error) error {
+	if err != nil {
+		for _, dir := range w.made {
+			err = errors.Join(err, os.RemoveAll(dir))
+		}
+	}
+	return err
 }
 
 func (w *writer) mkdir(dir string) error {
@@ -70,62 +87,38 @@ func (w *writer) all() error {
 	if err != nil {
 		return err
 	}
-	shared := map[string][]byte{tokensFile: fmt.Appendf(nil, "tokens:\n- %s\n", admin)}
+	shared := map[string][]byte{tokensFile: fmt.Appendf(nil, "tokens:\n- %s\n", admin), seal.FirstFile: seal.NewFirst()}
 	for _, path := range []string{ca.Cert, gossip.Key} {
 		if shared[filepath.Base(path)], err = os.ReadFile(path); err != nil {
 			return err
 		}
 	}
+	authority, err := tlsfiles.OpenAuthority(w.Authority)
+	if err != nil {
+		return err
+	}
 	for _, n := range w.Nodes {
-		if err := w.node(n, shared); err != nil {
+		shared[configFile] = w.configuration(n)
+		if err := w.node(n, authority, shared); err != nil {
 			return err
 		}
 	}
 	return secretfile.Create(w.Env, w.environment(), 0o600)
 }
 
-// node writes the folder of a node. shared has the files that all nodes get, by name.
-func (w *writer) node(n Node, shared map[string][]byte) error {
+// node writes the folder of a node: a new key, its certificate, and further files by name.
+func (w *writer) node(n Node, authority *tlsfiles.Authority, files map[string][]byte) error {
 	dir := filepath.Dir(n.Config)
 	if err := w.mkdir(dir); err != nil {
 		return err
 	}
-	own, err := tlsfiles.CreateCertificate(w.Authority, n.Name, []string{n.host, n.ip.String()}, tlsfiles.NodeDays)
-	if err != nil {
+	if _, err := authority.Issue(dir, n.Name, []string{n.host}, tlsfiles.NodeDays); err != nil {
 		return err
 	}
-	// Left beside the authority, these files would stand in the way of a renewal.
-	for _, path := range []string{own.Cert, own.Key} {
-		if err := os.Rename(path, filepath.Join(dir, filepath.Base(path))); err != nil {
-			return err
-		}
-	}
-	for name, content := range shared {
+	for name, content := range files {
 		if err := secretfile.Create(filepath.Join(dir, name), content, 0o600); err != nil {
 			return err
 		}
 	}
-	return secretfile.Create(n.Config, w.configuration(n), 0o600)
-}
-
-func (d *Deployment) environment() []byte {
-	var addresses []string
-	for _, n := range d.Nodes {
-		addresses = append(addresses, n.Address)
-	}
-	return fmt.Appendf(nil, `# This is the only copy of an administrator's token. Keep it secret.
-export LOCKSTEP_ADDR=%s
-export LOCKSTEP_CACERT=%s
-export LOCKSTEP_TOKEN=%s
-`, Quote(strings.Join(addresses, ",")), Quote(filepath.Join(d.dir, authorityDir, "ca.pem")), d.token)
-}
-
-var plainWord = regexp.MustCompile(`^[\w./:,@-]+$`)
-
-// Quote returns text as one word of a shell.
-func Quote(text string) string {
-	if plainWord.MatchString(text) {
-		return text
-	}
-	return "'" + strings.ReplaceAll(text, "'", `'\''`) + "'"
+	return nil
 }

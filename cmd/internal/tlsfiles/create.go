@@ -82,34 +82,35 @@ func CreateCertificate(dir, node string, hosts []string, days int) (Created, err
 	if err := errors.Join(CheckName("NODE", node), checkDays(days)); err != nil {
 		return Created{}, err
 	}
-	authority, err := readPair("authority's ", filepath.Join(dir, fileCA), filepath.Join(dir, fileCAKey))
+	authority, err := OpenAuthority(dir)
 	if errors.Is(err, fs.ErrNotExist) {
 		return Created{}, fmt.Errorf("--dir %q: %w: 'lockstep tls ca create' creates a CA", dir, err)
 	}
 	if err != nil {
 		return Created{}, fmt.Errorf("--dir: %w", err)
 	}
-	deployment, ok := deploymentOf(authority.Leaf)
-	if !ok || !authority.Leaf.IsCA {
-		return Created{}, fmt.Errorf("--dir %q: %s is not the certificate of a deployment's authority", dir, fileCA)
+	if !authority.Lasts(days) {
+		return Created{}, invalid("--days %d: the CA's own certificate expires on %s", days, authority.Until().Format(time.DateOnly))
 	}
+	return authority.Issue(dir, node, hosts, days)
+}
+
+// Issue creates a key and a certificate for a node in dir. The authority must last that long.
+func (a *Authority) Issue(dir, node string, hosts []string, days int) (made Created, err error) {
 	template := &x509.Certificate{
 		Subject: pkix.Name{CommonName: node}, NotAfter: time.Now().AddDate(0, 0, days),
 		KeyUsage: x509.KeyUsageDigitalSignature, BasicConstraintsValid: true,
 		ExtKeyUsage: []x509.ExtKeyUsage{x509.ExtKeyUsageServerAuth, x509.ExtKeyUsageClientAuth},
 	}
-	template.URIs = append(template.URIs, nodeURI(deployment, node))
-	if template.NotAfter.After(authority.Leaf.NotAfter) {
-		return Created{}, invalid("--days %d: the CA's own certificate expires on %s", days, authority.Leaf.NotAfter.UTC().Format(time.DateOnly))
-	}
-	made := Created{
-		Deployment: deployment, Node: node,
+	template.URIs = append(template.URIs, nodeURI(a.Deployment, node))
+	made = Created{
+		Deployment: a.Deployment, Node: node,
 		Cert: filepath.Join(dir, node+".pem"), Key: filepath.Join(dir, node+"-key.pem"),
 	}
 	if made.Hosts, err = addHosts(template, hosts); err != nil {
 		return Created{}, err
 	}
-	return made.write(template, &authority)
+	return made.write(template, &a.pair)
 }
 
 // CreateGossipKey creates a gossip key in dir.
@@ -124,6 +125,9 @@ func CreateGossipKey(dir string) (Created, error) {
 // hostName matches a DNS name, whose first label may be *.
 var hostName = regexp.MustCompile(`^(\*\.)?([0-9A-Za-z_]([0-9A-Za-z_-]{0,61}[0-9A-Za-z_])?\.)*[0-9A-Za-z_]([0-9A-Za-z_-]{0,61}[0-9A-Za-z_])?$`)
 
+// IsHostName reports whether a certificate can have host as a DNS name.
+func IsHostName(host string) bool { return len(host) <= 253 && hostName.MatchString(host) }
+
 func addHosts(template *x509.Certificate, hosts []string) (all []string, err error) {
 	seen := map[string]bool{}
 	for _, host := range append([]string{"localhost", "127.0.0.1", "::1"}, hosts...) {
@@ -136,7 +140,7 @@ func addHosts(template *x509.Certificate, hosts []string) (all []string, err err
 			template.IPAddresses = append(template.IPAddresses, ip)
 			continue
 		}
-		if len(host) > 253 || !hostName.MatchString(host) {
+		if !IsHostName(host) {
 			return nil, invalid("--host %q: must be a host name or an IP address, without a port", host)
 		}
 		template.DNSNames = append(template.DNSNames, host)

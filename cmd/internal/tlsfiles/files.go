@@ -85,10 +85,16 @@ func (c *Certificates) Load() error {
 	if next.node, err = readPair("tls.", c.paths.Cert, c.paths.Key); err != nil {
 		return err
 	}
+	if err := checkTime("tls.", c.paths.Cert, next.node.Leaf); err != nil {
+		return err
+	}
 	next.expires("node", c.paths.Cert, next.node.Leaf)
 	next.api = next.node
 	if c.paths.APICert != "" {
 		if next.api, err = readPair("api.", c.paths.APICert, c.paths.APIKey); err != nil {
+			return err
+		}
+		if err := checkTime("api.", c.paths.APICert, next.api.Leaf); err != nil {
 			return err
 		}
 		next.expires("api", c.paths.APICert, next.api.Leaf)
@@ -189,8 +195,8 @@ func earlier(a, b time.Time) time.Time {
 	return a
 }
 
-// readPair reads a certificate and its key, and rejects an expired certificate. The
-// section of the configuration that names the files is part of its errors.
+// readPair reads a certificate and its key. The section of the configuration that names the
+// files is part of its errors.
 func readPair(section, certPath, keyPath string) (tls.Certificate, error) {
 	cert, err := read(certPath)
 	if err != nil {
@@ -204,11 +210,16 @@ func readPair(section, certPath, keyPath string) (tls.Certificate, error) {
 	if err != nil {
 		return tls.Certificate{}, fmt.Errorf("%scert: %s with %s: %w", section, certPath, keyPath, err)
 	}
-	if now := time.Now(); now.After(pair.Leaf.NotAfter) || now.Before(pair.Leaf.NotBefore) {
-		return tls.Certificate{}, fmt.Errorf("%scert: %s: the certificate is valid only from %s to %s",
-			section, certPath, pair.Leaf.NotBefore.UTC().Format(time.RFC3339), pair.Leaf.NotAfter.UTC().Format(time.RFC3339))
-	}
 	return pair, nil
+}
+
+// checkTime rejects a certificate that has ended, or is not valid yet.
+func checkTime(section, path string, cert *x509.Certificate) error {
+	if now := time.Now(); now.After(cert.NotAfter) || now.Before(cert.NotBefore) {
+		return fmt.Errorf("%scert: %s: the certificate is valid only from %s to %s",
+			section, path, cert.NotBefore.UTC().Format(time.RFC3339), cert.NotAfter.UTC().Format(time.RFC3339))
+	}
+	return nil
 }
 
 // readCertificates reads the certificates in a file, and returns an error for an empty

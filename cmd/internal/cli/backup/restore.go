@@ -73,7 +73,8 @@ func restoreStopped(ctx context.Context, a *term.App, path, config string, f rec
 	}
 	printBackup(a.Err, about, s)
 	stored, _ := seal.Stored(cfg.DataDir) // a key that cannot be read is missing
-	warnOfKeys(a.Err, s, stored, seal.Dir(cfg.DataDir))
+	first, _ := seal.ReadFirst(cfg.TLS.Key)
+	warnOfKeys(a.Err, s, append(stored, first.IDs()...), seal.Dir(cfg.DataDir))
 	warning := "This founds the deployment again. Changes since then are lost. Nodes that still have data of it can return only with"
 	if err := a.Confirm(f.consent, cfg.Deployment, "restoring a backup", "", warning, "empty data directories."); err != nil {
 		return err

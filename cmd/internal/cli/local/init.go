@@ -16,6 +16,7 @@ import (
 
 func initCommand(a *term.App) *cobra.Command {
 	var o setup.Options
+	var add bool
 	cmd := &cobra.Command{
 		Use: "init DIR NAME=HOST[:PORT][@SITE]...", Short: "Write the files of a new deployment", Args: initArguments,
 		Long: `Write a folder for each node, with its configuration, certificates and token file, and
@@ -24,13 +25,23 @@ operator.env with an administrator's token. DIR must be new or empty.
 PORT is the API's, 9776 by default. Raft and gossip take the next two. SITE is where the
 node stands; the site of the primary storage is called "default".
 
-The nodes get the file driver. For other storage, edit "backends" before they start.
-If all addresses are loopback, data and storage stay in DIR, and no node needs root.`,
+HOST is an IP address, or a name that all nodes resolve.
+
+The nodes get the driver for Ceph with --ceph, or else the file driver. For other storage,
+edit "backends" before they start. Each node saves backups of the deployment's state.
+If all addresses are loopback, data and storage stay in DIR, and no node needs root.
+
+Keep DIR. It renews the certificates, and has the keys that a restore needs. With --add,
+it gets folders for further nodes, with the settings and tokens of a folder that it has.`,
 		Example: `  lockstep init trial node1=127.0.0.1 node2=127.0.0.2 node3=127.0.0.3
-  lockstep init prod a=192.0.2.1@default b=192.0.2.2@site-b c=192.0.2.3@site-c --witness c`,
-		RunE: func(cmd *cobra.Command, args []string) error {
+  lockstep init prod a=192.0.2.1@default b=192.0.2.2@site-b c=192.0.2.3@site-c --witness c --ceph volumes
+  lockstep init prod --add d=d.example.org@site-b`,
+		RunE: func(_ *cobra.Command, args []string) error {
 			o.Dir, o.Nodes = args[0], args[1:]
-			d, err := setup.Plan(cmd.Context(), o)
+			if add {
+				return addNodes(a, o)
+			}
+			d, err := setup.Plan(o)
 			if err != nil {
 				return term.Usage("%w", err)
 			}
@@ -46,7 +57,30 @@ If all addresses are loopback, data and storage stay in DIR, and no node needs r
 	cmd.Flags().StringVar(&o.Name, "deployment", "", "name of the deployment (default: the name of DIR)")
 	cmd.Flags().StringSliceVar(&o.Witnesses, "witness", nil, "comma-separated nodes that only vote, and never touch the storage")
 	cmd.Flags().StringVar(&o.User, "user", "admin", "user of the administrator's token, recorded with each request")
+	cmd.Flags().StringVar(&o.CephPool, "ceph", "", "keep the volumes in this `pool` of each site's Ceph cluster")
+	cmd.Flags().BoolVar(&add, "add", false, "add the nodes to the deployment in DIR")
+	for _, ofAll := range []string{"deployment", "user", "ceph"} {
+		cmd.MarkFlagsMutuallyExclusive("add", ofAll)
+	}
 	return cmd
+}
+
+func addNodes(a *term.App, o setup.Options) error {
+	more, err := setup.PlanAddition(o)
+	if err != nil {
+		return term.Usage("%w", err)
+	}
+	if err := more.Write(); err != nil {
+		return err
+	}
+	return a.Show(more, func(w *term.Screen) {
+		printFolders(w, more.Nodes)
+		for _, n := range more.Nodes {
+			w.Printf("%s has the settings and tokens of %s.\n", n.Name, filepath.Join(o.Dir, n.Model))
+		}
+		w.Line("Repeat what you have changed only on the nodes, such as a revoked token.")
+		printStart(w, more.Deployment)
+	})
 }
 
 func initArguments(cmd *cobra.Command, args []string) error {
@@ -56,28 +90,47 @@ func initArguments(cmd *cobra.Command, args []string) error {
 	return term.Arguments("DIR", "NAME=HOST")(cmd, args[:min(len(args), 2)])
 }
 
-func printNewDeployment(w *term.Screen, d *setup.Deployment) {
+func printFolders(w *term.Screen, nodes []setup.Node) {
 	t := term.Table{Header: []string{"NODE", "ADDRESS", "SITE", "WITNESS", "FOLDER"}}
-	for _, n := range d.Nodes {
+	for _, n := range nodes {
 		t.Add(n.Name, n.Address, cmp.Or(n.Site, "-"), term.YesNo(n.Witness), filepath.Dir(n.Config))
 	}
 	w.Table(t)
-	storage := strings.Join(slices.Sorted(maps.Values(d.Storage)), ", ")
+	w.Blank()
+}
+
+func printNewDeployment(w *term.Screen, d *setup.Deployment) {
+	printFolders(w, d.Nodes)
+	if !d.Local {
+		w.Printf("Keep %s safe, and off the nodes: it has the keys for renewals and restores.\n", filepath.Dir(d.Authority))
+		w.Printf("Each node saves backups of the state in %s.\n", setup.BackupDir)
+	}
+	switch storage := strings.Join(slices.Sorted(maps.Values(d.Storage)), ", "); {
+	case d.CephPool != "":
+		w.Line("All nodes but witnesses need lockstep-driver-rbd, and must be able to read:")
+		for _, site := range slices.Sorted(maps.Keys(d.Storage)) {
+			w.Printf("  %s, %s\n", d.Storage[site], setup.CephKeyring(site))
+		}
+	case d.Local:
+		w.Printf("The storage is in %s.\n", storage)
+	default:
+		w.Printf("All nodes but witnesses must share these directories, owned by the user lockstep:\n  %s\n", storage)
+	}
+	printStart(w, d)
+}
+
+func printStart(w *term.Screen, d *setup.Deployment) {
 	if d.Local {
-		w.Printf("\nThe storage is in %s.\n\nnext: start the nodes:\n", storage)
+		w.Printf("\nnext: start the nodes:\n")
 		for _, n := range d.Nodes {
 			w.Printf("  lockstep agent --config %s 2>%s &\n", setup.Quote(n.Config), setup.Quote(filepath.Dir(n.Config)+".log"))
 		}
 	} else {
 		w.Printf(`
-%s has the key that signs certificates. Keep it off the nodes.
-All nodes but witnesses must share these directories, owned by the user lockstep:
-  %s
-
 next: copy each folder to its node, and type there:
   sudo install -o lockstep -m 600 NODE/* %s/
   sudo systemctl enable --now lockstep
-`, d.Authority, storage, setup.ConfigDir)
+`, setup.ConfigDir)
 	}
 	w.Printf("then, here:\n  . %s && lockstep status\n", setup.Quote(d.Env))
 }

@@ -12,7 +12,8 @@ import (
 )
 
 func tlsCommand(a *term.App) *cobra.Command {
-	return term.Parent("tls", "Create the certificates and keys of nodes",
+	return term.Parent("tls", "Create and renew the certificates of nodes",
+		tlsRenewCommand(a),
 		term.Parent("ca", "Create the certificate authority of a deployment", tlsCACreateCommand(a)),
 		term.Parent("cert", "Create certificates of nodes", tlsCertCreateCommand(a)),
 		term.Parent("gossip-key", "Create keys that encrypt gossip", tlsGossipKeyCreateCommand(a)),

@@ -1,0 +1,82 @@
+package local
+
+import (
+	"fmt"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/lockstep-storage/lockstep/cmd/internal/cli/term"
+	"github.com/lockstep-storage/lockstep/cmd/internal/setup"
+	"github.com/lockstep-storage/lockstep/cmd/internal/tlsfiles"
+)
+
+type renewFlags struct {
+	days      int
+	within    time.Duration
+	filesOnly bool
+}
+
+func tlsRenewCommand(a *term.App) *cobra.Command {
+	var f renewFlags
+	cmd := &cobra.Command{
+		Use: "renew DIR", Short: "Renew the certificates of all nodes", Args: term.Arguments("DIR"),
+		Long: `Sign the certificates in DIR again, which 'lockstep init' wrote. Keys and names stay.
+The authority is renewed too, if it would end before them.`,
+		Example: `  lockstep tls renew prod
+  lockstep tls renew prod --within 1440h    # daily, from a timer`,
+		RunE: func(_ *cobra.Command, args []string) error { return renew(a, args[0], f) },
+	}
+	cmd.Flags().IntVar(&f.days, "days", tlsfiles.NodeDays, "lifetime in days")
+	cmd.Flags().DurationVar(&f.within, "within", 0, "renew only what ends within this time (default: all)")
+	cmd.Flags().BoolVar(&f.filesOnly, "files-only", false, "only rewrite DIR, and ask no node")
+	term.MustHave(cmd, "files-only")
+	return cmd
+}
+
+func renew(a *term.App, dir string, f renewFlags) error {
+	if f.within < 0 {
+		return term.Usage("--within %v: must not be negative", f.within)
+	}
+	r, err := setup.Renew(dir, f.days, f.within)
+	if err != nil {
+		return argumentError(err)
+	}
+	if err := a.Show(r, func(w *term.Screen) { printRenewal(w, r, f) }); err != nil {
+		return err
+	}
+	if missed := r.Missed(); missed != nil {
+		return fmt.Errorf("these nodes were missed: %s", strings.Join(missed, ", "))
+	}
+	return nil
+}
+
+func printRenewal(w *term.Screen, r *setup.Renewal, f renewFlags) {
+	t := term.Table{Header: []string{"NODE", "RENEWED", "GOOD UNTIL", "IN USE"}}
+	changed := false
+	for _, n := range r.Nodes {
+		until, used := "-", term.YesNo(n.Served)
+		if !n.Until.IsZero() {
+			until = n.Until.Format(time.DateOnly)
+		}
+		if f.filesOnly {
+			used = "not asked"
+		}
+		t.Add(n.Node, term.YesNo(n.Renewed), until, used)
+		changed = changed || n.Renewed
+	}
+	w.Table(t)
+	for _, n := range r.Nodes {
+		if n.Problem != "" {
+			w.Say(n.Node + ": " + n.Problem)
+		}
+	}
+	if f.filesOnly && changed {
+		w.Say("next: install each NODE.pem at its node, which reads it without a restart")
+	}
+	if ca := r.Authority; ca.Renewed {
+		w.Say("The authority is renewed until " + ca.Until.Format(time.DateOnly) + ", with the same key.")
+		w.Say("next: before the old one ends, install " + ca.Path + " at all nodes and users, in any order")
+	}
+}
