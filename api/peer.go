@@ -103,6 +103,15 @@ func (s *Server) peerOf(r *http.Request) (string, error) {
 	return s.cfg.Certificates.Node(r.TLS)
 }
 
+// fromItself reports whether the caller has proved that it has this node's own key.
+func (s *Server) fromItself(r *http.Request) bool {
+	if s.cfg.Certificates == nil {
+		return false
+	}
+	node, err := s.cfg.Certificates.Node(r.TLS)
+	return err == nil && node == s.node.Status().Node //mutant:any-node-reads-without-a-token
+}
+
 // PeerClient sends requests to other nodes of the deployment.
 type PeerClient struct {
 	// Dial opens the connections. You may replace it before the first request.

@@ -140,6 +140,9 @@ type Config struct {
 	// targets, preferably the member on this node. Nil means nothing.
 	Replication func(cluster string) []Replication
 
+	// RenewCertificate checks a certificate in PEM, and makes it the node's. It is nil without TLS.
+	RenewCertificate func(certificate []byte) error
+
 	// Keys returns the ids of the node's keys for the secrets of drivers. Nil means none.
 	Keys func() []string
 
@@ -230,7 +233,7 @@ func (s *Server) addSurfaces() error {
 		Node: s.node, Log: s.log, Timeout: s.cfg.RequestTimeout,
 		Authenticator: s.cfg.Authenticator, Admin: s.cfg.Admin, Policies: s.cfg.Policies, Reaches: s.cfg.Reaches, Relay: s.relay,
 		WritesPerSecond: s.cfg.WritesPerSecond, WriteBurst: s.cfg.WriteBurst, Connections: s.cfg.Connections,
-		Measured: s.measured, Prepare: s.cfg.Prepare, Proxies: s.cfg.Proxies,
+		Measured: s.measured, Prepare: s.cfg.Prepare, Proxies: s.cfg.Proxies, FromItself: s.fromItself,
 	})
 	var err error
 	if s.cinder, err = cinder.New(kit.Config{
@@ -249,7 +252,7 @@ func (s *Server) addSurfaces() error {
 	if s.v1, err = v1.New(v1.Config{
 		Node: s.node, Log: s.log, Deployment: s.cfg.Deployment, Version: s.cfg.Version, Timeout: s.cfg.RequestTimeout, Compute: s.cfg.Compute,
 		Ready: s.whyNotReady, Replication: s.cfg.Replication, Keys: s.cfg.Keys, Sealer: s.cfg.Sealer, ConnectionInfo: s.cinder.ConnectionInfo,
-		LostWrites: s.cfg.LostWrites,
+		LostWrites: s.cfg.LostWrites, RenewCertificate: s.cfg.RenewCertificate,
 	}); err != nil {
 		return err
 	}

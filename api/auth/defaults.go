@@ -28,7 +28,7 @@ func defaults() map[string][]string {
 // administration returns the policies for changes that affect every project.
 func administration() []string {
 	return []string{
-		"lockstep:peers:remove", "lockstep:autopilot:set", "lockstep:promises:set", "lockstep:services:remove", "lockstep:clusters:remove", "lockstep:restore", "lockstep:lost_writes:give", "lockstep:move",
+		"lockstep:peers:remove", "lockstep:certificate:renew", "lockstep:autopilot:set", "lockstep:promises:set", "lockstep:services:remove", "lockstep:clusters:remove", "lockstep:restore", "lockstep:lost_writes:give", "lockstep:move",
 		"volume_extension:type_create", "volume_extension:type_update", "volume_extension:type_delete",
 		"volume_extension:types_extra_specs:create", "volume_extension:types_extra_specs:update", "volume_extension:types_extra_specs:delete",
 		"volume_extension:quotas:update", "volume_extension:quotas:delete", "volume_extension:quota_classes:update",

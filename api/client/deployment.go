@@ -96,6 +96,9 @@ type Peer struct {
 
 	// SlowSync is how long a sync of the node's disk takes. It is empty below 100ms.
 	SlowSync string `json:"slow_sync,omitempty"`
+
+	// Upkeep is nil if the node has not told it. Releases before 0.4.0 never do.
+	Upkeep *Upkeep `json:"upkeep,omitempty"`
 }
 
 // Peers returns the nodes of the deployment.

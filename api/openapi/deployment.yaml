@@ -127,6 +127,14 @@ paths:
       summary: Make a voter the leader
       description: The log does not record this, so a request repeated with the same idempotency key moves the leadership again.
       answers: {204: }
+  /v1/certificate:
+    put:
+      summary: Renew the certificate of the node that answers
+      description: >-
+        The certificate, in PEM, must have the node's name and key, and come from an authority that the node trusts. The node uses it if it
+        outlasts the present one. This needs no leader.
+      body: certificate_renew
+      answers: {204: }
   /v1/autopilot:
     get:
       summary: Show the rules for votes and members
@@ -432,6 +440,14 @@ components:
         alive: boolean
         last_contact: duration
         slow_sync?: {is: duration, description: How long a sync of the node's disk takes. It is absent below 100ms.}
+        upkeep?:
+          description: What the node last said of itself, some seconds ago if it is alive. Releases before 0.4.0 say nothing.
+          record:
+            backups:
+              record:
+                directory: {is: text, description: Where it saves backups of the state; empty if it saves none.}
+                error: {is: text, description: Why they fail or are stale; empty if they are neither.}
+            certificates?: [{record: {use: {type: string, enum: [ca, node, api]}, until: {type: string, format: date-time}, days_left: {type: integer}}}]
         last_term: {is: number, description: Term of the last entry in the node's log.}
         last_index: {is: number, description: Index of that entry. It may be uncommitted.}
         version: text

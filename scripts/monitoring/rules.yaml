@@ -269,6 +269,13 @@ groups:
         annotations:
           summary: "Node {{ $labels.instance }} cannot read its new {{ $labels.files }} and uses the previous ones."
           runbook_url: https://github.com/lockstep-storage/lockstep/blob/main/docs/operating.md#certificates-tokens-and-policies
+      - alert: LockstepNoBackups
+        expr: max by (job) (lockstep_snapshot_interval_seconds) == 0
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: "No node of {{ $labels.job }} saves backups of the state."
+          runbook_url: https://github.com/lockstep-storage/lockstep/blob/main/docs/operating.md#back-up
       - alert: LockstepSnapshotOld
         expr: |
           time() - lockstep_snapshot_saved_timestamp_seconds > 2 * lockstep_snapshot_interval_seconds

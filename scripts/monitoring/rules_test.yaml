@@ -326,6 +326,20 @@ tests:
             exp_annotations:
               summary: "Node node1:9776 cannot read its new tokens and uses the previous ones."
               runbook_url: https://github.com/lockstep-storage/lockstep/blob/main/docs/operating.md#certificates-tokens-and-policies
+  - name: LockstepNoBackups
+    interval: 1m
+    input_series:
+      - {series: 'lockstep_snapshot_interval_seconds{instance="node1:9776", job="lockstep"}', values: '600+0x30 0+0x60'}
+      - {series: 'lockstep_snapshot_interval_seconds{instance="node2:9776", job="lockstep"}', values: '0+0x90'}
+    alert_rule_test:
+      - {eval_time: 25m, alertname: LockstepNoBackups}
+      - eval_time: 50m
+        alertname: LockstepNoBackups
+        exp_alerts:
+          - exp_labels: {severity: warning, job: lockstep}
+            exp_annotations:
+              summary: "No node of lockstep saves backups of the state."
+              runbook_url: https://github.com/lockstep-storage/lockstep/blob/main/docs/operating.md#back-up
   - name: LockstepSnapshotOld
     interval: 1m
     input_series:

@@ -13,13 +13,13 @@ import (
 // Unrecorded is the warning for a cluster of which [client.Cluster.Unrecorded] is true.
 const Unrecorded = "the log knows none of the volumes on the storage, and an adoption brings none back: if you have a backup of the deployment, restore it first"
 
-// Next returns the steps of the quorum, and then those of each cluster.
+// Next returns the steps of the quorum, then those of each cluster, and then those of [Upkeep].
 func (q Quorum) Next(clusters ...client.Cluster) []Step {
 	steps := q.Steps()
 	for _, cl := range clusters {
 		steps = append(steps, Steps(cl, q.peers)...)
 	}
-	return steps
+	return append(steps, Upkeep(q.peers)...)
 }
 
 // Steps returns what a cluster needs from an operator besides [Quorum.Steps], the most urgent

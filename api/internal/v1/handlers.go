@@ -59,7 +59,8 @@ type Node interface {
 	FinalizeFormat(ctx context.Context, format uint8) error
 }
 
-// Config holds what the handlers need. All fields but Version, Sealer and Compute are required.
+// Config holds what the handlers need. All fields but Version, Sealer, Compute and
+// RenewCertificate are required.
 type Config struct {
 	Node       Node
 	Log        hclog.Logger
@@ -75,6 +76,9 @@ type Config struct {
 
 	// Ready returns why the node is not ready.
 	Ready func() error
+
+	// RenewCertificate checks a certificate in PEM, and makes it the node's. It is nil without TLS.
+	RenewCertificate func(certificate []byte) error
 
 	// Keys returns the ids of the node's keys for the secrets of drivers.
 	Keys func() []string
@@ -150,6 +154,7 @@ func (h *Handlers) Routes() []web.Route {
 		{Method: post, Path: "/v1/peers/:id/promote", Access: web.Needs("lockstep:peers:vote"), Done: gone, Handle: h.promotePeer},
 		{Method: post, Path: "/v1/peers/:id/demote", Access: web.Needs("lockstep:peers:vote"), Done: gone, Handle: h.demotePeer},
 		{Method: post, Path: "/v1/peers/:id/lead", Access: web.Needs("lockstep:peers:lead"), Done: gone, Handle: h.leadPeer},
+		{Method: put, Path: "/v1/certificate", Access: web.Needs("lockstep:certificate:renew"), Local: true, Handle: h.renewCertificate},
 		{Method: get, Path: "/v1/autopilot", Access: web.Needs("lockstep:autopilot:get"), Handle: h.showAutopilot},
 		{Method: put, Path: "/v1/autopilot", Access: web.Needs("lockstep:autopilot:set"), Handle: h.setAutopilot},
 		{Method: get, Path: "/v1/upgrade", Access: web.Needs("lockstep:upgrade:get"), Handle: h.showUpgrade},

@@ -79,7 +79,8 @@ type Peer struct {
 	LastIndex   uint64    // index of that entry
 	Release     string
 	Format      uint8
-	SlowSync    time.Duration // how long a sync of its disk takes; 0 unless that is slow
+	SlowSync    time.Duration  // how long a sync of its disk takes; 0 unless that is slow
+	Upkeep      *client.Upkeep // nil if the node has not told it
 }
 
 // Nodes returns the peers as a preflight sees them.
@@ -101,7 +102,7 @@ func (h *Handlers) listPeers(x *web.Exchange) error {
 	for _, p := range peers {
 		v := client.Peer{
 			ID: p.ID, Raft: p.Raft, Dialled: p.Dialled, Error: p.Failure, API: p.API, Gossip: p.Gossip, Suffrage: "nonvoter", NoVote: p.NoVote, Site: p.Site,
-			Leader: p.Leader, Alive: p.Alive, LastTerm: p.LastTerm, LastIndex: p.LastIndex, Version: p.Release, Format: p.Format,
+			Leader: p.Leader, Alive: p.Alive, LastTerm: p.LastTerm, LastIndex: p.LastIndex, Version: p.Release, Format: p.Format, Upkeep: p.Upkeep,
 		}
 		if p.Voter {
 			v.Suffrage, v.Vote = "voter", string(votes.Of(p.ID))
@@ -161,6 +162,24 @@ func (h *Handlers) vote(x *web.Exchange, vote fsm.Vote) error {
 func (h *Handlers) leadPeer(x *web.Exchange) error {
 	if err := h.Node.TransferLeadership(x.Context(), x.Param("id")); err != nil {
 		return err
+	}
+	x.WriteHeader(http.StatusNoContent)
+	return nil
+}
+
+// renewCertificate answers PUT /v1/certificate.
+func (h *Handlers) renewCertificate(x *web.Exchange) error {
+	var asked struct {
+		Certificate string `json:"certificate"`
+	}
+	if err := x.Decode(h.schemas, "certificate_renew", &asked); err != nil {
+		return err
+	}
+	if h.RenewCertificate == nil {
+		return web.NewFault(http.StatusConflict, "This node has no certificate: set tls in its configuration.")
+	}
+	if err := h.RenewCertificate([]byte(asked.Certificate)); err != nil {
+		return web.NewFault(http.StatusConflict, "The node keeps its certificate: %v", err)
 	}
 	x.WriteHeader(http.StatusNoContent)
 	return nil

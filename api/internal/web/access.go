@@ -85,10 +85,7 @@ func (x *Exchange) Authenticate() error {
 	}
 	// Access rules see the path without the prefix of a proxy, which a client may have chosen.
 	shown := auth.Request{Token: token, ServiceToken: x.Request.Header.Get("X-Service-Token"), Method: x.Request.Method, Path: x.Path}
-	caller, err := auth.Caller{}, errors.New("there is no token")
-	if token != "" {
-		caller, err = auth.Identify(x.Waiting(), x.mw.Authenticator, shown)
-	}
+	caller, err := x.callerOf(shown)
 	if errors.Is(err, auth.ErrUnavailable) || errors.Is(err, auth.ErrBusy) {
 		x.mw.Log.Warn("authentication unavailable", "request", x.ID, "error", err)
 		x.unchecked = unavailable(err)
@@ -109,6 +106,18 @@ func (x *Exchange) Authenticate() error {
 	err = x.hold(x.mw.running, 1) //mutant:requests-under-way-without-bound
 	x.known = err == nil
 	return err
+}
+
+// callerOf returns whose token a request shows. But the holder of this node's key may read
+// /v1, as it can read the data directory. So lockstep doctor needs neither a token nor Keystone.
+func (x *Exchange) callerOf(shown auth.Request) (auth.Caller, error) {
+	switch {
+	case x.reads() && strings.HasPrefix(x.Path, "/v1/") && x.mw.FromItself != nil && x.mw.FromItself(x.Request):
+		return auth.Caller{User: "lockstep-doctor", Roles: []string{auth.RoleReader}}, nil
+	case shown.Token != "":
+		return auth.Identify(x.Waiting(), x.mw.Authenticator, shown)
+	}
+	return auth.Caller{}, errors.New("there is no token")
 }
 
 // Credential returns what authenticated the caller, as the value of X-Auth-Token.

@@ -36,6 +36,9 @@ type Config struct {
 	// Measured returns the last measurements of a cluster's targets.
 	Measured func(cluster string) []preflight.Measurement
 
+	// FromItself reports whether the caller has this node's own key. It may be nil.
+	FromItself func(*http.Request) bool
+
 	// Relay passes a change on to the leader, which answers it, and reports whether it did.
 	Relay func(x *Exchange) (relayed bool, err error)
 
@@ -82,6 +85,7 @@ type Route struct {
 	Acts    bool // changes something for the user, although its method only reads
 	Waits   bool // a blocking read or a stream, without a request timeout
 	OfNodes bool // called by nodes: no write limit and no idempotency key applies
+	Local   bool // changes only the node that answers: it needs no leader, and may be repeated
 	Done    int  // status for a retry of a request that succeeded, if its record is gone
 	Handle  Handler
 
@@ -107,6 +111,9 @@ func (x *Exchange) Serve(rt Route) error {
 	}
 	return x.Within(x.mw.Timeout, func() error {
 		if rt.OfNodes { //mutant:nodes-are-paced
+			return rt.Handle(x)
+		}
+		if rt.Local {
 			return rt.Handle(x)
 		}
 		if rt.Public || x.reads() && !rt.Acts { //mutant:demoted-node-keeps-changes

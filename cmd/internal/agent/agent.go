@@ -60,11 +60,12 @@ func Run(ctx context.Context, cfg config.Config, release string, drivers Drivers
 		return errors.Join(err, process.Close())
 	}
 	node := &apiNode{Process: process, hosts: hosts, peers: at.peers, members: members.New(process, hosts, at.peers, kept.keys, logger)}
+	node.upkeep = members.NewUpkeep(node.members, ownUpkeep(secure, kept.snapshots))
 	server, err := newServer(cfg, release, node, secure, known, bounded, kept, logger) //nolint:contextcheck // requests bring their own contexts
 	if err != nil {
 		return errors.Join(err, process.Close())
 	}
-	parts := firstParts(node, logger)
+	parts := firstParts(cfg, node, logger)
 	parts.add("names", at.remember(cfg, process))
 	kept.addTo(parts) // so they end after the API
 	parts.add("api", func(ctx context.Context) error {
@@ -91,11 +92,13 @@ func Run(ctx context.Context, cfg config.Config, release string, drivers Drivers
 }
 
 // firstParts returns the parts that outlive all others.
-func firstParts(node *apiNode, logger hclog.Logger) *lifecycle {
+func firstParts(cfg config.Config, node *apiNode, logger hclog.Logger) *lifecycle {
 	parts := &lifecycle{logger: logger, abandon: node.Failed()}
 	parts.add("systemd", newSystemd(node.ready, logger).run) // ends last: the watchdog also guards the stop
 	parts.add("heap", paceCollector)
 	parts.add("raft", node.Run)
+	parts.add("directories", checkDirectories(cfg, logger))
+	parts.add("upkeep", node.upkeep.Run)
 	return parts
 }
 
@@ -188,7 +191,7 @@ func newServer(cfg config.Config, release string, node *apiNode, secure *securit
 			return host
 		},
 		Manageable: ask.Manageable, Connect: ask.Connect, Reaches: ask.Reaches, Replication: ask.Replication, Recalled: ask.Recalled, Space: ask.Space, LogLevel: ask.LogLevel, Audit: kept.decisions.Record,
-		Keys: kept.keys.IDs, Sealer: kept.keys, Ready: node.ready, Metrics: registry, Certificates: secure.forAPI(), Peers: node.peers,
+		Keys: kept.keys.IDs, Sealer: kept.keys, Ready: node.ready, Metrics: registry, Certificates: secure.forAPI(), RenewCertificate: secure.renewer(), Peers: node.peers,
 		WritesPerSecond: cfg.Limits.WritesPerSecond, WriteBurst: cfg.Limits.WriteBurst, Connections: bounded.api.Total,
 		Authenticator: known.authenticator, Admin: known.admin, Policies: known.policies.Load, Proxies: cfg.API.Proxies(),
 		Glance: glance, NovaAttachment: attachment, Compute: known.cloud.compute(), DefaultZone: cfg.OpenStack.DefaultZone, ManageableSnapshots: ask.ManageableSnapshots, LostWrites: ask.LostWrites,

@@ -19,6 +19,7 @@ type apiNode struct {
 	hosts   *driverhost.Host
 	peers   *api.PeerClient
 	members *members.Members
+	upkeep  *members.Upkeep
 }
 
 // Answer implements [api.PeerPort].
@@ -75,7 +76,7 @@ func (n *apiNode) Peers(context.Context) ([]api.Peer, error) {
 	for i, p := range seen {
 		peers[i] = api.Peer{
 			ID: p.ID, Raft: p.Raft, Dialled: p.Dialled, Failure: p.Failure, LastContact: p.LastContact, API: p.API, Gossip: p.Gossip, Site: p.Site, Voter: p.Voter, NoVote: p.NoVote, Leader: p.Leader, Alive: p.Alive,
-			SlowSync: p.SlowSync, LastTerm: p.End.Term, LastIndex: p.End.Index, Release: p.Release, Format: uint8(p.Format), //nolint:gosec // formats are small
+			Upkeep: n.upkeep.Of(p.ID), SlowSync: p.SlowSync, LastTerm: p.End.Term, LastIndex: p.End.Index, Release: p.Release, Format: uint8(p.Format), //nolint:gosec // formats are small
 		}
 	}
 	return peers, nil

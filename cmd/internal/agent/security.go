@@ -8,6 +8,7 @@ import (
 	"net"
 	"os"
 	"os/signal"
+	"path/filepath"
 	"syscall"
 	"time"
 
@@ -15,6 +16,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/lockstep-storage/lockstep/api"
+	"github.com/lockstep-storage/lockstep/api/client/advice"
 	"github.com/lockstep-storage/lockstep/cmd/internal/config"
 	"github.com/lockstep-storage/lockstep/cmd/internal/program"
 	"github.com/lockstep-storage/lockstep/cmd/internal/reload"
@@ -43,14 +45,42 @@ func openSecurity(cfg config.Config, logger hclog.Logger) (*security, error) {
 		return s, nil
 	}
 	var errCertificates, errKeys, errFirst error
-	s.certificates, errCertificates = tlsfiles.Open(tlsfiles.Paths{
-		CA: cfg.TLS.CA, Cert: cfg.TLS.Cert, Key: cfg.TLS.Key, APICert: cfg.API.Cert, APIKey: cfg.API.Key,
-	}, cfg.Deployment, cfg.Node)
+	s.certificates, errCertificates = OpenCertificates(cfg)
 	if s.gossipKeys, errKeys = tlsfiles.ReadGossipKeys(s.gossipFile); errKeys != nil {
 		errKeys = fmt.Errorf("gossip.key_file: %w", errKeys)
 	}
 	s.firstKey, errFirst = seal.ReadFirst(cfg.TLS.Key)
 	return s, errors.Join(errCertificates, errKeys, errFirst)
+}
+
+// OpenCertificates reads the certificates that the agent of cfg uses. The agent cannot change the
+// configured files, so it keeps a renewed certificate with its data. Several runbooks empty that
+// directory, so a spare lies with the backups.
+func OpenCertificates(cfg config.Config) (*tlsfiles.Certificates, error) {
+	paths := tlsfiles.Paths{
+		CA: cfg.TLS.CA, Cert: cfg.TLS.Cert, Key: cfg.TLS.Key, APICert: cfg.API.Cert, APIKey: cfg.API.Key,
+		Renewed: filepath.Join(cfg.DataDir, "renewed.pem"),
+	}
+	if dir := cfg.Snapshots.Directory; dir != "" {
+		paths.Spare = filepath.Join(dir, cfg.Deployment+"@"+cfg.Node+".pem")
+	}
+	return tlsfiles.Open(paths, cfg.Deployment, cfg.Node)
+}
+
+// renewer returns the function that takes a renewed certificate, or nil without TLS.
+func (s *security) renewer() func([]byte) error {
+	if s.certificates == nil {
+		return nil
+	}
+	return func(certificate []byte) error {
+		if err := s.certificates.Take(certificate); err != nil {
+			return err
+		}
+		if err := s.certificates.KeepSpare(); err != nil {
+			s.logger.Warn("renewed certificate not copied to the backups", "error", err)
+		}
+		return nil
+	}
 }
 
 // CheckFiles reads the files that cfg names, as [Run] does at its start, and looks for the
@@ -152,7 +182,7 @@ func (s *security) watchFiles(logger hclog.Logger, sources []reload.Source) func
 const (
 	// expiryWarning is how long before a certificate expires the node begins to log
 	// warnings.
-	expiryWarning = 30 * 24 * time.Hour
+	expiryWarning = advice.CertificateNotice * 24 * time.Hour
 	expiryEvery   = 12 * time.Hour
 )
 

@@ -1,6 +1,7 @@
 package agent
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -8,15 +9,18 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
+	"sync/atomic"
 	"time"
 
 	"github.com/hashicorp/go-hclog"
 	"github.com/prometheus/client_golang/prometheus"
 
+	"github.com/lockstep-storage/lockstep/api/client"
 	"github.com/lockstep-storage/lockstep/cmd/internal/atomicfile"
 	"github.com/lockstep-storage/lockstep/cmd/internal/config"
 	"github.com/lockstep-storage/lockstep/cmd/internal/snapshotfile"
 	"github.com/lockstep-storage/lockstep/cmd/internal/ticks"
+	"github.com/lockstep-storage/lockstep/cmd/internal/writable"
 	"github.com/lockstep-storage/lockstep/fsm"
 )
 
@@ -30,6 +34,30 @@ type snapshots struct {
 	index  uint64 // of the last snapshot
 
 	saved, interval prometheus.Gauge
+
+	last atomic.Pointer[round]
+}
+
+// round is the outcome of one look at the directory.
+type round struct {
+	ended time.Time
+	err   error
+}
+
+// longestRound is the time without the end of a round after which the snapshots count as stale.
+const longestRound = 10 * time.Minute
+
+// condition says whether the snapshots are as current as the configuration asks.
+func (s *snapshots) condition(now time.Time) client.Backups {
+	b := client.Backups{Directory: s.Directory}
+	switch last := s.last.Load(); {
+	case s.Directory == "":
+	case now.Sub(last.ended) > longestRound:
+		b.Error = fmt.Sprintf("%s has not answered since %s: check its disk or mount", s.Directory, last.ended.UTC().Format(time.DateTime+"Z"))
+	case last.err != nil:
+		b.Error = last.err.Error()
+	}
+	return b
 }
 
 func newSnapshots(cfg config.Config, release string, state func() *fsm.State, logger hclog.Logger) *snapshots {
@@ -43,6 +71,7 @@ func newSnapshots(cfg config.Config, release string, state func() *fsm.State, lo
 			Name: "lockstep_snapshot_interval_seconds", Help: "How often this node saves a snapshot; 0: it saves none.",
 		}),
 	}
+	s.last.Store(&round{ended: time.Now()})
 	if s.Directory != "" {
 		s.interval.Set(s.Every.Seconds())
 	}
@@ -59,30 +88,42 @@ func (s *snapshots) Run(ctx context.Context) error {
 		<-ctx.Done()
 		return nil
 	}
+	// The state is not read yet, but a wrong directory should show at once.
+	_ = s.attempt(ctx, func() error { return writable.Check(s.Directory) }) // checkDirectories logs it
 	for range ticks.Every(ctx, min(s.Every, time.Minute)) {
-		done := make(chan struct{})
-		go func() {
-			defer close(done)
-			if err := s.keep(time.Now()); err != nil {
-				s.logger.Error("snapshot not saved", "error", err)
-			}
-		}()
-		select {
-		case <-done:
-		case <-ctx.Done():
-			select {
-			case <-done:
-			case <-time.After(lastSave):
-			}
-			return nil
+		if err := s.attempt(ctx, func() error { return s.keep(time.Now()) }); err != nil {
+			s.logger.Error("snapshot not saved", "error", err)
 		}
 	}
 	return nil
 }
 
+// attempt does one round, and notes its outcome. Once ctx has ended, it starts none.
+func (s *snapshots) attempt(ctx context.Context, work func() error) error {
+	select {
+	case <-ctx.Done():
+		return nil
+	default:
+	}
+	done := make(chan error, 1)
+	go func() { done <- work() }()
+	select {
+	case err := <-done:
+		s.last.Store(&round{time.Now(), err})
+		return err
+	case <-ctx.Done():
+	}
+	select {
+	case err := <-done:
+		return err
+	case <-time.After(lastSave):
+		return nil
+	}
+}
+
 // keep saves a snapshot if one is due and something has changed, and removes old ones.
 func (s *snapshots) keep(now time.Time) error {
-	if err := os.MkdirAll(s.Directory, 0o700); err != nil {
+	if err := cmp.Or(writable.Check(s.Directory), os.MkdirAll(s.Directory, 0o700)); err != nil {
 		return err
 	}
 	state := s.state()
@@ -97,10 +138,11 @@ func (s *snapshots) keep(now time.Time) error {
 	}
 	if len(all) > 0 {
 		// The agent may have restarted since that save.
-		if newest := s.savedAt(all[len(all)-1]); now.Sub(newest) < s.Every {
-			s.saved.Set(float64(newest.Unix()))
-			return nil
+		if newest := all[len(all)-1]; now.Sub(s.savedAt(newest)) < s.Every {
+			return s.relyOn(newest, now)
 		}
+	} else {
+		s.index = 0 // somebody has removed what was saved
 	}
 	// An agent that ends while it saves a snapshot leaves a part of it, under a new name each
 	// time.
@@ -122,6 +164,16 @@ func (s *snapshots) keep(now time.Time) error {
 		return nil
 	}
 	return s.remove(all, now)
+}
+
+// relyOn notes that a snapshot is new enough. One that a wrong clock has dated would always seem so.
+func (s *snapshots) relyOn(path string, now time.Time) error {
+	at := s.savedAt(path)
+	if at.Sub(now) > s.Every {
+		return fmt.Errorf("%s is dated in the future: correct the clock, or move that file away", path)
+	}
+	s.saved.Set(float64(at.Unix()))
+	return nil
 }
 
 // storageAhead reports whether the state is older than a storage. Its data directories were lost

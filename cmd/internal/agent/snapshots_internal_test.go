@@ -1,6 +1,7 @@
 package agent
 
 import (
+	"errors"
 	"os"
 	"path/filepath"
 	"strings"
@@ -140,5 +141,27 @@ func TestSnapshotsOfAnEarlierDeploymentStay(t *testing.T) {
 		if (err != nil) != (step.epoch > 0 && !step.volume) || len(files) != step.files {
 			t.Errorf("step %d: %v, %v; want %d files", i, files, err, step.files)
 		}
+	}
+}
+
+func TestSnapshotsThatAreNotCurrentAreReplacedOrReported(t *testing.T) {
+	t.Parallel()
+	dir, state, now := t.TempDir(), fsm.NewState(), time.Now()
+	if err := state.Apply(fsm.Meta{Index: 1}, fsm.RegisterNode{Node: fsm.Node{ID: "node1"}}); err != nil {
+		t.Fatal(err)
+	}
+	s := newSnapshots(config.Config{Snapshots: config.Snapshots{Directory: dir, Every: time.Hour, Keep: 3}}, "v1", func() *fsm.State { return state }, hclog.NewNullLogger())
+	if err := errors.Join(s.keep(now), os.RemoveAll(dir), s.keep(now)); err != nil {
+		t.Fatal(err)
+	}
+	if files, _ := os.ReadDir(dir); len(files) != 1 || s.condition(now).Error != "" {
+		t.Errorf("after their removal: %v, %+v", files, s.condition(now))
+	}
+	if got := s.condition(now.Add(time.Hour)).Error; !strings.Contains(got, "has not answered") {
+		t.Errorf("while a save hangs: %q", got)
+	}
+	_ = s.attempt(t.Context(), func() error { return s.keep(now.AddDate(-1, 0, 0)) })
+	if got := s.condition(now).Error; !strings.Contains(got, "dated in the future") {
+		t.Errorf("after the clock was set back: %q", got)
 	}
 }

@@ -18,10 +18,12 @@ import (
 	"github.com/goccy/go-yaml"
 	"golang.org/x/sys/unix"
 
+	"github.com/lockstep-storage/lockstep/api/client"
+	"github.com/lockstep-storage/lockstep/api/client/advice"
 	"github.com/lockstep-storage/lockstep/api/yamlfile"
 	"github.com/lockstep-storage/lockstep/cmd/internal/agent"
 	"github.com/lockstep-storage/lockstep/cmd/internal/config"
-	"github.com/lockstep-storage/lockstep/cmd/internal/tlsfiles"
+	"github.com/lockstep-storage/lockstep/cmd/internal/writable"
 )
 
 // Result says how bad a finding is.
@@ -49,13 +51,8 @@ func Found(check string, problem error, bad Result, text string) Finding {
 	return Finding{check, Sound, text}
 }
 
-const (
-	// expiresSoon is how long before its end a certificate is worth a warning.
-	expiresSoon = 30 * 24 * time.Hour
-
-	// enoughSpace is the free space in bytes below which a disk is worth a warning.
-	enoughSpace = 1 << 30
-)
+// enoughSpace is the free space in bytes below which a disk is worth a warning.
+const enoughSpace = 1 << 30
 
 // Files checks the files that a configuration names.
 func Files(cfg config.Config) []Finding {
@@ -71,21 +68,54 @@ func Files(cfg config.Config) []Finding {
 
 // certificates warns of those that end soon.
 func certificates(cfg config.Config) []Finding {
-	open, err := tlsfiles.Open(tlsfiles.Paths{
-		CA: cfg.TLS.CA, Cert: cfg.TLS.Cert, Key: cfg.TLS.Key, APICert: cfg.API.Cert, APIKey: cfg.API.Key,
-	}, cfg.Deployment, cfg.Node)
+	open, err := agent.OpenCertificates(cfg)
 	if err != nil {
 		return nil // the check of all files has reported it
 	}
 	var all []Finding
 	for _, e := range open.Expiries() {
 		f := Finding{"certificate", Sound, fmt.Sprintf("%s is valid until %s", e.Path, e.Until.Format(time.DateOnly))}
-		if time.Until(e.Until) < expiresSoon {
-			f.Result, f.Message = Warning, f.Message+": replace the file, which the agent then reloads"
+		own := client.Peer{ID: cfg.Node, Upkeep: &client.Upkeep{Certificates: []client.Certificate{e.Reported()}}}
+		for _, s := range advice.Certificates([]client.Peer{own}) {
+			f.Result, f.Message = Warning, f.Message+": "+s.String()
 		}
 		all = append(all, f)
 	}
 	return all
+}
+
+// Directories checks that the agent of the configuration in a file can write where it must.
+func Directories(ctx context.Context, file string, cfg config.Config) (all []Finding) {
+	unit := writable.Installed(file)
+	for _, problem := range writable.Problems(ctx, cfg, unit) {
+		all = append(all, Finding{"directories", Broken, problem.Error()})
+	}
+	switch {
+	case all != nil:
+		return all
+	case unit == nil:
+		return []Finding{{"directories", Sound, "this user can write to them; no systemd unit was checked"}}
+	}
+	return []Finding{{"directories", Sound, "this user can write to them, and lockstep.service allows it"}}
+}
+
+// Backups checks the backups of the state. peers is nil if the agent has not answered.
+func Backups(cfg config.Config, peers []client.Peer) (all []Finding) {
+	for _, s := range advice.Backups(peers) {
+		all = append(all, Finding{"backups", Warning, strings.TrimSuffix(s.Problem+": "+s.String(), ": ")})
+	}
+	own := slices.IndexFunc(peers, func(p client.Peer) bool {
+		return p.ID == cfg.Node && p.Upkeep != nil && p.Upkeep.Backups.Directory != ""
+	})
+	switch {
+	case all != nil:
+		return all
+	case own >= 0:
+		return []Finding{{"backups", Sound, "this node saves them in " + peers[own].Upkeep.Backups.Directory}}
+	case cfg.Snapshots.Directory == "":
+		return []Finding{{"backups", Warning, "this node saves none: set snapshots.directory"}}
+	}
+	return []Finding{{"backups", Warning, "no agent says that it saves them in " + cfg.Snapshots.Directory + ": start or restart it"}}
 }
 
 // disk checks the disk of the data directory, or of its nearest parent that exists.

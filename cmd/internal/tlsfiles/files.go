@@ -4,11 +4,15 @@ import (
 	"crypto/tls"
 	"crypto/x509"
 	"encoding/pem"
+	"errors"
 	"fmt"
+	"math"
 	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
+
+	"github.com/lockstep-storage/lockstep/api/client"
 )
 
 // maxVerified bounds the cache of verified certificates.
@@ -22,6 +26,10 @@ type Paths struct {
 
 	// APICert and APIKey are for the API's users. If they are empty, users see Cert.
 	APICert, APIKey string
+
+	// Renewed is where the node keeps a certificate that it was handed. Spare is a copy, for the day
+	// on which Renewed is lost and Cert has ended. Both may be empty.
+	Renewed, Spare string
 }
 
 // Files returns the configured paths.
@@ -34,6 +42,7 @@ func (p Paths) Files() []string {
 type Certificates struct {
 	paths   Paths
 	own     identity
+	loading sync.Mutex // held from reading the files until current is set
 	current atomic.Pointer[loaded]
 }
 
@@ -60,6 +69,11 @@ type Expiry struct {
 	Until time.Time
 }
 
+// Reported returns the expiry in the form of the API.
+func (e Expiry) Reported() client.Certificate {
+	return client.Certificate{Use: e.Use, Until: e.Until, DaysLeft: int(math.Floor(time.Until(e.Until).Hours() / 24))}
+}
+
 // Open reads the files of a node. It returns an error unless the node's certificate is
 // valid and names this node and deployment.
 func Open(paths Paths, deployment, node string) (*Certificates, error) {
@@ -70,40 +84,59 @@ func Open(paths Paths, deployment, node string) (*Certificates, error) {
 // Load reads the files again. If it returns an error, the previous certificates stay in
 // use. The error begins with the field of the configuration that names the file.
 func (c *Certificates) Load() error {
+	c.loading.Lock()
+	defer c.loading.Unlock()
+	next, err := c.longest()
+	if err == nil {
+		c.current.Store(next)
+	}
+	return err
+}
+
+// withFile reads all files, with the node's certificate from path.
+func (c *Certificates) withFile(path string) (*loaded, error) {
+	content, err := read(path)
+	if err != nil {
+		return nil, fmt.Errorf("tls.cert: %w", err)
+	}
+	return c.with(path, content)
+}
+
+// with reads the other files, and checks a certificate of the node against them.
+func (c *Certificates) with(path string, content []byte) (*loaded, error) {
 	authorities, err := readCertificates(c.paths.CA)
 	if err != nil {
-		return fmt.Errorf("tls.ca: %w", err)
+		return nil, fmt.Errorf("tls.ca: %w", err)
 	}
 	next := &loaded{roots: x509.NewCertPool(), verified: make(map[string]verified)}
 	for _, cert := range authorities {
 		if !cert.IsCA {
-			return fmt.Errorf("tls.ca: %s: the certificate of %q is not a CA certificate", c.paths.CA, cert.Subject.CommonName)
+			return nil, fmt.Errorf("tls.ca: %s: the certificate of %q is not a CA certificate", c.paths.CA, cert.Subject.CommonName)
 		}
 		next.roots.AddCert(cert)
 	}
 	next.expires("ca", c.paths.CA, authorities...)
-	if next.node, err = readPair("tls.", c.paths.Cert, c.paths.Key); err != nil {
-		return err
+	if next.node, err = pairOf("tls.", path, content, c.paths.Key); err != nil {
+		return nil, err
 	}
-	if err := checkTime("tls.", c.paths.Cert, next.node.Leaf); err != nil {
-		return err
+	if err := checkTime("tls.", path, next.node.Leaf); err != nil {
+		return nil, err
 	}
-	next.expires("node", c.paths.Cert, next.node.Leaf)
+	next.expires("node", path, next.node.Leaf)
 	next.api = next.node
 	if c.paths.APICert != "" {
 		if next.api, err = readPair("api.", c.paths.APICert, c.paths.APIKey); err != nil {
-			return err
+			return nil, err
 		}
 		if err := checkTime("api.", c.paths.APICert, next.api.Leaf); err != nil {
-			return err
+			return nil, err
 		}
 		next.expires("api", c.paths.APICert, next.api.Leaf)
 	}
 	if err := next.check(c.own); err != nil {
-		return fmt.Errorf("tls.cert: %s: %w", c.paths.Cert, err)
+		return nil, fmt.Errorf("tls.cert: %s: %w", path, err)
 	}
-	c.current.Store(next)
-	return nil
+	return next, nil
 }
 
 // check returns an error if other nodes would reject this node's own certificate.
@@ -202,6 +235,10 @@ func readPair(section, certPath, keyPath string) (tls.Certificate, error) {
 	if err != nil {
 		return tls.Certificate{}, fmt.Errorf("%scert: %w", section, err)
 	}
+	return pairOf(section, certPath, cert, keyPath)
+}
+
+func pairOf(section, certPath string, cert []byte, keyPath string) (tls.Certificate, error) {
 	key, err := readKey(keyPath)
 	if err != nil {
 		return tls.Certificate{}, fmt.Errorf("%skey: %w", section, err)
@@ -213,11 +250,13 @@ func readPair(section, certPath, keyPath string) (tls.Certificate, error) {
 	return pair, nil
 }
 
+var errLifetime = errors.New("the certificate is valid only")
+
 // checkTime rejects a certificate that has ended, or is not valid yet.
 func checkTime(section, path string, cert *x509.Certificate) error {
 	if now := time.Now(); now.After(cert.NotAfter) || now.Before(cert.NotBefore) {
-		return fmt.Errorf("%scert: %s: the certificate is valid only from %s to %s",
-			section, path, cert.NotBefore.UTC().Format(time.RFC3339), cert.NotAfter.UTC().Format(time.RFC3339))
+		return fmt.Errorf("%scert: %s: %w from %s to %s: check the clock, or see 'lockstep tls renew --help'",
+			section, path, errLifetime, cert.NotBefore.UTC().Format(time.RFC3339), cert.NotAfter.UTC().Format(time.RFC3339))
 	}
 	return nil
 }

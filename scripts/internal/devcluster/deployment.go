@@ -90,12 +90,13 @@ func (d *Deployment) Configure(n *Agent, settings string) {
 	d.Must(os.WriteFile(n.Config, fmt.Appendf(nil, `node: %s
 site: %q
 data_dir: %s
+snapshots: {directory: %q}
 api: {listen: %q}
 raft: {listen: %q}
 gossip:
   listen: %q
   join: [%q]
-%s`, n.Name, n.Site, n.Data, n.API, at(1), n.Gossip, d.Nodes[0].Gossip, settings), 0o600))
+%s`, n.Name, n.Site, n.Data, n.Data+"-backups", n.API, at(1), n.Gossip, d.Nodes[0].Gossip, settings), 0o600))
 }
 
 // Start starts agents, and does not wait for them. The end of the test kills them.

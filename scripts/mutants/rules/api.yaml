@@ -31,3 +31,9 @@
   rule: a demoted node that leads, as after a recovery, carries out the changes of its users itself
   new: 'if err == nil {'
   tests: [./api DemotedNodeThatLeads]
+
+- name: any-node-reads-without-a-token
+  guarantee: security
+  rule: only a node's own key reads its API without a token
+  new: 'return err == nil && node != ""'
+  tests: [./cmd/internal/cli TestDoctorReadsItsOwnNodeWithoutAToken]

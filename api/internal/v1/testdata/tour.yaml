@@ -30,6 +30,7 @@
 - {request: "POST /v1/peers/vol1/promote"}
 - {request: "POST /v1/peers/vol2/lead"}
 - {request: "DELETE /v1/peers/vol9"}
+- {request: "PUT /v1/certificate", body: '{"certificate": "PEM"}'}
 - {request: "GET /v1/snapshot", then: keep}
 - {request: "POST /v1/restores/r1/parts", body: '{"offset": 0, "part": "{backup}"}'}
 - {request: "POST /v1/restores/r1", body: '{"confirm": "{deployment}", "size": {bytes}, "reason": "a script deleted all"}'}

@@ -19,6 +19,7 @@ import (
 	"github.com/lockstep-storage/lockstep/api/client"
 	"github.com/lockstep-storage/lockstep/api/client/advice"
 	"github.com/lockstep-storage/lockstep/api/userfile"
+	"github.com/lockstep-storage/lockstep/cmd/internal/agent"
 	"github.com/lockstep-storage/lockstep/cmd/internal/cli/term"
 	"github.com/lockstep-storage/lockstep/cmd/internal/config"
 	"github.com/lockstep-storage/lockstep/cmd/internal/doctor"
@@ -30,9 +31,9 @@ func doctorCommand(a *term.App) *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "doctor CONFIG", Short: "Find out what is wrong with a node", Args: term.Arguments("CONFIG"),
 		Long: `Check a node, on its machine and as the user of its agent: the configuration and the files
-that it names, certificates, disk, clock, ports, the way to the other nodes, and the
-deployment as this node sees it. The agent may be stopped. If a check fails, the exit
-code is 1.
+that it names, certificates, directories, backups, disk, clock, ports, the way to the other
+nodes, and the deployment and its storage sites as this node sees them. With the node's
+key it needs no token. The agent may be stopped. If a check fails, the exit code is 1.
 
 With --bundle, also write what somebody who helps you needs to know into an archive. It
 holds no values of driver options, and no keys, tokens or passwords.`,
@@ -49,6 +50,7 @@ func examine(a *term.App, cmd *cobra.Command, file, bundle string) error {
 	var seen *health
 	if err == nil {
 		findings = append(findings, doctor.Files(cfg)...)
+		findings = append(findings, doctor.Directories(cmd.Context(), file, cfg)...)
 		findings = append(findings, doctor.Clock())
 		seen, err = ownHealth(a, cmd, cfg)
 		findings = append(findings, doctor.Ways(cmd.Context(), cfg, gossipNames(seen))...)
@@ -59,6 +61,7 @@ func examine(a *term.App, cmd *cobra.Command, file, bundle string) error {
 		} else {
 			findings = append(findings, diagnosis(cfg.Node, seen, err)...)
 		}
+		findings = append(findings, backupsAndSites(cfg, seen)...)
 	}
 	if bundle != "" {
 		if err := writeBundle(bundle, file, a.Release, findings, seen); err != nil {
@@ -72,6 +75,18 @@ func examine(a *term.App, cmd *cobra.Command, file, bundle string) error {
 		return fmt.Errorf("%s: these checks failed: %s", file, failed)
 	}
 	return nil
+}
+
+// backupsAndSites checks the backups, and says if the sites could not be checked.
+func backupsAndSites(cfg config.Config, h *health) []doctor.Finding {
+	if h != nil {
+		return doctor.Backups(cfg, h.Peers)
+	}
+	all := doctor.Backups(cfg, nil)
+	if len(cfg.Backends) > 0 {
+		all = append(all, doctor.Finding{Check: "site", Result: doctor.Warning, Message: "not checked, since only the agent's drivers reach the storage"})
+	}
+	return all
 }
 
 // gossipNames returns the nodes' names by their gossip addresses. Only a running agent knows them.
@@ -98,7 +113,9 @@ func ownHealth(a *term.App, cmd *cobra.Command, cfg config.Config) (*health, err
 	address := "http://" + cfg.API.Endpoint().Address()
 	if cfg.TLS.On() {
 		address = "https://" + cfg.API.Endpoint().Address()
-		if pool, err := tlsfiles.Pool(cfg.TLS.CA); err == nil && a.TLS == nil {
+		if own, err := agent.OpenCertificates(cfg); err == nil {
+			a.TLS = own.Dial(cfg.Node) // the node's key stands in for a token
+		} else if pool, err := tlsfiles.Pool(cfg.TLS.CA); err == nil && a.TLS == nil {
 			a.TLS = &tls.Config{RootCAs: pool, MinVersion: tls.VersionTLS12}
 		}
 	}

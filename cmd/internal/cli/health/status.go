@@ -164,6 +164,10 @@ func printHealth(w *term.Screen, h health) {
 		PrintPromise(w, cl.Promise)
 	}
 	printUnfinished(w, h)
+	if steps := advice.Upkeep(h.Peers); len(steps) > 0 {
+		w.Blank()
+		PrintSteps(w, steps)
+	}
 }
 
 func printUnfinished(w *term.Screen, h health) {

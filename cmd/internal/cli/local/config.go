@@ -1,7 +1,9 @@
 package local
 
 import (
+	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"io"
 
@@ -11,6 +13,7 @@ import (
 	"github.com/lockstep-storage/lockstep/cmd/internal/agent"
 	"github.com/lockstep-storage/lockstep/cmd/internal/cli/term"
 	"github.com/lockstep-storage/lockstep/cmd/internal/config"
+	"github.com/lockstep-storage/lockstep/cmd/internal/writable"
 	"github.com/lockstep-storage/lockstep/fsm/explain"
 )
 
@@ -20,23 +23,9 @@ func configCommand(a *term.App) *cobra.Command {
 			Use: "validate FILE", Short: "Check a configuration file and the files that it names", Args: term.Arguments("FILE"),
 			Long: `Check a configuration file, and the certificates, keys, tokens, policies, passwords and
 drivers that it names, as the agent does when it starts. Run this as the agent's user, because
-the files must belong to that user or to root.`,
-			RunE: func(_ *cobra.Command, args []string) error {
-				cfg, err := config.Load(args[0])
-				if err != nil {
-					return err
-				}
-				if err := agent.CheckFiles(cfg); err != nil {
-					return fmt.Errorf("%s: %w", args[0], err)
-				}
-				for _, warning := range append(cfg.Warnings(), agent.FileWarnings(cfg)...) {
-					a.Err.Line("warning: " + warning)
-				}
-				v := validated{Valid: true, File: args[0], Node: cfg.Node, Deployment: cfg.Deployment, Backends: len(cfg.Backends)}
-				return a.Show(v, func(w *term.Screen) {
-					w.Printf("%s is valid: node %s of deployment %s, %s\n", v.File, v.Node, v.Deployment, explain.Count(v.Backends, "backend"))
-				})
-			},
+the files must belong to that user or to root. The directories must be ones that the agent can
+write to, also under its systemd unit.`,
+			RunE: func(cmd *cobra.Command, args []string) error { return validate(cmd.Context(), a, args[0]) },
 		},
 		&cobra.Command{
 			Use: "example", Short: "Print a complete, commented configuration", Args: cobra.NoArgs,
@@ -69,6 +58,32 @@ keys. 'lockstep config validate' also checks ranges and the files that are named
 			},
 		},
 	)
+}
+
+func validate(ctx context.Context, a *term.App, path string) error {
+	cfg, err := config.Load(path)
+	if err != nil {
+		return err
+	}
+	err = agent.CheckFiles(cfg)
+	warnings := append(cfg.Warnings(), agent.FileWarnings(cfg)...)
+	for _, problem := range writable.Problems(ctx, cfg, writable.Installed(path)) {
+		if errors.Is(problem, writable.ErrForbidden) {
+			err = errors.Join(err, problem)
+		} else { // the agent may have another user, or the directory may be mounted later
+			warnings = append(warnings, problem.Error())
+		}
+	}
+	if err != nil {
+		return fmt.Errorf("%s: %w", path, err)
+	}
+	for _, warning := range warnings {
+		a.Err.Line("warning: " + warning)
+	}
+	v := validated{Valid: true, File: path, Node: cfg.Node, Deployment: cfg.Deployment, Backends: len(cfg.Backends)}
+	return a.Show(v, func(w *term.Screen) {
+		w.Printf("%s is valid: node %s of deployment %s, %s\n", v.File, v.Node, v.Deployment, explain.Count(v.Backends, "backend"))
+	})
 }
 
 // validated is the output of config validate for a file without a mistake.

@@ -1,12 +1,14 @@
 package local
 
 import (
+	"context"
 	"fmt"
 	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
 
+	"github.com/lockstep-storage/lockstep/api/client"
 	"github.com/lockstep-storage/lockstep/cmd/internal/cli/term"
 	"github.com/lockstep-storage/lockstep/cmd/internal/setup"
 	"github.com/lockstep-storage/lockstep/cmd/internal/tlsfiles"
@@ -16,32 +18,48 @@ type renewFlags struct {
 	days      int
 	within    time.Duration
 	filesOnly bool
+	reason    string
 }
 
 func tlsRenewCommand(a *term.App) *cobra.Command {
 	var f renewFlags
 	cmd := &cobra.Command{
 		Use: "renew DIR", Short: "Renew the certificates of all nodes", Args: term.Arguments("DIR"),
-		Long: `Sign the certificates in DIR again, which 'lockstep init' wrote. Keys and names stay.
-The authority is renewed too, if it would end before them.`,
+		Long: `Sign the certificates in DIR again, which 'lockstep init' wrote. Hand each node its own,
+and check that it uses it. Keys and names stay, and no agent restarts. This needs the role
+admin, but no leader, and it can be repeated. If a node is missed, the exit code is 1.
+
+A running node is renewed even if its certificate has ended. An agent does not start with
+such a certificate: install DIR/NODE/NODE.pem at that node afterwards.
+
+The authority is renewed too, if it would end before the new certificates. Then install
+DIR/tls/ca.pem at all nodes and users.`,
 		Example: `  lockstep tls renew prod
   lockstep tls renew prod --within 1440h    # daily, from a timer`,
-		RunE: func(_ *cobra.Command, args []string) error { return renew(a, args[0], f) },
+		RunE: func(cmd *cobra.Command, args []string) error { return renew(cmd.Context(), a, args[0], f) },
 	}
 	cmd.Flags().IntVar(&f.days, "days", tlsfiles.NodeDays, "lifetime in days")
 	cmd.Flags().DurationVar(&f.within, "within", 0, "renew only what ends within this time (default: all)")
 	cmd.Flags().BoolVar(&f.filesOnly, "files-only", false, "only rewrite DIR, and ask no node")
-	term.MustHave(cmd, "files-only")
+	cmd.Flags().StringVar(&f.reason, "reason", "", "reason to record")
 	return cmd
 }
 
-func renew(a *term.App, dir string, f renewFlags) error {
+func renew(ctx context.Context, a *term.App, dir string, f renewFlags) error {
 	if f.within < 0 {
 		return term.Usage("--within %v: must not be negative", f.within)
 	}
 	r, err := setup.Renew(dir, f.days, f.within)
 	if err != nil {
 		return argumentError(err)
+	}
+	if !f.filesOnly {
+		if err := a.Credentials(ctx); err != nil {
+			return err
+		}
+		ctx, cancel := context.WithTimeout(ctx, a.TimeoutOr(term.CallTimeout))
+		defer cancel()
+		r.HandOver(ctx, client.Options{Token: a.Token, Reason: f.reason})
 	}
 	if err := a.Show(r, func(w *term.Screen) { printRenewal(w, r, f) }); err != nil {
 		return err

@@ -85,7 +85,10 @@ func adviceOnReaching(err *client.UnreachableError) string {
 	_, unknown := errors.AsType[x509.UnknownAuthorityError](err)
 	_, misnamed := errors.AsType[x509.HostnameError](err)
 	_, plain := errors.AsType[tls.RecordHeaderError](err)
+	invalid, _ := errors.AsType[x509.CertificateInvalidError](err)
 	switch {
+	case invalid.Reason == x509.Expired:
+		return "if this machine's clock is right, type 'lockstep tls renew DIR', where DIR is the folder that 'lockstep init' wrote"
 	case errors.Is(err, client.ErrWantsTLS):
 		return "the nodes use TLS: name their CA certificate, ca.pem, with " + trust
 	case unknown:

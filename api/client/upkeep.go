@@ -1,0 +1,32 @@
+package client
+
+import (
+	"context"
+	"net/http"
+	"time"
+)
+
+// Upkeep is what a node last said of its backups and certificates.
+type Upkeep struct {
+	Backups      Backups       `json:"backups"`
+	Certificates []Certificate `json:"certificates,omitempty"` // none without TLS
+}
+
+// Backups is the condition of the backups of the state that a node saves by itself.
+type Backups struct {
+	Directory string `json:"directory"` // empty if it saves none
+	Error     string `json:"error"`     // why they fail or are stale; empty if they are neither
+}
+
+// Certificate is a certificate that a node uses.
+type Certificate struct {
+	Use      string    `json:"use"` // ca, node or api
+	Until    time.Time `json:"until"`
+	DaysLeft int       `json:"days_left"` // rounded down, so negative once it has ended
+}
+
+// RenewCertificate hands the answering node a certificate in PEM for the key that it has. The node
+// uses it if it outlasts the present one. This needs no leader. Use a client with a single address.
+func (c *Client) RenewCertificate(ctx context.Context, certificate []byte) error {
+	return c.do(ctx, request{method: http.MethodPut, path: "/v1/certificate", body: map[string]string{"certificate": string(certificate)}}, nil)
+}

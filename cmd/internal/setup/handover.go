@@ -1,0 +1,107 @@
+package setup
+
+import (
+	"context"
+	"crypto/tls"
+	"errors"
+	"fmt"
+	"net"
+	"net/http"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/lockstep-storage/lockstep/api/client"
+	"github.com/lockstep-storage/lockstep/cmd/internal/config"
+	"github.com/lockstep-storage/lockstep/cmd/internal/tlsfiles"
+)
+
+// dialTimeout outlasts the stalls that a deployment tolerates.
+const dialTimeout = 12 * time.Second
+
+// HandOver gives each node the certificate in its folder, and checks that the node then shows it.
+// It asks each node itself, so it works when ended certificates have cost the leader. Nodes of the
+// deployment without a folder are added as missed. It sets the TLS of user for each node.
+func (r *Renewal) HandOver(ctx context.Context, user client.Options) {
+	known := make([][]client.Peer, len(r.Nodes))
+	var wg sync.WaitGroup
+	for i := range r.Nodes {
+		if n := &r.Nodes[i]; n.Problem == "" {
+			wg.Go(func() {
+				var err error
+				if known[i], err = r.handTo(ctx, n, user); err != nil {
+					n.Problem = r.remedy(n, err)
+				}
+			})
+		}
+	}
+	wg.Wait()
+	for _, p := range slices.Concat(known...) {
+		if !slices.ContainsFunc(r.Nodes, func(n NodeCertificate) bool { return n.Node == p.ID }) {
+			problem := fmt.Sprintf("it has no folder: copy its %s to %s, and repeat this command", ConfigDir, r.folder.file(p.ID, ""))
+			r.Nodes = append(r.Nodes, NodeCertificate{Node: p.ID, Problem: problem})
+		}
+	}
+}
+
+// handTo serves one node, and returns the nodes that it knows.
+func (r *Renewal) handTo(ctx context.Context, n *NodeCertificate, user client.Options) ([]client.Peer, error) {
+	cfg, err := config.Load(r.folder.file(n.Node, configFile))
+	if err != nil {
+		return nil, err
+	}
+	address := cfg.API.Endpoint().Address()
+	user.TLS = tlsfiles.DialHolder(n.cert)
+	c, err := client.New([]string{address}, user)
+	if err != nil {
+		return nil, err
+	}
+	if err = n.checkServed(ctx, address); errors.Is(err, errEarlier) {
+		if err = c.RenewCertificate(ctx, tlsfiles.PEM(n.cert)); err == nil {
+			err = n.checkServed(ctx, address)
+		}
+	}
+	if err != nil {
+		return nil, err
+	}
+	n.Served = true
+	return c.Peers(ctx)
+}
+
+var errEarlier = errors.New("it still shows an earlier certificate")
+
+// checkServed looks at the certificate that the node shows on a new connection.
+func (n *NodeCertificate) checkServed(ctx context.Context, address string) error {
+	ctx, cancel := context.WithTimeout(ctx, dialTimeout)
+	defer cancel()
+	plain, err := new(net.Dialer).DialContext(ctx, "tcp", address)
+	if err != nil {
+		return err
+	}
+	conn := tls.Client(plain, tlsfiles.DialHolder(n.cert))
+	defer func() { _ = conn.Close() }() // nothing was sent
+	if err := conn.HandshakeContext(ctx); err != nil {
+		return fmt.Errorf("%s: %w", address, err)
+	}
+	if conn.ConnectionState().PeerCertificates[0].NotAfter.Before(n.Until) {
+		return errEarlier
+	}
+	return nil
+}
+
+// remedy says why a node was missed, and what to do.
+func (r *Renewal) remedy(n *NodeCertificate, err error) string {
+	install := fmt.Sprintf("install %s and the %s beside it at the node", n.Path, caFile)
+	refused, answered := errors.AsType[*client.Error](err)
+	switch {
+	case errors.Is(err, tlsfiles.ErrOtherKey):
+		return fmt.Sprintf("%v: copy the node's present files to %s, and repeat this command", err, r.folder.file(n.Node, ""))
+	case !answered:
+		return fmt.Sprintf("%v: repeat this command when its agent runs, or %s; if it is gone for good, remove its folder", err, install)
+	case refused.Status == http.StatusNotFound:
+		return "its release takes no certificate over the API: " + install
+	case refused.Status == http.StatusUnauthorized, refused.Status == http.StatusForbidden:
+		return fmt.Sprintf("%v: repeat this command as an administrator, as after '. %s'", err, Quote(r.folder.file("", envFile)))
+	}
+	return fmt.Sprintf("%v; %s", err, install)
+}
