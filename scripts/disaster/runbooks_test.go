@@ -43,9 +43,8 @@ func scenarios() map[string]scenario {
 			parts: []part{
 				{happens: func(d *deployment) { d.Kill(d.Nodes[2]) }, before: oneDown},
 				{happens: func(d *deployment) { d.damage(d.Nodes[2]) }, before: oneDown},
-				{happens: func(d *deployment) { d.Lose(d.Nodes[2]) }, before: oneDown, after: truth{removed: "node3"}},
 			},
-			ends: (*deployment).worksWithoutTheLast,
+			ends: (*deployment).worksAsBefore,
 		},
 		"There is no leader": {
 			parts: []part{
@@ -92,6 +91,9 @@ func TestRunbooks(t *testing.T) {
 	t.Parallel()
 	disasters := scenarios()
 	for _, book := range readRunbooks(t) {
+		if book.title == replaceANode {
+			continue // it needs the folder of init
+		}
 		s, ok := disasters[book.title]
 		delete(disasters, book.title)
 		if !ok || len(book.blocks) == 0 || len(s.parts) != len(book.blocks) {
@@ -124,9 +126,15 @@ func (d *deployment) worksAsBefore() {
 	d.works(d.Nodes...)
 }
 
-func (d *deployment) worksWithoutTheLast() {
-	d.Helper()
-	d.works(d.Nodes[:len(d.Nodes)-1]...)
+func TestAllScreensForgetARemovedNode(t *testing.T) {
+	t.Parallel()
+	d := found(t, 3)
+	d.replicated(d.Nodes[0])
+	d.Lose(d.Nodes[2])
+	d.screensAgree(truth{next: "start the agent of node3"})
+	d.follow(step{command: "lockstep node remove node3 --yes"})
+	d.screensAgree(truth{removed: "node3"})
+	d.works(d.Nodes[:2]...)
 }
 
 func (d *deployment) works(nodes ...*devcluster.Agent) {

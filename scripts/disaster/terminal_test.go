@@ -102,7 +102,7 @@ func (d *deployment) enter(s step) (code int, out string) {
 			d.reboot(n)
 			return 0, ""
 		}
-		command = strings.NewReplacer("/etc/lockstep/lockstep.yaml", n.Config, "/var/lib/lockstep", n.Data, "/srv/backup", d.Dir, "-o lockstep -g lockstep ", "").Replace(command)
+		command = strings.NewReplacer("/etc/lockstep/lockstep.yaml", n.Config, "/var/lib/lockstep", n.Data).Replace(command)
 	}
 	keyboard, input, err := newTerminal()
 	d.Must(err)
@@ -112,6 +112,7 @@ func (d *deployment) enter(s step) (code int, out string) {
 	seen := &screen{step: s, keyboard: keyboard}
 	cmd := exec.CommandContext(ctx, "sh", "-c", command)
 	cmd.Env = append(os.Environ(), "LOCKSTEP_ADDR="+strings.Join(devcluster.APIs(d.Nodes), ","), "PATH="+filepath.Dir(*binary)+":"+os.Getenv("PATH"))
+	cmd.Dir, cmd.Env = d.Dir, append(cmd.Env, d.Env...)
 	cmd.Stdin, cmd.Stdout, cmd.Stderr = input, seen, seen
 	if err := cmd.Run(); err != nil {
 		exit, ok := errors.AsType[*exec.ExitError](err)
