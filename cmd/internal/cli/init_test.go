@@ -180,16 +180,16 @@ func TestInitAddsANodeWithTheSettingsOfAnother(t *testing.T) {
 	if err := os.WriteFile(filepath.Join(dir, "b", "lockstep.yaml"), []byte(edited), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	initIn(t, dir, "--add d=192.0.2.4@paris")
+	initIn(t, dir, "--add d=d.invalid@paris")
 	d := configOf(t, dir, "d")
 	got := fmt.Sprintln(d.Voters, d.BootstrapExpect, d.TLS.Key, d.Raft.Listen, d.Gossip.Join[0], d.Snapshots.Directory, d.Backends[0].Cluster, d.Backends[0].Targets)
-	if want := "5 0 /etc/lockstep/d-key.pem 192.0.2.4:9777 192.0.2.1:9778 /var/lib/lockstep-backups prod@ceph [paris]\n"; got != want {
+	if want := "5 0 /etc/lockstep/d-key.pem d.invalid:9777 192.0.2.1:9778 /var/lib/lockstep-backups prod@ceph [paris]\n"; got != want {
 		t.Errorf("got %swant %s", got, want)
 	}
 	if keys, _ := filepath.Glob(filepath.Join(dir, "d", "*-key.pem")); len(keys) != 1 || textOf(t, dir, "d", "secrets.key") != textOf(t, dir, "a", "secrets.key") {
 		t.Errorf("it has %q, want its own key and the deployment's secrets.key", keys)
 	}
-	if want := "ADDR=192.0.2.2:9776,192.0.2.4:9776,192.0.2.3:9776,192.0.2.1:9776\n"; !strings.Contains(textOf(t, dir, "operator.env"), want) {
+	if want := "ADDR=192.0.2.2:9776,d.invalid:9776,192.0.2.3:9776,192.0.2.1:9776\n"; !strings.Contains(textOf(t, dir, "operator.env"), want) {
 		t.Errorf("operator.env lacks %s", want)
 	}
 	if code, _, stderr := runs(t, "init", dir, "--add", "d=192.0.2.5"); code != term.ExitUsage || !strings.Contains(stderr, "first remove "+dir+"/d") {
