@@ -26,13 +26,14 @@ func lossy(rnd *rand.Rand) (wait time.Duration, lost, twice bool) {
 	return wait, false, false
 }
 
-// farStory runs a story on three members with the default timing of Raft, once they know their distance.
-func farStory(t *testing.T, name string, story func(t *testing.T, c *Cluster)) {
+// farStory runs a story on three members, once they know their distance.
+func farStory(t *testing.T, name string, opts Options, story func(t *testing.T, c *Cluster)) {
 	t.Helper()
 	t.Run(name, func(t *testing.T) {
 		t.Parallel()
 		synctest.Test(t, func(t *testing.T) {
-			c := Start(t, Options{Size: 3, Far: true, Logger: hclog.NewNullLogger()})
+			opts.Size, opts.Logger = 3, hclog.NewNullLogger()
+			c := Start(t, opts)
 			c.net.setWeather(steady)
 			<-time.After(15 * time.Second)
 			story(t, c)
@@ -56,7 +57,7 @@ func note(i int) fsm.Command {
 
 func TestFarSites(t *testing.T) {
 	t.Parallel()
-	farStory(t, "a commit takes one round trip beside any others", func(t *testing.T, c *Cluster) {
+	farStory(t, "a commit takes one round trip beside any others", Options{Far: true}, func(t *testing.T, c *Cluster) {
 		leader := c.Leader()
 		var clients sync.WaitGroup
 		for i := range 40 {
@@ -70,7 +71,7 @@ func TestFarSites(t *testing.T) {
 		}
 		clients.Wait()
 	})
-	farStory(t, "a read takes one round trip at every node", func(t *testing.T, c *Cluster) {
+	farStory(t, "a read takes one round trip at every node", Options{Far: true}, func(t *testing.T, c *Cluster) {
 		for i := range 30 {
 			m := c.Members[i%len(c.Members)]
 			var err error
@@ -79,7 +80,7 @@ func TestFarSites(t *testing.T) {
 			}
 		}
 	})
-	farStory(t, "a failover takes seven round trips", func(t *testing.T, c *Cluster) {
+	farStory(t, "a failover takes seven round trips", Options{Far: true}, func(t *testing.T, c *Cluster) {
 		id := c.Failover(c.Leader(), "site-b", fsm.Forced)
 		c.Eventually("done", c.Phase(id, fsm.Done))
 		f := c.Record(c.Leader(), id)
@@ -89,7 +90,7 @@ func TestFarSites(t *testing.T) {
 			t.Errorf("took %.2f beside the driver's call: %+v", trips, f)
 		}
 	})
-	farStory(t, "a follower that refuses entries gets them again", func(t *testing.T, c *Cluster) {
+	farStory(t, "a follower that refuses entries gets them again", Options{Far: true}, func(t *testing.T, c *Cluster) {
 		for i := range 5 {
 			follower := c.Follower()
 			c.process(follower).wire.refuse(1)
@@ -98,7 +99,9 @@ func TestFarSites(t *testing.T) {
 			}
 		}
 	})
-	farStory(t, "jitter and loss cost no election and no lease", func(t *testing.T, c *Cluster) {
+	// Only the default timing promises this. Three lost packets can end the short lease of the other
+	// stories, and the scheduler decides which messages they belong to.
+	farStory(t, "jitter and loss cost no election and no lease", Options{Defaults: true}, func(t *testing.T, c *Cluster) {
 		term := c.Leader().Node.Status().Term
 		c.net.setWeather(lossy)
 		for end := time.Now().Add(2 * time.Minute); time.Now().Before(end); <-time.After(20 * time.Millisecond) {
