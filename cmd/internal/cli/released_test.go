@@ -1,6 +1,7 @@
 package cli_test
 
 import (
+	"cmp"
 	"encoding/json"
 	"fmt"
 	"net/http"
@@ -106,7 +107,7 @@ func TestFormerSpellingsWorkOutOfSight(t *testing.T) {
 		if code, got, stderr := run(t, addr, strings.Fields(tt.before+" "+tt.former+" "+tt.after)...); code != term.ExitDone || got != want {
 			t.Errorf("%s: exit code %d: got %q, want %q: %s", tt.former, code, got, want, stderr)
 		}
-		if _, help, _ := run(t, addr, strings.Fields(tt.before+" --help")...); strings.Contains(help, "  "+tt.former+" ") || !strings.Contains(help, "  "+tt.now+" ") {
+		if _, help, _ := run(t, addr, strings.Fields("help "+cmp.Or(tt.before, "all"))...); strings.Contains(help, "  "+tt.former+" ") || !strings.Contains(help, "  "+tt.now+" ") {
 			t.Errorf("the help must list %s, and not %s:\n%s", tt.now, tt.former, help)
 		}
 	}
