@@ -26,7 +26,7 @@ const shoot = async (page, name) => look(await page.context().storageState(), pa
 async function visit(page, backend) {
   await follow(page, "Clusters");
   await page.getByRole("link", { name: `prod@${backend}`, exact: true }).click();
-  await page.getByRole("heading", { name: "Members" }).waitFor();
+  await page.getByRole("heading", { name: "Members", exact: true }).waitFor();
 }
 
 // both waits until the overview shows a fact for both clusters.
@@ -91,16 +91,17 @@ async function loseSite(page) {
 
   const reader = await open();
   await logIn(reader, `${home}/ui`, "reader");
-  assert.ok(await reader.getByRole("button", { name: "Fail over all of default" }).first().isDisabled());
+  assert.ok(await reader.getByRole("button", { name: "Fail over site default" }).first().isDisabled());
   await reader.getByText("lockstep:failovers:create").waitFor();
   await reader.screenshot({ path: "cycle-reader.png", fullPage: true });
   await reader.context().close();
 }
 
 async function failOver(page) {
-  await follow(page, "Fail over all of default");
+  await follow(page, "Fail over site default");
   await page.getByRole("heading", { name: "The plan: 2 failovers" }).waitFor();
   await shoot(page, "site");
+  await page.getByRole("checkbox", { name: "Enable" }).uncheck();
   await press(page, "Fail over");
   await page.getByRole("alert").filter({ hasText: "Not confirmed" }).waitFor();
   await page.getByLabel("to confirm").fill("default"); // it must outlast two new plans
@@ -165,7 +166,7 @@ async function failBack(page) {
   await follow(page, "Clusters");
   await both(page, "ready default", /^ready/);
   await shoot(page, "away");
-  await follow(page, "Fail back all of site-b");
+  await follow(page, "Fail back from site-b");
   assert.ok(await page.getByRole("radio", { name: /^Planned/ }).isChecked(), "the form proposes a forced failback");
   await press(page, "Fail back");
   await headline(page, named("2 of 2 clusters have left site-b."));

@@ -51,15 +51,16 @@ func (l *look) taskButton(t advice.Task) *button {
 	}
 	switch t.Kind {
 	case advice.TaskSiteFailover:
-		return l.button("Fail over all of "+t.Site, mayFailOver, sitePath(t.Site)+"/failover")
+		return l.button("Fail over site "+t.Site, mayFailOver, sitePath(t.Site)+"/failover")
 	case advice.TaskFailback:
 		home := "/failover?mode=" + client.Planned + "&target=" + fsm.DefaultBackendID
 		if t.Cluster == "" {
-			return l.button("Fail back all of "+t.Site, mayFailOver, sitePath(t.Site)+home)
+			return l.button("Fail back from "+t.Site, mayFailOver, sitePath(t.Site)+home)
 		}
 		return l.button("Fail back "+t.Cluster, mayFailOver, at+home)
 	case advice.TaskServers:
-		return l.button("Let the servers follow", mayFollow, at+"/servers")
+		cl, _ := l.cluster(t.Cluster) // the advice is about one of l.clusters
+		return l.button("Let the servers follow", mayFollow, at+"/servers?leave="+url.QueryEscape(strings.Join(spared(cl), ",")))
 	case advice.TaskEnable:
 		return l.button("Enable "+t.Cluster, mayEnable, at+"/enable")
 	case advice.TaskLostWrites:

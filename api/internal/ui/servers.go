@@ -67,6 +67,14 @@ func optionsOf(form url.Values) client.RunOptions {
 	return o
 }
 
+// spared returns the servers that the last run was told to leave, while others must still follow. The next run should leave them too.
+func spared(cl client.Cluster) []string {
+	if cl.Run == nil || !advice.ServersWait(cl) {
+		return nil
+	}
+	return cl.Run.Asked.Leave
+}
+
 func split(list string) (all []string) {
 	for name := range strings.SplitSeq(list, ",") {
 		if name = strings.TrimSpace(name); name != "" {

@@ -74,15 +74,14 @@ func showSite(x *web.Exchange, l *look) (sheet, error) {
 		return sheet{}, err
 	}
 	var rows []departed
-	var concerned []client.Cluster
 	for _, cl := range l.clusters {
 		if d := departureOf(cl, site, last[cl.Name]); d.Link != "" {
-			rows, concerned = append(rows, d), append(concerned, cl)
+			rows = append(rows, d)
 		}
 	}
 	slices.SortStableFunc(rows, func(a, b departed) int { return cmp.Compare(urgency(a.Say.Level), urgency(b.Say.Level)) })
 	staying := len(l.clustersAt(site))
-	s := sheet{Title: "Site " + site, Here: root + "/failovers", Say: departures(site, rows, staying), Next: l.next(concerned...), Body: rows}
+	s := sheet{Title: "Site " + site, Here: root + "/failovers", Say: departures(site, rows, staying), Next: l.next(l.clusters...), Body: rows}
 	if staying > 0 && s.Say.Level != advice.Busy {
 		s.offer(l.leaveButton(site))
 	}

@@ -59,6 +59,8 @@ func (*leaving) Verdict(m *departure.Move) advice.Sentence {
 		return advice.Sentence{Level: advice.Busy, Text: "begun"}
 	case m.Checked == nil:
 		return advice.Sentence{Text: "unchecked"}
+	case m.Mode == client.Forced:
+		return advice.Sentence{Level: advice.Warn, Text: "possible"}
 	}
 	return advice.Sentence{Level: advice.Good, Text: "possible"}
 }
@@ -90,14 +92,13 @@ func (h *Handlers) askSite(x *web.Exchange, f *leaving, status int) error {
 		return err
 	}
 	if proposed := f.survey(l); status == http.StatusOK && !x.Query.Has("chosen") {
-		f.Asked.Target = cmp.Or(f.Asked.Target, proposed)
-		f.Asked.Servers, f.Asked.Enable = f.Nova, f.Nova // as the advised command has them
+		f.preselect(l, proposed)
 	}
 	if f.Moves, err = f.Asked.Moves(x.Context(), l.api, l.clusters); err != nil {
 		f.NoPlan = capital(err.Error())
 	}
 	f.check(x.Context(), c, l)
-	s := question("Fail over "+site, "Where should the clusters of %s work?", site)
+	s := question("Fail over "+site, "Where should the clusters of site %s work?", site)
 	s.Say.More, s.Body = advice.LostSite(f.Clusters).Text, f
 	return h.renderForm(x, l, status, "forms/site", s)
 }
@@ -123,6 +124,18 @@ func (f *leaving) survey(l *look) (target string) {
 		f.Targets = slices.Insert(f.Targets, 0, "")
 	}
 	return target
+}
+
+// preselect fills in a new form.
+func (f *leaving) preselect(l *look, target string) {
+	f.Asked.Target = cmp.Or(f.Asked.Target, target)
+	f.Asked.Servers, f.Asked.Enable = f.Nova, true // as the advised command has them
+	for _, cl := range l.clusters {
+		if cl.PreviousSite == f.Asked.Site {
+			f.Asked.Leave = append(f.Asked.Leave, spared(cl)...)
+		}
+	}
+	f.Asked.Leave = slices.Compact(slices.Sorted(slices.Values(f.Asked.Leave)))
 }
 
 // check runs the preflight checks. A slow Nova must not hide those of the storage.
