@@ -70,16 +70,22 @@ func (q Quorum) absence(p client.Peer) string {
 // Holds reports whether enough voters can vote to elect a leader.
 func (q Quorum) Holds() bool { return q.votes.Quorum() }
 
+// margin returns how many more voters may be lost. It is negative without a quorum.
+func (q Quorum) margin() int {
+	margin := q.votes.Margin()
+	if q.status.Node != "" && !q.FirstRelease() { // only the node knows whether a returned voter's data directory counts yet
+		margin = min(margin, max(q.status.FailureTolerance, 0))
+	}
+	return margin
+}
+
 // Count says how many voters can vote. More says how many more may be lost.
 func (q Quorum) Count() Sentence {
 	if q.Voters == 0 {
 		return say(Warn, "no voter is known yet")
 	}
 	s := say(Good, "%d of %s can vote", q.Up, explain.Count(q.Voters, "voter"))
-	margin := q.votes.Margin()
-	if q.status.Node != "" && !q.FirstRelease() { // only the node knows whether a returned voter's data directory counts yet
-		margin = min(margin, max(q.status.FailureTolerance, 0))
-	}
+	margin := q.margin()
 	if len(q.Missing) > 0 || margin == 0 && q.Voters > 1 {
 		s.Level = Warn
 	}

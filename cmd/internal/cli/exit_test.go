@@ -63,6 +63,8 @@ func TestExitCodes(t *testing.T) {
 		"operator autopilot set --replace-voter-after=soon": {term.ExitUsage, `--replace-voter-after "soon": must be a duration`},
 		"operator autopilot set --voters=9":                 {term.ExitRefused, "voters must be 1..7, not 9"},
 		"dev --dir /d --nodes 0":                            {term.ExitUsage, "1 to 20"},
+		"node restartable node1":                            {term.ExitFragile, "the quorum needs its vote"},
+		"node restartable mars":                             {term.ExitRefused, "node list"},
 		"quorum simulate --lose north":                      {term.ExitFragile, "no leader: 0 of 1 voter left, 1 needed"},
 		"quorum simulate --lose node2":                      {term.ExitDone, "1 of 1 voter left without node2"},
 		"quorum simulate --lose mars":                       {term.ExitUsage, "must be a node, or the key site of one: node2, north"},

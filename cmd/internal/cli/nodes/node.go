@@ -20,6 +20,7 @@ func nodeCommand(a *term.App) *cobra.Command {
 			Use: "list", Short: "List the nodes", Args: cobra.NoArgs,
 			RunE: a.Reading(func(ctx context.Context, c *client.Client, _ []string) error { return nodeList(ctx, a, c) }),
 		}),
+		nodeRestartableCommand(a),
 		nodeAddCommand(a),
 		nodeTransferCommand(a),
 		nodePromoteCommand(a),

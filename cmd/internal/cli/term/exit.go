@@ -36,7 +36,7 @@ const exitCodes = `  0  done, or accepted when --wait is not given
   6  no leader: fewer than a majority of the voters are up, or the node that answers does not reach them
   7  agent: the disk under the data directory hangs, fails or is full; fix the disk, then start the agent again
   8  a data directory or a saved snapshot cannot be used as it is, or the other nodes refuse the agent; the message says what to do
-  9  quorum simulate: the loss would stop the deployment or a cluster
+  9  quorum simulate, node restartable: the loss or the restart would stop something
 `
 
 // ExitCodesTopic returns the help topic that lists the exit codes.
