@@ -46,6 +46,8 @@ NEEDS_follow     := $(CLOUD)
 NEEDS_move       := $(NEEDS_cinder) /usr/sbin/mariadbd=mariadb-server-core mariadb=mariadb-client-core $(PYTHON_LIBRARIES)/pymysql=python3-pymysql \
 	sqlite3=sqlite3 pgrep=procps
 NEEDS_systemd    := systemd-nspawn=systemd-container dbus-daemon=dbus /usr/share/doc/systemd-sysv=systemd-sysv
+NEEDS_ansible    := ansible-lint=ansible-lint
+NEEDS_deploy     := $(NEEDS_systemd) ansible-playbook=ansible-core $(PYTHON_LIBRARIES)/apt=python3-apt ip=iproute2 jq=jq openssl=openssl pgrep=procps
 
 #: Packages to test, lint, fuzz and measure
 PKG ?= ./...
@@ -98,6 +100,8 @@ COMPAT ?=
 DISASTER ?=
 #: Flags for keep, such as KEEP='-run Simulated -histories=20000'
 KEEP ?= -histories=12
+#: Parts of ansible-test, such as DEPLOY='take_over upgrade'
+DEPLOY ?=
 #: Flags for ui, such as UI=-short
 UI ?=
 #: Flags for terminal, such as TERMINAL='-short -v'
@@ -209,6 +213,12 @@ lint-scripts: ## Lint JavaScript, new Python and shell files, and check the type
 	scripts/lint/test
 	scripts/lint/run
 	scripts/lint/javascript
+
+.PHONY: lint-ansible
+lint-ansible: ## Lint the role, its playbook and the inventories
+	$(INSTALL) $(NEEDS_ansible)
+	yamllint --strict -c scripts/ansible/.yamllint scripts/ansible scripts/deploy
+	cd scripts/ansible && LC_ALL=C.UTF-8 ansible-lint --offline --strict --nocolor deploy.yml roles/lockstep </dev/null 2>&1 | cat
 
 .PHONY: sim
 sim: ## SEEDS random fault histories of whole deployments, or as many as fit into FOR
@@ -565,3 +575,14 @@ install-test: ## Install, start, upgrade, remove and purge the package with dpkg
 systemd-test: ## Boot a container with systemd, installed from Debian's packages, and run the package's unit there
 	$(INSTALL) $(NEEDS_systemd)
 	scripts/packages/systemd-test
+
+.PHONY: deploy-test
+deploy-test: ansible-test ## Deploy as clouds do: with Ansible, and in containers
+
+.PHONY: ansible-test
+ansible-test: ## The playbook installs, changes and upgrades hosts with systemd, and refuses what is unsafe
+	$(INSTALL) $(NEEDS_deploy)
+	rm -rf bin/deploy
+	scripts/packages/build '$(VERSION)' "$$(go env GOHOSTARCH)" bin/deploy/new deb
+	scripts/packages/build-previous bin/deploy/old deb
+	scripts/deploy/hosts scripts/deploy/test $(DEPLOY)

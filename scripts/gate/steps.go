@@ -32,6 +32,7 @@ func steps() []step {
 		{name: "lint", static: true, ci: "lint"},
 		{name: "tags", ci: "lint-tags"},
 		{name: "scripts", ci: "lint-scripts"},
+		{name: "ansible", ci: "lint-ansible"},
 		{name: "test", ci: "test"},
 		{name: "race", ci: "race"},
 
@@ -69,6 +70,7 @@ func steps() []step {
 		{name: "recovery", all: "recovery RUNS=1"},
 		{name: "install", all: "install-test"},
 		{name: "systemd", all: "systemd-test"},
+		{name: "deploy", all: "deploy-test", limit: time.Hour},
 		{name: "release", all: "release release-test VERSION=v0.0.0"},
 		{
 			name: "ceph", limit: 2 * time.Hour,
