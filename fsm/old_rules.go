@@ -48,6 +48,7 @@ const (
 	forcesAnyGroup   rule = 4 // no status that users can cause prevents a forced failover of a group
 	movesTogether    rule = 4 // one run at a time moves the servers that several share; a repeated request keeps the fence
 	drillsEachVolume rule = 4 // findings stay with volumes, groups at other sites are drilled, and drills take turns
+	archivesDrills   rule = 4 // an old drill stays on record, abridged
 )
 
 // has reports whether a rule applies.

@@ -117,6 +117,7 @@ func (c RestoreBackup) apply(s *State, m Meta) error {
 	}
 	s.parts = newTree[uint64, *backupPart]()
 	s.outdateRuns(m)
+	s.restoreDrills(from)
 	s.addRecovery(&Recovery{
 		Incarnation: nextIncarnation(max(s.Incarnation(), from.Incarnation()), m.At), Node: c.Node, Index: m.Index, At: m.At,
 		By: c.By, Reason: c.Reason, Backup: true, Committed: true, Lineage: s.Lineage(),

@@ -44,6 +44,13 @@ type Drill struct {
 	Warnings       []string   `cbor:"10,keyasint,omitempty" json:"warnings,omitempty" since:"4"`     // what else could spoil a failover
 
 	Boot *Boot `cbor:"11,keyasint,omitempty" json:"boot,omitempty" since:"4"`
+
+	Operator string `cbor:"12,keyasint,omitempty" json:"operator,omitempty" since:"4"` // the name of [Run.RequestedBy], if that is an id
+
+	Abridged *DrillTotals `cbor:"13,keyasint,omitempty" json:"abridged,omitempty" since:"4"` // set by [Run.Abridged]
+
+	// Alike counts the drills of the same day, site and result that the archive has dropped for this one.
+	Alike int `cbor:"14,keyasint,omitempty" json:"-" since:"4"`
 }
 
 // DrilledVolume is what a drill has found out about one volume.
@@ -131,14 +138,19 @@ func (r *Run) drillWants(st *Step) bool {
 // Drills yields the drills of a cluster that the history keeps, newest first.
 func (s *State) Drills(cluster string) iter.Seq[Run] {
 	return func(yield func(Run) bool) {
-		var all []*Run
-		eachChild(s.drills, cluster, func(_ string, r *Run) bool { all = append(all, r); return true })
-		for _, r := range slices.Backward(all) {
+		for _, r := range newestOf(s.drills, cluster) {
 			if !yield(*r) {
 				return
 			}
 		}
 	}
+}
+
+// newestOf returns the drills of a cluster from an index, newest first.
+func newestOf(drills tree[string, *Run], cluster string) (all []*Run) {
+	eachChild(drills, cluster, func(_ string, r *Run) bool { all = append(all, r); return true })
+	slices.Reverse(all)
+	return all
 }
 
 // DrillScope divides the volumes that options name: those whose replica a failover to a site would

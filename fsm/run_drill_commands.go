@@ -18,12 +18,13 @@ type RequestDrill struct {
 	Reason      string       `cbor:"5,keyasint,omitempty"`
 	RequestedBy string       `cbor:"6,keyasint,omitempty"`
 	Boot        *Boot        `cbor:"7,keyasint,omitempty" since:"4"`
+	Operator    string       `cbor:"8,keyasint,omitempty" since:"4"` // see [Drill]
 }
 
 func (c RequestDrill) apply(s *State, m Meta) error { return c.open(s, Drill{}, m) }
 
 func (c RequestDrill) open(s *State, d Drill, m Meta) error {
-	if old, ok := s.runs.Get(c.ID); ok && old.Drill != nil && old.Cluster == c.Cluster {
+	if old, ok := s.RunOnRecord(c.ID); ok && old.Drill != nil && old.Cluster == c.Cluster {
 		return nil
 	}
 	target, err := s.AdmitDrill(c)
@@ -31,7 +32,7 @@ func (c RequestDrill) open(s *State, d Drill, m Meta) error {
 		return err
 	}
 	cl, _ := s.clusters.Get(c.Cluster)
-	d.Asked, d.MaxLoss, d.Boot = c.Options, cl.Promise.MaxLoss, c.Boot
+	d.Asked, d.MaxLoss, d.Boot, d.Operator = c.Options, cl.Promise.MaxLoss, c.Boot, c.Operator
 	steps := []Step{builtIn(StepCopy), builtIn(StepForecast)}
 	if c.Boot != nil { // after the forecast, because twins take room at the target
 		steps = append(steps, builtIn(StepBoot))
@@ -131,7 +132,7 @@ func (s *State) refuseUnable(cluster, target string) error {
 	return refuseField(ErrInvalid, DrillUnsupported, "cluster", cluster)
 }
 
-// trimDrills drops the oldest drills of a cluster, except those that decide its [Standing].
+// trimDrills retires the oldest drills of a cluster, except those that decide its [Standing].
 func (s *State) trimDrills(cl *Cluster) {
 	var deciding []string
 	for _, st := range s.Standings(cl) {
@@ -139,7 +140,7 @@ func (s *State) trimDrills(cl *Cluster) {
 	}
 	for i, r := range slices.Collect(s.Drills(cl.Name)) {
 		if i >= maxRuns && r.State.Terminal() && !slices.Contains(deciding, r.ID) {
-			s.dropRun(&r)
+			s.retireDrill(&r)
 		}
 	}
 }

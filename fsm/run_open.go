@@ -252,7 +252,7 @@ func (s *State) fenceHolds(cl *Cluster, m Meta) bool {
 
 // refuseRun returns why no run without a failover of its own can open with an id.
 func (s *State) refuseRun(id string, cl *Cluster) error {
-	_, isRun := s.runs.Get(id)
+	_, isRun := s.RunOnRecord(id)
 	_, isFailover := s.failovers.Get(id)
 	switch f, unfinished := s.unfinished(cl.Name); {
 	case id == "" || len(id) > 64:

@@ -102,7 +102,7 @@ func (r *Run) edit() *Run {
 	return next
 }
 
-// maxRuns is how many runs of each cluster the history keeps, and how many drills beside them.
+// maxRuns is how many runs of each cluster the history keeps, and how many whole drills beside them.
 const maxRuns = 16
 
 type runTable struct {
@@ -187,6 +187,9 @@ func (s *State) forgetRuns(cluster string) {
 		if r.Cluster == cluster {
 			s.dropRun(&r)
 		}
+	}
+	for _, r := range newestOf(s.archiveOf, cluster) {
+		s.dropArchived(r)
 	}
 }
 

@@ -76,6 +76,27 @@ func (s *State) HasNova(cluster string) bool {
 	return false
 }
 
+// MissingStep is a program that some members have in their configuration, and cannot execute.
+type MissingStep struct {
+	StepOffer
+
+	Nodes []string
+}
+
+// MissingSteps returns those of a cluster. One node is enough, because it may be the only one to survive.
+func (s *State) MissingSteps(cluster string) (all []MissingStep) {
+	for svc := range s.Members(cluster) {
+		for _, o := range svc.Offer.Steps {
+			if i := slices.IndexFunc(all, func(m MissingStep) bool { return m.StepOffer == o }); i >= 0 {
+				all[i].Nodes = append(all[i].Nodes, svc.Node)
+			} else if o.Missing {
+				all = append(all, MissingStep{o, []string{svc.Node}})
+			}
+		}
+	}
+	return all
+}
+
 // programs returns the steps of one kind that any member has. A step that earlier members lack
 // goes before the next one that its own member has.
 func (s *State) programs(cluster string, kind StepKind) (steps []Step) {

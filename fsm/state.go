@@ -41,6 +41,7 @@ type State struct {
 	serverEventTable
 	moveTable
 	runTable
+	archiveTable
 	ownerTable
 	suspectTable
 	operationTable
@@ -90,6 +91,7 @@ func (s *State) tables(yield func(table, onRestore) bool) {
 		{&s.serverEventTable, stays},
 		{&s.moveTable, stays},
 		{&s.runTable, stays},
+		{&s.archiveTable, stays},
 		{&s.ownerTable, stays},
 		{&s.suspectTable, stays},
 		{&s.operationTable, fromBackup},

@@ -26,6 +26,8 @@ type Caller struct {
 	Until   time.Time // expiry of the token; zero means none
 
 	ByService bool // a service, such as Nova, acts for the user and has proved it by its own token
+
+	Name string // of the user, for people; empty unless User is an id
 }
 
 // Authenticator identifies callers by their tokens.

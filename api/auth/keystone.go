@@ -302,7 +302,7 @@ func (k *Keystone) read(q question, result tokens.GetResult) (answer, error) {
 		until = token.Expires
 	}
 	a := answer{
-		caller: Caller{User: token.User.ID, Project: token.Project.ID, Roles: k.rolesOf(&token), Until: token.Expires},
+		caller: Caller{User: token.User.ID, Name: token.User.Name, Project: token.Project.ID, Roles: k.rolesOf(&token), Until: token.Expires},
 		rules:  token.Credential.Rules, service: slices.ContainsFunc(k.cfg.ServiceRoles, token.has), until: until,
 	}
 	if a.caller.Project == "" && a.caller.Roles == nil {

@@ -212,6 +212,8 @@ type Cluster struct {
 
 	Cleaning []Run `json:"cleaning,omitempty"` // earlier drills that still cannot clean up
 
+	MissingSteps []string `json:"missing_steps,omitempty"` // a clause for each program that some node cannot start
+
 	Strays           *Strays            `json:"strays,omitempty"`
 	GroupReplication []GroupReplication `json:"group_replication,omitempty"` // of Groups
 

@@ -4,6 +4,7 @@ import (
 	"context"
 	"iter"
 	"net/http"
+	"slices"
 	"time"
 )
 
@@ -34,6 +35,14 @@ type Drill struct {
 
 	Boot  *DrillBoot `json:"boot,omitempty"` // as asked, with the servers' ids
 	Twins []Twin     `json:"twins,omitempty"`
+
+	Operator string `json:"operator,omitempty"` // the name of [Run.RequestedBy], if that is an id
+	Oldest   string `json:"oldest,omitempty"`   // the greatest age of its volumes; empty if unknown
+
+	// An old report is abridged: it lacks the volumes that have passed, and its other lists end after five
+	// entries. It may stand for more drills of its day, site and result, whose reports are gone.
+	Abridged bool `json:"abridged,omitempty"`
+	Alike    int  `json:"alike,omitempty"`
 }
 
 // DrillBoot asks a drill to start twins of servers at its target, from the copies of their volumes.
@@ -117,7 +126,46 @@ func (c *Client) RequestDrill(ctx context.Context, r DrillRequest, key string) (
 
 // Drills yields the drills of a cluster, like [Client.Runs].
 func (c *Client) Drills(ctx context.Context, cluster string) iter.Seq2[Run, error] {
-	return c.runsAt(ctx, "drills", cluster)
+	return c.FindDrills(ctx, DrillQuery{Cluster: cluster})
+}
+
+// DrillQuery selects drills. The zero value selects all.
+type DrillQuery struct {
+	Cluster string    `json:"cluster,omitempty"`
+	Since   time.Time `json:"since,omitzero"` // requested then or later
+	Before  time.Time `json:"before,omitzero"`
+
+	// Reports asks for the abridged report of each drill, with its [Run.Record].
+	Reports bool `json:"-"`
+}
+
+// Selects reports whether the query is for a drill of a cluster that was requested at some time.
+func (q DrillQuery) Selects(cluster string, at time.Time) bool {
+	return (q.Cluster == "" || cluster == q.Cluster) && !at.Before(q.Since) && (q.Before.IsZero() || at.Before(q.Before))
+}
+
+// FindDrills yields the drills that a query selects, newest first. It reads a page when that is needed.
+func (c *Client) FindDrills(ctx context.Context, q DrillQuery) iter.Seq2[Run, error] {
+	return pages(func(marker string) ([]Run, string, error) {
+		query := given("cluster", q.Cluster, "marker", marker, "limit", "200")
+		for name, at := range map[string]time.Time{"since": q.Since, "before": q.Before} {
+			if !at.IsZero() {
+				query.Set(name, at.Format(time.RFC3339Nano))
+			}
+		}
+		if q.Reports {
+			query.Set("reports", "true")
+		}
+		page, err := ask[DrillPage](ctx, c, request{method: http.MethodGet, path: "/v1/drills", query: query})
+		unasked := func(r Run) bool { return !q.Selects(r.Cluster, r.RequestedAt) } // a node of 0.3.0 ignores the period
+		return slices.DeleteFunc(page.Drills, unasked), page.Next, err
+	})
+}
+
+// DrillPage is one answer to GET /v1/drills.
+type DrillPage struct {
+	Drills []Run  `json:"drills"`
+	Next   string `json:"next,omitempty"` // marker of the next page
 }
 
 // AbandonDrill ends a drill whose clean-up fails, and leaves its copies on the storage.

@@ -13,6 +13,8 @@ type Outlook struct {
 	Planned   Prospect `json:"planned"`
 	Forced    Prospect `json:"forced"`
 	Loss      Loss     `json:"loss,omitzero"` // zero unless a forced failover can work
+
+	Drillable bool `json:"drillable,omitempty"` // a drill of the site would be admitted now, and has volumes to copy
 }
 
 // States of a site in an [Outlook].

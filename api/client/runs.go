@@ -183,12 +183,8 @@ func (c *Client) Run(ctx context.Context, id string) (Run, error) {
 
 // Runs yields the runs of a cluster, like [Client.Failovers]. It leaves out drills.
 func (c *Client) Runs(ctx context.Context, cluster string) iter.Seq2[Run, error] {
-	return c.runsAt(ctx, "runs", cluster)
-}
-
-func (c *Client) runsAt(ctx context.Context, list, cluster string) iter.Seq2[Run, error] {
 	return pages(func(string) ([]Run, string, error) {
-		all, err := askField[[]Run](ctx, c, list, request{method: http.MethodGet, path: "/v1/" + list, query: given("cluster", cluster)})
+		all, err := askField[[]Run](ctx, c, "runs", request{method: http.MethodGet, path: "/v1/runs", query: given("cluster", cluster)})
 		return all, "", err
 	})
 }

@@ -54,6 +54,7 @@ type OldSite struct {
 const (
 	OldSiteUnreachable = "unreachable" // it may accept writes when it returns
 	OldSiteOpen        = "open"        // it accepts writes beside the active site
+	OldSiteClosed      = "closed"      // it rejects writes, and waits for [Client.Reprotect]
 	OldSiteResyncing   = "resyncing"   // it follows the active site again, as an operator asked
 )
 

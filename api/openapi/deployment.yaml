@@ -354,6 +354,7 @@ components:
         error: {is: text, description: The driver's own words. Empty if it reports no problem.}
         planned: prospect
         forced: prospect
+        drillable?: {is: boolean, description: "A drill of the site would be admitted now, and has volumes to copy."}
         loss?:
           description: What a forced failover would lose. Absent unless one can work.
           record:
@@ -388,6 +389,7 @@ components:
         promise?: {is: promise, description: Absent if the cluster has neither a promise nor a drill.}
         drill?: {is: run, description: "The newest drill, without its volumes."}
         cleaning?: {is: [run], description: Earlier drills that still cannot clean up.}
+        missing_steps?: {is: [text], description: A clause for each program that some node cannot start.}
         strays?: {record: {count: number, volumes: [stray]}, description: Volumes that someone has switched at the storage. It names the first 1000.}
         group_replication?: {is: [group_protection], description: How each site follows each of `groups`.}
         nova?: {is: boolean, description: A member can make servers follow.}

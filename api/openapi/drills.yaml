@@ -3,9 +3,9 @@ paths:
   /v1/drills:
     get:
       summary: List drills, newest first
-      description: The state keeps the last 16 of each cluster, and those that decide whether its promise is kept.
-      query: [cluster_filter, consistency]
-      answers: {200: {record: {drills: [run]}}}
+      description: All but the last 16 of a cluster are abridged. The state keeps drills of the last 750 days on which a site had any.
+      query: [limit, move_marker, cluster_filter, drills_since, drills_before, drills_reports, consistency]
+      answers: {200: {record: {drills: [run], next?: {is: text, description: Marker of the next page. Absent on the last one.}}}}
     post:
       summary: Test copies of the replicas at a site that is not in use
       description: A drill is a run, so `/v1/runs/{id}` shows and cancels it.
@@ -48,6 +48,10 @@ components:
         warnings?: {is: [text], description: "What else could spoil a failover, and what the forecast could not find out."}
         boot?: {record: {servers: [text], network?: text, expect?: text, timeout?: duration}}
         twins?: [twin]
+        operator?: {is: text, description: "The name of `requested_by`, if that is an ID."}
+        oldest?: {is: duration, description: The greatest age of its volumes.}
+        abridged?: {is: boolean, description: "The report lacks the volumes that have passed, and its other lists end after five entries."}
+        alike?: {is: number, description: "Further drills of its day, site and result, whose reports are gone."}
     twin:
       description: A server that a drill boots from the copies. Its times count from when Nova took the request.
       record:

@@ -73,6 +73,9 @@ components:
     dry_run: {in: query, name: dry_run, description: "Answer with the plan of the failover, and change nothing.", schema: {type: string, enum: ["", "true", "false"]}}
     stale: {in: query, name: stale, description: "List only attachments whose volume has moved since the server connected (true), or only the others (false).", schema: {type: string, enum: ["", "true", "false"]}}
     cluster_filter: {in: query, name: cluster, schema: {type: string}}
+    drills_since: {in: query, name: since, description: List only drills that were requested then or later., schema: {type: string, format: date-time}}
+    drills_before: {in: query, name: before, schema: {type: string, format: date-time}}
+    drills_reports: {in: query, name: reports, description: "Answer with the abridged report of each drill, and its record.", schema: {type: string, enum: ["", "true", "false"]}}
     servers_cluster: {in: query, name: cluster, required: true, schema: {type: string}}
     servers_target: {in: query, name: backend_id, schema: {type: string}}
     servers_mode: {in: query, name: mode, description: "`forced` or `planned`.", schema: {type: string}}

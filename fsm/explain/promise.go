@@ -25,6 +25,11 @@ func Breach(p preflight.Pledge, b fsm.Breach) string {
 	return fmt.Sprintf("%s is %s behind, more than the promised %s", p.Target, Lag(p.Lag), Span(p.MaxLoss))
 }
 
+// MissingStep says where a program cannot start.
+func MissingStep(st fsm.MissingStep) string {
+	return fmt.Sprintf("the %s step %s cannot start on %s", st.Kind, st.Name, strings.Join(st.Nodes, ", "))
+}
+
 // Span returns a duration as people type it, such as 24h. It is empty for zero.
 func Span(d time.Duration) string {
 	switch {

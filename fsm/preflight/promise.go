@@ -14,6 +14,10 @@ type Pledge struct {
 	Cluster  string
 	Lag      time.Duration // as last measured; negative if unknown
 	Breaches []fsm.Breach
+
+	// Awaited says that the site does not answer, or is not known to follow since a switch. A drill
+	// would fail without a fault of the replicas, and might not clean up.
+	Awaited bool
 }
 
 func (p Pledge) warns() bool { return len(p.Breaches) > 0 }
@@ -26,6 +30,7 @@ func Pledges(state *fsm.State, cl *fsm.Cluster, e Evidence) (all []Pledge) {
 		r := e.protection(state, cl, "", st.Target)
 		p := Pledge{Promise: cl.Promise, Standing: st, Cluster: cl.Name, Lag: r.Lag}
 		measured := r.Health != Unmeasured && r.Health != Stale
+		p.Awaited = e.awaits(cl, st, r.Health)
 		if p.MaxLoss > 0 && measured && (r.Lag > p.MaxLoss || r.Lag < 0 && r.Health == Broken) {
 			p.Breaches = append(p.Breaches, fsm.BreachLoss)
 		}
@@ -40,6 +45,18 @@ func Pledges(state *fsm.State, cl *fsm.Cluster, e Evidence) (all []Pledge) {
 	return all
 }
 
+func (e Evidence) awaits(cl *fsm.Cluster, st fsm.Standing, h Health) bool {
+	switch m, measured := e.measurement(st.Target); {
+	case measured && !m.Reachable:
+		return true
+	case cl.SwitchedAt == 0 || st.Passed != "" || st.Failed != "":
+		return false
+	case h == Unmeasured || h == Stale:
+		return fsm.TimeOf(e.Now) < st.OverdueAt // some drivers never measure
+	}
+	return h == Broken
+}
+
 // Replicates reports whether a cluster has a volume that a drill could test.
 func Replicates(state *fsm.State, cluster string) bool { return ReplicatesTo(state, cluster, "") }
 
@@ -51,6 +68,13 @@ func ReplicatesTo(state *fsm.State, cluster, site string) bool {
 		}
 	}
 	return false
+}
+
+// Drillable reports whether the state would admit a drill of a site, and has a volume for it.
+func Drillable(state *fsm.State, cluster, site string) bool {
+	request := fsm.RequestDrill{ID: "any", Cluster: cluster, Target: site}
+	_, err := state.AdmitDrill(request)
+	return err == nil && state.Supports(request) == nil && ReplicatesTo(state, cluster, site)
 }
 
 // Vouched reports whether a cluster has a promise or a drill. Otherwise its pledges say nothing.

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/lockstep-storage/lockstep/fsm"
+	"github.com/lockstep-storage/lockstep/fsm/preflight"
 )
 
 func TestPlanWarnsOfABrokenPromise(t *testing.T) {
@@ -30,6 +31,29 @@ func TestPlanWarnsOfABrokenPromise(t *testing.T) {
 		spoil(s)
 		if p := s.plan(fsm.Forced); !p.Possible || !strings.Contains(linesOf(t, p), want) {
 			t.Errorf("possible: %v, with\n%swant %q", p.Possible, linesOf(t, p), want)
+		}
+	}
+}
+
+func TestAfterASwitchThePromiseAwaitsASiteUntilItFollows(t *testing.T) {
+	t.Parallel()
+	for name, c := range map[string]struct {
+		change  func(*scene)
+		awaited bool
+	}{
+		"follows":          {func(*scene) {}, false},
+		"cannot tell":      {func(s *scene) { s.target.Healthy, s.target.Untold = false, true }, false},
+		"not measured yet": {func(s *scene) { s.Measured = nil }, true},
+		"never measured":   {func(s *scene) { s.Measured = nil; s.aMinuteLater() }, false},
+		"lost":             {func(s *scene) { s.target.Reachable = false; s.aMinuteLater() }, true},
+		"still copies":     {func(s *scene) { s.target.Healthy = false; s.aMinuteLater() }, true},
+	} {
+		s := newScene(t)
+		cl, _ := s.state.Cluster(cluster)
+		cl.SwitchedAt, cl.Promise.Every = fsm.TimeOf(s.Now), time.Minute
+		c.change(s)
+		if got := preflight.Pledges(s.state, &cl, s.Evidence)[0].Awaited; got != c.awaited {
+			t.Errorf("%s: awaited: %v", name, got)
 		}
 	}
 }

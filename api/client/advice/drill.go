@@ -53,6 +53,21 @@ func DrillResult(r client.Run) string {
 	return map[Level]string{Bad: "failed", Good: "passed", Busy: "running", Warn: map[bool]string{true: "passed", false: "cancelled"}[r.Drill.Passed]}[drill(r).Level]
 }
 
+// DrillVerdict is [DrillResult] for a row of a list. More has the cause of a failure or a warning.
+func DrillVerdict(r client.Run) Sentence {
+	said := Sentence{Level: drill(r).Level, Text: DrillResult(r), More: r.Error}
+	if r.Drill.Passed && Caveat(r.Drill) != "" {
+		said.Text, said.More = said.Text+" with warnings", Caveat(r.Drill)
+	}
+	if !r.Finished() && said.Level != Busy {
+		said.Text += " (not cleaned up)"
+	}
+	if r.Drill.Alike > 0 {
+		said.Text += fmt.Sprintf(" (and %d more that day)", r.Drill.Alike)
+	}
+	return said
+}
+
 // DrillProgress counts the volumes of a drill. It is empty until they are chosen.
 func DrillProgress(d *client.Drill) string {
 	if d.Chosen == 0 {

@@ -21,19 +21,32 @@ type DrillReport struct {
 
 // NewDrill returns the report of a run that is a drill.
 func NewDrill(r client.Run) DrillReport {
-	who := "The promise"
-	if !r.Drill.Scheduled {
-		who = strings.TrimSpace("Operator " + r.RequestedBy)
-	}
-	asked := fmt.Sprintf("%s asked for it at %s, for %s", who, r.RequestedAt.UTC().Format(time.DateTime+" UTC"), advice.DrillScope(r.Drill.Asked))
+	asked := fmt.Sprintf("%s asked for it at %s, for %s", requester(r), r.RequestedAt.UTC().Format(time.DateTime+" UTC"), advice.DrillScope(r.Drill.Asked))
 	return DrillReport{
 		Title: fmt.Sprintf("Drill of %s at %s on %s", r.Cluster, r.Target, r.RequestedAt.UTC().Format(time.DateOnly)),
 		Summary: slices.DeleteFunc([]string{
 			sentence(advice.Run(r)), strings.TrimRight(because(asked, r.Reason), ".") + ".",
-			oldest(r.Drill), advice.Booted(r), forecast(r), sentence(advice.Leftovers(r)),
+			oldest(r.Drill), advice.Booted(r), forecast(r), sentence(advice.Leftovers(r)), abridgement(r.Drill),
 		}, func(s string) bool { return s == "" }),
 		NotProved: advice.NotProvedBy(r), Drill: r,
 	}
+}
+
+func requester(r client.Run) string {
+	switch {
+	case r.Drill.Scheduled:
+		return "The promise"
+	case r.Drill.Operator != "":
+		return fmt.Sprintf("Operator %s (%s)", r.Drill.Operator, r.RequestedBy)
+	}
+	return strings.TrimSpace("Operator " + r.RequestedBy)
+}
+
+func abridgement(d *client.Drill) string {
+	if !d.Abridged {
+		return ""
+	}
+	return "This report is abridged: it lists no volume that has passed, and at most five findings of each kind."
 }
 
 func sentence(s advice.Sentence) string {
@@ -42,7 +55,10 @@ func sentence(s advice.Sentence) string {
 
 // oldest says how far the replicas were behind, if the driver knows that of any.
 func oldest(d *client.Drill) string {
-	most := time.Duration(-1)
+	most, err := time.ParseDuration(d.Oldest)
+	if err != nil { // as from a node of 0.3.0
+		most = -1
+	}
 	for _, v := range d.Volumes {
 		if age, err := time.ParseDuration(v.Age); err == nil {
 			most = max(most, age)

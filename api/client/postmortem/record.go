@@ -32,20 +32,21 @@ func Record(written []byte) ([]byte, error) {
 	return all[0], nil
 }
 
-// RunRecords is like [Record] for the runs, or the drill, that had ended when the report was written.
+// RunRecords is like [Record] for the runs, or the drills, that had ended when the report was written.
 func RunRecords(written []byte) ([][]byte, error) {
 	return records(written, runFence, func(r export) (all [][]byte) {
-		for _, run := range r.Failover.Runs {
+		for _, run := range append(r.Failover.Runs, r.Drills...) {
 			all = append(all, run.Record)
 		}
 		return append(all, r.Drill.Record)
 	})
 }
 
-// export is the JSON of a [Report] or of a [DrillReport].
+// export is the JSON of a [Report], a [DrillReport] or a [PeriodReport].
 type export struct {
 	Failover client.Failover `json:"failover"`
 	Drill    client.Run      `json:"drill"`
+	Drills   []client.Run    `json:"drills"`
 }
 
 // records returns the lines after a mark in Markdown, or what pick finds in JSON.

@@ -118,8 +118,8 @@ func FakeKeystone(t *testing.T, p People) (*auth.Keystone, map[string]string) {
 			http.Error(w, "{}", http.StatusNotFound)
 			return
 		}
-		_, _ = fmt.Fprintf(w, `{"token":{"expires_at":"2999-01-01T00:00:00.000000Z","user":{"id":%q},"project":{"id":%q},"roles":[{"name":"other"},{"name":%q}]}}`,
-			caller.User, caller.Project, named[role])
+		_, _ = fmt.Fprintf(w, `{"token":{"expires_at":"2999-01-01T00:00:00.000000Z","user":{"id":%q,"name":%q},"project":{"id":%q},"roles":[{"name":"other"},{"name":%q}]}}`,
+			caller.User, "the "+role, caller.Project, named[role])
 	})
 	server := httptest.NewServer(mux)
 	t.Cleanup(server.Close)

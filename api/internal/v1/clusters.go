@@ -66,6 +66,7 @@ type clusterView struct {
 	Promise           *client.Promise           `json:"promise,omitempty"`
 	Drill             *client.Run               `json:"drill,omitempty"` // the newest one
 	Cleaning          []client.Run              `json:"cleaning,omitempty"`
+	MissingSteps      []string                  `json:"missing_steps,omitempty"`
 	Strays            *client.Strays            `json:"strays,omitempty"`
 	GroupReplication  []client.GroupReplication `json:"group_replication,omitempty"`
 	Nova              bool                      `json:"nova,omitempty"`
@@ -140,6 +141,9 @@ func (t viewContext) cluster(cl *fsm.Cluster) clusterView {
 	v.Strays, v.GroupReplication = t.strays(cl.Name), t.groupReplication(cl)
 	if r, ok := t.LastRun(cl.Name); ok {
 		v.Run = new(runView(&r))
+	}
+	for _, st := range t.MissingSteps(cl.Name) {
+		v.MissingSteps = append(v.MissingSteps, explain.MissingStep(st))
 	}
 	v.HeldTarget = t.heldTarget(cl)
 	if g, ok := t.Group(cl.HeldGroup); ok {

@@ -13,7 +13,7 @@ import (
 
 func (h *Handlers) drillRoutes() []web.Route {
 	return []web.Route{
-		{Method: http.MethodGet, Path: "/v1/drills", Access: web.Needs("lockstep:runs:get"), Handle: listOf("drills", isDrill)},
+		{Method: http.MethodGet, Path: "/v1/drills", Access: web.Needs("lockstep:runs:get"), Handle: listDrills},
 		{Method: http.MethodPost, Path: "/v1/drills", Access: web.Needs("lockstep:drills:create"), Handle: h.requestDrill},
 		{Method: http.MethodPost, Path: "/v1/drills/:id/abandon", Access: web.Needs("lockstep:runs:update"), Handle: abandonDrill},
 		{Method: http.MethodPut, Path: "/v1/clusters/:name/promise", Access: web.Needs("lockstep:promises:set"), Handle: h.setPromise},
@@ -42,6 +42,9 @@ func (h *Handlers) requestDrill(x *web.Exchange) error {
 	cmd := fsm.RequestDrill{
 		ID: id, Cluster: asked.Cluster, Target: asked.BackendID, Reason: asked.Reason, RequestedBy: x.User,
 		Options: fsm.DrillOptions{Project: asked.Project, Group: asked.Group, Sample: asked.Sample, Keep: keep},
+	}
+	if x.State.Supports(fsm.RequestDrill{Operator: x.UserName}) == nil && fsm.CheckText("", x.UserName) == nil {
+		cmd.Operator = x.UserName
 	}
 	if err := checkScope(x.State, cmd); err != nil {
 		return err

@@ -13,11 +13,12 @@ import (
 
 // drillView returns a drill as lists show it, without its volumes.
 func drillView(r *fsm.Run) *client.Drill {
-	d := r.Drill
+	d, totals := r.Drill, r.Drill.Totals()
 	v := &client.Drill{
 		Asked: client.DrillOptions{Project: d.Asked.Project, Group: d.Asked.Group, Sample: d.Asked.Sample, Keep: explain.Span(d.Asked.Keep)},
 		From:  r.From, Scheduled: d.Scheduled, MaxLoss: explain.Span(d.MaxLoss), Passed: r.Passed(),
-		Chosen: d.Chosen, Tested: len(d.Volumes), Failed: len(d.Failed()), KeptUntil: r.KeptUntil().Time(), CleanUpError: explain.Refusal(r.CleanUpError()),
+		Chosen: d.Chosen, Tested: totals.Tested, Failed: totals.Failed, KeptUntil: r.KeptUntil().Time(), CleanUpError: explain.Refusal(r.CleanUpError()),
+		Operator: d.Operator, Oldest: explain.Lag(totals.Oldest), Abridged: d.Abridged != nil, Alike: d.Alike,
 	}
 	v.StayingVolumes.Count, v.StayingServers.Count = d.StayingVolumes.Count, d.StayingServers.Count
 	v.UnknownServers.Count, v.Warnings = d.UnknownServers.Count, drillWarnings(r)

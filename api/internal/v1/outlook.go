@@ -20,6 +20,9 @@ func (t viewContext) outlooks(x *web.Exchange) (func(*clusterView, *fsm.Cluster)
 	private, stale := x.Private(), sync.OnceValue(t.staleAttachments)
 	return func(v *clusterView, cl *fsm.Cluster) {
 		v.Outlook = outlookOf(cl, preflight.Survey(t.State, private, cl, x.Evidence(cl.Name, t.live)))
+		for i, o := range v.Outlook {
+			v.Outlook[i].Drillable = preflight.Drillable(t.State, cl.Name, o.BackendID)
+		}
 		if v.Nova {
 			v.StaleAttachments = stale()[cl.Name]
 		}

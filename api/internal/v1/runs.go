@@ -14,7 +14,7 @@ func (h *Handlers) runRoutes() []web.Route {
 	const get, post = http.MethodGet, http.MethodPost
 	read, update := web.Needs("lockstep:runs:get"), web.Needs("lockstep:runs:update")
 	return []web.Route{
-		{Method: get, Path: "/v1/runs", Access: read, Handle: listOf("runs", func(r *fsm.Run) bool { return !isDrill(r) })},
+		{Method: get, Path: "/v1/runs", Access: read, Handle: listRuns},
 		{Method: post, Path: "/v1/runs", Access: web.Needs("lockstep:runs:create"), Handle: h.followServers},
 		{Method: get, Path: "/v1/runs/:id", Access: read, Waits: true, Handle: h.showRun},
 		{Method: post, Path: "/v1/runs/:id/retry", Access: update, Handle: retryRun},
@@ -24,20 +24,18 @@ func (h *Handlers) runRoutes() []web.Route {
 	}
 }
 
-// listOf returns a handler that lists runs, newest first. The state keeps too few of them to need pages.
-func listOf(name string, wanted func(*fsm.Run) bool) web.Handler {
-	return func(x *web.Exchange) error {
-		if err := x.EnsureFresh(); err != nil {
-			return err
-		}
-		views, cluster := []client.Run{}, x.Query.Get("cluster")
-		for r := range x.State.Runs(0) {
-			if wanted(&r) && (cluster == "" || r.Cluster == cluster) {
-				views = append(views, runView(&r))
-			}
-		}
-		return x.JSON(http.StatusOK, map[string]any{name: views})
+// listRuns answers GET /v1/runs. The state keeps too few of them to need pages.
+func listRuns(x *web.Exchange) error {
+	if err := x.EnsureFresh(); err != nil {
+		return err
 	}
+	views, cluster := []client.Run{}, x.Query.Get("cluster")
+	for r := range x.State.Runs(0) {
+		if !isDrill(&r) && (cluster == "" || r.Cluster == cluster) {
+			views = append(views, runView(&r))
+		}
+	}
+	return x.JSON(http.StatusOK, map[string]any{"runs": views})
 }
 
 // showRun answers GET /v1/runs/{id}, and waits as showFailover does.
@@ -99,7 +97,7 @@ func commitRun(x *web.Exchange, id string, cmd fsm.Command) error {
 
 // answerRun answers with a run from the local state.
 func answerRun(x *web.Exchange, status int, id string) error {
-	r, ok := x.State.Run(id)
+	r, ok := x.State.RunOnRecord(id)
 	if !ok {
 		return notFound("id", id, fmt.Sprintf("run %q could not be found", web.Cut(id)))
 	}

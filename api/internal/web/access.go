@@ -94,7 +94,7 @@ func (x *Exchange) Authenticate() error {
 	if err != nil {
 		return x.Unauthorized()
 	}
-	x.User, x.Project = caller.User, caller.Project
+	x.User, x.UserName, x.Project = caller.User, caller.Name, caller.Project
 	if !caller.ByService { //mutant:unproven-service-counts
 		shown.ServiceToken = ""
 	}

@@ -56,9 +56,10 @@ type Exchange struct {
 	Refused  fsm.Code // code of the error in the response, if there is one
 	FromNode bool     // the caller is a node of the deployment, and not a user
 
-	User    string // from the token
-	Project string // from the token
-	Admin   bool   // may do everything and sees every project
+	User     string // from the token
+	UserName string // empty unless User is an id
+	Project  string // from the token
+	Admin    bool   // may do everything and sees every project
 
 	// State is the replicated state. EnsureFresh sets it, and Commit renews it. Requests
 	// share it, so a handler must not change it.

@@ -13,7 +13,7 @@ import (
 func (x *Exchange) Nested(w http.ResponseWriter, r *http.Request) *Exchange {
 	r.RemoteAddr = x.Request.RemoteAddr
 	inner := x.mw.Exchange(w, r)
-	inner.User, inner.Project, inner.Admin, inner.origin = x.User, x.Project, x.Admin, x.origin
+	inner.User, inner.UserName, inner.Project, inner.Admin, inner.origin = x.User, x.UserName, x.Project, x.Admin, x.origin
 	inner.known, inner.shown, inner.until, inner.roles, inner.rules = x.known, x.shown, x.until, x.roles, x.rules
 	if !inner.reads() {
 		x.passed.Add(1)

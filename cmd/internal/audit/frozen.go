@@ -15,6 +15,7 @@ import (
 type ended struct {
 	failover, run string
 	at            fsm.Time
+	abridged      bool
 }
 
 // freeze records each failover that has ended and is not in the files yet. A failover that
@@ -60,7 +61,7 @@ func (w *writer) findFrozen() {
 		w.frozen[ended{failover: r.Ended.Failover, at: fsm.TimeOf(r.At)}] = true
 	}
 	for _, r := range runs {
-		w.frozen[ended{run: r.Outcome.Run, at: fsm.TimeOf(r.At)}] = true
+		w.frozen[ended{run: r.Outcome.Run, at: fsm.TimeOf(r.At), abridged: r.Outcome.State == abridged}] = true
 	}
 }
 

@@ -38,6 +38,8 @@ func (o *Outcome) Subject() string {
 		return fmt.Sprintf("step %s, attempt %d on %s", o.Step, o.Attempt, o.Member)
 	case o.Step != "":
 		return "step " + o.Step
+	case o.State == abridged:
+		return "report of drill " + o.Run
 	}
 	return "end of run " + o.Run
 }
@@ -47,28 +49,54 @@ func RunEnds(dir string) ([]Record, error) {
 	return containing(dir, `"run_sha256":`, func(r *Record) bool { return r.Outcome != nil && r.Outcome.SHA256 != "" })
 }
 
-// freezeRuns records each run that has ended and is not in the files yet. The record with the
-// hash comes last, so a crash may repeat the others, but loses none.
+// abridged is the state of the record that proves a drill once the log keeps only [fsm.Run.Abridged].
+const abridged = "abridged"
+
+// freezeRuns records each run that has ended and is not in the files yet.
 func (w *writer) freezeRuns() error {
 	for _, r := range slices.Backward(slices.Collect(w.cfg.State().Runs(0))) {
-		key := ended{run: r.ID, at: r.FinishedAt}
-		if !r.State.Terminal() || w.frozen[key] {
+		if !r.State.Terminal() {
 			continue
 		}
-		text, err := api.RunRecord(&r)
-		if err != nil {
+		if err := cmp.Or(w.freezeRun(&r), w.freezeAbridged(&r)); err != nil {
 			return err
 		}
-		hash := hashOf(text)
-		for _, record := range outcomes(&r, hash) {
-			if err := w.put(record); err != nil {
-				return err
-			}
-		}
-		w.frozen[key] = true
-		w.cfg.Logger.Info("recorded end of run", "run", r.ID, "state", r.State, "sha256", hash)
 	}
 	return nil
+}
+
+// freezeRun writes the record with the hash last, so a crash may repeat the others, but loses none.
+func (w *writer) freezeRun(r *fsm.Run) error {
+	key := ended{run: r.ID, at: r.FinishedAt}
+	if w.frozen[key] {
+		return nil
+	}
+	text, err := api.RunRecord(r)
+	if err != nil {
+		return err
+	}
+	hash := hashOf(text)
+	for _, record := range outcomes(r, hash) {
+		if err := w.put(record); err != nil {
+			return err
+		}
+	}
+	w.frozen[key] = true
+	w.cfg.Logger.Info("recorded end of run", "run", r.ID, "state", r.State, "sha256", hash)
+	return nil
+}
+
+func (w *writer) freezeAbridged(r *fsm.Run) error {
+	key := ended{run: r.ID, at: r.FinishedAt, abridged: true}
+	if r.Drill == nil || w.frozen[key] {
+		return nil
+	}
+	text, err := api.RunRecord(r.Abridged())
+	if err == nil {
+		err = w.put(Record{Decision: api.Decision{At: r.FinishedAt.Time()}, Outcome: &Outcome{Run: r.ID, State: abridged, SHA256: hashOf(text)}})
+	}
+	w.frozen[key] = err == nil
+	return err
 }
 
 func outcomes(r *fsm.Run, hash string) (all []Record) {

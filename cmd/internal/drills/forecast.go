@@ -3,7 +3,6 @@ package drills
 import (
 	"cmp"
 	"context"
-	"fmt"
 	"maps"
 	"slices"
 	"strings"
@@ -79,18 +78,12 @@ func usersOf(state *fsm.State, volumes []string) map[string]string {
 	return users
 }
 
-// missingSteps names the steps of a failover that some member cannot start. It may be the only one to survive.
+// missingSteps names the steps of a failover that some member cannot start.
 func missingSteps(state *fsm.State, cluster string) (warnings []string) {
-	nodes := map[string][]string{}
-	for svc := range state.Members(cluster) {
-		for _, st := range svc.Offer.Steps {
-			if name := fmt.Sprintf("the %s step %s", st.Kind, st.Name); st.Missing && st.Kind != fsm.StepDrill {
-				nodes[name] = append(nodes[name], svc.Node)
-			}
+	for _, st := range state.MissingSteps(cluster) {
+		if st.Kind != fsm.StepDrill {
+			warnings = append(warnings, short(explain.MissingStep(st)+": for the cause, type lockstep config validate there"))
 		}
-	}
-	for _, name := range slices.Sorted(maps.Keys(nodes)) {
-		warnings = append(warnings, short(name+" cannot start on "+strings.Join(nodes[name], ", ")+": for the cause, type lockstep config validate there"))
 	}
 	return warnings
 }

@@ -23,7 +23,7 @@ func Due(state *fsm.State, host string, cl *fsm.Cluster, e preflight.Evidence) (
 	}
 	for _, p := range pledges {
 		cmds = append(cmds, changes(host, cl, p)...)
-		if p.DueAt != 0 && p.DueAt <= fsm.TimeOf(e.Now) && (next == nil || p.DueAt < next.DueAt) && admitted(state, p, e) {
+		if p.DueAt != 0 && p.DueAt <= fsm.TimeOf(e.Now) && (next == nil || p.DueAt < next.DueAt) && !p.Awaited && preflight.Drillable(state, cl.Name, p.Target) {
 			next = &p
 		}
 	}
@@ -44,12 +44,4 @@ func changes(host string, cl *fsm.Cluster, p preflight.Pledge) (cmds []fsm.Comma
 		}
 	}
 	return cmds
-}
-
-// admitted reports whether a drill could begin. One of an absent site would show nothing new, and
-// could not clean up.
-func admitted(state *fsm.State, p preflight.Pledge, e preflight.Evidence) bool {
-	absent := slices.ContainsFunc(e.Measured, func(m preflight.Measurement) bool { return m.BackendID == p.Target && !m.Reachable })
-	_, err := state.AdmitDrill(fsm.RequestDrill{ID: "due", Cluster: p.Cluster, Target: p.Target})
-	return err == nil && !absent && preflight.ReplicatesTo(state, p.Cluster, p.Target)
 }

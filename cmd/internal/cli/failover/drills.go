@@ -1,7 +1,6 @@
 package failover
 
 import (
-	"cmp"
 	"fmt"
 	"math"
 
@@ -21,14 +20,11 @@ func drills() runKind { return runKind{"drill", "drills", (*client.Client).Drill
 
 func drillsCommand(a *term.App) *cobra.Command {
 	kind := drills()
-	all := term.Parent("drills", "List drills, and show or export their reports", kind.listCommand(a, printDrills),
+	all := term.Parent("drills", "List drills, and show or export their reports", drillListCommand(a),
 		a.MayBeStale(kind.readCommand(a, "show", "Show the report of a drill", func(r client.Run) error {
 			return a.Show(r, func(w *term.Screen) { printDrill(w, r, math.MaxInt) })
 		})),
-		a.MayBeStale(kind.readCommand(a, "export", "Print the report of a drill as Markdown, for an auditor", func(r client.Run) error {
-			report := postmortem.NewDrill(r)
-			return showPage(a, report, report.WriteMarkdown)
-		})),
+		drillExportCommand(a),
 		kind.watchCommand(a, "Show the progress of a drill, and then its report", drillTimeout),
 	)
 	all.AddCommand(steerCommands(a, kind,
@@ -39,28 +35,6 @@ func drillsCommand(a *term.App) *cobra.Command {
 
 DRILL is an id. For show, export and watch, it may be "` + Latest + `".`
 	return all
-}
-
-func printDrills(w *term.Screen, list []client.Run) {
-	t := term.Table{Header: []string{"ID", "CLUSTER", "AT", "RESULT", "VOLUMES", "REQUESTED", "TOOK"}}
-	for _, r := range list {
-		result := advice.DrillResult(r)
-		if caveatOf(r) != "" {
-			result += " with warnings"
-		}
-		if !r.Finished() && result != client.RunRunning {
-			result = term.WithReason(result, "not cleaned up")
-		}
-		t.Add(r.ID, r.Cluster, r.Target, result, fmt.Sprint(r.Drill.Tested), term.Clock(r.RequestedAt), lasted(r.RequestedAt, r.FinishedAt))
-	}
-	term.PrintWithErrors(w, t, list, func(r client.Run) (string, string) { return r.ID, cmp.Or(r.Error, caveatOf(r)) })
-}
-
-func caveatOf(r client.Run) string {
-	if !r.Drill.Passed {
-		return ""
-	}
-	return advice.Caveat(r.Drill)
 }
 
 // printDrill ends with the result, because long tables scroll away. Each has at most so many rows.

@@ -84,21 +84,16 @@ func (k runKind) named(ctx context.Context, c *client.Client, id string, least i
 	return r, err
 }
 
-func (k runKind) listCommand(a *term.App, show func(*term.Screen, []client.Run)) *cobra.Command {
-	var cluster string
-	cmd := &cobra.Command{
-		Use: "list", Short: "List " + k.noun + "s, newest first", Args: cobra.NoArgs,
-		RunE: a.Reading(func(ctx context.Context, c *client.Client, _ []string) error {
-			list, err := term.Collect(k.list(c, ctx, cluster))
-			if err == nil && cluster != "" && len(list) == 0 { // the name may be misspelled
-				_, err = c.Cluster(ctx, cluster)
-			}
-			if err != nil {
-				return err
-			}
-			return a.Show(list, func(w *term.Screen) { show(w, list) })
-		}),
+// collectRuns returns the first runs of a list. Its cluster may be misspelled, which an empty list would hide.
+func collectRuns(ctx context.Context, c *client.Client, cluster string, all iter.Seq2[client.Run, error], most int) (list []client.Run, more bool, err error) {
+	for r, err := range all {
+		if err != nil || len(list) == most {
+			return list, err == nil, err
+		}
+		list = append(list, r)
 	}
-	cmd.Flags().StringVar(&cluster, "cluster", "", "list only the "+k.noun+"s of this cluster")
-	return a.MayBeStale(cmd)
+	if cluster != "" && len(list) == 0 {
+		_, err = c.Cluster(ctx, cluster)
+	}
+	return term.NotNil(list), false, err
 }

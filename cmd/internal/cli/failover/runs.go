@@ -3,6 +3,7 @@ package failover
 import (
 	"cmp"
 	"context"
+	"math"
 	"slices"
 	"strings"
 
@@ -23,7 +24,7 @@ func runs() runKind {
 
 func runCommand(a *term.App) *cobra.Command {
 	kind := runs()
-	all := term.Parent("run", "Show, retry, skip and cancel the steps around a failover", kind.listCommand(a, printRuns),
+	all := term.Parent("run", "Show, retry, skip and cancel the steps around a failover", runListCommand(a),
 		a.MayBeStale(kind.readCommand(a, "show", "Show each step and each server of a run", func(r client.Run) error {
 			return a.Show(r, func(w *term.Screen) { printRun(w, r) })
 		})),
@@ -39,6 +40,22 @@ follow. It continues without this command, until it ends or a step fails.
 
 RUN is an id. For show and watch, it may be "` + Latest + `".`
 	return all
+}
+
+func runListCommand(a *term.App) *cobra.Command {
+	var cluster string
+	cmd := &cobra.Command{
+		Use: "list", Short: "List runs, newest first", Args: cobra.NoArgs,
+		RunE: a.Reading(func(ctx context.Context, c *client.Client, _ []string) error {
+			list, _, err := collectRuns(ctx, c, cluster, c.Runs(ctx, cluster), math.MaxInt)
+			if err != nil {
+				return err
+			}
+			return a.Show(list, func(w *term.Screen) { printRuns(w, list) })
+		}),
+	}
+	cmd.Flags().StringVar(&cluster, "cluster", "", "list only the runs of this cluster")
+	return a.MayBeStale(cmd)
 }
 
 func printRuns(w *term.Screen, list []client.Run) {

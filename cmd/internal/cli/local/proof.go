@@ -90,7 +90,7 @@ func claimed(text []byte) (*proof, error) {
 	record, missing := postmortem.Record(text)
 	if missing == nil {
 		p.match, err = decodeRecord(record, api.RecordedFailover, &f)
-	} else if !errors.Is(missing, postmortem.ErrNoRecord) || len(runs) != 1 { // a run may end before its failover begins
+	} else if !errors.Is(missing, postmortem.ErrNoRecord) || len(runs) == 0 { // drills have none, and a run may end before its failover begins
 		err = missing
 	}
 	if err != nil {
@@ -102,21 +102,26 @@ func claimed(text []byte) (*proof, error) {
 		if err != nil {
 			return nil, err
 		}
-		if run.Failover != f.ID {
+		if run.Failover != f.ID || missing != nil && len(runs) > 1 && run.Drill == nil {
 			return nil, cmp.Or(missing, fmt.Errorf("run %q is not of failover %q: export the failover again", run.ID, f.ID))
 		}
 		f.Runs, p.Runs = append(f.Runs, run), append(p.Runs, runProof{run.ID, m})
 	}
 	slices.SortStableFunc(f.Runs, func(a, b client.Run) int { return a.RequestedAt.Compare(b.RequestedAt) })
-	p.Failover, p.Summary = f.ID, postmortem.New(f).Summary
+	p.Failover, p.Summary = f.ID, p.summaryOf(f)
+	return p, nil
+}
+
+func (p *proof) summaryOf(f client.Failover) []string {
 	switch {
 	case p.SHA256 != "":
+		return postmortem.New(f).Summary
+	case len(f.Runs) > 1:
+		return append(postmortem.NewPeriod(client.DrillQuery{}, f.Runs).Summary, "This counts the reports in the export, and does not prove that there were no other drills.")
 	case f.Runs[0].Drill != nil:
-		p.Summary = postmortem.NewDrill(f.Runs[0]).Summary
-	default:
-		p.Summary = []string{advice.Run(f.Runs[0]).Text, "Its failover never began."}
+		return postmortem.NewDrill(f.Runs[0]).Summary
 	}
-	return p, nil
+	return []string{advice.Run(f.Runs[0]).Text, "Its failover never began."}
 }
 
 func decodeRecord(record []byte, show func([]byte) ([]byte, error), into any) (match, error) {

@@ -1,0 +1,64 @@
+package v1
+
+import (
+	"cmp"
+	"fmt"
+	"net/http"
+	"time"
+
+	"github.com/lockstep-storage/lockstep/api/client"
+	"github.com/lockstep-storage/lockstep/api/internal/web"
+	"github.com/lockstep-storage/lockstep/fsm"
+)
+
+// listDrills answers GET /v1/drills. Its marker is a position, so it outlives its drill.
+func listDrills(x *web.Exchange) error {
+	limit, badLimit := x.Number("limit", web.MaxLimit)
+	since, badSince := instantOf(x, "since")
+	before, badBefore := instantOf(x, "before")
+	reports, badReports := x.Flag("reports")
+	if err := cmp.Or(badLimit, badSince, badBefore, badReports); err != nil {
+		return err
+	}
+	if err := x.EnsureFresh(); err != nil {
+		return err
+	}
+	q := client.DrillQuery{Cluster: x.Query.Get("cluster"), Since: since, Before: before, Reports: reports}
+	page, err := drillPage(x.State, q, x.Query.Get("marker"), min(limit, web.MaxLimit))
+	if err != nil {
+		return err
+	}
+	return x.JSON(http.StatusOK, page)
+}
+
+func drillPage(state *fsm.State, q client.DrillQuery, marker string, limit int) (page client.DrillPage, err error) {
+	page.Drills = []client.Run{}
+	last := ""
+	for r := range state.DrillsOnRecord(marker) {
+		if !q.Selects(r.Cluster, r.RequestedAt.Time()) {
+			continue
+		}
+		if len(page.Drills) == limit {
+			page.Next = last
+			break
+		}
+		var v client.Run
+		if !q.Reports {
+			v = runView(&r)
+		} else if v, err = wholeRun(r.Abridged()); err != nil {
+			return page, err
+		}
+		page.Drills, last = append(page.Drills, v), r.Position()
+	}
+	return page, nil
+}
+
+// instantOf returns a parameter of the query, or zero without it.
+func instantOf(x *web.Exchange, name string) (time.Time, error) {
+	text := x.Query.Get(name)
+	at, err := time.Parse(time.RFC3339, text)
+	if err != nil && text != "" {
+		return at, web.FieldFault(name, text, fmt.Sprintf("%s %q must be a time such as 2026-01-31T00:00:00Z", name, web.Cut(text)))
+	}
+	return at, nil
+}
