@@ -37,7 +37,9 @@ func scenarios() map[string]scenario {
 	oneDown := truth{next: "start the agent of node3"}
 	killTwo := func(d *deployment) { d.Kill(d.Nodes[1:]...) }
 	recovered := truth{outside: "node2 node3", next: "empty the data directory of node2"}
-	moved := truth{site: "site-b", next: "start the agent of node1"}
+	moved := truth{site: "site-b", next: "make default reachable again"}
+	away := truth{site: "site-b", next: "lockstep failback prod@files"}
+	undrilled := truth{next: "lockstep drill prod@files site-b"}
 	return map[string]scenario{
 		"One node is gone": {
 			parts: []part{
@@ -58,13 +60,13 @@ func scenarios() map[string]scenario {
 			setup: setup{sites: []string{"default", "site-b", witness}, driver: exampleDriver()},
 			parts: []part{
 				{happens: (*deployment).loseTheFirstSite, before: truth{lost: true, next: "lockstep failover prod@files site-b"}, after: moved},
-				{happens: (*deployment).findTheFirstSite, before: moved},
+				{happens: (*deployment).findTheFirstSite, before: truth{site: "site-b", next: "start the agent of node1"}, after: undrilled},
 			},
 			ends: (*deployment).worksAsBefore,
 		},
 		"A cluster is held": {
 			setup: setup{settings: "failover: {attempts: 1}\n"},
-			parts: []part{{happens: (*deployment).breakThePromotion, before: truth{held: true, next: "lockstep failover prod@files SITE"}}},
+			parts: []part{{happens: (*deployment).breakThePromotion, before: truth{held: true, next: "lockstep failover prod@files SITE"}, after: undrilled}},
 			ends:  (*deployment).worksAsBefore,
 		},
 		"A driver is stuck": {
@@ -72,11 +74,11 @@ func scenarios() map[string]scenario {
 			ends:  (*deployment).worksAsBefore,
 		},
 		"The storage is ahead": {
-			parts: []part{{happens: (*deployment).forgetTheFailover, before: truth{ahead: true, next: "lockstep cluster adopt prod@files"}, after: truth{site: "site-b"}}},
+			parts: []part{{happens: (*deployment).forgetTheFailover, before: truth{ahead: true, next: "lockstep cluster adopt prod@files"}, after: away}},
 			ends:  (*deployment).worksAsBefore,
 		},
 		"All data directories are lost": {
-			parts: []part{{happens: (*deployment).loseAll, before: truth{ahead: true, next: "lockstep backup restore"}, after: truth{site: "site-b"}}},
+			parts: []part{{happens: (*deployment).loseAll, before: truth{ahead: true, next: "lockstep backup restore"}, after: away}},
 			ends:  (*deployment).worksAsBefore,
 		},
 	}

@@ -53,6 +53,12 @@ type Step struct {
 // String returns the remedy in one line, or "" for a problem without a remedy.
 func (s Step) String() string { return join(", ", join(": ", s.Action, s.Command), s.Note) }
 
+// Continues reports whether the step is an alternative to the one before, or follows from it.
+func (s Step) Continues() bool {
+	word, _, _ := strings.Cut(s.Action, " ")
+	return s.Problem == "" && (word == "or" || word == "or," || word == "then")
+}
+
 // Text returns the remedy for a screen that shows the command on its own, below the text.
 func (s Step) Text() string {
 	text := cmp.Or(s.Action, s.Note)

@@ -230,31 +230,3 @@ func Drilled(s client.Standing) Sentence {
 	}
 	return said
 }
-
-// Drilling returns what the promise and the newest drill of a cluster need from an operator.
-func Drilling(cl client.Cluster) (steps []Step) {
-	if cl.Promise == nil {
-		return nil
-	}
-	for _, site := range cl.Promise.Sites {
-		for _, b := range site.Breaches {
-			s := Step{Level: Warn, Problem: b.Message, Action: "find out why replication is behind", Command: "lockstep cluster show " + cl.Name}
-			switch open := cl.Drill != nil && !cl.Drill.Finished() && (cl.Drill.Drill.CleanUpError == "" || cl.Drill.Target == site.BackendID); {
-			case b.Kind == client.BreachFailed:
-				s.Action, s.Command = "see why, fix that, and drill again", "lockstep drills show "+site.Failed
-			case b.Kind == client.BreachOverdue && open:
-				s.Action, s.Command = "let the open drill end, because no other starts beside it", ""
-			case b.Kind == client.BreachOverdue:
-				s.Action, s.Command = "", fmt.Sprintf("lockstep drill %s %s --wait", cl.Name, site.BackendID)
-			}
-			steps = append(steps, s)
-		}
-	}
-	for _, r := range cl.Cleaning {
-		steps = append(steps, drillSteps(r)...)
-	}
-	if cl.Drill != nil {
-		steps = append(steps, drillSteps(*cl.Drill)...)
-	}
-	return steps
-}

@@ -97,7 +97,7 @@ func RunSteps(r client.Run) []Step {
 	case n > 0 && r.State != client.RunSuperseded:
 		return []Step{{
 			Level: Warn, Problem: fmt.Sprintf("the last run of %s ended with %s that may not work", r.Cluster, explain.Count(n, "server")),
-			Command: followAgain(r) + " --wait", Note: "to check and repair the servers",
+			Command: followAgain(r) + " --wait", Note: "to check and repair the servers", Task: Task{Kind: TaskServers, Cluster: r.Cluster},
 		}}
 	}
 	return nil
@@ -155,6 +155,7 @@ func following(cl client.Cluster, r client.Run) []Step {
 	return []Step{{
 		Level: Warn, Problem: fmt.Sprintf("%s has %s at an old site, and no reboot changes that", cl.Name, explain.Count(cl.StaleAttachments, "attachment")),
 		Command: "lockstep servers follow " + cl.Name + " --wait", Note: "to connect Nova's servers to " + cl.ActiveBackendID,
+		Task: Task{Kind: TaskServers, Cluster: cl.Name},
 	}}
 }
 

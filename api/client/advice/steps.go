@@ -6,37 +6,44 @@ import (
 	"slices"
 
 	"github.com/lockstep-storage/lockstep/api/client"
-	"github.com/lockstep-storage/lockstep/fsm/explain"
 	"github.com/lockstep-storage/lockstep/fsm/preflight"
 )
 
 // Unrecorded is the warning for a cluster of which [client.Cluster.Unrecorded] is true.
 const Unrecorded = "the log knows none of the volumes on the storage, and an adoption brings none back: if you have a backup of the deployment, restore it first"
 
-// Next returns the steps of the quorum, then those of each cluster, and then those of [Upkeep].
-func (q Quorum) Next(clusters ...client.Cluster) []Step {
-	steps := q.Steps()
-	for _, cl := range clusters {
-		steps = append(steps, Steps(cl, q.peers)...)
+// clusterNeeds returns those of one cluster. Without a quorum each command would be refused, so only
+// an alarm remains.
+func clusterNeeds(cl client.Cluster, peers []client.Peer) []need {
+	if votes := votesOf(peers); len(votes) > 0 && !votes.Quorum() {
+		return slices.DeleteFunc(wayHome(cl), func(n need) bool { return n.rank != rankTwoSites })
 	}
-	return append(steps, Upkeep(q.peers)...)
+	needs, members := rankStuck.each(stuck(cl)...), rankNodes.each(membersDown(cl, peers)...)
+	if cl.Move != "" { // each other command would be refused
+		return slices.Concat(needs, rankOutage.each(moving(cl)), members)
+	}
+	down := rankOutage.together(outage(cl)...)
+	if len(down) > 0 && lost(cl) && !cl.Held && cl.Shown == "" {
+		down[0].cause = gone(cl.ActiveBackendID)
+		if down[0].steps[0].Command == "" {
+			down[0].rank, down[0].effect = rankHelpless, true
+		}
+	}
+	needs = slices.Concat(needs, down, rankOutage.each(Strays(cl)...))
+	for _, s := range stranded(cl) {
+		needs = append(needs, rankOutage.effectOf(gone(s.Task.Site), s))
+	}
+	if len(needs) == 0 && cl.Failover == "" {
+		needs = restrictions(cl)
+	}
+	return slices.Concat(needs, rankServers.together(Following(cl)...), members, wayHome(cl), rankFault.each(groupsBehind(cl)...), missingSteps(cl))
 }
 
-// Steps returns what a cluster needs from an operator besides [Quorum.Steps], the most urgent
-// first. Without a quorum it returns none, because each command would be refused. peers is nil
-// if the nodes are unknown.
-func Steps(cl client.Cluster, peers []client.Peer) []Step {
-	if votes := votesOf(peers); len(votes) > 0 && !votes.Quorum() {
-		return nil
+func missingSteps(cl client.Cluster) (needs []need) {
+	for _, problem := range cl.MissingSteps {
+		needs = append(needs, rankFault.each(Step{Level: Warn, Problem: problem, Action: "for the cause, type there", Command: "lockstep config validate CONFIG"})...)
 	}
-	if cl.Move != "" { // each other command would be refused
-		return slices.Concat(stuck(cl), []Step{moving(cl)}, membersDown(cl, peers))
-	}
-	steps := slices.Concat(stuck(cl), outage(cl), Strays(cl), stranded(cl))
-	if len(steps) == 0 && cl.Failover == "" {
-		steps = restrictions(cl)
-	}
-	return slices.Concat(steps, Following(cl), leftBehind(cl), targetsAway(cl), groupsBehind(cl), membersDown(cl, peers), Drilling(cl))
+	return needs
 }
 
 // stuck returns the steps for members whose drivers may still write. They prevent a failover.
@@ -130,10 +137,18 @@ func withHosts(cl client.Cluster, s Step) []Step {
 	if !cl.SiteHosts || s.Failover == nil || s.Failover.Mode == client.Planned {
 		return []Step{s}
 	}
-	return []Step{s, {
+	command := "lockstep failover --site " + cl.ActiveBackendID
+	if len(SiteNames(cl)) > 2 {
+		command += " --to " + s.Failover.BackendID
+	}
+	return []Step{s, hostsOff(command, cl.ActiveBackendID)}
+}
+
+func hostsOff(command, site string) Step {
+	return Step{
 		Level: Bad, Action: "or, if the whole site is lost and you know that its compute hosts are powered off",
-		Command: "lockstep failover --site " + cl.ActiveBackendID + " --servers --hosts-off --enable --wait",
-	}}
+		Command: command + " --servers --hosts-off --enable --wait", Task: Task{Kind: TaskSiteFailover, Site: site},
+	}
 }
 
 // Target returns the best site to which a cluster can fail over now. It ignores a small lead,
@@ -158,55 +173,33 @@ func stranded(cl client.Cluster) (steps []Step) {
 	for _, g := range cl.Stranded() {
 		steps = append(steps, Step{
 			Level: Bad, Problem: fmt.Sprintf("group %s of %s works at %s, which does not answer", cmp.Or(g.Name, g.ID), cl.Name, g.Site),
-			Action: "if it is lost, type", Command: "lockstep failover --site " + g.Site,
+			Action: "if it is lost, type", Command: "lockstep failover --site " + g.Site, Task: Task{Kind: TaskSiteFailover, Site: g.Site},
 		})
 	}
 	return steps
 }
 
-// restrictions returns the steps that let a working cluster accept all requests again.
-func restrictions(cl client.Cluster) (steps []Step) {
+// restrictions returns what lets a working cluster accept all requests again. Those that an operator
+// has chosen can wait.
+func restrictions(cl client.Cluster) (needs []need) {
 	if cl.Frozen {
-		steps = append(steps, Step{Level: Warn, Command: "lockstep thaw " + cl.Name, Note: "to end the freeze when the work is over"})
+		needs = rankChoice.each(Step{Level: Warn, Command: "lockstep thaw " + cl.Name, Note: "to end the freeze when the work is over"})
 	}
-	enable := Step{Level: Warn, Command: "lockstep cluster enable " + cl.Name, Note: "to let it take new volumes at " + cl.ActiveBackendID}
+	enable := Step{
+		Level: Warn, Command: "lockstep cluster enable " + cl.Name, Note: "to let it take new volumes at " + cl.ActiveBackendID,
+		Task: Task{Kind: TaskEnable, Cluster: cl.Name},
+	}
 	switch reason := cl.DisabledReason; {
 	case cl.Run != nil && cl.Run.State == client.RunRunning && cl.Run.Asked.Enable:
-		return steps
+		return needs
 	case !cl.Disabled || cl.Frozen && reason == "frozen": // the thaw enables it
-		return steps
+		return needs
 	case reason != "failed-over" && reason != "failover-error":
 		enable.Problem = join(": ", cl.Name+" is disabled", reason)
+	case !cl.Frozen:
+		return rankEnable.each(enable)
 	}
-	return append(steps, enable)
-}
-
-func leftBehind(cl client.Cluster) []Step {
-	if cl.OutOfReach == 0 {
-		return nil
-	}
-	s := Step{
-		Level: Warn, Problem: fmt.Sprintf("%s of %s stayed at another site, out of reach", explain.Count(cl.OutOfReach, "volume"), cl.Name),
-		Command: "lockstep failovers show " + cl.LastFailover, Note: "to see what the last failover left behind",
-	}
-	if cl.LastFailover == "" || cl.Failover != "" {
-		s.Command, s.Note = "lockstep failovers list --cluster "+cl.Name, "to find the failover whose record says why"
-	}
-	return []Step{s}
-}
-
-// targetsAway returns the steps for targets that do not answer. [OldSites] covers those that a
-// failover has left.
-func targetsAway(cl client.Cluster) (steps []Step) {
-	for _, s := range Sites(cl) {
-		if s.State == client.SiteAway && !slices.ContainsFunc(cl.OldSites, func(o client.OldSite) bool { return o.BackendID == s.Name }) {
-			steps = append(steps, Step{
-				Level: Warn, Problem: fmt.Sprintf("%s does not answer, so %s cannot fail over to it", s.Name, cl.Name),
-				Action: fmt.Sprintf("make %s reachable again", s.Name),
-			})
-		}
-	}
-	return steps
+	return append(needs, rankChoice.each(enable)...)
 }
 
 func membersDown(cl client.Cluster, peers []client.Peer) (steps []Step) {

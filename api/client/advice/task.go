@@ -18,7 +18,7 @@ const (
 	TaskEnable       TaskKind = "enable"
 	TaskLostWrites   TaskKind = "lost-writes" // list and rescue what only Site has
 	TaskReprotect    TaskKind = "reprotect"   // discard what only Site has, so that it follows
-	TaskFailback     TaskKind = "failback"    // planned, to Site
+	TaskFailback     TaskKind = "failback"    // planned, to Site; without a Cluster, all clusters leave Site
 	TaskDrill        TaskKind = "drill"       // at Site
 	TaskPromise      TaskKind = "promise"
 )

@@ -2,7 +2,6 @@ package ui
 
 import (
 	"cmp"
-	"slices"
 
 	"github.com/lockstep-storage/lockstep/api/client"
 	"github.com/lockstep-storage/lockstep/api/client/advice"
@@ -24,15 +23,6 @@ func (l *look) next(clusters ...client.Cluster) (all []step) {
 			b.Main = len(buttonsOf(all)) == 0
 		}
 		all = append(all, step{Step: s, Button: b})
-	}
-	for _, cl := range clusters {
-		for _, old := range advice.OldSites(cl) {
-			at := len(all)
-			if old.Level == advice.Bad {
-				at = 0
-			}
-			all = slices.Insert(all, at, step{Step: advice.Step{Level: old.Level, Problem: old.Text}})
-		}
 	}
 	if len(l.stale) > 0 && len(clusters) > 0 {
 		problem := lead(len(l.stale)) + " to an old site"

@@ -34,8 +34,13 @@ func TestADrillShowsItsTwinsAndWarnings(t *testing.T) {
 		"drill dev@files -y --wait --boot db,web --boot-network n --boot-expect a,b --boot-timeout 1m": {
 			"t1 db compute3 ready 4s 31s", "Warning: the fence cannot start: mend it", "2 volumes, but the fence cannot start.", "No twin, no copy",
 		},
-		"drill dev@files -y --boot-expect a": {"name one with --boot"},
-		"drills list":                        {"passed with warnings", "the fence cannot start"},
+		"drill dev@files -y --boot-expect a":                  {"name one with --boot"},
+		"drills export --cluster dev@files":                   {"# Drills of dev@files", "1 passed", "| passed with warnings | 2 |"},
+		"drills export --since 2999-01-01 --until 2999-01-01": {"from 2999-01-01 until 2999-01-01", "No drill of this period"},
+		"drills export latest --since 2026-01-01":             {"name either a DRILL"},
+		"drills list --since May":                             {"must be a day such as"},
+		"drills list --since 2026-02-01 --until 2026-01-31":   {"must not be before --since"},
+		"drills list": {"passed with warnings", "the fence cannot start"},
 	} {
 		_, stdout, stderr := run(t, s.URL, strings.Fields(line)...)
 		for _, want := range wants {

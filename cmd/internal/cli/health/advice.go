@@ -49,19 +49,26 @@ func PrintSteps(w *term.Screen, steps []advice.Step) {
 	}
 }
 
-// PrintOldSites prints what is due at the sites that failovers have left, and reports whether
-// anything is.
-func PrintOldSites(w *term.Screen, clusters ...client.Cluster) (due bool) {
+// printAgenda prints a paragraph for each problem.
+func printAgenda(w *term.Screen, steps []advice.Step) {
+	for i, s := range steps {
+		if !s.Continues() {
+			w.Blank()
+		}
+		PrintSteps(w, steps[i:i+1])
+	}
+}
+
+// PrintOldSites prints what is due at the sites that failovers have left.
+func PrintOldSites(w *term.Screen, clusters ...client.Cluster) {
 	for _, cl := range clusters {
 		for _, s := range advice.OldSites(cl) {
 			if s.Level == advice.Bad {
 				s.Text = "ALARM: " + s.Text
 			}
 			w.Say(s.Text)
-			due = true
 		}
 	}
-	return due
 }
 
 // PrintPromise prints what a cluster promises, and what the drills of its sites have shown.

@@ -83,9 +83,6 @@ func clusterShow(a *term.App) func(*cobra.Command, []string) error {
 }
 
 func printCluster(w *term.Screen, cl client.Cluster, q advice.Quorum) {
-	if PrintOldSites(w, cl) {
-		w.Blank()
-	}
 	status := "enabled"
 	if cl.Disabled {
 		status = term.WithReason("disabled", cl.DisabledReason)

@@ -144,9 +144,6 @@ func notReady(h health) string {
 }
 
 func printHealth(w *term.Screen, h health) {
-	if PrintOldSites(w, h.Membership...) {
-		w.Blank()
-	}
 	q := advice.QuorumOf(h.Status, h.Peers)
 	printSummary(w, h, q)
 	w.Blank()
@@ -155,19 +152,14 @@ func printHealth(w *term.Screen, h health) {
 		w.Blank()
 		printVoters(w, q.NoLeader(), q)
 	}
-	PrintSteps(w, q.Steps())
 	for _, cl := range h.Membership {
 		w.Printf("\n%s on %s, epoch %d, %s%s\n", cl.Name, cl.ActiveBackendID, cl.Epoch, cl.ReplicationStatus, remarks(cl))
-		PrintSteps(w, advice.Steps(cl, h.Peers))
 		printMembers(w, cl)
 		printSites(w, cl)
 		PrintPromise(w, cl.Promise)
 	}
 	printUnfinished(w, h)
-	if steps := advice.Upkeep(h.Peers); len(steps) > 0 {
-		w.Blank()
-		PrintSteps(w, steps)
-	}
+	printAgenda(w, q.Next(h.Membership...)) // last, because long tables scroll away
 }
 
 func printUnfinished(w *term.Screen, h health) {

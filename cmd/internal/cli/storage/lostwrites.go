@@ -13,6 +13,7 @@ import (
 
 	"github.com/lockstep-storage/lockstep/api/client"
 	"github.com/lockstep-storage/lockstep/api/client/advice"
+	"github.com/lockstep-storage/lockstep/cmd/internal/cli/health"
 	"github.com/lockstep-storage/lockstep/cmd/internal/cli/term"
 )
 
@@ -59,6 +60,9 @@ func printLost(w *term.Screen, cluster string, all []client.LostCopy) {
 	}
 	w.Table(t)
 	w.Printf("next: lockstep lost-writes rescue %s NAME --wait\n", cluster)
+	for _, c := range slices.CompactFunc(slices.Clone(all), func(a, b client.LostCopy) bool { return a.BackendID == b.BackendID }) {
+		health.PrintSteps(w, []advice.Step{advice.ThenDiscard(cluster, c.BackendID)})
+	}
 }
 
 func rescueCommand(a *term.App) *cobra.Command {
