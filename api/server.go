@@ -140,6 +140,10 @@ type Config struct {
 	// targets, preferably the member on this node. Nil means nothing.
 	Replication func(cluster string) []Replication
 
+	// Lags returns, by site, the longest lag in each minute of the day up to a time, the newest last.
+	// It is negative for a minute without a measurement. Nil means nothing.
+	Lags func(cluster string, until time.Time) map[string][]time.Duration
+
 	// RenewCertificate checks a certificate in PEM, and makes it the node's. It is nil without TLS.
 	RenewCertificate func(certificate []byte) error
 
@@ -252,7 +256,7 @@ func (s *Server) addSurfaces() error {
 	if s.v1, err = v1.New(v1.Config{
 		Node: s.node, Log: s.log, Deployment: s.cfg.Deployment, Version: s.cfg.Version, Timeout: s.cfg.RequestTimeout, Compute: s.cfg.Compute,
 		Ready: s.whyNotReady, Replication: s.cfg.Replication, Keys: s.cfg.Keys, Sealer: s.cfg.Sealer, ConnectionInfo: s.cinder.ConnectionInfo,
-		LostWrites: s.cfg.LostWrites, RenewCertificate: s.cfg.RenewCertificate,
+		LostWrites: s.cfg.LostWrites, Lags: s.cfg.Lags, RenewCertificate: s.cfg.RenewCertificate,
 	}); err != nil {
 		return err
 	}
@@ -287,6 +291,9 @@ func (cfg *Config) setDefaults() {
 	}
 	if cfg.Connect == nil {
 		cfg.Connect = func(context.Context, string, Connection) (json.RawMessage, error) { return nil, errors.ErrUnsupported }
+	}
+	if cfg.Lags == nil {
+		cfg.Lags = func(string, time.Time) map[string][]time.Duration { return nil }
 	}
 	if cfg.Replication == nil {
 		cfg.Replication = func(string) []Replication { return nil }

@@ -23,7 +23,8 @@ type Replication struct {
 
 	// Past is the longest lag in each of the last minutes, up to an hour, the newest last. It
 	// is negative for a minute in which the lag was unknown.
-	Past []time.Duration
+	Past      []time.Duration
+	PastUntil time.Time // start of the newest of them
 
 	// Groups and Switched are about the whole backend, so only its first target has them.
 	Groups   []TargetStats
@@ -50,7 +51,7 @@ func (h *Host) Replication(cluster string) []Replication {
 		}
 		all[i] = Replication{TargetStats: target, Host: w.svc.Host, At: w.stats.At, Reachable: !lost, Contact: w.contactOf(target), SourceAnswers: w.sourceAnswers()}
 		if past := w.past[target.BackendID]; past != nil {
-			all[i].Past = slices.Clone(past.most)
+			all[i].Past, all[i].PastUntil = slices.Clone(past.most), past.minute
 		}
 	}
 	if len(all) > 0 {

@@ -77,6 +77,14 @@ components:
     drills_before: {in: query, name: before, schema: {type: string, format: date-time}}
     drills_reports: {in: query, name: reports, description: "Answer with the abridged report of each drill, and its record.", schema: {type: string, enum: ["", "true", "false"]}}
     servers_cluster: {in: query, name: cluster, required: true, schema: {type: string}}
+    protection_cluster: {in: query, name: cluster, schema: {type: string}}
+    protection_project: {in: query, name: project_id, schema: {type: string}}
+    protection_cause: {in: query, name: cause, description: List only those with this code., schema: {type: string}}
+    protection_search: {in: query, name: search, description: List only those with this text in their name or ID., schema: {type: string}}
+    protection_all: {in: query, name: all, description: Also list the protected and the empty ones., schema: {type: string, enum: ["true", "false"]}}
+    protection_limit: {in: query, name: limit, description: "Rows of each list. 0 means the most: 1000 volumes and 10000 servers.", schema: {type: integer, minimum: 0}}
+    protection_marker: {in: query, name: marker, description: As the previous page gives it., schema: {type: string}}
+    nova_wait: {in: query, name: nova_wait, description: "How long to wait for Nova, up to 4m. The default is 20s.", schema: {type: string}}
     servers_target: {in: query, name: backend_id, schema: {type: string}}
     servers_mode: {in: query, name: mode, description: "`forced` or `planned`.", schema: {type: string}}
     lost_hosts: {in: query, name: lost_hosts, description: Compute hosts that are powered off., schema: {type: array, items: {type: string}}}

@@ -122,6 +122,9 @@ func (j *judge) switching(cluster string) bool {
 	return unfinished || run.State == fsm.RunRunning && run.Outcome == "" && run.Kind == fsm.RunFailover && run.Failover == ""
 }
 
+// AboutVolume reports whether an obstacle is that a volume stays behind.
+func (n Note) AboutVolume() bool { return n.Code == "volume_lost" || n.Code == "unreplicated" }
+
 func staysBehind(v *fsm.Volume) Note {
 	if v.Replicated {
 		return Note{"volume_lost", fmt.Sprintf("volume %s has missed a failover, and stays at %s: detach it, or return to that site", v.ID, v.Site)}

@@ -75,6 +75,13 @@ func (v *Survey) readServers(ctx context.Context) error {
 	return nil
 }
 
+// Servers returns the servers that exist or may exist, by id. The caller must not change one.
+func (v *Survey) Servers() map[string]*Server {
+	all := maps.Clone(v.servers)
+	maps.DeleteFunc(all, func(_ string, s *Server) bool { return s.State == Deleted })
+	return all
+}
+
 func (v *Survey) hostOf(id string) string {
 	if s, ok := v.servers[id]; ok {
 		return s.Host

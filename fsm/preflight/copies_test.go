@@ -52,8 +52,9 @@ func TestPlanNamesItsDoubtsAboutTheCopies(t *testing.T) {
 	}
 }
 
-func TestGroupAtAnotherSiteCountsForPlanAndPromise(t *testing.T) {
-	t.Parallel()
+// groupAtSiteB returns three sites, a promise of a minute, and a group g with the volume v.
+func groupAtSiteB(t *testing.T) *scene {
+	t.Helper()
 	s := threeSites(t)
 	s.do(fsm.CreateVolumeType{Type: fsm.VolumeType{ID: "t", Name: "t", ExtraSpecs: []fsm.KeyValue{{Key: "replication_enabled", Value: "<is> True"}}}})
 	s.do(fsm.CreateGroupType{Type: fsm.GroupType{ID: "t", Name: "t", Specs: []fsm.KeyValue{{Key: "group_replication_enabled", Value: "<is> True"}}}})
@@ -65,6 +66,12 @@ func TestGroupAtAnotherSiteCountsForPlanAndPromise(t *testing.T) {
 	s.do(fsm.Assign{Failover: "f", Executor: hosts[0]})
 	s.do(fsm.Claim{Failover: "f", Attempt: 1, Host: hosts[0]})
 	s.do(fsm.FailoverCompleted{Failover: "f", Attempt: 1, ClaimIndex: s.state.Index()})
+	return s
+}
+
+func TestGroupAtAnotherSiteCountsForPlanAndPromise(t *testing.T) {
+	t.Parallel()
+	s := groupAtSiteB(t)
 	s.forcedPlanSays("g", "default", "replication warning: group g at site-b: the driver cannot tell")
 	s.target.Groups = []preflight.GroupMeasurement{
 		{Group: "g", BackendID: "default", Lag: -1, Error: "the daemon is down"}, {Group: "g", BackendID: "site-c", Healthy: true, Lag: time.Hour},

@@ -27,6 +27,9 @@ type Measurement struct {
 	Lag       time.Duration // age of the oldest write that the target may lack; negative if unknown
 	Error     string        // why the target is not healthy
 
+	// The driver replicates Counted volumes, of which Unhealthy do not follow. Both are 0 if it does not count.
+	Counted, Unhealthy uint64
+
 	// ObservedAt is when the storage reported what was measured, which may be earlier.
 	ObservedAt time.Time
 
@@ -40,7 +43,8 @@ type Measurement struct {
 	SourceAnswers bool
 
 	// Past is the longest lag in each of the last minutes, the newest last; negative if unknown.
-	Past []time.Duration
+	Past      []time.Duration
+	PastUntil time.Time // a time in the newest of them
 
 	// These are about the whole cluster, so only one of its measurements has them.
 	Groups     []GroupMeasurement

@@ -80,6 +80,34 @@ async function drill(page) {
   say("The operator has drilled, and has the report.");
 }
 
+// protection opens that page until its headline has a text, because it does not update itself.
+async function protection(page, text) {
+  await until(text, async () => {
+    await follow(page, "Protection");
+    await page.getByRole("link", { name: "Check again" }).waitFor();
+    return (await page.getByRole("heading", { level: 1 }).textContent()).includes(text);
+  });
+}
+
+async function protectedAtHome(page) {
+  await visit(page, "db");
+  await page.getByRole("figure").filter({ hasText: "within the promised 15m" }).getByRole("img", { name: "The lag of site-b" }).waitFor();
+  await protection(page, "2 volumes are protected");
+  await follow(page, "List all volumes");
+  await page.getByLabel("Name or id").fill("web");
+  await press(page, "Search");
+  await page.getByText("db-data").waitFor({ state: "hidden" });
+  await page.getByRole("listitem").filter({ hasText: "web-data" }).getByText("its replica at site-b follows").waitFor();
+  await shoot(page, "volumes");
+  say("Both volumes are protected, and the lag is within the promise.");
+}
+
+async function unprotectedAway(page) {
+  await protection(page, "2 volumes are not protected");
+  await page.getByText("Make default reachable again").first().waitFor();
+  await shoot(page, "protection");
+}
+
 async function loseSite(page) {
   await follow(page, "Clusters");
   renameSync(sites.default, away);
@@ -189,8 +217,10 @@ export async function cycle() {
   await createVolumes(admin);
   await promise(admin);
   await drill(page);
+  await protectedAtHome(page);
   await loseSite(page);
   await failOver(page);
+  await unprotectedAway(page);
   const rescued = await rescue(page);
   await reprotect(page);
   await failBack(page);

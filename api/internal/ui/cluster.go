@@ -58,11 +58,11 @@ func showCluster(x *web.Exchange, l *look) (sheet, error) {
 		return sheet{}, err
 	}
 	c := l.card(cl)
-	detailed, err := l.api.Cluster(x.Context(), cl.Name)
+	history, err := l.api.LagHistory(x.Context(), cl.Name)
 	if err != nil {
 		return sheet{}, faultOf(err)
 	}
-	c.Lags = chartsOf(detailed)
+	c.Lags = chartsOf(history)
 	say := c.Say
 	if !l.led {
 		say = l.withoutLeader()

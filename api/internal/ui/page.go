@@ -1,6 +1,7 @@
 package ui
 
 import (
+	"cmp"
 	"net/http"
 	"net/url"
 	"slices"
@@ -88,7 +89,7 @@ func (h *Handlers) showView(x *web.Exchange, v view) error {
 
 // renderForm answers with a page that is not live, because new content would disturb a user who fills it in.
 func (h *Handlers) renderForm(x *web.Exchange, l *look, status int, name string, s sheet) error {
-	s.Here, s.frame = root, l.frameOf(x)
+	s.Here, s.frame = cmp.Or(s.Here, root), l.frameOf(x)
 	s.Stream = ""
 	return h.render(x, status, name, s)
 }

@@ -74,7 +74,7 @@ func TestPagesShowWhatIsTrue(t *testing.T) {
 	n := apitest.NewNode(t)
 	s := apitest.NewServer(t, n, func(c *api.Config) {
 		c.Replication = func(string) []api.Replication {
-			return []api.Replication{{BackendID: "site-b", Host: "vol2@aa", At: time.Now().Add(-3 * time.Second), Reachable: true, Healthy: true, Lag: 900 * time.Millisecond, Past: []time.Duration{4 * time.Second, -1, 900 * time.Millisecond}}}
+			return []api.Replication{{BackendID: "site-b", Host: "vol2@aa", At: time.Now().Add(-3 * time.Second), Reachable: true, Healthy: true, Lag: 900 * time.Millisecond}}
 		}
 	})
 	b := newBrowser(t, s.Handler())
@@ -82,9 +82,7 @@ func TestPagesShowWhatIsTrue(t *testing.T) {
 	n.SetUp("vol3@aa", false)
 	wantText(t, b.open("/ui/clusters/"+apitest.ClusterAA, nil), "Empty the data directory of vol3") // it is no peer, as after a recovery
 	n.PeerList = []api.Peer{{ID: "vol1", Voter: true, Leader: true, Alive: true}, {ID: "vol2"}, {ID: "vol3"}}
-	wantText(t, b.open("/ui/clusters/"+apitest.ClusterAA, nil), apitest.ClusterAA+" works on default, with 2 of 3 members.", "Start the agent of vol3",
-		"at most 4 s behind in the last 3 minutes, and unknown in 1 of them", "<span>4 s</span> <span>2 s</span> <span>0</span>",
-		`<rect class="lag" x="95.00%" y="0.00%"`, `<rect class="unknown" x="96.67%"`)
+	wantText(t, b.open("/ui/clusters/"+apitest.ClusterAA, nil), apitest.ClusterAA+" works on default, with 2 of 3 members.", "Start the agent of vol3")
 
 	const hostile = `<script>alert("1")</script>`
 	n.Do(t, fsm.RequestFailover{ID: "f1", Cluster: apitest.ClusterAA, Target: "site-b", Mode: fsm.Forced, Reason: hostile})
@@ -96,7 +94,7 @@ func TestPagesShowWhatIsTrue(t *testing.T) {
 	wantText(t, b.open("/ui/failovers/f1/postmortem.md", nil), "# Failover of "+apitest.ClusterAA, "## Timeline")
 
 	inline := regexp.MustCompile(`(?i)<script>|<script [^>]*>[^<]|<style| style=| on[a-z]+=|https?://`)
-	for _, path := range []string{"/ui", "/ui/clusters/" + apitest.ClusterAA, "/ui/clusters/" + apitest.ClusterAA + "/failover", "/ui/failovers", "/ui/failovers/f1", "/ui/nodes", "/ui/attachments"} {
+	for _, path := range []string{"/ui", "/ui/clusters/" + apitest.ClusterAA, "/ui/clusters/" + apitest.ClusterAA + "/failover", "/ui/failovers", "/ui/failovers/f1", "/ui/nodes", "/ui/attachments", "/ui/protection", "/ui/volumes"} {
 		r := httptest.NewRecorder()
 		s.Handler().ServeHTTP(r, httptest.NewRequestWithContext(t.Context(), http.MethodGet, path, nil))
 		policy := r.Header().Get("Content-Security-Policy")

@@ -83,6 +83,7 @@ func (h *Handlers) functions() template.FuncMap {
 		"copyValue":   copyValue,
 		"stayedWhole": advice.StayedWhole,
 		"twin":        advice.Twin,
+		"verdict":     advice.Verdict,
 		"drillResult": advice.DrillResult,
 	}
 }

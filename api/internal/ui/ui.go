@@ -56,13 +56,13 @@ func New(cfg Config) (*Handlers, error) {
 	if h.assets, err = readAssets(); err != nil {
 		return nil, fmt.Errorf("assets of the pages: %w", err)
 	}
-	pages := append(names(views()), "refused", "request", "servers", "forms/site")
+	pages := append(names(views()), "protection", "volumes", "refused", "request", "servers", "forms/site")
 	for _, f := range forms() {
 		pages = append(pages, f.template())
 	}
 	for _, name := range pages {
 		h.pages[name] = sync.OnceValues(func() (*template.Template, error) {
-			return h.parse("shared/page", "shared/cluster", "shared/servers", "shared/form", name)
+			return h.parse("shared/page", "shared/cluster", "shared/servers", "shared/form", "shared/lag", "shared/volumes", name)
 		})
 	}
 	return h, nil
@@ -122,6 +122,8 @@ func (h *Handlers) Routes() []web.Route {
 		{Method: post, Path: root + "/failovers/:id/abort", Access: web.Needs("lockstep:failovers:abort"), Handle: change(h.abort)},
 		{Method: get, Path: root + "/failovers/:id/postmortem.md", Access: web.Needs("lockstep:failovers:get"), Handle: h.export},
 		{Method: get, Path: root + "/drills/:id/report.md", Access: web.Needs("lockstep:runs:get"), Handle: h.exportDrill},
+		{Method: get, Path: root + "/protection", Access: with("volume:get_all", "lockstep:servers:get"), Waits: true, Handle: h.showProtection},
+		{Method: get, Path: root + "/volumes", Access: with("volume:get_all"), Handle: h.showVolumes},
 		{Method: get, Path: root + "/clusters/:name/servers", Access: with("lockstep:servers:get"), Waits: true, Handle: h.showServers},
 		{Method: post, Path: root + "/clusters/:name/servers", Access: with(mayFollow), Handle: change(h.sendFollow)},
 		{Method: post, Path: root + "/runs/:id/retry", Access: steer, Handle: h.steer((*client.Client).RetryRun)},

@@ -87,6 +87,9 @@ type Config struct {
 	// targets, preferably the member on this node.
 	Replication func(cluster string) []Replication
 
+	// Lags returns, by site, the longest lag in each minute up to a time; negative if unknown.
+	Lags func(cluster string, until time.Time) map[string][]time.Duration
+
 	// LostWrites returns the first copies after a reference that only one site has.
 	LostWrites func(ctx context.Context, cluster, site, after string, limit int) ([]LostCopy, error)
 }
@@ -136,6 +139,9 @@ func (h *Handlers) Routes() []web.Route {
 		{Method: post, Path: "/v1/failovers/:id/abort", Access: web.Needs("lockstep:failovers:abort"), Handle: h.abortFailover},
 		{Method: get, Path: "/v1/clusters", Access: web.Needs("lockstep:clusters:get"), Handle: shown(h.allClusters)},
 		{Method: get, Path: "/v1/clusters/:name", Access: web.Needs("lockstep:clusters:get"), Handle: shown(h.namedCluster)},
+		{Method: get, Path: "/v1/clusters/:name/lag", Access: web.Needs("lockstep:clusters:get"), Handle: shown(h.showLag)},
+		{Method: get, Path: "/v1/protection", Access: web.Needs("lockstep:clusters:get", "volume:get_all", "lockstep:servers:get"), Waits: true, Handle: shown(h.showProtection)},
+		{Method: get, Path: "/v1/protection/volumes", Access: web.Needs("lockstep:clusters:get", "volume:get_all"), Handle: shown(h.listProtection)},
 		{Method: post, Path: "/v1/clusters/:name/adopt", Access: web.Needs("lockstep:clusters:adopt"), Handle: h.adoptCluster},
 		{Method: post, Path: "/v1/clusters/:name/reprotect", Access: web.Needs("lockstep:clusters:reprotect"), Handle: h.reprotect},
 		{Method: post, Path: "/v1/clusters/:name/settle", Access: web.Needs("lockstep:clusters:settle"), Done: gone, Handle: h.settle},

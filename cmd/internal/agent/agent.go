@@ -190,7 +190,7 @@ func newServer(cfg config.Config, release string, node *apiNode, secure *securit
 			host, _ := hosts.Serves(cluster)
 			return host
 		},
-		Manageable: ask.Manageable, Connect: ask.Connect, Reaches: ask.Reaches, Replication: ask.Replication, Recalled: ask.Recalled, Space: ask.Space, LogLevel: ask.LogLevel, Audit: kept.decisions.Record,
+		Manageable: ask.Manageable, Connect: ask.Connect, Reaches: ask.Reaches, Replication: ask.Replication, Recalled: ask.Recalled, Lags: ask.Lags, Space: ask.Space, LogLevel: ask.LogLevel, Audit: kept.decisions.Record,
 		Keys: kept.keys.IDs, Sealer: kept.keys, Ready: node.ready, Metrics: registry, Certificates: secure.forAPI(), RenewCertificate: secure.renewer(), Peers: node.peers,
 		WritesPerSecond: cfg.Limits.WritesPerSecond, WriteBurst: cfg.Limits.WriteBurst, Connections: bounded.api.Total,
 		Authenticator: known.authenticator, Admin: known.admin, Policies: known.policies.Load, Proxies: cfg.API.Proxies(),

@@ -114,7 +114,7 @@ func TestExitCodesAreDocumented(t *testing.T) {
 	}
 	for _, line := range strings.Split(strings.TrimSpace(stdout), "\n")[2:] {
 		code, meaning, _ := strings.Cut(strings.TrimSpace(line), "  ")
-		if len(code) != 1 || !strings.Contains(string(page), "| "+code+" | "+meaning+" |") {
+		if !strings.Contains(string(page), "| "+code+" | "+meaning+" |") {
 			t.Errorf("docs/reference/exit-codes.md does not explain exit code %q as %q", code, meaning)
 		}
 	}

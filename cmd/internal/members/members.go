@@ -42,10 +42,12 @@ type Members struct {
 	reaches     question[reachQuestion, struct{}]
 	prepare     question[driverhost.Preparation, struct{}]
 	replication question[struct{}, measurements]
+	lags        question[string, pastLags]
 	logLevel    question[string, string]
 	handlers    map[string]handler // by method
 
 	borrowed borrowed
+	history  lagHistory
 }
 
 // New declares the questions. Nodes of different releases ask each other, so a method and its
@@ -59,6 +61,7 @@ func New(process *raftnode.Process, hosts *driverhost.Host, peers raftnode.Asker
 	m.reaches = declare(m, "reaches", anyNode, m.reachesHere)
 	m.prepare = declare(m, "prepare", forUsers, m.prepareHere)
 	m.replication = declare(m, "replication", anyNode, m.replicationHere)
+	m.lags = declare(m, "lags", anyNode, m.lagsHere)
 	m.logLevel = declare(m, "log_level", forUsers, m.logLevelHere)
 	m.handlers[methodKeys] = handler{anyNode, func(_ context.Context, body []byte) ([]byte, error) { return keys.Answer(body) }}
 	return m

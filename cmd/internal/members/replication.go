@@ -1,6 +1,7 @@
 package members
 
 import (
+	"cmp"
 	"context"
 	"slices"
 	"sync"
@@ -48,7 +49,8 @@ func (m *Members) Measured(cluster string) []api.Replication {
 			observed = r.At
 		}
 		all = append(all, api.Replication{
-			BackendID: r.BackendID, Host: r.Host, At: r.At, Reachable: r.Reachable, Healthy: r.Healthy, Lag: r.Lag, Error: r.Error, ObservedAt: observed, Past: r.Past,
+			BackendID: r.BackendID, Host: r.Host, At: r.At, Reachable: r.Reachable, Healthy: r.Healthy, Lag: r.Lag, Error: r.Error, ObservedAt: observed,
+			Past: r.Past, PastUntil: r.PastUntil, Counted: r.Volumes, Unhealthy: r.Unhealthy,
 			Contact: r.Contact, SourceAnswers: r.SourceAnswers, Untold: r.Unknown && r.Reachable && r.Error == "",
 			Groups: groupsOf(r.Groups), Strays: straysOf(r.Switched), MoreStrays: max(len(r.Switched)-fsm.MaxSettled, 0),
 		})
@@ -100,10 +102,19 @@ func (m *Members) replicationHere(context.Context, struct{}) (measurements, erro
 	return answer, nil
 }
 
-// Borrow asks other members for the measurements that this node lacks, each node at most
-// once. If no member of a cluster answers, its last measurements stay, and grow old.
+// Borrow fetches the measurements that this node lacks, and adds all to its history of lags. Only one
+// goroutine may call it.
 func (m *Members) Borrow(ctx context.Context) {
-	state, answers := m.process.Applied(), map[string]measurements{}
+	state := m.process.Applied()
+	m.borrow(ctx, state)
+	m.rememberLags(state)
+	m.inheritLags(ctx, state)
+}
+
+// borrow asks each other member at most once. If no member of a cluster answers, its last
+// measurements stay, and grow old.
+func (m *Members) borrow(ctx context.Context, state *fsm.State) {
+	answers := map[string]measurements{}
 	next, recalled := map[string][]api.Replication{}, map[string][]api.Replication{}
 	for cl := range state.Clusters() {
 		if m.Measured(cl.Name) != nil || len(state.Targets(cl.Name)) == 0 {
@@ -129,9 +140,12 @@ func (m *Members) Borrow(ctx context.Context) {
 	m.borrowed.byCluster, m.borrowed.recalled = next, recalled
 }
 
+// borrowWithin bounds one question. A new connection takes three round trips.
+const borrowWithin = 2 * time.Second
+
 // measurementsOf returns the measurements of a node, or none if it does not answer.
 func (m *Members) measurementsOf(ctx context.Context, p raftnode.PeerStatus) measurements {
-	ctx, cancel := context.WithTimeout(ctx, 2*time.Second) // a new connection takes three round trips
+	ctx, cancel := context.WithTimeout(ctx, borrowWithin)
 	defer cancel()
 	answer, _ := m.replication.ask(ctx, p, struct{}{})
 	return answer
@@ -141,6 +155,7 @@ func (m *Members) measurementsOf(ctx context.Context, p raftnode.PeerStatus) mea
 func (m measurements) of(cluster, node string) []api.Replication {
 	found := madeBy(node, m.ByCluster[cluster])
 	for i, skew := 0, time.Since(m.Now); i < len(found); i++ {
+		found[i].PastUntil = cmp.Or(found[i].PastUntil, found[i].At).Add(skew.Round(time.Minute)) // 0.3.0 sends none
 		found[i].At, found[i].ObservedAt = found[i].At.Add(skew), found[i].ObservedAt.Add(skew)
 	}
 	return found

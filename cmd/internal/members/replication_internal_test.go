@@ -44,6 +44,7 @@ func TestAWitnessBorrowsTheRecalledContactUntilTheMemberMeasures(t *testing.T) {
 	}
 	m := &Members{node: "witness", process: n, hosts: &driverhost.Host{}, peers: n, handlers: map[string]handler{}}
 	m.replication = declare(m, "replication", anyNode, m.replicationHere)
+	m.lags = declare(m, "lags", anyNode, m.lagsHere)
 
 	contact := fsm.Contact{At: fsm.TimeOf(time.Now()), LagKnown: true, LagMS: 1500}
 	n.answer.Recalled = map[string][]api.Replication{cluster: {

@@ -18,6 +18,9 @@
 - {request: "POST /v1/clusters/mycluster@aa/reprotect", body: '{"backend_id": "default"}'}
 - {request: "GET /v1/attachments?stale=true"}
 - {request: "GET /v1/clusters?outlook=true"}
+- {request: "GET /v1/clusters/mycluster@aa/lag"}
+- {request: "GET /v1/protection?all=true"}
+- {request: "GET /v1/protection/volumes?all=true"}
 - {request: "GET /v1/clusters/solo@bb", then: ahead}
 - {request: "POST /v1/clusters/solo@bb/adopt", body: '{"confirm": "solo@bb", "shown": "default 9 3"}'}
 - {request: "DELETE /v1/clusters/solo@bb/sites/site-b"}

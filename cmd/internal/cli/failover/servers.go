@@ -56,16 +56,8 @@ them. A forced one assumes that its compute hosts are lost, unless --lost-host n
 
 // planServers says what it waits for, if that takes long.
 func planServers(ctx context.Context, a *term.App, c *client.Client, r client.FollowRequest, target, mode string) (client.ServerPlan, error) {
-	said := make(chan struct{})
-	slow := time.AfterFunc(5*time.Second, func() {
-		defer close(said)
-		a.Err.Line("waiting for Nova's list of all servers; a large cloud needs minutes")
-	})
-	p, err := c.PlanServers(ctx, r, target, mode)
-	if !slow.Stop() {
-		<-said
-	}
-	return p, err
+	defer a.IfSlow("waiting for Nova's list of all servers; a large cloud needs minutes")()
+	return c.PlanServers(ctx, r, target, mode)
 }
 
 func serversFollowCommand(a *term.App) *cobra.Command {

@@ -15,6 +15,6 @@ func Commands(a *term.App) []*cobra.Command {
 	return slices.Concat(
 		term.Under(term.GroupDisaster, statusCommand(a), doctorCommand(a)),
 		term.Under(term.GroupRepair, clusterCommand(a)),
-		term.Under(term.GroupLook, siteCommand(a), quorumCommand(a), eventsCommand(a)),
+		term.Under(term.GroupLook, protectionCommand(a), siteCommand(a), quorumCommand(a), eventsCommand(a)),
 	)
 }

@@ -31,3 +31,17 @@ func AwaitStatus(ctx context.Context, what, passing string, look func() (string,
 		}
 	}
 }
+
+// IfSlow says what a command waits for, unless it calls done within a few seconds.
+func (a *App) IfSlow(text string) (done func()) {
+	said := make(chan struct{})
+	slow := time.AfterFunc(5*time.Second, func() {
+		defer close(said)
+		a.Err.Line(text)
+	})
+	return func() {
+		if !slow.Stop() {
+			<-said
+		}
+	}
+}

@@ -1,0 +1,178 @@
+package client
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"net/http"
+	"net/url"
+	"strconv"
+	"time"
+)
+
+// Verdicts on the protection of a volume or a server.
+const (
+	Protected         = "protected"   // a forced failover brings it back, and keeps the promise
+	Unprotected       = "unprotected" // it would not, or only the replica is left
+	ProtectionUnknown = "unknown"     // it was not checked, or cannot be
+	NothingToProtect  = "empty"       // the volume's creation has not succeeded
+)
+
+// Protection says which volumes and servers are not protected, and why.
+type Protection struct {
+	Verdict      string          `json:"verdict"` // the worst one
+	VolumeCounts ProtectionCount `json:"volume_counts"`
+	ServerCounts ProtectionCount `json:"server_counts"`
+	NovaAnswered bool            `json:"nova_answered"` // otherwise only the servers with an attachment are counted
+	Causes       []SharedCause   `json:"causes"`        // the worst first
+	Warnings     []string        `json:"warnings,omitempty"`
+
+	VolumeProtections
+
+	Servers     []ServerProtection `json:"servers"`      // the worst first, then by id
+	NextServers string             `json:"next_servers"` // marker for [Client.Protection]; empty on the last page
+}
+
+// ProtectionCount counts volumes or servers by their verdict.
+type ProtectionCount struct {
+	Protected   int `json:"protected"`
+	Unprotected int `json:"unprotected"`
+	Unknown     int `json:"unknown"`
+	Empty       int `json:"empty,omitempty"`
+}
+
+// Cause is one reason why a volume or a server does not count as protected.
+type Cause struct {
+	Code    string `json:"code"`
+	Verdict string `json:"verdict"`
+	Cluster string `json:"cluster,omitempty"`
+	Site    string `json:"site,omitempty"`
+	Message string `json:"message"`
+	Detail  string `json:"detail,omitempty"` // such as the driver's own words
+}
+
+// Causes that only servers have, besides the obstacles and doubts of a [PlannedServer].
+const (
+	CauseNoNova        = "no_nova"
+	CauseNovaSilent    = "nova_silent"
+	CauseNotInNova     = "not_in_nova"
+	CauseNoVolumes     = "no_volumes"
+	CauseOldConnection = "old_connection"
+	CauseNoForecast    = "no_forecast"
+)
+
+// SharedCause counts the volumes and servers that have a cause. Its words are those for the first one.
+type SharedCause struct {
+	Cause
+
+	Volumes int    `json:"volumes"`
+	Servers int    `json:"servers"`
+	Example string `json:"example,omitempty"` // the first server, if no volume has the cause
+	Remedy  string `json:"remedy"`            // empty if the message has it
+}
+
+// VolumeProtection is the verdict on one volume.
+type VolumeProtection struct {
+	ID      string `json:"id"`
+	Name    string `json:"name"`
+	Project string `json:"project_id"`
+	Cluster string `json:"cluster"`
+	Type    string `json:"volume_type"`
+	Size    int64  `json:"size"` // GiB
+	Status  string `json:"status"`
+	Verdict string `json:"verdict"`
+	Target  string `json:"target,omitempty"` // a site that protects it
+	Cause   Cause  `json:"cause,omitzero"`
+}
+
+// VolumeProtections is a page of volumes, newest first.
+type VolumeProtections struct {
+	Volumes     []VolumeProtection `json:"volumes"`
+	NextVolumes string             `json:"next_volumes"`       // marker for [Client.VolumeProtections]; empty on the last page
+	OwnOnly     bool               `json:"own_only,omitempty"` // the caller may list only the volumes of its own project
+}
+
+// ServerProtection is the verdict on one server.
+type ServerProtection struct {
+	ID      string  `json:"id"`
+	Name    string  `json:"name"` // empty unless Nova has told it
+	Project string  `json:"project_id"`
+	Verdict string  `json:"verdict"`
+	Causes  []Cause `json:"causes,omitempty"`
+}
+
+// ProtectionQuery selects volumes and servers. Its zero value lists those that are unprotected or unknown.
+type ProtectionQuery struct {
+	Cluster, Project string // these narrow the counts, too
+
+	Cause  string // list only those with this code
+	Search string // list only those with this in their name or id
+	All    bool   // also list the protected and the empty ones
+	Limit  int    // of each list; 0: as many as the node allows
+	Marker string
+}
+
+// Values returns the query as the parameters of a URL.
+func (q ProtectionQuery) Values() url.Values {
+	query := given("cluster", q.Cluster, "project_id", q.Project, "cause", q.Cause, "search", q.Search, "marker", q.Marker)
+	if q.All {
+		query.Set("all", "true")
+	}
+	if q.Limit != 0 {
+		query.Set("limit", strconv.Itoa(q.Limit))
+	}
+	return query
+}
+
+// Protection judges all volumes and servers, and returns the first ones that the query selects. Its marker
+// continues the servers. They are unknown unless Nova answers within wait, at most [ServerListTime].
+func (c *Client) Protection(ctx context.Context, q ProtectionQuery, wait time.Duration) (Protection, error) {
+	query := q.Values()
+	query.Set("nova_wait", wait.String())
+	return ask[Protection](ctx, c, request{method: http.MethodGet, path: "/v1/protection", query: query, wait: wait})
+}
+
+// VolumeProtections returns a page of volumes. It does not ask Nova.
+func (c *Client) VolumeProtections(ctx context.Context, q ProtectionQuery) (VolumeProtections, error) {
+	return ask[VolumeProtections](ctx, c, request{method: http.MethodGet, path: "/v1/protection/volumes", query: q.Values()})
+}
+
+// WholeProtection is like [Client.Protection], and reads both lists to their ends.
+func (c *Client) WholeProtection(ctx context.Context, q ProtectionQuery, wait time.Duration) (Protection, error) {
+	p, err := c.Protection(ctx, q, wait)
+	if err != nil {
+		return p, err
+	}
+	p.Volumes, err = remaining(p.Volumes, p.NextVolumes, func(marker string) ([]VolumeProtection, string, error) {
+		q.Marker = marker
+		page, err := c.VolumeProtections(ctx, q)
+		return page.Volumes, page.NextVolumes, err
+	})
+	if err != nil {
+		return p, err
+	}
+	p.Servers, err = remaining(p.Servers, p.NextServers, func(marker string) ([]ServerProtection, string, error) {
+		q.Marker = marker
+		page, err := c.Protection(ctx, q, wait)
+		if err == nil && page.NovaAnswered != p.NovaAnswered {
+			err = errors.New("only some pages of the servers have Nova's answer: check Nova, and try again")
+		}
+		return page.Servers, page.NextServers, err
+	})
+	p.NextVolumes, p.NextServers = "", ""
+	return p, err
+}
+
+// remaining adds the further pages of a list to its first one.
+func remaining[T any](list []T, next string, read func(marker string) ([]T, string, error)) ([]T, error) {
+	if next == "" {
+		return list, nil
+	}
+	for item, err := range pages(func(marker string) ([]T, string, error) { return read(cmp.Or(marker, next)) }) {
+		if err != nil {
+			return nil, err
+		}
+		list = append(list, item)
+	}
+	return list, nil
+}

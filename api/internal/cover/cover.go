@@ -1,0 +1,119 @@
+// Package cover finds the volumes and servers that are not protected. Package preflight judges each
+// volume, and package servers each server. This one joins their verdicts, counts them, and cuts pages.
+package cover
+
+import (
+	"cmp"
+	"context"
+	"slices"
+	"strings"
+
+	"github.com/lockstep-storage/lockstep/api/client"
+	"github.com/lockstep-storage/lockstep/api/client/advice"
+	"github.com/lockstep-storage/lockstep/api/servers"
+	"github.com/lockstep-storage/lockstep/fsm"
+	"github.com/lockstep-storage/lockstep/fsm/preflight"
+)
+
+// Census is one look at a deployment.
+type Census struct {
+	State  *fsm.State
+	Covers map[string]*preflight.Cover // of the clusters to judge, by name
+	Query  client.ProtectionQuery
+	Sees   func(project string) bool // whether the caller may list a project's volumes
+}
+
+// Take judges all volumes and servers. Nova may be nil, and has until ctx ends to answer.
+func (c *Census) Take(ctx context.Context, nova servers.Compute) client.Protection {
+	t := tally{}
+	p := c.judgeServers(ctx, nova, t)
+	for v, e := range c.volumes(0) {
+		verdict := verdictOf(e.Cause)
+		if count(&p.VolumeCounts, verdict); atRisk(verdict) {
+			t.addVolume(clusterOf(v), e)
+		}
+	}
+	p.VolumeProtections, p.Causes, p.Verdict = c.Volumes(0), t.sorted(), client.Protected
+	if len(p.Causes) > 0 {
+		p.Verdict = p.Causes[0].Verdict
+	}
+	return p
+}
+
+// lists reports whether the query selects a volume or a server, apart from its causes.
+func (c *Census) lists(verdict, id, name string) bool {
+	search := strings.ToLower(c.Query.Search)
+	return (c.Query.All || atRisk(verdict)) && (strings.Contains(id, search) || strings.Contains(strings.ToLower(name), search))
+}
+
+func (c *Census) counts(project string) bool {
+	return c.Query.Project == "" || c.Query.Project == project
+}
+
+func atRisk(verdict string) bool {
+	return verdict == client.Unprotected || verdict == client.ProtectionUnknown
+}
+
+// rank orders verdicts, the worst first.
+func rank(verdict string) int {
+	return slices.Index([]string{client.Unprotected, client.ProtectionUnknown, client.Protected}, verdict)
+}
+
+func count(n *client.ProtectionCount, verdict string) {
+	switch verdict {
+	case client.Protected:
+		n.Protected++
+	case client.Unprotected:
+		n.Unprotected++
+	case client.ProtectionUnknown:
+		n.Unknown++
+	default:
+		n.Empty++
+	}
+}
+
+// kind is what makes two causes the same. Their number does not grow with that of the volumes.
+type kind struct{ code, verdict, cluster, site string }
+
+func kindOf(c client.Cause) kind { return kind{c.Code, c.Verdict, c.Cluster, c.Site} }
+
+// tally counts volumes and servers by their causes.
+type tally map[kind]*client.SharedCause
+
+func (t tally) of(c client.Cause) *client.SharedCause {
+	if t[kindOf(c)] == nil {
+		t[kindOf(c)] = &client.SharedCause{Cause: c}
+	}
+	return t[kindOf(c)]
+}
+
+// addVolume words a cause only for its first volume, since that costs more than to judge it.
+func (t tally) addVolume(cluster string, e preflight.Exposure) {
+	shared := t[kind{string(e.Cause), verdictOf(e.Cause), cluster, e.Site}]
+	if shared == nil {
+		shared = t.of(causeOf(cluster, e))
+	}
+	shared.Volumes++
+	shared.Example = ""
+}
+
+func (t tally) addServer(s *client.ServerProtection) {
+	for _, cause := range s.Causes {
+		shared := t.of(cause)
+		shared.Servers++
+		shared.Example = cmp.Or(shared.Example, s.Name, s.ID)
+	}
+}
+
+func (t tally) sorted() []client.SharedCause {
+	all := []client.SharedCause{}
+	for _, shared := range t {
+		shared.Remedy = advice.Protect(*shared).String()
+		all = append(all, *shared)
+	}
+	slices.SortFunc(all, func(a, b client.SharedCause) int {
+		return cmp.Or(rank(a.Verdict)-rank(b.Verdict), b.Volumes-a.Volumes, b.Servers-a.Servers,
+			cmp.Compare(a.Cluster, b.Cluster), cmp.Compare(a.Code, b.Code), cmp.Compare(a.Site, b.Site))
+	})
+	return all
+}

@@ -1,0 +1,107 @@
+package cover
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"slices"
+
+	"github.com/lockstep-storage/lockstep/api/client"
+	"github.com/lockstep-storage/lockstep/api/servers"
+	"github.com/lockstep-storage/lockstep/fsm"
+)
+
+// forecast is what would become of Nova's servers in the forced failover of each site.
+type forecast struct {
+	servers  map[string]*servers.Server // by id
+	verdicts map[trip]*servers.Verdict
+	warnings []string
+	missing  client.Cause // why there is no forecast
+}
+
+// trip is the way of one server to a target of a cluster.
+type trip struct{ server, cluster, target string }
+
+func (c *Census) forecast(ctx context.Context, nova servers.Compute) forecast {
+	if nova == nil {
+		return forecast{missing: doubt(client.CauseNoNova, "this node cannot ask Nova about servers")}
+	}
+	f, err := c.ask(ctx, nova)
+	if err != nil {
+		f = forecast{missing: doubt(client.CauseNovaSilent, "Nova did not tell about the servers")}
+		if f.missing.Detail = fmt.Sprintf("%.400v", err); ctx.Err() != nil {
+			f.missing.Detail = "its answer did not arrive in time"
+		}
+	}
+	return f
+}
+
+func doubt(code, message string) client.Cause {
+	return client.Cause{Code: code, Verdict: client.ProtectionUnknown, Message: message}
+}
+
+// ask lists Nova's servers once for all clusters.
+func (c *Census) ask(ctx context.Context, nova servers.Compute) (forecast, error) {
+	f := forecast{verdicts: map[trip]*servers.Verdict{}}
+	survey, err := servers.Ask(ctx, nova)
+	if err != nil {
+		return f, err
+	}
+	for _, cluster := range slices.Sorted(maps.Keys(c.Covers)) {
+		for _, target := range c.targets(cluster) {
+			plan, err := survey.Look(ctx, c.State, servers.Question{Cluster: cluster, Target: target, Forced: true, SiteLost: true})
+			if err != nil {
+				return f, err
+			}
+			f.add(cluster, target, plan)
+		}
+	}
+	f.servers = survey.Servers()
+	return f, nil
+}
+
+func (f *forecast) add(cluster, target string, plan servers.Plan) {
+	for i, v := range plan.Servers {
+		f.verdicts[trip{v.ID, cluster, target}] = &plan.Servers[i]
+	}
+	for _, w := range plan.Warnings {
+		if text := cluster + ": " + w.Message; len(plan.Servers) > 0 && w.Code != client.CauseNoVolumes && !slices.Contains(f.warnings, text) {
+			f.warnings = append(f.warnings, text)
+		}
+	}
+}
+
+// targets returns the sites to which a whole cluster can fail over.
+func (c *Census) targets(cluster string) []string {
+	cl, _ := c.State.Cluster(cluster)
+	return slices.DeleteFunc(append([]string{fsm.DefaultBackendID}, c.State.Targets(cluster)...), func(id string) bool { return id == cl.ActiveBackendID })
+}
+
+// causes returns the obstacles and doubts of a trip. It leaves those that are about a volume to the
+// judgement of that volume, if that has found one that stays.
+func (f *forecast) causes(t trip, ofVolumes []client.Cause) (all []client.Cause) {
+	v := f.verdicts[t]
+	switch {
+	case f.missing.Code != "":
+		return []client.Cause{f.missing}
+	case v == nil:
+		return []client.Cause{doubt(client.CauseNotInNova, "attached to a volume, but unknown to Nova")}
+	}
+	add := func(n servers.Note, verdict string) {
+		all = append(all, client.Cause{Code: n.Code, Verdict: verdict, Cluster: t.cluster, Site: t.target, Message: n.Message})
+	}
+	for _, n := range v.Obstacles {
+		switch {
+		case n.Code == servers.Unknown: // Nova does not answer for it, so its other obstacles are guesses
+			all = nil
+			add(n, client.ProtectionUnknown)
+			return all
+		case !n.AboutVolume() || worst(ofVolumes) != client.Unprotected:
+			add(n, client.Unprotected)
+		}
+	}
+	for _, n := range v.Doubts {
+		add(n, client.ProtectionUnknown)
+	}
+	return all
+}

@@ -1,0 +1,139 @@
+package cover
+
+import (
+	"cmp"
+	"context"
+	"maps"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/lockstep-storage/lockstep/api/client"
+	"github.com/lockstep-storage/lockstep/api/servers"
+)
+
+// maxServers is the size of the largest page of servers. It is large because each page asks Nova.
+const maxServers = 10_000
+
+// disk is a volume that is attached to a server.
+type disk struct {
+	volume, cluster, project string
+	stale                    bool
+}
+
+// judgeServers returns the part of the answer that is about servers.
+func (c *Census) judgeServers(ctx context.Context, nova servers.Compute, t tally) client.Protection {
+	f := c.forecast(ctx, nova)
+	p := client.Protection{NovaAnswered: f.missing.Code == "", Warnings: f.warnings, Servers: []client.ServerProtection{}}
+	if !p.NovaAnswered && (nova != nil || slices.ContainsFunc(slices.Collect(maps.Keys(c.Covers)), c.State.HasNova)) {
+		t.of(f.missing) // Nova may have servers that no attachment names
+	}
+	disks := c.disks(&f)
+	for _, id := range slices.Sorted(maps.Keys(disks)) {
+		s := c.judgeServer(&f, id, disks[id])
+		if !c.counts(s.Project) {
+			continue
+		}
+		count(&p.ServerCounts, s.Verdict)
+		if t.addServer(&s); c.listsServer(&s) {
+			p.Servers = append(p.Servers, s)
+		}
+	}
+	slices.SortStableFunc(p.Servers, func(a, b client.ServerProtection) int { return rank(a.Verdict) - rank(b.Verdict) })
+	if limit := min(cmp.Or(c.Query.Limit, maxServers), maxServers); len(p.Servers) > limit {
+		p.Servers, p.NextServers = p.Servers[:limit], markerOf(&p.Servers[limit-1])
+	}
+	return p
+}
+
+// markerOf returns a text that sorts as the list of servers does.
+func markerOf(s *client.ServerProtection) string { return strconv.Itoa(rank(s.Verdict)) + "." + s.ID }
+
+func (c *Census) listsServer(s *client.ServerProtection) bool {
+	asked := func(cause client.Cause) bool { return cause.Code == c.Query.Cause }
+	return c.lists(s.Verdict, s.ID, s.Name) && markerOf(s) > c.Query.Marker && (c.Query.Cause == "" || slices.ContainsFunc(s.Causes, asked))
+}
+
+// disks returns the servers to judge, with their volumes. A server without any belongs to no cluster.
+func (c *Census) disks(f *forecast) map[string][]disk {
+	all := map[string][]disk{}
+	for id := range f.servers {
+		if c.Query.Cluster == "" && !c.State.IsTwin(id) {
+			all[id] = nil
+		}
+	}
+	for a := range c.State.EveryAttachment(0) {
+		if v, _ := c.State.Volume(a.VolumeID); a.Instance != "" && c.Covers[clusterOf(&v)] != nil {
+			_, stale := c.State.Stale(&a)
+			id := strings.ToLower(a.Instance)
+			all[id] = append(all[id], disk{v.ID, clusterOf(&v), v.ProjectID, stale})
+		}
+	}
+	return all
+}
+
+// judgeServer gives a server the causes that it has in any of its clusters, each once.
+func (c *Census) judgeServer(f *forecast, id string, disks []disk) client.ServerProtection {
+	s, byCluster := client.ServerProtection{ID: id}, map[string][]disk{}
+	for _, d := range disks {
+		s.Project, byCluster[d.cluster] = d.project, append(byCluster[d.cluster], d)
+	}
+	if known := f.servers[id]; known != nil {
+		s.Name, s.Project = known.Name, cmp.Or(known.Project, s.Project)
+	}
+	if len(disks) == 0 {
+		s.Causes = []client.Cause{{Code: client.CauseNoVolumes, Verdict: client.Unprotected, Message: "no disk is a volume of Lockstep, so no failover applies"}}
+	}
+	for _, cluster := range slices.Sorted(maps.Keys(byCluster)) {
+		for _, cause := range c.bestTrip(f, trip{server: id, cluster: cluster}, byCluster[cluster]) {
+			if !slices.ContainsFunc(s.Causes, func(has client.Cause) bool { return kindOf(has) == kindOf(cause) }) {
+				s.Causes = append(s.Causes, cause)
+			}
+		}
+	}
+	s.Verdict = worst(s.Causes)
+	return s
+}
+
+// bestTrip returns the causes at the target that suits a server best. Its replicas and a host for it
+// must be at the same one.
+func (c *Census) bestTrip(f *forecast, t trip, disks []disk) (best []client.Cause) {
+	targets := c.targets(t.cluster)
+	if len(targets) == 0 {
+		return c.diskCauses(t, disks)
+	}
+	for i, target := range targets {
+		t.target = target
+		causes := c.diskCauses(t, disks)
+		if causes = append(causes, f.causes(t, causes)...); i == 0 || cmp.Or(rank(worst(causes))-rank(worst(best)), len(best)-len(causes)) > 0 {
+			best = causes
+		}
+	}
+	return best
+}
+
+func (c *Census) diskCauses(t trip, disks []disk) (all []client.Cause) {
+	cl, _ := c.State.Cluster(t.cluster)
+	for _, d := range disks {
+		v, _ := c.State.Volume(d.volume)
+		if e := c.Covers[t.cluster].At(&v, t.target); atRisk(verdictOf(e.Cause)) {
+			all = append(all, causeOf(t.cluster, e))
+		}
+		if d.stale {
+			all = append(all, client.Cause{
+				Code: client.CauseOldConnection, Verdict: client.Unprotected, Cluster: t.cluster, Message: "still connected to a site that a failover has left",
+			})
+		}
+		if v.Follows() && v.Site != cl.ActiveBackendID {
+			all = append(all, doubt(client.CauseNoForecast, "no forecast covers a group that works at another site than its cluster"))
+		}
+	}
+	return all
+}
+
+func worst(causes []client.Cause) string {
+	if len(causes) == 0 {
+		return client.Protected
+	}
+	return slices.MinFunc(causes, func(a, b client.Cause) int { return rank(a.Verdict) - rank(b.Verdict) }).Verdict
+}

@@ -1,0 +1,72 @@
+package cover
+
+import (
+	"cmp"
+	"iter"
+	"strconv"
+
+	"github.com/lockstep-storage/lockstep/api/client"
+	"github.com/lockstep-storage/lockstep/fsm"
+	"github.com/lockstep-storage/lockstep/fsm/explain"
+	"github.com/lockstep-storage/lockstep/fsm/preflight"
+)
+
+// maxVolumes is the size of the largest page of volumes.
+const maxVolumes = 1000
+
+// Volumes returns the page that begins after a marker, or with 0 the first one. A marker is a place in
+// the order of creation, so it outlasts the deletion of its volume.
+func (c *Census) Volumes(marker uint64) client.VolumeProtections {
+	page := client.VolumeProtections{Volumes: []client.VolumeProtection{}, OwnOnly: !c.Sees("")}
+	for v, e := range c.volumes(marker) {
+		verdict := verdictOf(e.Cause)
+		if !c.Sees(v.ProjectID) || !c.lists(verdict, v.ID, v.Name) || c.Query.Cause != "" && c.Query.Cause != string(e.Cause) {
+			continue
+		}
+		if len(page.Volumes) == min(cmp.Or(c.Query.Limit, maxVolumes), maxVolumes) {
+			page.NextVolumes = strconv.FormatUint(marker, 10)
+			break
+		}
+		row := client.VolumeProtection{
+			ID: v.ID, Name: v.Name, Project: v.ProjectID, Cluster: clusterOf(v), Type: v.VolumeType, Size: v.Size, Status: string(v.Status), Verdict: verdict,
+		}
+		if verdict == client.Protected {
+			row.Target = e.Site
+		} else {
+			row.Cause = causeOf(row.Cluster, e)
+		}
+		page.Volumes, marker = append(page.Volumes, row), v.Index
+	}
+	return page
+}
+
+// volumes judges the volumes that count, newest first. Each is valid until the next one.
+func (c *Census) volumes(before uint64) iter.Seq2[*fsm.Volume, preflight.Exposure] {
+	return func(yield func(*fsm.Volume, preflight.Exposure) bool) {
+		var v fsm.Volume // allocated once
+		for v = range c.State.Volumes(before) {
+			if judge := c.Covers[clusterOf(&v)]; judge != nil && c.counts(v.ProjectID) && !yield(&v, judge.Best(&v)) {
+				return
+			}
+		}
+	}
+}
+
+func clusterOf(v *fsm.Volume) string { return cmp.Or(v.Cluster, v.Host) }
+
+func verdictOf(cause preflight.Cause) string {
+	switch {
+	case cause == "":
+		return client.Protected
+	case cause == preflight.NoData:
+		return client.NothingToProtect
+	case cause.Doubtful():
+		return client.ProtectionUnknown
+	}
+	return client.Unprotected
+}
+
+func causeOf(cluster string, e preflight.Exposure) client.Cause {
+	message, detail := explain.Exposure(e)
+	return client.Cause{Code: string(e.Cause), Verdict: verdictOf(e.Cause), Cluster: cluster, Site: e.Site, Message: message, Detail: detail}
+}

@@ -1,0 +1,75 @@
+package v1
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"strconv"
+	"time"
+
+	"github.com/lockstep-storage/lockstep/api/client"
+	"github.com/lockstep-storage/lockstep/api/internal/cover"
+	"github.com/lockstep-storage/lockstep/api/internal/web"
+	"github.com/lockstep-storage/lockstep/fsm/preflight"
+)
+
+// showProtection answers GET /v1/protection.
+func (h *Handlers) showProtection(x *web.Exchange) (any, error) {
+	text := cmp.Or(x.Query.Get("nova_wait"), novaPatience.String())
+	wait, err := time.ParseDuration(text)
+	if err != nil || wait <= 0 || wait > client.ServerListTime {
+		return nil, web.FieldFault("nova_wait", text, fmt.Sprintf("nova_wait %q must be a duration above 0 and up to %s, such as 30s", web.Cut(text), client.ServerListTime))
+	}
+	var c *cover.Census
+	err = x.Within(h.Timeout, func() (err error) {
+		c, err = h.census(x)
+		return err
+	})
+	if err != nil {
+		return nil, err
+	}
+	ctx, cancel := context.WithTimeout(x.Context(), wait)
+	defer cancel()
+	return c.Take(ctx, h.Compute), nil
+}
+
+// listProtection answers GET /v1/protection/volumes.
+func (h *Handlers) listProtection(x *web.Exchange) (any, error) {
+	text := cmp.Or(x.Query.Get("marker"), "0")
+	marker, err := strconv.ParseUint(text, 10, 64)
+	if err != nil {
+		return nil, web.FieldFault("marker", text, fmt.Sprintf("marker %q must be the next_volumes of the previous page", web.Cut(text)))
+	}
+	c, err := h.census(x)
+	if err != nil {
+		return nil, err
+	}
+	return c.Volumes(marker), nil
+}
+
+// census reads the query, and gathers the evidence about its clusters.
+func (h *Handlers) census(x *web.Exchange) (*cover.Census, error) {
+	all, badFlag := x.Flag("all")
+	limit, badLimit := x.Number("limit", 0)
+	if err := cmp.Or(badFlag, badLimit); err != nil {
+		return nil, err
+	}
+	t, err := h.fresh(x)
+	if err != nil {
+		return nil, err
+	}
+	q := client.ProtectionQuery{
+		Cluster: x.Query.Get("cluster"), Project: x.Query.Get("project_id"), Cause: x.Query.Get("cause"), Search: x.Query.Get("search"),
+		All: all, Limit: limit, Marker: x.Query.Get("marker"),
+	}
+	c, private := &cover.Census{State: t.State, Covers: map[string]*preflight.Cover{}, Query: q, Sees: x.Sees}, x.Private()
+	for cl := range t.Clusters() {
+		if q.Cluster == "" || q.Cluster == cl.Name {
+			c.Covers[cl.Name] = preflight.NewCover(t.State, private, &cl, x.Evidence(cl.Name, t.live))
+		}
+	}
+	if q.Cluster != "" && len(c.Covers) == 0 {
+		return nil, noCluster(t.State, "cluster", web.Cut(q.Cluster))
+	}
+	return c, nil
+}

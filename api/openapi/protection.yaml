@@ -1,0 +1,78 @@
+tag: deployment
+paths:
+  /v1/protection:
+    get:
+      summary: Show which volumes and servers are not protected, and why
+      description: >-
+        The counts and causes cover all volumes and servers of `cluster` and `project_id`. The other parameters narrow only the lists.
+        The volumes are a first page. `marker` continues the servers, and asks Nova again.
+      query: [protection_cluster, protection_project, protection_cause, protection_search, protection_all, protection_limit, protection_marker, nova_wait, consistency]
+      answers: {200: protection}
+  /v1/protection/volumes:
+    get:
+      summary: List volumes with their protection
+      query: [protection_cluster, protection_project, protection_cause, protection_search, protection_all, protection_limit, protection_marker, consistency]
+      answers: {200: volume_protections}
+  /v1/clusters/{name}/lag:
+    get:
+      summary: Show the lag of each minute of the last day
+      description: Each node keeps this history in memory, and fetches it from the others after a restart.
+      query: [consistency]
+      answers: {200: lag_history}
+components:
+  schemas:
+    protection_verdict: {type: string, enum: [protected, unprotected, unknown, empty], description: A volume is empty until its creation has succeeded.}
+    protection_count: {record: {protected: {type: integer}, unprotected: {type: integer}, unknown: {type: integer}, empty?: {type: integer}}}
+    protection_cause:
+      record:
+        code: {is: text, description: Later releases may add codes.}
+        verdict: protection_verdict
+        cluster?: text
+        site?: text
+        message: text
+        detail?: {is: text, description: Such as the words of the driver.}
+    shared_cause:
+      extends: protection_cause
+      record:
+        volumes: {type: integer}
+        servers: {type: integer}
+        example?: {is: text, description: "The first server, if no volume has the cause."}
+        remedy: {is: text, description: Empty if the message has it.}
+    volume_protection:
+      record:
+        id: text
+        name: text
+        project_id: text
+        cluster: text
+        volume_type: text
+        size: {type: integer}
+        status: text
+        verdict: protection_verdict
+        target?: {is: text, description: A site that protects it.}
+        cause?: protection_cause
+    server_protection: {record: {id: text, name: text, project_id: text, verdict: protection_verdict, causes?: [protection_cause]}}
+    volume_protections:
+      record:
+        volumes: {is: [volume_protection], description: Newest first.}
+        next_volumes: {is: text, description: "Marker for `/v1/protection/volumes`; empty on the last page."}
+        own_only?: {const: true, description: The caller may list only the volumes of its own project.}
+    protection:
+      extends: volume_protections
+      record:
+        verdict: protection_verdict
+        volume_counts: protection_count
+        server_counts: protection_count
+        nova_answered: {is: boolean, description: Otherwise only the servers with an attachment are counted.}
+        causes: {is: [shared_cause], description: The worst first.}
+        warnings?: [text]
+        servers: {is: [server_protection], description: "The worst first, then by ID."}
+        next_servers: {is: text, description: "Marker for `/v1/protection`; empty on the last page."}
+    site_lag:
+      record:
+        backend_id: text
+        seconds: {type: array, maxItems: 1440, items: {type: [number, "null"]}, description: "Longest lag in each minute, the newest last; null without a measurement."}
+    lag_history:
+      record:
+        until: {is: instant, description: Start of the newest minute.}
+        max_loss?: {is: text, description: As promised now.}
+        sites: {is: [site_lag], description: "The targets, and the site in use if it was one."}

@@ -1,0 +1,118 @@
+package health
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/lockstep-storage/lockstep/api/client"
+	"github.com/lockstep-storage/lockstep/api/client/advice"
+	"github.com/lockstep-storage/lockstep/cmd/internal/cli/term"
+)
+
+func protectionCommand(a *term.App) *cobra.Command {
+	var q client.ProtectionQuery
+	var wait time.Duration
+	cmd := &cobra.Command{
+		Use: "protection [CLUSTER]", Short: "Show which volumes and servers are not protected, and why",
+		Long: `Show the volumes and servers that a forced failover would not bring back within
+the promise, with each cause and its remedy. Those that could not be checked are
+"unknown". The exit code is 10 if any is not protected, else 11 if any is unknown.`,
+		Example: "  lockstep protection\n  lockstep protection prod@ceph --cause unreplicated -o json",
+		Args:    term.Arguments("[CLUSTER]"),
+		RunE: func(cmd *cobra.Command, args []string) error {
+			switch {
+			case q.Limit < 0:
+				return term.Usage("--limit %d is negative: give a number of rows, or 0 for all", q.Limit)
+			case wait <= 0 || wait > client.ServerListTime:
+				return term.Usage("--nova-wait %s must be above 0, and at most %s", wait, client.ServerListTime)
+			case a.Output != term.FormatTable && !cmd.Flags().Changed("limit"):
+				q.Limit = 0
+			}
+			q.Cluster, a.Timeout = strings.Join(args, ""), a.TimeoutOr(wait+time.Minute)
+			return a.Reading(func(ctx context.Context, c *client.Client, _ []string) error { return protection(ctx, a, c, q, wait) })(cmd, args)
+		},
+	}
+	cmd.Flags().StringVar(&q.Project, "project", "", "count and list only the project with this id")
+	cmd.Flags().StringVar(&q.Cause, "cause", "", "list only those with this cause, such as unreplicated")
+	cmd.Flags().StringVar(&q.Search, "search", "", "list only those with this text in their name or id")
+	cmd.Flags().BoolVar(&q.All, "all", false, "list the protected ones, too")
+	cmd.Flags().IntVar(&q.Limit, "limit", 20, "rows of each list, up to 1000; 0 lists all, as JSON and YAML do")
+	cmd.Flags().DurationVar(&wait, "nova-wait", 20*time.Second, "how long to wait for Nova before the servers count as unknown")
+	return a.MayBeStale(cmd)
+}
+
+func protection(ctx context.Context, a *term.App, c *client.Client, q client.ProtectionQuery, wait time.Duration) error {
+	read := c.Protection
+	if q.Limit == 0 {
+		read = c.WholeProtection
+	}
+	done := a.IfSlow("still checking; Nova has up to " + wait.String() + " to list its servers")
+	p, err := read(ctx, q, wait)
+	if done(); err != nil {
+		return err
+	}
+	switch err := a.Show(p, func(w *term.Screen) { printProtection(w, p) }); {
+	case err != nil, a.Outdated != nil, p.Verdict == client.Protected:
+		return err
+	case p.Verdict == client.Unprotected:
+		return term.Exit(term.ExitUnprotected, errors.New("not everything is protected"))
+	}
+	return term.Exit(term.ExitUnchecked, errors.New("not everything could be checked"))
+}
+
+func printProtection(w *term.Screen, p client.Protection) {
+	said := advice.Protection(p)
+	if w.Say(said.Text); said.More != "" {
+		w.Say(said.More)
+	}
+	for _, c := range p.Causes {
+		step := advice.Protect(c)
+		w.Printf("\n%s (%s)\n", c.Code, advice.Verdict(c.Verdict).Text)
+		if w.Say(step.Problem); c.Detail != "" {
+			w.Say(c.Detail)
+		}
+		step.Problem = ""
+		PrintSteps(w, []advice.Step{step})
+	}
+	for _, warning := range p.Warnings {
+		w.Blank()
+		w.Say(warning)
+	}
+	printCovered(w, "VOLUME", p.Volumes, p.NextVolumes, func(v client.VolumeProtection) []string {
+		return []string{cmp.Or(v.Name, v.ID), shortID(v.ID), v.Project, cmp.Or(v.Cause.Code, v.Verdict)}
+	})
+	if len(p.Volumes)+len(p.Servers) == 0 && p.VolumeCounts.Unprotected+p.ServerCounts.Unprotected > 0 {
+		w.Line("", "No volume or server matches.")
+	}
+	if p.OwnOnly {
+		w.Say(advice.OwnOnly)
+	}
+	printCovered(w, "SERVER", p.Servers, p.NextServers, func(s client.ServerProtection) []string {
+		var codes []string
+		for _, c := range s.Causes {
+			codes = append(codes, c.Code)
+		}
+		return []string{cmp.Or(s.Name, s.ID), shortID(s.ID), s.Project, cmp.Or(strings.Join(codes, ", "), s.Verdict)}
+	})
+}
+
+func shortID(id string) string { return id[:min(len(id), 8)] }
+
+func printCovered[T any](w *term.Screen, noun string, page []T, next string, row func(T) []string) {
+	if len(page) == 0 {
+		return
+	}
+	t := term.Table{Header: []string{noun, "ID", "PROJECT", "CAUSE"}}
+	for _, one := range page {
+		t.Add(row(one)...)
+	}
+	w.Blank()
+	if w.Table(t); next != "" {
+		w.Say("There are more: add --limit 0 to list all, or --cause to choose.")
+	}
+}
