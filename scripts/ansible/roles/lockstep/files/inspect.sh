@@ -25,7 +25,7 @@ for file in "${record%/*}"/* "$@"; do
   sum=$(sha256sum "$file")
   name="'${file//\'/\'\'}'"
   echo "  $name: {sum: '${sum%% *}', $(stat -L -c "owner: '%U', mode: '%04a'" "$file")},"
-  [[ ${file%/*} != "${record%/*}" ]] || grep -qsxF "$sum" "$record" || edited+="$name,"
+  grep -qsxF "$sum" "$record" || edited+="$name,"
 done
 echo "}"
 echo "edited: [$edited]"

@@ -1,15 +1,14 @@
 ---
 - name: Refuse a second authority
   ansible.builtin.assert:
-    that: not deployed and not unseen
+    that: not deployed and not lockstep_left_out
     fail_msg: >-
       {{ lockstep_folder }} has no authority, but
-      {{ deployed | join(', ') ~ ' had one' if deployed else 'this run leaves out ' ~ unseen | join(', ') ~ ', which may have one' }}.
+      {{ deployed | join(', ') ~ ' had one' if deployed else 'this run leaves out ' ~ lockstep_left_out | join(', ') ~ ', which may have one' }}.
       Correct lockstep_folder, or restore the folder. Only a run with all hosts, all of them new, makes an authority.
     quiet: true
   vars:
     deployed: "{{ lockstep_nodes | selectattr('deployed') | map(attribute='name') }}"
-    unseen: "{{ groups.lockstep | difference(ansible_play_batch) }}"
   when: (lockstep_folder ~ '/tls/ca.pem') is not file
   run_once: true
 

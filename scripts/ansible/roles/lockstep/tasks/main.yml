@@ -24,7 +24,7 @@
 
 - name: Place certificates, keys and tokens
   ansible.builtin.include_tasks: credentials.yml
-  when: (lockstep_stale_live + lockstep_state.edited) | length > 0
+  when: lockstep_stale_live | length > 0 or lockstep_state.edited | select('in', lockstep_wanted) | length > 0
 
 - name: Prepare the turn of a running node
   ansible.builtin.include_tasks: running.yml

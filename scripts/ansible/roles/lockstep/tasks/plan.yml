@@ -47,14 +47,15 @@
 - name: Refuse to undo an edit on the node
   ansible.builtin.fail:
     msg: >-
-      {{ item }} was edited on {{ lockstep_node }}. To keep that, make the same change in the inventory, or copy the file to
+      {{ item }} was edited on {{ lockstep_node }}. To keep that, make the same change in the inventory or in
       {{ lockstep_node_folder }}. To discard it, run with -e lockstep_overwrite=true.
-  loop: "{{ lockstep_state.edited | intersect(lockstep_stale + lockstep_stale_live) | reject('search', '[.]pem$') }}"
+  loop: "{{ lockstep_state.edited | intersect(lockstep_stale + lockstep_stale_live) }}"
   vars:
     original: "{{ lockstep_node_folder }}/{{ item | basename }}"
     found: "{{ lockstep_state.files[item].sum }}"
   when:
     - not lockstep_overwrite | bool
+    - item | basename != lockstep_node ~ '.pem' # a renewal replaces it; its key is checked
     - found != lockstep_wanted[item].state.sum
     # What init wrote is no edit. But a token file looks like that again once lockstep_tokens are revoked.
     - item != lockstep_config_file or found != lookup('file', original, rstrip=false) | hash('sha256')

@@ -1,4 +1,9 @@
 ---
 - name: Record the checksums of the files
-  ansible.builtin.shell: umask 077 && find -L {{ lockstep_etc }} -maxdepth 1 -type f -exec sha256sum {} + >{{ lockstep_record }}
+  ansible.builtin.shell: |
+    set -e
+    umask 077
+    for file in {{ lockstep_wanted | map('quote') | join(' ') }}; do
+      [ ! -f "$file" ] || sha256sum "$file"
+    done >{{ lockstep_record }}
   changed_when: true

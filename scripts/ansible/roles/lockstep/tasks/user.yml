@@ -1,4 +1,11 @@
 ---
+- name: Refuse to guess the number of the user
+  ansible.builtin.fail:
+    msg: This new node shares directories with hosts that the run leaves out. Run without --limit, or set lockstep_uid to their uid.
+  when:
+    - not lockstep_state.uid and lockstep_uid is undefined
+    - lockstep_storage | length > 0 and lockstep_left_out | length > 0
+
 - name: Choose the number of the user
   ansible.builtin.set_fact:
     lockstep_shared_uid: "{{ lockstep_uid | default(present | first) | default(64776) }}"
@@ -39,4 +46,4 @@
     path: "{{ item }}"
     owner: lockstep
   loop: "{{ lockstep_storage }}"
-  when: lockstep_states | selectattr('has_data') | length == 0
+  when: not lockstep_left_out and lockstep_states | selectattr('has_data') | length == 0

@@ -3,7 +3,7 @@ lockstep_etc: /etc/lockstep
 lockstep_config_file: "{{ lockstep_etc }}/lockstep.yaml"
 lockstep_unit_file: /etc/systemd/system/lockstep.service.d/ansible.conf
 lockstep_package_cache: /var/cache/lockstep-packages
-# Checksums of lockstep_etc as the role left it. They reveal edits by hand.
+# Checksums of the files as the role left them. They reveal edits by hand.
 lockstep_record: "{{ lockstep_etc }}/.ansible.sha256"
 # Exists from the first change of a running node until its restart, so that a later run resumes.
 lockstep_restart_owed: /run/lockstep-restart-owed
@@ -15,6 +15,7 @@ lockstep_package_files: "{{ lockstep_all_packages | select('search', '[.](deb|rp
 # Of all hosts of this run.
 lockstep_nodes: "{{ ansible_play_hosts_all | map('extract', hostvars, 'lockstep_self') }}"
 lockstep_states: "{{ ansible_play_hosts_all | map('extract', hostvars, 'lockstep_state') }}"
+lockstep_left_out: "{{ groups.lockstep | difference(ansible_play_batch) }}"
 
 # Begins a command that asks the deployment. The shell reads the credentials, because Ansible's
 # "environment" would put them on a command line.
