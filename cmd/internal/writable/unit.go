@@ -21,7 +21,8 @@ var ErrForbidden = errors.New("the unit lockstep.service forbids it")
 type Unit struct{ settings map[string][]string }
 
 // UnitOf returns lockstep.service with its drop-ins if it starts an agent with the given
-// configuration, or else nil. root is the file system from its top.
+// configuration, or else nil. root is the file system from its top. FILE.new, which is checked
+// before it replaces FILE, counts as FILE.
 func UnitOf(root fs.FS, configuration string) *Unit {
 	files := map[string]string{} // by name, and "" for the unit itself; a later directory wins
 	for _, dir := range []string{"lib", "usr/lib", "usr/local/lib", "run", "etc"} {
@@ -42,7 +43,7 @@ func UnitOf(root fs.FS, configuration string) *Unit {
 		}
 		u.parse(string(text))
 	}
-	configuration, _ = filepath.Abs(configuration) // without a working directory, nothing matches
+	configuration, _ = filepath.Abs(strings.TrimSuffix(configuration, ".new")) // without a working directory, nothing matches
 	if !slices.ContainsFunc(u.settings["ExecStart"], func(arg string) bool { return strings.TrimPrefix(arg, "--config=") == configuration }) {
 		return nil
 	}

@@ -51,3 +51,13 @@ func TestADirectoryNeedNotExistButMustBePossible(t *testing.T) {
 		t.Errorf("got %v, want only the audit directory", got)
 	}
 }
+
+func TestTheUnitAlsoHoldsForTheNextConfiguration(t *testing.T) {
+	t.Parallel()
+	root := fstest.MapFS{"etc/systemd/system/lockstep.service": {Data: []byte("ExecStart=/usr/bin/lockstep agent --config /etc/a.yaml\n")}}
+	for file, want := range map[string]bool{"/etc/a.yaml.new": true, "/etc/b.yaml.new": false} {
+		if got := writable.UnitOf(root, file) != nil; got != want {
+			t.Errorf("%s has the unit: %v, want %v", file, got, want)
+		}
+	}
+}
