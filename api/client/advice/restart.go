@@ -8,7 +8,7 @@ import (
 	"github.com/lockstep-storage/lockstep/fsm/preflight"
 )
 
-// AgainstRestart returns the reasons not to restart a node now. What is broken already is no
+// AgainstRestart returns the reasons not to restart a node now. A broken member is no
 // reason, since the restart may be its repair.
 func (q Quorum) AgainstRestart(node string, clusters []client.Cluster) (reasons []string) {
 	if q.votes.Of(node) == preflight.CanVote && q.margin() <= 0 {

@@ -8,7 +8,7 @@ import (
 	"github.com/lockstep-storage/lockstep/api/client/advice"
 )
 
-func TestWhatSpeaksAgainstARestart(t *testing.T) {
+func TestARestartWaitsForVotesMembersAndFailovers(t *testing.T) {
 	t.Parallel()
 	all := []client.Peer{voting("n1", 9), voting("n2", 9), voting("n3", 9)}
 	two := []client.Peer{voting("n1", 9), voting("n2", 9), silent("n3", "5s"), {ID: "n4", Suffrage: "nonvoter", Alive: true}}
