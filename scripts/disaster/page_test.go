@@ -13,7 +13,7 @@ import (
 // terminal:
 //
 //	$ lockstep status                       a command for any machine
-//	node2$ sudo systemctl start lockstep    a command for that node
+//	node2$ sudo systemctl start lockstep    a command for that node, or with all$ for each
 //	leader  node1 (term 3)                  what the command prints, among other lines
 //	Type east to continue: east             a question, with the answer of the operator
 //
@@ -33,7 +33,7 @@ type step struct {
 	prints  []string
 }
 
-var prompt = regexp.MustCompile(`^(node\d)?\$ (.+)$`)
+var prompt = regexp.MustCompile(`^(node\d|all)?\$ (.+)$`)
 
 // readRunbooks reads the page.
 func readRunbooks(t *testing.T) (all []*runbook) {

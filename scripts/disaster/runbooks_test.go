@@ -13,6 +13,7 @@ import (
 	"strings"
 	"syscall"
 	"testing"
+	"time"
 
 	"github.com/lockstep-storage/lockstep/api/client"
 	"github.com/lockstep-storage/lockstep/scripts/internal/devcluster"
@@ -289,7 +290,12 @@ func (d *deployment) loseAll() {
 	d.Helper()
 	d.Run(d.Nodes[0], "failover", cluster, "site-b", "--mode", "planned", "--wait")
 	d.Run(d.Nodes[0], "cluster", "enable", cluster)
-	d.Run(d.Nodes[0], "backup", "save", d.Path("east.backup"))
+	backups := d.Nodes[0].Data + "-backups"
+	d.Must(os.MkdirAll(backups, 0o700))
+	savedIn := func(later time.Duration) string { // as by another node that shares the directory
+		return filepath.Join(backups, "east@node2@"+time.Now().Add(later).UTC().Format("20060102T150405Z")+"@0.snapshot")
+	}
+	d.Run(d.Nodes[0], "backup", "save", savedIn(time.Second))
 	d.Lose(d.Nodes...)
 	d.Start(d.Nodes...)
 	d.Await("the nodes form a new deployment", func() error {
@@ -298,4 +304,6 @@ func (d *deployment) loseAll() {
 		}
 		return nil
 	})
+	d.Run(d.Nodes[0], "backup", "save", savedIn(time.Minute)) // the restore must skip these two
+	d.Must(os.WriteFile(savedIn(time.Hour), []byte("torn"), 0o600))
 }

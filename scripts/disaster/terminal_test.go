@@ -63,6 +63,12 @@ var looks = regexp.MustCompile(`^lockstep (status|[a-z]+ (show|list)) ?`)
 // the page advises, it repeats a command that was refused, or that only looks.
 func (d *deployment) follow(s step) {
 	d.Helper()
+	if s.node == "all" {
+		for _, n := range d.Nodes {
+			d.follow(step{n.Name, s.command, s.prints})
+		}
+		return
+	}
 	d.Await("the command prints what the runbook shows", func() error {
 		code, out := d.enter(s)
 		missing := s.missing(out)
@@ -102,7 +108,7 @@ func (d *deployment) enter(s step) (code int, out string) {
 			d.reboot(n)
 			return 0, ""
 		}
-		command = strings.NewReplacer("/etc/lockstep/lockstep.yaml", n.Config, "/var/lib/lockstep", n.Data).Replace(command)
+		command = strings.NewReplacer("/etc/lockstep/lockstep.yaml", n.Config, "/var/lib/lockstep", n.Data, "-o lockstep -g lockstep ", "").Replace(command)
 	}
 	keyboard, input, err := newTerminal()
 	d.Must(err)

@@ -85,18 +85,19 @@ func TestInitReplacesANode(t *testing.T) {
 func TestInitLeavesAllThatARestoreNeeds(t *testing.T) {
 	t.Parallel()
 	d := foundByInit(t, "127.0.82.")
-	d.follow(step{command: "rm -rf east/node2/backups"}) // on a slow machine, the first one lacks the volume
+	d.follow(step{command: "rm -rf east/node1/backups"}) // on a slow machine, the first one lacks the volume
 	d.Await("a node has saved a backup by itself", func() error {
-		saved, _ := filepath.Glob(d.Path("east", "node2", "backups", "east*.snapshot"))
+		saved, _ := filepath.Glob(d.Path("east", "node1", "backups", "east*.snapshot"))
 		if len(saved) == 0 {
 			return errors.New("none yet")
 		}
-		return os.Link(saved[0], d.Path("east.backup"))
+		return nil
 	})
 	d.Lose(d.Nodes...)
 	d.Start(d.Nodes...)
 	d.AwaitOutput(d.Nodes[0], 0, "lockstep backup restore", "status")
 	for _, s := range runbookOf(t, "All data directories are lost") {
+		s.command = strings.ReplaceAll(s.command, "/var/lib/lockstep-backups", "east/node1/backups")
 		d.follow(s)
 	}
 	d.worksAsBefore()

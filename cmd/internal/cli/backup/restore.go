@@ -30,14 +30,15 @@ of volumes, and not their data. If it fails, the old state stays, and you can re
 If all data directories are lost, found the deployment again on the node that CONFIG
 configures. Its agent must be stopped, and its data directory must be empty. The other
 nodes join with empty data directories. The command refuses if one of them runs and still
-has data.
+has data. FILE may then be the directory of the nodes' own backups: the command takes the
+newest one that holds volumes.
 
 If the storage has seen newer failovers than the backup, no member works on it before
 you have checked what it says: see 'lockstep cluster adopt'.
 
 The FILE - is standard input. The command then needs --yes or --confirm.`,
 		Example: `  lockstep backup restore east.backup --reason 'a script deleted all volumes'
-  lockstep backup restore east.backup /etc/lockstep/lockstep.yaml`,
+  lockstep backup restore /var/lib/lockstep-backups /etc/lockstep/lockstep.yaml`,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if len(args) == 1 {
 				return restoreRunning(a, cmd, args[0], f)
@@ -51,11 +52,11 @@ The FILE - is standard input. The command then needs --yes or --confirm.`,
 
 // restoreStopped founds the deployment again on a node without data.
 func restoreStopped(ctx context.Context, a *term.App, path, config string, f recoverFlags) error {
-	about, s, err := Read(a, path)
+	cfg, err := loadStopped(config)
 	if err != nil {
 		return err
 	}
-	cfg, err := loadStopped(config)
+	about, s, err := readNewest(a, path, cfg.Deployment)
 	if err != nil {
 		return err
 	}
