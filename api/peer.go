@@ -103,9 +103,14 @@ func (s *Server) peerOf(r *http.Request) (string, error) {
 	return s.cfg.Certificates.Node(r.TLS)
 }
 
-// fromItself reports whether the caller has proved that it has this node's own key.
+// NodeServerName is the server name that a node requests from another node's API port. It
+// selects the node certificate instead of the one for API users. The name never resolves.
+const NodeServerName = "node.lockstep.internal"
+
+// fromItself reports whether the caller dials as a node, with this node's own key. A proxy that
+// only shows the node's certificate gains nothing for its users.
 func (s *Server) fromItself(r *http.Request) bool {
-	if s.cfg.Certificates == nil {
+	if s.cfg.Certificates == nil || r.TLS == nil || r.TLS.ServerName != NodeServerName {
 		return false
 	}
 	node, err := s.cfg.Certificates.Node(r.TLS)

@@ -67,7 +67,7 @@ func Run(ctx context.Context, cfg config.Config, release string, drivers Drivers
 	}
 	parts := firstParts(cfg, node, logger)
 	parts.add("names", at.remember(cfg, process))
-	kept.addTo(parts) // so they end after the API
+	kept.addTo(parts, secure) // so they end after the API
 	parts.add("api", func(ctx context.Context) error {
 		return server.Serve(ctx, secure.listener(bounded.listener(listener, process, cfg.API.Proxies())))
 	})
@@ -158,9 +158,9 @@ type records struct {
 	servers   *serverCheck
 }
 
-func (r records) addTo(parts *lifecycle) {
+func (r records) addTo(parts *lifecycle, secure *security) {
 	parts.add("audit", r.decisions.Run)
-	parts.add("snapshots", r.snapshots.Run)
+	parts.add("snapshots", func(ctx context.Context) error { return r.snapshots.Run(ctx, secure.keepSpare) })
 	parts.add("traces", r.traces.Run)
 	parts.add("keys", r.keys.Run)
 	parts.add("servers", r.servers.Run)

@@ -76,10 +76,18 @@ func (s *security) renewer() func([]byte) error {
 		if err := s.certificates.Take(certificate); err != nil {
 			return err
 		}
-		if err := s.certificates.KeepSpare(); err != nil {
-			s.logger.Warn("renewed certificate not copied to the backups", "error", err)
-		}
+		s.keepSpare()
 		return nil
+	}
+}
+
+// keepSpare also follows each round of backups, since their directory may be set up or return later.
+func (s *security) keepSpare() {
+	if s.certificates == nil {
+		return
+	}
+	if err := s.certificates.KeepSpare(); err != nil {
+		s.logger.Warn("renewed certificate not copied to the backups", "error", err)
 	}
 }
 

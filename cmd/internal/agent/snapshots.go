@@ -82,16 +82,21 @@ func newSnapshots(cfg config.Config, release string, state func() *fsm.State, lo
 // directory may be on a share that hangs.
 const lastSave = 2 * time.Second
 
-// Run saves a snapshot when the newest one is too old, until ctx ends.
-func (s *snapshots) Run(ctx context.Context) error {
+// Run saves a snapshot when the newest one is too old, until ctx ends. In each round it also calls
+// beside, for what else belongs into the directory.
+func (s *snapshots) Run(ctx context.Context, beside func()) error {
 	if s.Directory == "" {
 		<-ctx.Done()
 		return nil
 	}
 	// The state is not read yet, but a wrong directory should show at once.
 	_ = s.attempt(ctx, func() error { return writable.Check(s.Directory) }) // checkDirectories logs it
+	save := func() error {
+		beside()
+		return s.keep(time.Now())
+	}
 	for range ticks.Every(ctx, min(s.Every, time.Minute)) {
-		if err := s.attempt(ctx, func() error { return s.keep(time.Now()) }); err != nil {
+		if err := s.attempt(ctx, save); err != nil {
 			s.logger.Error("snapshot not saved", "error", err)
 		}
 	}

@@ -13,6 +13,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/lockstep-storage/lockstep/api"
 	"github.com/lockstep-storage/lockstep/api/client"
 	"github.com/lockstep-storage/lockstep/cmd/internal/agent"
 	"github.com/lockstep-storage/lockstep/cmd/internal/cli/term"
@@ -72,6 +73,9 @@ func TestARenewalEndsTheWarningAndNamesWhatItMissed(t *testing.T) {
 	}
 	untilPrints(t, term.ExitDone, `PUT /v1/certificate +yearly`, "audit", "tail", filepath.Join(dir, "a", "data", "audit"))
 	initIn(t, kept, "--add b="+loopback.Host(t))
+	if err := os.WriteFile(filepath.Join(kept, "a", "lockstep.yaml"), []byte("node: ${ONLY_AT_THE_NODE}\n"), 0o600); err != nil {
+		t.Fatal(err)
+	}
 	untilPrints(t, term.ExitError, `a +yes +\S+ +yes.*b: .*when its agent runs.*missed: b`, append(admin, "tls", "renew", kept, "--days", "400")...)
 }
 
@@ -88,20 +92,27 @@ func TestDoctorReadsItsOwnNodeWithoutAToken(t *testing.T) {
 	}
 	untilPrints(t, term.ExitError, `directories +failed.*site +ok +site-b.*backups +warning`, "doctor", filepath.Join(dir, "a", "lockstep.yaml"))
 	initIn(t, dir, "--add b="+loopback.Host(t))
-	for node, ask := range map[string]func(*client.Client) error{
-		"a": func(c *client.Client) error { return c.DemotePeer(t.Context(), "a") },
-		"b": func(c *client.Client) error { _, err := c.Status(t.Context()); return err },
+	read := func(c *client.Client) error { _, err := c.Status(t.Context()); return err }
+	for name, test := range map[string]struct {
+		key, serverName string
+		ask             func(*client.Client) error
+	}{
+		"a change":     {"a", api.NodeServerName, func(c *client.Client) error { return c.DemotePeer(t.Context(), "a") }},
+		"another node": {"b", api.NodeServerName, read},
+		"a proxy":      {"a", "localhost", read},
 	} {
-		own, err := agent.OpenCertificates(configOf(t, dir, node))
+		own, err := agent.OpenCertificates(configOf(t, dir, test.key))
 		if err != nil {
 			t.Fatal(err)
 		}
-		c, err := client.New([]string{configOf(t, dir, "a").API.Listen}, client.Options{TLS: own.Dial("a")})
+		dial := own.Dial("a")
+		dial.ServerName = test.serverName
+		c, err := client.New([]string{configOf(t, dir, "a").API.Listen}, client.Options{TLS: dial})
 		if err != nil {
 			t.Fatal(err)
 		}
-		if refused, ok := errors.AsType[*client.Error](ask(c)); !ok || refused.Status != http.StatusUnauthorized {
-			t.Errorf("with the key of %s: %v, want 401", node, refused)
+		if refused, ok := errors.AsType[*client.Error](test.ask(c)); !ok || refused.Status != http.StatusUnauthorized {
+			t.Errorf("%s: %v, want 401", name, refused)
 		}
 	}
 }

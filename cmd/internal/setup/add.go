@@ -55,7 +55,7 @@ func (a *Addition) read(name string) error {
 	path := a.folder.file(name, configFile)
 	cfg, err := config.Load(path)
 	if err != nil {
-		return err
+		return fmt.Errorf("each folder needs a valid configuration, with its node's own name and addresses: %w", err)
 	}
 	old, err := parseNode(name + "=" + cfg.API.Endpoint().Address())
 	if err != nil {

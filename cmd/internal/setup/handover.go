@@ -8,6 +8,7 @@ import (
 	"net"
 	"net/http"
 	"slices"
+	"strings"
 	"sync"
 	"time"
 
@@ -22,14 +23,15 @@ const dialTimeout = 12 * time.Second
 // HandOver gives each node the certificate in its folder, and checks that the node then shows it.
 // It asks each node itself, so it works when ended certificates have cost the leader. Nodes of the
 // deployment without a folder are added as missed. It sets the TLS of user for each node.
-func (r *Renewal) HandOver(ctx context.Context, user client.Options) {
+// A node whose folder tells no address is looked for at addresses.
+func (r *Renewal) HandOver(ctx context.Context, addresses []string, user client.Options) {
 	known := make([][]client.Peer, len(r.Nodes))
 	var wg sync.WaitGroup
 	for i := range r.Nodes {
 		if n := &r.Nodes[i]; n.Problem == "" {
 			wg.Go(func() {
 				var err error
-				if known[i], err = r.handTo(ctx, n, user); err != nil {
+				if known[i], err = r.handTo(ctx, n, addresses, user); err != nil {
 					n.Problem = r.remedy(n, err)
 				}
 			})
@@ -45,12 +47,11 @@ func (r *Renewal) HandOver(ctx context.Context, user client.Options) {
 }
 
 // handTo serves one node, and returns the nodes that it knows.
-func (r *Renewal) handTo(ctx context.Context, n *NodeCertificate, user client.Options) ([]client.Peer, error) {
-	cfg, err := config.Load(r.folder.file(n.Node, configFile))
+func (r *Renewal) handTo(ctx context.Context, n *NodeCertificate, addresses []string, user client.Options) ([]client.Peer, error) {
+	address, err := r.addressOf(ctx, n, addresses)
 	if err != nil {
 		return nil, err
 	}
-	address := cfg.API.Endpoint().Address()
 	user.TLS = tlsfiles.DialHolder(n.cert)
 	c, err := client.New([]string{address}, user)
 	if err != nil {
@@ -68,7 +69,30 @@ func (r *Renewal) handTo(ctx context.Context, n *NodeCertificate, user client.Op
 	return c.Peers(ctx)
 }
 
-var errEarlier = errors.New("it still shows an earlier certificate")
+var (
+	errEarlier = errors.New("it still shows an earlier certificate")
+	errNowhere = errors.New("add the address of its running agent to --addr or LOCKSTEP_ADDR")
+)
+
+// addressOf returns the address in a node's configuration. If that needs the node's own
+// environment, it returns the one of addresses at which the node's key is.
+func (r *Renewal) addressOf(ctx context.Context, n *NodeCertificate, addresses []string) (string, error) {
+	cfg, unread := config.Load(r.folder.file(n.Node, configFile))
+	if unread == nil {
+		return cfg.API.Endpoint().Address(), nil
+	}
+	for _, typed := range addresses {
+		c, err := client.New([]string{typed}, client.Options{}) // it knows the default port
+		if err != nil {
+			return "", err
+		}
+		_, address, _ := strings.Cut(c.Address(), "://")
+		if err := n.checkServed(ctx, address); err == nil || errors.Is(err, errEarlier) {
+			return address, nil
+		}
+	}
+	return "", fmt.Errorf("%w, since its folder does not tell it: %w", errNowhere, unread)
+}
 
 // checkServed looks at the certificate that the node shows on a new connection.
 func (n *NodeCertificate) checkServed(ctx context.Context, address string) error {
@@ -96,6 +120,8 @@ func (r *Renewal) remedy(n *NodeCertificate, err error) string {
 	switch {
 	case errors.Is(err, tlsfiles.ErrOtherKey):
 		return fmt.Sprintf("%v: copy the node's present files to %s, and repeat this command", err, r.folder.file(n.Node, ""))
+	case errors.Is(err, errNowhere):
+		return err.Error()
 	case !answered:
 		return fmt.Sprintf("%v: repeat this command when its agent runs, or %s; if it is gone for good, remove its folder", err, install)
 	case refused.Status == http.StatusNotFound:

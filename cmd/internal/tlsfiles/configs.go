@@ -14,10 +14,6 @@ var (
 	_ raftnode.Certificates = (*Certificates)(nil)
 )
 
-// nodeServerName is the server name that a node requests from another node's API port. It
-// selects the node certificate instead of the one for API users. The name never resolves.
-const nodeServerName = "node.lockstep.internal"
-
 // Listen implements [raftnode.Certificates].
 func (c *Certificates) Listen() *tls.Config {
 	cfg := c.between()
@@ -32,7 +28,7 @@ func (c *Certificates) Listen() *tls.Config {
 // Dial implements [raftnode.Certificates] and [api.Certificates].
 func (c *Certificates) Dial(node string) *tls.Config {
 	cfg := c.between()
-	cfg.ServerName = nodeServerName
+	cfg.ServerName = api.NodeServerName
 	cfg.InsecureSkipVerify = true // Node verifies the chain and the node name instead of the host name
 	cfg.VerifyConnection = func(state tls.ConnectionState) error {
 		is, err := c.Node(&state)
@@ -67,7 +63,7 @@ func (c *Certificates) API() *tls.Config {
 		SessionTicketsDisabled: true,
 		ClientAuth:             tls.RequestClientCert,
 		GetCertificate: func(hello *tls.ClientHelloInfo) (*tls.Certificate, error) {
-			if hello.ServerName == nodeServerName {
+			if hello.ServerName == api.NodeServerName {
 				return &c.current.Load().node, nil
 			}
 			return &c.current.Load().api, nil

@@ -48,6 +48,7 @@ type Certificates struct {
 
 // loaded is the content of the files at the last successful load.
 type loaded struct {
+	path      string // of the node's certificate
 	node, api tls.Certificate
 	roots     *x509.CertPool
 	all       []Expiry
@@ -108,7 +109,7 @@ func (c *Certificates) with(path string, content []byte) (*loaded, error) {
 	if err != nil {
 		return nil, fmt.Errorf("tls.ca: %w", err)
 	}
-	next := &loaded{roots: x509.NewCertPool(), verified: make(map[string]verified)}
+	next := &loaded{path: path, roots: x509.NewCertPool(), verified: make(map[string]verified)}
 	for _, cert := range authorities {
 		if !cert.IsCA {
 			return nil, fmt.Errorf("tls.ca: %s: the certificate of %q is not a CA certificate", c.paths.CA, cert.Subject.CommonName)

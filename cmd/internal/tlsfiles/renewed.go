@@ -1,6 +1,7 @@
 package tlsfiles
 
 import (
+	"bytes"
 	"crypto/tls"
 	"crypto/x509"
 	"errors"
@@ -8,6 +9,7 @@ import (
 	"os"
 	"path/filepath"
 
+	"github.com/lockstep-storage/lockstep/api"
 	"github.com/lockstep-storage/lockstep/cmd/internal/atomicfile"
 )
 
@@ -52,18 +54,22 @@ func (c *Certificates) Take(content []byte) error {
 	return nil
 }
 
-// KeepSpare copies the certificate in use to [Paths].Spare, if that is set.
+// KeepSpare copies a renewed certificate in use to [Paths].Spare, if that is set.
 func (c *Certificates) KeepSpare() error {
-	if c.paths.Spare == "" {
+	now := c.current.Load()
+	if c.paths.Spare == "" || now.path != c.paths.Renewed {
 		return nil
 	}
-	return c.current.Load().store(c.paths.Spare)
+	return now.store(c.paths.Spare)
 }
 
 func (l *loaded) store(path string) error {
 	var chain []byte
 	for _, der := range l.node.Certificate {
 		chain = append(chain, encode("CERTIFICATE", der)...)
+	}
+	if stored, _ := read(path); bytes.Equal(stored, chain) { // what cannot be read is replaced
+		return nil
 	}
 	if err := os.MkdirAll(filepath.Dir(path), 0o700); err != nil {
 		return err
@@ -81,7 +87,7 @@ var ErrOtherKey = errors.New("the node at this address has another key")
 // certificate that it shows has ended.
 func DialHolder(cert *x509.Certificate) *tls.Config {
 	return &tls.Config{
-		MinVersion: tls.VersionTLS13, ServerName: nodeServerName,
+		MinVersion: tls.VersionTLS13, ServerName: api.NodeServerName,
 		InsecureSkipVerify: true, // the handshake proves the key, which is compared here
 		VerifyConnection: func(state tls.ConnectionState) error {
 			if !sameKey(state.PeerCertificates[0], cert) { //mutant:renewal-trusts-any-server

@@ -59,7 +59,7 @@ func renew(ctx context.Context, a *term.App, dir string, f renewFlags) error {
 		}
 		ctx, cancel := context.WithTimeout(ctx, a.TimeoutOr(term.CallTimeout))
 		defer cancel()
-		r.HandOver(ctx, client.Options{Token: a.Token, Reason: f.reason})
+		r.HandOver(ctx, a.Addrs, client.Options{Token: a.Token, Reason: f.reason})
 	}
 	if err := a.Show(r, func(w *term.Screen) { printRenewal(w, r, f) }); err != nil {
 		return err

@@ -9,6 +9,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"net"
 	"regexp"
 	"strings"
 
@@ -86,7 +87,10 @@ func adviceOnReaching(err *client.UnreachableError) string {
 	_, misnamed := errors.AsType[x509.HostnameError](err)
 	_, plain := errors.AsType[tls.RecordHeaderError](err)
 	invalid, _ := errors.AsType[x509.CertificateInvalidError](err)
+	_, unresolved := errors.AsType[*net.DNSError](err)
 	switch {
+	case unresolved:
+		return "check the names in --addr or " + AddressVariable + "; if DNS is lost, add them to /etc/hosts, from hostnames.json in a node's data directory"
 	case invalid.Reason == x509.Expired:
 		return "if this machine's clock is right, type 'lockstep tls renew DIR', where DIR is the folder that 'lockstep init' wrote"
 	case errors.Is(err, client.ErrWantsTLS):
