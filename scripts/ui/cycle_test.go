@@ -36,7 +36,7 @@ func TestCycle(t *testing.T) {
 		if err := os.RemoveAll(filepath.Join(n.Dir, "data")); err != nil { // it knows the backend of lockstep dev
 			t.Fatal(err)
 		}
-		restart(t, n, "backends: "+string(setting))
+		restart(t, n, "backends: "+string(setting), "lease: {}") // the default lease outlasts a busy browser
 	}
 	tell(t, "cycle", cluster, tokens, "")
 }

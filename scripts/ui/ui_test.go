@@ -94,15 +94,18 @@ func start(t *testing.T) (*devcluster.Cluster, map[string]string) {
 	return devcluster.StartTest(t, *binary, filepath.Join(state, "dev"), append(withUsers, "--tls")...), tokens
 }
 
-// restart starts a killed node with a setting, which replaces the lines of its key.
-func restart(t *testing.T, n devcluster.Node, setting string) {
+// restart starts a killed node with settings, which replace the lines of their keys.
+func restart(t *testing.T, n devcluster.Node, settings ...string) {
 	t.Helper()
 	path := n.Argv[len(n.Argv)-1]
 	config, err := os.ReadFile(path)
-	if err == nil {
+	for _, setting := range settings {
 		key, _, _ := strings.Cut(setting, ":")
 		config = regexp.MustCompile("(?m)^"+key+":.*\n( .*\n)*").ReplaceAll(config, nil)
-		err = os.WriteFile(path, append(config, setting+"\n"...), 0o600)
+		config = append(config, setting+"\n"...)
+	}
+	if err == nil {
+		err = os.WriteFile(path, config, 0o600)
 	}
 	if err != nil {
 		t.Fatal(err)

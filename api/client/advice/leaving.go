@@ -7,6 +7,16 @@ import (
 	"github.com/lockstep-storage/lockstep/api/client"
 )
 
+// WorksAt reports whether a cluster, or one of its groups, uses a site.
+func WorksAt(cl client.Cluster, site string) bool {
+	return cl.ActiveBackendID == site || slices.ContainsFunc(cl.Groups, func(g client.GroupSite) bool { return g.Site == site })
+}
+
+// DisabledOnPurpose reports whether an operator has disabled a cluster, and not a failover.
+func DisabledOnPurpose(cl client.Cluster) bool {
+	return cl.Disabled && cl.DisabledReason != "failed-over" && cl.DisabledReason != "failover-error"
+}
+
 // CommonTarget returns the site that is the [Target] of all those clusters that have one. It is empty if they differ.
 func CommonTarget(clusters []client.Cluster) (site string) {
 	for _, cl := range clusters {
@@ -20,12 +30,13 @@ func CommonTarget(clusters []client.Cluster) (site string) {
 }
 
 // LeavingMode returns the mode to propose for the failover of a whole site. It is forced only if
-// something that needs the site cannot work.
+// something that needs the site cannot work, or if only servers are left there.
 func LeavingMode(clusters []client.Cluster, site string) string {
+	used := slices.ContainsFunc(clusters, func(cl client.Cluster) bool { return WorksAt(cl, site) })
 	for _, cl := range clusters {
 		to, _ := Target(cl)
 		down := cl.ActiveBackendID == site && (lost(cl) || cl.Down() && to.Mode == client.Forced)
-		if down || cl.PreviousSite == site && ServersWait(cl) || slices.ContainsFunc(cl.Stranded(), func(g client.GroupSite) bool { return g.Site == site }) {
+		if down || !used && cl.PreviousSite == site && ServersWait(cl) || slices.ContainsFunc(cl.Stranded(), func(g client.GroupSite) bool { return g.Site == site }) {
 			return client.Forced
 		}
 	}

@@ -98,9 +98,17 @@ func unproved(cl client.Cluster, p *client.Promise, site Site) []need {
 // drills gives a step the command for the smallest drill of a site that counts.
 func (s Step) drills(cl client.Cluster, site string) Step {
 	s.Command, s.Task = fmt.Sprintf("lockstep drill %s %s --wait", cl.Name, site), Task{TaskDrill, cl.Name, site}
-	sample := cmp.Or(cl.Promise, &client.Promise{}).Sample
-	if sample > 0 || cl.Volumes > fsm.MaxDrilled {
-		s.Command += fmt.Sprint(" --sample ", cmp.Or(sample, fsm.MaxDrilled))
+	if sample := Sample(cl); sample > 0 {
+		s.Command += fmt.Sprint(" --sample ", sample)
 	}
 	return s
+}
+
+// Sample returns the number of volumes in the smallest drill that counts, or 0 for all.
+func Sample(cl client.Cluster) int {
+	promised := cmp.Or(cl.Promise, &client.Promise{}).Sample
+	if promised == 0 && cl.Volumes > fsm.MaxDrilled {
+		return fsm.MaxDrilled
+	}
+	return promised
 }

@@ -194,7 +194,7 @@ func restrictions(cl client.Cluster) (needs []need) {
 		return needs
 	case !cl.Disabled || cl.Frozen && reason == "frozen": // the thaw enables it
 		return needs
-	case reason != "failed-over" && reason != "failover-error":
+	case DisabledOnPurpose(cl):
 		enable.Problem = join(": ", cl.Name+" is disabled", reason)
 	case !cl.Frozen:
 		return rankEnable.each(enable)

@@ -112,11 +112,6 @@ func Sites(clusters []client.Cluster) (sites []string) {
 	return slices.Compact(sites)
 }
 
-// WorksAt reports whether a cluster, or one of its groups, uses a site.
-func WorksAt(cl client.Cluster, site string) bool {
-	return cl.ActiveBackendID == site || slices.ContainsFunc(cl.Groups, func(g client.GroupSite) bool { return g.Site == site })
-}
-
 // rank returns the place of a name in a list. The names that it lacks come last.
 func rank(list []string, name string) int {
 	if i := slices.Index(list, name); i >= 0 {

@@ -25,7 +25,7 @@ func (moves Moves) join() {
 // for the site in use then moves only them, with the flags of this command.
 func (m *Move) resume(ctx context.Context, c *client.Client) bool {
 	cl := m.Before
-	if !m.Options.Servers || WorksAt(cl, m.From) || cl.PreviousSite != m.From {
+	if !m.Options.Servers || advice.WorksAt(cl, m.From) || cl.PreviousSite != m.From {
 		return false
 	}
 	if !advice.ServersWait(cl) { // an earlier command may have resumed it

@@ -5,6 +5,7 @@ import (
 	"context"
 	"net/http"
 	"net/url"
+	"strconv"
 
 	"github.com/lockstep-storage/lockstep/api/client"
 	"github.com/lockstep-storage/lockstep/api/client/advice"
@@ -33,6 +34,9 @@ func drillRequest(e *entry) (r client.DrillRequest, err error) {
 }
 
 func askDrill(_ context.Context, l *look, e *entry) sheet {
+	if n := advice.Sample(e.Cluster); n > 0 && !e.Values.Has("sample") {
+		e.Values.Set("sample", strconv.Itoa(n))
+	}
 	r, err := drillRequest(e)
 	if err != nil && e.Problem == "" {
 		e.NoPlan = err.Error()

@@ -214,3 +214,14 @@ func TestManyLostCopiesCanBeSearched(t *testing.T) {
 	wantText(t, b.open(clusterPage+"/lost-writes?find=VOLUME249", nil), "<b>volume249</b>")
 	wantNoText(t, b.open(clusterPage+"/lost-writes?site=site-b", nil), "No copy")
 }
+
+func TestNewFormsRespectWhatOperatorsHaveSet(t *testing.T) {
+	t.Parallel()
+	n, b := returned(t)
+	b.submit(clusterPage+"/promise", b.fill(clusterPage+"/promise", "drill_every=24h&sample=50"))
+	wantText(t, b.open(clusterPage+"/drill", nil), `name="sample" value="50"`)
+	wantText(t, b.open(clusterPage+"/drill?sample=", nil), "all replicated volumes")
+	admin := apitest.NewClient(t, apitest.NewServer(t, n))
+	apitest.WantStatus(t, admin.Do(http.MethodPut, "/v3/os-services/disable", map[string]any{"host": "solo@bb", "binary": "cinder-volume"}), http.StatusOK)
+	wantText(t, b.open(siteForm, nil), `name="enable">`)
+}

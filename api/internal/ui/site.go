@@ -31,7 +31,7 @@ func (l *look) knownSite(site string) error {
 
 // clustersAt returns the clusters that work at a site, as a whole or with a group.
 func (l *look) clustersAt(site string) []client.Cluster {
-	return slices.DeleteFunc(slices.Clone(l.clusters), func(cl client.Cluster) bool { return !departure.WorksAt(cl, site) })
+	return slices.DeleteFunc(slices.Clone(l.clusters), func(cl client.Cluster) bool { return !advice.WorksAt(cl, site) })
 }
 
 // lastFailovers returns the newest failover of each cluster, except those to the site in use.
@@ -51,7 +51,7 @@ func (l *look) lastFailovers(ctx context.Context) (map[string]client.Failover, e
 
 // departureOf says how far a cluster has left a site. It is zero for one that has nothing to do with the site.
 func departureOf(cl client.Cluster, site string, last client.Failover) departed {
-	here, r := departure.WorksAt(cl, site), cl.Run
+	here, r := advice.WorksAt(cl, site), cl.Run
 	switch running := last.From == site && !last.Finished(); {
 	case !here && last.From != site:
 		return departed{}

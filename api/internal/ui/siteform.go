@@ -129,7 +129,7 @@ func (f *leaving) survey(l *look) (target string) {
 // preselect fills in a new form.
 func (f *leaving) preselect(l *look, target string) {
 	f.Asked.Target = cmp.Or(f.Asked.Target, target)
-	f.Asked.Servers, f.Asked.Enable = f.Nova, true // as the advised command has them
+	f.Asked.Servers, f.Asked.Enable = f.Nova, !slices.ContainsFunc(f.Clusters, advice.DisabledOnPurpose)
 	for _, cl := range l.clusters {
 		if cl.PreviousSite == f.Asked.Site {
 			f.Asked.Leave = append(f.Asked.Leave, spared(cl)...)
