@@ -23,6 +23,7 @@ import (
 	"context"
 	"flag"
 	"fmt"
+	"net/netip"
 	"os"
 	"os/exec"
 	"os/signal"
@@ -38,12 +39,14 @@ func main() { os.Exit(run()) }
 
 func run() int {
 	dir := flag.String("dir", "", "empty folder for everything (default: a new one, removed at the end)")
+	var ip netip.Addr
+	flag.TextVar(&ip, "address", netip.MustParseAddr("127.0.0.1"), "IPv4 address of this machine at which the daemons listen")
 	flag.Parse()
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	defer stop()
 	place, err := devcluster.EmptyDir(*dir)
 	if err == nil {
-		err = serve(ctx, place, flag.Args())
+		err = serve(ctx, place, ip, flag.Args())
 	}
 	if *dir == "" {
 		_ = os.RemoveAll(place)
@@ -60,9 +63,9 @@ func run() int {
 }
 
 // serve runs the clusters until the command has ended.
-func serve(ctx context.Context, dir string, command []string) error {
+func serve(ctx context.Context, dir string, ip netip.Addr, command []string) error {
 	begin := time.Now()
-	pair, err := startPair(ctx, dir)
+	pair, err := startPair(ctx, dir, ip)
 	if err != nil {
 		return fmt.Errorf("the clusters do not start (-dir keeps their logs):\n%w", err)
 	}

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"net/netip"
 	"os"
 	"path/filepath"
 	"strings"
@@ -42,7 +43,7 @@ func TestStartSaysWhyItFails(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			fakeCeph(t, c.scripts)
-			p, err := startPair(t.Context(), t.TempDir())
+			p, err := startPair(t.Context(), t.TempDir(), netip.MustParseAddr("127.0.0.1"))
 			if err == nil {
 				p.kill()
 				t.Fatal("the clusters have started")

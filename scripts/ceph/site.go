@@ -8,6 +8,7 @@ import (
 	"encoding/base64"
 	"encoding/binary"
 	"fmt"
+	"net/netip"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -28,14 +29,14 @@ type site struct {
 	name    string
 	dir     string
 	fsid    string
-	port    int // of the monitor
+	monitor netip.AddrPort
 	host    *host
 	daemons []*daemon // running ones, in the order of their start
 }
 
 // newSite writes the files of a site.
-func newSite(h *host, dir, name string, port int) (*site, error) {
-	s := &site{name: name, dir: filepath.Join(dir, name), fsid: uuid.NewString(), port: port, host: h}
+func newSite(h *host, dir, name string, monitor netip.AddrPort) (*site, error) {
+	s := &site{name: name, dir: filepath.Join(dir, name), fsid: uuid.NewString(), monitor: monitor, host: h}
 	for _, sub := range []string{"mon", "mgr", "osd", "run", "log"} {
 		if err := os.MkdirAll(filepath.Join(s.dir, sub), 0o750); err != nil {
 			return nil, err
@@ -46,7 +47,7 @@ func newSite(h *host, dir, name string, port int) (*site, error) {
 		return nil, err
 	}
 	var conf bytes.Buffer
-	if err := t.Execute(&conf, map[string]any{"FSID": s.fsid, "Port": s.port, "Dir": s.dir, "Classes": classes()}); err != nil {
+	if err := t.Execute(&conf, map[string]any{"FSID": s.fsid, "Monitor": monitor, "Network": netip.PrefixFrom(monitor.Addr(), 8).Masked(), "Dir": s.dir, "Classes": classes()}); err != nil {
 		return nil, err
 	}
 	if err := os.WriteFile(s.path("ceph.conf"), conf.Bytes(), 0o600); err != nil {
@@ -98,7 +99,7 @@ func newKey() string {
 
 // create makes the stores of the daemons, starts them, and makes the pool.
 func (s *site) create(ctx context.Context) error {
-	monitors := fmt.Sprintf("[v2:127.0.0.1:%d]", s.port)
+	monitors := fmt.Sprintf("[v2:%s]", s.monitor)
 	osd := uuid.NewString()
 	return s.each(ctx,
 		slices.Concat([]string{"monmaptool", "--create", "--fsid", s.fsid, "--addv", "m", monitors}, ciphers(ctx), []string{s.path("monmap")}),
