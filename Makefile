@@ -102,6 +102,8 @@ DISASTER ?=
 KEEP ?= -histories=12
 #: Parts of ansible-test, such as DEPLOY='take_over upgrade'
 DEPLOY ?=
+#: Folder that readme writes to
+INTO ?= .
 #: Flags for ui, such as UI=-short
 UI ?=
 #: Flags for terminal, such as TERMINAL='-short -v'
@@ -450,11 +452,25 @@ terminal: build ## Compare what an operator sees at a terminal with the truth, t
 	$(INSTALL) $(NEEDS_terminal)
 	go test -count=1 -tags=terminal -timeout=10m ./scripts/terminal -bin=$(CURDIR)/bin/lockstep $(TERMINAL)
 
-.PHONY: ui
-ui: build ## The web pages of three nodes in a real browser; screenshots in bin/ui
+.PHONY: browser
+browser: build
 	$(INSTALL) $(NEEDS_ui)
 	scripts/ui/install
 	cp scripts/ui/*.mjs bin/ui
+
+.PHONY: readme
+readme: browser ## Take the README's picture and its output of a failover anew
+	scripts/ui/readme '$(INTO)'
+
+.PHONY: readme-test
+readme-test: ## Type the README's commands: on one machine, and on three hosts with systemd and real Ceph
+	$(INSTALL) $(NEEDS_deploy) $(NEEDS_ceph)
+	go build -o bin/ceph-lab ./scripts/ceph
+	go tool -n -modfile=scripts/tools/packages.mod nfpm >/dev/null && go mod download # the lab has no network
+	scripts/deploy/hosts bin/ceph-lab -address 192.0.2.254 scripts/deploy/readme
+
+.PHONY: ui
+ui: browser ## The web pages of three nodes in a real browser; screenshots in bin/ui
 	go test -count=1 -tags=ui -timeout=10m -v ./scripts/ui -bin=$(CURDIR)/bin/lockstep -dir=$(CURDIR)/bin/ui $(UI)
 
 .PHONY: openapi

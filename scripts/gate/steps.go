@@ -64,6 +64,7 @@ func steps() []step {
 		{name: "nova", all: "nova"},
 		{name: "openapi", all: "openapi"},
 		{name: "ui", all: "ui"},
+		{name: "readme", all: "readme readme-test INTO=bin/ui"},
 		{name: "terminal", all: "terminal"},
 		{name: "monitoring", all: "monitoring"},
 		{name: "attack", all: "attack"},

@@ -4,9 +4,10 @@ import assert from "node:assert/strict";
 import { browser, problems, story } from "./browser.mjs";
 import { cycle } from "./cycle.mjs";
 import { abort, failover, lost, run } from "./failover.mjs";
+import { picture } from "./picture.mjs";
 
 try {
-  await { failover, abort, lost, run, cycle }[story]();
+  await { failover, abort, lost, run, cycle, picture }[story]();
   assert.deepEqual(problems, [], problems.join("\n"));
 } catch (error) {
   for (const [i, context] of browser.contexts().entries()) {

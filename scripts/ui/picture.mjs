@@ -1,0 +1,10 @@
+// The README's picture. scripts/ui/readme has started the nodes, and burnt their primary site.
+import { headline, logIn, nodes, open } from "./browser.mjs";
+
+export async function picture() {
+  const page = await open({ viewport: { width: 1100, height: 600 }, colorScheme: "light" });
+  await logIn(page, `${nodes[0].api}/ui`, "admin");
+  await headline(page, /down|lost/);
+  await page.locator('[data-fact="site site-b"]').filter({ hasText: "standby" }).waitFor();
+  await page.screenshot({ path: "lost-site.png", fullPage: true });
+}
