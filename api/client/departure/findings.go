@@ -94,7 +94,7 @@ func (m *Move) findings() (all []advice.Sentence) {
 	return all
 }
 
-// Findings is what speaks against some moves. It has each text once.
+// Findings holds the problems of some moves, with each refusal once.
 type Findings struct {
 	Own    map[*Move][]advice.Sentence
 	Shared []advice.Sentence // of every move with a plan
