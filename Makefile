@@ -448,7 +448,7 @@ guest: ceph-programs ## A real QEMU guest under libvirt follows a failover and a
 
 ##@ Screens and monitoring
 .PHONY: terminal
-terminal: build ## Compare what an operator sees at a terminal with the truth, through seven disasters
+terminal: build ## Compare what an operator sees at a terminal with the truth, through seven disasters and home again
 	$(INSTALL) $(NEEDS_terminal)
 	go test -count=1 -tags=terminal -timeout=10m ./scripts/terminal -bin=$(CURDIR)/bin/lockstep $(TERMINAL)
 
