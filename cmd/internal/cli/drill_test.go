@@ -5,6 +5,7 @@ import (
 	"io"
 	"net/http"
 	"net/http/httptest"
+	"slices"
 	"strings"
 	"testing"
 
@@ -47,6 +48,22 @@ func TestADrillShowsItsTwinsAndWarnings(t *testing.T) {
 			if !strings.Contains(strings.Join(strings.Fields(stdout+stderr), " "), want) {
 				t.Errorf("%s lacks %q:\n%s%s", line, want, stdout, stderr)
 			}
+		}
+	}
+}
+
+func TestOnlyTheTableOfDrillsIsCutUnasked(t *testing.T) {
+	t.Parallel()
+	r := runOf("done", "copy:done clean:done")
+	r.Drill = &client.Drill{Passed: true}
+	s := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+		_ = json.NewEncoder(w).Encode(client.DrillPage{Drills: slices.Repeat([]client.Run{r}, 60)})
+	}))
+	defer s.Close()
+	for flags, want := range map[string]int{"": 50, "-o json": 60, "--limit 60": 60, "-o json --limit 2": 2} {
+		_, stdout, stderr := run(t, s.URL, strings.Fields("drills list "+flags)...)
+		if got := strings.Count(stdout, "passed"); got != want || strings.Contains(stderr, "older drills") != (want < 60) {
+			t.Errorf("%q: got %d drills and %q, want %d", flags, got, stderr, want)
 		}
 	}
 }

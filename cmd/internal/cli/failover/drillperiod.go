@@ -1,6 +1,7 @@
 package failover
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"math"
@@ -13,6 +14,9 @@ import (
 	"github.com/lockstep-storage/lockstep/api/client/postmortem"
 	"github.com/lockstep-storage/lockstep/cmd/internal/cli/term"
 )
+
+// fewDrills is how many rows the table of drills has by default.
+const fewDrills = 50
 
 // periodFlags select drills.
 type periodFlags struct{ cluster, since, until string }
@@ -54,10 +58,13 @@ func drillListCommand(a *term.App) *cobra.Command {
 			if err != nil {
 				return err
 			}
-			if limit < 1 {
+			switch {
+			case limit < 0:
 				return term.Usage("--limit %d: must be at least 1", limit)
+			case limit == 0 && a.Output == term.FormatTable: // a program would not notice that some are missing
+				limit = fewDrills
 			}
-			list, more, err := collectRuns(ctx, c, q.Cluster, c.FindDrills(ctx, q), limit)
+			list, more, err := collectRuns(ctx, c, q.Cluster, c.FindDrills(ctx, q), cmp.Or(limit, math.MaxInt))
 			if err != nil {
 				return err
 			}
@@ -68,7 +75,7 @@ func drillListCommand(a *term.App) *cobra.Command {
 		}),
 	}
 	f.register(cmd)
-	cmd.Flags().IntVar(&limit, "limit", 50, "maximum number of drills to list")
+	cmd.Flags().IntVar(&limit, "limit", 0, fmt.Sprintf("maximum number of drills to list (default: %d in a table, else all)", fewDrills))
 	return a.MayBeStale(cmd)
 }
 
