@@ -38,7 +38,7 @@ func scenarios() map[string]scenario {
 	oneDown := truth{next: "start the agent of node3"}
 	killTwo := func(d *deployment) { d.Kill(d.Nodes[1:]...) }
 	recovered := truth{outside: "node2 node3", next: "empty the data directory of node2"}
-	moved := truth{site: "site-b", next: "make default reachable again"}
+	moved := truth{site: "site-b", next: "start the agent of node1"}
 	away := truth{site: "site-b", next: "lockstep failback prod@files"}
 	undrilled := truth{next: "lockstep drill prod@files site-b"}
 	return map[string]scenario{
@@ -61,7 +61,7 @@ func scenarios() map[string]scenario {
 			setup: setup{sites: []string{"default", "site-b", witness}, driver: exampleDriver()},
 			parts: []part{
 				{happens: (*deployment).loseTheFirstSite, before: truth{lost: true, next: "lockstep failover prod@files site-b"}, after: moved},
-				{happens: (*deployment).findTheFirstSite, before: truth{site: "site-b", next: "start the agent of node1"}, after: undrilled},
+				{happens: (*deployment).findTheFirstSite, before: moved, after: undrilled},
 			},
 			ends: (*deployment).worksAsBefore,
 		},

@@ -84,15 +84,10 @@ func reprotect(cl client.Cluster, site, problem string) []Step {
 	return []Step{{
 		Level: Warn, Problem: problem, Action: "rescue what you need",
 		Command: fmt.Sprintf("lockstep lost-writes list %s %s", cl.Name, site), Task: Task{TaskLostWrites, cl.Name, site},
-	}, ThenDiscard(cl.Name, site)}
-}
-
-// ThenDiscard returns the step after the rescue of a site's lost writes.
-func ThenDiscard(cluster, site string) Step {
-	return Step{
+	}, {
 		Level: Warn, Action: "then discard what only " + site + " has",
-		Command: fmt.Sprintf("lockstep reprotect %s %s --wait", cluster, site), Task: Task{TaskReprotect, cluster, site},
-	}
+		Command: fmt.Sprintf("lockstep reprotect %s %s --wait", cl.Name, site), Task: Task{TaskReprotect, cl.Name, site},
+	}}
 }
 
 func setAside(cl client.Cluster, causes map[string]string) (needs []need) {

@@ -72,30 +72,31 @@ func (q Quorum) Next(clusters ...client.Cluster) []Step {
 	for _, cl := range clusters {
 		needs = append(needs, clusterNeeds(cl, q.peers)...)
 	}
-	needs = bySite(needs, clusters)
-	return ordered(append(q.needs(needs), needs...))
+	return ordered(q.withNodes(bySite(needs, clusters)))
 }
 
 // Steps is like [Quorum.Next] for one cluster, without [Quorum.Steps]. peers is nil if the nodes are unknown.
 func Steps(cl client.Cluster, peers []client.Peer) []Step { return ordered(clusterNeeds(cl, peers)) }
 
-// needs returns those of the nodes. Voters that are lost with a site come back with it.
-func (q Quorum) needs(others []need) []need {
-	needs := append(q.upkeep(), rankFault.each(q.Slow()...)...)
+// withNodes adds the needs of the nodes. Voters at a site that is gone share its step.
+func (q Quorum) withNodes(needs []need) []need {
+	own, steps := append(q.upkeep(), rankFault.each(q.Slow()...)...), q.voterSteps()
 	if !q.Holds() {
-		return append(needs, rankQuorum.together(q.voterSteps()...)...)
+		return slices.Concat(own, rankQuorum.together(steps...), needs)
 	}
-	silent, steps := q.nodes(preflight.Silent), q.voterSteps()
-	for _, site := range q.Sites() {
-		elsewhere := func(p client.Peer) bool { return slices.Contains(silent, p.ID) && p.Site != site }
-		if len(steps) == 1 && steps[0].Level == Warn && !slices.ContainsFunc(q.peers, elsewhere) &&
-			slices.ContainsFunc(others, func(n need) bool { return n.cause == gone(site) }) {
-			steps[0].Problem = "the quorum lacks " + strings.Join(silent, ", ")
-			return append(needs, rankFault.effectOf(gone(site), steps...))
-		}
+	slices.SortStableFunc(needs, byRank)
+	silent := q.nodes(preflight.Silent)
+	i := slices.IndexFunc(needs, func(n need) bool {
+		return !slices.ContainsFunc(q.peers, func(p client.Peer) bool { return slices.Contains(silent, p.ID) && gone(p.Site) != n.cause })
+	})
+	if i >= 0 && len(steps) == 1 && steps[0].Level == Warn {
+		steps[0].Action = "then " + steps[0].Action + ", as soon as you can"
+		needs[i].steps, steps = append(needs[i].steps, steps[0]), nil
 	}
-	return append(needs, rankNodes.together(steps...)...)
+	return slices.Concat(own, rankNodes.together(steps...), needs)
 }
+
+func byRank(a, b need) int { return cmp.Compare(a.rank, b.rank) }
 
 func (q Quorum) upkeep() (needs []need) {
 	for _, s := range Upkeep(q.peers) {
@@ -112,7 +113,7 @@ func (q Quorum) upkeep() (needs []need) {
 
 // ordered sorts needs, and adds the problem of each effect to that of its cause.
 func ordered(needs []need) (steps []Step) {
-	slices.SortStableFunc(needs, func(a, b need) int { return cmp.Compare(a.rank, b.rank) })
+	slices.SortStableFunc(needs, byRank)
 	first, problems := map[string]int{}, map[int][]string{} // index of a step by cause, and problems by index
 	for _, n := range needs {
 		at, known := first[n.cause]

@@ -78,14 +78,14 @@ func TestOneStepForOneCauseAndTheMostUrgentFirst(t *testing.T) {
 	}
 }
 
-func TestANodeAtALostSiteNeedsNoStepOfItsOwn(t *testing.T) {
+func TestANodeAtALostSiteSharesItsStep(t *testing.T) {
 	t.Parallel()
 	const leave = "failover z site-b --servers --enable --wait"
-	for site, want := range map[string]string{"default": leave, "site-b": leave + " | start the agent of n2"} {
+	for site, want := range map[string]string{"default": leave + " | then start the agent of n2, as soon as you can", "site-b": leave + " | start the agent of n2"} {
 		peers := []client.Peer{voting("n1", 9), silent("n2", ""), voting("n3", 9)}
 		peers[1].Site = site
 		steps := advice.QuorumOf(client.Status{Node: "n1"}, peers).Next(lostAtHome("z"))
-		if got := remedies(steps); got != want || !strings.Contains(lines(steps), "n2") {
+		if got := remedies(steps); got != want {
 			t.Errorf("n2 at %s: got %s", site, lines(steps))
 		}
 	}

@@ -13,7 +13,6 @@ import (
 
 	"github.com/lockstep-storage/lockstep/api/client"
 	"github.com/lockstep-storage/lockstep/api/client/advice"
-	"github.com/lockstep-storage/lockstep/cmd/internal/cli/health"
 	"github.com/lockstep-storage/lockstep/cmd/internal/cli/term"
 )
 
@@ -60,9 +59,7 @@ func printLost(w *term.Screen, cluster string, all []client.LostCopy) {
 	}
 	w.Table(t)
 	w.Printf("next: lockstep lost-writes rescue %s NAME --wait\n", cluster)
-	for _, c := range slices.CompactFunc(slices.Clone(all), func(a, b client.LostCopy) bool { return a.BackendID == b.BackendID }) {
-		health.PrintSteps(w, []advice.Step{advice.ThenDiscard(cluster, c.BackendID)})
-	}
+	w.Line("when you have what you need, type: lockstep status")
 }
 
 func rescueCommand(a *term.App) *cobra.Command {
