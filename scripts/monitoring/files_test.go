@@ -13,6 +13,8 @@ import (
 	"testing"
 
 	"github.com/goccy/go-yaml"
+
+	"github.com/lockstep-storage/lockstep/scripts/internal/anchor"
 )
 
 const (
@@ -87,13 +89,13 @@ func TestAlertsLeadToARunbook(t *testing.T) {
 			t.Errorf("%s lacks a severity or a summary", a.Alert)
 		}
 		path, ok := strings.CutPrefix(a.Annotations["runbook_url"], "https://github.com/lockstep-storage/lockstep/blob/main/docs/")
-		page, anchor, _ := strings.Cut(path, "#")
+		page, section, _ := strings.Cut(path, "#")
 		if !ok || !slices.Contains([]string{"runbooks.md", "failover.md", "operating.md", "from-cinder.md"}, page) {
 			t.Errorf("%s: runbook_url %q must be in runbooks.md, failover.md, operating.md or from-cinder.md", a.Alert, a.Annotations["runbook_url"])
 			continue
 		}
-		if !slices.Contains(anchors(read(t, filepath.Join(docs, page))), anchor) {
-			t.Errorf("%s: %s has no section %q", a.Alert, page, anchor)
+		if !slices.Contains(anchor.Headings(read(t, filepath.Join(docs, page))), section) {
+			t.Errorf("%s: %s has no section %q", a.Alert, page, section)
 		}
 	}
 }
@@ -107,25 +109,12 @@ func TestLinksOfReleasedAlertsStillWork(t *testing.T) {
 			phases-of-a-failover states-of-a-member webhooks when-an-agent-does-not-start-or-ends-by-itself who-did-what`,
 	} {
 		page := read(t, docs+name)
-		for anchor := range strings.FieldsSeq(released) {
-			if !slices.Contains(anchors(page), anchor) && !strings.Contains(page, `<a id="`+anchor+`">`) {
-				t.Errorf("%s has lost the anchor %q", name, anchor)
+		for section := range strings.FieldsSeq(released) {
+			if !slices.Contains(anchor.All(page), section) {
+				t.Errorf("%s has lost the anchor %q", name, section)
 			}
 		}
 	}
-}
-
-var (
-	heading     = regexp.MustCompile(`(?m)^#+ (.+)$`)
-	notInAnchor = regexp.MustCompile(`[^\p{L}\p{N} _-]`)
-)
-
-// anchors returns the anchors that GitHub gives to the headings of a page.
-func anchors(page string) (all []string) {
-	for _, h := range heading.FindAllStringSubmatch(page, -1) {
-		all = append(all, strings.ReplaceAll(notInAnchor.ReplaceAllString(strings.ToLower(h[1]), ""), " ", "-"))
-	}
-	return all
 }
 
 // Every alert has a test in which it fires, and a moment before that at which it does not.

@@ -9,14 +9,16 @@
 package main
 
 import (
-	"errors"
 	"flag"
 	"fmt"
 	"io/fs"
 	"os"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
+
+	"github.com/lockstep-storage/lockstep/scripts/internal/anchor"
 )
 
 func main() {
@@ -102,19 +104,34 @@ func check(path string) ([]finding, error) {
 	return findings, nil
 }
 
-// brokenLinks returns the relative links of a page that lead to missing files.
+// relativeLink matches a link or a picture without a scheme, with its file and its anchor.
+var relativeLink = regexp.MustCompile(`(?:\]\(|\b(?:src|href)=")([^)"#: ]*)(?:#([^)" ]*))?[)" ]`)
+
+// brokenLinks returns the relative links of a page that lead to missing files or sections.
 func brokenLinks(path, content string) (findings []finding) {
 	for number, line := range strings.Split(content, "\n") {
-		for _, rest := range strings.Split(line, "](")[1:] {
-			target, _, closed := strings.Cut(rest, ")")
-			file, _, _ := strings.Cut(target, "#")
-			if !closed || file == "" || strings.Contains(file, ":") {
-				continue
-			}
-			if _, err := os.Stat(filepath.Join(filepath.Dir(path), file)); errors.Is(err, fs.ErrNotExist) {
-				findings = append(findings, finding{path, number + 1, fmt.Sprintf("link to %s, which does not exist", file)})
+		for _, link := range relativeLink.FindAllStringSubmatch(line, -1) {
+			if problem := follow(path, link[1], link[2]); problem != "" {
+				findings = append(findings, finding{path, number + 1, problem})
 			}
 		}
 	}
 	return findings
+}
+
+// follow says why a link of the page at path leads nowhere, or returns "".
+func follow(path, file, section string) string {
+	if file != "" {
+		path = filepath.Join(filepath.Dir(path), file)
+	}
+	if _, err := os.Stat(path); err != nil {
+		return fmt.Sprintf("link to %s, which does not exist", file)
+	}
+	if section == "" || filepath.Ext(path) != ".md" {
+		return ""
+	}
+	if page, err := os.ReadFile(path); err != nil || !slices.Contains(anchor.All(string(page)), section) { //nolint:gosec // the caller names the files
+		return fmt.Sprintf("link to %s#%s, but the page lacks that section", file, section)
+	}
+	return ""
 }
