@@ -28,6 +28,8 @@ contents:
   - {dst: /etc/lockstep, type: dir, file_info: {mode: 0755}}
   # Other drivers, as docs/drivers.md names them.
   - {src: drivers, dst: /usr/libexec/lockstep, type: tree}
+  # The alert rules, the dashboard and the role for Ansible.
+  - {src: share, dst: /usr/share/lockstep, type: tree}
   - {src: doc, dst: /usr/share/doc/lockstep, type: tree}
   - {src: man/*.gz, dst: /usr/share/man/man1, file_info: {mode: 0644}}
   - {src: completion/bash, dst: /usr/share/bash-completion/completions/lockstep, file_info: {mode: 0644}}
