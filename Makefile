@@ -32,10 +32,11 @@ NEEDS_openapi    := npm=npm
 NEEDS_ui         := chromium=chromium npm=npm
 NEEDS_terminal   := tmux=tmux
 NEEDS_monitoring := $(PYTHON_DRIVER) promtool=prometheus
-NEEDS_install    := $(NEEDS_tags) rpm=rpm
+NEEDS_install    := $(NEEDS_tags) rpm=rpm jq=jq curl=curl
 NEEDS_root       := mkfs.ext4=e2fsprogs
 NEEDS_diskfaults := strace=strace mkfs.xfs=xfsprogs
 NEEDS_ceph       := $(NEEDS_tags) $(NEEDS_cinder) ceph-mon=ceph-mon ceph-mgr=ceph-mgr ceph-osd=ceph-osd rbd-mirror=rbd-mirror rbd=ceph-common iptables=iptables
+CONTAINERS       := $(NEEDS_ceph) buildah=buildah mmdebstrap=mmdebstrap jq=jq socat=socat $(PYTHON_LIBRARIES)/pip=python3-pip
 NEEDS_images     := qemu-img=qemu-utils
 CLOUD            := $(NEEDS_images) $(foreach name,keystone glance placement nova pymysql,$(PYTHON_LIBRARIES)/$(name)=python3-$(name)) \
 	curl=curl /usr/sbin/nginx=nginx-light /usr/sbin/mariadbd=mariadb-server-core /usr/lib/rabbitmq/bin=rabbitmq-server
@@ -47,7 +48,7 @@ NEEDS_move       := $(NEEDS_cinder) /usr/sbin/mariadbd=mariadb-server-core maria
 	sqlite3=sqlite3 pgrep=procps
 NEEDS_systemd    := systemd-nspawn=systemd-container dbus-daemon=dbus /usr/share/doc/systemd-sysv=systemd-sysv
 NEEDS_ansible    := ansible-lint=ansible-lint
-NEEDS_deploy     := $(NEEDS_systemd) ansible-playbook=ansible-core $(PYTHON_LIBRARIES)/apt=python3-apt ip=iproute2 jq=jq openssl=openssl pgrep=procps
+NEEDS_deploy     := $(NEEDS_systemd) $(CONTAINERS) ansible-playbook=ansible-core $(PYTHON_LIBRARIES)/apt=python3-apt ip=iproute2 jq=jq openssl=openssl pgrep=procps
 
 #: Packages to test, lint, fuzz and measure
 PKG ?= ./...
@@ -133,6 +134,9 @@ EARLIER ?=
 #: Commit that disaster upgrades to this source and back; empty: the newest release
 PREVIOUS ?=
 RELEASE := $(shell awk '!/^\#/ && NF { last = $$1 } END { print last }' scripts/compat/releases.txt)
+
+#: Image on which container-image builds; empty: the stable Debian
+BASE ?=
 
 #: How often recovery measures each case, and ceph-chaos fails over
 RUNS ?= 20
@@ -572,6 +576,16 @@ packages: ## Packages for Debian and RPM of this machine's kind, in bin/packages
 packages-rbd: ## Packages of the Ceph driver for this machine's distribution, in bin/packages; needs librbd-dev
 	scripts/packages/build-rbd '$(VERSION)' bin/packages deb rpm
 
+.PHONY: container-image
+container-image: ## The image localhost/lockstep with the Ceph driver and qemu-img, on BASE; needs buildah and librbd-dev
+	scripts/packages/image '$(VERSION)' $(if $(BASE),--build-arg 'BASE=$(BASE)')
+
+.PHONY: container-test
+container-test: ## Three containers fail over on Ceph, and Cinder's driver works from the virtual environment of a vendor's image
+	$(INSTALL) $(CONTAINERS)
+	go build -o bin/ceph-lab ./scripts/ceph
+	scripts/packages/container-images bin/ceph-lab scripts/packages/container-test
+
 .PHONY: release
 release: ## Programs and packages of VERSION for amd64 and arm64, with checksums, in bin/release
 	scripts/packages/release '$(VERSION)'
@@ -593,7 +607,7 @@ systemd-test: ## Boot a container with systemd, installed from Debian's packages
 	scripts/packages/systemd-test
 
 .PHONY: deploy-test
-deploy-test: ansible-test ## Deploy as clouds do: with Ansible, and in containers
+deploy-test: ansible-test container-test ## Deploy as clouds do: with Ansible, and in containers
 
 .PHONY: ansible-test
 ansible-test: ## The playbook installs, changes and upgrades hosts with systemd, and refuses what is unsafe
