@@ -570,10 +570,12 @@ driver-rbd: ## Build bin/lockstep-driver-rbd, which needs librbd-dev and a C com
 
 .PHONY: packages
 packages: ## Packages for Debian and RPM of this machine's kind, in bin/packages
+	rm -f bin/packages/lockstep[_-][0-9]*
 	scripts/packages/build '$(VERSION)' "$$(go env GOARCH)" bin/packages deb rpm
 
 .PHONY: packages-rbd
 packages-rbd: ## Packages of the Ceph driver for this machine's distribution, in bin/packages; needs librbd-dev
+	rm -f bin/packages/lockstep-driver-rbd*
 	scripts/packages/build-rbd '$(VERSION)' bin/packages deb rpm
 
 .PHONY: container-image
