@@ -90,7 +90,7 @@ func claimed(text []byte) (*proof, error) {
 	record, missing := postmortem.Record(text)
 	if missing == nil {
 		p.match, err = decodeRecord(record, api.RecordedFailover, &f)
-	} else if !errors.Is(missing, postmortem.ErrNoRecord) || len(runs) == 0 { // drills have none, and a run may end before its failover begins
+	} else if !errors.Is(missing, postmortem.ErrNoRecord) || len(runs) == 0 { // a drill has no failover, and a run may end before its own begins
 		err = missing
 	}
 	if err != nil {
