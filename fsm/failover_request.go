@@ -120,7 +120,7 @@ func (c RequestFailover) check(s *State, cl *Cluster) error {
 	if c.Mode != Forced && c.Mode != Planned {
 		return refuseField(ErrInvalid, ModeInvalid, "mode", c.Mode).allowing(string(Forced), string(Planned))
 	}
-	allowed := append([]string{DefaultBackendID}, s.Targets(cl.Name)...)
+	allowed := s.BackendIDs(cl.Name)
 	target := c.target(s)
 	if target == "" {
 		return refuseField(ErrInvalid, TargetNotNamed, "backend_id", c.Target, cl.Name, len(allowed)-1).allowing(allowed...)

@@ -150,7 +150,7 @@ func (s *State) checkBackends() error {
 		if s.memberOr(b.Cluster, "") == "" {
 			return refuseField(ErrConflict, ImportWithoutMember, "cluster", b.Cluster)
 		}
-		if sites := append([]string{DefaultBackendID}, s.Targets(b.Cluster)...); !slices.Contains(sites, b.Site) {
+		if sites := s.BackendIDs(b.Cluster); !slices.Contains(sites, b.Site) {
 			return refuseField(ErrConflict, ImportSiteUnknown, "backend_id", b.Site, b.Cluster).allowing(sites...)
 		}
 	}

@@ -124,6 +124,11 @@ func (s *State) hasTargets(cluster string) bool {
 	return false
 }
 
+// BackendIDs returns the names of all sites of a cluster: the primary, and then its targets.
+func (s *State) BackendIDs(cluster string) []string {
+	return append([]string{DefaultBackendID}, s.Targets(cluster)...)
+}
+
 // Targets returns the replication targets of a cluster, sorted and without the primary.
 // One member that is configured with a target is enough.
 func (s *State) Targets(cluster string) []string {

@@ -127,7 +127,7 @@ func (c ReportTarget) apply(s *State, m Meta) error {
 		return serviceNotFound(c.Host)
 	}
 	cl, _ := s.clusters.Get(svc.ClusterName())
-	allowed := append([]string{DefaultBackendID}, s.Targets(cl.Name)...)
+	allowed := s.BackendIDs(cl.Name)
 	if !slices.Contains(allowed, c.BackendID) {
 		return refuseField(ErrInvalid, TargetUnknown, "backend_id", c.BackendID, cl.Name).allowing(allowed...)
 	}

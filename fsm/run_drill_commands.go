@@ -77,7 +77,7 @@ func (s *State) Standbys(cl *Cluster) []string {
 }
 
 func (s *State) sitesBut(cl *Cluster, site string) []string {
-	return slices.DeleteFunc(append([]string{DefaultBackendID}, s.Targets(cl.Name)...), func(id string) bool { return id == site })
+	return slices.DeleteFunc(s.BackendIDs(cl.Name), func(id string) bool { return id == site })
 }
 
 func (c RequestDrill) target(s *State, cl *Cluster) (string, error) {

@@ -94,10 +94,6 @@ func (j *judge) active(cluster string) string {
 	return cl.ActiveBackendID
 }
 
-func (j *judge) sitesOf(cluster string) []string {
-	return append([]string{fsm.DefaultBackendID}, j.state.Targets(cluster)...)
-}
-
 // locateSites finds the hosts of each site. A zone of volumes need not be one of Nova, so only a
 // name in compute_hosts must match.
 func (j *judge) locateSites() {
@@ -105,7 +101,7 @@ func (j *judge) locateSites() {
 		return
 	}
 	for cl := range j.state.Clusters() {
-		for _, id := range j.sitesOf(cl.Name) {
+		for _, id := range j.state.BackendIDs(cl.Name) {
 			j.locate(site{cl.Name, id})
 		}
 	}
@@ -149,7 +145,7 @@ func (j *judge) targetOf(cluster, from string, own *route) string {
 	if now := j.active(cluster); now != from {
 		return now
 	}
-	others := slices.DeleteFunc(j.sitesOf(cluster), func(id string) bool { return id == from })
+	others := slices.DeleteFunc(j.state.BackendIDs(cluster), func(id string) bool { return id == from })
 	switch near := slices.IndexFunc(others, func(id string) bool { return j.hostsAt[site{cluster, id}].meets(own.target) }); {
 	case len(others) == 1:
 		return others[0]

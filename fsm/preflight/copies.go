@@ -77,7 +77,7 @@ func (s subject) newer() (site string, by time.Duration) {
 		return "", 0
 	}
 	var least time.Duration
-	for _, id := range sitesOf(s.state, s.Cluster) {
+	for _, id := range s.state.BackendIDs(s.Cluster) {
 		other := s
 		other.To = id
 		lag := other.target().age()

@@ -23,7 +23,7 @@ func GroupReplications(state *fsm.State, cl *fsm.Cluster, e Evidence) (all []Rep
 			continue
 		}
 		g, _ := state.Group(at.ID)
-		for _, site := range sitesOf(state, cl.Name) {
+		for _, site := range state.BackendIDs(cl.Name) {
 			if site != at.From {
 				r := e.replicationOf(at.ID, site)
 				r.BackendID, r.Group = site, Group{ID: g.ID, Name: g.Name, Site: at.From}

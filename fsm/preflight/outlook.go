@@ -42,7 +42,7 @@ func Survey(state, private *fsm.State, cl *fsm.Cluster, e Evidence) (all []Outlo
 		e.Measured = nil // measured before the last switch
 	}
 	inUse := e.siteInUse(state, cl)
-	for _, id := range sitesOf(state, cl.Name) {
+	for _, id := range state.BackendIDs(cl.Name) {
 		site := inUse
 		if id != inUse.ID {
 			site = e.otherSite(state, cl.Name, id, inUse)

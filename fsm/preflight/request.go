@@ -38,13 +38,8 @@ func Try(private *fsm.State, cmd fsm.RequestFailover) Request {
 	r.From, r.To = cmp.Or(f.From, cl.ActiveBackendID), cmp.Or(f.Target, run.Target, cmd.Target)
 	r.Idle = r.Refused == nil && (repeated || opened || f.Phase.Terminal())
 	r.opensRun, r.vouched = run.ID != "", Vouched(private, cmd.Cluster)
-	r.known = slices.Contains(sitesOf(private, cmd.Cluster), r.To)
+	r.known = slices.Contains(private.BackendIDs(cmd.Cluster), r.To)
 	return r
-}
-
-// sitesOf returns the sites of a cluster, the primary first.
-func sitesOf(state *fsm.State, cluster string) []string {
-	return append([]string{fsm.DefaultBackendID}, state.Targets(cluster)...)
 }
 
 // Starts reports whether the log would start a failover.

@@ -8,7 +8,6 @@ import (
 
 	"github.com/lockstep-storage/lockstep/api/client"
 	"github.com/lockstep-storage/lockstep/api/servers"
-	"github.com/lockstep-storage/lockstep/fsm"
 )
 
 // forecast is what would become of Nova's servers in the forced failover of each site.
@@ -74,7 +73,7 @@ func (f *forecast) add(cluster, target string, plan servers.Plan) {
 // targets returns the sites to which a whole cluster can fail over.
 func (c *Census) targets(cluster string) []string {
 	cl, _ := c.State.Cluster(cluster)
-	return slices.DeleteFunc(append([]string{fsm.DefaultBackendID}, c.State.Targets(cluster)...), func(id string) bool { return id == cl.ActiveBackendID })
+	return slices.DeleteFunc(c.State.BackendIDs(cluster), func(id string) bool { return id == cl.ActiveBackendID })
 }
 
 // causes returns the obstacles and doubts of a trip. It leaves those that are about a volume to the

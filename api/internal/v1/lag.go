@@ -5,7 +5,6 @@ import (
 
 	"github.com/lockstep-storage/lockstep/api/client"
 	"github.com/lockstep-storage/lockstep/api/internal/web"
-	"github.com/lockstep-storage/lockstep/fsm"
 	"github.com/lockstep-storage/lockstep/fsm/explain"
 )
 
@@ -17,7 +16,7 @@ func (h *Handlers) showLag(x *web.Exchange) (any, error) {
 	cl, _ := x.State.Cluster(x.Param("name"))
 	history := client.LagHistory{Until: time.Now().UTC().Truncate(time.Minute), MaxLoss: explain.Span(cl.Promise.MaxLoss), Sites: []client.SiteLag{}}
 	lags := h.Lags(cl.Name, history.Until)
-	for _, id := range append([]string{fsm.DefaultBackendID}, x.State.Targets(cl.Name)...) {
+	for _, id := range x.State.BackendIDs(cl.Name) {
 		if id == cl.ActiveBackendID && len(lags[id]) == 0 {
 			continue
 		}

@@ -27,7 +27,7 @@ func (h *Handlers) lostAfter(x *web.Exchange, after string) ([]LostCopy, error) 
 	if err := knownCluster(x, cluster); err != nil {
 		return nil, err
 	}
-	if sites := append([]string{fsm.DefaultBackendID}, x.State.Targets(cluster)...); !slices.Contains(sites, site) {
+	if sites := x.State.BackendIDs(cluster); !slices.Contains(sites, site) {
 		return nil, web.FieldFault("site", site, fmt.Sprintf("%s has no site %q", cluster, web.Cut(site)), sites...)
 	}
 	return h.LostWrites(x.Context(), cluster, site, after, web.MaxLimit)

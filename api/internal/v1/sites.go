@@ -67,7 +67,7 @@ func sitesOf(state *fsm.State, cl *fsm.Cluster) []siteView {
 // unreached returns the sites of a cluster that no live member has found. The state knows
 // nothing about such a site, or only something old.
 func (t viewContext) unreached(cluster string) []string {
-	return slices.DeleteFunc(append([]string{fsm.DefaultBackendID}, t.Targets(cluster)...), func(id string) bool {
+	return slices.DeleteFunc(t.BackendIDs(cluster), func(id string) bool {
 		for svc := range t.Members(cluster) {
 			found := slices.ContainsFunc(svc.Sites, func(s fsm.SiteIdentity) bool { return s.BackendID == id })
 			if found && (t.live == nil || t.up[svc.Host].Up) {

@@ -67,7 +67,7 @@ func (c *serverCheck) check(ctx context.Context) (found []prometheus.Metric) {
 		if run, _ := state.OpenRun(cl.Name); !member || run.State == fsm.RunRunning {
 			continue
 		}
-		for _, target := range append([]string{fsm.DefaultBackendID}, state.Targets(cl.Name)...) {
+		for _, target := range state.BackendIDs(cl.Name) {
 			if target != cl.ActiveBackendID {
 				found = append(found, c.judge(ctx, ask, state, servers.Question{Cluster: cl.Name, Target: target, Forced: true, SiteLost: true})...)
 			}
