@@ -198,6 +198,7 @@ func TestDrillNamesFaultyReplicasAndPredictsTheFailover(t *testing.T) {
 			}
 			return nil
 		})
+		d.reportsUnmirrored(all[3])
 		drill := d.request(all, 10*time.Second)
 		copies, err := d.driller().BeginDrill(d.leased(), drill)
 		d.must(err)
@@ -222,6 +223,21 @@ func TestDrillNamesFaultyReplicasAndPredictsTheFailover(t *testing.T) {
 		}
 		d.control("start a")
 		d.endsAfterALoss(drill)
+	})
+}
+
+// reportsUnmirrored checks that the target does not look healthy until a drill.
+func (d *drilled) reportsUnmirrored(v driverhost.Volume) {
+	d.Helper()
+	if d.program.name == hosted.name { // it tells no lag, so its volumes never count as protected
+		return
+	}
+	d.eventually(time.Minute, "the image is named", func() error {
+		stats, err := d.driver.Stats(d.leased())
+		if err == nil && (stats.Targets[0].Healthy || !strings.Contains(stats.Targets[0].Error, "no longer mirrored, such as volume-"+v.ID)) {
+			return fmt.Errorf("got %+v", stats.Targets[0])
+		}
+		return err
 	})
 }
 

@@ -38,6 +38,8 @@ type Driver struct {
 	sizes   map[string]sized                    // last known sizes of the images at the site in use
 	waits   map[string]time.Time                // when planned failovers and imports began to wait for their data, by id
 	resyncs map[string]time.Time                // when images were last asked to start again, by name
+
+	unmirrored map[string]bool // images of the roster that the last Stats found without mirroring
 }
 
 var _ interface {

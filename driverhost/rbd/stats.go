@@ -39,7 +39,7 @@ func (d *Driver) Stats(ctx context.Context) (driverhost.Stats, error) {
 	}
 	strays, away := d.strays(m.here, there, told), d.strays(there, m.here, told)
 	lives := func(name string) bool { return !there.standing(name, told).due }
-	m.stats.Targets = []driverhost.TargetStats{d.target(other.id, "", m.here.progress(lives, strays, m.unsealed))}
+	m.stats.Targets = []driverhost.TargetStats{d.target(other.id, "", m.here.progress(lives, strays, m.unsealed).without(d.turnedOff(m.here, told)))}
 	for _, group := range slices.Sorted(maps.Keys(*cmp.Or(told.Groups, &driverhost.GroupSites{}))) {
 		if told.SiteOf(group) == other.id {
 			member := func(name string) bool { return there.roster[name] == group }
