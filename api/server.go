@@ -274,6 +274,23 @@ func (cfg *Config) setDefaults() {
 	if cfg.Logger == nil {
 		cfg.Logger = hclog.NewNullLogger()
 	}
+	cfg.setDriverDefaults()
+	if cfg.Audit == nil {
+		cfg.Audit = func(Decision) {}
+	}
+	if cfg.Policies == nil {
+		cfg.Policies = auth.DefaultPolicies
+	}
+	if cfg.Metrics == nil {
+		cfg.Metrics = prometheus.NewRegistry()
+	}
+	if cfg.LogLevel == nil {
+		cfg.LogLevel = cfg.ownLogLevel
+	}
+}
+
+// setDriverDefaults gives the answers of a node without drivers.
+func (cfg *Config) setDriverDefaults() {
 	if cfg.Local == nil {
 		cfg.Local = func(string) string { return "" }
 	}
@@ -303,18 +320,6 @@ func (cfg *Config) setDefaults() {
 	}
 	if cfg.Reaches == nil {
 		cfg.Reaches = func(context.Context, string, string, string) error { return nil }
-	}
-	if cfg.Audit == nil {
-		cfg.Audit = func(Decision) {}
-	}
-	if cfg.Policies == nil {
-		cfg.Policies = auth.DefaultPolicies
-	}
-	if cfg.Metrics == nil {
-		cfg.Metrics = prometheus.NewRegistry()
-	}
-	if cfg.LogLevel == nil {
-		cfg.LogLevel = cfg.ownLogLevel
 	}
 }
 

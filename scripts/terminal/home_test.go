@@ -135,7 +135,7 @@ func (o *operator) types(command, name string) {
 	o.await(command+" ends", func() error {
 		text := o.screen.text()
 		if !asked && strings.HasSuffix(text, "continue:") {
-			o.screen.answer(o.Cluster.Name)
+			o.screen.answer(o.Name)
 			asked = true
 		}
 		return expect(text, end+"0")

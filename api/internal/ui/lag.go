@@ -92,7 +92,8 @@ func (s lagSeries) chart(name string, p period) lagChart {
 	if s.promise > 0 {
 		c.Promised, c.PromiseAt = explain.Span(s.promise), percent(1-float64(s.promise)/float64(top))
 	}
-	for from, to := 0, 0; from < len(s.lags); from = to {
+	var to int
+	for from := 0; from < len(s.lags); from = to {
 		to = s.endOfBar(from, p)
 		peak := slices.Max(s.lags[from:to])
 		kind, high := "lag", max(float64(peak)/float64(top), 0.02)

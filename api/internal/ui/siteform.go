@@ -232,7 +232,10 @@ func (f *leaving) request(ctx context.Context, c *client.Client) error {
 		status = http.StatusServiceUnavailable
 	}
 	f.Moves.RequestRest(ctx, c, func(m *departure.Move) {
-		for now := range c.FollowFailover(ctx, m.Begun.ID) { // after an error, the next request says what is wrong
+		for now, err := range c.FollowFailover(ctx, m.Begun.ID) {
+			if err != nil {
+				return // the next request says what is wrong
+			}
 			m.Begun.Phase = now.Phase
 		}
 	})

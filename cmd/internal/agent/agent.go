@@ -74,17 +74,7 @@ func Run(ctx context.Context, cfg config.Config, release string, drivers Drivers
 	secure.addTo(parts, append(secure.sources(process), known.sources...), logger)
 	parts.add("events", newObserver(process, node.members, kept.webhooks, logger).Run)
 	parts.add("nova", openstack.NewSender(known.cloud.nova, serverEvents{process}, logger.Named("nova")).Run)
-	parts.add("drivers", func(ctx context.Context) error {
-		hosts.Run(ctx)
-		held.giveBack(context.WithoutCancel(ctx), cfg, logger) // the steps have ended before
-		return nil
-	})
-	parts.add("steps", newRunners(cfg, node, held, known.cloud.compute(), logger.Named("steps")).run)
-	parts.add("leadership", func(ctx context.Context) error {
-		<-ctx.Done()
-		process.Leave(ctx) //mutant:stopped-leader-leads-on
-		return nil
-	})
+	addLastParts(parts, cfg, node, held, known, logger)
 	if err := parts.run(ctx); !errors.Is(err, errAbandoned) {
 		return err
 	}
@@ -100,6 +90,21 @@ func firstParts(cfg config.Config, node *apiNode, logger hclog.Logger) *lifecycl
 	parts.add("directories", checkDirectories(cfg, logger))
 	parts.add("upkeep", node.upkeep.Run)
 	return parts
+}
+
+// addLastParts adds the parts that end before all others.
+func addLastParts(parts *lifecycle, cfg config.Config, node *apiNode, held leases, known *users, logger hclog.Logger) {
+	parts.add("drivers", func(ctx context.Context) error {
+		node.hosts.Run(ctx)
+		held.giveBack(context.WithoutCancel(ctx), cfg, logger) // the steps have ended before
+		return nil
+	})
+	parts.add("steps", newRunners(cfg, node, held, known.cloud.compute(), logger.Named("steps")).run)
+	parts.add("leadership", func(ctx context.Context) error {
+		<-ctx.Done()
+		node.Leave(ctx) //mutant:stopped-leader-leads-on
+		return nil
+	})
 }
 
 func openNode(ctx context.Context, cfg config.Config, release string, at network, secure *security, bounded *connections, logger hclog.Logger) (*raftnode.Process, error) {

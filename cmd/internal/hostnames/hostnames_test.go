@@ -45,11 +45,11 @@ func runFor(t *testing.T, b *hostnames.Book, d time.Duration, addresses ...strin
 	}
 }
 
-func resolves(t *testing.T, b *hostnames.Book, host, want string, after time.Duration) {
+func resolves(t *testing.T, b *hostnames.Book, want string, after time.Duration) {
 	t.Helper()
 	began := time.Now()
-	if got, err := b.LookupHost(t.Context(), host); !slices.Equal(got, []string{want}) || time.Since(began) != after {
-		t.Errorf("%s is %v after %v, want %s after %v: %v", host, got, time.Since(began), want, after, err)
+	if got, err := b.LookupHost(t.Context(), "b"); !slices.Equal(got, []string{want}) || time.Since(began) != after {
+		t.Errorf("b is %v after %v, want %s after %v: %v", got, time.Since(began), want, after, err)
 	}
 }
 
@@ -62,14 +62,14 @@ func TestANameThatWasNeverDialedOutlivesDNSAndARestart(t *testing.T) {
 		dns["b"] = nil
 		runFor(t, dns.open(dir), time.Minute) // a start that ends before the node has applied its log
 		book := dns.open(dir)
-		resolves(t, book, "b", "192.0.2.2", time.Second)
-		resolves(t, book, "b", "192.0.2.2", 0)
+		resolves(t, book, "192.0.2.2", time.Second)
+		resolves(t, book, "192.0.2.2", 0)
 
 		dns["b"] = []string{"192.0.2.3"}
 		runFor(t, book, time.Second, "b:9776")
-		resolves(t, book, "b", "192.0.2.3", 0)
+		resolves(t, book, "192.0.2.3", 0)
 		dns["b"] = []string{"192.0.2.4"}
-		resolves(t, book, "b", "192.0.2.4", 0)
+		resolves(t, book, "192.0.2.4", 0)
 	})
 }
 
@@ -92,7 +92,7 @@ func TestADamagedFileIsReplaced(t *testing.T) {
 			t.Fatal(err)
 		}
 		runFor(t, zone{"b": {"192.0.2.2"}}.open(dir), time.Second, "b:9776")
-		resolves(t, zone{}.open(dir), "b", "192.0.2.2", 0)
+		resolves(t, zone{}.open(dir), "192.0.2.2", 0)
 	})
 }
 

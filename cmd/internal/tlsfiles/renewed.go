@@ -25,7 +25,7 @@ func (c *Certificates) longest() (*loaded, error) {
 		renewed, unfit = c.withFile(c.paths.Spare)
 	}
 	if unfit == nil && (err != nil || renewed.outlasts(configured)) {
-		return renewed, nil
+		return renewed, nil //nolint:nilerr // the configured one may have ended
 	}
 	return configured, err
 }
