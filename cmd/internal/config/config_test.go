@@ -125,6 +125,7 @@ func TestMistakes(t *testing.T) {
 		"bad join":                            {minimal + "gossip:\n  join:\n    - h:1\n    - nowhere\n", 8, []string{"gossip.join[1]", "nowhere", "host:port"}},
 		"port too high":                       {minimal + "api:\n  listen: 127.0.0.1:99999\n", 6, []string{"api.listen", "99999"}},
 		"API on a public address without TLS": {minimal + "api:\n  listen: 192.0.2.1:9776\n", 6, []string{"api.listen", "loopback", "insecure: true"}},
+		"variable without its end":            {minimal + "audit:\n  directory: /${NODE/audit\n", 6, []string{"audit.directory", "${NAME}"}},
 		"variable without braces":             {minimal + "gossip:\n  listen: $POD_IP:9778\n", 6, []string{"gossip.listen", "${NAME}"}},
 		"Raft listens on all addresses":       {minimal + "insecure: true\nraft:\n  listen: 0.0.0.0:9777\n", 7, []string{"raft.advertise", "raft.listen"}},
 		"same address twice":                  {minimal + "raft:\n  listen: 127.0.0.1:9776\n", 6, []string{"raft.listen", "api.listen"}},

@@ -29,6 +29,9 @@ func (c *Config) takeEnvironment(path string) []error {
 		e.address(fmt.Sprintf("gossip.join[%d]", i), &c.Gossip.Join[i])
 	}
 	e.path("data_dir", &c.DataDir)
+	e.path("tls.ca", &c.TLS.CA)
+	e.path("gossip.key_file", &c.Gossip.KeyFile)
+	e.path("auth.tokens", &c.Auth.Tokens)
 	e.path("tls.cert", &c.TLS.Cert)
 	e.path("tls.key", &c.TLS.Key)
 	e.path("api.cert", &c.API.Cert)
@@ -46,6 +49,7 @@ type expansion struct {
 }
 
 func (e *expansion) text(field string, value *string) {
+	e.check(!strings.Contains(variable.ReplaceAllString(*value, ""), "${"), field, *value, "${NAME} for an environment variable")
 	*value = variable.ReplaceAllStringFunc(*value, func(reference string) string {
 		name := strings.Trim(reference, "${}")
 		is := strings.TrimSpace(os.Getenv(name)) // a file of variables may have CRLF
@@ -67,7 +71,7 @@ func (e *expansion) address(field string, value *string) {
 
 // path keeps a path that exists as it is written, because releases up to 0.3.0 took it so.
 func (e *expansion) path(field string, value *string) {
-	if !variable.MatchString(*value) {
+	if !strings.Contains(*value, "${") {
 		return
 	}
 	literal, err := beside(e.file, *value)
