@@ -24,7 +24,6 @@ When it is back:
 
 On other days:
   lockstep protection                    what is not protected, and why
-  lockstep protection                    what is not protected, and why
   lockstep drill CLUSTER --wait          prove that the other site would work
   lockstep doctor CONFIG                 find out what is wrong with this node
   lockstep init DIR NAME=HOST...         write the files of a new deployment
