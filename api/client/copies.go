@@ -50,6 +50,10 @@ type LostCopy struct {
 	ProjectID string    `json:"project_id"` // empty if it is not certain whose the data are
 	Size      int64     `json:"size"`       // GiB
 	WrittenAt time.Time `json:"written_at,omitzero"`
+
+	// The volume into which this very copy was rescued, if that is known.
+	RescuedID   string `json:"rescued_id,omitempty"`
+	RescuedName string `json:"rescued_name,omitempty"`
 }
 
 // LostWrites is a page of the copies at one site.

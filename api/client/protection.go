@@ -61,6 +61,9 @@ const (
 	CauseNoForecast    = "no_forecast"
 )
 
+// CauseEmptyProject says that the project of a query has neither a volume nor a server.
+const CauseEmptyProject = "empty_project"
+
 // SharedCause counts the volumes and servers that have a cause. Its words are those for the first one.
 type SharedCause struct {
 	Cause

@@ -332,6 +332,8 @@ components:
         project_id: {is: text, description: Empty if it is not certain whose the data are.}
         size: number
         written_at?: instant
+        rescued_id?: {is: text, description: "The volume into which this very copy was rescued, if that is known."}
+        rescued_name?: text
     old_site:
       record:
         backend_id: text

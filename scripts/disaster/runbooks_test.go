@@ -136,7 +136,7 @@ func TestAllScreensForgetARemovedNode(t *testing.T) {
 	d.Lose(d.Nodes[2])
 	d.screensAgree(truth{next: "start the agent of node3"})
 	d.follow(step{command: "lockstep node remove node3 --yes"})
-	d.screensAgree(truth{removed: "node3"})
+	d.screensAgree(truth{removed: "node3", next: "add a third node"})
 	d.works(d.Nodes[:2]...)
 }
 

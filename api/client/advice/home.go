@@ -74,15 +74,14 @@ func unprotected(cl client.Cluster, s Site) (need, bool) {
 	return need{}, false
 }
 
-// reprotect returns the steps for a site with data of its own. While the cluster does not serve,
-// these may be the best that is left, so it advises no command.
+// reprotect returns the steps for a site with data of its own.
 func reprotect(cl client.Cluster, site, problem string) []Step {
 	problem = fmt.Sprintf("%s: site %s %s", cl.Name, site, problem)
-	if cl.Failover != "" || len(outage(cl)) > 0 {
+	if !MayDiscard(cl) {
 		return []Step{{Level: Warn, Problem: problem}}
 	}
 	return []Step{{
-		Level: Warn, Problem: problem, Action: "rescue what you need",
+		Level: Warn, Problem: problem, Action: "see what is rescued, and rescue what else you need",
 		Command: fmt.Sprintf("lockstep lost-writes list %s %s", cl.Name, site), Task: Task{TaskLostWrites, cl.Name, site},
 	}, {
 		Level: Warn, Action: "then discard what only " + site + " has",

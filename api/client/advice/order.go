@@ -80,7 +80,7 @@ func Steps(cl client.Cluster, peers []client.Peer) []Step { return ordered(clust
 
 // withNodes adds the needs of the nodes. Voters at a site that is gone share its step.
 func (q Quorum) withNodes(needs []need) []need {
-	own, steps := append(q.upkeep(), rankFault.each(q.Slow()...)...), q.voterSteps()
+	own, steps := slices.Concat(q.upkeep(), rankFault.each(q.Slow()...), rankFault.each(q.thirdVoter()...)), q.voterSteps()
 	if !q.Holds() {
 		return slices.Concat(own, rankQuorum.together(steps...), needs)
 	}
@@ -93,7 +93,10 @@ func (q Quorum) withNodes(needs []need) []need {
 		steps[0].Action = "then " + steps[0].Action + ", as soon as you can"
 		needs[i].steps, steps = append(needs[i].steps, steps[0]), nil
 	}
-	return slices.Concat(own, rankNodes.together(steps...), needs)
+	if certificateEnded(q.peers) { // an agent does not start with it
+		return slices.Concat(own, rankNodes.together(steps...), needs)
+	}
+	return slices.Concat(rankNodes.together(steps...), own, needs)
 }
 
 func byRank(a, b need) int { return cmp.Compare(a.rank, b.rank) }
@@ -101,7 +104,7 @@ func byRank(a, b need) int { return cmp.Compare(a.rank, b.rank) }
 func (q Quorum) upkeep() (needs []need) {
 	for _, s := range Upkeep(q.peers) {
 		r := rankUpkeep
-		if !q.Holds() { // it may be the cause
+		if !q.Holds() && certificateEnded(q.peers) { // it may be the cause
 			r = rankQuorum
 		} else if s.Level == Bad {
 			r = rankNodes

@@ -104,3 +104,25 @@ func TestACertificateComesBeforeTheFailbackOnlyInItsLastDays(t *testing.T) {
 		}
 	}
 }
+
+func TestNodesGetTheStepThatCanWork(t *testing.T) {
+	t.Parallel()
+	a, b := voting("a", 9), voting("b", 9)
+	down := func(days int) client.Peer {
+		c := silent("c", "")
+		c.Upkeep = &client.Upkeep{Certificates: []client.Certificate{{Use: "node", DaysLeft: days}}}
+		return c
+	}
+	for want, peers := range map[string][]client.Peer{
+		"start the agent of c | tls renew DIR": {a, b, down(1)},
+		"tls renew DIR | start the agent of c": {a, b, down(-1)},
+		"init DIR --add NAME=HOST":             {a, b},
+		"":                                     {a, b, {ID: "joining", Alive: true}},
+		"status --addr HOST:PORT | backup restore --help": nil,
+	} {
+		status := client.Status{Node: "a", NotStarted: "2 of 3 expected nodes are here, start 1 more agent"}
+		if got := remedies(advice.QuorumOf(status, peers).Next()); got != want {
+			t.Errorf("got %q, want %q", got, want)
+		}
+	}
+}

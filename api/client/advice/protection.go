@@ -2,6 +2,7 @@ package advice
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/lockstep-storage/lockstep/api/client"
@@ -24,9 +25,12 @@ func Protection(p client.Protection) Sentence {
 	if v.Unprotected+s.Unprotected > 0 {
 		all = append(all, theyAre(v.Unprotected, s.Unprotected)+" not protected.")
 	}
-	if v.Unknown+s.Unknown > 0 {
+	switch {
+	case v.Unknown+s.Unknown > 0:
 		all = append(all, "It is unknown whether "+theyAre(v.Unknown, s.Unknown)+" protected.")
-	} else if p.Verdict == client.ProtectionUnknown {
+	case p.Verdict == client.ProtectionUnknown && v.Protected == 0:
+		all = append(all, "It is unknown whether anything is protected.")
+	case p.Verdict == client.ProtectionUnknown:
 		all = append(all, "It is unknown whether the servers are protected.")
 	}
 	switch {
@@ -79,6 +83,14 @@ func Protect(c client.SharedCause) Step {
 	return s
 }
 
+// KnownCause reports whether a code names a cause in this release, or in the answer of another.
+func KnownCause(p client.Protection, code string) bool {
+	const withoutRemedy = "affinity anti_affinity capacity devices evacuated groups host_alive host_down host_silent local_disk locked " +
+		"no_data no_host no_match no_room other_cluster pin specs state unknown volume_lost vtpm zone"
+	return Protect(client.SharedCause{Cause: client.Cause{Code: code}}).String() != "" || slices.Contains(strings.Fields(withoutRemedy), code) ||
+		slices.ContainsFunc(p.Causes, func(c client.SharedCause) bool { return c.Code == code })
+}
+
 func volumeRemedy(c client.Cause) Step {
 	show, drill := "lockstep cluster show "+c.Cluster, "lockstep drill "+c.Cluster+" "+c.Site+" --wait"
 	mend := Step{Action: "mend what the driver reports, and check", Command: show}
@@ -111,6 +123,7 @@ func volumeRemedy(c client.Cause) Step {
 
 func serverRemedy(c client.Cause) Step {
 	return map[string]Step{
+		client.CauseEmptyProject:  {Action: "give the id of the project, not its name", Command: "openstack project list"},
 		client.CauseNoNova:        {Action: "set openstack.nova in its configuration, or ask another node"},
 		client.CauseNovaSilent:    {Action: "check Nova, or give a large cloud more time", Command: "lockstep protection --nova-wait " + explain.Span(client.ServerListTime)},
 		client.CauseNotInNova:     {Action: "make sure that each reconnects by itself after a failover, or delete its attachment"},

@@ -181,7 +181,7 @@ func (q Quorum) voterSteps() (steps []Step) {
 	case q.status.Expelled || q.Voters == 0 && q.status.NotStarted == "": // NoLeader says to ask another node
 		return nil
 	case q.Voters == 0:
-		return []Step{{Level: Warn, Action: "if the deployment has run before, ask a node that has kept its data", Command: "lockstep status --addr HOST:PORT"}}
+		return q.unfounded()
 	case len(q.nodes(preflight.Incompatible)) > 0 || !q.Holds() && q.FirstRelease(): // it is unknown which node has the newest data
 		return []Step{{Level: Bad, Action: "start every agent with the same release: see docs/upgrade.md"}}
 	case q.Holds() && len(silent) == 0: // the leader re-adds an emptied node
@@ -196,6 +196,27 @@ func (q Quorum) voterSteps() (steps []Step) {
 		return steps
 	}
 	return append(steps, recovery(newest[0].ID, silent))
+}
+
+// unfounded returns the steps for a node without data that waits for others.
+func (q Quorum) unfounded() []Step {
+	steps := []Step{{Level: Warn, Action: "if the deployment has run before, ask a node that has kept its data", Command: "lockstep status --addr HOST:PORT"}}
+	if !strings.Contains(q.status.NotStarted, "expected nodes") { // a deployment exists, or is about to
+		return steps
+	}
+	steps[0].Problem = "only nodes with bootstrap_expect count as expected, and those from 'lockstep init --add' lack that key"
+	return append(steps, Step{Level: Warn, Action: "or, if all data directories are lost, restore the newest backup of any node", Command: "lockstep backup restore --help"})
+}
+
+// thirdVoter returns the step for two voters without a further node that could get a vote.
+func (q Quorum) thirdVoter() []Step {
+	if q.Voters != 2 || len(q.peers) != 2 || !q.Holds() {
+		return nil
+	}
+	return []Step{{
+		Level: Warn, Problem: "there are only 2 voters, and the loss of either stops all changes",
+		Action: "add a third node", Command: "lockstep init DIR --add NAME=HOST",
+	}}
 }
 
 // followed reports whether a peer leads the answering node. Such a deployment has a quorum, even

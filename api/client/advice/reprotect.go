@@ -39,6 +39,18 @@ func Unclosed(cl client.Cluster, site string) string {
 	return ""
 }
 
+// MayDiscard reports whether a cluster is known to serve. Otherwise an old site's data may be the
+// best that is left, and no screen advises to discard them.
+func MayDiscard(cl client.Cluster) bool {
+	return cl.ActiveBackendID != "" && cl.Failover == "" && len(outage(cl)) == 0
+}
+
+// Rescued counts the copies of a site that are rescued.
+func Rescued(copies []client.LostCopy) string {
+	saved := slices.DeleteFunc(slices.Clone(copies), func(c client.LostCopy) bool { return c.RescuedID == "" })
+	return fmt.Sprintf("Rescued copies: %d of %d. Rescued volumes stay.", len(saved), len(copies))
+}
+
 // Discard is what the reprotection of a site destroys.
 type Discard struct {
 	// Aside is set if the site follows already, and only these copies are deleted. Otherwise the site is resynchronised.
@@ -52,7 +64,7 @@ func DiscardAt(cl client.Cluster, site string) Discard {
 	if aside := AsideAt(cl, site); aside.Copies > 0 && !slices.ContainsFunc(cl.OldSites, func(o client.OldSite) bool { return o.BackendID == site }) {
 		return Discard{Aside: &aside, Stakes: []string{
 			fmt.Sprintf("This deletes what site %s of %s has set aside (copies: %d, %s).", site, cl.Name, aside.Copies, aside.Where),
-			"No other site has these data. If a damaged replica was promoted, they are the sound copy.",
+			"No other site has these data, unless you have rescued them. If a damaged replica was promoted, they are the sound copy.",
 		}}
 	}
 	stakes := []string{fmt.Sprintf("This makes site %s of %s follow the active site again, and discards what only %s has.", site, cl.Name, site)}

@@ -73,6 +73,12 @@ func endingSoon(peers []client.Peer, use string) (nodes []string, first client.C
 	return nodes, first
 }
 
+func certificateEnded(peers []client.Peer) bool {
+	return slices.ContainsFunc(peers, func(p client.Peer) bool {
+		return p.Upkeep != nil && slices.ContainsFunc(p.Upkeep.Certificates, func(c client.Certificate) bool { return c.DaysLeft < 0 })
+	})
+}
+
 func certificateEnd(c client.Certificate) string {
 	switch at := c.Until.UTC(); {
 	case c.DaysLeft < 0:

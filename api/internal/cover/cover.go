@@ -21,6 +21,7 @@ type Census struct {
 	Covers map[string]*preflight.Cover // of the clusters to judge, by name
 	Query  client.ProtectionQuery
 	Sees   func(project string) bool // whether the caller may list a project's volumes
+	Led    bool                      // whether the node hears from a leader
 }
 
 // Take judges all volumes and servers. Nova may be nil, and has until ctx ends to answer.
@@ -32,6 +33,13 @@ func (c *Census) Take(ctx context.Context, nova servers.Compute) client.Protecti
 		if count(&p.VolumeCounts, verdict); atRisk(verdict) {
 			t.addVolume(clusterOf(v), e)
 		}
+	}
+	switch none := (client.ProtectionCount{}); {
+	case p.VolumeCounts != none || p.ServerCounts != none:
+	case !c.Led:
+		t.of(doubt(string(preflight.NoLeader), "this node knows no volume, and reaches no leader that could tell"))
+	case c.Query.Project != "":
+		t.of(doubt(client.CauseEmptyProject, "no volume or server of this project was found"))
 	}
 	p.VolumeProtections, p.Causes, p.Verdict = c.Volumes(0), t.sorted(), client.Protected
 	if len(p.Causes) > 0 {

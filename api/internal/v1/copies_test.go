@@ -5,10 +5,12 @@ import (
 	"fmt"
 	"net/http"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
 
 	"github.com/lockstep-storage/lockstep/api"
+	"github.com/lockstep-storage/lockstep/api/client"
 	"github.com/lockstep-storage/lockstep/api/internal/apitest"
 	"github.com/lockstep-storage/lockstep/fsm"
 	"github.com/lockstep-storage/lockstep/fsm/preflight"
@@ -99,4 +101,31 @@ func TestUserGetsNoPathBeforeTheStorageHasNamedTheOwner(t *testing.T) {
 			t.Errorf("got %s", got.Body)
 		}
 	}
+}
+
+func TestOnlyAFinishedRescueOfTheSameCopyIsListed(t *testing.T) {
+	t.Parallel()
+	n := nodeWithLedger(t)
+	var written atomic.Int64
+	c := goClient(t, apitest.NewServer(t, n, func(cfg *api.Config) {
+		cfg.LostWrites = func(context.Context, string, string, string, int) ([]api.LostCopy, error) {
+			return []api.LostCopy{{Reference: "lost", StorageID: ledger, SizeGiB: 3, WrittenAt: time.Unix(written.Load(), 0)}}, nil
+		}
+	}))
+	want := func(when, id string) {
+		t.Helper()
+		if got := must(c.LostWrites(t.Context(), apitest.ClusterAA, "site-b"))[0]; got.RescuedID != id {
+			t.Errorf("%s: got %+v, want %q", when, got, id)
+		}
+	}
+	id := must(c.Rescue(t.Context(), apitest.ClusterAA, "site-b", client.RescueRequest{Reference: "lost"}))
+	want("while it copies", "")
+	n.Locate(t)
+	want("at its end", id)
+	written.Store(1)
+	want("after a later write", "")
+	written.Store(0)
+	n.Do(t, fsm.RequestFailover{ID: "f", Cluster: apitest.ClusterAA, Target: "site-b", Mode: fsm.Forced})
+	n.Finish(t, "")
+	want("after the next disaster", "")
 }

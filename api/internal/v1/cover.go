@@ -62,7 +62,7 @@ func (h *Handlers) census(x *web.Exchange) (*cover.Census, error) {
 		Cluster: x.Query.Get("cluster"), Project: x.Query.Get("project_id"), Cause: x.Query.Get("cause"), Search: x.Query.Get("search"),
 		All: all, Limit: limit, Marker: x.Query.Get("marker"),
 	}
-	c, private := &cover.Census{State: t.State, Covers: map[string]*preflight.Cover{}, Query: q, Sees: x.Sees}, x.Private()
+	c, private := &cover.Census{State: t.State, Covers: map[string]*preflight.Cover{}, Query: q, Sees: x.Sees, Led: t.live != nil}, x.Private()
 	for cl := range t.Clusters() {
 		if q.Cluster == "" || q.Cluster == cl.Name {
 			c.Covers[cl.Name] = preflight.NewCover(t.State, private, &cl, x.Evidence(cl.Name, t.live))

@@ -101,7 +101,7 @@ func TestAServerThatWasNotCheckedIsNeverProtected(t *testing.T) {
 			p := must(c.Protection(t.Context(), client.ProtectionQuery{}, time.Minute))
 			wantServers(t, p, map[string]string{"web": "unknown " + cause, "vault": "unknown " + cause, "cache": "unprotected unreplicated " + cause})
 			p = must(c.Protection(t.Context(), client.ProtectionQuery{Project: "without volumes"}, time.Minute))
-			if (p.Verdict == client.Protected) != (cause == "not_in_nova") {
+			if p.Verdict != client.ProtectionUnknown || p.Causes[0].Code != client.CauseEmptyProject {
 				t.Errorf("%s: a project without volumes is %s", cause, p.Verdict)
 			}
 		}
@@ -152,4 +152,19 @@ func TestMistakesAboutProtectionAreRefusedByName(t *testing.T) {
 			t.Errorf("%s: %d %s", path, got.Status, got.Body)
 		}
 	}
+}
+
+func TestOnlyALeaderKnowsThatThereIsNothingToProtect(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		n := apitest.NewNode(t)
+		c := goClient(t, apitest.NewServer(t, n))
+		for _, want := range []string{"There are no volumes to protect.", "It is unknown whether anything is protected."} {
+			if got := advice.Protection(must(c.Protection(t.Context(), client.ProtectionQuery{}, time.Minute))); got.Text != want {
+				t.Errorf("got %+v, want %q", got, want)
+			}
+			n.LoseLeader()
+			c = c.Stale()
+		}
+	})
 }

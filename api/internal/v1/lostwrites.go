@@ -2,9 +2,11 @@ package v1
 
 import (
 	"cmp"
+	"crypto/sha256"
 	"fmt"
 	"net/http"
 	"slices"
+	"strings"
 	"time"
 	"unicode/utf8"
 
@@ -37,12 +39,42 @@ func (h *Handlers) lostAfter(x *web.Exchange, after string) ([]LostCopy, error) 
 func (h *Handlers) listLostWrites(x *web.Exchange) (any, error) {
 	found, err := h.lostAfter(x, x.Request.URL.Query().Get("marker"))
 	page := client.LostWrites{Copies: []client.LostCopy{}}
+	rescues := finishedRescues(x.State, x.Param("name"))
 	for _, c := range found {
 		view, _ := describeLost(x.State, c)
 		view.BackendID = x.Param("site")
+		if v, ok := rescues[rescueDescription(x, view)]; ok && !c.WrittenAt.IsZero() && cmp.Or(view.ProjectID, v.ProjectID) == v.ProjectID {
+			view.RescuedID, view.RescuedName = v.ID, v.Name
+		}
 		page.Copies, page.Next = append(page.Copies, view), c.Reference
 	}
 	return page, err
+}
+
+const rescueWords = " had it, copy "
+
+// rescueDescription describes the volume that is made of a copy. A later disaster may use the same
+// reference, so the text ends with a mark that changes with each switch and with the last write.
+func rescueDescription(x *web.Exchange, c client.LostCopy) string {
+	cl, _ := x.State.Cluster(x.Param("name"))
+	mark := sha256.Sum256(fmt.Appendln(nil, cl.Name, cl.Epoch, cl.Claim, x.Param("site"), c.Reference, c.Size, c.WrittenAt.UTC()))
+	return fmt.Sprintf("%.100s as site %.100s%s%x", c.ID, x.Param("site"), rescueWords, mark[:8])
+}
+
+// finishedRescues returns the usable volumes that were rescued since a cluster's last switch, by description.
+func finishedRescues(state *fsm.State, cluster string) map[string]fsm.Volume {
+	cl, _ := state.Cluster(cluster)
+	found := map[string]fsm.Volume{}
+	for v := range state.Volumes(0) { // the newest first
+		if v.CreatedAt < cl.SwitchedAt {
+			break
+		}
+		usable := (v.Status == fsm.StatusAvailable || v.Status == fsm.StatusInUse) && !v.Uncreated && !v.Nominal && !v.Partial
+		if usable && v.SourceVolumeID == "" && v.SnapshotID == "" && strings.Contains(v.Description, rescueWords) {
+			found[v.Description] = v
+		}
+	}
+	return found
 }
 
 // describeLost returns what the log knows of a copy, and the record of its volume, which may be zero.
@@ -110,7 +142,7 @@ func (h *Handlers) rescued(x *web.Exchange, asked client.RescueRequest) (fsm.Vol
 	return fsm.Volume{
 		Cluster: x.Param("name"), ProjectID: project, UserID: cmp.Or(original.UserID, x.User), Size: lost.Size,
 		Name:        cmp.Or(asked.Name, fmt.Sprintf("%.240s-rescued", cmp.Or(lost.Name, lost.ID))),
-		Description: fmt.Sprintf("%.100s as site %.100s had it", lost.ID, x.Param("site")),
+		Description: rescueDescription(x, lost),
 		VolumeType:  t.Name, Replicated: t.Replicated(), Multiattach: t.Multiattach(), Bootable: original.Bootable, ImageMetadata: original.ImageMetadata,
 	}, nil
 }

@@ -53,6 +53,7 @@ func TestWrongCommandLines(t *testing.T) {
 		{[]string{"cluster", "show", ""}, `CLUSTER "": must not be empty`},
 		{[]string{"volume", "extend", "db"}, "GIB is missing"},
 		{[]string{"volume", "create", "--size", "abc"}, `lockstep: --size "abc": must be a whole number`},
+		{[]string{"tls", "renew", "prod", "--within", "60d"}, `lockstep: --within "60d": must be in hours: type 1440h`},
 		{[]string{"status", "--timeout", "5"}, `lockstep: --timeout "5": must be a duration such as 10s`},
 		{[]string{"failovers", "list", "--limit", "0"}, "--limit 0: must be at least 1"},
 		{[]string{"failovers", "list", "--cluster", ""}, `--cluster "": must not be empty`},

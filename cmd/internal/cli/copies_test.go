@@ -50,6 +50,8 @@ func TestWritesOfASwitchByHandAreSettledAndRescued(t *testing.T) { //nolint:para
 	if must(err, rescued.Close()); string(start) != "by hand" {
 		t.Errorf("the new volume begins with %q", start)
 	}
+	says("db-rescued\nEach of these copies is rescued", "lost-writes list prod@files")
+	says("lockstep reprotect prod@files site-b --wait", "lost-writes list prod@files")
 	says("has discarded", "reprotect prod@files --yes --wait")
 	says("no copy has lost writes", "lost-writes list prod@files")
 }

@@ -28,3 +28,17 @@ func TestProtectionEndsWithItsVerdictAndGivesProgramsAllPages(t *testing.T) {
 		}
 	}
 }
+
+func TestProtectionExplainsAnEmptySelection(t *testing.T) {
+	t.Parallel()
+	answers := map[string]any{"/v1/status": client.Status{Leader: "node1"}, "/v1/protection": client.Protection{Verdict: client.Protected}}
+	s := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) { _ = json.NewEncoder(w).Encode(answers[r.URL.Path]) }))
+	defer s.Close()
+	for flag, want := range map[string]string{
+		"--search=db": "add --all", "--cause=unreplicate": "must be a cause", "--cause=lag": "server matches", "--cause=vtpm": "server matches",
+	} {
+		if _, stdout, stderr := run(t, s.URL, "protection", flag); !strings.Contains(stdout+stderr, want) {
+			t.Errorf("%s: want %q\n%s%s", flag, want, stdout, stderr)
+		}
+	}
+}

@@ -59,7 +59,7 @@ func TestARenewalEndsTheWarningAndNamesWhatItMissed(t *testing.T) {
 	t.Parallel()
 	dir, kept := t.TempDir(), t.TempDir()
 	admin := startedByInit(t, dir, func() {
-		untilPrints(t, term.ExitDone, `a +yes`, "tls", "renew", dir, "--files-only", "--days", "20")
+		untilPrints(t, term.ExitDone, `a +yes.*had a longer certificate`, "tls", "renew", dir, "--files-only", "--days", "20")
 		// As on a real machine, the operator's folder is not the one that the agent reads.
 		if err := os.CopyFS(kept, os.DirFS(dir)); err != nil {
 			t.Fatal(err)
@@ -72,6 +72,11 @@ func TestARenewalEndsTheWarningAndNamesWhatItMissed(t *testing.T) {
 		t.Error(out)
 	}
 	untilPrints(t, term.ExitDone, `PUT /v1/certificate +yearly`, "audit", "tail", filepath.Join(dir, "a", "data", "audit"))
+	long := textOf(t, filepath.Join(kept, "a"), "a.pem")
+	untilPrints(t, term.ExitDone, `a +no +\S+ +yes.*keeps its certificate`, append(admin, "tls", "renew", kept, "--days", "2")...)
+	if textOf(t, filepath.Join(kept, "a"), "a.pem") != long {
+		t.Error("the folder has another certificate than the node")
+	}
 	initIn(t, kept, "--add b="+loopback.Host(t))
 	if err := os.WriteFile(filepath.Join(kept, "a", "lockstep.yaml"), []byte("node: ${ONLY_AT_THE_NODE}\n"), 0o600); err != nil {
 		t.Fatal(err)

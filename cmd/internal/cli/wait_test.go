@@ -116,11 +116,13 @@ func TestFailedFailoverSaysWhatToDo(t *testing.T) {
 func TestAdoptionWarnsOfSitesThatNoMemberReaches(t *testing.T) {
 	t.Parallel()
 	s := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
-		_ = json.NewEncoder(w).Encode(client.Cluster{Name: "dev@files", Error: "ahead", Shown: "default 7 1", Unreached: []string{"site-b"}})
+		_ = json.NewEncoder(w).Encode(client.Cluster{
+			Name: "dev@files", Error: "ahead", Shown: "default 7 1", Unreached: []string{"site-b"}, Volumes: 3, Sites: []client.StorageSite{{Volumes: 4}},
+		})
 	}))
 	defer s.Close()
 	code, _, errs := run(t, s.URL, "cluster", "adopt", "dev@files", "--yes")
-	if code != 0 || !strings.Contains(errs, "warning: no live member has found site site-b") {
+	if code != 0 || !strings.Contains(errs, "warning: no live member has found site site-b") || !strings.Contains(errs, "a newer backup") {
 		t.Errorf("exit code %d\n%s", code, errs)
 	}
 }

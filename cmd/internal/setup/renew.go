@@ -3,6 +3,8 @@ package setup
 import (
 	"crypto/x509"
 	"time"
+
+	"github.com/lockstep-storage/lockstep/cmd/internal/tlsfiles"
 )
 
 // Renewal is what [Renew] has done.
@@ -24,8 +26,9 @@ type Certificate struct {
 type NodeCertificate struct {
 	Node string `json:"node"`
 	Certificate
-	Served  bool   `json:"served"`  // the node was seen to use it, or one that lasts longer
-	Problem string `json:"problem"` // why the node was missed, and what to do; empty if it was not
+	Served  bool   `json:"served"`         // the node was seen to use it
+	Problem string `json:"problem"`        // why the node was missed, and what to do; empty if it was not
+	Note    string `json:"note,omitempty"` // why the lifetime may not be the requested one
 
 	cert *x509.Certificate
 }
@@ -44,7 +47,7 @@ func Renew(dir string, days int, within time.Duration) (*Renewal, error) {
 	}
 	r := &Renewal{Authority: Certificate{f.file(authorityDir, caFile), extended, f.authority.Until()}, folder: f}
 	for _, node := range f.nodes {
-		n := NodeCertificate{Node: node}
+		n, before := NodeCertificate{Node: node}, tlsfiles.EndOf(f.certificate(node))
 		cert, renewed, err := f.authority.Renew(f.certificate(node), node, days, within)
 		if err == nil {
 			n.Certificate, n.cert = Certificate{f.certificate(node), renewed, cert.NotAfter}, cert
@@ -52,6 +55,8 @@ func Renew(dir string, days int, within time.Duration) (*Renewal, error) {
 		}
 		if err != nil {
 			n.Problem = err.Error()
+		} else if n.Until.Before(before) {
+			n.Note = "its folder had a longer certificate, until " + before.Format(time.DateOnly) + ", which the node may still use"
 		}
 		r.Nodes = append(r.Nodes, n)
 	}

@@ -78,6 +78,23 @@ func (a *Authority) Renew(path, node string, days int, within time.Duration) (ce
 	return cert, true, replaceIn(path, cert)
 }
 
+// PutBack replaces the certificate in a file with one that the authority has signed for the same key.
+func (a *Authority) PutBack(path string, cert *x509.Certificate) error {
+	if cert.CheckSignatureFrom(a.pair.Leaf) != nil {
+		return fmt.Errorf("the certificate in use is from another authority than %s", a.path)
+	}
+	return replaceIn(path, cert)
+}
+
+// EndOf returns when the first certificate in a file ends, or zero if it cannot be read.
+func EndOf(path string) time.Time {
+	all, err := readCertificates(path)
+	if err != nil {
+		return time.Time{}
+	}
+	return all[0].NotAfter
+}
+
 // signAgain changes only the lifetime and the serial number of the certificate from path.
 func (a *Authority) signAgain(path string, old *x509.Certificate, days int) (*x509.Certificate, error) {
 	if old.CheckSignatureFrom(a.pair.Leaf) != nil {

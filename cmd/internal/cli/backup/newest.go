@@ -28,6 +28,7 @@ func readNewest(a *term.App, path, deployment string) (fsm.Backup, *fsm.State, e
 			a.Err.Line("skipped: " + name + " holds no volumes")
 		default:
 			a.Err.Line("taken: " + name)
+			a.Err.Say("Another node may have a newer backup: compare the times in the file names on all nodes before you continue.")
 			return about, s, nil
 		}
 	}

@@ -31,7 +31,7 @@ If all data directories are lost, found the deployment again on the node that CO
 configures. Its agent must be stopped, and its data directory must be empty. The other
 nodes join with empty data directories. The command refuses if one of them runs and still
 has data. FILE may then be the directory of the nodes' own backups: the command takes the
-newest one that holds volumes.
+newest one that holds volumes. Each node saves its own, so compare them first.
 
 If the storage has seen newer failovers than the backup, no member works on it before
 you have checked what it says: see 'lockstep cluster adopt'.

@@ -41,7 +41,7 @@ A site of the file driver follows by itself, and sets such writes aside. This de
 				return err
 			}
 			discard := advice.DiscardAt(cl, site)
-			warning := slices.Insert(discard.Stakes, 1, "To see and save that first, type: lockstep lost-writes list "+cl.Name)
+			warning := slices.Concat(discard.Stakes, rescuesAt(a, cmd, cl.Name, site))
 			if err := a.Confirm(ok, args[0], "discarding what only the old site has", warning...); err != nil {
 				return err
 			}
@@ -54,6 +54,25 @@ A site of the file driver follows by itself, and sets such writes aside. This de
 	cmd.Flags().BoolVar(&wait, "wait", false, "wait until the site is back, is closed and follows completely, and show the progress")
 	ok.Register(cmd)
 	return a.TakesReason(cmd)
+}
+
+// rescuesAt says how to save the copies of a site, and how many are saved if it tells that soon.
+func rescuesAt(a *term.App, cmd *cobra.Command, cluster, site string) []string {
+	lines := []string{"To see and save the copies first, type: lockstep lost-writes list " + cluster}
+	if yes, _ := cmd.Flags().GetBool("yes"); yes || !a.CanAsk() { // no question shows them
+		return lines
+	}
+	c, ctx, cancel, err := a.Client(cmd)
+	if err != nil {
+		return lines
+	}
+	defer cancel()
+	ctx, stop := context.WithTimeout(ctx, 3*time.Second) // whatever --timeout allows
+	defer stop()
+	if copies, err := c.LostWrites(ctx, cluster, site); err == nil && len(copies) > 0 {
+		lines = append(lines, advice.Rescued(copies))
+	}
+	return lines
 }
 
 // oldSiteOf returns the cluster, and the site in the arguments or else its only old one. The

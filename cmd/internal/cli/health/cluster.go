@@ -163,8 +163,8 @@ func adopt(ctx context.Context, a *term.App, c *client.Client, name string, ok t
 		a.Err.Printf("site %s: storage %s, epoch %d claim %d, in use: %s%s\n", s.BackendID, s.Identity, s.Epoch, s.Claim, term.YesNo(s.InUse), found)
 	}
 	a.Err.Printf("volumes known to the log: %d\n", cl.Volumes)
-	if cl.Unrecorded() {
-		a.Err.Line("warning: " + advice.Unrecorded)
+	if warning := advice.BeforeAdoption(cl); warning != "" {
+		a.Err.Say("warning: " + warning)
 	}
 	for _, id := range cl.Unreached {
 		a.Err.Printf("warning: no live member has found site %s, which may be the site in use: unless it is lost, make it reachable and start again\n", id)

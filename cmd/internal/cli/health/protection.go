@@ -56,7 +56,10 @@ func protection(ctx context.Context, a *term.App, c *client.Client, q client.Pro
 	if done(); err != nil {
 		return err
 	}
-	switch err := a.Show(p, func(w *term.Screen) { printProtection(w, p) }); {
+	if q.Cause != "" && !advice.KnownCause(p, q.Cause) {
+		return term.Usage("--cause %q: must be a cause such as unreplicated; leave the flag out to see those that apply", q.Cause)
+	}
+	switch err := a.Show(p, func(w *term.Screen) { printProtection(w, p, q) }); {
 	case err != nil, a.Outdated != nil, p.Verdict == client.Protected:
 		return err
 	case p.Verdict == client.Unprotected:
@@ -65,7 +68,7 @@ func protection(ctx context.Context, a *term.App, c *client.Client, q client.Pro
 	return term.Exit(term.ExitUnchecked, errors.New("not everything could be checked"))
 }
 
-func printProtection(w *term.Screen, p client.Protection) {
+func printProtection(w *term.Screen, p client.Protection, q client.ProtectionQuery) {
 	said := advice.Protection(p)
 	if w.Say(said.Text); said.More != "" {
 		w.Say(said.More)
@@ -86,7 +89,11 @@ func printProtection(w *term.Screen, p client.Protection) {
 	printCovered(w, "VOLUME", p.Volumes, p.NextVolumes, func(v client.VolumeProtection) []string {
 		return []string{cmp.Or(v.Name, v.ID), shortID(v.ID), v.Project, cmp.Or(v.Cause.Code, v.Verdict)}
 	})
-	if len(p.Volumes)+len(p.Servers) == 0 && p.VolumeCounts.Unprotected+p.ServerCounts.Unprotected > 0 {
+	switch {
+	case len(p.Volumes)+len(p.Servers) > 0:
+	case q.Search != "" && q.Cause == "" && !q.All:
+		w.Line("", "Nothing at risk matches. To search the protected ones too, add --all.")
+	case q.Search != "", q.Cause != "", p.VolumeCounts.Unprotected+p.ServerCounts.Unprotected > 0:
 		w.Line("", "No volume or server matches.")
 	}
 	if p.OwnOnly {

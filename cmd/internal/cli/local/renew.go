@@ -35,11 +35,11 @@ such a certificate: install DIR/NODE/NODE.pem at that node afterwards.
 The authority is renewed too, if it would end before the new certificates. Then install
 DIR/tls/ca.pem at all nodes and users.`,
 		Example: `  lockstep tls renew prod
-  lockstep tls renew prod --within 1440h    # daily, from a timer`,
+  lockstep tls renew prod --within 1440h    # daily, from a timer: 60 days ahead`,
 		RunE: func(cmd *cobra.Command, args []string) error { return renew(cmd.Context(), a, args[0], f) },
 	}
 	cmd.Flags().IntVar(&f.days, "days", tlsfiles.NodeDays, "lifetime in days")
-	cmd.Flags().DurationVar(&f.within, "within", 0, "renew only what ends within this time (default: all)")
+	cmd.Flags().DurationVar(&f.within, "within", 0, "renew only what ends within this time, such as 1440h (default: all)")
 	cmd.Flags().BoolVar(&f.filesOnly, "files-only", false, "only rewrite DIR, and ask no node")
 	cmd.Flags().StringVar(&f.reason, "reason", "", "reason to record")
 	return cmd
@@ -88,6 +88,9 @@ func printRenewal(w *term.Screen, r *setup.Renewal, f renewFlags) {
 	for _, n := range r.Nodes {
 		if n.Problem != "" {
 			w.Say(n.Node + ": " + n.Problem)
+		}
+		if n.Note != "" {
+			w.Say(n.Node + ": " + n.Note)
 		}
 	}
 	if f.filesOnly && changed {

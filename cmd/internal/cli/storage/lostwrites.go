@@ -25,10 +25,11 @@ func lostWritesCommand(a *term.App) *cobra.Command {
 				if err != nil && len(all) == 0 {
 					return err
 				}
-				if cl, _ := c.Cluster(ctx, args[0]); cl.OutOfReach > 0 {
+				cl, _ := c.Cluster(ctx, args[0]) // only for advice
+				if cl.Name = args[0]; cl.OutOfReach > 0 {
 					a.Err.Say(advice.StayedWhole(cl))
 				}
-				return errors.Join(a.Show(term.NotNil(all), func(w *term.Screen) { printLost(w, args[0], all) }), err)
+				return errors.Join(a.Show(term.NotNil(all), func(w *term.Screen) { printLost(w, cl, all) }), err)
 			}),
 		},
 		rescueCommand(a),
@@ -48,18 +49,37 @@ func lostCopies(ctx context.Context, c *client.Client, cluster, site string) ([]
 	return c.LostWritesAt(ctx, cluster, sites)
 }
 
-func printLost(w *term.Screen, cluster string, all []client.LostCopy) {
+func printLost(w *term.Screen, cl client.Cluster, all []client.LostCopy) {
 	if len(all) == 0 {
 		w.Say("no copy has lost writes")
 		return
 	}
-	t := term.Table{Header: []string{"SITE", "OF", "ID", "NAME", "PROJECT", "GIB", "LAST WRITE"}}
+	t := term.Table{Header: []string{"SITE", "OF", "ID", "NAME", "PROJECT", "GIB", "LAST WRITE", "RESCUED AS"}}
+	var sites []string
 	for _, c := range all {
-		t.Add(c.BackendID, cmp.Or(c.Kind, "no record"), c.ID, c.Name, cmp.Or(c.ProjectID, "unknown"), strconv.FormatInt(c.Size, 10), term.Clock(c.WrittenAt))
+		t.Add(c.BackendID, cmp.Or(c.Kind, "no record"), c.ID, c.Name, cmp.Or(c.ProjectID, "unknown"), strconv.FormatInt(c.Size, 10), term.Clock(c.WrittenAt),
+			cmp.Or(c.RescuedName, c.RescuedID))
+		sites = append(sites, c.BackendID)
 	}
 	w.Table(t)
-	w.Printf("next: lockstep lost-writes rescue %s NAME --wait\n", cluster)
-	w.Line("when you have what you need, type: lockstep status")
+	if slices.ContainsFunc(all, func(c client.LostCopy) bool { return c.RescuedID == "" }) {
+		w.Printf("next: lockstep lost-writes rescue %s NAME --wait\n", cl.Name)
+	} else {
+		w.Line("Each of these copies is rescued.")
+	}
+	printWayOn(w, cl, slices.Compact(sites)...)
+}
+
+// printWayOn says what follows the rescues at some sites.
+func printWayOn(w *term.Screen, cl client.Cluster, sites ...string) {
+	if !advice.MayDiscard(cl) {
+		w.Line("when you have what you need, type: lockstep status")
+		return
+	}
+	w.Line("when you have what you need, discard the copies; rescued volumes stay:")
+	for _, site := range sites {
+		w.Printf("  lockstep reprotect %s %s --wait\n", cl.Name, site)
+	}
 }
 
 func rescueCommand(a *term.App) *cobra.Command {
@@ -92,7 +112,12 @@ stays as it is. The new one counts for the project's quota, and may exceed it.`,
 			if err != nil {
 				return err
 			}
-			return a.Show(v, func(w *term.Screen) { printVolume(w, v, "") })
+			cl, _ := c.Cluster(ctx, args[0]) // only for advice
+			return a.Show(v, func(w *term.Screen) {
+				printVolume(w, v, "")
+				w.Line("", "to see what is rescued, type: lockstep lost-writes list "+args[0])
+				printWayOn(w, cl, lost.BackendID)
+			})
 		},
 	}
 	flags := cmd.Flags()

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strconv"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -101,6 +102,10 @@ func flagError(_ *cobra.Command, err error) error {
 	}[flag.Value.Type()]
 	if !known || errors.Is(err, errRepeated) {
 		return fmt.Errorf("--%s %q: %w", flag.Name, wrong.GetValue(), wrong.Unwrap())
+	}
+	number, inDays := strings.CutSuffix(wrong.GetValue(), "d")
+	if days, err := strconv.ParseUint(number, 10, 16); err == nil && inDays && flag.Value.Type() == "duration" {
+		allowed = fmt.Sprintf("in hours: type %dh", days*24)
 	}
 	return fmt.Errorf("--%s %q: must be %s", flag.Name, wrong.GetValue(), allowed)
 }
