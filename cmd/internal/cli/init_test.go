@@ -196,3 +196,14 @@ func TestInitAddsANodeWithTheSettingsOfAnother(t *testing.T) {
 		t.Errorf("a name in use: exit code %d: %s", code, stderr)
 	}
 }
+
+func TestTheEnvironmentOfADeletedDeploymentStopsOnlyRequests(t *testing.T) {
+	dir := filepath.Join(t.TempDir(), "prod")
+	t.Setenv("LOCKSTEP_CACERT", filepath.Join(dir, "tls", "ca.pem"))
+	if code, _, stderr := run(t, node(t), "status"); code != term.ExitUsage || !strings.Contains(stderr, "LOCKSTEP_CACERT: open") {
+		t.Errorf("status: exit code %d: %s", code, stderr)
+	}
+	if code, _, stderr := run(t, node(t), "init", dir, "node1=127.0.0.1"); code != term.ExitDone {
+		t.Errorf("init: exit code %d: %s", code, stderr)
+	}
+}

@@ -39,6 +39,10 @@ type App struct {
 	caCert    string
 	tokenFile string
 	reason    string // why the user makes a change, for the records of the nodes
+
+	// untrusting is why the environment's CA cannot be used. It stops only commands that ask a
+	// node, since the variable may be left from a deployment that init is about to replace.
+	untrusting error
 }
 
 // Bind gives the finished tree of commands the global flags, and the checks of all flags.

@@ -106,15 +106,19 @@ func (a *App) Locate() error {
 			}
 		}
 	}
-	if a.caCert == "" {
-		a.caCert = os.Getenv(caVariable)
+	if a.caCert != "" {
+		return a.trust("--cacert", a.caCert)
 	}
-	if a.caCert == "" {
-		return nil
+	if path := os.Getenv(caVariable); path != "" {
+		a.untrusting = a.trust(caVariable, path)
 	}
-	pool, err := tlsfiles.Pool(a.caCert)
+	return nil
+}
+
+func (a *App) trust(source, path string) error {
+	pool, err := tlsfiles.Pool(path)
 	if err != nil {
-		return fmt.Errorf("--cacert: %w", err)
+		return Usage("%s: %v", source, err)
 	}
 	a.TLS = &tls.Config{RootCAs: pool, MinVersion: tls.VersionTLS12}
 	return nil

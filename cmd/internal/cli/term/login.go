@@ -45,6 +45,9 @@ func checkToken(from, token string) (string, error) {
 
 // Credentials finds the token once, for all clients of a command.
 func (a *App) Credentials(ctx context.Context) error {
+	if a.untrusting != nil {
+		return a.untrusting
+	}
 	if a.Token != "" {
 		return nil // a pipe cannot be read again
 	}
