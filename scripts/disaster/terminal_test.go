@@ -11,6 +11,7 @@ import (
 	"path/filepath"
 	"regexp"
 	"strings"
+	"time"
 
 	"golang.org/x/sys/unix"
 
@@ -119,6 +120,7 @@ func (d *deployment) enter(s step) (code int, out string) {
 	cmd := exec.CommandContext(ctx, "sh", "-c", command)
 	cmd.Env = append(os.Environ(), "LOCKSTEP_ADDR="+strings.Join(devcluster.APIs(d.Nodes), ","), "PATH="+filepath.Dir(*binary)+":"+os.Getenv("PATH"))
 	cmd.Dir, cmd.Env = d.Dir, append(cmd.Env, d.Env...)
+	cmd.WaitDelay = time.Second // a child of the shell may wait for an answer that the page lacks
 	cmd.Stdin, cmd.Stdout, cmd.Stderr = input, seen, seen
 	if err := cmd.Run(); err != nil {
 		exit, ok := errors.AsType[*exec.ExitError](err)

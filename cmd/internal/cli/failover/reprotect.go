@@ -58,7 +58,7 @@ A site of the file driver follows by itself, and sets such writes aside. This de
 
 // rescuesAt says how to save the copies of a site, and how many are saved if it tells that soon.
 func rescuesAt(a *term.App, cmd *cobra.Command, cluster, site string) []string {
-	lines := []string{"To see and save the copies first, type: lockstep lost-writes list " + cluster}
+	lines := []string{"To save the copies first, see 'lockstep lost-writes list " + cluster + "'."}
 	if yes, _ := cmd.Flags().GetBool("yes"); yes || !a.CanAsk() { // no question shows them
 		return lines
 	}
