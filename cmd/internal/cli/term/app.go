@@ -40,6 +40,8 @@ type App struct {
 	tokenFile string
 	reason    string // why the user makes a change, for the records of the nodes
 
+	interrupted <-chan struct{} // closed by Ctrl-C
+
 	// untrusting is why the environment's CA cannot be used. It stops only commands that ask a
 	// node, since the variable may be left from a deployment that init is about to replace.
 	untrusting error
@@ -82,7 +84,7 @@ func (a *App) start(cmd *cobra.Command) error {
 	if err := cmp.Or(cmd.ValidateRequiredFlags(), cmd.ValidateFlagGroups()); err != nil {
 		return err
 	}
-	a.started = true
+	a.started, a.interrupted = true, cmd.Context().Done()
 	return nil
 }
 

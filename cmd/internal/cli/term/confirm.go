@@ -41,7 +41,7 @@ func (a *App) Confirm(c Consent, name, action string, warning ...string) error {
 	if !a.CanAsk() {
 		return Usage("%s needs --yes without a terminal", action)
 	}
-	return askName(a.In, a.Err, name, warning)
+	return askName(untilInterrupted{a.In, a.interrupted}, a.Err, name, warning)
 }
 
 // errUnconfirmed is the error of a user who did not type the name.
@@ -51,6 +51,10 @@ func askName(in io.Reader, out *Screen, name string, warning []string) error {
 	out.write(joinLines(warning))
 	out.Printf(" Type %s to continue: ", name)
 	answer, err := bufio.NewReader(in).ReadString('\n')
+	if errors.Is(err, errUnconfirmed) {
+		out.Blank()
+		return Exit(ExitUsage, err)
+	}
 	if err != nil && !errors.Is(err, io.EOF) {
 		return fmt.Errorf("read the confirmation: %w", err)
 	}
@@ -58,6 +62,29 @@ func askName(in io.Reader, out *Screen, name string, warning []string) error {
 		return Exit(ExitUsage, errUnconfirmed)
 	}
 	return nil
+}
+
+// untilInterrupted is an input that ends with an interrupt, so that one Ctrl-C answers no.
+type untilInterrupted struct {
+	in          io.Reader
+	interrupted <-chan struct{}
+}
+
+// Read implements [io.Reader]. The read of a terminal cannot be cancelled, so after an
+// interrupt it ends with the process.
+func (u untilInterrupted) Read(p []byte) (int, error) {
+	typed, ended := make([]byte, len(p)), make(chan error, 1)
+	go func() {
+		n, err := u.in.Read(typed)
+		typed = typed[:n]
+		ended <- err
+	}()
+	select {
+	case err := <-ended:
+		return copy(p, typed), err
+	case <-u.interrupted:
+		return 0, errUnconfirmed
+	}
 }
 
 // CanAsk reports whether a person can answer a question.

@@ -2,6 +2,8 @@ package term
 
 import (
 	"bytes"
+	"errors"
+	"io"
 	"strings"
 	"testing"
 )
@@ -22,5 +24,16 @@ func TestAskName(t *testing.T) {
 		if !strings.Contains(out.String(), "Type dev@files to continue") {
 			t.Errorf("the prompt is %q", out.String())
 		}
+	}
+}
+
+func TestAnInterruptAnswersNo(t *testing.T) {
+	t.Parallel()
+	in, keyboard := io.Pipe()
+	defer keyboard.Close()
+	interrupted := make(chan struct{})
+	close(interrupted)
+	if err := askName(untilInterrupted{in, interrupted}, NewScreen(io.Discard), "dev@files", nil); !errors.Is(err, errUnconfirmed) {
+		t.Errorf("got %v", err)
 	}
 }
