@@ -6,12 +6,12 @@ paths:
       description: >-
         The counts and causes cover all volumes and servers of `cluster` and `project_id`. The other parameters narrow only the lists.
         The volumes are a first page. `marker` continues the servers, and asks Nova again.
-      query: [protection_cluster, protection_project, protection_cause, protection_search, protection_all, protection_limit, protection_marker, nova_wait, consistency]
+      query: [protection_cluster, protection_project, with_cause, protection_search, protection_all, protection_limit, protection_marker, nova_wait, consistency]
       answers: {200: protection}
   /v1/protection/volumes:
     get:
       summary: List volumes with their protection
-      query: [protection_cluster, protection_project, protection_cause, protection_search, protection_all, protection_limit, protection_marker, consistency]
+      query: [protection_cluster, protection_project, with_cause, protection_search, protection_all, protection_limit, protection_marker, consistency]
       answers: {200: volume_protections}
   /v1/clusters/{name}/lag:
     get:
