@@ -73,7 +73,6 @@ func Run(ctx context.Context, cfg config.Config, release string, drivers Drivers
 	})
 	secure.addTo(parts, append(secure.sources(process), known.sources...), logger)
 	parts.add("events", newObserver(process, node.members, kept.webhooks, logger).Run)
-	parts.add("nova", openstack.NewSender(known.cloud.nova, serverEvents{process}, logger.Named("nova")).Run)
 	addLastParts(parts, cfg, node, held, known, logger)
 	if err := parts.run(ctx); !errors.Is(err, errAbandoned) {
 		return err
@@ -94,6 +93,7 @@ func firstParts(cfg config.Config, node *apiNode, logger hclog.Logger) *lifecycl
 
 // addLastParts adds the parts that end before all others.
 func addLastParts(parts *lifecycle, cfg config.Config, node *apiNode, held leases, known *users, logger hclog.Logger) {
+	parts.add("nova", openstack.NewSender(known.cloud.nova, serverEvents{node.Process}, logger.Named("nova")).Run)
 	parts.add("drivers", func(ctx context.Context) error {
 		node.hosts.Run(ctx)
 		held.giveBack(context.WithoutCancel(ctx), cfg, logger) // the steps have ended before
