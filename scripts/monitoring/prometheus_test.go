@@ -158,6 +158,8 @@ func TestRealDeployment(t *testing.T) {
 	p := watch(d)
 	p.awaitSeries("Prometheus has seen each node five times", len(d.Nodes),
 		`count_over_time(up{job="lockstep-east"}[1m]) >= 5 and on (instance) lockstep_ready == 1`)
+	p.awaitSeries("the rules have seen each node's first backup", len(d.Nodes),
+		`lockstep_snapshot_saved_timestamp_seconds > 0 unless on (instance) ALERTS{alertname="LockstepSnapshotOld"}`)
 	if active, err := p.active(); len(active) > 0 || err != nil {
 		t.Errorf("alerts of a healthy deployment: %q, %v", active, err)
 	}
