@@ -46,6 +46,8 @@ type Config struct {
 	Webhooks map[string]Webhook `yaml:"webhooks"`
 	Traces   Traces             `yaml:"traces"`
 
+	Notifications Notifications `yaml:"notifications"`
+
 	warnings []string
 }
 
@@ -323,6 +325,7 @@ func Default() Config {
 			Drain: limits.Drain, Promote: limits.Promote, Switch: limits.Switch,
 			Backoff: limits.Backoff, Attempts: limits.Attempts,
 		},
+		Notifications: defaultNotifications(),
 	}
 }
 

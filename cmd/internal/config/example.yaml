@@ -160,6 +160,30 @@ snapshots:
 # this file has an example.
 webhooks: {}
 
+# Notifications in Cinder's form, for Ceilometer and billing. The leader sends them to
+# RabbitMQ, so give all nodes the same section.
+notifications:
+  # The host:port of each node of RabbitMQ, at most 16; []: no notifications.
+  brokers: []
+  username: guest           # at the brokers
+  password_file: ""         # file with that user's password; chmod 600
+  virtual_host: /           # of the exchange
+  tls: false                # true encrypts, and checks each broker's certificate
+  ca: ""                    # CA of the brokers' certificates; default: the system's CAs
+  cert: ""                  # certificate for brokers that ask for one
+  key: ""                   # of cert; chmod 600
+  insecure: false           # true allows brokers on other machines without tls
+  exchange: openstack       # Cinder's control_exchange
+  # Each topic gets all messages, in the queue TOPIC.info; at most 8.
+  topics: [notifications]
+  # The next four keys apply if the exchange or a queue is missing. They must be as the consumers have them.
+  durable: false            # true: the exchange and the queues outlast a restart of the broker
+  quorum: false             # true: quorum queues, which are durable
+  auto_delete: false        # true: the broker deletes a queue after its last consumer
+  queue_arguments: {}       # numbers, as in {x-delivery-limit: 20}
+  audit_period: month       # of volume.exists: hour, day, month or year, as in day@6 for 06:00 UTC; none: no audit
+  discard: false            # true, without brokers: stop recording notifications, and drop those not sent
+
 # Your own programs, which run in this order around each failover of a cluster. One member
 # runs each, and another repeats it if that member is lost. So give all nodes the same
 # steps, at most 16. The end of this file has an example.

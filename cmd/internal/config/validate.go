@@ -87,6 +87,7 @@ func (c Config) problems() []error {
 	v.webhooks(c.Webhooks)
 	v.steps(c)
 	v.traces(c.Traces)
+	v.notifications(c.Notifications)
 	v.proxies(c.API)
 	v.openStack(c)
 	return v.found
