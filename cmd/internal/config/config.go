@@ -8,6 +8,7 @@ import (
 
 	"github.com/hashicorp/go-hclog"
 
+	"github.com/lockstep-storage/lockstep/api/scheduler"
 	"github.com/lockstep-storage/lockstep/fsm"
 	"github.com/lockstep-storage/lockstep/raftnode"
 )
@@ -41,6 +42,9 @@ type Config struct {
 	OpenStack       OpenStack      `yaml:"openstack"`
 	Backends        []Backend      `yaml:"backends"`
 	Steps           []Step         `yaml:"steps"`
+
+	// Placement chooses the pool of a new volume. All nodes need the same.
+	Placement scheduler.Rules `yaml:"placement"`
 
 	// Webhooks maps the names of webhooks to their configuration.
 	Webhooks map[string]Webhook `yaml:"webhooks"`
@@ -281,6 +285,12 @@ type Backend struct {
 
 	// ComputeHosts has, by site, the zones and aggregates of Nova that are there. Default: the zone of the site.
 	ComputeHosts map[string][]string `yaml:"compute_hosts"`
+
+	// These replace what the driver reports for each of its pools, unless they are zero or empty.
+	Reserved int    `yaml:"reserved_percentage"`
+	Ratio    string `yaml:"max_over_subscription_ratio"` // a number or auto
+	Filter   string `yaml:"filter_function"`
+	Goodness string `yaml:"goodness_function"`
 }
 
 // ReplicationTargets returns the backend ids that the backend can fail over to.
@@ -319,6 +329,7 @@ func Default() Config {
 		Audit:     Audit{FileSize: 64, Files: 10},
 		Snapshots: Snapshots{Every: time.Hour, Keep: 48},
 		OpenStack: OpenStack{Interface: "internal", Staging: Staging{Size: 100, QemuImg: "qemu-img"}},
+		Placement: scheduler.DefaultRules(),
 		Webhooks:  map[string]Webhook{},
 		Steps:     []Step{},
 		Failover: FailoverLimits{

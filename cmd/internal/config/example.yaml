@@ -83,10 +83,24 @@ openstack:
   interface: internal       # in Keystone's catalog: internal, public or admin
   ca: ""                    # CA of their certificates; default: as for Keystone
   default_availability_zone: "" # of a volume that asks for none; default: any zone
+  allow_availability_zone_fallback: false # true: a request for an unknown zone counts as one that asks for none
   staging:                  # where an image waits between Glance and a volume
     directory: ""           # of this node alone, best on a disk of its own; default: staging in data_dir
     size: 100               # GiB for all copies together; further copies wait; 1 to 1000000
     qemu_img: qemu-img      # name or path of the program; raw images do not need it
+
+# How the pool of a new volume is chosen, with the names and defaults of Cinder's scheduler.
+# The node that gets a request decides, so give all nodes the same section.
+placement:
+  # A pool must pass each filter. There are also DriverFilter, SameBackendFilter,
+  # DifferentBackendFilter, InstanceLocalityFilter and JsonFilter.
+  filters: [AvailabilityZoneFilter, CapacityFilter, CapabilitiesFilter]
+  # The pool with the greatest sum wins. There are also AllocatedCapacityWeigher,
+  # VolumeNumberWeigher, GoodnessWeigher and ChanceWeigher.
+  weighers: [CapacityWeigher]
+  capacity_weight_multiplier: 1 # above 0 spreads volumes, below 0 fills one pool first; -1000000 to 1000000, like the next two
+  allocated_capacity_weight_multiplier: -1 # below 0 prefers the pool with fewer GiB of volumes
+  volume_number_multiplier: -1 # below 0 prefers the pool with fewer volumes
 
 # advertise is the host:port by which other nodes reach a port. The default is listen.
 api:
@@ -209,6 +223,10 @@ backends:
     availability_zone: nova # of its volumes; the same on all nodes of a cluster
     target_zones: {}        # targets that are in another zone, as in site-b: az2; volumes take it in a failover
     compute_hosts: {}       # zones or aggregates of Nova at each site, as in default: [rack1, rack2]; default: the zone of the site
+    reserved_percentage: 0  # share of each pool that stays free; 0 to 100; 0: as the driver reports
+    max_over_subscription_ratio: "" # GiB of thin volumes for each GiB of a pool: 1 or more, or auto; default: as the driver reports, else no limit
+    filter_function: ""     # for DriverFilter, as in "volume.size < 100"; default: as the driver reports
+    goodness_function: ""   # for GoodnessWeigher, from 0 to 100; default: as the driver reports
     secrets: {}             # further options, with the files that hold their values, as in password: /etc/lockstep/array; chmod 600
     options:                # passed to the driver; these are the file driver's
       sites:                # directory of each backend id; "default" is the primary, the others are replication targets

@@ -74,6 +74,7 @@ func Parse(path string, content []byte) (Config, error) {
 	cfg.fitTiming(func(key string) bool { return nodeAt(root, key) != nil })
 	cfg.keepIdentity(path, root)
 	cfg.warnOfNames(path, root)
+	cfg.warnOfFunctions(path, root)
 	return cfg, allLocated(path, root, cfg.problems())
 }
 

@@ -26,6 +26,9 @@ type OpenStack struct {
 	CA          string  `yaml:"ca"`                        // CA of their certificates; empty: as for Keystone
 	DefaultZone string  `yaml:"default_availability_zone"` // of a volume that asks for none; empty: any
 	Staging     Staging `yaml:"staging"`
+
+	// ZoneFallback lets a request for an unknown zone go to the default zone.
+	ZoneFallback bool `yaml:"allow_availability_zone_fallback"`
 }
 
 // Staging configures where images wait on their way between Glance and a volume.

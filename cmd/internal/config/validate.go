@@ -90,6 +90,7 @@ func (c Config) problems() []error {
 	v.notifications(c.Notifications)
 	v.proxies(c.API)
 	v.openStack(c)
+	v.placement(c)
 	return v.found
 }
 

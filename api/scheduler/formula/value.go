@@ -1,0 +1,233 @@
+package formula
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"math"
+	"math/big"
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+)
+
+// maxBits bounds whole numbers, so that 9^9^9 takes no time. A float64 can hold them all.
+const maxBits = 1000
+
+// ErrUnsupported means that a formula needs more than truth values, real numbers and texts, or
+// a number that is too large. Python would repeat a text, or find a complex root.
+var ErrUnsupported = errors.New("not supported")
+
+var (
+	errTooLarge = fmt.Errorf("a number above 2^%d is %w", maxBits, ErrUnsupported)
+	errByZero   = errors.New("division by zero")
+)
+
+// Value is the result of a formula.
+type Value struct {
+	v any // bool, *big.Int, float64, string or []any
+}
+
+// True reports whether a value passes a filter: it is neither false, zero nor empty.
+func (v Value) True() bool { return truth(v.v) }
+
+// Plain returns a bool, a float64 or a string, or nil for a list.
+func (v Value) Plain() any {
+	switch v := v.v.(type) {
+	case *big.Int:
+		f, _ := asFloat(v)
+		return f
+	case []any:
+		return nil
+	}
+	return v.v
+}
+
+func truth(v any) bool {
+	if f, ok := asFloat(v); ok {
+		return f != 0
+	}
+	return v != ""
+}
+
+// numeric turns a truth value into 0 or 1.
+func numeric(v any) any {
+	if b, ok := v.(bool); ok {
+		return big.NewInt(map[bool]int64{true: 1}[b])
+	}
+	return v
+}
+
+func asFloat(v any) (f float64, ok bool) {
+	if n, whole := numeric(v).(*big.Int); whole {
+		f, _ = n.Float64()
+		return f, true
+	}
+	f, ok = v.(float64)
+	return f, ok
+}
+
+func bounded(n *big.Int) (any, error) {
+	if n.BitLen() > maxBits {
+		return nil, errTooLarge
+	}
+	return n, nil
+}
+
+func truncate(f float64) (any, error) {
+	switch {
+	case math.IsNaN(f):
+		return f, nil
+	case math.IsInf(f, 0):
+		return nil, errTooLarge
+	}
+	n, _ := big.NewFloat(f).Int(nil)
+	return bounded(n)
+}
+
+// Numbers as Python reads them.
+const digits = `[0-9]+(_[0-9]+)*`
+
+var (
+	wholeText = regexp.MustCompile(`^[+-]?` + digits + `$`)
+	realText  = regexp.MustCompile(`(?i)^[+-]?(inf|infinity|nan|(` + digits + `\.?|(` + digits + `)?\.` + digits + `)(e[+-]?` + digits + `)?)$`)
+)
+
+// fromText returns the number that a text spells, or else the text without any quotes.
+func fromText(text string) (any, error) {
+	if trimmed := strings.TrimSpace(text); wholeText.MatchString(trimmed) {
+		n, _ := new(big.Int).SetString(strings.ReplaceAll(trimmed, "_", ""), 10)
+		return bounded(n)
+	}
+	if f, ok := parseFloat(text); ok {
+		return f, nil
+	}
+	return strings.ReplaceAll(strings.ReplaceAll(text, `"`, ""), "'", ""), nil
+}
+
+func parseFloat(text string) (float64, bool) {
+	if text = strings.TrimSpace(text); !realText.MatchString(text) {
+		return 0, false
+	}
+	f, err := strconv.ParseFloat(strings.ReplaceAll(text, "_", ""), 64)
+	if errors.Is(err, strconv.ErrSyntax) { // NaN with a sign
+		f = math.NaN()
+	}
+	return f, true
+}
+
+// mismatch returns the error for operands of the wrong type.
+func mismatch(message string, operands ...any) error {
+	if slices.ContainsFunc(operands, func(v any) bool { _, ok := asFloat(v); return !ok }) {
+		return fmt.Errorf("%s: a text or a list is %w here", message, ErrUnsupported)
+	}
+	return errors.New(message)
+}
+
+func absolute(v any) (any, error) {
+	switch v := numeric(v).(type) {
+	case *big.Int:
+		return new(big.Int).Abs(v), nil
+	case float64:
+		return math.Abs(v), nil
+	}
+	return nil, errors.New("abs needs one number")
+}
+
+// maxText bounds a joined text, in bytes.
+const maxText = 4096
+
+func calculate(a any, operator string, b any) (any, error) {
+	left, isText := a.(string)
+	if right, ok := b.(string); ok && isText && operator == "+" && len(left)+len(right) <= maxText {
+		return left + right, nil
+	} else if f, isNumber := parseFloat(right); isNumber && operator == "/" {
+		b = f
+	}
+	m, _ := numeric(a).(*big.Int)
+	if n, _ := numeric(b).(*big.Int); m != nil && n != nil && operator != "/" && (operator != "^" || n.Sign() >= 0) {
+		return calculateWhole(m, operator, n)
+	}
+	x, okX := asFloat(a)
+	y, okY := asFloat(b)
+	if !okX || !okY {
+		return nil, mismatch(operator+" needs numbers", a, b)
+	}
+	return calculateReal(x, operator, y)
+}
+
+func calculateWhole(m *big.Int, operator string, n *big.Int) (any, error) {
+	switch operator {
+	case "+":
+		return bounded(new(big.Int).Add(m, n))
+	case "-":
+		return bounded(new(big.Int).Sub(m, n))
+	case "*":
+		return bounded(new(big.Int).Mul(m, n))
+	}
+	if exponent, _ := n.Float64(); float64(m.BitLen()-1)*exponent > maxBits {
+		return nil, errTooLarge
+	}
+	return bounded(new(big.Int).Exp(m, n, nil))
+}
+
+func calculateReal(x float64, operator string, y float64) (any, error) {
+	switch operator {
+	case "+":
+		return x + y, nil
+	case "-":
+		return x - y, nil
+	case "*":
+		return x * y, nil
+	case "/":
+		if y == 0 {
+			return nil, errByZero
+		}
+		return x / y, nil
+	}
+	result, finite := math.Pow(x, y), !math.IsInf(x, 0) && !math.IsInf(y, 0) && !math.IsNaN(x) && !math.IsNaN(y)
+	switch {
+	case finite && x == 0 && y < 0:
+		return nil, errByZero
+	case finite && math.IsNaN(result):
+		return nil, fmt.Errorf("a root of a negative number is %w", ErrUnsupported)
+	case finite && math.IsInf(result, 0):
+		return nil, errTooLarge
+	}
+	return result, nil
+}
+
+func holds(a any, operator string, b any) (bool, error) {
+	left, textA := a.(string)
+	right, textB := b.(string)
+	x, numberA := asFloat(a)
+	y, numberB := asFloat(b)
+	unequal := operator == "!=" || operator == "<>"
+	var order int
+	switch {
+	case !textA && !numberA || !textB && !numberB:
+		return false, mismatch(operator+" needs numbers or texts", a, b)
+	case textA && textB:
+		order = cmp.Compare(left, right)
+	case textA != textB && !unequal && operator != "==":
+		return false, errors.New(operator + " cannot compare a text with a number")
+	case textA != textB || math.IsNaN(x) || math.IsNaN(y):
+		return unequal, nil
+	default:
+		order = exact(a).Cmp(exact(b))
+	}
+	if unequal {
+		return order != 0, nil
+	}
+	return strings.Contains(operator, [...]string{"<", "=", ">"}[order+1]), nil
+}
+
+// exact returns a number other than NaN without rounding.
+func exact(v any) *big.Float {
+	if n, whole := numeric(v).(*big.Int); whole {
+		return new(big.Float).SetInt(n)
+	}
+	f, _ := asFloat(v)
+	return big.NewFloat(f)
+}

@@ -1,0 +1,108 @@
+package config
+
+import (
+	"encoding/json"
+	"errors"
+	"fmt"
+	"math"
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/goccy/go-yaml/ast"
+
+	"github.com/lockstep-storage/lockstep/api/scheduler"
+	"github.com/lockstep-storage/lockstep/api/scheduler/formula"
+)
+
+// maxMultiplier keeps weights within the numbers of a log entry.
+const maxMultiplier = 1_000_000
+
+var decimal = regexp.MustCompile(`^[0-9]{1,9}(\.[0-9]{1,20})?$`)
+
+// ValidRatio reports whether text is a max_over_subscription_ratio: auto, or a number from 1 on.
+func ValidRatio(text string) bool {
+	ratio, _ := strconv.ParseFloat(text, 64)
+	return text == "auto" || decimal.MatchString(text) && ratio >= 1
+}
+
+// CheckFunction returns the first mistake in a filter_function or goodness_function, with its place.
+func CheckFunction(text string) error {
+	f, err := formula.Parse(text)
+	if err == nil && len(f.Mistakes) > 0 {
+		return f.Mistakes[0]
+	}
+	return err
+}
+
+func (v *validation) placement(c Config) {
+	p := c.Placement
+	v.names("placement.filters", p.Filters, scheduler.Filters())
+	v.names("placement.weighers", p.Weighers, scheduler.Weighers())
+	v.multiplier("placement.capacity_weight_multiplier", p.CapacityMultiplier)
+	v.multiplier("placement.allocated_capacity_weight_multiplier", p.AllocatedMultiplier)
+	v.multiplier("placement.volume_number_multiplier", p.NumberMultiplier)
+	v.check(!p.Has(scheduler.LocalityFilter) || c.OpenStack.Nova != "", "placement.filters", scheduler.LocalityFilter, "leave it out, or also set openstack.nova")
+	for i, b := range c.Backends {
+		field := fmt.Sprintf("backends[%d]", i)
+		v.between(field+".reserved_percentage", b.Reserved, 0, 100)
+		v.check(b.Ratio == "" || ValidRatio(b.Ratio), field+".max_over_subscription_ratio", b.Ratio, "auto, or a number from 1 on")
+	}
+	for _, f := range c.functions() {
+		if err := CheckFunction(f.text); err != nil {
+			v.checkSecret(false, f.field, err.Error())
+		}
+	}
+}
+
+func (v *validation) names(field string, names, known []string) {
+	for i, name := range names {
+		at := fmt.Sprintf("%s[%d]", field, i)
+		v.check(slices.Contains(known, name), at, name, "one of "+strings.Join(known, ", "))
+		v.check(slices.Index(names, name) == i, at, name, "a name that is not in the list yet")
+	}
+}
+
+func (v *validation) multiplier(field string, value float64) {
+	v.check(math.Abs(value) <= maxMultiplier, field, fmt.Sprint(value), fmt.Sprintf("%d to %d", -maxMultiplier, maxMultiplier))
+}
+
+// function is a formula in the file, with the filter or weigher that evaluates it.
+type function struct{ field, text, reader string }
+
+// functions returns those of all backends. One among a driver's options counts only while it has a
+// reader, because earlier releases accepted any text there.
+func (c Config) functions() (all []function) {
+	for i, b := range c.Backends {
+		var options map[string]any
+		if text, err := b.Options.JSON(nil); err != nil || json.Unmarshal(text, &options) != nil {
+			options = nil // reported by driver
+		}
+		for _, f := range []function{{"filter_function", b.Filter, scheduler.DriverFilter}, {"goodness_function", b.Goodness, scheduler.GoodnessWeigher}} {
+			if option, _ := options[f.field].(string); f.text == "" && c.Placement.Has(f.reader) {
+				f.field, f.text = "options."+f.field, option
+			}
+			if f.field = fmt.Sprintf("backends[%d].%s", i, f.field); f.text != "" {
+				all = append(all, f)
+			}
+		}
+	}
+	return all
+}
+
+// warnOfFunctions notes the functions that do not do what they seem to.
+func (c *Config) warnOfFunctions(path string, root ast.Node) {
+	for _, f := range c.functions() {
+		var doubts []error
+		if parsed, err := formula.Parse(f.text); err == nil {
+			doubts = parsed.Doubts
+		}
+		if !c.Placement.Has(f.reader) {
+			doubts = []error{errors.New("it has no effect: add " + f.reader + " to the section placement")}
+		}
+		for _, doubt := range doubts {
+			c.warnings = append(c.warnings, newError(path, f.field+": "+doubt.Error(), at(root, f.field)).Error())
+		}
+	}
+}
