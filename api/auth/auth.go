@@ -4,6 +4,8 @@ import (
 	"context"
 	"errors"
 	"time"
+
+	"github.com/lockstep-storage/lockstep/api/auth/internal/rule"
 )
 
 // Roles of a caller. Someone with several roles may do whatever any of them allows.
@@ -28,6 +30,8 @@ type Caller struct {
 	ByService bool // a service, such as Nova, acts for the user and has proved it by its own token
 
 	Name string // of the user, for people; empty unless User is an id
+
+	claims *rule.Credentials // what Keystone says, if a [Request] asks for it
 }
 
 // Authenticator identifies callers by their tokens.

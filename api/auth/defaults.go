@@ -1,7 +1,5 @@
 package auth
 
-import "maps"
-
 // defaults returns the rules that apply unless a file overrides them. Cinder has no
 // operator role. Where Cinder requires an administrator, an operator may run the
 // deployment but not change its rules.
@@ -22,7 +20,7 @@ func defaults() map[string][]string {
 			rules[name] = group.roles
 		}
 	}
-	return maps.Clone(rules)
+	return rules
 }
 
 // administration returns the policies for changes that affect every project.
@@ -103,4 +101,46 @@ func reading() []string {
 		"group:get_all", "group:get", "group:list_replication_targets", "group:get_all_group_snapshots", "group:get_group_snapshot", "group:group_types:get",
 		"message:get_all", "message:get", "volume:get_all_transfers", "volume:get_transfer",
 	}
+}
+
+// details returns the defaults of the policies that hide a field, or that a request needs beside
+// that of its route. Nil stands for the callers whom [PolicyAllProjects] allows.
+func details() map[string][]string {
+	change, all := []string{RoleAdmin, RoleOperator, RoleMember}, Roles()
+	return map[string][]string{
+		"volume:multiattach": change, "volume:multiattach_bootable_volume": change, "volume:extend_attached_volume": change,
+		policyAdminMetadata: change,
+
+		"volume_extension:volume_tenant_attribute": all, "volume_extension:extended_snapshot_attributes": all,
+		"volume_extension:access_types_extra_specs": all, "volume_extension:volume_type_access": all,
+
+		"volume_extension:volume_host_attribute": nil, "volume_extension:volume_mig_status_attribute": nil,
+		"volume_extension:access_types_qos_specs_id": nil, "volume_extension:types_extra_specs:read_sensitive": nil,
+		"group:access_group_types_specs": nil, "group:group_project_attribute": nil, "group:group_snapshot_project_attribute": nil,
+	}
+}
+
+// counterparts returns, for one of Lockstep's own policies, the rules of Cinder for the same deed.
+// An administrator needs them too, so that /v1 is no way around a cloud's restriction.
+func counterparts(policy string) []string {
+	const admin, update = "admin_api", "volume_extension:services:update"
+	switch policy {
+	case "lockstep:failovers:create", "lockstep:failovers:abort", "lockstep:runs:create", "lockstep:runs:update":
+		return []string{update, "volume:failover_host"}
+	case "lockstep:status":
+		return []string{"volume_extension:services:index"}
+	case "lockstep:clusters:get":
+		return []string{"clusters:get_all", "clusters:get"}
+	case "lockstep:clusters:remove":
+		return []string{admin, "clusters:update"}
+	case "lockstep:services:remove":
+		return []string{admin, update}
+	case "lockstep:attachments:get", "lockstep:snapshot", "lockstep:move":
+		return []string{admin, PolicyAllProjects, "volume:get_all"}
+	case "lockstep:lost_writes:rescue":
+		return []string{admin, "volume_extension:volume_manage"}
+	case "lockstep:volumes:forget", "lockstep:sites:forget":
+		return []string{admin, "volume:force_delete"}
+	}
+	return []string{admin}
 }

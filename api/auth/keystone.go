@@ -16,6 +16,8 @@ import (
 	"github.com/gophercloud/gophercloud/v2"
 	"github.com/gophercloud/gophercloud/v2/openstack"
 	"github.com/gophercloud/gophercloud/v2/openstack/identity/v3/tokens"
+
+	"github.com/lockstep-storage/lockstep/api/auth/internal/rule"
 )
 
 const (
@@ -178,6 +180,8 @@ type question struct {
 // answer is Keystone's verdict on a token.
 type answer struct {
 	caller  Caller
+	claims  rule.Credentials
+	scoped  bool // the token is for a project, a domain or the system
 	rules   accessRules
 	service bool  // valid as the token of a service, which needs no project
 	err     error // why it is not valid as the token of a user
@@ -276,14 +280,28 @@ type described struct {
 	System  struct {
 		All bool `json:"all"`
 	} `json:"system"`
-	Roles      []tokens.Role `json:"roles"`
-	Credential struct {
+	Domain         tokens.Domain `json:"domain"`
+	InAdminProject *bool         `json:"is_admin_project"` // absent unless Keystone has an admin project
+	Roles          []tokens.Role `json:"roles"`
+	Credential     struct {
 		Rules accessRules `json:"access_rules"`
 	} `json:"application_credential"`
 }
 
 func (d *described) has(role string) bool {
 	return slices.ContainsFunc(d.Roles, func(r tokens.Role) bool { return strings.EqualFold(r.Name, role) })
+}
+
+// claims returns what rules of oslo.policy see of the token.
+func (d *described) claims() rule.Credentials {
+	c := rule.Credentials{
+		Own:    rule.Identity{User: d.User.ID, UserDomain: d.User.Domain.ID, Project: d.Project.ID, ProjectDomain: d.Project.Domain.ID},
+		Domain: d.Domain.ID, System: d.System.All, OtherProject: d.InAdminProject != nil && !*d.InAdminProject,
+	}
+	for _, role := range d.Roles {
+		c.Own.Roles = append(c.Own.Roles, role.Name)
+	}
+	return c
 }
 
 // read returns the caller that Keystone's description of a token identifies.
@@ -304,6 +322,7 @@ func (k *Keystone) read(q question, result tokens.GetResult) (answer, error) {
 	a := answer{
 		caller: Caller{User: token.User.ID, Name: token.User.Name, Project: token.Project.ID, Roles: k.rolesOf(&token), Until: token.Expires},
 		rules:  token.Credential.Rules, service: slices.ContainsFunc(k.cfg.ServiceRoles, token.has), until: until,
+		claims: token.claims(), scoped: token.Project.ID != "" || token.Domain.ID != "" || token.System.All,
 	}
 	if a.caller.Project == "" && a.caller.Roles == nil {
 		a.err = ErrUnauthorized

@@ -2,14 +2,11 @@ package auth
 
 import (
 	"errors"
-	"fmt"
 	"maps"
 	"slices"
-	"strings"
+	"sync"
 
-	"github.com/goccy/go-yaml"
-
-	"github.com/lockstep-storage/lockstep/api/yamlfile"
+	"github.com/lockstep-storage/lockstep/api/auth/internal/rule"
 )
 
 // Policies that do not belong to a single route.
@@ -18,121 +15,145 @@ const (
 	PolicyAllProjects = "context_is_admin"
 	// PolicyAny allows every caller that has a role.
 	PolicyAny = "lockstep:authenticated"
+
+	// policyAdminMetadata is the one policy that Cinder asks in the name of an administrator.
+	policyAdminMetadata = "volume:update_volume_admin_metadata"
 )
 
 // maxMistakes bounds the mistakes that one error lists. Each may name all policies.
 const maxMistakes = 10
 
-// Policies map each policy to the roles that satisfy it. The names are those of Cinder's
-// oslo.policy, plus lockstep:* for Lockstep's own features.
+// Policies say who may do what. The names are those of Cinder's oslo.policy, plus lockstep:* for
+// Lockstep's own features. They never change once they are read.
 type Policies struct {
-	rules map[string][]string
+	byName   map[string]*policy
+	isAdmin  *rule.Rule // decides the credential is_admin; nil without rules of oslo.policy
+	findings []Finding
+	digest   string
 }
 
+// policy is one compiled policy.
+type policy struct {
+	rule  *rule.Rule
+	text  string   // the rule, for people
+	roles []string // nil unless the rule is a list of Lockstep's roles
+	from  *entry   // the rule of a file that sets or changes it; nil for a default
+	use   string   // as in cinder.txt
+
+	// everywhere says that the policy applies wherever Cinder asks it. Otherwise it guards only
+	// its own routes, as lists of roles always have.
+	everywhere bool
+}
+
+// PolicyFiles names the files whose rules override the defaults. Later rules win.
+type PolicyFiles struct {
+	File string   // in YAML or JSON; may be empty
+	Dirs []string // their files follow, each directory's in the order of their names
+
+	// OldDefaults also allows what Cinder's deprecated defaults do, as with
+	// [oslo_policy] enforce_new_defaults = false.
+	OldDefaults bool
+}
+
+//nolint:gochecknoglobals // a table of constants, which Go cannot have
+var defaultPolicies = sync.OnceValue(func() *Policies { return compile(nil, PolicyFiles{}) })
+
 // DefaultPolicies returns the policies that apply unless a file overrides them.
-func DefaultPolicies() *Policies { return &Policies{rules: defaults()} }
+func DefaultPolicies() *Policies { return defaultPolicies() }
 
 // PolicyNames returns the names of all policies, sorted.
 func PolicyNames() []string {
-	return slices.Sorted(maps.Keys(defaults()))
+	return slices.Sorted(slices.Values(slices.AppendSeq(slices.Collect(maps.Keys(defaults())), maps.Keys(details()))))
 }
 
-// Known reports whether a policy exists.
-func (p *Policies) Known(name string) bool {
-	_, ok := p.rules[name]
-	return ok
-}
-
-// Rules returns the roles that satisfy each policy.
-func (p *Policies) Rules() map[string][]string { return maps.Clone(p.rules) }
-
-// Allows reports whether one of the roles satisfies a policy. No role satisfies an
-// unknown policy.
-func (p *Policies) Allows(policy string, roles []string) bool {
-	return slices.ContainsFunc(p.rules[policy], func(role string) bool { return slices.Contains(roles, role) })
-}
-
-// ReadFile returns the content of a file. It fails if other users could change the file,
-// because they could then grant themselves access.
-type ReadFile func(path string) ([]byte, error)
-
-// ReadPolicies returns the default policies with the overrides from a file.
-func ReadPolicies(path string, read ReadFile) (*Policies, error) {
-	content, err := read(path)
+// LoadPolicies returns the default policies with the overrides from files. It fails if a rule
+// cannot be honoured.
+func LoadPolicies(files PolicyFiles, read ReadFile) (*Policies, error) {
+	entries, err := files.entries(read)
 	if err != nil {
 		return nil, err
 	}
-	return ParsePolicies(path, content)
-}
-
-// ParsePolicies is like [ReadPolicies] for content in memory. Errors mention path.
-func ParsePolicies(path string, content []byte) (*Policies, error) {
-	var overrides map[string][]string
-	if err := decode(path, content, &overrides); err != nil {
-		if _, named := errors.AsType[*yamlfile.Error](err); named {
-			return nil, err
-		}
-		if hasOsloRule(content) {
-			return nil, fmt.Errorf("%w: the rules of oslo.policy are not read: give each policy a list of roles, such as [admin]", err)
-		}
-		return nil, fmt.Errorf("%w: must be names of policies with lists of roles", err)
-	}
-	p := DefaultPolicies()
+	p := compile(entries, files)
 	var errs []error
-	for name, roles := range overrides {
-		if !p.Known(name) {
-			errs = append(errs, fmt.Errorf("%s: policy %q is not known; there are %s", path, name, strings.Join(PolicyNames(), ", ")))
-			continue
+	for _, f := range p.findings {
+		if f.Kind == Refused && len(errs) < maxMistakes { //mutant:unhonoured-rule-accepted
+			errs = append(errs, errors.New(f.String()))
 		}
-		for _, role := range roles {
-			if !slices.Contains(Roles(), role) {
-				errs = append(errs, fmt.Errorf("%s: %s: role %q is not known; there are %s", path, name, role, strings.Join(Roles(), ", ")))
-			}
-		}
-		p.rules[name] = roles
 	}
 	if len(errs) > 0 {
-		slices.SortFunc(errs, func(a, b error) int { return strings.Compare(a.Error(), b.Error()) })
-		return nil, errors.Join(errs[:min(len(errs), maxMistakes)]...)
+		return nil, errors.Join(errs...)
 	}
 	return p, nil
 }
 
-// hasOsloRule reports whether a policy has a value such as "rule:admin_api".
-func hasOsloRule(content []byte) bool {
-	root, err := yamlfile.Parse(content)
+// CheckPolicies returns all that is to say about the rules in files, in their order. The error
+// is for a file that cannot be read as names with rules. [LoadPolicies] accepts the files unless
+// there is an error, or a finding of the kind [Refused].
+func CheckPolicies(files PolicyFiles, read ReadFile) ([]Finding, error) {
+	entries, err := files.entries(read)
 	if err != nil {
-		return false
+		return nil, err
 	}
-	values, _ := yamlfile.Value(root).(map[string]any)
-	return slices.ContainsFunc(slices.Collect(maps.Values(values)), func(value any) bool {
-		rule, _ := value.(string)
-		return rule == "@" || rule == "!" || strings.Contains(rule, ":")
-	})
+	return compile(entries, files).findings, nil
 }
 
-// decode parses YAML strictly. The content may be empty. Errors give the line number but
-// not the text, because lines near a mistake may contain hashes.
-func decode(path string, content []byte, into any) error {
-	root, err := yamlfile.Parse(content)
-	if err == nil {
-		err = yamlfile.Decode(root, into)
+// ReadPolicies is [LoadPolicies] for one file.
+func ReadPolicies(path string, read ReadFile) (*Policies, error) {
+	return LoadPolicies(PolicyFiles{File: path}, read)
+}
+
+// ParsePolicies is like [ReadPolicies] for content in memory. Errors mention path.
+func ParsePolicies(path string, content []byte) (*Policies, error) {
+	if path == "" {
+		path = "policies"
 	}
-	if err == nil {
-		return nil
-	}
-	if mistake, ok := errors.AsType[*yamlfile.Error](err); ok {
-		return fmt.Errorf("%s:%d: %w", path, max(mistake.Line, 1), mistake)
-	}
-	line, message := 0, "is not valid YAML"
-	if located, ok := errors.AsType[yaml.Error](err); ok {
-		message = located.GetMessage()
-		if before, value, quotes := strings.Cut(message, `"`); quotes && strings.Contains(value, "lockstep_") {
-			message = before + "(a token)" // it may be in the wrong place
+	return ReadPolicies(path, func(string) ([]byte, error) { return content, nil })
+}
+
+// Known reports whether a policy exists.
+func (p *Policies) Known(name string) bool { return p.byName[name] != nil }
+
+// HasRules reports whether rules of oslo.policy apply, and not only lists of roles.
+func (p *Policies) HasRules() bool { return p.isAdmin != nil }
+
+// Findings returns the rules without effect, and the warnings.
+func (p *Policies) Findings() []Finding { return slices.Clone(p.findings) }
+
+// Digest returns a short text that is the same for the same rules, wherever their files are. It
+// is empty for the defaults.
+func (p *Policies) Digest() string { return p.digest }
+
+// Rules returns the roles that satisfy each policy, as [Policies.Allows] judges them.
+func (p *Policies) Rules() map[string][]string {
+	rules := make(map[string][]string, len(p.byName))
+	for name, pol := range p.byName {
+		if rules[name] = slices.Clone(pol.roles); pol.roles == nil {
+			rules[name] = slices.DeleteFunc(Roles(), func(role string) bool { return !p.Allows(name, []string{role}) })
 		}
-		if at := located.GetToken(); at != nil && at.Position != nil {
-			line = at.Position.Line
-		}
 	}
-	return fmt.Errorf("%s:%d: %s", path, line, message)
+	return rules
+}
+
+// Applied is the rule of one policy, for people.
+type Applied struct {
+	Policy string `json:"policy"`
+	Rule   string `json:"rule"`           // a list in brackets stands for Lockstep's roles
+	From   string `json:"from,omitempty"` // file and line of the rule that sets or changes it
+}
+
+// Applied returns the rules of all policies, sorted.
+func (p *Policies) Applied() []Applied {
+	var all []Applied
+	for _, name := range slices.Sorted(maps.Keys(p.byName)) {
+		pol := p.byName[name]
+		all = append(all, Applied{Policy: name, Rule: pol.text, From: pol.from.place()})
+	}
+	return all
+}
+
+// Allows reports whether a policy lets a caller with Lockstep's roles, and without others, act on
+// a record of their own. No role satisfies an unknown policy.
+func (p *Policies) Allows(policy string, roles []string) bool {
+	r := p.RightsOf(Caller{User: "user", Project: "project", Roles: roles})
+	return r.Allows(policy, r.Own())
 }

@@ -12,6 +12,10 @@ type Request struct {
 	Token        string // of the user
 	ServiceToken string // of a service that acts for the user; may be empty
 	Method, Path string
+
+	// ForRules says that rules of oslo.policy will judge the caller. They see the token's own roles
+	// and scope, so a token for a domain or the system is valid without one of Lockstep's roles.
+	ForRules bool
 }
 
 // Identify returns the caller of a request, with the errors of [Authenticator]. Only
@@ -38,6 +42,13 @@ func (k *Keystone) identify(ctx context.Context, r Request) (Caller, error) {
 		return Caller{}, second.err
 	}
 	user := k.check(ctx, question{token: r.Token, mayBeExpired: byService})
+	if r.ForRules && user.scoped {
+		claims := user.claims
+		if byService {
+			claims.Service = second.claims.Own
+		}
+		user.caller.claims, user.err = &claims, nil
+	}
 	switch {
 	case user.err != nil:
 		return Caller{}, user.err

@@ -40,7 +40,14 @@ func mistake(at *token.Token, format string, args ...any) error {
 
 // Parse returns the only document in content, with its aliases and merges resolved. The
 // result of an empty file is a null node. The caller bounds the size of content.
-func Parse(content []byte) (ast.Node, error) {
+func Parse(content []byte) (ast.Node, error) { return parse(content, &resolver{}) }
+
+// ParseRepeating is [Parse] for the files of programs that allow a key twice. It keeps both.
+func ParseRepeating(content []byte) (ast.Node, error) {
+	return parse(content, &resolver{repeats: true}, parser.AllowDuplicateMapKey())
+}
+
+func parse(content []byte, r *resolver, options ...parser.Option) (ast.Node, error) {
 	text, err := userfile.Text(content)
 	if err != nil {
 		return nil, &Error{Message: err.Error()}
@@ -56,14 +63,15 @@ func Parse(content []byte) (ast.Node, error) {
 	if err := checkLimits(tokens); err != nil {
 		return nil, err
 	}
-	tree, err := parser.Parse(tokens, 0)
+	tree, err := parser.Parse(tokens, 0, options...)
 	if err != nil {
 		return nil, explain(err)
 	}
 	if len(tree.Docs) == 0 || tree.Docs[0].Body == nil {
 		return ast.Null(token.New("null", "null", &token.Position{})), nil
 	}
-	return (&resolver{anchors: map[string]ast.Node{}}).resolve(tree.Docs[0].Body, 0)
+	r.anchors = map[string]ast.Node{}
+	return r.resolve(tree.Docs[0].Body, 0)
 }
 
 var (

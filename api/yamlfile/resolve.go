@@ -15,6 +15,7 @@ const (
 type resolver struct {
 	anchors map[string]ast.Node // resolved
 	size    int
+	repeats bool // a mapping may have a key twice
 }
 
 // resolve copies a node that has depth levels around it.
@@ -74,7 +75,7 @@ func (r *resolver) mapping(n *ast.MappingNode, depth int) (ast.Node, error) {
 	copied.Values = nil
 	for i, pair := range append(own, merged...) {
 		key := pair.Key.GetToken()
-		if !seen[key.Value] {
+		if !seen[key.Value] || r.repeats && i < len(own) {
 			copied.Values = append(copied.Values, pair)
 		} else if i < len(own) {
 			return nil, mistake(key, "this key is in its section twice")

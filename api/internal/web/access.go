@@ -28,6 +28,9 @@ type Access struct {
 	List     []string            // replaces Policies if the path says detail instead of an ID
 	InPath   map[string][]string // policies by the action in the path
 	InBody   map[string][]string // policies by the action that the body names
+
+	// Judges says that the handler answers for the policies of [Exchange.Late].
+	Judges bool
 }
 
 // Anyone returns the rules of a route that is open to everyone.
@@ -84,7 +87,10 @@ func (x *Exchange) Authenticate() error {
 		token = bearer
 	}
 	// Access rules see the path without the prefix of a proxy, which a client may have chosen.
-	shown := auth.Request{Token: token, ServiceToken: x.Request.Header.Get("X-Service-Token"), Method: x.Request.Method, Path: x.Path}
+	policies := x.mw.Policies()
+	shown := auth.Request{
+		Token: token, ServiceToken: x.Request.Header.Get("X-Service-Token"), Method: x.Request.Method, Path: x.Path, ForRules: policies.HasRules(),
+	}
 	caller, err := x.callerOf(shown)
 	if errors.Is(err, auth.ErrUnavailable) || errors.Is(err, auth.ErrBusy) {
 		x.mw.Log.Warn("authentication unavailable", "request", x.ID, "error", err)
@@ -99,7 +105,7 @@ func (x *Exchange) Authenticate() error {
 		shown.ServiceToken = ""
 	}
 	x.shown, x.until = shown, caller.Until
-	x.is(caller.Roles...)
+	x.is(caller, policies)
 	if x.operates() {
 		return nil
 	}
@@ -162,25 +168,26 @@ func bearerOf(r *http.Request) (token string, ok bool) {
 }
 
 // is records the caller's roles and the policies that apply.
-func (x *Exchange) is(roles ...string) {
+func (x *Exchange) is(caller auth.Caller, policies *auth.Policies) {
 	x.Conn().Prove(connlimit.User)
-	x.known, x.roles, x.rules = true, roles, x.mw.Policies()
-	x.Admin = x.rules.Allows(auth.PolicyAllProjects, x.roles)
+	x.known, x.roles, x.rights = true, caller.Roles, policies.RightsOf(caller)
+	x.Admin = x.rights.Allows(auth.PolicyAllProjects, x.rights.Own())
 }
 
 // believe accepts the caller's claimed identity, as noauth does. Without an Admin
-// function every caller may do everything. With one, users who are not administrators
-// are members.
+// function every caller may do everything that no rule of oslo.policy forbids an administrator.
+// With one, users who are not administrators are members.
 func (x *Exchange) believe() {
+	policies, caller := x.mw.Policies(), auth.Caller{User: x.User, Project: x.Project, Roles: []string{auth.RoleMember}}
 	switch {
-	case x.mw.Admin == nil:
+	case x.mw.Admin == nil && !policies.HasRules():
 		x.Conn().Prove(connlimit.User)
 		x.known, x.Admin = true, true
-	case x.mw.Admin(x.User):
-		x.is(auth.RoleAdmin)
-	default:
-		x.is(auth.RoleMember)
+		return
+	case x.mw.Admin == nil || x.mw.Admin(x.User):
+		caller.Roles = []string{auth.RoleAdmin}
 	}
+	x.is(caller, policies)
 }
 
 // Unauthorized returns the refusal of a caller without a valid token, and tells the client
@@ -213,7 +220,7 @@ func (x *Exchange) authorize(a Access) (policies []string, err error) {
 	if err := x.Authenticate(); err != nil {
 		return nil, err
 	}
-	if x.rules == nil { // without policies every caller may do everything
+	if x.rights == nil { // without policies every caller may do everything
 		return nil, nil
 	}
 	policies = a.Policies
@@ -235,7 +242,7 @@ func (x *Exchange) authorize(a Access) (policies []string, err error) {
 	case len(policies) == 0: // an unknown route
 		policies = []string{auth.PolicyAny}
 	}
-	err = permitted(x.rules, x.roles, policies)
+	err = x.judge(a, policies)
 	if err != nil && !x.reads() {
 		_, _ = x.Read() // the record of the refusal says what the caller wanted
 	}
@@ -279,31 +286,4 @@ func (x *Exchange) actions() ([]string, error) {
 	}
 	slices.Sort(names)
 	return names, nil
-}
-
-// Sees reports whether the caller may see a project's records. A caller without a
-// project sees none, not even those of another such caller.
-func (x *Exchange) Sees(project string) bool {
-	return x.Admin || project == x.Project && project != ""
-}
-
-// Allowed returns an error that names the first policy that rejects the caller. Without
-// policies the caller may do everything.
-func (x *Exchange) Allowed(policies ...string) error {
-	return permitted(x.rules, x.roles, policies)
-}
-
-// permitted returns an error that names the first policy that the roles do not satisfy.
-func permitted(rules *auth.Policies, roles, policies []string) error {
-	if rules == nil {
-		return nil
-	}
-	for _, policy := range policies {
-		if !rules.Allows(policy, roles) {
-			return &Fault{
-				Status: http.StatusForbidden, Code: codeForbidden, Message: fmt.Sprintf("Policy doesn't allow %s to be performed.", policy),
-			}
-		}
-	}
-	return nil
 }

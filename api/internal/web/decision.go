@@ -108,7 +108,7 @@ func (x *Exchange) userName() string {
 }
 
 func (x *Exchange) roleNames() []string {
-	if x.known && x.rules == nil { // every caller may do everything
+	if x.known && x.rights == nil { // every caller may do everything
 		return []string{auth.RoleAdmin}
 	}
 	return x.roles

@@ -61,6 +61,9 @@ type Exchange struct {
 	Project  string // from the token
 	Admin    bool   // may do everything and sees every project
 
+	// ActsOn is the owner of the record that the request acts on, once rules need it. Nil is the caller.
+	ActsOn *auth.Target
+
 	// State is the replicated state. EnsureFresh sets it, and Commit renews it. Requests
 	// share it, so a handler must not change it.
 	State *fsm.State
@@ -93,18 +96,19 @@ type Exchange struct {
 	raw     json.RawMessage // the body, once it has parsed as JSON
 	object  Object          // its fields
 
-	known  bool           // the caller is authenticated
-	shown  auth.Request   // what authenticated the caller
-	until  time.Time      // expiry of the token; zero means none
-	roles  []string       // roles of the caller
-	rules  *auth.Policies // policies that apply to the caller; nil allows everything
-	bodies *Shares        // byte budget that the body counts against
-	held   []func()       // releases what the request holds of the shared budgets
-	wrote  bool           // a command of the request is committed
-	passed atomic.Int32   // nested requests that ask for a change, and give the decision
-	begins bool           // see MayBegin
-	looks  bool           // see OnlyLooks
-	onLook func()         // tells the outer exchange; nil without one
+	known  bool         // the caller is authenticated
+	shown  auth.Request // what authenticated the caller
+	until  time.Time    // expiry of the token; zero means none
+	roles  []string     // roles of the caller
+	rights *auth.Rights // what the caller may do; nil allows everything
+	late   []string     // policies of the route that its surface has yet to judge
+	bodies *Shares      // byte budget that the body counts against
+	held   []func()     // releases what the request holds of the shared budgets
+	wrote  bool         // a command of the request is committed
+	passed atomic.Int32 // nested requests that ask for a change, and give the decision
+	begins bool         // see MayBegin
+	looks  bool         // see OnlyLooks
+	onLook func()       // tells the outer exchange; nil without one
 }
 
 // Exchange returns a new exchange. Its owner must call [Exchange.Release] at the end.

@@ -14,7 +14,7 @@ func (x *Exchange) Nested(w http.ResponseWriter, r *http.Request) *Exchange {
 	r.RemoteAddr = x.Request.RemoteAddr
 	inner := x.mw.Exchange(w, r)
 	inner.User, inner.UserName, inner.Project, inner.Admin, inner.origin = x.User, x.UserName, x.Project, x.Admin, x.origin
-	inner.known, inner.shown, inner.until, inner.roles, inner.rules = x.known, x.shown, x.until, x.roles, x.rules
+	inner.known, inner.shown, inner.until, inner.roles, inner.rights = x.known, x.shown, x.until, x.roles, x.rights
 	if !inner.reads() {
 		x.passed.Add(1)
 		inner.onLook = sync.OnceFunc(func() { x.passed.Add(-1) })

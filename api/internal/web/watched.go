@@ -58,7 +58,7 @@ func (m *Middleware) awaitRefusal(ctx context.Context, shown auth.Request, until
 		if err != nil {
 			return unauthorized()
 		}
-		if err := permitted(m.Policies(), caller.Roles, policies); err != nil {
+		if err := permitted(m.Policies().RightsOf(caller), nil, policies); err != nil {
 			return err
 		}
 		until = caller.Until

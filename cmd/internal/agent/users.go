@@ -1,7 +1,6 @@
 package agent
 
 import (
-	"bytes"
 	"crypto/tls"
 	"errors"
 	"fmt"
@@ -32,12 +31,13 @@ func openUsers(node config.Config, logger hclog.Logger) (*users, error) {
 	u, cfg := &users{}, node.Auth
 	u.policies.Store(auth.DefaultPolicies())
 	var errPolicies, errCloud error
-	if cfg.Policies != "" {
-		load := func() error { return u.loadPolicies(cfg.Policies, logger) }
-		if err := load(); err != nil {
-			errPolicies = fmt.Errorf("auth.policies: %w", err)
-		}
-		u.sources = append(u.sources, reload.Source{Name: "policies", Files: []string{cfg.Policies}, Load: load})
+	files := cfg.PolicyFiles()
+	load := func() error { return u.loadPolicies(files, logger) }
+	if err := load(); err != nil {
+		errPolicies = fmt.Errorf("%s: %w", policyKeys(files), err)
+	}
+	if files.File != "" || len(files.Dirs) > 0 {
+		u.sources = append(u.sources, reload.Source{Name: "policies", Files: append([]string{files.File}, files.Dirs...), Load: load})
 	}
 	if len(cfg.Admins) > 0 {
 		u.admin = func(user string) bool { return slices.Contains(cfg.Admins, user) }
@@ -63,39 +63,6 @@ func (u *users) openAuthenticator(cfg config.Auth) error {
 		}
 		u.authenticator = keystone
 	}
-	return nil
-}
-
-// emptyPolicies warns of what a failed copy leaves. It is no error, because releases take such a file.
-const emptyPolicies = "the file of auth.policies is empty, so the default policies apply: restore it, or write {} into it if you want them"
-
-func blank(content []byte) bool { return len(bytes.TrimSpace(content)) == 0 }
-
-// FileWarnings returns what the agent would warn of in the files that [CheckFiles] accepts.
-func FileWarnings(cfg config.Config) []string {
-	warnings := stagingWarnings(cfg)
-	if cfg.Auth.Policies == "" {
-		return warnings
-	}
-	if content, err := secretfile.Read(cfg.Auth.Policies); err == nil && blank(content) {
-		warnings = append(warnings, cfg.Auth.Policies+": "+emptyPolicies)
-	}
-	return warnings
-}
-
-func (u *users) loadPolicies(path string, logger hclog.Logger) error {
-	content, err := secretfile.Read(path)
-	if err != nil {
-		return err
-	}
-	policies, err := auth.ParsePolicies(path, content)
-	if err != nil {
-		return err
-	}
-	if blank(content) {
-		logger.Warn(emptyPolicies, "path", path)
-	}
-	u.policies.Store(policies)
 	return nil
 }
 

@@ -120,6 +120,10 @@ type Auth struct {
 	Admins   []string `yaml:"admins"`   // with noauth: users who are administrators, while all others are members; empty: every user is an administrator
 	Tokens   string   `yaml:"tokens"`   // file of tokens
 	Policies string   `yaml:"policies"` // file of policies; empty: the default ones
+
+	PolicyDirs         []string `yaml:"policy_dirs"`          // directories of further files of policies, which are read later
+	EnforceNewDefaults bool     `yaml:"enforce_new_defaults"` // false also allows what Cinder's deprecated defaults do
+
 	Keystone Keystone `yaml:"keystone"`
 }
 
@@ -317,7 +321,7 @@ func Default() Config {
 		// An upgrade on a Friday can still be undone on Monday.
 		FinalizeAfter: 72 * time.Hour,
 		API:           API{Listen: "127.0.0.1:9776", TrustedProxies: []string{}},
-		Auth: Auth{Mode: ModeNoAuth, Admins: []string{}, Keystone: Keystone{
+		Auth: Auth{Mode: ModeNoAuth, Admins: []string{}, PolicyDirs: []string{}, EnforceNewDefaults: true, Keystone: Keystone{
 			Username: "lockstep", UserDomain: "Default", Project: "service", ProjectDomain: "Default",
 			CacheTTL: time.Minute, CacheSize: 4096, Roles: map[string][]string{}, SystemRoles: map[string][]string{},
 			ServiceRoles: []string{"service"},

@@ -49,6 +49,9 @@ auth:
   admins: []
   tokens: ""                # token file, as in /etc/lockstep/tokens.yaml
   policies: ""              # file of policies that replace some of 'lockstep policy list'
+  # That may be Cinder's policy.yaml or policy.json. The files of these directories follow it.
+  policy_dirs: []           # as in [/etc/lockstep/policy.d]
+  enforce_new_defaults: true  # false: as in older clouds, any role in a project may change its volumes
   keystone:
     auth_url: ""            # as in https://keystone.example.org:5000/v3
     public_url: ""          # URL that clients are told to use; default: auth_url

@@ -46,7 +46,13 @@ func (v *validation) security(c Config) {
 }
 
 // auth validates how users authenticate.
+// PolicyFiles returns where the policies come from.
+func (a Auth) PolicyFiles() auth.PolicyFiles {
+	return auth.PolicyFiles{File: a.Policies, Dirs: a.PolicyDirs, OldDefaults: !a.EnforceNewDefaults}
+}
+
 func (v *validation) auth(a Auth) {
+	v.check(!slices.Contains(a.PolicyDirs, ""), "auth.policy_dirs", "", "the path of a directory in each entry")
 	v.choice("auth.mode", a.Mode)
 	v.check(a.Mode != ModeTokens || a.Tokens != "", "auth.tokens", "", "a file of tokens, since auth.mode is tokens")
 	v.check(a.Mode == ModeNoAuth || len(a.Admins) == 0, "auth.admins", strings.Join(a.Admins, ", "), "empty, since auth.mode is not noauth: give administrators the role admin instead")

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io/fs"
 	"os"
+	"path/filepath"
 	"strings"
 	"syscall"
 	"time"
@@ -19,7 +20,7 @@ const Interval = 5 * time.Second
 // Source is configuration that comes from files.
 type Source struct {
 	Name  string   // name in the log
-	Files []string // files to watch
+	Files []string // files to watch, or directories of such files
 	Load  func() error
 }
 
@@ -91,8 +92,23 @@ func fingerprint(paths []string) string {
 			continue
 		}
 		fmt.Fprintf(&b, "%d %d %v %v\n", info.Size(), info.ModTime().UnixNano(), info.Mode(), inode(info))
+		if info.IsDir() {
+			b.WriteString(fingerprint(filesIn(path)))
+		}
 	}
 	return b.String()
+}
+
+// filesIn returns the paths in a directory, without those of directories.
+func filesIn(dir string) (paths []string) {
+	entries, _ := os.ReadDir(dir) // the load reports an error
+	for _, e := range entries {
+		path := filepath.Join(dir, e.Name())
+		if info, err := os.Stat(path); err != nil || !info.IsDir() {
+			paths = append(paths, path)
+		}
+	}
+	return paths
 }
 
 // inode returns the file's inode number, which changes when the file is replaced.

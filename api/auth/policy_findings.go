@@ -1,0 +1,123 @@
+package auth
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+)
+
+// FindingKind says what a [Finding] means for the cloud.
+type FindingKind string
+
+// The kinds of findings.
+const (
+	Refused  FindingKind = "refused"   // the rule cannot be honoured, so a node does not take the files
+	NoEffect FindingKind = "no_effect" // Lockstep never asks the rule
+	Warning  FindingKind = "warning"   // the rule applies, perhaps not as its author expects
+)
+
+// Finding is what is to say about one rule of a file.
+type Finding struct {
+	Kind FindingKind `json:"kind"`
+	Rule string      `json:"rule"`
+	File string      `json:"file"`
+	Line int         `json:"line"`
+	Why  string      `json:"why"`
+
+	order int
+}
+
+// String returns the finding as one line. It has text from the file.
+func (f Finding) String() string {
+	if f.Kind == NoEffect {
+		return fmt.Sprintf("%s:%d: %.80s has no effect: %s", f.File, f.Line, f.Rule, f.Why)
+	}
+	return fmt.Sprintf("%s:%d: %.80s: %s", f.File, f.Line, f.Rule, f.Why)
+}
+
+// maxFindingsOfOne bounds the findings of one kind about one rule.
+const maxFindingsOfOne = 3
+
+func (c *compiler) note(kind FindingKind, e *entry, format string, args ...any) {
+	f := Finding{Kind: kind, Rule: e.name, File: e.file, Line: e.line, Why: fmt.Sprintf(format, args...), order: e.order}
+	key := noted{e, kind}
+	if said := c.noted[key]; len(said) < maxFindingsOfOne && !slices.Contains(said, f.Why) {
+		c.noted[key], c.findings = append(said, f.Why), append(c.findings, f)
+	}
+}
+
+// noted is the key under which a compiler remembers what it has said.
+type noted struct {
+	about *entry
+	kind  FindingKind
+}
+
+// review adds the findings that need all policies, and sorts them.
+func (c *compiler) review(p *Policies, entries []*entry) {
+	for _, e := range entries {
+		switch last := c.set[e.name]; {
+		case last != e:
+			c.note(NoEffect, e, "%s replaces it", last.place())
+		case !c.used[e]:
+			c.reviewUnused(e)
+		case e.wasEmpty && e.form == formText:
+			c.note(Warning, e, `an empty list allows everybody, as in oslo.policy: write "@" to confirm that, or "!" for nobody`)
+		case e.wasEmpty && e.mistake == "" && !strings.HasPrefix(e.name, ownPrefix):
+			c.note(Warning, e, `an empty list allows nobody, but in oslo.policy everybody: write "!" to confirm that, or "@" for everybody`)
+		}
+	}
+	if p.HasRules() {
+		c.reviewLosses(p, RoleAdmin, "give those who fail over the role operator, or set these policies in a file", func(name string) bool { return strings.HasPrefix(name, ownPrefix) })
+		c.reviewLosses(p, RoleOperator, "add 'or role:lockstep_operator' if operators need that", func(name string) bool {
+			return name == PolicyAllProjects || name == "volume:get_all" || slices.Contains(operation(), name) || slices.Contains(observation(), name)
+		})
+		c.reviewFailover(p)
+	}
+	slices.SortStableFunc(c.findings, func(a, b Finding) int { return cmp.Compare(a.order, b.order) })
+}
+
+// reviewUnused refuses what can only be a misspelt policy of Lockstep's own format. Clouds' files
+// have many names that Cinder itself no longer asks.
+func (c *compiler) reviewUnused(e *entry) {
+	if _, ofCinder := cinderPolicies()[e.name]; !ofCinder && e.form == formRoles || strings.HasPrefix(e.name, ownPrefix) {
+		c.note(Refused, e, "policy %.80q is not known; there are %s", e.name, strings.Join(PolicyNames(), ", "))
+		return
+	}
+	c.note(NoEffect, e, "%s", unused(e.name))
+}
+
+// reviewLosses warns of each rule of oslo.policy that takes from a role what it needs to run the
+// deployment. A rule that names one of Lockstep's own policies is no surprise.
+func (c *compiler) reviewLosses(p *Policies, role, advice string, needs func(name string) bool) {
+	lost := map[*entry][]string{}
+	for _, name := range PolicyNames() {
+		e := p.byName[name].from
+		if e == nil || e.form == formRoles && e.name == name || strings.HasPrefix(e.name, ownPrefix) {
+			continue
+		}
+		if needs(name) && slices.Contains(c.roles[name], role) && !p.Allows(name, []string{role}) {
+			lost[e] = append(lost[e], name)
+		}
+	}
+	for e, names := range lost {
+		const failover = "lockstep:failovers:create"
+		what := names[0]
+		if slices.Contains(names, failover) {
+			what = failover
+		}
+		if len(names) > 1 {
+			what += fmt.Sprintf(" and %d more policies", len(names)-1)
+		}
+		c.note(Warning, e, "a caller with only the role %s loses %s: %s", role, what, advice)
+	}
+}
+
+// reviewFailover says so if a file keeps operators from Cinder's failover, but not from Lockstep's.
+func (c *compiler) reviewFailover(p *Policies) {
+	const ours, theirs = "lockstep:failovers:create", "volume:failover_host"
+	operator := []string{RoleOperator}
+	if e := c.set[theirs]; e != nil && c.set[ours] == nil && !p.Allows(theirs, operator) {
+		c.note(Warning, e, "the role operator can still fail over with lockstep and the page: set %s to change that", ours)
+	}
+}
