@@ -312,6 +312,16 @@ const (
 	RecordOrphaned      Reason = "record_orphaned"
 	RecordsTooMany      Reason = "records_too_many"
 
+	// Guards of volumes.
+	VolumeInMaintenance      Reason = "volume_in_maintenance"
+	VolumeReadOnly           Reason = "volume_read_only"
+	AttachmentReadOnly       Reason = "attachment_read_only"
+	SnapshotOfAnotherProject Reason = "snapshot_of_another_project"
+	VolumeOfAnotherProject   Reason = "volume_of_another_project"
+	SizeBelowType            Reason = "size_below_type"
+	SizeAboveType            Reason = "size_above_type"
+	SizeLimitInvalid         Reason = "size_limit_invalid"
+
 	// Runs.
 	RunNotFound       Reason = "run_not_found"
 	RunOpen           Reason = "run_open"

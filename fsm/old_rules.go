@@ -48,6 +48,8 @@ const (
 	forcesAnyGroup   rule = 4 // no status that users can cause prevents a forced failover of a group
 	movesTogether    rule = 4 // one run at a time moves the servers that several share; a repeated request keeps the fence
 	drillsEachVolume rule = 4 // findings stay with volumes, groups at other sites are drilled, and drills take turns
+	guardsVolumes    rule = 4 // see volume_guards.go; the size limits of a type also hold for an adoption
+	renamesQuotas    rule = 4 // the limits of a volume type follow its name
 	archivesDrills   rule = 4 // an old drill stays on record, abridged
 )
 

@@ -36,6 +36,11 @@ func (s *State) change(m Meta, cmd Command) error {
 			return err
 		}
 	}
+	if c, ok := cmd.(guarded); ok && s.has(guardsVolumes) { // before that, see Screen
+		if err := c.guard(s); err != nil {
+			return err
+		}
+	}
 	if err := cmd.apply(s, m); err != nil {
 		return err
 	}

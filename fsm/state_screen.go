@@ -5,13 +5,18 @@ import "slices"
 // screened is a command with a rule that format 2 added.
 type screened interface{ screen(*State) error }
 
-// Screen returns an error if the leader must not append a command. While format 1 is in use,
-// it checks the rules of format 2: if [State.Apply] did, replicas of an earlier release would
+// Screen returns an error if the leader must not append a command. Until their format is finalized,
+// it checks some rules of formats 2 and 4: if [State.Apply] did, replicas of an earlier release would
 // differ. Afterwards it leaves them to Apply, which remembers each refusal for a repeat.
 func (s *State) Screen(cmd Command) error {
 	if c, ok := cmd.(SetAutopilot); ok { // its mistakes do not depend on the state
 		_, err := c.over(s.autopilot)
 		return err
+	}
+	if c, ok := cmd.(guarded); ok && !s.has(guardsVolumes) {
+		if err := c.guard(s); err != nil {
+			return err
+		}
 	}
 	if c, ok := cmd.(screened); ok && s.format == 1 { //mutant:refusal-not-remembered
 		return c.screen(s)
@@ -21,5 +26,8 @@ func (s *State) Screen(cmd Command) error {
 
 // Screened reports whether [State.Screen] refuses requests of users for this reason, which may pass.
 func (r *Refusal) Screened() bool {
+	if slices.Contains(guardReasons(), r.Reason) {
+		return true
+	}
 	return slices.Contains([]Reason{VolumeTypeNotFound, VolumeTypeChanged, VolumeTypeInUse, VolumeStatusInvalid, GroupUnsupported}, r.Reason) //mutant:screened-refusal-is-final
 }

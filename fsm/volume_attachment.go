@@ -16,6 +16,9 @@ const (
 	AttachAttached  AttachStatus = "attached"
 )
 
+// ModeReadOnly is the mode of an attachment whose server may not write.
+const ModeReadOnly = "ro"
+
 // Attachment records which server uses a volume, or is about to.
 type Attachment struct {
 	ID         string       `cbor:"1,keyasint"`

@@ -127,13 +127,15 @@ func endCreate(e *ending) {
 }
 
 // DeleteVolume requests the deletion of a volume. Host is the member that should do it.
-// The state rejects it for a volume that is attached or has snapshots, unless Force or
+// The state rejects it for a volume that is reserved or has snapshots, unless Force or
 // Cascade allows that.
 type DeleteVolume struct {
 	ID      string `cbor:"1,keyasint"`
 	Host    string `cbor:"2,keyasint,omitempty"`
 	Cascade bool   `cbor:"3,keyasint,omitempty"` // delete its snapshots too
-	Force   bool   `cbor:"4,keyasint,omitempty"` // allow any status, unless a member owes an operation
+	Force   bool   `cbor:"4,keyasint,omitempty"` // allow any status, unless a member owes an operation or a server is connected
+
+	Others bool `cbor:"5,keyasint,omitempty" json:",omitempty" since:"4"` // let a cascade delete the snapshots of other projects, as Force does
 }
 
 // maxCascade is how many snapshots one command deletes at most.

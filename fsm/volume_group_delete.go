@@ -8,6 +8,8 @@ type DeleteGroup struct {
 	ID      string `cbor:"1,keyasint"`
 	Volumes bool   `cbor:"2,keyasint,omitempty"`
 	Host    string `cbor:"3,keyasint,omitempty"`
+
+	Others bool `cbor:"4,keyasint,omitempty" json:",omitempty" since:"4"` // also delete the volumes of other projects
 }
 
 func (c DeleteGroup) apply(s *State, m Meta) error {

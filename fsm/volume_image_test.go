@@ -144,7 +144,7 @@ func TestFailedUploadLeavesTheVolumeAsItWas(t *testing.T) {
 	l.do(serverAt("a", "v", fsm.AttachAttached))
 	l.conflict(fsm.UploadVolume{ID: "v", Image: fsm.Image{ID: "i"}}, fsm.VolumeStatusInvalid)
 	l.do(fsm.UploadVolume{ID: "v", Image: fsm.Image{ID: "i"}, Force: true})
-	l.conflict(fsm.DeleteVolume{ID: "v", Force: true}, fsm.VolumeStatusInvalid)
+	l.conflict(fsm.DeleteVolume{ID: "v"}, fsm.VolumeStatusInvalid)
 	l.failOp()
 	equal(t, "status", l.vol("v").Status, fsm.StatusInUse)
 	equal(t, "problem", l.s.VolumeProblem("v").Reason, fsm.UploadFailed)

@@ -49,8 +49,8 @@ func (c ManageVolume) apply(s *State, m Meta) error {
 func (c ManageVolume) screen(s *State) error { return s.screenType(&c.Volume) }
 
 // endManage turns an adopted volume into an ordinary one. If the adoption failed, or
-// exceeds the project's quota, the volume stays in error with size zero. Deleting it then
-// gives back anything that the driver took, and deletes no data.
+// breaks the project's quota or the type's size limits, the volume stays in error with size zero.
+// Deleting it then gives back anything that the driver took, and deletes no data.
 func endManage(e *ending) {
 	e.v.Status, e.v.FailedEpoch = StatusError, 0
 	if e.why = e.report.adoption(e.State, e.v); e.why == nil {
@@ -67,7 +67,11 @@ func (c EndOperation) adoption(s *State, v *Volume) *Refusal {
 	if c.Size < 1 {
 		return refuseField(ErrInvalid, VolumeSizeInvalid, "size", c.Size)
 	}
-	over, _ := errors.AsType[*Refusal](s.checkQuota(v, Usage{Gigabytes: c.Size}))
+	err := s.checkQuota(v, Usage{Gigabytes: c.Size})
+	if err == nil && s.has(guardsVolumes) {
+		err = s.checkSize(v.VolumeType, c.Size)
+	}
+	over, _ := errors.AsType[*Refusal](err)
 	return over
 }
 

@@ -2,6 +2,7 @@ package fsm
 
 import (
 	"iter"
+	"slices"
 	"strings"
 )
 
@@ -107,6 +108,21 @@ func (q *Quota) set(l Limit) {
 		}
 	}
 	q.Limits = append(q.Limits, l)
+}
+
+// renameLimits moves the limits of a volume type to its new name, in every quota.
+func (s *State) renameLimits(from, to string, m Meta) {
+	for _, q := range slices.Collect(s.Quotas()) {
+		for _, noun := range []string{ResourceGigabytes, ResourceSnapshots, ResourceVolumes} {
+			old := noun + "_" + from
+			if most, set := q.Limit(old); set {
+				q.Limits = slices.DeleteFunc(slices.Clone(q.Limits), func(l Limit) bool { return l.Resource == old })
+				q.set(Limit{Resource: noun + "_" + to, Max: most})
+				q.UpdatedAt = m.At
+				s.quotas.Set(q.ProjectID, &q)
+			}
+		}
+	}
 }
 
 // DefaultLimit returns how much of a resource a project may have if no limit was set. The

@@ -21,7 +21,7 @@ func TestSnapshotAdoptionTakesAndDeletesNoForeignData(t *testing.T) {
 	overQuota := l.end(l.s.Owed(n1, 1)[0], "")
 	overQuota.Size = 1001
 	l.do(overQuota)
-	l.conflict(fsm.DeleteVolume{ID: "v", Cascade: true}, fsm.SnapshotNotAdopted)
+	l.conflict(fsm.DeleteVolume{ID: "v", Cascade: true, Others: true}, fsm.SnapshotNotAdopted)
 	l.do(fsm.DeleteSnapshot{ID: "m"})
 	equal(t, "deletion of a failed adoption", l.s.Owed(n1, 1)[0].Kind, fsm.OpUnmanageSnapshot)
 	l.finishOps(n1)

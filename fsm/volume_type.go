@@ -170,6 +170,9 @@ func (c EditVolumeType) apply(s *State, m Meta) error {
 		if s.TypeUsed(t.Name) {
 			return refuseField(ErrConflict, VolumeTypeNameFixed, "name", t.Name)
 		}
+		if s.has(renamesQuotas) {
+			s.renameLimits(t.Name, *c.Name, m)
+		}
 		t.Name = *c.Name
 	}
 	if c.Description != nil {

@@ -148,6 +148,16 @@ var sentences = map[fsm.Reason]string{
 	fsm.SourceBeingCopied:      "a copy or a snapshot that needs {value} is under way: try again when it has ended",
 	fsm.ImageMetadataTooLarge:  "the image metadata would have {value} keys and {1} bytes, and may have {2} keys and {3} bytes: remove some",
 
+	// Guards of volumes.
+	fsm.VolumeInMaintenance:      "volume {value} is in maintenance: wait until an administrator resets its status",
+	fsm.VolumeReadOnly:           `volume {1} is read-only, so the mode must be "ro", not "{value}"`,
+	fsm.AttachmentReadOnly:       `attachment {1} is read-only, and cannot become "{value}": delete it, and create another`,
+	fsm.SnapshotOfAnotherProject: "another project has a snapshot of volume {value}: ask that project or an administrator to delete it",
+	fsm.VolumeOfAnotherProject:   "volume {1} in group {value} belongs to another project: remove it from the group, or ask an administrator",
+	fsm.SizeBelowType:            "volumes of the type {2} have at least {1} GiB, not {value}: choose another size or type",
+	fsm.SizeAboveType:            "volumes of the type {2} have at most {1} GiB, not {value}: choose another size or type",
+	fsm.SizeLimitInvalid:         `the extra spec {1} of the type {value} must be a number of GiB, not "{2}": ask an administrator to correct it`,
+
 	// Snapshots.
 	fsm.SnapshotNotFound:      "Snapshot {value} could not be found.",
 	fsm.SnapshotExists:        "snapshot {value} already exists",

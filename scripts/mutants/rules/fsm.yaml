@@ -1386,3 +1386,39 @@
   rule: the disks of a twin go to one server
   new: 'if false {'
   tests: [./fsm ACopyServesOneTwin]
+
+- name: attached-volume-deleted-by-force
+  guarantee: data
+  rule: not even force deletes a volume to which a server is connected
+  new: 'if false && slices.ContainsFunc(s.Attachments(c.ID), reaches) {'
+  tests: [./fsm ForcedDeletionSpares]
+
+- name: cascade-into-another-project
+  guarantee: data
+  rule: a cascade deletes the snapshots of other projects only with consent
+  new: 'if sn, ok := s.snapshots.Get(id); false && ok && sn.ProjectID != v.ProjectID {'
+  tests: [./fsm CascadeSpares]
+
+- name: group-deletes-another-project
+  guarantee: data
+  rule: a group takes the volumes of other projects along only with consent
+  new: 'if v, _ := s.stored(id); false && v.ProjectID != g.ProjectID {'
+  tests: [./fsm GroupDeletionSpares]
+
+- name: group-deletes-in-maintenance
+  guarantee: data
+  rule: a group takes no volume along that is in maintenance
+  new: 'if err := s.RefuseMaintenance(id); false {'
+  tests: [./fsm GroupDeletionSpares]
+
+- name: connected-in-maintenance
+  guarantee: data
+  rule: no server connects to a volume in maintenance, or ends that status
+  new: 'return nil'
+  tests: [./fsm MaintenanceLetsServers]
+
+- name: read-only-becomes-writable
+  guarantee: security
+  rule: a read-only attachment stays so
+  new: 'if false {'
+  tests: [./fsm ReadOnlyStays]
