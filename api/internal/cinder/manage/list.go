@@ -35,9 +35,12 @@ func manageableList(x *kit.Exchange, noun string, find finder, view func(managea
 	}
 	from, most := "", mostFound
 	if q.byReference() {
-		from, most = after, min(q.offset+q.limit, mostFound)
+		from, most = after, min(q.offset+q.limit+1, mostFound)
 	}
 	rows, cut, err := find(x, svc.ClusterName(), from, most)
+	if err == nil && most < mostFound && hasNamesakes(rows) { // the page may have to grow
+		rows, cut, err = find(x, svc.ClusterName(), from, mostFound)
+	}
 	if err != nil {
 		return fmt.Errorf("list what could be adopted by %s: %w", svc.ClusterName(), err)
 	}
@@ -57,6 +60,16 @@ func manageableList(x *kit.Exchange, noun string, find finder, view func(managea
 		out = append(out, view(row))
 	}
 	return x.JSON(http.StatusOK, map[string]any{"manageable-" + noun: out})
+}
+
+// hasNamesakes reports whether neighbours share a reference, as snapshots of different volumes may.
+func hasNamesakes(rows []manageable) bool {
+	for i := 1; i < len(rows); i++ {
+		if rows[i].Reference == rows[i-1].Reference {
+			return true
+		}
+	}
+	return false
 }
 
 // findVolumes is the [finder] of volumes.

@@ -185,7 +185,7 @@ func TestManageRetypeUnmanage(t *testing.T) {
 }
 
 // A pool may have more images than fit into an answer. In the order of references, the storage
-// is asked only for the page, so all of them can be reached.
+// is asked only for the page and one row, so all of them can be reached.
 func TestManageableListIsPagedByTheStorage(t *testing.T) {
 	t.Parallel()
 	var asked string
@@ -197,8 +197,8 @@ func TestManageableListIsPagedByTheStorage(t *testing.T) {
 	}))
 	marker := "&marker=" + url.QueryEscape(`{"source-name": "image-90000"}`)
 	for query, want := range map[string]string{
-		"&sort=reference:asc&limit=20&offset=3" + marker: `23 after "image-90000"`,
-		"&sort=reference:asc":                            `1000 after ""`,
+		"&sort=reference:asc&limit=20&offset=3" + marker: `24 after "image-90000"`,
+		"&sort=reference:asc":                            `1001 after ""`,
 		"&sort=size:asc":                                 `5000 after ""`,
 		"":                                               `5000 after ""`,
 	} {

@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"slices"
+	"sort"
 
 	"github.com/lockstep-storage/lockstep/api/internal/cinder/kit"
 	"github.com/lockstep-storage/lockstep/api/internal/web"
@@ -15,6 +16,7 @@ type manageableQuery struct {
 	host, cluster string
 	marker        string
 	limit, offset int
+	counts        bool // the client pages by offset
 	orders        []kit.Order
 }
 
@@ -22,7 +24,7 @@ func readQuery(x *kit.Exchange) (q manageableQuery, err error) {
 	if q.host, q.cluster, err = hostOrCluster(x, x.Query.Get("host"), x.Query.Get("cluster"), withManageableCluster); err != nil {
 		return q, err
 	}
-	q.marker = x.Query.Get("marker")
+	q.marker, q.counts = x.Query.Get("marker"), x.Query.Has("offset")
 	if q.limit, err = x.Number("limit", web.MaxLimit); err != nil {
 		return q, err
 	}
@@ -75,31 +77,52 @@ func (q *manageableQuery) byReference() bool {
 	return q.orders[0].Key == "reference" && !q.orders[0].Desc
 }
 
-// page returns the requested rows after a reference. In the order of references, that one
-// need not exist any more: it may have been adopted since.
+// page returns the requested rows after a reference. A marker cannot tell apart snapshots that share
+// their reference. So a page takes all of them, beyond its limit, unless the client counts.
 func (q *manageableQuery) page(rows []manageable, after string) ([]manageable, error) {
-	slices.SortStableFunc(rows, q.compare)
-	begin := 0
-	switch {
-	case after == "":
-	case q.byReference():
-		begin, _ = slices.BinarySearchFunc(rows, after, func(m manageable, after string) int {
-			if m.Reference <= after {
-				return -1
-			}
-			return 1
-		})
-	default:
-		at := slices.IndexFunc(rows, func(m manageable) bool { return m.Reference == after })
-		if at < 0 {
-			return nil, q.noMarker()
-		}
-		begin = at + 1
+	slices.SortFunc(rows, q.compare)
+	begin, err := q.begin(rows, after)
+	if err != nil {
+		return nil, err
 	}
 	begin = min(begin+q.offset, len(rows))
-	return rows[begin:min(begin+q.limit, len(rows))], nil
+	end := min(begin+q.limit, len(rows))
+	if end > begin && !q.counts {
+		end = afterNamesakes(rows, end-1)
+	}
+	return rows[begin:end], nil
 }
 
+// begin returns the place after a reference. In the order of references, that one need not exist
+// any more: it may have been adopted since.
+func (q *manageableQuery) begin(rows []manageable, after string) (int, error) {
+	if after == "" {
+		return 0, nil
+	}
+	if q.byReference() {
+		return sort.Search(len(rows), func(i int) bool { return rows[i].Reference > after }), nil
+	}
+	marked := func(m manageable) bool { return m.Reference == after }
+	at := slices.IndexFunc(rows, marked)
+	if at < 0 {
+		return 0, q.noMarker()
+	}
+	begin := afterNamesakes(rows, at)
+	if slices.ContainsFunc(rows[begin:], marked) {
+		return 0, web.FieldFault("marker", web.Cut(q.marker), "the marker names snapshots of different sizes: sort by reference, or use offset")
+	}
+	return begin, nil
+}
+
+// afterNamesakes returns the first place after a row that has another reference.
+func afterNamesakes(rows []manageable, at int) int {
+	for at++; at < len(rows) && rows[at].Reference == rows[at-1].Reference; {
+		at++
+	}
+	return at
+}
+
+// compare orders rows by the sort keys, and then so that each request sees the same order.
 func (q *manageableQuery) compare(a, b manageable) int {
 	for _, o := range q.orders {
 		c := cmp.Compare(a.SizeGiB, b.SizeGiB)
@@ -113,5 +136,8 @@ func (q *manageableQuery) compare(a, b manageable) int {
 			return c
 		}
 	}
-	return 0
+	if a.Reference != b.Reference || a.source == nil {
+		return cmp.Compare(a.Reference, b.Reference)
+	}
+	return cmp.Compare(*a.source, *b.source)
 }

@@ -3,6 +3,10 @@ package manage_test
 import (
 	"context"
 	"net/http"
+	"net/url"
+	"slices"
+	"strconv"
+	"strings"
 	"testing"
 
 	"github.com/lockstep-storage/lockstep/api"
@@ -42,4 +46,42 @@ func TestSnapshotIsAdoptedOnce(t *testing.T) {
 		{"a driver without the call", adopt("friday"), 400, "does not offer"},
 		{"its list", list(), 200, `{"manageable-snapshots":[]}`},
 	})
+}
+
+func TestPagesListEachSnapshotOfOneName(t *testing.T) {
+	t.Parallel()
+	var stored []api.ExistingSnapshot
+	for _, name := range []string{"a1", "b3", "b2", "b1", "b4", "c1"} {
+		stored = append(stored, api.ExistingSnapshot{Reference: name[:1], Source: name, SizeGiB: 1})
+	}
+	n := apitest.NewNode(t)
+	c := apitest.NewClient(t, apitest.NewServer(t, n, func(cfg *api.Config) {
+		cfg.ManageableSnapshots = func(_ context.Context, _, after string, limit int) ([]api.ExistingSnapshot, error) {
+			rest := slices.DeleteFunc(slices.Clone(stored), func(s api.ExistingSnapshot) bool { return s.Reference <= after })
+			return rest[:min(limit, len(rest))], nil
+		}
+	}))
+	n.Upgraded(t)
+	for query, want := range map[string]string{
+		"sort=reference:asc": "a1 b1 b2 b3 b4 c1", "sort=reference:desc": "c1 b1 b2 b3 b4 a1", "sort=size:asc": "a1 b1 b2 b3 b4 c1",
+		"sort=reference:asc&offset=": "a1 b1 b2 b3 b4 c1",
+	} {
+		var got []string
+		for next := ""; len(got) <= len(stored); {
+			if strings.HasSuffix(query, "=") {
+				next = strconv.Itoa(len(got))
+			}
+			rows, _ := c.Do(http.MethodGet, "/v3/manageable_snapshots?host=vol1@aa&limit=2&"+query+next, nil).At(t, "manageable-snapshots").([]any)
+			if len(rows) == 0 {
+				break
+			}
+			for _, row := range rows {
+				source, _ := apitest.AsObj(apitest.AsObj(row)["source_reference"])["source-name"].(string)
+				got, next = append(got, source), "&marker="+url.QueryEscape(`{"source-name":"`+source[:1]+`"}`)
+			}
+		}
+		if strings.Join(got, " ") != want {
+			t.Errorf("%s: got %v, want %s", query, got, want)
+		}
+	}
 }
