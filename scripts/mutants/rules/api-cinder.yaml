@@ -166,3 +166,9 @@
   rule: the connection of a twin gives Nova no id of a real volume
   new: '_ = c.ID'
   tests: [./api/internal/cinder/attachment G19]
+
+- name: group-copies-another-project
+  guarantee: security
+  rule: the owner of a group gets no copy of a volume of another project in it
+  new: 'if v, _ := x.State.Volume(id); false && !x.Sees(v.ProjectID) {'
+  tests: [./api/internal/cinder OnlyAdministratorsReachOtherProjects]

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"net/http"
+	"slices"
 
 	"github.com/lockstep-storage/lockstep/api/internal/cinder/kit"
 	"github.com/lockstep-storage/lockstep/api/internal/web"
@@ -18,10 +19,10 @@ func initializeConnection(x *kit.Exchange, v *fsm.Volume, args web.Object) error
 	if v.ProviderLocation == "" && !connects(x, v) {
 		return web.BadRequest("Invalid volume: Volume %s is nowhere yet: its status is %s.", v.ID, v.Status)
 	}
-	if err := cmp.Or(x.Serving(), refuseUncertain(x, v)); err != nil {
+	if err := cmp.Or(x.Serving(), refuseUncertain(x, v), x.State.RefuseMaintenance(v.ID)); err != nil {
 		return err
 	}
-	c := kit.Connection{VolumeID: v.ID, Connector: args["connector"], ReadOnly: readOnly(v)}
+	c := kit.Connection{VolumeID: v.ID, Connector: args["connector"], ReadOnly: v.ReadOnly() || v.AttachedReadOnly()}
 	protocol, data, err := connectionInfo(x, v, c)
 	if err != nil {
 		return err
@@ -44,12 +45,9 @@ func moveAttaching(step fsm.AttachStep) func(*kit.Exchange, *fsm.Volume, web.Obj
 	}
 }
 
-// attachVolume answers os-attach. Attaching an attached volume succeeds and changes
+// attachVolume answers os-attach. Attaching a volume to its server again succeeds and changes
 // nothing.
 func attachVolume(x *kit.Exchange, v *fsm.Volume, args web.Object) error {
-	if v.Status == fsm.StatusInUse && !v.Multiattach {
-		return x.Unchanged(http.StatusAccepted)
-	}
 	a := fsm.Attachment{
 		ID: x.NewID("attachment"), VolumeID: v.ID, Status: fsm.AttachAttached, Instance: args.Text("instance_uuid"),
 		HostName: args.Text("host_name"), Mountpoint: args.Text("mountpoint"), Mode: "rw",
@@ -57,11 +55,17 @@ func attachVolume(x *kit.Exchange, v *fsm.Volume, args web.Object) error {
 	if args.Has("mode") {
 		a.Mode = args.Text("mode")
 	}
+	same := func(old fsm.Attachment) bool {
+		return old.Status == fsm.AttachAttached && old.Instance == a.Instance && (a.Instance != "" || old.HostName == a.HostName)
+	}
+	if v.Status == fsm.StatusInUse && slices.ContainsFunc(x.State.Attachments(v.ID), same) {
+		return x.Unchanged(http.StatusAccepted)
+	}
 	if err := refuseTwin(x, a); err != nil {
 		return err
 	}
 	err := x.Create(a.ID, fsm.CreateAttachment{Attachment: a})
-	if r, ok := web.RefusedFor(err, fsm.ErrConflict); ok {
+	if r, ok := web.RefusedFor(err, fsm.ErrConflict); ok && r.Field == "status" {
 		return web.BadRequest("Invalid volume: status of %s must be available or attaching to attach, not %s.", v.ID, r.Value)
 	}
 	if err != nil {

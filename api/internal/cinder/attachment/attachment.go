@@ -82,10 +82,14 @@ func connectorOf(asked web.Object) (web.Object, error) {
 	return connector, nil
 }
 
-// connect stores the body's connector in the attachment. The mode is def if neither names one.
+// connect stores the body's connector in the attachment. The mode is def if neither names
+// one. No connector makes a read-only attachment writable.
 func connect(x *kit.Exchange, a *fsm.Attachment, connector web.Object, def string) error {
 	mode := cmp.Or(connector.Text("mode"), a.Mode, def)
 	v, _ := x.State.Volume(a.VolumeID)
+	if readOnly(&v, a) {
+		mode = fsm.ModeReadOnly
+	}
 	if err := refuseUncertain(x, &v); err != nil {
 		return err
 	}
@@ -135,6 +139,9 @@ func createAttachment(x *kit.Exchange) error {
 	}
 	if c, ok := x.TwinCopy(a.VolumeID); ok {
 		return reserveTwin(x, &c, a.Instance)
+	}
+	if v, _ := x.State.Volume(a.VolumeID); v.ReadOnly() {
+		a.Mode = fsm.ModeReadOnly
 	}
 	return attach(x, a, connector)
 }

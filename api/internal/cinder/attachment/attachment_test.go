@@ -205,7 +205,7 @@ func TestConnectionEndsWithItsAttachment(t *testing.T) {
 	}
 }
 
-// As in Cinder, the flag of the volume decides the access mode of a local connection.
+// The flag of the volume, or the mode of the attachment, makes a local connection read-only.
 func TestAttachmentsThatOnlyRead(t *testing.T) {
 	t.Parallel()
 	n := apitest.NewNode(t)
@@ -213,7 +213,7 @@ func TestAttachmentsThatOnlyRead(t *testing.T) {
 	for _, test := range []struct {
 		marked     bool
 		mode, want string
-	}{{false, "rw", "rw"}, {false, "ro", "rw"}, {true, "rw", "ro"}} {
+	}{{false, "rw", "rw"}, {false, "ro", "ro"}, {true, "rw", "ro"}} {
 		id := apitest.CreateVolume(t, c, obj{"size": 1})
 		n.Work(t)
 		apitest.WantStatus(t, c.Do(http.MethodPost, "/v3/volumes/"+id+"/action", obj{"os-update_readonly_flag": obj{"readonly": test.marked}}), http.StatusAccepted)

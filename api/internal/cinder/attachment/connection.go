@@ -102,7 +102,7 @@ func localInfo(x *kit.Exchange, a *fsm.Attachment) map[string]any {
 	if !ok || !a.Connected || connects(x, &v) || refuseUncertain(x, &v) != nil {
 		return nil
 	}
-	info := localConnection(x, &v, accessMode(kit.Connection{ReadOnly: readOnly(&v)})) // Cinder shows the attachment's own mode only as attach_mode
+	info := localConnection(x, &v, accessMode(connectionOf(&v, a)))
 	info["driver_volume_type"], info["attachment_id"] = kit.LocalProtocol, a.ID
 	return info
 }
@@ -154,12 +154,12 @@ func disconnected(x *kit.Exchange, v *fsm.Volume, ended ...fsm.Attachment) {
 }
 
 func connectionOf(v *fsm.Volume, a *fsm.Attachment) kit.Connection {
-	return kit.Connection{VolumeID: a.VolumeID, AttachmentID: a.ID, Connector: json.RawMessage(a.Connector), ReadOnly: a.Mode == "ro" || readOnly(v)}
+	return kit.Connection{VolumeID: a.VolumeID, AttachmentID: a.ID, Connector: json.RawMessage(a.Connector), ReadOnly: readOnly(v, a)}
 }
 
-// readOnly reports whether os-update_readonly_flag has marked a volume.
-func readOnly(v *fsm.Volume) bool {
-	return slices.Contains(v.AdminMetadata, fsm.KeyValue{Key: "readonly", Value: "True"})
+// readOnly reports whether the server of an attachment may not write.
+func readOnly(v *fsm.Volume, a *fsm.Attachment) bool {
+	return a.Mode == fsm.ModeReadOnly || v.ReadOnly()
 }
 
 // disconnect makes the driver end the connections of attachments that are about to go.

@@ -38,7 +38,7 @@ func deleteGroup(x *kit.Exchange, g *fsm.Group, args web.Object) error {
 	if err != nil {
 		return err
 	}
-	return actedOnGroup(x, g, fsm.DeleteGroup{ID: g.ID, Volumes: volumes, Host: x.Local(g.Cluster)})
+	return actedOnGroup(x, g, fsm.DeleteGroup{ID: g.ID, Volumes: volumes, Host: x.Local(g.Cluster), Others: volumes && x.MayDeleteForOthers()})
 }
 
 // groupStatuses returns the statuses that Cinder lists as valid for a reset. Cinder

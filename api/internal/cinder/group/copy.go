@@ -52,7 +52,9 @@ func sourcesOf(x *kit.Exchange, g *fsm.Group) (cluster string, ids []string, err
 	if err != nil {
 		return "", nil, err
 	}
-	ids = x.State.GroupVolumes(source.ID)
+	if ids, err = copyable(x, &source); err != nil {
+		return "", nil, err
+	}
 	for _, id := range ids {
 		if v, _ := x.State.Volume(id); v.Status == fsm.StatusInUse && consistent(x.State, &source) {
 			return "", nil, web.BadRequest("Invalid Group: Volume %s is in use, so the copies would not be of one instant, as the group's type demands. "+
@@ -60,6 +62,18 @@ func sourcesOf(x *kit.Exchange, g *fsm.Group) (cluster string, ids []string, err
 		}
 	}
 	return source.Cluster, ids, nil
+}
+
+// copyable returns the volumes of a group, if the caller may read them all. The state refuses the
+// copy if the group has other volumes by then, and none can change its project within a group.
+func copyable(x *kit.Exchange, g *fsm.Group) ([]string, error) {
+	ids := x.State.GroupVolumes(g.ID)
+	for _, id := range ids {
+		if v, _ := x.State.Volume(id); !x.Sees(v.ProjectID) { //mutant:group-copies-another-project
+			return nil, web.BadRequest("Invalid Group: Volume %s in group %s belongs to another project. Remove it from the group, or ask an administrator.", id, g.ID)
+		}
+	}
+	return ids, nil
 }
 
 // copiesOf draws an id for the copy of each source.

@@ -117,7 +117,11 @@ func takeSnapshot(x *kit.Exchange, g *fsm.Group, gs fsm.GroupSnapshot) error {
 		return web.BadRequest("Invalid Group: The type of group %s demands snapshots of one instant, which its driver cannot take. "+
 			"Stop the writers, and take a snapshot of each volume.", g.ID)
 	}
-	return x.Create(gs.ID, fsm.CreateGroupSnapshot{GroupSnapshot: gs, Copies: copiesOf(x, x.State.GroupVolumes(g.ID)), Host: x.Local(g.Cluster)})
+	volumes, err := copyable(x, g)
+	if err != nil {
+		return err
+	}
+	return x.Create(gs.ID, fsm.CreateGroupSnapshot{GroupSnapshot: gs, Copies: copiesOf(x, volumes), Host: x.Local(g.Cluster)})
 }
 
 // deleteSnapshot answers DELETE group_snapshots/{id}.

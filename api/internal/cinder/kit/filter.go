@@ -112,7 +112,13 @@ func hasAll(pairs []fsm.KeyValue, wanted map[string]string) bool {
 // pyDict parses a Python dictionary of strings, the format in which clients send
 // filters.
 func pyDict(text string) (map[string]string, bool) {
-	var m map[string]string
+	return pyValue[map[string]string](text)
+}
+
+// PyList parses a Python list of strings, with which a filter asks for any of them.
+func PyList(text string) ([]string, bool) { return pyValue[[]string](text) }
+
+func pyValue[V any](text string) (m V, ok bool) {
 	if json.Unmarshal([]byte(text), &m) == nil {
 		return m, true
 	}
@@ -132,7 +138,8 @@ func pyDict(text string) (map[string]string, bool) {
 			b.WriteRune(r)
 		}
 	}
-	return m, json.Unmarshal([]byte(b.String()), &m) == nil
+	ok = json.Unmarshal([]byte(b.String()), &m) == nil
+	return m, ok
 }
 
 // IsTrue reports whether a filter's value means true.

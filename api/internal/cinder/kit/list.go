@@ -106,7 +106,7 @@ func (l Lister[V]) checkFilters(x *Exchange, p *Page) error {
 		}
 		if strings.HasSuffix(name, "~") && x.Version < withLikeFilters {
 			delete(p.Filters, name)
-		} else if !x.Admin && !slices.Contains(l.Open, name) {
+		} else if !x.Admin && x.Version >= withOpenFilters && !slices.Contains(l.Open, name) {
 			invalid = append(invalid, name)
 		}
 	}

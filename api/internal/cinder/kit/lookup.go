@@ -24,6 +24,12 @@ func Find[V any](x *Exchange, id string, get func(*fsm.State, string) (V, bool),
 	return v, nil
 }
 
+// MayDeleteForOthers reports whether a deletion may take the records of other projects along. The
+// log carries that consent from format 4 on.
+func (x *Exchange) MayDeleteForOthers() bool {
+	return x.Admin && x.State.Supports(fsm.DeleteVolume{Others: true}) == nil
+}
+
 // Group returns a group if the caller may see it.
 func (x *Exchange) Group(id string) (fsm.Group, error) {
 	return Find(x, id, (*fsm.State).Group, func(g fsm.Group) string { return g.ProjectID }, NoGroup)

@@ -18,6 +18,7 @@ const MaxMicroversion Microversion = 70
 const (
 	WithGroups        Microversion = 13
 	WithMetadataTag   Microversion = 15
+	withOpenFilters   Microversion = 31
 	withLikeFilters   Microversion = 34
 	withCount         Microversion = 45
 	withTimeFilters   Microversion = 60

@@ -1,5 +1,10 @@
 package kit
 
+import (
+	"maps"
+	"slices"
+)
+
 // OpenFilters returns the filters of a resource's list that every user may use.
 func OpenFilters(resource string) []string { return AllOpenFilters()[resource] }
 
@@ -18,4 +23,14 @@ func AllOpenFilters() map[string][]string {
 		},
 		"volume_type": {"is_public", "extra_specs"},
 	}
+}
+
+// IgnoreClosedFilters drops the filters that the caller may not use, below the microversion that
+// rejects them. The project stays, because [Exchange.Page] has made it the caller's.
+func (x *Exchange) IgnoreClosedFilters(p Page, resource string) {
+	if x.Admin || x.Version >= withOpenFilters {
+		return
+	}
+	open := append(OpenFilters(resource), "project_id")
+	maps.DeleteFunc(p.Filters, func(name, _ string) bool { return !slices.Contains(open, name) })
 }

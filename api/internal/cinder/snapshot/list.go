@@ -21,6 +21,7 @@ func snapshotList(x *kit.Exchange, row func(*kit.Exchange, *fsm.Snapshot) map[st
 	if err != nil {
 		return err
 	}
+	x.IgnoreClosedFilters(p, "snapshot")
 	if x.Version < withSnapshotMetadata {
 		delete(p.Filters, "metadata")
 	}

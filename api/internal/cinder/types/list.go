@@ -67,6 +67,7 @@ func listTypes(x *kit.Exchange) error {
 	if err != nil {
 		return err
 	}
+	x.IgnoreClosedFilters(p, "volume_type")
 	delete(p.Filters, "is_public")
 	delete(p.Filters, "project_id") // types belong to no project
 	all := listedTypes(kit.AllTypes(x.State))

@@ -50,7 +50,7 @@ func setReadonly(x *kit.Exchange, v *fsm.Volume, args web.Object) error {
 		return err
 	}
 	err = x.ActOnVolume(v, fsm.EditVolume{ID: v.ID, Readonly: &readonly})
-	if r, ok := web.RefusedFor(err, fsm.ErrConflict); ok {
+	if r, ok := web.RefusedFor(err, fsm.ErrConflict); ok && r.Field == "status" {
 		return web.BadRequest("Invalid volume: Volume %s status must be available to update readonly flag, but current status is: %s.", v.ID, r.Value)
 	}
 	return err

@@ -3,6 +3,8 @@ package volume
 import (
 	"cmp"
 	"fmt"
+	"maps"
+	"slices"
 	"strconv"
 
 	"github.com/lockstep-storage/lockstep/api/internal/cinder/kit"
@@ -104,6 +106,7 @@ func volumeList(x *kit.Exchange, row func(*kit.Exchange, *fsm.Volume) any) error
 	if err != nil {
 		return err
 	}
+	x.IgnoreClosedFilters(p, "volume")
 	if x.Version < withGroupFilter {
 		delete(p.Filters, "group_id")
 	}
@@ -123,6 +126,11 @@ func volumeList(x *kit.Exchange, row func(*kit.Exchange, *fsm.Volume) any) error
 	filters := Filters(x.State)
 	filters[kit.CreatedAt] = func(v fsm.Volume) any { return times[kit.CreatedAt].Of(v.CreatedAt) }
 	filters[kit.UpdatedAt] = func(v fsm.Volume) any { return times[kit.UpdatedAt].Of(v.UpdatedAt) }
+	indexed := maps.Clone(p.Filters)
+	if statuses, _ := kit.PyList(p.Filters["status"]); statuses != nil {
+		filters["status"] = func(v fsm.Volume) any { return func(string) bool { return slices.Contains(statuses, string(v.Status)) } }
+		delete(indexed, "status")
+	}
 	l := kit.Lister[fsm.Volume]{
 		Noun: "volumes", Rows: x.State.Volumes, Filters: filters, Sorts: volumeSorts(x.State),
 		Open: kit.OpenFilters("volume"), Get: x.State.Volume, Missing: kit.NoVolume,
@@ -130,6 +138,6 @@ func volumeList(x *kit.Exchange, row func(*kit.Exchange, *fsm.Volume) any) error
 		Index: func(v fsm.Volume) uint64 { return v.Index },
 		Row:   func(v *fsm.Volume) any { return row(x, v) },
 	}
-	useIndexes(&l, x.State, p.Filters)
+	useIndexes(&l, x.State, indexed)
 	return kit.List(x, p, l)
 }

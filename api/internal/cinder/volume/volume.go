@@ -59,7 +59,7 @@ func deleteVolume(x *kit.Exchange) error {
 			return err
 		}
 	}
-	cmd := fsm.DeleteVolume{ID: v.ID, Host: x.LocalFor(&v), Cascade: cascade, Force: force}
+	cmd := fsm.DeleteVolume{ID: v.ID, Host: x.LocalFor(&v), Cascade: cascade, Force: force, Others: cascade && x.MayDeleteForOthers()}
 	if err := DeletionFault(x, x.Commit(v.ID, cmd), &v, busy); err != nil {
 		return err
 	}
@@ -71,7 +71,7 @@ func deleteVolume(x *kit.Exchange) error {
 // for a volume in use.
 func DeletionFault(x *kit.Exchange, err error, v *fsm.Volume, busy string) error {
 	r, ok := web.RefusedFor(err, fsm.ErrConflict)
-	if ok && (r.Field == "site" || r.Reason == fsm.SourceBeingCopied) {
+	if ok && (r.Field == "site" || r.Reason == fsm.SourceBeingCopied || r.Reason == fsm.SnapshotOfAnotherProject) {
 		return web.BadRequest("Invalid volume: %s", explain.Refusal(r))
 	}
 	if ok && served(x, v) {
