@@ -63,6 +63,9 @@ func (l *log) everything(format uint8) {
 		l.done(rescueAs("rescued"), fsm.SettleVolumes{Cluster: dev, Volumes: []string{"rescued"}})
 	}
 	l.leavesUnfinished(format)
+	if format > 3 {
+		l.notifies()
+	}
 }
 
 // administers applies the commands about nodes, services and types.

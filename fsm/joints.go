@@ -149,7 +149,7 @@ func (s *State) refuseMoving(cmd Command) error {
 	case ImportRecords, FinishImport, OpenImport, BeginExport, EndExport, CancelExport,
 		RegisterNode, RemoveNode, SetVote, SetAutopilot, FinalizeFormat, RecordRequest,
 		RegisterService, DeleteService, RemoveCluster, ForgetSite, ofService,
-		SettleResults, MoveOperations, FreeLocks, ReportQuorum, AdvanceWebhook, StrikeServerEvents:
+		SettleResults, MoveOperations, FreeLocks, ReportQuorum, AdvanceWebhook, StrikeServerEvents, SetNotifying, StrikeNotices:
 		return nil
 	}
 	return s.Moving() //mutant:writes-during-a-move

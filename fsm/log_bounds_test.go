@@ -74,6 +74,7 @@ func bounds() map[string]int {
 		"Initiator.Data": 4096, "Findings": 2000, "Unchecked": 4096,
 		"LostHosts": 1000, "With": 1000, "Leave": 1000, "Fenced": 1000, "Offer.Steps": 16, "RunServer.Problem": 1024, "EndStep.Message": 1024,
 		"ReportDrill.Volumes": fsm.MaxDrillBatch, "Straggler.Why": 255, "Twins": fsm.MaxTwins,
+		"AdvanceAudit.From": 512, "AdvanceAudit.To": 512,
 		"Owners": fsm.MaxStagedResults, "LostCopy.Reference": 255, "SettleVolumes.Volumes": fsm.MaxSettled,
 		"Silent": 1000, "Add": fsm.MaxGroupVolumes, "Remove": fsm.MaxGroupVolumes, "Limits": fsm.MaxLimits, "Part": fsm.MaxBackupPart,
 	}

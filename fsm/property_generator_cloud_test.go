@@ -68,6 +68,7 @@ func (g *generator) catalog(s *fsm.State) fsm.Command {
 		fsm.AssociateQoS{ID: "q", TypeID: "mirrored"}, fsm.DisassociateQoS{ID: "q", TypeID: "mirrored"}, fsm.DeleteQoS{ID: "q", Force: g.odds(2)},
 		fsm.CreateTransfer{Transfer: fsm.Transfer{ID: "t", VolumeID: v.ID, ProjectID: v.ProjectID, NoSnapshots: g.odds(2)}},
 		fsm.DeleteTransfer{ID: "t"}, fsm.AcceptTransfer{ID: "t", ProjectID: project},
+		fsm.SetNotifying{On: !g.odds(9), Audit: !g.odds(9)}, fsm.StrikeNotices{Through: s.Outbox().Last / 2}, nextAudit(s),
 		fsm.DismissFailure{Number: pick(g, append(slices.Collect(s.Failures(0)), fsm.Failure{})...).Number},
 	)
 }

@@ -64,6 +64,7 @@ func (s *State) restoreUsers(from *State, m Meta) {
 	r.dropReplacedAttachments()
 	s.keepAttachments(r.now.attachments, m)
 	r.keepOwners(from)
+	s.keepForgotten(r.now, m)
 	for _, cl := range slices.Collect(values(s.clusters)) {
 		r.survey(&cl, from)
 	}
@@ -109,6 +110,7 @@ func (r *restoration) keepVolume(v *Volume) {
 		r.keepPresent(v, &is)
 	case r.deleted(v.Index):
 		v.loseData()
+		r.revive(ofVolume, v.ID)
 	default:
 		r.doubted.Set(v.clusterName(), struct{}{})
 		if v.busy() {
@@ -162,10 +164,6 @@ func (r *restoration) keepPresent(v, is *Volume) {
 	}
 }
 
-// removes reports whether the operation of this status ends with the loss of the record. A
-// restore calls it off unless the backup owes it too.
-func (st VolumeStatus) removes() bool { return st == StatusDeleting || st == StatusUnmanaging }
-
 // keepType returns the name that a present volume type has after the restore. It adds the type
 // if the backup lacks it, because the storage treats the volume according to it.
 func (r *restoration) keepType(name string) string {
@@ -195,7 +193,10 @@ func (r *restoration) keepSnapshot(sn *Snapshot) {
 		if f, failed := r.now.failureOf(sn.VolumeID, sn.ID); failed {
 			r.putFailure(&f)
 		}
-	case r.deleted(sn.Index), sn.busy():
+	case r.deleted(sn.Index):
+		sn.Status, sn.Nominal = StatusError, false
+		r.revive(ofSnapshot, sn.ID)
+	case sn.busy():
 		sn.Status, sn.Nominal = StatusError, false
 	}
 	if sn.Status != was {

@@ -45,6 +45,7 @@ type State struct {
 	ownerTable
 	suspectTable
 	operationTable
+	outboxTable
 	requests requests
 }
 
@@ -95,6 +96,7 @@ func (s *State) tables(yield func(table, onRestore) bool) {
 		{&s.ownerTable, stays},
 		{&s.suspectTable, stays},
 		{&s.operationTable, fromBackup},
+		{&s.outboxTable, stays},
 		{&s.requests, stays},
 	} {
 		if !yield(t.table, t.onRestore) {

@@ -41,7 +41,7 @@ func (s *State) change(m Meta, cmd Command) error {
 			return err
 		}
 	}
-	if err := cmd.apply(s, m); err != nil {
+	if err := s.applyTelling(m, cmd); err != nil {
 		return err
 	}
 	s.advanceRuns(m)

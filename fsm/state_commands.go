@@ -148,6 +148,9 @@ var commands = [...]declaration{
 	127: grows(aUser[RescueVolume]).since(4),
 	128: bounded(aUser[SettleVolumes]).since(4),
 	129: bounded(aUser[ReserveTwin]).since(4),
+	130: bounded(theLeader[SetNotifying]).since(4),
+	131: bounded(theLeader[StrikeNotices]).since(4),
+	132: bounded(theLeader[AdvanceAudit]).since(4),
 }
 
 // declaration defines the rules for one type of command. The zero value is the strictest:

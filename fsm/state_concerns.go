@@ -13,7 +13,7 @@ func (s *State) Concerns(cmd Command) (cluster string, only bool) {
 		return "", false
 	case ReportChecked: // the last one may make all drivers rest
 		return "", false
-	case SetQuota, AdvanceWebhook, StrikeServerEvents, SetServiceDisabled, EditVolume:
+	case SetQuota, AdvanceWebhook, StrikeServerEvents, StrikeNotices, AdvanceAudit, SetServiceDisabled, EditVolume:
 		return "", true
 	case ofService:
 		return s.clusterOfService(c.service())

@@ -114,6 +114,7 @@ func (s *State) putGroup(g *Group, m Meta) {
 }
 
 func (s *State) dropGroup(g *Group) {
+	s.tellGone(ofGroup, g.ID)
 	s.count(g.ProjectID, Usage{Groups: -1})
 	s.groups.Delete(g.ID)
 	s.groupOrder.Delete(g.Index)

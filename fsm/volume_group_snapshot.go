@@ -53,10 +53,11 @@ func (t *groupSnapshotTable) putGroupSnapshot(gs *GroupSnapshot, m Meta) {
 	t.groupSnapshots.Set(gs.ID, gs)
 }
 
-func (t *groupSnapshotTable) dropGroupSnapshot(gs *GroupSnapshot) {
-	t.groupSnapshots.Delete(gs.ID)
-	t.groupSnapshotOrder.Delete(gs.Index)
-	add(t.groupSnapshotsOf, gs.GroupID, -1)
+func (s *State) dropGroupSnapshot(gs *GroupSnapshot) {
+	s.tellGone(ofGroupSnapshot, gs.ID)
+	s.groupSnapshots.Delete(gs.ID)
+	s.groupSnapshotOrder.Delete(gs.Index)
+	add(s.groupSnapshotsOf, gs.GroupID, -1)
 }
 
 // GroupSnapshot returns a group snapshot. It is in error while one of its snapshots is, as after a

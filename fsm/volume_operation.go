@@ -90,6 +90,7 @@ func (s *State) Untried(op Operation, index uint64) bool {
 func (s *State) oweNth(op *Operation, n int, m Meta) {
 	op.ID = m.Index | uint64(n)<<maxIndexBits //nolint:gosec // not negative
 	s.putOperation(op)
+	s.tellBegun(op)
 }
 
 // putOperation stores a new operation, and counts the usage that it reserves.

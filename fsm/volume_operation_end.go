@@ -57,6 +57,7 @@ func (c EndOperation) end(s *State, op *Operation, cl *Cluster, m Meta) {
 			s.noteEnd(op, c.why(), m)
 		}
 	}
+	s.tellEnded(op, c.Error)
 }
 
 // ending is the end of an operation on a volume, while it is being applied.

@@ -39,6 +39,10 @@ func (st VolumeStatus) busy() bool {
 	return slices.Contains([]VolumeStatus{StatusCreating, StatusExtending, StatusDeleting, StatusRetyping, StatusUnmanaging}, st)
 }
 
+// removes reports whether the operation of this status ends with the loss of the record. A
+// restore calls it off unless the backup owes it too.
+func (st VolumeStatus) removes() bool { return st == StatusDeleting || st == StatusUnmanaging }
+
 // Volume is one volume, with the names and meanings of Cinder's fields. A failover does
 // not write its effect on all volumes into their records. [State.Volume] derives that
 // effect from the cluster's record.
@@ -243,6 +247,7 @@ func (s *State) putVolume(v *Volume, m Meta) {
 }
 
 func (s *State) dropVolume(v *Volume) {
+	s.tellGone(ofVolume, v.ID)
 	s.dropResult(v)
 	s.dropTransfer(v.ID)
 	s.acquit(slices.Values(s.SuspectsOf(v.ID)))

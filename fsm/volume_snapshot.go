@@ -224,6 +224,7 @@ func (s *State) putSnapshot(sn *Snapshot, m Meta) {
 }
 
 func (s *State) dropSnapshot(sn *Snapshot) {
+	s.tellGone(ofSnapshot, sn.ID)
 	s.leaveGroupSnapshot(sn)
 	s.removeSnapshot(sn)
 }

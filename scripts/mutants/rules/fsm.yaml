@@ -1422,3 +1422,33 @@
   rule: a read-only attachment stays so
   new: 'if false {'
   tests: [./fsm ReadOnlyStays]
+
+- name: unsent-notices-struck
+  guarantee: G13
+  rule: only notices that the broker has confirmed leave the outbox
+  new: 'for number, p, ok := s.notices.Min(); ok && number > 0; number, p, ok = s.notices.Min() {'
+  tests: [./fsm NoticesWaitUntilTheyAreStruck]
+
+- name: deleted-volumes-not-audited
+  guarantee: G13
+  rule: the audit reports a record that was deleted within the period
+  new: 'take("", keysFrom(s.deleted, "~"))'
+  tests: [./fsm AuditReportsEachRecordOnce]
+
+- name: restored-volume-billed-again
+  guarantee: G7
+  rule: a deleted volume that a restore brings back is not billed
+  new: 'if false {'
+  tests: [./fsm RestoreBillsNothingTwice]
+
+- name: backup-bills-again
+  guarantee: G7
+  rule: a deployment that continues from a backup repeats no notice and no audit
+  new: '_ = r.At'
+  tests: [./fsm RestoreBillsNothingTwice]
+
+- name: cinders-periods-audited-again
+  guarantee: G7
+  rule: a period that ended while Cinder served is not audited
+  new: '_ = m.At'
+  tests: [./fsm MoveBillsNothingTwice]

@@ -1,0 +1,207 @@
+package fsm
+
+import "cmp"
+
+// Notice holds the facts of one notification, as they were in the entry that caused it. Its sender
+// gives them Cinder's form. It has no secret: neither a connector nor the credentials of an export.
+type Notice struct {
+	Event string `cbor:"1,keyasint"` // Cinder's event type, such as volume.create.end
+
+	// At most one of these records is set.
+	Volume        *Volume        `cbor:"2,keyasint,omitempty"`
+	Snapshot      *Snapshot      `cbor:"3,keyasint,omitempty"`
+	Group         *Group         `cbor:"4,keyasint,omitempty"`
+	GroupSnapshot *GroupSnapshot `cbor:"5,keyasint,omitempty"`
+	VolumeType    *VolumeType    `cbor:"6,keyasint,omitempty"`
+	GroupType     *GroupType     `cbor:"7,keyasint,omitempty"`
+	QoS           *QoS           `cbor:"8,keyasint,omitempty"`
+
+	Attachments []Attachment `cbor:"9,keyasint,omitempty"`  // of Volume
+	Zone        string       `cbor:"10,keyasint,omitempty"` // of Volume, Snapshot or Group
+	Related     string       `cbor:"11,keyasint,omitempty"` // id of a volume's type or a type's QoS, or the type, project or key that the event names
+	Specs       []KeyValue   `cbor:"12,keyasint,omitempty"` // that the event has set
+	Gone        bool         `cbor:"13,keyasint,omitempty"` // the record is deleted
+
+	Number uint64 `cbor:"-"` // its place in the outbox; 0 in an audit
+	At     Time   `cbor:"-"`
+}
+
+// The kinds of records that notices are about. Each begins the event types of its records.
+const (
+	ofVolume        = "volume"
+	ofSnapshot      = "snapshot"
+	ofGroup         = "group"
+	ofGroupSnapshot = "group_snapshot"
+	ofVolumeType    = "volume_type"
+	ofGroupType     = "group_type"
+	ofQoS           = "qos_specs"
+)
+
+// notice describes a record as readers see it now. Its Event is only the kind so far, and is empty
+// if the record does not exist.
+func (s *State) notice(kind, id string) (n Notice) {
+	var ok bool
+	switch kind {
+	case ofVolume:
+		if n.Volume, ok = pointTo(s.Volume(id)); ok {
+			s.describeVolume(&n)
+		}
+	case ofSnapshot:
+		if n.Snapshot, ok = pointTo(s.Snapshot(id)); ok {
+			v, _ := s.Volume(n.Snapshot.VolumeID)
+			n.Zone, n.Snapshot.ProviderLocation, n.Snapshot.ImageMetadata = s.ZoneOf(&v), "", nil
+		}
+	case ofGroup:
+		if n.Group, ok = pointTo(s.Group(id)); ok {
+			n.Zone, n.Group.ProviderData = s.ZoneOfGroup(n.Group), ""
+		}
+	case ofGroupSnapshot:
+		n.GroupSnapshot, ok = pointTo(s.GroupSnapshot(id))
+	case ofVolumeType:
+		n.VolumeType, ok = pointTo(s.TypeNamed(id))
+		q, _ := s.QoSOfType(id)
+		n.Related = q.ID
+	case ofGroupType:
+		n.GroupType, ok = pointTo(s.GroupType(id))
+	case ofQoS:
+		n.QoS, ok = pointTo(s.QoS(id))
+	}
+	if !ok {
+		return Notice{}
+	}
+	n.Event = kind
+	return n
+}
+
+func pointTo[V any](v V, ok bool) (*V, bool) { return &v, ok }
+
+// describeVolume keeps only what Cinder tells of a volume.
+func (s *State) describeVolume(n *Notice) {
+	v := n.Volume
+	t, _ := s.TypeNamed(cmp.Or(v.VolumeType, DefaultTypeName))
+	n.Zone, n.Related = s.ZoneOf(v), t.ID
+	*v = Volume{
+		ID: v.ID, ProjectID: v.ProjectID, UserID: v.UserID, Name: v.Name, Size: v.Size, Status: v.Status, CreatedAt: v.CreatedAt,
+		Host: v.Host, Origin: v.Origin, SnapshotID: v.SnapshotID, Metadata: v.Metadata, ImageMetadata: v.ImageMetadata,
+		ReplicationStatus: v.ReplicationStatus, ReplicationExtendedStatus: v.ReplicationExtendedStatus, ReplicationDriverData: v.ReplicationDriverData,
+	}
+	n.Attachments = s.Attachments(v.ID)
+	for i := range n.Attachments {
+		n.Attachments[i].Connector, n.Attachments[i].Export = "", Export{}
+	}
+}
+
+// billed returns the key, the status and the time of creation of a record that the audit reports.
+// The key is empty for other records.
+func (n *Notice) billed() (key string, status VolumeStatus, created Time) {
+	switch {
+	case n.Volume != nil:
+		return childKey(ofVolume, n.Volume.ID), n.Volume.Status, n.Volume.CreatedAt
+	case n.Snapshot != nil:
+		return childKey(ofSnapshot, n.Snapshot.ID), n.Snapshot.Status, n.Snapshot.CreatedAt
+	}
+	return "", "", 0
+}
+
+// noticeVerb returns the part of an event type that names an operation. It is empty if Cinder tells
+// nothing, or if the notices follow from the group's status.
+func (k OperationKind) noticeVerb() string {
+	switch k { //nolint:exhaustive // see above
+	case OpCreateVolume, OpCreateSnapshot, OpCreateGroupSnapshot:
+		return "create"
+	case OpDeleteVolume, OpDeleteSnapshot, OpUnmanageSnapshot, OpDeleteGroupSnapshot:
+		return "delete"
+	case OpUnmanageVolume:
+		return "unmanage"
+	case OpExtendVolume:
+		return "resize"
+	case OpManageVolume:
+		return "manage_existing"
+	case OpManageSnapshot:
+		return "manage_existing_snapshot"
+	case OpRevertVolume:
+		return "revert"
+	}
+	return ""
+}
+
+// tell adds an event about a record to the news of this entry, unless the record does not exist.
+func (s *State) tell(n Notice, suffix string) {
+	if n.Event != "" {
+		n.Event += "." + suffix
+		*s.news = append(*s.news, n)
+	}
+}
+
+// tellOperation tells an event about each record that an operation changes.
+func (s *State) tellOperation(op *Operation, suffix string) {
+	switch op.Kind.rules().on { //nolint:exhaustive // the others have no verb
+	case aVolume:
+		s.tell(s.notice(ofVolume, op.VolumeID), suffix)
+		if op.Kind == OpRevertVolume {
+			s.tell(s.notice(ofSnapshot, op.SnapshotID), suffix)
+		}
+	case aSnapshot:
+		s.tell(s.notice(ofSnapshot, op.SnapshotID), suffix)
+	case aGroupSnapshot:
+		s.tell(s.notice(ofGroupSnapshot, op.GroupSnapshotID), suffix)
+		for _, id := range op.Snapshots {
+			s.tell(s.notice(ofSnapshot, id), suffix)
+		}
+	}
+}
+
+// tellBegun tells that a member owes a new operation.
+func (s *State) tellBegun(op *Operation) {
+	if verb := op.Kind.noticeVerb(); s.news != nil && verb != "" {
+		s.tellOperation(op, verb+".start")
+	}
+}
+
+// tellEnded tells that an operation has ended. As in Cinder, only a revert tells of its failure. A
+// removal is told by [State.tellGone].
+func (s *State) tellEnded(op *Operation, problem string) {
+	if s.news == nil {
+		return
+	}
+	verb := op.Kind.noticeVerb()
+	switch last, failed := s.failureOf(op.VolumeID, op.snapshot()); { // the state itself fails an adoption beyond the quota
+	case (problem != "" || failed && last.Kind == op.Kind) && op.Kind != OpRevertVolume:
+	case op.Kind == OpRetypeVolume:
+		s.tellOperation(op, "retype")
+	case verb != "":
+		s.tellOperation(op, verb+".end")
+	}
+}
+
+// tellGone tells that a record is about to be dropped, whatever the cause.
+func (s *State) tellGone(kind, id string) {
+	if s.news == nil {
+		return
+	}
+	n, verb := s.notice(kind, id), "delete"
+	if _, status, _ := n.billed(); kind == ofVolume && status == StatusUnmanaging {
+		verb = "unmanage"
+	}
+	if !s.announcesRemoval(kind, id) {
+		s.tell(n, verb+".start")
+	}
+	n.Gone = true
+	s.tell(n, verb+".end")
+}
+
+// announcesRemoval reports whether the start of a record's removal was told.
+func (s *State) announcesRemoval(kind, id string) bool {
+	switch kind {
+	case ofVolume:
+		v, _ := s.stored(id)
+		return v.Status.removes() && !v.Nominal
+	case ofSnapshot:
+		sn, _ := deref(s.snapshots.Get(id))
+		return sn.Status.removes() && !sn.Nominal
+	case ofGroupSnapshot:
+		gs, _ := deref(s.groupSnapshots.Get(id))
+		return gs.Status.removes() && !gs.Nominal
+	}
+	return true // each DeleteGroup tells it
+}
