@@ -100,6 +100,10 @@ type Config struct {
 	// ManageableSnapshots is like Manageable, for snapshots.
 	ManageableSnapshots func(ctx context.Context, cluster, after string, limit int) ([]ExistingSnapshot, error)
 
+	// PreviewImport returns what the check of an import would report about the volumes of a cluster
+	// after one, and changes nothing. If nil, the storage counts as not checked.
+	PreviewImport func(ctx context.Context, cluster, after string) (fsm.ReportChecked, error)
+
 	// LostWrites is like Manageable, for the copies that only one site has.
 	LostWrites func(ctx context.Context, cluster, site, after string, limit int) ([]LostCopy, error)
 
@@ -256,7 +260,7 @@ func (s *Server) addSurfaces() error {
 	if s.v1, err = v1.New(v1.Config{
 		Node: s.node, Log: s.log, Deployment: s.cfg.Deployment, Version: s.cfg.Version, Timeout: s.cfg.RequestTimeout, Compute: s.cfg.Compute,
 		Ready: s.whyNotReady, Replication: s.cfg.Replication, Keys: s.cfg.Keys, Sealer: s.cfg.Sealer, ConnectionInfo: s.cinder.ConnectionInfo,
-		LostWrites: s.cfg.LostWrites, Lags: s.cfg.Lags, RenewCertificate: s.cfg.RenewCertificate,
+		LostWrites: s.cfg.LostWrites, PreviewImport: s.cfg.PreviewImport, Lags: s.cfg.Lags, RenewCertificate: s.cfg.RenewCertificate,
 	}); err != nil {
 		return err
 	}
@@ -299,6 +303,11 @@ func (cfg *Config) setDriverDefaults() {
 	}
 	if cfg.ManageableSnapshots == nil {
 		cfg.ManageableSnapshots = func(context.Context, string, string, int) ([]ExistingSnapshot, error) { return nil, nil }
+	}
+	if cfg.PreviewImport == nil {
+		cfg.PreviewImport = func(context.Context, string, string) (fsm.ReportChecked, error) {
+			return fsm.ReportChecked{Done: true, Unchecked: "the storage"}, nil
+		}
 	}
 	if cfg.LostWrites == nil {
 		cfg.LostWrites = func(context.Context, string, string, string, int) ([]LostCopy, error) { return nil, nil }

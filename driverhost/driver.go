@@ -184,7 +184,8 @@ type SiteReader func(ctx context.Context) ([]SiteReport, error)
 type Backend struct {
 	Open    Opener
 	Sites   SiteReader
-	Targets []string // replication targets, without the primary
+	Preview Previewer // may be nil
+	Targets []string  // replication targets, without the primary
 }
 
 // Opener opens a driver. The new driver knows nothing that an earlier one was told. An

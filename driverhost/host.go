@@ -63,6 +63,7 @@ type Service struct {
 	Zones   map[string]string // availability zones by backend id: that of "default", and of each target that has its own
 	Open    Opener
 	Sites   SiteReader
+	Preview Previewer // may be nil
 	Lease   Lease
 
 	// ContactFile keeps the last measurement in which the active site worked over a restart. Empty

@@ -58,15 +58,9 @@ func (w *worker) checkBatch(ctx context.Context, driver Process) error {
 	if !owed || tokenOf(d.State, w.svc.Host) != token {
 		return errSuperseded
 	}
-	req := InheritRequest{Token: token}
-	for _, v := range batch.Volumes {
-		req.Volumes = append(req.Volumes, d.volume(v))
-	}
-	for _, sn := range batch.Snapshots {
-		req.Snapshots = append(req.Snapshots, d.snapshot(sn.ID))
-	}
-	cl, _ := d.Cluster(w.clusterName(d.State))
-	flaws, err := flawsOf(admitted, driver, cl.ActiveBackendID, req)
+	req := d.inherited(batch)
+	req.Token = token
+	flaws, err := flawsOf(admitted, driver, batch.Site, req)
 	if err == nil {
 		err = noteFlaws(&batch.Report, req, flaws)
 	}
@@ -75,10 +69,24 @@ func (w *worker) checkBatch(ctx context.Context, driver Process) error {
 		return context.Cause(admitted)
 	case err != nil:
 		batch.Report.Error = text(err.Error()) //mutant:failed-check-passes
-	case batch.Report.Done && cl.ActiveBackendID != fsm.DefaultBackendID:
+	case batch.Report.Done && batch.Site != fsm.DefaultBackendID:
 		batch.Report.OldSite = oldSite(driver.Capabilities(), fsm.Forced, "") // Cinder does not say how it left the site
 	}
 	return errors.Join(err, w.report(ctx, batch.Report))
+}
+
+// inherited describes a batch. Its volumes have the site that Cinder uses, which the state may not show yet.
+func (d describer) inherited(batch fsm.CheckBatch) (req InheritRequest) {
+	sites := map[string]string{}
+	for _, v := range batch.Volumes {
+		req.Volumes, sites[v.ID] = append(req.Volumes, d.volume(v)), v.Site
+	}
+	for _, sn := range batch.Snapshots {
+		described := d.snapshot(sn.ID)
+		described.Volume.Site = sites[sn.VolumeID]
+		req.Snapshots = append(req.Snapshots, described)
+	}
+	return req
 }
 
 // flawsOf checks records with the best call that a driver has. It ends a driver that hangs.

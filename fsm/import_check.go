@@ -84,6 +84,7 @@ func (s *State) moveCheck(from, to string) {
 // CheckBatch is the next part of an [ImportCheck]. It leaves out what the storage need not have or
 // cannot reach, so it may be empty.
 type CheckBatch struct {
+	Site      string // that Cinder uses
 	Volumes   []Volume
 	Snapshots []Snapshot    // of these volumes
 	Report    ReportChecked // to propose, with what the driver has found
@@ -96,24 +97,49 @@ func (s *State) OwedCheck(host string, limit int) (b CheckBatch, owed bool) {
 	if !owed {
 		return b, false
 	}
-	b.Report = ReportChecked{Host: host, Round: check.Round, After: check.After, Last: check.After, Done: true}
-	s.byCluster.Ascend(&record{cluster: check.Cluster, id: check.After + "\x00"}, func(r *record) bool {
-		if r.clusterName() != check.Cluster {
-			return false
-		}
-		if b.Report.Done = limit > 0; b.Report.Done {
-			limit -= b.add(s, new(r.unpack()))
-		}
-		return b.Report.Done
-	})
+	cl, _ := s.Cluster(check.Cluster)
+	b = s.batchAfter(&cl, check.After, limit)
+	b.Report.Host, b.Report.Round = host, check.Round
 	return b, true
 }
 
+// PreviewCheck returns the batch after a volume that [FinishImport] would have a member check, or
+// why the state would reject that command for this cluster.
+func (s *State) PreviewCheck(cluster, after string, limit int) (CheckBatch, error) {
+	if err := s.refuseServed(); err != nil {
+		return CheckBatch{}, err
+	}
+	b, imported := s.backends.Get(cluster)
+	if !imported {
+		return CheckBatch{}, clusterNotFound(cluster)
+	}
+	if err := s.checkBackend(b); err != nil {
+		return CheckBatch{}, err
+	}
+	cl, _ := s.Cluster(cluster)
+	cl.ActiveBackendID = b.Site
+	return s.batchAfter(&cl, after, limit), nil
+}
+
+func (s *State) batchAfter(cl *Cluster, after string, limit int) CheckBatch {
+	b := CheckBatch{Site: cl.ActiveBackendID, Report: ReportChecked{After: after, Last: after, Done: true}}
+	s.byCluster.Ascend(&record{cluster: cl.Name, id: after + "\x00"}, func(r *record) bool {
+		if r.clusterName() != cl.Name {
+			return false
+		}
+		if b.Report.Done = limit > 0; b.Report.Done {
+			limit -= b.add(s, cl, new(r.unpack()))
+		}
+		return b.Report.Done
+	})
+	return b
+}
+
 // add adds a volume with its snapshots, and returns how many records it has looked at.
-func (b *CheckBatch) add(s *State, v *Volume) (records int) {
+func (b *CheckBatch) add(s *State, cl *Cluster, v *Volume) (records int) {
 	b.Report.Last = v.ID
 	b.Report.Checked++
-	seen, lost := s.derive(v)
+	seen, lost := s.deriveIn(cl, v)
 	if lost {
 		b.Report.OutOfReach++
 	}

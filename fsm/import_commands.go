@@ -147,12 +147,19 @@ func (c FinishImport) apply(s *State, m Meta) error {
 // checkBackends rejects an imported cluster or site that no member is configured with.
 func (s *State) checkBackends() error {
 	for b := range values(s.backends) {
-		if s.memberOr(b.Cluster, "") == "" {
-			return refuseField(ErrConflict, ImportWithoutMember, "cluster", b.Cluster)
+		if err := s.checkBackend(&b); err != nil {
+			return err
 		}
-		if sites := s.BackendIDs(b.Cluster); !slices.Contains(sites, b.Site) {
-			return refuseField(ErrConflict, ImportSiteUnknown, "backend_id", b.Site, b.Cluster).allowing(sites...)
-		}
+	}
+	return nil
+}
+
+func (s *State) checkBackend(b *Backend) error {
+	if s.memberOr(b.Cluster, "") == "" {
+		return refuseField(ErrConflict, ImportWithoutMember, "cluster", b.Cluster)
+	}
+	if sites := s.BackendIDs(b.Cluster); !slices.Contains(sites, b.Site) {
+		return refuseField(ErrConflict, ImportSiteUnknown, "backend_id", b.Site, b.Cluster).allowing(sites...)
 	}
 	return nil
 }

@@ -133,11 +133,15 @@ func (s *State) Volume(id string) (Volume, bool) {
 // derive returns v with the fields that its cluster determines. It also reports whether
 // the switch has put v out of reach.
 func (s *State) derive(v *Volume) (out Volume, lost bool) {
-	out = s.merged(v)
 	cl, ok := s.clusters.Get(v.clusterName())
 	if !ok {
-		return out, false
+		return s.merged(v), false
 	}
+	return s.deriveIn(cl, v)
+}
+
+func (s *State) deriveIn(cl *Cluster, v *Volume) (out Volume, lost bool) {
+	out = s.merged(v)
 	g := s.replicaGroup(v)
 	at := cl.siteOf(g)
 	out.Site = at.backend

@@ -68,6 +68,13 @@ type ImportFinding struct {
 	Detail     string `json:"detail"`
 }
 
+// ImportPreview is what the check of a cluster would say about some of its volumes.
+type ImportPreview struct {
+	Check    ImportCheck     `json:"check"` // of these volumes, but for Total; a Problem ends the preview
+	Findings []ImportFinding `json:"findings"`
+	Next     string          `json:"next"` // marker of the next volumes; empty after the last
+}
+
 // RecordKey names a record that moves.
 type RecordKey struct {
 	Kind string `json:"kind"`
@@ -109,6 +116,13 @@ func (c *Client) RecordHashes(ctx context.Context) iter.Seq2[RecordHash, error] 
 // Import puts and drops records. It ends a check that is under way.
 func (c *Client) Import(ctx context.Context, batch ImportBatch) error {
 	return c.do(ctx, moveStep("batches", batch), nil)
+}
+
+// PreviewImport asks what would stop the finish in a cluster. It changes nothing, so Cinder may run.
+func (c *Client) PreviewImport(ctx context.Context, cluster, marker string) (ImportPreview, error) {
+	return ask[ImportPreview](ctx, c, request{
+		method: http.MethodGet, path: "/v1/move/previews/" + url.PathEscape(cluster), query: url.Values{"marker": {marker}}, wait: moveTime,
+	})
 }
 
 // FinishImport begins a round of checks at the storage, if the records have this tally.

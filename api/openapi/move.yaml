@@ -20,6 +20,14 @@ paths:
         Another cloud or an earlier time than in the last batch needs `replace`. Any record ends the checks at the storage.
       body: move_batch
       answers: {204: }
+  /v1/move/previews/{name}:
+    get:
+      summary: Show what would stop the finish in a cluster
+      description: >-
+        Members read the storage without opening their drivers, so Cinder may run. `check` counts the volumes of this page, but for `total`.
+        Its `problem` would stop the finish, and ends the list.
+      query: [move_marker, consistency]
+      answers: {200: {record: {check: move_check, findings: [move_finding], next: move_next}}}
   /v1/move/finish:
     post:
       summary: Check the imported records at the storage
@@ -30,7 +38,7 @@ paths:
     get:
       summary: List where the storage differs from the imported records
       query: [move_marker, consistency]
-      answers: {200: {record: {items: [{record: {volume_id: text, snapshot_id?: text, kind: text, detail: text}}], next: move_next}}}
+      answers: {200: {record: {items: [move_finding], next: move_next}}}
   /v1/move/open:
     post:
       summary: End the import, and begin to serve
@@ -69,6 +77,7 @@ components:
   schemas:
     move_phase: {type: string, enum: [importing, checking, paused], description: "Of a move from Cinder or back, during which users cannot write."}
     move_next: {type: string, description: "Marker of the next page; empty on the last one. Any page may be short."}
+    move_finding: {record: {volume_id: text, snapshot_id?: text, kind: text, detail: text}}
     move_state:
       record:
         phase: {type: string, enum: [serving, importing, checking, paused]}

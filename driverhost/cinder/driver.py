@@ -20,6 +20,7 @@ from lockstep_driver import Driver, Failed, allowed, pb, serve
 
 import home
 import inheritance
+import preview
 import snapshotcalls
 import startup
 import turns
@@ -55,6 +56,12 @@ class CinderDriver(ImageCalls, snapshotcalls.SnapshotCalls, Driver):
         if not identity:
             raise Failed(f"the option identities must name the storage of site {backend_id}, for example by its serial number")
         return {"identity": identity, "in_use": len(cls.sites(options)) == 1}
+
+    @classmethod
+    def preview(cls, options, request):
+        """Only a driver that is set up can look at its storage, and its set-up may write there."""
+        preview.check(cls, options, request)
+        raise NotImplementedError
 
     def __init__(self, request, options):
         thread = home.Home()
@@ -145,7 +152,7 @@ class CinderDriver(ImageCalls, snapshotcalls.SnapshotCalls, Driver):
         self._groups = groups.Groups(self.driver, self.context, self.volume)
         self._inherited = inheritance.Inheritance(self)
         if self.cluster and not self.driver.SUPPORTS_ACTIVE_ACTIVE:
-            raise Failed("this driver cannot serve a cluster, because it expects no other service at its storage", pb.CODE_UNSUPPORTED)
+            raise Failed(preview.ALONE, pb.CODE_UNSUPPORTED)
         self.name = type(self.driver).__name__
 
     def _set_up(self):

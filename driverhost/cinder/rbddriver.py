@@ -14,6 +14,7 @@ import rados
 import rbd
 
 from driver import CinderDriver, log  # first, because it finds lockstep_driver
+import preview
 import rbdaside
 import rbdclones
 import rbddrill
@@ -49,6 +50,11 @@ class RBD(CinderDriver):
             since = {"since": record["since"]} if record["open"] else {}
             names = rbd.RBD().list(pool.io)
             return {"identity": pool.identity, "volumes": len(names), "token": record["token"], "in_use": record["open"], "aside": rbdaside.report(names), **since}
+
+    @classmethod
+    def preview(cls, options, request):
+        preview.check(cls, options, request)
+        return rbdinherit.preview(options, request, [site for site in cls.sites(options) if site != request.active_backend_id])
 
     def __init__(self, request, options):
         self.closed = set()  # images that the active site has not promoted, which no target can follow

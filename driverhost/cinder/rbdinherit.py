@@ -11,9 +11,9 @@ import rbd
 
 from imagecalls import GIB
 from inheritance import unchecked
-from lockstep_driver import allowed, carried, token
+from lockstep_driver import Failed, allowed, carried, token
 from rbdnames import image_of
-from rbdpool import MARK, UNREPORTED, WHOLE, is_primary
+from rbdpool import MARK, UNREPORTED, WHOLE, Pool, is_primary
 
 INHERITED = "lockstep.inherited"  # key in the metadata of a pool that came from Cinder
 ABSENT = "does not exist: check the pool and volume_name_template, or delete the volume in Cinder"
@@ -47,7 +47,25 @@ def mark_of(request: Any, name: str) -> str:
     return "import {}.{} {}".format(*token(request), name)
 
 
-def originals(pool: Any, request: Any, has_target: bool) -> dict[str, str]:
+def preview(options: dict[str, Any], request: Any, targets: list[str]) -> list[dict[str, str]]:
+    """Return the flaws that reading can find."""
+    from oslo_config import cfg
+    volumes, active = {image_of(volume): volume for volume in request.volumes}, request.active_backend_id
+    taken = {f"{image_of(one.volume)}@{cfg.CONF.snapshot_name_template % one.id}": one for one in request.snapshots}
+    with Pool(options, active) as pool:
+        found = {active: originals(pool, request, bool(targets), seals=False) | snapshots(pool, list(taken))}
+    mirrored = [name for name, volume in volumes.items() if volume.replicated and name not in found[active]]
+    for site in targets if mirrored else []:
+        try:
+            with Pool(options, site) as pool:
+                found[site] = replicas(pool, None, mirrored)
+        except Failed:
+            found[site] = dict.fromkeys(mirrored, LOST)
+    named = volumes | taken
+    return [report(named[name].id, name, site, flaw) for site in found for name, flaw in found[site].items()]
+
+
+def originals(pool: Any, request: Any, has_target: bool, seals: bool = True) -> dict[str, str]:
     """Check the images of volumes. Seal a replicated one even if the size is wrong, because the operator may accept that."""
     volumes = {image_of(volume): volume for volume in request.volumes}
 
@@ -55,7 +73,7 @@ def originals(pool: Any, request: Any, has_target: bool) -> dict[str, str]:
         volume, size = volumes[name], max(1, -(-image.size() // GIB))
         flaw = _mirroring(image, volume.replicated, has_target)
         if not flaw and volume.replicated:
-            flaw = _seal(pool, image, mark_of(request, name))
+            flaw = _seal(pool, image, mark_of(request, name)) if seals else SILENT if silent_owners(image) else ""
         if not flaw and size != volume.size_gib:
             flaw = f"has {size} GiB, not {volume.size_gib}: {SIZE}"
         return flaw
@@ -63,18 +81,21 @@ def originals(pool: Any, request: Any, has_target: bool) -> dict[str, str]:
 
 
 def replicas(pool: Any, request: Any, names: list[str]) -> dict[str, str]:
-    """Check that replicas have their marks. The mirror daemon's report may be 30 s old, so it only decides whether to wait."""
+    """Check that replicas have their marks. The mirror daemon's report may be 30 s old, so it only decides whether to wait.
+
+    Without a request there are no marks, and that report is all there is.
+    """
     def check(name: str, image: Any) -> str:
         if is_primary(image):
             return USED if owners(image) - silent_owners(image) else SPLIT
         metadata = dict(image.metadata_list())
-        if metadata.get(MARK) == mark_of(request, name) and WHOLE in metadata:
+        if request and metadata.get(MARK) == mark_of(request, name) and WHOLE in metadata:
             return ""
         status = UNREPORTED | image.mirror_image_get_status()
         down = not status["up"] and status["state"] != rbd.MIRROR_IMAGE_STATUS_STATE_UNKNOWN
         if down or status["state"] == rbd.MIRROR_IMAGE_STATUS_STATE_ERROR:
             return BROKEN
-        return BEHIND
+        return BEHIND if request or status["state"] == rbd.MIRROR_IMAGE_STATUS_STATE_SYNCING else ""
     return _flaws(pool, names, check, BEHIND)
 
 

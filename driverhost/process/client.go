@@ -282,6 +282,7 @@ type services struct {
 	driverpb.ImportsClient
 	driverpb.DrillsClient
 	driverpb.CopiesClient
+	driverpb.PreviewsClient
 
 	conn *grpc.ClientConn
 }

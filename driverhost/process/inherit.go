@@ -12,9 +12,13 @@ func (r *remote) Inherit(ctx context.Context, req driverhost.InheritRequest) ([]
 	out, err := r.driver.Inherit(ctx, &driverpb.InheritRequest{
 		Call: callWith(req.Token), Volumes: each(req.Volumes, volumeToWire), Snapshots: each(req.Snapshots, snapshotToWire),
 	})
+	return flawsOf(out), err
+}
+
+func flawsOf(out *driverpb.InheritResponse) []driverhost.Flaw {
 	return each(out.GetFlaws(), func(f *driverpb.Flaw) driverhost.Flaw {
 		return driverhost.Flaw{ID: f.GetId(), Kind: driverhost.FlawKind(f.GetKind()), Problem: f.GetProblem()}
-	}), err
+	})
 }
 
 // Inherit implements [driverpb.ImportsServer].
@@ -22,7 +26,11 @@ func (s *server) Inherit(ctx context.Context, req *driverpb.InheritRequest) (*dr
 	flaws, err := optional(ctx, s.driver, driverhost.Inheritor.Inherit, driverhost.InheritRequest{
 		Token: tokenIn(req), Volumes: each(req.GetVolumes(), volumeOf), Snapshots: each(req.GetSnapshots(), snapshotOf),
 	})
+	return flawsToWire(flaws, err), nil
+}
+
+func flawsToWire(flaws []driverhost.Flaw, err error) *driverpb.InheritResponse {
 	return &driverpb.InheritResponse{Failure: failureOf(err), Flaws: each(flaws, func(f driverhost.Flaw) *driverpb.Flaw {
 		return &driverpb.Flaw{Id: utf8Of(f.ID), Kind: utf8Of(string(f.Kind)), Problem: utf8Of(f.Problem)}
-	})}, nil
+	})}
 }

@@ -43,6 +43,18 @@ var errNotStarted = errors.New("do not run a driver by hand: the agent starts it
 // or ctx ends. Call it once, at the start of main. The kernel kills the process as soon as
 // the agent dies, and some time after a lease expired, unless the driver idles.
 func Serve(ctx context.Context, open Open, sites Sites) error {
+	return Program{Open: open, Sites: sites}.Serve(ctx)
+}
+
+// Program is a driver, and what its process can do without opening it.
+type Program struct {
+	Open    Open
+	Sites   Sites
+	Preview Preview // may be nil
+}
+
+// Serve is like the function [Serve].
+func (p Program) Serve(ctx context.Context) error {
 	h := handshake()
 	if os.Getenv(h.MagicCookieKey) != h.MagicCookieValue {
 		return errNotStarted
@@ -68,7 +80,7 @@ func Serve(ctx context.Context, open Open, sites Sites) error {
 	}
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
-	s := newServer(ctx, open, sites, w, logger)
+	s := newServer(ctx, p, w, logger)
 	plugin.Serve(&plugin.ServeConfig{
 		HandshakeConfig: h, Logger: logger,
 		Plugins: plugin.PluginSet{pluginName: &grpcPlugin{server: s}},
@@ -118,6 +130,7 @@ func (p *grpcPlugin) GRPCServer(_ *plugin.GRPCBroker, s *grpc.Server) error {
 	driverpb.RegisterImportsServer(s, p.server)
 	driverpb.RegisterDrillsServer(s, p.server)
 	driverpb.RegisterCopiesServer(s, p.server)
+	driverpb.RegisterPreviewsServer(s, p.server)
 	return nil
 }
 
@@ -126,6 +139,6 @@ func (p *grpcPlugin) GRPCClient(_ context.Context, _ *plugin.GRPCBroker, conn *g
 	return services{
 		driverpb.NewDriverClient(conn), driverpb.NewInventoryClient(conn), driverpb.NewUpkeepClient(conn), driverpb.NewGroupsClient(conn),
 		driverpb.NewImagesClient(conn), driverpb.NewSnapshotsClient(conn), driverpb.NewConnectionsClient(conn), driverpb.NewImportsClient(conn),
-		driverpb.NewDrillsClient(conn), driverpb.NewCopiesClient(conn), conn,
+		driverpb.NewDrillsClient(conn), driverpb.NewCopiesClient(conn), driverpb.NewPreviewsClient(conn), conn,
 	}, nil
 }

@@ -27,13 +27,13 @@ type server struct {
 	driverpb.UnimplementedImportsServer
 	driverpb.UnimplementedDrillsServer
 	driverpb.UnimplementedCopiesServer
+	driverpb.UnimplementedPreviewsServer
 
-	open   Open
-	sites  Sites
-	wall   *wall
-	logger hclog.Logger
-	base   context.Context //nolint:containedctx // the parent of all calls; ends when the process should end
-	end    context.CancelCauseFunc
+	program Program
+	wall    *wall
+	logger  hclog.Logger
+	base    context.Context //nolint:containedctx // the parent of all calls; ends when the process should end
+	end     context.CancelCauseFunc
 
 	mu     sync.Mutex
 	driver driverhost.Driver // nil before Open; it never changes afterwards, so calls read it without the lock
@@ -47,8 +47,8 @@ var _ driverpb.DriverServer = (*server)(nil)
 // errCancelled is the cause of a call's end when the agent cancels it.
 var errCancelled = errors.New("the agent cancelled the call")
 
-func newServer(ctx context.Context, open Open, sites Sites, w *wall, logger hclog.Logger) *server {
-	s := &server{open: open, sites: sites, wall: w, logger: logger, calls: map[uint64]context.CancelCauseFunc{}}
+func newServer(ctx context.Context, p Program, w *wall, logger hclog.Logger) *server {
+	s := &server{program: p, wall: w, logger: logger, calls: map[uint64]context.CancelCauseFunc{}}
 	s.base, s.end = context.WithCancelCause(ctx)
 	return s
 }
@@ -144,7 +144,7 @@ func (s *server) Open(ctx context.Context, req *driverpb.OpenRequest) (*driverpb
 	// The driver's background work outlives this call and its lease. It therefore gets the
 	// deadline of the current lease.
 	ctx = driverhost.WithDeadline(ctx, s.wall)
-	driver, err := s.open(ctx, driverhost.OpenRequest{
+	driver, err := s.program.Open(ctx, driverhost.OpenRequest{
 		Node: req.GetNode(), Host: req.GetHost(), Cluster: req.GetCluster(), ActiveBackendID: req.GetActiveBackendId(),
 		Token: tokenIn(req), Logger: s.logger, Lease: s.wall, Lock: noLocks, Identities: req.GetIdentities(), Used: req.GetUsed(),
 	}, req.GetOptions())

@@ -29,31 +29,40 @@ func NewReader(cfg Config) (driverhost.SiteReader, error) {
 }
 
 func (c Config) readSites(ctx context.Context) (reports []driverhost.SiteReport, err error) {
+	err = c.unopened(ctx, "read the sites", func(ctx context.Context, driver services, options []byte) (err error) {
+		reports, err = readSites(ctx, driver, options)
+		return err
+	})
+	return reports, err
+}
+
+// unopened starts a process for one read, which opens no driver.
+func (c Config) unopened(ctx context.Context, what string, read func(context.Context, services, []byte) error) (err error) {
 	if err := c.readOptions(); err != nil {
-		return nil, err
+		return err
 	}
 	now, err := driverhost.BootTime()
 	if err != nil {
-		return nil, err
+		return err
 	}
 	lock, err := tryLock(c.Lock)
 	if err == nil && lock == nil {
 		err = fmt.Errorf("the process of an earlier read is still running: it holds %s", c.Lock)
 	}
 	if err != nil {
-		return nil, fmt.Errorf("read the sites: %w", err)
+		return fmt.Errorf("%s: %w", what, err)
 	}
 	ctx, cancel := context.WithTimeout(ctx, readTimeout)
 	defer cancel()
 	r := &remote{cfg: c, lease: brief(now + readTimeout), logger: hclog.NewNullLogger(), onCall: func(driverhost.Call) {}, censor: newCensor(c.Options, c.Secret)}
 	if err := r.start(ctx, lock, func(bool) {}); err != nil {
-		return nil, fmt.Errorf("read the sites: %w", err)
+		return fmt.Errorf("%s: %w", what, err)
 	}
 	defer func() { err = errors.Join(err, r.Close()) }() //nolint:contextcheck // the cleanup must run even if ctx has ended
-	return readSites(ctx, r.driver, c.Options)
+	return read(ctx, r.driver, c.Options)
 }
 
-// brief is the deadline of a process that only reads the sites.
+// brief is the deadline of a process that only reads.
 type brief time.Duration
 
 // Deadline implements [driverhost.Deadline].
@@ -86,7 +95,7 @@ func readSites(ctx context.Context, driver driverpb.DriverClient, options []byte
 
 // Sites implements [driverpb.DriverServer].
 func (s *server) Sites(ctx context.Context, req *driverpb.SitesRequest) (*driverpb.SitesResponse, error) {
-	reports, err := s.sites(driverhost.WithAwaited(ctx, req.GetAwaited()), req.GetOptions())
+	reports, err := s.program.Sites(driverhost.WithAwaited(ctx, req.GetAwaited()), req.GetOptions())
 	return &driverpb.SitesResponse{Failure: failureOf(err), Sites: each(reports, func(r driverhost.SiteReport) *driverpb.Site {
 		return &driverpb.Site{
 			BackendId: utf8Of(r.BackendID), Identity: utf8Of(r.Identity), Token: tokenToWire(r.Token),

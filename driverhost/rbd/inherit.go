@@ -56,6 +56,7 @@ func (f flawError) of(v driverhost.Volume, s *site, problem string) driverhost.F
 type inheritance struct {
 	d       *Driver
 	token   driverhost.Token
+	preview bool                         // it only reads
 	volumes map[string]driverhost.Volume // by the names of their images
 	flaws   []driverhost.Flaw
 }
@@ -63,9 +64,23 @@ type inheritance struct {
 // Inherit implements [driverhost.Inheritor]. It only adds metadata. The client that has an image's
 // lock writes them on the driver's behalf, and keeps the lock.
 func (d *Driver) Inherit(ctx context.Context, req driverhost.InheritRequest) ([]driverhost.Flaw, error) {
-	in := inheritance{d: d, token: req.Token, volumes: map[string]driverhost.Volume{}}
-	images := map[*site][]string{}
-	for _, v := range req.Volumes {
+	in := inheritance{d: d, token: req.Token}
+	return in.flawsOf(ctx, req.Volumes, req.Snapshots)
+}
+
+// preview is the [driverhost.Previewer] of a driver that has not been told a site.
+func (d *Driver) preview(ctx context.Context, req driverhost.PreviewRequest) ([]driverhost.Flaw, error) {
+	if _, err := d.current().connect(ctx); err != nil {
+		return nil, err
+	}
+	in := inheritance{d: d, preview: true}
+	return in.flawsOf(ctx, req.Volumes, req.Snapshots)
+}
+
+func (in *inheritance) flawsOf(ctx context.Context, volumes []driverhost.Volume, snapshots []driverhost.Snapshot) ([]driverhost.Flaw, error) {
+	d, images := in.d, map[*site][]string{}
+	in.volumes = map[string]driverhost.Volume{}
+	for _, v := range volumes {
 		s, err := d.siteOf(v)
 		if err != nil {
 			return nil, err
@@ -77,11 +92,11 @@ func (d *Driver) Inherit(ctx context.Context, req driverhost.InheritRequest) ([]
 			return nil, err
 		}
 	}
-	found, err := d.findSnapshots(ctx, driverhost.FindRequest{ActiveBackendID: d.current().id, Snapshots: req.Snapshots})
+	found, err := d.findSnapshots(ctx, driverhost.FindRequest{ActiveBackendID: d.current().id, Snapshots: snapshots})
 	if err != nil {
 		return nil, err
 	}
-	for i, s := range req.Snapshots {
+	for i, s := range snapshots {
 		if found[i].Absent {
 			in.flaws = append(in.flaws, driverhost.Flaw{ID: s.ID, Kind: driverhost.FlawMissing, Problem: fmt.Sprintf(
 				"%s@%s does not exist: check snapshot_name_template, or delete the snapshot in Cinder", d.imageOf(s.Volume), d.snapshotOf(s))})
@@ -93,10 +108,16 @@ func (d *Driver) Inherit(ctx context.Context, req driverhost.InheritRequest) ([]
 // check checks images at their site, and then their replicas.
 func (in *inheritance) check(ctx context.Context, s *site, names []string) error {
 	other := in.d.otherThan(s.id)
-	err := in.d.change(ctx, in.token, in.volumes[names[0]], func(p *pool) (err error) {
+	originals := func(p *pool) (err error) {
 		names, err = in.note(s, names, each(names, func(name string) error { return in.original(ctx, p, name, other != nil) }))
 		return err
-	})
+	}
+	var err error
+	if in.preview {
+		err = s.use(ctx, originals)
+	} else {
+		err = in.d.change(ctx, in.token, in.volumes[names[0]], originals)
+	}
 	names = scope(func(name string) bool { return in.volumes[name].Replicated }).of(names)
 	if err != nil || other == nil || len(names) == 0 {
 		return err
@@ -106,7 +127,7 @@ func (in *inheritance) check(ctx context.Context, s *site, names []string) error
 		return err
 	}
 	wait := in.markOf(names[0])
-	if errors.Is(errors.Join(errs...), errBehind) && in.d.mayWait(wait, followWithin) {
+	if !in.preview && errors.Is(errors.Join(errs...), errBehind) && in.d.mayWait(wait, followWithin) {
 		return driverhost.RetryAfter(time.Second, fmt.Errorf("wait for the replicas at site %s", other.id))
 	}
 	in.d.endWait(wait)
@@ -130,8 +151,12 @@ func (in *inheritance) note(s *site, names []string, errs []error) (sound []stri
 	return sound, nil
 }
 
-// markOf returns a mark that an image cannot have from an earlier check, nor from its parent.
+// markOf returns a mark that an image cannot have from an earlier check, nor from its parent. A
+// preview sets none.
 func (in *inheritance) markOf(name string) string {
+	if in.preview {
+		return ""
+	}
 	return fmt.Sprintf("import %d.%d %s", in.token.Epoch, in.token.Claim, name)
 }
 
@@ -144,7 +169,9 @@ func (in *inheritance) original(ctx context.Context, p *pool, name string, hasTa
 		size, err = i.GetSize()
 		return cmp.Or(err, mirroredAsRecorded(i, v, hasTarget), driverhost.Allowed(ctx))
 	})
-	if err == nil && v.Replicated {
+	if err == nil && v.Replicated && in.preview {
+		err = p.view(name, refuseSilentOwner)
+	} else if err == nil && v.Replicated {
 		err = p.with(name, func(i *rbd.Image) error { return seal(i, in.markOf(name)) })
 	}
 	switch {
@@ -183,8 +210,8 @@ func seal(image *rbd.Image, proof string) error {
 	if was, err := image.GetMetadata(markKey); err == nil && was == proof {
 		return nil
 	}
-	if _, silent, err := lockOwners(image); err != nil || len(silent) > 0 {
-		return cmp.Or[error](err, errSilent)
+	if err := refuseSilentOwner(image); err != nil {
+		return err
 	}
 	err := image.SetMetadata(wholeKey, "true")
 	if err == nil {
@@ -192,6 +219,14 @@ func seal(image *rbd.Image, proof string) error {
 	}
 	if code(err) == codeReadOnly || code(err) == codeUnsupported {
 		return errRefused
+	}
+	return err
+}
+
+func refuseSilentOwner(image *rbd.Image) error {
+	_, silent, err := lockOwners(image)
+	if err == nil && len(silent) > 0 {
+		return errSilent
 	}
 	return err
 }
@@ -257,7 +292,7 @@ func (in *inheritance) replicas(ctx context.Context, s *site, names []string) (e
 }
 
 // received returns nil if a replica has a mark. The mirror daemon's report may be 30 s old, so it
-// only decides whether to wait.
+// only decides whether to wait. Without a mark to look for, that report is all there is.
 func received(image *rbd.Image, proof string) error {
 	info, err := image.GetMirrorImageInfo()
 	if err != nil {
@@ -269,7 +304,7 @@ func received(image *rbd.Image, proof string) error {
 		}
 		return errSplit
 	}
-	if has, err := image.GetMetadata(markKey); err == nil && has == proof {
+	if has, err := image.GetMetadata(markKey); err == nil && has == proof && proof != "" {
 		_, err = image.GetMetadata(wholeKey)
 		return err
 	}
@@ -277,6 +312,9 @@ func received(image *rbd.Image, proof string) error {
 	s, reported := mirrored{sites: all.SiteStatuses}.here()
 	if reported && (s.State == rbd.MirrorImageStatusStateError || !s.Up && s.LastUpdate > 0) {
 		return errBroken
+	}
+	if proof == "" && s.State != rbd.MirrorImageStatusStateSyncing {
+		return nil
 	}
 	return errBehind
 }

@@ -6,6 +6,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
@@ -15,6 +16,7 @@ import (
 	"github.com/google/uuid"
 
 	"github.com/lockstep-storage/lockstep/driverhost"
+	"github.com/lockstep-storage/lockstep/driverhost/process"
 	"github.com/lockstep-storage/lockstep/driverhost/rbd"
 )
 
@@ -152,6 +154,7 @@ func (e *estate) unlock(v driverhost.Volume) {
 func TestVolumesOfCinderMoveInAndOut(t *testing.T) {
 	withEach(t, func(t *testing.T, driver program) {
 		e := newEstate(t)
+		e.previews(e.named(driver))
 		d := e.open(e.named(driver), "default")
 		if stats, err := d.Stats(e.leased()); driver.name == ours.name && (err != nil || stats.Targets[0].Unhealthy != 4) {
 			t.Errorf("before the check: got %+v, %v; want that no volume follows", stats, err)
@@ -164,6 +167,33 @@ func TestVolumesOfCinderMoveInAndOut(t *testing.T) {
 			t.Errorf("images with %s are left:\n%s", e.suffix, left)
 		}
 	})
+}
+
+// previews finds wrong records while Cinder owns the pool, and leaves no trace there.
+func (e *estate) previews(p program) {
+	preview, err := process.NewPreviewer(process.Config{
+		Command: []string{e.path(p.path)}, Options: p.options(e.dir), Lock: filepath.Join(e.TempDir(), "lock"), Kill: 2 * time.Second,
+	})
+	e.must(err)
+	finds := func(site string, all []driverhost.Volume, sn driverhost.Snapshot, want ...driverhost.FlawKind) error {
+		flaws, err := preview(e.Context(), driverhost.PreviewRequest{ActiveBackendID: site, Shared: true, Volumes: all, Snapshots: []driverhost.Snapshot{sn}})
+		if err == nil && !slices.EqualFunc(flaws, want, func(f driverhost.Flaw, kind driverhost.FlawKind) bool { return f.Kind == kind }) {
+			return fmt.Errorf("got %+v, want %q", flaws, want)
+		}
+		return err
+	}
+	traces := func() string {
+		return e.tool("rbd", "image-meta", "list", e.spec(e.migrated)) + e.tool("rbd", "config", "pool", "list", "volumes")
+	}
+	before := traces()
+	e.eventually(2*time.Minute, "the replicas are found", func() error { return finds("default", e.all(), e.snapshot) })
+	wrong := e.all()
+	wrong[0].NameID, wrong[1].SizeGiB, wrong[2].Replicated = "", 2, false
+	e.must(finds("default", wrong[:3], driverhost.Snapshot{ID: uuid.NewString(), SizeGiB: 1, Volume: e.migrated},
+		driverhost.FlawMissing, driverhost.FlawSize, driverhost.FlawNotFollowing, driverhost.FlawMissing))
+	if after := traces(); after != before {
+		e.Errorf("the preview has changed the pool from\n%s\nto\n%s", before, after)
+	}
 }
 
 func (e *estate) checksUnderAServer(d driverhost.Driver) {

@@ -20,13 +20,25 @@ func Serve(ctx context.Context) error {
 		}
 		return newDriver(cfg, sites, req)
 	}
-	return process.Serve(ctx, open, func(ctx context.Context, options []byte) ([]driverhost.SiteReport, error) {
+	preview := func(ctx context.Context, req driverhost.PreviewRequest, options []byte) ([]driverhost.Flaw, error) {
+		cfg, sites, err := s.sitesOf(options)
+		if err != nil {
+			return nil, err
+		}
+		d, err := newDriver(cfg, sites, driverhost.OpenRequest{ActiveBackendID: req.ActiveBackendID})
+		if err != nil {
+			return nil, err
+		}
+		return d.preview(ctx, req)
+	}
+	read := func(ctx context.Context, options []byte) ([]driverhost.SiteReport, error) {
 		_, sites, err := s.sitesOf(options)
 		if err != nil {
 			return nil, err
 		}
 		return reports(ctx, sites), nil
-	})
+	}
+	return process.Program{Open: open, Sites: read, Preview: preview}.Serve(ctx)
 }
 
 // shared has the sites of this process. The agent reads them every two seconds, so reads use

@@ -77,7 +77,9 @@ def after_failover(cloud: Cloud) -> None:
 def import_early(cloud: Cloud) -> None:
     before = cloud.files()
     for heading in "Plan", "Start the nodes", "Import early":
-        assert "chap-" not in cloud.operator.type(heading), f"{heading} shows a password"
+        said = cloud.operator.type(heading)
+        assert "chap-" not in said, f"{heading} shows a password"
+    assert "not checked: the storage" in said and "Cinder can continue" in said, f"the early pass says: {said}"
     cloud.operator.line("lockstep import finish cinder.dump", succeeds=False)  # Cinder still runs
     expect_shut(cloud, "import")
     assert cloud.files() == before, "the import has touched the storage"

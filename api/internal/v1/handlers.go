@@ -90,6 +90,9 @@ type Config struct {
 	// Lags returns, by site, the longest lag in each minute up to a time; negative if unknown.
 	Lags func(cluster string, until time.Time) map[string][]time.Duration
 
+	// PreviewImport returns what the check of an import would report about the volumes after one.
+	PreviewImport func(ctx context.Context, cluster, after string) (fsm.ReportChecked, error)
+
 	// LostWrites returns the first copies after a reference that only one site has.
 	LostWrites func(ctx context.Context, cluster, site, after string, limit int) ([]LostCopy, error)
 }

@@ -76,6 +76,40 @@ func decodeRecords(text string) (records []fsm.Record, _ error) {
 	return records, nil
 }
 
+// previewImport answers GET /v1/move/previews/{name}. All that would stop the finish is an answer, and no error.
+func (h *Handlers) previewImport(x *web.Exchange) error {
+	if err := x.EnsureFresh(); err != nil {
+		return err
+	}
+	cluster, after := x.Param("name"), x.Query.Get("marker")
+	_, err := x.State.PreviewCheck(cluster, after, 0)
+	if x.State.Moving() == nil {
+		return err
+	}
+	var report fsm.ReportChecked
+	problem := memberProblem(x.State, cluster)
+	if err == nil && problem == "" {
+		report, err = h.PreviewImport(x.Context(), cluster, after)
+	}
+	p := client.ImportPreview{Findings: []client.ImportFinding{}, Check: client.ImportCheck{Cluster: cluster, Total: x.State.VolumesIn(cluster), Problem: problem}}
+	if err != nil {
+		p.Check.Problem = explain.Error(err)
+	} else if problem == "" {
+		p.Check.Checked, p.Check.OutOfReach, p.Check.Unchecked, p.Check.Done = report.Checked, report.OutOfReach, report.Unchecked, report.Done
+		for _, f := range report.Findings {
+			p.Findings, p.Check.Findings = append(p.Findings, findingView(f)), p.Check.Findings+1
+		}
+		if !report.Done {
+			p.Next = report.Last
+		}
+	}
+	return x.JSON(http.StatusOK, p)
+}
+
+func findingView(f fsm.Finding) client.ImportFinding {
+	return client.ImportFinding{VolumeID: f.VolumeID, SnapshotID: f.SnapshotID, Kind: string(f.Kind), Detail: f.Detail}
+}
+
 // finishImport answers POST /v1/move/finish.
 func (h *Handlers) finishImport(x *web.Exchange) error {
 	var asked client.Tally
@@ -128,7 +162,7 @@ func listFindings(x *web.Exchange) error {
 			break
 		}
 		if seen++; seen > skip {
-			p.Items = append(p.Items, client.ImportFinding{VolumeID: f.VolumeID, SnapshotID: f.SnapshotID, Kind: string(f.Kind), Detail: f.Detail})
+			p.Items = append(p.Items, findingView(f))
 		}
 	}
 	return x.JSON(http.StatusOK, p)

@@ -142,7 +142,7 @@ func newHosts(cfg config.Config, process *raftnode.Process, held leases, drivers
 		host := backend.Host(cfg.Node)
 		services = append(services, driverhost.Service{
 			Host: host, Node: cfg.Node, Cluster: backend.Cluster, Targets: driver.Targets, Zones: zones(backend),
-			Open: driver.Open, Sites: driver.Sites, Lease: held[backend.Name], ComputeHosts: backend.ComputeHosts,
+			Open: driver.Open, Sites: driver.Sites, Preview: driver.Preview, Lease: held[backend.Name], ComputeHosts: backend.ComputeHosts,
 			ContactFile: driverFile(cfg, backend.Name, ".contact"),
 		})
 	}
@@ -200,5 +200,6 @@ func newServer(cfg config.Config, release string, node *apiNode, secure *securit
 		WritesPerSecond: cfg.Limits.WritesPerSecond, WriteBurst: cfg.Limits.WriteBurst, Connections: bounded.api.Total,
 		Authenticator: known.authenticator, Admin: known.admin, Policies: known.policies.Load, Proxies: cfg.API.Proxies(),
 		Glance: glance, NovaAttachment: attachment, Compute: known.cloud.compute(), DefaultZone: cfg.OpenStack.DefaultZone, ManageableSnapshots: ask.ManageableSnapshots, LostWrites: ask.LostWrites,
+		PreviewImport: ask.PreviewImport,
 	})
 }

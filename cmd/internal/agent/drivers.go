@@ -74,9 +74,13 @@ func Process(cfg config.Config, backend config.Backend, command []string) (drive
 	if err != nil {
 		return driverhost.Backend{}, err
 	}
+	preview, err := process.NewPreviewer(processes)
+	if err != nil {
+		return driverhost.Backend{}, err
+	}
 	sites, err := process.NewReader(processes)
 	return driverhost.Backend{
-		Targets: targets,
+		Targets: targets, Preview: preview,
 		Open: func(ctx context.Context, req driverhost.OpenRequest) (driverhost.Process, error) {
 			driver, err := open(ctx, req)
 			return driver, withCause(command[0], err)

@@ -26,13 +26,14 @@ import (
 type movingCloud struct {
 	t         *testing.T
 	dir, addr string
+	host      string                            // of Cinder's service
 	stopped   time.Time                         // when Cinder stopped: hour 0 of the dumps
 	after     atomic.Pointer[func(path string)] // runs between the node's answer and its delivery
 }
 
 func startMovingCloud(t *testing.T) *movingCloud {
 	t.Helper()
-	c, host := &movingCloud{t: t, stopped: time.Now().UTC().Add(-3 * time.Hour), dir: t.TempDir()}, loopback.Host(t)
+	c, host := &movingCloud{t: t, host: "old@files", stopped: time.Now().UTC().Add(-3 * time.Hour), dir: t.TempDir()}, loopback.Host(t)
 	if err := os.Mkdir(filepath.Join(c.dir, "site"), 0o700); err != nil {
 		t.Fatal(err)
 	}
@@ -85,12 +86,12 @@ func (c *movingCloud) dump(cloud string, hour int, volumes ...string) string {
 	c.t.Helper()
 	var file bytes.Buffer
 	w := dump.NewWriter(&file, dump.Header{At: c.stopped.Add(time.Duration(hour) * time.Hour), Config: map[string]map[string]string{"DEFAULT": {"enabled_backends": "files"}, "files": {}}})
-	w.Add("services", map[string]any{"id": 1, "host": "old@files", "binary": "cinder-volume", "topic": "cinder-volume", "updated_at": c.stopped})
+	w.Add("services", map[string]any{"id": 1, "host": c.host, "binary": "cinder-volume", "topic": "cinder-volume", "updated_at": c.stopped})
 	w.Add("volume_types", map[string]any{"id": cloud, "name": "__DEFAULT__", "is_public": true})
 	for _, v := range volumes {
 		id, name, _ := strings.Cut(v, ":")
 		w.Add("volumes", map[string]any{
-			"id": id, "display_name": name, "size": 1, "status": "available", "host": "old@files#files", "volume_type_id": cloud, "project_id": "admin",
+			"id": id, "display_name": name, "size": 1, "status": "available", "host": c.host + "#files", "volume_type_id": cloud, "project_id": "admin",
 			"created_at": c.stopped, "use_quota": true, "provider_auth": "CHAP user hunter2", "provider_location": c.dir + "/site/volumes/volume-" + id,
 		})
 	}
@@ -156,6 +157,22 @@ func TestACloudMovesInAndOut(t *testing.T) {
 	c.once("release", func() { c.want("export cancel --yes", term.ExitDone, "serves again") })
 	c.want(export+" --yes --sql "+sql, term.ExitError, "no SQL was written")
 	c.want("export cancel", term.ExitDone, "not paused")
+}
+
+func TestAnEarlyPassSaysWhatWouldStopTheFinish(t *testing.T) {
+	t.Parallel()
+	c := startMovingCloud(t)
+	early := c.dump("ours", 0, "v1:a")
+	c.want("import "+early, term.ExitDone, "v1 missing it is not at site default Do not stop Cinder yet")
+	if err := os.MkdirAll(filepath.Join(c.dir, "site/volumes"), 0o700); err != nil {
+		t.Fatal(err)
+	}
+	if err := os.Truncate(c.write("site/volumes/volume-v1", nil), 1<<30); err != nil {
+		t.Fatal(err)
+	}
+	c.want("import "+early, term.ExitDone, "old@files: 0 findings at the storage. Cinder can continue")
+	c.host = "other@files"
+	c.want("import "+c.dump("ours", 1, "v1:a"), term.ExitDone, "Do not stop Cinder yet: the finish would fail")
 }
 
 func TestAnInterruptIsNotBlamedOnTheNodes(t *testing.T) {

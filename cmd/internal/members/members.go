@@ -38,6 +38,7 @@ type Members struct {
 	manageable  question[manageableQuestion, []api.Existing]
 	snapshots   question[manageableQuestion, []api.ExistingSnapshot]
 	lost        question[lostQuestion, []api.LostCopy]
+	preview     question[previewQuestion, fsm.ReportChecked]
 	connect     question[connectQuestion, json.RawMessage]
 	reaches     question[reachQuestion, struct{}]
 	prepare     question[driverhost.Preparation, struct{}]
@@ -57,6 +58,7 @@ func New(process *raftnode.Process, hosts *driverhost.Host, peers raftnode.Asker
 	m.manageable = declare(m, "manageable", anyNode, m.manageableHere)
 	m.snapshots = declare(m, "manageable_snapshots", anyNode, m.snapshotsHere)
 	m.lost = declare(m, "lost_writes", anyNode, m.lostHere)
+	m.preview = declare(m, "preview_import", anyNode, m.previewHere)
 	m.connect = declare(m, "connect", forUsers, m.connectHere)
 	m.reaches = declare(m, "reaches", anyNode, m.reachesHere)
 	m.prepare = declare(m, "prepare", forUsers, m.prepareHere)

@@ -2498,6 +2498,120 @@ var Imports_ServiceDesc = grpc.ServiceDesc{
 }
 
 const (
+	Previews_Preview_FullMethodName = "/lockstep.driver.v1.Previews/Preview"
+)
+
+// PreviewsClient is the client API for Previews service.
+//
+// For semantics around ctx use and closing/ending streaming RPCs, please refer to https://pkg.go.dev/google.golang.org/grpc/?tab=doc#ClientConn.NewStream.
+//
+// Previews is served beside Driver, too. Like Sites, its call goes to a process that opens no
+// driver and has no lease.
+type PreviewsClient interface {
+	// Preview returns the flaws that Inherit would find, as far as reading can tell. Cinder still
+	// owns the storage, so it must change nothing there. It fails if the driver could not open. After
+	// that check, UNSUPPORTED says that only an open driver can look at the storage.
+	Preview(ctx context.Context, in *PreviewRequest, opts ...grpc.CallOption) (*InheritResponse, error)
+}
+
+type previewsClient struct {
+	cc grpc.ClientConnInterface
+}
+
+func NewPreviewsClient(cc grpc.ClientConnInterface) PreviewsClient {
+	return &previewsClient{cc}
+}
+
+func (c *previewsClient) Preview(ctx context.Context, in *PreviewRequest, opts ...grpc.CallOption) (*InheritResponse, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(InheritResponse)
+	err := c.cc.Invoke(ctx, Previews_Preview_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
+// PreviewsServer is the server API for Previews service.
+// All implementations must embed UnimplementedPreviewsServer
+// for forward compatibility.
+//
+// Previews is served beside Driver, too. Like Sites, its call goes to a process that opens no
+// driver and has no lease.
+type PreviewsServer interface {
+	// Preview returns the flaws that Inherit would find, as far as reading can tell. Cinder still
+	// owns the storage, so it must change nothing there. It fails if the driver could not open. After
+	// that check, UNSUPPORTED says that only an open driver can look at the storage.
+	Preview(context.Context, *PreviewRequest) (*InheritResponse, error)
+	mustEmbedUnimplementedPreviewsServer()
+}
+
+// UnimplementedPreviewsServer must be embedded to have
+// forward compatible implementations.
+//
+// NOTE: this should be embedded by value instead of pointer to avoid a nil
+// pointer dereference when methods are called.
+type UnimplementedPreviewsServer struct{}
+
+func (UnimplementedPreviewsServer) Preview(context.Context, *PreviewRequest) (*InheritResponse, error) {
+	return nil, status.Error(codes.Unimplemented, "method Preview not implemented")
+}
+func (UnimplementedPreviewsServer) mustEmbedUnimplementedPreviewsServer() {}
+func (UnimplementedPreviewsServer) testEmbeddedByValue()                  {}
+
+// UnsafePreviewsServer may be embedded to opt out of forward compatibility for this service.
+// Use of this interface is not recommended, as added methods to PreviewsServer will
+// result in compilation errors.
+type UnsafePreviewsServer interface {
+	mustEmbedUnimplementedPreviewsServer()
+}
+
+func RegisterPreviewsServer(s grpc.ServiceRegistrar, srv PreviewsServer) {
+	// If the following call panics, it indicates UnimplementedPreviewsServer was
+	// embedded by pointer and is nil.  This will cause panics if an
+	// unimplemented method is ever invoked, so we test this at initialization
+	// time to prevent it from happening at runtime later due to I/O.
+	if t, ok := srv.(interface{ testEmbeddedByValue() }); ok {
+		t.testEmbeddedByValue()
+	}
+	s.RegisterService(&Previews_ServiceDesc, srv)
+}
+
+func _Previews_Preview_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(PreviewRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(PreviewsServer).Preview(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: Previews_Preview_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(PreviewsServer).Preview(ctx, req.(*PreviewRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
+// Previews_ServiceDesc is the grpc.ServiceDesc for Previews service.
+// It's only intended for direct use with grpc.RegisterService,
+// and not to be introspected or modified (even as a copy)
+var Previews_ServiceDesc = grpc.ServiceDesc{
+	ServiceName: "lockstep.driver.v1.Previews",
+	HandlerType: (*PreviewsServer)(nil),
+	Methods: []grpc.MethodDesc{
+		{
+			MethodName: "Preview",
+			Handler:    _Previews_Preview_Handler,
+		},
+	},
+	Streams:  []grpc.StreamDesc{},
+	Metadata: "driver.proto",
+}
+
+const (
 	Drills_BeginDrill_FullMethodName   = "/lockstep.driver.v1.Drills/BeginDrill"
 	Drills_ConnectDrill_FullMethodName = "/lockstep.driver.v1.Drills/ConnectDrill"
 	Drills_EndDrill_FullMethodName     = "/lockstep.driver.v1.Drills/EndDrill"

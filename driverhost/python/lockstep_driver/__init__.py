@@ -53,6 +53,11 @@ class Driver:
         """Return the fields of Site for one site. It must not change anything."""
         raise NotImplementedError
 
+    @classmethod
+    def preview(cls, options, request):
+        """Return the flaws that inherit would find, as far as reading can tell. The driver is not open, and must not change anything."""
+        raise NotImplementedError
+
     def targets(self):
         """Return the fields of TargetStats for each replication target. They are part of Stats."""
         return []

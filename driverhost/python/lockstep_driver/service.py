@@ -74,7 +74,7 @@ class Service(grpc.GenericRpcHandler):
         self._known = []  # backend ids of all sites
         self._turns = contextlib.nullcontext  # see Driver.concurrency
         own = {"Open": self._open, "Renew": self._renew, "Cancel": self._cancel, "Close": self._close, "Sites": self._sites,
-               "WantedLocks": locks.wishes.wanted, "GrantLock": locks.wishes.grant}
+               "Preview": self._preview, "WantedLocks": locks.wishes.wanted, "GrantLock": locks.wishes.grant}
         self._handlers = {"/grpc.health.v1.Health/Check": grpc.unary_unary_rpc_method_handler(lambda *_: b"\x08\x01")}  # SERVING
         for service, method in ((s, m) for s in pb.DESCRIPTOR.services_by_name.values() for m in s.methods):
             request, response = getattr(pb, method.input_type.name), getattr(pb, method.output_type.name)
@@ -176,6 +176,12 @@ class Service(grpc.GenericRpcHandler):
         finally:
             self.closed.set()
             locks.wishes.close()
+
+    def _preview(self, request, _):
+        try:
+            return pb.InheritResponse(flaws=self._class.preview(json.loads(request.options or b"{}", parse_float=_Typed), request))
+        except Exception as error:  # whatever it is, the agent must know
+            return pb.InheritResponse(failure=failure(error))
 
     def _sites(self, request, _):
         """Read all sites at the same time. A lost one must not hide the others."""

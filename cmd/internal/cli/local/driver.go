@@ -47,13 +47,14 @@ with 'driver: file'. You cannot run it by hand: the agent passes it the options,
 deadline of the lease and a lock.`,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			read := file.NewReader()
-			return process.Serve(cmd.Context(), openFile, func(ctx context.Context, options []byte) ([]driverhost.SiteReport, error) {
+			sites := func(ctx context.Context, options []byte) ([]driverhost.SiteReport, error) {
 				cfg, err := fileConfig(options)
 				if err != nil {
 					return nil, err
 				}
 				return read(ctx, cfg)
-			})
+			}
+			return process.Program{Open: openFile, Sites: sites, Preview: previewFiles}.Serve(cmd.Context())
 		},
 	}
 }
@@ -64,6 +65,14 @@ func openFile(ctx context.Context, req driverhost.OpenRequest, options []byte) (
 		return nil, err
 	}
 	return file.Open(ctx, cfg, req)
+}
+
+func previewFiles(ctx context.Context, req driverhost.PreviewRequest, options []byte) ([]driverhost.Flaw, error) {
+	cfg, err := fileConfig(options)
+	if err != nil {
+		return nil, err
+	}
+	return file.Preview(ctx, cfg, req)
 }
 
 func fileConfig(options []byte) (file.Config, error) {

@@ -29,8 +29,9 @@ func importCommand(a *term.App) *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "import FILE", Short: "Take over the records of a Cinder, with their ids", Args: term.Arguments("FILE"),
 		Long: `Send the records in FILE, a dump of Cinder's database, to a new deployment whose nodes
-have await_import: true. This touches no storage, so Cinder can continue. Each pass sends
-only what differs: run the first one days ahead, and repeat one that was interrupted.
+have await_import: true. This changes no storage, so Cinder can continue. Each pass sends
+only what differs, and says what would stop the finish. Run the first one days ahead, and
+repeat one that was interrupted.
 
   lockstep import reader > read-cinder.py
   python3 read-cinder.py --config-file /etc/cinder/cinder.conf --output cinder.dump
@@ -76,10 +77,16 @@ func (d *deployment) importDump(ctx context.Context, path string, flags importFl
 	if err := d.persist(ctx, func() error { return p.run(ctx) }); err != nil {
 		return err
 	}
+	early := p.summary.Phase == client.MoveImporting
+	if early {
+		if err := d.persist(ctx, func() error { return p.preview(ctx, l.Plan.Backends) }); err != nil {
+			return err
+		}
+	}
 	return d.app.Show(p.summary, func(w *term.Screen) {
 		p.summary.print(w)
-		if p.summary.Phase == client.MoveImporting {
-			w.Say("Cinder can continue. To cut over, stop it, and give a new dump to 'lockstep import finish'.")
+		if early {
+			p.summary.printOutlook(w)
 		}
 	})
 }

@@ -90,7 +90,12 @@ func (s *summary) print(w *term.Screen) {
 	w.Table(t)
 	w.Printf("\n%s, digest %.16s\n", explain.Count(s.Records, "record"), s.Digest)
 	for _, c := range s.Checks {
-		w.Say(fmt.Sprintf("%s: %s at the storage.", c.Cluster, explain.Count(c.Findings, "finding")))
+		switch {
+		case c.Problem != "":
+			w.Say(fmt.Sprintf("%s: %s", c.Cluster, c.Problem))
+		case c.Checked > 0 || c.Unchecked == "":
+			w.Say(fmt.Sprintf("%s: %s at the storage.", c.Cluster, explain.Count(c.Findings, "finding")))
+		}
 		if c.OutOfReach > 0 {
 			w.Say(fmt.Sprintf("%s: not checked: %s that a failover has left at another site", c.Cluster, explain.Count(c.OutOfReach, "volume")))
 		}

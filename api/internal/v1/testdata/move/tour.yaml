@@ -3,6 +3,7 @@
 - {request: "GET /v1/status"}
 - {request: "POST /v1/move/batches", body: '{"source": {"cloud": "c", "at": "2026-12-01T00:00:00Z"}}', then: move}
 - {request: "GET /v1/move/hashes"}
+- {request: "GET /v1/move/previews/prod@files"}
 - {request: "POST /v1/move/finish", body: '{"records": 0, "volumes": 0, "snapshots": 0, "attachments": 0, "digest": "{digest}"}', then: move}
 - {request: "GET /v1/move/findings"}
 - {request: "POST /v1/move/open", body: '{"round": {round}}'}

@@ -1,0 +1,65 @@
+package move
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net/http"
+	"slices"
+	"strings"
+
+	"github.com/lockstep-storage/lockstep/api/client"
+	"github.com/lockstep-storage/lockstep/cmd/internal/cli/term"
+	"github.com/lockstep-storage/lockstep/cmd/internal/move/plan"
+	"github.com/lockstep-storage/lockstep/fsm/explain"
+)
+
+// preview adds to the summary what the finish would find in each cluster.
+func (p *pass) preview(ctx context.Context, backends []plan.Backend) error {
+	p.summary.Checks, p.summary.Findings = make([]client.ImportCheck, len(backends)), []client.ImportFinding{}
+	for i, b := range backends {
+		p.summary.Checks[i] = client.ImportCheck{Cluster: b.Cluster, Total: uint64(b.Volumes)} //nolint:gosec // a count
+	}
+	shown := newProgress(p.app.Err)
+	for i := range p.summary.Checks {
+		sum := &p.summary.Checks[i]
+		for marker, more := "", true; more; {
+			page, err := p.PreviewImport(ctx, sum.Cluster, marker)
+			if e, ok := errors.AsType[*client.Error](err); ok && e.Status == http.StatusNotFound {
+				page.Check.Unchecked, page.Check.Done, err = "all of it, because the nodes are of an earlier release", true, nil
+			}
+			if err != nil {
+				return err
+			}
+			addPage(sum, page.Check)
+			p.summary.Findings = append(p.summary.Findings, page.Findings...)
+			marker, more = page.Next, page.Next != ""
+			shown.update(barsOf(p.summary.Checks)...)
+		}
+	}
+	shown.end(barsOf(p.summary.Checks)...)
+	return nil
+}
+
+func addPage(sum *client.ImportCheck, page client.ImportCheck) {
+	sum.Checked += page.Checked
+	sum.OutOfReach += page.OutOfReach
+	sum.Findings += page.Findings
+	sum.Problem, sum.Done = page.Problem, page.Done
+	if !strings.Contains(sum.Unchecked, page.Unchecked) {
+		sum.Unchecked = strings.TrimPrefix(sum.Unchecked+"; "+page.Unchecked, "; ")
+	}
+}
+
+// printOutlook ends an early pass with what stands before the cut-over.
+func (s *summary) printOutlook(w *term.Screen) {
+	switch stopped := slices.ContainsFunc(s.Checks, func(c client.ImportCheck) bool { return c.Problem != "" }); {
+	case stopped:
+		w.Say("Do not stop Cinder yet: the finish would fail. Mend what is named above, and repeat this command.")
+	case len(s.Findings) > 0:
+		w.Say(fmt.Sprintf("Do not stop Cinder yet: the finish would stop at %s. Mend them, and repeat this with a new dump. "+
+			"A volume that Cinder has changed since this dump needs no mending.", explain.Count(len(s.Findings), "finding")))
+	default:
+		w.Say("Cinder can continue. To cut over, stop it, and give a new dump to 'lockstep import finish'.")
+	}
+}

@@ -1,0 +1,60 @@
+package members
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"sync"
+
+	"github.com/lockstep-storage/lockstep/fsm"
+	"github.com/lockstep-storage/lockstep/fsm/explain"
+)
+
+// previewQuestion asks what the check of an import would report about the volumes after one.
+type previewQuestion struct {
+	Cluster string `json:"cluster"`
+	After   string `json:"after"`
+}
+
+// PreviewImport returns what the check of an import would report about the volumes after one.
+// Every live member answers for the first ones, because each has its own driver and configuration.
+func (m *Members) PreviewImport(ctx context.Context, cluster, after string) (fsm.ReportChecked, error) {
+	q := previewQuestion{cluster, after}
+	if after != "" {
+		return m.preview.askAny(ctx, cluster, q)
+	}
+	others, err := m.others(cluster)
+	if err != nil {
+		return fsm.ReportChecked{}, err
+	}
+	asks := map[string]func() (fsm.ReportChecked, error){}
+	var nodes []string
+	if m.serves(m.node, cluster) {
+		nodes, asks[m.node] = append(nodes, m.node), func() (fsm.ReportChecked, error) { return m.previewHere(ctx, q) }
+	}
+	for _, p := range others {
+		nodes, asks[p.ID] = append(nodes, p.ID), func() (fsm.ReportChecked, error) { return m.preview.ask(ctx, p, q) }
+	}
+	if len(nodes) == 0 {
+		return fsm.ReportChecked{}, errors.New("no member is up: start its nodes")
+	}
+	reports, errs := make([]fsm.ReportChecked, len(nodes)), make([]error, len(nodes))
+	var wg sync.WaitGroup
+	for i, node := range nodes {
+		wg.Go(func() {
+			if reports[i], errs[i] = asks[node](); errs[i] != nil {
+				errs[i] = fmt.Errorf("node %s: %s", node, explain.Error(errs[i]))
+			}
+		})
+	}
+	wg.Wait()
+	return reports[0], errors.Join(errs...)
+}
+
+func (m *Members) previewHere(ctx context.Context, q previewQuestion) (fsm.ReportChecked, error) {
+	report, err := m.hosts.PreviewImport(ctx, q.Cluster, q.After)
+	if err != nil {
+		return report, asRefusal(err)
+	}
+	return report, nil
+}

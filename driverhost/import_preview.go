@@ -1,0 +1,58 @@
+package driverhost
+
+import (
+	"context"
+	"errors"
+	"slices"
+
+	"github.com/lockstep-storage/lockstep/fsm"
+)
+
+// previewAtOnce is how many records one preview has. Each costs the start of a process.
+const previewAtOnce = 1000
+
+// Previewer returns the flaws that [Inheritor.Inherit] would find, as far as reading can tell. It
+// opens no driver and changes nothing, because Cinder still owns the storage. It fails if the driver
+// could not open. After that check, [errors.ErrUnsupported] says that only an open driver can look.
+type Previewer func(ctx context.Context, req PreviewRequest) ([]Flaw, error)
+
+// PreviewRequest has some of the imported records, without details. It may have none.
+type PreviewRequest struct {
+	ActiveBackendID string // the site that Cinder uses
+	Shared          bool   // several members would open the driver
+	Volumes         []Volume
+	Snapshots       []Snapshot
+}
+
+// PreviewImport returns what the check of an import would report about the volumes after one, as
+// this node's service in a cluster sees them. It commits nothing.
+func (h *Host) PreviewImport(ctx context.Context, cluster, after string) (fsm.ReportChecked, error) {
+	w, err := h.workerIn(cluster)
+	if err != nil {
+		return fsm.ReportChecked{}, err
+	}
+	d := describer{State: w.cfg.State.Applied()}
+	batch, err := d.PreviewCheck(cluster, after, previewAtOnce)
+	if err != nil {
+		return fsm.ReportChecked{}, err
+	}
+	records := d.inherited(batch)
+	var flaws []Flaw
+	if err = errors.ErrUnsupported; w.svc.Preview != nil {
+		flaws, err = w.svc.Preview(ctx, PreviewRequest{
+			ActiveBackendID: batch.Site, Shared: len(slices.Collect(d.Members(cluster))) > 1, Volumes: records.Volumes, Snapshots: records.Snapshots,
+		})
+	}
+	if errors.Is(err, errors.ErrUnsupported) {
+		return fsm.ReportChecked{Done: true, Unchecked: "the storage, which this driver reaches only after Cinder has stopped"}, nil
+	}
+	if err == nil {
+		err = noteFlaws(&batch.Report, records, flaws)
+	}
+	for i, f := range batch.Report.Findings {
+		if sn, ok := d.Snapshot(f.SnapshotID); ok {
+			batch.Report.Findings[i].VolumeID = sn.VolumeID
+		}
+	}
+	return batch.Report, err
+}
