@@ -35,6 +35,9 @@ func Weighers() []string {
 	return []string{CapacityWeigher, AllocatedWeigher, NumberWeigher, GoodnessWeigher, ChanceWeigher}
 }
 
+// MaxMultiplier keeps weights within the numbers of a log entry.
+const MaxMultiplier = 1_000_000
+
 // Rules are the settings of a deployment. A negative multiplier prefers the pool with less.
 type Rules struct {
 	Filters  []string `yaml:"filters"`

@@ -16,21 +16,27 @@ const maxBackends = 1000
 
 // Result is the part of a node's configuration that a cinder.conf decides.
 type Result struct {
-	AwaitImport bool      `yaml:"await_import,omitempty"`
-	Auth        *Auth     `yaml:"auth,omitempty"` // nil without Keystone
-	OpenStack   OpenStack `yaml:"openstack,omitempty"`
-	Backends    []Backend `yaml:"backends"`
+	AwaitImport   bool           `yaml:"await_import,omitempty"`
+	Auth          *Auth          `yaml:"auth,omitempty"` // nil without Keystone and policy
+	OpenStack     OpenStack      `yaml:"openstack,omitempty"`
+	Placement     Placement      `yaml:"placement,omitempty"`
+	Notifications *Notifications `yaml:"notifications,omitempty"`
+	Backends      []Backend      `yaml:"backends"`
 
-	// Files are the secrets of the options, by the path of the file that must hold each.
+	// Files are the secrets of the options and the policy, by the path of the file that must hold each.
 	Files map[string]string `yaml:"-"`
 
 	// Warnings say what is not converted, and what the operator must add.
 	Warnings []string `yaml:"-"`
+
+	// Unneeded names the options and rules that need no counterpart.
+	Unneeded []string `yaml:"-"`
 }
 
 // converter holds one conversion.
 type converter struct {
 	Result
+	files           []File
 	all             sections
 	common          map[string]*option // what drivers read in [DEFAULT]
 	paths           string             // of all files, for messages
@@ -42,8 +48,8 @@ type converter struct {
 }
 
 // Convert reads the files of cinder-volume, of which a later one wins. The program driver hosts
-// Cinder's drivers, and secrets is the directory for the files of passwords. No error or warning
-// holds a credential. moveIn may be nil.
+// Cinder's drivers, and secrets is the directory for the files of passwords. It also reads the
+// policy files that they name. No error or warning holds a credential. moveIn may be nil.
 func Convert(files []File, driver, secrets string, moveIn *MoveIn) (Result, error) {
 	all, err := parse(files)
 	if err != nil {
@@ -53,7 +59,7 @@ func Convert(files []File, driver, secrets string, moveIn *MoveIn) (Result, erro
 	for _, file := range files {
 		paths = append(paths, file.Path)
 	}
-	c := converter{all: all, paths: strings.Join(paths, ", "), driver: driver, secrets: secrets, moveIn: moveIn, warned: map[string]bool{}}
+	c := converter{files: files, all: all, paths: strings.Join(paths, ", "), driver: driver, secrets: secrets, moveIn: moveIn, warned: map[string]bool{}}
 	c.Files, c.AwaitImport = map[string]string{}, moveIn != nil
 	common := all.find(commonSection)
 	c.common = maps.Clone(common.options)
@@ -70,6 +76,9 @@ func Convert(files []File, driver, secrets string, moveIn *MoveIn) (Result, erro
 		}
 	}
 	c.OpenStack = c.openStack()
+	c.Placement, c.Notifications = c.placement(), c.notifications()
+	c.policy()
+	c.losses(names)
 	if c.err != nil {
 		return Result{}, c.err
 	}

@@ -8,10 +8,14 @@ import (
 	"strings"
 )
 
-// Auth authenticates users at the Keystone that Cinder uses.
+// Auth authenticates users at the Keystone that Cinder uses, and has its policy.
 type Auth struct {
-	Mode     string   `yaml:"mode"`
-	Keystone Keystone `yaml:"keystone"`
+	Mode     string   `yaml:"mode,omitempty"`
+	Keystone Keystone `yaml:"keystone,omitempty"`
+
+	Policies           string   `yaml:"policies,omitempty"`
+	PolicyDirs         []string `yaml:"policy_dirs,omitempty"`
+	EnforceNewDefaults *bool    `yaml:"enforce_new_defaults,omitempty"`
 }
 
 // Keystone is the address of Keystone, and the account with which a node validates tokens.

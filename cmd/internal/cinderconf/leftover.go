@@ -5,11 +5,32 @@ import (
 	"strings"
 )
 
-// importedOption matches the options of [DEFAULT] that an import turns into records.
-var importedOption = regexp.MustCompile(`^(default_volume_type|quota_(volumes|snapshots|gigabytes|groups)|per_volume_size_limit|use_default_quota_class)$`)
+var (
+	// importedOption matches the options of [DEFAULT] that an import turns into records.
+	importedOption = regexp.MustCompile(`^(default_volume_type|quota_(volumes|snapshots|gigabytes|groups)|per_volume_size_limit|use_default_quota_class)$`)
 
-// leftovers names all that the conversion has not used: a section as a whole if none of it is
-// used, and otherwise its options.
+	// unneeded matches SECTION.OPTION if the option only says how Cinder's own processes run, or
+	// belongs to a feature whose loss has a warning.
+	unneeded = regexp.MustCompile(`^(` + strings.Join([]string{
+		`DEFAULT\.(debug|verbose|log_\w+|logging_\w+|use_(syslog|journal|stderr|json|eventlog)|syslog_log_facility|default_log_levels|watch_log_file)`,
+		`DEFAULT\.(max_logfile_\w+|publish_errors|instance_(uuid_)?format|rate_limit_\w+|fatal_\w+|split_loggers)`,
+		`DEFAULT\.(transport_url|control_exchange|rpc_\w+|conn_pool_\w+|executor_thread_pool_size|notification_\w+|volume_usage_audit_period)`,
+		`DEFAULT\.(osapi_volume_(workers|listen|listen_port|use_ssl)|api_paste_config|api_rate_limit|enable_v[123]_api|project_id_regex|tcp_keep\w+|wsgi_\w+)`,
+		`DEFAULT\.(max_header_line|client_socket_timeout|graceful_shutdown_timeout|backdoor_\w+|run_external_periodic_tasks|lock_path|host|my_ip|state_path)`,
+		`DEFAULT\.(report_interval|periodic_\w+|service_down_time|az_cache_duration|backend_stats_polling_interval|reinit_driver_count|init_host_\w+)`,
+		`DEFAULT\.(volume_service_inithost_offload|scheduler_driver_init_wait_time|reservation_\w+|until_refresh|max_age|message_reap_interval|rootwrap_config)`,
+		`DEFAULT\.(glance_(num_retries|request_timeout|api_version|api_ssl_compression|keyfile)|image_conversion_\w+_limit|cinder_internal_tenant_\w+)`,
+		`DEFAULT\.(backup_\w+|quota_backup\w+|swift_catalog_info|volume_transfer_\w+_length)`,
+		`(database|coordination|oslo_concurrency|oslo_messaging_\w+|oslo_reports|oslo_versionedobjects|oslo_middleware|healthcheck|profiler|cors|cache)\.\w+`,
+		`(key_manager|barbican|barbican_service_user|vault|audit_middleware_notifications|service_user)\.\w+`,
+		`nova\.(auth_\w+|\w*(name|_id)|password|timeout|interface|cafile)`,
+		`keystone_authtoken\.(memcache\w+|cache|token_cache_time|service_token_roles_required|service_type|interface|region_name|signing_dir|auth_version|http_\w+)`,
+		`oslo_policy\.(enforce_scope|remote_\w+)`,
+	}, "|") + `)$`)
+)
+
+// leftovers folds away what needs no counterpart, and names all else that the conversion has not
+// used: a section as a whole if none of it is used, and otherwise its options.
 func (c *converter) leftovers() {
 	for name, o := range c.all.find(commonSection).options {
 		o.used = o.used || c.moveIn != nil && importedOption.MatchString(name)
@@ -17,6 +38,11 @@ func (c *converter) leftovers() {
 	var whole []string
 	for _, key := range sortedKeys(c.all) {
 		s := c.all[key]
+		for _, name := range sortedKeys(s.options) {
+			if o := s.options[name]; !o.used && unneeded.MatchString(key+"."+name) && optionName.MatchString(name) {
+				o.used, c.Unneeded = true, append(c.Unneeded, s.label()+" "+name)
+			}
+		}
 		names := s.unused()
 		switch {
 		case len(names) == 0:

@@ -11,13 +11,14 @@ import (
 
 // OpenStack says how Cinder finds Glance and Nova, and which zone it prefers.
 type OpenStack struct {
-	Glance      string  `yaml:"glance,omitempty"`
-	Nova        string  `yaml:"nova,omitempty"`
-	Region      string  `yaml:"region,omitempty"`
-	Interface   string  `yaml:"interface,omitempty"`
-	CA          string  `yaml:"ca,omitempty"`
-	DefaultZone string  `yaml:"default_availability_zone,omitempty"`
-	Staging     Staging `yaml:"staging,omitempty"`
+	Glance       string  `yaml:"glance,omitempty"`
+	Nova         string  `yaml:"nova,omitempty"`
+	Region       string  `yaml:"region,omitempty"`
+	Interface    string  `yaml:"interface,omitempty"`
+	CA           string  `yaml:"ca,omitempty"`
+	DefaultZone  string  `yaml:"default_availability_zone,omitempty"`
+	ZoneFallback bool    `yaml:"allow_availability_zone_fallback,omitempty"`
+	Staging      Staging `yaml:"staging,omitempty"`
 }
 
 // Staging is where Cinder converts images.
@@ -29,10 +30,7 @@ type Staging struct {
 // Nova even if no option names them.
 func (c *converter) openStack() OpenStack {
 	common, nova := c.all.find(commonSection), c.all.find("nova")
-	o := OpenStack{DefaultZone: c.zone(common.options["default_availability_zone"])}
-	if proxies := c.all.find("oslo_middleware"); strings.EqualFold(c.setting(proxies, "enable_proxy_headers_parsing"), "true") {
-		c.warn("%s is not converted: put the addresses of your load balancers into api.trusted_proxies", proxies.options["enable_proxy_headers_parsing"])
-	}
+	o := OpenStack{DefaultZone: c.defaultZone(common), ZoneFallback: IsTrue(c.setting(common, "allow_availability_zone_fallback"))}
 	if c.Auth == nil {
 		return o
 	}
@@ -47,6 +45,23 @@ func (c *converter) openStack() OpenStack {
 		c.warn("the login of [nova] is not converted: a node uses the account of auth.keystone for Nova and Glance too, so give it the roles admin and service")
 	}
 	return o
+}
+
+// defaultZone returns the zone of a volume that asks for none. Cinder falls back on the zone in the
+// file of its API. Each machine may have another there, so that counts only if a backend here differs.
+func (c *converter) defaultZone(common *section) string {
+	if zone := c.zone(common.options["default_availability_zone"]); zone != "" {
+		return zone
+	}
+	o := common.options["storage_availability_zone"]
+	own := cmp.Or(c.zone(o), "nova")
+	if slices.ContainsFunc(c.Backends, func(b Backend) bool { return cmp.Or(b.Zone, own) != own }) {
+		return own
+	}
+	if own != "nova" {
+		c.warn("%s is also Cinder's zone for a volume that asks for none: if other machines have other zones, set openstack.default_availability_zone", o)
+	}
+	return ""
 }
 
 // optional returns the value of an option that may be nil.

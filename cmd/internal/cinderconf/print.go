@@ -56,9 +56,14 @@ func block(v reflect.Value) (lines []string, nested bool) {
 			lines = append(lines, pair(key.String(), v.MapIndex(key))...)
 		}
 	default:
+		if v.Type() == reflect.TypeFor[number]() {
+			return []string{v.String()}, false
+		}
 		return []string{scalar(v.String())}, false
 	}
-	if len(lines) == 0 { // a section without options; no list is empty
+	if len(lines) == 0 && v.Kind() == reflect.Slice {
+		return []string{"[]"}, false
+	} else if len(lines) == 0 {
 		return []string{"{}"}, false
 	}
 	return lines, true

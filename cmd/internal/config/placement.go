@@ -16,9 +16,6 @@ import (
 	"github.com/lockstep-storage/lockstep/api/scheduler/formula"
 )
 
-// maxMultiplier keeps weights within the numbers of a log entry.
-const maxMultiplier = 1_000_000
-
 var decimal = regexp.MustCompile(`^[0-9]{1,9}(\.[0-9]{1,20})?$`)
 
 // ValidRatio reports whether text is a max_over_subscription_ratio: auto, or a number from 1 on.
@@ -65,7 +62,7 @@ func (v *validation) names(field string, names, known []string) {
 }
 
 func (v *validation) multiplier(field string, value float64) {
-	v.check(math.Abs(value) <= maxMultiplier, field, fmt.Sprint(value), fmt.Sprintf("%d to %d", -maxMultiplier, maxMultiplier))
+	v.check(math.Abs(value) <= scheduler.MaxMultiplier, field, fmt.Sprint(value), fmt.Sprintf("%d to %d", -scheduler.MaxMultiplier, scheduler.MaxMultiplier))
 }
 
 // function is a formula in the file, with the filter or weigher that evaluates it.

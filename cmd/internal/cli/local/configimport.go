@@ -13,17 +13,19 @@ import (
 	"github.com/lockstep-storage/lockstep/cmd/internal/cinderconf"
 	"github.com/lockstep-storage/lockstep/cmd/internal/cli/term"
 	"github.com/lockstep-storage/lockstep/cmd/internal/secretfile"
+	"github.com/lockstep-storage/lockstep/fsm/explain"
 )
 
 func configImportCommand(a *term.App) *cobra.Command {
-	var driver, secrets string
+	var how conversion
 	var moveIn bool
 	cmd := &cobra.Command{
 		Use: "import CINDER_CONF [FILE_OR_DIRECTORY...]", Short: "Convert the backends of a cinder.conf",
 		Args: func(cmd *cobra.Command, args []string) error {
 			return term.Arguments(slices.Repeat([]string{"CINDER_CONF"}, max(len(args), 1))...)(cmd, args)
 		},
-		Long: `Convert the backends of a cinder.conf, and its access to Keystone.
+		Long: `Convert the backends of a cinder.conf, its access to Keystone, its policy files, and its
+settings for the scheduler and for notifications.
 
 Name the files and directories that cinder-volume gets, in the same order: a later value
 wins. If you name only files, CINDER_CONF.d is read too. A directory stands for its own
@@ -31,8 +33,8 @@ files *.conf, without those in cinder.conf.d below it: name that as well. All fi
 together may have 4 MiB.
 
 The output lacks what Cinder does not have: node, deployment, data_dir, and the other
-nodes. Each password goes into a file of its own in --secrets. Warnings name all that is
-not converted.
+nodes. Each password goes into a file of its own in --secrets, and so does the policy.
+Warnings say what the cloud would lose. A rule that cannot be honoured is an error.
 
 identities names the storage of each site. It is taken from an address or a path: replace
 it by a serial number if other storage could ever have the same one.
@@ -40,35 +42,45 @@ it by a serial number if other storage could ever have the same one.
 With --move-in, a new deployment waits for 'lockstep import', and touches no storage until
 then. Its clusters get the names that Cinder's volumes have.`,
 		RunE: func(_ *cobra.Command, args []string) error {
-			if !moveIn {
-				return importCinder(a, args, driver, secrets, nil)
+			if moveIn {
+				hostname, err := os.Hostname()
+				if err != nil {
+					return fmt.Errorf("name of this machine: %w", err)
+				}
+				how.moveIn = &cinderconf.MoveIn{Hostname: hostname}
 			}
-			hostname, err := os.Hostname()
-			if err != nil {
-				return fmt.Errorf("name of this machine: %w", err)
-			}
-			return importCinder(a, args, driver, secrets, &cinderconf.MoveIn{Hostname: hostname})
+			return how.importCinder(a, args)
 		},
 	}
-	cmd.Flags().StringVar(&driver, "driver", "/usr/libexec/lockstep/cinder/driver.py", "program that hosts Cinder's drivers")
-	cmd.Flags().StringVar(&secrets, "secrets", "/etc/lockstep/secrets", "absolute path of the directory for the passwords")
+	cmd.Flags().StringVar(&how.driver, "driver", "/usr/libexec/lockstep/cinder/driver.py", "program that hosts Cinder's drivers")
+	cmd.Flags().StringVar(&how.secrets, "secrets", "/etc/lockstep/secrets", "absolute path of the directory for the passwords")
 	cmd.Flags().BoolVar(&moveIn, "move-in", false, "make a new deployment wait for Cinder's records")
+	cmd.Flags().BoolVar(&how.all, "all", false, "also list the options and rules that need no counterpart")
 	return cmd
 }
 
+// conversion holds the flags of config import.
+type conversion struct {
+	driver, secrets string
+	moveIn          *cinderconf.MoveIn
+	all             bool
+}
+
 // importCinder converts Cinder's files. If it fails, it leaves no file of a secret.
-func importCinder(a *term.App, paths []string, driver, secrets string, moveIn *cinderconf.MoveIn) error {
+func (how conversion) importCinder(a *term.App, paths []string) error {
 	files, notes, err := cinderconf.Read(paths)
 	if err != nil {
 		return err
 	}
-	if driver, err = filepath.Abs(driver); err != nil { // a node takes no relative paths
+	driver, err := filepath.Abs(how.driver)
+	if err != nil { // a node takes no relative paths
 		return fmt.Errorf("--driver: %w", err)
 	}
-	if secrets, err = filepath.Abs(secrets); err != nil {
+	secrets, err := filepath.Abs(how.secrets)
+	if err != nil {
 		return fmt.Errorf("--secrets: %w", err)
 	}
-	converted, err := cinderconf.Convert(files, driver, secrets, moveIn)
+	converted, err := cinderconf.Convert(files, driver, secrets, how.moveIn)
 	if err != nil {
 		return err
 	}
@@ -76,12 +88,19 @@ func importCinder(a *term.App, paths []string, driver, secrets string, moveIn *c
 	if err != nil {
 		return err
 	}
-	created, err := writeSecrets(secrets, converted.Files)
+	created, err := writeSecrets(converted.Files)
 	if err != nil {
 		return errors.Join(removeFiles(created), err)
 	}
 	for _, warning := range append(notes, converted.Warnings...) {
 		a.Err.Line("warning: " + warning)
+	}
+	if how.all {
+		for _, name := range converted.Unneeded {
+			a.Err.Line("not needed: " + name)
+		}
+	} else if n := len(converted.Unneeded); n > 0 {
+		a.Err.Printf("not needed: %s, such as those for logs and the database; --all lists them\n", explain.Count(n, "setting"))
 	}
 	if _, err := a.Out.Raw().Write(out); err != nil {
 		return errors.Join(removeFiles(created), fmt.Errorf("print: %w: send the output elsewhere, and import again", err))
@@ -91,15 +110,12 @@ func importCinder(a *term.App, paths []string, driver, secrets string, moveIn *c
 
 // writeSecrets creates the files of secrets. It replaces none. It returns those that it has
 // created, also with an error.
-func writeSecrets(dir string, files map[string]string) (created []string, err error) {
+func writeSecrets(files map[string]string) (created []string, err error) {
 	const elsewhere = "name another directory with --secrets"
-	if len(files) == 0 {
-		return nil, nil
-	}
-	if err := os.MkdirAll(dir, 0o700); err != nil {
-		return nil, fmt.Errorf("%w: %s", err, elsewhere)
-	}
 	for _, path := range slices.Sorted(maps.Keys(files)) {
+		if err := os.MkdirAll(filepath.Dir(path), 0o700); err != nil {
+			return created, fmt.Errorf("%w: %s", err, elsewhere)
+		}
 		if err := secretfile.Create(path, []byte(files[path]), 0o600); err != nil {
 			if _, missing := os.Lstat(path); missing == nil {
 				return created, fmt.Errorf("%w: remove it if no node uses it, or %s", err, elsewhere)
