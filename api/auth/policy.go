@@ -48,6 +48,7 @@ type policy struct {
 // PolicyFiles names the files whose rules override the defaults. Later rules win.
 type PolicyFiles struct {
 	File string   // in YAML or JSON; may be empty
+	More []string // further files, which follow it
 	Dirs []string // their files follow, each directory's in the order of their names
 
 	// OldDefaults also allows what Cinder's deprecated defaults do, as with

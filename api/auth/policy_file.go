@@ -80,6 +80,7 @@ func (f PolicyFiles) Paths() (paths []string, err error) {
 	if f.File != "" {
 		paths = append(paths, f.File)
 	}
+	paths = append(paths, f.More...)
 	for _, dir := range f.Dirs {
 		found, err := os.ReadDir(dir)
 		if err != nil {

@@ -67,7 +67,7 @@ func Compare(file io.ReadSeeker, d Deployment, drop []string) (*Changes, error) 
 			return nil, fmt.Errorf("cannot drop %q: choose among %s", name, strings.Join(Droppable(), ", "))
 		}
 	}
-	cloud, db, err := read(file)
+	cloud, db, err := read(file, d.Records)
 	switch {
 	case err != nil:
 		return nil, err
@@ -97,8 +97,8 @@ func Compare(file io.ReadSeeker, d Deployment, drop []string) (*Changes, error) 
 	return c, nil
 }
 
-func read(file io.ReadSeeker) (*convert.Cloud, *database, error) {
-	cloud, err := convert.Read(file, nil)
+func read(file io.ReadSeeker, held []fsm.Record) (*convert.Cloud, *database, error) {
+	cloud, err := convert.Reread(file, held)
 	if err != nil {
 		return nil, nil, err
 	}

@@ -30,6 +30,8 @@ type backend struct {
 	members []dump.Row
 	zones   []string
 	used    bool
+
+	silence time.Duration // from its last heartbeat to the last one of any service
 }
 
 func (c *converter) findBackends() {
@@ -54,6 +56,15 @@ func (c *converter) findBackends() {
 			b.state, b.Site = row, siteOf(row)
 		}
 	}
+	latest := lastHeard(c.rows["services"]...)
+	for _, b := range c.backends {
+		b.silence = latest.Sub(lastHeard(b.members...))
+	}
+	for _, v := range c.inOrder {
+		if b := c.backendOf(v.at); b != nil && c.held[v.ID] {
+			b.silence = 0 // 0.3.0 imported it
+		}
+	}
 }
 
 func siteOf(row dump.Row) string { return cmp.Or(row.Text("active_backend_id"), fsm.DefaultBackendID) }
@@ -68,10 +79,11 @@ func lastHeard(services ...dump.Row) time.Time {
 }
 
 func (c *converter) noteServicesUp() {
-	down := defaultDownTime
+	c.downAfter = defaultDownTime
 	if seconds, set := c.number("service_down_time"); set {
-		down = time.Duration(seconds) * time.Second
+		c.downAfter = time.Duration(seconds) * time.Second
 	}
+	down := c.downAfter
 	for _, row := range c.rows["services"] {
 		if silent := c.header.At.Sub(lastHeard(row)); silent <= down {
 			c.notes.Addf(plan.ServicesUp, "%s on %s: silent for %s of %s", row.Text("binary"), row.Text("host"), silent.Truncate(time.Second), down)
@@ -88,18 +100,26 @@ func (c *converter) placeOf(row dump.Row) place {
 	return place{host: cmp.Or(host, cluster), cluster: cluster, pool: cmp.Or(pool, clusterPool), zone: c.shared(row, "availability_zone")}
 }
 
-// backendAt returns the backend of a record, or nil. Rows can lag behind a service that has joined
+// backendOf returns the backend at a place, or nil. Rows can lag behind a service that has joined
 // or left a cluster, and can name a host that has left for good.
+func (c *converter) backendOf(at place) *backend {
+	return cmp.Or(c.backends[at.cluster], c.hosts[at.host])
+}
+
+// backendAt returns the backend with which a record moves, or nil.
 func (c *converter) backendAt(at place, record string) *backend {
-	b := cmp.Or(c.backends[at.cluster], c.hosts[at.host])
+	b := c.backendOf(at)
 	if b == nil {
 		c.notes.Addf(plan.UnknownBackend, "%s on %s", record, at.host)
+		return nil
+	}
+	if b.used = true; b.silence > retiredAfter {
+		c.notes.Addf(plan.DeadBackends, "%s on %s, last heard at %s", record, b.Cinder, lastHeard(b.members...).UTC().Format(time.DateTime))
 		return nil
 	}
 	if at.zone != "" && !slices.Contains(b.zones, at.zone) {
 		c.notes.Addf(plan.Zones, "%s is in %s, and %s in %s", record, at.zone, b.Cinder, b.zones[0])
 	}
-	b.used = true
 	return b
 }
 
@@ -115,17 +135,18 @@ func providerData(pool, geometry string) string {
 }
 
 func (c *converter) addBackends() {
-	latest := lastHeard(c.rows["services"]...)
 	clusters, sections := map[string]string{}, map[string][]*backend{}
 	for _, name := range slices.Sorted(maps.Keys(c.backends)) {
 		switch b := c.backends[name]; {
-		case !b.used && latest.Sub(lastHeard(b.members...)) > retiredAfter:
+		case b.silence > retiredAfter && b.used: // the finding about its records names it
+		case b.silence > retiredAfter:
 			c.notes.Addf(plan.RetiredBackends, "%s", name)
 		case clusters[b.Cluster] != "":
 			c.notes.Addf(plan.SameCluster, "%s and %s", clusters[b.Cluster], name)
 		default:
 			clusters[b.Cluster], sections[b.section] = name, append(sections[b.section], b)
 			c.noteSigns(b)
+			c.noteUnserved(b)
 			c.moving = append(c.moving, b.Backend)
 			c.add(fsm.Record{Backend: b.record()})
 		}
@@ -136,6 +157,16 @@ func (c *converter) addBackends() {
 	c.noteBackendNames(sections)
 	if len(c.moving) == 0 {
 		c.notes.Addf(plan.NoBackend, "database %s", c.header.Database)
+	}
+}
+
+// noteUnserved names a backend that the nodes may lack, or whose storage may not answer.
+func (c *converter) noteUnserved(b *backend) {
+	if b.silence > c.downAfter {
+		c.notes.Addf(plan.BackendsDown, "%s, for %s", b.Cinder, b.silence.Truncate(time.Second))
+	}
+	if _, enabled := c.header.Config[b.section]; !enabled {
+		c.notes.Addf(plan.BackendsElsewhere, "%s", b.Cinder)
 	}
 }
 

@@ -27,6 +27,7 @@ type row = map[string]any
 type cinder struct {
 	tables map[string][]row
 	config map[string]map[string]string
+	policy []dump.PolicyFile
 }
 
 // healthy returns a stopped Cinder with every kind of record, and nothing to report.
@@ -99,8 +100,18 @@ func (c *cinder) add(table string, rows ...row) *cinder {
 	return c
 }
 
-func (c *cinder) option(name, value string) *cinder {
-	c.config["DEFAULT"][name] = value
+func (c *cinder) option(name, value string) *cinder { return c.in("DEFAULT", name, value) }
+
+func (c *cinder) in(section, name, value string) *cinder {
+	if c.config[section] == nil {
+		c.config[section] = map[string]string{}
+	}
+	c.config[section][name] = value
+	return c
+}
+
+func (c *cinder) withPolicy(text string) *cinder {
+	c.policy = append(c.policy, dump.PolicyFile{Path: "policy.yaml", Content: []byte(text)})
 	return c
 }
 
@@ -116,7 +127,7 @@ func (c *cinder) failOver(site string) *cinder {
 func (c *cinder) file(tb testing.TB) []byte {
 	tb.Helper()
 	var file bytes.Buffer
-	w := dump.NewWriter(&file, dump.Header{At: now, Config: c.config})
+	w := dump.NewWriter(&file, dump.Header{At: now, Config: c.config, Policy: c.policy})
 	for table, rows := range c.tables { // in any order
 		for _, r := range rows {
 			w.Add(table, r)

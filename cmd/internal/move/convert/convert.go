@@ -37,8 +37,21 @@ func Droppable() []string {
 }
 
 // Read converts a dump. It fails only if the file is no whole dump: obstacles are in the plan.
-func Read(r io.Reader, drop []string) (*Cloud, error) {
+func Read(r io.Reader, drop []string) (*Cloud, error) { return newConverter().read(r, drop) }
+
+// Reread is like [Read] for a deployment that has moved in, and holds these records. A backend with
+// one of its volumes has moved, however long Cinder had not heard from it.
+func Reread(r io.Reader, held []fsm.Record) (*Cloud, error) {
 	c := newConverter()
+	for _, record := range held {
+		if record.Volume != nil {
+			c.held[record.Volume.ID] = true
+		}
+	}
+	return c.read(r, nil)
+}
+
+func (c *converter) read(r io.Reader, drop []string) (*Cloud, error) {
 	var err error
 	if c.header, err = dump.Read(r, c.take); err != nil {
 		return nil, err
@@ -60,6 +73,9 @@ type converter struct {
 	pairs  map[owner][]fsm.KeyValue  // metadata and specs
 	images map[string][]fsm.Property // by volume or snapshot
 	texts  map[string]string
+
+	held      map[string]bool // ids of volumes, see Reread
+	downAfter time.Duration   // Cinder's service_down_time
 
 	volumes     map[string]*volume
 	inOrder     []*volume // as in the dump, which spares most of the sorting
@@ -85,7 +101,7 @@ func newConverter() *converter {
 		volumes: map[string]*volume{}, backends: map[string]*backend{}, hosts: map[string]*backend{},
 		types: map[string]*fsm.VolumeType{}, encrypted: map[string]bool{},
 		groupTypes: map[string]*fsm.GroupType{}, groups: map[string]*fsm.Group{}, groupSnapshots: map[string]bool{},
-		notes: plan.Notes{},
+		notes: plan.Notes{}, held: map[string]bool{},
 	}
 }
 

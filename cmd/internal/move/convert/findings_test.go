@@ -1,14 +1,18 @@
 package convert_test
 
 import (
+	"bytes"
 	"fmt"
 	"slices"
 	"strings"
 	"testing"
 	"time"
 
+	"github.com/lockstep-storage/lockstep/cmd/internal/cinderconf"
 	"github.com/lockstep-storage/lockstep/cmd/internal/move/convert"
+	"github.com/lockstep-storage/lockstep/cmd/internal/move/dump"
 	"github.com/lockstep-storage/lockstep/cmd/internal/move/plan"
+	"github.com/lockstep-storage/lockstep/fsm"
 )
 
 // causes returns clouds that have each finding.
@@ -30,10 +34,13 @@ func causes() map[plan.Code][]*cinder {
 			set("volumes", 0, row{"deleted": 1}), set("groups", 0, row{"deleted": 1}), set("volumes", 1, row{"status": "available"}),
 			set("transfers", 0, row{"source_project_id": "former"}), set("volumes", 2, row{"status": "error_managing"}),
 		},
-		plan.UnknownData:     {add("vendor", row{"password": secret}), set("volumes", 0, row{"vendor": secret})},
-		plan.RetiredBackends: {add("services", service("old@lvm", "")).set("services", 2, row{"updated_at": now.AddDate(0, 0, -2)})},
-		plan.SameSection:     {add("services", service("c@rbd", ""))},
-		plan.ServicesUp:      {set("services", 1, row{"updated_at": now.Add(-time.Minute)}), healthy().option("service_down_time", "4000")},
+		plan.UnknownData:       {add("vendor", row{"password": secret}), set("volumes", 0, row{"vendor": secret})},
+		plan.RetiredBackends:   {add("services", service("old@lvm", "")).set("services", 2, row{"updated_at": now.AddDate(0, 0, -2)})},
+		plan.DeadBackends:      {withScrapped()},
+		plan.BackendsDown:      {healthy().add("services", service("c@rbd", "")).set("services", 2, row{"updated_at": now.Add(-3 * time.Hour)})},
+		plan.BackendsElsewhere: {add("services", service("other@lvm", ""))},
+		plan.SameSection:       {add("services", service("c@rbd", ""))},
+		plan.ServicesUp:        {set("services", 1, row{"updated_at": now.Add(-time.Minute)}), healthy().option("service_down_time", "4000")},
 		plan.Busy: {
 			set("volumes", 0, row{"status": "backing-up"}), set("volumes", 0, row{"migration_status": "migrating"}), set("volumes", 3, row{"status": "creating"}),
 			set("snapshots", 0, row{"status": "deleting"}), set("groups", 0, row{"status": "deleting"}), set("group_snapshots", 0, row{"status": "creating"}),
@@ -55,7 +62,13 @@ func causes() map[plan.Code][]*cinder {
 		plan.ReplicationByType:   {set("volumes", 1, row{"replication_status": "enabled"})},
 		plan.DisabledServices:    {set("services", 0, row{"disabled": 1})},
 		plan.BackendNames:        {add("volume_type_extra_specs", row{"volume_type_id": "t-gold", "key": "volume_backend_name", "value": "ceph"})},
-		plan.Options:             {healthy().option("no_snapshot_gb_quota", "True")},
+		plan.Options: {
+			healthy().option("no_snapshot_gb_quota", "True"), healthy().option("backup_driver", "swift"),
+			healthy().option("scheduler_default_filters", "CapacityFilter,OurFilter"), healthy().in("rbd", "image_volume_cache_enabled", "true"),
+		},
+		plan.Notifications: {healthy().in("oslo_messaging_notifications", "driver", "messagingv2")},
+		plan.Policy:        {healthy().withPolicy(`"volume:delete": "role:admin"`)},
+		plan.PolicyRules:   {healthy().withPolicy(`"volume:delete": "http://judge/%(project_id)s"`), healthy().withPolicy("[")},
 
 		plan.StuckFailover: {
 			set("clusters", 0, row{"replication_status": "failing-over"}), set("services", 1, row{"replication_status": "failing-over"}),
@@ -70,6 +83,21 @@ func causes() map[plan.Code][]*cinder {
 		plan.NotRestored:    {set("volumes", 2, row{"previous_status": "available"})},
 		plan.OutOfReach:     {healthy().failOver("site-b")},
 		plan.OldConnections: {healthy().failOver("site-b")},
+	}
+}
+
+// withScrapped returns a cloud that has kept the record of a volume on storage that is long gone.
+func withScrapped() *cinder {
+	return healthy().add("services", service("old@lvm", "")).set("services", 2, row{"updated_at": now.AddDate(0, 0, -400)}).
+		add("volumes", volume("left", row{"host": "old@lvm#lvm", "cluster_name": nil}))
+}
+
+func TestDeadBackendStaysBehindUnlessItHasMovedBefore(t *testing.T) {
+	want := healthy().read(t).Records
+	same(t, "records", withScrapped().read(t, "dead-backends").Records, want)
+	again, err := convert.Reread(bytes.NewReader(withScrapped().file(t)), []fsm.Record{{Volume: &fsm.Volume{ID: "left"}}})
+	if err != nil || !slices.ContainsFunc(again.Records, func(r fsm.Record) bool { return r.Key().ID == "left" }) {
+		t.Errorf("an export does not see the volume that 0.3.0 has imported: %v", err)
 	}
 }
 
@@ -106,8 +134,20 @@ func TestEachFindingHasACauseAndItsEffect(t *testing.T) {
 	}
 }
 
+func TestTheReaderCopiesEachOptionThatCanBeLost(t *testing.T) {
+	words := strings.FieldsFunc(dump.Script(), func(r rune) bool { return strings.ContainsRune(" \n\"", r) })
+	for _, l := range cinderconf.Losses() {
+		name := l.Option
+		if l.Section != "DEFAULT" && l.Section != cinderconf.EachBackend {
+			name = l.Section + "." + name
+		}
+		same(t, name, slices.Contains(words, name), true)
+	}
+}
+
 func TestCleanCloudRaisesNoAlarm(t *testing.T) {
 	same(t, "at home", codes(healthy().read(t).Plan.Findings), nil)
+	same(t, "defaults", codes(healthy().option("osapi_max_limit", "1000").withPolicy("# a sample").read(t).Plan.Findings), nil)
 	same(t, "failed over", codes(healthy().failOver("site-b").read(t).Plan.Findings), []plan.Code{plan.OutOfReach, plan.OldConnections})
 }
 

@@ -2,10 +2,12 @@ package convert
 
 import (
 	"cmp"
-	"slices"
 	"strconv"
 	"strings"
 
+	"github.com/lockstep-storage/lockstep/api/auth"
+	"github.com/lockstep-storage/lockstep/api/scheduler"
+	"github.com/lockstep-storage/lockstep/cmd/internal/cinderconf"
 	"github.com/lockstep-storage/lockstep/cmd/internal/move/plan"
 )
 
@@ -23,10 +25,6 @@ func (c *converter) number(name string) (n int64, set bool) {
 	return n, err == nil
 }
 
-func isTrue(value string) bool {
-	return slices.Contains([]string{"true", "yes", "on", "1"}, strings.ToLower(value))
-}
-
 // targets returns the replication targets of a backend's section, if the dump's cinder.conf has it.
 func (c *converter) targets(section string) (sites []string, known bool) {
 	options, known := c.header.Config[section]
@@ -35,16 +33,55 @@ func (c *converter) targets(section string) (sites []string, known bool) {
 }
 
 func (c *converter) noteHeader() {
-	if isTrue(c.option("no_snapshot_gb_quota")) {
-		c.notes.Addf(plan.Options, "no_snapshot_gb_quota: snapshots will count as gigabytes, so raise those limits")
-	}
-	if driver := c.option("quota_driver"); driver != "" && driver != "cinder.quota.DbQuotaDriver" {
-		c.notes.Addf(plan.Options, "quota_driver = %s: only the limits in the database will count", driver)
-	}
-	if name := c.option("default_group_type"); name != "" {
-		c.notes.Addf(plan.Options, "default_group_type = %s: there will be no default", name)
-	}
+	c.noteLosses()
+	c.notePolicy()
 	for _, u := range c.header.Unknown {
 		c.notes.Addf(plan.UnknownData, "%s (rows: %d)", strings.TrimSuffix(u.Table+"."+u.Column, "."), u.Rows)
 	}
+}
+
+// noteLosses names the options that Lockstep does not follow.
+func (c *converter) noteLosses() {
+	for _, l := range cinderconf.Losses() {
+		for section, options := range c.header.Config {
+			if value := options[l.Option]; (l.Section == section || l.Section == cinderconf.EachBackend) && l.Applies(value) {
+				c.notes.Addf(plan.Options, "[%s] %s: %s", section, l.Option, l.Then)
+			}
+		}
+	}
+	for option, known := range map[string][]string{"scheduler_default_filters": scheduler.Filters(), "scheduler_default_weighers": scheduler.Weighers()} {
+		for _, name := range cinderconf.UnknownClasses(c.option(option), known) {
+			c.notes.Addf(plan.Options, "[DEFAULT] %s: volumes will be placed without %s", option, name)
+		}
+	}
+	if driver := c.header.Config["oslo_messaging_notifications"]["driver"]; driver != "" && driver != "noop" {
+		c.notes.Addf(plan.Notifications, "driver = %s", driver)
+	}
+}
+
+// notePolicy has the nodes' own evaluator judge the policy files.
+func (c *converter) notePolicy() {
+	enforce := c.header.Config["oslo_policy"]["enforce_new_defaults"]
+	files, contents := auth.PolicyFiles{OldDefaults: enforce != "" && !cinderconf.IsTrue(enforce)}, map[string][]byte{}
+	for _, file := range c.header.Policy {
+		files.More, contents[file.Path] = append(files.More, file.Path), file.Content
+		if hasRules(file.Content) {
+			c.notes.Addf(plan.Policy, "%s", file.Path)
+		}
+	}
+	findings, err := auth.CheckPolicies(files, func(path string) ([]byte, error) { return contents[path], nil })
+	if err != nil {
+		c.notes.Addf(plan.PolicyRules, "%v", err)
+	}
+	for _, f := range findings {
+		if f.Kind == auth.Refused {
+			c.notes.Addf(plan.PolicyRules, "%s", f)
+		}
+	}
+}
+
+// hasRules is false for the sample that packages install, which has only comments.
+func hasRules(content []byte) bool {
+	p, err := auth.ParsePolicies("", content)
+	return err != nil || p.Digest() != ""
 }

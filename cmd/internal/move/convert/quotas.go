@@ -5,6 +5,7 @@ import (
 	"maps"
 	"slices"
 
+	"github.com/lockstep-storage/lockstep/cmd/internal/cinderconf"
 	"github.com/lockstep-storage/lockstep/cmd/internal/move/dump"
 	"github.com/lockstep-storage/lockstep/cmd/internal/move/plan"
 	"github.com/lockstep-storage/lockstep/fsm"
@@ -22,7 +23,7 @@ func (c *converter) addQuotas() {
 			inner(limits, fsm.DefaultQuota)[resource] = most
 		}
 	}
-	classCounts := isTrue(cmp.Or(c.option("use_default_quota_class"), "true"))
+	classCounts := cinderconf.IsTrue(cmp.Or(c.option("use_default_quota_class"), "true"))
 	for _, row := range c.rows["quota_classes"] {
 		if class := row.Text("class_name"); class == "default" && classCounts {
 			inner(limits, fsm.DefaultQuota)[row.Text("resource")] = limitOf(row)

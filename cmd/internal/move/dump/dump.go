@@ -10,7 +10,7 @@ import (
 
 const (
 	format  = "lockstep-cinder-dump"
-	version = 1
+	version = 2
 )
 
 // The values of [Header.Dialect]. MariaDB also stands for MySQL.
@@ -36,10 +36,18 @@ type Header struct {
 	// Config has options of cinder.conf by section and name, if they are set. Of
 	// replication_device it has only the backend ids, joined by commas.
 	Config map[string]map[string]string `json:"config"`
+	// Policy has the policy files, in the order in which Cinder reads them. Version 1 lacks it.
+	Policy []PolicyFile `json:"policy,omitempty"`
 
 	Rows    map[string]int `json:"-"` // by table
 	Unknown []Unknown      `json:"-"`
 	SHA256  string         `json:"-"`
+}
+
+// PolicyFile is a file of oslo.policy.
+type PolicyFile struct {
+	Path    string `json:"path"`
+	Content []byte `json:"content"`
 }
 
 // Unknown is a table or a column that holds data, and that no migration of Cinder has made.

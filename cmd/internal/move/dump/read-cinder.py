@@ -6,6 +6,7 @@ and sees one moment of the database, so Cinder may go on working. The file holds
 as CHAP passwords: only its owner can read it.
 """
 import argparse
+import base64
 import contextlib
 import datetime
 import hashlib
@@ -25,7 +26,7 @@ try:
 except ImportError as missing:
     sys.exit(f"read-cinder: {sys.executable} lacks {missing.name}: use the Python that runs Cinder, in its container or virtual environment")
 
-VERSION = 1
+VERSION = 2
 SCHEMAS = "c92a3e68beed daa98075b90d 89aa6f9639f9 b8660621f1b9 9ab1b092a404 b7b88f50aab5 9c74c1c6971f 385d1313da9a".split()
 
 # These tables come first, so that a row follows those that it names.
@@ -33,11 +34,22 @@ PARENTS = "clusters services quality_of_service_specs volume_types group_types g
 BOOKKEEPING = {"alembic_version", "migrate_version"}
 
 # Options are listed by name, because any other may hold a password.
-BACKEND_OPTIONS = ["volume_driver", "volume_backend_name"]
+BACKEND_OPTIONS = ["volume_driver", "volume_backend_name", "image_volume_cache_enabled", "image_upload_use_cinder_backend"]
 OPTIONS = """
     enabled_backends service_down_time default_volume_type default_group_type quota_driver quota_volumes quota_snapshots quota_gigabytes
     quota_groups quota_backups quota_backup_gigabytes per_volume_size_limit no_snapshot_gb_quota use_default_quota_class
+    backup_driver enable_new_services message_ttl osapi_max_limit resource_query_filters_file public_endpoint use_forwarded_for
+    scheduler_default_filters scheduler_default_weighers scheduler_max_attempts scheduler_weight_handler scheduler_json_config_location
+    snapshot_same_host cloned_volume_same_az verify_glance_signatures enable_force_upload image_conversion_disable vmdk_allowed_types
+    reserved_image_namespaces allow_compression_on_image_upload allowed_direct_url_schemes glance_api_insecure glance_certfile
+    monkey_patch osapi_volume_ext_list osapi_volume_extension volume_api_class volume_manager scheduler_driver scheduler_manager
+    scheduler_host_manager group_api_class transfer_api_class compute_api_class
 """.split()
+OTHER_OPTIONS = """
+    key_manager.backend oslo_middleware.enable_proxy_headers_parsing cors.allowed_origin audit_middleware_notifications.driver
+    profiler.enabled oslo_policy.enforce_new_defaults oslo_messaging_notifications.driver
+""".split()
+MAX_POLICY = 4 << 20  # bytes of all policy files
 
 PATIENCE = 600  # seconds for each answer of the database
 
@@ -93,6 +105,26 @@ class Settings:
         enabled = {name.strip() for name in found["DEFAULT"].get("enabled_backends", "").split(",")}
         for name in sorted((enabled | {"backend_defaults"}) - {"", "DEFAULT"}):
             found[name] = self.section(name, BACKEND_OPTIONS)
+        for section, name in (option.split(".") for option in OTHER_OPTIONS):
+            for value in self.section(section, [name]).values():
+                found.setdefault(section, {})[name] = value
+        return found
+
+    def policy(self) -> List[Dict[str, str]]:
+        """Return the files of oslo.policy, in the order in which Cinder reads them."""
+        def setting(kind: Any, name: str, default: Any) -> Any:
+            return self.value("oslo_policy", kind(name, default=default, deprecated_group="DEFAULT"))
+        paths = [self.conf.find_file(setting(cfg.StrOpt, "policy_file", "policy.yaml"))]
+        for directory in filter(None, map(self.conf.find_file, setting(cfg.MultiStrOpt, "policy_dirs", ["policy.d"]))):
+            paths += [os.path.join(directory, name) for name in sorted(os.listdir(directory)) if not name.startswith(".")]
+        found, room = [], MAX_POLICY
+        for path in (path for path in paths if path and os.path.isfile(path)):
+            with open(path, "rb") as file:
+                content = file.read(room + 1)
+            room -= len(content)
+            if room < 0:
+                raise Refusal(f"{path}: the policy files have over {MAX_POLICY >> 20} MiB: remove what is no policy from policy_dirs")
+            found.append({"path": path, "content": base64.b64encode(content).decode()})
         return found
 
     def url(self) -> Any:
@@ -161,7 +193,7 @@ def select(db: Any, table: str) -> Any:
     return db.exec_driver_sql(query, execution_options={"stream_results": True})
 
 
-def write(out: IO[bytes], url: Any, config: Dict[str, Dict[str, str]]) -> Dict[str, int]:
+def write(out: IO[bytes], url: Any, settings: Dict[str, Any]) -> Dict[str, int]:
     """Write the dump, and return the number of rows of each table."""
     digest = hashlib.sha256()
     encode = json.JSONEncoder(separators=(",", ":"), default=str).encode
@@ -176,7 +208,7 @@ def write(out: IO[bytes], url: Any, config: Dict[str, Dict[str, str]]) -> Dict[s
         tables = sqlalchemy.inspect(db).get_table_names()
         line({"format": "lockstep-cinder-dump", "version": VERSION, "schema": schema_of(db, tables),
               "dialect": "sqlite" if db.dialect.name == "sqlite" else "mariadb", "database": url.database,
-              "at": datetime.datetime.now(datetime.timezone.utc).isoformat(), "config": config})
+              "at": datetime.datetime.now(datetime.timezone.utc).isoformat(), **settings})
         for table in PARENTS + sorted(set(tables) - set(PARENTS) - BOOKKEEPING):
             with contextlib.closing(select(db, table)) as rows:
                 line({"table": table, "columns": list(rows.keys())})
@@ -234,7 +266,7 @@ def main() -> None:
                 os.listdir(path)  # Cinder's library takes a forbidden directory for an empty one
         settings = Settings([f"{flag}={path}" for flag, path in args.sources])
         with replacing(args.output) as out:
-            counts = write(out, settings.url(), settings.public())
+            counts = write(out, settings.url(), {"config": settings.public(), "policy": settings.policy()})
     except Refusal as error:
         sys.exit(f"read-cinder: {error}")
     except OSError as error:

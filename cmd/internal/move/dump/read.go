@@ -70,8 +70,8 @@ func parseHeader(line []byte) (Header, error) {
 	case o.Format != format && !bytes.HasPrefix(line, []byte(`{"format":"`+format)):
 		return Header{}, errNoDump
 	case o.Version > version:
-		return Header{}, fmt.Errorf("the dump has version %d, and this Lockstep reads version %d: make a new one with the script that `lockstep import reader` prints", o.Version, version)
-	case err != nil, o.Version != version, o.Dialect != MariaDB && o.Dialect != SQLite:
+		return Header{}, fmt.Errorf("the dump has version %d, and this Lockstep reads up to version %d: make a new one with the script that `lockstep import reader` prints", o.Version, version)
+	case err != nil, o.Version < 1, o.Dialect != MariaDB && o.Dialect != SQLite:
 		return Header{}, errDamaged
 	case o.Release == "":
 		return Header{}, fmt.Errorf("the dump has the unknown schema %.40q: upgrade Cinder if it is older than Zed, or else Lockstep", o.Schema)

@@ -84,7 +84,7 @@ func TestABadFileIsRefusedWithItsCause(t *testing.T) {
 		{"changed header", strings.Replace(whole, "mariadb", "sqlite", 1), "damaged"},
 		{"changed count", strings.Replace(whole, `"volumes":1`, `"volumes":2`, 1), "damaged"},
 		{"two in one", whole + whole, "damaged"},
-		{"newer", `{"format":"lockstep-cinder-dump","version":2,"schema":{}}`, "version 2"},
+		{"newer", `{"format":"lockstep-cinder-dump","version":3,"schema":{}}`, "version 3"},
 		{"Yoga", edit(whole, "c92a3e68beed", "921e1a36b076"), `unknown schema "921e1a36b076"`},
 		{"no table", edit(whole, `"backups"`, `"other"`), "lacks the table backups"},
 		{"no column", edit(whole, `"_name_id"`, `"other"`), "lacks the column _name_id"},

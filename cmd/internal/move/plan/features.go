@@ -18,6 +18,9 @@ const (
 	DisabledServices    Code = "disabled-services"
 	BackendNames        Code = "backend-names"
 	Options             Code = "options"
+	Policy              Code = "policy"
+	PolicyRules         Code = "policy-rules"
+	Notifications       Code = "notifications"
 )
 
 func missing() []Finding {
@@ -49,6 +52,10 @@ func missing() []Finding {
 		{
 			Code: GroupTypeAccess, Effect: StopsImport, Drop: "group-type-access", What: "Access of projects to private group types",
 			Remedy: "Make these types public. If you drop the access, only administrators see them.",
+		},
+		{
+			Code: PolicyRules, Effect: StopsImport, Drop: "policy-rules", What: "Rules of the policy that Lockstep cannot honour",
+			Remedy: "Change them in Cinder. If you drop them, give the nodes a policy file that restricts the same in another way.",
 		},
 		{
 			Code: Zones, Effect: StopsImport, Drop: "zones", What: "Volumes and groups in another zone than their backend",
@@ -86,6 +93,14 @@ func differences() []Finding {
 		{
 			Code: BackendNames, Effect: Informs, What: "Types whose volume_backend_name is not the name of a section",
 			Remedy: "They make volumes only with a driver that reports this name. Keep the option volume_backend_name, also if you change to Lockstep's own RBD driver.",
+		},
+		{
+			Code: Policy, Effect: Informs, What: "Policy files",
+			Remedy: "They apply only if the nodes get them. `lockstep config import` copies those that are beside its cinder.conf.",
+		},
+		{
+			Code: Notifications, Effect: Informs, What: "Notifications",
+			Remedy: "Each node needs the section notifications, which `lockstep config import` writes for RabbitMQ.",
 		},
 		{
 			Code: Options, Effect: Informs, What: "Options that Lockstep does not follow",

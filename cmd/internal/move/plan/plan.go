@@ -84,6 +84,7 @@ func about(topic Topic, lists ...[]Finding) []Finding {
 
 const (
 	maxExamples     = 5
+	maxListed       = 100 // where each case needs a remedy of its own
 	maxExampleRunes = 300
 )
 
@@ -95,8 +96,12 @@ func (n Notes) Addf(code Code, format string, args ...any) {
 	f := n[code]
 	f.Count++
 	example := fmt.Sprintf("%.*s", maxExampleRunes, fmt.Sprintf(format, args...))
+	most := maxExamples
+	if code == Options || code == PolicyRules {
+		most = maxListed
+	}
 	if at, known := slices.BinarySearch(f.Examples, example); !known {
-		f.Examples = slices.Insert(f.Examples, at, example)[:min(len(f.Examples)+1, maxExamples)]
+		f.Examples = slices.Insert(f.Examples, at, example)[:min(len(f.Examples)+1, most)]
 	}
 	n[code] = f
 }
@@ -127,8 +132,8 @@ func unknowable() []string {
 	return []string{
 		"Where a driver really works. A mistyped target or an edited row can leave no sign.",
 		"Whether a sign lasts. A failover that still runs looks like one that is stuck, so compare with a later dump.",
-		"Whether each volume and its replica exist. `lockstep import finish` asks the storage.",
+		"Whether the nodes serve each backend, and whether each volume and its replica exist. `lockstep import FILE` asks them while Cinder runs.",
 		"Whether your driver runs in Lockstep. `lockstep driver verify` tries it.",
-		"Which calls your clients make, and who listens to Cinder's notifications. Lockstep sends none to a message queue.",
+		"Which calls your clients make, and what the configuration and the policy files on Cinder's other machines say.",
 	}
 }

@@ -2,18 +2,21 @@ package plan
 
 // The findings about records.
 const (
-	NoBackend       Code = "no-backend"
-	UnknownBackend  Code = "unknown-backend"
-	SameCluster     Code = "same-cluster"
-	UnknownType     Code = "unknown-type"
-	Unfit           Code = "unfit"
-	Orphans         Code = "orphans"
-	UnknownData     Code = "unknown-data"
-	RetiredBackends Code = "retired-backends"
-	SameSection     Code = "same-section"
-	ServicesUp      Code = "services-up"
-	Busy            Code = "busy"
-	Temporary       Code = "temporary"
+	NoBackend         Code = "no-backend"
+	UnknownBackend    Code = "unknown-backend"
+	SameCluster       Code = "same-cluster"
+	UnknownType       Code = "unknown-type"
+	Unfit             Code = "unfit"
+	Orphans           Code = "orphans"
+	UnknownData       Code = "unknown-data"
+	RetiredBackends   Code = "retired-backends"
+	DeadBackends      Code = "dead-backends"
+	BackendsDown      Code = "backends-down"
+	BackendsElsewhere Code = "backends-elsewhere"
+	SameSection       Code = "same-section"
+	ServicesUp        Code = "services-up"
+	Busy              Code = "busy"
+	Temporary         Code = "temporary"
 )
 
 func obstacles() []Finding {
@@ -25,6 +28,10 @@ func obstacles() []Finding {
 		{
 			Code: UnknownBackend, Effect: StopsImport, What: "Volumes and groups on a backend that has no service",
 			Remedy: "Start its service once, or name the present one with `cinder-manage volume update_host`.",
+		},
+		{
+			Code: DeadBackends, Effect: StopsImport, Drop: "dead-backends", What: "Volumes and groups on a backend that has been silent for over a day",
+			Remedy: "If its storage still exists, start its cinder-volume before the next dump. If you drop them, they stay in Cinder's database, and the nodes need no such backend.",
 		},
 		{
 			Code: SameCluster, Effect: StopsImport, What: "Backends that would get the same name",
@@ -49,6 +56,14 @@ func obstacles() []Finding {
 		{
 			Code: RetiredBackends, Effect: Informs, What: "Empty backends that have been silent for over a day",
 			Remedy: "They do not move. To keep one, start its service before the next dump.",
+		},
+		{
+			Code: BackendsDown, Effect: Informs, What: "Backends that fell silent before the other services",
+			Remedy: "The finish needs a member for each, and its storage. Mend it now. If it is empty and gone for good, remove it with `cinder-manage service remove`.",
+		},
+		{
+			Code: BackendsElsewhere, Effect: Informs, What: "Backends that this cinder.conf does not enable",
+			Remedy: "The finish needs a member for each, so run `lockstep config import` on their machines too. If one is empty and gone for good, remove it with `cinder-manage service remove`.",
 		},
 		{
 			Code: SameSection, Effect: Informs, What: "Backends that share the name of a section",
