@@ -61,6 +61,7 @@ func (l *log) everything(format uint8) {
 		l.bootsTwin()
 		l.outlasts()
 		l.done(rescueAs("rescued"), fsm.SettleVolumes{Cluster: dev, Volumes: []string{"rescued"}})
+		l.saves(fsm.SaveRecord{VolumeID: "rescued", AdminMetadata: setting("format", "qcow2")})
 	}
 	l.leavesUnfinished(format)
 	if format > 3 {

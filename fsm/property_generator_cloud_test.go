@@ -38,6 +38,7 @@ func (g *generator) copies(s *fsm.State) fsm.Command {
 		fsm.DeleteAttachments{VolumeID: id, Force: true},
 		fsm.ReportAbilities{Host: host, Abilities: fsm.Abilities{Images: g.odds(2), Owners: s.Format() > 3}},
 		rescueAs(g.volume()),
+		fsm.SaveRecord{Host: host, Epoch: 1, SnapshotID: g.snapOf(s), Metadata: setting("file", image), AwaitAssist: true},
 		fsm.SettleVolumes{Cluster: dev, Volumes: []string{id}},
 		fsm.StrikeServerEvents{Numbers: []uint64{pick(g, append(s.ServerEvents(2), fsm.ServerEvent{})...).Number}},
 	)

@@ -151,6 +151,7 @@ var commands = [...]declaration{
 	130: bounded(theLeader[SetNotifying]).since(4),
 	131: bounded(theLeader[StrikeNotices]).since(4),
 	132: bounded(theLeader[AdvanceAudit]).since(4),
+	133: grows(theService[SaveRecord]).since(4),
 }
 
 // declaration defines the rules for one type of command. The zero value is the strictest:

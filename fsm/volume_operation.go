@@ -33,6 +33,8 @@ type Operation struct {
 	GroupSnapshotID string     `cbor:"19,keyasint,omitempty" json:",omitempty" since:"3"` // with Snapshots, in place of VolumeID
 
 	Lost LostCopy `cbor:"20,keyasint,omitzero" json:",omitzero" since:"4"` // that fills a new volume
+
+	Assist Assist `cbor:"21,keyasint,omitempty" json:",omitempty" since:"4"` // of a snapshot
 }
 
 type operationTable struct {

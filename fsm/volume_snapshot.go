@@ -288,7 +288,7 @@ func (c ResetSnapshot) apply(s *State, m Meta) error {
 }
 
 // UpdateSnapshotStatus reports how far someone else has got with a snapshot that is creating or
-// deleting. The state rejects it while a member owes the operation, because only that member knows.
+// deleting. While a member owes the operation, the state takes it only as the report of an [Assist].
 type UpdateSnapshotStatus struct {
 	ID       string       `cbor:"1,keyasint"`
 	Status   VolumeStatus `cbor:"2,keyasint"`
@@ -305,7 +305,7 @@ func (c UpdateSnapshotStatus) apply(s *State, m Meta) error {
 	case !ok:
 		return noSnapshot(c.ID)
 	case sn.busy():
-		return busyRefusal(sn.Status)
+		return c.reportAssist(s, sn.Status)
 	case !slices.Contains(next[sn.Status], c.Status):
 		return refuseField(ErrConflict, SnapshotStepInvalid, "status", c.Status, sn.Status)
 	}

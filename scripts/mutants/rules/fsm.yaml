@@ -1076,6 +1076,18 @@
   new: 'if !ok {'
   tests: [./fsm TestLateExport]
 
+- name: save-of-an-old-epoch
+  guarantee: G3
+  rule: the log refuses what a driver has saved in an earlier epoch
+  new: 'if !ok {'
+  tests: [./fsm TestASaveCountsOnly]
+
+- name: save-in-another-cluster
+  guarantee: G17
+  rule: a driver saves only on the records of its own cluster
+  new: 'if _, ok := c.home(s); ok && false {'
+  tests: [./fsm TestASaveCountsOnly]
+
 - name: export-of-another-connector
   guarantee: trust
   rule: connection info is kept only for the connector that the driver was given
