@@ -168,6 +168,10 @@ type OpenRequest struct {
 	// Lock returns [errors.ErrUnsupported].
 	Lock func(ctx context.Context, name string) (unlock func(), err error)
 
+	// Save, if not nil, commits what a driver's process saves in the middle of a call. A driver in
+	// Go has no use for it.
+	Save func(ctx context.Context, change Save) (Saved, error)
+
 	// OnCall, if not nil, is called after each call to the driver's process, from any
 	// goroutine.
 	OnCall func(Call)

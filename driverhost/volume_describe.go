@@ -73,7 +73,14 @@ type describer struct {
 // describer returns a describer of the present state. It leaves out a secret whose key is
 // missing, because no failover may wait for a key.
 func (w *worker) describer(ctx context.Context, driver Driver) describer {
-	return describer{w.cfg.State.Applied(), driver.Capabilities().Whole, func(sealed string) string {
+	d := w.wholeDescriber(ctx)
+	d.whole = driver.Capabilities().Whole
+	return d
+}
+
+// wholeDescriber is like describer, for a driver that wants details.
+func (w *worker) wholeDescriber(ctx context.Context) describer {
+	return describer{w.cfg.State.Applied(), true, func(sealed string) string {
 		secret, _ := w.unseal(ctx, sealed) // the sealer logs a missing key
 		return secret
 	}}

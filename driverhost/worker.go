@@ -176,7 +176,7 @@ func (w *worker) start(ctx context.Context) (Process, error) {
 func (w *worker) openRequest() OpenRequest {
 	req := OpenRequest{
 		Node: w.svc.Node, Host: w.svc.Host, Logger: w.logger.Named("driver"), Lease: w.svc.Lease,
-		OnStuck: w.noteStuck, Lock: w.lock, Identities: map[string]string{},
+		OnStuck: w.noteStuck, Lock: w.lock, Save: w.save, Identities: map[string]string{},
 	}
 	if w.cfg.OnCall != nil {
 		req.OnCall = func(c Call) { w.cfg.OnCall(w.svc.Host, c) }

@@ -169,8 +169,11 @@ func (r *remote) open(ctx context.Context, req driverhost.OpenRequest) error {
 	out, err := r.driver.Open(ctx, &driverpb.OpenRequest{
 		Call: callWith(req.Token), Node: req.Node, Host: req.Host, Cluster: req.Cluster, ActiveBackendId: req.ActiveBackendID,
 		Options: r.cfg.Options, KillAfter: int64(r.cfg.killAfter()), LogLevel: r.logger.GetLevel().String(), Identities: req.Identities, Used: req.Used,
-		Directory: utf8Of(r.cfg.Lock + ".files"), MayIdle: !r.cfg.EndIdle,
+		Directory: utf8Of(r.cfg.Lock + ".files"), MayIdle: !r.cfg.EndIdle, MaySave: req.Save != nil,
 	})
+	if req.Save != nil && out.GetCapabilities().GetSaves() {
+		r.wg.Go(func() { r.serveSaves(req.Save) }) //nolint:contextcheck // a driver may save from now until it has ended
+	}
 	r.about, r.capabilities = aboutOf(out.GetAbout()), capabilitiesOf(out.GetCapabilities())
 	r.idles.Store(r.capabilities.Idles && !r.cfg.EndIdle)
 	return err
@@ -283,6 +286,7 @@ type services struct {
 	driverpb.DrillsClient
 	driverpb.CopiesClient
 	driverpb.PreviewsClient
+	driverpb.RecordsClient
 
 	conn *grpc.ClientConn
 }

@@ -184,7 +184,7 @@ func (r *remote) intercept(ctx context.Context, method string, req, response any
 		if answer, ok := response.(interface{ GetFailure() *driverpb.Failure }); ok && err == nil {
 			err = errorOf(answer.GetFailure())
 		}
-		if _, waits := req.(*driverpb.WantedLocksRequest); !waits {
+		if method != driverpb.Driver_WantedLocks_FullMethodName && method != driverpb.Records_NextSave_FullMethodName { // these only wait
 			r.onCall(driverhost.Call{Method: path.Base(method), Took: time.Since(began), Err: err})
 		}
 		pause, again := driverhost.Pause(err)

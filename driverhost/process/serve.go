@@ -139,6 +139,6 @@ func (p *grpcPlugin) GRPCClient(_ context.Context, _ *plugin.GRPCBroker, conn *g
 	return services{
 		driverpb.NewDriverClient(conn), driverpb.NewInventoryClient(conn), driverpb.NewUpkeepClient(conn), driverpb.NewGroupsClient(conn),
 		driverpb.NewImagesClient(conn), driverpb.NewSnapshotsClient(conn), driverpb.NewConnectionsClient(conn), driverpb.NewImportsClient(conn),
-		driverpb.NewDrillsClient(conn), driverpb.NewCopiesClient(conn), driverpb.NewPreviewsClient(conn), conn,
+		driverpb.NewDrillsClient(conn), driverpb.NewCopiesClient(conn), driverpb.NewPreviewsClient(conn), driverpb.NewRecordsClient(conn), conn,
 	}, nil
 }

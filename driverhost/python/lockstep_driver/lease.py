@@ -35,6 +35,11 @@ def allowed():
         raise lease_ended()
 
 
+def current() -> "Call | None":
+    """Return the call that this thread works for."""
+    return getattr(_thread, "call", None)
+
+
 @contextlib.contextmanager
 def turn(semaphore):
     """Wait for a semaphore, but not longer than the current call may run."""
@@ -123,7 +128,8 @@ class Lease:
 class Call:
     """A call in progress."""
 
-    def __init__(self, lease):
+    def __init__(self, lease, token=None):
+        self.token = token
         self.lease, self.reason, self.ended = lease, None, threading.Event()
         self._lock, self._stops = threading.Lock(), []
 
@@ -240,9 +246,9 @@ class Wall:
             return self.lease if self.lease.began < deadline and boottime() < self.lease.until else None
 
     @contextlib.contextmanager
-    def call(self, id, lease, changes=True):
+    def call(self, id, lease, changes=True, token=None):
         """Run a call of the driver in this thread. One that changes nothing may outlive the lease."""
-        call = _thread.call = Call(lease)
+        call = _thread.call = Call(lease, token)
         with self._changed:
             self._calls[id] = call
         try:

@@ -15,6 +15,7 @@ import grpc
 from . import driver_pb2 as pb
 from . import lease, locks, logs, opening
 from .lease import Failed
+from .saves import saves
 
 SITE_TIMEOUT = 1.5  # seconds; the agent wants an answer within 2, even if a site is lost
 SLOW_SITE = 15  # seconds, for a site that a failover awaits
@@ -74,7 +75,7 @@ class Service(grpc.GenericRpcHandler):
         self._known = []  # backend ids of all sites
         self._turns = contextlib.nullcontext  # see Driver.concurrency
         own = {"Open": self._open, "Renew": self._renew, "Cancel": self._cancel, "Close": self._close, "Sites": self._sites,
-               "Preview": self._preview, "WantedLocks": locks.wishes.wanted, "GrantLock": locks.wishes.grant}
+               "Preview": self._preview, "WantedLocks": locks.wishes.wanted, "GrantLock": locks.wishes.grant, "NextSave": saves.next}
         self._handlers = {"/grpc.health.v1.Health/Check": grpc.unary_unary_rpc_method_handler(lambda *_: b"\x08\x01")}  # SERVING
         for service, method in ((s, m) for s in pb.DESCRIPTOR.services_by_name.values() for m in s.methods):
             request, response = getattr(pb, method.input_type.name), getattr(pb, method.output_type.name)
@@ -112,7 +113,7 @@ class Service(grpc.GenericRpcHandler):
             held = lease.wall.since(request.call.deadline)
         if not held:
             context.abort(grpc.StatusCode.DEADLINE_EXCEEDED, "the lease has ended")
-        with lease.wall.call(request.call.id, held, changes=name != "stats"):
+        with lease.wall.call(request.call.id, held, changes=name != "stats", token=request.call.token):
             try:
                 if name == "failover" and request.target not in self._known:
                     raise Failed(f"there is no site {request.target}", pb.CODE_INVALID_REPLICATION_TARGET)
@@ -149,7 +150,7 @@ class Service(grpc.GenericRpcHandler):
             about = {name: getattr(driver, name) for name in ("name", "version", "vendor", "protocol", "concurrency")}
             self._known = self._class.sites(options)
             about["targets"] = [site for site in self._known if site != "default"]
-            lease.wall.idles = request.may_idle
+            lease.wall.idles, saves.served = request.may_idle, request.may_save
             answer = {"capabilities": {**dict.fromkeys(driver.capabilities(), True), "idles": request.may_idle}, "about": about}
             if driver.concurrency:
                 self._turns = functools.partial(lease.turn, threading.Semaphore(driver.concurrency))
@@ -176,6 +177,7 @@ class Service(grpc.GenericRpcHandler):
         finally:
             self.closed.set()
             locks.wishes.close()
+            saves.close()
 
     def _preview(self, request, _):
         try:
