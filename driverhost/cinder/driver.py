@@ -68,7 +68,7 @@ class CinderDriver(ImageCalls, snapshotcalls.SnapshotCalls, Driver):
         thread.hosting(self._load)(request, options)
         self._start(thread.hosting(hiding.in_errors(self._set_up)), request, options)
         for name in filter(lambda name: hasattr(self, name), [*CALLS, "tend"]):
-            call = self._scheduled(name, hiding.in_errors(getattr(self, name)), thread)
+            call = self._scheduled(name, hiding.in_errors(saving.to_the_end(getattr(self, name))), thread)
             setattr(self, name, self._after_set_up(name, call) if self._setup else call)
 
     def _start(self, set_up, request, options):
@@ -123,16 +123,19 @@ class CinderDriver(ImageCalls, snapshotcalls.SnapshotCalls, Driver):
 
     def _load(self, request, options):
         # Cinder takes seconds to load. An answer about the sites must not wait for it.
-        global context, exception, groups, hiding, initiators, records, surroundings
+        global context, exception, groups, hiding, initiators, records, saving, surroundings
         os.environ.setdefault("EVENTLET_THREADPOOL_SIZE", "0")  # before it loads: its threads cannot serve several threads of ours
         from cinder import context, exception, objects
         from oslo_utils import importutils
         objects.register_all()  # the other modules of Cinder need it when they load
+        import chains
         import groups
         import hiding
         import initiators
         import periodic
         import records
+        import root
+        import saving
         import surroundings
 
         self.service, self.backend, self.cluster = request.host, request.host.split("@")[-1], request.cluster
@@ -143,6 +146,8 @@ class CinderDriver(ImageCalls, snapshotcalls.SnapshotCalls, Driver):
         configuration = surroundings.configure(self.backend, options, request.directory)
         surroundings.replace_services()
         surroundings.guard()
+        root.prepare()
+        chains.guard_nova()
         hiding.in_logs()
         self._site = request.active_backend_id or "default"  # where the driver works; None while a failover has left that open
         self.driver = importutils.import_object(
@@ -150,6 +155,7 @@ class CinderDriver(ImageCalls, snapshotcalls.SnapshotCalls, Driver):
             cluster_name=self.cluster or None, is_vol_db_empty=not request.used, active_backend_id=None if self._site == "default" else self._site)
         self.context = context.get_admin_context()
         self._groups = groups.Groups(self.driver, self.context, self.volume)
+        self._chains = chains.of(self.driver, self.snapshot)
         self._inherited = inheritance.Inheritance(self)
         if self.cluster and not self.driver.SUPPORTS_ACTIVE_ACTIVE:
             raise Failed(preview.ALONE, pb.CODE_UNSUPPORTED)
@@ -184,7 +190,7 @@ class CinderDriver(ImageCalls, snapshotcalls.SnapshotCalls, Driver):
 
     def capabilities(self):
         """Leave out what the driver inherits from Cinder's base class, which only raises errors."""
-        has = {"copy", "connect", "retype", "whole", "export", "tend", "images", "disconnect", "inherit", "name_id"}
+        has = {"copy", "connect", "retype", "whole", "export", "tend", "images", "disconnect", "inherit", "name_id", "saves"}
         optional = {"clone_image": "clone_image", "revert": "revert_to_snapshot", "group_snapshots": "create_group_snapshot"}
         has |= {name for name, method in optional.items() if self.overrides(method)}
         if self.overrides("manage_existing_snapshot") and self.overrides("get_manageable_snapshots"):
@@ -299,12 +305,17 @@ class CinderDriver(ImageCalls, snapshotcalls.SnapshotCalls, Driver):
         return records.snapshot(message, self.volume(message.volume))
 
     def create_snapshot(self, request):
+        if self._chains:
+            snapshot, reported = self._chains.create(request.snapshot)
+            return {"update": snapshot_update(reported, snapshot)}
         snapshot = self.snapshot(request.snapshot)
         if not request.call.first and self.snapshot_exists(snapshot):
             return None
         return {"update": snapshot_update(self.driver.create_snapshot(snapshot), snapshot)}
 
     def delete_snapshot(self, request):
+        if self._chains:
+            return self._chains.delete(request.snapshot)
         self.driver.delete_snapshot(self.snapshot(request.snapshot))
 
     def retype_volume(self, request):
@@ -438,7 +449,7 @@ class CinderDriver(ImageCalls, snapshotcalls.SnapshotCalls, Driver):
         if request.group and not kept:
             raise Failed("the storage has no record of this group, so it fails over only with its backend", pb.CODE_UNABLE_TO_FAIL_OVER)
         try:
-            with self._tasks.failing_over():
+            with self._tasks.failing_over(), saving.failing_over():
                 updates = self._groups.fail_over(kept[0], volumes, request.target) if request.group else self._fail_over(volumes, kept, request.target)
         except exception.InvalidReplicationTarget as error:
             raise Failed(str(error), pb.CODE_INVALID_REPLICATION_TARGET) from error

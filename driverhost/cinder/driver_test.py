@@ -27,6 +27,7 @@ import inheritance
 import periodic
 import pools
 import records
+import saving
 import surroundings
 import testdriver
 
@@ -171,7 +172,7 @@ class Groups(unittest.TestCase):
     def setUp(self):
         lease.begin()
         lease.wall.extend(lease.boottime() + 60 * 10**9)
-        driver.exception, driver.records, driver.groups = exception, records, groups
+        driver.exception, driver.records, driver.groups, driver.saving = exception, records, groups, saving
         host = self.host = object.__new__(driver.CinderDriver)
         host._tasks = periodic.Tasks()
         host.service, host._pools, host.cluster, host.driver, host.context = "node@backend", pools.Pools("pool", None), "", mock.Mock(), None
@@ -272,7 +273,7 @@ class Periodic(unittest.TestCase):
             return "b", [], []
         host.driver.failover = fail_over
         self.start(lambda: runs.append("periodic"))
-        driver.records = records
+        driver.records, driver.saving = records, saving
         host.failover(pb.FailoverRequest(target="b"))
         self.assertNotIn("periodic", runs)
         self.until(lambda: "periodic" in runs)

@@ -50,6 +50,7 @@ class Groups:
             log.warning("volume %s not taken out of its group: %s", volume.id, error)
         if volume.group.replication_status != "failed-over":  # else a driver may need the group to choose the site
             volume.group = volume.group_id = None
+            volume.obj_reset_changes(["group", "group_id"])
 
     def fail_over(self, group: Any, volumes: list[Any], target: str) -> dict[str, Any]:
         """Fail over a group alone, and return the updates of its volumes by id."""
@@ -76,6 +77,7 @@ def announce(group: Any, replication_status: str) -> None:
     """Set the status that Cinder gives a group during a call. Each volume has a copy of the group, because records may not form a circle."""
     for record in group, *(volume.group for volume in group.volumes):
         record.status, record.replication_status = "available", replication_status
+        record.obj_reset_changes()
     for volume in group.volumes:
         volume.replication_status = replication_status
         volume.obj_reset_changes()

@@ -85,6 +85,7 @@ def create(driver: Any, context: Any, volume: Any, request: Any) -> dict[str, An
     """Create a volume with the file, and return what the driver reports."""
     reported = driver.create_volume(volume) or {}
     volume.update({**reported, "status": "downloading"})
+    volume.obj_reset_changes([*reported, "status"])
     try:
         write(driver, context, volume, request)
     except Exception:

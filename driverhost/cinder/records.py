@@ -2,15 +2,17 @@
 import datetime
 import json
 import threading
+from typing import Any
 
 from cinder import context, objects
 
 import hiding
+import saving
 from lockstep_driver import Failed, pb
 
 NIL = "00000000-0000-0000-0000-000000000000"
 LIMIT = "qos:"  # begins the extra specs that limit a volume, such as qos:total_iops_sec
-REPORTED = ("provider_id", "provider_location", "replication_extended_status", "replication_driver_data", "provider_auth")
+REPORTED = saving.REPORTED
 KEPT = ("provider_geometry", "_name_id", "metadata", "admin_metadata", "pool")  # in provider_data, as JSON
 
 
@@ -61,9 +63,13 @@ def volume(message, host, cluster, **changes):
     record.volume_type = volume_type(message.type, message.replicated)
     record.volume_attachment = objects.VolumeAttachmentList(objects=[attachment(one, record) for one in more.attachments])
     record.snapshots = objects.SnapshotList(objects=[])
-    record.obj_reset_changes()
+    return _give(record, message)
+
+
+def _give(record: Any, message: Any) -> Any:
+    """Return a record that the driver may look up and save during this call."""
     setattr(_given, record.id, record)
-    return record
+    return saving.track(record, message)
 
 
 def listed(volumes):
@@ -79,10 +85,8 @@ def group(message, host, cluster):
         "replication_status": message.replication_status, "group_type_id": message.type.id, "volume_type_ids": [kind.id for kind in types],
         "created_at": moment(message.created_at), "updated_at": moment(message.created_at), "deleted": False})
     record.volume_types, record.group_snapshots = objects.VolumeTypeList(objects=types), objects.GroupSnapshotList(objects=[])
-    record.obj_reset_changes()
     setattr(_given, message.type.id, {"id": message.type.id, "name": message.type.name, "group_specs": dict(message.type.extra_specs)})
-    setattr(_given, record.id, record)
-    return record
+    return _give(record, message)
 
 
 def pool_of_group(message):
@@ -107,11 +111,11 @@ def moment(nanoseconds):
 
 
 def attachment(message, of):
-    return filled(objects.VolumeAttachment, {
+    return _give(filled(objects.VolumeAttachment, {
         "id": message.id, "volume_id": of.id, "instance_uuid": message.instance or None, "attached_host": message.host or None,
         "mountpoint": message.mountpoint or None, "attach_status": message.status, "attach_mode": message.mode or "null",
         "connector": json.loads(message.connector or "null"), "connection_info": connection_info(message), "deleted": False,
-        "created_at": moment(message.created_at), "updated_at": moment(message.updated_at), "attach_time": moment(message.attached_at)})
+        "created_at": moment(message.created_at), "updated_at": moment(message.updated_at), "attach_time": moment(message.attached_at)}), message)
 
 
 def connection_info(attachment):
@@ -137,9 +141,9 @@ def forget():
 
 
 def given(_, id, *args, **kwargs):
-    """Return a volume or group of the current call, for a driver that looks it up in the database."""
+    """Return a record of the current call, for a driver that looks it up in the database."""
     if not hasattr(_given, id):
-        raise Failed(f"the driver asks Cinder's database for volume or group {id}, which is not part of the call", pb.CODE_UNSUPPORTED)
+        raise Failed(f"the driver asks Cinder's database for the record {id}, which is not part of the call", pb.CODE_UNSUPPORTED)
     return getattr(_given, id)
 
 
@@ -176,8 +180,7 @@ def snapshot(message, of):
     }
     record = filled(objects.Snapshot, values)
     record.volume = of
-    record.obj_reset_changes()
-    return record
+    return _give(record, message)
 
 
 def update(reported, record=None, message=None):
@@ -185,13 +188,16 @@ def update(reported, record=None, message=None):
 
     The message is that of the volume before the call.
     """
+    if hasattr(record, "lockstep_message"):
+        saving.answered(record, reported or {})
+        message = message and record.lockstep_message  # it has what the driver has saved meanwhile
     changes = {**(record.obj_get_changes() if record is not None else {}), **(reported or {})}
     hiding.note(changes.get("provider_auth"))
     found = {key: str(value or "") for key, value in changes.items() if key in REPORTED}
     own = {key: changes[key] for key in KEPT if key in changes}
     if own and message is not None:
         for key, given in ("metadata", message.metadata), ("admin_metadata", message.details.admin_metadata):
-            if key in own:  # users keep theirs, and may change them
+            if key in own:  # the volume's record has the others
                 own[key] = {name: str(value) for name, value in (own[key] or {}).items() if name not in given}
         own = {key: value for key, value in {**kept(message), **own}.items() if value}
         found["provider_data"] = json.dumps(own, sort_keys=True) if own else ""
@@ -201,6 +207,7 @@ def update(reported, record=None, message=None):
 def result(reported, record=None, message=None):
     """Return the fields of a VolumeResult."""
     updates = reported["updates"]
-    states = {key: updates[key] for key in ("status", "replication_status") if key in updates}
+    changes = {**(record.obj_get_changes() if record is not None else {}), **updates}
+    states = {key: changes[key] for key in ("status", "replication_status") if key in changes}
     failed = "error" in states.values() or states.get("replication_status") == "failover-error"
     return {"volume_id": reported["volume_id"], "failed": failed, "error": f"the driver reports {states}" if failed else "", "update": update(updates, record, message)}

@@ -19,10 +19,13 @@ class SnapshotCalls:
     snapshot_exists: Callable[[Any], bool]
     _group: Callable[[Any], Any]
     _some_pool: Callable[[Any], str]
+    _chains: Any = None
 
     def revert_volume(self, request: Any) -> Answer:
         import records
         snapshot = self.snapshot(request.snapshot)
+        if self._chains:
+            self._chains.settle(snapshot.volume)
         with programs.ending_with_call():
             self.driver.revert_to_snapshot(self.context, snapshot.volume, snapshot)
         return {"update": records.update(None, snapshot.volume, request.snapshot.volume)}
@@ -32,6 +35,7 @@ class SnapshotCalls:
         adopted = not request.call.first and self.snapshot_exists(snapshot)
         reference = parsed(snapshot.name if adopted else request.reference)
         snapshot.volume_size = max(1, int(self.driver.manage_existing_snapshot_get_size(snapshot, reference)))
+        snapshot.obj_reset_changes(["volume_size"])
         reported = None if adopted else self.driver.manage_existing_snapshot(snapshot, reference)
         return {"size_gib": snapshot.volume_size, "update": update(reported, snapshot)}
 
@@ -75,6 +79,7 @@ class SnapshotCalls:
             "project_id": group.project_id, "user_id": group.user_id, "created_at": records.now(), "deleted": False})
         for one in snapshots:
             one.group_snapshot_id, one.group_snapshot = record.id, record.obj_clone()  # records may not form a circle
+            one.obj_reset_changes()
         record.snapshots = objects.SnapshotList(objects=snapshots)
         try:
             reported, updates = getattr(self.driver, call)(self.context, record, record.snapshots)

@@ -10,9 +10,8 @@ import os
 import re
 import subprocess
 import tempfile
-import uuid
 
-from cinder import coordination, db, exception, objects, rpc
+from cinder import coordination, db, exception, rpc
 from cinder.common import config as global_options  # noqa: F401 - it registers them
 from cinder.db import api as database
 from cinder.volume import configuration, group_types, manager, qos_specs, volume_types
@@ -23,6 +22,7 @@ from oslo_log import log
 import initiators
 import programs
 import records
+import tables
 from lockstep_driver import Failed, allowed, lock, pb
 
 
@@ -163,13 +163,10 @@ class Database(Missing):
     """Has the few calls of Cinder's database that the current call can answer."""
 
     driver_initiator_data_get, driver_initiator_data_insert_by_key = staticmethod(initiators.get), staticmethod(initiators.insert)
-    volume_get = staticmethod(records.given)
 
     def __init__(self):
         super().__init__("database")
-
-    def volume_update(self, _, id, values):
-        records.given(None, id).update(values)
+        vars(self).update(tables.calls())
 
 
 class Lock:
@@ -207,12 +204,10 @@ def replace_services():
     coordination.COORDINATOR.remove_lock = lambda _: None
     volume_types.get_volume_type, volume_types.get_volume_type_qos_specs = records.given_type, records.given_type_qos
     qos_specs.get_qos_specs, group_types.get_group_type = records.given_qos, records.given_type
-    # A driver may look up and save the records of its call, and make a temporary snapshot.
-    # Lockstep keeps what the driver reports, and nothing else.
-    objects.Volume.get_by_id = objects.Group.get_by_id = records.given
-    objects.VolumeAttachmentList.get_all_by_volume_id = lambda _, id: records.given(None, id).volume_attachment
-    objects.Volume.save = objects.Group.save = objects.Snapshot.save = objects.Snapshot.destroy = lambda _: None
-    objects.Snapshot.create = lambda snapshot: setattr(snapshot, "id", str(uuid.uuid4()))
+    tables.replace_methods()
+    for name, call in tables.calls().items():  # drivers also call the module, which has no IMPL in a newer Cinder
+        setattr(db, name, call)
+        setattr(database, name, call)
 
 
 def guard():
