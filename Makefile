@@ -46,7 +46,7 @@ NEEDS_nova       := $(CLOUD) $(NEEDS_ceph) $(PYTHON_LIBRARIES)/libvirt.py=python
 NEEDS_follow     := $(CLOUD)
 NEEDS_move       := $(NEEDS_cinder) /usr/sbin/mariadbd=mariadb-server-core mariadb=mariadb-client-core $(PYTHON_LIBRARIES)/pymysql=python3-pymysql \
 	sqlite3=sqlite3 pgrep=procps
-NEEDS_systemd    := systemd-nspawn=systemd-container dbus-daemon=dbus /usr/share/doc/systemd-sysv=systemd-sysv
+NEEDS_systemd    := $(NEEDS_cinder) sudo=sudo systemd-nspawn=systemd-container dbus-daemon=dbus /usr/share/doc/systemd-sysv=systemd-sysv
 NEEDS_ansible    := ansible-lint=ansible-lint
 NEEDS_deploy     := $(NEEDS_systemd) $(CONTAINERS) ansible-playbook=ansible-core $(PYTHON_LIBRARIES)/apt=python3-apt ip=iproute2 jq=jq openssl=openssl pgrep=procps
 

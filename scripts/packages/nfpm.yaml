@@ -28,7 +28,7 @@ contents:
   - {dst: /etc/lockstep, type: dir, file_info: {mode: 0755}}
   # Other drivers, as docs/drivers.md names them.
   - {src: drivers, dst: /usr/libexec/lockstep, type: tree}
-  # The alert rules, the dashboard and the role for Ansible.
+  # The alert rules, the dashboard, the role for Ansible, and what gives drivers root.
   - {src: share, dst: /usr/share/lockstep, type: tree}
   - {src: doc, dst: /usr/share/doc/lockstep, type: tree}
   - {src: man/*.gz, dst: /usr/share/man/man1, file_info: {mode: 0644}}

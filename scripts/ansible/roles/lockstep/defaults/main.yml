@@ -12,6 +12,7 @@ lockstep_config: {}
 lockstep_files: []
 lockstep_tokens: []
 lockstep_writable: []
+lockstep_root: false
 
 lockstep_program: lockstep
 lockstep_login: "{{ lockstep_folder }}/operator.env"

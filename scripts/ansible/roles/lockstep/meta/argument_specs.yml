@@ -60,6 +60,9 @@ argument_specs:
         description: Further directories to which the agent and its drivers may write.
         type: list
         elements: str
+      lockstep_root:
+        description: Lets Cinder's drivers become root through sudo, and lifts the unit's confinement. A witness ignores it.
+        type: bool
       lockstep_program:
         description: The command lockstep on the controller.
         type: str

@@ -23,6 +23,11 @@
     creates: "{{ item }}" # one that exists may be shared with others
   loop: "{{ lockstep_own_directories }}"
 
+- name: Let drivers write to Cinder's directories
+  ansible.builtin.file: {path: "/var/lib/cinder{{ item }}", state: directory, owner: cinder, group: cinder, mode: g+rwx}
+  loop: ["", /mnt, /volumes]
+  when: lockstep_gets_root | bool
+
 - name: Write the files, and the new configuration beside the present one
   ansible.builtin.import_tasks: place.yml
   vars:

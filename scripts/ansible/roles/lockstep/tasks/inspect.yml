@@ -28,7 +28,9 @@
 
 - name: Inspect the node
   ansible.builtin.command:
-    argv: "{{ ['bash', '-s', certificate, lockstep_record, lockstep_restart_owed, lockstep_unit_file] + lockstep_files | map(attribute='dest') | list }}"
+    argv: >-
+      {{ ['bash', '-s', certificate, lockstep_record, lockstep_restart_owed, lockstep_unit_file, lockstep_sudoers_file]
+         + lockstep_files | map(attribute='dest') | list }}
     stdin: "{{ lookup('file', 'inspect.sh') }}"
   vars:
     certificate: "{{ lockstep_etc }}/{{ lockstep_node }}.pem"

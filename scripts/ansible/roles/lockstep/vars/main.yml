@@ -2,6 +2,8 @@
 lockstep_etc: /etc/lockstep
 lockstep_config_file: "{{ lockstep_etc }}/lockstep.yaml"
 lockstep_unit_file: /etc/systemd/system/lockstep.service.d/ansible.conf
+lockstep_sudoers_file: /etc/sudoers.d/lockstep
+lockstep_gets_root: "{{ lockstep_root | bool and not lockstep_witness | bool }}"
 lockstep_package_cache: /var/cache/lockstep-packages
 # Checksums of the files as the role left them. They reveal edits by hand.
 lockstep_record: "{{ lockstep_etc }}/.ansible.sha256"
