@@ -101,8 +101,8 @@ class Chains(Lodging):
 
     def test_snapshots_come_and_go_while_the_server_writes(self):
         first, second = self.take(), self.take()
-        copy = self.node.attach(self.volume(snapshot_id=second))
-        self.check(copy["connection_info"], 2)
+        copy = self.node.attach(self.volume(snapshot_id=first))
+        self.check(copy["connection_info"], 1)
         for snapshot in first, second:
             self.merge(self.begin_deletion(snapshot))
             self.report(snapshot, "deleting")
