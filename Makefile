@@ -26,6 +26,7 @@ NEEDS_disaster   := $(PYTHON_DRIVER)
 NEEDS_keep       := $(PYTHON_DRIVER)
 NEEDS_drivers    := $(PYTHON_DRIVER)
 NEEDS_cinder     := $(PYTHON_DRIVER) $(PYTHON_LIBRARIES)/cinder=python3-cinder qemu-img=qemu-utils
+NEEDS_twin       := $(NEEDS_cinder)
 NEEDS_clients    := cinder=python3-cinderclient openstack=python3-openstackclient /usr/sbin/nginx=nginx-light
 NEEDS_keystone   := $(NEEDS_clients) keystone-manage=python3-keystone curl=curl
 NEEDS_openapi    := npm=npm
@@ -79,13 +80,15 @@ TEMPEST ?=
 NOVA ?=
 #: MOVE=-short leaves out newer Cinders, the cloud and Ceph; -hold keeps the cloud
 MOVE ?=
+#: TWIN=-short is what CI runs; -run and -action choose parts; -seed and -walks search further
+TWIN ?=
 #: FOLLOW=-short is what CI runs; -run chooses parts; -hold keeps the cloud
 FOLLOW ?=
 #: A command that moves servers, with which bench-follow compares
 BASELINE ?=
 #: Flags for ceph, such as CEPH='-test.run=Disaster -volumes=100'
 CEPH ?=
-#: Newer Debians in whose roots cinder and ceph run again, such as SUITES='trixie forky'
+#: Newer Debians in whose roots cinder, twin and ceph run again, such as SUITES='trixie forky'
 SUITES ?=
 #: Flags for ceph in trixie, which has Ceph 18
 CEPH_trixie ?= $(CEPH)
@@ -240,6 +243,12 @@ compat: build ## Hold this tree to the releases in scripts/compat/releases.txt: 
 .PHONY: contract
 contract: build ## Replay what a running Cinder was asked, and compare the answers
 	go test -count=1 -tags=contract -timeout=5m ./scripts/contract -bin=$(CURDIR)/bin/lockstep $(CONTRACT)
+
+.PHONY: twin
+twin: build ## Send the same requests to a real Cinder and to Lockstep, and explain each difference; also in SUITES=forky
+	$(INSTALL) $(NEEDS_twin)
+	scripts/twin/run $(TWIN)
+	$(foreach suite,$(SUITES),scripts/hosted/root $(suite) scripts/twin/run $(TWIN) &&) true
 
 .PHONY: needs
 needs: ## Install Debian's packages for some steps of check, as in make needs OF='ui ceph'

@@ -10,6 +10,8 @@ from deployment import BACKEND, CLUSTER, Node, Record
 class Cinder(Node):
     """A real Cinder, which answers the same requests as a node."""
 
+    program = pathlib.Path(__file__).with_name("realcinder.py")
+
     def __init__(self, directory: pathlib.Path, port: int, backend: Record, **defaults: object) -> None:
         """Take the options of the backend's section, and more for [DEFAULT]."""
         super().__init__("cinder", directory, {"api": {"listen": f"127.0.0.1:{port}"}, "backends": []})
@@ -26,9 +28,8 @@ class Cinder(Node):
         self.config.write_text("".join(f"[{name}]\n" + "".join(f"{key} = {value}\n" for key, value in own.items()) for name, own in sections.items()))
 
     def start(self) -> None:
-        program = pathlib.Path(__file__).with_name("realcinder.py")
         with self.log.open("ab") as log:
-            self.process = subprocess.Popen([sys.executable, program, self.config, str(self.port)], stdin=subprocess.DEVNULL, stdout=log, stderr=log)
+            self.process = subprocess.Popen([sys.executable, self.program, self.config, str(self.port)], stdin=subprocess.DEVNULL, stdout=log, stderr=log)
 
     def fail_over(self, target: str) -> Record:
         """Only request it: Cinder has no record to wait for."""

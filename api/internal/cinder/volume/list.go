@@ -128,7 +128,9 @@ func volumeList(x *kit.Exchange, row func(*kit.Exchange, *fsm.Volume) any) error
 	filters[kit.UpdatedAt] = func(v fsm.Volume) any { return times[kit.UpdatedAt].Of(v.UpdatedAt) }
 	indexed := maps.Clone(p.Filters)
 	if statuses, _ := kit.PyList(p.Filters["status"]); statuses != nil {
-		filters["status"] = func(v fsm.Volume) any { return func(string) bool { return slices.Contains(statuses, string(v.Status)) } }
+		filters["status"] = func(v fsm.Volume) any {
+			return func(string) bool { return slices.Contains(statuses, string(v.Status)) }
+		}
 		delete(indexed, "status")
 	}
 	l := kit.Lister[fsm.Volume]{
