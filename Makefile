@@ -80,7 +80,7 @@ TEMPEST ?=
 NOVA ?=
 #: MOVE=-short leaves out newer Cinders, the cloud and Ceph; -hold keeps the cloud
 MOVE ?=
-#: TWIN=-short is what CI runs; -run and -action choose parts; -seed and -walks search further
+#: TWIN=-short is what CI runs, without the newest Cinder; -run and -action choose parts; -seed and -walks search further
 TWIN ?=
 #: FOLLOW=-short is what CI runs; -run chooses parts; -hold keeps the cloud
 FOLLOW ?=
@@ -88,7 +88,7 @@ FOLLOW ?=
 BASELINE ?=
 #: Flags for ceph, such as CEPH='-test.run=Disaster -volumes=100'
 CEPH ?=
-#: Newer Debians in whose roots cinder, twin and ceph run again, such as SUITES='trixie forky'
+#: Newer Debians in whose roots cinder and ceph run again, such as SUITES='trixie forky'
 SUITES ?=
 #: Flags for ceph in trixie, which has Ceph 18
 CEPH_trixie ?= $(CEPH)
@@ -245,10 +245,12 @@ contract: build ## Replay what a running Cinder was asked, and compare the answe
 	go test -count=1 -tags=contract -timeout=5m ./scripts/contract -bin=$(CURDIR)/bin/lockstep $(CONTRACT)
 
 .PHONY: twin
-twin: build ## Send the same requests to a real Cinder and to Lockstep, and explain each difference; also in SUITES=forky
+twin: build ## Send the same requests to Lockstep and to a real Cinder, this machine's and the newest; each difference needs a reason
 	$(INSTALL) $(NEEDS_twin)
 	scripts/twin/run $(TWIN)
-	$(foreach suite,$(SUITES),scripts/hosted/root $(suite) scripts/twin/run $(TWIN) &&) true
+ifeq ($(filter -short,$(TWIN)),)
+	scripts/hosted/root forky scripts/twin/run $(TWIN)
+endif
 
 .PHONY: needs
 needs: ## Install Debian's packages for some steps of check, as in make needs OF='ui ceph'

@@ -44,7 +44,7 @@ func steps() []step {
 
 		{name: "compat", ci: "compat"},
 		{name: "contract", ci: "contract"},
-		{name: "twin", ci: "twin TWIN=-short", all: "twin SUITES=forky", limit: time.Hour},
+		{name: "twin", ci: "twin TWIN=-short", all: "twin", limit: time.Hour},
 		{name: "move", ci: "move MOVE=-short", all: "move", limit: time.Hour},
 		{name: "follow", ci: "follow FOLLOW=-short", all: "follow guest", limit: time.Hour},
 

@@ -51,7 +51,7 @@ class Side:
         """Send a request as a caller, by default in the project of that caller."""
         project = self.world.projects[project or who]
         headers = {"X-Auth-Token": f"{who}:{project}", "Content-Type": "application/json", "OpenStack-API-Version": f"volume 3.{version}"}
-        self.link.request(action.method, f"/v3/{project}{action.path}", action.body and json.dumps(action.body).encode(), headers)
+        self.link.request(action.method, f"/v3/{project}{action.path}", json.dumps(action.body).encode() if action.body else None, headers)
         answer = self.link.getresponse()
         text = answer.read()
         return Answer(answer.status, json.loads(text) if text.startswith(b"{") else {})
