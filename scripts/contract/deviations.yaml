@@ -14,6 +14,7 @@ reasons:
   out-of-reach: "deleting a volume that a failover has left behind is refused with the site to fail back to; Cinder loses the data, or names its snapshots"
   no-way-there: "a volume that a failover has left behind gets no connection; Cinder names a path at the site that was left"
   fewer-extensions: "backups, encryption and the old consistency groups are not served, and so not announced"
+  read-only: "a read-only attachment gets a read-only connection; Cinder tells the server that it may write"
   unreachable: "the recorder wrote this state into the database; no request leads to it"
 deviations:
   - case: services/367-extensions
@@ -70,6 +71,9 @@ deviations:
   - case: volumes/056-volume-create-emptybody
     reason: no-500
     differs: ['^status: got 400, want 500$', '^body.badRequest:', '^body.computeFault:']
+  - case: volumes/187-att-create-connector
+    reason: read-only
+    differs: ['^body.attachment.connection_info.access_mode:']
   - case: volumes/217-volume-create-while-frozen
     reason: refused-at-once
     differs: ['^status: got 400, want 202$', '^body.badRequest:', '^body.volume:']

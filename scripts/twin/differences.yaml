@@ -27,10 +27,10 @@ Access:
       - {action: g-remove, who: owner, status: 202/202, given: 'v\d+.project=admin', facts: 'g\d+.status=updating/available v\d+.group_id=g\d+/None'}
 
 Volumes:
-  - cinder: deletes a volume by force while a server has its connection, until the attachment is complete
+  - cinder: deletes a volume by force, or after a reset of its status, while a server has its connection but has not completed it
     lockstep: answers 400; detach it first
     cases:
-      - {action: delete-force.*|os-force_delete, status: 202/400, given: 'a\d+.status=attaching', lockstep: 'must not be migrating, attached'}
+      - {action: delete.*|os-force_delete, status: 202/400, given: 'a\d+.status=attaching', lockstep: 'must not be migrating, attached'}
   - cinder: needs force to delete a volume in `error_deleting`
     lockstep: lets its owner try again
     cases:
@@ -189,7 +189,8 @@ Quotas:
   - cinder: miscounts the records of other projects when a volume is retyped, or a group deleted
     lockstep: counts each record for its own project
     cases:
-      - {action: 'retype.*', status: 202/202, given: 's\d+.project=.* v\d+.project=(other|owner) (admin|other)\.gigabytes=.*', facts: '\w+\.(gigabytes|snapshots)_\w+=.*'}
+      - {action: 'retype.*', status: 202/202, given: 's\d+.project=admin v\d+.project=owner', facts: &of-types '\w+\.(gigabytes|snapshots)_\w+=.*'}
+      - {action: 'retype.*', status: 202/202, given: 's\d+.project=owner v\d+.project=other', facts: *of-types}
       - {action: g-delete-volumes, who: admin, status: 202/202, given: 'v\d+.project=admin', facts: '(admin|owner)\.(gigabytes|volumes)(_plain)?=.*'}
 
 Lists and fields:
