@@ -27,6 +27,7 @@ NEEDS_keep       := $(PYTHON_DRIVER)
 NEEDS_drivers    := $(PYTHON_DRIVER)
 NEEDS_cinder     := $(PYTHON_DRIVER) $(PYTHON_LIBRARIES)/cinder=python3-cinder qemu-img=qemu-utils
 NEEDS_twin       := $(NEEDS_cinder)
+NEEDS_policy     := $(PYTHON_LIBRARIES)/cinder=python3-cinder
 NEEDS_clients    := cinder=python3-cinderclient openstack=python3-openstackclient /usr/sbin/nginx=nginx-light
 NEEDS_keystone   := $(NEEDS_clients) keystone-manage=python3-keystone curl=curl
 NEEDS_openapi    := npm=npm
@@ -70,6 +71,8 @@ COUNT ?= 1
 DURATION ?= 10m
 #: Flags for contract, such as CONTRACT='-run Contract/volumes/0..'
 CONTRACT ?=
+#: Flags for policy, such as POLICY='-worlds=1000 -first=41'
+POLICY ?=
 #: Flags for clients and keystone, such as CLIENTS='-short -v'
 CLIENTS ?=
 #: KEYSTONE=-short leaves out the clients
@@ -251,6 +254,11 @@ twin: build ## Send the same requests to Lockstep and to a real Cinder, this mac
 ifeq ($(filter -short,$(TWIN)),)
 	scripts/hosted/root forky scripts/twin/run $(TWIN)
 endif
+
+.PHONY: policy
+policy: ## Compare the decisions on random policy files with those of Cinder and oslo.policy
+	$(INSTALL) $(NEEDS_policy)
+	go test -count=1 -tags=policy -timeout=0 -run=OsloDecidesAlike ./api/auth $(POLICY)
 
 .PHONY: needs
 needs: ## Install Debian's packages for some steps of check, as in make needs OF='ui ceph'

@@ -56,8 +56,7 @@ func compile(entries []*entry, files PolicyFiles) *Policies {
 	p := &Policies{byName: map[string]*policy{}, digest: c.digest()}
 	routed := defaults()
 	if c.oldDefaults || slices.ContainsFunc(entries, func(e *entry) bool {
-		_, known := c.roles[e.name]
-		return c.set[e.name] == e && (e.form != formRoles || !known)
+		return c.set[e.name] == e && (e.form != formRoles || routed[e.name] == nil)
 	}) {
 		p.isAdmin = c.link(PolicyAllProjects).rule
 	}
@@ -66,11 +65,7 @@ func compile(entries []*entry, files PolicyFiles) *Policies {
 		pol := c.policy(p, name)
 		pol.use = cinderPolicies()[name].use
 		own := c.entryOf(name)
-		if _, hasRoute := routed[name]; hasRoute {
-			pol.everywhere = p.HasRules() && (own == nil || own.form != formRoles)
-		} else {
-			pol.everywhere = p.HasRules() || own != nil || pol.use == useField
-		}
+		pol.everywhere = p.HasRules() && (own == nil || own.form != formRoles || routed[name] == nil)
 		p.byName[name] = pol
 	}
 	c.review(p, entries)

@@ -44,9 +44,7 @@ func (k *Keystone) identify(ctx context.Context, r Request) (Caller, error) {
 	user := k.check(ctx, question{token: r.Token, mayBeExpired: byService})
 	if r.ForRules && user.scoped {
 		claims := user.claims
-		if byService {
-			claims.Service = second.claims.Own
-		}
+		claims.Service = second.claims.Own
 		user.caller.claims, user.err = &claims, nil
 	}
 	switch {

@@ -95,5 +95,11 @@ func (r *Rights) Late(policy string) bool {
 	return pol != nil && pol.everywhere && (pol.use == useRecord || pol.use == useField)
 }
 
+// Changed reports whether a file sets a policy, or a rule that its default refers to.
+func (r *Rights) Changed(policy string) bool {
+	pol := r.policies.byName[policy]
+	return pol == nil || pol.from != nil
+}
+
 // HasRules is [Policies.HasRules].
 func (r *Rights) HasRules() bool { return r.policies.HasRules() }

@@ -6,10 +6,17 @@ import (
 	"time"
 )
 
-// Upkeep is what a node last said of its backups and certificates.
+// Upkeep is what a node last said of its backups, certificates and policies.
 type Upkeep struct {
 	Backups      Backups       `json:"backups"`
 	Certificates []Certificate `json:"certificates,omitempty"` // none without TLS
+	Policies     Policies      `json:"policies,omitzero"`
+}
+
+// Policies is the condition of a node's policy files.
+type Policies struct {
+	Digest string `json:"digest,omitempty"` // of the rules in force; empty for the defaults
+	Error  string `json:"error,omitempty"`  // why the node has refused the files as they are now
 }
 
 // Backups is the condition of the backups of the state that a node saves by itself.

@@ -452,6 +452,10 @@ components:
                 directory: {is: text, description: Where it saves backups of the state; empty if it saves none.}
                 error: {is: text, description: Why they fail or are stale; empty if they are neither.}
             certificates?: [{record: {use: {type: string, enum: [ca, node, api]}, until: {type: string, format: date-time}, days_left: {type: integer}}}]
+            policies?:
+              record:
+                digest?: {is: text, description: The same for the same rules. Absent for the defaults.}
+                error?: {is: text, description: Why the node keeps its previous rules. Absent if it has taken its files.}
         last_term: {is: number, description: Term of the last entry in the node's log.}
         last_index: {is: number, description: Index of that entry. It may be uncommitted.}
         version: text

@@ -18,10 +18,10 @@ const (
 	tellsUpkeep      = 4 // the log format of the first release that reports its upkeep
 )
 
-// Upkeep returns the steps for certificates that end, and for backups of the state that are
-// missing. Without a quorum, it returns only what may be the cause.
+// Upkeep returns the steps for certificates that end, for backups of the state that are missing,
+// and for policies that differ. Without a quorum, it returns only what may be the cause.
 func Upkeep(peers []client.Peer) []Step {
-	steps := slices.Concat(Certificates(peers), Backups(peers))
+	steps := slices.Concat(Certificates(peers), Backups(peers), Policies(peers))
 	if !votesOf(peers).Quorum() {
 		return slices.DeleteFunc(steps, func(s Step) bool { return s.Level != Bad })
 	}

@@ -8,6 +8,7 @@ import (
 	"strconv"
 	"time"
 
+	"github.com/lockstep-storage/lockstep/api/auth"
 	"github.com/lockstep-storage/lockstep/api/internal/web"
 	"github.com/lockstep-storage/lockstep/fsm"
 )
@@ -125,7 +126,18 @@ func (r *failoverRequest) command(x *web.Exchange) (fsm.RequestFailover, error) 
 		cmd.Run = &r.RunOptions
 		err = cmp.Or(err, x.State.Supports(cmd)) // or a dry run would call it possible
 	}
-	return cmd, err
+	return cmd, cmp.Or(err, r.allowed(x))
+}
+
+// allowed applies a cloud's rules for what the request does beside failing a cluster over.
+func (r *failoverRequest) allowed(x *web.Exchange) (err error) {
+	if g, ok := x.State.Group(r.Group); ok {
+		err = x.AlsoAsInCinder("group:failover_replication", &auth.Target{Project: g.ProjectID, User: g.UserID})
+	}
+	if r.Enable {
+		err = cmp.Or(err, x.AlsoAsInCinder("clusters:update", nil))
+	}
+	return err
 }
 
 // cluster returns the name of the cluster that a request identifies by name or by host.

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"net/http"
 
+	"github.com/lockstep-storage/lockstep/api/auth"
 	"github.com/lockstep-storage/lockstep/api/client"
 	"github.com/lockstep-storage/lockstep/api/internal/web"
 	"github.com/lockstep-storage/lockstep/fsm"
@@ -20,6 +21,9 @@ func (h *Handlers) showVolume(x *web.Exchange) error {
 	v, ok := x.State.Volume(id)
 	if !ok || !x.Sees(v.ProjectID) {
 		return notFound("id", id, fmt.Sprintf("volume %q could not be found", web.Cut(id)))
+	}
+	if err := x.Also("volume:get", &auth.Target{Project: v.ProjectID, User: v.UserID}); err != nil {
+		return err
 	}
 	view := client.VolumeProblem{ID: v.ID, Status: string(v.Status), Reason: tell(x, x.State.VolumeProblem(id)), Snapshots: []client.SnapshotProblem{}}
 	view.Doubts = doubts(x, &v)

@@ -29,7 +29,7 @@ type Access struct {
 	InPath   map[string][]string // policies by the action in the path
 	InBody   map[string][]string // policies by the action that the body names
 
-	// Judges says that the handler answers for the policies of [Exchange.Late].
+	// Judges says that the handler applies those of [Exchange.Guards] that depend on a record.
 	Judges bool
 }
 

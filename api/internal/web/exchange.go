@@ -101,7 +101,7 @@ type Exchange struct {
 	until  time.Time    // expiry of the token; zero means none
 	roles  []string     // roles of the caller
 	rights *auth.Rights // what the caller may do; nil allows everything
-	late   []string     // policies of the route that its surface has yet to judge
+	guards []string     // policies of the route
 	bodies *Shares      // byte budget that the body counts against
 	held   []func()     // releases what the request holds of the shared budgets
 	wrote  bool         // a command of the request is committed

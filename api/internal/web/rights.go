@@ -16,20 +16,20 @@ func (x *Exchange) Sees(project string) bool {
 
 // judge applies the policies of a route, except those that its handler answers for.
 func (x *Exchange) judge(a Access, policies []string) error {
-	x.late = nil
+	x.guards = policies
 	for _, policy := range policies {
 		if a.Judges && x.rights.Late(policy) {
-			x.late = append(x.late, policy)
-		} else if err := x.Allowed(policy); err != nil {
+			continue
+		}
+		if err := x.Allowed(policy); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-// Late returns the policies of the route that depend on a record, or that only hide fields. It is
-// empty unless the route has [Access.Judges].
-func (x *Exchange) Late() []string { return x.late }
+// Guards returns the policies of the route.
+func (x *Exchange) Guards() []string { return x.guards }
 
 // HasRules reports whether rules of oslo.policy apply to the caller.
 func (x *Exchange) HasRules() bool { return x.rights != nil && x.rights.HasRules() }
@@ -50,9 +50,10 @@ func (x *Exchange) Also(policy string, record *auth.Target) error {
 }
 
 // AlsoAsInCinder is [Exchange.Also] for a route of Lockstep's own, which does what the policy
-// guards in Cinder. No cloud's file knows of operators, so they pass.
+// guards in Cinder. It applies only what a file has changed. No cloud's file knows of operators,
+// so they pass.
 func (x *Exchange) AlsoAsInCinder(policy string, record *auth.Target) error {
-	if slices.Contains(x.roles, auth.RoleOperator) {
+	if x.rights == nil || !x.rights.Changed(policy) || slices.Contains(x.roles, auth.RoleOperator) {
 		return nil
 	}
 	return x.Also(policy, record)

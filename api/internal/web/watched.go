@@ -51,6 +51,8 @@ func (m *Middleware) awaitRefusal(ctx context.Context, shown auth.Request, until
 			timer.Stop()
 			return nil
 		}
+		rules := m.Policies()
+		shown.ForRules = rules.HasRules()
 		caller, err := auth.Identify(ctx, m.Authenticator, shown)
 		if errors.Is(err, auth.ErrUnavailable) || errors.Is(err, auth.ErrBusy) { // if ctx has ended, the caller ignores this error
 			return unavailable(err)
@@ -58,7 +60,7 @@ func (m *Middleware) awaitRefusal(ctx context.Context, shown auth.Request, until
 		if err != nil {
 			return unauthorized()
 		}
-		if err := permitted(m.Policies().RightsOf(caller), nil, policies); err != nil {
+		if err := permitted(rules.RightsOf(caller), nil, policies); err != nil {
 			return err
 		}
 		until = caller.Until

@@ -60,7 +60,7 @@ func Run(ctx context.Context, cfg config.Config, release string, drivers Drivers
 		return errors.Join(err, process.Close())
 	}
 	node := &apiNode{Process: process, hosts: hosts, peers: at.peers, members: members.New(process, hosts, at.peers, kept.keys, logger)}
-	node.upkeep = members.NewUpkeep(node.members, ownUpkeep(secure, kept.snapshots))
+	node.upkeep = members.NewUpkeep(node.members, ownUpkeep(secure, kept.snapshots, known))
 	server, err := newServer(cfg, release, node, secure, known, bounded, kept, logger) //nolint:contextcheck // requests bring their own contexts
 	if err != nil {
 		return errors.Join(err, process.Close())

@@ -2,10 +2,13 @@ package agent
 
 import (
 	"bytes"
+	"fmt"
+	"strings"
 
 	"github.com/hashicorp/go-hclog"
 
 	"github.com/lockstep-storage/lockstep/api/auth"
+	"github.com/lockstep-storage/lockstep/api/client"
 	"github.com/lockstep-storage/lockstep/cmd/internal/config"
 	"github.com/lockstep-storage/lockstep/cmd/internal/secretfile"
 )
@@ -54,8 +57,10 @@ func FileWarnings(cfg config.Config) []string {
 func (u *users) loadPolicies(files auth.PolicyFiles, logger hclog.Logger) error {
 	policies, empty, err := readPolicies(files)
 	if err != nil {
+		u.refused.Store(&err)
 		return err
 	}
+	u.refused.Store(nil)
 	if empty {
 		logger.Warn(emptyPolicies, "path", files.File)
 	}
@@ -68,4 +73,14 @@ func (u *users) loadPolicies(files auth.PolicyFiles, logger hclog.Logger) error 
 	}
 	u.policies.Store(policies)
 	return nil
+}
+
+// policyCondition returns what other nodes learn of the policies. The log has the whole error.
+func (u *users) policyCondition() client.Policies {
+	c := client.Policies{Digest: u.policies.Load().Digest()}
+	if err := u.refused.Load(); err != nil {
+		first, _, _ := strings.Cut((*err).Error(), "\n")
+		c.Error = fmt.Sprintf("%.300s", first)
+	}
+	return c
 }

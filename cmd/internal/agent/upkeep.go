@@ -11,10 +11,10 @@ import (
 	"github.com/lockstep-storage/lockstep/cmd/internal/writable"
 )
 
-// ownUpkeep returns the function that tells of this node's backups and certificates.
-func ownUpkeep(secure *security, saved *snapshots) func() client.Upkeep {
+// ownUpkeep returns the function that tells of this node's backups, certificates and policies.
+func ownUpkeep(secure *security, saved *snapshots, known *users) func() client.Upkeep {
 	return func() client.Upkeep {
-		u := client.Upkeep{Backups: saved.condition(time.Now())}
+		u := client.Upkeep{Backups: saved.condition(time.Now()), Policies: known.policyCondition()}
 		if secure.certificates != nil {
 			for _, e := range secure.certificates.Expiries() {
 				u.Certificates = append(u.Certificates, e.Reported())

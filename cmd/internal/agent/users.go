@@ -22,6 +22,7 @@ type users struct {
 	authenticator auth.Authenticator // nil: no authentication
 	admin         func(string) bool  // without authentication, reports whether a user is an administrator; nil: everyone is
 	policies      atomic.Pointer[auth.Policies]
+	refused       atomic.Pointer[error] // why the policy files were not taken last time; nil if they were
 	sources       []reload.Source
 	cloud         cloud // shares the login at Keystone
 }

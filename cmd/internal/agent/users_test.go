@@ -4,6 +4,7 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
+	"io"
 	"net"
 	"net/http"
 	"os"
@@ -39,6 +40,7 @@ func TestUsersAreReadAgain(t *testing.T) {
 	line := func(e auth.Entry) string { return "- " + string(must[[]byte](t)(json.Marshal(e))) + "\n" }
 	write("tokens.yaml", "tokens:\n"+line(aliceEntry)+line(bobEntry))
 	write("policy.yaml", "{}\n")
+	must[any](t)(nil, os.Mkdir(filepath.Join(dir, "policy.d"), 0o700))
 	host := loopback.Host(t)
 	addr := func(port int) string { return net.JoinHostPort(host, strconv.Itoa(7000+port)) }
 	cfg := must[config.Config](t)(config.Parse("test.yaml", fmt.Appendf(nil, `
@@ -46,7 +48,7 @@ node: node1
 deployment: east
 data_dir: %[1]s/data
 bootstrap_expect: 1
-auth: {mode: tokens, tokens: %[1]s/tokens.yaml, policies: %[1]s/policy.yaml}
+auth: {mode: tokens, tokens: %[1]s/tokens.yaml, policies: %[1]s/policy.yaml, policy_dirs: [%[1]s/policy.d]}
 api: {listen: %[2]q}
 raft: {listen: %[3]q}
 gossip: {listen: %[4]q}
@@ -101,6 +103,17 @@ gossip: {listen: %[4]q}
 	case <-time.After(20 * time.Second):
 		t.Error("alice's stream continues")
 	}
+
+	write("policy.d/peers.json", `{"lockstep:peers:get": "role:member"}`)
+	must[any](t)(nil, syscall.Kill(os.Getpid(), syscall.SIGHUP))
+	until(t, "the directory to count", func() bool { return status("/v1/peers", bob) == http.StatusOK })
+	write("policy.d/peers.json", `{"lockstep:peers:get": "role:admin or"}`) // the watcher must notice this by itself
+	until(t, "the node to keep its rules and say so", func() bool {
+		resp := get("/v1/peers", bob)
+		defer resp.Body.Close()
+		body, _ := io.ReadAll(resp.Body)
+		return strings.Contains(string(body), "peers.json:1: lockstep:peers:get") && strings.Contains(string(body), `"digest"`)
+	})
 }
 
 // Write access to the token file amounts to administrator rights. So the node must reject

@@ -98,3 +98,26 @@ func TestValidateWarnsOfAnEmptyPolicyFile(t *testing.T) {
 		}
 	}
 }
+
+func TestValidateAndPolicyListShowACloudsRules(t *testing.T) {
+	t.Parallel()
+	dir := t.TempDir()
+	node, file := filepath.Join(dir, "node.yaml"), filepath.Join(dir, "policy.yaml")
+	write := func(path, text string) {
+		if err := writeWithMode(path, text, 0o600); err != nil {
+			t.Fatal(err)
+		}
+	}
+	write(node, "node: a\ndeployment: b\ndata_dir: data\nbootstrap_expect: 1\nauth: {policies: "+file+"}\n")
+	write(file, "backup:create: '!'\nvolume:delete: role:storage\n")
+	for command, want := range map[string]string{"config validate": "digest", "policy list --config": "role:storage", "policy list --rules --config": file + ":2"} {
+		code, stdout, stderr := run(t, "h:1", append(strings.Fields(command), node)...)
+		if code != term.ExitDone || !strings.Contains(stdout, want) || !strings.Contains(stderr, file+":1: backup:create has no effect") {
+			t.Errorf("%s: exit code %d: %.300s %s", command, code, stdout, stderr)
+		}
+	}
+	write(file, "\nvolume:delete: http://judge.example.org\n")
+	if code, _, stderr := run(t, "h:1", "config", "validate", node); code == term.ExitDone || !strings.Contains(stderr, file+":2: volume:delete") {
+		t.Errorf("exit code %d: %s", code, stderr)
+	}
+}

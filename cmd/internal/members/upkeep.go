@@ -18,8 +18,8 @@ const (
 	upkeepAtOnce = 4               // nodes asked in a second, however many there are
 )
 
-// Upkeep keeps what each node last said of its backups and certificates. It asks ahead of time,
-// so that a silent node delays no status.
+// Upkeep keeps what each node last said of its backups, certificates and policies. It asks ahead
+// of time, so that a silent node delays no status.
 type Upkeep struct {
 	question question[struct{}, client.Upkeep]
 	own      func() client.Upkeep
@@ -46,7 +46,7 @@ func (u *Upkeep) Of(node string) *client.Upkeep {
 	if !ok {
 		return nil
 	}
-	now := &client.Upkeep{Backups: told.Backups}
+	now := &client.Upkeep{Backups: told.Backups, Policies: told.Policies}
 	for _, c := range told.Certificates {
 		now.Certificates = append(now.Certificates, tlsfiles.Expiry{Use: c.Use, Until: c.Until}.Reported())
 	}

@@ -45,3 +45,39 @@
   rule: an expired token that a service has used stays invalid by itself
   new: 'sum := sha256.Sum256([]byte(q.token))'
   tests: [./api/auth TestServiceTokens]
+
+- name: unhonoured-rule-accepted
+  guarantee: security
+  rule: policy files with a rule that cannot be honoured are refused
+  new: 'if f.Kind == Refused && len(errs) > maxMistakes {'
+  tests: [./api/auth FindingsNameTheRule]
+
+- name: empty-list-opens-a-policy
+  guarantee: security
+  rule: an empty list allows nobody in a file without rules of oslo.policy
+  new: '} else if !ours {'
+  tests: [./api/auth WhichRolesAFileLeaves]
+
+- name: old-policy-name-ignored
+  guarantee: security
+  rule: a rule under a deprecated name applies to the policies that have replaced it
+  new: 'if e := c.set[old]; old == "" && e != nil {'
+  tests: [./api/auth WhichRolesAFileLeaves]
+
+- name: base-rule-reaches-nothing
+  guarantee: security
+  rule: an override of a base rule changes each policy whose default refers to it
+  new: 'if l := c.link(name); l.widened {'
+  tests: [./api/auth WhichRolesAFileLeaves]
+
+- name: member-acts-on-all-that-it-sees
+  guarantee: security
+  rule: a member who sees all projects changes only the records of its own
+  new: 'confined := rule.Any(rule.Granted(roles...), owner)'
+  tests: [./api/auth SeeingAllProjects]
+
+- name: v1-ignores-cinders-rules
+  guarantee: security
+  rule: a restriction of Cinder's failover binds administrators in /v1 too
+  new: 'text += " and rule:" + other'
+  tests: [./api/auth WhichRolesAFileLeaves]

@@ -172,3 +172,21 @@
   rule: the owner of a group gets no copy of a volume of another project in it
   new: 'if v, _ := x.State.Volume(id); false && !x.Sees(v.ProjectID) {'
   tests: [./api/internal/cinder OnlyAdministratorsReachOtherProjects]
+
+- name: rules-of-records-ignored
+  guarantee: security
+  rule: a rule of oslo.policy sees the record that the request acts on
+  new: 'if err := x.alsoAll(x.needs(guard, s), nil); err != nil {'
+  tests: [./api RulesSeeTheRecord]
+
+- name: source-read-against-the-rules
+  guarantee: security
+  rule: a record that a rule hides cannot be copied or changed
+  new: 'return nil'
+  tests: [./api RulesSeeTheRecord]
+
+- name: hidden-detail-shown
+  guarantee: security
+  rule: an answer lacks the fields that a policy hides
+  new: 'shown := true'
+  tests: [./api RulesHideFields]

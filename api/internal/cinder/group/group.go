@@ -30,7 +30,7 @@ func groupDetail(x *kit.Exchange, g *fsm.Group) map[string]any {
 	if x.Version >= withGroupReplication {
 		row["replication_status"] = g.ReplicationStatus
 	}
-	if x.Version >= withGroupProject && x.Admin {
+	if x.Version >= withGroupProject && x.Shows(kit.GroupProject) {
 		row["project_id"] = g.ProjectID
 	}
 	return row

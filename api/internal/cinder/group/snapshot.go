@@ -30,7 +30,7 @@ func snapshotDetail(x *kit.Exchange, gs *fsm.GroupSnapshot) map[string]any {
 		"id": gs.ID, "name": kit.OrNull(gs.Name), "description": kit.OrNull(gs.Description), "status": gs.Status,
 		"group_id": gs.GroupID, "group_type_id": gs.GroupType, "created_at": kit.Stamp(gs.CreatedAt),
 	}
-	if x.Version >= withGroupProject && x.Admin {
+	if x.Version >= withGroupProject && x.Shows(kit.GroupSnapshotProject) {
 		row["project_id"] = gs.ProjectID
 	}
 	return row

@@ -19,6 +19,8 @@ type Exchange struct {
 
 	Schemas *web.Schemas // of the request bodies of all resources
 	Version Microversion
+
+	verdicts []verdict // see Shows
 }
 
 // Answer checks the token, the microversion and the project before it calls the handler.
@@ -36,6 +38,7 @@ func (x *Exchange) Answer(rt Route) error {
 	if x.Version < rt.Since {
 		return web.NewFault(http.StatusNotFound, web.MsgNoResource)
 	}
+	rt.Access.Judges = true
 	return x.Serve(web.Route{Access: rt.Access, Acts: rt.Acts, Done: rt.Done, Handle: func(*web.Exchange) error { return x.handle(rt) }})
 }
 

@@ -10,6 +10,7 @@ import (
 
 	"github.com/google/uuid"
 
+	"github.com/lockstep-storage/lockstep/api/auth"
 	"github.com/lockstep-storage/lockstep/api/internal/cinder/kit"
 	"github.com/lockstep-storage/lockstep/api/internal/web"
 	"github.com/lockstep-storage/lockstep/fsm"
@@ -107,9 +108,13 @@ func noMessage(id string) error {
 	return web.NewFault(http.StatusNotFound, "Message %s could not be found.", id)
 }
 
-// findMessage returns a message if the caller may see it.
-func findMessage(x *kit.Exchange, id string) (message, error) {
-	return kit.Find(x, id, messageWith, func(m message) string { return m.project }, noMessage)
+// messageInPath returns the message that the path names if a policy allows the caller to act on it.
+func messageInPath(x *kit.Exchange, policy string) (message, error) {
+	m, err := kit.Find(x, x.Param("id"), messageWith, func(m message) string { return m.project }, noMessage)
+	if err != nil {
+		return m, err
+	}
+	return m, x.Also(policy, &auth.Target{Project: m.project, User: x.User})
 }
 
 // messageRow returns a message in Cinder's format. A message lasts as long as the problem,
@@ -160,7 +165,7 @@ func listMessages(x *kit.Exchange) error {
 
 // showMessage answers GET messages/{id}.
 func showMessage(x *kit.Exchange) error {
-	m, err := findMessage(x, x.Param("id"))
+	m, err := messageInPath(x, "message:get")
 	if err != nil {
 		return err
 	}
@@ -169,7 +174,7 @@ func showMessage(x *kit.Exchange) error {
 
 // deleteMessage answers DELETE messages/{id}.
 func deleteMessage(x *kit.Exchange) error {
-	m, err := findMessage(x, x.Param("id"))
+	m, err := messageInPath(x, "message:delete")
 	if err != nil {
 		return err
 	}

@@ -39,15 +39,18 @@ func showLimits(x *kit.Exchange) error {
 	if x.Admin && x.Version >= withLimitsOfProject {
 		project = cmp.Or(x.Query.Get("project_id"), x.Query.Get("tenant_id"), project)
 	}
-	absolute := map[string]int64{"totalBackupsUsed": 0, "totalBackupGigabytesUsed": 0}
+	absolute := map[string]int64{}
 	for name, resource := range map[string]string{
 		"maxTotalVolumes": fsm.ResourceVolumes, "maxTotalSnapshots": fsm.ResourceSnapshots, "maxTotalVolumeGigabytes": fsm.ResourceGigabytes,
 		"maxTotalBackups": fsm.ResourceBackups, "maxTotalBackupGigabytes": fsm.ResourceBackupGigabytes,
 	} {
 		absolute[name] = x.State.Limit(project, resource)
 	}
-	u := x.State.Usage(project)
-	absolute["totalVolumesUsed"], absolute["totalSnapshotsUsed"], absolute["totalGigabytesUsed"] = u.Volumes, u.Snapshots, u.Gigabytes
+	if x.Shows(kit.UsedLimits) {
+		u := x.State.Usage(project)
+		absolute["totalVolumesUsed"], absolute["totalSnapshotsUsed"], absolute["totalGigabytesUsed"] = u.Volumes, u.Snapshots, u.Gigabytes
+		absolute["totalBackupsUsed"], absolute["totalBackupGigabytesUsed"] = 0, 0
+	}
 	return x.JSON(http.StatusOK, map[string]any{"limits": map[string]any{"rate": []any{}, "absolute": absolute}})
 }
 
@@ -73,11 +76,11 @@ func showQuota(x *kit.Exchange) error {
 }
 
 // quotaProject returns the project in the path. A policy must allow access to any but
-// the caller's own.
+// the caller's own, and a rule of oslo.policy to that too.
 func quotaProject(x *kit.Exchange) (string, error) {
 	project := x.Param("project")
 	if x.Sees(project) {
-		return project, nil
+		return project, x.Also("volume_extension:quotas:show", x.ActsOn)
 	}
 	return project, x.Allowed("volume_extension:quotas:show")
 }

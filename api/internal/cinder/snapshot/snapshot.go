@@ -38,6 +38,9 @@ func snapshotCreated(x *kit.Exchange, sn *fsm.Snapshot) map[string]any {
 
 func snapshotDetail(x *kit.Exchange, sn *fsm.Snapshot) map[string]any {
 	row := snapshotCreated(x, sn)
+	if !x.Shows(kit.SnapshotExtensions) {
+		return row
+	}
 	row["os-extended-snapshot-attributes:project_id"] = sn.ProjectID
 	progress := "0%"
 	if sn.Whole {

@@ -37,11 +37,10 @@ func seenGroupType(x *kit.Exchange, id string) (fsm.GroupType, bool) {
 	return t, true
 }
 
-// groupTypeRow returns a group type in Cinder's format. Only administrators see its
-// specs.
+// groupTypeRow returns a group type in Cinder's format.
 func groupTypeRow(x *kit.Exchange, t *fsm.GroupType) map[string]any {
 	row := map[string]any{"id": t.ID, "name": t.Name, "description": t.Description, "is_public": !t.Private}
-	if x.Admin {
+	if x.Shows(kit.GroupTypeSpecs) {
 		row["group_specs"] = kit.Metadata(t.Specs)
 	}
 	return row

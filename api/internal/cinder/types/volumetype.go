@@ -13,29 +13,30 @@ import (
 )
 
 // typeRow returns a volume type in Cinder's format.
-func typeRow(t *fsm.VolumeType) map[string]any {
-	return map[string]any{
-		"id": t.ID, "name": t.Name, "is_public": !t.Private, "os-volume-type-access:is_public": !t.Private,
-		"description": kit.OrNull(t.Description), "extra_specs": kit.Metadata(t.ExtraSpecs),
+func typeRow(x *kit.Exchange, t *fsm.VolumeType) map[string]any {
+	row := map[string]any{"id": t.ID, "name": t.Name, "is_public": !t.Private, "description": kit.OrNull(t.Description)}
+	if x.Shows(kit.TypeAccess) {
+		row["os-volume-type-access:is_public"] = !t.Private
 	}
+	if x.Shows(kit.TypeSpecs) {
+		row["extra_specs"] = kit.Metadata(seenSpecs(x, t))
+	}
+	return row
 }
 
-// typeDetail returns a volume type in full for an administrator. For other users it
-// omits the extra specs that are not public.
+// typeDetail returns a volume type as a list shows it.
 func typeDetail(x *kit.Exchange, t *fsm.VolumeType) map[string]any {
-	row := typeRow(t)
-	if x.Admin {
+	row := typeRow(x, t)
+	if x.Shows(kit.TypeQoS) {
 		q, _ := x.State.QoSOfType(t.ID)
 		row["qos_specs_id"] = kit.OrNull(q.ID)
-		return row
 	}
-	row["extra_specs"] = kit.Metadata(seenSpecs(x, t))
 	return row
 }
 
 // seenSpecs returns the extra specs of a type that the caller may see.
 func seenSpecs(x *kit.Exchange, t *fsm.VolumeType) []fsm.KeyValue {
-	if x.Admin {
+	if x.Shows(kit.TypeSensitiveSpecs) {
 		return t.ExtraSpecs
 	}
 	return slices.DeleteFunc(slices.Clone(t.ExtraSpecs), func(kv fsm.KeyValue) bool {
@@ -95,7 +96,7 @@ func createType(x *kit.Exchange) error {
 	if err := x.Commit(t.ID, fsm.CreateVolumeType{Type: t}); err != nil {
 		return fmt.Errorf("create volume type %s: %w", t.Name, err)
 	}
-	return x.JSON(http.StatusOK, map[string]any{"volume_type": typeRow(&t)})
+	return x.JSON(http.StatusOK, map[string]any{"volume_type": typeRow(x, &t)})
 }
 
 // deleteType answers DELETE types/{id}.
@@ -165,7 +166,7 @@ func updateType(x *kit.Exchange) error {
 	if t, err = typeByID(x); err != nil {
 		return err
 	}
-	row := typeRow(&t)
+	row := typeRow(x, &t)
 	delete(row, "os-volume-type-access:is_public") // Cinder includes it in every other answer
 	return x.JSON(http.StatusOK, map[string]any{"volume_type": row})
 }

@@ -121,6 +121,9 @@ func retypeVolume(x *kit.Exchange, v *fsm.Volume, args web.Object) error {
 	if err != nil {
 		return err
 	}
+	if err := x.MayShare(t.Multiattach() && !v.Multiattach, x.ActsOn); err != nil {
+		return err
+	}
 	if err := placement.Check(x, placement.OfVolume(x.State, v), placement.Demand{Types: []*fsm.VolumeType{&t}}); err != nil {
 		return web.BadRequest("%s Lockstep does not migrate volumes between backends: choose a type that this one serves.", web.FaultOf(err).Message)
 	}

@@ -110,6 +110,9 @@ func (o *order) begin(x *kit.Exchange) error {
 	if g.ID != "" {
 		near = placement.OfGroup(x.State, &g)
 	}
+	if err := mayCreate(x, v, &t); err != nil {
+		return err
+	}
 	v.VolumeType, v.Replicated, v.Multiattach = t.Name, t.Replicated(), t.Multiattach()
 	demand := placement.Demand{Zone: o.zone, Types: []*fsm.VolumeType{&t}, Image: o.image.ID != ""}
 	if err := placement.Volume(x, v, near, up, demand); err != nil {
@@ -119,6 +122,12 @@ func (o *order) begin(x *kit.Exchange) error {
 		return kit.GroupRefusal(sourceRefusal(fmt.Errorf("create volume: %w", err)))
 	}
 	return nil
+}
+
+// mayCreate applies the policies for the source, the group and the type of a new volume.
+func mayCreate(x *kit.Exchange, v *fsm.Volume, t *fsm.VolumeType) error {
+	return cmp.Or(x.MayRead(kit.KindSnapshot, v.SnapshotID), x.MayRead(kit.KindVolume, v.SourceVolumeID),
+		x.MayRead(kit.KindGroup, v.GroupID), x.MayShare(t.Multiattach(), nil))
 }
 
 // recordUnmet records a volume in error, with a message, if no driver has the capabilities of

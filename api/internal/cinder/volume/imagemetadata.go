@@ -9,8 +9,6 @@ import (
 	"github.com/lockstep-storage/lockstep/fsm"
 )
 
-const policyShowImageMetadata = "volume_extension:volume_image_metadata:show"
-
 // imagePairs returns the image metadata of a volume in the form of other metadata.
 func imagePairs(v *fsm.Volume) (pairs []fsm.KeyValue) {
 	for _, p := range v.ImageMetadata {

@@ -60,7 +60,7 @@ func Resource() kit.Resource {
 		{Of: "volumes", Name: "revert", Policy: "volume:revert_to_snapshot", Since: withRevert, Schema: "action_revert", Handle: kit.OnVolume(revertVolume)},
 		{Of: "volumes", Name: "os-reimage", Policy: "volume:reimage", Since: withReimage, Schema: "action_reimage", Handle: kit.OnVolume(reimageVolume)},
 		{Of: "volumes", Name: "os-volume_upload_image", Policy: "volume_extension:volume_actions:upload_image", Handle: kit.OnVolume(uploadVolume)},
-		{Of: "volumes", Name: "os-show_image_metadata", Policy: policyShowImageMetadata, Handle: kit.OnVolume(showImageMetadata)},
+		{Of: "volumes", Name: "os-show_image_metadata", Policy: string(kit.VolumeImage), Handle: kit.OnVolume(showImageMetadata)},
 		{Of: "volumes", Name: "os-set_image_metadata", Policy: "volume_extension:volume_image_metadata:set", Schema: "action_set_image_metadata", Handle: kit.OnVolume(setImageMetadata)},
 		{Of: "volumes", Name: "os-unset_image_metadata", Policy: "volume_extension:volume_image_metadata:remove", Schema: "action_unset_image_metadata", Handle: kit.OnVolume(unsetImageMetadata)},
 	}}

@@ -97,12 +97,17 @@ func versionedRow(x *kit.Exchange, v *fsm.Volume) *volumeRow {
 // volumeDetail returns a volume in Cinder's full format.
 func volumeDetail(x *kit.Exchange, v *fsm.Volume) any {
 	row := versionedRow(x, v)
-	row.Tenant = new(v.ProjectID)
-	if len(v.ImageMetadata) > 0 && x.Allowed(policyShowImageMetadata) == nil {
+	if x.Shows(kit.VolumeProject) {
+		row.Tenant = new(v.ProjectID)
+	}
+	if len(v.ImageMetadata) > 0 && x.Shows(kit.VolumeImage) {
 		row.ImageMetadata = kit.Metadata(imagePairs(v))
 	}
-	if x.Admin {
-		row.Migstat, row.NameID, row.Host = row.MigrationStatus, new(kit.OrNull(v.NameID)), new(kit.OrNull(cmp.Or(v.Origin.Host, kit.WithPool(v.Host))))
+	if x.Shows(kit.VolumeMigration) {
+		row.Migstat, row.NameID = new(kit.OrNull(v.MigrationStatus)), new(kit.OrNull(v.NameID))
+	}
+	if x.Shows(kit.VolumeHost) {
+		row.Host = new(kit.OrNull(cmp.Or(v.Origin.Host, kit.WithPool(v.Host))))
 	}
 	return row
 }

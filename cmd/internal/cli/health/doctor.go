@@ -161,6 +161,9 @@ func diagnosis(node string, h *health, refused error) []doctor.Finding {
 	if slow := advice.QuorumOf(h.Status, h.Peers).Slow(); slow != nil {
 		all = append(all, doctor.Finding{Check: "disk", Result: doctor.Warning, Message: slow[0].Problem + ": " + slow[0].Action})
 	}
+	for _, s := range advice.Policies(h.Peers) {
+		all = append(all, doctor.Finding{Check: "policies", Result: doctor.Warning, Message: s.Problem + ": " + s.Action})
+	}
 	all = append(all, servicesOn(node, h.Membership)...)
 	if h.Move != "" { // no driver measures the sites
 		return append(all, doctor.Finding{Check: "move", Result: doctor.Warning, Message: "the deployment is " + h.Move + ", so users cannot write: 'lockstep status' has the next step"})

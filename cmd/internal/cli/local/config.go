@@ -10,9 +10,11 @@ import (
 	"github.com/goccy/go-yaml"
 	"github.com/spf13/cobra"
 
+	"github.com/lockstep-storage/lockstep/api/auth"
 	"github.com/lockstep-storage/lockstep/cmd/internal/agent"
 	"github.com/lockstep-storage/lockstep/cmd/internal/cli/term"
 	"github.com/lockstep-storage/lockstep/cmd/internal/config"
+	"github.com/lockstep-storage/lockstep/cmd/internal/secretfile"
 	"github.com/lockstep-storage/lockstep/cmd/internal/writable"
 	"github.com/lockstep-storage/lockstep/fsm/explain"
 )
@@ -81,8 +83,14 @@ func validate(ctx context.Context, a *term.App, path string) error {
 		a.Err.Line("warning: " + warning)
 	}
 	v := validated{Valid: true, File: path, Node: cfg.Node, Deployment: cfg.Deployment, Backends: len(cfg.Backends)}
+	if policies, err := auth.LoadPolicies(cfg.Auth.PolicyFiles(), secretfile.Read); err == nil { // CheckFiles has read them
+		v.Policies = policies.Digest()
+	}
 	return a.Show(v, func(w *term.Screen) {
 		w.Printf("%s is valid: node %s of deployment %s, %s\n", v.File, v.Node, v.Deployment, explain.Count(v.Backends, "backend"))
+		if v.Policies != "" {
+			w.Printf("its policies have the digest %s; list them with: lockstep policy list --config %s\n", v.Policies, v.File)
+		}
 	})
 }
 
@@ -93,4 +101,5 @@ type validated struct {
 	Node       string `json:"node"`
 	Deployment string `json:"deployment"`
 	Backends   int    `json:"backends"`
+	Policies   string `json:"policies,omitempty"` // their digest; empty for the defaults
 }

@@ -1,44 +1,81 @@
 package local
 
 import (
-	"maps"
-	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
 
 	"github.com/lockstep-storage/lockstep/api/auth"
 	"github.com/lockstep-storage/lockstep/cmd/internal/cli/term"
+	"github.com/lockstep-storage/lockstep/cmd/internal/config"
 	"github.com/lockstep-storage/lockstep/cmd/internal/secretfile"
 )
 
 func policyCommand(a *term.App) *cobra.Command {
-	var path string
+	var files auth.PolicyFiles
+	var node string
+	var withRules bool
 	list := &cobra.Command{
 		Use: "list", Short: "List the policies and their roles", Args: cobra.NoArgs,
-		Long: `List each policy and the roles that it allows: the defaults, or those of a file for
-auth.policies. Such a file maps policies to lists of roles:
+		Long: `List each policy and the roles that it allows: the defaults, or those of a node's
+configuration or of files. A file maps policies to lists of roles, or to rules of oslo.policy:
 
-  volume:failover_host: [admin]
-  lockstep:status: [admin, operator, reader, member]`,
+  lockstep:status: [admin, operator, reader, member]
+  "volume:delete": "rule:admin_api or user_id:%(user_id)s"
+
+For a rule, the list has those of Lockstep's roles that may act on their own records.`,
+		Example: "  lockstep policy list --config /etc/lockstep/lockstep.yaml --rules",
 		RunE: func(*cobra.Command, []string) error {
-			policies := auth.DefaultPolicies()
-			if path != "" {
-				var err error
-				if policies, err = auth.ReadPolicies(path, secretfile.ReadOnce); err != nil {
+			if node != "" {
+				if files.File != "" || len(files.Dirs) > 0 {
+					return term.Usage("--config names the files itself: leave out --file and --dir")
+				}
+				cfg, err := config.Load(node)
+				if err != nil {
 					return err
 				}
+				files = cfg.Auth.PolicyFiles()
 			}
-			rules := policies.Rules()
-			return a.Show(rules, func(w *term.Screen) {
-				t := term.Table{Header: []string{"POLICY", "ROLES"}}
-				for _, name := range slices.Sorted(maps.Keys(rules)) {
-					t.Add(name, strings.Join(rules[name], ", "))
-				}
-				w.Table(t)
-			})
+			policies, err := auth.LoadPolicies(files, secretfile.ReadOnce)
+			if err != nil {
+				return err
+			}
+			for _, f := range policies.Findings() {
+				a.Err.Line("warning: " + f.String())
+			}
+			if withRules {
+				return a.Show(policies.Applied(), func(w *term.Screen) { printRules(w, policies) })
+			}
+			return a.Show(policies.Rules(), func(w *term.Screen) { printRoles(w, policies) })
 		},
 	}
-	list.Flags().StringVar(&path, "file", "", "policy file to check and show")
+	list.Flags().StringVar(&files.File, "file", "", "policy file to check and show")
+	list.Flags().StringArrayVar(&files.Dirs, "dir", nil, "directory of further policy files; may be repeated")
+	list.Flags().StringVar(&node, "config", "", "configuration whose policies to show")
+	list.Flags().BoolVar(&withRules, "rules", false, "show each rule and its file instead of the roles")
 	return term.Parent("policy", "Show the policies for access to the API", list)
+}
+
+// printRoles adds the rules that files have changed, because roles alone would hide a cloud's own.
+func printRoles(w *term.Screen, policies *auth.Policies) {
+	t, roles := term.Table{Header: []string{"POLICY", "ROLES"}}, policies.Rules()
+	if policies.HasRules() {
+		t.Header = append(t.Header, "CHANGED TO")
+	}
+	for _, p := range policies.Applied() {
+		row := []string{p.Policy, strings.Join(roles[p.Policy], ", "), ""}
+		if p.From != "" {
+			row[2] = p.Rule
+		}
+		t.Add(row[:len(t.Header)]...)
+	}
+	w.Table(t)
+}
+
+func printRules(w *term.Screen, policies *auth.Policies) {
+	t := term.Table{Header: []string{"POLICY", "FROM", "RULE"}}
+	for _, p := range policies.Applied() {
+		t.Add(p.Policy, p.From, p.Rule)
+	}
+	w.Table(t)
 }

@@ -17,11 +17,11 @@ paths:
                     maxTotalVolumeGigabytes: quota
                     maxTotalBackups: quota
                     maxTotalBackupGigabytes: quota
-                    totalVolumesUsed: number
-                    totalSnapshotsUsed: number
-                    totalGigabytesUsed: number
-                    totalBackupsUsed: number
-                    totalBackupGigabytesUsed: number
+                    totalVolumesUsed?: number
+                    totalSnapshotsUsed?: number
+                    totalGigabytesUsed?: number
+                    totalBackupsUsed?: number
+                    totalBackupGigabytesUsed?: number
   /v3/os-quota-sets/{project}:
     get:
       summary: Show a project's quotas

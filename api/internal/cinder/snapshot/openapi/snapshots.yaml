@@ -95,5 +95,5 @@ components:
     snapshot_detail:
       extends: snapshot
       record:
-        os-extended-snapshot-attributes:project_id: text
-        os-extended-snapshot-attributes:progress: {type: string, pattern: "^[0-9]{1,3}%$"}
+        os-extended-snapshot-attributes:project_id?: text
+        os-extended-snapshot-attributes:progress?: {type: string, pattern: "^[0-9]{1,3}%$"}

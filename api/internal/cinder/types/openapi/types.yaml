@@ -87,7 +87,7 @@ components:
         name: text
         is_public: boolean
         description: nullable_text
-        extra_specs: {is: specs, description: "Other users see only the specs that concern them."}
+        extra_specs?: {is: specs, description: "Other users see only the specs that concern them."}
         os-volume-type-access:is_public?: {is: boolean, description: Missing in the answer for `default`.}
     volume_type_detail:
       extends: volume_type

@@ -174,7 +174,7 @@ components:
     volume_detail:
       extends: volume
       record:
-        os-vol-tenant-attr:tenant_id: text
+        os-vol-tenant-attr:tenant_id?: {is: text, description: A policy may hide it.}
         volume_image_metadata?: pairs
         os-vol-mig-status-attr:migstat?: {is: migration_status, description: Visible only to administrators.}
         os-vol-mig-status-attr:name_id?: {is: nullable_text, description: Visible only to administrators.}

@@ -1,0 +1,42 @@
+package advice
+
+import (
+	"cmp"
+	"fmt"
+	"strings"
+
+	"github.com/lockstep-storage/lockstep/api/client"
+)
+
+// Policies returns a step for each live node that has refused its changed policy files, and one
+// if live nodes apply different rules. What a user may do then depends on the node that answers.
+func Policies(peers []client.Peer) (steps []Step) {
+	var digests []string
+	nodes := map[string][]string{}
+	for _, p := range peers {
+		if p.Upkeep == nil || !p.Alive {
+			continue
+		}
+		if why := p.Upkeep.Policies.Error; why != "" {
+			steps = append(steps, Step{
+				Level: Warn, Problem: fmt.Sprintf("%s keeps its previous policies: %s", p.ID, why),
+				Action: "mend the file, or the agent will not start again",
+			})
+		}
+		digest := cmp.Or(p.Upkeep.Policies.Digest, "the defaults")
+		if nodes[digest] == nil {
+			digests = append(digests, digest)
+		}
+		nodes[digest] = append(nodes[digest], p.ID)
+	}
+	if len(digests) < 2 {
+		return steps
+	}
+	for i, digest := range digests {
+		digests[i] = digest + " at " + strings.Join(nodes[digest], ", ")
+	}
+	return append(steps, Step{
+		Level: Warn, Problem: "the nodes have different policies: " + strings.Join(digests, "; "),
+		Action: "give all nodes the same policy files, and the same auth.enforce_new_defaults",
+	})
+}
