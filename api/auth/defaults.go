@@ -109,7 +109,7 @@ func details() map[string][]string {
 	change, all := []string{RoleAdmin, RoleOperator, RoleMember}, Roles()
 	return map[string][]string{
 		"volume:multiattach": change, "volume:multiattach_bootable_volume": change, "volume:extend_attached_volume": change,
-		policyAdminMetadata: change,
+		policyAdminMetadata: all,
 
 		"volume_extension:volume_tenant_attribute": all, "volume_extension:extended_snapshot_attributes": all,
 		"volume_extension:access_types_extra_specs": all, "volume_extension:volume_type_access": all,

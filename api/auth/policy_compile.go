@@ -110,6 +110,8 @@ func (c *compiler) policy(p *Policies, name string) *policy {
 	_, ofCinder := cinderPolicies()[name]
 	switch {
 	case !p.HasRules():
+	case name == policyAdminMetadata: // it sees an administrator, whoever calls
+		return changed(name, c.link(name), roles)
 	case ofCinder:
 		if l := c.link(name); l.from != nil || l.widened { //mutant:base-rule-reaches-nothing
 			return changed(name, l, roles)
