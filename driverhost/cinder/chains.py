@@ -105,6 +105,9 @@ class Chains:
         if snapshot.id not in self._files(volume):  # else a repeat would empty a file that may be in use
             reported = self._driver.create_snapshot(snapshot)
         note = self._note(volume)
+        if note and reported:  # the call that answers will not have it
+            snapshot.update(reported)
+            snapshot.save()
         if note and not assist:
             self._ask(snapshot, "create_volume_snapshot", volume.id, {"type": "qcow2", "new_file": note["active"], "snapshot_id": snapshot.id})
         if note and assist != "done":

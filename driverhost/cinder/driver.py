@@ -147,6 +147,7 @@ class CinderDriver(ImageCalls, snapshotcalls.SnapshotCalls, Driver):
         surroundings.replace_services()
         surroundings.guard()
         root.prepare()
+        self.stats = root.paced(self.stats)
         chains.guard_nova()
         hiding.in_logs()
         self._site = request.active_backend_id or "default"  # where the driver works; None while a failover has left that open

@@ -142,6 +142,32 @@ class Surroundings(unittest.TestCase):
             "replication_device": [{"backend_id": "b", "san_ip": "x", "api_token": "s"}], "san_password": "p"})
 
 
+class OlderFormat(unittest.TestCase):
+    """Until the upgrade is finalized, the agent refuses every save."""
+
+    def setUp(self) -> None:
+        refusal = Failed("finalize the upgrade", pb.CODE_UNSUPPORTED)
+        self.enterContext(mock.patch.object(saving, "saves", mock.Mock(served=True, commit=mock.Mock(side_effect=refusal))))
+        self.message = pb.Volume(id=records.NIL, size_gib=1, details={"admin_metadata": {"imported": "raw"}})
+
+    def call(self, key: str, answers: bool) -> dict | None:
+        @saving.to_the_end
+        def work() -> dict | None:
+            volume = records.volume(self.message, "node@backend#pool", "")
+            volume.admin_metadata[key] = "qcow2"
+            saving.save(volume)
+            return records.update(None, volume, self.message) if answers else None
+        return work()
+
+    def test_the_answer_carries_a_change_of_its_own_volume(self) -> None:
+        self.assertEqual(self.call("format", answers=True), {"provider_data": '{"admin_metadata": {"format": "qcow2"}}'})
+
+    def test_any_other_change_fails_the_call(self) -> None:
+        for key, answers in ("format", False), ("imported", True):
+            with self.subTest(key), self.assertRaisesRegex(Failed, "is not kept: finalize the upgrade"):
+                self.call(key, answers)
+
+
 class Pools(unittest.TestCase):
     STATS = {"pools": [{"pool_name": "a", "free_capacity_gb": 5, "total_capacity_gb": 5, "disks": "ssd"},
                        {"pool_name": "b", "free_capacity_gb": 2, "total_capacity_gb": "unknown", "disks": "hdd"}]}

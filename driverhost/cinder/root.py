@@ -4,6 +4,7 @@ import pathlib
 import shlex
 import subprocess
 import threading
+import time
 from collections.abc import Callable
 from typing import Any
 
@@ -18,6 +19,7 @@ from lockstep_driver import Failed, allowed, pb
 LOCK = 3  # the file descriptor of the service's lock, see driver.proto
 REAPER = str(pathlib.Path(reaper.__file__).resolve())
 WAY = 'follow "Drivers that need root" in /usr/share/doc/lockstep/docs/cinder-drivers.md'
+REST, LONGEST_REST = 20, 60  # after a measurement: times its duration, and seconds as in Cinder
 
 _starting = threading.RLock()
 _reapers: list[Any] = []
@@ -29,7 +31,22 @@ def prepare() -> None:
         os_brick.setup(cfg.CONF)
     context, channel = priv_context.PrivContext, daemon._ClientChannel
     context.helper_command, context.start = _with_own_file(context.helper_command), _explained(context.start)
-    channel.remote_call, subprocess.Popen.__init__ = _leased(channel.remote_call), _reaped(subprocess.Popen.__init__)  # type: ignore[method-assign]
+    channel.remote_call, subprocess.Popen.__init__ = _leased(channel.remote_call), _reaped(subprocess.Popen.__init__)  # type: ignore[assignment]
+
+
+def paced(measure: Callable[[Any], Any]) -> Callable[[Any], Any]:
+    """Return a measurement that rests once the driver uses root. The agent asks every 2 s, and each run of rootwrap starts a Python."""
+    last, due = None, 0.0
+
+    def call(request: Any) -> Any:
+        nonlocal last, due
+        began = time.monotonic()
+        if began >= due:
+            last = measure(request)
+            ended = time.monotonic()
+            due = ended + min(REST * (ended - began), LONGEST_REST) if _reapers else 0
+        return last
+    return call
 
 
 def _with_own_file(command: Callable[..., list[str]]) -> Callable[..., list[str]]:

@@ -3,9 +3,10 @@ import itertools
 import threading
 from typing import Any
 
-from . import driver_pb2 as pb
-from . import lease
+from . import driver_pb2, lease
 from .lease import Failed
+
+pb: Any = driver_pb2  # its names are made when it loads
 
 
 class Saves:
