@@ -68,7 +68,7 @@ class CinderDriver(ImageCalls, snapshotcalls.SnapshotCalls, Driver):
         thread.hosting(self._load)(request, options)
         self._start(thread.hosting(hiding.in_errors(self._set_up)), request, options)
         for name in filter(lambda name: hasattr(self, name), [*CALLS, "tend"]):
-            call = self._scheduled(name, hiding.in_errors(saving.to_the_end(getattr(self, name))), thread)
+            call = self._scheduled(name, hiding.in_errors(recordsaves.to_the_end(getattr(self, name))), thread)
             setattr(self, name, self._after_set_up(name, call) if self._setup else call)
 
     def _start(self, set_up, request, options):
@@ -123,19 +123,19 @@ class CinderDriver(ImageCalls, snapshotcalls.SnapshotCalls, Driver):
 
     def _load(self, request, options):
         # Cinder takes seconds to load. An answer about the sites must not wait for it.
-        global context, exception, groups, hiding, initiators, records, saving, surroundings
+        global context, exception, groups, hiding, initiators, records, recordsaves, surroundings
         os.environ.setdefault("EVENTLET_THREADPOOL_SIZE", "0")  # before it loads: its threads cannot serve several threads of ours
         from cinder import context, exception, objects
         from oslo_utils import importutils
         objects.register_all()  # the other modules of Cinder need it when they load
-        import chains
+        import asroot
         import groups
         import hiding
         import initiators
+        import nfschains
         import periodic
         import records
-        import root
-        import saving
+        import recordsaves
         import surroundings
 
         self.service, self.backend, self.cluster = request.host, request.host.split("@")[-1], request.cluster
@@ -146,9 +146,9 @@ class CinderDriver(ImageCalls, snapshotcalls.SnapshotCalls, Driver):
         configuration = surroundings.configure(self.backend, options, request.directory)
         surroundings.replace_services()
         surroundings.guard()
-        root.prepare()
-        self.stats = root.paced(self.stats)
-        chains.guard_nova()
+        asroot.prepare()
+        self.stats = asroot.paced(self.stats)
+        nfschains.guard_nova()
         hiding.in_logs()
         self._site = request.active_backend_id or "default"  # where the driver works; None while a failover has left that open
         self.driver = importutils.import_object(
@@ -156,7 +156,7 @@ class CinderDriver(ImageCalls, snapshotcalls.SnapshotCalls, Driver):
             cluster_name=self.cluster or None, is_vol_db_empty=not request.used, active_backend_id=None if self._site == "default" else self._site)
         self.context = context.get_admin_context()
         self._groups = groups.Groups(self.driver, self.context, self.volume)
-        self._chains = chains.of(self.driver, self.snapshot)
+        self._chains = nfschains.of(self.driver, self.snapshot)
         self._inherited = inheritance.Inheritance(self)
         if self.cluster and not self.driver.SUPPORTS_ACTIVE_ACTIVE:
             raise Failed(preview.ALONE, pb.CODE_UNSUPPORTED)
@@ -450,7 +450,7 @@ class CinderDriver(ImageCalls, snapshotcalls.SnapshotCalls, Driver):
         if request.group and not kept:
             raise Failed("the storage has no record of this group, so it fails over only with its backend", pb.CODE_UNABLE_TO_FAIL_OVER)
         try:
-            with self._tasks.failing_over(), saving.failing_over():
+            with self._tasks.failing_over(), recordsaves.failing_over():
                 updates = self._groups.fail_over(kept[0], volumes, request.target) if request.group else self._fail_over(volumes, kept, request.target)
         except exception.InvalidReplicationTarget as error:
             raise Failed(str(error), pb.CODE_INVALID_REPLICATION_TARGET) from error

@@ -27,7 +27,7 @@ import inheritance
 import periodic
 import pools
 import records
-import saving
+import recordsaves
 import surroundings
 import testdriver
 
@@ -147,15 +147,15 @@ class OlderFormat(unittest.TestCase):
 
     def setUp(self) -> None:
         refusal = Failed("finalize the upgrade", pb.CODE_UNSUPPORTED)
-        self.enterContext(mock.patch.object(saving, "saves", mock.Mock(served=True, commit=mock.Mock(side_effect=refusal))))
+        self.enterContext(mock.patch.object(recordsaves, "saves", mock.Mock(served=True, commit=mock.Mock(side_effect=refusal))))
         self.message = pb.Volume(id=records.NIL, size_gib=1, details={"admin_metadata": {"imported": "raw"}})
 
     def call(self, key: str, answers: bool) -> dict | None:
-        @saving.to_the_end
+        @recordsaves.to_the_end
         def work() -> dict | None:
             volume = records.volume(self.message, "node@backend#pool", "")
             volume.admin_metadata[key] = "qcow2"
-            saving.save(volume)
+            recordsaves.save(volume)
             return records.update(None, volume, self.message) if answers else None
         return work()
 
@@ -198,7 +198,7 @@ class Groups(unittest.TestCase):
     def setUp(self):
         lease.begin()
         lease.wall.extend(lease.boottime() + 60 * 10**9)
-        driver.exception, driver.records, driver.groups, driver.saving = exception, records, groups, saving
+        driver.exception, driver.records, driver.groups, driver.recordsaves = exception, records, groups, recordsaves
         host = self.host = object.__new__(driver.CinderDriver)
         host._tasks = periodic.Tasks()
         host.service, host._pools, host.cluster, host.driver, host.context = "node@backend", pools.Pools("pool", None), "", mock.Mock(), None
@@ -299,7 +299,7 @@ class Periodic(unittest.TestCase):
             return "b", [], []
         host.driver.failover = fail_over
         self.start(lambda: runs.append("periodic"))
-        driver.records, driver.saving = records, saving
+        driver.records, driver.recordsaves = records, recordsaves
         host.failover(pb.FailoverRequest(target="b"))
         self.assertNotIn("periodic", runs)
         self.until(lambda: "periodic" in runs)

@@ -14,7 +14,7 @@ def noted(start: Callable[..., None]) -> Callable[..., None]:
     """Return a constructor for Popen whose processes ending_with_call knows. Other calls run while a copy waits for one."""
     def call(process: Any, *args: Any, **kwargs: Any) -> None:
         start(process, *args, **kwargs)
-        if hasattr(_thread, "started") and not any(name in str(process.args) for name in ("privsep-helper", "reaper.py")):  # those serve later calls, too
+        if hasattr(_thread, "started") and not any(name in str(process.args) for name in ("privsep-helper", "rootreaper.py")):  # those serve later calls, too
             _thread.started.append(process)
             process.communicate = turns.aside()(process.communicate)
     return call

@@ -7,12 +7,12 @@ from typing import Any
 from cinder import context, objects
 
 import hiding
-import saving
+import recordsaves
 from lockstep_driver import Failed, pb
 
 NIL = "00000000-0000-0000-0000-000000000000"
 LIMIT = "qos:"  # begins the extra specs that limit a volume, such as qos:total_iops_sec
-REPORTED = saving.REPORTED
+REPORTED = recordsaves.REPORTED
 KEPT = ("provider_geometry", "_name_id", "metadata", "admin_metadata", "pool")  # in provider_data, as JSON
 
 
@@ -69,7 +69,7 @@ def volume(message, host, cluster, **changes):
 def _give(record: Any, message: Any) -> Any:
     """Return a record that the driver may look up and save during this call."""
     setattr(_given, record.id, record)
-    return saving.track(record, message)
+    return recordsaves.track(record, message)
 
 
 def listed(volumes):
@@ -189,7 +189,7 @@ def update(reported, record=None, message=None):
     The message is that of the volume before the call.
     """
     if hasattr(record, "lockstep_message"):
-        saving.answered(record, reported or {})
+        recordsaves.answered(record, reported or {})
         message = message and record.lockstep_message  # it has what the driver has saved meanwhile
     changes = {**(record.obj_get_changes() if record is not None else {}), **(reported or {})}
     hiding.note(changes.get("provider_auth"))

@@ -22,7 +22,7 @@ from oslo_log import log
 import initiators
 import programs
 import records
-import tables
+import recordtables
 from lockstep_driver import Failed, allowed, lock, pb
 
 
@@ -166,7 +166,7 @@ class Database(Missing):
 
     def __init__(self):
         super().__init__("database")
-        vars(self).update(tables.calls())
+        vars(self).update(recordtables.calls())
 
 
 class Lock:
@@ -204,8 +204,8 @@ def replace_services():
     coordination.COORDINATOR.remove_lock = lambda _: None
     volume_types.get_volume_type, volume_types.get_volume_type_qos_specs = records.given_type, records.given_type_qos
     qos_specs.get_qos_specs, group_types.get_group_type = records.given_qos, records.given_type
-    tables.replace_methods()
-    for name, call in tables.calls().items():  # drivers also call the module, which has no IMPL in a newer Cinder
+    recordtables.replace_methods()
+    for name, call in recordtables.calls().items():  # drivers also call the module, which has no IMPL in a newer Cinder
         setattr(db, name, call)
         setattr(database, name, call)
 

@@ -13,11 +13,11 @@ from cinder import utils
 from oslo_config import cfg
 from oslo_privsep import daemon, priv_context
 
-import reaper
+import rootreaper
 from lockstep_driver import Failed, allowed, pb
 
 LOCK = 3  # the file descriptor of the service's lock, see driver.proto
-REAPER = str(pathlib.Path(reaper.__file__).resolve())
+REAPER = str(pathlib.Path(rootreaper.__file__).resolve())
 WAY = 'follow "Drivers that need root" in /usr/share/doc/lockstep/docs/cinder-drivers.md'
 REST, LONGEST_REST = 20, 60  # after a measurement: times its duration, and seconds as in Cinder
 
@@ -106,7 +106,7 @@ def _new_reaper() -> Any:
         raise _refusal(str(error)) from error
     said = []
     for line in process.stderr or ():
-        if line.strip() == reaper.READY:
+        if line.strip() == rootreaper.READY:
             return process
         said.append(line.strip())
     process.communicate()

@@ -33,7 +33,7 @@ def lives(group: int) -> bool:
 def main() -> None:
     group = os.getpgrp()
     if not stat.S_ISFIFO(os.fstat(PIPE).st_mode) or not stat.S_ISREG(os.fstat(LOCK).st_mode) or group == os.getpid():
-        sys.exit("reaper.py must be started by a driver, and sudo must neither log its input and output nor give it a terminal")
+        sys.exit("rootreaper.py must be started by a driver, and sudo must neither log its input and output nor give it a terminal")
     for name in signal.SIGTERM, signal.SIGHUP, signal.SIGINT:
         signal.signal(name, signal.SIG_IGN)
     # The kernel sends the signal with the rights of this process, even while that cannot run.

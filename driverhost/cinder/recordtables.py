@@ -6,7 +6,7 @@ from typing import Any
 from cinder import objects
 
 import records
-import saving
+import recordsaves
 from lockstep_driver import Failed, pb
 
 
@@ -17,9 +17,9 @@ def save(record: Any) -> None:
     if not hasattr(record, "lockstep_message"):
         original = records.given(None, record.id)
         record.lockstep_message, record.lockstep_values = original.lockstep_message, original.lockstep_values
-        for name in (name for name in saving.PAIRS if name in record.fields):  # a copy has lost what its metadata were
+        for name in (name for name in recordsaves.PAIRS if name in record.fields):  # a copy has lost what its metadata were
             setattr(record, "_orig_" + name, dict(getattr(original, "_orig_" + name)))
-    saving.save(record)
+    recordsaves.save(record)
 
 
 def create_temporary(snapshot: Any) -> None:
@@ -38,7 +38,7 @@ def update(_: Any, id: str, values: dict[str, Any]) -> Any:
         if name not in record.fields:
             raise Failed(f"the driver saves {name} of {record.obj_name()} {id}, which Lockstep cannot keep", pb.CODE_UNSUPPORTED)
         setattr(record, name, value)
-    saving.save(record, only=values)
+    recordsaves.save(record, only=values)
     return record
 
 
