@@ -38,6 +38,8 @@ type Status struct {
 
 	Recovered Recovery `json:"recovered,omitzero"` // zero if the deployment was never recovered
 	Quorum    Quorum   `json:"quorum,omitzero"`    // zero if the node's release does not report it
+
+	Notifications *Notifications `json:"notifications,omitempty"` // nil while they are off
 }
 
 // Quorum counts the voters, as one node sees them. It needs no leader.

@@ -269,6 +269,15 @@ components:
         ready: boolean
         not_ready: {is: text, description: Reason; empty if the node is ready.}
         requests_expire_in?: {is: duration, description: "How long a failover or run may still begin after its caller has given up. Absent before log format 4."}
+        notifications?:
+          description: The outbox of notifications. Absent while they are off.
+          record:
+            waiting: {is: number, description: Notifications that no broker has confirmed.}
+            oldest?: {type: string, format: date-time}
+            outbox_percent: {is: number, description: Share of the outbox that is taken.}
+            lost: {is: number, description: Notifications that found the outbox full.}
+            lost_at?: {type: string, format: date-time}
+            audited_until?: {type: string, format: date-time, description: End of the last period that the usage audit has reported.}
         not_started: {is: text, description: "Why the deployment has not started, and what to do. Empty once this node has joined it."}
         expelled: {is: boolean, description: The other nodes reject this one. It will stop soon.}
         refused_peers:

@@ -293,6 +293,26 @@ groups:
         annotations:
           summary: "The receiver of the webhook {{ $labels.webhook }} accepts no events."
           runbook_url: https://github.com/lockstep-storage/lockstep/blob/main/docs/operating.md#webhooks
+      - alert: LockstepNotificationsFailing
+        expr: max by (job) (lockstep_notifications_failing) == 1
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "The leader cannot send notifications."
+          runbook_url: https://github.com/lockstep-storage/lockstep/blob/main/docs/runbooks.md#notifications-are-not-sent
+      - alert: LockstepOutboxFilling
+        expr: max by (job) (lockstep_notifications_outbox_ratio) > 0.5
+        for: 5m
+        labels: {severity: critical}
+        annotations:
+          summary: "The outbox of notifications is more than half full."
+          runbook_url: https://github.com/lockstep-storage/lockstep/blob/main/docs/runbooks.md#notifications-are-not-sent
+      - alert: LockstepNotificationsLost
+        expr: max by (job) (increase(lockstep_notifications_lost_total[1h])) > 0
+        labels: {severity: critical}
+        annotations:
+          summary: "The outbox is full, and notifications are lost."
+          runbook_url: https://github.com/lockstep-storage/lockstep/blob/main/docs/runbooks.md#notifications-are-not-sent
       - alert: LockstepAuditIncomplete
         expr: increase(lockstep_audit_dropped_total[1h]) > 0
         labels: {severity: warning}

@@ -370,6 +370,46 @@ tests:
             exp_annotations:
               summary: "The receiver of the webhook pager accepts no events."
               runbook_url: https://github.com/lockstep-storage/lockstep/blob/main/docs/operating.md#webhooks
+  - name: LockstepNotificationsFailing
+    interval: 1m
+    input_series:
+      - {series: 'lockstep_notifications_failing{instance="node1:9776", job="lockstep"}', values: '0+0x10 1+0x5 0+0x70'}
+      - {series: 'lockstep_notifications_failing{instance="node2:9776", job="lockstep"}', values: '0+0x15 1+0x70'}
+    alert_rule_test:
+      - {eval_time: 20m, alertname: LockstepNotificationsFailing}
+      - eval_time: 22m
+        alertname: LockstepNotificationsFailing
+        exp_alerts:
+          - exp_labels: {severity: warning, job: lockstep}
+            exp_annotations:
+              summary: "The leader cannot send notifications."
+              runbook_url: https://github.com/lockstep-storage/lockstep/blob/main/docs/runbooks.md#notifications-are-not-sent
+  - name: LockstepOutboxFilling
+    interval: 1m
+    input_series:
+      - {series: 'lockstep_notifications_outbox_ratio{instance="node1:9776", job="lockstep"}', values: '0.5+0x10 0.6+0x70'}
+    alert_rule_test:
+      - {eval_time: 15m, alertname: LockstepOutboxFilling}
+      - eval_time: 17m
+        alertname: LockstepOutboxFilling
+        exp_alerts:
+          - exp_labels: {severity: critical, job: lockstep}
+            exp_annotations:
+              summary: "The outbox of notifications is more than half full."
+              runbook_url: https://github.com/lockstep-storage/lockstep/blob/main/docs/runbooks.md#notifications-are-not-sent
+  - name: LockstepNotificationsLost
+    interval: 1m
+    input_series:
+      - {series: 'lockstep_notifications_lost_total{instance="node1:9776", job="lockstep"}', values: '4+0x10 9+0x70'}
+    alert_rule_test:
+      - {eval_time: 10m, alertname: LockstepNotificationsLost}
+      - eval_time: 12m
+        alertname: LockstepNotificationsLost
+        exp_alerts:
+          - exp_labels: {severity: critical, job: lockstep}
+            exp_annotations:
+              summary: "The outbox is full, and notifications are lost."
+              runbook_url: https://github.com/lockstep-storage/lockstep/blob/main/docs/runbooks.md#notifications-are-not-sent
   - name: LockstepAuditIncomplete
     interval: 1m
     input_series:

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/lockstep-storage/lockstep/api/client"
 	"github.com/lockstep-storage/lockstep/fsm/preflight"
@@ -68,7 +69,7 @@ func gone(site string) string { return "gone " + site }
 // Next returns what the nodes and the clusters need from an operator: the most urgent first, and one
 // remedy for one cause. For more than one cluster, it must get all that the deployment has.
 func (q Quorum) Next(clusters ...client.Cluster) []Step {
-	var needs []need
+	needs := rankFault.each(Notifications(q.status.Notifications, time.Now())...)
 	for _, cl := range clusters {
 		needs = append(needs, clusterNeeds(cl, q.peers)...)
 	}

@@ -53,6 +53,11 @@ func (h *Handlers) showStatus(x *web.Exchange) error {
 	if phase := movePhase(state); phase != "" {
 		answer["move"] = phase
 	}
+	if o := state.Outbox(); o.On {
+		answer["notifications"] = client.Notifications{
+			Waiting: o.Waiting, Oldest: o.Oldest.Time(), Percent: int(100 * o.Full()), Lost: o.Lost, LostAt: o.LostAt.Time(), AuditedUntil: o.Audit.Reported.Time(),
+		}
+	}
 	if r, ok := state.Recovered(); ok {
 		answer["recovered"] = map[string]any{
 			"incarnation": r.Incarnation, "node": r.Node, "at": r.At.Time(), "by": r.By, "reason": r.Reason, "backup": r.Backup,

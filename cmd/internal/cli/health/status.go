@@ -124,6 +124,9 @@ func printSummary(w *term.Screen, h health, q advice.Quorum) {
 		t.Add("holds", term.Holds(h.Clusters, h.Services, h.Volumes))
 		t.Add("failovers", strconv.Itoa(len(h.Failovers))+" unfinished")
 	}
+	if n := h.Notifications; n != nil {
+		t.Add("notifications", fmt.Sprintf("%d waiting, %d lost", n.Waiting, n.Lost))
+	}
 	if r := h.Recovered; r.Incarnation > 0 {
 		t.Add(map[bool]string{false: "recovered", true: "restored"}[r.Backup], term.WithReason(strings.TrimSpace(fmt.Sprintf("%s on %s by %s", term.Clock(r.At), r.Node, cmp.Or(r.By, "an unknown user"))), r.Reason))
 	}

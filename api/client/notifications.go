@@ -1,0 +1,13 @@
+package client
+
+import "time"
+
+// Notifications says how far a deployment has sent its notifications.
+type Notifications struct {
+	Waiting      int       `json:"waiting"`                // in the outbox
+	Oldest       time.Time `json:"oldest,omitzero"`        // when the first of them was caused
+	Percent      int       `json:"outbox_percent"`         // of the outbox that is taken
+	Lost         uint64    `json:"lost"`                   // found the outbox full
+	LostAt       time.Time `json:"lost_at,omitzero"`       // when the last of them did
+	AuditedUntil time.Time `json:"audited_until,omitzero"` // end of the last period that the usage audit has reported
+}
