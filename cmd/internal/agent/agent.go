@@ -15,6 +15,7 @@ import (
 	"github.com/lockstep-storage/lockstep/cmd/internal/audit"
 	"github.com/lockstep-storage/lockstep/cmd/internal/config"
 	"github.com/lockstep-storage/lockstep/cmd/internal/members"
+	"github.com/lockstep-storage/lockstep/cmd/internal/notify"
 	"github.com/lockstep-storage/lockstep/cmd/internal/openstack"
 	"github.com/lockstep-storage/lockstep/cmd/internal/seal"
 	"github.com/lockstep-storage/lockstep/cmd/internal/tracing"
@@ -161,6 +162,7 @@ type records struct {
 	traces    *tracing.Tracing
 	keys      *seal.Ring
 	servers   *serverCheck
+	notices   *notify.Sender
 }
 
 func (r records) addTo(parts *lifecycle, secure *security) {
@@ -169,6 +171,7 @@ func (r records) addTo(parts *lifecycle, secure *security) {
 	parts.add("traces", r.traces.Run)
 	parts.add("keys", r.keys.Run)
 	parts.add("servers", r.servers.Run)
+	parts.add("notifications", r.notices.Run)
 }
 
 func newRecords(cfg config.Config, release string, process *raftnode.Process, peers *api.PeerClient, around cloud, logger hclog.Logger) records {
@@ -177,6 +180,7 @@ func newRecords(cfg config.Config, release string, process *raftnode.Process, pe
 		webhook.New(cfg, process, logger), tracing.New(cfg, release, process, logger),
 		seal.New(cfg.DataDir, members.KeyHolders(process, peers), logger.Named("keys")),
 		&serverCheck{node: cfg.Node, nova: around.compute(), state: process.Applied, logger: logger.Named("servers")},
+		notify.New(cfg, process, logger.Named("notifications")),
 	}
 }
 
@@ -188,6 +192,7 @@ func newServer(cfg config.Config, release string, node *apiNode, secure *securit
 		&driverCollector{hosts: hosts}, secure, bounded.refused, kept.decisions.Dropped(), kept.decisions.Chained(), kept.snapshots.saved, kept.snapshots.interval, kept.calls, kept.servers,
 	)
 	registry.MustRegister(kept.webhooks.Metrics()...)
+	registry.MustRegister(kept.notices.Metrics()...)
 	glance, attachment := known.cloud.forAPI()
 	return api.New(api.Config{
 		Node: node, Logger: logger, Deployment: cfg.Deployment, Version: release, Prepare: ask.Prepare,

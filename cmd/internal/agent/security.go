@@ -18,6 +18,7 @@ import (
 	"github.com/lockstep-storage/lockstep/api"
 	"github.com/lockstep-storage/lockstep/api/client/advice"
 	"github.com/lockstep-storage/lockstep/cmd/internal/config"
+	"github.com/lockstep-storage/lockstep/cmd/internal/notify"
 	"github.com/lockstep-storage/lockstep/cmd/internal/program"
 	"github.com/lockstep-storage/lockstep/cmd/internal/reload"
 	"github.com/lockstep-storage/lockstep/cmd/internal/seal"
@@ -97,7 +98,7 @@ func (s *security) keepSpare() {
 func CheckFiles(cfg config.Config) error {
 	_, errSecurity := openSecurity(cfg, hclog.NewNullLogger())
 	_, errUsers := openUsers(cfg, hclog.NewNullLogger())
-	errs := []error{errSecurity, errUsers, webhook.Check(cfg.Webhooks), program.Check(cfg.Steps)}
+	errs := []error{errSecurity, errUsers, webhook.Check(cfg.Webhooks), program.Check(cfg.Steps), notify.Check(cfg.Notifications)}
 	if cfg.Traces.CA != "" {
 		if _, err := tlsfiles.Pool(cfg.Traces.CA); err != nil {
 			errs = append(errs, fmt.Errorf("traces.ca: %w", err))

@@ -1,0 +1,151 @@
+package notify
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	amqp "github.com/rabbitmq/amqp091-go"
+
+	"github.com/lockstep-storage/lockstep/cmd/internal/config"
+)
+
+const (
+	// patience bounds the wait for the confirms of a batch.
+	patience = 20 * time.Second
+	// blockedPatience replaces it while a broker is short of memory or disk. That broker takes the
+	// batch once it has room, so each further connection would add a repeat.
+	blockedPatience = time.Hour
+)
+
+// brokers publishes through one broker at a time, and turns to the next after a failure.
+type brokers struct {
+	cfg     config.Notifications
+	name    string      // of the connection, for the broker's operators
+	wanted  func() bool // false ends a wait
+	stalled func(error) // hears why a wait lasts
+
+	next int // index of the broker in use
+	link *link
+
+	// confirmed has the unique ids of the last batch that a broker has taken. If one queue refuses the
+	// batch, or its entry does not commit, the retry passes over them.
+	confirmed map[string]bool
+}
+
+func (b *brokers) publish(ctx context.Context, messages []message) error {
+	if err := b.connect(ctx); err != nil || len(messages) == 0 {
+		return err
+	}
+	var owed []parcel
+	confirmed := map[string]bool{}
+	for _, topic := range b.cfg.Topics {
+		for i := range messages {
+			id := messages[i].uniqueID(topic)
+			if confirmed[id] = b.confirmed[id]; confirmed[id] {
+				continue
+			}
+			body, err := messages[i].encode(id)
+			if err != nil {
+				return err
+			}
+			owed = append(owed, parcel{id: id, queue: queueOf(topic), body: body})
+		}
+	}
+	b.confirmed = confirmed
+	if err := b.await(ctx, func(l *link) error { return l.send(b.cfg.Exchange, owed, confirmed) }); err != nil {
+		err = fmt.Errorf("%s: %w", b.cfg.Brokers[b.next], err)
+		b.close()
+		b.next = (b.next + 1) % len(b.cfg.Brokers)
+		return err
+	}
+	return nil
+}
+
+// connect tries each broker once, unless it has a connection. It reads the files each time, so that
+// a new password needs no restart.
+func (b *brokers) connect(ctx context.Context) error {
+	if b.link != nil && !b.link.channel.IsClosed() {
+		return nil
+	}
+	b.close()
+	with, err := readCredentials(b.cfg)
+	if err != nil {
+		return err
+	}
+	failures := make([]error, len(b.cfg.Brokers))
+	for range b.cfg.Brokers {
+		address := b.cfg.Brokers[b.next]
+		if b.link, err = dial(ctx, address, b.name, b.cfg, with); err == nil {
+			return nil
+		}
+		failures[b.next] = fmt.Errorf("%s: %w", address, err)
+		b.next = (b.next + 1) % len(b.cfg.Brokers)
+	}
+	return errors.Join(failures...)
+}
+
+// await runs a call of the library, which heeds no context. Closing the socket ends the call.
+func (b *brokers) await(ctx context.Context, call func(*link) error) error {
+	l, done := b.link, make(chan error, 1)
+	go func() { done <- call(l) }()
+	began, tick := time.Now(), time.NewTicker(time.Second)
+	defer tick.Stop()
+	for deadline := began.Add(patience); ctx.Err() == nil && b.wanted() && time.Now().Before(deadline); {
+		select {
+		case err := <-done:
+			return err
+		case <-ctx.Done():
+		case now := <-tick.C:
+			if reason := l.blocked.Load(); reason != nil && now.Sub(began) < blockedPatience {
+				deadline = now.Add(patience)
+				b.stalled(fmt.Errorf("%s blocks publishers: %s", b.cfg.Brokers[b.next], *reason))
+			}
+		}
+	}
+	l.abort()
+	<-done
+	return errors.New("no confirm in time")
+}
+
+func (b *brokers) close() {
+	if b.link != nil {
+		b.link.close()
+		b.link = nil
+	}
+}
+
+// queueOf returns the queue of a topic, which is also its routing key.
+func queueOf(topic string) string { return topic + ".info" }
+
+// parcel is a message for one queue.
+type parcel struct {
+	id, queue string
+	body      []byte
+}
+
+// send publishes parcels, and notes those that the broker has put into a queue.
+func (l *link) send(exchange string, parcels []parcel, confirmed map[string]bool) (err error) {
+	var confirms []*amqp.DeferredConfirmation
+	for _, p := range parcels {
+		var confirm *amqp.DeferredConfirmation
+		confirm, err = l.channel.PublishWithDeferredConfirm(exchange, p.queue, true, false, amqp.Publishing{
+			ContentType: "application/json", ContentEncoding: "utf-8", DeliveryMode: amqp.Persistent, MessageId: p.id, Body: p.body,
+		})
+		if err != nil {
+			break
+		}
+		confirms = append(confirms, confirm)
+	}
+	for i, confirm := range confirms {
+		if confirmed[parcels[i].id] = confirm.Wait(); !confirm.Acked() && err == nil {
+			err = fmt.Errorf("no confirm for the queue %s: the connection has ended, or the queue is full", parcels[i].queue)
+		}
+	}
+	for len(l.returned) > 0 { // a return precedes its confirm
+		returned := <-l.returned
+		confirmed[returned.MessageId], err = false, fmt.Errorf("the queue %s is gone", returned.RoutingKey)
+	}
+	return err
+}
