@@ -30,6 +30,7 @@ NEEDS_twin       := $(NEEDS_cinder)
 NEEDS_policy     := $(PYTHON_LIBRARIES)/cinder=python3-cinder
 NEEDS_clients    := cinder=python3-cinderclient openstack=python3-openstackclient /usr/sbin/nginx=nginx-light
 NEEDS_keystone   := $(NEEDS_clients) keystone-manage=python3-keystone curl=curl
+NEEDS_notifications := $(NEEDS_cinder) /usr/lib/rabbitmq/bin=rabbitmq-server $(PYTHON_LIBRARIES)/ceilometer=python3-ceilometer openssl=openssl
 NEEDS_openapi    := npm=npm
 NEEDS_ui         := chromium=chromium npm=npm
 NEEDS_terminal   := tmux=tmux
@@ -454,6 +455,11 @@ ifeq ($(filter -short,$(MOVE)),)
 	bin/ceph-lab scripts/cloud/run move $(MOVE)
 endif
 
+.PHONY: notifications
+notifications: build ## Compare notifications with a real Cinder's, for RabbitMQ and Ceilometer; then kill the leader and the broker
+	$(INSTALL) $(NEEDS_notifications)
+	scripts/notifications/run -bin bin/lockstep
+
 .PHONY: follow
 follow: build ## The servers of a real Nova follow failovers and failbacks, in two zones and in one, also through kills
 	$(INSTALL) $(NEEDS_follow)
@@ -530,6 +536,11 @@ bench-idle: build ## Fail unless idle nodes take less processor time than those 
 bench-files: build ## Fail if a planned failover of FILES files takes over 1.5 times as long as with 0.3.0, or with PREVIOUS
 	$(MAKE) previous-program PREVIOUS=$(or $(PREVIOUS),f03c42b8)
 	go test -run='^$$' -bench='PlannedFiles' -benchtime=3x -timeout=1h ./scripts/bench -files=$(FILES) -previous=$(CURDIR)/bin/lockstep-previous
+
+.PHONY: bench-rules
+bench-rules: build ## Fail if 200 policy rules and notifications make creating or listing volumes over a fifth slower
+	$(INSTALL) /usr/lib/rabbitmq/bin=rabbitmq-server
+	go test -run='^$$' -bench='CloudRules' -benchtime=9x -timeout=30m ./scripts/bench
 
 .PHONY: bench-move
 bench-move: build ## Time and memory for the import of a Cinder with 100,000 volumes

@@ -60,6 +60,7 @@ func steps() []step {
 		{name: "cinder", all: "cinder SUITES='trixie forky'", limit: time.Hour},
 		{name: "clients", all: "clients"},
 		{name: "keystone", all: "keystone"},
+		{name: "notifications", all: "notifications"},
 		{name: "images", all: "images"},
 		{name: "horizon", all: "horizon"},
 		{name: "tempest", all: "tempest"},
