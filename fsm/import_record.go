@@ -50,15 +50,6 @@ type Shown struct {
 	Zone              string            `cbor:"5,keyasint,omitempty"`
 }
 
-// VolumeOrigin is what Cinder said about an imported volume, where Lockstep would derive
-// something else. Compute nodes name their locks by it.
-type VolumeOrigin struct {
-	Host          string `cbor:"1,keyasint,omitempty"` // with its pool
-	Cluster       string `cbor:"2,keyasint,omitempty"`
-	ServiceUUID   string `cbor:"3,keyasint,omitempty"`
-	SharedTargets string `cbor:"4,keyasint,omitempty"` // true, false or null
-}
-
 // RecordKey names a record.
 type RecordKey struct {
 	Kind RecordKind `cbor:"1,keyasint" json:"kind"`

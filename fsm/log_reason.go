@@ -261,6 +261,7 @@ const (
 	UploadFailed       Reason = "upload_failed"
 	RevertFailed       Reason = "revert_failed"
 	NoValidBackend     Reason = "no_valid_backend"
+	PoolsFilled        Reason = "pools_filled"
 	CopyUnfinished     Reason = "copy_unfinished"
 
 	// Quotas.

@@ -25,6 +25,9 @@ type Abilities struct {
 
 	// ComputeHosts has, by backend id, the zones and aggregates of Nova that are at a site. A key may have several values.
 	ComputeHosts []KeyValue `cbor:"10,keyasint,omitempty" json:",omitempty" since:"4"`
+
+	// Pools is empty if the backend is one pool without settings.
+	Pools []Pool `cbor:"11,keyasint,omitempty" json:",omitempty" since:"4" items:"256"`
 }
 
 // Equal reports whether two reports say the same. Either may be nil.
@@ -34,7 +37,8 @@ func (a *Abilities) Equal(b *Abilities) bool {
 	}
 	return slices.Equal(a.Capabilities, b.Capabilities) && slices.Equal(a.Zones, b.Zones) &&
 		a.Images == b.Images && a.Revert == b.Revert && a.ManageSnapshots == b.ManageSnapshots && a.GroupSnapshots == b.GroupSnapshots &&
-		a.Drill == b.Drill && a.Ancestry == b.Ancestry && a.Owners == b.Owners && slices.Equal(a.ComputeHosts, b.ComputeHosts)
+		a.Drill == b.Drill && a.Ancestry == b.Ancestry && a.Owners == b.Owners && slices.Equal(a.ComputeHosts, b.ComputeHosts) &&
+		slices.EqualFunc(a.Pools, b.Pools, Pool.equal)
 }
 
 // ReportAbilities replaces what a member offers. Repeating the command is harmless.
@@ -58,7 +62,7 @@ func (c ReportAbilities) apply(s *State, m Meta) error {
 }
 
 // Abilities returns what a cluster offers, if a member has reported it. The newest report gives the
-// capabilities and zones, so a lost member cannot keep old ones. An optional call must be in every
+// capabilities, pools and zones, so a lost member cannot keep old ones. An optional call must be in every
 // report, because any member may come to owe it.
 func (s *State) Abilities(cluster string) (all Abilities, reported bool) {
 	var newest uint64
@@ -71,7 +75,7 @@ func (s *State) Abilities(cluster string) (all Abilities, reported bool) {
 			all, reported = *a, true
 		}
 		if svc.AbilitiesIndex > newest {
-			all.Capabilities, all.Zones, all.ComputeHosts, newest = a.Capabilities, a.Zones, a.ComputeHosts, svc.AbilitiesIndex
+			all.Capabilities, all.Zones, all.ComputeHosts, all.Pools, newest = a.Capabilities, a.Zones, a.ComputeHosts, a.Pools, svc.AbilitiesIndex
 		}
 		all.Images, all.Revert = all.Images && a.Images, all.Revert && a.Revert
 		all.ManageSnapshots, all.GroupSnapshots = all.ManageSnapshots && a.ManageSnapshots, all.GroupSnapshots && a.GroupSnapshots

@@ -30,6 +30,8 @@ type Service struct {
 	AbilitiesIndex uint64     `cbor:"16,keyasint,omitempty" json:",omitempty" since:"3"` // log index of that report
 
 	Offer Offer `cbor:"17,keyasint,omitzero" json:",omitzero" since:"3"` // see [AnnounceSteps]
+
+	Space *Space `cbor:"18,keyasint,omitempty" json:",omitempty" since:"4"` // nil until it has measured
 }
 
 // Report records which site a member's driver was last told, and its error.

@@ -39,6 +39,7 @@ func (h *history) check(cmd fsm.Command) {
 	h.checkFailovers()
 	h.checkOperations()
 	h.checkUsage()
+	h.checkAllocation()
 	h.checkGroups(cmd)
 	h.checkAttached()
 	h.checkCopies()

@@ -25,6 +25,8 @@ func (g *generator) copies(s *fsm.State) fsm.Command {
 	return pick[fsm.Command](g,
 		fsm.CreateVolume{Volume: fresh, Image: fsm.Image{ID: image}},
 		fsm.RecordUnplaced{Volume: fresh},
+		fsm.CreateVolume{Volume: fresh, Choices: []fsm.Choice{{Host: host, Room: fsm.Room{Pool: "a", Limit: 2}}}},
+		fsm.ReportSpace{Host: host, Epoch: 1, Pools: []fsm.PoolSpace{{Pool: "a", Free: 5}}},
 		reimage(id, image),
 		fsm.UploadVolume{ID: id, Host: host, Image: fsm.Image{ID: image}, Force: true},
 		fsm.EditImageMetadata{ID: id, Set: metadataOf(image), Drop: pick(g, "", "image_id")},

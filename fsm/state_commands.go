@@ -152,6 +152,7 @@ var commands = [...]declaration{
 	131: bounded(theLeader[StrikeNotices]).since(4),
 	132: bounded(theLeader[AdvanceAudit]).since(4),
 	133: grows(theService[SaveRecord]).since(4),
+	134: bounded(theService[ReportSpace]).since(4),
 }
 
 // declaration defines the rules for one type of command. The zero value is the strictest:

@@ -10,9 +10,19 @@ type CreateVolume struct {
 	Volume Volume `cbor:"1,keyasint"`
 
 	Image Image `cbor:"2,keyasint,omitzero" json:",omitzero" since:"3"` // to fill it with, if it has no other source
+
+	// Choices replace the volume's host and pool. If all have filled up, it is recorded as by
+	// [RecordUnplaced]. A copy or a member of a group is refused instead.
+	Choices []Choice `cbor:"3,keyasint,omitempty" json:",omitempty" since:"4" items:"64"`
 }
 
 func (c CreateVolume) apply(s *State, m Meta) error {
+	if full := s.choose(&c.Volume, c.Choices); full != nil {
+		if cmp.Or(c.Volume.SnapshotID, c.Volume.SourceVolumeID, c.Volume.GroupID) != "" {
+			return full
+		}
+		return s.recordUnplaced(&c.Volume, full, m)
+	}
 	v, err := c.admit(s, m)
 	if err != nil {
 		return err
@@ -214,6 +224,8 @@ type ExtendVolume struct {
 	Size  int64  `cbor:"2,keyasint"`
 	Host  string `cbor:"3,keyasint,omitempty"`
 	InUse bool   `cbor:"4,keyasint,omitempty"` // allow it while the volume is in use
+
+	Room Room `cbor:"5,keyasint,omitzero" json:",omitzero" since:"4"`
 }
 
 func (c ExtendVolume) apply(s *State, m Meta) error {
@@ -237,6 +249,9 @@ func (c ExtendVolume) apply(s *State, m Meta) error {
 		if err := cl.enabled(); err != nil {
 			return err
 		}
+	}
+	if !c.Room.takes(s, v.clusterName(), c.Size-v.Size) {
+		return poolsFilled(v.clusterName())
 	}
 	return s.begin(v, &Operation{Kind: OpExtendVolume, Size: c.Size, Reserved: Usage{Gigabytes: c.Size - v.Size}, Host: s.ownerFor(v, c.Host)}, m)
 }

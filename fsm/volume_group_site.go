@@ -169,7 +169,10 @@ func (s *State) CheckGroupType(id string) error {
 }
 
 // ZoneOfGroup returns the zone of the site that a group follows.
-func (s *State) ZoneOfGroup(g *Group) string {
+func (s *State) ZoneOfGroup(g *Group) string { return s.Zone(g.Cluster, s.SiteOfGroup(g)) }
+
+// SiteOfGroup returns the backend id of the site that a group follows.
+func (s *State) SiteOfGroup(g *Group) string {
 	cl, _ := deref(s.clusters.Get(g.Cluster))
-	return s.Zone(g.Cluster, cl.siteOf(g).backend)
+	return cl.siteOf(g).backend
 }

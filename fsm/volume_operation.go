@@ -111,6 +111,9 @@ func (s *State) putOperation(op *Operation) {
 // reserve counts the usage that an operation reserves for the project of its volume. A
 // retype reserves only quota of the new type, because the project has the volume already.
 func (s *State) reserve(op *Operation, d Usage) {
+	if op.Kind == OpExtendVolume {
+		s.grow(op.VolumeID, d.Gigabytes)
+	}
 	r, ok := s.volumes.Get(op.VolumeID)
 	switch {
 	case !ok || d == Usage{}:

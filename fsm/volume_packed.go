@@ -35,7 +35,7 @@ type coldestFields struct {
 	group                      string // shared by few volumes
 	adminMetadata              []KeyValue
 	imageMetadata              []Property
-	reference, nameID          string
+	reference, nameID, pool    string
 	origin                     unique.Handle[VolumeOrigin] // shared by many volumes
 	providerAuth, providerData string
 	bootable, multiattach      bool
@@ -47,14 +47,14 @@ type coldestFields struct {
 func packColdest(v *Volume) *coldestFields {
 	if v.SnapshotID == "" && v.SourceVolumeID == "" && v.MigrationStatus == "" && v.GroupID == "" && len(v.AdminMetadata) == 0 && !v.Bootable && !v.Multiattach &&
 		v.Reference == "" && !v.Nominal && !v.Uncreated && v.ProviderAuth == "" && v.ProviderData == "" && len(v.ImageMetadata) == 0 && !v.Copying && !v.Partial &&
-		v.NameID == "" && v.Origin == (VolumeOrigin{}) {
+		v.NameID == "" && v.Pool == "" && v.Origin == (VolumeOrigin{}) {
 		return nil
 	}
 	return &coldestFields{
 		snapshotID: v.SnapshotID, sourceVolumeID: v.SourceVolumeID, migrationStatus: v.MigrationStatus, group: v.GroupID,
 		adminMetadata: v.AdminMetadata, bootable: v.Bootable, multiattach: v.Multiattach, reference: v.Reference, nominal: v.Nominal, uncreated: v.Uncreated,
 		providerAuth: v.ProviderAuth, providerData: v.ProviderData, imageMetadata: v.ImageMetadata, copying: v.Copying, partial: v.Partial,
-		nameID: v.NameID, origin: unique.Make(v.Origin),
+		nameID: v.NameID, pool: v.Pool, origin: unique.Make(v.Origin),
 	}
 }
 
@@ -101,7 +101,7 @@ func (r *record) unpack() Volume {
 		v.Reference, v.Nominal, v.Uncreated = more.reference, more.nominal, more.uncreated
 		v.ProviderAuth, v.ProviderData = more.providerAuth, more.providerData
 		v.ImageMetadata, v.Copying, v.Partial = more.imageMetadata, more.copying, more.partial
-		v.NameID, v.Origin = more.nameID, more.origin.Value()
+		v.NameID, v.Pool, v.Origin = more.nameID, more.pool, more.origin.Value()
 	}
 	return v
 }
@@ -123,6 +123,7 @@ func (s *State) store(r *record) (old *record, replaced bool) {
 	s.noteMissed(r)
 	old, replaced = s.volumes.Set(r.id, r)
 	s.indexes.replace(old, r)
+	s.reallocate(s.portionOf(old), s.portionOf(r))
 	return old, replaced
 }
 

@@ -92,6 +92,17 @@ type Volume struct {
 
 	NameID string       `cbor:"39,keyasint,omitempty" json:",omitempty" since:"3"` // takes the id's place in its name on the storage, after Cinder has migrated it
 	Origin VolumeOrigin `cbor:"40,keyasint,omitzero" json:",omitzero" since:"3"`   // zero unless it was imported
+
+	Pool string `cbor:"41,keyasint,omitempty" json:",omitempty" since:"4"` // in which it was placed, if its backend has several; see [Volume.PoolName]
+}
+
+// VolumeOrigin is what Cinder said about an imported volume, where Lockstep would derive
+// something else. Compute nodes name their locks by it.
+type VolumeOrigin struct {
+	Host          string `cbor:"1,keyasint,omitempty"` // with its pool
+	Cluster       string `cbor:"2,keyasint,omitempty"`
+	ServiceUUID   string `cbor:"3,keyasint,omitempty"`
+	SharedTargets string `cbor:"4,keyasint,omitempty"` // true, false or null
 }
 
 // busy reports whether a member owes an operation on the volume. The statuses of copies do not
@@ -269,6 +280,7 @@ func (s *State) removeVolume(v *Volume) {
 	s.use(v.ProjectID, v.VolumeType, Usage{Volumes: -1, Gigabytes: -v.Size})
 	if old, ok := s.volumes.Delete(v.ID); ok {
 		s.byCluster.Delete(old)
+		s.allocate(-1, s.portionOf(old))
 		s.indexes.replace(old, nil)
 		s.missed.Delete(childKey(v.clusterName(), v.ID))
 		s.boundVolumes.Delete(old.bound(v.ID))

@@ -13,11 +13,13 @@ type volumeTable struct {
 	volumeOrder  tree[uint64, string] // request index -> id, oldest first
 	byCluster    ordered[*record]     // the volumes again, by cluster and id
 	indexes      volumeIndexes
-	volumesIn    tree[string, uint64]   // cluster -> number of volumes
-	boundVolumes tree[string, struct{}] // cluster/backend id/volume id of each volume that only one site stores
-	missed       tree[string, string]   // cluster/volume id -> site, for each replicated volume that has missed a failover
-	adopting     tree[string, string]   // volume id/adopter's id -> adopter's id; the adopter is the volume that takes over its file
-	renamed      tree[string, string]   // name id/volume id -> volume id
+	volumesIn    tree[string, uint64]     // cluster -> number of volumes
+	boundVolumes tree[string, struct{}]   // cluster/backend id/volume id of each volume that only one site stores
+	missed       tree[string, string]     // cluster/volume id -> site, for each replicated volume that has missed a failover
+	adopting     tree[string, string]     // volume id/adopter's id -> adopter's id; the adopter is the volume that takes over its file
+	renamed      tree[string, string]     // name id/volume id -> volume id
+	allocated    tree[string, Allocation] // by cluster/pool
+	growing      tree[string, int64]      // volume id -> GiB by which it is being extended
 }
 
 // ordered is a tree of values that are their own keys. It is an interface for the same reason as [entries].
@@ -49,6 +51,8 @@ func (t *volumeTable) copyFrom(s *State) {
 	t.missed = copyOf(s.missed)
 	t.adopting = copyOf(s.adopting)
 	t.renamed = copyOf(s.renamed)
+	t.allocated = copyOf(s.allocated)
+	t.growing = copyOf(s.growing)
 }
 
 func (t *volumeTable) sections(s *State) []section {
@@ -66,7 +70,8 @@ func (s *State) decodeVolumes(dec *cbor.Decoder, count uint64) error {
 	}
 	var order []aged
 	var clusters buckets[string, []*record]
-	var usage buckets[[2]string, Usage] // by project and type
+	var usage buckets[[2]string, Usage]         // by project and type
+	var portions buckets[[2]string, Allocation] // by cluster and pool
 	shared := map[string]string{}
 	share := func(text string) string {
 		kept, ok := shared[text]
@@ -89,6 +94,9 @@ func (s *State) decodeVolumes(dec *cbor.Decoder, count uint64) error {
 		order = append(order, aged{v.Index, r})
 		records, used := clusters.of(r.clusterName()), usage.of([2]string{v.ProjectID, v.VolumeType})
 		*records, *used = append(*records, r), used.plus(Usage{Volumes: 1, Gigabytes: v.Size})
+		p := s.portionOf(r)
+		sum := portions.of([2]string{p.cluster, p.pool})
+		*sum = sum.plus(1, p.Allocation)
 	}
 	slices.SortFunc(order, func(a, b aged) int { return cmp.Compare(a.index, b.index) })
 	oldestFirst := make([]*record, len(order))
@@ -104,6 +112,9 @@ func (s *State) decodeVolumes(dec *cbor.Decoder, count uint64) error {
 	}
 	for _, key := range usage.keys {
 		s.use(key[0], key[1], *usage.of(key))
+	}
+	for _, key := range portions.keys {
+		s.allocate(1, portion{*portions.of(key), key[0], key[1]})
 	}
 	return nil
 }

@@ -1,6 +1,6 @@
 package fsm
 
-// RecordUnplaced records a new volume whose type no backend satisfies. Cinder's clients expect it
+// RecordUnplaced records a new volume that no backend can take. Cinder's clients expect it
 // in error, with a message. It has no host and no data, so its deletion needs no member.
 type RecordUnplaced struct {
 	Volume Volume `cbor:"1,keyasint"`
@@ -8,7 +8,10 @@ type RecordUnplaced struct {
 }
 
 func (c RecordUnplaced) apply(s *State, m Meta) error {
-	asked := &c.Volume
+	return s.recordUnplaced(&c.Volume, refuse(ErrConflict, NoValidBackend, c.Why), m)
+}
+
+func (s *State) recordUnplaced(asked *Volume, why *Refusal, m Meta) error {
 	if err := asked.checkNew(); err != nil {
 		return err
 	}
@@ -23,7 +26,7 @@ func (c RecordUnplaced) apply(s *State, m Meta) error {
 		Size: asked.Size, VolumeType: asked.VolumeType, Metadata: asked.Metadata,
 		Status: StatusError, Uncreated: true, CreatedAt: m.At, Index: s.nextIn(s.volumeOrder, m),
 	})
-	s.noteEnd(&Operation{Kind: OpCreateVolume, VolumeID: asked.ID}, refuse(ErrConflict, NoValidBackend, c.Why), m)
+	s.noteEnd(&Operation{Kind: OpCreateVolume, VolumeID: asked.ID}, why, m)
 	return nil
 }
 

@@ -279,6 +279,7 @@ var sentences = map[fsm.Reason]string{
 	fsm.OperationFailed:    "its last operation failed",
 	fsm.RevertFailed:       "its revert to a snapshot failed",
 	fsm.NoValidBackend:     "no backend can take it: {1}",
+	fsm.PoolsFilled:        "other requests have just taken the free space of {1}",
 	fsm.CopyUnfinished:     "a copy into it was under way in the state that was restored, and may not have ended: check its data, then reset its status or delete it",
 
 	// Quotas.

@@ -1464,3 +1464,9 @@
   rule: a period that ended while Cinder served is not audited
   new: '_ = m.At'
   tests: [./fsm MoveBillsNothingTwice]
+
+- name: pool-overfilled
+  guarantee: trust
+  rule: requests that saw the same state do not fill a pool beyond its limit
+  new: 'return true'
+  tests: [./fsm RequestsThatSawOneState]

@@ -29,7 +29,7 @@ type message struct {
 func (m message) event() (id, text string) {
 	switch m.Kind { //nolint:exhaustive // the other kinds have the general message, or leave no failure
 	case fsm.OpCreateVolume:
-		if m.Why.Reason == fsm.NoValidBackend {
+		if m.Why.Reason == fsm.NoValidBackend || m.Why.Reason == fsm.PoolsFilled {
 			return "VOLUME_VOLUME_001_003", "schedule allocate volume:Could not find any available weighted backend."
 		}
 		if m.Image {
