@@ -52,6 +52,9 @@ type Volume struct {
 	// NameID is the UUID in the storage's name for it, if that is not its ID. Only a volume that
 	// Cinder has migrated has one. Results still name the ID.
 	NameID string
+	// Pool is the one of [Stats].Pools in which it was placed. If it is empty, the driver chooses, or
+	// knows it from an earlier call.
+	Pool string
 
 	// Requests about many volumes omit the following fields.
 
@@ -407,6 +410,10 @@ type Stats struct {
 	// are "True" or "False", and a colon joins nested keys. Each change is a log entry, so
 	// leave out measurements.
 	Offers map[string][]string
+
+	// Pools are the parts of the backend that volumes are placed in. Without any, the backend is one
+	// pool whose space limits nothing until its configuration says so.
+	Pools []Pool
 }
 
 // TargetStats describes how closely a replication target follows the active site.

@@ -13,7 +13,7 @@ const maxOfferBytes = 32 << 10
 
 // noteAbilities records what placement must know about this service. The problem is that of the
 // measurement. Storage that is away keeps the offers that it had.
-func (w *worker) noteAbilities(driver Driver, stats *Stats, problem error) {
+func (w *worker) noteAbilities(driver Driver, stats *Stats, pools []Pool, problem error) {
 	can := driver.Capabilities()
 	now := &fsm.Abilities{
 		Capabilities: offersOf(stats.Offers),
@@ -24,10 +24,10 @@ func (w *worker) noteAbilities(driver Driver, stats *Stats, problem error) {
 	}
 	w.state.View(func(s *fsm.State) {
 		if s.Supports(fsm.ReportAbilities{Abilities: fsm.Abilities{Ancestry: true}}) == nil {
-			now.Ancestry, now.Owners, now.ComputeHosts = can.Ancestry, can.Owners, offersOf(w.svc.ComputeHosts)
+			now.Ancestry, now.Owners, now.ComputeHosts, now.Pools = can.Ancestry, can.Owners, offersOf(w.svc.ComputeHosts), settingsOf(pools)
 		}
 		if svc, _ := s.Service(w.svc.Host); problem != nil && svc.Abilities != nil {
-			now.Capabilities = svc.Abilities.Capabilities
+			now.Capabilities, now.Pools = svc.Abilities.Capabilities, svc.Abilities.Pools
 		}
 	})
 	w.note(func(c *condition) { c.abilities = now })

@@ -25,7 +25,9 @@ type condition struct {
 	problem *string // why no driver works; empty if one is open
 	refused *string // why the log rejects the service's configuration; empty if it does not
 
-	abilities *fsm.Abilities // as last measured
+	abilities *fsm.Abilities   // as last measured
+	space     *fsm.ReportSpace // likewise
+	measured  time.Time
 
 	locks map[uint64]string // names of the locks that the driver wants or holds, by ticket
 	alone bool              // no driver of an earlier agent is left
@@ -206,8 +208,12 @@ func (w *worker) owedReport() (report fsm.Command, changed, noted <-chan struct{
 		case trouble != nil && svc.Error != *trouble:
 			report = fsm.ReportServiceError{Host: w.svc.Host, Error: *trouble}
 		default:
-			if report = now.owedForLocks(s, &svc); report == nil {
+			report = now.owedForLocks(s, &svc)
+			if report == nil {
 				report = now.owedAbilities(s, &svc)
+			}
+			if report == nil {
+				report = now.owedSpace(s, &svc)
 			}
 		}
 	})

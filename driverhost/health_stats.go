@@ -56,6 +56,7 @@ func (w *worker) measureOnce(ctx context.Context, driver Driver) error {
 			w.logger.Debug("unresponsive storage not reported", "error", err)
 		}
 	})
+	before := w.cfg.State.Applied()
 	stats, err := driver.Stats(attempt)
 	stop()
 	if lostOnlyLease(attempt, err) { //mutant:lapse-blames-the-site
@@ -67,10 +68,12 @@ func (w *worker) measureOnce(ctx context.Context, driver Driver) error {
 	if err == nil || len(stats.Targets) > 0 || ctx.Err() == nil && !errors.Is(err, ErrDriverLost) {
 		w.noteStats(&stats, told, err)
 	}
-	w.noteAbilities(driver, &stats, err)
+	pools := w.poolsOf(before, &stats)
+	w.noteAbilities(driver, &stats, pools, err)
 	if err != nil {
 		return fmt.Errorf("the active site is unusable: %w", err)
 	}
+	w.noteSpace(before, told, stats.At, pools)
 	return nil
 }
 

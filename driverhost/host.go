@@ -72,6 +72,12 @@ type Service struct {
 
 	// ComputeHosts has, by backend id, the zones and aggregates of Nova that are at a site. It may be empty.
 	ComputeHosts map[string][]string
+
+	// Pools replaces what the driver reports for each pool, where it is not zero.
+	Pools PoolSettings
+
+	// Functions says that placement evaluates those of the pools, so the log needs the figures that they read.
+	Functions bool
 }
 
 // Config configures a host. Fields without a default are required.

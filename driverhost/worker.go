@@ -38,6 +38,8 @@ type worker struct {
 	condition condition           // condition of the driver
 	noted     chan struct{}       // closed and replaced when condition changes
 
+	poolProblem string // as last logged; under mu
+
 	contact     *keptContact  // the last stats without an error; under mu, like the next two
 	restored    *keptContact  // those of an earlier agent, until the first measurement
 	contactKept time.Time     // when contact was last due to be written

@@ -218,10 +218,10 @@ class CinderDriver(ImageCalls, snapshotcalls.SnapshotCalls, Driver):
 
     def _some_pool(self, message):
         """Return the pool of a volume in a list, where one without a record must not fail the others."""
-        return records.kept(message).get("pool") or self._pools.names()[0]
+        return records.kept(message).get("pool") or message.pool or self._pools.names()[0]
 
     def _pool_of(self, message):
-        return records.kept(message).get("pool") or self._pools.unrecorded()
+        return records.kept(message).get("pool") or message.pool or self._pools.unrecorded()
 
     def _placed(self, reported, pool):
         """Return the update of a new volume with its pool, if the driver has several."""
@@ -266,8 +266,10 @@ class CinderDriver(ImageCalls, snapshotcalls.SnapshotCalls, Driver):
         return self.create(message, message.size_gib, self.driver.create_volume, self._pool_for(request), request.call.first)
 
     def _pool_for(self, request):
-        """Return the pool of a new volume: that of its group, or that in which a lost call has left it."""
+        """Return the pool of a new volume: that in which it was placed, that of its group, or that in which a lost call has left it."""
         message, names = request.volume, self._pools.names()
+        if message.pool in names:
+            return message.pool
         if message.details.HasField("group"):
             return records.pool_of_group(message.details.group) or names[0]
         searched = [] if request.call.first or len(names) < 2 else names
@@ -333,7 +335,8 @@ class CinderDriver(ImageCalls, snapshotcalls.SnapshotCalls, Driver):
         return {"update": records.update(update, old, request.volume)}
 
     def manage_volume(self, request):
-        volumes = {pool: self.volume(request.volume, pool, status="managing") for pool in self._pools.names()}
+        names = [request.volume.pool] if request.volume.pool else self._pools.names()
+        volumes = {pool: self.volume(request.volume, pool, status="managing") for pool in names}
         for pool, volume in {} if request.call.first else volumes.items():
             if (size := self.size(volume)) is not None:  # an earlier call has adopted it
                 return {"size_gib": size, "update": records.update(self._placed(None, pool), volume, request.volume)}
@@ -429,7 +432,9 @@ class CinderDriver(ImageCalls, snapshotcalls.SnapshotCalls, Driver):
     def stats(self, request):
         if self.measure()[0].get("backend_state", "up") != "up":
             raise Failed("the driver reports that the backend is down")
-        return {"at": time.time_ns(), **self._pools.capacity(), "offers": self._offers.of(map(self._pools.stats, self._pools.names()))}
+        functions = {"filter_function": self.driver.get_filter_function(), "goodness_function": self.driver.get_goodness_function()}
+        return {"at": time.time_ns(), **self._pools.capacity(), "offers": self._offers.of(map(self._pools.stats, self._pools.names())),
+                "pools": self._pools.report(functions)}
 
     def targets(self):
         """Cinder's drivers do not say whether a target follows."""

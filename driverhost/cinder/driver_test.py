@@ -185,6 +185,17 @@ class Pools(unittest.TestCase):
             both.choose("1", 3, {"disks": "hdd"})
         self.assertEqual((both.capacity()["free_capacity_gib"], both.capacity()["total_capacity_gib"]), (7, -1))
 
+    def test_each_pool_is_reported_with_its_settings(self):
+        found = pools.Pools("backend", None)
+        found.note({"reserved_percentage": "5", "san_password": "x", "pools": [
+            {"pool_name": "a", "free_capacity_gb": "infinite", "filter_function": None, "capacity_utilization": 7.5},
+            {"pool_name": "b", "max_over_subscription_ratio": "auto"}]})
+        a, b = found.report({"filter_function": "volume.size < 9"})
+        self.assertEqual((a.name, a.free_capacity_gib, a.total_capacity_gib, a.reserved_percentage, a.filter_function), ("a", float("inf"), -1, 5, ""))
+        self.assertEqual((b.max_over_subscription_ratio, b.filter_function), ("auto", "volume.size < 9"))
+        self.assertEqual(a.figures["capacity_utilization"], "7.5")
+        self.assertNotIn("san_password", [*a.figures, *a.offers])
+
     def test_a_pool_is_never_guessed(self):
         self.assertEqual(self.of("b").unrecorded(), "b")
         for call in lambda: self.of("c"), self.of(None).unrecorded:

@@ -6,7 +6,8 @@ from typing import Any
 from lockstep_driver import pb
 
 # Every change of an offer is a log entry, and every node can read it.
-LEFT_OUT = re.compile(r"capacity|timestamp|_function$|^location_info$|^backend_state$|pass|secret|token")
+PRIVATE = re.compile(r"timestamp|_function$|^location_info$|pass|secret|token")
+LEFT_OUT = re.compile(rf"capacity|^backend_state$|{PRIVATE.pattern}")
 
 
 class Offers:
@@ -27,6 +28,11 @@ class Offers:
             if self._numbers.setdefault(key, numbers) != numbers:
                 self._measured.add(key)
         return {key: pb.Offer(values=sorted(values)) for key, values in found.items() if key not in self._measured and not LEFT_OUT.search(key)}
+
+
+def figures(pool: dict[str, Any]) -> Iterator[tuple[str, str]]:
+    """Yield the single values that a filter or goodness function may read."""
+    return ((str(key), str(value)) for key, value in pool.items() if isinstance(value, (int, float, str)) and not PRIVATE.search(str(key)))
 
 
 def leaves(key: str, value: Any) -> Iterator[tuple[str, str]]:

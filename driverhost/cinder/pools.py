@@ -1,9 +1,11 @@
-"""The pools of a backend. Lockstep schedules to the backend, and the host chooses among its pools."""
+"""The pools of a backend. The host chooses among them only for a volume that Lockstep has not placed in one."""
 import hashlib
+import math
 from collections.abc import Mapping
 from typing import Any
 
 from lockstep_driver import Failed, pb
+from offers import Offers, figures
 
 Stats = dict[str, Any]
 
@@ -15,6 +17,7 @@ class Pools:
         """With only, the backend uses no other pool."""
         self._backend, self._only = backend, only
         self._usable: dict[str, Stats] = {}
+        self._offers: dict[str, Offers] = {}
         self.several = False
 
     def note(self, stats: Stats) -> None:
@@ -57,6 +60,30 @@ class Pools:
         return {"total_capacity_gib": total("total_capacity_gb"), "free_capacity_gib": total("free_capacity_gb"),
                 "provisioned_capacity_gib": max(0, total("provisioned_capacity_gb")),
                 "thin": all(pool.get("thin_provisioning_support") for pool in self._usable.values())}
+
+    def report(self, functions: Stats) -> list[Any]:
+        """Return the field pools of StatsResponse. The functions hold for a pool that reports none."""
+        self._offers = {name: self._offers.get(name) or Offers() for name in self._usable}
+        return [self._message(name, {**functions, **pool}) for name, pool in self._usable.items()]
+
+    def _message(self, name: str, pool: Stats) -> Any:
+        offers = self._offers[name].of([pool])
+        return pb.Pool(
+            name=name if self.several else "", offers=offers if self.several else {},
+            figures={key: value for key, value in figures(pool) if key not in offers},
+            total_capacity_gib=amount(pool.get("total_capacity_gb")), free_capacity_gib=amount(pool.get("free_capacity_gb")),
+            provisioned_capacity_gib=number(pool.get("provisioned_capacity_gb")), thin=bool(pool.get("thin_provisioning_support")),
+            reserved_percentage=math.ceil(min(100, max(0, number(pool.get("reserved_percentage"))))),
+            max_over_subscription_ratio=str(pool.get("max_over_subscription_ratio") or ""),
+            filter_function=function(pool.get("filter_function")), goodness_function=function(pool.get("goodness_function")))
+
+
+def amount(value: Any) -> float:
+    return math.inf if value == "infinite" else number(value)
+
+
+def function(value: Any) -> str:
+    return "" if value is None else str(value)
 
 
 def satisfies(pool: Stats, specs: Mapping[str, str]) -> bool:

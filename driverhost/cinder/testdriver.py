@@ -54,7 +54,8 @@ class TestDriver(driver.VolumeDriver):
     def _update_volume_stats(self):
         disk = self.reach()
         self._stats = {"volume_backend_name": "test", "vendor_name": "Lockstep", "driver_version": self.VERSION, "storage_protocol": "file",
-                       "total_capacity_gb": disk.total / GIB, "free_capacity_gb": disk.free / GIB, "replication_enabled": len(self.sites) > 1}
+                       "total_capacity_gb": disk.total / GIB, "free_capacity_gb": disk.free / GIB, "replication_enabled": len(self.sites) > 1,
+                       "thin_provisioning_support": True, "max_over_subscription_ratio": 10**6}  # its files are sparse
 
     @coordination.synchronized("test-create")
     def create_volume(self, volume):

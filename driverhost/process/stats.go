@@ -11,7 +11,7 @@ func statsToWire(s driverhost.Stats, problem error) *driverpb.StatsResponse {
 	return &driverpb.StatsResponse{
 		Problem: failureOf(problem), At: nanos(s.At), TotalCapacityGib: s.TotalCapacityGiB, FreeCapacityGib: s.FreeCapacityGiB,
 		ProvisionedCapacityGib: s.ProvisionedGiB, Thin: s.Thin,
-		Offers:  eachValue(s.Offers, func(values []string) *driverpb.Offer { return &driverpb.Offer{Values: each(values, utf8Of)} }),
+		Offers: eachValue(s.Offers, offerToWire), Pools: each(s.Pools, poolToWire),
 		Targets: each(s.Targets, targetToWire), Groups: each(s.Groups, targetToWire),
 		Strays: each(s.Strays, func(v driverhost.Stray) *driverpb.Stray {
 			return &driverpb.Stray{StorageId: utf8Of(v.StorageID), OpenAt: utf8Of(v.OpenAt), Twice: v.Twice}
@@ -23,10 +23,32 @@ func statsOf(r *driverpb.StatsResponse) driverhost.Stats {
 	return driverhost.Stats{
 		At: timeOf(r.GetAt()), TotalCapacityGiB: r.GetTotalCapacityGib(), FreeCapacityGiB: r.GetFreeCapacityGib(),
 		ProvisionedGiB: r.GetProvisionedCapacityGib(), Thin: r.GetThin(), Offers: eachValue(r.GetOffers(), (*driverpb.Offer).GetValues),
-		Targets: each(r.GetTargets(), targetOf), Groups: each(r.GetGroups(), targetOf),
+		Targets: each(r.GetTargets(), targetOf), Groups: each(r.GetGroups(), targetOf), Pools: each(r.GetPools(), poolOf),
 		Strays: each(r.GetStrays(), func(v *driverpb.Stray) driverhost.Stray {
 			return driverhost.Stray{StorageID: v.GetStorageId(), OpenAt: v.GetOpenAt(), Twice: v.GetTwice()}
 		}),
+	}
+}
+
+func offerToWire(values []string) *driverpb.Offer {
+	return &driverpb.Offer{Values: each(values, utf8Of)}
+}
+
+func poolToWire(p driverhost.Pool) *driverpb.Pool {
+	return &driverpb.Pool{
+		Name: utf8Of(p.Name), TotalCapacityGib: p.TotalCapacityGiB, FreeCapacityGib: p.FreeCapacityGiB, ProvisionedCapacityGib: p.ProvisionedGiB, Thin: p.Thin,
+		ReservedPercentage: p.Reserved, MaxOverSubscriptionRatio: utf8Of(p.Ratio), FilterFunction: utf8Of(p.Filter), GoodnessFunction: utf8Of(p.Goodness),
+		Offers: eachValue(p.Offers, offerToWire), Figures: eachValue(p.Figures, utf8Of),
+	}
+}
+
+func poolOf(p *driverpb.Pool) driverhost.Pool {
+	return driverhost.Pool{
+		Name: p.GetName(), TotalCapacityGiB: p.GetTotalCapacityGib(), FreeCapacityGiB: p.GetFreeCapacityGib(), ProvisionedGiB: p.GetProvisionedCapacityGib(), Thin: p.GetThin(),
+		PoolSettings: driverhost.PoolSettings{
+			Reserved: p.GetReservedPercentage(), Ratio: p.GetMaxOverSubscriptionRatio(), Filter: p.GetFilterFunction(), Goodness: p.GetGoodnessFunction(),
+		},
+		Offers: eachValue(p.GetOffers(), (*driverpb.Offer).GetValues), Figures: p.GetFigures(),
 	}
 }
 

@@ -3053,6 +3053,9 @@ type Volume struct {
 	// A drill has found its replica at the target of this failover faulty. With the capability
 	// ancestry, a planned failover compares all of it, and mends it or refuses.
 	Suspect bool `protobuf:"varint,18,opt,name=suspect,proto3" json:"suspect,omitempty"`
+	// The pool in which it was placed: one of StatsResponse.pools. If it is empty, the driver chooses,
+	// or knows it from an earlier call.
+	Pool string `protobuf:"bytes,19,opt,name=pool,proto3" json:"pool,omitempty"`
 	// Lists of volumes omit the following fields.
 	Type          *VolumeType       `protobuf:"bytes,10,opt,name=type,proto3" json:"type,omitempty"`
 	Metadata      map[string]string `protobuf:"bytes,11,rep,name=metadata,proto3" json:"metadata,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"` // set by users
@@ -3182,6 +3185,13 @@ func (x *Volume) GetSuspect() bool {
 		return x.Suspect
 	}
 	return false
+}
+
+func (x *Volume) GetPool() string {
+	if x != nil {
+		return x.Pool
+	}
+	return ""
 }
 
 func (x *Volume) GetType() *VolumeType {
@@ -6129,8 +6139,11 @@ type StatsResponse struct {
 	// QoS_support. A colon joins nested keys. Each change is a log entry, so leave out measurements.
 	Offers map[string]*Offer `protobuf:"bytes,8,rep,name=offers,proto3" json:"offers,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"`
 	// For each replication group that is at another site, one for each site that must follow it.
-	Groups        []*TargetStats `protobuf:"bytes,9,rep,name=groups,proto3" json:"groups,omitempty"`
-	Strays        []*Stray       `protobuf:"bytes,10,rep,name=strays,proto3" json:"strays,omitempty"` // with the capability settle
+	Groups []*TargetStats `protobuf:"bytes,9,rep,name=groups,proto3" json:"groups,omitempty"`
+	Strays []*Stray       `protobuf:"bytes,10,rep,name=strays,proto3" json:"strays,omitempty"` // with the capability settle
+	// The parts of the backend that volumes are placed in. Without any, the backend is one pool whose
+	// space limits nothing until its configuration says so.
+	Pools         []*Pool `protobuf:"bytes,11,rep,name=pools,proto3" json:"pools,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -6235,6 +6248,138 @@ func (x *StatsResponse) GetStrays() []*Stray {
 	return nil
 }
 
+func (x *StatsResponse) GetPools() []*Pool {
+	if x != nil {
+		return x.Pools
+	}
+	return nil
+}
+
+// Pool has what Cinder's scheduler reads, by Cinder's names.
+type Pool struct {
+	state                    protoimpl.MessageState `protogen:"open.v1"`
+	Name                     string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`                                                     // empty if the backend has no other
+	TotalCapacityGib         float64                `protobuf:"fixed64,2,opt,name=total_capacity_gib,json=totalCapacityGib,proto3" json:"total_capacity_gib,omitempty"` // less than 0: unknown, like the next two; may be infinite, like the next one
+	FreeCapacityGib          float64                `protobuf:"fixed64,3,opt,name=free_capacity_gib,json=freeCapacityGib,proto3" json:"free_capacity_gib,omitempty"`
+	ProvisionedCapacityGib   float64                `protobuf:"fixed64,4,opt,name=provisioned_capacity_gib,json=provisionedCapacityGib,proto3" json:"provisioned_capacity_gib,omitempty"`
+	Thin                     bool                   `protobuf:"varint,5,opt,name=thin,proto3" json:"thin,omitempty"`
+	ReservedPercentage       int64                  `protobuf:"varint,6,opt,name=reserved_percentage,json=reservedPercentage,proto3" json:"reserved_percentage,omitempty"`
+	MaxOverSubscriptionRatio string                 `protobuf:"bytes,7,opt,name=max_over_subscription_ratio,json=maxOverSubscriptionRatio,proto3" json:"max_over_subscription_ratio,omitempty"` // a number or "auto"; empty: 20
+	FilterFunction           string                 `protobuf:"bytes,8,opt,name=filter_function,json=filterFunction,proto3" json:"filter_function,omitempty"`
+	GoodnessFunction         string                 `protobuf:"bytes,9,opt,name=goodness_function,json=goodnessFunction,proto3" json:"goodness_function,omitempty"`
+	Offers                   map[string]*Offer      `protobuf:"bytes,10,rep,name=offers,proto3" json:"offers,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"`   // of a pool with a name, in place of StatsResponse.offers
+	Figures                  map[string]string      `protobuf:"bytes,11,rep,name=figures,proto3" json:"figures,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"` // further measurements, which functions read as capabilities.NAME
+	unknownFields            protoimpl.UnknownFields
+	sizeCache                protoimpl.SizeCache
+}
+
+func (x *Pool) Reset() {
+	*x = Pool{}
+	mi := &file_driver_proto_msgTypes[80]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Pool) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Pool) ProtoMessage() {}
+
+func (x *Pool) ProtoReflect() protoreflect.Message {
+	mi := &file_driver_proto_msgTypes[80]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Pool.ProtoReflect.Descriptor instead.
+func (*Pool) Descriptor() ([]byte, []int) {
+	return file_driver_proto_rawDescGZIP(), []int{80}
+}
+
+func (x *Pool) GetName() string {
+	if x != nil {
+		return x.Name
+	}
+	return ""
+}
+
+func (x *Pool) GetTotalCapacityGib() float64 {
+	if x != nil {
+		return x.TotalCapacityGib
+	}
+	return 0
+}
+
+func (x *Pool) GetFreeCapacityGib() float64 {
+	if x != nil {
+		return x.FreeCapacityGib
+	}
+	return 0
+}
+
+func (x *Pool) GetProvisionedCapacityGib() float64 {
+	if x != nil {
+		return x.ProvisionedCapacityGib
+	}
+	return 0
+}
+
+func (x *Pool) GetThin() bool {
+	if x != nil {
+		return x.Thin
+	}
+	return false
+}
+
+func (x *Pool) GetReservedPercentage() int64 {
+	if x != nil {
+		return x.ReservedPercentage
+	}
+	return 0
+}
+
+func (x *Pool) GetMaxOverSubscriptionRatio() string {
+	if x != nil {
+		return x.MaxOverSubscriptionRatio
+	}
+	return ""
+}
+
+func (x *Pool) GetFilterFunction() string {
+	if x != nil {
+		return x.FilterFunction
+	}
+	return ""
+}
+
+func (x *Pool) GetGoodnessFunction() string {
+	if x != nil {
+		return x.GoodnessFunction
+	}
+	return ""
+}
+
+func (x *Pool) GetOffers() map[string]*Offer {
+	if x != nil {
+		return x.Offers
+	}
+	return nil
+}
+
+func (x *Pool) GetFigures() map[string]string {
+	if x != nil {
+		return x.Figures
+	}
+	return nil
+}
+
 type Offer struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Values        []string               `protobuf:"bytes,1,rep,name=values,proto3" json:"values,omitempty"` // a spec must match one; booleans are "True" or "False"
@@ -6244,7 +6389,7 @@ type Offer struct {
 
 func (x *Offer) Reset() {
 	*x = Offer{}
-	mi := &file_driver_proto_msgTypes[80]
+	mi := &file_driver_proto_msgTypes[81]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6256,7 +6401,7 @@ func (x *Offer) String() string {
 func (*Offer) ProtoMessage() {}
 
 func (x *Offer) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[80]
+	mi := &file_driver_proto_msgTypes[81]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6269,7 +6414,7 @@ func (x *Offer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Offer.ProtoReflect.Descriptor instead.
 func (*Offer) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{80}
+	return file_driver_proto_rawDescGZIP(), []int{81}
 }
 
 func (x *Offer) GetValues() []string {
@@ -6297,7 +6442,7 @@ type TargetStats struct {
 
 func (x *TargetStats) Reset() {
 	*x = TargetStats{}
-	mi := &file_driver_proto_msgTypes[81]
+	mi := &file_driver_proto_msgTypes[82]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6309,7 +6454,7 @@ func (x *TargetStats) String() string {
 func (*TargetStats) ProtoMessage() {}
 
 func (x *TargetStats) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[81]
+	mi := &file_driver_proto_msgTypes[82]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6322,7 +6467,7 @@ func (x *TargetStats) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TargetStats.ProtoReflect.Descriptor instead.
 func (*TargetStats) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{81}
+	return file_driver_proto_rawDescGZIP(), []int{82}
 }
 
 func (x *TargetStats) GetBackendId() string {
@@ -6420,7 +6565,7 @@ type FailoverRequest struct {
 
 func (x *FailoverRequest) Reset() {
 	*x = FailoverRequest{}
-	mi := &file_driver_proto_msgTypes[82]
+	mi := &file_driver_proto_msgTypes[83]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6432,7 +6577,7 @@ func (x *FailoverRequest) String() string {
 func (*FailoverRequest) ProtoMessage() {}
 
 func (x *FailoverRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[82]
+	mi := &file_driver_proto_msgTypes[83]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6445,7 +6590,7 @@ func (x *FailoverRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FailoverRequest.ProtoReflect.Descriptor instead.
 func (*FailoverRequest) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{82}
+	return file_driver_proto_rawDescGZIP(), []int{83}
 }
 
 func (x *FailoverRequest) GetCall() *Call {
@@ -6531,7 +6676,7 @@ type GroupMove struct {
 
 func (x *GroupMove) Reset() {
 	*x = GroupMove{}
-	mi := &file_driver_proto_msgTypes[83]
+	mi := &file_driver_proto_msgTypes[84]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6543,7 +6688,7 @@ func (x *GroupMove) String() string {
 func (*GroupMove) ProtoMessage() {}
 
 func (x *GroupMove) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[83]
+	mi := &file_driver_proto_msgTypes[84]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6556,7 +6701,7 @@ func (x *GroupMove) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GroupMove.ProtoReflect.Descriptor instead.
 func (*GroupMove) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{83}
+	return file_driver_proto_rawDescGZIP(), []int{84}
 }
 
 func (x *GroupMove) GetId() string {
@@ -6598,7 +6743,7 @@ type FailoverResponse struct {
 
 func (x *FailoverResponse) Reset() {
 	*x = FailoverResponse{}
-	mi := &file_driver_proto_msgTypes[84]
+	mi := &file_driver_proto_msgTypes[85]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6610,7 +6755,7 @@ func (x *FailoverResponse) String() string {
 func (*FailoverResponse) ProtoMessage() {}
 
 func (x *FailoverResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[84]
+	mi := &file_driver_proto_msgTypes[85]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6623,7 +6768,7 @@ func (x *FailoverResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FailoverResponse.ProtoReflect.Descriptor instead.
 func (*FailoverResponse) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{84}
+	return file_driver_proto_rawDescGZIP(), []int{85}
 }
 
 func (x *FailoverResponse) GetFailure() *Failure {
@@ -6660,7 +6805,7 @@ type VolumeResult struct {
 
 func (x *VolumeResult) Reset() {
 	*x = VolumeResult{}
-	mi := &file_driver_proto_msgTypes[85]
+	mi := &file_driver_proto_msgTypes[86]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6672,7 +6817,7 @@ func (x *VolumeResult) String() string {
 func (*VolumeResult) ProtoMessage() {}
 
 func (x *VolumeResult) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[85]
+	mi := &file_driver_proto_msgTypes[86]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6685,7 +6830,7 @@ func (x *VolumeResult) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use VolumeResult.ProtoReflect.Descriptor instead.
 func (*VolumeResult) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{85}
+	return file_driver_proto_rawDescGZIP(), []int{86}
 }
 
 func (x *VolumeResult) GetVolumeId() string {
@@ -6733,7 +6878,7 @@ type FailoverCompletedRequest struct {
 
 func (x *FailoverCompletedRequest) Reset() {
 	*x = FailoverCompletedRequest{}
-	mi := &file_driver_proto_msgTypes[86]
+	mi := &file_driver_proto_msgTypes[87]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6745,7 +6890,7 @@ func (x *FailoverCompletedRequest) String() string {
 func (*FailoverCompletedRequest) ProtoMessage() {}
 
 func (x *FailoverCompletedRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[86]
+	mi := &file_driver_proto_msgTypes[87]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6758,7 +6903,7 @@ func (x *FailoverCompletedRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FailoverCompletedRequest.ProtoReflect.Descriptor instead.
 func (*FailoverCompletedRequest) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{86}
+	return file_driver_proto_rawDescGZIP(), []int{87}
 }
 
 func (x *FailoverCompletedRequest) GetCall() *Call {
@@ -6812,7 +6957,7 @@ type DemoteRequest struct {
 
 func (x *DemoteRequest) Reset() {
 	*x = DemoteRequest{}
-	mi := &file_driver_proto_msgTypes[87]
+	mi := &file_driver_proto_msgTypes[88]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6824,7 +6969,7 @@ func (x *DemoteRequest) String() string {
 func (*DemoteRequest) ProtoMessage() {}
 
 func (x *DemoteRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[87]
+	mi := &file_driver_proto_msgTypes[88]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6837,7 +6982,7 @@ func (x *DemoteRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DemoteRequest.ProtoReflect.Descriptor instead.
 func (*DemoteRequest) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{87}
+	return file_driver_proto_rawDescGZIP(), []int{88}
 }
 
 func (x *DemoteRequest) GetCall() *Call {
@@ -7149,7 +7294,7 @@ const file_driver_proto_rawDesc = "" +
 	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\x1a6\n" +
 	"\bQosEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
-	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\xa8\x05\n" +
+	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\xbc\x05\n" +
 	"\x06Volume\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x12\n" +
 	"\x04name\x18\x02 \x01(\tR\x04name\x12\x19\n" +
@@ -7166,7 +7311,8 @@ const file_driver_proto_rawDesc = "" +
 	"\x06missed\x18\x0e \x01(\bR\x06missed\x12\x1c\n" +
 	"\trewriting\x18\x10 \x01(\bR\trewriting\x12\x17\n" +
 	"\aname_id\x18\x11 \x01(\tR\x06nameId\x12\x18\n" +
-	"\asuspect\x18\x12 \x01(\bR\asuspect\x122\n" +
+	"\asuspect\x18\x12 \x01(\bR\asuspect\x12\x12\n" +
+	"\x04pool\x18\x13 \x01(\tR\x04pool\x122\n" +
 	"\x04type\x18\n" +
 	" \x01(\v2\x1e.lockstep.driver.v1.VolumeTypeR\x04type\x12D\n" +
 	"\bmetadata\x18\v \x03(\v2(.lockstep.driver.v1.Volume.MetadataEntryR\bmetadata\x12 \n" +
@@ -7434,7 +7580,7 @@ const file_driver_proto_rawDesc = "" +
 	"\v_replicated\"7\n" +
 	"\rFoundSnapshot\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x16\n" +
-	"\x06absent\x18\x02 \x01(\bR\x06absent\"\xc2\x04\n" +
+	"\x06absent\x18\x02 \x01(\bR\x06absent\"\xf2\x04\n" +
 	"\rStatsResponse\x125\n" +
 	"\aproblem\x18\x01 \x01(\v2\x1b.lockstep.driver.v1.FailureR\aproblem\x12\x0e\n" +
 	"\x02at\x18\x02 \x01(\x03R\x02at\x12,\n" +
@@ -7446,10 +7592,30 @@ const file_driver_proto_rawDesc = "" +
 	"\x06offers\x18\b \x03(\v2-.lockstep.driver.v1.StatsResponse.OffersEntryR\x06offers\x127\n" +
 	"\x06groups\x18\t \x03(\v2\x1f.lockstep.driver.v1.TargetStatsR\x06groups\x121\n" +
 	"\x06strays\x18\n" +
-	" \x03(\v2\x19.lockstep.driver.v1.StrayR\x06strays\x1aT\n" +
+	" \x03(\v2\x19.lockstep.driver.v1.StrayR\x06strays\x12.\n" +
+	"\x05pools\x18\v \x03(\v2\x18.lockstep.driver.v1.PoolR\x05pools\x1aT\n" +
 	"\vOffersEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12/\n" +
-	"\x05value\x18\x02 \x01(\v2\x19.lockstep.driver.v1.OfferR\x05value:\x028\x01\"\x1f\n" +
+	"\x05value\x18\x02 \x01(\v2\x19.lockstep.driver.v1.OfferR\x05value:\x028\x01\"\x99\x05\n" +
+	"\x04Pool\x12\x12\n" +
+	"\x04name\x18\x01 \x01(\tR\x04name\x12,\n" +
+	"\x12total_capacity_gib\x18\x02 \x01(\x01R\x10totalCapacityGib\x12*\n" +
+	"\x11free_capacity_gib\x18\x03 \x01(\x01R\x0ffreeCapacityGib\x128\n" +
+	"\x18provisioned_capacity_gib\x18\x04 \x01(\x01R\x16provisionedCapacityGib\x12\x12\n" +
+	"\x04thin\x18\x05 \x01(\bR\x04thin\x12/\n" +
+	"\x13reserved_percentage\x18\x06 \x01(\x03R\x12reservedPercentage\x12=\n" +
+	"\x1bmax_over_subscription_ratio\x18\a \x01(\tR\x18maxOverSubscriptionRatio\x12'\n" +
+	"\x0ffilter_function\x18\b \x01(\tR\x0efilterFunction\x12+\n" +
+	"\x11goodness_function\x18\t \x01(\tR\x10goodnessFunction\x12<\n" +
+	"\x06offers\x18\n" +
+	" \x03(\v2$.lockstep.driver.v1.Pool.OffersEntryR\x06offers\x12?\n" +
+	"\afigures\x18\v \x03(\v2%.lockstep.driver.v1.Pool.FiguresEntryR\afigures\x1aT\n" +
+	"\vOffersEntry\x12\x10\n" +
+	"\x03key\x18\x01 \x01(\tR\x03key\x12/\n" +
+	"\x05value\x18\x02 \x01(\v2\x19.lockstep.driver.v1.OfferR\x05value:\x028\x01\x1a:\n" +
+	"\fFiguresEntry\x12\x10\n" +
+	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
+	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\x1f\n" +
 	"\x05Offer\x12\x16\n" +
 	"\x06values\x18\x01 \x03(\tR\x06values\"\x94\x02\n" +
 	"\vTargetStats\x12\x1d\n" +
@@ -7609,7 +7775,7 @@ func file_driver_proto_rawDescGZIP() []byte {
 }
 
 var file_driver_proto_enumTypes = make([]protoimpl.EnumInfo, 2)
-var file_driver_proto_msgTypes = make([]protoimpl.MessageInfo, 98)
+var file_driver_proto_msgTypes = make([]protoimpl.MessageInfo, 101)
 var file_driver_proto_goTypes = []any{
 	(Code)(0),                           // 0: lockstep.driver.v1.Code
 	(OldSite)(0),                        // 1: lockstep.driver.v1.OldSite
@@ -7693,24 +7859,27 @@ var file_driver_proto_goTypes = []any{
 	(*FoundVolume)(nil),                 // 79: lockstep.driver.v1.FoundVolume
 	(*FoundSnapshot)(nil),               // 80: lockstep.driver.v1.FoundSnapshot
 	(*StatsResponse)(nil),               // 81: lockstep.driver.v1.StatsResponse
-	(*Offer)(nil),                       // 82: lockstep.driver.v1.Offer
-	(*TargetStats)(nil),                 // 83: lockstep.driver.v1.TargetStats
-	(*FailoverRequest)(nil),             // 84: lockstep.driver.v1.FailoverRequest
-	(*GroupMove)(nil),                   // 85: lockstep.driver.v1.GroupMove
-	(*FailoverResponse)(nil),            // 86: lockstep.driver.v1.FailoverResponse
-	(*VolumeResult)(nil),                // 87: lockstep.driver.v1.VolumeResult
-	(*FailoverCompletedRequest)(nil),    // 88: lockstep.driver.v1.FailoverCompletedRequest
-	(*DemoteRequest)(nil),               // 89: lockstep.driver.v1.DemoteRequest
-	nil,                                 // 90: lockstep.driver.v1.GroupSnapshotResponse.UpdatesEntry
-	nil,                                 // 91: lockstep.driver.v1.PairChanges.SetEntry
-	nil,                                 // 92: lockstep.driver.v1.VolumeType.ExtraSpecsEntry
-	nil,                                 // 93: lockstep.driver.v1.VolumeType.QosEntry
-	nil,                                 // 94: lockstep.driver.v1.Volume.MetadataEntry
-	nil,                                 // 95: lockstep.driver.v1.Details.MetadataEntry
-	nil,                                 // 96: lockstep.driver.v1.Details.AdminMetadataEntry
-	nil,                                 // 97: lockstep.driver.v1.OpenRequest.IdentitiesEntry
-	nil,                                 // 98: lockstep.driver.v1.WantedLocksResponse.LocksEntry
-	nil,                                 // 99: lockstep.driver.v1.StatsResponse.OffersEntry
+	(*Pool)(nil),                        // 82: lockstep.driver.v1.Pool
+	(*Offer)(nil),                       // 83: lockstep.driver.v1.Offer
+	(*TargetStats)(nil),                 // 84: lockstep.driver.v1.TargetStats
+	(*FailoverRequest)(nil),             // 85: lockstep.driver.v1.FailoverRequest
+	(*GroupMove)(nil),                   // 86: lockstep.driver.v1.GroupMove
+	(*FailoverResponse)(nil),            // 87: lockstep.driver.v1.FailoverResponse
+	(*VolumeResult)(nil),                // 88: lockstep.driver.v1.VolumeResult
+	(*FailoverCompletedRequest)(nil),    // 89: lockstep.driver.v1.FailoverCompletedRequest
+	(*DemoteRequest)(nil),               // 90: lockstep.driver.v1.DemoteRequest
+	nil,                                 // 91: lockstep.driver.v1.GroupSnapshotResponse.UpdatesEntry
+	nil,                                 // 92: lockstep.driver.v1.PairChanges.SetEntry
+	nil,                                 // 93: lockstep.driver.v1.VolumeType.ExtraSpecsEntry
+	nil,                                 // 94: lockstep.driver.v1.VolumeType.QosEntry
+	nil,                                 // 95: lockstep.driver.v1.Volume.MetadataEntry
+	nil,                                 // 96: lockstep.driver.v1.Details.MetadataEntry
+	nil,                                 // 97: lockstep.driver.v1.Details.AdminMetadataEntry
+	nil,                                 // 98: lockstep.driver.v1.OpenRequest.IdentitiesEntry
+	nil,                                 // 99: lockstep.driver.v1.WantedLocksResponse.LocksEntry
+	nil,                                 // 100: lockstep.driver.v1.StatsResponse.OffersEntry
+	nil,                                 // 101: lockstep.driver.v1.Pool.OffersEntry
+	nil,                                 // 102: lockstep.driver.v1.Pool.FiguresEntry
 }
 var file_driver_proto_depIdxs = []int32{
 	35,  // 0: lockstep.driver.v1.TendRequest.call:type_name -> lockstep.driver.v1.Call
@@ -7737,7 +7906,7 @@ var file_driver_proto_depIdxs = []int32{
 	3,   // 21: lockstep.driver.v1.GroupSnapshotRequest.group:type_name -> lockstep.driver.v1.Group
 	42,  // 22: lockstep.driver.v1.GroupSnapshotRequest.snapshots:type_name -> lockstep.driver.v1.Snapshot
 	36,  // 23: lockstep.driver.v1.GroupSnapshotResponse.failure:type_name -> lockstep.driver.v1.Failure
-	90,  // 24: lockstep.driver.v1.GroupSnapshotResponse.updates:type_name -> lockstep.driver.v1.GroupSnapshotResponse.UpdatesEntry
+	91,  // 24: lockstep.driver.v1.GroupSnapshotResponse.updates:type_name -> lockstep.driver.v1.GroupSnapshotResponse.UpdatesEntry
 	35,  // 25: lockstep.driver.v1.InheritRequest.call:type_name -> lockstep.driver.v1.Call
 	38,  // 26: lockstep.driver.v1.InheritRequest.volumes:type_name -> lockstep.driver.v1.Volume
 	42,  // 27: lockstep.driver.v1.InheritRequest.snapshots:type_name -> lockstep.driver.v1.Snapshot
@@ -7764,26 +7933,26 @@ var file_driver_proto_depIdxs = []int32{
 	41,  // 48: lockstep.driver.v1.Save.update:type_name -> lockstep.driver.v1.VolumeUpdate
 	32,  // 49: lockstep.driver.v1.Save.metadata:type_name -> lockstep.driver.v1.PairChanges
 	32,  // 50: lockstep.driver.v1.Save.admin_metadata:type_name -> lockstep.driver.v1.PairChanges
-	91,  // 51: lockstep.driver.v1.PairChanges.set:type_name -> lockstep.driver.v1.PairChanges.SetEntry
+	92,  // 51: lockstep.driver.v1.PairChanges.set:type_name -> lockstep.driver.v1.PairChanges.SetEntry
 	34,  // 52: lockstep.driver.v1.Call.token:type_name -> lockstep.driver.v1.Token
 	0,   // 53: lockstep.driver.v1.Failure.codes:type_name -> lockstep.driver.v1.Code
-	92,  // 54: lockstep.driver.v1.VolumeType.extra_specs:type_name -> lockstep.driver.v1.VolumeType.ExtraSpecsEntry
-	93,  // 55: lockstep.driver.v1.VolumeType.qos:type_name -> lockstep.driver.v1.VolumeType.QosEntry
+	93,  // 54: lockstep.driver.v1.VolumeType.extra_specs:type_name -> lockstep.driver.v1.VolumeType.ExtraSpecsEntry
+	94,  // 55: lockstep.driver.v1.VolumeType.qos:type_name -> lockstep.driver.v1.VolumeType.QosEntry
 	37,  // 56: lockstep.driver.v1.Volume.type:type_name -> lockstep.driver.v1.VolumeType
-	94,  // 57: lockstep.driver.v1.Volume.metadata:type_name -> lockstep.driver.v1.Volume.MetadataEntry
+	95,  // 57: lockstep.driver.v1.Volume.metadata:type_name -> lockstep.driver.v1.Volume.MetadataEntry
 	39,  // 58: lockstep.driver.v1.Volume.details:type_name -> lockstep.driver.v1.Details
-	95,  // 59: lockstep.driver.v1.Details.metadata:type_name -> lockstep.driver.v1.Details.MetadataEntry
-	96,  // 60: lockstep.driver.v1.Details.admin_metadata:type_name -> lockstep.driver.v1.Details.AdminMetadataEntry
+	96,  // 59: lockstep.driver.v1.Details.metadata:type_name -> lockstep.driver.v1.Details.MetadataEntry
+	97,  // 60: lockstep.driver.v1.Details.admin_metadata:type_name -> lockstep.driver.v1.Details.AdminMetadataEntry
 	40,  // 61: lockstep.driver.v1.Details.attachments:type_name -> lockstep.driver.v1.Attachment
 	3,   // 62: lockstep.driver.v1.Details.group:type_name -> lockstep.driver.v1.Group
 	38,  // 63: lockstep.driver.v1.Snapshot.volume:type_name -> lockstep.driver.v1.Volume
 	39,  // 64: lockstep.driver.v1.Snapshot.details:type_name -> lockstep.driver.v1.Details
 	35,  // 65: lockstep.driver.v1.OpenRequest.call:type_name -> lockstep.driver.v1.Call
-	97,  // 66: lockstep.driver.v1.OpenRequest.identities:type_name -> lockstep.driver.v1.OpenRequest.IdentitiesEntry
+	98,  // 66: lockstep.driver.v1.OpenRequest.identities:type_name -> lockstep.driver.v1.OpenRequest.IdentitiesEntry
 	36,  // 67: lockstep.driver.v1.OpenResponse.failure:type_name -> lockstep.driver.v1.Failure
 	33,  // 68: lockstep.driver.v1.OpenResponse.capabilities:type_name -> lockstep.driver.v1.Capabilities
 	46,  // 69: lockstep.driver.v1.OpenResponse.about:type_name -> lockstep.driver.v1.About
-	98,  // 70: lockstep.driver.v1.WantedLocksResponse.locks:type_name -> lockstep.driver.v1.WantedLocksResponse.LocksEntry
+	99,  // 70: lockstep.driver.v1.WantedLocksResponse.locks:type_name -> lockstep.driver.v1.WantedLocksResponse.LocksEntry
 	36,  // 71: lockstep.driver.v1.GrantLockRequest.failure:type_name -> lockstep.driver.v1.Failure
 	36,  // 72: lockstep.driver.v1.Done.failure:type_name -> lockstep.driver.v1.Failure
 	35,  // 73: lockstep.driver.v1.BackendRequest.call:type_name -> lockstep.driver.v1.Call
@@ -7838,135 +8007,139 @@ var file_driver_proto_depIdxs = []int32{
 	41,  // 122: lockstep.driver.v1.FoundVolume.update:type_name -> lockstep.driver.v1.VolumeUpdate
 	23,  // 123: lockstep.driver.v1.FoundVolume.owner:type_name -> lockstep.driver.v1.Owner
 	36,  // 124: lockstep.driver.v1.StatsResponse.problem:type_name -> lockstep.driver.v1.Failure
-	83,  // 125: lockstep.driver.v1.StatsResponse.targets:type_name -> lockstep.driver.v1.TargetStats
-	99,  // 126: lockstep.driver.v1.StatsResponse.offers:type_name -> lockstep.driver.v1.StatsResponse.OffersEntry
-	83,  // 127: lockstep.driver.v1.StatsResponse.groups:type_name -> lockstep.driver.v1.TargetStats
+	84,  // 125: lockstep.driver.v1.StatsResponse.targets:type_name -> lockstep.driver.v1.TargetStats
+	100, // 126: lockstep.driver.v1.StatsResponse.offers:type_name -> lockstep.driver.v1.StatsResponse.OffersEntry
+	84,  // 127: lockstep.driver.v1.StatsResponse.groups:type_name -> lockstep.driver.v1.TargetStats
 	25,  // 128: lockstep.driver.v1.StatsResponse.strays:type_name -> lockstep.driver.v1.Stray
-	35,  // 129: lockstep.driver.v1.FailoverRequest.call:type_name -> lockstep.driver.v1.Call
-	38,  // 130: lockstep.driver.v1.FailoverRequest.volumes:type_name -> lockstep.driver.v1.Volume
-	85,  // 131: lockstep.driver.v1.FailoverRequest.groups:type_name -> lockstep.driver.v1.GroupMove
-	38,  // 132: lockstep.driver.v1.FailoverRequest.others:type_name -> lockstep.driver.v1.Volume
-	3,   // 133: lockstep.driver.v1.GroupMove.group:type_name -> lockstep.driver.v1.Group
-	36,  // 134: lockstep.driver.v1.FailoverResponse.failure:type_name -> lockstep.driver.v1.Failure
-	87,  // 135: lockstep.driver.v1.FailoverResponse.volumes:type_name -> lockstep.driver.v1.VolumeResult
-	1,   // 136: lockstep.driver.v1.FailoverResponse.old_site:type_name -> lockstep.driver.v1.OldSite
-	41,  // 137: lockstep.driver.v1.VolumeResult.update:type_name -> lockstep.driver.v1.VolumeUpdate
-	35,  // 138: lockstep.driver.v1.FailoverCompletedRequest.call:type_name -> lockstep.driver.v1.Call
-	78,  // 139: lockstep.driver.v1.FailoverCompletedRequest.groups:type_name -> lockstep.driver.v1.GroupSite
-	35,  // 140: lockstep.driver.v1.DemoteRequest.call:type_name -> lockstep.driver.v1.Call
-	38,  // 141: lockstep.driver.v1.DemoteRequest.volumes:type_name -> lockstep.driver.v1.Volume
-	85,  // 142: lockstep.driver.v1.DemoteRequest.groups:type_name -> lockstep.driver.v1.GroupMove
-	43,  // 143: lockstep.driver.v1.GroupSnapshotResponse.UpdatesEntry.value:type_name -> lockstep.driver.v1.SnapshotUpdate
-	82,  // 144: lockstep.driver.v1.StatsResponse.OffersEntry.value:type_name -> lockstep.driver.v1.Offer
-	44,  // 145: lockstep.driver.v1.Driver.Open:input_type -> lockstep.driver.v1.OpenRequest
-	47,  // 146: lockstep.driver.v1.Driver.Renew:input_type -> lockstep.driver.v1.RenewRequest
-	48,  // 147: lockstep.driver.v1.Driver.Cancel:input_type -> lockstep.driver.v1.CancelRequest
-	49,  // 148: lockstep.driver.v1.Driver.Close:input_type -> lockstep.driver.v1.CloseRequest
-	71,  // 149: lockstep.driver.v1.Driver.Sites:input_type -> lockstep.driver.v1.SitesRequest
-	50,  // 150: lockstep.driver.v1.Driver.WantedLocks:input_type -> lockstep.driver.v1.WantedLocksRequest
-	52,  // 151: lockstep.driver.v1.Driver.GrantLock:input_type -> lockstep.driver.v1.GrantLockRequest
-	54,  // 152: lockstep.driver.v1.Driver.Stats:input_type -> lockstep.driver.v1.BackendRequest
-	54,  // 153: lockstep.driver.v1.Driver.FreezeBackend:input_type -> lockstep.driver.v1.BackendRequest
-	54,  // 154: lockstep.driver.v1.Driver.ThawBackend:input_type -> lockstep.driver.v1.BackendRequest
-	55,  // 155: lockstep.driver.v1.Driver.CreateVolume:input_type -> lockstep.driver.v1.VolumeRequest
-	55,  // 156: lockstep.driver.v1.Driver.DeleteVolume:input_type -> lockstep.driver.v1.VolumeRequest
-	58,  // 157: lockstep.driver.v1.Driver.ExtendVolume:input_type -> lockstep.driver.v1.ExtendVolumeRequest
-	59,  // 158: lockstep.driver.v1.Driver.CreateSnapshot:input_type -> lockstep.driver.v1.SnapshotRequest
-	59,  // 159: lockstep.driver.v1.Driver.DeleteSnapshot:input_type -> lockstep.driver.v1.SnapshotRequest
-	84,  // 160: lockstep.driver.v1.Driver.Failover:input_type -> lockstep.driver.v1.FailoverRequest
-	88,  // 161: lockstep.driver.v1.Driver.FailoverCompleted:input_type -> lockstep.driver.v1.FailoverCompletedRequest
-	89,  // 162: lockstep.driver.v1.Driver.Demote:input_type -> lockstep.driver.v1.DemoteRequest
-	57,  // 163: lockstep.driver.v1.Driver.CreateVolumeFrom:input_type -> lockstep.driver.v1.CopyRequest
-	61,  // 164: lockstep.driver.v1.Driver.ManageVolume:input_type -> lockstep.driver.v1.ManageVolumeRequest
-	55,  // 165: lockstep.driver.v1.Driver.UnmanageVolume:input_type -> lockstep.driver.v1.VolumeRequest
-	63,  // 166: lockstep.driver.v1.Driver.ManageableVolumes:input_type -> lockstep.driver.v1.ManageableVolumesRequest
-	66,  // 167: lockstep.driver.v1.Driver.RetypeVolume:input_type -> lockstep.driver.v1.RetypeVolumeRequest
-	67,  // 168: lockstep.driver.v1.Driver.InitializeConnection:input_type -> lockstep.driver.v1.ConnectionRequest
-	67,  // 169: lockstep.driver.v1.Driver.TerminateConnection:input_type -> lockstep.driver.v1.ConnectionRequest
-	69,  // 170: lockstep.driver.v1.Driver.CloseSite:input_type -> lockstep.driver.v1.SiteRequest
-	69,  // 171: lockstep.driver.v1.Driver.ResyncSite:input_type -> lockstep.driver.v1.SiteRequest
-	76,  // 172: lockstep.driver.v1.Inventory.Find:input_type -> lockstep.driver.v1.FindRequest
-	75,  // 173: lockstep.driver.v1.Inventory.Discard:input_type -> lockstep.driver.v1.DiscardRequest
-	2,   // 174: lockstep.driver.v1.Upkeep.Tend:input_type -> lockstep.driver.v1.TendRequest
-	89,  // 175: lockstep.driver.v1.Upkeep.Prepare:input_type -> lockstep.driver.v1.DemoteRequest
-	4,   // 176: lockstep.driver.v1.Groups.ChangeGroup:input_type -> lockstep.driver.v1.ChangeGroupRequest
-	7,   // 177: lockstep.driver.v1.Images.WriteImage:input_type -> lockstep.driver.v1.ImageRequest
-	7,   // 178: lockstep.driver.v1.Images.ReadImage:input_type -> lockstep.driver.v1.ImageRequest
-	7,   // 179: lockstep.driver.v1.Images.CloneImage:input_type -> lockstep.driver.v1.ImageRequest
-	59,  // 180: lockstep.driver.v1.Snapshots.RevertVolume:input_type -> lockstep.driver.v1.SnapshotRequest
-	8,   // 181: lockstep.driver.v1.Snapshots.ManageSnapshot:input_type -> lockstep.driver.v1.ManageSnapshotRequest
-	59,  // 182: lockstep.driver.v1.Snapshots.UnmanageSnapshot:input_type -> lockstep.driver.v1.SnapshotRequest
-	10,  // 183: lockstep.driver.v1.Snapshots.ManageableSnapshots:input_type -> lockstep.driver.v1.ManageableSnapshotsRequest
-	13,  // 184: lockstep.driver.v1.Snapshots.CreateGroupSnapshot:input_type -> lockstep.driver.v1.GroupSnapshotRequest
-	13,  // 185: lockstep.driver.v1.Snapshots.DeleteGroupSnapshot:input_type -> lockstep.driver.v1.GroupSnapshotRequest
-	55,  // 186: lockstep.driver.v1.Connections.DisconnectVolume:input_type -> lockstep.driver.v1.VolumeRequest
-	15,  // 187: lockstep.driver.v1.Imports.Inherit:input_type -> lockstep.driver.v1.InheritRequest
-	17,  // 188: lockstep.driver.v1.Previews.Preview:input_type -> lockstep.driver.v1.PreviewRequest
-	19,  // 189: lockstep.driver.v1.Drills.BeginDrill:input_type -> lockstep.driver.v1.DrillRequest
-	19,  // 190: lockstep.driver.v1.Drills.ConnectDrill:input_type -> lockstep.driver.v1.DrillRequest
-	19,  // 191: lockstep.driver.v1.Drills.EndDrill:input_type -> lockstep.driver.v1.DrillRequest
-	55,  // 192: lockstep.driver.v1.Copies.SettleVolume:input_type -> lockstep.driver.v1.VolumeRequest
-	26,  // 193: lockstep.driver.v1.Copies.LostWrites:input_type -> lockstep.driver.v1.LostWritesRequest
-	29,  // 194: lockstep.driver.v1.Copies.RescueVolume:input_type -> lockstep.driver.v1.RescueRequest
-	24,  // 195: lockstep.driver.v1.Copies.RecordOwner:input_type -> lockstep.driver.v1.OwnerRequest
-	30,  // 196: lockstep.driver.v1.Records.NextSave:input_type -> lockstep.driver.v1.NextSaveRequest
-	45,  // 197: lockstep.driver.v1.Driver.Open:output_type -> lockstep.driver.v1.OpenResponse
-	53,  // 198: lockstep.driver.v1.Driver.Renew:output_type -> lockstep.driver.v1.Done
-	53,  // 199: lockstep.driver.v1.Driver.Cancel:output_type -> lockstep.driver.v1.Done
-	53,  // 200: lockstep.driver.v1.Driver.Close:output_type -> lockstep.driver.v1.Done
-	72,  // 201: lockstep.driver.v1.Driver.Sites:output_type -> lockstep.driver.v1.SitesResponse
-	51,  // 202: lockstep.driver.v1.Driver.WantedLocks:output_type -> lockstep.driver.v1.WantedLocksResponse
-	53,  // 203: lockstep.driver.v1.Driver.GrantLock:output_type -> lockstep.driver.v1.Done
-	81,  // 204: lockstep.driver.v1.Driver.Stats:output_type -> lockstep.driver.v1.StatsResponse
-	53,  // 205: lockstep.driver.v1.Driver.FreezeBackend:output_type -> lockstep.driver.v1.Done
-	53,  // 206: lockstep.driver.v1.Driver.ThawBackend:output_type -> lockstep.driver.v1.Done
-	56,  // 207: lockstep.driver.v1.Driver.CreateVolume:output_type -> lockstep.driver.v1.VolumeResponse
-	53,  // 208: lockstep.driver.v1.Driver.DeleteVolume:output_type -> lockstep.driver.v1.Done
-	56,  // 209: lockstep.driver.v1.Driver.ExtendVolume:output_type -> lockstep.driver.v1.VolumeResponse
-	60,  // 210: lockstep.driver.v1.Driver.CreateSnapshot:output_type -> lockstep.driver.v1.SnapshotResponse
-	53,  // 211: lockstep.driver.v1.Driver.DeleteSnapshot:output_type -> lockstep.driver.v1.Done
-	86,  // 212: lockstep.driver.v1.Driver.Failover:output_type -> lockstep.driver.v1.FailoverResponse
-	53,  // 213: lockstep.driver.v1.Driver.FailoverCompleted:output_type -> lockstep.driver.v1.Done
-	53,  // 214: lockstep.driver.v1.Driver.Demote:output_type -> lockstep.driver.v1.Done
-	56,  // 215: lockstep.driver.v1.Driver.CreateVolumeFrom:output_type -> lockstep.driver.v1.VolumeResponse
-	62,  // 216: lockstep.driver.v1.Driver.ManageVolume:output_type -> lockstep.driver.v1.ManageVolumeResponse
-	53,  // 217: lockstep.driver.v1.Driver.UnmanageVolume:output_type -> lockstep.driver.v1.Done
-	64,  // 218: lockstep.driver.v1.Driver.ManageableVolumes:output_type -> lockstep.driver.v1.ManageableVolumesResponse
-	56,  // 219: lockstep.driver.v1.Driver.RetypeVolume:output_type -> lockstep.driver.v1.VolumeResponse
-	68,  // 220: lockstep.driver.v1.Driver.InitializeConnection:output_type -> lockstep.driver.v1.ConnectionResponse
-	53,  // 221: lockstep.driver.v1.Driver.TerminateConnection:output_type -> lockstep.driver.v1.Done
-	53,  // 222: lockstep.driver.v1.Driver.CloseSite:output_type -> lockstep.driver.v1.Done
-	70,  // 223: lockstep.driver.v1.Driver.ResyncSite:output_type -> lockstep.driver.v1.ResyncResponse
-	77,  // 224: lockstep.driver.v1.Inventory.Find:output_type -> lockstep.driver.v1.FindResponse
-	53,  // 225: lockstep.driver.v1.Inventory.Discard:output_type -> lockstep.driver.v1.Done
-	53,  // 226: lockstep.driver.v1.Upkeep.Tend:output_type -> lockstep.driver.v1.Done
-	53,  // 227: lockstep.driver.v1.Upkeep.Prepare:output_type -> lockstep.driver.v1.Done
-	5,   // 228: lockstep.driver.v1.Groups.ChangeGroup:output_type -> lockstep.driver.v1.GroupResponse
-	56,  // 229: lockstep.driver.v1.Images.WriteImage:output_type -> lockstep.driver.v1.VolumeResponse
-	53,  // 230: lockstep.driver.v1.Images.ReadImage:output_type -> lockstep.driver.v1.Done
-	56,  // 231: lockstep.driver.v1.Images.CloneImage:output_type -> lockstep.driver.v1.VolumeResponse
-	56,  // 232: lockstep.driver.v1.Snapshots.RevertVolume:output_type -> lockstep.driver.v1.VolumeResponse
-	9,   // 233: lockstep.driver.v1.Snapshots.ManageSnapshot:output_type -> lockstep.driver.v1.ManageSnapshotResponse
-	53,  // 234: lockstep.driver.v1.Snapshots.UnmanageSnapshot:output_type -> lockstep.driver.v1.Done
-	11,  // 235: lockstep.driver.v1.Snapshots.ManageableSnapshots:output_type -> lockstep.driver.v1.ManageableSnapshotsResponse
-	14,  // 236: lockstep.driver.v1.Snapshots.CreateGroupSnapshot:output_type -> lockstep.driver.v1.GroupSnapshotResponse
-	53,  // 237: lockstep.driver.v1.Snapshots.DeleteGroupSnapshot:output_type -> lockstep.driver.v1.Done
-	53,  // 238: lockstep.driver.v1.Connections.DisconnectVolume:output_type -> lockstep.driver.v1.Done
-	16,  // 239: lockstep.driver.v1.Imports.Inherit:output_type -> lockstep.driver.v1.InheritResponse
-	16,  // 240: lockstep.driver.v1.Previews.Preview:output_type -> lockstep.driver.v1.InheritResponse
-	20,  // 241: lockstep.driver.v1.Drills.BeginDrill:output_type -> lockstep.driver.v1.BeginDrillResponse
-	22,  // 242: lockstep.driver.v1.Drills.ConnectDrill:output_type -> lockstep.driver.v1.ConnectDrillResponse
-	53,  // 243: lockstep.driver.v1.Drills.EndDrill:output_type -> lockstep.driver.v1.Done
-	53,  // 244: lockstep.driver.v1.Copies.SettleVolume:output_type -> lockstep.driver.v1.Done
-	27,  // 245: lockstep.driver.v1.Copies.LostWrites:output_type -> lockstep.driver.v1.LostWritesResponse
-	56,  // 246: lockstep.driver.v1.Copies.RescueVolume:output_type -> lockstep.driver.v1.VolumeResponse
-	53,  // 247: lockstep.driver.v1.Copies.RecordOwner:output_type -> lockstep.driver.v1.Done
-	31,  // 248: lockstep.driver.v1.Records.NextSave:output_type -> lockstep.driver.v1.Save
-	197, // [197:249] is the sub-list for method output_type
-	145, // [145:197] is the sub-list for method input_type
-	145, // [145:145] is the sub-list for extension type_name
-	145, // [145:145] is the sub-list for extension extendee
-	0,   // [0:145] is the sub-list for field type_name
+	82,  // 129: lockstep.driver.v1.StatsResponse.pools:type_name -> lockstep.driver.v1.Pool
+	101, // 130: lockstep.driver.v1.Pool.offers:type_name -> lockstep.driver.v1.Pool.OffersEntry
+	102, // 131: lockstep.driver.v1.Pool.figures:type_name -> lockstep.driver.v1.Pool.FiguresEntry
+	35,  // 132: lockstep.driver.v1.FailoverRequest.call:type_name -> lockstep.driver.v1.Call
+	38,  // 133: lockstep.driver.v1.FailoverRequest.volumes:type_name -> lockstep.driver.v1.Volume
+	86,  // 134: lockstep.driver.v1.FailoverRequest.groups:type_name -> lockstep.driver.v1.GroupMove
+	38,  // 135: lockstep.driver.v1.FailoverRequest.others:type_name -> lockstep.driver.v1.Volume
+	3,   // 136: lockstep.driver.v1.GroupMove.group:type_name -> lockstep.driver.v1.Group
+	36,  // 137: lockstep.driver.v1.FailoverResponse.failure:type_name -> lockstep.driver.v1.Failure
+	88,  // 138: lockstep.driver.v1.FailoverResponse.volumes:type_name -> lockstep.driver.v1.VolumeResult
+	1,   // 139: lockstep.driver.v1.FailoverResponse.old_site:type_name -> lockstep.driver.v1.OldSite
+	41,  // 140: lockstep.driver.v1.VolumeResult.update:type_name -> lockstep.driver.v1.VolumeUpdate
+	35,  // 141: lockstep.driver.v1.FailoverCompletedRequest.call:type_name -> lockstep.driver.v1.Call
+	78,  // 142: lockstep.driver.v1.FailoverCompletedRequest.groups:type_name -> lockstep.driver.v1.GroupSite
+	35,  // 143: lockstep.driver.v1.DemoteRequest.call:type_name -> lockstep.driver.v1.Call
+	38,  // 144: lockstep.driver.v1.DemoteRequest.volumes:type_name -> lockstep.driver.v1.Volume
+	86,  // 145: lockstep.driver.v1.DemoteRequest.groups:type_name -> lockstep.driver.v1.GroupMove
+	43,  // 146: lockstep.driver.v1.GroupSnapshotResponse.UpdatesEntry.value:type_name -> lockstep.driver.v1.SnapshotUpdate
+	83,  // 147: lockstep.driver.v1.StatsResponse.OffersEntry.value:type_name -> lockstep.driver.v1.Offer
+	83,  // 148: lockstep.driver.v1.Pool.OffersEntry.value:type_name -> lockstep.driver.v1.Offer
+	44,  // 149: lockstep.driver.v1.Driver.Open:input_type -> lockstep.driver.v1.OpenRequest
+	47,  // 150: lockstep.driver.v1.Driver.Renew:input_type -> lockstep.driver.v1.RenewRequest
+	48,  // 151: lockstep.driver.v1.Driver.Cancel:input_type -> lockstep.driver.v1.CancelRequest
+	49,  // 152: lockstep.driver.v1.Driver.Close:input_type -> lockstep.driver.v1.CloseRequest
+	71,  // 153: lockstep.driver.v1.Driver.Sites:input_type -> lockstep.driver.v1.SitesRequest
+	50,  // 154: lockstep.driver.v1.Driver.WantedLocks:input_type -> lockstep.driver.v1.WantedLocksRequest
+	52,  // 155: lockstep.driver.v1.Driver.GrantLock:input_type -> lockstep.driver.v1.GrantLockRequest
+	54,  // 156: lockstep.driver.v1.Driver.Stats:input_type -> lockstep.driver.v1.BackendRequest
+	54,  // 157: lockstep.driver.v1.Driver.FreezeBackend:input_type -> lockstep.driver.v1.BackendRequest
+	54,  // 158: lockstep.driver.v1.Driver.ThawBackend:input_type -> lockstep.driver.v1.BackendRequest
+	55,  // 159: lockstep.driver.v1.Driver.CreateVolume:input_type -> lockstep.driver.v1.VolumeRequest
+	55,  // 160: lockstep.driver.v1.Driver.DeleteVolume:input_type -> lockstep.driver.v1.VolumeRequest
+	58,  // 161: lockstep.driver.v1.Driver.ExtendVolume:input_type -> lockstep.driver.v1.ExtendVolumeRequest
+	59,  // 162: lockstep.driver.v1.Driver.CreateSnapshot:input_type -> lockstep.driver.v1.SnapshotRequest
+	59,  // 163: lockstep.driver.v1.Driver.DeleteSnapshot:input_type -> lockstep.driver.v1.SnapshotRequest
+	85,  // 164: lockstep.driver.v1.Driver.Failover:input_type -> lockstep.driver.v1.FailoverRequest
+	89,  // 165: lockstep.driver.v1.Driver.FailoverCompleted:input_type -> lockstep.driver.v1.FailoverCompletedRequest
+	90,  // 166: lockstep.driver.v1.Driver.Demote:input_type -> lockstep.driver.v1.DemoteRequest
+	57,  // 167: lockstep.driver.v1.Driver.CreateVolumeFrom:input_type -> lockstep.driver.v1.CopyRequest
+	61,  // 168: lockstep.driver.v1.Driver.ManageVolume:input_type -> lockstep.driver.v1.ManageVolumeRequest
+	55,  // 169: lockstep.driver.v1.Driver.UnmanageVolume:input_type -> lockstep.driver.v1.VolumeRequest
+	63,  // 170: lockstep.driver.v1.Driver.ManageableVolumes:input_type -> lockstep.driver.v1.ManageableVolumesRequest
+	66,  // 171: lockstep.driver.v1.Driver.RetypeVolume:input_type -> lockstep.driver.v1.RetypeVolumeRequest
+	67,  // 172: lockstep.driver.v1.Driver.InitializeConnection:input_type -> lockstep.driver.v1.ConnectionRequest
+	67,  // 173: lockstep.driver.v1.Driver.TerminateConnection:input_type -> lockstep.driver.v1.ConnectionRequest
+	69,  // 174: lockstep.driver.v1.Driver.CloseSite:input_type -> lockstep.driver.v1.SiteRequest
+	69,  // 175: lockstep.driver.v1.Driver.ResyncSite:input_type -> lockstep.driver.v1.SiteRequest
+	76,  // 176: lockstep.driver.v1.Inventory.Find:input_type -> lockstep.driver.v1.FindRequest
+	75,  // 177: lockstep.driver.v1.Inventory.Discard:input_type -> lockstep.driver.v1.DiscardRequest
+	2,   // 178: lockstep.driver.v1.Upkeep.Tend:input_type -> lockstep.driver.v1.TendRequest
+	90,  // 179: lockstep.driver.v1.Upkeep.Prepare:input_type -> lockstep.driver.v1.DemoteRequest
+	4,   // 180: lockstep.driver.v1.Groups.ChangeGroup:input_type -> lockstep.driver.v1.ChangeGroupRequest
+	7,   // 181: lockstep.driver.v1.Images.WriteImage:input_type -> lockstep.driver.v1.ImageRequest
+	7,   // 182: lockstep.driver.v1.Images.ReadImage:input_type -> lockstep.driver.v1.ImageRequest
+	7,   // 183: lockstep.driver.v1.Images.CloneImage:input_type -> lockstep.driver.v1.ImageRequest
+	59,  // 184: lockstep.driver.v1.Snapshots.RevertVolume:input_type -> lockstep.driver.v1.SnapshotRequest
+	8,   // 185: lockstep.driver.v1.Snapshots.ManageSnapshot:input_type -> lockstep.driver.v1.ManageSnapshotRequest
+	59,  // 186: lockstep.driver.v1.Snapshots.UnmanageSnapshot:input_type -> lockstep.driver.v1.SnapshotRequest
+	10,  // 187: lockstep.driver.v1.Snapshots.ManageableSnapshots:input_type -> lockstep.driver.v1.ManageableSnapshotsRequest
+	13,  // 188: lockstep.driver.v1.Snapshots.CreateGroupSnapshot:input_type -> lockstep.driver.v1.GroupSnapshotRequest
+	13,  // 189: lockstep.driver.v1.Snapshots.DeleteGroupSnapshot:input_type -> lockstep.driver.v1.GroupSnapshotRequest
+	55,  // 190: lockstep.driver.v1.Connections.DisconnectVolume:input_type -> lockstep.driver.v1.VolumeRequest
+	15,  // 191: lockstep.driver.v1.Imports.Inherit:input_type -> lockstep.driver.v1.InheritRequest
+	17,  // 192: lockstep.driver.v1.Previews.Preview:input_type -> lockstep.driver.v1.PreviewRequest
+	19,  // 193: lockstep.driver.v1.Drills.BeginDrill:input_type -> lockstep.driver.v1.DrillRequest
+	19,  // 194: lockstep.driver.v1.Drills.ConnectDrill:input_type -> lockstep.driver.v1.DrillRequest
+	19,  // 195: lockstep.driver.v1.Drills.EndDrill:input_type -> lockstep.driver.v1.DrillRequest
+	55,  // 196: lockstep.driver.v1.Copies.SettleVolume:input_type -> lockstep.driver.v1.VolumeRequest
+	26,  // 197: lockstep.driver.v1.Copies.LostWrites:input_type -> lockstep.driver.v1.LostWritesRequest
+	29,  // 198: lockstep.driver.v1.Copies.RescueVolume:input_type -> lockstep.driver.v1.RescueRequest
+	24,  // 199: lockstep.driver.v1.Copies.RecordOwner:input_type -> lockstep.driver.v1.OwnerRequest
+	30,  // 200: lockstep.driver.v1.Records.NextSave:input_type -> lockstep.driver.v1.NextSaveRequest
+	45,  // 201: lockstep.driver.v1.Driver.Open:output_type -> lockstep.driver.v1.OpenResponse
+	53,  // 202: lockstep.driver.v1.Driver.Renew:output_type -> lockstep.driver.v1.Done
+	53,  // 203: lockstep.driver.v1.Driver.Cancel:output_type -> lockstep.driver.v1.Done
+	53,  // 204: lockstep.driver.v1.Driver.Close:output_type -> lockstep.driver.v1.Done
+	72,  // 205: lockstep.driver.v1.Driver.Sites:output_type -> lockstep.driver.v1.SitesResponse
+	51,  // 206: lockstep.driver.v1.Driver.WantedLocks:output_type -> lockstep.driver.v1.WantedLocksResponse
+	53,  // 207: lockstep.driver.v1.Driver.GrantLock:output_type -> lockstep.driver.v1.Done
+	81,  // 208: lockstep.driver.v1.Driver.Stats:output_type -> lockstep.driver.v1.StatsResponse
+	53,  // 209: lockstep.driver.v1.Driver.FreezeBackend:output_type -> lockstep.driver.v1.Done
+	53,  // 210: lockstep.driver.v1.Driver.ThawBackend:output_type -> lockstep.driver.v1.Done
+	56,  // 211: lockstep.driver.v1.Driver.CreateVolume:output_type -> lockstep.driver.v1.VolumeResponse
+	53,  // 212: lockstep.driver.v1.Driver.DeleteVolume:output_type -> lockstep.driver.v1.Done
+	56,  // 213: lockstep.driver.v1.Driver.ExtendVolume:output_type -> lockstep.driver.v1.VolumeResponse
+	60,  // 214: lockstep.driver.v1.Driver.CreateSnapshot:output_type -> lockstep.driver.v1.SnapshotResponse
+	53,  // 215: lockstep.driver.v1.Driver.DeleteSnapshot:output_type -> lockstep.driver.v1.Done
+	87,  // 216: lockstep.driver.v1.Driver.Failover:output_type -> lockstep.driver.v1.FailoverResponse
+	53,  // 217: lockstep.driver.v1.Driver.FailoverCompleted:output_type -> lockstep.driver.v1.Done
+	53,  // 218: lockstep.driver.v1.Driver.Demote:output_type -> lockstep.driver.v1.Done
+	56,  // 219: lockstep.driver.v1.Driver.CreateVolumeFrom:output_type -> lockstep.driver.v1.VolumeResponse
+	62,  // 220: lockstep.driver.v1.Driver.ManageVolume:output_type -> lockstep.driver.v1.ManageVolumeResponse
+	53,  // 221: lockstep.driver.v1.Driver.UnmanageVolume:output_type -> lockstep.driver.v1.Done
+	64,  // 222: lockstep.driver.v1.Driver.ManageableVolumes:output_type -> lockstep.driver.v1.ManageableVolumesResponse
+	56,  // 223: lockstep.driver.v1.Driver.RetypeVolume:output_type -> lockstep.driver.v1.VolumeResponse
+	68,  // 224: lockstep.driver.v1.Driver.InitializeConnection:output_type -> lockstep.driver.v1.ConnectionResponse
+	53,  // 225: lockstep.driver.v1.Driver.TerminateConnection:output_type -> lockstep.driver.v1.Done
+	53,  // 226: lockstep.driver.v1.Driver.CloseSite:output_type -> lockstep.driver.v1.Done
+	70,  // 227: lockstep.driver.v1.Driver.ResyncSite:output_type -> lockstep.driver.v1.ResyncResponse
+	77,  // 228: lockstep.driver.v1.Inventory.Find:output_type -> lockstep.driver.v1.FindResponse
+	53,  // 229: lockstep.driver.v1.Inventory.Discard:output_type -> lockstep.driver.v1.Done
+	53,  // 230: lockstep.driver.v1.Upkeep.Tend:output_type -> lockstep.driver.v1.Done
+	53,  // 231: lockstep.driver.v1.Upkeep.Prepare:output_type -> lockstep.driver.v1.Done
+	5,   // 232: lockstep.driver.v1.Groups.ChangeGroup:output_type -> lockstep.driver.v1.GroupResponse
+	56,  // 233: lockstep.driver.v1.Images.WriteImage:output_type -> lockstep.driver.v1.VolumeResponse
+	53,  // 234: lockstep.driver.v1.Images.ReadImage:output_type -> lockstep.driver.v1.Done
+	56,  // 235: lockstep.driver.v1.Images.CloneImage:output_type -> lockstep.driver.v1.VolumeResponse
+	56,  // 236: lockstep.driver.v1.Snapshots.RevertVolume:output_type -> lockstep.driver.v1.VolumeResponse
+	9,   // 237: lockstep.driver.v1.Snapshots.ManageSnapshot:output_type -> lockstep.driver.v1.ManageSnapshotResponse
+	53,  // 238: lockstep.driver.v1.Snapshots.UnmanageSnapshot:output_type -> lockstep.driver.v1.Done
+	11,  // 239: lockstep.driver.v1.Snapshots.ManageableSnapshots:output_type -> lockstep.driver.v1.ManageableSnapshotsResponse
+	14,  // 240: lockstep.driver.v1.Snapshots.CreateGroupSnapshot:output_type -> lockstep.driver.v1.GroupSnapshotResponse
+	53,  // 241: lockstep.driver.v1.Snapshots.DeleteGroupSnapshot:output_type -> lockstep.driver.v1.Done
+	53,  // 242: lockstep.driver.v1.Connections.DisconnectVolume:output_type -> lockstep.driver.v1.Done
+	16,  // 243: lockstep.driver.v1.Imports.Inherit:output_type -> lockstep.driver.v1.InheritResponse
+	16,  // 244: lockstep.driver.v1.Previews.Preview:output_type -> lockstep.driver.v1.InheritResponse
+	20,  // 245: lockstep.driver.v1.Drills.BeginDrill:output_type -> lockstep.driver.v1.BeginDrillResponse
+	22,  // 246: lockstep.driver.v1.Drills.ConnectDrill:output_type -> lockstep.driver.v1.ConnectDrillResponse
+	53,  // 247: lockstep.driver.v1.Drills.EndDrill:output_type -> lockstep.driver.v1.Done
+	53,  // 248: lockstep.driver.v1.Copies.SettleVolume:output_type -> lockstep.driver.v1.Done
+	27,  // 249: lockstep.driver.v1.Copies.LostWrites:output_type -> lockstep.driver.v1.LostWritesResponse
+	56,  // 250: lockstep.driver.v1.Copies.RescueVolume:output_type -> lockstep.driver.v1.VolumeResponse
+	53,  // 251: lockstep.driver.v1.Copies.RecordOwner:output_type -> lockstep.driver.v1.Done
+	31,  // 252: lockstep.driver.v1.Records.NextSave:output_type -> lockstep.driver.v1.Save
+	201, // [201:253] is the sub-list for method output_type
+	149, // [149:201] is the sub-list for method input_type
+	149, // [149:149] is the sub-list for extension type_name
+	149, // [149:149] is the sub-list for extension extendee
+	0,   // [0:149] is the sub-list for field type_name
 }
 
 func init() { file_driver_proto_init() }
@@ -7985,7 +8158,7 @@ func file_driver_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_driver_proto_rawDesc), len(file_driver_proto_rawDesc)),
 			NumEnums:      2,
-			NumMessages:   98,
+			NumMessages:   101,
 			NumExtensions: 0,
 			NumServices:   12,
 		},

@@ -1,0 +1,203 @@
+package driverhost
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"math"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+	"unicode"
+
+	"github.com/lockstep-storage/lockstep/fsm"
+)
+
+// Pool is a part of a backend that volumes are placed in, with what Cinder's scheduler reads.
+type Pool struct {
+	PoolSettings
+
+	Name             string  // empty if the backend has no other
+	TotalCapacityGiB float64 // less than 0 if unknown, like the next two; may be infinite, like the next one
+	FreeCapacityGiB  float64
+	ProvisionedGiB   float64
+	Thin             bool
+	Offers           map[string][]string // of a pool with a name, in place of those of [Stats]
+	Figures          map[string]string   // further measurements, which functions read as capabilities.NAME
+}
+
+// PoolSettings are the options of Cinder that limit and rank a pool.
+type PoolSettings struct {
+	Reserved int64  // reserved_percentage
+	Ratio    string // max_over_subscription_ratio: a number or "auto"; empty means 20
+	Filter   string // filter_function
+	Goodness string // goodness_function
+}
+
+const (
+	defaultRatio = "20"
+
+	maxPoolBytes = 512 << 10 // of the texts of all pools, so that they fit into a log entry
+	maxFunction  = 4096      // bytes; placement refuses far less, so one that is cut does not pass for another
+	maxFigures   = 6         // of one pool
+
+	// Figures such as the load of an array never stand still, so those of an idle pool wait so long.
+	figuresEvery = time.Minute
+)
+
+// poolsOf returns the pools of a measurement. It logs what placement will not honour, when that changes.
+func (w *worker) poolsOf(s *fsm.State, stats *Stats) []Pool {
+	pools, omitted := configured(stats, w.svc.Pools)
+	problem := ""
+	if omitted > 0 {
+		problem = fmt.Sprintf("%d pools get no volumes: they lack a name, or exceed %d pools or %d KiB of capabilities", omitted, fsm.MaxPools, maxPoolBytes>>10)
+	} else if s.Supports(fsm.ReportAbilities{}) == nil && s.Supports(fsm.ReportSpace{}) != nil && settingsOf(pools) != nil {
+		problem = "limits and functions wait for 'lockstep upgrade finalize'"
+	}
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	if problem != w.poolProblem && problem != "" {
+		w.logger.Warn("placement ignores pools or their settings", "reason", problem)
+	}
+	w.poolProblem = problem
+	return pools
+}
+
+// configured returns the pools of a measurement under the configured settings, and how many the log
+// cannot take. Ratio is empty if neither driver nor configuration asks for limits: volumes of
+// earlier releases may exceed any default.
+func configured(stats *Stats, set PoolSettings) (pools []Pool, omitted int) {
+	reported := slices.SortedFunc(slices.Values(stats.Pools), func(a, b Pool) int { return cmp.Compare(a.Name, b.Name) })
+	if len(reported) == 0 {
+		reported = []Pool{wholeBackend(stats)}
+	}
+	room := maxPoolBytes
+	for _, p := range reported {
+		p.Reserved = min(100, max(0, cmp.Or(set.Reserved, p.Reserved)))
+		p.Filter, p.Goodness = function(cmp.Or(set.Filter, p.Filter)), function(cmp.Or(set.Goodness, p.Goodness))
+		if p.Ratio = label(cmp.Or(set.Ratio, p.Ratio)); len(stats.Pools) > 0 || p.Reserved > 0 {
+			p.Ratio = cmp.Or(p.Ratio, defaultRatio)
+		}
+		room -= len(p.Name) + len(p.Ratio) + len(p.Filter) + len(p.Goodness)
+		for _, offer := range offersOf(p.Offers) {
+			room -= len(offer.Key) + len(offer.Value) + 8 // and their encoding
+		}
+		if room >= 0 && len(pools) < fsm.MaxPools && p.Name == label(p.Name) && (p.Name != "" || len(reported) == 1) {
+			pools = append(pools, p)
+		}
+	}
+	return pools, len(reported) - len(pools)
+}
+
+// wholeBackend returns the only pool of a driver that reports none. Such a driver may leave all figures zero.
+func wholeBackend(stats *Stats) Pool {
+	p := Pool{TotalCapacityGiB: -1, FreeCapacityGiB: -1, ProvisionedGiB: cmp.Or(stats.ProvisionedGiB, -1)}
+	if stats.TotalCapacityGiB != 0 {
+		p.TotalCapacityGiB, p.FreeCapacityGiB = stats.TotalCapacityGiB, stats.FreeCapacityGiB
+	}
+	p.Thin = stats.Thin || slices.Contains(stats.Offers["thin_provisioning_support"], "True")
+	return p
+}
+
+func function(text string) string { return strings.ToValidUTF8(text[:min(len(text), maxFunction)], "") }
+
+// settingsOf returns pools as [fsm.Abilities] has them.
+func settingsOf(pools []Pool) (all []fsm.Pool) {
+	for _, p := range pools {
+		if p.Name != "" || p.PoolSettings != (PoolSettings{}) {
+			all = append(all, fsm.Pool{Name: p.Name, Capabilities: offersOf(p.Offers), Reserved: p.Reserved, Ratio: p.Ratio, Filter: p.Filter, Goodness: p.Goodness})
+		}
+	}
+	return all
+}
+
+func amountOf(gib float64) fsm.Amount {
+	switch {
+	case gib > 1e15:
+		return fsm.AmountInfinite
+	case gib >= 0:
+		return fsm.Amount(math.Round(gib * float64(fsm.OneGiB)))
+	}
+	return fsm.AmountUnknown
+}
+
+// noteSpace notes a measurement for the log, if that expects other figures. Before is the state
+// from before the measurement, and told the epoch that the driver had then. A measurement that a
+// driver repeats with its old time is ignored: it lacks the volumes that were made since.
+func (w *worker) noteSpace(before *fsm.State, told uint64, at time.Time, pools []Pool) {
+	svc, _ := before.Service(w.svc.Host)
+	now := &fsm.ReportSpace{Host: w.svc.Host, Epoch: told}
+	for _, p := range pools {
+		held := before.Allocation(svc.ClusterName(), p.Name)
+		one := fsm.PoolSpace{
+			Pool: p.Name, Total: amountOf(p.TotalCapacityGiB), Free: amountOf(p.FreeCapacityGiB), Provisioned: amountOf(p.ProvisionedGiB),
+			Thin: p.Thin, Settled: held.GiB - held.Pending,
+		}
+		if one.Provisioned < 0 {
+			one.Provisioned = fsm.Amount(one.Settled) * fsm.OneGiB
+		}
+		if w.svc.Functions {
+			one.Figures = figuresOf(p)
+		}
+		if one.Total != fsm.AmountUnknown || p.Name != "" || p.PoolSettings != (PoolSettings{}) {
+			now.Pools = append(now.Pools, one)
+		}
+	}
+	w.note(func(c *condition) {
+		if !at.Equal(c.measured) {
+			c.space, c.measured = now, at
+		}
+	})
+}
+
+// figuresOf returns the figures that the functions of a pool read.
+func figuresOf(p Pool) (read []fsm.KeyValue) {
+	for _, name := range slices.Sorted(maps.Keys(p.Figures)) {
+		if name == label(name) && len(read) < maxFigures && reads(p.Filter+" "+p.Goodness, "capabilities."+name) {
+			read = append(read, fsm.KeyValue{Key: name, Value: label(p.Figures[name])})
+		}
+	}
+	return read
+}
+
+func reads(function, variable string) bool {
+	return slices.Contains(strings.FieldsFunc(function, func(r rune) bool { return r != '.' && r != '_' && !unicode.IsLetter(r) }), variable)
+}
+
+// owedSpace returns a report if the log's estimate of a pool is off, or nil. None competes with a promotion.
+func (c condition) owedSpace(s *fsm.State, svc *fsm.Service) fsm.Command {
+	cl, _ := s.Cluster(svc.ClusterName())
+	f, unfinished := s.Unfinished(cl.Name)
+	if unfinished && f.Phase != fsm.Switching || c.space == nil || c.space.Epoch != cl.Epoch || s.Supports(fsm.ReportSpace{}) != nil {
+		return nil
+	}
+	var last fsm.Space
+	if svc.Space != nil && svc.Space.Epoch == cl.Epoch {
+		last = *svc.Space
+	}
+	due := c.measured.Sub(last.At.Time()).Abs() >= figuresEvery
+	if slices.EqualFunc(last.Pools, c.space.Pools, func(was, is fsm.PoolSpace) bool {
+		waits := !due && was.Settled == is.Settled && len(was.Figures) == len(is.Figures)
+		return predicts(was, is) && (waits || slices.EqualFunc(was.Figures, is.Figures, sameFigure))
+	}) {
+		return nil
+	}
+	return *c.space
+}
+
+// predicts reports whether an earlier measurement and the allocations since then give the new one,
+// within half a GiB or a hundredth of the free space.
+func predicts(was, is fsm.PoolSpace) bool {
+	tolerance := max(fsm.OneGiB/2, is.Free/100)
+	near := func(a, b fsm.Amount) bool { return a == b || min(a, b) >= 0 && max(a-b, b-a) < tolerance }
+	was = was.With(is.Settled)
+	return was.Pool == is.Pool && was.Thin == is.Thin && near(was.Total, is.Total) && near(was.Free, is.Free) && near(was.Provisioned, is.Provisioned)
+}
+
+// sameFigure ignores fractions, as functions do.
+func sameFigure(a, b fsm.KeyValue) bool {
+	x, errA := strconv.ParseFloat(a.Value, 64)
+	y, errB := strconv.ParseFloat(b.Value, 64)
+	return a == b || a.Key == b.Key && errA == nil && errB == nil && math.Trunc(x) == math.Trunc(y)
+}
