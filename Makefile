@@ -28,6 +28,7 @@ NEEDS_drivers    := $(PYTHON_DRIVER)
 NEEDS_cinder     := $(PYTHON_DRIVER) $(PYTHON_LIBRARIES)/cinder=python3-cinder qemu-img=qemu-utils
 NEEDS_twin       := $(NEEDS_cinder)
 NEEDS_policy     := $(PYTHON_LIBRARIES)/cinder=python3-cinder
+NEEDS_placement  := $(PYTHON_LIBRARIES)/cinder=python3-cinder
 NEEDS_clients    := cinder=python3-cinderclient openstack=python3-openstackclient /usr/sbin/nginx=nginx-light
 NEEDS_keystone   := $(NEEDS_clients) keystone-manage=python3-keystone curl=curl
 NEEDS_notifications := $(NEEDS_cinder) /usr/lib/rabbitmq/bin=rabbitmq-server $(PYTHON_LIBRARIES)/ceilometer=python3-ceilometer openssl=openssl
@@ -441,6 +442,11 @@ horizon: build ## Horizon's real pages list, create, extend and snapshot volumes
 	scripts/cloud/run horizon
 
 TESTBACK := go test -count=1 -tags=move -timeout=20m ./cmd/internal/move/back
+
+.PHONY: placement
+placement: ## Hold functions and whole decisions to Cinder's real scheduler; PLACEMENT='-rounds=1000 -seed=2'
+	$(INSTALL) $(NEEDS_placement)
+	go test -count=1 -tags=placement -timeout=25m -run=Cinder ./api/internal/cinder/kit/placement $(PLACEMENT)
 
 .PHONY: move
 move: build ## A real Cinder moves in and out again: first with a driver of files, then on Ceph under a real Nova

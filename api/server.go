@@ -23,6 +23,7 @@ import (
 	"github.com/lockstep-storage/lockstep/api/internal/ui"
 	v1 "github.com/lockstep-storage/lockstep/api/internal/v1"
 	"github.com/lockstep-storage/lockstep/api/internal/web"
+	"github.com/lockstep-storage/lockstep/api/scheduler"
 	"github.com/lockstep-storage/lockstep/api/servers"
 	"github.com/lockstep-storage/lockstep/fsm"
 	"github.com/lockstep-storage/lockstep/fsm/preflight"
@@ -125,6 +126,12 @@ type Config struct {
 	// DefaultZone is the availability zone of a new volume or group for which nothing else
 	// names one. Empty means any.
 	DefaultZone string
+
+	// ZoneFallback lets a request for an unknown zone count as one that names none.
+	ZoneFallback bool
+
+	// Placement has the filters and weighers that choose a pool. Nil means Cinder's defaults.
+	Placement *scheduler.Rules
 
 	// Recalled returns the last contacts that restarted members have on disk. A preflight uses them
 	// while no member of the cluster has measured. It may be nil.
@@ -247,6 +254,7 @@ func (s *Server) addSurfaces() error {
 	if s.cinder, err = cinder.New(kit.Config{
 		Log: s.log, Local: s.cfg.Local, Space: s.cfg.Space, LogLevel: s.cfg.LogLevel,
 		Glance: s.cfg.Glance, NovaAttachment: s.cfg.NovaAttachment, DefaultZone: s.cfg.DefaultZone, ManageableSnapshots: s.cfg.ManageableSnapshots,
+		ZoneFallback: s.cfg.ZoneFallback, Placement: cmp.Or(s.cfg.Placement, new(scheduler.DefaultRules())), ServerHost: s.cfg.serverHost,
 		Manageable: func(ctx context.Context, cluster, after string, limit int) ([]kit.Existing, error) {
 			found, err := s.cfg.Manageable(ctx, cluster, after, limit)
 			return cinder.Convert[kit.Existing](found), err
@@ -330,6 +338,14 @@ func (cfg *Config) setDriverDefaults() {
 	if cfg.Reaches == nil {
 		cfg.Reaches = func(context.Context, string, string, string) error { return nil }
 	}
+}
+
+func (cfg *Config) serverHost(ctx context.Context, id string) (host, project string, err error) {
+	if cfg.Compute == nil {
+		return "", "", errors.ErrUnsupported
+	}
+	server, err := cfg.Compute.Server(ctx, id)
+	return server.Host, server.Project, err
 }
 
 // ownLogLevel is the default for LogLevel. It knows only this node.

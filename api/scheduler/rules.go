@@ -1,5 +1,5 @@
 // Package scheduler has the arithmetic of Cinder's scheduler: which pools can take a request, and
-// which of them is the best. It is pure, and knows nothing of the log.
+// which of them is the best. It is pure.
 package scheduler
 
 import "slices"

@@ -46,6 +46,7 @@ func steps() []step {
 		{name: "contract", ci: "contract"},
 		{name: "twin", ci: "twin TWIN=-short", all: "twin", limit: time.Hour},
 		{name: "policy", ci: "policy", all: "policy POLICY=-worlds=400"},
+		{name: "placement", ci: "placement", all: "placement PLACEMENT=-rounds=1000"},
 		{name: "move", ci: "move MOVE=-short", all: "move", limit: time.Hour},
 		{name: "follow", ci: "follow FOLLOW=-short", all: "follow guest", limit: time.Hour},
 

@@ -12,6 +12,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus/collectors"
 
 	"github.com/lockstep-storage/lockstep/api"
+	"github.com/lockstep-storage/lockstep/api/scheduler"
 	"github.com/lockstep-storage/lockstep/cmd/internal/audit"
 	"github.com/lockstep-storage/lockstep/cmd/internal/config"
 	"github.com/lockstep-storage/lockstep/cmd/internal/members"
@@ -144,6 +145,8 @@ func newHosts(cfg config.Config, process *raftnode.Process, held leases, drivers
 		services = append(services, driverhost.Service{
 			Host: host, Node: cfg.Node, Cluster: backend.Cluster, Targets: driver.Targets, Zones: zones(backend),
 			Open: driver.Open, Sites: driver.Sites, Preview: driver.Preview, Lease: held[backend.Name], ComputeHosts: backend.ComputeHosts,
+			Pools:       driverhost.PoolSettings{Reserved: int64(backend.Reserved), Ratio: backend.Ratio, Filter: backend.Filter, Goodness: backend.Goodness},
+			Functions:   cfg.Placement.Has(scheduler.DriverFilter) || cfg.Placement.Has(scheduler.GoodnessWeigher),
 			ContactFile: driverFile(cfg, backend.Name, ".contact"),
 		})
 	}
@@ -204,6 +207,7 @@ func newServer(cfg config.Config, release string, node *apiNode, secure *securit
 		Keys: kept.keys.IDs, Sealer: kept.keys, Ready: node.ready, Metrics: registry, Certificates: secure.forAPI(), RenewCertificate: secure.renewer(), Peers: node.peers,
 		WritesPerSecond: cfg.Limits.WritesPerSecond, WriteBurst: cfg.Limits.WriteBurst, Connections: bounded.api.Total,
 		Authenticator: known.authenticator, Admin: known.admin, Policies: known.policies.Load, Proxies: cfg.API.Proxies(),
+		Placement: &cfg.Placement, ZoneFallback: cfg.OpenStack.ZoneFallback,
 		Glance: glance, NovaAttachment: attachment, Compute: known.cloud.compute(), DefaultZone: cfg.OpenStack.DefaultZone, ManageableSnapshots: ask.ManageableSnapshots, LostWrites: ask.LostWrites,
 		PreviewImport: ask.PreviewImport,
 	})

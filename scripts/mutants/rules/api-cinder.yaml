@@ -190,3 +190,9 @@
   rule: an answer lacks the fields that a policy hides
   new: 'shown := true'
   tests: [./api RulesHideFields]
+
+- name: hint-reveals-a-volume
+  guarantee: security
+  rule: a scheduler hint tells nothing about a volume of another project
+  new: 'if v, ok := x.State.Volume(strings.ToLower(id)); ok {'
+  tests: [./api/internal/cinder/kit/placement Hints]

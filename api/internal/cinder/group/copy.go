@@ -1,10 +1,12 @@
 package group
 
 import (
+	"cmp"
 	"fmt"
 	"net/http"
 
 	"github.com/lockstep-storage/lockstep/api/internal/cinder/kit"
+	"github.com/lockstep-storage/lockstep/api/internal/cinder/kit/placement"
 	"github.com/lockstep-storage/lockstep/api/internal/web"
 	"github.com/lockstep-storage/lockstep/fsm"
 )
@@ -28,6 +30,9 @@ func copyGroup(x *kit.Exchange) error {
 	if !x.Repeated {
 		cluster, sources, err := sourcesOf(x, &g)
 		if err != nil {
+			return err
+		}
+		if err := checkRoom(x, sources); err != nil {
 			return err
 		}
 		if err := x.Create(g.ID, fsm.CopyGroup{Group: g, Copies: copiesOf(x, sources), Host: x.Local(cluster)}); err != nil {
@@ -74,6 +79,20 @@ func copyable(x *kit.Exchange, g *fsm.Group) ([]string, error) {
 		}
 	}
 	return ids, nil
+}
+
+// checkRoom refuses copies of snapshots or volumes that together do not fit into their pools.
+func checkRoom(x *kit.Exchange, sources []string) error {
+	needed := map[string]int64{} // by pool
+	for _, id := range sources {
+		sn, _ := x.State.Snapshot(id)
+		v, _ := x.State.Volume(cmp.Or(sn.VolumeID, id))
+		needed[v.PoolName()] += cmp.Or(sn.Size, v.Size)
+		if _, err := placement.Grow(x, &v, needed[v.PoolName()]); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // copiesOf draws an id for the copy of each source.

@@ -6,6 +6,7 @@ import (
 
 	"github.com/hashicorp/go-hclog"
 
+	"github.com/lockstep-storage/lockstep/api/scheduler"
 	"github.com/lockstep-storage/lockstep/fsm"
 )
 
@@ -39,6 +40,15 @@ type Config struct {
 	// DefaultZone is the availability zone of a new volume or group for which nothing else
 	// names one. Empty means any.
 	DefaultZone string
+
+	// ZoneFallback lets a request for an unknown zone count as one that names none.
+	ZoneFallback bool
+
+	// Placement has the filters and weighers.
+	Placement *scheduler.Rules
+
+	// ServerHost asks Nova for the host and the project of a server. They are empty if it has none.
+	ServerHost func(ctx context.Context, id string) (host, project string, err error)
 
 	// Space returns the size and the free space of the site in use in GiB, as this node's
 	// service in a cluster last measured them. A value below zero is unknown.

@@ -17,6 +17,14 @@ func WithPool(name string) string {
 	return name
 }
 
+// InPool appends a pool to the name of a cluster or service, or if pool is empty its only one.
+func InPool(name, pool string) string {
+	if pool == "" || name == "" {
+		return WithPool(name)
+	}
+	return name + "#" + pool
+}
+
 // WithoutPool removes the pool from a name.
 func WithoutPool(name string) string {
 	name, _, _ = strings.Cut(name, "#")

@@ -107,11 +107,12 @@ func manageVolume(x *kit.Exchange) error {
 		return err
 	}
 	t, _ := x.VolumeType(v.VolumeType)
-	demand := placement.Demand{Zone: asked.Text("availability_zone"), Types: []*fsm.VolumeType{&t}}
-	if err := cmp.Or(placement.Check(x, placement.OfCluster(x.State, svc.ClusterName()), demand), placement.RefuseBroken(x, svc.Host)); err != nil {
+	demand := placement.Demand{Zone: asked.Text("availability_zone"), Types: []*fsm.VolumeType{&t}, Volume: &v}
+	at, err := placement.Named(x.State, svc.ClusterName(), cmp.Or(host, cluster))
+	if err := cmp.Or(err, placement.Check(x, at, demand), placement.RefuseBroken(x, svc.Host)); err != nil {
 		return err
 	}
-	v.ID, v.Host, v.Status = x.NewID("volume"), svc.Host, fsm.StatusCreating
+	v.ID, v.Host, v.Pool, v.Status = x.NewID("volume"), svc.Host, at.Pool, fsm.StatusCreating
 	if err := x.Create(v.ID, fsm.ManageVolume{Volume: v}); err != nil {
 		return fmt.Errorf("manage volume: %w", err)
 	}

@@ -26,7 +26,7 @@ func listZones(x *kit.Exchange) error {
 	return x.JSON(http.StatusOK, map[string]any{"availabilityZoneInfo": rows})
 }
 
-// listPools answers GET scheduler-stats/get_pools with one pool for each cluster that
+// listPools answers GET scheduler-stats/get_pools with the pools of each cluster that
 // accepts new volumes.
 func listPools(x *kit.Exchange) error {
 	detail := false
@@ -45,28 +45,33 @@ func listPools(x *kit.Exchange) error {
 	}
 	rows := []any{}
 	for cl := range x.State.Clusters() {
-		if !poolWanted(x, cl.Name) || placement.Closed(x.State, &cl) != "" || len(placement.ServingIn(x.State, &cl, up)) == 0 {
+		if placement.Closed(x.State, &cl) != "" || len(placement.ServingIn(x.State, &cl, up)) == 0 {
 			continue
 		}
-		row := map[string]any{"name": kit.WithPool(cl.Name)}
-		if detail {
-			row["capabilities"] = capabilities(x, &cl)
+		for _, p := range poolsWanted(x, cl.Name) {
+			row := map[string]any{"name": p.ID}
+			if detail {
+				row["capabilities"] = capabilities(x, p)
+			}
+			rows = append(rows, row)
 		}
-		rows = append(rows, row)
 	}
 	return x.JSON(http.StatusOK, map[string]any{"pools": rows})
 }
 
-// poolWanted reports whether the pool of a cluster passes the filters of the request.
-func poolWanted(x *kit.Exchange, cluster string) bool {
-	if name := x.Query.Get("name"); x.Version >= withPoolFilters && name != "" && name != kit.WithPool(cluster) {
-		return false
+// poolsWanted returns the pools of a cluster that pass the filters of the request.
+func poolsWanted(x *kit.Exchange, cluster string) []*placement.Pool {
+	at := placement.OfCluster(x.State, cluster)
+	pools := placement.PoolsAt(x.State, at)
+	if name := x.Query.Get("volume_type"); x.Version >= withPoolTypes && name != "" {
+		t, ok := x.VolumeType(name)
+		if !ok {
+			return nil
+		}
+		pools, _ = placement.Fitting(x, at, placement.Demand{Types: []*fsm.VolumeType{&t}, Volume: &fsm.Volume{Size: 1}}) // none after a refusal
 	}
-	if x.Version < withPoolTypes || x.Query.Get("volume_type") == "" {
-		return true
-	}
-	t, ok := x.VolumeType(x.Query.Get("volume_type"))
-	return ok && placement.Check(x, placement.OfCluster(x.State, cluster), placement.Demand{Types: []*fsm.VolumeType{&t}}) == nil
+	name := x.Query.Get("name")
+	return slices.DeleteFunc(pools, func(p *placement.Pool) bool { return x.Version >= withPoolFilters && name != "" && name != p.ID })
 }
 
 // checkPoolFilters rejects unknown filters. Older microversions ignore them.
@@ -83,20 +88,25 @@ func checkPoolFilters(x *kit.Exchange) error {
 	return nil
 }
 
-// capabilities returns the properties of a backend. Its space is unknown at a node that does
-// not serve it.
-func capabilities(x *kit.Exchange, cl *fsm.Cluster) map[string]any {
-	offer, all := placement.OfferOf(x.State, cl.Name), map[string]any{}
-	for name, values := range offer.Capabilities {
+// capabilities returns the properties of a pool. While the log has no measurement, only a node that
+// serves it knows its space.
+func capabilities(x *kit.Exchange, p *placement.Pool) map[string]any {
+	all := map[string]any{}
+	for name, values := range p.Offer.Capabilities {
 		all[name] = capability(values)
 	}
-	_, backend, _ := strings.Cut(cl.Name, "@")
-	total, free := x.Space(cl.Name)
-	maps.Copy(all, identity(offer))
+	_, backend, _ := strings.Cut(p.Cluster, "@")
+	targets := x.State.Targets(p.Cluster)
+	maps.Copy(all, identity(p.Offer))
+	maps.Copy(all, p.Figures())
 	maps.Copy(all, map[string]any{
-		"pool_name": backend, "replication_enabled": len(x.State.Targets(cl.Name)) > 0, "replication_targets": x.State.Targets(cl.Name),
-		"total_capacity_gb": capacity(total), "free_capacity_gb": capacity(free), "reserved_percentage": 0, "backend_state": "up",
+		"pool_name": cmp.Or(p.Name, backend), "replication_enabled": len(targets) > 0, "replication_targets": targets, "backend_state": "up",
+		"filter_function": kit.OrNull(p.Filter), "goodness_function": kit.OrNull(p.Goodness),
 	})
+	if !p.Measured && p.Name == "" {
+		total, free := x.Space(p.Cluster)
+		all["total_capacity_gb"], all["free_capacity_gb"] = capacity(total), capacity(free)
+	}
 	return all
 }
 

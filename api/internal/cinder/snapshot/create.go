@@ -5,6 +5,7 @@ import (
 	"net/http"
 
 	"github.com/lockstep-storage/lockstep/api/internal/cinder/kit"
+	"github.com/lockstep-storage/lockstep/api/internal/cinder/kit/placement"
 	"github.com/lockstep-storage/lockstep/api/internal/web"
 	"github.com/lockstep-storage/lockstep/fsm"
 )
@@ -25,6 +26,9 @@ func createSnapshot(x *kit.Exchange) error {
 	}
 	v, err := x.Volume(sn.VolumeID)
 	if err != nil {
+		return err
+	}
+	if _, err := placement.Grow(x, &v, v.Size); err != nil {
 		return err
 	}
 	if err := x.Create(sn.ID, fsm.CreateSnapshot{Snapshot: sn, Force: force, Host: x.LocalFor(&v)}); err != nil {

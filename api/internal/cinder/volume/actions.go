@@ -18,10 +18,14 @@ func extendVolume(x *kit.Exchange, v *fsm.Volume, args web.Object) error {
 	if err != nil {
 		return err
 	}
-	if v.Status == fsm.StatusInUse && !placement.OfferOf(x.State, placement.OfVolume(x.State, v).Cluster).ExtendsInUse() {
+	if v.Status == fsm.StatusInUse && !placement.PoolsAt(x.State, placement.OfVolume(x.State, v))[0].Offer.ExtendsInUse() {
 		return web.BadRequest("Invalid volume: The storage of volume %s cannot extend it while it is in use. Detach it first.", v.ID)
 	}
-	err = x.ActOnVolume(v, fsm.ExtendVolume{ID: v.ID, Size: size, Host: x.LocalFor(v), InUse: x.Version >= withExtendInUse})
+	room, err := placement.Grow(x, v, size-v.Size)
+	if err != nil {
+		return err
+	}
+	err = x.ActOnVolume(v, fsm.ExtendVolume{ID: v.ID, Size: size, Room: room, Host: x.LocalFor(v), InUse: x.Version >= withExtendInUse})
 	if r, ok := web.RefusedFor(err, fsm.ErrConflict); ok && r.Field == "status" {
 		return web.BadRequest("Invalid volume: Volume %s status must be '{'status': 'available'}' to extend, currently %s.", v.ID, r.Value)
 	}
@@ -124,7 +128,7 @@ func retypeVolume(x *kit.Exchange, v *fsm.Volume, args web.Object) error {
 	if err := x.MayShare(t.Multiattach() && !v.Multiattach, x.ActsOn); err != nil {
 		return err
 	}
-	if err := placement.Check(x, placement.OfVolume(x.State, v), placement.Demand{Types: []*fsm.VolumeType{&t}}); err != nil {
+	if err := placement.Check(x, placement.OfVolume(x.State, v), placement.Demand{Types: []*fsm.VolumeType{&t}, Volume: v}); err != nil {
 		return web.BadRequest("%s Lockstep does not migrate volumes between backends: choose a type that this one serves.", web.FaultOf(err).Message)
 	}
 	if v.Status == fsm.StatusInUse && !slices.Equal(serverLimits(x.State, v.VolumeType), serverLimits(x.State, t.ID)) {

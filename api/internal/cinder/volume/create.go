@@ -21,6 +21,8 @@ type order struct {
 	zone     string
 	imageRef *string   // nil if the request names no image
 	image    kit.Image // the one to copy; zero without one
+	hints    web.Object
+	choices  []fsm.Choice
 }
 
 // createVolume answers POST volumes. If no service can create the volume now, it returns the
@@ -71,7 +73,7 @@ func (o *order) resolveImage(x *kit.Exchange) error {
 }
 
 func (o *order) command() fsm.Command {
-	return fsm.CreateVolume{Volume: o.Volume, Image: factsOf(&o.image)}
+	return fsm.CreateVolume{Volume: o.Volume, Image: factsOf(&o.image), Choices: o.choices}
 }
 
 // typeOrDefault returns the type with an id or a name, or without one the project's default.
@@ -109,13 +111,17 @@ func (o *order) begin(x *kit.Exchange) error {
 	near := placement.OfVolume(x.State, &src)
 	if g.ID != "" {
 		near = placement.OfGroup(x.State, &g)
+		near.Pool = src.PoolName()
 	}
 	if err := mayCreate(x, v, &t); err != nil {
 		return err
 	}
 	v.VolumeType, v.Replicated, v.Multiattach = t.Name, t.Replicated(), t.Multiattach()
-	demand := placement.Demand{Zone: o.zone, Types: []*fsm.VolumeType{&t}, Image: o.image.ID != ""}
-	if err := placement.Volume(x, v, near, up, demand); err != nil {
+	demand := placement.Demand{Zone: o.zone, Types: []*fsm.VolumeType{&t}, Image: o.image.ID != "", Volume: v, GiB: v.Size}
+	if demand.Hints, err = placement.HintsOf(x, o.hints); err != nil {
+		return err
+	}
+	if o.choices, err = placement.Volume(x, v, near, up, demand); err != nil {
 		return recordUnmet(x, v, err)
 	}
 	if err := x.Create(v.ID, o.command()); err != nil {
@@ -130,8 +136,8 @@ func mayCreate(x *kit.Exchange, v *fsm.Volume, t *fsm.VolumeType) error {
 		x.MayRead(kit.KindGroup, v.GroupID), x.MayShare(t.Multiattach(), nil))
 }
 
-// recordUnmet records a volume in error, with a message, if no driver has the capabilities of
-// its type. Clients of Cinder rely on that. It returns any other refusal.
+// recordUnmet records a volume in error, with a message, if no pool passes the filters.
+// Clients of Cinder rely on that. It returns any other refusal.
 func recordUnmet(x *kit.Exchange, v *fsm.Volume, refused error) error {
 	unmet, ok := errors.AsType[*placement.UnmetError](refused)
 	if !ok {
@@ -187,7 +193,7 @@ func orderAsked(x *kit.Exchange) (order, error) {
 		return order{}, web.NewFault(http.StatusNotFound, "Backup %s could not be found. Lockstep has no backups of volumes: use a snapshot or an image.", id)
 	}
 	v, err := volumeAsked(x, asked)
-	return order{Volume: v, zone: asked.Text("availability_zone"), imageRef: cmp.Or(kit.Maybe(asked, "image_id"), kit.Maybe(asked, "imageRef"))}, err
+	return order{Volume: v, hints: body.Sub("OS-SCH-HNT:scheduler_hints"), zone: asked.Text("availability_zone"), imageRef: cmp.Or(kit.Maybe(asked, "image_id"), kit.Maybe(asked, "imageRef"))}, err
 }
 
 func volumeAsked(x *kit.Exchange, asked web.Object) (_ fsm.Volume, err error) {

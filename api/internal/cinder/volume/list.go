@@ -6,6 +6,7 @@ import (
 	"maps"
 	"slices"
 	"strconv"
+	"strings"
 
 	"github.com/lockstep-storage/lockstep/api/internal/cinder/kit"
 	"github.com/lockstep-storage/lockstep/api/internal/web"
@@ -20,9 +21,11 @@ func Filters(state *fsm.State) map[string]func(fsm.Volume) any {
 		"status": func(v fsm.Volume) any { return string(v.Status) },
 		"size":   func(v fsm.Volume) any { return strconv.FormatInt(v.Size, 10) },
 		"host": func(v fsm.Volume) any {
-			return func(want string) bool { return web.MatchesHost(v.Host, kit.WithoutPool(want)) }
+			return func(want string) bool { return web.MatchesHost(v.Host, kit.WithoutPool(want)) && inPool(&v, want) }
 		},
-		"cluster_name":    func(v fsm.Volume) any { return func(want string) bool { return v.Cluster == kit.WithoutPool(want) } },
+		"cluster_name": func(v fsm.Volume) any {
+			return func(want string) bool { return v.Cluster == kit.WithoutPool(want) && inPool(&v, want) }
+		},
 		"metadata":        func(v fsm.Volume) any { return v.Metadata },
 		"glance_metadata": func(v fsm.Volume) any { return imagePairs(&v) },
 		"bootable": func(v fsm.Volume) any {
@@ -142,4 +145,11 @@ func volumeList(x *kit.Exchange, row func(*kit.Exchange, *fsm.Volume) any) error
 	}
 	useIndexes(&l, x.State, indexed)
 	return kit.List(x, p, l)
+}
+
+// inPool reports whether a volume may be in the pool that a host or a cluster ends in. The name of
+// the backend stands for all its pools.
+func inPool(v *fsm.Volume, name string) bool {
+	backend, pool, _ := strings.Cut(name, "#")
+	return pool == "" || name == kit.WithPool(backend) || cmp.Or(v.PoolName(), pool) == pool
 }

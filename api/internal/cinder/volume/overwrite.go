@@ -55,7 +55,7 @@ func checkCopies(x *kit.Exchange, v *fsm.Volume, cmd fsm.Command) error {
 	if v.Host == "" {
 		return web.BadRequest("Invalid volume: Volume %s is on no backend. Delete it, and create another.", v.ID)
 	}
-	return placement.Check(x, placement.OfVolume(x.State, v), placement.Demand{Image: true})
+	return placement.CopiesImages(x.State, placement.OfVolume(x.State, v))
 }
 
 // statusFault translates a refusal for a volume's status into Cinder's words.

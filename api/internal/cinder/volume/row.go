@@ -107,7 +107,7 @@ func volumeDetail(x *kit.Exchange, v *fsm.Volume) any {
 		row.Migstat, row.NameID = new(kit.OrNull(v.MigrationStatus)), new(kit.OrNull(v.NameID))
 	}
 	if x.Shows(kit.VolumeHost) {
-		row.Host = new(kit.OrNull(cmp.Or(v.Origin.Host, kit.WithPool(v.Host))))
+		row.Host = new(kit.OrNull(cmp.Or(v.Origin.Host, kit.InPool(v.Host, v.PoolName()))))
 	}
 	return row
 }
@@ -157,7 +157,7 @@ func shownCluster(v *fsm.Volume) string {
 	if imported(v) {
 		return v.Origin.Cluster
 	}
-	return kit.WithPool(v.Cluster)
+	return kit.InPool(v.Cluster, v.PoolName())
 }
 
 // sharedTargets tells compute nodes whether to lock while they attach. Null means always, and true

@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/lockstep-storage/lockstep/api/internal/cinder/kit"
+	"github.com/lockstep-storage/lockstep/api/scheduler"
 	"github.com/lockstep-storage/lockstep/fsm"
 )
 
@@ -16,35 +17,57 @@ type Demand struct {
 	Types []*fsm.VolumeType
 	Group *fsm.GroupType // nil for a volume
 	Image bool           // the driver must copy an image
+
+	Volume *fsm.Volume // that functions read; may be nil
+	GiB    int64       // of further space
+	Hints  Hints
 }
 
-// Place is a cluster and a zone. A group that has failed over alone is not always in the zone
-// of its cluster.
-type Place struct{ Cluster, Zone string }
+// Place is a cluster, or a part of one. A group that has failed over alone is not at the site of
+// its cluster, and not always in its zone.
+type Place struct {
+	Cluster, Zone string
+	Site          string // empty: the active one
+	Pool          string // empty: any
+}
 
 // OfCluster returns the place of a cluster's new volumes.
-func OfCluster(state *fsm.State, name string) Place { return Place{name, state.Zone(name, "")} }
+func OfCluster(state *fsm.State, name string) Place {
+	return Place{Cluster: name, Zone: state.Zone(name, "")}
+}
 
 // OfGroup returns the place of a group.
-func OfGroup(state *fsm.State, g *fsm.Group) Place { return Place{g.Cluster, state.ZoneOfGroup(g)} }
+func OfGroup(state *fsm.State, g *fsm.Group) Place {
+	return Place{Cluster: g.Cluster, Zone: state.ZoneOfGroup(g), Site: state.SiteOfGroup(g)}
+}
 
 // OfVolume returns the place of a volume.
 func OfVolume(state *fsm.State, v *fsm.Volume) Place {
-	return Place{cmp.Or(v.Cluster, v.Host), state.ZoneOf(v)}
+	return Place{cmp.Or(v.Cluster, v.Host), state.ZoneOf(v), v.Site, v.PoolName()}
 }
 
-// Check refuses a demand that a place does not meet. It leaves it to the log whether the
+// Check refuses a demand that no pool of a place meets. It leaves it to the log whether the
 // cluster can work now.
 func Check(x *kit.Exchange, p Place, d Demand) error {
-	d = d.decidable(x.State)
-	if err := d.checkZones(x.State, p.Zone); err != nil {
-		return err
+	_, err := Fitting(x, p, d)
+	return err
+}
+
+// Fitting is like [Check], and returns the pools that meet the demand.
+func Fitting(x *kit.Exchange, p Place, d Demand) ([]*Pool, error) {
+	d, err := d.decidable(x.State).zoneChecked(x, p.Zone)
+	if err != nil {
+		return nil, err
 	}
-	offer := OfferOf(x.State, p.Cluster)
-	if reason := cmp.Or(d.misplaced(x.State, p, offer), d.unmet(offer)); reason != "" {
-		return noBackend(p.Cluster + " " + reason)
+	pools := PoolsAt(x.State, p)
+	if reason := cmp.Or(d.misplaced(x, p, pools), d.outside(p)); reason != "" {
+		return nil, noBackend(p.Cluster + " " + reason)
 	}
-	return nil
+	passed, reasons := d.filter(x, pools)
+	if passed == nil {
+		return nil, noBackend(strings.Join(reasons, "; "))
+	}
+	return passed, nil
 }
 
 // takesReports reports whether the log's format can hold capabilities and zones.
@@ -56,7 +79,8 @@ func (d Demand) decidable(state *fsm.State) Demand {
 	if takesReports(state) {
 		return d
 	}
-	part := Demand{Zone: d.Zone, Image: d.Image}
+	part := d
+	part.Types, part.Group = nil, nil
 	for _, t := range d.Types {
 		specs := slices.DeleteFunc(slices.Clone(t.ExtraSpecs), func(kv fsm.KeyValue) bool {
 			return kv.Key != backendName && (kv.Key != replication || !t.Replicated())
@@ -66,25 +90,34 @@ func (d Demand) decidable(state *fsm.State) Demand {
 	return part
 }
 
-// misplaced returns why a place is the wrong one, apart from its driver's capabilities, or "".
-func (d Demand) misplaced(state *fsm.State, p Place, offer Offer) string {
+// misplaced returns why a place is the wrong one, apart from its zone and the filters of its pools, or "".
+func (d Demand) misplaced(x *kit.Exchange, p Place, pools []*Pool) string {
+	state := x.State
 	for _, t := range d.Types {
-		switch other := offer.otherBackend(t); {
-		case other != "":
-			return other
+		named := func(p *Pool) bool { return p.Offer.isOf(BackendOf(t)) }
+		switch {
+		case x.Placement.Has(scheduler.CapabilitiesFilter) && !slices.ContainsFunc(pools, named):
+			return fmt.Sprintf("is not of backend %q", BackendOf(t))
 		case t.Replicated() && len(state.Targets(p.Cluster)) == 0:
 			return "has no replication targets"
 		case seemsReplicated(t): //mutant:type-only-seems-replicated
 			return fmt.Sprintf("replicates only types whose extra spec %s is exactly '<is> True'", replication)
 		}
 	}
-	if !d.allows(p.Zone) {
-		return fmt.Sprintf("is in availability zone %q", p.Zone)
-	}
 	if able, _ := state.Abilities(p.Cluster); d.Image && !able.Images {
-		return "has a driver that does not offer to copy images"
+		return withoutImages
 	}
 	return ""
+}
+
+const withoutImages = "has a driver that does not offer to copy images"
+
+// CopiesImages refuses a place whose driver cannot copy images.
+func CopiesImages(state *fsm.State, p Place) error {
+	if able, _ := state.Abilities(p.Cluster); !able.Images {
+		return noBackend(p.Cluster + " " + withoutImages)
+	}
+	return nil
 }
 
 // promises returns the specs of a group type that promise an ability, such as

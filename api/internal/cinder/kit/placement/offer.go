@@ -2,12 +2,12 @@ package placement
 
 import (
 	"cmp"
-	"fmt"
 	"maps"
 	"slices"
 	"strings"
 
 	"github.com/lockstep-storage/lockstep/api/internal/cinder/kit"
+	"github.com/lockstep-storage/lockstep/api/scheduler"
 	"github.com/lockstep-storage/lockstep/fsm"
 )
 
@@ -34,6 +34,10 @@ type Offer struct {
 // OfferOf joins what the driver of a cluster reports with what the log knows about it.
 func OfferOf(state *fsm.State, cluster string) Offer {
 	able, _ := state.Abilities(cluster)
+	return offerOf(state, cluster, &able)
+}
+
+func offerOf(state *fsm.State, cluster string, able *fsm.Abilities) Offer {
 	all := map[string][]string{}
 	for _, kv := range able.Capabilities {
 		all[kv.Key] = append(all[kv.Key], kv.Value)
@@ -67,6 +71,9 @@ func (o Offer) unmet(specs []fsm.KeyValue) string {
 		if !demands || spec.Value == "" || name == replication || !known && (!o.complete || needsNoDriver(name)) {
 			continue
 		}
+		if name == "storage_protocol" {
+			values = scheduler.Protocols(values)
+		}
 		if !satisfies(values, spec.Value) {
 			return spec.Key
 		}
@@ -79,12 +86,9 @@ func needsNoDriver(name string) bool {
 	return slices.Contains([]string{"multiattach", "group_replication_enabled", "consistent_group_replication_enabled"}, name)
 }
 
-// otherBackend returns a reason if a type names another backend, or "".
-func (o Offer) otherBackend(t *fsm.VolumeType) string {
-	if named := BackendOf(t); named != "" && !satisfies(o.Capabilities[backendName], named) {
-		return fmt.Sprintf("is not of backend %q", named)
-	}
-	return ""
+// isOf reports whether the storage is of the backend that a type names, if it names any.
+func (o Offer) isOf(named string) bool {
+	return named == "" || satisfies(o.Capabilities[backendName], named)
 }
 
 // BackendOf returns the backend that a type names, or "".

@@ -1,36 +1,43 @@
-// Package placement chooses the service for a new volume or group, in place of Cinder's scheduler.
+// Package placement chooses the pool and the service for a new volume or group, in place of Cinder's scheduler.
 package placement
 
 import (
 	"cmp"
-	"fmt"
 	"slices"
 	"strings"
 
 	"github.com/lockstep-storage/lockstep/api/internal/cinder/kit"
 	"github.com/lockstep-storage/lockstep/api/internal/web"
+	"github.com/lockstep-storage/lockstep/api/scheduler"
 	"github.com/lockstep-storage/lockstep/fsm"
 	"github.com/lockstep-storage/lockstep/fsm/explain"
 )
 
-// Volume sets the service that creates a volume. A copy or a member of a group has to be at the
-// place near. For other volumes that is zero.
-func Volume(x *kit.Exchange, v *fsm.Volume, near Place, up map[string]web.Presence, d Demand) (err error) {
-	if near.Cluster != "" {
-		v.Host = cmp.Or(chooseIn(x, near.Cluster, up), v.Host) // the command explains why this host cannot serve
-		err = Check(x, near, d)
+// Volume sets the service and the pool of a new volume. A copy or a member of a group has to be at
+// the place near. For other volumes that is zero. It returns the choices that the log has if other
+// requests come first. The error may be an [*UnmetError].
+func Volume(x *kit.Exchange, v *fsm.Volume, near Place, up map[string]web.Presence, d Demand) (choices []fsm.Choice, err error) {
+	if near.Cluster == "" {
+		choices, err = choose(x, up, d)
 	} else {
-		v.Host, err = Choose(x, up, d)
+		var pools []*Pool
+		pools, err = Fitting(x, near, d)
+		host := cmp.Or(chooseIn(x, near.Cluster, up), v.Host) // the command explains why this host cannot serve
+		choices = d.rank(x, pools, map[string]string{near.Cluster: host})
 	}
 	if err != nil {
-		return err
+		return nil, err
 	}
-	return RefuseBroken(x, v.Host)
+	v.Host, v.Pool = choices[0].Host, choices[0].Room.Pool
+	if len(choices) == 1 && choices[0].Room.Limit == 0 || x.State.Supports(fsm.CreateVolume{Choices: choices}) != nil {
+		choices = nil
+	}
+	return choices, RefuseBroken(x, v.Host)
 }
 
-// UnmetError means that there are clusters for a demand, but no driver has its capabilities.
+// UnmetError means that there are clusters for a demand, but none of their pools passes the filters.
 type UnmetError struct {
-	Reasons string // one for each cluster
+	Reasons string // one for each cluster or pool
 }
 
 // Error implements error.
@@ -43,59 +50,80 @@ func noBackend(reasons string) error {
 	return web.BadRequest("%sNo valid backend was found: %s.", kit.PrefixInvalid, web.Cut(reasons))
 }
 
-// Choose chooses a service in any cluster that meets a demand. It prefers this node's own service.
-// The error may be an [*UnmetError].
+// Choose chooses a service for a group in any cluster that meets a demand.
 func Choose(x *kit.Exchange, up map[string]web.Presence, d Demand) (string, error) {
-	d = d.decidable(x.State)
-	if err := d.checkZones(x.State); err != nil {
-		return "", err
-	}
-	fitting, reasons, err := d.clusters(x)
+	d.GiB = 1 // as in Cinder, so that a full backend gets no group
+	choices, err := choose(x, up, d)
 	if err != nil {
 		return "", err
 	}
-	var first string
-	for _, cl := range fitting {
-		hosts := ServingIn(x.State, &cl, up)
-		switch closed, local := Closed(x.State, &cl), x.Local(cl.Name); {
-		case closed != "":
-			reasons = append(reasons, cl.Name+" "+closed)
-		case len(hosts) == 0:
-			reasons = append(reasons, cl.Name+" has no service that is up and enabled")
-		case slices.Contains(hosts, local):
-			return local, nil
-		case first == "":
-			first = hosts[0]
-		}
-	}
-	if first != "" {
-		return first, nil
-	}
-	slices.Sort(reasons)
-	return "", noBackend(cmp.Or(strings.Join(reasons, "; "), "there are no services"))
+	return choices[0].Host, nil
 }
 
-// clusters returns those that meet a demand, and why the others do not.
-func (d Demand) clusters(x *kit.Exchange) (fitting []fsm.Cluster, reasons []string, err error) {
-	incapable := false
+// choose returns at least one pool of a cluster that can work now, the best first.
+func choose(x *kit.Exchange, up map[string]web.Presence, d Demand) ([]fsm.Choice, error) {
+	d, err := d.decidable(x.State).zoneChecked(x)
+	if err != nil {
+		return nil, err
+	}
+	var open []*Pool
+	var reasons []string
+	hosts, filtered, fits := map[string]string{}, false, false
 	for cl := range x.State.Clusters() {
-		p, offer := OfCluster(x.State, cl.Name), OfferOf(x.State, cl.Name)
-		switch misplaced, unmet := d.misplaced(x.State, p, offer), d.unmet(offer); {
-		case misplaced != "":
-			reasons = append(reasons, cl.Name+" "+misplaced)
-		case !d.zoned() && !p.servesByDefault(x.State, x.DefaultZone):
-			reasons = append(reasons, fmt.Sprintf("%s is in availability zone %q, which is not the default", cl.Name, p.Zone))
-		case unmet != "":
-			reasons, incapable = append(reasons, cl.Name+" "+unmet), true
+		p := OfCluster(x.State, cl.Name)
+		pools := PoolsAt(x.State, p)
+		if reason := cmp.Or(d.misplaced(x, p, pools), d.outOfZone(x, p)); reason != "" {
+			reasons = append(reasons, cl.Name+" "+reason)
+			continue
+		}
+		passed, why := d.filter(x, pools)
+		reasons, filtered, fits = append(reasons, why...), true, fits || passed != nil
+		switch closed := Closed(x.State, &cl); {
+		case passed == nil:
+		case closed != "":
+			reasons = append(reasons, cl.Name+" "+closed)
+		case len(ServingIn(x.State, &cl, up)) == 0:
+			reasons = append(reasons, cl.Name+" has no service that is up and enabled")
 		default:
-			fitting = append(fitting, cl)
+			open, hosts[cl.Name] = append(open, passed...), chooseIn(x, cl.Name, up)
 		}
 	}
-	if incapable && fitting == nil {
-		return nil, nil, &UnmetError{strings.Join(reasons, "; ")}
+	slices.Sort(reasons)
+	switch {
+	case open != nil:
+		return d.rank(x, open, hosts), nil
+	case filtered && !fits:
+		return nil, &UnmetError{strings.Join(reasons, "; ")}
 	}
-	return fitting, reasons, nil
+	return nil, noBackend(cmp.Or(strings.Join(reasons, "; "), "there are no services"))
 }
+
+// weightUnit turns weights into the whole numbers of the log.
+const weightUnit = 1e9
+
+// rank weighs pools, and returns the best ones with the host of their cluster. Of equal ones, the
+// emptier comes first. While nothing tells them apart, as during an upgrade, a node keeps to its own.
+func (d Demand) rank(x *kit.Exchange, pools []*Pool, hosts map[string]string) []fsm.Choice {
+	weighed := make([]*scheduler.Pool, len(pools))
+	for i, p := range pools {
+		weighed[i] = &p.Pool
+	}
+	choices := make([]fsm.Choice, len(pools))
+	for i, w := range x.Placement.Weigh(weighed, d.requests(x.State)[0]) {
+		p := pools[i]
+		choices[i] = fsm.Choice{
+			Host: hosts[p.Cluster], Room: fsm.Room{Pool: p.Name, Limit: p.limit}, Seen: p.GiB, Weight: int64(w.Sum * weightUnit), Cost: int64(w.Cost * weightUnit),
+		}
+	}
+	if len(pools) > 0 && !slices.ContainsFunc(pools, func(p *Pool) bool { return p.Measured }) && !slices.ContainsFunc(choices, ranked) {
+		local := slices.IndexFunc(pools, func(p *Pool) bool { return hosts[p.Cluster] == x.Local(p.Cluster) })
+		return []fsm.Choice{choices[max(0, local)]}
+	}
+	slices.SortStableFunc(choices, func(a, b fsm.Choice) int { return cmp.Or(cmp.Compare(b.Weight, a.Weight), cmp.Compare(a.Seen, b.Seen)) })
+	return choices[:min(len(choices), fsm.MaxChoices)]
+}
+
+func ranked(c fsm.Choice) bool { return c.Weight != 0 || c.Cost != 0 }
 
 // Closed returns why a cluster takes no new volumes now, or "".
 func Closed(state *fsm.State, cl *fsm.Cluster) string {

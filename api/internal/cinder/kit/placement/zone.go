@@ -6,7 +6,9 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/lockstep-storage/lockstep/api/internal/cinder/kit"
 	"github.com/lockstep-storage/lockstep/api/internal/web"
+	"github.com/lockstep-storage/lockstep/api/scheduler"
 	"github.com/lockstep-storage/lockstep/fsm"
 )
 
@@ -36,13 +38,13 @@ func zonesOf(t *fsm.VolumeType) (zones []string) {
 	return zones
 }
 
-// checkZones refuses a demand that no zone can meet. A group may have failed over to one more
-// zone than those of the clusters.
-func (d Demand) checkZones(state *fsm.State, more ...string) error {
+// zoneChecked refuses a demand that no zone can meet, or with the fallback returns it without its zone.
+// A group may have failed over to one more zone than those of the clusters.
+func (d Demand) zoneChecked(x *kit.Exchange, more ...string) (Demand, error) {
 	if !d.zoned() {
-		return nil
+		return d, nil
 	}
-	valid := slices.AppendSeq(more, maps.Keys(Zones(state)))
+	valid := slices.AppendSeq(more, maps.Keys(Zones(x.State)))
 	slices.Sort(valid)
 	for _, t := range d.Types {
 		limit := zonesOf(t)
@@ -50,14 +52,18 @@ func (d Demand) checkZones(state *fsm.State, more ...string) error {
 			continue
 		}
 		if valid = slices.DeleteFunc(valid, func(zone string) bool { return !slices.Contains(limit, zone) }); len(valid) == 0 {
-			return web.BadRequest("Volume type is only supported in these availability zones: [%s]", web.PyQuoteAll(limit))
+			return d, web.BadRequest("Volume type is only supported in these availability zones: [%s]", web.PyQuoteAll(limit))
 		}
 	}
-	if d.Zone != "" && !slices.Contains(valid, d.Zone) {
-		message := fmt.Sprintf("Availability zone '%s' is invalid.%s", web.Cut(d.Zone), movedFrom(state, d.Zone))
-		return web.FieldFault("availability_zone", d.Zone, message, slices.Compact(valid)...)
+	switch {
+	case d.Zone == "" || slices.Contains(valid, d.Zone):
+	case x.ZoneFallback:
+		d.Zone = ""
+	default:
+		message := fmt.Sprintf("Availability zone '%s' is invalid.%s", web.Cut(d.Zone), movedFrom(x.State, d.Zone))
+		return d, web.FieldFault("availability_zone", d.Zone, message, slices.Compact(valid)...)
 	}
-	return nil
+	return d, nil
 }
 
 // movedFrom returns a sentence to append if a cluster has failed over from a zone.
@@ -75,11 +81,26 @@ func (d Demand) zoned() bool {
 	return d.Zone != "" || slices.ContainsFunc(d.Types, func(t *fsm.VolumeType) bool { return zonesOf(t) != nil })
 }
 
-func (d Demand) allows(zone string) bool {
-	return (d.Zone == "" || d.Zone == zone) && !slices.ContainsFunc(d.Types, func(t *fsm.VolumeType) bool {
+// outside returns a reason if the request or a type asks for another zone, or "".
+func (d Demand) outside(p Place) string {
+	if d.Zone != "" && d.Zone != p.Zone || slices.ContainsFunc(d.Types, func(t *fsm.VolumeType) bool {
 		limit := zonesOf(t)
-		return limit != nil && !slices.Contains(limit, zone)
-	})
+		return limit != nil && !slices.Contains(limit, p.Zone)
+	}) {
+		return fmt.Sprintf("is in availability zone %q", p.Zone)
+	}
+	return ""
+}
+
+// outOfZone is like outside for a choice among all clusters, where the default zone counts.
+func (d Demand) outOfZone(x *kit.Exchange, p Place) string {
+	switch {
+	case !x.Placement.Has(scheduler.ZoneFilter):
+		return ""
+	case !d.zoned() && !p.servesByDefault(x.State, x.DefaultZone):
+		return fmt.Sprintf("is in availability zone %q, which is not the default", p.Zone)
+	}
+	return d.outside(p)
 }
 
 // servesByDefault reports whether a place belongs to the default zone. A cluster that has failed

@@ -7,7 +7,7 @@ paths:
       answers: {200: {record: {availabilityZoneInfo: {type: array, items: {record: {zoneName: text, zoneState: {record: {available: boolean}}}}}}}}
   /v3/scheduler-stats/get_pools:
     get:
-      summary: List the clusters that accept new volumes
+      summary: List the pools that accept new volumes
       query: [detail, consistency, pool_filter, pool_type, others]
       answers: {200: {record: {pools: {type: array, items: {record: {name: text, capabilities?: pool_capabilities}}}}}}
   /v3/capabilities/{host}:
@@ -39,7 +39,7 @@ components:
     filtered_resource: {in: query, name: resource, description: "One resource, such as `volume`.", schema: {type: string}}
   schemas:
     sites: {type: array, items: text, description: Replication targets.}
-    capacity: {type: [number, string], minimum: 0, pattern: "^unknown$", description: "GiB, or `unknown` at a node that does not serve the backend."}
+    capacity: {type: [number, string], minimum: 0, pattern: "^(unknown|infinite)$", description: "GiB, `infinite` or `unknown`."}
     pool_capabilities:
       description: The driver adds its own capabilities.
       type: object
@@ -55,5 +55,10 @@ components:
         replication_targets: sites
         total_capacity_gb: capacity
         free_capacity_gb: capacity
+        allocated_capacity_gb: number
+        provisioned_capacity_gb: number
         reserved_percentage: number
+        max_over_subscription_ratio: {type: string, description: "A number or `auto`. Without it, the pool's space limits nothing."}
+        filter_function: {type: [string, "null"]}
+        goodness_function: {type: [string, "null"]}
         backend_state: up_word
