@@ -227,14 +227,11 @@ func TestProjectsDoNotSeeEachOther(t *testing.T) {
 			t.Errorf("%s %s by an operator: %d %s", tt.method, tt.path, w.Code, w.Body)
 		}
 	}
-	for _, path := range []string{"/v3/volumes", "/v3/volumes?all_tenants=1"} {
+	for _, path := range []string{"/v3/volumes", "/v3/volumes?all_tenants=1", "/v3/volumes/detail?all_tenants=1&project_id=" + theirProject} {
 		w := ask("GET", path, auth.RoleMember, "")
 		if w.Code != 200 || strings.Contains(w.Body.String(), theirVolume) || !strings.Contains(w.Body.String(), ourVolume) {
 			t.Errorf("%s by a member: %d %s", path, w.Code, w.Body)
 		}
-	}
-	if w := ask("GET", "/v3/volumes/detail?all_tenants=1&project_id="+theirProject, auth.RoleMember, ""); w.Code != 400 {
-		t.Errorf("another project by a member: %d %s", w.Code, w.Body)
 	}
 	if w := ask("GET", "/v3/volumes?all_tenants=1", auth.RoleOperator, ""); !strings.Contains(w.Body.String(), theirVolume) {
 		t.Errorf("all projects by an operator: %d %s", w.Code, w.Body)
