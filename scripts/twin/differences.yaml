@@ -178,6 +178,10 @@ Quotas:
     lockstep: counts only what exists
     cases:
       - {action: g-clone|g-from-snapshot, status: 400/400, facts: '\w+\.groups=.*'}
+  - cinder: in release 28, keeps quota reserved after it has refused a transfer for its snapshots
+    lockstep: reserves nothing
+    cases:
+      - {action: accept, only: 28, status: 413/413, cinder: SnapshotLimitExceeded, facts: 'other\.\w+=0\+1/None'}
   - cinder: answers 400 if the copy of a group exceeds a quota
     lockstep: answers 413, as for every quota
     cases:
@@ -204,5 +208,5 @@ Lists and fields:
   - cinder: shows the `provider_id` and the connection that its driver gives
     lockstep: shows those of its own driver, which differ in this comparison
     cases:
-      - {action: '3.70 /attachments/(\$a|detail)', status: 200/200, facts: '\S+\.connection_info\.auth_password=str/None'}
+      - {action: '3.70 /attachments/(\$a|detail)', status: 200/200, facts: '\S+\.connection_info\.(auth_password=str|enforce_multipath=bool)/None'}
       - {action: '3.70 /volumes/\$v', who: admin, status: 200/200, facts: '\.volume\.provider_id=str/NoneType'}
