@@ -14,11 +14,11 @@ Access:
     lockstep: answers 403, whether the record exists or not
     cases:
       - {action: '.*(force|reset|unmanage).*', who: other|owner, status: 404/403, lockstep: "Policy doesn't allow"}
-  - cinder: shows an attachment to any project that knows its id, and answers 403 to a change
+  - cinder: in release 21, shows an attachment to any project that knows its id, and answers 403 to a change
     lockstep: answers 404 to other projects
     cases:
-      - {action: a-show, who: other, status: 200/404, given: 'v0.project=owner'}
-      - {action: 'a-delete(-last)?|connect.*', who: other|owner, status: 403/404, cinder: 'volume:attachment_(delete|update)'}
+      - {action: a-show, only: 21, who: other, status: 200/404, given: 'v0.project=owner'}
+      - {action: 'a-delete(-last)?|connect.*', only: 21, who: other|owner, status: 403/404, cinder: 'volume:attachment_(delete|update)'}
   - cinder: fails half-way if the owner of a group copies, deletes or removes a volume of another project in it
     lockstep: removes it, and refuses the rest with 400
     cases:
