@@ -227,7 +227,7 @@ func contents(files auth.PolicyFiles) string {
 	return text
 }
 
-//nolint:tparallel // the parts take turns at one oracle
+// The parts take turns at one oracle, which is slow to start.
 func TestOsloDecidesAlike(t *testing.T) {
 	t.Parallel()
 	o := startOracle(t)

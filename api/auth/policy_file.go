@@ -133,22 +133,9 @@ type pair struct {
 const msgShape = "must be names of policies with lists of roles, or with rules of oslo.policy"
 
 func parseEntries(path string, content []byte) ([]*entry, error) {
-	pairs, isJSON := jsonPairs(content)
-	if !isJSON {
-		root, err := yamlfile.ParseRepeating(content)
-		if err != nil {
-			return nil, located(path, err)
-		}
-		mapping, ok := root.(*ast.MappingNode)
-		if root.Type() == ast.NullType {
-			return nil, nil
-		} else if !ok {
-			return nil, fmt.Errorf("%s:%d: the file %s", path, root.GetToken().Position.Line, msgShape)
-		}
-		for _, p := range mapping.Values {
-			key := p.Key.GetToken()
-			pairs = append(pairs, pair{key.Value, key.Position.Line, yamlfile.Value(p.Value)})
-		}
+	pairs, err := pairsOf(path, content)
+	if err != nil {
+		return nil, err
 	}
 	entries := make([]*entry, len(pairs))
 	for i, p := range pairs {
@@ -159,6 +146,30 @@ func parseEntries(path string, content []byte) ([]*entry, error) {
 	}
 	settle(entries)
 	return entries, nil
+}
+
+// pairsOf returns the keys and values of a file in JSON or YAML.
+func pairsOf(path string, content []byte) ([]pair, error) {
+	pairs, isJSON := jsonPairs(content)
+	if isJSON {
+		return pairs, nil
+	}
+	root, err := yamlfile.ParseRepeating(content)
+	if err != nil {
+		return nil, located(path, err)
+	}
+	if root.Type() == ast.NullType {
+		return nil, nil
+	}
+	mapping, ok := root.(*ast.MappingNode)
+	if !ok {
+		return nil, fmt.Errorf("%s:%d: the file %s", path, root.GetToken().Position.Line, msgShape)
+	}
+	for _, p := range mapping.Values {
+		key := p.Key.GetToken()
+		pairs = append(pairs, pair{key.Value, key.Position.Line, yamlfile.Value(p.Value)})
+	}
+	return pairs, nil
 }
 
 // jsonPairs reads a JSON object, whose tabs and escapes a parser of YAML may refuse.

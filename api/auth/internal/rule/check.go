@@ -90,7 +90,7 @@ func credential(name string) func(*Credentials, string) bool {
 }
 
 // Bool returns a truth value as Python prints it.
-func Bool(b bool) string {
+func Bool(b bool) string { //nolint:revive // b is the value, and no flag
 	if b {
 		return "True"
 	}

@@ -211,7 +211,8 @@ func (x *Exchange) judgeParts(guard string, s subject) (err error) {
 	case "group:create":
 		for _, id := range x.copied(s) {
 			v, _ := x.State.Volume(id)
-			err = cmp.Or(err, x.Also("volume:create", nil), x.MayShare(v.Multiattach, nil))
+			t, _ := VolumeType(x.State, v.VolumeType)
+			err = cmp.Or(err, x.Also("volume:create", nil), x.MayShare(&t, nil))
 		}
 	}
 	return err
@@ -230,10 +231,10 @@ func (x *Exchange) copied(s subject) (volumes []string) {
 	return volumes
 }
 
-// MayShare returns an error if a volume is to become one for several servers, and a rule forbids
-// that. The owner is nil for a new volume.
-func (x *Exchange) MayShare(multiattach bool, owner *auth.Target) error {
-	if !multiattach {
+// MayShare returns an error if a type is one for several servers, and a rule forbids giving it to a
+// volume. The owner is nil for a new volume.
+func (x *Exchange) MayShare(t *fsm.VolumeType, owner *auth.Target) error {
+	if !t.Multiattach() {
 		return nil
 	}
 	return x.Also("volume:multiattach", owner)

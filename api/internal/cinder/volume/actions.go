@@ -125,7 +125,7 @@ func retypeVolume(x *kit.Exchange, v *fsm.Volume, args web.Object) error {
 	if err != nil {
 		return err
 	}
-	if err := x.MayShare(t.Multiattach() && !v.Multiattach, x.ActsOn); err != nil {
+	if err := x.MayShare(&t, x.ActsOn); err != nil && !v.Multiattach {
 		return err
 	}
 	if err := placement.Check(x, placement.OfVolume(x.State, v), placement.Demand{Types: []*fsm.VolumeType{&t}, Volume: v}); err != nil {

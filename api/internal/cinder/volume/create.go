@@ -133,7 +133,7 @@ func (o *order) begin(x *kit.Exchange) error {
 // mayCreate applies the policies for the source, the group and the type of a new volume.
 func mayCreate(x *kit.Exchange, v *fsm.Volume, t *fsm.VolumeType) error {
 	return cmp.Or(x.MayRead(kit.KindSnapshot, v.SnapshotID), x.MayRead(kit.KindVolume, v.SourceVolumeID),
-		x.MayRead(kit.KindGroup, v.GroupID), x.MayShare(t.Multiattach(), nil))
+		x.MayRead(kit.KindGroup, v.GroupID), x.MayShare(t, nil))
 }
 
 // recordUnmet records a volume in error, with a message, if no pool passes the filters.
