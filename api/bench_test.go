@@ -37,7 +37,9 @@ func BenchmarkRequest(b *testing.B) {
 // BenchmarkPolicies measures what a file of 200 rules adds to the requests of a member.
 func BenchmarkPolicies(b *testing.B) {
 	var file strings.Builder
-	names := slices.DeleteFunc(auth.PolicyNames(), func(name string) bool { return !strings.Contains(name, ":") || strings.HasPrefix(name, "lockstep:") })
+	names := slices.DeleteFunc(auth.PolicyNames(), func(name string) bool { // the answers must keep their fields
+		return !strings.Contains(name, ":") || strings.HasPrefix(name, "lockstep:") || strings.HasSuffix(name, "_attribute")
+	})
 	helpers := 200 - len(names)
 	for i := range helpers {
 		fmt.Fprintf(&file, "team%d: role:team%[1]d or (role:member and project_id:%%(project_id)s and not role:guest)\n", i)
