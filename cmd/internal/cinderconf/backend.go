@@ -79,6 +79,7 @@ func (c *converter) backend(name string) Backend {
 	c.identities(&b, devices)
 	more := c.referred(b, name)
 	more[commonSection] = c.common
+	c.rootWork(&b, more)
 	c.otherSections(&b, more)
 	return b
 }

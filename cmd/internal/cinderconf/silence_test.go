@@ -15,7 +15,7 @@ const bus = head + "[oslo_messaging_notifications]\ndriver = messagingv2\ntransp
 
 func TestWhatChangesNothingIsFoldedAway(t *testing.T) {
 	t.Parallel()
-	got := convert(t, head+"san_ip = x\n[DEFAULT]\nauth_strategy = noauth\nuse_syslog = true\nosapi_max_limit = 1000\n[database]\nconnection = c")
+	got := convert(t, head+"san_ip = x\nvolume_driver = d\n[DEFAULT]\nauth_strategy = noauth\nuse_syslog = true\nosapi_max_limit = 1000\n[database]\nconnection = c")
 	if want := []string{"[DEFAULT] use_syslog", "[database] connection"}; len(got.Warnings) > 0 || !slices.Equal(got.Unneeded, want) {
 		t.Errorf("warnings %q, and not needed %q; want only %q", got.Warnings, got.Unneeded, want)
 	}
@@ -48,6 +48,7 @@ func TestWhatCinderUsesIsKept(t *testing.T) {
 		bus + "rabbit://u:p@a:5671//?ssl=1\n[oslo_messaging_rabbit]\nssl_ca_file = /ca":                           "virtual_host: / tls: true ca: /ca",
 		bus + "rabbit://a\ntopics = x,y\n[DEFAULT]\ncontrol_exchange = c\nvolume_usage_audit_period = day@6":      "exchange: c topics: - x - \"y\" audit_period: day@6",
 		bus + "rabbit://a\n[oslo_messaging_rabbit]\nrabbit_quorum_queue = true\nrabbit_quorum_delivery_limit = 7": "quorum: true queue_arguments: x-delivery-limit: 7",
+		head + "volume_driver = a.NfsDriver\n[nova]\nauth_section = s\n[s]\nusername = u":                         "nova: auth_section: s s: username: u",
 		keystone: "glance: catalog nova: catalog interface: public",
 		keystone + "[DEFAULT]\nglance_api_servers = http://g:9292":                                     "glance: http://g:9292",
 		keystone + "[DEFAULT]\nglance_api_servers = http://u:p@g":                                      "glance: catalog",
@@ -84,6 +85,7 @@ func TestWhatIsNotConvertedIsNamed(t *testing.T) {
 		head + "[DEFAULT]\nvolume_number_multiplier = nan":        "volume_number_multiplier is lost",
 		head + "[oslo_policy]\npolicy_file = ours.yaml":           "policy_file names no file here",
 		head + "[oslo_messaging_notifications]\ndriver = log":     `"log" is lost`,
+		head + "volume_driver = a.NfsDriver":                      "backend a needs root, which",
 		bus + "kafka://k:9092":                                    "driver is lost",
 		keystone:                                                  "no policy.yaml is beside cinder.conf",
 		head + "backend_availability_zone = a:b":                  "the name of a zone",
@@ -134,6 +136,7 @@ func TestNoCredentialIsPrinted(t *testing.T) {
 		head + "[DEFAULT]\ntransport_url = rabbit://a:s3cr3t@b",
 		head + "[keystone_authtoken]\nauth_url = https://a:s3cr3t@k",
 		bus + "rabbit://a:s3cr3t@b", bus + "rabbit://a:b/s3cr3t@c", bus + "rabbit://a:s3cr3t,b@c", bus + "rabbit://a:s3cr3t?b@c", bus + "rabbit://a:b@s3cr3t@c",
+		head + "[nova]\npassword = s3cr3t",
 		keystone + "application_credential_secret = s3cr3t",
 		keystone + "application_credential_id = c\napplication_credential_secret = s3cr3t",
 	} {

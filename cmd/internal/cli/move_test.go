@@ -26,7 +26,8 @@ import (
 type movingCloud struct {
 	t         *testing.T
 	dir, addr string
-	host      string                            // of Cinder's service
+	host      string // of Cinder's service
+	policy    []dump.PolicyFile
 	stopped   time.Time                         // when Cinder stopped: hour 0 of the dumps
 	after     atomic.Pointer[func(path string)] // runs between the node's answer and its delivery
 }
@@ -85,7 +86,7 @@ func (c *movingCloud) once(step string, do func()) {
 func (c *movingCloud) dump(cloud string, hour int, volumes ...string) string {
 	c.t.Helper()
 	var file bytes.Buffer
-	w := dump.NewWriter(&file, dump.Header{At: c.stopped.Add(time.Duration(hour) * time.Hour), Config: map[string]map[string]string{"DEFAULT": {"enabled_backends": "files"}, "files": {}}})
+	w := dump.NewWriter(&file, dump.Header{Policy: c.policy, At: c.stopped.Add(time.Duration(hour) * time.Hour), Config: map[string]map[string]string{"DEFAULT": {"enabled_backends": "files"}, "files": {}}})
 	w.Add("services", map[string]any{"id": 1, "host": c.host, "binary": "cinder-volume", "topic": "cinder-volume", "updated_at": c.stopped})
 	w.Add("volume_types", map[string]any{"id": cloud, "name": "__DEFAULT__", "is_public": true})
 	for _, v := range volumes {
@@ -171,7 +172,11 @@ func TestAnEarlyPassSaysWhatWouldStopTheFinish(t *testing.T) {
 		t.Fatal(err)
 	}
 	c.want("import "+early, term.ExitDone, "old@files: 0 findings at the storage. Cinder can continue")
-	c.host = "other@files"
+	c.policy = []dump.PolicyFile{{Path: "policy.yaml", Content: []byte(`"volume:delete": "role:admin"`)}}
+	c.want("import "+c.dump("ours", 0, "v1:a"), term.ExitDone, "none is in force at node1")
+	c.want("import finish --yes "+c.dump("ours", 3, "v1:a"), term.ExitRefused, "or add --drop policy")
+	c.want("import --drop policy "+early, term.ExitDone, "Cinder can continue")
+	c.host, c.policy = "other@files", nil
 	c.want("import "+c.dump("ours", 1, "v1:a"), term.ExitDone, "Do not stop Cinder yet: the finish would fail")
 }
 

@@ -61,6 +61,12 @@ func (d *deployment) finishImport(ctx context.Context, path string, flags finish
 		return err
 	}
 	f := finish{pass: newPass(d, l, flags.importFlags), accept: flags.accept}
+	if err := d.persist(ctx, func() error { return f.findWithoutPolicy(ctx, &l.Plan) }); err != nil {
+		return err
+	}
+	if problem := f.summary.policyProblem(); problem != "" && !f.done(f.found) {
+		return refused("%s", problem)
+	}
 	if err := f.confirm(flags.consent); err != nil {
 		return err
 	}

@@ -79,7 +79,7 @@ func (d *deployment) importDump(ctx context.Context, path string, flags importFl
 	}
 	early := p.summary.Phase == client.MoveImporting
 	if early {
-		if err := d.persist(ctx, func() error { return p.preview(ctx, l.Plan.Backends) }); err != nil {
+		if err := d.persist(ctx, func() error { return p.preview(ctx, &l.Plan) }); err != nil {
 			return err
 		}
 	}

@@ -15,7 +15,8 @@ import (
 )
 
 // preview adds to the summary what the finish would find in each cluster.
-func (p *pass) preview(ctx context.Context, backends []plan.Backend) error {
+func (p *pass) preview(ctx context.Context, of *plan.Plan) error {
+	backends := of.Backends
 	p.summary.Checks, p.summary.Findings = make([]client.ImportCheck, len(backends)), []client.ImportFinding{}
 	for i, b := range backends {
 		p.summary.Checks[i] = client.ImportCheck{Cluster: b.Cluster, Total: uint64(b.Volumes)} //nolint:gosec // a count
@@ -38,7 +39,7 @@ func (p *pass) preview(ctx context.Context, backends []plan.Backend) error {
 		}
 	}
 	shown.end(barsOf(p.summary.Checks)...)
-	return nil
+	return p.findWithoutPolicy(ctx, of)
 }
 
 func addPage(sum *client.ImportCheck, page client.ImportCheck) {
@@ -53,8 +54,11 @@ func addPage(sum *client.ImportCheck, page client.ImportCheck) {
 
 // printOutlook ends an early pass with what stands before the cut-over.
 func (s *summary) printOutlook(w *term.Screen) {
+	if problem := s.policyProblem(); problem != "" {
+		w.Say(problem)
+	}
 	switch stopped := slices.ContainsFunc(s.Checks, func(c client.ImportCheck) bool { return c.Problem != "" }); {
-	case stopped:
+	case stopped || len(s.WithoutPolicy) > 0:
 		w.Say("Do not stop Cinder yet: the finish would fail. Mend what is named above, and repeat this command.")
 	case len(s.Findings) > 0:
 		w.Say(fmt.Sprintf("Do not stop Cinder yet: the finish would stop at %s. Mend them, and repeat this with a new dump. "+

@@ -24,6 +24,8 @@ type summary struct {
 	Kinds    []kindCounts           `json:"kinds"`
 	Checks   []client.ImportCheck   `json:"checks"`
 	Findings []client.ImportFinding `json:"findings"`
+
+	WithoutPolicy []string `json:"without_policy,omitempty"` // nodes
 }
 
 // counts says what a pass has done to records.

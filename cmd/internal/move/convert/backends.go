@@ -160,13 +160,15 @@ func (c *converter) addBackends() {
 	}
 }
 
-// noteUnserved names a backend that the nodes may lack, or whose storage may not answer.
+// noteUnserved names a backend that the nodes may lack, or may be unable to work with.
 func (c *converter) noteUnserved(b *backend) {
 	if b.silence > c.downAfter {
 		c.notes.Addf(plan.BackendsDown, "%s, for %s", b.Cinder, b.silence.Truncate(time.Second))
 	}
-	if _, enabled := c.header.Config[b.section]; !enabled {
+	if options, enabled := c.header.Config[b.section]; !enabled {
 		c.notes.Addf(plan.BackendsElsewhere, "%s", b.Cinder)
+	} else if cinderconf.NeedsRoot(cmp.Or(options["volume_driver"], c.header.Config["backend_defaults"]["volume_driver"])) {
+		c.notes.Addf(plan.Root, "%s", b.Cinder)
 	}
 }
 

@@ -33,7 +33,7 @@ type cinder struct {
 // healthy returns a stopped Cinder with every kind of record, and nothing to report.
 func healthy() *cinder {
 	return &cinder{
-		config: map[string]map[string]string{"DEFAULT": {}, "rbd": {"replication_device": "site-b"}},
+		config: map[string]map[string]string{"DEFAULT": {}, "rbd": {"replication_device": "site-b", "volume_driver": "RBDDriver"}},
 		tables: map[string][]row{
 			"clusters":                  {{"name": "prod@rbd", "binary": "cinder-volume", "replication_status": "enabled", "active_backend_id": ""}},
 			"services":                  {service("a@rbd", "prod@rbd"), service("b@rbd", "prod@rbd")},

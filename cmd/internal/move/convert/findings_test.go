@@ -66,6 +66,7 @@ func causes() map[plan.Code][]*cinder {
 			healthy().option("no_snapshot_gb_quota", "True"), healthy().option("backup_driver", "swift"),
 			healthy().option("scheduler_default_filters", "CapacityFilter,OurFilter"), healthy().in("rbd", "image_volume_cache_enabled", "true"),
 		},
+		plan.Root:          {healthy().in("rbd", "volume_driver", "NfsDriver")},
 		plan.Notifications: {healthy().in("oslo_messaging_notifications", "driver", "messagingv2")},
 		plan.Policy:        {healthy().withPolicy(`"volume:delete": "role:admin"`)},
 		plan.PolicyRules:   {healthy().withPolicy(`"volume:delete": "http://judge/%(project_id)s"`), healthy().withPolicy("[")},

@@ -21,6 +21,7 @@ const (
 	Policy              Code = "policy"
 	PolicyRules         Code = "policy-rules"
 	Notifications       Code = "notifications"
+	Root                Code = "root"
 )
 
 func missing() []Finding {
@@ -95,8 +96,12 @@ func differences() []Finding {
 			Remedy: "They make volumes only with a driver that reports this name. Keep the option volume_backend_name, also if you change to Lockstep's own RBD driver.",
 		},
 		{
-			Code: Policy, Effect: Informs, What: "Policy files",
-			Remedy: "They apply only if the nodes get them. `lockstep config import` copies those that are beside its cinder.conf.",
+			Code: Policy, Effect: Informs, Drop: "policy", What: "Policy files",
+			Remedy: "The finish refuses nodes without a policy. `lockstep config import` copies the files that are beside its cinder.conf.",
+		},
+		{
+			Code: Root, Effect: Informs, What: "Backends whose driver needs root",
+			Remedy: "The package's unit forbids that. On their nodes, follow \"Drivers that need root\" in docs/cinder-drivers.md.",
 		},
 		{
 			Code: Notifications, Effect: Informs, What: "Notifications",
