@@ -1,8 +1,10 @@
 """Lets Cinder's own scheduler judge the cases of 'make placement'. JSON comes in and goes out on the standard streams."""
 import datetime
+import functools
 import json
 import logging
 import sys
+import types
 from typing import Any
 from unittest import mock
 
@@ -17,6 +19,8 @@ from cinder.scheduler.filters import affinity_filter  # noqa: E402
 from cinder.scheduler.weights import volume_number  # noqa: E402
 
 Case = dict[str, Any]
+
+CONTEXT = types.SimpleNamespace(elevated=lambda: None)
 
 
 def value(text: str, variables: Case) -> Case:
@@ -39,7 +43,7 @@ def weights(manager: Any, rules: Case, pools: list[Any], asked: Case) -> dict[st
     """Return the weight of each pool that passes the filters."""
     kind = {"extra_specs": asked["Specs"]}
     spec = {"volume_properties": {"size": asked["Size"]}, "availability_zones": asked["Zone"] and [asked["Zone"]]}
-    properties = {"context": mock.Mock(), "size": asked["Size"], "request_spec": spec, "volume_type": kind, "resource_type": kind,
+    properties = {"context": CONTEXT, "size": asked["Size"], "request_spec": spec, "volume_type": kind, "resource_type": kind,
                   "scheduler_hints": asked["Hints"]}
     filters = manager._choose_backend_filters(rules["Filters"])
     passed = [pool for pool in pools if all(passes(one(), pool, properties) for one in filters)]
@@ -56,14 +60,12 @@ def passes(one: Any, pool: Any, properties: Case) -> bool:
         return False
 
 
-def decisions(story: Case) -> list[dict[str, float]]:
+def decisions(manager: Any, story: Case) -> list[dict[str, float]]:
     """Judge each request after the earlier ones have gone where Lockstep has put them. A dictionary stands in for the database."""
     rules = story["Rules"]
     hosts: dict[str, str] = {}
-    affinity_filter.volume.API = lambda: mock.Mock(get_all=lambda _, filters: [one for one in filters["id"] if hosts.get(one) == filters["host"]])
+    affinity_filter.volume.API = lambda: types.SimpleNamespace(get_all=lambda _, filters: [one for one in filters["id"] if hosts.get(one) == filters["host"]])
     volume_number.db = mock.Mock(volume_data_get_for_host=lambda context, host, count_only: list(hosts.values()).count(host))
-    with mock.patch.object(host_manager.HostManager, "_update_backend_state_map"):
-        manager = host_manager.HostManager()
     for option, key in ("capacity_weight", "Capacity"), ("allocated_capacity_weight", "Allocated"), ("volume_number", "Number"):
         cfg.CONF.set_override(f"{option}_multiplier", rules[f"{key}Multiplier"])
     pools = {name: pool for backend in story["Backends"] for name, pool in pools_of(backend).items()}
@@ -84,7 +86,12 @@ def main() -> None:
     if sys.argv[1] == "formulas":
         json.dump([value(text, cases["variables"]) for text in cases["texts"]], sys.stdout)
     else:
-        json.dump([decisions(story) for story in cases], sys.stdout)
+        with mock.patch.object(host_manager.HostManager, "_update_backend_state_map"):
+            manager = host_manager.HostManager()
+        parser = evaluator._def_parser()
+        parse = functools.cache(parser.parse_string)  # it is slow, and pools share their functions
+        evaluator._parser = types.SimpleNamespace(parseString=parse, parse_string=parse)
+        json.dump([decisions(manager, story) for story in cases], sys.stdout)
 
 
 if __name__ == "__main__":

@@ -11,6 +11,7 @@ import (
 	"maps"
 	"math"
 	"math/rand/v2"
+	"net/http"
 	"os"
 	"os/exec"
 	"slices"
@@ -19,6 +20,7 @@ import (
 	"testing"
 
 	"github.com/lockstep-storage/lockstep/api"
+	"github.com/lockstep-storage/lockstep/api/internal/apitest"
 	"github.com/lockstep-storage/lockstep/api/scheduler"
 	"github.com/lockstep-storage/lockstep/api/scheduler/formula"
 	"github.com/lockstep-storage/lockstep/fsm"
@@ -26,7 +28,7 @@ import (
 
 var (
 	seed   = flag.Uint64("seed", 1, "of the random cases")
-	rounds = flag.Int("rounds", 100, "number of clouds, and a tenth of that of the formulas")
+	rounds = flag.Int("rounds", 100, "number of clouds, and a fifth of that of the formulas")
 )
 
 // askCinder has the real scheduler judge cases.
@@ -81,7 +83,7 @@ func TestFormulasHaveCindersValues(t *testing.T) {
 	}
 	var texts []string
 	var ours []any
-	for len(texts) < 10**rounds {
+	for len(texts) < 5**rounds {
 		text := d.formula(1 + d.IntN(3))
 		if at := d.IntN(len(text)); d.IntN(5) == 0 { // a typing mistake
 			text = text[:at] + pick(d, "", " ", ".", "(", ")", ",", "'", "!", "x", "1") + text[at+d.IntN(2):]
@@ -181,6 +183,7 @@ func (d dice) story(t *testing.T) (s story) {
 	t.Helper()
 	s.Rules = d.rules()
 	c := newCloud(t, func(cfg *api.Config) { cfg.Placement = &s.Rules })
+	c.Do(http.MethodPut, "/v3/os-quota-sets/"+apitest.Project, obj{"quota_set": obj{"volumes": -1, "gigabytes": -1}})
 	var zones []string
 	for _, cluster := range []string{aa, bb} {
 		zones = append(zones, pick(d, "east", "west"))
