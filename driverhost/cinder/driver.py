@@ -424,7 +424,7 @@ class CinderDriver(ImageCalls, snapshotcalls.SnapshotCalls, Driver):
     def measure(self):
         """Return the driver's statistics, and those of its first pool."""
         stats = self.driver.get_volume_stats(refresh=True)
-        self._pools.note(stats)
+        self._pools.note(stats, json.loads(self.driver.configuration.safe_get("extra_capabilities") or "{}"))
         name = self._pools.names()[0]
         self.host = f"{self.service}#{name}"
         return stats, self._pools.stats(name)

@@ -196,6 +196,11 @@ class Pools(unittest.TestCase):
         self.assertEqual(a.figures["capacity_utilization"], "7.5")
         self.assertNotIn("san_password", [*a.figures, *a.offers])
 
+    def test_extra_capabilities_hold_for_each_pool(self):
+        found = pools.Pools("backend", None)
+        found.note({"pools": [{"pool_name": "a", "tier": "slow"}, {"pool_name": "b"}]}, {"tier": "gold"})
+        self.assertEqual([found.stats(name)["tier"] for name in "ab"], ["gold", "gold"])
+
     def test_a_pool_is_never_guessed(self):
         self.assertEqual(self.of("b").unrecorded(), "b")
         for call in lambda: self.of("c"), self.of(None).unrecorded:

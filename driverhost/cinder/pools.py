@@ -20,11 +20,11 @@ class Pools:
         self._offers: dict[str, Offers] = {}
         self.several = False
 
-    def note(self, stats: Stats) -> None:
-        """Take the answer of get_volume_stats. What it says about the backend holds for each pool."""
+    def note(self, stats: Stats, extra: Stats | None = None) -> None:
+        """Take the answer of get_volume_stats. What it says about the backend holds for each pool, and the operator's extra capabilities win."""
         shared = {key: value for key, value in stats.items() if key != "pools"}
         reported = stats.get("pools") or [{"pool_name": stats.get("volume_backend_name") or self._backend}]
-        found = {pool["pool_name"]: {**shared, **pool} for pool in reported}
+        found = {pool["pool_name"]: {**shared, **pool, **(extra or {})} for pool in reported}
         if self._only and self._only not in found and stats.get("pools"):
             raise Failed(f"the option pool must name one of the driver's pools: {', '.join(found)}", pb.CODE_INVALID)
         self.several = len(found) > 1
