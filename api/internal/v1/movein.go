@@ -83,9 +83,6 @@ func (h *Handlers) previewImport(x *web.Exchange) error {
 	}
 	cluster, after := x.Param("name"), x.Query.Get("marker")
 	_, err := x.State.PreviewCheck(cluster, after, 0)
-	if x.State.Moving() == nil {
-		return err
-	}
 	var report fsm.ReportChecked
 	problem := memberProblem(x.State, cluster)
 	if err == nil && problem == "" {
