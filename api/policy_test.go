@@ -208,7 +208,7 @@ func TestRulesHideFields(t *testing.T) {
 	}
 }
 
-// If Cinder's base rules allow nobody, only what Cinder does not guard stays open: no route forgets
+// If Cinder's base rules allow no caller, only what Cinder does not guard stays open: no route forgets
 // the policies that it judges late, and neither /v1 nor a page is a way around them.
 func TestBaseRulesCloseEveryRoute(t *testing.T) {
 	t.Parallel()

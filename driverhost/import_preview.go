@@ -16,7 +16,7 @@ const previewAtOnce = 1000
 // could not open. After that check, [errors.ErrUnsupported] says that only an open driver can look.
 type Previewer func(ctx context.Context, req PreviewRequest) ([]Flaw, error)
 
-// PreviewRequest has some of the imported records, without details. It may have none.
+// PreviewRequest has some of the imported records, without details. Its lists may be empty.
 type PreviewRequest struct {
 	ActiveBackendID string // the site that Cinder uses
 	Shared          bool   // several members would open the driver

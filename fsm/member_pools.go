@@ -39,8 +39,8 @@ type PoolSpace struct {
 	Provisioned Amount `cbor:"4,keyasint,omitempty"` // sum of the sizes of all that the pool holds
 	Thin        bool   `cbor:"5,keyasint,omitempty"`
 
-	// Settled is how many GiB of the log's volumes the pool held when the measurement began. What
-	// is allocated beyond that is missing from the figures.
+	// Settled is how many GiB of the log's volumes the pool held when the measurement began. The
+	// figures lack any further allocation.
 	Settled int64 `cbor:"6,keyasint,omitempty"`
 
 	Figures []KeyValue `cbor:"7,keyasint,omitempty"` // further measurements that the pool's functions read

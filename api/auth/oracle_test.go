@@ -282,7 +282,7 @@ func cindersDefaults(t *testing.T, o *oracle) {
 	}
 }
 
-// randomWords damages rules. Each must be a rule for both, or be refused here and allow nobody there.
+// randomWords damages rules. Each must be a rule for both, or be refused here and allow no caller there.
 func randomWords(t *testing.T, o *oracle) {
 	t.Helper()
 	d := dice{rand.New(rand.NewPCG(*firstSeed, 2))}

@@ -30,7 +30,7 @@ const (
 	formText  form = iota // "role:admin or role:x"
 	formLists             // [["role:admin"], ["role:x"]]
 	formRoles             // [admin, operator]
-	formEmpty             // [] or no value: everybody in oslo.policy, and nobody as a list of roles
+	formEmpty             // [] or no value: everybody in oslo.policy, and no caller as a list of roles
 )
 
 // entry is one rule in a file.
@@ -253,7 +253,7 @@ func settle(entries []*entry) {
 		}
 		e.form, e.roles, e.text, e.wasEmpty = formRoles, []string{}, "[]", true
 		if oslo && ours {
-			e.mistake = `an empty list allows everybody in oslo.policy and nobody in Lockstep's format, and the file has both: write "@" for everybody, or "!" for nobody`
+			e.mistake = `an empty list allows everybody in oslo.policy and no caller in Lockstep's format, and the file has both: write "@" for everybody, or "!" for no caller`
 		} else if oslo { //mutant:empty-list-opens-a-policy
 			e.form, e.text = formText, "@"
 		}

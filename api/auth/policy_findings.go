@@ -62,9 +62,9 @@ func (c *compiler) review(p *Policies, entries []*entry) {
 		case !c.used[e]:
 			c.reviewUnused(e)
 		case e.wasEmpty && e.form == formText:
-			c.note(Warning, e, `an empty list allows everybody, as in oslo.policy: write "@" to confirm that, or "!" for nobody`)
+			c.note(Warning, e, `an empty list allows everybody, as in oslo.policy: write "@" to confirm that, or "!" for no caller`)
 		case e.wasEmpty && e.mistake == "" && !strings.HasPrefix(e.name, ownPrefix):
-			c.note(Warning, e, `an empty list allows nobody, but in oslo.policy everybody: write "!" to confirm that, or "@" for everybody`)
+			c.note(Warning, e, `an empty list allows no caller, but in oslo.policy everybody: write "!" to confirm that, or "@" for everybody`)
 		}
 	}
 	if p.HasRules() {

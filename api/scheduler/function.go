@@ -61,7 +61,7 @@ func typed(text string) any {
 	return text
 }
 
-// capabilities returns what a driver has reported. One with several values has none here.
+// capabilities returns what a driver has reported. It leaves out those with several values.
 func (p *Pool) capabilities() map[string]any {
 	all := map[string]any{"total_volumes": p.Volumes}
 	for name, values := range p.Offers {

@@ -68,7 +68,7 @@ func (p *Pool) virtualFree(r *Request) float64 {
 // Unlimited is the room of a pool whose space limits nothing.
 const Unlimited = math.MaxInt64
 
-// Room returns how many GiB a pool can take of volumes like the requested one. If that is none
+// Room returns how many GiB a pool can take of volumes like the requested one. If that is zero
 // however empty the pool is, it says why.
 func (p *Pool) Room(r *Request) (room int64, why string) {
 	switch s := p.Space; {

@@ -54,7 +54,7 @@
 
 - name: empty-list-opens-a-policy
   guarantee: security
-  rule: an empty list allows nobody in a file without rules of oslo.policy
+  rule: an empty list allows no caller in a file without rules of oslo.policy
   new: '} else if !ours {'
   tests: [./api/auth WhichRolesAFileLeaves]
 

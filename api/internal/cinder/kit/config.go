@@ -47,7 +47,7 @@ type Config struct {
 	// Placement has the filters and weighers.
 	Placement *scheduler.Rules
 
-	// ServerHost asks Nova for the host and the project of a server. They are empty if it has none.
+	// ServerHost asks Nova for the host and the project of a server. They are empty for an unknown server.
 	ServerHost func(ctx context.Context, id string) (host, project string, err error)
 
 	// Space returns the size and the free space of the site in use in GiB, as this node's

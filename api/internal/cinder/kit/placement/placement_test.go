@@ -72,7 +72,7 @@ func (c cloud) ask(volume, hints obj) apitest.Answer {
 	return c.Do(http.MethodPost, "/v3/volumes", obj{"volume": volume, "OS-SCH-HNT:scheduler_hints": hints})
 }
 
-// create returns the id of a new volume, and its pool or why it has none.
+// create returns the id of a new volume, and its pool or why it was not placed.
 func (c cloud) create(volume, hints obj) (id, where string) {
 	c.T.Helper()
 	a := c.ask(volume, hints)
