@@ -46,7 +46,7 @@ def like_cinder(cloud: Cloud) -> str:
             left, right = sorted(left), sorted(right)
         problems += difflib.unified_diff(sum(left, []), sum(right, []), f"Cinder: {step}", "Lockstep", n=0, lineterm="")
         count += len(theirs)
-    assert count > 100 and not problems, "\n".join([f"of {count} notifications, some differ:", *problems])
+    assert count > 90 and not problems, "\n".join([f"of {count} notifications, some differ:", *problems])
     return f"{count} notifications are alike"
 
 

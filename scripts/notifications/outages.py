@@ -149,6 +149,20 @@ def broker_dies(cloud: Cloud) -> str:
     return outcome(cloud, stream)
 
 
+def queue_is_replaced(cloud: Cloud) -> str:
+    """The new queue is not bound to the exchange, and has other properties than Lockstep would give it."""
+    cloud.leader().create_type("before", {})
+    cloud.news()
+    with cloud.broker.connect() as connection:
+        channel = connection.channel()
+        channel.queue_delete("raw.info")
+        channel.queue_declare("raw.info", durable=True, auto_delete=False, arguments={"x-max-length": 1_000_000})
+    cloud.leader().create_type("after", {})
+    told = [one["event_type"] for one in cloud.news() if one["event_type"].startswith("volume_type")]
+    assert told == ["volume_type.create"], told
+    return "no loss"
+
+
 def audit(cloud: Cloud) -> str:
     """It reports each volume that was created before the period ended, once, even if it is deleted."""
     end = cloud.period_end
@@ -179,4 +193,4 @@ def failover_without_a_broker(cloud: Cloud) -> str:
     return f"done in {took:.1f} s, without a notification"
 
 
-STORIES = leader_dies, broker_hangs, broker_lacks_memory, broker_dies, audit, failover_without_a_broker
+STORIES = leader_dies, broker_hangs, broker_lacks_memory, broker_dies, queue_is_replaced, audit, failover_without_a_broker
