@@ -82,7 +82,7 @@ func (s *State) describeVolume(n *Notice) {
 	n.Zone, n.Related = s.ZoneOf(v), t.ID
 	*v = Volume{
 		ID: v.ID, ProjectID: v.ProjectID, UserID: v.UserID, Name: v.Name, Size: v.Size, Status: v.Status, CreatedAt: v.CreatedAt,
-		Host: v.Host, Origin: v.Origin, SnapshotID: v.SnapshotID, Metadata: v.Metadata, ImageMetadata: v.ImageMetadata,
+		Host: v.Host, Pool: v.PoolName(), Origin: v.Origin, SnapshotID: v.SnapshotID, Metadata: v.Metadata, ImageMetadata: v.ImageMetadata,
 		ReplicationStatus: v.ReplicationStatus, ReplicationExtendedStatus: v.ReplicationExtendedStatus, ReplicationDriverData: v.ReplicationDriverData,
 	}
 	n.Attachments = s.Attachments(v.ID)

@@ -65,6 +65,9 @@ func (p *Pool) virtualFree(r *Request) float64 {
 	return math.Round(free*100) / 100
 }
 
+// VirtualFree returns the GiB that a pool with known figures can still promise to a type without extra specs.
+func (p *Pool) VirtualFree() float64 { return p.virtualFree(&Request{}) }
+
 // Unlimited is the room of a pool whose space limits nothing.
 const Unlimited = math.MaxInt64
 

@@ -83,6 +83,8 @@ def lines(messages: list[Record], names: dict[str, str]) -> list[list[str]]:
     for message in messages:
         event, payload = message["event_type"], message["payload"]
         datetime.datetime.strptime(message["timestamp"], "%Y-%m-%d %H:%M:%S.%f")
+        if event.endswith(".exists") and payload["status"] == "deleted":
+            payload = payload | {"metadata": "Cinder has deleted them"}
         head = f"{event} ({names.get(payload.get('snapshot_id') or payload.get('volume_id'), '')})"
         described.append([f"{head} by {message['publisher_id'].partition('.')[0]}, {message['priority']}"] + [
             f"{head} {field} = {plain(field, value, names)}" for field, value in flat(payload)

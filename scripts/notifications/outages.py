@@ -179,6 +179,15 @@ def audit(cloud: Cloud) -> str:
     return f"{len(exist)} volumes, {sum(one['status'] == 'deleted' for one in exist)} of them deleted"
 
 
+def capacity(cloud: Cloud) -> str:
+    pools = cloud.leader().call("GET", "/v3/scheduler-stats/get_pools?detail=true")["pools"]
+    name, total = pools[0]["name"], pools[0]["capabilities"]["total_capacity_gb"]
+    for meter, resource in ("pool.capacity", name), ("capacity", name.partition("#")[0]):
+        sample = wait(f"Ceilometer has metered the {meter}", lambda: cloud.samples(f"volume.provider.{meter}.total"))[-1]
+        assert (sample["resource_id"], sample["volume"]) == (resource, total), (sample, pools)
+    return f"{name} has {total} GiB"
+
+
 def failover_without_a_broker(cloud: Cloud) -> str:
     cloud.leader().create_volume(cloud.leader().create_type("mirrored", {"replication_enabled": "<is> True"}))
     cloud.news()
@@ -193,4 +202,4 @@ def failover_without_a_broker(cloud: Cloud) -> str:
     return f"done in {took:.1f} s, without a notification"
 
 
-STORIES = leader_dies, broker_hangs, broker_lacks_memory, broker_dies, queue_is_replaced, audit, failover_without_a_broker
+STORIES = leader_dies, broker_hangs, broker_lacks_memory, broker_dies, queue_is_replaced, audit, capacity, failover_without_a_broker

@@ -101,6 +101,7 @@ class Tour:
         self.act(attachment, "os-complete")
         yield "attach"
         self.call("DELETE", attachment)
+        self.act(volume, "os-unset_image_metadata", key="image_id")  # Cinder would pass it on only if the volume were bootable
         yield "detach"
 
     def snapshots(self, volume: str) -> Iterator[str]:

@@ -59,7 +59,7 @@ func volumePayload(n *fsm.Notice) fields {
 		})
 	}
 	payload := fields{
-		"tenant_id": v.ProjectID, "user_id": v.UserID, "host": orNull(cmp.Or(v.Origin.Host, withPool(v.Host))), "availability_zone": n.Zone,
+		"tenant_id": v.ProjectID, "user_id": v.UserID, "host": orNull(cmp.Or(v.Origin.Host, inPool(v.Host, v.Pool))), "availability_zone": n.Zone,
 		"volume_id": v.ID, "volume_type": orNull(n.Related), "display_name": orNull(v.Name), "size": v.Size, "snapshot_id": orNull(v.SnapshotID),
 		"created_at": zoned(v.CreatedAt), "launched_at": zoned(v.CreatedAt), "status": status(n, string(v.Status)),
 		"replication_status": orNull(string(v.ReplicationStatus)), "replication_extended_status": orNull(v.ReplicationExtendedStatus),
@@ -75,9 +75,10 @@ func volumePayload(n *fsm.Notice) fields {
 	return payload
 }
 
-func withPool(host string) string {
+// inPool appends a pool to the name of a service or a cluster. An only pool has the backend's name.
+func inPool(host, pool string) string {
 	if _, backend, ok := strings.Cut(host, "@"); ok {
-		return host + "#" + backend
+		return host + "#" + cmp.Or(pool, backend)
 	}
 	return host
 }

@@ -56,6 +56,7 @@ type Sender struct {
 	log        Log
 	logger     hclog.Logger
 	bus        bus
+	capacity   capacity
 
 	sent    atomic.Uint64
 	failing atomic.Bool
@@ -129,7 +130,10 @@ func (s *Sender) turn(ctx context.Context, outbox fsm.Outbox) (more bool, err er
 	case !outbox.On || audits != outbox.Audit.On():
 		return true, s.commit(ctx, fsm.SetNotifying{On: true, Audit: audits})
 	}
-	if more, err = s.sendNotices(ctx, outbox.Waiting); err != nil || !audits {
+	if more, err = s.sendNotices(ctx, outbox.Waiting); err == nil {
+		err = s.sendCapacity(ctx)
+	}
+	if err != nil || !audits {
 		return more, err
 	}
 	auditing, err := s.audit(ctx, period, outbox.Audit)
@@ -186,11 +190,18 @@ func (s *Sender) audit(ctx context.Context, period config.Period, at fsm.Audit) 
 
 // deliver publishes messages, and then commits the command that says so.
 func (s *Sender) deliver(ctx context.Context, messages []message, done fsm.Command) error {
-	if err := s.bus.publish(ctx, messages); err != nil {
+	if err := s.publish(ctx, messages); err != nil {
 		return err //mutant:struck-without-a-confirm
 	}
-	s.sent.Add(uint64(len(messages)))
 	return s.commit(ctx, done)
+}
+
+func (s *Sender) publish(ctx context.Context, messages []message) error {
+	err := s.bus.publish(ctx, messages)
+	if err == nil {
+		s.sent.Add(uint64(len(messages)))
+	}
+	return err
 }
 
 func (s *Sender) commit(ctx context.Context, cmd fsm.Command) (err error) {
