@@ -12,6 +12,7 @@ from typing import Any
 import cindernode
 from cloud import Cloud
 from deployment import BACKEND, Record, wait
+from outages import distinct
 from tour import FIRST, SECOND, Tour
 
 # Each matches the beginning of "EVENT FIELD". docs/notifications.md lists them for users.
@@ -37,8 +38,10 @@ def tour(cloud: Cloud) -> str:
 def like_cinder(cloud: Cloud) -> str:
     assert cloud.toured and cloud.outbox().get("audited_until"), "this story needs tour and audit before it"
     wanted, names = ask_cinder(cloud)
-    told = cloud.toured | {"audit": [one for one in cloud.messages if ".exists" in one["event_type"] and one["payload"]["tenant_id"] in (FIRST, SECOND)]}
-    problems, count = [], 0
+    audit = [one for one in distinct(cloud.messages) if ".exists" in one["event_type"] and one["payload"]["tenant_id"] in (FIRST, SECOND)]
+    told = cloud.toured | {"audit": audit}
+    problems: list[str] = []
+    count = 0
     for step, theirs in wanted.items():
         ours = [one for one in told[step] if (step, one["event_type"]) not in FURTHER]
         left, right = [lines(theirs, names), lines(ours, cloud.names)]
