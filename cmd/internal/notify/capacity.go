@@ -3,6 +3,7 @@ package notify
 import (
 	"context"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/lockstep-storage/lockstep/api/scheduler"
@@ -60,13 +61,16 @@ func figuresOf(state *fsm.State, cluster string) (all []figures) {
 	able, _ := state.Abilities(cluster)
 	gib := func(a fsm.Amount) float64 { return float64(a) / float64(fsm.OneGiB) }
 	sum := figures{kind: "backend", name: cluster}
-	for _, settings := range able.Pools {
-		p := scheduler.Pool{Pool: settings, GiB: state.Allocation(cluster, settings.Name).GiB}
-		if p.Space, _ = state.Space(cluster).Of(settings.Name); p.Space.Total < 0 || p.Space.Free < 0 {
+	for _, space := range state.Space(cluster).Pools {
+		if space.Total < 0 || space.Free < 0 {
 			continue
 		}
+		p := scheduler.Pool{Space: space, GiB: state.Allocation(cluster, space.Pool).GiB}
+		if i := slices.IndexFunc(able.Pools, func(one fsm.Pool) bool { return one.Name == space.Pool }); i >= 0 { // an only pool may have no settings
+			p.Pool = able.Pools[i]
+		}
 		now := p.Space.With(p.GiB)
-		f := figures{"pool", inPool(cluster, p.Name), gib(now.Total), gib(now.Free), float64(p.GiB), gib(now.Provisioned), p.VirtualFree()}
+		f := figures{"pool", inPool(cluster, space.Pool), gib(now.Total), gib(now.Free), float64(p.GiB), gib(now.Provisioned), p.VirtualFree()}
 		sum.total, sum.free, sum.allocated = sum.total+f.total, sum.free+f.free, sum.allocated+f.allocated
 		sum.provisioned, sum.virtualFree = sum.provisioned+f.provisioned, sum.virtualFree+f.virtualFree
 		all = append(all, f)
