@@ -78,12 +78,15 @@ func (c *candidate) flavor() room.Flavor {
 	return f
 }
 
+// underWay reports whether Nova is taking a server to its new host, where Placement counts it already.
+func (c *candidate) underWay() bool { return c.server.Task != "" && Action(c.record.Sent).places() }
+
 func (j *judge) wish(c *candidate) (room.Wish, *Note) {
 	w := room.Wish{
 		Server: c.ID, Project: c.Project, Flavor: c.flavor(), From: c.origin(), Holds: c.Host, Rank: j.ranking(c),
 		Frees: !c.route.sited(), // Nova's scheduler then takes the room as it comes
 	}
-	if c.server.Task != "" && Action(c.record.Sent).places() {
+	if c.underWay() {
 		w.Holds = c.record.NewHost
 	}
 	if g := j.ledger.Group(c.ID); g.Policy == room.Affinity {
@@ -160,7 +163,9 @@ func (j *judge) together(c *candidate, g room.Group, w room.Wish) (room.Wish, *N
 	}
 	w.Server = g.ID
 	for _, id := range peers {
-		w.Along = w.Along.Plus(j.shelvable[id].flavor().Need())
+		if peer := j.shelvable[id]; !peer.underWay() {
+			w.Along = w.Along.Plus(peer.flavor().Need())
+		}
 	}
 	return w, nil
 }

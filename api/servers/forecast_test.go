@@ -64,7 +64,11 @@ func (s *twoSites) populate(r *rand.Rand) {
 }
 
 func TestTheForecastIsTheOutcomeThroughCrashes(t *testing.T) {
-	for seed := range uint64(60) {
+	for n := range uint64(9000) {
+		seed := n
+		if n >= 60 {
+			seed = 31 // in one run of some hundred, a crash comes between the unshelves of an affinity group
+		}
 		atTwoSites(t, func(t *testing.T, s *twoSites) {
 			r := rand.New(rand.NewPCG(seed, 0))
 			s.populate(r)
