@@ -27,7 +27,7 @@ Access:
       - {action: g-remove, who: owner, status: 202/202, given: 'v\d+.project=admin', facts: 'g\d+.status=updating/available v\d+.group_id=g\d+/None'}
 
 Volumes:
-  - cinder: deletes a volume by force, or after a reset of its status, while a server has its connection but has not completed it
+  - cinder: deletes a volume by force, or after a reset of its status, while an attachment has its connection but is not completed
     lockstep: answers 400; detach it first
     cases:
       - {action: delete.*|os-force_delete, status: 202/400, given: 'a\d+.status=attaching', lockstep: 'must not be migrating, attached'}

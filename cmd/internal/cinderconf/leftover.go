@@ -9,6 +9,9 @@ var (
 	// importedOption matches the options of [DEFAULT] that an import turns into records.
 	importedOption = regexp.MustCompile(`^(default_volume_type|quota_(volumes|snapshots|gigabytes|groups)|per_volume_size_limit|use_default_quota_class)$`)
 
+	// poolOption matches the settings of a backend's pools.
+	poolOption = regexp.MustCompile(`^(max_over_subscription_ratio|reserved_percentage|filter_function|goodness_function)$`)
+
 	// unneeded matches SECTION.OPTION if the option only says how Cinder's own processes run, or
 	// belongs to a feature whose loss has a warning.
 	unneeded = regexp.MustCompile(`^(` + strings.Join([]string{
@@ -20,9 +23,9 @@ var (
 		`DEFAULT\.(report_interval|periodic_\w+|service_down_time|az_cache_duration|backend_stats_polling_interval|reinit_driver_count|init_host_\w+)`,
 		`DEFAULT\.(volume_service_inithost_offload|scheduler_driver_init_wait_time|reservation_\w+|until_refresh|max_age|message_reap_interval|rootwrap_config)`,
 		`DEFAULT\.(glance_(num_retries|request_timeout|api_version|api_ssl_compression|keyfile)|image_conversion_\w+_limit|cinder_internal_tenant_\w+)`,
-		`DEFAULT\.(backup_\w+|quota_backup\w+|swift_catalog_info|volume_transfer_\w+_length)`,
+		`DEFAULT\.(backup_\w+|quota_backup\w+|restore_discard_excess_bytes|swift_catalog_info|volume_transfer_\w+_length)`,
 		`(database|coordination|oslo_concurrency|oslo_messaging_\w+|oslo_reports|oslo_versionedobjects|oslo_middleware|healthcheck|profiler|cors|cache)\.\w+`,
-		`(key_manager|barbican|barbican_service_user|vault|audit_middleware_notifications|service_user)\.\w+`,
+		`(key_manager|barbican|barbican_service_user|vault|privsep_entrypoint|audit_middleware_notifications|service_user)\.\w+`,
 		`nova\.(auth_\w+|\w*(name|_id)|password|timeout|interface|cafile)`,
 		`keystone_authtoken\.(memcache\w+|cache|token_cache_time|service_token_roles_required|service_type|interface|region_name|signing_dir|auth_version|http_\w+)`,
 		`oslo_policy\.(enforce_scope|remote_\w+)`,
@@ -32,9 +35,7 @@ var (
 // leftovers folds away what needs no counterpart, and names all else that the conversion has not
 // used: a section as a whole if none of it is used, and otherwise its options.
 func (c *converter) leftovers() {
-	for name, o := range c.all.find(commonSection).options {
-		o.used = o.used || c.moveIn != nil && importedOption.MatchString(name)
-	}
+	c.elsewhere()
 	var whole []string
 	for _, key := range sortedKeys(c.all) {
 		s := c.all[key]
@@ -54,6 +55,24 @@ func (c *converter) leftovers() {
 	}
 	if len(whole) > 0 {
 		c.warn("sections that are not converted: %s", strings.Join(whole, ", "))
+	}
+}
+
+// elsewhere sets aside the options of [DEFAULT] that count in another place.
+func (c *converter) elsewhere() {
+	options := c.all.find(commonSection).options
+	var imported []string
+	for _, name := range sortedKeys(options) {
+		switch o := options[name]; {
+		case importedOption.MatchString(name):
+			o.used, imported = true, append(imported, name)
+		case !o.used && poolOption.MatchString(name):
+			o.used = true
+			c.warn("%s is left out, because Cinder too reads it only in a backend's section and in [backend_defaults]", o)
+		}
+	}
+	if len(imported) > 0 && c.moveIn == nil {
+		c.warn("these are records, which come only with 'lockstep import': %s", strings.Join(imported, ", "))
 	}
 }
 

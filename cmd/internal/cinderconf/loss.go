@@ -82,10 +82,15 @@ func codeLosses() []Loss {
 	const then = "nodes run no Python but that of drivers"
 	all := []Loss{{commonSection, "monkey_patch", then, off()}, {commonSection, "osapi_volume_ext_list", "all extensions are on", nil}}
 	for _, class := range [][2]string{
-		{"osapi_volume_extension", "api.contrib.standard_extensions"}, {"volume_api_class", "volume.api.api"}, {"volume_manager", "volume.manager.volumemanager"},
-		{"scheduler_driver", "scheduler.filter_scheduler.filterscheduler"}, {"scheduler_manager", "scheduler.manager.schedulermanager"},
-		{"scheduler_host_manager", "scheduler.host_manager.hostmanager"}, {"group_api_class", "group.api.api"},
-		{"transfer_api_class", "transfer.api.api"}, {"compute_api_class", "compute.nova.api"},
+		{"osapi_volume_extension", "api.contrib.standard_extensions"},
+		{"volume_api_class", "volume.api.api"},
+		{"volume_manager", "volume.manager.volumemanager"},
+		{"scheduler_driver", "scheduler.filter_scheduler.filterscheduler"},
+		{"scheduler_manager", "scheduler.manager.schedulermanager"},
+		{"scheduler_host_manager", "scheduler.host_manager.hostmanager"},
+		{"group_api_class", "group.api.api"},
+		{"transfer_api_class", "transfer.api.api"},
+		{"compute_api_class", "compute.nova.api"},
 	} {
 		all = append(all, Loss{commonSection, class[0], then, []string{"cinder." + class[1]}})
 	}

@@ -63,11 +63,11 @@ func (c *converter) policy() {
 }
 
 func (c *converter) review(findings []auth.Finding) {
-	var refused []string
+	var refused []error
 	for _, f := range findings {
 		switch f.Kind {
 		case auth.Refused:
-			refused = append(refused, f.String())
+			refused = append(refused, errors.New(f.String()))
 		case auth.NoEffect:
 			c.Unneeded = append(c.Unneeded, f.String())
 		case auth.Warning:
@@ -75,7 +75,8 @@ func (c *converter) review(findings []auth.Finding) {
 		}
 	}
 	if len(refused) > 0 {
-		c.fail("Lockstep cannot honour these rules of Cinder's policy:\n  %s\nchange them in a copy of Cinder's directory, and import that", strings.Join(refused, "\n  "))
+		next := errors.New("these rules of Cinder's policy cannot be honoured: change them in a copy of Cinder's directory, and import that")
+		c.err = cmp.Or(c.err, errors.Join(append(refused, next)...))
 	}
 }
 

@@ -164,6 +164,9 @@ func diagnosis(node string, h *health, refused error) []doctor.Finding {
 	for _, s := range advice.Policies(h.Peers) {
 		all = append(all, doctor.Finding{Check: "policies", Result: doctor.Warning, Message: s.Problem + ": " + s.Action})
 	}
+	for _, s := range advice.Notifications(h.Notifications, time.Now()) {
+		all = append(all, doctor.Finding{Check: "notifications", Result: doctor.Warning, Message: s.Problem + ": " + s.Action})
+	}
 	all = append(all, servicesOn(node, h.Membership)...)
 	if h.Move != "" { // no driver measures the sites
 		return append(all, doctor.Finding{Check: "move", Result: doctor.Warning, Message: "the deployment is " + h.Move + ", so users cannot write: 'lockstep status' has the next step"})

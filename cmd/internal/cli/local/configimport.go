@@ -108,11 +108,14 @@ func (how conversion) importCinder(a *term.App, paths []string) error {
 	return nil
 }
 
-// writeSecrets creates the files of secrets. It replaces none. It returns those that it has
+// writeSecrets creates the files of secrets. It replaces none, and accepts an equal one. It returns those that it has
 // created, also with an error.
 func writeSecrets(files map[string]string) (created []string, err error) {
 	const elsewhere = "name another directory with --secrets"
 	for _, path := range slices.Sorted(maps.Keys(files)) {
+		if had, err := secretfile.Read(path); err == nil && string(had) == files[path] {
+			continue
+		}
 		if err := os.MkdirAll(filepath.Dir(path), 0o700); err != nil {
 			return created, fmt.Errorf("%w: %s", err, elsewhere)
 		}

@@ -40,6 +40,9 @@ For a rule, the list has those of Lockstep's roles that may act on their own rec
 			if err != nil {
 				return err
 			}
+			if node == "" && files.File == "" && len(files.Dirs) == 0 {
+				a.Err.Line("These are the defaults. For the rules of a node, add --config FILE.")
+			}
 			for _, f := range policies.Findings() {
 				a.Err.Line("warning: " + f.String())
 			}
