@@ -99,7 +99,8 @@ func (c UpdateAttachment) guard(s *State) error {
 	return s.RefuseMaintenance(a.VolumeID) //mutant:connected-in-maintenance
 }
 
-func (c CreateVolume) guard(s *State) error   { return s.checkSize(c.Volume.VolumeType, c.Volume.Size) }
+func (c CreateVolume) guard(s *State) error { return s.checkSize(c.Volume.VolumeType, c.Volume.Size) }
+
 func (c RecordUnplaced) guard(s *State) error { return s.checkSize(c.Volume.VolumeType, c.Volume.Size) }
 
 func (c ExtendVolume) guard(s *State) error {

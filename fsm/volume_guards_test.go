@@ -64,8 +64,10 @@ func TestMaintenanceLetsServersOnlyLeave(t *testing.T) {
 	l := donor(t)
 	l.do(attachmentOf(fsm.AttachReserved, ""), fsm.ResetVolume{ID: "v", Status: fsm.StatusMaintenance})
 	for _, cmd := range []fsm.Command{
-		fsm.EditVolume{ID: "v", Edit: fsm.Edit{Name: new("x")}}, fsm.EditImageMetadata{ID: "v", Set: []fsm.Property{{Key: "k"}}},
-		fsm.UpdateAttachment{ID: "a", HostName: "compute"}, fsm.UpdateAttachment{ID: "a", Complete: true},
+		fsm.EditVolume{ID: "v", Edit: fsm.Edit{Name: new("x")}},
+		fsm.EditImageMetadata{ID: "v", Set: []fsm.Property{{Key: "k"}}},
+		fsm.UpdateAttachment{ID: "a", HostName: "compute"},
+		fsm.UpdateAttachment{ID: "a", Complete: true},
 	} {
 		l.conflict(cmd, fsm.VolumeInMaintenance)
 	}

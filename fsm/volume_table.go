@@ -72,15 +72,7 @@ func (s *State) decodeVolumes(dec *cbor.Decoder, count uint64) error {
 	var clusters buckets[string, []*record]
 	var usage buckets[[2]string, Usage]         // by project and type
 	var portions buckets[[2]string, Allocation] // by cluster and pool
-	shared := map[string]string{}
-	share := func(text string) string {
-		kept, ok := shared[text]
-		if !ok {
-			kept = intern(text) // takes five times as long as the map
-			shared[text] = kept
-		}
-		return kept
-	}
+	share := newSharer()
 	var v Volume
 	for range count {
 		v = Volume{}
@@ -117,6 +109,19 @@ func (s *State) decodeVolumes(dec *cbor.Decoder, count uint64) error {
 		s.allocate(1, portion{*portions.of(key), key[0], key[1]})
 	}
 	return nil
+}
+
+// newSharer returns a function like intern, for many repeated texts.
+func newSharer() func(string) string {
+	shared := map[string]string{}
+	return func(text string) string {
+		kept, ok := shared[text]
+		if !ok {
+			kept = intern(text) // takes five times as long as the map
+			shared[text] = kept
+		}
+		return kept
+	}
 }
 
 // buckets is a map whose keys have an order: that of their first use.

@@ -161,19 +161,9 @@ func (c EditVolumeType) apply(s *State, m Meta) error {
 	}
 	t := new(*old)
 	if c.Name != nil && *c.Name != t.Name {
-		if *c.Name == "" || len(*c.Name) > 255 {
-			return refuseField(ErrInvalid, VolumeTypeNameInvalid, "name", *c.Name)
+		if err := s.renameType(t, *c.Name, m); err != nil {
+			return err
 		}
-		if _, taken := s.VolumeType(*c.Name); taken {
-			return refuseField(ErrExists, VolumeTypeExists, "name", *c.Name)
-		}
-		if s.TypeUsed(t.Name) {
-			return refuseField(ErrConflict, VolumeTypeNameFixed, "name", t.Name)
-		}
-		if s.has(renamesQuotas) {
-			s.renameLimits(t.Name, *c.Name, m)
-		}
-		t.Name = *c.Name
 	}
 	if c.Description != nil {
 		t.Description = *c.Description
@@ -183,6 +173,23 @@ func (c EditVolumeType) apply(s *State, m Meta) error {
 	}
 	t.UpdatedAt = m.At
 	s.volumeTypes.Set(t.ID, t)
+	return nil
+}
+
+func (s *State) renameType(t *VolumeType, name string, m Meta) error {
+	if name == "" || len(name) > 255 {
+		return refuseField(ErrInvalid, VolumeTypeNameInvalid, "name", name)
+	}
+	if _, taken := s.VolumeType(name); taken {
+		return refuseField(ErrExists, VolumeTypeExists, "name", name)
+	}
+	if s.TypeUsed(t.Name) {
+		return refuseField(ErrConflict, VolumeTypeNameFixed, "name", t.Name)
+	}
+	if s.has(renamesQuotas) {
+		s.renameLimits(t.Name, name, m)
+	}
+	t.Name = name
 	return nil
 }
 

@@ -57,6 +57,6 @@ func DefaultRules() Rules {
 }
 
 // Has reports whether a filter or a weigher is in use.
-func (r *Rules) Has(name string) bool {
-	return slices.Contains(r.Filters, name) || slices.Contains(r.Weighers, name)
+func (rules *Rules) Has(name string) bool {
+	return slices.Contains(rules.Filters, name) || slices.Contains(rules.Weighers, name)
 }

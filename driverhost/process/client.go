@@ -172,7 +172,7 @@ func (r *remote) open(ctx context.Context, req driverhost.OpenRequest) error {
 		Directory: utf8Of(r.cfg.Lock + ".files"), MayIdle: !r.cfg.EndIdle, MaySave: req.Save != nil,
 	})
 	if req.Save != nil && out.GetCapabilities().GetSaves() {
-		r.wg.Go(func() { r.serveSaves(req.Save) }) //nolint:contextcheck // a driver may save from now until it has ended
+		r.wg.Go(func() { r.serveSaves(req.Save) }) // a driver may save from now until it has ended
 	}
 	r.about, r.capabilities = aboutOf(out.GetAbout()), capabilitiesOf(out.GetCapabilities())
 	r.idles.Store(r.capabilities.Idles && !r.cfg.EndIdle)

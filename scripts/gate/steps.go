@@ -21,7 +21,10 @@ type step struct {
 const usualLimit = 30 * time.Minute
 
 // steps returns all steps in the order of execution: what fails soonest comes first.
-func steps() []step {
+func steps() []step { return append(everyday(), suites()...) }
+
+// everyday returns the steps up to the last one of CI.
+func everyday() []step {
 	return []step{
 		{name: "toolchain", static: true, ci: "race-check"},
 		{name: "tidy", static: true, ci: "tidy-check"},
@@ -49,7 +52,12 @@ func steps() []step {
 		{name: "placement", ci: "placement", all: "placement PLACEMENT=-rounds=1000"},
 		{name: "move", ci: "move MOVE=-short", all: "move", limit: time.Hour},
 		{name: "follow", ci: "follow FOLLOW=-short", all: "follow guest", limit: time.Hour},
+	}
+}
 
+// suites returns the later steps, which CI omits.
+func suites() []step {
+	return []step{
 		{name: "demo", all: "demo"},
 		{name: "disaster", all: "disaster DISASTER=-parallel=4"},
 		{name: "chaos", all: "chaos DURATION=30s SEED=1"},

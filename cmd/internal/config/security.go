@@ -45,12 +45,12 @@ func (v *validation) security(c Config) {
 	}
 }
 
-// auth validates how users authenticate.
 // PolicyFiles returns where the policies come from.
 func (a Auth) PolicyFiles() auth.PolicyFiles {
 	return auth.PolicyFiles{File: a.Policies, Dirs: a.PolicyDirs, OldDefaults: !a.EnforceNewDefaults}
 }
 
+// auth validates how users authenticate.
 func (v *validation) auth(a Auth) {
 	v.check(!slices.Contains(a.PolicyDirs, ""), "auth.policy_dirs", "", "the path of a directory in each entry")
 	v.choice("auth.mode", a.Mode)

@@ -105,8 +105,7 @@ func (b *brokers) await(ctx context.Context, call func(*link) error) error {
 		}
 	}
 	l.abort()
-	<-done
-	return errors.New("no confirm in time")
+	return errors.Join(errors.New("no confirm in time"), <-done)
 }
 
 func (b *brokers) close() {

@@ -169,7 +169,7 @@ func (s *Sender) audit(ctx context.Context, period config.Period, at fsm.Audit) 
 		return false, nil
 	}
 	state := s.log.Applied()
-	if state.Moving() != nil || state.Outbox().Audit != at {
+	if state.Move().Phase != "" || state.Outbox().Audit != at {
 		return false, nil
 	}
 	from := max(fsm.TimeOf(begin), at.Reported) // after a change to a longer period

@@ -104,7 +104,7 @@ func TestFormulasHaveCindersValues(t *testing.T) {
 	kinds := map[string]int{}
 	for i, want := range askCinder[struct{ Kind, Text string }](t, "formulas", obj{"variables": vars, "texts": texts}) {
 		kinds[want.Kind]++
-		same := false
+		var same bool
 		switch got := ours[i].(type) {
 		case error:
 			same = want.Kind == "error"
