@@ -61,7 +61,7 @@
 - name: old-policy-name-ignored
   guarantee: security
   rule: a rule under a deprecated name applies to the policies that have replaced it
-  new: 'if e := c.set[old]; old == "" && e != nil {'
+  new: 'if e := c.set[old]; strings.TrimSpace(old) == "" && e != nil {'
   tests: [./api/auth WhichRolesAFileLeaves]
 
 - name: base-rule-reaches-nothing
