@@ -161,12 +161,7 @@ func diagnosis(node string, h *health, refused error) []doctor.Finding {
 	if slow := advice.QuorumOf(h.Status, h.Peers).Slow(); slow != nil {
 		all = append(all, doctor.Finding{Check: "disk", Result: doctor.Warning, Message: slow[0].Problem + ": " + slow[0].Action})
 	}
-	for _, s := range advice.Policies(h.Peers) {
-		all = append(all, doctor.Finding{Check: "policies", Result: doctor.Warning, Message: s.Problem + ": " + s.Action})
-	}
-	for _, s := range advice.Notifications(h.Notifications, time.Now()) {
-		all = append(all, doctor.Finding{Check: "notifications", Result: doctor.Warning, Message: s.Problem + ": " + s.Action})
-	}
+	all = slices.Concat(all, warnings("policies", advice.Policies(h.Peers)), warnings("notifications", advice.Notifications(h.Notifications, time.Now())))
 	all = append(all, servicesOn(node, h.Membership)...)
 	if h.Move != "" { // no driver measures the sites
 		return append(all, doctor.Finding{Check: "move", Result: doctor.Warning, Message: "the deployment is " + h.Move + ", so users cannot write: 'lockstep status' has the next step"})
@@ -175,6 +170,13 @@ func diagnosis(node string, h *health, refused error) []doctor.Finding {
 		if slices.ContainsFunc(cl.Members, func(m client.ClusterMember) bool { return m.Node == node }) {
 			all = append(all, sitesOf(cl)...)
 		}
+	}
+	return all
+}
+
+func warnings(check string, steps []advice.Step) (all []doctor.Finding) {
+	for _, s := range steps {
+		all = append(all, doctor.Finding{Check: check, Result: doctor.Warning, Message: s.Problem + ": " + s.Action})
 	}
 	return all
 }

@@ -26,22 +26,9 @@ configuration or of files. A file maps policies to lists of roles, or to rules o
 For a rule, the list has those of Lockstep's roles that may act on their own records.`,
 		Example: "  lockstep policy list --config /etc/lockstep/lockstep.yaml --rules",
 		RunE: func(*cobra.Command, []string) error {
-			if node != "" {
-				if files.File != "" || len(files.Dirs) > 0 {
-					return term.Usage("--config names the files itself: leave out --file and --dir")
-				}
-				cfg, err := config.Load(node)
-				if err != nil {
-					return err
-				}
-				files = cfg.Auth.PolicyFiles()
-			}
-			policies, err := auth.LoadPolicies(files, secretfile.ReadOnce)
+			policies, err := loadPolicies(a, node, files)
 			if err != nil {
 				return err
-			}
-			if node == "" && files.File == "" && len(files.Dirs) == 0 {
-				a.Err.Line("These are the defaults. For the rules of a node, add --config FILE.")
 			}
 			for _, f := range policies.Findings() {
 				a.Err.Line("warning: " + f.String())
@@ -57,6 +44,23 @@ For a rule, the list has those of Lockstep's roles that may act on their own rec
 	list.Flags().StringVar(&node, "config", "", "configuration whose policies to show")
 	list.Flags().BoolVar(&withRules, "rules", false, "show each rule and its file instead of the roles")
 	return term.Parent("policy", "Show the policies for access to the API", list)
+}
+
+// loadPolicies reads the files of a node's configuration, or else the given ones.
+func loadPolicies(a *term.App, node string, files auth.PolicyFiles) (*auth.Policies, error) {
+	switch given := files.File != "" || len(files.Dirs) > 0; {
+	case node != "" && given:
+		return nil, term.Usage("--config names the files itself: leave out --file and --dir")
+	case node != "":
+		cfg, err := config.Load(node)
+		if err != nil {
+			return nil, err
+		}
+		files = cfg.Auth.PolicyFiles()
+	case !given:
+		a.Err.Line("These are the defaults. For the rules of a node, add --config FILE.")
+	}
+	return auth.LoadPolicies(files, secretfile.ReadOnce)
 }
 
 // printRoles adds the rules that files have changed, because roles alone would hide a cloud's own.
