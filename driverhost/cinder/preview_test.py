@@ -1,13 +1,9 @@
 """What an early import finds out about a driver that it may not open. 'make cinder' runs this."""
-import pathlib
-import sys
 import unittest
-
-sys.path.insert(1, str(pathlib.Path(__file__).resolve().parent.parent / "python"))
 
 from oslo_config import cfg
 
-from driver import CinderDriver
+from driver import CinderDriver  # first, because it finds lockstep_driver
 from lockstep_driver import Failed, pb
 
 LVM = {"volume_driver": "cinder.volume.drivers.lvm.LVMVolumeDriver", "identities": {"default": "one"}}

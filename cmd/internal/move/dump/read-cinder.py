@@ -115,7 +115,8 @@ class Settings:
         def setting(kind: Any, name: str, default: Any) -> Any:
             return self.value("oslo_policy", kind(name, default=default, deprecated_group="DEFAULT"))
         paths = [self.conf.find_file(setting(cfg.StrOpt, "policy_file", "policy.yaml"))]
-        for directory in filter(None, map(self.conf.find_file, setting(cfg.MultiStrOpt, "policy_dirs", ["policy.d"]))):
+        directories: List[str] = [self.conf.find_file(name) for name in setting(cfg.MultiStrOpt, "policy_dirs", ["policy.d"])]
+        for directory in filter(None, directories):
             paths += [os.path.join(directory, name) for name in sorted(os.listdir(directory)) if not name.startswith(".")]
         found, room = [], MAX_POLICY
         for path in (path for path in paths if path and os.path.isfile(path)):
