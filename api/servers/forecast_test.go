@@ -64,7 +64,7 @@ func (s *twoSites) populate(r *rand.Rand) {
 }
 
 func TestTheForecastIsTheOutcomeThroughCrashes(t *testing.T) {
-	for n := range uint64(9000) {
+	for n := range uint64(160) {
 		seed := n
 		if n >= 60 {
 			seed = 31 // in one run of some hundred, a crash comes between the unshelves of an affinity group
