@@ -5,21 +5,26 @@ import (
 	"errors"
 	"fmt"
 	"sync"
+	"time"
 
 	"github.com/lockstep-storage/lockstep/fsm"
 	"github.com/lockstep-storage/lockstep/fsm/explain"
 )
 
+// catchUpWithin leaves a member that lags the rest of a request's time for its driver.
+const catchUpWithin = 15 * time.Second
+
 // previewQuestion asks what the check of an import would report about the volumes after one.
 type previewQuestion struct {
 	Cluster string `json:"cluster"`
 	After   string `json:"after"`
+	Index   uint64 `json:"index"` // of the asker's state, which has the records
 }
 
 // PreviewImport returns what the check of an import would report about the volumes after one.
 // Every live member answers for the first ones, because each has its own driver and configuration.
 func (m *Members) PreviewImport(ctx context.Context, cluster, after string) (fsm.ReportChecked, error) {
-	q := previewQuestion{cluster, after}
+	q := previewQuestion{cluster, after, m.process.Applied().Index()}
 	if after != "" {
 		return m.preview.askAny(ctx, cluster, q)
 	}
@@ -52,9 +57,30 @@ func (m *Members) PreviewImport(ctx context.Context, cluster, after string) (fsm
 }
 
 func (m *Members) previewHere(ctx context.Context, q previewQuestion) (fsm.ReportChecked, error) {
+	if err := m.awaitIndex(ctx, q.Index); err != nil {
+		return fsm.ReportChecked{}, asRefusal(err)
+	}
 	report, err := m.hosts.PreviewImport(ctx, q.Cluster, q.After)
 	if err != nil {
 		return report, asRefusal(err)
 	}
 	return report, nil
+}
+
+// awaitIndex waits until this node has applied a log entry.
+func (m *Members) awaitIndex(ctx context.Context, index uint64) error {
+	ctx, cancel := context.WithTimeout(ctx, catchUpWithin)
+	defer cancel()
+	for {
+		var reached bool
+		changed := m.process.View(func(s *fsm.State) { reached = s.Index() >= index })
+		if reached {
+			return nil
+		}
+		select {
+		case <-changed:
+		case <-ctx.Done():
+			return fmt.Errorf("it has not applied the imported records yet: %w", ctx.Err())
+		}
+	}
 }
