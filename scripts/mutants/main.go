@@ -16,6 +16,7 @@ import (
 	"io"
 	"os"
 	"os/signal"
+	"path/filepath"
 	"regexp"
 	"syscall"
 	"time"
@@ -102,20 +103,27 @@ func (o options) judge(ctx context.Context, out io.Writer) ([]result, error) {
 }
 
 // judgeCopy judges mutants in a copy of the source tree.
-func (o options) judgeCopy(ctx context.Context, chosen []mutant, progress io.Writer) ([]result, error) {
-	tree, err := copyTree(ctx, o.root)
+func (o options) judgeCopy(ctx context.Context, chosen []mutant, progress io.Writer) (results []result, err error) {
+	dir, err := os.MkdirTemp("", "mutants-")
 	if err != nil {
+		return nil, err
+	}
+	defer func() { err = errors.Join(err, os.RemoveAll(dir)) }()
+	tree := filepath.Join(dir, "tree")
+	if err := copyTree(ctx, o.root, tree); err != nil {
 		return nil, err
 	}
 	if os.Geteuid() != 0 {
 		fmt.Fprintln(progress, "not root: the tests of make root-test do not run, so the mutants that need them survive")
 	}
-	s := suite{tree: tree, seeds: o.seeds, timeout: o.timeout, out: progress}
-	var results []result
-	if err = s.unbroken(ctx, chosen); err == nil {
-		results, err = s.judgeAll(ctx, chosen)
+	s, err := o.newSuite(tree, dir, chosen, progress)
+	if err != nil {
+		return nil, err
 	}
-	return results, errors.Join(err, os.RemoveAll(tree))
+	if err := s.unbroken(ctx, chosen); err != nil {
+		return nil, err
+	}
+	return s.judgeAll(ctx, chosen)
 }
 
 func (o options) print(out io.Writer, results []result) error {

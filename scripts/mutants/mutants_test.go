@@ -133,18 +133,12 @@ func TestChoose(t *testing.T) {
 // that does not compile.
 func TestJudge(t *testing.T) {
 	t.Parallel()
-	dir := t.TempDir()
 	source := []string{"package m", "func Less(a, b int) bool { return a < b }", "func Add(a, b int) int { return a + b }"}
-	for name, text := range map[string]string{
-		"go.mod":    "module example.com/m\n\ngo 1.26\n",
+	dir := writeModule(t, map[string]string{
 		"m.go":      strings.Join(source, "\n"),
 		"m_test.go": "package m\n\nimport \"testing\"\n\nfunc TestLess(t *testing.T) {\n\tif Less(1, 1) {\n\t\tt.Error()\n\t}\n}\n",
-	} {
-		if err := os.WriteFile(filepath.Join(dir, name), []byte(text), 0o600); err != nil {
-			t.Fatal(err)
-		}
-	}
-	s := suite{tree: dir, timeout: time.Minute, out: testWriter{t}}
+	})
+	s := suiteOf(t, dir)
 	changed := func(from, to string) mutant {
 		line := slices.IndexFunc(source, func(line string) bool { return strings.Contains(line, from) })
 		return mutant{Name: "m", New: strings.Replace(source[line], from, to, 1), Tests: []string{"."}, at: place{"m.go", line}}
@@ -172,16 +166,10 @@ func TestJudge(t *testing.T) {
 
 func TestCompileSeesErrorsInAndOutsideTheMutatedFile(t *testing.T) {
 	t.Parallel()
-	dir := t.TempDir()
-	for name, text := range map[string]string{
-		"go.mod": "module example.com/m\n\ngo 1.26\n",
-		"a.go":   "package m\nconst one = 1\nfunc A() int {\nreturn b()\n}\n",
-		"b.go":   "package m\nimport \"math\"\nfunc b() int { return one + math.MaxInt8 }\n",
-	} {
-		if err := os.WriteFile(filepath.Join(dir, name), []byte(text), 0o600); err != nil {
-			t.Fatal(err)
-		}
-	}
+	dir := writeModule(t, map[string]string{
+		"a.go": "package m\nconst one = 1\nfunc A() int {\nreturn b()\n}\n",
+		"b.go": "package m\nimport \"math\"\nfunc b() int { return one + math.MaxInt8 }\n",
+	})
 	c, err := newCompiler(t.Context(), dir)
 	if err != nil {
 		t.Fatal(err)
@@ -197,9 +185,24 @@ func TestCompileSeesErrorsInAndOutsideTheMutatedFile(t *testing.T) {
 	}
 }
 
-type testWriter struct{ t *testing.T }
+// writeModule returns the folder of a new Go module with the given files.
+func writeModule(t *testing.T, files map[string]string) string {
+	t.Helper()
+	dir := t.TempDir()
+	files["go.mod"] = "module example.com/m\n\ngo 1.26\n"
+	for name, text := range files {
+		if err := os.WriteFile(filepath.Join(dir, name), []byte(text), 0o600); err != nil {
+			t.Fatal(err)
+		}
+	}
+	return dir
+}
 
-func (w testWriter) Write(p []byte) (int, error) {
-	w.t.Log(strings.TrimSpace(string(p)))
-	return len(p), nil
+func suiteOf(t *testing.T, tree string, woven ...mutant) suite {
+	t.Helper()
+	s, err := options{timeout: time.Minute}.newSuite(tree, t.TempDir(), woven, t.Output())
+	if err != nil {
+		t.Fatal(err)
+	}
+	return s
 }

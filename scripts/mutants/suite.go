@@ -2,26 +2,28 @@ package main
 
 import (
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
 	"maps"
-	"os"
-	"os/exec"
+	"path/filepath"
 	"slices"
-	"strconv"
 	"strings"
-	"syscall"
 	"time"
 )
 
 // suite runs tests in a copy of the source tree.
 type suite struct {
-	tree    string
-	seeds   int
-	timeout time.Duration
-	out     io.Writer // progress messages
+	woven   build
+	isWoven map[string]bool // by the name of the mutant
+	out     io.Writer       // progress messages
+}
+
+// newSuite prepares to judge mutants in tree. What it builds goes into dir.
+func (o options) newSuite(tree, dir string, mutants []mutant, out io.Writer) (suite, error) {
+	overlay, isWoven, err := weave(tree, dir, mutants)
+	woven := build{tree: tree, dir: dir, overlay: overlay, seeds: o.seeds, timeout: o.timeout, programs: map[string]string{}}
+	return suite{woven: woven, isWoven: isWoven, out: out}, err
 }
 
 // result is the outcome of one mutant.
@@ -45,7 +47,7 @@ func (s suite) unbroken(ctx context.Context, mutants []mutant) error {
 	}
 	for _, tests := range slices.Sorted(maps.Keys(all)) {
 		fmt.Fprintf(s.out, "unbroken %s\n", tests)
-		failed, err := s.test(ctx, tests)
+		failed, err := s.woven.test(ctx, tests, "")
 		if err != nil {
 			return err
 		}
@@ -80,18 +82,35 @@ func (s suite) judgeAll(ctx context.Context, mutants []mutant) ([]result, error)
 	return results, errors.Join(errs...)
 }
 
-// judge applies a mutant and runs the tests until one fails.
+// judge runs the tests of a mutant until one fails. A mutant that survives in the woven build gets
+// one of its own as well: only there do tests that read or compile the source see it.
 func (s suite) judge(ctx context.Context, m mutant) (r result, err error) {
-	r = result{Name: m.Name, Guarantee: m.Guarantee, Rule: m.Rule}
-	mend, err := m.apply(s.tree)
+	began := time.Now()
+	if s.isWoven[m.Name] {
+		r, err = judgeIn(ctx, s.woven, m)
+	}
+	if err == nil && r.KilledBy == "" {
+		r, err = s.judgeAlone(ctx, m)
+	}
+	r.Seconds = time.Since(began).Seconds()
+	return r, err
+}
+
+func (s suite) judgeAlone(ctx context.Context, m mutant) (r result, err error) {
+	alone := s.woven
+	alone.dir, alone.overlay, alone.programs = filepath.Join(alone.dir, "alone"), "", map[string]string{}
+	mend, err := m.apply(alone.tree)
 	if err != nil {
 		return r, err
 	}
 	defer func() { err = errors.Join(err, mend()) }()
-	began := time.Now()
+	return judgeIn(ctx, alone, m)
+}
+
+func judgeIn(ctx context.Context, b build, m mutant) (result, error) {
+	r := result{Name: m.Name, Guarantee: m.Guarantee, Rule: m.Rule}
 	for _, tests := range m.Tests {
-		failed, err := s.test(ctx, tests)
-		r.Seconds = time.Since(began).Seconds()
+		failed, err := b.test(ctx, tests, m.Name)
 		if err != nil {
 			return r, fmt.Errorf("%s: %w", m.Name, err)
 		}
@@ -102,76 +121,6 @@ func (s suite) judge(ctx context.Context, m mutant) (r result, err error) {
 		}
 	}
 	return r, nil
-}
-
-// test runs tests and returns the first that failed. Trimmed paths let all copies of the
-// tree share the build cache. Compiling takes most of the time, and half as long without
-// inlining and debug information, and with fewer garbage collections.
-func (s suite) test(ctx context.Context, tests string) (failed string, err error) {
-	ctx, cancel := context.WithTimeout(ctx, s.timeout+time.Minute)
-	defer cancel()
-	pkg, match, _ := strings.Cut(tests, " ")
-	args := []string{"test", "-trimpath", "-json", "-vet=off", "-count=1", "-failfast", "-timeout", s.timeout.String(), "-run", match}
-	args = append(args, "-gcflags=./...=-l -dwarf=false", "-ldflags=-s -w", pkg)
-	if os.Geteuid() == 0 { // without root these tests fail, which would count as a kill
-		args = append(args, "-tags=root")
-	}
-	if strings.HasSuffix(pkg, "scripts/sim") {
-		args = append(args, "-seeds", strconv.Itoa(s.seeds))
-	}
-	cmd := exec.CommandContext(ctx, "go", args...)
-	cmd.Dir = s.tree
-	cmd.Env = append(os.Environ(), "GOFLAGS=-buildvcs=false", "GOGC=400")
-	// The tests are a child of go. The signal must reach both when the first test fails.
-	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
-	cmd.Cancel = func() error { return syscall.Kill(-cmd.Process.Pid, syscall.SIGKILL) }
-	cmd.WaitDelay = 10 * time.Second
-	events, err := cmd.StdoutPipe()
-	if err != nil {
-		return "", err
-	}
-	var complaints strings.Builder
-	cmd.Stderr = &complaints
-	if err := cmd.Start(); err != nil {
-		return "", err
-	}
-	failed, said := firstFailure(events)
-	if failed != "" {
-		cancel()
-		_ = cmd.Wait() // killed on purpose
-		return failed, nil
-	}
-	if err := cmd.Wait(); err != nil {
-		return "", fmt.Errorf("go %s: %w\n%s%s", strings.Join(args, " "), err, said, complaints.String())
-	}
-	return "", nil
-}
-
-// testEvent is a line of go test -json.
-type testEvent struct {
-	Action, Test, Output string
-}
-
-// firstFailure returns the first test that fails, as soon as it does. If none fails, it
-// returns the end of the output. Code that does not compile therefore kills no mutant.
-func firstFailure(events io.Reader) (failed, output string) {
-	var last []string
-	hangs := ""
-	for dec := json.NewDecoder(events); ; {
-		var e testEvent
-		if err := dec.Decode(&e); err != nil {
-			return "", strings.Join(last, "")
-		}
-		if e.Output != "" {
-			last = append(last[max(0, len(last)-20):], e.Output)
-		}
-		if strings.HasPrefix(e.Output, "panic: test timed out") {
-			hangs = " (hangs)"
-		}
-		if e.Action == "fail" && e.Test != "" {
-			return e.Test + hangs, ""
-		}
-	}
 }
 
 // table writes the results as a Markdown table.

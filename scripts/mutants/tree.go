@@ -10,26 +10,22 @@ import (
 	"strings"
 )
 
-// copyTree copies the files that git tracks, or would track, to a new directory, including
-// uncommitted changes.
-func copyTree(ctx context.Context, root string) (dir string, err error) {
+// copyTree copies the files that git tracks, or would track, to dir, including uncommitted
+// changes.
+func copyTree(ctx context.Context, root, dir string) error {
 	list := exec.CommandContext(ctx, "git", "ls-files", "-z", "--cached", "--others", "--exclude-standard")
 	list.Dir = root
 	names, err := list.Output()
 	if err != nil {
-		return "", fmt.Errorf("list the files of %s: %w", root, err)
-	}
-	dir, err = os.MkdirTemp("", "mutants-")
-	if err != nil {
-		return "", err
+		return fmt.Errorf("list the files of %s: %w", root, err)
 	}
 	for name := range strings.SplitSeq(strings.TrimRight(string(names), "\x00"), "\x00") {
 		err := copyFile(filepath.Join(root, name), filepath.Join(dir, name))
 		if err != nil && !errors.Is(err, os.ErrNotExist) { // the file is deleted, but the deletion is not committed
-			return "", errors.Join(err, os.RemoveAll(dir))
+			return err
 		}
 	}
-	return dir, nil
+	return nil
 }
 
 func copyFile(from, to string) error {
