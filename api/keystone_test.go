@@ -8,6 +8,7 @@ import (
 	"strings"
 	"testing"
 	"testing/synctest"
+	"time"
 
 	"github.com/lockstep-storage/lockstep/api"
 	"github.com/lockstep-storage/lockstep/api/auth"
@@ -49,6 +50,21 @@ func TestSlowKeystoneIsNamedBeforeTheClientGivesUp(t *testing.T) {
 		_, err = c.Connection(t.Context(), ourVolume)
 		if refused, ok := errors.AsType[*client.Error](err); !ok || refused.Code != client.CodeIdentity || !strings.Contains(refused.Message, "Keystone") {
 			t.Errorf("got %#v", err)
+		}
+		<-time.After(time.Minute) // for the questions that are still open
+	})
+}
+
+func TestOpenStacksClientsWaitForASlowKeystone(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		s := serverWithKeystone(t, func(_ http.ResponseWriter, r *http.Request) { <-r.Context().Done() })
+		r, began := httptest.NewRequestWithContext(t.Context(), http.MethodGet, "/v3/volumes", http.NoBody), time.Now()
+		r.Header.Set("X-Auth-Token", "t")
+		w := httptest.NewRecorder()
+		s.Handler().ServeHTTP(w, r)
+		if waited := time.Since(began); w.Code != http.StatusServiceUnavailable || waited != 20*time.Second {
+			t.Errorf("got %d after %v", w.Code, waited)
 		}
 	})
 }

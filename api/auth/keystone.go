@@ -21,9 +21,11 @@ import (
 )
 
 const (
-	// keystoneTimeout bounds the check of one request. It is shorter than the 5 s that the
+	// keystoneTimeout bounds a question to Keystone, and the wait of a request for its answers.
+	keystoneTimeout = 20 * time.Second
+	// hurriedTimeout bounds the wait of a hurried request. It is shorter than the 5 s that our
 	// client gives a node, so that users hear of Keystone, and not of a silent node.
-	keystoneTimeout = 4 * time.Second
+	hurriedTimeout = 4 * time.Second
 	// keystoneAtOnce bounds the concurrent requests to Keystone, so that a flood of
 	// invalid tokens cannot overload it.
 	keystoneAtOnce = 32
@@ -224,10 +226,28 @@ func (k *Keystone) check(ctx context.Context, q question) answer {
 	if err != nil {
 		return answer{err: err}
 	}
-	defer leave()
+	// The question outlasts a request that gives up, so that its repeat finds the answer. Otherwise
+	// a slow Keystone would never let that caller in. The turnstile owns the goroutine.
+	answered := make(chan answer, 1)
+	go func() {
+		defer leave()
+		answered <- k.fetch(context.WithoutCancel(ctx), q, sum)
+	}()
+	select {
+	case a := <-answered:
+		return a
+	case <-ctx.Done():
+		return answer{err: fmt.Errorf("%w: validate a token: %w", ErrUnavailable, ctx.Err())}
+	}
+}
+
+// fetch asks Keystone, and remembers its answer under sum.
+func (k *Keystone) fetch(ctx context.Context, q question, sum [sha256.Size]byte) answer {
 	if a, ok := k.remembered(sum); ok { // another request has fetched the answer meanwhile
 		return a
 	}
+	ctx, cancel := context.WithTimeout(ctx, keystoneTimeout)
+	defer cancel()
 	a, err := k.ask(ctx, q)
 	if err != nil {
 		return answer{err: fmt.Errorf("%w: %w", ErrUnavailable, err)}

@@ -154,10 +154,9 @@ func TestKeystone(t *testing.T) {
 			is(t, k, "gAAAA3", auth.ErrUnauthorized)
 		},
 		"Keystone is slow": func(t *testing.T, k *auth.Keystone, fake *fakeKeystone) {
-			fake.set(func() { fake.slow = 3 * time.Second })
-			is(t, k, "gAAAA1", auth.ErrUnavailable) // logging in has used up most of the time
+			fake.set(func() { fake.slow = 9 * time.Second })
 			is(t, k, "gAAAA1", nil)
-			fake.set(func() { fake.slow = 6 * time.Second })
+			fake.set(func() { fake.slow = 21 * time.Second })
 			is(t, k, "gAAAA2", auth.ErrUnavailable)
 			fake.set(func() { fake.slow = 0 })
 			is(t, k, "gAAAA2", auth.ErrUnauthorized)
@@ -166,6 +165,17 @@ func TestKeystone(t *testing.T) {
 					t.Errorf("logged in %d times", fake.service)
 				}
 			})
+		},
+		"a hurried caller gets in with a repeat": func(t *testing.T, k *auth.Keystone, fake *fakeKeystone) {
+			fake.set(func() { fake.slow = 6 * time.Second })
+			hurried, began := auth.Request{Token: "gAAAA1", Hurried: true}, time.Now()
+			if _, err := auth.Identify(t.Context(), k, hurried); !errors.Is(err, auth.ErrUnavailable) || time.Since(began) >= 5*time.Second {
+				t.Errorf("got %v after %v", err, time.Since(began))
+			}
+			<-time.After(9 * time.Second)
+			if _, err := auth.Identify(t.Context(), k, hurried); err != nil {
+				t.Error(err)
+			}
 		},
 		"the service account's token ends": func(t *testing.T, k *auth.Keystone, fake *fakeKeystone) {
 			is(t, k, "gAAAA2", auth.ErrUnauthorized)

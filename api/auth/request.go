@@ -16,6 +16,9 @@ type Request struct {
 	// ForRules says that rules of oslo.policy will judge the caller. They see the token's own roles
 	// and scope, so a token for a domain or the system is valid without one of Lockstep's roles.
 	ForRules bool
+
+	// Hurried says that the client soon takes a silent node for a dead one, and repeats its request.
+	Hurried bool
 }
 
 // Identify returns the caller of a request, with the errors of [Authenticator]. Only
@@ -31,7 +34,11 @@ func Identify(ctx context.Context, a Authenticator, r Request) (Caller, error) {
 // identify checks both tokens of a request within one time limit. A second token must be
 // valid, and grants nothing unless it has the role of a service.
 func (k *Keystone) identify(ctx context.Context, r Request) (Caller, error) {
-	ctx, cancel := context.WithTimeout(ctx, keystoneTimeout)
+	limit := keystoneTimeout
+	if r.Hurried {
+		limit = hurriedTimeout
+	}
+	ctx, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()
 	var second answer
 	if r.ServiceToken != "" {

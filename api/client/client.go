@@ -393,6 +393,7 @@ func (c *Client) newRequest(ctx context.Context, base string, r request, body []
 	}
 	req.Header.Set("X-Auth-Token", cmp.Or(c.opts.Token, c.opts.User+":"+c.opts.Project))
 	req.Header.Set("OpenStack-API-Version", microversion)
+	req.Header.Set("User-Agent", "lockstep") // a node then names a slow Keystone before the client turns to the next
 	if req.Header.Get("Accept") == "" {
 		req.Header.Set("Accept", "application/json")
 	}

@@ -90,6 +90,7 @@ func (x *Exchange) Authenticate() error {
 	policies := x.mw.Policies()
 	shown := auth.Request{
 		Token: token, ServiceToken: x.Request.Header.Get("X-Service-Token"), Method: x.Request.Method, Path: x.Path, ForRules: policies.HasRules(),
+		Hurried: x.Request.UserAgent() == "lockstep", // as api/client calls itself
 	}
 	caller, err := x.callerOf(shown)
 	if errors.Is(err, auth.ErrUnavailable) || errors.Is(err, auth.ErrBusy) {
