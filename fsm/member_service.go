@@ -265,6 +265,18 @@ func serviceNotFound(host string) error {
 	return refuseField(ErrNotFound, ServiceNotFound, "host", host)
 }
 
+// calledIn returns the cluster of a service whose driver was called in an epoch, unless that has ended.
+func (s *State) calledIn(host string, epoch uint64) (string, error) {
+	name, ok := s.clusterOfService(host)
+	if !ok {
+		return "", serviceNotFound(host)
+	}
+	if cl, ok := s.clusters.Get(name); !ok || cl.Epoch != epoch { //mutant:export-of-an-old-epoch,save-of-an-old-epoch
+		return "", refuse(ErrStale, EpochNotCommitted, epoch)
+	}
+	return name, nil
+}
+
 // ofService is a command from the node of the service that it names.
 type ofService interface {
 	Command

@@ -63,26 +63,22 @@ type KeepExport struct {
 func (c KeepExport) service() string { return c.Host }
 
 func (c KeepExport) apply(s *State, m Meta) error {
-	svc, ok := s.services.Get(c.Host)
-	if !ok {
-		return serviceNotFound(c.Host)
-	}
-	cl, ok := s.clusters.Get(svc.ClusterName())
-	if !ok || cl.Epoch != c.Epoch { //mutant:export-of-an-old-epoch
-		return refuse(ErrStale, EpochNotCommitted, c.Epoch)
+	cluster, err := s.calledIn(c.Host, c.Epoch)
+	if err != nil {
+		return err
 	}
 	v, _, err := s.editVolume(c.VolumeID)
 	if err != nil {
 		return err
 	}
-	if v.clusterName() != cl.Name {
+	if v.clusterName() != cluster {
 		return overtaken()
 	}
 	if c.InitiatorData != "" {
-		if s.InitiatorData(cl.Name, c.Initiator) == "" && s.initiators.Len() >= maxInitiators {
+		if s.InitiatorData(cluster, c.Initiator) == "" && s.initiators.Len() >= maxInitiators {
 			return refuseField(ErrTooLarge, TooManyItems, "initiators", maxInitiators+1, maxInitiators)
 		}
-		s.putInitiator(&Initiator{Cluster: cl.Name, Name: c.Initiator, Data: c.InitiatorData})
+		s.putInitiator(&Initiator{Cluster: cluster, Name: c.Initiator, Data: c.InitiatorData})
 	}
 	if c.Update != (VolumeUpdate{}) {
 		v.update(c.Update)

@@ -46,15 +46,11 @@ type SaveRecord struct {
 func (c SaveRecord) service() string { return c.Host }
 
 func (c SaveRecord) apply(s *State, m Meta) error {
-	svc, ok := s.services.Get(c.Host)
-	if !ok {
-		return serviceNotFound(c.Host)
+	cluster, err := s.calledIn(c.Host, c.Epoch)
+	if err != nil {
+		return err
 	}
-	cl, ok := s.clusters.Get(svc.ClusterName())
-	if !ok || cl.Epoch != c.Epoch { //mutant:save-of-an-old-epoch
-		return refuse(ErrStale, EpochNotCommitted, c.Epoch)
-	}
-	if home, ok := c.home(s); ok && home != cl.Name { //mutant:save-in-another-cluster
+	if home, ok := c.home(s); ok && home != cluster { //mutant:save-in-another-cluster
 		return overtaken()
 	}
 	switch {

@@ -1073,13 +1073,13 @@
 - name: export-of-an-old-epoch
   guarantee: G3
   rule: the log refuses what a driver has exported in an earlier epoch
-  new: 'if !ok {'
+  new: 'if _, ok := s.clusters.Get(name); !ok {'
   tests: [./fsm TestLateExport]
 
 - name: save-of-an-old-epoch
   guarantee: G3
   rule: the log refuses what a driver has saved in an earlier epoch
-  new: 'if !ok {'
+  new: 'if _, ok := s.clusters.Get(name); !ok {'
   tests: [./fsm TestASaveCountsOnly]
 
 - name: save-in-another-cluster
