@@ -185,7 +185,7 @@ func (c ReportChecked) apply(s *State, m Meta) error {
 		check.Owner = s.memberAfter(check.Cluster, c.Host)
 	} else {
 		check.After, check.Done, check.OldSite = c.Last, c.Done, c.OldSite
-		check.noteUnchecked(c.Unchecked)
+		check.Unchecked = JoinUnchecked(check.Unchecked, c.Unchecked)
 		check.Checked += c.Checked
 		check.OutOfReach += c.OutOfReach
 		for _, f := range c.Findings {
@@ -197,14 +197,15 @@ func (c ReportChecked) apply(s *State, m Meta) error {
 	return nil
 }
 
-// noteUnchecked adds what a batch says and no earlier one has said, until that fills a screen.
-func (c *ImportCheck) noteUnchecked(more string) {
+// JoinUnchecked adds what a batch could not check to what earlier ones have said, until that fills a screen.
+func JoinUnchecked(said, more string) string {
 	const separator, enough = "; ", 2000
 	for part := range strings.SplitSeq(more, separator) {
-		if len(c.Unchecked) < enough && !strings.Contains(c.Unchecked, part) {
-			c.Unchecked = strings.TrimPrefix(c.Unchecked+separator+part, separator)
+		if len(said) < enough && !strings.Contains(said, part) {
+			said = strings.TrimPrefix(said+separator+part, separator)
 		}
 	}
+	return said
 }
 
 // addFinding counts the first finding about a record of the check's cluster.

@@ -6,11 +6,11 @@ import (
 	"fmt"
 	"net/http"
 	"slices"
-	"strings"
 
 	"github.com/lockstep-storage/lockstep/api/client"
 	"github.com/lockstep-storage/lockstep/cmd/internal/cli/term"
 	"github.com/lockstep-storage/lockstep/cmd/internal/move/plan"
+	"github.com/lockstep-storage/lockstep/fsm"
 	"github.com/lockstep-storage/lockstep/fsm/explain"
 )
 
@@ -47,9 +47,7 @@ func addPage(sum *client.ImportCheck, page client.ImportCheck) {
 	sum.OutOfReach += page.OutOfReach
 	sum.Findings += page.Findings
 	sum.Problem, sum.Done = page.Problem, page.Done
-	if !strings.Contains(sum.Unchecked, page.Unchecked) {
-		sum.Unchecked = strings.TrimPrefix(sum.Unchecked+"; "+page.Unchecked, "; ")
-	}
+	sum.Unchecked = fsm.JoinUnchecked(sum.Unchecked, page.Unchecked)
 }
 
 // printOutlook ends an early pass with what stands before the cut-over.
