@@ -4,11 +4,13 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"sync"
 	"time"
 
 	"github.com/lockstep-storage/lockstep/fsm"
 	"github.com/lockstep-storage/lockstep/fsm/explain"
+	"github.com/lockstep-storage/lockstep/raftnode"
 )
 
 // catchUpWithin leaves a member that lags the rest of a request's time for its driver.
@@ -28,27 +30,22 @@ func (m *Members) PreviewImport(ctx context.Context, cluster, after string) (fsm
 	if after != "" {
 		return m.preview.askAny(ctx, cluster, q)
 	}
-	others, err := m.others(cluster)
+	live, err := m.others(cluster)
 	if err != nil {
 		return fsm.ReportChecked{}, err
 	}
-	asks := map[string]func() (fsm.ReportChecked, error){}
-	var nodes []string
 	if m.serves(m.node, cluster) {
-		nodes, asks[m.node] = append(nodes, m.node), func() (fsm.ReportChecked, error) { return m.previewHere(ctx, q) }
+		live = slices.Insert(live, 0, raftnode.PeerStatus{ID: m.node})
 	}
-	for _, p := range others {
-		nodes, asks[p.ID] = append(nodes, p.ID), func() (fsm.ReportChecked, error) { return m.preview.ask(ctx, p, q) }
-	}
-	if len(nodes) == 0 {
+	if len(live) == 0 {
 		return fsm.ReportChecked{}, errors.New("no member is up: start its nodes")
 	}
-	reports, errs := make([]fsm.ReportChecked, len(nodes)), make([]error, len(nodes))
+	reports, errs := make([]fsm.ReportChecked, len(live)), make([]error, len(live))
 	var wg sync.WaitGroup
-	for i, node := range nodes {
+	for i, p := range live {
 		wg.Go(func() {
-			if reports[i], errs[i] = asks[node](); errs[i] != nil {
-				errs[i] = fmt.Errorf("node %s: %s", node, explain.Error(errs[i]))
+			if reports[i], errs[i] = m.preview.ask(ctx, p, q); errs[i] != nil {
+				errs[i] = fmt.Errorf("node %s: %s", p.ID, explain.Error(errs[i]))
 			}
 		})
 	}

@@ -51,8 +51,11 @@ func (q question[Q, A]) answer(ctx context.Context, body []byte) ([]byte, error)
 	return json.Marshal(answer)
 }
 
-// ask asks another node.
+// ask asks a node, which may be this one.
 func (q question[Q, A]) ask(ctx context.Context, p raftnode.PeerStatus, about Q) (A, error) {
+	if p.ID == q.members.node {
+		return q.here(ctx, about)
+	}
 	var answer, none A
 	body, err := json.Marshal(about)
 	if err != nil {
