@@ -75,6 +75,7 @@ func Parse(path string, content []byte) (Config, error) {
 	cfg.keepIdentity(path, root)
 	cfg.warnOfNames(path, root)
 	cfg.warnOfFunctions(path, root)
+	cfg.warnOfLimits(path, root)
 	return cfg, allLocated(path, root, cfg.problems())
 }
 

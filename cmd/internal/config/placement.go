@@ -16,7 +16,10 @@ import (
 	"github.com/lockstep-storage/lockstep/api/scheduler/formula"
 )
 
-var decimal = regexp.MustCompile(`^[0-9]{1,9}(\.[0-9]{1,20})?$`)
+var (
+	decimal    = regexp.MustCompile(`^[0-9]{1,9}(\.[0-9]{1,20})?$`)
+	percentage = regexp.MustCompile(`^(100|[0-9]{1,2})$`)
+)
 
 // ValidRatio reports whether text is a max_over_subscription_ratio: auto, or a number from 1 on.
 func ValidRatio(text string) bool {
@@ -72,10 +75,7 @@ type function struct{ field, text, reader string }
 // reader, because earlier releases accepted any text there.
 func (c Config) functions() (all []function) {
 	for i, b := range c.Backends {
-		var options map[string]any
-		if text, err := b.Options.JSON(nil); err != nil || json.Unmarshal(text, &options) != nil {
-			options = nil // reported by driver
-		}
+		options := b.Options.values()
 		for _, f := range []function{{"filter_function", b.Filter, scheduler.DriverFilter}, {"goodness_function", b.Goodness, scheduler.GoodnessWeigher}} {
 			if option, _ := options[f.field].(string); f.text == "" && c.Placement.Has(f.reader) {
 				f.field, f.text = "options."+f.field, option
@@ -86,6 +86,30 @@ func (c Config) functions() (all []function) {
 		}
 	}
 	return all
+}
+
+// values returns nil for options that have a mistake, which the validation of the driver reports.
+func (o Options) values() (values map[string]any) {
+	if text, err := o.JSON(nil); err != nil || json.Unmarshal(text, &values) != nil {
+		return nil
+	}
+	return values
+}
+
+// warnOfLimits notes limits among a driver's options that Cinder's drivers refuse. They are no
+// error, because earlier releases accepted any value there.
+func (c *Config) warnOfLimits(path string, root ast.Node) {
+	for i, b := range c.Backends {
+		options := b.Options.values()
+		check := func(key, allowed string, valid func(string) bool) {
+			if value := options[key]; value != nil && !valid(fmt.Sprint(value)) {
+				field := fmt.Sprintf("backends[%d].options.%s", i, key)
+				c.warnings = append(c.warnings, newError(path, field+": Cinder's drivers need "+allowed, at(root, field)).Error())
+			}
+		}
+		check("max_over_subscription_ratio", "auto, or a number from 1 on", ValidRatio)
+		check("reserved_percentage", "0 to 100", percentage.MatchString)
+	}
 }
 
 // warnOfFunctions notes the functions that do not do what they seem to.

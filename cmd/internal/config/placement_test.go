@@ -42,13 +42,16 @@ func TestMistakesOfPlacementAreNamed(t *testing.T) {
 	}
 }
 
-func TestFunctionsThatMisleadGetAWarning(t *testing.T) {
+func TestSettingsThatMisleadGetAWarning(t *testing.T) {
 	t.Parallel()
 	for text, want := range map[string]string{
-		array + "filter_function: volume.size < 5":                 "add DriverFilter",
-		withFunctions + array + "filter_function: 1 and 1 and 0":   "character 13: as in Cinder, only two operands",
-		withFunctions + array + "filter_function: volume.size < 5": "",
-		array + "options: {filter_function: (}":                    "",
+		array + "filter_function: volume.size < 5":                                    "add DriverFilter",
+		withFunctions + array + "filter_function: 1 and 1 and 0":                      "character 13: as in Cinder, only two operands",
+		withFunctions + array + "filter_function: volume.size < 5":                    "",
+		array + "options: {filter_function: (}":                                       "",
+		array + "options: {max_over_subscription_ratio: 0.5}":                         "options.max_over_subscription_ratio: Cinder's drivers need auto, or",
+		array + "options: {reserved_percentage: '101'}":                               "options.reserved_percentage: Cinder's drivers need 0 to 100",
+		array + "options: {reserved_percentage: 5, max_over_subscription_ratio: 1.5}": "",
 	} {
 		c, err := config.Parse("f", []byte(minimal+text+"\n"))
 		if got := strings.Join(c.Warnings(), "\n"); err != nil || !strings.Contains(got, want) || want == "" && got != "" {
