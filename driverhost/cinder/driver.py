@@ -25,6 +25,7 @@ import snapshotcalls
 import startup
 import turns
 from imagecalls import ImageCalls
+from loading import load_cinder
 from offers import Offers
 from pools import Pools, number  # subclasses import number from here
 
@@ -122,12 +123,10 @@ class CinderDriver(ImageCalls, snapshotcalls.SnapshotCalls, Driver):
         return fail_over if name == "failover" else checked
 
     def _load(self, request, options):
-        # Cinder takes seconds to load. An answer about the sites must not wait for it.
         global context, exception, groups, hiding, initiators, records, recordsaves, surroundings
-        os.environ.setdefault("EVENTLET_THREADPOOL_SIZE", "0")  # before it loads: its threads cannot serve several threads of ours
-        from cinder import context, exception, objects
+        own = load_cinder(options)
+        from cinder import context, exception
         from oslo_utils import importutils
-        objects.register_all()  # the other modules of Cinder need it when they load
         import asroot
         import groups
         import hiding
@@ -142,8 +141,7 @@ class CinderDriver(ImageCalls, snapshotcalls.SnapshotCalls, Driver):
         self.pool_name, self.host = options.get("pool"), f"{request.host}#{self.backend}"
         self._pools = Pools(options.get("volume_backend_name") or self.backend, self.pool_name)
         self._offers, self._tasks = Offers(), periodic.Tasks()
-        options = surroundings.with_secrets({key: value for key, value in options.items() if key not in ("identities", "pool")})
-        configuration = surroundings.configure(self.backend, options, request.directory)
+        configuration = surroundings.configure(self.backend, own, request.directory)
         surroundings.replace_services()
         surroundings.guard()
         asroot.prepare()
@@ -152,7 +150,7 @@ class CinderDriver(ImageCalls, snapshotcalls.SnapshotCalls, Driver):
         hiding.in_logs()
         self._site = request.active_backend_id or "default"  # where the driver works; None while a failover has left that open
         self.driver = importutils.import_object(
-            options["volume_driver"], configuration=configuration, db=surroundings.Database(), host=request.host,
+            own["volume_driver"], configuration=configuration, db=surroundings.Database(), host=request.host,
             cluster_name=self.cluster or None, is_vol_db_empty=not request.used, active_backend_id=None if self._site == "default" else self._site)
         self.context = context.get_admin_context()
         self._groups = groups.Groups(self.driver, self.context, self.volume)

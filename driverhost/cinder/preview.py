@@ -1,9 +1,9 @@
 """Finds out whether a Cinder driver could open, without opening it."""
 import importlib
-import os
 import tempfile
 from typing import Any
 
+from loading import load_cinder
 from lockstep_driver import Failed
 
 ALONE = "this driver cannot serve a cluster, because it expects no other service at its storage"
@@ -13,13 +13,10 @@ def check(host: Any, options: dict[str, Any], request: Any) -> None:
     """Load the driver's code and its options, and raise what would keep it from opening."""
     for site in host.sites(options) if "identities" in options else [request.active_backend_id]:
         host.read_site(options, site)
-    os.environ.setdefault("EVENTLET_THREADPOOL_SIZE", "0")
-    from cinder import objects
+    own = load_cinder(options)
     from oslo_config import cfg
-    objects.register_all()  # the other modules of Cinder need it when they load
-    import surroundings
 
-    own = surroundings.with_secrets({key: value for key, value in options.items() if key not in ("identities", "pool")})
+    import surroundings
     with tempfile.TemporaryDirectory() as directory:
         configuration = surroundings.configure("preview", own, directory)
     module, _, name = own.get("volume_driver", "").rpartition(".")
