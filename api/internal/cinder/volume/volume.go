@@ -74,6 +74,9 @@ func DeletionFault(x *kit.Exchange, err error, v *fsm.Volume, busy string) error
 	if ok && (r.Field == "site" || r.Reason == fsm.SourceBeingCopied || r.Reason == fsm.SnapshotOfAnotherProject) {
 		return web.BadRequest("Invalid volume: %s", explain.Refusal(r))
 	}
+	if ok && r.Reason == fsm.VolumeAttached && v.Status != fsm.StatusInUse { // nothing else shows the user why
+		busy += " A server has a connection to it: delete its attachments first."
+	}
 	if ok && served(x, v) {
 		return web.NewFault(http.StatusBadRequest, "%s", busy)
 	}
