@@ -157,7 +157,7 @@ func (e changed) String() string {
 }
 
 func clusterLine(cl client.Cluster) string {
-	text := fmt.Sprintf("cluster %s  on %s, epoch %d, %s%s", cl.Name, cl.ActiveBackendID, cl.Epoch, cl.ReplicationStatus, remarks(cl))
+	text := fmt.Sprintf("cluster %s  on %s, epoch %d, %s", cl.Name, cl.ActiveBackendID, cl.Epoch, remarks(cl))
 	if len(cl.NotReady) > 0 {
 		text += ", cannot fail over to " + strings.Join(cl.NotReady, ", ")
 	}

@@ -156,7 +156,7 @@ func printHealth(w *term.Screen, h health) {
 		printVoters(w, q.NoLeader(), q)
 	}
 	for _, cl := range h.Membership {
-		w.Printf("\n%s on %s, epoch %d, %s%s\n", cl.Name, cl.ActiveBackendID, cl.Epoch, cl.ReplicationStatus, remarks(cl))
+		w.Printf("\n%s on %s, epoch %d, %s\n", cl.Name, cl.ActiveBackendID, cl.Epoch, remarks(cl))
 		printMembers(w, cl)
 		printSites(w, cl)
 		PrintPromise(w, cl.Promise)
@@ -191,8 +191,12 @@ func logProgress(s client.Status) string {
 	return "starting: asking the leader for the log"
 }
 
+// remarks returns the state of a cluster's replication, and what restricts the cluster.
 func remarks(cl client.Cluster) string {
-	text := ""
+	text := cl.ReplicationStatus
+	if text == "disabled" && len(cl.Targets) == 0 { // which would read as if the cluster were
+		text = "not replicated"
+	}
 	if cl.Disabled {
 		text += ", " + term.WithReason("disabled", cl.DisabledReason)
 	} else if cl.ReplicationStatus == "failed-over" { // a failover disables it, so operators ask
