@@ -1085,7 +1085,7 @@
 - name: save-in-another-cluster
   guarantee: G17
   rule: a driver saves only on the records of its own cluster
-  new: 'if _, ok := c.home(s); ok && false {'
+  new: 'if home, ok := c.home(s); !ok && home == cluster {'
   tests: [./fsm TestASaveCountsOnly]
 
 - name: export-of-another-connector
