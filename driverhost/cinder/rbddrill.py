@@ -125,7 +125,7 @@ def _mark(source: Any, name: str, snapshot: str, ours: set[str]) -> tuple[str, i
         with rbd.Image(source.io, name) as image:
             if image.mirror_image_get_info()["state"] != rbd.RBD_MIRROR_IMAGE_ENABLED:
                 return "it is no longer mirrored: run rbd mirror image enable", 0
-            if silent_owners(image) - ours:
+            if silent_owners(source, image) - ours:
                 return f"it {SILENT}", 0
             marked = time.monotonic_ns()
             image.create_snap(snapshot)
@@ -217,7 +217,7 @@ def _drop(image: Any, prefix: str = DRILL) -> None:
 def _unmark(pool: Any, name: str, ours: set[str]) -> None:
     """Remove the snapshots of drills from an image, and the lock of a driver that was killed."""
     with contextlib.suppress(rbd.ImageNotFound), rbd.Image(pool.io, name) as image:
-        if silent_owners(image) - ours:
+        if silent_owners(pool, image) - ours:
             if _snapshots(image):
                 raise Failed(f"{name} {SILENT}")
             return

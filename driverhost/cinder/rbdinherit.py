@@ -73,7 +73,7 @@ def originals(pool: Any, request: Any, has_target: bool, seals: bool = True) -> 
         volume, size = volumes[name], max(1, -(-image.size() // GIB))
         flaw = _mirroring(image, volume.replicated, has_target)
         if not flaw and volume.replicated:
-            flaw = _seal(pool, image, mark_of(request, name)) if seals else SILENT if silent_owners(image) else ""
+            flaw = _seal(pool, image, mark_of(request, name)) if seals else SILENT if silent_owners(pool, image) else ""
         if not flaw and size != volume.size_gib:
             flaw = f"has {size} GiB, not {volume.size_gib}: {SIZE}"
         return flaw
@@ -87,7 +87,7 @@ def replicas(pool: Any, request: Any, names: list[str]) -> dict[str, str]:
     """
     def check(name: str, image: Any) -> str:
         if is_primary(image):
-            return USED if owners(image) - silent_owners(image) else SPLIT
+            return USED if owners(image) - silent_owners(pool, image) else SPLIT
         metadata = dict(image.metadata_list())
         if request and metadata.get(MARK) == mark_of(request, name) and WHOLE in metadata:
             return ""
@@ -138,23 +138,30 @@ def owners(image: Any) -> set[str]:
     return {client for client, _, _ in (image.list_lockers() or {"lockers": []})["lockers"]}
 
 
-def silent_owners(image: Any) -> set[str]:
-    """Look three times, because a client such as rbd-mirror may open and close the image again and again."""
-    unheard = owners(image)
-    for pause in 0, 0.5, 0.5:
-        if not unheard:
-            break
-        time.sleep(pause)
-        unheard -= {f"client.{watcher['id']}" for watcher in image.watchers_list()}
-        unheard &= owners(image)
+def silent_owners(pool: Any, image: Any) -> set[str]:
+    """Look three times, because a client such as rbd-mirror may open and close the image again and again.
+
+    librbd lists the locks as they were when the image was opened, so each look needs its own handle.
+    """
+    unheard = _unheard(image)
+    for _ in range(2):
+        if unheard:
+            time.sleep(0.5)
+            with rbd.Image(pool.io, image.get_name(), read_only=True) as anew:
+                unheard &= _unheard(anew)
     return unheard
+
+
+def _unheard(image: Any) -> set[str]:
+    locked = owners(image)
+    return locked and locked - {f"client.{watcher['id']}" for watcher in image.watchers_list()}
 
 
 def _seal(pool: Any, image: Any, mark: str) -> str:
     """Leave an image alone whose lock has a silent owner, because librbd would blocklist that client."""
     if dict(image.metadata_list()).get(MARK) == mark:
         return ""
-    if silent_owners(image):
+    if silent_owners(pool, image):
         return SILENT
     allowed()
     try:

@@ -128,7 +128,7 @@ func (o *drilling) mark(ctx context.Context, m *marked) error {
 		if err != nil || mode == "" {
 			return cmp.Or(err, errNotMirrored)
 		}
-		if err := o.own.mayLock(i); err != nil {
+		if err := o.own.mayLock(o.from, i); err != nil {
 			return err
 		}
 		if m.at = time.Now(); mode == Snapshot {

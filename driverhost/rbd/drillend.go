@@ -52,8 +52,8 @@ func (l ledger) copies() (copies, images []string) {
 
 // mayLock returns an error if a server has locked an image and does not answer, because librbd
 // would blocklist it. A driver that was killed in a drill is no server.
-func (l ledger) mayLock(image *rbd.Image) error {
-	_, silent, err := lockOwners(image)
+func (l ledger) mayLock(p *pool, image *rbd.Image) error {
+	_, silent, err := p.lockOwners(image)
 	if slices.ContainsFunc(silent, func(client string) bool { _, ours := l[client]; return !ours }) {
 		return fmt.Errorf("it %w", errSilent)
 	}
@@ -204,7 +204,7 @@ func (p *pool) unmark(ctx context.Context, name string, own ledger) error {
 		if err != nil {
 			return err
 		}
-		if err = own.mayLock(i); errors.Is(err, errSilent) && !slices.ContainsFunc(all, isDrills) {
+		if err = own.mayLock(p, i); errors.Is(err, errSilent) && !slices.ContainsFunc(all, isDrills) {
 			return nil // the drill has skipped it
 		}
 		if err != nil {

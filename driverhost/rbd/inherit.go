@@ -170,9 +170,9 @@ func (in *inheritance) original(ctx context.Context, p *pool, name string, hasTa
 		return cmp.Or(err, mirroredAsRecorded(i, v, hasTarget), driverhost.Allowed(ctx))
 	})
 	if err == nil && v.Replicated && in.preview {
-		err = p.view(name, refuseSilentOwner)
+		err = p.view(name, p.refuseSilentOwner)
 	} else if err == nil && v.Replicated {
-		err = p.with(name, func(i *rbd.Image) error { return seal(i, in.markOf(name)) })
+		err = p.with(name, func(i *rbd.Image) error { return p.seal(i, in.markOf(name)) })
 	}
 	switch {
 	case code(err) == codeNotFound:
@@ -206,11 +206,11 @@ func mirroredAsRecorded(image *rbd.Image, v driverhost.Volume, hasTarget bool) e
 
 // seal sets wholeKey, and then a mark. It leaves an image alone whose lock has a silent owner,
 // because librbd would blocklist that client.
-func seal(image *rbd.Image, proof string) error {
+func (p *pool) seal(image *rbd.Image, proof string) error {
 	if was, err := image.GetMetadata(markKey); err == nil && was == proof {
 		return nil
 	}
-	if err := refuseSilentOwner(image); err != nil {
+	if err := p.refuseSilentOwner(image); err != nil {
 		return err
 	}
 	err := image.SetMetadata(wholeKey, "true")
@@ -223,50 +223,6 @@ func seal(image *rbd.Image, proof string) error {
 	return err
 }
 
-func refuseSilentOwner(image *rbd.Image) error {
-	_, silent, err := lockOwners(image)
-	if err == nil && len(silent) > 0 {
-		return errSilent
-	}
-	return err
-}
-
-// lockOwners returns the clients that have locked an image, by whether Ceph still hears from them.
-// One look can mistake a client that opens and closes the image again and again, as rbd-mirror
-// does before a first copy. So an owner counts as silent only if every look finds one.
-func lockOwners(image *rbd.Image) (answering, silent []string, err error) {
-	const looks, pause = 3, 500 * time.Millisecond
-	for look := 1; ; look++ {
-		if answering, silent, err = lockOwnersNow(image); err != nil || len(silent) == 0 || look == looks {
-			return answering, silent, err
-		}
-		time.Sleep(pause) //nolint:forbidigo // a second in all, between calls of librbd that cannot be cancelled either
-	}
-}
-
-// lockOwnersNow is one look. A silent owner had the lock both before and after the list of the
-// watchers. Any other has only just opened or closed the image.
-func lockOwnersNow(image *rbd.Image) (answering, silent []string, err error) {
-	_, before, err := image.ListLockers()
-	if err != nil {
-		return nil, nil, err
-	}
-	watchers, err := image.ListWatchers()
-	if err != nil {
-		return nil, nil, err
-	}
-	_, owners, err := image.ListLockers()
-	for _, o := range owners {
-		watches := slices.ContainsFunc(watchers, func(w rbd.ImageWatcher) bool { return o.Client == fmt.Sprintf("client.%d", w.Id) })
-		if watches || !slices.Contains(before, o) {
-			answering = append(answering, o.Client)
-		} else {
-			silent = append(silent, o.Client)
-		}
-	}
-	return answering, silent, err
-}
-
 // replicas returns an error for each replica that has not received its mark.
 func (in *inheritance) replicas(ctx context.Context, s *site, names []string) (errs []error, err error) {
 	if _, err = s.connect(ctx); err == nil {
@@ -277,7 +233,7 @@ func (in *inheritance) replicas(ctx context.Context, s *site, names []string) (e
 	}
 	err = s.use(ctx, func(p *pool) error {
 		errs = each(names, func(name string) error {
-			err := p.view(name, func(i *rbd.Image) error { return received(i, in.markOf(name)) })
+			err := p.view(name, func(i *rbd.Image) error { return p.received(i, in.markOf(name)) })
 			if code(err) == codeNotFound {
 				return errBehind
 			}
@@ -293,13 +249,13 @@ func (in *inheritance) replicas(ctx context.Context, s *site, names []string) (e
 
 // received returns nil if a replica has a mark. The mirror daemon's report may be 30 s old, so it
 // only decides whether to wait. Without a mark to look for, that report is all there is.
-func received(image *rbd.Image, proof string) error {
+func (p *pool) received(image *rbd.Image, proof string) error {
 	info, err := image.GetMirrorImageInfo()
 	if err != nil {
 		return err
 	}
 	if info.Primary {
-		if answering, _, err := lockOwners(image); err != nil || len(answering) > 0 {
+		if answering, _, err := p.lockOwners(image); err != nil || len(answering) > 0 {
 			return cmp.Or[error](err, errUsed)
 		}
 		return errSplit
