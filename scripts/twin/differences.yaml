@@ -178,10 +178,10 @@ Quotas:
     lockstep: counts only what exists
     cases:
       - {action: g-clone|g-from-snapshot, status: 400/400, facts: '\w+\.groups=.*'}
-  - cinder: in release 28, keeps quota reserved after it has refused a transfer for its snapshots
+  - cinder: keeps quota reserved after it has refused a transfer for its snapshots
     lockstep: reserves nothing
     cases:
-      - {action: accept, only: 28, status: 413/413, cinder: SnapshotLimitExceeded, facts: 'other\.\w+=0\+1/None'}
+      - {action: accept, status: 413/413, cinder: SnapshotLimitExceeded, facts: 'other\.\w+=0\+1/None'}
   - cinder: answers 400 if the copy of a group exceeds a quota
     lockstep: answers 413, as for every quota
     cases:
