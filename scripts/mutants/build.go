@@ -48,11 +48,11 @@ func (b build) program(ctx context.Context, pkg string) (string, error) {
 
 // test runs tests, which are a package with an optional pattern, and returns the first that failed.
 // chosen switches a woven mutant on.
-func (b build) test(ctx context.Context, tests, chosen string) (failed string, err error) {
+func (b build) test(ctx context.Context, tests, chosen string) (failure, error) {
 	pkg, match, _ := strings.Cut(tests, " ")
 	program, err := b.program(ctx, pkg)
 	if err != nil {
-		return "", err
+		return failure{}, err
 	}
 	ctx, cancel := context.WithTimeout(ctx, b.timeout+time.Minute)
 	defer cancel()
@@ -70,23 +70,23 @@ func (b build) test(ctx context.Context, tests, chosen string) (failed string, e
 	cmd.WaitDelay = 10 * time.Second
 	events, err := cmd.StdoutPipe()
 	if err != nil {
-		return "", err
+		return failure{}, err
 	}
 	var complaints strings.Builder
 	cmd.Stderr = &complaints
 	if err := cmd.Start(); err != nil {
-		return "", err
+		return failure{}, err
 	}
-	failed, said := firstFailure(events)
-	if failed != "" {
+	failed := firstFailure(events)
+	if failed.test != "" {
 		cancel()
 		_ = cmd.Wait() // killed on purpose
 		return failed, nil
 	}
 	if err := cmd.Wait(); err != nil {
-		return "", fmt.Errorf("the tests of %s: %w\n%s%s", tests, err, said, complaints.String())
+		return failure{}, fmt.Errorf("the tests of %s: %w\n%s%s", tests, err, failed.output, complaints.String())
 	}
-	return "", nil
+	return failure{}, nil
 }
 
 // testEvent is a line of go test -json.
@@ -94,24 +94,27 @@ type testEvent struct {
 	Action, Test, Output string
 }
 
-// firstFailure returns the first test that fails, as soon as it does. If none fails, it
-// returns the end of the output.
-func firstFailure(events io.Reader) (failed, output string) {
-	var last []string
+// failure is a test that has failed, with the end of its output.
+type failure struct{ test, output string }
+
+// firstFailure returns the first test that fails, as soon as it does. If none fails, it returns
+// only the output that belongs to no test.
+func firstFailure(events io.Reader) failure {
+	last := map[string][]string{} // by test
 	hangs := ""
 	for dec := json.NewDecoder(events); ; {
 		var e testEvent
 		if err := dec.Decode(&e); err != nil {
-			return "", strings.Join(last, "")
+			return failure{output: strings.Join(last[""], "")}
 		}
-		if e.Output != "" {
-			last = append(last[max(0, len(last)-20):], e.Output)
+		if lines := last[e.Test]; e.Output != "" {
+			last[e.Test] = append(lines[max(0, len(lines)-20):], e.Output)
 		}
 		if strings.HasPrefix(e.Output, "panic: test timed out") {
 			hangs = " (hangs)"
 		}
 		if e.Action == "fail" && e.Test != "" {
-			return e.Test + hangs, ""
+			return failure{e.Test + hangs, strings.Join(last[e.Test], "")}
 		}
 	}
 }

@@ -77,7 +77,7 @@ func parse(args []string) (options, error) {
 	return o, nil
 }
 
-// judge runs the tests without a mutant, then for each mutant.
+// judge runs the tests of the chosen mutants.
 func (o options) judge(ctx context.Context, out io.Writer) ([]result, error) {
 	match, err := regexp.Compile(o.match)
 	if err != nil {
@@ -118,9 +118,6 @@ func (o options) judgeCopy(ctx context.Context, chosen []mutant, progress io.Wri
 	}
 	s, err := o.newSuite(tree, dir, chosen, progress)
 	if err != nil {
-		return nil, err
-	}
-	if err := s.unbroken(ctx, chosen); err != nil {
 		return nil, err
 	}
 	return s.judgeAll(ctx, chosen)

@@ -112,7 +112,7 @@ func TestFirstFailure(t *testing.T) {
 		"does not compile": {`{"Action":"build-output","Output":"undefined: x\n"}{"Action":"fail"}`, ""},
 		"none":             {`{"Action":"pass","Test":"TestA"}{"Action":"pass"}`, ""},
 	} {
-		if got, _ := firstFailure(strings.NewReader(tc.text)); got != tc.want {
+		if got := firstFailure(strings.NewReader(tc.text)).test; got != tc.want {
 			t.Errorf("%s: %q, want %q", name, got, tc.want)
 		}
 	}

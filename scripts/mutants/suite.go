@@ -5,25 +5,24 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"maps"
 	"path/filepath"
-	"slices"
 	"strings"
 	"time"
 )
 
 // suite runs tests in a copy of the source tree.
 type suite struct {
-	woven   build
-	isWoven map[string]bool // by the name of the mutant
-	out     io.Writer       // progress messages
+	woven    build
+	isWoven  map[string]bool  // by the name of the mutant
+	baseline map[string]error // by package, how its tests ended without a mutant
+	out      io.Writer        // progress messages
 }
 
 // newSuite prepares to judge mutants in tree. What it builds goes into dir.
 func (o options) newSuite(tree, dir string, mutants []mutant, out io.Writer) (suite, error) {
 	overlay, isWoven, err := weave(tree, dir, mutants)
 	woven := build{tree: tree, dir: dir, overlay: overlay, seeds: o.seeds, timeout: o.timeout, programs: map[string]string{}}
-	return suite{woven: woven, isWoven: isWoven, out: out}, err
+	return suite{woven: woven, isWoven: isWoven, baseline: map[string]error{}, out: out}, err
 }
 
 // result is the outcome of one mutant.
@@ -36,26 +35,19 @@ type result struct {
 	Seconds   float64 `json:"seconds"`
 }
 
-// unbroken runs the tests without a mutant, where all of them must pass.
-func (s suite) unbroken(ctx context.Context, mutants []mutant) error {
-	all := map[string]bool{}
-	for _, m := range mutants {
-		for _, tests := range m.Tests {
-			pkg, _, _ := strings.Cut(tests, " ")
-			all[pkg] = true
-		}
+// unbroken returns an error unless all tests of a package pass without a mutant. They run once.
+func (s suite) unbroken(ctx context.Context, pkg string) error {
+	if err, known := s.baseline[pkg]; known {
+		return err
 	}
-	for _, tests := range slices.Sorted(maps.Keys(all)) {
-		fmt.Fprintf(s.out, "unbroken %s\n", tests)
-		failed, err := s.woven.test(ctx, tests, "")
-		if err != nil {
-			return err
-		}
-		if failed != "" {
-			return fmt.Errorf("%s fails in %s without any mutant", failed, tests)
-		}
+	fmt.Fprintf(s.out, "unbroken %s\n", pkg)
+	failed, err := s.woven.test(ctx, pkg, "")
+	if failed.test != "" {
+		fmt.Fprint(s.out, failed.output)
+		err = fmt.Errorf("%s fails in %s without any mutant", failed.test, pkg)
 	}
-	return nil
+	s.baseline[pkg] = err
+	return err
 }
 
 // judgeAll runs the tests for each mutant.
@@ -82,8 +74,9 @@ func (s suite) judgeAll(ctx context.Context, mutants []mutant) ([]result, error)
 	return results, errors.Join(errs...)
 }
 
-// judge runs the tests of a mutant until one fails. A mutant that survives in the woven build gets
-// one of its own as well: only there do tests that read or compile the source see it.
+// judge runs the tests of a mutant until one fails, which counts if its package passes otherwise.
+// A mutant that survives in the woven build gets one of its own as well: only there do tests that
+// read or compile the source see it.
 func (s suite) judge(ctx context.Context, m mutant) (r result, err error) {
 	began := time.Now()
 	if s.isWoven[m.Name] {
@@ -92,7 +85,9 @@ func (s suite) judge(ctx context.Context, m mutant) (r result, err error) {
 	if err == nil && r.KilledBy == "" {
 		r, err = s.judgeAlone(ctx, m)
 	}
-	r.Seconds = time.Since(began).Seconds()
+	if r.Seconds = time.Since(began).Seconds(); r.KilledBy != "" && err == nil {
+		err = s.unbroken(ctx, r.Package)
+	}
 	return r, err
 }
 
@@ -114,8 +109,8 @@ func judgeIn(ctx context.Context, b build, m mutant) (result, error) {
 		if err != nil {
 			return r, fmt.Errorf("%s: %w", m.Name, err)
 		}
-		if failed != "" {
-			r.KilledBy = failed
+		if failed.test != "" {
+			r.KilledBy = failed.test
 			r.Package, _, _ = strings.Cut(tests, " ")
 			break
 		}

@@ -74,9 +74,6 @@ func TestWovenMutantsDieLikeSingleOnes(t *testing.T) {
 		t.Fatal(err)
 	}
 	s := suiteOf(t, dir, all...)
-	if err := s.unbroken(t.Context(), all); err != nil {
-		t.Fatal(err)
-	}
 	for i, tc := range cases {
 		r, err := s.judge(t.Context(), all[i])
 		if err != nil || r.KilledBy != tc.killer || s.isWoven[tc.name] != tc.woven {
@@ -85,5 +82,17 @@ func TestWovenMutantsDieLikeSingleOnes(t *testing.T) {
 		if _, err := os.Stat(filepath.Join(s.woven.dir, "alone")); i < 4 && err == nil {
 			t.Errorf("%s needed a build of its own", tc.name)
 		}
+	}
+}
+
+func TestATestThatAlwaysFailsKillsNoMutant(t *testing.T) {
+	t.Parallel()
+	dir := writeModule(t, map[string]string{
+		"m.go":      "package m\nfunc One() int { return 1 }\n",
+		"m_test.go": "package m\nimport \"testing\"\nfunc TestOne(t *testing.T) { t.Fail() }\n",
+	})
+	m := mutant{Name: "m", New: "func One() int { return 2 }", Tests: []string{"."}, at: place{"m.go", 1}}
+	if _, err := suiteOf(t, dir, m).judge(t.Context(), m); err == nil || !strings.Contains(err.Error(), "without any mutant") {
+		t.Errorf("got %v", err)
 	}
 }
