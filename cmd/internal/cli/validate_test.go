@@ -121,3 +121,14 @@ func TestValidateAndPolicyListShowACloudsRules(t *testing.T) {
 		t.Errorf("exit code %d: %s", code, stderr)
 	}
 }
+
+func TestACloudsPolicyFileIsTriedWhereItIs(t *testing.T) {
+	t.Parallel()
+	file := filepath.Join(t.TempDir(), "policy.yaml")
+	if err := writeWithMode(file, `"volume:extend": "role:storage"`, 0o644); err != nil {
+		t.Fatal(err)
+	}
+	if code, stdout, stderr := runs(t, "policy", "list", "--file", file); code != 0 || !strings.Contains(stdout, "role:storage") {
+		t.Errorf("exit code %d: %s%s", code, stdout, stderr)
+	}
+}

@@ -6,6 +6,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/lockstep-storage/lockstep/api/auth"
+	"github.com/lockstep-storage/lockstep/api/userfile"
 	"github.com/lockstep-storage/lockstep/cmd/internal/cli/term"
 	"github.com/lockstep-storage/lockstep/cmd/internal/config"
 	"github.com/lockstep-storage/lockstep/cmd/internal/secretfile"
@@ -46,7 +47,8 @@ For a rule, the list has those of Lockstep's roles that may act on their own rec
 	return term.Parent("policy", "Show the policies for access to the API", list)
 }
 
-// loadPolicies reads the files of a node's configuration, or else the given ones.
+// loadPolicies reads the files of a node's configuration, or else the given ones. Those may still
+// be Cinder's, so their owner and mode do not count.
 func loadPolicies(a *term.App, node string, files auth.PolicyFiles) (*auth.Policies, error) {
 	switch given := files.File != "" || len(files.Dirs) > 0; {
 	case node != "" && given:
@@ -56,11 +58,11 @@ func loadPolicies(a *term.App, node string, files auth.PolicyFiles) (*auth.Polic
 		if err != nil {
 			return nil, err
 		}
-		files = cfg.Auth.PolicyFiles()
+		return auth.LoadPolicies(cfg.Auth.PolicyFiles(), secretfile.ReadOnce)
 	case !given:
 		a.Err.Line("These are the defaults. For the rules of a node, add --config FILE.")
 	}
-	return auth.LoadPolicies(files, secretfile.ReadOnce)
+	return auth.LoadPolicies(files, func(path string) ([]byte, error) { return userfile.Read(path, userfile.MaxText) })
 }
 
 // printRoles adds the rules that files have changed, because roles alone would hide a cloud's own.
