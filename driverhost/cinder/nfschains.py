@@ -54,7 +54,7 @@ def of(driver: Any, snapshot: Callable[[Any], Any]) -> "Chains | None":
     origins = [kind.__module__ for kind in type(driver).__mro__ if "create_snapshot" in vars(kind) and kind.__module__.startswith("cinder.")]
     if origins[:1] == ["cinder.volume.drivers.nfs"]:
         return Chains(driver, snapshot)
-    if hasattr(driver, "_create_snapshot_online"):  # it would leave a file behind
+    if hasattr(type(driver), "_create_snapshot_online"):  # it would leave a file behind; some instances raise for an unknown name
         driver._create_snapshot_online = driver._delete_snapshot_online = unassisted
     return None
 
