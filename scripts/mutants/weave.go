@@ -91,7 +91,7 @@ func (s source) weave(mutants []mutant, woven map[string]bool) string {
 		if f == nil {
 			continue
 		}
-		name := f.Name.Name + "_" + strings.ReplaceAll(m.Name, "-", "_")
+		name := "mutant_" + strings.ReplaceAll(m.Name, "-", "_") // not exported, because some tests call all methods
 		leave := s.call(f, name) + "; return"
 		if f.Type.Results != nil {
 			leave = "return " + s.call(f, name)
