@@ -98,6 +98,22 @@ func TestFailedVolumeCountsUntilItPassesOrIsGone(t *testing.T) {
 	}
 }
 
+// Log format 3 keeps no findings with the volumes, so only the drills themselves can tell.
+func TestFailedVolumeCountsBeforeAnUpgradeIsFinalized(t *testing.T) {
+	t.Parallel()
+	l := deploymentIn(t, 3)
+	l.tell()
+	l.do(canDrill(n1), canDrill(n2))
+	l.volume("v", true)
+	l.do(askDrill("bad", fsm.DrillOptions{}))
+	l.endsDrill("damaged")
+	l.do(askDrill("others", fsm.DrillOptions{Sample: 5}))
+	l.runsStep("copy")
+	l.runsStep("forecast")
+	l.runsStep("clean")
+	equal(t, "failed", fmt.Sprint(l.standing().Failed, l.standing().Suspects), "bad[v]")
+}
+
 func TestEachChangeOfABreachIsToldOnce(t *testing.T) {
 	t.Parallel()
 	l := promised(t)
