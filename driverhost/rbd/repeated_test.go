@@ -53,8 +53,10 @@ func (d *drilled) repeatsCreations(mode string) {
 	if !req.Planned {
 		d.control("start a")
 		d.a = d.client("a")
-		old := driverhost.SiteRequest{Token: token, BackendID: "default", ActiveBackendID: target, Volumes: slices.Concat(source, fresh)}
-		d.eventually(time.Minute, "closed", func() error { return d.driver.CloseSite(d.leased(), old) })
+	}
+	old := driverhost.SiteRequest{Token: token, BackendID: "default", ActiveBackendID: target, Volumes: slices.Concat(source, fresh)}
+	d.eventually(time.Minute, "closed", func() error { return d.driver.CloseSite(d.leased(), old) }) // also the volumes of earlier tests
+	if !req.Planned {
 		d.resyncs(old)
 	}
 	d.replicated(d.a, fresh, d.sums(d.b, fresh))
