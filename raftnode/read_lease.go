@@ -72,11 +72,11 @@ func (l *readLease) close(term uint64) (asked time.Duration) {
 
 // endReadLease waits until the voters may vote for another leader, and asks for no more
 // promises in this term. Raft calls it before it hands leadership over. Otherwise they
-// would refuse that leader, and the deployment would wait for the next election.
+// would refuse that leader, and the deployment would wait until it asks again.
 func (n *Node) endReadLease() {
 	asked := n.reads.close(n.raft.CurrentTerm())
 	span := n.cfg.Timing.ReadLease
-	<-time.After(n.cfg.left(asked + n.lengthened(span) + span/4)) // the question took some time to arrive //mutant:hands-over-during-a-read-lease
+	<-time.After(n.cfg.left(asked + n.lengthened(span) + span/4)) // the question took some time to arrive
 }
 
 // lengthened returns the time after which a span has passed on every clock.

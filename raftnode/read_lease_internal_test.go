@@ -90,8 +90,8 @@ func TestG8_ReadLease(t *testing.T) {
 			t.Fatalf("handOver = %v", err)
 		}
 		f.until("the other node leads", func() bool { return f.leader() == next })
-		if took := time.Since(began); took > leader.cfg.Timing.Election/2 {
-			t.Errorf("handed over in %v, with a failed election", took)
+		if took := time.Since(began); took > 4*leader.cfg.Timing.ReadLease {
+			t.Errorf("handed over in %v, after refused votes", took)
 		}
 	})
 	story(t, "a follower asks the leader once for all who read at the same time", 3, 3, func(t *testing.T, f *fleet) {

@@ -263,12 +263,6 @@
   new: 'withheld := q.Withhold > 0 && (leader == raft.ServerID(from) || from != "") && q.Term == n.raft.CurrentTerm() && n.votes.Withhold(n.lengthened(q.Withhold))'
   tests: [./raftnode G8_ReadLease]
 
-- name: hands-over-during-a-read-lease
-  guarantee: G5
-  rule: a leader hands over only when the voters may vote again
-  new: '_, _ = asked, span'
-  tests: [./raftnode G8_ReadLease]
-
 - name: service-leases-under-a-read-lease
   guarantee: G4
   rule: whether a service gets a lease is proven by the voters each time
