@@ -92,6 +92,6 @@ func suites() []step {
 		{name: "ceph-chaos", all: "ceph-chaos RUNS=8", limit: time.Hour}, // each fault once
 		{name: "bad-day-ceph", all: "bad-day-ceph"},
 		{name: "diskfaults", all: "diskfaults", limit: 3 * time.Hour},
-		{name: "mutants", all: "mutants", limit: 5 * time.Hour},
+		{name: "mutants", all: "mutants", limit: 2 * time.Hour},
 	}
 }
