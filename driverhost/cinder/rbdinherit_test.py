@@ -8,10 +8,10 @@ import uuid
 
 sys.path.insert(1, str(pathlib.Path(__file__).resolve().parent.parent / "python"))
 
-import rados
-import rbd
+import rados  # noqa: E402
+import rbd  # noqa: E402
 
-import rbdinherit
+import rbdinherit  # noqa: E402
 
 
 class Locks(unittest.TestCase):
