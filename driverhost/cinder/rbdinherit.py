@@ -87,7 +87,7 @@ def replicas(pool: Any, request: Any, names: list[str]) -> dict[str, str]:
     """
     def check(name: str, image: Any) -> str:
         if is_primary(image):
-            return USED if owners(image) - silent_owners(pool, image) else SPLIT
+            return USED if lock_owners(pool, image)[0] else SPLIT
         metadata = dict(image.metadata_list())
         if request and metadata.get(MARK) == mark_of(request, name) and WHOLE in metadata:
             return ""
@@ -139,22 +139,29 @@ def owners(image: Any) -> set[str]:
 
 
 def silent_owners(pool: Any, image: Any) -> set[str]:
-    """Look three times, because a client such as rbd-mirror may open and close the image again and again.
+    return lock_owners(pool, image)[1]
 
+
+def lock_owners(pool: Any, image: Any) -> tuple[set[str], set[str]]:
+    """Return the owners of an image's lock that answer, and those that are silent.
+
+    Look three times, because a client such as rbd-mirror may open and close the image again and again.
     librbd lists the locks as they were when the image was opened, so each look needs its own handle.
     """
-    unheard = _unheard(image)
+    heard, silent = _look(image)
     for _ in range(2):
-        if unheard:
+        if silent:
             time.sleep(0.5)
             with rbd.Image(pool.io, image.get_name(), read_only=True) as anew:
-                unheard &= _unheard(anew)
-    return unheard
+                heard, unheard = _look(anew)
+            silent &= unheard
+    return heard, silent
 
 
-def _unheard(image: Any) -> set[str]:
+def _look(image: Any) -> tuple[set[str], set[str]]:
     locked = owners(image)
-    return locked and locked - {f"client.{watcher['id']}" for watcher in image.watchers_list()}
+    heard = locked and locked & {f"client.{watcher['id']}" for watcher in image.watchers_list()}
+    return heard, locked - heard
 
 
 def _seal(pool: Any, image: Any, mark: str) -> str:

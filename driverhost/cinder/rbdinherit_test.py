@@ -15,7 +15,7 @@ import rbdinherit  # noqa: E402
 
 
 class Locks(unittest.TestCase):
-    def test_a_client_that_has_just_left_is_not_silent(self):
+    def test_a_client_that_has_just_left_is_neither_silent_nor_writing(self):
         cluster = self.enterContext(rados.Rados(rados_id="lockstep", conffile=f"{os.environ['LOCKSTEP_CEPH']}/a/ceph.conf"))
         pool, name = types.SimpleNamespace(io=cluster.open_ioctx("volumes")), str(uuid.uuid4())
         rbd.RBD().create(pool.io, name, 1 << 22, old_format=False, features=rbd.RBD_FEATURE_EXCLUSIVE_LOCK)
@@ -24,7 +24,7 @@ class Locks(unittest.TestCase):
             writer.write(b"1", 0)
             view = self.enterContext(rbd.Image(pool.io, name, read_only=True))
         self.assertTrue(rbdinherit.owners(view))
-        self.assertEqual(rbdinherit.silent_owners(pool, view), set())
+        self.assertEqual(rbdinherit.lock_owners(pool, view), (set(), set()))
 
 
 if __name__ == "__main__":
