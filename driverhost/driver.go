@@ -169,6 +169,7 @@ type Capabilities struct {
 	Settle          bool // [Settler]
 	Rescue          bool // [Rescuer]
 	Owners          bool // [OwnerKeeper]
+	Blocks          bool // [BlockDriver]
 }
 
 // SiteReader reports every configured site of a backend, ordered by backend id. It only
