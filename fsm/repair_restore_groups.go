@@ -8,7 +8,7 @@ func (r *restoration) keepGroups() {
 			g.Switch = is.Switch //mutant:restore-moves-a-group
 			r.putGroup(&g, r.m)
 		}
-		if is, ok := r.now.groups.Get(g.ID); g.Stored || g.filling() || ok && is.Stored {
+		if is, ok := r.now.groups.Get(g.ID); g.Stored || g.filling() || g.Status == GroupDeleting && r.has(endsGroupRemoval) || ok && is.Stored {
 			r.keepStored(&g)
 		}
 	}

@@ -351,3 +351,16 @@ func TestNoGroupWithADeletedVolumeType(t *testing.T) {
 	}
 	equal(t, "a repeated request", create("g0", "deleted"), nil)
 }
+
+func TestARestoreLeavesNoGroupDeleting(t *testing.T) {
+	t.Parallel()
+	l := settled(t)
+	l.do(fsm.CreateVolumeType{Type: fsm.VolumeType{ID: "mirrored", Name: "mirrored"}})
+	l.group("g", "plain")
+	l.done(fsm.CreateVolume{Volume: fsm.Volume{ID: "v", Size: 1, Host: n1, GroupID: "g"}})
+	l.do(fsm.DeleteGroup{ID: "g", Volumes: true})
+	file := backup(t, l.s)
+	l.finishOps(n1)
+	l.do(l.upload(file))
+	l.do(fsm.DeleteGroup{ID: "g", Volumes: true})
+}
