@@ -62,6 +62,7 @@ func (l *log) everything(format uint8) {
 		l.outlasts()
 		l.done(rescueAs("rescued"), fsm.SettleVolumes{Cluster: dev, Volumes: []string{"rescued"}})
 		l.saves(fsm.SaveRecord{VolumeID: "rescued", AdminMetadata: setting("format", "qcow2")})
+		l.backsUp()
 		l.places()
 	}
 	l.leavesUnfinished(format)

@@ -84,6 +84,8 @@ func (r Record) listed() (place *uint64, created Time) {
 		return &r.Attachment.Index, r.Attachment.CreatedAt
 	case r.Transfer != nil:
 		return &r.Transfer.Index, r.Transfer.CreatedAt
+	case r.Backup != nil:
+		return &r.Backup.Index, r.Backup.CreatedAt
 	}
 	return nil, 0
 }
@@ -112,6 +114,8 @@ func (a arrangement) complete(r Record) {
 		a.completeSnapshot(r.Snapshot)
 	case r.Attachment != nil:
 		a.completeAttachment(r.Attachment)
+	case r.Backup != nil:
+		r.Backup.Metadata = setPairs(nil, r.Backup.Metadata)
 	}
 }
 

@@ -19,6 +19,7 @@ const (
 	RecordAttachment    RecordKind = "attachment"
 	RecordTransfer      RecordKind = "transfer"
 	RecordInitiator     RecordKind = "initiator"
+	RecordBackup        RecordKind = "backup"
 )
 
 // RecordKinds returns the kinds of records. Each comes after those that it belongs to.
@@ -125,6 +126,12 @@ var recordKinds = [...]recordKind{
 		of: func(r Record) *Initiator { return r.Initiator }, record: func(v *Initiator) Record { return Record{Initiator: v} },
 		id: func(v *Initiator) string { return childKey(v.Cluster, v.Name) }, tree: func(s *State) tree[string, *Initiator] { return s.initiators },
 	}.kind(RecordInitiator),
+	treeOf[VolumeBackup]{
+		of: func(r Record) *VolumeBackup { return r.Backup }, record: func(v *VolumeBackup) Record { return Record{Backup: v} },
+		id: func(v *VolumeBackup) string { return v.ID }, tree: func(s *State) tree[string, *VolumeBackup] { return s.backups },
+		order: func(s *State) tree[uint64, string] { return s.backupOrder },
+		add:   (*State).addBackup, remove: (*State).removeBackup,
+	}.kind(RecordBackup),
 }
 
 // treeOf declares a kind whose records a tree holds as they are.

@@ -27,6 +27,7 @@ type Record struct {
 	Attachment    *Attachment     `cbor:"12,keyasint,omitempty" json:",omitempty"`
 	Transfer      *Transfer       `cbor:"13,keyasint,omitempty" json:",omitempty"`
 	Initiator     *Initiator      `cbor:"14,keyasint,omitempty" json:",omitempty"`
+	Backup        *VolumeBackup   `cbor:"16,keyasint,omitempty" json:",omitempty" since:"4"`
 
 	Shown *Shown `cbor:"15,keyasint,omitempty" json:",omitempty"` // only in an export; no hash covers it
 }

@@ -36,6 +36,9 @@ func (r Record) checkBounds() error {
 	case r.Snapshot != nil && len(r.Snapshot.Metadata) > defaultItems:
 		r.Snapshot = new(*r.Snapshot)
 		metadata, r.Snapshot.Metadata = r.Snapshot.Metadata, nil
+	case r.Backup != nil && len(r.Backup.Metadata) > defaultItems:
+		r.Backup = new(*r.Backup)
+		metadata, r.Backup.Metadata = r.Backup.Metadata, nil
 	}
 	return cmp.Or(checkFields(reflect.ValueOf(r), ""), checkItems(reflect.ValueOf(metadata), "Metadata", `items:"1000"`))
 }
@@ -82,6 +85,8 @@ func (r Record) checkValues() error {
 		return checkName("volume_id", r.Snapshot.VolumeID)
 	case r.Attachment != nil:
 		return checkName("volume_id", r.Attachment.VolumeID)
+	case r.Backup != nil:
+		return r.Backup.checkImported()
 	}
 	return nil
 }
@@ -100,6 +105,16 @@ func (v *Volume) checkImported() error {
 		return checkName("name_id", v.NameID)
 	}
 	return nil
+}
+
+func (b *VolumeBackup) checkImported() error {
+	switch {
+	case b.Status != StatusError && (b.Status != StatusAvailable || !b.Whole):
+		return unfit("status", b.Status)
+	case b.Size < 0 || b.Size > maxBackupSize:
+		return unfit("size", b.Size)
+	}
+	return checkName("volume_id", b.VolumeID)
 }
 
 func unfit(field string, value any) error {

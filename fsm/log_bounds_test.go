@@ -25,7 +25,7 @@ func slots(t reflect.Type, path, leaf string, at func(reflect.Value) reflect.Val
 	switch k := t.Kind(); {
 	case leaf == "Cause": // has the fields of the refusal around it
 		return nil
-	case leaf == "Connector", leaf == "Property.Value": // counts bytes
+	case leaf == "Connector", leaf == "Property.Value", leaf == "Remains", leaf == "JobProgress.Note": // counts bytes
 		return []slot{{path, leaf, false, func(cmd reflect.Value, n int) {
 			at(cmd).SetString(strings.Repeat("ä", n/2) + strings.Repeat("a", n%2))
 		}}}
@@ -76,6 +76,7 @@ func bounds() map[string]int {
 		"ReportDrill.Volumes": fsm.MaxDrillBatch, "Straggler.Why": 255, "Twins": fsm.MaxTwins,
 		"AdvanceAudit.From": 512, "AdvanceAudit.To": 512,
 		"Owners": fsm.MaxStagedResults, "LostCopy.Reference": 255, "SettleVolumes.Volumes": fsm.MaxSettled,
+		"Remains": 16 << 10, "JobProgress.Note": 16 << 10, "BackedUpVolume.Metadata": 1000,
 		"Choices": fsm.MaxChoices, "Pools": fsm.MaxPools, "Filter": 4096, "Goodness": 4096,
 		"Silent": 1000, "Add": fsm.MaxGroupVolumes, "Remove": fsm.MaxGroupVolumes, "Limits": fsm.MaxLimits, "Part": fsm.MaxBackupPart,
 	}

@@ -352,6 +352,27 @@ const (
 	SettlingFailed    Reason = "settling_failed"
 	OwnerNotRecorded  Reason = "owner_not_recorded"
 
+	// Backups of volumes.
+	VolumeBackupNotFound      Reason = "volume_backup_not_found"
+	VolumeBackupExists        Reason = "volume_backup_exists"
+	VolumeBackupStatusInvalid Reason = "volume_backup_status_invalid"
+	VolumeBackupPartial       Reason = "volume_backup_partial"
+	VolumeBackupHasIncrements Reason = "volume_backup_has_increments"
+	BackupParentMissing       Reason = "backup_parent_missing"
+	BackupParentBusy          Reason = "backup_parent_busy"
+	BackupParentUnknown       Reason = "backup_parent_unknown"
+	BackupOfAnotherProject    Reason = "backup_of_another_project"
+	BackupStoreMissing        Reason = "backup_store_missing"
+	BackupStoreUnknown        Reason = "backup_store_unknown"
+	BlocksUnsupported         Reason = "blocks_unsupported"
+	SmallerThanBackup         Reason = "smaller_than_backup"
+	BackupsExceeded           Reason = "backups_exceeded"
+	BackupGigabytesExceeded   Reason = "backup_gigabytes_exceeded"
+	BackingUpFailed           Reason = "backing_up_failed"
+	RestoringFailed           Reason = "restoring_failed"
+	JobNotFound               Reason = "job_not_found"
+	BandwidthInvalid          Reason = "bandwidth_invalid"
+
 	// Drills and promises.
 	DrillNotFound       Reason = "drill_not_found"
 	DrillOpen           Reason = "drill_open"

@@ -28,6 +28,21 @@ type Abilities struct {
 
 	// Pools is empty if the backend is one pool without settings.
 	Pools []Pool `cbor:"11,keyasint,omitempty" json:",omitempty" since:"4" items:"256"`
+
+	Blocks bool          `cbor:"12,keyasint,omitempty" json:",omitempty" since:"4"` // its driver reads and writes the bytes of volumes
+	Stores []BackupStore `cbor:"13,keyasint,omitempty" json:",omitempty" since:"4"`
+}
+
+// BackupStore is a place for backups of volumes that a member is configured with.
+type BackupStore struct {
+	Name    string   `cbor:"1,keyasint"`
+	Service string   `cbor:"2,keyasint"`           // the class of Cinder's driver whose format it has
+	Site    string   `cbor:"3,keyasint,omitempty"` // with which it is lost; need not be a site of a cluster
+	For     []string `cbor:"4,keyasint,omitempty"` // the sites whose volumes it takes
+}
+
+func (st BackupStore) equal(other BackupStore) bool {
+	return st.Name == other.Name && st.Service == other.Service && st.Site == other.Site && slices.Equal(st.For, other.For)
 }
 
 // Equal reports whether two reports say the same. Either may be nil.
@@ -38,7 +53,7 @@ func (a *Abilities) Equal(b *Abilities) bool {
 	return slices.Equal(a.Capabilities, b.Capabilities) && slices.Equal(a.Zones, b.Zones) &&
 		a.Images == b.Images && a.Revert == b.Revert && a.ManageSnapshots == b.ManageSnapshots && a.GroupSnapshots == b.GroupSnapshots &&
 		a.Drill == b.Drill && a.Ancestry == b.Ancestry && a.Owners == b.Owners && slices.Equal(a.ComputeHosts, b.ComputeHosts) &&
-		slices.EqualFunc(a.Pools, b.Pools, Pool.equal)
+		slices.EqualFunc(a.Pools, b.Pools, Pool.equal) && a.Blocks == b.Blocks && slices.EqualFunc(a.Stores, b.Stores, BackupStore.equal)
 }
 
 // ReportAbilities replaces what a member offers. Repeating the command is harmless.
@@ -62,7 +77,7 @@ func (c ReportAbilities) apply(s *State, m Meta) error {
 }
 
 // Abilities returns what a cluster offers, if a member has reported it. The newest report gives the
-// capabilities, pools and zones, so a lost member cannot keep old ones. An optional call must be in every
+// capabilities, pools, stores and zones, so a lost member cannot keep old ones. An optional call must be in every
 // report, because any member may come to owe it.
 func (s *State) Abilities(cluster string) (all Abilities, reported bool) {
 	var newest uint64
@@ -76,10 +91,11 @@ func (s *State) Abilities(cluster string) (all Abilities, reported bool) {
 		}
 		if svc.AbilitiesIndex > newest {
 			all.Capabilities, all.Zones, all.ComputeHosts, all.Pools, newest = a.Capabilities, a.Zones, a.ComputeHosts, a.Pools, svc.AbilitiesIndex
+			all.Stores = a.Stores
 		}
 		all.Images, all.Revert = all.Images && a.Images, all.Revert && a.Revert
 		all.ManageSnapshots, all.GroupSnapshots = all.ManageSnapshots && a.ManageSnapshots, all.GroupSnapshots && a.GroupSnapshots
-		all.Ancestry, all.Owners = all.Ancestry && a.Ancestry, all.Owners && a.Owners
+		all.Ancestry, all.Owners, all.Blocks = all.Ancestry && a.Ancestry, all.Owners && a.Owners, all.Blocks && a.Blocks
 		all.Drill = all.Drill || a.Drill // the steps of a drill go only to members that can
 	}
 	return all, reported

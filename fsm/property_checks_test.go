@@ -49,6 +49,7 @@ func (h *history) check(cmd fsm.Command) {
 // group snapshots and their snapshots agree.
 func (h *history) checkCopies() {
 	h.Helper()
+	h.checkBackups()
 	listed := 0
 	for v := range h.s.Volumes(0) {
 		if listed++; v.Partial && slices.Contains([]fsm.VolumeStatus{fsm.StatusAvailable, fsm.StatusReserved, fsm.StatusInUse}, v.Status) {
@@ -241,6 +242,7 @@ func (h *history) checkOperations() {
 			}
 			switch _, ofGroup := h.s.Group(op.GroupID); {
 			case op.Kind == fsm.OpSettleVolume, op.Kind == fsm.OpRecordOwner: // no status announces them
+			case op.Kind == fsm.OpBackUpCopy, op.Kind == fsm.OpImportBackup, op.Kind == fsm.OpDeleteBackup: // see checkBackups
 			case op.GroupSnapshotID != "":
 				owed["group snapshot "+op.GroupSnapshotID]++
 			case op.SnapshotID != "" && op.Kind != fsm.OpRevertVolume:

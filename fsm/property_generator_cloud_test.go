@@ -15,7 +15,7 @@ func (g *generator) cloud(s *fsm.State) fsm.Command {
 		cl, _ := s.Cluster(op.Cluster)
 		return fsm.EndOperation{Operation: op.ID, Host: op.Host, Epoch: cl.Epoch, Error: pick(g, "", "", "", "", "broken"), Size: int64(g.rng.IntN(3))}
 	}
-	return pick(g, g.copies, g.copies, g.groupCopies, g.catalog)(s)
+	return pick(g, g.copies, g.copies, g.groupCopies, g.catalog, g.backups)(s)
 }
 
 func (g *generator) copies(s *fsm.State) fsm.Command {
@@ -43,6 +43,26 @@ func (g *generator) copies(s *fsm.State) fsm.Command {
 		fsm.SaveRecord{Host: host, Epoch: 1, SnapshotID: g.snapOf(s), Metadata: setting("file", image), AwaitAssist: true},
 		fsm.SettleVolumes{Cluster: dev, Volumes: []string{id}},
 		fsm.StrikeServerEvents{Numbers: []uint64{pick(g, append(s.ServerEvents(2), fsm.ServerEvent{})...).Number}},
+	)
+}
+
+func (g *generator) backups(s *fsm.State) fsm.Command {
+	if offered, _ := s.Abilities(dev); !offered.Blocks {
+		return offersStores(g.host())
+	}
+	id, b := fmt.Sprint("b", g.rng.IntN(9)), pick(g, append(slices.Collect(s.VolumeBackups(0)), fsm.VolumeBackup{})...).ID
+	job := pick(g, append(slices.Collect(s.Jobs()), fsm.Operation{})...)
+	if job.ID != 0 && g.odds(2) {
+		return pick[fsm.Command](g, progressOf(s, job), fsm.SteerJob{Operation: job.ID, Cancel: g.odds(2)})
+	}
+	return pick[fsm.Command](g,
+		fsm.CreateVolumeBackup{Backup: fsm.VolumeBackup{ID: id, VolumeID: g.volumeOf(s), SnapshotID: pick(g, "", "", g.snapOf(s))}, Force: true, Incremental: g.odds(4)},
+		importOf(id, "p", "elsewhere"),
+		fsm.EditVolumeBackup{ID: b, Edit: fsm.Edit{Name: &id}},
+		fsm.ResetVolumeBackup{ID: b, Status: pick(g, fsm.StatusAvailable, fsm.StatusError)},
+		fsm.DeleteVolumeBackup{ID: b, Force: g.odds(2), Forget: g.odds(9)},
+		fsm.RestoreVolume{ID: g.volumeOf(s), BackupID: b},
+		fsm.CreateVolume{Volume: fsm.Volume{ID: g.volume(), Size: 1, Host: g.host(), ProjectID: "p"}, BackupID: b},
 	)
 }
 

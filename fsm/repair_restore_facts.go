@@ -60,6 +60,7 @@ func (s *State) restoreUsers(from *State, m Meta) {
 	r.keepGroupSnapshots()
 	r.keepTransfers()
 	r.keepOperations()
+	r.keepVolumeBackups(from)
 	s.restoreInitiators(from)
 	r.dropReplacedAttachments()
 	s.keepAttachments(r.now.attachments, m)
@@ -221,6 +222,8 @@ func (r *restoration) keepOperations() {
 			_, owed = r.groups.Get(op.GroupID) // it has its present status
 		case aGroupSnapshot:
 			_, owed = r.groupSnapshots.Get(op.GroupSnapshotID)
+		case aBackup:
+			owed = true
 		case theStorage:
 			_, owed = r.volumes.Get(op.VolumeID)
 		}

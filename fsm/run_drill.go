@@ -51,6 +51,8 @@ type Drill struct {
 
 	// Alike counts the drills of the same day, site and result that the archive has dropped for this one.
 	Alike int `cbor:"14,keyasint,omitempty" json:"-" since:"4"`
+
+	Backups int `cbor:"15,keyasint,omitempty" json:"backups,omitempty" since:"4"` // how many backups to restore at most
 }
 
 // DrilledVolume is what a drill has found out about one volume.

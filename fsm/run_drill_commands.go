@@ -19,6 +19,7 @@ type RequestDrill struct {
 	RequestedBy string       `cbor:"6,keyasint,omitempty"`
 	Boot        *Boot        `cbor:"7,keyasint,omitempty" since:"4"`
 	Operator    string       `cbor:"8,keyasint,omitempty" since:"4"` // see [Drill]
+	Backups     int          `cbor:"9,keyasint,omitempty" since:"4"` // likewise
 }
 
 func (c RequestDrill) apply(s *State, m Meta) error { return c.open(s, Drill{}, m) }
@@ -36,6 +37,9 @@ func (c RequestDrill) open(s *State, d Drill, m Meta) error {
 	steps := []Step{builtIn(StepCopy), builtIn(StepForecast)}
 	if c.Boot != nil { // after the forecast, because twins take room at the target
 		steps = append(steps, builtIn(StepBoot))
+	}
+	if c.Backups > 0 {
+		d.Backups, steps = c.Backups, append(steps, builtIn(StepRestore))
 	}
 	steps = append(steps, s.programs(cl.Name, StepDrill)...)
 	if c.Options.Keep > 0 {

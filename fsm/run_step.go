@@ -21,6 +21,7 @@ const (
 	StepCopy     StepKind = "copy"     // makes copies at the target, and compares them
 	StepForecast StepKind = "forecast" // names what would stay behind
 	StepBoot     StepKind = "boot"     // starts twins of servers from the copies
+	StepRestore  StepKind = "restore"  // reads backups to their end, and checks them
 	StepDrill    StepKind = "drill"    // an operator's program, which gets the copies
 	StepKeep     StepKind = "keep"     // waits for a manual test
 	StepClean    StepKind = "clean"    // removes the twins and the copies
@@ -35,7 +36,9 @@ func (k StepKind) Program() bool {
 func (k StepKind) OfDrill() bool { return k.tests() || k.patient() || k == StepForecast }
 
 // tests reports whether a drill fails with a step of this kind.
-func (k StepKind) tests() bool { return k == StepCopy || k == StepBoot || k == StepDrill }
+func (k StepKind) tests() bool {
+	return k == StepCopy || k == StepBoot || k == StepRestore || k == StepDrill
+}
 
 // patient reports whether a step of this kind never fails, but is repeated until it succeeds.
 func (k StepKind) patient() bool { return k == StepKeep || k == StepClean }

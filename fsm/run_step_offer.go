@@ -30,6 +30,9 @@ func (s *State) runsStep(svc *Service, r *Run, st *Step) bool {
 	if st.Kind == StepKeep || st.Kind == StepForecast {
 		return true
 	}
+	if st.Kind == StepRestore {
+		return s.speaksFor(svc, r.Target)
+	}
 	if st.Kind == StepBoot || st.Kind == StepClean && r.Drill.Boot != nil {
 		return svc.Offer.Nova && svc.drills(r.Target) // also behind a closed gate: a failover needs the room of the twins
 	}
@@ -37,6 +40,20 @@ func (s *State) runsStep(svc *Service, r *Run, st *Step) bool {
 		return false
 	}
 	return st.Kind == StepCopy || st.Kind == StepClean || svc.Offer.Runs(st)
+}
+
+// speaksFor reports whether a member stands at a site, or no member of its cluster does.
+func (s *State) speaksFor(svc *Service, site string) bool {
+	others := false
+	for member := range s.Members(svc.ClusterName()) {
+		if node, _ := s.Node(member.Node); node.Site == site {
+			if member.Host == svc.Host {
+				return true
+			}
+			others = true
+		}
+	}
+	return !others
 }
 
 // AnnounceSteps replaces [Service.Offer]. Runs that are open keep their steps.

@@ -44,6 +44,7 @@ type State struct {
 	archiveTable
 	ownerTable
 	suspectTable
+	backupTable
 	operationTable
 	outboxTable
 	requests requests
@@ -95,6 +96,7 @@ func (s *State) tables(yield func(table, onRestore) bool) {
 		{&s.archiveTable, stays},
 		{&s.ownerTable, stays},
 		{&s.suspectTable, stays},
+		{&s.backupTable, stays},
 		{&s.operationTable, fromBackup},
 		{&s.outboxTable, stays},
 		{&s.requests, stays},

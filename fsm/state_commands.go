@@ -153,6 +153,14 @@ var commands = [...]declaration{
 	132: bounded(theLeader[AdvanceAudit]).since(4),
 	133: grows(theService[SaveRecord]).since(4),
 	134: bounded(theService[ReportSpace]).since(4),
+	135: grows(aUser[CreateVolumeBackup]).since(4),
+	136: grows(aUser[ImportVolumeBackup]).since(4),
+	137: grows(aUser[EditVolumeBackup]).since(4),
+	138: bounded(aUser[ResetVolumeBackup]).since(4),
+	139: bounded(aUser[DeleteVolumeBackup]).since(4),
+	140: grows(aUser[RestoreVolume]).since(4),
+	141: bounded(theService[ReportJob]).since(4),
+	142: bounded(aUser[SteerJob]).since(4),
 }
 
 // declaration defines the rules for one type of command. The zero value is the strictest:

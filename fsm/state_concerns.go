@@ -15,6 +15,11 @@ func (s *State) Concerns(cmd Command) (cluster string, only bool) {
 		return "", false
 	case SetQuota, AdvanceWebhook, StrikeServerEvents, StrikeNotices, AdvanceAudit, SetServiceDisabled, EditVolume:
 		return "", true
+	case EndOperation: // another cluster may come to owe the deletion of its backup
+		if op, ok := s.operations.Get(c.Operation); ok && op.Job.Discard {
+			return "", false
+		}
+		return s.clusterOfService(c.Host)
 	case ofService:
 		return s.clusterOfService(c.service())
 	case CreateVolume:

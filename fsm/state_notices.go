@@ -118,6 +118,8 @@ func volumeStory(s *State, cmd Command) story {
 		return span(ofVolume, c.ID, "reset_status")
 	case ResetSnapshot:
 		return span(ofSnapshot, c.ID, "reset_status")
+	case ResetVolumeBackup:
+		return span(ofBackup, c.ID, "reset_status")
 	case CreateTransfer:
 		return span(ofVolume, c.Transfer.VolumeID, "transfer.create")
 	case DeleteTransfer:

@@ -14,6 +14,8 @@ type CreateVolume struct {
 	// Choices replace the volume's host and pool. If all have filled up, it is recorded as by
 	// [RecordUnplaced]. A copy or a member of a group is refused instead.
 	Choices []Choice `cbor:"3,keyasint,omitempty" json:",omitempty" since:"4" items:"64"`
+
+	BackupID string `cbor:"4,keyasint,omitempty" json:",omitempty" since:"4"` // to restore into it, once it is created
 }
 
 func (c CreateVolume) apply(s *State, m Meta) error {
@@ -28,7 +30,7 @@ func (c CreateVolume) apply(s *State, m Meta) error {
 		return err
 	}
 	s.addVolume(&v)
-	s.owe(&Operation{Kind: OpCreateVolume, VolumeID: v.ID, Host: v.Host, Cluster: v.clusterName(), Image: c.Image}, m)
+	s.owe(&Operation{Kind: OpCreateVolume, VolumeID: v.ID, Host: v.Host, Cluster: v.clusterName(), Image: c.Image, Job: Job{BackupID: c.BackupID}}, m)
 	return nil
 }
 
@@ -44,7 +46,7 @@ func (c CreateVolume) admit(s *State, m Meta) (v Volume, err error) {
 	}
 	v.ImageMetadata, err = setProperties(nil, c.Volume.ImageMetadata)
 	s.inheritImage(&v)
-	return v, cmp.Or(err, s.joinGroup(&v), s.checkSource(&v), s.checkQuota(&v, Usage{Volumes: 1, Gigabytes: v.Size}))
+	return v, cmp.Or(err, s.fillFrom(&v, c.BackupID), s.joinGroup(&v), s.checkSource(&v), s.checkQuota(&v, Usage{Volumes: 1, Gigabytes: v.Size}))
 }
 
 func (v *Volume) checkNew() error {
@@ -131,7 +133,7 @@ func endCreate(e *ending) {
 		return
 	}
 	e.v.Status = StatusAvailable
-	if e.v.Partial { // it has its image now
+	if e.v.Partial && e.op.Job.BackupID == "" { // it has its image now
 		e.v.Partial, e.v.Bootable = false, true
 	}
 }

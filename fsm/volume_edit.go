@@ -1,11 +1,12 @@
 package fsm
 
 import (
+	"cmp"
 	"slices"
 	"strings"
 )
 
-// Edit is a user's change to the description of a volume or a snapshot. Nil fields leave
+// Edit is a user's change to the description of a volume, snapshot or backup. Nil fields leave
 // it unchanged.
 type Edit struct {
 	Name        *string    `cbor:"1,keyasint,omitempty"`
@@ -17,6 +18,13 @@ type Edit struct {
 
 // maxMetadata bounds the metadata of one record.
 const maxMetadata = 128
+
+// change edits the fields of a record's copy.
+func (e Edit) change(name, description *string, metadata *[]KeyValue) (err error) {
+	*name, *description = *cmp.Or(e.Name, name), *cmp.Or(e.Description, description)
+	*metadata, err = e.metadata(*metadata)
+	return err
+}
 
 // metadata returns old with the edit applied, and leaves old unchanged.
 func (e Edit) metadata(old []KeyValue) ([]KeyValue, error) {
@@ -70,16 +78,8 @@ type EditVolume struct {
 
 func (c EditVolume) apply(s *State, m Meta) error {
 	return s.editVolumeWith(c.ID, m, func(v, seen *Volume) error {
-		pairs, err := c.Edit.metadata(v.Metadata)
-		if err != nil {
+		if err := c.Edit.change(&v.Name, &v.Description, &v.Metadata); err != nil {
 			return err
-		}
-		v.Metadata = pairs
-		if c.Edit.Name != nil {
-			v.Name = *c.Edit.Name
-		}
-		if c.Edit.Description != nil {
-			v.Description = *c.Edit.Description
 		}
 		if c.Bootable != nil {
 			v.Bootable = *c.Bootable

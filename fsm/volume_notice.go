@@ -15,12 +15,14 @@ type Notice struct {
 	VolumeType    *VolumeType    `cbor:"6,keyasint,omitempty"`
 	GroupType     *GroupType     `cbor:"7,keyasint,omitempty"`
 	QoS           *QoS           `cbor:"8,keyasint,omitempty"`
+	Backup        *VolumeBackup  `cbor:"14,keyasint,omitempty"`
 
 	Attachments []Attachment `cbor:"9,keyasint,omitempty"`  // of Volume
 	Zone        string       `cbor:"10,keyasint,omitempty"` // of Volume, Snapshot or Group
 	Related     string       `cbor:"11,keyasint,omitempty"` // id of a volume's type or a type's QoS, or the type, project or key that the event names
 	Specs       []KeyValue   `cbor:"12,keyasint,omitempty"` // that the event has set
 	Gone        bool         `cbor:"13,keyasint,omitempty"` // the record is deleted
+	Increments  uint64       `cbor:"15,keyasint,omitempty"` // of Backup
 
 	Number uint64 `cbor:"-"` // its place in the outbox; 0 in an audit
 	At     Time   `cbor:"-"`
@@ -35,6 +37,7 @@ const (
 	ofVolumeType    = "volume_type"
 	ofGroupType     = "group_type"
 	ofQoS           = "qos_specs"
+	ofBackup        = "backup"
 )
 
 // notice describes a record as readers see it now. Its Event is only the kind so far, and is empty
@@ -65,6 +68,9 @@ func (s *State) notice(kind, id string) (n Notice) {
 		n.GroupType, ok = pointTo(s.GroupType(id))
 	case ofQoS:
 		n.QoS, ok = pointTo(s.QoS(id))
+	case ofBackup:
+		n.Backup, ok = pointTo(s.VolumeBackup(id))
+		n.Backup.Remains, n.Increments = "", s.Increments(id)
 	}
 	if !ok {
 		return Notice{}
@@ -99,6 +105,8 @@ func (n *Notice) billed() (key string, status VolumeStatus, created Time) {
 		return childKey(ofVolume, n.Volume.ID), n.Volume.Status, n.Volume.CreatedAt
 	case n.Snapshot != nil:
 		return childKey(ofSnapshot, n.Snapshot.ID), n.Snapshot.Status, n.Snapshot.CreatedAt
+	case n.Backup != nil:
+		return childKey(ofBackup, n.Backup.ID), n.Backup.Status, n.Backup.CreatedAt
 	}
 	return "", "", 0
 }
@@ -107,9 +115,9 @@ func (n *Notice) billed() (key string, status VolumeStatus, created Time) {
 // nothing, or if the notices follow from the group's status.
 func (k OperationKind) noticeVerb() string {
 	switch k { //nolint:exhaustive // see above
-	case OpCreateVolume, OpCreateSnapshot, OpCreateGroupSnapshot:
+	case OpCreateVolume, OpCreateSnapshot, OpCreateGroupSnapshot, OpBackUpVolume, OpBackUpCopy:
 		return "create"
-	case OpDeleteVolume, OpDeleteSnapshot, OpUnmanageSnapshot, OpDeleteGroupSnapshot:
+	case OpDeleteVolume, OpDeleteSnapshot, OpUnmanageSnapshot, OpDeleteGroupSnapshot, OpDeleteBackup:
 		return "delete"
 	case OpUnmanageVolume:
 		return "unmanage"
@@ -121,6 +129,8 @@ func (k OperationKind) noticeVerb() string {
 		return "manage_existing_snapshot"
 	case OpRevertVolume:
 		return "revert"
+	case OpRestoreVolume:
+		return "restore"
 	}
 	return ""
 }
@@ -135,6 +145,10 @@ func (s *State) tell(n Notice, suffix string) {
 
 // tellOperation tells an event about each record that an operation changes.
 func (s *State) tellOperation(op *Operation, suffix string) {
+	if op.RunsJob() {
+		s.tell(s.notice(ofBackup, op.Job.BackupID), suffix)
+		return
+	}
 	switch op.Kind.rules().on { //nolint:exhaustive // the others have no verb
 	case aVolume:
 		s.tell(s.notice(ofVolume, op.VolumeID), suffix)
@@ -202,6 +216,9 @@ func (s *State) announcesRemoval(kind, id string) bool {
 	case ofGroupSnapshot:
 		gs, _ := deref(s.groupSnapshots.Get(id))
 		return gs.Status.removes() && !gs.Nominal
+	case ofBackup:
+		b, _ := s.VolumeBackup(id)
+		return b.Status.removes()
 	}
 	return true // each DeleteGroup tells it
 }

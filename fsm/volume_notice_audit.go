@@ -38,12 +38,15 @@ func (a *Audit) skipTo(now Time) {
 
 // auditedKinds returns the kinds of records that the audit reports. A further kind also needs a case
 // in [State.billedIDs] and in [Notice.billed].
-func auditedKinds() []string { return []string{ofSnapshot, ofVolume} }
+func auditedKinds() []string { return []string{ofBackup, ofSnapshot, ofVolume} }
 
 // billedIDs yields the ids of the records of a kind, from one on.
 func (s *State) billedIDs(kind, from string) iter.Seq[string] {
-	if kind == ofVolume {
+	switch kind {
+	case ofVolume:
 		return keysFrom(s.volumes, from)
+	case ofBackup:
+		return keysFrom(s.backups, from)
 	}
 	return keysFrom(s.snapshots, from)
 }

@@ -35,18 +35,22 @@ type Operation struct {
 	Lost LostCopy `cbor:"20,keyasint,omitzero" json:",omitzero" since:"4"` // that fills a new volume
 
 	Assist Assist `cbor:"21,keyasint,omitempty" json:",omitempty" since:"4"` // of a snapshot
+
+	Job Job `cbor:"22,keyasint,omitzero" json:",omitzero" since:"4"`
 }
 
 type operationTable struct {
 	operations tree[uint64, *Operation]
 	owed       tree[string, uint64]     // host/operation -> operation
 	readers    tree[uint64, *Operation] // those that hold something
+	jobs       tree[string, *Operation] // by backup/operation
 }
 
 func (t *operationTable) copyFrom(s *State) {
 	t.operations = copyOf(s.operations)
 	t.owed = copyOf(s.owed)
 	t.readers = copyOf(s.readers)
+	t.jobs = copyOf(s.jobs)
 }
 
 func (t *operationTable) sections(s *State) []section {
@@ -104,6 +108,9 @@ func (s *State) putOperation(op *Operation) {
 	if len(s.reads(op)) > 0 {
 		s.readers.Set(op.ID, op)
 	}
+	if op.Job.BackupID != "" {
+		s.jobs.Set(childKey(op.Job.BackupID, indexKey(op.ID)), op)
+	}
 	s.owed.Set(childKey(op.Host, indexKey(op.ID)), op.ID)
 	s.reserve(op, op.Reserved) //mutant:extension-not-reserved
 }
@@ -128,7 +135,16 @@ func (s *State) dropOperation(op *Operation) {
 	s.reserve(op, op.Reserved.negative())
 	s.operations.Delete(op.ID)
 	s.readers.Delete(op.ID)
+	if op.Job.BackupID != "" {
+		s.jobs.Delete(childKey(op.Job.BackupID, indexKey(op.ID)))
+	}
 	s.owed.Delete(childKey(op.Host, indexKey(op.ID)))
+}
+
+// replaceOperation stores a changed copy of an operation that the same member still owes.
+func (s *State) replaceOperation(op *Operation) {
+	s.dropOperation(op)
+	s.putOperation(op)
 }
 
 // Owed returns the oldest operations that a member owes, up to limit.
@@ -173,6 +189,15 @@ func (s *State) begin(v *Volume, op *Operation, m Meta) error {
 }
 
 func (s *State) beginAs(v *Volume, status VolumeStatus, op *Operation, m Meta) error {
+	if err := s.admitOperation(v, op); err != nil {
+		return err
+	}
+	s.oweAs(v, status, op, m)
+	return nil
+}
+
+// admitOperation completes an operation on a volume, or returns why it cannot begin now.
+func (s *State) admitOperation(v *Volume, op *Operation) error {
 	cl, ok := s.clusters.Get(v.clusterName())
 	if !ok || op.Host == "" {
 		return refuseField(ErrConflict, NoServiceLeft, "volume_id", v.ID, v.clusterName())
@@ -180,15 +205,16 @@ func (s *State) beginAs(v *Volume, status VolumeStatus, op *Operation, m Meta) e
 	if err := s.serves(cl); err != nil {
 		return err
 	}
-	if err := s.refuseBesideReaders(v.ID, op); err != nil {
-		return err
-	}
+	op.VolumeID, op.Cluster = v.ID, cl.Name
+	return s.refuseBesideReaders(v.ID, op)
+}
+
+// oweAs records an admitted operation, and the status of its volume.
+func (s *State) oweAs(v *Volume, status VolumeStatus, op *Operation, m Meta) {
 	v.PreviousStatus, v.Status, v.Nominal = v.Status, status, false
 	v.Copying = !v.busy() || v.Copying // not every status tells
-	op.VolumeID, op.Cluster = v.ID, cl.Name
 	s.putVolume(v, m)
 	s.owe(op, m)
-	return nil
 }
 
 // ownerFor returns the member that should do work on a volume: the requested one, else

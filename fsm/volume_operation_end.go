@@ -18,25 +18,36 @@ type EndOperation struct {
 
 	// Snapshots are those of a group snapshot. The pointer keeps the command comparable.
 	Snapshots *[]SnapshotUpdate `cbor:"8,keyasint,omitempty" json:",omitempty" since:"3" items:"1000"`
+
+	Restored *BackedUpVolume `cbor:"9,keyasint,omitempty" json:",omitempty" since:"4"`
 }
 
 func (c EndOperation) service() string { return c.Host }
 
 func (c EndOperation) apply(s *State, m Meta) error {
-	op, ok := s.operations.Get(c.Operation)
-	if !ok || op.Host != c.Host {
-		return refuse(ErrStale, OperationNotOwed, c.Host, c.Operation)
-	}
-	cl, ok := s.clusters.Get(op.Cluster)
-	if !ok || cl.Epoch != c.Epoch { //mutant:operation-of-an-old-epoch
-		return refuse(ErrStale, OperationOutdated, c.Operation, c.Epoch)
-	}
-	if failover, ok := s.promotion(op.Cluster); ok {
-		return refuse(ErrStale, OperationDuringPromotion, c.Operation, failover)
+	op, cl, err := s.reportedOn(c.Operation, c.Host, c.Epoch)
+	if err != nil {
+		return err
 	}
 	s.dropOperation(op)
 	c.end(s, op, cl, m)
 	return nil
+}
+
+// reportedOn returns the operation that a report is about and its cluster, or why the report is void.
+func (s *State) reportedOn(operation uint64, host string, epoch uint64) (*Operation, *Cluster, error) {
+	op, ok := s.operations.Get(operation)
+	if !ok || op.Host != host {
+		return nil, nil, refuse(ErrStale, OperationNotOwed, host, operation)
+	}
+	cl, ok := s.clusters.Get(op.Cluster)
+	if !ok || cl.Epoch != epoch { //mutant:operation-of-an-old-epoch
+		return nil, nil, refuse(ErrStale, OperationOutdated, operation, epoch)
+	}
+	if failover, ok := s.promotion(op.Cluster); ok {
+		return nil, nil, refuse(ErrStale, OperationDuringPromotion, operation, failover)
+	}
+	return op, cl, nil
 }
 
 // end commits the end of an operation that the member no longer owes.
@@ -56,6 +67,10 @@ func (c EndOperation) end(s *State, op *Operation, cl *Cluster, m Meta) {
 		if _, exists := s.volumes.Get(op.VolumeID); exists {
 			s.noteEnd(op, c.why(), m)
 		}
+	case aBackup:
+	}
+	if op.Job.BackupID != "" {
+		c.endJob(s, op, m)
 	}
 	s.tellEnded(op, c.Error)
 }

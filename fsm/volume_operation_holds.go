@@ -27,6 +27,9 @@ func (s *State) sourcesOf(op *Operation) (sources []string) {
 	if op.Lost.Site != "" {
 		return []string{childKey(op.Cluster, op.Lost.Site)}
 	}
+	if op.BacksUp() {
+		return []string{cmp.Or(op.SnapshotID, op.VolumeID)}
+	}
 	for _, id := range s.creates(op) {
 		if v, _ := s.stored(id); v.SnapshotID != "" || v.SourceVolumeID != "" {
 			sources = append(sources, cmp.Or(v.SnapshotID, v.SourceVolumeID))

@@ -28,6 +28,11 @@ const (
 	OpDeleteGroupSnapshot
 	OpSettleVolume
 	OpRecordOwner
+	OpBackUpVolume
+	OpBackUpCopy // of a snapshot, or of a volume that the driver must freeze
+	OpRestoreVolume
+	OpImportBackup
+	OpDeleteBackup
 )
 
 // operationRules declares a kind of operation. Except for reads, the zero value of each field is the careful one.
@@ -58,6 +63,7 @@ const (
 	aGroup
 	aGroupSnapshot
 	theStorage // it names a volume, whose record and status stay as they are
+	aBackup
 )
 
 // input is what an operation reads, beside the record whose status announces it.
@@ -65,7 +71,7 @@ type input uint8
 
 const (
 	nothingElse input = iota
-	itsSources        // of the volumes that it creates
+	itsSources        // of the volumes or the backup that it creates
 	itsVolumes        // that it names, or whose snapshots it takes
 	itsSnapshot
 )
@@ -113,6 +119,12 @@ func (k OperationKind) rules() operationRules {
 
 		OpSettleVolume: {on: theStorage, reads: itsVolumes, failure: SettlingFailed},
 		OpRecordOwner:  {on: theStorage, is: plain, failure: OwnerNotRecorded},
+
+		OpBackUpVolume:  {is: harmless | shares, status: StatusBackingUp, failure: BackingUpFailed},
+		OpBackUpCopy:    {on: theStorage, reads: itsSources, is: shares, failure: BackingUpFailed},
+		OpRestoreVolume: {status: StatusRestoringBackup, failed: StatusErrorRestoring, failure: RestoringFailed, end: endRestore},
+		OpImportBackup:  {on: aBackup},
+		OpDeleteBackup:  {on: aBackup, is: removes},
 	}
 	if int(k) >= len(all) {
 		return operationRules{}
@@ -120,9 +132,9 @@ func (k OperationKind) rules() operationRules {
 	return all[k]
 }
 
-// is reports whether an operation has a trait. One that copies an image is never plain.
+// is reports whether an operation has a trait. One with an image or a backup is never plain.
 func (op *Operation) is(t traits) bool {
-	return op.Kind.rules().is&t != 0 && (op.Image.ID == "" || t&plain == 0)
+	return op.Kind.rules().is&t != 0 && (op.Image.ID == "" && op.Job.BackupID == "" || t&plain == 0)
 }
 
 // Long reports whether the driver's call may take as long as a copy of the volume.

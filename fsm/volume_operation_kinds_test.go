@@ -33,6 +33,11 @@ func requestFor(s *fsm.State, kind fsm.OperationKind) fsm.Command {
 		fsm.OpDeleteGroupSnapshot: fsm.DeleteGroupSnapshot{ID: "gs"},
 		fsm.OpSettleVolume:        fsm.SettleVolumes{Cluster: dev, Volumes: []string{"v", "v"}},
 		fsm.OpRecordOwner:         takenBy("new"),
+		fsm.OpBackUpVolume:        backUp("new", "v"),
+		fsm.OpBackUpCopy:          fsm.CreateVolumeBackup{Backup: fsm.VolumeBackup{ID: "new", VolumeID: "v", SnapshotID: "s"}},
+		fsm.OpRestoreVolume:       fsm.RestoreVolume{ID: "v", BackupID: "b"},
+		fsm.OpImportBackup:        importOf("new", "p", "elsewhere"),
+		fsm.OpDeleteBackup:        fsm.DeleteVolumeBackup{ID: "b"},
 	}[kind]
 }
 
@@ -99,6 +104,8 @@ func stocked(t *testing.T) *log {
 func owe(t *testing.T, kind fsm.OperationKind) *owing {
 	t.Helper()
 	o := &owing{log: stocked(t)}
+	o.do(offersStores(n1))
+	o.done(backUp("b", "v"))
 	o.earlier = o.s.Clone()
 	if kind == fsm.OpRecordOwner {
 		o.do(fsm.ReportAbilities{Host: n1, Abilities: fsm.Abilities{Owners: true}}, offerOf(o.vol("v").ProjectID))
@@ -130,6 +137,9 @@ func summary(s *fsm.State) string {
 	}
 	for gs := range s.GroupSnapshots(0) {
 		all = append(all, gs.ID, gs.Status)
+	}
+	for b := range s.VolumeBackups(0) {
+		all = append(all, b.ID, b.Status)
 	}
 	return fmt.Sprintln(all...)
 }

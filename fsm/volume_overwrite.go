@@ -1,9 +1,9 @@
 package fsm
 
-// An image or a snapshot overwrites a volume. Unlike other driver calls, that leaves a mixture if
+// An image, a snapshot or a backup overwrites a volume. Unlike other driver calls, that leaves a mixture if
 // it stops half-way, and destroys data if it is repeated after its end.
 
-// beginOverwrite owes a reimage or a revert, unless something still needs the present data.
+// beginOverwrite owes a reimage, a revert or a restore, unless something still needs the present data.
 func (s *State) beginOverwrite(v *Volume, op *Operation, m Meta) error {
 	_, lost := s.lostAt(v)
 	switch {
@@ -18,7 +18,7 @@ func (s *State) beginOverwrite(v *Volume, op *Operation, m Meta) error {
 	return s.begin(v, op, m)
 }
 
-// endOverwrite ends a reimage or a revert. Neither is harmless, or a client that waits would take
+// endOverwrite ends one of the three. None is harmless, or a client that waits would take
 // the old data for the new.
 func endOverwrite(e *ending) {
 	if e.why != nil {

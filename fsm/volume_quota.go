@@ -37,7 +37,6 @@ const (
 	ResourcePerVolume = "per_volume_gigabytes"
 	ResourceGroups    = "groups"
 
-	// Lockstep has no backups, but clients expect Cinder's limits for them.
 	ResourceBackups         = "backups"
 	ResourceBackupGigabytes = "backup_gigabytes"
 )

@@ -30,7 +30,10 @@ const (
 	StatusDownloading    VolumeStatus = "downloading" // an image replaces its data
 	StatusUploading      VolumeStatus = "uploading"
 	StatusReverting      VolumeStatus = "reverting"
-	StatusRestoring      VolumeStatus = "restoring" // of the snapshot to which a volume reverts
+	StatusRestoring      VolumeStatus = "restoring" // of the snapshot to which a volume reverts, or of a backup
+
+	StatusBackingUp       VolumeStatus = "backing-up"
+	StatusRestoringBackup VolumeStatus = "restoring-backup"
 )
 
 // busy reports whether this status announces an operation that a member owes. A switch
@@ -266,6 +269,7 @@ func (s *State) dropVolume(v *Volume) {
 	s.dropResult(v)
 	s.dropTransfer(v.ID)
 	s.acquit(slices.Values(s.SuspectsOf(v.ID)))
+	s.restores.Delete(v.ID)
 	s.volumeGone(v)
 	s.removeVolume(v)
 }

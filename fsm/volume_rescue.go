@@ -13,24 +13,36 @@ type LostCopy struct {
 type RescueVolume struct {
 	Volume Volume   `cbor:"1,keyasint"` // with its Cluster, or the host of a standalone service there
 	From   LostCopy `cbor:"2,keyasint"`
+
+	BackupID string `cbor:"3,keyasint,omitempty" json:",omitempty"` // in place of From, for a volume that a failover has left behind
 }
 
 func (c RescueVolume) apply(s *State, m Meta) (err error) {
 	v := c.Volume
 	v.Reference, v.SnapshotID, v.SourceVolumeID, v.GroupID = "", "", "", ""
 	v.Host = s.ownerFor(&v, "")
-	if err := cmp.Or(v.checkNew(), checkName("backend_id", c.From.Site), s.screenType(&v), s.placeVolume(&v, m)); err != nil {
+	if err := cmp.Or(v.checkNew(), s.screenType(&v), s.placeVolume(&v, m), c.takeSource(s, &v)); err != nil {
 		return err
-	}
-	if s.givenUp(v.clusterName(), c.From.Site) { //mutant:rescue-beside-a-resync
-		return refuseField(ErrConflict, LostWritesGivenUp, "backend_id", c.From.Site, v.clusterName())
 	}
 	if v.ImageMetadata, err = setProperties(nil, c.Volume.ImageMetadata); err != nil {
 		return err
 	}
 	s.addVolume(&v)
-	s.owe(&Operation{Kind: OpCreateVolume, VolumeID: v.ID, Host: v.Host, Cluster: v.clusterName(), Lost: c.From}, m)
+	s.owe(&Operation{Kind: OpCreateVolume, VolumeID: v.ID, Host: v.Host, Cluster: v.clusterName(), Lost: c.From, Job: Job{BackupID: c.BackupID}}, m)
 	return nil
+}
+
+func (c RescueVolume) takeSource(s *State, v *Volume) error {
+	if c.BackupID != "" {
+		if c.From != (LostCopy{}) {
+			return refuseField(ErrInvalid, SeveralSources, "backup_id", c.BackupID)
+		}
+		return s.fillFrom(v, c.BackupID)
+	}
+	if s.givenUp(v.clusterName(), c.From.Site) { //mutant:rescue-beside-a-resync
+		return refuseField(ErrConflict, LostWritesGivenUp, "backend_id", c.From.Site, v.clusterName())
+	}
+	return checkName("backend_id", c.From.Site)
 }
 
 // refuseRescuing returns an error while a new volume needs what only a site has.

@@ -250,15 +250,8 @@ func (c EditSnapshot) apply(s *State, m Meta) error {
 		return noSnapshot(c.ID)
 	}
 	sn := new(*old)
-	var err error
-	if sn.Metadata, err = c.Edit.metadata(sn.Metadata); err != nil {
+	if err := c.Edit.change(&sn.Name, &sn.Description, &sn.Metadata); err != nil {
 		return err
-	}
-	if c.Edit.Name != nil {
-		sn.Name = *c.Edit.Name
-	}
-	if c.Edit.Description != nil {
-		sn.Description = *c.Edit.Description
 	}
 	s.putSnapshot(sn, m)
 	return nil

@@ -36,8 +36,7 @@ func (s *State) noteAssist(snapshot string, from, to Assist) bool {
 	op, ok := s.assistable(snapshot)
 	if ok && op.Assist == from {
 		op.Assist = to
-		s.dropOperation(&op)
-		s.putOperation(&op)
+		s.replaceOperation(&op)
 	}
 	return op.Assist == to
 }

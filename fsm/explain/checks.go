@@ -42,6 +42,8 @@ func Finding(found preflight.Finding, mode fsm.Mode) Words {
 		return volumes(f)
 	case preflight.Attachments:
 		return attachments(f)
+	case preflight.Backups:
+		return backups(f)
 	case preflight.Steps:
 		return steps(f)
 	case preflight.Pledge:

@@ -144,7 +144,7 @@ var sentences = map[fsm.Reason]string{
 	fsm.CopyAtAnotherSite:      `Invalid volume: volume {value} is at site "{1}", and its copy would be at "{2}"`,
 	fsm.MetadataNotFound:       "Metadata item was not found",
 	fsm.VolumeNotCreated:       "volume {value} was never created on the storage: delete it, and create another",
-	fsm.SeveralSources:         "a volume has one source: name an image, a snapshot or a volume",
+	fsm.SeveralSources:         "a volume has one source: name an image, a snapshot, a backup or a volume",
 	fsm.SourceBeingCopied:      "a copy or a snapshot that needs {value} is under way: try again when it has ended",
 	fsm.ImageMetadataTooLarge:  "the image metadata would have {value} keys and {1} bytes, and may have {2} keys and {3} bytes: remove some",
 
@@ -359,6 +359,27 @@ var sentences = map[fsm.Reason]string{
 	fsm.RescueUnderWay:    "a new volume is being filled with what only site {value} of {1} has: try again when it is available",
 	fsm.SettlingFailed:    "it could not be brought back to its site",
 	fsm.OwnerNotRecorded:  "the storage has not recorded its new owner, so only a state backup from after the transfer knows it",
+
+	// Backups of volumes.
+	fsm.VolumeBackupNotFound:      "Backup {value} could not be found.",
+	fsm.VolumeBackupExists:        "backup {value} exists already",
+	fsm.VolumeBackupStatusInvalid: "backup {1} is {value}, and must be {any} with no restore under way",
+	fsm.VolumeBackupPartial:       "backup {1} is not whole, so it cannot be {value}: delete it, and make another",
+	fsm.VolumeBackupHasIncrements: "incremental backups need backup {value}: delete those first",
+	fsm.BackupParentMissing:       "an incremental backup needs an available backup of volume {value}: make a full one first",
+	fsm.BackupParentBusy:          "backup {value} of the same volume is {1}: try again when that has ended",
+	fsm.BackupParentUnknown:       "the record needs the backup {value} in the same store: import that first",
+	fsm.BackupOfAnotherProject:    "the record of backup {value} leads to the data of another project: ask an administrator to import it",
+	fsm.BackupStoreMissing:        "{value} has no store for backups: set volume_backups.stores in the configuration of its nodes",
+	fsm.BackupStoreUnknown:        "backup {1} is in the store {value}, which is not configured: add it to volume_backups.stores on the nodes",
+	fsm.BlocksUnsupported:         "the driver of {value} lacks the capability blocks, which backups need: upgrade it, or use another backend",
+	fsm.SmallerThanBackup:         "a volume of {value} GiB is too small for a backup of {1} GiB: extend it, or restore into a new one",
+	fsm.BackupsExceeded:           "BackupLimitExceeded: Maximum number of backups allowed ({1}) exceeded",
+	fsm.BackupGigabytesExceeded:   "VolumeBackupSizeExceedsAvailableQuota: Requested backup exceeds allowed Backup gigabytes quota. Requested {value}G, quota is {1}G and {2}G has been consumed.",
+	fsm.BackingUpFailed:           "its backup failed",
+	fsm.RestoringFailed:           "restoring a backup into it failed",
+	fsm.JobNotFound:               "job {value} is not running: to see the jobs, type: lockstep volume backup jobs",
+	fsm.BandwidthInvalid:          "the bandwidth must be 0 to {1} MiB a second, not {value}",
 
 	// Drills and promises.
 	fsm.DrillNotFound:       `drill "{value}" could not be found; type: lockstep drills list`,

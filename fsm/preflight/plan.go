@@ -31,6 +31,9 @@ func rules(r Request) (due []rule) {
 		{name: "volumes", ofTarget: true, find: subject.volumes},
 		{name: "attachments", ofTarget: true, find: subject.attachments},
 	}
+	if r.backedUp {
+		all = append(all, rule{name: "backups", ofTarget: true, find: subject.backups})
+	}
 	if r.opensRun {
 		all = append(all, rule{name: "steps", find: subject.steps})
 	}

@@ -18,6 +18,7 @@ type Request struct {
 	known    bool // To is a site of the cluster
 	opensRun bool
 	vouched  bool
+	backedUp bool
 }
 
 // Try applies a command to a copy of the state, so that the log's rules need no second home.
@@ -37,7 +38,7 @@ func Try(private *fsm.State, cmd fsm.RequestFailover) Request {
 	cl, _ := private.Cluster(cmd.Cluster)
 	r.From, r.To = cmp.Or(f.From, cl.ActiveBackendID), cmp.Or(f.Target, run.Target, cmd.Target)
 	r.Idle = r.Refused == nil && (repeated || opened || f.Phase.Terminal())
-	r.opensRun, r.vouched = run.ID != "", Vouched(private, cmd.Cluster)
+	r.opensRun, r.vouched, r.backedUp = run.ID != "", Vouched(private, cmd.Cluster), hasBackups(private)
 	r.known = slices.Contains(private.BackendIDs(cmd.Cluster), r.To)
 	return r
 }

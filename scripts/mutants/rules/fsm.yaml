@@ -1470,3 +1470,45 @@
   rule: requests that saw the same state do not fill a pool beyond its limit
   new: 'return true'
   tests: [./fsm RequestsThatSawOneState]
+
+- name: parent-of-another-project
+  guarantee: G17
+  rule: an incremental backup has a parent of its own project
+  new: 'case false:'
+  tests: [./fsm TestAChainOfBackupsStaysInOneProjectAndStore]
+
+- name: parent-backup-deleted
+  guarantee: G17
+  rule: a backup stays while another needs it
+  new: 'case false:'
+  tests: [./fsm TestAChainOfBackupsStaysInOneProjectAndStore]
+
+- name: backup-of-another-project-imported
+  guarantee: G17
+  rule: an imported record reaches no other project's data
+  new: 'if foreign && false {'
+  tests: [./fsm TestAnImportedRecordReachesNoOtherProject]
+
+- name: half-made-backup-available
+  guarantee: G17
+  rule: only a whole backup is available
+  new: 'case false:'
+  tests: [./fsm TestAHalfMadeBackupIsNeverAvailable]
+
+- name: late-progress-of-a-job
+  guarantee: G17
+  rule: a late report does not undo a later one
+  new: 'if !ok {'
+  tests: [./fsm TestAHalfMadeBackupIsNeverAvailable]
+
+- name: backup-deleted-during-a-restore
+  guarantee: G17
+  rule: a backup stays while it is restored
+  new: 'case false:'
+  tests: [./fsm TestAVolumeFromABackupIsAvailableOnlyWithItsData]
+
+- name: restored-under-a-server
+  guarantee: G17
+  rule: no restore overwrites an attached volume
+  new: 'case false:'
+  tests: [./fsm TestABackupLeavesAVolumeToItsServers]

@@ -1,0 +1,179 @@
+package preflight
+
+import (
+	"cmp"
+	"iter"
+	"slices"
+	"time"
+
+	"github.com/lockstep-storage/lockstep/fsm"
+)
+
+// Backups tells what the loss of the site in use means for the backups of volumes.
+type Backups struct {
+	Cluster, Site string
+	All           int        // usable backups of the deployment
+	Lost          int        // their store is at Site, or no member has it
+	Fallbacks     []Fallback // for the volumes that stay behind, as far as they have one
+	Without       int        // volumes that stay behind, and have no reachable backup
+}
+
+// Fallback is the backup that can replace a volume.
+type Fallback struct {
+	Volume fsm.Volume
+	Backup fsm.VolumeBackup // zero if none is within reach
+
+	// Torn says that the volume has followed a failover, but perhaps with half of a restore of Backup.
+	Torn bool
+}
+
+func (b Backups) warns() bool { return b.Lost > 0 }
+
+func (Backups) stake() string { return "" } // a failover destroys no backup
+
+func hasBackups(s *fsm.State) bool {
+	for range s.VolumeBackups(0) {
+		return true
+	}
+	return false
+}
+
+func (s subject) backups() Finding {
+	found, reach := Backups{Cluster: s.Cluster, Site: s.From}, survivors{s.state, s.state.BackupStores()}
+	for b := range s.state.VolumeBackups(0) {
+		if !b.Usable() {
+			continue
+		}
+		if found.All++; !reach.outlives(&b, s.From) {
+			found.Lost++
+		}
+	}
+	for v := range s.staying() {
+		if b := reach.newest(&v, s.From); b.ID != "" {
+			found.Fallbacks = append(found.Fallbacks, Fallback{Volume: v, Backup: b})
+		} else {
+			found.Without++
+		}
+	}
+	return found
+}
+
+// staying yields the volumes that the failover certainly leaves behind.
+func (s subject) staying() iter.Seq[fsm.Volume] {
+	return func(yield func(fsm.Volume) bool) {
+		for left := range s.leftBehind() {
+			if v, _ := s.state.Volume(left.ID); !yield(v) {
+				return
+			}
+		}
+		for v := range s.state.PromotedVolumes(s.Cluster, s.Group) {
+			if s.missed(&v) && !yield(v) {
+				return
+			}
+		}
+	}
+}
+
+// survivors judges which backups outlive a site.
+type survivors struct {
+	state  *fsm.State
+	stores []fsm.BackupStore
+}
+
+func (r survivors) outlives(b *fsm.VolumeBackup, site string) bool {
+	store, known := b.StoreAmong(r.stores)
+	return known && store.Site != site
+}
+
+// serves ignores the backups of other projects, which may have the data of an earlier owner.
+func (r survivors) serves(b *fsm.VolumeBackup, v *fsm.Volume, lost string) bool {
+	return b.Usable() && b.ProjectID == v.ProjectID && r.outlives(b, lost) //mutant:fallback-of-an-earlier-owner
+}
+
+func (r survivors) newest(v *fsm.Volume, lost string) fsm.VolumeBackup {
+	for _, b := range r.state.BackupsOf(v.ID) {
+		if r.serves(&b, v, lost) {
+			return b
+		}
+	}
+	return fsm.VolumeBackup{}
+}
+
+// Fallbacks returns one for each volume of a cluster that is out of reach or torn. It looks at every
+// volume of the cluster, unless the deployment has no backups.
+func Fallbacks(state *fsm.State, cluster string) (all []Fallback) {
+	if !hasBackups(state) {
+		return nil
+	}
+	reach, last := survivors{state, state.BackupStores()}, lastSwitch(state, cluster)
+	for _, volumes := range [...]iter.Seq[fsm.Volume]{state.UnreplicatedVolumes(cluster), state.ReplicatedVolumes(cluster)} {
+		for v := range volumes {
+			if f, needed := reach.fallback(&v, &last); needed {
+				all = append(all, f)
+			}
+		}
+	}
+	return all
+}
+
+// FallbackOf returns one of [Fallbacks], or the zero value.
+func FallbackOf(state *fsm.State, cluster, volume string) (f Fallback) {
+	if v, _ := state.Volume(volume); cmp.Or(v.Cluster, v.Host) == cluster {
+		f, _ = survivors{state, state.BackupStores()}.fallback(&v, new(lastSwitch(state, cluster)))
+	}
+	return f
+}
+
+func (r survivors) fallback(v *fsm.Volume, last *fsm.Failover) (_ Fallback, needed bool) {
+	if site, lost := r.state.LostAt(v.ID); lost {
+		return Fallback{Volume: *v, Backup: r.newest(v, site)}, true
+	}
+	restore, ok := r.state.LastRestore(v.ID)
+	if !ok || !v.Follows() || last.Group != "" && last.Group != v.ReplicaGroup || !tears(last, restore) {
+		return Fallback{}, false
+	}
+	f := Fallback{Volume: *v, Torn: true}
+	if b, _ := r.state.VolumeBackup(restore.BackupID); r.serves(&b, v, last.From) {
+		f.Backup = b
+	}
+	return f, true
+}
+
+// assumedLag takes the place of a lag that no member had measured.
+const assumedLag = time.Hour
+
+// tears reports whether a restore ended within the writes that a failover has lost.
+func tears(f *fsm.Failover, restore fsm.VolumeRestore) bool {
+	lag := assumedLag
+	if f.Contact.LagKnown {
+		lag = time.Duration(f.Contact.LagMS) * time.Millisecond
+	}
+	return f.Mode == fsm.Forced && restore.Epoch < f.Epoch && cmp.Or(f.Contact.At, f.RequestedAt).Sub(restore.At) <= lag
+}
+
+func lastSwitch(state *fsm.State, cluster string) fsm.Failover {
+	for f := range state.Failovers(0) {
+		if f.Cluster == cluster && f.SwitchedAt != 0 {
+			return f
+		}
+	}
+	return fsm.Failover{}
+}
+
+// BackupsToDrill returns the newest backups that would outlive the site in use, one for each volume
+// of a drill. Those of the volumes that would stay behind come first.
+func BackupsToDrill(state *fsm.State, run *fsm.Run) (chosen []fsm.VolumeBackup) {
+	reach := survivors{state, state.BackupStores()}
+	replicated, staying := state.DrillScope(run.Cluster, run.Target, run.Drill.Asked)
+	for _, ids := range [...][]string{staying, replicated} {
+		first := len(chosen)
+		for _, id := range ids {
+			v, _ := state.Volume(id)
+			if b := reach.newest(&v, v.Site); b.ID != "" {
+				chosen = append(chosen, b)
+			}
+		}
+		slices.SortStableFunc(chosen[first:], func(x, y fsm.VolumeBackup) int { return cmp.Compare(y.DataAt, x.DataAt) })
+	}
+	return chosen[:min(len(chosen), run.Drill.Backups)]
+}

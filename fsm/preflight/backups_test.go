@@ -1,0 +1,66 @@
+package preflight_test
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/lockstep-storage/lockstep/fsm"
+	"github.com/lockstep-storage/lockstep/fsm/explain"
+	"github.com/lockstep-storage/lockstep/fsm/preflight"
+)
+
+func (s *scene) done(cmd fsm.Command) {
+	s.do(cmd)
+	s.do(fsm.EndOperation{Operation: s.state.Owed(hosts[0], 1)[0].ID, Host: hosts[0], Epoch: 1})
+}
+
+// backUp makes a backup in the store at a site.
+func (s *scene) backUp(id, volume, project, site string) {
+	stores := []fsm.BackupStore{{Name: "default", Site: "default"}, {Name: "site-b", Site: "site-b"}}
+	if site != stores[0].Site {
+		slices.Reverse(stores)
+	}
+	s.do(fsm.ReportAbilities{Host: hosts[0], Abilities: fsm.Abilities{Blocks: true, Stores: stores}})
+	s.aMinuteLater()
+	s.done(fsm.CreateVolumeBackup{Backup: fsm.VolumeBackup{ID: id, VolumeID: volume, ProjectID: project}})
+}
+
+func TestAVolumeFallsBackOnItsOwnersNewestBackupElsewhere(t *testing.T) {
+	t.Parallel()
+	s := newScene(t)
+	s.do(fsm.FinalizeFormat{Format: fsm.Format})
+	for _, v := range []fsm.Volume{{ID: "bare"}, {ID: "logs"}, {ID: "early", Replicated: true}, {ID: "late", Replicated: true}} {
+		s.create(v)
+	}
+	s.backUp("older", "logs", "p", "site-b")
+	s.backUp("right", "logs", "p", "site-b")
+	s.done(fsm.RestoreVolume{ID: "early", BackupID: "older"})
+	s.backUp("foreign", "logs", "q", "site-b")
+	s.backUp("burnt", "logs", "p", "default")
+	s.done(fsm.RestoreVolume{ID: "late", BackupID: "older"})
+
+	checks := s.plan(fsm.Forced).Checks
+	c := checks[slices.IndexFunc(checks, func(c preflight.Check) bool { return c.Name == "backups" })]
+	for _, want := range []string{"1 of 4 backups would be out of reach", "logs stays, and has backup right", "1 volume would stay without"} {
+		if said := explain.Finding(c.Finding, fsm.Forced).Message; c.Result != preflight.Warning || !strings.Contains(said, want) {
+			t.Errorf("%s: %q lacks %q", c.Result, said, want)
+		}
+	}
+
+	s.do(fsm.RequestFailover{ID: "f", Cluster: cluster, Mode: fsm.Forced, Contact: fsm.Contact{At: fsm.TimeOf(s.Now), LagKnown: true, LagMS: 1000}})
+	for _, host := range hosts {
+		s.do(fsm.MemberDrained{Failover: "f", Host: host})
+	}
+	s.do(fsm.Assign{Failover: "f", Attempt: 1, Executor: hosts[0]})
+	s.do(fsm.Claim{Failover: "f", Attempt: 1, Host: hosts[0]})
+	s.do(fsm.FailoverCompleted{Failover: "f", Attempt: 1, ClaimIndex: s.state.Index()})
+	var got []string
+	for _, f := range preflight.Fallbacks(s.state, cluster) {
+		got = append(got, fmt.Sprint(f.Volume.ID, ":", f.Backup.ID, ":", f.Torn))
+	}
+	if want := []string{"bare::false", "logs:right:false", "late:older:true"}; !slices.Equal(got, want) {
+		t.Errorf("got %q, want %q", got, want)
+	}
+}

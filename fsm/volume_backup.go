@@ -1,0 +1,168 @@
+package fsm
+
+import (
+	"cmp"
+	"iter"
+	"slices"
+)
+
+// VolumeBackup is a copy of a volume in a [BackupStore], with the meanings of Cinder's fields. It
+// outlives its volume and its cluster. A [Backup] is a copy of the state instead.
+type VolumeBackup struct {
+	ID          string       `cbor:"1,keyasint"`
+	VolumeID    string       `cbor:"2,keyasint,omitempty"`
+	SnapshotID  string       `cbor:"3,keyasint,omitempty"`
+	ParentID    string       `cbor:"4,keyasint,omitempty"` // of an incremental backup
+	ProjectID   string       `cbor:"5,keyasint,omitempty"`
+	UserID      string       `cbor:"6,keyasint,omitempty"`
+	Name        string       `cbor:"7,keyasint,omitempty"`
+	Description string       `cbor:"8,keyasint,omitempty"`
+	Metadata    []KeyValue   `cbor:"9,keyasint,omitempty"`
+	Status      VolumeStatus `cbor:"10,keyasint,omitempty"` // restoring is derived
+	Problem     *Refusal     `cbor:"11,keyasint,omitempty"` // why it is in error
+	Size        int64        `cbor:"12,keyasint,omitempty"` // GiB
+	Zone        string       `cbor:"13,keyasint,omitempty"`
+	DataAt      Time         `cbor:"14,keyasint,omitempty"` // when the volume had these data
+	CreatedAt   Time         `cbor:"15,keyasint,omitempty"`
+	UpdatedAt   Time         `cbor:"16,keyasint,omitempty"`
+	Index       uint64       `cbor:"17,keyasint,omitempty"` // log index of its creation, see nextIn
+
+	Store     string `cbor:"18,keyasint,omitempty"` // empty after a move from Cinder, see [State.StoreOf]
+	Service   string `cbor:"19,keyasint,omitempty"` // see [BackupStore]
+	Account   string `cbor:"20,keyasint,omitempty"` // the project in whose account at the store it lies, if not its own
+	Container string `cbor:"21,keyasint,omitempty"`
+	Key       string `cbor:"22,keyasint,omitempty"` // Cinder's service_metadata
+	Objects   int    `cbor:"23,keyasint,omitempty"`
+	Stored    bool   `cbor:"24,keyasint,omitempty"` // the store may have a part of it, which its deletion removes
+	Whole     bool   `cbor:"25,keyasint,omitempty"` // the store has all of it; no other backup is available
+
+	// Remains is the driver's note of a job that failed. The backup's deletion closes that job again.
+	Remains string `cbor:"26,keyasint,omitempty" bytes:"16384"`
+}
+
+// BackupUsage is what the backups of a project count for its quota.
+type BackupUsage struct{ Backups, Gigabytes int64 }
+
+type backupTable struct {
+	backups     tree[string, *VolumeBackup]
+	backupOrder tree[uint64, string]
+	backupsOf   tree[string, string] // volume id/backup id -> backup id
+	increments  tree[string, uint64] // backup id -> number of its children
+	backupUsage tree[string, BackupUsage]
+	restores    tree[string, *VolumeRestore] // by volume
+}
+
+func (t *backupTable) copyFrom(s *State) {
+	t.backups = copyOf(s.backups)
+	t.backupOrder = copyOf(s.backupOrder)
+	t.backupsOf = copyOf(s.backupsOf)
+	t.increments = copyOf(s.increments)
+	t.backupUsage = copyOf(s.backupUsage)
+	t.restores = copyOf(s.restores)
+}
+
+func (t *backupTable) sections(s *State) []section {
+	return []section{
+		sectionOf(44, t.backups, s.addBackup),
+		sectionOf(45, t.restores, func(v *VolumeRestore) { t.restores.Set(v.VolumeID, v) }),
+	}
+}
+
+// VolumeBackup returns a backup of a volume.
+func (s *State) VolumeBackup(id string) (VolumeBackup, bool) {
+	b, ok := deref(s.backups.Get(id))
+	if b.Status == StatusAvailable && len(s.JobsOf(id)) > 0 {
+		b.Status = StatusRestoring
+	}
+	return b, ok
+}
+
+// VolumeBackups yields the backups created before a log index, newest first. A before of zero starts
+// with the newest.
+func (s *State) VolumeBackups(before uint64) iter.Seq[VolumeBackup] {
+	return newestFirst(s.backupOrder, s.VolumeBackup, before)
+}
+
+// BackupsOf returns the backups that any project has of a volume, those with the newest data first.
+func (s *State) BackupsOf(volume string) (all []VolumeBackup) {
+	eachChild(s.backupsOf, volume, func(_, id string) bool {
+		b, _ := s.VolumeBackup(id)
+		all = append(all, b)
+		return true
+	})
+	slices.SortFunc(all, func(x, y VolumeBackup) int {
+		return cmp.Or(cmp.Compare(y.DataAt, x.DataAt), cmp.Compare(y.Index, x.Index))
+	})
+	return all
+}
+
+// maxChain bounds the backups that one restore reads.
+const maxChain = 10000
+
+// BackupChain returns a backup and its ancestors, the full one last. It is empty if one is missing.
+func (s *State) BackupChain(id string) (chain []VolumeBackup) {
+	for id != "" {
+		b, ok := s.VolumeBackup(id)
+		if !ok || len(chain) == maxChain {
+			return nil
+		}
+		chain, id = append(chain, b), b.ParentID
+	}
+	return chain
+}
+
+// Increments returns how many incremental backups have a backup as their parent.
+func (s *State) Increments(id string) uint64 {
+	n, _ := s.increments.Get(id)
+	return n
+}
+
+// BackupUsage returns what the backups of a project count.
+func (s *State) BackupUsage(project string) BackupUsage {
+	u, _ := s.backupUsage.Get(project)
+	return u
+}
+
+// Usable reports whether the backup can be restored, and be a parent.
+func (b *VolumeBackup) Usable() bool {
+	return b.Status == StatusAvailable || b.Status == StatusRestoring
+}
+
+func (s *State) addBackup(b *VolumeBackup) {
+	s.backups.Set(b.ID, b)
+	s.backupOrder.Set(b.Index, b.ID)
+	s.backupsOf.Set(childKey(b.VolumeID, b.ID), b.ID)
+	s.countBackup(b, 1)
+}
+
+func (s *State) putBackup(b *VolumeBackup, m Meta) {
+	b.UpdatedAt = max(b.UpdatedAt, m.At)
+	s.backups.Set(b.ID, b)
+}
+
+func (s *State) removeBackup(b *VolumeBackup) {
+	s.backups.Delete(b.ID)
+	s.backupOrder.Delete(b.Index)
+	s.backupsOf.Delete(childKey(b.VolumeID, b.ID))
+	s.countBackup(b, -1)
+}
+
+func (s *State) countBackup(b *VolumeBackup, by int) {
+	if b.ParentID != "" {
+		add(s.increments, b.ParentID, by)
+	}
+	u := s.BackupUsage(b.ProjectID)
+	if u = (BackupUsage{u.Backups + int64(by), u.Gigabytes + int64(by)*b.Size}); u.Backups == 0 {
+		s.backupUsage.Delete(b.ProjectID)
+		return
+	}
+	s.backupUsage.Set(b.ProjectID, u)
+}
+
+func noBackup(id string) error {
+	return refuseField(ErrNotFound, VolumeBackupNotFound, "backup_id", id)
+}
+
+func backupStatusRefusal(b *VolumeBackup, allowed ...string) error {
+	return refuseField(ErrConflict, VolumeBackupStatusInvalid, "status", b.Status, b.ID).allowing(allowed...)
+}

@@ -1,0 +1,102 @@
+package fsm
+
+// EditVolumeBackup changes the description of a backup.
+type EditVolumeBackup struct {
+	ID   string `cbor:"1,keyasint"`
+	Edit Edit   `cbor:"2,keyasint"`
+}
+
+func (c EditVolumeBackup) apply(s *State, m Meta) error {
+	b, ok := deref(s.backups.Get(c.ID))
+	if !ok {
+		return noBackup(c.ID)
+	}
+	if err := c.Edit.change(&b.Name, &b.Description, &b.Metadata); err != nil {
+		return err
+	}
+	s.putBackup(&b, m)
+	return nil
+}
+
+// ResetVolumeBackup sets the status of a backup to available or error. As in Cinder, that cancels its
+// restores. The state rejects it while the backup is being made or deleted.
+type ResetVolumeBackup struct {
+	ID     string       `cbor:"1,keyasint"`
+	Status VolumeStatus `cbor:"2,keyasint"`
+}
+
+func (c ResetVolumeBackup) apply(s *State, m Meta) error {
+	b, ok := deref(s.backups.Get(c.ID))
+	switch {
+	case !ok:
+		return noBackup(c.ID)
+	case b.Status.busy():
+		return backupStatusRefusal(&b, "available", "restoring", "error")
+	case c.Status == StatusError:
+		b.Problem = refuse(ErrConflict, StatusSet)
+	case c.Status != StatusAvailable:
+		return statusRefusal(c.Status, StatusAvailable, StatusError)
+	case !b.Whole: //mutant:half-made-backup-available
+		return refuseField(ErrConflict, VolumeBackupPartial, "status", c.Status, b.ID)
+	default:
+		b.Problem = nil
+	}
+	b.Status = c.Status
+	s.putBackup(&b, m)
+	for _, op := range s.JobsOf(b.ID) {
+		op.Job.Cancelled = true
+		s.replaceOperation(&op)
+	}
+	return nil
+}
+
+// DeleteVolumeBackup requests the deletion of a backup that no other backup and no restore needs.
+type DeleteVolumeBackup struct {
+	ID     string `cbor:"1,keyasint"`
+	Force  bool   `cbor:"2,keyasint,omitempty"` // cancel its creation, and delete it then
+	Forget bool   `cbor:"3,keyasint,omitempty"` // drop only the record, as for a store that is lost for good
+}
+
+func (c DeleteVolumeBackup) apply(s *State, m Meta) error {
+	b, ok := s.VolumeBackup(c.ID)
+	switch jobs := s.JobsOf(c.ID); {
+	case !ok:
+		return noBackup(c.ID)
+	case len(jobs) > 0 && (!c.Force || c.Forget || b.Status != StatusCreating): //mutant:backup-deleted-during-a-restore
+		return backupStatusRefusal(&b, "available", "error")
+	case s.Increments(b.ID) > 0: //mutant:parent-backup-deleted
+		return refuseField(ErrConflict, VolumeBackupHasIncrements, "backup_id", b.ID)
+	case len(jobs) > 0:
+		jobs[0].Job.Cancelled, jobs[0].Job.Discard = true, true
+		s.replaceOperation(&jobs[0])
+		return nil
+	case c.Forget || !b.Stored:
+		s.dropBackup(&b)
+		return nil
+	}
+	op, err := s.storeOperation(OpDeleteBackup, &b)
+	if err != nil {
+		return err
+	}
+	b.Status, b.Whole, b.Problem = StatusDeleting, false, nil
+	s.putBackup(&b, m)
+	s.owe(op, m)
+	return nil
+}
+
+// endBackupDeletion drops a backup, or leaves it in error as Cinder does.
+func (s *State) endBackupDeletion(op *Operation, why *Refusal, m Meta) {
+	switch b, ok := deref(s.backups.Get(op.Job.BackupID)); {
+	case !ok:
+	case why == nil:
+		s.dropBackup(&b)
+	default:
+		b.Status, b.Problem = StatusError, refuse(ErrConflict, DeletionFailed).because(why)
+		s.putBackup(&b, m)
+	}
+}
+
+func (s *State) dropBackup(b *VolumeBackup) {
+	s.tellGone(ofBackup, b.ID)
+	s.removeBackup(b)
+}

@@ -1,0 +1,115 @@
+package fsm
+
+import "strings"
+
+// RestoreVolume overwrites a volume that is available, or whose last restore has failed. The bytes
+// beyond the backup's size stay.
+type RestoreVolume struct {
+	ID       string `cbor:"1,keyasint"`
+	BackupID string `cbor:"2,keyasint"`
+	Host     string `cbor:"3,keyasint,omitempty"`
+}
+
+func (c RestoreVolume) apply(s *State, m Meta) error {
+	v, seen, err := s.editVolume(c.ID)
+	switch {
+	case err != nil:
+		return err
+	case seen.Status != StatusAvailable && seen.Status != StatusErrorRestoring:
+		return statusRefusal(seen.Status, StatusAvailable)
+	case s.attached(v.ID): // an administrator has set its status //mutant:restored-under-a-server
+		return refuseField(ErrConflict, VolumeAttached, "volume_id", v.ID)
+	}
+	if err := s.CheckRestoreInto(v.clusterName(), v.Size, c.BackupID); err != nil {
+		return err
+	}
+	return s.beginOverwrite(v, &Operation{Kind: OpRestoreVolume, Host: s.ownerFor(v, c.Host), Job: Job{BackupID: c.BackupID}}, m)
+}
+
+// CheckRestoreInto returns why a cluster cannot restore a backup into a volume of a size in GiB.
+func (s *State) CheckRestoreInto(cluster string, size int64, backup string) error {
+	b, ok := s.VolumeBackup(backup)
+	switch {
+	case !ok:
+		return noBackup(backup)
+	case !b.Usable():
+		return backupStatusRefusal(&b, "available")
+	case size < b.Size:
+		return refuseField(ErrInvalid, SmallerThanBackup, "size", size, b.Size)
+	}
+	stores, err := s.storesOf(cluster)
+	if _, has := b.StoreAmong(stores); err == nil && !has {
+		return noStore(&b)
+	}
+	return err
+}
+
+// fillFrom marks a new volume as waiting for a backup, unless the backup's id is empty.
+func (s *State) fillFrom(v *Volume, backup string) error {
+	if backup == "" {
+		return nil
+	}
+	if v.Partial || v.SnapshotID != "" || v.SourceVolumeID != "" {
+		return refuseField(ErrInvalid, SeveralSources, "backup_id", backup)
+	}
+	v.Partial = true
+	return s.CheckRestoreInto(v.clusterName(), v.Size, backup)
+}
+
+// restoreCreated owes the restore into a volume that the storage has just created for it.
+func (s *State) restoreCreated(created *Operation, m Meta) {
+	if v, _, err := s.editVolume(created.VolumeID); err == nil {
+		op := &Operation{Kind: OpRestoreVolume, Cluster: created.Cluster, Host: created.Host, VolumeID: v.ID, Job: created.Job}
+		s.oweAs(v, StatusRestoringBackup, op, m)
+	}
+}
+
+// BackedUpVolume is what a backup keeps of a volume beside its bytes.
+type BackedUpVolume struct {
+	Name          string     `cbor:"1,keyasint,omitempty"`
+	Description   string     `cbor:"2,keyasint,omitempty"`
+	Bootable      bool       `cbor:"3,keyasint,omitempty"`
+	Metadata      []KeyValue `cbor:"4,keyasint,omitempty" items:"1000"`
+	ImageMetadata []Property `cbor:"5,keyasint,omitempty"`
+}
+
+// RestoredNamePrefix begins the name of a volume that takes the name in its backup.
+const RestoredNamePrefix = "restore_backup_"
+
+// SourceBackupKey is the key of a restored volume's metadata that names its backup, if that is of another volume.
+const SourceBackupKey = "src_backup_id"
+
+// endRestore gives a volume what its backup has kept, by Cinder's rules.
+func endRestore(e *ending) {
+	if endOverwrite(e); e.why != nil {
+		return
+	}
+	was, _ := deref(e.report.Restored, true)
+	if was.Name != "" && (e.v.Name == "" || strings.HasPrefix(e.v.Name, RestoredNamePrefix)) {
+		e.v.Name, e.v.Description = was.Name, was.Description
+	}
+	if len(was.Metadata) > 0 {
+		e.v.Metadata = setPairs(nil, was.Metadata)
+	}
+	if image, _ := setProperties(nil, was.ImageMetadata); len(image) > 0 { // none, if they exceed the bound
+		e.v.ImageMetadata = image
+	}
+	e.v.Bootable = e.v.Bootable || was.Bootable || len(was.ImageMetadata) > 0
+	if b, _ := e.VolumeBackup(e.op.Job.BackupID); b.VolumeID != e.v.ID {
+		e.v.Metadata = setPairs(e.v.Metadata, []KeyValue{{Key: SourceBackupKey, Value: b.ID}})
+	}
+	e.restores.Set(e.v.ID, &VolumeRestore{VolumeID: e.v.ID, BackupID: e.op.Job.BackupID, At: e.m.At, Epoch: e.report.Epoch})
+}
+
+// VolumeRestore is the last restore of a volume. A replica that is older may have half of it.
+type VolumeRestore struct {
+	VolumeID string `cbor:"1,keyasint"`
+	BackupID string `cbor:"2,keyasint"`
+	At       Time   `cbor:"3,keyasint"` // of its end
+	Epoch    uint64 `cbor:"4,keyasint"`
+}
+
+// LastRestore returns the last restore of a volume that has succeeded.
+func (s *State) LastRestore(volume string) (VolumeRestore, bool) {
+	return deref(s.restores.Get(volume))
+}
