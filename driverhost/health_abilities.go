@@ -25,6 +25,7 @@ func (w *worker) noteAbilities(driver Driver, stats *Stats, pools []Pool, proble
 	w.state.View(func(s *fsm.State) {
 		if s.Supports(fsm.ReportAbilities{Abilities: fsm.Abilities{Ancestry: true}}) == nil {
 			now.Ancestry, now.Owners, now.ComputeHosts, now.Pools = can.Ancestry, can.Owners, offersOf(w.svc.ComputeHosts), settingsOf(pools)
+			now.Blocks, now.Stores = can.Blocks, w.cfg.Backups.Offered
 		}
 		if svc, _ := s.Service(w.svc.Host); problem != nil && svc.Abilities != nil {
 			now.Capabilities, now.Pools = svc.Abilities.Capabilities, svc.Abilities.Pools

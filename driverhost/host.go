@@ -91,6 +91,7 @@ type Config struct {
 	Logger      hclog.Logger
 	Sealer      Sealer       // without one, the secrets that drivers report are not kept
 	Images      ImageService // without one, operations with images fail
+	Backups     Backups      // without a store, the log refuses backups
 	AwaitImport bool         // a new deployment waits for the records of a Cinder
 
 	// OnCall, if not nil, is called after each call to a driver's process, from any

@@ -14,6 +14,7 @@ type done struct {
 
 	replicating bool
 	snapshots   []fsm.SnapshotUpdate // of a group snapshot
+	restored    *fsm.BackedUpVolume
 }
 
 // callFor makes the driver call for an operation.
@@ -78,6 +79,7 @@ func callVolume(ctx context.Context, driver Driver, s describer, op fsm.Operatio
 	case fsm.OpRecordOwner:
 		return did, recordOwner(ctx, driver, s, volume)
 	case fsm.OpReimageVolume, fsm.OpUploadVolume: // see imageCopy
+	case fsm.OpBackUpVolume, fsm.OpBackUpCopy, fsm.OpRestoreVolume, fsm.OpImportBackup, fsm.OpDeleteBackup: // see job
 	case fsm.OpCreateGroup, fsm.OpUpdateGroup, fsm.OpReplicateGroup, fsm.OpDeleteGroup, fsm.OpCreateGroupSnapshot, fsm.OpDeleteGroupSnapshot: // not of a volume
 	}
 	return did, fmt.Errorf("operation of kind %d: %w", op.Kind, fsm.ErrInvalid)

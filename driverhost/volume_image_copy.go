@@ -10,17 +10,9 @@ import (
 	"github.com/lockstep-storage/lockstep/fsm"
 )
 
-const (
-	// maxCopies is how many images a service copies at a time, besides its other operations.
-	maxCopies = 4
-
-	// awaitImages is how long the image service may be away before a copy fails.
-	awaitImages = 10 * time.Minute
-
-	// keepStaged is how long a staged file waits at a closed gate. That outlasts a failover, and
-	// a frozen backend does not keep the room from the others.
-	keepStaged = 5 * time.Minute
-)
+// keepStaged is how long a staged file waits at a closed gate. That outlasts a failover, and
+// a frozen backend does not keep the room from the others.
+const keepStaged = 5 * time.Minute
 
 // errPostponed ends a copy that must begin again.
 var errPostponed = errors.New("the service may not work now")
@@ -56,7 +48,8 @@ func (w *worker) tryCopy(ctx context.Context, driver Process, op fsm.Operation) 
 			HashAlgorithm: i.HashAlgorithm, Hash: i.Hash, Checksum: i.Checksum,
 		},
 	}
-	failure := c.persist(ctx)
+	logger := w.logger.With("volume", op.VolumeID, "image", i.ID)
+	failure := persist(ctx, logger, "image service", func() int64 { return 0 }, func() error { return c.transfer(ctx) })
 	if c.postponed || ctx.Err() != nil {
 		return result{}, errPostponed
 	}
@@ -67,27 +60,6 @@ func (w *worker) tryCopy(ctx context.Context, driver Process, op fsm.Operation) 
 	}
 	c.last.failure = failure
 	return c.last, nil
-}
-
-// persist repeats the transfer while the image service is away.
-func (c *imageCopy) persist(ctx context.Context) error {
-	var since time.Time
-	for pause := newBackoff(time.Second); ; {
-		err := c.transfer(ctx)
-		least, away := Pause(err)
-		switch {
-		case !away || ctx.Err() != nil:
-			return err
-		case since.IsZero():
-			since = time.Now()
-			c.logger.Warn("image service unavailable, retrying", "volume", c.op.VolumeID, "image", c.image.ID, "error", err)
-		case time.Since(since) >= awaitImages:
-			return fmt.Errorf("gave up after %v: %w", awaitImages, err)
-		}
-		if !receive(ctx, time.After(max(least, pause.next()))) {
-			return context.Cause(ctx)
-		}
-	}
 }
 
 func (c *imageCopy) transfer(ctx context.Context) error {

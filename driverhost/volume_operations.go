@@ -16,11 +16,12 @@ import (
 func (w *worker) operate(ctx context.Context, driver Process) {
 	var wg sync.WaitGroup
 	defer wg.Wait()
-	ended := make(chan uint64, w.cfg.Concurrency+maxCopies)           // one slot for each running operation, so that a send never blocks
-	calls, copies := map[uint64]bool{}, map[uint64]bool{}             // running operations; copies take long, so they have their own slots
+	ended := make(chan uint64, w.cfg.Concurrency+maxCopies*int(lanes)) // one slot for each running operation, so that a send never blocks
+	running := newSlots(w.cfg.Concurrency)
 	tried, opened := map[uint64]bool{}, w.cfg.State.Applied().Index() // an earlier driver may have tried what is older
 	for {
-		ops, changed := w.fillSlots(calls, copies)
+		var ops []fsm.Operation
+		changed := w.state.View(func(s *fsm.State) { ops = running.fill(s, w.svc.Host) })
 		for _, op := range ops {
 			first := !tried[op.ID] && w.untried(op, opened) //mutant:second-try-looks-new
 			tried[op.ID] = true
@@ -29,14 +30,13 @@ func (w *worker) operate(ctx context.Context, driver Process) {
 				ended <- op.ID
 			})
 		}
-		if len(calls) == w.cfg.Concurrency {
+		if running.full() {
 			changed = nil // only a finished operation frees a slot
 		}
 		select {
 		case <-changed:
 		case id := <-ended:
-			delete(calls, id)
-			delete(copies, id)
+			running.release(id)
 			w.state.View(func(s *fsm.State) { forgetEnded(s, w.svc.Host, tried) })
 		case <-ctx.Done():
 			return
@@ -52,24 +52,6 @@ func (w *worker) untried(op fsm.Operation, opened uint64) (untried bool) {
 // forgetEnded removes the operations that a member no longer owes.
 func forgetEnded[T any](s *fsm.State, host string, operations map[uint64]T) {
 	maps.DeleteFunc(operations, func(id uint64, _ T) bool { return !s.Owes(host, id) })
-}
-
-// fillSlots adds the oldest operations that have room to those that run, and returns them.
-func (w *worker) fillSlots(calls, copies map[uint64]bool) (ops []fsm.Operation, changed <-chan struct{}) {
-	changed = w.state.View(func(s *fsm.State) {
-		for op := range s.OwedBy(w.svc.Host) {
-			switch {
-			case len(calls) == w.cfg.Concurrency:
-				return
-			case calls[op.ID] || copies[op.ID]:
-			case !copiesImage(op):
-				calls[op.ID], ops = true, append(ops, op)
-			case len(copies) < maxCopies:
-				copies[op.ID], ops = true, append(ops, op)
-			}
-		}
-	})
-	return ops, changed
 }
 
 // owes returns a check whether an operation is still assigned to this service.
@@ -115,6 +97,9 @@ type driverCall func(ctx context.Context, s describer, token Token) (done, error
 func (w *worker) try(ctx context.Context, driver Process, op fsm.Operation) (result, error) {
 	if copiesImage(op) {
 		return w.tryCopy(ctx, driver, op)
+	}
+	if op.RunsJob() {
+		return w.tryJob(ctx, driver, op)
 	}
 	return w.callAlone(ctx, driver, op, func(ctx context.Context, s describer, token Token) (done, error) {
 		return callFor(ctx, driver, s, op, token)
@@ -163,6 +148,13 @@ func (w *worker) noteLoss(operation uint64) {
 
 // callAdmitted makes a call inside the gate. After an error, the call must be repeated.
 func (w *worker) callAdmitted(ctx context.Context, driver Process, op fsm.Operation, call driverCall) (result, error) {
+	return w.inGate(ctx, driver, op, func() { w.noteLoss(op.ID) }, func(ctx context.Context, token Token) (done, error) {
+		return call(ctx, w.describer(ctx, driver), token)
+	})
+}
+
+// inGate is callAdmitted for a call that needs no records. It calls lost if the call may have ended the driver's process.
+func (w *worker) inGate(ctx context.Context, driver Process, op fsm.Operation, lost func(), call func(context.Context, Token) (done, error)) (result, error) {
 	admitted, token, leave, err := w.gate.enter(ctx, purpose{fsm.CallVolume, w.owes(op)})
 	if err != nil {
 		return result{}, err
@@ -172,7 +164,7 @@ func (w *worker) callAdmitted(ctx context.Context, driver Process, op fsm.Operat
 	}
 	res := result{token: token, failure: errPoison}
 	if w.losses(op.ID) < maxLosses {
-		res.done, res.failure = call(admitted, w.describer(admitted, driver), token)
+		res.done, res.failure = call(admitted, token)
 	}
 	cancelled := context.Cause(admitted)
 	if lostOnlyLease(admitted, res.failure) { //mutant:lapse-counts-as-a-loss
@@ -180,7 +172,7 @@ func (w *worker) callAdmitted(ctx context.Context, driver Process, op fsm.Operat
 	}
 	leave()
 	if errors.Is(res.failure, ErrDriverLost) && (cancelled == nil || errors.Is(cancelled, ErrDriverLost)) {
-		w.noteLoss(op.ID)
+		lost()
 	}
 	return res, interrupted(res.failure, cancelled)
 }
@@ -206,7 +198,7 @@ func (w *worker) endOperation(ctx context.Context, op fsm.Operation, did result)
 		return err
 	}
 	end := fsm.EndOperation{Operation: op.ID, Host: w.svc.Host, Epoch: did.token.Epoch, Update: update, Size: did.SizeGiB} //mutant:operation-ends-at-a-later-epoch
-	end.Replicating = did.replicating
+	end.Replicating, end.Restored = did.replicating, did.restored
 	if len(did.snapshots) > 0 {
 		end.Snapshots = &did.snapshots
 	}
@@ -215,6 +207,11 @@ func (w *worker) endOperation(ctx context.Context, op fsm.Operation, did result)
 		w.logger.Warn("volume operation failed", "operation", op.ID, "volume", op.VolumeID, "group", op.GroupID, "error", did.failure)
 	}
 	err = w.report(ctx, end)
+	if end.Restored != nil && (errors.Is(err, fsm.ErrInvalid) || errors.Is(err, fsm.ErrTooLarge)) { // the bytes matter more
+		w.logger.Warn("volume restored without the metadata in its backup", "volume", op.VolumeID, "error", explain.Error(err))
+		end.Restored = &fsm.BackedUpVolume{Bootable: end.Restored.Bootable}
+		err = w.report(ctx, end)
+	}
 	if errors.Is(err, fsm.ErrInvalid) || errors.Is(err, fsm.ErrTooLarge) { // repeating the call would return the same result
 		end.Error, end.Update, end.Snapshots = text("cannot store the driver's data for the volume: "+explain.Error(err)), fsm.VolumeUpdate{}, nil
 		err = w.report(ctx, end)

@@ -423,3 +423,27 @@
   rule: the disk of a twin leads to the copy
   new: 'c.VolumeID = disk.Volume'
   tests: [./driverhost DiskOfATwin]
+
+- name: progress-before-the-flush
+  guarantee: G17
+  rule: the progress of a restore counts only flushed writes
+  new: 'if err := ctx.Err(); err != nil {'
+  tests: [./driverhost TestAJobCommitsBeforeItCleansUp]
+
+- name: finished-backup-cleaned-up
+  guarantee: G17
+  rule: only a backup whose failure is committed is removed
+  new: 'if true {'
+  tests: [./driverhost TestAJobCommitsBeforeItCleansUp]
+
+- name: backup-of-two-sites
+  guarantee: G17
+  rule: a backup of an idle volume begins again after a switch
+  new: 'if j.progress.Epoch == 0 {'
+  tests: [./driverhost TestAJobContinuesOnlyWithTheSameBytes]
+
+- name: restore-keeps-its-offset
+  guarantee: G17
+  rule: a restore begins again after a switch
+  new: 'if j.progress.Epoch == 0 {'
+  tests: [./driverhost TestAJobContinuesOnlyWithTheSameBytes]

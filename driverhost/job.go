@@ -1,0 +1,165 @@
+package driverhost
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/lockstep-storage/lockstep/fsm"
+)
+
+// reportJobEvery is the most work that an interruption costs a job.
+const reportJobEvery = 10 * time.Second
+
+var errCancelled = errors.New("it was cancelled")
+
+// job is one try of an operation on a backup, within one lease and epoch. Only its driver calls pass
+// the gate, so no drain waits for a store. An interruption ends the try, and the next one continues
+// from the log.
+type job struct {
+	*worker
+
+	driver    Process
+	op        fsm.Operation   // as it was when the try began
+	progress  fsm.JobProgress // that is committed
+	token     Token
+	interrupt context.CancelCauseFunc
+	lostOnce  func() // counts the loss of the driver's process, however many calls have met it
+
+	done, total atomic.Int64 // as the store has reported them
+}
+
+// tryJob is [worker.try] for an operation on a backup.
+func (w *worker) tryJob(ctx context.Context, driver Process, op fsm.Operation) (result, error) {
+	held, _ := w.svc.Lease.Current()
+	if held == nil {
+		return result{}, errNoLease
+	}
+	j := &job{worker: w, driver: driver, lostOnce: sync.OnceFunc(func() { w.noteLoss(op.ID) })}
+	w.state.View(func(s *fsm.State) {
+		j.op, _ = s.Operation(op.ID)
+		j.progress, j.token = j.op.Job.JobProgress, tokenOf(s, w.svc.Host)
+	})
+	ctx, j.interrupt = withLease(ctx, held, w.svc.Lease)
+	defer j.interrupt(context.Canceled)
+	ctx, stop := w.while(ctx, func(s *fsm.State) bool {
+		return w.owes(op)(s) && s.Admit(w.svc.Host, j.token.Epoch, fsm.CallVolume) == nil
+	})
+	defer stop()
+	did, failure := j.run(ctx)
+	return result{done: did, token: j.token, failure: failure}, context.Cause(ctx)
+}
+
+// call makes a driver call through the gate. If that has no result, the try ends.
+func (j *job) call(ctx context.Context, method func(context.Context, BlockDriver) error) error {
+	blocks, err := offered[BlockDriver](j.driver, j.driver.Capabilities().Blocks, "blocks")
+	if err != nil {
+		return err
+	}
+	res, err := j.inGate(ctx, j.driver, j.op, j.lostOnce, func(ctx context.Context, token Token) (done, error) {
+		if token != j.token {
+			return done{}, ErrFenced
+		}
+		return done{}, method(ctx, blocks)
+	})
+	if err == nil {
+		return res.failure
+	}
+	if ctx.Err() == nil { // or the caller itself has given the call up
+		j.interrupt(err)
+	}
+	return err
+}
+
+// commit makes progress the job's. If the log does not take it, the try ends.
+func (j *job) commit(ctx context.Context, progress fsm.JobProgress) error {
+	err := context.Cause(ctx)
+	if progress.Reports = j.progress.Reports + 1; err == nil {
+		err = j.report(ctx, fsm.ReportJob{Operation: j.op.ID, Host: j.svc.Host, Epoch: j.token.Epoch, Progress: progress})
+	}
+	switch {
+	case errors.Is(err, fsm.ErrInvalid): // another try would report the same
+	case err == nil && j.steered().JobProgress == progress:
+		j.progress = progress
+	default:
+		err = cmp.Or(err, errSuperseded)
+		j.interrupt(err)
+	}
+	return err
+}
+
+// steered returns the job as the state has it now.
+func (j *job) steered() fsm.Job {
+	var op fsm.Operation
+	j.state.View(func(s *fsm.State) { op, _ = s.Operation(j.op.ID) })
+	return op.Job
+}
+
+// unlessCancelled runs work until a user cancels the job.
+func (j *job) unlessCancelled(ctx context.Context, work func(context.Context) error) error {
+	if j.op.Job.Cancelled {
+		return errCancelled
+	}
+	ctx, stop := j.while(ctx, func(s *fsm.State) bool {
+		op, _ := s.Operation(j.op.ID)
+		return !op.Job.Cancelled
+	})
+	defer stop()
+	err := work(ctx)
+	if err != nil && j.steered().Cancelled {
+		return errCancelled
+	}
+	return err
+}
+
+// atStore repeats a call while the store is away.
+func (j *job) atStore(ctx context.Context, call func() error) error {
+	return persist(ctx, j.logger.With("backup", j.op.Job.BackupID), "backup store", j.done.Load, call)
+}
+
+// copyWith runs the store's copy from the committed progress, and commits how far it gets.
+func (j *job) copyWith(ctx context.Context, copyFrom func(context.Context, Progress) error) error {
+	j.done.Store(j.progress.Done)
+	j.total.Store(j.progress.Total)
+	ctx, stop := context.WithCancel(ctx)
+	ended := make(chan error, 1)
+	var wg sync.WaitGroup
+	defer wg.Wait()
+	defer stop()
+	wg.Go(func() {
+		ended <- j.atStore(ctx, func() error { return copyFrom(ctx, Progress{From: j.done.Load(), Reached: j.reached}) })
+	})
+	for {
+		select {
+		case err := <-ended:
+			if err != nil {
+				return err
+			}
+			return j.flush(ctx)
+		case <-time.After(reportJobEvery):
+			if err := j.checkpoint(ctx); err != nil {
+				return err
+			}
+		}
+	}
+}
+
+func (j *job) reached(bytes, total int64) {
+	j.total.Store(total)
+	j.done.Store(bytes)
+}
+
+// checkpoint commits the progress. It reads that before the flush, which must cover it.
+func (j *job) checkpoint(ctx context.Context) error {
+	next := j.progress
+	if next.Done, next.Total = j.done.Load(), j.total.Load(); next == j.progress {
+		return nil
+	}
+	if err := j.flush(ctx); err != nil { //mutant:progress-before-the-flush
+		return err
+	}
+	return j.commit(ctx, next)
+}

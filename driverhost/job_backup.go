@@ -1,0 +1,195 @@
+package driverhost
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/lockstep-storage/lockstep/fsm"
+)
+
+// run does what is left of a job. Its error counts only if the try was not interrupted.
+func (j *job) run(ctx context.Context) (did done, err error) {
+	switch {
+	case j.op.BacksUp():
+		return did, j.backUp(ctx)
+	case j.op.Kind == fsm.OpRestoreVolume:
+		did.restored, err = j.restore(ctx)
+		return did, err
+	case j.op.Kind == fsm.OpDeleteBackup:
+		return did, j.unlessCancelled(ctx, j.deleteBackup)
+	}
+	return did, j.unlessCancelled(ctx, func(ctx context.Context) error {
+		_, err := j.describe(ctx)
+		return err
+	})
+}
+
+// decide runs a copy and commits its outcome, unless the log has one. Only then may the job clean up.
+func (j *job) decide(ctx context.Context, work func(context.Context) error) error {
+	if !j.progress.Copied && j.progress.Error == "" {
+		if failure := j.unlessCancelled(ctx, work); failure != nil {
+			next := j.progress
+			next.Error = text(failure.Error())
+			return cmp.Or(j.commit(ctx, next), failure)
+		}
+	}
+	if j.progress.Error != "" {
+		return errors.New(j.progress.Error)
+	}
+	return nil
+}
+
+// copied commits that the copy has succeeded.
+func (j *job) copied(ctx context.Context, objects int) error {
+	next := j.progress
+	next.Copied, next.Objects, next.Done, next.Total = true, objects, j.total.Load(), j.total.Load()
+	return j.commit(ctx, next)
+}
+
+// switched reports whether the copy has begun in an earlier epoch. The volume may have other bytes since.
+func (j *job) switched() bool { return j.progress.Epoch != 0 && j.progress.Epoch != j.token.Epoch }
+
+// fresh returns the progress of a copy that begins now.
+func (j *job) fresh() fsm.JobProgress {
+	later := j.progress.BeganAt.Time().Add(time.Second) // names at the store count seconds
+	return fsm.JobProgress{Epoch: j.token.Epoch, BeganAt: max(fsm.TimeOf(time.Now()), fsm.TimeOf(later))}
+}
+
+func (j *job) backUp(ctx context.Context) error {
+	failure := j.decide(ctx, j.save)
+	if ctx.Err() != nil || j.progress.Epoch == 0 {
+		return failure
+	}
+	j.closeBlocks(ctx)
+	if j.progress.Error != "" { //mutant:finished-backup-cleaned-up
+		if store, b, err := j.backup(); err != nil || store.Delete(ctx, b) != nil {
+			j.logger.Warn("failed backup keeps its room at the store, delete it", "backup", j.op.Job.BackupID)
+		}
+	}
+	return failure
+}
+
+func (j *job) save(ctx context.Context) error {
+	if j.progress.Epoch == 0 || j.switched() && j.op.Kind == fsm.OpBackUpVolume { //mutant:backup-of-two-sites
+		if err := j.locate(ctx); err != nil {
+			return err
+		}
+	}
+	store, b, err := j.backup()
+	if err != nil {
+		return err
+	}
+	disk, err := j.openBlocks(ctx, b.Size)
+	if err != nil {
+		return err
+	}
+	objects := 0
+	if err := j.copyWith(ctx, func(ctx context.Context, p Progress) (err error) {
+		objects, err = store.Save(ctx, b, disk, p)
+		return err
+	}); err != nil {
+		return err
+	}
+	return j.copied(ctx, objects)
+}
+
+// locate gives the backup a new place, at which no late writer of an earlier beginning can spoil it.
+func (j *job) locate(ctx context.Context) error {
+	store, b, err := j.backup()
+	if err == nil && j.switched() {
+		j.closeBlocks(ctx)
+		err = j.atStore(ctx, func() error { return store.Delete(ctx, b) })
+	}
+	if err != nil {
+		return err
+	}
+	next := j.fresh()
+	b.Time, b.Key = next.BeganAt.Time(), ""
+	place, err := store.Locate(b)
+	if err != nil {
+		return err
+	}
+	next.Container, next.Key = place.Container, place.Key
+	return j.commit(ctx, next)
+}
+
+// restore begins again after a switch, because the replica may lack blocks that were flushed.
+func (j *job) restore(ctx context.Context) (was *fsm.BackedUpVolume, err error) {
+	if j.progress.Epoch == 0 || j.switched() && j.progress.Error == "" { //mutant:restore-keeps-its-offset
+		if j.switched() {
+			j.closeBlocks(ctx)
+		}
+		if err := j.commit(ctx, j.fresh()); err != nil {
+			return nil, err
+		}
+	}
+	defer j.closeBlocks(ctx)
+	describe := func(ctx context.Context) (err error) {
+		was, err = j.describe(ctx)
+		return err
+	}
+	if j.progress.Copied {
+		err = j.unlessCancelled(ctx, describe)
+		return was, err
+	}
+	err = j.decide(ctx, func(ctx context.Context) error {
+		if err := describe(ctx); err != nil { // before a byte of the volume is lost
+			return err
+		}
+		return j.load(ctx)
+	})
+	return was, err
+}
+
+func (j *job) load(ctx context.Context) error {
+	store, b, err := j.backup()
+	if err != nil {
+		return err
+	}
+	disk, err := j.openBlocks(ctx, b.Size)
+	if err != nil {
+		return err
+	}
+	if err := j.copyWith(ctx, func(ctx context.Context, p Progress) error { return store.Restore(ctx, b, disk, p) }); err != nil {
+		return fmt.Errorf("backup %s: %w", b.ID, err)
+	}
+	return j.copied(ctx, 0)
+}
+
+// describe checks that the store has the backup, and returns what that says about its volume.
+func (j *job) describe(ctx context.Context) (*fsm.BackedUpVolume, error) {
+	store, b, err := j.backup()
+	if err != nil {
+		return nil, err
+	}
+	var was BackedUpVolume
+	err = j.atStore(ctx, func() (err error) {
+		was, err = store.Describe(ctx, b)
+		return err
+	})
+	return was.forLog(), err
+}
+
+func (j *job) deleteBackup(ctx context.Context) error {
+	store, b, err := j.backup()
+	if err != nil {
+		return err
+	}
+	j.closeBlocks(ctx)
+	return j.atStore(ctx, func() error { return store.Delete(ctx, b) })
+}
+
+// backup describes the job's backup to its store.
+func (j *job) backup() (BackupStore, Backup, error) {
+	store, b, err := j.cfg.Backups.describe(j.cfg.State.Applied(), j.op.Job.BackupID)
+	if err != nil {
+		return nil, b, fmt.Errorf("node %s: %w", j.svc.Node, err)
+	}
+	if j.op.BacksUp() {
+		b.Time = j.progress.BeganAt.Time()
+	}
+	return store, b, nil
+}

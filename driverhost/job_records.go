@@ -1,0 +1,66 @@
+package driverhost
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"slices"
+
+	"github.com/lockstep-storage/lockstep/fsm"
+)
+
+// Backups configures the backups of volumes.
+type Backups struct {
+	Offered   []fsm.BackupStore      // in the order of preference
+	Stores    map[string]BackupStore // by name
+	Bandwidth int64                  // of each job, in MiB a second; 0: unlimited
+}
+
+// describe returns the store of a backup, and the backup with its ancestors.
+func (c Backups) describe(s *fsm.State, id string) (BackupStore, Backup, error) {
+	chain := s.BackupChain(id)
+	if len(chain) == 0 {
+		return nil, Backup{}, fmt.Errorf("backup %s or one of its parents has no record: import the records of the chain", id)
+	}
+	store, ok := chain[0].StoreAmong(c.Offered)
+	if !ok {
+		return nil, Backup{}, fmt.Errorf("the store %s is not configured: add it to volume_backups.stores", cmp.Or(chain[0].Store, chain[0].Service))
+	}
+	var b *Backup
+	for _, link := range slices.Backward(chain) {
+		b = &Backup{
+			BackupPlace: BackupPlace{Container: link.Container, Key: link.Key}, Parent: b,
+			ID: link.ID, VolumeID: link.VolumeID, Name: link.Name, Description: link.Description,
+			Account: cmp.Or(link.Account, link.ProjectID), Zone: link.Zone, Time: link.CreatedAt.Time(), Size: link.Size << 30,
+		}
+	}
+	b.Volume = backedUp(s, &chain[0])
+	return c.Stores[store.Name], *b, nil
+}
+
+// backedUp returns what a new backup keeps of its volume.
+func backedUp(s *fsm.State, b *fsm.VolumeBackup) BackedUpVolume {
+	v, _ := s.Volume(b.VolumeID)
+	if sn, ok := s.Snapshot(b.SnapshotID); ok {
+		v.ImageMetadata = sn.ImageMetadata
+	}
+	kept := BackedUpVolume{Name: v.Name, Description: v.Description, Bootable: v.Bootable, Metadata: map[string]string{}, ImageMetadata: map[string]string{}}
+	for _, pair := range v.Metadata {
+		kept.Metadata[pair.Key] = pair.Value
+	}
+	for _, pair := range v.ImageMetadata {
+		kept.ImageMetadata[pair.Key] = pair.Value
+	}
+	return kept
+}
+
+func (v BackedUpVolume) forLog() *fsm.BackedUpVolume {
+	out := &fsm.BackedUpVolume{Name: v.Name, Description: v.Description, Bootable: v.Bootable}
+	for _, key := range slices.Sorted(maps.Keys(v.Metadata)) {
+		out.Metadata = append(out.Metadata, fsm.KeyValue{Key: key, Value: v.Metadata[key]})
+	}
+	for _, key := range slices.Sorted(maps.Keys(v.ImageMetadata)) {
+		out.ImageMetadata = append(out.ImageMetadata, fsm.Property{Key: key, Value: v.ImageMetadata[key]})
+	}
+	return out
+}
