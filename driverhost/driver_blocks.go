@@ -18,7 +18,9 @@ const (
 //
 // Reads, writes and zeroings of one job may run concurrently, on ranges that do not overlap. Between
 // calls, an open job sends no write to the storage, and is no obstacle to a failover. The agent opens
-// it again after any interruption, perhaps on another member or at another site.
+// it again after any interruption, perhaps on another member or at another site. So a process may
+// forget a job when it is told a greater token, or after a day without a call. A call for a job that
+// is not open fails with fs.ErrInvalid.
 type BlockDriver interface {
 	// OpenBlocks prepares the other calls of a job, and replaces what this process has open for it.
 	OpenBlocks(ctx context.Context, req BlocksJob) (OpenedBlocks, error)
@@ -61,7 +63,7 @@ type BlocksJob struct {
 	Freeze bool
 
 	// Resume says that the job was open before. If the active site lacks its whole frozen copy,
-	// OpenBlocks fails and makes no new one.
+	// OpenBlocks fails with fs.ErrNotExist, and makes no new one.
 	Resume bool
 
 	Track bool   // a later job may name this one as Since

@@ -287,6 +287,7 @@ type services struct {
 	driverpb.CopiesClient
 	driverpb.PreviewsClient
 	driverpb.RecordsClient
+	driverpb.BlocksClient
 
 	conn *grpc.ClientConn
 }

@@ -28,6 +28,7 @@ type server struct {
 	driverpb.UnimplementedDrillsServer
 	driverpb.UnimplementedCopiesServer
 	driverpb.UnimplementedPreviewsServer
+	driverpb.UnimplementedBlocksServer
 
 	program Program
 	wall    *wall

@@ -2505,6 +2505,7 @@ type Capabilities struct {
 	Rescue          bool `protobuf:"varint,30,opt,name=rescue,proto3" json:"rescue,omitempty"`                                          // LostWrites and RescueVolume
 	Owners          bool `protobuf:"varint,31,opt,name=owners,proto3" json:"owners,omitempty"`                                          // RecordOwner; needs find
 	Saves           bool `protobuf:"varint,32,opt,name=saves,proto3" json:"saves,omitempty"`                                            // NextSave
+	Blocks          bool `protobuf:"varint,33,opt,name=blocks,proto3" json:"blocks,omitempty"`                                          // the service Blocks
 	unknownFields   protoimpl.UnknownFields
 	sizeCache       protoimpl.SizeCache
 }
@@ -2759,6 +2760,13 @@ func (x *Capabilities) GetOwners() bool {
 func (x *Capabilities) GetSaves() bool {
 	if x != nil {
 		return x.Saves
+	}
+	return false
+}
+
+func (x *Capabilities) GetBlocks() bool {
+	if x != nil {
+		return x.Blocks
 	}
 	return false
 }
@@ -7034,6 +7042,429 @@ func (x *DemoteRequest) GetGroups() []*GroupMove {
 	return nil
 }
 
+type BlocksJob struct {
+	state    protoimpl.MessageState `protogen:"open.v1"`
+	Call     *Call                  `protobuf:"bytes,1,opt,name=call,proto3" json:"call,omitempty"`
+	Job      string                 `protobuf:"bytes,2,opt,name=job,proto3" json:"job,omitempty"` // UUID
+	Volume   *Volume                `protobuf:"bytes,3,opt,name=volume,proto3" json:"volume,omitempty"`
+	Snapshot *Snapshot              `protobuf:"bytes,4,opt,name=snapshot,proto3" json:"snapshot,omitempty"` // if present, read it in place of the volume
+	Write    bool                   `protobuf:"varint,5,opt,name=write,proto3" json:"write,omitempty"`      // no server uses the volume
+	Freeze   bool                   `protobuf:"varint,6,opt,name=freeze,proto3" json:"freeze,omitempty"`    // a server may write: read the volume as it was when the job was first opened
+	// The job was open before. If the active site lacks its whole frozen copy, OpenBlocks fails with
+	// NOT_FOUND, and makes no new one.
+	Resume        bool   `protobuf:"varint,7,opt,name=resume,proto3" json:"resume,omitempty"`
+	Track         bool   `protobuf:"varint,8,opt,name=track,proto3" json:"track,omitempty"` // a later job may name this one as since
+	Since         string `protobuf:"bytes,9,opt,name=since,proto3" json:"since,omitempty"`  // an earlier job on this volume; the driver may have forgotten it
+	Note          string `protobuf:"bytes,10,opt,name=note,proto3" json:"note,omitempty"`   // the last one that OpenBlocks has returned
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *BlocksJob) Reset() {
+	*x = BlocksJob{}
+	mi := &file_driver_proto_msgTypes[89]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *BlocksJob) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*BlocksJob) ProtoMessage() {}
+
+func (x *BlocksJob) ProtoReflect() protoreflect.Message {
+	mi := &file_driver_proto_msgTypes[89]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use BlocksJob.ProtoReflect.Descriptor instead.
+func (*BlocksJob) Descriptor() ([]byte, []int) {
+	return file_driver_proto_rawDescGZIP(), []int{89}
+}
+
+func (x *BlocksJob) GetCall() *Call {
+	if x != nil {
+		return x.Call
+	}
+	return nil
+}
+
+func (x *BlocksJob) GetJob() string {
+	if x != nil {
+		return x.Job
+	}
+	return ""
+}
+
+func (x *BlocksJob) GetVolume() *Volume {
+	if x != nil {
+		return x.Volume
+	}
+	return nil
+}
+
+func (x *BlocksJob) GetSnapshot() *Snapshot {
+	if x != nil {
+		return x.Snapshot
+	}
+	return nil
+}
+
+func (x *BlocksJob) GetWrite() bool {
+	if x != nil {
+		return x.Write
+	}
+	return false
+}
+
+func (x *BlocksJob) GetFreeze() bool {
+	if x != nil {
+		return x.Freeze
+	}
+	return false
+}
+
+func (x *BlocksJob) GetResume() bool {
+	if x != nil {
+		return x.Resume
+	}
+	return false
+}
+
+func (x *BlocksJob) GetTrack() bool {
+	if x != nil {
+		return x.Track
+	}
+	return false
+}
+
+func (x *BlocksJob) GetSince() string {
+	if x != nil {
+		return x.Since
+	}
+	return ""
+}
+
+func (x *BlocksJob) GetNote() string {
+	if x != nil {
+		return x.Note
+	}
+	return ""
+}
+
+type OpenBlocksResponse struct {
+	state   protoimpl.MessageState `protogen:"open.v1"`
+	Failure *Failure               `protobuf:"bytes,1,opt,name=failure,proto3" json:"failure,omitempty"` // absent: done
+	Size    int64                  `protobuf:"varint,2,opt,name=size,proto3" json:"size,omitempty"`      // in bytes
+	// What another process must know to continue or close the job, in at most 16 KiB. It enters the
+	// log, so it holds no secret.
+	Note string `protobuf:"bytes,3,opt,name=note,proto3" json:"note,omitempty"`
+	// The job is not open yet. The agent commits the note and repeats the call, up to 16 times. So a
+	// driver can record an attachment before it makes it.
+	Again         bool `protobuf:"varint,4,opt,name=again,proto3" json:"again,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *OpenBlocksResponse) Reset() {
+	*x = OpenBlocksResponse{}
+	mi := &file_driver_proto_msgTypes[90]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *OpenBlocksResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*OpenBlocksResponse) ProtoMessage() {}
+
+func (x *OpenBlocksResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_driver_proto_msgTypes[90]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use OpenBlocksResponse.ProtoReflect.Descriptor instead.
+func (*OpenBlocksResponse) Descriptor() ([]byte, []int) {
+	return file_driver_proto_rawDescGZIP(), []int{90}
+}
+
+func (x *OpenBlocksResponse) GetFailure() *Failure {
+	if x != nil {
+		return x.Failure
+	}
+	return nil
+}
+
+func (x *OpenBlocksResponse) GetSize() int64 {
+	if x != nil {
+		return x.Size
+	}
+	return 0
+}
+
+func (x *OpenBlocksResponse) GetNote() string {
+	if x != nil {
+		return x.Note
+	}
+	return ""
+}
+
+func (x *OpenBlocksResponse) GetAgain() bool {
+	if x != nil {
+		return x.Again
+	}
+	return false
+}
+
+// BlocksRequest names a range of an open job. It lies within the size, and need not be aligned.
+type BlocksRequest struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Call          *Call                  `protobuf:"bytes,1,opt,name=call,proto3" json:"call,omitempty"` // has the token with which the job was opened
+	Job           string                 `protobuf:"bytes,2,opt,name=job,proto3" json:"job,omitempty"`
+	Offset        int64                  `protobuf:"varint,3,opt,name=offset,proto3" json:"offset,omitempty"` // in bytes, like the length
+	Length        int64                  `protobuf:"varint,4,opt,name=length,proto3" json:"length,omitempty"`
+	Data          []byte                 `protobuf:"bytes,5,opt,name=data,proto3" json:"data,omitempty"` // for WriteBlocks: the whole range
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *BlocksRequest) Reset() {
+	*x = BlocksRequest{}
+	mi := &file_driver_proto_msgTypes[91]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *BlocksRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*BlocksRequest) ProtoMessage() {}
+
+func (x *BlocksRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_driver_proto_msgTypes[91]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use BlocksRequest.ProtoReflect.Descriptor instead.
+func (*BlocksRequest) Descriptor() ([]byte, []int) {
+	return file_driver_proto_rawDescGZIP(), []int{91}
+}
+
+func (x *BlocksRequest) GetCall() *Call {
+	if x != nil {
+		return x.Call
+	}
+	return nil
+}
+
+func (x *BlocksRequest) GetJob() string {
+	if x != nil {
+		return x.Job
+	}
+	return ""
+}
+
+func (x *BlocksRequest) GetOffset() int64 {
+	if x != nil {
+		return x.Offset
+	}
+	return 0
+}
+
+func (x *BlocksRequest) GetLength() int64 {
+	if x != nil {
+		return x.Length
+	}
+	return 0
+}
+
+func (x *BlocksRequest) GetData() []byte {
+	if x != nil {
+		return x.Data
+	}
+	return nil
+}
+
+type Extent struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Offset        int64                  `protobuf:"varint,1,opt,name=offset,proto3" json:"offset,omitempty"` // in bytes from the start of the disk
+	Length        int64                  `protobuf:"varint,2,opt,name=length,proto3" json:"length,omitempty"` // 1 or more
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Extent) Reset() {
+	*x = Extent{}
+	mi := &file_driver_proto_msgTypes[92]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Extent) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Extent) ProtoMessage() {}
+
+func (x *Extent) ProtoReflect() protoreflect.Message {
+	mi := &file_driver_proto_msgTypes[92]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Extent.ProtoReflect.Descriptor instead.
+func (*Extent) Descriptor() ([]byte, []int) {
+	return file_driver_proto_rawDescGZIP(), []int{92}
+}
+
+func (x *Extent) GetOffset() int64 {
+	if x != nil {
+		return x.Offset
+	}
+	return 0
+}
+
+func (x *Extent) GetLength() int64 {
+	if x != nil {
+		return x.Length
+	}
+	return 0
+}
+
+type ExtentsResponse struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Failure       *Failure               `protobuf:"bytes,1,opt,name=failure,proto3" json:"failure,omitempty"` // absent: done
+	Extents       []*Extent              `protobuf:"bytes,2,rep,name=extents,proto3" json:"extents,omitempty"` // within the range, in order and without overlaps
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ExtentsResponse) Reset() {
+	*x = ExtentsResponse{}
+	mi := &file_driver_proto_msgTypes[93]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ExtentsResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ExtentsResponse) ProtoMessage() {}
+
+func (x *ExtentsResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_driver_proto_msgTypes[93]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ExtentsResponse.ProtoReflect.Descriptor instead.
+func (*ExtentsResponse) Descriptor() ([]byte, []int) {
+	return file_driver_proto_rawDescGZIP(), []int{93}
+}
+
+func (x *ExtentsResponse) GetFailure() *Failure {
+	if x != nil {
+		return x.Failure
+	}
+	return nil
+}
+
+func (x *ExtentsResponse) GetExtents() []*Extent {
+	if x != nil {
+		return x.Extents
+	}
+	return nil
+}
+
+type ReadBlocksResponse struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Failure       *Failure               `protobuf:"bytes,1,opt,name=failure,proto3" json:"failure,omitempty"` // absent: done
+	Data          []byte                 `protobuf:"bytes,2,opt,name=data,proto3" json:"data,omitempty"`       // the whole range
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ReadBlocksResponse) Reset() {
+	*x = ReadBlocksResponse{}
+	mi := &file_driver_proto_msgTypes[94]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ReadBlocksResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ReadBlocksResponse) ProtoMessage() {}
+
+func (x *ReadBlocksResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_driver_proto_msgTypes[94]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ReadBlocksResponse.ProtoReflect.Descriptor instead.
+func (*ReadBlocksResponse) Descriptor() ([]byte, []int) {
+	return file_driver_proto_rawDescGZIP(), []int{94}
+}
+
+func (x *ReadBlocksResponse) GetFailure() *Failure {
+	if x != nil {
+		return x.Failure
+	}
+	return nil
+}
+
+func (x *ReadBlocksResponse) GetData() []byte {
+	if x != nil {
+		return x.Data
+	}
+	return nil
+}
+
 var File_driver_proto protoreflect.FileDescriptor
 
 const file_driver_proto_rawDesc = "" +
@@ -7230,7 +7661,7 @@ const file_driver_proto_rawDesc = "" +
 	"\x04drop\x18\x02 \x03(\tR\x04drop\x1a6\n" +
 	"\bSetEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
-	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\xdc\x06\n" +
+	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\xf4\x06\n" +
 	"\fCapabilities\x12\x1a\n" +
 	"\bfailover\x18\x01 \x01(\bR\bfailover\x12#\n" +
 	"\ractive_active\x18\x02 \x01(\bR\factiveActive\x12\x16\n" +
@@ -7267,7 +7698,8 @@ const file_driver_proto_rawDesc = "" +
 	"\x06settle\x18\x1d \x01(\bR\x06settle\x12\x16\n" +
 	"\x06rescue\x18\x1e \x01(\bR\x06rescue\x12\x16\n" +
 	"\x06owners\x18\x1f \x01(\bR\x06owners\x12\x14\n" +
-	"\x05saves\x18  \x01(\bR\x05saves\"3\n" +
+	"\x05saves\x18  \x01(\bR\x05saves\x12\x16\n" +
+	"\x06blocks\x18! \x01(\bR\x06blocks\"3\n" +
 	"\x05Token\x12\x14\n" +
 	"\x05epoch\x18\x01 \x01(\x04R\x05epoch\x12\x14\n" +
 	"\x05claim\x18\x02 \x01(\x04R\x05claim\"\x8d\x01\n" +
@@ -7671,7 +8103,39 @@ const file_driver_proto_rawDesc = "" +
 	"\x06target\x18\x04 \x01(\tR\x06target\x124\n" +
 	"\avolumes\x18\x05 \x03(\v2\x1a.lockstep.driver.v1.VolumeR\avolumes\x12\x14\n" +
 	"\x05group\x18\x06 \x01(\tR\x05group\x125\n" +
-	"\x06groups\x18\a \x03(\v2\x1d.lockstep.driver.v1.GroupMoveR\x06groups*\xa6\x02\n" +
+	"\x06groups\x18\a \x03(\v2\x1d.lockstep.driver.v1.GroupMoveR\x06groups\"\xbf\x02\n" +
+	"\tBlocksJob\x12,\n" +
+	"\x04call\x18\x01 \x01(\v2\x18.lockstep.driver.v1.CallR\x04call\x12\x10\n" +
+	"\x03job\x18\x02 \x01(\tR\x03job\x122\n" +
+	"\x06volume\x18\x03 \x01(\v2\x1a.lockstep.driver.v1.VolumeR\x06volume\x128\n" +
+	"\bsnapshot\x18\x04 \x01(\v2\x1c.lockstep.driver.v1.SnapshotR\bsnapshot\x12\x14\n" +
+	"\x05write\x18\x05 \x01(\bR\x05write\x12\x16\n" +
+	"\x06freeze\x18\x06 \x01(\bR\x06freeze\x12\x16\n" +
+	"\x06resume\x18\a \x01(\bR\x06resume\x12\x14\n" +
+	"\x05track\x18\b \x01(\bR\x05track\x12\x14\n" +
+	"\x05since\x18\t \x01(\tR\x05since\x12\x12\n" +
+	"\x04note\x18\n" +
+	" \x01(\tR\x04note\"\x89\x01\n" +
+	"\x12OpenBlocksResponse\x125\n" +
+	"\afailure\x18\x01 \x01(\v2\x1b.lockstep.driver.v1.FailureR\afailure\x12\x12\n" +
+	"\x04size\x18\x02 \x01(\x03R\x04size\x12\x12\n" +
+	"\x04note\x18\x03 \x01(\tR\x04note\x12\x14\n" +
+	"\x05again\x18\x04 \x01(\bR\x05again\"\x93\x01\n" +
+	"\rBlocksRequest\x12,\n" +
+	"\x04call\x18\x01 \x01(\v2\x18.lockstep.driver.v1.CallR\x04call\x12\x10\n" +
+	"\x03job\x18\x02 \x01(\tR\x03job\x12\x16\n" +
+	"\x06offset\x18\x03 \x01(\x03R\x06offset\x12\x16\n" +
+	"\x06length\x18\x04 \x01(\x03R\x06length\x12\x12\n" +
+	"\x04data\x18\x05 \x01(\fR\x04data\"8\n" +
+	"\x06Extent\x12\x16\n" +
+	"\x06offset\x18\x01 \x01(\x03R\x06offset\x12\x16\n" +
+	"\x06length\x18\x02 \x01(\x03R\x06length\"~\n" +
+	"\x0fExtentsResponse\x125\n" +
+	"\afailure\x18\x01 \x01(\v2\x1b.lockstep.driver.v1.FailureR\afailure\x124\n" +
+	"\aextents\x18\x02 \x03(\v2\x1a.lockstep.driver.v1.ExtentR\aextents\"_\n" +
+	"\x12ReadBlocksResponse\x125\n" +
+	"\afailure\x18\x01 \x01(\v2\x1b.lockstep.driver.v1.FailureR\afailure\x12\x12\n" +
+	"\x04data\x18\x02 \x01(\fR\x04data*\xa6\x02\n" +
 	"\x04Code\x12\x14\n" +
 	"\x10CODE_UNSPECIFIED\x10\x00\x12#\n" +
 	"\x1fCODE_INVALID_REPLICATION_TARGET\x10\x01\x12\x1c\n" +
@@ -7760,7 +8224,19 @@ const file_driver_proto_rawDesc = "" +
 	"\fRescueVolume\x12!.lockstep.driver.v1.RescueRequest\x1a\".lockstep.driver.v1.VolumeResponse\x12I\n" +
 	"\vRecordOwner\x12 .lockstep.driver.v1.OwnerRequest\x1a\x18.lockstep.driver.v1.Done2T\n" +
 	"\aRecords\x12I\n" +
-	"\bNextSave\x12#.lockstep.driver.v1.NextSaveRequest\x1a\x18.lockstep.driver.v1.SaveBBZ@github.com/lockstep-storage/lockstep/driverhost/process/driverpbb\x06proto3"
+	"\bNextSave\x12#.lockstep.driver.v1.NextSaveRequest\x1a\x18.lockstep.driver.v1.Save2\x8e\x05\n" +
+	"\x06Blocks\x12S\n" +
+	"\n" +
+	"OpenBlocks\x12\x1d.lockstep.driver.v1.BlocksJob\x1a&.lockstep.driver.v1.OpenBlocksResponse\x12Q\n" +
+	"\aExtents\x12!.lockstep.driver.v1.BlocksRequest\x1a#.lockstep.driver.v1.ExtentsResponse\x12X\n" +
+	"\x0eChangedExtents\x12!.lockstep.driver.v1.BlocksRequest\x1a#.lockstep.driver.v1.ExtentsResponse\x12W\n" +
+	"\n" +
+	"ReadBlocks\x12!.lockstep.driver.v1.BlocksRequest\x1a&.lockstep.driver.v1.ReadBlocksResponse\x12J\n" +
+	"\vWriteBlocks\x12!.lockstep.driver.v1.BlocksRequest\x1a\x18.lockstep.driver.v1.Done\x12I\n" +
+	"\n" +
+	"ZeroBlocks\x12!.lockstep.driver.v1.BlocksRequest\x1a\x18.lockstep.driver.v1.Done\x12J\n" +
+	"\vFlushBlocks\x12!.lockstep.driver.v1.BlocksRequest\x1a\x18.lockstep.driver.v1.Done\x12F\n" +
+	"\vCloseBlocks\x12\x1d.lockstep.driver.v1.BlocksJob\x1a\x18.lockstep.driver.v1.DoneBBZ@github.com/lockstep-storage/lockstep/driverhost/process/driverpbb\x06proto3"
 
 var (
 	file_driver_proto_rawDescOnce sync.Once
@@ -7775,7 +8251,7 @@ func file_driver_proto_rawDescGZIP() []byte {
 }
 
 var file_driver_proto_enumTypes = make([]protoimpl.EnumInfo, 2)
-var file_driver_proto_msgTypes = make([]protoimpl.MessageInfo, 101)
+var file_driver_proto_msgTypes = make([]protoimpl.MessageInfo, 107)
 var file_driver_proto_goTypes = []any{
 	(Code)(0),                           // 0: lockstep.driver.v1.Code
 	(OldSite)(0),                        // 1: lockstep.driver.v1.OldSite
@@ -7868,18 +8344,24 @@ var file_driver_proto_goTypes = []any{
 	(*VolumeResult)(nil),                // 88: lockstep.driver.v1.VolumeResult
 	(*FailoverCompletedRequest)(nil),    // 89: lockstep.driver.v1.FailoverCompletedRequest
 	(*DemoteRequest)(nil),               // 90: lockstep.driver.v1.DemoteRequest
-	nil,                                 // 91: lockstep.driver.v1.GroupSnapshotResponse.UpdatesEntry
-	nil,                                 // 92: lockstep.driver.v1.PairChanges.SetEntry
-	nil,                                 // 93: lockstep.driver.v1.VolumeType.ExtraSpecsEntry
-	nil,                                 // 94: lockstep.driver.v1.VolumeType.QosEntry
-	nil,                                 // 95: lockstep.driver.v1.Volume.MetadataEntry
-	nil,                                 // 96: lockstep.driver.v1.Details.MetadataEntry
-	nil,                                 // 97: lockstep.driver.v1.Details.AdminMetadataEntry
-	nil,                                 // 98: lockstep.driver.v1.OpenRequest.IdentitiesEntry
-	nil,                                 // 99: lockstep.driver.v1.WantedLocksResponse.LocksEntry
-	nil,                                 // 100: lockstep.driver.v1.StatsResponse.OffersEntry
-	nil,                                 // 101: lockstep.driver.v1.Pool.OffersEntry
-	nil,                                 // 102: lockstep.driver.v1.Pool.FiguresEntry
+	(*BlocksJob)(nil),                   // 91: lockstep.driver.v1.BlocksJob
+	(*OpenBlocksResponse)(nil),          // 92: lockstep.driver.v1.OpenBlocksResponse
+	(*BlocksRequest)(nil),               // 93: lockstep.driver.v1.BlocksRequest
+	(*Extent)(nil),                      // 94: lockstep.driver.v1.Extent
+	(*ExtentsResponse)(nil),             // 95: lockstep.driver.v1.ExtentsResponse
+	(*ReadBlocksResponse)(nil),          // 96: lockstep.driver.v1.ReadBlocksResponse
+	nil,                                 // 97: lockstep.driver.v1.GroupSnapshotResponse.UpdatesEntry
+	nil,                                 // 98: lockstep.driver.v1.PairChanges.SetEntry
+	nil,                                 // 99: lockstep.driver.v1.VolumeType.ExtraSpecsEntry
+	nil,                                 // 100: lockstep.driver.v1.VolumeType.QosEntry
+	nil,                                 // 101: lockstep.driver.v1.Volume.MetadataEntry
+	nil,                                 // 102: lockstep.driver.v1.Details.MetadataEntry
+	nil,                                 // 103: lockstep.driver.v1.Details.AdminMetadataEntry
+	nil,                                 // 104: lockstep.driver.v1.OpenRequest.IdentitiesEntry
+	nil,                                 // 105: lockstep.driver.v1.WantedLocksResponse.LocksEntry
+	nil,                                 // 106: lockstep.driver.v1.StatsResponse.OffersEntry
+	nil,                                 // 107: lockstep.driver.v1.Pool.OffersEntry
+	nil,                                 // 108: lockstep.driver.v1.Pool.FiguresEntry
 }
 var file_driver_proto_depIdxs = []int32{
 	35,  // 0: lockstep.driver.v1.TendRequest.call:type_name -> lockstep.driver.v1.Call
@@ -7906,7 +8388,7 @@ var file_driver_proto_depIdxs = []int32{
 	3,   // 21: lockstep.driver.v1.GroupSnapshotRequest.group:type_name -> lockstep.driver.v1.Group
 	42,  // 22: lockstep.driver.v1.GroupSnapshotRequest.snapshots:type_name -> lockstep.driver.v1.Snapshot
 	36,  // 23: lockstep.driver.v1.GroupSnapshotResponse.failure:type_name -> lockstep.driver.v1.Failure
-	91,  // 24: lockstep.driver.v1.GroupSnapshotResponse.updates:type_name -> lockstep.driver.v1.GroupSnapshotResponse.UpdatesEntry
+	97,  // 24: lockstep.driver.v1.GroupSnapshotResponse.updates:type_name -> lockstep.driver.v1.GroupSnapshotResponse.UpdatesEntry
 	35,  // 25: lockstep.driver.v1.InheritRequest.call:type_name -> lockstep.driver.v1.Call
 	38,  // 26: lockstep.driver.v1.InheritRequest.volumes:type_name -> lockstep.driver.v1.Volume
 	42,  // 27: lockstep.driver.v1.InheritRequest.snapshots:type_name -> lockstep.driver.v1.Snapshot
@@ -7933,26 +8415,26 @@ var file_driver_proto_depIdxs = []int32{
 	41,  // 48: lockstep.driver.v1.Save.update:type_name -> lockstep.driver.v1.VolumeUpdate
 	32,  // 49: lockstep.driver.v1.Save.metadata:type_name -> lockstep.driver.v1.PairChanges
 	32,  // 50: lockstep.driver.v1.Save.admin_metadata:type_name -> lockstep.driver.v1.PairChanges
-	92,  // 51: lockstep.driver.v1.PairChanges.set:type_name -> lockstep.driver.v1.PairChanges.SetEntry
+	98,  // 51: lockstep.driver.v1.PairChanges.set:type_name -> lockstep.driver.v1.PairChanges.SetEntry
 	34,  // 52: lockstep.driver.v1.Call.token:type_name -> lockstep.driver.v1.Token
 	0,   // 53: lockstep.driver.v1.Failure.codes:type_name -> lockstep.driver.v1.Code
-	93,  // 54: lockstep.driver.v1.VolumeType.extra_specs:type_name -> lockstep.driver.v1.VolumeType.ExtraSpecsEntry
-	94,  // 55: lockstep.driver.v1.VolumeType.qos:type_name -> lockstep.driver.v1.VolumeType.QosEntry
+	99,  // 54: lockstep.driver.v1.VolumeType.extra_specs:type_name -> lockstep.driver.v1.VolumeType.ExtraSpecsEntry
+	100, // 55: lockstep.driver.v1.VolumeType.qos:type_name -> lockstep.driver.v1.VolumeType.QosEntry
 	37,  // 56: lockstep.driver.v1.Volume.type:type_name -> lockstep.driver.v1.VolumeType
-	95,  // 57: lockstep.driver.v1.Volume.metadata:type_name -> lockstep.driver.v1.Volume.MetadataEntry
+	101, // 57: lockstep.driver.v1.Volume.metadata:type_name -> lockstep.driver.v1.Volume.MetadataEntry
 	39,  // 58: lockstep.driver.v1.Volume.details:type_name -> lockstep.driver.v1.Details
-	96,  // 59: lockstep.driver.v1.Details.metadata:type_name -> lockstep.driver.v1.Details.MetadataEntry
-	97,  // 60: lockstep.driver.v1.Details.admin_metadata:type_name -> lockstep.driver.v1.Details.AdminMetadataEntry
+	102, // 59: lockstep.driver.v1.Details.metadata:type_name -> lockstep.driver.v1.Details.MetadataEntry
+	103, // 60: lockstep.driver.v1.Details.admin_metadata:type_name -> lockstep.driver.v1.Details.AdminMetadataEntry
 	40,  // 61: lockstep.driver.v1.Details.attachments:type_name -> lockstep.driver.v1.Attachment
 	3,   // 62: lockstep.driver.v1.Details.group:type_name -> lockstep.driver.v1.Group
 	38,  // 63: lockstep.driver.v1.Snapshot.volume:type_name -> lockstep.driver.v1.Volume
 	39,  // 64: lockstep.driver.v1.Snapshot.details:type_name -> lockstep.driver.v1.Details
 	35,  // 65: lockstep.driver.v1.OpenRequest.call:type_name -> lockstep.driver.v1.Call
-	98,  // 66: lockstep.driver.v1.OpenRequest.identities:type_name -> lockstep.driver.v1.OpenRequest.IdentitiesEntry
+	104, // 66: lockstep.driver.v1.OpenRequest.identities:type_name -> lockstep.driver.v1.OpenRequest.IdentitiesEntry
 	36,  // 67: lockstep.driver.v1.OpenResponse.failure:type_name -> lockstep.driver.v1.Failure
 	33,  // 68: lockstep.driver.v1.OpenResponse.capabilities:type_name -> lockstep.driver.v1.Capabilities
 	46,  // 69: lockstep.driver.v1.OpenResponse.about:type_name -> lockstep.driver.v1.About
-	99,  // 70: lockstep.driver.v1.WantedLocksResponse.locks:type_name -> lockstep.driver.v1.WantedLocksResponse.LocksEntry
+	105, // 70: lockstep.driver.v1.WantedLocksResponse.locks:type_name -> lockstep.driver.v1.WantedLocksResponse.LocksEntry
 	36,  // 71: lockstep.driver.v1.GrantLockRequest.failure:type_name -> lockstep.driver.v1.Failure
 	36,  // 72: lockstep.driver.v1.Done.failure:type_name -> lockstep.driver.v1.Failure
 	35,  // 73: lockstep.driver.v1.BackendRequest.call:type_name -> lockstep.driver.v1.Call
@@ -8008,12 +8490,12 @@ var file_driver_proto_depIdxs = []int32{
 	23,  // 123: lockstep.driver.v1.FoundVolume.owner:type_name -> lockstep.driver.v1.Owner
 	36,  // 124: lockstep.driver.v1.StatsResponse.problem:type_name -> lockstep.driver.v1.Failure
 	84,  // 125: lockstep.driver.v1.StatsResponse.targets:type_name -> lockstep.driver.v1.TargetStats
-	100, // 126: lockstep.driver.v1.StatsResponse.offers:type_name -> lockstep.driver.v1.StatsResponse.OffersEntry
+	106, // 126: lockstep.driver.v1.StatsResponse.offers:type_name -> lockstep.driver.v1.StatsResponse.OffersEntry
 	84,  // 127: lockstep.driver.v1.StatsResponse.groups:type_name -> lockstep.driver.v1.TargetStats
 	25,  // 128: lockstep.driver.v1.StatsResponse.strays:type_name -> lockstep.driver.v1.Stray
 	82,  // 129: lockstep.driver.v1.StatsResponse.pools:type_name -> lockstep.driver.v1.Pool
-	101, // 130: lockstep.driver.v1.Pool.offers:type_name -> lockstep.driver.v1.Pool.OffersEntry
-	102, // 131: lockstep.driver.v1.Pool.figures:type_name -> lockstep.driver.v1.Pool.FiguresEntry
+	107, // 130: lockstep.driver.v1.Pool.offers:type_name -> lockstep.driver.v1.Pool.OffersEntry
+	108, // 131: lockstep.driver.v1.Pool.figures:type_name -> lockstep.driver.v1.Pool.FiguresEntry
 	35,  // 132: lockstep.driver.v1.FailoverRequest.call:type_name -> lockstep.driver.v1.Call
 	38,  // 133: lockstep.driver.v1.FailoverRequest.volumes:type_name -> lockstep.driver.v1.Volume
 	86,  // 134: lockstep.driver.v1.FailoverRequest.groups:type_name -> lockstep.driver.v1.GroupMove
@@ -8028,118 +8510,142 @@ var file_driver_proto_depIdxs = []int32{
 	35,  // 143: lockstep.driver.v1.DemoteRequest.call:type_name -> lockstep.driver.v1.Call
 	38,  // 144: lockstep.driver.v1.DemoteRequest.volumes:type_name -> lockstep.driver.v1.Volume
 	86,  // 145: lockstep.driver.v1.DemoteRequest.groups:type_name -> lockstep.driver.v1.GroupMove
-	43,  // 146: lockstep.driver.v1.GroupSnapshotResponse.UpdatesEntry.value:type_name -> lockstep.driver.v1.SnapshotUpdate
-	83,  // 147: lockstep.driver.v1.StatsResponse.OffersEntry.value:type_name -> lockstep.driver.v1.Offer
-	83,  // 148: lockstep.driver.v1.Pool.OffersEntry.value:type_name -> lockstep.driver.v1.Offer
-	44,  // 149: lockstep.driver.v1.Driver.Open:input_type -> lockstep.driver.v1.OpenRequest
-	47,  // 150: lockstep.driver.v1.Driver.Renew:input_type -> lockstep.driver.v1.RenewRequest
-	48,  // 151: lockstep.driver.v1.Driver.Cancel:input_type -> lockstep.driver.v1.CancelRequest
-	49,  // 152: lockstep.driver.v1.Driver.Close:input_type -> lockstep.driver.v1.CloseRequest
-	71,  // 153: lockstep.driver.v1.Driver.Sites:input_type -> lockstep.driver.v1.SitesRequest
-	50,  // 154: lockstep.driver.v1.Driver.WantedLocks:input_type -> lockstep.driver.v1.WantedLocksRequest
-	52,  // 155: lockstep.driver.v1.Driver.GrantLock:input_type -> lockstep.driver.v1.GrantLockRequest
-	54,  // 156: lockstep.driver.v1.Driver.Stats:input_type -> lockstep.driver.v1.BackendRequest
-	54,  // 157: lockstep.driver.v1.Driver.FreezeBackend:input_type -> lockstep.driver.v1.BackendRequest
-	54,  // 158: lockstep.driver.v1.Driver.ThawBackend:input_type -> lockstep.driver.v1.BackendRequest
-	55,  // 159: lockstep.driver.v1.Driver.CreateVolume:input_type -> lockstep.driver.v1.VolumeRequest
-	55,  // 160: lockstep.driver.v1.Driver.DeleteVolume:input_type -> lockstep.driver.v1.VolumeRequest
-	58,  // 161: lockstep.driver.v1.Driver.ExtendVolume:input_type -> lockstep.driver.v1.ExtendVolumeRequest
-	59,  // 162: lockstep.driver.v1.Driver.CreateSnapshot:input_type -> lockstep.driver.v1.SnapshotRequest
-	59,  // 163: lockstep.driver.v1.Driver.DeleteSnapshot:input_type -> lockstep.driver.v1.SnapshotRequest
-	85,  // 164: lockstep.driver.v1.Driver.Failover:input_type -> lockstep.driver.v1.FailoverRequest
-	89,  // 165: lockstep.driver.v1.Driver.FailoverCompleted:input_type -> lockstep.driver.v1.FailoverCompletedRequest
-	90,  // 166: lockstep.driver.v1.Driver.Demote:input_type -> lockstep.driver.v1.DemoteRequest
-	57,  // 167: lockstep.driver.v1.Driver.CreateVolumeFrom:input_type -> lockstep.driver.v1.CopyRequest
-	61,  // 168: lockstep.driver.v1.Driver.ManageVolume:input_type -> lockstep.driver.v1.ManageVolumeRequest
-	55,  // 169: lockstep.driver.v1.Driver.UnmanageVolume:input_type -> lockstep.driver.v1.VolumeRequest
-	63,  // 170: lockstep.driver.v1.Driver.ManageableVolumes:input_type -> lockstep.driver.v1.ManageableVolumesRequest
-	66,  // 171: lockstep.driver.v1.Driver.RetypeVolume:input_type -> lockstep.driver.v1.RetypeVolumeRequest
-	67,  // 172: lockstep.driver.v1.Driver.InitializeConnection:input_type -> lockstep.driver.v1.ConnectionRequest
-	67,  // 173: lockstep.driver.v1.Driver.TerminateConnection:input_type -> lockstep.driver.v1.ConnectionRequest
-	69,  // 174: lockstep.driver.v1.Driver.CloseSite:input_type -> lockstep.driver.v1.SiteRequest
-	69,  // 175: lockstep.driver.v1.Driver.ResyncSite:input_type -> lockstep.driver.v1.SiteRequest
-	76,  // 176: lockstep.driver.v1.Inventory.Find:input_type -> lockstep.driver.v1.FindRequest
-	75,  // 177: lockstep.driver.v1.Inventory.Discard:input_type -> lockstep.driver.v1.DiscardRequest
-	2,   // 178: lockstep.driver.v1.Upkeep.Tend:input_type -> lockstep.driver.v1.TendRequest
-	90,  // 179: lockstep.driver.v1.Upkeep.Prepare:input_type -> lockstep.driver.v1.DemoteRequest
-	4,   // 180: lockstep.driver.v1.Groups.ChangeGroup:input_type -> lockstep.driver.v1.ChangeGroupRequest
-	7,   // 181: lockstep.driver.v1.Images.WriteImage:input_type -> lockstep.driver.v1.ImageRequest
-	7,   // 182: lockstep.driver.v1.Images.ReadImage:input_type -> lockstep.driver.v1.ImageRequest
-	7,   // 183: lockstep.driver.v1.Images.CloneImage:input_type -> lockstep.driver.v1.ImageRequest
-	59,  // 184: lockstep.driver.v1.Snapshots.RevertVolume:input_type -> lockstep.driver.v1.SnapshotRequest
-	8,   // 185: lockstep.driver.v1.Snapshots.ManageSnapshot:input_type -> lockstep.driver.v1.ManageSnapshotRequest
-	59,  // 186: lockstep.driver.v1.Snapshots.UnmanageSnapshot:input_type -> lockstep.driver.v1.SnapshotRequest
-	10,  // 187: lockstep.driver.v1.Snapshots.ManageableSnapshots:input_type -> lockstep.driver.v1.ManageableSnapshotsRequest
-	13,  // 188: lockstep.driver.v1.Snapshots.CreateGroupSnapshot:input_type -> lockstep.driver.v1.GroupSnapshotRequest
-	13,  // 189: lockstep.driver.v1.Snapshots.DeleteGroupSnapshot:input_type -> lockstep.driver.v1.GroupSnapshotRequest
-	55,  // 190: lockstep.driver.v1.Connections.DisconnectVolume:input_type -> lockstep.driver.v1.VolumeRequest
-	15,  // 191: lockstep.driver.v1.Imports.Inherit:input_type -> lockstep.driver.v1.InheritRequest
-	17,  // 192: lockstep.driver.v1.Previews.Preview:input_type -> lockstep.driver.v1.PreviewRequest
-	19,  // 193: lockstep.driver.v1.Drills.BeginDrill:input_type -> lockstep.driver.v1.DrillRequest
-	19,  // 194: lockstep.driver.v1.Drills.ConnectDrill:input_type -> lockstep.driver.v1.DrillRequest
-	19,  // 195: lockstep.driver.v1.Drills.EndDrill:input_type -> lockstep.driver.v1.DrillRequest
-	55,  // 196: lockstep.driver.v1.Copies.SettleVolume:input_type -> lockstep.driver.v1.VolumeRequest
-	26,  // 197: lockstep.driver.v1.Copies.LostWrites:input_type -> lockstep.driver.v1.LostWritesRequest
-	29,  // 198: lockstep.driver.v1.Copies.RescueVolume:input_type -> lockstep.driver.v1.RescueRequest
-	24,  // 199: lockstep.driver.v1.Copies.RecordOwner:input_type -> lockstep.driver.v1.OwnerRequest
-	30,  // 200: lockstep.driver.v1.Records.NextSave:input_type -> lockstep.driver.v1.NextSaveRequest
-	45,  // 201: lockstep.driver.v1.Driver.Open:output_type -> lockstep.driver.v1.OpenResponse
-	53,  // 202: lockstep.driver.v1.Driver.Renew:output_type -> lockstep.driver.v1.Done
-	53,  // 203: lockstep.driver.v1.Driver.Cancel:output_type -> lockstep.driver.v1.Done
-	53,  // 204: lockstep.driver.v1.Driver.Close:output_type -> lockstep.driver.v1.Done
-	72,  // 205: lockstep.driver.v1.Driver.Sites:output_type -> lockstep.driver.v1.SitesResponse
-	51,  // 206: lockstep.driver.v1.Driver.WantedLocks:output_type -> lockstep.driver.v1.WantedLocksResponse
-	53,  // 207: lockstep.driver.v1.Driver.GrantLock:output_type -> lockstep.driver.v1.Done
-	81,  // 208: lockstep.driver.v1.Driver.Stats:output_type -> lockstep.driver.v1.StatsResponse
-	53,  // 209: lockstep.driver.v1.Driver.FreezeBackend:output_type -> lockstep.driver.v1.Done
-	53,  // 210: lockstep.driver.v1.Driver.ThawBackend:output_type -> lockstep.driver.v1.Done
-	56,  // 211: lockstep.driver.v1.Driver.CreateVolume:output_type -> lockstep.driver.v1.VolumeResponse
-	53,  // 212: lockstep.driver.v1.Driver.DeleteVolume:output_type -> lockstep.driver.v1.Done
-	56,  // 213: lockstep.driver.v1.Driver.ExtendVolume:output_type -> lockstep.driver.v1.VolumeResponse
-	60,  // 214: lockstep.driver.v1.Driver.CreateSnapshot:output_type -> lockstep.driver.v1.SnapshotResponse
-	53,  // 215: lockstep.driver.v1.Driver.DeleteSnapshot:output_type -> lockstep.driver.v1.Done
-	87,  // 216: lockstep.driver.v1.Driver.Failover:output_type -> lockstep.driver.v1.FailoverResponse
-	53,  // 217: lockstep.driver.v1.Driver.FailoverCompleted:output_type -> lockstep.driver.v1.Done
-	53,  // 218: lockstep.driver.v1.Driver.Demote:output_type -> lockstep.driver.v1.Done
-	56,  // 219: lockstep.driver.v1.Driver.CreateVolumeFrom:output_type -> lockstep.driver.v1.VolumeResponse
-	62,  // 220: lockstep.driver.v1.Driver.ManageVolume:output_type -> lockstep.driver.v1.ManageVolumeResponse
-	53,  // 221: lockstep.driver.v1.Driver.UnmanageVolume:output_type -> lockstep.driver.v1.Done
-	64,  // 222: lockstep.driver.v1.Driver.ManageableVolumes:output_type -> lockstep.driver.v1.ManageableVolumesResponse
-	56,  // 223: lockstep.driver.v1.Driver.RetypeVolume:output_type -> lockstep.driver.v1.VolumeResponse
-	68,  // 224: lockstep.driver.v1.Driver.InitializeConnection:output_type -> lockstep.driver.v1.ConnectionResponse
-	53,  // 225: lockstep.driver.v1.Driver.TerminateConnection:output_type -> lockstep.driver.v1.Done
-	53,  // 226: lockstep.driver.v1.Driver.CloseSite:output_type -> lockstep.driver.v1.Done
-	70,  // 227: lockstep.driver.v1.Driver.ResyncSite:output_type -> lockstep.driver.v1.ResyncResponse
-	77,  // 228: lockstep.driver.v1.Inventory.Find:output_type -> lockstep.driver.v1.FindResponse
-	53,  // 229: lockstep.driver.v1.Inventory.Discard:output_type -> lockstep.driver.v1.Done
-	53,  // 230: lockstep.driver.v1.Upkeep.Tend:output_type -> lockstep.driver.v1.Done
-	53,  // 231: lockstep.driver.v1.Upkeep.Prepare:output_type -> lockstep.driver.v1.Done
-	5,   // 232: lockstep.driver.v1.Groups.ChangeGroup:output_type -> lockstep.driver.v1.GroupResponse
-	56,  // 233: lockstep.driver.v1.Images.WriteImage:output_type -> lockstep.driver.v1.VolumeResponse
-	53,  // 234: lockstep.driver.v1.Images.ReadImage:output_type -> lockstep.driver.v1.Done
-	56,  // 235: lockstep.driver.v1.Images.CloneImage:output_type -> lockstep.driver.v1.VolumeResponse
-	56,  // 236: lockstep.driver.v1.Snapshots.RevertVolume:output_type -> lockstep.driver.v1.VolumeResponse
-	9,   // 237: lockstep.driver.v1.Snapshots.ManageSnapshot:output_type -> lockstep.driver.v1.ManageSnapshotResponse
-	53,  // 238: lockstep.driver.v1.Snapshots.UnmanageSnapshot:output_type -> lockstep.driver.v1.Done
-	11,  // 239: lockstep.driver.v1.Snapshots.ManageableSnapshots:output_type -> lockstep.driver.v1.ManageableSnapshotsResponse
-	14,  // 240: lockstep.driver.v1.Snapshots.CreateGroupSnapshot:output_type -> lockstep.driver.v1.GroupSnapshotResponse
-	53,  // 241: lockstep.driver.v1.Snapshots.DeleteGroupSnapshot:output_type -> lockstep.driver.v1.Done
-	53,  // 242: lockstep.driver.v1.Connections.DisconnectVolume:output_type -> lockstep.driver.v1.Done
-	16,  // 243: lockstep.driver.v1.Imports.Inherit:output_type -> lockstep.driver.v1.InheritResponse
-	16,  // 244: lockstep.driver.v1.Previews.Preview:output_type -> lockstep.driver.v1.InheritResponse
-	20,  // 245: lockstep.driver.v1.Drills.BeginDrill:output_type -> lockstep.driver.v1.BeginDrillResponse
-	22,  // 246: lockstep.driver.v1.Drills.ConnectDrill:output_type -> lockstep.driver.v1.ConnectDrillResponse
-	53,  // 247: lockstep.driver.v1.Drills.EndDrill:output_type -> lockstep.driver.v1.Done
-	53,  // 248: lockstep.driver.v1.Copies.SettleVolume:output_type -> lockstep.driver.v1.Done
-	27,  // 249: lockstep.driver.v1.Copies.LostWrites:output_type -> lockstep.driver.v1.LostWritesResponse
-	56,  // 250: lockstep.driver.v1.Copies.RescueVolume:output_type -> lockstep.driver.v1.VolumeResponse
-	53,  // 251: lockstep.driver.v1.Copies.RecordOwner:output_type -> lockstep.driver.v1.Done
-	31,  // 252: lockstep.driver.v1.Records.NextSave:output_type -> lockstep.driver.v1.Save
-	201, // [201:253] is the sub-list for method output_type
-	149, // [149:201] is the sub-list for method input_type
-	149, // [149:149] is the sub-list for extension type_name
-	149, // [149:149] is the sub-list for extension extendee
-	0,   // [0:149] is the sub-list for field type_name
+	35,  // 146: lockstep.driver.v1.BlocksJob.call:type_name -> lockstep.driver.v1.Call
+	38,  // 147: lockstep.driver.v1.BlocksJob.volume:type_name -> lockstep.driver.v1.Volume
+	42,  // 148: lockstep.driver.v1.BlocksJob.snapshot:type_name -> lockstep.driver.v1.Snapshot
+	36,  // 149: lockstep.driver.v1.OpenBlocksResponse.failure:type_name -> lockstep.driver.v1.Failure
+	35,  // 150: lockstep.driver.v1.BlocksRequest.call:type_name -> lockstep.driver.v1.Call
+	36,  // 151: lockstep.driver.v1.ExtentsResponse.failure:type_name -> lockstep.driver.v1.Failure
+	94,  // 152: lockstep.driver.v1.ExtentsResponse.extents:type_name -> lockstep.driver.v1.Extent
+	36,  // 153: lockstep.driver.v1.ReadBlocksResponse.failure:type_name -> lockstep.driver.v1.Failure
+	43,  // 154: lockstep.driver.v1.GroupSnapshotResponse.UpdatesEntry.value:type_name -> lockstep.driver.v1.SnapshotUpdate
+	83,  // 155: lockstep.driver.v1.StatsResponse.OffersEntry.value:type_name -> lockstep.driver.v1.Offer
+	83,  // 156: lockstep.driver.v1.Pool.OffersEntry.value:type_name -> lockstep.driver.v1.Offer
+	44,  // 157: lockstep.driver.v1.Driver.Open:input_type -> lockstep.driver.v1.OpenRequest
+	47,  // 158: lockstep.driver.v1.Driver.Renew:input_type -> lockstep.driver.v1.RenewRequest
+	48,  // 159: lockstep.driver.v1.Driver.Cancel:input_type -> lockstep.driver.v1.CancelRequest
+	49,  // 160: lockstep.driver.v1.Driver.Close:input_type -> lockstep.driver.v1.CloseRequest
+	71,  // 161: lockstep.driver.v1.Driver.Sites:input_type -> lockstep.driver.v1.SitesRequest
+	50,  // 162: lockstep.driver.v1.Driver.WantedLocks:input_type -> lockstep.driver.v1.WantedLocksRequest
+	52,  // 163: lockstep.driver.v1.Driver.GrantLock:input_type -> lockstep.driver.v1.GrantLockRequest
+	54,  // 164: lockstep.driver.v1.Driver.Stats:input_type -> lockstep.driver.v1.BackendRequest
+	54,  // 165: lockstep.driver.v1.Driver.FreezeBackend:input_type -> lockstep.driver.v1.BackendRequest
+	54,  // 166: lockstep.driver.v1.Driver.ThawBackend:input_type -> lockstep.driver.v1.BackendRequest
+	55,  // 167: lockstep.driver.v1.Driver.CreateVolume:input_type -> lockstep.driver.v1.VolumeRequest
+	55,  // 168: lockstep.driver.v1.Driver.DeleteVolume:input_type -> lockstep.driver.v1.VolumeRequest
+	58,  // 169: lockstep.driver.v1.Driver.ExtendVolume:input_type -> lockstep.driver.v1.ExtendVolumeRequest
+	59,  // 170: lockstep.driver.v1.Driver.CreateSnapshot:input_type -> lockstep.driver.v1.SnapshotRequest
+	59,  // 171: lockstep.driver.v1.Driver.DeleteSnapshot:input_type -> lockstep.driver.v1.SnapshotRequest
+	85,  // 172: lockstep.driver.v1.Driver.Failover:input_type -> lockstep.driver.v1.FailoverRequest
+	89,  // 173: lockstep.driver.v1.Driver.FailoverCompleted:input_type -> lockstep.driver.v1.FailoverCompletedRequest
+	90,  // 174: lockstep.driver.v1.Driver.Demote:input_type -> lockstep.driver.v1.DemoteRequest
+	57,  // 175: lockstep.driver.v1.Driver.CreateVolumeFrom:input_type -> lockstep.driver.v1.CopyRequest
+	61,  // 176: lockstep.driver.v1.Driver.ManageVolume:input_type -> lockstep.driver.v1.ManageVolumeRequest
+	55,  // 177: lockstep.driver.v1.Driver.UnmanageVolume:input_type -> lockstep.driver.v1.VolumeRequest
+	63,  // 178: lockstep.driver.v1.Driver.ManageableVolumes:input_type -> lockstep.driver.v1.ManageableVolumesRequest
+	66,  // 179: lockstep.driver.v1.Driver.RetypeVolume:input_type -> lockstep.driver.v1.RetypeVolumeRequest
+	67,  // 180: lockstep.driver.v1.Driver.InitializeConnection:input_type -> lockstep.driver.v1.ConnectionRequest
+	67,  // 181: lockstep.driver.v1.Driver.TerminateConnection:input_type -> lockstep.driver.v1.ConnectionRequest
+	69,  // 182: lockstep.driver.v1.Driver.CloseSite:input_type -> lockstep.driver.v1.SiteRequest
+	69,  // 183: lockstep.driver.v1.Driver.ResyncSite:input_type -> lockstep.driver.v1.SiteRequest
+	76,  // 184: lockstep.driver.v1.Inventory.Find:input_type -> lockstep.driver.v1.FindRequest
+	75,  // 185: lockstep.driver.v1.Inventory.Discard:input_type -> lockstep.driver.v1.DiscardRequest
+	2,   // 186: lockstep.driver.v1.Upkeep.Tend:input_type -> lockstep.driver.v1.TendRequest
+	90,  // 187: lockstep.driver.v1.Upkeep.Prepare:input_type -> lockstep.driver.v1.DemoteRequest
+	4,   // 188: lockstep.driver.v1.Groups.ChangeGroup:input_type -> lockstep.driver.v1.ChangeGroupRequest
+	7,   // 189: lockstep.driver.v1.Images.WriteImage:input_type -> lockstep.driver.v1.ImageRequest
+	7,   // 190: lockstep.driver.v1.Images.ReadImage:input_type -> lockstep.driver.v1.ImageRequest
+	7,   // 191: lockstep.driver.v1.Images.CloneImage:input_type -> lockstep.driver.v1.ImageRequest
+	59,  // 192: lockstep.driver.v1.Snapshots.RevertVolume:input_type -> lockstep.driver.v1.SnapshotRequest
+	8,   // 193: lockstep.driver.v1.Snapshots.ManageSnapshot:input_type -> lockstep.driver.v1.ManageSnapshotRequest
+	59,  // 194: lockstep.driver.v1.Snapshots.UnmanageSnapshot:input_type -> lockstep.driver.v1.SnapshotRequest
+	10,  // 195: lockstep.driver.v1.Snapshots.ManageableSnapshots:input_type -> lockstep.driver.v1.ManageableSnapshotsRequest
+	13,  // 196: lockstep.driver.v1.Snapshots.CreateGroupSnapshot:input_type -> lockstep.driver.v1.GroupSnapshotRequest
+	13,  // 197: lockstep.driver.v1.Snapshots.DeleteGroupSnapshot:input_type -> lockstep.driver.v1.GroupSnapshotRequest
+	55,  // 198: lockstep.driver.v1.Connections.DisconnectVolume:input_type -> lockstep.driver.v1.VolumeRequest
+	15,  // 199: lockstep.driver.v1.Imports.Inherit:input_type -> lockstep.driver.v1.InheritRequest
+	17,  // 200: lockstep.driver.v1.Previews.Preview:input_type -> lockstep.driver.v1.PreviewRequest
+	19,  // 201: lockstep.driver.v1.Drills.BeginDrill:input_type -> lockstep.driver.v1.DrillRequest
+	19,  // 202: lockstep.driver.v1.Drills.ConnectDrill:input_type -> lockstep.driver.v1.DrillRequest
+	19,  // 203: lockstep.driver.v1.Drills.EndDrill:input_type -> lockstep.driver.v1.DrillRequest
+	55,  // 204: lockstep.driver.v1.Copies.SettleVolume:input_type -> lockstep.driver.v1.VolumeRequest
+	26,  // 205: lockstep.driver.v1.Copies.LostWrites:input_type -> lockstep.driver.v1.LostWritesRequest
+	29,  // 206: lockstep.driver.v1.Copies.RescueVolume:input_type -> lockstep.driver.v1.RescueRequest
+	24,  // 207: lockstep.driver.v1.Copies.RecordOwner:input_type -> lockstep.driver.v1.OwnerRequest
+	30,  // 208: lockstep.driver.v1.Records.NextSave:input_type -> lockstep.driver.v1.NextSaveRequest
+	91,  // 209: lockstep.driver.v1.Blocks.OpenBlocks:input_type -> lockstep.driver.v1.BlocksJob
+	93,  // 210: lockstep.driver.v1.Blocks.Extents:input_type -> lockstep.driver.v1.BlocksRequest
+	93,  // 211: lockstep.driver.v1.Blocks.ChangedExtents:input_type -> lockstep.driver.v1.BlocksRequest
+	93,  // 212: lockstep.driver.v1.Blocks.ReadBlocks:input_type -> lockstep.driver.v1.BlocksRequest
+	93,  // 213: lockstep.driver.v1.Blocks.WriteBlocks:input_type -> lockstep.driver.v1.BlocksRequest
+	93,  // 214: lockstep.driver.v1.Blocks.ZeroBlocks:input_type -> lockstep.driver.v1.BlocksRequest
+	93,  // 215: lockstep.driver.v1.Blocks.FlushBlocks:input_type -> lockstep.driver.v1.BlocksRequest
+	91,  // 216: lockstep.driver.v1.Blocks.CloseBlocks:input_type -> lockstep.driver.v1.BlocksJob
+	45,  // 217: lockstep.driver.v1.Driver.Open:output_type -> lockstep.driver.v1.OpenResponse
+	53,  // 218: lockstep.driver.v1.Driver.Renew:output_type -> lockstep.driver.v1.Done
+	53,  // 219: lockstep.driver.v1.Driver.Cancel:output_type -> lockstep.driver.v1.Done
+	53,  // 220: lockstep.driver.v1.Driver.Close:output_type -> lockstep.driver.v1.Done
+	72,  // 221: lockstep.driver.v1.Driver.Sites:output_type -> lockstep.driver.v1.SitesResponse
+	51,  // 222: lockstep.driver.v1.Driver.WantedLocks:output_type -> lockstep.driver.v1.WantedLocksResponse
+	53,  // 223: lockstep.driver.v1.Driver.GrantLock:output_type -> lockstep.driver.v1.Done
+	81,  // 224: lockstep.driver.v1.Driver.Stats:output_type -> lockstep.driver.v1.StatsResponse
+	53,  // 225: lockstep.driver.v1.Driver.FreezeBackend:output_type -> lockstep.driver.v1.Done
+	53,  // 226: lockstep.driver.v1.Driver.ThawBackend:output_type -> lockstep.driver.v1.Done
+	56,  // 227: lockstep.driver.v1.Driver.CreateVolume:output_type -> lockstep.driver.v1.VolumeResponse
+	53,  // 228: lockstep.driver.v1.Driver.DeleteVolume:output_type -> lockstep.driver.v1.Done
+	56,  // 229: lockstep.driver.v1.Driver.ExtendVolume:output_type -> lockstep.driver.v1.VolumeResponse
+	60,  // 230: lockstep.driver.v1.Driver.CreateSnapshot:output_type -> lockstep.driver.v1.SnapshotResponse
+	53,  // 231: lockstep.driver.v1.Driver.DeleteSnapshot:output_type -> lockstep.driver.v1.Done
+	87,  // 232: lockstep.driver.v1.Driver.Failover:output_type -> lockstep.driver.v1.FailoverResponse
+	53,  // 233: lockstep.driver.v1.Driver.FailoverCompleted:output_type -> lockstep.driver.v1.Done
+	53,  // 234: lockstep.driver.v1.Driver.Demote:output_type -> lockstep.driver.v1.Done
+	56,  // 235: lockstep.driver.v1.Driver.CreateVolumeFrom:output_type -> lockstep.driver.v1.VolumeResponse
+	62,  // 236: lockstep.driver.v1.Driver.ManageVolume:output_type -> lockstep.driver.v1.ManageVolumeResponse
+	53,  // 237: lockstep.driver.v1.Driver.UnmanageVolume:output_type -> lockstep.driver.v1.Done
+	64,  // 238: lockstep.driver.v1.Driver.ManageableVolumes:output_type -> lockstep.driver.v1.ManageableVolumesResponse
+	56,  // 239: lockstep.driver.v1.Driver.RetypeVolume:output_type -> lockstep.driver.v1.VolumeResponse
+	68,  // 240: lockstep.driver.v1.Driver.InitializeConnection:output_type -> lockstep.driver.v1.ConnectionResponse
+	53,  // 241: lockstep.driver.v1.Driver.TerminateConnection:output_type -> lockstep.driver.v1.Done
+	53,  // 242: lockstep.driver.v1.Driver.CloseSite:output_type -> lockstep.driver.v1.Done
+	70,  // 243: lockstep.driver.v1.Driver.ResyncSite:output_type -> lockstep.driver.v1.ResyncResponse
+	77,  // 244: lockstep.driver.v1.Inventory.Find:output_type -> lockstep.driver.v1.FindResponse
+	53,  // 245: lockstep.driver.v1.Inventory.Discard:output_type -> lockstep.driver.v1.Done
+	53,  // 246: lockstep.driver.v1.Upkeep.Tend:output_type -> lockstep.driver.v1.Done
+	53,  // 247: lockstep.driver.v1.Upkeep.Prepare:output_type -> lockstep.driver.v1.Done
+	5,   // 248: lockstep.driver.v1.Groups.ChangeGroup:output_type -> lockstep.driver.v1.GroupResponse
+	56,  // 249: lockstep.driver.v1.Images.WriteImage:output_type -> lockstep.driver.v1.VolumeResponse
+	53,  // 250: lockstep.driver.v1.Images.ReadImage:output_type -> lockstep.driver.v1.Done
+	56,  // 251: lockstep.driver.v1.Images.CloneImage:output_type -> lockstep.driver.v1.VolumeResponse
+	56,  // 252: lockstep.driver.v1.Snapshots.RevertVolume:output_type -> lockstep.driver.v1.VolumeResponse
+	9,   // 253: lockstep.driver.v1.Snapshots.ManageSnapshot:output_type -> lockstep.driver.v1.ManageSnapshotResponse
+	53,  // 254: lockstep.driver.v1.Snapshots.UnmanageSnapshot:output_type -> lockstep.driver.v1.Done
+	11,  // 255: lockstep.driver.v1.Snapshots.ManageableSnapshots:output_type -> lockstep.driver.v1.ManageableSnapshotsResponse
+	14,  // 256: lockstep.driver.v1.Snapshots.CreateGroupSnapshot:output_type -> lockstep.driver.v1.GroupSnapshotResponse
+	53,  // 257: lockstep.driver.v1.Snapshots.DeleteGroupSnapshot:output_type -> lockstep.driver.v1.Done
+	53,  // 258: lockstep.driver.v1.Connections.DisconnectVolume:output_type -> lockstep.driver.v1.Done
+	16,  // 259: lockstep.driver.v1.Imports.Inherit:output_type -> lockstep.driver.v1.InheritResponse
+	16,  // 260: lockstep.driver.v1.Previews.Preview:output_type -> lockstep.driver.v1.InheritResponse
+	20,  // 261: lockstep.driver.v1.Drills.BeginDrill:output_type -> lockstep.driver.v1.BeginDrillResponse
+	22,  // 262: lockstep.driver.v1.Drills.ConnectDrill:output_type -> lockstep.driver.v1.ConnectDrillResponse
+	53,  // 263: lockstep.driver.v1.Drills.EndDrill:output_type -> lockstep.driver.v1.Done
+	53,  // 264: lockstep.driver.v1.Copies.SettleVolume:output_type -> lockstep.driver.v1.Done
+	27,  // 265: lockstep.driver.v1.Copies.LostWrites:output_type -> lockstep.driver.v1.LostWritesResponse
+	56,  // 266: lockstep.driver.v1.Copies.RescueVolume:output_type -> lockstep.driver.v1.VolumeResponse
+	53,  // 267: lockstep.driver.v1.Copies.RecordOwner:output_type -> lockstep.driver.v1.Done
+	31,  // 268: lockstep.driver.v1.Records.NextSave:output_type -> lockstep.driver.v1.Save
+	92,  // 269: lockstep.driver.v1.Blocks.OpenBlocks:output_type -> lockstep.driver.v1.OpenBlocksResponse
+	95,  // 270: lockstep.driver.v1.Blocks.Extents:output_type -> lockstep.driver.v1.ExtentsResponse
+	95,  // 271: lockstep.driver.v1.Blocks.ChangedExtents:output_type -> lockstep.driver.v1.ExtentsResponse
+	96,  // 272: lockstep.driver.v1.Blocks.ReadBlocks:output_type -> lockstep.driver.v1.ReadBlocksResponse
+	53,  // 273: lockstep.driver.v1.Blocks.WriteBlocks:output_type -> lockstep.driver.v1.Done
+	53,  // 274: lockstep.driver.v1.Blocks.ZeroBlocks:output_type -> lockstep.driver.v1.Done
+	53,  // 275: lockstep.driver.v1.Blocks.FlushBlocks:output_type -> lockstep.driver.v1.Done
+	53,  // 276: lockstep.driver.v1.Blocks.CloseBlocks:output_type -> lockstep.driver.v1.Done
+	217, // [217:277] is the sub-list for method output_type
+	157, // [157:217] is the sub-list for method input_type
+	157, // [157:157] is the sub-list for extension type_name
+	157, // [157:157] is the sub-list for extension extendee
+	0,   // [0:157] is the sub-list for field type_name
 }
 
 func init() { file_driver_proto_init() }
@@ -8158,9 +8664,9 @@ func file_driver_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_driver_proto_rawDesc), len(file_driver_proto_rawDesc)),
 			NumEnums:      2,
-			NumMessages:   101,
+			NumMessages:   107,
 			NumExtensions: 0,
-			NumServices:   12,
+			NumServices:   13,
 		},
 		GoTypes:           file_driver_proto_goTypes,
 		DependencyIndexes: file_driver_proto_depIdxs,

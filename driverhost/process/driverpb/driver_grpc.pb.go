@@ -3168,3 +3168,411 @@ var Records_ServiceDesc = grpc.ServiceDesc{
 	Streams:  []grpc.StreamDesc{},
 	Metadata: "driver.proto",
 }
+
+const (
+	Blocks_OpenBlocks_FullMethodName     = "/lockstep.driver.v1.Blocks/OpenBlocks"
+	Blocks_Extents_FullMethodName        = "/lockstep.driver.v1.Blocks/Extents"
+	Blocks_ChangedExtents_FullMethodName = "/lockstep.driver.v1.Blocks/ChangedExtents"
+	Blocks_ReadBlocks_FullMethodName     = "/lockstep.driver.v1.Blocks/ReadBlocks"
+	Blocks_WriteBlocks_FullMethodName    = "/lockstep.driver.v1.Blocks/WriteBlocks"
+	Blocks_ZeroBlocks_FullMethodName     = "/lockstep.driver.v1.Blocks/ZeroBlocks"
+	Blocks_FlushBlocks_FullMethodName    = "/lockstep.driver.v1.Blocks/FlushBlocks"
+	Blocks_CloseBlocks_FullMethodName    = "/lockstep.driver.v1.Blocks/CloseBlocks"
+)
+
+// BlocksClient is the client API for Blocks service.
+//
+// For semantics around ctx use and closing/ending streaming RPCs, please refer to https://pkg.go.dev/google.golang.org/grpc/?tab=doc#ClientConn.NewStream.
+//
+// Blocks is served beside Driver, too. It reads and writes the bytes of a disk as a server sees
+// them, and never guesses a format from them.
+//
+// Reads, writes and zeroings of one job may run concurrently, on ranges that do not overlap. Between
+// calls, an open job sends no write to the storage, and is no obstacle to a failover. The agent opens
+// it again after any interruption, perhaps on another member or at another site. So a process may
+// forget a job when it is told a greater token, or after a day without a call. A call for a job that
+// is not open fails with INVALID.
+type BlocksClient interface {
+	// OpenBlocks prepares the other calls of a job, and replaces what this process has open for it.
+	OpenBlocks(ctx context.Context, in *BlocksJob, opts ...grpc.CallOption) (*OpenBlocksResponse, error)
+	// Extents returns the parts of a range that may hold other bytes than zeros. ChangedExtents returns
+	// those that may differ from what the job "since" has read. The whole range is always a right
+	// answer. It has at most 256 MiB.
+	Extents(ctx context.Context, in *BlocksRequest, opts ...grpc.CallOption) (*ExtentsResponse, error)
+	ChangedExtents(ctx context.Context, in *BlocksRequest, opts ...grpc.CallOption) (*ExtentsResponse, error)
+	// These two move at most 4 MiB, so their messages exceed gRPC's default limit.
+	ReadBlocks(ctx context.Context, in *BlocksRequest, opts ...grpc.CallOption) (*ReadBlocksResponse, error)
+	WriteBlocks(ctx context.Context, in *BlocksRequest, opts ...grpc.CallOption) (*Done, error)
+	// ZeroBlocks makes at most 256 MiB read as zeros.
+	ZeroBlocks(ctx context.Context, in *BlocksRequest, opts ...grpc.CallOption) (*Done, error)
+	// FlushBlocks makes the writes durable that have returned. It ignores the range.
+	FlushBlocks(ctx context.Context, in *BlocksRequest, opts ...grpc.CallOption) (*Done, error)
+	// CloseBlocks removes all that the storage has for a job, also what another process has left. It
+	// succeeds for a job that was never opened. With track, the driver may keep a mark for
+	// ChangedExtents, in place of the volume's earlier one. Neither a mark nor the remains of a job
+	// may hinder another call, and DeleteVolume removes both.
+	CloseBlocks(ctx context.Context, in *BlocksJob, opts ...grpc.CallOption) (*Done, error)
+}
+
+type blocksClient struct {
+	cc grpc.ClientConnInterface
+}
+
+func NewBlocksClient(cc grpc.ClientConnInterface) BlocksClient {
+	return &blocksClient{cc}
+}
+
+func (c *blocksClient) OpenBlocks(ctx context.Context, in *BlocksJob, opts ...grpc.CallOption) (*OpenBlocksResponse, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(OpenBlocksResponse)
+	err := c.cc.Invoke(ctx, Blocks_OpenBlocks_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
+func (c *blocksClient) Extents(ctx context.Context, in *BlocksRequest, opts ...grpc.CallOption) (*ExtentsResponse, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(ExtentsResponse)
+	err := c.cc.Invoke(ctx, Blocks_Extents_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
+func (c *blocksClient) ChangedExtents(ctx context.Context, in *BlocksRequest, opts ...grpc.CallOption) (*ExtentsResponse, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(ExtentsResponse)
+	err := c.cc.Invoke(ctx, Blocks_ChangedExtents_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
+func (c *blocksClient) ReadBlocks(ctx context.Context, in *BlocksRequest, opts ...grpc.CallOption) (*ReadBlocksResponse, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(ReadBlocksResponse)
+	err := c.cc.Invoke(ctx, Blocks_ReadBlocks_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
+func (c *blocksClient) WriteBlocks(ctx context.Context, in *BlocksRequest, opts ...grpc.CallOption) (*Done, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(Done)
+	err := c.cc.Invoke(ctx, Blocks_WriteBlocks_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
+func (c *blocksClient) ZeroBlocks(ctx context.Context, in *BlocksRequest, opts ...grpc.CallOption) (*Done, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(Done)
+	err := c.cc.Invoke(ctx, Blocks_ZeroBlocks_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
+func (c *blocksClient) FlushBlocks(ctx context.Context, in *BlocksRequest, opts ...grpc.CallOption) (*Done, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(Done)
+	err := c.cc.Invoke(ctx, Blocks_FlushBlocks_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
+func (c *blocksClient) CloseBlocks(ctx context.Context, in *BlocksJob, opts ...grpc.CallOption) (*Done, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(Done)
+	err := c.cc.Invoke(ctx, Blocks_CloseBlocks_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
+// BlocksServer is the server API for Blocks service.
+// All implementations must embed UnimplementedBlocksServer
+// for forward compatibility.
+//
+// Blocks is served beside Driver, too. It reads and writes the bytes of a disk as a server sees
+// them, and never guesses a format from them.
+//
+// Reads, writes and zeroings of one job may run concurrently, on ranges that do not overlap. Between
+// calls, an open job sends no write to the storage, and is no obstacle to a failover. The agent opens
+// it again after any interruption, perhaps on another member or at another site. So a process may
+// forget a job when it is told a greater token, or after a day without a call. A call for a job that
+// is not open fails with INVALID.
+type BlocksServer interface {
+	// OpenBlocks prepares the other calls of a job, and replaces what this process has open for it.
+	OpenBlocks(context.Context, *BlocksJob) (*OpenBlocksResponse, error)
+	// Extents returns the parts of a range that may hold other bytes than zeros. ChangedExtents returns
+	// those that may differ from what the job "since" has read. The whole range is always a right
+	// answer. It has at most 256 MiB.
+	Extents(context.Context, *BlocksRequest) (*ExtentsResponse, error)
+	ChangedExtents(context.Context, *BlocksRequest) (*ExtentsResponse, error)
+	// These two move at most 4 MiB, so their messages exceed gRPC's default limit.
+	ReadBlocks(context.Context, *BlocksRequest) (*ReadBlocksResponse, error)
+	WriteBlocks(context.Context, *BlocksRequest) (*Done, error)
+	// ZeroBlocks makes at most 256 MiB read as zeros.
+	ZeroBlocks(context.Context, *BlocksRequest) (*Done, error)
+	// FlushBlocks makes the writes durable that have returned. It ignores the range.
+	FlushBlocks(context.Context, *BlocksRequest) (*Done, error)
+	// CloseBlocks removes all that the storage has for a job, also what another process has left. It
+	// succeeds for a job that was never opened. With track, the driver may keep a mark for
+	// ChangedExtents, in place of the volume's earlier one. Neither a mark nor the remains of a job
+	// may hinder another call, and DeleteVolume removes both.
+	CloseBlocks(context.Context, *BlocksJob) (*Done, error)
+	mustEmbedUnimplementedBlocksServer()
+}
+
+// UnimplementedBlocksServer must be embedded to have
+// forward compatible implementations.
+//
+// NOTE: this should be embedded by value instead of pointer to avoid a nil
+// pointer dereference when methods are called.
+type UnimplementedBlocksServer struct{}
+
+func (UnimplementedBlocksServer) OpenBlocks(context.Context, *BlocksJob) (*OpenBlocksResponse, error) {
+	return nil, status.Error(codes.Unimplemented, "method OpenBlocks not implemented")
+}
+func (UnimplementedBlocksServer) Extents(context.Context, *BlocksRequest) (*ExtentsResponse, error) {
+	return nil, status.Error(codes.Unimplemented, "method Extents not implemented")
+}
+func (UnimplementedBlocksServer) ChangedExtents(context.Context, *BlocksRequest) (*ExtentsResponse, error) {
+	return nil, status.Error(codes.Unimplemented, "method ChangedExtents not implemented")
+}
+func (UnimplementedBlocksServer) ReadBlocks(context.Context, *BlocksRequest) (*ReadBlocksResponse, error) {
+	return nil, status.Error(codes.Unimplemented, "method ReadBlocks not implemented")
+}
+func (UnimplementedBlocksServer) WriteBlocks(context.Context, *BlocksRequest) (*Done, error) {
+	return nil, status.Error(codes.Unimplemented, "method WriteBlocks not implemented")
+}
+func (UnimplementedBlocksServer) ZeroBlocks(context.Context, *BlocksRequest) (*Done, error) {
+	return nil, status.Error(codes.Unimplemented, "method ZeroBlocks not implemented")
+}
+func (UnimplementedBlocksServer) FlushBlocks(context.Context, *BlocksRequest) (*Done, error) {
+	return nil, status.Error(codes.Unimplemented, "method FlushBlocks not implemented")
+}
+func (UnimplementedBlocksServer) CloseBlocks(context.Context, *BlocksJob) (*Done, error) {
+	return nil, status.Error(codes.Unimplemented, "method CloseBlocks not implemented")
+}
+func (UnimplementedBlocksServer) mustEmbedUnimplementedBlocksServer() {}
+func (UnimplementedBlocksServer) testEmbeddedByValue()                {}
+
+// UnsafeBlocksServer may be embedded to opt out of forward compatibility for this service.
+// Use of this interface is not recommended, as added methods to BlocksServer will
+// result in compilation errors.
+type UnsafeBlocksServer interface {
+	mustEmbedUnimplementedBlocksServer()
+}
+
+func RegisterBlocksServer(s grpc.ServiceRegistrar, srv BlocksServer) {
+	// If the following call panics, it indicates UnimplementedBlocksServer was
+	// embedded by pointer and is nil.  This will cause panics if an
+	// unimplemented method is ever invoked, so we test this at initialization
+	// time to prevent it from happening at runtime later due to I/O.
+	if t, ok := srv.(interface{ testEmbeddedByValue() }); ok {
+		t.testEmbeddedByValue()
+	}
+	s.RegisterService(&Blocks_ServiceDesc, srv)
+}
+
+func _Blocks_OpenBlocks_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(BlocksJob)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(BlocksServer).OpenBlocks(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: Blocks_OpenBlocks_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(BlocksServer).OpenBlocks(ctx, req.(*BlocksJob))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
+func _Blocks_Extents_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(BlocksRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(BlocksServer).Extents(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: Blocks_Extents_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(BlocksServer).Extents(ctx, req.(*BlocksRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
+func _Blocks_ChangedExtents_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(BlocksRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(BlocksServer).ChangedExtents(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: Blocks_ChangedExtents_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(BlocksServer).ChangedExtents(ctx, req.(*BlocksRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
+func _Blocks_ReadBlocks_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(BlocksRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(BlocksServer).ReadBlocks(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: Blocks_ReadBlocks_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(BlocksServer).ReadBlocks(ctx, req.(*BlocksRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
+func _Blocks_WriteBlocks_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(BlocksRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(BlocksServer).WriteBlocks(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: Blocks_WriteBlocks_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(BlocksServer).WriteBlocks(ctx, req.(*BlocksRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
+func _Blocks_ZeroBlocks_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(BlocksRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(BlocksServer).ZeroBlocks(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: Blocks_ZeroBlocks_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(BlocksServer).ZeroBlocks(ctx, req.(*BlocksRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
+func _Blocks_FlushBlocks_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(BlocksRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(BlocksServer).FlushBlocks(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: Blocks_FlushBlocks_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(BlocksServer).FlushBlocks(ctx, req.(*BlocksRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
+func _Blocks_CloseBlocks_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(BlocksJob)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(BlocksServer).CloseBlocks(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: Blocks_CloseBlocks_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(BlocksServer).CloseBlocks(ctx, req.(*BlocksJob))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
+// Blocks_ServiceDesc is the grpc.ServiceDesc for Blocks service.
+// It's only intended for direct use with grpc.RegisterService,
+// and not to be introspected or modified (even as a copy)
+var Blocks_ServiceDesc = grpc.ServiceDesc{
+	ServiceName: "lockstep.driver.v1.Blocks",
+	HandlerType: (*BlocksServer)(nil),
+	Methods: []grpc.MethodDesc{
+		{
+			MethodName: "OpenBlocks",
+			Handler:    _Blocks_OpenBlocks_Handler,
+		},
+		{
+			MethodName: "Extents",
+			Handler:    _Blocks_Extents_Handler,
+		},
+		{
+			MethodName: "ChangedExtents",
+			Handler:    _Blocks_ChangedExtents_Handler,
+		},
+		{
+			MethodName: "ReadBlocks",
+			Handler:    _Blocks_ReadBlocks_Handler,
+		},
+		{
+			MethodName: "WriteBlocks",
+			Handler:    _Blocks_WriteBlocks_Handler,
+		},
+		{
+			MethodName: "ZeroBlocks",
+			Handler:    _Blocks_ZeroBlocks_Handler,
+		},
+		{
+			MethodName: "FlushBlocks",
+			Handler:    _Blocks_FlushBlocks_Handler,
+		},
+		{
+			MethodName: "CloseBlocks",
+			Handler:    _Blocks_CloseBlocks_Handler,
+		},
+	},
+	Streams:  []grpc.StreamDesc{},
+	Metadata: "driver.proto",
+}

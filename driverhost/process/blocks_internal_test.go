@@ -1,0 +1,98 @@
+package process
+
+import (
+	"context"
+	"math"
+	"reflect"
+	"strings"
+	"testing"
+
+	"google.golang.org/grpc"
+	"google.golang.org/grpc/mem"
+	"google.golang.org/protobuf/proto"
+
+	"github.com/lockstep-storage/lockstep/driverhost"
+	"github.com/lockstep-storage/lockstep/driverhost/process/driverpb"
+)
+
+// answers is a driver whose answers about blocks are fixed.
+type answers struct {
+	driverpb.BlocksClient
+
+	opened  *driverpb.OpenBlocksResponse
+	extents []driverhost.Extent
+	read    []byte // encoded
+}
+
+func (a answers) remote() *remote { return &remote{driver: services{BlocksClient: a}} }
+
+func (a answers) OpenBlocks(context.Context, *driverpb.BlocksJob, ...grpc.CallOption) (*driverpb.OpenBlocksResponse, error) {
+	return a.opened, nil
+}
+
+func (a answers) Extents(context.Context, *driverpb.BlocksRequest, ...grpc.CallOption) (*driverpb.ExtentsResponse, error) {
+	return &driverpb.ExtentsResponse{Extents: each(a.extents, extentToWire)}, nil
+}
+
+func (a answers) ReadBlocks(_ context.Context, _ *driverpb.BlocksRequest, options ...grpc.CallOption) (*driverpb.ReadBlocksResponse, error) {
+	codec, _ := options[0].(grpc.ForceCodecV2CallOption)
+	out := &driverpb.ReadBlocksResponse{Failure: &driverpb.Failure{Message: "of an earlier try"}}
+	if err := codec.CodecV2.Unmarshal(mem.BufferSlice{mem.SliceBuffer(a.read[:1]), mem.SliceBuffer(a.read[1:])}, out); err != nil {
+		return nil, err
+	}
+	return out, errorOf(out.GetFailure())
+}
+
+func TestJobsOfBlocksCrossTheWire(t *testing.T) {
+	t.Parallel()
+	for _, want := range []driverhost.BlocksJob{
+		{Token: driverhost.Token{Epoch: 1, Claim: 2}, Job: "j", Volume: driverhost.Volume{ID: "v"}, Write: true},
+		{Snapshot: &driverhost.Snapshot{ID: "s"}, Resume: true, Note: "n"},
+		{Freeze: true},
+		{Track: true, Since: "i"},
+	} {
+		if got := jobOf(jobToWire(want)); !reflect.DeepEqual(got, want) {
+			t.Errorf("got %+v, want %+v", got, want)
+		}
+	}
+}
+
+func TestWrongAnswersAboutBlocksAreRefused(t *testing.T) {
+	t.Parallel()
+	for opened, sound := range map[*driverpb.OpenBlocksResponse]bool{
+		{Size: 1}: true, {Again: true}: true, {}: false, {Size: 1, Note: strings.Repeat("n", driverhost.MaxBlocksNote+1)}: false,
+	} {
+		if _, err := (answers{opened: opened}).remote().OpenBlocks(t.Context(), driverhost.BlocksJob{}); (err == nil) != sound {
+			t.Errorf("size %d, note of %d bytes: %v", opened.GetSize(), len(opened.GetNote()), err)
+		}
+	}
+	for e, sound := range map[[4]int64]bool{
+		{10, 5, 15, 5}: true, {9, 5, 15, 5}: false, {10, 6, 15, 5}: false, {10, 5, 15, 6}: false,
+		{15, 5, 10, 5}: false, {10, 0, 15, 5}: false, {10, 5, 15, math.MaxInt64}: false,
+	} {
+		a := answers{extents: []driverhost.Extent{{Offset: e[0], Length: e[1]}, {Offset: e[2], Length: e[3]}}}
+		if _, err := a.remote().Extents(t.Context(), driverhost.BlocksRequest{Extent: driverhost.Extent{Offset: 10, Length: 10}}); (err == nil) != sound {
+			t.Errorf("%v: %v", a.extents, err)
+		}
+	}
+}
+
+func TestAReadOfBlocksFillsItsBufferOrFails(t *testing.T) {
+	t.Parallel()
+	newer := &driverpb.ReadBlocksResponse{Data: []byte("data")}
+	newer.ProtoReflect().SetUnknown([]byte{15 << 3, 1})
+	asLong := &driverpb.ReadBlocksResponse{Failure: &driverpb.Failure{Message: "no"}}
+	for answer, sound := range map[*driverpb.ReadBlocksResponse]bool{
+		{Data: []byte("data")}: true, newer: true, {Data: []byte("dat")}: false, {Data: []byte("data!")}: false, asLong: false,
+	} {
+		encoded, err := proto.Marshal(answer)
+		if err != nil {
+			t.Fatal(err)
+		}
+		got := make([]byte, 4)
+		err = answers{read: encoded}.remote().ReadBlocks(t.Context(), driverhost.BlocksRequest{Extent: driverhost.Extent{Length: 4}}, got)
+		if (err == nil) != sound || sound && string(got) != "data" {
+			t.Errorf("%v: got %q, %v", answer, got, err)
+		}
+	}
+}

@@ -1,0 +1,66 @@
+package process
+
+import (
+	"context"
+
+	"github.com/lockstep-storage/lockstep/driverhost"
+	"github.com/lockstep-storage/lockstep/driverhost/process/driverpb"
+)
+
+// OpenBlocks implements [driverpb.BlocksServer].
+func (s *server) OpenBlocks(ctx context.Context, req *driverpb.BlocksJob) (*driverpb.OpenBlocksResponse, error) {
+	out, err := optional(ctx, s.driver, driverhost.BlockDriver.OpenBlocks, jobOf(req))
+	return &driverpb.OpenBlocksResponse{Failure: failureOf(err), Size: out.Size, Note: utf8Of(out.Note), Again: out.Again}, nil
+}
+
+// Extents implements [driverpb.BlocksServer].
+func (s *server) Extents(ctx context.Context, req *driverpb.BlocksRequest) (*driverpb.ExtentsResponse, error) {
+	extents, err := optional(ctx, s.driver, driverhost.BlockDriver.Extents, rangeOf(req))
+	return &driverpb.ExtentsResponse{Failure: failureOf(err), Extents: each(extents, extentToWire)}, nil
+}
+
+// ChangedExtents implements [driverpb.BlocksServer].
+func (s *server) ChangedExtents(ctx context.Context, req *driverpb.BlocksRequest) (*driverpb.ExtentsResponse, error) {
+	extents, err := optional(ctx, s.driver, driverhost.BlockDriver.ChangedExtents, rangeOf(req))
+	return &driverpb.ExtentsResponse{Failure: failureOf(err), Extents: each(extents, extentToWire)}, nil
+}
+
+// ReadBlocks implements [driverpb.BlocksServer].
+func (s *server) ReadBlocks(ctx context.Context, req *driverpb.BlocksRequest) (*driverpb.ReadBlocksResponse, error) {
+	read := func(d driverhost.BlockDriver, ctx context.Context, part driverhost.BlocksRequest) ([]byte, error) {
+		data := make([]byte, part.Length)
+		if err := d.ReadBlocks(ctx, part, data); err != nil {
+			return nil, err
+		}
+		return data, nil
+	}
+	var data []byte
+	err := checkRange(rangeOf(req).Extent, driverhost.MaxBlocks)
+	if err == nil {
+		data, err = optional(ctx, s.driver, read, rangeOf(req))
+	}
+	return &driverpb.ReadBlocksResponse{Failure: failureOf(err), Data: data}, nil
+}
+
+// WriteBlocks implements [driverpb.BlocksServer].
+func (s *server) WriteBlocks(ctx context.Context, req *driverpb.BlocksRequest) (*driverpb.Done, error) {
+	write := func(d driverhost.BlockDriver, ctx context.Context, part driverhost.BlocksRequest) error {
+		return d.WriteBlocks(ctx, part, req.GetData())
+	}
+	return optionalDone(ctx, s.driver, write, rangeOf(req))
+}
+
+// ZeroBlocks implements [driverpb.BlocksServer].
+func (s *server) ZeroBlocks(ctx context.Context, req *driverpb.BlocksRequest) (*driverpb.Done, error) {
+	return optionalDone(ctx, s.driver, driverhost.BlockDriver.ZeroBlocks, rangeOf(req))
+}
+
+// FlushBlocks implements [driverpb.BlocksServer].
+func (s *server) FlushBlocks(ctx context.Context, req *driverpb.BlocksRequest) (*driverpb.Done, error) {
+	return optionalDone(ctx, s.driver, driverhost.BlockDriver.FlushBlocks, rangeOf(req))
+}
+
+// CloseBlocks implements [driverpb.BlocksServer].
+func (s *server) CloseBlocks(ctx context.Context, req *driverpb.BlocksJob) (*driverpb.Done, error) {
+	return optionalDone(ctx, s.driver, driverhost.BlockDriver.CloseBlocks, jobOf(req))
+}
