@@ -12,6 +12,7 @@
 //	volumes/         volume-<id>, writable at the active site
 //	snapshots/       snapshot-<id>, complete copies
 //	copying/         volumes and snapshots that are being copied
+//	frozen/          volume-<id>.<job>, copies of attached volumes that a backup reads
 //	meta/            one sidecar per volume and snapshot
 //	import/          files to adopt, and volumes that were released
 //	retyped          rewritten when volumes start or stop being replicated
@@ -48,7 +49,7 @@
 // The name of a file begins with its subject:
 //
 //	driver    configuration, and the frame of every call
-//	volume    volumes, snapshots and images at the active site
+//	volume    volumes, snapshots, images and blocks at the active site
 //	adopt_    adopting and releasing files
 //	replica_  the rounds of replication
 //	failover  demotion, promotion and drills

@@ -12,6 +12,7 @@ import (
 	"github.com/hashicorp/go-hclog"
 
 	"github.com/lockstep-storage/lockstep/driverhost"
+	"github.com/lockstep-storage/lockstep/driverhost/internal/blockjobs"
 )
 
 var _ driverhost.Driver = (*Driver)(nil)
@@ -34,6 +35,8 @@ type Driver struct {
 	demoted sync.Map // the last *promotion of Demote, by group, until its Failover
 
 	nextSearch atomic.Pointer[time.Time] // for strays
+
+	jobs blockjobs.Table[jobFile]
 
 	faults *faults
 	reader *siteReader
@@ -90,7 +93,7 @@ func (d *Driver) Capabilities() driverhost.Capabilities {
 	return driverhost.Capabilities{
 		Failover: true, ActiveActive: true, Demote: true, Groups: true, Copy: true, Manage: true, Retype: true, Find: true, Discard: true,
 		Images: true, Revert: true, ManageSnapshots: true, Inherit: true, Drill: true, Connect: d.cfg.exported(), Idles: true,
-		Ancestry: true, Settle: true, Rescue: true, Owners: true,
+		Ancestry: true, Settle: true, Rescue: true, Owners: true, Blocks: true,
 	}
 }
 

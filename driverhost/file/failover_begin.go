@@ -64,6 +64,7 @@ func (p *promotion) closeStale(st *siteState, old siteState) (touched bool, err 
 	if err := p.target.demote(*st, p.req.Token); err != nil {
 		return true, err
 	}
+	_ = p.target.dropAllFrozen() // no round has done so; a failure only costs space
 	st.Role = roleDemoted
 	if st.Follows.Less(old.Token) {
 		st.Follows = old.Token

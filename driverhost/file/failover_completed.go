@@ -30,6 +30,7 @@ func (d *Driver) FailoverCompleted(ctx context.Context, req driverhost.FailoverC
 	if err := s.prove(ctx, req.Token); err != nil {
 		return err
 	}
+	d.jobs.ForgetBefore(req.Token)
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	d.told = req

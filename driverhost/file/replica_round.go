@@ -160,6 +160,9 @@ func (p *pair) follow(src, st siteState) error {
 	if err := errors.Join(p.dropUncommitted(), p.dst.dropLeftDrafts()); err != nil { //mutant:left-copies-kept-by-a-follower
 		return err
 	}
+	if err := p.dst.dropAllFrozen(); err != nil {
+		return err
+	}
 	p.dst.refill()
 	return nil
 }

@@ -48,6 +48,8 @@ const (
 	CallUnmanageSnapshot = "unmanage_snapshot"
 	CallSettleVolume     = "settle_volume"
 	CallRecordOwner      = "record_owner"
+	CallOpenBlocks       = "open_blocks"
+	CallCloseBlocks      = "close_blocks"
 	CallFreeze           = "freeze"
 	CallThaw             = "thaw"
 	CallPromote          = "promote"

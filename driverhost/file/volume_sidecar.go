@@ -98,7 +98,7 @@ func (s *site) drop(name string) error {
 	if err := remove(s.delta(name), s.blockMap(name), s.blockMap(name)+tmpSuffix, meta, meta+tmpSuffix); err != nil {
 		return err
 	}
-	if err := errors.Join(s.dropSeal(name, ""), s.dropLeftDrafts()); err != nil {
+	if err := errors.Join(s.dropSeal(name, ""), s.dropLeftDrafts(), s.dropFrozen(name)); err != nil {
 		return err
 	}
 	return s.syncDir(s.file("meta"))

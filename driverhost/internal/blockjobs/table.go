@@ -1,0 +1,96 @@
+// Package blockjobs remembers the jobs that a [driverhost.BlockDriver] has opened, and checks the
+// requests for them.
+package blockjobs
+
+import (
+	"fmt"
+	"io/fs"
+	"maps"
+	"sync"
+	"time"
+
+	"github.com/lockstep-storage/lockstep/driverhost"
+)
+
+// abandonedAfter is the time without a call after which a job must have moved to another member.
+const abandonedAfter = 24 * time.Hour
+
+// Table has the open jobs of one driver. T says where the bytes of a job are. It must hold no
+// resource, because the table forgets jobs without notice. The zero value is an empty table.
+type Table[T any] struct {
+	mu   sync.Mutex
+	jobs map[string]*job[T]
+}
+
+type job[T any] struct {
+	place    T
+	token    driverhost.Token
+	size     int64
+	writable bool
+	used     time.Time
+}
+
+// Check returns [fs.ErrInvalid] for a job that would write to a snapshot or to a frozen copy.
+func Check(req driverhost.BlocksJob) error {
+	if req.Write && (req.Freeze || req.Snapshot != nil) {
+		return fmt.Errorf("job %s cannot write to a snapshot or a frozen copy: %w", req.Job, fs.ErrInvalid)
+	}
+	return nil
+}
+
+// Open adds or replaces a job with a size in bytes, and forgets the abandoned ones.
+func (t *Table[T]) Open(req driverhost.BlocksJob, size int64, place T) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	if t.jobs == nil {
+		t.jobs = map[string]*job[T]{}
+	}
+	maps.DeleteFunc(t.jobs, func(_ string, j *job[T]) bool { return time.Since(j.used) > abandonedAfter })
+	t.jobs[req.Job] = &job[T]{place: place, token: req.Token, size: size, writable: req.Write, used: time.Now()}
+}
+
+// Forget removes a job, if it is open.
+func (t *Table[T]) Forget(id string) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	delete(t.jobs, id)
+}
+
+// ForgetBefore removes the jobs that were opened with a lower token.
+func (t *Table[T]) ForgetBefore(token driverhost.Token) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	maps.DeleteFunc(t.jobs, func(_ string, j *job[T]) bool { return j.token.Less(token) })
+}
+
+// Readable returns the place of a request's job. It returns [driverhost.ErrFenced] for a lower token
+// than the job's, and [fs.ErrInvalid] if the job is not open or lacks the range.
+func (t *Table[T]) Readable(req driverhost.BlocksRequest) (T, error) {
+	j, err := t.find(req)
+	return j.place, err
+}
+
+// Writable is like Readable, and also refuses a job that was not opened for writing.
+func (t *Table[T]) Writable(req driverhost.BlocksRequest) (T, error) {
+	j, err := t.find(req)
+	if err == nil && !j.writable {
+		err = fmt.Errorf("job %s is open only for reading: %w", req.Job, fs.ErrInvalid)
+	}
+	return j.place, err
+}
+
+func (t *Table[T]) find(req driverhost.BlocksRequest) (none job[T], _ error) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	j, open := t.jobs[req.Job]
+	switch {
+	case !open || j.token.Less(req.Token):
+		return none, fmt.Errorf("job %s is not open: %w", req.Job, fs.ErrInvalid)
+	case req.Token.Less(j.token):
+		return none, fmt.Errorf("job %s: %w", req.Job, driverhost.ErrFenced)
+	case req.Offset < 0 || req.Length < 0 || req.Length > j.size-req.Offset:
+		return none, fmt.Errorf("%d bytes at %d are outside the %d bytes of job %s: %w", req.Length, req.Offset, j.size, req.Job, fs.ErrInvalid)
+	}
+	j.used = time.Now()
+	return *j, nil
+}
