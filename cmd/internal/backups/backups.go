@@ -1,0 +1,97 @@
+// Package backups opens the stores that keep backups of volumes, each in Cinder's own format.
+//
+// Package chunked has the format that directory, s3 and swift share, and objects says what it needs
+// of them. Package ceph has a format of its own. Both formats use blocks and record.
+package backups
+
+import (
+	"cmp"
+	"fmt"
+	"reflect"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/lockstep-storage/lockstep/cmd/internal/backups/ceph"
+	"github.com/lockstep-storage/lockstep/cmd/internal/backups/chunked"
+	"github.com/lockstep-storage/lockstep/cmd/internal/backups/directory"
+	"github.com/lockstep-storage/lockstep/cmd/internal/backups/objects"
+	"github.com/lockstep-storage/lockstep/cmd/internal/backups/s3"
+	"github.com/lockstep-storage/lockstep/cmd/internal/backups/swift"
+	"github.com/lockstep-storage/lockstep/driverhost"
+)
+
+// Config configures one store. Exactly one of Directory, S3, Swift and Ceph is set.
+type Config struct {
+	Name        string   `yaml:"name"`
+	Site        string   `yaml:"site"`        // backend id of the site where the store stands
+	For         []string `yaml:"for"`         // the sites whose volumes it takes
+	Compression string   `yaml:"compression"` // zlib, zstd or none; empty: zlib
+
+	Directory string       `yaml:"directory"`
+	NFS       bool         `yaml:"nfs"` // the directory is the share of Cinder's NFS driver
+	S3        s3.Config    `yaml:"s3"`
+	Swift     swift.Config `yaml:"swift"`
+	Ceph      ceph.Config  `yaml:"ceph"`
+}
+
+// The kinds of stores, as their keys spell them.
+const (
+	Directory = "directory"
+	S3        = "s3"
+	Swift     = "swift"
+	Ceph      = "ceph"
+)
+
+// Kind returns the kind of the store. If several are set, it joins them with "and".
+func (c Config) Kind() string {
+	var set []string
+	for kind, section := range map[string]any{Directory: c.Directory, S3: c.S3, Swift: c.Swift, Ceph: c.Ceph} {
+		if !reflect.ValueOf(section).IsZero() {
+			set = append(set, kind)
+		}
+	}
+	slices.Sort(set)
+	return strings.Join(set, " and ")
+}
+
+// Service returns the class of Cinder's driver for the store, as a backup's record names it.
+func (c Config) Service() string {
+	const drivers = "cinder.backup.drivers."
+	if c.NFS {
+		return drivers + "nfs.NFSBackupDriver"
+	}
+	return map[string]string{
+		Directory: drivers + "posix.PosixBackupDriver",
+		S3:        drivers + "s3.S3BackupDriver",
+		Swift:     drivers + "swift.SwiftBackupDriver",
+		Ceph:      drivers + "ceph.CephBackupDriver",
+	}[c.Kind()]
+}
+
+// patience is how long a store may leave a request without progress.
+const patience = time.Minute
+
+// Open returns a store, which needs no closing. It reads the files with secrets and CAs, but does
+// not touch the store, which may be down.
+func Open(c Config) (driverhost.BackupStore, error) {
+	format := chunked.Format{Compression: cmp.Or(c.Compression, chunked.Zlib), ChunkSize: chunked.ChunkSize}
+	var store objects.Store
+	var err error
+	switch kind := c.Kind(); kind {
+	case Directory:
+		store, format.Flat = directory.New(c.Directory, patience), true
+	case S3:
+		store, err = s3.New(c.S3, patience)
+	case Swift:
+		store, err = swift.New(c.Swift, patience)
+	case Ceph:
+		return ceph.New(c.Ceph, patience), nil
+	default:
+		err = fmt.Errorf("kind %q is not allowed: need exactly one of directory, s3, swift and ceph", kind)
+	}
+	if err != nil {
+		return nil, fmt.Errorf("backup store %s: %w", c.Name, err)
+	}
+	return chunked.New(store, format), nil
+}

@@ -1,0 +1,99 @@
+// Package ceph keeps backups as snapshots of RBD images, as Cinder's Ceph driver does.
+//
+// The agent has no cgo, so it starts the RBD driver's program for each call. There, package images does
+// the work, and uses the job's disk through the standard input and output.
+package ceph
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"time"
+
+	"github.com/lockstep-storage/lockstep/cmd/internal/backups/record"
+	"github.com/lockstep-storage/lockstep/driverhost"
+)
+
+// Config configures a store in Ceph.
+type Config struct {
+	Conf    string `yaml:"conf"`
+	User    string `yaml:"user"`    // without "client."
+	Keyring string `yaml:"keyring"` // empty: as Conf says
+	Pool    string `yaml:"pool"`    // empty: backups
+	Program string `yaml:"program"` // empty: [DefaultProgram]
+}
+
+// DefaultProgram is where the package of the RBD driver has its program.
+const DefaultProgram = "/usr/libexec/lockstep/lockstep-driver-rbd"
+
+// Store is a [driverhost.BackupStore].
+type Store struct {
+	cfg      Config
+	patience time.Duration
+}
+
+// New returns a store whose calls end after patience without progress.
+func New(c Config, patience time.Duration) *Store {
+	c.Pool, c.Program = cmp.Or(c.Pool, "backups"), cmp.Or(c.Program, DefaultProgram)
+	return &Store{c, patience}
+}
+
+// Save implements [driverhost.BackupStore]. Like Cinder, it counts no objects.
+func (s *Store) Save(ctx context.Context, b driverhost.Backup, from driverhost.Disk, progress driverhost.Progress) (int, error) {
+	call, err := s.prepare(Save, b)
+	if err != nil {
+		return 0, err
+	}
+	if !call.Place.Checksums || call.Place.Owner != b.ID {
+		return 0, fmt.Errorf("service_metadata %.255q is not allowed: it is the key of another backup", b.Key)
+	}
+	if call.Volume, err = record.EncodeVolume(b); err != nil {
+		return 0, err
+	}
+	_, err = s.run(ctx, call, from, progress)
+	return 0, err
+}
+
+// Restore implements [driverhost.BackupStore].
+func (s *Store) Restore(ctx context.Context, b driverhost.Backup, to driverhost.Disk, progress driverhost.Progress) error {
+	call, err := s.prepare(Restore, b)
+	if err == nil {
+		_, err = s.run(ctx, call, to, progress)
+	}
+	return err
+}
+
+// Describe implements [driverhost.BackupStore].
+func (s *Store) Describe(ctx context.Context, b driverhost.Backup) (driverhost.BackedUpVolume, error) {
+	call, err := s.prepare(Describe, b)
+	if err != nil {
+		return driverhost.BackedUpVolume{}, err
+	}
+	volume, err := s.run(ctx, call, nil, driverhost.Progress{})
+	if err != nil {
+		return driverhost.BackedUpVolume{}, err
+	}
+	return record.DecodeVolume(volume, b.VolumeID)
+}
+
+// Delete implements [driverhost.BackupStore]. It removes only what bears the record's own id.
+func (s *Store) Delete(ctx context.Context, b driverhost.Backup) error {
+	p, err := s.place(b)
+	if err != nil {
+		return nil //nolint:nilerr // a place that is not allowed has no backup
+	}
+	p.Owner = b.ID
+	_, err = s.run(ctx, Call{Verb: Delete, Place: p}, nil, driverhost.Progress{})
+	return err
+}
+
+func (s *Store) prepare(verb Verb, b driverhost.Backup) (call Call, err error) {
+	if _, err := record.Chain(b); err != nil {
+		return call, err
+	}
+	call = Call{Verb: verb, Size: b.Size, Time: b.Time}
+	if call.Place, err = s.place(b); err == nil && b.Parent != nil {
+		call.Parent, err = s.place(*b.Parent)
+	}
+	return call, err
+}

@@ -1,0 +1,74 @@
+package ceph
+
+import (
+	"cmp"
+	"encoding/json"
+	"fmt"
+	"regexp"
+
+	"github.com/lockstep-storage/lockstep/cmd/internal/backups/record"
+	"github.com/lockstep-storage/lockstep/driverhost"
+)
+
+// key is a backup's service_metadata. Cinder reads only the base.
+type key struct {
+	Base string `json:"base"`
+	ID   string `json:"lockstep"` // of the backup; it promises checksums
+}
+
+var baseName = regexp.MustCompile(`^volume-(` + record.UUID + `)\.backup\.(?:base|(` + record.UUID + `))$`)
+
+// Place says where the pool has a backup. Its names are checked.
+type Place struct {
+	VolumeID  string
+	Owner     string // the id under which the backup was saved
+	Image     string // empty for Cinder's plain copies, and for its old layout
+	Checksums bool   // Lockstep has saved the backup
+}
+
+// OwnImage returns the name of the image that a full backup makes.
+func (p Place) OwnImage() string { return "volume-" + p.VolumeID + ".backup." + p.Owner }
+
+// Images returns the images that may have the backup. The first that exists counts.
+func (p Place) Images() []string {
+	if p.Image != "" {
+		return []string{p.Image}
+	}
+	return []string{p.OwnImage(), "volume-" + p.VolumeID + ".backup.base"}
+}
+
+// Locate implements [driverhost.BackupStore]. An incremental backup shares the image that its parent's
+// record names. If that names no image, the backup gets its own.
+func (s *Store) Locate(b driverhost.Backup) (driverhost.BackupPlace, error) {
+	b.Container, b.Key = cmp.Or(b.Container, s.cfg.Pool), ""
+	own, err := s.place(b)
+	var parent Place
+	if err == nil && b.Parent != nil {
+		parent, err = s.place(*b.Parent)
+	}
+	if err != nil {
+		return driverhost.BackupPlace{}, err
+	}
+	text, err := json.Marshal(key{Base: cmp.Or(parent.Image, own.OwnImage()), ID: b.ID})
+	return driverhost.BackupPlace{Container: b.Container, Key: string(text)}, err
+}
+
+func (s *Store) place(b driverhost.Backup) (Place, error) {
+	if cmp.Or(b.Container, s.cfg.Pool) != s.cfg.Pool {
+		return Place{}, fmt.Errorf("container %.255q is not allowed: need %s", b.Container, s.cfg.Pool)
+	}
+	if err := record.CheckIDs(b); err != nil || b.Key == "" {
+		return Place{VolumeID: b.VolumeID, Owner: b.ID}, err
+	}
+	var k key
+	err := json.Unmarshal([]byte(b.Key), &k)
+	ids := baseName.FindStringSubmatch(k.Base)
+	if err != nil || ids == nil || ids[1] != b.VolumeID {
+		return Place{}, fmt.Errorf("service_metadata %.255q is not allowed: need the image of a backup of volume %s", b.Key, b.VolumeID)
+	}
+	if b.Parent == nil {
+		b.ID = cmp.Or(ids[2], b.ID) // an image is named after its full backup
+	}
+	b.ID = cmp.Or(k.ID, b.ID)
+	return Place{VolumeID: b.VolumeID, Owner: b.ID, Image: k.Base, Checksums: k.ID != ""}, record.CheckIDs(b)
+}

@@ -1,0 +1,105 @@
+// Package chunked implements Cinder's chunked format of backups over any [objects.Store].
+//
+// A backup with the key K has chunks K-N, the hashes of all its volume's blocks in K_sha256file, and
+// the list of chunks in K_metadata. That list is written last, and makes the backup finished.
+//
+// N follows from the chunk's offset, and the volume's bytes alone decide which chunks exist. So two
+// writers of one backup cannot harm each other. No list is ever in memory as a whole.
+package chunked
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"sync"
+
+	"golang.org/x/sync/errgroup"
+
+	"github.com/lockstep-storage/lockstep/cmd/internal/backups/blocks"
+	"github.com/lockstep-storage/lockstep/cmd/internal/backups/objects"
+	"github.com/lockstep-storage/lockstep/cmd/internal/backups/record"
+	"github.com/lockstep-storage/lockstep/driverhost"
+)
+
+// ChunkSize is the usual size of a chunk in bytes. Each worker holds one, and its compressed copy.
+const ChunkSize = 8 << 20
+
+// Format says how new backups are written.
+type Format struct {
+	Compression string // one of [Compressions]
+	ChunkSize   int64  // a power of two, from 32 KiB to [ChunkSize]
+	Flat        bool   // keys have no slash, as with Cinder's posix driver
+}
+
+// span returns how many bytes lie between two reports of progress.
+func (f Format) span() int64 { return 32 * f.ChunkSize }
+
+// Store is a [driverhost.BackupStore].
+type Store struct {
+	containers objects.Store
+	format     Format
+	zeros      func() (packed, error) // a whole chunk of them
+}
+
+// New returns a store that keeps backups as objects.
+func New(containers objects.Store, f Format) *Store {
+	return &Store{containers, f, sync.OnceValues(func() (packed, error) {
+		zeros, err := (&packer{compression: f.Compression}).pack(make([]byte, f.ChunkSize))
+		zeros.data = bytes.Clone(zeros.data) // frees the packer's buffer
+		return zeros, err
+	})}
+}
+
+// Describe implements [driverhost.BackupStore].
+func (s *Store) Describe(ctx context.Context, b driverhost.Backup) (driverhost.BackedUpVolume, error) {
+	chain, err := s.chain(b)
+	if err != nil {
+		return driverhost.BackedUpVolume{}, err
+	}
+	found, err := chain[len(chain)-1].inspect(ctx)
+	if err != nil {
+		return driverhost.BackedUpVolume{}, err
+	}
+	return record.DecodeVolume([]byte(found.volume), b.VolumeID)
+}
+
+// Delete implements [driverhost.BackupStore]. A record that points at the place of another id owns
+// no object there.
+func (s *Store) Delete(ctx context.Context, b driverhost.Backup) error {
+	p, err := s.place(b)
+	if err != nil || p.owner != b.ID {
+		return nil //nolint:nilerr // a place that is not allowed has no backup
+	}
+	if err := p.remove(ctx, p.Key+metadataSuffix); err != nil { // first, so the rest never passes for a backup
+		return err
+	}
+	if err := p.sweep(ctx, objects.Scratch+p.Key); err != nil {
+		return err
+	}
+	return p.sweep(ctx, p.Key)
+}
+
+// sweep removes the backup's objects with a prefix.
+func (p place) sweep(ctx context.Context, prefix string) error {
+	group, ctx := errgroup.WithContext(ctx)
+	group.SetLimit(blocks.Workers)
+	err := p.container.List(ctx, prefix, func(name string) error {
+		if named(name, prefix, anySuffix) {
+			group.Go(func() error { return p.remove(ctx, name) })
+		}
+		return context.Cause(ctx)
+	})
+	if errors.Is(err, objects.ErrMissing) {
+		err = nil
+	}
+	return cmp.Or(group.Wait(), err)
+}
+
+func (p place) remove(ctx context.Context, name string) error {
+	if err := p.container.Remove(ctx, name); err != nil && !errors.Is(err, objects.ErrMissing) {
+		return fmt.Errorf("delete backup %s: %w", p.ID, err)
+	}
+	return nil
+}

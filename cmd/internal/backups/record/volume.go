@@ -1,0 +1,56 @@
+package record
+
+import (
+	"encoding/json"
+	"errors"
+	"fmt"
+
+	"github.com/lockstep-storage/lockstep/driverhost"
+)
+
+// MaxVolume is the greatest length of a volume's metadata in bytes. Cinder reads no more from Ceph.
+const MaxVolume = 1 << 20
+
+type volume struct {
+	Version  int               `json:"version"`
+	Base     base              `json:"volume-base-metadata"`
+	Metadata map[string]string `json:"volume-metadata,omitempty"`
+	Image    map[string]string `json:"volume-glance-metadata,omitempty"` // even an empty one makes Cinder's volume bootable
+}
+
+type base struct {
+	ID          string `json:"id"`
+	Name        string `json:"display_name"`
+	Description string `json:"display_description"`
+	Bootable    bool   `json:"bootable"`
+}
+
+// EncodeVolume returns the metadata of a backup's volume.
+func EncodeVolume(b driverhost.Backup) ([]byte, error) {
+	v := b.Volume
+	text, err := json.Marshal(volume{2, base{b.VolumeID, v.Name, v.Description, v.Bootable}, v.Metadata, v.ImageMetadata})
+	if len(text) > MaxVolume {
+		return nil, fmt.Errorf("the volume's metadata has %d bytes: need at most %d", len(text), MaxVolume)
+	}
+	return text, err
+}
+
+// DecodeVolume reads the metadata of the volume with an id. It may be empty.
+func DecodeVolume(text []byte, id string) (driverhost.BackedUpVolume, error) {
+	if len(text) == 0 {
+		return driverhost.BackedUpVolume{}, nil
+	}
+	var v volume
+	switch err := json.Unmarshal(text, &v); {
+	case err != nil:
+		return driverhost.BackedUpVolume{}, fmt.Errorf("the volume's metadata is damaged: %w", err)
+	case v.Version != 1 && v.Version != 2:
+		return driverhost.BackedUpVolume{}, fmt.Errorf("the volume's metadata has version %d: need 1 or 2", v.Version)
+	case v.Base.ID != "" && v.Base.ID != id:
+		return driverhost.BackedUpVolume{}, errors.New("the store has the metadata of another volume")
+	}
+	return driverhost.BackedUpVolume{
+		Name: v.Base.Name, Description: v.Base.Description, Bootable: v.Base.Bootable,
+		Metadata: v.Metadata, ImageMetadata: v.Image,
+	}, nil
+}

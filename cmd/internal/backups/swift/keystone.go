@@ -1,0 +1,66 @@
+package swift
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"net/http"
+	"strings"
+	"sync/atomic"
+	"time"
+
+	"github.com/gophercloud/gophercloud/v2"
+	"github.com/gophercloud/gophercloud/v2/openstack/identity/v3/tokens"
+
+	"github.com/lockstep-storage/lockstep/cmd/internal/secretfile"
+)
+
+// Keystone configures the user that works in Swift. A job outlives the token of its own user.
+type Keystone struct {
+	URL           string `yaml:"url"`
+	Username      string `yaml:"username"`
+	PasswordFile  string `yaml:"password_file"`
+	Project       string `yaml:"project"`
+	UserDomain    string `yaml:"user_domain"`    // empty: Default
+	ProjectDomain string `yaml:"project_domain"` // empty: Default
+}
+
+type login struct {
+	keystone gophercloud.ServiceClient
+	user     tokens.AuthOptions
+	current  atomic.Pointer[tokens.Token]
+}
+
+func newLogin(k Keystone, client *gophercloud.ProviderClient) (*login, error) {
+	password, err := secretfile.ReadText(k.PasswordFile)
+	if err != nil {
+		return nil, fmt.Errorf("keystone.password_file: %w", err)
+	}
+	if password == "" {
+		return nil, fmt.Errorf("keystone.password_file: %s is empty", k.PasswordFile)
+	}
+	return &login{
+		keystone: gophercloud.ServiceClient{ProviderClient: client, Endpoint: strings.TrimSuffix(strings.TrimSuffix(k.URL, "/"), "/v3") + "/v3/"},
+		user: tokens.AuthOptions{
+			Username: k.Username, Password: password, DomainName: cmp.Or(k.UserDomain, "Default"),
+			Scope: tokens.Scope{ProjectName: k.Project, DomainName: cmp.Or(k.ProjectDomain, "Default")},
+		},
+	}, nil
+}
+
+// token renews the token before it expires, because a streamed request cannot be repeated.
+func (l *login) token(ctx context.Context) (string, error) {
+	if t := l.current.Load(); t != nil && time.Until(t.ExpiresAt) > time.Minute {
+		return t.ID, nil
+	}
+	t, err := tokens.Create(ctx, &l.keystone, &l.user).ExtractToken()
+	if gophercloud.ResponseCodeIs(err, http.StatusNotFound) { // it must not pass for a missing object
+		return "", errors.New("404 Not Found")
+	}
+	if err != nil {
+		return "", explain(ctx, err)
+	}
+	l.current.Store(t)
+	return t.ID, nil
+}

@@ -1,0 +1,173 @@
+// Package swift keeps objects in OpenStack Swift.
+package swift
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"crypto/md5"
+	"errors"
+	"fmt"
+	"io"
+	"maps"
+	"net/http"
+	"net/url"
+	"strings"
+	"time"
+
+	"github.com/gophercloud/gophercloud/v2"
+
+	"github.com/lockstep-storage/lockstep/cmd/internal/backups/objects"
+)
+
+// Config configures a store in Swift.
+type Config struct {
+	URL       string   `yaml:"url"`       // of the account; may hold [Project]
+	Container string   `yaml:"container"` // empty: volumebackups
+	Keystone  Keystone `yaml:"keystone"`  // zero: no authentication
+	CA        string   `yaml:"ca"`        // of Swift and Keystone; empty: the system's CAs
+	Insecure  bool     `yaml:"insecure"`  // allow HTTP to other machines
+}
+
+// Project stands for the id of a backup's project in a URL.
+const Project = "{project}"
+
+// Store is an [objects.Store] in one account, or in that of each project.
+type Store struct {
+	cfg    Config
+	client *gophercloud.ProviderClient
+	login  *login // nil without authentication
+}
+
+// New returns a store whose requests end after patience without progress.
+func New(c Config, patience time.Duration) (*Store, error) {
+	transport, err := objects.NewTransport(c.CA, patience)
+	if err != nil {
+		return nil, err
+	}
+	s := &Store{cfg: c, client: &gophercloud.ProviderClient{HTTPClient: http.Client{
+		Transport: transport,
+		// A redirect would take the token or the password along.
+		CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse },
+	}}}
+	if c.Keystone.URL != "" {
+		s.login, err = newLogin(c.Keystone, s.client)
+	}
+	return s, err
+}
+
+// DefaultContainer implements [objects.Store].
+func (s *Store) DefaultContainer(string) string { return cmp.Or(s.cfg.Container, "volumebackups") }
+
+// Container implements [objects.Store].
+func (s *Store) Container(account, name string) (objects.Container, error) {
+	const need = "need 1 to 255 bytes without a slash, other than . and .. alone"
+	if strings.Contains(s.cfg.URL, Project) && !objects.Segment(account) {
+		return nil, fmt.Errorf("project %.255q is not allowed: %s", account, need)
+	}
+	if !objects.Segment(name) {
+		return nil, fmt.Errorf("container %.255q is not allowed: %s", name, need)
+	}
+	base := strings.ReplaceAll(strings.TrimSuffix(s.cfg.URL, "/"), Project, url.PathEscape(account))
+	return container{s, base + "/" + url.PathEscape(name)}, nil
+}
+
+type container struct {
+	*Store
+
+	address string
+}
+
+func object(name string) string { return (&url.URL{Path: "/" + name}).EscapedPath() }
+
+// request sends a request to the container's address with a suffix. It returns a body only with
+// KeepResponseBody.
+func (c container) request(ctx context.Context, method, suffix string, o gophercloud.RequestOpts) (io.ReadCloser, error) {
+	headers := map[string]string{}
+	maps.Copy(headers, o.MoreHeaders)
+	if c.login != nil {
+		token, err := c.login.token(ctx)
+		if err != nil {
+			return nil, fmt.Errorf("log in at Keystone: %w", err)
+		}
+		headers["X-Auth-Token"] = token
+	}
+	o.MoreHeaders = headers
+	o.OkCodes = []int{http.StatusOK, http.StatusCreated, http.StatusAccepted, http.StatusNoContent, http.StatusPartialContent}
+	answer, err := c.client.Request(ctx, method, c.address+suffix, &o) //nolint:bodyclose // the library or the caller closes it
+	if c.login != nil && gophercloud.ResponseCodeIs(err, http.StatusUnauthorized) {
+		c.login.current.Store(nil)
+		return nil, objects.Away(errors.New("it rejected Keystone's token"))
+	}
+	if err != nil {
+		return nil, explain(ctx, err)
+	}
+	return objects.Body(ctx, answer.Body), nil
+}
+
+// explain keeps only the status of an answer. Its body may repeat credentials.
+func explain(ctx context.Context, err error) error {
+	if answer, ok := errors.AsType[gophercloud.ErrUnexpectedResponseCode](err); ok {
+		return objects.Refused(answer.Actual)
+	}
+	return objects.Unanswered(ctx, err)
+}
+
+// Create implements [objects.Container]. It asks first, since an ACL may allow objects but no new container.
+func (c container) Create(ctx context.Context) error {
+	_, err := c.request(ctx, http.MethodHead, "", gophercloud.RequestOpts{})
+	if errors.Is(err, objects.ErrMissing) {
+		_, err = c.request(ctx, http.MethodPut, "", gophercloud.RequestOpts{})
+	}
+	return err
+}
+
+// Put implements [objects.Container].
+func (c container) Put(ctx context.Context, name string, data []byte) error {
+	_, err := c.request(ctx, http.MethodPut, object(name), gophercloud.RequestOpts{
+		RawBody: bytes.NewReader(data), MoreHeaders: map[string]string{"ETag": fmt.Sprintf("%x", md5.Sum(data))},
+	})
+	return err
+}
+
+// Stream implements [objects.Container].
+func (c container) Stream(ctx context.Context, name string, data io.Reader) error {
+	_, err := c.request(ctx, http.MethodPut, object(name), gophercloud.RequestOpts{RawBody: data})
+	return err
+}
+
+// Open implements [objects.Container]. It follows no link and no manifest: the account's owner can
+// point these at another project's objects, which the service account may read.
+func (c container) Open(ctx context.Context, name string, offset int64) (io.ReadCloser, error) {
+	o := gophercloud.RequestOpts{KeepResponseBody: true}
+	if offset > 0 {
+		o.MoreHeaders = map[string]string{"Range": fmt.Sprintf("bytes=%d-", offset)}
+	}
+	return c.request(ctx, http.MethodGet, object(name)+"?symlink=get&multipart-manifest=get", o)
+}
+
+// List implements [objects.Container].
+func (c container) List(ctx context.Context, prefix string, visit func(string) error) error {
+	query := url.Values{"format": {"json"}, "limit": {"1000"}, "prefix": {prefix}}
+	for {
+		var page []struct{ Name string }
+		if _, err := c.request(ctx, http.MethodGet, "?"+query.Encode(), gophercloud.RequestOpts{JSONResponse: &page}); err != nil || len(page) == 0 {
+			return err
+		}
+		for _, listed := range page {
+			if listed.Name <= query.Get("marker") { // the listing might never end
+				return errors.New("the store lists objects out of order")
+			}
+			if err := visit(listed.Name); err != nil {
+				return err
+			}
+			query.Set("marker", listed.Name)
+		}
+	}
+}
+
+// Remove implements [objects.Container].
+func (c container) Remove(ctx context.Context, name string) error {
+	_, err := c.request(ctx, http.MethodDelete, object(name), gophercloud.RequestOpts{})
+	return err
+}
