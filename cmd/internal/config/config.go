@@ -9,6 +9,7 @@ import (
 	"github.com/hashicorp/go-hclog"
 
 	"github.com/lockstep-storage/lockstep/api/scheduler"
+	"github.com/lockstep-storage/lockstep/cmd/internal/backups"
 	"github.com/lockstep-storage/lockstep/fsm"
 	"github.com/lockstep-storage/lockstep/raftnode"
 )
@@ -51,6 +52,7 @@ type Config struct {
 	Traces   Traces             `yaml:"traces"`
 
 	Notifications Notifications `yaml:"notifications"`
+	VolumeBackups VolumeBackups `yaml:"volume_backups"`
 
 	warnings []string
 }
@@ -341,6 +343,7 @@ func Default() Config {
 			Backoff: limits.Backoff, Attempts: limits.Attempts,
 		},
 		Notifications: defaultNotifications(),
+		VolumeBackups: VolumeBackups{Stores: []backups.Config{}},
 	}
 }
 

@@ -172,6 +172,13 @@ snapshots:
   keep: 48                  # number of snapshots of this node to keep; 1 to 10000
   max_age: 0s               # older ones are removed, except the newest; 0s: none
 
+# Backups of volumes, in Cinder's formats. Any member may continue a job, so give all
+# nodes the same section.
+volume_backups:
+  bandwidth_mib: 0          # MiB/s of each backup or restore; 0: unlimited
+  # Where backups are kept, at most 16. The end of this file has an example.
+  stores: []
+
 # Webhooks tell other systems what happens. The leader sends each event, in order, until
 # the receiver accepts it. So give all nodes the same webhooks, at most 16. The end of
 # this file has an example.
@@ -256,6 +263,46 @@ backends:
 #     timeout: 5m           # 1s to 1h
 #     # Clusters that have the step, as in prod@files; []: all.
 #     clusters: []
+
+# An entry of stores:
+#
+#     - name: vault         # its name in the records of backups
+#       site: default       # backend id of the site where the store stands
+#       # Sites whose volumes it takes; default: its own site.
+#       for: [default]
+#       compression: zlib   # zlib, zstd or none; omit it with ceph
+#       # Keep exactly one of directory, s3, swift and ceph.
+#       directory: /srv/lockstep/backups # must exist, and be shared by all nodes
+#       nfs: false          # true: records name Cinder's NFS driver, and not its posix driver
+#       s3:
+#         url: https://s3.example.org # without a path
+#         region: us-east-1 # of the buckets
+#         bucket: volumebackups # for a backup that names no container
+#         # Further buckets that a backup may name.
+#         other_buckets: []
+#         access_key: lockstep # id of the secret key
+#         secret_key_file: /etc/lockstep/s3 # chmod 600
+#         ca: ""            # CA of the server's certificate; default: the system's CAs
+#         insecure: false   # true allows http to other machines
+#       swift:
+#         url: "https://swift.example.org/v1/AUTH_{project}" # without {project}, all backups share one account
+#         container: volumebackups # for a backup that names no container
+#         ca: ""            # CA of Swift's and Keystone's certificates; default: the system's CAs
+#         insecure: false   # true allows http to other machines
+#         # Omit it for a Swift without authentication.
+#         keystone:
+#           url: https://keystone.example.org/v3 # where the user logs in
+#           username: lockstep # with {project}, it needs Swift's reseller_admin_role
+#           password_file: /etc/lockstep/swift # chmod 600
+#           project: service # in which the user has that role
+#           user_domain: Default # name of the user's domain
+#           project_domain: Default # name of the project's domain
+#       ceph:
+#         conf: /etc/ceph/ceph.conf # of the cluster that keeps the backups
+#         user: cinder-backup # without "client."
+#         keyring: ""       # file with that user's key; default: as conf says
+#         pool: backups     # must exist
+#         program: /usr/libexec/lockstep/lockstep-driver-rbd # of the RBD driver
 
 # An entry of webhooks:
 #

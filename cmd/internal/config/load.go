@@ -71,6 +71,9 @@ func Parse(path string, content []byte) (Config, error) {
 			return Config{}, err
 		}
 	}
+	if err := cfg.VolumeBackups.complete(path); err != nil {
+		return Config{}, err
+	}
 	cfg.fitTiming(func(key string) bool { return nodeAt(root, key) != nil })
 	cfg.keepIdentity(path, root)
 	cfg.warnOfNames(path, root)

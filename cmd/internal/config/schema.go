@@ -27,7 +27,7 @@ func choices() map[string][]string {
 func Schema() (map[string]any, error) {
 	comments := yaml.CommentMap{}
 	var example any
-	if err := yaml.UnmarshalWithOptions([]byte(withStep(Example())), &example, yaml.CommentToMap(comments)); err != nil {
+	if err := yaml.UnmarshalWithOptions([]byte(withEntries(Example())), &example, yaml.CommentToMap(comments)); err != nil {
 		return nil, fmt.Errorf("example: %w", err)
 	}
 	s := schemaOf(reflect.ValueOf(Default()), "", comments)
@@ -37,11 +37,14 @@ func Schema() (map[string]any, error) {
 	return s, nil
 }
 
-// withStep moves the step that the example shows in a comment into its list of steps.
-func withStep(example string) string {
-	_, entry, _ := strings.Cut(example, "# An entry of steps:\n#")
-	entry, _, _ = strings.Cut(entry, "\n\n")
-	return strings.Replace(example, "\nsteps: []", "\nsteps:"+strings.ReplaceAll(entry, "\n# ", "\n"), 1)
+// withEntries moves the entries that the example shows in comments into their lists.
+func withEntries(example string) string {
+	for _, list := range []string{"steps", "stores"} {
+		_, entry, _ := strings.Cut(example, "# An entry of "+list+":\n#")
+		entry, _, _ = strings.Cut(entry, "\n\n")
+		example = strings.Replace(example, list+": []", list+":"+strings.ReplaceAll(entry, "\n# ", "\n"), 1)
+	}
+	return example
 }
 
 // schemaOf returns the schema of the key at a path, which is empty for the whole file.
@@ -74,7 +77,8 @@ func schemaOf(v reflect.Value, path string, comments yaml.CommentMap) map[string
 		s["type"], s["additionalProperties"] = "object", schemaOf(reflect.Zero(v.Type().Elem()), path+".*", comments)
 	default:
 		s["type"] = map[reflect.Kind]string{
-			reflect.String: "string", reflect.Bool: "boolean", reflect.Float64: "number", reflect.Int: "integer", reflect.Uint64: "integer",
+			reflect.String: "string", reflect.Bool: "boolean", reflect.Float64: "number",
+			reflect.Int: "integer", reflect.Int64: "integer", reflect.Uint64: "integer",
 		}[v.Kind()]
 		if !v.IsZero() {
 			s["default"] = v.Interface()

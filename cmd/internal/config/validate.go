@@ -88,6 +88,7 @@ func (c Config) problems() []error {
 	v.steps(c)
 	v.traces(c.Traces)
 	v.notifications(c.Notifications)
+	v.volumeBackups(c.VolumeBackups)
 	v.proxies(c.API)
 	v.openStack(c)
 	v.placement(c)

@@ -94,7 +94,7 @@ func prepare(ctx context.Context, o Options) (*plan, error) {
 	if err := p.checkPorts(ctx); err != nil {
 		return nil, err
 	}
-	if err := os.MkdirAll(o.Dir, 0o700); err != nil {
+	if err := os.MkdirAll(p.backups(), 0o700); err != nil {
 		return nil, fmt.Errorf("--dir: %w", err)
 	}
 	if err := os.Remove(p.file()); err != nil && !errors.Is(err, fs.ErrNotExist) {
@@ -159,6 +159,9 @@ func (p *plan) hosts() (hosts []string) {
 }
 
 func (p *plan) file() string { return filepath.Join(p.options.Dir, FileName) }
+
+// backups returns the directory of the store for backups of volumes.
+func (p *plan) backups() string { return filepath.Join(p.options.Dir, "backups") }
 
 // checkPorts returns an error if a port is in use, before any node starts.
 func (p *plan) checkPorts(ctx context.Context) error {
@@ -233,6 +236,15 @@ gossip:
   key_file: {{.TLS.GossipKey}}
 {{- end}}
   join: [{{range $i, $a := .Join}}{{if $i}}, {{end}}"{{$a}}"{{end}}]
+volume_backups:
+  stores:
+    - name: backups
+      site: backups
+      directory: {{printf "%q" .Backups}}
+      for:
+{{- range $id, $dir := .Sites}}
+        - {{printf "%q" $id}}
+{{- end}}
 backends:
   - name: {{.Backend}}
     cluster: {{.Cluster}}
@@ -270,7 +282,7 @@ func (p *plan) writeConfigs(deployment string) error {
 			"Name": n.Name, "Deployment": deployment, "Data": strconv.Quote(filepath.Join(n.Dir, "data")),
 			"LogLevel": p.options.LogLevel, "Auth": auth, "Expect": expect, "API": n.listen, "Raft": n.Raft, "Gossip": n.Gossip,
 			"Join": join, "Backend": p.options.Backend, "Cluster": p.Cluster, "Sites": p.Sites,
-			"PromoteDelay": p.options.PromoteDelay, "TLS": p.filesOf(n),
+			"PromoteDelay": p.options.PromoteDelay, "TLS": p.filesOf(n), "Backups": p.backups(),
 		})
 		if err != nil {
 			return fmt.Errorf("template: %w", err)
