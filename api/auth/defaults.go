@@ -26,7 +26,7 @@ func defaults() map[string][]string {
 // administration returns the policies for changes that affect every project.
 func administration() []string {
 	return []string{
-		"lockstep:peers:remove", "lockstep:certificate:renew", "lockstep:autopilot:set", "lockstep:promises:set", "lockstep:services:remove", "lockstep:clusters:remove", "lockstep:restore", "lockstep:lost_writes:give", "lockstep:move",
+		"lockstep:peers:remove", "lockstep:certificate:renew", "lockstep:autopilot:set", "lockstep:promises:set", "lockstep:services:remove", "lockstep:clusters:remove", "lockstep:restore", "lockstep:lost_writes:give", "lockstep:backups:forget", "lockstep:move",
 		"volume_extension:type_create", "volume_extension:type_update", "volume_extension:type_delete",
 		"volume_extension:types_extra_specs:create", "volume_extension:types_extra_specs:update", "volume_extension:types_extra_specs:delete",
 		"volume_extension:quotas:update", "volume_extension:quotas:delete", "volume_extension:quota_classes:update",
@@ -43,7 +43,7 @@ func administration() []string {
 func operation() []string {
 	return []string{
 		"lockstep:failovers:create", "lockstep:failovers:abort", "lockstep:runs:create", "lockstep:runs:update", "lockstep:drills:create", "lockstep:clusters:adopt", "lockstep:clusters:reprotect",
-		"lockstep:clusters:settle", "lockstep:lost_writes:get", "lockstep:lost_writes:rescue",
+		"lockstep:clusters:settle", "lockstep:lost_writes:get", "lockstep:lost_writes:rescue", "lockstep:jobs:get", "lockstep:jobs:update",
 		"lockstep:sites:forget", "lockstep:volumes:forget", "lockstep:snapshot", "lockstep:peers:add", "lockstep:peers:vote", "lockstep:peers:lead", "lockstep:upgrade:finalize",
 		"volume_extension:services:update", "volume:failover_host", "volume:freeze_host", "volume:thaw_host",
 		"clusters:update",
@@ -139,6 +139,8 @@ func counterparts(policy string) []string {
 		return []string{admin, PolicyAllProjects, "volume:get_all"}
 	case "lockstep:lost_writes:rescue":
 		return []string{admin, "volume_extension:volume_manage"}
+	case "lockstep:backups:forget":
+		return []string{admin, "volume_extension:backup_admin_actions:force_delete"}
 	case "lockstep:volumes:forget", "lockstep:sites:forget":
 		return []string{admin, "volume:force_delete"}
 	}

@@ -116,7 +116,8 @@ type DrillRequest struct {
 	BackendID string `json:"backend_id,omitempty"` // empty selects the only site that is not in use
 	Reason    string `json:"reason,omitempty"`
 
-	Boot *DrillBoot `json:"boot,omitempty"`
+	Boot    *DrillBoot `json:"boot,omitempty"`
+	Backups int        `json:"backups,omitempty"` // of so many volumes, to read and check
 }
 
 // RequestDrill starts a drill. The key works as in [Client.RequestFailover].

@@ -104,6 +104,7 @@ const (
 	StageCopy     = "copy"
 	StageForecast = "forecast"
 	StageBoot     = "boot"
+	StageRestore  = "restore"
 	StageDrill    = "drill"
 	StageKeep     = "keep"
 	StageClean    = "clean"

@@ -75,7 +75,7 @@ components:
     run_step:
       record:
         name: text
-        stage: {type: string, enum: [before, fence, after, list, stop, failover, move, start, enable, copy, forecast, boot, drill, keep, clean], description: The first three and `drill` run programs from the configuration of the nodes.}
+        stage: {type: string, enum: [before, fence, after, list, stop, failover, move, start, enable, copy, forecast, boot, restore, drill, keep, clean], description: The first three and `drill` run programs from the configuration of the nodes.}
         state: {type: string, enum: [waiting, running, done, failed, skipped, cancelled]}
         executor: text
         attempt: number

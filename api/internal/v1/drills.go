@@ -40,7 +40,7 @@ func (h *Handlers) requestDrill(x *web.Exchange) error {
 		return err
 	}
 	cmd := fsm.RequestDrill{
-		ID: id, Cluster: asked.Cluster, Target: asked.BackendID, Reason: asked.Reason, RequestedBy: x.User,
+		ID: id, Cluster: asked.Cluster, Target: asked.BackendID, Reason: asked.Reason, RequestedBy: x.User, Backups: asked.Backups,
 		Options: fsm.DrillOptions{Project: asked.Project, Group: asked.Group, Sample: asked.Sample, Keep: keep},
 	}
 	if x.State.Supports(fsm.RequestDrill{Operator: x.UserName}) == nil && fsm.CheckText("", x.UserName) == nil {

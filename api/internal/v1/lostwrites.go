@@ -138,11 +138,16 @@ func (h *Handlers) rescued(x *web.Exchange, asked client.RescueRequest) (fsm.Vol
 			return fsm.Volume{}, web.FieldFault("project_id", project, fmt.Sprintf("these data belong to project %s: omit --project", lost.ProjectID))
 		}
 	}
+	v := likeOriginal(x, &original, cmp.Or(lost.Name, lost.ID))
+	v.ProjectID, v.Size, v.Name, v.Description = project, lost.Size, cmp.Or(asked.Name, v.Name), rescueDescription(x, lost)
+	return v, nil
+}
+
+// likeOriginal returns the record for a volume that a rescue makes in the cluster of a request.
+func likeOriginal(x *web.Exchange, original *fsm.Volume, name string) fsm.Volume {
 	t, _ := x.State.TypeNamed(cmp.Or(original.VolumeType, fsm.DefaultTypeName))
 	return fsm.Volume{
-		Cluster: x.Param("name"), ProjectID: project, UserID: cmp.Or(original.UserID, x.User), Size: lost.Size,
-		Name:        cmp.Or(asked.Name, fmt.Sprintf("%.240s-rescued", cmp.Or(lost.Name, lost.ID))),
-		Description: rescueDescription(x, lost),
-		VolumeType:  t.Name, Replicated: t.Replicated(), Multiattach: t.Multiattach(), Bootable: original.Bootable, ImageMetadata: original.ImageMetadata,
-	}, nil
+		Cluster: x.Param("name"), ProjectID: original.ProjectID, UserID: cmp.Or(original.UserID, x.User), Size: original.Size, Name: fmt.Sprintf("%.240s-rescued", name),
+		VolumeType: t.Name, Replicated: t.Replicated(), Multiattach: t.Multiattach(), Bootable: original.Bootable, ImageMetadata: original.ImageMetadata,
+	}
 }

@@ -1,0 +1,136 @@
+package client
+
+import (
+	"context"
+	"iter"
+	"net/http"
+	"time"
+)
+
+// VolumeBackup is a backup of a volume, in Cinder's format.
+type VolumeBackup struct {
+	ID          string `json:"id"`
+	Name        string `json:"name"`
+	VolumeID    string `json:"volume_id"`
+	SnapshotID  string `json:"snapshot_id"`
+	Size        int64  `json:"size"` // GiB
+	Status      string `json:"status"`
+	FailReason  string `json:"fail_reason"`
+	Incremental bool   `json:"is_incremental"`
+	Needed      bool   `json:"has_dependent_backups"`
+	Container   string `json:"container"`
+	Project     string `json:"os-backup-project-attr:project_id,omitempty"` // empty unless the caller may see it
+	DataAt      string `json:"data_timestamp"`
+	CreatedAt   string `json:"created_at"`
+}
+
+// VolumeBackupRequest describes a new backup.
+type VolumeBackupRequest struct {
+	VolumeID    string `json:"volume_id"`
+	SnapshotID  string `json:"snapshot_id,omitempty"`
+	Name        string `json:"name,omitempty"`
+	Incremental bool   `json:"incremental,omitempty"`
+	Force       bool   `json:"force,omitempty"` // allow it while the volume is in use
+}
+
+// CreateVolumeBackup starts a backup, and returns its id.
+func (c *Client) CreateVolumeBackup(ctx context.Context, r VolumeBackupRequest) (id string, err error) {
+	b, err := askField[VolumeBackup](ctx, c, "backup", request{method: http.MethodPost, path: "/v3/backups", body: map[string]any{"backup": r}})
+	return b.ID, err
+}
+
+// VolumeBackup returns one backup.
+func (c *Client) VolumeBackup(ctx context.Context, id string) (VolumeBackup, error) {
+	return askField[VolumeBackup](ctx, c, "backup", request{method: http.MethodGet, path: "/v3/backups/" + segment(id)})
+}
+
+// VolumeBackupFilter selects backups. The zero value selects those of the caller's project.
+type VolumeBackupFilter struct {
+	VolumeID    string
+	AllProjects bool // only for administrators
+}
+
+// VolumeBackups yields backups, newest first. An error is the last value that it yields.
+func (c *Client) VolumeBackups(ctx context.Context, f VolumeBackupFilter) iter.Seq2[VolumeBackup, error] {
+	filters := []string{"volume_id", f.VolumeID}
+	if f.AllProjects {
+		filters = append(filters, "all_tenants", "true")
+	}
+	return cinderList(ctx, c, "/v3/backups/detail", "backups", "backups_links", func(b VolumeBackup) string { return b.ID }, filters...)
+}
+
+// VolumeRestore names the volume that a backup overwrites, or else the name of a new one.
+type VolumeRestore struct {
+	VolumeID string `json:"volume_id,omitempty"`
+	Name     string `json:"name,omitempty"` // default: that of the original
+}
+
+// RestoreVolume starts the restore of a backup, and returns the id of its volume.
+func (c *Client) RestoreVolume(ctx context.Context, backup string, into VolumeRestore) (volume string, err error) {
+	into, err = askField[VolumeRestore](ctx, c, "restore", request{
+		method: http.MethodPost, path: "/v3/backups/" + segment(backup) + "/restore", body: map[string]any{"restore": into},
+	})
+	return into.VolumeID, err
+}
+
+// DeleteVolumeBackup starts the deletion of a backup.
+func (c *Client) DeleteVolumeBackup(ctx context.Context, id string) error {
+	return c.do(ctx, request{method: http.MethodDelete, path: "/v3/backups/" + segment(id)}, nil)
+}
+
+// ForgetVolumeBackup removes the record of a backup, and leaves its store alone.
+func (c *Client) ForgetVolumeBackup(ctx context.Context, id string) error {
+	return c.do(ctx, request{method: http.MethodDelete, path: "/v1/volume-backups/" + segment(id)}, nil)
+}
+
+// Job is work on a backup that has not ended.
+type Job struct {
+	ID        string    `json:"id"`
+	Kind      string    `json:"kind"`  // backup, restore, import or delete
+	State     string    `json:"state"` // waiting, running or ending
+	BackupID  string    `json:"backup_id"`
+	VolumeID  string    `json:"volume_id"`
+	Member    string    `json:"member"`
+	Done      int64     `json:"done"`          // bytes of work
+	Total     int64     `json:"total"`         // 0 while unknown
+	Bandwidth int64     `json:"bandwidth_mib"` // a second; 0: as the node is configured
+	BeganAt   time.Time `json:"began_at,omitzero"`
+}
+
+// Jobs returns the jobs of all projects, oldest first.
+func (c *Client) Jobs(ctx context.Context) ([]Job, error) {
+	return askField[[]Job](ctx, c, "jobs", request{method: http.MethodGet, path: "/v1/jobs"})
+}
+
+// JobChange cancels a job, or sets its bandwidth.
+type JobChange struct {
+	Cancel    bool   `json:"cancel,omitempty"`
+	Bandwidth *int64 `json:"bandwidth_mib,omitempty"` // see [Job]
+}
+
+// SteerJob changes a job.
+func (c *Client) SteerJob(ctx context.Context, id string, change JobChange) error {
+	return c.do(ctx, request{method: http.MethodPut, path: "/v1/jobs/" + segment(id), body: change}, nil)
+}
+
+// Fallback names the backup that can replace a volume which a failover has left behind or torn.
+type Fallback struct {
+	VolumeID   string    `json:"volume_id"`
+	VolumeName string    `json:"volume_name"`
+	Torn       bool      `json:"torn"`      // it has followed, but perhaps with half of a restore
+	BackupID   string    `json:"backup_id"` // empty if none is within reach
+	DataAt     time.Time `json:"data_at,omitzero"`
+	RescuedID  string    `json:"rescued_id"` // the volume that is made of this backup already, if any
+}
+
+// Fallbacks returns those of a cluster. A deployment without backups has none.
+func (c *Client) Fallbacks(ctx context.Context, cluster string) ([]Fallback, error) {
+	return askField[[]Fallback](ctx, c, "fallbacks", request{method: http.MethodGet, path: "/v1/clusters/" + segment(cluster) + "/fallbacks"})
+}
+
+// RescueFallback starts to restore a fallback into a new volume like its original, and returns the id of that.
+func (c *Client) RescueFallback(ctx context.Context, cluster string, f Fallback) (volume string, err error) {
+	return askField[string](ctx, c, "volume_id", request{
+		method: http.MethodPost, path: "/v1/clusters/" + segment(cluster) + "/fallbacks", body: map[string]string{"volume_id": f.VolumeID},
+	})
+}

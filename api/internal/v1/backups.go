@@ -1,0 +1,80 @@
+package v1
+
+import (
+	"cmp"
+	"fmt"
+	"net/http"
+	"slices"
+	"strings"
+
+	"github.com/lockstep-storage/lockstep/api/client"
+	"github.com/lockstep-storage/lockstep/api/internal/web"
+	"github.com/lockstep-storage/lockstep/fsm"
+	"github.com/lockstep-storage/lockstep/fsm/preflight"
+)
+
+// forgetBackup answers DELETE /v1/volume-backups/{id}.
+func (h *Handlers) forgetBackup(x *web.Exchange) error {
+	id := x.Param("id")
+	if err := x.Commit(id, fsm.DeleteVolumeBackup{ID: id, Forget: true}); err != nil {
+		return err
+	}
+	h.Log.Warn("backup forgotten", "backup", id, "user", x.User)
+	x.WriteHeader(http.StatusNoContent)
+	return nil
+}
+
+// listFallbacks answers GET /v1/clusters/{name}/fallbacks.
+func listFallbacks(x *web.Exchange) (any, error) {
+	cluster, all := x.Param("name"), []client.Fallback{}
+	if err := knownCluster(x, cluster); err != nil {
+		return nil, err
+	}
+	made := madeFromBackups(x.State, cluster)
+	for _, f := range preflight.Fallbacks(x.State, cluster) {
+		all = append(all, client.Fallback{
+			VolumeID: f.Volume.ID, VolumeName: f.Volume.Name, Torn: f.Torn,
+			BackupID: f.Backup.ID, DataAt: f.Backup.DataAt.Time(), RescuedID: made[projectBackup{f.Volume.ProjectID, f.Backup.ID}],
+		})
+	}
+	return map[string]any{"fallbacks": all}, nil
+}
+
+type projectBackup struct{ project, backup string }
+
+// madeFromBackups returns the volumes that were made of backups since a cluster's last switch, and have not failed.
+func madeFromBackups(state *fsm.State, cluster string) map[projectBackup]string {
+	cl, _ := state.Cluster(cluster)
+	made := map[projectBackup]string{}
+	for v := range state.Volumes(0) { // the newest first
+		if v.CreatedAt < cl.SwitchedAt {
+			break
+		}
+		i := slices.IndexFunc(v.Metadata, func(pair fsm.KeyValue) bool { return pair.Key == fsm.SourceBackupKey })
+		if i >= 0 && !strings.HasPrefix(string(v.Status), string(fsm.StatusError)) && v.Status != fsm.StatusDeleting {
+			made[projectBackup{v.ProjectID, v.Metadata[i].Value}] = v.ID
+		}
+	}
+	return made
+}
+
+// rescueFallback answers POST /v1/clusters/{name}/fallbacks.
+func (h *Handlers) rescueFallback(x *web.Exchange) error {
+	var asked client.VolumeRestore
+	cluster, id := x.Param("name"), x.NewID("volume")
+	if err := cmp.Or(x.Decode(h.schemas, "fallback_rescue", &asked), knownCluster(x, cluster)); err != nil {
+		return err
+	}
+	if !x.Repeated {
+		f := preflight.FallbackOf(x.State, cluster, asked.VolumeID)
+		if f.Backup.ID == "" {
+			return notFound("volume_id", asked.VolumeID, fmt.Sprintf("volume %q needs no backup, or has none within reach; type: lockstep volume backup rescue %s --plan", web.Cut(asked.VolumeID), cluster))
+		}
+		v := likeOriginal(x, &f.Volume, cmp.Or(f.Volume.Name, f.Volume.ID))
+		v.ID, v.Description, v.Metadata = id, "from a backup of "+f.Volume.ID, []fsm.KeyValue{{Key: fsm.SourceBackupKey, Value: f.Backup.ID}}
+		if err := x.Commit(id, fsm.RescueVolume{Volume: v, BackupID: f.Backup.ID}); err != nil {
+			return err
+		}
+	}
+	return x.JSON(http.StatusAccepted, map[string]string{"volume_id": id})
+}

@@ -1,0 +1,66 @@
+package v1
+
+import (
+	"cmp"
+	"fmt"
+	"net/http"
+	"slices"
+	"strconv"
+
+	"github.com/lockstep-storage/lockstep/api/client"
+	"github.com/lockstep-storage/lockstep/api/internal/web"
+	"github.com/lockstep-storage/lockstep/fsm"
+)
+
+// listJobs answers GET /v1/jobs.
+func listJobs(x *web.Exchange) (any, error) {
+	if err := x.EnsureFresh(); err != nil {
+		return nil, err
+	}
+	jobs := []client.Job{}
+	for _, op := range slices.SortedFunc(x.State.Jobs(), func(a, b fsm.Operation) int { return cmp.Compare(a.ID, b.ID) }) {
+		jobs = append(jobs, jobView(&op))
+	}
+	return map[string]any{"jobs": jobs}, nil
+}
+
+func jobView(op *fsm.Operation) client.Job {
+	j := &op.Job
+	view := client.Job{
+		ID: strconv.FormatUint(op.ID, 10), Kind: "restore", State: "running", BackupID: j.BackupID, VolumeID: op.VolumeID, Member: op.Host,
+		Done: j.Done, Total: j.Total, Bandwidth: j.Bandwidth, BeganAt: j.BeganAt.Time(),
+	}
+	switch {
+	case op.BacksUp():
+		view.Kind = "backup"
+	case op.Kind == fsm.OpImportBackup:
+		view.Kind = "import"
+	case op.Kind == fsm.OpDeleteBackup:
+		view.Kind = "delete"
+	}
+	switch {
+	case j.Cancelled || j.Copied || j.Error != "":
+		view.State = "ending"
+	case j.Epoch == 0 && op.VolumeID != "":
+		view.State = "waiting"
+	}
+	return view
+}
+
+// steerJob answers PUT /v1/jobs/{id}.
+func (h *Handlers) steerJob(x *web.Exchange) error {
+	var asked client.JobChange
+	if err := x.Decode(h.schemas, "job_change", &asked); err != nil {
+		return err
+	}
+	id := x.Param("id")
+	number, err := strconv.ParseUint(id, 10, 64)
+	if err != nil {
+		return notFound("job", id, fmt.Sprintf("%q is not the number of a job; type: lockstep volume backup jobs", web.Cut(id)))
+	}
+	if err := x.Commit(id, fsm.SteerJob{Operation: number, Cancel: asked.Cancel, Bandwidth: asked.Bandwidth}); err != nil {
+		return err
+	}
+	x.WriteHeader(http.StatusNoContent)
+	return nil
+}

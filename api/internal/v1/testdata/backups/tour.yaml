@@ -1,0 +1,11 @@
+- {request: "GET /v1/jobs", then: upgrade}
+- {request: "POST /v3/volumes", body: '{"volume": {"size": 1}}', makes: volume, then: work}
+- {request: "POST /v3/backups", body: '{"backup": {"volume_id": "{volume}"}}', makes: old}
+- {request: "GET /v1/jobs", makes: job}
+- {request: "PUT /v1/jobs/{job}", body: '{"bandwidth_mib": 5}', then: work}
+- {request: "DELETE /v1/volume-backups/{old}"}
+- {request: "POST /v3/backups", body: '{"backup": {"volume_id": "{volume}"}}', then: work}
+- {request: "POST /v1/failovers?dry_run=true", body: '{"cluster": "mycluster@aa", "backend_id": "site-b"}'}
+- {request: "POST /v1/failovers", body: '{"cluster": "mycluster@aa", "backend_id": "site-b"}', then: finish}
+- {request: "GET /v1/clusters/mycluster@aa/fallbacks"}
+- {request: "POST /v1/clusters/mycluster@aa/fallbacks", body: '{"volume_id": "{volume}"}'}

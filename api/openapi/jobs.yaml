@@ -1,0 +1,51 @@
+tag: deployment
+paths:
+  /v1/jobs:
+    get:
+      summary: List the work on backups that has not ended
+      query: [consistency]
+      answers: {200: {record: {jobs: [job]}}}
+  /v1/jobs/{id}:
+    put:
+      summary: Cancel a job, or set its bandwidth
+      description: A cancelled backup ends in error, and so does the volume of a cancelled restore.
+      body: job_change
+      answers: {204: }
+  /v1/volume-backups/{id}:
+    delete:
+      summary: Forget a backup whose store is lost
+      description: It removes only the record. `DELETE /v3/backups/{id}` also deletes the data.
+      answers: {204: }
+  /v1/clusters/{name}/fallbacks:
+    get:
+      summary: List the backups for volumes that a failover left behind
+      description: The list is empty in a deployment without backups.
+      query: [consistency]
+      answers: {200: {record: {fallbacks: [fallback]}}}
+    post:
+      summary: Restore a listed backup into a new volume
+      description: The volume has the project and the type of the original. Neither a quota nor a disabled cluster prevents it.
+      body: fallback_rescue
+      answers: {202: {record: {volume_id: uuid}}}
+components:
+  schemas:
+    job:
+      record:
+        id: text
+        kind: {type: string, enum: [backup, restore, import, delete]}
+        state: {type: string, enum: [waiting, running, ending]}
+        backup_id: text
+        volume_id: text
+        member: text
+        done: {type: integer, description: Bytes of work that no crash can undo.}
+        total: {type: integer, description: 0 while unknown.}
+        bandwidth_mib: {type: integer, description: "MiB a second; 0 for that of the node."}
+        began_at?: {type: string, format: date-time}
+    fallback:
+      record:
+        volume_id: text
+        volume_name: text
+        torn: {type: boolean, description: "The volume has followed, but perhaps with half of a restore."}
+        backup_id: {is: text, description: Empty if none is within reach.}
+        data_at?: {type: string, format: date-time}
+        rescued_id: {is: text, description: "The volume that is made of this backup already, if any."}
