@@ -135,6 +135,10 @@ func openNode(ctx context.Context, cfg config.Config, release string, at network
 // newHosts prepares the drivers of all backends. It opens none of them, because a driver
 // runs only while its service holds a lease.
 func newHosts(cfg config.Config, process *raftnode.Process, held leases, drivers Drivers, images driverhost.ImageService, kept records, logger hclog.Logger) (*driverhost.Host, error) {
+	stores, err := openStores(cfg.VolumeBackups)
+	if err != nil {
+		return nil, err
+	}
 	var services []driverhost.Service
 	for _, backend := range cfg.Backends {
 		driver, err := drivers(cfg, backend)
@@ -152,7 +156,7 @@ func newHosts(cfg config.Config, process *raftnode.Process, held leases, drivers
 	}
 	return driverhost.New(driverhost.Config{
 		State: process, Proposer: process, Services: services, Logger: logger.Named("driverhost"), OnCall: kept.noteCall, Sealer: kept.keys, Images: images,
-		AwaitImport: cfg.AwaitImport,
+		AwaitImport: cfg.AwaitImport, Backups: stores,
 	})
 }
 

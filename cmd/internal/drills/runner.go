@@ -50,6 +50,9 @@ type Runner struct {
 	Compute servers.Compute // nil without Nova
 	Nova    Nova            // likewise
 	Program func(context.Context, fsm.StepTask, []Copy) (steps.Result, error)
+
+	// CheckBackup is that of [driverhost.Host].
+	CheckBackup func(ctx context.Context, id string) error
 }
 
 var errExpired = fmt.Errorf("the drill has not ended within %v: drill fewer volumes with --sample", fsm.DrillLasts)
@@ -100,6 +103,10 @@ func (a *attempt) test(ctx context.Context) (result steps.Result, err error) {
 	}
 	if a.task.Kind == fsm.StepBoot {
 		return result, a.bootAll(ctx)
+	}
+	if a.task.Kind == fsm.StepRestore {
+		result.Message, err = a.restoreAll(ctx)
+		return result, err
 	}
 	result.Message, err = a.forecast(ctx)
 	return result, err

@@ -31,6 +31,7 @@ func showSites(ctx context.Context, a *term.App, c *client.Client, f client.Fail
 		a.Err.Printf("the state of the sites is unknown (%s); to see it, type: lockstep cluster show %s\n", err, name)
 	case !failed:
 		showStayed(ctx, a, c, f)
+		showFallbacks(ctx, a, c, name)
 		health.PrintOldSites(a.Err, cl)
 		if cl.Run != nil && !cl.Run.Finished() { // its steps come first
 			return
@@ -118,5 +119,22 @@ func showStaleAttachments(ctx context.Context, a *term.App, c *client.Client) {
 	}
 	if n > 0 {
 		a.Err.Printf("still connected to an old site: %s%s; to list them, type: lockstep attachment list --stale\n", explain.Count(n, "attachment"), more)
+	}
+}
+
+// showFallbacks says which volumes need their backups, as far as the user may know.
+func showFallbacks(ctx context.Context, a *term.App, c *client.Client, cluster string) {
+	all, _ := c.Fallbacks(ctx, cluster) // only a hint, which a node of an earlier release cannot give
+	restorable := 0
+	for _, f := range all {
+		if f.Torn {
+			a.Err.Printf("volume %s was restored just before the failover, and may have only a part of its backup\n", cmp.Or(f.VolumeName, f.VolumeID))
+		}
+		if f.BackupID != "" && f.RescuedID == "" {
+			restorable++
+		}
+	}
+	if restorable > 0 {
+		a.Err.Printf("to restore %s from backups, type: lockstep volume backup rescue %s --wait\n", explain.Count(restorable, "volume"), cluster)
 	}
 }

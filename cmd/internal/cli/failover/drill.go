@@ -26,6 +26,7 @@ func drillCommand(a *term.App) *cobra.Command {
 	var f failoverFlags
 	var o client.DrillOptions
 	var boot client.DrillBoot
+	var backups int
 	cmd := &cobra.Command{
 		Use: "drill CLUSTER [SITE]", Short: "Prove that the other site would work, without a failover", Args: term.Arguments("CLUSTER", "[SITE]"),
 		Long: `Make writable copies of the replicas at SITE, compare each with its volume, run your own
@@ -51,7 +52,7 @@ only if the drill has passed.`,
 				return err
 			}
 			o.Group = f.group
-			asked := client.DrillRequest{DrillOptions: o, Cluster: args[0], BackendID: strings.Join(args[1:], ""), Reason: f.reason}
+			asked := client.DrillRequest{DrillOptions: o, Cluster: args[0], BackendID: strings.Join(args[1:], ""), Reason: f.reason, Backups: backups}
 			if len(boot.Servers) > 0 {
 				asked.Boot = &boot
 			} else if slices.ContainsFunc([]string{"boot", "boot-network", "boot-expect", "boot-timeout"}, cmd.Flags().Changed) {
@@ -65,6 +66,7 @@ only if the drill has passed.`,
 	flags.StringVar(&f.group, "group", "", "copy only the volumes of the group with this id")
 	flags.IntVar(&o.Sample, "sample", 0, "copy at most so many volumes, others each time")
 	flags.StringVar(&o.Keep, "keep", "", "leave the copies and twins for a manual test, for a time such as 2h")
+	flags.IntVar(&backups, "backups", 0, "also read and check the newest backups of so many volumes")
 	flags.StringSliceVar(&boot.Servers, "boot", nil, "start twins of these servers from the copies, by id or unique name")
 	flags.StringVar(&boot.Network, "boot-network", "", "give the twins a port in the isolated network with this id")
 	flags.StringVar(&boot.Expect, "boot-expect", "", "regular expression that the console of each twin must match")

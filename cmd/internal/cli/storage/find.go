@@ -3,6 +3,7 @@ package storage
 import (
 	"context"
 	"fmt"
+	"iter"
 	"slices"
 	"strings"
 
@@ -24,32 +25,45 @@ func onVolume(a *term.App, fn func(context.Context, *client.Client, client.Volum
 	})
 }
 
-// findVolume finds a volume by its id, or else by its name, or else by the start of its id.
-func findVolume(ctx context.Context, c *client.Client, name string, least int) (found client.Volume, err error) {
-	if uuid.Validate(name) == nil {
-		return c.Volume(ctx, name)
+func findVolume(ctx context.Context, c *client.Client, name string, least int) (client.Volume, error) {
+	return find(ctx, "volume", name, least, c.Volume, c.Volumes(ctx), func(v client.Volume) (string, string) { return v.ID, v.Name })
+}
+
+func findBackup(ctx context.Context, c *client.Client, name string, least int) (client.VolumeBackup, error) {
+	all := c.VolumeBackups(ctx, client.VolumeBackupFilter{})
+	return find(ctx, "volume backup", name, least, c.VolumeBackup, all, func(b client.VolumeBackup) (string, string) { return b.ID, b.Name })
+}
+
+// find finds a record by its id, or else by its name, or else by the start of its id.
+func find[T any](ctx context.Context, noun, typed string, least int,
+	get func(context.Context, string) (T, error), all iter.Seq2[T, error], names func(T) (id, name string),
+) (T, error) {
+	if uuid.Validate(typed) == nil {
+		return get(ctx, typed)
 	}
+	var found, none T
 	var ids, named []string
-	for v, err := range c.Volumes(ctx) {
+	for record, err := range all {
 		if err != nil {
-			return client.Volume{}, err
+			return none, err
 		}
-		if ids = append(ids, v.ID); v.Name == name {
-			found, named = v, append(named, v.ID)
+		id, name := names(record)
+		if ids = append(ids, id); name == typed {
+			found, named = record, append(named, id)
 		}
 	}
 	switch {
 	case len(named) == 1:
 		return found, nil
 	case len(named) > 1:
-		return client.Volume{}, term.Usage("%d volumes have the name %q: use an id: %s", len(named), name, strings.Join(named, ", "))
+		return none, term.Usage("%d %ss have the name %q: use an id: %s", len(named), noun, typed, strings.Join(named, ", "))
 	}
-	id, err := term.FullID("volume", name, least, ids)
+	id, err := term.FullID(noun, typed, least, ids)
 	if err != nil {
-		return client.Volume{}, err
+		return none, err
 	}
 	if !slices.Contains(ids, id) {
-		return client.Volume{}, term.Exit(term.ExitRefused, fmt.Errorf("no volume has the id or name %q: 'lockstep volume list' shows all", name))
+		return none, term.Exit(term.ExitRefused, fmt.Errorf("no %[1]s has the id or name %[2]q: 'lockstep %[1]s list' shows all", noun, typed))
 	}
-	return c.Volume(ctx, id)
+	return get(ctx, id)
 }

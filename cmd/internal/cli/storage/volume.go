@@ -18,7 +18,7 @@ import (
 )
 
 func volumeCommand(a *term.App) *cobra.Command {
-	return term.Parent("volume", "Create, list, show, extend, snapshot, delete and forget volumes",
+	return term.Parent("volume", "Create, list, extend, snapshot, back up and delete volumes",
 		volumeCreateCommand(a),
 		volumeListCommand(a),
 		a.MayBeStale(&cobra.Command{
@@ -31,6 +31,7 @@ func volumeCommand(a *term.App) *cobra.Command {
 		volumeForgetCommand(a),
 		volumeExtendCommand(a),
 		volumeRenameCommand(a),
+		backupCommand(a),
 		term.Parent("snapshot", "Create, list and delete snapshots of volumes", SnapshotCommands(a)...),
 	)
 }

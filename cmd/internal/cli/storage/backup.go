@@ -1,0 +1,184 @@
+package storage
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"strconv"
+
+	"github.com/google/uuid"
+	"github.com/spf13/cobra"
+
+	"github.com/lockstep-storage/lockstep/api/client"
+	"github.com/lockstep-storage/lockstep/cmd/internal/cli/term"
+)
+
+func backupCommand(a *term.App) *cobra.Command {
+	return term.Parent("backup", "Back up and restore volumes",
+		backupCreateCommand(a), backupListCommand(a), backupRestoreCommand(a), backupDeleteCommand(a), backupRescueCommand(a),
+		jobsCommand(a), jobCancelCommand(a), jobThrottleCommand(a),
+		a.MayBeStale(&cobra.Command{
+			Use: "show BACKUP", Short: "Show a backup, and why it is in error", Args: term.Arguments("BACKUP"),
+			RunE: a.Reading(func(ctx context.Context, c *client.Client, args []string) error {
+				b, err := findBackup(ctx, c, args[0], term.ToRead)
+				if err != nil {
+					return err
+				}
+				return showBackup(a, b)
+			}),
+		}),
+		a.Removal("forget ID", "Forget a backup whose store will not come back", "forgetting a backup",
+			"This forgets the backup %s. Its store keeps the data, but Lockstep can no longer restore them.", (*client.Client).ForgetVolumeBackup),
+	)
+}
+
+func backupCreateCommand(a *term.App) *cobra.Command {
+	var r client.VolumeBackupRequest
+	cmd := jobCommand(a, &cobra.Command{
+		Use: "create VOLUME", Short: "Back up a volume, by id or name", Args: term.Arguments("VOLUME"),
+		Example: "  lockstep volume backup create db --name monday --wait\n  lockstep volume backup create db --incremental --force",
+	}, func(ctx context.Context, w *jobWatch, args []string) error {
+		v, err := findVolume(ctx, w.Client, args[0], term.ToChange)
+		if err != nil {
+			return err
+		}
+		r.VolumeID = v.ID
+		id, err := w.CreateVolumeBackup(ctx, r)
+		if err != nil {
+			return err
+		}
+		b, err := w.backup(ctx, id, "creating")
+		if err != nil {
+			return err
+		}
+		return showBackup(a, b)
+	})
+	flags := cmd.Flags()
+	flags.StringVar(&r.Name, "name", "", "display name")
+	flags.StringVar(&r.SnapshotID, "snapshot", "", "back up the volume's snapshot with this id")
+	flags.BoolVar(&r.Incremental, "incremental", false, "store only what differs from the newest backup")
+	flags.BoolVar(&r.Force, "force", false, "allow a volume in use; the backup is like a disk after a crash")
+	return cmd
+}
+
+func backupRestoreCommand(a *term.App) *cobra.Command {
+	var into client.VolumeRestore
+	var ok term.Consent
+	cmd := jobCommand(a, &cobra.Command{
+		Use: "restore BACKUP", Short: "Restore a backup into a new volume, or over another", Args: term.Arguments("BACKUP"),
+		Example: "  lockstep volume backup restore monday --name db-monday --wait\n  lockstep volume backup restore monday --over db --wait",
+		PreRunE: func(*cobra.Command, []string) error {
+			if into.VolumeID == "" {
+				return nil
+			}
+			return a.Confirm(ok, into.VolumeID, "overwriting a volume", fmt.Sprintf("This overwrites the data of the volume %s.", into.VolumeID))
+		},
+	}, func(ctx context.Context, w *jobWatch, args []string) error {
+		id, err := beginRestore(ctx, w.Client, args[0], into)
+		if err != nil {
+			return err
+		}
+		v, err := w.restored(ctx, id)
+		if err != nil {
+			return err
+		}
+		return a.Show(v, func(s *term.Screen) { printVolume(s, v, "") })
+	})
+	cmd.Flags().StringVar(&into.Name, "name", "", "name of the new volume (default: that of the original)")
+	cmd.Flags().StringVar(&into.VolumeID, "over", "", "overwrite this volume, by id or name")
+	cmd.MarkFlagsMutuallyExclusive("name", "over")
+	ok.Register(cmd)
+	return cmd
+}
+
+// beginRestore is [client.Client.RestoreVolume] for names as a person types them.
+func beginRestore(ctx context.Context, c *client.Client, backup string, into client.VolumeRestore) (volume string, err error) {
+	b, err := findBackup(ctx, c, backup, term.ToChange)
+	if err == nil && into.VolumeID != "" {
+		var v client.Volume
+		v, err = findVolume(ctx, c, into.VolumeID, term.ToChange)
+		into.VolumeID = v.ID
+	}
+	if err != nil {
+		return "", err
+	}
+	return c.RestoreVolume(ctx, b.ID, into)
+}
+
+func backupDeleteCommand(a *term.App) *cobra.Command {
+	return jobCommand(a, &cobra.Command{
+		Use: "delete BACKUP", Short: "Delete a backup, by id or name", Args: term.Arguments("BACKUP"),
+	}, func(ctx context.Context, w *jobWatch, args []string) error {
+		b, err := findBackup(ctx, w.Client, args[0], term.ToChange)
+		if err != nil {
+			return err
+		}
+		if err := w.DeleteVolumeBackup(ctx, b.ID); err != nil {
+			return err
+		}
+		switch _, err := w.backup(ctx, b.ID, "deleting"); {
+		case term.Missing(err):
+			return a.Done("deleted %s", b.ID)
+		case err != nil:
+			return err
+		}
+		return a.Done("deleting %s", b.ID)
+	})
+}
+
+func backupListCommand(a *term.App) *cobra.Command {
+	var filter client.VolumeBackupFilter
+	cmd := &cobra.Command{
+		Use: "list", Short: "List the backups, newest first", Args: cobra.NoArgs,
+		RunE: a.Reading(func(ctx context.Context, c *client.Client, _ []string) error {
+			if filter.VolumeID != "" && uuid.Validate(filter.VolumeID) != nil { // an id also finds those of a deleted volume
+				v, err := findVolume(ctx, c, filter.VolumeID, term.ToRead)
+				if err != nil {
+					return err
+				}
+				filter.VolumeID = v.ID
+			}
+			list, err := term.Collect(c.VolumeBackups(ctx, filter))
+			if err != nil {
+				return err
+			}
+			return a.Show(list, func(w *term.Screen) { printBackups(w, list) })
+		}),
+	}
+	cmd.Flags().StringVar(&filter.VolumeID, "volume", "", "list only the backups of this volume, by id or name")
+	cmd.Flags().BoolVar(&filter.AllProjects, "all-projects", false, "list those of all projects, as an administrator")
+	return a.MayBeStale(cmd)
+}
+
+func printBackups(w *term.Screen, list []client.VolumeBackup) {
+	t := term.Table{Header: []string{"ID", "NAME", "STATUS", "GIB", "INCREMENTAL", "DATA OF", "VOLUME"}}
+	for _, b := range list {
+		t.Add(b.ID, b.Name, b.Status, strconv.FormatInt(b.Size, 10), term.YesNo(b.Incremental), fmt.Sprintf("%.19s", b.DataAt), b.VolumeID)
+	}
+	term.PrintWithErrors(w, t, list, func(b client.VolumeBackup) (string, string) { return cmp.Or(b.Name, b.ID), b.FailReason })
+}
+
+func showBackup(a *term.App, b client.VolumeBackup) error {
+	return a.Show(b, func(w *term.Screen) {
+		var t term.Table
+		for _, row := range [][2]string{
+			{"id", b.ID},
+			{"name", b.Name},
+			{"status", b.Status},
+			{"reason", b.FailReason},
+			{"project", b.Project},
+			{"volume", b.VolumeID},
+			{"snapshot", b.SnapshotID},
+			{"size", fmt.Sprintf("%d GiB", b.Size)},
+			{"incremental", term.YesNo(b.Incremental)},
+			{"has increments", term.YesNo(b.Needed)},
+			{"container", b.Container},
+			{"data of", b.DataAt},
+		} {
+			if row[1] != "" {
+				t.Add(row[:]...)
+			}
+		}
+		w.Table(t)
+	})
+}

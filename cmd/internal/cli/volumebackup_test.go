@@ -1,0 +1,77 @@
+package cli_test
+
+import (
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"github.com/lockstep-storage/lockstep/cmd/internal/cli/term"
+)
+
+func TestAVolumeThatStaysBehindComesBackFromItsBackups(t *testing.T) { //nolint:paralleltest // it starts an agent and drivers of its own
+	dir := t.TempDir()
+	path, addr := soleNode(t, dir)
+	must := func(errs ...error) {
+		t.Helper()
+		if err := errors.Join(errs...); err != nil {
+			t.Fatal(err)
+		}
+	}
+	write := func(file string, flag int, text string) {
+		f, err := os.OpenFile(file, os.O_WRONLY|flag, 0)
+		must(err)
+		_, err = f.WriteString(text)
+		must(err, f.Close())
+	}
+	for _, name := range []string{"site-a", "site-b", "vault"} {
+		must(os.Mkdir(filepath.Join(dir, name), 0o700))
+	}
+	write(path, os.O_APPEND, fmt.Sprintf("volume_backups: {stores: [{name: vault, site: site-b, directory: %s/vault}]}\n", dir))
+	startAgent(t, path, addr)
+	says := func(want, line string) string { t.Helper(); return untilItSays(t, want, line+" --addr "+addr) }
+	idOf := func(line string) string {
+		var shown struct{ ID string }
+		must(json.Unmarshal([]byte(says("available", line+" -o json")), &shown))
+		return shown.ID
+	}
+	holds := func(site, id, want string) {
+		t.Helper()
+		f, err := os.Open(filepath.Join(dir, site, "volumes/volume-"+id))
+		must(err)
+		got, err := io.ReadAll(io.LimitReader(f, int64(len(want))))
+		if must(err, f.Close()); string(got) != want {
+			t.Errorf("the volume begins with %q, want %q", got, want)
+		}
+	}
+	logs := filepath.Join(dir, "site-a/volumes/volume-"+idOf("volume create --size 1 --name logs --wait"))
+	write(logs, 0, "monday")
+	idOf("volume backup create logs --name monday --wait")
+	write(logs, 0, "tuesday")
+	newest := idOf("volume backup create logs --name tuesday --incremental --wait")
+	holds("site-a", idOf("volume backup restore monday --over logs --yes --wait"), "monday\x00")
+
+	says("", "type create replicated --replicated")
+	idOf("volume create --size 1 --type replicated --wait")
+	says("checked 1 backup of 1 GiB: "+newest, "drill prod@files --backups 3 --yes --wait")
+	says("logs stays, and has backup "+newest, "failover prod@files site-b --plan")
+	if _, _, stderr := run(t, addr, "failover", "prod@files", "site-b", "--yes", "--wait"); !strings.Contains(stderr, "lockstep volume backup rescue prod@files") {
+		t.Errorf("the failover does not lead to the backups:\n%s", stderr)
+	}
+	if first, again := says(newest, "volume backup rescue prod@files --wait"), says(newest, "volume backup rescue prod@files"); first != again {
+		t.Errorf("a repeated rescue differs:\n%s%s", first, again)
+	}
+	holds("site-b", idOf("volume show logs-rescued"), "tuesday")
+
+	chunks, err := filepath.Glob(filepath.Join(dir, "vault/*/*", newest, "*-00001"))
+	must(err, os.Remove(chunks[0]))
+	code, _, stderr := run(t, addr, strings.Fields("volume backup restore tuesday --over logs-rescued --yes --wait")...)
+	if code != term.ExitError || !strings.Contains(stderr, filepath.Base(chunks[0])) {
+		t.Errorf("a missing chunk gives the exit code %d and %s", code, stderr)
+	}
+	says("deleted", "volume backup delete tuesday --wait")
+}
