@@ -26,7 +26,7 @@ type BackupStore interface {
 	// says about its volume. It reads no data.
 	Describe(ctx context.Context, b Backup) (BackedUpVolume, error)
 
-	// Delete removes a backup, finished or not, and no part of another. It succeeds if there is none.
+	// Delete removes a backup, finished or not, and no part of another. It succeeds if the backup is gone.
 	Delete(ctx context.Context, b Backup) error
 }
 

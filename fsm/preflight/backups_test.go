@@ -53,7 +53,7 @@ func TestAVolumeFallsBackOnItsOwnersNewestBackupElsewhere(t *testing.T) {
 	for _, host := range hosts {
 		s.do(fsm.MemberDrained{Failover: "f", Host: host})
 	}
-	s.do(fsm.Assign{Failover: "f", Attempt: 1, Executor: hosts[0]})
+	s.do(fsm.Assign{Failover: "f", Executor: hosts[0]})
 	s.do(fsm.Claim{Failover: "f", Attempt: 1, Host: hosts[0]})
 	s.do(fsm.FailoverCompleted{Failover: "f", Attempt: 1, ClaimIndex: s.state.Index()})
 	var got []string
