@@ -1,7 +1,7 @@
 //go:build ceph
 
 // Command lockstep-driver-rbd is the storage driver for Ceph RBD. An agent starts it for
-// the backends whose configuration names it.
+// the backends whose configuration names it, and for each call of a backup store in Ceph.
 package main
 
 import (
@@ -11,6 +11,8 @@ import (
 	"os/signal"
 	"syscall"
 
+	"github.com/lockstep-storage/lockstep/cmd/internal/backups/ceph"
+	"github.com/lockstep-storage/lockstep/cmd/internal/backups/ceph/images"
 	"github.com/lockstep-storage/lockstep/driverhost/rbd"
 )
 
@@ -19,9 +21,17 @@ func main() { os.Exit(run()) }
 func run() int {
 	ctx, stop := signal.NotifyContext(context.Background(), syscall.SIGTERM)
 	defer stop()
-	if err := rbd.Serve(ctx); err != nil {
+	if err := serve(ctx); err != nil {
 		fmt.Fprintln(os.Stderr, "lockstep-driver-rbd:", err)
 		return 1
 	}
 	return 0
+}
+
+func serve(ctx context.Context) error {
+	if len(os.Args) == 2 && os.Args[1] == ceph.Subcommand {
+		signal.Ignore(syscall.SIGPIPE) // without its agent, the program must still release the image's lock
+		return ceph.Serve(ctx, os.Stdin, os.Stdout, images.Work)
+	}
+	return rbd.Serve(ctx)
 }

@@ -89,13 +89,13 @@ func Select(whole driverhost.Extent, size int64, test func(block driverhost.Exte
 }
 
 // Share spreads items over workers, which run concurrently. It stops at the first error.
-func Share[W, T any](ctx context.Context, workers []W, items []T, do func(W, context.Context, T) error) error {
+func Share[W, T any](ctx context.Context, workers []W, items []T, do func(context.Context, W, T) error) error {
 	group, ctx := errgroup.WithContext(ctx)
 	var taken atomic.Int64
 	for _, w := range workers {
 		group.Go(func() error {
 			for n := taken.Add(1); n <= int64(len(items)) && ctx.Err() == nil; n = taken.Add(1) {
-				if err := do(w, ctx, items[n-1]); err != nil {
+				if err := do(ctx, w, items[n-1]); err != nil {
 					return err
 				}
 			}

@@ -66,7 +66,7 @@ func (j *restoring) apply(ctx context.Context, p place, from int64, reached func
 	var batch []chunk
 	var length int64
 	flush := func(end int64) error {
-		if err := blocks.Share(ctx, j.workers, batch, (*restorer).restore); err != nil {
+		if err := blocks.Share(ctx, j.workers, batch, restoreChunk); err != nil {
 			return err
 		}
 		batch, length = batch[:0], 0
@@ -97,7 +97,7 @@ type restorer struct {
 	buffer   blocks.Buffer
 }
 
-func (w *restorer) restore(ctx context.Context, c chunk) (err error) {
+func restoreChunk(ctx context.Context, w *restorer, c chunk) (err error) {
 	d := w.current.download(ctx, c.Name)
 	defer d.close()
 	w.stored.Reset(d)

@@ -102,7 +102,7 @@ func (j *saving) saveSpans(ctx context.Context, progress driverhost.Progress) er
 		if err := j.enter(ctx, span); err != nil {
 			return err
 		}
-		if err := blocks.Share(ctx, workers, slices.Collect(blocks.Split(span, j.store.format.ChunkSize)), (*saver).save); err != nil {
+		if err := blocks.Share(ctx, workers, slices.Collect(blocks.Split(span, j.store.format.ChunkSize)), savePart); err != nil {
 			return err
 		}
 		var chunks []chunk
@@ -148,8 +148,8 @@ type saver struct {
 	chunks []chunk // that it has stored of the current span
 }
 
-// save stores each run of blocks that differ from the parent's. Without a parent, all blocks differ.
-func (w *saver) save(ctx context.Context, part driverhost.Extent) error {
+// savePart stores each run of blocks that differ from the parent's. Without a parent, all blocks differ.
+func savePart(ctx context.Context, w *saver, part driverhost.Extent) error {
 	w.buffer.Move(part)
 	return blocks.Select(part, w.blockSize, w.changed.Has, func(run driverhost.Extent) error {
 		if err := w.buffer.Load(ctx, w.disk, run, w.used); err != nil {

@@ -11,6 +11,9 @@ import (
 // MaxVolume is the greatest length of a volume's metadata in bytes. Cinder reads no more from Ceph.
 const MaxVolume = 1 << 20
 
+// ErrOtherVolume means that a record and the store disagree about the volume.
+var ErrOtherVolume = errors.New("the store has the metadata of another volume")
+
 type volume struct {
 	Version  int               `json:"version"`
 	Base     base              `json:"volume-base-metadata"`
@@ -47,7 +50,7 @@ func DecodeVolume(text []byte, id string) (driverhost.BackedUpVolume, error) {
 	case v.Version != 1 && v.Version != 2:
 		return driverhost.BackedUpVolume{}, fmt.Errorf("the volume's metadata has version %d: need 1 or 2", v.Version)
 	case v.Base.ID != "" && v.Base.ID != id:
-		return driverhost.BackedUpVolume{}, errors.New("the store has the metadata of another volume")
+		return driverhost.BackedUpVolume{}, ErrOtherVolume
 	}
 	return driverhost.BackedUpVolume{
 		Name: v.Base.Name, Description: v.Base.Description, Bootable: v.Base.Bootable,
