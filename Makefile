@@ -40,6 +40,8 @@ NEEDS_install    := $(NEEDS_tags) rpm=rpm jq=jq curl=curl
 NEEDS_root       := mkfs.ext4=e2fsprogs
 NEEDS_diskfaults := strace=strace mkfs.xfs=xfsprogs
 NEEDS_ceph       := $(NEEDS_tags) $(NEEDS_cinder) ceph-mon=ceph-mon ceph-mgr=ceph-mgr ceph-osd=ceph-osd rbd-mirror=rbd-mirror rbd=ceph-common iptables=iptables
+NEEDS_backups    := $(NEEDS_tags) $(foreach name,cinder swift boto3,$(PYTHON_LIBRARIES)/$(name)=python3-$(name)) \
+	ceph-mon=ceph-mon ceph-osd=ceph-osd rbd=ceph-common radosgw=radosgw curl=curl
 CONTAINERS       := $(NEEDS_ceph) buildah=buildah mmdebstrap=mmdebstrap jq=jq socat=socat $(PYTHON_LIBRARIES)/pip=python3-pip
 NEEDS_images     := qemu-img=qemu-utils
 CLOUD            := $(NEEDS_images) $(foreach name,keystone glance placement nova pymysql,$(PYTHON_LIBRARIES)/$(name)=python3-$(name)) \
@@ -99,6 +101,8 @@ SUITES ?=
 CEPH_trixie ?= $(CEPH)
 #: Flags for ceph in forky, which has Ceph 20
 CEPH_forky ?= $(CEPH)
+#: Flags for backups, such as BACKUPS='-v -run Ceph/S3'
+BACKUPS ?=
 #: Flags for attack, such as ATTACK='-short -run Attacks/raft'
 ATTACK ?=
 #: Flags for diskfaults, such as DISKFAULTS='-run Faults/xfs/clone.fsync'
@@ -219,7 +223,7 @@ help-all:
 lint-tags: ## Static checks of the Go files that lint does not see: the Ceph driver, and the earlier log format
 	$(INSTALL) $(NEEDS_tags)
 	go vet -tags=earlierformat ./fsm/...
-	lint=$$($(subst tool ,tool -n ,$(LINT))); CGO_ENABLED=1 $$lint run --build-tags=ceph ./driverhost/rbd ./cmd/lockstep-driver-rbd
+	lint=$$($(subst tool ,tool -n ,$(LINT))); CGO_ENABLED=1 $$lint run --build-tags=ceph ./driverhost/rbd ./cmd/lockstep-driver-rbd ./cmd/internal/backups/ceph/images
 
 .PHONY: lint-scripts
 lint-scripts: ## Lint JavaScript, new Python and shell files, and check the types of new Python source
@@ -465,6 +469,12 @@ endif
 notifications: build ## Compare notifications with a real Cinder's, for RabbitMQ and Ceilometer; then kill the leader and the broker
 	$(INSTALL) $(NEEDS_notifications)
 	scripts/notifications/run -bin bin/lockstep
+
+.PHONY: backups
+backups: ## Cinder's backup drivers restore Lockstep's chains, and Lockstep theirs: in a directory, Swift, S3 and Ceph
+	$(INSTALL) $(NEEDS_backups)
+	$(MAKE) driver-rbd
+	go test -count=1 -vet=off -tags=backups -timeout=25m ./cmd/internal/backups -rbd=$(CURDIR)/bin/lockstep-driver-rbd $(BACKUPS)
 
 .PHONY: follow
 follow: build ## The servers of a real Nova follow failovers and failbacks, in two zones and in one, also through kills

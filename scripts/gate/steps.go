@@ -70,6 +70,7 @@ func suites() []step {
 		{name: "clients", all: "clients"},
 		{name: "keystone", all: "keystone"},
 		{name: "notifications", all: "notifications"},
+		{name: "backups", all: "backups"},
 		{name: "images", all: "images"},
 		{name: "horizon", all: "horizon"},
 		{name: "tempest", all: "tempest"},
