@@ -35,6 +35,9 @@ const (
 	microversion = "volume 3.70"
 )
 
+// UserAgent marks the requests of a [Client]. A node then names a slow Keystone before the client turns to the next.
+const UserAgent = "lockstep"
+
 // Options configure a [Client]. Zero values select the defaults.
 type Options struct {
 	// Project and User own the volumes that the client creates. Both default to "admin".
@@ -393,7 +396,7 @@ func (c *Client) newRequest(ctx context.Context, base string, r request, body []
 	}
 	req.Header.Set("X-Auth-Token", cmp.Or(c.opts.Token, c.opts.User+":"+c.opts.Project))
 	req.Header.Set("OpenStack-API-Version", microversion)
-	req.Header.Set("User-Agent", "lockstep") // a node then names a slow Keystone before the client turns to the next
+	req.Header.Set("User-Agent", UserAgent)
 	if req.Header.Get("Accept") == "" {
 		req.Header.Set("Accept", "application/json")
 	}

@@ -10,6 +10,7 @@ import (
 	"strings"
 
 	"github.com/lockstep-storage/lockstep/api/auth"
+	"github.com/lockstep-storage/lockstep/api/client"
 	"github.com/lockstep-storage/lockstep/fsm"
 	"github.com/lockstep-storage/lockstep/raftnode/connlimit"
 )
@@ -90,7 +91,7 @@ func (x *Exchange) Authenticate() error {
 	policies := x.mw.Policies()
 	shown := auth.Request{
 		Token: token, ServiceToken: x.Request.Header.Get("X-Service-Token"), Method: x.Request.Method, Path: x.Path, ForRules: policies.HasRules(),
-		Hurried: x.Request.UserAgent() == "lockstep", // as api/client calls itself
+		Hurried: x.Request.UserAgent() == client.UserAgent,
 	}
 	caller, err := x.callerOf(shown)
 	if errors.Is(err, auth.ErrUnavailable) || errors.Is(err, auth.ErrBusy) {

@@ -245,3 +245,16 @@ func TestATypeBecomesReplicatedWhileAVolumeIsCreated(t *testing.T) {
 		}
 	}
 }
+
+func TestAForcedDeletionNamesAHiddenConnection(t *testing.T) {
+	t.Parallel()
+	n := apitest.NewNode(t)
+	n.Upgraded(t)
+	c := apitest.NewClient(t, apitest.NewServer(t, n))
+	v := apitest.CreateVolume(t, c, obj{"size": 1})
+	n.Work(t)
+	n.Do(t, fsm.CreateAttachment{Attachment: fsm.Attachment{ID: "a", VolumeID: v, Status: fsm.AttachAttached}}, fsm.ResetVolume{ID: v, Status: fsm.StatusAttaching})
+	apitest.WantAnswers(t, []apitest.Answered{
+		{"by force", c.Do(http.MethodPost, "/v3/volumes/"+v+"/action", obj{"os-force_delete": obj{}}), 400, "delete its attachments first"},
+	})
+}
