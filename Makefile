@@ -471,10 +471,11 @@ notifications: build ## Compare notifications with a real Cinder's, for RabbitMQ
 	scripts/notifications/run -bin bin/lockstep
 
 .PHONY: backups
-backups: ## Cinder's backup drivers restore Lockstep's chains, and Lockstep theirs: in a directory, Swift, S3 and Ceph
+backups: build ## Cinder's backup drivers restore Lockstep's chains, and Lockstep theirs: in a directory, Swift, S3 and Ceph
 	$(INSTALL) $(NEEDS_backups)
 	$(MAKE) driver-rbd
 	go test -count=1 -vet=off -tags=backups -timeout=25m ./cmd/internal/backups -rbd=$(CURDIR)/bin/lockstep-driver-rbd $(BACKUPS)
+	go test -count=1 -vet=off -tags=backups -timeout=25m ./scripts/backups -bin=$(CURDIR)/bin/lockstep $(BACKUPS)
 
 .PHONY: follow
 follow: build ## The servers of a real Nova follow failovers and failbacks, in two zones and in one, also through kills

@@ -1,0 +1,142 @@
+//go:build backups
+
+// Package backups_test interrupts the jobs of three real nodes, with each kind of store.
+package backups_test
+
+import (
+	"bufio"
+	"bytes"
+	"encoding/json"
+	"errors"
+	"flag"
+	"fmt"
+	"io"
+	"net/http"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/lockstep-storage/lockstep/api/client"
+	"github.com/lockstep-storage/lockstep/driverhost"
+	"github.com/lockstep-storage/lockstep/scripts/internal/devcluster"
+	"github.com/lockstep-storage/lockstep/scripts/internal/freeport"
+)
+
+var binary = flag.String("bin", "", "absolute path of lockstep, beside which lockstep-driver-rbd is")
+
+// lab is three nodes with the default timing and one store.
+type lab struct {
+	*devcluster.Deployment
+
+	api  *client.Client
+	kind string
+}
+
+func newLab(t *testing.T, kind, starter string) *lab {
+	t.Helper()
+	l := &lab{kind: kind, Deployment: &devcluster.Deployment{
+		TB: t, Program: *binary, Dir: devcluster.TestDir(t), Pace: devcluster.Pace{Every: 200 * time.Millisecond, For: 5 * time.Minute},
+	}}
+	l.Must(errors.Join(os.Mkdir(l.Path("default"), 0o750), os.Mkdir(l.Path("site-b"), 0o750), os.Mkdir(l.Path("store"), 0o750)))
+	l.startStore(starter)
+	text, err := os.ReadFile(l.Path("store", kind+".yaml"))
+	l.Must(err)
+	store := strings.NewReplacer("\n", "\n      ", "ceph: {", "ceph: {program: "+filepath.Dir(*binary)+"/lockstep-driver-rbd, ").Replace(string(text))
+	for range 3 {
+		l.Configure(l.Add(""), fmt.Sprintf(`deployment: backups
+bootstrap_expect: 3
+backends:
+  - {name: files, cluster: prod@files, driver: file, options: {sites: {default: %q, site-b: %q}}}
+volume_backups:
+  bandwidth_mib: 1 # so that a job has a middle
+  stores:
+    - %s
+`, l.Path("default"), l.Path("site-b"), store))
+	}
+	l.Start(l.Nodes...)
+	l.api = l.Client(client.Options{}, l.Nodes...)
+	l.awaitReady()
+	return l
+}
+
+func (l *lab) awaitReady() {
+	for _, n := range l.Nodes {
+		l.Await(n.Name+" is ready", func() error { return l.get(n, "/readyz", nil) })
+	}
+}
+
+func (l *lab) startStore(starter string) {
+	if starter == "" {
+		l.Write("store/directory.yaml", "name: vault\ndirectory: "+l.Path("store"))
+		l.Write("store/cinder-directory.conf", "[DEFAULT]\nbackup_posix_path = "+l.Path("store"))
+		return
+	}
+	port, err := freeport.Find(l.Context(), 20)
+	l.Must(err)
+	cmd := exec.CommandContext(l.Context(), starter, l.Path("store"), "127.0.0.1", fmt.Sprint(port))
+	in, err := cmd.StdinPipe()
+	l.Must(err)
+	out, err := cmd.StdoutPipe()
+	cmd.Stderr, cmd.Cancel, cmd.WaitDelay = l.Output(), in.Close, 20*time.Second
+	l.Must(errors.Join(err, cmd.Start()))
+	l.Cleanup(func() { _ = cmd.Wait() })
+	_, err = bufio.NewReader(out).ReadString('\n')
+	l.Must(err)
+}
+
+func (l *lab) get(n *devcluster.Agent, path string, into any) error {
+	req, err := http.NewRequestWithContext(l.Context(), http.MethodGet, "http://"+n.API+path, http.NoBody)
+	l.Must(err)
+	req.Header.Set("X-Auth-Token", "admin:admin")
+	resp, err := http.DefaultClient.Do(req)
+	if err != nil {
+		return err
+	}
+	defer resp.Body.Close()
+	switch body, err := io.ReadAll(resp.Body); {
+	case resp.StatusCode != http.StatusOK:
+		return fmt.Errorf("%s: %s", resp.Status, body)
+	case err != nil || into == nil:
+		return err
+	default:
+		return json.Unmarshal(body, into)
+	}
+}
+
+// exported returns a chain as its exported records describe it, and Cinder's driver for it.
+func (l *lab) exported(id string) (b *driverhost.Backup, service string) {
+	var answer map[string]struct {
+		Service string `json:"backup_service"`
+		Record  []byte `json:"backup_url"`
+	}
+	l.Must(l.get(l.Nodes[0], "/v3/backups/"+id+"/export_record", &answer))
+	var r struct {
+		Volume    string `json:"volume_id"`
+		Parent    string `json:"parent_id"`
+		Project   string `json:"project_id"`
+		Key       string `json:"service_metadata"`
+		Container string `json:"container"`
+		Size      int64  `json:"size"`
+	}
+	l.Must(json.Unmarshal(answer["backup-record"].Record, &r))
+	b = &driverhost.Backup{ID: id, VolumeID: r.Volume, Account: r.Project, Size: r.Size << 30, BackupPlace: driverhost.BackupPlace{Container: r.Container, Key: r.Key}}
+	if r.Parent != "" {
+		b.Parent, _ = l.exported(r.Parent)
+	}
+	return b, answer["backup-record"].Service
+}
+
+// cinderRestores has Cinder's driver restore a backup, and returns the file.
+func (l *lab) cinderRestores(id string) string {
+	b, service := l.exported(id)
+	l.Write("by-cinder", "")
+	call, err := json.Marshal(map[string]any{"verb": "restore", "how": "", "backup": b, "file": l.Path("by-cinder")})
+	l.Must(errors.Join(err, os.Truncate(l.Path("by-cinder"), b.Size)))
+	cmd := exec.CommandContext(l.Context(), "./ask-cinder", service, l.Path("store", "cinder-"+l.kind+".conf"))
+	cmd.Stdin, cmd.Stderr = bytes.NewReader(call), l.Output()
+	l.Must(cmd.Run())
+	return l.Path("by-cinder")
+}

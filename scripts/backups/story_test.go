@@ -1,0 +1,111 @@
+//go:build backups
+
+package backups_test
+
+import (
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"math/rand/v2"
+	"os"
+	"os/exec"
+	"strings"
+	"testing"
+
+	"github.com/lockstep-storage/lockstep/api/client"
+)
+
+func TestJobsOutliveTheirMemberAndTheirSite(t *testing.T) {
+	for kind, starter := range map[string]string{"directory": "", "swift": "./start-swift", "s3": "./start-ceph", "ceph": "./start-ceph"} {
+		t.Run(kind, func(t *testing.T) {
+			l := newLab(t, kind, starter)
+			l.typed("type create replicated --replicated")
+			db := l.typed("volume create --size 1 --type replicated --name db --wait")
+			copied := l.typed("volume create --size 1 --type replicated --name copy --wait")
+			l.write(db, 1, 0, 1)
+			l.write(db, 2, 300, 48)
+			l.write(copied, 3, 900, 1)
+
+			l.typed("volume backup create db")
+			l.interrupt(l.killMember)
+			l.write(db, 4, 310, 3)
+			l.typed("drill prod@files --yes --wait") // the replicas are current
+			newest := l.typed("volume backup create db --incremental")
+			l.interrupt(l.failOver("site-b", "forced"))
+			l.same(l.file("default", db), l.cinderRestores(newest))
+
+			l.typed("volume backup restore " + newest + " --over copy --yes")
+			l.interrupt(l.killMember, l.failOver("default", "planned"))
+			l.AwaitOutput(l.Nodes[0], 0, "available", "volume", "show", "copy")
+			l.same(l.file("default", db), l.file("default", copied))
+		})
+	}
+}
+
+// typed runs a command, and returns the id that it prints.
+func (l *lab) typed(line string) string {
+	l.Helper()
+	out := l.Run(l.Nodes[0], strings.Fields(line+" -o json")...)
+	var shown struct{ ID string }
+	l.Must(json.NewDecoder(strings.NewReader(out[strings.Index(out, "{"):])).Decode(&shown))
+	return shown.ID
+}
+
+func (l *lab) file(site, volume string) string { return l.Path(site, "volumes", "volume-"+volume) }
+
+// write puts random bytes into a volume, at an odd offset. It counts in MiB.
+func (l *lab) write(volume string, seed byte, offset, length int64) {
+	f, err := os.OpenFile(l.file("default", volume), os.O_WRONLY, 0)
+	l.Must(err)
+	_, err = io.CopyN(io.NewOffsetWriter(f, offset<<20+7), rand.NewChaCha8([32]byte{seed}), length<<20)
+	l.Must(errors.Join(err, f.Close()))
+}
+
+func (l *lab) same(file, other string) {
+	l.Helper()
+	if out, err := exec.CommandContext(l.Context(), "cmp", file, other).CombinedOutput(); err != nil {
+		l.Errorf("%v: %s", err, out)
+	}
+}
+
+// awaitJob waits for a state of the only job, which is zero if none runs.
+func (l *lab) awaitJob(what string, wanted func(client.Job) bool) (job client.Job) {
+	l.Helper()
+	l.Await(what, func() error {
+		jobs, err := l.api.Jobs(l.Context())
+		if job = append(jobs, client.Job{})[0]; err == nil && !wanted(job) {
+			return fmt.Errorf("it is %+v", job)
+		}
+		return err
+	})
+	return job
+}
+
+// interrupt lets faults meet a job that has committed a part of its work, and then lets it finish.
+func (l *lab) interrupt(faults ...func(client.Job)) {
+	l.Helper()
+	job := l.awaitJob("the job is under way", func(j client.Job) bool { return j.Done > 0 && j.Done < j.Total })
+	for _, fault := range faults {
+		fault(job)
+	}
+	l.Run(l.Nodes[0], "volume", "backup", "throttle", job.ID, "1000") // fails if the faults came too late
+	l.awaitJob("the job has ended", func(j client.Job) bool { return j.ID == "" })
+	if b, err := l.api.VolumeBackup(l.Context(), job.BackupID); b.Status != "available" {
+		l.Fatalf("got %+v, %v", b, err)
+	}
+}
+
+func (l *lab) killMember(job client.Job) {
+	name, _, _ := strings.Cut(job.Member, "@")
+	l.Kill(l.Node(name))
+	if moved := l.awaitJob("another member has the job", func(j client.Job) bool { return j.Member != job.Member }); moved.Done < job.Done {
+		l.Errorf("the job went from %+v to %+v", job, moved)
+	}
+	l.Start(l.Node(name))
+	l.awaitReady()
+}
+
+func (l *lab) failOver(site, mode string) func(client.Job) {
+	return func(client.Job) { l.Run(l.Nodes[0], "failover", "prod@files", site, "--mode", mode, "--yes", "--wait") }
+}
