@@ -102,10 +102,13 @@ func validOpenAPI(t *testing.T, doc obj) error {
 }
 
 // describedPath returns the path under which a route is described. The router allows no fixed
-// step beside a parameter, so POST groups/action is routed as a group's id.
+// step beside a parameter, so POST groups/action and backups/import_record are routed as ids.
 func describedPath(u api.Use) string {
 	if u.Method == http.MethodPost && u.Path == "/v3/groups/:id" {
 		return "/v3/groups/action"
+	}
+	if u.Method == http.MethodPost && u.Path == "/v3/backups/:id" {
+		return "/v3/backups/import_record"
 	}
 	return u.Path
 }

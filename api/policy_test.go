@@ -41,6 +41,7 @@ func newRuledCloud(t *testing.T) *ruledCloud {
 		{"volume", "volume", "POST volumes", `{"volume": {"size": 1}}`},
 		{"", "", "POST volumes/{volume}/action", `{"os-set_image_metadata": {"metadata": {"k": "v"}}}`},
 		{"snapshot", "snapshot", "POST snapshots", `{"snapshot": {"volume_id": "{volume}"}}`},
+		{"backup", "backup", "POST backups", `{"backup": {"volume_id": "{volume}"}}`},
 		{"used", "volume", "POST volumes", `{"volume": {"size": 1, "volume_type": "shared"}}`},
 		{"", "", "POST volumes/{used}/action", `{"os-set_bootable": {"bootable": true}}`},
 		{"", "", "POST volumes/{used}/action", `{"os-attach": {"instance_uuid": "` + ourVolume + `", "mountpoint": "/dev/vdb"}}`},
@@ -126,6 +127,14 @@ func recordRequests() [][3]string {
 		{"DELETE snapshots/{snapshot}/metadata/k", "", "get_snapshot get_snapshot_metadata delete_snapshot_metadata"},
 		{onSnapshot, `{"os-force_delete": {}}`, "get_snapshot delete_snapshot volume_extension:snapshot_admin_actions:force_delete"},
 		{onSnapshot, `{"os-unmanage": {}}`, "get_snapshot delete_snapshot snapshot_extension:snapshot_unmanage"},
+		{"POST backups", `{"backup": {"volume_id": "{volume}", "snapshot_id": "{snapshot}"}}`, "get get_snapshot backup:create"},
+		{"PUT backups/{backup}", "{}", "backup:get backup:update"},
+		{"POST backups/{backup}/restore", `{"restore": {}}`, "backup:get backup:restore; create"},
+		{"POST backups/{backup}/restore", `{"restore": {"volume_id": "{volume}"}}`, "get"},
+		{"POST backups/{backup}/action", `{"os-force_delete": {}}`, "backup:get backup:delete volume_extension:backup_admin_actions:force_delete"},
+		{"GET backups/{backup}/export_record", "", "backup:get backup:export-import"},
+		{"POST backups/import_record", "{}", "; backup:backup-import"},
+		{"POST volumes", `{"volume": {"backup_id": "{backup}"}}`, "backup:get"},
 		{"POST attachments", `{"attachment": {"volume_uuid": "{used}", "connector": {"host": "h"}}}`, "attachment_create multiattach_bootable_volume; attachment_update"},
 		{"POST volume-transfers", `{"transfer": {"volume_id": "{volume}"}}`, "create_transfer"},
 		{"DELETE os-volume-transfer/{transfer}", "", "delete_transfer"},
@@ -194,6 +203,7 @@ func TestRulesHideFields(t *testing.T) {
 		{"volume_extension:types_extra_specs:read_sensitive", "types", "password"},
 		{"volume_extension:access_types_qos_specs_id", "types/{type}", "qos_specs_id"},
 		{"volume_extension:volume_type_access", "types", "os-volume-type-access:is_public"},
+		{"backup:backup_project_attribute", "backups/detail", "os-backup-project-attr:project_id"},
 		{"group:group_project_attribute", "groups/detail", "project_id"},
 		{"group:group_snapshot_project_attribute", "group_snapshots/detail", "project_id"},
 		{"group:access_group_types_specs", "group_types", "group_specs"},
@@ -214,7 +224,7 @@ func TestBaseRulesCloseEveryRoute(t *testing.T) {
 	t.Parallel()
 	c := newRuledCloud(t)
 	c.rule(map[string]string{"admin_api": "!", "xena_system_admin_or_project_member": "!", "xena_system_admin_or_project_reader": "!"})
-	unguarded := []string{"", "extensions", "limits", "os-availability-zone", "resource_filters", "backups", "cgsnapshots", "consistencygroups"}
+	unguarded := []string{"", "extensions", "limits", "os-availability-zone", "resource_filters", "cgsnapshots", "consistencygroups"}
 	for _, u := range c.server.Uses() {
 		collection, _, _ := strings.Cut(strings.TrimPrefix(strings.TrimPrefix(u.Path, "/v3"), "/"), "/")
 		lacked := strings.HasPrefix(u.Action, "os-migrate_volume")

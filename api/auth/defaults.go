@@ -55,6 +55,7 @@ func operation() []string {
 		"volume_extension:list_manageable", "volume_extension:volume_manage", "volume_extension:volume_unmanage",
 		"snapshot_extension:list_manageable", "snapshot_extension:snapshot_manage", "snapshot_extension:snapshot_unmanage",
 		"group:reset_group_snapshot_status", "workers:cleanup",
+		"backup:backup-import", "backup:export-import", "volume_extension:backup_admin_actions:reset_status", "volume_extension:backup_admin_actions:force_delete",
 		"volume_extension:volume_type_access:get_all_for_type", "volume_extension:default_get", "volume_extension:default_get_all",
 		"volume_extension:qos_specs_manage:get_all", "volume_extension:qos_specs_manage:get",
 	}
@@ -87,6 +88,7 @@ func changes() []string {
 		"group:create", "group:update", "group:delete", "group:create_group_snapshot", "group:delete_group_snapshot",
 		"volume:create_from_image", "volume:reimage", "volume:reimage_reserved", "volume_extension:volume_actions:upload_image",
 		"volume:create_transfer", "volume:accept_transfer", "volume:delete_transfer", "message:delete",
+		"backup:create", "backup:update", "backup:delete", "backup:restore",
 		"snapshot_extension:snapshot_actions:update_snapshot_status",
 	}
 }
@@ -99,7 +101,7 @@ func reading() []string {
 		"volume_extension:types_extra_specs:index", "volume_extension:types_extra_specs:show", "limits_extension:used_limits",
 		"volume_extension:availability_zone_list", "volume_extension:volume_image_metadata:show",
 		"group:get_all", "group:get", "group:list_replication_targets", "group:get_all_group_snapshots", "group:get_group_snapshot", "group:group_types:get",
-		"message:get_all", "message:get", "volume:get_all_transfers", "volume:get_transfer",
+		"message:get_all", "message:get", "volume:get_all_transfers", "volume:get_transfer", "backup:get_all", "backup:get",
 	}
 }
 
@@ -114,7 +116,7 @@ func details() map[string][]string {
 		"volume_extension:volume_tenant_attribute": all, "volume_extension:extended_snapshot_attributes": all,
 		"volume_extension:access_types_extra_specs": all, "volume_extension:volume_type_access": all,
 
-		"volume_extension:volume_host_attribute": nil, "volume_extension:volume_mig_status_attribute": nil,
+		"volume_extension:volume_host_attribute": nil, "volume_extension:volume_mig_status_attribute": nil, "backup:backup_project_attribute": nil,
 		"volume_extension:access_types_qos_specs_id": nil, "volume_extension:types_extra_specs:read_sensitive": nil,
 		"group:access_group_types_specs": nil, "group:group_project_attribute": nil, "group:group_snapshot_project_attribute": nil,
 	}

@@ -29,6 +29,7 @@ tags:
   - {name: clusters, description: Clusters of volume services.}
   - {name: volumes, description: Volumes.}
   - {name: snapshots, description: Snapshots.}
+  - {name: backups, description: Backups of volumes.}
   - {name: attachments, description: Attachments.}
   - {name: messages, description: "Messages about failed operations, for the users whose volumes they concern."}
   - {name: types, description: "Volume types, with their extra specs, QoS specs and projects."}

@@ -13,13 +13,13 @@ reasons:
   no-scheduler: "there is no scheduler, so nothing can enable it; the same reason drops its rows from lists"
   out-of-reach: "deleting a volume that a failover has left behind is refused with the site to fail back to; Cinder loses the data, or names its snapshots"
   no-way-there: "a volume that a failover has left behind gets no connection; Cinder names a path at the site that was left"
-  fewer-extensions: "backups, encryption and the old consistency groups are not served, and so not announced"
+  fewer-extensions: "encryption and the old consistency groups are not served, and so not announced"
   read-only: "a read-only attachment gets a read-only connection; Cinder tells the server that it may write"
   unreachable: "the recorder wrote this state into the database; no request leads to it"
 deviations:
   - case: services/367-extensions
     reason: fewer-extensions
-    lacks: [Backups, Cgsnapshots, Consistencygroups, VolumeEncryptionMetadata, VolumeTypeEncryption]
+    lacks: [Cgsnapshots, Consistencygroups, VolumeEncryptionMetadata, VolumeTypeEncryption]
   - case: services/072-clusters-filter-frozen_true
     reason: frozen-filter
     differs: ['^body.clusters:']

@@ -85,7 +85,10 @@ func (n *Node) Upgraded(t *testing.T) {
 		n.Do(t, fsm.FinalizeFormat{Format: fsm.Format})
 	}
 	for cl := range n.Known().Clusters() {
-		n.Report(t, cl.Name, fsm.Abilities{Images: true, Revert: true, ManageSnapshots: true, GroupSnapshots: true})
+		n.Report(t, cl.Name, fsm.Abilities{
+			Images: true, Revert: true, ManageSnapshots: true, GroupSnapshots: true,
+			Blocks: true, Stores: []fsm.BackupStore{{Name: "backups", Service: "cinder.backup.drivers.posix.PosixBackupDriver"}},
+		})
 	}
 }
 

@@ -16,6 +16,7 @@ import (
 	"fmt"
 
 	"github.com/lockstep-storage/lockstep/api/internal/cinder/attachment"
+	"github.com/lockstep-storage/lockstep/api/internal/cinder/backup"
 	"github.com/lockstep-storage/lockstep/api/internal/cinder/group"
 	"github.com/lockstep-storage/lockstep/api/internal/cinder/kit"
 	"github.com/lockstep-storage/lockstep/api/internal/cinder/manage"
@@ -36,6 +37,7 @@ func resources() []kit.Resource {
 	return []kit.Resource{
 		discovery(),
 		attachment.Resource(),
+		backup.Resource(),
 		group.Resource(),
 		manage.Resource(),
 		message.Resource(),

@@ -27,6 +27,7 @@ func extensions() []extension {
 		{Name: "TypesExtraSpecs", Alias: "os-types-extra-specs", Description: "Type extra specs support.", Updated: "2011-08-24T00:00:00+00:00"},
 		{Name: "SnapshotUnmanage", Alias: "os-snapshot-unmanage", Description: "Enable volume unmanage operation.", Updated: "2014-12-31T00:00:00+00:00"},
 		{Name: "SnapshotActions", Alias: "os-snapshot-actions", Description: "Enable snapshot manager actions.", Updated: "2013-07-16T00:00:00+00:00"},
+		{Name: "Backups", Alias: "backups", Description: "Backups support.", Updated: "2012-12-12T00:00:00+00:00"},
 		{Name: "Quotas", Alias: "os-quota-sets", Description: "Quota management support.", Updated: "2011-08-08T00:00:00+00:00"},
 		{Name: "VolumeActions", Alias: "os-volume-actions", Description: "Enable volume actions.", Updated: "2012-05-31T00:00:00+00:00"},
 		{Name: "QuotaClasses", Alias: "os-quota-class-sets", Description: "Quota classes management support.", Updated: "2012-03-12T00:00:00+00:00"},

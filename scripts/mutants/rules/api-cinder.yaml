@@ -196,3 +196,9 @@
   rule: a scheduler hint tells nothing about a volume of another project
   new: 'if v, ok := x.State.Volume(strings.ToLower(id)); ok {'
   tests: [./api/internal/cinder/kit/placement Hints]
+
+- name: user-imports-for-others
+  guarantee: security
+  rule: only an administrator imports a record that leads to the backup of another project
+  new: 'cmd := fsm.ImportVolumeBackup{Backup: b, Others: true}'
+  tests: [./api/internal/cinder/backup ForgedRecord]

@@ -2,6 +2,7 @@ package kit
 
 import (
 	"net/http"
+	"strings"
 
 	"github.com/lockstep-storage/lockstep/api/internal/web"
 	"github.com/lockstep-storage/lockstep/fsm"
@@ -10,6 +11,16 @@ import (
 
 // PrefixInvalid precedes most of Cinder's messages for status 400.
 const PrefixInvalid = "Invalid input received: "
+
+// NoBackup returns the fault for an unknown backup.
+func NoBackup(id string) error {
+	return web.NewFault(http.StatusNotFound, "Backup %s could not be found.", id)
+}
+
+// BackupNotIn returns the fault for a backup that has none of the statuses that a request needs.
+func BackupNotIn(statuses ...string) error {
+	return web.BadRequest("Invalid backup: Backup status must be %s", strings.Join(statuses, " or "))
+}
 
 // NoGroup returns the fault for an unknown group.
 func NoGroup(id string) error {

@@ -30,6 +30,11 @@ func (x *Exchange) MayDeleteForOthers() bool {
 	return x.Admin && x.State.Supports(fsm.DeleteVolume{Others: true}) == nil
 }
 
+// Backup returns a backup of a volume if the caller may see it.
+func (x *Exchange) Backup(id string) (fsm.VolumeBackup, error) {
+	return Find(x, id, (*fsm.State).VolumeBackup, func(b fsm.VolumeBackup) string { return b.ProjectID }, NoBackup)
+}
+
 // Group returns a group if the caller may see it.
 func (x *Exchange) Group(id string) (fsm.Group, error) {
 	return Find(x, id, (*fsm.State).Group, func(g fsm.Group) string { return g.ProjectID }, NoGroup)

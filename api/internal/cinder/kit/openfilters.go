@@ -12,6 +12,7 @@ func OpenFilters(resource string) []string { return AllOpenFilters()[resource] }
 func AllOpenFilters() map[string][]string {
 	return map[string][]string{
 		"attachment":     {"volume_id", "status", "instance_id", "attach_status"},
+		"backup":         {"name", "status", "volume_id"},
 		"group":          {"name"},
 		"group_snapshot": {"name", "status", "group_id"},
 		"message":        {"resource_uuid", "resource_type", "event_id", "request_id", "message_level"},

@@ -16,6 +16,7 @@ type Kind string
 const (
 	KindVolume        Kind = "volume:get"
 	KindSnapshot      Kind = "volume:get_snapshot"
+	KindBackup        Kind = "backup:get"
 	KindGroup         Kind = "group:get"
 	KindGroupSnapshot Kind = "group:get_group_snapshot"
 )
@@ -29,6 +30,9 @@ func (x *Exchange) owner(kind Kind, id string) *auth.Target {
 		t = auth.Target{Project: r.ProjectID, User: r.UserID}
 	case KindSnapshot:
 		r, _ := x.State.Snapshot(id)
+		t = auth.Target{Project: r.ProjectID, User: r.UserID}
+	case KindBackup:
+		r, _ := x.State.VolumeBackup(id)
 		t = auth.Target{Project: r.ProjectID, User: r.UserID}
 	case KindGroup:
 		r, _ := x.State.Group(id)
@@ -129,6 +133,8 @@ func (x *Exchange) named(guard, collection string) subject {
 		return subject{kind: KindVolume, id: x.asked("snapshot", "volume_id")}
 	case "volume:attachment_create":
 		return subject{KindVolume, x.asked("attachment", "volume_uuid"), true}
+	case "backup:create":
+		return subject{kind: KindVolume, id: x.asked("backup", "volume_id")}
 	case "volume:create_transfer":
 		return subject{KindVolume, x.asked("transfer", "volume_id"), true}
 	case "volume:delete_transfer":
@@ -143,6 +149,7 @@ func (x *Exchange) named(guard, collection string) subject {
 	}
 	kinds := map[string]Kind{
 		"volumes": KindVolume, "attachments": KindVolume, "snapshots": KindSnapshot, "groups": KindGroup, "group_snapshots": KindGroupSnapshot,
+		"backups": KindBackup,
 	}
 	return subject{kinds[collection], x.Param("id"), collection == "attachments"}
 }
@@ -178,6 +185,8 @@ func (x *Exchange) needs(guard string, s subject) []string {
 		return []string{guard, "volume:delete"}
 	case "volume_extension:snapshot_admin_actions:force_delete", "snapshot_extension:snapshot_unmanage":
 		return []string{guard, "volume:delete_snapshot"}
+	case "volume_extension:backup_admin_actions:force_delete":
+		return []string{guard, "backup:delete"}
 	case admin + "force_detach":
 		return []string{guard, act + "terminate_connection", act + "detach"}
 	case act + "attach", "volume:update_readonly_flag":

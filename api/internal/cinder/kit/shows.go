@@ -17,6 +17,7 @@ const (
 	GroupProject         Detail = "group:group_project_attribute"
 	GroupSnapshotProject Detail = "group:group_snapshot_project_attribute"
 	GroupTypeSpecs       Detail = "group:access_group_types_specs"
+	BackupOwner          Detail = "backup:backup_project_attribute"
 	UsedLimits           Detail = "limits_extension:used_limits"
 )
 

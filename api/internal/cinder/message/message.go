@@ -56,6 +56,10 @@ func (m message) event() (id, text string) {
 		return "VOLUME_VOLUME_REIMAGE_FAILED", "reimage volume:The image was refused, or could not be copied."
 	case fsm.OpRevertVolume:
 		return "VOLUME_VOLUME_REVERT_FAILED", "revert volume:Driver failed to revert the volume to its snapshot."
+	case fsm.OpBackUpVolume, fsm.OpBackUpCopy:
+		return "VOLUME_VOLUME_BACKUP_013_020", "create backup:Backup driver failed to create backup."
+	case fsm.OpRestoreVolume:
+		return "VOLUME_VOLUME_BACKUP_015_026", "restore backup:Backup driver failed to restore backup."
 	case fsm.OpManageSnapshot:
 		return "VOLUME_VOLUME_SNAPSHOT_MANAGE_FAILED", "manage snapshot:The existing snapshot could not be adopted."
 	case fsm.OpUnmanageSnapshot:

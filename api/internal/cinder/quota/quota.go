@@ -47,9 +47,9 @@ func showLimits(x *kit.Exchange) error {
 		absolute[name] = x.State.Limit(project, resource)
 	}
 	if x.Shows(kit.UsedLimits) {
-		u := x.State.Usage(project)
+		u, b := x.State.Usage(project), x.State.BackupUsage(project)
 		absolute["totalVolumesUsed"], absolute["totalSnapshotsUsed"], absolute["totalGigabytesUsed"] = u.Volumes, u.Snapshots, u.Gigabytes
-		absolute["totalBackupsUsed"], absolute["totalBackupGigabytesUsed"] = 0, 0
+		absolute["totalBackupsUsed"], absolute["totalBackupGigabytesUsed"] = b.Backups, b.Gigabytes
 	}
 	return x.JSON(http.StatusOK, map[string]any{"limits": map[string]any{"rate": []any{}, "absolute": absolute}})
 }
@@ -124,6 +124,12 @@ func answerQuota(x *kit.Exchange, noun, id string, of func(resource string) any)
 
 // usedOf returns how much of a resource a project uses.
 func usedOf(state *fsm.State, project, resource string) int64 {
+	switch resource {
+	case fsm.ResourceBackups:
+		return state.BackupUsage(project).Backups
+	case fsm.ResourceBackupGigabytes:
+		return state.BackupUsage(project).Gigabytes
+	}
 	noun, volumeType, ofType := strings.Cut(resource, "_")
 	used := state.Usage(project)
 	if ofType {

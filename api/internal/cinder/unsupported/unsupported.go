@@ -15,7 +15,6 @@ import (
 const withCleanup kit.Microversion = 24
 
 const (
-	noBackups    = "Lockstep does not support backups of volumes. Take a snapshot, or upload the volume as an image."
 	noGroups     = "Lockstep does not support the old consistency groups. Use groups and group snapshots."
 	noEncryption = "Lockstep does not support encrypted volumes. Encrypt in the server or on the storage."
 	noMigration  = "Lockstep does not support migration between backends. Upload the volume as an image, and create a new volume from that."
@@ -32,7 +31,7 @@ func Empty() kit.Resource {
 		{Method: get, Path: "/v3/volumes/:id/encryption", Access: web.Needs("volume:get"), Handle: volumeEncryption},
 		{Method: http.MethodPost, Path: "/v3/workers/cleanup", Since: withCleanup, Access: web.Needs("workers:cleanup"), Handle: cleanup},
 	}
-	for _, noun := range []string{"backups", "cgsnapshots", "consistencygroups"} {
+	for _, noun := range []string{"cgsnapshots", "consistencygroups"} {
 		for _, form := range []string{"", "/detail"} {
 			routes = append(routes, kit.Route{Method: get, Path: "/v3/" + noun + form, Access: web.Needs(auth.PolicyAny), Handle: emptyList(noun)})
 		}
@@ -50,8 +49,6 @@ func Refused() kit.Resource {
 	}
 	migrate := func(*kit.Exchange, web.Object) error { return web.BadRequest(noMigration) }
 	return kit.Resource{Files: embed.FS{}, Routes: []kit.Route{
-		post("/v3/backups", noBackups),
-		post("/v3/backups/import_record", noBackups),
 		post("/v3/cgsnapshots", noGroups),
 		post("/v3/consistencygroups", noGroups),
 		post("/v3/consistencygroups/create_from_src", noGroups),

@@ -17,14 +17,13 @@ func TestListsAreEmptyAndCreationsSayWhy(t *testing.T) {
 	apitest.WantAnswers(t, []apitest.Answered{
 		{"transfers", c.Do(get, "/v3/os-volume-transfer/detail", nil), 200, `{"transfers":[]}`},
 		{"QoS specs", c.Do(get, "/v3/qos-specs", nil), 200, `{"qos_specs":[]}`},
-		{"backups", c.Do(get, "/v3/backups/detail?with_count=true", nil), 200, `{"backups":[],"count":0}`},
+		{"cgsnapshots", c.Do(get, "/v3/cgsnapshots/detail?with_count=true", nil), 200, `{"cgsnapshots":[],"count":0}`},
 		{"encryption", c.Do(get, kind+"/encryption", nil), 200, "{}"},
 		{"of no type", c.Do(get, "/v3/types/none/encryption", nil), 404, "Volume type none"},
-		{"back up", c.Do(post, "/v3/backups", "{}"), 400, "does not support backups"},
 		{"encrypt", c.Do(post, kind+"/encryption", "{}"), 400, "does not support encrypted"},
 		{"encrypt no type", c.Do(post, "/v3/types/none/encryption", "{}"), 404, "Volume type none"},
 		{"an old group", c.Do(post, "/v3/consistencygroups", "{}"), 400, "Use groups"},
 		{"migrate", c.Do(post, volume+"/action", `{"os-migrate_volume": {}}`), 400, "does not support migration"},
-		{"the extension", c.Do(get, "/v3/extensions/backups", nil), 404, ""},
+		{"the extension", c.Do(get, "/v3/extensions/cgsnapshots", nil), 404, ""},
 	})
 }

@@ -21,6 +21,7 @@ type order struct {
 	zone     string
 	imageRef *string   // nil if the request names no image
 	image    kit.Image // the one to copy; zero without one
+	backupID string
 	hints    web.Object
 	choices  []fsm.Choice
 }
@@ -35,10 +36,13 @@ func createVolume(x *kit.Exchange) error {
 	}
 	o.ID, o.Status = x.NewID("volume"), fsm.StatusCreating
 	if !x.Repeated {
+		if err := o.resolveBackup(x); err != nil {
+			return err
+		}
 		if err := o.resolveImage(x); err != nil {
 			return err
 		}
-		if err := o.begin(x); err != nil {
+		if err := recordUnmet(x, &o.Volume, o.begin(x)); err != nil {
 			return err
 		}
 	}
@@ -73,7 +77,7 @@ func (o *order) resolveImage(x *kit.Exchange) error {
 }
 
 func (o *order) command() fsm.Command {
-	return fsm.CreateVolume{Volume: o.Volume, Image: factsOf(&o.image), Choices: o.choices}
+	return fsm.CreateVolume{Volume: o.Volume, Image: factsOf(&o.image), Choices: o.choices, BackupID: o.backupID}
 }
 
 // typeOrDefault returns the type with an id or a name, or without one the project's default.
@@ -117,12 +121,12 @@ func (o *order) begin(x *kit.Exchange) error {
 		return err
 	}
 	v.VolumeType, v.Replicated, v.Multiattach = t.Name, t.Replicated(), t.Multiattach()
-	demand := placement.Demand{Zone: o.zone, Types: []*fsm.VolumeType{&t}, Image: o.image.ID != "", Volume: v, GiB: v.Size}
+	demand := placement.Demand{Zone: o.zone, Types: []*fsm.VolumeType{&t}, Image: o.image.ID != "", Backup: o.backupID, Volume: v, GiB: v.Size}
 	if demand.Hints, err = placement.HintsOf(x, o.hints); err != nil {
 		return err
 	}
 	if o.choices, err = placement.Volume(x, v, near, up, demand); err != nil {
-		return recordUnmet(x, v, err)
+		return err
 	}
 	if err := x.Create(v.ID, o.command()); err != nil {
 		return kit.GroupRefusal(sourceRefusal(fmt.Errorf("create volume: %w", err)))
@@ -189,11 +193,11 @@ func orderAsked(x *kit.Exchange) (order, error) {
 		return order{}, err
 	}
 	asked := body.Sub("volume")
-	if id := asked.Text("backup_id"); id != "" {
-		return order{}, web.NewFault(http.StatusNotFound, "Backup %s could not be found. Lockstep has no backups of volumes: use a snapshot or an image.", id)
-	}
 	v, err := volumeAsked(x, asked)
-	return order{Volume: v, hints: body.Sub("OS-SCH-HNT:scheduler_hints"), zone: asked.Text("availability_zone"), imageRef: cmp.Or(kit.Maybe(asked, "image_id"), kit.Maybe(asked, "imageRef"))}, err
+	return order{
+		Volume: v, hints: body.Sub("OS-SCH-HNT:scheduler_hints"), zone: asked.Text("availability_zone"),
+		backupID: asked.Text("backup_id"), imageRef: cmp.Or(kit.Maybe(asked, "image_id"), kit.Maybe(asked, "imageRef")),
+	}, err
 }
 
 func volumeAsked(x *kit.Exchange, asked web.Object) (_ fsm.Volume, err error) {

@@ -9,14 +9,16 @@ import (
 	"github.com/lockstep-storage/lockstep/api/internal/cinder/kit"
 	"github.com/lockstep-storage/lockstep/api/scheduler"
 	"github.com/lockstep-storage/lockstep/fsm"
+	"github.com/lockstep-storage/lockstep/fsm/explain"
 )
 
 // Demand is what a volume or a group needs of its cluster.
 type Demand struct {
-	Zone  string // that the request names; empty leaves the choice to the types and the default
-	Types []*fsm.VolumeType
-	Group *fsm.GroupType // nil for a volume
-	Image bool           // the driver must copy an image
+	Zone   string // that the request names; empty leaves the choice to the types and the default
+	Types  []*fsm.VolumeType
+	Group  *fsm.GroupType // nil for a volume
+	Image  bool           // the driver must copy an image
+	Backup string         // the id of a backup that the cluster must restore
 
 	Volume *fsm.Volume // that functions read; may be nil
 	GiB    int64       // of further space
@@ -106,6 +108,11 @@ func (d Demand) misplaced(x *kit.Exchange, p Place, pools []*Pool) string {
 	}
 	if able, _ := state.Abilities(p.Cluster); d.Image && !able.Images {
 		return withoutImages
+	}
+	if d.Backup != "" {
+		if err := state.CheckRestoreInto(p.Cluster, d.GiB, d.Backup); err != nil {
+			return "cannot restore the backup: " + explain.Error(err)
+		}
 	}
 	return ""
 }

@@ -1,19 +1,5 @@
 tag: unsupported
 paths:
-  /v3/backups:
-    get:
-      summary: List backups
-      query: [with_count, others]
-      answers: {200: {record: {backups: no_rows, count?: number}}}
-    post:
-      summary: Refuse to create a backup
-      body: {type: object}
-      responses: {"400": {$ref: "#/components/responses/v3_400"}}
-  /v3/backups/detail:
-    get:
-      summary: List backups in full
-      query: [with_count, others]
-      answers: {200: {record: {backups: no_rows, count?: number}}}
   /v3/cgsnapshots:
     get:
       summary: List snapshots of consistency groups
@@ -42,11 +28,6 @@ paths:
       summary: List consistency groups in full
       query: [with_count, others]
       answers: {200: {record: {consistencygroups: no_rows, count?: number}}}
-  /v3/backups/import_record:
-    post:
-      summary: Refuse to import a backup
-      body: {type: object}
-      responses: {"400": {$ref: "#/components/responses/v3_400"}}
   /v3/consistencygroups/create_from_src:
     post:
       summary: Refuse to copy a consistency group

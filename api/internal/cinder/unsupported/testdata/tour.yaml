@@ -1,6 +1,4 @@
 # Requests that show each described answer: see api/tour_test.go.
-- {request: "GET /v3/backups"}
-- {request: "GET /v3/backups/detail"}
 - {request: "GET /v3/cgsnapshots"}
 - {request: "GET /v3/cgsnapshots/detail"}
 - {request: "GET /v3/consistencygroups"}

@@ -1,0 +1,49 @@
+package backup
+
+import (
+	"maps"
+	"net/http"
+
+	"github.com/lockstep-storage/lockstep/api/internal/cinder/kit"
+	"github.com/lockstep-storage/lockstep/fsm"
+	"github.com/lockstep-storage/lockstep/fsm/explain"
+)
+
+// summary returns a backup in Cinder's short format.
+func summary(x *kit.Exchange, b *fsm.VolumeBackup) map[string]any {
+	return map[string]any{"id": b.ID, "name": kit.OrNull(b.Name), "links": x.Links("backups", b.ID)}
+}
+
+func detail(x *kit.Exchange, b *fsm.VolumeBackup) map[string]any {
+	row := map[string]any{
+		"status": b.Status, "fail_reason": kit.OrNull(explain.Refusal(b.Problem)), "description": kit.OrNull(b.Description),
+		"volume_id": b.VolumeID, "snapshot_id": kit.OrNull(b.SnapshotID), "size": b.Size, "object_count": b.Objects,
+		"availability_zone": kit.OrNull(b.Zone), "container": kit.OrNull(b.Container),
+		"is_incremental": b.ParentID != "", "has_dependent_backups": x.State.Increments(b.ID) > 0,
+		"created_at": kit.Stamp(b.CreatedAt), "updated_at": kit.Stamp(b.UpdatedAt), "data_timestamp": kit.Stamp(b.DataAt),
+	}
+	maps.Copy(row, summary(x, b))
+	if x.Version >= withMetadata {
+		row["metadata"] = kit.Metadata(b.Metadata)
+	}
+	if x.Version >= withProject && x.Shows(kit.BackupOwner) {
+		row["os-backup-project-attr:project_id"] = b.ProjectID
+	}
+	if x.Version >= withUser && x.Shows(kit.BackupOwner) {
+		row["user_id"] = b.UserID
+	}
+	return row
+}
+
+// showBackup answers GET backups/{id} and GET backups/detail.
+func showBackup(x *kit.Exchange) error {
+	id := x.Param("id")
+	if id == "detail" {
+		return list(x, detail)
+	}
+	b, err := x.Backup(id)
+	if err != nil {
+		return err
+	}
+	return x.JSON(http.StatusOK, map[string]any{"backup": detail(x, &b)})
+}
