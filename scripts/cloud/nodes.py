@@ -134,6 +134,7 @@ class Ceph:
 
 def configure(lab: Lab, backends: list[Backend]) -> None:
     (lab.dir / "password").write_text(lab.password)
+    (lab.dir / "backups").mkdir(exist_ok=True)
     listed = json.dumps([{"name": b.name, "cluster": f"lab@{b.name}", **b.config()} for b in backends], default=str)
     for node in NAMES:
         lab.render("node.yaml", f"{node}.yaml", node=node, backends=listed, more=lab.values.get("more_configuration", ""),

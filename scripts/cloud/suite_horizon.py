@@ -25,7 +25,7 @@ def load_horizon(lab: Lab) -> None:
         SECRET_KEY=lab.password, ALLOWED_HOSTS=["testserver"], LOGGING_CONFIG=None, STATIC_ROOT=str(lab.dir / "static"),
         OPENSTACK_KEYSTONE_URL=endpoint(lab, "keystone"), OPENSTACK_ENDPOINT_TYPE="publicURL",
         CACHES={"default": {"BACKEND": "django.core.cache.backends.locmem.LocMemCache"}},
-        COMPRESS_ENABLED=False, COMPRESS_PRECOMPILERS=(),
+        COMPRESS_ENABLED=False, COMPRESS_PRECOMPILERS=(), OPENSTACK_CINDER_FEATURES={"enable_backup": True},
         POLICY_CHECK_FUNCTION=None)  # Horizon hides no action, so only Lockstep's policies count
     os.environ["DJANGO_SETTINGS_MODULE"] = "openstack_dashboard.settings"
     django.setup()
@@ -56,9 +56,10 @@ class Browser:
             expect(text in shown, f"{path} does not show {text!r}")
         say(f"ok   {path} shows {', '.join(texts)}")
 
-    def submits(self, path: str, **fields: object) -> None:
+    def submits(self, path: str, *, dialog: bool = False, **fields: object) -> None:
         """Fills in the form of a page, and leaves its other fields as they are."""
-        form, = (form for form in self.read(path, self.client.get(path)).forms if set(fields) <= set(form.inputs.keys()))
+        page = self.client.get(path, HTTP_X_REQUESTED_WITH="XMLHttpRequest" if dialog else "")
+        form, = (form for form in self.read(path, page).forms if set(fields) <= set(form.inputs.keys()))
         self.read(path, self.client.post(form.action, {**dict(form.form_values()), **fields}, follow=True))
         say(f"ok   {path} takes {', '.join(fields)}")
 
@@ -67,6 +68,18 @@ def available(user: User, kind: str, name: str, size: int) -> str:
     def find() -> list[str]:
         return [r["id"] for r in user.get("cinder", f"/{kind}/detail")[kind] if (r["name"], r["status"], r["size"]) == (name, "available", size)]
     return until(f"{name} to be available with {size} GiB", find)[0]
+
+
+def back_up(api: User, alice: Browser, admin: Browser, volume: str) -> None:
+    alice.submits(f"/project/volumes/{volume}/create_backup/", name="weekly")
+    available(api, "backups", "weekly", 2)
+    alice.submits(f"/project/volumes/{volume}/create_backup/", name="nightly", incremental="on")
+    backup = available(api, "backups", "nightly", 2)
+    alice.sees("/project/backups/", "weekly", "nightly", "ledger")
+    alice.sees(f"/project/backups/{backup}/", "nightly", "ledger")
+    admin.sees("/admin/backups/", "nightly", "shop")
+    alice.submits(f"/project/backups/{backup}/restore/?backup_name=nightly", dialog=True, volume_id="")  # Horizon 23 lacks its whole page
+    until("a second ledger", lambda: len(api.get("cinder", "/volumes?name=ledger&status=available")["volumes"]) == 2)
 
 
 def run(lab: Lab, _: argparse.Namespace) -> None:
@@ -87,6 +100,7 @@ def run(lab: Lab, _: argparse.Namespace) -> None:
     snapshot = available(api, "snapshots", "monday", 2)
     alice.sees("/project/snapshots/", "monday", "ledger")
     alice.sees(f"/project/snapshots/{snapshot}", "monday", "ledger")
+    back_up(api, alice, admin, volume)
 
     alice.submits("/project/volumes/create/", name="system", size=1, volume_source_type="image_source", image_source=image)
     system = available(api, "volumes", "system", 1)
