@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/lockstep-storage/lockstep/fsm"
+	"github.com/lockstep-storage/lockstep/fsm/explain"
 )
 
 // describe returns the service that publishes a notice in Cinder, the id of its record, and its payload.
@@ -16,6 +17,8 @@ func describe(n *fsm.Notice) (service, subject string, payload fields) {
 		return kind, n.Volume.ID, volumePayload(n)
 	case n.Snapshot != nil:
 		return kind, n.Snapshot.ID, snapshotPayload(n)
+	case n.Backup != nil:
+		return "backup", n.Backup.ID, backupPayload(n)
 	case n.Group != nil && kind == "groups":
 		return "groupStatusUpdate", n.Group.ID, fields{"id": n.Group.ID, "update": n.Related}
 	case n.Group != nil:
@@ -89,6 +92,17 @@ func snapshotPayload(n *fsm.Notice) fields {
 		"tenant_id": sn.ProjectID, "user_id": sn.UserID, "availability_zone": n.Zone, "volume_id": sn.VolumeID, "volume_size": sn.Size,
 		"snapshot_id": sn.ID, "display_name": orNull(sn.Name), "created_at": zoned(sn.CreatedAt), "status": status(n, string(sn.Status)),
 		"deleted": map[bool]string{true: "True"}[n.Gone], "metadata": pythonDict(sn.Metadata),
+	}
+}
+
+// backupPayload names no host, because any member may work on a backup.
+func backupPayload(n *fsm.Notice) fields {
+	b := n.Backup
+	return fields{
+		"tenant_id": b.ProjectID, "user_id": b.UserID, "availability_zone": orNull(b.Zone), "host": nil, "backup_id": b.ID,
+		"display_name": orNull(b.Name), "created_at": zoned(b.CreatedAt), "status": status(n, string(b.Status)), "size": b.Size,
+		"volume_id": b.VolumeID, "snapshot_id": orNull(b.SnapshotID), "parent_id": orNull(b.ParentID), "num_dependent_backups": n.Increments,
+		"service": orNull(b.Service), "service_metadata": orNull(b.Key), "fail_reason": orNull(explain.Refusal(b.Problem)),
 	}
 }
 
