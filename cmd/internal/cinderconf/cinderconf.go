@@ -21,6 +21,7 @@ type Result struct {
 	OpenStack     OpenStack      `yaml:"openstack,omitempty"`
 	Placement     Placement      `yaml:"placement,omitempty"`
 	Notifications *Notifications `yaml:"notifications,omitempty"`
+	VolumeBackups *VolumeBackups `yaml:"volume_backups,omitempty"`
 	Backends      []Backend      `yaml:"backends"`
 
 	// Files are the secrets of the options and the policy, by the path of the file that must hold each.
@@ -77,6 +78,7 @@ func Convert(files []File, driver, secrets string, moveIn *MoveIn) (Result, erro
 	}
 	c.OpenStack = c.openStack()
 	c.Placement, c.Notifications = c.placement(), c.notifications()
+	c.VolumeBackups = c.volumeBackups()
 	c.policy()
 	c.losses(names)
 	if c.err != nil {

@@ -7,7 +7,7 @@ import (
 
 var (
 	// importedOption matches the options of [DEFAULT] that an import turns into records.
-	importedOption = regexp.MustCompile(`^(default_volume_type|quota_(volumes|snapshots|gigabytes|groups)|per_volume_size_limit|use_default_quota_class)$`)
+	importedOption = regexp.MustCompile(`^(default_volume_type|quota_(volumes|snapshots|gigabytes|groups|backups|backup_gigabytes)|per_volume_size_limit|use_default_quota_class)$`)
 
 	// poolOption matches the settings of a backend's pools.
 	poolOption = regexp.MustCompile(`^(max_over_subscription_ratio|reserved_percentage|filter_function|goodness_function)$`)
@@ -23,7 +23,7 @@ var (
 		`DEFAULT\.(report_interval|periodic_\w+|service_down_time|az_cache_duration|backend_stats_polling_interval|reinit_driver_count|init_host_\w+)`,
 		`DEFAULT\.(volume_service_inithost_offload|scheduler_driver_init_wait_time|reservation_\w+|until_refresh|max_age|message_reap_interval|rootwrap_config)`,
 		`DEFAULT\.(glance_(num_retries|request_timeout|api_version|api_ssl_compression|keyfile)|image_conversion_\w+_limit|cinder_internal_tenant_\w+)`,
-		`DEFAULT\.(backup_\w+|quota_backup\w+|restore_discard_excess_bytes|swift_catalog_info|volume_transfer_\w+_length)`,
+		`DEFAULT\.(backup_\w+|restore_discard_excess_bytes|swift_catalog_info|volume_transfer_\w+_length)`,
 		`(database|coordination|oslo_concurrency|oslo_messaging_\w+|oslo_reports|oslo_versionedobjects|oslo_middleware|healthcheck|profiler|cors|cache)\.\w+`,
 		`(key_manager|barbican|barbican_service_user|vault|privsep_entrypoint|audit_middleware_notifications|service_user)\.\w+`,
 		`nova\.(auth_\w+|\w*(name|_id)|password|timeout|interface|cafile)`,

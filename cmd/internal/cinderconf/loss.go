@@ -32,7 +32,7 @@ func IsTrue(value string) bool { return slices.Contains(on(), strings.ToLower(st
 func Losses() []Loss {
 	const proxies = "links and the audit follow forwarded headers only from api.trusted_proxies, so put your load balancers there"
 	return slices.Concat([]Loss{
-		{commonSection, "backup_driver", "Lockstep neither makes nor restores backups of volumes", nil},
+		{commonSection, "backup_driver", "nodes keep backups only in a directory, S3, Swift or Ceph", sortedKeys(backupDrivers())},
 		{"key_manager", "backend", "Lockstep has no encrypted volumes", []string{"cinder.keymgr.conf_key_mgr.confkeymanager"}},
 		{commonSection, "no_snapshot_gb_quota", "snapshots will count as gigabytes, so raise those limits", off()},
 		{commonSection, "quota_driver", "only the limits in the database will count", []string{"cinder.quota.dbquotadriver"}},

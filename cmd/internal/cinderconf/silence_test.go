@@ -81,7 +81,7 @@ func TestWhatIsNotConvertedIsNamed(t *testing.T) {
 
 		head + "[DEFAULT]\nour_patch = true":                                            "options of [DEFAULT] that are not converted: our_patch",
 		head + "[ours]\nconnection = c":                                                 "sections that are not converted: [ours]",
-		head + "[DEFAULT]\nbackup_driver = swift":                                       "line 5: backup_driver is lost: Lockstep neither makes nor restores",
+		head + "[DEFAULT]\nbackup_driver = swift":                                       "line 5: backup_driver is lost: nodes keep backups only in",
 		head + "image_volume_cache_enabled = True":                                      "image_volume_cache_enabled is lost",
 		head + "[DEFAULT]\nscheduler_default_filters = OurFilter":                       `"OurFilter" is lost`,
 		head + "[DEFAULT]\nvolume_number_multiplier = nan":                              "volume_number_multiplier is lost",
