@@ -15,3 +15,9 @@
   rule: an export keeps the records that Cinder has created since the import
   new: 'if len(known) > 0 {'
   tests: [./cmd/internal/move/back MadeSince]
+
+- name: export-deletes-backups-that-stayed
+  guarantee: data
+  rule: an export deletes no backup that the import has left in Cinder
+  new: 'return records'
+  tests: [./cmd/internal/move/back BackupsThatNeverMoved]

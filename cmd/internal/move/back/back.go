@@ -79,7 +79,7 @@ func Compare(file io.ReadSeeker, d Deployment, drop []string) (*Changes, error) 
 		return nil, errors.New("the dump is older than the one that was imported: make a new one")
 	}
 	e := &editor{db: db, sql: dialectOf(db.Dialect), now: fsm.TimeOf(d.Now), losses: losses{}, tables: map[string]*Table{}}
-	imported, after := cloud.Records, todaysSide(db, d.Records)
+	imported, after := spareBackups(cloud.Records, d), todaysSide(db, d.Records)
 	if fsm.TallyOf(imported).Digest.String() != d.Digest {
 		imported = e.spareNewer(imported, d)
 		e.losses.inspectDeleted(after, fsm.TimeOf(d.ImportedAt))

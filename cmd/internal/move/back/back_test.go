@@ -78,6 +78,9 @@ func TestEachLossBlocksUnlessItIsDroppedByName(t *testing.T) {
 		{"settings", "default_volume_type = plain", func(d *deployment) {
 			d.add(fsm.Record{DefaultType: &fsm.ProjectDefault{ProjectID: fsm.DefaultQuota, TypeID: "plain"}})
 		}},
+		{"backups", "backup b in near", func(d *deployment) { d.backUp("b").Service = "cinder.backup.drivers.s3.S3BackupDriver" }},
+		{"backups", "backup b in near", func(d *deployment) { d.backUp("b").Account = "q" }},
+		{"backups", "backup b in far", func(d *deployment) { d.backUp("b").Store, d.backUp("c").Store = "far", "near" }},
 		{"mirroring", "volume type plain", func(d *deployment) {
 			d.find(fsm.RecordVolumeType, "plain").VolumeType.ExtraSpecs = []fsm.KeyValue{{Key: "rbd:mirroring", Value: "snapshot"}}
 		}},

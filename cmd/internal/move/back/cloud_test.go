@@ -48,7 +48,7 @@ func cinderRows() []tableRow {
 		rows = append(rows, rowOf("services", "id", i+1, "host", host+"@ceph", "uuid", "uuid-"+host, "cluster_name", "prod@ceph", "binary", "cinder-volume",
 			"report_count", 1, "availability_zone", "az", "frozen", 0, "disabled", 0, "replication_status", "enabled"))
 	}
-	used := map[string]int{"volumes": 3, "gigabytes": 4, "snapshots": 1, "volumes_plain": 3, "gigabytes_plain": 4, "snapshots_plain": 1, "groups": 1, "backups": 7}
+	used := map[string]int{"volumes": 3, "gigabytes": 4, "snapshots": 1, "volumes_plain": 3, "gigabytes_plain": 4, "snapshots_plain": 1, "groups": 1, "backups": 1, "backup_gigabytes": 1}
 	for i, resource := range slices.Sorted(maps.Keys(used)) {
 		rows = append(rows, rowOf("quota_usages", "id", i+1, "project_id", "p", "resource", resource, "in_use", used[resource], "reserved", 0, "race_preventer", 1))
 	}
@@ -74,6 +74,8 @@ func cinderRows() []tableRow {
 			"volume_size", 1, "volume_type_id", "plain", "group_snapshot_id", "gs", "use_quota", 1),
 		rowOf("volume_attachment", "id", "a", "volume_id", "used", "attach_status", "attached", "attach_mode", "rw", "attached_host", "c1",
 			"connector", `{"host": "c1"}`, "connection_info", `{"driver_volume_type": "rbd", "name": "old"}`),
+		rowOf("backups", "id", "full", "volume_id", "used", "project_id", "p", "user_id", "u", "status", "available", "size", 1,
+			"service", "cinder.backup.drivers.swift", "container", "c", "service_metadata", "k"),
 		rowOf("transfers", "id", "t", "volume_id", "offered", "salt", "00", "crypt_hash", "11", "source_project_id", "p"),
 		rowOf("driver_initiator_data", "id", 1, "initiator", "iqn", "namespace", "n", "key", "chap", "value", "secret"),
 	)

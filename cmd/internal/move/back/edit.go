@@ -76,7 +76,7 @@ func (e *editor) remove(key rowKey) {
 		case initiatorTable, "default_volume_types":
 			e.add(key.table, e.sql.delete(key.table, stored)).Deleted++
 			continue
-		case "volumes", "snapshots", "groups", "group_snapshots":
+		case "volumes", "snapshots", "groups", "group_snapshots", "backups":
 			values["status"] = "deleted"
 		case "volume_attachment":
 			values["attach_status"], values["detach_time"] = "detached", e.now

@@ -21,6 +21,7 @@ func (l losses) inspect(before, after *side) {
 	for _, t := range after.endedTransfers {
 		l.add(lostTransfer, "transfer "+t.ID)
 	}
+	l.inspectBackups(after)
 	l.inspectSites(before, after)
 	l.inspectParents(before, after)
 	l.inspectTypes(before, after)
@@ -92,7 +93,8 @@ func (l losses) inspectSites(before, after *side) {
 
 func (l losses) inspectParents(before, after *side) {
 	parents := map[string]fsm.RecordKind{"volume_id": fsm.RecordVolume, "volume_type_id": fsm.RecordVolumeType, "group_id": fsm.RecordGroup, "qos_specs_id": fsm.RecordQoS}
-	for _, kind := range fsm.RecordKinds() {
+	kinds := slices.DeleteFunc(fsm.RecordKinds(), func(k fsm.RecordKind) bool { return k == fsm.RecordBackup }) // it outlives its volume
+	for _, kind := range kinds {
 		for _, stored := range leftBehind(before, after, kind) {
 			for column, parent := range parents {
 				_, was := before.records[parent][stored.Text(column)]

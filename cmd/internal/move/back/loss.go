@@ -37,6 +37,7 @@ const (
 	lostText
 	lostSetting
 	lostMirroring
+	lostBackup
 )
 
 // lossTexts returns the words for each kind.
@@ -96,6 +97,10 @@ func lossTexts() []Loss {
 		lostMirroring: {
 			Name: "mirroring", What: "volume types that ask for mirroring by snapshots, which Cinder's RBD driver lacks",
 			Remedy: "If dropped, the images stay as they are, but Cinder mirrors new volumes by journal.",
+		},
+		lostBackup: {
+			Name: "backups", What: "backups that Cinder may not find: of another backup_driver, in one of several stores, or in another project's account",
+			Remedy: "Delete them, or set backup_driver and make a new dump. If dropped, Cinder lists them, but restores only those in its own store.",
 		},
 	}
 }

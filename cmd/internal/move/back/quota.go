@@ -50,6 +50,7 @@ func usageOf(before, after *side) usage {
 	for _, g := range leftBehind(before, after, fsm.RecordGroup) {
 		u[[2]string{g.Text("project_id"), fsm.ResourceGroups}]++
 	}
+	u.countBackups(before, after)
 	names := typeNames(before, after)
 	for kind, resource := range map[fsm.RecordKind]string{fsm.RecordVolume: fsm.ResourceVolumes, fsm.RecordSnapshot: fsm.ResourceSnapshots} {
 		for _, stored := range leftBehind(before, after, kind) {
@@ -81,6 +82,8 @@ func (e *editor) changeUsage(before, after *side) {
 		key := [2]string{stored.Text("project_id"), stored.Text("resource")}
 		resource, volumeType, typed := strings.Cut(key[1], "_")
 		switch {
+		case key[1] == fsm.ResourceBackups, key[1] == fsm.ResourceBackupGigabytes:
+			used[key] += 0
 		case !slices.Contains([]string{fsm.ResourceVolumes, fsm.ResourceSnapshots, fsm.ResourceGigabytes, fsm.ResourceGroups}, resource):
 		case typed && used[key] == 0 && !slices.Contains(names, volumeType):
 			e.remove(keyOf(table, stored.Text)) // MariaDB would take it for that of a type with other capitals

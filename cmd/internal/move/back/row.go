@@ -21,10 +21,12 @@ type row struct {
 // to it. Cinder numbers many rows, but records do not know those numbers.
 func keyColumns(table string) []string {
 	switch table {
-	case "clusters", "services", "volume_types", "group_types", "groups", "group_snapshots", "volumes", "snapshots", "volume_attachment", "transfers":
+	case "clusters", "services", "volume_types", "group_types", "groups", "group_snapshots", "volumes", "snapshots", "volume_attachment", "transfers", "backups":
 		return []string{"id"}
 	case "volume_metadata", "volume_admin_metadata":
 		return []string{"volume_id", "key"}
+	case "backup_metadata":
+		return []string{"backup_id", "key"}
 	case "snapshot_metadata":
 		return []string{"snapshot_id", "key"}
 	case "volume_glance_metadata":

@@ -18,6 +18,7 @@ type side struct {
 	typeIDs     map[string]string // by name
 	qosOf       map[string]string // by type
 	attached    map[string]bool   // by volume
+	increments  map[string]int64  // by backup
 	connections map[string]string // by attachment, if Cinder's row is out of date
 
 	endedTransfers []*fsm.Transfer // Cinder could not check their keys
@@ -27,6 +28,7 @@ func newSide(db *database) *side {
 	return &side{
 		db: db, backends: backendsOf(db), records: map[fsm.RecordKind]map[string]fsm.Record{},
 		typeIDs: map[string]string{}, qosOf: map[string]string{}, attached: map[string]bool{}, connections: map[string]string{},
+		increments: map[string]int64{},
 	}
 }
 
@@ -106,6 +108,8 @@ func (s *side) add(r fsm.Record) {
 		for _, id := range r.QoS.Types {
 			s.qosOf[id] = key.ID
 		}
+	case r.Backup != nil:
+		s.increments[r.Backup.ParentID]++
 	case r.Attachment != nil && r.Attachment.Status == fsm.AttachAttached:
 		s.attached[r.Attachment.VolumeID] = true
 	}
@@ -156,6 +160,8 @@ func (s *side) rows(r fsm.Record) []row {
 		return s.snapshotRows(r.Snapshot, r.Shown)
 	case r.Attachment != nil:
 		return s.attachmentRows(r.Attachment)
+	case r.Backup != nil:
+		return s.backupRows(r.Backup)
 	case r.Transfer != nil:
 		return transferRows(r.Transfer)
 	}
@@ -165,7 +171,7 @@ func (s *side) rows(r fsm.Record) []row {
 // tableOf returns the table in which a record has a row with its id, or "".
 func tableOf(kind fsm.RecordKind) string {
 	switch kind {
-	case fsm.RecordVolumeType, fsm.RecordGroupType, fsm.RecordGroup, fsm.RecordGroupSnapshot, fsm.RecordVolume, fsm.RecordSnapshot, fsm.RecordTransfer:
+	case fsm.RecordVolumeType, fsm.RecordGroupType, fsm.RecordGroup, fsm.RecordGroupSnapshot, fsm.RecordVolume, fsm.RecordSnapshot, fsm.RecordTransfer, fsm.RecordBackup:
 		return string(kind) + "s"
 	case fsm.RecordAttachment:
 		return "volume_attachment"

@@ -103,6 +103,11 @@ func (db *database) testWork(t *testing.T) {
 			ID: "a2", VolumeID: "new", Status: fsm.AttachAttached, Instance: "server", HostName: "c2", Mountpoint: "/dev/vdb", Mode: "ro", Connected: true,
 			Connector: `{"host":"c2"}`, Export: fsm.Export{Info: `{"data":{"name":"new"},"driver_volume_type":"rbd"}`}, AttachedAt: at, CreatedAt: at,
 		}},
+		{Backup: &fsm.VolumeBackup{
+			ID: "child", ParentID: "full", VolumeID: "used", SnapshotID: "s", ProjectID: "p", UserID: "u", Name: awkward, Metadata: pairs, Size: 1,
+			Status: fsm.StatusAvailable, Stored: true, Whole: true, Service: d.find(fsm.RecordBackup, "full").Backup.Service,
+			Container: "c", Key: "k2", Objects: 2, DataAt: at, CreatedAt: at,
+		}},
 		{Initiator: &fsm.Initiator{Cluster: "prod@ceph", Name: "iqn", Data: `{"n":{"chap":"changed","more":"x"}}`}},
 	}...)
 	d.Connections["a2"] = `{"driver_volume_type":"rbd","name":"new"}`
@@ -164,5 +169,5 @@ func (db *database) testDeletions(t *testing.T) {
 		}
 	}
 	db.expect(t, "SELECT id FROM volumes WHERE deleted = 0", "encrypted")
-	db.expect(t, "SELECT in_use FROM quota_usages WHERE resource IN ('backups', 'volumes') ORDER BY project_id, resource", "7\n1\n0")
+	db.expect(t, "SELECT in_use FROM quota_usages WHERE resource IN ('backups', 'volumes') ORDER BY project_id, resource", "0\n1\n0")
 }

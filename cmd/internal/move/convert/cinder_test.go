@@ -28,6 +28,8 @@ type cinder struct {
 	tables map[string][]row
 	config map[string]map[string]string
 	policy []dump.PolicyFile
+
+	version int // of the dump; 0: the newest
 }
 
 // healthy returns a stopped Cinder with every kind of record, and nothing to report.
@@ -127,7 +129,7 @@ func (c *cinder) failOver(site string) *cinder {
 func (c *cinder) file(tb testing.TB) []byte {
 	tb.Helper()
 	var file bytes.Buffer
-	w := dump.NewWriter(&file, dump.Header{At: now, Config: c.config, Policy: c.policy})
+	w := dump.NewWriter(&file, dump.Header{Version: c.version, At: now, Config: c.config, Policy: c.policy})
 	for table, rows := range c.tables { // in any order
 		for _, r := range rows {
 			w.Add(table, r)

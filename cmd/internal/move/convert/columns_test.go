@@ -51,7 +51,7 @@ func skipped(t *testing.T) func(column) bool {
 // A column is imported or judged if another value changes the records or the plan.
 func TestEveryColumnCountsOrIsNamedInTheManual(t *testing.T) {
 	start := func() *cinder {
-		return healthy().add("attachment_specs", row{"attachment_id": "old", "key": "host", "value": "compute2"}).
+		return backedUp().add("attachment_specs", row{"attachment_id": "old", "key": "host", "value": "compute2"}).
 			set("clusters", 0, row{"disabled": 1}).add("services", service("one@lvm", "")).set("services", 2, row{"disabled": 1}).
 			add("volumes", volume("local", row{"host": "one@lvm", "cluster_name": nil}))
 	}
@@ -79,7 +79,7 @@ func TestEveryColumnCountsOrIsNamedInTheManual(t *testing.T) {
 
 // Each three bytes choose a column, a row and its new value.
 func FuzzStateAcceptsWhatThePlanAllows(f *testing.F) {
-	tables := healthy().tables
+	tables := backedUp().tables
 	columns := slices.DeleteFunc(schema(f), func(c column) bool { return tables[c.table] == nil })
 	values := map[string][]any{
 		"":  {nil, "", "a/b c", "db", "g", "gold", "t-gold", "/default", "deleting", "error", "failed-over", "site-b", "x@rbd", strings.Repeat("é", 256)},
@@ -88,7 +88,7 @@ func FuzzStateAcceptsWhatThePlanAllows(f *testing.F) {
 	}
 	f.Add([]byte("the plan and the state agree"))
 	f.Fuzz(func(t *testing.T, edits []byte) {
-		c := healthy()
+		c := backedUp()
 		for ; len(edits) >= 3; edits = edits[3:] {
 			col := columns[(int(edits[0])<<4|int(edits[1]>>4))%len(columns)]
 			choices := values[col.kind]

@@ -43,6 +43,7 @@ func Read(r io.Reader, drop []string) (*Cloud, error) { return newConverter().re
 // one of its volumes has moved, however long Cinder had not heard from it.
 func Reread(r io.Reader, held []fsm.Record) (*Cloud, error) {
 	c := newConverter()
+	c.rereads = true
 	for _, record := range held {
 		if record.Volume != nil {
 			c.held[record.Volume.ID] = true
@@ -74,6 +75,7 @@ type converter struct {
 	images map[string][]fsm.Property // by volume or snapshot
 	texts  map[string]string
 
+	rereads   bool
 	held      map[string]bool // ids of volumes, see Reread
 	downAfter time.Duration   // Cinder's service_down_time
 
@@ -120,6 +122,7 @@ func (c *converter) convert() {
 	c.addSnapshots()
 	c.addAttachments()
 	c.addTransfers()
+	c.addBackups()
 	c.addBackends()
 	c.addInitiators()
 	c.noteHeader()

@@ -44,12 +44,19 @@ func causes() map[plan.Code][]*cinder {
 		plan.Busy: {
 			set("volumes", 0, row{"status": "backing-up"}), set("volumes", 0, row{"migration_status": "migrating"}), set("volumes", 3, row{"status": "creating"}),
 			set("snapshots", 0, row{"status": "deleting"}), set("groups", 0, row{"status": "deleting"}), set("group_snapshots", 0, row{"status": "creating"}),
+			backedUp().set("backups", 0, row{"status": "restoring"}),
 		},
 		plan.Temporary: {add("volumes", volume("old", row{"migration_status": "target:db"})), set("volumes", 0, row{"use_quota": 0}), set("snapshots", 1, row{"use_quota": 0})},
 
+		plan.Backups: {
+			backedUp().set("backups", 0, row{"encryption_key_id": "k"}), backedUp().set("backups", 0, row{"service": "cinder.backup.drivers.gcs"}),
+			backedUp().set("backups", 1, row{"deleted": 1}), backedUp().set("backups", 1, row{"parent_id": "child"}),
+		},
+		plan.BusyBackups:  {backedUp().set("backups", 2, row{"status": "creating"})},
+		plan.BackupStores: {backedUp()},
+
 		plan.EncryptedVolumes:    {set("volumes", 0, row{"encryption_key_id": "k"})},
 		plan.EncryptedTypes:      {add("encryption", row{"volume_type_id": "t-gold"})},
-		plan.Backups:             {add("backups", row{"id": "b"})},
 		plan.ConsistencyGroups:   {add("consistencygroups", row{"id": "c"}), add("cgsnapshots", row{"id": "c"})},
 		plan.SnapshotCredentials: {set("snapshots", 0, row{"provider_auth": secret})},
 		plan.QuotaClasses:        {set("quota_classes", 0, row{"class_name": "large"})},

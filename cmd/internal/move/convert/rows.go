@@ -37,8 +37,8 @@ func (c *converter) take(table string, row dump.Row) error {
 	case "volume_glance_metadata":
 		id := cmp.Or(row.Text("volume_id"), row.Text("snapshot_id"))
 		c.images[id] = append(c.images[id], fsm.Property{Key: c.shared(row, "key"), Value: c.shared(row, "value")})
-	case "backups":
-		c.notes.Addf(plan.Backups, "%s of volume %s", label("backup", row.Text("id"), row.Text("display_name")), row.Text("volume_id"))
+	case "backup_metadata":
+		c.takePair(table, "backup_id", row)
 	case "consistencygroups", "cgsnapshots":
 		c.notes.Addf(plan.ConsistencyGroups, "%s", label(strings.TrimSuffix(table, "s"), row.Text("id"), row.Text("name")))
 	case "group_type_projects":
@@ -47,7 +47,7 @@ func (c *converter) take(table string, row dump.Row) error {
 		c.notes.Addf(plan.ImageCache, "volume %s of image %s", row.Text("volume_id"), row.Text("image_id"))
 	case "messages":
 		c.notes.Addf(plan.Messages, "message %s of project %s", row.Text("id"), row.Text("project_id"))
-	case "quota_usages", "reservations", "workers", "backup_metadata":
+	case "quota_usages", "reservations", "workers":
 	default:
 		c.rows[table] = append(c.rows[table], row)
 	}

@@ -5,6 +5,7 @@ const (
 	EncryptedVolumes    Code = "encrypted-volumes"
 	EncryptedTypes      Code = "encrypted-types"
 	Backups             Code = "backups"
+	BackupStores        Code = "backup-stores"
 	ConsistencyGroups   Code = "consistency-groups"
 	SnapshotCredentials Code = "snapshot-credentials"
 	QuotaClasses        Code = "quota-classes"
@@ -35,8 +36,8 @@ func missing() []Finding {
 			Remedy: "Delete them in Cinder. If you drop one that is a default, new volumes get another type, and are not encrypted.",
 		},
 		{
-			Code: Backups, Effect: StopsImport, Drop: "backups", What: "Backups",
-			Remedy: "Lockstep neither makes nor restores backups. If you drop them, keep Cinder's database: only Cinder can restore them.",
+			Code: Backups, Effect: StopsImport, Drop: "backups", What: "Backups that cannot move",
+			Remedy: "Each example says why. The other backups move. If you drop these, keep Cinder's database: only Cinder can restore them.",
 		},
 		{
 			Code: ConsistencyGroups, Effect: StopsImport, Drop: "consistency-groups", What: "Old consistency groups and their snapshots",
@@ -102,6 +103,10 @@ func differences() []Finding {
 		{
 			Code: Root, Effect: Informs, What: "Backends whose driver needs root",
 			Remedy: "The package's unit forbids that. On their nodes, follow \"Drivers that need root\" in docs/cinder-drivers.md.",
+		},
+		{
+			Code: BackupStores, Effect: Informs, What: "Backups that need their store",
+			Remedy: "Each node needs it in volume_backups, as the first store of its kind. `lockstep config import` writes that from the files of cinder-backup.",
 		},
 		{
 			Code: Notifications, Effect: Informs, What: "Notifications",

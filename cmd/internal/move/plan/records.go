@@ -16,6 +16,7 @@ const (
 	SameSection       Code = "same-section"
 	ServicesUp        Code = "services-up"
 	Busy              Code = "busy"
+	BusyBackups       Code = "busy-backups"
 	Temporary         Code = "temporary"
 )
 
@@ -81,6 +82,10 @@ func activities() []Finding {
 		{
 			Code: Busy, Effect: StopsFinish, What: "Records that Cinder is working on",
 			Remedy: "Stop Cinder's API, let the work end, and make a new dump. If one is stuck, reset its status in Cinder.",
+		},
+		{
+			Code: BusyBackups, Effect: StopsFinish, Drop: "backups", What: "Backups that Cinder is making or deleting",
+			Remedy: "Let the work end, and make a new dump. If one is stuck, reset it to error in Cinder. If you drop one, its data stays in the store.",
 		},
 		{
 			Code: Temporary, Effect: StopsFinish, Drop: "temporary", What: "Temporary volumes and snapshots",

@@ -12,7 +12,7 @@ def load() -> None:
     from cinder.db.sqlalchemy import api
 
     admin = context.get_admin_context()
-    for kind in "Cluster Service VolumeType QualityOfServiceSpecs GroupType Group GroupSnapshot VolumeAttachment".split():
+    for kind in "Cluster Service VolumeType QualityOfServiceSpecs GroupType Group GroupSnapshot VolumeAttachment Backup".split():
         assert getattr(objects, kind + "List").get_all(admin), kind
     assert objects.SnapshotList.get_all(admin, {})
     volumes = objects.VolumeList.get_all(admin)
@@ -20,7 +20,8 @@ def load() -> None:
     for volume in volumes:
         stored = db.quota_usage_get_all_by_project(admin, volume.project_id)
         for of_type in {}, {"volume_type_id": volume.volume_type_id, "volume_type_name": volume.volume_type.name}:
-            for count in "_sync_volumes", "_sync_snapshots", "_sync_gigabytes", "_sync_groups":
+            of_backups = () if of_type else ("_sync_backups", "_sync_backup_gigabytes")
+            for count in ("_sync_volumes", "_sync_snapshots", "_sync_gigabytes", "_sync_groups", *of_backups):
                 with api.main_context_manager.reader.using(admin):
                     counted = api.QUOTA_SYNC_FUNCTIONS[count](admin, volume.project_id, **of_type)
                 for resource, used in counted.items():
