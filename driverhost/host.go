@@ -102,6 +102,8 @@ type Config struct {
 // Host runs one worker for each service of the node.
 type Host struct {
 	workers []*worker
+	state   State
+	backups Backups
 }
 
 // New returns a host. [Host.Run] starts it.
@@ -118,7 +120,7 @@ func New(cfg Config) (*Host, error) {
 	if cfg.StatsEvery == 0 {
 		cfg.StatsEvery = 2 * time.Second
 	}
-	h, starts := &Host{}, newStarts()
+	h, starts := &Host{state: cfg.State, backups: cfg.Backups}, newStarts()
 	for _, svc := range cfg.Services {
 		if svc.Host == "" || svc.Open == nil || svc.Sites == nil || svc.Lease == nil {
 			return nil, fmt.Errorf("service %q: host, open, sites and lease are required", svc.Host)

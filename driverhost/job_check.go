@@ -1,18 +1,11 @@
 package driverhost
 
-import (
-	"context"
-	"errors"
-)
+import "context"
 
 // CheckBackup restores a backup with its parents, so that its store checks every chunk. The bytes go
 // nowhere, so it needs no room and passes no gate.
 func (h *Host) CheckBackup(ctx context.Context, id string) error {
-	if len(h.workers) == 0 {
-		return errors.New("this node has no backend: ask a member")
-	}
-	cfg := h.workers[0].cfg
-	store, b, err := cfg.Backups.describe(cfg.State.Applied(), id)
+	store, b, err := h.backups.describe(h.state.Applied(), id)
 	if err != nil {
 		return err
 	}

@@ -16,6 +16,9 @@ type Backups struct {
 	Bandwidth int64                  // of each job, in MiB a second; 0: unlimited
 }
 
+// BackupStores returns the stores that the node is configured with.
+func (h *Host) BackupStores() []fsm.BackupStore { return h.backups.Offered }
+
 // describe returns the store of a backup, and the backup with its ancestors.
 func (c Backups) describe(s *fsm.State, id string) (BackupStore, Backup, error) {
 	chain := s.BackupChain(id)

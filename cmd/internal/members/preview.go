@@ -53,6 +53,21 @@ func (m *Members) PreviewImport(ctx context.Context, cluster, after string) (fsm
 	return reports[0], errors.Join(errs...)
 }
 
+// withoutStore names the backups that are in none of the stores, or returns "".
+func withoutStore(s *fsm.State, stores []fsm.BackupStore) string {
+	var example fsm.VolumeBackup
+	count := 0
+	for b := range s.VolumeBackups(0) {
+		if _, has := b.StoreAmong(stores); b.Stored && !has {
+			example, count = b, count+1
+		}
+	}
+	if count == 0 {
+		return ""
+	}
+	return fmt.Sprintf("%s whose store is not in volume_backups, such as %s of %s", explain.Count(count, "backup"), example.ID, example.Service)
+}
+
 func (m *Members) previewHere(ctx context.Context, q previewQuestion) (fsm.ReportChecked, error) {
 	if err := m.awaitIndex(ctx, q.Index); err != nil {
 		return fsm.ReportChecked{}, asRefusal(err)
@@ -60,6 +75,9 @@ func (m *Members) previewHere(ctx context.Context, q previewQuestion) (fsm.Repor
 	report, err := m.hosts.PreviewImport(ctx, q.Cluster, q.After)
 	if err != nil {
 		return report, asRefusal(err)
+	}
+	if q.After == "" { // a member reports its stores only once its driver is open
+		report.Unchecked = fsm.JoinUnchecked(report.Unchecked, withoutStore(m.process.Applied(), m.hosts.BackupStores()))
 	}
 	return report, nil
 }

@@ -25,3 +25,26 @@ func TestAMemberWithoutTheRecordsPreviewsNothing(t *testing.T) {
 		}
 	})
 }
+
+func TestThePreviewNamesABackupWithoutAStore(t *testing.T) {
+	t.Parallel()
+	var records []fsm.Record
+	for _, service := range []string{"s3", "swift"} {
+		records = append(records, fsm.Record{Backup: &fsm.VolumeBackup{ID: "in-" + service, VolumeID: "v", Status: fsm.StatusError, Stored: true, Service: service}})
+	}
+	fsm.Arrange(records)
+	s := fsm.NewState()
+	for _, cmd := range []fsm.Command{
+		fsm.FinalizeFormat{Format: fsm.Format},
+		fsm.RegisterService{Host: "n@b", Node: "n", Cluster: "c@b", AwaitImport: true},
+		fsm.ImportRecords{Put: records, Source: fsm.ImportSource{Cloud: "c"}},
+	} {
+		if err := s.Apply(fsm.Meta{Index: s.Index() + 1}, cmd); err != nil {
+			t.Fatalf("%T: %v", cmd, err)
+		}
+	}
+	stores := []fsm.BackupStore{{Name: "near", Service: "s3"}}
+	if got, want := withoutStore(s, stores), "1 backup whose store is not in volume_backups, such as in-swift of swift"; got != want {
+		t.Errorf("got %q, want %q", got, want)
+	}
+}
