@@ -15,6 +15,7 @@ import (
 	"github.com/hashicorp/go-hclog"
 
 	"github.com/lockstep-storage/lockstep/driverhost"
+	"github.com/lockstep-storage/lockstep/driverhost/internal/blockjobs"
 )
 
 // Driver is the driver of one service.
@@ -30,6 +31,8 @@ type Driver struct {
 	followed finished    // images whose marks have arrived at the target
 	writable finished    // images that are promoted and proven
 	enrolled atomic.Bool // enrolEarlier is done
+
+	jobs blockjobs.Table[*job]
 
 	mu      sync.Mutex
 	active  string                              // backend id of the site in use
@@ -94,7 +97,7 @@ func (*Driver) Capabilities() driverhost.Capabilities {
 	return driverhost.Capabilities{
 		Failover: true, ActiveActive: true, Demote: true, Copy: true, Manage: true, Retype: true, Connect: true, Reprotect: true, Find: true,
 		Groups: true, Tend: true, Discard: true, Images: true, CloneImage: true, Revert: true, ManageSnapshots: true, Inherit: true, NameID: true, Drill: true,
-		Prepare: true, Ancestry: true, Settle: true, Rescue: true, Owners: true,
+		Prepare: true, Ancestry: true, Settle: true, Rescue: true, Owners: true, Blocks: true,
 	}
 }
 
@@ -167,6 +170,7 @@ func (d *Driver) FailoverCompleted(ctx context.Context, req driverhost.FailoverC
 	defer d.mu.Unlock()
 	d.active, d.told = s.id, req
 	d.enrolled.Store(false)
+	d.jobs.ForgetBefore(req.Token)
 	maps.DeleteFunc(d.synced, func(group string, _ time.Time) bool { return group != "" && req.SiteOf(group) == s.id })
 	return nil
 }

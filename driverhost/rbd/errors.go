@@ -34,6 +34,14 @@ func code(err error) int {
 	return 0
 }
 
+// writeError is Ceph's number for a failed write. go-ceph reports each one as EPERM.
+type writeError int
+
+func (e writeError) Error() string { return "write: " + syscall.Errno(-e).Error() }
+
+// ErrorCode returns the negative errno value.
+func (e writeError) ErrorCode() int { return int(e) }
+
 // failure is an error of Ceph together with its errno. So errors.Is finds [fs.ErrNotExist],
 // [fs.ErrExist] and [syscall.ENOSPC], which the agent knows.
 type failure struct {

@@ -97,7 +97,7 @@ func (d *Driver) UnmanageVolume(ctx context.Context, req driverhost.VolumeReques
 			if before, err := i.GetMetadata(nameKey); err == nil && !d.isVolume(before) {
 				was = before
 			}
-			return d.mirror(ctx, p, i, released)
+			return errors.Join(d.mirror(ctx, p, i, released), dropSnapshots(i, isOwnBackup))
 		})
 		if code(err) == codeNotFound {
 			return nil

@@ -128,7 +128,7 @@ func (d *Driver) removeVolume(ctx context.Context, p *pool, v driverhost.Volume)
 	err := p.remove(ctx, name, removeWithin)
 	if code(err) == codeNotEmpty {
 		if err = d.dropHidden(ctx, p, v); err == nil {
-			err = rbd.RemoveImage(p.io, name)
+			err = p.remove(ctx, name, removeWithin)
 		}
 	}
 	if err != nil {

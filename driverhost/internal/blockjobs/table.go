@@ -15,8 +15,8 @@ import (
 // abandonedAfter is the time without a call after which a job must have moved to another member.
 const abandonedAfter = 24 * time.Hour
 
-// Table has the open jobs of one driver. T says where the bytes of a job are. It must hold no
-// resource, because the table forgets jobs without notice. The zero value is an empty table.
+// Table has the open jobs of one driver. T says where the bytes of a job are. It must need no
+// closing, because the table forgets jobs without notice. The zero value is an empty table.
 type Table[T any] struct {
 	mu   sync.Mutex
 	jobs map[string]*job[T]
@@ -49,11 +49,16 @@ func (t *Table[T]) Open(req driverhost.BlocksJob, size int64, place T) {
 	t.jobs[req.Job] = &job[T]{place: place, token: req.Token, size: size, writable: req.Write, used: time.Now()}
 }
 
-// Forget removes a job, if it is open.
-func (t *Table[T]) Forget(id string) {
+// Forget removes a job, and returns its place if it was open.
+func (t *Table[T]) Forget(id string) (place T, open bool) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
+	j, open := t.jobs[id]
+	if !open {
+		return place, false
+	}
 	delete(t.jobs, id)
+	return j.place, true
 }
 
 // ForgetBefore removes the jobs that were opened with a lower token.

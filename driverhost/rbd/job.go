@@ -1,0 +1,141 @@
+//go:build ceph
+
+package rbd
+
+import (
+	"context"
+	"fmt"
+	"io/fs"
+	"slices"
+
+	"github.com/ceph/go-ceph/rbd"
+
+	"github.com/lockstep-storage/lockstep/driverhost"
+	"github.com/lockstep-storage/lockstep/driverhost/internal/blockjobs"
+)
+
+var _ driverhost.BlockDriver = (*Driver)(nil)
+
+// job is an open job of blocks.
+type job struct {
+	handle
+
+	id     string       // of the image
+	size   int64        // in bytes
+	source rbd.SnapInfo // zero: the image itself
+	base   rbd.SnapInfo // for ChangedExtents; zero if there is no reliable one
+}
+
+// OpenBlocks implements [driverhost.BlockDriver].
+func (d *Driver) OpenBlocks(ctx context.Context, req driverhost.BlocksJob) (driverhost.OpenedBlocks, error) {
+	d.forgetJob(req.Job)
+	s, err := d.siteOf(req.Volume)
+	if err == nil {
+		err = blockjobs.Check(req)
+	}
+	j := &job{handle: handle{site: s, name: d.imageOf(req.Volume), writable: req.Write}}
+	if err == nil {
+		err = d.change(ctx, req.Token, req.Volume, func(p *pool) error { return j.prepare(ctx, p, req) })
+	}
+	if err != nil {
+		return driverhost.OpenedBlocks{}, fmt.Errorf("open the blocks of %s: %w", j.name, err)
+	}
+	d.jobs.Open(req, j.size, j)
+	return driverhost.OpenedBlocks{Size: j.size}, nil
+}
+
+func (d *Driver) forgetJob(id string) {
+	if j, open := d.jobs.Forget(id); open {
+		j.closeIfIdle()
+	}
+}
+
+// prepare chooses the source and the base of a job.
+func (j *job) prepare(ctx context.Context, p *pool, req driverhost.BlocksJob) error {
+	if replica, err := p.isReplica(j.name); err != nil {
+		return err
+	} else if replica {
+		return fmt.Errorf("site %s has only a replica, which may lack data", j.site.id)
+	}
+	h, err := p.freeze(ctx, req)
+	if err != nil {
+		return err
+	}
+	if req.Snapshot != nil {
+		j.source = h.first(func(s rbd.SnapInfo) bool { return s.Name == p.snapshotOf(*req.Snapshot) })
+	} else if !req.Write {
+		j.source = h.takenFor(req.Job)
+	}
+	j.id, j.size, j.snapshot, j.base = h.id, int64(h.size), j.source.Name, h.base(req.Since, j.source)
+	if j.source.Name != "" {
+		j.size = int64(j.source.Size)
+	} else if req.Freeze || req.Snapshot != nil {
+		return fmt.Errorf("site %s lacks the snapshot that job %s reads: %w", j.site.id, req.Job, fs.ErrNotExist)
+	}
+	return nil
+}
+
+func (p *pool) isReplica(name string) (bool, error) {
+	state, err := p.mirroring(name)
+	return state.State == rbd.MirrorImageEnabled && !state.Primary, err
+}
+
+// freeze takes the snapshot of a new job that needs one. It is both the frozen copy and the mark.
+func (p *pool) freeze(ctx context.Context, req driverhost.BlocksJob) (history, error) {
+	name := p.imageOf(req.Volume)
+	h, err := p.historyOf(name, req.Token)
+	needed := (req.Freeze || req.Track) && req.Snapshot == nil && !req.Write && !req.Resume
+	if err != nil || !needed || h.takenFor(req.Job).Name != "" {
+		return h, err
+	}
+	if err := driverhost.Allowed(ctx); err != nil {
+		return h, err
+	}
+	if err := p.with(name, func(i *rbd.Image) error { return snapshot(i, h.newName(req.Job)) }); err != nil {
+		return h, err
+	}
+	return p.historyOf(name, req.Token)
+}
+
+// CloseBlocks implements [driverhost.BlockDriver]. A volume that has missed a failover is read-only,
+// so it keeps the job's snapshot until its next backup or its deletion.
+func (d *Driver) CloseBlocks(ctx context.Context, req driverhost.BlocksJob) error {
+	name := d.imageOf(req.Volume)
+	err := d.change(ctx, req.Token, req.Volume, func(p *pool) error {
+		d.forgetJob(req.Job)
+		if replica, err := p.isReplica(name); err != nil || replica {
+			return err
+		}
+		h, err := p.historyOf(name, req.Token)
+		if err == nil {
+			err = driverhost.Allowed(ctx)
+		}
+		switch {
+		case err == nil && req.Write:
+			return p.with(name, endWrites)
+		case err == nil && slices.ContainsFunc(h.snapshots, h.obsolete(req)):
+			return p.with(name, func(i *rbd.Image) error { return dropSnapshots(i, h.obsolete(req)) })
+		}
+		return err
+	})
+	if err != nil && code(err) != codeNotFound {
+		return fmt.Errorf("close the blocks of %s: %w", name, err)
+	}
+	return nil
+}
+
+// endWrites breaks the lock that a killed writer has left, and sends the writes on their way.
+func endWrites(image *rbd.Image) error {
+	_, owners, err := image.ListLockers()
+	if err == nil && len(owners) > 0 {
+		err = prove(image)
+	}
+	if err != nil {
+		return err
+	}
+	mode, err := modeOf(image)
+	if mode == Snapshot {
+		_, err = image.CreateMirrorSnapshot()
+	}
+	return err
+}

@@ -1,0 +1,86 @@
+//go:build ceph
+
+package rbd
+
+import (
+	"context"
+	"errors"
+	"fmt"
+
+	"github.com/ceph/go-ceph/rados"
+	"github.com/ceph/go-ceph/rbd"
+
+	"github.com/lockstep-storage/lockstep/driverhost"
+)
+
+// ReadBlocks implements [driverhost.BlockDriver].
+func (d *Driver) ReadBlocks(ctx context.Context, req driverhost.BlocksRequest, into []byte) error {
+	j, err := d.jobs.Readable(req)
+	if err != nil {
+		return err
+	}
+	return j.call(ctx, req, func(_ *pool, i *rbd.Image) error {
+		_, err := i.ReadAt(into, req.Offset)
+		return err
+	})
+}
+
+// WriteBlocks implements [driverhost.BlockDriver].
+func (d *Driver) WriteBlocks(ctx context.Context, req driverhost.BlocksRequest, data []byte) error {
+	return d.changeBlocks(ctx, req, func(i *rbd.Image) error {
+		result, err := i.WriteAt(data, req.Offset)
+		if result < 0 {
+			return writeError(result)
+		}
+		return err
+	})
+}
+
+// ZeroBlocks implements [driverhost.BlockDriver]. A discard may skip small parts. librbd frees the
+// space of repeated zeros too, and skips nothing.
+func (d *Driver) ZeroBlocks(ctx context.Context, req driverhost.BlocksRequest) error {
+	const page = 4096
+	zeros := make([]byte, min(page, max(0, req.Length&-req.Length))) // their length must divide the range's
+	return d.changeBlocks(ctx, req, func(i *rbd.Image) error {
+		_, err := i.WriteSame(uint64(req.Offset), uint64(req.Length), zeros, rados.OpFlagNone)
+		return err
+	})
+}
+
+// FlushBlocks only confirms that the site admits the token, because each write is durable.
+func (d *Driver) FlushBlocks(ctx context.Context, req driverhost.BlocksRequest) error {
+	req.Extent = driverhost.Extent{}
+	j, err := d.jobs.Readable(req)
+	if err != nil {
+		return err
+	}
+	return j.site.use(ctx, func(p *pool) error { return p.admit(ctx, req.Token, nil) })
+}
+
+// changeBlocks flushes each change, or librbd's cache would send it after the call.
+func (d *Driver) changeBlocks(ctx context.Context, req driverhost.BlocksRequest, change func(*rbd.Image) error) error {
+	j, err := d.jobs.Writable(req)
+	if err != nil {
+		return err
+	}
+	return j.call(ctx, req, func(_ *pool, i *rbd.Image) error { return errors.Join(change(i), i.Flush()) })
+}
+
+// call calls do with the image of a job, after the site has admitted the token.
+func (j *job) call(ctx context.Context, req driverhost.BlocksRequest, do func(*pool, *rbd.Image) error) error {
+	err := j.site.use(ctx, func(p *pool) error {
+		return j.with(p, func(i *rbd.Image) error {
+			if err := p.admit(ctx, req.Token, nil); err != nil {
+				return err
+			}
+			if err := do(p, i); err != nil {
+				return err
+			}
+			return p.confirmSnapshot(j.id, j.source)
+		})
+	})
+	if err != nil {
+		return fmt.Errorf("%s, %d bytes at %d: %w", j.name, req.Length, req.Offset, err)
+	}
+	return nil
+}

@@ -1,0 +1,100 @@
+//go:build ceph
+
+package rbd
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"slices"
+
+	"github.com/ceph/go-ceph/rbd"
+
+	"github.com/lockstep-storage/lockstep/driverhost"
+)
+
+// Extents implements [driverhost.BlockDriver].
+func (d *Driver) Extents(ctx context.Context, req driverhost.BlocksRequest) (extents []driverhost.Extent, _ error) {
+	j, err := d.jobs.Readable(req)
+	if err != nil || req.Length == 0 {
+		return nil, err
+	}
+	err = j.call(ctx, req, func(_ *pool, i *rbd.Image) error {
+		data, holes, err := j.diff(i, rbd.NoSnapshot, req.Extent)
+		extents = merged(slices.Concat(data, holes)) // a hole in a clone may show its parent
+		return err
+	})
+	return extents, err
+}
+
+// ChangedExtents implements [driverhost.BlockDriver].
+func (d *Driver) ChangedExtents(ctx context.Context, req driverhost.BlocksRequest) ([]driverhost.Extent, error) {
+	j, err := d.jobs.Readable(req)
+	if err != nil || req.Length == 0 {
+		return nil, err
+	}
+	extents := []driverhost.Extent{req.Extent}
+	if j.base.Name == "" {
+		return extents, nil
+	}
+	err = j.call(ctx, req, func(p *pool, i *rbd.Image) error {
+		changed, err := j.changes(p, i, req.Extent)
+		if err == nil {
+			extents = changed
+		} else {
+			d.log.Debug("mark of a backup not used", "image", j.name, "error", err)
+		}
+		return nil
+	})
+	return extents, err
+}
+
+// changes returns Ceph's differences from the base. It adds each extent of the base that has lost
+// data, so that it need not trust librbd to report a discard that truncates an object.
+func (j *job) changes(p *pool, image *rbd.Image, within driverhost.Extent) ([]driverhost.Extent, error) {
+	base, err := rbd.OpenImageReadOnly(p.io, j.name, j.base.Name)
+	if err != nil {
+		return nil, err
+	}
+	defer func() { _ = base.Close() }()
+	written, discarded, errSince := j.diff(image, j.base.Name, within)
+	had, _, errBase := j.diff(base, rbd.NoSnapshot, within)
+	has, _, errNow := j.diff(image, rbd.NoSnapshot, within)
+	has = merged(has)
+	lost := slices.DeleteFunc(had, func(old driverhost.Extent) bool {
+		return slices.ContainsFunc(has, func(e driverhost.Extent) bool { return e.Offset <= old.Offset && old.End() <= e.End() })
+	})
+	return merged(slices.Concat(written, discarded, lost)), errors.Join(errSince, errBase, errNow, p.confirmSnapshot(j.id, j.base))
+}
+
+// diff returns what a range has gained and lost since a snapshot, in any order. It asks the objects
+// themselves, because an object map may be out of date.
+func (j *job) diff(image *rbd.Image, since string, within driverhost.Extent) (data, holes []driverhost.Extent, err error) {
+	note := func(offset, length uint64, exists int, _ any) int {
+		start, end := max(int64(offset), within.Offset), min(int64(offset+length), within.End())
+		if e := (driverhost.Extent{Offset: start, Length: end - start}); start < end && exists != 0 {
+			data = append(data, e)
+		} else if start < end {
+			holes = append(holes, e)
+		}
+		return 0
+	}
+	from, to := within.Offset/blockSize*blockSize, min((within.End()+blockSize-1)/blockSize*blockSize, j.size)
+	err = image.DiffIterate(rbd.DiffIterateConfig{
+		SnapName: since, Offset: uint64(from), Length: uint64(to - from), IncludeParent: rbd.IncludeParent, Callback: note,
+	})
+	return data, holes, err
+}
+
+// merged sorts extents, and joins those that touch.
+func merged(extents []driverhost.Extent) (joined []driverhost.Extent) {
+	slices.SortFunc(extents, func(a, b driverhost.Extent) int { return cmp.Compare(a.Offset, b.Offset) })
+	for _, e := range extents {
+		if last := len(joined) - 1; last >= 0 && e.Offset <= joined[last].End() {
+			joined[last].Length = max(joined[last].End(), e.End()) - joined[last].Offset
+		} else {
+			joined = append(joined, e)
+		}
+	}
+	return joined
+}

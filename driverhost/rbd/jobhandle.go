@@ -1,0 +1,76 @@
+//go:build ceph
+
+package rbd
+
+import (
+	"sync"
+	"time"
+
+	"github.com/ceph/go-ceph/rbd"
+)
+
+// linger is how long an image stays open after a job's last call. Opening its journal for each
+// write would be slow, and an image that stayed open could not be deleted.
+const linger = time.Second
+
+// handle is an image that the calls of a job share. It closes by itself.
+type handle struct {
+	site           *site
+	name, snapshot string
+	writable       bool
+
+	mu    sync.Mutex
+	image *rbd.Image // nil while it is closed
+	calls int
+	idle  *time.Timer
+}
+
+// with calls do with the image. The caller uses the site.
+func (h *handle) with(p *pool, do func(*rbd.Image) error) error {
+	image, err := h.acquire(p)
+	if err != nil {
+		return err
+	}
+	defer h.release()
+	return do(image)
+}
+
+func (h *handle) acquire(p *pool) (_ *rbd.Image, err error) {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	if h.image == nil {
+		openImage := rbd.OpenImageReadOnly // no watcher, so a killed reader delays no other client
+		if h.writable {
+			openImage = rbd.OpenImage
+		}
+		if h.image, err = openImage(p.io, h.name, h.snapshot); err != nil {
+			return nil, err
+		}
+		h.site.users.Add(1) // the connection must outlive the image
+		h.idle = time.AfterFunc(linger, h.closeIfIdle)
+	}
+	h.calls++
+	return h.image, nil
+}
+
+func (h *handle) release() {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	h.calls--
+	h.idle.Reset(linger)
+}
+
+// closeIfIdle does not make callers wait for each other, because closing hangs at a lost site.
+func (h *handle) closeIfIdle() {
+	h.mu.Lock()
+	image := h.image
+	if image == nil || h.calls > 0 {
+		h.mu.Unlock()
+		return
+	}
+	h.image = nil
+	h.idle.Stop()
+	h.mu.Unlock()
+	_ = image.Close() // each write was flushed
+	h.site.users.Done()
+}

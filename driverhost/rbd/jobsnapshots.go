@@ -1,0 +1,119 @@
+//go:build ceph
+
+package rbd
+
+import (
+	"errors"
+	"fmt"
+	"hash/crc32"
+	"regexp"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/ceph/go-ceph/rbd"
+
+	"github.com/lockstep-storage/lockstep/driverhost"
+)
+
+// ownBackup matches the snapshots that this driver takes for jobs. They are named like those of
+// cinder-backup, so Cinder deletes them with their volume. The fraction of their time is a [stamp].
+var ownBackup = regexp.MustCompile(`^backup\.[^.]+\.snap\.\d+\.(\d{10})(\d{10})$`)
+
+func isOwnBackup(s rbd.SnapInfo) bool { return ownBackup.MatchString(s.Name) }
+
+func backupPrefix(job string) string { return "backup." + job + ".snap." }
+
+// stamp has two checksums of the circumstances of a snapshot. In its name, they appear and vanish
+// with it in one step.
+type stamp struct {
+	image string // of the pool and the image: a replica's snapshot may be incomplete, or differ
+	era   string // of the token, the size, and whether the image had a parent
+}
+
+func stampOf(s rbd.SnapInfo) stamp {
+	if parts := ownBackup.FindStringSubmatch(s.Name); parts != nil {
+		return stamp{parts[1], parts[2]}
+	}
+	return stamp{}
+}
+
+// history is an image with its snapshots.
+type history struct {
+	id        string
+	size      uint64
+	clone     bool
+	now       stamp
+	snapshots []rbd.SnapInfo // the oldest first
+}
+
+func (p *pool) historyOf(name string, token driverhost.Token) (h history, err error) {
+	err = p.view(name, func(i *rbd.Image) error {
+		var errs [3]error
+		h.id, errs[0] = i.GetId()
+		h.size, errs[1] = i.GetSize()
+		h.snapshots, errs[2] = i.GetSnapshotNames()
+		_, err := i.GetParent()
+		h.clone = code(err) != codeNotFound
+		return errors.Join(errs[:]...)
+	})
+	sum := func(format string, facts ...any) string {
+		return fmt.Sprintf("%010d", crc32.ChecksumIEEE(fmt.Appendf(nil, format, facts...)))
+	}
+	h.now = stamp{sum("%s %s", p.identity, h.id), sum("%d %d %d %t", token.Epoch, token.Claim, h.size, h.clone)}
+	return h, err
+}
+
+func (h history) newName(job string) string {
+	return fmt.Sprintf("%s%d.%s%s", backupPrefix(job), time.Now().Unix(), h.now.image, h.now.era)
+}
+
+// first returns the oldest chosen snapshot, or the zero value.
+func (h history) first(chosen func(rbd.SnapInfo) bool) rbd.SnapInfo {
+	if i := slices.IndexFunc(h.snapshots, chosen); i >= 0 {
+		return h.snapshots[i]
+	}
+	return rbd.SnapInfo{}
+}
+
+// takenFor returns the snapshot that a job has taken of this very image, or the zero value.
+func (h history) takenFor(job string) rbd.SnapInfo {
+	return h.first(func(s rbd.SnapInfo) bool {
+		return strings.HasPrefix(s.Name, backupPrefix(job)) && stampOf(s).image == h.now.image
+	})
+}
+
+// base returns the mark of an earlier job, or the zero value if Ceph's differences between it and the
+// source are in any doubt.
+func (h history) base(since string, source rbd.SnapInfo) rbd.SnapInfo {
+	base := h.takenFor(since)
+	if h.clone || stampOf(base) != h.now || source.Name != "" && (source.Id <= base.Id || source.Size != base.Size) {
+		return rbd.SnapInfo{}
+	}
+	return base
+}
+
+// obsolete chooses the snapshots that the end of a job removes. Those that cinder-backup has taken
+// for other backups stay, because its incrementals need them after a move out.
+func (h history) obsolete(req driverhost.BlocksJob) func(rbd.SnapInfo) bool {
+	var kept rbd.SnapInfo
+	if req.Track {
+		kept = h.takenFor(req.Job)
+	}
+	return func(s rbd.SnapInfo) bool {
+		return strings.HasPrefix(s.Name, backupPrefix(req.Job)) && s.Name != kept.Name || isOwnBackup(s) && s.Id < kept.Id
+	}
+}
+
+// confirmSnapshot returns an error if a snapshot of the image with this id is gone. A read-only handle does
+// not hear of that, and would read zeros. So it looks into the image's header.
+func (p *pool) confirmSnapshot(id string, s rbd.SnapInfo) error {
+	if s.Name == "" {
+		return nil
+	}
+	found, err := p.io.GetOmapValues("rbd_header."+id, "", fmt.Sprintf("snapshot_%016x", s.Id), 1)
+	if err == nil && len(found) == 0 {
+		return fmt.Errorf("snapshot %s was removed during the job", s.Name)
+	}
+	return err
+}
