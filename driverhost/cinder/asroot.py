@@ -34,6 +34,11 @@ def prepare() -> None:
     channel.remote_call, subprocess.Popen.__init__ = _leased(channel.remote_call), _reaped(subprocess.Popen.__init__)  # type: ignore[assignment]
 
 
+def possible() -> bool:
+    """Report whether this process is root, or its unit or container allows sudo."""
+    return not os.geteuid() or "NoNewPrivs:\t1" not in pathlib.Path("/proc/self/status").read_text()
+
+
 def paced(measure: Callable[[Any], Any]) -> Callable[[Any], Any]:
     """Return a measurement that rests once the driver uses root. The agent asks every 2 s, and each run of rootwrap starts a Python."""
     last, due = None, 0.0
@@ -98,7 +103,7 @@ def _start_reaper() -> None:
 
 
 def _new_reaper() -> Any:
-    if os.geteuid() and "NoNewPrivs:\t1" in pathlib.Path("/proc/self/status").read_text():
+    if not possible():
         raise _refusal("its unit or container forbids sudo")
     try:
         process = subprocess.Popen([*(["sudo", "-n"] if os.geteuid() else []), REAPER], stdin=subprocess.PIPE, stdout=LOCK, stderr=subprocess.PIPE, text=True)

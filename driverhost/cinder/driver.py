@@ -16,7 +16,7 @@ import time
 # The library may also be installed beside this file, which comes first.
 sys.path.insert(1, str(pathlib.Path(__file__).resolve().parent.parent / "python"))
 
-from lockstep_driver import Driver, Failed, allowed, pb, serve
+from lockstep_driver import Driver, Failed, allowed, blocks, pb, serve
 
 import home
 import inheritance
@@ -35,16 +35,17 @@ CALLS = """create_volume create_volume_from delete_volume extend_volume create_s
     unmanage_volume manageable_volumes initialize_connection terminate_connection stats freeze_backend thaw_backend failover
     failover_completed demote close_site resync_site change_group write_image read_image clone_image revert_volume manage_snapshot
     unmanage_snapshot manageable_snapshots create_group_snapshot delete_group_snapshot disconnect_volume inherit
-    begin_drill connect_drill end_drill settle_volume lost_writes rescue_volume discard""".split()
+    begin_drill connect_drill end_drill settle_volume lost_writes rescue_volume discard open_blocks close_blocks""".split()
 
 # After the drain, only a measurement or a set-up can occupy the driver's thread. One that takes so many seconds hangs at a lost site.
 HUNG = 3
 
 
-class CinderDriver(ImageCalls, snapshotcalls.SnapshotCalls, Driver):
+class CinderDriver(ImageCalls, snapshotcalls.SnapshotCalls, blocks.Blocks, Driver):
     name, vendor = "cinder", "OpenStack"
     concurrency = 1  # Cinder runs its drivers in one thread; many cannot be used by several
     unqueued = ("write_image", "read_image", "failover", "failover_completed")  # _scheduled makes them take turns with the others
+    unqueued += blocks.RANGE_CALLS  # they run no code of the driver
 
     @classmethod
     def sites(cls, options):
@@ -123,11 +124,13 @@ class CinderDriver(ImageCalls, snapshotcalls.SnapshotCalls, Driver):
         return fail_over if name == "failover" else checked
 
     def _load(self, request, options):
-        global context, exception, groups, hiding, initiators, records, recordsaves, surroundings
+        global blockdevices, blockjob, context, exception, groups, hiding, initiators, records, recordsaves, surroundings
         own = load_cinder(options)
         from cinder import context, exception
         from oslo_utils import importutils
         import asroot
+        import blockdevices
+        import blockjob
         import groups
         import hiding
         import initiators
@@ -141,6 +144,7 @@ class CinderDriver(ImageCalls, snapshotcalls.SnapshotCalls, Driver):
         self.pool_name, self.host = options.get("pool"), f"{request.host}#{self.backend}"
         self._pools = Pools(options.get("volume_backend_name") or self.backend, self.pool_name)
         self._offers, self._tasks = Offers(), periodic.Tasks()
+        self.clone_secrets = {}  # the provider_auth of temporary volumes, which no note may hold
         configuration = surroundings.configure(self.backend, own, request.directory)
         surroundings.replace_services()
         surroundings.guard()
@@ -169,6 +173,7 @@ class CinderDriver(ImageCalls, snapshotcalls.SnapshotCalls, Driver):
     def tend(self, request):
         """Restore exports after the start, and run the periodic tasks that are due."""
         records.forget()
+        self.block_jobs.forget_stale(request)
         for message in request.in_use:
             try:
                 self.driver.ensure_export(self.context, self.volume(message))
@@ -196,6 +201,8 @@ class CinderDriver(ImageCalls, snapshotcalls.SnapshotCalls, Driver):
             has |= {"manage_snapshots", "known"}
         if self.overrides("manage_existing") and self.overrides("get_manageable_volumes"):
             has |= {"manage", "known"}
+        if blockdevices.possible(self):
+            has.add("blocks")
         if self.overrides("create_group"):
             has |= {"keeps_groups", "groups"} if self.overrides("failover_replication") else {"keeps_groups"}
         if self.driver.SUPPORTS_ACTIVE_ACTIVE and self.overrides("failover_completed"):
@@ -287,6 +294,7 @@ class CinderDriver(ImageCalls, snapshotcalls.SnapshotCalls, Driver):
 
     def delete_volume(self, request):
         message = request.volume
+        self.block_jobs.forget_volume(message.id)
         never_placed = len(self._pools.names()) > 1 and "pool" not in records.kept(message) and not message.details.replication_status
         for pool in self._pools.names() if never_placed else [None]:  # a failed creation may have left something in any
             volume = self.volume(message, pool)
@@ -401,6 +409,13 @@ class CinderDriver(ImageCalls, snapshotcalls.SnapshotCalls, Driver):
             self.driver.remove_export(self.context, volume)
         except Exception as error:
             log.warning("export of volume %s not removed: %s", volume.id, error)
+
+    def open_blocks(self, request: pb.BlocksJob) -> dict:
+        blocks.check(request)
+        return blockjob.Job(self, request).open()
+
+    def close_blocks(self, request: pb.BlocksJob) -> None:
+        blockjob.Job(self, request).close()
 
     def inherit(self, request):
         records.forget()  # tend is not called during the check

@@ -6,6 +6,7 @@ that promoted images accept writes, and the way back for a site that a failover 
 driverhost/rbd/DESIGN.md explains each step: the driver in Go takes the same ones.
 """
 import contextlib
+import functools
 import json
 import time
 from concurrent import futures
@@ -16,14 +17,16 @@ import rbd
 from driver import CinderDriver, log  # first, because it finds lockstep_driver
 import preview
 import rbdaside
+import rbdblocks
 import rbdclones
 import rbddrill
 import rbdimages
 import rbdinherit
+import rbdmarks
 import rbdroster
 import rbdsettle
 import siterecord
-from lockstep_driver import Failed, allowed, copy_name, pause, pb, serve, token
+from lockstep_driver import Failed, allowed, blocks, copy_name, pause, pb, serve, token
 from rbdnames import image_of, is_internal
 from rbdpool import INCOMING, Pool, arrived, flatten, follows, mark, prove, whole
 
@@ -40,7 +43,7 @@ def admitted(name):
 class RBD(CinderDriver):
     concurrency = 0  # RBDDriver opens a connection for each call
 
-    extend_volume, read_image, unmanage_volume = map(admitted, ("extend_volume", "read_image", "unmanage_volume"))
+    extend_volume, read_image = map(admitted, ("extend_volume", "read_image"))
     create_snapshot, unmanage_snapshot = map(admitted, ("create_snapshot", "unmanage_snapshot"))
 
     @classmethod
@@ -208,6 +211,12 @@ class RBD(CinderDriver):
                 answer.setdefault("update", {}).update(self.replicate(pool, request.volume))
         return answer
 
+    def unmanage_volume(self, request: pb.VolumeRequest) -> None:
+        with self.pool() as pool:
+            pool.admit(request)
+            rbdmarks.drop_all(pool, request.volume)
+        super().unmanage_volume(request)
+
     def replicate(self, pool, volume):
         """Start the replication of a volume unless it runs, and return the update."""
         pool.seal(volume)
@@ -314,6 +323,21 @@ class RBD(CinderDriver):
                 rbdimages.overwrite(image, request.path)
         return None
 
+    def open_blocks(self, request: pb.BlocksJob) -> dict:
+        blocks.check(request)
+        connect, snapshot = functools.partial(self.site, self.active), self.snapshot(request.snapshot).name if request.HasField("snapshot") else ""
+        with connect() as pool:
+            pool.admit(request)
+            disk = rbdblocks.ImageDisk(connect, request, rbdmarks.freeze(pool, request), snapshot)
+        self.block_jobs.open(request, disk)
+        return {"size": disk.size}
+
+    def close_blocks(self, request: pb.BlocksJob) -> None:
+        with self.pool() as pool:
+            pool.admit(request)
+            self.block_jobs.forget(request.job)
+            rbdmarks.close(pool, request)
+
     def clone_image(self, request):
         with self.pool() as pool:
             self._admit_new(pool, request)
@@ -338,6 +362,7 @@ class RBD(CinderDriver):
         with self.pool() as pool:
             pool.admit(request)
             rbd.Image(pool.io, image_of(volume), snapshot=self.snapshot(request.snapshot).name, read_only=True).close()  # it must exist
+            rbdmarks.drop_all(pool, volume)  # a rollback is no write, so the differences across it are in doubt
             with rbdimages.rewriting(pool, volume):
                 answer = rbdimages.with_free_lock(pool, volume, lambda: super(RBD, self).revert_volume(request))
                 super().extend_volume(pb.ExtendVolumeRequest(call={"first": True}, volume=volume, new_size_gib=volume.size_gib))
@@ -363,7 +388,7 @@ class RBD(CinderDriver):
 
     def capabilities(self):
         copies = {"ancestry", "settle", "rescue", "discard"} if len(self.sites(self.options)) == 2 else set()
-        return copies | super().capabilities() - {"known", "export", "disconnect"}  # images have the names that the log expects, and a connection changes nothing
+        return copies | {"blocks"} | super().capabilities() - {"known", "export", "disconnect"}  # images have the names that the log expects, and a connection changes nothing
 
     def manageable_volumes(self, request):
         """Return one page. RBDDriver describes all images for that, and starts a program for each."""

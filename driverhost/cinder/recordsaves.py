@@ -48,6 +48,8 @@ def track(record: Any, message: Any) -> Any:
 
 def save(record: Any, only: Any = None) -> None:
     """Commit the changes of a record, or only those of some fields."""
+    if getattr(record, "lockstep_temporary", False):
+        return
     names = {name for name in record.obj_what_changed() if only is None or name in only}
     fields = _fields(record, names)
     carried = fields and fields.keys() <= {"update", *PAIRS}

@@ -16,6 +16,7 @@ def save(record: Any) -> None:
         return
     if not hasattr(record, "lockstep_message"):
         original = records.given(None, record.id)
+        record.lockstep_temporary = getattr(original, "lockstep_temporary", False)
         record.lockstep_message, record.lockstep_values = original.lockstep_message, original.lockstep_values
         for name in (name for name in recordsaves.PAIRS if name in record.fields):  # a copy has lost what its metadata were
             setattr(record, "_orig_" + name, dict(getattr(original, "_orig_" + name)))
