@@ -43,6 +43,9 @@ func onScratch[D any](r *run, use func(context.Context, D, *driverhost.Volume) e
 func (r *run) scratch(ctx context.Context, use func(*driverhost.Volume) error) error {
 	v := r.newVolume(1)
 	err := use(&v)
+	if r.driver == nil {
+		return err // use could not replace the process
+	}
 	return tidied(err, r.driver.DeleteVolume(ctx, driverhost.VolumeRequest{Token: r.token, Volume: v}))
 }
 
