@@ -72,8 +72,13 @@ func (j *job) backUp(ctx context.Context) error {
 	return failure
 }
 
+// save begins again after a switch, so that no backup mixes two sites. Only the driver knows whether
+// a frozen copy has arrived, and a new one would be of another moment.
 func (j *job) save(ctx context.Context) error {
-	if j.progress.Epoch == 0 || j.switched() && j.op.Kind == fsm.OpBackUpVolume { //mutant:backup-of-two-sites
+	if sn, ok := j.cfg.State.Applied().Snapshot(j.op.SnapshotID); ok && sn.Status != fsm.StatusAvailable {
+		return fmt.Errorf("snapshot %s is %s at the site in use", sn.ID, sn.Status)
+	}
+	if j.progress.Epoch == 0 || j.switched() && !j.op.Freezes() { //mutant:backup-of-two-sites
 		if err := j.locate(ctx); err != nil {
 			return err
 		}

@@ -86,7 +86,12 @@ func (j *job) closeBlocks(ctx context.Context) {
 		return
 	}
 	req.Track = req.Track && j.progress.Copied && !j.switched()
-	if err := j.call(ctx, func(ctx context.Context, d BlockDriver) error { return d.CloseBlocks(ctx, req) }); err != nil && ctx.Err() == nil {
+	err = j.call(ctx, func(ctx context.Context, d BlockDriver) error { return d.CloseBlocks(ctx, req) })
+	if next := j.progress; err == nil && next.Note != "" { // closing it again could end the attachment of a later job
+		next.Note = ""
+		err = j.commit(ctx, next)
+	}
+	if err != nil && ctx.Err() == nil {
 		j.logger.Warn("job not closed, the storage may keep a copy or an attachment", "job", req.Job, "volume", req.Volume.ID, "error", err)
 	}
 }

@@ -88,6 +88,7 @@ func withVault(t *testing.T) *node {
 		n.must(fsm.CreateVolume{Volume: fsm.Volume{ID: id, Size: 1, Host: hostName, Replicated: true}})
 	}
 	time.Sleep(time.Minute)
+	n.must(fsm.CreateSnapshot{Snapshot: fsm.Snapshot{ID: "s", VolumeID: "used"}})
 	n.must(fsm.CreateAttachment{Attachment: fsm.Attachment{ID: "a", VolumeID: "used", Status: fsm.AttachAttached}})
 	n.works("attach resume=false, halfway from=0, detach track=true", func() { n.must(backUp("old", "idle")) })
 	return n
@@ -95,6 +96,10 @@ func withVault(t *testing.T) *node {
 
 func backUp(id, volume string) fsm.Command {
 	return fsm.CreateVolumeBackup{Backup: fsm.VolumeBackup{ID: id, VolumeID: volume}, Force: true}
+}
+
+func backUpSnapshot(id string) fsm.Command {
+	return fsm.CreateVolumeBackup{Backup: fsm.VolumeBackup{ID: id, VolumeID: "used", SnapshotID: "s"}}
 }
 
 // works expects exactly some calls of a vault within a minute of an event.
@@ -127,7 +132,7 @@ func (n *node) stalls() {
 
 func (n *node) backupIs(status fsm.VolumeStatus, why string) {
 	n.tb.Helper()
-	if b, _ := n.Applied().VolumeBackup("b"); b.Status != status || !strings.Contains(explain.Refusal(b.Problem), why) {
+	if b, _ := n.Applied().VolumeBackup("b"); b.Status != status || b.Remains != "" || !strings.Contains(explain.Refusal(b.Problem), why) {
 		n.tb.Errorf("the backup is %s (%s), want %s (%s)", b.Status, explain.Refusal(b.Problem), status, why)
 	}
 }
@@ -143,6 +148,7 @@ func TestAJobContinuesOnlyWithTheSameBytes(t *testing.T) {
 		"backup, stall":           {backUp("b", "idle"), (*node).stalls, "attach resume=true, halfway from=1, detach track=true"},
 		"backup, failover":        {backUp("b", "idle"), failover, "detach track=false, erase, attach resume=false, halfway from=0, detach track=true"},
 		"frozen backup, failover": {backUp("b", "used"), failover, "attach resume=true, halfway from=1, detach track=false"},
+		"snapshot, failover":      {backUpSnapshot("b"), failover, "detach track=false, erase, attach resume=false, halfway from=0, detach track=false"},
 		"restore, stall":          {restore, (*node).stalls, "attach resume=true, halfway from=1, flush, detach track=false"},
 		"restore, failover":       {restore, failover, "detach track=false, attach resume=false, halfway from=0, flush, detach track=false"},
 	} {
@@ -190,7 +196,7 @@ func TestASilentStore(t *testing.T) {
 	bubble(t, "holds up neither a drain nor a restore", func(t *testing.T) {
 		n := withVault(t)
 		for i := range 20 {
-			n.holds("halfway", backUp(fmt.Sprint("b", i), "used"))
+			n.holds("halfway", backUpSnapshot(fmt.Sprint("b", i)))
 		}
 		n.works("attach resume=false, halfway from=0, flush, detach track=false", func() { n.must(fsm.RestoreVolume{ID: "idle", BackupID: "old"}) })
 		n.must(fsm.RequestFailover{ID: "f", Cluster: clusterName, Target: "site-b", Mode: fsm.Forced})

@@ -36,7 +36,7 @@ type VolumeBackup struct {
 	Stored    bool   `cbor:"24,keyasint,omitempty"` // the store may have a part of it, which its deletion removes
 	Whole     bool   `cbor:"25,keyasint,omitempty"` // the store has all of it; no other backup is available
 
-	// Remains is the driver's note of a job that failed. The backup's deletion closes that job again.
+	// Remains is the driver's note of a job that was not closed. The backup's deletion closes it.
 	Remains string `cbor:"26,keyasint,omitempty" bytes:"16384"`
 }
 

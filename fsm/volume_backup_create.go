@@ -60,7 +60,7 @@ func (c CreateVolumeBackup) takeSource(s *State, b *VolumeBackup, v *Volume) err
 		if v.Status != StatusAvailable && (v.Status != StatusInUse || !c.Force) {
 			return statusRefusal(v.Status, StatusAvailable)
 		}
-		return v.refuseUnadopted()
+		return cmp.Or(v.refuseUnadopted(), s.refuseFrozenTwice(v.ID))
 	}
 	sn, ok := s.Snapshot(b.SnapshotID)
 	if !ok || sn.VolumeID != v.ID {
@@ -68,6 +68,16 @@ func (c CreateVolumeBackup) takeSource(s *State, b *VolumeBackup, v *Volume) err
 	}
 	b.Size, b.DataAt = sn.Size, sn.CreatedAt
 	return sn.CheckSource()
+}
+
+// refuseFrozenTwice allows one backup of a volume itself at a time, because its driver keeps one mark.
+func (s *State) refuseFrozenTwice(volume string) error {
+	for op := range s.Jobs() {
+		if op.VolumeID == volume && op.Freezes() {
+			return statusRefusal(StatusBackingUp, StatusAvailable)
+		}
+	}
+	return nil
 }
 
 // takeStore gives a backup its store, and its parent there.

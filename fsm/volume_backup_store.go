@@ -46,7 +46,7 @@ func noStore(b *VolumeBackup) error {
 	return refuseField(ErrConflict, BackupStoreUnknown, "store", cmp.Or(b.Store, b.Service), b.ID)
 }
 
-// storesOf returns the stores to and from which a cluster can copy volumes, or why there are none.
+// storesOf returns the stores to and from which a cluster can copy volumes, or why it cannot.
 func (s *State) storesOf(cluster string) ([]BackupStore, error) {
 	switch offered, _ := s.Abilities(cluster); {
 	case len(offered.Stores) == 0:

@@ -133,6 +133,7 @@ func TestABackupLeavesAVolumeToItsServers(t *testing.T) {
 	t.Parallel()
 	l := backedUp(t)
 	l.do(fsm.CreateAttachment{Attachment: fsm.Attachment{ID: "a", VolumeID: "v", Instance: "server", Status: fsm.AttachAttached}}, backUp("b", "v"))
+	l.conflict(backUp("second", "v"), fsm.VolumeStatusInvalid)
 	l.conflict(fsm.ExtendVolume{ID: "v", Size: 2, InUse: true}, fsm.SourceBeingCopied)
 	l.failsOver("f", "site-b")
 	l.do(fsm.CreateAttachment{Attachment: fsm.Attachment{ID: "evacuated", VolumeID: "v", Instance: "server"}})

@@ -123,7 +123,7 @@ type Fallback struct {
 	RescuedID  string    `json:"rescued_id"` // the volume that is made of this backup already, if any
 }
 
-// Fallbacks returns those of a cluster. A deployment without backups has none.
+// Fallbacks returns those of a cluster. The list is empty in a deployment without backups.
 func (c *Client) Fallbacks(ctx context.Context, cluster string) ([]Fallback, error) {
 	return askField[[]Fallback](ctx, c, "fallbacks", request{method: http.MethodGet, path: "/v1/clusters/" + segment(cluster) + "/fallbacks"})
 }

@@ -16,15 +16,15 @@ func (s *scene) done(cmd fsm.Command) {
 	s.do(fsm.EndOperation{Operation: s.state.Owed(hosts[0], 1)[0].ID, Host: hosts[0], Epoch: 1})
 }
 
-// backUp makes a backup in the store at a site.
-func (s *scene) backUp(id, volume, project, site string) {
+// backUp makes a backup of "logs" in the store at a site.
+func (s *scene) backUp(id, project, site string) {
 	stores := []fsm.BackupStore{{Name: "default", Site: "default"}, {Name: "site-b", Site: "site-b"}}
 	if site != stores[0].Site {
 		slices.Reverse(stores)
 	}
 	s.do(fsm.ReportAbilities{Host: hosts[0], Abilities: fsm.Abilities{Blocks: true, Stores: stores}})
 	s.aMinuteLater()
-	s.done(fsm.CreateVolumeBackup{Backup: fsm.VolumeBackup{ID: id, VolumeID: volume, ProjectID: project}})
+	s.done(fsm.CreateVolumeBackup{Backup: fsm.VolumeBackup{ID: id, VolumeID: "logs", ProjectID: project}})
 }
 
 func TestAVolumeFallsBackOnItsOwnersNewestBackupElsewhere(t *testing.T) {
@@ -34,11 +34,11 @@ func TestAVolumeFallsBackOnItsOwnersNewestBackupElsewhere(t *testing.T) {
 	for _, v := range []fsm.Volume{{ID: "bare"}, {ID: "logs"}, {ID: "early", Replicated: true}, {ID: "late", Replicated: true}} {
 		s.create(v)
 	}
-	s.backUp("older", "logs", "p", "site-b")
-	s.backUp("right", "logs", "p", "site-b")
+	s.backUp("older", "p", "site-b")
+	s.backUp("right", "p", "site-b")
 	s.done(fsm.RestoreVolume{ID: "early", BackupID: "older"})
-	s.backUp("foreign", "logs", "q", "site-b")
-	s.backUp("burnt", "logs", "p", "default")
+	s.backUp("foreign", "q", "site-b")
+	s.backUp("burnt", "p", "default")
 	s.done(fsm.RestoreVolume{ID: "late", BackupID: "older"})
 
 	checks := s.plan(fsm.Forced).Checks

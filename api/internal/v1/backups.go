@@ -68,7 +68,7 @@ func (h *Handlers) rescueFallback(x *web.Exchange) error {
 	if !x.Repeated {
 		f := preflight.FallbackOf(x.State, cluster, asked.VolumeID)
 		if f.Backup.ID == "" {
-			return notFound("volume_id", asked.VolumeID, fmt.Sprintf("volume %q needs no backup, or has none within reach; type: lockstep volume backup rescue %s --plan", web.Cut(asked.VolumeID), cluster))
+			return notFound("volume_id", asked.VolumeID, fmt.Sprintf("volume %q was not left behind, or has no backup within reach; type: lockstep volume backup rescue %s --plan", web.Cut(asked.VolumeID), cluster))
 		}
 		v := likeOriginal(x, &f.Volume, cmp.Or(f.Volume.Name, f.Volume.ID))
 		v.ID, v.Description, v.Metadata = id, "from a backup of "+f.Volume.ID, []fsm.KeyValue{{Key: fsm.SourceBackupKey, Value: f.Backup.ID}}

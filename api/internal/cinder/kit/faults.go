@@ -17,7 +17,7 @@ func NoBackup(id string) error {
 	return web.NewFault(http.StatusNotFound, "Backup %s could not be found.", id)
 }
 
-// BackupNotIn returns the fault for a backup that has none of the statuses that a request needs.
+// BackupNotIn returns the fault for a backup that lacks one of the statuses that a request needs.
 func BackupNotIn(statuses ...string) error {
 	return web.BadRequest("Invalid backup: Backup status must be %s", strings.Join(statuses, " or "))
 }
