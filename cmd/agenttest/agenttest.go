@@ -1,10 +1,12 @@
-// Package agenttest lets a simulation run an agent's real steps and drills, without its processes
+// Package agenttest lets a simulation run an agent's real steps, drills and stores, without its processes
 // and sockets. Go keeps the packages below cmd/internal from scripts, so they get these names.
 package agenttest
 
 import (
+	"github.com/lockstep-storage/lockstep/cmd/internal/backups"
 	"github.com/lockstep-storage/lockstep/cmd/internal/drills"
 	"github.com/lockstep-storage/lockstep/cmd/internal/steps"
+	"github.com/lockstep-storage/lockstep/driverhost"
 )
 
 type (
@@ -17,3 +19,8 @@ type (
 	// DrillCopy is a drill's copy of a replica.
 	DrillCopy = drills.Copy
 )
+
+// DirectoryStore returns the store for backups of volumes in a directory.
+func DirectoryStore(dir string) (driverhost.BackupStore, error) {
+	return backups.Open(backups.Config{Directory: dir})
+}

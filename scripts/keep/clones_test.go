@@ -33,6 +33,10 @@ func (h *history) clone() {
 	h.volumes[id] = &volume{}
 	h.volumes[id].wrote(number)
 	h.disturb(&source, &sn)
+	h.resumeOrCrash(resume)
+}
+
+func (h *history) resumeOrCrash(resume func()) {
 	if h.rng.IntN(2) == 0 {
 		resume()
 		return

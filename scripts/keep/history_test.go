@@ -61,6 +61,7 @@ type history struct {
 	writes    int
 	volumes   map[string]*volume
 	snapshots map[string]int // the number in each
+	backedUp  map[string]int // likewise for the backups of volumes; nil without a store
 	seen      []copyOf
 
 	before     []copyOf // at the last check
@@ -147,6 +148,8 @@ func (h *history) moves() (weighted []func()) {
 		{2, h.writeLate},
 		{2, h.fleeToOlder},
 		{1, h.undoTransfer},
+		{3, h.backUp},
+		{3, h.restoreVolume},
 	}
 	for _, m := range moves {
 		weighted = append(weighted, slices.Repeat([]func(){m.make}, m.weight)...)

@@ -38,7 +38,7 @@ func TestSimulated(t *testing.T) {
 				d := simulate(t, sites, 1+int(seed%4)/3)
 				defer d.stop()
 				h := newHistory(t, seed, d, sites)
-				h.full, h.images = true, d.images
+				h.full, h.images, h.backedUp = true, d.images, map[string]int{}
 				h.run()
 			})
 		})
@@ -71,6 +71,7 @@ type simulation struct {
 	cfg    file.Config
 	hosts  []string
 	images *images
+	vault  driverhost.Backups
 	stop   func()
 
 	mu      sync.Mutex
@@ -83,6 +84,11 @@ func simulate(t *testing.T, sites *storage, members int) *simulation {
 	t.Helper()
 	d := &simulation{t: t, images: &images{dir: sites.dir}, cfg: file.DefaultConfig(), s: fsm.NewState(), changed: make(chan struct{})}
 	d.cfg.Sites, d.cfg.ReplicationInterval, d.cfg.BlockSize = sites.paths(), interval, file.MinBlockSize
+	store, err := agenttest.DirectoryStore(storageIn(t, "/dev/shm").dir)
+	if err != nil {
+		t.Fatal(err)
+	}
+	d.vault = driverhost.Backups{Offered: []fsm.BackupStore{{Name: "vault"}}, Stores: map[string]driverhost.BackupStore{"vault": store}}
 	for i := range members {
 		d.hosts = append(d.hosts, fmt.Sprintf("node%d@files", i+1))
 	}
@@ -109,7 +115,7 @@ func (d *simulation) start() {
 	for i, host := range d.hosts {
 		read := file.NewReader()
 		h, err := driverhost.New(driverhost.Config{
-			State: d, Proposer: d, Images: d.images, Retry: time.Second, StatsEvery: interval, Logger: hclog.NewNullLogger(),
+			State: d, Proposer: d, Images: d.images, Backups: d.vault, Retry: time.Second, StatsEvery: interval, Logger: hclog.NewNullLogger(),
 			Services: []driverhost.Service{{
 				Host: host, Node: fmt.Sprint("node", i+1), Cluster: cluster, Targets: d.cfg.Targets(), Lease: endless{ctx}, Open: d.open,
 				Sites: func(ctx context.Context) ([]driverhost.SiteReport, error) { return read(ctx, d.cfg) },
