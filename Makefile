@@ -559,6 +559,11 @@ bench-rules: build ## Fail if 200 policy rules and notifications make creating o
 	$(INSTALL) /usr/lib/rabbitmq/bin=rabbitmq-server
 	go test -run='^$$' -bench='CloudRules' -benchtime=9x -timeout=30m ./scripts/bench
 
+.PHONY: bench-backups
+bench-backups: build ## Fail if a backup or a restore is slower than with Cinder's driver, or takes 256 MiB; BACKUPS=-gib=10
+	$(INSTALL) $(NEEDS_backups)
+	go test -vet=off -tags=backups -run='^$$' -bench=BesideCinder -benchtime=1x -timeout=1h ./scripts/backups -bin=$(CURDIR)/bin/lockstep $(BACKUPS)
+
 .PHONY: bench-move
 bench-move: build ## Time and memory for the import of a Cinder with 100,000 volumes
 	$(INSTALL) $(NEEDS_move)

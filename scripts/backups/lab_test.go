@@ -5,7 +5,6 @@ package backups_test
 
 import (
 	"bufio"
-	"bytes"
 	"encoding/json"
 	"errors"
 	"flag"
@@ -27,22 +26,29 @@ import (
 
 var binary = flag.String("bin", "", "absolute path of lockstep, beside which lockstep-driver-rbd is")
 
+// setup chooses a store.
+type setup struct {
+	kind, starter string // without a starter, it is a directory
+	compression   string // of a directory
+	bandwidth     int    // MiB a second
+}
+
 // lab is three nodes with the default timing and one store.
 type lab struct {
 	*devcluster.Deployment
+	setup
 
-	api  *client.Client
-	kind string
+	api *client.Client
 }
 
-func newLab(t *testing.T, kind, starter string) *lab {
+func newLab(t testing.TB, s setup) *lab {
 	t.Helper()
-	l := &lab{kind: kind, Deployment: &devcluster.Deployment{
+	l := &lab{setup: s, Deployment: &devcluster.Deployment{
 		TB: t, Program: *binary, Dir: devcluster.TestDir(t), Pace: devcluster.Pace{Every: 200 * time.Millisecond, For: 5 * time.Minute},
 	}}
 	l.Must(errors.Join(os.Mkdir(l.Path("default"), 0o750), os.Mkdir(l.Path("site-b"), 0o750), os.Mkdir(l.Path("store"), 0o750)))
-	l.startStore(starter)
-	text, err := os.ReadFile(l.Path("store", kind+".yaml"))
+	l.startStore()
+	text, err := os.ReadFile(l.Path("store", l.kind+".yaml"))
 	l.Must(err)
 	store := strings.NewReplacer("\n", "\n      ", "ceph: {", "ceph: {program: "+filepath.Dir(*binary)+"/lockstep-driver-rbd, ").Replace(string(text))
 	for range 3 {
@@ -51,10 +57,10 @@ bootstrap_expect: 3
 backends:
   - {name: files, cluster: prod@files, driver: file, options: {sites: {default: %q, site-b: %q}}}
 volume_backups:
-  bandwidth_mib: 1 # so that a job has a middle
+  bandwidth_mib: %d
   stores:
     - %s
-`, l.Path("default"), l.Path("site-b"), store))
+`, l.Path("default"), l.Path("site-b"), l.bandwidth, store))
 	}
 	l.Start(l.Nodes...)
 	l.api = l.Client(client.Options{}, l.Nodes...)
@@ -68,23 +74,30 @@ func (l *lab) awaitReady() {
 	}
 }
 
-func (l *lab) startStore(starter string) {
-	if starter == "" {
-		l.Write("store/directory.yaml", "name: vault\ndirectory: "+l.Path("store"))
+func (l *lab) startStore() {
+	if l.starter == "" {
+		l.Write("store/directory.yaml", fmt.Sprintf("{name: vault, directory: %q, compression: %q}", l.Path("store"), l.compression))
 		l.Write("store/cinder-directory.conf", "[DEFAULT]\nbackup_posix_path = "+l.Path("store"))
 		return
 	}
 	port, err := freeport.Find(l.Context(), 20)
 	l.Must(err)
-	cmd := exec.CommandContext(l.Context(), starter, l.Path("store"), "127.0.0.1", fmt.Sprint(port))
+	l.script(l.starter, l.Path("store"), "127.0.0.1", fmt.Sprint(port))
+}
+
+// script starts a program that ends with its input, and waits for its first line.
+func (l *lab) script(program string, args ...string) (io.Writer, *bufio.Reader) {
+	cmd := exec.CommandContext(l.Context(), program, args...)
 	in, err := cmd.StdinPipe()
 	l.Must(err)
 	out, err := cmd.StdoutPipe()
 	cmd.Stderr, cmd.Cancel, cmd.WaitDelay = l.Output(), in.Close, 20*time.Second
 	l.Must(errors.Join(err, cmd.Start()))
 	l.Cleanup(func() { _ = cmd.Wait() })
-	_, err = bufio.NewReader(out).ReadString('\n')
+	answers := bufio.NewReader(out)
+	_, err = answers.ReadString('\n')
 	l.Must(err)
+	return in, answers
 }
 
 func (l *lab) get(n *devcluster.Agent, path string, into any) error {
@@ -132,11 +145,23 @@ func (l *lab) exported(id string) (b *driverhost.Backup, service string) {
 // cinderRestores has Cinder's driver restore a backup, and returns the file.
 func (l *lab) cinderRestores(id string) string {
 	b, service := l.exported(id)
+	file := l.emptyFile(b.Size)
+	l.startCinder(service)("restore", "", b, file)
+	return file
+}
+
+func (l *lab) emptyFile(size int64) string {
 	l.Write("by-cinder", "")
-	call, err := json.Marshal(map[string]any{"verb": "restore", "how": "", "backup": b, "file": l.Path("by-cinder")})
-	l.Must(errors.Join(err, os.Truncate(l.Path("by-cinder"), b.Size)))
-	cmd := exec.CommandContext(l.Context(), "./ask-cinder", service, l.Path("store", "cinder-"+l.kind+".conf"))
-	cmd.Stdin, cmd.Stderr = bytes.NewReader(call), l.Output()
-	l.Must(cmd.Run())
+	l.Must(os.Truncate(l.Path("by-cinder"), size))
 	return l.Path("by-cinder")
+}
+
+// startCinder returns a function that makes one call of ask-cinder, and updates the backup.
+func (l *lab) startCinder(service string) func(verb, how string, b *driverhost.Backup, file string) {
+	calls, answers := l.script("./ask-cinder", service, l.Path("store", "cinder-"+l.kind+".conf"))
+	return func(verb, how string, b *driverhost.Backup, file string) {
+		l.Must(json.NewEncoder(calls).Encode(map[string]any{"verb": verb, "how": how, "backup": b, "file": file}))
+		answer, err := answers.ReadBytes('\n')
+		l.Must(errors.Join(err, json.Unmarshal(answer, b)))
+	}
 }

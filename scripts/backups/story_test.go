@@ -19,12 +19,12 @@ import (
 func TestJobsOutliveTheirMemberAndTheirSite(t *testing.T) {
 	for kind, starter := range map[string]string{"directory": "", "swift": "./start-swift", "s3": "./start-ceph", "ceph": "./start-ceph"} {
 		t.Run(kind, func(t *testing.T) {
-			l := newLab(t, kind, starter)
+			l := newLab(t, setup{kind: kind, starter: starter, bandwidth: 1}) // so that a job has a middle
 			l.typed("type create replicated --replicated")
 			db := l.typed("volume create --size 1 --type replicated --name db --wait")
 			copied := l.typed("volume create --size 1 --type replicated --name copy --wait")
 			l.write(db, 1, 0, 1)
-			l.write(db, 2, 300, 48)
+			l.write(db, 2, 300, 80)
 			l.write(copied, 3, 900, 1)
 
 			l.typed("volume backup create db")

@@ -7,7 +7,7 @@ import (
 
 // TestDir returns a new directory for the nodes of a test. If the test fails, the directory
 // stays, because the nodes' logs are there.
-func TestDir(t *testing.T) string {
+func TestDir(t testing.TB) string {
 	t.Helper()
 	dir, err := os.MkdirTemp("", "lockstep-test-") //nolint:usetesting // t.TempDir removes its directory after a failure, too
 	if err != nil {
