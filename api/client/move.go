@@ -160,7 +160,7 @@ func (c *Client) ReleaseStorage(ctx context.Context, pause uint64) (Move, error)
 // ExportRecords yields all records in batches, each encoded as in an [ImportBatch]. They are of
 // one state only if the deployment stays paused.
 func (c *Client) ExportRecords(ctx context.Context) iter.Seq2[[]byte, error] {
-	return moveList[[]byte](ctx, c, http.MethodPost, "records")
+	return moveList[[]byte](ctx, c, http.MethodPost, "records", "backups", "true")
 }
 
 // CancelExport lets a paused deployment serve again.
@@ -172,12 +172,12 @@ func moveStep(name string, body any) request {
 	return request{method: http.MethodPost, path: "/v1/move/" + name, body: body, wait: moveTime}
 }
 
-func moveList[T any](ctx context.Context, c *Client, method, name string) iter.Seq2[T, error] {
+func moveList[T any](ctx context.Context, c *Client, method, name string, query ...string) iter.Seq2[T, error] {
 	return pages(func(marker string) ([]T, string, error) {
 		page, err := ask[struct {
 			Items []T    `json:"items"`
 			Next  string `json:"next"`
-		}](ctx, c, request{method: method, path: "/v1/move/" + name, query: url.Values{"marker": {marker}}, wait: moveTime})
+		}](ctx, c, request{method: method, path: "/v1/move/" + name, query: given(append([]string{"marker", marker}, query...)...), wait: moveTime})
 		return page.Items, page.Next, err
 	})
 }

@@ -66,7 +66,7 @@ paths:
     post:
       summary: List all records with their secrets
       description: Changes nothing. Each item holds several records, like `put` in a batch. The pages are of one state only while the deployment is paused.
-      query: [move_marker]
+      query: [move_marker, move_backups]
       answers: {200: {record: {items: [text], next: move_next}}}
   /v1/move/cancel:
     post:

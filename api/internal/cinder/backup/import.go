@@ -28,6 +28,10 @@ func importRecord(x *kit.Exchange) error {
 	}
 	b := r.backup()
 	b.ProjectID, b.UserID, b.Service = x.Project, x.User, driverClass(x.State, asked.Text("backup_service"))
+	b.Store = r.Info.Store
+	if _, known := x.State.StoreOf(&b); !known { // another deployment may have another name for it
+		b.Store = ""
+	}
 	cmd := fsm.ImportVolumeBackup{Backup: b, Others: x.Admin} //mutant:user-imports-for-others
 	if err := x.Create(b.ID, cmd); err != nil {
 		return inCindersWords(err)

@@ -35,6 +35,12 @@ type record struct {
 	EncryptionKey string            `json:"encryption_key_id"`
 	CreatedAt     time.Time         `json:"created_at"`
 	DataAt        time.Time         `json:"data_timestamp"`
+	Info          driverInfo        `json:"driver_info"`
+}
+
+// driverInfo is the part of a record that Cinder's drivers ignore.
+type driverInfo struct {
+	Store string `json:"lockstep_store,omitempty"`
 }
 
 func decodeRecord(url string) (*record, error) {

@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"github.com/lockstep-storage/lockstep/api/internal/apitest"
+	"github.com/lockstep-storage/lockstep/fsm"
 )
 
 const otherID = "0a0a0a0a-1111-4111-8111-111111111111"
@@ -46,7 +47,7 @@ func TestARecordOfCinderIsExportedAsItCame(t *testing.T) {
 	apitest.WantStatus(t, importURL(c.admin, text), http.StatusCreated)
 	c.n.Work(t)
 	got := c.export(otherID)
-	for _, own := range []string{"user_id", "host", "created_at", "updated_at"} {
+	for _, own := range []string{"user_id", "host", "created_at", "updated_at", "driver_info"} {
 		want[own] = got[own]
 	}
 	if fmt.Sprint(got) != fmt.Sprint(want) {
@@ -55,6 +56,28 @@ func TestARecordOfCinderIsExportedAsItCame(t *testing.T) {
 	if b, _ := c.n.Known().VolumeBackup(otherID); b.ProjectID != apitest.Project {
 		t.Errorf("got the project %q, want that of the caller", b.ProjectID)
 	}
+}
+
+func TestARecordFindsItsStoreAmongSeveralOfOneKind(t *testing.T) {
+	t.Parallel()
+	c := newCloud(t)
+	own := c.n.Known().BackupStores()[0]
+	for cl := range c.n.Known().Clusters() {
+		c.n.Report(t, cl.Name, fsm.Abilities{Blocks: true, Stores: []fsm.BackupStore{{Name: "other", Service: own.Service}, own}})
+	}
+	apitest.WantStatus(t, c.importWith(c.admin, "id", otherID), http.StatusCreated)
+	if b, _ := c.n.Known().VolumeBackup(otherID); b.Store != own.Name {
+		t.Errorf("got the store %q, want %q", b.Store, own.Name)
+	}
+}
+
+func TestAClientThatKnowsNoBackupsCannotMoveOut(t *testing.T) {
+	t.Parallel()
+	c := newCloud(t)
+	apitest.WantAnswers(t, []apitest.Answered{
+		{"an earlier release", c.admin.Do(http.MethodPost, "/v1/move/records", nil), 400, "would leave them out"},
+		{"this one", c.admin.Do(http.MethodPost, "/v1/move/records?backups=true", nil), 200, ""},
+	})
 }
 
 func TestAForgedRecordIsRefusedWithTheCause(t *testing.T) {
