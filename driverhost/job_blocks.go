@@ -33,12 +33,15 @@ func (j *job) blocksJob(ctx context.Context) (BlocksJob, error) {
 		return BlocksJob{}, fmt.Errorf("volume %s is not in %s", b.VolumeID, j.op.Cluster)
 	}
 	req := BlocksJob{
-		Token: j.token, Job: j.name(), Volume: s.volume(v), Note: cmp.Or(j.progress.Note, b.Remains),
+		Token: j.token, Job: j.name(), Volume: s.volume(v), Note: j.progress.Note,
 		Write: j.op.Kind == fsm.OpRestoreVolume, Freeze: j.op.Freezes(), Resume: j.progress.Opened,
 	}
-	if j.op.SnapshotID != "" {
+	switch {
+	case j.op.Kind == fsm.OpDeleteBackup:
+		req.Note = b.Remains
+	case j.op.SnapshotID != "":
 		req.Snapshot = new(s.snapshot(j.op.SnapshotID))
-	} else if j.op.BacksUp() {
+	case j.op.BacksUp():
 		req.Track, req.Since = true, b.ParentID
 	}
 	return req, s.inReach(v.ID)

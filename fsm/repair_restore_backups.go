@@ -5,6 +5,7 @@ import "slices"
 // keepVolumeBackups adds the backups of volumes that only the restored state knows. The present
 // records all stay, because they describe the stores, and may be the last copies of lost volumes.
 func (r *restoration) keepVolumeBackups(from *State) {
+	checks := 0
 	for b := range values(from.backups) {
 		if _, exists := r.backups.Get(b.ID); exists || r.deleted(b.Index) {
 			continue
@@ -13,6 +14,10 @@ func (r *restoration) keepVolumeBackups(from *State) {
 			b.Index = r.nextIn(r.backupOrder, r.m)
 		}
 		r.addBackup(&b)
+		if b.Usable() {
+			checks++
+			r.checkBackup(b, checks)
+		}
 	}
 	for _, b := range slices.Collect(values(r.backups)) {
 		if b.Status.busy() && len(r.JobsOf(b.ID)) == 0 {
@@ -24,5 +29,15 @@ func (r *restoration) keepVolumeBackups(from *State) {
 		if _, exists := r.volumes.Get(last.VolumeID); !exists {
 			r.restores.Delete(last.VolumeID)
 		}
+	}
+}
+
+// checkBackup has a member look for a backup that a user may have deleted since. If no cluster
+// serves, the record stays as it is: after a disaster, a backup in error would help no one.
+func (r *restoration) checkBackup(b VolumeBackup, nth int) {
+	if op, err := r.storeOperation(OpImportBackup, &b); err == nil && nth < 1<<(64-maxIndexBits) {
+		b.Status = StatusCreating
+		r.putBackup(&b, r.m)
+		r.oweNth(op, nth, r.m)
 	}
 }

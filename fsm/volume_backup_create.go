@@ -199,10 +199,10 @@ func (s *State) endBackup(op *Operation, why *Refusal, m Meta) {
 	if !ok {
 		return
 	}
-	if why == nil {
+	if b.Remains = cmp.Or(op.Job.Note, b.Remains); why == nil {
 		b.Status, b.Stored, b.Whole = StatusAvailable, true, true
 	} else {
-		b.Status, b.Problem, b.Remains = StatusError, why, op.Job.Note
+		b.Status, b.Problem = StatusError, why
 	}
 	s.putBackup(&b, m)
 }

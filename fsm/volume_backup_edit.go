@@ -73,6 +73,8 @@ func (c DeleteVolumeBackup) apply(s *State, m Meta) error {
 	case c.Forget || !b.Stored:
 		s.dropBackup(&b)
 		return nil
+	case b.Remains != "" && s.workedOn(b.VolumeID): // closing its job could end the connection of another
+		return refuseField(ErrConflict, SourceBeingCopied, "volume_id", b.VolumeID)
 	}
 	op, err := s.storeOperation(OpDeleteBackup, &b)
 	if err != nil {

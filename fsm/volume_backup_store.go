@@ -58,13 +58,18 @@ func (s *State) storesOf(cluster string) ([]BackupStore, error) {
 	}
 }
 
-// storeFor returns the store for a new backup of a volume: the first that names its site, or else the first.
+// storeFor returns the store for a new backup of a volume. It prefers one that names its site, and
+// then one that names any.
 func (s *State) storeFor(v *Volume) (BackupStore, error) {
 	stores, err := s.storesOf(v.clusterName())
 	if err != nil {
 		return BackupStore{}, err
 	}
-	return stores[max(0, slices.IndexFunc(stores, func(st BackupStore) bool { return slices.Contains(st.For, v.Site) }))], nil
+	i := slices.IndexFunc(stores, func(st BackupStore) bool { return slices.Contains(st.For, v.Site) })
+	if i < 0 {
+		i = slices.IndexFunc(stores, func(st BackupStore) bool { return len(st.For) > 0 })
+	}
+	return stores[max(0, i)], nil
 }
 
 // storeOperation returns an operation that needs only the store of a backup. It prefers the cluster

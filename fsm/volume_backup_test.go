@@ -12,7 +12,9 @@ const posix = "cinder.backup.drivers.posix.PosixBackupDriver"
 
 func offersStores(host string) fsm.ReportAbilities {
 	return fsm.ReportAbilities{Host: host, Abilities: fsm.Abilities{Blocks: true, Stores: []fsm.BackupStore{
-		{Name: "near", Service: posix, Site: "default"}, {Name: "far", Service: posix, Site: "site-b", For: []string{"site-b"}},
+		{Name: "retired", Service: "old"},
+		{Name: "near", Service: posix, Site: "default", For: []string{"site-c"}},
+		{Name: "far", Service: posix, Site: "site-b", For: []string{"site-b"}},
 	}}}
 }
 
@@ -84,6 +86,7 @@ func (h *history) checkBackups() {
 func TestAChainOfBackupsStaysInOneProjectAndStore(t *testing.T) {
 	t.Parallel()
 	l := backedUp(t)
+	equal(t, "the store for a site that none names", l.volumeBackup("full").Store, "near")
 	l.conflict(increment("i1", "q"), fsm.BackupParentMissing)
 	l.done(increment("i1", "p"))
 	l.done(increment("i2", "p"))
@@ -180,4 +183,27 @@ func TestARestoredStateKeepsTheBackupsThatTheStoresHave(t *testing.T) {
 	for id, want := range map[string]fsm.VolumeStatus{"full": "", "newer": fsm.StatusAvailable, "running": fsm.StatusError} {
 		equal(t, id, l.volumeBackup(id).Status, want)
 	}
+}
+
+func TestABackupThatOnlyARestoredStateKnowsIsChecked(t *testing.T) {
+	t.Parallel()
+	l := backedUp(t)
+	file := backup(t, l.s)
+	l.do(l.upload(file))
+	l.done(fsm.DeleteVolumeBackup{ID: "full"})
+	l.do(l.upload(file))
+	equal(t, "the status before the check", l.volumeBackup("full").Status, fsm.StatusCreating)
+	l.do(l.end(l.s.JobsOf("full")[0], "it is missing"))
+	equal(t, "the status", l.volumeBackup("full").Status, fsm.StatusError)
+}
+
+func TestAJobThatWasNotClosedIsClosedAlone(t *testing.T) {
+	t.Parallel()
+	l := backedUp(t)
+	l.do(backUp("b", "v"))
+	op := l.s.JobsOf("b")[0]
+	report := progressOf(l.s, op)
+	report.Progress.Note = "attached"
+	l.do(report, l.end(op, ""), backUp("next", "v"))
+	l.conflict(fsm.DeleteVolumeBackup{ID: "b"}, fsm.SourceBeingCopied)
 }

@@ -105,10 +105,10 @@ func Fallbacks(state *fsm.State, cluster string) (all []Fallback) {
 	if !hasBackups(state) {
 		return nil
 	}
-	reach, last := survivors{state, state.BackupStores()}, lastSwitch(state, cluster)
+	reach := survivors{state, state.BackupStores()}
 	for _, volumes := range [...]iter.Seq[fsm.Volume]{state.UnreplicatedVolumes(cluster), state.ReplicatedVolumes(cluster)} {
 		for v := range volumes {
-			if f, needed := reach.fallback(&v, &last); needed {
+			if f, needed := reach.fallback(&v); needed {
 				all = append(all, f)
 			}
 		}
@@ -119,17 +119,21 @@ func Fallbacks(state *fsm.State, cluster string) (all []Fallback) {
 // FallbackOf returns one of [Fallbacks], or the zero value.
 func FallbackOf(state *fsm.State, cluster, volume string) (f Fallback) {
 	if v, _ := state.Volume(volume); cmp.Or(v.Cluster, v.Host) == cluster {
-		f, _ = survivors{state, state.BackupStores()}.fallback(&v, new(lastSwitch(state, cluster)))
+		f, _ = survivors{state, state.BackupStores()}.fallback(&v)
 	}
 	return f
 }
 
-func (r survivors) fallback(v *fsm.Volume, last *fsm.Failover) (_ Fallback, needed bool) {
+func (r survivors) fallback(v *fsm.Volume) (_ Fallback, needed bool) {
 	if site, lost := r.state.LostAt(v.ID); lost {
 		return Fallback{Volume: *v, Backup: r.newest(v, site)}, true
 	}
 	restore, ok := r.state.LastRestore(v.ID)
-	if !ok || !v.Follows() || last.Group != "" && last.Group != v.ReplicaGroup || !tears(last, restore) {
+	if !ok || !v.Follows() {
+		return Fallback{}, false
+	}
+	last := lastSwitch(r.state, v)
+	if !tears(&last, restore) {
 		return Fallback{}, false
 	}
 	f := Fallback{Volume: *v, Torn: true}
@@ -151,9 +155,10 @@ func tears(f *fsm.Failover, restore fsm.VolumeRestore) bool {
 	return f.Mode == fsm.Forced && restore.Epoch < f.Epoch && cmp.Or(f.Contact.At, f.RequestedAt).Sub(restore.At) <= lag
 }
 
-func lastSwitch(state *fsm.State, cluster string) fsm.Failover {
+// lastSwitch returns the failover that has moved a volume last, if the history has it.
+func lastSwitch(state *fsm.State, v *fsm.Volume) fsm.Failover {
 	for f := range state.Failovers(0) {
-		if f.Cluster == cluster && f.SwitchedAt != 0 {
+		if f.Cluster == cmp.Or(v.Cluster, v.Host) && f.SwitchedAt != 0 && (f.Group == "" || f.Group == v.ReplicaGroup) {
 			return f
 		}
 	}

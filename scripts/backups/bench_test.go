@@ -27,14 +27,14 @@ func BenchmarkBesideCinder(b *testing.B) {
 			l := newLab(b, setup{kind: "directory", compression: compression})
 			cinder := l.startCinder("cinder.backup.drivers.posix.PosixBackupDriver")
 			id := l.typed(fmt.Sprint("volume create --wait --size ", *gib))
-			source, idle := l.file("default", id), l.peakMiB()
+			source, idle := l.file(id), l.peakMiB()
 			l.fill(id)
 			for b.Loop() {
 				var ours string
 				theirs := &driverhost.Backup{ID: uuid.NewString(), VolumeID: id, Size: *gib << 30}
 				race(b, "backup", func() { ours = l.typed("volume backup create --wait " + id) }, func() { cinder("save", compression, theirs, source) })
 				race(b, "restore", func() { ours = l.typed("volume backup restore --wait " + ours) }, func() { cinder("restore", "", theirs, l.emptyFile(theirs.Size)) })
-				l.same(source, l.file("default", ours))
+				l.same(source, l.file(ours))
 			}
 			grown := l.peakMiB() - idle
 			if b.ReportMetric(grown, "job-MiB"); grown > 256 {
@@ -65,7 +65,7 @@ func (l *lab) fill(volume string) {
 	for dice := rand.New(rand.NewPCG(1, 1)); len(text) < 256<<20; {
 		text = fmt.Appendf(text, "%08x ", dice.Uint32N(2000)*2654435761)
 	}
-	f, err := os.OpenFile(l.file("default", volume), os.O_WRONLY, 0)
+	f, err := os.OpenFile(l.file(volume), os.O_WRONLY, 0)
 	l.Must(err)
 	for i := range *gib {
 		l.write(volume, byte(i), i<<10, 256)

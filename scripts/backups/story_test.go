@@ -33,12 +33,12 @@ func TestJobsOutliveTheirMemberAndTheirSite(t *testing.T) {
 			l.typed("drill prod@files --yes --wait") // the replicas are current
 			newest := l.typed("volume backup create db --incremental")
 			l.interrupt(l.failOver("site-b", "forced"))
-			l.same(l.file("default", db), l.cinderRestores(newest))
+			l.same(l.file(db), l.cinderRestores(newest))
 
 			l.typed("volume backup restore " + newest + " --over copy --yes")
 			l.interrupt(l.killMember, l.failOver("default", "planned"))
 			l.AwaitOutput(l.Nodes[0], 0, "available", "volume", "show", "copy")
-			l.same(l.file("default", db), l.file("default", copied))
+			l.same(l.file(db), l.file(copied))
 		})
 	}
 }
@@ -52,11 +52,11 @@ func (l *lab) typed(line string) string {
 	return shown.ID
 }
 
-func (l *lab) file(site, volume string) string { return l.Path(site, "volumes", "volume-"+volume) }
+func (l *lab) file(volume string) string { return l.Path("default", "volumes", "volume-"+volume) }
 
 // write puts random bytes into a volume, at an odd offset. It counts in MiB.
 func (l *lab) write(volume string, seed byte, offset, length int64) {
-	f, err := os.OpenFile(l.file("default", volume), os.O_WRONLY, 0)
+	f, err := os.OpenFile(l.file(volume), os.O_WRONLY, 0)
 	l.Must(err)
 	_, err = io.CopyN(io.NewOffsetWriter(f, offset<<20+7), rand.NewChaCha8([32]byte{seed}), length<<20)
 	l.Must(errors.Join(err, f.Close()))

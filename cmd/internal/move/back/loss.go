@@ -41,7 +41,7 @@ const (
 )
 
 // lossTexts returns the words for each kind.
-func lossTexts() []Loss {
+func lossTexts() []Loss { //nolint:funlen // one table
 	return []Loss{
 		lostBackend: {
 			What:   "volumes or groups on a backend for which Cinder has no service",
