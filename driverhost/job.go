@@ -29,7 +29,9 @@ type job struct {
 	interrupt context.CancelCauseFunc
 	lostOnce  func() // counts the loss of the driver's process, however many calls have met it
 
-	done, total atomic.Int64 // as the store has reported them
+	done, total atomic.Int64           // as the store has reported them
+	waits       atomic.Pointer[string] // see [fsm.JobProgress]
+	diskFailed  atomic.Bool            // so the backup is not to blame
 }
 
 // tryJob is [worker.try] for an operation on a backup.
@@ -65,6 +67,9 @@ func (j *job) call(ctx context.Context, method func(context.Context, BlockDriver
 		}
 		return done{}, method(ctx, blocks)
 	})
+	if res.failure != nil && ctx.Err() == nil {
+		j.diskFailed.Store(true)
+	}
 	if err == nil {
 		return res.failure
 	}
@@ -115,30 +120,27 @@ func (j *job) unlessCancelled(ctx context.Context, work func(context.Context) er
 	return err
 }
 
-// atStore repeats a call while the store is away.
-func (j *job) atStore(ctx context.Context, call func() error) error {
-	return persist(ctx, j.logger.With("backup", j.op.Job.BackupID), "backup store", j.done.Load, call)
-}
-
-// copyWith runs the store's copy from the committed progress, and commits how far it gets.
-func (j *job) copyWith(ctx context.Context, copyFrom func(context.Context, Progress) error) error {
-	j.done.Store(j.progress.Done)
-	j.total.Store(j.progress.Total)
+// atStore repeats a call while the store is away. Meanwhile it commits how far the call has got, and why it waits.
+func (j *job) atStore(ctx context.Context, call func(context.Context) error) error {
+	j.reached(j.progress.Done, j.progress.Total)
 	ctx, stop := context.WithCancel(ctx)
 	ended := make(chan error, 1)
 	var wg sync.WaitGroup
 	defer wg.Wait()
 	defer stop()
 	wg.Go(func() {
-		ended <- j.atStore(ctx, func() error { return copyFrom(ctx, Progress{From: j.done.Load(), Reached: j.reached}) })
+		ended <- persist(ctx, j.logger.With("backup", j.op.Job.BackupID), "backup store", j.done.Load, func() error {
+			err := call(ctx)
+			if _, away := Pause(err); away {
+				j.waits.Store(new(text(err.Error())))
+			}
+			return err
+		})
 	})
 	for {
 		select {
 		case err := <-ended:
-			if err != nil {
-				return err
-			}
-			return j.flush(ctx)
+			return err
 		case <-time.After(reportJobEvery):
 			if err := j.checkpoint(ctx); err != nil {
 				return err
@@ -147,19 +149,25 @@ func (j *job) copyWith(ctx context.Context, copyFrom func(context.Context, Progr
 	}
 }
 
+// resumed returns the progress for a call of the store, within atStore.
+func (j *job) resumed() Progress { return Progress{From: j.done.Load(), Reached: j.reached} }
+
 func (j *job) reached(bytes, total int64) {
 	j.total.Store(total)
 	j.done.Store(bytes)
+	j.waits.Store(new(""))
 }
 
 // checkpoint commits the progress. It reads that before the flush, which must cover it.
 func (j *job) checkpoint(ctx context.Context) error {
 	next := j.progress
-	if next.Done, next.Total = j.done.Load(), j.total.Load(); next == j.progress {
+	if next.Done, next.Total, next.Waits = j.done.Load(), j.total.Load(), *j.waits.Load(); next == j.progress {
 		return nil
 	}
-	if err := j.flush(ctx); err != nil { //mutant:progress-before-the-flush
-		return err
+	if next.Done != j.progress.Done {
+		if err := j.flush(ctx); err != nil { //mutant:progress-before-the-flush
+			return err
+		}
 	}
 	return j.commit(ctx, next)
 }

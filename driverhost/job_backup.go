@@ -92,8 +92,8 @@ func (j *job) save(ctx context.Context) error {
 		return err
 	}
 	objects := 0
-	if err := j.copyWith(ctx, func(ctx context.Context, p Progress) (err error) {
-		objects, err = store.Save(ctx, b, disk, p)
+	if err := j.atStore(ctx, func(ctx context.Context) (err error) {
+		objects, err = store.Save(ctx, b, disk, j.resumed())
 		return err
 	}); err != nil {
 		return err
@@ -106,7 +106,7 @@ func (j *job) locate(ctx context.Context) error {
 	store, b, err := j.backup()
 	if err == nil && j.switched() {
 		j.closeBlocks(ctx)
-		err = j.atStore(ctx, func() error { return store.Delete(ctx, b) })
+		err = j.atStore(ctx, func(ctx context.Context) error { return store.Delete(ctx, b) })
 	}
 	if err != nil {
 		return err
@@ -158,8 +158,15 @@ func (j *job) load(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	if err := j.copyWith(ctx, func(ctx context.Context, p Progress) error { return store.Restore(ctx, b, disk, p) }); err != nil {
-		return fmt.Errorf("backup %s: %w", b.ID, err)
+	err = j.atStore(ctx, func(ctx context.Context) error { return store.Restore(ctx, b, disk, j.resumed()) })
+	if !j.diskFailed.Load() {
+		j.judgeBackup(ctx, b.ID, err)
+	}
+	if err != nil {
+		return err
+	}
+	if err := j.flush(ctx); err != nil {
+		return err
 	}
 	return j.copied(ctx, 0)
 }
@@ -171,10 +178,13 @@ func (j *job) describe(ctx context.Context) (*fsm.BackedUpVolume, error) {
 		return nil, err
 	}
 	var was BackedUpVolume
-	err = j.atStore(ctx, func() (err error) {
+	err = j.atStore(ctx, func(ctx context.Context) (err error) {
 		was, err = store.Describe(ctx, b)
 		return err
 	})
+	if err != nil {
+		j.judgeBackup(ctx, b.ID, err)
+	}
 	return was.forLog(), err
 }
 
@@ -184,7 +194,7 @@ func (j *job) deleteBackup(ctx context.Context) error {
 		return err
 	}
 	j.closeBlocks(ctx)
-	return j.atStore(ctx, func() error { return store.Delete(ctx, b) })
+	return j.atStore(ctx, func(ctx context.Context) error { return store.Delete(ctx, b) })
 }
 
 // backup describes the job's backup to its store.

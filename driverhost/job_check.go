@@ -1,6 +1,10 @@
 package driverhost
 
-import "context"
+import (
+	"context"
+
+	"github.com/lockstep-storage/lockstep/fsm"
+)
 
 // CheckBackup restores a backup with its parents, so that its store checks every chunk. The bytes go
 // nowhere, so it needs no room and passes no gate.
@@ -9,7 +13,25 @@ func (h *Host) CheckBackup(ctx context.Context, id string) error {
 	if err != nil {
 		return err
 	}
-	return store.Restore(ctx, b, nowhere{}, Progress{Reached: func(int64, int64) {}})
+	err = store.Restore(ctx, b, nowhere{}, Progress{Reached: func(int64, int64) {}})
+	if len(h.workers) > 0 {
+		h.workers[0].judgeBackup(ctx, id, err)
+	}
+	return err
+}
+
+// judgeBackup records how reading a backup has ended, unless that says nothing about the backup.
+func (w *worker) judgeBackup(ctx context.Context, id string, failure error) {
+	finding := fsm.ReportBackup{Host: w.svc.Host, ID: id}
+	if _, away := Pause(failure); away || ctx.Err() != nil {
+		return
+	}
+	if failure != nil {
+		finding.Error = text(failure.Error())
+	}
+	if err := w.report(ctx, finding); err != nil {
+		w.logger.Warn("finding about a backup not recorded", "backup", id, "error", err)
+	}
 }
 
 // nowhere is a [Disk] of zeros that forgets what is written to it.

@@ -217,6 +217,9 @@ func TestASilentStore(t *testing.T) {
 		n.must(backUp("b", "idle"))
 		time.Sleep(9 * time.Minute)
 		n.backupIs(fsm.StatusCreating, "")
+		if waits := n.Applied().JobsOf("b")[0].Job.Waits; waits != errBroken.Error() {
+			t.Errorf("the job waits for %q", waits)
+		}
 		time.Sleep(2 * time.Minute)
 		n.backupIs(fsm.StatusError, errBroken.Error())
 	})

@@ -76,7 +76,7 @@ func bounds() map[string]int {
 		"ReportDrill.Volumes": fsm.MaxDrillBatch, "Straggler.Why": 255, "Twins": fsm.MaxTwins,
 		"AdvanceAudit.From": 512, "AdvanceAudit.To": 512,
 		"Owners": fsm.MaxStagedResults, "LostCopy.Reference": 255, "SettleVolumes.Volumes": fsm.MaxSettled,
-		"Remains": 16 << 10, "JobProgress.Note": 16 << 10, "BackedUpVolume.Metadata": 1000,
+		"Waits": 4096, "Remains": 16 << 10, "JobProgress.Note": 16 << 10, "BackedUpVolume.Metadata": 1000,
 		"Choices": fsm.MaxChoices, "Pools": fsm.MaxPools, "Filter": 4096, "Goodness": 4096,
 		"Silent": 1000, "Add": fsm.MaxGroupVolumes, "Remove": fsm.MaxGroupVolumes, "Limits": fsm.MaxLimits, "Part": fsm.MaxBackupPart,
 	}

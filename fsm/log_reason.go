@@ -356,6 +356,7 @@ const (
 	VolumeBackupNotFound      Reason = "volume_backup_not_found"
 	VolumeBackupExists        Reason = "volume_backup_exists"
 	VolumeBackupStatusInvalid Reason = "volume_backup_status_invalid"
+	VolumeBackupDamaged       Reason = "volume_backup_damaged"
 	VolumeBackupPartial       Reason = "volume_backup_partial"
 	VolumeBackupHasIncrements Reason = "volume_backup_has_increments"
 	BackupParentMissing       Reason = "backup_parent_missing"

@@ -58,6 +58,7 @@ func (g *generator) backups(s *fsm.State) fsm.Command {
 	return pick[fsm.Command](g,
 		fsm.CreateVolumeBackup{Backup: fsm.VolumeBackup{ID: id, VolumeID: g.volumeOf(s), SnapshotID: pick(g, "", "", g.snapOf(s))}, Force: true, Incremental: g.odds(4)},
 		importOf(id, "p", "elsewhere"),
+		fsm.ReportBackup{Host: g.host(), ID: b, Error: pick(g, "", "damaged")},
 		fsm.EditVolumeBackup{ID: b, Edit: fsm.Edit{Name: &id}},
 		fsm.ResetVolumeBackup{ID: b, Status: pick(g, fsm.StatusAvailable, fsm.StatusError)},
 		fsm.DeleteVolumeBackup{ID: b, Force: g.odds(2), Forget: g.odds(9)},

@@ -161,6 +161,7 @@ var commands = [...]declaration{
 	140: grows(aUser[RestoreVolume]).since(4),
 	141: bounded(theService[ReportJob]).since(4),
 	142: bounded(aUser[SteerJob]).since(4),
+	143: bounded(theService[ReportBackup]).since(4),
 }
 
 // declaration defines the rules for one type of command. The zero value is the strictest:

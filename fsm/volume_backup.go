@@ -19,7 +19,7 @@ type VolumeBackup struct {
 	Description string       `cbor:"8,keyasint,omitempty"`
 	Metadata    []KeyValue   `cbor:"9,keyasint,omitempty"`
 	Status      VolumeStatus `cbor:"10,keyasint,omitempty"` // restoring is derived
-	Problem     *Refusal     `cbor:"11,keyasint,omitempty"` // why it is in error
+	Problem     *Refusal     `cbor:"11,keyasint,omitempty"` // why it is in error, or see [ReportBackup]
 	Size        int64        `cbor:"12,keyasint,omitempty"` // GiB
 	Zone        string       `cbor:"13,keyasint,omitempty"`
 	DataAt      Time         `cbor:"14,keyasint,omitempty"` // when the volume had these data

@@ -14,8 +14,8 @@ type CreateVolumeBackup struct {
 	Force  bool         `cbor:"2,keyasint,omitempty"` // allow it while the volume is in use
 	Host   string       `cbor:"3,keyasint,omitempty"`
 
-	// Incremental needs an earlier backup of the same project. If that has another store or size, the
-	// new backup is a full one.
+	// Incremental needs an earlier backup of the same project. If that has another store or size, or
+	// is in doubt, the new backup is a full one.
 	Incremental bool `cbor:"4,keyasint,omitempty"`
 }
 
@@ -91,7 +91,7 @@ func (c CreateVolumeBackup) takeStore(s *State, b *VolumeBackup, v *Volume) erro
 		return err
 	}
 	at, _ := s.StoreOf(&parent)
-	if length := len(s.BackupChain(parent.ID)); at.Name == b.Store && parent.Size == b.Size && length > 0 && length < maxChain {
+	if at.Name == b.Store && parent.Size == b.Size && len(s.BackupChain(parent.ID)) < maxChain && !s.BackupInDoubt(parent.ID) {
 		b.ParentID = parent.ID
 	}
 	return nil

@@ -61,7 +61,7 @@ func (l *log) backsUp() {
 	l.do(progressOf(l.s, op), fsm.SteerJob{Operation: op.ID, Bandwidth: new(int64(9))}, l.end(op, ""))
 	l.done(importOf("b1", "p", "key"), fsm.RestoreVolume{ID: "rescued", BackupID: "b0"})
 	l.do(fsm.EditVolumeBackup{ID: "b0", Edit: fsm.Edit{Name: new("nightly")}}, fsm.ResetVolumeBackup{ID: "b1", Status: fsm.StatusError})
-	l.done(fsm.DeleteVolumeBackup{ID: "b1"})
+	l.done(fsm.DeleteVolumeBackup{ID: "b1"}, fsm.ReportBackup{Host: n1, ID: "b0", Error: "damaged"})
 }
 
 // checkBackups checks that the statuses of backups agree with their jobs, and the counts with the records.
@@ -92,6 +92,10 @@ func TestAChainOfBackupsStaysInOneProjectAndStore(t *testing.T) {
 	l.done(increment("i2", "p"))
 	equal(t, "length of the chain", len(l.s.BackupChain("i2")), 3)
 	l.conflict(fsm.DeleteVolumeBackup{ID: "i1", Force: true}, fsm.VolumeBackupHasIncrements)
+	l.done(fsm.ReportBackup{Host: n1, ID: "full", Error: "damaged"}, increment("anew", "p"))
+	equal(t, "the parent in a damaged chain", l.volumeBackup("anew").ParentID, "")
+	l.done(fsm.ReportBackup{Host: n1, ID: "i2"}, fsm.DeleteVolumeBackup{ID: "anew"})
+	equal(t, "in doubt after it was read", l.s.BackupInDoubt("i1"), false)
 	l.done(fsm.ExtendVolume{ID: "v", Size: 2})
 	l.done(increment("grown", "p"))
 	equal(t, "the parent of a larger backup", l.volumeBackup("grown").ParentID, "")

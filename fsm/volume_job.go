@@ -36,6 +36,8 @@ type JobProgress struct {
 	Container string `cbor:"10,keyasint,omitempty"`
 	Key       string `cbor:"11,keyasint,omitempty"`
 	Objects   int    `cbor:"12,keyasint,omitempty"`
+
+	Waits string `cbor:"13,keyasint,omitempty" chars:"4096"` // why the store is unavailable, while it is
 }
 
 // RunsJob reports whether the operation works on a backup, and does not just create a volume for one.

@@ -94,6 +94,8 @@ type Job struct {
 	Done      int64     `json:"done"`          // bytes of work
 	Total     int64     `json:"total"`         // 0 while unknown
 	Bandwidth int64     `json:"bandwidth_mib"` // a second; 0: as the node is configured
+	Store     string    `json:"store"`
+	Waits     string    `json:"waits"` // why the store is unavailable, while it is
 	BeganAt   time.Time `json:"began_at,omitzero"`
 }
 

@@ -28,7 +28,8 @@ type VolumeRequest struct {
 	Size       int64             `json:"size"` // GiB, at least 1
 	VolumeType string            `json:"volume_type,omitempty"`
 	Metadata   map[string]string `json:"metadata,omitempty"`
-	Image      string            `json:"imageRef,omitempty"` // id or name in Glance; empty: an empty volume
+	Image      string            `json:"imageRef,omitempty"`  // id or name in Glance; empty: an empty volume
+	BackupID   string            `json:"backup_id,omitempty"` // in place of an image
 }
 
 // CreateVolume starts the creation of a volume and returns before it is complete.

@@ -40,6 +40,8 @@ components:
         done: {type: integer, description: Bytes of work that no crash can undo.}
         total: {type: integer, description: 0 while unknown.}
         bandwidth_mib: {type: integer, description: "MiB a second; 0 for that of the node."}
+        store: text
+        waits: {is: text, description: "Why the store is unavailable, while it is."}
         began_at?: {type: string, format: date-time}
     fallback:
       record:

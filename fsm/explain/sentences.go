@@ -364,8 +364,9 @@ var sentences = map[fsm.Reason]string{
 	fsm.VolumeBackupNotFound:      "Backup {value} could not be found.",
 	fsm.VolumeBackupExists:        "backup {value} exists already",
 	fsm.VolumeBackupStatusInvalid: "backup {1} is {value}, and must be {any} with no restore under way",
+	fsm.VolumeBackupDamaged:       "it could not be read the last time, so make a new backup",
 	fsm.VolumeBackupPartial:       "backup {1} is not whole, so it cannot be {value}: delete it, and make another",
-	fsm.VolumeBackupHasIncrements: "incremental backups need backup {value}: delete those first",
+	fsm.VolumeBackupHasIncrements: "incremental backups need backup {value}: delete or forget the newer ones of its volume first",
 	fsm.BackupParentMissing:       "an incremental backup needs an available backup of volume {value}: make a full one first",
 	fsm.BackupParentBusy:          "backup {value} of the same volume is {1}: try again when that has ended",
 	fsm.BackupParentUnknown:       "the record needs the backup {value} in the same store: import that first",
@@ -378,7 +379,7 @@ var sentences = map[fsm.Reason]string{
 	fsm.BackupGigabytesExceeded:   "VolumeBackupSizeExceedsAvailableQuota: Requested backup exceeds allowed Backup gigabytes quota. Requested {value}G, quota is {1}G and {2}G has been consumed.",
 	fsm.BackingUpFailed:           "its backup failed",
 	fsm.RestoringFailed:           "restoring a backup into it failed",
-	fsm.JobNotFound:               "job {value} is not running: to see the jobs, type: lockstep volume backup jobs",
+	fsm.JobNotFound:               "job {value} is not running",
 	fsm.BandwidthInvalid:          "the bandwidth must be 0 to {1} MiB a second, not {value}",
 
 	// Drills and promises.

@@ -16,6 +16,8 @@ type Backups struct {
 	Lost          int        // their store is at Site, or no member has it
 	Fallbacks     []Fallback // for the volumes that stay behind, as far as they have one
 	Without       int        // volumes that stay behind, and have no reachable backup
+	Doubted       int        // fallbacks that are known to have a fault
+	Stores        []fsm.BackupStore
 }
 
 // Fallback is the backup that can replace a volume.
@@ -27,7 +29,7 @@ type Fallback struct {
 	Torn bool
 }
 
-func (b Backups) warns() bool { return b.Lost > 0 }
+func (b Backups) warns() bool { return b.Lost+b.Without+b.Doubted > 0 }
 
 func (Backups) stake() string { return "" } // a failover destroys no backup
 
@@ -55,6 +57,12 @@ func (s subject) backups() Finding {
 			found.Without++
 		}
 	}
+	for _, f := range found.Fallbacks {
+		if s.state.BackupInDoubt(f.Backup.ID) {
+			found.Doubted++
+		}
+	}
+	found.Stores = reach.stores
 	return found
 }
 
@@ -90,13 +98,13 @@ func (r survivors) serves(b *fsm.VolumeBackup, v *fsm.Volume, lost string) bool 
 	return b.Usable() && b.ProjectID == v.ProjectID && r.outlives(b, lost) //mutant:fallback-of-an-earlier-owner
 }
 
+// newest takes a backup that is in doubt only as the last hope.
 func (r survivors) newest(v *fsm.Volume, lost string) fsm.VolumeBackup {
-	for _, b := range r.state.BackupsOf(v.ID) {
-		if r.serves(&b, v, lost) {
-			return b
-		}
+	all := slices.DeleteFunc(r.state.BackupsOf(v.ID), func(b fsm.VolumeBackup) bool { return !r.serves(&b, v, lost) })
+	if len(all) == 0 {
+		return fsm.VolumeBackup{}
 	}
-	return fsm.VolumeBackup{}
+	return all[max(0, slices.IndexFunc(all, func(b fsm.VolumeBackup) bool { return !r.state.BackupInDoubt(b.ID) }))]
 }
 
 // Fallbacks returns one for each volume of a cluster that is out of reach or torn. It looks at every

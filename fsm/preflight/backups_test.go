@@ -37,13 +37,15 @@ func TestAVolumeFallsBackOnItsOwnersNewestBackupElsewhere(t *testing.T) {
 	s.backUp("older", "p", "site-b")
 	s.backUp("right", "p", "site-b")
 	s.done(fsm.RestoreVolume{ID: "early", BackupID: "older"})
+	s.backUp("damaged", "p", "site-b")
+	s.do(fsm.ReportBackup{Host: hosts[0], ID: "damaged", Error: "a chunk is missing"})
 	s.backUp("foreign", "q", "site-b")
 	s.backUp("burnt", "p", "default")
 	s.done(fsm.RestoreVolume{ID: "late", BackupID: "older"})
 
 	checks := s.plan(fsm.Forced).Checks
 	c := checks[slices.IndexFunc(checks, func(c preflight.Check) bool { return c.Name == "backups" })]
-	for _, want := range []string{"1 of 4 backups would be out of reach", "logs stays, and has backup right", "1 volume would stay without"} {
+	for _, want := range []string{"1 of 5 backups would be out of reach", "logs stays, and has backup right", "1 volume would stay without"} {
 		if said := explain.Finding(c.Finding, fsm.Forced).Message; c.Result != preflight.Warning || !strings.Contains(said, want) {
 			t.Errorf("%s: %q lacks %q", c.Result, said, want)
 		}

@@ -19,16 +19,18 @@ func listJobs(x *web.Exchange) (any, error) {
 	}
 	jobs := []client.Job{}
 	for _, op := range slices.SortedFunc(x.State.Jobs(), func(a, b fsm.Operation) int { return cmp.Compare(a.ID, b.ID) }) {
-		jobs = append(jobs, jobView(&op))
+		jobs = append(jobs, jobView(x.State, &op))
 	}
 	return map[string]any{"jobs": jobs}, nil
 }
 
-func jobView(op *fsm.Operation) client.Job {
+func jobView(state *fsm.State, op *fsm.Operation) client.Job {
 	j := &op.Job
+	b, _ := state.VolumeBackup(j.BackupID)
+	store, _ := state.StoreOf(&b)
 	view := client.Job{
 		ID: strconv.FormatUint(op.ID, 10), Kind: "restore", State: "running", BackupID: j.BackupID, VolumeID: op.VolumeID, Member: op.Host,
-		Done: j.Done, Total: j.Total, Bandwidth: j.Bandwidth, BeganAt: j.BeganAt.Time(),
+		Done: j.Done, Total: j.Total, Bandwidth: j.Bandwidth, BeganAt: j.BeganAt.Time(), Store: store.Name,
 	}
 	switch {
 	case op.BacksUp():
@@ -41,8 +43,8 @@ func jobView(op *fsm.Operation) client.Job {
 	switch {
 	case j.Cancelled || j.Copied || j.Error != "":
 		view.State = "ending"
-	case j.Epoch == 0 && op.VolumeID != "":
-		view.State = "waiting"
+	case j.Waits != "" || j.Epoch == 0 && op.VolumeID != "":
+		view.State, view.Waits = "waiting", j.Waits
 	}
 	return view
 }
@@ -56,7 +58,7 @@ func (h *Handlers) steerJob(x *web.Exchange) error {
 	id := x.Param("id")
 	number, err := strconv.ParseUint(id, 10, 64)
 	if err != nil {
-		return notFound("job", id, fmt.Sprintf("%q is not the number of a job; type: lockstep volume backup jobs", web.Cut(id)))
+		return notFound("job", id, fmt.Sprintf("job %q is not a number", web.Cut(id)))
 	}
 	if err := x.Commit(id, fsm.SteerJob{Operation: number, Cancel: asked.Cancel, Bandwidth: asked.Bandwidth}); err != nil {
 		return err

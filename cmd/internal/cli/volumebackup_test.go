@@ -50,13 +50,13 @@ func TestAVolumeThatStaysBehindComesBackFromItsBackups(t *testing.T) { //nolint:
 	}
 	logs := filepath.Join(dir, "site-a/volumes/volume-"+idOf("volume create --size 1 --name logs --wait"))
 	write(logs, 0, "monday")
-	idOf("volume backup create logs --name monday --wait")
+	oldest := idOf("volume backup create logs --name monday --wait")
 	write(logs, 0, "tuesday")
 	newest := idOf("volume backup create logs --name tuesday --incremental --wait")
 	holds("site-a", idOf("volume backup restore monday --over logs --yes --wait"), "monday\x00")
 
 	says("", "type create replicated --replicated")
-	idOf("volume create --size 1 --type replicated --wait")
+	holds("site-a", idOf("volume backup restore tuesday --type replicated --name copy --wait"), "tuesday")
 	says("checked 1 backup of 1 GiB: "+newest, "drill prod@files --backups 3 --yes --wait")
 	says("logs stays, and has backup "+newest, "failover prod@files site-b --plan")
 	if _, _, stderr := run(t, addr, "failover", "prod@files", "site-b", "--yes", "--wait"); !strings.Contains(stderr, "lockstep volume backup rescue prod@files") {
@@ -73,5 +73,7 @@ func TestAVolumeThatStaysBehindComesBackFromItsBackups(t *testing.T) { //nolint:
 	if code != term.ExitError || !strings.Contains(stderr, filepath.Base(chunks[0])) {
 		t.Errorf("a missing chunk gives the exit code %d and %s", code, stderr)
 	}
+	says("could not be read", "volume backup list")
+	says(oldest, "volume backup rescue prod@files --plan")
 	says("deleted", "volume backup delete tuesday --wait")
 }

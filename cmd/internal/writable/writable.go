@@ -3,6 +3,7 @@
 package writable
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -10,6 +11,7 @@ import (
 	"maps"
 	"path/filepath"
 	"slices"
+	"strings"
 	"time"
 
 	"golang.org/x/sys/unix"
@@ -26,7 +28,7 @@ func Problems(ctx context.Context, cfg config.Config, unit *Unit) (problems []er
 	dirs := directories(cfg)
 	for _, key := range slices.Sorted(maps.Keys(dirs)) {
 		found := make(chan error, 1)
-		go func() { found <- unit.check(dirs[key]) }() // nothing can end a call to a share that hangs
+		go func() { found <- cmp.Or(unit.check(dirs[key]), checkStore(key, dirs[key])) }() // nothing can end a call to a share that hangs
 		var err error
 		select {
 		case err = <-found:
@@ -60,8 +62,23 @@ func directories(cfg config.Config) map[string]string {
 			dirs[fmt.Sprintf("backends[%d].options.sites.%s", i, site)] = dir
 		}
 	}
+	for i, store := range cfg.VolumeBackups.Stores {
+		if len(cfg.Backends) > 0 {
+			dirs[fmt.Sprintf("%s[%d].directory", storesKey, i)] = store.Directory
+		}
+	}
 	maps.DeleteFunc(dirs, func(_, dir string) bool { return dir == "" })
 	return dirs
+}
+
+const storesKey = "volume_backups.stores"
+
+// checkStore returns an error for a store of backups that is missing. The agent never creates one.
+func checkStore(key, dir string) error {
+	if strings.HasPrefix(key, storesKey) && unix.Access(dir, unix.F_OK) != nil {
+		return fmt.Errorf("%s does not exist: mount or create it", dir)
+	}
+	return nil
 }
 
 // Check returns why this process can neither write to a directory nor create it, with the remedy.

@@ -7,6 +7,7 @@ import (
 	"testing"
 	"testing/fstest"
 
+	"github.com/lockstep-storage/lockstep/cmd/internal/backups"
 	"github.com/lockstep-storage/lockstep/cmd/internal/config"
 	"github.com/lockstep-storage/lockstep/cmd/internal/setup"
 	"github.com/lockstep-storage/lockstep/cmd/internal/writable"
@@ -59,5 +60,14 @@ func TestTheUnitAlsoHoldsForTheNextConfiguration(t *testing.T) {
 		if got := writable.UnitOf(root, file) != nil; got != want {
 			t.Errorf("%s has the unit: %v, want %v", file, got, want)
 		}
+	}
+}
+
+func TestAStoreOfBackupsMustExist(t *testing.T) {
+	t.Parallel()
+	cfg := config.Config{Backends: []config.Backend{{}}}
+	cfg.VolumeBackups.Stores = []backups.Config{{Directory: t.TempDir()}, {Directory: t.TempDir() + "/unmounted"}}
+	if got := writable.Problems(t.Context(), cfg, nil); len(got) != 1 || !strings.Contains(got[0].Error(), "unmounted does not exist") {
+		t.Errorf("got %v", got)
 	}
 }

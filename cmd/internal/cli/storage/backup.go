@@ -3,6 +3,7 @@ package storage
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"strconv"
 
@@ -27,9 +28,17 @@ func backupCommand(a *term.App) *cobra.Command {
 				return showBackup(a, b)
 			}),
 		}),
-		a.Removal("forget ID", "Forget a backup whose store will not come back", "forgetting a backup",
-			"This forgets the backup %s. Its store keeps the data, but Lockstep can no longer restore them.", (*client.Client).ForgetVolumeBackup),
+		a.Removal("forget BACKUP", "Forget a backup whose store will not come back", "forgetting a backup",
+			"This forgets the backup %s. Its store keeps the data, but Lockstep can no longer restore them.", forgetBackup),
 	)
+}
+
+func forgetBackup(c *client.Client, ctx context.Context, name string) error { //nolint:revive // in the order of a method of the client
+	b, err := findBackup(ctx, c, name, term.ToChange)
+	if err != nil {
+		return err
+	}
+	return c.ForgetVolumeBackup(ctx, b.ID)
 }
 
 func backupCreateCommand(a *term.App) *cobra.Command {
@@ -42,7 +51,13 @@ func backupCreateCommand(a *term.App) *cobra.Command {
 		if err != nil {
 			return err
 		}
-		r.VolumeID = v.ID
+		if r.VolumeID = v.ID; r.SnapshotID != "" {
+			sn, err := find(ctx, "volume snapshot", r.SnapshotID, term.ToChange, w.Snapshot, w.Snapshots(ctx), func(s client.Snapshot) (string, string) { return s.ID, s.Name })
+			if err != nil {
+				return err
+			}
+			r.SnapshotID = sn.ID
+		}
 		id, err := w.CreateVolumeBackup(ctx, r)
 		if err != nil {
 			return err
@@ -55,7 +70,7 @@ func backupCreateCommand(a *term.App) *cobra.Command {
 	})
 	flags := cmd.Flags()
 	flags.StringVar(&r.Name, "name", "", "display name")
-	flags.StringVar(&r.SnapshotID, "snapshot", "", "back up the volume's snapshot with this id")
+	flags.StringVar(&r.SnapshotID, "snapshot", "", "back up this snapshot of the volume, by id or name")
 	flags.BoolVar(&r.Incremental, "incremental", false, "store only what differs from the newest backup")
 	flags.BoolVar(&r.Force, "force", false, "allow a volume in use; the backup is like a disk after a crash")
 	return cmd
@@ -64,6 +79,7 @@ func backupCreateCommand(a *term.App) *cobra.Command {
 func backupRestoreCommand(a *term.App) *cobra.Command {
 	var into client.VolumeRestore
 	var ok term.Consent
+	var volumeType string
 	cmd := jobCommand(a, &cobra.Command{
 		Use: "restore BACKUP", Short: "Restore a backup into a new volume, or over another", Args: term.Arguments("BACKUP"),
 		Example: "  lockstep volume backup restore monday --name db-monday --wait\n  lockstep volume backup restore monday --over db --wait",
@@ -74,7 +90,7 @@ func backupRestoreCommand(a *term.App) *cobra.Command {
 			return a.Confirm(ok, into.VolumeID, "overwriting a volume", fmt.Sprintf("This overwrites the data of the volume %s.", into.VolumeID))
 		},
 	}, func(ctx context.Context, w *jobWatch, args []string) error {
-		id, err := beginRestore(ctx, w.Client, args[0], into)
+		id, err := beginRestore(ctx, w.Client, args[0], volumeType, into)
 		if err != nil {
 			return err
 		}
@@ -82,17 +98,22 @@ func backupRestoreCommand(a *term.App) *cobra.Command {
 		if err != nil {
 			return err
 		}
+		if into.VolumeID == "" {
+			warnUnreplicated(ctx, a, w.Client, v)
+		}
 		return a.Show(v, func(s *term.Screen) { printVolume(s, v, "") })
 	})
 	cmd.Flags().StringVar(&into.Name, "name", "", "name of the new volume (default: that of the original)")
 	cmd.Flags().StringVar(&into.VolumeID, "over", "", "overwrite this volume, by id or name")
+	cmd.Flags().StringVar(&volumeType, "type", "", "type of the new volume")
+	cmd.MarkFlagsMutuallyExclusive("type", "over")
 	cmd.MarkFlagsMutuallyExclusive("name", "over")
 	ok.Register(cmd)
 	return cmd
 }
 
 // beginRestore is [client.Client.RestoreVolume] for names as a person types them.
-func beginRestore(ctx context.Context, c *client.Client, backup string, into client.VolumeRestore) (volume string, err error) {
+func beginRestore(ctx context.Context, c *client.Client, backup, volumeType string, into client.VolumeRestore) (volume string, err error) {
 	b, err := findBackup(ctx, c, backup, term.ToChange)
 	if err == nil && into.VolumeID != "" {
 		var v client.Volume
@@ -101,6 +122,10 @@ func beginRestore(ctx context.Context, c *client.Client, backup string, into cli
 	}
 	if err != nil {
 		return "", err
+	}
+	if volumeType != "" { // Cinder's restore knows no type
+		v, err := c.CreateVolume(ctx, client.VolumeRequest{Name: into.Name, Size: b.Size, VolumeType: volumeType, BackupID: b.ID})
+		return v.ID, err
 	}
 	return c.RestoreVolume(ctx, b.ID, into)
 }
@@ -114,7 +139,7 @@ func backupDeleteCommand(a *term.App) *cobra.Command {
 			return err
 		}
 		if err := w.DeleteVolumeBackup(ctx, b.ID); err != nil {
-			return err
+			return errors.Join(err, obstacleTo(b))
 		}
 		switch _, err := w.backup(ctx, b.ID, "deleting"); {
 		case term.Missing(err):
@@ -124,6 +149,17 @@ func backupDeleteCommand(a *term.App) *cobra.Command {
 		}
 		return a.Done("deleting %s", b.ID)
 	})
+}
+
+// obstacleTo returns the next step if something is known to prevent the deletion of a backup.
+func obstacleTo(b client.VolumeBackup) error {
+	switch {
+	case b.Needed:
+		return fmt.Errorf("delete the newer ones first; to see them, type: lockstep volume backup list --volume %s", b.VolumeID)
+	case b.Status != "available" && !inError(b.Status):
+		return fmt.Errorf("it is %s; to find the job that you could cancel, type: lockstep volume backup jobs", b.Status)
+	}
+	return nil
 }
 
 func backupListCommand(a *term.App) *cobra.Command {
@@ -151,11 +187,11 @@ func backupListCommand(a *term.App) *cobra.Command {
 }
 
 func printBackups(w *term.Screen, list []client.VolumeBackup) {
-	t := term.Table{Header: []string{"ID", "NAME", "STATUS", "GIB", "INCREMENTAL", "DATA OF", "VOLUME"}}
+	t := term.Table{Header: []string{"ID", "NAME", "STATUS", "GIB", "INCREMENTAL", "DATA OF", "VOLUME", "PROJECT"}}
 	for _, b := range list {
-		t.Add(b.ID, b.Name, b.Status, strconv.FormatInt(b.Size, 10), term.YesNo(b.Incremental), fmt.Sprintf("%.19s", b.DataAt), b.VolumeID)
+		t.Add(b.ID, b.Name, b.Status, strconv.FormatInt(b.Size, 10), term.YesNo(b.Incremental), fmt.Sprintf("%.19s", b.DataAt), b.VolumeID, b.Project)
 	}
-	term.PrintWithErrors(w, t, list, func(b client.VolumeBackup) (string, string) { return cmp.Or(b.Name, b.ID), b.FailReason })
+	term.PrintWithErrors(w, t, list, func(b client.VolumeBackup) (string, string) { return strconv.Quote(cmp.Or(b.Name, b.ID)), b.FailReason })
 }
 
 func showBackup(a *term.App, b client.VolumeBackup) error {

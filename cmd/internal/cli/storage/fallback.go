@@ -18,7 +18,8 @@ func backupRescueCommand(a *term.App) *cobra.Command {
 		Use: "rescue CLUSTER", Short: "Restore the volumes that a failover has left behind", Args: term.Arguments("CLUSTER"),
 		Long: `Restore the newest reachable backup of each volume that a failover has left behind, or
 may have torn in a restore. Each becomes a new volume of the same project and type, at the
-site in use. No volume is overwritten, and repeating the command makes no second one.`,
+site in use. No volume is overwritten. Repeating the command retries only those that have
+failed, from an older backup if theirs was damaged.`,
 		Example: "  lockstep volume backup rescue prod@ceph --plan\n  lockstep volume backup rescue prod@ceph --wait",
 	}, func(ctx context.Context, w *jobWatch, args []string) error {
 		all, err := w.Fallbacks(ctx, args[0])
@@ -50,7 +51,10 @@ func rescueFallbacks(ctx context.Context, w *jobWatch, cluster string, all []cli
 			failures[i] = fmt.Errorf("%s: %w", cmp.Or(f.VolumeName, f.VolumeID), failures[i])
 		}
 	}
-	return errors.Join(failures...)
+	if err := errors.Join(failures...); err != nil {
+		return errors.Join(err, errors.New("delete the failed volumes, and repeat this command: it passes over a damaged backup"))
+	}
+	return nil
 }
 
 func printFallbacks(w *term.Screen, all []client.Fallback) {

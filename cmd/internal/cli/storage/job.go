@@ -21,11 +21,11 @@ func jobsCommand(a *term.App) *cobra.Command {
 				return err
 			}
 			return a.Show(jobs, func(w *term.Screen) {
-				t := term.Table{Header: []string{"JOB", "KIND", "PROGRESS", "MEMBER", "BACKUP", "VOLUME"}}
+				t := term.Table{Header: []string{"JOB", "KIND", "PROGRESS", "MEMBER", "STORE", "BACKUP", "VOLUME"}}
 				for _, j := range jobs {
-					t.Add(j.ID, j.Kind, progressOf(j), j.Member, j.BackupID, j.VolumeID)
+					t.Add(j.ID, j.Kind, progressOf(j), j.Member, j.Store, j.BackupID, j.VolumeID)
 				}
-				w.Table(t)
+				term.PrintWithErrors(w, t, jobs, func(j client.Job) (string, string) { return "job " + j.ID, j.Waits })
 			})
 		}),
 	})
@@ -156,7 +156,8 @@ func (w *jobWatch) sayProgress(ctx context.Context, id string) {
 		w.askedAt = w.askedAt.Add(jobTimeout)
 	}
 	for _, j := range jobs {
-		if line := fmt.Sprintf("job %s on %s: %s", j.ID, j.Member, progressOf(j)); (j.BackupID == id || j.VolumeID == id) && line != w.said {
+		line := fmt.Sprintf("job %s on %s, store %s: %s", j.ID, j.Member, j.Store, term.WithReason(progressOf(j), j.Waits))
+		if (j.BackupID == id || j.VolumeID == id) && line != w.said {
 			w.app.Err.Line(line)
 			w.said = line
 		}
