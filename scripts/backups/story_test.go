@@ -30,15 +30,16 @@ func TestJobsOutliveTheirMemberAndTheirSite(t *testing.T) {
 			l.typed("volume backup create db")
 			l.interrupt(l.killMember)
 			l.write(db, 4, 310, 3)
+			l.Must(exec.CommandContext(t.Context(), "cp", l.file(db), l.Path("want")).Run())
 			l.typed("drill prod@files --yes --wait") // the replicas are current
 			newest := l.typed("volume backup create db --incremental")
 			l.interrupt(l.failOver("site-b", "forced"))
-			l.same(l.file(db), l.cinderRestores(newest))
+			l.same(l.Path("want"), l.cinderRestores(newest))
 
 			l.typed("volume backup restore " + newest + " --over copy --yes")
 			l.interrupt(l.killMember, l.failOver("default", "planned"))
 			l.AwaitOutput(l.Nodes[0], 0, "available", "volume", "show", "copy")
-			l.same(l.file(db), l.file(copied))
+			l.same(l.Path("want"), l.file(copied))
 		})
 	}
 }
