@@ -146,9 +146,9 @@ func TestTokenFilesAreChecked(t *testing.T) {
 func TestPolicyFilesAreChecked(t *testing.T) {
 	t.Parallel()
 	for want, content := range map[string]string{
-		`policy "volume:fail" is not known; there are clusters:get`:       "volume:fail: [admin]\n",
-		`volume:get: role "king" is not known; there are admin, operator`: "volume:get: [king]\n",
-		"must be names of policies with lists of roles":                   "volume:get: {a: b}\n",
+		`policy "volume:fail" is not known; there are backup:backup-import`: "volume:fail: [admin]\n",
+		`volume:get: role "king" is not known; there are admin, operator`:   "volume:get: [king]\n",
+		"must be names of policies with lists of roles":                     "volume:get: {a: b}\n",
 	} {
 		_, err := auth.ParsePolicies("policy.yaml", []byte("# comment\n"+content+"# comment\n"))
 		if err == nil || !strings.Contains(err.Error(), want) || strings.Contains(err.Error(), "comment") {

@@ -70,7 +70,7 @@ func TestAVolumeThatStaysBehindComesBackFromItsBackups(t *testing.T) { //nolint:
 	chunks, err := filepath.Glob(filepath.Join(dir, "vault/*/*", newest, "*-00001"))
 	must(err, os.Remove(chunks[0]))
 	code, _, stderr := run(t, addr, strings.Fields("volume backup restore tuesday --over logs-rescued --yes --wait")...)
-	if code != term.ExitError || !strings.Contains(stderr, filepath.Base(chunks[0])) {
+	if code != term.ExitError || !strings.Contains(stderr, "chunk 00001 of backup "+newest) {
 		t.Errorf("a missing chunk gives the exit code %d and %s", code, stderr)
 	}
 	says("could not be read", "volume backup list")
