@@ -63,7 +63,7 @@ components:
     offset: {in: query, name: offset, schema: {type: integer, minimum: 0}}
     marker: {in: query, name: marker, description: ID of the last row on the previous page., schema: {type: string}}
     move_marker: {in: query, name: marker, description: The field `next` of the previous page., schema: {type: string}}
-    move_backups: {in: query, name: backups, description: "The caller knows backups of volumes. Without it, a page with one is refused.", schema: {type: boolean}}
+    move_backups: {in: query, name: backups, description: "The caller knows backups of volumes. Without it, a page with one is refused.", schema: {type: string, enum: ["true"]}}
     sort: {in: query, name: sort, description: "Keys with optional directions, for example `size:asc,name`.", schema: {type: string}}
     sort_key: {in: query, name: sort_key, deprecated: true, schema: {type: string}}
     sort_dir: {in: query, name: sort_dir, deprecated: true, schema: {type: string, enum: ["", asc, desc]}}

@@ -34,25 +34,30 @@ func listFallbacks(x *web.Exchange) (any, error) {
 	for _, f := range preflight.Fallbacks(x.State, cluster) {
 		all = append(all, client.Fallback{
 			VolumeID: f.Volume.ID, VolumeName: f.Volume.Name, Torn: f.Torn,
-			BackupID: f.Backup.ID, DataAt: f.Backup.DataAt.Time(), RescuedID: made[projectBackup{f.Volume.ProjectID, f.Backup.ID}],
+			BackupID: f.Backup.ID, DataAt: f.Backup.DataAt.Time(), RescuedID: made[originOf(&f)],
 		})
 	}
 	return map[string]any{"fallbacks": all}, nil
 }
 
-type projectBackup struct{ project, backup string }
+// origin tells the volumes of rescues apart. One backup may serve several originals.
+type origin struct{ project, backup, description string }
+
+func originOf(f *preflight.Fallback) origin {
+	return origin{f.Volume.ProjectID, f.Backup.ID, "from a backup, in place of " + f.Volume.ID}
+}
 
 // madeFromBackups returns the volumes that were made of backups since a cluster's last switch, and have not failed.
-func madeFromBackups(state *fsm.State, cluster string) map[projectBackup]string {
+func madeFromBackups(state *fsm.State, cluster string) map[origin]string {
 	cl, _ := state.Cluster(cluster)
-	made := map[projectBackup]string{}
+	made := map[origin]string{}
 	for v := range state.Volumes(0) { // the newest first
 		if v.CreatedAt < cl.SwitchedAt {
 			break
 		}
 		i := slices.IndexFunc(v.Metadata, func(pair fsm.KeyValue) bool { return pair.Key == fsm.SourceBackupKey })
 		if i >= 0 && !strings.HasPrefix(string(v.Status), string(fsm.StatusError)) && v.Status != fsm.StatusDeleting {
-			made[projectBackup{v.ProjectID, v.Metadata[i].Value}] = v.ID
+			made[origin{v.ProjectID, v.Metadata[i].Value, v.Description}] = v.ID
 		}
 	}
 	return made
@@ -71,7 +76,7 @@ func (h *Handlers) rescueFallback(x *web.Exchange) error {
 			return notFound("volume_id", asked.VolumeID, fmt.Sprintf("volume %q was not left behind, or has no backup within reach; type: lockstep volume backup rescue %s --plan", web.Cut(asked.VolumeID), cluster))
 		}
 		v := likeOriginal(x, &f.Volume, cmp.Or(f.Volume.Name, f.Volume.ID))
-		v.ID, v.Description, v.Metadata = id, "from a backup of "+f.Volume.ID, []fsm.KeyValue{{Key: fsm.SourceBackupKey, Value: f.Backup.ID}}
+		v.ID, v.Description, v.Metadata = id, originOf(&f).description, []fsm.KeyValue{{Key: fsm.SourceBackupKey, Value: f.Backup.ID}}
 		if err := x.Commit(id, fsm.RescueVolume{Volume: v, BackupID: f.Backup.ID}); err != nil {
 			return err
 		}
