@@ -71,6 +71,7 @@ components:
     with_count: {in: query, name: with_count, description: "From 3.45: include the total count.", schema: {type: string}}
     filters: {in: query, name: filters, description: Any other parameter filters by the field with its name., style: form, explode: true, schema: {type: object, additionalProperties: {type: string}}}
     others: {in: query, name: others, description: Other parameters have no effect., style: form, explode: true, schema: {type: object, additionalProperties: {type: string}}}
+    backup_filters: {in: query, name: others, description: "Filters, such as `name`, `status` and `volume_id`.", style: form, explode: true, schema: {type: object, additionalProperties: {type: string}}}
     outlook: {in: query, name: outlook, description: "Add the state of each site, and what a failover to it would do.", schema: {type: string, enum: ["", "true", "false"]}}
     dry_run: {in: query, name: dry_run, description: "Answer with the plan of the failover, and change nothing.", schema: {type: string, enum: ["", "true", "false"]}}
     stale: {in: query, name: stale, description: "List only attachments whose volume has moved since the server connected (true), or only the others (false).", schema: {type: string, enum: ["", "true", "false"]}}

@@ -3,7 +3,7 @@ paths:
   /v3/backups:
     get:
       summary: List backups briefly
-      query: &list [limit, marker, offset, sort, sort_key, sort_dir, all_tenants, with_count, consistency, filters]
+      query: &list [limit, marker, offset, sort, sort_key, sort_dir, all_tenants, with_count, consistency, backup_filters]
       answers: {200: {record: {backups: [backup_short], backups_links?: links, count?: {is: number, since: "3.45"}}}}
     post:
       summary: Back up a volume or a snapshot
