@@ -12,7 +12,8 @@ import (
 )
 
 // Workers is how many parts of a disk a job handles at once. Each takes a buffer.
-const Workers = 4
+// With four, a job and its driver take more than 256 MiB.
+const Workers = 3
 
 // Count returns the number of blocks in a length.
 func Count(length, size int64) int64 { return (length + size - 1) / size }
