@@ -35,7 +35,9 @@ class Copies(unittest.TestCase):
 
     @unittest.skipUnless(shutil.which("qemu-img"), "Cinder needs qemu-img")
     def test_cinder_converts_the_staged_file(self):
+        from cinder import privsep
         from cinder.image import image_utils
+        privsep.sys_admin_pctxt.set_client_mode(False)  # a newer Cinder inspects it as root, which needs an agent
         disk = self.site / "disk"
 
         def copy(context, volume, service, image_id):
