@@ -287,6 +287,7 @@ generate-check:
 .PHONY: tidy-check
 tidy-check:
 	go mod tidy -diff
+	go mod tidy -C scripts/bench/peers -diff
 
 ##@ Faults
 .PHONY: check-all
