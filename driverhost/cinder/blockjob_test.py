@@ -25,6 +25,8 @@ class Jobs(unittest.TestCase):
             "volume_driver": "testdriver.TestDriver", "test_directory": cls.files, "nas_host": "127.0.0.1", "nas_share_path": "/share",
             "nfs_mount_point_base": cls.files / "mnt", "nfs_snapshot_support": True})
         cls.enterClassContext(mock.patch("surroundings.lock", lambda *_: threading.Lock()))  # no agent grants one
+        from cinder import privsep
+        privsep.sys_admin_pctxt.set_client_mode(False)  # nor does one let its helper start
 
     def setUp(self):
         self.site = self.host.driver.sites["default"] = self.enterContext(tempfile.TemporaryDirectory())
