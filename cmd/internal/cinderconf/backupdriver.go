@@ -8,7 +8,7 @@ import (
 const (
 	SwiftBackups   = "cinder.backup.drivers.swift.SwiftBackupDriver"
 	s3Backups      = "cinder.backup.drivers.s3.S3BackupDriver"
-	cephBackups    = "cinder.backup.drivers.ceph.CephBackupDriver"
+	CephBackups    = "cinder.backup.drivers.ceph.CephBackupDriver"
 	posixBackups   = "cinder.backup.drivers.posix.PosixBackupDriver"
 	nfsBackups     = "cinder.backup.drivers.nfs.NFSBackupDriver"
 	glusterBackups = "cinder.backup.drivers.glusterfs.GlusterfsBackupDriver"
@@ -17,7 +17,7 @@ const (
 // backupDrivers returns the classes by their names in lower case. Old backups name only the module.
 func backupDrivers() map[string]string {
 	all := map[string]string{}
-	for _, class := range []string{SwiftBackups, s3Backups, cephBackups, posixBackups, nfsBackups, glusterBackups} {
+	for _, class := range []string{SwiftBackups, s3Backups, CephBackups, posixBackups, nfsBackups, glusterBackups} {
 		all[strings.ToLower(class)], all[class[:strings.LastIndex(class, ".")]] = class, class
 	}
 	return all

@@ -53,7 +53,7 @@ func (c *converter) global(name string) string { return c.setting(c.all.find(com
 func (c *converter) store(driver string) (s Store, err error) {
 	s = Store{Name: "backups", NFS: driver == nfsBackups}
 	switch driver {
-	case cephBackups:
+	case CephBackups:
 		s.Ceph = withoutDefaults(map[string]any{
 			"conf": cmp.Or(c.global("backup_ceph_conf"), "/etc/ceph/ceph.conf"),
 			"user": cmp.Or(c.global("backup_ceph_user"), "cinder"),

@@ -3,6 +3,7 @@ package back
 import (
 	"cmp"
 	"slices"
+	"strings"
 
 	"github.com/lockstep-storage/lockstep/cmd/internal/cinderconf"
 	"github.com/lockstep-storage/lockstep/fsm"
@@ -28,11 +29,27 @@ func (s *side) backupRows(b *fsm.VolumeBackup) []row {
 		"size": b.Size, "object_count": int64(b.Objects), "num_dependent_backups": s.increments[b.ID],
 		"data_timestamp": b.DataAt, "created_at": b.CreatedAt, "updated_at": b.UpdatedAt,
 	}
-	if b.Stored { // or a deletion in Cinder would follow a forged record, which the store has refused
+	if b.Stored && !s.aliases[b.ID] { // or a deletion in Cinder would remove the data of another backup
 		values["service"], values["container"], values["service_metadata"] = cmp.Or(s.db.driverFor(b), b.Service), optional(b.Container), optional(b.Key)
 	}
 	initial := columns{"availability_zone": optional(s.db.backupZone(b.Zone))}
 	return append([]row{{"backups", values, initial}}, pairs("backup_metadata", "backup_id", b.ID, b.Metadata)...)
+}
+
+// aliasesIn returns the backups that were imported here under a new id, beside their original.
+func aliasesIn(backups []fsm.Record) map[string]bool {
+	owners, aliases := map[[2]string]string{}, map[string]bool{}
+	for _, r := range backups {
+		if b := r.Backup; strings.Contains(b.Key, b.ID) {
+			owners[[2]string{b.Key, b.ParentID}] = b.ID
+		}
+	}
+	for _, r := range backups {
+		if b := r.Backup; b.Store != "" && cmp.Or(owners[[2]string{b.Key, b.ParentID}], b.ID) != b.ID {
+			aliases[b.ID] = true
+		}
+	}
+	return aliases
 }
 
 // driverFor returns the class of Cinder's backup driver if that reads a backup's format, or "".
@@ -61,7 +78,7 @@ func (l losses) inspectBackups(after *side) {
 		example := describe(r.Key()) + " in " + b.Store
 		switch driver := after.db.driverFor(b); {
 		case b.Store == "" || !b.Stored:
-		case driver == "", driver == cinderconf.SwiftBackups && cmp.Or(b.Account, b.ProjectID) != b.ProjectID:
+		case after.aliases[b.ID], driver == "", driver == cinderconf.SwiftBackups && cmp.Or(b.Account, b.ProjectID) != b.ProjectID:
 			l.add(lostBackup, example)
 		default:
 			byStore[b.Store] = append(byStore[b.Store], example)

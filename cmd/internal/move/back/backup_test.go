@@ -44,3 +44,11 @@ func TestBackupsThatNeverMovedAreNotDeleted(t *testing.T) {
 		t.Errorf("never imported: got %+v, %+v", got.Tables, got.Losses)
 	}
 }
+
+func TestABackupThatWasImportedTwiceStopsTheExport(t *testing.T) {
+	d := moveIn(t, dumpWith(t))
+	d.backUp("alias").Key = d.backUp("child").Key
+	if got := d.compare(t).Losses; len(got) != 1 || got[0].Name != "backups" {
+		t.Errorf("got %+v", got)
+	}
+}

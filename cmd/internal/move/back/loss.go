@@ -99,7 +99,7 @@ func lossTexts() []Loss { //nolint:funlen // one table
 			Remedy: "If dropped, the images stay as they are, but Cinder mirrors new volumes by journal.",
 		},
 		lostBackup: {
-			Name: "backups", What: "backups that Cinder may not find: of another backup_driver, in one of several stores, or in another project's account",
+			Name: "backups", What: "backups that Cinder may not find: of another backup_driver, in one of several stores, in another project's account, or imported twice",
 			Remedy: "Delete them, or set backup_driver and make a new dump. If dropped, Cinder lists them, but restores only those in its own store.",
 		},
 	}

@@ -19,6 +19,7 @@ type side struct {
 	qosOf       map[string]string // by type
 	attached    map[string]bool   // by volume
 	increments  map[string]int64  // by backup
+	aliases     map[string]bool   // see aliasesIn
 	connections map[string]string // by attachment, if Cinder's row is out of date
 
 	endedTransfers []*fsm.Transfer // Cinder could not check their keys
@@ -56,6 +57,7 @@ func todaysSide(db *database, records []fsm.Record) *side {
 		s.add(r)
 		builtIn = builtIn || usesBuiltInType(r)
 	}
+	s.aliases = aliasesIn(s.all(fsm.RecordBackup))
 	if builtIn && s.typeIDs[fsm.DefaultTypeName] == "" { // Cinder needs a row for it
 		s.add(fsm.Record{VolumeType: &fsm.VolumeType{ID: fsm.DefaultTypeID, Name: fsm.DefaultTypeName}})
 	}

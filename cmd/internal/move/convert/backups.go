@@ -23,9 +23,7 @@ func (c *converter) addBackups() {
 		for _, b := range children[parents[0]] {
 			c.add(fsm.Record{Backup: b})
 			parents = append(parents, b.ID)
-			if b.Stored {
-				c.notes.Addf(plan.BackupStores, "%s", b.Service)
-			}
+			c.noteStore(b)
 		}
 		delete(children, parents[0])
 	}
@@ -33,6 +31,16 @@ func (c *converter) addBackups() {
 		for _, b := range orphans {
 			c.notes.Addf(plan.Backups, "%s lacks its parent %s", label("backup", b.ID, b.Name), b.ParentID)
 		}
+	}
+}
+
+func (c *converter) noteStore(b *fsm.VolumeBackup) {
+	switch {
+	case !b.Stored:
+	case b.Service == cinderconf.CephBackups: // a store has one pool
+		c.notes.Addf(plan.BackupStores, "%s with the pool %q", b.Service, b.Container)
+	default:
+		c.notes.Addf(plan.BackupStores, "%s", b.Service)
 	}
 }
 
@@ -47,7 +55,7 @@ func (c *converter) backupOf(row dump.Row) *fsm.VolumeBackup {
 		DataAt: timeOf(row, "data_timestamp"), CreatedAt: timeOf(row, "created_at"), UpdatedAt: timeOf(row, "updated_at"),
 	}
 	if failed(statusOf(row)) {
-		b.Status, b.Whole, b.Stored = fsm.StatusError, false, b.Service != "" && b.Key != ""
+		b.Status, b.Whole, b.Stored = fsm.StatusError, false, b.Service != "" && b.Key != "" || b.Service == cinderconf.CephBackups // that sets its key last
 		if why := row.Text("fail_reason"); why != "" {
 			b.Problem = &fsm.Refusal{Code: fsm.ErrConflict, Reason: fsm.DriverError, Args: []string{why}}
 		}
