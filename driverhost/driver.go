@@ -170,6 +170,7 @@ type Capabilities struct {
 	Rescue          bool // [Rescuer]
 	Owners          bool // [OwnerKeeper]
 	Blocks          bool // [BlockDriver]
+	Drafts          bool // [Drafter]; needs Blocks
 }
 
 // SiteReader reports every configured site of a backend, ordered by backend id. It only

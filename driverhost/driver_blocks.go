@@ -1,6 +1,9 @@
 package driverhost
 
-import "context"
+import (
+	"context"
+	"iter"
+)
 
 const (
 	// MaxBlocks is the most bytes that one call reads or writes, so a failover waits only briefly.
@@ -51,6 +54,13 @@ type BlockDriver interface {
 	CloseBlocks(ctx context.Context, req BlocksJob) error
 }
 
+// Drafter is a [BlockDriver] with the capability Drafts.
+type Drafter interface {
+	// PublishBlocks makes the flushed draft of a job the volume, and succeeds if it has done that before.
+	// The job need not be open in this process.
+	PublishBlocks(ctx context.Context, req BlocksJob) (VolumeUpdate, error)
+}
+
 // BlocksJob says which bytes a job needs.
 type BlocksJob struct {
 	Token    Token
@@ -58,6 +68,10 @@ type BlocksJob struct {
 	Volume   Volume
 	Snapshot *Snapshot // read it in place of the volume
 	Write    bool      // no server uses the volume
+
+	// Draft comes with Write. The job gives all its bytes to a volume that need not exist yet. No
+	// replica may pass for whole with a part of them, see [Drafter]. The draft may begin with any bytes.
+	Draft bool
 
 	// Freeze says that a server may write. The job reads the volume as it was when it was first opened.
 	Freeze bool
@@ -100,3 +114,14 @@ type Extent struct {
 
 // End returns the offset after the last byte.
 func (e Extent) End() int64 { return e.Offset + e.Length }
+
+// Split yields the parts of the range, each of a size. The last may be shorter.
+func (e Extent) Split(size int64) iter.Seq[Extent] {
+	return func(yield func(Extent) bool) {
+		for at := e.Offset; at < e.End(); at += size {
+			if !yield(Extent{Offset: at, Length: min(size, e.End()-at)}) {
+				return
+			}
+		}
+	}
+}

@@ -65,3 +65,17 @@ type ImageService interface {
 	// Abandon deletes the image of an upload that has failed, unless it has its data.
 	Abandon(ctx context.Context, image Image) error
 }
+
+// ImageStreamer is an [ImageService] that moves some images without a local file. Each call begins
+// at the first byte.
+type ImageStreamer interface {
+	// Streams reports whether the other methods take an image.
+	Streams(image Image) bool
+
+	// Fetch gives a disk of size bytes the content of an image, and zeros after it. It may find
+	// only at the end that those were the wrong bytes.
+	Fetch(ctx context.Context, image Image, size int64, to Disk, progress Progress) error
+
+	// Send makes size bytes of a disk the data of an image, unless that has its data already.
+	Send(ctx context.Context, image Image, size int64, from Disk, progress Progress) error
+}

@@ -16,9 +16,9 @@ const reportJobEvery = 10 * time.Second
 
 var errCancelled = errors.New("it was cancelled")
 
-// job is one try of an operation on a backup, within one lease and epoch. Only its driver calls pass
-// the gate, so no drain waits for a store. An interruption ends the try, and the next one continues
-// from the log.
+// job is one try of an operation on a backup or a raw image, within one epoch. Only its driver calls pass
+// the gate, so no drain waits for a store. A closed gate ends the try, and the next one continues from
+// the log. The try of an image waits there instead, because it would have to begin again.
 type job struct {
 	*worker
 
@@ -34,8 +34,8 @@ type job struct {
 	diskFailed  atomic.Bool            // so the backup is not to blame
 }
 
-// tryJob is [worker.try] for an operation on a backup.
-func (w *worker) tryJob(ctx context.Context, driver Process, op fsm.Operation) (result, error) {
+// tryJob is [worker.try] for a job. The error of run counts only if the try was not interrupted.
+func (w *worker) tryJob(ctx context.Context, driver Process, op fsm.Operation, run func(context.Context, *job) (done, error)) (result, error) {
 	held, _ := w.svc.Lease.Current()
 	if held == nil {
 		return result{}, errNoLease
@@ -45,13 +45,17 @@ func (w *worker) tryJob(ctx context.Context, driver Process, op fsm.Operation) (
 		j.op, _ = s.Operation(op.ID)
 		j.progress, j.token = j.op.Job.JobProgress, tokenOf(s, w.svc.Host)
 	})
-	ctx, j.interrupt = withLease(ctx, held, w.svc.Lease)
+	if copiesImage(op) {
+		ctx, j.interrupt = context.WithCancelCause(ctx)
+	} else {
+		ctx, j.interrupt = withLease(ctx, held, w.svc.Lease)
+	}
 	defer j.interrupt(context.Canceled)
 	ctx, stop := w.while(ctx, func(s *fsm.State) bool {
-		return w.owes(op)(s) && s.Admit(w.svc.Host, j.token.Epoch, fsm.CallVolume) == nil
+		return w.owes(op)(s) && tokenOf(s, w.svc.Host) == j.token && (copiesImage(op) || s.Admit(w.svc.Host, j.token.Epoch, fsm.CallVolume) == nil)
 	})
 	defer stop()
-	did, failure := j.run(ctx)
+	did, failure := run(ctx, j)
 	return result{done: did, token: j.token, failure: failure}, context.Cause(ctx)
 }
 
@@ -61,7 +65,7 @@ func (j *job) call(ctx context.Context, method func(context.Context, BlockDriver
 	if err != nil {
 		return err
 	}
-	res, err := j.inGate(ctx, j.driver, j.op, j.lostOnce, func(ctx context.Context, token Token) (done, error) {
+	res, err := j.pass(ctx, func(ctx context.Context, token Token) (done, error) {
 		if token != j.token {
 			return done{}, ErrFenced
 		}
@@ -77,6 +81,16 @@ func (j *job) call(ctx context.Context, method func(context.Context, BlockDriver
 		j.interrupt(err)
 	}
 	return err
+}
+
+// pass makes a call inside the gate. For an image, it repeats one that only the gate has ended.
+func (j *job) pass(ctx context.Context, call func(context.Context, Token) (done, error)) (result, error) {
+	for pause := newBackoff(j.cfg.Retry); ; pause.wait(ctx) {
+		res, err := j.inGate(ctx, j.driver, j.op, j.lostOnce, call)
+		if err == nil || !copiesImage(j.op) || errors.Is(err, ErrDriverLost) || errors.Is(err, ErrFenced) || !j.awaitGate(ctx, j.op) {
+			return res, err
+		}
+	}
 }
 
 // commit makes progress the job's. If the log does not take it, the try ends.
@@ -120,7 +134,8 @@ func (j *job) unlessCancelled(ctx context.Context, work func(context.Context) er
 	return err
 }
 
-// atStore repeats a call while the store is away. Meanwhile it commits how far the call has got, and why it waits.
+// atStore repeats a call while the store of the backup or image is away. Meanwhile it commits how
+// far the call has got, and why it waits.
 func (j *job) atStore(ctx context.Context, call func(context.Context) error) error {
 	j.reached(j.progress.Done, j.progress.Total)
 	ctx, stop := context.WithCancel(ctx)
@@ -129,7 +144,7 @@ func (j *job) atStore(ctx context.Context, call func(context.Context) error) err
 	defer wg.Wait()
 	defer stop()
 	wg.Go(func() {
-		ended <- persist(ctx, j.logger.With("backup", j.op.Job.BackupID), "backup store", j.done.Load, func() error {
+		ended <- persist(ctx, j.logger.With("job", j.op.ID, "volume", j.op.VolumeID), "store", j.done.Load, func() error {
 			err := call(ctx)
 			if _, away := Pause(err); away {
 				j.waits.Store(new(text(err.Error())))

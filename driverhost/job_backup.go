@@ -1,17 +1,14 @@
 package driverhost
 
 import (
-	"cmp"
 	"context"
-	"errors"
 	"fmt"
-	"time"
 
 	"github.com/lockstep-storage/lockstep/fsm"
 )
 
-// run does what is left of a job. Its error counts only if the try was not interrupted.
-func (j *job) run(ctx context.Context) (did done, err error) {
+// workOnBackup does what is left of a job on a backup.
+func workOnBackup(ctx context.Context, j *job) (did done, err error) {
 	switch {
 	case j.op.BacksUp():
 		return did, j.backUp(ctx)
@@ -25,37 +22,6 @@ func (j *job) run(ctx context.Context) (did done, err error) {
 		_, err := j.describe(ctx)
 		return err
 	})
-}
-
-// decide runs a copy and commits its outcome, unless the log has one. Only then may the job clean up.
-func (j *job) decide(ctx context.Context, work func(context.Context) error) error {
-	if !j.progress.Copied && j.progress.Error == "" {
-		if failure := j.unlessCancelled(ctx, work); failure != nil {
-			next := j.progress
-			next.Error = text(failure.Error())
-			return cmp.Or(j.commit(ctx, next), failure)
-		}
-	}
-	if j.progress.Error != "" {
-		return errors.New(j.progress.Error)
-	}
-	return nil
-}
-
-// copied commits that the copy has succeeded.
-func (j *job) copied(ctx context.Context, objects int) error {
-	next := j.progress
-	next.Copied, next.Objects, next.Done, next.Total = true, objects, j.total.Load(), j.total.Load()
-	return j.commit(ctx, next)
-}
-
-// switched reports whether the copy has begun in an earlier epoch. The volume may have other bytes since.
-func (j *job) switched() bool { return j.progress.Epoch != 0 && j.progress.Epoch != j.token.Epoch }
-
-// fresh returns the progress of a copy that begins now.
-func (j *job) fresh() fsm.JobProgress {
-	later := j.progress.BeganAt.Time().Add(time.Second) // names at the store count seconds
-	return fsm.JobProgress{Epoch: j.token.Epoch, BeganAt: max(fsm.TimeOf(time.Now()), fsm.TimeOf(later))}
 }
 
 func (j *job) backUp(ctx context.Context) error {
@@ -121,15 +87,9 @@ func (j *job) locate(ctx context.Context) error {
 	return j.commit(ctx, next)
 }
 
-// restore begins again after a switch, because the replica may lack blocks that were flushed.
 func (j *job) restore(ctx context.Context) (was *fsm.BackedUpVolume, err error) {
-	if j.progress.Epoch == 0 || j.switched() && j.progress.Error == "" { //mutant:restore-keeps-its-offset
-		if j.switched() {
-			j.closeBlocks(ctx)
-		}
-		if err := j.commit(ctx, j.fresh()); err != nil {
-			return nil, err
-		}
+	if err := j.beginHere(ctx); err != nil {
+		return nil, err
 	}
 	defer j.closeBlocks(ctx)
 	describe := func(ctx context.Context) (err error) {
@@ -163,9 +123,6 @@ func (j *job) load(ctx context.Context) error {
 		j.judgeBackup(ctx, b.ID, err)
 	}
 	if err != nil {
-		return err
-	}
-	if err := j.flush(ctx); err != nil {
 		return err
 	}
 	return j.copied(ctx, 0)

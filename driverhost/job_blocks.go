@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"fmt"
-	"iter"
 	"time"
 
 	"github.com/google/uuid"
@@ -18,11 +17,13 @@ const maxOpenings = 16
 
 // name returns the job's name at the driver. A later backup finds the mark of its parent by that.
 func (j *job) name() string {
-	if j.op.Kind == fsm.OpRestoreVolume {
+	if j.op.Kind == fsm.OpRestoreVolume || copiesImage(j.op) {
 		return uuid.NewSHA1(uuid.NameSpaceOID, fmt.Appendln(nil, j.op.VolumeID, j.op.ID)).String()
 	}
 	return j.op.Job.BackupID
 }
+
+func (j *job) writes() bool { return j.op.Kind == fsm.OpRestoreVolume || j.drafts() }
 
 // blocksJob describes the job to the driver. It fails if the driver does not have the volume.
 func (j *job) blocksJob(ctx context.Context) (BlocksJob, error) {
@@ -34,7 +35,7 @@ func (j *job) blocksJob(ctx context.Context) (BlocksJob, error) {
 	}
 	req := BlocksJob{
 		Token: j.token, Job: j.name(), Volume: s.volume(v), Note: j.progress.Note,
-		Write: j.op.Kind == fsm.OpRestoreVolume, Freeze: j.op.Freezes(), Resume: j.progress.Opened,
+		Write: j.writes(), Draft: j.drafts(), Freeze: j.op.Freezes(), Resume: j.progress.Opened,
 	}
 	switch {
 	case j.op.Kind == fsm.OpDeleteBackup:
@@ -58,7 +59,7 @@ func (j *job) openBlocks(ctx context.Context, size int64) (Disk, error) {
 			return nil, err
 		case opened.Again:
 		case opened.Size < size:
-			return nil, fmt.Errorf("the storage has %d bytes of the volume, and the backup needs %d", opened.Size, size)
+			return nil, fmt.Errorf("the storage has %d bytes of the volume, and the copy needs %d", opened.Size, size)
 		default:
 			return jobDisk{j, rate.NewLimiter(rate.Inf, MaxBlocks)}, nil
 		}
@@ -101,7 +102,7 @@ func (j *job) closeBlocks(ctx context.Context) {
 
 // flush makes the job's writes durable, if it writes.
 func (j *job) flush(ctx context.Context) error {
-	if j.op.BacksUp() {
+	if !j.writes() || !j.progress.Opened {
 		return nil
 	}
 	return j.call(ctx, func(ctx context.Context, d BlockDriver) error { return d.FlushBlocks(ctx, j.request(Extent{})) })
@@ -118,17 +119,6 @@ type jobDisk struct {
 	bandwidth *rate.Limiter // in bytes
 }
 
-// pieces yields the parts of a range, each of at most a length.
-func (e Extent) pieces(most int64) iter.Seq[Extent] {
-	return func(yield func(Extent) bool) {
-		for at := e.Offset; at < e.End(); at += most {
-			if !yield(Extent{Offset: at, Length: min(most, e.End()-at)}) {
-				return
-			}
-		}
-	}
-}
-
 func (d jobDisk) Extents(ctx context.Context, within Extent) ([]Extent, error) {
 	return d.list(ctx, within, BlockDriver.Extents)
 }
@@ -138,7 +128,7 @@ func (d jobDisk) Changed(ctx context.Context, within Extent) ([]Extent, error) {
 }
 
 func (d jobDisk) list(ctx context.Context, within Extent, method func(BlockDriver, context.Context, BlocksRequest) ([]Extent, error)) (all []Extent, _ error) {
-	for part := range within.pieces(MaxSpan) {
+	for part := range within.Split(MaxSpan) {
 		if err := d.call(ctx, func(ctx context.Context, driver BlockDriver) error {
 			found, err := method(driver, ctx, d.request(part))
 			all = append(all, found...)
@@ -159,7 +149,7 @@ func (d jobDisk) Write(ctx context.Context, data []byte, offset int64) error {
 }
 
 func (d jobDisk) move(ctx context.Context, bytes []byte, offset int64, method func(BlockDriver, context.Context, BlocksRequest, []byte) error) error {
-	for part := range (Extent{Offset: offset, Length: int64(len(bytes))}).pieces(MaxBlocks) {
+	for part := range (Extent{Offset: offset, Length: int64(len(bytes))}).Split(MaxBlocks) {
 		if err := d.throttle(ctx, part.Length); err != nil {
 			return err
 		}
@@ -173,7 +163,7 @@ func (d jobDisk) move(ctx context.Context, bytes []byte, offset int64, method fu
 }
 
 func (d jobDisk) Zero(ctx context.Context, within Extent) error {
-	for part := range within.pieces(MaxSpan) {
+	for part := range within.Split(MaxSpan) {
 		if err := d.call(ctx, func(ctx context.Context, driver BlockDriver) error { return driver.ZeroBlocks(ctx, d.request(part)) }); err != nil {
 			return err
 		}
@@ -183,7 +173,11 @@ func (d jobDisk) Zero(ctx context.Context, within Extent) error {
 
 // throttle waits outside the gate until the job may move some bytes.
 func (d jobDisk) throttle(ctx context.Context, bytes int64) error {
-	if mib := cmp.Or(d.steered().Bandwidth, d.cfg.Backups.Bandwidth); mib > 0 {
+	mib := d.steered().Bandwidth
+	if mib == 0 && !copiesImage(d.op) { // a server may be waiting for an image
+		mib = d.cfg.Backups.Bandwidth
+	}
+	if mib > 0 {
 		d.bandwidth.SetLimit(rate.Limit(mib << 20))
 		receive(ctx, time.After(d.bandwidth.ReserveN(time.Now(), int(bytes)).Delay()))
 	}

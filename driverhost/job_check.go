@@ -28,6 +28,8 @@ func (w *worker) judgeBackup(ctx context.Context, id string, failure error) {
 	}
 	if failure != nil {
 		finding.Error = text(failure.Error())
+	} else if !w.cfg.State.Applied().BackupInDoubt(id) {
+		return
 	}
 	if err := w.report(ctx, finding); err != nil {
 		w.logger.Warn("finding about a backup not recorded", "backup", id, "error", err)

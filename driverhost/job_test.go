@@ -18,6 +18,8 @@ import (
 type vault struct {
 	*driver
 	driverhost.BlockDriver
+	driverhost.ImageCopier
+	driverhost.ImageService
 }
 
 const half = 8 << 20
@@ -75,10 +77,10 @@ func (d vault) Delete(ctx context.Context, _ driverhost.Backup) error {
 func withVault(t *testing.T) *node {
 	t.Helper()
 	d := vault{driver: newDriver()}
-	d.can.Blocks = true
+	d.can.Blocks, d.can.Images, d.can.Drafts = true, true, true
 	n := start(newWorld(t), d.driver, func(cfg *driverhost.Config, svc *driverhost.Service) {
 		cfg.Backups = driverhost.Backups{Offered: []fsm.BackupStore{{Name: "s"}}, Stores: map[string]driverhost.BackupStore{"s": d}}
-		svc.Open = opener(d.driver, d)
+		cfg.Images, svc.Open = d, opener(d.driver, d)
 	})
 	n.must(fsm.RegisterService{Host: otherHost, Node: "n2", Cluster: clusterName, Targets: []string{"site-b", "site-c"}})
 	n.must(fsm.FinalizeFormat{Format: fsm.Format})
@@ -109,7 +111,7 @@ func (n *node) works(want string, event func()) {
 	event()
 	time.Sleep(time.Minute)
 	calls := slices.DeleteFunc(n.heard()[before:], func(call string) bool {
-		return !slices.Contains([]string{"attach", "detach", "halfway", "flush", "erase"}, strings.Fields(call)[0])
+		return !slices.Contains([]string{"attach", "detach", "halfway", "flush", "erase", "publish", "abandon"}, strings.Fields(call)[0])
 	})
 	if got := strings.Join(calls, ", "); got != want {
 		n.tb.Errorf("got the calls %q, want %q", got, want)

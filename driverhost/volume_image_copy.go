@@ -10,8 +10,8 @@ import (
 	"github.com/lockstep-storage/lockstep/fsm"
 )
 
-// keepStaged is how long a staged file waits at a closed gate. That outlasts a failover, and
-// a frozen backend does not keep the room from the others.
+// keepStaged is how long a staged file or a stream waits at a closed gate. That outlasts a failover,
+// and a frozen backend does not keep the room from the others.
 const keepStaged = 5 * time.Minute
 
 // errPostponed ends a copy that must begin again.
@@ -64,11 +64,17 @@ func (w *worker) tryCopy(ctx context.Context, driver Process, op fsm.Operation) 
 
 func (c *imageCopy) transfer(ctx context.Context) error {
 	copier, ok := c.driver.(ImageCopier)
+	service, streams := c.streamer(c.driver, c.image)
+	now, _ := c.cfg.State.Applied().Operation(c.op.ID)
 	switch {
 	case c.cfg.Images == nil:
 		return fmt.Errorf("node %s has no image service: set openstack.glance in its configuration", c.svc.Node)
 	case !ok || !c.driver.Capabilities().Images:
 		return errors.New("the driver cannot copy images: use another backend")
+	case streams && (now.HasJob() || c.op.Kind == fsm.OpUploadVolume):
+		return c.asJob(ctx, service)
+	case now.HasJob(): // a staged copy would ignore a cancel
+		return fmt.Errorf("the driver of node %s cannot continue the job: upgrade it, and ask again", c.svc.Node)
 	case c.op.Kind == fsm.OpUploadVolume:
 		return c.cfg.Images.Upload(ctx, c.image, c.size, func(path string) error {
 			return c.call(ctx, ImageRequest{Path: path}, func(ctx context.Context, req ImageRequest) (VolumeUpdate, error) {
@@ -79,12 +85,25 @@ func (c *imageCopy) transfer(ctx context.Context) error {
 	if err := c.clone(ctx); !errors.Is(err, errors.ErrUnsupported) {
 		return err
 	}
+	if streams {
+		return c.asJob(ctx, service)
+	}
 	return c.cfg.Images.Download(ctx, c.image, c.size, func(path string) error {
 		return c.call(ctx, ImageRequest{Path: path}, func(ctx context.Context, req ImageRequest) (VolumeUpdate, error) {
 			c.untouched = false //mutant:half-written-volume-looks-untouched
 			return copier.WriteImage(ctx, req)
 		})
 	})
+}
+
+func (c *imageCopy) asJob(ctx context.Context, service ImageStreamer) error {
+	res, err := c.tryJob(ctx, c.driver, c.op, func(ctx context.Context, j *job) (done, error) {
+		return j.copyImage(ctx, service, c.image, c.size)
+	})
+	if c.last, c.postponed = res, err != nil; c.postponed {
+		return errPostponed
+	}
+	return res.failure
 }
 
 // read fills the file of an upload. It first removes what an interrupted call has left, because
@@ -133,7 +152,7 @@ func (c *imageCopy) call(ctx context.Context, req ImageRequest, method func(cont
 		did.VolumeUpdate, err = method(WithFirstTry(ctx, c.untouched), req)
 		return did, err
 	}
-	for pause := newBackoff(c.cfg.Retry); c.awaitGate(ctx); pause.wait(ctx) {
+	for pause := newBackoff(c.cfg.Retry); c.awaitGate(ctx, c.op); pause.wait(ctx) {
 		if res, err := c.callAlone(ctx, c.driver, c.op, call); err == nil {
 			c.last = res
 			return res.failure
@@ -144,9 +163,9 @@ func (c *imageCopy) call(ctx context.Context, req ImageRequest, method func(cont
 }
 
 // awaitGate reports whether the gate opens within keepStaged.
-func (c *imageCopy) awaitGate(ctx context.Context) bool {
+func (w *worker) awaitGate(ctx context.Context, op fsm.Operation) bool {
 	ctx, cancel := context.WithTimeout(ctx, keepStaged)
 	defer cancel()
-	c.gate.await(ctx, fsm.CallVolume, c.owes(c.op))
+	w.gate.await(ctx, fsm.CallVolume, w.owes(op))
 	return ctx.Err() == nil
 }

@@ -99,7 +99,7 @@ func (w *worker) try(ctx context.Context, driver Process, op fsm.Operation) (res
 		return w.tryCopy(ctx, driver, op)
 	}
 	if op.RunsJob() {
-		return w.tryJob(ctx, driver, op)
+		return w.tryJob(ctx, driver, op, workOnBackup)
 	}
 	return w.callAlone(ctx, driver, op, func(ctx context.Context, s describer, token Token) (done, error) {
 		return callFor(ctx, driver, s, op, token)

@@ -5,8 +5,8 @@ import (
 	"iter"
 )
 
-// Job is the part of an [Operation] that works on a backup, perhaps for hours. Any member continues
-// it from what the log has.
+// Job is the part of an [Operation] that works on a backup or a raw image, perhaps for hours. Any member
+// continues it from what the log has.
 type Job struct {
 	JobProgress `cbor:"1,keyasint,omitzero"`
 
@@ -39,6 +39,10 @@ type JobProgress struct {
 
 	Waits string `cbor:"13,keyasint,omitempty" chars:"4096"` // why the store is unavailable, while it is
 }
+
+// HasJob reports whether [State.Jobs] yields the operation. The copy of an image becomes a job with its
+// first report, because only its member knows whether the driver does it alone.
+func (op *Operation) HasJob() bool { return op.Job.BackupID != "" || op.Job.Reports > 0 }
 
 // RunsJob reports whether the operation works on a backup, and does not just create a volume for one.
 func (op *Operation) RunsJob() bool { return op.Job.BackupID != "" && op.Kind != OpCreateVolume }
@@ -82,7 +86,7 @@ func (c ReportJob) apply(s *State, m Meta) error {
 	}
 	op := *owed
 	b, ok := deref(s.backups.Get(op.Job.BackupID))
-	if !ok || c.Progress.Reports != op.Job.Reports+1 { //mutant:late-progress-of-a-job
+	if !ok && op.Image.ID == "" || c.Progress.Reports != op.Job.Reports+1 { //mutant:late-progress-of-a-job
 		return refuse(ErrStale, OperationNotOwed, c.Host, c.Operation)
 	}
 	if p := c.Progress; op.BacksUp() && p.Epoch != 0 {
@@ -97,7 +101,7 @@ func (c ReportJob) apply(s *State, m Meta) error {
 	return nil
 }
 
-// SteerJob cancels a job, or sets its bandwidth. A cancelled restore leaves its volume in error.
+// SteerJob cancels a job, or sets its bandwidth. Cancelling a copy into a volume leaves that in error.
 type SteerJob struct {
 	Operation uint64 `cbor:"1,keyasint"`
 	Cancel    bool   `cbor:"2,keyasint,omitempty"`
@@ -109,7 +113,7 @@ const maxBandwidth = 1 << 20
 
 func (c SteerJob) apply(s *State, _ Meta) error {
 	op, _ := s.Operation(c.Operation)
-	if op.Job.BackupID == "" {
+	if !op.HasJob() {
 		return refuseField(ErrNotFound, JobNotFound, "job", c.Operation)
 	}
 	op.Job.Cancelled, op.Job.Bandwidth = op.Job.Cancelled || c.Cancel, *cmp.Or(c.Bandwidth, &op.Job.Bandwidth)

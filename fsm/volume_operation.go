@@ -108,7 +108,7 @@ func (s *State) putOperation(op *Operation) {
 	if len(s.reads(op)) > 0 {
 		s.readers.Set(op.ID, op)
 	}
-	if op.Job.BackupID != "" {
+	if op.HasJob() {
 		s.jobs.Set(childKey(op.Job.BackupID, indexKey(op.ID)), op)
 	}
 	s.owed.Set(childKey(op.Host, indexKey(op.ID)), op.ID)
@@ -135,7 +135,7 @@ func (s *State) dropOperation(op *Operation) {
 	s.reserve(op, op.Reserved.negative())
 	s.operations.Delete(op.ID)
 	s.readers.Delete(op.ID)
-	if op.Job.BackupID != "" {
+	if op.HasJob() {
 		s.jobs.Delete(childKey(op.Job.BackupID, indexKey(op.ID)))
 	}
 	s.owed.Delete(childKey(op.Host, indexKey(op.ID)))

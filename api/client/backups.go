@@ -78,18 +78,31 @@ func (c *Client) DeleteVolumeBackup(ctx context.Context, id string) error {
 	return c.do(ctx, request{method: http.MethodDelete, path: "/v3/backups/" + segment(id)}, nil)
 }
 
+// BackupChain says what a restore of a backup needs.
+type BackupChain struct {
+	Store   string   `json:"store"`   // empty if no member is configured with it
+	Site    string   `json:"site"`    // of the store
+	Parents []string `json:"parents"` // the newest first
+}
+
+// BackupChain returns the chain of a backup of any project.
+func (c *Client) BackupChain(ctx context.Context, id string) (BackupChain, error) {
+	return askField[BackupChain](ctx, c, "chain", request{method: http.MethodGet, path: "/v1/volume-backups/" + segment(id)})
+}
+
 // ForgetVolumeBackup removes the record of a backup, and leaves its store alone.
 func (c *Client) ForgetVolumeBackup(ctx context.Context, id string) error {
 	return c.do(ctx, request{method: http.MethodDelete, path: "/v1/volume-backups/" + segment(id)}, nil)
 }
 
-// Job is work on a backup that has not ended.
+// Job is work on a backup or a raw image that has not ended.
 type Job struct {
 	ID        string    `json:"id"`
-	Kind      string    `json:"kind"`  // backup, restore, import or delete
+	Kind      string    `json:"kind"`  // backup, restore, import or delete; download or upload
 	State     string    `json:"state"` // waiting, running or ending
 	BackupID  string    `json:"backup_id"`
 	VolumeID  string    `json:"volume_id"`
+	ImageID   string    `json:"image_id"`
 	Member    string    `json:"member"`
 	Done      int64     `json:"done"`          // bytes of work
 	Total     int64     `json:"total"`         // 0 while unknown

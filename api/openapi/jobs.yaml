@@ -2,16 +2,21 @@ tag: deployment
 paths:
   /v1/jobs:
     get:
-      summary: List the work on backups that has not ended
+      summary: List the work on backups and raw images that has not ended
       query: [consistency]
       answers: {200: {record: {jobs: [job]}}}
   /v1/jobs/{id}:
     put:
       summary: Cancel a job, or set its bandwidth
-      description: A cancelled backup ends in error, and so does the volume of a cancelled restore.
+      description: A cancelled backup ends in error, and so does the volume of a cancelled restore or download.
       body: job_change
       answers: {204: }
   /v1/volume-backups/{id}:
+    get:
+      summary: Show the store and the parents of a backup
+      description: The store is empty if no member is configured with it. The newest parent comes first.
+      query: [consistency]
+      answers: {200: {record: {chain: {record: {store: text, site: text, parents: [text]}}}}}
     delete:
       summary: Forget a backup whose store is lost
       description: It removes only the record. `DELETE /v3/backups/{id}` also deletes the data.
@@ -32,12 +37,13 @@ components:
     job:
       record:
         id: text
-        kind: {type: string, enum: [backup, restore, import, delete]}
+        kind: {type: string, enum: [backup, restore, import, delete, download, upload]}
         state: {type: string, enum: [waiting, running, ending]}
         backup_id: text
         volume_id: text
+        image_id: text
         member: text
-        done: {type: integer, description: Bytes of work that no crash can undo.}
+        done: {type: integer, description: Bytes of work.}
         total: {type: integer, description: 0 while unknown.}
         bandwidth_mib: {type: integer, description: "MiB a second; 0 for that of the node."}
         store: text

@@ -50,6 +50,7 @@ const (
 	CallRecordOwner      = "record_owner"
 	CallOpenBlocks       = "open_blocks"
 	CallCloseBlocks      = "close_blocks"
+	CallPublishBlocks    = "publish_blocks"
 	CallFreeze           = "freeze"
 	CallThaw             = "thaw"
 	CallPromote          = "promote"

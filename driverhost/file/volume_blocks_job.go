@@ -55,6 +55,10 @@ func (d *Driver) prepareJob(ctx context.Context, req driverhost.BlocksJob) (j jo
 	switch {
 	case req.Snapshot != nil:
 		j.path, err = j.site.place(snapshotPrefix+req.Snapshot.ID), checkID("snapshot", req.Snapshot.ID)
+	case req.Draft:
+		if _, err = d.siteToCreate(ctx, req.Volume, req.Token); err == nil {
+			j.path, err = j.site.frozen(req), j.site.beginDraft(ctx, req)
+		}
 	case req.Freeze:
 		j.path, err = j.site.frozen(req), j.site.freeze(ctx, req)
 	default:

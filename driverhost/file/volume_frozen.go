@@ -13,8 +13,8 @@ import (
 	"github.com/lockstep-storage/lockstep/driverhost"
 )
 
-// frozenDir holds the complete copies that jobs read in place of attached volumes. They are not
-// replicated.
+// frozenDir holds the complete copies that jobs read in place of attached volumes, and the drafts
+// that jobs fill. They are not replicated.
 const frozenDir = "frozen"
 
 func frozenName(req driverhost.BlocksJob) string { return volumePrefix + req.Volume.ID + "." + req.Job }

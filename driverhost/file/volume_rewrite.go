@@ -37,7 +37,7 @@ func (d *Driver) rewrite(ctx context.Context, s *site, token driverhost.Token, e
 		if failed != nil {
 			return failed
 		}
-		return s.replaceVolume(f, v)
+		return s.replaceVolume(f.Name(), v)
 	})
 }
 
@@ -60,7 +60,7 @@ func (s *site) fillDraft(ctx context.Context, token driverhost.Token, v driverho
 }
 
 // replaceVolume moves a draft into the place of a volume. The caller holds the site's lock.
-func (s *site) replaceVolume(f *draft, v driverhost.Volume) error {
+func (s *site) replaceVolume(draft string, v driverhost.Volume) error {
 	m := volumeSidecar(v)
 	var err error
 	if m.Reference, err = s.reference(m.Name); err != nil {
@@ -69,5 +69,5 @@ func (s *site) replaceVolume(f *draft, v driverhost.Volume) error {
 	if err := s.writeSidecar(m); err != nil {
 		return err
 	}
-	return s.publish(f.Name(), s.place(m.Name))
+	return s.publish(draft, s.place(m.Name))
 }

@@ -103,6 +103,12 @@ func (r *remote) CloseBlocks(ctx context.Context, req driverhost.BlocksJob) erro
 	return err
 }
 
+// PublishBlocks implements [driverhost.Drafter].
+func (r *remote) PublishBlocks(ctx context.Context, req driverhost.BlocksJob) (driverhost.VolumeUpdate, error) {
+	out, err := r.driver.PublishBlocks(ctx, jobToWire(req))
+	return updateOf(out.GetUpdate()), err
+}
+
 func checkRange(e driverhost.Extent, most int64) error {
 	if e.Offset < 0 || e.End() < e.Offset || e.Length > most {
 		return fmt.Errorf("range of %d bytes at %d: 0 to %d bytes of the disk are allowed: %w", e.Length, e.Offset, most, fs.ErrInvalid)

@@ -64,3 +64,8 @@ func (s *server) FlushBlocks(ctx context.Context, req *driverpb.BlocksRequest) (
 func (s *server) CloseBlocks(ctx context.Context, req *driverpb.BlocksJob) (*driverpb.Done, error) {
 	return optionalDone(ctx, s.driver, driverhost.BlockDriver.CloseBlocks, jobOf(req))
 }
+
+// PublishBlocks implements [driverpb.BlocksServer].
+func (s *server) PublishBlocks(ctx context.Context, req *driverpb.BlocksJob) (*driverpb.VolumeResponse, error) {
+	return updated(optional(ctx, s.driver, driverhost.Drafter.PublishBlocks, jobOf(req)))
+}

@@ -19,7 +19,7 @@ const maxBlocksAnswer = 2 * driverhost.MaxBlocks
 
 func jobToWire(req driverhost.BlocksJob) *driverpb.BlocksJob {
 	wire := &driverpb.BlocksJob{
-		Call: callWith(req.Token), Job: req.Job, Volume: volumeToWire(req.Volume),
+		Call: callWith(req.Token), Job: req.Job, Volume: volumeToWire(req.Volume), Draft: req.Draft,
 		Write: req.Write, Freeze: req.Freeze, Resume: req.Resume, Track: req.Track, Since: req.Since, Note: req.Note,
 	}
 	if req.Snapshot != nil {
@@ -30,7 +30,7 @@ func jobToWire(req driverhost.BlocksJob) *driverpb.BlocksJob {
 
 func jobOf(wire *driverpb.BlocksJob) driverhost.BlocksJob {
 	req := driverhost.BlocksJob{
-		Token: tokenIn(wire), Job: wire.GetJob(), Volume: volumeOf(wire.GetVolume()),
+		Token: tokenIn(wire), Job: wire.GetJob(), Volume: volumeOf(wire.GetVolume()), Draft: wire.GetDraft(),
 		Write: wire.GetWrite(), Freeze: wire.GetFreeze(), Resume: wire.GetResume(), Track: wire.GetTrack(), Since: wire.GetSince(), Note: wire.GetNote(),
 	}
 	if wire.Snapshot != nil {

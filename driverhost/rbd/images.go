@@ -88,7 +88,7 @@ func (d *Driver) receive(ctx context.Context, p *pool, req driverhost.ImageReque
 	if source.size > v.SizeGiB*gib {
 		return fmt.Errorf("%w: the image has %d bytes, more than %d GiB: choose a larger volume", fs.ErrInvalid, source.size, v.SizeGiB)
 	}
-	if err := p.view(d.imageOf(v), func(*rbd.Image) error { return nil }); req.Replace || code(err) != codeNotFound {
+	if req.Replace || p.mayHave(d.imageOf(v)) {
 		return d.rewrite(ctx, p, v, source)
 	}
 	return d.createFilled(ctx, p, v, func(i *rbd.Image) error { return fill(ctx, i, source) })
@@ -124,14 +124,21 @@ func (p *pool) finishIncoming(ctx context.Context, v driverhost.Volume, write fu
 // Its metadata tell the other site when they begin and end.
 func (d *Driver) rewrite(ctx context.Context, p *pool, v driverhost.Volume, source disk) error {
 	return p.with(d.imageOf(v), func(i *rbd.Image) error {
-		if err := i.SetMetadata(wholeKey, rewriting); err != nil {
-			return fmt.Errorf("mark %s as incomplete: %w", i.GetName(), err)
+		if err := beginRewrite(i); err != nil {
+			return err
 		}
 		if err := fill(ctx, i, source); err != nil {
 			return err
 		}
 		return d.conform(ctx, p, i, v)
 	})
+}
+
+func beginRewrite(i *rbd.Image) error {
+	if err := i.SetMetadata(wholeKey, rewriting); err != nil {
+		return fmt.Errorf("mark %s as incomplete: %w", i.GetName(), err)
+	}
+	return nil
 }
 
 // ReadImage implements [driverhost.ImageCopier].

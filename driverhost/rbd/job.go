@@ -34,6 +34,9 @@ func (d *Driver) OpenBlocks(ctx context.Context, req driverhost.BlocksJob) (driv
 		err = blockjobs.Check(req)
 	}
 	j := &job{handle: handle{site: s, name: d.imageOf(req.Volume), writable: req.Write}}
+	if err == nil && req.Draft {
+		j.name, err = d.beginDraft(ctx, req)
+	}
 	if err == nil {
 		err = d.change(ctx, req.Token, req.Volume, func(p *pool) error { return j.prepare(ctx, p, req) })
 	}
@@ -57,7 +60,7 @@ func (j *job) prepare(ctx context.Context, p *pool, req driverhost.BlocksJob) er
 	} else if replica {
 		return fmt.Errorf("site %s has only a replica, which may lack data", j.site.id)
 	}
-	h, err := p.freeze(ctx, req)
+	h, err := p.freeze(ctx, j.name, req)
 	if err != nil {
 		return err
 	}
@@ -81,8 +84,7 @@ func (p *pool) isReplica(name string) (bool, error) {
 }
 
 // freeze takes the snapshot of a new job that needs one. It is both the frozen copy and the mark.
-func (p *pool) freeze(ctx context.Context, req driverhost.BlocksJob) (history, error) {
-	name := p.imageOf(req.Volume)
+func (p *pool) freeze(ctx context.Context, name string, req driverhost.BlocksJob) (history, error) {
 	h, err := p.historyOf(name, req.Token)
 	needed := (req.Freeze || req.Track) && req.Snapshot == nil && !req.Write && !req.Resume
 	if err != nil || !needed || h.takenFor(req.Job).Name != "" {
@@ -100,28 +102,36 @@ func (p *pool) freeze(ctx context.Context, req driverhost.BlocksJob) (history, e
 // CloseBlocks implements [driverhost.BlockDriver]. A volume that has missed a failover is read-only,
 // so it keeps the job's snapshot until its next backup or its deletion.
 func (d *Driver) CloseBlocks(ctx context.Context, req driverhost.BlocksJob) error {
-	name := d.imageOf(req.Volume)
 	err := d.change(ctx, req.Token, req.Volume, func(p *pool) error {
 		d.forgetJob(req.Job)
-		if replica, err := p.isReplica(name); err != nil || replica {
+		if err := p.dropDraft(ctx, req); err != nil {
 			return err
 		}
-		h, err := p.historyOf(name, req.Token)
-		if err == nil {
-			err = driverhost.Allowed(ctx)
-		}
-		switch {
-		case err == nil && req.Write:
-			return p.with(name, endWrites)
-		case err == nil && slices.ContainsFunc(h.snapshots, h.obsolete(req)):
-			return p.with(name, func(i *rbd.Image) error { return dropSnapshots(i, h.obsolete(req)) })
-		}
-		return err
+		return p.closeJob(ctx, req)
 	})
 	if err != nil && code(err) != codeNotFound {
-		return fmt.Errorf("close the blocks of %s: %w", name, err)
+		return fmt.Errorf("close the blocks of %s: %w", d.imageOf(req.Volume), err)
 	}
 	return nil
+}
+
+// closeJob removes what the volume's own image has for a job.
+func (p *pool) closeJob(ctx context.Context, req driverhost.BlocksJob) error {
+	name := p.imageOf(req.Volume)
+	if replica, err := p.isReplica(name); err != nil || replica {
+		return err
+	}
+	h, err := p.historyOf(name, req.Token)
+	if err == nil {
+		err = driverhost.Allowed(ctx)
+	}
+	switch {
+	case err == nil && req.Write:
+		return p.with(name, endWrites)
+	case err == nil && slices.ContainsFunc(h.snapshots, h.obsolete(req)):
+		return p.with(name, func(i *rbd.Image) error { return dropSnapshots(i, h.obsolete(req)) })
+	}
+	return err
 }
 
 // endWrites breaks the lock that a killed writer has left, and sends the writes on their way.

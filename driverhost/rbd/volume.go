@@ -55,6 +55,11 @@ func (p *pool) view(name string, do func(*rbd.Image) error) error {
 	return do(image)
 }
 
+// mayHave reports false only if Ceph says that an image does not exist.
+func (p *pool) mayHave(name string) bool {
+	return code(p.view(name, func(*rbd.Image) error { return nil })) != codeNotFound
+}
+
 // CreateVolume implements [driverhost.Driver].
 func (d *Driver) CreateVolume(ctx context.Context, req driverhost.VolumeRequest) (driverhost.VolumeUpdate, error) {
 	if err := feasible(req.Volume); err != nil {

@@ -20,6 +20,7 @@ func (r *run) blocksChecks() []check {
 		{"the blocks of a snapshot lack later writes", r.onBlocks(r.readsSnapshotBlocks)},
 		{"frozen blocks lack later writes, also in a second process", r.onBlocks(r.freezesBlocks)},
 		{"a closed job has no frozen copy, and an unknown one is closed", r.onBlocks(r.closesBlocks)},
+		{"a second process publishes a draft, for a new and an existing volume", r.needs(r.driver.Capabilities().Drafts, "drafts", r.publishesDrafts)},
 	}
 }
 
@@ -129,4 +130,37 @@ func (r *run) closesBlocks(ctx context.Context, v *driverhost.Volume, _ []byte) 
 		}
 		return nil
 	})
+}
+
+func (r *run) publishesDrafts(ctx context.Context) error {
+	return r.scratch(ctx, func(v *driverhost.Volume) error {
+		if err := r.publishDraft(ctx, v, 1001); err != nil {
+			return err
+		}
+		return r.publishDraft(ctx, v, 6<<20)
+	})
+}
+
+// publishDraft gives a volume some bytes at an offset, and zeros around them.
+func (r *run) publishDraft(ctx context.Context, v *driverhost.Volume, offset int64) error {
+	model := make([]byte, blocksSpan)
+	err := r.withJob(ctx, driverhost.BlocksJob{Volume: *v, Write: true, Draft: true}, func(j *blocksJob) error {
+		if err := errors.Join(j.zero(ctx, model, 0, blocksSpan), j.write(ctx, model, offset, 5000), j.flush(ctx), j.resume(ctx)); err != nil {
+			return err
+		}
+		drafter, able := j.driver.(driverhost.Drafter)
+		if !able {
+			return errors.ErrUnsupported
+		}
+		return twice(func() error {
+			update, err := drafter.PublishBlocks(ctx, j.BlocksJob)
+			note(v, update)
+			v.Status = "available"
+			return err
+		})
+	})
+	if err != nil {
+		return err
+	}
+	return r.withJob(ctx, driverhost.BlocksJob{Volume: *v}, func(j *blocksJob) error { return j.holds(ctx, 0, model) })
 }

@@ -4,7 +4,6 @@ package backups_test
 
 import (
 	"bytes"
-	"errors"
 	"flag"
 	"fmt"
 	"math/rand/v2"
@@ -27,14 +26,14 @@ func BenchmarkBesideCinder(b *testing.B) {
 			l := newLab(b, setup{kind: "directory", compression: compression})
 			cinder := l.startCinder("cinder.backup.drivers.posix.PosixBackupDriver")
 			id := l.typed(fmt.Sprint("volume create --wait --size ", *gib))
-			source, idle := l.file(id), l.peakMiB()
+			source, idle := l.address(id), l.peakMiB()
 			l.fill(id)
 			for b.Loop() {
 				var ours string
 				theirs := &driverhost.Backup{ID: uuid.NewString(), VolumeID: id, Size: *gib << 30}
-				race(b, "backup", func() { ours = l.typed("volume backup create --wait " + id) }, func() { cinder("save", compression, theirs, source) })
-				race(b, "restore", func() { ours = l.typed("volume backup restore --wait " + ours) }, func() { cinder("restore", "", theirs, l.emptyFile(theirs.Size)) })
-				l.same(source, l.file(ours))
+				race(b, "backup", 1, func() { ours = l.typed("volume backup create --wait " + id) }, func() { cinder("save", compression, theirs, source) })
+				race(b, "restore", 1, func() { ours = l.typed("volume backup restore --wait " + ours) }, func() { cinder("restore", "", theirs, l.emptyFile(theirs.Size)) })
+				l.same(source, l.address(ours))
 			}
 			grown := l.peakMiB() - idle
 			if b.ReportMetric(grown, "job-MiB"); grown > 256 {
@@ -44,7 +43,27 @@ func BenchmarkBesideCinder(b *testing.B) {
 	}
 }
 
-func race(b *testing.B, name string, ours, theirs func()) {
+// BenchmarkIncrementBesideCinder changes a hundredth of a volume on Ceph, in 100 places of each GiB. Both
+// sides then build on the same full backup.
+func BenchmarkIncrementBesideCinder(b *testing.B) {
+	l := newLab(b, setup{kind: "directory", driver: "ceph", compression: "zstd"})
+	id := l.typed(fmt.Sprint("volume create --wait --size ", *gib))
+	l.fill(id)
+	full, service := l.exported(l.typed("volume backup create --wait " + id))
+	var places []int64
+	for i := range 100 * *gib {
+		places = append(places, i*10<<20)
+	}
+	l.put(id, random(255, 108<<10), places...)
+	cinder := l.startCinder(service)
+	for b.Loop() {
+		theirs := &driverhost.Backup{ID: uuid.NewString(), VolumeID: id, Size: full.Size, Parent: full}
+		race(b, "increment", 5, func() { l.typed("volume backup create --incremental --wait " + id) }, func() { cinder("save", "zstd", theirs, l.address(id)) })
+	}
+}
+
+// race fails unless our work is some times as fast as theirs.
+func race(b *testing.B, name string, times float64, ours, theirs func()) {
 	b.Helper()
 	var took [2]float64
 	for i, work := range []func(){ours, theirs} {
@@ -54,7 +73,7 @@ func race(b *testing.B, name string, ours, theirs func()) {
 	}
 	b.ReportMetric(took[0], name+"-s")
 	b.ReportMetric(took[1], "cinder-"+name+"-s")
-	if took[0] > took[1] {
+	if times*took[0] > took[1] {
 		b.Errorf("the %s takes %.1f s, and Cinder's %.1f s", name, took[0], took[1])
 	}
 }
@@ -65,14 +84,10 @@ func (l *lab) fill(volume string) {
 	for dice := rand.New(rand.NewPCG(1, 1)); len(text) < 256<<20; {
 		text = fmt.Appendf(text, "%08x ", dice.Uint32N(2000)*2654435761)
 	}
-	f, err := os.OpenFile(l.file(volume), os.O_WRONLY, 0)
-	l.Must(err)
 	for i := range *gib {
 		l.write(volume, byte(i), i<<10, 256)
-		_, err := f.WriteAt(text, i<<30+256<<20)
-		l.Must(err)
+		l.put(volume, text, i<<30+256<<20)
 	}
-	l.Must(errors.Join(f.Sync(), f.Close()))
 }
 
 // peakMiB returns the greatest memory that a node has had, together with its driver.

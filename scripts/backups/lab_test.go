@@ -26,9 +26,10 @@ import (
 
 var binary = flag.String("bin", "", "absolute path of lockstep, beside which lockstep-driver-rbd is")
 
-// setup chooses a store.
+// setup chooses a store and a driver.
 type setup struct {
 	kind, starter string // without a starter, it is a directory
+	driver        string // "ceph" or "hosted"; default: files
 	compression   string // of a directory
 	bandwidth     int    // MiB a second
 }
@@ -51,16 +52,17 @@ func newLab(t testing.TB, s setup) *lab {
 	text, err := os.ReadFile(l.Path("store", l.kind+".yaml"))
 	l.Must(err)
 	store := strings.NewReplacer("\n", "\n      ", "ceph: {", "ceph: {program: "+filepath.Dir(*binary)+"/lockstep-driver-rbd, ").Replace(string(text))
+	backend := l.backend()
 	for range 3 {
 		l.Configure(l.Add(""), fmt.Sprintf(`deployment: backups
 bootstrap_expect: 3
 backends:
-  - {name: files, cluster: prod@files, driver: file, options: {sites: {default: %q, site-b: %q}}}
+  - {name: files, cluster: prod@files, %s}
 volume_backups:
   bandwidth_mib: %d
   stores:
     - %s
-`, l.Path("default"), l.Path("site-b"), l.bandwidth, store))
+`, backend, l.bandwidth, store))
 	}
 	l.Start(l.Nodes...)
 	l.api = l.Client(client.Options{}, l.Nodes...)
@@ -80,9 +82,13 @@ func (l *lab) startStore() {
 		l.Write("store/cinder-directory.conf", "[DEFAULT]\nbackup_posix_path = "+l.Path("store"))
 		return
 	}
+	l.startServer(l.starter, "store")
+}
+
+func (l *lab) startServer(starter, dir string) {
 	port, err := freeport.Find(l.Context(), 20)
 	l.Must(err)
-	l.script(l.starter, l.Path("store"), "127.0.0.1", fmt.Sprint(port))
+	l.script(starter, l.Path(dir), "127.0.0.1", fmt.Sprint(port))
 }
 
 // script starts a program that ends with its input, and waits for its first line.

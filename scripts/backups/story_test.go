@@ -4,12 +4,8 @@ package backups_test
 
 import (
 	"encoding/json"
-	"errors"
 	"fmt"
-	"io"
 	"math/rand/v2"
-	"os"
-	"os/exec"
 	"strings"
 	"testing"
 
@@ -30,7 +26,7 @@ func TestJobsOutliveTheirMemberAndTheirSite(t *testing.T) {
 			l.typed("volume backup create db")
 			l.interrupt(l.killMember)
 			l.write(db, 4, 310, 3)
-			l.Must(exec.CommandContext(t.Context(), "cp", l.file(db), l.Path("want")).Run())
+			l.tool("cp", l.address(db), l.Path("want"))
 			l.typed("drill prod@files --yes --wait") // the replicas are current
 			newest := l.typed("volume backup create db --incremental")
 			l.interrupt(l.failOver("site-b", "forced"))
@@ -39,7 +35,29 @@ func TestJobsOutliveTheirMemberAndTheirSite(t *testing.T) {
 			l.typed("volume backup restore " + newest + " --over copy --yes")
 			l.interrupt(l.killMember, l.failOver("default", "planned"))
 			l.AwaitOutput(l.Nodes[0], 0, "available", "volume", "show", "copy")
-			l.same(l.Path("want"), l.file(copied))
+			l.same(l.Path("want"), l.address(copied))
+		})
+	}
+}
+
+func TestJobsOfOtherDriversOutliveTheirMember(t *testing.T) {
+	for _, driver := range []string{"ceph", "hosted"} {
+		t.Run(driver, func(t *testing.T) {
+			l := newLab(t, setup{kind: "directory", driver: driver, bandwidth: 1})
+			db, copied := l.typed("volume create --size 1 --wait"), l.typed("volume create --size 1 --wait")
+			l.write(db, 1, 0, 1)
+			l.write(db, 2, 300, 80)
+			l.write(copied, 3, 900, 1)
+			l.typed("volume backup create " + db)
+			l.interrupt(l.killMember)
+
+			l.write(db, 4, 310, 80)
+			newest := l.typed("volume backup create --incremental " + db)
+			l.interrupt()
+			l.typed("volume backup restore " + newest + " --yes --over " + copied)
+			l.interrupt(l.killMember)
+			l.same(l.address(db), l.address(copied))
+			l.Run(l.Nodes[0], "volume", "delete", db, "--wait") // nothing of the jobs is in the way
 		})
 	}
 }
@@ -53,21 +71,15 @@ func (l *lab) typed(line string) string {
 	return shown.ID
 }
 
-func (l *lab) file(volume string) string { return l.Path("default", "volumes", "volume-"+volume) }
+func random(seed byte, length int64) []byte {
+	data := make([]byte, length)
+	_, _ = rand.NewChaCha8([32]byte{seed}).Read(data) // it cannot fail
+	return data
+}
 
 // write puts random bytes into a volume, at an odd offset. It counts in MiB.
 func (l *lab) write(volume string, seed byte, offset, length int64) {
-	f, err := os.OpenFile(l.file(volume), os.O_WRONLY, 0)
-	l.Must(err)
-	_, err = io.CopyN(io.NewOffsetWriter(f, offset<<20+7), rand.NewChaCha8([32]byte{seed}), length<<20)
-	l.Must(errors.Join(err, f.Close()))
-}
-
-func (l *lab) same(file, other string) {
-	l.Helper()
-	if out, err := exec.CommandContext(l.Context(), "cmp", file, other).CombinedOutput(); err != nil {
-		l.Errorf("%v: %s", err, out)
-	}
+	l.put(volume, random(seed, length<<20), offset<<20+7)
 }
 
 // awaitJob waits for a state of the only job, which is zero if none runs.
@@ -90,7 +102,7 @@ func (l *lab) interrupt(faults ...func(client.Job)) {
 	for _, fault := range faults {
 		fault(job)
 	}
-	l.Run(l.Nodes[0], "volume", "backup", "throttle", job.ID, "1000") // fails if the faults came too late
+	l.Run(l.Nodes[0], "volume", "job", "throttle", job.ID, "1000") // fails if the faults came too late
 	l.awaitJob("the job has ended", func(j client.Job) bool { return j.ID == "" })
 	if b, err := l.api.VolumeBackup(l.Context(), job.BackupID); b.Status != "available" {
 		l.Fatalf("got %+v, %v", b, err)

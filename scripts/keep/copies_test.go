@@ -22,7 +22,7 @@ func (h *history) image() fsm.Image {
 	h.writes++
 	id := h.newID()
 	h.images.numbers.Store(id, h.writes)
-	return fsm.Image{ID: id, DiskFormat: "raw"}
+	return fsm.Image{ID: id, DiskFormat: h.diskFormat()}
 }
 
 func (h *history) reimage() {
@@ -60,7 +60,7 @@ func (h *history) upload() {
 	if !ok || h.images == nil {
 		return
 	}
-	image := fsm.Image{ID: h.newID(), DiskFormat: "raw"}
+	image := fsm.Image{ID: h.newID(), DiskFormat: h.diskFormat()}
 	h.ask(fsm.UploadVolume{ID: v.ID, Image: image})
 	if number := h.images.number(image.ID); number != h.volumes[v.ID].current {
 		h.fail("upload: the image of %s has write %d, want %d", v.ID, number, h.volumes[v.ID].current)

@@ -3,8 +3,10 @@ package keep_test
 import (
 	"context"
 	"errors"
+	"fmt"
 	"os"
 	"path/filepath"
+	"strconv"
 	"sync"
 
 	"github.com/lockstep-storage/lockstep/driverhost"
@@ -39,3 +41,20 @@ func (s *images) Upload(_ context.Context, image driverhost.Image, _ int64, fill
 	s.numbers.Store(image.ID, number)
 	return errors.Join(err, os.Remove(path))
 }
+
+func (*images) Streams(image driverhost.Image) bool { return image.DiskFormat == "raw" }
+
+func (s *images) Fetch(ctx context.Context, image driverhost.Image, _ int64, to driverhost.Disk, _ driverhost.Progress) error {
+	return to.Write(ctx, fmt.Appendf(nil, "%0*d", numberSize, s.number(image.ID)), 0)
+}
+
+func (s *images) Send(ctx context.Context, image driverhost.Image, _ int64, from driverhost.Disk, _ driverhost.Progress) error {
+	head := make([]byte, numberSize)
+	err := from.Read(ctx, head, 0)
+	number, _ := strconv.Atoi(string(head)) // zero bytes are no number
+	s.numbers.Store(image.ID, number)
+	return err
+}
+
+// diskFormat lets jobs and staged files take turns.
+func (h *history) diskFormat() string { return []string{"raw", "qcow2"}[h.writes%2] }

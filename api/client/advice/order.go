@@ -70,6 +70,7 @@ func gone(site string) string { return "gone " + site }
 // remedy for one cause. For more than one cluster, it must get all that the deployment has.
 func (q Quorum) Next(clusters ...client.Cluster) []Step {
 	needs := rankFault.each(Notifications(q.status.Notifications, time.Now())...)
+	needs = append(needs, rankUpkeep.each(Jobs(q.status.StalledJobs)...)...)
 	for _, cl := range clusters {
 		needs = append(needs, clusterNeeds(cl, q.peers)...)
 	}

@@ -13,6 +13,24 @@ import (
 	"github.com/lockstep-storage/lockstep/fsm/preflight"
 )
 
+// showChain answers GET /v1/volume-backups/{id}.
+func showChain(x *web.Exchange) (any, error) {
+	if err := x.EnsureFresh(); err != nil {
+		return nil, err
+	}
+	id := x.Param("id")
+	b, ok := x.State.VolumeBackup(id)
+	if !ok {
+		return nil, notFound("backup_id", id, fmt.Sprintf("Backup %s could not be found.", web.Cut(id)))
+	}
+	store, _ := x.State.StoreOf(&b)
+	chain := client.BackupChain{Store: store.Name, Site: store.Site, Parents: []string{}}
+	for _, parent := range x.State.BackupChain(b.ParentID) {
+		chain.Parents = append(chain.Parents, parent.ID)
+	}
+	return map[string]any{"chain": chain}, nil
+}
+
 // forgetBackup answers DELETE /v1/volume-backups/{id}.
 func (h *Handlers) forgetBackup(x *web.Exchange) error {
 	id := x.Param("id")

@@ -30,9 +30,13 @@ func jobView(state *fsm.State, op *fsm.Operation) client.Job {
 	store, _ := state.StoreOf(&b)
 	view := client.Job{
 		ID: strconv.FormatUint(op.ID, 10), Kind: "restore", State: "running", BackupID: j.BackupID, VolumeID: op.VolumeID, Member: op.Host,
-		Done: j.Done, Total: j.Total, Bandwidth: j.Bandwidth, BeganAt: j.BeganAt.Time(), Store: store.Name,
+		Done: j.Done, Total: j.Total, Bandwidth: j.Bandwidth, BeganAt: j.BeganAt.Time(), Store: store.Name, ImageID: op.Image.ID,
 	}
 	switch {
+	case op.Kind == fsm.OpUploadVolume:
+		view.Kind = "upload"
+	case op.Image.ID != "":
+		view.Kind = "download"
 	case op.BacksUp():
 		view.Kind = "backup"
 	case op.Kind == fsm.OpImportBackup:
@@ -47,6 +51,16 @@ func jobView(state *fsm.State, op *fsm.Operation) client.Job {
 		view.State, view.Waits = "waiting", j.Waits
 	}
 	return view
+}
+
+// stalledJobs counts the jobs whose store is unavailable.
+func stalledJobs(state *fsm.State) (n int) {
+	for op := range state.Jobs() {
+		if op.Job.Waits != "" {
+			n++
+		}
+	}
+	return n
 }
 
 // steerJob answers PUT /v1/jobs/{id}.

@@ -53,6 +53,9 @@ func (h *Handlers) showStatus(x *web.Exchange) error {
 	if phase := movePhase(state); phase != "" {
 		answer["move"] = phase
 	}
+	if n := stalledJobs(state); n > 0 {
+		answer["stalled_jobs"] = n
+	}
 	if o := state.Outbox(); o.On {
 		answer["notifications"] = client.Notifications{
 			Waiting: o.Waiting, Oldest: o.Oldest.Time(), Percent: int(100 * o.Full()), Lost: o.Lost, LostAt: o.LostAt.Time(), AuditedUntil: o.Audit.Reported.Time(),

@@ -95,7 +95,10 @@ func (l lab) readOtherLayouts() {
 	next := l.cinderSaves("rbd", 202, other, &old)
 	l.holds(old, d.data)
 	l.holds(next, other.data)
-	l.empty(ofSnapshot, next, old)
+	grown := usedDisk(labSize + mib)
+	last := l.cinderSaves("rbd", 203, grown, &next)
+	l.holds(last, grown.data)
+	l.empty(ofSnapshot, last, next, old)
 }
 
 func (l lab) interruptImages() {

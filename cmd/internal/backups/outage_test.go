@@ -195,6 +195,10 @@ func TestAForgedRecordReachesNoOtherPoolOrImage(t *testing.T) {
 	} {
 		b.BackupPlace = place
 		refused(t, s.tryDescribe(b), "not allowed")
-		must(t, s.Delete(t.Context(), b))
+		if err := s.Delete(t.Context(), b); b.Container == "" {
+			must(t, err)
+		} else {
+			refused(t, err, "backup forget")
+		}
 	}
 }

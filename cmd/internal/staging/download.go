@@ -1,6 +1,7 @@
 package staging
 
 import (
+	"bytes"
 	"context"
 	"crypto/md5"
 	"crypto/sha256"
@@ -14,6 +15,7 @@ import (
 	"os"
 	"strings"
 
+	"github.com/lockstep-storage/lockstep/cmd/internal/blocks"
 	"github.com/lockstep-storage/lockstep/driverhost"
 )
 
@@ -34,7 +36,7 @@ func (s *Images) Download(ctx context.Context, image driverhost.Image, size int6
 		return err
 	}
 	defer r.release()
-	if err := s.fetch(ctx, image, r.file(format)); err != nil {
+	if err := s.save(ctx, image, r.file(format)); err != nil {
 		return err
 	}
 	if err := inspect(r.file(format), format); err != nil { //mutant:image-not-inspected
@@ -70,8 +72,8 @@ func tooLarge(virtual, size int64) error {
 	return fmt.Errorf("the image holds a disk of %d bytes, and the volume has %d: use a volume of at least %d GiB", virtual, size, gib(virtual))
 }
 
-// fetch writes an image into a new file, and checks its size and its hash.
-func (s *Images) fetch(ctx context.Context, image driverhost.Image, path string) error {
+// fetch passes the parts of an image to use, and then checks its size and its hash.
+func (s *Images) fetch(ctx context.Context, image driverhost.Image, use func(driverhost.Extent, *blocks.Buffer) error) error {
 	sum, want, err := digest(image)
 	if err != nil {
 		return err
@@ -84,28 +86,50 @@ func (s *Images) fetch(ctx context.Context, image driverhost.Image, path string)
 		return judged(err)
 	}
 	defer data.Close()
-	got, err := save(path, io.TeeReader(io.LimitReader(data, image.Size+1), sum))
-	switch _, local := errors.AsType[*fs.PathError](err); {
-	case local:
-		return unusable(err)
-	case err != nil:
-		return judged(fmt.Errorf("the download from Glance broke off: %w", err))
-	case got != image.Size:
-		return fmt.Errorf("the data from Glance does not have the image's size of %d bytes: upload the image again", image.Size)
-	case want != "" && !strings.EqualFold(hex.EncodeToString(sum.Sum(nil)), want): //mutant:image-hash-unchecked
+	var buffer blocks.Buffer
+	for part := range (driverhost.Extent{Length: image.Size}).Split(driverhost.MaxBlocks) {
+		into := io.MultiWriter(bytes.NewBuffer(buffer.Move(part)[:0]), sum)
+		if err := receive(into, io.LimitReader(data, part.Length), part.Length); err != nil {
+			return err
+		}
+		if err := use(part, &buffer); err != nil {
+			return err
+		}
+	}
+	if err := receive(io.Discard, io.LimitReader(data, 1), 0); err != nil {
+		return err
+	}
+	if want != "" && !strings.EqualFold(hex.EncodeToString(sum.Sum(nil)), want) { //mutant:image-hash-unchecked
 		return errors.New("the data from Glance does not have the image's hash: upload the image again")
 	}
 	return nil
 }
 
-// save writes a new file that only this user can read.
-func save(path string, data io.Reader) (int64, error) {
+// receive copies data that must have a length. Unlike [io.ReadFull], it tells their end from a broken connection.
+func receive(into io.Writer, data io.Reader, length int64) error {
+	switch got, err := io.Copy(into, data); {
+	case err != nil:
+		return judged(fmt.Errorf("the download from Glance broke off: %w", err))
+	case got != length:
+		return errors.New("the data from Glance does not have the image's size: upload the image again")
+	}
+	return nil
+}
+
+// save writes an image into a new file that only this user can read.
+func (s *Images) save(ctx context.Context, image driverhost.Image, path string) error {
 	f, err := os.OpenFile(path, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o600)
 	if err != nil {
-		return 0, err
+		return unusable(err)
 	}
-	n, err := io.Copy(f, data)
-	return n, errors.Join(err, f.Close())
+	err = errors.Join(s.fetch(ctx, image, func(part driverhost.Extent, buffer *blocks.Buffer) error {
+		_, err := f.Write(buffer.At(part))
+		return err
+	}), f.Close())
+	if _, local := errors.AsType[*fs.PathError](err); local {
+		return unusable(err)
+	}
+	return err
 }
 
 // digest returns the best hash that an image has, and its value. That is "" for an image that

@@ -71,6 +71,13 @@ func inspect(path, format string) error {
 	if _, err := f.ReadAt(head, 0); err != nil && !errors.Is(err, io.EOF) {
 		return unusable(err)
 	}
+	return inspectHead(head, format)
+}
+
+// inspectHead is inspect for the beginning of an image.
+func inspectHead(beginning []byte, format string) error {
+	head := make([]byte, headSize)
+	copy(head, beginning)
 	switch found := looksLike(head); {
 	case found == raw && format == vpc: // one of a fixed size has only a footer
 		return nil

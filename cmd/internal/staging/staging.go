@@ -1,4 +1,5 @@
-// Package staging moves images between Glance and the raw local files that drivers read and fill.
+// Package staging moves images between Glance and drivers: through a raw local file, or straight to
+// and from the blocks of a volume.
 //
 // A user has chosen every byte of an image. So no program guesses its format, and qemu-img sees it
 // only after this package has read its header: merely to describe an image, some versions open the

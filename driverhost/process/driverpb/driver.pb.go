@@ -2506,6 +2506,7 @@ type Capabilities struct {
 	Owners          bool `protobuf:"varint,31,opt,name=owners,proto3" json:"owners,omitempty"`                                          // RecordOwner; needs find
 	Saves           bool `protobuf:"varint,32,opt,name=saves,proto3" json:"saves,omitempty"`                                            // NextSave
 	Blocks          bool `protobuf:"varint,33,opt,name=blocks,proto3" json:"blocks,omitempty"`                                          // the service Blocks
+	Drafts          bool `protobuf:"varint,34,opt,name=drafts,proto3" json:"drafts,omitempty"`                                          // BlocksJob.draft and PublishBlocks; needs blocks
 	unknownFields   protoimpl.UnknownFields
 	sizeCache       protoimpl.SizeCache
 }
@@ -2767,6 +2768,13 @@ func (x *Capabilities) GetSaves() bool {
 func (x *Capabilities) GetBlocks() bool {
 	if x != nil {
 		return x.Blocks
+	}
+	return false
+}
+
+func (x *Capabilities) GetDrafts() bool {
+	if x != nil {
+		return x.Drafts
 	}
 	return false
 }
@@ -7052,10 +7060,13 @@ type BlocksJob struct {
 	Freeze   bool                   `protobuf:"varint,6,opt,name=freeze,proto3" json:"freeze,omitempty"`    // a server may write: read the volume as it was when the job was first opened
 	// The job was open before. If the active site lacks its whole frozen copy, OpenBlocks fails with
 	// NOT_FOUND, and makes no new one.
-	Resume        bool   `protobuf:"varint,7,opt,name=resume,proto3" json:"resume,omitempty"`
-	Track         bool   `protobuf:"varint,8,opt,name=track,proto3" json:"track,omitempty"` // a later job may name this one as since
-	Since         string `protobuf:"bytes,9,opt,name=since,proto3" json:"since,omitempty"`  // an earlier job on this volume; the driver may have forgotten it
-	Note          string `protobuf:"bytes,10,opt,name=note,proto3" json:"note,omitempty"`   // the last one that OpenBlocks has returned
+	Resume bool   `protobuf:"varint,7,opt,name=resume,proto3" json:"resume,omitempty"`
+	Track  bool   `protobuf:"varint,8,opt,name=track,proto3" json:"track,omitempty"` // a later job may name this one as since
+	Since  string `protobuf:"bytes,9,opt,name=since,proto3" json:"since,omitempty"`  // an earlier job on this volume; the driver may have forgotten it
+	Note   string `protobuf:"bytes,10,opt,name=note,proto3" json:"note,omitempty"`   // the last one that OpenBlocks has returned
+	// With write: the job gives all its bytes to a volume that need not exist yet. No replica may pass
+	// for whole with a part of them. The draft may begin with any bytes.
+	Draft         bool `protobuf:"varint,11,opt,name=draft,proto3" json:"draft,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -7158,6 +7169,13 @@ func (x *BlocksJob) GetNote() string {
 		return x.Note
 	}
 	return ""
+}
+
+func (x *BlocksJob) GetDraft() bool {
+	if x != nil {
+		return x.Draft
+	}
+	return false
 }
 
 type OpenBlocksResponse struct {
@@ -7661,7 +7679,7 @@ const file_driver_proto_rawDesc = "" +
 	"\x04drop\x18\x02 \x03(\tR\x04drop\x1a6\n" +
 	"\bSetEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
-	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\xf4\x06\n" +
+	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\x8c\a\n" +
 	"\fCapabilities\x12\x1a\n" +
 	"\bfailover\x18\x01 \x01(\bR\bfailover\x12#\n" +
 	"\ractive_active\x18\x02 \x01(\bR\factiveActive\x12\x16\n" +
@@ -7699,7 +7717,8 @@ const file_driver_proto_rawDesc = "" +
 	"\x06rescue\x18\x1e \x01(\bR\x06rescue\x12\x16\n" +
 	"\x06owners\x18\x1f \x01(\bR\x06owners\x12\x14\n" +
 	"\x05saves\x18  \x01(\bR\x05saves\x12\x16\n" +
-	"\x06blocks\x18! \x01(\bR\x06blocks\"3\n" +
+	"\x06blocks\x18! \x01(\bR\x06blocks\x12\x16\n" +
+	"\x06drafts\x18\" \x01(\bR\x06drafts\"3\n" +
 	"\x05Token\x12\x14\n" +
 	"\x05epoch\x18\x01 \x01(\x04R\x05epoch\x12\x14\n" +
 	"\x05claim\x18\x02 \x01(\x04R\x05claim\"\x8d\x01\n" +
@@ -8103,7 +8122,7 @@ const file_driver_proto_rawDesc = "" +
 	"\x06target\x18\x04 \x01(\tR\x06target\x124\n" +
 	"\avolumes\x18\x05 \x03(\v2\x1a.lockstep.driver.v1.VolumeR\avolumes\x12\x14\n" +
 	"\x05group\x18\x06 \x01(\tR\x05group\x125\n" +
-	"\x06groups\x18\a \x03(\v2\x1d.lockstep.driver.v1.GroupMoveR\x06groups\"\xbf\x02\n" +
+	"\x06groups\x18\a \x03(\v2\x1d.lockstep.driver.v1.GroupMoveR\x06groups\"\xd5\x02\n" +
 	"\tBlocksJob\x12,\n" +
 	"\x04call\x18\x01 \x01(\v2\x18.lockstep.driver.v1.CallR\x04call\x12\x10\n" +
 	"\x03job\x18\x02 \x01(\tR\x03job\x122\n" +
@@ -8115,7 +8134,8 @@ const file_driver_proto_rawDesc = "" +
 	"\x05track\x18\b \x01(\bR\x05track\x12\x14\n" +
 	"\x05since\x18\t \x01(\tR\x05since\x12\x12\n" +
 	"\x04note\x18\n" +
-	" \x01(\tR\x04note\"\x89\x01\n" +
+	" \x01(\tR\x04note\x12\x14\n" +
+	"\x05draft\x18\v \x01(\bR\x05draft\"\x89\x01\n" +
 	"\x12OpenBlocksResponse\x125\n" +
 	"\afailure\x18\x01 \x01(\v2\x1b.lockstep.driver.v1.FailureR\afailure\x12\x12\n" +
 	"\x04size\x18\x02 \x01(\x03R\x04size\x12\x12\n" +
@@ -8224,7 +8244,7 @@ const file_driver_proto_rawDesc = "" +
 	"\fRescueVolume\x12!.lockstep.driver.v1.RescueRequest\x1a\".lockstep.driver.v1.VolumeResponse\x12I\n" +
 	"\vRecordOwner\x12 .lockstep.driver.v1.OwnerRequest\x1a\x18.lockstep.driver.v1.Done2T\n" +
 	"\aRecords\x12I\n" +
-	"\bNextSave\x12#.lockstep.driver.v1.NextSaveRequest\x1a\x18.lockstep.driver.v1.Save2\x8e\x05\n" +
+	"\bNextSave\x12#.lockstep.driver.v1.NextSaveRequest\x1a\x18.lockstep.driver.v1.Save2\xe2\x05\n" +
 	"\x06Blocks\x12S\n" +
 	"\n" +
 	"OpenBlocks\x12\x1d.lockstep.driver.v1.BlocksJob\x1a&.lockstep.driver.v1.OpenBlocksResponse\x12Q\n" +
@@ -8236,7 +8256,8 @@ const file_driver_proto_rawDesc = "" +
 	"\n" +
 	"ZeroBlocks\x12!.lockstep.driver.v1.BlocksRequest\x1a\x18.lockstep.driver.v1.Done\x12J\n" +
 	"\vFlushBlocks\x12!.lockstep.driver.v1.BlocksRequest\x1a\x18.lockstep.driver.v1.Done\x12F\n" +
-	"\vCloseBlocks\x12\x1d.lockstep.driver.v1.BlocksJob\x1a\x18.lockstep.driver.v1.DoneBBZ@github.com/lockstep-storage/lockstep/driverhost/process/driverpbb\x06proto3"
+	"\vCloseBlocks\x12\x1d.lockstep.driver.v1.BlocksJob\x1a\x18.lockstep.driver.v1.Done\x12R\n" +
+	"\rPublishBlocks\x12\x1d.lockstep.driver.v1.BlocksJob\x1a\".lockstep.driver.v1.VolumeResponseBBZ@github.com/lockstep-storage/lockstep/driverhost/process/driverpbb\x06proto3"
 
 var (
 	file_driver_proto_rawDescOnce sync.Once
@@ -8581,68 +8602,70 @@ var file_driver_proto_depIdxs = []int32{
 	93,  // 214: lockstep.driver.v1.Blocks.ZeroBlocks:input_type -> lockstep.driver.v1.BlocksRequest
 	93,  // 215: lockstep.driver.v1.Blocks.FlushBlocks:input_type -> lockstep.driver.v1.BlocksRequest
 	91,  // 216: lockstep.driver.v1.Blocks.CloseBlocks:input_type -> lockstep.driver.v1.BlocksJob
-	45,  // 217: lockstep.driver.v1.Driver.Open:output_type -> lockstep.driver.v1.OpenResponse
-	53,  // 218: lockstep.driver.v1.Driver.Renew:output_type -> lockstep.driver.v1.Done
-	53,  // 219: lockstep.driver.v1.Driver.Cancel:output_type -> lockstep.driver.v1.Done
-	53,  // 220: lockstep.driver.v1.Driver.Close:output_type -> lockstep.driver.v1.Done
-	72,  // 221: lockstep.driver.v1.Driver.Sites:output_type -> lockstep.driver.v1.SitesResponse
-	51,  // 222: lockstep.driver.v1.Driver.WantedLocks:output_type -> lockstep.driver.v1.WantedLocksResponse
-	53,  // 223: lockstep.driver.v1.Driver.GrantLock:output_type -> lockstep.driver.v1.Done
-	81,  // 224: lockstep.driver.v1.Driver.Stats:output_type -> lockstep.driver.v1.StatsResponse
-	53,  // 225: lockstep.driver.v1.Driver.FreezeBackend:output_type -> lockstep.driver.v1.Done
-	53,  // 226: lockstep.driver.v1.Driver.ThawBackend:output_type -> lockstep.driver.v1.Done
-	56,  // 227: lockstep.driver.v1.Driver.CreateVolume:output_type -> lockstep.driver.v1.VolumeResponse
-	53,  // 228: lockstep.driver.v1.Driver.DeleteVolume:output_type -> lockstep.driver.v1.Done
-	56,  // 229: lockstep.driver.v1.Driver.ExtendVolume:output_type -> lockstep.driver.v1.VolumeResponse
-	60,  // 230: lockstep.driver.v1.Driver.CreateSnapshot:output_type -> lockstep.driver.v1.SnapshotResponse
-	53,  // 231: lockstep.driver.v1.Driver.DeleteSnapshot:output_type -> lockstep.driver.v1.Done
-	87,  // 232: lockstep.driver.v1.Driver.Failover:output_type -> lockstep.driver.v1.FailoverResponse
-	53,  // 233: lockstep.driver.v1.Driver.FailoverCompleted:output_type -> lockstep.driver.v1.Done
-	53,  // 234: lockstep.driver.v1.Driver.Demote:output_type -> lockstep.driver.v1.Done
-	56,  // 235: lockstep.driver.v1.Driver.CreateVolumeFrom:output_type -> lockstep.driver.v1.VolumeResponse
-	62,  // 236: lockstep.driver.v1.Driver.ManageVolume:output_type -> lockstep.driver.v1.ManageVolumeResponse
-	53,  // 237: lockstep.driver.v1.Driver.UnmanageVolume:output_type -> lockstep.driver.v1.Done
-	64,  // 238: lockstep.driver.v1.Driver.ManageableVolumes:output_type -> lockstep.driver.v1.ManageableVolumesResponse
-	56,  // 239: lockstep.driver.v1.Driver.RetypeVolume:output_type -> lockstep.driver.v1.VolumeResponse
-	68,  // 240: lockstep.driver.v1.Driver.InitializeConnection:output_type -> lockstep.driver.v1.ConnectionResponse
-	53,  // 241: lockstep.driver.v1.Driver.TerminateConnection:output_type -> lockstep.driver.v1.Done
-	53,  // 242: lockstep.driver.v1.Driver.CloseSite:output_type -> lockstep.driver.v1.Done
-	70,  // 243: lockstep.driver.v1.Driver.ResyncSite:output_type -> lockstep.driver.v1.ResyncResponse
-	77,  // 244: lockstep.driver.v1.Inventory.Find:output_type -> lockstep.driver.v1.FindResponse
-	53,  // 245: lockstep.driver.v1.Inventory.Discard:output_type -> lockstep.driver.v1.Done
-	53,  // 246: lockstep.driver.v1.Upkeep.Tend:output_type -> lockstep.driver.v1.Done
-	53,  // 247: lockstep.driver.v1.Upkeep.Prepare:output_type -> lockstep.driver.v1.Done
-	5,   // 248: lockstep.driver.v1.Groups.ChangeGroup:output_type -> lockstep.driver.v1.GroupResponse
-	56,  // 249: lockstep.driver.v1.Images.WriteImage:output_type -> lockstep.driver.v1.VolumeResponse
-	53,  // 250: lockstep.driver.v1.Images.ReadImage:output_type -> lockstep.driver.v1.Done
-	56,  // 251: lockstep.driver.v1.Images.CloneImage:output_type -> lockstep.driver.v1.VolumeResponse
-	56,  // 252: lockstep.driver.v1.Snapshots.RevertVolume:output_type -> lockstep.driver.v1.VolumeResponse
-	9,   // 253: lockstep.driver.v1.Snapshots.ManageSnapshot:output_type -> lockstep.driver.v1.ManageSnapshotResponse
-	53,  // 254: lockstep.driver.v1.Snapshots.UnmanageSnapshot:output_type -> lockstep.driver.v1.Done
-	11,  // 255: lockstep.driver.v1.Snapshots.ManageableSnapshots:output_type -> lockstep.driver.v1.ManageableSnapshotsResponse
-	14,  // 256: lockstep.driver.v1.Snapshots.CreateGroupSnapshot:output_type -> lockstep.driver.v1.GroupSnapshotResponse
-	53,  // 257: lockstep.driver.v1.Snapshots.DeleteGroupSnapshot:output_type -> lockstep.driver.v1.Done
-	53,  // 258: lockstep.driver.v1.Connections.DisconnectVolume:output_type -> lockstep.driver.v1.Done
-	16,  // 259: lockstep.driver.v1.Imports.Inherit:output_type -> lockstep.driver.v1.InheritResponse
-	16,  // 260: lockstep.driver.v1.Previews.Preview:output_type -> lockstep.driver.v1.InheritResponse
-	20,  // 261: lockstep.driver.v1.Drills.BeginDrill:output_type -> lockstep.driver.v1.BeginDrillResponse
-	22,  // 262: lockstep.driver.v1.Drills.ConnectDrill:output_type -> lockstep.driver.v1.ConnectDrillResponse
-	53,  // 263: lockstep.driver.v1.Drills.EndDrill:output_type -> lockstep.driver.v1.Done
-	53,  // 264: lockstep.driver.v1.Copies.SettleVolume:output_type -> lockstep.driver.v1.Done
-	27,  // 265: lockstep.driver.v1.Copies.LostWrites:output_type -> lockstep.driver.v1.LostWritesResponse
-	56,  // 266: lockstep.driver.v1.Copies.RescueVolume:output_type -> lockstep.driver.v1.VolumeResponse
-	53,  // 267: lockstep.driver.v1.Copies.RecordOwner:output_type -> lockstep.driver.v1.Done
-	31,  // 268: lockstep.driver.v1.Records.NextSave:output_type -> lockstep.driver.v1.Save
-	92,  // 269: lockstep.driver.v1.Blocks.OpenBlocks:output_type -> lockstep.driver.v1.OpenBlocksResponse
-	95,  // 270: lockstep.driver.v1.Blocks.Extents:output_type -> lockstep.driver.v1.ExtentsResponse
-	95,  // 271: lockstep.driver.v1.Blocks.ChangedExtents:output_type -> lockstep.driver.v1.ExtentsResponse
-	96,  // 272: lockstep.driver.v1.Blocks.ReadBlocks:output_type -> lockstep.driver.v1.ReadBlocksResponse
-	53,  // 273: lockstep.driver.v1.Blocks.WriteBlocks:output_type -> lockstep.driver.v1.Done
-	53,  // 274: lockstep.driver.v1.Blocks.ZeroBlocks:output_type -> lockstep.driver.v1.Done
-	53,  // 275: lockstep.driver.v1.Blocks.FlushBlocks:output_type -> lockstep.driver.v1.Done
-	53,  // 276: lockstep.driver.v1.Blocks.CloseBlocks:output_type -> lockstep.driver.v1.Done
-	217, // [217:277] is the sub-list for method output_type
-	157, // [157:217] is the sub-list for method input_type
+	91,  // 217: lockstep.driver.v1.Blocks.PublishBlocks:input_type -> lockstep.driver.v1.BlocksJob
+	45,  // 218: lockstep.driver.v1.Driver.Open:output_type -> lockstep.driver.v1.OpenResponse
+	53,  // 219: lockstep.driver.v1.Driver.Renew:output_type -> lockstep.driver.v1.Done
+	53,  // 220: lockstep.driver.v1.Driver.Cancel:output_type -> lockstep.driver.v1.Done
+	53,  // 221: lockstep.driver.v1.Driver.Close:output_type -> lockstep.driver.v1.Done
+	72,  // 222: lockstep.driver.v1.Driver.Sites:output_type -> lockstep.driver.v1.SitesResponse
+	51,  // 223: lockstep.driver.v1.Driver.WantedLocks:output_type -> lockstep.driver.v1.WantedLocksResponse
+	53,  // 224: lockstep.driver.v1.Driver.GrantLock:output_type -> lockstep.driver.v1.Done
+	81,  // 225: lockstep.driver.v1.Driver.Stats:output_type -> lockstep.driver.v1.StatsResponse
+	53,  // 226: lockstep.driver.v1.Driver.FreezeBackend:output_type -> lockstep.driver.v1.Done
+	53,  // 227: lockstep.driver.v1.Driver.ThawBackend:output_type -> lockstep.driver.v1.Done
+	56,  // 228: lockstep.driver.v1.Driver.CreateVolume:output_type -> lockstep.driver.v1.VolumeResponse
+	53,  // 229: lockstep.driver.v1.Driver.DeleteVolume:output_type -> lockstep.driver.v1.Done
+	56,  // 230: lockstep.driver.v1.Driver.ExtendVolume:output_type -> lockstep.driver.v1.VolumeResponse
+	60,  // 231: lockstep.driver.v1.Driver.CreateSnapshot:output_type -> lockstep.driver.v1.SnapshotResponse
+	53,  // 232: lockstep.driver.v1.Driver.DeleteSnapshot:output_type -> lockstep.driver.v1.Done
+	87,  // 233: lockstep.driver.v1.Driver.Failover:output_type -> lockstep.driver.v1.FailoverResponse
+	53,  // 234: lockstep.driver.v1.Driver.FailoverCompleted:output_type -> lockstep.driver.v1.Done
+	53,  // 235: lockstep.driver.v1.Driver.Demote:output_type -> lockstep.driver.v1.Done
+	56,  // 236: lockstep.driver.v1.Driver.CreateVolumeFrom:output_type -> lockstep.driver.v1.VolumeResponse
+	62,  // 237: lockstep.driver.v1.Driver.ManageVolume:output_type -> lockstep.driver.v1.ManageVolumeResponse
+	53,  // 238: lockstep.driver.v1.Driver.UnmanageVolume:output_type -> lockstep.driver.v1.Done
+	64,  // 239: lockstep.driver.v1.Driver.ManageableVolumes:output_type -> lockstep.driver.v1.ManageableVolumesResponse
+	56,  // 240: lockstep.driver.v1.Driver.RetypeVolume:output_type -> lockstep.driver.v1.VolumeResponse
+	68,  // 241: lockstep.driver.v1.Driver.InitializeConnection:output_type -> lockstep.driver.v1.ConnectionResponse
+	53,  // 242: lockstep.driver.v1.Driver.TerminateConnection:output_type -> lockstep.driver.v1.Done
+	53,  // 243: lockstep.driver.v1.Driver.CloseSite:output_type -> lockstep.driver.v1.Done
+	70,  // 244: lockstep.driver.v1.Driver.ResyncSite:output_type -> lockstep.driver.v1.ResyncResponse
+	77,  // 245: lockstep.driver.v1.Inventory.Find:output_type -> lockstep.driver.v1.FindResponse
+	53,  // 246: lockstep.driver.v1.Inventory.Discard:output_type -> lockstep.driver.v1.Done
+	53,  // 247: lockstep.driver.v1.Upkeep.Tend:output_type -> lockstep.driver.v1.Done
+	53,  // 248: lockstep.driver.v1.Upkeep.Prepare:output_type -> lockstep.driver.v1.Done
+	5,   // 249: lockstep.driver.v1.Groups.ChangeGroup:output_type -> lockstep.driver.v1.GroupResponse
+	56,  // 250: lockstep.driver.v1.Images.WriteImage:output_type -> lockstep.driver.v1.VolumeResponse
+	53,  // 251: lockstep.driver.v1.Images.ReadImage:output_type -> lockstep.driver.v1.Done
+	56,  // 252: lockstep.driver.v1.Images.CloneImage:output_type -> lockstep.driver.v1.VolumeResponse
+	56,  // 253: lockstep.driver.v1.Snapshots.RevertVolume:output_type -> lockstep.driver.v1.VolumeResponse
+	9,   // 254: lockstep.driver.v1.Snapshots.ManageSnapshot:output_type -> lockstep.driver.v1.ManageSnapshotResponse
+	53,  // 255: lockstep.driver.v1.Snapshots.UnmanageSnapshot:output_type -> lockstep.driver.v1.Done
+	11,  // 256: lockstep.driver.v1.Snapshots.ManageableSnapshots:output_type -> lockstep.driver.v1.ManageableSnapshotsResponse
+	14,  // 257: lockstep.driver.v1.Snapshots.CreateGroupSnapshot:output_type -> lockstep.driver.v1.GroupSnapshotResponse
+	53,  // 258: lockstep.driver.v1.Snapshots.DeleteGroupSnapshot:output_type -> lockstep.driver.v1.Done
+	53,  // 259: lockstep.driver.v1.Connections.DisconnectVolume:output_type -> lockstep.driver.v1.Done
+	16,  // 260: lockstep.driver.v1.Imports.Inherit:output_type -> lockstep.driver.v1.InheritResponse
+	16,  // 261: lockstep.driver.v1.Previews.Preview:output_type -> lockstep.driver.v1.InheritResponse
+	20,  // 262: lockstep.driver.v1.Drills.BeginDrill:output_type -> lockstep.driver.v1.BeginDrillResponse
+	22,  // 263: lockstep.driver.v1.Drills.ConnectDrill:output_type -> lockstep.driver.v1.ConnectDrillResponse
+	53,  // 264: lockstep.driver.v1.Drills.EndDrill:output_type -> lockstep.driver.v1.Done
+	53,  // 265: lockstep.driver.v1.Copies.SettleVolume:output_type -> lockstep.driver.v1.Done
+	27,  // 266: lockstep.driver.v1.Copies.LostWrites:output_type -> lockstep.driver.v1.LostWritesResponse
+	56,  // 267: lockstep.driver.v1.Copies.RescueVolume:output_type -> lockstep.driver.v1.VolumeResponse
+	53,  // 268: lockstep.driver.v1.Copies.RecordOwner:output_type -> lockstep.driver.v1.Done
+	31,  // 269: lockstep.driver.v1.Records.NextSave:output_type -> lockstep.driver.v1.Save
+	92,  // 270: lockstep.driver.v1.Blocks.OpenBlocks:output_type -> lockstep.driver.v1.OpenBlocksResponse
+	95,  // 271: lockstep.driver.v1.Blocks.Extents:output_type -> lockstep.driver.v1.ExtentsResponse
+	95,  // 272: lockstep.driver.v1.Blocks.ChangedExtents:output_type -> lockstep.driver.v1.ExtentsResponse
+	96,  // 273: lockstep.driver.v1.Blocks.ReadBlocks:output_type -> lockstep.driver.v1.ReadBlocksResponse
+	53,  // 274: lockstep.driver.v1.Blocks.WriteBlocks:output_type -> lockstep.driver.v1.Done
+	53,  // 275: lockstep.driver.v1.Blocks.ZeroBlocks:output_type -> lockstep.driver.v1.Done
+	53,  // 276: lockstep.driver.v1.Blocks.FlushBlocks:output_type -> lockstep.driver.v1.Done
+	53,  // 277: lockstep.driver.v1.Blocks.CloseBlocks:output_type -> lockstep.driver.v1.Done
+	56,  // 278: lockstep.driver.v1.Blocks.PublishBlocks:output_type -> lockstep.driver.v1.VolumeResponse
+	218, // [218:279] is the sub-list for method output_type
+	157, // [157:218] is the sub-list for method input_type
 	157, // [157:157] is the sub-list for extension type_name
 	157, // [157:157] is the sub-list for extension extendee
 	0,   // [0:157] is the sub-list for field type_name

@@ -3178,6 +3178,7 @@ const (
 	Blocks_ZeroBlocks_FullMethodName     = "/lockstep.driver.v1.Blocks/ZeroBlocks"
 	Blocks_FlushBlocks_FullMethodName    = "/lockstep.driver.v1.Blocks/FlushBlocks"
 	Blocks_CloseBlocks_FullMethodName    = "/lockstep.driver.v1.Blocks/CloseBlocks"
+	Blocks_PublishBlocks_FullMethodName  = "/lockstep.driver.v1.Blocks/PublishBlocks"
 )
 
 // BlocksClient is the client API for Blocks service.
@@ -3212,6 +3213,9 @@ type BlocksClient interface {
 	// ChangedExtents, in place of the volume's earlier one. Neither a mark nor the remains of a job
 	// may hinder another call, and DeleteVolume removes both.
 	CloseBlocks(ctx context.Context, in *BlocksJob, opts ...grpc.CallOption) (*Done, error)
+	// PublishBlocks makes the flushed draft of a job the volume, and succeeds if it has done that before.
+	// The job need not be open in this process.
+	PublishBlocks(ctx context.Context, in *BlocksJob, opts ...grpc.CallOption) (*VolumeResponse, error)
 }
 
 type blocksClient struct {
@@ -3302,6 +3306,16 @@ func (c *blocksClient) CloseBlocks(ctx context.Context, in *BlocksJob, opts ...g
 	return out, nil
 }
 
+func (c *blocksClient) PublishBlocks(ctx context.Context, in *BlocksJob, opts ...grpc.CallOption) (*VolumeResponse, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(VolumeResponse)
+	err := c.cc.Invoke(ctx, Blocks_PublishBlocks_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
 // BlocksServer is the server API for Blocks service.
 // All implementations must embed UnimplementedBlocksServer
 // for forward compatibility.
@@ -3334,6 +3348,9 @@ type BlocksServer interface {
 	// ChangedExtents, in place of the volume's earlier one. Neither a mark nor the remains of a job
 	// may hinder another call, and DeleteVolume removes both.
 	CloseBlocks(context.Context, *BlocksJob) (*Done, error)
+	// PublishBlocks makes the flushed draft of a job the volume, and succeeds if it has done that before.
+	// The job need not be open in this process.
+	PublishBlocks(context.Context, *BlocksJob) (*VolumeResponse, error)
 	mustEmbedUnimplementedBlocksServer()
 }
 
@@ -3367,6 +3384,9 @@ func (UnimplementedBlocksServer) FlushBlocks(context.Context, *BlocksRequest) (*
 }
 func (UnimplementedBlocksServer) CloseBlocks(context.Context, *BlocksJob) (*Done, error) {
 	return nil, status.Error(codes.Unimplemented, "method CloseBlocks not implemented")
+}
+func (UnimplementedBlocksServer) PublishBlocks(context.Context, *BlocksJob) (*VolumeResponse, error) {
+	return nil, status.Error(codes.Unimplemented, "method PublishBlocks not implemented")
 }
 func (UnimplementedBlocksServer) mustEmbedUnimplementedBlocksServer() {}
 func (UnimplementedBlocksServer) testEmbeddedByValue()                {}
@@ -3533,6 +3553,24 @@ func _Blocks_CloseBlocks_Handler(srv interface{}, ctx context.Context, dec func(
 	return interceptor(ctx, in, info, handler)
 }
 
+func _Blocks_PublishBlocks_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(BlocksJob)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(BlocksServer).PublishBlocks(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: Blocks_PublishBlocks_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(BlocksServer).PublishBlocks(ctx, req.(*BlocksJob))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
 // Blocks_ServiceDesc is the grpc.ServiceDesc for Blocks service.
 // It's only intended for direct use with grpc.RegisterService,
 // and not to be introspected or modified (even as a copy)
@@ -3571,6 +3609,10 @@ var Blocks_ServiceDesc = grpc.ServiceDesc{
 		{
 			MethodName: "CloseBlocks",
 			Handler:    _Blocks_CloseBlocks_Handler,
+		},
+		{
+			MethodName: "PublishBlocks",
+			Handler:    _Blocks_PublishBlocks_Handler,
 		},
 	},
 	Streams:  []grpc.StreamDesc{},

@@ -93,6 +93,7 @@ CAPABILITIES = {
     "reprotect": ["close_site", "resync_site"],
     "drill": ["begin_drill", "connect_drill", "end_drill"],
     "blocks": ["open_blocks", "extents", "changed_extents", "read_blocks", "write_blocks", "zero_blocks", "flush_blocks", "close_blocks"],
+    "drafts": ["publish_blocks"],
 }
 
 

@@ -7,7 +7,7 @@
 - name: image-hash-unchecked
   guarantee: data
   rule: a driver gets only data that has the image's hash
-  new: 'case want == "-" && !strings.EqualFold(hex.EncodeToString(sum.Sum(nil)), want):'
+  new: 'if want == "-" && !strings.EqualFold(hex.EncodeToString(sum.Sum(nil)), want) {'
   tests: [./cmd/internal/staging GetsOnlyTheImage]
 
 - name: whole-image-abandoned

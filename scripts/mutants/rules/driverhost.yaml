@@ -447,3 +447,9 @@
   rule: a restore begins again after a switch
   new: 'if j.progress.Epoch == 0 {'
   tests: [./driverhost TestAJobContinuesOnlyWithTheSameBytes]
+
+- name: unchecked-draft-published
+  guarantee: data
+  rule: a volume gets no part of an image that has failed its check
+  new: 'if err := j.decide(ctx, func(ctx context.Context) error { return j.fetch(ctx, service, image, size) }); ctx.Err() != nil {'
+  tests: [./driverhost TestARawImageIsCopiedByAJob]

@@ -78,6 +78,9 @@ func (s *Store) Describe(ctx context.Context, b driverhost.Backup) (driverhost.B
 
 // Delete implements [driverhost.BackupStore]. It removes only what bears the record's own id.
 func (s *Store) Delete(ctx context.Context, b driverhost.Backup) error {
+	if err := s.checkPool(b); err != nil { // Cinder may have saved it there
+		return fmt.Errorf("%w: remove its image by hand, and type: lockstep volume backup forget %s", err, b.ID)
+	}
 	p, err := s.place(b)
 	if err != nil {
 		return nil //nolint:nilerr // a place that is not allowed has no backup

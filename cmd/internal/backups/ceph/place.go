@@ -53,9 +53,16 @@ func (s *Store) Locate(b driverhost.Backup) (driverhost.BackupPlace, error) {
 	return driverhost.BackupPlace{Container: b.Container, Key: string(text)}, err
 }
 
-func (s *Store) place(b driverhost.Backup) (Place, error) {
+func (s *Store) checkPool(b driverhost.Backup) error {
 	if cmp.Or(b.Container, s.cfg.Pool) != s.cfg.Pool {
-		return Place{}, fmt.Errorf("container %.255q is not allowed: need %s", b.Container, s.cfg.Pool)
+		return fmt.Errorf("container %.255q is not allowed: need %s", b.Container, s.cfg.Pool)
+	}
+	return nil
+}
+
+func (s *Store) place(b driverhost.Backup) (Place, error) {
+	if err := s.checkPool(b); err != nil {
+		return Place{}, err
 	}
 	if err := record.CheckIDs(b); err != nil || b.Key == "" {
 		return Place{VolumeID: b.VolumeID, Owner: b.ID}, err

@@ -82,6 +82,9 @@ func (s *Store) chain(b driverhost.Backup) ([]place, error) {
 	}
 	chain := make([]place, len(links))
 	for i, link := range links {
+		if link.Size != b.Size {
+			return nil, fmt.Errorf("the volume has %d bytes, but had %d in backup %s: make a full backup", b.Size, link.Size, link.ID)
+		}
 		if chain[i], err = s.place(link); err != nil {
 			return nil, err
 		}

@@ -12,7 +12,7 @@ import (
 	"io"
 	"strings"
 
-	"github.com/lockstep-storage/lockstep/cmd/internal/backups/blocks"
+	"github.com/lockstep-storage/lockstep/cmd/internal/blocks"
 	"github.com/lockstep-storage/lockstep/driverhost"
 )
 
@@ -129,7 +129,7 @@ func (w *restorer) write(ctx context.Context, c chunk, d *download) error {
 	}
 	sum := md5.New()
 	plain = io.TeeReader(plain, sum)
-	for part := range blocks.Split(c.extent(), w.format.ChunkSize) {
+	for part := range c.extent().Split(w.format.ChunkSize) {
 		_, err := io.ReadFull(plain, w.buffer.Move(part))
 		if err == nil && part.End() == c.extent().End() {
 			err = c.check(sum.Sum(nil), plain)

@@ -9,9 +9,9 @@ import (
 	"iter"
 	"slices"
 
-	"github.com/lockstep-storage/lockstep/cmd/internal/backups/blocks"
 	"github.com/lockstep-storage/lockstep/cmd/internal/backups/objects"
 	"github.com/lockstep-storage/lockstep/cmd/internal/backups/record"
+	"github.com/lockstep-storage/lockstep/cmd/internal/blocks"
 	"github.com/lockstep-storage/lockstep/driverhost"
 )
 
@@ -86,7 +86,7 @@ func (j *saving) run(ctx context.Context, ancestors []place, progress driverhost
 }
 
 func (j *saving) spans() iter.Seq[driverhost.Extent] {
-	return blocks.Split(driverhost.Extent{Length: j.Size}, j.store.format.span())
+	return (driverhost.Extent{Length: j.Size}).Split(j.store.format.span())
 }
 
 func (j *saving) saveSpans(ctx context.Context, progress driverhost.Progress) error {
@@ -102,7 +102,7 @@ func (j *saving) saveSpans(ctx context.Context, progress driverhost.Progress) er
 		if err := j.enter(ctx, span); err != nil {
 			return err
 		}
-		if err := blocks.Share(ctx, workers, slices.Collect(blocks.Split(span, j.store.format.ChunkSize)), savePart); err != nil {
+		if err := blocks.Share(ctx, workers, slices.Collect(span.Split(j.store.format.ChunkSize)), savePart); err != nil {
 			return err
 		}
 		var chunks []chunk

@@ -30,7 +30,7 @@ func CheckIDs(b driverhost.Backup) error {
 	return nil
 }
 
-// Chain returns a backup and its ancestors, the full one first. All must have one volume and size.
+// Chain returns a backup and its ancestors, the full one first. All must have one volume.
 func Chain(b driverhost.Backup) ([]driverhost.Backup, error) {
 	if b.Size <= 0 || b.Size > maxSize {
 		return nil, fmt.Errorf("a size of %d bytes is not allowed: need 1 byte to 256 TiB", b.Size)
@@ -42,8 +42,6 @@ func Chain(b driverhost.Backup) ([]driverhost.Backup, error) {
 			return nil, err
 		case link.VolumeID != b.VolumeID:
 			return nil, fmt.Errorf("parent %s is a backup of another volume", link.ID)
-		case link.Size != b.Size:
-			return nil, fmt.Errorf("the volume has %d bytes, but had %d in backup %s: make a full backup", b.Size, link.Size, link.ID)
 		case len(chain) == maxChain:
 			return nil, fmt.Errorf("the chain has over %d backups: make a full backup", maxChain)
 		}

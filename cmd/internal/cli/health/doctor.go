@@ -161,7 +161,8 @@ func diagnosis(node string, h *health, refused error) []doctor.Finding {
 	if slow := advice.QuorumOf(h.Status, h.Peers).Slow(); slow != nil {
 		all = append(all, doctor.Finding{Check: "disk", Result: doctor.Warning, Message: slow[0].Problem + ": " + slow[0].Action})
 	}
-	all = slices.Concat(all, warnings("policies", advice.Policies(h.Peers)), warnings("notifications", advice.Notifications(h.Notifications, time.Now())))
+	all = slices.Concat(all, warnings("policies", advice.Policies(h.Peers)), warnings("notifications", advice.Notifications(h.Notifications, time.Now())),
+		warnings("jobs", advice.Jobs(h.StalledJobs)))
 	all = append(all, servicesOn(node, h.Membership)...)
 	if h.Move != "" { // no driver measures the sites
 		return append(all, doctor.Finding{Check: "move", Result: doctor.Warning, Message: "the deployment is " + h.Move + ", so users cannot write: 'lockstep status' has the next step"})

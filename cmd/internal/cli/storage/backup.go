@@ -17,7 +17,6 @@ import (
 func backupCommand(a *term.App) *cobra.Command {
 	return term.Parent("backup", "Back up and restore volumes",
 		backupCreateCommand(a), backupListCommand(a), backupRestoreCommand(a), backupDeleteCommand(a), backupRescueCommand(a),
-		jobsCommand(a), jobCancelCommand(a), jobThrottleCommand(a),
 		a.MayBeStale(&cobra.Command{
 			Use: "show BACKUP", Short: "Show a backup, and why it is in error", Args: term.Arguments("BACKUP"),
 			RunE: a.Reading(func(ctx context.Context, c *client.Client, args []string) error {
@@ -25,7 +24,7 @@ func backupCommand(a *term.App) *cobra.Command {
 				if err != nil {
 					return err
 				}
-				return showBackup(a, b)
+				return showBackup(ctx, a, c, b)
 			}),
 		}),
 		a.Removal("forget BACKUP", "Forget a backup whose store will not come back", "forgetting a backup",
@@ -66,7 +65,7 @@ func backupCreateCommand(a *term.App) *cobra.Command {
 		if err != nil {
 			return err
 		}
-		return showBackup(a, b)
+		return showBackup(ctx, a, w.Client, b)
 	})
 	flags := cmd.Flags()
 	flags.StringVar(&r.Name, "name", "", "display name")
@@ -157,7 +156,7 @@ func obstacleTo(b client.VolumeBackup) error {
 	case b.Needed:
 		return fmt.Errorf("delete the newer ones first; to see them, type: lockstep volume backup list --volume %s", b.VolumeID)
 	case b.Status != "available" && !inError(b.Status):
-		return fmt.Errorf("it is %s; to find the job that you could cancel, type: lockstep volume backup jobs", b.Status)
+		return fmt.Errorf("it is %s; to find the job that you could cancel, type: lockstep volume job list", b.Status)
 	}
 	return nil
 }
@@ -194,8 +193,17 @@ func printBackups(w *term.Screen, list []client.VolumeBackup) {
 	term.PrintWithErrors(w, t, list, func(b client.VolumeBackup) (string, string) { return strconv.Quote(cmp.Or(b.Name, b.ID)), b.FailReason })
 }
 
-func showBackup(a *term.App, b client.VolumeBackup) error {
-	return a.Show(b, func(w *term.Screen) {
+func showBackup(ctx context.Context, a *term.App, c *client.Client, b client.VolumeBackup) error {
+	chain, err := c.BackupChain(ctx, b.ID)
+	if err != nil && !hidesClusters(err) { // only operators see stores
+		return err
+	}
+	whole := struct {
+		client.VolumeBackup
+
+		Chain client.BackupChain `json:"chain,omitzero"`
+	}{b, chain}
+	return a.Show(whole, func(w *term.Screen) {
 		var t term.Table
 		for _, row := range [][2]string{
 			{"id", b.ID},
@@ -208,6 +216,9 @@ func showBackup(a *term.App, b client.VolumeBackup) error {
 			{"size", fmt.Sprintf("%d GiB", b.Size)},
 			{"incremental", term.YesNo(b.Incremental)},
 			{"has increments", term.YesNo(b.Needed)},
+			{"builds on", cmp.Or(chain.Parents...)},
+			{"store", chain.Store},
+			{"site", chain.Site},
 			{"container", b.Container},
 			{"data of", b.DataAt},
 		} {

@@ -1,6 +1,7 @@
 package storage
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"strconv"
@@ -13,17 +14,21 @@ import (
 )
 
 func jobsCommand(a *term.App) *cobra.Command {
+	return term.Parent("job", "Watch, throttle and cancel long copies", jobListCommand(a), jobCancelCommand(a), jobThrottleCommand(a))
+}
+
+func jobListCommand(a *term.App) *cobra.Command {
 	return a.MayBeStale(&cobra.Command{
-		Use: "jobs", Short: "List the running backups and restores, with their progress", Args: cobra.NoArgs,
+		Use: "list", Short: "List running backups, restores and copies of raw images", Args: cobra.NoArgs,
 		RunE: a.Reading(func(ctx context.Context, c *client.Client, _ []string) error {
 			jobs, err := c.Jobs(ctx)
 			if err != nil {
 				return err
 			}
 			return a.Show(jobs, func(w *term.Screen) {
-				t := term.Table{Header: []string{"JOB", "KIND", "PROGRESS", "MEMBER", "STORE", "BACKUP", "VOLUME"}}
+				t := term.Table{Header: []string{"JOB", "KIND", "PROGRESS", "MEMBER", "STORE", "BACKUP OR IMAGE", "VOLUME"}}
 				for _, j := range jobs {
-					t.Add(j.ID, j.Kind, progressOf(j), j.Member, j.Store, j.BackupID, j.VolumeID)
+					t.Add(j.ID, j.Kind, progressOf(j), j.Member, j.Store, cmp.Or(j.BackupID, j.ImageID), j.VolumeID)
 				}
 				term.PrintWithErrors(w, t, jobs, func(j client.Job) (string, string) { return "job " + j.ID, j.Waits })
 			})
@@ -44,9 +49,9 @@ func progressOf(j client.Job) string {
 
 func jobCancelCommand(a *term.App) *cobra.Command {
 	return a.TakesReason(&cobra.Command{
-		Use: "cancel JOB", Short: "Cancel a backup or a restore", Args: term.Arguments("JOB"),
-		Long: "Cancel a job that 'lockstep volume backup jobs' lists. A cancelled backup ends in error.\n" +
-			"So does the volume of a cancelled restore, which then has a mixture of old and new data.",
+		Use: "cancel JOB", Short: "Cancel a job", Args: term.Arguments("JOB"),
+		Long: "Cancel a job that 'lockstep volume job list' lists. A cancelled backup ends in error.\n" +
+			"So does the volume of a cancelled restore or download, which may have a mixture of old and new data.",
 		RunE: a.Asking(func(ctx context.Context, c *client.Client, args []string) error {
 			if err := c.SteerJob(ctx, args[0], client.JobChange{Cancel: true}); err != nil {
 				return err

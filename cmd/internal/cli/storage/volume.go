@@ -31,7 +31,7 @@ func volumeCommand(a *term.App) *cobra.Command {
 		volumeForgetCommand(a),
 		volumeExtendCommand(a),
 		volumeRenameCommand(a),
-		backupCommand(a),
+		backupCommand(a), jobsCommand(a),
 		term.Parent("snapshot", "Create, list and delete snapshots of volumes", SnapshotCommands(a)...),
 	)
 }

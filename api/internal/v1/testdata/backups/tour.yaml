@@ -3,6 +3,7 @@
 - {request: "POST /v3/backups", body: '{"backup": {"volume_id": "{volume}"}}', makes: old}
 - {request: "GET /v1/jobs", makes: job}
 - {request: "PUT /v1/jobs/{job}", body: '{"bandwidth_mib": 5}', then: work}
+- {request: "GET /v1/volume-backups/{old}"}
 - {request: "DELETE /v1/volume-backups/{old}"}
 - {request: "POST /v3/backups", body: '{"backup": {"volume_id": "{volume}"}}', then: work}
 - {request: "POST /v1/failovers?dry_run=true", body: '{"cluster": "mycluster@aa", "backend_id": "site-b"}'}

@@ -11,8 +11,8 @@ import (
 	"github.com/ceph/go-ceph/rados"
 	"github.com/ceph/go-ceph/rbd"
 
-	"github.com/lockstep-storage/lockstep/cmd/internal/backups/blocks"
 	"github.com/lockstep-storage/lockstep/cmd/internal/backups/objects"
+	"github.com/lockstep-storage/lockstep/cmd/internal/blocks"
 	"github.com/lockstep-storage/lockstep/driverhost"
 )
 
@@ -108,7 +108,7 @@ func newWorkers() (workers []*worker) {
 
 // eachSpan handles the spans from an offset on, and reports the progress.
 func (j *job) eachSpan(from int64, do func(span driverhost.Extent) error) error {
-	for span := range blocks.Split(driverhost.Extent{Length: j.Size}, spanSize) {
+	for span := range (driverhost.Extent{Length: j.Size}).Split(spanSize) {
 		if span.End() <= from {
 			continue
 		}
@@ -123,5 +123,5 @@ func (j *job) eachSpan(from int64, do func(span driverhost.Extent) error) error 
 }
 
 func parts(span driverhost.Extent) []driverhost.Extent {
-	return slices.Collect(blocks.Split(span, partSize))
+	return slices.Collect(span.Split(partSize))
 }

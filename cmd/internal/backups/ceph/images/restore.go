@@ -10,9 +10,9 @@ import (
 
 	"github.com/ceph/go-ceph/rbd"
 
-	"github.com/lockstep-storage/lockstep/cmd/internal/backups/blocks"
 	"github.com/lockstep-storage/lockstep/cmd/internal/backups/objects"
 	"github.com/lockstep-storage/lockstep/cmd/internal/backups/record"
+	"github.com/lockstep-storage/lockstep/cmd/internal/blocks"
 	"github.com/lockstep-storage/lockstep/driverhost"
 )
 
@@ -86,7 +86,7 @@ func (r restoring) restorePart(ctx context.Context, w *worker, part driverhost.E
 	if err := r.image.load(&w.stored, part, r.written); err != nil {
 		return fmt.Errorf("read its image at offset %d: %w", part.Offset, err)
 	}
-	for block := range blocks.Split(part, blockSize) {
+	for block := range part.Split(blockSize) {
 		if r.Place.Checksums && !bytes.Equal(r.sums.of(block), checksum(w.stored.At(block))) {
 			return fmt.Errorf("the block at offset %d is damaged: wrong checksum", block.Offset)
 		}

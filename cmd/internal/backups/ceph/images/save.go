@@ -14,7 +14,7 @@ import (
 
 	"github.com/ceph/go-ceph/rbd"
 
-	"github.com/lockstep-storage/lockstep/cmd/internal/backups/blocks"
+	"github.com/lockstep-storage/lockstep/cmd/internal/blocks"
 	"github.com/lockstep-storage/lockstep/driverhost"
 )
 
@@ -159,7 +159,7 @@ func (s *saving) update(ctx context.Context, w *worker, part driverhost.Extent) 
 	if err := cmp.Or(w.fresh.Load(ctx, s.agent, part, s.used), s.image.load(&w.stored, part, s.written), s.agent.Alive()); err != nil {
 		return err
 	}
-	for block := range blocks.Split(part, blockSize) {
+	for block := range part.Split(blockSize) {
 		copy(s.sums.of(block), checksum(w.fresh.At(block)))
 	}
 	differs := func(block driverhost.Extent) bool { return !bytes.Equal(w.fresh.At(block), w.stored.At(block)) }

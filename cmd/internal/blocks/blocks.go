@@ -18,17 +18,6 @@ const Workers = 3
 // Count returns the number of blocks in a length.
 func Count(length, size int64) int64 { return (length + size - 1) / size }
 
-// Split returns the blocks of a range.
-func Split(whole driverhost.Extent, size int64) iter.Seq[driverhost.Extent] {
-	return func(yield func(driverhost.Extent) bool) {
-		for at := whole.Offset; at < whole.End(); at += size {
-			if !yield(driverhost.Extent{Offset: at, Length: min(size, whole.End()-at)}) {
-				return
-			}
-		}
-	}
-}
-
 // Set is a set of the blocks of a range.
 type Set struct {
 	within driverhost.Extent
@@ -60,7 +49,7 @@ func (s Set) Has(block driverhost.Extent) bool { return s.has[(block.Offset-s.wi
 func Runs(whole driverhost.Extent, size int64, test func(block driverhost.Extent) bool) iter.Seq2[driverhost.Extent, bool] {
 	return func(yield func(driverhost.Extent, bool) bool) {
 		run, was := driverhost.Extent{Offset: whole.Offset}, false
-		for block := range Split(whole, size) {
+		for block := range whole.Split(size) {
 			is := test(block)
 			if is != was && run.Length > 0 {
 				if !yield(run, was) {

@@ -1,0 +1,14 @@
+package advice
+
+import "github.com/lockstep-storage/lockstep/fsm/explain"
+
+// Jobs returns what a number of stalled jobs need from an operator.
+func Jobs(stalled int) []Step {
+	if stalled == 0 {
+		return nil
+	}
+	return []Step{{
+		Level: Warn, Problem: "a store of backups or images is unavailable to " + explain.Count(stalled, "job"),
+		Action: "see why, before they fail", Command: "lockstep volume job list",
+	}}
+}

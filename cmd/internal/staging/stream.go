@@ -1,0 +1,97 @@
+package staging
+
+import (
+	"context"
+	"io"
+	"sync"
+
+	"github.com/lockstep-storage/lockstep/cmd/internal/blocks"
+	"github.com/lockstep-storage/lockstep/driverhost"
+)
+
+var _ driverhost.ImageStreamer = (*Images)(nil)
+
+// Streams implements [driverhost.ImageStreamer].
+func (*Images) Streams(image driverhost.Image) bool {
+	format, _ := formatOf(image)
+	return format == raw
+}
+
+// Fetch implements [driverhost.ImageStreamer].
+func (s *Images) Fetch(ctx context.Context, image driverhost.Image, size int64, to driverhost.Disk, progress driverhost.Progress) error {
+	if image.Size > size {
+		return tooLarge(image.Size, size)
+	}
+	err := s.fetch(ctx, image, func(part driverhost.Extent, buffer *blocks.Buffer) error {
+		if part.Offset == 0 {
+			if err := inspectHead(buffer.At(part), raw); err != nil {
+				return err
+			}
+		}
+		progress.Reached(part.Offset, image.Size)
+		return buffer.Store(ctx, to)
+	})
+	if err != nil {
+		return err
+	}
+	old, err := to.Extents(ctx, driverhost.Extent{Offset: image.Size, Length: size - image.Size})
+	for i := 0; i < len(old) && err == nil; i++ {
+		err = to.Zero(ctx, old[i])
+	}
+	return err
+}
+
+// Send implements [driverhost.ImageStreamer].
+func (s *Images) Send(ctx context.Context, image driverhost.Image, size int64, from driverhost.Disk, progress driverhost.Progress) error {
+	if done, err := s.uploaded(ctx, image, size); done || err != nil {
+		return err
+	}
+	r := &readAhead{size: size, load: func(part driverhost.Extent, into *blocks.Buffer) error {
+		used, err := from.Extents(ctx, part)
+		if err != nil {
+			return err
+		}
+		progress.Reached(part.Offset, size)
+		return into.Load(ctx, from, part, blocks.NewSet(part, part.Length, used...))
+	}}
+	err := s.glance.Upload(ctx, image.ID, io.NewSectionReader(r, 0, size))
+	if failure := r.close(); failure != nil || err == nil { // Glance is not to blame
+		return failure
+	}
+	return judged(err)
+}
+
+// readAhead serves the small reads of an upload from large ones of a disk.
+type readAhead struct {
+	size int64
+	load func(part driverhost.Extent, into *blocks.Buffer) error
+
+	mu      sync.Mutex // a transport may read on after its request has ended
+	buffer  blocks.Buffer
+	has     driverhost.Extent
+	failure error
+}
+
+// ReadAt implements [io.ReaderAt] for ranges within the size.
+func (r *readAhead) ReadAt(into []byte, offset int64) (int, error) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	part := driverhost.Extent{Offset: offset, Length: int64(len(into))}
+	if r.failure == nil && (offset < r.has.Offset || part.End() > r.has.End()) {
+		r.has = driverhost.Extent{Offset: offset, Length: max(part.Length, min(driverhost.MaxBlocks, r.size-offset))}
+		r.buffer.Move(r.has)
+		r.failure = r.load(r.has, &r.buffer)
+	}
+	if r.failure != nil {
+		return 0, r.failure
+	}
+	return copy(into, r.buffer.At(part)), nil
+}
+
+// close ends the use of the disk, and returns how that has failed.
+func (r *readAhead) close() (failure error) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	failure, r.failure = r.failure, io.ErrClosedPipe
+	return failure
+}
