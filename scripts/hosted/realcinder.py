@@ -2,12 +2,15 @@
 """realcinder.py CONF PORT serves Cinder's API, its scheduler and one volume service in one process.
 
 A token is USER:PROJECT, and the user admin is an administrator. The configuration must name the message bus in memory.
+If it names a backup_driver, cinder-backup runs too.
 """
 import sys
 from collections.abc import Callable
 from typing import Any
 
 import eventlet
+
+import realbackup
 
 BACKEND = "array"
 
@@ -41,11 +44,14 @@ def serve(conf: str, port: int) -> None:
 
     config.CONF([], project="cinder", default_config_files=[conf], default_config_dirs=[])
     log.setup(config.CONF, "cinder")
+    config.CONF.import_opt("backup_driver", "cinder.backup.manager")
     migration.db_sync()
     rpc.init(config.CONF)
     coordination.COORDINATOR.start()
     service.Service.create(binary="cinder-scheduler").start()
     service.Service.create(binary="cinder-volume", host=f"{config.CONF.host}@{BACKEND}", service_name=BACKEND, cluster=f"prod@{BACKEND}").start()
+    if config.CONF.get_location("backup_driver").location.is_user_controlled:
+        realbackup.start()
     paths = paste.urlmap.URLMap()
     paths["/v3"] = with_tokens(fault.FaultWrapper(router.APIRouter.factory({})))
     wsgi.server(eventlet.listen(("127.0.0.1", port)), paths, log_output=False)

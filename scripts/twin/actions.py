@@ -21,9 +21,11 @@ KINDS = {  # a record comes after those that it refers to, where that is possibl
               "os-vol-tenant-attr:tenant_id volume_image_metadata", "volumes volume_metadata volume_admin_metadata volume_glance_metadata"),
     "s": Kind("snapshots", "status size name metadata volume_id os-extended-snapshot-attributes:project_id", "snapshots snapshot_metadata"),
     "a": Kind("attachments", "status attach_mode volume_id", "volume_attachment"),
+    "b": Kind("backups", "status size name metadata volume_id snapshot_id is_incremental has_dependent_backups "
+              "os-backup-project-attr:project_id", "backups backup_metadata"),
     "t": Kind("volume-transfers", "volume_id", "transfers"),
 }
-BUSY = {"creating", "deleting", "extending", "retyping", "reverting", "restoring", "updating", "unmanaging"}
+BUSY = {"creating", "deleting", "extending", "retyping", "reverting", "restoring", "updating", "unmanaging", "backing-up", "restoring-backup"}
 TYPES: dict[str, dict[str, str]] = {
     "plain": {}, "gold": {}, "multi": {"multiattach": "<is> True"}, "2to3": {"provisioning:min_vol_size": "2", "provisioning:max_vol_size": "3"}}
 
@@ -64,6 +66,10 @@ def volume(action: str, **arguments: Any) -> Action:
 
 def create(**fields: Any) -> Action:
     return post("/volumes", volume={"size": 1, **fields})
+
+
+def back_up(**fields: Any) -> Action:
+    return post("/backups", backup={"volume_id": "$v", **fields})
 
 
 def attach(server: str, **fields: Any) -> Action:
@@ -155,6 +161,22 @@ TRANSFER = {
     "t-delete": delete("/volume-transfers/$t"),
     "accept": post("/volume-transfers/$t/accept", accept={"auth_key": "$x"}),
 }
+BACKUP = {
+    "backup": back_up(),
+    "backup-in-use": back_up(force=True),
+    "backup-increment": back_up(incremental=True),
+    "backup-snapshot": back_up(snapshot_id="$s"),
+    "b-show": get("/backups/$b"),
+    "b-rename": put("/backups/$b", backup={"name": "new", "metadata": {"a": "b"}}),
+    "b-export": get("/backups/$b/export_record"),
+    "b-delete": delete("/backups/$b"),
+    "b-delete-last": delete("/backups/$B"),
+    "b-force_delete": on("/backups/$b", "os-force_delete"),
+    **{f"b-reset-{status}": on("/backups/$b", "os-reset_status", status=status) for status in ("error", "available")},
+    "restore": post("/backups/$B/restore", restore={"volume_id": "$V"}),
+    "restore-new": post("/backups/$B/restore", restore={"name": "copy"}),
+    "from-backup": create(backup_id="$B", name="copy"),
+}
 SIZES = {
     "create-too-small": create(volume_type="2to3"),
     "create-too-large": create(volume_type="2to3", size=4),
@@ -178,8 +200,9 @@ SETUP = {
     **{f"s-reset-{status}": on("/snapshots/$s", "os-reset_status", status=status) for status in ("error", "creating")},
 }
 LIMITS = {f"one-{name}": limit(name, 1) for name in ("volumes", "gigabytes", "snapshots", "groups", "per_volume_gigabytes", "gigabytes_plain")}
-ACTIONS = VOLUME | ATTACHING | ATTACHMENT | SNAPSHOT | GROUP | TRANSFER | SIZES | SETUP | LIMITS | {
+ACTIONS = VOLUME | ATTACHING | ATTACHMENT | SNAPSHOT | GROUP | TRANSFER | BACKUP | SIZES | SETUP | LIMITS | {
     "no-gold-snapshots": limit("snapshots_gold", 0),
+    **{f"one-{name}": limit(name, 1) for name in ("backups", "backup_gigabytes")},
     "other-full": limit("snapshots", 0, "$p"),
     "transfer-bare": post("/volume-transfers", transfer={"volume_id": "$v", "no_snapshots": True}),
     "type": post("/types", volume_type={"name": "old-$o"}),

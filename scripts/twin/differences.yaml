@@ -13,7 +13,7 @@ Access:
   - cinder: answers 404 if a user tries an administrator's action on the record of another project
     lockstep: answers 403, whether the record exists or not
     cases:
-      - {action: '.*(force|reset|unmanage).*', who: other|owner, status: 404/403, lockstep: "Policy doesn't allow"}
+      - {action: '.*(force|reset|unmanage|export).*', who: other|owner, status: 404/403, lockstep: "Policy doesn't allow"}
   - cinder: in release 21, shows an attachment to any project that knows its id, and answers 403 to a change
     lockstep: answers 404 to other projects
     cases:
@@ -172,6 +172,12 @@ Groups:
     lockstep: leaves the status
     cases:
       - {action: g-rename, status: 202/202, facts: 'g\d+.status=available/error'}
+
+Backups:
+  - cinder: deletes a backup by force although incremental ones build on it, and leaves those `available`
+    lockstep: answers 400; delete them first
+    cases:
+      - {action: b-force_delete, status: 202/400, lockstep: Incremental backups exist}
 
 Quotas:
   - cinder: counts the copy of a group that it has refused

@@ -112,7 +112,7 @@ class Side:
         return [self.world.names.get(record.get(field) or "", "") for field in ("volume_id", "source_volid", "snapshot_id")]
 
     def words(self, value: object) -> str:
-        text = ",".join(f"{key}:{one}" for key, one in sorted(value.items())) if isinstance(value, dict) else str(value)
+        text = ",".join(f"{key}:{self.words(one)}" for key, one in sorted(value.items())) if isinstance(value, dict) else str(value)
         for who, project in self.world.projects.items():
             text = text.replace(project, who)
         return self.world.names.get(text, text)

@@ -2,7 +2,7 @@
 import re
 from collections.abc import Iterable
 
-from actions import ATTACHING, ATTACHMENT, GROUP, LIMITS, SETUP, SIZES, SNAPSHOT, TRANSFER, VOLUME
+from actions import ATTACHING, ATTACHMENT, BACKUP, GROUP, LIMITS, SETUP, SIZES, SNAPSHOT, TRANSFER, VOLUME
 
 CALLERS = "other", "owner", "admin"  # each has a project of its own
 MARKS = {"owner": "", "admin": "!", "other": "?"}  # before an action in a way
@@ -11,11 +11,12 @@ ALL = [*VOLUME, *ATTACHING, *ATTACHMENT, *SNAPSHOT, *GROUP, *TRANSFER]
 SHARING = [*ATTACHING, *ATTACHMENT]
 WHOLE = [*"delete delete-cascade delete-force delete-force-cascade os-force_delete unmanage extend retype transfer".split(), *SNAPSHOT, *GROUP, *TRANSFER]
 GROWING = "clone extend retype snapshot from-snapshot g-snapshot g-clone g-member group".split()
+COPYING = "backup backup-in-use backup-increment restore restore-new from-backup".split()
 USED, MEMBER = "create reserve connect complete", "create group g-add"
 
 
 def usual_caller(action: str) -> str:
-    return "admin" if re.search("reset|force|unmanage|rename-type", action) else "other" if action == "accept" else "owner"
+    return "admin" if re.search("reset|force|unmanage|rename-type|export", action) else "other" if action == "accept" else "owner"
 
 
 # Each state has the way that leads to it, and the actions to try there.
@@ -69,26 +70,38 @@ STATES: dict[str, tuple[str, Iterable[str]]] = {
     "group-snapshot-error": (f"{MEMBER} g-snapshot !k-reset-error", GROUP),
     "left-group": (f"{MEMBER} g-snapshot g-remove", WHOLE),
 
+    "backup-none": ("create snapshot", BACKUP),
+    "backup": ("create snapshot backup", [*BACKUP, "delete-cascade", "transfer"]),
+    "backup-chain": ("create backup backup-increment", BACKUP),
+    "backup-error": ("create backup !b-reset-error", BACKUP),
+    "backup-in-use": (f"{USED} snapshot backup-in-use", BACKUP),
+    "backup-of-error": ("create backup !reset-error", COPYING),
+    "backup-of-larger": ("create extend backup create", COPYING),
+    "backup-of-deleted": ("create backup delete", COPYING),
+    "backup-of-given": ("create backup transfer ?accept", COPYING),
+    **{f"backup-{name}": (f"create backup !{name}", ["backup", "backup-increment"]) for name in ("one-backups", "one-backup_gigabytes")},
+    "backup-one-volume": ("create backup !one-volumes", ["restore-new", "from-backup"]),
+
     **{name: (f"{MEMBER} {'snapshot' * (name == 'one-snapshots')} !{name}", GROWING) for name in LIMITS},
     "no-gold-snapshots": ("create snapshot !no-gold-snapshots", ["retype"]),
     "renamed-type": ("!type !none-of-type !rename-type", ["create-of-type"]),
     "used-type": ("!type create-of-type", ["rename-type"]),
 }
 # Every caller tries each action in these states, and elsewhere only the usual caller.
-SHARED = "available in-use offered given-bare foreign-snapshot foreign-member group-snapshot".split()
+SHARED = "available in-use offered given-bare foreign-snapshot foreign-member group-snapshot backup".split()
 SHORT = "foreign-.*|given-bare|reserved-ro|sized|renamed-type"  # where a fault would cost data, access or money
 
 # A walk prefers the steps that build something up.
 WALK = [name for name in [*ALL, *SETUP] if "show" not in name for _ in range(1 if re.search("delete|reset|unmanage|os-", name) else 3)]
 
-FILLED = f"{USED} rename metadata bootable image-metadata snapshot group g-add g-snapshot !create clone"
-LISTS = {"volumes": (0, 70), "snapshots": (0, 70), "attachments": (27, 70), "groups": (13, 70)}  # with the microversions to ask in
+FILLED = f"{USED} rename metadata bootable image-metadata snapshot group g-add g-snapshot !create clone backup-in-use"
+LISTS = {"volumes": (0, 70), "snapshots": (0, 70), "attachments": (27, 70), "groups": (13, 70), "backups": (0, 70)}  # with the microversions to ask in
 FILTERS = ("project_id=$o project_id=$p all_tenants=1 all_tenants=1&project_id=$o all_tenants=False all_tenants=1&tenant_id=$o status=available"
            " name=new name~=ne display_name=new volume_id=$v sort=name:asc sort_key=status&sort_dir=asc limit=1&offset=1 limit=0"
            " with_count=true&limit=1 colour=red").split()
 VOLUME_FILTERS = ("bootable=true size=2 group_id=$g availability_zone=nova metadata={'a':'b'} marker=$V created_at=gt:2020-01-01T00:00:00"
                   " sort=bootable:asc,size:desc user_id=owner volume_type=plain status=['available','in-use'] consumes_quota=true").split()
-PAGES = ("volumes/$v snapshots/$s attachments/$a attachments/detail groups/$g?list_volume=true group_snapshots/$k volumes/summary limits"
+PAGES = ("volumes/$v snapshots/$s attachments/$a attachments/detail groups/$g?list_volume=true group_snapshots/$k volumes/summary limits backups/$b"
          " os-quota-sets/$o?usage=true os-quota-sets/$p os-quota-sets/$o/defaults types/default types?is_public=None types?colour=red"
          " group_types scheduler-stats/get_pools os-services?binary=cinder-volume").split()
 

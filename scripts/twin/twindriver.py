@@ -2,6 +2,7 @@
 from typing import Any
 
 import dirdriver
+from cinder.backup import driver
 
 
 class TwinDriver(dirdriver.DirDriver):
@@ -24,3 +25,16 @@ class TwinDriver(dirdriver.DirDriver):
 
     def unmanage_snapshot(self, snapshot: Any) -> None:
         pass
+
+
+class NoBytes(driver.BackupDriver):
+    """Stores nothing. The twins compare records, and scripts/backups compares bytes."""
+
+    def __init__(self, *args: Any, **kwargs: Any) -> None:
+        super().__init__(*args, **kwargs)
+        self.support_force_delete = True
+
+    def backup(self, *_: Any) -> None:
+        pass
+
+    restore = delete_backup = backup
