@@ -9,6 +9,7 @@ def start() -> None:
 
     volume_utils.brick_get_connector_properties = lambda *_, **__: {"host": "backup"}
     server = service.Service.create(binary="cinder-backup", service_name="backup")
+    server.manager.is_working = lambda: server.manager.is_initialized  # Cinder 28 would ping itself, which fails on a bus in memory
     server.start()
     while not server.manager.is_working():  # the lab has the deadline
         time.sleep(0.05)

@@ -34,7 +34,7 @@ class NoBytes(driver.BackupDriver):
         super().__init__(*args, **kwargs)
         self.support_force_delete = True
 
-    def backup(self, *_: Any) -> None:
+    def backup(self, *_: Any, **__: Any) -> None:
         pass
 
     restore = delete_backup = backup
